@@ -36,6 +36,8 @@ type converter struct {
 	batches bool       // a record has any number of rows
 	ops     []batch.Op // of the rows of the last converted record; read with rowOps
 	rowless int        // enclosing elements without rows in the last batch that had rows or was skipped
+	// rescued has the values that were rescued from those rows, if the record was not rejected.
+	rescued []decode.Rescued
 	// visit is called for each row that passes its checks. Only a Trial sets it.
 	visit func(batch.Op)
 }
@@ -109,7 +111,7 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 // convert appends r to rows, or returns why it cannot. In that case rows is unchanged. A batch appends
 // any number of rows, so callers pass the operation to rowOps.
 func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *rejection) {
-	if d.unknown.has(r.Offset) {
+	if d.rescued = d.rescued[:0]; d.unknown.has(r.Offset) {
 		return 0, &wasUnknown
 	}
 	size, before := kafkaBytes(r), 0
@@ -158,8 +160,12 @@ func (d *converter) checkRow(op batch.Op, rows *batch.Builder, recorded int64) *
 			return why
 		}
 	}
+	earlier := len(d.rescued)
+	if op != batch.Delete {
+		d.rescued = d.row.AppendRescued(d.rescued)
+	}
 	if d.follower != nil {
-		return d.follower.row(op, rows)
+		return d.follower.row(op, rows, d.rescued[earlier:])
 	}
 	if d.visit != nil {
 		d.visit(op)

@@ -39,8 +39,8 @@ func newFollower(f decode.Format) *follower {
 }
 
 // row checks the record that became the last of rows. If the table cannot hold all of its fields,
-// the row is removed again.
-func (f *follower) row(op batch.Op, rows *batch.Builder) *rejection {
+// the row is removed again. So it is if a wider column would take one of its rescued values.
+func (f *follower) row(op batch.Op, rows *batch.Builder, rescued []decode.Rescued) *rejection {
 	if op == batch.Delete || op == batch.Truncate {
 		return nil
 	}
@@ -49,6 +49,9 @@ func (f *follower) row(op batch.Op, rows *batch.Builder) *rejection {
 		if next == nil && err == nil {
 			next, err = level.table.Next(level.format.Fields())
 		}
+	}
+	for i := 0; i < len(rescued) && next == nil; i++ {
+		next = f.widened(rescued[i].Column, rescued[i].Reason)
 	}
 	if next == nil && err == nil {
 		return nil
@@ -64,19 +67,30 @@ func (f *follower) row(op batch.Op, rows *batch.Builder) *rejection {
 // fixes the error.
 func (f *follower) rejected(err error) *rejection {
 	var bad *decode.BadRecord
-	if !errors.As(err, &bad) || bad.Reason != decode.OutOfRange && bad.Reason != decode.Inexact {
+	if !errors.As(err, &bad) {
+		return nil
+	}
+	if next := f.widened(bad.Column, bad.Reason); next != nil { // otherwise the record's own error is reported
+		return needing(next)
+	}
+	if bad.Reason == decode.Inexact {
+		bad.Want += "; evolve cannot add decimal places: change the column's type with nyala apply --rebuild, then replay"
+	}
+	return nil
+}
+
+// widened returns the schema in which a column takes the value that it has rejected, or nil.
+func (f *follower) widened(column string, reason decode.Reason) *schema.Schema {
+	if reason != decode.OutOfRange && reason != decode.Inexact {
 		return nil
 	}
 	// Other levels may list the fields of an earlier record, but only the column's own can widen it.
 	for _, level := range append([]*follower{f}, f.enclosing...) {
-		if next, _ := level.table.Wider(level.format.Fields(), bad.Column); next != nil { // otherwise the record's own error is reported
-			if i := next.Position(bad.Column); i >= 0 && next.Columns[i].EvolvedIn(next.Version) {
-				return needing(next)
+		if next, _ := level.table.Wider(level.format.Fields(), column); next != nil {
+			if i := next.Position(column); i >= 0 && next.Columns[i].EvolvedIn(next.Version) {
+				return next
 			}
 		}
-	}
-	if bad.Reason == decode.Inexact {
-		bad.Want += "; evolve cannot add decimal places: change the column's type with nyala apply --rebuild, then replay"
 	}
 	return nil
 }

@@ -70,6 +70,7 @@ type ConnectorStatus struct {
 	Counters Counters
 	Recent   Recent
 	Filled   Filled
+	Rescued  []Rescued // since the connector started
 	// Unresponsive is set if a survey is overdue, or a broker could not be reached since the last one.
 	// Records may have arrived meanwhile, so every lag is unknown.
 	Unresponsive bool
@@ -119,6 +120,7 @@ type Letter struct{ Stage, Reason string }
 type counters struct {
 	records, bytes, rows, seen, lostOffsets, late, skipped, rowless, restarts atomic.Int64
 	recentCounts                                                              recentCounts
+	rescued                                                                   rescuedCounts
 	emptyColumns                                                              emptyColumns
 	mu                                                                        struct {
 		sync.Mutex
@@ -152,7 +154,7 @@ func (c *Connector) Status() ConnectorStatus {
 	st := ConnectorStatus{
 		Name: c.options.Name, Group: c.options.Group, Table: c.options.Table,
 		State: Running, Counters: c.counters.snapshot(), Survey: *c.survey.Load(),
-		Recent: c.counters.recentCounts.snapshot(), Filled: c.counters.emptyColumns.snapshot(),
+		Recent: c.counters.recentCounts.snapshot(), Filled: c.counters.emptyColumns.snapshot(), Rescued: c.counters.rescued.snapshot(),
 	}
 	c.mu.Lock()
 	s := c.mu.session

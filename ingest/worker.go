@@ -309,6 +309,9 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *r
 			c.records = append(c.records, i)
 			c.addOp(op)
 		}
+		if len(w.converter.rescued) > 0 {
+			w.counters.rescued.add(w.converter.rescued)
+		}
 	case why == &truncation:
 		waits = w.truncate(c, r)
 	case why.await != nil, why == &outgrown:

@@ -129,10 +129,18 @@ func (c *completion) appendRow(rows *batch.Builder, row int) {
 	seen := !c.mem.deletions.has(c.own.first + uint32(row))
 	for i := range c.columns {
 		from, column := cell{&c.entry.Batch, row}, &c.columns[i]
+		var patches [][]byte
 		if seen {
-			from = c.find(row, i)
+			from, patches = c.find(row, i)
 		}
-		if k := from.rows.Find(i, column.ID); k != nil {
+		if k := from.rows.Find(i, column.ID); patches != nil {
+			stored := schema.Null
+			if k != nil && !k.IsPatch(from.row) {
+				stored = k.Value(from.row)
+			}
+			slices.Reverse(patches)
+			rows.Columns[i].AppendValue(batch.Patched(stored, patches))
+		} else if k != nil {
 			rows.Columns[i].AppendCell(k, from.row)
 		} else { // the column was added after the row was written
 			rows.Columns[i].AppendValue(*cmp.Or(column.Initial(), &schema.Null))
@@ -140,19 +148,22 @@ func (c *completion) appendRow(rows *batch.Builder, row int) {
 	}
 }
 
-// find follows a kept cell back to the row that has its value.
-func (c *completion) find(row, column int) cell {
+// find follows a kept cell back to the row that has its value, and returns the patches on the way.
+func (c *completion) find(row, column int) (_ cell, patches [][]byte) {
 	for c.keeps(row, column) {
+		if k := c.given[column]; k != nil && k.IsPatch(row) {
+			patches = append(patches, k.Value(row).Bytes)
+		}
 		r := &c.replaced[row]
 		if r.values.rows != nil {
-			return r.values
+			return r.values, patches
 		}
 		if r.inMem == 0 {
 			break
 		}
 		row = int(r.inMem - 1 - c.own.first)
 	}
-	return cell{&c.entry.Batch, row}
+	return cell{&c.entry.Batch, row}, patches
 }
 
 func (m *memRowSet) cell(row uint32) cell {

@@ -2,7 +2,10 @@ package api
 
 // JSON types for status, offsets, tables and errors.
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // Status is the health of a cluster as one node sees it: GET /api/v1/status, `nyala status --json`.
 type Status struct {
@@ -183,7 +186,28 @@ type Connector struct {
 	LagUnknown bool        `json:"lag_unknown,omitempty"`      // the lag is not known yet; both numbers are lower bounds, and never 0
 	Late       int64       `json:"late_records,omitempty"`     // skipped as older than retention, since the reading nodes started
 	Rowless    int64       `json:"rowless_elements,omitempty"` // enclosing elements of batches that had no rows, since then
+	Rescued    []Rescued   `json:"rescued,omitempty"`          // since the reading nodes started
 	Partitions []Partition `json:"partitions,omitempty"`
+}
+
+// Rescued counts the values that a connector has stored in its rescue column for one cause.
+type Rescued struct {
+	Column string `json:"column,omitempty"` // that they do not fit; empty for fields without a column
+	Reason string `json:"reason"`           // as for a dead letter
+	Values int64  `json:"values"`
+	Remedy string `json:"remedy"`           // the change that would make them fit
+	Recent bool   `json:"recent,omitempty"` // some were read in the last five minutes
+}
+
+// IsWarning reports whether the status has a warning for the values. Queries see a null in their column.
+func (r Rescued) IsWarning() bool { return r.Recent && r.Column != "" }
+
+// String describes the values and their remedy.
+func (r Rescued) String() string {
+	if r.Column == "" {
+		return fmt.Sprintf("rescued values without a column: %d; %s", r.Values, r.Remedy)
+	}
+	return fmt.Sprintf("rescued values that do not fit column %s: %d; %s", r.Column, r.Values, r.Remedy)
 }
 
 // Partition is one source of a connector.
@@ -237,6 +261,7 @@ type NodeConnector struct {
 	LagSeconds float64           `json:"lag_seconds,omitempty"`      // a lower bound, while no partition is known
 	Late       int64             `json:"late_records,omitempty"`     // see Connector
 	Rowless    int64             `json:"rowless_elements,omitempty"` // see Connector
+	Rescued    []Rescued         `json:"rescued,omitempty"`
 	Recent     Recent            `json:"recent,omitzero"`
 	Filled     Filled            `json:"filled,omitzero"`
 

@@ -183,6 +183,11 @@ func (p *page) connectors(connectors []api.Connector) {
 			reasons = append(reasons, fmt.Sprintf("%s: skipped %s whose inner array is empty or absent; "+
 				"to keep their fields, add a connector whose rows is the outer array", c.Name, plural(c.Rowless, "enclosing element")))
 		}
+		for _, r := range c.Rescued {
+			if !r.IsWarning() { // a warning is printed at the top
+				reasons = append(reasons, c.Name+": "+r.String())
+			}
+		}
 		if c.Late > 0 {
 			reasons = append(reasons, fmt.Sprintf("%s: %s records were skipped because they are older than the retention of %s",
 				c.Name, count(c.Late), c.Table))

@@ -28,6 +28,7 @@ tables:
   - {name: at, type: timestamp, nullable: true}
   - {name: note, type: string, nullable: true}
   - {name: other, type: string, nullable: true}
+  - {name: extra, type: json, nullable: true}
 connectors:
 - name: c
   topics: [t]
@@ -76,7 +77,7 @@ var effectFormats = map[string]struct {
 		func(r sampleRow) []string { return []string{r.protobuf()} },
 	},
 	"csv": {nil, func(r sampleRow) []string {
-		return []string{fmt.Sprintf(`1,%s,"%s",`, r.at, r.note), fmt.Sprintf(`1,%s,%s`, r.at, r.note), "more,id\nm,1"}
+		return []string{fmt.Sprintf(`1,%s,"%s",,`, r.at, r.note), fmt.Sprintf(`1,%s,%s`, r.at, r.note), "more,id\nm,1"}
 	}},
 	"raw": {
 		map[string]string{"fields": "{note: value}", "add": "{id: offset}"},
@@ -122,6 +123,7 @@ var effectSettings = map[string][]string{
 	"hash_secret":  {"hash_columns: [note] | hash_secret: 0123456789abcdef | fedcba9876543210"},
 	"cloudevents":  {"true"},
 	"rows":         {"more"},
+	"rescue":       {"extra"},
 
 	"csv.separator": {`";"`},
 	"csv.header":    {"true"},
@@ -138,7 +140,7 @@ var effectSettings = map[string][]string{
 // and where dead letters are written.
 var notOfRecords = []string{
 	"name", "topics", "topics_regex", "consumer_group", "table", "start_from",
-	"on_offset_out_of_range", "on_bad_record", "dead_letter_topic", "rescue",
+	"on_offset_out_of_range", "on_bad_record", "dead_letter_topic",
 	"format", "csv", // the rows and columns of this test
 }
 

@@ -33,6 +33,9 @@ func (r *Run) hashParts(b *batch.Batch) []uint64 {
 	return r.hash.hash(b, r.columns)
 }
 
+// anyValue is the hash of a patch. Its result depends on all earlier records, so it is not checked.
+const anyValue = 0
+
 // add adds the digest of a row of b, and one for each column of Options.Kept. For such a column, a
 // record that keeps it acts as an insert: its own value counts only if no row exists.
 func (r *Run) add(d digest, b *batch.Batch, row int) error {
@@ -40,7 +43,9 @@ func (r *Run) add(d digest, b *batch.Batch, row int) error {
 	for i := 0; i < len(r.o.Kept) && err == nil; i++ {
 		part := d
 		part.part, part.row = uint16(i+1), r.parts[i][row]
-		if d.op != batch.Delete && b.Columns[r.o.Kept[i]].IsKept(row) {
+		if k := &b.Columns[r.o.Kept[i]]; d.op != batch.Delete && k.IsPatch(row) {
+			part.row = anyValue
+		} else if d.op != batch.Delete && k.IsKept(row) {
 			part.op = batch.Insert
 		}
 		err = r.buckets.add(&part)

@@ -139,7 +139,7 @@ func (j *judgement) mayBeAbsent() bool {
 }
 
 func (j *judgement) mayBe(row uint64) bool {
-	writes := func(d digest) bool { return d.row == row && !isDelete(d) }
+	writes := func(d digest) bool { return (d.row == row || d.part > 0 && d.row == anyValue) && !isDelete(d) }
 	return slices.ContainsFunc(j.lasts, writes) || slices.ContainsFunc(j.firsts, writes)
 }
 

@@ -21,6 +21,8 @@ const (
 	EachElement = "[]"
 	// ElementsMax bounds a batch, because its rows for one tablet must share a log entry.
 	ElementsMax = 100_000
+	// rescuedBytesMax bounds the time for a batch. Rows that a filter removes count towards no other limit.
+	rescuedBytesMax = 256 << 20
 )
 
 // Splitter is a Format that can read batches.
@@ -60,6 +62,7 @@ type Batches struct {
 	reason  Reason // why none of its elements can be read
 	fault   Fault  // for reason; while splitting, for the first element that lacks its array
 	rowless int    // enclosing elements that have no elements inside
+	rescued int    // bytes of rescued values that were copied into rows
 }
 
 // NewBatches creates the format for options with Rows. newFormat creates the format of one row.
@@ -175,8 +178,12 @@ func (b *Batches) Value(value []byte) (op batch.Op, reason Reason) {
 	if reason != "" {
 		return 0, reason
 	}
+	if b.rescued > rescuedBytesMax {
+		row.Fault.Got = fmt.Sprintf("rescued values around the rows that repeat to more than %d bytes", rescuedBytesMax)
+		return 0, row.Stop(TooLarge, -1, 0, "smaller batches, or those fields in drop_fields")
+	}
 	for n := range b.Arrays {
-		b.levels[n].fill(row)
+		b.rescued += b.levels[n].fill(row)
 	}
 	return op, ""
 }
@@ -234,7 +241,7 @@ func (b *Batches) Rowless() int { return b.rowless }
 
 // Release ends the current record, which would otherwise pin its entire fetch.
 func (b *Batches) Release() {
-	b.opened, b.fault, b.rowless, b.AsRow().deferred = false, Fault{}, 0, nil
+	b.opened, b.fault, b.rowless, b.rescued, b.AsRow().deferred = false, Fault{}, 0, 0, nil
 	for n := range b.levels {
 		b.levels[n].release()
 	}

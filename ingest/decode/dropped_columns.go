@@ -8,21 +8,26 @@ import (
 	"strings"
 )
 
-// IgnoreDroppedColumns sets Ignored to the fields of dropped columns, so that they cause neither
-// dead letters nor new columns. It omits those that another column reads, also in part.
+// IgnoreDroppedColumns sets Ignored to the fields of dropped columns, so that they cause no dead
+// letters, new columns or rescued values. It omits those that another column reads, also in part.
 func (o *Options) IgnoreDroppedColumns() {
-	if !o.Evolve && !o.RefuseUnknownFields || o.Format == "raw" {
+	if !o.Evolve && !o.RefuseUnknownFields && o.Rescue == "" || o.Format == "raw" {
 		return
 	}
+	for _, path := range o.droppedFields() {
+		if !o.Reads(splitPath(path)) {
+			o.Ignored = append(slices.Clip(o.Ignored), path)
+		}
+	}
+}
+
+// droppedFields returns the paths of the dropped columns.
+func (o *Options) droppedFields() []string {
 	paths := slices.Clone(o.DroppedColumns)
 	for _, d := range o.Schema.Dropped {
 		paths = append(paths, cmp.Or(d.Field, d.Name))
 	}
-	for _, path := range paths {
-		if o.Schema.Position(path) < 0 && !o.Reads(splitPath(path)) {
-			o.Ignored = append(slices.Clip(o.Ignored), path)
-		}
-	}
+	return slices.DeleteFunc(paths, func(path string) bool { return o.Schema.Position(path) >= 0 })
 }
 
 // Reads reports whether a column reads a field, a part of it, or an object that contains it. It

@@ -15,6 +15,8 @@ type Drops [][]string
 func (d Drops) Below(name string, aliases []string) (within Drops, dropped bool) {
 	for _, path := range d {
 		switch {
+		case len(path) == 0: // the object itself is dropped
+			return nil, true
 		case path[0] != name && !slices.Contains(aliases, path[0]):
 		case len(path) == 1:
 			return nil, true

@@ -31,6 +31,7 @@ type Enclosing struct {
 	// Their author did not expect columns such as Canal's old, which has a copy of dropped and hashed
 	// fields, and would be repeated in each row.
 	Scalars bool
+	hidden  Drops // the dropped and hashed fields of the rows, for the same reason
 }
 
 func newLevels(arrays [][]string) []level {
@@ -68,8 +69,10 @@ func (b *Batches) addFormat(n int, o Options, newFormat func(Options) (Format, e
 	l := &b.levels[n]
 	part := o.Part(l.paths)
 	part.Drop = b.pathsAt(n, o.Drop)
-	if o.Evolve && o.Since(FourthRules) && o.Rows != WholeValue {
-		part.Evolve, part.Enclosing = true, Enclosing{l.prefix, b.Arrays[n], len(b.Arrays) == 1 && o.Rescue == ""}
+	if (o.Evolve && o.Since(FourthRules) || o.Rescue != "" && !o.Probe) && o.Rows != WholeValue {
+		part.Evolve, part.Rescue = o.Evolve, o.Rescue
+		hidden := o.hiddenFields()
+		part.Enclosing = Enclosing{l.prefix, b.Arrays[n], len(b.Arrays) == 1 && (o.Rescue == "" || hidden != nil), hidden}
 		part.Ignored = append(b.pathsAt(n, o.Ignored), JoinPath(b.Arrays[n]))
 	} else if l.columns == nil {
 		return nil
@@ -104,11 +107,15 @@ func (b *Batches) enter(n, element int, value []byte) (reason Reason) {
 		l.shared.Reset()
 		own.Columns, own.Record, own.Filled, own.Expanded, own.nulls = l.shared.Columns, row.Record, 0, 0, own.nulls[:0]
 		own.ClearFault()
+		own.ResetRescue()
 		if l.current = element; n == 0 {
 			_, l.reason = l.format.Value(value)
 		} else {
 			_, l.reason = l.format.(Splitter).Element(&l.elements[element])
 			own.Fault.At += l.elements[element].At
+		}
+		if own.rescue != nil && l.reason == "" {
+			l.reason = own.checkMisfits()
 		}
 		own.Columns, own.Record = nil, nil
 	}
@@ -118,8 +125,11 @@ func (b *Batches) enter(n, element int, value []byte) (reason Reason) {
 	return reason
 }
 
-// fill copies the level's columns into a row.
-func (l *level) fill(row *Row) {
+// fill copies the level's columns into a row, and its rescued values, whose size it returns.
+func (l *level) fill(row *Row) (rescued int) {
+	if l.format != nil && l.format.AsRow().rescue != nil {
+		rescued = row.rescue.adopt(l.format.AsRow().rescue)
+	}
 	for _, column := range l.columns {
 		if slices.Contains(row.deferred, column) {
 			row.Columns[column].AppendValue(placeholder)
@@ -131,6 +141,7 @@ func (l *level) fill(row *Row) {
 			row.Null(column)
 		}
 	}
+	return rescued
 }
 
 func (l *level) release() {

@@ -16,6 +16,8 @@ type Event struct {
 	Origin []int
 	// Infinities enables the forms in infinity.go. The format sets it once.
 	Infinities bool
+	// Skips reports whether a field of the row is never rescued. The format sets it once; it may be nil.
+	Skips func(name, value []byte) bool
 	// Former tells Decode to read an update as the delete of its row's former key. The caller sets
 	// it for a record that has set Moved.
 	Former bool

@@ -61,6 +61,8 @@ type Row struct {
 
 	deferred []int // columns that get a placeholder; written by Batches.Defer, reset by Release
 
+	rescue *rescuer // nil: nothing is rescued
+
 	nulls   []int    // columns whose explicit null differs from an absent field; Decode resets it
 	written [64]byte // buffer for the text of a typed value
 }
@@ -106,6 +108,9 @@ func (row *Row) Init(o Options) error {
 	if row.times, err = compileTimes(o); err != nil {
 		errs = append(errs, err)
 	}
+	if row.rescue, err = newRescuer(&o); err != nil {
+		errs = append(errs, err)
+	}
 	slices.SortFunc(errs, func(a, b error) int { return cmp.Compare(a.Error(), b.Error()) })
 	return errors.Join(errs...)
 }
@@ -118,7 +123,9 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 	row.Columns, row.Above, row.Filled = rows.Columns, rows.Rows(), 0
 	row.Record, row.Expanded, row.nulls = r, 0, row.nulls[:0]
 	row.Event.Moved, row.Event.Truncated = false, row.Event.Truncated[:0]
-	row.ClearFault()
+	if row.ClearFault(); row.rescue != nil {
+		row.ResetRescue()
+	}
 	op, text := row.Options.Op, r.Value
 	var reason Reason
 	switch {
@@ -134,6 +141,9 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 	default:
 		row.Fault.Got = "a record without a value"
 		reason = NoValue
+	}
+	if row.rescue != nil && reason == "" {
+		reason = row.fillRescue(op)
 	}
 	if op == batch.Truncate {
 		if reason == "" {
@@ -201,7 +211,11 @@ func (row *Row) ClearFault() { row.Fault = Fault{Column: -1} }
 func (row *Row) ClearColumns(columns []int) {
 	for _, c := range columns {
 		row.forgetNull(c)
-		if k := &row.Columns[c]; k.Rows() > row.Above {
+		k := &row.Columns[c]
+		if row.rescue != nil {
+			row.rescue.forget(c, k.Rows() > row.Above)
+		}
+		if k.Rows() > row.Above {
 			k.Truncate(row.Above)
 			row.Filled--
 		}
@@ -235,8 +249,9 @@ func (row *Row) KeyBy(f Format, key []byte) Reason {
 func (row *Row) ValueBy(f Format, text []byte) Reason {
 	other := f.AsRow()
 	other.Columns, other.Above, other.Filled, other.Fault, other.nulls = row.Columns, row.Above, row.Filled, row.Fault, row.nulls
+	other.rescue, other.Record = row.rescue, row.Record
 	_, reason := f.Value(text)
-	row.Filled, row.Fault, row.nulls, other.Columns = other.Filled, other.Fault, other.nulls, nil
+	row.Filled, row.Fault, row.nulls, other.Columns, other.Record = other.Filled, other.Fault, other.nulls, nil, nil
 	if reason != "" {
 		row.Fault.Got = cmp.Or(row.Fault.Got, f.Describe(text, row.Fault.At)) + " in the JSON of a string"
 		row.Fault.hint = cmp.Or(row.Fault.hint, other.Wants[reason])

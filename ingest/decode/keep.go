@@ -12,6 +12,11 @@ import (
 // Keep marks a column as keeping the value of the table's existing row. If there is no such row, it
 // gets its default, or null, or its type's zero value. The column must not be in the primary key.
 func (row *Row) Keep(column int) {
+	if r := row.rescue; r != nil { // the column's last value may have been rescued
+		if r.patches = true; column == r.column {
+			return
+		}
+	}
 	row.ClearColumns([]int{column})
 	k, c := &row.Columns[column], &row.Options.Schema.Columns[column]
 	switch {

@@ -33,6 +33,9 @@ type Options struct {
 	Changes bool
 	// Rescue is the json column for the values that no other column takes. Empty: there is none.
 	Rescue string
+	// Package transform sets the columns that it hashes or tests. Their values are never rescued.
+	Hashed []string
+	Tested []int
 
 	CSV    CSV
 	Drop   []string     // paths of fields that are neither stored nor unknown
@@ -112,7 +115,7 @@ func (o *Options) Path(column int) []string {
 // Part returns the options for a format that fills only some columns, from these paths, and ignores
 // all other fields.
 func (o Options) Part(paths map[int][]string) Options {
-	o.Enclosing = Enclosing{}
+	o.Enclosing, o.Rescue = Enclosing{}, ""
 	o.Paths, o.Rows, o.Drop, o.Ignored, o.Changes, o.Evolve, o.RefuseUnknownFields = paths, "", nil, nil, false, false, false
 	return o
 }
@@ -180,4 +183,9 @@ func (t *PathTree) Add(path []string, column int) {
 		t = t.Inside[name]
 	}
 	t.Columns, t.All = append(t.Columns, column), append(t.All, column)
+}
+
+// Below returns the columns of the fields in Inside.
+func (t *PathTree) Below() []int {
+	return slices.DeleteFunc(slices.Clone(t.All), func(column int) bool { return slices.Contains(t.Columns, column) })
 }

@@ -55,7 +55,7 @@ func (t *Table) Next(fields []decode.Field) (*schema.Schema, error) {
 // small integer or a decimal, because few formats can declare that a field is small.
 func (t *Table) Wider(fields []decode.Field, column string) (*schema.Schema, error) {
 	c := change{old: t.options.Schema, aliases: t.options.Edition2(), dropped: t.options.DroppedColumns, level: t.options.Enclosing}
-	if t.options.Corrected() {
+	if c.rescues = t.options.Rescue != ""; t.options.Corrected() {
 		c.overflown = column
 	}
 	if err := c.compare(fields, []*decode.PathTree{&t.root}, nil, t.options.DroppedPaths(), false); err != nil || !c.changed {
@@ -70,6 +70,7 @@ type change struct {
 	next    *schema.Schema // nil until something may change
 	changed bool
 	aliases bool // edition 2: a field also matches by its aliases
+	rescues bool // a field that cannot get a column is rescued, so that is not an error
 	names   Names
 	last    schema.ColumnID
 	added   int // columns that records have added, in any version
@@ -100,7 +101,9 @@ func (c *change) compare(fields []decode.Field, in []*decode.PathTree, path []st
 		if entered {
 			err = c.compare(f.Fields, nodes, append(path, f.Name), within, whole)
 		} else if !whole && f.Type.Valid() {
-			err = c.add(append(path, f.Name), f.ColumnType(c.aliases))
+			if err = c.add(append(path, f.Name), f.ColumnType(c.aliases)); c.rescues {
+				err = nil
+			}
 		}
 		if err != nil {
 			return err
@@ -167,7 +170,7 @@ func (c *change) add(names []string, t schema.Type) error {
 	}
 	if c.added++; c.added > ColumnsMax {
 		return fmt.Errorf("got more new fields than the %d columns that records may add to a table: "+
-			"add their columns to the configuration, or set on_unknown_field to ignore", ColumnsMax)
+			"add their columns to the configuration, or set rescue", ColumnsMax)
 	}
 	c.last, c.changed = c.last+1, true
 	c.next.Columns = append(c.next.Columns, schema.Column{

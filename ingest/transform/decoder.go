@@ -42,7 +42,13 @@ type Decoder struct {
 func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.Format, error)) (d *Decoder, err error) {
 	d = &Decoder{}
 	o.Unread = droppedColumns(&o)
-	o.CloudEvents = t.CloudEvents
+	o.CloudEvents, o.Hashed = t.CloudEvents, t.Hash
+	if t.Where != "" {
+		if d.filter, err = newFilter(t.Where, o, newFormat); err != nil {
+			return nil, err
+		}
+		o.Tested = d.filter.columns
+	}
 	if d.Format, err = newFormat(o); err != nil {
 		return nil, err
 	}
@@ -50,10 +56,7 @@ func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.For
 		d.events = cloudevents.New(&o)
 	}
 	d.cutter = newCutter(&o)
-	if t.Where != "" {
-		if d.filter, err = newFilter(t.Where, o, newFormat); err != nil {
-			return nil, err
-		}
+	if d.filter != nil {
 		if d.gate, err = newGate(d.filter, d.Format.AsRow().Event.Origin, o, newFormat); err != nil {
 			return nil, err
 		}

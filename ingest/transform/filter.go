@@ -32,6 +32,9 @@ func newFilter(text string, o decode.Options, newFormat func(decode.Options) (de
 	f := &filter{condition: condition, table: o.Schema, values: make([]schema.Value, len(o.Schema.Columns)), byKey: true}
 	for _, id := range condition.Columns() {
 		column := f.table.PositionOf(id)
+		if f.table.Columns[column].Name == o.Rescue {
+			return nil, fmt.Errorf("where: column %s has the rescued values, which a condition cannot test", o.Rescue)
+		}
 		f.columns, f.byKey = append(f.columns, column), f.byKey && slices.Contains(f.table.Key, column)
 	}
 	f.deletes = o.Changes && !f.byKey

@@ -47,6 +47,7 @@ func newGate(f *filter, origin []int, o decode.Options, newFormat func(decode.Op
 		return nil, nil
 	}
 	o.Schema, o.Fields, o.Add, o.Times, o.Unread, o.RefuseUnknownFields, o.Evolve = narrow, fields, add, nil, nil, false, false
+	o.Rescue = ""
 	g.rows = batch.NewBuilder(narrow.Columns, 1)
 	g.probe, err = newFormat(o)
 	return g, err

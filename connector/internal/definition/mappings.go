@@ -83,7 +83,7 @@ func (m *mapping) checkDropped() {
 	m.next.IgnoreDroppedColumns()
 	for _, name := range dropped {
 		p := m.has.Position(name)
-		if p < 0 || !m.next.Evolve && !m.next.RefuseUnknownFields {
+		if p < 0 || !m.next.Evolve && !m.next.RefuseUnknownFields && m.next.Rescue == "" {
 			continue
 		}
 		if path := m.now.Path(p); path != nil && m.now.Fields[name] != "" && !m.next.Dropped(path) && !m.next.Reads(path) {

@@ -69,6 +69,10 @@ func (n *Local) describeConnector(name string, s ingest.ConnectorStatus) api.Nod
 		feed.Silent = fmt.Sprintf("Kafka has not responded for %s: %s",
 			s.Silence.Round(time.Second), cmp.Or(s.Survey.Failed, s.Reason, "no connection"))
 	}
+	for _, r := range s.Rescued {
+		feed.Rescued = append(feed.Rescued, api.Rescued{Column: r.Column, Reason: string(r.Reason), Values: r.Values, Remedy: r.Remedy,
+			Recent: now.Sub(r.Last) < ingest.RecentSpan})
+	}
 	feed.Recent = api.Recent{Records: s.Recent.Records, Refused: s.Recent.Refused}
 	for _, r := range s.Recent.Refusals {
 		feed.Recent.Refusals = append(feed.Recent.Refusals, api.Refusal{Stage: r.Stage, Reason: r.Reason, Records: r.Records,
@@ -104,6 +108,9 @@ func (s *clusterStatus) mergeConnectors() {
 				m.add(node, local)
 			}
 		}
+		m.filled.Empty = slices.DeleteFunc(m.filled.Empty, func(column string) bool {
+			return column == c.Rescue || slices.ContainsFunc(m.Rescued, func(r api.Rescued) bool { return r.Column == column })
+		})
 		m.addUnread(s.checkpointed(c.Name))
 		s.mergePause(&m)
 		m.sum()
@@ -165,6 +172,13 @@ func (m *mergedConnector) add(node string, f api.NodeConnector) {
 	m.least = max(m.least, f.LagSeconds)
 	m.Late += f.Late
 	m.Rowless += f.Rowless
+	for _, r := range f.Rescued {
+		if i := slices.IndexFunc(m.Rescued, func(k api.Rescued) bool { return k.Column == r.Column && k.Reason == r.Reason }); i < 0 {
+			m.Rescued = append(m.Rescued, r)
+		} else {
+			m.Rescued[i].Values, m.Rescued[i].Recent = m.Rescued[i].Values+r.Values, m.Rescued[i].Recent || r.Recent
+		}
+	}
 	m.recent.Records += f.Recent.Records
 	m.recent.Refused += f.Recent.Refused
 	for _, r := range f.Recent.Refusals {

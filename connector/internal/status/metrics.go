@@ -15,6 +15,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/ingest"
+	"nyala/ingest/decode"
 	"nyala/internal/wait"
 	"nyala/raftlog"
 	"nyala/store"
@@ -114,6 +115,7 @@ var (
 		"connector", "table")
 	descRowless     = describe("rowless_elements_total", "Enclosing elements of batches that had no rows.", "connector", "table")
 	descLate        = describe("late_records_total", "Records skipped because retention has dropped their range.", "connector", "table")
+	descRescued     = describe("rescued_values_total", "Values stored in a rescue column.", "connector", "column", "reason")
 	descIgnored     = describe("ignored_writes_total", "Writes ignored because their key has a higher version.", "table")
 	descGaps        = describe("gap_records_total", "Offsets that were deleted before they were read.", "connector")
 	descLeaders     = describe("raft_leaders", "Groups that this node leads.")
@@ -216,6 +218,12 @@ func (c *collector) collectConnectors(ch chan<- prometheus.Metric, gauge func(*p
 		count(descSkipped, s.Counters.Skipped, name, wanted.Table)
 		count(descRowless, s.Counters.Rowless, name, wanted.Table)
 		count(descLate, s.Counters.Late, name, wanted.Table)
+		if wanted.Rescue != "" && (len(s.Rescued) == 0 || s.Rescued[0].Column != "") {
+			count(descRescued, 0, name, "", string(decode.UnknownField))
+		}
+		for _, r := range s.Rescued {
+			count(descRescued, r.Values, name, r.Column, string(r.Reason))
+		}
 		letters := s.Counters.DeadLetters
 		for _, letter := range ingest.Letters() { // export zeros too, or Prometheus would miss the first increase
 			if _, some := letters[letter]; !some {

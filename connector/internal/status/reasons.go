@@ -144,6 +144,11 @@ func (m *mergedConnector) hints() (list []string) {
 	if m.recent.Refused > 0 && !m.rejectsMany() {
 		list = append(list, m.rejected())
 	}
+	for _, r := range m.Rescued {
+		if r.IsWarning() {
+			list = append(list, r.String())
+		}
+	}
 	if f := &m.filled; f.Rows >= filledRows && len(f.Empty) > 0 {
 		noun, path := "column ", "its path"
 		if len(f.Empty) > 1 {

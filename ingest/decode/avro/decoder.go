@@ -29,6 +29,7 @@ type Decoder struct {
 	fields   []decode.Field // the fields of the last decoded value
 	given    [2]*Type       // by decode.Part: the last compiled schema, which is that of the settings if they have one
 	cutter   decode.Cutter
+	rowText  []byte // the current row as JSON, for Options.Rescue
 }
 
 // valuePlan is a compiled value schema.
@@ -129,7 +130,10 @@ func (d *Decoder) readRow(p *valuePlan, s []byte, at int) (batch.Op, decode.Reas
 			if r.deletion != nil && d.saysDeleted(r, s, at) {
 				return batch.Delete, d.readAll(r.deletion, s, at)
 			}
-			return d.Options.Op, d.readAll(r.row, s, at)
+			if reason = d.readAll(r.row, s, at); reason == "" && d.Rescuing() {
+				reason = d.RescueRow(r.row, s, at)
+			}
+			return d.Options.Op, reason
 		}
 	}
 	d.Fault.Got = "an Avro " + kinds[t.Kind].name

@@ -17,7 +17,7 @@ type Plan struct {
 	t                *Type
 	parts            []*Plan          // for the fields of a record that paths lead into, or a union's branches
 	byKey            map[string]*Plan // for the values of a map that paths lead into
-	*decode.PathTree                  // nil for skipValue and rejectField
+	*decode.PathTree                  // may be nil for skipValue, skipUnmapped and rejectField
 	strict           bool             // for a map: keys that are not in byKey are rejected
 	name             string           // for rejectField: the field's name
 	inText           json.InText      // for a string that paths lead into
@@ -34,6 +34,7 @@ type step uint8
 const (
 	anyValue step = iota
 	skipValue
+	skipUnmapped
 	takeNull
 	rejectField
 	chooseBranch
@@ -73,6 +74,9 @@ func (d *Decoder) bindPaths(t *Type, strict bool, drops decode.Drops, pathOf fun
 	root := &decode.PathTree{}
 	for column := range d.Options.Schema.Columns {
 		root.Add(pathOf(column), column)
+	}
+	if root.All == nil && d.Options.Rescue != "" {
+		return &Plan{step: skipUnmapped, t: t, PathTree: root}
 	}
 	b := binder{d, strict, map[binding]*Plan{}, map[[2]*decode.PathTree]*decode.PathTree{}}
 	return b.bind(t, root, position{drops: drops})
@@ -127,6 +131,8 @@ func (b *binder) bind(t *Type, to *decode.PathTree, at position) *Plan {
 			part, known := b.bindMember(f.Type, to, at, f.Name, b.d.aliasesOf(&f))
 			if b.strict && !known && b.d.isUnknown(to, f.Name) {
 				part = &Plan{step: rejectField, name: f.Name}
+			} else if !known && b.d.Options.Rescue != "" && b.d.isUnknown(to, f.Name) {
+				part = &Plan{step: skipUnmapped, t: f.Type}
 			}
 			p.parts = append(p.parts, part)
 		}

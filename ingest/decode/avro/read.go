@@ -17,6 +17,9 @@ import (
 // the position after the value.
 func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reason) {
 	switch p.step {
+	case skipUnmapped:
+		d.Unmapped()
+		fallthrough
 	case skipValue:
 		return d.skip(p.t, s, at, 1)
 	case takeNull:
@@ -34,6 +37,9 @@ func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reaso
 	}
 	for _, column := range p.Columns {
 		if next, reason = d.cell(p, s, at, column); reason != "" {
+			next, reason = d.misfit(reason, p, s, at, column)
+		}
+		if reason != "" {
 			return 0, reason
 		}
 	}
@@ -48,11 +54,14 @@ func (d *Decoder) Read(p *Plan, s []byte, at int) (next int, reason decode.Reaso
 		if text, next := ReadBytes(s, at); d.withholdsMap(p, text) {
 			return next, ""
 		} else if json.IsObject(text) {
-			return next, p.inText.Read(&d.Row, p.PathTree, text)
+			if reason = p.inText.Read(&d.Row, p.PathTree, text); reason != "" {
+				return d.misfit(reason, p, s, at, p.Below()...)
+			}
+			return next, ""
 		}
 	}
 	d.Fault.Got = "an Avro " + kinds[p.t.Kind].name
-	return 0, d.Stop(decode.BadType, p.All[0], at, "a record or a map on the path to it")
+	return d.misfit(d.Stop(decode.BadType, p.All[0], at, "a record or a map on the path to it"), p, s, at, p.Below()...)
 }
 
 const wantKnownFields = "only fields that a column takes"
@@ -119,6 +128,7 @@ func (d *Decoder) readMap(p *Plan, s []byte, at int) (next int, reason decode.Re
 			d.Fault.Got = fmt.Sprintf("an unknown key of %d bytes in a map", len(key))
 			return 0, d.Stop(decode.UnknownField, -1, at, wantKnownFields)
 		}
+		d.Unmapped()
 		return d.skip(p.t.items, s, at, 1)
 	})
 }

@@ -22,13 +22,23 @@ type textWriter struct {
 	s     []byte // the record
 	out   []byte
 	limit int // maximum len(out)
+
+	// For a complete row, whose paths must be those of the settings.
+	unlabelled bool
+	paths      *decode.PathTree // of the current value, if columns read it
+}
+
+// newWriter returns a writer that appends to out.
+func (d *Decoder) newWriter(s, out []byte) textWriter {
+	return textWriter{d: d, s: s, out: out, limit: len(out) + textGrowth*(len(d.Record.Key)+len(d.Record.Value)) + textExtra}
 }
 
 // jsonCell appends a record, an array or a map to a json column.
 func (d *Decoder) jsonCell(p *Plan, s []byte, at, column int) (next int, reason decode.Reason) {
 	k := &d.Columns[column]
 	start := len(k.Scratch())
-	w := textWriter{d, s, k.Scratch(), start + textGrowth*(len(d.Record.Key)+len(d.Record.Value)) + textExtra - d.Expanded}
+	w := d.newWriter(s, k.Scratch())
+	w.limit -= d.Expanded
 	if next, reason = w.labelled(p.label, p.t, at, 1, p.drops); reason != "" {
 		d.Fault.Column = column
 		return 0, reason
@@ -43,7 +53,7 @@ func (d *Decoder) jsonCell(p *Plan, s []byte, at, column int) (next int, reason 
 
 // labelled writes a value within an object that names its branch, if it has a label.
 func (w *textWriter) labelled(label []byte, t *Type, at, depth int, drops decode.Drops) (next int, reason decode.Reason) {
-	if label == nil {
+	if label == nil || w.unlabelled {
 		return w.value(t, at, depth, drops)
 	}
 	w.out = append(append(w.out, '{'), label...)
@@ -79,7 +89,7 @@ func (w *textWriter) value(t *Type, at, depth int, drops decode.Drops) (next int
 
 func (w *textWriter) record(t *Type, at, depth int, drops decode.Drops) (next int, reason decode.Reason) {
 	w.out = append(w.out, '{')
-	first := len(w.out)
+	first, in := len(w.out), w.paths
 	for i := 0; i < len(t.Fields) && reason == ""; i++ {
 		f := &t.Fields[i]
 		within, dropped := drops.Below(f.Name, f.aliases)
@@ -90,7 +100,7 @@ func (w *textWriter) record(t *Type, at, depth int, drops decode.Drops) (next in
 		if len(w.out) > first {
 			w.out = append(w.out, ',')
 		}
-		w.out = append(w.out, f.label...)
+		w.out = append(w.out, w.enter(f, in)...)
 		at, reason = w.value(f.Type, at, depth+1, within)
 	}
 	w.out = append(w.out, '}')
@@ -103,8 +113,11 @@ func (w *textWriter) items(t *Type, at, depth int, drops decode.Drops) (next int
 		brackets = "{}"
 	}
 	w.out = append(w.out, brackets[0])
-	first := len(w.out)
+	first, in := len(w.out), w.paths
 	next, reason = w.d.eachItem(t, w.s, at, func(key []byte, at int) (int, decode.Reason) {
+		if w.paths = nil; in != nil && t.Kind == Map {
+			w.paths = in.Inside[string(key)]
+		}
 		within, dropped := drops, false
 		if t.Kind == Map && drops != nil {
 			within, dropped = drops.Below(string(key), nil)

@@ -150,15 +150,25 @@ func (d *Decoder) findRow(data []byte) (*layout, csvline.Line, decode.Reason) {
 
 // fill assigns the values of the record's last line to their columns.
 func (d *Decoder) fill(l *layout, row csvline.Line) (reason decode.Reason) {
+	start := row
 	for row.Next() {
 		if reason != "" || row.Values > len(l.columns) {
 			continue
 		}
+		if l.columns[row.Values-1] == nil && !l.dropped[row.Values-1] {
+			d.Unmapped()
+		}
 		for _, column := range l.columns[row.Values-1] {
-			if reason = d.Took(column, row.At, d.cell(column, &row.Cell)); reason != "" {
+			if reason = d.Took(column, row.At, d.cell(column, &row.Cell)); reason == "" {
+				continue
+			} else if !d.Misfit(reason, column) {
 				break
 			}
+			reason = ""
 		}
+	}
+	if reason == "" && l != d.key && d.Rescuing() {
+		reason = d.rescue(l, start)
 	}
 	if cap(d.scratch) > scratchMax {
 		d.scratch = nil

@@ -21,6 +21,7 @@ const namesMax = 4096
 type layout struct {
 	names   []string
 	columns [][]int        // by value: the columns that take it
+	dropped []bool         // by value: it is not stored
 	least   int            // minimum number of values in a line
 	known   bool           // at least one name matches a column
 	unknown []decode.Field // values that map to no column
@@ -34,7 +35,7 @@ func nameOf(o decode.Options, column int) string {
 
 // newLayout maps names to columns. Case matters only between names that differ in nothing else.
 func newLayout(o *decode.Options, names []string) *layout {
-	l := &layout{names: names, columns: make([][]int, len(names)), least: len(names)}
+	l := &layout{names: names, columns: make([][]int, len(names)), dropped: make([]bool, len(names)), least: len(names)}
 	for column := range o.Schema.Columns {
 		name := nameOf(*o, column)
 		at := slices.Index(names, name)
@@ -51,7 +52,7 @@ func newLayout(o *decode.Options, names []string) *layout {
 	for at, name := range names {
 		same := func(path string) bool { return strings.EqualFold(path, name) }
 		if o.Dropped([]string{name}) || slices.ContainsFunc(o.Drop, same) || slices.ContainsFunc(o.Ignored, same) {
-			l.columns[at] = nil
+			l.columns[at], l.dropped[at] = nil, true
 		} else if l.columns[at] == nil && name != "" {
 			l.unknown = append(l.unknown, decode.Field{Name: name, Type: schema.Type{Kind: schema.String}, Optional: true})
 		}

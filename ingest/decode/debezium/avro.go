@@ -58,7 +58,7 @@ func NewAvro(o decode.Options) (*Avro, error) {
 	}
 	d := &Avro{Row: plain.AsRow(), plain: plain}
 	d.events = newEvents(d.Row, d)
-	plain.Withheld, plain.Ignored = d.events.withhold, isAdded
+	plain.Withheld, plain.Ignored, d.Event.Skips = d.events.withhold, isAdded, d.events.skips
 	if d.plans, err = decode.NewPlans(d.Row, decode.OfValue, decode.Avro, d.compile); err != nil {
 		return nil, err
 	}
@@ -232,10 +232,12 @@ func (d *Avro) readRow(value []byte, deletion bool) (found bool, reason decode.R
 	if !found {
 		return false, ""
 	}
-	if !deletion || d.events.history {
-		d.listed = d.plan.fields
+	if _, reason = d.plain.Read(side.row, value, row.at); deletion && !d.events.history {
+		return true, reason
 	}
-	_, reason = d.plain.Read(side.row, value, row.at)
+	if d.listed = d.plan.fields; reason == "" && d.Rescuing() {
+		reason = d.plain.RescueRow(side.row, value, row.at)
+	}
 	return true, reason
 }
 

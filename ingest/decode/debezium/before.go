@@ -22,6 +22,7 @@ func (e *events) noteFormerKey(value []byte) {
 	}
 	e.row.ClearColumns(e.ofDeletion)
 	e.row.ClearFault()
+	e.row.ResetRescue()
 	e.withheld = e.withheld[:0]
 }
 

@@ -161,7 +161,7 @@ func (e *events) withhold(column int, value []byte) bool {
 	if !isUnavailable(value) && !(e.row.Options.Corrected() && isOtherUnavailable(value)) {
 		return false
 	}
-	if !slices.Contains(e.withheld, column) {
+	if e.row.Unmapped(); !slices.Contains(e.withheld, column) {
 		e.withheld = append(e.withheld, column)
 	}
 	return true

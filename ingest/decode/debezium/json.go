@@ -61,6 +61,7 @@ func NewJSON(o decode.Options) (*JSON, error) {
 	}
 	d := &JSON{Row: plain.AsRow(), plain: plain, inRow: make([]bool, len(o.Schema.Columns))}
 	d.events = newEvents(d.Row, d)
+	d.Event.Skips = d.events.skips
 	for column := range o.Schema.Columns {
 		d.all.add(&d.Options, column)
 		_, ok := eventTime(&d.Options, column)
@@ -225,10 +226,12 @@ func (d *JSON) readRow(value []byte, deletion bool) (found bool, reason decode.R
 	if deletion && !d.events.history {
 		return true, d.object(value, at, t, &d.keyOnly.row, someOfRow)
 	}
-	reason = d.object(value, at, t, &d.all.row, allOfRow)
+	if reason = d.object(value, at, t, &d.all.row, allOfRow); reason == "" && d.Rescuing() {
+		reason = d.rescue(value, at, t)
+	}
 	if d.Options.Evolve && t != nil {
 		d.listed = t.rowFields()
-	} else if d.Options.Evolve && (d.unknown || reason != "") {
+	} else if d.Options.Evolve && (d.unknown || reason != "" || d.Rescuing()) {
 		d.listed = withoutAdded(d.plain.FieldsAt(value, at))
 		names := aliases{upper: d.upper, object: enter(value, at)}
 		for i := range d.listed {

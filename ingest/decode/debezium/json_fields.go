@@ -43,6 +43,7 @@ func (d *JSON) object(text []byte, at int, t *connectType, wanted *decode.PathTr
 			reason = d.field(&c, t.member(c.name), field, how)
 		} else if alias == "" && how == allOfRow && !bytes.HasPrefix(c.name, []byte(flatPrefix)) {
 			d.unknown = true
+			d.Unmapped()
 			if d.Options.RefuseUnknownFields && !d.Options.Dropped(append(wanted.Path, string(c.name))) {
 				d.Fault.Got = fmt.Sprintf("an unknown field with a name of %d bytes", len(c.name))
 				reason = d.Stop(decode.UnknownField, -1, c.at, "only fields that a column takes")
@@ -66,7 +67,7 @@ func (d *JSON) field(c *cursor, t *connectType, wanted *decode.PathTree, how rea
 		if how == ofEnvelope && d.inRow[column] {
 			continue
 		}
-		if reason := d.Took(column, c.at, d.cell(column, c.value(), t)); reason != "" {
+		if reason := d.Took(column, c.at, d.cell(column, c.value(), t)); reason != "" && !d.Misfit(reason, column) {
 			return reason
 		}
 	}
@@ -88,8 +89,8 @@ func (d *JSON) field(c *cursor, t *connectType, wanted *decode.PathTree, how rea
 	if inText {
 		value = word(value)
 	} else if c.first() != '{' {
-		return d.Stop(decode.BadType, wanted.All[len(wanted.All)-1], c.at,
-			"an object on the path to it; a column of type json takes all of the source's JSON")
+		return d.unlessRescued(wanted, d.Stop(decode.BadType, wanted.All[len(wanted.All)-1], c.at,
+			"an object on the path to it; a column of type json takes all of the source's JSON"))
 	}
 	if isUnavailable(value) {
 		for _, column := range wanted.All {
@@ -103,5 +104,5 @@ func (d *JSON) field(c *cursor, t *connectType, wanted *decode.PathTree, how rea
 	if d.inText[wanted] == nil {
 		d.inText[wanted] = &json.InText{}
 	}
-	return d.inText[wanted].Read(d.Row, wanted, value)
+	return d.unlessRescued(wanted, d.inText[wanted].Read(d.Row, wanted, value))
 }

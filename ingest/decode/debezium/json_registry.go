@@ -40,6 +40,7 @@ func (r *registered) again(row *decode.Row) bool {
 		row.ClearColumns([]int{column})
 	}
 	row.ClearFault()
+	row.ResetRescue()
 	r.wanted, row.Event.Moved, row.Expanded = true, false, 0
 	return true
 }

@@ -158,7 +158,7 @@ func (d *JSON) nestedCell(column int, value []byte, t *connectType) decode.Reaso
 	}
 	d.nested = slices.Grow(d.nested[:0], (growthMax+1)*len(value)) // growing incrementally would allocate five times its size
 	if !d.writeNested(value, t, growthMax*(len(d.Record.Key)+len(d.Record.Value))+scratchMax-d.Expanded) {
-		return d.Refuse(decode.TooLarge, "a value that grows less when its decimals and times are written out")
+		return d.Refuse(decode.TooLarge, wantLessGrowth)
 	}
 	d.Expanded += len(d.nested)
 	return d.JSON(column, d.nested)
@@ -167,6 +167,8 @@ func (d *JSON) nestedCell(column int, value []byte, t *connectType) decode.Reaso
 // growthMax bounds the text of nested values, as a multiple of the record's size. An array of dates
 // doubles.
 const growthMax = 3
+
+const wantLessGrowth = "a value that grows less when its decimals and times are written out"
 
 // variableDecimal reads {"scale": 2, "value": "AJY="}, and leaves the unscaled value in d.binary.
 func (d *JSON) variableDecimal(value []byte) (scale int, ok bool) {

@@ -47,7 +47,10 @@ func (d *Decoder) cell(s []byte, i, column, depth int) (next int, reason decode.
 			}
 		}
 	}
-	return d.slowCell(s, i, column, depth)
+	if next, reason = d.slowCell(s, i, column, depth); reason != "" {
+		return d.misfit(reason, s, i, depth, column)
+	}
+	return next, ""
 }
 
 // slowCell appends any value that the column accepts, and otherwise returns the reason.

@@ -23,8 +23,9 @@ type Decoder struct {
 	key   fieldTree       // the fields of a tombstone's key
 	// the key's fields in a value that is marked as deleted; nil without Options.Changes
 	deleted *fieldTree
-	wanted  int  // number of columns that root fills
-	careful bool // disables run; set only by tests
+	paths   *decode.PathTree // those of root; nil without Options.Rescue
+	wanted  int              // number of columns that root fills
+	careful bool             // disables run; set only by tests
 
 	scratch []byte // unescaped text of the current record
 	name    []byte // an unescaped field name
@@ -44,7 +45,9 @@ func New(o decode.Options) (*Decoder, error) {
 		return nil, err
 	}
 	d.Wants, d.KeyColumn = wants, d.keyColumn
-	d.compile()
+	if d.compile(); o.Rescue != "" {
+		d.paths = o.RescueTree()
+	}
 	return d, nil
 }
 
@@ -146,7 +149,7 @@ func (d *Decoder) document(s []byte, i int) (op batch.Op, reason decode.Reason) 
 		n, op = d.deleted, batch.Delete
 	}
 	next, reason := d.object(s, i, n, 1)
-	if n.notes && (d.unknown || reason == decode.OutOfRange) {
+	if n.notes && (d.unknown || reason == decode.OutOfRange || d.Rescuing()) {
 		d.unknown, d.listed = false, append(d.list(s, i, n), d.listed...)
 	}
 	if d.Filled == 0 && d.wanted > 0 && d.Options.Rules != decode.FirstRules && (reason == "" || reason == decode.UnknownField) {
@@ -160,6 +163,9 @@ func (d *Decoder) document(s []byte, i int) (op batch.Op, reason decode.Reason) 
 	}
 	if next = decode.Space(s, next); next != len(s) && (d.Options.Rules == decode.FirstRules || !onlyEnd(s[next:])) {
 		return op, d.Stop(decode.BadSyntax, -1, next, "nothing after the object")
+	}
+	if d.paths != nil && op != batch.Delete && d.Rescuing() {
+		return op, d.RescueObject(d.paths, s[i:])
 	}
 	return op, ""
 }
@@ -230,12 +236,12 @@ func (d *Decoder) pair(s []byte, i int, n *fieldTree, last, depth int) (next, fi
 	if f < 0 {
 		next, fault := decode.SkipValue(s, i, depth)
 		if d.Options.Rules != decode.FirstRules && (fault != "" || next < len(s) && s[next] > ' ' && s[next] != ',' && s[next] != '}') {
-			next, fault = skipUnwanted(s, i, depth)
+			next, fault = decode.SkipLoose(s, i, depth)
 		}
 		if fault != "" {
 			return 0, 0, d.Stop(fault, -1, i, "")
 		}
-		if n.notes && s[i] != 'n' {
+		if d.Unmapped(); n.notes && s[i] != 'n' {
 			d.unknown = true
 		}
 		return next, last, ""
@@ -290,7 +296,7 @@ func (d *Decoder) fieldName(s []byte, i int, n *fieldTree) (f, next int, reason 
 // field decodes the value at i for the columns of f.
 func (d *Decoder) field(s []byte, i int, f *field, depth int) (next int, reason decode.Reason) {
 	if f.dropped {
-		if next, reason = skipUnwanted(s, i, depth); reason != "" {
+		if next, reason = decode.SkipLoose(s, i, depth); reason != "" {
 			d.Stop(reason, -1, i, "")
 		}
 		return next, reason
@@ -316,12 +322,16 @@ func (d *Decoder) field(s []byte, i int, f *field, depth int) (next int, reason 
 	}
 	if f.child != nil {
 		if i >= len(s) || s[i] != '{' {
-			if d.Options.Rules != decode.FirstRules {
-				if next, reason = d.objectInString(s, i, f, depth); next > 0 || reason != "" {
-					return next, reason
-				}
+			if next, reason = 0, ""; d.Options.Rules != decode.FirstRules {
+				next, reason = d.objectInString(s, i, f, depth)
 			}
-			return 0, d.Stop(decode.BadType, firstColumn(f), i, "an object on the path to it")
+			if next == 0 && reason == "" {
+				reason = d.Stop(decode.BadType, firstColumn(f), i, "an object on the path to it")
+			}
+			if reason != "" {
+				return d.misfit(reason, s, i, depth, columnsBelow(f)...)
+			}
+			return next, ""
 		}
 		if depth >= decode.DepthMax {
 			return 0, d.Stop(decode.TooDeep, -1, i, "")
@@ -331,13 +341,21 @@ func (d *Decoder) field(s []byte, i int, f *field, depth int) (next int, reason 
 	return next, ""
 }
 
-func firstColumn(f *field) int {
+func columnsBelow(f *field) (columns []int) {
 	for _, b := range f.below {
-		if len(b.columns) > 0 {
-			return b.columns[0]
-		}
+		columns = append(columns, b.columns...)
 	}
-	return -1
+	return columns
+}
+
+func firstColumn(f *field) int { return append(columnsBelow(f), -1)[0] }
+
+// misfit skips the value at i, which columns have rejected, if it is rescued. It need not be valid.
+func (d *Decoder) misfit(reason decode.Reason, s []byte, i, depth int, columns ...int) (next int, _ decode.Reason) {
+	if next, fault := decode.SkipLoose(s, i, depth); fault == "" && d.Misfit(reason, columns...) {
+		return next, ""
+	}
+	return 0, reason
 }
 
 // clearField removes the earlier values of f and of the fields below it: a repeated field replaces

@@ -22,7 +22,7 @@ func saysDeleted(s []byte, i int) (yes bool) {
 	if at < 0 || !bytes.Contains(s[at:], []byte("true")) {
 		return false
 	}
-	for name, at := range fieldsOf(s, i) {
+	for name, at := range decode.FieldsOf(s, i) {
 		if string(name) == deletedField {
 			yes = bytes.HasPrefix(s[at:], []byte("true")) || bytes.HasPrefix(s[at:], []byte(`"true"`))
 		}
@@ -105,7 +105,7 @@ func (d *Decoder) payload(key []byte, i int) (from, to int) {
 	if got, _ := envelope(key, i, &d.key); got == "" {
 		return 0, 0
 	}
-	for name, at := range fieldsOf(key, i) {
+	for name, at := range decode.FieldsOf(key, i) {
 		if string(name) == "payload" {
 			from = 0
 			if next, fault := decode.SkipValue(key, at, 1); fault == "" && key[at] != 'n' && key[at] != '[' {

@@ -103,7 +103,7 @@ func membersOf(object []byte, name string) (members int, value []byte) {
 	if object[0] != '{' {
 		return 0, nil
 	}
-	for found, at := range fieldsOf(object, 0) {
+	for found, at := range decode.FieldsOf(object, 0) {
 		if members++; string(found) == name {
 			end, _ := decode.SkipValue(object, at, 0)
 			value = object[at:end]

@@ -9,4 +9,4 @@ import (
 )
 
 // Members yields an object's names and the positions of their values, up to the first syntax error.
-func Members(text []byte) iter.Seq2[[]byte, int] { return fieldsOf(text, decode.Space(text, 0)) }
+func Members(text []byte) iter.Seq2[[]byte, int] { return decode.FieldsOf(text, decode.Space(text, 0)) }

@@ -105,7 +105,7 @@ func (d *Decoder) splitOff(s []byte, i, level int, to *decode.Batches) (next int
 // skipToken returns the position of the token after the value at i, which Element validates.
 func (d *Decoder) skipToken(s []byte, i int) (next int, reason decode.Reason) {
 	if next, reason = decode.SkipValue(s, i, 1); reason != "" {
-		if next, reason = skipUnwanted(s, i, 1); reason != "" {
+		if next, reason = decode.SkipLoose(s, i, 1); reason != "" {
 			return 0, d.Stop(reason, -1, i, "")
 		}
 	}

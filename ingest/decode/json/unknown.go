@@ -36,7 +36,7 @@ func (n *fieldTree) noteUnknown() {
 // list reads the object at i a second time. Only records that change the table pay this cost.
 func (d *Decoder) list(s []byte, i int, n *fieldTree) (fields []decode.Field) {
 	listed := map[string]int{}
-	for name, at := range fieldsOf(s, i) {
+	for name, at := range decode.FieldsOf(s, i) {
 		if at >= len(s) || len(fields) == listedMax {
 			break
 		}
@@ -67,8 +67,8 @@ func (d *Decoder) list(s []byte, i int, n *fieldTree) (fields []decode.Field) {
 // change.
 func (d *Decoder) listKnown(s []byte, i int, f *field) (t schema.Type, below []decode.Field) {
 	if f.child == nil {
-		if slices.Contains(f.columns, d.Fault.Column) {
-			t = wideFor(d.table[d.Fault.Column].Type, valueAt(s, i))
+		if at := slices.IndexFunc(f.columns, d.Rejected); at >= 0 {
+			t = wideFor(d.table[f.columns[at]].Type, valueAt(s, i))
 		}
 		return t, nil
 	}
@@ -107,7 +107,7 @@ func wideFor(t schema.Type, value []byte) schema.Type {
 
 // valueAt returns the text of the value at i, or nil if it is unterminated.
 func valueAt(s []byte, i int) []byte {
-	next, fault := skipUnwanted(s, i, 1)
+	next, fault := decode.SkipLoose(s, i, 1)
 	if fault != "" {
 		return nil
 	}

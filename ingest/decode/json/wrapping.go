@@ -4,7 +4,6 @@ package json
 
 import (
 	"bytes"
-	"iter"
 
 	"nyala/ingest/decode"
 	"nyala/store/batch"
@@ -120,40 +119,11 @@ func everyOtherZero(s []byte) bool {
 	return len(s) >= 4 && (s[0] == 0 && s[1] != 0 && s[2] == 0 && s[3] != 0 || s[0] != 0 && s[1] == 0 && s[2] != 0 && s[3] == 0)
 }
 
-// fieldsOf yields the names of the object at i, and the positions of their values. It stops at the
-// first syntax error.
-func fieldsOf(s []byte, i int) iter.Seq2[[]byte, int] {
-	return func(yield func([]byte, int) bool) {
-		for {
-			if i = decode.Space(s, i+1); i >= len(s) || s[i] != '"' {
-				return
-			}
-			name, escaped, next, fault := decode.RawString(s, i)
-			if escaped {
-				name, _ = decode.AppendUnescaped(nil, name)
-			}
-			if next = decode.Space(s, next); fault != "" || next >= len(s) || s[next] != ':' {
-				return
-			}
-			at := decode.Space(s, next+1)
-			if !yield(name, at) {
-				return
-			}
-			if i, fault = skipUnwanted(s, at, 1); fault != "" {
-				return
-			}
-			if i = decode.Space(s, i); i >= len(s) || s[i] != ',' {
-				return
-			}
-		}
-	}
-}
-
 // envelope describes the object at i if it is an envelope, which would otherwise become a row of
 // nulls. An object that has a field of n is not an envelope.
 func envelope(s []byte, i int, n *fieldTree) (got, want string) {
 	var schema, payload, before, after, op bool
-	for name := range fieldsOf(s, i) {
+	for name := range decode.FieldsOf(s, i) {
 		if _, ok := n.index[string(name)]; ok {
 			return "", ""
 		}

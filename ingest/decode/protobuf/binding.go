@@ -13,12 +13,13 @@ import (
 
 // binding holds the fields of a message that lead to columns.
 type binding struct {
-	message *message
-	targets []*target
-	oneofs  []oneofColumn
-	strict  bool     // a field that maps to no column causes a bad record
-	unknown []*field // the unmapped fields, if strict
-	steps   []step   // for a value; nil: it has no fast path
+	message  *message
+	targets  []*target
+	oneofs   []oneofColumn
+	strict   bool     // a field that maps to no column causes a bad record
+	unknown  []*field // the unmapped fields, if strict
+	unmapped bool     // with Options.Rescue: the schema has such fields, at any depth
+	steps    []step   // for a value; nil: it has no fast path
 
 	// These are set for a value in a change stream that has a deletedField.
 	deleted  *field
@@ -129,6 +130,7 @@ func (d *Decoder) bindValue(m *message) *binding {
 	if d.Options.RefuseUnknownFields {
 		b.rejectUnknown(&d.Options, nil)
 	}
+	b.unmapped = d.Options.Rescue != "" && b.hasUnmapped()
 	if b.unknown == nil && b.oneofs == nil {
 		b.steps = d.stepsOf(b)
 	}

@@ -15,9 +15,10 @@ import (
 type Decoder struct {
 	decode.Row
 	values, keys *decode.Plans[*file]
-	textKeys     *json.Decoder // for keys without a schema
-	key          []int         // the columns that a tombstone's key fills
-	last         *root         // for the last decoded value; nil if it had none
+	textKeys     *json.Decoder    // for keys without a schema
+	key          []int            // the columns that a tombstone's key fills
+	paths        *decode.PathTree // nil without Options.Rescue
+	last         *root            // for the last decoded value; nil if it had none
 
 	progress
 	slots   []slot  // a stack with the fields of the open messages
@@ -55,7 +56,9 @@ func New(o decode.Options) (d *Decoder, err error) {
 	}
 	d.Wants = map[decode.Reason]string{decode.BadSyntax: "a Protobuf message", decode.NoValue: "a Protobuf message"}
 	d.KeyColumn = d.keyColumn
-	d.key = d.KeyColumns()
+	if d.key = d.KeyColumns(); o.Rescue != "" {
+		d.paths = o.RescueTree()
+	}
 	d.values, err = decode.NewPlans(&d.Row, decode.OfValue, decode.Protobuf, func(s *decode.WriterSchema) (*file, error) {
 		return newFile(s, o.Given.Message, d.bindValue)
 	})
@@ -89,6 +92,12 @@ func (d *Decoder) readRow(r *root, data, body []byte) (op batch.Op, reason decod
 	}
 	if r.steps == nil || !d.run(r.steps, body) {
 		reason = d.read(r.binding, body)
+	}
+	if r.unmapped {
+		d.Unmapped()
+	}
+	if reason == "" && d.Rescuing() {
+		reason = d.rescue(r.message, body)
 	}
 	return d.Options.Op, d.finish(reason, len(data)-len(body))
 }
@@ -175,7 +184,7 @@ func (d *Decoder) fill(t *target, data []byte, s *slot) decode.Reason {
 		d.at = int(s.first)
 	}
 	for _, column := range t.columns {
-		if reason := d.cell(column, t.field, data, s); reason != "" {
+		if reason := d.cell(column, t.field, data, s); reason != "" && !d.Misfit(reason, column) {
 			return d.rejected(reason, column, t.field)
 		}
 		d.Filled += d.Columns[column].Rows() - d.Above
@@ -188,6 +197,8 @@ func (d *Decoder) descend(t *target, data []byte, s *slot) decode.Reason {
 	if t.blocked != nil {
 		if text := data[s.from:s.to]; t.rest.All != nil && d.Options.Corrected() && (len(text) == 0 || json.IsObject(text)) {
 			return d.descendText(t, text)
+		} else if d.Misfit(decode.BadType, t.blocked...) {
+			return ""
 		}
 		return d.rejected(d.Refuse(decode.BadType, "a message, or a map with string keys, on the path to it"), t.blocked[0], t.field)
 	}
@@ -209,7 +220,9 @@ func (d *Decoder) descend(t *target, data []byte, s *slot) decode.Reason {
 // descendText fills the columns whose paths lead into a string's JSON. An empty string is unset.
 func (d *Decoder) descendText(t *target, text []byte) (reason decode.Reason) {
 	if len(text) > 0 {
-		reason = t.inText.Read(&d.Row, &t.rest, text)
+		if reason = t.inText.Read(&d.Row, &t.rest, text); d.Misfit(reason, t.blocked...) {
+			reason = ""
+		}
 		d.column = d.Fault.Column
 	}
 	return reason

@@ -75,6 +75,7 @@ func (d *Decoder) run(steps []step, data []byte) bool {
 	}
 	d.progress, d.entries, d.Filled, d.Expanded = progress{column: -1, allowed: allowed}, d.entries[:0], 0, 0
 	d.ClearFault()
+	d.ResetRescue()
 	return false
 }
 

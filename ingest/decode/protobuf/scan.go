@@ -41,6 +41,7 @@ func (d *Decoder) scan(m *message, data []byte, strict bool) ([]slot, decode.Rea
 		case f == nil && strict:
 			return nil, d.broken(decode.UnknownField, at, fmt.Sprintf("field number %d, which %s does not have", tag>>3, m.name), wantKnown)
 		case f == nil:
+			d.Unmapped()
 			at = next
 			continue
 		case !f.takes(wire):

@@ -1,0 +1,259 @@
+package decode
+
+// Finding the values to rescue in a row's JSON.
+
+import (
+	"bytes"
+	"cmp"
+	"slices"
+	"strconv"
+	"strings"
+	"unicode"
+)
+
+// member is a field of a JSON object.
+type member struct {
+	name, value []byte
+	order       int
+}
+
+// DeletedField is the field with which Debezium's ExtractNewRecordState marks deleted rows.
+const DeletedField = "__deleted"
+
+// RescueTree returns the fields of a row that lead to columns.
+func (o *Options) RescueTree() *PathTree {
+	t := &PathTree{}
+	for column := range o.Schema.Columns {
+		t.Add(o.Path(column), column)
+	}
+	return t
+}
+
+// RescueObject rescues the values of a row that its columns have not taken. text starts with the row
+// as a JSON object, and tree has the paths by which the format has read it.
+func (row *Row) RescueObject(tree *PathTree, text []byte) Reason {
+	r := row.rescue
+	r.begin(&row.Options)
+	reason := row.rescueFields(text, scope{tree: tree, hidden: r.hidden, former: r.former, array: row.Options.Enclosing.Array})
+	if clear(r.members[:cap(r.members)]); cap(r.members) > cutterScratchMax/64 { // they would pin the record
+		r.members = nil
+	}
+	r.members = r.members[:0]
+	return reason
+}
+
+// Rescue rescues a field inside the value that a column is about to take, if the column's type has
+// no place for it. A name in the path may be an index such as [2]. value is valid JSON. It does
+// nothing without Options.Rescue.
+func (row *Row) Rescue(column int, path []string, value []byte) Reason {
+	r := row.rescue
+	if r == nil || value[0] == 'n' || row.Options.Path(column) == nil {
+		return ""
+	}
+	former, dropped := r.former, false
+	r.begin(&row.Options)
+	for _, name := range slices.Concat(row.Options.Path(column), path) {
+		if index := strings.Trim(name, "[]"); len(index) == len(name)-2 && name[0] == '[' && IsNumber([]byte(index)) {
+			r.key = append(r.key, name...)
+		} else if former, dropped = former.Below(name, nil); dropped {
+			return ""
+		} else {
+			r.enter([]byte(name))
+		}
+	}
+	from := len(r.values)
+	reason := row.save(value, former)
+	r.inside, r.values = append(r.inside, insideValue{column, bytes.Clone(r.values[from:])}), r.values[:from]
+	return reason
+}
+
+// scope is what the settings say of a field.
+type scope struct {
+	tree           *PathTree // nil: no column reads it
+	hidden, former Drops
+	array          []string // the path from it to the array of a batch's next level, if there is one
+	held           bool     // a column holds the object around it
+}
+
+// begin sets the current path to that of a row, or of the level around the rows.
+func (r *rescuer) begin(o *Options) {
+	r.key = r.key[:0]
+	for _, name := range o.Enclosing.Prefix {
+		r.enter([]byte(name))
+	}
+}
+
+// enter appends a name to the current path.
+func (r *rescuer) enter(name []byte) {
+	if len(r.key) > 0 {
+		r.key = append(r.key, '.')
+	}
+	for _, c := range name {
+		if c == '.' || c == '\\' {
+			r.key = append(r.key, '\\')
+		}
+		r.key = append(r.key, c)
+	}
+}
+
+// rescueFields visits the fields of an object in the order of their names, which makes duplicates
+// adjacent.
+func (row *Row) rescueFields(text []byte, in scope) (reason Reason) {
+	r := row.rescue
+	first, above := len(r.members), len(r.key)
+	for name, at := range FieldsOf(text, 0) {
+		if end, fault := SkipLoose(text, at, 1); fault == "" {
+			r.members = append(r.members, member{name, text[at:end], len(r.members)})
+		}
+	}
+	members := r.members[first:]
+	slices.SortFunc(members, func(a, b member) int { return cmp.Or(bytes.Compare(a.name, b.name), a.order-b.order) })
+	for i, replaced := 0, 0; i < len(members) && reason == ""; i++ {
+		if replaced++; i+1 == len(members) || !bytes.Equal(members[i].name, members[i+1].name) {
+			replaced = 0
+		}
+		if m := &members[i]; above > 0 || !row.isMetadata(m) {
+			r.enter(m.name)
+			reason = row.rescueField(m, replaced, in)
+			r.key = r.key[:above]
+		}
+	}
+	r.members = r.members[:first]
+	return reason
+}
+
+// isMetadata reports whether a field of the row describes the event instead.
+func (row *Row) isMetadata(m *member) bool {
+	return row.Options.Changes && string(m.name) == DeletedField || row.Event.Skips != nil && row.Event.Skips(m.name, m.value)
+}
+
+// rescueField handles the field at the current path. replaced counts the values that a later one of
+// the same name replaces, and is 0 for the last.
+func (row *Row) rescueField(m *member, replaced int, in scope) Reason {
+	r, name := row.rescue, string(m.name)
+	hidden, isHidden := in.hidden.Below(name, nil)
+	former, isFormer := in.former.Below(name, nil)
+	if isFormer {
+		former = Drops{{}}
+	}
+	at := scope{tree: in.tree.Inside[name], hidden: hidden, former: former, held: in.held}
+	if len(in.array) > 1 && in.array[0] == name {
+		at.array, at.tree = in.array[1:], cmp.Or(at.tree, &PathTree{})
+	}
+	switch null := string(m.value) == "null"; {
+	case isHidden:
+		return ""
+	case replaced > 0:
+		r.key = strconv.AppendInt(append(r.key, '#'), int64(replaced), 10)
+		fallthrough
+	case at.tree == nil:
+		if in.held || isFormer || r.isDroppedColumn() {
+			return ""
+		} else if !null {
+			r.unknown++
+			return row.save(m.value, former)
+		}
+		fallthrough
+	case null:
+		r.remove()
+		return ""
+	}
+	return row.rescueMapped(m.value, at)
+}
+
+// rescueMapped handles a field that leads to columns.
+func (row *Row) rescueMapped(value []byte, at scope) Reason {
+	r, t := row.rescue, at.tree
+	taken := slices.ContainsFunc(t.Columns, func(column int) bool { return row.misfitOf(column) == nil })
+	if object := objectIn(value); object != nil && (t.Inside != nil || at.array != nil) {
+		at.held = at.held || len(t.Columns) > 0
+		if reason := row.rescueFields(object, at); reason != "" {
+			return reason
+		}
+	}
+	rescued := false
+	for _, column := range t.All {
+		m := row.misfitOf(column)
+		switch {
+		case m == nil || m.saved:
+			continue
+		case slices.Contains(t.Columns, column):
+			m.remedy, rescued = remedyFor(row.Columns[column].Type, m, value), true
+		case !taken:
+			m.remedy, rescued = "add a json column for the field on its path that is not always an object", true
+		}
+		m.saved = true
+	}
+	if rescued {
+		return row.save(value, at.hidden)
+	}
+	if len(t.Columns) > 0 && !slices.Contains(row.Options.Schema.Key, t.Columns[0]) {
+		r.remove()
+	}
+	return ""
+}
+
+// objectIn returns the object that a value is or has in a string, or nil.
+func objectIn(value []byte) []byte {
+	if value[0] == '"' {
+		value, _, _ = StringAt(value, 0, new([]byte))
+	}
+	if value = value[Space(value, 0):]; len(value) == 0 || value[0] != '{' {
+		return nil
+	}
+	return value
+}
+
+// isDroppedColumn reports whether schema evolution would name the current field like a dropped column.
+func (r *rescuer) isDroppedColumn() bool {
+	if len(r.names) == 0 {
+		return false
+	}
+	words := func(s string) []string {
+		return strings.FieldsFunc(s, func(c rune) bool { return !unicode.IsLetter(c) && !unicode.IsDigit(c) })
+	}
+	own := words(string(r.key))
+	return slices.ContainsFunc(r.names, func(name string) bool {
+		return len(own) > 0 && slices.EqualFunc(words(name), own, strings.EqualFold)
+	})
+}
+
+// remove notes that the current field replaces what was rescued of it earlier.
+func (r *rescuer) remove() { r.removed = append(AppendQuoted(r.removed, r.key), ":null,"...) }
+
+// A cell is limited to rescueGrowth times its record's size plus rescueExtra, because each of its keys
+// repeats a path.
+const (
+	rescueGrowth = 10
+	rescueExtra  = 1 << 20
+)
+
+// save adds a value to the cell, without the fields in drops. Text that is not valid JSON, such as NaN
+// or half of a surrogate pair, is saved as a string.
+func (row *Row) save(value []byte, drops Drops) Reason {
+	r, valid := row.rescue, isJSON(value)
+	if drops = append(slices.Clip(drops), row.Options.Enclosing.hidden...); len(drops) > 0 && bytes.IndexByte(value, '{') >= 0 {
+		if object := objectIn(value); !valid || object != nil && !isJSON(bytes.TrimSpace(object)) {
+			row.Fault.Got = "invalid JSON around a dropped or hashed field"
+			return row.Stop(BadSyntax, -1, 0, "valid JSON, from which rescue can remove the field")
+		}
+		for _, path := range drops {
+			value = r.cutter.Without(nil, value, path)
+		}
+	}
+	if r.values = append(AppendQuoted(r.values, r.key), ':'); valid {
+		r.values = append(append(r.values, value...), ',')
+	} else {
+		r.values = append(AppendQuoted(r.values, value), ',')
+	}
+	if len(r.values)+len(r.removed) > rescueGrowth*len(row.Record.Value)+rescueExtra {
+		row.Fault.Got = "rescued values that are much larger than their record"
+		return row.Stop(TooLarge, -1, 0, "at most ten times the record's size plus 1 MiB")
+	}
+	return ""
+}
+
+func isJSON(text []byte) bool {
+	end, fault := SkipValue(text, 0, 1)
+	return fault == "" && end == len(text)
+}
