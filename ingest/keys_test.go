@@ -90,10 +90,11 @@ func TestAddedKeyLosesItsFramingInEditionTwo(t *testing.T) {
 		{"string", longKey(2), "!bad_type"},
 		{"int64", header + `5`, "5"},
 		{"int64", `{"schema":{"type":"int64"},"payload":5}`, "5"},
+		{"int64", header + `"5"`, "!bad_type"},
 		{"int64", `{"a":1,"b":2}`, "!bad_type"},
 	} {
 		for _, format := range append(plainFormats, "debezium-json") {
-			if c.key[0] == 0 && (format == "avro" || format == "protobuf") {
+			if c.key[0] == 0 && (format == "avro" || format == "protobuf" || format == "json-schema" && c.key == header+`"5"`) {
 				continue // it names a schema
 			}
 			o := decode.Options{Format: format, Add: map[string]string{"city": "key"}, Edition: 2, RefuseUnknownFields: true}

@@ -138,6 +138,7 @@ func (p *Plans[T]) For(data []byte) (plan T, f Frame, reason Reason) {
 	}
 	if p.row.Options.Corrected() && !f.ID.IsGUID() {
 		f.ID.Topic, f.ID.Part, f.ID.Doubtful = p.row.Record.Topic, p.part, p.mayBeLong(data, &f)
+		f.ID.Strict = f.ID.Doubtful && p.row.Options.Since(FourthRules)
 	}
 	if f.ID.Doubtful && f.ID.Number == 0 { // registry ids start at 1
 		p.row.Fault.Got = "a key of 8 bytes that names no schema"

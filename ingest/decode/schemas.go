@@ -20,6 +20,8 @@ type SchemaID struct {
 	// Doubtful is set if the bytes may not be an id at all. A schema that evidently does not belong
 	// to this topic's keys then counts as unknown.
 	Doubtful bool
+	// Strict is Doubtful under FourthRules: the schema must evidently belong to this topic's keys.
+	Strict bool
 }
 
 // Subject returns the subject under which serializers register the schema by default. It requires

@@ -129,7 +129,10 @@ func TestLongKeyDeletesNoOtherRow(t *testing.T) {
 		{"dc1.app-key", false, decode.Options{}, asAvro},
 		{"dc1.app-key", true, decode.Options{}, asAvro},
 		{"app-key", false, decode.Options{}, asAvro},
-		{"shop.Key", false, decode.Options{}, asAvro},
+		{"dc1.app-shop.Key", false, decode.Options{}, asAvro},
+		{"shop.Key", false, decode.Options{}, rejected},
+		{"shop.Key", false, decode.Options{Rules: decode.ThirdRules}, asAvro},
+		{"shop.Key", false, decode.Options{KeyFormat: "avro"}, asAvro},
 		{"other-key", false, decode.Options{}, rejected},
 		{"other-key", true, decode.Options{}, rejected},
 		{"dc1.app-value", false, decode.Options{}, rejected},
@@ -143,6 +146,20 @@ func TestLongKeyDeletesNoOtherRow(t *testing.T) {
 			got := g.outcome(t, "id int64 key", c.o, decode.Record{Key: binary.BigEndian.AppendUint64(nil, 25198593)})
 			if !decodetest.Matches(got, c.want) {
 				t.Errorf("%+v, lax %v: got %s, want %s", c, lax, got, c.want)
+			}
+		}
+	}
+}
+
+// The registry ignores the subject of a lookup, and does not list the subjects of an id.
+func TestLongKeyNeedsEvidenceOfItsSchema(t *testing.T) {
+	value := subjectSchema{"", "shop.Order", 1, `{"type":"record","name":"Order","fields":[{"name":"id","type":"long"}]}`, ""}
+	for _, schemas := range [][]subjectSchema{{value}, {value, {"", "dc1.app-key", 2, `"string"`, ""}}} {
+		for rules, want := range map[decode.Rules]string{decode.ThirdRules: "id=8193", decode.FourthRules: "!unknown_schema key_format"} {
+			key := decode.Record{Key: binary.BigEndian.AppendUint64(nil, 25_329_665)}
+			got := subjectRegistry{schemas, true, true}.outcome(t, "id int64 key", decode.Options{Rules: rules}, key)
+			if !decodetest.Matches(got, want) {
+				t.Errorf("%d schemas, rules %d: got %s, want %s", len(schemas), rules, got, want)
 			}
 		}
 	}

@@ -38,7 +38,7 @@ func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 		return d.BareText(column, key)
 	}
 	defer d.dropLargeScratch()
-	value := d.unframedKey(key)
+	value := d.unframedKey(key, kind)
 	if value == nil {
 		if len(key) > 0 && key[0] == 0 {
 			return d.Refuse(decode.BadType, "a key of text or JSON; a column of type binary takes any bytes")
@@ -64,7 +64,7 @@ func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 
 // unframedKey returns a key's JSON value, without a registry header or Kafka Connect's envelope. It
 // returns nil for a key that must be read as plain text.
-func (d *Decoder) unframedKey(key []byte) []byte {
+func (d *Decoder) unframedKey(key []byte, kind schema.Kind) []byte {
 	text := bytes.TrimPrefix(key, []byte(byteOrderMark))
 	framed := len(key) > headerBytes && key[0] == 0 && binary.BigEndian.Uint32(key[1:]) > 0
 	if framed {
@@ -76,9 +76,12 @@ func (d *Decoder) unframedKey(key []byte) []byte {
 		return nil
 	}
 	value := text[at:end]
-	// Digits after a header could also be the end of a binary number.
+	// Digits after a header, also in quotes, could also be the end of a binary number.
 	mayBeLong := len(key) == decode.LongKeyBytes && d.Options.Format != "json-schema"
 	if value[0] != '{' && value[0] != '"' && (!framed || mayBeLong) {
+		return nil
+	}
+	if framed && mayBeLong && kind != schema.String && kind != schema.JSON && d.Options.Since(decode.FourthRules) {
 		return nil
 	}
 	if members, payload := membersOf(value, "payload"); members == 2 && payload != nil {
