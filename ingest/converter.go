@@ -95,7 +95,7 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 	options := o.Options
 	options.Schema = s
 	options.IgnoreDroppedColumns()
-	schemas := &schemaSource{optional: o.Format == "debezium-json" && !o.Edition2()}
+	schemas := &schemaSource{optional: o.Format == "debezium-json" && !o.Edition2() || o.Format == "json-schema"}
 	options.Schemas = schemas
 	t, err := transform.New(o.Transforms, options, newFormat)
 	if err != nil {
@@ -119,7 +119,7 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *reje
 		return 0, tooLarge("record", size)
 	}
 	if d.batches {
-		return 0, d.convertBatch(r, rows)
+		return 0, d.declareFloats(d.convertBatch(r, rows), r)
 	}
 	// A smaller record cannot yield too large a row, whatever is added to it.
 	large := size > recordBytesMax/64
@@ -145,7 +145,7 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *reje
 		return 0, &outgrown
 	}
 	if err == nil {
-		return op, d.checkRow(op, rows, recorded)
+		return op, d.declareFloats(d.checkRow(op, rows, recorded), r)
 	}
 	return 0, d.rejectionOf(err, r)
 }

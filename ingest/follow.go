@@ -7,7 +7,10 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"nyala/ingest/decode"
+	"nyala/ingest/decode/json"
 	"nyala/ingest/evolve"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -73,6 +76,11 @@ func (f *follower) rejected(err error) *rejection {
 	if next := f.widened(bad.Column, bad.Reason); next != nil { // otherwise the record's own error is reported
 		return needing(next)
 	}
+	for _, level := range append([]*follower{f}, f.enclosing...) {
+		if next := level.table.FloatTwin(level.format.Fields(), bad.Column); next != nil {
+			return needing(next)
+		}
+	}
 	if bad.Reason == decode.Inexact {
 		bad.Want += "; evolve cannot add decimal places: change the column's type with nyala apply --rebuild, then replay"
 	}
@@ -93,6 +101,29 @@ func (f *follower) widened(column string, reason decode.Reason) *schema.Schema {
 		}
 	}
 	return nil
+}
+
+// declareFloats gives new integer columns the type float64 if the record's JSON Schema says number.
+// No record is decided here, so it does not matter if a node cannot find the schema.
+func (d *converter) declareFloats(why *rejection, r *kgo.Record) *rejection {
+	if why == nil || why.needs == nil || d.row.Options.Format != "json-schema" {
+		return why
+	}
+	frame, framed := decode.FrameOf(d.load(r))
+	d.unload()
+	o, next := d.row.Options, why.needs
+	for i := len(o.Schema.Columns); framed && i < len(next.Columns); i++ {
+		c := &next.Columns[i]
+		if c.Type.Kind != schema.Int64 && c.Type.Kind != schema.Decimal {
+			continue
+		}
+		if s, err := d.schemas.Schema(frame.ID); errors.Is(err, decode.ErrWait) {
+			return d.schemas.waiting(r.Timestamp)
+		} else if err == nil && json.DeclaresNumber(s, o.FromRoot(c.Field)) {
+			c.Type = schema.Type{Kind: schema.Float64}
+		}
+	}
+	return why
 }
 
 // needing returns the outcome for a record that needs another schema. It becomes a dead letter only

@@ -17,8 +17,8 @@ import (
 // between conversions. No chunk is therefore open while it waits for the registry.
 type schemaSource struct {
 	registry *registry.Client // nil if none is configured
-	// optional is set for debezium-json in edition 1, which does not require a registry. Without one,
-	// a record that needs its schema is rejected instead of blocking its partition.
+	// optional is set for json-schema, and for debezium-json in edition 1, which do not require a
+	// registry. Without one, a schema is unknown instead of blocking its partition.
 	optional bool
 	// answers holds the registry's responses for the current records; a nil value means that the
 	// schema does not exist. The client's cache is not enough: it may evict a schema before the

@@ -47,12 +47,16 @@ func (r *Reader) openArrow(file *io.SectionReader, head []byte) (err error) {
 		names = append(names, field.Name)
 	}
 	r.next = f.read
-	return r.bind(names)
+	frame, _ := f.in.Schema().Metadata().GetValue(pandasKey)
+	return f.bindFrame(names, frame, -1)
 }
 
 func (f *arrowFile) read() (_ Row, err error) {
 	for ; f.batch == nil || int64(f.at) >= f.batch.NumRows(); f.at = 0 {
-		if f.batch, err = f.in.Read(); err == io.EOF {
+		if f.batch, err = f.in.Read(); err == io.EOF && f.index != nil && f.index.rows() != f.row.Place {
+			return Row{}, fmt.Errorf("its pandas index %s has %d values for %d rows: write it with preserve_index=True",
+				f.index.Name, f.index.rows(), f.row.Place)
+		} else if err == io.EOF {
 			return Row{}, err
 		} else if err != nil {
 			return Row{}, f.damaged(err)
@@ -128,7 +132,9 @@ func fixedValue(column arrow.Array, i int) any {
 	case *array.Decimal32:
 		return parquetin.DecimalText(big.NewInt(int64(c.Value(i))), int(c.DataType().(arrow.DecimalType).GetScale()))
 	case *array.Date32:
-		return parquetin.DateText(int64(c.Value(i)))
+		return parquetin.Date(c.Value(i))
+	case *array.Date64:
+		return parquetin.Date(c.Value(i).ToTime().Unix() / (24 * 60 * 60))
 	case *array.Timestamp:
 		t := c.DataType().(*arrow.TimestampType)
 		if t.TimeZone == "" {

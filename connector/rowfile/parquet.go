@@ -22,5 +22,5 @@ func (r *Reader) openParquet(file *io.SectionReader) error {
 		}
 		return rows.nextRow(f.Take)
 	}
-	return r.bind(f.Names)
+	return rows.bindFrame(f.Names, f.Metadata(pandasKey), f.Rows())
 }

@@ -62,6 +62,22 @@ func TestOtherWriters(t *testing.T) {
 	}
 }
 
+// The files have dates for a timestamp column, doubles for a decimal one, and a pandas range index.
+func TestDataFrames(t *testing.T) {
+	const rows = "1:2024-01-02T00:00:00Z|1000000000000000128|7|2:2024-01-02T00:00:00Z|0.1|5|EOF"
+	for name, want := range map[string]string{
+		"range_index.parquet": rows, "range_index.arrows": rows, "stale_index.parquet": "1:2024-01-02T00:00:00Z|0.1|EOF",
+		"stale_index.arrows": "index id has 2 values",
+	} {
+		if got := readAll(sample(t, name), Options{}); !strings.Contains(got, want) {
+			t.Errorf("%s: got %q, want %q", name, got, want)
+		}
+	}
+	if got := readAll(sample(t, "range_index.parquet"), Options{TimeZone: "Asia/Tokyo"}); !strings.HasPrefix(got, "1:2024-01-02T00:00:00|") {
+		t.Errorf("with a time zone: got %q, want a local midnight", got)
+	}
+}
+
 // zstdCSV is "id\n1" in a frame with one raw block.
 const zstdCSV = "\x28\xb5\x2f\xfd\x20\x04\x21\x00\x00id\n1"
 

@@ -12,6 +12,7 @@ import (
 	"time"
 	"unicode/utf8"
 
+	"nyala/ingest/decode"
 	"nyala/store/parquetin"
 	"nyala/store/schema"
 )
@@ -20,8 +21,9 @@ import (
 // integer, a float, a time.Time, a parquetin.LocalTime, or anything that can be encoded as JSON.
 type typedRows struct {
 	*Reader
-	text []byte
-	row  Row
+	text  []byte
+	row   Row
+	index *rangeIndex // nil: the file has none, or the table has no column for it
 }
 
 // nextRow builds the next row. value returns the value of one of the file's columns.
@@ -30,7 +32,12 @@ func (t *typedRows) nextRow(value func(field int) any) (_ Row, err error) {
 	t.row.Place, t.row.Values = t.row.Place+1, t.row.Values[:0]
 	for k, field := range t.fields {
 		var cell []byte
-		v := value(field)
+		var v any
+		if t.index != nil && field == t.index.field {
+			v = t.index.Start + (t.row.Place-1)*t.index.Step
+		} else {
+			v = value(field)
+		}
 		if from, c := len(t.text), &t.options.Columns[t.Columns[k]]; v != nil {
 			if t.text, err = t.appendText(t.text, v, c.Type.Kind); err != nil {
 				return Row{}, fmt.Errorf("row %d: column %s: %w", t.row.Place, c.Name, err)
@@ -70,12 +77,20 @@ func (t *typedRows) appendText(b []byte, value any, kind schema.Kind) ([]byte, e
 	case int64:
 		return strconv.AppendInt(b, v, 10), nil
 	case float32:
-		if kind == schema.Float64 {
-			return appendFloat(b, float64(v), 64), nil
+		if decode.NeedsAllDigits(kind, float64(v)) || kind == schema.Float64 {
+			return t.appendText(b, float64(v), kind)
 		}
 		return appendFloat(b, float64(v), 32), nil
 	case float64:
+		if decode.NeedsAllDigits(kind, v) {
+			return strconv.AppendFloat(b, v, 'f', 0, 64), nil
+		}
 		return appendFloat(b, v, 64), nil
+	case parquetin.Date:
+		if kind == schema.Timestamp {
+			return t.appendText(b, parquetin.LocalTime(time.Unix(int64(v)*24*60*60, 0).UTC()), kind)
+		}
+		return append(b, parquetin.DateText(int64(v))...), nil
 	case parquetin.LocalTime:
 		if t.options.TimeZone == "" || kind == schema.Date {
 			return t.appendText(b, time.Time(v), kind)
@@ -119,6 +134,8 @@ func withoutNaN(value any) any {
 			return "Infinity"
 		case math.IsInf(v, -1):
 			return "-Infinity"
+		case math.Abs(v) > 1<<53 && math.Abs(v) < 1e21: // for an integer inside a nested column
+			return json.Number(strconv.FormatFloat(v, 'f', 0, 64))
 		}
 	}
 	return value

@@ -54,6 +54,18 @@ func (b *Batches) levelOf(path []string) (n int, within []string) {
 	return len(b.Arrays), path
 }
 
+// FromRoot returns the names on the way from a record's value to a field of the settings. Arrays
+// have no step for their elements.
+func (o *Options) FromRoot(field string) []string {
+	if o.Rows == "" {
+		return splitPath(field)
+	}
+	b := Batches{Arrays: o.RowsPath()}
+	b.levels = newLevels(b.Arrays)
+	n, within := b.levelOf(splitPath(field))
+	return append(slices.Concat(b.Arrays[:n]...), within...)
+}
+
 // pathsAt returns those paths of the settings that belong to a level, relative to it.
 func (b *Batches) pathsAt(n int, paths []string) (within []string) {
 	for _, path := range paths {

@@ -13,6 +13,9 @@ type moment struct {
 	zoned  bool  // the text names an offset
 }
 
+// endOfDay is the second of 24:00:00, which is a time under FourthRules.
+const endOfDay = 86400
+
 // local returns the moment in microseconds since 1970, as if its zone were UTC.
 func (m *moment) local() int64 { return (m.days*86400+m.second)*1e6 + m.micros }
 
@@ -112,13 +115,12 @@ func (m *moment) clock(s []byte) (rest []byte, ok bool) {
 	default:
 		return nil, false
 	}
-	if hour > 23 || minute > 59 || second > 59 {
+	if m.second = hour*3600 + minute*60 + second; m.second > endOfDay || minute > 59 || second > 59 {
 		return nil, false
 	}
-	m.second = hour*3600 + minute*60 + second
 	if seconds && len(s) > 0 && (s[0] == '.' || s[0] == ',') {
 		next := 0
-		if m.micros, next, _ = fraction(s, 1); next == 0 {
+		if m.micros, next, _ = fraction(s, 1); next == 0 || m.second == endOfDay && len(bytes.Trim(s[1:next], "0")) > 0 {
 			return nil, false
 		}
 		s = s[next:]

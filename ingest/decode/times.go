@@ -150,7 +150,7 @@ func (row *Row) timeText(t *times, text []byte) (int64, Reason) {
 			return row.timeNumber(Milliseconds, ms)
 		}
 		m, ok := parseMoment(text)
-		if !ok {
+		if !ok || m.second == endOfDay && !row.Options.Since(FourthRules) {
 			return 0, row.Refuse(BadType, WantTime)
 		}
 		if v, fault = row.momentMicros(t, &m); fault != "" {
@@ -216,7 +216,7 @@ func isWrittenDate(text []byte) bool {
 	}
 	var m moment
 	_, ok = m.clock(text[8:min(n, 14)])
-	return ok
+	return ok && m.second < endOfDay
 }
 
 // floorScaled returns text * 10^scale, rounded down. cut is true if it was rounded. text must

@@ -78,11 +78,21 @@ func (row *Row) Float(column int, v float64, bits int) Reason {
 		k.AppendFloat(v)
 		return ""
 	}
-	text := AppendFloat(row.written[:0], v, bits)
-	if text[0] == '"' {
-		return row.asText(column, text[1:len(text)-1])
+	var reason Reason
+	switch k, text := &row.Columns[column], AppendFloat(row.written[:0], v, bits); {
+	case text[0] == '"':
+		reason = row.asText(column, text[1:len(text)-1])
+	case NeedsAllDigits(k.Type.Kind, v) && row.Options.Since(FourthRules):
+		reason = row.asNumber(column, strconv.AppendFloat(text[:0], v, 'f', 0, 64))
+	default:
+		reason = row.asNumber(column, text)
 	}
-	return row.asNumber(column, text)
+	if reason != "" && row.hasFloatTwin(column) {
+		row.ClearFault()
+		row.Columns[column].AppendNull()
+		return ""
+	}
+	return reason
 }
 
 // Bool appends true or false.
@@ -190,6 +200,9 @@ func (row *Row) Date(column int, days int64) Reason {
 	}
 	if row.infinity(column, infiniteDays[days]) {
 		return ""
+	}
+	if row.Columns[column].Type.Kind == schema.Timestamp && days >= dayMin && days <= dayMax && row.Options.Since(FourthRules) {
+		return row.LocalTime(column, days*86400e3, Milliseconds)
 	}
 	return row.otherTime(column, Logical{Kind: AsDate}, days)
 }

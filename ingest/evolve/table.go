@@ -54,7 +54,7 @@ func (t *Table) Next(fields []decode.Field) (*schema.Schema, error) {
 // Wider is Next for a record whose value is too large for a column. Only such a value widens a
 // small integer or a decimal, because few formats can declare that a field is small.
 func (t *Table) Wider(fields []decode.Field, column string) (*schema.Schema, error) {
-	c := change{old: t.options.Schema, aliases: t.options.Edition2(), dropped: t.options.DroppedColumns, level: t.options.Enclosing}
+	c := t.newChange()
 	if c.rescues = t.options.Rescue != ""; t.options.Corrected() {
 		c.overflown = column
 	}
@@ -62,6 +62,32 @@ func (t *Table) Wider(fields []decode.Field, column string) (*schema.Schema, err
 		return nil, err
 	}
 	return c.next, nil
+}
+
+// FloatTwin returns the schema version with a float64 column for the same field as a column, or nil
+// if the field is not a float. See decode.Options.MayHaveFloatTwin.
+func (t *Table) FloatTwin(fields []decode.Field, column string) *schema.Schema {
+	i := t.options.Schema.Position(column)
+	if i < 0 || !t.options.MayHaveFloatTwin(i) {
+		return nil
+	}
+	path, c := t.options.Path(i), t.newChange()
+	var f decode.Field
+	for _, name := range path {
+		at := slices.IndexFunc(fields, func(f decode.Field) bool { return f.Name == name || c.aliases && slices.Contains(f.Aliases, name) })
+		if at < 0 {
+			return nil
+		}
+		f, fields = fields[at], fields[at].Fields
+	}
+	if to := f.Type.Wide(); to.Kind != schema.Float64 || c.add(path, to, "float64") != nil || !c.changed {
+		return nil
+	}
+	return c.next
+}
+
+func (t *Table) newChange() *change {
+	return &change{old: t.options.Schema, aliases: t.options.Edition2(), dropped: t.options.DroppedColumns, level: t.options.Enclosing}
 }
 
 // change is the next schema version under construction.
@@ -148,7 +174,7 @@ func (c *change) widen(columns []int, to schema.Type) {
 	}
 }
 
-func (c *change) add(names []string, t schema.Type) error {
+func (c *change) add(names []string, t schema.Type, suffix ...string) error {
 	if c.level.Scalars && t.Kind == schema.JSON {
 		return nil
 	}
@@ -163,7 +189,7 @@ func (c *change) add(names []string, t schema.Type) error {
 	if n := len(c.level.Prefix); n > 1 {
 		names = append([]string{strings.TrimSuffix(c.level.Prefix[n-1], decode.EachElement)}, names...)
 	}
-	name := c.names.For(names...)
+	name := c.names.For(slices.Concat(names, suffix)...)
 	if slices.ContainsFunc(c.dropped, func(d string) bool { return strings.EqualFold(d, name) }) {
 		delete(c.names, strings.ToLower(name))
 		return nil

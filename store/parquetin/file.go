@@ -88,6 +88,17 @@ func (f *File) newNode(of pqschema.Node, definition, repetition int16) *node {
 	return n
 }
 
+// Rows returns the number of rows in the file.
+func (f *File) Rows() int64 { return f.in.NumRows() }
+
+// Metadata returns the value of a key in the footer, or "".
+func (f *File) Metadata(key string) string {
+	if value := f.in.MetaData().KeyValueMetadata().FindValue(key); value != nil {
+		return *value
+	}
+	return ""
+}
+
 // Next moves to the next row, or returns io.EOF.
 func (f *File) Next() error {
 	for f.row >= f.rows {

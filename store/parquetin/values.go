@@ -38,6 +38,12 @@ func UUIDText(v []byte) string { return string(schema.AppendUUID(nil, v)) }
 // DateText formats days since 1970 as a date.
 func DateText(days int64) string { return time.Unix(days*24*60*60, 0).UTC().Format(time.DateOnly) }
 
+// Date is a day, counted from 1970.
+type Date int64
+
+// MarshalText implements encoding.TextMarshaler.
+func (d Date) MarshalText() ([]byte, error) { return []byte(DateText(int64(d))), nil }
+
 // scaleMax exceeds the scale of any 256-bit decimal.
 const scaleMax = 80
 
@@ -97,7 +103,7 @@ func leafValue(plain any, logical pqschema.LogicalType) any {
 	case pqschema.Float16LogicalType:
 		return HalfFloat(binary.LittleEndian.Uint16(plain.([]byte)))
 	case pqschema.DateLogicalType:
-		return DateText(plain.(int64))
+		return Date(plain.(int64))
 	case pqschema.TimeLogicalType:
 		return timeOf(plain.(int64), l.TimeUnit()).Format("15:04:05.999999999")
 	case pqschema.TimestampLogicalType:

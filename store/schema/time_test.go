@@ -42,6 +42,7 @@ func TestZonesLimitWhatATimeMayEndIn(t *testing.T) {
 	for text, least := range map[string]Zones{
 		" 2026-11-20 10:00 UTC\n": ZoneRequired, "2026-11-20T10:00:00 GMT": ZoneRequired, "20261120T1100+01": ZoneRequired,
 		"2026-11-20 10:00": ZoneOptional, "2026-11-20 11:00 Europe/Berlin": ZoneNames,
+		"2026-11-19T24:00:00-10:00": ZoneRequired, "2026-11-19T24:00:01-10:00": never,
 		"2026-11-20 11:00 CET": never, "2026-11-31 10:00Z": never, "2026-11-20 10:00+25:00": never,
 	} {
 		for zones := range never {

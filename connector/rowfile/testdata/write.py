@@ -33,3 +33,10 @@ pq.write_table(pa.table({"value": pa.array([0.1935, 6e-8, float("-inf")]).cast(p
 pq.write_table(pa.table({"nested": [[1.0, float("nan"), float("-inf")]]}), "nan_list.parquet", store_schema=False)
 pq.write_table(rows.select(["id", "value"]).slice(0, 0), "empty.parquet", store_schema=False)
 pq.write_table(pa.table({"text": ["intact"]}), "checksums.parquet", compression="none", write_page_checksum=True, store_schema=False)
+frame = pa.table({"event_time": [dt.date(2024, 1, 2)] * 2, "price": [1e18 + 128, 0.1]}).replace_schema_metadata(
+    {"pandas": '{"index_columns": [{"kind": "range", "name": "id", "start": 7, "stop": 3, "step": -2}]}'})
+pq.write_table(frame, "range_index.parquet")
+pq.write_table(frame.slice(1), "stale_index.parquet")
+for name, table in ("range_index.arrows", frame), ("stale_index.arrows", frame.slice(1)):
+    with pa.ipc.new_stream(name, table.schema) as out:
+        out.write_table(table)

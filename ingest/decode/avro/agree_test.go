@@ -4,6 +4,7 @@ import (
 	standard "encoding/json"
 	"math/big"
 	"math/rand/v2"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -52,6 +53,9 @@ func TestAgreesWithJSON(t *testing.T) {
 				got := decodetest.Outcome(a, decode.Record{Value: must(writer.Encode(event))})
 				if r, ok := event["v"].(*big.Rat); ok {
 					event["v"] = standard.Number(r.FloatString(2))
+				}
+				if v := reflect.ValueOf(event["v"]); v.CanFloat() && decode.NeedsAllDigits(a.Options.Schema.Columns[0].Type.Kind, v.Float()) {
+					event["v"] = standard.Number(big.NewFloat(v.Float()).Text('f', 0)) // encoding/json would round it
 				}
 				want := decodetest.Outcome(j, decode.Record{Value: must(standard.Marshal(event))})
 				if strings.HasPrefix(want, "!") {

@@ -7,14 +7,38 @@ import (
 	"encoding/json"
 	"maps"
 	"reflect"
+	"regexp"
 	"slices"
 	"strings"
 
 	"nyala/ingest/decode"
 )
 
-// Parse parses a schema with its references, which may repeat the definition of a type.
+// Parse parses a schema with its references, which may repeat the definition of a type. Like Java's
+// Avro, it ignores comments.
 func Parse(s *decode.WriterSchema) (*Type, error) {
+	plain := &decode.WriterSchema{Text: withoutComments(s.Text)}
+	for _, r := range s.References {
+		plain.References = append(plain.References, &decode.WriterSchema{Name: r.Name, Text: withoutComments(r.Text)})
+	}
+	return parseRepeated(plain)
+}
+
+var stringOrComment = regexp.MustCompile(`(?s)"(?:[^"\\]|\\.)*"|/\*.*?\*/|//[^\r\n]*`)
+
+func withoutComments(text string) string {
+	if json.Valid([]byte(text)) {
+		return text
+	}
+	return stringOrComment.ReplaceAllStringFunc(text, func(match string) string {
+		if match[0] == '"' {
+			return match
+		}
+		return " "
+	})
+}
+
+func parseRepeated(s *decode.WriterSchema) (*Type, error) {
 	t, err := parseDistinct(s)
 	if err == nil || len(s.References) == 0 {
 		return t, err
@@ -27,10 +51,14 @@ func Parse(s *decode.WriterSchema) (*Type, error) {
 	return parseDistinct(distinct)
 }
 
-// Parse parses a schema under the decoder's rules. Older rules reject repeated definitions.
+// Parse parses a schema under the decoder's rules. Older rules reject repeated definitions, and
+// comments in a registry's schema.
 func (d *Decoder) Parse(s *decode.WriterSchema) (*Type, error) {
-	if !d.Options.Corrected() {
+	switch o := &d.Options; {
+	case !o.Corrected():
 		return parseDistinct(s)
+	case !o.Since(decode.FourthRules) && s.Text != o.Given.Value && s.Text != o.Given.Key:
+		return parseRepeated(s)
 	}
 	return Parse(s)
 }

@@ -1,0 +1,130 @@
+package ingest
+
+import (
+	"encoding/binary"
+	"fmt"
+	"math"
+	"net/http"
+	"net/http/httptest"
+	"testing"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/decodetest"
+	"nyala/ingest/registry"
+	"nyala/store/batch"
+)
+
+func avroDouble(v float64) string {
+	return string(binary.LittleEndian.AppendUint64(nil, math.Float64bits(v)))
+}
+
+func avroSettings(kind string) Settings {
+	return Settings{Options: decode.Options{Format: "avro", Given: decode.Given{Value: avroRecord("R", "v", kind)}, TimeZone: "Asia/Tokyo"}}
+}
+
+func TestConversionsOfTheFourthRules(t *testing.T) {
+	for _, c := range []struct{ avro, column, value, third, fourth string }{
+		{`"double"`, "int64", avroDouble(1e18 + 128), "v=1000000000000000100", "v=1000000000000000128"},
+		{`"double"`, "decimal(20,0)", avroDouble(1e18 + 128), "v=1000000000000000100", "v=1000000000000000128"},
+		{`"double"`, "decimal(4,2)", avroDouble(0.1), "v=0.10", "v=0.10"},
+		{`{"type":"int","logicalType":"date"}`, "timestamp", "\x02", "!bad_type", "v=1970-01-01T15:00:00Z"},
+		{`"string"`, "timestamp", avroText("2024-01-02T24:00:00Z"), "!bad_type", "v=2024-01-03T00:00:00Z"},
+		{`"string"`, "timestamp", avroText("2024-12-31 24:00:00.000"), "!bad_type", "v=2024-12-31T15:00:00Z"},
+		{`"string"`, "timestamp", avroText("2024-01-02T24:00:01Z"), "!bad_type", "!bad_type"},
+		{`"string"`, "timestamp", avroText("2024-01-02T24:00:00.0000001Z"), "!bad_type", "!bad_type"},
+		{`"string"`, "timestamp", avroText("9999-12-31T24:00:00Z"), "!bad_type", "!out_of_range"},
+		{`/* a " */ "string" // b` + "\n" + `,"doc":"http://a \" /*"`, "string", avroText("x"), "v=x", "v=x"},
+	} {
+		for rules, want := range map[decode.Rules]string{decode.ThirdRules: c.third, decode.FourthRules: c.fourth} {
+			s := avroSettings(c.avro)
+			s.Rules, s.Add = rules, map[string]string{"id": "offset"}
+			got := convertedText(t, "id int64 key; v "+c.column, s, &kgo.Record{Value: []byte(c.value)})
+			if !decodetest.Matches(got, want) && got != "id=0 "+want {
+				t.Errorf("%s %q for %s under rules %d: got %s, want %s", c.avro, c.value, c.column, rules, got, want)
+			}
+		}
+	}
+}
+
+func TestAvroIntegerThatBecomesAFloat(t *testing.T) {
+	for _, c := range []struct {
+		column, where string
+		rules         decode.Rules
+		value         float64
+		want          string
+	}{
+		{"int32 null", "", 0, 2, "id=0 v=2"},
+		{"int32 null", "", 0, 1.5, "id=0 v_float64=1.5"},
+		{"int64 null", "", 0, 1e30, "id=0 v_float64=1e+30"},
+		{"int32 null", "", 0, math.Inf(1), "id=0 v_float64=+Inf"},
+		{"int32 null", "", decode.ThirdRules, 1.5, "!inexact"},
+		{"int32 null", "v > 1", 0, 1.5, "!inexact --rebuild"},
+		{"int32", "", 0, 1.5, "!inexact --rebuild"},
+	} {
+		settings := avroSettings(`"double"`)
+		settings.Rules, settings.Evolve, settings.Add, settings.Transforms.Where = c.rules, true, map[string]string{"id": "offset"}, c.where
+		s, got := decodetest.Table("id int64 key; v "+c.column), "no end of changes"
+		for range 2 {
+			converter, err := newConverter(&settings, s)
+			if err != nil {
+				t.Fatal(err)
+			}
+			rows := batch.NewBuilder(s.Columns, 1)
+			switch op, why := converter.convert(&kgo.Record{Value: []byte(avroDouble(c.value))}, rows); {
+			case why == nil:
+				got = decodetest.Text(s, rows, op, nil)
+			case why.needs == nil:
+				got = "!" + why.message
+			default:
+				s = why.needs
+			}
+		}
+		if !decodetest.Matches(got, c.want) {
+			t.Errorf("%+v: got %s", c, got)
+		}
+	}
+}
+
+func TestJSONSchemaNumberEvolvesAsAFloat(t *testing.T) {
+	const text = `{"definitions": {"n": {"type": ["null", "number"]}, "loop": {"anyOf": [{"$ref": "#/definitions/loop"}, {"$ref": "#"}]}},
+		"properties": {"a": {"type": "number"}, "b": {"type": "integer"}, "c": {"oneOf": [{"type": "null"}, {"$ref": "#/definitions/n"}]},
+		"d": {"$ref": "#/definitions/loop"}, "data": {"items": {"properties": {"e": {"type": "number"}}}}}}`
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprintf(w, `{"schemaType":"JSON","schema":%q}`, text)
+	}))
+	defer server.Close()
+	client, err := registry.New(registry.Options{URL: server.URL})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, c := range []struct {
+		registry          *registry.Client
+		rows, value, want string
+	}{
+		{client, "", `{"id":1,"a":1,"b":1,"c":1,"d":1,"e":1}`, "a:float64 b:int64 c:float64 d:int64 e:int64 "},
+		{client, "data", `{"data":[{"id":1,"a":1,"e":1}]}`, "a:int64 e:float64 "},
+		{client, "data", `{"a":1,"e":1,"data":[{"id":1}]}`, "a:float64 e:int64 "},
+		{nil, "", `{"id":1,"a":1}`, "a:int64 "},
+	} {
+		v := SettingsVersion{Settings: Settings{Options: decode.Options{Format: "json-schema", Evolve: true, Rows: c.rows}}}
+		s := decodetest.Table("id int64 key")
+		converter, err := v.converter(s, c.registry)
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := &kgo.Record{Value: []byte("\x00\x00\x00\x00\x01" + c.value)}
+		_, why, err := converter.convertWaiting(t.Context(), r, batch.NewBuilder(s.Columns, 1))
+		if err != nil || why == nil || why.needs == nil {
+			t.Fatalf("%s: got %+v, %v, want new columns", c.value, why, err)
+		}
+		got := ""
+		for _, column := range why.needs.Columns[1:] {
+			got += column.Name + ":" + column.Type.String() + " "
+		}
+		if got != c.want {
+			t.Errorf("%s: got %s, want %s", c.value, got, c.want)
+		}
+	}
+}
