@@ -7,6 +7,7 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/schema"
+	"nyala/test/nested"
 )
 
 // The model also alters and drops columns, which must change no row. Two spare columns come before
@@ -27,9 +28,9 @@ func withSpares(s *schema.Schema) *schema.Schema {
 // roleOf numbers the columns independently of their positions: key, value, text, and appended ones.
 func roleOf(id schema.ColumnID) int {
 	if id >= extraID(0) {
-		return 3 + int(id-extraID(0))
+		return 2 + int(id/extraID(0))
 	}
-	return map[schema.ColumnID]int{1: 0, 3: 1, 4: 1, 7: 1, 9: 2}[id]
+	return map[schema.ColumnID]int{1: 0, 3: 1, 4: 1, 7: 1, 9: 2, nestedID: 2}[id]
 }
 
 // cell returns the value that r writes to a column.
@@ -51,6 +52,9 @@ func (m *model) alter() {
 	next := m.schemas[m.history().version].Next()
 	for i, c := range slices.Backward(next.Columns) {
 		switch k := m.rng.IntN(7); {
+		case c.ID == nestedID:
+			nested.Alter(m.rng, next, &next.Columns[i])
+			continue
 		case k < 2 && slices.Contains(spareIDs, c.ID):
 			next.Drop(i)
 			continue

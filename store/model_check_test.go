@@ -47,6 +47,7 @@ func (m *model) check(r *modelReplica) {
 		}
 	}
 	m.checkOldReader(r, h)
+	m.checkNested(r)
 	if _, err := r.tablet.Scan(ScanOptions{At: h.last + 1}); !errors.Is(err, ErrNotYet) {
 		m.failf("scan above the last timestamp: %v", err)
 	}

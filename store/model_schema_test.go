@@ -41,7 +41,8 @@ func appended(s *schema.Schema, k int) *schema.Schema {
 	return &out
 }
 
-func extraID(k int) schema.ColumnID { return schema.ColumnID(20 + k) }
+// extraID leaves gaps for the ids of fields.
+func extraID(k int) schema.ColumnID { return schema.ColumnID(1000 * (1 + k)) }
 
 func extraIDs(n int) (ids []schema.ColumnID) {
 	for k := range n {

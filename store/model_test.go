@@ -56,7 +56,8 @@ type model struct {
 	at        []history
 	versions  []version
 	live      map[string]int
-	markers   map[string]version // the last versioned delete of each key; nil without a version column
+	markers   map[string]version        // the last versioned delete of each key; nil without a version column
+	cells     map[string][]schema.Value // written to the nested column, by text; nil without one
 	clock     Timestamp
 	values    int64
 	freezes   []uint64
@@ -85,6 +86,9 @@ func newModel(t testing.TB, seed uint64) *model {
 	m.schema = s[m.rng.IntN(len(s))]
 	if seed%4 != 0 {
 		m.schema = withSpares(m.schema)
+	}
+	if seed%2 == 1 {
+		m.schema = m.withNested(m.schema)
 	}
 	m.schemas = []*schema.Schema{m.schema}
 	for range 3 {
@@ -273,7 +277,7 @@ func (m *model) encode(w *batch.Write, rows []modelRow) []byte {
 	b := batch.NewBuilder(columns, len(rows))
 	for i, r := range rows {
 		for k, c := range columns {
-			if b.Columns[k].AppendValue(r.cell(c)); r.keeps>>roleOf(c.ID)&1 != 0 {
+			if b.Columns[k].AppendValue(m.cell(r, c)); r.keeps>>roleOf(c.ID)&1 != 0 {
 				b.Columns[k].KeepLast()
 			}
 		}

@@ -6,13 +6,14 @@ import (
 	"fmt"
 	"slices"
 
+	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
-// Tablets get a schema version before readers do, so a reader may request a column that the tablet
-// has dropped. Rows that were written or rewritten since then lack it, and would silently read as
-// its default. Such a read therefore succeeds only while all rows predate the drop.
+// Tablets get a schema version before readers do, so a reader may request a column or a field that
+// the tablet has dropped. Rows that were written or rewritten since then lack it, and would silently
+// read as its default. Such a read therefore succeeds only while all rows predate the drop.
 
 func errChanged(column string) error {
 	return fmt.Errorf("store: column %s was changed or dropped during the read: retry", column)
@@ -32,6 +33,30 @@ func (s *Scanner) withDropped(table *schema.Schema, o *ScanOptions) (*schema.Sch
 		table = &with
 	}
 	return table, nil
+}
+
+// readOlderFields makes the scan read its last column with the fields that it had in the reader's
+// version.
+func (s *Scanner) readOlderFields(requested *schema.Column, version uint32) error {
+	c := &s.columns[len(s.columns)-1]
+	stored := schema.Schema{Columns: c.At(max(version, s.newestVersion())).Fields}
+	for f := range schema.Walk(requested.Fields) {
+		if stored.ByID(f.ID) == nil {
+			return errChanged(requested.Name)
+		}
+	}
+	c.Fields, s.older = requested.Fields, true
+	return nil
+}
+
+// cellsFit reports whether no field has a value that needs a later widening.
+func cellsFit(c *schema.Column, cells *batch.Column) bool {
+	for row := 0; c.Type.Nested() && row < cells.Rows; row++ {
+		if !c.Fits(cells.Bytes(row)) {
+			return false
+		}
+	}
+	return true
 }
 
 // newestVersion returns the highest schema version of the rows that the scan may return.
@@ -66,6 +91,11 @@ func (p *Part) checkReadable(reader *schema.Schema) error {
 	for _, c := range reader.Columns {
 		if at := own.PositionOf(c.ID); at < 0 || own.Columns[at].Nullable && !c.Nullable {
 			return errChanged(c.Name)
+		}
+		for f := range schema.Walk(c.Fields) {
+			if stored := own.ByID(f.ID); stored == nil || !f.Had(stored.Type) {
+				return errChanged(c.Name)
+			}
 		}
 	}
 	return nil

@@ -48,6 +48,11 @@ func readFile(file []byte, hidden []uint32, s *schema.Schema, ids []schema.Colum
 		if at := f.Schema().PositionOf(id); at != f.Schema().Position(c.Name) {
 			return nil, errors.New("the file has another name for column " + c.Name)
 		}
+		for field := range schema.Walk(c.Fields) {
+			if own := f.Schema().ByID(field.ID); own != nil && own.Name != field.Name {
+				return nil, errors.New("the file has another name for field " + field.Name)
+			}
+		}
 		o.Columns = append(o.Columns, withoutDefaults(c))
 	}
 	scan, err := f.Scan(o)
@@ -88,6 +93,7 @@ func (m *model) checkParts(r *modelReplica, h history) {
 		}
 		some, err := readFile(file, hidden, s, append([]schema.ColumnID{9, 1, 7}, extraIDs(h.schema)...))
 		batches, errs = append(batches, some...), append(errs, err)
+		m.checkNestedFile(file, hidden, s)
 		m.checkRunElsewhere(p.ID, s, at, file, hidden)
 	}
 	got, _ := modelText(func() (b *batch.Batch, err error) {

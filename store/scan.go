@@ -69,6 +69,7 @@ type Scanner struct {
 	counts    bool         // the scan only counts all rows
 	dead      bool         // ScanOptions.Dead
 	markers   bool         // ScanOptions.Markers: like dead, with the markers as the deletion vectors
+	older     bool         // a nested column is read with an older schema
 	closed    bool
 	steps     atomic.Int64
 
@@ -135,6 +136,11 @@ func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
 		s.columns = append(s.columns, c)
 		if o.Schema != nil {
 			c = c.At(o.Schema.Version)
+			if c.Type.Nested() && o.Schema.Version < table.Version {
+				if err := s.readOlderFields(&c, o.Schema.Version); err != nil {
+					return err
+				}
+			}
 		}
 		s.requested = append(s.requested, c)
 	}
@@ -206,7 +212,7 @@ func (s *Scanner) Next() (*batch.Batch, error) {
 		if !b.Columns[i].Fits(c.Type) {
 			return nil, fmt.Errorf("store: column %s was widened to %s during the read: retry", c.Name, b.Columns[i].Type)
 		}
-		if b.Columns[i].Nulls > 0 && !c.Nullable && !s.dead {
+		if b.Columns[i].Nulls > 0 && !c.Nullable && !s.dead || s.older && !cellsFit(c, &b.Columns[i]) {
 			return nil, errChanged(c.Name)
 		}
 		b.Columns[i] = *b.Columns[i].As(c.Type)

@@ -28,9 +28,9 @@ const (
 	bitPageRows  = 1 << 20
 )
 
-// columnPlan defines how a column is written.
+// columnPlan defines how a leaf is written.
 type columnPlan struct {
-	column    schema.Column
+	leaf      *node
 	kind      physical
 	encoding  format.Encoding // for values that are not dictionary-encoded
 	dict      bool            // try a dictionary, and abandon it if it does not pay off
@@ -43,10 +43,10 @@ type columnPlan struct {
 // planColumns chooses the encodings: DELTA_BINARY_PACKED for integers, DELTA_LENGTH_BYTE_ARRAY for
 // text, and PLAIN otherwise. It tries a dictionary for everything except bools and integer key
 // columns, whose deltas are smaller.
-func planColumns(s *schema.Schema) []columnPlan {
-	plans := make([]columnPlan, len(s.Columns))
-	for i, c := range s.Columns {
-		p := columnPlan{column: c, kind: physicalOf(c.Type), dict: true, pageBytes: pageBytes}
+func planColumns(l *layout, key []int) []columnPlan {
+	plans := make([]columnPlan, len(l.leaves))
+	for i, c := range l.leaves {
+		p := columnPlan{leaf: c, kind: physicalOf(c.Type), dict: true, pageBytes: pageBytes}
 		switch p.kind {
 		case physInt32, physInt64:
 			p.encoding = format.DeltaBinaryPacked
@@ -58,7 +58,8 @@ func planColumns(s *schema.Schema) []columnPlan {
 		}
 		plans[i] = p
 	}
-	for _, k := range s.Key {
+	for _, k := range key {
+		k = l.columns[k].first
 		plans[k].pageBytes = keyPageBytes
 		if plans[k].encoding == format.DeltaBinaryPacked {
 			plans[k].dict = false
@@ -88,10 +89,10 @@ type writtenChunk struct {
 	hasLast               bool
 }
 
-// writeChunk writes rows [0, n) of w.column as a column chunk.
+// writeChunk writes rows [0, n) of w.take as a column chunk.
 func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
 	c := &writtenChunk{plan: p, ascending: true, descending: true}
-	c.meta = format.ColumnMetaData{Type: physTypes[p.kind], PathInSchema: thrift.Slice[string]{p.column.Name}, Codec: w.codec()}
+	c.meta = format.ColumnMetaData{Type: physTypes[p.kind], PathInSchema: p.leaf.pathInSchema(), Codec: w.codec()}
 	at := 0
 	if p.dict {
 		if at = w.dictPages(c, n); at > 0 {
@@ -103,7 +104,7 @@ func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
 		c.meta.DataPageOffset = w.out.size()
 	}
 	for at < n {
-		s := w.column.take(at, min(p.pageRows(), n-at), p.pageBytes)
+		s := w.take(at, min(p.pageRows(), n-at), p.pageBytes)
 		w.plainPage(c, &s)
 		at += s.rows
 	}
@@ -146,16 +147,12 @@ func (w *parquetWriter) plainPage(c *writtenChunk, s *span) {
 		}
 	}
 	lo, hi, ok := bounds(c.plan.kind, s)
-	w.levels = w.levels[:0]
-	if c.plan.column.Nullable {
-		w.levels = appendLevels(w.levels, s.rows, s.nulls, s.valid)
-	}
 	if len(text) > 0 {
 		w.body = append(body, text...)
 		body = w.body
 	}
-	w.putPage(c, c.plan.encoding, s.rows, s.nulls, body)
-	c.index(s.rows, s.nulls, lo, hi, ok)
+	w.putPage(c, c.plan.encoding, s, body)
+	c.index(s.levels(), s.nulls, lo, hi, ok)
 }
 
 // hexText reports whether text uses a small alphabet, such as hexadecimal digits and dashes. zstd's
@@ -178,22 +175,18 @@ func (w *parquetWriter) dictPages(c *writtenChunk, n int) int {
 	t := dictTally{}
 	for at := 0; at < n; {
 		page := uint32(len(c.oix.PageLocations) + 1)
-		rows, nulls := w.takeIDs(c, &t, at, n, page)
-		if at == 0 && (rows == 0 || !c.plan.dictAlways && !t.pays(w.dict.size(c.plan.kind), w.dict.n)) {
+		s := w.takeIDs(c, &t, at, n, page)
+		if at == 0 && (s.rows == 0 || !c.plan.dictAlways && !t.pays(w.dict.size(c.plan.kind), w.dict.n)) {
 			return 0
 		}
-		if rows > 0 {
-			w.levels = w.levels[:0]
-			if c.plan.column.Nullable {
-				w.levels = appendLevels(w.levels, rows, nulls, w.valid)
-			}
+		if s.rows > 0 {
 			w.body = appendIDRuns(w.body[:0], w.ids)
-			w.putPage(c, format.RLEDictionary, rows, nulls, w.body)
+			w.putPage(c, format.RLEDictionary, s, w.body)
 			seen := w.dict.pageSpan(page)
 			lo, hi, ok := bounds(c.plan.kind, &seen)
-			c.index(rows, nulls, lo, hi, ok)
+			c.index(s.levels(), s.nulls, lo, hi, ok)
 		}
-		if at += rows; at == n || t.full {
+		if at += s.rows; at == n || t.full {
 			if c.plan.kind == physBytes {
 				c.meta.SizeStatistics.UnencodedByteArrayDataBytes += int64(t.plain - 4*t.values)
 			}
@@ -216,28 +209,37 @@ func (t *dictTally) pays(size, n int) bool {
 	return !t.futile && n > 0 && size+t.values*bits.Len(uint(n))/8 <= t.plain*4/5
 }
 
-// takeIDs fills w.ids and w.valid with one page of rows, starting at row at.
-func (w *parquetWriter) takeIDs(c *writtenChunk, t *dictTally, at, n int, page uint32) (rows, nulls int) {
-	w.ids, w.valid = w.ids[:0], w.valid[:0]
-	for rows < dictRows && at+rows < n && !t.full {
-		s := w.column.take(at+rows, min(dictStep, dictRows-rows, n-at-rows), dictStepMax)
+// takeIDs fills w.ids with one page of rows, starting at row at, and returns their span without the
+// values.
+func (w *parquetWriter) takeIDs(c *writtenChunk, t *dictTally, at, n int, page uint32) *span {
+	p, nested, plainBefore := &w.idSpan, c.plan.leaf.parent != nil, t.plain
+	w.ids, *p = w.ids[:0], span{valid: p.valid[:0], rep: p.rep[:0], def: p.def[:0]}
+	for p.rows < dictRows && at+p.rows < n && !t.full {
+		if nested && (p.levels() >= pageLevels || t.plain-plainBefore >= dictStepMax) { // only pages bound a batch of lists
+			break
+		}
+		s := w.take(at+p.rows, min(dictStep, dictRows-p.rows, n-at-p.rows), dictStepMax)
+		if t.full = s.values() > dictRows || c.plan.kind == physBytes && s.longest() > dictValueMax; t.full {
+			break
+		}
 		if c.plan.kind == physBytes {
-			if t.full = s.longest() > dictValueMax; t.full {
-				break
-			}
 			t.plain += 4 * s.values()
 		}
 		w.ids = w.dict.appendIDs(w.ids, c.plan.kind, &s, page)
-		w.valid = appendBits(w.valid, rows, &s)
+		if nested {
+			p.rep, p.def, p.repeats = append(p.rep, s.rep...), append(p.def, s.def...), p.repeats+s.repeats
+		} else {
+			p.valid = appendBits(p.valid, p.rows, &s)
+		}
 		early := t.values < dictSample
 		t.plain += len(s.data)
-		rows, nulls, t.values = rows+s.rows, nulls+s.nulls, t.values+s.values()
+		p.rows, p.nulls, t.values = p.rows+s.rows, p.nulls+s.nulls, t.values+s.values()
 		t.full = w.dict.size(c.plan.kind) > dictMax
 		if early && at == 0 && t.values >= dictSample && w.dict.n > t.values*15/16 {
 			t.futile, t.full = true, true
 		}
 	}
-	return rows, nulls
+	return p
 }
 
 // putDictionary writes the dictionary page, followed by the buffered pages. A dictionary page is
@@ -269,8 +271,16 @@ func (w *parquetWriter) putDictionary(c *writtenChunk) {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// putPage writes a data page: header, w.levels (never compressed), body.
-func (w *parquetWriter) putPage(c *writtenChunk, enc format.Encoding, rows, nulls int, body []byte) {
+// putPage writes a data page: header, the levels of s (never compressed), body.
+func (w *parquetWriter) putPage(c *writtenChunk, enc format.Encoding, s *span, body []byte) {
+	leaf, rows, nulls := c.plan.leaf, s.rows, s.nulls
+	w.levels = appendRuns(w.levels[:0], s.rep, levelWidth(leaf.rep))
+	repBytes := len(w.levels)
+	if leaf.parent != nil {
+		w.levels = appendRuns(w.levels, s.def, levelWidth(leaf.def))
+	} else if leaf.Nullable {
+		w.levels = appendLevels(w.levels, rows, nulls, s.valid)
+	}
 	size, compressed := len(w.levels)+len(body), false
 	if w.level != levelNone && len(body) > 0 {
 		if z := w.compress(body, c.literal); len(z) < len(body) {
@@ -279,9 +289,9 @@ func (w *parquetWriter) putPage(c *writtenChunk, enc format.Encoding, rows, null
 	}
 	h := format.PageHeader{Type: format.DataPageV2, UncompressedPageSize: int32(size), CompressedPageSize: int32(len(w.levels) + len(body)),
 		CRC: int32(crc32.Update(crc32.ChecksumIEEE(w.levels), crc32.IEEETable, body)),
-		DataPageHeaderV2: thrift.New(format.DataPageHeaderV2{NumValues: int32(rows), NumNulls: int32(nulls), NumRows: int32(rows),
-			Encoding:                   enc,
-			DefinitionLevelsByteLength: int32(len(w.levels)), IsCompressed: thrift.New(compressed),
+		DataPageHeaderV2: thrift.New(format.DataPageHeaderV2{NumValues: int32(s.levels()), NumNulls: int32(nulls), NumRows: int32(rows),
+			Encoding: enc, RepetitionLevelsByteLength: int32(repBytes),
+			DefinitionLevelsByteLength: int32(len(w.levels) - repBytes), IsCompressed: thrift.New(compressed),
 			Statistics: format.Statistics{NullCount: int64(nulls)}})}
 	header := w.marshal(&h)
 	total := len(header) + len(w.levels) + len(body)
@@ -298,7 +308,7 @@ func (w *parquetWriter) putPage(c *writtenChunk, enc format.Encoding, rows, null
 	c.oix.PageLocations = append(c.oix.PageLocations, place)
 	c.rows += int64(rows)
 	c.counts[enc]++
-	c.meta.NumValues += int64(rows)
+	c.meta.NumValues += int64(s.levels())
 	c.meta.TotalUncompressedSize += int64(len(header) + size)
 	c.meta.TotalCompressedSize += int64(total)
 	c.meta.Statistics.NullCount += int64(nulls)
@@ -306,12 +316,12 @@ func (w *parquetWriter) putPage(c *writtenChunk, enc format.Encoding, rows, null
 
 // index adds a page's bounds to the column index and the chunk's statistics. An empty bound must be
 // an empty slice, because nil is omitted.
-func (c *writtenChunk) index(rows, nulls int, lo, hi []byte, ok bool) {
+func (c *writtenChunk) index(levels, nulls int, lo, hi []byte, ok bool) {
 	x := &c.cix
-	x.NullPages, x.NullCounts = append(x.NullPages, rows == nulls), append(x.NullCounts, int64(nulls))
+	x.NullPages, x.NullCounts = append(x.NullPages, levels == nulls), append(x.NullCounts, int64(nulls))
 	if !ok {
 		x.MinValues, x.MaxValues = append(x.MinValues, []byte{}), append(x.MaxValues, []byte{})
-		c.noIndex = c.noIndex || rows != nulls
+		c.noIndex = c.noIndex || levels != nulls
 		return
 	}
 	k := c.plan.kind
@@ -344,7 +354,7 @@ func (c *writtenChunk) finish() {
 	if !c.noIndex {
 		c.meta.Statistics.MinValue, c.meta.Statistics.MaxValue = c.lo, c.hi
 	}
-	if c.plan.column.Nullable {
+	if c.plan.leaf.def > 0 {
 		c.meta.Encoding = append(c.meta.Encoding, format.RLE)
 	}
 	if c.meta.DictionaryPageOffset > 0 {

@@ -1,6 +1,6 @@
 package rowset
 
-// Reads the pages of one column.
+// Reads the pages of one leaf.
 
 import (
 	"fmt"
@@ -17,10 +17,10 @@ const cursorPages = 4
 // readAhead is the maximum number of bytes of consecutive pages to read at once.
 const readAhead = 512 << 10
 
-// cursor reads the pages of one column.
+// cursor reads the pages of one leaf.
 type cursor struct {
 	file     *parquetFile
-	position int
+	position int // of the leaf
 	tools    *pageTools
 	group    int // the current row group, or -1
 	chunk    *columnChunk
@@ -50,8 +50,17 @@ func newCursor(f *parquetFile, position int, tools *pageTools, pages int) *curso
 func (c *cursor) retarget(position int) {
 	c.position, c.group = position, -1
 	for i := range c.slots {
-		c.slots[i].decoder.retarget(c.file.schema.Columns[position])
+		c.slots[i].decoder.retarget(c.leaf())
 	}
+}
+
+func (c *cursor) leaf() *node { return c.file.leaves[c.position] }
+
+// enterRow switches to the row group that has a row of the file, and returns the group's first row.
+func (c *cursor) enterRow(row int) int {
+	groups := c.file.groups
+	c.enter(sort.Search(len(groups), func(g int) bool { return row < groups[g].first+groups[g].rows }))
+	return groups[c.group].first
 }
 
 // enter switches to row group g.
@@ -73,7 +82,7 @@ func (c *cursor) find(row int) int {
 
 // chunkName returns the prefix of errors about the current column chunk.
 func (c *cursor) chunkName() string {
-	return fmt.Sprintf("rowset: %s: row group %d: column %s", c.file.name, c.group, c.file.schema.Columns[c.position].Name)
+	return fmt.Sprintf("rowset: %s: row group %d: column %s", c.file.name, c.group, c.leaf().fullName())
 }
 
 // pageName returns the prefix of errors about page i.
@@ -169,8 +178,7 @@ func (c *cursor) dictionary() (*batch.Column, error) {
 		return nil, corrupt("got %d bytes at %d, want 1 to %d before the column's pages", size, off, pageSizeMax)
 	}
 	use := func(b []byte) (err error) {
-		d := newPageDecoder(c.tools, c.file.schema.Columns[c.position])
-		c.dict, err = d.dictionary(b, c.file.pageSum(c.chunk, 0), c.chunk.meta.Codec)
+		c.dict, err = c.slots[0].decoder.dictionary(b, c.file.pageSum(c.chunk, 0), c.chunk.meta.Codec)
 		return err
 	}
 	b := make([]byte, size)

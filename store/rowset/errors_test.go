@@ -124,14 +124,15 @@ func TestErrorTextsWithValidChecksums(t *testing.T) {
 			faults++
 		}
 	}
-	for i, column := range r.Schema().Columns {
+	for i := range r.Schema().Columns {
 		c := newCursor(r.parquet, i, tools, 1)
 		c.enter(0)
 		b, err := c.bytes(0, 1)
 		if err != nil {
 			t.Fatal(err)
 		}
-		d := newPageDecoder(tools, column)
+		d := &pageDecoder{pageTools: tools}
+		d.retarget(c.leaf())
 		flipped(b, func() {
 			sum := crc32.Checksum(b, castagnoli)
 			check(d.data(b, &sum, c.chunk.meta.Codec, &page{}), "")

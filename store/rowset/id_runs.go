@@ -25,6 +25,15 @@ func appendIDRuns(dst []byte, ids []int32) []byte {
 	if width == 0 {
 		return binary.AppendUvarint(dst, uint64(len(ids))<<1)
 	}
+	return appendRuns(dst, ids, width)
+}
+
+// appendRuns appends the groups of appendIDRuns, which are also those of levels. A width of 0 needs
+// none.
+func appendRuns(dst []byte, ids []int32, width uint) []byte {
+	if width == 0 {
+		return dst
+	}
 	eights := len(ids) / 8
 	for i := 0; i < eights; {
 		j := i

@@ -16,19 +16,7 @@ var int32Type, int64Type = schema.Type{Kind: schema.Int32}, schema.Type{Kind: sc
 
 func isSmallDecimal(t schema.Type) bool { return t.Kind == schema.Decimal && t.Precision <= 9 }
 
-// withInt32Decimals returns s as a file with Options.Int32Decimals stores it.
-func withInt32Decimals(s *schema.Schema) *schema.Schema {
-	out := *s
-	out.Columns = slices.Clone(s.Columns)
-	for i, c := range out.Columns {
-		if isSmallDecimal(c.Type) {
-			out.Columns[i].Type = int32Type
-		}
-	}
-	return &out
-}
-
-// narrowDecimals converts the small decimals of a batch to int32.
+// narrowDecimals converts the small decimals of a batch to int32. Cells are the same for both.
 func narrowDecimals(b *batch.Batch) *batch.Batch {
 	out := &batch.Batch{Rows: b.Rows, Columns: slices.Clone(b.Columns)}
 	for i, c := range out.Columns {
@@ -43,8 +31,9 @@ func narrowDecimals(b *batch.Batch) *batch.Batch {
 // widenDecimalStats converts the statistics of small decimals to the int64 form that other files
 // use.
 func widenDecimalStats(stats []ColumnStats, declared []schema.Column) {
-	for i, c := range declared {
-		if !isSmallDecimal(c.Type) {
+	for c := range schema.Walk(declared) {
+		i := slices.IndexFunc(stats, func(s ColumnStats) bool { return s.ID == c.ID })
+		if i < 0 || !isSmallDecimal(c.Type) {
 			continue
 		}
 		stats[i].Type = c.Type

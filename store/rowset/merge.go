@@ -68,6 +68,14 @@ func (w *Writer) check(s *schema.Schema) error {
 				c.Name, c.Type, c.Nullable, own.Version)
 		}
 	}
+	for c := range schema.Walk(s.Columns) {
+		for i := 0; i < len(c.Fields) && own.ByID(c.ID) != nil; i++ {
+			f := &c.Fields[i]
+			if to := own.ByID(f.ID); to == nil && own.DroppedIn(f.ID) == 0 || to != nil && !to.Had(f.Type) {
+				return fmt.Errorf("field %s of %s: got type %s, want one that schema version %d has", f.Name, c.Name, f.Type, own.Version)
+			}
+		}
+	}
 	same := len(own.Key) == len(s.Key)
 	for i := 0; same && i < len(s.Key); i++ {
 		same = own.Columns[own.Key[i]].ID == s.Columns[s.Key[i]].ID
@@ -127,8 +135,8 @@ func groupRowsOf(inputs []Input, o *Options) int {
 		p := inputs[i].parquet
 		rows += int64(p.rows)
 		for g := range p.groups {
-			for column := range p.schema.Columns {
-				bytes += p.groups[g].decodedBytes(column)
+			for _, leaf := range p.leaves {
+				bytes += p.groups[g].decodedBytes(leaf)
 			}
 		}
 	}
@@ -170,8 +178,8 @@ func MergeBytes(inputs []Input) int64 {
 		p, k := inputs[i].parquet, inputs[i].keys.Load()
 		most := int64(0)
 		for g := range p.groups {
-			for column := range p.groups[g].chunks {
-				most = max(most, p.groups[g].cursorBytes(column))
+			for _, leaf := range p.leaves {
+				most = max(most, p.groups[g].cursorBytes(leaf))
 			}
 		}
 		total += most + 2*k.size + mergeRowBytes*int64(k.rows)

@@ -75,12 +75,8 @@ func (m *mergedGroup) reset(c *schema.Column) error {
 	for i := range m.parts {
 		p := &m.parts[i]
 		p.first, p.next, p.step, p.ids = 0, 0, 1, nil
-		if at := p.file.schema.PositionOf(c.ID); at >= 0 {
-			if p.cursor == nil {
-				p.cursor = newCursor(p.file, at, m.tools, 1)
-			} else {
-				p.cursor.retarget(at)
-			}
+		if own := p.file.column(c.ID); own != nil {
+			m.open(p, own.first)
 			continue
 		}
 		p.constant = constantColumn(c, 1)
@@ -90,6 +86,48 @@ func (m *mergedGroup) reset(c *schema.Column) error {
 		p.next, p.step, s.pieces[i] = math.MaxUint32, 0, pieceOf(&p.constant)
 	}
 	return nil
+}
+
+// open points an input's cursor at a leaf.
+func (m *mergedGroup) open(p *mergedPart, leaf int) *cursor {
+	if p.cursor == nil {
+		p.cursor = newCursor(p.file, leaf, m.tools, 1)
+	}
+	p.cursor.retarget(leaf)
+	return p.cursor
+}
+
+// cells implements columns. It assembles them from one leaf of each input: the same one, or a
+// neighbour if the input predates it. Complete cells would need a page of every leaf of every input.
+func (m *mergedGroup) cells(leaf *node) (cell func(row int) []byte, same bool) {
+	path, inputs := leaf.path(), make([]*assembler, len(m.parts))
+	onPath := func(id schema.ColumnID) bool {
+		return slices.ContainsFunc(path, func(n *node) bool { return n.ID == id })
+	}
+	for i := range m.parts {
+		if p := &m.parts[i]; p.step != 0 {
+			inputs[i] = newAssembler(p.file.column(m.column.ID), onPath, func(leaf int) *cursor { return m.open(p, leaf) })
+		}
+	}
+	unpaced := 0
+	m.data = slices.Grow(m.data, slack) // not nil
+	return func(row int) []byte {
+		if unpaced += 1 + len(m.data); unpaced >= pageBytes && m.err == nil {
+			m.step.take()
+			m.err, unpaced = m.ctx.Err(), 0
+		}
+		r := m.order[row]
+		p, null := &m.parts[r.Batch], false
+		if m.data = m.data[:0]; p.step == 0 {
+			null = p.constant.IsNull(0) // a default is empty
+		} else if m.err == nil {
+			m.data, null, m.err = inputs[r.Batch].appendCell(m.data, int(r.Row), p.until)
+		}
+		if null {
+			return nil
+		}
+		return m.data
+	}, false
 }
 
 // finish implements columns.
@@ -170,9 +208,7 @@ func (m *mergedGroup) loadPage(p *mergedPart, piece *piece, row int) error {
 	if err := m.ctx.Err(); err != nil {
 		return err
 	}
-	g := slices.IndexFunc(p.file.groups, func(g rowGroup) bool { return row < g.first+g.rows })
-	first := p.file.groups[g].first
-	p.cursor.enter(g)
+	first := p.cursor.enterRow(row)
 	page, err := p.cursor.page(p.cursor.find(row-first), p.until-first)
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 
 	"nyala/store/batch"
 	"nyala/store/schema"
+	"nyala/test/nested"
 )
 
 // edges returns the boundary values that are most likely to break encodings and bounds.
@@ -173,6 +174,9 @@ func modelRows(t testing.TB, r *rand.Rand, s *schema.Schema, n int) *Rows {
 }
 
 func modelValue(r *rand.Rand, c *schema.Column, row, mode int) schema.Value {
+	if c.Type.Nested() {
+		return nested.Value(r, c)
+	}
 	few := 0
 	if strings.HasSuffix(c.Name, "_few") || strings.HasPrefix(c.Name, "key_") {
 		few = 40

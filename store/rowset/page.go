@@ -35,13 +35,18 @@ func miscounted(what string, got, want int, err error) error {
 	return corrupt("got %d %s, want %d", got, what, want)
 }
 
-// page is a decoded data page. Its values are indexed by row, so nulls take up a slot. It is valid
-// until its decoder decodes another page.
+// page is a decoded data page. Its values are indexed by row, so nulls take up a slot. In a leaf
+// of a nested column, they do not. It is valid until its decoder decodes another page.
 type page struct {
 	first, rows int          // first is relative to the row group
 	col         batch.Column // the values; only validity and counts if ids is set
 	ids         []int32      // each row's index into the chunk's dictionary
+	levels      int          // equal to rows outside lists and maps
+	rep, def    []byte       // the encoded levels of a nested column
 }
+
+// nulls returns the number of levels without a value.
+func (p *page) nulls() int { return p.levels - p.col.Rows + p.col.Nulls }
 
 // pageTools are shared by the decoders of one goroutine. They keep no state between pages.
 type pageTools struct {
@@ -69,7 +74,8 @@ func (t *pageTools) close() { t.zstd.Close() }
 // pageDecoder decodes the pages of one column, reusing its buffers.
 type pageDecoder struct {
 	*pageTools
-	column  schema.Column
+	column  *node
+	levels  []byte
 	kind    physical
 	valid   []byte
 	ints32  []int32
@@ -85,12 +91,8 @@ type pageDecoder struct {
 // pageSizeMax limits the size that a page header may claim. No entry can hold a value of 1 GiB.
 const pageSizeMax = 1 << 30
 
-func newPageDecoder(t *pageTools, c schema.Column) *pageDecoder {
-	return &pageDecoder{pageTools: t, column: c, kind: physicalOf(c.Type)}
-}
-
 // retarget switches the decoder to another column, reusing its buffers.
-func (d *pageDecoder) retarget(c schema.Column) { d.column, d.kind = c, physicalOf(c.Type) }
+func (d *pageDecoder) retarget(c *node) { d.column, d.kind = c, physicalOf(c.Type) }
 
 // split decodes a page's header, and verifies the body against it. sum, if known, covers the entire
 // page.
@@ -142,23 +144,26 @@ func (d *pageDecoder) data(b []byte, sum *uint32, codec format.CompressionCodec,
 		return err
 	}
 	v, ok := h.DataPageHeaderV2.Get()
-	if h.Type != format.DataPageV2 || !ok || v.RepetitionLevelsByteLength != 0 || v.NumRows < 0 || v.NumRows > bitPageRows ||
-		v.NumRows != v.NumValues ||
-		v.NumNulls < 0 || v.NumNulls > v.NumRows || v.DefinitionLevelsByteLength < 0 || int(v.DefinitionLevelsByteLength) > len(body) {
+	repBytes, defBytes, repeated := int(v.RepetitionLevelsByteLength), int(v.DefinitionLevelsByteLength), d.column.rep > 0
+	if h.Type != format.DataPageV2 || !ok || v.NumRows < 0 || v.NumRows > bitPageRows || v.NumValues < v.NumRows ||
+		!repeated && (v.NumValues != v.NumRows || repBytes != 0) || v.NumNulls < 0 || v.NumNulls > v.NumValues ||
+		min(repBytes, defBytes) < 0 || repBytes+defBytes > len(body) {
 		return corrupt("page header: got %s of %d rows with %d values, %d of them null, and levels of %d and %d bytes, want %s of at "+
-			"most %d rows with a value each, and levels of 0 and at most %d bytes",
-			h.Type, v.NumRows, v.NumValues, v.NumNulls, v.RepetitionLevelsByteLength, v.DefinitionLevelsByteLength, format.DataPageV2,
-			bitPageRows, len(body))
+			"most %d rows, which repeat only in lists and maps, and levels of at most %d bytes",
+			h.Type, v.NumRows, v.NumValues, v.NumNulls, repBytes, defBytes, format.DataPageV2, bitPageRows, len(body))
 	}
-	levels := body[:v.DefinitionLevelsByteLength]
+	levels := body[:repBytes+defBytes]
 	compressed, set := v.IsCompressed.Get()
 	body, err = d.decompress(body[len(levels):], int(h.UncompressedPageSize)-len(levels), codec == format.Zstd && (compressed || !set))
 	if err != nil {
 		return err
 	}
-	p.rows, p.ids = int(v.NumRows), nil
+	p.rows, p.levels, p.ids = int(v.NumRows), int(v.NumValues), nil
 	p.col = batch.Column{ID: d.column.ID, Type: d.column.Type, Rows: p.rows, Nulls: int(v.NumNulls)}
-	if p.col.Nulls > 0 {
+	if d.column.parent != nil {
+		d.levels = append(d.levels[:0], levels...)
+		p.rep, p.def, p.col.Rows, p.col.Nulls = d.levels[:repBytes], d.levels[repBytes:], p.levels-p.col.Nulls, 0
+	} else if p.col.Nulls > 0 {
 		if err := d.decodeLevels(levels, p.rows, p.col.Nulls); err != nil {
 			return err
 		}
@@ -224,15 +229,15 @@ func setBits(b []byte, at, n int) {
 }
 
 func (d *pageDecoder) decodeValues(e format.Encoding, body []byte, p *page) (err error) {
-	n := p.rows - p.col.Nulls
+	n := p.col.Rows - p.col.Nulls
 	switch {
 	case e == format.RLEDictionary:
-		d.ints32 = grow(d.ints32, p.rows+slack)
+		d.ints32 = grow(d.ints32, min(p.col.Rows, bitPageRows)+slack)
 		if d.ints32, err = d.idCodes.DecodeInt32(d.ints32[:0], body); err != nil || len(d.ints32) < n {
 			return miscounted("dictionary ids", len(d.ints32), n, err)
 		}
-		d.ints32 = resize(d.ints32, p.rows)
-		p.ids = d.ints32[:p.rows]
+		d.ints32 = resize(d.ints32, p.col.Rows)
+		p.ids = d.ints32[:p.col.Rows]
 		spread(p.ids, n, p.col.Valid)
 		return nil
 	case e == format.DeltaBinaryPacked && d.kind == physInt32:
@@ -240,7 +245,7 @@ func (d *pageDecoder) decodeValues(e format.Encoding, body []byte, p *page) (err
 		if err != nil || len(d.ints32) != n {
 			return miscounted("integers", len(d.ints32), n, err)
 		}
-		d.ints32 = resize(d.ints32, p.rows)
+		d.ints32 = resize(d.ints32, p.col.Rows)
 		spread(d.ints32, n, p.col.Valid)
 		p.col.Values = narrow(d.column.Type, d.ints32)
 		return nil
@@ -249,7 +254,7 @@ func (d *pageDecoder) decodeValues(e format.Encoding, body []byte, p *page) (err
 		if err != nil || len(d.ints64) != n {
 			return miscounted("integers", len(d.ints64), n, err)
 		}
-		d.ints64 = resize(d.ints64, p.rows)
+		d.ints64 = resize(d.ints64, p.col.Rows)
 		spread(d.ints64, n, p.col.Valid)
 		p.col.Values = batch.BytesOf(d.ints64)
 		return nil
@@ -277,22 +282,22 @@ func (d *pageDecoder) plain(body []byte, n int, p *page) error {
 	if len(body) != want {
 		return corrupt("got %d bytes of values, want %d", len(body), want)
 	}
-	d.values = append(grow(d.values, p.rows*max(w, 1)+slack)[:0], body...)
+	d.values = append(grow(d.values, p.col.Rows*max(w, 1)+slack)[:0], body...)
 	switch {
 	case d.kind == physBool:
 		p.col.Values = spreadBits(d.values, p)
 		return nil
 	case w == 4:
-		v := view[uint32](d.values[:p.rows*4])
+		v := view[uint32](d.values[:p.col.Rows*4])
 		spread(v, n, p.col.Valid)
 	case w == 8:
-		v := view[uint64](d.values[:p.rows*8])
+		v := view[uint64](d.values[:p.col.Rows*8])
 		spread(v, n, p.col.Valid)
 	case w == 16:
-		v := view[[2]uint64](d.values[:p.rows*16])
+		v := view[[2]uint64](d.values[:p.col.Rows*16])
 		spread(v, n, p.col.Valid)
 	}
-	p.col.Values = d.values[:p.rows*w]
+	p.col.Values = d.values[:p.col.Rows*w]
 	if d.kind == physInt32 {
 		p.col.Values = narrow(d.column.Type, view[int32](p.col.Values))
 	}
@@ -318,13 +323,13 @@ func spread[T int32 | uint32 | int64 | uint64 | [2]uint64](v []T, n int, valid [
 
 // spreadBits is spread for bits; values beyond the page's rows are zero.
 func spreadBits(v []byte, p *page) []byte {
-	n := (p.rows + 7) / 8
+	n := (p.col.Rows + 7) / 8
 	if p.col.Nulls == 0 {
 		return v[:n]
 	}
 	out := make([]byte, n)
 	j := 0
-	for i := range p.rows {
+	for i := range p.col.Rows {
 		if bit(p.col.Valid, i) != 0 {
 			out[i>>3] |= bit(v, j) << (i & 7)
 			j++
@@ -337,15 +342,15 @@ func spreadBits(v []byte, p *page) []byte {
 func (d *pageDecoder) spreadOffsets(p *page) []int32 {
 	n := len(d.offsets) - 1
 	if p.col.Nulls > 0 {
-		d.offsets = append(d.offsets, make([]uint32, p.rows+1-len(d.offsets))...)
-		for i, j := p.rows, n; i > 0; i-- {
+		d.offsets = append(d.offsets, make([]uint32, p.col.Rows+1-len(d.offsets))...)
+		for i, j := p.col.Rows, n; i > 0; i-- {
 			d.offsets[i] = d.offsets[j]
 			if bit(p.col.Valid, i-1) != 0 {
 				j--
 			}
 		}
 	}
-	return view[int32](batch.BytesOf(d.offsets[:p.rows+1]))
+	return view[int32](batch.BytesOf(d.offsets[:p.col.Rows+1]))
 }
 
 // narrow converts integers, in place, to the type's in-memory width.

@@ -22,6 +22,7 @@ import (
 // memory. It is immutable and safe for concurrent use.
 type parquetFile struct {
 	*sharedFile
+	layout
 	schema    *schema.Schema
 	footer    []Pair
 	rows      int
@@ -33,7 +34,7 @@ type parquetFile struct {
 
 type rowGroup struct {
 	first, rows int
-	chunks      []columnChunk // in the schema's order
+	chunks      []columnChunk // by leaf
 }
 
 type columnChunk struct {
@@ -52,6 +53,14 @@ func (c *columnChunk) rowsOf(i, n int) (first, next int) {
 		n = int(c.pages[i+1].FirstRowIndex)
 	}
 	return int(c.pages[i].FirstRowIndex), n
+}
+
+// column returns the column with this id, or nil.
+func (p *parquetFile) column(id schema.ColumnID) *node {
+	if at := p.schema.PositionOf(id); at >= 0 {
+		return &p.columns[at]
+	}
+	return nil
 }
 
 // readAt fills b from off, or fails.
@@ -153,6 +162,7 @@ func (p *parquetFile) bind(m *format.FileMetaData) error {
 	if m.NumRows < 0 || m.NumRows > math.MaxUint32 {
 		return corrupt("footer: got %d rows, want 0 to %d", m.NumRows, uint32(math.MaxUint32))
 	}
+	p.layout = layoutOf(p.schema.Columns)
 	sum := 0
 	for i := range m.RowGroups {
 		g, err := p.bindGroup(&m.RowGroups[i], &sum)
@@ -174,13 +184,13 @@ func (p *parquetFile) bind(m *format.FileMetaData) error {
 
 func (p *parquetFile) bindGroup(m *format.RowGroup, sum *int) (rowGroup, error) {
 	g := rowGroup{rows: int(m.NumRows)}
-	if len(m.Columns) != len(p.schema.Columns) || m.NumRows < 1 {
-		return g, corrupt("got %d columns and %d rows, want %d and at least 1", len(m.Columns), m.NumRows, len(p.schema.Columns))
+	if len(m.Columns) != len(p.leaves) || m.NumRows < 1 {
+		return g, corrupt("got %d columns and %d rows, want %d and at least 1", len(m.Columns), m.NumRows, len(p.leaves))
 	}
 	for i := range m.Columns {
-		c, column := columnChunk{meta: &m.Columns[i].MetaData, sum: *sum}, &p.schema.Columns[i]
+		c, column := columnChunk{meta: &m.Columns[i].MetaData, sum: *sum}, p.leaves[i]
 		if err := p.bindChunk(&c, &m.Columns[i], g.rows, column); err != nil {
-			return g, fmt.Errorf("column %s: %w", column.Name, err)
+			return g, fmt.Errorf("column %s: %w", column.fullName(), err)
 		}
 		*sum += len(c.pages) + c.dictionaryPages()
 		g.chunks = append(g.chunks, c)
@@ -188,13 +198,13 @@ func (p *parquetFile) bindGroup(m *format.RowGroup, sum *int) (rowGroup, error) 
 	return g, nil
 }
 
-func (p *parquetFile) bindChunk(c *columnChunk, m *format.ColumnChunk, rows int, column *schema.Column) error {
+func (p *parquetFile) bindChunk(c *columnChunk, m *format.ColumnChunk, rows int, column *node) error {
 	switch {
 	case c.meta.Codec != format.Zstd && c.meta.Codec != format.Uncompressed: // LZ4_RAW would silently decode to wrong values
 		return fmt.Errorf("got codec %s, want %s or %s", c.meta.Codec, format.Zstd, format.Uncompressed)
 	case c.meta.Type != physTypes[physicalOf(column.Type)]:
 		return corrupt("got type %s, want %s for %s", c.meta.Type, physTypes[physicalOf(column.Type)], column.Type)
-	case c.meta.NumValues != int64(rows):
+	case c.meta.NumValues < int64(rows) || column.rep == 0 && c.meta.NumValues != int64(rows):
 		return corrupt("got %d values, want %d", c.meta.NumValues, rows)
 	}
 	var oix format.OffsetIndex

@@ -74,7 +74,9 @@ func (o *Options) fill() error {
 // dictionary chunk. All buffers, tables and zstd encoders are reused for the next file.
 type parquetWriter struct {
 	schema  *schema.Schema
-	plans   []columnPlan
+	layout  layout
+	nested  []node       // the nested columns
+	plans   []columnPlan // by leaf
 	level   Level
 	footer  []Pair
 	version int32 // the footer's version
@@ -88,15 +90,16 @@ type parquetWriter struct {
 	rows   int64
 	err    error
 
-	src    source  // gathers rows from memory
-	column columns // the rows being written, from src or from files
-	dict   dictionary
-	ids    []int32
-	valid  []byte
-	levels []byte
-	body   []byte
-	packed []byte
-	held   []byte
+	src      source // gathers rows from memory
+	shredder shredder
+	take     func(at, n, limit int) span // the leaf being written; see columns
+	dict     dictionary
+	ids      []int32
+	idSpan   span // the rows of ids
+	levels   []byte
+	body     []byte
+	packed   []byte
+	held     []byte
 
 	header  bytes.Buffer
 	encoder *thrift.Encoder
@@ -151,7 +154,8 @@ func (w *parquetWriter) setSchema(s *schema.Schema, footer []Pair) error {
 	if err != nil {
 		return fmt.Errorf("rowset: schema: %w", err)
 	}
-	w.schema, w.plans = s, planColumns(s)
+	w.schema, w.layout = s, layoutOf(s.Columns)
+	w.nested, w.plans = w.layout.nested(), planColumns(&w.layout, s.Key)
 	w.footer = append([]Pair{{"nyala.format", formatVersion}, {"nyala.schema", string(text)}}, footer...)
 	return nil
 }
@@ -192,8 +196,23 @@ type columns interface {
 	// after the value that reaches limit bytes. Like everything that shapes a file, that boundary
 	// depends only on the rows. After an error, which finish returns, it yields nulls.
 	take(at, n, limit int) span
+	// cells replaces take for a nested column. The function returns a row's cell, or nil for null,
+	// until its next call. The cell may lack all other leaves, unless same is true.
+	cells(leaf *node) (cell func(row int) []byte, same bool)
 	// finish ends the column.
 	finish() error
+}
+
+// levelBytesOf returns what the levels of a row's nested columns add to the size of its row group.
+func (w *parquetWriter) levelBytesOf(b *batch.Batch, row uint32) (bytes int64) {
+	for i := range w.nested {
+		n := &w.nested[i]
+		bytes += levelBytes * int64(n.next-n.first)
+		if c := b.Find(int(n.ID)-1, n.ID); c != nil {
+			bytes += levelBytes * n.repeats(c.Value(int(row)).Bytes)
+		}
+	}
+	return bytes
 }
 
 // writeGroup writes rows as a row group. The refs must have been checked.
@@ -205,17 +224,21 @@ func (w *parquetWriter) writeGroup(batches []*batch.Batch, refs []Ref) error {
 
 // writeColumns writes n rows as a row group.
 func (w *parquetWriter) writeColumns(rows columns, n int) error {
-	w.column = rows
-	defer func() { w.column = nil }()
+	defer func() { w.take, w.shredder.cell = nil, nil }()
 	g := format.RowGroup{NumRows: int64(n), FileOffset: w.out.size(), Ordinal: int16(len(w.groups)),
 		Columns: make(thrift.Slice[format.ColumnChunk], 0, len(w.plans))}
 	for _, k := range w.schema.Key {
-		g.SortingColumns = append(g.SortingColumns, format.SortingColumn{ColumnIdx: int32(k)})
+		g.SortingColumns = append(g.SortingColumns, format.SortingColumn{ColumnIdx: int32(w.layout.columns[k].first)})
 	}
 	for i := range w.plans {
 		p := &w.plans[i]
-		if err := rows.reset(&p.column); err != nil {
+		if err := rows.reset(p.leaf.path()[0].Column); err != nil {
 			return err
+		}
+		if w.take = rows.take; p.leaf.parent != nil {
+			cell, same := rows.cells(p.leaf)
+			w.shredder.begin(p.leaf, cell, same)
+			w.take = w.shredder.take
 		}
 		c := w.writeChunk(p, n)
 		if err := rows.finish(); err != nil {
@@ -269,13 +292,23 @@ func (w *parquetWriter) end() (FileInfo, error) {
 
 func (w *parquetWriter) metadata() *format.FileMetaData {
 	m := &format.FileMetaData{Version: w.version, NumRows: w.rows, RowGroups: w.groups, CreatedBy: parquetCreator}
-	m.Schema = append(m.Schema, format.SchemaElement{Name: "schema", NumChildren: thrift.New(int32(len(w.plans)))})
-	for i := range w.plans {
-		m.Schema = append(m.Schema, schemaElement(&w.plans[i].column))
-		if w.declared != nil && isSmallDecimal(w.declared[i].Type) {
-			m.Schema[i+1] = schemaElement(&w.declared[i])
-			m.Schema[i+1].Type = thrift.New(format.Int32)
+	columns := w.schema.Columns
+	if w.declared != nil {
+		columns = w.declared
+	}
+	m.Schema = append(m.Schema, format.SchemaElement{Name: "schema", NumChildren: thrift.New(int32(len(columns)))})
+	for c := range schema.Walk(columns) {
+		e := schemaElement(c)
+		if w.declared != nil && isSmallDecimal(c.Type) {
+			e.Type = thrift.New(format.Int32)
 		}
+		m.Schema = append(m.Schema, e)
+		if group, ok := repeatedGroups[c.Type.Kind]; ok {
+			m.Schema = append(m.Schema, format.SchemaElement{Name: group, RepetitionType: thrift.New(format.Repeated),
+				NumChildren: thrift.New(int32(len(c.Fields)))})
+		}
+	}
+	for range w.plans {
 		m.ColumnOrders = append(m.ColumnOrders, format.ColumnOrder{Value: &format.TypeDefinedOrder{}})
 	}
 	for _, p := range w.footer {
@@ -289,9 +322,10 @@ var physTypes = [...]format.Type{physBool: format.Boolean, physInt32: format.Int
 
 // schemaElement describes a column, with both its logical type and its legacy converted type.
 func schemaElement(c *schema.Column) format.SchemaElement {
-	kind := physicalOf(c.Type)
-	e := format.SchemaElement{Type: thrift.New(physTypes[kind]), Name: c.Name, FieldID: int32(c.ID),
-		RepetitionType: thrift.New(format.Required)}
+	e := format.SchemaElement{Name: c.Name, FieldID: int32(c.ID), RepetitionType: thrift.New(format.Required)}
+	if !c.Type.Nested() {
+		e.Type = thrift.New(physTypes[physicalOf(c.Type)])
+	}
 	if c.Nullable {
 		e.RepetitionType = thrift.New(format.Optional)
 	}
@@ -318,6 +352,14 @@ func schemaElement(c *schema.Column) format.SchemaElement {
 			deprecated.TimestampMicros)
 	case schema.UUID:
 		e.LogicalType.Value = &format.UUIDType{}
+	case schema.List:
+		logical(&format.ListType{}, deprecated.List)
+		e.NumChildren = thrift.New(int32(1))
+	case schema.Map:
+		logical(&format.MapType{}, deprecated.Map)
+		e.NumChildren = thrift.New(int32(1))
+	case schema.Struct:
+		e.NumChildren = thrift.New(int32(len(c.Fields)))
 	}
 	if c.Type.Layout() == schema.Fixed16 {
 		e.TypeLength = thrift.New(int32(16))

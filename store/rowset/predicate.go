@@ -99,6 +99,9 @@ func newMatcher(p *Predicate, t schema.Type) (matcher, error) {
 	default:
 		return m, fmt.Errorf("unknown operator %q", p.Op)
 	}
+	if t.Nested() && p.Op != IsNull && p.Op != IsNotNull {
+		return m, fmt.Errorf("got operator %s, want %s or %s for a %s", p.Op, IsNull, IsNotNull, t)
+	}
 	if len(p.Values) != want || slices.ContainsFunc(p.Values, func(v schema.Value) bool { return v.Null }) {
 		return m, fmt.Errorf("operator %s: got %d values, want %d that are not null", p.Op, len(p.Values), want)
 	}

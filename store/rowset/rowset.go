@@ -84,7 +84,7 @@ func (r *RowSet) Range(column int) (least, greatest int64) {
 	least, greatest = math.MaxInt64, math.MinInt64
 	t := r.parquet.schema.Columns[column].Type
 	for i := range r.parquet.groups {
-		x := r.parquet.groups[i].chunks[column].index
+		x := r.parquet.groups[i].chunks[r.parquet.columns[column].first].index
 		if x == nil {
 			return math.MinInt64, math.MaxInt64
 		}

@@ -4,6 +4,7 @@ package rowset
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
 	"math"
 
@@ -38,14 +39,36 @@ func SameRows(fsys vfs.FS, base, other string) (bool, error) {
 		return false, err
 	}
 	defer tools.close()
-	for i := range a.Schema().Columns {
-		left, right := newCursor(a.parquet, i, tools, 1), newCursor(b.parquet, i, tools, 1)
+	for i, n := range a.parquet.columns {
+		if n.children != nil {
+			left, right := a.parquet.assembleAll(&n, tools), b.parquet.assembleAll(&b.parquet.columns[i], tools)
+			if same, err := left.same(right, a.Rows()); !same || err != nil {
+				return false, err
+			}
+			continue
+		}
+		left, right := newCursor(a.parquet, n.first, tools, 1), newCursor(b.parquet, n.first, tools, 1)
 		for g := range a.parquet.groups {
 			left.enter(g)
 			right.enter(g)
 			if same, err := left.same(right); !same || err != nil {
 				return false, err
 			}
+		}
+	}
+	return true, nil
+}
+
+// same compares the cells with those of another file.
+func (a *assembler) same(o *assembler, rows int) (bool, error) {
+	var cells [2][]byte
+	var nulls [2]bool
+	var errs [2]error
+	for row := range rows {
+		cells[0], nulls[0], errs[0] = a.appendCell(cells[0][:0], row, 0)
+		cells[1], nulls[1], errs[1] = o.appendCell(cells[1][:0], row, 0)
+		if err := errors.Join(errs[:]...); err != nil || nulls[0] != nulls[1] || !bytes.Equal(cells[0], cells[1]) {
+			return false, err
 		}
 	}
 	return true, nil

@@ -50,7 +50,8 @@ type Scan struct {
 	options     ScanOptions
 	insertTimes func(first int, selection []uint64) // filters by insert time; nil if all rows pass
 	buffers     *scanBuffers                        // nil once closed
-	cursors     map[int]*cursor                     // by position in the file
+	cursors     map[int]*cursor                     // by leaf
+	assemblers  []*assembler                        // by matcher, then by column of the result; nil for flat columns
 	todo        []interval                          // each within one row group
 	at          int
 	group       int
@@ -105,18 +106,18 @@ func (s *Scan) prune(g *rowGroup, rows interval) []interval {
 	}
 	for i := range s.options.Where.matchers {
 		m := s.options.Where.matchers[i]
-		position := s.file.schema.PositionOf(m.column)
-		if position < 0 {
+		own := s.file.column(m.column)
+		if own == nil {
 			if !s.constantMatches(i) {
 				return nil
 			}
 			continue
 		}
-		c := &g.chunks[position]
-		if c.index == nil {
+		c := &g.chunks[own.first]
+		if c.index == nil || own.children != nil {
 			continue
 		}
-		m.typ = s.file.schema.Columns[position].Type // the type of the bounds; the column may have been widened since
+		m.typ = own.Type // the type of the bounds; the column may have been widened since
 		var may []interval
 		for p := range c.pages {
 			first, next := c.rowsOf(p, g.rows)
@@ -193,29 +194,39 @@ func (s *Scan) enter(row int) {
 		if row < r.first || row >= r.first+r.rows || s.group == g {
 			continue
 		}
+		if s.group < 0 {
+			s.open()
+		}
 		s.group = g
-		if s.options.Where != nil {
-			for i := range s.options.Where.matchers {
-				s.use(s.options.Where.matchers[i].column)
-			}
-		}
-		for i := range s.options.Columns {
-			s.use(s.options.Columns[i].ID)
-		}
 		for _, c := range s.cursors {
 			c.enter(g)
 		}
 	}
 }
 
-func (s *Scan) use(id schema.ColumnID) {
-	if p := s.file.schema.PositionOf(id); p >= 0 && s.cursors[p] == nil {
-		s.cursors[p] = s.buffers.cursor(s.file, p)
+// open creates the cursors and assemblers.
+func (s *Scan) open() {
+	use := func(leaf int) *cursor {
+		if s.cursors[leaf] == nil {
+			s.cursors[leaf] = s.buffers.cursor(s.file, leaf)
+		}
+		return s.cursors[leaf]
+	}
+	s.assemblers = make([]*assembler, len(s.ids)+len(s.options.Columns))
+	for i := range s.assemblers {
+		var c *schema.Column
+		if i < len(s.ids) {
+			c = &schema.Column{ID: s.options.Where.matchers[i].column} // without fields: only its nulls matter
+		} else {
+			c = &s.options.Columns[i-len(s.ids)]
+		}
+		if own := s.file.column(c.ID); own != nil && own.children != nil {
+			s.assemblers[i] = newAssembler(own, wantedIn(c, s.options.Fields), use)
+		} else if own != nil {
+			use(own.first)
+		}
 	}
 }
-
-// cursor returns the cursor of a column, or nil if the file lacks it.
-func (s *Scan) cursor(id schema.ColumnID) *cursor { return s.cursors[s.file.schema.PositionOf(id)] }
 
 // rowsAtOnce returns how many rows to read from s.at, so that no column spans more than cursorPages
 // pages.
@@ -260,13 +271,22 @@ func (s *Scan) filter(first, n, until int) (int, error) {
 }
 
 // match evaluates a predicate page by page. For dictionary-encoded pages, it tests the ids.
-func (s *Scan) match(i, first, n, until int) error {
+func (s *Scan) match(i, first, n, until int) (err error) {
 	m := &s.options.Where.matchers[i]
-	c := s.cursor(m.column)
-	if c == nil {
+	own := s.file.column(m.column)
+	if own == nil {
 		return nil // already evaluated for all rows when the scan started
 	}
-	base := s.file.groups[s.group].first
+	if a := s.assemblers[i]; a != nil {
+		keepWhere(n, s.selection, 0, func(row int) (null bool) {
+			if err == nil {
+				_, null, err = a.appendCell(nil, first+row, until)
+			}
+			return null == (m.op == IsNull)
+		})
+		return err
+	}
+	c, base := s.cursors[own.first], s.file.groups[s.group].first
 	for at := first - base; at < first+n-base; {
 		p, err := c.page(c.find(at), until-base)
 		if err != nil {
@@ -327,15 +347,20 @@ func (s *Scan) read(first, n, left, until int) (*ScanBatch, error) {
 	rows := make([]uint32, left)
 	for i := range s.options.Columns {
 		column := &s.options.Columns[i]
-		c := s.cursor(column.ID)
-		if c == nil {
+		own := s.file.column(column.ID)
+		if own == nil {
 			out.Columns[i] = constantColumn(column, left)
 			continue
 		}
-		if own := c.file.schema.Columns[c.position].Type; !column.Had(own) {
-			return nil, fmt.Errorf("rowset: %s: column %s: got a scan for type %s, want %s", c.file.name, column.Name, column.Type, own)
+		var err error
+		if a := s.assemblers[len(s.ids)+i]; !column.Had(own.Type) {
+			err = fmt.Errorf("rowset: %s: column %s: got a scan for type %s, want %s", s.file.name, column.Name, column.Type, own.Type)
+		} else if a != nil {
+			out.Columns[i], err = a.column(out.Numbers, until)
+		} else {
+			err = s.readColumn(s.cursors[own.first], &out.Columns[i], out.Numbers, rows, until)
 		}
-		if err := s.readColumn(c, &out.Columns[i], out.Numbers, rows, until); err != nil {
+		if err != nil {
 			return nil, err
 		}
 		out.Columns[i] = *widened(&out.Columns[i], column)
@@ -346,7 +371,7 @@ func (s *Scan) read(first, n, left, until int) (*ScanBatch, error) {
 // readColumn reads the rows with the given numbers from their pages. rows is scratch space.
 func (s *Scan) readColumn(c *cursor, col *batch.Column, numbers, rows []uint32, until int) error {
 	base := s.file.groups[s.group].first
-	o := newColumnOut(s.file.schema.Columns[c.position], len(numbers))
+	o := newColumnOut(*c.leaf().Column, len(numbers))
 	for i := 0; i < len(numbers); {
 		p, err := c.page(c.find(int(numbers[i])-base), until-base)
 		if err != nil {

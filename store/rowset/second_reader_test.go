@@ -60,7 +60,7 @@ func TestOwnFilesAvoidTheFaultsOfParquetGo(t *testing.T) {
 			t.Errorf("column %d: got encodings %v, want %v", k, c.meta.Encoding, wanted)
 		}
 	}
-	d := newPageDecoder(nil, s.Columns[1])
+	d := pageDecoder{column: ours.leaves[1], kind: physBool}
 	if err := d.decodeValues(format.RLE, []byte{2, 0, 0, 0, 16, 1}, &page{rows: 8}); err == nil {
 		t.Error("RLE booleans were decoded, want them rejected")
 	}

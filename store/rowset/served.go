@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"slices"
+	"strings"
 
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
@@ -57,18 +58,11 @@ func errWidened(c schema.Column) error {
 	return fmt.Errorf("rowset: column %s is being widened from %s: retry", c.Name, c.Type)
 }
 
-func isJSON(c schema.Column) bool { return c.Type.Kind == schema.JSON }
+func isJSON(t schema.Type) bool { return t.Kind == schema.JSON }
 
-// JSONAsString returns s with its json columns changed to string columns.
+// JSONAsString returns s with its json columns and fields changed to strings.
 func JSONAsString(s *schema.Schema) *schema.Schema {
-	out := *s
-	out.Columns = slices.Clone(s.Columns)
-	for i, c := range out.Columns {
-		if isJSON(c) {
-			out.Columns[i].Type = schema.Type{Kind: schema.String}
-		}
-	}
-	return &out
+	return retyped(s, isJSON, schema.Type{Kind: schema.String})
 }
 
 // Rows encodes a complete file from rows in any order.
@@ -87,7 +81,7 @@ func (e *Encoder) Rows(s *schema.Schema, batches []*batch.Batch, refs []Ref) (Se
 			if own := b.Column(c.ID); own != nil && !own.Fits(c.Type) {
 				return Served{}, errWidened(c)
 			}
-			if isJSON(c) {
+			if isJSON(c.Type) {
 				filled[i].Columns[k].Type = w.schema.Columns[k].Type
 			}
 		}
@@ -114,17 +108,17 @@ func (e *Encoder) RowSet(r *RowSet, s *schema.Schema) (Served, error) {
 		return Served{}, err
 	}
 	full := *p.schema
-	renamed := takeNames(&full, s)
+	full.Columns = schema.Clone(full.Columns)
+	differs, err := takeNames(full.Columns, s.Columns, func(a, b string) bool { return a == b })
+	if err != nil {
+		return Served{}, err
+	}
 	for _, c := range s.Columns {
-		at := p.schema.PositionOf(c.ID)
-		if at >= 0 && !c.Had(p.schema.Columns[at].Type) {
-			return Served{}, errWidened(c)
-		}
-		if v := c.Initial(); at < 0 && v != nil && !v.Null {
-			full.Version, full.Columns = s.Version, append(slices.Clip(full.Columns), c)
+		if v := c.Initial(); v != nil && !v.Null && p.column(c.ID) == nil {
+			full.Version, full.Columns, differs = s.Version, append(full.Columns, c), true
 		}
 	}
-	if len(full.Columns) == len(p.schema.Columns) && !renamed && !slices.ContainsFunc(full.Columns, isJSON) {
+	if !differs && !slices.ContainsFunc(p.leaves, func(n *node) bool { return isJSON(n.Type) }) {
 		return out, nil
 	}
 	if err := e.extendTail(p, &out, JSONAsString(&full)); err != nil {
@@ -133,19 +127,27 @@ func (e *Encoder) RowSet(r *RowSet, s *schema.Schema) (Served, error) {
 	return out, nil
 }
 
-// takeNames gives a file's columns their names in s, and reports whether any differs. Otherwise an
-// engine that goes by names would miss a renamed column, or mistake a dropped one for a new one.
-func takeNames(file, s *schema.Schema) (renamed bool) {
-	file.Columns = slices.Clone(file.Columns)
-	for i, c := range file.Columns {
+// takeNames gives a file's columns and fields their names in the table, and reports whether any
+// differs. Otherwise an engine that goes by names would miss a renamed column, or mistake a dropped
+// one for a new one. It fails if the file has a wider type than the table.
+func takeNames(file, table []schema.Column, clash func(a, b string) bool) (renamed bool, err error) {
+	s := schema.Schema{Columns: table}
+	for i, c := range file {
 		if at := s.PositionOf(c.ID); at >= 0 {
-			file.Columns[i].Name = s.Columns[at].Name
-		} else if s.Position(c.Name) >= 0 {
-			file.Columns[i].Name = fmt.Sprintf("%s-%d", c.Name, c.ID) // no column's name has a hyphen
+			if !table[at].Had(c.Type) {
+				return false, errWidened(table[at])
+			}
+			inside, err := takeNames(c.Fields, table[at].Fields, strings.EqualFold)
+			if err != nil {
+				return false, err
+			}
+			file[i].Name, renamed = table[at].Name, renamed || inside
+		} else if slices.ContainsFunc(table, func(o schema.Column) bool { return clash(o.Name, c.Name) }) {
+			file[i].Name = fmt.Sprintf("%s-%d", c.Name, c.ID) // no column's name has a hyphen
 		}
-		renamed = renamed || file.Columns[i].Name != c.Name
+		renamed = renamed || file[i].Name != c.Name
 	}
-	return renamed
+	return renamed, nil
 }
 
 // extendTail replaces the footer with one for the schema full, preceded by the chunks of the
@@ -164,9 +166,10 @@ func (e *Encoder) extendTail(p *parquetFile, f *Served, full *schema.Schema) err
 	out := appender{f.Tail[:start]}
 	w.begin(&out, false)
 	w.out.block, w.out.off = w.out.block[:0], p.tail+int64(start) // the file already has its magic
+	leaves := layoutOf(full.Columns).leaves
 	for i := range stored.RowGroups {
 		for k := range stored.RowGroups[i].Columns {
-			stored.RowGroups[i].Columns[k].MetaData.PathInSchema = thrift.Slice[string]{full.Columns[k].Name}
+			stored.RowGroups[i].Columns[k].MetaData.PathInSchema = leaves[k].pathInSchema()
 		}
 		if err := w.appendDefaults(&stored.RowGroups[i]); err != nil {
 			return err

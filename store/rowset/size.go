@@ -11,49 +11,56 @@ const decoderBytes = 512 << 10
 // dictionaries, and one batch of rows.
 func (r *RowSet) ScanBytes(columns []schema.Column) int64 {
 	total := int64(decoderBytes)
-	for i := range columns {
-		position, most := r.parquet.schema.PositionOf(columns[i].ID), int64(0)
-		if position < 0 {
-			continue
-		}
+	for _, leaf := range r.parquet.leavesOf(columns) {
+		most := int64(0)
 		for g := range r.parquet.groups {
-			most = max(most, r.parquet.groups[g].cursorBytes(position))
+			most = max(most, r.parquet.groups[g].cursorBytes(leaf))
 		}
 		total += most
 	}
 	return total + min(scanBatchRows, int64(r.parquet.rows))*r.RowBytes(columns)
 }
 
-// cursorBytes estimates the memory of a cursor for a column of this group.
-func (g *rowGroup) cursorBytes(position int) int64 {
-	c := &g.chunks[position]
+// cursorBytes estimates the memory of a cursor for a leaf of this group.
+func (g *rowGroup) cursorBytes(leaf *node) int64 {
+	c := &g.chunks[leaf.first]
 	pages := int64(len(c.pages))
-	total := min(readAhead, c.meta.TotalCompressedSize) + g.decodedBytes(position)*min(cursorPages, pages)/pages
+	total := min(readAhead, c.meta.TotalCompressedSize) + g.decodedBytes(leaf)*min(cursorPages, pages)/pages
 	if c.dictionaryPages() > 0 {
 		total += min(dictMax, c.meta.TotalUncompressedSize)
 	}
 	return total
 }
 
-// decodedBytes returns the decoded size of a column.
-func (g *rowGroup) decodedBytes(position int) int64 {
-	m := g.chunks[position].meta
-	for kind, t := range physTypes {
-		if t == m.Type && physical(kind) != physBytes {
-			return int64(g.rows) * int64(physWidths[kind])
+// decodedBytes returns the decoded size of a leaf.
+func (g *rowGroup) decodedBytes(leaf *node) int64 {
+	m, kind := g.chunks[leaf.first].meta, physicalOf(leaf.Type)
+	slots, bytes := m.NumValues, m.SizeStatistics.UnencodedByteArrayDataBytes
+	if leaf.parent != nil {
+		slots, bytes = slots-m.Statistics.NullCount, bytes+levelBytes*slots
+	}
+	if kind == physBytes {
+		return bytes + 4*slots
+	}
+	return bytes + slots*int64(kind.width())
+}
+
+// leavesOf returns the file's leaves of these columns.
+func (p *parquetFile) leavesOf(columns []schema.Column) (leaves []*node) {
+	for i := range columns {
+		if n := p.column(columns[i].ID); n != nil {
+			leaves = append(leaves, p.leaves[n.first:n.next]...)
 		}
 	}
-	return m.SizeStatistics.UnencodedByteArrayDataBytes + 4*int64(g.rows)
+	return leaves
 }
 
 // RowBytes returns the average in-memory size of a row of these columns.
 func (r *RowSet) RowBytes(columns []schema.Column) int64 {
 	total := int64(0)
-	for i := range columns {
-		if position := r.parquet.schema.PositionOf(columns[i].ID); position >= 0 {
-			for g := range r.parquet.groups {
-				total += r.parquet.groups[g].decodedBytes(position)
-			}
+	for _, leaf := range r.parquet.leavesOf(columns) {
+		for g := range r.parquet.groups {
+			total += r.parquet.groups[g].decodedBytes(leaf)
 		}
 	}
 	return total/int64(max(1, r.parquet.rows)) + 1

@@ -69,9 +69,14 @@ type span struct {
 	valid       []byte   // one bit per row, padded with zeros; nil if there are no nulls
 	data        []byte   // the values, followed by slack readable bytes
 	off         []uint32 // for physBytes: values()+1 offsets, starting at 0
+
+	// A leaf of a nested column has levels instead of valid, and nulls counts those without a value.
+	rep, def []int32
+	repeats  int // the number of levels that do not start a row
 }
 
-func (s *span) values() int { return s.rows - s.nulls }
+func (s *span) levels() int { return s.rows + s.repeats }
+func (s *span) values() int { return s.levels() - s.nulls }
 
 // longest returns the length of the longest bytes value.
 func (s *span) longest() (n uint32) {
@@ -147,6 +152,24 @@ func (s *source) reset(c *schema.Column) error {
 
 // finish implements columns.
 func (s *source) finish() error { return nil }
+
+// cells implements columns.
+func (s *source) cells(*node) (cell func(row int) []byte, same bool) {
+	return func(row int) []byte {
+		r := s.refs[row]
+		p := &s.pieces[r.Batch]
+		if p.valid != nil && *(*byte)(unsafe.Add(p.valid, r.Row>>3))>>(r.Row&7)&1 == 0 {
+			return nil
+		}
+		if p.sparse != nil {
+			r.Row = p.sparse.Index(r.Row)
+		}
+		if o := (*[2]int32)(unsafe.Add(p.off, uintptr(r.Row)*4)); o[0] != o[1] {
+			return unsafe.Slice((*byte)(p.values), p.limit)[o[0]:o[1]]
+		}
+		return []byte{}
+	}, true
+}
 
 // pieceOf returns a view of a validated column.
 func pieceOf(c *batch.Column) piece {

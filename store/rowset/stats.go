@@ -10,7 +10,8 @@ import (
 	"nyala/store/schema"
 )
 
-// ColumnStats summarizes one column of a file.
+// ColumnStats summarizes one leaf of a file that is outside all lists and maps: a flat column, or a
+// field of a struct. Such a leaf has one value or null in each row.
 type ColumnStats struct {
 	ID    schema.ColumnID `json:"id"`
 	Type  schema.Type     `json:"type"` // as stored in the file
@@ -25,7 +26,7 @@ type ColumnStats struct {
 // Stats summarizes the columns of the Parquet file, including dead rows. It performs no I/O.
 func (r *RowSet) Stats() []ColumnStats {
 	p := r.parquet
-	return statsOf(p.schema, len(p.groups), func(group, column int) *format.ColumnMetaData {
+	return statsOf(p.leaves, len(p.groups), func(group, column int) *format.ColumnMetaData {
 		return p.groups[group].chunks[column].meta
 	})
 }
@@ -34,19 +35,23 @@ func (r *RowSet) Stats() []ColumnStats {
 func (s *Stream) Stats() []ColumnStats { return s.stats }
 
 func (w *parquetWriter) stats() []ColumnStats {
-	return statsOf(w.schema, len(w.groups), func(group, column int) *format.ColumnMetaData {
+	return statsOf(w.layout.leaves, len(w.groups), func(group, column int) *format.ColumnMetaData {
 		return &w.groups[group].Columns[column].MetaData
 	})
 }
 
-func statsOf(s *schema.Schema, groups int, chunk func(group, column int) *format.ColumnMetaData) []ColumnStats {
-	out := make([]ColumnStats, len(s.Columns))
-	for i, c := range s.Columns {
-		out[i] = ColumnStats{ID: c.ID, Type: c.Type}
+func statsOf(leaves []*node, groups int, chunk func(group, column int) *format.ColumnMetaData) []ColumnStats {
+	out := make([]ColumnStats, 0, len(leaves))
+	for _, c := range leaves {
+		if c.rep > 0 {
+			continue
+		}
+		i := len(out)
+		out = append(out, ColumnStats{ID: c.ID, Type: c.Type})
 		var lower, upper []byte
 		kind, known := physicalOf(c.Type), true
 		for g := range groups {
-			meta := chunk(g, i)
+			meta := chunk(g, c.first)
 			st := &meta.Statistics
 			out[i].Nulls += st.NullCount
 			switch {

@@ -80,7 +80,25 @@ func (p *parquetFile) verify(step Step) error {
 	if p.sums != nil && at != p.tail {
 		return corrupt("rowset: %s: got the end of the pages at %d, want it at %d", p.name, at, p.tail)
 	}
+	var cell []byte
+	for _, n := range p.nested() { // the leaves must agree on the nulls and lengths around them
+		a, unpaced := p.assembleAll(&n, tools), 0
+		for row := range p.rows {
+			if cell, _, err = a.appendCell(cell[:0], row, 0); err != nil {
+				return err
+			}
+			if unpaced += len(cell) + len(a.leaves); unpaced >= pageBytes {
+				step.take()
+				unpaced = 0
+			}
+		}
+	}
 	return nil
+}
+
+// assembleAll returns an assembler of a column's complete cells.
+func (p *parquetFile) assembleAll(n *node, tools *pageTools) *assembler {
+	return newAssembler(n, wantedIn(n.Column, nil), func(leaf int) *cursor { return newCursor(p, leaf, tools, 1) })
 }
 
 // verify decodes the chunk and compares it with its index.
@@ -96,7 +114,7 @@ func (c *cursor) verify(step Step) error {
 		if err != nil {
 			return err
 		}
-		nulls += int64(p.col.Nulls)
+		nulls += int64(p.nulls())
 		if c.chunk.index == nil {
 			continue
 		}
@@ -125,8 +143,8 @@ func (c *cursor) verifyCRC(i int) error {
 
 func (c *cursor) verifyBounds(i int, p *page) error {
 	x := c.chunk.index
-	if x.NullCounts[i] != int64(p.col.Nulls) || x.NullPages[i] != (p.col.Nulls == p.rows) {
-		return corrupt("column index: got %d nulls, want %d of %d rows", x.NullCounts[i], p.col.Nulls, p.rows)
+	if x.NullCounts[i] != int64(p.nulls()) || x.NullPages[i] != (p.nulls() == p.levels) {
+		return corrupt("column index: got %d nulls, want %d of %d rows", x.NullCounts[i], p.nulls(), p.levels)
 	}
 	if x.NullPages[i] {
 		return nil
@@ -136,7 +154,7 @@ func (c *cursor) verifyBounds(i int, p *page) error {
 		values, checked = c.dict, make([]bool, c.dict.Rows)
 	}
 	inside := within(values, x.MinValues[i], x.MaxValues[i])
-	for r := range p.rows {
+	for r := range p.col.Rows {
 		if p.col.IsNull(r) {
 			continue
 		}
@@ -264,9 +282,9 @@ func (p *parquetFile) dump(out *bufio.Writer) error {
 	for g := range p.groups {
 		fmt.Fprintf(out, "  row group %d: rows %d to %d\n", g, p.groups[g].first, p.groups[g].first+p.groups[g].rows)
 		for i := range p.groups[g].chunks {
-			c, column := &p.groups[g].chunks[i], &p.schema.Columns[i]
+			c, column := &p.groups[g].chunks[i], p.leaves[i]
 			fmt.Fprintf(out, "    %-20s id %-3d %-14s %4d pages at %d, %d bytes of %d, %d nulls, %s, %s\n",
-				column.Name, column.ID, column.Type, len(c.pages), c.pages[0].Offset, c.meta.TotalCompressedSize,
+				column.fullName(), column.ID, column.Type, len(c.pages), c.pages[0].Offset, c.meta.TotalCompressedSize,
 				c.meta.TotalUncompressedSize, c.meta.Statistics.NullCount, c.encodings(), c.bounds(column.Type))
 		}
 	}

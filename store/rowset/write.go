@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"strings"
 
 	"nyala/store/batch"
@@ -156,10 +155,17 @@ func (o *Options) written(suffix string) {
 func (w *Writer) write(out *Written, rows *Rows) error {
 	p := w.parquet
 	p.begin(out.files[0], w.options.SHA256)
-	for refs := range slices.Chunk(rows.Refs, w.options.GroupRows) {
-		if err := p.writeGroup(rows.Batches, refs); err != nil {
+	for refs := rows.Refs; len(refs) > 0; {
+		n := min(len(refs), w.options.GroupRows)
+		for i, bytes := 0, int64(0); len(p.nested) > 0 && i < n; i++ {
+			if bytes += p.levelBytesOf(rows.Batches[refs[i].Batch], refs[i].Row); bytes >= w.options.GroupBytes {
+				n = i + 1
+			}
+		}
+		if err := p.writeGroup(rows.Batches, refs[:n]); err != nil {
 			return err
 		}
+		refs = refs[n:]
 	}
 	if err := w.keys.addAll(rows); err != nil {
 		return err
@@ -207,7 +213,7 @@ func newStream(s *schema.Schema, o Options, create func() (streamFile, error)) (
 		return nil, err
 	}
 	if o.Int32Decimals {
-		p.declared, s = s.Columns, withInt32Decimals(s)
+		p.declared, s = s.Columns, retyped(s, isSmallDecimal, int32Type)
 	}
 	if err := p.setSchema(s, o.Footer); err != nil {
 		return nil, err
@@ -245,7 +251,7 @@ func (s *Stream) Append(b *batch.Batch, rows []uint32) error {
 			return fmt.Errorf("rowset: got row %d of a batch, want one below %d", row, b.Rows)
 		}
 		s.refs = append(s.refs, Ref{Batch: uint32(len(s.batches) - 1), Row: row})
-		s.bytes += b.RowBytes(int(row))
+		s.bytes += b.RowBytes(int(row)) + s.parquet.levelBytesOf(b, row)
 		if len(s.refs) >= s.options.GroupRows || s.bytes >= s.options.GroupBytes {
 			if err := s.flush(); err != nil {
 				return err

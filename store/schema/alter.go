@@ -3,8 +3,8 @@ package schema
 // Changing and dropping columns, which needs data format 6.
 
 import (
-	"iter"
 	"fmt"
+	"iter"
 	"slices"
 )
 

@@ -205,8 +205,8 @@ func importFault(f sourceFile, imported string) string {
 		if dir == harness && !f.test {
 			return "only tests may"
 		}
-		if f.test && room(dir) == "tools" {
-			return "" // tests of every room may use the tools
+		if f.test && (room(dir) == "tools" || dir == "test/nested") {
+			return "" // tests of every room may use the tools and the generator
 		}
 		return ownImportFault(f.dir(), dir)
 	}

@@ -1,0 +1,154 @@
+package rowset
+
+// Shreds the cells of a nested column into the levels and values of its leaves.
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"nyala/store/schema"
+)
+
+// pageLevels is the number of levels after which a page of a nested column ends with its row.
+const pageLevels = 16 << 10
+
+// shredder turns cells into the spans of one leaf. It passes over the cells once for each leaf.
+// Shredding all leaves in one pass would hold a row group of levels, and a list of empty structs has
+// a level in every leaf for each byte of its cell.
+type shredder struct {
+	cell func(row int) []byte // nil for null
+	path []*node
+	kind physical
+	out  span
+
+	// resume keeps the passes from searching a wide struct from its start, which would take
+	// quadratic time. By depth, it has the offset that the previous leaf reached in each struct of
+	// resumeBytes or more. It is used only if every leaf gets the same cells.
+	resume  [schema.DepthMax][]uint32
+	resumes bool
+	seen    [schema.DepthMax]int // how many of those structs this pass has seen
+	from    int                  // the first row of the last take
+	before  [schema.DepthMax]int // seen, as of that row
+}
+
+const resumeBytes = 32
+
+// begin starts the pass of a leaf. The leaves of a column must be passed in order.
+func (s *shredder) begin(leaf *node, cell func(row int) []byte, sameCells bool) {
+	s.cell, s.path, s.kind, s.resumes = cell, leaf.path(), physicalOf(leaf.Type), sameCells
+	for depth, n := range s.path[:len(s.path)-1] {
+		if n.first == leaf.first {
+			s.resume[depth] = s.resume[depth][:0]
+		}
+	}
+}
+
+// take is columns.take, except that n also limits the levels: a span ends with the row that reaches
+// it. at must be 0, or the start or the end of the previous span.
+func (s *shredder) take(at, n, limit int) span {
+	if at == 0 {
+		clear(s.seen[:])
+	} else if at == s.from {
+		s.seen = s.before
+	}
+	s.from, s.before = at, s.seen
+	o := &s.out
+	*o = span{data: o.data[:0], off: append(o.off[:0], 0), rep: o.rep[:0], def: o.def[:0]}
+	for ; o.rows < n && len(o.def) < min(max(n, dictStep), pageLevels) && len(o.data) < limit; o.rows++ {
+		s.add(0, s.cell(at+o.rows), 0)
+	}
+	o.data, o.repeats = slices.Grow(o.data, slack), len(o.def)-o.rows
+	return *o
+}
+
+// add appends the levels of an item of the node at depth. rep is the first one's repetition level.
+func (s *shredder) add(depth int, item []byte, rep uint8) {
+	switch n := s.path[depth]; {
+	case item == nil:
+		s.addNull(rep, n.def-1)
+	case n.Type.Kind == schema.Struct:
+		s.add(depth+1, s.field(depth, item), rep)
+	case n.children == nil:
+		s.addValue(n, schema.ItemValue(n.Type, item), rep)
+	default:
+		levels, isKey := len(s.out.def), !s.path[depth+1].Nullable
+		for len(item) > 0 {
+			var key, value []byte
+			if n.Type.Kind == schema.Map {
+				if key, item = schema.NextItem(item); key == nil {
+					break
+				}
+			}
+			if value, item = schema.NextItem(item); isKey {
+				value = key
+			}
+			s.add(depth+1, value, rep)
+			rep = n.rep + 1
+		}
+		if len(s.out.def) == levels {
+			s.addNull(rep, n.def)
+		}
+	}
+}
+
+// field returns the field of a struct that leads to the leaf.
+func (s *shredder) field(depth int, cell []byte) []byte {
+	id, at := s.path[depth+1].ID, new(uint32)
+	if s.resumes && len(cell) >= resumeBytes {
+		if s.seen[depth] == len(s.resume[depth]) {
+			s.resume[depth] = append(s.resume[depth], 0)
+		}
+		at = &s.resume[depth][s.seen[depth]]
+		s.seen[depth]++
+	}
+	for int(*at) < len(cell) {
+		got, value, rest := schema.NextField(cell[*at:])
+		if got == id {
+			return value
+		} else if got > id {
+			break
+		}
+		*at = uint32(len(cell) - len(rest))
+	}
+	return nil
+}
+
+// addNull appends a level that has no value.
+func (s *shredder) addNull(rep, def uint8) {
+	o := &s.out
+	o.rep, o.def, o.nulls = append(o.rep, int32(rep)), append(o.def, int32(def)), o.nulls+1
+}
+
+func (s *shredder) addValue(leaf *node, v schema.Value, rep uint8) {
+	if v.Null { // malformed
+		s.addNull(rep, leaf.def-1)
+		return
+	}
+	o := &s.out
+	switch s.kind {
+	case physBool:
+		i := len(o.def) - o.nulls
+		if i&7 == 0 {
+			o.data = append(o.data, 0)
+		}
+		o.data[i>>3] |= oneIf(v.Int != 0) << (i & 7)
+	case physInt32:
+		o.data = binary.LittleEndian.AppendUint32(o.data, uint32(v.Int))
+	case physInt64:
+		o.data = binary.LittleEndian.AppendUint64(o.data, uint64(v.Int))
+	case physFloat:
+		o.data = binary.LittleEndian.AppendUint32(o.data, math.Float32bits(float32(v.Float)))
+	case physDouble:
+		o.data = binary.LittleEndian.AppendUint64(o.data, math.Float64bits(v.Float))
+	case physDecimal128:
+		wide := v.Decimal128()
+		o.data = append(o.data, wide[:]...)
+	case physFixed16:
+		o.data = append(o.data, v.Bytes...)
+	case physBytes:
+		o.data = append(o.data, v.Bytes...)
+		o.off = append(o.off, uint32(len(o.data)))
+	}
+	o.rep, o.def = append(o.rep, int32(rep)), append(o.def, int32(leaf.def))
+}
