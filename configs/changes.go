@@ -86,19 +86,7 @@ func flatten(n *node, path string) (leaves []leaf) {
 			leaves = append(leaves, flatten(e.value, join(path, e.key.text))...)
 		}
 	case path == "columns":
-		for _, c := range n.items {
-			text := c.get("type").text
-			if c.get("nullable") != nil {
-				text += " nullable"
-			}
-			if d := c.get("default"); d != nil {
-				text += " default " + d.text
-			}
-			leaves = append(leaves, leaf{"column " + c.get("name").text, text})
-			if from := c.get("renamed_from"); from != nil {
-				leaves = append(leaves, leaf{"column " + c.get("name").text + renamedSuffix, from.text})
-			}
-		}
+		return flattenColumns(n, "column ")
 	case path == "hash":
 		leaves = flatten(n.items[0], path)
 		for i, rule := range n.items[1:] {
@@ -112,6 +100,29 @@ func flatten(n *node, path string) (leaves []leaf) {
 		return []leaf{{path, flowList(texts)}}
 	default:
 		return []leaf{{path, n.text}}
+	}
+	return leaves
+}
+
+// flattenColumns lists columns, or fields with their paths. prefix precedes each name.
+func flattenColumns(n *node, prefix string) (leaves []leaf) {
+	for _, c := range n.items {
+		key, text := prefix+c.get("name").text, c.get("type").text
+		if c.get("nullable") != nil {
+			text += " nullable"
+		}
+		for _, setting := range []string{"default", "from"} {
+			if v := c.get(setting); v != nil {
+				text += " " + setting + " " + cmp.Or(v.text, map[kind]string{kindList: "[]", kindMapping: "{}"}[v.kind])
+			}
+		}
+		leaves = append(leaves, leaf{key, text})
+		if from := c.get("renamed_from"); from != nil {
+			leaves = append(leaves, leaf{key + renamedSuffix, strings.TrimPrefix(prefix, "column ") + from.text})
+		}
+		if fields := c.get("fields"); fields != nil {
+			leaves = append(leaves, flattenColumns(fields, key+".")...)
+		}
 	}
 	return leaves
 }

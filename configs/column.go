@@ -22,8 +22,8 @@ var simpleKinds = slices.DeleteFunc(slices.Clone(schema.KindNames()), func(name 
 
 // parsed returns the type as package schema defines it. It is zero if the type is unknown.
 func (t Type) parsed() schema.Type {
-	parsed, _ := schema.ParseType(t.String())
-	return parsed
+	parsed, _ := schema.ParseColumnType(t.String())
+	return parsed.Type
 }
 
 func (t Type) kind() schema.Kind { return t.parsed().Kind }
@@ -60,11 +60,17 @@ func (c Column) DefaultValue() *schema.Value {
 	return nil
 }
 
-var decimalType = regexp.MustCompile(`^decimal\s*\(\s*([0-9]{1,9})\s*,\s*([0-9]{1,9})\s*\)$`)
+var (
+	decimalType = regexp.MustCompile(`^decimal\s*\(\s*([0-9]{1,9})\s*,\s*([0-9]{1,9})\s*\)$`)
+	nestedType  = regexp.MustCompile(`(?i)^(list|map|struct|array)\b|\[\]$`)
+)
 
 func parseType(v value) (Type, error) {
 	if slices.Contains(simpleKinds, v.text) {
 		return Type{Kind: v.text}, nil
+	}
+	if nestedType.MatchString(v.text) {
+		return parseNestedType(v)
 	}
 	if match := decimalType.FindStringSubmatch(v.text); match != nil {
 		precision, _ := strconv.Atoi(match[1])
@@ -90,7 +96,7 @@ func parseType(v value) (Type, error) {
 	default:
 		p.hint = suggest(v.text, append([]string{"decimal(18,2)"}, simpleKinds...))
 		if p.hint == "" {
-			p.hint = suggestOrList(base, "the types", append(slices.Clone(simpleKinds), "decimal(p,s)"))
+			p.hint = suggestOrList(base, "the types", append(slices.Clone(simpleKinds), "decimal(p,s)", "list<T>", "map<string,T>", "struct"))
 		}
 	}
 	return Type{}, p
@@ -114,6 +120,7 @@ func (r *reader) readColumn(n *node, table string, number int, at place) (c colu
 	c.nameAt, c.typeAt, c.nullableAt = name.at, kind.at, nullable.at
 	renamed := optional(s, "renamed_from", "", parseColumnName)
 	c.RenamedFrom, c.renamedAt = renamed.value, renamed.at
+	s.readFields(&c, 0)
 	if d := s.node("default"); d != nil {
 		c.Default = s.readDefault(d, c.Column, kind.ok && nullable.ok)
 	}
@@ -129,6 +136,8 @@ func (s *section) readDefault(n *node, c Column, typed bool) any {
 	case n.kind == kindNull:
 		s.fault(n.at, object, problem{"got null, but the column is not nullable", "add nullable: true, or remove the default"})
 		return nil
+	case c.Type.parsed().Nested():
+		return s.readEmptyDefault(n, c)
 	case n.kind > kindBool && c.Type.kind() == schema.JSON:
 		s.fault(n.at, object, problem{"got a YAML list or mapping, want JSON as text", `put it in quotes, such as '{"a": 1}'`})
 		return nil

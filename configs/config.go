@@ -143,7 +143,12 @@ type Column struct {
 	//	uuid                    [16]byte
 	//	date                    int64, days since 1970-01-01
 	//	timestamp               int64, microseconds since 1970 UTC
+	//	list map struct         schema.Value{}, which is empty
 	Default any
+	// Fields are those of the struct that Type is or holds, and otherwise nil.
+	Fields *Fields
+	// From is the name that a struct's field has in records, or "".
+	From string
 }
 
 // Type is a parsed column type. Kind is the name without parameters, such as "int32" or
@@ -151,12 +156,18 @@ type Column struct {
 type Type struct {
 	Kind             string
 	Precision, Scale int
+	Of               string // the type of a list's elements or of a map's values
 }
 
 // String returns the type as it is written in the file, such as "decimal(18,2)".
 func (t Type) String() string {
-	if t.Kind == schema.Decimal.String() {
+	switch t.Kind {
+	case schema.Decimal.String():
 		return fmt.Sprintf("%s(%d,%d)", t.Kind, t.Precision, t.Scale)
+	case schema.List.String():
+		return "list<" + t.Of + ">"
+	case schema.Map.String():
+		return "map<string," + t.Of + ">"
 	}
 	return t.Kind
 }

@@ -254,7 +254,7 @@ func (c *connectorSettings) timestampOnly(s *section, column string, keys ...str
 	}
 	kind := c.table.columns[column].Type
 	for _, key := range keys {
-		if n := s.node(key); n != nil && kind.Kind != "" && kind.kind() != schema.Timestamp {
+		if n := s.node(key); n != nil && kind.Kind != "" && !c.table.columns[column].holds(schema.Timestamp) {
 			s.fault(n.at, s.object(key), problem{fmt.Sprintf("column %s is of type %s, but only a timestamp has a %s", column, kind, key),
 				"remove it"})
 		}

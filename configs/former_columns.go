@@ -9,15 +9,32 @@ import (
 )
 
 func (t *tableSettings) readDroppedColumns() {
-	found, _ := list(t.section, "dropped_columns", parseColumnName)
+	found, _ := list(t.section, "dropped_columns", parseColumnPath)
 	for _, name := range found {
-		if c := t.columns[name.value]; c != nil {
+		root, _, _ := strings.Cut(name.value, ".")
+		c := t.columns[root]
+		listed := root == name.value
+		if c != nil {
+			c.EachField(func(path string, _ Column) { listed = listed || path == name.value })
+		}
+		if c != nil && listed {
 			t.fault(name.at, t.object("dropped_columns"), problem{
-				fmt.Sprintf("column %s is also in columns (line %d)", c.Name, c.nameAt.line),
+				fmt.Sprintf("column %s is also in columns (line %d)", name.value, c.nameAt.line),
 				"remove it there to drop it, or here to have it"})
 		}
 	}
 	t.DroppedColumns = slices.Sorted(slices.Values(values(found)))
+}
+
+// parseColumnPath parses the name of a column, or the path of a field inside one, such as geo.zip.
+func parseColumnPath(v value) (string, error) {
+	name := v
+	for name.text = range strings.SplitSeq(v.text, ".") {
+		if _, err := parseColumnName(name); err != nil {
+			return "", got(v, "a column's name, or a field's path such as geo.zip")
+		}
+	}
+	return v.text, nil
 }
 
 // checkRenamedColumns rejects a former name that is in use. The definition would then mean one
@@ -39,6 +56,11 @@ func (t *tableSettings) checkRenamedColumns() {
 				"keep one of them"})
 		}
 		renamed[c.RenamedFrom] = name
+		c.EachField(func(path string, f Column) {
+			if from := strings.TrimSuffix(path, f.Name) + f.RenamedFrom; slices.Contains(t.DroppedColumns, from) {
+				t.fault(c.nameAt, object, problem{fmt.Sprintf("field %s is also in dropped_columns", from), "remove it there to keep its values"})
+			}
+		})
 	}
 }
 
@@ -58,6 +80,11 @@ func applyRenames(before, after []leaf) (_ []leaf, details []string) {
 		before = slices.DeleteFunc(append(slices.Clone(before), l), func(o leaf) bool { return o.key == old+renamedSuffix })
 		if i := slices.IndexFunc(before, func(o leaf) bool { return o.key == old }); i >= 0 {
 			before[i].key = column
+		}
+		for i, o := range before {
+			if field, ok := strings.CutPrefix(o.key, old+"."); ok {
+				before[i].key = column + "." + field
+			}
 		}
 	}
 	return before, details

@@ -21,7 +21,8 @@ var keys = map[string][]string{
 	"kafka.tls":          clientTLSKeys,
 	"kafka.sasl":         slices.Concat([]string{"mechanism"}, mechanismKeys),
 	"tables[]":           tableKeys,
-	"tables[].columns[]": {"name", "type", "nullable", "default", "renamed_from"},
+	"tables[].columns[]": {"name", "type", "nullable", "default", "renamed_from", "fields"},
+	fieldSection:         {"name", "type", "nullable", "from", "renamed_from", "fields"},
 	"tables[].hash":      {"columns", "buckets"},
 	"tables[].range":     {"column", "every", "ahead", "past", "future", "retain", "late"},
 
@@ -53,6 +54,7 @@ var sectionNames = map[string]string{
 	"kafka.sasl":         "kafka.sasl",
 	"tables[]":           "a table",
 	"tables[].columns[]": "a column",
+	fieldSection:         "a field of a struct",
 	"exports[]":          "an export",
 	"backups[]":          "a backup",
 	"tables[].hash":      "a table's hash",

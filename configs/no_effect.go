@@ -98,7 +98,7 @@ func (c *connectorSettings) idleForColumns() (list []idleSetting) {
 	for _, column := range c.table.Columns {
 		own := c.fields[column.Name]
 		_, ofValue := c.valuePath(column.Name)
-		if column.Type.kind() == schema.Timestamp && (ofValue || c.adds(column.Name, AddKey) || c.adds(column.Name, AddHeader)) {
+		if column.holds(schema.Timestamp) && (ofValue || c.adds(column.Name, AddKey) || c.adds(column.Name, AddHeader)) {
 			unit, zone = unit || own.Unit == "", zone || own.Zone == ""
 		}
 		nullable = nullable || column.Nullable && (ofValue || c.adds(column.Name, AddKey))
@@ -124,7 +124,7 @@ func (c *connectorSettings) idleForColumns() (list []idleSetting) {
 func (c *connectorSettings) takesDecimals(column Column) bool {
 	_, ofValue := c.valuePath(column.Name)
 	numbers := []schema.Kind{schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Float32, schema.Float64}
-	return ofValue && (column.Type.kind() == schema.Decimal || c.Decimals == DecimalsText && slices.Contains(numbers, column.Type.kind()))
+	return ofValue && (column.holds(schema.Decimal) || c.Decimals == DecimalsText && slices.ContainsFunc(numbers, column.holds))
 }
 
 func (c *connectorSettings) adds(column string, from AddFrom) bool {

@@ -34,11 +34,11 @@ func (c *connectorSettings) checkDrop(drop string) idleSetting {
 		path, ofValue := c.valuePath(column.Name)
 		entered = entered || len(path) > 0 && path[0] == dropped[0]
 		switch kind := column.Type.kind(); {
-		case ofValue && (c.startsWith(path, dropped) || c.startsWith(dropped, path) && kind == schema.JSON):
+		case ofValue && (c.startsWith(path, dropped) || c.startsWith(dropped, path) && (kind == schema.JSON || column.Type.parsed().Nested())):
 			works = true
 		case ofValue && c.startsWith(dropped, path) && (kind == schema.String || kind == schema.Binary):
 			return idle(fmt.Sprintf("column %s is of type %s and keeps its entire value", column.Name, kind),
-				"fields can be removed only from json columns")
+				"fields can be removed only from json and nested columns")
 		case c.isDebezium() && len(path) > 1 && path[0] == "before" && c.startsWith(path[1:], dropped) && !c.dropsAll(path):
 			why := fmt.Sprintf("column %s keeps the previous value of %s", column.Name, quote(drop))
 			return idleSetting{why: problem{why, "remove it from fields"}, harmless: true}

@@ -110,17 +110,7 @@ func (p *printer) table(t Table) {
 	kinds := map[string]schema.Kind{}
 	for _, c := range t.Columns {
 		kinds[c.Name] = c.Type.kind()
-		pairs := []string{"name", scalarText(c.Name), "type", c.Type.String()}
-		if c.Nullable {
-			pairs = append(pairs, "nullable", "true")
-		}
-		if c.Default != nil {
-			pairs = append(pairs, "default", formatDefault(c))
-		}
-		if c.RenamedFrom != "" {
-			pairs = append(pairs, "renamed_from", scalarText(c.RenamedFrom))
-		}
-		p.line(3, "- "+flowMapping(pairs...))
+		p.column(3, c, false, "- ", "")
 	}
 	if len(t.DroppedColumns) > 0 {
 		p.line(2, "dropped_columns: "+flowList(t.DroppedColumns))

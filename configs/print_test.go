@@ -182,6 +182,9 @@ func drawTable(t *rapid.T, number, nodes int) Table {
 		}
 		table.Columns = append(table.Columns, c)
 	}
+	if rapid.Bool().Draw(t, "nested") {
+		table.Columns = append(table.Columns, drawNested(t, "nested", 3))
+	}
 	if len(table.PrimaryKey) == 0 {
 		table.Columns = append(table.Columns, Column{Name: "the_key", Type: Type{Kind: "uuid"}})
 		table.PrimaryKey = []string{"the_key"}
@@ -189,6 +192,18 @@ func drawTable(t *rapid.T, number, nodes int) Table {
 	table.Hash = Hash{Columns: table.PrimaryKey[:rapid.IntRange(1, len(table.PrimaryKey)).Draw(t, "hash")],
 		Buckets: rapid.IntRange(1, maxBuckets).Draw(t, "buckets")}
 	return table
+}
+
+func drawNested(t *rapid.T, name string, depth int) Column {
+	c := Column{Name: name, Nullable: true, Type: rapid.SampledFrom([]Type{{Kind: "list", Of: "map<string,decimal(10,2)>"},
+		{Kind: "map", Of: "json"}, {Kind: "struct"}, {Kind: "list", Of: "struct"}}[:min(2*depth, 4)]).Draw(t, "type")}
+	if depth == 3 && rapid.Bool().Draw(t, "has default") {
+		c.Default = schema.Value{}
+	}
+	if strings.Contains(c.Type.String(), "struct") {
+		c.Fields = &Fields{drawNested(t, "a", depth-1), {Name: "b", Type: Type{Kind: "uuid"}, Nullable: true, From: "user-agent: {x}"}}
+	}
+	return c
 }
 
 func drawRange(t *rapid.T, c Column) *Range {

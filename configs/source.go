@@ -147,11 +147,11 @@ const maskBase = '\U0010FE00'
 var (
 	referencePattern = regexp.MustCompile(`\$\{[^}\n]*\}`)
 	escapedPattern   = regexp.MustCompile(`\$\$\{|` + referencePattern.String()) // $${ does not start a reference
-	decimalPattern   = regexp.MustCompile(`decimal\s*\([^()\[\]{}\n]*\)`)
+	typePattern      = regexp.MustCompile(`decimal\s*\([^()\[\]{}\n]*\)|map\s*<\s*\w+\s*,`)
 )
 
-// mask replaces YAML's special characters in ${...} and decimal(p,s) with private-use ones, so that
-// neither needs quotes, even inside { } and [ ]. It also masks a colon inside a word, as in
+// mask replaces YAML's special characters in ${...}, decimal(p,s) and map<K,V> with private-use
+// ones, so that none needs quotes, even inside { } and [ ]. It also masks a colon in a word, as in
 // kafka-1:9092, which the library, contrary to the YAML specification, treats as the end of a key
 // inside { [ ] }. Each character maps to one character, so positions do not change. unmask reverses
 // it.
@@ -176,7 +176,7 @@ func mask(text string) string {
 		}
 		return hide(match)
 	})
-	text = decimalPattern.ReplaceAllStringFunc(text, masking(","))
+	text = typePattern.ReplaceAllStringFunc(text, masking(","))
 	const outside = " \t\n,[]{}"
 	characters := []rune(text)
 	for i := 1; i+1 < len(characters); i++ {

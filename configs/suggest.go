@@ -15,7 +15,7 @@ import (
 var synonyms = map[string][]string{
 	"bigint": {"int64"}, "boolean": {"bool"}, "bytes": {"binary"}, "char": {"string"}, "datetime": {"timestamp"},
 	"double": {"float64"}, "float": {"float64"}, "guid": {"uuid"}, "int": {"int32"}, "integer": {"int32"}, "jsonb": {"json"},
-	"long": {"int64"}, "map": {"json"}, "number": {"float64"}, "numeric": {"decimal(18,2)"}, "object": {"json"}, "real": {"float32"},
+	"long": {"int64"}, "number": {"float64"}, "numeric": {"decimal(18,2)"}, "object": {"json"}, "real": {"float32"},
 	"short":    {"int16"},
 	"smallint": {"int16"}, "text": {"string"}, "time": {"timestamp"}, "timestamptz": {"timestamp"}, "tinyint": {"int8"},
 	"uint8": {"int16"}, "uint16": {"int32"}, "uint32": {"int64"}, "varchar": {"string"},

@@ -94,7 +94,7 @@ func (t *tableSettings) readColumns() {
 		t.whole = false
 		return
 	}
-	lines := map[string]*columnSettings{}
+	lines, leaves := map[string]*columnSettings{}, 0
 	for i, n := range items {
 		c, ok := t.readColumn(n, t.label, i+1, t.at)
 		if !ok {
@@ -114,7 +114,11 @@ func (t *tableSettings) readColumns() {
 		lines[folded] = &c
 		t.columns[c.Name] = &c
 		t.names = append(t.names, c.Name)
-		t.Columns = append(t.Columns, c.Column)
+		t.Columns, leaves = append(t.Columns, c.Column), leaves+schema.Leaves(c.Schema())
+	}
+	if leaves > maxColumns {
+		t.fault(t.node("columns").at, t.object("columns"),
+			problem{fmt.Sprintf("got %d columns and fields, want at most %d", leaves, maxColumns), "use json for some of them"})
 	}
 }
 
@@ -158,7 +162,7 @@ func (t *tableSettings) readPrimaryKey() {
 				"a key column cannot be null"})
 		case c.Type.Kind != "" && !c.Type.parsed().Keyable():
 			t.fault(key.at, object, problem{fmt.Sprintf("column %s is of type %s, which cannot be a key", c.Name, c.Type),
-				"bool, float32, float64 and json cannot be in a primary key"})
+				"bool, float32, float64, json and nested types cannot be in a primary key"})
 		}
 	}
 	t.PrimaryKey = values(found)

@@ -2,6 +2,12 @@ package api
 
 // JSON types for an export's manifest.
 
+import (
+	"fmt"
+
+	"nyala/store/schema"
+)
+
 // ExportFormat is the version of ExportManifest.
 const ExportFormat = 1
 
@@ -48,6 +54,37 @@ type ExportColumn struct {
 	Name     string `json:"name"`
 	Type     string `json:"type"`
 	Nullable bool   `json:"nullable"`
+	// Fields are the children of a nested column: the element of a list, the key and the value of a
+	// map, or the fields of a struct.
+	Fields *[]ExportColumn `json:"fields,omitempty"`
+}
+
+// ExportColumns describes columns.
+func ExportColumns(columns []schema.Column) (list []ExportColumn) {
+	for _, c := range columns {
+		out := ExportColumn{ID: uint32(c.ID), Name: c.Name, Type: c.TypeText(), Nullable: c.Nullable}
+		if fields := ExportColumns(c.Fields); fields != nil {
+			out.Fields = &fields
+		}
+		list = append(list, out)
+	}
+	return list
+}
+
+// ParseColumns is the inverse of ExportColumns. The columns have no defaults and no history.
+func ParseColumns(list []ExportColumn) (columns []schema.Column, _ error) {
+	for _, c := range list {
+		out, err := schema.ParseColumnType(c.Type)
+		if err == nil && c.Fields != nil && len(*c.Fields) >= len(out.Fields) {
+			out.Fields, err = ParseColumns(*c.Fields)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("column %s: %w", c.Name, err)
+		}
+		out.ID, out.Name, out.Nullable = schema.ColumnID(c.ID), c.Name, c.Nullable
+		columns = append(columns, out)
+	}
+	return columns, nil
 }
 
 // ExportFile is one Parquet file. Bounds are encoded primary keys in hex.

@@ -12,7 +12,7 @@ import (
 // the table has followed, so they may stay in the definition.
 type FormerColumns struct {
 	Dropped     []string
-	RenamedFrom map[string]string // by new name
+	RenamedFrom map[string]string // by new name, or by the new path of a field
 }
 
 // Former returns the content of FormerColumns.
@@ -33,7 +33,7 @@ func (t *Table) Altered(spec TableSpec) *Table {
 			next.Drop(p)
 		}
 	}
-	for _, c := range spec.Schema.Columns {
+	for i, c := range spec.Schema.Columns {
 		p := next.Position(c.Name)
 		if p < 0 {
 			p = next.Position(former.RenamedFrom[c.Name])
@@ -45,9 +45,13 @@ func (t *Table) Altered(spec TableSpec) *Table {
 		if c = evolvedLike(c, has); !c.Type.Holds(has.Type) || key && c.Type != has.Type {
 			c.Type, c.Default = has.Type, has.Default
 		}
-		if c.Nullable = has.Nullable || c.Nullable && !key; columnText(c) != columnText(has) {
+		if c.Nullable = has.Nullable || c.Nullable && !key; ownText(c) != ownText(has) {
 			next.Alter(p, c)
 		}
+		former.alterFields(next, &next.Columns[p], &spec.Schema.Columns[i], c.Name)
+	}
+	for i := range next.Columns {
+		former.dropFields(next, &next.Columns[i], next.Columns[i].Name)
 	}
 	if !next.AlteredSince(is.Version) {
 		return t

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"nyala/offsets/assert"
+	"nyala/store/schema"
 )
 
 func tabletID(t *Tablet) TabletID { return t.ID }
@@ -20,6 +21,9 @@ func (cmd CreateTable) apply(c *change) Result {
 	}
 	if s := cmd.Spec.Schema; c.view().Format < FormatGuards && (s.HasDecimal128() || len(s.Rules) > 0 || s.VersionColumn() >= 0) {
 		return needsFormat("the schema of table "+cmd.Spec.Name, FormatGuards)
+	}
+	if c.view().Format < FormatJobs && schema.HasNested(cmd.Spec.Schema.Columns) {
+		return needsFormat("a nested column", FormatJobs)
 	}
 	if old, ok := c.view().Table(cmd.Spec.Name); ok {
 		d := texts(differences(cmd.Spec, old.TableSpec))

@@ -78,10 +78,9 @@ func Grown(spec TableSpec, t *Table) (*schema.Schema, error) {
 	}
 	next := *is.Schema
 	next.Version, next.Columns = t.Newest().Version+1, slices.Clone(next.Columns)
-	last := next.LastID()
+	fresh, _ = schema.Numbered(fresh, next.LastID())
 	for _, c := range fresh {
-		last++
-		c.ID, c.Since = last, next.Version
+		c.Since = next.Version
 		next.Columns = append(next.Columns, c)
 	}
 	if strings.HasPrefix(t.Name, systemPrefix) {
@@ -110,6 +109,9 @@ func (cmd ChangeTable) apply(c *change) Result {
 	}
 	if s := cmd.Schema; c.view().Format < FormatGuards && (s.HasDecimal128() || s.AlteredSince(0) || s.VersionColumn() >= 0) {
 		return needsFormat("the schema of table "+t.Name, FormatGuards)
+	}
+	if c.view().Format < FormatJobs && schema.HasNested(cmd.Schema.Columns) {
+		return needsFormat("a nested column", FormatJobs)
 	}
 	spec := t.TableSpec
 	spec.Schema = cmd.Schema

@@ -32,7 +32,7 @@ func (s *Snapshot) PlanEvolution(connector string, version uint32, next *schema.
 func (t *Table) Completed(definition *schema.Schema) *schema.Schema {
 	definition = t.withFirstBuckets(definition)
 	is := t.Newest()
-	if !slices.ContainsFunc(is.Columns, func(c schema.Column) bool { return c.Field != "" || c.Declared() != c.Type }) {
+	if !slices.ContainsFunc(is.Columns, func(c schema.Column) bool { return c.Field != "" || c.Declared() != c.Type || c.Type.Nested() }) {
 		return definition
 	}
 	var declared []schema.Column
@@ -64,7 +64,7 @@ func (t *Table) Completed(definition *schema.Schema) *schema.Schema {
 // evolvedLike returns a column of a definition with the evolution history of the table's column of
 // the same name.
 func evolvedLike(c, is schema.Column) schema.Column {
-	c.Field = is.Field
+	c.Field, c.Fields = is.Field, completedFields(&c, &is)
 	declared := is.Declared()
 	if declared == is.Type || !is.Type.Holds(c.Type) || !c.Type.Holds(declared) {
 		return c
@@ -79,10 +79,7 @@ func evolvedLike(c, is schema.Column) schema.Column {
 // withColumns returns s with reordered, and possibly additional, columns.
 func withColumns(s *schema.Schema, columns []schema.Column) *schema.Schema {
 	out := *s
-	out.Columns = columns
-	for i := range columns {
-		columns[i].ID = schema.ColumnID(i + 1)
-	}
+	out.Columns, _ = schema.Numbered(columns, 0)
 	moved := func(positions ...int) (list []int) {
 		for _, name := range names(s, positions) {
 			list = append(list, out.Position(name))

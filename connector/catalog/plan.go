@@ -326,8 +326,13 @@ func intervalText(s *schema.Schema, n int64) string {
 }
 
 // columnText omits the id, which a definition does not choose.
-func columnText(c schema.Column) string {
-	text := c.Name + " " + c.Type.String()
+func columnText(c schema.Column) string { return textWithType(c, c.FullTypeText()) }
+
+// ownText is columnText without the children of a nested column.
+func ownText(c schema.Column) string { return textWithType(c, c.Type.String()) }
+
+func textWithType(c schema.Column, typeText string) string {
+	text := c.Name + " " + typeText
 	if c.Nullable {
 		text += " nullable"
 	}

@@ -35,13 +35,9 @@ func openTable(ctx context.Context, client *api.Client, name string) (*remoteTab
 		return nil, err
 	}
 	t := &remoteTable{name: name, client: client, detail: d, schema: &schema.Schema{Version: d.Schema.Version, Buckets: 1}}
-	for _, c := range d.Schema.Columns {
-		kind, err := schema.ParseType(c.Type)
-		if err != nil {
-			return nil, fmt.Errorf("table %s: column %s: %w: the cluster may be newer than this binary", name, c.Name, err)
-		}
-		t.schema.Columns = append(t.schema.Columns, schema.Column{ID: schema.ColumnID(c.ID), Name: c.Name, Type: kind,
-			Nullable: c.Nullable})
+	var err error
+	if t.schema.Columns, err = api.ParseColumns(d.Schema.Columns); err != nil {
+		return nil, fmt.Errorf("table %s: %w: the cluster may be newer than this binary", name, err)
 	}
 	for _, k := range d.Schema.PrimaryKey {
 		i := t.schema.Position(k)

@@ -119,13 +119,7 @@ func (p *program) describe(d *api.TableDetail, s *api.Status) error {
 	}
 	out.WriteByte('\n')
 	g := newGrid("COLUMN", "TYPE", "NULL")
-	for _, c := range d.Schema.Columns {
-		null := ""
-		if c.Nullable {
-			null = "yes"
-		}
-		g.add(c.Name, c.Type, null)
-	}
+	addColumns(&g, "", d.Schema.Columns)
 	if err := g.write(&out); err != nil {
 		return err
 	}
@@ -146,4 +140,21 @@ func shortDuration(d time.Duration) string {
 		text = whole + "h"
 	}
 	return text
+}
+
+// addColumns adds a line for each column, and for each field of a struct inside it.
+func addColumns(g *grid, prefix string, columns []api.ExportColumn) {
+	for _, c := range columns {
+		null, path := "", prefix+c.Name+"."
+		if c.Nullable {
+			null = "yes"
+		}
+		g.add(prefix+c.Name, c.Type, null)
+		for c.Fields != nil && len(*c.Fields) > 0 && c.Type != "struct" {
+			c = (*c.Fields)[len(*c.Fields)-1]
+		}
+		if c.Fields != nil {
+			addColumns(g, path, *c.Fields)
+		}
+	}
 }

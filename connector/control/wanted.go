@@ -56,6 +56,11 @@ func formerColumns(t configs.Table) *catalog.FormerColumns {
 		if c.RenamedFrom != "" {
 			f.RenamedFrom[c.Name] = c.RenamedFrom
 		}
+		c.EachField(func(path string, field configs.Column) {
+			if field.RenamedFrom != "" {
+				f.RenamedFrom[path] = field.RenamedFrom
+			}
+		})
 	}
 	if len(f.Dropped) == 0 && len(f.RenamedFrom) == 0 {
 		return nil
@@ -65,16 +70,12 @@ func formerColumns(t configs.Table) *catalog.FormerColumns {
 
 func tableSchema(t configs.Table) (*schema.Schema, error) {
 	s := &schema.Schema{Version: 1, Buckets: t.Hash.Buckets}
-	for i, c := range t.Columns {
-		kind, err := schema.ParseType(c.Type.String())
-		if err != nil {
-			return nil, fmt.Errorf("connector: table %s: column %s: %w", t.Name, c.Name, err)
-		}
-		s.Columns = append(s.Columns, schema.Column{
-			ID: schema.ColumnID(i + 1), Name: c.Name, Type: kind, Nullable: c.Nullable, Default: c.DefaultValue(),
-			IsVersion: c.Name == t.VersionColumn,
-		})
+	for _, c := range t.Columns {
+		column := c.Schema()
+		column.IsVersion = c.Name == t.VersionColumn
+		s.Columns = append(s.Columns, column)
 	}
+	s.Columns, _ = schema.Numbered(s.Columns, 0)
 	for _, k := range t.PrimaryKey {
 		s.Key = append(s.Key, s.Position(k))
 	}

@@ -345,10 +345,7 @@ func (r *run) writeManifest(ctx context.Context) (*api.ExportManifest, error) {
 
 // Schema converts a schema to the form used in manifests and HTTP responses.
 func Schema(s *schema.Schema) api.ExportSchema {
-	out := api.ExportSchema{Version: s.Version}
-	for _, c := range s.Columns {
-		out.Columns = append(out.Columns, api.ExportColumn{ID: uint32(c.ID), Name: c.Name, Type: c.Type.String(), Nullable: c.Nullable})
-	}
+	out := api.ExportSchema{Version: s.Version, Columns: api.ExportColumns(s.Columns)}
 	for _, k := range s.Key {
 		out.PrimaryKey = append(out.PrimaryKey, s.Columns[k].Name)
 	}

@@ -19,7 +19,6 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/rowfile"
 	"nyala/internal/wait"
-	"nyala/store/schema"
 )
 
 // Options configure a load.
@@ -96,12 +95,8 @@ func New(ctx context.Context, o Options) (l *Loader, err error) {
 	}
 	l.Versioned = table.VersionColumn != ""
 	l.File.BatchBytes, l.File.DayLength = batchBytes, dayLengths[cmp.Or(o.TimestampUnit, "ms")]
-	for _, c := range table.Schema.Columns {
-		t, err := schema.ParseType(c.Type)
-		if err != nil {
-			return nil, fmt.Errorf("column %s: %w", c.Name, err)
-		}
-		l.File.Columns = append(l.File.Columns, schema.Column{Name: c.Name, Type: t, Nullable: c.Nullable})
+	if l.File.Columns, err = api.ParseColumns(table.Schema.Columns); err != nil {
+		return nil, err
 	}
 	return l, nil
 }

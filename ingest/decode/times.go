@@ -98,7 +98,7 @@ func compileTimes(o Options) ([]times, error) {
 			errs = append(errs, fmt.Errorf("decode: fields: table has no column %q", name))
 			continue
 		}
-		if kind := o.Schema.Columns[i].Type.Kind; kind != schema.Timestamp {
+		if !o.Schema.Columns[i].Holds(schema.Timestamp) {
 			errs = append(errs, fmt.Errorf("decode: fields: column %s has type %s, but only a timestamp takes a unit or zone",
 				name, o.Schema.Columns[i].Type))
 		}

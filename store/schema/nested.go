@@ -55,6 +55,11 @@ func (c *Column) Innermost() *Column {
 // FieldNamed returns the position of a struct's field, or -1.
 func (c *Column) FieldNamed(name string) int { return (&Schema{Columns: c.Fields}).Position(name) }
 
+// Holds reports whether c, or anything inside it, is of a kind.
+func (c *Column) Holds(kind Kind) bool {
+	return c.Type.Kind == kind || slices.ContainsFunc(c.Fields, func(f Column) bool { return f.Holds(kind) })
+}
+
 // TypeText returns the type as a configuration writes it, such as list<struct> or decimal(10,2).
 func (c *Column) TypeText() string {
 	switch c.Type.Kind {
@@ -98,6 +103,19 @@ func ParseColumnType(text string) (Column, error) {
 	}
 	t, err := ParseType(text)
 	return Column{Type: t}, err
+}
+
+// Lookup returns the column or the field at a path such as items.sku, or nil. It also reports
+// whether one of that name was dropped before.
+func (s *Schema) Lookup(path string) (c *Column, dropped bool) {
+	name, rest, inside := strings.Cut(path, ".")
+	if p := s.Position(name); p >= 0 {
+		c = &s.Columns[p]
+	}
+	if inside && c != nil {
+		return (&Schema{Columns: c.Innermost().Fields, Dropped: c.Innermost().Dropped}).Lookup(rest)
+	}
+	return c, slices.ContainsFunc(s.Dropped, func(d Former) bool { return d.Name == name })
 }
 
 // Walk yields the columns and everything inside them, each before its children. The pointers refer
@@ -174,6 +192,8 @@ func (c *Column) validateNested(ids map[ColumnID]bool, depth int) error {
 	case !c.Type.Nested() && n > 0, k == List && n != 1, k == Struct && n == 0,
 		k == Map && (n != 2 || c.Fields[0].Type.Kind != String):
 		return fmt.Errorf("a %s cannot have these %d fields", c.Type, n)
+	case k == Struct && !slices.ContainsFunc(c.Fields, func(f Column) bool { return f.Since == 0 }):
+		return fmt.Errorf("a struct must keep one of its original fields") // or engines misread older files
 	case n > 0 && depth >= DepthMax:
 		return fmt.Errorf("a type may have at most %d levels", DepthMax)
 	case n > 0 && c.Default != nil && len(c.Default.Bytes) > 0:

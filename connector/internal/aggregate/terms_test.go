@@ -3,6 +3,7 @@ package aggregate
 import (
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"slices"
 	"strings"
 	"testing"
@@ -97,7 +98,7 @@ func FuzzTerms(f *testing.F) {
 		}
 		names := schema.Names(p.Columns)
 		again := mustBind(t, strings.Join(names[:len(p.keys)], ","), strings.Join(names[len(p.keys):], ","))
-		if !slices.Equal(again.Columns, p.Columns) || !slices.Equal(again.keys, p.keys) {
+		if !reflect.DeepEqual(again.Columns, p.Columns) || !slices.Equal(again.keys, p.keys) {
 			t.Fatalf("got %v, and from its names %v", p.Columns, again.Columns)
 		}
 		g := p.NewGroups(p.Bytes())

@@ -21,6 +21,10 @@ func reject(path []string, hint, format string, args ...any) configs.Rejection {
 func rejections(w catalog.Wanted, view *catalog.Snapshot, fit fitting) (list []configs.Rejection) {
 	for _, spec := range w.Tables {
 		list = append(list, mappingRejections(spec, w, view)...)
+		if view.Format < catalog.FormatJobs && schema.HasNested(spec.Schema.Columns) {
+			list = append(list, reject([]string{"tables", spec.Name, "columns"}, "start all nodes with this release, or use json",
+				"table %s: nested columns need data format %d", spec.Name, catalog.FormatJobs))
+		}
 		if t, exists := view.Table(spec.Name); exists {
 			list = slices.Concat(list, fit.check(spec, t), originRejections(spec, t, view))
 		} else if _, renames := view.ToRename(spec); renames {

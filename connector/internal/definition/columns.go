@@ -33,9 +33,11 @@ func columnRejections(spec catalog.TableSpec, has, wants *schema.Schema) (list [
 			no(at, rebuildHint, "primary key column %s cannot change from %s to %s in place", c.Name, has.Columns[p].Type, c.Type)
 		case c.Type != has.Columns[p].Type:
 			no(at, rebuildHint, "column %s cannot change from %s to %s in place, because Iceberg has no such promotion",
-				c.Name, has.Columns[p].Type, c.Type)
+				c.Name, has.Columns[p].TypeText(), c.TypeText())
 		case has.Columns[p].Nullable && !c.Nullable:
 			no(at, rebuildHint, "column %s is nullable, and its rows may have nulls", c.Name)
+		default:
+			checkFields(spec.Former(), &has.Columns[p], &c, c.Name, func(hint, format string, args ...any) { no(at, hint, format, args...) })
 		}
 	}
 	for _, c := range has.Columns {
@@ -53,6 +55,34 @@ func columnRejections(spec catalog.TableSpec, has, wants *schema.Schema) (list [
 	return list
 }
 
+// checkFields is columnRejections for what is inside a column or a field.
+func checkFields(former catalog.FormerColumns, has, wants *schema.Column, path string, no func(hint, format string, args ...any)) {
+	if has.TypeText() != wants.TypeText() {
+		no(rebuildHint, "%s cannot change from %s to %s in place, because Iceberg has no such promotion",
+			path, has.TypeText(), wants.TypeText())
+		return
+	}
+	has, wants = has.Innermost(), wants.Innermost()
+	for _, f := range wants.Fields {
+		if p := has.FieldNamed(f.Name); p >= 0 {
+			checkFields(former, &has.Fields[p], &f, path+"."+f.Name, no)
+		} else {
+			no("nyala table describe lists the fields", "there is no field %s.%s to rename to %s",
+				path, former.RenamedFrom[path+"."+f.Name], f.Name)
+		}
+	}
+	for _, f := range has.Fields {
+		switch name := path + "." + f.Name; {
+		case wants.FieldNamed(f.Name) >= 0:
+		case slices.Contains(former.Dropped, name):
+			no(rebuildHint, "%s is the last original field of its struct, without which engines misread older files", name)
+		default:
+			no(fmt.Sprintf("add it, delete it with dropped_columns: [%s], or set renamed_from: %s on its new name", name, f.Name),
+				"field %s is missing", name)
+		}
+	}
+}
+
 // columnWarnings lists what a definition deletes, and what it requests without effect.
 func columnWarnings(current *configs.Config, w catalog.Wanted, view *catalog.Snapshot) (list []string) {
 	for _, spec := range w.Tables {
@@ -65,11 +95,12 @@ func columnWarnings(current *configs.Config, w catalog.Wanted, view *catalog.Sna
 		}
 		has := t.Newest()
 		had := func(name string) bool {
-			return slices.ContainsFunc(has.Dropped, func(d schema.Former) bool { return d.Name == name })
+			_, dropped := has.Lookup(name)
+			return dropped
 		}
 		for _, name := range spec.Former().Dropped {
 			listed := func(o configs.Table) bool { return o.Name == t.Name && slices.Contains(o.DroppedColumns, name) }
-			if has.Position(name) >= 0 {
+			if c, _ := has.Lookup(name); c != nil {
 				warn("drops column %s: its values are deleted permanently", name)
 			} else if !had(name) && !slices.ContainsFunc(current.Tables, listed) {
 				warn("has no column %s to drop: the name only keeps evolve from adding one", name)

@@ -11,7 +11,6 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
-	"nyala/store/schema"
 )
 
 // PlanRevision implements control.Leader.PlanRevision.
@@ -44,11 +43,11 @@ func outdatedDrops(file *Definition, view *catalog.Snapshot) (list []configs.Rej
 	for _, spec := range file.Wanted.Tables {
 		t, exists := view.Table(spec.Name)
 		for _, name := range spec.Former().Dropped {
-			if !exists || t.Newest().Position(name) < 0 {
+			if !exists {
 				continue
 			}
-			if slices.ContainsFunc(t.Newest().Dropped, func(d schema.Former) bool { return d.Name == name }) ||
-				slices.ContainsFunc(view.Definition.Revisions, func(r catalog.Revision) bool { return r.Text == file.text }) {
+			if c, dropped := t.Newest().Lookup(name); c != nil &&
+				(dropped || slices.ContainsFunc(view.Definition.Revisions, func(r catalog.Revision) bool { return r.Text == file.text })) {
 				list = append(list, reject(nil, "update the file from nyala config pull, or drop the column with nyala apply FILE",
 					"table %s: dropped_columns lists %s, which was added again", t.Name, name))
 			}

@@ -43,7 +43,7 @@ func (s sourceNotes) changeTable(ctx context.Context, connector string, version 
 func changedColumns(s *schema.Schema) (list []string) {
 	for _, c := range s.Columns {
 		if c.Since == s.Version || c.EvolvedIn(s.Version) {
-			list = append(list, c.Name+" "+c.Type.String())
+			list = append(list, c.Name+" "+c.FullTypeText())
 		}
 	}
 	return list
