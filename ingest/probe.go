@@ -78,7 +78,8 @@ func (p *Probe) decoder(version int) *probeDecoder {
 	for _, id := range p.Condition.Columns() {
 		d.columns = append(d.columns, v.Schema.PositionOf(id))
 	}
-	if v.Unknown != nil || slices.Contains(d.columns, -1) {
+	lacks := func(path *where.Path) bool { return v.Schema.ByID(path.End()) == nil }
+	if v.Unknown != nil || slices.Contains(d.columns, -1) || slices.ContainsFunc(p.Condition.Paths(), lacks) {
 		return nil
 	}
 	o.Schema, o.Schemas = v.Schema, d.schemas

@@ -18,6 +18,9 @@ import (
 // TimestampHeader carries the timestamp of a response's snapshot, in microseconds since 1970.
 const TimestampHeader = "Nyala-Timestamp"
 
+// SchemaHeader is the version of the table's schema that a read has used.
+const SchemaHeader = "Nyala-Schema"
+
 // SinceHeader echoes a read's since= parameter. A node that does not support it returns all rows,
 // and omits this header.
 const SinceHeader = "Nyala-Since"

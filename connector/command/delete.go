@@ -52,9 +52,11 @@ condition. The affected tablets lose their history, and the exports their earlie
 It lists the copies that it cannot reach, such as Kafka and backups. The exit status is 3 if Nyala
 itself still stores something, for example on a node that is down.
 
-For a hashed column, pass the clear value or its hash.`,
+For a hashed column, pass the clear value or its hash. A condition may test paths into nested
+columns, as in nyala scan.`,
 		Example: `  nyala delete events --where 'user_id = 42' --dry-run
-  nyala delete events --where 'user_id = 42' --purge --contains ann@example.com`,
+  nyala delete events --where 'user_id = 42' --purge --contains ann@example.com
+  nyala delete events --where "props['email'] = 'ann@example.com'" --purge`,
 		Args: arguments("TABLE"),
 	}
 	t := p.target(c)

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 	"syscall"
 	"time"
 
@@ -30,7 +31,9 @@ func (p *program) follow(ctx context.Context, table *remoteTable, o scanOptions)
 	if err != nil {
 		return err
 	}
-	out, err := query.NewRowWriter(o.format, plan.Columns, p.stdout)
+	columns := slices.Clone(plan.Columns) // out keeps them, and each read updates their fields
+	o.Columns = namesOf(columns)
+	out, err := query.NewRowWriter(o.format, columns, p.stdout)
 	if err != nil {
 		return err
 	}
@@ -39,6 +42,7 @@ func (p *program) follow(ctx context.Context, table *remoteTable, o scanOptions)
 		var in *rowList
 		if in, err = openNewest(ctx, table, o.Request, o.newest); err == nil {
 			since = in.timestamp
+			copy(columns, in.columns)
 			_, err = copyBatches(in, out.Write)
 		}
 	} else {
@@ -70,6 +74,7 @@ func (p *program) follow(ctx context.Context, table *remoteTable, o scanOptions)
 			continue
 		}
 		down = false
+		copy(columns, in.columns)
 		_, err = copyBatches(in, out.Write)
 		if err = errors.Join(err, in.Close(), out.Close()); err != nil {
 			return unlessStopped(ctx, fmt.Errorf("table %s: %w", table.name, err))

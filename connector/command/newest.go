@@ -128,7 +128,7 @@ func (s *newestRead) read(ctx context.Context, columns []schema.Column, from int
 	}
 	view := s.last(all, in.columns).View()
 	view.Columns = view.Columns[:len(columns)]
-	return &rowList{&view, columns, in.timestamp}, nil
+	return &rowList{&view, in.columns[:len(columns)], in.timestamp}, nil
 }
 
 // last returns the newest n rows of all, in ascending order.

@@ -55,6 +55,7 @@ type rowsResponse struct {
 	io.Closer
 	columns   []schema.Column
 	timestamp int64
+	version   string // of the schema that the server has used; empty from older releases
 }
 
 // read requests rows. It validates column names and conditions before it sends the request. It
@@ -65,7 +66,28 @@ func (t *remoteTable) read(ctx context.Context, r query.Request) (*rowsResponse,
 		return nil, err
 	}
 	r.Columns = namesOf(plan.Columns)
-	return openRows(ctx, t.client, t.name, r, plan.Columns)
+	in, err := openRows(ctx, t.client, t.name, r, plan.Columns)
+	if stale, err := t.refresh(ctx, in, err); err != nil {
+		return nil, err
+	} else if stale {
+		return t.read(ctx, r)
+	}
+	return in, nil
+}
+
+// refresh takes the result of openRows. If the server has used another schema, it closes the response
+// and loads that schema, because a batch does not describe the fields of its cells or its paths.
+func (t *remoteTable) refresh(ctx context.Context, in *rowsResponse, failed error) (stale bool, _ error) {
+	if failed != nil || !schema.HasNested(t.schema.Columns) || in.version == fmt.Sprint(t.schema.Version) {
+		return false, failed
+	}
+	now, err := openTable(ctx, t.client, t.name)
+	if err == nil && now.schema.Version == t.schema.Version {
+		err = fmt.Errorf("table %s changed during the read: run the command again", t.name)
+	} else if err == nil {
+		*t = *now
+	}
+	return true, errors.Join(err, in.Close())
 }
 
 // readGroups is read for a request with group_by or aggregate.
@@ -82,7 +104,12 @@ func (t *remoteTable) readGroups(ctx context.Context, r query.Request, terms agg
 		return nil, fmt.Errorf("--group-by and --aggregate need a newer nyala on node %s: upgrade it, or select another node with --server",
 			t.client.Server)
 	}
-	return in, err
+	if stale, err := t.refresh(ctx, in, err); err != nil {
+		return nil, err
+	} else if stale {
+		return t.readGroups(ctx, r, terms)
+	}
+	return in, nil
 }
 
 // termsError names the flag where an error of package aggregate names the URL's parameter.
@@ -116,7 +143,8 @@ func openRows(ctx context.Context, client *api.Client, table string, r query.Req
 		return nil, errors.Join(fmt.Errorf("--follow needs a newer nyala on node %s: upgrade it, or select another node with --server",
 			client.Server), res.Body.Close())
 	}
-	return &rowsResponse{StreamReader: in, Closer: res.Body, columns: columns, timestamp: at}, nil
+	version := res.Header.Get(api.SchemaHeader)
+	return &rowsResponse{StreamReader: in, Closer: res.Body, columns: columns, timestamp: at, version: version}, nil
 }
 
 // requestRows starts a read, and returns its response and its timestamp.
@@ -145,6 +173,11 @@ func (a *rowsResponse) Next() (*batch.Batch, error) {
 		c, want := &b.Columns[i], &a.columns[i]
 		if !c.Fits(want.Type) {
 			return nil, fmt.Errorf("column %s changed to %s during the read: run the command again", want.Name, c.Type)
+		}
+		for row := 0; want.Type.Nested() && row < c.Rows; row++ {
+			if !want.Fits(c.Value(row).Bytes) {
+				return nil, fmt.Errorf("a field of column %s was widened during the read: run the command again", want.Name)
+			}
 		}
 		*c = *c.As(want.Type)
 	}

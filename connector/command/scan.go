@@ -45,6 +45,10 @@ conditions must hold. Quote text that contains spaces, quotes or commas. Times a
 they have an offset: '2026-11-20 10:00', 2026-11-20, '5m ago', '2026-11-20T11:00+01:00', or
 microseconds since 1970.
 
+Paths into nested columns act as columns: geo.country, props['plan'] and size(tags). A missing step
+gives null. In a condition, tags contains 'a' tests the elements of a list or the keys of a map.
+--group-by 'each(tags)' counts a row once for each element.
+
 --newest prints the rows with the latest times in the table's range column, in ascending order.
 --follow runs until Ctrl-C, and prints rows as they are written and again when they are updated. Its
 output is JSON lines, or CSV with --format csv.
@@ -60,12 +64,13 @@ text that would be run as a formula.`,
   nyala scan events --columns tenant,event_id --order key --format csv > events.csv
   nyala scan events --at 2026-11-20T10:00:00Z --count
   nyala scan events --group-by 'bucket(event_time,1m),tenant' --aggregate 'count,last(url,event_time)'
+  nyala scan events --where "props['plan'] = 'pro'" --group-by 'each(items.sku)' --aggregate count
   nyala scan events --newest 10 --follow --where 'tenant = 7'`,
 		Args: arguments("TABLE"),
 	}
 	t := p.target(c)
 	f := c.Flags()
-	f.StringSliceVar(&o.Columns, "columns", nil, "print only these columns, as comma-separated `names` (default: all)")
+	f.StringArrayVar(&o.Columns, "columns", nil, "print only these columns or paths, as comma-separated `names` (default: all)")
 	f.StringArrayVar(&o.Where, "where", nil, "print only rows that match this `condition`")
 	f.StringVar(&o.at, "at", "", "read the table as of this `time`: 2026-11-20T10:00:00Z, '2026-11-20 10:00' or '5m ago' (default: now)")
 	f.Int64Var(&o.Limit, "limit", 0, "print at most this many `rows`; 0 means all")
@@ -106,12 +111,9 @@ func (o *scanOptions) check() (err error) {
 		return err
 	}
 	o.format, o.Order = query.FormatOf(o.format), strings.ToLower(o.Order)
-	columns := o.Columns
-	o.Columns = nil
-	for _, name := range columns {
-		if name = strings.TrimSpace(name); name != "" { // 'a, b,'
-			o.Columns = append(o.Columns, name)
-		}
+	o.Columns = query.SplitColumns(o.Columns)
+	for i, name := range o.Columns {
+		o.Columns[i] = strings.Trim(name, `"`) // as in the header of a CSV file
 	}
 	switch {
 	case !slices.Contains(scanFormats, o.format):

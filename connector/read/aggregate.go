@@ -88,12 +88,18 @@ func (r *Reader) aggregateTablet(ctx context.Context, id catalog.TabletID, scan 
 	rows, add := in, state.groups.Merge
 	if _, partial := in.(remoteGroups); !partial {
 		add = state.groups.Add
-		rows, err = scan.plan.Filter(&counted{in, r.Scanned}, scan.plan.Columns)
+		rows, err = r.aggregationInput(in, scan)
 	}
 	if err == nil {
 		err = Each(rows, func(b *batch.Batch) error { return state.update(add, b) })
 	}
 	return errors.Join(err, in.Close())
+}
+
+// aggregationInput turns the rows of a tablet into those that groups accumulate.
+func (r *Reader) aggregationInput(in query.Stream, scan tabletScan) (query.Stream, error) {
+	rows, err := scan.plan.Filter(&counted{in, r.Scanned}, scan.plan.Columns)
+	return scan.aggregation.Expand(rows), err
 }
 
 // sharedGroups is a state that several tablets update.

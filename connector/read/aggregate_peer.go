@@ -50,7 +50,7 @@ func bindPartial(table string, s *schema.Schema, q query.Request, values url.Val
 
 // writePartial responds with the partial groups of a tablet's rows.
 func (r *Reader) writePartial(w http.ResponseWriter, in query.Stream, scan tabletScan) error {
-	rows, err := scan.plan.Filter(&counted{in, r.Scanned}, scan.plan.Columns)
+	rows, err := r.aggregationInput(in, scan)
 	if err != nil {
 		return err
 	}

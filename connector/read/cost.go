@@ -39,7 +39,7 @@ func (r *Reader) cost(q query.Request, scan tabletScan, tablets []catalog.Tablet
 		lane = &r.admission.lookups
 	}
 	columns := scannedColumns(scan.plan)
-	bytes := min(guessScanBytes(columns), r.admission.scans.bytes) // a wide table may be nearly empty
+	bytes := min(guessScanBytes(columns)+guessScanBytes(scan.plan.Derived()), r.admission.scans.bytes) // a wide table may be nearly empty
 	if byKey {
 		return lane, readBytes + bytes/4 + r.formatBytes(format) // one page of each column
 	}

@@ -19,6 +19,7 @@ import (
 	"nyala/connector/web"
 	"nyala/internal/wait"
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 const (
@@ -67,6 +68,7 @@ func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 	}
 	defer out.Stream.Close()
 	w.Header().Set(api.TimestampHeader, strconv.FormatInt(out.Timestamp, 10))
+	w.Header().Set(api.SchemaHeader, strconv.FormatUint(uint64(out.Version), 10))
 	repeatSince(w, q)
 	switch {
 	case q.Count:
@@ -231,7 +233,18 @@ func (r *Reader) askedScan(table *catalog.Table, q query.Request, values url.Val
 	if scan.plan, err = query.Bind(table.Name, table.Schema, q); err != nil {
 		return scan, web.BadRequest("%v", err)
 	}
-	scan.plan.Fetch = scan.plan.Columns // the other node names all columns that it needs
+	// The other node names all columns and fields that it needs, and derives paths itself.
+	if len(scan.plan.Derived()) > 0 {
+		return scan, web.BadRequest("a read of a tablet takes columns, not paths")
+	}
+	scan.plan.Fetch, scan.plan.Fields = scan.plan.Columns, nil
+	for _, text := range values["field"] {
+		id, err := strconv.ParseUint(text, 10, 32)
+		if err != nil {
+			return scan, web.BadRequest("field %q: want a number", text)
+		}
+		scan.plan.Fields = append(scan.plan.Fields, schema.ColumnID(id))
+	}
 	scan.ordered, scan.limit = q.Order == query.OrderKey, q.Limit
 	scan.deleted, scan.dead, scan.markers = values.Has("deleted"), values.Has("dead"), values.Has("markers")
 	if scan.ordered {

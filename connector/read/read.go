@@ -17,7 +17,8 @@ import (
 // Rows is an open read.
 type Rows struct {
 	Columns   []schema.Column
-	Timestamp int64 // of the snapshot, in microseconds since 1970
+	Version   uint32 // of the schema that Columns are from
+	Timestamp int64  // of the snapshot, in microseconds since 1970
 	Stream    query.Stream
 }
 
@@ -81,7 +82,7 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, format
 	if q.Limit > 0 && !q.Count {
 		stream = &limited{stream, q.Limit}
 	}
-	return &Rows{Columns: columns, Timestamp: s.Timestamp, Stream: &releasing{stream, release}}, nil
+	return &Rows{Columns: columns, Version: t.Schema.Version, Timestamp: s.Timestamp, Stream: &releasing{stream, release}}, nil
 }
 
 // bind resolves a request against a table. The aggregation is nil for a read of plain rows.
@@ -132,7 +133,7 @@ func (r *Reader) inTurn(ctx context.Context, tablets []catalog.TabletID, scan ta
 	s := &sequence{}
 	columns := scan.plan.Columns
 	if scan.ordered {
-		columns = scan.plan.Fetch // the merge needs the key as well
+		columns = scan.plan.Merged // the merge needs the key as well
 	}
 	for _, id := range tablets {
 		s.left = append(s.left, func() (query.Stream, error) {
@@ -172,14 +173,14 @@ func (r *Reader) ordered(ctx context.Context, t *catalog.Table, tablets []catalo
 
 // merge merges the rows of several tablets in key order.
 func (r *Reader) merge(ctx context.Context, s *schema.Schema, tablets []catalog.TabletID, scan tabletScan) (query.Stream, error) {
-	if len(tablets) == 1 && len(scan.plan.Fetch) == len(scan.plan.Columns) { // nothing to merge, and no column to leave out
+	if len(tablets) == 1 && len(scan.plan.Merged) == len(scan.plan.Columns) { // nothing to merge, and no column to leave out
 		return r.inTurn(ctx, tablets, scan), nil
 	}
 	var streams []query.Stream
 	for _, id := range tablets {
 		streams = append(streams, r.inTurn(ctx, []catalog.TabletID{id}, scan))
 	}
-	return query.NewMerge(s, scan.plan.Fetch, scan.plan.Columns, streams)
+	return query.NewMerge(s, scan.plan.Merged, scan.plan.Columns, streams)
 }
 
 // byRange groups tablets by range, in ascending order.

@@ -125,7 +125,7 @@ func caughtUp(ctx context.Context, local Replica, at int64, until time.Time) boo
 func (r *Reader) openLocal(ctx context.Context, local Replica, scan tabletScan) (*diskStream, error) {
 	o := store.ScanOptions{
 		At: min(scan.at, local.Tablet.LastTimestamp()), After: scan.since, // a sleeping tablet's timestamp does not advance
-		Where: scan.plan.Where, Schema: scan.plan.Schema,
+		Where: scan.plan.Where, Schema: scan.plan.Schema, Fields: scan.plan.Fields,
 		Ordered: scan.ordered, Limit: scan.limit, Memory: scan.memory, Deleted: scan.deleted, Dead: scan.dead, Markers: scan.markers,
 	}
 	for _, c := range scan.plan.Fetch {
@@ -199,6 +199,9 @@ func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.
 	}
 	values := q.Values()
 	values.Set("schema", strconv.FormatUint(uint64(scan.plan.Schema.Version), 10))
+	for _, id := range scan.plan.Fields {
+		values.Add("field", strconv.FormatUint(uint64(id), 10))
+	}
 	if scan.closed != 0 {
 		values.Set("closed", strconv.FormatUint(scan.closed, 10))
 	}

@@ -22,6 +22,7 @@ type Condition struct {
 	parts []*Condition     // for allOf and anyOf; except has one
 	test  rowset.Predicate // for one and pattern
 	match *regexp.Regexp   // for pattern; applies to the column test.Column
+	path  *Path            // for one and pattern, if test.Column is nested: the value in it that is tested
 }
 
 type kind uint8
@@ -35,6 +36,9 @@ const (
 )
 
 var never = &Condition{kind: anyOf}
+
+// isPredicate reports whether tablets can evaluate c.
+func (c *Condition) isPredicate() bool { return c.kind == one && c.path == nil }
 
 // binder resolves the names and values of a tree against a table.
 type binder struct {
@@ -95,7 +99,7 @@ func oneList(parts []*Condition) []*Condition {
 	}
 	in := rowset.Predicate{Column: parts[0].test.Column, Op: rowset.In}
 	for _, p := range parts {
-		if p.kind != one || p.test.Column != in.Column || p.test.Op != rowset.Equal && p.test.Op != rowset.In {
+		if !p.isPredicate() || p.test.Column != in.Column || p.test.Op != rowset.Equal && p.test.Op != rowset.In {
 			return parts
 		}
 		in.Values = append(in.Values, p.test.Values...)
@@ -134,7 +138,7 @@ var mirrored = map[Op]Op{Equal: Equal, NotEqual: NotEqual, Less: Greater, Greate
 func (b *binder) leaf(n *Node, negated bool) (*Condition, error) {
 	op, left, values := n.Op, n.Left, n.Values
 	column, err := b.column(left)
-	if err != nil && mirrored[op] != "" { // 1 = tenant
+	if err != nil && mirrored[op] != "" && !IsPath(b.table, b.s, left.Text) { // 1 = tenant
 		if right, err2 := b.column(values[0]); err2 == nil {
 			column, err = right, nil
 			op, values = mirrored[op], []Operand{left}
@@ -144,7 +148,13 @@ func (b *binder) leaf(n *Node, negated bool) (*Condition, error) {
 		return nil, err
 	}
 	t := &test{b, column, values}
+	testsNull := op == IsNull || (op == Equal || op == NotEqual) && values[0].Null
+	if err := column.CheckScalar(); err != nil && op != Contains && !testsNull {
+		return nil, b.fail(n.Left, err)
+	}
 	switch op {
+	case Contains:
+		return t.contains(left, negated)
 	case Holds:
 		if column.Type.Kind != schema.Bool {
 			return nil, b.fail(left, fmt.Errorf("column %s is of type %s: want an operator and a value after it, as in: %s = %s",
@@ -184,15 +194,12 @@ func (b *binder) fail(o Operand, err error) error {
 	return &Error{Text: b.text, At: o.At, Near: near, What: err.Error()}
 }
 
-func (b *binder) column(o Operand) (*schema.Column, error) {
-	i, err := Column(b.table, b.s, o.Text)
+func (b *binder) column(o Operand) (*Path, error) {
+	p, err := Resolve(b.table, b.s, o.Text)
 	if err != nil && b.lasting {
 		return nil, b.fail(o, err) // an error in a file points at the name
 	}
-	if err != nil {
-		return nil, err
-	}
-	return &b.s.Columns[i], nil
+	return p, err
 }
 
 // Column finds a column by name, with or without the table's name as a prefix. It ignores case if

@@ -9,14 +9,20 @@
 //	           | column ["not"] "in" "(" operand {"," operand} ")"
 //	           | column ["not"] "between" operand "and" operand
 //	           | column ["not"] ("like" | "ilike") operand
+//	           | column ["not"] "contains" operand                  a list or a map
 //	           | column "is" ["not"] ("null" | "true" | "false")
 //	           | column                                             a column of type bool
+//	column     = name | path | "size(" path ")"
+//	path       = name {"." name | "[" string "]"}                   the first is a nested column
 //
 // The syntax is insensitive to case and whitespace. It also accepts common variants: == <> ≥ ≤ =>
 // =<, a list in square brackets or without brackets, `isnull`, a leading `where`, and a trailing
 // semicolon. Strings use single or double quotes, including typographic ones, and a quote inside a
 // string is doubled. A simple string needs no quotes. A quoted operand is a column or a value,
 // depending on the table's columns.
+//
+// A Path is evaluated on cells, and is therefore always part of the remainder. Reads use paths as
+// derived columns, too.
 //
 // Nulls follow SQL's three-valued logic: a comparison with null is neither true nor false, and a
 // row matches only if the condition is true. The one exception is `= null`. In SQL it is never

@@ -16,14 +16,14 @@ func (c *Condition) Split() (tests []rowset.Predicate, rest *Condition) {
 	switch {
 	case c == nil:
 		return nil, nil
-	case c.kind == one:
+	case c.isPredicate():
 		return []rowset.Predicate{c.test}, nil
 	case c.kind != allOf:
 		return nil, c
 	}
 	var left []*Condition
 	for _, p := range c.parts {
-		if p.kind == one {
+		if p.isPredicate() {
 			tests = append(tests, p.test)
 		} else {
 			left = append(left, p)
@@ -59,6 +59,20 @@ func (c *Condition) Columns() (ids []schema.ColumnID) {
 	}
 	slices.Sort(ids)
 	return slices.Compact(ids)
+}
+
+// Paths returns what c tests in nested columns.
+func (c *Condition) Paths() (paths []*Path) {
+	if c == nil {
+		return nil
+	}
+	if c.path != nil {
+		return []*Path{c.path}
+	}
+	for _, p := range c.parts {
+		paths = append(paths, p.Paths()...)
+	}
+	return paths
 }
 
 // Bounds returns the minimum and maximum that a non-nullable integral column can have in matching
@@ -128,21 +142,17 @@ func Text(p *rowset.Predicate, s *schema.Schema) string {
 type Filter struct {
 	*Condition
 	parts  []*Filter
-	filter *rowset.Filter // for one
-	column *schema.Column // for pattern
+	filter *rowset.Filter // for a predicate
 	spare  [2][]uint64    // scratch for anyOf and except
 }
 
 // NewFilter returns a filter for batches that have the columns that c needs.
 func NewFilter(c *Condition, s *schema.Schema) (*Filter, error) {
 	f := &Filter{Condition: c}
-	var err error
-	switch c.kind {
-	case one:
+	if c.isPredicate() {
+		var err error
 		f.filter, err = rowset.NewFilter([]rowset.Predicate{c.test}, s.Columns)
 		return f, err
-	case pattern:
-		f.column = &s.Columns[s.PositionOf(c.test.Column)]
 	}
 	for _, p := range c.parts {
 		part, err := NewFilter(p, s)
@@ -156,6 +166,15 @@ func NewFilter(c *Condition, s *schema.Schema) (*Filter, error) {
 
 // Apply clears the bits of rows that do not match. selection has one bit for each row of b.
 func (f *Filter) Apply(b *batch.Batch, selection []uint64) {
+	if f.path != nil {
+		c := b.Column(f.test.Column)
+		for i := range b.Rows {
+			if bit := uint64(1) << (i & 63); selection[i>>6]&bit != 0 && !f.path.satisfies(c.Value(i), f.holds) {
+				selection[i>>6] &^= bit
+			}
+		}
+		return
+	}
 	switch f.kind {
 	case one:
 		f.filter.Apply(b, selection)
@@ -183,7 +202,7 @@ func (f *Filter) Apply(b *batch.Batch, selection []uint64) {
 		}
 		f.spare[0] = part
 	case pattern:
-		c := b.Column(f.column.ID)
+		c := b.Column(f.test.Column)
 		for i := range b.Rows {
 			if bit := uint64(1) << (i & 63); selection[i>>6]&bit != 0 && (c.IsNull(i) || !f.match.Match(c.Bytes(i))) {
 				selection[i>>6] &^= bit

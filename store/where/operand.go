@@ -27,6 +27,10 @@ func (p *parser) left() (Operand, error) {
 	if first, _ := utf8.DecodeRuneInString(p.rest()); quotes[first] != "" && p.at < p.end {
 		return p.quoted()
 	}
+	if o.Text = pathPattern.FindString(p.rest()); strings.ContainsAny(o.Text, `('"`) { // these end any other word
+		p.at += len(o.Text)
+		return o, nil
+	}
 	for {
 		part := p.rest()
 		if i := strings.IndexFunc(part, func(r rune) bool { return isSpace(r) || strings.ContainsRune("=<>!≥≤≠(),;'\"", r) }); i >= 0 {

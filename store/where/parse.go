@@ -143,7 +143,7 @@ func (p *parser) test() (*Node, error) {
 	if !ok {
 		if p.at = at; !p.ends() {
 			p.space()
-			return nil, p.fail(p.at, "want one of = != < <= > >= in (..), between .. and .., like, is null, is not null after %s",
+			return nil, p.fail(p.at, "want one of = != < <= > >= in (..), between .. and .., like, contains, is null, is not null after %s",
 				left.Text)
 		}
 		return &Node{Op: Holds, Left: left}, nil
@@ -239,7 +239,7 @@ func (p *parser) operator() (op Op, negated, ok bool) {
 	}
 	negated = p.word("not")
 	p.space()
-	for _, op := range []Op{In, Between, Like, ILike} {
+	for _, op := range []Op{In, Between, Like, ILike, Contains} {
 		if p.word(string(op)) {
 			return op, negated, true
 		}
@@ -279,12 +279,12 @@ func (p *parser) comparison() (Op, bool) {
 }
 
 // operatorFollows reports whether an operator comes next, in which case a keyword such as `not` was
-// a column's name.
+// a column's name. In `not contains = 1`, the column is contains.
 func (p *parser) operatorFollows() bool {
 	at := p.at
 	defer func() { p.at = at }()
-	_, _, ok := p.operator()
-	return ok
+	op, _, ok := p.operator()
+	return ok && op != Contains
 }
 
 // ends reports whether a condition may end here.

@@ -27,15 +27,25 @@ func (c *Condition) Fits(s *schema.Schema, row []schema.Value) bool {
 		return !c.parts[0].Fits(s, row)
 	}
 	column := s.PositionOf(c.test.Column)
-	v := row[column]
+	if c.path != nil {
+		return c.path.satisfies(row[column], c.holds)
+	}
+	return c.holds(s.Columns[column].Type, row[column])
+}
+
+// holds evaluates a single test on a value.
+func (c *Condition) holds(t schema.Type, v schema.Value) bool {
 	switch {
 	case c.kind == pattern:
 		return !v.Null && c.match.Match(v.Bytes)
 	case c.test.Op == rowset.IsNull || c.test.Op == rowset.IsNotNull:
 		return v.Null == (c.test.Op == rowset.IsNull)
+	case c.test.Op == rowset.In && c.path != nil: // a scan evaluates it for each row, so its values are sorted
+		_, found := slices.BinarySearchFunc(c.test.Values, v, func(a, b schema.Value) int { return schema.Compare(t, a, b) })
+		return found
 	}
 	return !v.Null && slices.ContainsFunc(c.test.Values, func(other schema.Value) bool {
-		return accepts(c.test.Op, schema.Compare(s.Columns[column].Type, v, other))
+		return accepts(c.test.Op, schema.Compare(t, v, other))
 	})
 }
 

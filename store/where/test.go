@@ -5,6 +5,7 @@ package where
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 
 	"nyala/store/rowset"
@@ -14,12 +15,17 @@ import (
 // test is a column and what it is compared with.
 type test struct {
 	*binder
-	column *schema.Column
+	column *Path
 	values []Operand
 }
 
 func (t *test) is(op rowset.Op, values ...schema.Value) *Condition {
-	return &Condition{kind: one, test: rowset.Predicate{Column: t.column.ID, Op: op, Values: values}}
+	c := &Condition{kind: one, test: rowset.Predicate{Column: t.column.IDs[0], Op: op, Values: values}}
+	if t.column.Derived() || t.column.Type.Nested() {
+		c.path = t.column
+		slices.SortFunc(values, func(a, b schema.Value) int { return schema.Compare(c.path.Type, a, b) }) // for holds
+	}
+	return c
 }
 
 func (t *test) null(null bool) *Condition {
@@ -131,6 +137,23 @@ func (t *test) outside(c *Condition) *Condition {
 	return join(allOf, []*Condition{t.null(false), {kind: except, parts: []*Condition{c}}})
 }
 
+// contains returns the condition that an element or a key equals the value. Null elements are not
+// unknown here: only a null list or map makes both the test and its negation fail.
+func (t *test) contains(left Operand, negated bool) (*Condition, error) {
+	elements, err := t.column.Elements()
+	if k := t.column.Type.Kind; k == schema.String || k == schema.JSON {
+		err = fmt.Errorf("%w; for a part of a text, write: %s like %s", err, t.column.Name, Quote("%"+t.values[0].Text+"%"))
+	}
+	if err != nil {
+		return nil, t.fail(left, err)
+	}
+	found, err := (&test{t.binder, elements, t.values}).compare(Equal, t.values[0])
+	if err == nil && negated {
+		found = t.outside(found)
+	}
+	return found, err
+}
+
 func (t *test) between(negated bool) (*Condition, error) {
 	k, ops := allOf, []Op{GreaterEqual, LessEqual}
 	if negated {
@@ -165,8 +188,8 @@ func (t *test) like(anyCase, negated bool) (*Condition, error) {
 		if anyCase {
 			flags = "(?si)"
 		}
-		fits := &Condition{kind: pattern, test: rowset.Predicate{Column: t.column.ID},
-			match: regexp.MustCompile(flags + "^" + p.expression + "$")}
+		fits := t.is("")
+		fits.kind, fits.match = pattern, regexp.MustCompile(flags+"^"+p.expression+"$")
 		if negated {
 			return t.outside(fits), nil
 		}

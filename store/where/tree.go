@@ -24,7 +24,8 @@ const (
 	In           Op = "in"
 	Between      Op = "between"
 	Like         Op = "like"
-	ILike        Op = "ilike" // case-insensitive like
+	ILike        Op = "ilike"    // case-insensitive like
+	Contains     Op = "contains" // an element of a list, or a key of a map
 	IsNull       Op = "is null"
 	IsNotNull    Op = "is not null" // Parse returns it as Not of IsNull
 	IsTrue       Op = "is true"

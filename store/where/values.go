@@ -14,8 +14,14 @@ import (
 // those on times within a conjunction, which are ignored.
 func OnValues[T any](c *Condition, s *schema.Schema, has func(schema.Type, schema.Value) func(T) bool) func(T) bool {
 	var tests []func(T) bool
-	typeOf := func(c *Condition) schema.Type { return s.Columns[s.PositionOf(c.test.Column)].Type }
+	typeOf := func(c *Condition) schema.Type {
+		if c.path != nil {
+			return c.path.Type
+		}
+		return s.Columns[s.PositionOf(c.test.Column)].Type
+	}
 	switch {
+	case c.path != nil && c.path.size > 0: // the data does not spell out a size
 	case c.kind == one && (c.test.Op == rowset.Equal || c.test.Op == rowset.In):
 		for _, v := range c.test.Values {
 			tests = append(tests, has(typeOf(c), v))

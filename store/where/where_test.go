@@ -90,10 +90,11 @@ func TestParseRejectsInvalidConditions(t *testing.T) {
 	}
 }
 
-// A printed tree parses back to the same tree.
+// A printed tree parses back to the same tree. Whatever binds can be evaluated, even on malformed cells.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{"a = 1 and not (b in (1,2) or c is not null)", `"x y" = 'it''s' or a like '%x'`,
-		"a = ‘it’s’", "a between 1 and b c", "not not a", `a = 'it\'s'`, "a in [1,(2)],3"} {
+		"a = ‘it’s’", "a between 1 and b c", "not not a", `a = 'it\'s'`, "a in [1,(2)],3",
+		"size(items.attrs['a''b']) > 1 and not contains = 1", `geo.by["a"] not contains 1 or 'x' = props[a]`} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
@@ -104,6 +105,9 @@ func FuzzParse(f *testing.F) {
 		again, err := Parse(n.String())
 		if err != nil || !same(n, again) {
 			t.Fatalf("%q is %s, which is %v, %v", text, n, again, err)
+		}
+		if c, err := Bind(text, "t", nested, time.Time{}); err == nil {
+			c.Fits(nested, slices.Repeat([]schema.Value{{Bytes: []byte(text)}}, len(nested.Columns)))
 		}
 	})
 }

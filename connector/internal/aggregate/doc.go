@@ -2,9 +2,11 @@
 // It needs no node, and starts no goroutines.
 //
 //	terms     = term {"," term}
-//	key       = column | "bucket(" column "," interval ")"
+//	key       = column | "each(" column ")" | "bucket(" column "," interval ")"
 //	aggregate = "count" | "count(*)" | ("count" | "sum" | "min" | "max" | "avg") "(" column ")"
 //	          | "last(" column "," column ")"
+//
+// A column may be a path of package where.
 //
 // Parse reads the terms, and Bind resolves them against a table. Groups accumulates rows. Its
 // partial state is a batch too, with the keys followed by the state of each aggregate:

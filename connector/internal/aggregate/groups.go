@@ -61,9 +61,9 @@ func (p *Plan) NewGroups(limit int64) *Groups {
 	return g
 }
 
-// Add accumulates rows that have the plan's Inputs as their columns. It keeps no reference to them.
+// Add accumulates rows that the plan's Expand has returned. It keeps no reference to them.
 func (g *Groups) Add(b *batch.Batch) error {
-	if err := checkColumns(b, g.plan.Inputs); err != nil {
+	if err := checkColumns(b, g.plan.rows); err != nil {
 		return err
 	}
 	if len(b.Columns) == 0 { // only counts; such a batch may stand for all rows of a tablet

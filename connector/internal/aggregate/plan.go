@@ -30,9 +30,12 @@ func isFloat(t schema.Type) bool   { return t.Kind == schema.Float32 || t.Kind =
 
 // Plan is a request's terms, bound to a table. It is immutable.
 type Plan struct {
-	Inputs  []schema.Column // the table's columns that the terms read, each once
+	Inputs  []schema.Column // the columns and paths that the terms read, each once
 	Columns []schema.Column // of the result: the keys, then the aggregates, named as they were written
 
+	paths      []*where.Path   // of Inputs
+	each       *eachKey        // nil without such a key
+	rows       []schema.Column // of the result of Expand
 	keys       []keyPlan
 	aggregates []aggregatePlan
 	state      []schema.Column // of a partial state
@@ -65,6 +68,7 @@ func (t Terms) Bind(table string, s *schema.Schema) (*Plan, error) {
 			return nil, fmt.Errorf("aggregate: %q: %w", a.text, err)
 		}
 	}
+	p.setRows()
 	return p, nil
 }
 
@@ -85,14 +89,14 @@ func (p *Plan) Bytes() int64 {
 
 // input returns the position of a column in p.Inputs, and adds it if necessary.
 func (p *Plan) input(table string, s *schema.Schema, name string) (int, error) {
-	at, err := where.Column(table, s, name)
+	path, err := where.Resolve(table, s, name)
 	if err != nil {
 		return 0, err
 	}
-	if i := slices.IndexFunc(p.Inputs, func(c schema.Column) bool { return c.ID == s.Columns[at].ID }); i >= 0 {
+	if i := slices.IndexFunc(p.paths, path.Equal); i >= 0 {
 		return i, nil
 	}
-	p.Inputs = append(p.Inputs, s.Columns[at])
+	p.paths, p.Inputs = append(p.paths, path), append(p.Inputs, path.ColumnAt(len(p.Inputs)))
 	return len(p.Inputs) - 1, nil
 }
 
@@ -106,6 +110,14 @@ func (p *Plan) bindKey(table string, s *schema.Schema, t term) (err error) {
 		return err
 	}
 	c := p.Inputs[k.input]
+	if t.function == "each" {
+		c, err = p.bindEach(k.input)
+	} else {
+		err = p.paths[k.input].CheckScalar()
+	}
+	if err != nil {
+		return err
+	}
 	result := c.Type
 	if t.function == "bucket" {
 		k.bucket, result, err = bindBucket(c, t.args[1])
@@ -133,6 +145,9 @@ func (p *Plan) bindAggregate(table string, s *schema.Schema, t term) error {
 	var columns []schema.Column
 	for _, name := range slices.Backward(t.args) { // last(x,time) compares time first
 		i, err := p.input(table, s, name)
+		if err == nil && t.function != "count" {
+			err = p.paths[i].CheckScalar()
+		}
 		if err != nil {
 			return err
 		}

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"nyala/store/where"
 )
 
 // termsMax bounds the memory of one group.
@@ -28,7 +30,7 @@ type signature struct {
 }
 
 var (
-	keyFunctions       = map[string]signature{"": {1, "country"}, "bucket": {2, "bucket(event_time,1m)"}}
+	keyFunctions       = map[string]signature{"": {1, "country"}, "each": {1, "each(tags)"}, "bucket": {2, "bucket(event_time,1m)"}}
 	aggregateFunctions = map[string]signature{
 		"count": {1, "count or count(x)"}, "sum": {1, "sum(x)"}, "min": {1, "min(x)"}, "max": {1, "max(x)"}, "avg": {1, "avg(x)"},
 		"last": {2, "last(x,event_time)"},
@@ -63,7 +65,7 @@ func parseLists(lists []string, check func(*term) error) (terms []term, err erro
 	for _, list := range lists {
 		for list != "" && len(terms) <= termsMax {
 			var text string
-			if text, list = cutTerm(list); text == "" {
+			if text, list = where.CutList(list); text == "" {
 				continue
 			}
 			t, err := parseTerm(text)
@@ -79,45 +81,33 @@ func parseLists(lists []string, check func(*term) error) (terms []term, err erro
 	return terms, nil
 }
 
-// cutTerm cuts a list at its first comma outside parentheses.
-func cutTerm(list string) (first, rest string) {
-	depth := 0
-	for i := range len(list) {
-		switch {
-		case list[i] == '(':
-			depth++
-		case list[i] == ')':
-			depth--
-		case list[i] == ',' && depth <= 0:
-			return strings.TrimSpace(list[:i]), list[i+1:]
-		}
-	}
-	return strings.TrimSpace(list), ""
-}
-
 func parseTerm(text string) (term, error) {
-	if !strings.ContainsAny(text, "()") {
+	if isColumn(text) {
 		return term{text: text, args: []string{text}}, nil
-	}
-	if strings.Count(text, "(") != strings.Count(text, ")") {
-		return term{}, errors.New("its parentheses do not match")
 	}
 	name, rest, _ := strings.Cut(text, "(")
 	inner, closed := strings.CutSuffix(rest, ")")
-	t := term{text: text, function: strings.ToLower(strings.TrimSpace(name)), args: strings.SplitN(inner, ",", 3)}
-	if !closed || t.function == "" || strings.ContainsAny(inner, "()") {
-		return term{}, errors.New("want one function of columns, and a comma before the next term; for expressions and aliases, use SQL")
+	t := term{text: text, function: strings.ToLower(strings.TrimSpace(name))}
+	for inner += ","; inner != "" && len(t.args) < 3; {
+		var arg string
+		arg, inner = where.CutList(inner)
+		t.args, closed = append(t.args, arg), closed && isColumn(arg)
 	}
-	for i := range t.args {
-		t.args[i] = strings.TrimSpace(t.args[i])
+	switch {
+	case closed && t.function != "":
+		return t, nil
+	case strings.Count(text, "(") != strings.Count(text, ")"):
+		return t, errors.New("its parentheses do not match")
 	}
-	return t, nil
+	return t, errors.New("want one function of columns, and a comma before the next term; for expressions and aliases, use SQL")
 }
+
+func isColumn(text string) bool { return !strings.ContainsAny(text, "()") || where.IsWellFormed(text) }
 
 func checkKey(t *term) error {
 	s, ok := keyFunctions[t.function]
 	if !ok {
-		return errors.New("want a column, or bucket(column,interval)")
+		return errors.New("want a column, or bucket(column,interval), or each(list)")
 	}
 	return s.check(t)
 }

@@ -93,7 +93,7 @@ func (h *hashing) rewriteNode(n *where.Node) error {
 	}
 	s, in := h.table.Schema, &where.Node{Op: where.In, Left: n.Left, Values: n.Values}
 	position, err := where.Column(h.table.Name, s, in.Left.Text)
-	if err != nil && len(n.Values) == 1 { // 'ann' = email
+	if err != nil && len(n.Values) == 1 && !where.IsPath(h.table.Name, s, n.Left.Text) { // 'ann' = email
 		in.Left, in.Values = n.Values[0], []where.Operand{n.Left}
 		position, err = where.Column(h.table.Name, s, in.Left.Text)
 	}

@@ -41,13 +41,19 @@ func (r *run) compact(ctx context.Context, t *catalog.Table) error {
 	return nil
 }
 
-// namesakes lists the dropped columns that had the name of one in a plan's conditions.
-func namesakes(plan *query.Plan) []schema.Former {
-	return slices.DeleteFunc(slices.Clone(plan.Schema.Dropped), func(d schema.Former) bool {
-		return d.Until <= 1 || !slices.ContainsFunc(plan.Condition().Columns(), func(id schema.ColumnID) bool { // 1: before a rebuild
-			return d.WasNamed(plan.Schema.Columns[plan.Schema.PositionOf(id)].Name)
-		})
-	})
+// namesakes lists the dropped columns and fields that had the name of one in a plan's conditions.
+func namesakes(plan *query.Plan) (found []schema.Former) {
+	ids := plan.Condition().Columns()
+	for _, path := range plan.Condition().Paths() {
+		ids = append(ids, path.IDs...)
+	}
+	for d := range plan.Schema.AllDropped() {
+		named := func(id schema.ColumnID) bool { return d.WasNamed(plan.Schema.ByID(id).Name) }
+		if d.Until > 1 && slices.ContainsFunc(ids, named) { // 1: before a rebuild
+			found = append(found, *d)
+		}
+	}
+	return found
 }
 
 // eachInTable visits the selected rows that are live now.

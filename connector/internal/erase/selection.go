@@ -159,7 +159,9 @@ func replayMatches(plan *query.Plan, entry []byte) (matches, known bool) {
 		}
 		matches = matches || plan.Condition().Fits(s, values)
 	}
-	return matches, !slices.ContainsFunc(namesakes(plan), func(d schema.Former) bool { return w.Batch.Column(d.ID) != nil })
+	return matches, !slices.ContainsFunc(namesakes(plan), func(d schema.Former) bool {
+		return w.Batch.Column(d.ID) != nil || len(plan.Condition().Paths()) > 0 && w.Header.SchemaVersion < d.Until
+	})
 }
 
 // parseClaim parses a copy of the rows of a claim, because columns must be aligned.

@@ -11,7 +11,6 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/read"
-	"nyala/store/schema"
 )
 
 func (r *run) listNodes(view *catalog.Snapshot, said map[string]api.Local) {
@@ -106,7 +105,7 @@ func (r *run) listCopies(context.Context) error {
 	if r.selected.rows == nil {
 		r.outOfReach("the rows of replayed dead letters: purge them with nyala delete")
 	}
-	if slices.ContainsFunc(r.target().Schema.Dropped, func(d schema.Former) bool { return d.Until > 1 }) {
+	if r.target().Schema.LastDrop() > 1 {
 		r.outOfReach("dropped columns, in rows that the condition does not match: remove them with nyala tablet compact %s", r.Table)
 	}
 	r.outOfReach("manual backups and exports, exports that are no longer configured, other tables, log messages, " +

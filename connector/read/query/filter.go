@@ -1,6 +1,6 @@
 package query
 
-// Conditions that tablets do not evaluate themselves.
+// Conditions that tablets do not evaluate themselves, and the columns that are derived from paths.
 
 import (
 	"math/bits"
@@ -13,20 +13,25 @@ import (
 // filtered is a stream of the rows that satisfy a condition.
 type filtered struct {
 	Stream
-	filter    *where.Filter
+	filter    *where.Filter // nil accepts all rows
 	columns   []schema.Column
+	derived   map[schema.ColumnID]*where.Path
 	builder   *batch.Builder
 	selection []uint64
+	scratch   []byte
 }
 
-// Filter returns the rows of in that satisfy p.Rest, projected to columns. in has the columns
-// p.Fetch.
-func (p *Plan) Filter(in Stream, columns []schema.Column) (Stream, error) {
-	if p.Rest == nil {
+// Filter returns the rows of in that satisfy p.Rest, projected to columns, which may be paths of
+// p.Columns. in has the columns p.Fetch.
+func (p *Plan) Filter(in Stream, columns []schema.Column) (_ Stream, err error) {
+	if p.Rest == nil && len(p.derived) == 0 {
 		return in, nil
 	}
-	f, err := where.NewFilter(p.Rest, p.Schema)
-	return &filtered{Stream: in, filter: f, columns: columns, builder: batch.NewBuilder(columns, 0)}, err
+	f := &filtered{Stream: in, columns: columns, derived: p.derived, builder: batch.NewBuilder(columns, 0)}
+	if p.Rest != nil {
+		f.filter, err = where.NewFilter(p.Rest, p.Schema)
+	}
+	return f, err
 }
 
 // Next implements Stream. The rows are valid until the next call.
@@ -43,25 +48,32 @@ func (f *filtered) Next() (*batch.Batch, error) {
 }
 
 func (f *filtered) choose(b *batch.Batch) *batch.Batch {
-	f.selection = batch.SelectAll(f.selection, b.Rows)
-	f.filter.Apply(b, f.selection)
-	rows := batch.CountBits(f.selection)
-	if len(f.columns) == 0 || rows == b.Rows {
-		out := &batch.Batch{Rows: rows}
-		for _, c := range f.columns {
-			out.Columns = append(out.Columns, *b.Column(c.ID))
-		}
-		return out
+	if f.selection = batch.SelectAll(f.selection, b.Rows); f.filter != nil {
+		f.filter.Apply(b, f.selection)
 	}
+	out := &batch.Batch{Rows: batch.CountBits(f.selection), Columns: make([]batch.Column, len(f.columns))}
 	f.builder.Reset()
-	for i, c := range f.columns {
-		from := b.Column(c.ID)
+	for i := range f.columns {
+		id, to := f.columns[i].ID, &f.builder.Columns[i]
+		path := f.derived[id]
+		if path != nil {
+			id = path.IDs[0]
+		}
+		from := b.Column(id)
+		if path == nil && out.Rows == b.Rows {
+			out.Columns[i] = *from
+			continue
+		}
 		for at, w := range f.selection {
 			for ; w != 0; w &= w - 1 {
-				f.builder.Columns[i].AppendValue(from.Value(at*64 + bits.TrailingZeros64(w)))
+				v := from.Value(at*64 + bits.TrailingZeros64(w))
+				if path != nil {
+					v = path.Value(v, &f.scratch)
+				}
+				to.AppendValue(v)
 			}
 		}
+		out.Columns[i] = to.View()
 	}
-	out := f.builder.View()
-	return &out
+	return out
 }

@@ -77,7 +77,7 @@ func newCSVWriter(columns []schema.Column, out *bufio.Writer, safe bool) (*csvWr
 }
 
 func (w *csvWriter) field(i int, text []byte, kind schema.Kind) {
-	if w.safe && (kind == schema.String || kind == schema.JSON || kind == schema.Binary) {
+	if w.safe && (schema.Type{Kind: kind}.Layout() == schema.Bytes) {
 		w.marked = inert.AppendCell(w.marked[:0], text)
 		text = w.marked
 	}

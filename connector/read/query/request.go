@@ -26,9 +26,12 @@ type Stream interface {
 // OrderKey requests rows in primary key order.
 const OrderKey = "key"
 
+// pathsMax bounds the derived columns of a read. A map allows any number, and each needs memory.
+const pathsMax = 256
+
 // Request is a read as a user specifies it.
 type Request struct {
-	Columns []string // empty means all
+	Columns []string // names or paths; empty means all
 	Where   []string // conditions in the syntax of package where, all of which must hold
 	At      int64    // microseconds since 1970; 0 means now
 	Since   int64    // only rows written after this time, in microseconds since 1970; 0 means all
@@ -51,7 +54,9 @@ func (r Request) Aggregates() bool { return len(r.GroupBy)+len(r.Aggregate) > 0 
 type Plan struct {
 	Schema  *schema.Schema
 	Columns []schema.Column    // of the response, in the requested order
-	Fetch   []schema.Column    // columns to read: Columns, those that Rest needs, and the key for ordered reads
+	Merged  []schema.Column    // Columns, and the key for ordered reads
+	Fetch   []schema.Column    // the table's columns that Merged and Rest need
+	Fields  []schema.ColumnID  // what they need of nested columns, for store.ScanOptions
 	Where   []rowset.Predicate // evaluated by each tablet
 	// Conditions are Where as text, for another node.
 	Conditions []string
@@ -59,6 +64,7 @@ type Plan struct {
 	Rest *where.Condition
 	all  *where.Condition // Where and Rest
 
+	derived  map[schema.ColumnID]*where.Path // those of Columns that are paths
 	repeated error
 }
 
@@ -114,16 +120,22 @@ func (r Request) Values() url.Values {
 // Parameters are the names that ParseRequest accepts.
 var Parameters = []string{"columns", "where", "at", "since", "limit", "order", "tablet", "count", "group_by", "aggregate"}
 
-// ParseRequest parses URL parameters.
-func ParseRequest(v url.Values) (r Request, err error) {
-	for _, list := range v["columns"] {
-		for _, c := range strings.Split(list, ",") {
-			if c = strings.TrimSpace(c); c != "" {
-				r.Columns = append(r.Columns, c)
+// SplitColumns returns the names and paths in comma-separated lists.
+func SplitColumns(lists []string) (names []string) {
+	for _, list := range lists {
+		for list != "" {
+			var name string
+			if name, list = where.CutList(list); name != "" {
+				names = append(names, name)
 			}
 		}
 	}
-	r.Where, r.GroupBy, r.Aggregate = v["where"], v["group_by"], v["aggregate"]
+	return names
+}
+
+// ParseRequest parses URL parameters.
+func ParseRequest(v url.Values) (r Request, err error) {
+	r.Columns, r.Where, r.GroupBy, r.Aggregate = SplitColumns(v["columns"]), v["where"], v["group_by"], v["aggregate"]
 	if r.At, err = ParseTime(v.Get("at")); err != nil {
 		return r, err
 	}
@@ -153,44 +165,70 @@ func ParseRequest(v url.Values) (r Request, err error) {
 
 // Bind resolves a request's columns and conditions against a table's schema.
 func Bind(table string, s *schema.Schema, r Request) (*Plan, error) {
-	p := &Plan{Schema: s}
-	for _, name := range r.Columns {
-		i, err := where.Column(table, s, name)
-		if err != nil {
-			return nil, fmt.Errorf("query: %w", err)
-		}
-		if slices.ContainsFunc(p.Columns, func(c schema.Column) bool { return c.ID == s.Columns[i].ID }) {
-			if p.repeated != nil {
-				return nil, p.repeated
-			}
-			p.repeated = fmt.Errorf("query: column %s is requested twice: name each column once", s.Columns[i].Name)
-		}
-		p.Columns = append(p.Columns, s.Columns[i])
-	}
-	switch {
-	case r.Count:
-		p.Columns = nil
-	case len(r.Columns) == 0:
-		p.Columns = s.Columns
+	p := &Plan{Schema: s, derived: map[schema.ColumnID]*where.Path{}}
+	paths, err := p.bindColumns(table, r.Columns)
+	if err != nil {
+		return nil, err
 	}
 	if err := p.bindWhere(table, r); err != nil {
 		return nil, fmt.Errorf("query: %w", err)
 	}
-	p.Fetch = slices.Clone(p.Columns)
-	fetch := func(i int) {
-		if !slices.ContainsFunc(p.Fetch, func(c schema.Column) bool { return c.ID == s.Columns[i].ID }) {
-			p.Fetch = append(p.Fetch, s.Columns[i])
-		}
+	switch {
+	case r.Count:
+		p.Columns, p.derived, paths = nil, nil, nil
+	case len(r.Columns) == 0:
+		p.Columns = s.Columns
 	}
-	if r.Order == OrderKey && !r.Count {
-		for _, k := range s.Key {
-			fetch(k)
+	with := func(columns []schema.Column, id schema.ColumnID) []schema.Column {
+		if slices.ContainsFunc(columns, func(c schema.Column) bool { return c.ID == id }) {
+			return columns
 		}
+		return append(columns, s.Columns[s.PositionOf(id)])
 	}
+	p.Merged = slices.Clip(p.Columns)
+	for i := 0; r.Order == OrderKey && !r.Count && i < len(s.Key); i++ {
+		p.Merged = with(p.Merged, s.Columns[s.Key[i]].ID)
+	}
+	p.Fetch = slices.DeleteFunc(slices.Clone(p.Merged), func(c schema.Column) bool { return p.derived[c.ID] != nil })
 	for _, id := range p.Rest.Columns() {
-		fetch(s.PositionOf(id))
+		p.Fetch = with(p.Fetch, id)
 	}
+	for _, path := range append(paths, p.Rest.Paths()...) {
+		if p.Fetch = with(p.Fetch, path.IDs[0]); len(r.Columns) > 0 || r.Count {
+			p.Fields = append(p.Fields, path.End())
+		}
+	}
+	slices.Sort(p.Fields)
+	p.Fields = slices.Compact(p.Fields)
 	return p, nil
+}
+
+// bindColumns sets p.Columns, and returns those that read nested columns.
+func (p *Plan) bindColumns(table string, names []string) (nested []*where.Path, _ error) {
+	var all []*where.Path
+	for i, name := range names {
+		path, err := where.Resolve(table, p.Schema, name)
+		if err != nil {
+			return nil, fmt.Errorf("query: %w", err)
+		}
+		if slices.ContainsFunc(all, path.Equal) {
+			if p.repeated != nil {
+				return nil, p.repeated
+			}
+			p.repeated = fmt.Errorf("query: column %s is requested twice: name each column once", path.Name)
+		}
+		all, p.Columns = append(all, path), append(p.Columns, path.ColumnAt(i))
+		if path.Derived() {
+			p.derived[p.Columns[i].ID] = path
+		}
+		if path.Derived() || path.Type.Nested() {
+			nested = append(nested, path)
+		}
+		if len(p.derived) > pathsMax {
+			return nil, fmt.Errorf("query: columns has more than %d paths: request their nested columns instead", pathsMax)
+		}
+	}
+	return nested, nil
 }
 
 func (p *Plan) bindWhere(table string, r Request) error {
@@ -215,6 +253,11 @@ func (p *Plan) bindWhere(table string, r Request) error {
 		p.Conditions = append(p.Conditions, where.Text(&p.Where[i], p.Schema))
 	}
 	return nil
+}
+
+// Derived returns those of Columns that are paths.
+func (p *Plan) Derived() []schema.Column {
+	return slices.DeleteFunc(slices.Clone(p.Columns), func(c schema.Column) bool { return p.derived[c.ID] == nil })
 }
 
 // Condition returns the conjunction of all conditions.
