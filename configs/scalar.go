@@ -81,7 +81,7 @@ func choice[T ~string](options ...T) func(value) (T, error) {
 
 // Names start with a letter, so that they need no quotes in SQL, YAML or a shell.
 var (
-	columnPattern = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_]*$`)
+	columnPattern = regexp.MustCompile(`^[\pL_][\pL\pM\p{Nd}_]*$`)
 	namePattern   = regexp.MustCompile(`^[A-Za-z_][A-Za-z0-9_-]*$`)
 	groupPattern  = regexp.MustCompile(`^[A-Za-z0-9_][A-Za-z0-9_.-]*$`)
 	topicPattern  = regexp.MustCompile(`^[A-Za-z0-9._-]+$`)

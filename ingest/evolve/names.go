@@ -7,34 +7,43 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 	"unicode/utf8"
 
 	"nyala/ingest/decode"
 )
 
 const (
-	nameMax = 120 // a configuration allows 128 characters, and a number may be appended
+	nameMax = 120 // a configuration allows 128 bytes, and a number may be appended
 	pathMax = 512 // bytes; every file of the table holds the path
 )
 
 // Names holds a table's column names in lower case, because SQL engines are case-insensitive.
 type Names map[string]bool
 
-var notOfNames = regexp.MustCompile(`[^A-Za-z0-9_]+`)
+var (
+	notOfNames      = regexp.MustCompile(`[^\pL\pM\p{Nd}_]+`)
+	notOfASCIINames = regexp.MustCompile(`[^A-Za-z0-9_]+`) // before decode.FourthRules
+)
 
-// For allocates a valid column name for a field. Characters other than letters, digits and _ become
-// _. A name that is taken gets the suffix _2, _3 and so on.
+// For allocates a valid column name for a field. Characters other than _ and the letters and digits
+// of any script become _. A name that is taken gets the suffix _2, _3 and so on.
 func (n Names) For(path ...string) string {
-	base := notOfNames.ReplaceAllString(strings.Join(path, "_"), "_")
-	if base == "" || base[0] <= '9' {
+	name := n.unused(notOfNames, path)
+	n[strings.ToLower(name)] = true
+	return name
+}
+
+func (n Names) unused(invalid *regexp.Regexp, path []string) string {
+	base := invalid.ReplaceAllString(strings.Join(path, "_"), "_")
+	if first, _ := utf8.DecodeRuneInString(base); first != '_' && !unicode.IsLetter(first) {
 		base = "_" + base
 	}
-	base = base[:min(len(base), nameMax)]
+	base = strings.ToValidUTF8(base[:min(len(base), nameMax)], "")
 	name := base
 	for i := 2; n[strings.ToLower(name)]; i++ {
 		name = fmt.Sprintf("%s_%d", base, i)
 	}
-	n[strings.ToLower(name)] = true
 	return name
 }
 

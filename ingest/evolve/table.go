@@ -87,7 +87,8 @@ func (t *Table) FloatTwin(fields []decode.Field, column string) *schema.Schema {
 }
 
 func (t *Table) newChange() *change {
-	return &change{old: t.options.Schema, aliases: t.options.Edition2(), dropped: t.options.DroppedColumns, level: t.options.Enclosing}
+	return &change{old: t.options.Schema, aliases: t.options.Edition2(), dropped: t.options.DroppedColumns, level: t.options.Enclosing,
+		ascii: !t.options.Since(decode.FourthRules)}
 }
 
 // change is the next schema version under construction.
@@ -104,6 +105,7 @@ type change struct {
 	overflown string   // the column that is too narrow for the record, if any
 	dropped   []string // names that no new column may have
 	level     decode.Enclosing
+	ascii     bool // new names have only ASCII letters
 }
 
 // compare checks the fields of one object. The object has several nodes if columns refer to it by
@@ -189,11 +191,16 @@ func (c *change) add(names []string, t schema.Type, suffix ...string) error {
 	if n := len(c.level.Prefix); n > 1 {
 		names = append([]string{strings.TrimSuffix(c.level.Prefix[n-1], decode.EachElement)}, names...)
 	}
-	name := c.names.For(slices.Concat(names, suffix)...)
-	if slices.ContainsFunc(c.dropped, func(d string) bool { return strings.EqualFold(d, name) }) {
-		delete(c.names, strings.ToLower(name))
+	names = slices.Concat(names, suffix)
+	name, ascii := c.names.unused(notOfNames, names), c.names.unused(notOfASCIINames, names)
+	if c.ascii {
+		name = ascii
+	}
+	// The field's column may have been created, and dropped, under older rules.
+	if slices.ContainsFunc(c.dropped, func(d string) bool { return strings.EqualFold(d, name) || strings.EqualFold(d, ascii) }) {
 		return nil
 	}
+	c.names[strings.ToLower(name)] = true
 	if c.added++; c.added > ColumnsMax {
 		return fmt.Errorf("got more new fields than the %d columns that records may add to a table: "+
 			"add their columns to the configuration, or set rescue", ColumnsMax)

@@ -70,7 +70,7 @@ var stories = map[string]string{
 	`"user":{"name":"x"},"user.name":1`: "user_name string, user_name_2 int64",
 	`"user":"{\"age\":3}"`:              "user_age int64",
 	`"ID":1,"Id":2,"offset":3`:          "ID_2 int64, Id_3 int64, offset_2 int64",
-	`"1st":1,"a b\n":2,"größe":3,"\\":4,"名前":5`: "_1st int64, a_b_ int64, gr_e int64, _ int64, __2 int64",
+	`"1st":1,"a b\n":2,"größe":3,"\\":4,"名前":5`: "_1st int64, a_b_ int64, größe int64, _ int64, 名前 int64",
 	`"":1`:        "got a field with a name ",
 	`"\ud800":1`:  "got a field with a name ",
 	`"a\ud800":1`: "got a field with a name ",
@@ -81,6 +81,18 @@ func TestTableFollowsJSON(t *testing.T) {
 		if got := follow(t, `{"id":1,`+fields+`}`); got != want {
 			t.Errorf("%s: got %q, want %q", fields, got, want)
 		}
+	}
+}
+
+func TestOlderRulesNameColumnsInASCII(t *testing.T) {
+	o, fields := testOptions(), []decode.Field{{Name: "größe", Type: schema.Type{Kind: schema.Int64}}}
+	o.Rules = decode.ThirdRules
+	if next, err := New(&o).Next(fields); err != nil || next.Position("gr_e") < 0 {
+		t.Errorf("got %v, %v, want the column gr_e", next, err)
+	}
+	o.Rules, o.DroppedColumns = decode.FourthRules, []string{"gr_e"}
+	if next, err := New(&o).Next(fields); err != nil || next != nil {
+		t.Errorf("got %v, %v, but the field's column was dropped", next, err)
 	}
 }
 
