@@ -12,7 +12,7 @@ import (
 	"nyala/store/schema"
 )
 
-const headerPrefix = "headers."
+const headerPrefix, timePrefix = "headers.", "time."
 
 // readConnectors reads the connectors section.
 func (r *reader) readConnectors(top *section, known tables) []Connector {
@@ -83,6 +83,7 @@ func (c *connectorSettings) read(known tables) {
 	c.checkDebezium()
 	c.readAdd()
 	c.readConstants()
+	c.checkTimes()
 	c.checkRescue()
 	c.readDropFields()
 	c.readHashColumns()
@@ -270,6 +271,7 @@ var addTypes = map[AddFrom][]schema.Kind{
 	AddOffset:    {schema.Int64},
 	AddIndex:     {schema.Int32, schema.Int64},
 	AddTimestamp: {schema.Timestamp, schema.Int64},
+	AddTime:      {schema.Timestamp},
 }
 
 func (c *connectorSettings) readAdd() {
@@ -305,6 +307,20 @@ func (c *connectorSettings) readAdd() {
 	}
 }
 
+// checkTimes must run after the fields and the added and constant columns are read.
+func (c *connectorSettings) checkTimes() {
+	for _, a := range c.Add {
+		if a.From != AddTime {
+			continue
+		}
+		at := c.node("add").at
+		source := c.column(a.Header, at, "add")
+		if _, path := c.filledBy(a.Header); source != nil && (path == nil || source.Type.kind() != schema.Timestamp) {
+			c.fault(at, c.object("add"), problem{fmt.Sprintf("%s needs a timestamp column that reads a field of the record", a), ""})
+		}
+	}
+}
+
 func parseAdd(v value) (Add, error) {
 	sources := []AddFrom{AddTopic, AddPartition, AddOffset, AddTimestamp, AddKey, AddType, AddIndex}
 	if slices.Contains(sources, AddFrom(v.text)) {
@@ -316,6 +332,9 @@ func parseAdd(v value) (Add, error) {
 		}
 		return Add{From: AddHeader, Header: header}, nil
 	}
-	names := []string{"topic", "partition", "offset", "timestamp", "key", "type", "index", headerPrefix + "NAME"}
+	if column, found := strings.CutPrefix(v.text, timePrefix); found && column != "" {
+		return Add{From: AddTime, Header: column}, nil
+	}
+	names := []string{"topic", "partition", "offset", "timestamp", "key", "type", "index", headerPrefix + "NAME", timePrefix + "COLUMN"}
 	return Add{}, problem{got(v, enumerate(names, "or")).message, suggest(v.text, names)}
 }

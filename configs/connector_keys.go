@@ -217,7 +217,7 @@ type Field struct {
 type Add struct {
 	Column string
 	From   AddFrom
-	Header string // the header's name; only with AddHeader
+	Header string // the header's name with AddHeader, and the copied column with AddTime
 }
 
 // AddFrom is the part of a record that an Add takes its value from.
@@ -233,12 +233,16 @@ const (
 	AddTimestamp AddFrom = "timestamp"
 	AddKey       AddFrom = "key"
 	AddHeader    AddFrom = "header"
+	AddTime      AddFrom = "time" // written as time.COLUMN: that column, or else the record's timestamp
 )
 
 // String returns the source as it is written in the file, such as "headers.trace".
 func (a Add) String() string {
 	if a.From == AddHeader {
 		return headerPrefix + a.Header
+	}
+	if a.From == AddTime {
+		return timePrefix + a.Header
 	}
 	return string(a.From)
 }

@@ -5,6 +5,7 @@ package ingest
 import (
 	"fmt"
 	"math"
+	"strings"
 	"time"
 
 	"nyala/ingest/decode"
@@ -23,6 +24,7 @@ type timeBounds struct {
 	scale        int64  // microseconds in one unit of the column
 	past, future int64  // microseconds before and after the record's timestamp
 	unit         int    // index in units: how numbers are read
+	copied       bool   // the column copies another one, so it can take the record's timestamp without loss
 }
 
 const (
@@ -59,7 +61,7 @@ func newTimeBounds(o *Settings, s *schema.Schema) *timeBounds {
 	p := &timeBounds{column: s.Range.Column, name: c.Name, past: min(o.Past, spanLimit), future: min(o.Future, spanLimit)}
 	switch c.Type.Kind {
 	case schema.Timestamp:
-		p.scale = 1
+		p.scale, p.copied = 1, strings.HasPrefix(o.Add[c.Name], decode.TimePrefix)
 	case schema.Date:
 		p.scale = microsPerDay
 	default:
@@ -87,8 +89,12 @@ func (p *timeBounds) within(c *batch.ColumnBuilder, recorded int64) bool {
 	return p.scale == 1 && uint64(c.LastInt64()-recorded*1000+p.past) <= uint64(p.past+p.future)
 }
 
-// check checks the last row of the column.
+// check checks the last row of the column, and corrects a copied time.
 func (p *timeBounds) check(c *batch.ColumnBuilder, recorded int64) *rejection {
+	if p.copied && p.checkValue(c.LastInt64(), recorded) != nil {
+		c.Truncate(c.Rows() - 1)
+		c.AppendInt(recorded * 1000)
+	}
 	if p.scale == 1 {
 		return p.checkValue(c.LastInt64(), recorded)
 	}

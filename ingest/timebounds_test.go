@@ -100,6 +100,28 @@ func TestTimeBounds(t *testing.T) {
 	}
 }
 
+func TestCopiedTimeFallsBackToTheRecords(t *testing.T) {
+	now := time.Date(2026, 12, 18, 7, 0, 0, 0, time.UTC)
+	s, settings := timeTable(schema.Timestamp), bounded(decode.Milliseconds)
+	s.Columns = append(s.Columns, schema.Column{ID: 3, Name: "sent", Type: s.Columns[0].Type, Nullable: true})
+	settings.Add = map[string]string{"at": "time.sent"}
+	d, err := newConverter(&settings, s)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for value, want := range map[string]time.Time{
+		`{"id":1,"sent":"2026-12-18T06:00:00Z"}`: now.Add(-time.Hour), `{"id":1,"sent":null}`: now, `{"id":1}`: now,
+		`{"id":1,"sent":"1970-01-01T00:00:00Z"}`: now,
+	} {
+		rows := batch.NewBuilder(s.Columns, 1)
+		if _, why := d.convert(&kgo.Record{Value: []byte(value), Timestamp: now}, rows); why != nil {
+			t.Errorf("%s: got %s", value, why.message)
+		} else if got := rows.Columns[0].LastInt64(); got != want.UnixMicro() {
+			t.Errorf("%s: got %s, want %s", value, time.UnixMicro(got), want)
+		}
+	}
+}
+
 // TestTimeBoundsDoNotOverflow checks extreme values.
 func TestTimeBoundsDoNotOverflow(t *testing.T) {
 	for _, kind := range []schema.Kind{schema.Timestamp, schema.Date} {

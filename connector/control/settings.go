@@ -109,6 +109,11 @@ func (s *settings) needsGuards() bool {
 
 // oldestRules returns the oldest decoding rules that support everything that the settings use.
 func (s *settings) oldestRules() decode.Rules {
+	for _, source := range s.Add {
+		if strings.HasPrefix(source, decode.TimePrefix) {
+			return decode.FourthRules
+		}
+	}
 	if s.Rescue != "" || strings.Contains(s.Rows, decode.EachElement+".") {
 		return decode.FourthRules
 	}

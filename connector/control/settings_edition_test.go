@@ -24,3 +24,10 @@ func TestEditionTwoNeedsTheThirdRules(t *testing.T) {
 		}
 	}
 }
+
+func TestCopiedTimeNeedsFourthRules(t *testing.T) {
+	s := settingsOf(configs.Connector{Add: []configs.Add{{Column: "at", From: configs.AddTime, Header: "sent"}}})
+	if got := s.oldestRules(); got != decode.FourthRules {
+		t.Errorf("got rules %d", got)
+	}
+}

@@ -20,6 +20,7 @@ type addedColumn struct {
 	part   recordPart
 	header string
 	value  schema.Value // set for a constant
+	source int          // for fromTime: the column that it copies
 }
 
 type recordPart uint8
@@ -34,11 +35,16 @@ const (
 	fromHeader
 	fromType
 	fromSettings
+	fromTime
 )
 
 // ConstantPrefix marks a constant in Options.Add. It is followed by the value, in the syntax of
 // schema.ParseValue.
 const ConstantPrefix = "="
+
+// TimePrefix is followed by a timestamp column in Options.Add. The added column copies it, and takes
+// the record's timestamp if it is null.
+const TimePrefix = "time."
 
 const headerPrefix = "headers."
 
@@ -56,6 +62,7 @@ var takes = map[recordPart][]schema.Kind{
 	fromOffset:    {schema.Int64},
 	fromIndex:     {schema.Int32, schema.Int64},
 	fromTimestamp: {schema.Timestamp, schema.Int64},
+	fromTime:      {schema.Timestamp},
 }
 
 func compileAdded(o Options) (out []addedColumn, err error) {
@@ -70,6 +77,11 @@ func compileAdded(o Options) (out []addedColumn, err error) {
 			a.part = fromSettings
 			if a.value, err = schema.ParseValue(c.Type, text); err != nil {
 				errs = append(errs, fmt.Errorf("decode: constants: column %s: %w", c.Name, err))
+			}
+		} else if name, copies := strings.CutPrefix(source, TimePrefix); copies {
+			a.part, a.source = fromTime, o.Schema.Position(name)
+			if a.source < 0 || o.Schema.Columns[a.source].Type.Kind != schema.Timestamp {
+				errs = append(errs, fmt.Errorf("decode: add: column %s: table has no timestamp column %q", c.Name, name))
 			}
 		} else if a.part, ok = origins[source]; !ok {
 			if a.header, ok = strings.CutPrefix(source, headerPrefix); !ok || a.header == "" {
@@ -125,6 +137,12 @@ func (row *Row) add(a *addedColumn, r *Record) Reason {
 			return row.Stop(BadKey, a.column, 0, "a primary key without the index: a tombstone cannot delete all rows of a batch")
 		}
 		k.AppendInt(int64(r.Element))
+	case fromTime:
+		if source := row.Columns[a.source].View(); source.Rows > row.Above && !source.IsNull(row.Above) {
+			k.AppendInt(source.Int(row.Above))
+			break
+		}
+		fallthrough
 	case fromTimestamp:
 		if r.Timestamp < 0 && row.Options.Rules != FirstRules {
 			return "" // Kafka writes -1 for none

@@ -16,8 +16,8 @@ type Options struct {
 	Schema *schema.Schema
 	// by column: its path in the record; the default is the column's name
 	Fields map[string]string
-	// by column: topic, partition, offset, timestamp, key, headers.NAME, or a value after
-	// ConstantPrefix
+	// by column: topic, partition, offset, timestamp, key, headers.NAME, a column after
+	// TimePrefix, or a value after ConstantPrefix
 	Add           map[string]string
 	Rules         Rules // 0 means NewestRules
 	Edition       int   // the connector's edition; 0 means 1. Edition 2 needs ThirdRules
