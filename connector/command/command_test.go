@@ -135,6 +135,7 @@ func TestUsageErrors(t *testing.T) {
 		{"scan a --aggregate count --follow", "aggregate"},
 		{"scan a --group-by bucket(t", `--group-by: "bucket(t": its parentheses do not match`},
 		{"scan a --aggregate median(x)", `--aggregate: "median(x)": want count,`},
+		{"scan a --time-zone UTC", "applies only to the buckets"},
 		{"scan a --group-by x,x", `--group-by and --aggregate have "x" twice`},
 		{"scan a --server nohost", "want host:port"},
 		{"scan a --server h:1 --config f", "server"},

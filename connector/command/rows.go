@@ -93,6 +93,9 @@ func (t *remoteTable) refresh(ctx context.Context, in *rowsResponse, failed erro
 // readGroups is read for a request with group_by or aggregate.
 func (t *remoteTable) readGroups(ctx context.Context, r query.Request, terms aggregate.Terms) (*rowsResponse, error) {
 	plan, err := terms.Bind(t.name, t.schema)
+	if err == nil {
+		err = plan.InZone(r.TimeZone)
+	}
 	if err != nil {
 		return nil, termsError(err)
 	}
@@ -101,8 +104,11 @@ func (t *remoteTable) readGroups(ctx context.Context, r query.Request, terms agg
 	}
 	in, err := openRows(ctx, t.client, t.name, r, plan.Columns)
 	if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Code == "unknown_parameter" {
-		return nil, fmt.Errorf("--group-by and --aggregate need a newer nyala on node %s: upgrade it, or select another node with --server",
-			t.client.Server)
+		flags := "--group-by and --aggregate need"
+		if r.TimeZone != "" {
+			flags = "--time-zone needs"
+		}
+		return nil, fmt.Errorf("%s a newer nyala on node %s: upgrade it, or select another node with --server", flags, t.client.Server)
 	}
 	if stale, err := t.refresh(ctx, in, err); err != nil {
 		return nil, err
@@ -114,7 +120,8 @@ func (t *remoteTable) readGroups(ctx context.Context, r query.Request, terms agg
 
 // termsError names the flag where an error of package aggregate names the URL's parameter.
 func termsError(err error) error {
-	return usageError("--%s", strings.NewReplacer("group_by and ", "group-by and --", "group_by:", "group-by:").Replace(err.Error()))
+	flags := strings.NewReplacer("group_by and ", "group-by and --", "group_by:", "group-by:", "time_zone:", "time-zone:")
+	return usageError("--%s", flags.Replace(err.Error()))
 }
 
 func namesOf(columns []schema.Column) (names []string) {

@@ -65,6 +65,7 @@ text that would be run as a formula.`,
   nyala scan events --at 2026-11-20T10:00:00Z --count
   nyala scan events --group-by 'bucket(event_time,1m),tenant' --aggregate 'count,last(url,event_time)'
   nyala scan events --where "props['plan'] = 'pro'" --group-by 'each(items.sku)' --aggregate count
+  nyala scan events --group-by 'bucket(event_time,1mo)' --time-zone Europe/Berlin --aggregate count
   nyala scan events --newest 10 --follow --where 'tenant = 7'`,
 		Args: arguments("TABLE"),
 	}
@@ -81,6 +82,7 @@ text that would be run as a formula.`,
 	f.BoolVar(&o.Count, "count", false, "print only the number of rows")
 	f.StringArrayVar(&o.GroupBy, "group-by", nil, "group the rows by these comma-separated `terms`, such as 'bucket(event_time,1m),tenant'")
 	f.StringArrayVar(&o.Aggregate, "aggregate", nil, "print these comma-separated `terms` for each group, such as 'count,sum(x)'")
+	f.StringVar(&o.TimeZone, "time-zone", "", "start the buckets of --group-by by the clocks of this `zone`: Europe/Berlin (default: UTC)")
 	for _, other := range []string{"columns", "order", "count", "newest", "follow"} {
 		c.MarkFlagsMutuallyExclusive("group-by", other)
 		c.MarkFlagsMutuallyExclusive("aggregate", other)
@@ -120,6 +122,8 @@ func (o *scanOptions) check() (err error) {
 		return usageError("--format %q: want one of %s", o.format, strings.Join(scanFormats, ", "))
 	case o.follow && o.format != "ndjson" && o.format != "csv" && o.format != query.SafeCSV:
 		return usageError("--follow cannot print --format %s: want ndjson, csv or csv-safe", o.format)
+	case o.TimeZone != "" && len(o.GroupBy) == 0:
+		return usageError("--time-zone applies only to the buckets of --group-by")
 	case o.Limit < 0:
 		return usageError("--limit %d: want a number of rows, 0 or more", o.Limit)
 	case o.Order != "" && o.Order != query.OrderKey:

@@ -38,6 +38,9 @@ func bindAggregation(table string, s *schema.Schema, q query.Request) (*query.Pl
 	if a.Plan, err = terms.Bind(table, s); err != nil {
 		return nil, nil, err
 	}
+	if err := a.InZone(q.TimeZone); err != nil {
+		return nil, nil, err
+	}
 	if a.request.Now == 0 {
 		a.request.Now = time.Now().UnixMicro()
 	}

@@ -29,7 +29,10 @@ type remoteGroups struct{ *remoteStream }
 // addParameters requests partial groups. The rows must then pass all conditions on the other node,
 // including those that where= leaves out.
 func (a *aggregation) addParameters(values url.Values, plan *query.Plan) {
-	values.Set("partial", aggregate.Version)
+	values.Set("partial", a.Version())
+	if a.request.TimeZone != "" {
+		values.Set("time_zone", a.request.TimeZone)
+	}
 	values["group_by"], values["aggregate"] = a.request.GroupBy, a.request.Aggregate
 	if plan.Rest != nil {
 		values["condition"] = a.request.Where

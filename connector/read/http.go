@@ -223,7 +223,7 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 // askedScan returns the scan that another node's openRemote has encoded.
 func (r *Reader) askedScan(table *catalog.Table, q query.Request, values url.Values) (scan tabletScan, err error) {
 	scan = tabletScan{at: q.At, since: q.Since}
-	if values.Get("partial") == aggregate.Version {
+	if v := values.Get("partial"); v == aggregate.Version || v == aggregate.CalendarVersion {
 		if scan.plan, scan.aggregation, err = bindPartial(table.Name, table.Schema, q, values); err != nil {
 			return scan, web.BadRequest("%v", err)
 		}

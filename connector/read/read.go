@@ -87,6 +87,9 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, format
 
 // bind resolves a request against a table. The aggregation is nil for a read of plain rows.
 func bind(table string, s *schema.Schema, q query.Request) (*query.Plan, *aggregation, error) {
+	if q.TimeZone != "" && !q.Aggregates() {
+		return nil, nil, errors.New("time_zone applies only to the buckets of group_by; rows have their times in UTC")
+	}
 	if !q.Aggregates() {
 		plan, err := query.Bind(table, s, q)
 		return plan, nil, err

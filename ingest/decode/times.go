@@ -84,7 +84,7 @@ func (row *Row) Calendar(column int, parts [7]int64) (reason Reason, exists bool
 // the options.
 func compileTimes(o Options) ([]times, error) {
 	var errs []error
-	zone, err := loadZone(o.TimeZone)
+	zone, err := LoadZone(o.TimeZone)
 	if err != nil {
 		errs = append(errs, fmt.Errorf("decode: time_zone: %w", err))
 	}
@@ -104,7 +104,7 @@ func compileTimes(o Options) ([]times, error) {
 		}
 		own := zone
 		if form.Zone != "" {
-			if own, err = loadZone(form.Zone); err != nil {
+			if own, err = LoadZone(form.Zone); err != nil {
 				errs = append(errs, fmt.Errorf("decode: fields: column %s: zone: %w", name, err))
 			}
 		}

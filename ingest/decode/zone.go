@@ -20,13 +20,16 @@ import (
 //go:embed zoneinfo.zip
 var zoneinfo string
 
+// ZoneRelease names that database.
+const ZoneRelease = "2025c"
+
 var openZones = sync.OnceValues(func() (*zip.Reader, error) {
 	return zip.NewReader(strings.NewReader(zoneinfo), int64(len(zoneinfo)))
 })
 
-// loadZone loads a time zone by its IANA name, or creates one from an offset such as +05:30. An
+// LoadZone loads a time zone by its IANA name, or creates one from an offset such as +05:30. An
 // empty name means none.
-func loadZone(name string) (*time.Location, error) {
+func LoadZone(name string) (*time.Location, error) {
 	if name == "" {
 		return nil, nil
 	}

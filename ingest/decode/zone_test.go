@@ -25,15 +25,15 @@ func zoneNames(t *testing.T) []string {
 func TestZoneinfo(t *testing.T) {
 	sum := sha256.Sum256([]byte(zoneinfo))
 	if got, want := hex.EncodeToString(sum[:]), "8f55634d05f8bca1f7bc7c69c5933428c69357e0bdf565e5ba224e3f88ff12e8"; got != want {
-		t.Errorf("rules %d have the time zones %s, want %s", NewestRules, got, want)
+		t.Errorf("rules %d and ZoneRelease %s have the time zones %s, want %s", NewestRules, ZoneRelease, got, want)
 	}
 	for _, name := range zoneNames(t) {
-		if z, err := loadZone(name); err != nil || z == nil {
+		if z, err := LoadZone(name); err != nil || z == nil {
 			t.Errorf("the configuration takes %s, the decoder: %v", name, err)
 		}
 	}
 	for _, name := range []string{"Local", "local", "CEST", "Europe", "Europe/", "Europe/Berln", "+", "+25:00", "../UTC"} {
-		if z, err := loadZone(name); err == nil {
+		if z, err := LoadZone(name); err == nil {
 			t.Errorf("%q is the zone %v", name, z)
 		}
 	}
@@ -47,7 +47,7 @@ func TestInZone(t *testing.T) {
 	twice := 0
 	for range 200 {
 		name := names[r.IntN(len(names))]
-		zone, err := loadZone(name)
+		zone, err := LoadZone(name)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -19,26 +19,34 @@ const dayMicros = int64(24 * time.Hour / time.Microsecond)
 type bucket struct {
 	every int64 // in the column's unit
 	least int64 // of the result's type; stands for a multiple that is below it
+
+	// These are set for the buckets of a calendar.
+	unit  calendarUnit   // 0: every is a fixed length
+	dates bool           // for a unit: the values are days, although every is as for timestamps
+	zone  *time.Location // nil: UTC; set by Plan.InZone
 }
 
 // bindBucket returns the bucket for an interval of a column, and the type of its results.
 func bindBucket(c schema.Column, interval string) (bucket, schema.Type, error) {
-	switch {
+	switch calendar, ok := parseCalendar(interval); {
+	case ok && (c.Type.Kind == schema.Timestamp || c.Type.Kind == schema.Date):
+		calendar.dates = c.Type.Kind == schema.Date
+		return calendar, c.Type, nil
 	case c.Type.Kind == schema.Timestamp:
 		every, err := parseInterval(interval)
-		return bucket{every, math.MinInt64}, c.Type, err
+		return bucket{every: every, least: math.MinInt64}, c.Type, err
 	case c.Type.Kind == schema.Date:
 		every, err := parseInterval(interval)
 		if err != nil || every%dayMicros != 0 {
-			err = fmt.Errorf("column %s is a date: want an interval in days, such as 1d or 7d", c.Name)
+			err = fmt.Errorf("column %s is a date: want an interval in days, weeks, months or years, such as 1d, 1w, 3mo or 1y", c.Name)
 		}
-		return bucket{every / dayMicros, math.MinInt32}, c.Type, err
+		return bucket{every: every / dayMicros, least: math.MinInt32}, c.Type, err
 	case isInteger(c.Type):
 		every, err := strconv.ParseInt(interval, 10, 64)
 		if err != nil || every <= 0 {
 			err = fmt.Errorf("column %s is of type %s: want a positive integer as the interval, such as 100", c.Name, c.Type)
 		}
-		return bucket{every, math.MinInt64}, int64Type, err
+		return bucket{every: every, least: math.MinInt64}, int64Type, err
 	}
 	return bucket{}, c.Type, fmt.Errorf("column %s is of type %s, want a timestamp, a date or an integer", c.Name, c.Type)
 }
@@ -52,13 +60,17 @@ func parseInterval(text string) (int64, error) {
 	}
 	d, err := time.ParseDuration(text)
 	if err != nil || d <= 0 || d%time.Microsecond != 0 {
-		return 0, errors.New("want a positive interval in ms, s, m, h or d, such as 30s, 5m or 7d")
+		return 0, errors.New("want a positive interval in ms, s, m, h, d, w, mo or y, such as 30s, 5m or 1mo")
 	}
 	return d.Microseconds(), nil
 }
 
 // round writes the first value of each value's bucket to out, which may be values.
 func (b bucket) round(values, out []int64) {
+	if b.isCalendar() {
+		b.roundByCalendar(values, out)
+		return
+	}
 	low, high := int64(1), int64(0) // the last bucket: times are often in order, and a division is slow
 	for i, v := range values {
 		if v < low || v > high {

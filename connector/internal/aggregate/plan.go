@@ -28,7 +28,7 @@ var (
 func isInteger(t schema.Type) bool { return t.Kind >= schema.Int8 && t.Kind <= schema.Int64 }
 func isFloat(t schema.Type) bool   { return t.Kind == schema.Float32 || t.Kind == schema.Float64 }
 
-// Plan is a request's terms, bound to a table. It is immutable.
+// Plan is a request's terms, bound to a table. It is immutable after InZone.
 type Plan struct {
 	Inputs  []schema.Column // the columns and paths that the terms read, each once
 	Columns []schema.Column // of the result: the keys, then the aggregates, named as they were written

@@ -52,6 +52,9 @@ var badTerms = []struct{ groupBy, aggregates, want string }{
 	{"bucket(time,1m", "", "parentheses do not match"},
 	{"bucket(time)", "", "write it as bucket(event_time,1m)"},
 	{"bucket(time,1M)", "", "such as 30s"},
+	{"bucket(time,0w)", "", "positive interval"},
+	{"bucket(time,1.5mo)", "", "positive interval"},
+	{"bucket(i64,1w)", "", "positive integer"},
 	{"bucket(time,60)", "", "such as 30s"},
 	{"bucket(time,0s)", "", "positive interval"},
 	{"bucket(time,1ns)", "", "positive interval"},
@@ -86,6 +89,7 @@ func TestBadTermsNameTheCause(t *testing.T) {
 // Accepted terms can be run, and their names are terms with the same meaning.
 func FuzzTerms(f *testing.F) {
 	f.Add("bucket(time,1h30m),text", "count,sum(d128),min(f32),max(uuid),avg(i8),last(doc,time)")
+	f.Add("bucket(time,2w),bucket(date,10000y)", "count")
 	f.Add("bucket(i64,9223372036854775807), bucket(date,106751991d)", "count( ),count(bin)")
 	for _, c := range badTerms {
 		f.Add(c.groupBy, c.aggregates)

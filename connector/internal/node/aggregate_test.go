@@ -111,6 +111,47 @@ func TestAggregatesAcrossNodes(t *testing.T) {
 	})
 }
 
+// releasedPeers makes other nodes act as those of data format 6, which know only version 1 of
+// partial groups, and ignore time_zone.
+type releasedPeers struct{ read.Node }
+
+func (p releasedPeers) Ask(ctx context.Context, node *catalog.Node, path string, query url.Values) (*http.Response, error) {
+	if query.Del("time_zone"); query.Get("partial") != "1" {
+		query.Del("partial")
+	}
+	return p.Node.Ask(ctx, node, path, query)
+}
+
+func TestAllNodesUseTheZoneOfAnAggregate(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := strings.Replace(aggregateLimitsConfig, "float64", "timestamp", 1)
+		c := clustertest.NewOf(t, 2, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092))
+		c.StartAll()
+		defer c.StopAll()
+		c.PostUntilAnswered("n1", "source=test&sequence=1", `{"id":1,"x":"2026-03-31T21:59:00Z"}`+"\n"+`{"id":2,"x":"2026-03-31T22:00:00Z"}`)
+		aggregated := int64(0)
+		for id, n := range c.Nodes {
+			spy := &peerSpy{Node: n.Reader.Node}
+			for _, n.Reader.Node = range []read.Node{spy, releasedPeers{spy.Node}} {
+				for query, want := range map[string]string{
+					"group_by=bucket(x,1mo)&time_zone=Europe/Berlin": "\n2026-02-28T23:00:00Z\n2026-03-31T22:00:00Z\n",
+					"group_by=bucket(x,1d)&time_zone=+02:00":         "\n2026-03-30T22:00:00Z\n2026-03-31T22:00:00Z\n",
+					"group_by=bucket(x,1d)&time_zone=Mars":           "is not a time zone",
+					"time_zone=Europe/Berlin":                        "applies only to the buckets",
+				} {
+					if _, got := getRows(c, id, query+"&format=csv"); !strings.Contains(got, want) {
+						t.Errorf("%s on %s with %T: got %s, want %s", query, id, n.Reader.Node, got, want)
+					}
+				}
+			}
+			aggregated += spy.aggregated.Load()
+		}
+		if aggregated != 2 {
+			t.Errorf("the node with the tablet has aggregated it %d times for the other, want 2", aggregated)
+		}
+	})
+}
+
 const aggregateLimitsConfig = `
 cluster:
   name: test

@@ -45,6 +45,7 @@ type Request struct {
 	// Each element is a comma-separated list of terms, such as "bucket(event_time,1m),country" and
 	// "count,sum(x)". Bind ignores them: package read applies them to the rows of a Plan.
 	GroupBy, Aggregate []string
+	TimeZone           string // of the buckets in GroupBy; empty means UTC
 }
 
 // Aggregates reports whether the request is for groups instead of rows.
@@ -106,6 +107,7 @@ func (r Request) Values() url.Values {
 	for _, terms := range r.Aggregate {
 		v.Add("aggregate", terms)
 	}
+	set("time_zone", r.TimeZone)
 	set("at", strconv.FormatInt(r.At, 10))
 	set("since", strconv.FormatInt(r.Since, 10))
 	set("limit", strconv.FormatInt(r.Limit, 10))
@@ -118,7 +120,7 @@ func (r Request) Values() url.Values {
 }
 
 // Parameters are the names that ParseRequest accepts.
-var Parameters = []string{"columns", "where", "at", "since", "limit", "order", "tablet", "count", "group_by", "aggregate"}
+var Parameters = []string{"columns", "where", "at", "since", "limit", "order", "tablet", "count", "group_by", "aggregate", "time_zone"}
 
 // SplitColumns returns the names and paths in comma-separated lists.
 func SplitColumns(lists []string) (names []string) {
@@ -136,6 +138,9 @@ func SplitColumns(lists []string) (names []string) {
 // ParseRequest parses URL parameters.
 func ParseRequest(v url.Values) (r Request, err error) {
 	r.Columns, r.Where, r.GroupBy, r.Aggregate = SplitColumns(v["columns"]), v["where"], v["group_by"], v["aggregate"]
+	if r.TimeZone = v.Get("time_zone"); strings.HasPrefix(r.TimeZone, " ") { // an unescaped + in a URL
+		r.TimeZone = "+" + r.TimeZone[1:]
+	}
 	if r.At, err = ParseTime(v.Get("at")); err != nil {
 		return r, err
 	}
