@@ -2,10 +2,7 @@ package ingest
 
 import (
 	"encoding/binary"
-	"fmt"
 	"math"
-	"net/http"
-	"net/http/httptest"
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -91,11 +88,7 @@ func TestJSONSchemaNumberEvolvesAsAFloat(t *testing.T) {
 	const text = `{"definitions": {"n": {"type": ["null", "number"]}, "loop": {"anyOf": [{"$ref": "#/definitions/loop"}, {"$ref": "#"}]}},
 		"properties": {"a": {"type": "number"}, "b": {"type": "integer"}, "c": {"oneOf": [{"type": "null"}, {"$ref": "#/definitions/n"}]},
 		"d": {"$ref": "#/definitions/loop"}, "data": {"items": {"properties": {"e": {"type": "number"}}}}}}`
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `{"schemaType":"JSON","schema":%q}`, text)
-	}))
-	defer server.Close()
-	client, err := registry.New(registry.Options{URL: server.URL})
+	client, err := registry.New(registry.Options{URL: "http://registry.invalid"}) // never queried: the test supplies its answer
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,9 +108,13 @@ func TestJSONSchemaNumberEvolvesAsAFloat(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := &kgo.Record{Value: []byte("\x00\x00\x00\x00\x01" + c.value)}
-		_, why, err := converter.convertWaiting(t.Context(), r, batch.NewBuilder(s.Columns, 1))
-		if err != nil || why == nil || why.needs == nil {
-			t.Fatalf("%s: got %+v, %v, want new columns", c.value, why, err)
+		_, why := converter.convert(r, batch.NewBuilder(s.Columns, 1))
+		if c.registry != nil && why != nil && why.await != nil {
+			converter.schemas.answers = map[decode.SchemaID]*decode.WriterSchema{converter.schemas.missing: {Text: text}}
+			_, why = converter.convert(r, batch.NewBuilder(s.Columns, 1))
+		}
+		if why == nil || why.needs == nil {
+			t.Fatalf("%s: got %+v, want new columns", c.value, why)
 		}
 		got := ""
 		for _, column := range why.needs.Columns[1:] {

@@ -73,7 +73,8 @@ func TestDataFrames(t *testing.T) {
 			t.Errorf("%s: got %q, want %q", name, got, want)
 		}
 	}
-	if got := readAll(sample(t, "range_index.parquet"), Options{TimeZone: "Asia/Tokyo"}); !strings.HasPrefix(got, "1:2024-01-02T00:00:00|") {
+	got := readAll(sample(t, "range_index.parquet"), Options{TimeZone: "Asia/Tokyo"})
+	if !strings.HasPrefix(got, "1:2024-01-02T00:00:00|") {
 		t.Errorf("with a time zone: got %q, want a local midnight", got)
 	}
 }

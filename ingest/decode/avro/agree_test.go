@@ -54,7 +54,8 @@ func TestAgreesWithJSON(t *testing.T) {
 				if r, ok := event["v"].(*big.Rat); ok {
 					event["v"] = standard.Number(r.FloatString(2))
 				}
-				if v := reflect.ValueOf(event["v"]); v.CanFloat() && decode.NeedsAllDigits(a.Options.Schema.Columns[0].Type.Kind, v.Float()) {
+				v := reflect.ValueOf(event["v"])
+				if v.CanFloat() && decode.NeedsAllDigits(a.Options.Schema.Columns[0].Type.Kind, v.Float()) {
 					event["v"] = standard.Number(big.NewFloat(v.Float()).Text('f', 0)) // encoding/json would round it
 				}
 				want := decodetest.Outcome(j, decode.Record{Value: must(standard.Marshal(event))})
