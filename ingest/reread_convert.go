@@ -5,6 +5,7 @@ package ingest
 import (
 	"context"
 	"fmt"
+	"slices"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -180,8 +181,29 @@ func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int
 	}
 	c.out.Span.Next = next
 	rows := c.rows.View()
-	c.out.Rows, c.out.Letters, c.out.Offsets = *rowset.Fill(&rows, c.options.Schema.Columns), c.letters.View(), c.offsets
+	c.out.Rows, c.out.Letters, c.out.Offsets = *FillWritten(&rows, c.ops, c.options.Schema.Columns), c.letters.View(), c.offsets
 	return n, nil
+}
+
+// FillWritten is rowset.Fill for rows that were written with some operations. A partial update keeps
+// the columns that it predates.
+func FillWritten(rows *batch.Batch, ops []batch.Op, columns []schema.Column) *batch.Batch {
+	out := rowset.Fill(rows, columns)
+	if !slices.ContainsFunc(ops, batch.Op.KeepsUnknown) {
+		return out
+	}
+	kept := make([]byte, (len(ops)+7)/8)
+	for row, op := range ops {
+		if op.KeepsUnknown() {
+			kept[row/8] |= 1 << (row % 8)
+		}
+	}
+	for i := range columns {
+		if rows.Find(i, columns[i].ID) == nil {
+			out.Columns[i].Kept = kept
+		}
+	}
+	return out
 }
 
 func (c *rereadConverter) addRow(offset int64, record int, op batch.Op) {

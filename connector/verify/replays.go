@@ -15,7 +15,6 @@ import (
 	"nyala/ingest"
 	"nyala/offsets"
 	"nyala/store/batch"
-	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -163,7 +162,7 @@ func (p *replays) content(ctx context.Context, connector string, letter func() *
 	if ops == nil {
 		return nil, nil, nil
 	}
-	return rowset.Fill(&w.Batch, p.r.o.Table.Schema.Columns), ops, nil // it may have been decoded with another schema
+	return ingest.FillWritten(&w.Batch, ops, p.r.o.Table.Schema.Columns), ops, nil // it may have been decoded with another schema
 }
 
 var operations = map[string]batch.Op{"upsert": batch.Upsert, "insert": batch.Insert, "delete": batch.Delete, "merge": batch.Merge}

@@ -100,6 +100,12 @@ func TestTraceOfMerges(t *testing.T) {
 	})
 }
 
+func TestTraceOfAMergeBeforeANewColumn(t *testing.T) {
+	records := []string{`{"id":1,NOW,"a":1}`, `{"id":1,NOW,"plan":"pro"}`}
+	withTraced(t, "primary_key: [id]", "write: merge, on_unknown_field: evolve", records, api.Outcomes{Stored: 1, Superseded: 1},
+		func(c *clustertest.Cluster) { wantTraces(c, 0, "id=1 stored", "id=1 stored") })
+}
+
 func TestTraceOfBatchesAndSeeks(t *testing.T) {
 	records := []string{`{"e":[{"id":1,NOW,"a":1}]}`, `{"e":[{"id":2,NOW},{"id":1,NOW,"a":2}]}`, `{"e":[]}`}
 	withTraced(t, "primary_key: [id]", "write: insert, rows: e", records, api.Outcomes{Stored: 2, Filtered: 1},
