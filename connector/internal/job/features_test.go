@@ -61,6 +61,8 @@ func conditions() []feature {
 		{name: "a rename", around: rename},
 		{name: "versions", setup: func(w *world) { w.versions = true }, around: always,
 			config: []string{"    primary_key: [id]", "    primary_key: [id]\n    version_column: v\n    history: 1m"}},
+		{name: "rescue", setup: func(w *world) { w.rescues = true }, prepare: checkRescuedAtTheEnd, around: always, config: []string{
+			"nullable: true}]", "nullable: true}, {name: rest, type: json, nullable: true}]", "changes}", "changes, rescue: rest}"}},
 		{name: "a new topic", around: addTopic},
 		{name: "a new partition", around: addPartition},
 		{name: "an unfinished write", kinds: kinds(catalog.JobWrite), around: interruptWrite},
@@ -70,6 +72,21 @@ func conditions() []feature {
 }
 
 func always(_ *world, meanwhile func()) { meanwhile() }
+
+// checkRescuedAtTheEnd checks that each row from Kafka has the field for which there is no column.
+func checkRescuedAtTheEnd(w *world) {
+	w.checks = append(w.checks, func() {
+		rows, err := w.Table(w.node, w.table, "id", "v", "rest")
+		w.Must(err)
+		for _, r := range rows {
+			var id, version int
+			fmt.Sscanf(r, "%d|%d|", &id, &version)
+			if w.fromKafka[id] != "" && r != fmt.Sprintf(`%d|%d|{"n":%[2]d}`, id, version) {
+				w.T.Errorf("got the rescued values %s", r)
+			}
+		}
+	})
+}
 
 func rebuild(ctx context.Context, w *world) error {
 	done := func() bool { t, ok := w.view().Table(w.table); return ok && t.Schema.Buckets == 3 }
@@ -212,7 +229,7 @@ func checkExportAtTheEnd(w *world) {
 		snapshots, err := exported.Snapshots(w.T.Context(), p)
 		w.Must(err)
 		t, _ := w.view().Table(w.table)
-		rows, err := exported.Rows(w.T.Context(), p, snapshots[len(snapshots)-1], t.Schema.Columns)
+		rows, err := exported.Rows(w.T.Context(), p, snapshots[len(snapshots)-1], t.Schema.Columns[:3])
 		w.Must(err)
 		if wrong := differences(rows, w.model()); wrong != nil {
 			w.T.Errorf("the export: %q", wrong)

@@ -55,6 +55,7 @@ type world struct {
 	node     string // that gets the requests
 	table    string // its current name
 	versions bool
+	rescues  bool // upserts have a field without a column
 	producer *kgo.Client
 
 	// The model. The table is fromKafka, overlaid with edits; a restored copy lacks those.
@@ -169,7 +170,11 @@ func (w *world) send(to target, value string) {
 func row(id, version int) string { return fmt.Sprintf("%d|%d|t%[2]d", id, version) }
 
 func (w *world) upsert(to target, id, version int) {
-	w.send(to, clustertest.VersionedWrite{ID: id, Version: version}.String())
+	value := clustertest.VersionedWrite{ID: id, Version: version}.String()
+	if w.rescues {
+		value = fmt.Sprintf(`{"n":%d,%s`, version, value[1:])
+	}
+	w.send(to, value)
 	w.fromKafka[id] = row(id, version)
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -17,7 +18,7 @@ import (
 
 // versioned is a table with a version column, whose final rows do not depend on the order of its
 // partitions. Half of its seeds shuffle versioned upserts and deletes over them. In the others, each
-// partition merges a column of its own into the same rows.
+// partition merges a column of its own into the same rows, and some of its values are rescued.
 type versioned struct {
 	records []*kgo.Record // produced a few in each step
 	ends    [versionedPartitions]int64
@@ -40,6 +41,7 @@ tables:
       - {name: v, type: int32}
       - {name: text, type: string, nullable: true}
       - {name: note, type: string, nullable: true}
+      - {name: rest, type: json, nullable: true}
     primary_key: [id]
     version_column: v
     hash: {columns: [id], buckets: 1}
@@ -62,9 +64,10 @@ func (s *simulation) prepareVersioned() {
 		s.versioned.planVersions(rng)
 		s.Happened("versions")
 	} else {
-		more.Connectors[0].Write = configs.WriteMerge
+		more.Connectors[0].Write, more.Connectors[0].Rescue = configs.WriteMerge, "rest"
 		s.versioned.planMerges(rng)
 		s.Happened("merges")
+		s.Happened("rescue")
 	}
 	s.note("table %s has write: %s", versionedTable, more.Connectors[0].Write)
 	more.Tables[0].Replicas = s.Config.Tables[0].Replicas
@@ -85,20 +88,28 @@ func (v *versioned) planVersions(rng *rand.Rand) {
 }
 
 func (v *versioned) planMerges(rng *rand.Rand) {
-	v.columns = append(v.columns, "note")
+	v.columns = append(v.columns, "note", "rest")
 	cells := slices.Repeat([][versionedPartitions]string{{"NULL", "NULL"}}, 20)
+	rescued := make([][versionedPartitions]string, len(cells))
 	for _, i := range rng.Perm(4 * len(cells)) {
 		id, p, value := i%len(cells), rng.IntN(versionedPartitions), fmt.Sprint(i)
-		if cells[id][p] = value; rng.IntN(4) == 0 {
+		if cells[id][p], rescued[id][p] = value, ""; rng.IntN(4) == 0 {
 			cells[id][p], value = "NULL", "null"
+		} else if i%3 == 0 {
+			value = "[" + value + "]"
+			cells[id][p], rescued[id][p] = "NULL", fmt.Sprintf("%q:%s", v.columns[2+p], value)
 		}
 		v.add(p, fmt.Sprintf(`{"id":%d,"v":2,%q:%s}`, id, v.columns[2+p], value))
 		if rng.IntN(4) == 0 {
-			v.add(p, fmt.Sprintf(`{"id":%d,"v":1,"text":"outdated"}`, id))
+			v.add(p, fmt.Sprintf(`{"id":%d,"v":1,"text":"outdated","outdated":1}`, id))
 		}
 	}
 	for id, row := range cells {
-		v.rows = append(v.rows, fmt.Sprintf("%d|2|%s|%s", id, row[0], row[1]))
+		rest := "NULL"
+		if members := strings.Trim(rescued[id][1]+","+rescued[id][0], ","); members != "" {
+			rest = "{" + members + "}"
+		}
+		v.rows = append(v.rows, fmt.Sprintf("%d|2|%s|%s|%s", id, row[0], row[1], rest))
 	}
 }
 
