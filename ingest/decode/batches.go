@@ -102,7 +102,7 @@ func (o *Options) RowsPath() [][]string {
 	if o.Rows == WholeValue {
 		return arrays
 	}
-	names := splitPath(o.Rows)
+	names := SplitPath(o.Rows)
 	for i, name := range names {
 		last := &arrays[len(arrays)-1]
 		if array, ok := strings.CutSuffix(name, EachElement); ok && i < len(names)-1 && o.Since(FourthRules) {

@@ -44,6 +44,9 @@
 // was expected. It describes the value only by kind and length, because the value may be sensitive.
 // The builder is left unchanged.
 //
+// With [Options.Rescue], a value that no column takes is stored in a json column instead, under its
+// path. rescue.go has the design, and a format's rescue.go writes its rows as JSON for it.
+//
 // # Rules
 //
 // The above describes the newest [Rules]. The first version's conversions of text and numbers are

@@ -15,7 +15,7 @@ func (o *Options) IgnoreDroppedColumns() {
 		return
 	}
 	for _, path := range o.droppedFields() {
-		if !o.Reads(splitPath(path)) {
+		if !o.Reads(SplitPath(path)) {
 			o.Ignored = append(slices.Clip(o.Ignored), path)
 		}
 	}

@@ -58,18 +58,18 @@ func (b *Batches) levelOf(path []string) (n int, within []string) {
 // have no step for their elements.
 func (o *Options) FromRoot(field string) []string {
 	if o.Rows == "" {
-		return splitPath(field)
+		return SplitPath(field)
 	}
 	b := Batches{Arrays: o.RowsPath()}
 	b.levels = newLevels(b.Arrays)
-	n, within := b.levelOf(splitPath(field))
+	n, within := b.levelOf(SplitPath(field))
 	return append(slices.Concat(b.Arrays[:n]...), within...)
 }
 
 // pathsAt returns those paths of the settings that belong to a level, relative to it.
 func (b *Batches) pathsAt(n int, paths []string) (within []string) {
 	for _, path := range paths {
-		if at, names := b.levelOf(splitPath(path)); at == n {
+		if at, names := b.levelOf(SplitPath(path)); at == n {
 			within = append(within, JoinPath(names))
 		}
 	}
@@ -83,7 +83,7 @@ func (b *Batches) addFormat(n int, o Options, newFormat func(Options) (Format, e
 	part.Drop = b.pathsAt(n, o.Drop)
 	if (o.Evolve && o.Since(FourthRules) || o.Rescue != "" && !o.Probe) && o.Rows != WholeValue {
 		part.Evolve, part.Rescue = o.Evolve, o.Rescue
-		hidden := o.hiddenFields()
+		hidden := o.HiddenFields()
 		part.Enclosing = Enclosing{l.prefix, b.Arrays[n], len(b.Arrays) == 1 && (o.Rescue == "" || hidden != nil), hidden}
 		part.Ignored = append(b.pathsAt(n, o.Ignored), JoinPath(b.Arrays[n]))
 	} else if l.columns == nil {

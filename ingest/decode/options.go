@@ -80,7 +80,7 @@ type CSV struct {
 // DroppedPaths returns the paths of Drop and then of Ignored, in the same form as Path.
 func (o *Options) DroppedPaths() (paths [][]string) {
 	for _, path := range slices.Concat(o.Drop, o.Ignored) {
-		paths = append(paths, splitPath(path))
+		paths = append(paths, SplitPath(path))
 	}
 	return paths
 }
@@ -104,10 +104,10 @@ func (o *Options) Path(column int) []string {
 		return nil
 	}
 	if path, ok := o.Fields[name]; ok {
-		return splitPath(path)
+		return SplitPath(path)
 	}
 	if path := o.Schema.Columns[column].Field; path != "" {
-		return splitPath(path)
+		return SplitPath(path)
 	}
 	return []string{name}
 }
@@ -120,8 +120,8 @@ func (o Options) Part(paths map[int][]string) Options {
 	return o
 }
 
-// splitPath splits a path at its dots. A dot escaped with a backslash is part of a name.
-func splitPath(path string) []string {
+// SplitPath splits a path at its dots. A dot escaped with a backslash is part of a name.
+func SplitPath(path string) []string {
 	var names []string
 	var name strings.Builder
 	for i := 0; i < len(path); i++ {
@@ -152,7 +152,7 @@ func JoinPath(names []string) string {
 
 // checkPath validates a path.
 func checkPath(path string) error {
-	if slices.Contains(splitPath(path), "") {
+	if slices.Contains(SplitPath(path), "") {
 		return fmt.Errorf("path %q has an empty name", path)
 	}
 	return nil

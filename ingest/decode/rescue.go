@@ -67,7 +67,7 @@ func newRescuer(o *Options) (*rescuer, error) {
 		return nil, nil
 	}
 	s := o.Schema
-	r := &rescuer{column: s.Position(o.Rescue), hidden: o.hiddenFields(), names: o.DroppedColumns, places: make([]int32, len(s.Columns))}
+	r := &rescuer{column: s.Position(o.Rescue), hidden: o.HiddenFields(), names: o.DroppedColumns, places: make([]int32, len(s.Columns))}
 	if r.column < 0 || s.Columns[r.column].Type.Kind != schema.JSON || !s.Columns[r.column].Nullable {
 		return nil, fmt.Errorf("decode: rescue: the table has no nullable column %q of type json", o.Rescue)
 	}
@@ -78,14 +78,14 @@ func newRescuer(o *Options) (*rescuer, error) {
 	r.former = slices.Clip(r.hidden)
 	for _, path := range o.droppedFields() {
 		if o.Enclosing.Prefix == nil { // only the rows' paths have no prefix
-			r.former = append(r.former, splitPath(path))
+			r.former = append(r.former, SplitPath(path))
 		}
 	}
 	return r, nil
 }
 
-// hiddenFields returns the paths of the dropped and hashed fields.
-func (o *Options) hiddenFields() Drops {
+// HiddenFields returns the paths of the dropped and hashed fields. It needs Hashed.
+func (o *Options) HiddenFields() Drops {
 	hidden := o.DroppedPaths()
 	for _, name := range o.Hashed {
 		if column := o.Schema.Position(name); column >= 0 && o.Path(column) != nil {

@@ -10,6 +10,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/control"
 	"nyala/store/schema"
 )
 
@@ -35,6 +36,10 @@ func rejections(w catalog.Wanted, view *catalog.Snapshot, fit fitting) (list []c
 		}
 	}
 	for _, spec := range w.Connectors {
+		if view.Format < catalog.FormatJobs && rescues(spec) {
+			list = append(list, reject([]string{"connectors", spec.Name, "rescue"}, "start all nodes with this release, or remove it",
+				"connector %s: rescue needs data format %d", spec.Name, catalog.FormatJobs))
+		}
 		if k, exists := view.Connector(spec.Name); exists && k.Table != spec.Table {
 			list = append(list, reject([]string{"connectors", k.Name, "table"},
 				"use a new name and consumer group for the new table, or set renamed_from in the table to rename it",
@@ -42,6 +47,11 @@ func rejections(w catalog.Wanted, view *catalog.Snapshot, fit fitting) (list []c
 		}
 	}
 	return list
+}
+
+func rescues(k catalog.ConnectorSpec) bool {
+	s, _ := control.ParseSettings(k.Settings) // this node has written the text
+	return s.Rescue != ""
 }
 
 // fitting holds, by name, the last version of each table that could follow one definition. Tables are

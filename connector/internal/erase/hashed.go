@@ -11,6 +11,8 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/ingest"
+	"nyala/ingest/decode"
 	"nyala/ingest/transform"
 	"nyala/store/schema"
 	"nyala/store/where"
@@ -25,38 +27,58 @@ type hashing struct {
 	used          []string // the hashed columns of the conditions that were rewritten
 }
 
-// hashingOf also reads the revisions, which outlast the settings versions.
 func hashingOf(view *catalog.Snapshot, t *catalog.Table) *hashing {
-	h, tables, connectors := &hashing{table: t}, []string{}, []string{}
-	for _, of := range append(view.Copies(t), t) {
+	h := &hashing{table: t}
+	for _, s := range settingsOf(view, t) {
+		if h.add(s.Transforms.Hash, s.Transforms.Secret); s.inForce {
+			h.inForce = append(h.inForce, s.Transforms.Hash...)
+		}
+	}
+	return h
+}
+
+// connectorSettings are those that a connector has, or once had.
+type connectorSettings struct {
+	ingest.Settings
+	inForce bool
+}
+
+// settingsOf lists the settings of the connectors of a table's lineage, newest first. It also reads the
+// revisions that hash or rescue, which outlast the settings versions.
+func settingsOf(view *catalog.Snapshot, t *catalog.Table) (all []connectorSettings) {
+	var tables, connectors []string
+	add := func(text string, inForce bool) {
+		s, _ := control.ParseSettings(text) // those of a newer release are in a revision, too
+		all = append(all, connectorSettings{s, inForce})
+	}
+	for _, of := range slices.Insert(view.Copies(t), 0, t) {
 		tables = append(tables, of.Name, of.FormerName)
 		for _, k := range view.ConnectorsOf(of.Name) {
 			connectors = append(connectors, k.Name)
-			versions := slices.Clone(k.Versions)
-			for _, run := range k.Ended {
-				versions = append(versions, run.Versions...)
+			for i, v := range slices.Backward(k.Versions) {
+				add(v.Settings, of == t && i == len(k.Versions)-1)
 			}
-			for i, v := range versions {
-				s, _ := control.ParseSettings(v.Settings) // those of a newer release are in a revision, too
-				h.add(s.Transforms.Hash, s.Transforms.Secret)
-				if of == t && i == len(k.Versions)-1 {
-					h.inForce = append(h.inForce, s.Transforms.Hash...)
+			for _, run := range k.Ended {
+				for _, v := range run.Versions {
+					add(v.Settings, false)
 				}
 			}
 		}
 	}
 	for _, r := range view.Definition.Revisions {
-		if !strings.Contains(r.Text, "hash_secret") {
+		if !strings.Contains(r.Text, "hash_secret") && !strings.Contains(r.Text, "rescue") {
 			continue
 		}
-		d, err := configs.ParseStoredDefinition(r.Text)
-		for i := 0; err == nil && i < len(d.Connectors); i++ {
-			if k := d.Connectors[i]; slices.Contains(tables, k.Table) || slices.Contains(connectors, k.Name) {
-				h.add(k.HashColumns, transform.Secret(k.HashSecret.Reveal()))
+		if d, err := configs.ParseStoredDefinition(r.Text); err == nil {
+			w, _ := control.Wanted(&configs.Config{Connectors: d.Connectors}, decode.NewestRules) // only tables can be invalid
+			for _, k := range w.Connectors {
+				if slices.Contains(tables, k.Table) || slices.Contains(connectors, k.Name) {
+					add(k.Settings, false)
+				}
 			}
 		}
 	}
-	return h
+	return all
 }
 
 func (h *hashing) add(columns []string, secret transform.Secret) {

@@ -4,7 +4,6 @@ package erase
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/dustin/go-humanize/english"
@@ -17,7 +16,6 @@ import (
 	"nyala/ingest/decode"
 	"nyala/store/batch"
 	"nyala/store/schema"
-	"nyala/store/where"
 )
 
 const listedMax = 1000 // dead letters in a report
@@ -58,22 +56,14 @@ type matcher struct {
 
 func (s *Server) newMatcher(ctx context.Context, q *request, view *catalog.Snapshot, rows *selection, contains search) *matcher {
 	m := &matcher{request: q, view: view, rows: rows, contains: contains, probes: map[string]*ingest.Probe{}}
-	var long []search
-	m.values = where.OnValues(rows.plan.Condition(), rows.plan.Schema, func(t schema.Type, v schema.Value) search {
-		found := searchValue(t, v)
-		if max(len(v.Bytes), len(fmt.Sprint(v.Int))) >= wordBytes {
-			long = append(long, found)
-		}
-		return found
-	})
-	m.long = anyOf(long...)
+	m.values, m.long = searchesOf(rows.asked)
 	m.decode = func(b *batch.Batch, row int) (matches, known bool) {
 		source := sourceOf(b, row)
 		if m.probes[source.Connector] == nil {
 			k, _ := view.Connector(source.Connector)
 			o, _ := s.OptionsOf(configs.Connector{Name: k.Name, Table: k.Table}) // Match fails if it lacks the registry
 			m.probes[k.Name] = &ingest.Probe{
-				Condition: rows.plan.Condition(), Versions: control.SettingsVersions(k, rows.table, decode.NewestRules),
+				Condition: rows.asked.Condition(), Versions: control.SettingsVersions(k, rows.table, decode.NewestRules),
 				Registry: o.Kafka.Registry,
 			}
 		}
@@ -130,7 +120,7 @@ func (m *matcher) findClaim(b *batch.Batch, row int) (matches, known bool) {
 		return false, true
 	}
 	entry := cell(replaySchema, b, "row", row).Bytes
-	matches, known = replayMatches(m.rows.plan, entry)
+	matches, known = replayMatches(m.rows, entry)
 	return matches || !known && (m.isReplayed(b, row) || record{entry}.has(m.contains) || m.hasLong(record{entry})), known
 }
 

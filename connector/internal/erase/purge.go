@@ -23,7 +23,7 @@ const downAfter = 10 * time.Second // how long a purge waits for a node that doe
 // purgeDroppedColumns compacts away the dropped columns that had the name of one in the condition. They
 // cannot be searched, but nobody needs their values.
 func (r *run) purgeDroppedColumns(ctx context.Context) error {
-	if len(namesakes(r.selected.rows.plan)) == 0 {
+	if len(namesakes(r.selected.rows.asked)) == 0 {
 		return nil
 	}
 	return r.compact(ctx, r.target())
@@ -92,7 +92,7 @@ func (r *run) record(ctx context.Context) error {
 	s, err := r.settle(ctx, r.target(), func(*catalog.Table) []catalog.TabletID { return nil })
 	if err == nil {
 		of := r.selected.of(r.Table)
-		forget := len(namesakes(of.plan)) > 0 || r.mayStore(ctx, of, droppedTablets(s.Table), s.Timestamp)
+		forget := len(namesakes(of.asked)) > 0 || r.mayStore(ctx, of, droppedTablets(s.Table), s.Timestamp)
 		_, err = r.commit(ctx, catalog.RecordPurge{Table: s.Table.ID, Forget: forget})
 	}
 	return err

@@ -36,6 +36,7 @@ type run struct {
 	connectors   []configs.Connector // of the definition in force
 	logs         sync.Map            // by connector: a function that lists its partitions once
 	staysCrowded atomic.Bool         // waiting for tablets to sleep has not helped
+	doubtful     atomic.Bool         // see rescueMatcher
 	mu           struct {
 		sync.Mutex
 		report  api.Deletion

@@ -1,15 +1,18 @@
 package erase
 
-// Searches for values in dead letters, which could not be decoded.
+// Searches for values in dead letters and rescued values, which could not be decoded.
 
 import (
 	"bytes"
 	"encoding/json"
+	"fmt"
 	"regexp"
 	"slices"
 	"unicode/utf8"
 
+	"nyala/connector/read/query"
 	"nyala/store/schema"
+	"nyala/store/where"
 )
 
 // record holds the parts of a dead letter that may have a value.
@@ -52,6 +55,18 @@ func recordOf(headers []byte, parts ...[]byte) record {
 // isBinary reports whether data is not text, so that numbers in it cannot be recognized.
 func isBinary(data []byte) bool {
 	return !utf8.Valid(data) || slices.ContainsFunc(data, func(b byte) bool { return b < ' ' && (b < '\t' || b > '\r') })
+}
+
+// searchesOf returns the searches for the values of a plan's conditions, and for any long one of them.
+func searchesOf(plan *query.Plan) (values, long search) {
+	values = where.OnValues(plan.Condition(), plan.Schema, func(t schema.Type, v schema.Value) search {
+		found := searchValue(t, v)
+		if max(len(v.Bytes), len(fmt.Sprint(v.Int))) >= wordBytes {
+			long = anyOf(long, found)
+		}
+		return found
+	})
+	return values, long
 }
 
 // searchValue returns the search for a value of a condition, or nil if records spell such values in

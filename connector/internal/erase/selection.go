@@ -28,10 +28,14 @@ type request struct {
 
 // selection describes the rows of one table that are deleted.
 type selection struct {
-	table  *catalog.Table
-	plan   *query.Plan                        // its columns include the key
-	test   func(b *batch.Batch, row int) bool // applies after the plan's conditions; nil accepts all
-	before int64                              // unless 0, rows that were written after this time stay
+	table *catalog.Table
+	plan  *query.Plan                        // its columns include the key
+	test  func(b *batch.Batch, row int) bool // applies after the plan's conditions; nil accepts all
+	// asked has the request's conditions, and fits selects a row by its values. plan and test may read
+	// more rows to find rescued values.
+	asked  *query.Plan
+	fits   func([]schema.Value) bool
+	before int64 // unless 0, rows that were written after this time stay
 }
 
 // selections are those of a request. Any of them may be nil.
@@ -74,7 +78,7 @@ func (r *run) bind(ctx context.Context, view *catalog.Snapshot) (s selections, e
 	if err := r.addHashes(view); err != nil {
 		return s, err
 	}
-	if s.rows, err = q.selectFrom(view, q.Table, q.Where, nil); err != nil || !q.Purge {
+	if s.rows, err = r.selectRows(view, q.Table, s.search); err != nil || !q.Purge {
 		return s, err
 	}
 	err = r.bindSystemTables(ctx, view, &s)
@@ -131,7 +135,8 @@ func (q *request) selectFrom(view *catalog.Snapshot, table string, conditions []
 	if err != nil {
 		return nil, web.BadRequest("%v", err)
 	}
-	return &selection{table: t, plan: plan, test: test}, nil
+	fits := func(row []schema.Value) bool { return plan.Condition().Fits(plan.Schema, row) }
+	return &selection{table: t, plan: plan, test: test, asked: plan, fits: fits}, nil
 }
 
 // of returns the selection of a table, or nil.
@@ -144,10 +149,10 @@ func (s selections) of(table string) *selection {
 	return nil
 }
 
-// replayMatches evaluates a plan's conditions on the row of a replayed dead letter. known is false if
+// replayMatches evaluates a selection on the row of a replayed dead letter. known is false if
 // the row has the columns from before a rebuild, or a dropped one in place of the condition's.
-func replayMatches(plan *query.Plan, entry []byte) (matches, known bool) {
-	s := plan.Schema
+func replayMatches(of *selection, entry []byte) (matches, known bool) {
+	s := of.asked.Schema
 	w, err := parseClaim(entry)
 	if err != nil || w.Batch.Column(s.Columns[s.Key[0]].ID) == nil {
 		return false, false
@@ -157,10 +162,10 @@ func replayMatches(plan *query.Plan, entry []byte) (matches, known bool) {
 		for i := range values {
 			values[i] = b.Columns[i].Value(row)
 		}
-		matches = matches || plan.Condition().Fits(s, values)
+		matches = matches || of.fits(values)
 	}
-	return matches, !slices.ContainsFunc(namesakes(plan), func(d schema.Former) bool {
-		return w.Batch.Column(d.ID) != nil || len(plan.Condition().Paths()) > 0 && w.Header.SchemaVersion < d.Until
+	return matches, !slices.ContainsFunc(namesakes(of.asked), func(d schema.Former) bool {
+		return w.Batch.Column(d.ID) != nil || len(of.asked.Condition().Paths()) > 0 && w.Header.SchemaVersion < d.Until
 	})
 }
 

@@ -42,8 +42,8 @@ func (r *run) listTables(ctx context.Context) error {
 
 // copyMayStore first compacts a copy that may have the values in a dropped column.
 func (r *run) copyMayStore(ctx context.Context, view *catalog.Snapshot, t *catalog.Table) bool {
-	of, err := r.selectFrom(view, t.Name, r.Where, nil)
-	if err != nil || !r.DryRun && len(namesakes(of.plan)) > 0 && (len(t.Dropped) > 0 || r.compact(ctx, t) != nil) {
+	of, err := r.selectRows(view, t.Name, r.selected.search)
+	if err != nil || !r.DryRun && len(namesakes(of.asked)) > 0 && (len(t.Dropped) > 0 || r.compact(ctx, t) != nil) {
 		return true
 	}
 	s, err := r.settle(ctx, t, func(t *catalog.Table) []catalog.TabletID { return read.Candidates(t, of.plan) })
@@ -101,6 +101,10 @@ func (r *run) listCopies(context.Context) error {
 	}
 	if len(former) > 0 {
 		r.outOfReach("the former data directories of %s", strings.Join(former, ", "))
+	}
+	if r.doubtful.Load() {
+		r.outOfReach("rows whose rescued values contain those of the condition, in another field or among other text: " +
+			"to purge them too, add --contains TEXT")
 	}
 	if r.selected.rows == nil {
 		r.outOfReach("the rows of replayed dead letters: purge them with nyala delete")

@@ -33,7 +33,7 @@ const (
 var effects = map[string]effect{
 	"format": onAllRows, "write": onAllRows, "empty_as_null": onAllRows, "edition": onAllRows, "key_format": onAllRows,
 	"rows": onAllRows, "decimals": onAllRows, "cloudevents": onAllRows, "where": onAllRows, "on_truncate": onAllRows,
-	"schema": onAllRows, "key_schema": onAllRows, "message": onAllRows,
+	"schema": onAllRows, "key_schema": onAllRows, "message": onAllRows, "rescue": onAllRows,
 
 	"fields": onColumns, "add": onColumns, "constants": onColumns, "drop_fields": onColumns, "csv": onColumns,
 	"hash_columns": onColumns, "hash_secret": onColumns, "timestamp_unit": onColumns, "time_zone": onColumns, "times": onColumns,

@@ -12,6 +12,7 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -26,6 +27,8 @@ type converter struct {
 	omitted   []bool // by column: it is left empty, as in a delete
 	// collides is set if rows may get the same key, and the highest version then wins.
 	collides bool
+	movers   []*mover
+	old      *schema.Schema
 
 	// The plan has checked that the table's connectors agree on what the conversions need.
 	options decode.Options // of the first connector, from the swap on
@@ -46,13 +49,16 @@ func newConverter(old *schema.Schema, r *catalog.BeginRebuild) *converter {
 		k := slices.Index(c.positions, p)
 		return !slices.Contains(to.Key, k) || !to.Columns[k].Type.Holds(old.Columns[p].Type)
 	})
+	var connectors []ingest.Settings
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(r.Settings))) {
 		s, err := control.ParseSettings(r.Settings[name])
 		if err != nil {
 			c.err = err
 			return c
 		}
-		c.options = s.Options
+		c.options, s.Schema, s.Hashed = s.Options, to, s.Transforms.Hash
+		s.IgnoreDroppedColumns()
+		connectors = slices.Insert(connectors, 0, s)
 		c.collides = c.collides && s.Op != batch.Merge // a merge would combine the rows
 	}
 	times := map[string]decode.TimeForm{}
@@ -62,6 +68,9 @@ func newConverter(old *schema.Schema, r *catalog.BeginRebuild) *converter {
 		}
 	}
 	c.err, c.decoder.Columns = c.decoder.Init(decode.Options{Schema: to, Times: times}), c.rows.Columns
+	if c.old = old; c.err == nil {
+		c.movers, c.err = newMovers(connectors)
+	}
 	return c
 }
 
@@ -84,10 +93,15 @@ func (c *converter) append(b *batch.Batch, row int) error {
 	if c.err != nil {
 		return c.err
 	}
+	moved := c.moveRescued(b, row)
 	for i, p := range c.positions {
 		to, v := &c.columns[i], schema.Null
 		if p >= 0 {
 			v = b.Columns[p].Value(row)
+		}
+		rescued, converted := moved[i]
+		if converted {
+			v = rescued
 		}
 		switch {
 		case c.omitted[i]:
@@ -96,7 +110,7 @@ func (c *converter) append(b *batch.Batch, row int) error {
 			v = *to.Default
 		case v.Null && !to.Nullable:
 			return fmt.Errorf("column %s: got null, want %s or a default", to.Name, to.Type)
-		case !v.Null && b.Columns[p].Type != to.Type:
+		case !v.Null && !converted && b.Columns[p].Type != to.Type:
 			if !c.appendAs(i, v, b.Columns[p].Type) {
 				return fmt.Errorf("column %s: got %s, want %s", to.Name, valueText(b.Columns[p].Type, v), to.Type)
 			}

@@ -1,0 +1,104 @@
+// Package rescued reads the cells of a rescue column back: a rebuild moves their values into columns,
+// and a purge searches them. Package decode writes the cells.
+//
+// The package has no goroutines and does no I/O.
+package rescued
+
+import (
+	"bytes"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/json"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// Field is one member of a cell.
+type Field struct {
+	Key   string
+	Path  []string // the key's names, without the indexes of lists and the number of a duplicate
+	Plain bool     // the key has neither
+	Value []byte   // valid JSON
+}
+
+var marks = regexp.MustCompile(`\[\d+\]|#\d+$`)
+
+// Fields returns the members of a cell, sorted by key.
+func Fields(cell schema.Value) (fields []Field) {
+	members := batch.Members(cell)
+	for _, key := range slices.Sorted(maps.Keys(members)) {
+		if path := marks.ReplaceAllString(key, ""); string(members[key]) != "null" {
+			fields = append(fields, Field{key, decode.SplitPath(path), path == key, members[key]})
+		}
+	}
+	return fields
+}
+
+// Path returns the path under which a connector rescues the field of a column, or nil.
+func Path(o *decode.Options, column int) []string {
+	path := o.Path(column)
+	if o.Format == "csv" && path != nil {
+		return []string{strings.Join(path, ".")} // a line is flat
+	}
+	return path
+}
+
+// IgnoresCase reports whether a format can match a field to a column whose name differs in case.
+func IgnoresCase(o *decode.Options) bool {
+	return o.Format == "csv" || o.Edition2() && (o.Format == "avro" || strings.HasPrefix(o.Format, "debezium"))
+}
+
+// Object returns the object or array that a valid value is, or the object that it has in a string.
+// Otherwise it returns nil.
+func Object(value []byte) []byte {
+	if value[0] == '{' || value[0] == '[' {
+		return value
+	}
+	text := bytes.TrimSpace(Text(value))
+	if end, fault := decode.SkipValue(text, 0, 0); fault == "" && end == len(text) && text[0] == '{' {
+		return text
+	}
+	return nil
+}
+
+// Text returns the content of a JSON string, or nil for another value.
+func Text(value []byte) []byte {
+	text, _, _ := decode.StringAt(value, 0, new([]byte))
+	return text
+}
+
+// Converter converts rescued values for one column. It is not safe for concurrent use.
+type Converter struct {
+	format decode.Format
+	rows   *batch.Builder
+}
+
+// NewConverter returns a converter that reads values as the connector with the options does.
+func NewConverter(o *decode.Options, column int) (*Converter, error) {
+	c := o.Schema.Columns[column]
+	c.Nullable, c.Default, c.IsVersion = true, nil, false
+	own := decode.Options{
+		Schema: &schema.Schema{Columns: []schema.Column{c}}, Fields: map[string]string{c.Name: "v"}, RefuseUnknownFields: true,
+		TimestampUnit: o.TimestampUnit, TimeZone: o.TimeZone, EmptyAsNull: o.EmptyAsNull, Edition: o.Edition,
+	}
+	if form, ok := o.Times[c.Name]; ok {
+		own.Times = map[string]decode.TimeForm{c.Name: form}
+	}
+	format, err := json.New(own)
+	return &Converter{format, batch.NewBuilder(own.Schema.Columns, 1)}, err
+}
+
+// Convert returns the column's value for some JSON, and reports whether the column takes all of it.
+func (c *Converter) Convert(value []byte) (schema.Value, bool) {
+	c.rows.Reset()
+	if _, err := decode.Decode(c.format, &decode.Record{Value: slices.Concat([]byte(`{"v":`), value, []byte("}"))}, c.rows); err != nil {
+		return schema.Null, false
+	}
+	v := c.rows.View().Columns[0].Value(0)
+	v.Bytes = bytes.Clone(v.Bytes)
+	return v, true
+}
