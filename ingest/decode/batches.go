@@ -40,9 +40,10 @@ type Splitter interface {
 // Element is an element of one of a batch's arrays.
 type Element struct {
 	Bytes  []byte
-	At     int // its position in the value
-	Type   any // what a format with schemas needs to read it
-	parent int // index of the enclosing element in its level
+	At     int  // its position in the value
+	Type   any  // what a format with schemas needs to read it
+	parent int  // index of the enclosing element in its level
+	blank  bool // it is not in the record
 }
 
 // Batches is the Format for batches. Its Value reads the row that Record.Element selects.
@@ -56,6 +57,7 @@ type Batches struct {
 	Arrays [][]string
 	splits bool    // false: a probe whose columns are the same for all elements
 	levels []level // one more than Arrays
+	pads   bool    // an envelope without elements gets a blank one; see padsBatches
 
 	// These describe the current record. Release resets them.
 	opened  bool
@@ -67,7 +69,7 @@ type Batches struct {
 
 // NewBatches creates the format for options with Rows. newFormat creates the format of one row.
 func NewBatches(o Options, newFormat func(Options) (Format, error)) (*Batches, error) {
-	b := &Batches{Arrays: o.RowsPath(), splits: !o.Probe}
+	b := &Batches{Arrays: o.RowsPath(), splits: !o.Probe, pads: o.padsBatches()}
 	b.levels = newLevels(b.Arrays)
 	inner, rows := map[int][]string{}, len(b.Arrays)
 	for column, c := range o.Schema.Columns {
@@ -95,6 +97,17 @@ func NewBatches(o Options, newFormat func(Options) (Format, error)) (*Batches, e
 	}
 	return b, nil
 }
+
+// padsBatches reports whether the fields of an envelope without elements are stored, in a row of
+// their own. That row must be valid without an element, and must not replace another.
+func (o *Options) padsBatches() bool {
+	columns := o.Schema.Columns
+	return o.Rescue != "" && o.Rows != WholeValue && (o.Format == "" || strings.HasPrefix(o.Format, "json")) &&
+		slices.ContainsFunc(o.Schema.Key, func(i int) bool { return o.Add[columns[i].Name] == "index" }) &&
+		!slices.ContainsFunc(columns, func(c schema.Column) bool { return !c.Nullable && o.Add[c.Name] == "" })
+}
+
+var blankElement = Element{Bytes: []byte("{}"), blank: true}
 
 // RowsPath returns the value for Batches.Arrays. The only path is empty for WholeValue.
 func (o *Options) RowsPath() [][]string {
@@ -125,7 +138,9 @@ func (row *Row) NoArray(got string, at int) Reason {
 // Producers omit empty arrays, so an element may lack it unless the record then has no rows.
 func (b *Batches) Lacks(level int, got string, at int) Reason {
 	row := b.AsRow()
-	if level == 0 {
+	if b.pads {
+		return ""
+	} else if level == 0 {
 		return row.NoArray(got, at)
 	}
 	if b.fault.Got == "" {
@@ -145,8 +160,12 @@ func (b *Batches) Add(level int, e Element) Reason {
 	}
 	if level < len(b.Arrays) {
 		if inside := b.levels[level+1].elements; len(inside) == 0 || inside[len(inside)-1].parent != len(l.elements) {
-			b.rowless++
-			return ""
+			if !b.pads || string(e.Bytes) == "null" {
+				b.rowless++
+				return ""
+			} else if reason := b.Add(level+1, blankElement); reason != "" {
+				return reason
+			}
 		}
 	}
 	e.parent = len(b.levels[level-1].elements)
@@ -165,10 +184,12 @@ func (b *Batches) Value(value []byte) (op batch.Op, reason Reason) {
 		row.Fault = b.fault
 		return 0, b.reason
 	}
+	blank, rescued := false, b.rescued
 	if op = row.Options.Op; !b.splits {
 		reason = b.enter(0, 0, value)
 	} else {
 		e := &b.levels[len(b.Arrays)].elements[row.Record.Element]
+		blank = e.blank
 		if reason = b.enter(len(b.Arrays)-1, e.parent, value); reason == "" {
 			if op, reason = b.Element(e); reason != "" {
 				row.Fault.At += e.At
@@ -185,6 +206,9 @@ func (b *Batches) Value(value []byte) (op batch.Op, reason Reason) {
 	for n := range b.Arrays {
 		b.rescued += b.levels[n].fill(row)
 	}
+	if blank && row.Filled == 0 && b.rescued == rescued {
+		return 0, NoRow
+	}
 	return op, ""
 }
 
@@ -198,6 +222,8 @@ func (b *Batches) open(value []byte) Reason {
 		return reason
 	case b.Len() > 0:
 		return ""
+	case b.pads:
+		return b.Add(1, blankElement)
 	case b.fault.Got != "":
 		b.AsRow().Fault = b.fault
 		return Envelope
