@@ -3,11 +3,13 @@ package ingest
 // Dry runs of settings on records, without a table or a connector.
 
 import (
+	"cmp"
 	"context"
 
 	"nyala/ingest/decode"
 	"nyala/ingest/registry"
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 // Trial is the result of converting some records.
@@ -16,10 +18,14 @@ type Trial struct {
 	Records []int      // per row: index of its record
 	Ops     []batch.Op // per row
 	Refused []string   // the reason of each dead letter
+	// Needs is the table's next schema, if the settings have rescue and a record evolves the table.
+	// Such a record is neither a row nor a dead letter.
+	Needs *schema.Schema
 }
 
 // Try converts records as a connector would under a settings version, without changing the table.
 // listed receives the fields of each upsert, as reported by decode.FieldLister; it may be nil.
+// Settings with rescue list nothing.
 func Try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, records []decode.Record, listed func([]decode.Field)) (*Trial,
 	error) {
 	c, err := v.converter(v.Schema, schemas)
@@ -27,7 +33,9 @@ func Try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, reco
 		return nil, err
 	}
 	t, rows, follower := &Trial{}, batch.NewBuilder(v.Schema.Columns, 16), c.follower
-	c.follower = nil
+	if v.Settings.Rescue == "" {
+		c.follower = nil
+	}
 	c.visit = func(op batch.Op) {
 		if listed != nil && follower != nil && op != batch.Delete {
 			listed(follower.format.Fields())
@@ -37,6 +45,8 @@ func Try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, reco
 		switch op, why, err := c.convertWaiting(ctx, kafkaRecord(&records[i]), rows); {
 		case err != nil:
 			return nil, err
+		case why != nil && why.needs != nil:
+			t.Needs = cmp.Or(t.Needs, why.needs)
 		case why != nil && !why.skip:
 			t.Refused = append(t.Refused, why.message)
 		case why == nil && op != batch.Truncate:

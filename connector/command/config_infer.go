@@ -39,7 +39,8 @@ func (p *program) inferCommand() *cobra.Command {
 		Use:   "infer --topic TOPIC",
 		Short: "Infer a table and a connector from a topic",
 		Long: `Reads the last 1,000 records of a topic and their schemas, and prints the tables and connectors
-sections for it. A comment explains each guess. Needs no running node, and changes nothing in Kafka.`,
+sections for it. A comment explains each guess, and warnings go to stderr. Needs no running node,
+and changes nothing in Kafka.`,
 		Example: `  nyala config infer --topic shop.orders --brokers kafka:9092 --schema-registry http://registry:8081
   nyala config infer --topic shop.orders --config cluster.yaml
   nyala config infer --topic shop.orders --brokers kafka:9092 --whole > nyala.yaml`,
@@ -75,7 +76,10 @@ func (p *program) infer(ctx context.Context, o inferOptions) error {
 	if err != nil {
 		return err
 	}
-	text, err := infer.Sections(ctx, sample, kafka.Registry)
+	text, warnings, err := infer.Propose(ctx, sample, kafka.Registry)
+	for _, w := range warnings {
+		fmt.Fprintln(p.stderr, "warning: "+w)
+	}
 	if o.complete {
 		text = oneNode + o.kafkaText() + text
 	}

@@ -44,6 +44,12 @@ func TestConfigInfer(t *testing.T) {
 	nyala(nil, "config", "infer", "--topic", "shop.orders", "--config", "x.yaml", "--whole").want(t, 2, "", "append the output")
 	nyala(nil, "config", "infer", "--topic", "shop.order", "--brokers", address).want(t, 1, "", `has no topic "shop.order"`)
 	nyala(nil, "config", "infer", "--topic", "empty", "--brokers", address).want(t, 1, "", "has no records")
+	if err := client.ProduceSync(t.Context(), &kgo.Record{Key: []byte("7")}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	if got := nyala(nil, "config", "infer", "--topic", "shop.orders", "--brokers", address); !strings.Contains(got.stderr, "tombstones") {
+		t.Errorf("got %+v, want a warning that a pipe does not hide", got)
+	}
 	nyala(nil, "config", "infer", "--topic", "empty", "--brokers", address, "--schema-registry", address).want(t, 2, "", "want http://")
 	nyala(nil, "config", "infer", "--topic", "empty").want(t, 2, "", "pass --brokers")
 }

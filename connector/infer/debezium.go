@@ -6,7 +6,6 @@ package infer
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"slices"
 
 	"nyala/configs"
@@ -24,7 +23,7 @@ func (in *inference) hasEvents(d *draft) bool {
 
 // isRouted reports whether Debezium has added the source table to a key.
 func isRouted(keys []decode.Record, s *shape) bool {
-	return slices.Contains(namesOf(s.fields), debezium.RoutedField) ||
+	return s.byName[debezium.RoutedField] != nil ||
 		slices.ContainsFunc(keys, func(r decode.Record) bool { return bytes.Contains(r.Value, []byte(`"`+debezium.RoutedField+`"`)) })
 }
 
@@ -37,10 +36,11 @@ func (in *inference) addOrigin(ctx context.Context, d *draft, routed bool) (orig
 	fields := map[*column]string{}
 	for _, field := range debezium.TableFields {
 		for _, path := range []string{"source." + field, "__" + field} { // ExtractNewRecordState may add the second
-			c := &column{name: probe.names.For(field), kind: schema.Type{Kind: schema.String}, path: path}
-			probe.columns, fields[c] = append(probe.columns, c), field
+			c := probe.newColumn(stringType, field)
+			c.path, probe.columns, fields[c] = path, append(probe.columns, c), field
 		}
 	}
+	probe.addPosition()
 	t, err := in.try(ctx, probe, in.Records, nil)
 	if err != nil {
 		return nil, err
@@ -58,7 +58,7 @@ func (in *inference) addOrigin(ctx context.Context, d *draft, routed bool) (orig
 		return nil, nil
 	}
 	for _, c := range origin {
-		c.name, c.why = d.names.For("source", fields[c]), "the topic carries several source tables"
+		c.Name, c.why = d.names.For("source", fields[c]), "the topic carries several source tables"
 	}
 	d.columns = append(d.columns, origin...)
 	return origin, nil
@@ -68,12 +68,12 @@ func (in *inference) addOrigin(ctx context.Context, d *draft, routed bool) (orig
 // row.
 func (in *inference) keepHistory(ctx context.Context, d *draft) error {
 	d.changes, d.history = false, true
-	d.columns = append(d.columns, &column{name: d.names.For("op"), kind: schema.Type{Kind: schema.String}, path: "__op",
-		why: "c insert, r snapshot, u update, d delete, t truncation"})
+	op := d.newColumn(stringType, "op")
+	op.path, op.why, d.columns = "__op", "c insert, r snapshot, u update, d delete, t truncation", append(d.columns, op)
 	t, err := in.try(ctx, d, in.Records, nil)
-	if op := len(d.columns) - 1; err == nil && t.Rows.Columns[op].Nulls > 0 { // a flattened row has op only with add.fields
-		d.columns[op] = &column{name: d.names.For("deleted"), kind: schema.Type{Kind: schema.Bool}, path: deletedField}
-		t, err = in.try(ctx, d, in.Records, nil)
+	if err == nil && t.Rows.Columns[len(d.columns)-1].Nulls > 0 { // a flattened row has op only with add.fields
+		*op = *d.newColumn(schema.Type{Kind: schema.Bool}, "deleted")
+		op.path = deletedField
 	}
 	if err != nil {
 		return err
@@ -85,18 +85,43 @@ func (in *inference) keepHistory(ctx context.Context, d *draft) error {
 	return nil
 }
 
-const noSchemasWarning = "WARNING: these events have no schemas, so decimals are base64 text, and dates and times are numbers.\n" +
-	"Set schemas.enable=true on the converters, or declare those types yourself and set the connector's decimals."
+const noSchemasWarning = "these events have no schemas, so decimals are base64 text, and dates and times are numbers: " +
+	"set schemas.enable=true on the converters, or declare those types yourself and set the connector's decimals"
 
 // lacksSchemas reports whether the values of Debezium's events come without their logical types.
-// MongoDB's documents describe their own.
-func (in *inference) lacksSchemas(d *draft) bool {
-	return d.format == configs.FormatDebeziumJSON && slices.ContainsFunc(in.Records, func(r decode.Record) bool {
-		var object map[string]json.RawMessage
+func lacksSchemas(format configs.Format, records []decode.Record) bool {
+	return format == configs.FormatDebeziumJSON && slices.ContainsFunc(records, func(r decode.Record) bool {
 		_, framed := decode.FrameOf(&r)
-		return !framed && json.Unmarshal(r.Value, &object) == nil && hasChange(object)
-	}) && d.columnsOf(mongoKey) == nil
+		return !framed && hasChange(membersOf(r.Value))
+	})
 }
 
-// mongoKey is the key of a document. In a record's key, Debezium calls it id.
-var mongoKey = []decode.Field{{Name: "_id"}}
+// hasDocuments reports whether the rows are MongoDB's, which describe their own types.
+func (s *shape) hasDocuments() bool { return isDebezium(s.format) && s.byName[debezium.IDField] != nil }
+
+// sourceKey returns the columns for the fields of Debezium's keys, which are the primary key of the
+// source table, or nil. They get the types that take all of the source's values.
+func (in *inference) sourceKey(ctx context.Context, d *draft, keys *shape) ([]*column, error) {
+	next := d.clone()
+	next.key = nil
+	for _, f := range keys.fields {
+		if f.name == debezium.RoutedField { // the columns of addOrigin replace it
+			continue
+		}
+		i := d.columnOf(f.name)
+		if id := d.columnOf(debezium.IDField); f.name == "id" && id >= 0 {
+			i = id
+		}
+		if i < 0 || d.columns[i].from.form() == mixed { // MongoDB's 7 and "7" are two documents
+			return nil, nil
+		}
+		c := *d.columns[i]
+		c.Type, c.Fields, c.unit, c.why = c.from.kind, nil, "", ""
+		next.columns[i], next.key = &c, append(next.key, &c)
+	}
+	if ok, err := in.isKey(ctx, next); !ok {
+		return nil, err
+	}
+	d.columns = next.columns
+	return next.key, nil
+}

@@ -10,6 +10,7 @@ import (
 	"unicode"
 
 	"nyala/configs"
+	"nyala/ingest/decode"
 	"nyala/ingest/evolve"
 	"nyala/store/schema"
 )
@@ -17,33 +18,35 @@ import (
 // nameMax leaves space for the consumer group's prefix.
 const nameMax = 120
 
-// column is a column of a draft.
+var stringType, jsonType = schema.Type{Kind: schema.String}, schema.Type{Kind: schema.JSON}
+
+// column is a column of a draft. Field is its path, if add and path are empty.
 type column struct {
-	name   string
-	kind   schema.Type
-	field  string // the field's path, if add and path are empty
-	inside *shape // the nested fields that schemas declare, or nil
-	path   string // in Debezium's envelope
-	add    configs.AddFrom
-	unit   configs.TimestampUnit // for a numeric timestamp
-	why    string
+	schema.Column
+	from *field // nil if Field is empty
+	path string // in Debezium's envelope
+	add  string
+	unit configs.TimestampUnit // for a numeric timestamp
+	why  string
 }
 
 // draft is a table and its connector. Each field whose name ends in Why is printed as a comment.
 type draft struct {
 	head, topic     string
+	warnings        []string
 	format          configs.Format
 	formatWhy       string
-	typed           bool   // the types come from schemas
+	events          bool   // the records are Debezium's
 	rows            string // the path of the array of rows, or ""
 	rowsWhy         string
 	versionWhy      string
-	columns         []*column // the columns for fields; in the table, the added key columns follow them
+	columns         []*column // in the table, the added key columns and rescue follow them
+	rescue          *column   // nil in most trials, so that a value that does not fit is a dead letter
 	leftOut         []string
 	names           evolve.Names
-	place           []*column // partition, offset and, with rows, index
 	key             []*column
 	keyWhy          string
+	keyFormat       configs.KeyFormat
 	changes         bool
 	history         bool // each of Debezium's events is a row
 	buckets         int
@@ -51,37 +54,28 @@ type draft struct {
 	every, everyWhy string // range width for the first key column; "" means no ranges
 }
 
-// newDraft returns a draft that has a column for each field and stores every record as a row.
+// newDraft returns a draft without columns.
 func newDraft(topic string, s *shape) *draft {
-	d := &draft{topic: topic, format: s.format, formatWhy: s.why, names: evolve.Names{}, buckets: 1, changes: isDebezium(s.format)}
-	d.rows, d.typed, d.columns = s.rows, s.typed, d.columnsFor(s, nil)
-	d.place = []*column{d.added(configs.AddPartition, schema.Int32), d.added(configs.AddOffset, schema.Int64)}
-	if d.rows != "" {
-		d.place = append(d.place, d.added(configs.AddIndex, schema.Int32))
-	}
-	d.key = d.place
-	return d
+	return &draft{topic: topic, format: s.format, formatWhy: s.why, rows: s.rows, names: evolve.Names{}, buckets: 1,
+		changes: isDebezium(s.format)}
 }
 
-// columnsFor creates the columns for the fields of a record or, unless it is nil, of parent.
-func (d *draft) columnsFor(s *shape, parent *column) (columns []*column) {
-	for _, f := range s.fields {
-		name := f.Name
-		path, err := evolve.Path(name)
-		valid := configs.IsPath(path)
-		if parent != nil {
-			name, path = parent.name+"_"+name, parent.field+"."+path
-		}
-		if err != nil {
-			d.leftOut = append(d.leftOut, "Records become dead letters unless on_unknown_field is ignore: "+err.Error())
-		} else if !f.Type.Valid() || !valid {
-			d.leftOut = append(d.leftOut, fmt.Sprintf("Field %q will get a column when it first has a value.", path))
-		} else {
-			columns = append(columns, &column{name: d.names.For(name), kind: f.Type, field: path,
-				why: s.mixed[f.Name], inside: s.inside[f.Name]})
-		}
+// newColumn returns a column with an unused name. It is not yet part of the table.
+func (d *draft) newColumn(t schema.Type, name ...string) *column {
+	return &column{Column: schema.Column{Name: d.names.For(name...), Type: t}}
+}
+
+// addPosition makes the position in Kafka the primary key, so that each record is a row.
+func (d *draft) addPosition() {
+	d.key = []*column{d.added(configs.AddPartition, schema.Int32), d.added(configs.AddOffset, schema.Int64)}
+	if d.rows != "" {
+		d.key = append(d.key, d.added(configs.AddIndex, schema.Int32))
 	}
-	return columns
+}
+
+// columnOf returns the index of the column for a field of the record itself, or -1.
+func (d *draft) columnOf(name string) int {
+	return slices.IndexFunc(d.columns, func(c *column) bool { return c.Field == decode.JoinPath([]string{name}) })
 }
 
 // clone returns a copy for a change that a trial may reject. It shares the existing columns.
@@ -91,20 +85,26 @@ func (d *draft) clone() *draft {
 	return &next
 }
 
-// added creates a column for record metadata. It is part of the table only while it is in the key.
+// added creates a column for record metadata.
 func (d *draft) added(from configs.AddFrom, kind schema.Kind) *column {
-	return &column{name: d.names.For("kafka", string(from)), kind: schema.Type{Kind: kind}, add: from}
+	c := d.newColumn(schema.Type{Kind: kind}, "kafka", string(from))
+	c.add = string(from)
+	return c
 }
 
 // all returns the table's columns.
 func (d *draft) all() []*column {
-	return slices.Concat(d.columns, slices.DeleteFunc(slices.Clone(d.key), func(c *column) bool { return c.add == "" }))
+	all := slices.Concat(d.columns, slices.DeleteFunc(slices.Clone(d.key), func(c *column) bool { return c.add == "" }))
+	if d.rescue != nil {
+		all = append(all, d.rescue)
+	}
+	return all
 }
 
 func listOf(columns []*column) string {
 	var names []string
 	for _, c := range columns {
-		names = append(names, configs.Written(c.name))
+		names = append(names, configs.Written(c.Name))
 	}
 	return "[" + strings.Join(names, ", ") + "]"
 }
@@ -135,6 +135,9 @@ func (d *draft) text() string {
 	name := configs.TableOfTopic(d.topic)
 	name = configs.Written(name[:min(len(name), nameMax)])
 	p.comment("", d.head)
+	for _, w := range d.warnings {
+		p.comment("", "warning: "+w)
+	}
 	d.table(&p, name)
 	d.connector(&p, name)
 	return p.String()
@@ -148,7 +151,7 @@ func (d *draft) table(p *page, name string) {
 		if slices.Contains(d.key, c) {
 			nullable = ""
 		}
-		p.line(fmt.Sprintf("      - {name: %s, type: %s%s}", configs.Written(c.name), configs.Written(c.kind.String()), nullable), c.why)
+		p.line(fmt.Sprintf("      - {name: %s, type: %s%s}", configs.Written(c.Name), configs.Written(c.TypeText()), nullable), c.why)
 	}
 	p.comment("      ", strings.Join(d.leftOut, "\n"))
 	p.comment("    ", d.keyWhy)
@@ -157,7 +160,7 @@ func (d *draft) table(p *page, name string) {
 	hashed := d.key
 	if d.every != "" {
 		hashed = d.key[1:]
-		p.line(fmt.Sprintf("    range: {column: %s, every: %s}", configs.Written(d.key[0].name), d.every), d.everyWhy)
+		p.line(fmt.Sprintf("    range: {column: %s, every: %s}", configs.Written(d.key[0].Name), d.every), d.everyWhy)
 	}
 	p.line(fmt.Sprintf("    hash: {columns: %s, buckets: %d}", listOf(hashed), d.buckets), d.bucketsWhy)
 }
@@ -179,16 +182,22 @@ func (d *draft) connector(p *page, name string) {
 	if d.format != configs.FormatRaw {
 		p.line("    on_unknown_field: evolve", "new fields become columns")
 	}
+	if d.rescue != nil {
+		p.line("    rescue: "+configs.Written(d.rescue.Name), "")
+	}
+	if d.keyFormat != "" {
+		p.line("    key_format: "+string(d.keyFormat), "keys are stored as they are")
+	}
 	var fields, add []string
 	for _, c := range d.all() {
-		switch name, path := configs.Written(c.name), c.field; {
+		switch name, path := configs.Written(c.Name), c.Field; {
 		case c.add != "":
-			add = append(add, fmt.Sprintf("%s: %s", name, c.add))
+			add = append(add, fmt.Sprintf("%s: %s", name, configs.Written(c.add)))
 		case c.path != "":
 			fields = append(fields, name+": "+c.path)
 		case c.unit != "":
 			fields = append(fields, fmt.Sprintf("%s: {path: %s, unit: %s}", name, configs.Written(path), c.unit))
-		case path != c.name:
+		case path != c.Name && c != d.rescue:
 			fields = append(fields, name+": "+configs.Written(path))
 		}
 	}

@@ -5,7 +5,6 @@ package infer
 import (
 	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"maps"
 	"slices"
@@ -29,6 +28,8 @@ var signs = map[configs.Format]string{
 func isDebezium(f configs.Format) bool {
 	return f == configs.FormatDebeziumJSON || f == configs.FormatDebeziumAvro
 }
+
+func isJSON(f configs.Format) bool { return f == configs.FormatJSON || f == configs.FormatJSONSchema }
 
 // needsRegistry is the format of a record that has a schema id when no registry is configured.
 const needsRegistry configs.Format = "?"
@@ -110,8 +111,7 @@ func namesOf(fields []decode.Field) (names []string) {
 
 func formatOfText(value []byte) configs.Format {
 	value = bytes.TrimSpace(bytes.TrimPrefix(value, []byte("\xef\xbb\xbf")))
-	var object map[string]json.RawMessage
-	if err := json.Unmarshal(value, &object); err != nil || object == nil {
+	if end, fault := decode.SkipValue(value, 0, 0); fault != "" || end < len(value) || value[0] != '{' {
 		// The decoder accepts more than standard JSON: NaN, a trailing zero byte, and an object
 		// inside a string.
 		if bytes.HasPrefix(value, []byte(`{"`)) || bytes.HasPrefix(value, []byte(`"{\"`)) {
@@ -119,6 +119,7 @@ func formatOfText(value []byte) configs.Format {
 		}
 		return configs.FormatRaw
 	}
+	object := membersOf(value)
 	wrapped := len(object) == 2 && object["payload"] != nil && bytes.HasPrefix(object["schema"], []byte("{"))
 	if wrapped || hasChange(object) {
 		return configs.FormatDebeziumJSON
@@ -126,14 +127,28 @@ func formatOfText(value []byte) configs.Format {
 	return configs.FormatJSON
 }
 
-func hasChange(object map[string]json.RawMessage) bool {
+// membersOf returns those members of a JSON object by which envelopes are recognized. All others
+// have the name "".
+func membersOf(value []byte) map[string][]byte {
+	object := map[string][]byte{}
+	for m := decode.MembersOf(bytes.TrimSpace(value)); m.Next() && m.Name != nil; {
+		switch name := content(m.Name); string(name) {
+		case "schema", "payload", "op", "before", "after", "source", deletedField:
+			object[string(name)] = m.Value
+		default:
+			object[""] = m.Value
+		}
+	}
+	return object
+}
+
+func hasChange(object map[string][]byte) bool {
 	return object[deletedField] != nil || isEnvelope(slices.Collect(maps.Keys(object)))
 }
 
 // isChangeEvent distinguishes Debezium's JSON from other JSON in a Kafka Connect envelope.
 func isChangeEvent(r decode.Record) bool {
-	var object, payload map[string]json.RawMessage
 	frame, _ := decode.FrameOf(&r)
-	return r.Value != nil && json.Unmarshal(r.Value[frame.At:], &object) == nil &&
-		(hasChange(object) || json.Unmarshal(object["payload"], &payload) == nil && hasChange(payload))
+	object := membersOf(r.Value[frame.At:])
+	return hasChange(object) || hasChange(membersOf(object["payload"]))
 }

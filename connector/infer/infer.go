@@ -21,52 +21,80 @@ const Records = 1000
 type inference struct {
 	*ingest.Sample
 	registry *registry.Client // nil if none is configured
-	taken    []int            // indexes of the records that become rows if all are kept; set by guessKey
+	plain    *ingest.Trial    // the rows if all records are kept; set by guessKey
 }
 
-// Sections returns the tables and connectors sections for a topic. schemas may be nil.
-func Sections(ctx context.Context, s *ingest.Sample, schemas *registry.Client) (string, error) {
+// Propose returns the tables and connectors sections for a topic, and what the user should know
+// even without reading them. schemas may be nil.
+func Propose(ctx context.Context, s *ingest.Sample, schemas *registry.Client) (sections string, warnings []string, err error) {
 	d, err := (&inference{Sample: s, registry: schemas}).draft(ctx)
 	if err != nil {
-		return "", fmt.Errorf("infer: topic %s: %w", s.Topic, err)
+		return "", nil, fmt.Errorf("infer: topic %s: %w", s.Topic, err)
 	}
-	return d.text(), nil
+	return d.text(), d.warnings, nil
+}
+
+// Sections is Propose without the warnings.
+//
+// Deprecated: use [Propose].
+func Sections(ctx context.Context, s *ingest.Sample, schemas *registry.Client) (string, error) {
+	sections, _, err := Propose(ctx, s, schemas)
+	return sections, err
 }
 
 func (in *inference) draft(ctx context.Context) (*draft, error) {
-	values, err := in.shapeOf(ctx, in.Records, "-value", in.wholeBatches())
+	s, err := in.shapeOf(ctx, in.Records, "-value", in.wholeBatches())
 	if err != nil {
 		return nil, err
 	}
-	d := newDraft(in.Topic, values)
+	if err := in.readValues(ctx, s); err != nil {
+		return nil, err
+	}
+	d := newDraft(in.Topic, s)
+	d.events = in.hasEvents(d)
+	if err := in.addColumns(ctx, d, s); err != nil {
+		return nil, err
+	}
 	if len(d.columns) == 0 {
 		return nil, fmt.Errorf("its last %d records, read as %s, have no field with a value: retry when there are more records",
 			len(in.Records), d.format)
 	}
-	for _, step := range []func(context.Context, *draft) error{
-		in.relaxTypes, in.guessRows, in.flatten, in.guessTypes, in.guessKey, in.guessVersion,
-	} {
-		if err := step(ctx, d); err != nil {
-			return nil, err
-		}
+	d.addPosition()
+	if err := in.guessKey(ctx, d); err != nil {
+		return nil, err
 	}
+	in.guessVersion(d)
 	d.buckets = max(1, min(in.Partitions, bucketsMax))
 	d.bucketsWhy = fmt.Sprintf("the topic's number of partitions (%d), but at most %d", in.Partitions, bucketsMax)
+	if d.format != configs.FormatRaw {
+		d.rescue = d.newColumn(jsonType, "rescued")
+		d.rescue.why = "the values that no other column takes"
+	}
+	if d.events && !s.typed && !s.hasDocuments() {
+		d.warnings = append(d.warnings, noSchemasWarning)
+	}
+	return d, in.report(ctx, d)
+}
+
+// report describes what the finished draft does with the sample.
+func (in *inference) report(ctx context.Context, d *draft) error {
 	t, err := in.try(ctx, d, in.Records, nil)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	d.head = fmt.Sprintf("Inferred for topic %s. It accepts %d of the last %d records.", in.Topic, len(in.Records)-len(t.Refused),
 		len(in.Records))
 	if len(in.Records) == 0 {
 		d.head = fmt.Sprintf("Inferred for topic %s from its schema. The topic has no records to test it with.", in.Topic)
 	} else if len(t.Refused) > 0 {
-		d.head += "\nThe others would become dead letters, such as: " + t.Refused[0]
+		d.warnings = append(d.warnings, fmt.Sprintf("%d of the last %d records would become dead letters, such as: %s", len(t.Refused),
+			len(in.Records), printable(t.Refused[0])))
 	}
-	if in.lacksSchemas(d) {
-		d.head += "\n" + noSchemasWarning
+	if last := &t.Rows.Columns[len(t.Rows.Columns)-1]; d.rescue != nil && last.Nulls < last.Rows {
+		d.warnings = append(d.warnings, fmt.Sprintf("%d of the sample's %d rows have values that only the column %s takes",
+			last.Rows-last.Nulls, last.Rows, d.rescue.Name))
 	}
-	return d, nil
+	return nil
 }
 
 // bucketsMax is enough to keep a three-node cluster busy. Each bucket adds one tablet to each
@@ -81,7 +109,16 @@ kafka: {brokers: ["kafka.invalid:1"], schema_registry: {url: "http://registry.in
 
 // try runs records through the connector that the draft describes.
 func (in *inference) try(ctx context.Context, d *draft, records []decode.Record, listed func([]decode.Field)) (*ingest.Trial, error) {
-	c, err := configs.Parse("the draft", []byte(d.text()+restOfFile), nil, nil)
+	v, err := settingsOf(d.text())
+	if err != nil {
+		return nil, err
+	}
+	return ingest.Try(ctx, v, in.registry, records, listed)
+}
+
+// settingsOf parses the sections as a cluster would.
+func settingsOf(sections string) (*ingest.SettingsVersion, error) {
+	c, err := configs.Parse("the draft", []byte(sections+restOfFile), nil, nil)
 	if err != nil {
 		return nil, err
 	}
@@ -90,6 +127,5 @@ func (in *inference) try(ctx context.Context, d *draft, records []decode.Record,
 		return nil, err
 	}
 	k := &catalog.Connector{Versions: []catalog.SettingsVersion{{Version: 1, Schema: 1, Settings: w.Connectors[0].Settings}}}
-	versions := control.SettingsVersions(k, &catalog.Table{TableSpec: w.Tables[len(w.Tables)-1]}, decode.NewestRules)
-	return ingest.Try(ctx, &versions.Each[0], in.registry, records, listed)
+	return &control.SettingsVersions(k, &catalog.Table{TableSpec: w.Tables[len(w.Tables)-1]}, decode.NewestRules).Each[0], nil
 }

@@ -62,12 +62,13 @@ func answer(kind, text string) json.RawMessage {
 	return fmt.Appendf(nil, `{"schemaType":%q,"schema":%q}`, kind, text)
 }
 
-// wantWords checks that the sections or the error contain all the words.
+// wantWords checks that the sections or the error contain all the words, and none that starts
+// with !.
 func wantWords(t *testing.T, s *ingest.Sample, schemas *registry.Client, words ...string) {
 	t.Helper()
-	got, err := Sections(t.Context(), s, schemas)
+	got, _, err := Propose(t.Context(), s, schemas)
 	for _, w := range words {
-		if !strings.Contains(fmt.Sprint(got, err), w) {
+		if word, absent := strings.CutPrefix(w, "!"); strings.Contains(fmt.Sprint(got, err), word) == absent {
 			t.Errorf("got %v\n%s\nwant %q", err, got, w)
 			return
 		}
@@ -81,30 +82,91 @@ func TestTypesFromValues(t *testing.T) {
 		"accepts 2 of the last 3", "bad_syntax", "id, type: uuid", "price, type: float64", "born, type: timestamp", "phone, type: int64",
 		`"on", type: date`,
 		"local, type: string", "time_zone", "x, type: string", "tags, type: json", `Field "never"`, "createdAt: {path: createdAt, unit: s}",
-		"primary_key: [createdAt, kafka_partition, kafka_offset]", "All 2 records differ in id")
+		"event_time: time.createdAt", "All 2 records differ in id",
+		"primary_key: [event_time, kafka_partition, kafka_offset]", "rescue: rescued", "{name: rescued, type: json, nullable: true}")
 	wantWords(t, sampleOf("a,b", "c,d"), nil, "accepts 2 of", "format: raw", "value, type: string")
 	wantWords(t, sampleOf("\xff\x01"), nil, "accepts 1 of", "value, type: binary")
 	wantWords(t, sampleOf(), nil, "has no records")
 	wantWords(t, sampleOf("{}"), nil, "have no field")
 }
 
+func TestFormsThatTheDecoderAccepts(t *testing.T) {
+	for want, values := range map[string][]string{
+		"timestamp": {`"Mon, 21 Sep 2026 10:00:00 GMT"`, `"21/Sep/2026:10:00:00 +0200"`, `"/Date(1790000001000)/"`, `"20260921T100000Z"`,
+			`{"$date":{"$numberLong":"1"}}`, `{"seconds":1790000001,"nanos":5}`},
+		"date":            {`"2026/9/21"`, `[2026,9,21]`},
+		"uuid":            {`"6F1C2D3E-0000-4000-8000-0123456789AB"`, `{"$uuid":"6f1c2d3e-0000-4000-8000-0123456789ab"}`},
+		"int64":           {`{"$numberLong":"1790000001"}`},
+		"float64":         {`{"$numberDouble":"1"}`, `NaN`},
+		`"decimal(38,9)"`: {`{"$numberDecimal":"12.50"}`},
+		"binary":          {`{"$binary":{"base64":"AQI=","subType":"00"}}`},
+		"string": {`{"$oid":"5f0c1a2b7d3e4a109c550001"}`, `"1790000001"`, `"007"`, `"20260921"`, `"6f1c2d3e0000400080000123456789ab"`,
+			`"abcd"`, `""`},
+	} {
+		for _, value := range values {
+			wantWords(t, sampleOf(`{"v":`+value+`}`), nil, "{name: v, type: "+want+",", "!warning")
+		}
+	}
+	wantWords(t, sampleOf(`{"took":{"seconds":5},"rgb":[1,2,3]}`), nil, "took_seconds, type: int64", "!type: date")
+	wantWords(t, sampleOf(`{"timeUnixNano":"1790000001000000000"}`), nil, "type: timestamp, nullable", "unit: ns")
+}
+
+func TestWholeNumbersBesideFractionsAreFloats(t *testing.T) {
+	wantWords(t, sampleOf(`{"n":1,"cpu":{"idle":99.5,"iowait":0,"core_id":1,"count":2,"cycles":12345678901}}`), nil,
+		"cpu_iowait, type: float64", `"n", type: int64`, "core_id, type: int64", "count, type: int64", "cycles, type: int64")
+}
+
+func TestWideRecordsNeedFewTrials(t *testing.T) {
+	allocations := func(groups int) float64 {
+		s := wideSample(3, groups)
+		return testing.AllocsPerRun(1, func() { wantWords(t, s, nil, "group_a_part_a_bytes, type: int64") })
+	}
+	if narrow, wide := allocations(2), allocations(8); wide > 5*narrow {
+		t.Errorf("got %.0f allocations for 40 values, and %.0f for 160", narrow, wide)
+	}
+}
+
+// wideSample has records with groups of ten small objects, as Beats write them.
+func wideSample(records, groups int) *ingest.Sample {
+	var values []string
+	for n := range records {
+		record := map[string]map[string]any{}
+		for i := range 10 * groups {
+			group := fmt.Sprintf("group_%c", 'a'+i/10)
+			if i%10 == 0 {
+				record[group] = map[string]any{}
+			}
+			record[group][fmt.Sprintf("part_%c", 'a'+i%10)] = map[string]any{"name": fmt.Sprint("host-", n), "bytes": n}
+		}
+		value, _ := json.Marshal(record)
+		values = append(values, string(value))
+	}
+	return sampleOf(values...)
+}
+
+func BenchmarkWideRecords(b *testing.B) {
+	s := wideSample(Records, 10)
+	for b.Loop() {
+		if _, _, err := Propose(b.Context(), s, nil); err != nil {
+			b.Fatal(err)
+		}
+	}
+}
+
 func TestOddNames(t *testing.T) {
 	wantWords(t, sampleOf(`{"a.b":1,"A_B":2,"${HOME}":3,"x\n# y: ":4,"/p":5,"null":6,"kafka_offset":"x","password":"p","\u2028":null}`),
 		nil, "accepts 1 of", `a_b: "a\\.b"`, "A_B_2: A_B", `"$${HOME}"`, `Field "/p"`, "kafka_offset_2: offset")
+	wantWords(t, sampleOf(`{"温度":21.5,"मौसम":{"ветер":"N"},"rescued":1}`), nil, `name: "温度"`, `name: "मौसम_ветер"`, "rescue: rescued_2")
 }
 
 func TestKeysMergeOnlyWhatTheTopicMerges(t *testing.T) {
 	const all, kafkas = "kafka_partition, kafka_offset]\n", "primary_key: [kafka_key]"
-	wantWords(t, sampleOf(`1 => {"id":1}`, `2 => {"id":2}`), nil, all, "The records' key is [id]")
+	wantWords(t, sampleOf(`1 => {"id":1}`, `2 => {"id":2}`), nil, all, "{name: kafka_key, type: string, nullable: true}", "!warning")
 	wantWords(t, sampleOf(`1 => {"schema":{"type":"struct","fields":[{"field":"id","type":"int32"}]},"payload":{"id":1}}`), nil, all,
-		"id, type: int32")
-	wantWords(t, sampleOf(`1 => {"n":1,"id":1}`, `2 => {"n":1,"id":2}`, `1 => `), nil, "accepts 3 of", "primary_key: [id]",
-		"write: changes")
-	wantWords(t, sampleOf(`1 => {"id":1}`, `{"id":1}`, `1 => `), nil, all)
-	wantWords(t, compacted(`{"b":1,"a":"x"} => {"a":"x","b":1}`), nil, "primary_key: [b, a]")
-	wantWords(t, compacted(`{"tenant":1,"id":1} => {"id":1}`, `{"tenant":1,"id":1} => `), nil, kafkas, "accepts 2 of")
-	wantWords(t, compacted(`{"id":1} => {"id":2}`), nil, kafkas)
-	wantWords(t, compacted(`7 => {"id":7}`, `007 => {"id":7}`), nil, kafkas)
+		"id, type: int32", "!write: changes")
+	wantWords(t, sampleOf(`1 => {"id":1}`, `2 => {"id":2}`, `1 => `), nil, all, "warning: the topic has tombstones", "accepts 2 of")
+	wantWords(t, compacted(`p1 => {"thread":"p1","id":"p1"}`, `p1 => `), nil, kafkas, "write: changes", "key_format: text", "accepts 2 of")
+	wantWords(t, compacted(`{"id":1} => {"id":1}`), nil, kafkas)
 	wantWords(t, compacted("\x00\x00\x00\x00\x00\x00\x00\x07 => {\"id\":7}"), nil, "kafka_key, type: binary", "accepts 1 of")
 }
 
@@ -126,10 +188,13 @@ func TestFromSchemas(t *testing.T) {
 			"/schemas/ids/1": key, "/subjects/shop.orders-key/versions/latest": key, "/schemas/ids/2": value,
 			"/subjects/shop.orders-value/versions/latest": value,
 		})
-		words := []string{"format: " + c.format + " ", "more, type: " + c.column, "primary_key: [id]"}
+		words := []string{"format: " + c.format + " ", "more, type: " + c.column, "primary_key: [id]", "value_id: id", "add: {id: key}"}
 		wantWords(t, compacted(), schemas, words...)
 		wantWords(t, compacted(c.record), schemas, append(words, "accepts 1 of")...)
 	}
+	scalar := registryOf(t, map[string]json.RawMessage{"/schemas/ids/1": answer(decode.Avro, `"string"`),
+		"/schemas/ids/2": answer(decode.Avro, `{"type":"record","name":"V","fields":[{"name":"id","type":"long"}]}`)})
+	wantWords(t, compacted(first+"\x02a => "+second+"\x02"), scalar, "{name: kafka_key, type: string}", "accepts 1 of")
 	wantWords(t, sampleOf(second+"\x02"), nil, "pass --schema-registry")
 	wantWords(t, sampleOf(), registryOf(t, nil), "no subject shop.orders-value")
 }
@@ -194,7 +259,7 @@ func TestEventsWithoutKeysAreAHistory(t *testing.T) {
 
 func TestOnlyNumbersNamedLikeTimesBecomeTimes(t *testing.T) {
 	for want, names := range map[string]string{
-		"timestamp": "created created_at updatedAt modified_on ts eventTime event_timestamp_s epoch_seconds start_date",
+		"timestamp": "created created_at updatedAt modified_on ts eventTime event_timestamp_s epoch_seconds start_date time_flow_start_ns",
 		"int64":     "created_by updated_by_id date_id time_zone_id lifetime_bytes ts_sequence status format",
 	} {
 		for name := range strings.FieldsSeq(names) {

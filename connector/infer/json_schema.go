@@ -42,35 +42,41 @@ func (n node) child(v any) node {
 	return n
 }
 
-// jsonSchemaFields lists the properties in name order or, if rows names an array, those of its
-// elements. A property without a single type gets none, so its values decide.
-func jsonSchemaFields(s *decode.WriterSchema, rows string) []decode.Field {
+// declare adds the fields of a JSON Schema, in name order. A property without a single type gets
+// none, so its values decide.
+func (s *shape) declare(w *decode.WriterSchema) {
 	j := &jsonSchema{documents: map[string]any{}}
-	for _, r := range append([]*decode.WriterSchema{{Text: s.Text}}, s.References...) {
+	for _, r := range append([]*decode.WriterSchema{{Text: w.Text}}, w.References...) {
 		var document any
 		if json.Unmarshal([]byte(r.Text), &document) == nil {
 			j.documents[r.Name] = document
 		}
 	}
 	n := j.resolve(node{}.child(j.documents[""]))
-	if rows != "" {
-		n = j.resolve(n.child(n.child(n.keywords["properties"]).keywords[rows]))
+	if s.rows != "" {
 		n = j.resolve(n.child(n.keywords["items"]))
 	}
-	return j.fields(n)
+	j.declare(&s.field, n)
 }
 
-// fields lists the properties of a resolved node, including those that it inherits by allOf.
-func (j *jsonSchema) fields(n node) (fields []decode.Field) {
+// declare describes f by a resolved node, including the properties that it inherits by allOf.
+func (j *jsonSchema) declare(f *field, n node) {
+	if kind := (schema.Type{Kind: n.kind()}); kind.Valid() {
+		if f.unchecked && f.kind != kind {
+			kind = commonType(f.kind, kind)
+		}
+		f.kind, f.declared, f.unchecked = kind, true, true
+	}
 	for _, part := range withoutNull(n.keywords["allOf"]) {
-		fields = append(fields, j.fields(j.resolve(n.child(part)))...)
+		j.declare(f, j.resolve(n.child(part)))
 	}
 	properties := n.child(n.keywords["properties"]).keywords
 	for _, name := range slices.Sorted(maps.Keys(properties)) {
-		p := j.resolve(n.child(properties[name]))
-		fields = append(fields, decode.Field{Name: name, Type: schema.Type{Kind: p.kind()}, Fields: j.fields(p)})
+		j.declare(f.child(name), j.resolve(n.child(properties[name])))
 	}
-	return fields
+	if items := n.child(n.keywords["items"]); items.keywords != nil {
+		j.declare(f.each(), j.resolve(items))
+	}
 }
 
 // resolve follows references, and lists with a single alternative other than null.

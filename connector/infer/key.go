@@ -1,7 +1,8 @@
 package infer
 
-// Inference of the primary key. Records replace each other only if the topic shows that they
-// should. A field that is unique in a thousand records may not be unique in the next.
+// Inference of the primary key, which is what the source guarantees: the record key if records
+// replace each other, and otherwise their position. A field that is unique in a thousand records, or
+// equal to their keys, may not be so in the next.
 
 import (
 	"context"
@@ -9,11 +10,10 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 
 	"nyala/configs"
-	"nyala/ingest"
 	"nyala/ingest/decode"
-	"nyala/ingest/decode/debezium"
 	"nyala/ingest/evolve"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -27,69 +27,51 @@ func (in *inference) guessKey(ctx context.Context, d *draft) error {
 	}
 	var origin []*column
 	routed := isRouted(keys, keyShape)
-	if in.hasEvents(d) {
+	if d.events {
 		if origin, err = in.addOrigin(ctx, d, routed); err != nil {
 			return err
 		}
 	}
-	plain, err := in.try(ctx, d, in.Records, nil)
-	if err != nil {
+	if in.plain, err = in.try(ctx, d, in.Records, nil); err != nil {
 		return err
 	}
-	in.taken = plain.Records
-	var fields []*column
-	if origin != nil { // these columns replace the field that routing added
-		keyShape.fields = slices.DeleteFunc(keyShape.fields, func(f decode.Field) bool { return f.Name == debezium.RoutedField })
-	}
-	if d.rows == "" && (origin != nil || !routed) {
-		if fields, err = in.keyFields(ctx, *d, keys, keyShape); err != nil {
-			return err
-		}
-	}
-	why := in.whyChanges(d)
-	keyless := slices.ContainsFunc(plain.Records, func(i int) bool { return len(in.Records[i].Key) == 0 })
-	if why == "" || keyless || len(keys) == 0 && fields == nil && !in.Compacted {
-		if in.hasEvents(d) {
+	keyless := slices.ContainsFunc(in.plain.Records, func(i int) bool { return len(in.Records[i].Key) == 0 })
+	if keyless || !in.Compacted && (!d.events || len(keys)+len(keyShape.fields) == 0) {
+		if d.events {
 			return in.keepHistory(ctx, d)
 		}
-		in.keepAll(d, plain, fields)
+		in.keepAll(d, keys)
 		return nil
 	}
-	if fields == nil && !routed {
-		if fields, err = in.addedKey(ctx, d, keyShape); err != nil {
-			return err
-		}
+	var fields []*column
+	if d.changes, d.keyWhy = true, "The topic is compacted"; !d.events {
+		fields, err = in.addedKey(ctx, d, keyShape)
+	} else if d.keyWhy = "These are Debezium change events"; origin != nil || !routed {
+		fields, err = in.sourceKey(ctx, d, keyShape)
 	}
 	for _, c := range fields {
-		if isInteger(c.kind.Kind) && c.kind.Kind != schema.Int64 {
-			c.kind.Kind, c.why = schema.Int64, "wider than its field, because a key column cannot be widened in place"
+		if isInteger(c.Type.Kind) && c.Type.Kind != schema.Int64 {
+			c.Type.Kind, c.why = schema.Int64, "wider than its field, because a key column cannot be widened in place"
 		}
 	}
-	d.key, d.changes = fields, true
-	d.keyWhy = why + ", so a record replaces the row with its key.\nThese columns are the records' key."
-	if fields == nil {
-		d.key = []*column{d.added(configs.AddKey, textOrBinary(keys))}
-		d.keyWhy = why + ", so a record replaces the row with its key.\nNo fields of the values are known to equal that key."
+	if d.key = fields; fields == nil {
+		d.key = []*column{d.rawKey(keys)}
 	}
+	d.keyWhy += ", so a record replaces the row with its key.\nThese columns are the records' key."
 	if origin != nil {
 		d.key = slices.Concat(d.key, origin)
 		d.keyWhy += "\nThe source table is part of the key, so that rows from different tables do not collide."
 	}
-	return nil
+	return err
 }
 
-// whyChanges returns the evidence that the last record for a key should win, or "" if there is
-// none.
-func (in *inference) whyChanges(d *draft) string {
-	switch {
-	case in.Compacted:
-		return "The topic is compacted"
-	case slices.ContainsFunc(in.Records, func(r decode.Record) bool { return r.Value == nil && r.Key != nil }):
-		return "The topic has tombstones"
-	case in.hasEvents(d):
-		return "These are Debezium change events"
+// rawKey returns a column for the bytes of the keys. Read as JSON, 7 and "7" would be the same.
+func (d *draft) rawKey(keys []decode.Record) *column {
+	c := d.added(configs.AddKey, textOrBinary(keys))
+	if c.Type.Kind == schema.String && !isDebezium(d.format) {
+		d.keyFormat = configs.KeyText
 	}
-	return ""
+	return c
 }
 
 // keysOf returns records whose values are the keys of the given records.
@@ -109,87 +91,55 @@ func keysOf(records []decode.Record) (keys []decode.Record) {
 
 // keyShape returns the shape of the keys, which is empty if it is unknown.
 func (in *inference) keyShape(ctx context.Context, d *draft, keys []decode.Record) (*shape, error) {
-	if len(keys) == 0 && len(in.Records) > 0 || d.format == configs.FormatRaw {
+	if len(keys) == 0 && len(in.Records) > 0 || d.format == configs.FormatRaw || !d.events && !in.Compacted {
 		return &shape{}, nil
 	}
 	s, err := in.shapeOf(ctx, keys, "-key", "")
-	if errors.Is(err, errNothing) || errors.Is(err, errNoRegistry) || errors.Is(err, errUnreadable) {
+	if errors.Is(err, errUnreadable) && s != nil { // a single value is not a row
+		return s, nil
+	} else if errors.Is(err, errNothing) || errors.Is(err, errNoRegistry) {
 		return &shape{}, nil // a binary number can look like a schema id
 	}
 	return s, err
 }
 
-// keyFields finds the columns that contain the complete key in every record, or returns nil.
-func (in *inference) keyFields(ctx context.Context, d draft, keys []decode.Record, s *shape) ([]*column, error) {
-	if d.format == configs.FormatRaw {
-		return nil, nil
-	}
-	var candidates [][]*column
-	if s.format != configs.FormatRaw && len(s.fields) > 0 {
-		candidates = append(candidates, d.columnsOf(s.fields))
-		if isDebezium(d.format) && len(s.fields) == 1 {
-			candidates = append(candidates, d.columnsOf(mongoKey))
-		}
-	} else if len(keys) > 0 {
-		for _, c := range d.columns {
-			if c.path == "" {
-				candidates = append(candidates, []*column{c})
-			}
-		}
-	}
-	d.changes = true
-	for _, d.key = range candidates {
-		if d.key == nil || slices.ContainsFunc(d.key, func(c *column) bool { return !c.keepsDistinct() }) {
-			continue
-		}
-		if same, err := in.isKey(ctx, &d); err != nil || same {
-			return d.key, err
-		}
-	}
-	return nil, nil
-}
-
-// addedKey returns new columns for the fields of keys that the values do not repeat, as in the
-// tables of Kafka Streams, or nil. add finds a key's field by the column's name.
+// addedKey returns columns for the fields of keys that have a schema, or nil. add finds a key's
+// field by the column's name, so a column for the value's field of that name gets another.
 func (in *inference) addedKey(ctx context.Context, d *draft, s *shape) ([]*column, error) {
-	if len(s.fields) == 0 || s.format == configs.FormatRaw || s.typed && s.format != d.format {
+	if s.format != d.format || s.format == configs.FormatJSON || isDebezium(s.format) {
 		return nil, nil
 	}
 	next := d.clone()
-	next.key, next.changes = nil, true
+	next.key = nil
 	for _, f := range s.fields {
-		c := &column{name: next.names.For(f.Name), kind: f.Type, add: configs.AddKey}
-		if c.name != f.Name || !c.kind.Valid() || !c.keepsDistinct() {
+		if !f.declared || (evolve.Names{}).For(f.name) != f.name {
 			return nil, nil
 		}
-		next.key = append(next.key, c)
+		if i := slices.IndexFunc(next.columns, func(c *column) bool { return strings.EqualFold(c.Name, f.name) }); i >= 0 {
+			renamed := *next.columns[i]
+			delete(next.names, strings.ToLower(f.name))
+			renamed.Name, next.columns[i] = next.names.For("value", renamed.Name), &renamed
+		}
+		c := next.newColumn(f.kind, f.name)
+		c.add, next.key = string(configs.AddKey), append(next.key, c)
 	}
-	if same, err := in.isKey(ctx, next); !same {
+	if len(s.fields) == 0 { // a single value, such as Avro's string
+		next.key = []*column{next.added(configs.AddKey, schema.String)}
+	}
+	if ok, err := in.isKey(ctx, next); !ok {
 		return nil, err
 	}
+	d.columns, d.names = next.columns, next.names
 	return next.key, nil
-}
-
-// keepsDistinct reports whether a column can be in a key and keeps distinct values distinct.
-func (c *column) keepsDistinct() bool { return c.kind.Keyable() && c.unit != configs.Nanoseconds }
-
-// columnsOf returns the columns for the fields, or nil if a field has none.
-func (d *draft) columnsOf(fields []decode.Field) (columns []*column) {
-	for _, f := range fields {
-		path, err := evolve.Path(f.Name)
-		i := slices.IndexFunc(d.columns, func(c *column) bool { return c.field == path })
-		if err != nil || i < 0 {
-			return nil
-		}
-		columns = append(columns, d.columns[i])
-	}
-	return columns
 }
 
 // isKey reports whether each record's tombstone would delete that record's row and no other.
 func (in *inference) isKey(ctx context.Context, d *draft) (bool, error) {
+	if len(d.key) == 0 || slices.ContainsFunc(d.key, func(c *column) bool { return !c.Type.Valid() || !c.Type.Keyable() }) {
+		return false, nil
+	}
 	var pairs []decode.Record
-	for _, i := range in.taken {
+	for _, i := range in.plain.Records {
 		tombstone := in.Records[i]
 		tombstone.Value = nil
 		pairs = append(pairs, in.Records[i], tombstone)
@@ -200,10 +150,10 @@ func (in *inference) isKey(ctx context.Context, d *draft) (bool, error) {
 	}
 	written := map[string]string{} // record key by row key
 	for row := 0; row < len(pairs); row += 2 {
-		key, own := d.keyAt(&t.Rows, row, d.key), string(pairs[row].Key)
+		key, own := d.keyAt(&t.Rows, row), string(pairs[row].Key)
 		other, seen := written[key]
 		// Debezium can encode one key in several ways, because the key includes its schema.
-		if key != d.keyAt(&t.Rows, row+1, d.key) || seen && other != own && !isDebezium(d.format) {
+		if key != d.keyAt(&t.Rows, row+1) || seen && other != own && !isDebezium(d.format) {
 			return false, nil
 		}
 		written[key] = own
@@ -211,11 +161,11 @@ func (in *inference) isKey(ctx context.Context, d *draft) (bool, error) {
 	return true, nil
 }
 
-// keyAt encodes a row's values in the given columns as a key.
-func (d *draft) keyAt(rows *batch.Batch, row int, columns []*column) string {
+// keyAt encodes a row's primary key.
+func (d *draft) keyAt(rows *batch.Batch, row int) string {
 	var key []byte
-	for _, c := range columns {
-		key = schema.AppendKeyValue(key, c.kind, rows.Columns[slices.Index(d.all(), c)].Value(row))
+	for _, c := range d.key {
+		key = schema.AppendKeyValue(key, c.Type, rows.Columns[slices.Index(d.all(), c)].Value(row))
 	}
 	return string(key)
 }
@@ -224,25 +174,31 @@ var idName = regexp.MustCompile(`(?i:(^|_)(id|uuid|key))$|[a-z](Id|ID)$`)
 
 // keepAll stores each record as a row, and suggests a key by which records could replace each
 // other.
-func (in *inference) keepAll(d *draft, plain *ingest.Trial, keyFields []*column) {
-	in.guessRanges(d, plain)
+func (in *inference) keepAll(d *draft, keys []decode.Record) {
+	in.guessRanges(d, in.plain)
+	d.changes = false
 	d.keyWhy = "Partition and offset make each record a row, because the topic shows no key by which records replace each other."
-	const advice = "\nTo keep one row per value, use that as the primary key and the hash, make it not nullable, and remove the range."
-	if keyFields != nil {
-		d.keyWhy += fmt.Sprintf("\nThe records' key is %s.", listOf(keyFields)) + advice
-		return
-	}
-	for i, c := range d.columns {
-		if !idName.MatchString(c.name) || !c.keepsDistinct() || plain.Rows.Columns[i].Nulls > 0 {
+	for _, c := range d.columns {
+		if !idName.MatchString(c.Name) || !c.Type.Keyable() {
 			continue
 		}
 		values := map[string]bool{}
-		for row := range plain.Rows.Rows {
-			values[d.keyAt(&plain.Rows, row, d.columns[i:i+1])] = true
+		for _, v := range c.from.values {
+			values[string(v)] = true
 		}
-		if len(values) == plain.Rows.Rows && len(values) > 1 {
-			d.keyWhy += fmt.Sprintf("\nAll %d records differ in %s.", len(values), c.name) + advice
-			return
+		if len(values) == in.plain.Rows.Rows && len(values) > 1 {
+			d.keyWhy += fmt.Sprintf("\nAll %d records differ in %s.\n", len(values), c.Name) +
+				"To keep one row per value, use that as the primary key and the hash, make it not nullable, and remove the range."
+			break
 		}
+	}
+	if len(keys) == 0 {
+		return
+	}
+	key := d.rawKey(keys)
+	d.columns = append(d.columns, key)
+	if slices.ContainsFunc(in.Records, func(r decode.Record) bool { return r.Value == nil && r.Key != nil }) {
+		d.warnings = append(d.warnings, "the topic has tombstones but is not compacted, so each record is a row, and each tombstone "+
+			"a dead letter: if records replace each other, make "+key.Name+" the primary key and set write: changes")
 	}
 }

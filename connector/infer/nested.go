@@ -1,158 +1,97 @@
 package infer
 
-// Nested objects, which become columns, and arrays of objects, which may become rows.
+// Nested objects, which become columns, and the types of arrays and maps.
 
 import (
-	"bytes"
-	"context"
 	"fmt"
 	"regexp"
 	"slices"
 	"strings"
 
 	"nyala/configs"
-	"nyala/ingest"
 	"nyala/ingest/decode"
-	"nyala/store/batch"
+	"nyala/ingest/evolve"
 	"nyala/store/schema"
 )
 
-// An object stays JSON if it has more than nestedMax fields, is at the depth depthMax, or would
+// An object is not flattened if it has more than nestedMax fields, is at the depth depthMax, or would
 // give the table more than flatColumnsMax columns.
 const nestedMax, depthMax, flatColumnsMax = 64, 5, 200
 
-var (
-	// dataName matches the keys of maps, such as ids, dates and URLs, and MongoDB's $date.
-	dataName  = regexp.MustCompile(`^$|^\d|\d{3}|[^\w.-]`)
-	batchName = regexp.MustCompile(`(?i)^(batch|data|events|messages|records|rows)$`)
-	objects   = regexp.MustCompile(`^\s*\[\s*\{`)
-)
+// dataName matches the keys of maps, such as ids, dates and URLs.
+var dataName = regexp.MustCompile(`^$|^\d|\d{3}|[^\pL\pM\pN_.-]`)
 
-// flatten replaces the column of each nested object by columns for its fields. The table of a
-// change stream keeps the columns of its source.
-func (in *inference) flatten(ctx context.Context, d *draft) error {
-	if in.hasEvents(d) {
-		return nil
-	}
-	t, err := in.try(ctx, d, in.Records, nil)
-	for i := 0; i < len(d.columns) && err == nil; i++ {
-		c := d.columns[i]
-		s, err := in.objectShape(ctx, d, c, &t.Rows.Columns[i])
-		if err != nil {
-			return err
-		}
-		next := d.clone()
-		inner := next.columnsFor(s, c)
-		if next.columns = slices.Replace(next.columns, i, i+1, inner...); len(inner) == 0 || len(next.columns) > flatColumnsMax {
+// place is the position of an object in the record.
+type place struct {
+	prefix  string   // starts the paths of its level of a batch
+	names   []string // lead to it from there
+	pending int      // the fields after it in the objects around it, each of which needs a column
+}
+
+// flatten adds the columns for the fields of an object, except for one.
+func (d *draft) flatten(f, except *field, at place) {
+	fractions := isJSON(d.format) && slices.ContainsFunc(f.fields, (*field).isFloat)
+	for i, inner := range f.fields {
+		if inner == except {
 			continue
 		}
-		if t, err = in.adopt(ctx, d, next, t); err != nil {
-			return err
-		} else if d.columns[i] != c {
-			i-- // the first of the new columns may be an object too
+		within := place{at.prefix, append(slices.Clip(at.names), inner.name), at.pending + len(f.fields) - i - 1}
+		path, err := evolve.Path(within.names...)
+		c := &column{from: inner}
+		switch c.guess(strings.Join(within.names, "_"), fractions); {
+		case err != nil:
+			d.leftOut = append(d.leftOut, "A field has no column: "+err.Error())
+		case !c.Type.Valid() || !configs.IsPath(path) || !d.knowsType(inner):
+			d.leftOut = append(d.leftOut, fmt.Sprintf("Field %q will get a column when it first has a value.", at.prefix+path))
+		case d.flattens(c, within):
+			d.flatten(c.from, nil, within)
+		default:
+			c.Name, c.Field, d.columns = d.names.For(within.names...), at.prefix+path, append(d.columns, c)
 		}
 	}
-	return err
 }
 
-// adopt replaces d by next, unless that rejects more records. t and the result are trials of d.
-func (in *inference) adopt(ctx context.Context, d, next *draft, t *ingest.Trial) (*ingest.Trial, error) {
-	after, err := in.try(ctx, next, in.Records, nil)
-	if err != nil || len(after.Refused) > len(t.Refused) {
-		return t, err
-	}
-	*d = *next
-	return after, nil
+// knowsType reports whether a field's type can be told. The JSON of Avro and Protobuf has lost it.
+func (d *draft) knowsType(f *field) bool {
+	return f.declared || isJSON(d.format) || d.format == configs.FormatDebeziumJSON || d.format == configs.FormatDebeziumAvro
 }
 
-// objectShape returns the fields of a column's objects. It has none if the column should stay.
-func (in *inference) objectShape(ctx context.Context, d *draft, c *column, values *batch.Column) (*shape, error) {
-	none, s := &shape{}, c.inside
-	// Evolution does not look at the enclosing record, so only JSON keeps its future fields.
-	if c.kind.Kind != schema.JSON || strings.Count(c.field, ".")+1 >= depthMax || strings.HasPrefix(c.field, decode.EnclosingPrefix) {
-		return none, nil
+// flattens reports whether a column's objects become columns. If they are JSON in a string, it
+// points the column to their fields. The table of a change stream keeps the columns of its source.
+func (d *draft) flattens(c *column, at place) bool {
+	f := c.from
+	if c.Type.Kind == schema.String && isJSON(d.format) {
+		f = f.parsed()
+	} else if c.Type != jsonType {
+		return false
 	}
-	var records []decode.Record
-	for row := range values.Rows {
-		if v := values.Value(row); !v.Null && v.Bytes[0] != '{' {
-			return none, nil
-		} else if !v.Null {
-			records = append(records, decode.Record{Value: v.Bytes})
-		}
+	if d.events || len(at.names) >= depthMax || f.form() != object && f.form() != noValue || f.open().isMap() ||
+		len(d.columns)+len(f.fields)+at.pending > flatColumnsMax {
+		return false
 	}
-	if s == nil {
-		s = newShape(configs.FormatJSON, "")
+	// Without a column below it, a later field would turn the entire object into one column.
+	if !slices.ContainsFunc(f.fields, func(inner *field) bool { return d.knowsType(inner) && (inner.declared || inner.values != nil) }) {
+		return false
 	}
-	if d.format == configs.FormatJSON || d.format == configs.FormatJSONSchema {
-		if in.listFields(ctx, s, records) != nil { // the objects are not valid as records
-			return none, ctx.Err()
-		}
-	}
-	if len(s.fields) > nestedMax || c.inside == nil && slices.ContainsFunc(namesOf(s.fields), dataName.MatchString) {
-		c.why = "it has too many fields for columns, or their names look like data"
-		return none, nil
-	}
-	return s, nil
+	c.from = f
+	return true
 }
 
-// wholeBatches returns decode.WholeValue if the values are JSON, and some are arrays of objects or
-// have several objects. Otherwise it returns "".
-func (in *inference) wholeBatches() string {
-	batches, single := 0, 0
-	for _, r := range in.Records {
-		v := bytes.TrimSpace(r.Value)
-		switch end, fault := decode.SkipValue(v, 0, 0); {
-		case fault != "":
-		case objects.Match(v), v[0] == '{' && bytes.HasPrefix(v[decode.Space(v, end):], []byte("{")):
-			batches++
-		case formatOfText(v) == configs.FormatJSON:
-			single++
+// parsed returns a field with the objects that f's strings contain. It is empty unless all do.
+func (f *field) parsed() *field {
+	inside := &field{}
+	for _, v := range f.values {
+		v = content(v)
+		if end, fault := decode.SkipValue(v, 0, 0); fault != "" || end < len(v) || v[0] != '{' {
+			return &field{}
 		}
+		inside.add(v)
 	}
-	if batches == 0 || 2*(batches+single) <= len(in.Records) || in.whyChanges(&draft{}) != "" {
-		return ""
-	}
-	return decode.WholeValue
+	return inside
 }
 
-// guessRows reads the records as batches if each has an array of objects that is named like one.
-// For another array, such as the items of an order, it only suggests that.
-func (in *inference) guessRows(ctx context.Context, d *draft) error {
-	if d.rows != "" || isDebezium(d.format) || in.whyChanges(d) != "" {
-		return nil
-	}
-	t, err := in.try(ctx, d, in.Records, nil)
-	for i := 0; i < len(d.columns) && err == nil && d.rows == ""; i++ {
-		c, arrays := d.columns[i], 0
-		for row := 0; row < t.Rows.Rows && c.kind.Kind == schema.JSON; row++ {
-			if objects.Match(t.Rows.Columns[i].Value(row).Bytes) {
-				arrays++
-			}
-		}
-		if 2*arrays <= t.Rows.Rows {
-			continue
-		}
-		d.rowsWhy += fmt.Sprintf("For a row per element, set rows: %s and declare the elements' fields as columns.\n", c.field)
-		if arrays == t.Rows.Rows && batchName.MatchString(c.field) {
-			err = in.useRows(ctx, d, c, t)
-		}
-	}
-	return err
-}
-
-// useRows makes each element of an array a row, which also has the other columns of d.
-func (in *inference) useRows(ctx context.Context, d *draft, array *column, t *ingest.Trial) error {
-	s, err := in.shapeOf(ctx, in.Records, "-value", array.field)
-	if err != nil { // the elements are not valid as rows
-		return ctx.Err()
-	}
-	next := newDraft(in.Topic, s)
-	for _, c := range d.columns {
-		if outer := *c; c != array {
-			outer.name, outer.field = next.names.For(c.name), decode.EnclosingPrefix+c.field
-			next.columns = append(next.columns, &outer)
-		}
-	}
-	_, err = in.adopt(ctx, d, next, t)
-	return err
+// isMap reports whether an opened object has too many fields for columns, or their names look like
+// data.
+func (f *field) isMap() bool {
+	return len(f.fields) > nestedMax || slices.ContainsFunc(f.fields, func(c *field) bool { return !c.declared && dataName.MatchString(c.name) })
 }

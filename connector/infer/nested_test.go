@@ -2,6 +2,7 @@ package infer
 
 import (
 	"encoding/json"
+	"fmt"
 	"testing"
 
 	"nyala/ingest/decode"
@@ -17,12 +18,13 @@ func registryWith(t *testing.T, kind, text string) *registry.Client {
 func TestNestedObjectsBecomeColumns(t *testing.T) {
 	wantWords(t, sampleOf(`{"context":{"geo":{"country":"NO"},"ts":1790000001},"scores":{"u1234":1},"mixed":{"a":1},"empty":{}}`,
 		`{"context":{"geo":null,"a.b":1.5},"mixed":[],"context_ts":true}`), nil, "accepts 2 of",
-		"context_geo_country, type: string", "context_geo_country: context.geo.country", "context_ts_2: {path: context.ts, unit: s}",
+		"context_geo_country, type: string", "context_geo_country: context.geo.country", "context_ts: {path: context.ts, unit: s}",
 		"context_a_b, type: float64", "scores, type: json", "mixed, type: json", "empty, type: json")
 	const proto = `syntax = "proto3"; message V { In in = 1; map<string, int32> tags = 2; } message In { uint64 hash = 1; In next = 2; }`
 	wantWords(t, sampleOf(firstID+"\x00\x12\x03\x0a\x01a"), registryWith(t, decode.Protobuf, proto), "accepts 1 of",
 		`in_hash, type: "decimal(20,0)"`, "in_next, type: json", "tags, type: json")
 	wantWords(t, sampleOf(eventOf("c", "after", "a", `{"point":{"x":1}}`)), nil, "point, type: json", "schemas.enable")
+	wantWords(t, sampleOf(`{"data":"{\"event\":\"open\"}","note":"{}"}`), nil, "data_event: data.event", "note, type: string")
 }
 
 func TestBatchesBecomeRows(t *testing.T) {
@@ -32,7 +34,23 @@ func TestBatchesBecomeRows(t *testing.T) {
 	wantWords(t, sampleOf(`[{"id":1},{"n":2}]`, "{\"id\":1}\n{\"id\":2}", `{"id":3}`), nil, "accepts 3 of", "\n    rows: ", key)
 	wantWords(t, sampleOf(`{"id":1,"items":[{"n":1}]}`), nil, "items, type: json", "set rows: items")
 	wantWords(t, sampleOf(`{"data":[{"n":1}]}`, `{"data":[{"n":1},2]}`), nil, "accepts 2 of", "data, type: json")
-	wantWords(t, compacted(`1 => {"id":1,"data":[{"n":1}]}`), nil, "data, type: json", "primary_key: [id]")
+	wantWords(t, compacted(`1 => {"id":1,"data":[{"n":1}]}`), nil, "!rows:")
+	wantWords(t, sampleOf(`{"name":"span","events":[{"name":"sent"}]}`), nil, "!\n    rows:")
+	wantWords(t, sampleOf(`{"batch":[{"n":1}]}`, `{"other":1}`), nil, "!\n    rows:")
+	wantWords(t, sampleOf(`{"gauges":[{"name":"cpu"}]}`), nil, "\n    rows: gauges")
+	wantWords(t, sampleOf(`{"data":[{"item":"tea"}],"isDdl":false,"table":"t"}`, `{"data":null,"isDdl":true}`), nil,
+		"\n    rows: data", "item, type: string", `table: "$.table"`)
+}
+
+func TestRowsCrossEnvelopesInEnvelopes(t *testing.T) {
+	const logs = `{"resourceLogs":[{"resource":{"host":"a"},"scopeLogs":[{"scope":{"name":"app"},"logRecords":[{"level":"INFO"}]}]}]}`
+	want := []string{`rows: "resourceLogs[].scopeLogs[].logRecords"`, "level, type: string", "accepts 1 of", "!warning",
+		`resource_host: "$.resourceLogs[].resource.host"`}
+	wantWords(t, sampleOf(logs), nil, append(want, `scope_name: "$.resourceLogs[].scopeLogs[].scope.name"`)...)
+	const proto = `syntax = "proto3"; message T { repeated R resourceLogs = 1; } message H { bytes host = 1; }
+		message R { H resource = 1; repeated S scopeLogs = 2; } message S { repeated L logRecords = 1; } message L { string level = 1; }`
+	wantWords(t, sampleOf(firstID+"\x00\x0a\x0c\x0a\x03\x0a\x01a\x12\x05\x0a\x03\x0a\x01I"), registryWith(t, decode.Protobuf, proto),
+		append(want, "resource_host, type: binary")...)
 }
 
 func TestJSONSchemaReferences(t *testing.T) {
@@ -41,9 +59,11 @@ func TestJSONSchemaReferences(t *testing.T) {
 		"Order":{"allOf":[{"$ref":"#/$defs/Base"}],"properties":{"line":{"anyOf":[{"type":"null"},{"$ref":"#/$defs/Line"}]},
 			"other":{"$ref":"missing.json"},"events":{"type":"array","items":{"$ref":"#/$defs/Line"}}}}}}`
 	schemas := registryWith(t, decode.JSONSchema, text)
-	wantWords(t, sampleOf(firstID+`{"tax":1,"line":{"price":2},"other":3}`), schemas, "accepts 1 of",
-		"tax, type: float64", "line_price, type: float64", "other, type: int64")
-	wantWords(t, sampleOf(firstID+`{"events":[{"price":2}]}`), schemas, "rows: events", " price, type: float64")
+	wantWords(t, sampleOf(firstID+`{"tax":1,"line":{"price":2},"other":true}`), schemas, "accepts 1 of",
+		"tax, type: float64", "line_price, type: float64", "other, type: bool")
+	const batch = `{"properties":{"events":{"type":"array","items":{"properties":{"price":{"type":"number"}}}}}}`
+	wantWords(t, sampleOf(firstID+`{"events":[{"price":2}]}`), registryWith(t, decode.JSONSchema, batch), "\n    rows: events",
+		" price, type: float64")
 }
 
 func TestTypesHoldTheSample(t *testing.T) {
@@ -57,8 +77,18 @@ func TestTypesHoldTheSample(t *testing.T) {
 func TestKeysAndVersions(t *testing.T) {
 	wantWords(t, compacted(`{"shop":"a","day":1} => {"app_version":1,"seq":null,"version":1}`, `{"shop":"a","day":1} => `,
 		`{"shop":"a","day":2} => {"seq":1,"version":1}`), nil,
-		"accepts 3 of", "primary_key: [shop, day]", "add: {shop: key, day: key}", "# version_column: version\n")
-	wantWords(t, compacted(`1 => {"schema":{"type":"struct","fields":[{"field":"id","type":"int32"}]},"payload":{"id":1}}`), nil,
-		"{name: id, type: int64}")
-	wantWords(t, sampleOf(`{"id":"7"} => {"op":"c","after":"{\"_id\":7}","source":{"connector":"mongodb"}}`), nil, "primary_key: [_id]")
+		"accepts 3 of", "# version_column: version\n")
+	const row = `{"schema":{"type":"struct","fields":[{"field":"id","type":"int32"},{"field":"__deleted","type":"string"}]},`
+	wantWords(t, sampleOf(`{"id":1} => `+row+`"payload":{"id":1,"__deleted":"false"}}`), nil, "{name: id, type: int64}")
+	const day = `{"day":"2026-01-31"}`
+	wantWords(t, sampleOf(day+" => "+eventOf("c", "after", "a", day)), nil, "{name: day, type: string}")
+}
+
+func TestMongoDBDocuments(t *testing.T) {
+	document := func(id, more string) string {
+		return fmt.Sprintf(`{"id":%q} => {"op":"c","after":%q,"source":{"connector":"mongodb"}}`, id, `{"_id":`+id+more+"}")
+	}
+	wantWords(t, sampleOf(document("7", `,"price":{"$numberDecimal":"12.50"}`)), nil, "primary_key: [_id]", `price, type: "decimal(`, "!warning")
+	wantWords(t, sampleOf(document(`{"$oid":"5f0c1a2b7d3e4a109c550001"}`, "")), nil, "{name: _id, type: string}")
+	wantWords(t, sampleOf(document("7", ""), document(`"7"`, "")), nil, "primary_key: [kafka_key]", "accepts 2 of")
 }

@@ -28,12 +28,15 @@ func (in *inference) guessRanges(d *draft, plain *ingest.Trial) {
 	}) {
 		return // the producers set no usable timestamp
 	}
-	by := in.eventTime(d, plain)
-	d.everyWhy = "the time closest to the records' Kafka timestamps"
-	if by == nil {
-		by, d.everyWhy = d.added(configs.AddTimestamp, schema.Timestamp), "no field is known to hold the time of every record"
+	by := d.added(configs.AddTimestamp, schema.Timestamp)
+	d.everyWhy = "no field is known to hold the time of the records"
+	if own := in.eventTime(d, plain); own != nil {
+		by = d.newColumn(own.Type, "event_time")
+		by.add = configs.Add{From: configs.AddTime, Header: own.Name}.String()
+		by.why = own.Name + ", or the Kafka timestamp if that is missing or implausible"
+		d.everyWhy = own.Name + " is the time closest to the records' Kafka timestamps"
 	}
-	d.key, d.every = append([]*column{by}, d.place...), "30d"
+	d.key, d.every = append([]*column{by}, d.key...), "30d"
 	if rate := in.recordsADay(); rate >= dailyRecords {
 		d.every = "1d"
 		d.everyWhy += fmt.Sprintf("; records arrived at a rate of %.0f million a day", rate/1e6)
@@ -48,12 +51,14 @@ func (in *inference) eventTime(d *draft, t *ingest.Trial) (best *column) {
 	least := eventLag
 	for i, c := range d.columns {
 		values := &t.Rows.Columns[i]
-		if c.kind.Kind != schema.Timestamp || values.Nulls > 0 || values.Rows == 0 {
+		if c.Type.Kind != schema.Timestamp || 2*values.Nulls >= values.Rows {
 			continue
 		}
 		var lag time.Duration
 		for row, r := range t.Records {
-			lag = max(lag, time.UnixMilli(in.Records[r].Timestamp).Sub(time.UnixMicro(values.Int(row))).Abs())
+			if !values.IsNull(row) {
+				lag = max(lag, time.UnixMilli(in.Records[r].Timestamp).Sub(time.UnixMicro(values.Int(row))).Abs())
+			}
 		}
 		if lag < least {
 			best, least = c, lag

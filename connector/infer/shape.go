@@ -3,6 +3,7 @@ package infer
 // Discovery of the fields in a topic's values or keys.
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -14,27 +15,18 @@ import (
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/avro"
 	"nyala/ingest/decode/protobuf"
+	"nyala/ingest/evolve"
 	"nyala/store/schema"
 )
 
-// fieldsMax limits the fields of a shape. Beyond it, the field names are most likely data.
-const fieldsMax = 1000
-
 // shape is the common structure of a set of values.
 type shape struct {
-	format configs.Format
-	why    string
-	typed  bool   // the types come from schemas
-	rows   string // if set, the fields are those of the elements at this path
-	fields []decode.Field
-	inside map[string]*shape // by name: the nested fields that schemas declare
-	at     map[string]int    // index in fields, by name
-	mixed  map[string]string // by name: why a field's type differs from that of some of its values
-}
-
-func newShape(format configs.Format, rows string) *shape {
-	return &shape{format: format, rows: rows, typed: format != configs.FormatJSON && format != configs.FormatDebeziumJSON,
-		at: map[string]int{}, mixed: map[string]string{}, inside: map[string]*shape{}}
+	field
+	format   configs.Format
+	why      string
+	typed    bool     // the decoder lists the types that schemas declare
+	rows     string   // decode.WholeValue if the fields are those of each value's elements
+	rejected []string // why records are dead letters under any definition
 }
 
 var errNothing = errors.New("it has no records with a value")
@@ -50,18 +42,17 @@ func (in *inference) shapeOf(ctx context.Context, records []decode.Record, suffi
 	if rows == decode.WholeValue {
 		format, why = configs.FormatJSON, "the records are lists of JSON objects"
 	}
-	s := newShape(format, rows)
-	s.why = why
+	s := &shape{format: format, why: why, rows: rows, typed: !isJSON(format) && !lacksSchemas(format, records)}
 	switch format {
 	case "":
 		err = in.shapeOfSubject(ctx, s, in.Topic+suffix)
 	case configs.FormatRaw:
-		s.fields = []decode.Field{{Name: "value", Type: schema.Type{Kind: textOrBinary(records)}}}
+		s.merge([]decode.Field{{Name: "value", Type: schema.Type{Kind: textOrBinary(records)}}}, true)
 	case configs.FormatJSONSchema:
 		err = in.declaredByRecords(ctx, s, records)
 		fallthrough
 	default:
-		err = errors.Join(err, in.listFields(ctx, s, records))
+		err = errors.Join(err, in.listRoot(ctx, s, records))
 	}
 	if len(s.fields) > fieldsMax {
 		return nil, fmt.Errorf("its records have more than %d distinct fields: use format: raw with one column of type json", fieldsMax)
@@ -69,21 +60,59 @@ func (in *inference) shapeOf(ctx context.Context, records []decode.Record, suffi
 	return s, err
 }
 
-// listFields collects the fields from the decoder. The decoder reports all of them as unknown,
-// because the table has no columns for them.
-func (in *inference) listFields(ctx context.Context, s *shape, records []decode.Record) error {
-	declared := slices.Clone(s.fields)
-	t, err := in.try(ctx, newDraft(in.Topic, newShape(s.format, s.rows)), records, s.merge)
-	if err == nil && len(s.fields) == 0 && len(t.Refused) > 0 {
-		err = fmt.Errorf("%w as %s: %s", errUnreadable, s.format, t.Refused[0])
-	}
-	for i, f := range declared {
-		if f.Type.Valid() {
-			s.fields[i] = f
-			delete(s.mixed, f.Name)
-		}
+func (in *inference) listRoot(ctx context.Context, s *shape, records []decode.Record) (err error) {
+	if s.rejected, err = in.list(ctx, s, &s.field, s.rows, records); err == nil && len(s.fields) == 0 && len(s.rejected) > 0 {
+		err = fmt.Errorf("%w as %s: %s", errUnreadable, s.format, s.rejected[0])
 	}
 	return err
+}
+
+// list collects the fields of the rows at a path, and returns the reasons of the dead letters. The
+// decoder reports all fields as unknown, because the table has no columns for them.
+func (in *inference) list(ctx context.Context, s *shape, into *field, rows string, records []decode.Record) ([]string, error) {
+	d := newDraft(in.Topic, s)
+	d.rows = rows
+	d.addPosition()
+	t, err := in.try(ctx, d, records, func(fields []decode.Field) { into.merge(fields, s.typed) })
+	if err != nil {
+		return nil, err
+	}
+	return t.Refused, nil
+}
+
+// readValues collects the values of the listed fields, by decoding the records into a column for
+// each. A json column keeps them as they are written, but rejects NaN, and other formats' text.
+func (in *inference) readValues(ctx context.Context, s *shape) error {
+	for asWritten := isJSON(s.format) || s.hasDocuments(); ; asWritten = false {
+		d := newDraft(in.Topic, s)
+		for _, f := range s.fields {
+			if path, err := evolve.Path(f.name); err == nil && configs.IsPath(path) && f.kind.Valid() {
+				c := d.newColumn(f.kind, f.name)
+				if c.Field, c.from, d.columns = path, f, append(d.columns, c); asWritten {
+					c.Type = jsonType
+				}
+			}
+		}
+		d.addPosition()
+		t, err := in.try(ctx, d, in.Records, nil)
+		if err != nil {
+			return err
+		} else if asWritten && len(t.Refused) > len(s.rejected) {
+			continue
+		}
+		for i, c := range d.columns {
+			guessable := c.Type.Kind == schema.JSON || c.Type.Kind == schema.String || c.Type.Kind == schema.Int64
+			c.from.declared = c.from.unchecked || !asWritten && (c.from.declared || !guessable)
+			for row := range t.Rows.Rows {
+				if v := t.Rows.Columns[i].Value(row); !v.Null && c.Type == jsonType {
+					c.from.add(bytes.TrimSpace(v.Bytes))
+				} else if !v.Null {
+					c.from.add(c.AppendJSON(nil, v))
+				}
+			}
+		}
+		return nil
+	}
 }
 
 var errUnreadable = errors.New("its records cannot be read")
@@ -99,7 +128,7 @@ func (in *inference) declaredByRecords(ctx context.Context, s *shape, records []
 		}
 		seen[frame.ID] = true
 		if found, err := in.registry.Fetch(ctx, frame.ID); err == nil {
-			s.merge(jsonSchemaFields(found, s.rows))
+			s.declare(found)
 		} else if !errors.Is(err, decode.ErrUnknownSchema) {
 			return err
 		}
@@ -118,12 +147,13 @@ func (in *inference) shapeOfSubject(ctx context.Context, s *shape, subject strin
 		return err
 	}
 	s.format, s.why = formatOfSchema(found), "the registry's subject "+subject+" has such a schema"
+	s.typed = !isJSON(s.format)
 	var fields []decode.Field
 	switch found.Type {
 	case decode.Protobuf:
 		fields, err = protobuf.Fields(found, "")
 	case decode.JSONSchema:
-		fields = jsonSchemaFields(found, "")
+		s.declare(found)
 	default:
 		fields, err = avro.Fields(found)
 	}
@@ -132,58 +162,8 @@ func (in *inference) shapeOfSubject(ctx context.Context, s *shape, subject strin
 	} else if isDebezium(s.format) {
 		fields = slices.DeleteFunc(fields, func(f decode.Field) bool { return strings.HasPrefix(f.Name, "__") })
 	}
-	s.merge(fields)
+	s.merge(fields, true)
 	return err
-}
-
-// merge adds the fields of one record or schema.
-func (s *shape) merge(fields []decode.Field) {
-	for _, f := range fields {
-		if f.Type = f.ColumnType(true); f.Fields != nil {
-			if s.inside[f.Name] == nil {
-				s.inside[f.Name] = newShape(configs.FormatJSON, "")
-			}
-			s.inside[f.Name].merge(f.Fields)
-		}
-		i, known := s.at[f.Name]
-		switch {
-		case !known && len(s.fields) <= fieldsMax:
-			s.at[f.Name], s.fields = len(s.fields), append(s.fields, f)
-		case !known, !f.Type.Valid(), f.Type == s.fields[i].Type:
-		case !s.fields[i].Type.Valid():
-			s.fields[i] = f
-		default:
-			s.mixed[f.Name] = "its values have mixed types"
-			s.fields[i].Type = commonType(s.fields[i].Type, f.Type)
-		}
-	}
-}
-
-// commonType returns a type that accepts the values of two different types.
-func commonType(a, b schema.Type) schema.Type {
-	low, high := min(a.Kind, b.Kind), max(a.Kind, b.Kind)
-	switch {
-	case low >= schema.Int8 && high <= schema.Int64, high == schema.JSON, high == schema.Binary && low == schema.String:
-		return schema.Type{Kind: high}
-	case low >= schema.Int8 && high <= schema.Float64:
-		return schema.Type{Kind: schema.Float64}
-	case high == schema.Decimal && (low == high || isInteger(low)):
-		scale := max(a.Scale, b.Scale)
-		if t := (schema.Type{Kind: high, Precision: max(integerDigits(a), integerDigits(b)) + scale, Scale: scale}); t.Valid() {
-			return t
-		}
-	}
-	return schema.Type{Kind: schema.String}
-}
-
-func isInteger(k schema.Kind) bool { return k >= schema.Int8 && k <= schema.Int64 }
-
-// integerDigits returns how many digits a decimal or any integer has before the point.
-func integerDigits(t schema.Type) uint8 {
-	if t.Kind == schema.Decimal {
-		return t.Precision - t.Scale
-	}
-	return 19
 }
 
 func textOrBinary(records []decode.Record) schema.Kind {

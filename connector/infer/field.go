@@ -1,0 +1,174 @@
+package infer
+
+// The tree of the sample's fields, with their values.
+
+import (
+	"bytes"
+
+	"nyala/ingest/decode"
+	"nyala/store/schema"
+)
+
+const (
+	// fieldsMax limits the fields of an object. Beyond it, the field names are most likely data.
+	fieldsMax = 1000
+	// valuesMax limits the values of a field, which arrays would otherwise multiply.
+	valuesMax = 100_000
+)
+
+// field is a field of the sampled records, or the record itself.
+type field struct {
+	name string
+	kind schema.Type // according to the decoder or a schema; zero if neither knows it
+	// declared means that kind binds, so that the values can only show that it is a time. If it is
+	// from a JSON Schema, it is unchecked: the decoder does not read that, and values may violate it.
+	declared, unchecked bool
+	values              [][]byte // as JSON, without nulls
+
+	fields  []*field
+	byName  map[string]*field
+	element *field // of its arrays; nil if nothing is known
+	opened  bool   // fields and element have their values
+}
+
+// child returns the field with a name. It adds one that is new, but not to a field that has too many.
+func (f *field) child(name string) *field {
+	c := f.byName[name]
+	if c == nil {
+		if c = (&field{name: name}); f.byName == nil {
+			f.byName = map[string]*field{}
+		}
+		if len(f.fields) <= fieldsMax {
+			f.fields, f.byName[name] = append(f.fields, c), c
+		}
+	}
+	return c
+}
+
+func (f *field) each() *field {
+	if f.element == nil {
+		f.element = &field{}
+	}
+	return f.element
+}
+
+func (f *field) add(value []byte) {
+	if value[0] != 'n' && len(f.values) < valuesMax {
+		f.values = append(f.values, value)
+	}
+}
+
+// merge adds the fields that the decoder has listed for one record or schema.
+func (f *field) merge(fields []decode.Field, declared bool) {
+	for _, listed := range fields {
+		c, kind := f.child(listed.Name), listed.ColumnType(true)
+		if c.merge(listed.Fields, declared); c.unchecked || !kind.Valid() {
+			continue
+		}
+		if c.kind.Valid() && c.kind != kind {
+			kind = commonType(c.kind, kind)
+		}
+		c.kind, c.declared = kind, declared
+	}
+}
+
+// open distributes the members of its objects and arrays to fields and element, and returns f.
+func (f *field) open() *field {
+	if f.opened {
+		return f
+	}
+	f.opened = true
+	for _, v := range f.values {
+		for m := decode.MembersOf(v); (v[0] == '{' || v[0] == '[') && m.Next(); {
+			if v[0] == '[' {
+				f.each().add(m.Value)
+			} else if c := f.byName[string(content(m.Name))]; c != nil { // allocates no string
+				c.add(m.Value)
+			} else {
+				f.child(string(content(m.Name))).add(m.Value)
+			}
+		}
+	}
+	return f
+}
+
+// content returns the text of a JSON string, and any other value unchanged.
+func content(v []byte) []byte {
+	if v[0] == '"' {
+		v, _, _ = decode.StringAt(v, 0, new([]byte))
+	}
+	return v
+}
+
+// form is the type of a JSON value.
+type form uint8
+
+const (
+	noValue form = iota
+	mixed
+	boolean
+	number // also in MongoDB's extended JSON
+	text
+	object
+	array
+)
+
+func formOf(v []byte) form {
+	switch v[0] {
+	case 't', 'f':
+		return boolean
+	case '"':
+		return text
+	case '[':
+		return array
+	case '{':
+		if !isExtended(v, "$number") {
+			return object
+		}
+	}
+	return number
+}
+
+// isExtended reports whether a value is an object whose first name has a prefix.
+func isExtended(v []byte, prefix string) bool {
+	return v[0] == '{' && bytes.HasPrefix(v[decode.Space(v, 1)+1:], []byte(prefix))
+}
+
+// form returns the form that all values have.
+func (f *field) form() (all form) {
+	for _, v := range f.values {
+		if own := formOf(v); all == noValue {
+			all = own
+		} else if own != all {
+			return mixed
+		}
+	}
+	return all
+}
+
+// commonType returns a type that accepts the values of two different types.
+func commonType(a, b schema.Type) schema.Type {
+	low, high := min(a.Kind, b.Kind), max(a.Kind, b.Kind)
+	switch {
+	case low >= schema.Int8 && high <= schema.Int64, high == schema.JSON, high == schema.Binary && low == schema.String:
+		return schema.Type{Kind: high}
+	case low >= schema.Int8 && high <= schema.Float64:
+		return schema.Type{Kind: schema.Float64}
+	case high == schema.Decimal && (low == high || isInteger(low)):
+		scale := max(a.Scale, b.Scale)
+		if t := (schema.Type{Kind: high, Precision: max(integerDigits(a), integerDigits(b)) + scale, Scale: scale}); t.Valid() {
+			return t
+		}
+	}
+	return schema.Type{Kind: schema.String}
+}
+
+func isInteger(k schema.Kind) bool { return k >= schema.Int8 && k <= schema.Int64 }
+
+// integerDigits returns how many digits a decimal or any integer has before the point.
+func integerDigits(t schema.Type) uint8 {
+	if t.Kind == schema.Decimal {
+		return t.Precision - t.Scale
+	}
+	return 19
+}
