@@ -9,7 +9,6 @@ import (
 	"strings"
 
 	"nyala/offsets/assert"
-	"nyala/store/schema"
 )
 
 func tabletID(t *Tablet) TabletID { return t.ID }
@@ -22,8 +21,8 @@ func (cmd CreateTable) apply(c *change) Result {
 	if s := cmd.Spec.Schema; c.view().Format < FormatGuards && (s.HasDecimal128() || len(s.Rules) > 0 || s.VersionColumn() >= 0) {
 		return needsFormat("the schema of table "+cmd.Spec.Name, FormatGuards)
 	}
-	if c.view().Format < FormatJobs && schema.HasNested(cmd.Spec.Schema.Columns) {
-		return needsFormat("a nested column", FormatJobs)
+	if c.view().Format < FormatJobs && NeedsFormatJobs(cmd.Spec.Schema) {
+		return needsFormat(columnsOfFormatJobs, FormatJobs)
 	}
 	if old, ok := c.view().Table(cmd.Spec.Name); ok {
 		d := texts(differences(cmd.Spec, old.TableSpec))

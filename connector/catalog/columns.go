@@ -110,8 +110,8 @@ func (cmd ChangeTable) apply(c *change) Result {
 	if s := cmd.Schema; c.view().Format < FormatGuards && (s.HasDecimal128() || s.AlteredSince(0) || s.VersionColumn() >= 0) {
 		return needsFormat("the schema of table "+t.Name, FormatGuards)
 	}
-	if c.view().Format < FormatJobs && schema.HasNested(cmd.Schema.Columns) {
-		return needsFormat("a nested column", FormatJobs)
+	if c.view().Format < FormatJobs && NeedsFormatJobs(cmd.Schema) {
+		return needsFormat(columnsOfFormatJobs, FormatJobs)
 	}
 	spec := t.TableSpec
 	spec.Schema = cmd.Schema

@@ -2,7 +2,13 @@ package catalog
 
 // Data formats: what every node of the cluster can read.
 
-import "context"
+import (
+	"context"
+	"slices"
+	"unicode/utf8"
+
+	"nyala/store/schema"
+)
 
 // A format defines what nodes send each other and write to their logs: the kinds of log entries,
 // commands and manifests. Snapshot.Format is the newest one that every node supports. During a
@@ -83,4 +89,13 @@ var formatOfKind = map[Kind]int{
 // needsFormat rejects what the catalog's format does not have.
 func needsFormat(what string, format int) Result {
 	return reject(NotReady, "%s needs data format %d: finish the upgrade of all nodes", what, format)
+}
+
+const columnsOfFormatJobs = "a nested column, or a column with a name outside ASCII,"
+
+// NeedsFormatJobs reports whether older releases would reject the definition of a column.
+func NeedsFormatJobs(s *schema.Schema) bool {
+	return slices.ContainsFunc(s.Columns, func(c schema.Column) bool {
+		return c.Type.Nested() || utf8.RuneCountInString(c.Name) < len(c.Name)
+	})
 }

@@ -15,6 +15,10 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 	altered.Columns[4].Earlier = &schema.Former{Until: 2, Column: altered.Columns[4]}
 	altered.Columns[4].Name = "renamed"
 	wide.Schema.Columns[4].Type, wide.Schema.Columns[4].Default = schema.Type{Kind: schema.Decimal, Precision: 30}, nil
+	named := events("named", 1, 1)
+	named.Schema.Columns[4].Name = "温度"
+	renamed := *named.Schema
+	renamed.Version = 2
 	for format, commands := range map[int][]Command{
 		FormatSleep: {DropTable{Table: "none"}},
 		FormatMembers: {
@@ -29,7 +33,7 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 		FormatJobs: {
 			ListTopics{}, StartSources{}, NoteDeleted{},
 			ReplaceToken{}, NoteExport{}, AwaitArchive{}, ReleaseArchive{}, NoteConsumed{},
-			BeginJob{}, CancelWrite{}, LeaveUnread{},
+			BeginJob{}, CancelWrite{}, LeaveUnread{}, CreateTable{named}, ChangeTable{Table: "events", Schema: &renamed},
 		},
 	} {
 		r := newReplica(t, vfs.NewMem())

@@ -126,6 +126,13 @@ func (s *settings) oldestRules() decode.Rules {
 	return decode.FirstRules
 }
 
+// NeedsFormatJobs reports whether a node without catalog.FormatJobs would reject settings that this
+// node has written.
+func NeedsFormatJobs(text string) bool {
+	var s settings
+	return json.Unmarshal([]byte(text), &s) == nil && s.oldestRules() >= decode.FourthRules
+}
+
 // text returns the settings as the catalog stores them, with the given decoding rules. Data format
 // 1 has neither rules nor bounds, so the text for the first rules omits them.
 func (s settings) text(rules decode.Rules) (string, error) {

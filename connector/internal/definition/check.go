@@ -22,9 +22,9 @@ func reject(path []string, hint, format string, args ...any) configs.Rejection {
 func rejections(w catalog.Wanted, view *catalog.Snapshot, fit fitting) (list []configs.Rejection) {
 	for _, spec := range w.Tables {
 		list = append(list, mappingRejections(spec, w, view)...)
-		if view.Format < catalog.FormatJobs && schema.HasNested(spec.Schema.Columns) {
-			list = append(list, reject([]string{"tables", spec.Name, "columns"}, "start all nodes with this release, or use json",
-				"table %s: nested columns need data format %d", spec.Name, catalog.FormatJobs))
+		if view.Format < catalog.FormatJobs && catalog.NeedsFormatJobs(spec.Schema) {
+			list = append(list, reject([]string{"tables", spec.Name, "columns"}, "start all nodes with this release, or use json and ASCII",
+				"table %s: nested columns and names outside ASCII need data format %d", spec.Name, catalog.FormatJobs))
 		}
 		if t, exists := view.Table(spec.Name); exists {
 			list = slices.Concat(list, fit.check(spec, t), originRejections(spec, t, view))
@@ -36,9 +36,9 @@ func rejections(w catalog.Wanted, view *catalog.Snapshot, fit fitting) (list []c
 		}
 	}
 	for _, spec := range w.Connectors {
-		if view.Format < catalog.FormatJobs && rescues(spec) {
-			list = append(list, reject([]string{"connectors", spec.Name, "rescue"}, "start all nodes with this release, or remove it",
-				"connector %s: rescue needs data format %d", spec.Name, catalog.FormatJobs))
+		if view.Format < catalog.FormatJobs && control.NeedsFormatJobs(spec.Settings) {
+			list = append(list, reject([]string{"connectors", spec.Name}, "start all nodes with this release, or remove it",
+				"connector %s: each of nested, [] in rows, time.COLUMN in add and rescue needs data format %d", spec.Name, catalog.FormatJobs))
 		}
 		if k, exists := view.Connector(spec.Name); exists && k.Table != spec.Table {
 			list = append(list, reject([]string{"connectors", k.Name, "table"},
@@ -47,11 +47,6 @@ func rejections(w catalog.Wanted, view *catalog.Snapshot, fit fitting) (list []c
 		}
 	}
 	return list
-}
-
-func rescues(k catalog.ConnectorSpec) bool {
-	s, _ := control.ParseSettings(k.Settings) // this node has written the text
-	return s.Rescue != ""
 }
 
 // fitting holds, by name, the last version of each table that could follow one definition. Tables are
