@@ -33,6 +33,7 @@ type Connector struct {
 	OnTruncate         OnTruncate // "" if not set
 	OnBadRecord        OnBadRecord
 	OnUnknownField     OnUnknownField
+	Nested             Nested  // "" means NestedJSON
 	Rescue             string  // the json column for values that no other column takes; "" means none
 	DeadLetterTopic    string  // "" means none
 	Fields             []Field // columns whose path differs from their name; in file order
@@ -68,6 +69,7 @@ func (k *Connector) keySpecs() []keySpec {
 		defaultKey("on_bad_record", &k.OnBadRecord, defaultOnBadRecord, choice(BadRecordDeadLetter, BadRecordFail)),
 		defaultKey("on_unknown_field", &k.OnUnknownField, defaultOnUnknownField,
 			choice(UnknownFieldIgnore, UnknownFieldDeadLetter, UnknownFieldEvolve)),
+		optionalKey("nested", &k.Nested, choice(NestedJSON, NestedTyped)),
 		optionalKey("rescue", &k.Rescue, parseText),
 		defaultKey("dead_letter_topic", &k.DeadLetterTopic, "", parseOptionalTopic),
 		defaultKey("empty_as_null", &k.EmptyAsNull, false, parseBool),
@@ -192,6 +194,15 @@ type OnBadRecord string
 const (
 	BadRecordDeadLetter OnBadRecord = "dead_letter"
 	BadRecordFail       OnBadRecord = "fail"
+)
+
+// Nested determines the columns that evolve adds for the arrays, maps and records of a schema.
+type Nested string
+
+// The values of nested.
+const (
+	NestedJSON  Nested = "json"
+	NestedTyped Nested = "typed"
 )
 
 // OnUnknownField determines what happens to a record with a field that has no column.

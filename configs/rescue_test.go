@@ -43,3 +43,12 @@ connectors:
 		}
 	}
 }
+
+const typedNested = "nested: typed"
+
+func TestTypedNestedNeedsEvolve(t *testing.T) {
+	if _, err := Parse("n.yaml", []byte(fileWithFormat("", "edition: 2, "+typedNested)), nil, nil); !strings.Contains(fmt.Sprint(err),
+		"only evolve adds columns") {
+		t.Errorf("got %v", err)
+	}
+}

@@ -45,9 +45,12 @@ func convertedText(t *testing.T, table string, settings Settings, r *kgo.Record)
 	case why.needs == nil:
 		return "!" + why.message
 	}
+	if err := why.needs.Follows(s); err != nil && s.Key != nil {
+		t.Errorf("the next schema is invalid: %v", err)
+	}
 	text := "needs"
 	for _, column := range why.needs.Columns {
-		text += " " + column.Name + ":" + column.Type.String()
+		text += " " + column.Name + ":" + column.FullTypeText()
 	}
 	return text
 }

@@ -119,7 +119,7 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *reje
 		return 0, tooLarge("record", size)
 	}
 	if d.batches {
-		return 0, d.declareFloats(d.convertBatch(r, rows), r)
+		return 0, d.declareTypes(d.convertBatch(r, rows), r)
 	}
 	// A smaller record cannot yield too large a row, whatever is added to it.
 	large := size > recordBytesMax/64
@@ -145,7 +145,7 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *reje
 		return 0, &outgrown
 	}
 	if err == nil {
-		return op, d.declareFloats(d.checkRow(op, rows, recorded), r)
+		return op, d.declareTypes(d.checkRow(op, rows, recorded), r)
 	}
 	return 0, d.rejectionOf(err, r)
 }

@@ -31,6 +31,7 @@ func newFollower(f decode.Format) *follower {
 		return nil
 	}
 	all := &follower{format: lister, table: evolve.New(o)}
+	all.table.Growth = f.AsRow().Growth
 	if batches, ok := f.(*decode.Batches); ok {
 		for _, format := range batches.Enclosing() {
 			if level := newFollower(format); level != nil {
@@ -103,25 +104,37 @@ func (f *follower) widened(column string, reason decode.Reason) *schema.Schema {
 	return nil
 }
 
-// declareFloats gives new integer columns the type float64 if the record's JSON Schema says number.
-// No record is decided here, so it does not matter if a node cannot find the schema.
-func (d *converter) declareFloats(why *rejection, r *kgo.Record) *rejection {
+// declareTypes corrects what the values of a record suggest for new columns and fields by its JSON
+// Schema. No record is decided here, so it does not matter if a node cannot find the schema.
+func (d *converter) declareTypes(why *rejection, r *kgo.Record) *rejection {
 	if why == nil || why.needs == nil || d.row.Options.Format != "json-schema" {
 		return why
 	}
 	frame, framed := decode.FrameOf(d.load(r))
-	d.unload()
+	if d.unload(); !framed {
+		return why
+	}
+	s, err := d.schemas.Schema(frame.ID)
+	if errors.Is(err, decode.ErrWait) {
+		return d.schemas.waiting(r.Timestamp)
+	}
 	o, next := d.row.Options, why.needs
-	for i := len(o.Schema.Columns); framed && i < len(next.Columns); i++ {
-		c := &next.Columns[i]
-		if c.Type.Kind != schema.Int64 && c.Type.Kind != schema.Decimal {
+	for i := 0; err == nil && i < len(next.Columns); i++ {
+		c, path := &next.Columns[i], next.Columns[i].Field
+		if c.Since != next.Version && !c.EvolvedIn(next.Version) {
 			continue
+		} else if i < len(o.Schema.Columns) {
+			path = decode.JoinPath(o.Path(i))
 		}
-		if s, err := d.schemas.Schema(frame.ID); errors.Is(err, decode.ErrWait) {
-			return d.schemas.waiting(r.Timestamp)
-		} else if err == nil && json.DeclaresNumber(s, o.FromRoot(c.Field)) {
-			c.Type = schema.Type{Kind: schema.Float64}
-		}
+		decode.EachSource(c, json.Declared(s, o.FromRoot(path)), func(c *schema.Column, f decode.Field) {
+			switch kind := c.Type.Kind; {
+			case c.Since != next.Version:
+			case (kind == schema.Int64 || kind == schema.Decimal) && json.AllowsFractions(f):
+				c.Type = schema.Type{Kind: schema.Float64}
+			case kind == schema.JSON && o.TypedNested && f.Inner != nil:
+				evolve.Retype(next, c, f)
+			}
+		})
 	}
 	return why
 }

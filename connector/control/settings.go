@@ -47,7 +47,8 @@ type settings struct {
 	Rules decode.Rules `json:"rules,omitempty"` // version of the decoder's rules; 0 means the first
 	recordSettings
 	guardSettings
-	Rescue string `json:"rescue,omitempty"` // needs catalog.FormatJobs and decode.FourthRules
+	Rescue string         `json:"rescue,omitempty"` // needs catalog.FormatJobs and decode.FourthRules
+	Nested configs.Nested `json:"nested,omitempty"` // likewise; empty for json
 }
 
 // guardSettings need catalog.FormatGuards and decode.ThirdRules. Each is omitted from the text
@@ -114,7 +115,7 @@ func (s *settings) oldestRules() decode.Rules {
 			return decode.FourthRules
 		}
 	}
-	if s.Rescue != "" || strings.Contains(s.Rows, decode.EachElement+".") {
+	if s.Rescue != "" || s.Nested != "" || strings.Contains(s.Rows, decode.EachElement+".") {
 		return decode.FourthRules
 	}
 	if s.needsGuards() {
@@ -159,6 +160,9 @@ func settingsOf(k configs.Connector) settings {
 			Schema: k.Schema.Text, KeySchema: k.KeySchema.Text, Message: k.Message,
 		},
 		guardSettings: guardSettings{KeyFormat: k.KeyFormat, Rows: k.Rows, Decimals: k.Decimals},
+	}
+	if k.Nested != configs.NestedJSON {
+		s.Nested = k.Nested
 	}
 	if k.Edition > 1 {
 		s.Edition = k.Edition
@@ -207,7 +211,7 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 			Rules: max(s.Rules, decode.FirstRules), Edition: s.Edition, Changes: s.Write == configs.WriteChanges,
 			Fields: s.Fields, Add: s.Add, Drop: s.DropFields, CSV: s.CSV, KeyFormat: decode.KeyFormat(s.KeyFormat), Rows: s.Rows,
 			TimestampUnit: timestampUnits[s.TimestampUnit], TimeZone: s.TimeZone, EmptyAsNull: s.EmptyAsNull,
-			Decimals: string(s.Decimals), Rescue: s.Rescue,
+			Decimals: string(s.Decimals), Rescue: s.Rescue, TypedNested: s.Nested == configs.NestedTyped,
 			Evolve:              s.OnUnknownField == configs.UnknownFieldEvolve,
 			RefuseUnknownFields: s.OnUnknownField == configs.UnknownFieldDeadLetter,
 			Given:               decode.Given{Value: s.Schema, Key: s.KeySchema, Message: s.Message}, DroppedColumns: s.DroppedColumns,

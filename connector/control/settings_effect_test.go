@@ -141,6 +141,7 @@ var effectSettings = map[string][]string{
 var notOfRecords = []string{
 	"name", "topics", "topics_regex", "consumer_group", "table", "start_from",
 	"on_offset_out_of_range", "on_bad_record", "dead_letter_topic",
+	"nested",        // TestEvolveAddsNestedColumns in package ingest has it in every format with schemas
 	"format", "csv", // the rows and columns of this test
 }
 

@@ -245,7 +245,7 @@ func (b *Batches) Common() []int {
 	}
 	return slices.DeleteFunc(columns, func(column int) bool {
 		c := &row.Options.Schema.Columns[column]
-		return c.IsVersion || c.Type.Kind != schema.String && c.Type.Kind != schema.Binary && c.Type.Kind != schema.JSON
+		return c.IsVersion || c.Type.Layout() != schema.Bytes
 	})
 }
 

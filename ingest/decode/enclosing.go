@@ -120,6 +120,7 @@ func (b *Batches) enter(n, element int, value []byte) (reason Reason) {
 		own.Columns, own.Record, own.Filled, own.Expanded, own.nulls = l.shared.Columns, row.Record, 0, 0, own.nulls[:0]
 		own.ClearFault()
 		own.ResetRescue()
+		own.nesting.resetGrowth()
 		if l.current = element; n == 0 {
 			_, l.reason = l.format.Value(value)
 		} else {

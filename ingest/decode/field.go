@@ -3,7 +3,10 @@ package decode
 // The fields of a record or its schema, for schema evolution.
 
 import (
+	"bytes"
 	"fmt"
+	"math"
+	"strconv"
 	"strings"
 
 	"nyala/store/schema"
@@ -17,6 +20,8 @@ type Field struct {
 	Optional bool
 	Unsigned bool    // it is an integer of 64 bits without a sign; see ColumnType
 	Fields   []Field // set for a nested record, whose Type is json
+	// Inner is set for a list, a map or a record of a schema, whose Type is json.
+	Inner Composite
 }
 
 // ColumnType returns the type of a new column for the field. Edition 1 keeps its documented types,
@@ -54,4 +59,49 @@ func LowerAlias(name string) string {
 		return lower
 	}
 	return ""
+}
+
+// FieldFor returns the field of a JSON value without a schema. Its type is zero for null. Text stays
+// text: one value that looks like a time implies nothing about the next.
+func FieldFor(name string, v []byte, emptyAsNull bool) Field {
+	f := Field{Name: name, Optional: true}
+	switch kind := &f.Type.Kind; {
+	case v == nil, emptyAsNull && string(v) == `""`:
+	case v[0] == '"':
+		*kind = schema.String
+	case v[0] == '{', v[0] == '[':
+		*kind = schema.JSON
+	case string(v) == "true", string(v) == "false":
+		*kind = schema.Bool
+	case NamedLength(v, 0) == len(v), IsNumber(v) && bytes.ContainsAny(v, ".eE"):
+		*kind = schema.Float64
+	case IsNumber(v):
+		*kind = schema.Int64
+		if _, err := strconv.ParseInt(string(v), 10, 64); err != nil {
+			_, err = strconv.ParseUint(string(v), 10, 64)
+			*kind, f.Unsigned = schema.String, err == nil // it keeps all digits
+		}
+	}
+	return f
+}
+
+// WideFor returns the widened form of t if the number fits it, and otherwise the zero type.
+func WideFor(t schema.Type, value []byte) schema.Type {
+	text := string(bytes.Trim(value, `" `))
+	if t.Kind == schema.Decimal {
+		for _, t.Precision = range []uint8{max(t.Precision, schema.Decimal64DigitsMax), schema.DecimalDigitsMax} {
+			if _, err := schema.ParseValue(t, text); err == nil {
+				return t
+			}
+		}
+		return schema.Type{}
+	}
+	if _, err := strconv.ParseInt(text, 10, 64); err == nil {
+		return t.Widest()
+	}
+	v, err := strconv.ParseFloat(text, 64)
+	if err == nil && (t.Kind == schema.Float32 || v == math.Trunc(v) && math.Abs(v) < 1<<63) {
+		return t.Widest()
+	}
+	return schema.Type{}
 }

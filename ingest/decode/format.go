@@ -63,7 +63,8 @@ type Row struct {
 
 	rescue *rescuer // nil: nothing is rescued
 
-	nulls   []int    // columns whose explicit null differs from an absent field; Decode resets it
+	nulls   []int // columns whose explicit null differs from an absent field; Decode resets it
+	nesting *nesting
 	written [64]byte // buffer for the text of a typed value
 }
 
@@ -99,6 +100,7 @@ func (row *Row) Init(o Options) error {
 		}
 	}
 	row.Options, row.plain = o, nil
+	row.nesting = newNesting(row)
 	for _, c := range o.Schema.Columns {
 		row.plain = append(row.plain, c.Nullable && c.Default == nil && !c.IsVersion && o.Op != batch.Merge)
 	}
@@ -123,6 +125,7 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 	row.Columns, row.Above, row.Filled = rows.Columns, rows.Rows(), 0
 	row.Record, row.Expanded, row.nulls = r, 0, row.nulls[:0]
 	row.Event.Moved, row.Event.Truncated = false, row.Event.Truncated[:0]
+	row.nesting.resetGrowth()
 	if row.ClearFault(); row.rescue != nil {
 		row.ResetRescue()
 	}
@@ -176,7 +179,7 @@ func (row *Row) badRecord(f Format, reason Reason, text []byte) error {
 		c := &row.Options.Schema.Columns[row.Fault.Column]
 		e.Column = c.Name
 		if e.Want == "" {
-			e.Want = c.Type.String()
+			e.Want = c.TypeText()
 		}
 	}
 	e.Want += row.Fault.advice
@@ -249,7 +252,7 @@ func (row *Row) KeyBy(f Format, key []byte) Reason {
 func (row *Row) ValueBy(f Format, text []byte) Reason {
 	other := f.AsRow()
 	other.Columns, other.Above, other.Filled, other.Fault, other.nulls = row.Columns, row.Above, row.Filled, row.Fault, row.nulls
-	other.rescue, other.Record = row.rescue, row.Record
+	other.rescue, other.nesting, other.Record = row.rescue, row.nesting, row.Record
 	_, reason := f.Value(text)
 	row.Filled, row.Fault, row.nulls, other.Columns, other.Record = other.Filled, other.Fault, other.nulls, nil, nil
 	if reason != "" {

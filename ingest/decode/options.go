@@ -60,6 +60,10 @@ type Options struct {
 	KeyFormat KeyFormat
 	Given     Given   // schemas for records without a schema id
 	Schemas   Schemas // resolves schema ids; nil: records that have one wait
+	// CurrentNames matches the fields of structs by their names in the table, not by those in records.
+	CurrentNames bool
+	// TypedNested lets schema evolution add lists, maps and structs, instead of json columns.
+	TypedNested bool
 	// schema evolution: the format ignores unknown fields, and lists them
 	Evolve bool
 	// the table's dropped_columns, which may name columns that it never had
@@ -83,6 +87,22 @@ func (o *Options) DroppedPaths() (paths [][]string) {
 		paths = append(paths, SplitPath(path))
 	}
 	return paths
+}
+
+// DropsInside returns the fields of Drop that lie inside a column's value, relative to that.
+func (o *Options) DropsInside(column int) (inside Drops) {
+	above := o.Path(column)
+	if above == nil {
+		return nil
+	} else if o.Format == "raw" {
+		above = nil // the column has the entire value
+	}
+	for _, drop := range o.Drop {
+		if path := SplitPath(drop); len(path) > len(above) && slices.Equal(path[:len(above)], above) {
+			inside = append(inside, path[len(above):])
+		}
+	}
+	return inside
 }
 
 // Dropped reports whether a field, or one that contains it, is dropped. It is too slow to call per

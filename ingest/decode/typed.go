@@ -159,10 +159,15 @@ func (row *Row) UUID(column int, u [16]byte) Reason {
 	return row.asText(column, schema.AppendUUID(row.written[:0], u[:]))
 }
 
-// JSON appends an object or an array. text is valid JSON.
-func (row *Row) JSON(column int, text []byte) Reason {
+// JSON appends an object or an array that has no schema. text is valid JSON.
+func (row *Row) JSON(column int, text []byte) Reason { return row.Composite(column, text, nil) }
+
+// Composite is JSON for a value whose type in the record's schema is source.
+func (row *Row) Composite(column int, text []byte, source Composite) Reason {
 	k := &row.Columns[column]
-	if k.Type.Kind != schema.JSON {
+	if k.Type.Nested() {
+		return row.Nested(column, text, source)
+	} else if k.Type.Kind != schema.JSON {
 		return BadType
 	}
 	k.AppendBytes(text)

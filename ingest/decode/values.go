@@ -14,10 +14,13 @@ import (
 // Text appends the content of a string, a key or a header. Surrounding whitespace is ignored unless
 // the column stores text.
 func (row *Row) Text(column int, text []byte) Reason {
+	k := &row.Columns[column]
+	if k.Type.Nested() {
+		return row.nestedText(column, text)
+	}
 	if row.Options.Rules == FirstRules {
 		return row.firstText(column, text)
 	}
-	k := &row.Columns[column]
 	switch k.Type.Kind {
 	case schema.String:
 		k.AppendBytes(text)

@@ -51,8 +51,11 @@ func (n Names) unused(invalid *regexp.Regexp, path []string) string {
 func Path(names ...string) (string, error) {
 	path := decode.JoinPath(names)
 	if slices.Contains(names, "") || len(path) > pathMax || !utf8.ValidString(path) {
-		return "", fmt.Errorf("got a field with a name of %d bytes, want 1 to %d bytes of UTF-8 to create a column for it",
-			len(names[len(names)-1]), pathMax)
+		return "", noName(names[len(names)-1])
 	}
 	return path, nil
+}
+
+func noName(name string) error {
+	return fmt.Errorf("got a field with a name of %d bytes, want 1 to %d bytes of UTF-8 to create a column for it", len(name), pathMax)
 }

@@ -3,7 +3,6 @@ package evolve
 // Comparing the fields of a record with the columns of a table.
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
@@ -20,6 +19,9 @@ const fittingMax = 128
 
 // Table is a table as seen by one settings version. It is not safe for concurrent use.
 type Table struct {
+	// Growth returns the changes inside nested columns that the current record needs. It may be nil.
+	Growth func() []decode.Growth
+
 	options *decode.Options
 	root    decode.PathTree
 	fitting map[*decode.Field]bool // lists that need no change, keyed by their first field
@@ -38,7 +40,9 @@ func New(o *decode.Options) *Table {
 // Next returns the schema version that holds the fields, or nil if the current one does. It fails
 // if there can be none. The error names no field, because a name may be sensitive.
 func (t *Table) Next(fields []decode.Field) (*schema.Schema, error) {
-	if len(fields) == 0 || t.fitting[&fields[0]] {
+	if t.growth() != nil {
+		return t.Wider(fields, "")
+	} else if len(fields) == 0 || t.fitting[&fields[0]] {
 		return nil, nil
 	}
 	next, err := t.Wider(fields, "")
@@ -58,10 +62,22 @@ func (t *Table) Wider(fields []decode.Field, column string) (*schema.Schema, err
 	if c.rescues = t.options.Rescue != ""; t.options.Corrected() {
 		c.overflown = column
 	}
+	for _, g := range t.growth() {
+		if err := c.grow(g); err != nil && !c.rescues {
+			return nil, err
+		}
+	}
 	if err := c.compare(fields, []*decode.PathTree{&t.root}, nil, t.options.DroppedPaths(), false); err != nil || !c.changed {
 		return nil, err
 	}
 	return c.next, nil
+}
+
+func (t *Table) growth() []decode.Growth {
+	if t.Growth == nil {
+		return nil
+	}
+	return t.Growth()
 }
 
 // FloatTwin returns the schema version with a float64 column for the same field as a column, or nil
@@ -80,15 +96,16 @@ func (t *Table) FloatTwin(fields []decode.Field, column string) *schema.Schema {
 		}
 		f, fields = fields[at], fields[at].Fields
 	}
-	if to := f.Type.Wide(); to.Kind != schema.Float64 || c.add(path, to, "float64") != nil || !c.changed {
+	if to := f.Type.Wide(); to.Kind != schema.Float64 || c.add(path, decode.Field{Type: to}, "float64") != nil || !c.changed {
 		return nil
 	}
 	return c.next
 }
 
 func (t *Table) newChange() *change {
-	return &change{old: t.options.Schema, aliases: t.options.Edition2(), dropped: t.options.DroppedColumns, level: t.options.Enclosing,
-		ascii: !t.options.Since(decode.FourthRules)}
+	o := t.options
+	return &change{old: o.Schema, aliases: o.Edition2(), typed: o.TypedNested, dropped: o.DroppedColumns, level: o.Enclosing,
+		ascii: !o.Since(decode.FourthRules)}
 }
 
 // change is the next schema version under construction.
@@ -98,8 +115,8 @@ type change struct {
 	changed bool
 	aliases bool // edition 2: a field also matches by its aliases
 	rescues bool // a field that cannot get a column is rescued, so that is not an error
+	typed   bool // new columns may be nested
 	names   Names
-	last    schema.ColumnID
 	added   int // columns that records have added, in any version
 
 	overflown string   // the column that is too narrow for the record, if any
@@ -129,7 +146,7 @@ func (c *change) compare(fields []decode.Field, in []*decode.PathTree, path []st
 		if entered {
 			err = c.compare(f.Fields, nodes, append(path, f.Name), within, whole)
 		} else if !whole && f.Type.Valid() {
-			if err = c.add(append(path, f.Name), f.ColumnType(c.aliases)); c.rescues {
+			if err = c.add(append(path, f.Name), f); c.rescues {
 				err = nil
 			}
 		}
@@ -156,12 +173,9 @@ func (c *change) begin() {
 	if c.next != nil {
 		return
 	}
-	c.next, c.names, c.last = c.old.Next(), Names{}, c.old.LastID()
+	c.next, c.names, c.added = c.old.Next(), Names{}, evolvedLeaves(c.old.Columns)
 	for _, k := range c.old.Columns {
 		c.names[strings.ToLower(k.Name)] = true
-		if k.Field != "" {
-			c.added++
-		}
 	}
 }
 
@@ -176,8 +190,8 @@ func (c *change) widen(columns []int, to schema.Type) {
 	}
 }
 
-func (c *change) add(names []string, t schema.Type, suffix ...string) error {
-	if c.level.Scalars && t.Kind == schema.JSON {
+func (c *change) add(names []string, f decode.Field, suffix ...string) error {
+	if c.level.Scalars && f.Type.Kind == schema.JSON {
 		return nil
 	}
 	path, err := Path(slices.Concat(c.level.Prefix, names)...)
@@ -201,13 +215,12 @@ func (c *change) add(names []string, t schema.Type, suffix ...string) error {
 		return nil
 	}
 	c.names[strings.ToLower(name)] = true
-	if c.added++; c.added > ColumnsMax {
-		return fmt.Errorf("got more new fields than the %d columns that records may add to a table: "+
-			"add their columns to the configuration, or set rescue", ColumnsMax)
+	if c.added >= ColumnsMax {
+		return errTooMany
 	}
-	c.last, c.changed = c.last+1, true
-	c.next.Columns = append(c.next.Columns, schema.Column{
-		ID: c.last, Name: name, Type: t, Nullable: true, Since: c.next.Version, Field: path,
-	})
+	k := c.column(f, schema.DepthMax)
+	k.Name, k.Nullable, k.Since, k.Field = name, true, c.next.Version, path
+	numbered, _ := schema.Numbered([]schema.Column{k}, c.next.LastID())
+	c.next.Columns, c.added, c.changed = append(c.next.Columns, numbered...), c.added+schema.Leaves(k), true
 	return nil
 }

@@ -3,8 +3,6 @@ package transform
 // Dropped fields: the columns that would take them, and json columns that contain them.
 
 import (
-	"slices"
-
 	"nyala/ingest/decode"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -41,16 +39,9 @@ const scratchMax = 64 << 10
 func newCutter(o *decode.Options) *cutter {
 	var cuts []cut
 	for i, column := range o.Schema.Columns {
-		above := o.Path(i)
-		if above == nil || column.Type.Kind != schema.JSON {
-			continue
-		}
-		if o.Format == "raw" {
-			above = nil // the column has the entire value
-		}
-		for _, path := range o.DroppedPaths() {
-			if len(path) > len(above) && slices.Equal(path[:len(above)], above) {
-				cuts = append(cuts, cut{i, path[len(above):]})
+		for _, path := range o.DropsInside(i) {
+			if column.Type.Kind == schema.JSON { // the converter of a nested column cuts by itself
+				cuts = append(cuts, cut{i, path})
 			}
 		}
 	}

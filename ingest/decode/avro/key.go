@@ -57,7 +57,7 @@ func (d *Decoder) tombstonePath(t *Type, column int) []string {
 // only field, or the entire key.
 func (d *Decoder) addedPath(t *Type, c *schema.Column) []string {
 	switch {
-	case t.isScalar() || c.Type.Kind == schema.JSON:
+	case t.isScalar() || c.Type.Kind == schema.JSON || c.Type.Nested():
 	case d.hasField(t, c.Name):
 		return []string{c.Name}
 	case len(t.Fields) == 1:

@@ -148,7 +148,7 @@ func (d *Decoder) withholdsMap(p *Plan, key []byte) (withheld bool) {
 func (d *Decoder) cell(p *Plan, s []byte, at, column int) (next int, reason decode.Reason) {
 	t := p.t
 	if !t.isScalar() {
-		if d.Columns[column].Type.Kind == schema.JSON {
+		if t := d.Columns[column].Type; t.Kind == schema.JSON || t.Nested() {
 			return d.jsonCell(p, s, at, column)
 		}
 		d.Fault.Got = "an Avro " + kinds[t.Kind].name

@@ -33,22 +33,28 @@ func (d *Decoder) newWriter(s, out []byte) textWriter {
 	return textWriter{d: d, s: s, out: out, limit: len(out) + textGrowth*(len(d.Record.Key)+len(d.Record.Value)) + textExtra}
 }
 
-// jsonCell appends a record, an array or a map to a json column.
+// jsonCell appends a record, an array or a map to a json or nested column.
 func (d *Decoder) jsonCell(p *Plan, s []byte, at, column int) (next int, reason decode.Reason) {
 	k := &d.Columns[column]
-	start := len(k.Scratch())
-	w := d.newWriter(s, k.Scratch())
+	out := k.Scratch()
+	if k.Type.Nested() {
+		out = d.rowText[:0]
+	}
+	start, w := len(out), d.newWriter(s, out)
 	w.limit -= d.Expanded
 	if next, reason = w.labelled(p.label, p.t, at, 1, p.drops); reason != "" {
 		d.Fault.Column = column
 		return 0, reason
 	}
-	if d.Withheld == nil || !d.Withheld(column, w.out[start:]) {
-		k.AppendScratch(w.out)
-		d.Filled++
-		d.Expanded += len(w.out) - start
+	if d.Withheld != nil && d.Withheld(column, w.out[start:]) {
+		return next, ""
 	}
-	return next, ""
+	if d.Expanded += len(w.out) - start; !k.Type.Nested() {
+		k.AppendScratch(w.out)
+	} else if reason = d.Nested(column, w.out, p.t); cap(w.out) <= rowTextMax {
+		d.rowText = w.out
+	}
+	return next, d.Took(column, at, reason)
 }
 
 // labelled writes a value within an object that names its branch, if it has a label.

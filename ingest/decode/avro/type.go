@@ -254,9 +254,8 @@ func (t *Type) Columns() []decode.Field {
 func (t *Type) columns(above []*Type, left *int) (list []decode.Field) {
 	above = append(above, t)
 	for _, f := range t.Fields {
-		inner, nullable := f.Type.withoutNull()
-		out := decode.Field{Name: f.Name, Type: inner.logical.ColumnType(kinds[inner.Kind].column), Optional: nullable || f.hasDefault}
-		out.Aliases = f.aliases
+		inner, _ := f.Type.withoutNull()
+		out := f.listed()
 		if out.Type.Kind == schema.JSON && len(inner.Fields) <= *left && !slices.Contains(above, inner) {
 			*left -= len(inner.Fields)
 			out.Fields = inner.columns(above, left)
@@ -264,6 +263,27 @@ func (t *Type) columns(above []*Type, left *int) (list []decode.Field) {
 		list = append(list, out)
 	}
 	return list
+}
+
+// listed returns the field without those inside it.
+func (f *Field) listed() decode.Field {
+	t, nullable := f.Type.withoutNull()
+	out := decode.Field{Name: f.Name, Aliases: f.aliases, Type: t.logical.ColumnType(kinds[t.Kind].column), Optional: nullable || f.hasDefault}
+	if !t.isScalar() && t.Kind != Union {
+		out.Inner = t
+	}
+	return out
+}
+
+// Children implements decode.Composite.
+func (t *Type) Children() (kind schema.Kind, children []decode.Field) {
+	if t.Kind == Array || t.Kind == Map {
+		return map[Kind]schema.Kind{Array: schema.List, Map: schema.Map}[t.Kind], []decode.Field{(&Field{Type: t.items}).listed()}
+	}
+	for i := range t.Fields {
+		children = append(children, t.Fields[i].listed())
+	}
+	return schema.Struct, children
 }
 
 // Fields lists the fields of a record schema. Other schemas have none.

@@ -93,6 +93,7 @@ func registeredType(node any, depth int) *connectType {
 	properties, _ := n["properties"].(map[string]any)
 	if t.addProperties(properties, depth); len(properties) == 0 {
 		t.items = cmp.Or(registeredType(n["items"], depth+1), registeredType(n["additionalProperties"], depth+1))
+		t.isMap = n["items"] == nil
 	}
 	return t
 }

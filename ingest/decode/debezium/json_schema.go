@@ -18,6 +18,7 @@ type connectType struct {
 	field      string      // its name in the enclosing struct
 	kind       schema.Kind // JSON for a struct, an array and a map
 	optional   bool
+	isMap      bool
 	registered bool   // it comes from the registry (json_registry.go)
 	preset     string // its default, as JSON
 	logical    decode.Logical
@@ -66,9 +67,32 @@ func (t *connectType) list() []decode.Field {
 	}
 	fields := make([]decode.Field, len(t.fields))
 	for i, f := range t.fields {
-		fields[i] = decode.Field{Name: f.field, Type: f.logical.ColumnType(f.kind), Optional: f.optional, Fields: f.list()}
+		fields[i] = f.asField()
+		fields[i].Fields = f.list()
 	}
 	return fields
+}
+
+// asField returns the field of this type, without those inside it.
+func (t *connectType) asField() decode.Field {
+	f := decode.Field{Name: t.field, Type: t.logical.ColumnType(t.kind), Optional: t.optional}
+	if t.kind == schema.JSON && t.logical.Kind == decode.Plain {
+		f.Inner = t
+	}
+	return f
+}
+
+// Children implements decode.Composite.
+func (t *connectType) Children() (kind schema.Kind, children []decode.Field) {
+	if t.items != nil && t.isMap {
+		return schema.Map, []decode.Field{t.items.asField()}
+	} else if t.items != nil {
+		return schema.List, []decode.Field{t.items.asField()}
+	}
+	for _, f := range t.fields {
+		children = append(children, f.asField())
+	}
+	return schema.Struct, children
 }
 
 // parseType reads a schema that is valid JSON.
@@ -98,6 +122,7 @@ func parseType(text []byte, depth int) (t *connectType, err error) {
 				}
 			}
 		case "items", "values":
+			t.isMap = string(c.name) == "values"
 			t.items, err = parseType(value, depth+1)
 		case "fields":
 			err = t.parseFields(value, depth)

@@ -147,7 +147,7 @@ func (d *JSON) untypedTime(column int, v int64, unit decode.Unit) decode.Reason 
 
 // nestedCell appends an object or an array.
 func (d *JSON) nestedCell(column int, value []byte, t *connectType) decode.Reason {
-	isJSON := d.Columns[column].Type.Kind == schema.JSON
+	isJSON := d.Columns[column].Type.Kind == schema.JSON || d.Columns[column].Type.Nested()
 	if t == nil || t.logical.Kind == decode.AsVariableDecimal {
 		if scale, ok := d.variableDecimal(value); ok {
 			return d.Decimal(column, d.binary, scale)
@@ -161,7 +161,7 @@ func (d *JSON) nestedCell(column int, value []byte, t *connectType) decode.Reaso
 		return d.Refuse(decode.TooLarge, wantLessGrowth)
 	}
 	d.Expanded += len(d.nested)
-	return d.JSON(column, d.nested)
+	return d.Composite(column, d.nested, t)
 }
 
 // growthMax bounds the text of nested values, as a multiple of the record's size. An array of dates

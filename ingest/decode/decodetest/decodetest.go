@@ -15,20 +15,39 @@ import (
 	"nyala/store/schema"
 )
 
-// Table builds a schema from text such as "id int64 key; name string null".
+// Table builds a schema from text such as "id int64 key; name string null". The fields of a
+// struct follow its type: "items list<struct>{sku:string|qty:int32}".
 func Table(text string) *schema.Schema {
 	s := &schema.Schema{Version: 1, Buckets: 1}
 	for i, column := range strings.Split(text, ";") {
 		words := strings.Fields(column)
-		t, err := schema.ParseType(words[1])
-		assert.That(err == nil, "decodetest: column %s: %v", words[0], err)
-		s.Columns = append(s.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: words[0], Type: t,
-			Nullable: slices.Contains(words[2:], "null")})
+		c, _ := parseType(words[1])
+		c.Name, c.Nullable = words[0], slices.Contains(words[2:], "null")
+		s.Columns = append(s.Columns, c)
 		if slices.Contains(words[2:], "key") {
 			s.Key = append(s.Key, i)
 		}
 	}
+	s.Columns, _ = schema.Numbered(s.Columns, 0)
 	return s
+}
+
+// parseType parses the type that text starts with.
+func parseType(text string) (c schema.Column, rest string) {
+	end := strings.IndexAny(text+"|", "{|}")
+	c, err := schema.ParseColumnType(text[:end])
+	assert.That(err == nil, "decodetest: %v", err)
+	if rest = text[end:]; !strings.HasPrefix(rest, "{") {
+		return c, rest
+	}
+	for in := c.Innermost(); rest[0] != '}'; {
+		name, after, _ := strings.Cut(rest[1:], ":")
+		var f schema.Column
+		f, rest = parseType(after)
+		f.Name, f.Nullable = name, true
+		in.Fields = append(in.Fields, f)
+	}
+	return c, rest[1:]
 }
 
 // Outcome decodes a record and formats the result as Text does.
@@ -49,7 +68,7 @@ func Text(s *schema.Schema, rows *batch.Builder, op batch.Op, err error) string 
 	for i, c := range rows.View().Columns {
 		assert.That(err == nil && c.Rows == 1 || err != nil && c.Rows == 0, "decodetest: column %d has %d rows after %v", i, c.Rows, err)
 		if err == nil && !c.IsNull(0) {
-			words = append(words, s.Columns[i].Name+"="+string(schema.AppendText(nil, c.Type, c.Value(0))))
+			words = append(words, s.Columns[i].Name+"="+string(s.Columns[i].AppendText(nil, c.Value(0))))
 		}
 	}
 	switch {

@@ -3,8 +3,6 @@ package json
 // Converting one JSON value to its column.
 
 import (
-	"bytes"
-
 	"nyala/ingest/decode"
 	"nyala/store/schema"
 )
@@ -55,10 +53,10 @@ func (d *Decoder) cell(s []byte, i, column, depth int) (next int, reason decode.
 
 // slowCell appends any value that the column accepts, and otherwise returns the reason.
 func (d *Decoder) slowCell(s []byte, i, column, depth int) (next int, reason decode.Reason) {
-	if d.Options.Rules == decode.FirstRules {
+	k := &d.Columns[column]
+	if d.Options.Rules == decode.FirstRules && !k.Type.Nested() {
 		return d.firstCell(s, i, column, depth)
 	}
-	k := &d.Columns[column]
 	switch {
 	case i >= len(s):
 		return 0, d.Stop(decode.BadSyntax, column, i, "a value")
@@ -79,14 +77,14 @@ func (d *Decoder) slowCell(s []byte, i, column, depth int) (next int, reason dec
 			d.Refuse(reason, k.Type.String()+"; empty_as_null treats empty text as null")
 		}
 	case k.Type.Kind == schema.Float32 || k.Type.Kind == schema.Float64:
-		if n := namedLength(s, i); n > 0 {
+		if n := decode.NamedLength(s, i); n > 0 {
 			next, reason = i+n, d.Text(column, s[i:i+n])
 			break
 		}
 		fallthrough
 	default:
 		if next, reason = decode.SkipValue(s, i, depth); reason == "" {
-			reason = d.unquoted(column, s[i:next])
+			reason = d.Unquoted(column, s[i:next])
 		}
 	}
 	if reason != "" {
@@ -101,35 +99,5 @@ func (d *Decoder) emptyNull(s []byte, i, column int) bool {
 	return d.Options.EmptyAsNull && i+1 < len(s) && s[i+1] == '"' && d.table[column].Nullable
 }
 
-// unquoted appends v, a complete JSON value that is not a string.
-func (d *Decoder) unquoted(column int, v []byte) decode.Reason {
-	k := &d.Columns[column]
-	switch c := v[0]; {
-	case c == '{':
-		return d.extended(column, v)
-	case c == '[':
-		return d.array(column, v)
-	case c == '-' || c-'0' <= 9:
-		return d.Number(column, v)
-	case c == 'n':
-		return decode.BadType
-	case k.Type.Kind == schema.Bool:
-		k.AppendBool(c == 't')
-		return ""
-	case k.Type.Kind == schema.String:
-		k.AppendBytes(v)
-		return ""
-	}
-	return decode.BadType
-}
-
-// namedLength returns the length of an unquoted NaN, Infinity or -Infinity at i, as written by
-// Python and others, or 0.
-func namedLength(s []byte, i int) int {
-	for _, name := range [...]string{"NaN", "Infinity", "-Infinity"} {
-		if bytes.HasPrefix(s[i:], []byte(name)) {
-			return len(name)
-		}
-	}
-	return 0
-}
+// Describe implements decode.Format.
+func (d *Decoder) Describe(s []byte, i int) string { return decode.DescribeJSON(s, i) }

@@ -3,10 +3,7 @@ package json
 // Listing the fields that map to no column, for schema evolution.
 
 import (
-	"bytes"
-	"math"
 	"slices"
-	"strconv"
 
 	"nyala/ingest/decode"
 	"nyala/store/schema"
@@ -47,13 +44,10 @@ func (d *Decoder) list(s []byte, i int, n *fieldTree) (fields []decode.Field) {
 			}
 		} else if !n.notes || d.deleted != nil && string(name) == deletedField {
 			continue
-		} else if f.Type.Kind = d.kindAt(s, at); !f.Type.Valid() && len(fields) >= listedMax/2 {
+		} else if f = decode.FieldFor("", valueAt(s, at), d.Options.EmptyAsNull); !f.Type.Valid() && len(fields) >= listedMax/2 {
 			continue
 		}
-		if f.Name = string(name); f.Type.Kind == schema.String && s[at] != '"' {
-			_, err := strconv.ParseUint(string(valueAt(s, at)), 10, 64)
-			f.Unsigned = err == nil
-		}
+		f.Name = string(name)
 		if before, twice := listed[f.Name]; twice {
 			fields[before] = f
 		} else {
@@ -68,7 +62,7 @@ func (d *Decoder) list(s []byte, i int, n *fieldTree) (fields []decode.Field) {
 func (d *Decoder) listKnown(s []byte, i int, f *field) (t schema.Type, below []decode.Field) {
 	if f.child == nil {
 		if at := slices.IndexFunc(f.columns, d.Rejected); at >= 0 {
-			t = wideFor(d.table[f.columns[at]].Type, valueAt(s, i))
+			t = decode.WideFor(d.table[f.columns[at]].Type, valueAt(s, i))
 		}
 		return t, nil
 	}
@@ -84,27 +78,6 @@ func (d *Decoder) listKnown(s []byte, i int, f *field) (t schema.Type, below []d
 	return t, below
 }
 
-// wideFor returns the widened form of t if the number fits it, and otherwise the zero type.
-func wideFor(t schema.Type, value []byte) schema.Type {
-	text := string(bytes.Trim(value, `" `))
-	if t.Kind == schema.Decimal {
-		for _, t.Precision = range []uint8{max(t.Precision, schema.Decimal64DigitsMax), schema.DecimalDigitsMax} {
-			if _, err := schema.ParseValue(t, text); err == nil {
-				return t
-			}
-		}
-		return schema.Type{}
-	}
-	if _, err := strconv.ParseInt(text, 10, 64); err == nil {
-		return t.Widest()
-	}
-	v, err := strconv.ParseFloat(text, 64)
-	if err == nil && (t.Kind == schema.Float32 || v == math.Trunc(v) && math.Abs(v) < 1<<63) {
-		return t.Widest()
-	}
-	return schema.Type{}
-}
-
 // valueAt returns the text of the value at i, or nil if it is unterminated.
 func valueAt(s []byte, i int) []byte {
 	next, fault := decode.SkipLoose(s, i, 1)
@@ -112,30 +85,4 @@ func valueAt(s []byte, i int) []byte {
 		return nil
 	}
 	return s[i:next]
-}
-
-// kindAt infers the column kind for the value at i, or returns 0. Text stays text: one value that
-// looks like a time implies nothing about the next.
-func (d *Decoder) kindAt(s []byte, i int) schema.Kind {
-	switch v := valueAt(s, i); {
-	case v == nil, d.Options.EmptyAsNull && string(v) == `""`:
-		return 0
-	case v[0] == '"':
-		return schema.String
-	case v[0] == '{', v[0] == '[':
-		return schema.JSON
-	case string(v) == "true", string(v) == "false":
-		return schema.Bool
-	case namedLength(v, 0) == len(v):
-		return schema.Float64
-	case !decode.IsNumber(v):
-		return 0
-	case bytes.ContainsAny(v, ".eE"):
-		return schema.Float64
-	default:
-		if _, err := strconv.ParseInt(string(v), 10, 64); err != nil {
-			return schema.String // it keeps all digits
-		}
-		return schema.Int64
-	}
 }

@@ -60,7 +60,7 @@ func (d *Decoder) faultInString(text []byte, i int, reason decode.Reason) decode
 		return ""
 	}
 	if d.Fault.Got == "" {
-		d.Fault.Got = describe(text, d.Fault.At)
+		d.Fault.Got = decode.DescribeJSON(text, d.Fault.At)
 	}
 	d.Fault.Got += " in the JSON of a string"
 	d.Fault.At = i

@@ -15,7 +15,7 @@ import (
 func (d *Decoder) cell(column int, f *field, data []byte, s *slot) decode.Reason {
 	if f.repeated {
 		d.text = d.text[:0]
-		return d.textCell(column, d.writeField(f, data, s))
+		return d.textCell(column, f, d.writeField(f, data, s))
 	}
 	v := value{s.n, data[s.from:s.to]}
 	if s.count != 1 {
@@ -56,7 +56,7 @@ func (d *Decoder) cell(column int, f *field, data []byte, s *slot) decode.Reason
 }
 
 // textCell appends the JSON in d.text, unless reason reports that writing it failed.
-func (d *Decoder) textCell(column int, reason decode.Reason) decode.Reason {
+func (d *Decoder) textCell(column int, source decode.Composite, reason decode.Reason) decode.Reason {
 	if reason == "" {
 		reason = d.spend(len(d.text))
 	}
@@ -65,12 +65,12 @@ func (d *Decoder) textCell(column int, reason decode.Reason) decode.Reason {
 		return reason
 	}
 	d.Expanded += len(d.text)
-	return d.JSON(column, d.text)
+	return d.Composite(column, d.text, source)
 }
 
 func (d *Decoder) messageCell(column int, m *message, data []byte) decode.Reason {
-	if d.text = d.text[:0]; m.meaning == object || d.Columns[column].Type.Kind == schema.JSON {
-		return d.textCell(column, d.writeMessage(m, data))
+	if d.text = d.text[:0]; m.meaning == object || d.Columns[column].Type.Kind == schema.JSON || d.Columns[column].Type.Nested() {
+		return d.textCell(column, m, d.writeMessage(m, data))
 	}
 	slots, reason := d.scan(m, data, false)
 	if reason != "" {

@@ -50,12 +50,44 @@ func (m *message) list(within []*message, left *int) []decode.Field {
 	*left -= len(out)
 	for i := range m.fields {
 		f := &m.fields[i]
-		out[i] = decode.Field{Name: f.name, Type: schema.Type{Kind: f.columnKind()}, Optional: !f.always, Unsigned: f.isUint64()}
+		out[i] = f.listed()
 		if inner := f.message; inner != nil && !f.repeated && inner.meaning == object && *left > 0 && !slices.Contains(within, inner) {
 			out[i].Fields = inner.list(within, left)
 		}
 	}
 	return out
+}
+
+// listed returns the field without those inside it.
+func (f *field) listed() decode.Field {
+	out := decode.Field{Name: f.name, Type: schema.Type{Kind: f.columnKind()}, Optional: !f.always, Unsigned: f.isUint64()}
+	if f.repeated {
+		out.Inner = f
+	} else if f.message != nil && f.message.meaning == object {
+		out.Inner = f.message
+	}
+	return out
+}
+
+// Children implements decode.Composite for a repeated field.
+func (f *field) Children() (schema.Kind, []decode.Field) {
+	if f.isMap {
+		return schema.Map, []decode.Field{f.message.fields[1].listed()}
+	}
+	element := *f
+	element.repeated = false
+	return schema.List, []decode.Field{element.listed()}
+}
+
+// Children implements decode.Composite.
+func (m *message) Children() (kind schema.Kind, children []decode.Field) {
+	if m.meaning != object {
+		return 0, nil
+	}
+	for i := range m.fields {
+		children = append(children, m.fields[i].listed())
+	}
+	return schema.Struct, children
 }
 
 // columnKind returns the column kind for the field.

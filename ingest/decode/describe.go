@@ -1,30 +1,23 @@
-package json
+package decode
 
 // Descriptions of values, for the messages of bad records.
 
-import (
-	"fmt"
+import "fmt"
 
-	"nyala/ingest/decode"
-)
-
-// Describe implements decode.Format.
-func (d *Decoder) Describe(s []byte, i int) string { return describe(s, i) }
-
-// describe describes the token at i: its kind and size, never its content.
-func describe(s []byte, i int) string {
+// DescribeJSON describes the token at i: its kind and size, never its content.
+func DescribeJSON(s []byte, i int) string {
 	if i >= len(s) {
 		return "the end"
 	}
 	switch c := s[i]; {
 	case c == '"':
-		raw, _, _, fault := decode.RawString(s, i)
+		raw, _, _, fault := RawString(s, i)
 		if fault != "" {
 			return "a malformed string"
 		}
 		return fmt.Sprintf("a string of %d bytes", len(raw))
 	case c == '-' || c >= '0' && c <= '9':
-		next, fault := decode.SkipValue(s, i, 0)
+		next, fault := SkipValue(s, i, 0)
 		if fault != "" {
 			return "a malformed number"
 		}
@@ -34,7 +27,7 @@ func describe(s []byte, i int) string {
 	case c == '[':
 		return "an array"
 	}
-	switch n := decode.LiteralLength(s, i); {
+	switch n := LiteralLength(s, i); {
 	case n == 5 || n == 4 && s[i] == 't':
 		return "a bool"
 	case n == 4:

@@ -1,0 +1,392 @@
+package decode
+
+// The converter from JSON to the cell of a nested column. Every input format writes its nested values
+// as JSON, so the same event gives the same cell in all of them.
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// nesting converts the nested values of a format, and of those that read JSON in its strings.
+type nesting struct {
+	owner    *Row
+	options  *Options          // the owner's
+	plans    map[int]*cellPlan // by column, on first use
+	sources  map[sourceKey]sourceTypes
+	leaves   Row // converts one leaf at a time
+	cutter   Cutter
+	debezium bool
+
+	growth []Growth // of the current record; Decode resets it
+	grown  map[growthKey]bool
+
+	// These describe the current value.
+	row    *Row
+	column int
+	source sourceTypes // nil without a schema
+	text   []byte
+	path   []step
+	spans  []span // a stack with the members of the open maps and structs
+	name   []byte // scratch
+	sorted []byte // scratch
+}
+
+// cellPlan is a column, or anything inside it, as the converter needs it.
+type cellPlan struct {
+	*schema.Column
+	children []cellPlan
+	fields   map[string]int        // a struct's fields by their name in records; -1 for one to ignore
+	drops    Drops                 // the dropped fields inside the column, in its root
+	builder  []batch.ColumnBuilder // for a leaf, on first use
+}
+
+// step leads from a nested value to one of its members.
+type step struct {
+	in    *cellPlan
+	index int // of an element or a field
+	keyAt int // where the key of a map's entry starts in the JSON
+}
+
+// span is a member of a map or struct in the cell.
+type span struct{ field, from, to int }
+
+// newNesting returns nil if the table has no nested column.
+func newNesting(owner *Row) *nesting {
+	if !schema.HasNested(owner.Options.Schema.Columns) {
+		return nil
+	}
+	n := &nesting{owner: owner, options: &owner.Options, plans: map[int]*cellPlan{}, sources: map[sourceKey]sourceTypes{}}
+	n.debezium = strings.HasPrefix(owner.Options.Format, "debezium")
+	n.leaves.Options.Rules = max(owner.Options.Rules, ThirdRules)
+	return n
+}
+
+// nestedText appends the JSON that is the content of a string.
+func (row *Row) nestedText(column int, text []byte) Reason {
+	if text = bytes.TrimSpace(text); !isJSON(text) {
+		return row.Refuse(BadType, row.Options.Schema.Columns[column].TypeText()+" as JSON")
+	}
+	return row.Nested(column, text, nil)
+}
+
+// newCellPlan plans a column, or something inside one. dropped are the paths within it that the
+// table's dropped_columns list.
+func newCellPlan(c *schema.Column, dropped Drops, currentNames bool) cellPlan {
+	p := cellPlan{Column: c}
+	if c.Type.Kind != schema.Struct {
+		for i := range c.Fields {
+			p.children = append(p.children, newCellPlan(&c.Fields[i], dropped, currentNames))
+		}
+		return p
+	}
+	p.fields = map[string]int{}
+	for i := 0; i < len(c.Dropped) && !currentNames; i++ {
+		p.fields[c.Dropped[i].RecordName()] = -1
+	}
+	for _, path := range dropped {
+		if len(path) == 1 {
+			p.fields[path[0]] = -1
+		}
+	}
+	for i := range c.Fields {
+		f := &c.Fields[i]
+		within, _ := dropped.Below(f.Name, nil)
+		if p.children = append(p.children, newCellPlan(f, within, currentNames)); currentNames {
+			p.fields[f.Name] = i
+		} else {
+			p.fields[f.RecordName()] = i
+		}
+	}
+	return p
+}
+
+func (n *nesting) plan(column int) *cellPlan {
+	if p := n.plans[column]; p != nil {
+		return p
+	}
+	o, c := n.options, &n.options.Schema.Columns[column]
+	var listed Drops
+	for _, path := range o.DroppedColumns {
+		listed = append(listed, strings.Split(path, "."))
+	}
+	listed, _ = listed.Below(c.Name, nil)
+	p := newCellPlan(c, listed, o.CurrentNames)
+	p.drops, n.plans[column] = o.DropsInside(column), &p
+	return &p
+}
+
+// Nested appends valid JSON to a list, map or struct column. source describes the value if
+// the record has a schema, and is otherwise nil.
+func (row *Row) Nested(column int, text []byte, source Composite) Reason {
+	n, k := row.nesting, &row.Columns[column]
+	p := n.plan(column)
+	for _, path := range p.drops {
+		text = n.cutter.Without(nil, text, path)
+	}
+	n.row, n.column, n.text, n.source = row, column, text, n.sourceTypes(p.Column, source)
+	n.path, n.spans, n.leaves.times = n.path[:0], n.spans[:0], row.times[column:]
+	start := len(k.Scratch())
+	cell, _, reason := n.value(k.Scratch(), 0, p)
+	if reason == "" {
+		k.AppendScratch(cell)
+		row.Expanded += max(0, len(cell)-start-len(text))
+	}
+	if n.text = nil; max(cap(n.sorted), cap(n.name), 8*cap(n.spans)) > cutterScratchMax {
+		n.sorted, n.name, n.spans = nil, nil, nil
+	}
+	return reason
+}
+
+// value appends the value at i, which is not null, and returns the position after it.
+func (n *nesting) value(dst []byte, i int, p *cellPlan) (_ []byte, next int, reason Reason) {
+	switch kind, c := p.Type.Kind, n.text[i]; {
+	case !p.Type.Nested():
+		return n.leaf(dst, i, p)
+	case c != '[' && c != '{', kind == schema.List && c == '{', kind == schema.Struct && c == '[':
+		return nil, 0, n.reject(BadType, i, p.TypeText())
+	}
+	s, start, above, depth := n.text, len(dst), len(n.spans), len(n.path)
+	isArray := s[i] == '['
+	n.path = append(n.path, step{in: p})
+	for i = Space(s, i+1); s[i] != ']' && s[i] != '}'; {
+		switch {
+		case p.Type.Kind == schema.List:
+			dst, i, reason = n.item(dst, i, &p.children[0])
+			n.path[depth].index++
+		case p.Type.Kind == schema.Struct:
+			dst, i, reason = n.field(dst, i, p)
+		case isArray:
+			dst, i, reason = n.pair(dst, i, p)
+		default:
+			dst, i, reason = n.entry(dst, i, n.afterName(i), p)
+		}
+		if reason != "" {
+			return nil, 0, reason
+		}
+		if i = Space(s, i); s[i] == ',' {
+			i = Space(s, i+1)
+		}
+	}
+	dst = n.sort(dst, start, n.spans[above:], p.Type.Kind == schema.Map)
+	n.path, n.spans = n.path[:depth], n.spans[:above]
+	return dst, i + 1, ""
+}
+
+// afterName returns where the value starts whose name is at i.
+func (n *nesting) afterName(i int) int {
+	_, _, next, _ := RawString(n.text, i)
+	return Space(n.text, Space(n.text, next)+1)
+}
+
+// nullAt returns the position after the value at i if that means null, and otherwise 0.
+func (n *nesting) nullAt(i int, p *cellPlan) int {
+	switch s := n.text; {
+	case s[i] == 'n':
+		return i + len("null")
+	case n.options.EmptyAsNull && s[i] == '"' && s[i+1] == '"' && p.Type.Kind != schema.JSON:
+		return i + 2
+	}
+	return 0
+}
+
+func (n *nesting) item(dst []byte, i int, p *cellPlan) (_ []byte, next int, reason Reason) {
+	if next = n.nullAt(i, p); next > 0 {
+		return schema.AppendNullItem(dst), next, ""
+	}
+	dst, start := schema.BeginItem(dst)
+	if dst, next, reason = n.value(dst, i, p); reason != "" {
+		return nil, 0, reason
+	}
+	return schema.EndItem(dst, start), next, ""
+}
+
+// field appends the member of an object whose name is at i to a struct.
+func (n *nesting) field(dst []byte, i int, p *cellPlan) (_ []byte, next int, reason Reason) {
+	name, next, _ := StringAt(n.text, i, &n.name)
+	i = Space(n.text, Space(n.text, next)+1)
+	at, known := p.fields[string(name)]
+	if !known || at < 0 {
+		if next, _ = SkipValue(n.text, i, 0); !known {
+			reason = n.unknown(p, string(name), i, next)
+		}
+		return dst, next, reason
+	}
+	from, f := len(dst), &p.children[at]
+	if n.path[len(n.path)-1].index, next = at, n.nullAt(i, f); next == 0 {
+		dst, next, reason = n.item(schema.AppendFieldID(dst, f.ID), i, f)
+	}
+	n.spans = append(n.spans, span{at, from, len(dst)}) // also for null, which replaces a duplicate
+	return dst, next, reason
+}
+
+// entry appends an entry to a map. A key that is not a string becomes its JSON text.
+func (n *nesting) entry(dst []byte, keyAt, valueAt int, p *cellPlan) (_ []byte, next int, reason Reason) {
+	from := len(dst)
+	n.path[len(n.path)-1].keyAt = keyAt
+	dst, next, reason = n.item(schema.AppendItem(dst, n.key(keyAt)), valueAt, &p.children[1])
+	n.spans = append(n.spans, span{from: from, to: len(dst)})
+	return dst, next, reason
+}
+
+func (n *nesting) key(i int) []byte {
+	key, _, fault := StringAt(n.text, i, &n.name)
+	if fault != "" {
+		end, _ := SkipValue(n.text, i, 0)
+		return n.text[i:end]
+	}
+	return key
+}
+
+// pair appends [K, V] or {"key": K, "value": V} to a map. Kafka Connect writes maps so if their keys
+// are not strings, and OpenTelemetry its attributes.
+func (n *nesting) pair(dst []byte, i int, p *cellPlan) (_ []byte, next int, reason Reason) {
+	next, _ = SkipValue(n.text, i, 0)
+	at, count := map[string]int{}, 0
+	for m := MembersOf(n.text[i:next]); (n.text[i] == '[' || n.text[i] == '{') && count <= 2 && m.Next(); count++ {
+		name := cmp.Or(string(m.Name), [...]string{`"key"`, `"value"`, ""}[count])
+		at[name] = i + cap(n.text[i:]) - cap(m.Value)
+	}
+	key, value := at[`"key"`], at[`"value"`]
+	if count != 2 || key == 0 || value == 0 || n.text[key] == 'n' {
+		n.path = n.path[:len(n.path)-1]
+		return nil, 0, n.reject(BadType, i, p.TypeText()+" as an object, or as pairs of a key and a value")
+	}
+	dst, _, reason = n.entry(dst, key, value, p)
+	return dst, next, reason
+}
+
+// sort brings the members of a map or struct, which start at start, into their canonical order. The
+// last of equal members wins.
+func (n *nesting) sort(dst []byte, start int, spans []span, byKey bool) []byte {
+	compare := func(a, b span) int {
+		if !byKey {
+			return cmp.Compare(a.field, b.field)
+		}
+		x, _ := schema.NextItem(dst[a.from:])
+		y, _ := schema.NextItem(dst[b.from:])
+		return bytes.Compare(x, y)
+	}
+	ordered := true
+	for i := 1; i < len(spans) && ordered; i++ {
+		ordered = compare(spans[i-1], spans[i]) < 0
+	}
+	if ordered {
+		return dst
+	}
+	slices.SortFunc(spans, func(a, b span) int {
+		return cmp.Or(compare(a, b), cmp.Compare(a.from, b.from), cmp.Compare(a.to, b.to))
+	})
+	n.sorted = n.sorted[:0]
+	for i, s := range spans {
+		if i == len(spans)-1 || compare(s, spans[i+1]) != 0 {
+			n.sorted = append(n.sorted, dst[s.from:s.to]...)
+		}
+	}
+	return append(dst[:start], n.sorted...)
+}
+
+// leaf appends a value as a column of the same type, unit and zone would take it.
+func (n *nesting) leaf(dst []byte, i int, p *cellPlan) (_ []byte, next int, reason Reason) {
+	s, kind := n.text, p.Type.Kind
+	if n.source != nil || n.debezium {
+		if want := n.misread(p, s[i]); want != "" {
+			return nil, 0, n.reject(BadType, i, want)
+		}
+	}
+	if kind == schema.String && s[i] == '"' {
+		text, next, _ := StringAt(s, i, &n.name)
+		return append(dst, text...), next, ""
+	}
+	if v, next, ok := FastInt(s, i); ok && isInteger(kind) && Fits(kind, v) {
+		return schema.AppendLeaf(dst, p.Type, schema.Value{Int: v}), next, ""
+	}
+	if kind == schema.Float64 {
+		if v, next, ok := FastFloat(s, i); ok {
+			return schema.AppendLeaf(dst, p.Type, schema.Value{Float: v}), next, ""
+		}
+	}
+	if next, _ = SkipValue(s, i, 0); kind == schema.JSON {
+		return append(dst, s[i:next]...), next, ""
+	}
+	if p.builder == nil {
+		p.builder = batch.NewBuilder([]schema.Column{{Type: p.Type}}, 1).Columns
+	}
+	row := &n.leaves
+	if row.Columns, row.Fault = p.builder, (Fault{}); s[i] == '"' {
+		text, _, _ := StringAt(s, i, &n.name)
+		reason = row.Text(0, text)
+	} else {
+		reason = row.Unquoted(0, s[i:next])
+	}
+	if reason != "" {
+		if reason == OutOfRange {
+			n.widen(p, WideFor(p.Type, s[i:next]))
+		}
+		return nil, 0, n.reject(reason, i, cmp.Or(row.Fault.hint, p.Type.String()))
+	}
+	converted := p.builder[0].View()
+	dst = schema.AppendLeaf(dst, p.Type, converted.Value(0))
+	if p.builder[0].Truncate(0); next-i > cutterScratchMax {
+		p.builder = nil
+	}
+	return dst, next, ""
+}
+
+// unknown applies on_unknown_field and rescue to a field that a struct lacks.
+func (n *nesting) unknown(p *cellPlan, name string, from, to int) Reason {
+	if n.options.RefuseUnknownFields {
+		n.path = n.path[:len(n.path)-1]
+		n.row.Fault.Got = "a field that the struct lacks in " + n.pathText()
+		return n.row.Refuse(UnknownField, "only the struct's fields")
+	}
+	n.add(p, name, n.text[from:to])
+	if n.owner.rescue == nil {
+		return ""
+	}
+	var path []string
+	for _, s := range n.path[:len(n.path)-1] {
+		switch s.in.Type.Kind {
+		case schema.List:
+			path = append(path, "["+strconv.Itoa(s.index)+"]")
+		case schema.Map:
+			path = append(path, string(n.key(s.keyAt)))
+		default:
+			path = append(path, s.in.Fields[s.index].RecordName())
+		}
+	}
+	reason := n.owner.Rescue(n.column, append(path, name), n.text[from:to]) // it has the column's complete path
+	n.row.Fault.Got, n.row.Fault.hint = n.owner.Fault.Got, n.owner.Fault.Want
+	return reason
+}
+
+// reject describes the value at i, and returns reason.
+func (n *nesting) reject(reason Reason, i int, want string) Reason {
+	if n.row.Fault.Got = DescribeJSON(n.text, i); len(n.path) > 0 {
+		n.row.Fault.Got += " in " + n.pathText()
+	}
+	return n.row.Refuse(reason, want)
+}
+
+// pathText returns the current path. It has no key of a map, which may be sensitive.
+func (n *nesting) pathText() string {
+	text := n.options.Schema.Columns[n.column].Name
+	for _, s := range n.path {
+		switch s.in.Type.Kind {
+		case schema.List:
+			text += fmt.Sprintf("[%d]", s.index)
+		case schema.Map:
+			text += "[*]"
+		default:
+			text += "." + s.in.Fields[s.index].Name
+		}
+	}
+	return text
+}
