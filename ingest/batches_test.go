@@ -223,6 +223,19 @@ func TestEnclosingValuesAreTransformedPerElement(t *testing.T) {
 	}
 }
 
+func TestEnclosingFieldsAreRescuedInEveryFormat(t *testing.T) {
+	const x, y = ` more={"$.o.g[].db":"x"}`, ` more={"$.o.g[].db":"y"}`
+	values := map[string]string{"": groups(group("x", 1, 2), group("y", 3)), "avro": avroGroups, "protobuf": protobufGroups}
+	for format, value := range values {
+		s := batchSettings(format + " nested unmapped")
+		s.Rescue = "more"
+		got := convertedRows(t, batchTable+"; more json null", s, &kgo.Record{Value: []byte(value)})
+		if want := "id=1 i=0" + x + "; id=2 i=1" + x + "; id=3 i=2" + y; got != want {
+			t.Errorf("%s: got %s, want %s", format, got, want)
+		}
+	}
+}
+
 func FuzzBatches(f *testing.F) {
 	for i, c := range batchCases {
 		f.Add(uint(i), []byte(c.value))
