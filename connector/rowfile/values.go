@@ -6,8 +6,10 @@ import (
 	"bytes"
 	"encoding/base64"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"strconv"
 	"time"
 	"unicode/utf8"
@@ -39,7 +41,13 @@ func (t *typedRows) nextRow(value func(field int) any) (_ Row, err error) {
 			v = value(field)
 		}
 		if from, c := len(t.text), &t.options.Columns[t.Columns[k]]; v != nil {
-			if t.text, err = t.appendText(t.text, v, c.Type.Kind); err != nil {
+			if c.Type.Nested() {
+				v, err = t.withLeaves(v, c)
+			}
+			if err == nil {
+				t.text, err = t.appendText(t.text, v, c.Type.Kind)
+			}
+			if err != nil {
 				return Row{}, fmt.Errorf("row %d: column %s: %w", t.row.Place, c.Name, err)
 			}
 			if cell = t.text[from:]; !utf8.Valid(cell) {
@@ -109,6 +117,69 @@ func (t *typedRows) appendText(b []byte, value any, kind schema.Kind) ([]byte, e
 		return b, err
 	}
 	return out.Bytes()[:out.Len()-1], nil // without the line end
+}
+
+// withLeaves converts, in place, the leaves of a nested value as appendText converts columns. JSON
+// alone would not tell bytes from text, or a json leaf from a string. A value of another shape is
+// left for the decoder to reject.
+func (t *typedRows) withLeaves(value any, c *schema.Column) (_ any, err error) {
+	list, _ := value.([]any)
+	object, _ := value.(map[string]any)
+	convert := func(v any, child *schema.Column) any {
+		if v != nil && err == nil {
+			if v, err = t.withLeaves(v, child); err != nil {
+				err = fmt.Errorf("%s: %w", child.Name, err)
+			}
+		}
+		return v
+	}
+	switch c.Type.Kind {
+	case schema.List:
+		for i, v := range list {
+			list[i] = convert(v, c.Element())
+		}
+	case schema.Map:
+		for key, v := range object {
+			object[key] = convert(v, c.Element())
+		}
+	case schema.Struct:
+		for i := range c.Fields {
+			f := &c.Fields[i]
+			for _, name := range slices.Compact([]string{f.Name, f.RecordName()}) {
+				if v, ok := object[name]; ok && (name == f.Name || c.FieldNamed(name) < 0) {
+					object[name] = convert(v, f)
+				}
+			}
+		}
+	default:
+		return t.leaf(value, c.Type)
+	}
+	return value, err
+}
+
+// leaf returns a value whose JSON a leaf of the given type accepts.
+func (t *typedRows) leaf(value any, to schema.Type) (any, error) {
+	text, err := t.appendText(nil, value, to.Kind)
+	if err != nil {
+		return nil, err
+	} else if !utf8.Valid(text) {
+		return nil, fmt.Errorf("got bytes that are not UTF-8, want %s", to)
+	}
+	switch value.(type) {
+	case string, []byte:
+		if to.Kind != schema.JSON {
+			return string(text), nil
+		} else if !json.Valid(text) {
+			return nil, errors.New("got text that is not valid JSON")
+		}
+	case time.Time, parquetin.LocalTime, parquetin.Date:
+		return string(text), nil
+	case float32, float64:
+		if !json.Valid(text) { // not finite
+			return value, nil
+		}
+	}
+	return json.RawMessage(text), nil
 }
 
 // withoutNaN replaces non-finite floats, in place, with the strings that nyala scan prints.
