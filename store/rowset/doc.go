@@ -47,8 +47,20 @@
 //
 // Small integers are INT32, decimals INT64 with DECIMAL, uuids and decimals of more than 18 digits
 // FIXED_LEN_BYTE_ARRAY(16), dates DATE, and timestamps TIMESTAMP in UTC microseconds.
-// Options.Int32Decimals stores small decimals
-// as INT32. A row group has at most 500,000 rows.
+// Options.Int32Decimals stores small decimals as INT32. A row group has at most 500,000 rows.
+//
+// # Nested columns
+//
+// Only this package knows repetition and definition levels. Its callers pass and receive cells
+// (schema/cell.go). A list or a map is Parquet's three-level LIST or MAP, and a struct is a group.
+// Each element, key, value and field has its field id, and all but map keys are optional. A leaf is
+// encoded like a flat column of its type. A page starts at a row, and ends with the row that fills
+// it. Levels count towards the size of pages and row groups.
+//
+// The writer shreds one leaf at a time, and leaves out the fields that its schema has dropped. A
+// merge reads one leaf of each input at a time. A scan assembles canonical cells from the leaves
+// that ScanOptions.Columns and Fields select. Its only predicates on a nested column are IsNull and
+// IsNotNull, which prune no pages.
 //
 // # N.keys
 //

@@ -7,6 +7,7 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"math"
 	"os"
@@ -18,6 +19,7 @@ import (
 	"nyala/store/batch"
 	"nyala/store/schema"
 	"nyala/store/vfs"
+	"nyala/test/nested"
 )
 
 // TestForeignReaders reads files of every type with pyarrow and DuckDB, and compares each value
@@ -39,6 +41,8 @@ func TestForeignReaders(t *testing.T) {
 	write(t, vfs.OS(), filepath.Join(dir, "long"), ls, long, Options{})
 	model(t, filepath.Join(dir, "long.json"), ls, long)
 
+	nestedFiles(t, dir)
+
 	out, err := check(t, dir)
 	t.Logf("%s", out)
 	if err != nil {
@@ -55,13 +59,54 @@ func TestForeignReaders(t *testing.T) {
 	}
 }
 
+// nestedFiles writes random nested columns as a DiskRowSet, as an export, and as they are served
+// after their fields have changed.
+func nestedFiles(t *testing.T, dir string) {
+	for seed, n := range []int{1, 40, 20_000} {
+		r, base := seeded(uint64(seed)), filepath.Join(dir, fmt.Sprint("nested", seed))
+		columns := make([]schema.Column, []int{20, 40, 4}[seed])
+		for i := range columns {
+			columns[i] = nested.Column(r, 1+i%6)
+			columns[i].Nullable = i%3 > 0
+		}
+		s := tableOf(columns...)
+		rows := modelRows(t, r, s, n)
+		write(t, vfs.OS(), base, s, rows, Options{GroupRows: 15_000})
+		model(t, base+".json", s, rows)
+		stream(t, base+"_export", s, rows)
+
+		next := s.Next()
+		for f := range schema.Walk(next.Columns) {
+			if to := *f; f.Name == "f0" {
+				to.Name = "renamed"
+				next.AlterField(f, to)
+			}
+		}
+		added := schema.ListOf(leafColumn("", schema.JSON))
+		added.Name, added.Default, added.Since = "added", &schema.Value{}, next.Version
+		columns, _ = schema.Numbered([]schema.Column{added}, next.LastID())
+		next.Columns = append(next.Columns, columns...)
+		set := open(t, vfs.OS(), base)
+		served, err := new(Encoder).RowSet(set, next)
+		pages := make([]byte, set.PagesEnd())
+		err = errors.Join(err, set.ReadPages(pages, 0), set.Close())
+		if err = errors.Join(err, os.WriteFile(base+"_served"+ParquetSuffix, append(pages, served.Tail...), 0o600)); err != nil {
+			t.Fatal(err)
+		}
+		for i, b := range rows.Batches {
+			rows.Batches[i] = Fill(b, next.Columns)
+		}
+		model(t, base+"_served.json", JSONAsString(next), rows)
+	}
+}
+
 func check(t *testing.T, dir string) ([]byte, error) {
 	return exec.Command(python(t), filepath.Join("testdata", "foreign", "check.py"), dir).CombinedOutput()
 }
 
 // stream writes an export, which uses a higher compression level.
 func stream(t *testing.T, base string, s *schema.Schema, rows *Rows) {
-	st, err := NewStream(vfs.OS(), base+ParquetSuffix, s, Options{Level: Default, GroupRows: 2000})
+	st, err := NewStream(vfs.OS(), base+ParquetSuffix, s, Options{Level: Default, GroupRows: 2000, Int32Decimals: true})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -104,21 +149,27 @@ type modelColumn struct {
 	Precision uint8           `json:"precision"`
 	Scale     uint8           `json:"scale"`
 	Nullable  bool            `json:"nullable"`
+	Fields    []modelColumn   `json:"fields"`
+}
+
+func modelColumns(columns []schema.Column) (out []modelColumn) {
+	for _, c := range columns {
+		out = append(out, modelColumn{c.ID, c.Name, c.Type.Kind.String(), c.Type.Precision, c.Type.Scale, c.Nullable, modelColumns(c.Fields)})
+	}
+	return out
 }
 
 // model writes the rows as lossless text.
 func model(t *testing.T, name string, s *schema.Schema, rows *Rows) {
 	var out struct {
 		Columns []modelColumn `json:"columns"`
-		Rows    [][]*string   `json:"rows"`
+		Rows    [][]any       `json:"rows"`
 	}
-	for _, c := range s.Columns {
-		out.Columns = append(out.Columns, modelColumn{c.ID, c.Name, c.Type.Kind.String(), c.Type.Precision, c.Type.Scale, c.Nullable})
-	}
+	out.Columns = modelColumns(s.Columns)
 	for _, ref := range rows.Refs {
-		row := make([]*string, len(s.Columns))
+		row := make([]any, len(s.Columns))
 		for i := range s.Columns {
-			row[i] = modelText(s.Columns[i].Type, rows.Batches[ref.Batch].Columns[i].Value(int(ref.Row)))
+			row[i] = modelText(&s.Columns[i], rows.Batches[ref.Batch].Columns[i].Value(int(ref.Row)))
 		}
 		out.Rows = append(out.Rows, row)
 	}
@@ -131,11 +182,21 @@ func model(t *testing.T, name string, s *schema.Schema, rows *Rows) {
 	}
 }
 
-func modelText(t schema.Type, v schema.Value) *string {
-	text := ""
+// modelText returns a text, or for a nested value the list of its items.
+func modelText(c *schema.Column, v schema.Value) any {
+	t, text := c.Type, ""
 	switch {
 	case v.Null:
 		return nil
+	case t.Nested():
+		items := []any{}
+		c.EachItem(v.Bytes, func(f *schema.Column, item []byte) {
+			items = append(items, modelText(f, schema.ItemValue(f.Type, item)))
+		})
+		return items
+	case t.IsDecimal128():
+		t.Scale = 0
+		text = string(schema.AppendText(nil, t, v))
 	case t.Integral():
 		text = strconv.FormatInt(v.Int, 10)
 	case v.Float != v.Float:
@@ -147,7 +208,7 @@ func modelText(t schema.Type, v schema.Value) *string {
 	default:
 		text = hex.EncodeToString(v.Bytes)
 	}
-	return &text
+	return text
 }
 
 // python creates an environment with the readers once, and returns its interpreter.

@@ -12,6 +12,7 @@ import pyarrow.compute as pc
 import pyarrow.parquet as pq
 
 FLOATS = {"float32": "<f", "float64": "<d"}
+decimal.getcontext().prec = 38
 problems = []
 compared = 0
 
@@ -36,8 +37,32 @@ def cells(kind, scale, array):
     if kind in ("string", "json"):
         return [None if v is None else v.encode().hex() for v in values]
     if kind in ("binary", "uuid"):
-        return [None if v is None else v.hex() for v in values]
+        return [None if v is None else v.replace("-", "") if isinstance(v, str) else v.hex() for v in values]
     return [None if v is None else str(v) for v in values]
+
+
+def items(column, array):
+    """Like cells, for a column of any type. A nested value is the list of its elements, keys and values, or fields."""
+    kind, fields = column["kind"], column["fields"]
+    if isinstance(array, pa.ChunkedArray):
+        return [v for chunk in array.chunks for v in items(column, chunk)]
+    if not fields:
+        return cells(kind, column["scale"], array)
+    if kind == "struct":
+        values = map(list, zip(*(items(f, array.field(f["name"])) for f in fields)))
+    else:
+        children = [items(f, a) for f, a in zip(fields, [array.values] if kind == "list" else [array.keys, array.items])]
+        at = array.offsets.to_pylist()
+        values = ([c[k] for k in range(first, end) for c in children] for first, end in zip(at, at[1:]))
+    return [v if valid else None for v, valid in zip(values, array.is_valid().to_pylist())]
+
+
+def check_field(file, column, field):
+    if field.metadata.get(b"PARQUET:field_id") != str(column["id"]).encode() or field.nullable != column["nullable"]:
+        problems.append(f"{file} pyarrow {column['name']}: field {field}, metadata {field.metadata}")
+    t = field.type
+    for i, child in enumerate(column["fields"] or []):
+        check_field(file, child, [t.key_field, t.item_field][i] if column["kind"] == "map" else t.field(i))
 
 
 def bits(kind, v):
@@ -163,6 +188,11 @@ def check(path):
     for i, c in enumerate(model["columns"]):
         want = [r[i] for r in model["rows"]]
         name, kind, scale = c["name"], c["kind"], c.get("scale", 0)
+        check_field(file, c, table.schema.field(name))
+        compare(file, "pyarrow", name, items(c, table[name]), want)
+        compare(file, "duckdb", name, items(c, rows[name]), want)
+        if c["fields"]:
+            continue
         arrow_type = table.schema.field(name).type
         expected = f"decimal128({c['precision']}, {scale})" if kind == "decimal" else ARROW.get(kind)
         if expected and str(arrow_type) != expected:
@@ -170,11 +200,6 @@ def check(path):
         expected = f"DECIMAL({c['precision']},{scale})" if kind == "decimal" else DUCKDB[kind]
         if types[name] != expected:
             problems.append(f"{file} duckdb {name}: type {types[name]}, want {expected}")
-        field = table.schema.field(name)
-        if field.metadata.get(b"PARQUET:field_id") != str(c["id"]).encode() or field.nullable != c["nullable"]:
-            problems.append(f"{file} pyarrow {name}: field {field}, metadata {field.metadata}")
-        compare(file, "pyarrow", name, cells(kind, scale, table[name]), want)
-        compare(file, "duckdb", name, cells(kind, scale, rows[name]), want)
         filters(path, file, c, want, arrow_type, con)
 
 
