@@ -62,6 +62,9 @@
 // delete all rows (truncate.go). In a table with a version column, a row is ignored if its key has
 // a higher version (versions.go), also from a recent delete (markers.go).
 //
+// A nested value is one cell of bytes (schema/cell.go), which a row replaces or keeps as a unit. In
+// memory it keeps the fields that were dropped since; a flush or a compaction removes them.
+//
 // An Erase deletes the rows that a read selected (erase.go), and may start a purge (purge.go).
 //
 // # Files

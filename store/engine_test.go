@@ -56,14 +56,16 @@ type single struct {
 	tb testing.TB
 }
 
-func newSingle(tb testing.TB, fsys vfs.FS) *single {
+func newSingle(tb testing.TB, fsys vfs.FS) *single { return newSingleOf(tb, fsys, pairSchema()) }
+
+func newSingleOf(tb testing.TB, fsys vfs.FS, s *schema.Schema) *single {
 	tb.Helper()
 	m, err := NewManager(ManagerOptions{FS: fsys, Dir: "d", FlushBytes: 1 << 40})
 	if err != nil {
 		tb.Fatal(err)
 	}
 	tb.Cleanup(func() { m.cancel(); <-m.done })
-	t, err := m.load(Spec{ID: 3, Table: "t", Schema: pairSchema()}, 0)
+	t, err := m.load(Spec{ID: 3, Table: "t", Schema: s}, 0)
 	if err != nil {
 		tb.Fatal(err)
 	}

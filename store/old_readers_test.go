@@ -1,7 +1,9 @@
 package store
 
 import (
+	"bytes"
 	"errors"
+	"path"
 	"strings"
 	"testing"
 
@@ -72,5 +74,109 @@ func TestCompactionKeepsAColumnUntilItsDropIsDurable(t *testing.T) {
 			t.Fatalf("got %v, purged up to version %d, want %d", err, s.Purged(), want)
 		}
 		s.flush(0)
+	}
+}
+
+// geoSchema has the struct geo with the fields email (id 3) and zip (id 4).
+func geoSchema() *schema.Schema {
+	geo := schema.StructOf(schema.Column{Name: "email", Type: schema.Type{Kind: schema.String}},
+		schema.Column{Name: "zip", Type: schema.Type{Kind: schema.Int16}})
+	geo.Name = "geo"
+	s := pairSchema()
+	s.Columns, _ = schema.Numbered([]schema.Column{s.Columns[0], geo}, 0)
+	return s
+}
+
+func geoRow(s *schema.Schema, key int64, email string, zip int64) []byte {
+	cell := schema.AppendItem(schema.AppendFieldID(nil, 3), []byte(email))
+	cell = schema.AppendItem(schema.AppendFieldID(cell, 4), schema.AppendLeaf(nil, s.ByID(4).Type, schema.Value{Int: zip}))
+	b := batch.NewBuilder(s.Columns, 1)
+	b.Columns[0].AppendInt(key)
+	b.Columns[1].AppendBytes(cell)
+	return batch.AppendWrite(nil, &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: s.Version},
+		Batches: []batch.Batch{b.View()}, Refs: []batch.Ref{{}}})
+}
+
+// geoTexts prints the column geo as the reader's schema has it, or the error.
+func geoTexts(t *Tablet, o ScanOptions) (text string) {
+	o.Columns, o.Ordered = []schema.ColumnID{2}, true
+	scan, err := t.Scan(o)
+	if err != nil {
+		return err.Error()
+	}
+	defer scan.Close()
+	for {
+		b, err := scan.Next()
+		if err != nil {
+			return text + err.Error()
+		}
+		for row := range b.Rows {
+			text += string(scan.Columns()[0].AppendJSON(nil, b.Columns[0].Value(row)))
+		}
+	}
+}
+
+func TestOldReaderGetsItsFieldsOrAnError(t *testing.T) {
+	for name, change := range map[string]func(*schema.Schema){
+		"dropped": func(s *schema.Schema) { s.DropField(&s.Columns[1], 0) },
+		"widened": func(s *schema.Schema) { s.EvolveField(s.ByID(4), schema.Type{Kind: schema.Int64}) },
+	} {
+		old := geoSchema()
+		s, next := newSingleOf(t, vfs.NewMem(), old), old.Next()
+		change(next)
+		s.apply(geoRow(old, 1, "a@b", 7), 100)
+		s.flush(0)
+		s.apply(SchemaEntry(next), 120)
+		check := func(want string) {
+			t.Helper()
+			parts, served := s.Parts(0)
+			for _, p := range parts {
+				_, err := p.Serve(&rowset.Encoder{}, old)
+				served = errors.Join(served, err)
+				p.Close()
+			}
+			if got := geoTexts(s.Tablet, ScanOptions{Schema: old}); !strings.HasSuffix(got, want) || (served != nil) != (want == "retry") {
+				t.Fatalf("%s: got %s, and %v from its parts, want %s", name, got, served, want)
+			}
+		}
+		check(`{"email":"a@b","zip":7}EOF`)
+		s.apply(geoRow(next, 2, "", map[string]int64{"widened": 1 << 40}[name]), 130)
+		check("retry")
+		s.flush(0)
+		check("retry")
+	}
+}
+
+func TestDroppedFieldLeavesTheFiles(t *testing.T) {
+	old, fsys := geoSchema(), vfs.NewMem()
+	s, next := newSingleOf(t, fsys, old), old.Next()
+	next.DropField(&next.Columns[1], 0)
+	s.apply(geoRow(old, 1, "flushed@example.com", 7), 100)
+	s.flush(0)
+	if got, want := geoTexts(s.Tablet, ScanOptions{Fields: []schema.ColumnID{4}}), `{"email":null,"zip":7}EOF`; got != want {
+		t.Errorf("a scan of one field: got %s, want %s", got, want)
+	}
+	s.apply(geoRow(old, 2, "in-memory@example.com", 8), 110)
+	s.apply(SchemaEntry(next), 200)
+	s.flush(0)
+	withAddress := func() (n int) {
+		for name := range s.durableFiles() {
+			file, _ := vfs.ReadFile(fsys, path.Join(s.manager.dirOf(s.spec.ID), name))
+			n += min(1, bytes.Count(file, []byte("@example.com"))) // a bound has it uncompressed
+		}
+		return n
+	}
+	picked := pickDropped(s.diskRowSets(), next)
+	if withAddress() != 1 || picked == nil || s.Purged() != 0 {
+		t.Fatalf("got %d files with the field, purged up to version %d", withAddress(), s.Purged())
+	}
+	c, err := s.compact(t.Context(), picked, &compactor{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.apply(c.entry(), 300)
+	err = s.work()
+	if got := geoTexts(s.Tablet, ScanOptions{}); err != nil || withAddress() != 0 || s.Purged() != 2 || got != `{"zip":7}{"zip":8}EOF` {
+		t.Fatalf("got %s, %v, %d files with the field, purged up to version %d", got, err, withAddress(), s.Purged())
 	}
 }

@@ -1,6 +1,7 @@
 package rowset
 
 import (
+	"fmt"
 	"io"
 	"syscall"
 	"testing"
@@ -199,5 +200,39 @@ func BenchmarkLookup(b *testing.B) {
 			per(b, started, c.keys.Len())
 			b.ReportMetric(float64(len(hits))/float64(c.keys.Len()), "hits/key")
 		})
+	}
+}
+
+// BenchmarkNested reports the time for each value of a list of three structs, narrow or wide.
+func BenchmarkNested(b *testing.B) {
+	const values = 1_200_000
+	for _, width := range []int{4, 400} {
+		s, fsys, r := tableOf(schema.ListOf(wideStruct(width))), vfs.NewMem(), seeded(1)
+		cells := make([][]byte, values/3/width)
+		for i := range 3 * len(cells) {
+			var item []byte
+			for _, f := range s.Columns[0].Element().Fields {
+				item = schema.AppendItem(schema.AppendFieldID(item, f.ID), schema.AppendLeaf(nil, f.Type, schema.Value{Int: r.Int64N(1e6)}))
+			}
+			cells[i/3] = schema.AppendItem(cells[i/3], item)
+		}
+		rows := rowsOf(s, cells...)
+		write(b, fsys, "1", s, rows, Options{})
+		set := open(b, fsys, "1")
+		w, _ := NewWriter(s, Options{})
+		run := func(name string, f func() error) {
+			b.Run(fmt.Sprint(name, width), func(b *testing.B) {
+				started := cpuTime()
+				for b.Loop() {
+					if err := f(); err != nil {
+						b.Fatal(err)
+					}
+				}
+				per(b, started, values)
+			})
+		}
+		run("write", func() error { _, err := w.Write(sink{}, "x", rows); return err })
+		run("merge", func() error { _, err := w.Merge(b.Context(), sink{}, "x", []Input{{RowSet: set}}); return err })
+		run("scan", func() error { scan, err := set.Scan(ScanOptions{Columns: s.Columns}); collect(b, scan); return err })
 	}
 }
