@@ -287,7 +287,13 @@ func TestMergeRejectsFieldsThatItWouldLose(t *testing.T) {
 // Any bytes give a consistent file, and any levels are read without a panic.
 func FuzzCells(f *testing.F) {
 	f.Add(uint64(1), []byte{3, 4, 2, 7, 0, 1, 0xff})
-	f.Add(uint64(2), []byte{2, 'a', 9, 1})
+	for seed := range uint64(30) {
+		r := seeded(seed)
+		if cell := nested.Value(r, &tableOf(nested.Column(r, 3)).Columns[0]).Bytes; len(cell) > 0 {
+			cell[r.IntN(len(cell))] ^= 1 << r.IntN(8)
+			f.Add(seed, cell)
+		}
+	}
 	f.Fuzz(func(t *testing.T, seed uint64, cell []byte) {
 		s, fsys := tableOf(nested.Column(seeded(seed), 3)), vfs.NewMem()
 		write(t, fsys, "a", s, rowsOf(s, nil, cell, cell), Options{})

@@ -130,11 +130,13 @@ func Canonical(c *schema.Column, v schema.Value) schema.Value {
 }
 
 // Alter adds, widens, renames and drops some fields of a column in a result of Schema.Next. A struct
-// keeps at least one field of the previous version. Added fields are at most one level deep.
+// keeps one of its original fields. Added fields are at most one level deep.
 func Alter(r *rand.Rand, next *schema.Schema, c *schema.Column) {
 	isStruct := c.Type.Kind == schema.Struct
 	if isStruct && len(c.Fields) > 1 && r.IntN(3) == 0 {
-		next.DropField(c, r.IntN(len(c.Fields)))
+		if i := r.IntN(len(c.Fields)); i > 0 || c.Fields[1].Since == 0 {
+			next.DropField(c, i)
+		}
 	}
 	for i := range c.Fields {
 		f := &c.Fields[i]
