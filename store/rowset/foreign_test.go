@@ -154,7 +154,8 @@ type modelColumn struct {
 
 func modelColumns(columns []schema.Column) (out []modelColumn) {
 	for _, c := range columns {
-		out = append(out, modelColumn{c.ID, c.Name, c.Type.Kind.String(), c.Type.Precision, c.Type.Scale, c.Nullable, modelColumns(c.Fields)})
+		out = append(out, modelColumn{c.ID, c.Name, c.Type.Kind.String(), c.Type.Precision, c.Type.Scale, c.Nullable,
+			modelColumns(c.Fields)})
 	}
 	return out
 }
