@@ -40,7 +40,7 @@ func (r *reader) reportIdle(known tables, connectors []*connectorSettings) {
 	strict := false
 	ofTables := map[*section][][]idleSetting{} // one element of connectors may expand to several
 	for _, c := range connectors {
-		strict = strict || c.Edition != 0 || c.KeyFormat != "" || c.Rows != "" || c.Decimals != "" || c.Rescue != ""
+		strict = strict || c.Edition != 0 || c.KeyFormat != "" || c.Rows != "" || c.Decimals != ""
 		ofTables[c.section] = append(ofTables[c.section], c.idleSettings())
 	}
 	for _, c := range connectors {

@@ -2,9 +2,12 @@ package ingest
 
 import (
 	"encoding/binary"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"strings"
 	"testing"
+	"unicode/utf8"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -226,4 +229,42 @@ func TestRescuedValuesAreBounded(t *testing.T) {
 		"!too_large much larger than their record")
 	checkRescued(t, rescueSettings("rows=data where=id"), `{"n":"`+strings.Repeat(long, 1000)+`","data":[{"id":0}`+
 		strings.Repeat(`,{"id":0}`, 600)+`,{"id":1}]}`, "!too_large repeat to more than")
+}
+
+// FuzzRescue checks that rescue changes no value of a record that was a row without it, and that its cell
+// is valid and lacks the dropped field.
+func FuzzRescue(f *testing.F) {
+	for _, seed := range []string{
+		`{"id":1,"age":2,"age":"a","error":{"code":1,"card":"4111","why":[None]},"n":{"a":"\ud83d"}}`,
+		`{"id":1,"error":"{\"card\":\"4111\",\"code\":{}}","user":[],"at":{"$date":1}}`, ` { "id" : 1 , "\u0061" : [ ] , "" : "" } `,
+	} {
+		f.Add([]byte(seed))
+	}
+	table := decodetest.Table(rescueTable)
+	with, without := rescueSettings("drop=error.card"), rescueSettings("drop=error.card drop=x")
+	without.Rescue = ""
+	rescuing, errRescuing := newConverter(&with, table)
+	plain, errPlain := newConverter(&without, table)
+	if err := errors.Join(errRescuing, errPlain); err != nil {
+		f.Fatal(err)
+	}
+	f.Fuzz(func(t *testing.T, value []byte) {
+		got, want := batch.NewBuilder(table.Columns, 1), batch.NewBuilder(table.Columns, 1)
+		_, why := rescuing.convert(&kgo.Record{Value: value}, got)
+		_, wantWhy := plain.convert(&kgo.Record{Value: value}, want)
+		if why != nil {
+			if wantWhy == nil && !strings.Contains(why.message, "rescue") {
+				t.Fatalf("a row has become a bad record: %s", why.message)
+			}
+			return
+		}
+		text, cell, _ := strings.Cut(decodetest.Text(table, got, 0, nil), " x={")
+		if wantWhy == nil && text != decodetest.Text(table, want, 0, nil) && !strings.Contains(string(value), "x={") {
+			t.Fatalf("got %s, want %s", text, decodetest.Text(table, want, 0, nil))
+		}
+		x := got.View().Columns[5].Value(0)
+		if !x.Null && (!json.Valid(x.Bytes) || !utf8.Valid(x.Bytes) || batch.Members(x)["error.card"] != nil) {
+			t.Fatalf("got the cell {%s", cell)
+		}
+	})
 }

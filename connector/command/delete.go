@@ -60,7 +60,7 @@ columns, as in nyala scan.`,
 		Args: arguments("TABLE"),
 	}
 	t := p.target(c)
-	f.addTo(c, "with --purge: also purge the table's dead letters that contain this `text`")
+	f.addTo(c, "with --purge: also purge the table's dead letters and rescued values that contain this `text`")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if len(f.Where) == 0 {
 			return usageError("pass a condition, such as --where 'user_id = 42'")
