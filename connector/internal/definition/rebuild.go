@@ -17,15 +17,19 @@ import (
 	"nyala/store/schema"
 )
 
-// planRebuild finds the table that cannot follow its definition in place, or not with its rescued values,
-// and removes it from w.
-// The command is nil if there is none. checkRebuild and beginRebuild complete it.
+// planRebuild finds the table that cannot follow its definition in place, or else the first with rescued
+// values to move, and removes it from w. The command is nil if there is none. checkRebuild and
+// beginRebuild complete it.
 func planRebuild(next *configs.Config, w *catalog.Wanted, view *catalog.Snapshot) (c *catalog.BeginRebuild, no []configs.Rejection) {
 	_, renames := view.Renamed(*w)
+	needs := func(spec catalog.TableSpec) bool {
+		t, exists := view.Table(spec.Name)
+		return exists && (tableRejections(spec, t) != nil || originRejections(spec, t, view) != nil || spec.Schema.Buckets != t.Buckets())
+	}
+	free := renames == nil && !slices.ContainsFunc(w.Tables, needs)
 	w.Tables = slices.DeleteFunc(w.Tables, func(spec catalog.TableSpec) bool {
 		t, exists := view.Table(spec.Name)
-		if !exists || tableRejections(spec, t) == nil && originRejections(spec, t, view) == nil && spec.Schema.Buckets == t.Buckets() &&
-			!takesRescued(spec, t, next) {
+		if !needs(spec) && !(free && c == nil && exists && takesRescued(spec, t, next)) {
 			return false
 		}
 		if c != nil || renames != nil {
@@ -51,12 +55,16 @@ func planRebuild(next *configs.Config, w *catalog.Wanted, view *catalog.Snapshot
 	return c, no
 }
 
-// takesRescued reports whether a definition changes the columns of a table that may have rescued values
-// for them. Only a rebuild moves those.
+// takesRescued reports whether a table may have rescued values for its columns, because a definition
+// changes them, or has done so since the last rebuild. Only a rebuild moves those values.
 func takesRescued(spec catalog.TableSpec, t *catalog.Table, next *configs.Config) bool {
 	feeds := func(k configs.Connector) bool { return k.Table == t.Name && t.Newest().Position(k.Rescue) >= 0 }
 	isNew := func(c schema.Column) bool { return t.Newest().Position(c.Name) < 0 }
-	return slices.ContainsFunc(next.Connectors, feeds) && (t.Altered(spec) != t || slices.ContainsFunc(spec.Schema.Columns, isNew))
+	changed := func(c schema.Column) bool {
+		return c.Since > 1 && c.Field == "" || c.Earlier != nil && !c.Earlier.Evolved
+	}
+	return slices.ContainsFunc(next.Connectors, feeds) &&
+		(t.Altered(spec) != t || slices.ContainsFunc(spec.Schema.Columns, isNew) || slices.ContainsFunc(t.Newest().Columns, changed))
 }
 
 // unreachable lists the differences from a definition that only a rebuild removes. A revision can have

@@ -112,7 +112,7 @@ func (m *rescueMatcher) fits(row []schema.Value) bool {
 				}
 				r.visit(f.Value, r.path[n:], func(value []byte, exact bool) {
 					related, rescuedOf[r.column] = append(related, value), true
-					if v, ok := r.converter.Convert(value); ok && !v.Null && exact && len(f.Path) == n {
+					if v, _, ok := r.converter.Convert(value); ok && !v.Null && exact && len(f.Path) == n {
 						options[r.column] = append(options[r.column], v)
 					}
 				})

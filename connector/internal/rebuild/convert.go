@@ -93,7 +93,7 @@ func (c *converter) append(b *batch.Batch, row int) error {
 	if c.err != nil {
 		return c.err
 	}
-	moved := c.moveRescued(b, row)
+	moved := oldRow{c, b, row}.moveRescued()
 	for i, p := range c.positions {
 		to, v := &c.columns[i], schema.Null
 		if p >= 0 {

@@ -4,6 +4,7 @@ package rebuild
 
 import (
 	"encoding/json"
+	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -25,7 +26,8 @@ type mover struct {
 	cutter     decode.Cutter
 
 	// These describe the current row.
-	open  func(column int) bool // the record has not filled the column
+	row   oldRow
+	rest  map[string]json.RawMessage // what stays in the cell
 	moved map[int]schema.Value
 }
 
@@ -66,12 +68,15 @@ func (m *mover) fold(name string) string {
 
 // move adds to moved the values that columns take from a cell, and what remains of the cell. That lacks
 // the fields that are now dropped or hashed.
-func (m *mover) move(cell schema.Value, open func(column int) bool, moved map[int]schema.Value) {
-	m.open, m.moved = open, moved
-	rest := map[string]json.RawMessage{}
+func (m *mover) move(cell schema.Value, row oldRow, moved map[int]schema.Value) {
+	m.row, m.moved, m.rest = row, moved, map[string]json.RawMessage{}
+	inside := map[int][]rescued.Field{} // by nested column
 	for _, f := range rescued.Fields(cell) {
-		node, drops, dropped, value := &m.tree, m.hidden, false, f.Value
-		for _, name := range f.Path {
+		node, drops, dropped, nested, depth := &m.tree, m.hidden, false, -1, 0
+		for i, name := range f.Path {
+			if node != nil && len(node.Columns) > 0 && m.settings.Schema.Columns[node.Columns[0]].Type.Nested() {
+				nested, depth = node.Columns[0], i
+			}
 			if node != nil {
 				node = node.Inside[m.fold(name)]
 			}
@@ -81,32 +86,110 @@ func (m *mover) move(cell schema.Value, open func(column int) bool, moved map[in
 		}
 		for _, path := range drops {
 			if m.settings.Dropped(slices.Concat(f.Path, path)) { // a hashed column must see its field first
-				value = m.cutter.Without(nil, value, path)
+				f.Value = m.cutter.Without(nil, f.Value, path)
 			}
 		}
-		if node != nil && f.Plain {
-			value = m.take(node, value)
+		if node != nil && len(f.Steps) == len(f.Path) {
+			f.Value = m.take(node, f.Value)
 		}
-		for i := 0; i < len(drops) && value != nil; i++ {
-			value = m.cutter.Without(nil, value, drops[i])
+		for i := 0; i < len(drops) && f.Value != nil; i++ {
+			f.Value = m.cutter.Without(nil, f.Value, drops[i])
 		}
-		if value != nil && !dropped {
-			rest[f.Key] = value
+		if f.Value == nil || dropped {
+			continue
+		}
+		if m.rest[f.Key] = f.Value; nested >= 0 && f.Steps != nil {
+			f.Steps = f.Steps[depth:]
+			inside[nested] = append(inside[nested], f)
 		}
 	}
-	moved[m.column] = batch.ObjectOf(rest)
+	for column, fields := range inside {
+		m.takeInside(column, fields)
+	}
+	moved[m.column] = batch.ObjectOf(m.rest)
+}
+
+// takeInside offers a nested column the fields that its structs lacked.
+func (m *mover) takeInside(column int, fields []rescued.Field) {
+	was, value := m.row.cell(column)
+	if was == nil || value.Null || !was.Type.Nested() {
+		return
+	}
+	for f := range schema.Walk(was.Fields) {
+		if f.RecordName() != f.Name { // its JSON would not have the names of records
+			return
+		}
+	}
+	text, placed := graft(was.AppendJSON(nil, value), fields)
+	v, rest, fits := m.converters[column].Convert(text)
+	if !fits || !placed {
+		return
+	}
+	m.moved[column] = v
+	offered := map[string]bool{}
+	for _, f := range fields {
+		offered[f.Key] = true
+		delete(m.rest, f.Key)
+	}
+	for suffix, value := range rest {
+		key := decode.JoinPath(m.settings.Path(column)) + suffix
+		if offered[key] || slices.ContainsFunc(slices.Collect(batch.PathsAbove(key)), func(above string) bool { return offered[above] }) {
+			m.rest[key] = value // any other is a field that the rebuild drops
+		}
+	}
+}
+
+// graft returns JSON with fields added at their steps, and reports whether all had a place.
+func graft(text []byte, fields []rescued.Field) (_ []byte, placed bool) {
+	if slices.ContainsFunc(fields, func(f rescued.Field) bool { return len(f.Steps) == 0 }) {
+		return fields[0].Value, len(fields) == 1
+	}
+	var elements []json.RawMessage
+	members, below := map[string]json.RawMessage{}, map[string][]rescued.Field{}
+	if text[0] == '[' && json.Unmarshal(text, &elements) == nil {
+		for i, element := range elements {
+			members[fmt.Sprintf("[%d]", i)] = element
+		}
+	} else if text[0] == '{' {
+		members = batch.Members(schema.Value{Bytes: text})
+	}
+	for _, f := range fields {
+		step := f.Steps[0]
+		f.Steps = f.Steps[1:]
+		below[step] = append(below[step], f)
+	}
+	for step, fields := range below {
+		if members[step] == nil && (text[0] != '{' || len(fields[0].Steps) > 0) {
+			return nil, false
+		}
+		if members[step], placed = graft(members[step], fields); !placed {
+			return nil, false
+		}
+	}
+	if elements == nil {
+		return batch.ObjectOf(members).Bytes, true
+	}
+	text = nil
+	for i := range elements {
+		text = append(append(text, ','), members[fmt.Sprintf("[%d]", i)]...)
+	}
+	text[0] = '['
+	return append(text, ']'), true
 }
 
 // take offers a value to the columns at a path and below it. It returns what none has taken, or nil.
 func (m *mover) take(node *decode.PathTree, value []byte) []byte {
 	taken, fitsAll := false, true
 	for _, column := range node.Columns {
-		v, fits := m.converters[column].Convert(value)
+		v, rest, fits := m.converters[column].Convert(value)
 		if c := &m.settings.Schema.Columns[column]; fits && !v.Null && slices.Contains(m.settings.Hashed, c.Name) {
 			v.Bytes = m.settings.Transforms.Secret.Hash(c.Type.Kind, v.Bytes)
 		}
-		if fits && m.open(column) {
+		if fits && m.row.isEmpty(column) {
 			m.moved[column], taken = v, true
+			for suffix, value := range rest {
+				m.rest[decode.JoinPath(m.settings.Path(column))+suffix] = value
+			}
 		}
 		fitsAll = fitsAll && fits
 	}
@@ -129,24 +212,36 @@ func (m *mover) take(node *decode.PathTree, value []byte) []byte {
 	return value
 }
 
-// moveRescued returns the values that a row's rescued ones change, by column of the new table.
-func (c *converter) moveRescued(b *batch.Batch, row int) (moved map[int]schema.Value) {
-	for _, m := range c.movers {
-		p := c.positions[m.column]
-		if p < 0 || b.Columns[p].Type.Kind != schema.JSON || b.Columns[p].IsNull(row) {
-			continue
-		}
-		if moved == nil {
-			moved = map[int]schema.Value{}
-		}
-		m.move(b.Columns[p].Value(row), func(column int) bool {
-			p := c.positions[column]
-			if p < 0 || b.Columns[p].IsNull(row) {
-				return true
+// oldRow is a row of the old table, whose columns are selected by their positions in the new one.
+type oldRow struct {
+	*converter
+	batch *batch.Batch
+	row   int
+}
+
+// cell returns nil and null for a new column.
+func (r oldRow) cell(column int) (*schema.Column, schema.Value) {
+	if p := r.positions[column]; p >= 0 {
+		return &r.old.Columns[p], r.batch.Columns[p].Value(r.row)
+	}
+	return nil, schema.Null
+}
+
+// isEmpty reports whether no record has filled a column. Rows from before it was added have its first default.
+func (r oldRow) isEmpty(column int) bool {
+	was, v := r.cell(column)
+	return v.Null || was.Since != 0 && was.Initial() != nil && schema.Compare(was.Type, *was.Initial(), v) == 0
+}
+
+// moveRescued returns the values that the row's rescued ones change, by column.
+func (r oldRow) moveRescued() (moved map[int]schema.Value) {
+	for _, m := range r.movers {
+		if was, cell := r.cell(m.column); !cell.Null && was.Type.Kind == schema.JSON {
+			if moved == nil {
+				moved = map[int]schema.Value{}
 			}
-			was := &c.old.Columns[p] // the rows from before it was added have its first default
-			return was.Since != 0 && was.Initial() != nil && schema.Compare(was.Type, *was.Initial(), b.Columns[p].Value(row)) == 0
-		}, moved)
+			m.move(cell, r, moved)
+		}
 	}
 	return moved
 }

@@ -41,15 +41,20 @@ func TestRebuildMovesRescuedValues(t *testing.T) {
 	})
 }
 
-func TestRebuildIsNotSkippedForAColumnThatTakesRescuedValues(t *testing.T) {
+func TestRebuildMovesRescuedValuesAfterAChangeInPlace(t *testing.T) {
 	withDefinition(t, 1, rescueTable, "rescue: x, format: csv, csv: {header: true}", func(c *clustertest.Cluster, rebuilding edited) {
 		c.Send(0, "id,n,Price\n1,3000000000,5")
 		c.AwaitDecided("n1", 1)
 		added := []string{"}], primary", "}, {name: price, type: int8, default: 0}], primary"}
-		c.Apply(clustertest.Replacing(rebuilding(added...).Text))
-		submit(c, rebuilding(append(added, "int32", "int64")...))
+		req := rebuilding(append(added, "int32", "int64")...)
+		c.Apply(clustertest.Replacing(req.Text))
+		c.WantEvents("n1", []string{"1|NULL|0"}, "id", "n", "price")
+		submit(c, req)
 		c.AwaitRebuild("n1")
 		c.WantEvents("n1", []string{"1|3000000000|5|NULL"}, "id", "n", "price", "x")
+		if plan := submit(c, req); plan.Rebuild != "" {
+			c.T.Error("the same request rebuilds the table again")
+		}
 	})
 }
 

@@ -21,18 +21,23 @@ import (
 type Field struct {
 	Key   string
 	Path  []string // the key's names, without the indexes of lists and the number of a duplicate
-	Plain bool     // the key has neither
+	Steps []string // its names and indexes, such as [2]; nil for a value that a duplicate has replaced
 	Value []byte   // valid JSON
 }
 
-var marks = regexp.MustCompile(`\[\d+\]|#\d+$`)
+var index, duplicate = regexp.MustCompile(`\[\d+\]`), regexp.MustCompile(`#\d+$`)
 
 // Fields returns the members of a cell, sorted by key.
 func Fields(cell schema.Value) (fields []Field) {
 	members := batch.Members(cell)
 	for _, key := range slices.Sorted(maps.Keys(members)) {
-		if path := marks.ReplaceAllString(key, ""); string(members[key]) != "null" {
-			fields = append(fields, Field{key, decode.SplitPath(path), path == key, members[key]})
+		path := duplicate.ReplaceAllString(key, "")
+		f := Field{Key: key, Path: decode.SplitPath(index.ReplaceAllString(path, "")), Value: members[key]}
+		if path == key {
+			f.Steps = decode.SplitPath(index.ReplaceAllString(key, ".$0"))
+		}
+		if string(f.Value) != "null" {
+			fields = append(fields, f)
 		}
 	}
 	return fields
@@ -81,8 +86,9 @@ type Converter struct {
 func NewConverter(o *decode.Options, column int) (*Converter, error) {
 	c := o.Schema.Columns[column]
 	c.Nullable, c.Default, c.IsVersion = true, nil, false
+	rest := schema.Column{Name: c.Name + "_rest", Type: schema.Type{Kind: schema.JSON}, Nullable: true}
 	own := decode.Options{
-		Schema: &schema.Schema{Columns: []schema.Column{c}}, Fields: map[string]string{c.Name: "v"}, RefuseUnknownFields: true,
+		Schema: &schema.Schema{Columns: []schema.Column{c, rest}}, Fields: map[string]string{c.Name: "v"}, Rescue: rest.Name,
 		TimestampUnit: o.TimestampUnit, TimeZone: o.TimeZone, EmptyAsNull: o.EmptyAsNull, Edition: o.Edition,
 	}
 	if form, ok := o.Times[c.Name]; ok {
@@ -92,13 +98,18 @@ func NewConverter(o *decode.Options, column int) (*Converter, error) {
 	return &Converter{format, batch.NewBuilder(own.Schema.Columns, 1)}, err
 }
 
-// Convert returns the column's value for some JSON, and reports whether the column takes all of it.
-func (c *Converter) Convert(value []byte) (schema.Value, bool) {
+// Convert returns the column's value for some JSON, and reports whether it fits. rest has the fields
+// that its structs lack, by the part of their keys that follows the column's path.
+func (c *Converter) Convert(value []byte) (v schema.Value, rest map[string][]byte, fits bool) {
 	c.rows.Reset()
 	if _, err := decode.Decode(c.format, &decode.Record{Value: slices.Concat([]byte(`{"v":`), value, []byte("}"))}, c.rows); err != nil {
-		return schema.Null, false
+		return schema.Null, nil, false
 	}
-	v := c.rows.View().Columns[0].Value(0)
+	row, rest := c.rows.View(), map[string][]byte{}
+	for key, value := range batch.Members(row.Columns[1].Value(0)) {
+		rest[key[1:]] = value
+	}
+	v = row.Columns[0].Value(0)
 	v.Bytes = bytes.Clone(v.Bytes)
-	return v, true
+	return v, rest, rest[""] == nil
 }

@@ -64,10 +64,12 @@ func (s *simulation) prepareVersioned() {
 		s.versioned.planVersions(rng)
 		s.Happened("versions")
 	} else {
-		more.Connectors[0].Write, more.Connectors[0].Rescue = configs.WriteMerge, "rest"
-		s.versioned.planMerges(rng)
-		s.Happened("merges")
-		s.Happened("rescue")
+		more.Connectors[0].Write = configs.WriteMerge
+		s.versioned.planMerges(rng, !s.online)
+		if s.Happened("merges"); !s.online { // a request to rebuild the orders might rebuild this table for its altered columns
+			more.Connectors[0].Rescue = "rest"
+			s.Happened("rescue")
+		}
 	}
 	s.note("table %s has write: %s", versionedTable, more.Connectors[0].Write)
 	more.Tables[0].Replicas = s.Config.Tables[0].Replicas
@@ -87,7 +89,7 @@ func (v *versioned) planVersions(rng *rand.Rand) {
 	}
 }
 
-func (v *versioned) planMerges(rng *rand.Rand) {
+func (v *versioned) planMerges(rng *rand.Rand, rescues bool) {
 	v.columns = append(v.columns, "note", "rest")
 	cells := slices.Repeat([][versionedPartitions]string{{"NULL", "NULL"}}, 20)
 	rescued := make([][versionedPartitions]string, len(cells))
@@ -95,13 +97,13 @@ func (v *versioned) planMerges(rng *rand.Rand) {
 		id, p, value := i%len(cells), rng.IntN(versionedPartitions), fmt.Sprint(i)
 		if cells[id][p], rescued[id][p] = value, ""; rng.IntN(4) == 0 {
 			cells[id][p], value = "NULL", "null"
-		} else if i%3 == 0 {
+		} else if rescues && i%3 == 0 {
 			value = "[" + value + "]"
 			cells[id][p], rescued[id][p] = "NULL", fmt.Sprintf("%q:%s", v.columns[2+p], value)
 		}
 		v.add(p, fmt.Sprintf(`{"id":%d,"v":2,%q:%s}`, id, v.columns[2+p], value))
 		if rng.IntN(4) == 0 {
-			v.add(p, fmt.Sprintf(`{"id":%d,"v":1,"text":"outdated","outdated":1}`, id))
+			v.add(p, fmt.Sprintf(`{"id":%d,"v":1,"text":"outdated"%s}`, id, map[bool]string{true: `,"outdated":1`}[rescues]))
 		}
 	}
 	for id, row := range cells {
