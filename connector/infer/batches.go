@@ -63,7 +63,7 @@ func (in *inference) addColumns(ctx context.Context, d *draft, s *shape) error {
 		if err != nil || !configs.IsPath(path) || strings.ContainsAny(path, "[]*$") {
 			break
 		}
-		if rejected, err := in.list(ctx, s, array.each(), rows, in.Records); err != nil {
+		if rejected, err := in.list(ctx, s, rows, in.Records, nil); err != nil {
 			return err
 		} else if len(rejected) > len(s.rejected) {
 			break

@@ -42,6 +42,7 @@ type draft struct {
 	versionWhy      string
 	columns         []*column // in the table, the added key columns and rescue follow them
 	rescue          *column   // nil in most trials, so that a value that does not fit is a dead letter
+	leaves          int       // of the nested columns
 	leftOut         []string
 	names           evolve.Names
 	key             []*column
@@ -151,7 +152,7 @@ func (d *draft) table(p *page, name string) {
 		if slices.Contains(d.key, c) {
 			nullable = ""
 		}
-		p.line(fmt.Sprintf("      - {name: %s, type: %s%s}", configs.Written(c.Name), configs.Written(c.TypeText()), nullable), c.why)
+		p.column("      - ", &c.Column, nullable, "", c.why)
 	}
 	p.comment("      ", strings.Join(d.leftOut, "\n"))
 	p.comment("    ", d.keyWhy)
@@ -163,6 +164,26 @@ func (d *draft) table(p *page, name string) {
 		p.line(fmt.Sprintf("    range: {column: %s, every: %s}", configs.Written(d.key[0].Name), d.every), d.everyWhy)
 	}
 	p.line(fmt.Sprintf("    hash: {columns: %s, buckets: %d}", listOf(hashed), d.buckets), d.bucketsWhy)
+}
+
+// column prints a column or a field, with a line for each of its own fields.
+func (p *page) column(before string, c *schema.Column, more, after, why string) {
+	if c.Source != "" {
+		more += ", from: " + configs.Written(c.Source)
+	}
+	text, fields := fmt.Sprintf("%s{name: %s, type: %s%s", before, configs.Written(c.Name), c.TypeText(), more), c.Innermost().Fields
+	if fields == nil {
+		p.line(text+"}"+after, why)
+		return
+	}
+	p.line(text+", fields: [", why)
+	for i := range fields {
+		end := ","
+		if i == len(fields)-1 {
+			end = "]}" + after
+		}
+		p.column(strings.Repeat(" ", len(before)+2), &fields[i], "", end, "")
+	}
 }
 
 func (d *draft) connector(p *page, name string) {
@@ -184,6 +205,7 @@ func (d *draft) connector(p *page, name string) {
 	}
 	if d.rescue != nil {
 		p.line("    rescue: "+configs.Written(d.rescue.Name), "")
+		p.line("    nested: typed", "new arrays and maps with a schema become lists and maps")
 	}
 	if d.keyFormat != "" {
 		p.line("    key_format: "+string(d.keyFormat), "keys are stored as they are")

@@ -4,6 +4,7 @@ package infer
 
 import (
 	"bytes"
+	"slices"
 
 	"nyala/ingest/decode"
 	"nyala/store/schema"
@@ -16,26 +17,36 @@ const (
 	valuesMax = 100_000
 )
 
+// origin is where the type of a field is from. A later one overrides an earlier one.
+type origin uint8
+
+const (
+	observed  origin = iota // the decoder has seen such values
+	declared                // by a schema, so the values can only show that it is a time
+	unchecked               // like declared, by a JSON Schema, which the values may violate
+)
+
 // field is a field of the sampled records, or the record itself.
 type field struct {
-	name string
-	kind schema.Type // according to the decoder or a schema; zero if neither knows it
-	// declared means that kind binds, so that the values can only show that it is a time. If it is
-	// from a JSON Schema, it is unchecked: the decoder does not read that, and values may violate it.
-	declared, unchecked bool
-	values              [][]byte // as JSON, without nulls
+	name    string
+	parent  *field
+	kind    schema.Type // zero if it is unknown
+	origin  origin
+	schemas []decode.Composite // those of its lists, maps and records, the newest last
+	values  [][]byte           // as JSON, without nulls
 
 	fields  []*field
 	byName  map[string]*field
 	element *field // of its arrays; nil if nothing is known
-	opened  bool   // fields and element have their values
+	opened  bool   // fields and element are complete
+	keyed   bool   // a schema declares it as a map; set by open
 }
 
 // child returns the field with a name. It adds one that is new, but not to a field that has too many.
 func (f *field) child(name string) *field {
 	c := f.byName[name]
 	if c == nil {
-		if c = (&field{name: name}); f.byName == nil {
+		if c = (&field{name: name, parent: f}); f.byName == nil {
 			f.byName = map[string]*field{}
 		}
 		if len(f.fields) <= fieldsMax {
@@ -47,7 +58,7 @@ func (f *field) child(name string) *field {
 
 func (f *field) each() *field {
 	if f.element == nil {
-		f.element = &field{}
+		f.element = &field{name: f.name, parent: f}
 	}
 	return f.element
 }
@@ -58,26 +69,44 @@ func (f *field) add(value []byte) {
 	}
 }
 
-// merge adds the fields that the decoder has listed for one record or schema.
-func (f *field) merge(fields []decode.Field, declared bool) {
+// merge adds the fields of one record or schema.
+func (f *field) merge(fields []decode.Field, from origin) {
 	for _, listed := range fields {
-		c, kind := f.child(listed.Name), listed.ColumnType(true)
-		if c.merge(listed.Fields, declared); c.unchecked || !kind.Valid() {
-			continue
-		}
-		if c.kind.Valid() && c.kind != kind {
-			kind = commonType(c.kind, kind)
-		}
-		c.kind, c.declared = kind, declared
+		f.child(listed.Name).describe(listed, from)
 	}
 }
 
-// open distributes the members of its objects and arrays to fields and element, and returns f.
+func (f *field) describe(listed decode.Field, from origin) {
+	kind := listed.ColumnType(true)
+	if from < f.origin || !kind.Valid() {
+		return
+	}
+	if f.kind.Valid() && f.kind != kind && from == f.origin {
+		kind = commonType(f.kind, kind)
+	}
+	if f.kind, f.origin = kind, from; listed.Inner != nil && !f.isInside(listed.Inner) {
+		f.schemas = append(f.schemas, listed.Inner)
+	}
+}
+
+// isInside reports whether f or a field around it has a schema, which is then recursive.
+func (f *field) isInside(s decode.Composite) bool {
+	return f != nil && (slices.Contains(f.schemas, s) || f.parent.isInside(s))
+}
+
+// open distributes its schemas' children and its values' members to fields and element, and returns f.
 func (f *field) open() *field {
 	if f.opened {
 		return f
 	}
 	f.opened = true
+	for _, s := range f.schemas {
+		if kind, children := s.Children(); kind == schema.Struct {
+			f.merge(children, f.origin)
+		} else if f.keyed = kind == schema.Map; kind == schema.List {
+			f.each().describe(children[0], f.origin)
+		}
+	}
 	for _, v := range f.values {
 		for m := decode.MembersOf(v); (v[0] == '{' || v[0] == '[') && m.Next(); {
 			if v[0] == '[' {

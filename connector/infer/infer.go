@@ -90,9 +90,15 @@ func (in *inference) report(ctx context.Context, d *draft) error {
 		d.warnings = append(d.warnings, fmt.Sprintf("%d of the last %d records would become dead letters, such as: %s", len(t.Refused),
 			len(in.Records), printable(t.Refused[0])))
 	}
-	if last := &t.Rows.Columns[len(t.Rows.Columns)-1]; d.rescue != nil && last.Nulls < last.Rows {
+	rescued, last := 0, &t.Rows.Columns[len(t.Rows.Columns)-1]
+	for row := range last.Rows {
+		if d.rescue != nil && !last.IsNull(row) && !last.IsKept(row) { // a partial update has a cell in any case
+			rescued++
+		}
+	}
+	if rescued > 0 {
 		d.warnings = append(d.warnings, fmt.Sprintf("%d of the sample's %d rows have values that only the column %s takes",
-			last.Rows-last.Nulls, last.Rows, d.rescue.Name))
+			rescued, last.Rows, d.rescue.Name))
 	}
 	return nil
 }

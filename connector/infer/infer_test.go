@@ -94,12 +94,12 @@ func TestFormsThatTheDecoderAccepts(t *testing.T) {
 	for want, values := range map[string][]string{
 		"timestamp": {`"Mon, 21 Sep 2026 10:00:00 GMT"`, `"21/Sep/2026:10:00:00 +0200"`, `"/Date(1790000001000)/"`, `"20260921T100000Z"`,
 			`{"$date":{"$numberLong":"1"}}`, `{"seconds":1790000001,"nanos":5}`},
-		"date":            {`"2026/9/21"`, `[2026,9,21]`},
-		"uuid":            {`"6F1C2D3E-0000-4000-8000-0123456789AB"`, `{"$uuid":"6f1c2d3e-0000-4000-8000-0123456789ab"}`},
-		"int64":           {`{"$numberLong":"1790000001"}`},
-		"float64":         {`{"$numberDouble":"1"}`, `NaN`},
-		`"decimal(38,9)"`: {`{"$numberDecimal":"12.50"}`},
-		"binary":          {`{"$binary":{"base64":"AQI=","subType":"00"}}`},
+		"date":          {`"2026/9/21"`, `[2026,9,21]`},
+		"uuid":          {`"6F1C2D3E-0000-4000-8000-0123456789AB"`, `{"$uuid":"6f1c2d3e-0000-4000-8000-0123456789ab"}`},
+		"int64":         {`{"$numberLong":"1790000001"}`},
+		"float64":       {`{"$numberDouble":"1"}`, `NaN`},
+		"decimal(38,9)": {`{"$numberDecimal":"12.50"}`},
+		"binary":        {`{"$binary":{"base64":"AQI=","subType":"00"}}`},
 		"string": {`{"$oid":"5f0c1a2b7d3e4a109c550001"}`, `"1790000001"`, `"007"`, `"20260921"`, `"6f1c2d3e0000400080000123456789ab"`,
 			`"abcd"`, `""`},
 	} {
@@ -156,6 +156,7 @@ func BenchmarkWideRecords(b *testing.B) {
 func TestOddNames(t *testing.T) {
 	wantWords(t, sampleOf(`{"a.b":1,"A_B":2,"${HOME}":3,"x\n# y: ":4,"/p":5,"null":6,"kafka_offset":"x","password":"p","\u2028":null}`),
 		nil, "accepts 1 of", `a_b: "a\\.b"`, "A_B_2: A_B", `"$${HOME}"`, `Field "/p"`, "kafka_offset_2: offset")
+	wantWords(t, sampleOf(`{"":1,"a":2}`), nil, "warning: 1 of the sample's 1 rows have values that only the column rescued takes")
 	wantWords(t, sampleOf(`{"温度":21.5,"मौसम":{"ветер":"N"},"rescued":1}`), nil, `name: "温度"`, `name: "मौसम_ветер"`, "rescue: rescued_2")
 }
 
@@ -175,7 +176,7 @@ func TestFromSchemas(t *testing.T) {
 	for _, c := range []struct{ kind, key, value, record, format, column string }{
 		{decode.Avro, `{"type":"record","name":"K","fields":[{"name":"id","type":"long"}]}`,
 			`{"type":"record","name":"V","fields":[{"name":"id","type":"long"},{"name":"more","type":["null",{"type":"bytes","logicalType":"decimal","precision":9,"scale":2}]}]}`,
-			first + "\x02 => " + second + "\x02\x00", "avro", `"decimal(9,2)"`},
+			first + "\x02 => " + second + "\x02\x00", "avro", "decimal(9,2)"},
 		{decode.Protobuf, `syntax = "proto3"; message K { int64 id = 1; }`,
 			`syntax = "proto3"; message V { int64 id = 1; float more = 2; }`,
 			first + "\x00\x08\x01 => " + second + "\x00\x08\x01", "protobuf", "float32"},
@@ -227,7 +228,7 @@ func TestDebezium(t *testing.T) {
 				taken, why = taken-1, "REPLICA IDENTITY FULL"
 			}
 			wantWords(t, s, schemas, fmt.Sprintf("accepts %d of", taken), why, "format: debezium-", "write: changes",
-				"These columns are the records' key")
+				"These columns are the records' key", "!only the column rescued")
 		}
 	}
 }

@@ -112,7 +112,7 @@ func (in *inference) addedKey(ctx context.Context, d *draft, s *shape) ([]*colum
 	next := d.clone()
 	next.key = nil
 	for _, f := range s.fields {
-		if !f.declared || (evolve.Names{}).For(f.name) != f.name {
+		if f.origin == observed || (evolve.Names{}).For(f.name) != f.name {
 			return nil, nil
 		}
 		if i := slices.IndexFunc(next.columns, func(c *column) bool { return strings.EqualFold(c.Name, f.name) }); i >= 0 {

@@ -1,6 +1,6 @@
 package infer
 
-// Nested objects, which become columns, and the types of arrays and maps.
+// Nested objects, which become columns, and the types of lists, maps and structs.
 
 import (
 	"fmt"
@@ -18,6 +18,9 @@ import (
 // give the table more than flatColumnsMax columns.
 const nestedMax, depthMax, flatColumnsMax = 64, 5, 200
 
+// leavesMax bounds the leaves of all nested columns, well below the limit for a table.
+const leavesMax = 2000
+
 // dataName matches the keys of maps, such as ids, dates and URLs.
 var dataName = regexp.MustCompile(`^$|^\d|\d{3}|[^\pL\pM\pN_.-]`)
 
@@ -30,7 +33,7 @@ type place struct {
 
 // flatten adds the columns for the fields of an object, except for one.
 func (d *draft) flatten(f, except *field, at place) {
-	fractions := isJSON(d.format) && slices.ContainsFunc(f.fields, (*field).isFloat)
+	fractions := d.hasFractions(f)
 	for i, inner := range f.fields {
 		if inner == except {
 			continue
@@ -46,6 +49,9 @@ func (d *draft) flatten(f, except *field, at place) {
 		case d.flattens(c, within):
 			d.flatten(c.from, nil, within)
 		default:
+			if c.Type == jsonType && (d.events || c.from.form() != object || c.from.open().isMap()) {
+				d.nest(c)
+			}
 			c.Name, c.Field, d.columns = d.names.For(within.names...), at.prefix+path, append(d.columns, c)
 		}
 	}
@@ -53,7 +59,7 @@ func (d *draft) flatten(f, except *field, at place) {
 
 // knowsType reports whether a field's type can be told. The JSON of Avro and Protobuf has lost it.
 func (d *draft) knowsType(f *field) bool {
-	return f.declared || isJSON(d.format) || d.format == configs.FormatDebeziumJSON || d.format == configs.FormatDebeziumAvro
+	return f.origin != observed || isJSON(d.format) || d.format == configs.FormatDebeziumJSON || d.format == configs.FormatDebeziumAvro
 }
 
 // flattens reports whether a column's objects become columns. If they are JSON in a string, it
@@ -70,7 +76,7 @@ func (d *draft) flattens(c *column, at place) bool {
 		return false
 	}
 	// Without a column below it, a later field would turn the entire object into one column.
-	if !slices.ContainsFunc(f.fields, func(inner *field) bool { return d.knowsType(inner) && (inner.declared || inner.values != nil) }) {
+	if !slices.ContainsFunc(f.fields, func(c *field) bool { return d.knowsType(c) && (c.kind.Valid() || c.values != nil) }) {
 		return false
 	}
 	c.from = f
@@ -93,5 +99,65 @@ func (f *field) parsed() *field {
 // isMap reports whether an opened object has too many fields for columns, or their names look like
 // data.
 func (f *field) isMap() bool {
-	return len(f.fields) > nestedMax || slices.ContainsFunc(f.fields, func(c *field) bool { return !c.declared && dataName.MatchString(c.name) })
+	return f.keyed || len(f.fields) > nestedMax ||
+		slices.ContainsFunc(f.fields, func(c *field) bool { return c.origin == observed && dataName.MatchString(c.name) })
+}
+
+// nest makes a json column a list, a map or a struct, as its newest schema says or else its values.
+func (d *draft) nest(c *column) {
+	f, typed := c.from, c.Column
+	if len(f.schemas) > 0 {
+		typed = evolve.Typed(decode.Field{Type: jsonType, Inner: f.schemas[len(f.schemas)-1]}, true, flatColumnsMax)
+	}
+	if f.origin == observed {
+		typed = d.typeOf(f, 0)
+	} else if _, fits := f.convert(typed, decode.TimeForm{}); f.origin == unchecked && (!fits || typed.Type == jsonType) {
+		typed = d.typeOf(f, 0)
+	}
+	if n := schema.Leaves(typed); n <= flatColumnsMax && d.leaves+n <= leavesMax {
+		c.Type, c.Fields, d.leaves = typed.Type, typed.Fields, d.leaves+n
+	}
+}
+
+// typeOf returns the type of a field's arrays or objects. It is json from the level on at which they
+// disagree or are empty. depth counts the types around it.
+func (d *draft) typeOf(f *field, depth int) schema.Column {
+	inside := func(inner *field, fractions bool) schema.Column {
+		c := &column{from: inner}
+		if c.guess("", fractions); c.Type == jsonType || inner.form() == mixed {
+			return d.typeOf(inner, depth+1)
+		}
+		return c.Column
+	}
+	switch form := f.form(); {
+	case depth == schema.DepthMax || form != array && form != object:
+	case form == array:
+		if element := inside(f.open().each(), false); element.Type.Valid() {
+			return schema.ListOf(element)
+		}
+	case f.open().isMap():
+		all := &field{}
+		for _, entry := range f.fields {
+			all.values = append(all.values, entry.values...)
+		}
+		if value := inside(all, false); value.Type.Valid() {
+			return schema.MapOf(value)
+		}
+	default:
+		c, names, fractions := schema.StructOf(), evolve.FieldNames(nil), d.hasFractions(f)
+		for _, inner := range f.fields {
+			if field := inside(inner, fractions); field.Type.Valid() {
+				c.Fields = append(c.Fields, names.Field(inner.name, field))
+			}
+		}
+		if len(c.Fields) > 0 {
+			return c
+		}
+	}
+	return schema.Column{Type: jsonType}
+}
+
+// hasFractions reports whether an object has a float, in a format that does not tell them from integers.
+func (d *draft) hasFractions(f *field) bool {
+	return isJSON(d.format) && slices.ContainsFunc(f.fields, (*field).isFloat)
 }

@@ -14,6 +14,7 @@ import (
 	"nyala/configs"
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/avro"
+	"nyala/ingest/decode/json"
 	"nyala/ingest/decode/protobuf"
 	"nyala/ingest/evolve"
 	"nyala/store/schema"
@@ -47,7 +48,7 @@ func (in *inference) shapeOf(ctx context.Context, records []decode.Record, suffi
 	case "":
 		err = in.shapeOfSubject(ctx, s, in.Topic+suffix)
 	case configs.FormatRaw:
-		s.merge([]decode.Field{{Name: "value", Type: schema.Type{Kind: textOrBinary(records)}}}, true)
+		s.merge([]decode.Field{{Name: "value", Type: schema.Type{Kind: textOrBinary(records)}}}, declared)
 	case configs.FormatJSONSchema:
 		err = in.declaredByRecords(ctx, s, records)
 		fallthrough
@@ -61,19 +62,25 @@ func (in *inference) shapeOf(ctx context.Context, records []decode.Record, suffi
 }
 
 func (in *inference) listRoot(ctx context.Context, s *shape, records []decode.Record) (err error) {
-	if s.rejected, err = in.list(ctx, s, &s.field, s.rows, records); err == nil && len(s.fields) == 0 && len(s.rejected) > 0 {
+	from := observed
+	if s.typed {
+		from = declared
+	}
+	s.rejected, err = in.list(ctx, s, s.rows, records, func(fields []decode.Field) { s.merge(fields, from) })
+	if err == nil && len(s.fields) == 0 && len(s.rejected) > 0 {
 		err = fmt.Errorf("%w as %s: %s", errUnreadable, s.format, s.rejected[0])
 	}
 	return err
 }
 
-// list collects the fields of the rows at a path, and returns the reasons of the dead letters. The
-// decoder reports all fields as unknown, because the table has no columns for them.
-func (in *inference) list(ctx context.Context, s *shape, into *field, rows string, records []decode.Record) ([]string, error) {
+// list reads the rows at a path into a table without columns, and returns the reasons of the dead
+// letters. listed receives their fields, which are all unknown; it may be nil.
+func (in *inference) list(ctx context.Context, s *shape, rows string, records []decode.Record,
+	listed func([]decode.Field)) ([]string, error) {
 	d := newDraft(in.Topic, s)
 	d.rows = rows
 	d.addPosition()
-	t, err := in.try(ctx, d, records, func(fields []decode.Field) { into.merge(fields, s.typed) })
+	t, err := in.try(ctx, d, records, listed)
 	if err != nil {
 		return nil, err
 	}
@@ -101,8 +108,13 @@ func (in *inference) readValues(ctx context.Context, s *shape) error {
 			continue
 		}
 		for i, c := range d.columns {
-			guessable := c.Type.Kind == schema.JSON || c.Type.Kind == schema.String || c.Type.Kind == schema.Int64
-			c.from.declared = c.from.unchecked || !asWritten && (c.from.declared || !guessable)
+			switch guessable := c.Type == jsonType || c.Type == stringType || c.Type.Kind == schema.Int64; {
+			case c.from.origin == unchecked:
+			case asWritten:
+				c.from.origin = observed
+			case !guessable: // the column has lost how they were written
+				c.from.origin = declared
+			}
 			for row := range t.Rows.Rows {
 				if v := t.Rows.Columns[i].Value(row); !v.Null && c.Type == jsonType {
 					c.from.add(bytes.TrimSpace(v.Bytes))
@@ -136,6 +148,20 @@ func (in *inference) declaredByRecords(ctx context.Context, s *shape, records []
 	return nil
 }
 
+// declare adds the fields of a JSON Schema.
+func (s *shape) declare(w *decode.WriterSchema) {
+	root := &field{}
+	if root.describe(json.Declared(w, nil), unchecked); s.rows != "" {
+		root = root.open().each()
+	}
+	for _, declared := range root.schemas {
+		if kind, children := declared.Children(); kind == schema.Struct {
+			s.schemas = append(s.schemas, declared)
+			s.merge(children, unchecked)
+		}
+	}
+}
+
 func (in *inference) shapeOfSubject(ctx context.Context, s *shape, subject string) error {
 	if in.registry == nil {
 		return fmt.Errorf("%w: produce some, or pass --schema-registry URL", errNothing)
@@ -162,7 +188,7 @@ func (in *inference) shapeOfSubject(ctx context.Context, s *shape, subject strin
 	} else if isDebezium(s.format) {
 		fields = slices.DeleteFunc(fields, func(f decode.Field) bool { return strings.HasPrefix(f.Name, "__") })
 	}
-	s.merge(fields, true)
+	s.merge(fields, declared)
 	return err
 }
 

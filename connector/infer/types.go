@@ -31,9 +31,11 @@ var (
 // The range of seconds since 1970 in which a number looks like a time: the years 2000 to 2099.
 const secondsFirst, secondsNext = 946_684_800, 4_102_444_800
 
-// convert decodes the values as a column of type t. ok is false if the decoder rejects one.
-func (f *field) convert(t schema.Type, form decode.TimeForm) (values batch.Column, ok bool) {
-	table := &schema.Schema{Columns: []schema.Column{{ID: 1, Name: "v", Type: t}}}
+// convert decodes the values as a column. ok is false if the decoder rejects one.
+func (f *field) convert(c schema.Column, form decode.TimeForm) (values batch.Column, ok bool) {
+	c.Name = "v"
+	table := &schema.Schema{}
+	table.Columns, _ = schema.Numbered([]schema.Column{c}, 0)
 	d := json.NewPart(decode.Options{Schema: table, Edition: configs.NewestEdition, TimestampUnit: form.Unit, TimeZone: form.Zone})
 	rows, r := batch.NewBuilder(table.Columns, 1), &decode.Record{}
 	for _, v := range f.values {
@@ -46,7 +48,7 @@ func (f *field) convert(t schema.Type, form decode.TimeForm) (values batch.Colum
 }
 
 func (f *field) fits(t schema.Type) bool {
-	_, ok := f.convert(t, decode.TimeForm{})
+	_, ok := f.convert(schema.Column{Type: t}, decode.TimeForm{})
 	return ok
 }
 
@@ -54,22 +56,23 @@ func (f *field) any(holds func([]byte) bool) bool { return slices.ContainsFunc(f
 
 // isFloat reports whether the values are numbers, of which some are written as fractions.
 func (f *field) isFloat() bool {
-	return f.declared && f.kind.Kind == schema.Float64 || f.form() == number && f.any(func(v []byte) bool {
+	return f.origin != observed && f.kind.Kind == schema.Float64 || f.form() == number && f.any(func(v []byte) bool {
 		return v[0] != '{' && bytes.ContainsAny(v, ".eE") || isExtended(v, "$numberDouble")
 	})
 }
 
-// guess sets the column's type, which stays invalid if nothing is known. name has the names of the
-// field's path. fractions means that another field of its object is a float.
+// guess sets the column's type, which is json for arrays and objects, and stays invalid if nothing
+// is known. name has the names of the field's path, and is empty inside a nested column, whose
+// fields have no unit of their own. fractions means that another field of its object is a float.
 func (c *column) guess(name string, fractions bool) {
 	f := c.from
-	declared := f.declared && f.kind != jsonType
-	if declared && f.unchecked && !f.fits(f.kind) {
-		declared, c.why = false, fmt.Sprintf("some of its values do not fit %s", f.kind)
+	binds := f.origin == declared || f.origin == unchecked && f.kind != jsonType
+	if binds && f.origin == unchecked && !f.fits(f.kind) {
+		binds, c.why = false, fmt.Sprintf("some of its values do not fit %s", f.kind)
 	}
 	// Many schemas do not mark times.
-	mayBeTime := !declared || f.kind.Kind == schema.String || f.kind.Kind == schema.Int64 || f.kind.Kind == schema.Float64
-	if c.Type = f.kind; f.values == nil || f.declared && !f.unchecked && !declared || mayBeTime && c.guessTime(name, declared) || declared {
+	mayBeTime := !binds || f.kind == stringType || f.kind.Kind == schema.Int64 || f.kind.Kind == schema.Float64
+	if c.Type = f.kind; f.values == nil || mayBeTime && c.guessTime(name, binds) || binds {
 		return
 	}
 	candidates := append(f.candidates(), stringType, jsonType)
@@ -109,10 +112,10 @@ func (f *field) mayHaveFractions() bool {
 
 // guessTime sets the type to timestamp or date if the values are such. A number needs a name that
 // suggests a time. Only text and MongoDB's $date are trusted outside this century.
-func (c *column) guessTime(name string, declared bool) bool {
+func (c *column) guessTime(name string, hasSchema bool) bool {
 	f, timestamp, date := c.from, schema.Type{Kind: schema.Timestamp}, schema.Type{Kind: schema.Date}
 	timely := func(t schema.Type, form decode.TimeForm, trusted bool) bool {
-		values, ok := f.convert(t, form)
+		values, ok := f.convert(schema.Column{Type: t}, form)
 		for row := 0; row < values.Rows && ok && !trusted; row++ {
 			seconds := values.Int(row) / 1e6
 			if t == date {
@@ -123,7 +126,8 @@ func (c *column) guessTime(name string, declared bool) bool {
 		return ok
 	}
 	if f.any(isNumeric) {
-		if !timeName.MatchString(evolve.Names{}.For(name)) && (!timeFirstName.MatchString(f.name) || idName.MatchString(f.name)) || name == "" {
+		named := timeName.MatchString(evolve.Names{}.For(name)) || timeFirstName.MatchString(f.name) && !idName.MatchString(f.name)
+		if name == "" || !named {
 			return false
 		}
 		for _, unit := range []configs.TimestampUnit{configs.Seconds, configs.Milliseconds, configs.Microseconds, configs.Nanoseconds} {
@@ -141,7 +145,7 @@ func (c *column) guessTime(name string, declared bool) bool {
 		return true
 	case timely(timestamp, decode.TimeForm{Zone: "UTC"}, trusted):
 		c.why = "looks like a time; without a zone in the values, type timestamp needs the connector's time_zone"
-	case !declared && timely(date, decode.TimeForm{}, trusted):
+	case !hasSchema && timely(date, decode.TimeForm{}, trusted):
 		c.Type, c.why = date, "all its values are dates"
 		return true
 	}

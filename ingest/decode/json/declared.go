@@ -121,6 +121,9 @@ func (s subschemas) types() (names []string) {
 	for _, ref := range s.list() {
 		n := s.keywords(ref)
 		list, _ := n["type"].([]any)
+		if n["type"] == nil && n["properties"] != nil { // many schemas omit it
+			list = []any{"object"}
+		}
 		for _, t := range append(list, n["type"]) {
 			if format, _ := n["format"].(string); t == "string" && declaredKinds[format] > schema.String {
 				t = format
