@@ -129,13 +129,17 @@ func records(ctx context.Context, p place.Place, uri string, each func(map[strin
 	return err
 }
 
-// Texts returns the rows of a stream, with | between the values. It closes the stream.
+// Texts returns the rows of a stream, with | between the values. A nested value is its raw cell, in
+// which text can be searched. It closes the stream.
 func Texts(in query.Stream) (rows []string, _ error) {
 	defer in.Close()
 	err := read.Each(in, func(b *batch.Batch) error {
 		for row := range b.Rows {
 			var text []byte
 			for _, c := range b.Columns {
+				if c.Type.Nested() {
+					c.Type.Kind = schema.String
+				}
 				text = schema.AppendText(append(text, '|'), c.Type, c.Value(row))
 			}
 			rows = append(rows, string(text[1:]))

@@ -4,6 +4,9 @@ import (
 	"testing"
 	"time"
 
+	"nyala/connector/read/query"
+	"nyala/store/batch"
+	"nyala/store/schema"
 	"nyala/store/where"
 )
 
@@ -38,6 +41,28 @@ func TestSearchFindsTheValuesOfACondition(t *testing.T) {
 		}
 		if got != c.want {
 			t.Errorf("%s in %q: got %s, want %s", c.where, c.value, got, c.want)
+		}
+	}
+}
+
+// A replayed row may have the value in a field that was dropped and added again.
+func TestReplayedRowPredatesAFieldOfTheSameName(t *testing.T) {
+	text := func(name string) schema.Column {
+		return schema.Column{Name: name, Type: schema.Type{Kind: schema.String}}
+	}
+	columns, _ := schema.Numbered([]schema.Column{text("id"), schema.StructOf(text("zip"), text("street"))}, 0)
+	columns[1].Name = "home"
+	s := (&schema.Schema{Version: 1, Columns: columns, Key: []int{0}}).Next()
+	s.DropField(&s.Columns[1], 1)
+	s.AddField(&s.Columns[1], text("street"))
+	plan, err := query.Bind("t", s, query.Request{Where: []string{"home.street = x"}})
+	if err != nil {
+		t.Fatal(err)
+	}
+	of, rows := &selection{asked: plan}, batch.NewBuilder(columns, 0).View()
+	for version, want := range map[uint32]bool{1: false, 2: true} {
+		if _, known := replayMatches(of, batch.AppendRows(nil, &rows, batch.Header{SchemaVersion: version})); known != want {
+			t.Errorf("a row of version %d: got known %v", version, known)
 		}
 	}
 }

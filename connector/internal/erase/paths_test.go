@@ -1,0 +1,81 @@
+package erase_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"nyala/connector/api"
+	"nyala/connector/internal/clustertest"
+)
+
+const nestedColumns = "      - {name: props, type: map<string,string>, nullable: true}\n" +
+	"      - {name: home, type: struct, nullable: true, fields: [{name: zip, type: int32}, {name: street, type: string}]}\n    primary_key"
+
+// withFields adds JSON fields to a person.
+func withFields(daysAgo, id int, fields string, args ...any) string {
+	return "{" + fmt.Sprintf(fields, args...) + "," + person(daysAgo, id, "bob", "")[1:]
+}
+
+func TestPurgeByAPathLeavesNoBytes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newPeople(t, 1, "    primary_key", nestedColumns,
+			"    add:", "    hash_columns: [text]\n    hash_secret: "+clustertest.Secret+"\n    add:")
+		defer c.StopAll()
+		const props = `"props":{"email":%q,"of":%q}`
+		c.ProduceValues(withFields(5, 1, props, "bob", ""), withFields(5, 11, props, ann, street), withFields(0, 12, props, ann, street),
+			"{"+fmt.Sprintf(props, ann, "")+"}", `{"props":{"email":"`+ann+`", broken`, `{"props":{"email":"bob"}}`)
+		c.AwaitDecided("n1", 6)
+		c.AwaitAsleep(1, 1)
+		exportNow(c)
+		c.ProduceValues(withFields(0, 12, props, "eve", ""), withFields(0, 13, props, ann, ""), withFields(0, 2, props, "text", ""))
+		c.AwaitDecided("n1", 9)
+		if filesWith(c, "n1", ann) == nil || filesWith(c, "lake", ann) == nil {
+			t.Fatal("the search does not find the value")
+		}
+		// The value is not the hashed column of that name.
+		wantDeleted(c, "events", api.DeleteRequest{Where: []string{"props['email'] = text"}, DryRun: true}, 1, 0)
+		d := wantDeleted(c, "events", purging("props['email'] = '"+ann+"'"), 2, 2)
+		if by := fmt.Sprint(d.Letters); !strings.Contains(by, "field") || !strings.Contains(by, "text") {
+			t.Errorf("want one dead letter by its field and one by its text, got %s", by)
+		}
+		wantErased(c, "n1", "lake")
+		c.WantColumn("events", "id", "1", "12", "2")
+	})
+}
+
+func TestPurgeRemovesADroppedFieldOfTheSameName(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newPlainPeople(t, "    primary_key", nestedColumns)
+		defer c.StopAll()
+		c.ProduceValues(withFields(5, 1, `"home":{"street":%q}`, street), withFields(0, 2, `"home":{"street":%q}`, street))
+		c.AwaitDecided("n1", 2)
+		c.AwaitAsleep(1, 1)
+		c.Apply(edited(c, "name: street", "name: city", "    primary_key", "    dropped_columns: [home.street]\n    primary_key"))
+		c.ProduceValues(`{"home":{"street":"` + street + `"}}`)
+		c.AwaitDecided("n1", 3)
+		c.Apply(edited(c, "{name: street", "{name: city, type: string}, {name: street"))
+		if filesWith(c, "n1", street) == nil {
+			t.Fatal("the search does not find the value")
+		}
+		// The dead letter has a street, although the schema that rejected it has none.
+		wantDeleted(c, "events", api.DeleteRequest{Where: []string{"home.street is null"}, Purge: true, DryRun: true}, 2, 0)
+		wantDeleted(c, "events", purging("home.street = '"+street+"'"), 0, 1)
+		wantErased(c, "n1")
+		c.WantColumn("events", "id", "1", "2")
+	})
+}
+
+func TestPurgeByAPathFindsRescuedValues(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newPlainPeople(t, "    primary_key", nestedColumns, "table: events\n", "table: events\n    rescue: extra\n")
+		defer c.StopAll()
+		c.ProduceValues(withFields(0, 1, `"props":[{"email":%q}]`, ann), withFields(0, 2, `"home":{"zip":"x","street":%q}`, street),
+			withFields(0, 3, `"home":{"zip":"x","street":"other"}`))
+		c.AwaitDecided("n1", 3)
+		wantDeleted(c, "events", purging("props['email'] = '"+ann+"' or home.street = '"+street+"'"), 2, 0)
+		wantErased(c, "n1")
+		c.WantColumn("events", "id", "3")
+	})
+}
