@@ -58,7 +58,7 @@ type guardSettings struct {
 	KeyFormat configs.KeyFormat `json:"key_format,omitempty"`
 	Rows      string            `json:"rows,omitempty"`
 	Decimals  configs.Decimals  `json:"decimals,omitempty"`
-	// DroppedColumns are set only if unknown fields have an effect.
+	// DroppedColumns are set only if unknown fields have an effect, or are rescued.
 	DroppedColumns []string `json:"dropped_columns,omitempty"`
 }
 

@@ -115,7 +115,8 @@ func wantedConnectors(c *configs.Config, rules decode.Rules) ([]catalog.Connecto
 			r := c.Tables[i].Range
 			s.Past, s.Future, s.Late = r.Past, r.Future, lateOf(r)
 		}
-		if i >= 0 && (k.OnUnknownField == configs.UnknownFieldEvolve || k.OnUnknownField == configs.UnknownFieldDeadLetter || k.Rescue != "") {
+		if i >= 0 && (k.OnUnknownField == configs.UnknownFieldEvolve || k.OnUnknownField == configs.UnknownFieldDeadLetter ||
+			k.Rescue != "") {
 			s.DroppedColumns = c.Tables[i].DroppedColumns
 		}
 		text, err := s.text(rules)

@@ -26,7 +26,7 @@ func columnGuards() []guard {
 		{rule{"a dropped column's id is reused", []edit{{"store/schema/alter.go", `last = max(last, d.ID)`, `if !$broken {
 				$code
 			}`}}}, "connector", evolves, "10 fresh"},
-		{rule{"evolve brings back a dropped column", skip("ingest/decode/dropped_columns.go", `o.Schema.Position(path) < 0`)},
+		{rule{"evolve brings back a dropped column", skip("ingest/decode/dropped_columns.go", `!o.Reads(SplitPath(path))`)},
 			"connector", evolves, "secret string"},
 		{rule{"evolve adds a listed column", skip("ingest/evolve/table.go", `strings.EqualFold(d, name)`)},
 			"connector", evolves, "12 fresh"},
