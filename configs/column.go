@@ -96,7 +96,8 @@ func parseType(v value) (Type, error) {
 	default:
 		p.hint = suggest(v.text, append([]string{"decimal(18,2)"}, simpleKinds...))
 		if p.hint == "" {
-			p.hint = suggestOrList(base, "the types", append(slices.Clone(simpleKinds), "decimal(p,s)", "list<T>", "map<string,T>", "struct"))
+			p.hint = suggestOrList(base, "the types",
+				append(slices.Clone(simpleKinds), "decimal(p,s)", "list<T>", "map<string,T>", "struct"))
 		}
 	}
 	return Type{}, p

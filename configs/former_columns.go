@@ -58,7 +58,8 @@ func (t *tableSettings) checkRenamedColumns() {
 		renamed[c.RenamedFrom] = name
 		c.EachField(func(path string, f Column) {
 			if from := strings.TrimSuffix(path, f.Name) + f.RenamedFrom; slices.Contains(t.DroppedColumns, from) {
-				t.fault(c.nameAt, object, problem{fmt.Sprintf("field %s is also in dropped_columns", from), "remove it there to keep its values"})
+				t.fault(c.nameAt, object, problem{fmt.Sprintf("field %s is also in dropped_columns", from),
+					"remove it there to keep its values"})
 			}
 		})
 	}

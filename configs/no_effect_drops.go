@@ -34,7 +34,8 @@ func (c *connectorSettings) checkDrop(drop string) idleSetting {
 		path, ofValue := c.valuePath(column.Name)
 		entered = entered || len(path) > 0 && path[0] == dropped[0]
 		switch kind := column.Type.kind(); {
-		case ofValue && (c.startsWith(path, dropped) || c.startsWith(dropped, path) && (kind == schema.JSON || column.Type.parsed().Nested())):
+		case ofValue && c.startsWith(path, dropped),
+			ofValue && c.startsWith(dropped, path) && (kind == schema.JSON || column.Type.parsed().Nested()):
 			works = true
 		case ofValue && c.startsWith(dropped, path) && (kind == schema.String || kind == schema.Binary):
 			return idle(fmt.Sprintf("column %s is of type %s and keeps its entire value", column.Name, kind),

@@ -4,8 +4,6 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -75,7 +73,11 @@ func TestNestedValuesFromJSON(t *testing.T) {
 		{"outer rows=data drop=$.items.qty", `"items":[{"sku":"a","qty":1}],"data":[{"id":2}]`, `id=2 items=[{"sku":"a"}]`},
 
 		{"rescue", `"items":[{"sku":"a"},{"sku":"b","new":[1]}]`, `id=1 items=[{"sku":"a"},{"sku":"b"}] x={"items[1].new":[1]}`},
-		{"rescue drop=items.card", `"items":[{"new":1,"card":2,"qty":0.5}]`, `id=1 x={"items":[{"new":1,"qty":0.5}]}`},
+		{"rescue drop=items.card", `"items":{"new":1,"card":2}`, `id=1 x={"items":{"new":1}}`},
+		{"rescue", `"tags":["a",[1]],"props":{"a.b":0.5},"items":[{"qty":"x","sku":"a"},7]`,
+			`id=1 tags=["a",null] props={"a.b":null} items=[{"sku":"a"},null] ` +
+				`x={"tags[1]":[1],"props.a\\.b":0.5,"items[0].qty":"x","items[1]":7}`},
+		{"rescue where=size(tags)", `"tags":[[1]]`, `!bad_type in tags[0]`},
 		{"rescue inner", `"data":"{\"items\":[{\"sku\":\"a\",\"new\":1}]}"`, `id=1 items=[{"sku":"a"}] x={"data.items[0].new":1}`},
 		{"rescue outer rows=data", `"items":[{"sku":"a","new":1}],"data":[{"id":2}]`,
 			`id=2 items=[{"sku":"a"}] x={"$.id":1,"$.items[0].new":1}`},
@@ -95,6 +97,20 @@ func TestNestedValuesFromJSON(t *testing.T) {
 		t.Run(c.settings, func(t *testing.T) {
 			checkNested(t, nestedTable, nestedSettings(c.settings), `{"id":1,`+c.fields+"}", c.want)
 		})
+	}
+}
+
+func TestRescuedLeavesAreCountedByTheirField(t *testing.T) {
+	s, table := nestedSettings("rescue"), decodetest.Table(nestedTable)
+	c, err := newConverter(&s, table)
+	if err != nil {
+		t.Fatal(err)
+	}
+	c.convert(&kgo.Record{Value: []byte(`{"id":1,"props":{"secret":3000000000},"items":[{"qty":0.5}]}`)}, batch.NewBuilder(table.Columns, 1))
+	want := "[{props out_of_range change its type to int64 with nyala apply --rebuild 1} " +
+		"{items.qty inexact change its type to float64 with nyala apply --rebuild 1}]"
+	if got := fmt.Sprint(c.rescued); got != want {
+		t.Errorf("got %s, want %s", got, want)
 	}
 }
 
@@ -190,11 +206,7 @@ func TestEvolveAddsNestedColumnsFromAJSONSchema(t *testing.T) {
 		"geo":{"type":"object","properties":{"lat":{"type":"number"},"tags":{"type":"array","items":{"type":["string","null"]}}}}},
 		"$defs":{"T":{"type":"object","properties":{"at":{"type":"string","format":"date-time"},"any":{"type":["string","integer"]},
 		"below":{"oneOf":[{"type":"null"},{"$ref":"#/$defs/T"}]},"m":{"type":"object","additionalProperties":{"type":"number"}}}}}}`
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		fmt.Fprintf(w, `{"schemaType":"JSON","schema":%q}`, text)
-	}))
-	defer server.Close()
-	client, err := registry.New(registry.Options{URL: server.URL})
+	client, err := registry.New(registry.Options{URL: "http://registry.invalid"}) // never queried: the test supplies its answer
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -205,9 +217,11 @@ func TestEvolveAddsNestedColumnsFromAJSONSchema(t *testing.T) {
 		t.Fatal(err)
 	}
 	r := &kgo.Record{Value: []byte("\x00\x00\x00\x00\x01" + `{"id":1,"tree":{},"geo":{"lat":1,"tags":[]}}`)}
-	_, why, err := converter.convertWaiting(t.Context(), r, batch.NewBuilder(s.Columns, 1))
-	if err != nil || why == nil || why.needs == nil || why.needs.Follows(s) != nil {
-		t.Fatalf("got %+v, %v, want a valid next schema", why, err)
+	converter.convert(r, batch.NewBuilder(s.Columns, 1))
+	converter.schemas.answers = map[decode.SchemaID]*decode.WriterSchema{converter.schemas.missing: {Text: text}}
+	_, why := converter.convert(r, batch.NewBuilder(s.Columns, 1))
+	if why == nil || why.needs == nil || why.needs.Follows(s) != nil {
+		t.Fatalf("got %+v, want a valid next schema", why)
 	}
 	want := "struct<city string, lat float64, tags list<string>> struct<any json, at timestamp, below json, m map<string,float64>>"
 	if got := why.needs.Columns[1].FullTypeText() + " " + why.needs.Columns[2].FullTypeText(); got != want {

@@ -3,6 +3,7 @@ package arrowio
 // Writes batches as an Arrow stream.
 
 import (
+	"fmt"
 	"io"
 
 	"github.com/apache/arrow-go/v18/arrow"
@@ -19,30 +20,26 @@ const ContentType = "application/vnd.apache.arrow.stream"
 
 // Writer writes one record batch for each batch. It writes nothing until the first batch or Close.
 type Writer struct {
-	schema *arrow.Schema
-	out    *ipc.Writer
+	columns []schema.Column
+	schema  *arrow.Schema
+	out     *ipc.Writer
 }
 
 // NewWriter creates a Writer for batches with these columns.
 func NewWriter(columns []schema.Column, w io.Writer) *Writer {
-	fields := make([]arrow.Field, len(columns))
-	for i, c := range columns {
-		fields[i] = arrow.Field{Name: c.Name, Type: arrowType(c.Type), Nullable: c.Nullable}
-		if c.Type.Kind == schema.UUID {
-			fields[i].Metadata = arrow.NewMetadata([]string{ipc.ExtensionTypeKeyName, ipc.ExtensionMetadataKeyName},
-				[]string{"arrow.uuid", ""})
-		}
-	}
-	s := arrow.NewSchema(fields, nil)
-	return &Writer{schema: s, out: ipc.NewWriter(w, ipc.WithSchema(s))}
+	s := arrow.NewSchema(fieldsOf(columns), nil)
+	return &Writer{columns: columns, schema: s, out: ipc.NewWriter(w, ipc.WithSchema(s))}
 }
 
 // Write implements query.RowWriter.
 func (w *Writer) Write(b *batch.Batch) error {
 	columns := make([]arrow.Array, len(b.Columns))
 	for i := range b.Columns {
-		c := &b.Columns[i]
-		columns[i] = array.MakeFromData(array.NewData(arrowType(c.Type), b.Rows, buffersOf(c), nil, c.Nulls, 0))
+		data, err := dataOf(&w.columns[i], w.schema.Field(i).Type, &b.Columns[i])
+		if err != nil {
+			return err
+		}
+		columns[i] = array.MakeFromData(data)
 	}
 	return w.out.Write(array.NewRecordBatch(w.schema, columns, int64(b.Rows)))
 }
@@ -66,11 +63,65 @@ var arrowTypes = map[schema.Kind]arrow.DataType{
 	schema.Timestamp: arrow.FixedWidthTypes.Timestamp_us,
 }
 
-func arrowType(t schema.Type) arrow.DataType {
-	if t.Kind == schema.Decimal { // few readers support decimal64
-		return &arrow.Decimal128Type{Precision: int32(t.Precision), Scale: int32(t.Scale)}
+func fieldsOf(columns []schema.Column) []arrow.Field {
+	fields := make([]arrow.Field, len(columns))
+	for i, c := range columns {
+		f, children := &fields[i], fieldsOf(c.Fields)
+		*f = arrow.Field{Name: c.Name, Type: arrowTypes[c.Type.Kind], Nullable: c.Nullable}
+		switch c.Type.Kind {
+		case schema.Decimal: // few readers support decimal64
+			f.Type = &arrow.Decimal128Type{Precision: int32(c.Type.Precision), Scale: int32(c.Type.Scale)}
+		case schema.UUID:
+			f.Metadata = arrow.NewMetadata([]string{ipc.ExtensionTypeKeyName, ipc.ExtensionMetadataKeyName}, []string{"arrow.uuid", ""})
+		case schema.List:
+			f.Type = arrow.ListOfField(children[0])
+		case schema.Map:
+			f.Type = arrow.MapOfFields(children[0], children[1])
+		case schema.Struct:
+			f.Type = arrow.StructOf(children...)
+		}
 	}
-	return arrowTypes[t.Kind]
+	return fields
+}
+
+// dataOf returns the values of a column. Those of a nested one are split into a column for each child,
+// one level at a time.
+func dataOf(c *schema.Column, t arrow.DataType, values *batch.Column) (arrow.ArrayData, error) {
+	buffers := buffersOf(values)
+	if !c.Type.Nested() {
+		return array.NewData(t, values.Rows, buffers, nil, values.Nulls, 0), nil
+	}
+	inner, offsets, fits := batch.NewBuilder(c.Fields, values.Rows), make([]int32, 1, values.Rows+1), true
+	for row := range values.Rows {
+		items := 0
+		c.EachItem(values.Value(row).Bytes, func(f *schema.Column, item []byte) {
+			v := schema.ItemValue(f.Type, item)
+			inner.Columns[items%len(c.Fields)].AppendValue(v)
+			items, fits = items+1, fits && f.Type.Fits(v)
+		})
+		offsets = append(offsets, int32(inner.Rows()))
+	}
+	if !fits {
+		return nil, fmt.Errorf("arrowio: a field of %s was widened during the read: retry", c.Name)
+	}
+	parent := t.(arrow.NestedType)
+	if c.Type.Kind == schema.Map {
+		parent = t.(*arrow.MapType).Elem().(arrow.NestedType)
+	}
+	children := make([]arrow.ArrayData, len(c.Fields))
+	for i, f := range parent.Fields() {
+		var err error
+		if children[i], err = dataOf(&c.Fields[i], f.Type, new(inner.Columns[i].View())); err != nil {
+			return nil, err
+		}
+	}
+	if c.Type.Kind == schema.Map {
+		children = []arrow.ArrayData{array.NewData(parent, inner.Rows(), []*memory.Buffer{nil}, children, 0, 0)}
+	}
+	if buffers = buffers[:1]; c.Type.Kind != schema.Struct {
+		buffers = append(buffers, memory.NewBufferBytes(batch.BytesOf(offsets)))
+	}
+	return array.NewData(t, values.Rows, buffers, children, values.Nulls, 0), nil
 }
 
 func buffersOf(c *batch.Column) []*memory.Buffer {

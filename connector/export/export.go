@@ -223,7 +223,7 @@ func (r *run) tablet(ctx context.Context, t Tablet) error {
 			}
 		}
 		if r.o.TextUUID {
-			b = textBatch(b)
+			b = textBatch(r.s.Schema, b)
 		}
 		if err := out.add(b); err != nil {
 			return errors.Join(err, out.abort())

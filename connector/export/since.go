@@ -110,9 +110,12 @@ func (c Chain) check(s *Snapshot, written *schema.Schema) error {
 			return fmt.Errorf("export: %s is as of %s: --at must be later",
 				l.uri(), time.UnixMicro(l.Timestamp).UTC().Format(time.RFC3339Nano))
 		}
-		for _, old := range l.Schema.Columns {
-			if at := written.PositionOf(schema.ColumnID(old.ID)); at >= 0 &&
-				(old.Type == "uuid") != (written.Columns[at].Type.Kind == schema.UUID) {
+		exported, err := api.ParseColumns(l.Schema.Columns)
+		if err != nil {
+			return fmt.Errorf("export: %s: %w", l.uri(), err)
+		}
+		for old := range schema.Walk(exported) {
+			if now := written.ByID(old.ID); now != nil && (old.Type.Kind == schema.UUID) != (now.Type.Kind == schema.UUID) {
 				return fmt.Errorf("export: %s has column %s as %s: pass the same --uuid as for that export", l.uri(), old.Name, old.Type)
 			}
 		}
@@ -122,15 +125,20 @@ func (c Chain) check(s *Snapshot, written *schema.Schema) error {
 
 // Since returns the timestamp after which rows of s must be exported again. 0 means all rows.
 func (c Chain) Since(s *Snapshot) int64 {
-	if len(c) == 0 || s.DefaultsSince(c[0].Schema.Version) {
+	if len(c) == 0 || s.DefaultsSince(c[0].Schema.Version) || !sameNames(c[0].Schema.Columns, s.Schema) {
 		return 0
 	}
-	for _, old := range c[0].Schema.Columns { // readers of plain Parquet match columns by name
-		if at := s.Schema.Position(old.Name); at != s.Schema.PositionOf(schema.ColumnID(old.ID)) {
-			return 0
-		}
-	}
 	return c[0].Timestamp
+}
+
+// sameNames reports whether no column or field was renamed, and no name was reused. Readers of plain
+// Parquet match them by name.
+func sameNames(exported []api.ExportColumn, s *schema.Schema) bool {
+	return !slices.ContainsFunc(exported, func(old api.ExportColumn) bool {
+		at := s.Position(old.Name)
+		return at != s.PositionOf(schema.ColumnID(old.ID)) ||
+			at >= 0 && old.Fields != nil && !sameNames(*old.Fields, &schema.Schema{Columns: s.Columns[at].Fields})
+	})
 }
 
 // tablets lists the tablets that have rows in the chain.
@@ -202,7 +210,7 @@ func (t textStream) Next() (*batch.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
-	return textBatch(b), nil
+	return textBatch(nil, b), nil
 }
 
 // deletedKeys merges a tablet's current keys with those of earlier exports, newest first. The first

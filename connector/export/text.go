@@ -11,12 +11,11 @@ import (
 // in the same order as the UUID.
 const uuidLength = 36
 
-// textSchema returns s with its UUID columns converted to strings.
+// textSchema returns s with its UUID columns and fields converted to strings.
 func textSchema(s *schema.Schema) *schema.Schema {
 	out := *s
-	out.Columns = append([]schema.Column{}, s.Columns...)
-	for i := range out.Columns {
-		c := &out.Columns[i]
+	out.Columns = schema.Clone(s.Columns)
+	for c := range schema.Walk(out.Columns) {
 		if c.Type.Kind != schema.UUID {
 			continue
 		}
@@ -28,11 +27,15 @@ func textSchema(s *schema.Schema) *schema.Schema {
 	return &out
 }
 
-// textBatch returns b with its UUID columns converted to strings.
-func textBatch(b *batch.Batch) *batch.Batch {
+// textBatch returns b with its UUID columns and fields converted to strings. s describes the nested
+// columns.
+func textBatch(s *schema.Schema, b *batch.Batch) *batch.Batch {
 	out := &batch.Batch{Rows: b.Rows, Columns: append([]batch.Column{}, b.Columns...)}
 	for i := range out.Columns {
 		c := &out.Columns[i]
+		if c.Type.Nested() && s.ByID(c.ID).Holds(schema.UUID) {
+			*c = textCells(s.ByID(c.ID), c)
+		}
 		if c.Type.Kind != schema.UUID {
 			continue
 		}
@@ -47,6 +50,23 @@ func textBatch(b *batch.Batch) *batch.Batch {
 		}
 	}
 	return out
+}
+
+func textCells(c *schema.Column, cells *batch.Column) batch.Column {
+	out := &batch.NewBuilder([]schema.Column{*c}, cells.Rows).Columns[0]
+	for row := range cells.Rows {
+		if cells.IsNull(row) {
+			out.AppendNull()
+			continue
+		}
+		out.AppendScratch(c.AppendCell(out.Scratch(), cells.Bytes(row), func(dst []byte, t schema.Type, item []byte) []byte {
+			if t.Kind == schema.UUID {
+				return schema.AppendUUID(dst, item)
+			}
+			return append(dst, item...)
+		}))
+	}
+	return out.View()
 }
 
 // slackBytes is padding after a column's values, because word-sized reads may pass the end.

@@ -25,11 +25,11 @@ type Bounds struct {
 func BoundsOf(s *schema.Schema, stats []rowset.ColumnStats) []Bounds {
 	out := make([]Bounds, 0, len(stats))
 	for _, c := range stats {
-		at := s.PositionOf(c.ID)
-		if at < 0 {
+		column := s.ByID(c.ID)
+		if column == nil {
 			continue
 		}
-		b, kind := Bounds{ID: c.ID, Nulls: c.Nulls}, s.Columns[at].Type.Kind
+		b, kind := Bounds{ID: c.ID, Nulls: c.Nulls}, column.Type.Kind
 		if len(c.Upper) > 0 && kind != schema.UUID {
 			b.Lower, b.Upper = singleValue(kind, c.Lower), singleValue(kind, c.Upper)
 		}

@@ -80,7 +80,7 @@ func (t Table) Metadata() ([]byte, error) {
 	}
 	for _, s := range t.Schemas {
 		for _, f := range s.Fields {
-			m.LastColumn = max(m.LastColumn, f.ID)
+			m.LastColumn = max(m.LastColumn, f.lastID())
 		}
 	}
 	m.Snapshots = nil

@@ -79,13 +79,15 @@ type hasher struct {
 	null  uint64 // stands for a null
 	rows  []uint64
 	keys  *batch.Keys
+	table *schema.Schema
+	cell  []byte // scratch
 
 	before []uint64 // rows, before a column with nulls
 }
 
 func newHasher(s *schema.Schema) *hasher {
 	return &hasher{seeds: [2]maphash.Seed{maphash.MakeSeed(), maphash.MakeSeed()}, a: rand.Uint64(), b: rand.Uint64(), null: rand.Uint64(),
-		keys: batch.NewKeys(s)}
+		keys: batch.NewKeys(s), table: s}
 }
 
 // mix adds a value to a hash, using both halves of the product.
@@ -127,8 +129,16 @@ func (x *hasher) values(c *batch.Column) {
 	out := x.rows
 	switch c.Type.Layout() {
 	case schema.Bytes:
+		var nested *schema.Column
+		if c.Type.Nested() {
+			nested = x.table.ByID(c.ID)
+		}
 		for i := range out {
 			v := c.Bytes(i)
+			if nested != nil { // a cell has its dropped fields until it is flushed
+				x.cell = nested.AppendCell(x.cell[:0], v, nil)
+				v = x.cell
+			}
 			out[i] = x.mix(x.mix(out[i], uint64(len(v))), maphash.Bytes(x.seeds[0], v))
 		}
 	case schema.Fixed16:

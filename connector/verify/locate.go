@@ -170,7 +170,7 @@ func (r *Run) describe(f *found, record, row values) *api.Difference {
 	}
 	if row != nil && record != nil && f.kind == api.OtherRow {
 		for i, c := range r.o.Table.Schema.Columns {
-			if slices.Index(r.o.Kept, i)+1 == int(f.part) && !same(c.Type, record[i], row[i]) {
+			if slices.Index(r.o.Kept, i)+1 == int(f.part) && !same(&c, record[i], row[i]) {
 				d.Columns = append(d.Columns, c.Name)
 			}
 		}
@@ -182,11 +182,14 @@ func (r *Run) describe(f *found, record, row values) *api.Difference {
 }
 
 // same compares values bitwise, as the digests do.
-func same(t schema.Type, a, b schema.Value) bool {
+func same(c *schema.Column, a, b schema.Value) bool {
 	if a.Null || b.Null {
 		return a.Null == b.Null
 	}
-	if t.Kind == schema.Float32 || t.Kind == schema.Float64 {
+	if c.Type.Nested() {
+		return bytes.Equal(c.AppendCell(nil, a.Bytes, nil), c.AppendCell(nil, b.Bytes, nil))
+	}
+	if c.Type.Kind == schema.Float32 || c.Type.Kind == schema.Float64 {
 		return math.Float64bits(a.Float) == math.Float64bits(b.Float)
 	}
 	return a.Int == b.Int && a.High == b.High && bytes.Equal(a.Bytes, b.Bytes)
@@ -214,7 +217,7 @@ func (r *Run) texts(v values) map[string]string {
 	}
 	out := map[string]string{}
 	for i, c := range r.o.Table.Schema.Columns {
-		out[c.Name] = string(schema.AppendText(nil, c.Type, v[i]))
+		out[c.Name] = string(c.AppendText(nil, v[i]))
 	}
 	return out
 }

@@ -55,7 +55,7 @@ func (t *tracer) traceRows(ctx context.Context, in *ingest.Reread) error {
 			return err
 		}
 		row := &tracedRow{TracedRow: &t.Rows[i], key: bytes.Clone(t.hash.keys.At(i)), op: in.Op(i), version: t.versionOf(b, i),
-			record: record.batch(s), stored: stored, differing: differing(b, i, stored)}
+			record: record.batch(s), stored: stored, differing: differing(t.o.Table.Schema, b, i, stored)}
 		row.Key = t.keyText(record)
 		switch p, place := t.rangeOf(b, i); {
 		case place == droppedRange || place == existingRange && t.isDropped(p) && stored == nil:
@@ -102,9 +102,9 @@ func (t *tracer) storedRow(ctx context.Context, record values) (row values, err 
 }
 
 // differing lists the columns that a row of b sets to other values than the stored row has.
-func differing(b *batch.Batch, row int, stored values) (columns []int) {
+func differing(s *schema.Schema, b *batch.Batch, row int, stored values) (columns []int) {
 	for i := range stored {
-		if c := &b.Columns[i]; !c.IsKept(row) && !same(c.Type, c.Value(row), stored[i]) {
+		if c := &b.Columns[i]; !c.IsKept(row) && !same(&s.Columns[i], c.Value(row), stored[i]) {
 			columns = append(columns, i)
 		}
 	}
@@ -178,7 +178,7 @@ func (t *tracer) explain(s *source, in *ingest.Reread) {
 	}
 	t.lost = slices.DeleteFunc(t.lost, func(row *tracedRow) bool {
 		for i, offset := range in.Offsets {
-			if bytes.Equal(t.hash.keys.At(i), row.key) && row.matchedBy(in, i) &&
+			if bytes.Equal(t.hash.keys.At(i), row.key) && row.matchedBy(t.o.Table.Schema, in, i) &&
 				t.blame(row, s, offset, in.Op(i), t.versionOf(&in.Rows, i)) {
 				return true
 			}
@@ -194,11 +194,11 @@ func (t *tracer) explain(s *source, in *ingest.Reread) {
 
 // matchedBy reports whether the table has what another row with the same key wrote. Of a partial
 // update, one column in which the traced row differs is enough.
-func (row *tracedRow) matchedBy(in *ingest.Reread, i int) bool {
+func (row *tracedRow) matchedBy(s *schema.Schema, in *ingest.Reread, i int) bool {
 	if deletes := in.Op(i) == batch.Delete; deletes || row.stored == nil {
 		return deletes && row.stored == nil
 	}
-	other := differing(&in.Rows, i, row.stored)
+	other := differing(s, &in.Rows, i, row.stored)
 	if other != nil && in.Op(i) != batch.Merge {
 		return false
 	}

@@ -40,7 +40,7 @@ func (b *body) reject(row int, format string, args ...any) error {
 // decode reads all rows.
 func (q *request) decode(s *schema.Schema) (*body, error) {
 	d, err := json.New(decode.Options{Schema: s, Op: q.op, TimestampUnit: q.unit, TimeZone: q.file.TimeZone,
-		CurrentNames: true, RefuseUnknownFields: !q.file.IgnoreUnknown})
+		CurrentNames: true, QuoteNames: true, RefuseUnknownFields: !q.file.IgnoreUnknown})
 	if err != nil {
 		return nil, web.BadRequest("%s", strings.TrimPrefix(err.Error(), "decode: "))
 	}

@@ -201,11 +201,20 @@ func (n *nesting) item(dst []byte, i int, p *cellPlan) (_ []byte, next int, reas
 	if next = n.nullAt(i, p); next > 0 {
 		return schema.AppendNullItem(dst), next, ""
 	}
+	depth, above := len(n.path), len(n.spans)
 	dst, start := schema.BeginItem(dst)
-	if dst, next, reason = n.value(dst, i, p); reason != "" {
+	cell, next, reason := n.value(dst, i, p)
+	switch {
+	case reason == "":
+		return schema.EndItem(cell, start), next, ""
+	case reason != BadType && reason != OutOfRange && reason != Inexact, !n.rescues(), slices.Contains(n.options.Tested, n.column):
 		return nil, 0, reason
 	}
-	return schema.EndItem(dst, start), next, ""
+	n.path, n.spans = n.path[:depth], n.spans[:above]
+	next, _ = SkipValue(n.text, i, 0)
+	cause := Rescued{n.pathText(false), reason, remedyFor(p.Type, &misfit{reason: reason, fault: n.row.Fault}, n.text[i:next]), 1}
+	n.row.ClearFault()
+	return schema.AppendNullItem(dst[:start]), next, n.rescue(n.text[i:next], cause)
 }
 
 // field appends the member of an object whose name is at i to a struct.
@@ -215,13 +224,17 @@ func (n *nesting) field(dst []byte, i int, p *cellPlan) (_ []byte, next int, rea
 	at, known := p.fields[string(name)]
 	if !known || at < 0 {
 		if next, _ = SkipValue(n.text, i, 0); !known {
-			reason = n.unknown(p, string(name), i, next)
+			reason = n.unknown(p, string(name), n.text[i:next])
 		}
 		return dst, next, reason
 	}
 	from, f := len(dst), &p.children[at]
 	if n.path[len(n.path)-1].index, next = at, n.nullAt(i, f); next == 0 {
-		dst, next, reason = n.item(schema.AppendFieldID(dst, f.ID), i, f)
+		dst = schema.AppendFieldID(dst, f.ID)
+		start := len(dst)
+		if dst, next, reason = n.item(dst, i, f); reason == "" && dst[start] == 0 { // it was rescued
+			dst = dst[:from]
+		}
 	}
 	n.spans = append(n.spans, span{at, from, len(dst)}) // also for null, which replaces a duplicate
 	return dst, next, reason
@@ -341,18 +354,28 @@ func (n *nesting) leaf(dst []byte, i int, p *cellPlan) (_ []byte, next int, reas
 }
 
 // unknown applies on_unknown_field and rescue to a field that a struct lacks.
-func (n *nesting) unknown(p *cellPlan, name string, from, to int) Reason {
-	if n.options.RefuseUnknownFields {
-		n.path = n.path[:len(n.path)-1]
-		n.row.Fault.Got = "a field that the struct lacks in " + n.pathText()
+func (n *nesting) unknown(p *cellPlan, name string, value []byte) Reason {
+	all := n.path
+	defer func() { n.path = all }()
+	if n.path = all[:len(all)-1]; n.options.RefuseUnknownFields {
+		if n.row.Fault.Got = "a field that the struct lacks in " + n.pathText(true); n.options.QuoteNames {
+			n.row.Fault.Got = fmt.Sprintf("the unknown field %.60q in %s", name, n.pathText(true))
+		}
 		return n.row.Refuse(UnknownField, "only the struct's fields")
 	}
-	n.add(p, name, n.text[from:to])
-	if n.owner.rescue == nil {
+	if n.add(p, name, value); !n.rescues() {
 		return ""
 	}
+	return n.rescue(value, Rescued{}, name)
+}
+
+// rescues reports whether the current column's values can be rescued. Those of a key or header cannot.
+func (n *nesting) rescues() bool { return n.owner.rescue != nil && n.options.Path(n.column) != nil }
+
+// rescue rescues a value at the current path, or at a name below that.
+func (n *nesting) rescue(value []byte, cause Rescued, below ...string) Reason {
 	var path []string
-	for _, s := range n.path[:len(n.path)-1] {
+	for _, s := range n.path {
 		switch s.in.Type.Kind {
 		case schema.List:
 			path = append(path, "["+strconv.Itoa(s.index)+"]")
@@ -362,7 +385,7 @@ func (n *nesting) unknown(p *cellPlan, name string, from, to int) Reason {
 			path = append(path, s.in.Fields[s.index].RecordName())
 		}
 	}
-	reason := n.owner.Rescue(n.column, append(path, name), n.text[from:to]) // it has the column's complete path
+	reason := n.owner.rescueInside(n.column, append(path, below...), value, cause) // it has the column's complete path
 	n.row.Fault.Got, n.row.Fault.hint = n.owner.Fault.Got, n.owner.Fault.Want
 	return reason
 }
@@ -370,22 +393,23 @@ func (n *nesting) unknown(p *cellPlan, name string, from, to int) Reason {
 // reject describes the value at i, and returns reason.
 func (n *nesting) reject(reason Reason, i int, want string) Reason {
 	if n.row.Fault.Got = DescribeJSON(n.text, i); len(n.path) > 0 {
-		n.row.Fault.Got += " in " + n.pathText()
+		n.row.Fault.Got += " in " + n.pathText(true)
 	}
 	return n.row.Refuse(reason, want)
 }
 
-// pathText returns the current path. It has no key of a map, which may be sensitive.
-func (n *nesting) pathText() string {
+// pathText returns the current path, with or without the steps into lists and maps. It has no key of a
+// map, which may be sensitive.
+func (n *nesting) pathText(elements bool) string {
 	text := n.options.Schema.Columns[n.column].Name
 	for _, s := range n.path {
-		switch s.in.Type.Kind {
-		case schema.List:
-			text += fmt.Sprintf("[%d]", s.index)
-		case schema.Map:
-			text += "[*]"
-		default:
+		switch kind := s.in.Type.Kind; {
+		case kind == schema.Struct:
 			text += "." + s.in.Fields[s.index].Name
+		case elements && kind == schema.List:
+			text += fmt.Sprintf("[%d]", s.index)
+		case elements:
+			text += "[*]"
 		}
 	}
 	return text

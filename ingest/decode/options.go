@@ -62,6 +62,8 @@ type Options struct {
 	Schemas   Schemas // resolves schema ids; nil: records that have one wait
 	// CurrentNames matches the fields of structs by their names in the table, not by those in records.
 	CurrentNames bool
+	// QuoteNames lets an error name a field that a struct lacks. A dead letter must not: it may be sensitive.
+	QuoteNames bool
 	// TypedNested lets schema evolution add lists, maps and structs, instead of json columns.
 	TypedNested bool
 	// schema evolution: the format ignores unknown fields, and lists them

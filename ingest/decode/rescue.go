@@ -34,8 +34,9 @@ type rescuer struct {
 	removed []byte  // likewise, a null for each field that replaces an earlier rescued value
 	unknown int     // the values that have no column
 	inside  []insideValue
-	members []member // a stack with those of the open objects
-	key     []byte   // the path of the current value
+	leaves  []Rescued // the values that do not fit something inside a nested column
+	members []member  // a stack with those of the open objects
+	key     []byte    // the path of the current value
 }
 
 // misfit is a value that a column has rejected.
@@ -51,6 +52,7 @@ type misfit struct {
 type insideValue struct {
 	column int
 	text   []byte
+	cause  Rescued
 }
 
 // Rescued counts the values that were rescued for one cause.
@@ -106,6 +108,7 @@ func (row *Row) ResetRescue() {
 	}
 	r.patches = row.Options.Op == batch.Merge
 	r.pending, r.misfits, r.values, r.removed, r.unknown, r.inside = r.patches, r.misfits[:0], r.values[:0], r.removed[:0], 0, nil
+	r.leaves = nil
 }
 
 // Unmapped notes that the current record may have a value that no column takes.
@@ -179,6 +182,7 @@ func (r *rescuer) adopt(level *rescuer) int {
 		}
 	}
 	r.values, r.removed, r.unknown = append(r.values, level.values...), append(r.removed, level.removed...), r.unknown+level.unknown
+	r.leaves = append(r.leaves, level.leaves...)
 	return len(level.values) + len(level.removed)
 }
 
@@ -194,8 +198,12 @@ func (row *Row) checkMisfits() Reason {
 		}
 	}
 	for _, v := range r.inside {
-		if row.Columns[v.column].Rows() > row.Above {
-			r.values, r.unknown = append(r.values, v.text...), r.unknown+1
+		if row.Columns[v.column].Rows() == row.Above {
+			continue
+		} else if r.values = append(r.values, v.text...); v.cause.Values == 0 {
+			r.unknown++
+		} else {
+			r.leaves = append(r.leaves, v.cause)
 		}
 	}
 	r.inside = nil
@@ -250,7 +258,7 @@ func (row *Row) AppendRescued(list []Rescued) []Rescued {
 			list = append(list, Rescued{row.Options.Schema.Columns[m.column].Name, m.reason, m.remedy, 1})
 		}
 	}
-	if r.unknown == 0 {
+	if list = append(list, r.leaves...); r.unknown == 0 {
 		return list
 	}
 	remedy := "add columns for them, or set on_unknown_field: evolve"

@@ -42,12 +42,11 @@ func (row *Row) RescueObject(tree *PathTree, text []byte) Reason {
 	return reason
 }
 
-// Rescue rescues a field inside the value that a column is about to take, if the column's type has
-// no place for it. A name in the path may be an index such as [2]. value is valid JSON. It does
-// nothing without Options.Rescue.
-func (row *Row) Rescue(column int, path []string, value []byte) Reason {
+// rescueInside rescues a value inside the one that a nested column is about to take. A name in the
+// path may be an index such as [2]. value is valid JSON. cause is zero if its struct lacks the field.
+func (row *Row) rescueInside(column int, path []string, value []byte, cause Rescued) Reason {
 	r := row.rescue
-	if r == nil || value[0] == 'n' || row.Options.Path(column) == nil {
+	if value[0] == 'n' {
 		return ""
 	}
 	former, dropped := r.former, false
@@ -63,7 +62,7 @@ func (row *Row) Rescue(column int, path []string, value []byte) Reason {
 	}
 	from := len(r.values)
 	reason := row.save(value, former)
-	r.inside, r.values = append(r.inside, insideValue{column, bytes.Clone(r.values[from:])}), r.values[:from]
+	r.inside, r.values = append(r.inside, insideValue{column, bytes.Clone(r.values[from:]), cause}), r.values[:from]
 	return reason
 }
 

@@ -213,7 +213,8 @@ func (s *Schema) LastDrop() (last uint32) {
 // inside a nested column.
 func (s *Schema) AlteredSince(version uint32) bool {
 	for c := range Walk(s.Columns) {
-		if c.Earlier != nil && c.Earlier.Until > version || slices.ContainsFunc(c.Fields, func(f Column) bool { return f.Since > version }) {
+		if c.Earlier != nil && c.Earlier.Until > version ||
+			slices.ContainsFunc(c.Fields, func(f Column) bool { return f.Since > version }) {
 			return true
 		}
 	}

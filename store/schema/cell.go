@@ -160,6 +160,28 @@ func (c *Column) Fits(cell []byte) bool {
 	return fits
 }
 
+// AppendCell appends a cell without the fields that its column no longer has. If leaf is not nil, it
+// appends the value of each leaf.
+func (c *Column) AppendCell(dst, cell []byte, leaf func(dst []byte, t Type, item []byte) []byte) []byte {
+	if !c.Type.Nested() && leaf != nil {
+		return leaf(dst, c.Type, cell)
+	} else if !c.Type.Nested() {
+		return append(dst, cell...)
+	}
+	c.EachItem(cell, func(f *Column, item []byte) {
+		if c.Type.Kind == Struct && item != nil {
+			dst = AppendFieldID(dst, f.ID)
+		}
+		if item != nil {
+			out, start := BeginItem(dst)
+			dst = EndItem(f.AppendCell(out, item, leaf), start)
+		} else if c.Type.Kind != Struct {
+			dst = AppendNullItem(dst)
+		}
+	})
+	return dst
+}
+
 // EachItem calls visit for the elements of a list, the keys and values of a map in turn, or all
 // fields of a struct. item is nil for null. It does nothing for other columns.
 func (c *Column) EachItem(cell []byte, visit func(child *Column, item []byte)) {

@@ -18,15 +18,21 @@ func (c *Column) AppendText(dst []byte, v Value) []byte {
 // AppendJSON appends v as JSON on one line. Non-finite floats become the strings "NaN", "Infinity"
 // and "-Infinity". Decimals are numbers with all their digits. Binary values are base64. JSON values
 // are embedded. A struct has all of its fields, also those that are null.
-func (c *Column) AppendJSON(dst []byte, v Value) []byte {
+func (c *Column) AppendJSON(dst []byte, v Value) []byte { return c.appendJSON(dst, v, false) }
+
+// AppendRecordJSON appends v as a record would have it: a struct has only its fields that are not
+// null, under their names in records. JSON values keep their line breaks.
+func (c *Column) AppendRecordJSON(dst []byte, v Value) []byte { return c.appendJSON(dst, v, true) }
+
+func (c *Column) appendJSON(dst []byte, v Value, asRecord bool) []byte {
 	switch k := c.Type.Kind; {
 	case v.Null:
 		return append(dst, "null"...)
 	case c.Type.Nested():
-		return c.appendCell(dst, v.Bytes)
+		return c.appendCell(dst, v.Bytes, asRecord)
 	case k == String:
 		return AppendJSONString(dst, v.Bytes)
-	case k == JSON && !bytes.ContainsAny(v.Bytes, "\r\n"):
+	case k == JSON && (asRecord || !bytes.ContainsAny(v.Bytes, "\r\n")):
 		return append(dst, v.Bytes...)
 	case k == JSON:
 		for _, b := range v.Bytes { // valid JSON has raw line breaks only between tokens
@@ -47,19 +53,25 @@ func (c *Column) AppendJSON(dst []byte, v Value) []byte {
 	return AppendText(dst, c.Type, v)
 }
 
-func (c *Column) appendCell(dst, cell []byte) []byte {
+func (c *Column) appendCell(dst, cell []byte, asRecord bool) []byte {
 	brackets, start := c.Type.brackets(), len(dst)
 	dst = append(dst, brackets[0])
 	c.EachItem(cell, func(f *Column, item []byte) {
+		name := f.Name
+		if asRecord && c.Type.Kind == Struct {
+			if name = f.RecordName(); item == nil {
+				return
+			}
+		}
 		if c.Type.Kind == Map && f.Nullable {
 			dst = append(dst, ':')
 		} else if len(dst) > start+1 {
 			dst = append(dst, ',')
 		}
 		if c.Type.Kind == Struct {
-			dst = append(AppendJSONString(dst, []byte(f.Name)), ':')
+			dst = append(AppendJSONString(dst, []byte(name)), ':')
 		}
-		dst = f.AppendJSON(dst, ItemValue(f.Type, item))
+		dst = f.appendJSON(dst, ItemValue(f.Type, item), asRecord)
 	})
 	return append(dst, brackets[1])
 }

@@ -116,17 +116,7 @@ func Canonical(c *schema.Column, v schema.Value) schema.Value {
 	if v.Null || !c.Type.Nested() {
 		return v
 	}
-	cell := []byte{}
-	c.EachItem(v.Bytes, func(f *schema.Column, item []byte) {
-		if c.Type.Kind == schema.Struct {
-			if item == nil {
-				return
-			}
-			cell = schema.AppendFieldID(cell, f.ID)
-		}
-		cell = appendItem(cell, f, Canonical(f, schema.ItemValue(f.Type, item)))
-	})
-	return schema.Value{Bytes: cell}
+	return schema.Value{Bytes: c.AppendCell([]byte{}, v.Bytes, nil)}
 }
 
 // Alter adds, widens, renames and drops some fields of a column in a result of Schema.Next. A struct

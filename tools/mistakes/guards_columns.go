@@ -23,7 +23,7 @@ func columnGuards() []guard {
 				s = l.Schema
 			}
 			$code`}}}, "ingest", "TestRowsOfAnOlderSchemaKeepTheirTablets", "got the tablets"},
-		{rule{"a dropped column's id is reused", []edit{{"store/schema/alter.go", `last = max(last, d.ID)`, `if !$broken {
+		{rule{"a dropped column's id is reused", []edit{{"store/schema/alter.go", `last = max(last, c.Dropped[i].lastID())`, `if !$broken {
 				$code
 			}`}}}, "connector", evolves, "10 fresh"},
 		{rule{"evolve brings back a dropped column", skip("ingest/decode/dropped_columns.go", `!o.Reads(SplitPath(path))`)},

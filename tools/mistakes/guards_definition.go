@@ -9,7 +9,7 @@ func definitionGuards() []guard {
 			"connector", "TestFilesNeverUndoAnOnlineChange", "the edited definition is not applied"},
 		{rule{"the leader's file alone becomes a revision", []edit{{files, `r.Proposes && agreed()`, `$code || r.Proposes && $broken`}}},
 			"connector", "TestOneFileAloneChangesNothing", "got revision|got 0 offsets"},
-		{rule{"an older file drops a column that was added again", []edit{{files, `t.Newest().Position(name) < 0`, `$code || $broken`}}},
+		{rule{"an older file drops a column that was added again", []edit{{files, `c != nil`, `$code && !$broken`}}},
 			"connector", "TestOlderFileKeepsAColumnThatWasAddedAgain", "which was added again"},
 		{rule{"a new topic is read with the old settings", []edit{{"connector/internal/node/connectors.go",
 			`definition.HasSettings(d.Wanted, view, c.Name)`, `$code || $broken`}}},

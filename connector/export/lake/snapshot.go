@@ -11,6 +11,7 @@ import (
 
 	"nyala/connector/iceberg"
 	"nyala/store/rowset"
+	"nyala/store/schema"
 )
 
 // snapshotsMax bounds the size of the metadata, because each version lists all snapshots with their
@@ -105,7 +106,7 @@ func (a *attempt) bounds(stats []rowset.ColumnStats) []iceberg.Bounds {
 	s := a.snapshot.Schema
 	stats = slices.Clone(stats)
 	for i, c := range stats {
-		if at := s.PositionOf(c.ID); at >= 0 && s.Columns[at].At(0).Type != s.Columns[at].Type && s.Columns[at].Type != c.Type {
+		if now := s.ByID(c.ID); now != nil && now.At(0).Type != now.Type && now.Type != c.Type {
 			stats[i].Lower, stats[i].Upper = nil, nil
 		}
 	}
@@ -155,6 +156,9 @@ func (a *attempt) addSnapshot(s iceberg.Snapshot, columns iceberg.Schema, before
 	t.Snapshots = append(t.Snapshots, s)
 	for len(t.Snapshots) > snapshotsMax || len(t.Snapshots) > 1 && (a.Purge != nil || s.ID-t.Snapshots[1].ID > a.Keep.Microseconds()) {
 		t.Snapshots = t.Snapshots[1:]
+	}
+	for i := 0; i < len(t.Snapshots) && schema.HasNested(a.snapshot.Schema.Columns); i++ {
+		t.Snapshots[i].SchemaID = columns.ID // ClickHouse cannot read a field from the files of another schema
 	}
 	for name, number := range before.Retired {
 		if number >= t.Snapshots[0].Sequence {

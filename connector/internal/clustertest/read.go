@@ -105,16 +105,20 @@ func (c *Cluster) Table(id, table string, columns ...string) ([]string, error) {
 		return nil, err
 	}
 	defer r.Stream.Close()
-	return TableRows(r.Stream)
+	return TableRows(r.Stream, r.Columns...)
 }
 
-// TableRows reads rows as texts.
-func TableRows(in query.Stream) (out []string, err error) {
+// TableRows reads rows as texts. It needs their columns if one is nested.
+func TableRows(in query.Stream, columns ...schema.Column) (out []string, err error) {
 	err = read.Each(in, func(b *batch.Batch) error {
 		for row := range b.Rows {
 			var cells []string
 			for i := range b.Columns {
-				cells = append(cells, string(schema.AppendText(nil, b.Columns[i].Type, b.Columns[i].Value(row))))
+				c := &schema.Column{Type: b.Columns[i].Type}
+				if columns != nil {
+					c = &columns[i]
+				}
+				cells = append(cells, string(c.AppendText(nil, b.Columns[i].Value(row))))
 			}
 			out = append(out, strings.Join(cells, "|"))
 		}

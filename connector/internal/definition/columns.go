@@ -37,7 +37,8 @@ func columnRejections(spec catalog.TableSpec, has, wants *schema.Schema) (list [
 		case has.Columns[p].Nullable && !c.Nullable:
 			no(at, rebuildHint, "column %s is nullable, and its rows may have nulls", c.Name)
 		default:
-			checkFields(spec.Former(), &has.Columns[p], &c, c.Name, func(hint, format string, args ...any) { no(at, hint, format, args...) })
+			checkFields(spec.Former(), &has.Columns[p], &c, c.Name,
+				func(hint, format string, args ...any) { no(at, hint, format, args...) })
 		}
 	}
 	for _, c := range has.Columns {

@@ -146,9 +146,11 @@ func (f *feed) checkColumn(i, at int, first *feed) {
 		formBefore.Zone = form.Zone // no row has a time that needed one
 	}
 	switch {
-	case was.Type != c.Type:
+	case was.Type.Nested() && c.Type.Kind == schema.JSON:
+		f.note("column %s gets the JSON of its values, which omits null fields and has Nyala's form of numbers and times", c.Name)
+	case was.Type != c.Type || changesInside(was, c):
 		f.checkType(i, at, first)
-	case c.Type.Kind != schema.Timestamp:
+	case !c.Holds(schema.Timestamp):
 	case form != formBefore:
 		f.doubt(i, false, separately, "gets another unit or zone")
 	case form.Zone != "" && !f.readsText() && !f.after.Edition2() &&
@@ -177,13 +179,15 @@ func (f *feed) checkType(i, at int, first *feed) {
 	case f.sameNumber(from, to):
 	case f.Format < catalog.FormatJobs: // an older leader would convert differently
 		f.reject(path, "finish the upgrade of all nodes", "the new type of column %s needs data format %d", c.Name, catalog.FormatJobs)
-	case to.Kind == schema.Timestamp && timeForm(&f.after.Options, c.Name) != timeForm(&first.after.Options, c.Name),
+	case c.Holds(schema.Timestamp) && timeForm(&f.after.Options, c.Name) != timeForm(&first.after.Options, c.Name),
 		from.Kind == schema.Timestamp && isNumber(to) && timeForm(&f.before.Options, was.Name).Unit != oldUnit,
 		from.Kind == schema.String && to.Kind == schema.Binary && f.after.Add[c.Name] != first.after.Add[c.Name]:
 		f.reject(path, "give it the same source, unit and zone in each connector, or add a table that reads the topics again",
 			"connectors %s and %s read column %s differently, and a row does not say which one wrote it", first.name, f.name, c.Name)
 	case either(schema.Binary) && f.after.Changes && slices.Contains(f.after.Schema.Key, i) && f.after.Add[c.Name] == "":
 		f.reject(path, newTable, "column %s is binary as base64 in a record's value, but not in a tombstone's key", c.Name)
+	case to.Nested(): // the copy reads the value's JSON, as the connector does
+		f.doubt(i, true, newTable, "changes from %s to %s", was.FullTypeText(), c.FullTypeText())
 	case from.Kind == schema.String && to.Kind != schema.JSON && f.name != "" && f.readsText() && f.after.Add[c.Name] == "":
 		// The table has the record's text, which the decoder converts.
 	default:

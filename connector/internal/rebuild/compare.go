@@ -102,10 +102,10 @@ func (f *feed) compareTopic(ctx context.Context, topic string, equal []int) erro
 			}
 			copied := c.rows.View()
 			for i, d := range f.doubts {
-				got, want := &copied.Columns[d.column], &fresh.Rows.Columns[d.column]
+				column, got, want := &c.columns[d.column], &copied.Columns[d.column], &fresh.Rows.Columns[d.column]
 				switch {
 				case want.IsKept(wanted[n]), got.IsNull(0) && want.IsNull(wanted[n]):
-				case got.IsNull(0) == want.IsNull(wanted[n]) && bytes.Equal(textOf(got, 0), textOf(want, wanted[n])):
+				case got.IsNull(0) == want.IsNull(wanted[n]) && bytes.Equal(textOf(column, got, 0), textOf(column, want, wanted[n])):
 					equal[i]++
 				default:
 					f.rejectDoubt(d, "so the copy of "+where+" would differ from what connector "+f.name+" reads there")
@@ -135,4 +135,6 @@ func rowsOf(t *ingest.Trial, record int) (rows []int) {
 	return rows
 }
 
-func textOf(c *batch.Column, row int) []byte { return schema.AppendText(nil, c.Type, c.Value(row)) }
+func textOf(c *schema.Column, values *batch.Column, row int) []byte {
+	return c.AppendText(nil, values.Value(row))
+}

@@ -63,11 +63,12 @@ func newConverter(old *schema.Schema, r *catalog.BeginRebuild) *converter {
 	}
 	times := map[string]decode.TimeForm{}
 	for _, column := range to.Columns {
-		if column.Type.Kind == schema.Timestamp {
+		if column.Holds(schema.Timestamp) {
 			times[column.Name] = timeForm(&c.options, column.Name)
 		}
 	}
-	c.err, c.decoder.Columns = c.decoder.Init(decode.Options{Schema: to, Times: times}), c.rows.Columns
+	own := decode.Options{Schema: to, Times: times, EmptyAsNull: c.options.EmptyAsNull, RefuseUnknownFields: true, QuoteNames: true}
+	c.err, c.decoder.Columns = c.decoder.Init(own), c.rows.Columns
 	if c.old = old; c.err == nil {
 		c.movers, c.err = newMovers(connectors)
 	}
@@ -110,6 +111,11 @@ func (c *converter) append(b *batch.Batch, row int) error {
 			v = *to.Default
 		case v.Null && !to.Nullable:
 			return fmt.Errorf("column %s: got null, want %s or a default", to.Name, to.Type)
+		case !v.Null && !converted && (to.Type.Nested() || b.Columns[p].Type.Nested()):
+			if err := c.appendNested(i, recordJSON(&c.old.Columns[p], v)); err != nil {
+				return err
+			}
+			continue
 		case !v.Null && !converted && b.Columns[p].Type != to.Type:
 			if !c.appendAs(i, v, b.Columns[p].Type) {
 				return fmt.Errorf("column %s: got %s, want %s", to.Name, valueText(b.Columns[p].Type, v), to.Type)

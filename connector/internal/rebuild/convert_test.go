@@ -33,7 +33,7 @@ func TestConversionNeverRounds(t *testing.T) {
 		r.Spec.Schema = &schema.Schema{Columns: []schema.Column{{ID: 2, Name: "c", Type: to}}}
 		got, converter := "", newConverter(old, r)
 		if converter.appendAs(0, v, from) {
-			got = string(textOf(&converter.rows.View().Columns[0], 0))
+			got = string(textOf(&converter.columns[0], &converter.rows.View().Columns[0], 0))
 		}
 		if got != c[3] {
 			t.Errorf("%s %q as %s: got %q, want %q", from, c[1], to, got, c[3])

@@ -104,7 +104,7 @@ func (p *Plan) reject(path []string, hint, format string, args ...any) {
 func (p *Plan) mapColumns() {
 	c, t := p.Command, p.Table
 	old, s, former := t.Altered(c.Spec).Newest(), *c.Spec.Schema, c.Spec.Former()
-	s.Version, s.Columns = t.Newest().Version+1, slices.Clone(s.Columns)
+	s.Version, s.Columns = t.Newest().Version+1, schema.Clone(s.Columns)
 	for _, d := range old.Dropped { // their fields stay ignored, but no version of the new table has them
 		s.Dropped = append(s.Dropped, schema.Former{Column: d.Column, Until: 1})
 	}
@@ -112,24 +112,29 @@ func (p *Plan) mapColumns() {
 		switch {
 		case s.Position(column.Name) >= 0, slices.Contains(former.Dropped, column.Name):
 		case column.Field != "":
-			s.Columns = append(s.Columns,
-				schema.Column{Name: column.Name, Type: column.Type, Nullable: column.Nullable, Default: column.Default})
+			s.Columns = append(s.Columns, asDefined(column))
 		default:
 			p.reject([]string{"columns"}, "add it, or use dropped_columns or renamed_from", "column %s is missing", column.Name)
 		}
 	}
 	for i := range s.Columns {
-		column, source := &s.Columns[i], catalog.ColumnSource{}
-		column.ID = old.LastID() + schema.ColumnID(i+1)
+		column, source, was := &s.Columns[i], catalog.ColumnSource{}, &schema.Column{}
 		if at, path := old.Position(column.Name), []string{"columns", column.Name}; at >= 0 {
-			source.Column = old.Columns[at].ID
-			inherit(column, &old.Columns[at])
+			source.Column, was = old.Columns[at].ID, &old.Columns[at]
+			inherit(column, was)
 		} else if from := former.RenamedFrom[column.Name]; from != "" {
 			p.reject(path, "nyala table describe lists the columns", "there is no column %s to rename to %s", from, column.Name)
 		} else if !column.Nullable && column.Default == nil {
 			p.reject(path, "add nullable: true, or a default", "existing rows have no value for the new column %s", column.Name)
 		}
+		p.inheritFields(column, was, column.Name, former)
 		c.Sources = append(c.Sources, source)
+	}
+	s.Columns, _ = schema.Numbered(s.Columns, old.LastID())
+	for c := range schema.Walk(s.Columns) {
+		if c.Earlier != nil {
+			c.Earlier.ID = c.ID
+		}
 	}
 	c.Spec.Schema = &s
 }

@@ -115,12 +115,7 @@ func (m *mover) takeInside(column int, fields []rescued.Field) {
 	if was == nil || value.Null || !was.Type.Nested() {
 		return
 	}
-	for f := range schema.Walk(was.Fields) {
-		if f.RecordName() != f.Name { // its JSON would not have the names of records
-			return
-		}
-	}
-	text, placed := graft(was.AppendJSON(nil, value), fields)
+	text, placed := graft(was.AppendRecordJSON(nil, value), fields)
 	v, rest, fits := m.converters[column].Convert(text)
 	if !fits || !placed {
 		return

@@ -32,7 +32,7 @@ connectors: [{name: c, topics: [t], table: t, rescue: x}]`
 	for items, want := range map[string]string{
 		`[{"n":1},{"n":2,"sku":"a","more":3}]`: `[{"n":1,"sku":null},{"n":2,"sku":"a"}] {"items[1].more":3}`,
 		`[{"n":0.5,"sku":"a","more":3}]`:       `[{"n":0.5,"sku":"a"}] {"items[0].more":3}`,
-		`[{"n":1,"sku":{}}]`:                   `null {"items[0].sku":{}}`, // the column is copied as it is
+		`[{"n":1,"sku":{}}]`:                   `[{"n":1,"sku":null}] {"items[0].sku":{}}`,
 	} {
 		old, err := try(t.Context(), before, nil, []decode.Record{{Value: []byte(`{"id":1,"items":` + items + "}")}})
 		if err != nil {

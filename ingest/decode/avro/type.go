@@ -268,8 +268,8 @@ func (t *Type) columns(above []*Type, left *int) (list []decode.Field) {
 // listed returns the field without those inside it.
 func (f *Field) listed() decode.Field {
 	t, nullable := f.Type.withoutNull()
-	out := decode.Field{Name: f.Name, Aliases: f.aliases, Type: t.logical.ColumnType(kinds[t.Kind].column), Optional: nullable || f.hasDefault}
-	if !t.isScalar() && t.Kind != Union {
+	out := decode.Field{Name: f.Name, Aliases: f.aliases, Type: t.logical.ColumnType(kinds[t.Kind].column)}
+	if out.Optional = nullable || f.hasDefault; !t.isScalar() && t.Kind != Union {
 		out.Inner = t
 	}
 	return out

@@ -74,7 +74,8 @@ func (d *documents) alternatives(refs ...string) subschemas {
 		if _, had := seen[ref]; had || n == nil {
 			continue
 		}
-		seen[ref] = n["type"] != nil && n["type"] != "null" || n["properties"] != nil || n["items"] != nil || n["additionalProperties"] != nil
+		seen[ref] = n["type"] != nil && n["type"] != "null" ||
+			n["properties"] != nil || n["items"] != nil || n["additionalProperties"] != nil
 		if target, ok := n["$ref"].(string); ok {
 			own, _, _ := strings.Cut(ref, "#")
 			name, pointer, _ := strings.Cut(target, "#")
