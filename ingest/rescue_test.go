@@ -268,3 +268,18 @@ func FuzzRescue(f *testing.F) {
 		}
 	})
 }
+
+func TestRescueTakesWhatDoesNotBelongInABatch(t *testing.T) {
+	for _, c := range []struct{ settings, value, want string }{
+		{"", `{"in":{"data":[7,{"n":1},null,"a"]}}`, `i=0 n=1 x={"$.in.data[0]":7,"$.in.data[3]":"a"}`},
+		{"", `{"in":{"data":{"n":1}}}`, `i=0 x={"$.in.data":{"n":1}}`},
+		{"", `{"in":[1]}`, `i=0 x={"$.in":[1]}`},
+		{"drop=card", `{"in":[{"data":[{"card":1}]}]}`, `!envelope`},
+	} {
+		s := rescueSettings(c.settings + " rows=in.data")
+		s.Fields, s.Add = nil, map[string]string{"i": "index"}
+		if got := convertedRows(t, "i int32 key; n int64 null; x json null", s, &kgo.Record{Value: []byte(c.value)}); !decodetest.Matches(got, c.want) {
+			t.Errorf("%s: got %s, want %s", c.value, got, c.want)
+		}
+	}
+}

@@ -109,10 +109,7 @@ func (in *inference) sourceKey(ctx context.Context, d *draft, keys *shape) ([]*c
 			continue
 		}
 		i := d.columnOf(f.name)
-		if id := d.columnOf(debezium.IDField); f.name == "id" && id >= 0 {
-			i = id
-		}
-		if i < 0 || d.columns[i].from.form() == mixed { // MongoDB's 7 and "7" are two documents
+		if i < 0 || f.name == "id" && d.columnOf(debezium.IDField) >= 0 { // MongoDB's 7 and "7" are two documents
 			return nil, nil
 		}
 		c := *d.columns[i]

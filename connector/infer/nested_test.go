@@ -9,6 +9,7 @@ import (
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/ingest/registry"
+	"nyala/store/batch"
 )
 
 const firstID = "\x00\x00\x00\x00\x01"
@@ -140,7 +141,22 @@ func TestMongoDBDocuments(t *testing.T) {
 	document := func(id, more string) string {
 		return fmt.Sprintf(`{"id":%q} => {"op":"c","after":%q,"source":{"connector":"mongodb"}}`, id, `{"_id":`+id+more+"}")
 	}
-	wantWords(t, sampleOf(document("7", `,"price":{"$numberDecimal":"12.50"}`)), nil, "primary_key: [_id]", `price, type: decimal(`, "!warning")
-	wantWords(t, sampleOf(document(`{"$oid":"5f0c1a2b7d3e4a109c550001"}`, "")), nil, "{name: _id, type: string}")
-	wantWords(t, sampleOf(document("7", ""), document(`"7"`, "")), nil, "primary_key: [kafka_key]", "accepts 2 of")
+	wantWords(t, sampleOf(document("7", `,"price":{"$numberDecimal":"12.50"}`)), nil, `price, type: decimal(`, "!warning")
+	wantWords(t, sampleOf(document(`{"$oid":"5f0c1a2b7d3e4a109c550001"}`, "")), nil, "{name: _id, type: string, nullable")
+
+	sections, _, err := Propose(t.Context(), sampleOf(document("7", "")), nil)
+	v, errSettings := settingsOf(sections)
+	if err != nil || errSettings != nil {
+		t.Fatal(err, errSettings)
+	}
+	const withSchema = `{"schema":{"type":"struct","fields":[{"field":"id","type":"string"}]},"payload":{"id":"7"}}`
+	later := sampleOf(document("7", ""), document(`"7"`, ""), withSchema+` => {"op":"d","source":{"connector":"mongodb"}}`)
+	trial, err := ingest.Try(t.Context(), v, nil, later.Records, nil)
+	if err != nil || trial.Rows.Rows != 3 {
+		t.Fatalf("got %+v, %v", trial, err)
+	}
+	keys := trial.Rows.Columns[v.Schema.Key[0]]
+	if got := fmt.Sprintf("%s %s %s %v", keys.Bytes(0), keys.Bytes(1), keys.Bytes(2), trial.Ops[2] == batch.Delete); got != `7 "7" 7 true` {
+		t.Errorf("got the keys %s: the string must not replace the number, and the delete must find it", got)
+	}
 }

@@ -2,6 +2,7 @@ package infer
 
 import (
 	"encoding/json"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"strconv"
@@ -96,7 +97,15 @@ func (s *stream) record(envelopes int) string {
 	if envelopes == 0 {
 		return s.object("", 0)
 	}
-	text := `{"records":` + s.array(func() string { return s.record(envelopes - 1) })
+	drifting := func(usual func() string) string {
+		if s.Float64() < s.drift/4 {
+			return s.value("stray", 2)
+		}
+		return usual()
+	}
+	text := `{"records":` + drifting(func() string {
+		return s.array(func() string { return drifting(func() string { return s.record(envelopes - 1) }) })
+	})
 	if s.Float64() < s.drift/2 {
 		text = strings.Replace(text, "records", "other", 1)
 	}
@@ -111,11 +120,13 @@ func key(n int) string {
 	return fmt.Sprintf([]string{"%d", `"%d"`, "0%d", `{"id":%d}`, `{"id":"%d"}`}[n%5], n/5)
 }
 
+var streams = flag.Uint64("streams", 50, "how many streams TestNoLeafIsLost draws")
+
 // TestNoLeafIsLost infers from a prefix of a stream, and converts all its records as a connector
 // does, with schema evolution.
 func TestNoLeafIsLost(t *testing.T) {
-	const streams, records = 50, 12
-	for seed := range uint64(streams) {
+	const records = 12
+	for seed := range *streams {
 		s := &stream{Rand: rand.New(rand.NewPCG(seed, 0)), drift: []float64{0.03, 0.3}[seed%2], usual: map[string]int{}}
 		sample, envelopes, leaves := sampleOf(), max(s.IntN(5)-2, 0), [][]string{}
 		sample.Compacted = s.IntN(3) == 0
@@ -135,9 +146,6 @@ func TestNoLeafIsLost(t *testing.T) {
 		v, err := settingsOf(sections)
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
-		}
-		if rows := v.Settings.Rows; rows != "" && strings.Count(rows, "[]") >= envelopes {
-			continue // the events look like envelopes, and a batch that drifts to another type is a dead letter
 		}
 		keys := map[string]bool{}
 		for n := range all {

@@ -58,11 +58,14 @@ type Batches struct {
 	splits bool    // false: a probe whose columns are the same for all elements
 	levels []level // one more than Arrays
 	pads   bool    // an envelope without elements gets a blank one; see padsBatches
+	// takesStrays is pads without dropped or hashed fields, which could be anywhere in a stray value.
+	takesStrays bool
 
 	// These describe the current record. Release resets them.
 	opened  bool
 	reason  Reason // why none of its elements can be read
 	fault   Fault  // for reason; while splitting, for the first element that lacks its array
+	strays  bool   // Stray has accepted a value
 	rowless int    // enclosing elements that have no elements inside
 	rescued int    // bytes of rescued values that were copied into rows
 }
@@ -70,7 +73,7 @@ type Batches struct {
 // NewBatches creates the format for options with Rows. newFormat creates the format of one row.
 func NewBatches(o Options, newFormat func(Options) (Format, error)) (*Batches, error) {
 	b := &Batches{Arrays: o.RowsPath(), splits: !o.Probe, pads: o.padsBatches()}
-	b.levels = newLevels(b.Arrays)
+	b.levels, b.takesStrays = newLevels(b.Arrays), b.pads && o.HiddenFields() == nil
 	inner, rows := map[int][]string{}, len(b.Arrays)
 	for column, c := range o.Schema.Columns {
 		if n, path := b.levelOf(o.Path(column)); n < rows {
@@ -149,6 +152,13 @@ func (b *Batches) Lacks(level int, got string, at int) Reason {
 		row.ClearFault()
 	}
 	return ""
+}
+
+// Stray reports whether a value is rescued that is where an object or the array of a level should be.
+// The Splitter then skips it.
+func (b *Batches) Stray() bool {
+	b.strays = b.takesStrays
+	return b.strays
 }
 
 // Add adds an element to a level after the first.
@@ -267,7 +277,7 @@ func (b *Batches) Rowless() int { return b.rowless }
 
 // Release ends the current record, which would otherwise pin its entire fetch.
 func (b *Batches) Release() {
-	b.opened, b.fault, b.rowless, b.rescued, b.AsRow().deferred = false, Fault{}, 0, 0, nil
+	b.opened, b.strays, b.fault, b.rowless, b.rescued, b.AsRow().deferred = false, false, Fault{}, 0, 0, nil
 	for n := range b.levels {
 		b.levels[n].release()
 	}

@@ -32,6 +32,7 @@ type Enclosing struct {
 	// fields, and would be repeated in each row.
 	Scalars bool
 	hidden  Drops // the dropped and hashed fields of the rows, for the same reason
+	strays  bool  // see Batches.Stray
 }
 
 func newLevels(arrays [][]string) []level {
@@ -84,7 +85,7 @@ func (b *Batches) addFormat(n int, o Options, newFormat func(Options) (Format, e
 	if (o.Evolve && o.Since(FourthRules) || o.Rescue != "" && !o.Probe) && o.Rows != WholeValue {
 		part.Evolve, part.Rescue = o.Evolve, o.Rescue
 		hidden := o.HiddenFields()
-		part.Enclosing = Enclosing{l.prefix, b.Arrays[n], len(b.Arrays) == 1 && (o.Rescue == "" || hidden != nil), hidden}
+		part.Enclosing = Enclosing{l.prefix, b.Arrays[n], len(b.Arrays) == 1 && (o.Rescue == "" || hidden != nil), hidden, b.takesStrays}
 		part.Ignored = append(b.pathsAt(n, o.Ignored), JoinPath(b.Arrays[n]))
 	} else if l.columns == nil {
 		return nil
@@ -120,7 +121,9 @@ func (b *Batches) enter(n, element int, value []byte) (reason Reason) {
 		own.Columns, own.Record, own.Filled, own.Expanded, own.nulls = l.shared.Columns, row.Record, 0, 0, own.nulls[:0]
 		own.ClearFault()
 		own.ResetRescue()
-		own.nesting.resetGrowth()
+		if own.nesting.resetGrowth(); b.strays {
+			own.Unmapped()
+		}
 		if l.current = element; n == 0 {
 			_, l.reason = l.format.Value(value)
 		} else {

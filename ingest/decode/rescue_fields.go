@@ -5,6 +5,7 @@ package decode
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"slices"
 	"strconv"
 	"strings"
@@ -140,6 +141,8 @@ func (row *Row) rescueField(m *member, replaced int, in scope) Reason {
 		at.array, at.tree = in.array[1:], cmp.Or(at.tree, &PathTree{})
 	}
 	switch null := string(m.value) == "null"; {
+	case row.Options.Enclosing.strays && len(in.array) > 0 && in.array[0] == name && !null && (m.value[0] != '{' || len(in.array) == 1):
+		return row.rescueStrays(m.value, len(in.array) == 1)
 	case isHidden:
 		return ""
 	case replaced > 0:
@@ -158,6 +161,26 @@ func (row *Row) rescueField(m *member, replaced int, in scope) Reason {
 		return ""
 	}
 	return row.rescueMapped(m.value, at)
+}
+
+// rescueStrays handles a field on the way to a batch's array that is not an object, or the array itself.
+func (row *Row) rescueStrays(value []byte, isArray bool) (reason Reason) {
+	r, above := row.rescue, len(row.rescue.key)
+	if !isArray || value[0] != '[' {
+		r.unknown++
+		return row.save(value, nil)
+	}
+	for i, at := 0, Space(value, 1); value[at] != ']' && reason == ""; i++ {
+		end, _ := SkipLoose(value, at, 1) // the splitter has passed over it
+		if value[at] != '{' && value[at] != 'n' {
+			r.key, r.unknown = fmt.Appendf(r.key[:above], "[%d]", i), r.unknown+1
+			reason = row.save(value[at:end], nil)
+		}
+		if at = Space(value, end); value[at] == ',' {
+			at = Space(value, at+1)
+		}
+	}
+	return reason
 }
 
 // rescueMapped handles a field that leads to columns.
@@ -213,7 +236,7 @@ func (r *rescuer) isDroppedColumn() bool {
 	}
 	own := words(string(r.key))
 	return slices.ContainsFunc(r.names, func(name string) bool {
-		return len(own) > 0 && slices.EqualFunc(words(name), own, strings.EqualFold)
+		return len(own) > 0 && !strings.Contains(name, ".") && slices.EqualFunc(words(name), own, strings.EqualFold)
 	})
 }
 

@@ -49,6 +49,9 @@ func (d *Decoder) splitAt(s []byte, i int, path []string, level int, to *decode.
 	case i < len(s) && s[i] == '[' && len(path) == 0:
 		return d.eachMember(s, i, func(i int) (int, decode.Reason) { return d.splitOff(s, i, level+1, to) })
 	case i == len(s) || s[i] != '{' || len(path) == 0:
+		if len(path) < len(to.Arrays[level]) && to.Stray() {
+			return d.skipToken(s, i)
+		}
 		return 0, d.NoArray("", i)
 	}
 	found := false
@@ -91,7 +94,9 @@ func (d *Decoder) eachMember(s []byte, i int, read func(int) (int, decode.Reason
 
 // splitOff adds the value at i to a level, and returns the position of the next token.
 func (d *Decoder) splitOff(s []byte, i, level int, to *decode.Batches) (next int, reason decode.Reason) {
-	if level < len(to.Arrays) {
+	if i < len(s) && s[i] != '{' && (s[i] != 'n' || level == len(to.Arrays)) && to.Stray() {
+		return d.skipToken(s, i)
+	} else if level < len(to.Arrays) {
 		next, reason = d.splitAt(s, i, to.Arrays[level], level, to)
 	} else {
 		next, reason = d.skipToken(s, i)
