@@ -114,6 +114,15 @@ func TestRescuedLeavesAreCountedByTheirField(t *testing.T) {
 	}
 }
 
+func TestEmptyStructsCountWithAllTheirFields(t *testing.T) {
+	var fields []string
+	for i := range 1000 {
+		fields = append(fields, fmt.Sprintf("%0100d:bool", i))
+	}
+	checkNested(t, "id int64 key; v list<struct>{"+strings.Join(fields, "|")+"} null; x json null", nestedSettings("rescue"),
+		`{"id":1,"v":[{}`+strings.Repeat(",{}", 2000)+"]}", "!too_large at most 128 MiB")
+}
+
 func TestEvolveLimitsTheFieldsOfStructs(t *testing.T) {
 	fields := ""
 	for i := range 600 {

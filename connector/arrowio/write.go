@@ -18,7 +18,8 @@ import (
 // ContentType is the media type of an Arrow stream.
 const ContentType = "application/vnd.apache.arrow.stream"
 
-// Writer writes one record batch for each batch. It writes nothing until the first batch or Close.
+// Writer writes a record batch for each batch, or several for large nested values. It writes nothing
+// until the first batch or Close.
 type Writer struct {
 	columns []schema.Column
 	schema  *arrow.Schema
@@ -33,6 +34,31 @@ func NewWriter(columns []schema.Column, w io.Writer) *Writer {
 
 // Write implements query.RowWriter.
 func (w *Writer) Write(b *batch.Batch) error {
+	if !schema.HasNested(w.columns) || b.Rows == 0 {
+		return w.write(b)
+	}
+	rows, size := batch.NewBuilder(w.columns, b.Rows), 0
+	for row := range b.Rows {
+		for i := range b.Columns {
+			if rows.Columns[i].AppendCell(&b.Columns[i], row); w.columns[i].Type.Nested() {
+				size += w.columns[i].SlotBytes() + w.columns[i].MemberBytes(b.Columns[i].Value(row).Bytes)
+			}
+		}
+		if size < slotBytesMax && row < b.Rows-1 {
+			continue
+		} else if err := w.write(new(rows.View())); err != nil {
+			return err
+		}
+		rows.Reset()
+		size = 0
+	}
+	return nil
+}
+
+// slotBytesMax ends a record batch, because the null fields of small cells can take any amount of memory.
+const slotBytesMax = 16 << 20
+
+func (w *Writer) write(b *batch.Batch) error {
 	columns := make([]arrow.Array, len(b.Columns))
 	for i := range b.Columns {
 		data, err := dataOf(&w.columns[i], w.schema.Field(i).Type, &b.Columns[i])

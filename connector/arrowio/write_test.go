@@ -82,3 +82,12 @@ func TestAWidenedFieldIsNotTruncated(t *testing.T) {
 		t.Errorf("got %v", err)
 	}
 }
+
+func TestNullFieldsDoNotMakeARecordBatchUnbounded(t *testing.T) {
+	s := decodetest.Table("v list<struct>{" + strings.Repeat("x", 100) + ":bool}")
+	empty := "[{}" + strings.Repeat(",{}", 99_999) + "]"
+	r := written(t, s.Columns, rowsOf(t, s, empty, empty, empty))
+	if first := r.RecordBatch().NumRows(); first != 2 || !r.Next() || r.RecordBatch().NumRows() != 1 {
+		t.Errorf("got %d rows in the first record batch, want 2 and then 1", first)
+	}
+}

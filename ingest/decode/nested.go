@@ -15,6 +15,10 @@ import (
 	"nyala/store/schema"
 )
 
+// memberBytesMax bounds the memory for reading a value. In a list of wide structs, {} takes one byte
+// of the cell, but a slot for each field in every output format.
+const memberBytesMax = 128 << 20
+
 // nesting converts the nested values of a format, and of those that read JSON in its strings.
 type nesting struct {
 	owner    *Row
@@ -29,23 +33,25 @@ type nesting struct {
 	grown  map[growthKey]bool
 
 	// These describe the current value.
-	row    *Row
-	column int
-	source sourceTypes // nil without a schema
-	text   []byte
-	path   []step
-	spans  []span // a stack with the members of the open maps and structs
-	name   []byte // scratch
-	sorted []byte // scratch
+	row         *Row
+	column      int
+	source      sourceTypes // nil without a schema
+	text        []byte
+	memberBytes int // see schema.Column.MemberBytes
+	path        []step
+	spans       []span // a stack with the members of the open maps and structs
+	name        []byte // scratch
+	sorted      []byte // scratch
 }
 
 // cellPlan is a column, or anything inside it, as the converter needs it.
 type cellPlan struct {
 	*schema.Column
-	children []cellPlan
-	fields   map[string]int        // a struct's fields by their name in records; -1 for one to ignore
-	drops    Drops                 // the dropped fields inside the column, in its root
-	builder  []batch.ColumnBuilder // for a leaf, on first use
+	children  []cellPlan
+	slotBytes int
+	fields    map[string]int        // a struct's fields by their name in records; -1 for one to ignore
+	drops     Drops                 // the dropped fields inside the column, in its root
+	builder   []batch.ColumnBuilder // for a leaf, on first use
 }
 
 // step leads from a nested value to one of its members.
@@ -80,7 +86,7 @@ func (row *Row) nestedText(column int, text []byte) Reason {
 // newCellPlan plans a column, or something inside one. dropped are the paths within it that the
 // table's dropped_columns list.
 func newCellPlan(c *schema.Column, dropped Drops, currentNames bool) cellPlan {
-	p := cellPlan{Column: c}
+	p := cellPlan{Column: c, slotBytes: c.SlotBytes()}
 	if c.Type.Kind != schema.Struct {
 		for i := range c.Fields {
 			p.children = append(p.children, newCellPlan(&c.Fields[i], dropped, currentNames))
@@ -132,7 +138,7 @@ func (row *Row) Nested(column int, text []byte, source Composite) Reason {
 		text = n.cutter.Without(nil, text, path)
 	}
 	n.row, n.column, n.text, n.source = row, column, text, n.sourceTypes(p.Column, source)
-	n.path, n.spans, n.leaves.times = n.path[:0], n.spans[:0], row.times[column:]
+	n.path, n.spans, n.memberBytes, n.leaves.times = n.path[:0], n.spans[:0], 0, row.times[column:]
 	start := len(k.Scratch())
 	cell, _, reason := n.value(k.Scratch(), 0, p)
 	if reason == "" {
@@ -157,7 +163,12 @@ func (n *nesting) value(dst []byte, i int, p *cellPlan) (_ []byte, next int, rea
 	isArray := s[i] == '['
 	n.path = append(n.path, step{in: p})
 	for i = Space(s, i+1); s[i] != ']' && s[i] != '}'; {
+		if p.Type.Kind != schema.Struct {
+			n.memberBytes += p.children[len(p.children)-1].slotBytes
+		}
 		switch {
+		case n.memberBytes > memberBytesMax:
+			reason = n.reject(TooLarge, i, "at most 128 MiB when written with all fields, including null ones")
 		case p.Type.Kind == schema.List:
 			dst, i, reason = n.item(dst, i, &p.children[0])
 			n.path[depth].index++

@@ -160,6 +160,30 @@ func (c *Column) Fits(cell []byte) bool {
 	return fits
 }
 
+// SlotBytes estimates the size of a value in JSON or Arrow, without its text and the members of its
+// lists and maps. Unlike a cell, these formats have a slot for each field that is null.
+func (c *Column) SlotBytes() int {
+	n := 8
+	for i := 0; i < len(c.Fields) && c.Type.Kind == Struct; i++ {
+		n += len(c.Fields[i].Name) + c.Fields[i].SlotBytes()
+	}
+	return n
+}
+
+// MemberBytes returns the sum of SlotBytes over the members of all lists and maps in a cell.
+func (c *Column) MemberBytes(cell []byte) (n int) {
+	members := 0
+	c.EachItem(cell, func(f *Column, item []byte) {
+		if members++; len(item) > 0 {
+			n += f.MemberBytes(item)
+		}
+	})
+	if in := c.Element(); in != nil && members > 0 {
+		n += members / len(c.Fields) * in.SlotBytes()
+	}
+	return n
+}
+
 // AppendCell appends a cell without the fields that its column no longer has. If leaf is not nil, it
 // appends the value of each leaf.
 func (c *Column) AppendCell(dst, cell []byte, leaf func(dst []byte, t Type, item []byte) []byte) []byte {
