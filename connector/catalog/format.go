@@ -32,7 +32,8 @@ const (
 	// FormatGuards adds guards against wrong clocks and operator errors, connector editions, the
 	// stored definition, and sparse columns in entries.
 	FormatGuards = 6
-	// FormatJobs adds fenced jobs, and records in the catalog what nodes had kept in memory.
+	// FormatJobs adds fenced jobs, and records in the catalog what nodes had kept in memory. It
+	// also has nested columns, names outside ASCII, and patches of rescue columns.
 	FormatJobs   = 7
 	NewestFormat = FormatJobs
 

@@ -35,6 +35,8 @@
 //	                String, or a number in the column's unit; rounded down to microseconds; years
 //	                1 to 9999. A time without a zone uses the column's zone, or is a bad record
 //	json            any JSON value, stored as written
+//	list, map,      an array or an object, also as the content of a string; their leaves as above.
+//	struct          Every format passes them as JSON to [Row.Nested]
 //
 // An absent value and null are equivalent: the column gets its default, or null if it has none, or
 // else the record is a bad record. In edition 2, an explicit null stays null in a nullable column.

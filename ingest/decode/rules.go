@@ -18,7 +18,8 @@ const (
 	SecondRules Rules = 2 // accepts times, numbers and keys in the forms that programs write
 	// ThirdRules corrects how keys, change events, Avro and Protobuf are read, and has editions.
 	ThirdRules Rules = 3
-	// FourthRules comes with data format 7. It has batches in nested arrays, and evolves more fields.
+	// FourthRules comes with data format 7. It has batches in nested arrays and rescue, evolves more
+	// fields, and corrects how 8-byte keys and whole floats are read.
 	FourthRules Rules = 4
 	NewestRules Rules = FourthRules
 )

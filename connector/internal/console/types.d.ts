@@ -87,6 +87,7 @@ interface Column {
   name: string;
   type: string;
   nullable: boolean;
+  fields?: Column[];
 }
 
 interface TableDetail {

@@ -129,10 +129,23 @@ function tabletList(c, tablets) {
   return paged(c, sorted, 8, (some) => table(["Tablet", "State", "Leader", "Range from", "#Bucket", "#Rows", "#Size"], some.map(row)));
 }
 
+/**
+ * Lists each column, followed by the fields of its structs under their paths.
+ * @param {Column[]} columns
+ * @returns {Column[]}
+ */
+function withFields(columns, prefix = "") {
+  return columns.flatMap((k) => {
+    let inner = k;
+    while (inner.fields && inner.type !== "struct") inner = inner.fields[inner.fields.length - 1];
+    return [{ ...k, name: prefix + k.name }, ...withFields(inner.fields ?? [], `${prefix}${k.name}.`)];
+  });
+}
+
 /** @param {TableDetail} d */
 function definition(d) {
   const key = d.schema.primary_key;
-  const columns = d.schema.columns.map((k) => [
+  const columns = withFields(d.schema.columns).map((k) => [
     k.name,
     h("code", null, k.type),
     key.includes(k.name) ? badge("plain", "Key") : k.nullable && soft("nullable"),
