@@ -51,18 +51,18 @@ func jobs() []feature {
 			prepare: addOldTopic},
 		{name: "a pause", around: pauseFor(3 * history)},
 		{name: "a seek", around: seekBack},
-		{name: "standby", nodes: 3, setup: func(w *world) { w.Crowd = 40 }, around: always,
-			prepare: func(*world) { time.Sleep(time.Minute) }},
+		{name: "standby", nodes: 3, setup: func(w *world) { w.Crowd = 40 }, prepare: func(*world) { time.Sleep(time.Minute) }},
 	}
 }
 
 func conditions() []feature {
 	return []feature{
 		{name: "a rename", around: rename},
-		{name: "versions", setup: func(w *world) { w.versions = true }, around: always,
+		{name: "versions", setup: func(w *world) { w.versions = true },
 			config: []string{"    primary_key: [id]", "    primary_key: [id]\n    version_column: v\n    history: 1m"}},
-		{name: "rescue", setup: func(w *world) { w.rescues = true }, prepare: checkRescuedAtTheEnd, around: always, config: []string{
-			"nullable: true}]", "nullable: true}, {name: rest, type: json, nullable: true}]", "changes}", "changes, rescue: rest}"}},
+		{name: "rescue", setup: func(w *world) { w.rescues = true }, prepare: checkRescuedAtTheEnd, config: []string{
+			"string}]}", "string}]}\n      - {name: rest, type: json, nullable: true}", "changes}", "changes, rescue: rest}"}},
+		{name: "a change of fields", around: alterFields},
 		{name: "a new topic", around: addTopic},
 		{name: "a new partition", around: addPartition},
 		{name: "an unfinished write", kinds: kinds(catalog.JobWrite), around: interruptWrite},
@@ -70,8 +70,6 @@ func conditions() []feature {
 		{name: "a former leader", nodes: 3, around: isolateLeader},
 	}
 }
-
-func always(_ *world, meanwhile func()) { meanwhile() }
 
 // checkRescuedAtTheEnd checks that each row from Kafka has the field for which there is no column.
 func checkRescuedAtTheEnd(w *world) {
@@ -123,7 +121,7 @@ func deleting(key int, purge bool) func(context.Context, *world) error {
 }
 
 func addLetter(w *world) {
-	w.WriteDeadLetters("n1", 0, 1, func(int) string { return clustertest.VersionedWrite{ID: replayedKey, Version: 1}.String() })
+	w.WriteDeadLetters("n1", 0, 1, func(int) string { return record(replayedKey, 1) })
 }
 
 func replay(ctx context.Context, w *world) error {
@@ -190,7 +188,7 @@ func checkBackupAtTheEnd(w *world) {
 			time.Sleep(2 * history)
 		}
 		w.ResumeConnector("app")
-		w.wantTable(k.Table, w.fromKafka, deletedKey, purgedKey, replayedKey, writtenKey)
+		w.wantTable(k.Table, w.fromKafka, deletedKey, purgedKey, replayedKey, writtenKey, alteredKey)
 	})
 }
 
@@ -200,7 +198,7 @@ func prepareRestore(w *world) {
 	w.Must(w.backUpTo(w.T.Context(), firstVault))
 	w.checks = append(w.checks, func() {
 		w.Must(w.call(http.MethodPost, "connectors/"+w.view().ConnectorsOf("restored")[0].Name+"/resume", nil, nil))
-		w.wantTable("restored", w.fromKafka, purgedKey)
+		w.wantTable("restored", w.fromKafka, purgedKey, alteredKey)
 	})
 }
 
@@ -229,9 +227,13 @@ func checkExportAtTheEnd(w *world) {
 		snapshots, err := exported.Snapshots(w.T.Context(), p)
 		w.Must(err)
 		t, _ := w.view().Table(w.table)
-		rows, err := exported.Rows(w.T.Context(), p, snapshots[len(snapshots)-1], t.Schema.Columns[:3])
+		rows, err := exported.Rows(w.T.Context(), p, snapshots[len(snapshots)-1], t.Schema.Columns[:4])
 		w.Must(err)
-		if wrong := differences(rows, w.model()); wrong != nil {
+		for i, r := range rows {
+			cells := strings.SplitAfterN(r, "|", 4)
+			rows[i] = string(t.Schema.Columns[3].AppendText([]byte(strings.Join(cells[:3], "")), clustertest.String(cells[3])))
+		}
+		if wrong := w.differences(w.table, rows, w.model()); wrong != nil {
 			w.T.Errorf("the export: %q", wrong)
 		}
 	})
@@ -268,7 +270,7 @@ func dropAndCreate(ctx context.Context, w *world) error {
 
 func addOldTopic(w *world) {
 	w.Must(w.Broker.CreateTopic("late", 1, nil))
-	w.send(target{"late", 0}, clustertest.VersionedWrite{ID: oldKeys - 100, Version: 1}.String())
+	w.send(target{"late", 0}, record(oldKeys-100, 1))
 }
 
 // readOldTopic adds a topic, whose record is skipped.
@@ -335,8 +337,8 @@ func removeTopicAfterCrash(w *world) {
 	for i := range 5 {
 		w.upsert(target{"old", 0}, oldKeys+i, 1)
 	}
-	for rows := []string(nil); differences(rows, w.model()) != nil; time.Sleep(time.Millisecond) {
-		rows, _ = w.Table("n1", w.table, "id", "v", "text")
+	for rows := []string(nil); w.differences(w.table, rows, w.model()) != nil; time.Sleep(time.Millisecond) {
+		rows, _ = w.Table("n1", w.table, "id", "v", "text", "items")
 	}
 	for _, id := range w.IDs() {
 		w.Kill(id, 1)
@@ -370,6 +372,29 @@ func rename(w *world, meanwhile func()) {
 	meanwhile()
 }
 
+// alterFields renames, widens, drops and adds a field. Records keep the first fields until the end.
+func alterFields(w *world, meanwhile func()) {
+	request := func(ctx context.Context, w *world) error {
+		err := w.edit(false, func(d *configs.Config) {
+			t, _ := w.ours(d)
+			t.DroppedColumns, t.Columns[3].Fields = []string{"items.card"}, &configs.Fields{
+				{Name: "code", RenamedFrom: "sku", Type: configs.Type{Kind: "string"}},
+				{Name: "qty", Type: configs.Type{Kind: "int32"}}, {Name: "note", Type: configs.Type{Kind: "string"}}}
+		})
+		if err != nil {
+			return err
+		}
+		return until(ctx, "the fields change", func() bool { return w.altered(w.table) })
+	}
+	w.repeatLater(w.try(request), request)
+	meanwhile()
+	w.checks = append(w.checks, func() {
+		w.send(target{"app", 0}, fmt.Sprintf(`{"id":%d,"v":1,"items":[{"sku":"s","qty":300,"card":"c","note":"n"}]}`, alteredKey))
+		w.edits[alteredKey] = fmt.Sprint(alteredKey, `|1|NULL|[{"code":"s","qty":300,"note":"n"}]`)
+		w.wantTable(w.table, w.model())
+	})
+}
+
 func addTopic(w *world, meanwhile func()) {
 	w.Must(w.Broker.CreateTopic("app2", 1, nil))
 	w.targets = append(w.targets, target{"app2", 0})
@@ -387,11 +412,10 @@ func addPartition(w *world, meanwhile func()) {
 
 const writeQuery = "source=s&sequence=1"
 
-var writeBody = clustertest.VersionedWrite{ID: updatedKey, Version: 1}.String() + "\n" +
-	clustertest.VersionedWrite{ID: writtenKey, Version: 1}.String()
+var writeBody = record(updatedKey, 1) + "\n" + record(writtenKey, 1)
 
 // post sends the direct write. If interrupted is set, the client leaves after its rows are applied.
-func (w *world) post(ctx context.Context, interrupted bool) error {
+func (w *world) post(ctx context.Context, body string, interrupted bool) error {
 	ctx, leave := context.WithCancel(ctx)
 	defer leave()
 	writer := w.Nodes[w.node].Routes.Writer
@@ -404,7 +428,7 @@ func (w *world) post(ctx context.Context, interrupted bool) error {
 		}
 		return propose(ctx, c)
 	}
-	if res := w.Serve(ctx, w.node, http.MethodPost, "/api/v1/tables/"+w.table+"/rows?"+writeQuery, writeBody); res.Code != http.StatusOK {
+	if res := w.Serve(ctx, w.node, http.MethodPost, "/api/v1/tables/"+w.table+"/rows?"+writeQuery, body); res.Code != http.StatusOK {
 		return errors.New(res.Body.String())
 	}
 	return nil
@@ -413,7 +437,8 @@ func (w *world) post(ctx context.Context, interrupted bool) error {
 // interruptWrite leaves a direct write unfinished, and updates one of its rows. The retry must not
 // undo that.
 func interruptWrite(w *world, meanwhile func()) {
-	_ = w.post(w.T.Context(), true)
+	body := w.withFieldsOf(w.table, writeBody)
+	_ = w.post(w.T.Context(), body, true)
 	t, _ := w.view().Table(w.table)
 	if _, begun := t.Writer("s").Unfinished(); begun {
 		w.upsert(target{"app", 0}, updatedKey, 2)
@@ -426,7 +451,7 @@ func interruptWrite(w *world, meanwhile func()) {
 	}
 	meanwhile()
 	w.edits[writtenKey] = row(writtenKey, 1)
-	w.repeatLater(errors.New("the write"), func(ctx context.Context, w *world) error { return w.post(ctx, false) })
+	w.repeatLater(errors.New("the write"), func(ctx context.Context, w *world) error { return w.post(ctx, body, false) })
 }
 
 func wrongClock(w *world, meanwhile func()) {

@@ -26,18 +26,24 @@ type feature struct {
 	prepare func(*world)      // before either feature of a pair begins
 
 	// A feature is either a request, which is held at a failpoint that it has passed skip times, and
-	// repeated until it succeeds; or it has its own way to be in progress.
+	// repeated until it succeeds; or it has its own way to be in progress; or it is permanent.
 	request func(context.Context, *world) error
 	point   string
 	skip    int
 	around  func(w *world, meanwhile func())
 }
 
+func (f *feature) permanent() bool { return f.request == nil && f.around == nil }
+
 // requestLimit ends a request that waits for the feature around it.
 const requestLimit = 90 * time.Second
 
 // during calls meanwhile while the feature is in progress, or after it was rejected. It reports which.
 func (f *feature) during(w *world, meanwhile func()) (overlapped bool) {
+	if f.permanent() {
+		meanwhile()
+		return true
+	}
 	if f.around != nil {
 		f.around(w, meanwhile)
 		return true
@@ -141,21 +147,21 @@ func playPair(t *testing.T, outer, inner *feature) {
 	}
 }
 
-// pairs calls play for each pair of jobs, and of a job and a condition. Each comes in both orders.
-func pairs(t *testing.T, wanted func(i int) bool) {
-	all, i := slices.Concat(jobs(), conditions()), 0
+// pairs returns each pair of jobs, and of a job and a condition, as outer and inner. Each comes in
+// both orders, unless one is permanent: then the orders are the same test.
+func pairs() (list [][2]*feature) {
+	all := slices.Concat(jobs(), conditions())
 	for a := range jobs() {
 		for b := a + 1; b < len(all); b++ {
-			for _, pair := range [][2]*feature{{&all[a], &all[b]}, {&all[b], &all[a]}} {
-				if i++; wanted(i - 1) {
-					t.Run(pair[1].name+" during "+pair[0].name, func(t *testing.T) {
-						t.Parallel()
-						synctest.Test(t, func(t *testing.T) { playPair(t, pair[0], pair[1]) })
-					})
-				}
+			if !all[a].permanent() || all[b].permanent() {
+				list = append(list, [2]*feature{&all[a], &all[b]})
+			}
+			if !all[b].permanent() {
+				list = append(list, [2]*feature{&all[b], &all[a]})
 			}
 		}
 	}
+	return list
 }
 
 // Whatever meets, the table ends with the rows of a model, the cluster is healthy, and no job is left.
@@ -163,7 +169,12 @@ func TestFeaturePairs(t *testing.T) {
 	if testing.Short() {
 		t.Skip("runs hundreds of clusters; make test-long runs it")
 	}
-	pairs(t, func(int) bool { return true })
+	for _, pair := range pairs() {
+		t.Run(pair[1].name+" during "+pair[0].name, func(t *testing.T) {
+			t.Parallel()
+			synctest.Test(t, func(t *testing.T) { playPair(t, pair[0], pair[1]) })
+		})
+	}
 }
 
 func TestEachJobIsInTheTableOfPairs(t *testing.T) {

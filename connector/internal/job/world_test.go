@@ -32,7 +32,11 @@ cluster:
 kafka: {brokers: [%s]}
 tables:
   - name: events
-    columns: [{name: id, type: int64}, {name: v, type: int32}, {name: text, type: string, nullable: true}]
+    columns:
+      - {name: id, type: int64}
+      - {name: v, type: int32}
+      - {name: text, type: string, nullable: true}
+      - {name: items, type: list<struct>, fields: [{name: sku, type: string}, {name: qty, type: int8}, {name: card, type: string}]}
     primary_key: [id]
     hash: {columns: [id], buckets: 2}
 connectors:
@@ -46,7 +50,8 @@ const (
 	replayedKey
 	updatedKey // written directly, and then by a record
 	writtenKey
-	oldKeys // and the following ones
+	alteredKey // its record needs the altered fields
+	oldKeys    // and the following ones
 )
 
 // world is a cluster, and a model of what its table must have.
@@ -163,14 +168,38 @@ func (w *world) holdAt(point string, skip int) (fired <-chan struct{}, release f
 
 func (w *world) send(to target, value string) {
 	w.T.Helper()
-	record := &kgo.Record{Topic: to.topic, Partition: to.partition, Value: []byte(value)}
-	w.Must(w.producer.ProduceSync(w.T.Context(), record).FirstErr())
+	r := &kgo.Record{Topic: to.topic, Partition: to.partition, Value: []byte(value)}
+	w.Must(w.producer.ProduceSync(w.T.Context(), r).FirstErr())
 }
 
-func row(id, version int) string { return fmt.Sprintf("%d|%d|t%[2]d", id, version) }
+func items(id, version int) string {
+	return fmt.Sprintf(`[{"sku":"s%d","qty":%d,"card":"c"},null]`, id, version)
+}
+
+func record(id, version int) string {
+	return fmt.Sprintf(`{"id":%d,"v":%d,"text":"t%[2]d","items":%s}`, id, version, items(id, version))
+}
+
+// row returns the row of a record, before the fields are altered.
+func row(id, version int) string {
+	return fmt.Sprintf("%d|%d|t%[2]d|%s", id, version, items(id, version))
+}
+
+func (w *world) altered(table string) bool {
+	t, ok := w.view().Table(table)
+	return ok && t.Schema.Columns[3].Element().Fields[0].Name == "code"
+}
+
+// withFieldsOf rewrites items for the current fields of a table.
+func (w *world) withFieldsOf(table, text string) string {
+	if !w.altered(table) {
+		return text
+	}
+	return strings.ReplaceAll(strings.ReplaceAll(text, `"sku"`, `"code"`), `"card":"c"`, `"note":null`)
+}
 
 func (w *world) upsert(to target, id, version int) {
-	value := clustertest.VersionedWrite{ID: id, Version: version}.String()
+	value := record(id, version)
 	if w.rescues {
 		value = fmt.Sprintf(`{"n":%d,%s`, version, value[1:])
 	}
@@ -193,9 +222,9 @@ func (w *world) traffic() {
 			continue
 		}
 		other := w.targets[(i+1)%len(w.targets)]
-		w.send(other, clustertest.VersionedWrite{ID: key(w.round-1, 0), Version: 4}.String())
+		w.send(other, record(key(w.round-1, 0), 4))
 		if time.Since(w.deleted) < history/2 {
-			w.send(other, clustertest.VersionedWrite{ID: key(w.round-2, 1), Version: 4}.String())
+			w.send(other, record(key(w.round-2, 1), 4))
 		}
 	}
 	w.deleted = time.Now()
@@ -209,13 +238,13 @@ func (w *world) model() map[int]string {
 }
 
 // differences compares rows with a model. Each of the optional keys may have any value, or none.
-func differences(got []string, model map[int]string, optional ...int) (list []string) {
+func (w *world) differences(table string, got []string, model map[int]string, optional ...int) (list []string) {
 	rest := maps.Clone(model)
 	for _, r := range got {
 		var id int
 		fmt.Sscanf(r, "%d|", &id)
-		if rest[id] != r && !slices.Contains(optional, id) {
-			list = append(list, fmt.Sprintf("got %s, want %q", r, rest[id]))
+		if want := w.withFieldsOf(table, rest[id]); r != want && !slices.Contains(optional, id) {
+			list = append(list, fmt.Sprintf("got %s, want %q", r, want))
 		}
 		delete(rest, id)
 	}
@@ -233,8 +262,8 @@ func (w *world) wantTable(table string, model map[int]string, optional ...int) {
 	w.T.Helper()
 	var wrong []string
 	for began, equal := time.Now(), 0; time.Since(began) < 3*time.Minute; time.Sleep(time.Second) {
-		got, err := w.Table(w.node, table, "id", "v", "text")
-		if wrong = differences(got, model, optional...); err != nil {
+		got, err := w.Table(w.node, table, "id", "v", "text", "items")
+		if wrong = w.differences(table, got, model, optional...); err != nil {
 			wrong = []string{err.Error()}
 		}
 		if equal++; wrong != nil {
