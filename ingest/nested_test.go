@@ -77,6 +77,11 @@ func TestNestedValuesFromJSON(t *testing.T) {
 		{"rescue", `"tags":["a",[1]],"props":{"a.b":0.5},"items":[{"qty":"x","sku":"a"},7]`,
 			`id=1 tags=["a",null] props={"a.b":null} items=[{"sku":"a"},null] ` +
 				`x={"tags[1]":[1],"props.a\\.b":0.5,"items[0].qty":"x","items[1]":7}`},
+		{"rescue dropped=items.old", `"items":{"old":1,"new":2}`, `id=1 x={"items":{"new":2}}`},
+		{"rescue inner dropped=data", `"data":{"items":[{"sku":"a","qty":"x"}]}`, `id=1 items=[{"sku":"a"}] x={"data.items[0].qty":"x"}`},
+		{"rescue inner dropped=data.items.qty", `"data":{"items":[{"sku":"a","qty":"x"}]}`,
+			`id=1 items=[{"sku":"a"}] x={"data.items[0].qty":"x"}`},
+		{"rescue outer rows=data dropped=items.old", `"items":{"old":1,"new":2},"data":[{"id":2}]`, `id=2 x={"$.id":1,"$.items":{"new":2}}`},
 		{"rescue where=size(tags)", `"tags":[[1]]`, `!bad_type in tags[0]`},
 		{"rescue inner", `"data":"{\"items\":[{\"sku\":\"a\",\"new\":1}]}"`, `id=1 items=[{"sku":"a"}] x={"data.items[0].new":1}`},
 		{"rescue outer rows=data", `"items":[{"sku":"a","new":1}],"data":[{"id":2}]`,

@@ -4,6 +4,7 @@ package decode
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"strings"
 
@@ -23,33 +24,26 @@ func (o *Options) IgnoreDroppedColumns() {
 	}
 }
 
-// droppedFields returns the paths of the dropped columns and fields.
+// droppedFields returns the paths of the dropped columns.
 func (o *Options) droppedFields() []string {
 	paths := slices.Clone(o.DroppedColumns)
 	for _, d := range o.Schema.Dropped {
 		paths = append(paths, cmp.Or(d.Field, d.Name))
 	}
-	paths = slices.DeleteFunc(paths, func(path string) bool { c, _ := o.Schema.Lookup(path); return c != nil })
-	for i := range o.Schema.Columns {
-		if c := &o.Schema.Columns[i]; c.Type.Nested() && o.Path(i) != nil {
-			paths = appendDroppedInside(paths, c, o.Path(i))
-		}
-	}
-	return paths
+	return slices.DeleteFunc(paths, func(path string) bool { c, _ := o.Schema.Lookup(path); return c != nil })
 }
 
-// appendDroppedInside appends the paths of the fields that were dropped from the structs inside c. A
-// path cannot lead through the keys of a map.
-func appendDroppedInside(paths []string, c *schema.Column, above []string) []string {
-	for c.Type.Kind == schema.List {
-		c = c.Element()
+// appendDropped appends the paths of the dropped fields of the structs inside a value. A path cannot
+// lead through the keys of a map.
+func (p *cellPlan) appendDropped(paths Drops, above []string) Drops {
+	if p.Type.Kind == schema.List {
+		return p.children[0].appendDropped(paths, above)
 	}
-	for i := 0; i < len(c.Fields) && c.Type.Kind == schema.Struct; i++ {
-		paths = appendDroppedInside(paths, &c.Fields[i], append(slices.Clip(above), c.Fields[i].RecordName()))
-	}
-	for _, d := range c.Dropped {
-		if !slices.ContainsFunc(c.Fields, func(f schema.Column) bool { return f.RecordName() == d.RecordName() }) {
-			paths = append(paths, JoinPath(append(slices.Clip(above), d.RecordName())))
+	for _, name := range slices.Sorted(maps.Keys(p.fields)) {
+		if path := append(slices.Clip(above), name); p.fields[name] < 0 {
+			paths = append(paths, path)
+		} else {
+			paths = p.children[p.fields[name]].appendDropped(paths, path)
 		}
 	}
 	return paths

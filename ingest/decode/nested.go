@@ -118,15 +118,18 @@ func (n *nesting) plan(column int) *cellPlan {
 	if p := n.plans[column]; p != nil {
 		return p
 	}
-	o, c := n.options, &n.options.Schema.Columns[column]
-	var listed Drops
+	p := n.options.cellPlan(column)
+	p.drops, n.plans[column] = n.options.DropsInside(column), p
+	return p
+}
+
+func (o *Options) cellPlan(column int) *cellPlan {
+	c, listed := &o.Schema.Columns[column], Drops(nil)
 	for _, path := range o.DroppedColumns {
 		listed = append(listed, strings.Split(path, "."))
 	}
 	listed, _ = listed.Below(c.Name, nil)
-	p := newCellPlan(c, listed, o.CurrentNames)
-	p.drops, n.plans[column] = o.DropsInside(column), &p
-	return &p
+	return new(newCellPlan(c, listed, o.CurrentNames))
 }
 
 // Nested appends valid JSON to a list, map or struct column. source describes the value if

@@ -86,7 +86,7 @@ func newRescuer(o *Options) (*rescuer, error) {
 	return r, nil
 }
 
-// HiddenFields returns the paths of the dropped and hashed fields. It needs Hashed.
+// HiddenFields returns the paths of the dropped and hashed fields, also of structs. It needs Hashed.
 func (o *Options) HiddenFields() Drops {
 	hidden := o.DroppedPaths()
 	for _, name := range o.Hashed {
@@ -94,7 +94,17 @@ func (o *Options) HiddenFields() Drops {
 			hidden = append(hidden, o.Path(column))
 		}
 	}
-	return hidden
+	var inside Drops
+	for column, c := range o.Schema.Columns {
+		if c.Type.Nested() && o.Path(column) != nil {
+			inside = o.cellPlan(column).appendDropped(inside, o.Path(column))
+		}
+	}
+	for column := 0; column < len(o.Schema.Columns) && inside != nil; column++ { // another column may still read such a field
+		own := o.Path(column)
+		inside = slices.DeleteFunc(inside, func(path []string) bool { return len(own) >= len(path) && slices.Equal(own[:len(path)], path) })
+	}
+	return append(hidden, inside...)
 }
 
 // ResetRescue forgets what was noted of the current record, before a format reads it again.

@@ -50,19 +50,19 @@ func (row *Row) rescueInside(column int, path []string, value []byte, cause Resc
 	if value[0] == 'n' {
 		return ""
 	}
-	former, dropped := r.former, false
+	hidden, dropped := r.hidden, false // not former: this column may have replaced a dropped one
 	r.begin(&row.Options)
 	for _, name := range slices.Concat(row.Options.Path(column), path) {
 		if index := strings.Trim(name, "[]"); len(index) == len(name)-2 && name[0] == '[' && IsNumber([]byte(index)) {
 			r.key = append(r.key, name...)
-		} else if former, dropped = former.Below(name, nil); dropped {
+		} else if hidden, dropped = hidden.Below(name, nil); dropped {
 			return ""
 		} else {
 			r.enter([]byte(name))
 		}
 	}
 	from := len(r.values)
-	reason := row.save(value, former)
+	reason := row.save(value, hidden)
 	r.inside, r.values = append(r.inside, insideValue{column, bytes.Clone(r.values[from:]), cause}), r.values[:from]
 	return reason
 }
