@@ -79,3 +79,29 @@ func TestPurgeByAPathFindsRescuedValues(t *testing.T) {
 		c.WantColumn("events", "id", "3")
 	})
 }
+
+func TestPurgeByAPathFindsARescuedLeaf(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const items = "      - {name: items, type: list<struct>, nullable: true, fields: [{name: sku, type: string}]}\n"
+		edits := []string{"    primary_key", items + nestedColumns, "table: events\n", "table: events\n    rescue: extra\n"}
+		c := newPeople(t, 1, edits...)
+		defer c.StopAll()
+		const home = `"home":{"street":%q,%s}`
+		c.ProduceValues(withFields(5, 11, `"props":{"email":[%q]}`, ann), withFields(0, 12, `"props":{"email":{"work":%q}}`, ann),
+			withFields(5, 13, `"items":[{},{"sku":["x","tea"]}],"cc":%q`, zoe), withFields(0, 14, `"items":[[{"sku":"tea"}]],"cc":%q`, zoe),
+			withFields(5, 15, home, street, `"zip":[10115]`), withFields(0, 16, home, street, `"floor":3`),
+			withFields(0, 1, `"items":[{"sku":["coffee"],"with":"tea"}]`), withFields(0, 2, home, "other", `"zip":[3],"floor":4`),
+			withFields(0, 3, home, "other", `"floor":3`),
+			`{"props":{"email":["`+ann+`"]}}`, `{"items":[{"sku":"tea"}],"cc":"`+zoe+`"}`, "{"+fmt.Sprintf(home, street, `"zip":10115`)+"}")
+		c.AwaitDecided("n1", 12)
+		exportNow(c)
+		c.Apply(edited(c, "{name: street", "{name: floor, type: int8}, {name: street"))
+		wantDeleted(c, "events", purging("props['email'] = '"+ann+"'"), 2, 1)
+		wantDeleted(c, "events", purging("items.sku contains 'tea'"), 2, 1)
+		wantDeleted(c, "events", purging("home.zip = 10115"), 1, 1)
+		wantDeleted(c, "events", purging("home.floor < 4 and home.street != 'other'"), 1, 0)
+		wantErased(c, "n1", "lake")
+		c.WantColumn("events", "id", "1", "2", "3")
+		wantInExport(c, "id", "1", "2", "3")
+	})
+}

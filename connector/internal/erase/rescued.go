@@ -102,13 +102,17 @@ func (m *rescueMatcher) fits(row []schema.Value) bool {
 	defer m.mu.Unlock()
 	var all, related record
 	options, rescuedOf := map[int][]schema.Value{}, map[int]bool{}
+	inside := make([][]rescued.Field, len(m.readers))
 	for _, cell := range m.cells {
 		for _, f := range rescued.Fields(row[cell]) {
 			all = append(all, f.Value)
-			for _, r := range m.readers {
+			for i, r := range m.readers {
 				n := min(len(r.path), len(f.Path))
 				if !slices.EqualFunc(r.path[:n], f.Path[:n], strings.EqualFold) {
 					continue
+				}
+				if len(f.Steps) > len(r.path) {
+					inside[i] = append(inside[i], rescued.Field{Steps: f.Steps[n:], Value: f.Value})
 				}
 				r.visit(f.Value, r.path[n:], func(value []byte, exact bool) {
 					related, rescuedOf[r.column] = append(related, value), true
@@ -117,6 +121,11 @@ func (m *rescueMatcher) fits(row []schema.Value) bool {
 					}
 				})
 			}
+		}
+	}
+	for i, r := range m.readers {
+		if c := &m.plan.Schema.Columns[r.column]; inside[i] != nil && c.Type.Nested() && !row[r.column].Null {
+			options[r.column] = append(options[r.column], m.restored(&r, c.AppendRecordJSON(nil, row[r.column]), inside[i])...)
 		}
 	}
 	all, related = recordOf(nil, all...), recordOf(nil, related...)
@@ -128,6 +137,29 @@ func (m *rescueMatcher) fits(row []schema.Value) bool {
 		m.doubtful.Store(true)
 	}
 	return false
+}
+
+// restored returns a nested column's cell with the values that were rescued from inside it: as they are,
+// and with each array replaced by its first element that has a value of the condition. A cell for each
+// value would take quadratic time.
+func (m *rescueMatcher) restored(r *rescueReader, cell []byte, fields []rescued.Field) (cells []schema.Value) {
+	elements := slices.Clone(fields)
+	for i, f := range fields {
+		for e := decode.MembersOf(f.Value); f.Value[0] == '[' && e.Next(); {
+			if recordOf(nil, e.Value).has(m.values) {
+				elements[i].Value = e.Value
+				break
+			}
+		}
+	}
+	for _, fields := range [][]rescued.Field{fields, elements} {
+		if text, placed := rescued.Graft(cell, fields); placed {
+			if v, _, ok := r.converter.Convert(text); ok {
+				cells = append(cells, v)
+			}
+		}
+	}
+	return cells
 }
 
 // visit calls found with the values at a path within a value, and the elements of those that are arrays.

@@ -4,7 +4,6 @@ package rebuild
 
 import (
 	"encoding/json"
-	"fmt"
 	"maps"
 	"slices"
 	"strings"
@@ -115,7 +114,7 @@ func (m *mover) takeInside(column int, fields []rescued.Field) {
 	if was == nil || value.Null || !was.Type.Nested() {
 		return
 	}
-	text, placed := graft(was.AppendRecordJSON(nil, value), fields)
+	text, placed := rescued.Graft(was.AppendRecordJSON(nil, value), fields)
 	v, rest, fits := m.converters[column].Convert(text)
 	if !fits || !placed {
 		return
@@ -132,44 +131,6 @@ func (m *mover) takeInside(column int, fields []rescued.Field) {
 			m.rest[key] = value // any other is a field that the rebuild drops
 		}
 	}
-}
-
-// graft returns JSON with fields added at their steps, and reports whether all had a place.
-func graft(text []byte, fields []rescued.Field) (_ []byte, placed bool) {
-	if slices.ContainsFunc(fields, func(f rescued.Field) bool { return len(f.Steps) == 0 }) {
-		return fields[0].Value, len(fields) == 1
-	}
-	var elements []json.RawMessage
-	members, below := map[string]json.RawMessage{}, map[string][]rescued.Field{}
-	if text[0] == '[' && json.Unmarshal(text, &elements) == nil {
-		for i, element := range elements {
-			members[fmt.Sprintf("[%d]", i)] = element
-		}
-	} else if text[0] == '{' {
-		members = batch.Members(schema.Value{Bytes: text})
-	}
-	for _, f := range fields {
-		step := f.Steps[0]
-		f.Steps = f.Steps[1:]
-		below[step] = append(below[step], f)
-	}
-	for step, fields := range below {
-		if members[step] == nil && (text[0] != '{' || len(fields[0].Steps) > 0) {
-			return nil, false
-		}
-		if members[step], placed = graft(members[step], fields); !placed {
-			return nil, false
-		}
-	}
-	if elements == nil {
-		return batch.ObjectOf(members).Bytes, true
-	}
-	text = nil
-	for i := range elements {
-		text = append(append(text, ','), members[fmt.Sprintf("[%d]", i)]...)
-	}
-	text[0] = '['
-	return append(text, ']'), true
 }
 
 // take offers a value to the columns at a path and below it. It returns what none has taken, or nil.

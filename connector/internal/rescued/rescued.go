@@ -6,6 +6,8 @@ package rescued
 
 import (
 	"bytes"
+	stdjson "encoding/json"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -74,6 +76,44 @@ func Object(value []byte) []byte {
 func Text(value []byte) []byte {
 	text, _, _ := decode.StringAt(value, 0, new([]byte))
 	return text
+}
+
+// Graft returns JSON with fields added at their steps, and reports whether all had a place.
+func Graft(text []byte, fields []Field) (_ []byte, placed bool) {
+	if slices.ContainsFunc(fields, func(f Field) bool { return len(f.Steps) == 0 }) {
+		return fields[0].Value, len(fields) == 1
+	}
+	var elements []stdjson.RawMessage
+	members, below := map[string]stdjson.RawMessage{}, map[string][]Field{}
+	if text[0] == '[' && stdjson.Unmarshal(text, &elements) == nil {
+		for i, element := range elements {
+			members[fmt.Sprintf("[%d]", i)] = element
+		}
+	} else if text[0] == '{' {
+		members = batch.Members(schema.Value{Bytes: text})
+	}
+	for _, f := range fields {
+		step := f.Steps[0]
+		f.Steps = f.Steps[1:]
+		below[step] = append(below[step], f)
+	}
+	for step, fields := range below {
+		if members[step] == nil && (text[0] != '{' || len(fields[0].Steps) > 0) {
+			return nil, false
+		}
+		if members[step], placed = Graft(members[step], fields); !placed {
+			return nil, false
+		}
+	}
+	if elements == nil {
+		return batch.ObjectOf(members).Bytes, true
+	}
+	text = nil
+	for i := range elements {
+		text = append(append(text, ','), members[fmt.Sprintf("[%d]", i)]...)
+	}
+	text[0] = '['
+	return append(text, ']'), true
 }
 
 // Converter converts rescued values for one column. It is not safe for concurrent use.
