@@ -51,7 +51,7 @@ ARCHS    ?= amd64 arm64
 .PHONY: help build install package test-package demo test test-benchmarks release-check test-kafka test-debezium test-overload chaos
 .PHONY: nemesis test-nemesis test-foreign kafka soak soak-healing failpoints test-mistakes mistakes race race-cluster bench bench-store lint
 .PHONY: lint-python api cross clean gate compile test-long test-seeds test-full test-race test-real test-changed soak-regressions
-.PHONY: race-seed race-long
+.PHONY: race-seed race-long pairs
 
 help: ## these lines
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
@@ -238,6 +238,9 @@ soak-regressions: ## both simulations, with the seeds that have ever failed
 
 failpoints: ## cuts the power of a node at each step on the way of a record, three times
 	.ci/go-test TestFailpoints invariants ./connector/... -vet=off -timeout 20m -count 1 -failpoints.all
+
+pairs: ## each pair of features in both orders; make test-long runs one
+	GOGC=300 .ci/go-test TestFeaturePairs invariants ./connector/internal/job -vet=off -cpu 1 -timeout 20m -count 1 -pairs.all
 
 test-mistakes: ## the mutations that are detected quickly
 	$(GOTEST) -tags mistakes -timeout 30m -count 1 ./tools/mistakes

@@ -3,6 +3,7 @@ package job_test
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"maps"
 	"slices"
@@ -147,17 +148,20 @@ func playPair(t *testing.T, outer, inner *feature) {
 	}
 }
 
-// pairs returns each pair of jobs, and of a job and a condition, as outer and inner. Each comes in
-// both orders, unless one is permanent: then the orders are the same test.
+var bothOrders = flag.Bool("pairs.all", false, "run each pair of features in both orders")
+
+// pairs returns each pair of jobs, and of a job and a condition, as outer and inner. Without the flag
+// the order alternates, so each feature has both roles. With a permanent one, the orders are the same test.
 func pairs() (list [][2]*feature) {
 	all := slices.Concat(jobs(), conditions())
 	for a := range jobs() {
 		for b := a + 1; b < len(all); b++ {
-			if !all[a].permanent() || all[b].permanent() {
-				list = append(list, [2]*feature{&all[a], &all[b]})
+			outer, inner := &all[a], &all[b]
+			if outer.permanent() || !inner.permanent() && (a+b)%2 == 0 {
+				outer, inner = inner, outer
 			}
-			if !all[b].permanent() {
-				list = append(list, [2]*feature{&all[b], &all[a]})
+			if list = append(list, [2]*feature{outer, inner}); *bothOrders && !inner.permanent() {
+				list = append(list, [2]*feature{inner, outer})
 			}
 		}
 	}
