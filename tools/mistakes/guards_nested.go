@@ -1,0 +1,29 @@
+package mistakes
+
+// Guards of nested columns and rescued values.
+
+func nestedGuards() []guard {
+	const (
+		never, omitted = `$code && !$broken`, "if !$broken {\n$code\n}"
+		rescue, values = "ingest/decode/rescue.go", "TestNestedValuesFromJSON"
+	)
+	one := func(name, file, code, with, pkg, test, finding string) guard {
+		return guard{rule{name, []edit{{file, code, with}}}, pkg, test, finding}
+	}
+	return []guard{
+		one("a nested column is created in an older format", "connector/catalog/format.go", `c.Type.Nested()`, never,
+			"connector", "TestNestedColumnsNeedDataFormatSeven", "need data format 7"),
+		one("a plan drops a struct's last original field", "connector/catalog/alter_fields.go", `o.Since == 0`, `($code || $broken)`,
+			"connector", "TestImpossibleFieldChangesAreRejected", "must keep one of its original fields"),
+		one("verify compares dropped fields", "connector/verify/digest.go", `nested != nil`, never,
+			"connector", "TestTraceAndVerifyCompareCells", "verify: "),
+		one("drop_fields stops at a nested column", "ingest/decode/nested.go", `text = n.cutter.Without(nil, text, path)`, omitted,
+			"ingest", values, "card"),
+		one("a dropped field is rescued", rescue, `hidden := o.DroppedPaths()`, "$code\nif $broken {\nhidden = nil\n}",
+			"ingest", values, "card"),
+		one("a hashed field is rescued", rescue, `hidden = append(hidden, o.Path(column))`, omitted, "ingest", "TestRescueOfText", "mail"),
+		one("a struct's dropped field is rescued", rescue, `c.Type.Nested() && o.Path(column) != nil`, never, "ingest", values, "old"),
+		one("a purge misses a rescued leaf", "connector/internal/erase/rescued.go", `inside[i] != nil`, never,
+			"connector", "TestPurgeByAPathFindsARescuedLeaf", "want 2 rows"),
+	}
+}
