@@ -8,6 +8,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/store/schema"
 )
 
 // In the seeds with online applies, every change of settings also alters columns. It drops a spare
@@ -65,9 +66,9 @@ func levelColumn(t *catalog.Table) []string {
 	return nil
 }
 
-// levelAs describes what is wrong with a row's level, given the version that has decided it.
-func levelAs(got int64, t *catalog.Table, d catalog.SettingsVersion) string {
-	if want := t.SchemaAt(d.Schema).Columns[0].Default.Int; got != want {
+// levelAs describes what is wrong with a row's level, given the schema that has decided it.
+func levelAs(got int64, decided *schema.Schema) string {
+	if want := decided.Columns[0].Default.Int; got != want {
 		return fmt.Sprintf("column level is %d, want %d", got, want)
 	}
 	return ""

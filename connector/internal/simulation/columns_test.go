@@ -49,9 +49,10 @@ func (s *simulation) checkColumns(id, table string, at int64, limit time.Duratio
 	if view, err = s.newestView(id); err != nil {
 		return err
 	}
+	schemas := map[uint32]*schema.Schema{} // by version, because SchemaAt is too slow for each row
 	return read.Each(stream, func(b *batch.Batch) error {
 		for i := range b.Rows {
-			if err := s.checkAppended(view, table, b, i); err != nil {
+			if err := s.checkAppended(view, table, b, i, schemas); err != nil {
 				return err
 			}
 		}
@@ -74,7 +75,7 @@ func (s *simulation) newestView(id string) (*catalog.Snapshot, error) {
 	return view, nil
 }
 
-func (s *simulation) checkAppended(view *catalog.Snapshot, table string, b *batch.Batch, row int) error {
+func (s *simulation) checkAppended(view *catalog.Snapshot, table string, b *batch.Batch, row int, schemas map[uint32]*schema.Schema) error {
 	key, at := b.Columns[0].Int(row), place{int32(b.Columns[1].Int(row)), b.Columns[2].Int(row)}
 	i := slices.IndexFunc(s.streams, func(st *stream) bool { return st.table == table && st.owns(key) })
 	if i < 0 {
@@ -88,11 +89,15 @@ func (s *simulation) checkAppended(view *catalog.Snapshot, table string, b *batc
 	}
 	d := decisionAt(c, s.source(st, at.partition), at.offset)
 	decidedBy := func(d catalog.SettingsVersion) string {
+		if schemas[d.Schema] == nil {
+			schemas[d.Schema] = t.SchemaAt(d.Schema)
+		}
+		known := appendedIn(schemas[d.Schema])
 		if levelColumn(t) == nil {
-			return appendedAs(b, row, key, at, columnsOf(t, d))
+			return appendedAs(b, row, key, at, known)
 		}
 		last := len(b.Columns) - 1
-		return levelAs(b.Columns[last].Int(row), t, d) + appendedAs(&batch.Batch{Columns: b.Columns[:last]}, row, key, at, columnsOf(t, d))
+		return levelAs(b.Columns[last].Int(row), schemas[d.Schema]) + appendedAs(&batch.Batch{Columns: b.Columns[:last]}, row, key, at, known)
 	}
 	if st.isOdd(key) { // it may have been replayed
 		for _, later := range retaken(c, t, d, key) {

@@ -54,6 +54,7 @@ func (s *simulation) changeSettings(string) {
 	}
 	s.newest = clustertest.Widened(clustertest.Rejecting(s.Config, s.rejects), s.wide)
 	s.note("the settings change: odd records are dead letters: %v; new columns: %d", s.rejects, s.wide)
+	s.alterParts()
 	if s.online {
 		s.alterNewest()
 		s.applyOnline()
@@ -121,7 +122,7 @@ func (s *simulation) compareOdd(id string, st *stream, rows map[int64]row, lette
 	}
 	t, ok := s.Nodes[id].Catalog.Snapshot().Table(st.table)
 	if !ok || t.Change != nil ||
-		!s.isRestored() && (appendedIn(t.Schema) != s.wide || s.alters > 0 && levelAs(int64(s.alters), t, c.InForce()) != "") {
+		!s.isRestored() && (appendedIn(t.Schema) != s.wide || s.alters > 0 && levelAs(int64(s.alters), t.SchemaAt(c.InForce().Schema)) != "") {
 		return fmt.Errorf("%s: want %d columns to have come on %s", st.table, s.wide, id)
 	}
 	found := map[place]uint64{}

@@ -266,6 +266,9 @@ func (s *simulation) repeatSnapshots() {
 		if err := s.checkColumns(id, old.table, old.at, 20*time.Second); err != nil {
 			s.T.Fatalf("snapshot of %s at %d on %s: %v", old.table, old.at, id, err)
 		}
+		if err := s.checkParts(id, old.table, old.at); err != nil && !s.tooOld(old.table, err) {
+			s.T.Fatalf("snapshot of %s at %d on %s: %v", old.table, old.at, id, err)
+		}
 		if maps.Equal(rows, old.rows) {
 			if err := s.checkAggregates(id, old, 20*time.Second); err != nil && !s.tooOld(old.table, err) {
 				s.T.Fatalf("snapshot of %s at %d on %s: %v", old.table, old.at, id, err)
@@ -397,6 +400,9 @@ func (s *simulation) compareTables(id string) error {
 		}
 		if err == nil && !s.isRestored() {
 			err = s.checkColumns(id, table, 0, 20*time.Second)
+		}
+		if err == nil {
+			err = s.checkParts(id, table, 0)
 		}
 		if err != nil {
 			return err

@@ -32,7 +32,7 @@ func ingestionSeeds() seedSet {
 			"older release", "access", "five nodes", "standby nodes", "one-minute ranges", "historical reads", "replays", "batches",
 			"versions", "merges", "rescue", "direct write", "evolve", "live read", "write after a truncation", "space reclaimed",
 			"online apply", "rebuild", "rename", "exact cut", "rewind", "skip", "backup.uploaded", "restore.copied", "delete", "purge",
-			"recovered",
+			"recovered", "nested", "added field", "altered fields",
 		},
 		rare: slices.Concat(seekEvents, eraseEvents, rangePoints),
 		regressions: []uint64{

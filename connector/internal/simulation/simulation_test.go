@@ -186,6 +186,7 @@ func (s *simulation) play() {
 	s.prepareReplays()
 	s.prepareUpgrade()
 	s.prepareApplies()
+	s.prepareNested()
 	s.prepareSeeks()
 	s.prepareBatches()
 	s.prepareErasures()

@@ -27,6 +27,7 @@ type topic struct {
 	compacted  bool  // the topic is compacted
 	releases   bool  // all records are deletes
 	tame       bool  // no record has a wild time
+	nested     bool  // records have the field parts
 	partitions int32 // currently
 	begun      int32 // partitions at the start, which determine a key's partition
 
@@ -252,7 +253,8 @@ func (t *topic) make(rng *rand.Rand) (r *kgo.Record, key int64, deletes, bad boo
 func (t *topic) value(rng *rand.Rand, key int64) []byte {
 	at := t.millis(key)
 	unique := rng.Uint64()
-	text := fmt.Sprintf(`{"id":%d,"at":%s,"text":"event %d %x"}`, key, t.written(key, at), key, unique)
+	text := fmt.Sprintf("event %d %x", key, unique)
+	text = fmt.Sprintf(`{"id":%d,"at":%s,%s"text":%q}`, key, t.written(key, at), t.partsField(key, text), text)
 	if spaces := spacings[unique%uint64(len(spacings))]; spaces != nil {
 		text = spaces.Replace(text)
 	}
