@@ -80,7 +80,8 @@ func TestTraceAndVerifyCompareCells(t *testing.T) {
 			t.Helper()
 			for offset, text := range want {
 				var traces []api.Trace
-				c.Must(c.AsAdmin("n1", true).Get(t.Context(), "/api/v1/trace", url.Values{"record": {fmt.Sprint("app:0:", offset)}}, &traces))
+				query := url.Values{"record": {fmt.Sprint("app:0:", offset)}}
+				c.Must(c.AsAdmin("n1", true).Get(t.Context(), "/api/v1/trace", query, &traces))
 				if got := strings.Join(strings.Fields(fmt.Sprint(traces)), " "); !strings.Contains(got, text) {
 					t.Errorf("offset %d: got %s, want %q", offset, got, text)
 				}

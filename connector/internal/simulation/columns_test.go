@@ -97,7 +97,8 @@ func (s *simulation) checkAppended(view *catalog.Snapshot, table string, b *batc
 			return appendedAs(b, row, key, at, known)
 		}
 		last := len(b.Columns) - 1
-		return levelAs(b.Columns[last].Int(row), schemas[d.Schema]) + appendedAs(&batch.Batch{Columns: b.Columns[:last]}, row, key, at, known)
+		return levelAs(b.Columns[last].Int(row), schemas[d.Schema]) +
+			appendedAs(&batch.Batch{Columns: b.Columns[:last]}, row, key, at, known)
 	}
 	if st.isOdd(key) { // it may have been replayed
 		for _, later := range retaken(c, t, d, key) {

@@ -122,7 +122,8 @@ func (s *simulation) compareOdd(id string, st *stream, rows map[int64]row, lette
 	}
 	t, ok := s.Nodes[id].Catalog.Snapshot().Table(st.table)
 	if !ok || t.Change != nil ||
-		!s.isRestored() && (appendedIn(t.Schema) != s.wide || s.alters > 0 && levelAs(int64(s.alters), t.SchemaAt(c.InForce().Schema)) != "") {
+		!s.isRestored() && (appendedIn(t.Schema) != s.wide ||
+			s.alters > 0 && levelAs(int64(s.alters), t.SchemaAt(c.InForce().Schema)) != "") {
 		return fmt.Errorf("%s: want %d columns to have come on %s", st.table, s.wide, id)
 	}
 	found := map[place]uint64{}
