@@ -278,7 +278,8 @@ func TestRescueTakesWhatDoesNotBelongInABatch(t *testing.T) {
 	} {
 		s := rescueSettings(c.settings + " rows=in.data")
 		s.Fields, s.Add = nil, map[string]string{"i": "index"}
-		if got := convertedRows(t, "i int32 key; n int64 null; x json null", s, &kgo.Record{Value: []byte(c.value)}); !decodetest.Matches(got, c.want) {
+		got := convertedRows(t, "i int32 key; n int64 null; x json null", s, &kgo.Record{Value: []byte(c.value)})
+		if !decodetest.Matches(got, c.want) {
 			t.Errorf("%s: got %s, want %s", c.value, got, c.want)
 		}
 	}

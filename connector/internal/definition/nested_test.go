@@ -60,7 +60,8 @@ func TestImpossibleFieldChangesAreRejected(t *testing.T) {
 			"items cannot change from list<struct> to list<li": {"list<struct>", "list<list<struct>>"},
 			"items cannot change from list<struct> to struct":  {"list<struct>, default: []", "struct, default: {}"},
 			"field items.card is missing":                      {", {name: card, type: string}", ""},
-			"there is no field items.cart to rename to pan":    {"name: card,", "name: card, type: string}, {name: pan, renamed_from: cart,"},
+			"there is no field items.cart to rename to pan": {"name: card,",
+				"name: card, type: string}, {name: pan, renamed_from: cart,"},
 			"items.sku is the last original field": {all, "{name: new, type: bool}",
 				"#table", "dropped_columns: [items.sku, items.qty, items.card]"},
 		} {
