@@ -63,11 +63,15 @@ type cluster struct {
 // startCluster starts a cluster. tables is the configuration's tables and connectors sections.
 func startCluster(t testing.TB, tables string, topics ...string) *cluster {
 	c := newCluster(t, topics...)
+	c.startBalanced(tables)
+	return c
+}
+
+func (c *cluster) startBalanced(tables string) {
 	c.startNodes(tables)
 	balancer := httptest.NewServer(http.HandlerFunc(c.balance))
-	t.Cleanup(balancer.Close)
+	c.t.Cleanup(balancer.Close)
 	c.balancer = balancer.Listener.Addr().String()
-	return c
 }
 
 func newCluster(t testing.TB, topics ...string) *cluster {

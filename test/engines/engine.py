@@ -1,7 +1,9 @@
 """One engine, attached to a catalog: engine.py NAME URL.
 
 It reads a request from each line of its input, and answers with a line: the rows with each value as
-text, or an error. A request with "login" connects again first, with a token or at an OIDC provider.
+text, or an error. A request with "login" connects again first, with a token or at an OIDC provider. One
+with "export" reads the scheduled export in that directory. One with "paths" selects those instead of
+all columns. Dots separate a path's steps: a field, * for each element of a list, or @ and a map's key.
 """
 import datetime
 import decimal
@@ -11,8 +13,11 @@ import itertools
 import json
 import os
 import pathlib
+import re
 import struct
 import sys
+import tempfile
+import urllib.request
 import uuid
 
 EPOCH = datetime.datetime(1970, 1, 1, tzinfo=datetime.timezone.utc)
@@ -24,6 +29,16 @@ def text(value):
     """Converts a value to the model's form, whatever type the engine chose."""
     if value is None:
         return "null"
+    if hasattr(value, "asDict"):  # a struct of Spark
+        value = value.asDict()
+    if isinstance(value, tuple):  # a struct of Trino
+        value = dict(zip(value._names, value))
+    if isinstance(value, dict):
+        return "{" + ",".join(sorted(f"{text(k)}:{text(v)}" for k, v in value.items())) + "}"
+    if isinstance(value, list):
+        return "[" + ",".join(map(text, value)) + "]"
+    if isinstance(value, str) and re.fullmatch("[0-9a-f]{8}(-[0-9a-f]{4}){4}[0-9a-f]{8}", value):  # Spark has no UUID type
+        value = uuid.UUID(value)
     if isinstance(value, uuid.UUID):
         return value.hex
     if isinstance(value, (bytes, bytearray)):
@@ -54,6 +69,25 @@ def joined(name, join):
     return f"join {name.format(join)} y using (id)" if join else ""
 
 
+def selected(paths, each="transform({0}, {1} -> {2})", key="{}['{}']", field="{}.{}"):
+    """The select list for paths, in an engine's syntax. field is for the fields inside a list or map."""
+    def follow(value, steps, field_here="{}.{}"):
+        if not steps:
+            return value
+        step, *rest = steps
+        if step == "*":
+            return each.format(value, f"e{len(rest)}", follow(f"e{len(rest)}", rest, field))
+        return follow(key.format(value, step[1:]), rest, field) if step[0] == "@" else follow(field_here.format(value, step), rest, field_here)
+
+    return ", ".join(f"{follow(p.split('.')[0], p.split('.')[1:])} as p{i}" for i, p in enumerate(paths)) or "*"
+
+
+def follow_value(value, steps):
+    if value is None or not steps:
+        return value
+    return [follow_value(v, steps[1:]) for v in value] if steps[0] == "*" else follow_value(value.get(steps[0].lstrip("@")), steps[1:])
+
+
 def rest_login(token, provider):
     return {"token": token} if token else {"credential": "etl:secret", "oauth2-server-uri": provider} if provider else {}
 
@@ -76,9 +110,11 @@ def attach_duckdb(url, *extensions, token=None, provider=None):
 def open_duckdb(url, **login):
     db = attach_duckdb(url, **login)
 
-    def read(table=None, where="true", snapshot=0, millis=0, sql=None, join=None):
+    def read(table=None, where="true", snapshot=0, millis=0, sql=None, join=None, export=None, paths=()):
         at = f"AT (VERSION => {snapshot})" if snapshot else f"AT (TIMESTAMP => TIMESTAMPTZ '{moment(millis)}')" if millis else ""
-        return db.execute(sql or f'select * from nyala.main."{table}" {at} {joined("nyala.main.{}", join)} where {where}').fetchall()
+        source = f"iceberg_scan('{export}')" if export else f'nyala.main."{table}"'
+        columns = selected(paths, each="list_transform({0}, lambda {1}: {2})")
+        return db.execute(sql or f'select {columns} from {source} {at} {joined("nyala.main.{}", join)} where {where}').fetchall()
 
     return read
 
@@ -90,16 +126,21 @@ def open_duckdb_aside(url):
 
 def open_pyiceberg(url, scan=None, token=None, provider=None):
     from pyiceberg.catalog import load_catalog
+    from pyiceberg.table import StaticTable
 
     catalog = load_catalog("nyala", type="rest", uri=url, ssl={"cabundle": CA} if CA else {}, **rest_login(token, provider))
 
-    def read(table, where="true", snapshot=None, millis=0, join=None):
+    def read(table, where="true", snapshot=None, millis=0, join=None, export=None, paths=()):
         if join:
             return set(read(table)) & set(read(join))
-        t = catalog.load_table(("main", table))
+        t = StaticTable.from_metadata(export) if export else catalog.load_table(("main", table))
         if millis:
             snapshot = t.snapshot_as_of_timestamp(millis).snapshot_id
-        return scan(t, where, snapshot) if scan else rows_of(t.scan(row_filter=where, snapshot_id=snapshot).to_arrow())
+        if scan:
+            return scan(t, where, snapshot, paths)
+        fields = tuple(re.sub(r"@\w+", "value", p).replace("*", "element") for p in paths)
+        rows = t.scan(row_filter=where, snapshot_id=snapshot, selected_fields=fields or ("*",)).to_arrow()
+        return [[follow_value(row, p.split(".")) for p in paths] for row in rows.to_pylist(maps_as_pydicts="strict")] if paths else rows_of(rows)
 
     return read
 
@@ -107,8 +148,18 @@ def open_pyiceberg(url, scan=None, token=None, provider=None):
 def open_polars(url, **login):
     import polars
 
-    def scan(table, where, snapshot):
-        return polars.scan_iceberg(table, snapshot_id=snapshot, reader_override="native").filter(polars.sql_expr(where)).collect().rows()
+    def follow(value, steps):
+        if not steps:
+            return value
+        step, *rest = steps
+        if step == "*":
+            return value.list.eval(follow(polars.element(), rest))
+        return follow(value.map.get(step[1:]) if step[0] == "@" else value.struct.field(step), rest)
+
+    def scan(table, where, snapshot, paths):
+        rows = polars.scan_iceberg(table, snapshot_id=snapshot, reader_override="native").sql(f"select * from self where {where}")
+        columns = [follow(polars.col(p.split(".")[0]), p.split(".")[1:]).alias(f"p{i}") for i, p in enumerate(paths)]
+        return rows.select(columns or "*").collect().rows()
 
     return open_pyiceberg(url, scan, **login)
 
@@ -117,6 +168,7 @@ def open_polars(url, **login):
 def clickhouse_session():
     from chdb.session import Session
 
+    os.chdir("/")  # ClickHouse reads only files below the current directory
     return Session()
 
 
@@ -131,9 +183,11 @@ def open_clickhouse(url, token=None, provider=None):
     db.query("SET allow_database_iceberg = 1, output_format_arrow_string_as_string = 0")
     db.query(f"CREATE DATABASE {name} ENGINE = DataLakeCatalog('{url}') SETTINGS catalog_type = 'rest', warehouse = 'nyala'{login}")
 
-    def read(table, where="true", snapshot=0, millis=0, join=None):
+    def read(table, where="true", snapshot=0, millis=0, join=None, export=None, paths=()):
         at = f"SETTINGS iceberg_snapshot_id = {snapshot}" if snapshot else f"SETTINGS iceberg_timestamp_ms = {millis}" if millis else ""
-        stream = db.query(f"select * from {name}.`main.{table}` x {joined(name + '.`main.{}`', join)} where {where} {at}", "ArrowStream").bytes()
+        source = f"icebergLocal('{export}')" if export else f"{name}.`main.{table}`"
+        columns = selected(paths, each="arrayMap({1} -> {2}, {0})", field="tupleElement({}, '{}')")
+        stream = db.query(f"select {columns} from {source} x {joined(name + '.`main.{}`', join)} where {where} {at}", "ArrowStream").bytes()
         return rows_of(pyarrow.ipc.open_stream(stream).read_all()) if stream else []
 
     return read
@@ -148,6 +202,10 @@ def open_spark(url, token=None, provider=None):
         "spark.driver.extraClassPath": os.environ["ICEBERG_JARS"] + "/*",
         "spark.driver.extraJavaOptions": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC",
         "spark.ui.enabled": "false",
+        "spark.sql.catalog.default_iceberg": "org.apache.iceberg.spark.SparkCatalog",  # for tables that are loaded by path
+        "spark.sql.catalog.default_iceberg.type": "hadoop",
+        "spark.sql.catalog.default_iceberg.warehouse": tempfile.gettempdir(),
+        "spark.sql.catalog.default_iceberg.cache-enabled": "false",
     }).getOrCreate()
     catalog = next(CATALOGS)
     spark.conf.set(f"spark.sql.catalog.{catalog}", "org.apache.iceberg.spark.SparkCatalog")
@@ -155,10 +213,12 @@ def open_spark(url, token=None, provider=None):
     for key, value in settings.items():
         spark.conf.set(f"spark.sql.catalog.{catalog}.{key}", value)
 
-    def read(table, where="true", snapshot=0, millis=0, join=None):
+    def read(table, where="true", snapshot=0, millis=0, join=None, export=None, paths=()):
         at = f"VERSION AS OF {snapshot}" if snapshot else f"TIMESTAMP AS OF '{moment(millis)}'" if millis else ""
-        rows = spark.sql(f"select * from {catalog}.main.`{table}` {at} {joined(catalog + '.main.{}', join)} where {where}").collect()
-        return [[uuid.UUID(v) if v and name == "c_uuid" else v for name, v in row.asDict().items()] for row in rows]
+        if export:
+            spark.read.format("iceberg").load(export).createOrReplaceTempView("export")
+        source = "export" if export else f"{catalog}.main.`{table}`"
+        return spark.sql(f"select {selected(paths)} from {source} {at} {joined(catalog + '.main.{}', join)} where {where}").collect()
 
     return read
 
@@ -177,21 +237,43 @@ def open_trino(url, token=None, provider=None):
         "iceberg.catalog.type" = 'rest', "iceberg.rest-catalog.uri" = '{url}', "iceberg.rest-catalog.vended-credentials-enabled" = 'true',
         "fs.native-s3.enabled" = 'true', "s3.endpoint" = '{url.removesuffix("/iceberg")}', "s3.region" = 'us-east-1', "s3.path-style-access" = 'true')""").fetchall()
 
+    @functools.cache
+    def register(export, version):
+        for statement in (f"""CREATE CATALOG IF NOT EXISTS files USING iceberg WITH ("iceberg.catalog.type" = 'TESTING_FILE_METASTORE',
+                "hive.metastore.catalog.dir" = 'local://{tempfile.gettempdir()}/metastore', "fs.native-local.enabled" = 'true',
+                "local.location" = '/', "iceberg.register-table-procedure.enabled" = 'true')""",
+                          "CREATE SCHEMA IF NOT EXISTS files.main",
+                          f"CALL files.system.register_table('main', 'v{version}', 'file://{export}', 'v{version}.metadata.json')"):
+            db.execute(statement).fetchall()
+        return f"files.main.v{version}"
+
     def exact(value, column):  # the client gets the shortest digits of a float32
         return struct.unpack("f", struct.pack("f", value))[0] if value is not None and column.type_code == "real" else value
 
-    def read(table, where="true", snapshot=0, millis=0, join=None):
+    def read(table, where="true", snapshot=0, millis=0, join=None, export=None, paths=()):
         at = f"FOR VERSION AS OF {snapshot}" if snapshot else f"FOR TIMESTAMP AS OF TIMESTAMP '{moment(millis)}'" if millis else ""
         table = table.replace("@", "~")
-        rows = db.execute(f'select * from {name}.main."{table}" {at} {joined(name + ".main.{}", join)} where {where}').fetchall()
+        source = register(export, pathlib.Path(export, "metadata/version-hint.text").read_text()) if export else f'{name}.main."{table}"'
+        rows = db.execute(f'select {selected(paths, key="element_at({}, {!r})")} from {source} {at} {joined(name + ".main.{}", join)} where {where}').fetchall()
         columns = db.description
         return [map(exact, row, columns) for row in rows]
 
     return read
 
 
+def open_pyarrow(url):
+    import pyarrow.parquet
+
+    def read(table, format, paths=()):
+        columns = ",".join(p.replace(".*", "").replace("@", "") for p in paths)
+        body = urllib.request.urlopen(f"{url.removesuffix('/iceberg')}/api/v1/tables/{table}/rows?format={format}" + (columns and "&columns=" + columns)).read()
+        return rows_of(pyarrow.ipc.open_stream(body).read_all() if format == "arrow" else pyarrow.parquet.ParquetFile(pyarrow.BufferReader(body)).read())
+
+    return read
+
+
 def rows_of(table):
-    return zip(*(column.to_pylist() for column in table.columns))
+    return zip(*(column.to_pylist(maps_as_pydicts="strict") for column in table.columns))
 
 
 if __name__ == "__main__":

@@ -23,13 +23,16 @@ type engine struct {
 }
 
 type request struct {
-	Table    string `json:"table,omitempty"`
-	Where    string `json:"where,omitempty"`
-	Snapshot int64  `json:"snapshot,omitempty"`
-	Millis   int64  `json:"millis,omitempty"`
-	SQL      string `json:"sql,omitempty"`   // only for DuckDB
-	Join     string `json:"join,omitempty"`  // a second table, joined by id
-	Login    *login `json:"login,omitempty"` // connects again first
+	Table    string   `json:"table,omitempty"`
+	Where    string   `json:"where,omitempty"`
+	Snapshot int64    `json:"snapshot,omitempty"`
+	Millis   int64    `json:"millis,omitempty"`
+	SQL      string   `json:"sql,omitempty"`    // only for DuckDB
+	Join     string   `json:"join,omitempty"`   // a second table, joined by id
+	Export   string   `json:"export,omitempty"` // the directory of a scheduled export, to read instead
+	Paths    []string `json:"paths,omitempty"`  // to select instead of all columns
+	Format   string   `json:"format,omitempty"` // only for pyarrow
+	Login    *login   `json:"login,omitempty"`  // connects again first
 }
 
 // python returns a command that runs in the environment for a requirements file.

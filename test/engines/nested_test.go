@@ -1,0 +1,352 @@
+//go:build foreign
+
+package engines
+
+import (
+	"flag"
+	"fmt"
+	"io"
+	"maps"
+	"math/rand/v2"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"nyala/ingest/decode/decodetest"
+	"nyala/store/schema"
+	"nyala/test/nested"
+)
+
+var nestedSeed = flag.Uint64("nested.seed", 1, "the seed of the random columns and values")
+
+func TestEnginesReadNestedColumns(t *testing.T) {
+	runNestedTrial(t, "requirements.txt", "duckdb", "pyiceberg", "polars", "clickhouse")
+}
+
+func TestSparkReadsNestedColumns(t *testing.T) {
+	fetchSpark(t)
+	runNestedTrial(t, "requirements-spark.txt", "spark")
+}
+
+func TestTrinoReadsNestedColumns(t *testing.T) {
+	startTrino(t)
+	runNestedTrial(t, "requirements-trino.txt", "trino")
+}
+
+// TestEnginesReadNestedRowsAndLoadThemBack reads a table in each format, and loads that into an equal
+// table.
+func TestEnginesReadNestedRowsAndLoadThemBack(t *testing.T) {
+	r := startNestedTrial(t, false, "parquet", "arrow", "ndjson", "csv", "exported")
+	r.write()
+	r.tablets("flush", "events")
+	r.write()
+	want := ""
+	for _, row := range r.rows {
+		want += r.rowJSON(row)
+	}
+	r.run("export", "events", "--to", r.dir+"/once")
+	r.run("load", "exported", r.dir+"/once/events")
+	r.loadText("arrow", "rows.arrow", r.call(http.MethodGet, "tables/events/rows?format=arrow"))
+	for _, format := range []string{"parquet", "ndjson", "csv"} {
+		r.loadText(format, "rows."+format, r.run("scan", "events", "--format", format))
+	}
+	for _, table := range []string{"events", "parquet", "arrow", "ndjson", "csv", "exported"} {
+		if d := firstDifference(slices.Sorted(strings.Lines(r.run("scan", table, "--format", "ndjson")+"\n")),
+			slices.Sorted(strings.Lines(want))); d != "" {
+			t.Errorf("%s: %s", table, d)
+		}
+	}
+	e := startEngine(t, "requirements.txt", "pyarrow", r.balancer)
+	for _, format := range []string{"arrow", "parquet"} {
+		for _, paths := range [][]string{nil, {"id", "items", "items.*.word", "geo.place.n", "props.@a"}} {
+			r.expect(format, e, request{Table: "events", Format: format, Paths: paths}, nil)
+		}
+	}
+}
+
+// changingFields are the fields that change, in a struct, in a list and in a map.
+const changingFields = "{n:int32|ratio:float32|price:decimal(9,2)|word:string|gone:int64}"
+
+var changingStructs = []string{"geo.place", "items", "props"}
+
+// nestedTrial is a table with nested columns, and its model.
+type nestedTrial struct {
+	*cluster
+	rng     *rand.Rand
+	schema  *schema.Schema
+	rows    map[int64][]schema.Value // by id
+	nextID  int64
+	untyped bool // the column doc is still json
+	engines []*engine
+}
+
+func startNestedTrial(t *testing.T, untyped bool, copies ...string) *nestedTrial {
+	r := &nestedTrial{rng: rand.New(rand.NewPCG(*nestedSeed, 1)), rows: map[int64][]schema.Value{}, untyped: untyped}
+	const leaves = "{b:bool|i8:int8|i16:int16|i32:int32|i64:int64|f32:float32|f64:float64|d5:decimal(5,2)|d18:decimal(18,4)|" +
+		"d38:decimal(38,4)|s:string|bin:binary|u:uuid|dt:date|ts:timestamp|j:json}"
+	columns := decodetest.Table(fmt.Sprintf(`id int64; geo struct{zip:int32|place:struct%[1]s} null; items list<struct>%[1]s null;
+		props map<string,struct>%[1]s null; grid list<list<int32>> null; sums map<string,list<decimal(18,2)>> null;
+		leaves struct%[2]s null; many list<struct>%[2]s null; doc struct{n:int64|tags:list<string>} null`, changingFields, leaves)).Columns
+	for i := range 4 {
+		columns = append(columns, nested.Column(r.rng, 4))
+		columns[len(columns)-1].Name = fmt.Sprint("random", i)
+	}
+	r.schema = &schema.Schema{Version: 1}
+	r.schema.Columns, _ = schema.Numbered(columns, 0)
+	r.cluster = newCluster(t)
+	r.startBalanced(r.definition(r.schema, "", copies...))
+	for _, table := range append(copies, "events") {
+		r.awaitCount(table, 0)
+	}
+	return r
+}
+
+// definition returns the configuration. copies are further tables with the same columns.
+func (r *nestedTrial) definition(before *schema.Schema, dropped string, copies ...string) string {
+	columns := slices.Clone(r.schema.Columns)
+	if doc := &columns[r.schema.Position("doc")]; r.untyped {
+		doc.Type.Kind, doc.Fields = schema.JSON, nil
+	}
+	text := fmt.Sprintf("exports: [{table: events, to: '%s/lake', every: 1d}]\ntables:\n", r.dir)
+	for _, name := range append(copies, "events") {
+		text += fmt.Sprintf("  - {name: %s, primary_key: [id], hash: {columns: [id], buckets: 2}, dropped_columns: [%s], columns: %s}\n",
+			name, dropped, columnsYAML(columns, before))
+	}
+	return text
+}
+
+func (r *nestedTrial) run(args ...string) string {
+	r.t.Helper()
+	out, err := r.nyala(args...)
+	check(r.t, err)
+	return out
+}
+
+func (r *nestedTrial) apply(definition string, flags ...string) {
+	r.configure(definition)
+	r.run(append([]string{"apply", filepath.Join(r.dir, "nyala.yaml"), "--yes"}, flags...)...)
+}
+
+func (r *nestedTrial) loadText(table, name, text string, flags ...string) {
+	file := filepath.Join(r.t.TempDir(), name)
+	check(r.t, os.WriteFile(file, []byte(text), 0o600))
+	r.run(append([]string{"load", table, file}, flags...)...)
+}
+
+func (r *nestedTrial) rowJSON(row []schema.Value) string {
+	var members []string
+	for i, c := range r.schema.Columns {
+		members = append(members, fmt.Sprintf("%q:%s", c.Name, c.AppendJSON(nil, row[i])))
+	}
+	return "{" + strings.Join(members, ",") + "}\n"
+}
+
+// write inserts, updates and deletes some rows.
+func (r *nestedTrial) write() {
+	var upserts, deletes string
+	for i := range 20 {
+		id := r.nextID
+		if r.nextID++; i%10 == 9 {
+			id = r.rng.Int64N(id)
+		}
+		row := []schema.Value{{Int: id}}
+		for _, c := range r.schema.Columns[1:] {
+			row = append(row, nested.Value(r.rng, &c))
+		}
+		r.rows[id], upserts = row, upserts+r.rowJSON(row)
+	}
+	for range 3 {
+		id := r.rng.Int64N(r.nextID)
+		delete(r.rows, id)
+		deletes += fmt.Sprintf("{\"id\":%d}\n", id)
+	}
+	r.loadText("events", "upserts.ndjson", upserts)
+	r.loadText("events", "deletes.ndjson", deletes, "--op", "delete")
+}
+
+func runNestedTrial(t *testing.T, requirements string, engines ...string) {
+	r := startNestedTrial(t, true)
+	for _, name := range engines {
+		r.engines = append(r.engines, startEngine(t, requirements, name, r.balancer))
+	}
+	// Each check sees files of all earlier schemas, and rows of two schemas in memory.
+	step := func(what string, fields []string, change func()) {
+		r.write()
+		r.tablets("flush", "events")
+		r.write()
+		change()
+		r.write()
+		r.checkAll(what, fields)
+	}
+	alter := func(dropped string, each func(next *schema.Schema, c *schema.Column)) func() {
+		return func() {
+			before, paths := r.schema, ""
+			r.schema = before.Next()
+			for _, path := range changingStructs {
+				c, _ := r.schema.Lookup(path)
+				if each(r.schema, c.Innermost()); dropped != "" {
+					paths += path + "." + dropped + ","
+				}
+			}
+			r.apply(r.definition(before, paths))
+		}
+	}
+	add := func(field string) func(*schema.Schema, *schema.Column) {
+		return func(next *schema.Schema, c *schema.Column) {
+			next.AddField(c, decodetest.Table(field + " null").Columns[0])
+		}
+	}
+	step("no change", []string{"n", "word", "price"}, func() {})
+	step("added", []string{"added"}, alter("", func(next *schema.Schema, c *schema.Column) {
+		add("added int32")(next, c)
+		add("deep map<string,list<struct>>{x:string}")(next, c)
+		add("box struct{x:int32}")(next, c)
+	}))
+	step("widened", []string{"n", "price", "ratio"}, alter("", func(next *schema.Schema, c *schema.Column) {
+		for _, name := range []string{"grid", "sums"} {
+			if leaf := next.Columns[next.Position(name)].Innermost(); leaf.Type != leaf.Type.Widest() {
+				widen(next, leaf)
+			}
+		}
+		for i := range 3 {
+			widen(next, &c.Fields[i])
+		}
+	}))
+	step("renamed", []string{"term"}, alter("", func(next *schema.Schema, c *schema.Column) {
+		to := c.Fields[c.FieldNamed("word")]
+		to.Name = "term"
+		next.AlterField(&c.Fields[c.FieldNamed("word")], to)
+	}))
+	step("dropped", []string{"added"}, alter("gone", func(next *schema.Schema, c *schema.Column) { next.DropField(c, c.FieldNamed("gone")) }))
+	r.apply(r.definition(r.schema, ""))
+	step("added again", []string{"gone"}, alter("", add("gone int64")))
+	step("rebuilt", []string{"n"}, func() { r.untyped = false; r.apply(r.definition(r.schema, ""), "--rebuild") })
+}
+
+func widen(next *schema.Schema, c *schema.Column) {
+	to := *c
+	to.Type = c.Type.Widest()
+	next.AlterField(c, to)
+}
+
+// checkAll has each engine read the table and its export: all columns, and these of the changing
+// fields by their paths and in conditions.
+func (r *nestedTrial) checkAll(what string, fields []string) {
+	r.t.Logf("%s: %s", time.Now().Format(time.TimeOnly), what)
+	visible := time.Now().Truncate(time.Second).Add(time.Second)
+	r.call(http.MethodPost, "exports")
+	time.Sleep(time.Until(visible))
+	requests, matches := []request{{}, {Paths: []string{"id", "geo.zip", "grid.*.*", "sums.@a", "leaves.u", "many.*.ts"}}}, map[string]matcher{}
+	if !r.untyped {
+		requests[1].Paths = append(requests[1].Paths, "doc.tags")
+	}
+	for _, f := range fields {
+		requests = append(requests, request{Paths: []string{"id", "geo.place." + f, "items.*." + f, "props.@a." + f}})
+		maps.Copy(matches, r.conditions("geo.place."+f))
+	}
+	for _, where := range slices.Sorted(maps.Keys(matches)) {
+		requests = append(requests, request{Paths: []string{"id"}, Where: where})
+	}
+	for _, e := range r.engines {
+		for _, q := range requests {
+			for _, q.Export = range []string{"", r.dir + "/lake/events"} {
+				q.Table = "events"
+				r.expect(what, e, q, matches[q.Where])
+			}
+		}
+	}
+}
+
+func (r *nestedTrial) expect(what string, e *engine, q request, match matcher) {
+	if got, err := e.query(q); err != nil {
+		r.t.Errorf("%s, %s, %+v: %.600v", what, e.name, q, err)
+	} else if d := firstDifference(got, r.expected(dialect(e.name), q.Paths, match)); d != "" {
+		r.t.Errorf("%s, %s, %+v: %s", what, e.name, q, d)
+	}
+}
+
+// call returns the body of a response of the HTTP API.
+func (r *nestedTrial) call(method, path string) string {
+	req, err := http.NewRequestWithContext(r.t.Context(), method, "http://"+r.servers[0]+"/api/v1/"+path, nil)
+	check(r.t, err)
+	res, err := http.DefaultClient.Do(req)
+	check(r.t, err)
+	defer res.Body.Close()
+	body, err := io.ReadAll(res.Body)
+	if err != nil || res.StatusCode != http.StatusOK {
+		r.t.Fatalf("%s: %s: %s: %v", path, res.Status, body, err)
+	}
+	return string(body)
+}
+
+type matcher func(row []schema.Value) bool
+
+// conditions returns conditions on a struct's field that let engines skip files by their bounds
+// and by their number of nulls.
+func (r *nestedTrial) conditions(path string) map[string]matcher {
+	steps := strings.Split(path, ".")
+	field, _ := r.schema.Lookup(path)
+	value := func(row []schema.Value) schema.Value {
+		at := r.schema.Position(steps[0])
+		c, v := &r.schema.Columns[at], row[at]
+		for _, step := range steps[1:] {
+			c, v = inside(c, v, step)
+		}
+		return v
+	}
+	out := map[string]matcher{path + " is null": func(row []schema.Value) bool { return value(row).Null }}
+	if field.Type.Kind == schema.String {
+		out[path+" = 'tea'"] = func(row []schema.Value) bool { return string(value(row).Bytes) == "tea" }
+	} else {
+		out[path+" < -2"] = func(row []schema.Value) bool {
+			number, _ := strconv.ParseFloat(string(field.AppendText(nil, value(row))), 64) // 0 for null
+			return number < -2
+		}
+	}
+	return out
+}
+
+// expected returns the model's rows as an engine reports them.
+func (r *nestedTrial) expected(d dialect, paths []string, match matcher) (rows []string) {
+	if paths == nil {
+		paths = schema.Names(r.schema.Columns)
+	}
+	for _, row := range r.rows {
+		var cells []string
+		for _, path := range paths {
+			steps := strings.Split(path, ".")
+			at := r.schema.Position(steps[0])
+			if c, v := &r.schema.Columns[at], row[at]; path != "doc" || !r.untyped {
+				cells = append(cells, d.text(c, v, steps[1:]))
+			} else {
+				v.Bytes = c.AppendJSON(nil, v)
+				cells = append(cells, d.text(&schema.Column{Type: schema.Type{Kind: schema.JSON}}, v, nil))
+			}
+		}
+		if match == nil || match(row) {
+			rows = append(rows, strings.Join(cells, " "))
+		}
+	}
+	slices.Sort(rows)
+	return rows
+}
+
+func firstDifference(got, want []string) string {
+	if len(got) != len(want) || len(want) == 0 {
+		return fmt.Sprintf("got %d rows, want %d", len(got), len(want))
+	}
+	for i := range want {
+		a, b := append(strings.Split(got[i], " "), "the end"), append(strings.Split(want[i], " "), "the end")
+		for j := range min(len(a), len(b)) {
+			if a[j] != b[j] {
+				return fmt.Sprintf("row %s, column %d: got\n%.500s, want\n%.500s", b[0], j, a[j], b[j])
+			}
+		}
+	}
+	return ""
+}
