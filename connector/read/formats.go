@@ -5,6 +5,7 @@ package read
 import (
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"nyala/connector/arrowio"
@@ -62,8 +63,16 @@ func newParquetRows(columns []schema.Column, w io.Writer, groupBytes int64) (que
 	return parquetRows{file}, nil
 }
 
-// Write implements query.RowWriter.
-func (p parquetRows) Write(b *batch.Batch) error { return p.file.Append(query.JSONAsStrings(b), nil) }
+// Write implements query.RowWriter. It copies b, because the file retains it until the row group is
+// full, and merges, filters and aggregates reuse their batches.
+func (p parquetRows) Write(b *batch.Batch) error {
+	b = query.JSONAsStrings(b)
+	for i := range b.Columns {
+		c := &b.Columns[i]
+		c.Valid, c.Values, c.Offsets = slices.Clone(c.Valid), slices.Clone(c.Values), slices.Clone(c.Offsets)
+	}
+	return p.file.Append(b, nil)
+}
 
 // Close implements query.RowWriter.
 func (p parquetRows) Close() error {
