@@ -43,7 +43,7 @@ func byKey(t *testing.T, o export.Options, files []api.ExportFile, columns []sch
 	}
 	out := map[string]string{}
 	for _, f := range files {
-		rows, err := exported.Texts(export.ReadFiles(t.Context(), dir, []string{f.Path}, columns))
+		rows, err := exported.Texts(export.ReadFiles(t.Context(), dir, []string{f.Path}, columns), columns...)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -108,5 +108,39 @@ func TestIncrementalExportsReproduceTheTable(t *testing.T) {
 			t.Fatal(err)
 		}
 		rejected("/3/events/_manifest.json builds on an export that cannot be read")
+	}
+}
+
+func TestExportsOfFields(t *testing.T) {
+	m, since := exported.NewModel(), ""
+	m.AddItems()
+	m.Write(0, 10)
+	o := export.Options{FS: vfs.NewMem(), TextUUID: true}
+	items := func() *schema.Column { return m.Schema.Columns[4].Element() }
+	for _, step := range []struct {
+		what   string
+		change func()
+		rows   int64
+	}{
+		{"first", func() {}, 10},
+		{"added", func() { m.Schema.AddField(items(), schema.Column{Name: "n", Type: schema.Type{Kind: schema.Bool}}) }, 0},
+		{"renamed", func() {
+			to := items().Fields[0]
+			to.Name = "v"
+			m.Schema.AlterField(&items().Fields[0], to)
+		}, 10},
+	} {
+		m.Schema, o.Dir = m.Schema.Next(), "/"+step.what
+		step.change()
+		done, err := exportSince(t.Context(), m, o, since)
+		if err != nil || done.Rows != step.rows {
+			t.Fatalf("%s: got %+v, want %d rows: %v", step.what, done, step.rows, err)
+		}
+		since = o.Dir + "/events/"
+		columns := schema.Clone(m.Schema.Columns)
+		columns[2].Type.Kind, columns[4].Element().Fields[0].Type.Kind = schema.String, schema.String
+		if got := slices.Sorted(maps.Values(byKey(t, o, done.Files, columns))); !slices.Equal(got, m.All()[:step.rows]) {
+			t.Errorf("%s: got %q, want %q", step.what, got, m.All())
+		}
 	}
 }

@@ -2,13 +2,16 @@ package iceberg
 
 import (
 	"bytes"
+	"encoding/json"
 	"fmt"
 	"io"
+	"reflect"
 	"strings"
 	"testing"
 
 	"github.com/twmb/avro/ocf"
 
+	"nyala/ingest/decode/decodetest"
 	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -90,6 +93,24 @@ func TestManifestsAreAlwaysTheSameBytes(t *testing.T) {
 	}
 	if _, err := Manifest("m", s, append(files, File{Path: "a"})); err == nil {
 		t.Error("a manifest took data files and delete files")
+	}
+}
+
+// An export reads its last metadata file, and writes the schemas in it again.
+func TestNestedSchemasSurviveAMetadataFile(t *testing.T) {
+	s := SchemaOf(decodetest.Table("id int64 key; v map<string,list<struct>>{a:decimal(20,2)|b:list<uuid>} null"))
+	text := must(Table{Schemas: []Schema{s}, Snapshots: []Snapshot{{ID: 1}}}.Metadata())
+	for _, want := range []string{`"last-column-id":8,`,
+		`"type":{"type":"map","key-id":3,"key":"string","value-id":4,"value-required":false,"value":{"type":"list","element-id":5,`,
+		`{"id":7,"name":"b","required":false,"type":{"type":"list","element-id":8,"element-required":false,"element":"uuid"}}`} {
+		if !strings.Contains(string(text), want) {
+			t.Errorf("got %s, want it to contain %s", text, want)
+		}
+	}
+	var read Table
+	must(0, json.Unmarshal(text, &read))
+	if again := must(read.Metadata()); !reflect.DeepEqual(read.Schemas, []Schema{s}) || !bytes.Equal(again, text) {
+		t.Errorf("got %s, want %s", again, text)
 	}
 }
 

@@ -69,6 +69,13 @@ func (m *Model) AddColumn(byDefault *schema.Value) {
 	m.added = append(m.added, m.Now)
 }
 
+// AddItems adds the column items, a list of structs with a UUID. Call it before the first snapshot.
+func (m *Model) AddItems() {
+	items := schema.ListOf(schema.StructOf(schema.Column{Name: "u", Type: schema.Type{Kind: schema.UUID}}))
+	items.Name = "items"
+	m.Schema.Columns, _ = schema.Numbered(append(m.Schema.Columns, items), 0)
+}
+
 // Widen widens the int32 column to int64.
 func (m *Model) Widen() {
 	s := m.nextSchema()
@@ -109,7 +116,7 @@ func (m *Model) Rows(_ context.Context, table string, q query.Request) (query.St
 
 // All returns all rows in the format of the function Rows.
 func (m *Model) All() []string {
-	rows, _ := Texts(m.read(m.Schema.Columns, func(_, _ int64) bool { return true })) // batches in memory cannot fail
+	rows, _ := Texts(m.read(m.Schema.Columns, func(_, _ int64) bool { return true }), m.Schema.Columns...) // it cannot fail
 	slices.Sort(rows)
 	return rows
 }
@@ -136,6 +143,9 @@ func (m *Model) value(c schema.Column, key int64) schema.Value {
 	switch inserted := m.Births[key]; {
 	case c.ID == 1:
 		return schema.Value{Int: key}
+	case c.Type.Nested(): // a list of one struct, which has only its first field
+		f := c.Element().Fields[0]
+		return schema.Value{Bytes: schema.AppendItem(nil, schema.AppendItem(schema.AppendFieldID(nil, f.ID), m.value(f, key).Bytes))}
 	case c.Type.Kind == schema.UUID:
 		return schema.Value{Bytes: binary.LittleEndian.AppendUint64(make([]byte, 8), uint64(key))}
 	case c.Type.Kind == schema.String:

@@ -54,7 +54,7 @@ func Rows(ctx context.Context, p place.Place, s iceberg.Snapshot, columns []sche
 	slices.Sort(dead)
 	scheme, _, _ := strings.Cut(s.List, p.URI(""))
 	for _, name := range data {
-		all, err := Texts(export.ReadFiles(ctx, p, []string{name}, columns))
+		all, err := Texts(export.ReadFiles(ctx, p, []string{name}, columns), columns...)
 		if err != nil {
 			return nil, err
 		}
@@ -129,18 +129,21 @@ func records(ctx context.Context, p place.Place, uri string, each func(map[strin
 	return err
 }
 
-// Texts returns the rows of a stream, with | between the values. A nested value is its raw cell, in
-// which text can be searched. It closes the stream.
-func Texts(in query.Stream) (rows []string, _ error) {
+// Texts returns the rows of a stream, with | between the values. The nested ones among columns
+// are written as JSON. Others are raw cells, in which text can be searched. It closes the stream.
+func Texts(in query.Stream, columns ...schema.Column) (rows []string, _ error) {
 	defer in.Close()
 	err := read.Each(in, func(b *batch.Batch) error {
 		for row := range b.Rows {
 			var text []byte
-			for _, c := range b.Columns {
-				if c.Type.Nested() {
-					c.Type.Kind = schema.String
+			for i, c := range b.Columns {
+				as := schema.Column{Type: c.Type}
+				if c.Type.Nested() && i < len(columns) {
+					as = columns[i]
+				} else if c.Type.Nested() {
+					as.Type.Kind = schema.String
 				}
-				text = schema.AppendText(append(text, '|'), c.Type, c.Value(row))
+				text = as.AppendText(append(text, '|'), c.Value(row))
 			}
 			rows = append(rows, string(text[1:]))
 		}

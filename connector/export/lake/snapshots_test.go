@@ -239,3 +239,21 @@ func TestAnExportOfReleaseBf2ae78Continues(t *testing.T) {
 		}
 	}
 }
+
+// ClickHouse cannot read a struct's field from the files of a snapshot that has another schema.
+func TestSnapshotsOfNestedColumnsHaveTheCurrentSchema(t *testing.T) {
+	for _, nested := range []bool{false, true} {
+		w := newWorld(t)
+		if nested {
+			w.AddItems()
+		}
+		w.Write(0, 5)
+		w.export()
+		w.Widen()
+		w.Write(5, 10)
+		w.export()
+		if s := must(exported.Snapshots(t.Context(), on(w.disk))); len(s) != 2 || s[1].SchemaID != 2 || (s[0].SchemaID == 2) != nested {
+			t.Errorf("nested %t: got %+v", nested, s)
+		}
+	}
+}

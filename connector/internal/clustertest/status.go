@@ -138,7 +138,7 @@ func (c *Cluster) WantExported(id string, records int) {
 	if err != nil {
 		c.T.Fatal(err)
 	}
-	want, err1 := exported.Texts(rows.Stream)
+	want, err1 := exported.Texts(rows.Stream, rows.Columns...)
 	got, err2 := exported.Rows(ctx, p, last, rows.Columns)
 	if slices.Sort(want); err1 != nil || err2 != nil || len(want) == 0 || !slices.Equal(got, want) {
 		c.T.Fatalf("export %d has %d rows that are not the table's %d: %v, %v", last.Sequence, len(got), len(want), err1, err2)

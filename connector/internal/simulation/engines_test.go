@@ -96,7 +96,7 @@ func (s *simulation) compareExport() error {
 	if err != nil {
 		return err
 	}
-	want, err1 := exported.Texts(rows.Stream)
+	want, err1 := exported.Texts(rows.Stream, rows.Columns...)
 	got, err2 := exported.Rows(ctx, p, snapshots[len(snapshots)-1], rows.Columns)
 	if slices.Sort(want); err1 != nil || err2 != nil || !slices.Equal(got, want) {
 		exports := s.Nodes["n1"].Cluster.Status(ctx).Exports
