@@ -165,7 +165,7 @@ test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of othe
 	$(GOTEST) -tags foreign -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/foreign
 	$(GOTEST) -tags foreign -count 1 ./test/serializers
 	$(GOTEST) -tags foreign -run ForeignClocks -count 1 -v ./ingest/decode/json
-	$(GOTEST) -tags foreign -run 'EnginesRead|LoadEquals' -count 1 -timeout 15m ./test/engines
+	$(GOTEST) -tags foreign -run 'EnginesRead|LoadEquals' -count 1 -timeout 20m ./test/engines
 	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/lake
 
 .PHONY: test-online test-spark test-trino tpch bench-live
@@ -201,7 +201,7 @@ lint-console: $(CONSOLE)/.package-lock.json ## Biome and tsc on the console, and
 		cmp $(CONSOLE)/uplot/$$file connector/internal/console/static/uplot/$${file#dist/} || exit 1; \
 	done
 
-test-spark: ## Spark reads live tables while nodes are killed; needs python3 with venv, a JDK and mvn
+test-spark: ## Spark reads live tables while nodes are killed, and nested columns; needs python3 with venv, a JDK and mvn
 	$(GOTEST) -tags foreign -run SparkReads -count 1 -timeout 20m ./test/engines
 
 test-trino: ## the same with Trino; needs python3 with venv, mvn and micromamba

@@ -114,7 +114,7 @@ def open_duckdb(url, **login):
         at = f"AT (VERSION => {snapshot})" if snapshot else f"AT (TIMESTAMP => TIMESTAMPTZ '{moment(millis)}')" if millis else ""
         source = f"iceberg_scan('{export}')" if export else f'nyala.main."{table}"'
         columns = selected(paths, each="list_transform({0}, lambda {1}: {2})")
-        return db.execute(sql or f'select {columns} from {source} {at} {joined("nyala.main.{}", join)} where {where}').fetchall()
+        return db.execute(sql.replace("TABLE", source) if sql else f'select {columns} from {source} {at} {joined("nyala.main.{}", join)} where {where}').fetchall()
 
     return read
 
@@ -183,11 +183,12 @@ def open_clickhouse(url, token=None, provider=None):
     db.query("SET allow_database_iceberg = 1, output_format_arrow_string_as_string = 0")
     db.query(f"CREATE DATABASE {name} ENGINE = DataLakeCatalog('{url}') SETTINGS catalog_type = 'rest', warehouse = 'nyala'{login}")
 
-    def read(table, where="true", snapshot=0, millis=0, join=None, export=None, paths=()):
+    def read(table, where="true", snapshot=0, millis=0, sql=None, join=None, export=None, paths=()):
         at = f"SETTINGS iceberg_snapshot_id = {snapshot}" if snapshot else f"SETTINGS iceberg_timestamp_ms = {millis}" if millis else ""
         source = f"icebergLocal('{export}')" if export else f"{name}.`main.{table}`"
         columns = selected(paths, each="arrayMap({1} -> {2}, {0})", field="tupleElement({}, '{}')")
-        stream = db.query(f"select {columns} from {source} x {joined(name + '.`main.{}`', join)} where {where} {at}", "ArrowStream").bytes()
+        sql = sql.replace("TABLE", source) if sql else f"select {columns} from {source} x {joined(name + '.`main.{}`', join)} where {where} {at}"
+        stream = db.query(sql, "ArrowStream").bytes()
         return rows_of(pyarrow.ipc.open_stream(stream).read_all()) if stream else []
 
     return read
@@ -213,12 +214,13 @@ def open_spark(url, token=None, provider=None):
     for key, value in settings.items():
         spark.conf.set(f"spark.sql.catalog.{catalog}.{key}", value)
 
-    def read(table, where="true", snapshot=0, millis=0, join=None, export=None, paths=()):
+    def read(table, where="true", snapshot=0, millis=0, sql=None, join=None, export=None, paths=()):
         at = f"VERSION AS OF {snapshot}" if snapshot else f"TIMESTAMP AS OF '{moment(millis)}'" if millis else ""
         if export:
             spark.read.format("iceberg").load(export).createOrReplaceTempView("export")
         source = "export" if export else f"{catalog}.main.`{table}`"
-        return spark.sql(f"select {selected(paths)} from {source} {at} {joined(catalog + '.main.{}', join)} where {where}").collect()
+        sql = sql or f"select {selected(paths)} from TABLE {at} {joined(catalog + '.main.{}', join)} where {where}"
+        return spark.sql(sql.replace("TABLE", source)).collect()
 
     return read
 
@@ -250,11 +252,12 @@ def open_trino(url, token=None, provider=None):
     def exact(value, column):  # the client gets the shortest digits of a float32
         return struct.unpack("f", struct.pack("f", value))[0] if value is not None and column.type_code == "real" else value
 
-    def read(table, where="true", snapshot=0, millis=0, join=None, export=None, paths=()):
+    def read(table, where="true", snapshot=0, millis=0, sql=None, join=None, export=None, paths=()):
         at = f"FOR VERSION AS OF {snapshot}" if snapshot else f"FOR TIMESTAMP AS OF TIMESTAMP '{moment(millis)}'" if millis else ""
         table = table.replace("@", "~")
         source = register(export, pathlib.Path(export, "metadata/version-hint.text").read_text()) if export else f'{name}.main."{table}"'
-        rows = db.execute(f'select {selected(paths, key="element_at({}, {!r})")} from {source} {at} {joined(name + ".main.{}", join)} where {where}').fetchall()
+        sql = sql or f'select {selected(paths, key="element_at({}, {!r})")} from TABLE {at} {joined(name + ".main.{}", join)} where {where}'
+        rows = db.execute(sql.replace("TABLE", source)).fetchall()
         columns = db.description
         return [map(exact, row, columns) for row in rows]
 

@@ -27,7 +27,7 @@ type request struct {
 	Where    string   `json:"where,omitempty"`
 	Snapshot int64    `json:"snapshot,omitempty"`
 	Millis   int64    `json:"millis,omitempty"`
-	SQL      string   `json:"sql,omitempty"`    // only for DuckDB
+	SQL      string   `json:"sql,omitempty"`    // TABLE stands for the table
 	Join     string   `json:"join,omitempty"`   // a second table, joined by id
 	Export   string   `json:"export,omitempty"` // the directory of a scheduled export, to read instead
 	Paths    []string `json:"paths,omitempty"`  // to select instead of all columns

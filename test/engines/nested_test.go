@@ -202,6 +202,7 @@ func runNestedTrial(t *testing.T, requirements string, engines ...string) {
 		}
 	}
 	step("no change", []string{"n", "word", "price"}, func() {})
+	r.checkExamples()
 	step("added", []string{"added"}, alter("", func(next *schema.Schema, c *schema.Column) {
 		add("added int32")(next, c)
 		add("deep map<string,list<struct>>{x:string}")(next, c)
@@ -222,10 +223,57 @@ func runNestedTrial(t *testing.T, requirements string, engines ...string) {
 		to.Name = "term"
 		next.AlterField(&c.Fields[c.FieldNamed("word")], to)
 	}))
-	step("dropped", []string{"added"}, alter("gone", func(next *schema.Schema, c *schema.Column) { next.DropField(c, c.FieldNamed("gone")) }))
-	r.apply(r.definition(r.schema, ""))
+	step("dropped", []string{"added"}, alter("gone", func(next *schema.Schema, c *schema.Column) {
+		next.DropField(c, c.FieldNamed("gone"))
+	}))
+	r.apply(r.definition(r.schema, "")) // frees the dropped name
 	step("added again", []string{"gone"}, alter("", add("gone int64")))
 	step("rebuilt", []string{"n"}, func() { r.untyped = false; r.apply(r.definition(r.schema, ""), "--rebuild") })
+}
+
+// checkExamples runs the SQL of docs/nested.md that paths do not cover: it expands a list into rows,
+// and extracts a field from a json column.
+func (r *nestedTrial) checkExamples() {
+	examples := map[string][2]string{
+		"duckdb":     {", unnest(items) as t(item)", "doc->>'$.tags[0]'"},
+		"clickhouse": {"array join items as item", "JSONExtractString(doc, 'tags', 1)"},
+		"spark":      {"lateral view explode(items) t as item", "get_json_object(doc, '$.tags[0]')"},
+		"trino":      {"cross join unnest(items) as item", "json_extract_scalar(doc, '$.tags[0]')"},
+	}
+	var want [2][]string
+	for id, row := range r.rows {
+		items, cell := r.at(row, "items")
+		items.EachItem(cell.Bytes, func(item *schema.Column, cell []byte) {
+			want[0] = append(want[0], fmt.Sprint(id, " ", dialect("").text(item, schema.Value{Bytes: cell}, []string{"word"})))
+		})
+		_, tags := r.at(row, "doc.tags")
+		if first, _ := schema.NextItem(tags.Bytes); string(first) == "tea" {
+			want[1] = append(want[1], fmt.Sprint(id))
+		}
+	}
+	for _, e := range r.engines {
+		example, ok := examples[e.name]
+		if !ok {
+			continue
+		}
+		for i, sql := range []string{"select id, item.word from TABLE " + example[0], "select id from TABLE where (" + example[1] + ") = 'tea'"} {
+			got, err := e.query(request{Table: "events", SQL: sql})
+			if d := firstDifference(got, slices.Sorted(slices.Values(want[i]))); err != nil || d != "" {
+				r.t.Errorf("%s, %s: %s: %v", e.name, sql, d, err)
+			}
+		}
+	}
+}
+
+// at returns a column of a row, or a field of its structs.
+func (r *nestedTrial) at(row []schema.Value, path string) (*schema.Column, schema.Value) {
+	steps := strings.Split(path, ".")
+	i := r.schema.Position(steps[0])
+	c, v := &r.schema.Columns[i], row[i]
+	for _, step := range steps[1:] {
+		c, v = inside(c, v, step)
+	}
+	return c, v
 }
 
 func widen(next *schema.Schema, c *schema.Column) {
@@ -241,7 +289,8 @@ func (r *nestedTrial) checkAll(what string, fields []string) {
 	visible := time.Now().Truncate(time.Second).Add(time.Second)
 	r.call(http.MethodPost, "exports")
 	time.Sleep(time.Until(visible))
-	requests, matches := []request{{}, {Paths: []string{"id", "geo.zip", "grid.*.*", "sums.@a", "leaves.u", "many.*.ts"}}}, map[string]matcher{}
+	requests := []request{{}, {Paths: []string{"id", "geo.zip", "grid.*.*", "sums.@a", "leaves.u", "many.*.ts"}}}
+	matches := map[string]matcher{} // by condition
 	if !r.untyped {
 		requests[1].Paths = append(requests[1].Paths, "doc.tags")
 	}
@@ -289,16 +338,8 @@ type matcher func(row []schema.Value) bool
 // conditions returns conditions on a struct's field that let engines skip files by their bounds
 // and by their number of nulls.
 func (r *nestedTrial) conditions(path string) map[string]matcher {
-	steps := strings.Split(path, ".")
 	field, _ := r.schema.Lookup(path)
-	value := func(row []schema.Value) schema.Value {
-		at := r.schema.Position(steps[0])
-		c, v := &r.schema.Columns[at], row[at]
-		for _, step := range steps[1:] {
-			c, v = inside(c, v, step)
-		}
-		return v
-	}
+	value := func(row []schema.Value) schema.Value { _, v := r.at(row, path); return v }
 	out := map[string]matcher{path + " is null": func(row []schema.Value) bool { return value(row).Null }}
 	if field.Type.Kind == schema.String {
 		out[path+" = 'tea'"] = func(row []schema.Value) bool { return string(value(row).Bytes) == "tea" }
@@ -320,8 +361,7 @@ func (r *nestedTrial) expected(d dialect, paths []string, match matcher) (rows [
 		var cells []string
 		for _, path := range paths {
 			steps := strings.Split(path, ".")
-			at := r.schema.Position(steps[0])
-			if c, v := &r.schema.Columns[at], row[at]; path != "doc" || !r.untyped {
+			if c, v := r.at(row, steps[0]); path != "doc" || !r.untyped {
 				cells = append(cells, d.text(c, v, steps[1:]))
 			} else {
 				v.Bytes = c.AppendJSON(nil, v)
