@@ -29,10 +29,8 @@ def text(value):
     """Converts a value to the model's form, whatever type the engine chose."""
     if value is None:
         return "null"
-    if hasattr(value, "asDict"):  # a struct of Spark
-        value = value.asDict()
-    if isinstance(value, tuple):  # a struct of Trino
-        value = dict(zip(value._names, value))
+    if isinstance(value, tuple):  # a struct of Spark or Trino
+        value = value.asDict() if hasattr(type(value), "asDict") else dict(zip(value._names, value))
     if isinstance(value, dict):
         return "{" + ",".join(sorted(f"{text(k)}:{text(v)}" for k, v in value.items())) + "}"
     if isinstance(value, list):

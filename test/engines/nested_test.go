@@ -312,6 +312,9 @@ func (r *nestedTrial) checkAll(what string, fields []string) {
 }
 
 func (r *nestedTrial) expect(what string, e *engine, q request, match matcher) {
+	if e.name == "trino" { // it rejects the statistics of a float32 that was widened
+		q.Where = strings.Replace(q.Where, "ratio", "ratio + 0", 1)
+	}
 	if got, err := e.query(q); err != nil {
 		r.t.Errorf("%s, %s, %+v: %.600v", what, e.name, q, err)
 	} else if d := firstDifference(got, r.expected(dialect(e.name), q.Paths, match)); d != "" {
