@@ -14,22 +14,19 @@ import (
 // dialect is how an engine reports nested values. docs/nested.md lists these differences.
 type dialect string
 
-// losesNull reports whether the engine reads a null of this type as an empty list or map, or as a
-// struct with null fields.
-func (d dialect) losesNull(c *schema.Column) bool {
-	switch d {
-	case "clickhouse":
-		return c.Type.Nested()
-	case "pyiceberg":
-		return c.Element() != nil && c.Element().Type.Kind == schema.Struct
+// blur removes what the engine does not report reliably. Whether PyIceberg reads a null list or map of
+// structs as empty depends on what encloses it, and on whether a file has it.
+func (d dialect) blur(rows []string) []string {
+	for i := 0; i < len(rows) && d == "pyiceberg"; i++ {
+		rows[i] = strings.NewReplacer("[]", "null", "{}", "null").Replace(rows[i])
 	}
-	return false
+	return rows
 }
 
 // text formats the end of a path in a value, as engine.py does.
 func (d dialect) text(c *schema.Column, v schema.Value, path []string) string {
 	switch k := c.Type.Kind; {
-	case v.Null && !d.losesNull(c):
+	case v.Null && (d != "clickhouse" || !c.Type.Nested()): // ClickHouse has only null leaves
 		return "null"
 	case len(path) > 0 && path[0] != "*":
 		c, v = inside(c, v, path[0])

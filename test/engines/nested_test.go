@@ -181,7 +181,9 @@ func runNestedTrial(t *testing.T, requirements string, engines ...string) {
 		r.write()
 		change()
 		r.write()
-		r.checkAll(what, fields)
+		if r.checkAll(what, fields); t.Failed() {
+			t.FailNow()
+		}
 	}
 	alter := func(dropped string, each func(next *schema.Schema, c *schema.Column)) func() {
 		return func() {
@@ -256,7 +258,8 @@ func (r *nestedTrial) checkExamples() {
 		if !ok {
 			continue
 		}
-		for i, sql := range []string{"select id, item.word from TABLE " + example[0], "select id from TABLE where (" + example[1] + ") = 'tea'"} {
+		for i, query := range []string{"select id, item.word from TABLE %s", "select id from TABLE where (%s) = 'tea'"} {
+			sql := fmt.Sprintf(query, example[i])
 			got, err := e.query(request{Table: "events", SQL: sql})
 			if d := firstDifference(got, slices.Sorted(slices.Values(want[i]))); err != nil || d != "" {
 				r.t.Errorf("%s, %s: %s: %v", e.name, sql, d, err)
@@ -315,9 +318,10 @@ func (r *nestedTrial) expect(what string, e *engine, q request, match matcher) {
 	if e.name == "trino" { // it rejects the statistics of a float32 that was widened
 		q.Where = strings.Replace(q.Where, "ratio", "ratio + 0", 1)
 	}
+	as := dialect(e.name)
 	if got, err := e.query(q); err != nil {
 		r.t.Errorf("%s, %s, %+v: %.600v", what, e.name, q, err)
-	} else if d := firstDifference(got, r.expected(dialect(e.name), q.Paths, match)); d != "" {
+	} else if d := firstDifference(as.blur(got), as.blur(r.expected(as, q.Paths, match))); d != "" {
 		r.t.Errorf("%s, %s, %+v: %s", what, e.name, q, d)
 	}
 }
@@ -383,12 +387,13 @@ func firstDifference(got, want []string) string {
 	if len(got) != len(want) || len(want) == 0 {
 		return fmt.Sprintf("got %d rows, want %d", len(got), len(want))
 	}
-	for i := range want {
-		a, b := append(strings.Split(got[i], " "), "the end"), append(strings.Split(want[i], " "), "the end")
-		for j := range min(len(a), len(b)) {
-			if a[j] != b[j] {
-				return fmt.Sprintf("row %s, column %d: got\n%.500s, want\n%.500s", b[0], j, a[j], b[j])
+	for i, row := range want {
+		if at := 0; got[i] != row {
+			for at < min(len(got[i]), len(row)) && got[i][at] == row[at] {
+				at++
 			}
+			at = max(0, at-100)
+			return fmt.Sprintf("row %.10s, from byte %d: got\n%.200s, want\n%.200s", row, at, got[i][at:], row[at:])
 		}
 	}
 	return ""
