@@ -3,7 +3,6 @@
 package engines
 
 import (
-	"flag"
 	"fmt"
 	"io"
 	"maps"
@@ -21,8 +20,6 @@ import (
 	"nyala/store/schema"
 	"nyala/test/nested"
 )
-
-var nestedSeed = flag.Uint64("nested.seed", 1, "the seed of the random columns and values")
 
 func TestEnginesReadNestedColumns(t *testing.T) {
 	runNestedTrial(t, "requirements.txt", "duckdb", "pyiceberg", "polars", "clickhouse")
@@ -86,7 +83,7 @@ type nestedTrial struct {
 }
 
 func startNestedTrial(t *testing.T, untyped bool, copies ...string) *nestedTrial {
-	r := &nestedTrial{rng: rand.New(rand.NewPCG(*nestedSeed, 1)), rows: map[int64][]schema.Value{}, untyped: untyped}
+	r := &nestedTrial{rng: rand.New(rand.NewPCG(1, 1)), rows: map[int64][]schema.Value{}, untyped: untyped}
 	const leaves = "{b:bool|i8:int8|i16:int16|i32:int32|i64:int64|f32:float32|f64:float64|d5:decimal(5,2)|d18:decimal(18,4)|" +
 		"d38:decimal(38,4)|s:string|bin:binary|u:uuid|dt:date|ts:timestamp|j:json}"
 	columns := decodetest.Table(fmt.Sprintf(`id int64; geo struct{zip:int32|place:struct%[1]s} null; items list<struct>%[1]s null;
