@@ -73,7 +73,7 @@ func TestColumnAppended(t *testing.T) {
 		t.Errorf("versions of the files: got %d", got)
 	}
 	_, body, _ := s.Manifest()
-	if got := DumpManifest(body); !strings.Contains(got, "column 21 extra1 int64 since schema 2\n") {
+	if got := DumpManifest(body); !strings.Contains(got, "column 2000 extra1 int64 since schema 2\n") {
 		t.Errorf("got %s", got)
 	}
 	s = newSingle(t, mem)
