@@ -229,10 +229,6 @@ func checkExportAtTheEnd(w *world) {
 		t, _ := w.view().Table(w.table)
 		rows, err := exported.Rows(w.T.Context(), p, snapshots[len(snapshots)-1], t.Schema.Columns[:4])
 		w.Must(err)
-		for i, r := range rows {
-			cells := strings.SplitAfterN(r, "|", 4)
-			rows[i] = string(t.Schema.Columns[3].AppendText([]byte(strings.Join(cells[:3], "")), clustertest.String(cells[3])))
-		}
 		if wrong := w.differences(w.table, rows, w.model()); wrong != nil {
 			w.T.Errorf("the export: %q", wrong)
 		}
