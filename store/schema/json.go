@@ -49,6 +49,8 @@ func (c *Column) appendJSON(dst []byte, v Value, asRecord bool) []byte {
 		return append(dst, `"Infinity"`...)
 	case math.IsInf(v.Float, -1):
 		return append(dst, `"-Infinity"`...)
+	case k == Float32 && !c.Type.Fits(v): // its field was widened after the reader got its type
+		return AppendText(dst, c.Type.Wide(), v)
 	}
 	return AppendText(dst, c.Type, v)
 }
