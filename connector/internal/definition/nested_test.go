@@ -3,10 +3,8 @@ package definition_test
 import (
 	"strings"
 	"testing"
-	"testing/synctest"
 
 	"nyala/connector/internal/clustertest"
-	"nyala/ingest/decode"
 )
 
 const itemsColumn = "- {name: items, type: list<struct>, default: [], fields: [{name: sku, type: string}, {name: qty, type: int8}, " +
@@ -71,13 +69,6 @@ func TestImpossibleFieldChangesAreRejected(t *testing.T) {
 }
 
 func TestNestedColumnsNeedDataFormatSeven(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.New(t, 1, 1, 1)
-		defer c.StopAll()
-		c.Rules["n1"] = decode.ThirdRules
-		c.StartAll()
-		c.AwaitRevision(1)
-		c.WantRejection(clustertest.Adding(`tables: [{name: t, columns: [{name: id, type: int64}, {name: x, type: list<bool>}], primary_key: [id]}]`),
-			"nested columns and names outside ASCII need data format 7")
-	})
+	wantRejectedInFormatSix(t, `tables: [{name: t, columns: [{name: id, type: int64}, {name: x, type: list<bool>}], primary_key: [id]}]`,
+		"nested columns and names outside ASCII need data format 7")
 }

@@ -8,16 +8,21 @@ import (
 	"nyala/ingest/decode"
 )
 
-// A replica of an older release would ignore the patch of a partial update.
-func TestRescueNeedsDataFormatSeven(t *testing.T) {
+// wantRejectedInFormatSix adds a definition to a cluster that has not finished its upgrade.
+func wantRejectedInFormatSix(t *testing.T, definition, want string) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, 1, 1)
 		defer c.StopAll()
 		c.Rules["n1"] = decode.ThirdRules
 		c.StartAll()
 		c.AwaitRevision(1)
-		c.WantRejection(clustertest.Adding(`
-tables: [{name: t, columns: [{name: id, type: int64}, {name: x, type: json, nullable: true}], primary_key: [id]}]
-connectors: [{name: t, topics: [t], table: t, rescue: x}]`), "rescue needs data format 7")
+		c.WantRejection(clustertest.Adding(definition), want)
 	})
+}
+
+// A replica of an older release would ignore the patch of a partial update.
+func TestRescueNeedsDataFormatSeven(t *testing.T) {
+	wantRejectedInFormatSix(t, `
+tables: [{name: t, columns: [{name: id, type: int64}, {name: x, type: json, nullable: true}], primary_key: [id]}]
+connectors: [{name: t, topics: [t], table: t, rescue: x}]`, "rescue needs data format 7")
 }
