@@ -5,6 +5,7 @@ package where
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -137,6 +138,9 @@ var mirrored = map[Op]Op{Equal: Equal, NotEqual: NotEqual, Less: Greater, Greate
 
 func (b *binder) leaf(n *Node, negated bool) (*Condition, error) {
 	op, left, values := n.Op, n.Left, n.Values
+	if i := slices.IndexFunc(values, func(o Operand) bool { return o.Literal }); i >= 0 && b.lasting { // older nodes could not parse it
+		return nil, b.fail(values[i], fmt.Errorf("want a value without %s in a stored condition", literalSuffix))
+	}
 	column, err := b.column(left)
 	if err != nil && mirrored[op] != "" && !IsPath(b.table, b.s, left.Text) { // 1 = tenant
 		if right, err2 := b.column(values[0]); err2 == nil {
@@ -195,6 +199,9 @@ func (b *binder) fail(o Operand, err error) error {
 }
 
 func (b *binder) column(o Operand) (*Path, error) {
+	if o.Literal {
+		return nil, b.fail(o, fmt.Errorf("got a value, want a column"))
+	}
 	p, err := Resolve(b.table, b.s, o.Text)
 	if err != nil && b.lasting {
 		return nil, b.fail(o, err) // an error in a file points at the name

@@ -19,7 +19,8 @@
 // =<, a list in square brackets or without brackets, `isnull`, a leading `where`, and a trailing
 // semicolon. Strings use single or double quotes, including typographic ones, and a quote inside a
 // string is doubled. A simple string needs no quotes. A quoted operand is a column or a value,
-// depending on the table's columns.
+// depending on the table's columns. A percent-encoded string with a suffix, as in 'it%27s'::value,
+// is always a value.
 //
 // A Path is evaluated on cells, and is therefore always part of the remainder. Reads use paths as
 // derived columns, too.

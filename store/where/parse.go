@@ -158,7 +158,9 @@ func (p *parser) test() (*Node, error) {
 	default:
 		var v Operand
 		v, err = p.value(string(op))
-		n.Values = []Operand{v}
+		if n.Values = []Operand{v}; left.Literal && !v.Literal && mirrored[op] != "" {
+			n = &Node{Op: mirrored[op], Left: v, Values: []Operand{left}}
+		}
 	}
 	if err != nil {
 		return nil, err

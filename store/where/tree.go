@@ -3,6 +3,7 @@ package where
 // The syntax tree, and its formatting.
 
 import (
+	"net/url"
 	"strings"
 	"unicode"
 )
@@ -43,9 +44,10 @@ type Node struct {
 
 // Operand is a column's name or a value, as text.
 type Operand struct {
-	Text string
-	Null bool // the word null
-	At   int  // byte offset in the condition, for messages
+	Text    string
+	Null    bool // the word null
+	Literal bool // it has literalSuffix, and is never a column
+	At      int  // byte offset in the condition, for messages
 }
 
 // String prints a tree so that Parse reads the same tree again.
@@ -82,6 +84,8 @@ func (o Operand) format(left bool) string {
 	switch {
 	case o.Null:
 		return "null"
+	case o.Literal:
+		return "'" + url.PathEscape(o.Text) + "'" + literalSuffix
 	case left && plainName(o.Text):
 		return o.Text
 	case left:

@@ -93,7 +93,7 @@ func TestParseRejectsInvalidConditions(t *testing.T) {
 // A printed tree parses back to the same tree. Whatever binds can be evaluated, even on malformed cells.
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{"a = 1 and not (b in (1,2) or c is not null)", `"x y" = 'it''s' or a like '%x'`,
-		"a = ‘it’s’", "a between 1 and b c", "not not a", `a = 'it\'s'`, "a in [1,(2)],3",
+		"a = ‘it’s’", "a between 1 and b c", "not not a", `a = 'it\'s'`, "a in [1,(2)],3", "'%27'::value < a",
 		"size(items.attrs['a''b']) > 1 and not contains = 1", `geo.by["a"] not contains 1 or 'x' = props[a]`} {
 		f.Add(seed)
 	}
@@ -117,7 +117,9 @@ func same(a, b *Node) bool {
 		slices.EqualFunc(a.Args, b.Args, same)
 }
 
-func sameOperand(a, b Operand) bool { return a.Text == b.Text && a.Null == b.Null }
+func sameOperand(a, b Operand) bool {
+	return a.Text == b.Text && a.Null == b.Null && a.Literal == b.Literal
+}
 
 var table = &schema.Schema{Columns: []schema.Column{
 	{ID: 1, Name: "n", Type: schema.Type{Kind: schema.Int8}, Nullable: true},

@@ -1,0 +1,50 @@
+package where
+
+import (
+	"net/url"
+	"strings"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"nyala/store/schema"
+)
+
+var twoStrings = &schema.Schema{Columns: []schema.Column{
+	{ID: 1, Name: "a", Type: schema.Type{Kind: schema.String}}, {ID: 2, Name: "b", Type: schema.Type{Kind: schema.String}},
+}}
+
+func TestLiteralIsAlwaysAValue(t *testing.T) {
+	pieces := rapid.SampledFrom([]string{"a", "b", "'", `\`, `"`, "’", "“", " or ", " != ", "%", "+", "null", ";", "\x00", "::value"})
+	rapid.Check(t, func(t *rapid.T) {
+		text := strings.Join(rapid.SliceOfN(pieces, 0, 6).Draw(t, "text"), "")
+		// The last form parses only if a backslash escapes a quote.
+		form := rapid.SampledFrom([]string{"a = ?", "? = a", "a in (?, ?)", "? <= a and a<=?", `b != 'it\'s' and a = ?`}).Draw(t, "form")
+		c, err := Bind(strings.ReplaceAll(form, "?", "'"+url.PathEscape(text)+"'::value"), "t", twoStrings, time.Time{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		row := func(a, b string) []schema.Value { return []schema.Value{{Bytes: []byte(a)}, {Bytes: []byte(b)}} }
+		if !c.Fits(twoStrings, row(text, "x")) || c.Fits(twoStrings, row(text+"x", "a")) {
+			t.Fatal("the condition is not a test of a for the text")
+		}
+	})
+}
+
+func TestInvalidLiterals(t *testing.T) {
+	for text, want := range map[string]string{
+		"typo = 'a'::value":       `no column "typo"`,
+		"'a'::value = 'b'::value": "got a value, want a column",
+		"'a'::value is null":      "got a value, want a column",
+		"a = '100%'::value":       "want percent-encoded UTF-8",
+		"a = '%ff'::value":        "want percent-encoded UTF-8",
+	} {
+		if _, err := Bind(text, "t", twoStrings, time.Time{}); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", text, err, want)
+		}
+	}
+	if _, err := BindLasting("'x'::value = a", "t", twoStrings); err == nil || !strings.Contains(err.Error(), "in a stored condition") {
+		t.Errorf("a stored condition: got %v", err)
+	}
+}
