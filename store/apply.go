@@ -422,7 +422,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	}
 	m.ranges.join(x.ranges)
 	rows := p.Batch // a pointer into p would retain its segments, which can be larger than the rows
-	m.batches = append(m.batches, memBatch{&rows, base, ts, p.Sum, p.Header.SchemaVersion})
+	m.batches = append(m.batches, memBatch{rows: &rows, first: base, insertTime: ts, sum: p.Sum, version: p.Header.SchemaVersion})
 	m.rows += uint32(n)
 	partial := t.beginCompletion(p)
 	m.lookups.Lock()
@@ -467,7 +467,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 			}
 			continue
 		}
-		m.index.put(slot, h, row)
+		m.setNewest(slot, h, row, old)
 		r.Rows++
 	}
 	m.lookups.Unlock()

@@ -23,9 +23,13 @@ type memBatch struct {
 	rows       *batch.Batch
 	first      uint32 // number of its first row in the MemRowSet
 	insertTime Timestamp
-	sum        uint32 // the entry's checksum
-	version    uint32 // schema version of rows
+	sum        uint32   // the entry's checksum
+	version    uint32   // schema version of rows
+	only       []uint32 // in a scan's copy, the rows of the MemRowSet that have the scan's keys; nil means all
 }
+
+// end returns the number of the row after b.
+func (b *memBatch) end() uint32 { return b.first + uint32(b.rows.Rows) }
 
 // memRowSet holds rows in memory: the unmodified batches of the log, and an index from each primary
 // key to its newest row. All rows of a batch have the batch's timestamp as their insert time.
@@ -37,7 +41,7 @@ type memBatch struct {
 // Only Apply modifies it. Once it is frozen, rows can only be deleted. Readers copy the slice
 // header of batches under Tablet.mu, and the elements that it covers never change.
 type memRowSet struct {
-	// lookups guards keys and index against scans, which hold it for reading. It is never held
+	// lookups guards keys, index and previous against scans, which hold it for reading. It is never held
 	// across I/O.
 	lookups sync.RWMutex
 
@@ -46,6 +50,7 @@ type memRowSet struct {
 	piece     []uint64    // backing memory of fixed-width keys
 	pool      *memoryPool
 	index     keyIndex
+	previous  []uint32  // by row: the row that it replaced in index, plus one; ends with the last such row
 	ranges    keyRanges // ranges of the keys
 	deletions deletions
 	rows      uint32
@@ -124,28 +129,25 @@ func (m *memRowSet) find(h uint64, key []byte) uint32 {
 	return row1
 }
 
-// batchesWith returns those of a scan's batches that may contain the row for key as of at. It is
-// safe for concurrent use.
-func (m *memRowSet) batchesWith(key []byte, at Timestamp, all []memBatch) []memBatch {
-	m.lookups.RLock()
-	defer m.lookups.RUnlock()
-	if len(all) == 0 || m.index.slots == nil { // the index has been released
-		return all
+// setNewest makes row the newest version of its key, whose slot and old row find returned.
+func (m *memRowSet) setNewest(slot, hash uint64, row, old1 uint32) {
+	m.index.put(slot, hash, row)
+	if old1 != 0 {
+		m.previous = append(append(m.previous, make([]uint32, int(row)-len(m.previous))...), old1)
 	}
-	row1 := m.find(xxhash.Sum64(key), key)
-	if row1 == 0 {
-		return nil
+}
+
+// previousOf returns the preceding version of a row plus one, or 0 if there is none.
+func (m *memRowSet) previousOf(row uint32) uint32 {
+	if int(row) < len(m.previous) {
+		return m.previous[row]
 	}
-	i := batchOf(all, row1-1)
-	if b := &all[i]; b.insertTime <= at && row1 <= b.first+uint32(b.rows.Rows) {
-		return all[i : i+1] // older versions were dead by this row's insert time
-	}
-	return all
+	return 0
 }
 
 // footprint returns the memory of m, excluding the entries.
 func (m *memRowSet) footprint() int64 {
-	return int64(cap(m.keys.Data)+4*cap(m.keys.Offsets)+8*len(m.index.slots)+8*cap(m.versions)) +
+	return int64(cap(m.keys.Data)+4*cap(m.keys.Offsets)+8*len(m.index.slots)+8*cap(m.versions)+4*cap(m.previous)) +
 		m.deletions.bytes.Load() + m.markers.bytes()
 }
 

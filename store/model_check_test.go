@@ -37,10 +37,10 @@ func (m *model) check(r *modelReplica) {
 	var lowest Timestamp = 995
 	for at := max(h.horizon, lowest); at <= h.last; at++ {
 		ordered := m.rng.IntN(2) == 0
-		where, predicates := m.where(h.schema)
-		ids := append([]schema.ColumnID{9, 1, 7}, extraIDs(h.schema)...)
-		got, err := m.scan(r.tablet, ScanOptions{At: at, Columns: ids, Where: predicates, Ordered: ordered, Memory: int64(at%3) * 3000},
-			ordered)
+		where, o := m.where(h.schema)
+		o.At, o.Ordered, o.Memory = at, ordered, int64(at%3)*3000
+		o.Columns = append([]schema.ColumnID{9, 1, 7}, extraIDs(h.schema)...)
+		got, err := m.scan(r.tablet, o, ordered)
 		if want := m.visible(at, h.schema, where); err != nil || got != want {
 			m.failf("replica at %d (durable %d), scan at %d: got %s %v, want %s", r.applied, r.durable, at, got, err, want)
 			return

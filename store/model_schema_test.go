@@ -84,7 +84,7 @@ func extras(v version, n int) (text string) {
 
 // modelWhere is a predicate on an appended column or on the key. A nil one matches all rows.
 type modelWhere struct {
-	key    string
+	key    func(string) bool
 	column int
 	null   bool
 	value  schema.Value
@@ -94,8 +94,8 @@ func (w *modelWhere) holds(v version) bool {
 	if w == nil {
 		return true
 	}
-	if w.key != "" {
-		return v.key == w.key
+	if w.key != nil {
+		return w.key(v.key)
 	}
 	got := v.read(w.column)
 	if w.null || got.Null {
@@ -104,18 +104,59 @@ func (w *modelWhere) holds(v version) bool {
 	return schema.Compare(extraColumns[w.column%3].Type, got, w.value) == 0
 }
 
-// where picks a predicate on one of the n appended columns or on the key, or none.
-func (m *model) where(n int) (*modelWhere, []rowset.Predicate) {
-	if len(m.versions) > 0 && m.rng.IntN(3) == 0 {
-		key := m.versions[m.rng.IntN(len(m.versions))].key
-		value := schema.Value{Bytes: []byte(key)}
-		if m.schema.Columns[m.schema.Key[0]].Type.Kind != schema.String {
-			value = schema.Value{Int: int64([]rune(key)[0])}
+// whereKey selects keys by a list or by bounds, as options or as predicates.
+func (m *model) whereKey() (*modelWhere, ScanOptions) {
+	t := m.schema.Columns[m.schema.Key[0]].Type
+	value := func(key string) schema.Value {
+		if t.Kind != schema.String {
+			return schema.Value{Int: int64([]rune(key)[0])}
 		}
-		return &modelWhere{key: key}, []rowset.Predicate{{Column: 1, Op: rowset.Equal, Values: []schema.Value{value}}}
+		return schema.Value{Bytes: []byte(key)}
+	}
+	encode := func(key string) []byte { return schema.AppendKeyValue(nil, t, value(key)) }
+	pick := func() string { return m.versions[m.rng.IntN(len(m.versions))].key }
+	on := func(op rowset.Op, keys ...string) rowset.Predicate {
+		p := rowset.Predicate{Column: 1, Op: op}
+		for _, key := range keys {
+			p.Values = append(p.Values, value(key))
+		}
+		return p
+	}
+	var o ScanOptions
+	a, b := pick(), pick()
+	list := []string{a, b, pick(), "~"}
+	holds := func(key string) bool { return slices.Contains(list, key) }
+	switch kind := m.rng.IntN(7); kind {
+	case 0:
+		list, o.Where = list[:1], []rowset.Predicate{on(rowset.Equal, a)}
+	case 1:
+		o.Where = []rowset.Predicate{on(rowset.In, list...)}
+	case 2, 3:
+		for _, key := range slices.Compact(slices.Sorted(slices.Values(list))) {
+			o.Keys = append(o.Keys, encode(key))
+		}
+		if kind == 3 {
+			o.From, holds = encode(a), func(key string) bool { return key >= a && slices.Contains(list, key) }
+		}
+	case 4:
+		o.Where, holds = []rowset.Predicate{on(rowset.Greater, a), on(rowset.LessEqual, b)}, func(key string) bool { return key > a && key <= b }
+	case 5:
+		o.Where, o.To = []rowset.Predicate{on(rowset.GreaterEqual, a)}, encode(b)
+		holds = func(key string) bool { return key >= a && key < b }
+	default: // bounds that are shorter or longer than a key
+		o.From, o.To = append(encode(a), 0)[:m.rng.IntN(len(encode(a))+2)], append(encode(b), 0)
+		holds = func(key string) bool { return string(encode(key)) >= string(o.From) && key <= b }
+	}
+	return &modelWhere{key: holds}, o
+}
+
+// where picks a predicate on one of the n appended columns, a selection of keys, or neither.
+func (m *model) where(n int) (*modelWhere, ScanOptions) {
+	if len(m.versions) > 0 && m.rng.IntN(2) == 0 {
+		return m.whereKey()
 	}
 	if n == 0 || m.rng.IntN(2) == 0 {
-		return nil, nil
+		return nil, ScanOptions{}
 	}
 	w := &modelWhere{column: m.rng.IntN(n), null: m.rng.IntN(3) == 0}
 	p := rowset.Predicate{Column: extraID(w.column), Op: rowset.IsNull}
@@ -126,7 +167,7 @@ func (m *model) where(n int) (*modelWhere, []rowset.Predicate) {
 		}
 		p.Op, p.Values = rowset.Equal, []schema.Value{w.value}
 	}
-	return w, []rowset.Predicate{p}
+	return w, ScanOptions{Where: []rowset.Predicate{p}}
 }
 
 // schemaChange appends a column. Sometimes the command is a duplicate or invalid.

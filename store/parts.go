@@ -67,7 +67,7 @@ func (t *Tablet) Parts(at Timestamp) (parts []*Part, err error) {
 		for left := m.insertedIn(0, s.at).batches; len(left) > 0; {
 			n := runLength(left)
 			parts = append(parts, &Part{ID: PartID{First: left[0].insertTime, Last: left[n-1].insertTime},
-				mem: memView{left[:n], m.deletions}, schema: columns})
+				mem: memView{batches: left[:n], deletions: m.deletions}, schema: columns})
 			left = left[n:]
 		}
 	}

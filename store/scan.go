@@ -47,6 +47,12 @@ type ScanOptions struct {
 	Dead bool
 	// Markers selects the versioned deletes between After and At that the tablet still has.
 	Markers bool
+	// Keys, if not nil, selects only the rows with these encoded primary keys (schema.AppendKeyValue).
+	// They must be ascending and distinct.
+	Keys [][]byte
+	// From and To select only the rows whose encoded keys are in [From, To). Nil is unbounded. A bound
+	// need not be a complete key.
+	From, To []byte
 }
 
 // Scanner returns the rows of a tablet at one timestamp. It pins the rowsets that it started with,
@@ -60,9 +66,10 @@ type Scanner struct {
 	fetch     []schema.Column // columns, plus the key columns for an ordered scan
 	fields    []schema.ColumnID
 	filter    *rowset.Filter
-	key       []byte // the encoded primary key, if the predicates select exactly one
+	keys      rowset.KeySet
+	implied   bool                         // filter rejects every row outside keys
+	located   map[*diskRowSet]rowset.Spans // see locate
 	mems      []memView
-	indexes   []*memRowSet // the MemRowSets of mems, until the scan starts
 	disks     []*diskRowSet
 	scan      *rowset.Scan // scan of disks[0]
 	merge     *merge       // set for an ordered scan
@@ -81,20 +88,22 @@ type Scanner struct {
 type memView struct {
 	batches   []memBatch
 	deletions *deletions
+	of        *memRowSet
 }
 
 // Scan starts a scan, which the caller must close.
 func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	s := &Scanner{after: cmp.Or(o.After, math.MinInt64), dead: o.Dead}
+	at := o.At
 	if o.Deleted {
 		last := t.LastTimestamp()
 		if o.At > last {
 			return nil, fmt.Errorf("store: tablet %d: scan at %d: want at most %d: %w", t.spec.ID, o.At, last, ErrNotYet)
 		}
 		s.deletedBy = cmp.Or(o.At, last)
-		o.At, s.after = min(s.after, s.deletedBy), math.MinInt64
+		at, s.after = min(s.after, s.deletedBy), math.MinInt64
 	}
-	table, err := t.snapshot(s, o.At)
+	table, err := t.snapshot(s, at)
 	if err != nil {
 		return nil, err
 	}
@@ -106,17 +115,16 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	}
 	if o.Markers {
 		s.markers, s.dead = true, true
-		for i, m := range s.indexes {
-			s.mems[i].deletions = &m.markers.rows
+		for i, m := range s.mems {
+			s.mems[i].deletions = &m.of.markers.rows
 		}
 	}
-	if s.key != nil && !s.dead {
-		for i, m := range s.indexes {
-			s.mems[i].batches = m.batchesWith(s.key, s.at, s.mems[i].batches)
-		}
+	if !s.narrow() { // the next snapshot has the flushed file instead
+		releaseAll(s.disks)
+		return t.Scan(o)
 	}
-	s.indexes = nil
-	if o.Ordered && s.key == nil { // a key lookup returns at most one row
+	if o.Ordered && len(s.keys.Keys) != 1 { // one key has at most one row
+		s.located = map[*diskRowSet]rowset.Spans{}
 		s.order(table, o.Memory, o.Limit)
 	}
 	return s, nil
@@ -146,11 +154,11 @@ func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
 	}
 	s.fetch, s.fields = s.columns, o.Fields
 	s.counts = len(o.Columns) == 0 && len(o.Where) == 0 && !o.Ordered
-	if s.filter, err = rowset.NewFilter(o.Where, table.Columns); err != nil {
-		return err
+	where, err := s.bindKeys(table, o)
+	if err == nil {
+		s.filter, err = rowset.NewFilter(where, table.Columns)
 	}
-	s.key = fullKey(table, o.Where)
-	return nil
+	return err
 }
 
 // snapshot pins the current rowsets, and returns a schema that is at least as new as all of them.
@@ -170,11 +178,9 @@ func (t *Tablet) snapshot(s *Scanner, at Timestamp) (*schema.Schema, error) {
 		return nil, fmt.Errorf("store: tablet %d: scan at %d: want at least %d, where its history begins: %w",
 			t.spec.ID, s.at, t.mu.horizon, ErrTooOld)
 	}
-	s.mems = append(s.mems, memView{t.mu.batches, &t.mu.mem.deletions})
-	s.indexes = append(s.indexes, t.mu.mem)
+	s.mems = append(s.mems, memView{t.mu.batches, &t.mu.mem.deletions, t.mu.mem})
 	for _, f := range t.mu.frozen {
-		s.mems = append(s.mems, memView{f.batches, &f.deletions})
-		s.indexes = append(s.indexes, f.memRowSet)
+		s.mems = append(s.mems, memView{f.batches, &f.deletions, f.memRowSet})
 	}
 	s.disks = slices.Clone(t.mu.disks)
 	newest := t.mu.schema
@@ -280,19 +286,8 @@ func (s *Scanner) next() (*batch.Batch, error) {
 func (s *Scanner) nextOnDisk(d *diskRowSet) (*rowset.ScanBatch, error) {
 	if s.scan == nil {
 		s.steps.Add(1)
-		part := rowset.ScanOptions{Count: len(s.columns) == 0}
-		if s.key != nil {
-			first, versions, err := d.Lookup(s.key)
-			if err != nil {
-				return nil, fmt.Errorf("store: rowset %d: %w", d.id, err)
-			}
-			if versions == 0 {
-				return nil, io.EOF
-			}
-			part.First, part.Next, part.Rows = first, first+versions, versions
-		}
 		var err error
-		if s.scan, err = s.scanDisk(d, part); err != nil {
+		if s.scan, err = s.scanDisk(d, rowset.ScanOptions{Count: len(s.columns) == 0}); err != nil {
 			return nil, err
 		}
 	}
@@ -320,8 +315,16 @@ func (s *Scanner) Close() error {
 func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (*rowset.Scan, error) {
 	o.Columns, o.Fields, o.Where, o.At, o.After = s.fetch, s.fields, s.filter, s.at, s.after
 	dead := &d.deletions
+	var err error
+	if !s.keys.All() {
+		if o.Only, err = s.locate(d); err != nil {
+			return nil, err
+		}
+		if len(o.Only) == 0 {
+			return new(rowset.Scan), nil
+		}
+	}
 	if s.markers {
-		var err error
 		if dead, err = d.markersSince(s.after); err != nil {
 			return nil, fmt.Errorf("store: %w", err)
 		}
@@ -352,20 +355,6 @@ func (s *Scanner) mask(dead *deletions, first int, selection []uint64) {
 	}
 }
 
-// fullKey returns the encoded primary key that the predicates select, or nil if they do not fix
-// every key column. A row with that key must still satisfy all predicates.
-func fullKey(table *schema.Schema, where []rowset.Predicate) (key []byte) {
-	for _, position := range table.Key {
-		c := &table.Columns[position]
-		i := slices.IndexFunc(where, func(p rowset.Predicate) bool { return p.Column == c.ID && p.Op == rowset.Equal })
-		if i < 0 {
-			return nil
-		}
-		key = schema.AppendKeyValue(key, c.Type, where[i].Values[0])
-	}
-	return key
-}
-
 // choose fills s.selection with the visible rows of b that satisfy the predicates, and returns
 // their number.
 func (s *Scanner) choose(b *memBatch, dead *deletions) int {
@@ -374,6 +363,12 @@ func (s *Scanner) choose(b *memBatch, dead *deletions) int {
 		return 0
 	}
 	s.selection = batch.SelectAll(s.selection, b.rows.Rows)
+	if b.only != nil {
+		clear(s.selection)
+		for _, row := range b.only {
+			s.selection[(row-b.first)/64] |= 1 << ((row - b.first) % 64)
+		}
+	}
 	s.mask(dead, int(b.first), s.selection)
 	s.filter.Apply(b.rows, s.selection)
 	return batch.CountBits(s.selection)

@@ -168,7 +168,7 @@ func (l *leafReader) seek(row, until int) (err error) {
 	if row < l.row || row >= l.end {
 		c := l.cursor
 		first := c.enterRow(row)
-		if l.page, err = c.page(c.find(row-first), until-first); err != nil {
+		if l.page, err = c.page(c.chunk.find(row-first), until-first); err != nil {
 			return err
 		}
 		p := l.page

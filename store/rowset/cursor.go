@@ -75,8 +75,8 @@ func (c *cursor) enter(g int) {
 }
 
 // find returns the page that contains row, which is relative to the row group.
-func (c *cursor) find(row int) int {
-	later := c.chunk.pages[1:]
+func (c *columnChunk) find(row int) int {
+	later := c.pages[1:]
 	return sort.Search(len(later), func(i int) bool { return int(later[i].FirstRowIndex) > row })
 }
 

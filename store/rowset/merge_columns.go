@@ -209,7 +209,7 @@ func (m *mergedGroup) loadPage(p *mergedPart, piece *piece, row int) error {
 		return err
 	}
 	first := p.cursor.enterRow(row)
-	page, err := p.cursor.page(p.cursor.find(row-first), p.until-first)
+	page, err := p.cursor.page(p.cursor.chunk.find(row-first), p.until-first)
 	if err != nil {
 		return err
 	}

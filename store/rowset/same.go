@@ -81,7 +81,7 @@ func (c *cursor) same(o *cursor) (bool, error) {
 		return false, nil
 	}
 	for row := 0; row < rows; {
-		i, k := c.find(row), o.find(row)
+		i, k := c.chunk.find(row), o.chunk.find(row)
 		p, err := c.page(i, rows)
 		if err != nil {
 			return false, err

@@ -18,6 +18,7 @@ type ScanOptions struct {
 	Where   *Filter         // nil means all rows
 	First   int             // row numbers [First, Next); a Next of 0 means the end
 	Next    int
+	Only    Spans // if not nil, only those of the rows
 	At      int64 // only rows inserted at or before this time; 0 means all
 	After   int64 // only rows inserted after this time; 0 means all
 	Rows    int   // maximum rows to examine per ScanBatch, which also limits read-ahead; 0 means the default
@@ -44,7 +45,7 @@ const scanBatchRows = 8192
 type interval struct{ first, next int }
 
 // Scan reads columns of selected rows. It first filters each group of rows by insert time, Mask and
-// predicates, and reads the other columns' pages only if rows remain.
+// predicates, and reads the other columns' pages only if rows remain. The zero Scan has no rows.
 type Scan struct {
 	file        *parquetFile
 	options     ScanOptions
@@ -78,10 +79,21 @@ func newScan(f *parquetFile, o ScanOptions) (*Scan, error) {
 	if o.First < 0 || next > f.rows || o.First > next {
 		return nil, fmt.Errorf("rowset: %s: got a scan of rows %d to %d, want a part of 0 to %d", f.name, o.First, next, f.rows)
 	}
-	for g := range f.groups {
-		r := &f.groups[g]
-		if first, end := max(o.First, r.first), min(next, r.first+r.rows); first < end {
-			s.todo = append(s.todo, s.prune(r, interval{first, end})...)
+	only := o.Only
+	if only == nil {
+		only = Spans{{0, f.rows}}
+	}
+	s.todo = make([]interval, 0, len(only))
+	g := 0
+	for _, rows := range only {
+		for first, end := max(rows.first, o.First), min(rows.next, next); first < end; {
+			r := &f.groups[g]
+			if first >= r.first+r.rows {
+				g++
+				continue
+			}
+			s.todo = append(s.todo, s.prune(r, interval{first, min(end, r.first+r.rows)})...)
+			first = r.first + r.rows
 		}
 	}
 	if len(s.todo) > 0 {
@@ -119,7 +131,7 @@ func (s *Scan) prune(g *rowGroup, rows interval) []interval {
 		}
 		m.typ = own.Type // the type of the bounds; the column may have been widened since
 		var may []interval
-		for p := range c.pages {
+		for p, last := c.find(rows.first-g.first), c.find(rows.next-1-g.first); p <= last; p++ {
 			first, next := c.rowsOf(p, g.rows)
 			if !m.mayMatch(c.index.MinValues[p], c.index.MaxValues[p], !c.index.NullPages[p], int64(next-first), c.index.NullCounts[p]) {
 				continue
@@ -237,7 +249,7 @@ func (s *Scan) rowsAtOnce(next int) int {
 		next = min(next, s.at+s.options.Rows)
 	}
 	for _, c := range s.cursors {
-		if last := c.find(s.at-g.first) + cursorPages - 1; last < len(c.chunk.pages) {
+		if last := c.chunk.find(s.at-g.first) + cursorPages - 1; last < len(c.chunk.pages) {
 			_, end := c.chunk.rowsOf(last, g.rows)
 			next = min(next, g.first+end)
 		}
@@ -288,7 +300,7 @@ func (s *Scan) match(i, first, n, until int) (err error) {
 	}
 	c, base := s.cursors[own.first], s.file.groups[s.group].first
 	for at := first - base; at < first+n-base; {
-		p, err := c.page(c.find(at), until-base)
+		p, err := c.page(c.chunk.find(at), until-base)
 		if err != nil {
 			return err
 		}
@@ -373,7 +385,7 @@ func (s *Scan) readColumn(c *cursor, col *batch.Column, numbers, rows []uint32, 
 	base := s.file.groups[s.group].first
 	o := newColumnOut(*c.leaf().Column, len(numbers))
 	for i := 0; i < len(numbers); {
-		p, err := c.page(c.find(int(numbers[i])-base), until-base)
+		p, err := c.page(c.chunk.find(int(numbers[i])-base), until-base)
 		if err != nil {
 			return err
 		}

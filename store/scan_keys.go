@@ -1,0 +1,210 @@
+package store
+
+// Narrows a scan to certain primary keys, or to a range of them.
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+	"sort"
+
+	"github.com/cespare/xxhash/v2"
+
+	"nyala/store/rowset"
+	"nyala/store/schema"
+)
+
+// derivedKeysMax limits the keys that are derived from the product of several lists.
+const derivedKeysMax = 10_000
+
+// bindKeys sets s.keys from the options, or else from the predicates. It returns the predicates
+// that the keys do not already imply.
+func (s *Scanner) bindKeys(table *schema.Schema, o *ScanOptions) ([]rowset.Predicate, error) {
+	if s.keys = (rowset.KeySet{Keys: o.Keys, From: o.From, To: o.To}); o.Keys != nil {
+		width := table.KeyWidth()
+		for i, key := range o.Keys {
+			if width > 0 && len(key) != width || i > 0 && bytes.Compare(o.Keys[i-1], key) >= 0 {
+				return nil, fmt.Errorf("scan of key %d: got %x, want complete keys in ascending order", i, key)
+			}
+		}
+		return o.Where, nil
+	}
+	prefixes, rest := [][]byte{nil}, o.Where
+	for _, position := range table.Key {
+		c := &table.Columns[position]
+		i := slices.IndexFunc(rest, func(p rowset.Predicate) bool { return isKeyPredicate(c, &p) && p.Op == rowset.Equal })
+		if i < 0 {
+			i = slices.IndexFunc(rest, func(p rowset.Predicate) bool { return isKeyPredicate(c, &p) && p.Op == rowset.In })
+		}
+		if i < 0 || len(prefixes) > 1 && len(prefixes)*len(rest[i].Values) > max(derivedKeysMax, len(prefixes)) {
+			s.bindRange(c, prefixes, rest)
+			return o.Where, nil
+		}
+		prefixes = extendKeys(prefixes, c.Type, rest[i].Values)
+		rest = slices.Concat(rest[:i], rest[i+1:])
+	}
+	s.keys.Keys = prefixes
+	return rest, nil
+}
+
+// isKeyPredicate reports whether p compares c with values that have a key encoding.
+func isKeyPredicate(c *schema.Column, p *rowset.Predicate) bool {
+	if p.Column != c.ID || len(p.Values) == 0 || len(p.Values) > 1 && p.Op != rowset.In {
+		return false
+	}
+	unused := 64 - 8*c.Type.Width()
+	return !slices.ContainsFunc(p.Values, func(v schema.Value) bool {
+		return v.Null || c.Type.Integral() && (v.High != 0 || v.Int<<unused>>unused != v.Int) ||
+			c.Type.Kind == schema.UUID && len(v.Bytes) != 16
+	})
+}
+
+// extendKeys returns each prefix followed by each value, ascending and distinct.
+func extendKeys(prefixes [][]byte, t schema.Type, values []schema.Value) [][]byte {
+	keys := make([][]byte, 0, len(prefixes)*len(values))
+	buf := make([]byte, 0, cap(keys)*(len(prefixes[0])+t.Width()))
+	for _, prefix := range prefixes {
+		for _, v := range values {
+			at := len(buf)
+			buf = schema.AppendKeyValue(append(buf, prefix...), t, v)
+			keys = append(keys, slices.Clip(buf[at:]))
+		}
+	}
+	slices.SortFunc(keys, bytes.Compare)
+	return slices.CompactFunc(keys, bytes.Equal)
+}
+
+// bindRange narrows the scan to the keys that begin with one of the ascending prefixes, and
+// continue with a value of c that the predicates may accept.
+func (s *Scanner) bindRange(c *schema.Column, prefixes [][]byte, where []rowset.Predicate) {
+	narrow := func(from, to []byte) {
+		if bytes.Compare(from, s.keys.From) > 0 {
+			s.keys.From = from
+		}
+		if to != nil && (s.keys.To == nil || bytes.Compare(to, s.keys.To) < 0) {
+			s.keys.To = to
+		}
+	}
+	s.implied = s.keys.All()
+	first, last := slices.Clip(prefixes[0]), slices.Clip(prefixes[len(prefixes)-1])
+	narrow(first, afterPrefix(last))
+	for _, p := range where {
+		if !isKeyPredicate(c, &p) {
+			continue
+		}
+		switch p.Op {
+		case rowset.GreaterEqual:
+			narrow(schema.AppendKeyValue(first, c.Type, p.Values[0]), nil)
+		case rowset.Greater:
+			narrow(afterPrefix(schema.AppendKeyValue(first, c.Type, p.Values[0])), nil)
+		case rowset.Less:
+			narrow(nil, schema.AppendKeyValue(last, c.Type, p.Values[0]))
+		case rowset.LessEqual:
+			narrow(nil, afterPrefix(schema.AppendKeyValue(last, c.Type, p.Values[0])))
+		}
+	}
+}
+
+// afterPrefix returns the least bound above all keys with this prefix, or nil if there is none.
+func afterPrefix(prefix []byte) []byte {
+	for n := len(prefix); n > 0; n-- {
+		if prefix[n-1] != 0xff {
+			return append(prefix[:n-1:n-1], prefix[n-1]+1)
+		}
+	}
+	return nil
+}
+
+// smallBatchRows is the mean batch size below which comparing the keys of a MemRowSet costs less
+// than evaluating predicates on each batch.
+const smallBatchRows = 8
+
+// narrow drops the rowsets and batches that have none of the scan's keys. It fails if a flush has
+// released the keys of a MemRowSet since the snapshot.
+func (s *Scanner) narrow() (ok bool) {
+	if s.keys.All() {
+		return true
+	}
+	for i := range s.mems {
+		m := &s.mems[i]
+		visible := m.batches[:sort.Search(len(m.batches), func(i int) bool { return m.batches[i].insertTime > s.at })]
+		end := uint32(0)
+		if len(visible) > 0 {
+			end = visible[len(visible)-1].end()
+		}
+		if s.implied && int(end) > smallBatchRows*len(visible) {
+			continue
+		}
+		rows, ok := m.of.rowsWith(&s.keys, end, s.dead)
+		if !ok {
+			return false
+		}
+		for m.batches = nil; len(rows) > 0; {
+			visible = visible[batchOf(visible, rows[0]):]
+			b := visible[0]
+			n, _ := slices.BinarySearch(rows, b.end())
+			b.only, rows = rows[:n], rows[n:]
+			m.batches = append(m.batches, b)
+		}
+	}
+	s.disks = slices.DeleteFunc(s.disks, func(d *diskRowSet) bool {
+		if s.keys.Overlaps(d.Bounds()) {
+			return false
+		}
+		d.release()
+		return true
+	})
+	return true
+}
+
+// keysPerLock is the number of keys that a scan examines before it lets Apply run.
+const keysPerLock = 4096
+
+// rowsWith returns, in ascending order, the rows below end whose keys are in the set. Unless dead
+// is set, it may omit those that a reader of these rows cannot see. It fails if the keys have been
+// released. It is safe for concurrent use.
+func (m *memRowSet) rowsWith(set *rowset.KeySet, end uint32, dead bool) (rows []uint32, ok bool) {
+	keys, indexed, count := set.Between(nil, nil), set.Keys != nil && !dead, int(end)
+	if indexed && end > 0 {
+		count = len(keys)
+	}
+	for at := 0; at < count; at += keysPerLock {
+		m.lookups.RLock()
+		if m.index.slots == nil {
+			m.lookups.RUnlock()
+			return nil, false
+		}
+		for i := at; i < min(at+keysPerLock, count); i++ {
+			if indexed {
+				row1 := m.find(xxhash.Sum64(keys[i]), keys[i])
+				for row1 > end {
+					row1 = m.previousOf(row1 - 1)
+				}
+				if row1 != 0 { // older versions were dead by this row's insert time
+					rows = append(rows, row1-1)
+				}
+			} else if set.Contains(m.keys.At(i)) {
+				rows = append(rows, uint32(i))
+			}
+		}
+		m.lookups.RUnlock()
+	}
+	slices.Sort(rows)
+	return rows, true
+}
+
+// locate returns the rows of d that have the scan's keys. An ordered scan remembers them, because
+// it may open d many times.
+func (s *Scanner) locate(d *diskRowSet) (rows rowset.Spans, err error) {
+	rows, ok := s.located[d]
+	if ok {
+		return rows, nil
+	}
+	if rows, err = d.Locate(&s.keys); err != nil {
+		return nil, fmt.Errorf("store: rowset %d: %w", d.id, err)
+	}
+	if s.located != nil {
+		s.located[d] = rows
+	}
+	return rows, nil
+}
