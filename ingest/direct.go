@@ -3,6 +3,7 @@ package ingest
 // Direct writes: routing their rows and building their entries.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"sync"
@@ -71,13 +72,18 @@ func (w *TableWriter) Apply(ctx context.Context, d *Direct, source offsets.Sourc
 
 // entryRows returns how many of the rows fit in the next entry, at least one.
 func (w *TableWriter) entryRows(c *chunk, rows []uint32) (n int) {
-	most := w.EntryRows
-	setDefault(&most, replayEntryRows)
-	if c.op == batch.Update {
-		most = min(most, keepingRowsMax)
-	}
+	most := w.rowsMax(c.op)
 	for size := int64(0); n < len(rows) && n < most && size < replayEntryBytes; n++ {
 		size += c.view.RowBytes(int(rows[n]))
 	}
 	return n
+}
+
+// rowsMax returns the maximum number of rows in an entry.
+func (w *TableWriter) rowsMax(op batch.Op) int {
+	most := cmp.Or(w.EntryRows, replayEntryRows)
+	if op.KeepsUnknown() {
+		return min(most, keepingRowsMax)
+	}
+	return most
 }

@@ -24,6 +24,8 @@ type Answer struct {
 	Seen      int // rows that the tablet deduplicated
 	// MergedBytes is the size of merged rows with the values that they kept, or 0.
 	MergedBytes int64
+	Position    int64  // for a rejected entry: the ledger's position in the segment's source
+	Ignored     string // as in store.Result
 }
 
 // Status indicates whether an entry was applied.

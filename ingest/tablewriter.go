@@ -67,6 +67,9 @@ func (w *TableWriter) withFreshLayout(ctx context.Context, table string, do func
 
 // each calls do for the slots of c, a few at a time, and returns the first error.
 func (w *TableWriter) each(ctx context.Context, c *chunk, do func(ctx context.Context, s *slot) error) error {
+	if len(c.slots) == 1 {
+		return do(ctx, &c.slots[0])
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	tokens := make(chan struct{}, min(max(len(c.slots)/replayTablets, replayTablets), scatteredTablets))
@@ -87,47 +90,72 @@ func (w *TableWriter) each(ctx context.Context, c *chunk, do func(ctx context.Co
 // answerOf writes one entry until it is applied, and returns the response. It calls origin for
 // every row in the entry's order. origin is nil for rows without origin.
 func (w *TableWriter) answerOf(ctx context.Context, tablet uint64, c *chunk, rows []uint32,
-	origin func(*batch.Write, uint32)) (answer Answer, err error) {
-	entry := c.entry(rows, origin)
+	origin func(*batch.Write, uint32)) (Answer, error) {
+	return w.send(ctx, tablet, c.entry(rows, origin))
+}
+
+// send writes an entry until it is applied or rejected.
+func (w *TableWriter) send(ctx context.Context, tablet uint64, entry []byte) (answer Answer, err error) {
+	var last error
 	err = retry(ctx, func() (err error) {
 		// A log may still hold the bytes of an earlier attempt.
 		answer, err = w.Write(ctx, tablet, append([]byte(nil), entry...))
+		if last == nil || ctx.Err() == nil {
+			last = err
+		}
 		return err
 	}, ErrTabletGone)
 	switch {
+	case err != nil && !errors.Is(last, err):
+		err = fmt.Errorf("%w: %v", err, last)
 	case err != nil:
 	case answer.Status == Stale:
 		err = errStale
 	case answer.Status == Refused:
 		err = fmt.Errorf(
-			"ingest: tablet %d rejected segment %d of an entry of %d rows as a hole, although the segments of its source are contiguous",
-			tablet, answer.Segment, len(rows))
+			"ingest: tablet %d rejected segment %d of an entry as a hole, although the segments of its source are contiguous",
+			tablet, answer.Segment)
 	}
 	return answer, err
 }
 
 // entry builds an entry from some rows of c, in key order. Equal keys keep their order in rows.
 func (c *chunk) entry(rows []uint32, origin func(*batch.Write, uint32)) []byte {
-	keys := batch.NewKeys(c.schema)
-	for _, r := range rows {
-		keys.Append(&c.view, int(r), int(r)+1)
+	refs := make([]batch.Ref, len(rows))
+	for i, r := range rows {
+		refs[i].Row = r
 	}
-	e := &batch.Write{
-		Header:  batch.Header{Kind: batch.KindWrite, SchemaVersion: c.schema.Version},
-		Batches: []batch.Batch{c.view}, Op: c.op,
-	}
-	var sorter batch.Sorter
-	for _, i := range sorter.Sort(keys, nil) {
-		r := rows[i]
-		e.Refs = append(e.Refs, batch.Ref{Row: r})
+	e := &batch.Write{Batches: []batch.Batch{c.view}, Op: c.op}
+	sortRefs(e, c.schema, refs)
+	for _, ref := range e.Refs {
 		if origin != nil {
-			origin(e, r)
+			origin(e, ref.Row)
 		}
 		if c.mixed {
-			e.Ops = append(e.Ops, c.ops[r])
+			e.Ops = append(e.Ops, c.ops[ref.Row])
 		}
 	}
 	return batch.AppendWrite(nil, e)
+}
+
+// sortRefs sets the header of e, and its rows to refs in key order. It returns each row's index in
+// refs.
+func sortRefs(e *batch.Write, s *schema.Schema, refs []batch.Ref) []uint32 {
+	e.Header = batch.Header{Kind: batch.KindWrite, SchemaVersion: s.Version}
+	if len(refs) == 1 {
+		e.Refs = refs
+		return []uint32{0}
+	}
+	keys := batch.NewKeys(s)
+	for _, ref := range refs {
+		keys.Append(&e.Batches[ref.Batch], int(ref.Row), int(ref.Row)+1)
+	}
+	var sorter batch.Sorter
+	order := sorter.Sort(keys, nil)
+	for _, i := range order {
+		e.Refs = append(e.Refs, refs[i])
+	}
+	return order
 }
 
 // SystemRows returns a builder for rows of a system table.

@@ -45,12 +45,13 @@ func (l *Ledger) Next(s Source) int64 { return l.next[s] }
 
 // Check rejects a segment that has an old settings version (*StaleError), would leave a gap
 // (*HoleError), or is invalid (ErrMalformed). A rejection is never an acknowledgement, regardless
-// of the ledger's position.
+// of the ledger's position. A duplicate of puts passes the floor, so that a rejection tells their
+// sender that no attempt was applied.
 func (l *Ledger) Check(seg Segment) error {
 	if err := seg.validate(); err != nil {
 		return err
 	}
-	if want := l.floors[seg.Source.Plain().Connector]; seg.Settings < want {
+	if want := l.floors[seg.Source.Plain().Connector]; seg.Settings < want && !(seg.Source.OfPuts() && seg.Next <= l.next[seg.Source]) {
 		return &StaleError{Segment: seg, Want: want}
 	}
 	if next := l.next[seg.Source]; seg.First > max(next, seg.Start) {

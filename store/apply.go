@@ -28,6 +28,7 @@ type scratch struct {
 	listed keyRanges // ranges of the DiskRowSets that are in the key directory
 	sum    uint64    // keeps the compiler from eliminating loads that only prefetch
 
+	ignored  []byte // Result.Ignored
 	versions versionCheck
 	resident int64 // bytes that the current Apply has added to DiskRowSets
 }
@@ -392,6 +393,19 @@ func (t *Tablet) rowsAhead(rows, bytes int) int {
 	return int(ahead * int64(rows) / int64(bytes))
 }
 
+// ignore records that a row changed nothing, if several puts may share its entry.
+func (x *scratch) ignore(p *batch.Parsed, row int) {
+	if p.Segment == nil || !p.Segments[0].Source.OfPuts() {
+		return
+	}
+	if len(x.ignored) == 0 {
+		x.ignored = append(x.ignored, make([]byte, (p.Batch.Rows+7)/8)...)
+	}
+	if bit := p.Delta[row]; int(bit) < p.Batch.Rows {
+		x.ignored[bit/8] |= 1 << (bit % 8)
+	}
+}
+
 // write adds the rows of a validated entry to the MemRowSet, and marks the rows that they replace
 // as deleted. Rows are looked up one by one, as of the entry's own timestamp, so the last upsert of
 // a key wins, and the first insert, unless its version is outdated.
@@ -443,10 +457,12 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 		op := p.Op(i)
 		if op == batch.Insert && alive || op == batch.Update && !alive || op == batch.Remember && alive {
 			m.deletions.set(row, ts)
+			x.ignore(p, i)
 			continue
 		}
 		if versions != nil && !versions.admits(t, i, op, old, alive, ts) {
 			m.deletions.set(row, ts)
+			x.ignore(p, i)
 			r.Outdated++
 			continue
 		}
@@ -464,6 +480,8 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 			m.deletions.set(row, ts)
 			if alive || m.markers.rows.has(row) {
 				r.Rows++
+			} else {
+				x.ignore(p, i)
 			}
 			continue
 		}
@@ -471,6 +489,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 		r.Rows++
 	}
 	m.lookups.Unlock()
+	r.Ignored, x.ignored = string(x.ignored), x.ignored[:0]
 	x.versions.end()
 	m.bytes.Add(m.footprint() - at)
 	if partial != nil {

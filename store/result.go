@@ -43,12 +43,15 @@ type Result struct {
 	// merges: the memory of their completed rows, in bytes.
 	Next     int64
 	Outdated uint32 // rows ignored because their keys have higher versions
+	// Ignored has a bit for each offset of an entry of puts, set if its row changed nothing. It is
+	// empty if none is set.
+	Ignored string
 }
 
 const resultBytes = 41
 
 // Append appends r's encoding: 1 outcome, 8 index, 8 timestamp, 4 rows, 4 dropped, 4 segment, 8
-// next, 4 outdated.
+// next, 4 outdated, and Ignored.
 func (r Result) Append(b []byte) []byte {
 	b = append(b, byte(r.Outcome))
 	b = binary.LittleEndian.AppendUint64(b, r.Index)
@@ -57,17 +60,18 @@ func (r Result) Append(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint32(b, r.Dropped)
 	b = binary.LittleEndian.AppendUint32(b, r.Segment)
 	b = binary.LittleEndian.AppendUint64(b, uint64(r.Next))
-	return binary.LittleEndian.AppendUint32(b, r.Outdated)
+	return append(binary.LittleEndian.AppendUint32(b, r.Outdated), r.Ignored...)
 }
 
 // ParseResult decodes the output of Append.
 func ParseResult(b []byte) (Result, error) {
-	if len(b) != resultBytes || b[0] < byte(Applied) || b[0] > byte(Closed) {
-		return Result{}, fmt.Errorf("store: result of %d bytes, want %d", len(b), resultBytes)
+	if len(b) < resultBytes || b[0] < byte(Applied) || b[0] > byte(Closed) {
+		return Result{}, fmt.Errorf("store: result of %d bytes, want at least %d", len(b), resultBytes)
 	}
 	r := &reader{b: b[1:]}
 	out := Result{Outcome: Outcome(b[0]), Index: r.u64(), Timestamp: int64(r.u64()), Rows: r.u32(), Dropped: r.u32(), Segment: r.u32()}
 	out.Next, out.Outdated = int64(r.u64()), r.u32()
+	out.Ignored = string(r.b)
 	return out, nil
 }
 

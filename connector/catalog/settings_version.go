@@ -68,6 +68,9 @@ func (s *Snapshot) Floors(table string) []offsets.SettingsFloor {
 			list = append(list, f)
 		}
 	}
+	if t, ok := s.Table(table); ok && s.Format >= FormatJobs && (t.Retired || s.Rebuilding(table)) {
+		list = append(list, s.PutFloor())
+	}
 	return append(list, s.floorsOfDropped(table)...)
 }
 

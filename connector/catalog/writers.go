@@ -5,6 +5,8 @@ package catalog
 import (
 	"fmt"
 	"slices"
+
+	"nyala/offsets"
 )
 
 // The catalog is saved in full, so the number of recorded writes is bounded.
@@ -65,6 +67,13 @@ func (w Writer) Last() (Write, bool) {
 func (w Writer) Unfinished() (Write, bool) {
 	last, wrote := w.Last()
 	return last, wrote && last.Timestamp == 0
+}
+
+// PutFloor returns the epoch of the puts that this snapshot admits, as the floor that fences those
+// of lower epochs. A rebuild takes a table id, so the floor of a snapshot that has the rebuild fences
+// the puts that were admitted before it, and none that is admitted after it was cancelled.
+func (s *Snapshot) PutFloor() offsets.SettingsFloor {
+	return offsets.SettingsFloor{Connector: offsets.PutConnector, Version: uint32(s.NextTable)}
 }
 
 // WriteKey identifies the unfinished write of a writer among the jobs.

@@ -38,7 +38,8 @@ command again to resume. A file that was already loaded is skipped.`,
 	}
 	o.Connect = p.target(c).client
 	f := c.Flags()
-	f.StringVar(&o.Op, "op", "upsert", "operation for each row: upsert, insert (new keys only), update (the file's columns only) or delete")
+	f.StringVar(&o.Op, "op", "upsert", "operation for each row: upsert, insert (new keys only), update (the file's columns only), "+
+		"merge (update or insert) or delete")
 	f.BoolVar(&o.Dry, "dry-run", false, "validate the files without writing")
 	f.BoolVar(&o.Again, "again", false, "also load files that were already loaded")
 	f.BoolVar(&o.File.IgnoreUnknown, "ignore-unknown", false, "ignore columns that the table does not have")
@@ -50,8 +51,8 @@ command again to resume. A file that was already loaded is skipped.`,
 	decimalPoint := f.Bool("decimal-point", false, "read the dot in 1.234 as a decimal point, even in CSV with semicolons")
 	c.MarkFlagsMutuallyExclusive("decimal-comma", "decimal-point")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if o.Op = strings.ToLower(o.Op); !slices.Contains([]string{"upsert", "insert", "update", "delete"}, o.Op) {
-			return usageError("got --op %q, want upsert, insert, update or delete", o.Op)
+		if o.Op = strings.ToLower(o.Op); !slices.Contains([]string{"upsert", "insert", "update", "merge", "delete"}, o.Op) {
+			return usageError("got --op %q, want upsert, insert, update, merge or delete", o.Op)
 		}
 		if _, err := decode.ParseUnit(o.TimestampUnit); err != nil {
 			return usageError("got --timestamp-unit %q, want s, ms, us or ns", o.TimestampUnit)
@@ -202,7 +203,7 @@ func (p *program) showLoad(rows, of int64) {
 func whyIgnored(l *load.Loader) string {
 	why := "the key does not exist"
 	switch l.Op {
-	case "upsert":
+	case "upsert", "merge":
 		return "the key has a higher version"
 	case "insert":
 		why = "the key already exists"

@@ -33,15 +33,16 @@ type lines struct {
 	again  bool  // next returns the last line again
 }
 
-func (r *Reader) openText(file io.Reader, head []byte) (err error) {
-	if file, err = r.decompress(file, head); err != nil {
+func (r *Reader) openText(raw *io.SectionReader, head []byte) error {
+	file, err := r.decompress(raw, head)
+	if err != nil {
 		return err
 	}
-	if file, err = asUTF8(file, r.options.Encoding); err != nil {
+	if file, err = asUTF8(bufio.NewReaderSize(file, 16), r.options.Encoding); err != nil {
 		return err
 	}
 	l := &lines{in: bufio.NewScanner(file)}
-	l.in.Buffer(make([]byte, 64<<10), api.WriteBytesMax)
+	l.in.Buffer(make([]byte, min(raw.Size()+1, 64<<10)), api.WriteBytesMax)
 	l.in.Split(splitLines)
 	first, err := l.nextFilled()
 	if err != nil && err != io.EOF {
@@ -81,8 +82,7 @@ func (r *Reader) decompress(file io.Reader, head []byte) (io.Reader, error) {
 
 // asUTF8 decodes text by its byte order mark, or else by the named encoding. UTF-8 is passed
 // through, because a decoder would silently replace invalid bytes.
-func asUTF8(file io.Reader, name string) (io.Reader, error) {
-	in := bufio.NewReader(file)
+func asUTF8(in *bufio.Reader, name string) (io.Reader, error) {
 	head, _ := in.Peek(3) // an error recurs when the first line is read
 	if bytes.HasPrefix(head, []byte("\xff\xfe")) || bytes.HasPrefix(head, []byte("\xfe\xff")) {
 		return transform.NewReader(in, unicode.UTF16(unicode.LittleEndian, unicode.ExpectBOM).NewDecoder()), nil

@@ -41,8 +41,8 @@ type upload struct {
 	overdrawn bool
 }
 
-// receive reads a body to its end.
-func (u *upload) receive(ctx context.Context, body io.Reader) error {
+// receive reads a body to its end. length is negative if it is unknown.
+func (u *upload) receive(ctx context.Context, body io.Reader, length int64) error {
 	deadline := time.Now().Add(bodyLimit)
 	for {
 		began := time.Now()
@@ -50,9 +50,13 @@ func (u *upload) receive(ctx context.Context, body io.Reader) error {
 			return err
 		}
 		deadline = deadline.Add(time.Since(began))
-		chunk := make([]byte, 0, chunkBytes)
-		for len(chunk) < chunkBytes {
-			n, err := body.Read(chunk[len(chunk):chunkBytes])
+		size := chunkBytes
+		if length >= 0 && length < chunkBytes {
+			size = int(length) + 1 // so that the end is read too
+		}
+		chunk := make([]byte, 0, size)
+		for len(chunk) < size {
+			n, err := body.Read(chunk[len(chunk):size])
 			if chunk = chunk[:len(chunk)+n]; err == io.EOF {
 				u.chunks = append(u.chunks, chunk)
 				return nil

@@ -24,17 +24,26 @@ type progress struct {
 	ingest.Router
 	timer  *time.Timer
 	cancel context.CancelCauseFunc
+	detach func() bool
 	fault  atomic.Pointer[error] // the last error that was not caused by cancellation
 }
 
-func watchProgress(ctx context.Context) (context.Context, *progress) {
-	ctx, cancel := context.WithCancelCause(ctx)
+// watchProgress returns the context of a write. It ends with the node's, and with the request's unless
+// the client merely left: an abandoned write would block its source.
+func watchProgress(node, request context.Context) (context.Context, *progress) {
+	ctx, cancel := context.WithCancelCause(node)
 	p := &progress{cancel: cancel, timer: time.AfterFunc(stallLimit, func() { cancel(errStalled) })}
+	p.detach = context.AfterFunc(request, func() {
+		if cause := context.Cause(request); cause != context.Canceled {
+			cancel(cause)
+		}
+	})
 	p.fault.Store(&errStalled)
 	return ctx, p
 }
 
 func (p *progress) stop() {
+	p.detach()
 	p.timer.Stop()
 	p.cancel(nil)
 }
@@ -76,8 +85,21 @@ func (p *progress) note(ctx context.Context, err error) error {
 }
 
 // explain converts a write's error for its client.
-func (p *progress) explain(ctx context.Context, err error) error {
-	if context.Cause(ctx) != errStalled {
+func (p *progress) explain(ctx context.Context, q *request, err error) error {
+	if _, known := errors.AsType[*web.Error](err); known {
+		return err
+	}
+	switch stalled := context.Cause(ctx) == errStalled; {
+	case errors.Is(err, ingest.ErrMayBePut):
+		return web.Errorf(http.StatusServiceUnavailable, "write_unfinished", "%v", err)
+	case errors.Is(err, ingest.ErrFenced):
+		return web.Errorf(http.StatusConflict, "table_rebuilding", "nothing was written: %v: try again afterwards", err)
+	case q.source == "" && stalled:
+		err = *p.fault.Load()
+		fallthrough
+	case q.source == "":
+		return web.Errorf(http.StatusServiceUnavailable, "not_written", "nothing was written, so send the request again: %v", err)
+	case !stalled:
 		return err
 	}
 	return web.Errorf(http.StatusServiceUnavailable, "write_unfinished",

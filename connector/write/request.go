@@ -24,7 +24,7 @@ import (
 
 // request is a write as the client sent it.
 type request struct {
-	table, source string
+	table, source string // a put has no source
 	sequence      int64
 	op            batch.Op
 	unit          decode.Unit
@@ -37,7 +37,7 @@ type request struct {
 var (
 	sourceName = regexp.MustCompile(`^[\pL\pN_.:/@+-]+$`)
 	operations = map[string]batch.Op{"": batch.Upsert, "upsert": batch.Upsert, "insert": batch.Insert, "update": batch.Update,
-		"delete": batch.Delete}
+		"delete": batch.Delete, "merge": batch.Merge}
 )
 
 const sourceBytesMax = 128
@@ -58,7 +58,7 @@ func parseRequest(r *http.Request) (*request, error) {
 		Null: v.Get("null")}}
 	var ok bool
 	if q.op, ok = operations[strings.ToLower(v.Get("op"))]; !ok {
-		return nil, web.BadRequest("op %q: want insert, upsert, update or delete", v.Get("op"))
+		return nil, web.BadRequest("op %q: want insert, upsert, update, delete or merge", v.Get("op"))
 	}
 	if q.unit, err = decode.ParseUnit(cmp.Or(v.Get("timestamp_unit"), "ms")); err != nil {
 		return nil, web.BadRequest("timestamp_unit %q: want s, ms, us or ns", v.Get("timestamp_unit"))
@@ -68,7 +68,7 @@ func parseRequest(r *http.Request) (*request, error) {
 			return nil, web.BadRequest("%s %q: want true or false", name, v.Get(name))
 		}
 	}
-	if q.dry {
+	if q.dry || !v.Has("source") && !v.Has("sequence") {
 		return q, nil
 	}
 	if !sourceName.MatchString(q.source) || len(q.source) > sourceBytesMax {
@@ -92,7 +92,7 @@ func receiveBody(w http.ResponseWriter, r *http.Request, u *upload) error {
 	if r.ContentLength > api.WriteBytesMax {
 		return tooLarge("got a body of %d bytes, want at most %d", r.ContentLength, api.WriteBytesMax)
 	}
-	err := u.receive(r.Context(), http.MaxBytesReader(w, r.Body, api.WriteBytesMax))
+	err := u.receive(r.Context(), http.MaxBytesReader(w, r.Body, api.WriteBytesMax), r.ContentLength)
 	if large, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return tooLarge("got a body of more than %d bytes", large.Limit)
 	}
@@ -117,6 +117,9 @@ func (q *request) takeBody(r *http.Request, u *upload) error {
 		bytes.HasPrefix(q.body, []byte(rowfile.ArrowFileMagic)) {
 		return web.Errorf(http.StatusUnsupportedMediaType, "unsupported_format",
 			"got Parquet, Feather or gzip, want NDJSON, CSV or an Arrow stream: nyala load reads such files")
+	}
+	if q.source == "" {
+		return nil
 	}
 	h := sha256.New()
 	fmt.Fprintf(h, "%d %d %q %q %q\n", q.op, q.unit, q.file.Format, q.file.TimeZone, q.file.Null)

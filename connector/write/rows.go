@@ -50,7 +50,7 @@ func (q *request) decode(s *schema.Schema) (*body, error) {
 	if err != nil {
 		return nil, web.Errorf(http.StatusBadRequest, "bad_row", "%v", err)
 	}
-	f, b := &format{Decoder: d, in: in}, &body{rows: batch.NewBuilder(s.Columns, 64), unit: in.Unit()}
+	f, b := &format{Decoder: d, in: in}, &body{rows: batch.NewBuilder(s.Columns, min(len(q.body)/256+1, 64)), unit: in.Unit()}
 	record := &decode.Record{Value: []byte{}} // the format reads f.row
 	for {
 		if f.row, err = in.Next(); err == io.EOF {
@@ -179,6 +179,10 @@ func (f *format) explain(err error) string {
 				return rowfile.UnknownColumn(string(name), f.Options.Schema.Columns).Error()
 			}
 		}
+	}
+	if o := f.Options; o.Op == batch.Merge && bad.Reason == decode.MissingValue && bad.Got == "no value" &&
+		!slices.Contains(o.Schema.Key, o.Schema.Position(bad.Column)) {
+		return fmt.Sprintf("column %s: got no value, which a new row needs: if the row exists, use op=update", bad.Column)
 	}
 	if bad.Column == "" {
 		return fmt.Sprintf("got %s, want %s", bad.Got, bad.Want)

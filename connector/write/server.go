@@ -3,11 +3,14 @@ package write
 // The steps of a write, and its response.
 
 import (
+	"cmp"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"net/http"
 	"strconv"
 	"strings"
+	"sync"
 	"time"
 
 	"nyala/configs"
@@ -22,8 +25,10 @@ import (
 
 // Options are a Server's dependencies on its node.
 type Options struct {
-	Tables func() []configs.Table
-	Now    func() time.Time
+	Context context.Context // ends when the node stops; nil means never
+	Self    catalog.Member
+	Tables  func() []configs.Table
+	Now     func() time.Time
 	// Barrier returns a catalog with everything committed before the call.
 	Barrier func(ctx context.Context, at int64) (*catalog.Snapshot, error)
 	// Propose runs a command, and returns a catalog that includes its effect.
@@ -40,17 +45,23 @@ type Options struct {
 type Server struct {
 	Options
 	slots  chan struct{} // one element for each request being decoded or written
+	small  chan struct{} // the same for bodies of one chunk, which hold it only until their rows are in the budget
 	bodies *bodies
+	puts   ingest.Putter
 }
 
 const (
 	memoryPerSlot = 512 << 20 // node memory per concurrent request
 	slotsMax      = 16
+	requestBytes  = 32 << 10 // memory of a request apart from its rows
 )
 
 // New creates a Server.
 func New(o Options) *Server {
-	return &Server{o, make(chan struct{}, min(max(o.MemoryBytes/memoryPerSlot, 1), slotsMax)), newBodies(o.MemoryBytes)}
+	o.Context = cmp.Or(o.Context, context.Background())
+	slots, sender := min(max(o.MemoryBytes/memoryPerSlot, 1), slotsMax), sha256.Sum256([]byte(o.Self.String()))
+	return &Server{o, make(chan struct{}, slots), make(chan struct{}, slots), newBodies(o.MemoryBytes),
+		ingest.Putter{Context: o.Context, Sender: offsets.TopicID(sender[:])}}
 }
 
 // ServeRows writes the rows of a request.
@@ -64,23 +75,34 @@ func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
 	if err := receiveBody(w, r, body); err != nil {
 		return err
 	}
-	select {
-	case s.slots <- struct{}{}:
-		defer func() { <-s.slots }()
-	case <-time.After(stallLimit):
-		return web.Errorf(http.StatusServiceUnavailable, "busy", "the node is busy with %d other writes: send the request again",
-			cap(s.slots))
-	case <-r.Context().Done():
-		return r.Context().Err()
+	ctx, p := watchProgress(s.Context, r.Context())
+	defer p.stop()
+	view, t, err := s.table(ctx, q.table)
+	if err != nil {
+		return err
 	}
+	slots := s.slots
+	if len(body.chunks) == 1 {
+		slots = s.small
+	}
+	select {
+	case slots <- struct{}{}:
+	case <-ctx.Done():
+		return web.Errorf(http.StatusServiceUnavailable, "busy", "the node is busy with %d other writes: send the request again", cap(slots))
+	}
+	p.timer.Reset(stallLimit)
+	leave := sync.OnceFunc(func() { <-slots })
+	defer leave()
 	if err := q.takeBody(r, body); err != nil {
 		return err
 	}
-	ctx, p := watchProgress(r.Context())
-	defer p.stop()
-	done, repeated, err := s.write(ctx, q, p)
+	done, repeated, err := s.write(ctx, q, p, view, t, func() {
+		if slots == s.small {
+			leave()
+		}
+	})
 	if err != nil {
-		return p.explain(ctx, err)
+		return p.explain(ctx, q, err)
 	}
 	if !q.dry {
 		w.Header().Set(api.TimestampHeader, strconv.FormatInt(int64(done.Timestamp), 10))
@@ -131,11 +153,12 @@ func (s *Server) table(ctx context.Context, name string) (*catalog.Snapshot, *ca
 	return view, t, nil
 }
 
-// write executes the steps of a request.
-func (s *Server) write(ctx context.Context, q *request, p *progress) (k catalog.Write, repeated bool, err error) {
-	view, t, err := s.table(ctx, q.table)
-	if err != nil {
-		return k, false, err
+// write executes the steps of a request. It calls budgeted when the rows are in the node's budget.
+func (s *Server) write(ctx context.Context, q *request, p *progress, view *catalog.Snapshot, t *catalog.Table,
+	budgeted func()) (k catalog.Write, repeated bool, err error) {
+	if q.source == "" && !q.dry && view.Format < catalog.FormatJobs {
+		return k, false, web.Errorf(http.StatusServiceUnavailable, "not_ready", "a write without source and sequence needs data format %d: "+
+			"finish the upgrade of all nodes, or add them, as in ?source=fixes&sequence=1", catalog.FormatJobs)
 	}
 	k, begun, err := q.standing(t)
 	if err != nil || k.Timestamp != 0 {
@@ -151,7 +174,7 @@ func (s *Server) write(ctx context.Context, q *request, p *progress) (k catalog.
 	}
 	b, err := q.decode(layout.Schema)
 	// A started write must be finished, even if its ranges have been dropped since.
-	needsRanges := !begun && (q.op == batch.Insert || q.op == batch.Upsert)
+	needsRanges := !begun && (q.op == batch.Insert || q.op == batch.Upsert || q.op == batch.Merge)
 	if err == nil && needsRanges {
 		err = s.checkRanges(t, b)
 	}
@@ -162,11 +185,12 @@ func (s *Server) write(ctx context.Context, q *request, p *progress) (k catalog.
 		return k, false, nil
 	}
 	q.body = nil
-	held := int64(b.rows.Capacity())
+	held := int64(b.rows.Capacity()) + requestBytes
 	if err := s.Acquire(ctx, held); err != nil {
 		return k, false, err
 	}
 	defer s.Release(held)
+	budgeted()
 	if q.op == batch.Delete && b.hasVersions(layout.Schema) && s.checkRanges(t, b) == nil {
 		if layout, err = createRanges(ctx, &writer, q.table, layout, b); err != nil {
 			return k, false, err
@@ -176,6 +200,11 @@ func (s *Server) write(ctx context.Context, q *request, p *progress) (k catalog.
 	if err == nil && needsRanges && len(rows.Unplaced) > 0 {
 		err = b.reject(int(rows.Unplaced[0]), "column %s: the table has no range partition for this row",
 			t.Schema.Columns[t.Schema.Range.Column].Name)
+	}
+	if err == nil && q.source == "" {
+		a, err := s.puts.Put(ctx, &writer, rows, view.PutFloor().Version)
+		k.Timestamp, k.Ignored = catalog.Micros(cmp.Or(a.Timestamp, s.Now().UnixMicro())), k.Rows-int64(a.Rows)
+		return k, false, err
 	}
 	if err == nil && !begun {
 		k, err = s.note(ctx, q, t.ID, catalog.BeginWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Sum: q.sum, Rows: k.Rows,
@@ -245,7 +274,7 @@ func (q *request) standing(t *catalog.Table) (k catalog.Write, begun bool, err e
 			append([]any{q.source, q.sequence}, args...)...)
 	}
 	switch {
-	case q.dry:
+	case q.dry, q.source == "":
 		return catalog.Write{}, false, nil
 	case begun && k.Sum != q.sum:
 		err = conflict("sequence_reused", "the number was used with another body, op or option. For new rows, use a number above %d",

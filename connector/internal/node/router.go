@@ -181,13 +181,13 @@ func (r *router) WriteRows(ctx context.Context, tablet uint64, entry []byte) (in
 	a := ingest.Answer{Timestamp: result.Timestamp, Rows: int(result.Rows), Seen: int(result.Dropped)}
 	switch result.Outcome {
 	case store.Applied:
-		a.MergedBytes = result.Next
+		a.MergedBytes, a.Ignored = result.Next, result.Ignored
 		r.metrics.Duplicates.Add(float64(result.Dropped))
 		if result.Outdated > 0 {
 			r.metrics.Outdated.Add(r.catalog.Snapshot(), catalog.TabletID(tablet), int64(result.Outdated))
 		}
 	case store.Hole:
-		a.Status, a.Segment = ingest.Refused, int(result.Segment)
+		a.Status, a.Segment, a.Position = ingest.Refused, int(result.Segment), result.Next
 	case store.Stale:
 		a.Status, a.Segment = ingest.Stale, int(result.Segment)
 	case store.Closed: // it was about to sleep

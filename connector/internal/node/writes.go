@@ -13,6 +13,7 @@ import (
 
 func (n *Node) newWriteServer() *write.Server {
 	return write.New(write.Options{
+		Context: n.Context, Self: n.Member(),
 		Tables: func() []configs.Table { return n.Definition.Now().Config.Tables }, Now: n.Clocks.Now,
 		Barrier: func(ctx context.Context, _ int64) (*catalog.Snapshot, error) { // Now is wall-clock time, not a timestamp
 			return n.System.Latest(ctx)

@@ -58,7 +58,7 @@ func TestWriteRequests(t *testing.T) {
 			{"sequence=5&op=delete", body, "sequence_reused"},
 			{"sequence=4", directRow(9, "x"), "sequence_out_of_order"},
 			{"op=upsert", body, `bad_request: sequence ""`},
-			{"sequence=6&op=merge", body, `bad_request: op "merge"`},
+			{"sequence=6&op=put", body, `bad_request: op "put"`},
 			{"sequence=6", directRow(9, "x"), "from_browser", "Origin", "http://other.test"},
 			{"sequence=6", directRow(9, "x") + "\n" + `{"tenant":"x"}`, `bad_row: line 3: column tenant: got "x"`},
 			{"sequence=6", `{"tenant":0,"txt":1}`, `bad_row: line 1: the table has no column "txt": did you mean text?`},

@@ -107,11 +107,16 @@ func (s *step) noteCut(ctx context.Context) error {
 			note = append(note, control.NoteSegment(k, at.Source(k.Name), at.Next))
 		}
 	}
+	return s.writeAll(ctx, tablets, func() []byte { return store.NoteEntry(note) })
+}
+
+// writeAll writes an entry without rows to each of the tablets.
+func (s *step) writeAll(ctx context.Context, tablets []catalog.TabletID, entry func() []byte) error {
 	for len(tablets) > 0 {
-		answer, err := s.Writer.Write(ctx, uint64(tablets[0]), store.NoteEntry(note))
+		answer, err := s.Writer.Write(ctx, uint64(tablets[0]), entry())
 		switch {
 		case err == nil && answer.Status != ingest.Applied:
-			return fmt.Errorf("tablet %d rejected the offsets of the cut", tablets[0])
+			return fmt.Errorf("tablet %d rejected an entry of the rebuild", tablets[0])
 		case err == nil:
 			tablets = tablets[1:]
 			s.progress()

@@ -19,6 +19,7 @@ import (
 	"nyala/connector/web"
 	"nyala/ingest"
 	"nyala/internal/wait"
+	"nyala/store"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -183,6 +184,11 @@ func (s *step) checkCut(ctx context.Context) error {
 }
 
 func (s *step) beginPass(ctx context.Context) error {
+	if s.Pass.Number == 0 {
+		if err := s.fencePuts(ctx); err != nil {
+			return err
+		}
+	}
 	now, rows, err := s.count(ctx, s.old)
 	if err != nil {
 		return err
@@ -193,6 +199,19 @@ func (s *step) beginPass(ctx context.Context) error {
 	}
 	return s.advance(ctx, catalog.Pass{Number: p.Number + 1, Since: p.At, At: catalog.Micros(now.Timestamp), Inserting: p.Number == 0,
 		First: p.Next, Next: p.Next, Rows: rows, Cut: p.Cut, Final: p.Cut})
+}
+
+// fencePuts makes the old table reject the puts that were admitted before the rebuild and are still
+// in flight. A tablet that is created or woken later gets the floor from the catalog.
+func (s *step) fencePuts(ctx context.Context) error {
+	view := s.System.Catalog.Snapshot()
+	var awake []catalog.TabletID
+	for _, t := range view.Tablets {
+		if t.Table == s.Old && t.Asleep == nil {
+			awake = append(awake, t.ID)
+		}
+	}
+	return s.writeAll(ctx, awake, func() []byte { return store.FenceEntry(view.PutFloor()) })
 }
 
 // advance records the progress in the catalog.

@@ -1,0 +1,156 @@
+package node_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"nyala/connector/internal/clustertest"
+	"nyala/ingest"
+	"nyala/store/batch"
+)
+
+// withNodes runs a test on a cluster whose nodes all have the table events.
+func withNodes(t *testing.T, nodes int, test func(t *testing.T, c *clustertest.Cluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, nodes, nodes, 1)
+		c.Net.SetLatency(time.Millisecond, time.Millisecond)
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitHealthy("n1")
+		test(t, c)
+	})
+}
+
+func TestConcurrentPutsShareEntries(t *testing.T) {
+	withNodes(t, 3, func(t *testing.T, c *clustertest.Cluster) {
+		var want []string
+		for id := 0; id < 40; id += 2 {
+			c.PostUntilAnswered("n2", "op=insert", directRow(id, "old"))
+			want = append(want, fmt.Sprint(id, "|old"), fmt.Sprint(id+1, "|new"), fmt.Sprint(100+id, "|new"), fmt.Sprint(101+id, "|new"))
+		}
+		var wg sync.WaitGroup
+		timestamps := make([]int64, 40)
+		for id := range timestamps {
+			wg.Go(func() {
+				got := c.Post("n2", "op=insert", directRow(100+id, "new")+directRow(id, "new"))
+				if timestamps[id] = got.Timestamp; got.Rows != 2 || got.Ignored != int64(1-id%2) || got.Source != "" {
+					t.Errorf("insert of %d: got %+v", id, got)
+				}
+			})
+			wg.Go(func() {
+				if got := c.Post("n2", "op=insert", directRow(200+id, "bad")+`{"id":"x"}`); got.Error.Code != "bad_row" {
+					t.Errorf("got %+v, want bad_row", got)
+				}
+			})
+		}
+		wg.Wait()
+		if rows, _ := c.Count("n1", slices.Max(timestamps)); rows != 80 {
+			t.Errorf("got %d rows as of the last answer, want 80", rows)
+		}
+		if n := len(slices.Compact(slices.Sorted(slices.Values(timestamps)))); n > 25 || len(c.EventsTable().Writers) > 0 {
+			t.Errorf("got %d timestamps and the sources %v, want shared ones and none", n, c.EventsTable().Writers)
+		}
+		awaitTexts(c, "n3", want...)
+	})
+}
+
+func TestMergeInsertsOrChangesColumns(t *testing.T) {
+	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		c.PostUntilAnswered("n1", "", directRow(1, "a")+directRow(2, "b")+directRow(3, "c"))
+		row := func(id int, more string) string {
+			return fmt.Sprintf(`{"tenant":0,"id":%d,"kafka_partition":0,"kafka_offset":7%s}`+"\n", id, more)
+		}
+		c.PostUntilAnswered("n1", "op=merge", row(1, "")+row(2, `,"text":null`)+row(4, ""))
+		if got := c.Post("n1", "op=merge&source=s&sequence=1", "tenant,id,kafka_partition,kafka_offset\n0,3,0,8\n0,5,0,8",
+			"Content-Type", "text/csv"); got.Rows != 2 {
+			t.Errorf("got %+v", got)
+		}
+		if got := c.Post("n1", "op=merge", `{"tenant":0,"id":1}`).Error; !strings.Contains(got.Message, "op=update") {
+			t.Errorf("got %+v without a required column, want advice", got)
+		}
+		c.WantEvents("n1", []string{"1|a|7", "2|NULL|7", "3|c|8", "4|NULL|7", "5|NULL|8"}, "id", "text", "kafka_offset")
+	})
+}
+
+// entryWriter proposes an entry to a tablet.
+type entryWriter = func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error)
+
+// putThrough puts row 1 with a Putter of the test's, whose entries with rows pass through write.
+func putThrough(c *clustertest.Cluster, p *ingest.Putter, op batch.Op, text string, write entryWriter) error {
+	n, ctx := c.Nodes["n1"], context.Background()
+	w := &ingest.TableWriter{Router: n.Router, Write: func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+		if parsed, _ := batch.ParseWrite(entry); write == nil || parsed.Batch.Rows == 0 {
+			return n.Router.WriteRows(ctx, tablet, entry)
+		}
+		return write(ctx, tablet, entry)
+	}}
+	layout, err := n.Router.Layout("events")
+	c.Must(err)
+	rows := batch.NewBuilder(layout.Schema.Columns, 1)
+	for i, v := range []int64{0, 1, 0, 0, 0} {
+		if i == 2 {
+			rows.Columns[i].AppendBytes([]byte(text))
+		} else {
+			rows.Columns[i].AppendInt(v)
+		}
+	}
+	placed, err := w.Place(ctx, "events", layout, rows, op)
+	c.Must(err)
+	_, err = p.Put(ctx, w, placed, n.Catalog.Snapshot().PutFloor().Version)
+	return err
+}
+
+// loseAnswer applies the first attempt, calls meanwhile, and reports the attempt as failed.
+func loseAnswer(c *clustertest.Cluster, meanwhile func()) entryWriter {
+	lost := false
+	return func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+		a, err := c.Nodes["n1"].Router.WriteRows(ctx, tablet, entry)
+		if !lost {
+			lost, a, err = true, ingest.Answer{}, errors.New("the answer is lost")
+			meanwhile()
+		}
+		return a, err
+	}
+}
+
+func TestResentPutIsAppliedOnce(t *testing.T) {
+	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		p := &ingest.Putter{Context: t.Context()}
+		overwrite := func() { c.PostUntilAnswered("n1", "", directRow(1, "b")) }
+		c.Must(putThrough(c, p, batch.Upsert, "a", loseAnswer(c, overwrite)))
+		awaitTexts(c, "n1", "1|b")
+		if err := putThrough(c, p, batch.Insert, "a", loseAnswer(c, func() {})); !errors.Is(err, ingest.ErrMayBePut) {
+			t.Errorf("got %v for an insert whose count is lost, want an unknown outcome", err)
+		}
+	})
+}
+
+func TestPutsOfEarlierProcessAreDuplicates(t *testing.T) {
+	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		var deliver func()
+		err := putThrough(c, &ingest.Putter{Context: t.Context()}, batch.Upsert, "late",
+			func(_ context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+				deliver = func() { _, _ = c.Nodes["n1"].Router.WriteRows(t.Context(), tablet, slices.Clone(entry)) }
+				return ingest.Answer{}, errors.New("delayed")
+			})
+		if !errors.Is(err, ingest.ErrMayBePut) {
+			t.Fatalf("got %v, want an unknown outcome", err)
+		}
+		for _, text := range []string{"second", "third"} {
+			c.Must(putThrough(c, &ingest.Putter{Context: t.Context()}, batch.Upsert, text,
+				func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+					deliver()
+					defer deliver()
+					return c.Nodes["n1"].Router.WriteRows(ctx, tablet, entry)
+				}))
+			awaitTexts(c, "n1", "1|"+text)
+		}
+	})
+}

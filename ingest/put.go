@@ -1,0 +1,230 @@
+package ingest
+
+// Puts: direct writes without a source, which share log entries.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"nyala/offsets"
+	"nyala/store/batch"
+)
+
+// PutLimit bounds the wait for an entry of puts, and the wait for the entries before it.
+const PutLimit = 15 * time.Second
+
+// Errors of Putter.Put.
+var (
+	ErrFenced     = errors.New("a rebuild of the table has begun")
+	ErrMayBePut   = errors.New("some or all rows may have been written")
+	errAnswerLost = errors.New("a tablet applied the rows, but its count of the ignored ones was lost with its leader")
+)
+
+// Putter writes a node's puts. Each tablet and operation has a lane with one entry in flight, and
+// the puts that arrive meanwhile share the next. The callers take turns to send, so a lone put waits
+// for nothing, and there is no goroutine.
+//
+// A lane is a source in the tablet's ledger, which deduplicates an entry that is sent again. An
+// entry that is given up is not a hole: it is applied before the lane's next entry, or never.
+// Offsets cannot follow the clock, which may be set back between two processes of a node, so a new
+// lane reads its position from the tablet (offsets.PutEpoch).
+type Putter struct {
+	Context context.Context // ends the entries in flight; a caller's context does not, because they are shared
+	Sender  offsets.TopicID // identifies the node and its data directory
+
+	lanes sync.Map // *putLane by laneKey
+}
+
+type laneKey struct {
+	tablet uint64
+	op     batch.Op
+}
+
+type putLane struct {
+	tablet uint64
+	source offsets.Source
+	turn   chan struct{} // holds an element while a caller sends
+	next   int64         // the next unused offset, or 0 before the claim; guarded by turn
+	mu     struct {
+		sync.Mutex
+		queue []*putPart
+	}
+}
+
+// putPart is the rows of one put that are applied atomically.
+type putPart struct {
+	chunk *chunk
+	rows  []uint32
+	epoch uint32
+	done  chan struct{} // closed when the sender has set the following fields
+
+	timestamp int64
+	ignored   int
+	sent      bool // the rows were or may be applied
+	err       error
+}
+
+// Put writes the rows, and sums the answers. A tablet rejects them with ErrFenced if its floor of
+// offsets.PutConnector is above epoch. Nothing was written unless the error wraps ErrMayBePut.
+func (p *Putter) Put(ctx context.Context, w *TableWriter, d *Direct, epoch uint32) (sum Answer, err error) {
+	var mu sync.Mutex
+	var sent atomic.Bool
+	err = w.each(ctx, d.chunk, func(ctx context.Context, s *slot) error {
+		lane := p.lane(s.tablet, d.chunk.op)
+		for rows := s.rows; len(rows) > 0; {
+			n := w.entryRows(d.chunk, rows)
+			part := &putPart{chunk: d.chunk, rows: rows[:n], epoch: epoch, done: make(chan struct{})}
+			if p.await(ctx, w, lane, part); part.sent {
+				sent.Store(true)
+			}
+			if part.err != nil {
+				return part.err
+			}
+			mu.Lock()
+			sum.Timestamp, sum.Rows = max(sum.Timestamp, part.timestamp), sum.Rows+n-part.ignored
+			mu.Unlock()
+			rows = rows[n:]
+		}
+		return nil
+	})
+	if err != nil && sent.Load() {
+		err = fmt.Errorf("%w: %w", ErrMayBePut, err)
+	}
+	return sum, err
+}
+
+func (p *Putter) lane(tablet uint64, op batch.Op) *putLane {
+	l, ok := p.lanes.Load(laneKey{tablet, op})
+	if !ok {
+		source := offsets.Source{Connector: offsets.PutConnector, Topic: p.Sender, Partition: int32(op)}
+		l, _ = p.lanes.LoadOrStore(laneKey{tablet, op}, &putLane{tablet: tablet, source: source, turn: make(chan struct{}, 1)})
+	}
+	return l.(*putLane)
+}
+
+// await queues a part, and returns when it is done.
+func (p *Putter) await(ctx context.Context, w *TableWriter, l *putLane, part *putPart) {
+	l.mu.Lock()
+	l.mu.queue = append(l.mu.queue, part)
+	l.mu.Unlock()
+	ctx, cancel := context.WithTimeout(ctx, PutLimit)
+	defer cancel()
+	for ctx.Err() == nil {
+		select {
+		case <-part.done:
+			return
+		case <-ctx.Done():
+		case l.turn <- struct{}{}:
+			if parts := l.take(w, part); parts != nil {
+				p.send(w, l, parts)
+			}
+			<-l.turn
+		}
+	}
+	l.mu.Lock()
+	if i := slices.Index(l.mu.queue, part); i >= 0 {
+		l.mu.queue = slices.Delete(l.mu.queue, i, i+1)
+		part.err = fmt.Errorf("tablet %d has not applied the earlier puts: %w", l.tablet, context.Cause(ctx))
+		close(part.done)
+	}
+	l.mu.Unlock()
+	<-part.done
+}
+
+// take removes the parts of the next entry from the queue, unless the caller's own has left it.
+func (l *putLane) take(w *TableWriter, own *putPart) []*putPart {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	queue := l.mu.queue
+	if !slices.Contains(queue, own) {
+		return nil
+	}
+	n, rows, size, first := 0, 0, 0, queue[0]
+	for _, part := range queue {
+		rows, size = rows+len(part.rows), size+part.chunk.rows.Bytes()
+		fits := rows <= w.rowsMax(first.chunk.op) && size <= replayEntryBytes
+		if n > 0 && (!fits || part.epoch != first.epoch || part.chunk.schema.Version != first.chunk.schema.Version) {
+			break
+		}
+		n++
+	}
+	parts := slices.Clone(queue[:n])
+	l.mu.queue = slices.Delete(queue, 0, n)
+	return parts
+}
+
+// send writes one entry, and completes its parts.
+func (p *Putter) send(w *TableWriter, l *putLane, parts []*putPart) {
+	ctx, cancel := context.WithTimeout(p.Context, PutLimit)
+	defer cancel()
+	var a Answer
+	err := l.claim(ctx, w)
+	sent := err == nil
+	if sent {
+		a, err = w.send(ctx, l.tablet, l.entry(parts))
+	}
+	switch c := parts[0].chunk; {
+	case errors.Is(err, errStale): // the ledger accepts a duplicate whatever its epoch, so no attempt was applied
+		sent, err = false, ErrFenced
+	case err != nil:
+		err = fmt.Errorf("tablet %d: %w", l.tablet, err)
+	case a.Seen > 0 && (c.op != batch.Upsert && c.op != batch.Merge || c.schema.VersionColumn() >= 0):
+		err = errAnswerLost
+	}
+	row := 0
+	for _, part := range parts {
+		for end := row + len(part.rows); row < end; row++ {
+			if row/8 < len(a.Ignored) {
+				part.ignored += int(a.Ignored[row/8] >> (row % 8) & 1)
+			}
+		}
+		part.timestamp, part.sent, part.err = a.Timestamp, sent, err
+		close(part.done)
+	}
+}
+
+// claim starts the lane's epoch, if it has none. It learns the position from the rejection of a hole.
+func (l *putLane) claim(ctx context.Context, w *TableWriter) error {
+	if l.next != 0 {
+		return nil
+	}
+	note := func(start, next int64) (Answer, error) {
+		g := offsets.Segment{Source: l.source, Settings: math.MaxUint32, Start: start, Range: offsets.Range{First: next, Next: next}}
+		e := &batch.Write{Header: batch.Header{Kind: batch.KindWrite}, Segments: []offsets.Segment{g}, Noted: true}
+		return w.send(ctx, l.tablet, batch.AppendWrite(nil, e))
+	}
+	a, err := note(0, math.MaxInt64)
+	if a.Status != Refused {
+		return err
+	}
+	next := a.Position + offsets.PutEpoch
+	if _, err = note(next, next); err == nil {
+		l.next = next
+	}
+	return err
+}
+
+// entry builds an entry from parts, and assigns the lane's next offsets to their rows.
+func (l *putLane) entry(parts []*putPart) []byte {
+	g := offsets.Segment{Source: l.source, Start: l.next, Settings: parts[0].epoch, Range: offsets.Range{First: l.next}}
+	var views []batch.Batch
+	var refs []batch.Ref
+	for i, part := range parts {
+		views = append(views, part.chunk.view)
+		for _, r := range part.rows {
+			refs = append(refs, batch.Ref{Batch: uint32(i), Row: r})
+		}
+	}
+	l.next += int64(len(refs))
+	g.Next = l.next
+	c := parts[0].chunk
+	e := &batch.Write{Batches: views, Op: c.op, Segments: []offsets.Segment{g}, Segment: make([]uint16, len(refs))}
+	e.Delta = sortRefs(e, c.schema, refs)
+	return batch.AppendWrite(nil, e)
+}
