@@ -84,6 +84,7 @@ func (r *Reader) aggregate(ctx context.Context, tablets []catalog.TabletID, scan
 // aggregateTablet adds one tablet to the state. Another node sends partial groups, unless it has
 // another aggregate.Version: it then sends rows, which are handled like those of a local replica.
 func (r *Reader) aggregateTablet(ctx context.Context, id catalog.TabletID, scan tabletScan, state *sharedGroups) error {
+	scan.keys = scan.keysOf[id]
 	in, err := r.openTablet(ctx, id, scan)
 	if err != nil {
 		return err

@@ -7,7 +7,6 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/read/query"
-	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -28,20 +27,27 @@ const (
 	mergedBatchBytes = 4 * mib // of query.Merge
 )
 
-// cost returns the lane and the memory of a user read. format is the response format.
-func (r *Reader) cost(q query.Request, scan tabletScan, tablets []catalog.TabletID, format string) (*lane, int64) {
-	lane, byKey := &r.admission.scans, namesOneKey(scan.plan)
+// cost returns the lane and the memory of a user read.
+func (r *Reader) cost(q query.Request, scan tabletScan, tablets []catalog.TabletID, to response) (*lane, int64) {
+	lane, keys := &r.admission.scans, scan.plan.KeysAtMost()
+	if scan.keys != nil {
+		keys = len(scan.keys)
+	}
 	small := q.Count || q.Limit > 0 && q.Limit <= smallLimit
 	if scan.aggregation != nil { // a limit does not shorten its scan
 		small = !scan.aggregation.Grouped()
 	}
-	if small || byKey {
+	if small || keys <= smallLimit || scan.get {
 		lane = &r.admission.lookups
 	}
 	columns := scannedColumns(scan.plan)
 	bytes := min(guessScanBytes(columns)+guessScanBytes(scan.plan.Derived()), r.admission.scans.bytes) // a wide table may be nearly empty
-	if byKey {
-		return lane, readBytes + bytes/4 + r.formatBytes(format) // one page of each column
+	if keys <= smallLimit {
+		bytes /= 4 // one page of each column
+	}
+	own := readBytes + r.formatBytes(to.format) + 2*to.held // a buffer is copied when it grows
+	if keys <= 1 {
+		return lane, own + bytes
 	}
 	bytes = max(bytes, r.localScanBytes(columns, tablets))
 	if scan.ordered && len(tablets) > 1 && lane == &r.admission.scans {
@@ -50,17 +56,7 @@ func (r *Reader) cost(q query.Request, scan tabletScan, tablets []catalog.Tablet
 	if scan.aggregation != nil {
 		bytes *= int64(min(len(tablets), aggregateTablets))
 	}
-	return lane, readBytes + bytes + scan.memory + r.formatBytes(format)
-}
-
-// namesOneKey reports whether the conditions fix the entire primary key.
-func namesOneKey(p *query.Plan) bool {
-	return !slices.ContainsFunc(p.Schema.Key, func(k int) bool {
-		return !slices.ContainsFunc(p.Where, func(w rowset.Predicate) bool {
-			return w.Column == p.Schema.Columns[k].ID &&
-				w.Op == rowset.Equal
-		})
-	})
+	return lane, own + bytes + scan.memory
 }
 
 // scannedColumns returns the columns that tablets return or filter by.

@@ -62,13 +62,12 @@ func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 	if format != "batches" && contentTypes[format] == "" {
 		return web.BadRequest("format %q is unknown, want ndjson, json, csv, csv-safe, csv-raw, parquet or arrow", values.Get("format"))
 	}
-	out, err := r.rows(req.Context(), req.PathValue("table"), q, format)
+	out, err := r.rows(req.Context(), req.PathValue("table"), q, response{format: format})
 	if err != nil {
 		return err
 	}
 	defer out.Stream.Close()
-	w.Header().Set(api.TimestampHeader, strconv.FormatInt(out.Timestamp, 10))
-	w.Header().Set(api.SchemaHeader, strconv.FormatUint(uint64(out.Version), 10))
+	out.setHeaders(w)
 	repeatSince(w, q)
 	switch {
 	case q.Count:
@@ -77,6 +76,11 @@ func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 		return r.writeBatches(w, out.Stream)
 	}
 	return r.writeRows(w, req, out, format)
+}
+
+func (r *Rows) setHeaders(w http.ResponseWriter) {
+	w.Header().Set(api.TimestampHeader, strconv.FormatInt(r.Timestamp, 10))
+	w.Header().Set(api.SchemaHeader, strconv.FormatUint(uint64(r.Version), 10))
 }
 
 // writeRows streams rows in a format for users.
@@ -88,6 +92,7 @@ func (r *Reader) writeRows(w http.ResponseWriter, req *http.Request, out *Rows, 
 		err = Each(out.Stream, rows.Write)
 	}
 	if err == nil {
+		to.Last = format != "parquet" && format != "arrow" // a writer of text closes with one write
 		err = rows.Close()
 	}
 	if err != nil {
@@ -199,7 +204,7 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 	if err != nil {
 		return err
 	}
-	release, err := r.reserve(req.Context(), q, scan, []catalog.TabletID{id}, format)
+	release, err := r.reserve(req.Context(), q, scan, []catalog.TabletID{id}, response{format: format})
 	if err != nil {
 		return err
 	}
@@ -214,6 +219,7 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 			r.Member.Node, diskTimeout)
 	}
 	repeatSince(w, q)
+	w.Header().Set(keysHeader, "true")
 	if scan.aggregation != nil {
 		return r.writePartial(w, s, scan)
 	}
@@ -223,6 +229,9 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 // askedScan returns the scan that another node's openRemote has encoded.
 func (r *Reader) askedScan(table *catalog.Table, q query.Request, values url.Values) (scan tabletScan, err error) {
 	scan = tabletScan{at: q.At, since: q.Since}
+	if scan.keys, err = keysOf(values, "keys"); err != nil {
+		return scan, err
+	}
 	if v := values.Get("partial"); v == aggregate.Version || v == aggregate.CalendarVersion {
 		if scan.plan, scan.aggregation, err = bindPartial(table.Name, table.Schema, q, values); err != nil {
 			return scan, web.BadRequest("%v", err)

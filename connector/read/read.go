@@ -5,6 +5,7 @@ package read
 import (
 	"context"
 	"errors"
+	"net/http"
 	"slices"
 	"time"
 
@@ -20,24 +21,35 @@ type Rows struct {
 	Version   uint32 // of the schema that Columns are from
 	Timestamp int64  // of the snapshot, in microseconds since 1970
 	Stream    query.Stream
+	plan      *query.Plan
+}
+
+// response describes what a user's read does with its rows. It is zero for the node's own reads.
+type response struct {
+	format string
+	// held is the size of the rows that a get or a page collects before it responds. Its stream has
+	// the columns plan.Merged, which start with Rows.Columns and include the key.
+	held int64
 }
 
 // Rows starts an internal read, which bypasses admission control. The caller closes the stream.
 func (r *Reader) Rows(ctx context.Context, table string, q query.Request) (*Rows, error) {
-	return r.rows(ctx, table, q, "")
+	return r.rows(ctx, table, q, response{})
 }
 
 // rows starts a read. If it has a response format, it is a user read and must be admitted.
-func (r *Reader) rows(ctx context.Context, table string, q query.Request, format string) (*Rows, error) {
+func (r *Reader) rows(ctx context.Context, table string, q query.Request, to response) (*Rows, error) {
 	t, ok := r.Node.Catalog().Table(table)
 	if !ok {
 		return nil, web.NoTable(table)
 	}
 	plan, groups, err := bind(table, t.Schema, q)
-	if err == nil && contentTypes[format] != "" {
+	if err == nil && contentTypes[to.format] != "" {
 		err = plan.Repeated()
 	}
-	if err != nil {
+	if errors.Is(err, query.ErrTooManyKeys) {
+		return nil, web.Errorf(http.StatusRequestEntityTooLarge, "too_large", "%v", err)
+	} else if err != nil {
 		return nil, web.BadRequest("%v", err)
 	}
 	s, err := r.Settle(ctx, table, q.At, func(t *catalog.Table) []catalog.TabletID { return pruneTablets(t, plan, q.Tablet) })
@@ -45,13 +57,17 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, format
 		return nil, err
 	}
 	if s.Table.ID != t.ID { // the plan has the columns of the table that it replaced
-		return r.rows(ctx, table, q, format)
+		return r.rows(ctx, table, q, to)
 	}
 	if err := checkTablet(s, catalog.TabletID(q.Tablet)); err != nil {
 		return nil, err
 	}
 	scan := tabletScan{plan: plan, at: s.Timestamp, since: q.Since, ordered: q.Order == query.OrderKey && !q.Count, aggregation: groups}
+	scan.keysOf, scan.get = keysByTablet(s.Table, plan), q.Keys != nil
 	columns := plan.Columns
+	if to.held > 0 {
+		plan.Columns = plan.Merged
+	}
 	if groups != nil {
 		columns, scan.memory = groups.Columns, r.groupsBytes(groups)
 	}
@@ -61,7 +77,7 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, format
 			scan.limit = q.Limit
 		}
 	}
-	release, err := r.reserve(ctx, q, scan, s.Tablets, format)
+	release, err := r.reserve(ctx, q, scan, s.Tablets, to)
 	if err != nil {
 		return nil, err
 	}
@@ -82,7 +98,7 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, format
 	if q.Limit > 0 && !q.Count {
 		stream = &limited{stream, q.Limit}
 	}
-	return &Rows{Columns: columns, Version: t.Schema.Version, Timestamp: s.Timestamp, Stream: &releasing{stream, release}}, nil
+	return &Rows{Columns: columns, Version: t.Schema.Version, Timestamp: s.Timestamp, Stream: &releasing{stream, release}, plan: plan}, nil
 }
 
 // bind resolves a request against a table. The aggregation is nil for a read of plain rows.
@@ -102,9 +118,9 @@ func bind(table string, s *schema.Schema, q query.Request) (*query.Plan, *aggreg
 }
 
 // reserve reserves a read's memory. Without a format, the memory is only accounted for.
-func (r *Reader) reserve(ctx context.Context, q query.Request, scan tabletScan, tablets []catalog.TabletID, format string) (func(), error) {
-	lane, bytes := r.cost(q, scan, tablets, format)
-	if format == "" {
+func (r *Reader) reserve(ctx context.Context, q query.Request, scan tabletScan, tablets []catalog.TabletID, to response) (func(), error) {
+	lane, bytes := r.cost(q, scan, tablets, to)
+	if to.format == "" {
 		r.Budget.Lend(bytes)
 		return func() { r.Budget.Lend(-bytes) }, nil
 	}
@@ -112,12 +128,20 @@ func (r *Reader) reserve(ctx context.Context, q query.Request, scan tabletScan, 
 	return r.admission.admit(ctx, lane, bytes)
 }
 
-// pruneTablets lists the tablets that may have rows for a plan, using the range column and the hash
-// columns. A nonzero only restricts the result to that tablet.
-func pruneTablets(t *catalog.Table, plan *query.Plan, only uint64) []catalog.TabletID {
+// pruneTablets lists the tablets that may have rows for a plan, using its keys, or the range column
+// and the hash columns. A nonzero only restricts the result to that tablet.
+func pruneTablets(t *catalog.Table, plan *query.Plan, only uint64) (ids []catalog.TabletID) {
 	low, high, ok := plan.RangeBounds()
+	if plan.Keys != nil {
+		for i := range plan.Keys {
+			if id, found := tabletOf(t, &plan.Keys[i]); ok && found && (only == 0 || uint64(id) == only) {
+				ids = append(ids, id)
+			}
+		}
+		slices.Sort(ids)
+		return slices.Compact(ids)
+	}
 	needed := plan.Buckets()
-	var ids []catalog.TabletID
 	for _, p := range t.Partitions {
 		if !ok || t.Schema.Range != nil && (p.High <= low || p.Low > high) {
 			continue
@@ -139,13 +163,17 @@ func (r *Reader) inTurn(ctx context.Context, tablets []catalog.TabletID, scan ta
 		columns = scan.plan.Merged // the merge needs the key as well
 	}
 	for _, id := range tablets {
-		s.left = append(s.left, func() (query.Stream, error) {
-			in, err := r.openTablet(ctx, id, scan)
-			if err != nil {
-				return nil, err
-			}
-			return scan.plan.Filter(&counted{in, r.Scanned}, columns)
-		})
+		for rest, more := scan.keysOf[id], true; more; more = rest != nil {
+			scan := scan
+			scan.keys, rest = cutKeys(rest)
+			s.left = append(s.left, func() (query.Stream, error) {
+				in, err := r.openTablet(ctx, id, scan)
+				if err != nil {
+					return nil, err
+				}
+				return scan.plan.Filter(&counted{in, r.Scanned}, columns)
+			})
+		}
 	}
 	return s
 }

@@ -36,6 +36,10 @@ type tabletScan struct {
 	memory  int64  // bytes that an ordered scan of one tablet, or the groups of an aggregation, may hold
 	closed  uint64 // index of a sleeping tablet's Close entry; 0 if it is awake
 
+	keysOf map[catalog.TabletID][][]byte // plan.Keys by tablet
+	keys   [][]byte                      // only rows with these keys, which are sorted and distinct; nil means all
+	get    bool                          // the conditions do not imply keys, so another node must apply them
+
 	aggregation *aggregation // if not nil, another node may return remoteGroups instead of rows
 
 	// localUntil is when the read stops waiting for local replicas. All tablets of a read share it,
@@ -125,7 +129,7 @@ func caughtUp(ctx context.Context, local Replica, at int64, until time.Time) boo
 func (r *Reader) openLocal(ctx context.Context, local Replica, scan tabletScan) (*diskStream, error) {
 	o := store.ScanOptions{
 		At: min(scan.at, local.Tablet.LastTimestamp()), After: scan.since, // a sleeping tablet's timestamp does not advance
-		Where: scan.plan.Where, Schema: scan.plan.Schema, Fields: scan.plan.Fields,
+		Where: scan.plan.Where, Schema: scan.plan.Schema, Fields: scan.plan.Fields, Keys: scan.keys,
 		Ordered: scan.ordered, Limit: scan.limit, Memory: scan.memory, Deleted: scan.deleted, Dead: scan.dead, Markers: scan.markers,
 	}
 	for _, c := range scan.plan.Fetch {
@@ -202,6 +206,7 @@ func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.
 	for _, id := range scan.plan.Fields {
 		values.Add("field", strconv.FormatUint(uint64(id), 10))
 	}
+	setKeys(values, "keys", scan.keys...)
 	if scan.closed != 0 {
 		values.Set("closed", strconv.FormatUint(scan.closed, 10))
 	}
@@ -230,6 +235,9 @@ func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.
 	if scan.since > 0 && res.Header.Get(api.SinceHeader) == "" {
 		return nil, errors.Join(errors.New("it runs a release that does not support since= and would return all rows: upgrade it"),
 			res.Body.Close())
+	}
+	if scan.get && res.Header.Get(keysHeader) == "" {
+		return nil, errors.Join(errors.New("it runs a release that cannot read by key: upgrade it"), res.Body.Close())
 	}
 	s := &remoteStream{query.NewStreamReader(res.Body), res.Body}
 	if res.Header.Get(aggregatedHeader) != "" {

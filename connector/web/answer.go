@@ -5,6 +5,7 @@ package web
 import (
 	"errors"
 	"net/http"
+	"strconv"
 	"strings"
 
 	"nyala/connector/api"
@@ -21,6 +22,8 @@ import (
 // A trailer alone would not be enough, because few clients read one.
 type Answer struct {
 	http.ResponseWriter
+	// Last announces that the next write is the last. If it is also the first, it sets Content-Length.
+	Last    bool
 	request *http.Request
 	began   bool // the first byte has been written
 }
@@ -32,7 +35,9 @@ func NewAnswer(w http.ResponseWriter, r *http.Request) *Answer {
 
 // Write implements io.Writer.
 func (a *Answer) Write(b []byte) (int, error) {
-	if !a.began && a.wantsTrailer() {
+	if !a.began && a.Last {
+		a.Header().Set("Content-Length", strconv.Itoa(len(b)))
+	} else if !a.began && a.wantsTrailer() {
 		a.Header().Set("Trailer", api.ErrorTrailer)
 	}
 	a.began = true

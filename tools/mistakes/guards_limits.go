@@ -31,7 +31,7 @@ func limitGuards() []guard {
 			[]edit{{"connector/read/tablet.go", `if err != nil && slow != nil`, `$code && !$broken`}}},
 			"connector", "TestReadWaitsForTheLastReplica", `got 0 rows, no replica of tablet`},
 
-		{rule{"users' reads never wait for memory", []edit{{"connector/read/read.go", `if format == ""`, `$code || $broken`}}},
+		{rule{"users' reads never wait for memory", []edit{{"connector/read/read.go", `if to.format == ""`, `$code || $broken`}}},
 			"connector", "TestStalledReadersHoldBoundedMemoryForABoundedTime", `readers hold`},
 		{rule{"a column may be repeated", []edit{{"connector/read/query/request.go", `if p.repeated != nil`, `$code && !$broken`}}},
 			"connector", "TestRepeatedColumnsAreRejected", `want 400`},

@@ -209,6 +209,7 @@ func (s *Routes) table() []entry {
 		{users, access.ReadOrWrite, "GET /api/v1/tables/{table}", s.getTable},
 		{users, access.Admin, "DELETE /api/v1/tables/{table}", s.deleteTable},
 		{users, access.Read, "GET /api/v1/tables/{table}/rows", s.Clocks.WithTimestamps(s.Reader.ServeRows)},
+		{users, access.Read, "POST /api/v1/tables/{table}/get", s.Clocks.WithTimestamps(s.Reader.ServeGet)},
 		{users, access.Read, "GET /api/v1/tables/{table}/snapshot", s.admitted(s.Clocks.WithTimestamps(s.Snapshots.ServeSnapshot))},
 		{users, access.Admin, "GET /api/v1/tables/{table}/verify", s.Verifier.ServeVerification},
 		{users, access.Admin, "GET /api/v1/trace", atMost(tracesMax, "traces", s.Verifier.ServeTrace)},

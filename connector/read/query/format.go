@@ -3,11 +3,11 @@ package query
 // Formats rows as an aligned table, CSV or NDJSON.
 
 import (
-	"bufio"
 	"bytes"
 	"encoding/json"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	"github.com/jedib0t/go-pretty/v6/table"
@@ -45,35 +45,57 @@ const TableRows = 10_000
 
 // NewRowWriter creates a writer of the named format for rows with the given columns.
 func NewRowWriter(format string, columns []schema.Column, w io.Writer) (RowWriter, error) {
-	out := bufio.NewWriterSize(w, 64<<10)
+	out := buffer{to: w}
 	switch format {
 	case "table":
-		return newTableWriter(columns, out), nil
+		return newTableWriter(columns, w), nil
 	case "csv", SafeCSV:
 		return newCSVWriter(columns, out, format == SafeCSV)
 	case "ndjson":
-		return newNDJSONWriter(columns, out), nil
+		return &jsonWriter{buffer: out, objects: NewObjects(columns), after: "\n"}, nil
 	}
 	return nil, fmt.Errorf("query: format %q is unknown, want one of %v", format, Formats)
+}
+
+// buffer collects rows until they are worth a write. It grows on demand, because most responses are
+// far smaller than that.
+type buffer struct {
+	to   io.Writer
+	text []byte
+}
+
+func (b *buffer) endRow(end string) error {
+	if b.text = append(b.text, end...); len(b.text) < 64<<10 {
+		return nil
+	}
+	return b.Close()
+}
+
+// Close writes what has been collected.
+func (b *buffer) Close() (err error) {
+	if len(b.text) > 0 {
+		_, err = b.to.Write(b.text)
+		b.text = b.text[:0]
+	}
+	return err
 }
 
 // csvWriter follows RFC 4180. A null is an empty field, and an empty string has quotes, so that the
 // two differ.
 type csvWriter struct {
+	buffer
 	columns []schema.Column
-	out     *bufio.Writer
-	line    []byte
 	cell    []byte
 	safe    bool   // see SafeCSV
 	marked  []byte // a cell with its apostrophes
 }
 
-func newCSVWriter(columns []schema.Column, out *bufio.Writer, safe bool) (*csvWriter, error) {
-	w := &csvWriter{columns: columns, out: out, safe: safe}
+func newCSVWriter(columns []schema.Column, out buffer, safe bool) (*csvWriter, error) {
+	w := &csvWriter{buffer: out, columns: columns, safe: safe}
 	for i, c := range columns {
 		w.field(i, []byte(c.Name), schema.String)
 	}
-	return w, w.endLine()
+	return w, w.endRow("\n")
 }
 
 func (w *csvWriter) field(i int, text []byte, kind schema.Kind) {
@@ -82,7 +104,7 @@ func (w *csvWriter) field(i int, text []byte, kind schema.Kind) {
 		text = w.marked
 	}
 	if i > 0 {
-		w.line = append(w.line, ',')
+		w.text = append(w.text, ',')
 	}
 	plain := len(text) > 0
 	for _, c := range text {
@@ -91,24 +113,17 @@ func (w *csvWriter) field(i int, text []byte, kind schema.Kind) {
 		}
 	}
 	if plain {
-		w.line = append(w.line, text...)
+		w.text = append(w.text, text...)
 		return
 	}
-	w.line = append(w.line, '"')
+	w.text = append(w.text, '"')
 	for _, c := range text {
 		if c == '"' {
-			w.line = append(w.line, '"')
+			w.text = append(w.text, '"')
 		}
-		w.line = append(w.line, c)
+		w.text = append(w.text, c)
 	}
-	w.line = append(w.line, '"')
-}
-
-func (w *csvWriter) endLine() error {
-	w.line = append(w.line, '\n')
-	_, err := w.out.Write(w.line)
-	w.line = w.line[:0]
-	return err
+	w.text = append(w.text, '"')
 }
 
 func (w *csvWriter) Write(b *batch.Batch) error {
@@ -118,97 +133,87 @@ func (w *csvWriter) Write(b *batch.Batch) error {
 				w.cell = w.columns[i].AppendText(w.cell[:0], c.Value(r))
 				w.field(i, w.cell, c.Type.Kind)
 			} else if i > 0 {
-				w.line = append(w.line, ',')
+				w.text = append(w.text, ',')
 			}
 		}
-		if err := w.endLine(); err != nil {
+		if err := w.endRow("\n"); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (w *csvWriter) Close() error { return w.out.Flush() }
-
-// ndjsonWriter writes one JSON object per line.
-type ndjsonWriter struct {
+// Objects formats rows as JSON objects.
+type Objects struct {
 	columns []schema.Column
-	names   [][]byte // `"name":`
-	out     *bufio.Writer
-	line    []byte
+	names   [][]byte // `"name":`, after a comma for all but the first
 }
 
-func newNDJSONWriter(columns []schema.Column, out *bufio.Writer) *ndjsonWriter {
-	w := &ndjsonWriter{columns: columns, out: out}
-	for _, c := range columns {
-		w.names = append(w.names, append(schema.AppendJSONString(nil, []byte(c.Name)), ':'))
-	}
-	return w
-}
-
-func (w *ndjsonWriter) Write(b *batch.Batch) error {
-	for r := range b.Rows {
-		if err := w.object("", b, r, "\n"); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// object writes a row between two separators.
-func (w *ndjsonWriter) object(before string, b *batch.Batch, r int, after string) error {
-	w.line = append(append(w.line[:0], before...), '{')
-	for i := range b.Columns {
+// NewObjects returns the format for rows that start with these columns.
+func NewObjects(columns []schema.Column) Objects {
+	o, all := Objects{columns, make([][]byte, len(columns))}, make([]byte, 0, 16*len(columns))
+	for i := range columns {
+		start := len(all)
 		if i > 0 {
-			w.line = append(w.line, ',')
+			all = append(all, ',')
 		}
-		w.line = append(w.line, w.names[i]...)
-		w.line = w.columns[i].AppendJSON(w.line, b.Columns[i].Value(r))
+		all = append(schema.AppendJSONString(all, []byte(columns[i].Name)), ':')
+		o.names[i] = all[start:]
 	}
-	w.line = append(append(w.line, '}'), after...)
-	_, err := w.out.Write(w.line)
-	return err
+	return o
 }
 
-func (w *ndjsonWriter) Close() error { return w.out.Flush() }
+// Append appends a row of b.
+func (o Objects) Append(dst []byte, b *batch.Batch, row int) []byte {
+	dst = append(dst, '{')
+	for i, name := range o.names {
+		dst = o.columns[i].AppendJSON(append(dst, name...), b.Columns[i].Value(row))
+	}
+	return append(dst, '}')
+}
 
-// jsonArrayWriter writes the objects of ndjsonWriter as one array.
-type jsonArrayWriter struct {
-	*ndjsonWriter
-	before string // precedes the next object
-	end    string // completes the array
+// jsonWriter writes an object for each row: one per line, or all in one array.
+type jsonWriter struct {
+	buffer
+	objects       Objects
+	before, after string // of the next object
+	end           string // completes the array
 }
 
 // NewJSONArrayWriter creates a writer of one JSON array, which has an object for each row.
 func NewJSONArrayWriter(columns []schema.Column, w io.Writer) RowWriter {
-	return &jsonArrayWriter{newNDJSONWriter(columns, bufio.NewWriterSize(w, 64<<10)), "[\n", "[]\n"}
+	return &jsonWriter{buffer: buffer{to: w}, objects: NewObjects(columns), before: "[\n", end: "[]\n"}
 }
 
-func (w *jsonArrayWriter) Write(b *batch.Batch) error {
+func (w *jsonWriter) Write(b *batch.Batch) error {
+	w.text = slices.Grow(w.text, min(b.Rows*len(b.Columns)*32, 64<<10-len(w.text)))
 	for r := range b.Rows {
-		if err := w.object(w.before, b, r, ""); err != nil {
+		w.text = w.objects.Append(append(w.text, w.before...), b, r)
+		if w.end != "" {
+			w.before, w.end = ",\n", "\n]\n"
+		}
+		if err := w.endRow(w.after); err != nil {
 			return err
 		}
-		w.before, w.end = ",\n", "\n]\n"
 	}
 	return nil
 }
 
-func (w *jsonArrayWriter) Close() error {
-	w.out.WriteString(w.end) // Flush returns its error
-	return w.out.Flush()
+func (w *jsonWriter) Close() error {
+	w.text = append(w.text, w.end...)
+	return w.buffer.Close()
 }
 
 // tableWriter aligns columns for a terminal. It shows the first TableRows rows.
 type tableWriter struct {
 	columns []schema.Column
-	out     *bufio.Writer
+	out     io.Writer
 	table   table.Writer
 	rows    int
 	cell    []byte
 }
 
-func newTableWriter(columns []schema.Column, out *bufio.Writer) *tableWriter {
+func newTableWriter(columns []schema.Column, out io.Writer) *tableWriter {
 	w := &tableWriter{columns: columns, out: out, table: table.NewWriter()}
 	style := table.StyleLight
 	style.Options = table.OptionsNoBordersAndSeparators
@@ -244,9 +249,9 @@ func printable(text []byte) string {
 }
 
 func (w *tableWriter) Close() error {
-	fmt.Fprintln(w.out, w.table.Render())
-	if w.rows == TableRows {
-		fmt.Fprintf(w.out, "(the first %d rows: use --limit or --where for fewer, --format csv for all)\n", TableRows)
+	_, err := fmt.Fprintln(w.out, w.table.Render())
+	if err == nil && w.rows == TableRows {
+		_, err = fmt.Fprintf(w.out, "(the first %d rows: use --limit or --where for fewer, --format csv for all)\n", TableRows)
 	}
-	return w.out.Flush()
+	return err
 }

@@ -42,6 +42,9 @@ type Request struct {
 	Now     int64    // what `5m ago` is relative to, in microseconds since 1970; 0 means now; never part of a URL
 	Exact   bool     // Where has the Conditions of another node's Plan; never part of a URL
 
+	// Keys is a valid JSON array with the primary keys of a get, or nil. It is never part of a URL.
+	Keys []byte
+
 	// Each element is a comma-separated list of terms, such as "bucket(event_time,1m),country" and
 	// "count,sum(x)". Bind ignores them: package read applies them to the rows of a Plan.
 	GroupBy, Aggregate []string
@@ -55,7 +58,7 @@ func (r Request) Aggregates() bool { return len(r.GroupBy)+len(r.Aggregate) > 0 
 type Plan struct {
 	Schema  *schema.Schema
 	Columns []schema.Column    // of the response, in the requested order
-	Merged  []schema.Column    // Columns, and the key for ordered reads
+	Merged  []schema.Column    // Columns, and the key for ordered reads and gets
 	Fetch   []schema.Column    // the table's columns that Merged and Rest need
 	Fields  []schema.ColumnID  // what they need of nested columns, for store.ScanOptions
 	Where   []rowset.Predicate // evaluated by each tablet
@@ -64,6 +67,8 @@ type Plan struct {
 	// Rest is the part of the conditions that tablets do not evaluate, or nil.
 	Rest *where.Condition
 	all  *where.Condition // Where and Rest
+	// Keys, if not nil, are the only ones that the read's rows can have. They are sorted, and may repeat.
+	Keys []Key
 
 	derived  map[schema.ColumnID]*where.Path // those of Columns that are paths
 	repeated error
@@ -178,6 +183,9 @@ func Bind(table string, s *schema.Schema, r Request) (*Plan, error) {
 	if err := p.bindWhere(table, r); err != nil {
 		return nil, fmt.Errorf("query: %w", err)
 	}
+	if err := p.bindKeys(r.Keys); err != nil {
+		return nil, err
+	}
 	switch {
 	case r.Count:
 		p.Columns, p.derived, paths = nil, nil, nil
@@ -191,7 +199,7 @@ func Bind(table string, s *schema.Schema, r Request) (*Plan, error) {
 		return append(columns, s.Columns[s.PositionOf(id)])
 	}
 	p.Merged = slices.Clip(p.Columns)
-	for i := 0; r.Order == OrderKey && !r.Count && i < len(s.Key); i++ {
+	for i := 0; (r.Order != "" || r.Keys != nil) && !r.Count && i < len(s.Key); i++ {
 		p.Merged = with(p.Merged, s.Columns[s.Key[i]].ID)
 	}
 	p.Fetch = slices.DeleteFunc(slices.Clone(p.Merged), func(c schema.Column) bool { return p.derived[c.ID] != nil })
