@@ -20,10 +20,11 @@ import (
 // suffices to know which rows make a condition true.
 type Condition struct {
 	kind  kind
-	parts []*Condition     // for allOf and anyOf; except has one
-	test  rowset.Predicate // for one and pattern
-	match *regexp.Regexp   // for pattern; applies to the column test.Column
-	path  *Path            // for one and pattern, if test.Column is nested: the value in it that is tested
+	parts []*Condition      // for allOf and anyOf; except has one
+	test  rowset.Predicate  // for one and pattern
+	match *regexp.Regexp    // for pattern; applies to the column test.Column
+	path  *Path             // for one and pattern, if test.Column is nested: the value in it that is tested
+	tuple []schema.ColumnID // if not nil, the condition is one of < <= > >= on a row of these columns
 }
 
 type kind uint8
@@ -113,6 +114,9 @@ func (b *binder) node(n *Node, negated bool) (*Condition, error) {
 	case Not:
 		return b.node(n.Args[0], !negated)
 	case And, Or:
+		if n.tuple != nil && b.lasting { // older nodes could not parse it
+			return nil, b.fail(n.tuple[0], fmt.Errorf("want tests of single columns in a stored condition, not a row comparison"))
+		}
 		k := allOf
 		if (n.Op == Or) != negated {
 			k = anyOf
@@ -125,7 +129,15 @@ func (b *binder) node(n *Node, negated bool) (*Condition, error) {
 			}
 			parts = append(parts, p)
 		}
-		return join(k, parts), nil
+		c := join(k, parts)
+		for i := 0; n.Op == Or && c.kind == anyOf && !negated && i < len(n.tuple); i++ {
+			id := schema.ColumnID(0) // for a value on the left
+			if column, err := b.column(n.tuple[i]); err == nil {
+				id = column.IDs[0]
+			}
+			c.tuple = append(c.tuple, id)
+		}
+		return c, nil
 	}
 	return b.leaf(n, negated)
 }

@@ -3,7 +3,6 @@ package where
 // Parses human-written values according to the column's type.
 
 import (
-	"bytes"
 	"encoding/base64"
 	"encoding/hex"
 	"fmt"
@@ -32,6 +31,7 @@ func exactly(v schema.Value) constant { return constant{Value: v} }
 var (
 	plainNumber  = regexp.MustCompile(`^[+-]?([0-9]+\.?[0-9]*|\.[0-9]+)([eE][+-]?[0-9]{1,3})?$`)
 	commaNumber  = regexp.MustCompile(`^([+-]?[0-9]+),([0-9]+)$`)
+	dashes       = strings.NewReplacer("−", "-", "–", "-")
 	namedNumbers = []string{"nan", "inf", "infinity", "+inf", "-inf", "+infinity", "-infinity"}
 )
 
@@ -67,11 +67,16 @@ func constantOf(t schema.Type, text string, now time.Time) (constant, error) {
 }
 
 func numberOf(t schema.Type, written string) (constant, error) {
-	text := strings.NewReplacer("−", "-", "–", "-").Replace(written)
+	integer := t.Kind >= schema.Int8 && t.Kind <= schema.Int64
+	if integer { // the common case needs no arithmetic
+		if n, err := strconv.ParseInt(written, 10, 8*t.Width()); err == nil {
+			return exactly(schema.Value{Int: n}), nil
+		}
+	}
+	text := dashes.Replace(written)
 	if text != "" && (text[0] == '-' || text[0] == '+') {
 		text = text[:1] + strings.TrimLeftFunc(text[1:], isSpace)
 	}
-	integer := t.Kind >= schema.Int8 && t.Kind <= schema.Int64
 	if m := commaNumber.FindStringSubmatch(text); m != nil {
 		if integer || len(m[2]) == 3 {
 			return constant{}, fmt.Errorf("want a number without a comma, as %s%s or %s.%s; several are: in (%s, %s)",
@@ -174,11 +179,10 @@ func exampleOf(t schema.Type) string {
 
 // successor returns the first string after all that start with prefix, or nil if there is none.
 func successor(prefix []byte) []byte {
-	next := bytes.TrimRight(prefix, "\xff")
-	if len(next) == 0 {
-		return nil
+	for n := len(prefix); n > 0; n-- {
+		if prefix[n-1] != 0xff {
+			return append(prefix[:n-1:n-1], prefix[n-1]+1)
+		}
 	}
-	next = bytes.Clone(next)
-	next[len(next)-1]++
-	return next
+	return nil
 }

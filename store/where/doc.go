@@ -12,6 +12,10 @@
 //	           | column ["not"] "contains" operand                  a list or a map
 //	           | column "is" ["not"] ("null" | "true" | "false")
 //	           | column                                             a column of type bool
+//	           | columns ("=" | "!=" | "<" | "<=" | ">" | ">=") row
+//	           | columns ["not"] "in" "(" row {"," row} ")"
+//	columns    = "(" column "," column {"," column} ")"
+//	row        = "(" operand "," operand {"," operand} ")"
 //	column     = name | path | "size(" path ")"
 //	path       = name {"." name | "[" string "]"}                   the first is a nested column
 //
@@ -27,5 +31,6 @@
 //
 // Nulls follow SQL's three-valued logic: a comparison with null is neither true nor false, and a
 // row matches only if the condition is true. The one exception is `= null`. In SQL it is never
-// true, but here it means `is null`, because that is what users intend.
+// true, but here it means `is null`, because that is what users intend. Within a row it is
+// never true, as in SQL.
 package where

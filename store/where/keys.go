@@ -3,6 +3,7 @@ package where
 // What a condition implies about the primary key.
 
 import (
+	"cmp"
 	"slices"
 
 	"nyala/store/rowset"
@@ -58,4 +59,122 @@ func (c *Condition) conjuncts() []*Condition {
 		return c.parts
 	}
 	return []*Condition{c}
+}
+
+// After returns the condition that a row's key follows the given one or, if descending, precedes it.
+func After(key []schema.Column, values []schema.Value, descending bool) *Condition {
+	c, decides := &Condition{kind: anyOf}, rowset.Greater
+	if descending {
+		decides = rowset.Less
+	}
+	var equal []*Condition
+	for i := range key {
+		is := func(op rowset.Op) *Condition {
+			return &Condition{kind: one, test: rowset.Predicate{Column: key[i].ID, Op: op, Values: values[i : i+1]}}
+		}
+		c.parts = append(c.parts, join(allOf, append(equal[:i:i], is(decides))))
+		c.tuple, equal = append(c.tuple, key[i].ID), append(equal, is(rowset.Equal))
+	}
+	if len(key) == 1 {
+		return c.parts[0]
+	}
+	return c
+}
+
+// Fixed returns how many leading columns of a key the condition compares with =.
+func (c *Condition) Fixed(key []schema.Column) (n int) {
+	for n < len(key) && slices.ContainsFunc(c.conjuncts(), func(p *Condition) bool {
+		return p.isPredicate() && p.test.Column == key[n].ID && p.test.Op == rowset.Equal
+	}) {
+		n++
+	}
+	return n
+}
+
+// KeyRange returns the range [from, to) of the encoded keys of matching rows; nil is unbounded. With
+// exact, a row in that range matches if it satisfies the predicates of Split.
+func (c *Condition) KeyRange(key []schema.Column) (from, to []byte, exact bool) {
+	ids := make([]schema.ColumnID, len(key))
+	for i := range key {
+		ids[i] = key[i].ID
+	}
+	fixed := c.Fixed(key)
+	exact = !slices.ContainsFunc(c.conjuncts(), func(p *Condition) bool {
+		at := -1
+		if p.tuple != nil {
+			at = slices.Index(ids, p.tuple[0])
+		}
+		return !p.isPredicate() && (at < 0 || at > fixed || !slices.Equal(ids[at:min(at+len(p.tuple), len(ids))], p.tuple))
+	})
+	from, fromAfter := c.keyEdge(key, 1)
+	to, toBefore := c.keyEdge(key, -1)
+	if fromAfter {
+		from = successor(from)
+	}
+	if !toBefore {
+		to = successor(to)
+	}
+	if fromAfter && from == nil || toBefore && to == nil {
+		return []byte{0}, []byte{0}, exact
+	}
+	return from, to, exact
+}
+
+// keyEdge returns the key prefix at which matching rows begin, for a sign of 1, or end, for -1. With
+// excluded, no row with that prefix matches.
+func (c *Condition) keyEdge(key []schema.Column, sign int) (prefix []byte, excluded bool) {
+	var fixed []schema.Value
+	for i := range key {
+		e := c.edge(key[:i+1], fixed, sign)
+		if e.rank != atValue {
+			return prefix, e.rank == noRows
+		}
+		if prefix, fixed = schema.AppendKeyValue(prefix, key[i].Type, e.value), append(fixed, e.value); e.open == 1 {
+			return prefix, true
+		}
+	}
+	return prefix, false
+}
+
+// edge is a bound on the values of a column. A higher rank is a tighter bound.
+type edge struct {
+	rank  int
+	value schema.Value // for atValue
+	open  int          // 1 if the value itself is excluded
+}
+
+const unbounded, atValue, noRows = 0, 1, 2
+
+// edge bounds the last of the columns in those matching rows whose other columns have fixed values.
+func (c *Condition) edge(columns []schema.Column, fixed []schema.Value, sign int) (e edge) {
+	t := columns[len(fixed)].Type
+	if c.kind == allOf || c.kind == anyOf {
+		tighter := 1
+		if c.kind == anyOf {
+			e.rank, tighter = noRows, -1
+		}
+		for _, p := range c.parts {
+			next := p.edge(columns, fixed, sign)
+			if cmp.Or(next.rank-e.rank, sign*schema.Compare(t, next.value, e.value), next.open-e.open)*tighter > 0 {
+				e = next
+			}
+		}
+		return e
+	}
+	i, op := slices.IndexFunc(columns, func(k schema.Column) bool { return k.ID == c.test.Column }), Op(c.test.Op)
+	if sign < 0 && op != In {
+		op = mirrored[op]
+	}
+	switch {
+	case i < 0 || !c.isPredicate():
+	case i < len(fixed):
+		if !c.holds(columns[i].Type, fixed[i]) {
+			e.rank = noRows
+		}
+	case op == Greater:
+		e = edge{atValue, c.test.Values[0], 1}
+	case op == GreaterEqual, op == Equal, op == In:
+		e = edge{atValue, slices.MinFunc(c.test.Values, func(a, b schema.Value) int { return sign * schema.Compare(t, a, b) }), 0}
+	}
+	return e
 }

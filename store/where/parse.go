@@ -96,10 +96,22 @@ func (p *parser) chain(op Op, symbol string, part func() (*Node, error)) (*Node,
 		}
 		args = append(args, n)
 	}
+	return combine(op, args), nil
+}
+
+func combine(op Op, args []*Node) *Node {
 	if len(args) == 1 {
-		return n, nil
+		return args[0]
 	}
-	return &Node{Op: op, Args: args}, nil
+	return &Node{Op: op, Args: args}
+}
+
+// comparison puts a literal on the right.
+func comparison(left Operand, op Op, right Operand) *Node {
+	if left.Literal && !right.Literal && mirrored[op] != "" {
+		left, op, right = right, mirrored[op], left
+	}
+	return &Node{Op: op, Left: left, Values: []Operand{right}}
 }
 
 func (p *parser) not() (*Node, error) {
@@ -119,6 +131,11 @@ func (p *parser) not() (*Node, error) {
 	}
 	if p.at = at; !p.symbol("(") {
 		return p.test()
+	}
+	if columns, err := p.tupleColumns(); err != nil {
+		return nil, err
+	} else if columns != nil {
+		return p.tupleTest(columns)
 	}
 	p.open += ")"
 	n, err := p.or()
@@ -158,9 +175,7 @@ func (p *parser) test() (*Node, error) {
 	default:
 		var v Operand
 		v, err = p.value(string(op))
-		if n.Values = []Operand{v}; left.Literal && !v.Literal && mirrored[op] != "" {
-			n = &Node{Op: mirrored[op], Left: v, Values: []Operand{left}}
-		}
+		n = comparison(left, op, v)
 	}
 	if err != nil {
 		return nil, err

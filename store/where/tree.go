@@ -40,6 +40,7 @@ type Node struct {
 	Args   []*Node   // two or more for And and Or, and one for Not
 	Left   Operand   // for all other operators
 	Values []Operand // what Left is compared with: one or more for In, and two for Between
+	tuple  []Operand // the columns of the row comparison that this And or Or is the expansion of
 }
 
 // Operand is a column's name or a value, as text.

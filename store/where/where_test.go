@@ -52,6 +52,10 @@ func TestParse(t *testing.T) {
 		"a = x)":                                 "a = 'x)'",
 		"a=''":                                   "a = ''",
 		"at >= 2026-12-18 18:00:00 and at < now": "at >= '2026-12-18 18:00:00' and at < 'now'",
+		"(a,b) > (7,114)":                        "a > '7' or (a = '7' and b > '114')",
+		`not ( "a" , b,c)<=(1, 'x,y', z) and d`:  "not (a < '1' or (a = '1' and b < 'x,y') or (a = '1' and b = 'x,y' and c <= 'z')) and d",
+		"((a,b) != (1,null))":                    "not (a = '1' and b in (null))",
+		"(a,b) not in ((1,2), (3,4))":            "not ((a = '1' and b = '2') or (a = '3' and b = '4'))",
 		"not = 1":                                `"not" = '1'`,
 	} {
 		n, err := Parse(text)
@@ -63,25 +67,32 @@ func TestParse(t *testing.T) {
 
 func TestParseRejectsInvalidConditions(t *testing.T) {
 	for text, want := range map[string]string{
-		"":                              "at its end: want a column",
-		"tenant = ":                     "want a value after =",
-		"= 7":                           `character 1, "=": want a column`,
-		"a = 'open":                     `character 5, "'open": want a closing quote`,
-		"a = 'it's'":                    "is doubled",
-		"a in (1,":                      "want a value",
-		"a in ()":                       "want a value",
-		"a in (1,2":                     "want a comma, or )",
-		"a in ('x' 'y')":                `character 11, "'y')": want a comma`,
-		"a = 1, 2":                      "want one value after =",
-		"a = 1 b = 2":                   `character 9, "=": want the end of the condition`,
-		"a = x limit 10":                `character 7, "limit"`,
-		"a = 7; drop table b":           `character 6, ";"`,
-		"a between 1":                   "want between .. and ..",
-		"(a = 1":                        "want a closing parenthesis",
-		"a = *":                         "want a value",
-		"a frobs 1":                     `character 3, "frobs": want one of = != `,
-		"a = \xff":                      "not valid UTF-8",
-		strings.Repeat("(", 5000) + "a": "want at most 100 nested parentheses",
+		"":                                    "at its end: want a column",
+		"tenant = ":                           "want a value after =",
+		"= 7":                                 `character 1, "=": want a column`,
+		"a = 'open":                           `character 5, "'open": want a closing quote`,
+		"a = 'it's'":                          "is doubled",
+		"a in (1,":                            "want a value",
+		"a in ()":                             "want a value",
+		"a in (1,2":                           "want a comma, or )",
+		"a in ('x' 'y')":                      `character 11, "'y')": want a comma`,
+		"a = 1, 2":                            "want one value after =",
+		"a = 1 b = 2":                         `character 9, "=": want the end of the condition`,
+		"a = x limit 10":                      `character 7, "limit"`,
+		"a = 7; drop table b":                 `character 6, ";"`,
+		"a between 1":                         "want between .. and ..",
+		"(a = 1":                              "want a closing parenthesis",
+		"(a,b) > (1)":                         "want 2 values in parentheses",
+		"(a,b) in (1,2)":                      "want 2 values in parentheses",
+		"(a,b) in ((1,2)":                     "want a comma, or )",
+		"(a,b > (1,2)":                        "at the end of the columns",
+		"(a,) > (1,2)":                        "want a column",
+		"(a,b) is null":                       "after a row of columns",
+		"(" + strings.Repeat("a,", 16) + "a)": "at most 16 columns",
+		"a = *":                               "want a value",
+		"a frobs 1":                           `character 3, "frobs": want one of = != `,
+		"a = \xff":                            "not valid UTF-8",
+		strings.Repeat("(", 5000) + "a":       "want at most 100 nested parentheses",
 	} {
 		n, err := Parse(text)
 		if err == nil || !strings.Contains(err.Error(), want) {
@@ -94,6 +105,7 @@ func TestParseRejectsInvalidConditions(t *testing.T) {
 func FuzzParse(f *testing.F) {
 	for _, seed := range []string{"a = 1 and not (b in (1,2) or c is not null)", `"x y" = 'it''s' or a like '%x'`,
 		"a = ‘it’s’", "a between 1 and b c", "not not a", `a = 'it\'s'`, "a in [1,(2)],3", "'%27'::value < a",
+		"not (a, geo.x) >= (1, null) or ('1'::value, b) in ((a, 2), (null, 'x'))", "(null, 'a'::value) < ('1'::value, null)",
 		"size(items.attrs['a''b']) > 1 and not contains = 1", `geo.by["a"] not contains 1 or 'x' = props[a]`} {
 		f.Add(seed)
 	}
@@ -173,6 +185,18 @@ func naive(n *Node, row map[string]any) truth {
 		return truthOf(map[Op]bool{Equal: c == 0, NotEqual: c != 0, Less: c < 0, LessEqual: c <= 0, Greater: c > 0,
 			GreaterEqual: c >= 0}[op])
 	}
+	if n.tuple != nil { // the first pair that is not known to be equal decides < and >; any unequal pair decides =
+		equal := yes
+		for i, column := range n.tuple {
+			pair := func(op Op) truth {
+				return naive(&Node{Op: op, Left: column, Values: n.Values[i : i+1]}, row)
+			}
+			if equal = min(equal, pair(In)); n.Op != Equal && n.Op != NotEqual && (equal != yes || i == len(n.tuple)-1) {
+				return pair(n.Op)
+			}
+		}
+		return map[Op]truth{Equal: equal, NotEqual: 2 - equal}[n.Op]
+	}
 	out := yes
 	switch n.Op {
 	case And:
@@ -226,17 +250,47 @@ func fits(text, pattern string) bool {
 	return text != "" && (pattern[0] == '_' || pattern[0] == text[0]) && fits(text[1:], pattern[1:])
 }
 
-func drawLeaf(t *rapid.T) *Node {
-	column := rapid.SampledFrom([]string{"n", "s", "ok", "d"}).Draw(t, "column")
-	value := func() Operand {
-		if rapid.IntRange(0, 9).Draw(t, "null") == 0 {
-			return Operand{Text: "null", Null: true}
-		}
-		return Operand{Text: rapid.SampledFrom(map[string][]string{
-			"n": {"0", "1", "2", "-3", "1.5", "127", "128", "-300"}, "s": {"", "a", "ab", "b", "B"}, "ok": {"0", "1"},
-			"d": {"0", ".5", "0.55", "-0.1", "9.9", "10", "-10"},
-		}[column]).Draw(t, "value")}
+func drawValue(t *rapid.T, column string) Operand {
+	if rapid.IntRange(0, 9).Draw(t, "null") == 0 {
+		return Operand{Text: "null", Null: true}
 	}
+	return Operand{Text: rapid.SampledFrom(map[string][]string{
+		"n": {"0", "1", "2", "-3", "1.5", "127", "128", "-300"}, "s": {"", "a", "ab", "b", "B"}, "ok": {"0", "1"},
+		"d": {"0", ".5", "0.55", "-0.1", "9.9", "10", "-10"},
+	}[column]).Draw(t, "value")}
+}
+
+// drawTuple returns a row comparison that is not expanded. Only textOf and naive understand it.
+func drawTuple(t *rapid.T) *Node {
+	n := &Node{Op: rapid.SampledFrom([]Op{Less, LessEqual, Greater, GreaterEqual, Equal, NotEqual}).Draw(t, "op")}
+	for _, column := range strings.Fields(rapid.SampledFrom([]string{"n s", "n s d", "s d", "n d", "d ok n", "n n"}).Draw(t, "columns")) {
+		n.tuple, n.Values = append(n.tuple, Operand{Text: column}), append(n.Values, drawValue(t, column))
+	}
+	return n
+}
+
+func textOf(n *Node) string {
+	var columns, values []string
+	for i, column := range n.tuple {
+		columns, values = append(columns, column.Text), append(values, n.Values[i].format(false))
+	}
+	switch {
+	case n.tuple != nil:
+		return fmt.Sprintf("(%s) %s (%s)", strings.Join(columns, ","), n.Op, strings.Join(values, ","))
+	case n.Op == Not:
+		return "not " + textOf(n.Args[0])
+	case n.Args != nil:
+		return fmt.Sprintf("(%s %s %s)", textOf(n.Args[0]), n.Op, textOf(n.Args[1]))
+	}
+	return n.String()
+}
+
+func drawLeaf(t *rapid.T) *Node {
+	column := rapid.SampledFrom([]string{"n", "s", "ok", "d", "row"}).Draw(t, "column")
+	if column == "row" {
+		return drawTuple(t)
+	}
+	value := func() Operand { return drawValue(t, column) }
 	n := &Node{Left: Operand{Text: column}}
 	ops := []Op{Equal, NotEqual, Less, LessEqual, Greater, GreaterEqual, In, Between, IsNull}
 	switch column {
@@ -279,8 +333,9 @@ func drawTree(t *rapid.T, depth int) *Node {
 // are sent to another node as text.
 func TestEvaluation(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		tree := drawTree(t, 3)
-		c, err := Bind(tree.String(), "t", table, time.Time{})
+		drawn := drawTree(t, 3)
+		tree := textOf(drawn)
+		c, err := Bind(tree, "t", table, time.Time{})
 		if err != nil {
 			t.Fatalf("%s: %v", tree, err)
 		}
@@ -309,7 +364,7 @@ func TestEvaluation(t *testing.T) {
 					b.Columns[c].AppendInt(int64(d))
 				}
 			}
-			want[i] = naive(tree, row) == yes
+			want[i] = naive(drawn, row) == yes
 		}
 		view := b.View()
 		tests, rest := c.Split()
@@ -357,6 +412,66 @@ func TestEvaluation(t *testing.T) {
 	})
 }
 
+// What a condition implies about keys never excludes a matching row. An exact range has no others.
+func TestKeysOfConditions(t *testing.T) {
+	key := []schema.Column{table.Columns[0], table.Columns[1], table.Columns[3]}
+	encode := func(values []schema.Value) (out []byte) {
+		for i, v := range values {
+			out = schema.AppendKeyValue(out, key[i].Type, v)
+		}
+		return out
+	}
+	var rows [][]schema.Value
+	for i := range 125 {
+		rows = append(rows, []schema.Value{{Int: []int64{0, 1, 2, -3, 127}[i%5]}, {Bytes: []byte([]string{"", "a", "ab", "b", "aB"}[i/5%5])},
+			{Int: []int64{0, 5, 6, -1, 99}[i/25]}})
+	}
+	check := func(t rapid.TB, text string, c *Condition) (exact, listed bool) {
+		from, to, exact := c.KeyRange(key)
+		tuples, listed := c.Tuples(key, 100)
+		var keys []string
+		for tuple := range slices.Chunk(tuples, len(key)) {
+			keys = append(keys, string(encode(tuple)))
+		}
+		for i, k := range rows {
+			row, encoded := []schema.Value{k[0], k[1], {Int: int64(i % 2)}, k[2]}, string(encode(k))
+			within := encoded >= string(from) && (to == nil || encoded < string(to))
+			passes := !slices.ContainsFunc(c.conjuncts(), func(p *Condition) bool { return p.isPredicate() && !p.Fits(table, row) })
+			if fits := c.Fits(table, row); fits && (!within || listed && !slices.Contains(keys, encoded)) || !fits && exact && within && passes {
+				t.Fatalf("%s: key %x matches: %t; got [%x, %x), exact %t, keys %x", text, encoded, fits, from, to, exact, keys)
+			}
+		}
+		return exact, listed
+	}
+	bound := func(t rapid.TB, text string) *Condition {
+		c, err := Bind(text, "t", table, time.Time{})
+		if err != nil {
+			t.Fatalf("%s: %v", text, err)
+		}
+		return c
+	}
+	rapid.Check(t, func(t *rapid.T) {
+		text := textOf(drawTree(t, 2)) + " and " + textOf(drawTuple(t))
+		check(t, text, bound(t, text))
+	})
+	for text, want := range map[string][2]bool{
+		"(n,s) > (1,a) and (n,s,d) <= (127,b,0)": {true}, "n = 1 and (s,d) < (ab,.5) and ok": {true}, "(n,s) > (127,zz)": {true},
+		"(s,d) > (a,0)": {}, "n = 1 and (s,d) in ((a,0),(b,.5))": {false, true}, "(n,s) = (1,a) and d in (0,.5)": {true, true},
+	} {
+		if exact, listed := check(t, text, bound(t, text)); [2]bool{exact, listed} != want {
+			t.Errorf("%s: got exact %t and listed %t, want %v", text, exact, listed, want)
+		}
+	}
+	for i, row := range rows {
+		if exact, _ := check(t, "after", After(key, row, i%2 == 0)); !exact {
+			t.Fatalf("the range after %v is not exact", row)
+		}
+	}
+	if _, err := BindLasting("(n,s) = (1,a)", "t", table); err == nil || !strings.Contains(err.Error(), "in a stored condition") {
+		t.Errorf("a stored condition: got %v", err)
+	}
+}
+
 // Values as people type them, by the type of the column.
 func TestValues(t *testing.T) {
 	s := &schema.Schema{}
@@ -391,6 +506,7 @@ func TestValues(t *testing.T) {
 		"decimal < 1e300":               "decimal <= '9999999.99'",
 		"string = 007":                  "string = '007'",
 		"string like 'a%'":              "string >= 'a' and string < 'b'",
+		"string like 'a\ufffd%'":        "string >= 'a\ufffd' and string < 'a\ufffe'",
 		`string like 'a\%'`:             `string = 'a%'`,
 		"bool = Yes":                    "bool = 'true'",
 		"not bool":                      "bool = 'false'",
