@@ -28,10 +28,7 @@ type Server struct {
 
 // ServeSnapshot responds with a Snapshot of a table.
 func (s *Server) ServeSnapshot(w http.ResponseWriter, req *http.Request) error {
-	values, err := web.Parameters(req, "at")
-	if err != nil {
-		return err
-	}
+	values := req.URL.Query()
 	at, err := query.ParseTime(values.Get("at"))
 	if err != nil {
 		return web.BadRequest("%v", err)

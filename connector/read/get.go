@@ -38,10 +38,7 @@ var errResponseFull = web.Errorf(http.StatusRequestEntityTooLarge, "too_large",
 
 // ServeGet serves the rows with the keys of an api.GetRequest.
 func (r *Reader) ServeGet(w http.ResponseWriter, req *http.Request) error {
-	values, err := web.Parameters(req, "at", "after", "timeout")
-	if err != nil {
-		return err
-	}
+	values := req.URL.Query()
 	body, err := io.ReadAll(io.LimitReader(req.Body, longBodyBytes))
 	if err == nil && len(body) == longBodyBytes {
 		size := req.ContentLength

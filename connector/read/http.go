@@ -117,6 +117,7 @@ func (r *Reader) writeBatches(w http.ResponseWriter, s query.Stream) error {
 	out := query.NewStreamWriter(w)
 	if err := Each(s, out.Write); err != nil {
 		r.Logger.Warn("stream of batches ended with an error", "error", err)
+		web.NoteFailure(w)
 		out.Fail(err)
 		return nil
 	}

@@ -61,12 +61,9 @@ type Server struct {
 
 // ServeVerification compares a table with its topics. The response is a stream of api.VerifyEvent,
 // one per line. The last one has the result.
-func (s *Server) ServeVerification(w http.ResponseWriter, req *http.Request) error {
+func (s *Server) ServeVerification(w http.ResponseWriter, req *http.Request) (err error) {
 	o := Options{Limit: listed}
-	values, err := web.Parameters(req, "limit", "values")
-	if err != nil {
-		return err
-	}
+	values := req.URL.Query()
 	if text := values.Get("limit"); text != "" {
 		if o.Limit, err = strconv.Atoi(text); err != nil || o.Limit < 0 || o.Limit > listedMost {
 			return web.BadRequest("limit %q: want a number of differences from 0 to %d", text, listedMost)

@@ -45,10 +45,7 @@ func parsePosition(text string) (position, error) {
 
 // ServeTrace responds with an api.Trace for each connector of a record's topic.
 func (s *Server) ServeTrace(w http.ResponseWriter, req *http.Request) error {
-	values, err := web.Parameters(req, "record")
-	if err != nil {
-		return err
-	}
+	values := req.URL.Query()
 	at, err := parsePosition(values.Get("record"))
 	if err != nil {
 		return err

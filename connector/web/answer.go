@@ -53,6 +53,7 @@ func (a *Answer) Fail(err error) error {
 	if !a.began {
 		return err
 	}
+	NoteFailure(a.ResponseWriter)
 	if a.wantsTrailer() {
 		a.Header().Set(api.ErrorTrailer, strings.Join(strings.Fields(err.Error()), " "))
 		return nil
@@ -73,6 +74,16 @@ func (a *Answer) Fail(err error) error {
 	}
 	conn.Close()
 	return nil
+}
+
+// NoteFailure makes the metrics count a response as an error, although its status says otherwise.
+func NoteFailure(w http.ResponseWriter) {
+	switch w := w.(type) {
+	case interface{ NoteFailure() }:
+		w.NoteFailure()
+	case interface{ Unwrap() http.ResponseWriter }:
+		NoteFailure(w.Unwrap())
+	}
 }
 
 func (a *Answer) wantsTrailer() bool {

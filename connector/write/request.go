@@ -50,13 +50,11 @@ func parseRequest(r *http.Request) (*request, error) {
 		return nil, web.Errorf(http.StatusForbidden, "from_browser",
 			"a page in a browser may not write rows: send them from a program, without the header Origin")
 	}
-	v, err := web.Parameters(r, "op", "source", "sequence", "dry_run", "timestamp_unit", "time_zone", "ignore_unknown", "null")
-	if err != nil {
-		return nil, err
-	}
+	v := r.URL.Query()
 	q := &request{table: r.PathValue("table"), source: v.Get("source"), file: rowfile.Options{TimeZone: v.Get("time_zone"),
 		Null: v.Get("null")}}
 	var ok bool
+	var err error
 	if q.op, ok = operations[strings.ToLower(v.Get("op"))]; !ok {
 		return nil, web.BadRequest("op %q: want insert, upsert, update, delete or merge", v.Get("op"))
 	}

@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-const (
-	cookieName     = "__Host-nyala"
-	cookieLifetime = 8 * time.Hour
-)
+// CookieName is the name of the cookie.
+const CookieName = "__Host-nyala"
+
+const cookieLifetime = 8 * time.Hour
 
 // LogIn checks a token and sets the cookie, which does not outlive the token.
 func (g *Guard) LogIn(w http.ResponseWriter, r *http.Request, token string) error {
@@ -30,6 +30,6 @@ func LogOut(w http.ResponseWriter) { setCookie(w, "", -1) }
 
 func setCookie(w http.ResponseWriter, value string, seconds int) {
 	http.SetCookie(w, &http.Cookie{
-		Name: cookieName, Value: value, Path: "/", MaxAge: seconds, Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode,
+		Name: CookieName, Value: value, Path: "/", MaxAge: seconds, Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode,
 	})
 }

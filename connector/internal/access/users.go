@@ -51,7 +51,7 @@ func (g *Guard) identify(r *http.Request) (user, error) {
 	if _, password, ok := r.BasicAuth(); ok {
 		return g.byToken(r.Context(), password)
 	}
-	switch cookie, err := r.Cookie(cookieName); {
+	switch cookie, err := r.Cookie(CookieName); {
 	case strings.EqualFold(scheme, "Bearer"):
 		return g.byToken(r.Context(), token)
 	case scheme != "":

@@ -22,10 +22,7 @@ import (
 
 // ServeCreate takes a backup.
 func (s *Service) ServeCreate(w http.ResponseWriter, r *http.Request) error {
-	query, err := web.Parameters(r, "to")
-	if err != nil {
-		return err
-	}
+	query := r.URL.Query()
 	if all := s.Definition.Now().Config.Backups; !query.Has("to") && len(all) == 1 {
 		query.Set("to", all[0].To)
 	}

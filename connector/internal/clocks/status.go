@@ -97,10 +97,7 @@ func (c *Keeper) describe(at catalog.Times) api.Clock {
 
 // ServeClock handles GET /api/v1/clock.
 func (c *Keeper) ServeClock(w http.ResponseWriter, r *http.Request) error {
-	values, err := web.Parameters(r, "at")
-	if err != nil {
-		return err
-	}
+	values := r.URL.Query()
 	out := c.describe(c.Times())
 	if !access.Allows(r.Context(), "monitor") { // a reader only needs At
 		out.Tables = nil
@@ -118,10 +115,7 @@ func (c *Keeper) ServeClock(w http.ResponseWriter, r *http.Request) error {
 // ServeConfirm handles POST /api/v1/clock/confirm. The request names the time that the operator
 // checked, so a clock jump in the meantime is not confirmed by accident.
 func (c *Keeper) ServeConfirm(w http.ResponseWriter, r *http.Request) error {
-	values, err := web.Parameters(r, "time")
-	if err != nil {
-		return err
-	}
+	values := r.URL.Query()
 	checked, err := time.Parse(time.RFC3339, values.Get("time"))
 	if err != nil {
 		return web.BadRequest("invalid time %s: want the current time, such as 2026-11-20T10:00:00Z", strconv.Quote(values.Get("time")))

@@ -143,13 +143,16 @@ func (s *Server) store(w http.ResponseWriter, r *http.Request, name string, edit
 	return respond(w, http.StatusCreated, s.info(k))
 }
 
+// Creation is the request of ServeCreate.
+type Creation struct {
+	Name   string `json:"name"`
+	Config object `json:"config"`
+	State  string `json:"initial_state,omitempty"`
+}
+
 // ServeCreate creates a connector.
 func (s *Server) ServeCreate(w http.ResponseWriter, r *http.Request) error {
-	var body struct {
-		Name   string
-		Config object
-		State  string `json:"initial_state"`
-	}
+	var body Creation
 	if err := decode(w, r, &body, `{"name": "orders", "config": `+configExample+`}`); err != nil {
 		return err
 	}

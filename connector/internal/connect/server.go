@@ -50,13 +50,19 @@ type Server struct {
 // object is a JSON object.
 type object = map[string]any
 
+// Error is the body of an error response.
+type Error struct {
+	Code    int    `json:"error_code"`
+	Message string `json:"message"`
+}
+
 // WriteError responds with an error as Connect does.
 func WriteError(w http.ResponseWriter, err error) {
 	code := http.StatusInternalServerError
 	if known, ok := errors.AsType[*web.Error](err); ok {
 		code = known.Status
 	}
-	_ = respond(w, code, object{"error_code": code, "message": err.Error()}) // strings and numbers cannot fail
+	_ = respond(w, code, Error{code, err.Error()}) // strings and numbers cannot fail
 }
 
 // respond writes a response. A nil body is an empty one.

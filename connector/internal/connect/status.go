@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strconv"
 
+	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/control"
 	"nyala/connector/internal/status"
@@ -27,8 +28,8 @@ const (
 	restarting = "RESTARTING"
 )
 
-// state is the state of a connector or of a task.
-type state struct {
+// State is the state of a connector or of a task.
+type State struct {
 	ID      *int   `json:"id,omitempty"`
 	State   string `json:"state"`
 	Worker  string `json:"worker_id"`
@@ -36,11 +37,20 @@ type state struct {
 	Version string `json:"version"`
 }
 
-type connectorStatus struct {
+// Status is the state of a connector and of its tasks.
+type Status struct {
 	Name      string  `json:"name"`
-	Connector state   `json:"connector"`
-	Tasks     []state `json:"tasks"`
+	Connector State   `json:"connector"`
+	Tasks     []State `json:"tasks"`
 	Type      string  `json:"type"`
+}
+
+// Info is a connector's configuration, and the ids of its tasks.
+type Info struct {
+	Name   string             `json:"name"`
+	Config configs.Properties `json:"config"`
+	Tasks  []object           `json:"tasks"`
+	Type   string             `json:"type"`
 }
 
 // ServeList lists the connectors.
@@ -115,17 +125,17 @@ func ServeResetTopics(w http.ResponseWriter, _ *http.Request) error {
 	return respond(w, http.StatusAccepted, nil)
 }
 
-func (s *Server) task(r *http.Request, k *Connector) (state, error) {
+func (s *Server) task(r *http.Request, k *Connector) (State, error) {
 	tasks := s.status(k, s.Cluster.Nodes(r.Context())).Tasks
 	i, err := strconv.Atoi(r.PathValue("task"))
 	if err != nil || i < 0 || i >= len(tasks) {
-		return state{}, notFound("connector %s has no task %q", k.name, r.PathValue("task"))
+		return State{}, notFound("connector %s has no task %q", k.name, r.PathValue("task"))
 	}
 	return tasks[i], nil
 }
 
-func (s *Server) info(k *Connector) object {
-	return object{"name": k.name, "config": toConnect(k.properties), "tasks": s.taskIDs(k), "type": "sink"}
+func (s *Server) info(k *Connector) Info {
+	return Info{k.name, toConnect(k.properties), s.taskIDs(k), "sink"}
 }
 
 func (s *Server) taskIDs(k *Connector) []object {
@@ -158,9 +168,9 @@ func (s *Server) stateOf(k *Connector) string {
 	return out
 }
 
-func (s *Server) status(k *Connector, nodes control.Nodes) connectorStatus {
-	own := state{State: s.stateOf(k), Worker: nodes.Said[s.Cluster.Node].Node.HTTP, Version: s.Cluster.Version}
-	out := connectorStatus{k.name, own, []state{}, "sink"}
+func (s *Server) status(k *Connector, nodes control.Nodes) Status {
+	own := State{State: s.stateOf(k), Worker: nodes.Said[s.Cluster.Node].Node.HTTP, Version: s.Cluster.Version}
+	out := Status{k.name, own, []State{}, "sink"}
 	if own.State == stopped {
 		return out
 	}

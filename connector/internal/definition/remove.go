@@ -17,10 +17,7 @@ import (
 
 // ServeRemove removes a connector from the definition, and responds with the plan.
 func (s *Server) ServeRemove(w http.ResponseWriter, r *http.Request) error {
-	query, err := web.Parameters(r, "dry_run")
-	if err != nil {
-		return err
-	}
+	query := r.URL.Query()
 	if value := query.Get("dry_run"); query.Has("dry_run") && value != "true" && value != "false" {
 		return web.BadRequest("dry_run: got %q, want true or false", value)
 	}

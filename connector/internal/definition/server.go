@@ -28,11 +28,8 @@ type Server struct {
 	CheckCopy func(context.Context, *catalog.BeginRebuild, *configs.Config, *catalog.Snapshot) (notes []string, no []configs.Rejection)
 }
 
-// latest checks a request's parameters, and returns a view with everything committed before it.
-func (s *Server) latest(r *http.Request, parameters ...string) (*catalog.Snapshot, error) {
-	if _, err := web.Parameters(r, parameters...); err != nil {
-		return nil, err
-	}
+// latest returns a view with everything committed before a request.
+func (s *Server) latest(r *http.Request) (*catalog.Snapshot, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), s.System.Timeout())
 	defer cancel()
 	return s.System.Latest(ctx)
@@ -41,7 +38,7 @@ func (s *Server) latest(r *http.Request, parameters ...string) (*catalog.Snapsho
 // ServeDefinition responds with a revision, by default the newest. Before the first revision, it
 // responds with the definition in this node's file.
 func (s *Server) ServeDefinition(w http.ResponseWriter, r *http.Request) error {
-	view, err := s.latest(r, "revision")
+	view, err := s.latest(r)
 	if err != nil {
 		return err
 	}

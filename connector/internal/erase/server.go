@@ -102,6 +102,7 @@ func (r *run) stream(ctx context.Context, w http.ResponseWriter) api.Deletion {
 			d := r.report()
 			if d.Step, d.Done = "", err == nil; err != nil {
 				d.Error = err.Error()
+				web.NoteFailure(w)
 			}
 			d.Complete = d.Done && !d.DryRun && len(d.Remaining) == 0
 			return send(d)

@@ -30,10 +30,7 @@ const settle = time.Second
 
 // ServeHistory responds with api.History.
 func (r *Recorder) ServeHistory(w http.ResponseWriter, req *http.Request) error {
-	q, err := web.Parameters(req, "since")
-	if err != nil {
-		return err
-	}
+	q := req.URL.Query()
 	since, err := parseSince(cmp.Or(q.Get("since"), "0"))
 	if err != nil {
 		return err
@@ -55,9 +52,6 @@ func (r *Recorder) ServeOwnSamples(w http.ResponseWriter, req *http.Request) err
 
 // ServeEvents responds with api.Events.
 func (r *Recorder) ServeEvents(w http.ResponseWriter, req *http.Request) error {
-	if _, err := web.Parameters(req); err != nil {
-		return err
-	}
 	r.events.add(append(catalogEvents(r.View()), exportEvents(r.Exports())...)...)
 	parts, missing := gather(req.Context(), r, EventsPath, r.ownEvents())
 	var all eventLog

@@ -121,18 +121,12 @@ func (s *Server) List(ctx context.Context) []api.Job {
 
 // ServeList responds with the jobs. It also works without a quorum.
 func (s *Server) ServeList(w http.ResponseWriter, r *http.Request) error {
-	if _, err := web.Parameters(r); err != nil {
-		return err
-	}
 	return web.WriteJSON(w, s.List(r.Context()))
 }
 
 // ServeCancel cancels a job. It does not wait until the job has stopped.
 func (s *Server) ServeCancel(w http.ResponseWriter, r *http.Request) error {
-	query, err := web.Parameters(r, "job")
-	if err != nil {
-		return err
-	}
+	query := r.URL.Query()
 	ctx, cancel := context.WithTimeout(r.Context(), 3*s.System.Timeout())
 	defer cancel()
 	view, err := s.System.Latest(ctx)

@@ -165,7 +165,7 @@ func (n *Node) assembleRoutes(engines *live.Server) {
 	n.tokens = &tokens.Server{Guard: n.guard, System: n.System, Peers: n.Peers, Nodes: nodes}
 	n.Jobs.Sources = n.jobSources(seeker)
 	n.Routes = routes.New(routes.Options{
-		Seeker:  seeker,
+		Seeker: seeker, Registry: n.Metrics.Registry,
 		Connect: &connect.Server{Definition: changes, Cluster: shared, System: n.System, Seeker: seeker, KafkaID: n.kafkaID},
 		Config:  config, Check: n.admission.checkRequest, WritesExport: n.writesExport, System: n.System, Replicas: n.Replicas,
 		Peers: n.Peers, Clocks: n.Clocks, Local: n.Local, Cluster: shared, Metrics: n.Metrics.Handler(n.Local, n.Cluster),

@@ -384,10 +384,7 @@ func (r *Recoverer) ServePlan(w http.ResponseWriter, req *http.Request) error {
 }
 
 func (r *Recoverer) asked(req *http.Request) (*recoveryPlan, error) {
-	q, err := web.Parameters(req, "lost")
-	if err != nil {
-		return nil, err
-	}
+	q := req.URL.Query()
 	var lost []string
 	if text := q.Get("lost"); text != "" {
 		lost = strings.Split(text, ",")

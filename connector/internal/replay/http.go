@@ -22,10 +22,7 @@ import (
 // ServeReplay replays dead letters and streams the progress. An error after the first line is
 // reported in the last line.
 func (s *Replayer) ServeReplay(w http.ResponseWriter, req *http.Request) error {
-	q, err := web.Parameters(req, "connector", "topic", "partition", "from", "to", "limit", "dry_run")
-	if err != nil {
-		return err
-	}
+	q := req.URL.Query()
 	request, err := parseReplay(q)
 	if err != nil {
 		return web.BadRequest("%v", err)
@@ -42,6 +39,9 @@ func (s *Replayer) ServeReplay(w http.ResponseWriter, req *http.Request) error {
 	}
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	last := r.RunAll(req.Context())
+	if !last.Done {
+		web.NoteFailure(w)
+	}
 	if err := out.Encode(last); err != nil {
 		s.Logger.Warn("replay ended after its client disconnected", "run", last.Run, "replayed", last.Replayed)
 	}

@@ -44,9 +44,6 @@ type Service struct {
 // ServeBegin plans a restore, and begins it unless the request is a dry run.
 func (s *Service) ServeBegin(w http.ResponseWriter, r *http.Request) (err error) {
 	var q api.RestoreRequest
-	if _, err := web.Parameters(r); err != nil {
-		return err
-	}
 	body := json.NewDecoder(http.MaxBytesReader(w, r.Body, requestBytesMax))
 	body.DisallowUnknownFields()
 	if err := body.Decode(&q); err != nil {

@@ -17,9 +17,6 @@ func (s *Routes) getPage(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Routes) getOverview(w http.ResponseWriter, r *http.Request) error {
-	if _, err := web.Parameters(r); err != nil {
-		return err
-	}
 	return web.WriteJSON(w, s.overview(r))
 }
 
@@ -45,10 +42,7 @@ func (s *Routes) overview(r *http.Request) api.Overview {
 }
 
 func (s *Routes) getTablets(w http.ResponseWriter, r *http.Request) error {
-	q, err := web.Parameters(r, "table")
-	if err != nil {
-		return err
-	}
+	q := r.URL.Query()
 	view, name := s.catalog.Snapshot(), q.Get("table")
 	if _, ok := view.Table(name); !ok && q.Has("table") {
 		return web.NoTable(name)

@@ -25,9 +25,6 @@ const (
 )
 
 func listProfiles(w http.ResponseWriter, r *http.Request) error {
-	if _, err := web.Parameters(r, "debug"); err != nil {
-		return err
-	}
 	names := []string{"profile"}
 	for _, p := range pprof.Profiles() {
 		if name := p.Name(); name != "block" && name != "mutex" {
@@ -91,9 +88,6 @@ func getCPUProfile(w http.ResponseWriter, r *http.Request) error {
 
 // getConfig responds with the settings that the node runs. Print redacts the secrets.
 func (s *Routes) getConfig(w http.ResponseWriter, r *http.Request) error {
-	if _, err := web.Parameters(r); err != nil {
-		return err
-	}
 	var out bytes.Buffer
 	if err := s.Definition.Keeper.Now().Config.Print(&out); err != nil {
 		return err

@@ -17,9 +17,6 @@ const clearLimit = 20 * time.Second // how long a drop request waits for the dea
 
 // deleteTable drops a table, and removes it from the definition.
 func (s *Routes) deleteTable(w http.ResponseWriter, r *http.Request) error {
-	if _, err := web.Parameters(r); err != nil {
-		return err
-	}
 	name, view := r.PathValue("table"), s.catalog.Snapshot()
 	t, ok := view.Table(name)
 	if !ok {

@@ -21,10 +21,7 @@ import (
 // postExports runs the configured exports now. A request cannot name another destination, because
 // the node would write there with its own credentials.
 func (s *Routes) postExports(w http.ResponseWriter, r *http.Request) error {
-	values, err := web.Parameters(r, "table")
-	if err != nil {
-		return err
-	}
+	values := r.URL.Query()
 	if r.ContentLength != 0 {
 		return web.BadRequest("the request must have no body: it runs the configured exports, all or those of ?table=NAME")
 	}
@@ -84,10 +81,7 @@ func (s *Routes) postExportHere(w http.ResponseWriter, r *http.Request) error {
 
 // postReleaseArchive makes a table stop relying on an archive.
 func (s *Routes) postReleaseArchive(w http.ResponseWriter, r *http.Request) error {
-	values, err := web.Parameters(r, "location")
-	if err != nil {
-		return err
-	}
+	values := r.URL.Query()
 	ctx, cancel := context.WithTimeout(r.Context(), s.System.Timeout())
 	defer cancel()
 	view, err := s.System.Latest(ctx)

@@ -69,9 +69,9 @@ func polled(next route) route { return atMost(pollsMax, "requests of this kind",
 // sameOrigin rejects state-changing cross-origin requests from browsers.
 func (s *Server) sameOrigin(next http.Handler) http.Handler {
 	protection := http.NewCrossOriginProtection()
-	protection.SetDenyHandler(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		web.WriteError(w, r, s.log, web.Errorf(http.StatusForbidden, "from_browser",
-			"a page of another site may not send %s requests: use a program, without the headers Origin and Sec-Fetch-Site", r.Method))
+	protection.SetDenyHandler(withErrors(s.log, func(_ http.ResponseWriter, r *http.Request) error {
+		return web.Errorf(http.StatusForbidden, "from_browser",
+			"a page of another site may not send %s requests: use a program, without the headers Origin and Sec-Fetch-Site", r.Method)
 	}))
 	return protection.Handler(next)
 }

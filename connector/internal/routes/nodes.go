@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
-	"net/url"
 	"slices"
 	"strings"
 	"time"
@@ -25,7 +24,7 @@ func (s *Routes) getNodes(w http.ResponseWriter, r *http.Request) error {
 
 // drainNode moves a node's replicas and leaderships away, and keeps new ones off it.
 func (s *Routes) drainNode(w http.ResponseWriter, r *http.Request) error {
-	return s.changeNode(w, r, func(ctx context.Context, view *catalog.Snapshot, node *catalog.Node, _ url.Values) error {
+	return s.changeNode(w, r, func(ctx context.Context, view *catalog.Snapshot, node *catalog.Node) error {
 		if node.State == catalog.NodeDraining {
 			return nil
 		}
@@ -38,7 +37,7 @@ func (s *Routes) drainNode(w http.ResponseWriter, r *http.Request) error {
 
 // undrainNode returns a drained node to service.
 func (s *Routes) undrainNode(w http.ResponseWriter, r *http.Request) error {
-	return s.changeNode(w, r, func(ctx context.Context, _ *catalog.Snapshot, node *catalog.Node, _ url.Values) error {
+	return s.changeNode(w, r, func(ctx context.Context, _ *catalog.Snapshot, node *catalog.Node) error {
 		if node.State != catalog.NodeDraining {
 			return nil
 		}
@@ -48,8 +47,8 @@ func (s *Routes) undrainNode(w http.ResponseWriter, r *http.Request) error {
 
 // replaceNode moves all of a node's replicas to another node.
 func (s *Routes) replaceNode(w http.ResponseWriter, r *http.Request) error {
-	return s.changeNode(w, r, func(ctx context.Context, view *catalog.Snapshot, node *catalog.Node, given url.Values) error {
-		nodes, by := s.Cluster.Status(ctx).Nodes, given.Get("by")
+	return s.changeNode(w, r, func(ctx context.Context, view *catalog.Snapshot, node *catalog.Node) error {
+		nodes, by := s.Cluster.Status(ctx).Nodes, r.URL.Query().Get("by")
 		i := slices.IndexFunc(nodes, func(o api.Node) bool { return o.ID == by })
 		if _, ok := view.Node(by); !ok || i < 0 {
 			return noNode(nodes, by)
@@ -62,14 +61,11 @@ func (s *Routes) replaceNode(w http.ResponseWriter, r *http.Request) error {
 			return web.Errorf(http.StatusConflict, "too_few_nodes", "node %s cannot be replaced: %s", node.Name, why)
 		}
 		return s.changeCatalog(ctx, catalog.ReplaceNode{Name: node.Name, Incarnation: node.Incarnation, By: by})
-	}, "by")
+	})
 }
 
 // removeNode permanently removes a node that has no replicas from the cluster.
 func (s *Routes) removeNode(w http.ResponseWriter, r *http.Request) error {
-	if _, err := web.Parameters(r); err != nil {
-		return err
-	}
 	view := s.catalog.Snapshot()
 	node, ok := view.Node(r.PathValue("node"))
 	if !ok {
@@ -92,18 +88,13 @@ func (s *Routes) removeNode(w http.ResponseWriter, r *http.Request) error {
 }
 
 // changeNode applies a change to the node that a request names, and responds with its new status.
-func (s *Routes) changeNode(w http.ResponseWriter, r *http.Request, change func(context.Context, *catalog.Snapshot, *catalog.Node,
-	url.Values) error, parameters ...string) error {
-	given, err := web.Parameters(r, parameters...)
-	if err != nil {
-		return err
-	}
+func (s *Routes) changeNode(w http.ResponseWriter, r *http.Request, do func(context.Context, *catalog.Snapshot, *catalog.Node) error) error {
 	name, view := r.PathValue("node"), s.catalog.Snapshot()
 	node, ok := view.Node(name)
 	if !ok {
 		return noNode(s.Cluster.Status(r.Context()).Nodes, name)
 	}
-	if err := change(r.Context(), view, node, given); err != nil {
+	if err := do(r.Context(), view, node); err != nil {
 		return err
 	}
 	nodes := s.Cluster.Status(r.Context()).Nodes

@@ -9,6 +9,8 @@ import (
 	"net/http"
 	"slices"
 
+	"github.com/prometheus/client_golang/prometheus"
+
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
@@ -54,6 +56,7 @@ type Options struct {
 	Local        *status.Local
 	Cluster      *status.Shared
 	Metrics      http.Handler
+	Registry     prometheus.Registerer // of Metrics
 	Reader       *read.Reader
 	Writer       *write.Server
 	Connect      *connect.Server
@@ -110,7 +113,9 @@ const recoverRoute = "POST /api/v1/recovery"
 // New registers all routes. At the http address, each is wrapped in the check of its right.
 func New(o Options) *Routes {
 	s := &Routes{Options: o, self: o.System.Self, catalog: o.System.Catalog}
+	metrics := newRequestMetrics(o.Registry)
 	for _, e := range s.table() {
+		e.serve = e.withParameters()
 		if e.changes() {
 			e.serve = s.afterRaise(e.serve)
 		}
@@ -143,7 +148,7 @@ func New(o Options) *Routes {
 		if e.at&peers != 0 {
 			s.peers.Handle(e.pattern, serve)
 		}
-		switch protected := s.Guard.Protect(e.pattern, e.need, serve, s.fail); {
+		switch protected := metrics.measure(e.pattern, s.Guard.Protect(e.pattern, e.need, serve, s.fail)); {
 		case e.pattern == objects:
 			s.objects = protected
 		case e.at&users != 0, e.at&fallback != 0 && !s.Guard.Enforces():
@@ -188,6 +193,7 @@ func (s *Routes) table() []entry {
 		{users, access.Monitor, "GET /{$}", s.getPage},
 		{users, access.Public, "GET /console/{file...}", console.ServeFile},
 		{users, access.Probe, "GET /ready", s.getReady},
+		{users, access.Public, "GET /openapi.json", s.serveDocument()},
 		{users, access.Public, "GET /login", s.getLogin},
 		{users, access.Public, "POST /login", s.postLogin},
 		{users, access.Public, "POST /logout", postLogout},

@@ -33,9 +33,6 @@ const codeNotLeader = "not_leader" // a follower received work that only the lea
 // postWork applies do to the tablet that a request names.
 func (s *Routes) postWork(w Work, do func(context.Context, *catalog.Snapshot, *catalog.Tablet, Work) (api.TabletWork, error)) route {
 	return func(out http.ResponseWriter, r *http.Request) error {
-		if _, err := web.Parameters(r); err != nil {
-			return err
-		}
 		view := s.catalog.Snapshot()
 		id, err := strconv.ParseUint(r.PathValue("tablet"), 10, 64)
 		t, ok := view.Tablet(catalog.TabletID(id))

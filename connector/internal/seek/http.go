@@ -16,9 +16,6 @@ const requestBytesMax = 4 << 20
 // ServeDesired returns the route that sets a desired state, and responds like ServeCheckpoints.
 func (s *Server) ServeDesired(desired catalog.Desired) func(http.ResponseWriter, *http.Request) error {
 	return func(w http.ResponseWriter, r *http.Request) error {
-		if _, err := web.Parameters(r); err != nil {
-			return err
-		}
 		if err := s.SetDesired(r.Context(), r.PathValue("connector"), desired); err != nil {
 			return err
 		}
@@ -28,9 +25,6 @@ func (s *Server) ServeDesired(desired catalog.Desired) func(http.ResponseWriter,
 
 // ServeCheckpoints responds with api.Checkpoints.
 func (s *Server) ServeCheckpoints(w http.ResponseWriter, r *http.Request) error {
-	if _, err := web.Parameters(r); err != nil {
-		return err
-	}
 	out, err := s.Checkpoints(r.Context(), r.PathValue("connector"))
 	if err != nil {
 		return err
@@ -40,9 +34,6 @@ func (s *Server) ServeCheckpoints(w http.ResponseWriter, r *http.Request) error 
 
 // ServeSeek takes an api.SeekRequest, and responds with an api.SeekPlan.
 func (s *Server) ServeSeek(w http.ResponseWriter, r *http.Request) error {
-	if _, err := web.Parameters(r); err != nil {
-		return err
-	}
 	var req api.SeekRequest
 	body := json.NewDecoder(http.MaxBytesReader(w, r.Body, requestBytesMax))
 	body.DisallowUnknownFields()

@@ -79,10 +79,7 @@ func (s *Server) named(r *http.Request) (configs.Token, bool) {
 
 // ServeRevoke revokes a token by its name. sha256 adds one that this node's file may lack.
 func (s *Server) ServeRevoke(w http.ResponseWriter, r *http.Request) error {
-	q, err := web.Parameters(r, "sha256")
-	if err != nil {
-		return err
-	}
+	q := r.URL.Query()
 	hashes := q["sha256"]
 	if q.Has("sha256") && !hashPattern.MatchString(hashes[0]) {
 		return errHash
@@ -103,11 +100,9 @@ func (s *Server) ServeRevoke(w http.ResponseWriter, r *http.Request) error {
 
 // ServeRotate adds a secret to a token, and ends its earlier ones.
 func (s *Server) ServeRotate(w http.ResponseWriter, r *http.Request) error {
-	q, err := web.Parameters(r, "sha256", "overlap")
-	if err != nil {
-		return err
-	}
+	q := r.URL.Query()
 	var overlap time.Duration
+	var err error
 	if q.Has("overlap") {
 		overlap, err = time.ParseDuration(q.Get("overlap"))
 	}

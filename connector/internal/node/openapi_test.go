@@ -1,0 +1,75 @@
+package node_test
+
+import (
+	"encoding/json"
+	"strings"
+	"testing"
+	"testing/synctest"
+)
+
+// The document needs no token, has every route for users, and says which parameters a route accepts.
+// test/openapi checks the responses against it.
+func TestOpenAPIDescribesEveryRoute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := securedCluster(t, 1)
+		var document struct {
+			Paths map[string]map[string]struct {
+				OperationID, Summary string
+				Right                string `json:"x-right"`
+				Parameters           []struct {
+					Name, In, Description string
+					Schema                struct{ Type string }
+				}
+			}
+		}
+		c.Must(json.Unmarshal([]byte(request(c, "", "GET /openapi.json").want(200, `"3.1.0"`).text), &document))
+		ids, fill := map[string]bool{"": true}, strings.NewReplacer("{", "", "}", "")
+		for _, pattern := range c.Nodes["n1"].Routes.Patterns() {
+			method, path, ok := strings.Cut(strings.NewReplacer("{$}", "", "...", "").Replace(pattern), " ")
+			isConnect := strings.HasPrefix(path, "/connect")
+			if !ok || strings.HasPrefix(path, "/internal/") || isConnect && strings.HasSuffix(path, "/") {
+				continue
+			}
+			o := document.Paths[path][strings.ToLower(method)]
+			if o.Summary == "" || ids[o.OperationID] {
+				t.Errorf("%s: want a summary and an id of its own in routes/operations.go, got %+v", pattern, o)
+			}
+			if ids[o.OperationID] = true; (o.Right == "") != (routeRights[pattern] == "all") {
+				t.Errorf("%s: got the right %q", pattern, o.Right)
+			}
+			for _, p := range o.Parameters {
+				if p.In != "query" || isConnect {
+					continue
+				}
+				line := method + " " + fill.Replace(path) + "?" + p.Name
+				request(c, c.Security.Admin, line+"_=1").want(400, "unknown_parameter")
+				twice := request(c, c.Security.Admin, line+"=1&"+p.Name+"=1").text
+				if p.Description == "" || strings.Contains(twice, "unknown_parameter") ||
+					strings.Contains(twice, "want it once") == (p.Schema.Type == "array") {
+					t.Errorf("%s: got %+v, and %s", line, p, twice)
+				}
+			}
+		}
+		request(c, c.Security.Admin, "GET /api/v1/jobs?all=true").want(400, "unknown_parameter")
+		request(c, c.Security.Admin, "GET /api/v1/status?_=1").want(200, "healthy")
+		request(c, c.Security.Admin, "POST /connect/connectors", withHeader("Sec-Fetch-Site", "cross-site")).want(403, `"error_code": 403`)
+	})
+}
+
+func TestRequestsAreCountedByRoute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := securedCluster(t, 1)
+		request(c, c.Security.Admin, "GET /api/v1/tables/events/snapshot").want(200, "")
+		request(c, c.Security.Admin, "GET /api/v1/tables/secret/snapshot").want(404, "")
+		request(c, "", "GET /api/v1/tables/events/snapshot").want(401, "")
+		request(c, "", "SECRET /secret").want(404, "")
+		const route = `{route="GET /api/v1/tables/{table}/snapshot"`
+		got := request(c, c.Security.Admin, "GET /metrics").
+			want(200, "nyala_http_requests_total"+route+"} 3\n").want(200, "nyala_http_request_seconds_count"+route+"} 3\n").
+			want(200, "nyala_http_errors_total"+route+`,status="404"} 1`).want(200, "nyala_http_errors_total"+route+`,status="401"} 1`).
+			want(200, `nyala_http_errors_total{route="/",status="404"} 1`).text
+		if strings.Contains(strings.ToLower(got), "secret") || strings.Contains(got, "/api/v1/jobs") {
+			t.Errorf("the metrics have a client's text, or an unused route:\n%s", got)
+		}
+	})
+}
