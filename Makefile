@@ -215,7 +215,7 @@ bench-live: ## ingestion at half of its highest rate while ten DuckDB sessions q
 	$(GOTEST) -tags foreign -run '^$$' -bench IngestBesideQueries -benchtime 1x -timeout 0 ./test/engines -live.events $(EVENTS)
 
 .PHONY: compare
-compare: build ## one topic through Nyala, Kudu and ClickHouse; needs a JDK, mvn and python3 with venv; ARGS="-runs 1"
+compare: build ## gets, puts and one topic beside Kudu and ClickHouse; needs a JDK, mvn and python3 with venv; ARGS="-runs 1 -only random"
 	@mkdir -p $(BIN)
 	$(GO) build -o $(BIN)/compare ./test/compare
 	@$(BIN)/compare $(ARGS)

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"os/exec"
 	"regexp"
 	"strings"
@@ -40,5 +41,20 @@ func TestRunChecksTheDriver(t *testing.T) {
 		if err := s.run(t.Context(), backlog{events: 10}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", script, err, want)
 		}
+	}
+}
+
+func TestRandomReportNeedsEveryOperation(t *testing.T) {
+	ours, kudu, printed := rates{}, rates{}, "a line of the client's log\n"
+	for _, op := range operations {
+		if err := (rates{}).parse(printed); err == nil || !strings.Contains(err.Error(), op.name) {
+			t.Errorf("got %v, want an error about %s", err, op.name)
+		}
+		ours[op.name], printed = []float64{9000, 100, 3000}, printed+"rate "+op.name+": 1.5E3\n"
+	}
+	var out strings.Builder
+	if err := errors.Join(kudu.parse(printed), reportRandom(&out, ours, kudu)); err != nil ||
+		!regexp.MustCompile(`100 keys .* 3,000 .* 1,500 .* 2.00x`).MatchString(out.String()) {
+		t.Errorf("got %v and\n%s", err, &out)
 	}
 }

@@ -41,7 +41,7 @@ type kudu struct {
 	threads    int
 }
 
-func installKudu(ctx context.Context) (*system, error) {
+func installKudu(ctx context.Context) (*kudu, error) {
 	jars, err := kafka.FetchProject(ctx, "", "kudu-"+kuduVersion, pom)
 	if err != nil {
 		return nil, err
@@ -51,12 +51,16 @@ func installKudu(ctx context.Context) (*system, error) {
 	if err := k.unpack(ctx); err != nil {
 		return nil, fmt.Errorf("unpacking Kudu: %w", err)
 	}
+	return k, nil
+}
+
+func (k *kudu) system() *system {
 	return &system{name: "Kudu", replicas: kuduReplicas, drain: k.drain,
 		settings: fmt.Sprintf("release build; 1 master, 3 tablet servers of 4 GiB, 6 tablets, no fsync, no TLS; a Java loop with "+
 			"%d threads, Jackson, upserts in batches of 20,000 and the parallel collector; a forced flush at the end", k.threads),
 		limits: "Its log is not synced, so a power failure of two servers can lose acknowledged rows. Delivery is at least once: after a " +
 			"crash, the loop repeats upserts, and rows briefly return to older values. " +
-			"The loop itself has no failover or dead letters"}, nil
+			"The loop itself has no failover or dead letters"}
 }
 
 // unpack extracts the servers from their jar, once. The rename makes that atomic.
@@ -113,13 +117,25 @@ func (k *kudu) start(s kuduServer, program string, args ...string) (*child.Proce
 }
 
 func (k *kudu) drain(ctx context.Context, b backlog) (version string, d perf.Drained, err error) {
+	err = k.withCluster(ctx, nil, func(dir, master string, processes []*child.Process, flush func() error) (err error) {
+		cmd := exec.Command("java", "-Xmx3g", "-XX:+UseParallelGC", "-cp", filepath.Join(k.jars, "*"), sources+"KafkaToKudu.java",
+			master, b.broker, topic, newGroup(), strconv.Itoa(partitions), strconv.Itoa(k.threads), strconv.Itoa(kuduReplicas), kuduVersion)
+		version, d, err = drive(ctx, cmd, dir, processes, flush)
+		return err
+	})
+	return version, d, err
+}
+
+// withCluster runs use on a temporary cluster, whose tablet servers get further flags.
+func (k *kudu) withCluster(ctx context.Context, flags []string,
+	use func(dir, master string, processes []*child.Process, flush func() error) error) error {
 	ports, err := launch.FreePorts(2 * (1 + kuduReplicas))
 	if err != nil {
-		return "", d, err
+		return err
 	}
 	dir, err := os.MkdirTemp("", "nyala-compare-")
 	if err != nil {
-		return "", d, err
+		return err
 	}
 	defer os.RemoveAll(dir)
 	var servers []kuduServer
@@ -130,18 +146,16 @@ func (k *kudu) drain(ctx context.Context, b backlog) (version string, d perf.Dra
 		if i > 0 {
 			program, args = "kudu-tserver", []string{"--tserver_master_addrs=" + servers[0].rpc, "--memory_limit_hard_bytes=4294967296",
 				"--maintenance_manager_num_threads=2", "--maintenance_manager_polling_interval_ms=50"}
+			args = append(args, flags...)
 		}
 		p, err := k.start(servers[i], program, args...)
 		if err != nil {
-			return "", d, err
+			return err
 		}
 		defer p.Kill()
 		processes = append(processes, p)
 	}
-	cmd := exec.Command("java", "-Xmx3g", "-XX:+UseParallelGC", "-cp", filepath.Join(k.jars, "*"), sources+"KafkaToKudu.java",
-		servers[0].rpc, b.broker, topic, newGroup(), strconv.Itoa(partitions), strconv.Itoa(k.threads), strconv.Itoa(kuduReplicas),
-		kuduVersion)
-	version, d, err = drive(ctx, cmd, dir, processes, func() error {
+	err = use(dir, servers[0].rpc, processes, func() error {
 		var flushes errgroup.Group
 		for _, s := range servers[1:] {
 			flushes.Go(func() error { return k.flush(ctx, s) })
@@ -153,14 +167,20 @@ func (k *kudu) drain(ctx context.Context, b backlog) (version string, d perf.Dra
 			err = errors.Join(err, fmt.Errorf("server %d exited: %s\n%s", i, child.Cause(p.Wait()), child.Tail(servers[i].dir+".log", 10)))
 		}
 	}
-	return version, d, err
+	return err
 }
 
 // flush moves a tablet server's rows to DiskRowSets. Kudu has no command for it, so this lowers
 // the size at which it flushes.
 func (k *kudu) flush(ctx context.Context, s kuduServer) error {
-	if out, err := k.command("kudu", "tserver", "set_flag", s.rpc, "flush_threshold_mb", "0", "--force").CombinedOutput(); err != nil {
-		return fmt.Errorf("kudu tserver set_flag: %w\n%s", err, out)
+	threshold := func(mb string) error {
+		if out, err := k.command("kudu", "tserver", "set_flag", s.rpc, "flush_threshold_mb", mb, "--force").CombinedOutput(); err != nil {
+			return fmt.Errorf("kudu tserver set_flag: %w\n%s", err, out)
+		}
+		return nil
+	}
+	if err := threshold("0"); err != nil {
+		return err
 	}
 	// The metrics are not one snapshot, so a single response could miss a flush that is starting.
 	for quiet := 0; quiet < 2; quiet++ {
@@ -175,7 +195,7 @@ func (k *kudu) flush(ctx context.Context, s kuduServer) error {
 			quiet = -1
 		}
 	}
-	return nil
+	return threshold("1024") // its default
 }
 
 // flushing reports whether a tablet has rows in memory.

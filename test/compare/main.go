@@ -50,20 +50,21 @@ func main() {
 	binary := flag.String("binary", "./nyala", "the nyala program")
 	events := flag.Int64("events", 4_000_000, "number of events in the topic")
 	runs := flag.Int("runs", 3, "runs of each system, in turn; the table has the medians")
+	only := flag.String("only", "", "run only one part: ingest or random")
 	flag.Parse()
-	if *events < 1 || *runs < 1 || flag.NArg() > 0 {
-		fmt.Fprintln(os.Stderr, "compare: want only flags, and -events and -runs of at least 1")
+	if *events < 1 || *runs < 1 || flag.NArg() > 0 || *only != "" && *only != "ingest" && *only != "random" {
+		fmt.Fprintln(os.Stderr, "compare: want only flags, -events and -runs of at least 1, and -only ingest or random")
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := compare(ctx, *binary, *events, *runs); err != nil {
+	if err := compare(ctx, *binary, *only, *events, *runs); err != nil {
 		fmt.Fprintln(os.Stderr, "compare:", err)
 		os.Exit(1)
 	}
 }
 
-func compare(ctx context.Context, binary string, events int64, runs int) (err error) {
+func compare(ctx context.Context, binary, only string, events int64, runs int) (err error) {
 	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" {
 		return fmt.Errorf("got %s/%s, want linux/amd64, for which Kudu's servers are published", runtime.GOOS, runtime.GOARCH)
 	}
@@ -72,9 +73,8 @@ func compare(ctx context.Context, binary string, events int64, runs int) (err er
 	if err != nil {
 		return fmt.Errorf("-binary %s: %w", binary, err)
 	}
-	kudu, kuduErr := installKudu(ctx)
-	clickHouse, clickHouseErr := installClickHouse()
-	if err := errors.Join(kuduErr, clickHouseErr); err != nil {
+	kudu, err := installKudu(ctx)
+	if err != nil {
 		return err
 	}
 	server, err := kafka.Start(ctx, kafka.Options{})
@@ -82,12 +82,21 @@ func compare(ctx context.Context, binary string, events int64, runs int) (err er
 		return err
 	}
 	defer func() { err = errors.Join(err, server.Close()) }()
+	if only != "ingest" {
+		if err := compareRandom(ctx, binary, server.Addr(), kudu, runs); err != nil || only == "random" {
+			return err
+		}
+	}
+	clickHouse, err := installClickHouse()
+	if err != nil {
+		return err
+	}
 	b := backlog{server.Addr(), events}
 	if err := b.produce(ctx); err != nil {
 		return err
 	}
 	short, _, _ := strings.Cut(strings.TrimPrefix(string(version), "nyala "), ",")
-	systems := []*system{nyala(binary, short, 3), kudu, nyala(binary, short, 1), clickHouse}
+	systems := []*system{nyala(binary, short, 3), kudu.system(), nyala(binary, short, 1), clickHouse}
 	for i := range runs {
 		for _, s := range systems {
 			fmt.Fprintf(os.Stderr, "run %d of %d: %s, replicas: %d\n", i+1, runs, s.name, s.replicas)
@@ -97,6 +106,20 @@ func compare(ctx context.Context, binary string, events int64, runs int) (err er
 		}
 	}
 	return report(os.Stdout, b, systems)
+}
+
+func compareRandom(ctx context.Context, binary, broker string, k *kudu, runs int) error {
+	ours, theirs := rates{}, rates{}
+	for i := range runs {
+		fmt.Fprintf(os.Stderr, "run %d of %d: gets and puts of Nyala and Kudu\n", i+1, runs)
+		if err := ours.measureNyala(ctx, binary, broker); err != nil {
+			return fmt.Errorf("gets and puts of Nyala: %w", err)
+		}
+		if err := theirs.measureKudu(ctx, k); err != nil {
+			return fmt.Errorf("gets and puts of Kudu: %w", err)
+		}
+	}
+	return reportRandom(os.Stdout, ours, theirs)
 }
 
 func (b backlog) produce(ctx context.Context) error {

@@ -48,23 +48,41 @@ func report(w io.Writer, b backlog, systems []*system) error {
 	return err
 }
 
+// reportRandom prints the median rates of gets and puts.
+func reportRandom(w io.Writer, ours, kudu rates) error {
+	t := table.NewWriter()
+	t.Style().Format.Header = text.FormatDefault
+	t.AppendHeader(table.Row{"operations/s", "Nyala", "Kudu", "Nyala's rate"})
+	for _, op := range operations {
+		a, b := median(ours[op.name]), median(kudu[op.name])
+		t.AppendRow(table.Row{op.name, humanize.Comma(int64(a)), humanize.Comma(int64(b)), times(a / b)})
+	}
+	_, err := fmt.Fprintf(w, "%s flushed rows in 4 tablets, 3 replicas, fsync; median of %d. The clients share the %d cores.\n\n%s\n\n",
+		humanize.Comma(randomRows), len(ours[operations[0].name]), runtime.NumCPU(), t.Render())
+	return err
+}
+
+func median(all []float64) float64 {
+	slices.Sort(all)
+	return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
+}
+
 func times(ratio float64) string { return fmt.Sprintf("%.2fx", ratio) }
 
 // seconds are the times of a perf.Drained.
 type seconds struct{ readable, flushed, cpu float64 }
 
 func (s *system) medians() seconds {
-	median := func(of func(perf.Drained) float64) float64 {
+	middle := func(of func(perf.Drained) float64) float64 {
 		var all []float64
 		for _, d := range s.runs {
 			all = append(all, of(d))
 		}
-		slices.Sort(all)
-		return (all[(len(all)-1)/2] + all[len(all)/2]) / 2
+		return median(all)
 	}
 	return seconds{
-		readable: median(func(d perf.Drained) float64 { return d.Readable.Seconds() }),
-		flushed:  median(func(d perf.Drained) float64 { return d.Flushed.Seconds() }),
-		cpu:      median(func(d perf.Drained) float64 { return d.CPU.Seconds() }),
+		readable: middle(func(d perf.Drained) float64 { return d.Readable.Seconds() }),
+		flushed:  middle(func(d perf.Drained) float64 { return d.Flushed.Seconds() }),
+		cpu:      middle(func(d perf.Drained) float64 { return d.CPU.Seconds() }),
 	}
 }
