@@ -5,7 +5,8 @@
 // peer, and the groups. A Group is one replica of a replicated StateMachine, which is a tablet or
 // the catalog. Consensus is provided by hashicorp/raft, which the exported API does not expose.
 // This package implements the transport, the log store and snapshots. The decision table in
-// election.go determines whether a replica campaigns, waits, or transfers leadership.
+// election.go determines whether a replica campaigns, waits, or transfers leadership. Reads
+// need no entries (read_index.go).
 //
 // # Snapshots are manifests
 //
@@ -119,6 +120,8 @@
 //	 9    ping: position; its answer is empty, or a byte 1 while the disk of the node is slow   -
 //	10    fetch (file connections): group u64, offset u64, name string                          -
 //	11    end of the file; a payload is the text of an error                                    -
+//	12    read: group, timestamp, the reader's term and applied index u64; answer: position u64 -
+//	13    term: group u64; answer: term u64                                                     -
 //	16    answer: status u8 (0 ok, 1 error, 2 nothing was done, 3 unknown), a text unless 0,
 //	      else the fields of the answer                                                         the answer to a call
 //	17    answers to heartbeats: count u32, each: id u64, length u16, the answer                -

@@ -25,6 +25,8 @@ const (
 	kindPing       kind = 9
 	kindFetch      kind = 10
 	kindFileEnd    kind = 11
+	kindRead       kind = 12
+	kindTerm       kind = 13
 	kindReply      kind = 16
 	kindBeatReply  kind = 17
 )

@@ -124,14 +124,17 @@ type Group struct {
 	cut          atomic.Bool // the log should be cut; set by Cut, reset by the housekeeper
 	election     election
 	arrival      arrival
-	transferring atomic.Bool // TransferLeadership is in progress, and proposals are rejected
-	watch        watch       // owned by the housekeeper
+	transferring atomic.Bool   // TransferLeadership is in progress, and proposals are rejected
+	stamped      atomic.Uint64 // counts the proposals that the proposer has begun to stamp
+	watch        watch         // owned by the housekeeper
 	mu           struct {
 		sync.Mutex
-		running  bool               // start has succeeded
-		stopping bool               // stop was called
-		err      error              // why the group failed; set by halt
-		open     map[*proposal]bool // proposals awaiting a result
+		running   bool               // start has succeeded
+		stopping  bool               // stop was called
+		err       error              // why the group failed; set by halt
+		open      map[*proposal]bool // proposals awaiting a result
+		completed uint64             // counts the stamped proposals that raft has responded to
+		reads     []waitingRead
 	}
 }
 

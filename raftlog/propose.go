@@ -165,6 +165,7 @@ func (g *Group) proposeOne(p *proposal) {
 	if g.log.uncertain.has(p.data) {
 		p.data = bytes.Clone(p.data)
 	}
+	g.stamped.Add(1) // first, so that a read either waits for this entry or has raised its timestamp
 	g.sm.Stamp(p.data)
 	close(p.stamped)
 	p.future = r.Apply(p.data, 0)
@@ -176,6 +177,7 @@ func (g *Group) proposeOne(p *proposal) {
 func (g *Group) complete() {
 	for p := range g.futures {
 		err := p.future.Error()
+		g.completeReads(err)
 		switch {
 		case err == nil:
 			result, _ := p.future.Response().([]byte)

@@ -170,6 +170,8 @@ func (c *inbound) dispatch(m *message) error {
 		return c.raft(m)
 	case kindPropose:
 		return c.propose(m)
+	case kindRead, kindTerm:
+		return c.read(m)
 	case kindCall:
 		return c.call(m)
 	default:

@@ -1,0 +1,247 @@
+package raftlog
+
+// Linearizable reads without log entries.
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Readable is a StateMachine that supports ReadIndex. Its methods may be called from any goroutine,
+// and must not block.
+type Readable interface {
+	// Promise makes the timestamp at final for the entries that are stamped from now on, by any
+	// leader. It returns false if that needs a log entry, or if the last applied entry is not of
+	// this term.
+	Promise(term uint64, at int64) bool
+	// Position returns a positive number that grows with the applied state, and is the same on all
+	// replicas.
+	Position() int64
+}
+
+// Read is the part of a ReadIndex for one group.
+type Read struct {
+	Group  GroupID
+	Leader string // the node to query if this one has no replica
+	// Position is the result, or 0 if no leader has confirmed the read. A replica at this position
+	// has all entries that were acknowledged before the call, and all that have a timestamp up to at.
+	Position int64
+}
+
+// readsMax bounds the reads that wait for one group's proposals, which hang if its disk does.
+const readsMax = 4096
+
+// ReadIndex implements section 6.4 of Ongaro's thesis, for several groups at once. Each leader
+// promises the timestamp at, waits for the entries that it has already stamped, and confirms that
+// it still leads. The caller proposes an entry for each read that was not confirmed.
+//
+// The confirmation is that a quorum of the voters, after the call began, was in no later term. The
+// caller's own replica is one of them, so a group of three needs one round trip wherever the read
+// starts. raft's VerifyLeader would need two, and would queue behind its writes to the disk.
+//
+// Releases before data format 7 close the connection on these requests.
+func (l *Log) ReadIndex(ctx context.Context, at int64, reads []Read) {
+	type result struct {
+		read     int
+		position int64
+	}
+	results := make(chan result, len(reads))
+	for i, read := range reads {
+		l.startRead(read, at, func(position int64) { results <- result{i, position} })
+	}
+	timer := time.NewTimer(2 * l.o.Timings.Heartbeat)
+	defer timer.Stop()
+	for range reads {
+		select {
+		case r := <-results:
+			reads[r.read].Position = r.position
+		case <-timer.C:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// startRead passes a read to its leader. done is called once, and must not block.
+func (l *Log) startRead(read Read, at int64, done func(position int64)) {
+	var term, applied uint64
+	if g := l.group(read.Group); g != nil {
+		if g.IsLeader() {
+			g.serveRead(at, l.self, 0, done)
+			return
+		}
+		read.Leader, _ = g.Leader()
+		term, applied = g.votingTerm(), g.Applied()
+	}
+	if read.Leader == "" || read.Leader == l.o.Node {
+		done(0)
+		return
+	}
+	l.query(read.Leader, &message{kind: kindRead}, func(v uint64) { done(int64(v)) }, uint64(read.Group), uint64(at), term, applied)
+}
+
+// query sends a request that consists of numbers. done gets the number in the response, or 0.
+func (l *Log) query(node string, m *message, done func(uint64), fields ...uint64) {
+	p, err := l.peer(node)
+	if err != nil {
+		done(0)
+		return
+	}
+	e := encoder{b: make([]byte, 0, 8*len(fields))}
+	for _, f := range fields {
+		e.u64(f)
+	}
+	m.meta = e.b
+	p.send(m, true, func(m *message, err error) {
+		if a, err := parseAnswer(outcome{m, err}); err == nil {
+			done((&decoder{b: a.rest}).u64())
+		} else {
+			done(0)
+		}
+	})
+}
+
+// read serves another node's startRead or confirm.
+func (c *inbound) read(m *message) error {
+	reply := func(v uint64) {
+		e := encoder{b: encodeStatus(statusOK, "")}
+		e.u64(v)
+		c.reply(m.id, e.b)
+	}
+	d := &decoder{b: m.meta}
+	g := c.group(GroupID(d.u64()))
+	var at, term, applied uint64
+	if m.kind == kindRead {
+		at, term, applied = d.u64(), d.u64(), d.u64()
+	}
+	switch err := d.finish(); {
+	case err != nil:
+		return err
+	case g == nil:
+		reply(0)
+	case m.kind == kindTerm:
+		reply(g.votingTerm())
+	default:
+		from := serverID(c.from.node, c.from.incarnation)
+		g.serveRead(int64(at), from, term, func(position int64) {
+			if index := g.Applied(); position > 0 && applied < index {
+				g.tr.tellOnceCommitted(from, index)
+			}
+			reply(uint64(position))
+		})
+	}
+	return nil
+}
+
+// votingTerm returns this replica's term, or 0 if it may have forgotten a later one (rule 15).
+func (g *Group) votingTerm() uint64 {
+	r := g.running()
+	if r == nil || g.election.mayVote() != nil {
+		return 0
+	}
+	return r.CurrentTerm()
+}
+
+// serveRead serves a read on the leader. The reader's replica was in readerTerm after it began.
+func (g *Group) serveRead(at int64, reader raft.ServerID, readerTerm uint64, done func(position int64)) {
+	sm, ok := g.sm.(Readable)
+	term := g.votingTerm()
+	if !ok || term == 0 || !g.IsLeader() || !sm.Promise(term, at) {
+		done(0)
+		return
+	}
+	if readerTerm == 0 || readerTerm > term {
+		reader = g.log.self
+	}
+	g.afterStamped(func(err error) {
+		position := sm.Position()
+		// A proposal with an unknown outcome means that the term has ended.
+		if err != nil || !g.IsLeader() || g.running().CurrentTerm() != term {
+			done(0)
+			return
+		}
+		g.confirm(term, reader, func() { done(position) }, func() { done(0) })
+	})
+}
+
+// confirm calls yes if a quorum of the voters is in no later term, and otherwise no. This replica
+// and the witness are known to be.
+func (g *Group) confirm(term uint64, witness raft.ServerID, yes, no func()) {
+	var voters int32
+	var others []raft.ServerID
+	for _, s := range g.running().GetConfiguration().Configuration().Servers {
+		if s.Suffrage != raft.Voter {
+			continue
+		}
+		if voters++; s.ID != g.log.self && s.ID != witness {
+			others = append(others, s.ID)
+		}
+	}
+	spare := voters - (voters/2 + 1) // voters that may disagree
+	missing := int32(len(others)) - spare
+	if missing <= 0 {
+		yes()
+		return
+	}
+	var agreed, failed atomic.Int32
+	for _, id := range others {
+		node, incarnation := splitServerID(id)
+		g.log.query(node, &message{kind: kindTerm, to: incarnation}, func(theirs uint64) {
+			if theirs == 0 || theirs > term {
+				if failed.Add(1) == spare+1 {
+					no()
+				}
+			} else if agreed.Add(1) == missing {
+				yes()
+			}
+		}, uint64(g.id))
+	}
+}
+
+// waitingRead is a read that waits until a number of stamped proposals have completed.
+type waitingRead struct {
+	after uint64
+	done  func(error)
+}
+
+// afterStamped calls done when raft has responded to all proposals that were stamped so far.
+func (g *Group) afterStamped(done func(error)) {
+	stamped := g.stamped.Load()
+	g.mu.Lock()
+	err := g.mu.err
+	if g.mu.stopping || len(g.mu.reads) >= readsMax {
+		err = errors.Join(err, ErrUnavailable)
+	}
+	waits := err == nil && g.mu.completed < stamped
+	if waits {
+		g.mu.reads = append(g.mu.reads, waitingRead{stamped, done})
+	}
+	g.mu.Unlock()
+	if !waits {
+		done(err)
+	}
+}
+
+// completeReads continues the reads that waited for a proposal, or all of them if it has failed.
+func (g *Group) completeReads(failed error) {
+	var due []waitingRead
+	g.mu.Lock()
+	g.mu.completed++
+	g.mu.reads = slices.DeleteFunc(g.mu.reads, func(r waitingRead) bool {
+		ready := failed != nil || r.after <= g.mu.completed
+		if ready {
+			due = append(due, r)
+		}
+		return ready
+	})
+	g.mu.Unlock()
+	for _, r := range due {
+		r.done(failed)
+	}
+}
