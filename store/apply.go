@@ -109,6 +109,7 @@ func (t *Tablet) apply(e Entry) Result {
 		return r
 	}
 	assert.That(e.Index > s.applied, "store: tablet %d: apply of entry %d at or below %d", t.spec.ID, e.Index, s.applied)
+	t.skipReserved(e.Term)
 	if e.Membership {
 		t.mu.Lock()
 		s.members, s.membersAt, s.applied, s.term = e.Data, e.Index, e.Index, e.Term
@@ -188,10 +189,13 @@ func aligned(data []byte) []byte {
 }
 
 func (t *Tablet) advanceLocked(body []byte, r Result) Result {
-	to, err := parseAdvance(body)
+	to, until, err := parseAdvance(body)
 	if err != nil {
 		r.Outcome = Malformed
 		return r
+	}
+	if until != 0 {
+		t.mu.reserved.Extend(t.mu.term, until)
 	}
 	r.Timestamp = max(r.Timestamp, to)
 	return r

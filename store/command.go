@@ -31,6 +31,7 @@ type Timestamp = int64
 //	         the rowsets, as in a Commit; the added one has id 0, and gets the entry's index
 //	         4 lowest schema version of the added rowset, only if the table has dropped a column
 //	Advance  8 timestamp that the tablet must reach
+//	         8 timestamp up to which the leader may promise, only in a ReserveEntry
 //	Fence    4 settings version: the connector's entries with an older one are rejected
 //	         4 length, name of the connector
 //	         1 the value 1, only if the connector was dropped
@@ -289,10 +290,12 @@ func (r *reader) replaced() (gone []uint64, fresh []added) {
 	return gone, fresh
 }
 
-func parseAdvance(body []byte) (Timestamp, error) {
+func parseAdvance(body []byte) (to, until Timestamp, err error) {
 	r := &reader{b: body}
-	to := int64(r.u64())
-	return to, r.end("advance command")
+	if to = int64(r.u64()); len(r.b) > 0 {
+		until = int64(r.u64())
+	}
+	return to, until, r.end("advance command")
 }
 
 func parseFence(body []byte) (f offsets.SettingsFloor, forget bool, err error) {
@@ -334,7 +337,7 @@ func Validate(entry []byte) error {
 	case batch.KindCompact:
 		_, err = parseCompact(body)
 	case batch.KindAdvance:
-		_, err = parseAdvance(body)
+		_, _, err = parseAdvance(body)
 	case batch.KindFence:
 		_, _, err = parseFence(body)
 	case batch.KindSchema:
@@ -395,7 +398,10 @@ func dumpBody(h batch.Header, entry, body []byte) (text string, err error) {
 		}
 		return fmt.Sprintf(" horizon %d%s%s", c.horizon, text, dumpReplaced(c.removed, c.added)), err
 	case batch.KindAdvance:
-		to, err := parseAdvance(body)
+		to, until, err := parseAdvance(body)
+		if until != 0 {
+			return fmt.Sprintf(" to %d, reserves until %d", to, until), err
+		}
 		return fmt.Sprintf(" to %d", to), err
 	case batch.KindFence:
 		f, forget, err := parseFence(body)

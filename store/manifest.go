@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"nyala/internal/reserve"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -31,15 +32,16 @@ type Durable struct {
 // that index then finds each row in the same state as the first time. Later deletions would hide
 // rows from replayed inserts.
 //
-//	1  version: 5 if the tablet had a purge, else 4 if it was closed or opened, else 3 if no Freeze is
-//	   at the durable index, else 2 if there is a schema, else 1
+//	1  version: 6 if a leader has reserved timestamps, else 5 if the tablet had a purge, else 4 if it was
+//	   closed or opened, else 3 if no Freeze is at the durable index, else 2 if there is a schema, else 1
 //	3  zero
 //	8  tablet
 //	4  schema version
 //	   from version 2 on: 4  length, schema; from version 3 on, the length is 0 for the initial schema
 //	   from version 3 on: 8  index of the newest Freeze
 //	   from version 4 on: 8  index of the Close in effect, or 0    4  number of the last Open
-//	   in version 5: 8  purge time
+//	   from version 5 on: 8  purge time
+//	   in version 6: 8  term of the reservation    8  its last timestamp
 //	8  durable index     8  its term
 //	8  last timestamp as of the durable index
 //	8  history horizon as of the durable index
@@ -59,6 +61,7 @@ type manifest struct {
 	timestamp Timestamp
 	horizon   Timestamp
 	purge     Timestamp
+	reserved  reserve.Span
 	openness
 	committed uint64
 	ledger    *offsets.Ledger
@@ -81,6 +84,7 @@ const (
 	manifestVersionIdle   = 3
 	manifestVersionSleep  = 4
 	manifestVersionPurge  = 5
+	manifestVersionReads  = 6
 )
 
 // manifestOf returns the manifest as of the last entry of s, whose timestamp is at. It omits the
@@ -89,7 +93,7 @@ func (t *Tablet) manifestOf(s *state, at Timestamp) manifest {
 	return manifest{
 		tablet: uint64(t.spec.ID), schema: s.schema.Version, changed: t.changed(s.schema),
 		durable: Durable{Index: s.applied, Term: s.term, Members: s.members, MembersIndex: s.membersAt}, freeze: s.lastFreeze,
-		timestamp: at, horizon: s.horizon, purge: s.purge, openness: s.openness, ledger: s.ledger.Clone(),
+		timestamp: at, horizon: s.horizon, purge: s.purge, reserved: s.reserved, openness: s.openness, ledger: s.ledger.Clone(),
 	}
 }
 
@@ -126,6 +130,8 @@ func (m *manifest) appendHead(b []byte) []byte {
 	le := binary.LittleEndian
 	version := byte(manifestVersion)
 	switch {
+	case m.reserved != reserve.Span{}:
+		version = manifestVersionReads
 	case m.purge != 0:
 		version = manifestVersionPurge
 	case m.openness != openness{}:
@@ -155,6 +161,9 @@ func (m *manifest) appendHead(b []byte) []byte {
 	}
 	if version >= manifestVersionPurge {
 		b = le.AppendUint64(b, uint64(m.purge))
+	}
+	if version >= manifestVersionReads {
+		b = le.AppendUint64(le.AppendUint64(b, m.reserved.Term), uint64(m.reserved.Until))
 	}
 	b = le.AppendUint64(b, m.durable.Index)
 	b = le.AppendUint64(b, m.durable.Term)
@@ -205,12 +214,12 @@ func parseManifest(b []byte) (*manifest, error) {
 // head decodes the output of appendHead.
 func (r *reader) head() (*manifest, error) {
 	head := r.take(4)
-	if r.err == nil && (head[0] < manifestVersion || head[0] > manifestVersionPurge) {
+	if r.err == nil && (head[0] < manifestVersion || head[0] > manifestVersionReads) {
 		why := vfs.ErrNewerFormat // the record's checksum is valid
 		if head[0] < manifestVersion {
 			why = batch.ErrCorrupt
 		}
-		return nil, fmt.Errorf("store: manifest: version %d, want at most %d: %w", head[0], manifestVersionPurge, why)
+		return nil, fmt.Errorf("store: manifest: version %d, want at most %d: %w", head[0], manifestVersionReads, why)
 	}
 	m := &manifest{tablet: r.u64(), schema: r.u32()}
 	if head[0] != manifestVersion {
@@ -224,6 +233,9 @@ func (r *reader) head() (*manifest, error) {
 	}
 	if head[0] >= manifestVersionPurge {
 		m.purge = int64(r.u64())
+	}
+	if head[0] >= manifestVersionReads {
+		m.reserved = reserve.Span{Term: r.u64(), Until: int64(r.u64())}
 	}
 	m.durable.Index, m.durable.Term = r.u64(), r.u64()
 	if head[0] < manifestVersionIdle {
@@ -310,6 +322,9 @@ func (m *manifest) String() string {
 	}
 	if m.openness != (openness{}) {
 		fmt.Fprintf(&s, "closed at %d, woken %d times\n", m.closed, m.wakes)
+	}
+	if m.reserved.Until != 0 {
+		fmt.Fprintf(&s, "reserved until %d in term %d\n", m.reserved.Until, m.reserved.Term)
 	}
 	if m.purge != 0 {
 		fmt.Fprintf(&s, "purge %d\n", m.purge)

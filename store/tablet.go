@@ -13,6 +13,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"nyala/internal/reserve"
 	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/batch"
@@ -70,7 +71,7 @@ type Tablet struct {
 
 	turn      chan struct{}
 	disk      chan struct{}
-	stamped   atomic.Int64
+	stamped   reserve.Floor
 	readers   atomic.Int32 // number of goroutines in AwaitTimestamp
 	preparing atomic.Int32 // number of goroutines in Prepare
 	scratch   scratch      // owned by Apply
@@ -118,6 +119,7 @@ type state struct {
 	applied   uint64
 	term      uint64
 	last      Timestamp
+	reserved  reserve.Span
 	horizon   Timestamp // reads before this time are rejected
 	purge     Timestamp // rows that were dead at this time must leave the files; raised by an Erase
 	purgeSeen time.Time // when this replica applied that Erase
@@ -260,6 +262,7 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 		last: m.timestamp, horizon: m.horizon, purge: m.purge, members: m.durable.Members, membersAt: m.durable.MembersIndex,
 		openness: m.openness, lastFreeze: m.freeze, committed: m.committed, durable: m.durable, saved: m.withoutRowsets(),
 	}
+	s.reserved = m.reserved
 	if m.durable.Index > 0 { // otherwise the log replays the entire history
 		s.progress.since = m.timestamp
 	}

@@ -5,6 +5,7 @@ package catalog
 import (
 	"fmt"
 
+	"nyala/internal/reserve"
 	"nyala/offsets"
 )
 
@@ -14,7 +15,8 @@ type change struct {
 	base        *Snapshot
 	work        *Snapshot // a copy of base, created on the first write; nil until then
 	checkpoints *offsets.Checkpoints
-	index       uint64 // index of the entry being applied
+	reserved    reserve.Span
+	index, term uint64 // of the entry being applied
 	now         Micros // the proposer's clock for that entry, but never below an earlier entry's
 }
 

@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"nyala/internal/reserve"
 	"nyala/offsets"
 	"nyala/offsets/assert"
 	"nyala/store/vfs"
@@ -74,16 +75,18 @@ type Durable struct {
 // the log, and are replayed after a restart. Saving after every command would be simpler, but
 // checkpoints arrive every second, and the log already makes them durable.
 type Catalog struct {
-	options Options
-	file    string
-	view    atomic.Pointer[Snapshot]
-	saving  chan struct{} // holds one element while the file is being written
-	due     chan struct{} // signals that enough entries have accumulated for a Save
-	changed chan struct{} // signals that the view has changed
-	mu      struct {
+	options  Options
+	file     string
+	view     atomic.Pointer[Snapshot]
+	saving   chan struct{} // holds one element while the file is being written
+	due      chan struct{} // signals that enough entries have accumulated for a Save
+	changed  chan struct{} // signals that the view has changed
+	promised reserve.Floor
+	mu       struct {
 		sync.Mutex
 		checkpoints *offsets.Checkpoints
-		clock       Micros  // the latest time of any applied command
+		clock       Micros // the latest time of any applied command
+		reserved    reserve.Span
 		applied     Durable // what Durable would return if everything were saved
 		durable     Durable
 		manifest    []byte // the file's content
@@ -135,8 +138,8 @@ func Open(o Options) (*Catalog, error) {
 // swap adopts the state of a file that has just been read or written.
 func (c *Catalog) swap(saved image, manifest []byte) {
 	c.mu.Lock()
-	c.mu.checkpoints, c.mu.clock = saved.checkpoints, saved.state.Clock
-	saved.state.Clock = 0
+	c.mu.checkpoints, c.mu.clock, c.mu.reserved = saved.checkpoints, saved.state.Clock, saved.state.Reserved
+	saved.state.Clock, saved.state.Reserved = 0, reserve.Span{}
 	c.mu.applied, c.mu.durable, c.mu.manifest = saved.durable, saved.durable, manifest
 	c.mu.entries, c.mu.bytes = 0, 0
 	old := c.view.Swap(saved.state)
@@ -213,19 +216,16 @@ func (c *Catalog) Checkpoints() []Checkpoint {
 	return list
 }
 
-// Stamp does nothing, because commands carry their proposer's clock. That clock only sets
-// timestamps in the state, and Apply never lets it fall below that of an earlier command.
-func (c *Catalog) Stamp([]byte) {}
-
 // Apply applies committed entries in memory. It returns an encoded Result for each command, and nil
 // for each membership entry.
 func (c *Catalog) Apply(entries []Entry) [][]byte {
 	results := make([][]byte, len(entries))
 	c.mu.Lock()
 	base := c.view.Load()
-	batch := change{base: base, checkpoints: c.mu.checkpoints, now: c.mu.clock}
+	batch := change{base: base, checkpoints: c.mu.checkpoints, now: c.mu.clock, reserved: c.mu.reserved}
 	for i, e := range entries {
 		assert.That(e.Index > c.mu.applied.Index, "catalog: apply %d at or below %d", e.Index, c.mu.applied.Index)
+		batch.term, batch.now = e.Term, Micros(batch.reserved.Before(e.Term, int64(batch.now)))
 		if e.Membership {
 			c.mu.applied.Members, c.mu.applied.MembersIndex = e.Data, e.Index
 		} else {
@@ -235,7 +235,7 @@ func (c *Catalog) Apply(entries []Entry) [][]byte {
 		c.mu.entries++
 		c.mu.bytes += int64(len(e.Data))
 	}
-	c.mu.clock = batch.now
+	c.mu.clock, c.mu.reserved = batch.now, batch.reserved
 	if batch.work != nil {
 		if assert.Invariants {
 			err := errors.Join(batch.work.Check()...)
@@ -328,7 +328,7 @@ func (c *Catalog) Save(ctx context.Context) error {
 		return nil
 	}
 	state := *c.view.Load()
-	state.Clock = c.mu.clock
+	state.Clock, state.Reserved = c.mu.clock, c.mu.reserved
 	now := image{durable: c.mu.applied, state: &state, checkpoints: c.mu.checkpoints.Clone()}
 	entries, size := c.mu.entries, c.mu.bytes
 	c.mu.Unlock()

@@ -99,6 +99,7 @@ const (
 	KindCancelWrite
 	KindLeaveUnread
 	KindSetRemoved
+	KindReserve
 )
 
 // kinds has the name of each kind and the parser of its body.
@@ -175,6 +176,7 @@ var kinds = map[Kind]struct {
 	KindCancelWrite:       {"cancel_write", parseJSON[CancelWrite]},
 	KindLeaveUnread:       {"leave_unread", parseJSON[LeaveUnread]},
 	KindSetRemoved:        {"set_removed", parseJSON[SetRemoved]},
+	KindReserve:           {"reserve", parseJSON[Reserve]},
 }
 
 // String is the command's name.

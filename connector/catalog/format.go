@@ -85,6 +85,7 @@ var formatOfKind = map[Kind]int{
 	KindListTopics: FormatJobs, KindStartSources: FormatJobs, KindNoteDeleted: FormatJobs, KindNoteConsumed: FormatJobs,
 	KindNoteExport: FormatJobs, KindAwaitArchive: FormatJobs, KindReleaseArchive: FormatJobs, KindReplaceToken: FormatJobs,
 	KindFenced: FormatJobs, KindBeginJob: FormatJobs, KindCancelWrite: FormatJobs, KindLeaveUnread: FormatJobs, KindSetRemoved: FormatJobs,
+	KindReserve: FormatJobs,
 }
 
 // needsFormat rejects what the catalog's format does not have.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"nyala/internal/reserve"
 	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/schema"
@@ -337,6 +338,8 @@ type Snapshot struct {
 	WritesHeld Micros `json:"writesHeld,omitempty"`
 	// Clock is the latest time of any applied command. It is set only in the file.
 	Clock Micros `json:"clock,omitempty"`
+	// Reserved is what Reserve commands have reserved. It is set only in the file.
+	Reserved reserve.Span `json:"reserved,omitzero"`
 
 	superseded chan struct{}
 }

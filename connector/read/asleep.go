@@ -76,7 +76,7 @@ func (r *Reader) settledAgain(ctx context.Context, id catalog.TabletID, at int64
 	if t.Wakes == 0 {
 		return false
 	}
-	_, err = r.advance(ctx, id, at)
+	_, err = r.advance(ctx, id, at, 0)
 	return err == nil
 }
 

@@ -5,10 +5,11 @@
 // # The read path
 //
 //  1. query.Bind checks the request's column names and filters against the table's schema.
-//  2. Reader.Settle chooses the timestamp, and advances each tablet to it through the tablet's log.
-//     The snapshot then contains every write that was acknowledged earlier, and no row can be added
-//     to it later. Concurrent reads share this step, and a timestamp that is already final skips
-//     it.
+//  2. Reader.Settle chooses the timestamp, and makes it final in each tablet. The snapshot then
+//     contains every write that was acknowledged earlier, and no row can be added to it later. For
+//     a user's read, the leaders confirm this without a log entry (raftlog.ReadIndex). The node's
+//     own reads advance the tablets through their logs, so that every replica knows. Concurrent
+//     reads share this step, and a timestamp that is already final skips it.
 //  3. Reader.openTablet reads each tablet from the local replica. If there is none, or it is
 //     lagging, or its disk hangs, the read falls back to the other replicas.
 //  4. For key order, the tablets' streams are merged (query.Merge). Otherwise rows are returned one

@@ -46,6 +46,12 @@ type Node interface {
 	Ask(ctx context.Context, node *catalog.Node, path string, query url.Values) (*http.Response, error)
 }
 
+// Index makes timestamps final without log entries. system.Group implements it.
+type Index interface {
+	ReadIndex(ctx context.Context, at int64, tablets []catalog.TabletID) []int64
+	Reserve(ctx context.Context, at, until int64) error
+}
+
 // Replica is a tablet's replica on this node.
 type Replica struct {
 	Tablet *store.Tablet
@@ -55,6 +61,7 @@ type Replica struct {
 // Options configure a Reader.
 type Options struct {
 	Node    Node
+	Index   Index          // nil means that every read writes to the logs
 	Member  catalog.Member // this node, as the catalog names it
 	Budget  *store.Budget  // counts the memory of reads
 	Now     func() time.Time

@@ -40,7 +40,7 @@ func (r *Reader) Rows(ctx context.Context, table string, q query.Request) (*Rows
 // rows starts a read. If it has a response format, it is a user read and must be admitted.
 func (r *Reader) rows(ctx context.Context, table string, q query.Request, to response) (*Rows, error) {
 	t, ok := r.Node.Catalog().Table(table)
-	if !ok {
+	if !ok || catalog.IsHidden(table) {
 		return nil, web.NoTable(table)
 	}
 	plan, groups, err := bind(table, t.Schema, q)
@@ -52,7 +52,8 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 	} else if err != nil {
 		return nil, web.BadRequest("%v", err)
 	}
-	s, err := r.Settle(ctx, table, q.At, func(t *catalog.Table) []catalog.TabletID { return pruneTablets(t, plan, q.Tablet) })
+	choose := func(t *catalog.Table) []catalog.TabletID { return pruneTablets(t, plan, q.Tablet) }
+	s, err := r.settle(ctx, table, q.At, choose, to.format != "")
 	if err != nil {
 		return nil, err
 	}
@@ -64,6 +65,7 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 	}
 	scan := tabletScan{plan: plan, at: s.Timestamp, since: q.Since, ordered: q.Order == query.OrderKey && !q.Count, aggregation: groups}
 	scan.keysOf, scan.get = keysByTablet(s.Table, plan), q.Keys != nil
+	scan.promises = s.promises
 	columns := plan.Columns
 	if to.held > 0 {
 		plan.Columns = plan.Merged

@@ -16,7 +16,7 @@ import (
 
 // SettleAll is Settle for all tablets of exactly this table, which may be hidden.
 func (r *Reader) SettleAll(ctx context.Context, t *catalog.Table, at int64) (*Settled, error) {
-	s, err := r.settle(ctx, t.Name, at, AllTablets)
+	s, err := r.settle(ctx, t.Name, at, AllTablets, false)
 	if err == nil && s.Table.ID != t.ID {
 		return nil, web.NoTable(t.Name)
 	}

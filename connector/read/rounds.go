@@ -7,25 +7,28 @@ import (
 	"encoding/binary"
 	"fmt"
 	"slices"
+	"strconv"
 	"sync"
 
 	"nyala/connector/catalog"
 )
 
-// rounds lets reads share the cost of settling a timestamp: one entry in the catalog's log, and one
-// in each tablet's. A node runs one round at a time for a given set of tablets. A read that arrives
-// meanwhile waits for the next round, because the tablets may have responded to the running one
-// before acknowledging rows that the read must see.
+// rounds lets reads share the cost of settling a timestamp: one request to the leader of the catalog
+// and of each tablet. A node runs one round at a time for a given set of tablets. A read that
+// arrives meanwhile waits for the next round, because the tablets may have responded to the running
+// one before acknowledging rows that the read must see.
 //
 // Reads of other tablets use separate rounds, so no read waits for a tablet that it does not need.
 type rounds struct {
 	spawn  func(func(ctx context.Context))
-	settle func(ctx context.Context, table string, at int64, choose choice) (*Settled, error)
+	settle settleFunc
 	mu     struct {
 		sync.Mutex
 		next map[string]*round // the pending round, by table and tablets; nil if one is running and none is pending
 	}
 }
+
+type settleFunc func(ctx context.Context, table string, at int64, choose choice, promised bool) (*Settled, error)
 
 // round is one attempt to settle a timestamp, and the reads that wait for it.
 type round struct {
@@ -39,7 +42,7 @@ type round struct {
 	err     error
 }
 
-func newRounds(spawn func(func(ctx context.Context)), settle func(context.Context, string, int64, choice) (*Settled, error)) *rounds {
+func newRounds(spawn func(func(ctx context.Context)), settle settleFunc) *rounds {
 	r := &rounds{spawn: spawn, settle: settle}
 	r.mu.next = map[string]*round{}
 	return r
@@ -47,11 +50,21 @@ func newRounds(spawn func(func(ctx context.Context)), settle func(context.Contex
 
 // join waits for the next round of a table's chosen tablets. The round's timestamp is the later of
 // now and at.
-func (r *rounds) join(ctx context.Context, of *Settled, at int64, choose choice) (*Settled, error) {
+func (r *rounds) join(ctx context.Context, of *Settled, at int64, choose choice, promised bool) (*Settled, error) {
 	table := of.Table.Name
-	key := keyOf(table, of.Tablets)
+	key := keyOf(table, of.Tablets, promised)
 	r.mu.Lock()
 	in, running := r.mu.next[key]
+	if promised && !running { // a goroutine would cost as much as the round
+		r.mu.next[key] = nil
+		r.mu.Unlock()
+		defer r.resume(table, key, promised)
+		s, err := r.settle(ctx, table, at, choose, promised)
+		if err != nil && ctx.Err() != nil {
+			return nil, errEnded(ctx, table)
+		}
+		return s, err
+	}
 	if in == nil {
 		in = &round{done: make(chan struct{})}
 		in.ctx, in.cancel = context.WithCancel(context.Background())
@@ -62,13 +75,13 @@ func (r *rounds) join(ctx context.Context, of *Settled, at int64, choose choice)
 	in.waiting++
 	r.mu.Unlock()
 	if !running {
-		r.spawn(func(ctx context.Context) { r.run(ctx, table, key) })
+		r.spawn(func(ctx context.Context) { r.run(ctx, table, key, promised) })
 	}
 	select {
 	case <-in.done:
 	case <-ctx.Done():
 		r.leave(key, in)
-		return nil, fmt.Errorf("read: table %s: the read ended while its time was being settled: %w", table, context.Cause(ctx))
+		return nil, errEnded(ctx, table)
 	}
 	if in.err != nil {
 		return nil, in.err
@@ -76,6 +89,23 @@ func (r *rounds) join(ctx context.Context, of *Settled, at int64, choose choice)
 	out := *in.settled
 	out.Tablets = choose(out.Table)
 	return &out, nil
+}
+
+func errEnded(ctx context.Context, table string) error {
+	return fmt.Errorf("read: table %s: the read ended while its time was being settled: %w", table, context.Cause(ctx))
+}
+
+// resume starts the pending round, if any, after a read has run its own.
+func (r *rounds) resume(table, key string, promised bool) {
+	r.mu.Lock()
+	pending := r.mu.next[key] != nil
+	if !pending {
+		delete(r.mu.next, key)
+	}
+	r.mu.Unlock()
+	if pending {
+		r.spawn(func(ctx context.Context) { r.run(ctx, table, key, promised) })
+	}
 }
 
 // leave removes a cancelled read from its round. A round without reads is cancelled.
@@ -92,7 +122,7 @@ func (r *rounds) leave(key string, in *round) {
 }
 
 // run executes rounds until no read is waiting. ctx is done when the node stops.
-func (r *rounds) run(ctx context.Context, table, key string) {
+func (r *rounds) run(ctx context.Context, table, key string, promised bool) {
 	for {
 		r.mu.Lock()
 		now := r.mu.next[key]
@@ -104,7 +134,7 @@ func (r *rounds) run(ctx context.Context, table, key string) {
 		r.mu.next[key] = nil
 		r.mu.Unlock()
 		stop := context.AfterFunc(ctx, now.cancel)
-		now.settled, now.err = r.settle(now.ctx, table, now.at, now.choose)
+		now.settled, now.err = r.settle(now.ctx, table, now.at, now.choose, promised)
 		stop()
 		now.cancel()
 		close(now.done)
@@ -120,8 +150,8 @@ func (r *round) choose(t *catalog.Table) (all []catalog.TabletID) {
 	return slices.Compact(all)
 }
 
-func keyOf(table string, tablets []catalog.TabletID) string {
-	key := append([]byte(table), 0)
+func keyOf(table string, tablets []catalog.TabletID, promised bool) string {
+	key := append(strconv.AppendBool(append(make([]byte, 0, 128), table...), promised), 0)
 	for _, id := range tablets {
 		key = binary.BigEndian.AppendUint64(key, uint64(id))
 	}

@@ -9,12 +9,8 @@ import (
 	"slices"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"nyala/connector/catalog"
 	"nyala/connector/web"
-	"nyala/internal/wait"
-	"nyala/store"
 )
 
 // futureLimit is how far a read may be ahead of this node's clock.
@@ -27,7 +23,25 @@ type Settled struct {
 	Table     *catalog.Table
 	Timestamp int64              // in microseconds since 1970
 	Tablets   []catalog.TabletID // those that the read chose
+
+	promises map[catalog.TabletID]promise // only for reads that accept them; shared and immutable
 }
+
+// promise is a leader's statement that a tablet has no rows after last and up to until, and never
+// will. Its replicas do not know this, so the tablet is read as of last.
+type promise struct{ last, until int64 }
+
+// readAt returns the timestamp at which a replica has a tablet's rows as of at.
+func (p promise) readAt(at int64) int64 {
+	if p.last != 0 && at <= p.until {
+		return min(at, p.last)
+	}
+	return at
+}
+
+// reserveSpan is how far past its own time a read lets a leader promise. A tablet that is read all
+// the time gets one log entry per span, and a new leader's timestamps may be ahead by as much.
+const reserveSpan = 500 * time.Millisecond
 
 // choice picks the tablets that a read needs. It must be safe for concurrent use.
 type choice func(*catalog.Table) []catalog.TabletID
@@ -49,10 +63,12 @@ func (r *Reader) Settle(ctx context.Context, table string, at int64, choose func
 	if catalog.IsHidden(table) {
 		return nil, web.NoTable(table)
 	}
-	return r.settle(ctx, table, at, choose)
+	return r.settle(ctx, table, at, choose, false)
 }
 
-func (r *Reader) settle(ctx context.Context, table string, at int64, choose choice) (*Settled, error) {
+// settle is Settle for any table. With promised, tablets need not reach the timestamp, and usually
+// get no log entry. The caller must then read them through tabletScan.promises.
+func (r *Reader) settle(ctx context.Context, table string, at int64, choose choice, promised bool) (*Settled, error) {
 	clock := r.Node.Clock() // before look, which then finds all ranges created up to this time
 	s, err := r.look(table, at, choose)
 	if err != nil {
@@ -64,7 +80,7 @@ func (r *Reader) settle(ctx context.Context, table string, at int64, choose choi
 		if at > now+futureLimit.Microseconds() { // valid only if a leader's clock is ahead
 			least = 0
 		}
-		if s, err = r.rounds.join(ctx, s, least, choose); err != nil {
+		if s, err = r.rounds.join(ctx, s, least, choose, promised && r.Index != nil); err != nil {
 			return nil, err
 		}
 		if at > s.Timestamp {
@@ -129,101 +145,6 @@ func (r *Reader) finalUntil(id catalog.TabletID) int64 {
 		until = max(until, local.Tablet.LastTimestamp())
 	}
 	return until
-}
-
-// remember caches the timestamps that tablets reported. This node may have no replica of them, or a
-// lagging one.
-func (r *Reader) remember(tablets []catalog.TabletID, reached []int64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	for i, id := range tablets {
-		r.mu.reached[id] = max(r.mu.reached[id], reached[i])
-	}
-}
-
-// settleNow settles a table at a timestamp no earlier than now, at, or any row that was
-// acknowledged before the call.
-//
-// Leaders' clocks differ, so an acknowledged row may be stamped later than this node's now. Each
-// tablet's last timestamp is therefore read through its log: a local replica may lack the latest
-// rows, however late its own timestamp is. The maximum becomes the round's timestamp, and tablets
-// that have not reached it are advanced again.
-//
-// The timestamp is also written to the catalog's log. Otherwise a range created later could hold
-// earlier rows, which this read would miss and a later read at the same timestamp would find. The
-// same applies to a sleeping tablet that is woken later. The catalog's state after that entry
-// decides whether a tablet still sleeps.
-func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose choice) (*Settled, error) {
-	at = max(at, r.Now().UnixMicro())
-	told := int64(0) // the timestamp last written to the catalog's log
-	asked := map[catalog.TabletID]bool{}
-	for {
-		s, err := r.look(table, at, choose)
-		if err != nil {
-			return nil, err
-		}
-		// The catalog's clock may be ahead. The read must still be repeatable, even with its time
-		// truncated to the second.
-		at = max(at, int64(s.Table.Created), int64(s.Table.Forgotten)+time.Second.Microseconds())
-		var ask []catalog.TabletID
-		for _, id := range s.Tablets {
-			if content := contentOf(s.View, id); content != nil {
-				at = max(at, int64(content.Last)) // possibly from a leader whose clock is ahead
-				continue
-			}
-			if !asked[id] || r.finalUntil(id) < at {
-				ask = append(ask, id)
-			}
-		}
-		// Another node may already have acknowledged rows of the table that replaced this one.
-		tell := (s.Table.Schema.Range != nil || s.View.Rebuilding(table)) && told < at
-		if len(ask) == 0 && !tell {
-			return s, nil
-		}
-		g, ctx := errgroup.WithContext(ctx)
-		if tell {
-			g.Go(func() error { _, err := r.Node.Barrier(ctx, at); return err })
-		}
-		answers := make([]int64, len(ask))
-		for i, id := range ask {
-			g.Go(func() (err error) { answers[i], err = r.advance(ctx, id, at); return err })
-		}
-		if err := g.Wait(); err != nil {
-			return nil, err
-		}
-		told = at
-		r.remember(ask, answers)
-		for i, id := range ask {
-			if !asked[id] {
-				asked[id], at = answers[i] > 0, max(at, answers[i]) // a sleeping tablet may be woken before the next iteration
-			}
-		}
-	}
-}
-
-// advance raises a tablet's last timestamp to at least to, through its log. It returns the last
-// timestamp, or 0 if the tablet was dropped or sleeps.
-func (r *Reader) advance(ctx context.Context, id catalog.TabletID, to int64) (reached int64, err error) {
-	err = wait.Retry(ctx, 10*time.Millisecond, 250*time.Millisecond, func() error {
-		out, err := r.Node.Propose(ctx, id, store.AdvanceEntry(to))
-		if err != nil {
-			if t, ok := r.Node.Catalog().Tablet(id); !ok || t.Asleep != nil {
-				return nil // the next iteration sees that the tablet is dropped or asleep
-			}
-			return err
-		}
-		result, err := store.ParseResult(out)
-		if err == nil {
-			err = result.Err()
-		}
-		reached = result.Timestamp
-		return err
-	})
-	if err != nil {
-		return 0, web.Errorf(http.StatusServiceUnavailable, "tablet_unavailable",
-			"no leader of tablet %d answers, and electing one needs a quorum of its replicas: start the nodes that are down: %v", id, err)
-	}
-	return reached, nil
 }
 
 // reachesBack rejects a timestamp from before the table was created, from when it had ranges that

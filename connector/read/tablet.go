@@ -40,6 +40,8 @@ type tabletScan struct {
 	keys   [][]byte                      // only rows with these keys, which are sorted and distinct; nil means all
 	get    bool                          // the conditions do not imply keys, so another node must apply them
 
+	promises map[catalog.TabletID]promise // from Settled
+
 	aggregation *aggregation // if not nil, another node may return remoteGroups instead of rows
 
 	// localUntil is when the read stops waiting for local replicas. All tablets of a read share it,
@@ -54,6 +56,7 @@ func (r *Reader) Tablet(ctx context.Context, id catalog.TabletID, plan *query.Pl
 
 // openTablet reads a tablet that is asleep, awake, or in transition.
 func (r *Reader) openTablet(ctx context.Context, id catalog.TabletID, scan tabletScan) (query.Stream, error) {
+	scan.at = scan.promises[id].readAt(scan.at)
 	s, err := r.openReplica(ctx, id, scan)
 	if r.settledAgain(ctx, id, scan.at, err) {
 		scan.localUntil = time.Now().Add(localTimeout)

@@ -5,7 +5,7 @@ package mistakes
 func rebuildGuards() []guard {
 	const (
 		state, blocks = "connector/catalog/rebuild.go", "connector/catalog/conflicts.go"
-		pass, settle  = "connector/internal/rebuild/pass.go", "connector/read/settle.go"
+		pass, settle  = "connector/internal/rebuild/pass.go", "connector/read/settle_now.go"
 		fed, stops    = "TestRebuildWhileFed", "TestRebuildStopsBeforeTheSwap"
 		keeps, steps  = "TestRebuildKeepsWritesAndReplaysApplied", "TestRebuildCommands"
 		never, skip   = `$code && !$broken`, `if !$broken { $code }`

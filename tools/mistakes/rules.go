@@ -395,11 +395,11 @@ var readRules = []rule{
 		}
 		r.mu.Unlock()
 		$code`}}},
-	{"a tablet is not queried if its local replica is ahead of now", []edit{{"connector/read/settle.go",
-		`!asked[id] || r.finalUntil(id) < at`, `!asked[id] && !$broken || r.finalUntil(id) < at`}}},
-	{"a tablet is queried once, however late the others are", []edit{{"connector/read/settle.go",
-		`|| r.finalUntil(id) < at`, `|| !$broken && r.finalUntil(id) < at`}}},
-	{"the catalog is not told a read's timestamp", []edit{{"connector/read/settle.go",
+	{"a tablet is not queried if its local replica is ahead of now", []edit{{"connector/read/settle_now.go",
+		`p.last == 0 ||`, `p.last == 0 && !$broken ||`}}},
+	{"a tablet is queried once, however late the others are", []edit{{"connector/read/settle_now.go",
+		`p.until < at`, `$code && !$broken`}}},
+	{"the catalog is not told a read's timestamp", []edit{{"connector/read/settle_now.go",
 		`told < at`, `$code && !$broken`}}},
 }
 

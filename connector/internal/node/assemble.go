@@ -67,8 +67,8 @@ func (n *Node) assembleReads() *live.Server {
 	n.Reader = read.New(read.Options{
 		Node: readNode{n.Replicas, n.Peers, n.Cluster}, Member: n.Member(), Budget: n.Tablets.Budget(), Now: o.Now, Logger: n.log,
 		Go: n.background, Scanned: func(rows int) { n.Metrics.Scanned.Add(float64(rows)) }, Reading: n.longReads.begin,
-		QueueMax: routes.UserConnections(config.Node.MemoryBytes) / 2,
-		Order:    func(replicas []catalog.Replica) []catalog.Replica { return peer.ConnectedFirst(n.Raft, replicas) },
+		Index: n.System, QueueMax: routes.UserConnections(config.Node.MemoryBytes) / 2,
+		Order: func(replicas []catalog.Replica) []catalog.Replica { return peer.ConnectedFirst(n.Raft, replicas) },
 	})
 	n.scheduler = lake.NewScheduler(lake.SchedulerOptions{
 		Node: o.Node, Source: &export.Server{Reader: n.Reader}, Mine: n.writesExport,

@@ -30,6 +30,7 @@ type Options struct {
 type Group struct {
 	Options
 	member atomic.Pointer[raftlog.Group] // this node's; set by Start, replaced by StartAlone
+	log    atomic.Pointer[raftlog.Log]   // set by Start
 }
 
 // ID is the id of the system group in the log.
@@ -40,6 +41,7 @@ func New(o Options) *Group { return &Group{Options: o} }
 
 // Start starts this node's member. founders are the members of a new group, or nil to join one.
 func (s *Group) Start(log *raftlog.Log, founders []raftlog.Member) error {
+	s.log.Store(log)
 	g, err := log.StartGroup(ID, catalogMachine{s.Catalog}, founders)
 	if err == nil {
 		s.member.Store(g)
@@ -147,8 +149,13 @@ func AsConflict(err error) error {
 // Barrier returns a catalog that contains everything committed before the call. Whatever is created
 // afterwards is stamped later than at, in microseconds since 1970.
 func (s *Group) Barrier(ctx context.Context, at int64) (view *catalog.Snapshot, err error) {
+	return s.pass(ctx, at, catalog.Barrier(s.Self))
+}
+
+// pass proposes a barrier until it is applied here.
+func (s *Group) pass(ctx context.Context, at int64, barrier catalog.Command) (view *catalog.Snapshot, err error) {
 	err = wait.Retry(ctx, 10*time.Millisecond, 250*time.Millisecond, func() error {
-		result, err := s.ProposeAt(ctx, at, catalog.Barrier(s.Self))
+		result, err := s.ProposeAt(ctx, at, barrier)
 		if err == nil {
 			view, err = s.Catalog.Await(ctx, result.Generation)
 		}

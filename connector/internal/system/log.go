@@ -26,6 +26,9 @@ func (m catalogMachine) Apply(entries []raftlog.Entry) [][]byte {
 // Durable implements raftlog.StateMachine.
 func (m catalogMachine) Durable() raftlog.Durable { return raftlog.Durable(m.Catalog.Durable()) }
 
+// Position implements raftlog.Readable.
+func (m catalogMachine) Position() int64 { return int64(m.Snapshot().Generation) }
+
 // Manifest implements raftlog.StateMachine.
 func (m catalogMachine) Manifest() (raftlog.Durable, []byte, error) {
 	d, b, err := m.Catalog.Manifest()

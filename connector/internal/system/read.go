@@ -1,0 +1,49 @@
+package system
+
+// Linearizable reads of the catalog and of tablets, without log entries.
+
+import (
+	"context"
+
+	"nyala/connector/catalog"
+	"nyala/raftlog"
+)
+
+// ReadIndex is raftlog's ReadIndex for tablets, which may include the catalog's. It returns a
+// position for each, or 0 if the caller must use the log instead. That of a tablet is its last
+// timestamp. The catalog has reached its position when ReadIndex returns.
+func (s *Group) ReadIndex(ctx context.Context, at int64, tablets []catalog.TabletID) []int64 {
+	view, log, positions := s.Catalog.Snapshot(), s.log.Load(), make([]int64, len(tablets))
+	if log == nil || view.Format < catalog.FormatJobs {
+		return positions
+	}
+	reads := make([]raftlog.Read, len(tablets))
+	for i, id := range tablets {
+		reads[i] = raftlog.Read{Group: raftlog.GroupID(id), Leader: s.PreferredLeader(raftlog.GroupID(id))}
+	}
+	log.ReadIndex(ctx, at, reads)
+	for i, read := range reads {
+		if read.Group == ID {
+			if _, err := s.Catalog.Await(ctx, uint64(read.Position)); err != nil {
+				continue
+			}
+		}
+		positions[i] = read.Position
+	}
+	return positions
+}
+
+// Current returns a catalog that contains everything committed before the call. Unlike Barrier, it
+// usually needs no log entry, and it passes no fence.
+func (s *Group) Current(ctx context.Context) (*catalog.Snapshot, error) {
+	if s.ReadIndex(ctx, 0, []catalog.TabletID{catalog.SystemTablet})[0] == 0 {
+		return s.Barrier(ctx, 0)
+	}
+	return s.Catalog.Snapshot(), nil
+}
+
+// Reserve is a Barrier after which ReadIndex succeeds for timestamps up to until.
+func (s *Group) Reserve(ctx context.Context, at, until int64) error {
+	_, err := s.pass(ctx, at, catalog.Reserve{Until: catalog.Micros(until)})
+	return err
+}

@@ -1,0 +1,140 @@
+package read
+
+// One round: makes a timestamp final in a table's tablets and in the catalog.
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"nyala/connector/catalog"
+	"nyala/connector/web"
+	"nyala/internal/wait"
+	"nyala/store"
+)
+
+// settleNow settles a table at a timestamp no earlier than now, at, or any row that was
+// acknowledged before the call.
+//
+// Leaders' clocks differ, so an acknowledged row may be stamped later than this node's now. Each
+// tablet's last timestamp is therefore read from a confirmed leader: a local replica may lack the
+// latest rows, however late its own timestamp is. The maximum becomes the round's timestamp, and
+// tablets in which it is not final yet are queried again.
+//
+// The timestamp is also made final in the catalog. Otherwise a range created later could hold
+// earlier rows, which this read would miss and a later read at the same timestamp would find. The
+// same applies to a sleeping tablet that is woken later. The catalog's state after that decides
+// whether a tablet still sleeps.
+func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose choice, promised bool) (*Settled, error) {
+	at = max(at, r.Now().UnixMicro())
+	told := int64(0) // the timestamp that is final in the catalog
+	asked := map[catalog.TabletID]promise{}
+	for {
+		s, err := r.look(table, at, choose)
+		if err != nil {
+			return nil, err
+		}
+		// The catalog's clock may be ahead. The read must still be repeatable, even with its time
+		// truncated to the second.
+		at = max(at, int64(s.Table.Created), int64(s.Table.Forgotten)+time.Second.Microseconds())
+		if dropped := s.Table.Dropped; len(dropped) > 0 {
+			at = max(at, int64(dropped[len(dropped)-1].Dropped)+1)
+		}
+		for _, id := range s.Tablets {
+			if content := contentOf(s.View, id); content != nil {
+				at = max(at, int64(content.Last)) // possibly from a leader whose clock is ahead
+			}
+		}
+		var ask []catalog.TabletID
+		for _, id := range s.Tablets {
+			if p := asked[id]; contentOf(s.View, id) == nil && (p.last == 0 || p.until < at && r.finalUntil(id) < at) {
+				ask = append(ask, id)
+			}
+		}
+		// Another node may already have acknowledged rows of the table that replaced this one.
+		if (s.Table.Schema.Range != nil || s.View.Rebuilding(table)) && told < at {
+			ask = append(ask, catalog.SystemTablet)
+		}
+		if len(ask) == 0 {
+			s.promises = asked
+			return s, nil
+		}
+		answers, err := r.finalize(ctx, ask, at, promised && s.View.Format >= catalog.FormatJobs)
+		if err != nil {
+			return nil, err
+		}
+		told = at
+		for i, id := range ask {
+			if id == catalog.SystemTablet {
+				continue
+			}
+			if asked[id].last == 0 { // also if it slept, because it may be woken before the next iteration
+				at = max(at, answers[i])
+			}
+			asked[id] = promise{answers[i], max(answers[i], told)}
+		}
+	}
+}
+
+// finalize makes a timestamp final in tablets, which may include the catalog's, and returns their
+// last timestamps. With promised, it uses the log only where no leader promises the timestamp, and
+// then reserves a span for later reads.
+func (r *Reader) finalize(ctx context.Context, tablets []catalog.TabletID, at int64, promised bool) ([]int64, error) {
+	var answers []int64
+	var until int64
+	if !promised {
+		answers = make([]int64, len(tablets))
+	} else if answers = r.Index.ReadIndex(ctx, at, tablets); slices.Contains(answers, 0) {
+		until = r.Now().Add(reserveSpan).UnixMicro()
+	} else {
+		return answers, nil
+	}
+	g, ctx := errgroup.WithContext(ctx)
+	for i, id := range tablets {
+		switch {
+		case answers[i] != 0:
+		case id != catalog.SystemTablet:
+			g.Go(func() (err error) { answers[i], err = r.advance(ctx, id, at, until); return err })
+		case promised:
+			g.Go(func() error { return r.Index.Reserve(ctx, at, until) })
+		default:
+			g.Go(func() error { _, err := r.Node.Barrier(ctx, at); return err })
+		}
+	}
+	return answers, g.Wait()
+}
+
+// advance raises a tablet's last timestamp to at least to through its log, and reserves those up to
+// until unless that is 0. It returns the last timestamp, or 0 if the tablet was dropped or sleeps.
+func (r *Reader) advance(ctx context.Context, id catalog.TabletID, to, until int64) (reached int64, err error) {
+	err = wait.Retry(ctx, 10*time.Millisecond, 250*time.Millisecond, func() error {
+		entry := store.AdvanceEntry(to)
+		if until != 0 {
+			entry = store.ReserveEntry(to, until)
+		}
+		out, err := r.Node.Propose(ctx, id, entry)
+		if err != nil {
+			if t, ok := r.Node.Catalog().Tablet(id); !ok || t.Asleep != nil {
+				return nil // the next iteration sees that the tablet is dropped or asleep
+			}
+			return err
+		}
+		result, err := store.ParseResult(out)
+		if err == nil {
+			err = result.Err()
+		}
+		reached = result.Timestamp
+		return err
+	})
+	if err != nil {
+		return 0, web.Errorf(http.StatusServiceUnavailable, "tablet_unavailable",
+			"no leader of tablet %d answers, and electing one needs a quorum of its replicas: start the nodes that are down: %v", id, err)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.mu.reached[id] = max(r.mu.reached[id], reached) // this node may have no replica, or a lagging one
+	return reached, nil
+}

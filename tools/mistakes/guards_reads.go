@@ -1,0 +1,23 @@
+package mistakes
+
+// Guards of reads without log entries.
+
+func readGuards() []guard {
+	const (
+		index, pkg       = "raftlog/read_index.go", "connector/internal/system"
+		history, promise = "TestGetsAndPutsAreLinearizable", "TestPromiseSurvivesItsLeader"
+		skip, repeatable = `if !$broken { $code }`, "is not repeatable"
+	)
+	one := func(name, file, code, with, test, want string) guard {
+		return guard{rule{name, []edit{{file, code, with}}}, pkg, test, want}
+	}
+	return []guard{
+		one("a leader serves reads without confirmation", index, `missing <= 0`, `$code || $broken`, history, "is not linearizable"),
+		one("a read does not wait for stamped entries", index, `g.mu.completed < stamped`, `$code && !$broken`, history, repeatable),
+		one("a tablet's leader breaks its promise", "store/promise.go", `t.stamped.Raise(at)`, skip, promise, repeatable),
+		one("the catalog's leader breaks its promise", "connector/catalog/promise.go", `c.promised.Raise(at)`, skip, promise, repeatable),
+		one("a new leader ignores the reservation", "internal/reserve/reserve.go", `term != s.Term`, `$code && !$broken`, promise,
+			repeatable),
+		one("a restart forgets the reservation", "store/tablet.go", `s.reserved = m.reserved`, skip, promise+"/restart", repeatable),
+	}
+}
