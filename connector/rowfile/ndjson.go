@@ -3,7 +3,7 @@ package rowfile
 // Reads NDJSON.
 
 import (
-	"fmt"
+	"bytes"
 	"slices"
 	"strconv"
 
@@ -13,36 +13,28 @@ import (
 	"nyala/store/schema"
 )
 
-// openNDJSON starts reading NDJSON. Columns that the first line lacks may come from the path.
+// openNDJSON starts reading NDJSON. Columns that the first object lacks may come from the path.
 func (r *Reader) openNDJSON(l *lines, first []byte) {
-	r.bindPartition(func(column int) bool { return hasMember(first, r.options.Columns[column].Name) })
+	r.array = bytes.HasPrefix(first, []byte("["))
+	in := &objects{lines: l, array: r.array}
+	row, err := in.next()
+	r.bindPartition(func(column int) bool { return err == nil && hasMember(row.Object, r.options.Columns[column].Name) })
 	var dates []string
 	for _, c := range r.options.Columns {
 		if c.Type.Kind == schema.Date && r.options.DayLength > 0 {
 			dates = append(dates, c.Name)
 		}
 	}
+	ahead := true
 	r.next = func() (Row, error) {
-		row, err := l.nextObject()
-		if err == nil && len(dates) > 0 {
+		if !ahead {
+			row, err = in.next()
+		}
+		if ahead = false; err == nil && len(dates) > 0 {
 			row.Object = midnightsAsDates(row.Object, dates, r.options.DayLength)
 		}
 		return row, err
 	}
-}
-
-func (l *lines) nextObject() (Row, error) {
-	line, err := l.nextFilled()
-	switch {
-	case err != nil:
-	case line[0] == '[':
-		err = fmt.Errorf("line %d: got an array, want one JSON object per line: jq -c '.[]' writes that", l.number)
-	case line[0] != '{':
-		err = fmt.Errorf("line %d: got %.20q, want one JSON object per line; CSV over HTTP needs Content-Type: text/csv", l.number, line)
-	case line[len(line)-1] != '}':
-		err = fmt.Errorf("line %d: it does not end with }, want one complete JSON object per line: jq -c . writes that", l.number)
-	}
-	return Row{Place: l.number, Object: line}, err
 }
 
 func hasMember(object []byte, wanted string) bool {

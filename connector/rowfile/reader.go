@@ -50,7 +50,7 @@ type Options struct {
 
 // Row is one row of a file. It is valid until the next one is read.
 type Row struct {
-	Place  int64    // its 1-based line number, or row number in a binary file
+	Place  int64    // its 1-based line number, or row number in a binary file or a JSON array
 	Object []byte   // set for NDJSON
 	Cells  [][]byte // set for other formats, ordered as Reader.Columns; nil is null
 	// Values are the cells of Parquet and Arrow with their types: nil, bool, int64, float32, float64,
@@ -66,6 +66,7 @@ type Reader struct {
 	Partition []PartitionValue
 
 	options Options
+	array   bool  // the rows are the elements of a JSON array
 	fields  []int // per cell: the position of its column in the file
 	next    func() (Row, error)
 }
@@ -130,7 +131,7 @@ func (r *Reader) damaged(cause any) error {
 
 // Unit is what Row.Place counts.
 func (r *Reader) Unit() string {
-	if r.Format == Parquet || r.Format == Arrow {
+	if r.Format == Parquet || r.Format == Arrow || r.array {
 		return "row"
 	}
 	return "line"

@@ -121,7 +121,16 @@ func TestText(t *testing.T) {
 		{file: "id,ID\n1,2", want: "line 1: column id appears twice"},
 		{file: "1,a\n2,b", want: "found no header"},
 		{file: "\ufeff{\"id\":1}\r\n\r\n {}", want: `1:{"id":1}3:{}EOF`},
-		{file: `[{"id":1}]`, want: "line 1: got an array"},
+		{file: `[{"id":1},{"text":"}\"{"} ]`, want: `1:{"id":1}2:{"text":"}\"{"}EOF`},
+		{file: "\ufeff[\r\n {\r\n  \"id\": {}\r\n },\r\n {}\r\n]\r\n", want: `1:{ "id": {} }2:{}EOF`},
+		{file: "{\"id\":{}\n}\n{}\n{\n}{}", want: `1:{"id":{} }3:{}4:{ }5:{}EOF`},
+		{file: "[ ]", want: "EOF"},
+		{file: "[{}", want: "1:{}row 2: the array does not end"},
+		{file: "[{},]", want: `1:{}row 2: got "]", want an object`},
+		{file: "[{} {}]", want: `1:{}row 2: got "{}]", want a comma`},
+		{file: "[{}]\n[]", want: `1:{}line 2: got "[]" after the end`},
+		{file: "{}\n{\"id\":1\n{}", want: "1:{}line 2: the object does not end"},
+		{file: "{\"text\":\"a\n\"}", want: "line 1: a string does not end"},
 		{file: "\n", want: "EOF"},
 	} {
 		if got := readAll(k.file, k.options); !strings.HasPrefix(got, k.want) {
@@ -187,6 +196,7 @@ func TestDamagedArrow(t *testing.T) {
 func FuzzBody(f *testing.F) {
 	f.Add(sample(f, "polars.arrows"))
 	f.Add(sample(f, "pyarrow.arrows"))
+	f.Add("[{\"id\":1},\n{\"text\":\n\"\\\"}\"}]")
 	f.Add("id;text;price\r\n1;\"a\n\"\"\";1,5\n")
 	f.Fuzz(func(_ *testing.T, file string) {
 		if ByMagic([]byte(file)) != Parquet && !strings.HasPrefix(file, ArrowFileMagic) {
