@@ -100,6 +100,7 @@ const (
 	KindLeaveUnread
 	KindSetRemoved
 	KindReserve
+	KindForgetWriter
 )
 
 // kinds has the name of each kind and the parser of its body.
@@ -177,6 +178,7 @@ var kinds = map[Kind]struct {
 	KindLeaveUnread:       {"leave_unread", parseJSON[LeaveUnread]},
 	KindSetRemoved:        {"set_removed", parseJSON[SetRemoved]},
 	KindReserve:           {"reserve", parseJSON[Reserve]},
+	KindForgetWriter:      {"forget_writer", parseJSON[ForgetWriter]},
 }
 
 // String is the command's name.

@@ -85,7 +85,8 @@ var formatOfKind = map[Kind]int{
 	KindListTopics: FormatJobs, KindStartSources: FormatJobs, KindNoteDeleted: FormatJobs, KindNoteConsumed: FormatJobs,
 	KindNoteExport: FormatJobs, KindAwaitArchive: FormatJobs, KindReleaseArchive: FormatJobs, KindReplaceToken: FormatJobs,
 	KindFenced: FormatJobs, KindBeginJob: FormatJobs, KindCancelWrite: FormatJobs, KindLeaveUnread: FormatJobs, KindSetRemoved: FormatJobs,
-	KindReserve: FormatJobs,
+	KindReserve:      FormatJobs,
+	KindForgetWriter: FormatJobs,
 }
 
 // needsFormat rejects what the catalog's format does not have.

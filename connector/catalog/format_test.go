@@ -33,6 +33,7 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 		FormatJobs: {
 			ListTopics{}, StartSources{}, NoteDeleted{},
 			ReplaceToken{}, NoteExport{}, AwaitArchive{}, ReleaseArchive{}, NoteConsumed{},
+			ForgetWriter{},
 			BeginJob{}, CancelWrite{}, LeaveUnread{}, CreateTable{named}, ChangeTable{Table: "events", Schema: &renamed},
 		},
 	} {

@@ -36,6 +36,8 @@ type Pass struct {
 	Checked   Micros   `json:"checked"` // when the hidden table had as many, after the pass; 0 until then
 	Cut       bool     `json:"cut"`     // the connectors are paused; never reset
 	Final     bool     `json:"final"`   // At was chosen after they had reached their cuts
+	// Puts is what the old table's ledgers count, which the swap keeps for nyala verify.
+	Puts PutRows `json:"puts,omitzero"`
 }
 
 // Rebuilt describes how a table replaced an earlier one.
@@ -257,6 +259,10 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 	retired, next := *old, *hidden
 	retired.Name, retired.Retired, retired.Writers, retired.Rebuilt.Origin = r.RetiredName(), true, nil, 0
 	next.Name, next.FormerName, next.Retain, next.Writers = old.Name, old.FormerName, r.Spec.Retain, old.Writers
+	if n := last.Puts; n != (PutRows{}) {
+		ledger := fmt.Sprint(vacantMark, r.New)
+		next = *next.withWriter(Writer{Name: vacantMark + ledger, Ledger: ledger, Written: n.Written, Deleted: n.Deleted})
+	}
 	next.Rebuilt = Rebuilt{Origin: old.Origin(), Schema: next.Schema.Version, At: max(last.Checked, last.At, c.now)}
 	if s.Format >= FormatJobs {
 		retired.Lineage, next.Lineage = old.LineageIn(s.Cluster), old.Lineage

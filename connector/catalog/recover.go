@@ -31,6 +31,10 @@ type Recover struct {
 	NextTablet TabletID `json:"nextTablet,omitempty"`
 }
 
+// lostTablesMax is how many table ids a recovery skips. The catalog may have lost a rebuild whose
+// PutFloor the tablets still have.
+const lostTablesMax = 1000
+
 // Survivor is the replica from which a tablet is recovered. It has the newest log of the surviving
 // replicas.
 type Survivor struct {
@@ -62,6 +66,9 @@ func (cmd Recover) apply(c *change) Result {
 	}
 	s := c.edit()
 	s.NextTablet = max(s.NextTablet, cmd.NextTablet)
+	if s.Format >= FormatJobs {
+		s.NextTable += lostTablesMax
+	}
 	for _, m := range cmd.Lost {
 		if old, ok := s.Node(m.Node); ok && old.Incarnation == m.Incarnation && !s.IsGone(m) {
 			next := *old

@@ -3,8 +3,10 @@ package catalog
 // Sources of direct writes, and their recent requests.
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"nyala/offsets"
 )
@@ -23,6 +25,26 @@ type Writer struct {
 	Written int64   `json:"written,omitempty"` // total rows of its insert and update requests
 	Deleted int64   `json:"deleted,omitempty"` // total rows of its delete requests
 	Next    int64   `json:"next,omitempty"`    // the offset after the writes that a recovery discarded
+	// Ledger is its name in the ledgers, if that is not Name. Ledgers never lose a name, so a
+	// forgotten writer remains as a vacancy, whose name, offsets and totals the next new one takes.
+	Ledger string `json:"ledger,omitempty"`
+}
+
+// vacantMark starts the name of a vacancy. Requests cannot have it in their source.
+const vacantMark = "#"
+
+func (w Writer) vacant() bool { return strings.HasPrefix(w.Name, vacantMark) }
+
+// Source returns the source of the writer's rows in the ledgers.
+func (w Writer) Source() offsets.Source {
+	return offsets.Source{Connector: offsets.WriterPrefix + cmp.Or(w.Ledger, w.Name)}
+}
+
+// withoutWrites returns the writer without its recorded requests.
+func (w Writer) withoutWrites() Writer {
+	last, _ := w.Last()
+	w.Writes, w.Next = nil, max(w.Next, last.First+last.Rows)
+	return w
 }
 
 // Write is one request of a Writer.
@@ -44,6 +66,11 @@ func (t *Table) Writer(name string) Writer {
 		}
 	}
 	return Writer{Name: name}
+}
+
+// FullOfWriters reports whether the table accepts no new writer.
+func (t *Table) FullOfWriters() bool {
+	return len(t.Writers) >= WritersMax && !slices.ContainsFunc(t.Writers, Writer.vacant)
 }
 
 // Find finds one of the last writes by its sequence number.
@@ -76,6 +103,12 @@ func (s *Snapshot) PutFloor() offsets.SettingsFloor {
 	return offsets.SettingsFloor{Connector: offsets.PutConnector, Version: uint32(s.NextTable)}
 }
 
+// PutRows is an upper bound of the rows that puts have written to a table, and deleted from it.
+type PutRows struct {
+	Written int64 `json:"written"`
+	Deleted int64 `json:"deleted"`
+}
+
 // WriteKey identifies the unfinished write of a writer among the jobs.
 func WriteKey(t *Table, w Writer) string { return fmt.Sprintf("%d-%s", t.ID, w.Name) }
 
@@ -98,6 +131,15 @@ type FinishWrite struct {
 	Sequence  int64   `json:"sequence"`
 	Timestamp Micros  `json:"timestamp"`
 	Ignored   int64   `json:"ignored,omitempty"`
+	// First tells the write from one with the same number after a ForgetWriter. It needs FormatJobs.
+	First int64 `json:"first,omitempty"`
+}
+
+// ForgetWriter deletes a writer, and ends its unfinished write. It needs FormatJobs.
+type ForgetWriter struct {
+	Table  TableID `json:"table"`
+	Writer string  `json:"writer"`
+	First  int64   `json:"first"` // of its last write, so that a late duplicate has no effect
 }
 
 // CancelWrite ends an unfinished write, whose retries are rejected from then on. It needs FormatJobs.
@@ -108,9 +150,10 @@ type CancelWrite struct {
 }
 
 // Kind implements Command.
-func (CancelWrite) Kind() Kind { return KindCancelWrite }
-func (BeginWrite) Kind() Kind  { return KindBeginWrite }
-func (FinishWrite) Kind() Kind { return KindFinishWrite }
+func (CancelWrite) Kind() Kind  { return KindCancelWrite }
+func (ForgetWriter) Kind() Kind { return KindForgetWriter }
+func (BeginWrite) Kind() Kind   { return KindBeginWrite }
+func (FinishWrite) Kind() Kind  { return KindFinishWrite }
 
 func (cmd BeginWrite) apply(c *change) Result {
 	t, ok := c.view().TableByID(cmd.Table)
@@ -124,8 +167,11 @@ func (cmd BeginWrite) apply(c *change) Result {
 	}
 	w := t.Writer(cmd.Writer)
 	last, wrote := w.Last()
-	if wrote && (cmd.Sequence <= last.Sequence || last.Timestamp == 0) || !wrote && len(t.Writers) >= WritersMax {
+	if wrote && (cmd.Sequence <= last.Sequence || last.Timestamp == 0) || !wrote && t.FullOfWriters() {
 		return reject(Conflict, "write %d of %s cannot begin", cmd.Sequence, cmd.Writer)
+	}
+	if !slices.ContainsFunc(t.Writers, func(o Writer) bool { return o.Name == w.Name }) {
+		w = t.newWriter(w.Name)
 	}
 	// Offsets follow the clock. A catalog recovered from an older replica must not reuse offsets
 	// that ledgers have seen, or the rows would be dropped as duplicates.
@@ -139,6 +185,33 @@ func (cmd BeginWrite) apply(c *change) Result {
 	return c.withTable(t.withWriter(w))
 }
 
+// newWriter returns a writer that fills a vacancy, or else has a ledger name that no other has.
+func (t *Table) newWriter(name string) Writer {
+	w := Writer{}
+	if i := slices.IndexFunc(t.Writers, Writer.vacant); i >= 0 {
+		w = t.Writers[i]
+	} else if slices.ContainsFunc(t.Writers, func(o Writer) bool { return o.Ledger == name }) {
+		w.Ledger = fmt.Sprint(name, vacantMark, len(t.Writers)) // the list never shrinks
+	}
+	w.Name = name
+	return w
+}
+
+func (cmd ForgetWriter) apply(c *change) Result {
+	t, ok := c.view().TableByID(cmd.Table)
+	if !ok {
+		return reject(TableNotFound, "there is no table with id %d", cmd.Table)
+	}
+	w := t.Writer(cmd.Writer)
+	if last, _ := w.Last(); last.First != cmd.First || w.withoutWrites().Next == 0 {
+		return c.unchanged()
+	}
+	w = w.withoutWrites()
+	w.Ledger = cmp.Or(w.Ledger, w.Name)
+	w.Name = vacantMark + w.Ledger
+	return c.withTable(t.withWriter(w))
+}
+
 func (cmd FinishWrite) apply(c *change) Result {
 	t, ok := c.view().TableByID(cmd.Table)
 	if !ok {
@@ -146,7 +219,7 @@ func (cmd FinishWrite) apply(c *change) Result {
 	}
 	w := t.Writer(cmd.Writer)
 	last, wrote := w.Last()
-	if !wrote || last.Sequence != cmd.Sequence || last.Timestamp != 0 {
+	if !wrote || last.Sequence != cmd.Sequence || last.Timestamp != 0 || cmd.First != 0 && cmd.First != last.First {
 		return c.unchanged()
 	}
 	if last.Timestamp, last.Ignored = cmd.Timestamp, cmd.Ignored; last.Timestamp <= 0 { // no tablet received a row
@@ -173,8 +246,9 @@ func (cmd CancelWrite) apply(c *change) Result {
 
 // withWriter returns a copy of the table with w as the most recent writer.
 func (t *Table) withWriter(w Writer) *Table {
-	next := *t
-	next.Writers = append(slices.DeleteFunc(slices.Clone(t.Writers), func(o Writer) bool { return o.Name == w.Name }), w)
+	next, ledger := *t, cmp.Or(w.Ledger, w.Name)
+	replaced := func(o Writer) bool { return cmp.Or(o.Ledger, o.Name) == ledger }
+	next.Writers = append(slices.DeleteFunc(slices.Clone(t.Writers), replaced), w)
 	if i := len(next.Writers) - activeWriters - 1; i >= 0 {
 		writes := next.Writers[i].Writes
 		next.Writers[i].Writes = slices.Clone(writes[max(0, len(writes)-1):])
@@ -188,8 +262,7 @@ func (t *Table) withoutWrites() *Table {
 	next := *t
 	next.Writers = slices.Clone(t.Writers)
 	for i, w := range next.Writers {
-		last, _ := w.Last()
-		next.Writers[i].Writes, next.Writers[i].Next = nil, max(w.Next, last.First+last.Rows)
+		next.Writers[i] = w.withoutWrites()
 	}
 	return &next
 }

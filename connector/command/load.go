@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -212,4 +213,38 @@ func whyIgnored(l *load.Loader) string {
 		why += " or has a higher version"
 	}
 	return why
+}
+
+func (p *program) deleteSourceCommand() *cobra.Command {
+	var yes, dryRun bool
+	c := &cobra.Command{
+		Use:     "delete-source TABLE SOURCE",
+		Short:   "Delete an abandoned source of direct writes",
+		Long:    "Deletes a source's sequence numbers, and frees its place among the table's sources. Its rows stay.",
+		Example: "  nyala table delete-source events fixes",
+		Args:    arguments("TABLE", "SOURCE"),
+	}
+	c.Flags().BoolVar(&yes, "yes", false, "skip confirmation")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "only say what the deletion does")
+	c.RunE = p.target(c).withClient(func(ctx context.Context, client *api.Client, args []string) error {
+		var source api.WriteSource
+		path := "/api/v1/tables/" + args[0] + "/sources/" + args[1]
+		if err := client.Get(ctx, path, nil, &source); err != nil {
+			return err
+		} else if len(source.Writes) == 0 {
+			return fmt.Errorf("table %s has no source %q", args[0], args[1])
+		}
+		fmt.Fprintf(p.stderr, "This deletes source %s. A request of it that is sent again will be written again.\n", args[1])
+		if dryRun {
+			return nil
+		}
+		if !yes {
+			if err := p.confirm(ctx, "Delete it?"); err != nil {
+				return err
+			}
+		}
+		_, err := call(ctx, client, http.MethodDelete, path, nil, &source)
+		return err
+	})
+	return c
 }

@@ -18,7 +18,8 @@ import (
 
 func (p *program) tableCommand() *cobra.Command {
 	return onlyCommands(&cobra.Command{Use: "table", Short: "List, describe and drop tables"},
-		p.tableListCommand(), p.tableDescribeCommand(), p.tableDropCommand(), p.cancelRebuildCommand(), p.releaseArchiveCommand())
+		p.tableListCommand(), p.tableDescribeCommand(), p.tableDropCommand(), p.cancelRebuildCommand(), p.releaseArchiveCommand(),
+		p.deleteSourceCommand())
 }
 
 func (p *program) tableListCommand() *cobra.Command {

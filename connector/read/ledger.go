@@ -14,6 +14,7 @@ import (
 	"nyala/connector/read/query"
 	"nyala/connector/web"
 	"nyala/offsets"
+	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
@@ -72,6 +73,23 @@ func (r *Reader) SettleTable(ctx context.Context, table string, at int64) (*Sett
 		}
 	}
 	return s, nil
+}
+
+// CountPuts adds the rows that puts have sent to a tablet, at least up to the timestamp, to sum.
+func (r *Reader) CountPuts(ctx context.Context, s *Settled, id catalog.TabletID, sum *catalog.PutRows) error {
+	at := s.Timestamp
+	if contentOf(r.Node.Catalog(), id) != nil || contentOf(s.View, id) != nil {
+		at = 0
+	}
+	ledger, err := r.Ledger(ctx, id, at)
+	for _, l := range ledger {
+		if l.Source.OfPuts() && batch.Op(l.Source.Partition) == batch.Delete {
+			sum.Deleted += l.Next % offsets.PutEpoch
+		} else if l.Source.OfPuts() {
+			sum.Written += l.Next % offsets.PutEpoch
+		}
+	}
+	return err
 }
 
 // LedgerEntry is how far a tablet has applied a source. The tablet accepts no more records below

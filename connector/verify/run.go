@@ -31,6 +31,7 @@ type Options struct {
 	Timestamp int64
 	Sources   []Source
 	Writers   []catalog.Writer // sources of direct writes, at least up to the snapshot
+	Puts      catalog.PutRows  // likewise, of the direct writes without a source
 	// Connectors are those whose topics are read, with their settings.
 	Connectors []ingest.Options
 	// SettingsSince is when a connector's current settings came into force, in microseconds since
@@ -149,6 +150,7 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 	}
 	r.versionColumn = o.Table.Schema.VersionColumn()
 	r.kept, r.parts = slices.Clone(o.Kept), make([][]uint64, len(o.Kept))
+	r.written, r.deleted = o.Puts.Written, o.Puts.Deleted
 	for _, w := range o.Writers {
 		r.written, r.deleted = r.written+w.Written, r.deleted+w.Deleted
 	}

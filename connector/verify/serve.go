@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -243,7 +244,13 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 			return err
 		}
 		o.Table, o.Cluster, o.Timestamp = t.Table, t.View.Cluster.Name, t.Timestamp
-		o.Sources = s.sources(t, applied, replayed, o.Connectors)
+		o.Sources, o.Puts = s.sources(t, applied, replayed, o.Connectors), catalog.PutRows{}
+		seen := slices.AppendSeq(slices.Collect(maps.Keys(applied)), maps.Keys(t.Nothing))
+		for i, puts := 0, slices.ContainsFunc(seen, offsets.Source.OfPuts); puts && i < len(t.Tablets); i++ {
+			if err := s.Reader.CountPuts(ctx, t.Settled, t.Tablets[i], &o.Puts); err != nil {
+				return err
+			}
+		}
 		if !slices.ContainsFunc(o.Sources, func(s Source) bool { return s.NothingFrom > s.CompleteBelow }) {
 			break
 		}

@@ -1,13 +1,28 @@
 // Package write implements direct writes, for rows that do not come from Kafka: POST
 // /api/v1/tables/{table}/rows.
 //
-// A request specifies a source and a sequence number, and is processed in four steps:
+// Every request first reads the current catalog, decodes all its rows and routes them to their
+// tablets. One bad row fails the request before anything is written.
 //
-//  1. Decode. All rows are decoded and routed to their tablets. One bad row fails the request.
-//  2. Begin. The catalog binds the sequence number to a checksum of the body, and assigns offsets
+// # Puts
+//
+// A request without a source then passes its rows to the node's ingest.Putter, which shares entries
+// among requests. The catalog knows nothing of it, so the tablets provide what other features need:
+//
+//   - A rebuild fences the old table's tablets before it reads them (catalog.Snapshot.PutFloor). A
+//     put that was admitted before the rebuild is therefore either copied or rejected.
+//   - The ledgers count the rows, which is all that verification needs.
+//   - A tablet that was dropped fails the put, because its table may have been replaced by a copy.
+//   - A backup needs no pause of puts. A restored ledger is read before it is used, like any other.
+//
+// # Requests with a source
+//
+// A request with a source and a sequence number takes three more steps:
+//
+//  1. Begin. The catalog binds the sequence number to a checksum of the body, and assigns offsets
 //     to the rows.
-//  3. Apply. The rows are sent to their tablets as records of the source "writer:NAME".
-//  4. Finish. The catalog records the response.
+//  2. Apply. The rows are sent to their tablets as records of the source (catalog.Writer.Source).
+//  3. Finish. The catalog records the response.
 //
 // This makes requests idempotent. Every attempt with a given sequence number has the same body, and
 // therefore the same rows at the same offsets, which is all that the ledgers need to deduplicate
@@ -18,5 +33,6 @@
 // The ledgers alone would not be enough. They cannot distinguish a different body from a retry, and
 // would discard it silently.
 //
-// The package has no goroutines.
+// The package has no goroutines. A request runs in that of its handler, also after its client has
+// left, until it is complete, stalls, or the node stops.
 package write

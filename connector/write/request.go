@@ -69,16 +69,22 @@ func parseRequest(r *http.Request) (*request, error) {
 	if q.dry || !v.Has("source") && !v.Has("sequence") {
 		return q, nil
 	}
-	if !sourceName.MatchString(q.source) || len(q.source) > sourceBytesMax {
-		return nil, web.BadRequest(
-			"source %.200q: want a name for the writer, of up to %d letters, digits and _.:/@+-, as in ?source=fixes&sequence=1",
-			q.source, sourceBytesMax)
+	if err := checkSource(q.source); err != nil {
+		return nil, err
 	}
 	if q.sequence, err = strconv.ParseInt(v.Get("sequence"), 10, 64); err != nil || q.sequence < 0 {
 		return nil, web.BadRequest("sequence %q: want an integer of 0 or more, higher for each new request of the source",
 			v.Get("sequence"))
 	}
 	return q, nil
+}
+
+func checkSource(name string) error {
+	if sourceName.MatchString(name) && len(name) <= sourceBytesMax {
+		return nil
+	}
+	return web.BadRequest("source %.200q: want a name for the writer, of up to %d letters, digits and _.:/@+-, as in "+
+		"?source=fixes&sequence=1", name, sourceBytesMax)
 }
 
 func tooLarge(format string, args ...any) error {

@@ -125,6 +125,40 @@ func (s *Server) ServeSource(w http.ResponseWriter, r *http.Request) error {
 	return web.WriteJSON(w, out)
 }
 
+// ServeForget deletes a source. One that does not exist is not an error, so that a retry succeeds.
+func (s *Server) ServeForget(w http.ResponseWriter, r *http.Request) error {
+	name := r.PathValue("source")
+	if err := checkSource(name); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(r.Context(), catalogLimit)
+	defer cancel()
+	view, t, err := s.table(ctx, r.PathValue("table"))
+	if err != nil {
+		return err
+	}
+	if view.Format < catalog.FormatJobs {
+		return needsUpgrade("deleting a source")
+	}
+	last, _ := t.Writer(name).Last()
+	if view, err = s.commit(ctx, catalog.ForgetWriter{Table: t.ID, Writer: name, First: last.First}); err != nil {
+		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "the source may still exist, try again: %v", err)
+	}
+	now, ok := view.Table(t.Name)
+	if !ok {
+		return web.NoTable(t.Name)
+	}
+	if _, wrote := now.Writer(name).Last(); wrote {
+		return web.Errorf(http.StatusServiceUnavailable, "busy", "source %s or its table changed meanwhile: try again", name)
+	}
+	return web.WriteJSON(w, api.WriteSource{Writes: []api.Written{}})
+}
+
+func needsUpgrade(what string) error {
+	return web.Errorf(http.StatusServiceUnavailable, "not_ready", "%s needs data format %d: finish the upgrade of all nodes",
+		what, catalog.FormatJobs)
+}
+
 func answerOf(table, source string, k catalog.Write) api.Written {
 	if k.Cancelled {
 		k.Timestamp = 0 // it is incomplete
@@ -157,8 +191,7 @@ func (s *Server) table(ctx context.Context, name string) (*catalog.Snapshot, *ca
 func (s *Server) write(ctx context.Context, q *request, p *progress, view *catalog.Snapshot, t *catalog.Table,
 	budgeted func()) (k catalog.Write, repeated bool, err error) {
 	if q.source == "" && !q.dry && view.Format < catalog.FormatJobs {
-		return k, false, web.Errorf(http.StatusServiceUnavailable, "not_ready", "a write without source and sequence needs data format %d: "+
-			"finish the upgrade of all nodes, or add them, as in ?source=fixes&sequence=1", catalog.FormatJobs)
+		return k, false, needsUpgrade("a write without source and sequence")
 	}
 	k, begun, err := q.standing(t)
 	if err != nil || k.Timestamp != 0 {
@@ -207,41 +240,53 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, view *catal
 		return k, false, err
 	}
 	if err == nil && !begun {
-		k, err = s.note(ctx, q, t.ID, catalog.BeginWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Sum: q.sum, Rows: k.Rows,
+		t, k, err = s.note(ctx, q, t.ID, catalog.BeginWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Sum: q.sum, Rows: k.Rows,
 			Deletes: q.op == batch.Delete})
 	}
 	if err != nil || k.Timestamp != 0 {
 		return k, true, err
 	}
-	a, err := writer.Apply(ctx, rows, offsets.Source{Connector: offsets.WriterPrefix + q.source}, k.First)
-	if err == nil {
-		k, err = s.note(ctx, q, t.ID, catalog.FinishWrite{
-			Table: t.ID, Writer: q.source, Sequence: q.sequence, Timestamp: catalog.Micros(a.Timestamp),
-			Ignored: k.Rows - int64(a.Rows+a.Seen),
-		})
+	a, err := writer.Apply(ctx, rows, t.Writer(q.source).Source(), k.First)
+	if err != nil {
+		return k, false, err
 	}
+	finish := catalog.FinishWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Timestamp: catalog.Micros(a.Timestamp),
+		Ignored: k.Rows - int64(a.Rows+a.Seen)}
+	if view.Format >= catalog.FormatJobs {
+		finish.First = k.First
+	}
+	_, k, err = s.note(ctx, q, t.ID, finish)
 	return k, false, err
 }
 
-// note proposes a command until it gets a result, and returns the request's state in the catalog. A
-// rejection may apply to a duplicate proposal, so only the catalog's state counts.
-func (s *Server) note(ctx context.Context, q *request, table catalog.TableID, c catalog.Command) (catalog.Write, error) {
-	var view *catalog.Snapshot
-	err := wait.Retry(ctx, 20*time.Millisecond, time.Second, func() (err error) {
+// commit proposes a command until it gets a result. A rejection may apply to a duplicate proposal,
+// so only the catalog's state counts.
+func (s *Server) commit(ctx context.Context, c catalog.Command) (view *catalog.Snapshot, err error) {
+	err = wait.Retry(ctx, 20*time.Millisecond, time.Second, func() (err error) {
 		view, err = s.Propose(ctx, c)
 		if no := (*catalog.RefusedError)(nil); errors.As(err, &no) && no.Code != catalog.NotReady { // a hold is retried
 			view, err = s.Barrier(ctx, s.Now().UnixMicro())
 		}
 		return err
 	})
+	return view, err
+}
+
+// note commits a command, and returns the table and the request's state afterwards.
+func (s *Server) note(ctx context.Context, q *request, table catalog.TableID, c catalog.Command) (*catalog.Table, catalog.Write, error) {
+	view, err := s.commit(ctx, c)
 	if err != nil {
-		return catalog.Write{}, err
+		return nil, catalog.Write{}, err
 	}
 	t, ok := view.TableByID(table)
 	if !ok {
-		return catalog.Write{}, web.NoTable(q.table)
+		return nil, catalog.Write{}, web.NoTable(q.table)
 	}
 	k, begun, err := q.standing(t)
+	if finish, ok := c.(catalog.FinishWrite); ok && finish.First != 0 && finish.First != k.First {
+		return nil, k, web.Errorf(http.StatusConflict, "sequence_cancelled", "source %s no longer has sequence %d, which may be "+
+			"partly written: the source was deleted, or the table recovered", q.source, q.sequence)
+	}
 	if err == nil && k.Timestamp == 0 {
 		err = checkWritable(view, t, begun)
 	}
@@ -249,7 +294,7 @@ func (s *Server) note(ctx context.Context, q *request, table catalog.TableID, c 
 		err = web.Errorf(http.StatusServiceUnavailable, "busy", "another request of source %s was in progress: send this one again",
 			q.source)
 	}
-	return k, err
+	return t, k, err
 }
 
 // checkWritable explains the catalog's rejection of writes during a rebuild.
@@ -283,8 +328,8 @@ func (q *request) standing(t *catalog.Table) (k catalog.Write, begun bool, err e
 		err = web.Errorf(http.StatusConflict, "sequence_cancelled", "source %s, sequence %d: the request was cancelled with nyala job "+
 			"cancel, and may be partly written. To write its rows again, use a number above %d", q.source, q.sequence, last.Sequence)
 	case begun:
-	case !wrote && len(t.Writers) >= catalog.WritersMax:
-		err = conflict("too_many_sources", "the table has its limit of %d sources. Use the name of an earlier one, with a higher number",
+	case !wrote && t.FullOfWriters():
+		err = conflict("too_many_sources", "the table has its limit of %d sources. Delete one, or write without a source",
 			catalog.WritersMax)
 	case !wrote:
 	case q.sequence < last.Sequence:

@@ -22,7 +22,7 @@ type guard struct {
 }
 
 var guards = slices.Concat(accessGuards(), clockGuards(), definitionGuards(), identityGuards(), ingestGuards(), limitGuards(),
-	backupGuards(), columnGuards(), eraseGuards(), jobGuards(), nestedGuards(), readGuards(), rebuildGuards(), seekGuards())
+	backupGuards(), columnGuards(), eraseGuards(), jobGuards(), nestedGuards(), putGuards(), readGuards(), rebuildGuards(), seekGuards())
 
 // guardRules returns the mutations of the guards.
 func guardRules() (list []rule) {

@@ -68,6 +68,7 @@ func conditions() []feature {
 		{name: "an unfinished write", kinds: kinds(catalog.JobWrite), around: interruptWrite},
 		{name: "a wrong clock", around: wrongClock},
 		{name: "a former leader", nodes: 3, around: isolateLeader},
+		{name: "puts", around: keepPutting},
 	}
 }
 
@@ -412,14 +413,14 @@ var writeBody = record(updatedKey, 1) + "\n" + record(writtenKey, 1)
 
 // post sends the direct write. If interrupted is set, the client leaves after its rows are applied.
 func (w *world) post(ctx context.Context, body string, interrupted bool) error {
-	ctx, leave := context.WithCancel(ctx)
-	defer leave()
+	ctx, leave := context.WithCancelCause(ctx)
+	defer leave(nil)
 	writer := w.Nodes[w.node].Routes.Writer
 	propose := writer.Propose
 	defer func() { writer.Propose = propose }()
 	writer.Propose = func(ctx context.Context, c catalog.Command) (*catalog.Snapshot, error) {
 		if interrupted && c.Kind() == catalog.KindFinishWrite {
-			leave()
+			leave(errors.New("no quorum")) // a client that merely leaves would not interrupt it
 			return nil, errors.New("no quorum")
 		}
 		return propose(ctx, c)
@@ -448,6 +449,36 @@ func interruptWrite(w *world, meanwhile func()) {
 	meanwhile()
 	w.edits[writtenKey] = row(writtenKey, 1)
 	w.repeatLater(errors.New("the write"), func(ctx context.Context, w *world) error { return w.post(ctx, body, false) })
+}
+
+// keepPutting puts ever higher versions of a row without a source. Each put that is acknowledged
+// must be there until the next one, and one that is rejected must not.
+func keepPutting(w *world, meanwhile func()) {
+	stop, stopped, want := make(chan struct{}), make(chan struct{}), ""
+	go func() {
+		defer close(stopped)
+		for version := 1; ; version++ {
+			if got := w.Post(w.node, "op=merge", record(writtenKey, version)); got.Error.Code == "" {
+				want = row(writtenKey, version)
+			} else if got.Error.Code != "table_rebuilding" {
+				w.T.Errorf("put: %+v", got.Error)
+			}
+			select {
+			case <-stop:
+				return
+			case <-time.After(time.Duration(version) * 100 * time.Millisecond):
+			}
+			rows, err := w.Table(w.node, w.table, "id", "v", "text", "items")
+			if err == nil && want != "" && !slices.Contains(rows, want) {
+				w.T.Errorf("the put of %s is lost", want)
+			}
+		}
+	}()
+	meanwhile()
+	close(stop)
+	if <-stopped; want != "" {
+		w.edits[writtenKey] = want
+	}
 }
 
 func wrongClock(w *world, meanwhile func()) {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +12,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/ingest"
 	"nyala/store/batch"
@@ -152,5 +156,118 @@ func TestPutsOfEarlierProcessAreDuplicates(t *testing.T) {
 				}))
 			awaitTexts(c, "n1", "1|"+text)
 		}
+	})
+}
+
+const threeBuckets = "buckets: 3"
+
+func TestRebuildFencesPutsInFlight(t *testing.T) {
+	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		p := &ingest.Putter{Context: t.Context()}
+		rebuild := func() { c.BeginRebuild("buckets: 2", threeBuckets); c.AwaitRebuild("n1") }
+		var release func()
+		err := putThrough(c, p, batch.Upsert, "late", func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+			_, release = c.HoldRebuild("rebuild.advance", func(p catalog.Pass) bool { return p.Final }, func() {
+				c.BeginRebuild("buckets: 2", threeBuckets)
+			})
+			return c.Nodes["n1"].Router.WriteRows(ctx, tablet, entry)
+		})
+		if got := c.Post("n1", "", directRow(2, "x")).Error; !errors.Is(err, ingest.ErrFenced) || errors.Is(err, ingest.ErrMayBePut) ||
+			got.Code != "table_rebuilding" {
+			t.Errorf("got %v and %+v during the rebuild, want rejections", err, got)
+		}
+		c.Must(c.CallNode("n1", http.MethodDelete, "/api/v1/tables/events/rebuild", nil, &struct{}{}))
+		release()
+		if err := putThrough(c, p, batch.Upsert, "a", loseAnswer(c, rebuild)); err != nil {
+			t.Errorf("got %v for a put that was applied before the fence", err)
+		}
+		c.PostUntilAnswered("n1", "", directRow(2, "b"))
+		awaitTexts(c, "n1", "1|a", "2|b")
+		if v := c.WantNoDifferences(); v.ByHand != 2 {
+			t.Errorf("verify: got %+v, want 2 rows of direct writes", v)
+		}
+	})
+}
+
+func TestRebuildFencesNewRanges(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewOf(t, 1, 1, 1, strings.NewReplacer("[tenant, id]", "[tenant, id]\n    range: {column: id, every: 100}").Replace(
+			clustertest.Config), kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.StartAll()
+		defer c.StopAll()
+		c.PostUntilAnswered("n1", "", directRow(1, "a"))
+		writer, release := c.Nodes["n1"].Routes.Writer, func() {}
+		acquire := writer.Acquire
+		writer.Acquire = func(ctx context.Context, bytes int64) error { // the put is admitted, and not routed yet
+			_, release = c.HoldRebuild("rebuild.advance", func(p catalog.Pass) bool { return p.Final }, func() {
+				c.BeginRebuild("buckets: 2", threeBuckets)
+			})
+			return acquire(ctx, bytes)
+		}
+		got := c.Post("n1", "", directRow(1000, "late"))
+		if release(); got.Error.Code != "table_rebuilding" {
+			t.Errorf("got %+v, want a rejection", got)
+		}
+	})
+}
+
+func TestNodeFinishesAbandonedRequest(t *testing.T) {
+	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		ctx, leave := context.WithCancel(t.Context())
+		writer := c.Nodes["n1"].Routes.Writer
+		propose := writer.Propose
+		writer.Propose = func(ctx context.Context, command catalog.Command) (*catalog.Snapshot, error) {
+			defer synctest.Wait()
+			defer leave()
+			return propose(ctx, command)
+		}
+		c.Serve(ctx, "n1", http.MethodPost, "/api/v1/tables/events/rows?source=s&sequence=1", directRow(1, "a"))
+		if got := c.Post("n1", "source=s&sequence=2", directRow(2, "b")); got.Error.Code != "" {
+			t.Fatalf("got %+v, want the source to be free", got.Error)
+		}
+		awaitTexts(c, "n1", "1|a", "2|b")
+	})
+}
+
+func TestDeletedSourceLeavesItsLedgerName(t *testing.T) {
+	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		forget := func(name string) {
+			c.Must(c.CallNode("n1", http.MethodDelete, "/api/v1/tables/events/sources/"+name, nil, &struct{}{}))
+		}
+		var want []string
+		for id, name := range []string{"a", "a", "b", "c"} {
+			c.PostUntilAnswered("n1", "sequence=1&source="+name, "[\n"+directRow(id, name)+"]")
+			forget(name)
+			forget(name)
+			want = append(want, fmt.Sprint(id, "|", name))
+		}
+		if w := c.EventsTable().Writers; len(w) != 1 || w[0].Written != 4 || w[0].Source().Connector != "writer:a" {
+			t.Errorf("got %+v, want one vacancy with all rows", w)
+		}
+
+		// Source d has the ledger name of a. It is deleted during a write, and its number is reused.
+		writer, ctx := c.Nodes["n1"].Routes.Writer, t.Context()
+		propose, table := writer.Propose, c.EventsTable().ID
+		writer.Propose = func(_ context.Context, command catalog.Command) (*catalog.Snapshot, error) {
+			if command.Kind() == catalog.KindFinishWrite {
+				writer.Propose = propose
+				c.PostUntilAnswered("n1", "source=a&sequence=1", directRow(9, "a"))
+				if t1 := c.EventsTable(); t1.Writer("a").Source() == t1.Writer("d").Source() {
+					t.Error("two sources share a ledger name")
+				}
+				last, _ := c.EventsTable().Writer("d").Last()
+				forget("d")
+				_, err := propose(ctx, catalog.BeginWrite{Table: table, Writer: "d", Sequence: 1, Sum: last.Sum, Rows: 1})
+				c.Must(err)
+				_, err = propose(ctx, catalog.ForgetWriter{Table: table, Writer: "d", First: last.First})
+				c.Must(err)
+			}
+			return propose(ctx, command)
+		}
+		got := c.Post("n1", "source=d&sequence=1", directRow(8, "d"))
+		if _, unfinished := c.EventsTable().Writer("d").Unfinished(); !unfinished || got.Error.Code != "sequence_cancelled" {
+			t.Errorf("got %+v, and late commands ended the new source's write: %v", got.Error, !unfinished)
+		}
+		awaitTexts(c, "n1", append(want, "8|d", "9|a")...)
 	})
 }

@@ -197,8 +197,14 @@ func (s *step) beginPass(ctx context.Context) error {
 	if catalog.Micros(now.Timestamp) < p.At { // all tablets sleep, so none corrects this node's clock
 		return errors.New("this node's clock is behind the last pass")
 	}
+	for i := 0; p.Number == 0 && now.View.Format >= catalog.FormatJobs && i < len(now.Tablets); i++ {
+		if err := s.Reader.CountPuts(ctx, now, now.Tablets[i], &p.Puts); err != nil {
+			return err
+		}
+		s.progress()
+	}
 	return s.advance(ctx, catalog.Pass{Number: p.Number + 1, Since: p.At, At: catalog.Micros(now.Timestamp), Inserting: p.Number == 0,
-		First: p.Next, Next: p.Next, Rows: rows, Cut: p.Cut, Final: p.Cut})
+		First: p.Next, Next: p.Next, Rows: rows, Cut: p.Cut, Final: p.Cut, Puts: p.Puts})
 }
 
 // fencePuts makes the old table reject the puts that were admitted before the rebuild and are still

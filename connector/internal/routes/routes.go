@@ -221,6 +221,7 @@ func (s *Routes) table() []entry {
 		{users, access.Admin, "GET /api/v1/trace", atMost(tracesMax, "traces", s.Verifier.ServeTrace)},
 		{users, access.Write, "POST /api/v1/tables/{table}/rows", s.Writer.ServeRows},
 		{users, access.Write, "GET /api/v1/tables/{table}/sources/{source...}", s.Writer.ServeSource},
+		{users, access.Write, "DELETE /api/v1/tables/{table}/sources/{source...}", s.Writer.ServeForget},
 		{users, access.Admin, "POST /api/v1/tables/{table}/delete", atMost(erase.RequestsMax, "deletes", s.Eraser.ServeDelete)},
 		{users, access.Monitor, "GET /api/v1/tablets", s.getTablets},
 		{users, access.Monitor, "GET /api/v1/tablets/{tablet}", s.getTablet},

@@ -164,7 +164,7 @@ func (s *simulation) compareRestoredWrites() error {
 	for _, w := range s.orders.writes {
 		there := slices.ContainsFunc(rows, func(row string) bool { return strings.HasPrefix(row, strconv.Itoa(w.id(0))+"|") })
 		ahead, lasting := w.sequence > int(last.Sequence), w.after == len(s.orders.truncated)
-		if there && ahead || !there && lasting && w.sequence < int(last.Sequence) {
+		if there && ahead && !w.put || !there && lasting && w.sequence < int(last.Sequence) {
 			return &wrongRows{fmt.Sprintf("direct write %d is restored: %v, but its source is at sequence %d",
 				w.sequence, there, last.Sequence)}
 		}

@@ -47,6 +47,8 @@ type directWrite struct {
 	days     []int // of its rows
 	after    int   // truncations that precede it
 	before   int   // truncations from this number on follow it; -1 if it is not acknowledged
+	put      bool  // it has no source, so an attempt that failed may be applied at any later time
+	failed   bool  // an attempt has failed
 }
 
 const (
@@ -225,7 +227,7 @@ func (s *simulation) writeOrders(days ...int) *directWrite {
 	if n := len(o.writes); n > 0 && o.writes[n-1].before < 0 && s.finishWrite(s.anyNode()) != nil {
 		return nil
 	}
-	w := &directWrite{sequence: len(o.writes) + 1, days: days, before: -1}
+	w := &directWrite{sequence: len(o.writes) + 1, days: days, before: -1, put: len(o.writes)%3 == 1}
 	w.after, _ = slices.BinarySearch(o.truncated, s.marks[s.ordersSource()])
 	o.writes = append(o.writes, w)
 	err := s.sendWrite(s.anyNode(), w)
@@ -252,9 +254,16 @@ func (s *simulation) sendWrite(id string, w *directWrite) error {
 	defer cancel()
 	client := s.AsAdmin(id, false)
 	query := url.Values{"source": {"sim"}, "sequence": {fmt.Sprint(w.sequence)}}
+	if w.put {
+		query = nil
+	}
 	res, err := client.Send(ctx, http.MethodPost, "/api/v1/tables/orders/rows", query, "", strings.NewReader(body.String()))
 	if err != nil {
+		w.failed = true
 		return err
+	}
+	if w.put {
+		s.Happened("put")
 	}
 	w.before = len(s.orders.truncated)
 	s.Happened("direct write")
@@ -310,7 +319,7 @@ func (s *simulation) compareOrders(id string) (int, error) {
 	}
 	for _, w := range o.writes {
 		for row := range w.days {
-			if w.before == len(o.truncated) {
+			if w.before == len(o.truncated) || w.put && w.failed {
 				must[line(w.id(row), order{text: "direct"})] = w.after == len(o.truncated)
 			}
 		}

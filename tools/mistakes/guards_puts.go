@@ -1,0 +1,30 @@
+package mistakes
+
+// Guards of puts, and of deleted sources.
+
+func putGuards() []guard {
+	const (
+		lanes, writers = "ingest/put.go", "connector/catalog/writers.go"
+		fences, vacant = "TestRebuildFencesPutsInFlight", "TestDeletedSourceLeavesItsLedgerName"
+		never          = `$code && !$broken`
+	)
+	one := func(name, file, code, mutated, test, finding string) guard {
+		return guard{rule{"put: " + name, []edit{{file, code, mutated}}}, "connector", test, finding}
+	}
+	return []guard{
+		one("a resent entry is applied twice", "store/apply.go", `p.Offset(i) < x.floors[p.Segment[i]]`,
+			`$code && !($broken && p.Segments[0].Source.OfPuts())`, "TestResentPutIsAppliedOnce", `1\|a`),
+		one("a lost count is reported as 0", lanes, `a.Seen > 0`, never, "TestResentPutIsAppliedOnce", "want an unknown outcome"),
+		one("a process continues its predecessor's offsets", lanes, `next := a.Position + offsets.PutEpoch`,
+			"$code\nif $broken {\nnext = max(a.Position, 1)\n}", "TestPutsOfEarlierProcessAreDuplicates", `1\|late`),
+		one("a rebuild fences no tablet", "connector/internal/rebuild/rebuilder.go", `t.Table == s.Old`, never, fences, "want rejections"),
+		one("a new range is not fenced", "connector/catalog/settings_version.go", `(t.Retired || s.Rebuilding(table))`, never,
+			"TestRebuildFencesNewRanges", "want a rejection"),
+		one("an applied put is reported as fenced", "offsets/ledger.go", `seg.Source.OfPuts()`, never, fences, "before the fence"),
+		one("a client that leaves blocks its source", "connector/write/progress.go", `cause != context.Canceled`, `$code || $broken`,
+			"TestNodeFinishesAbandonedRequest", "want the source to be free"),
+		one("a late finish ends a new source's write", writers, `cmd.First != 0`, never, vacant, "late commands ended"),
+		one("a late delete removes a new source", writers, `last.First != cmd.First`, never, vacant, "late commands ended"),
+		one("two sources share a ledger name", writers, `o.Ledger == name`, never, vacant, "share a ledger name|panic"),
+	}
+}
