@@ -9,6 +9,7 @@ import (
 
 	"nyala/internal/wait"
 	"nyala/offsets/assert"
+	"nyala/store/rowset"
 )
 
 // Budget accounts for the memory that a node uses for rows: MemRowSets; the keys, filters and
@@ -22,12 +23,17 @@ import (
 // Ordered reads hold memory for as long as their clients take (Lend). The caller bounds that
 // memory. It is counted here, and stays out of the quarter that is reserved for work.
 //
+// The page cache borrows what nothing else uses, up to limit/cacheShare, and shrinks as soon as other
+// use grows. It therefore never causes backpressure or a flush, and Used excludes it.
+//
 // A flush cannot free the memory of DiskRowSets. Most of it is keys, which are evicted above a
 // share of the limit (evict.go). If the remainder exceeds three quarters of the limit, the reserved
 // quarter stays available and the limit is exceeded, which is better than stalling the node.
 // Usage.Crowded reports this.
 type Budget struct {
 	limit    int64
+	cache    rowset.Cache
+	cacheMax int64
 	pressure chan struct{} // signalled when rows should be flushed
 	mu       struct {
 		sync.Mutex
@@ -59,13 +65,22 @@ const (
 	idleShare = 8
 	// limit/workShare is reserved for work, regardless of how much DiskRowSets use.
 	workShare = 4
+	// The page cache uses at most limit/cacheShare.
+	cacheShare = 2
 )
 
 func newBudget(limit int64) *Budget {
-	b := &Budget{limit: limit, pressure: make(chan struct{}, 1)}
+	b := &Budget{limit: limit, cacheMax: limit / cacheShare, pressure: make(chan struct{}, 1)}
 	b.released.changed = make(chan struct{})
+	b.fitCacheLocked()
 	return b
 }
+
+// Cache returns the statistics of the page cache.
+func (b *Budget) Cache() rowset.CacheStats { return b.cache.Stats() }
+
+// fitCacheLocked must follow every change of the usage.
+func (b *Budget) fitCacheLocked() { b.cache.SetLimit(min(b.cacheMax, b.limit-b.usedLocked())) }
 
 // Limit returns the maximum number of bytes that Acquire grants.
 func (b *Budget) Limit() int64 { return b.limit }
@@ -111,6 +126,7 @@ func (b *Budget) Acquire(ctx context.Context, n int64) error {
 	b.mu.Lock()
 	if len(b.mu.waiters) == 0 && b.fitsLocked(n) {
 		b.mu.acquired += n
+		b.fitCacheLocked()
 		b.mu.Unlock()
 		return nil
 	}
@@ -195,6 +211,7 @@ func (b *Budget) grantLocked() {
 		b.mu.acquired += w.n
 		close(w.ready)
 	}
+	b.fitCacheLocked()
 }
 
 // Await blocks until usage is within the limit or ctx is done. It throttles the entries that a

@@ -136,6 +136,7 @@ func (t *Tablet) nameAndOpen(a added, temporary [2]string) (*diskRowSet, error) 
 		return nil, err
 	}
 	t.guard(d)
+	d.UseCache(&t.manager.budget.cache)
 	return d, nil
 }
 

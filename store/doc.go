@@ -67,6 +67,12 @@
 //
 // An Erase deletes the rows that a read selected (erase.go), and may start a purge (purge.go).
 //
+// # Short scans
+//
+// A scan of certain keys or of a key range reads only their rows (scan_keys.go). If these are few, it
+// uses the node's page cache, which lives in the unused part of the Budget. A page leaves the cache
+// when its file is closed, and a purge waits for that (Sweep).
+//
 // # Files
 //
 // A tablet's directory is named after its decimal id, and contains:
@@ -91,6 +97,7 @@
 //  2. Tablet.turn
 //  3. Tablet.mu
 //  4. Budget.mu, replacedRowSets.mu, obsoleteFiles.mu or memoryPool.mu
+//  5. the lock of the page cache
 //
 // disk and turn are channels. disk is held across I/O; turn is held across I/O only to read evicted
 // keys. The tablet's goroutine acquires a worker or a slot in Manager.copies before any lock, and

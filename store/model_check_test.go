@@ -71,7 +71,14 @@ func (m *model) scan(t *Tablet, o ScanOptions, ordered bool) (string, error) {
 		return "", err
 	}
 	defer s.Close()
-	return modelText(s.Next, ordered)
+	return modelText(func() (*batch.Batch, error) { return tryThenNext(s) }, ordered)
+}
+
+func tryThenNext(s *Scanner) (*batch.Batch, error) {
+	if b, ok, err := s.TryNext(); ok {
+		return b, err
+	}
+	return s.Next()
 }
 
 func modelText(next func() (*batch.Batch, error), ordered bool) (string, error) {

@@ -125,6 +125,8 @@ func (m *model) open(r *modelReplica) {
 		return last, uint64(1 + (last-1)/7)
 	}
 	r.manager.listAtLeast, r.manager.listAlways, r.manager.filterAfter = 1+int(m.seed%3), true, 2
+	r.manager.budget.cacheMax = 1500 << (m.seed % 4 * 2) // from three pages on
+	r.manager.budget.Lend(0)
 	r.tablet, err = r.manager.load(Spec{ID: 5, Table: "t", Schema: m.schema}, 0)
 	if err != nil {
 		m.failf("open: %w", err)

@@ -207,10 +207,14 @@ func (c *completion) readDisks() (map[storedRow]cell, error) {
 	return read, nil
 }
 
+// cachedRowsMax is the number of rows up to which readRows uses the page cache. That covers direct
+// writes of a few rows, but not the entries of a connector, which would touch most pages.
+const cachedRowsMax = 32
+
 // readRows reads the rows with these ascending numbers, including dead ones.
 func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, visit func(*rowset.ScanBatch)) error {
 	o := rowset.ScanOptions{
-		Columns: columns, First: int(rows[0]), Next: int(rows[len(rows)-1]) + 1,
+		Columns: columns, First: int(rows[0]), Next: int(rows[len(rows)-1]) + 1, Cached: len(rows) <= cachedRowsMax,
 		Mask: func(first int, selection []uint64) {
 			clear(selection)
 			at, _ := slices.BinarySearch(rows, uint32(first))

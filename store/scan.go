@@ -77,6 +77,8 @@ type Scanner struct {
 	dead      bool         // ScanOptions.Dead
 	markers   bool         // ScanOptions.Markers: like dead, with the markers as the deletion vectors
 	older     bool         // a nested column is read with an older schema
+	short     bool         // it reads few rows of each file, whatever keys selects
+	trying    bool         // TryNext is running
 	closed    bool
 	steps     atomic.Int64
 
@@ -135,6 +137,7 @@ func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
 	if table, err = s.withDropped(table, o); err != nil {
 		return err
 	}
+	s.columns, s.requested = make([]schema.Column, 0, len(o.Columns)), make([]schema.Column, 0, len(o.Columns))
 	for _, id := range o.Columns {
 		i := table.PositionOf(id)
 		if i < 0 {
@@ -155,6 +158,7 @@ func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
 	s.fetch, s.fields = s.columns, o.Fields
 	s.counts = len(o.Columns) == 0 && len(o.Where) == 0 && !o.Ordered
 	where, err := s.bindKeys(table, o)
+	s.short = s.keys.Keys != nil || o.Ordered && o.Limit > 0 && o.Limit <= shortScanRows && onlyBounds(table, where)
 	if err == nil {
 		s.filter, err = rowset.NewFilter(where, table.Columns)
 	}
@@ -226,6 +230,19 @@ func (s *Scanner) Next() (*batch.Batch, error) {
 	return b, nil
 }
 
+// TryNext is like Next, but does not wait for a file to be read. If ok is false, call Next.
+func (s *Scanner) TryNext() (b *batch.Batch, ok bool, err error) {
+	if s.merge != nil { // a merge cannot pause within a batch
+		return nil, false, nil
+	}
+	s.trying = true
+	b, err = s.Next()
+	if s.trying = false; err == rowset.ErrNotCached {
+		return nil, false, nil
+	}
+	return b, true, err
+}
+
 // A counting scan sums up to countBatches batches, or countRows rows, into one. Returning a batch
 // costs more than counting its rows.
 const countBatches, countRows = 64, 1 << 16
@@ -234,7 +251,7 @@ const countBatches, countRows = 64, 1 << 16
 func (s *Scanner) countOn(b *batch.Batch) (*batch.Batch, error) {
 	for n := 1; n < countBatches && b.Rows < countRows; n++ {
 		more, err := s.next()
-		if err == io.EOF {
+		if err == io.EOF || err == rowset.ErrNotCached {
 			break
 		}
 		if err != nil {
@@ -291,6 +308,9 @@ func (s *Scanner) nextOnDisk(d *diskRowSet) (*rowset.ScanBatch, error) {
 			return nil, err
 		}
 	}
+	if s.trying {
+		return s.scan.TryNext()
+	}
 	return s.scan.Next()
 }
 
@@ -311,18 +331,29 @@ func (s *Scanner) Close() error {
 	return nil
 }
 
+// shortScanRows is the number of rows per file up to which a range or a limit uses the page cache.
+const shortScanRows = 1024
+
 // scanDisk scans the part of d that o.First, o.Next and o.Rows select.
 func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (*rowset.Scan, error) {
 	o.Columns, o.Fields, o.Where, o.At, o.After = s.fetch, s.fields, s.filter, s.at, s.after
 	dead := &d.deletions
+	if evicted, _ := d.Evicted(); s.trying && (evicted || s.markers) {
+		return nil, rowset.ErrNotCached
+	}
 	var err error
-	if !s.keys.All() {
+	if o.Cached = s.short; !s.keys.All() {
 		if o.Only, err = s.locate(d); err != nil {
 			return nil, err
 		}
 		if len(o.Only) == 0 {
 			return new(rowset.Scan), nil
 		}
+		first, next := o.Only.Bounds()
+		o.Cached = s.short || next-first <= shortScanRows
+	}
+	if s.trying && !o.Cached {
+		return nil, rowset.ErrNotCached
 	}
 	if s.markers {
 		if dead, err = d.markersSince(s.after); err != nil {

@@ -47,6 +47,22 @@ func (s *Scanner) bindKeys(table *schema.Schema, o *ScanOptions) ([]rowset.Predi
 	return rest, nil
 }
 
+// onlyBounds reports whether the predicates only bound a prefix of the key. Any other may reject most rows, so
+// that a scan is long despite its limit.
+func onlyBounds(table *schema.Schema, where []rowset.Predicate) bool {
+	for _, position := range table.Key {
+		id, fixed := table.Columns[position].ID, false
+		where = slices.DeleteFunc(slices.Clone(where), func(p rowset.Predicate) bool {
+			fixed = fixed || p.Column == id && p.Op == rowset.Equal
+			return p.Column == id
+		})
+		if !fixed {
+			break
+		}
+	}
+	return len(where) == 0
+}
+
 // isKeyPredicate reports whether p compares c with values that have a key encoding.
 func isKeyPredicate(c *schema.Column, p *rowset.Predicate) bool {
 	if p.Column != c.ID || len(p.Values) == 0 || len(p.Values) > 1 && p.Op != rowset.In {

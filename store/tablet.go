@@ -275,6 +275,7 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 			return nil, err
 		}
 		t.guard(d)
+		d.UseCache(&t.manager.budget.cache)
 		s.disks = append(s.disks, d)
 		opened.add(d)
 	}

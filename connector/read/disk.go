@@ -24,6 +24,9 @@ type diskStream struct {
 	from *store.Scanner
 	next chan diskBatch // receives the batch being read; nil if there is none
 	done func()         // called by Close
+
+	ready   diskBatch // the next batch, if isReady
+	isReady bool
 }
 
 type diskBatch struct {
@@ -31,10 +34,14 @@ type diskBatch struct {
 	err error
 }
 
-// read starts reading the next batch, unless a read is already running.
-func (d *diskStream) read() {
-	if d.next != nil {
-		return
+// read starts reading the next batch, unless a read is already running. It reports whether the batch
+// is in ready. A batch that comes from memory needs neither a goroutine nor a timer.
+func (d *diskStream) read() bool {
+	if d.next != nil || d.isReady {
+		return d.isReady
+	}
+	if d.ready.b, d.isReady, d.ready.err = d.from.TryNext(); d.isReady {
+		return true
 	}
 	next := make(chan diskBatch, 1)
 	d.next = next
@@ -42,12 +49,15 @@ func (d *diskStream) read() {
 		b, err := d.from.Next()
 		next <- diskBatch{b, err}
 	})
+	return false
 }
 
 // answers waits for the first batch, which Next then returns. It fails if the scan makes no
 // progress for limit. A search for a rare value may take far longer, but keeps making progress.
 func (d *diskStream) answers(limit time.Duration) bool {
-	d.read()
+	if d.read() {
+		return true
+	}
 	tick := time.NewTicker(limit / 16)
 	defer tick.Stop()
 	for steps, moved := int64(0), time.Now(); time.Since(moved) < limit; {
@@ -68,7 +78,13 @@ func (d *diskStream) answers(limit time.Duration) bool {
 
 // Next implements query.Stream. It returns when the context ends.
 func (d *diskStream) Next() (*batch.Batch, error) {
-	d.read()
+	if d.ctx.Err() != nil {
+		return nil, context.Cause(d.ctx)
+	}
+	if d.read() {
+		d.isReady = false
+		return d.ready.b, d.ready.err
+	}
 	select {
 	case r := <-d.next:
 		d.next = nil

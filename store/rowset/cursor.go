@@ -98,7 +98,20 @@ func (c *cursor) page(i, until int) (*page, error) {
 		return &s.page, nil
 	}
 	s.index = -1
-	if err := c.decode(i, until, s.decoder, &s.page); err != nil {
+	slot := c.chunk.sum + c.chunk.dictionaryPages() + i
+	var err error
+	if p := c.tools.cache.get(slot); p != nil {
+		if s.page = *p; p.ids != nil {
+			_, err = c.dictionary()
+		}
+	} else if c.tools.onlyCached {
+		err = ErrNotCached
+	} else if err = c.decode(i, until, s.decoder, &s.page); err == nil {
+		c.tools.cache.offer(slot, &s.page)
+	}
+	if err == ErrNotCached {
+		return nil, err
+	} else if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.pageName(i), err)
 	}
 	s.index = i
@@ -174,6 +187,13 @@ func (c *cursor) dictionary() (*batch.Column, error) {
 	if c.chunk.dictionaryPages() == 0 {
 		return nil, corrupt("got none, want one for the ids in the page")
 	}
+	if p := c.tools.cache.get(c.chunk.sum); p != nil {
+		c.dict = &p.col
+		return c.dict, nil
+	}
+	if c.tools.onlyCached {
+		return nil, ErrNotCached
+	}
 	if size < 1 || size > pageSizeMax || off < int64(len(parquetMagic)) {
 		return nil, corrupt("got %d bytes at %d, want 1 to %d before the column's pages", size, off, pageSizeMax)
 	}
@@ -191,6 +211,7 @@ func (c *cursor) dictionary() (*batch.Column, error) {
 			return nil, fmt.Errorf("at %d: %w", off, err)
 		}
 	}
+	c.tools.cache.offer(c.chunk.sum, &page{col: *c.dict})
 	return c.dict, nil
 }
 

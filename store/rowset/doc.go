@@ -12,11 +12,12 @@
 //
 // A Writer creates both files from rows in memory, or compacts several DiskRowSets into one. A
 // Stream writes only a Parquet file of the same form, from batches that arrive in order; exports
-// use it. Open returns a RowSet, which provides Scan for columns, Lookup for keys, Births for
-// insert times, and Verify for a full integrity check.
+// use it. Open returns a RowSet, which provides Scan for columns, Lookup and Locate for keys, Births
+// for insert times, and Verify for a full integrity check. Only scans that set ScanOptions.Cached use
+// the Cache of decoded pages. Everything else reads the file.
 //
-// The package has no goroutines and no locks. A RowSet is safe for concurrent use. A Writer, a
-// Stream and a Scan are not.
+// The package has no goroutines. A RowSet and a Cache are safe for concurrent use. A Writer, a Stream
+// and a Scan are not.
 //
 // # Usage
 //

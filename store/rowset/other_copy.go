@@ -44,7 +44,10 @@ func (r *RowSet) SetOtherCopies(parquet, keys OtherCopy) {
 
 // RenewParquet reopens the Parquet file by name, after it was replaced with identical content. Open
 // scans continue with the new file.
-func (r *RowSet) RenewParquet(fsys vfs.FS) error { return r.parquet.renew(fsys) }
+func (r *RowSet) RenewParquet(fsys vfs.FS) error {
+	defer r.parquet.cache.drop(false)
+	return r.parquet.renew(fsys)
+}
 
 // RenewKeys is RenewParquet for the keys file.
 func (r *RowSet) RenewKeys(fsys vfs.FS) error { return r.keys.Load().renew(fsys) }

@@ -54,6 +54,9 @@ type pageTools struct {
 	header *thrift.Decoder
 	zstd   *zstd.Decoder
 	body   []byte // decompressed
+
+	cache      *cachedPages // that of the file being scanned; nil bypasses it
+	onlyCached bool         // a page that is not in cache fails with ErrNotCached
 }
 
 func newPageTools() (*pageTools, error) {

@@ -27,9 +27,10 @@ type parquetFile struct {
 	footer    []Pair
 	rows      int
 	groups    []rowGroup
-	tail      int64    // end of the pages; without sums, the start of the footer
-	tailBytes []byte   // all bytes from tail on; set only during load
-	sums      []uint32 // CRC32C of each page in file order, then of the tail; nil if unknown
+	tail      int64        // end of the pages; without sums, the start of the footer
+	tailBytes []byte       // all bytes from tail on; set only during load
+	sums      []uint32     // CRC32C of each page in file order, then of the tail; nil if unknown
+	cache     *cachedPages // nil without UseCache
 }
 
 type rowGroup struct {

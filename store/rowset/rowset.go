@@ -64,7 +64,10 @@ func openRowSet(fsys vfs.FS, base string, known func(*keysFile) error) (*RowSet,
 }
 
 // Close closes both files. Scans in progress fail.
-func (r *RowSet) Close() error { return errors.Join(r.parquet.close(), r.keys.Load().close()) }
+func (r *RowSet) Close() error {
+	r.parquet.cache.drop(true)
+	return errors.Join(r.parquet.close(), r.keys.Load().close())
+}
 
 // Rows returns the number of rows. They are numbered from 0, by key and insert time.
 func (r *RowSet) Rows() int { return r.keys.Load().rows }

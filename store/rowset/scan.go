@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"math/bits"
+	"slices"
 
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -23,6 +24,7 @@ type ScanOptions struct {
 	After   int64 // only rows inserted after this time; 0 means all
 	Rows    int   // maximum rows to examine per ScanBatch, which also limits read-ahead; 0 means the default
 	Count   bool  // only count, so a ScanBatch has neither columns nor Numbers
+	Cached  bool  // use the RowSet's Cache; for scans of few rows
 	// Fields narrows the nested columns that contain any of these ids. Their cells need only have
 	// those subtrees, with the nulls, list lengths and map keys that lead to them.
 	Fields []schema.ColumnID
@@ -41,6 +43,9 @@ type ScanBatch struct {
 // cache.
 const scanBatchRows = 8192
 
+// combineBytes is the approximate size of a batch that combines the intervals of ScanOptions.Only.
+const combineBytes = 64 << 10
+
 // interval is rows [first, next).
 type interval struct{ first, next int }
 
@@ -51,13 +56,14 @@ type Scan struct {
 	options     ScanOptions
 	insertTimes func(first int, selection []uint64) // filters by insert time; nil if all rows pass
 	buffers     *scanBuffers                        // nil once closed
-	cursors     map[int]*cursor                     // by leaf
 	assemblers  []*assembler                        // by matcher, then by column of the result; nil for flat columns
 	todo        []interval                          // each within one row group
 	at          int
 	group       int
 	ids         []predicateTable // by matcher
 	selection   []uint64
+	nested      bool // it has assemblers
+	combine     int  // rows up to which a batch takes in further intervals
 }
 
 // predicateTable caches a predicate's result for each id of a dictionary.
@@ -71,7 +77,10 @@ func newScan(f *parquetFile, o ScanOptions) (*Scan, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Scan{file: f, options: o, buffers: buffers, cursors: map[int]*cursor{}, group: -1}
+	s := &Scan{file: f, options: o, buffers: buffers, group: -1}
+	if o.Cached {
+		buffers.cache = f.cache
+	}
 	if o.Where != nil {
 		s.ids = make([]predicateTable, len(o.Where.matchers))
 	}
@@ -99,14 +108,17 @@ func newScan(f *parquetFile, o ScanOptions) (*Scan, error) {
 	if len(s.todo) > 0 {
 		s.at = s.todo[0].first
 	}
+	if len(o.Only) > 1 {
+		s.combine = min(int(combineBytes/f.rowBytes(o.Columns)), cmp.Or(o.Rows, scanBatchRows), scanBatchRows)
+	}
 	return s, nil
 }
 
 // Close ends the scan. It may be called more than once.
 func (s *Scan) Close() {
 	if s.buffers != nil {
-		s.buffers.release(s.cursors)
-		s.buffers, s.cursors = nil, nil
+		s.buffers.release()
+		s.buffers, s.todo = nil, nil
 	}
 }
 
@@ -171,7 +183,9 @@ func intersect(a, b []interval) (out []interval) {
 
 // Next returns at least one matching row, or io.EOF.
 func (s *Scan) Next() (*ScanBatch, error) {
-	for len(s.todo) > 0 {
+	var numbers []uint32
+	end, until := 0, 0 // once it has rows, the batch takes none from end on
+	for len(s.todo) > 0 && (numbers == nil || len(numbers) < s.combine && s.at < end) {
 		r := s.todo[0]
 		if s.at == r.next {
 			if s.todo = s.todo[1:]; len(s.todo) > 0 {
@@ -180,23 +194,62 @@ func (s *Scan) Next() (*ScanBatch, error) {
 			continue
 		}
 		s.enter(s.at)
-		first, n, until := s.at, s.rowsAtOnce(r.next), r.next
-		s.at += n
-		if s.options.Rows > 0 {
-			until = s.at
+		if s.nested && s.buffers.onlyCached { // an assembler cannot undo its progress
+			return nil, ErrNotCached
 		}
-		left, err := s.filter(first, n, until)
-		if err != nil {
+		first, next := s.at, r.next
+		if numbers != nil {
+			next, until = min(next, end, first+s.combine-len(numbers)), 0
+		} else if end, until = s.batchEnd(), r.next; s.options.Rows > 0 {
+			next = min(next, first+s.options.Rows)
+			until = next
+		}
+		s.at = s.pagesEnd(min(next, first+scanBatchRows))
+		left, err := s.filter(first, s.at-first, until)
+		switch {
+		case err != nil:
 			return nil, err
-		}
-		if left > 0 && s.options.Count {
+		case left == 0:
+			continue
+		case s.options.Count:
 			return &ScanBatch{Batch: batch.Batch{Rows: left}}, nil
 		}
-		if left > 0 {
-			return s.read(first, n, left, until)
+		numbers = slices.Grow(numbers, left+min(len(s.todo), s.combine))
+		for i, w := range s.selection {
+			for ; w != 0; w &= w - 1 {
+				numbers = append(numbers, uint32(first+i*64+bits.TrailingZeros64(w)))
+			}
 		}
 	}
-	return nil, io.EOF
+	if numbers == nil {
+		return nil, io.EOF
+	}
+	return s.read(numbers, until)
+}
+
+// TryNext is like Next, but returns ErrNotCached instead of reading the file. The scan can then
+// continue with either method.
+func (s *Scan) TryNext() (*ScanBatch, error) {
+	if len(s.todo) == 0 {
+		return nil, io.EOF
+	}
+	todo, at := s.todo, s.at
+	s.buffers.onlyCached = true
+	b, err := s.Next()
+	if s.buffers.onlyCached = false; err == ErrNotCached {
+		s.todo, s.at = todo, at
+	}
+	return b, err
+}
+
+// batchEnd returns the row up to which a batch from s.at may combine intervals. Predicates and
+// assemblers return to pages, which the cursors must then still have.
+func (s *Scan) batchEnd() int {
+	g := &s.file.groups[s.group]
+	if s.combine > 0 && (len(s.ids) > 0 || s.nested) {
+		return s.pagesEnd(g.first + g.rows)
+	}
+	return g.first + g.rows
 }
 
 // enter moves all cursors to the row group of row.
@@ -210,7 +263,7 @@ func (s *Scan) enter(row int) {
 			s.open()
 		}
 		s.group = g
-		for _, c := range s.cursors {
+		for _, c := range s.buffers.cursors {
 			c.enter(g)
 		}
 	}
@@ -218,12 +271,7 @@ func (s *Scan) enter(row int) {
 
 // open creates the cursors and assemblers.
 func (s *Scan) open() {
-	use := func(leaf int) *cursor {
-		if s.cursors[leaf] == nil {
-			s.cursors[leaf] = s.buffers.cursor(s.file, leaf)
-		}
-		return s.cursors[leaf]
-	}
+	use := func(leaf int) *cursor { return s.buffers.cursor(s.file, leaf) }
 	s.assemblers = make([]*assembler, len(s.ids)+len(s.options.Columns))
 	for i := range s.assemblers {
 		var c *schema.Column
@@ -233,28 +281,26 @@ func (s *Scan) open() {
 			c = &s.options.Columns[i-len(s.ids)]
 		}
 		if own := s.file.column(c.ID); own != nil && own.children != nil {
-			s.assemblers[i] = newAssembler(own, wantedIn(c, s.options.Fields), use)
+			s.assemblers[i], s.nested = newAssembler(own, wantedIn(c, s.options.Fields), use), true
 		} else if own != nil {
 			use(own.first)
 		}
 	}
 }
 
-// rowsAtOnce returns how many rows to read from s.at, so that no column spans more than cursorPages
-// pages.
-func (s *Scan) rowsAtOnce(next int) int {
-	g := &s.file.groups[s.group]
-	next = min(next, s.at+scanBatchRows)
-	if s.options.Rows > 0 {
-		next = min(next, s.at+s.options.Rows)
+// pagesEnd lowers next, so that no column spans more than cursorPages pages from s.at to it.
+func (s *Scan) pagesEnd(next int) int {
+	if next-s.at <= cursorPages {
+		return next
 	}
-	for _, c := range s.cursors {
+	g := &s.file.groups[s.group]
+	for _, c := range s.buffers.cursors {
 		if last := c.chunk.find(s.at-g.first) + cursorPages - 1; last < len(c.chunk.pages) {
 			_, end := c.chunk.rowsOf(last, g.rows)
 			next = min(next, g.first+end)
 		}
 	}
-	return next - s.at
+	return next
 }
 
 // filter computes s.selection for the rows [first, first+n), and returns how many are selected.
@@ -298,7 +344,7 @@ func (s *Scan) match(i, first, n, until int) (err error) {
 		})
 		return err
 	}
-	c, base := s.cursors[own.first], s.file.groups[s.group].first
+	c, base := s.buffers.byLeaf[own.first], s.file.groups[s.group].first
 	for at := first - base; at < first+n-base; {
 		p, err := c.page(c.chunk.find(at), until-base)
 		if err != nil {
@@ -347,15 +393,10 @@ func keepIDs(p *page, hit []byte, from, n int, selection []uint64, at int) {
 	}
 }
 
-// read builds a ScanBatch from the selected rows.
-func (s *Scan) read(first, n, left, until int) (*ScanBatch, error) {
-	out := &ScanBatch{Batch: batch.Batch{Rows: left, Columns: make([]batch.Column, len(s.options.Columns))},
-		Numbers: make([]uint32, 0, left)}
-	for i, w := range s.selection {
-		for ; w != 0; w &= w - 1 {
-			out.Numbers = append(out.Numbers, uint32(first+i*64+bits.TrailingZeros64(w)))
-		}
-	}
+// read builds a ScanBatch from the rows with these numbers.
+func (s *Scan) read(numbers []uint32, until int) (*ScanBatch, error) {
+	left := len(numbers)
+	out := &ScanBatch{batch.Batch{Rows: left, Columns: make([]batch.Column, len(s.options.Columns))}, numbers}
 	rows := make([]uint32, left)
 	for i := range s.options.Columns {
 		column := &s.options.Columns[i]
@@ -370,7 +411,7 @@ func (s *Scan) read(first, n, left, until int) (*ScanBatch, error) {
 		} else if a != nil {
 			out.Columns[i], err = a.column(out.Numbers, until)
 		} else {
-			err = s.readColumn(s.cursors[own.first], &out.Columns[i], out.Numbers, rows, until)
+			err = s.readColumn(s.buffers.byLeaf[own.first], &out.Columns[i], out.Numbers, rows, until)
 		}
 		if err != nil {
 			return nil, err

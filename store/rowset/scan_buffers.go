@@ -5,6 +5,7 @@ package rowset
 
 import (
 	"fmt"
+	"slices"
 	"sync"
 
 	"github.com/klauspost/compress/zstd"
@@ -13,7 +14,9 @@ import (
 // scanBuffers holds a scan's decoding tools, and its cursors with their buffers.
 type scanBuffers struct {
 	*pageTools
-	spare []*cursor
+	cursors []*cursor // those in use
+	spare   []*cursor
+	byLeaf  []*cursor // nil for a leaf without a cursor
 }
 
 var scanBuffersPool sync.Pool // of *scanBuffers
@@ -33,24 +36,33 @@ func takeScanBuffers() (*scanBuffers, error) {
 	return &scanBuffers{pageTools: pageToolsWith(scanZstd)}, nil
 }
 
-// cursor returns a cursor for a column.
-func (b *scanBuffers) cursor(f *parquetFile, position int) *cursor {
-	last := len(b.spare) - 1
-	if last < 0 {
-		return newCursor(f, position, b.pageTools, cursorPages)
+// cursor returns the cursor of a leaf, and creates it if there is none.
+func (b *scanBuffers) cursor(f *parquetFile, leaf int) *cursor {
+	b.byLeaf = append(b.byLeaf, make([]*cursor, max(0, leaf+1-len(b.byLeaf)))...)
+	if c := b.byLeaf[leaf]; c != nil {
+		return c
 	}
-	c := b.spare[last]
-	b.spare = b.spare[:last]
-	c.file = f
-	c.retarget(position)
+	var c *cursor
+	if last := len(b.spare) - 1; last < 0 {
+		c = newCursor(f, leaf, b.pageTools, cursorPages)
+	} else {
+		c, b.spare = b.spare[last], b.spare[:last]
+		c.file = f
+		c.retarget(leaf)
+	}
+	b.byLeaf[leaf], b.cursors = c, append(b.cursors, c)
 	return c
 }
 
-// release returns the cursors and buffers to the pool.
-func (b *scanBuffers) release(cursors map[int]*cursor) {
-	for _, c := range cursors {
+// release returns the cursors and buffers to the pool, without their references to the cache.
+func (b *scanBuffers) release() {
+	for _, c := range slices.Backward(b.cursors) { // the next scan of these columns finds buffers of the right types
 		c.file, c.chunk, c.dict, c.buf = nil, nil, nil, c.buf[:0]
-		b.spare = append(b.spare, c)
+		for i := range c.slots {
+			c.slots[i].page = page{}
+		}
+		b.byLeaf[c.position], b.spare = nil, append(b.spare, c)
 	}
+	b.cursors, b.cache = b.cursors[:0], nil
 	scanBuffersPool.Put(b)
 }

@@ -56,12 +56,14 @@ func (p *parquetFile) leavesOf(columns []schema.Column) (leaves []*node) {
 }
 
 // RowBytes returns the average in-memory size of a row of these columns.
-func (r *RowSet) RowBytes(columns []schema.Column) int64 {
+func (r *RowSet) RowBytes(columns []schema.Column) int64 { return r.parquet.rowBytes(columns) }
+
+func (p *parquetFile) rowBytes(columns []schema.Column) int64 {
 	total := int64(0)
-	for _, leaf := range r.parquet.leavesOf(columns) {
-		for g := range r.parquet.groups {
-			total += r.parquet.groups[g].decodedBytes(leaf)
+	for _, leaf := range p.leavesOf(columns) {
+		for g := range p.groups {
+			total += p.groups[g].decodedBytes(leaf)
 		}
 	}
-	return total/int64(max(1, r.parquet.rows)) + 1
+	return total/int64(max(1, p.rows)) + 1
 }

@@ -231,6 +231,26 @@ func TestPurgeOfAnEarlierVersionWaitsForReads(t *testing.T) {
 	})
 }
 
+func TestPurgeEmptiesThePageCache(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newPeople(t, 1)
+		defer c.StopAll()
+		c.ProduceValues(person(0, 1, ann, ""), person(0, 2, "eve", ""), person(0, 3, "joe", ""))
+		c.AwaitDecided("n1", 3)
+		c.Must(c.Nodes["n1"].Checkpoint(t.Context()))
+		for range 2 {
+			c.Request("n1", "GET", "/api/v1/tables/events/rows?order=key&limit=3")
+		}
+		if c.Metric("n1", "nyala_page_cache_bytes") == 0 || c.Metric("n1", "nyala_page_cache_hits_total") == 0 {
+			t.Fatal("the reads did not use the page cache")
+		}
+		wantDeleted(c, "events", purging(isErased), 1, 0)
+		if n := c.Metric("n1", "nyala_page_cache_bytes"); n != 0 {
+			t.Errorf("the page cache still has %v bytes of the purged file", n)
+		}
+	})
+}
+
 func TestDeleteSparesRowsWrittenAfterItsRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newPeople(t, 1)

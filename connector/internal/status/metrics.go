@@ -121,6 +121,9 @@ var (
 	descLeaders     = describe("raft_leaders", "Groups that this node leads.")
 	descMemoryUsed  = describe("memory_used_bytes", "Memory in use for rows.")
 	descMemoryLimit = describe("memory_limit_bytes", "The part of node.memory that is available for rows.")
+	descCacheBytes  = describe("page_cache_bytes", "Memory of decoded pages, which is released when rows need it.")
+	descCacheHits   = describe("page_cache_hits_total", "Pages that short reads found in the page cache.")
+	descCacheMisses = describe("page_cache_misses_total", "Pages that short reads had to read from a file.")
 	descDiskFree    = describe("disk_free_bytes", "Free bytes on the disk of a data directory.", "directory")
 	descDiskTotal   = describe("disk_total_bytes", "Size in bytes of the disk of a data directory.", "directory")
 	descRefilled    = describe("repair_bytes_total",
@@ -186,6 +189,10 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	}
 	gauge(descMemoryUsed, float64(l.Node.MemoryUsed))
 	gauge(descMemoryLimit, float64(l.Node.MemoryLimit))
+	cache := n.tablets.Budget().Cache()
+	gauge(descCacheBytes, float64(cache.Bytes))
+	ch <- prometheus.MustNewConstMetric(descCacheHits, prometheus.CounterValue, float64(cache.Hits))
+	ch <- prometheus.MustNewConstMetric(descCacheMisses, prometheus.CounterValue, float64(cache.Misses))
 	for _, d := range n.Space.Disks() {
 		gauge(descDiskFree, float64(d.Free), d.Name)
 		gauge(descDiskTotal, float64(d.Total), d.Name)
