@@ -16,14 +16,15 @@ import (
 // one rowset, so there are no ties.
 //
 // Each rowset is a run, positioned at its next row, and is loaded only when the merge reaches it. A
-// DiskRowSet's minimum key is known, so its file is opened late, or never if the reader stops
+// DiskRowSet's first key is known, so its file is opened late, or never if the reader stops
 // early. If keys start with a time, few files are open at once. Otherwise all of a tablet's files
 // overlap, possibly thousands, and plan divides the memory among the runs.
 type merge struct {
 	columns []schema.Column
-	heads   runs
-	rows    int   // maximum rows per batch
-	bytes   int64 // approximate maximum size of a batch
+	heads   []*run // a heap, ordered by their current keys
+	sign    int    // 1, or -1 for descending order
+	rows    int    // maximum rows per batch
+	bytes   int64  // approximate maximum size of a batch
 }
 
 // mergeRows is the maximum number of rows in a merged batch.
@@ -31,7 +32,7 @@ const mergeRows = 4096
 
 // run is the sorted rows of one rowset. It buffers some of them, and its feed loads more.
 type run struct {
-	head    []byte // key of the current row, or a lower bound if that row is not loaded
+	head    []byte // key of the current row, or a bound on it if that row is not loaded
 	batches []*batch.Batch
 	refs    []batch.Ref // nil: rows 0, 1, ... of batches[0]
 	order   []uint32    // sort order of refs; nil if they are already sorted
@@ -85,13 +86,13 @@ func (r *run) load() error {
 	return err
 }
 
-// order makes s return rows in key order, using at most about memory bytes.
-func (s *Scanner) order(sc *schema.Schema, memory int64, limit int64) {
+// order makes s return rows in key order, using at most about o.Memory bytes.
+func (s *Scanner) order(sc *schema.Schema, o *ScanOptions) {
 	s.fetch = slices.Clone(s.columns)
 	key := &schema.Schema{}
 	for _, k := range sc.Key {
 		c := sc.Columns[k]
-		i := slices.IndexFunc(s.fetch, func(o schema.Column) bool { return o.ID == c.ID })
+		i := slices.IndexFunc(s.fetch, func(f schema.Column) bool { return f.ID == c.ID })
 		if i < 0 {
 			i = len(s.fetch)
 			s.fetch = append(s.fetch, c)
@@ -99,19 +100,25 @@ func (s *Scanner) order(sc *schema.Schema, memory int64, limit int64) {
 		key.Key = append(key.Key, i)
 	}
 	key.Columns = s.fetch
-	p := s.plan(memory, limit)
-	s.merge = &merge{columns: s.columns, rows: p.batchRows, bytes: p.batchBytes}
+	p := s.plan(o)
+	s.merge = &merge{columns: s.columns, rows: p.batchRows, bytes: p.batchBytes, sign: 1}
+	if o.Descending {
+		s.merge.sign = -1
+	}
 	for i := range s.mems {
 		f := &memFeed{s: s, mem: s.mems[i], bytes: p.memBytes}
 		s.merge.heads = append(s.merge.heads, &run{feed: f, keys: batch.NewKeys(sc)})
 	}
 	for _, d := range s.disks {
-		least, _ := d.Bounds()
-		f := &diskFeed{s: s, disk: d, limit: limit, bytes: p.diskBytes}
-		s.merge.heads = append(s.merge.heads, &run{feed: f, keys: batch.NewKeys(key), head: least})
+		head, greatest := d.Bounds()
+		f := &diskFeed{s: s, disk: d, limit: o.Limit, bytes: p.diskBytes}
+		if o.Descending {
+			head = greatest
+		}
+		s.merge.heads = append(s.merge.heads, &run{feed: f, keys: batch.NewKeys(key), head: head})
 	}
 	s.mems, s.disks = nil, nil // now owned by the runs
-	heap.Init(&s.merge.heads)
+	heap.Init(s.merge)
 }
 
 // next returns between one and m.rows rows, or io.EOF.
@@ -124,13 +131,13 @@ func (m *merge) next() (*batch.Batch, error) {
 		r := m.heads[0]
 		if r.at == r.rows {
 			if err := r.load(); err == io.EOF {
-				heap.Pop(&m.heads)
+				heap.Pop(m)
 				r.feed.close()
 				continue
 			} else if err != nil {
 				return nil, err
 			}
-			heap.Fix(&m.heads, 0)
+			heap.Fix(m, 0)
 			continue
 		}
 		b, row := r.row()
@@ -145,7 +152,7 @@ func (m *merge) next() (*batch.Batch, error) {
 		refs = append(refs, batch.Ref{Batch: r.lastIndex, Row: row})
 		size += r.rowSize
 		r.step()
-		heap.Fix(&m.heads, 0)
+		heap.Fix(m, 0)
 	}
 	if len(refs) == 0 {
 		return nil, io.EOF
@@ -160,16 +167,21 @@ func (m *merge) close() {
 	m.heads = nil
 }
 
-// runs is a min-heap of runs, ordered by their current keys.
-type runs []*run
+// compare compares keys in the order of the merge. Nil, the head of a MemRowSet that is not yet
+// loaded, is first in either order.
+func (m *merge) compare(a, b []byte) int {
+	if a == nil || b == nil {
+		return bytes.Compare(a, b)
+	}
+	return m.sign * bytes.Compare(a, b)
+}
 
-func (h runs) Len() int           { return len(h) }
-func (h runs) Less(i, j int) bool { return bytes.Compare(h[i].head, h[j].head) < 0 }
-func (h runs) Swap(i, j int)      { h[i], h[j] = h[j], h[i] }
-func (h *runs) Push(x any)        { *h = append(*h, x.(*run)) }
-func (h *runs) Pop() any {
-	old := *h
-	last := old[len(old)-1]
-	*h = old[:len(old)-1]
+func (m *merge) Len() int           { return len(m.heads) }
+func (m *merge) Less(i, j int) bool { return m.compare(m.heads[i].head, m.heads[j].head) < 0 }
+func (m *merge) Swap(i, j int)      { m.heads[i], m.heads[j] = m.heads[j], m.heads[i] }
+func (m *merge) Push(x any)         { m.heads = append(m.heads, x.(*run)) }
+func (m *merge) Pop() any {
+	last := m.heads[len(m.heads)-1]
+	m.heads = m.heads[:len(m.heads)-1]
 	return last
 }

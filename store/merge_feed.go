@@ -31,17 +31,17 @@ type mergePlan struct {
 //
 // The alternatives are worse. Buffering all rows needs unbounded memory. An external sort would
 // write out an entire table for a reader that wants ten rows.
-func (s *Scanner) plan(memory, limit int64) mergePlan {
-	memory = cmp.Or(memory, MergeBytes)
+func (s *Scanner) plan(o *ScanOptions) mergePlan {
+	memory := cmp.Or(o.Memory, MergeBytes)
 	p := mergePlan{memBytes: memory / 4 / int64(max(1, len(s.mems))), batchRows: mergeRows, batchBytes: memory / 16}
-	if limit > 0 {
-		p.batchRows = int(min(limit, mergeRows))
+	if o.Limit > 0 {
+		p.batchRows = int(min(o.Limit, mergeRows))
 	}
 	open := int64(0)
 	for _, d := range s.disks {
 		open = max(open, d.ScanBytes(s.fetch))
 	}
-	if depth := int64(overlap(s.disks)); depth*open > memory/2 {
+	if depth := int64(overlap(s.disks)); depth*open > memory/2 || o.Descending && depth > 0 { // files are only read forward
 		p.diskBytes = memory / 2 / depth
 	}
 	return p
@@ -73,7 +73,7 @@ type diskFeed struct {
 	scan  *rowset.Scan // nil while the file is closed
 	bytes int64        // rows that the run buffers while the file is closed; 0 keeps it open
 	limit int64        // number of rows that the reader wants; 0 means all
-	next  int          // number of the next row to read
+	next  int          // number of the next row to read; in descending order, counted from the end
 }
 
 func (f *diskFeed) load(r *run) error {
@@ -91,6 +91,9 @@ func (f *diskFeed) load(r *run) error {
 func (f *diskFeed) read() (*batch.Batch, error) {
 	if f.next == f.disk.Rows() {
 		return nil, io.EOF
+	}
+	if f.s.merge.sign < 0 {
+		return f.readBack()
 	}
 	if f.bytes > 0 {
 		return f.readPart()
@@ -112,15 +115,22 @@ func (f *diskFeed) read() (*batch.Batch, error) {
 // than that, and extracting them is cheap.
 const pausedRows = 256
 
-// readPart opens the file, reads as many rows as the run may buffer, and closes it. It aims for
-// three quarters of the buffer at the mean row size, and takes fewer rows if they are larger.
-func (f *diskFeed) readPart() (*batch.Batch, error) {
+// partRows returns how many rows to buffer, and the size of a key. It aims for three quarters of
+// the buffer at the mean row size.
+func (f *diskFeed) partRows() (rows, key int64) {
 	least, _ := f.disk.Bounds()
-	key := int64(len(least))
-	rows := max(1, f.bytes*3/4/(f.disk.RowBytes(f.s.fetch)+key))
+	key = int64(len(least))
+	rows = max(1, f.bytes*3/4/(f.disk.RowBytes(f.s.fetch)+key))
 	if f.limit > 0 {
 		rows = min(rows, f.limit)
 	}
+	return rows, key
+}
+
+// readPart opens the file, reads as many rows as the run may buffer, and closes it. It takes fewer
+// than partRows if they are larger.
+func (f *diskFeed) readPart() (*batch.Batch, error) {
+	rows, key := f.partRows()
 	scan, err := f.s.scanDisk(f.disk, rowset.ScanOptions{First: f.next, Rows: max(int(rows), pausedRows)})
 	if err != nil {
 		return nil, err
@@ -154,6 +164,66 @@ func (f *diskFeed) readPart() (*batch.Batch, error) {
 	return gather(f.s.fetch, batches, refs), nil
 }
 
+// readBack is readPart in descending order. It reads the window that ends where the previous one
+// began, and keeps the last rows that fit. The window grows while no row of it is selected.
+func (f *diskFeed) readBack() (*batch.Batch, error) {
+	first, next := 0, f.disk.Rows()-f.next
+	if !f.s.keys.All() {
+		located, err := f.s.locate(f.disk)
+		if err != nil || len(located) == 0 {
+			return nil, cmp.Or(err, io.EOF)
+		}
+		var end int
+		first, end = located.Bounds()
+		next = min(next, end)
+	}
+	rows, key := f.partRows()
+	if f.limit == 0 { // the reader may still stop early, so start small
+		rows = min(rows, int64(max(f.next, mergeRows)))
+	}
+	for window := int(rows); next > first; next, window = next-window, 4*window {
+		parts, err := f.lastParts(rowset.ScanOptions{First: max(first, next-window), Next: next, Rows: max(int(rows), pausedRows)})
+		if err != nil {
+			return nil, err
+		}
+		var batches []*batch.Batch
+		var refs []batch.Ref
+		left := max(f.bytes, 1)
+		for _, c := range slices.Backward(parts) {
+			batches = append(batches, &c.Batch)
+			for i := c.Rows - 1; i >= 0 && left > 0; i-- {
+				refs = append(refs, batch.Ref{Batch: uint32(len(batches) - 1), Row: uint32(i)})
+				left -= c.RowBytes(i) + key
+				f.next = f.disk.Rows() - int(c.Numbers[i])
+			}
+		}
+		if len(refs) > 0 {
+			return gather(f.s.fetch, batches, refs), nil
+		}
+	}
+	return nil, io.EOF
+}
+
+// lastParts scans some rows, and returns as many of the last batches as fill the run's buffer.
+func (f *diskFeed) lastParts(o rowset.ScanOptions) (parts []*rowset.ScanBatch, _ error) {
+	scan, err := f.s.scanDisk(f.disk, o)
+	if err != nil {
+		return nil, err
+	}
+	defer scan.Close()
+	for held := int64(0); ; {
+		c, err := scan.Next()
+		if err == io.EOF {
+			return parts, nil
+		} else if err != nil {
+			return nil, err
+		}
+		for parts, held = append(parts, c), held+c.MemoryBytes(); held-parts[0].MemoryBytes() > f.bytes; parts = slices.Delete(parts, 0, 1) {
+			held -= parts[0].MemoryBytes()
+		}
+	}
+}
+
 func (f *diskFeed) close() {
 	if f.scan != nil {
 		f.scan.Close()
@@ -170,7 +240,7 @@ type memFeed struct {
 	bytes  int64          // memory limit for keys, positions and order
 	views  []*batch.Batch // mem.batches projected to the scan's columns; nil until used
 	sorter batch.Sorter
-	last   []byte // greatest key loaded so far, or nil
+	last   []byte // last key loaded so far, or nil
 	done   bool
 }
 
@@ -202,8 +272,8 @@ func (f *memFeed) load(r *run) error {
 		kept := r.refs[:from]
 		for _, k := range r.refs[from:] {
 			r.keys.Append(b.rows, int(k.Row), int(k.Row)+1)
-			if key := r.keys.At(len(kept)); f.last != nil && bytes.Compare(key, f.last) <= 0 || below != nil &&
-				bytes.Compare(key, below) >= 0 {
+			if key := r.keys.At(len(kept)); f.last != nil && f.s.merge.compare(key, f.last) <= 0 || below != nil &&
+				f.s.merge.compare(key, below) >= 0 {
 				r.keys.Truncate(len(kept))
 				continue
 			}
@@ -218,18 +288,26 @@ func (f *memFeed) load(r *run) error {
 		return io.EOF
 	}
 	f.done = below == nil
-	r.order = f.sorter.Sort(r.keys, r.order)
+	r.order = f.sort(r.keys, r.order)
 	r.batches, r.rows, r.rowSize = f.views, len(r.refs), size/rows
 	f.last = append(f.last[:0], r.keys.At(int(r.order[r.rows-1]))...)
 	return nil
 }
 
+// sort returns the positions of keys in the order of the merge.
+func (f *memFeed) sort(keys *batch.Keys, order []uint32) []uint32 {
+	if order = f.sorter.Sort(keys, order); f.s.merge.sign < 0 {
+		slices.Reverse(order)
+	}
+	return order
+}
+
 // held returns the memory that the rows of r use in this feed.
 func (f *memFeed) held(r *run) int64 { return int64(len(r.keys.Data) + len(r.refs)*sortBytes) }
 
-// cut keeps the lower half of the rows in r, and returns the smallest key of the rest.
+// cut keeps the first half of the rows in r, and returns the first key of the rest.
 func (f *memFeed) cut(r *run) []byte {
-	order := f.sorter.Sort(r.keys, nil)
+	order := f.sort(r.keys, nil)
 	half := len(order) / 2
 	below := bytes.Clone(r.keys.At(int(order[half])))
 	r.refs, r.keys = pick(r.refs, order[:half]), r.keys.Pick(order[:half])

@@ -38,8 +38,9 @@ func TestMergeRespectsMemoryLimit(t *testing.T) {
 		s.apply(pairs(batch.Upsert, randomPairs(rng, rows, 1<<40)...), s.mu.last+1)
 		s.flush(0)
 	}
+	descending := false
 	most := func(memory int64) (most int64) {
-		sc, err := s.Scan(ScanOptions{Columns: []schema.ColumnID{1, 2}, Ordered: true, Memory: memory})
+		sc, err := s.Scan(ScanOptions{Columns: []schema.ColumnID{1, 2}, Ordered: true, Memory: memory, Descending: descending})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -54,8 +55,10 @@ func TestMergeRespectsMemoryLimit(t *testing.T) {
 		}
 	}
 	for _, memory := range []int64{256 << 10, 1 << 20, 16 << 20} {
-		if got := most(memory); got > memory || got < memory/100 {
-			t.Errorf("%d files of %d rows: a merge of %d bytes held %d", files, rows, memory, got)
+		for _, descending = range []bool{true, false} {
+			if got := most(memory); got > memory || got < memory/100 {
+				t.Errorf("%d files of %d rows, descending %t: a merge of %d bytes held %d", files, rows, descending, memory, got)
+			}
 		}
 	}
 	if got := most(1 << 40); got < files*rows*16 {
@@ -84,7 +87,7 @@ func randomPairs(rng *rand.Rand, n int, most int64) (out []int64) {
 
 // With any memory and row limit, a merge returns the same as sorting all rows.
 func TestMergeIsASort(t *testing.T) {
-	for seed := range uint64(40) {
+	for seed := range uint64(48) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { mergeIsASort(t, rand.New(rand.NewPCG(seed, 5))) })
 	}
 }
@@ -108,8 +111,14 @@ func mergeIsASort(t *testing.T, rng *rand.Rand) {
 	if rng.IntN(2) == 0 {
 		o.Where = []rowset.Predicate{{Column: 2, Op: rowset.Less, Values: []schema.Value{{Int: rng.Int64N(1000)}}}}
 	}
+	if rng.IntN(3) == 0 {
+		o.From, o.To = schema.AppendKeyInt(nil, space/4, 8), schema.AppendKeyInt(nil, space/2+drift, 8)
+	}
 	want := collect(t, s.Tablet, o)
 	slices.SortFunc(want, func(a, b [2]int64) int { return cmp.Compare(a[1], b[1]) })
+	if o.Descending = rng.IntN(2) == 0; o.Descending {
+		slices.Reverse(want)
+	}
 	o.Ordered, o.Memory = true, 1<<(5+rng.IntN(22))
 	if got := collect(t, s.Tablet, o); !slices.Equal(got, want) {
 		t.Fatalf("with %d bytes: got %d rows %v, want %d rows %v", o.Memory, len(got), got, len(want), want)
@@ -118,6 +127,22 @@ func mergeIsASort(t *testing.T, rng *rand.Rand) {
 	got, n := collect(t, s.Tablet, o), min(int(o.Limit), len(want))
 	if len(got) < n || !slices.Equal(got[:n], want[:n]) {
 		t.Fatalf("with %d bytes, the first %d: got %v, want %v", o.Memory, n, got, want[:n])
+	}
+}
+
+// The last rows before a key cost a few steps, however large the file is.
+func TestDescendingScanReadsOnlyTheEnd(t *testing.T) {
+	s := newSingle(t, vfs.NewMem())
+	s.apply(pairs(batch.Upsert, randomPairs(rand.New(rand.NewPCG(1, 1)), 50_000, 1<<40)...), s.mu.last+1)
+	s.flush(0)
+	sc, err := s.Scan(ScanOptions{Columns: []schema.ColumnID{1}, Ordered: true, Descending: true, Limit: 20,
+		To: schema.AppendKeyInt(nil, 1<<39, 8)})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer sc.Close()
+	if b, err := sc.Next(); err != nil || b.Rows != 20 || sc.Steps() > 2 || heldBytes(sc) > 1000 {
+		t.Errorf("got %v, %v after %d steps, with %d bytes held", b, err, sc.Steps(), heldBytes(sc))
 	}
 }
 

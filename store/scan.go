@@ -53,6 +53,8 @@ type ScanOptions struct {
 	// From and To select only the rows whose encoded keys are in [From, To). Nil is unbounded. A bound
 	// need not be a complete key.
 	From, To []byte
+	// Descending reverses the order of an Ordered scan.
+	Descending bool
 }
 
 // Scanner returns the rows of a tablet at one timestamp. It pins the rowsets that it started with,
@@ -127,7 +129,7 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	}
 	if o.Ordered && len(s.keys.Keys) != 1 { // one key has at most one row
 		s.located = map[*diskRowSet]rowset.Spans{}
-		s.order(table, o.Memory, o.Limit)
+		s.order(table, &o)
 	}
 	return s, nil
 }

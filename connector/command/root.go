@@ -73,7 +73,7 @@ Each record reaches its table exactly once, and is readable within milliseconds.
 	add(groupNode, p.runCommand(), p.configCommand())
 	add(groupNode, p.accessCommand(), p.tokenCommand())
 	add(groupRead, p.statusCommand(), p.nodeCommand(), p.tableCommand(), p.tabletCommand(), p.scanCommand(), p.sqlCommand(),
-		p.exportCommand(), p.loadCommand(), p.verifyCommand(), p.traceCommand(),
+		p.getCommand(), p.exportCommand(), p.loadCommand(), p.verifyCommand(), p.traceCommand(),
 		p.offsetsCommand(), p.deadLettersCommand(), p.gapsCommand(),
 		p.clockCommand(), p.unsafeCommand())
 	add(groupRead, p.applyCommand(), p.connectorCommand(), p.deleteCommand())

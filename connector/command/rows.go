@@ -56,6 +56,7 @@ type rowsResponse struct {
 	columns   []schema.Column
 	timestamp int64
 	version   string // of the schema that the server has used; empty from older releases
+	cursor    string // of the next page
 }
 
 // read requests rows. It validates column names and conditions before it sends the request. It
@@ -150,8 +151,8 @@ func openRows(ctx context.Context, client *api.Client, table string, r query.Req
 		return nil, errors.Join(fmt.Errorf("--follow needs a newer nyala on node %s: upgrade it, or select another node with --server",
 			client.Server), res.Body.Close())
 	}
-	version := res.Header.Get(api.SchemaHeader)
-	return &rowsResponse{StreamReader: in, Closer: res.Body, columns: columns, timestamp: at, version: version}, nil
+	version, cursor := res.Header.Get(api.SchemaHeader), res.Header.Get(api.CursorHeader)
+	return &rowsResponse{StreamReader: in, Closer: res.Body, columns: columns, timestamp: at, version: version, cursor: cursor}, nil
 }
 
 // requestRows starts a read, and returns its response and its timestamp.

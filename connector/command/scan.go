@@ -43,7 +43,7 @@ table's history.
 and is null, combined with and, or, not and parentheses. If it is passed several times, all
 conditions must hold. Quote text that contains spaces, quotes or commas. Times are in UTC unless
 they have an offset: '2026-11-20 10:00', 2026-11-20, '5m ago', '2026-11-20T11:00+01:00', or
-microseconds since 1970.
+microseconds since 1970. Several columns can be compared at once, as in (tenant, id) > (7, 114).
 
 Paths into nested columns act as columns: geo.country, props['plan'] and size(tags). A missing step
 gives null. In a condition, tags contains 'a' tests the elements of a list or the keys of a map.
@@ -62,6 +62,7 @@ text that would be run as a formula.`,
 		Example: `  nyala scan events --where 'tenant = 7' --where "url in ('/', '/a')" --limit 20
   nyala scan events --where "tenant = 7 and not (url like '/static/%' or event_time < '1h ago')"
   nyala scan events --columns tenant,event_id --order key --format csv > events.csv
+  nyala scan events --where 'tenant = 7' --order key_desc --limit 20 --cursor start
   nyala scan events --at 2026-11-20T10:00:00Z --count
   nyala scan events --group-by 'bucket(event_time,1m),tenant' --aggregate 'count,last(url,event_time)'
   nyala scan events --where "props['plan'] = 'pro'" --group-by 'each(items.sku)' --aggregate count
@@ -75,7 +76,8 @@ text that would be run as a formula.`,
 	f.StringArrayVar(&o.Where, "where", nil, "print only rows that match this `condition`")
 	f.StringVar(&o.at, "at", "", "read the table as of this `time`: 2026-11-20T10:00:00Z, '2026-11-20 10:00' or '5m ago' (default: now)")
 	f.Int64Var(&o.Limit, "limit", 0, "print at most this many `rows`; 0 means all")
-	f.StringVar(&o.Order, "order", "", "`key`: print rows in primary key order")
+	f.StringVar(&o.Order, "order", "", "print rows by primary key, in this `order`: key, or key_desc for descending")
+	f.StringVar(&o.Cursor, "cursor", "", "with --order, print one page of --limit rows: start, or the `cursor` that the previous page printed")
 	f.StringVar(&o.format, "format", "table", "output format: "+strings.Join(scanFormats, ", "))
 	f.Int64Var(&o.newest, "newest", 0, "print this many `rows` with the latest times")
 	f.BoolVar(&o.follow, "follow", false, "keep running, and print rows as they are written")
@@ -126,8 +128,10 @@ func (o *scanOptions) check() (err error) {
 		return usageError("--time-zone applies only to the buckets of --group-by")
 	case o.Limit < 0:
 		return usageError("--limit %d: want a number of rows, 0 or more", o.Limit)
-	case o.Order != "" && o.Order != query.OrderKey:
-		return usageError("--order %q: want %s", o.Order, query.OrderKey)
+	case o.Order != "" && o.Order != query.OrderKey && o.Order != query.OrderKeyDesc:
+		return usageError("--order %q: want %s or %s", o.Order, query.OrderKey, query.OrderKeyDesc)
+	case o.Cursor != "" && o.Order == "":
+		return usageError("--cursor needs --order key or --order key_desc")
 	}
 	for _, w := range o.Where {
 		if _, err := where.Parse(w); err != nil {
@@ -151,22 +155,27 @@ func parseAt(text string) (int64, error) {
 	return at, nil
 }
 
-func (p *program) scan(ctx context.Context, t *target, name string, o scanOptions) error {
+// open checks the flags, and opens the table.
+func (o *scanOptions) open(ctx context.Context, t *target, name string) (*remoteTable, error) {
 	if err := o.check(); err != nil {
-		return err
-	}
-	if o.format == formatParquet && isTerminal(p.stdout) {
-		return usageError("--format parquet prints binary data: redirect it to a file, as in: nyala scan %s --format parquet > %s.parquet",
-			name, name)
+		return nil, err
 	}
 	client, err := t.client(ctx)
 	if err != nil {
-		return err
+		return nil, err
 	}
 	if o.At, err = timestampOf(ctx, client, o.at, o.At); err != nil {
-		return err
+		return nil, err
 	}
-	table, err := openTable(ctx, client, name)
+	return openTable(ctx, client, name)
+}
+
+func (p *program) scan(ctx context.Context, t *target, name string, o scanOptions) error {
+	if query.FormatOf(o.format) == formatParquet && isTerminal(p.stdout) {
+		return usageError("--format parquet prints binary data: redirect it to a file, as in: nyala scan %s --format parquet > %s.parquet",
+			name, name)
+	}
+	table, err := o.open(ctx, t, name)
 	if err != nil {
 		return err
 	}
@@ -199,7 +208,10 @@ func (p *program) scan(ctx context.Context, t *target, name string, o scanOption
 	if err != nil {
 		return err
 	}
-	return errors.Join(p.printRows(table, in, in.columns, in.timestamp, o), in.Close())
+	if err = errors.Join(p.printRows(table, in, in.columns, in.timestamp, o), in.Close()); err == nil && in.cursor != "" {
+		fmt.Fprintln(p.stderr, "next page: --cursor", in.cursor)
+	}
+	return err
 }
 
 // printRows prints a stream of rows that were read at the given timestamp.

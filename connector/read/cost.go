@@ -33,7 +33,7 @@ func (r *Reader) cost(q query.Request, scan tabletScan, tablets []catalog.Tablet
 	if scan.keys != nil {
 		keys = len(scan.keys)
 	}
-	small := q.Count || q.Limit > 0 && q.Limit <= smallLimit
+	small := q.Count || isSmall(q.Limit)
 	if scan.aggregation != nil { // a limit does not shorten its scan
 		small = !scan.aggregation.Grouped()
 	}
@@ -58,6 +58,9 @@ func (r *Reader) cost(q query.Request, scan tabletScan, tablets []catalog.Tablet
 	}
 	return lane, own + bytes + scan.memory
 }
+
+// isSmall reports whether a limit is small. A page reads one row more than it returns.
+func isSmall(limit int64) bool { return limit > 0 && limit <= smallLimit+1 }
 
 // scannedColumns returns the columns that tablets return or filter by.
 func scannedColumns(p *query.Plan) []schema.Column {

@@ -25,13 +25,15 @@ const (
 	longBodyBytes    = 16 * kib
 	parsedBodyFactor = 8
 
-	// A get holds its response, because tablets return rows in their own order. It first reserves
-	// getRowBytes for each key. If that is too little, it starts again with more, because a read
-	// must not wait for memory while it holds any.
-	getRowBytes      = 1 * kib
-	getGrowth        = 16
+	// A get holds its response, because tablets return rows in their own order.
 	getResponseBytes = 64 * mib
 )
+
+// heldBytes returns what a get or a page first reserves for its rows. If that is too little, it
+// starts again with heldGrowth times as much, because a read must not wait while it holds memory.
+func heldBytes(rows int, most int64) int64 { return min(int64(64+rows)*kib, most) }
+
+const heldGrowth = 16
 
 var errResponseFull = web.Errorf(http.StatusRequestEntityTooLarge, "too_large",
 	"the rows of these keys exceed %d MiB: request fewer keys or columns", getResponseBytes/mib)
@@ -67,8 +69,7 @@ func (r *Reader) ServeGet(w http.ResponseWriter, req *http.Request) error {
 	if err := r.awaitRecord(req.Context(), values.Get("after"), values.Get("timeout")); err != nil {
 		return err
 	}
-	held := min(int64(64+bytes.Count(q.Keys, []byte("{")))*getRowBytes, getResponseBytes)
-	for ; ; held = min(held*getGrowth, getResponseBytes) {
+	for held := heldBytes(bytes.Count(q.Keys, []byte("{")), getResponseBytes); ; held = min(held*heldGrowth, getResponseBytes) {
 		if err := r.get(req.Context(), w, req.PathValue("table"), q, held); !errors.Is(err, errResponseFull) || held == getResponseBytes {
 			return err
 		}

@@ -62,7 +62,13 @@ func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 	if format != "batches" && contentTypes[format] == "" {
 		return web.BadRequest("format %q is unknown, want ndjson, json, csv, csv-safe, csv-raw, parquet or arrow", values.Get("format"))
 	}
-	out, err := r.rows(req.Context(), req.PathValue("table"), q, response{format: format})
+	var out *Rows
+	var next string
+	if q.Cursor == "" {
+		out, err = r.rows(req.Context(), req.PathValue("table"), q, response{format: format})
+	} else if out, next, err = r.page(req.Context(), req.PathValue("table"), q, format); next != "" {
+		w.Header().Set(api.CursorHeader, next)
+	}
 	if err != nil {
 		return err
 	}
@@ -223,6 +229,8 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 	w.Header().Set(keysHeader, "true")
 	if scan.aggregation != nil {
 		return r.writePartial(w, s, scan)
+	} else if scan.limit > 0 { // the other node filters none of these rows
+		return r.writeBatches(w, &limited{s, scan.limit})
 	}
 	return r.writeBatches(w, s)
 }
@@ -255,7 +263,12 @@ func (r *Reader) askedScan(table *catalog.Table, q query.Request, values url.Val
 		}
 		scan.plan.Fields = append(scan.plan.Fields, schema.ColumnID(id))
 	}
-	scan.ordered, scan.limit = q.Order == query.OrderKey, q.Limit
+	if bounds, err := keysOf(values, "range"); err != nil {
+		return scan, err
+	} else if len(bounds) == 2 {
+		scan.plan.From, scan.plan.To = bounds[0], bounds[1]
+	}
+	scan.ordered, scan.descending, scan.limit = q.Order != "", q.Order == query.OrderKeyDesc, q.Limit
 	scan.deleted, scan.dead, scan.markers = values.Has("deleted"), values.Has("dead"), values.Has("markers")
 	if scan.ordered {
 		scan.memory, err = memoryOf(values.Get("memory"))

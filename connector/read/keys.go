@@ -70,7 +70,7 @@ func keysOf(values url.Values, name string) (keys [][]byte, _ error) {
 		if n <= 0 || size > uint64(len(all)-n) {
 			break
 		}
-		keys, all = append(keys, all[n:][:size]), all[n+int(size):]
+		keys, all = append(keys, append([]byte(nil), all[n:][:size]...)), all[n+int(size):] // an empty bound is nil
 	}
 	if err != nil || len(all) > 0 {
 		return nil, web.BadRequest("%s: want a list of encoded keys", name)

@@ -63,7 +63,7 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 	if err := checkTablet(s, catalog.TabletID(q.Tablet)); err != nil {
 		return nil, err
 	}
-	scan := tabletScan{plan: plan, at: s.Timestamp, since: q.Since, ordered: q.Order == query.OrderKey && !q.Count, aggregation: groups}
+	scan := tabletScan{plan: plan, at: s.Timestamp, since: q.Since, ordered: q.Order != "" && !q.Count, aggregation: groups}
 	scan.keysOf, scan.get = keysByTablet(s.Table, plan), q.Keys != nil
 	scan.promises = s.promises
 	columns := plan.Columns
@@ -74,9 +74,12 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 		columns, scan.memory = groups.Columns, r.groupsBytes(groups)
 	}
 	if scan.ordered {
-		scan.memory = r.mergeBytes()
-		if plan.Rest == nil { // otherwise some of the tablets' rows are filtered out later
+		scan.memory, scan.descending = r.mergeBytes(), q.Order == query.OrderKeyDesc
+		if plan.Complete { // otherwise some of the tablets' rows are filtered out later
 			scan.limit = q.Limit
+		}
+		if isSmall(scan.limit) { // so that many such reads fit into their lane
+			scan.memory = min(scan.memory, mergeDefault)
 		}
 	}
 	release, err := r.reserve(ctx, q, scan, s.Tablets, to)
@@ -180,12 +183,14 @@ func (r *Reader) inTurn(ctx context.Context, tablets []catalog.TabletID, scan ta
 	return s
 }
 
-// ordered reads tablets in primary key order. If the key begins with the range column, the ranges
-// are consecutive, and only the tablets of one range are merged at a time.
+// ordered reads tablets in primary key order. If the conditions fix all key columns before the
+// range column, the ranges are consecutive, and only the tablets of one range are merged at a time.
 func (r *Reader) ordered(ctx context.Context, t *catalog.Table, tablets []catalog.TabletID, scan tabletScan) (query.Stream, error) {
 	groups := [][]catalog.TabletID{tablets}
-	if g := t.Schema.Range; g != nil && t.Schema.Key[0] == g.Column {
-		groups = byRange(t, tablets)
+	if g := t.Schema.Range; g != nil && slices.Index(t.Schema.Key, g.Column) <= scan.plan.FixedKey() {
+		if groups = byRange(t, tablets); scan.descending {
+			slices.Reverse(groups)
+		}
 	}
 	widest := 1
 	for _, g := range groups {
@@ -213,13 +218,24 @@ func (r *Reader) merge(ctx context.Context, s *schema.Schema, tablets []catalog.
 	for _, id := range tablets {
 		streams = append(streams, r.inTurn(ctx, []catalog.TabletID{id}, scan))
 	}
-	return query.NewMerge(s, scan.plan.Merged, scan.plan.Columns, streams)
+	m, err := query.NewMerge(s, scan.plan.Merged, scan.plan.Columns, streams)
+	if err != nil {
+		return nil, err
+	}
+	if m.Descending = scan.descending; isSmall(scan.limit) {
+		m.Rows = int(scan.limit)
+	}
+	return m, nil
 }
 
 // byRange groups tablets by range, in ascending order.
 func byRange(t *catalog.Table, tablets []catalog.TabletID) (groups [][]catalog.TabletID) {
+	tablets = slices.Sorted(slices.Values(tablets))
 	for _, p := range t.Partitions {
-		g := slices.DeleteFunc(slices.Clone(p.Tablets), func(id catalog.TabletID) bool { return !slices.Contains(tablets, id) })
+		g := slices.DeleteFunc(slices.Clone(p.Tablets), func(id catalog.TabletID) bool {
+			_, found := slices.BinarySearch(tablets, id)
+			return !found
+		})
 		if len(g) > 0 {
 			groups = append(groups, g)
 		}

@@ -36,9 +36,10 @@ type tabletScan struct {
 	memory  int64  // bytes that an ordered scan of one tablet, or the groups of an aggregation, may hold
 	closed  uint64 // index of a sleeping tablet's Close entry; 0 if it is awake
 
-	keysOf map[catalog.TabletID][][]byte // plan.Keys by tablet
-	keys   [][]byte                      // only rows with these keys, which are sorted and distinct; nil means all
-	get    bool                          // the conditions do not imply keys, so another node must apply them
+	descending bool                          // the order of an ordered scan
+	keysOf     map[catalog.TabletID][][]byte // plan.Keys by tablet
+	keys       [][]byte                      // only rows with these keys, which are sorted and distinct; nil means all
+	get        bool                          // the conditions do not imply keys, so another node must apply them
 
 	promises map[catalog.TabletID]promise // from Settled
 
@@ -133,6 +134,7 @@ func (r *Reader) openLocal(ctx context.Context, local Replica, scan tabletScan) 
 	o := store.ScanOptions{
 		At: min(scan.at, local.Tablet.LastTimestamp()), After: scan.since, // a sleeping tablet's timestamp does not advance
 		Where: scan.plan.Where, Schema: scan.plan.Schema, Fields: scan.plan.Fields, Keys: scan.keys,
+		From: scan.plan.From, To: scan.plan.To, Descending: scan.descending,
 		Ordered: scan.ordered, Limit: scan.limit, Memory: scan.memory, Deleted: scan.deleted, Dead: scan.dead, Markers: scan.markers,
 	}
 	for _, c := range scan.plan.Fetch {
@@ -201,7 +203,9 @@ func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.
 	for _, c := range scan.plan.Fetch {
 		q.Columns = append(q.Columns, c.Name)
 	}
-	if scan.ordered {
+	if scan.descending {
+		q.Order = query.OrderKeyDesc
+	} else if scan.ordered {
 		q.Order = query.OrderKey
 	}
 	values := q.Values()
@@ -210,6 +214,9 @@ func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.
 		values.Add("field", strconv.FormatUint(uint64(id), 10))
 	}
 	setKeys(values, "keys", scan.keys...)
+	if scan.plan.From != nil || scan.plan.To != nil { // an older node ignores it, and plan.Rest then drops the further rows
+		setKeys(values, "range", scan.plan.From, scan.plan.To)
+	}
 	if scan.closed != 0 {
 		values.Set("closed", strconv.FormatUint(scan.closed, 10))
 	}
@@ -232,7 +239,9 @@ func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.
 		scan.aggregation.addParameters(values, scan.plan)
 	}
 	res, err := r.Node.Ask(ctx, node, fmt.Sprintf("/internal/v1/tablets/%d/rows", id), values)
-	if err != nil {
+	if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Code == "bad_request" && scan.descending {
+		return nil, fmt.Errorf("if it runs a release without order=key_desc, upgrade it: %w", err)
+	} else if err != nil {
 		return nil, err
 	}
 	if scan.since > 0 && res.Header.Get(api.SinceHeader) == "" {

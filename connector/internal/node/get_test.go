@@ -90,8 +90,11 @@ func TestGetReturnsRowsOrNamesTheError(t *testing.T) {
 type keylessPeers struct{ read.Node }
 
 func (p keylessPeers) Ask(ctx context.Context, node *catalog.Node, path string, query url.Values) (*http.Response, error) {
-	for _, name := range []string{"keys", "from", "to", "stop"} {
+	for _, name := range []string{"keys", "range", "limit"} { // its limit is only a hint
 		query.Del(name)
+	}
+	if query.Get("order") == "key_desc" {
+		query.Set("order", "unknown")
 	}
 	res, err := p.Node.Ask(ctx, node, path, query)
 	if err == nil {

@@ -4,6 +4,8 @@ package query
 
 import (
 	"bytes"
+	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,6 +13,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/ingest/decode"
+	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/where"
@@ -34,13 +37,49 @@ type Key struct {
 	Asked   int    // its position in Request.Keys
 }
 
-// bindKeys sets p.Keys from a request's keys, or else from conditions such as (a, b) in (...).
-// Tablets derive the keys of p.Where themselves.
+// ParseKey parses a JSON object with a value for each column of the primary key.
+func ParseKey(s *schema.Schema, object []byte) ([]schema.Value, error) {
+	if !json.Valid(object) {
+		return nil, errors.New("want a JSON object")
+	}
+	key := slices.Repeat([]schema.Value{schema.Null}, len(s.Key))
+	return key, parseKey(object, project(s, s.Key).Columns, key)
+}
+
+// KeyOf formats the primary key of a row for ParseKey.
+func (p *Plan) KeyOf(b *batch.Batch, row int) []byte {
+	columns, key := project(p.Schema, p.Schema.Key).Columns, &batch.Batch{}
+	for _, c := range columns {
+		key.Columns = append(key.Columns, *b.Column(c.ID))
+	}
+	return NewObjects(columns).Append(nil, key, row)
+}
+
+// FixedKey returns how many leading columns of the primary key have one value in all rows of the read.
+func (p *Plan) FixedKey() int { return p.all.Fixed(project(p.Schema, p.Schema.Key).Columns) }
+
+// bindAfter adds the condition that keys follow r.After. It omits the fixed columns, so that the
+// next one can prune ranges.
+func (p *Plan) bindAfter(r Request) error {
+	values, err := ParseKey(p.Schema, r.After)
+	if err != nil {
+		return fmt.Errorf("the key of the cursor: %w", err)
+	}
+	n := min(p.FixedKey(), len(values)-1)
+	p.all = where.Every(p.all, where.After(project(p.Schema, p.Schema.Key[n:]).Columns, values[n:], r.Order == OrderKeyDesc))
+	return nil
+}
+
+// bindKeys sets p.Keys from a request's keys. It derives keys, and a range of them, from conditions
+// such as row comparisons. Tablets do that themselves for p.Where.
 func (p *Plan) bindKeys(asked []byte) (err error) {
-	if asked == nil && p.Rest == nil {
+	if p.Complete = true; asked == nil && p.Rest == nil {
 		return nil
 	}
 	s := project(p.Schema, p.Schema.Key)
+	if p.Rest != nil {
+		p.From, p.To, p.Complete = p.all.KeyRange(s.Columns)
+	}
 	values, listed := p.all.Tuples(s.Columns, KeysMax)
 	if asked != nil {
 		values, err = parseKeys(asked, s.Columns)

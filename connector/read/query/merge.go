@@ -4,6 +4,7 @@ package query
 
 import (
 	"bytes"
+	"cmp"
 	"container/heap"
 	"errors"
 	"io"
@@ -22,7 +23,11 @@ const (
 // Merge merges several streams, each ordered by primary key and with the columns fetch. Its output
 // has only columns.
 type Merge struct {
-	heads   mergeHeap
+	// Set these before the first call of Next.
+	Descending bool // the order of the streams and of the output
+	Rows       int  // per batch; 0 means mergeRows
+
+	heads   []*Cursor
 	streams []Stream
 	columns []schema.Column
 	take    []int // the position of each of columns in the streams
@@ -31,7 +36,7 @@ type Merge struct {
 
 // NewMerge merges streams. Closing the merge closes them.
 func NewMerge(s *schema.Schema, fetch, columns []schema.Column, streams []Stream) (*Merge, error) {
-	m := &Merge{streams: streams, columns: columns, builder: batch.NewBuilder(columns, mergeRows)}
+	m := &Merge{streams: streams, columns: columns, builder: batch.NewBuilder(columns, 0)}
 	position := func(id schema.ColumnID) int {
 		return slices.IndexFunc(fetch, func(c schema.Column) bool { return c.ID == id })
 	}
@@ -47,26 +52,25 @@ func NewMerge(s *schema.Schema, fetch, columns []schema.Column, streams []Stream
 			return nil, errors.Join(err, m.Close())
 		}
 	}
-	heap.Init(&m.heads)
 	return m, nil
 }
 
 // Next returns the next rows in key order. They are valid until the next call.
 func (m *Merge) Next() (*batch.Batch, error) {
 	m.builder.Reset()
-	rows := 0
-	for ; rows < mergeRows && len(m.heads) > 0 && m.builder.Bytes() < mergeBytes; rows++ {
+	rows, heads := 0, (*mergeHeap)(m)
+	for heap.Init(heads); rows < cmp.Or(m.Rows, mergeRows) && len(m.heads) > 0 && m.builder.Bytes() < mergeBytes; rows++ {
 		h := m.heads[0]
 		for i, from := range m.take {
-			m.builder.Columns[i].AppendValue(h.Value(from))
+			m.builder.Columns[i].AppendCell(&h.Rows.Columns[from], h.At)
 		}
 		switch err := h.Next(); {
 		case err == io.EOF:
-			heap.Pop(&m.heads)
+			heap.Pop(heads)
 		case err != nil:
 			return nil, err
 		default:
-			heap.Fix(&m.heads, 0)
+			heap.Fix(heads, 0)
 		}
 	}
 	if rows == 0 {
@@ -85,17 +89,18 @@ func (m *Merge) Close() error {
 	return errors.Join(errs...)
 }
 
-type mergeHeap []*Cursor
+// mergeHeap orders the heads of a Merge.
+type mergeHeap Merge
 
-func (h mergeHeap) Len() int { return len(h) }
-func (h mergeHeap) Less(i, j int) bool {
-	return bytes.Compare(h[i].Key(), h[j].Key()) < 0
+func (h *mergeHeap) Len() int { return len(h.heads) }
+func (h *mergeHeap) Less(i, j int) bool {
+	return bytes.Compare(h.heads[i].Key(), h.heads[j].Key()) < 0 != h.Descending
 }
-func (h mergeHeap) Swap(i, j int) { h[i], h[j] = h[j], h[i] }
-func (h *mergeHeap) Push(x any)   { *h = append(*h, x.(*Cursor)) }
+func (h *mergeHeap) Swap(i, j int) { h.heads[i], h.heads[j] = h.heads[j], h.heads[i] }
+func (h *mergeHeap) Push(x any)    { h.heads = append(h.heads, x.(*Cursor)) }
 func (h *mergeHeap) Pop() any {
-	last := len(*h) - 1
-	x := (*h)[last]
-	*h = (*h)[:last]
+	last := len(h.heads) - 1
+	x := h.heads[last]
+	h.heads = h.heads[:last]
 	return x
 }

@@ -23,8 +23,11 @@ type Stream interface {
 	Close() error
 }
 
-// OrderKey requests rows in primary key order.
-const OrderKey = "key"
+// The orders of a read: by primary key, ascending or descending.
+const (
+	OrderKey     = "key"
+	OrderKeyDesc = "key_desc"
+)
 
 // pathsMax bounds the derived columns of a read. A map allows any number, and each needs memory.
 const pathsMax = 256
@@ -36,14 +39,15 @@ type Request struct {
 	At      int64    // microseconds since 1970; 0 means now
 	Since   int64    // only rows written after this time, in microseconds since 1970; 0 means all
 	Limit   int64    // rows; 0 means all
-	Order   string   // "" or OrderKey
+	Order   string   // "", OrderKey or OrderKeyDesc
 	Tablet  uint64   // 0 means all tablets
 	Count   bool     // only the number of rows
 	Now     int64    // what `5m ago` is relative to, in microseconds since 1970; 0 means now; never part of a URL
 	Exact   bool     // Where has the Conditions of another node's Plan; never part of a URL
 
-	// Keys is a valid JSON array with the primary keys of a get, or nil. It is never part of a URL.
-	Keys []byte
+	Cursor string // requests one page: api.CursorStart, or the cursor of the previous page; Bind ignores it
+	After  []byte // only rows that follow this key, which Plan.KeyOf has formatted; never part of a URL
+	Keys   []byte // a valid JSON array with the primary keys of a get, or nil; never part of a URL
 
 	// Each element is a comma-separated list of terms, such as "bucket(event_time,1m),country" and
 	// "count,sum(x)". Bind ignores them: package read applies them to the rows of a Plan.
@@ -68,7 +72,9 @@ type Plan struct {
 	Rest *where.Condition
 	all  *where.Condition // Where and Rest
 	// Keys, if not nil, are the only ones that the read's rows can have. They are sorted, and may repeat.
-	Keys []Key
+	Keys     []Key
+	From, To []byte // bounds of their encoded keys, for store.ScanOptions
+	Complete bool   // Rest accepts every row that passes Where, From and To
 
 	derived  map[schema.ColumnID]*where.Path // those of Columns that are paths
 	repeated error
@@ -117,6 +123,7 @@ func (r Request) Values() url.Values {
 	set("since", strconv.FormatInt(r.Since, 10))
 	set("limit", strconv.FormatInt(r.Limit, 10))
 	set("order", r.Order)
+	set("cursor", r.Cursor)
 	set("tablet", strconv.FormatUint(r.Tablet, 10))
 	if r.Count {
 		v.Set("count", "true")
@@ -125,7 +132,8 @@ func (r Request) Values() url.Values {
 }
 
 // Parameters are the names that ParseRequest accepts.
-var Parameters = []string{"columns", "where", "at", "since", "limit", "order", "tablet", "count", "group_by", "aggregate", "time_zone"}
+var Parameters = []string{"columns", "where", "at", "since", "limit", "order", "tablet", "count", "group_by", "aggregate", "time_zone",
+	"cursor"}
 
 // SplitColumns returns the names and paths in comma-separated lists.
 func SplitColumns(lists []string) (names []string) {
@@ -157,8 +165,11 @@ func ParseRequest(v url.Values) (r Request, err error) {
 			return r, fmt.Errorf("query: limit %q: want a number of rows", text)
 		}
 	}
-	if r.Order = strings.ToLower(v.Get("order")); r.Order != "" && r.Order != OrderKey {
-		return r, fmt.Errorf("query: order %q: want %q", r.Order, OrderKey)
+	if r.Order = strings.ToLower(v.Get("order")); r.Order != "" && r.Order != OrderKey && r.Order != OrderKeyDesc {
+		return r, fmt.Errorf("query: order %q: want %q or %q", r.Order, OrderKey, OrderKeyDesc)
+	}
+	if r.Cursor = v.Get("cursor"); r.Cursor == "" && v.Has("cursor") { // it would return the first rows again
+		return r, errors.New("query: cursor is empty: want start, or the previous page's; a page without one is the last")
 	}
 	if text := v.Get("tablet"); text != "" {
 		if r.Tablet, err = strconv.ParseUint(text, 10, 64); err != nil {
@@ -260,7 +271,11 @@ func (p *Plan) bindWhere(table string, r Request) error {
 		}
 		all = append(all, c)
 	}
-	p.all = where.Every(all...)
+	if p.all = where.Every(all...); r.After != nil {
+		if err := p.bindAfter(r); err != nil {
+			return err
+		}
+	}
 	p.Where, p.Rest = p.all.Split()
 	for i := range p.Where {
 		p.Conditions = append(p.Conditions, where.Text(&p.Where[i], p.Schema))

@@ -1,0 +1,128 @@
+package read
+
+// Pages of a read in key order. A node keeps nothing between them: the cursor has the last key, and
+// the next page is a read of the keys after it.
+
+import (
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/read/query"
+	"nyala/connector/web"
+	"nyala/store/batch"
+)
+
+// pageBytes ends a page before its limit. A page is collected in memory, because its cursor
+// precedes its rows.
+const pageBytes = 16 * mib
+
+// cursor is followed by the last key as a JSON object, and by a CRC-32 of both. It need not be
+// signed, because a request's parameters can express all that it contains.
+type cursor struct {
+	At, Since, Now int64  // of the first page, so that relative times stay fixed
+	Read           uint32 // a checksum of the table, the order and the conditions
+}
+
+func (c cursor) encode(key []byte) string {
+	all, _ := binary.Append(nil, binary.BigEndian, c) // its size is fixed
+	all = append(all, key...)
+	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(all, crc32.ChecksumIEEE(all)))
+}
+
+func parseCursor(text string) (c cursor, key []byte, ok bool) {
+	all, err := base64.RawURLEncoding.Strict().DecodeString(text)
+	end := len(all) - 4
+	if err != nil || end <= binary.Size(c) || binary.BigEndian.Uint32(all[end:]) != crc32.ChecksumIEEE(all[:end]) {
+		return c, nil, false
+	}
+	n, err := binary.Decode(all, binary.BigEndian, &c)
+	return c, all[n:end], err == nil
+}
+
+// page reads the page that q.Cursor names. next is "" if no rows follow it.
+func (r *Reader) page(ctx context.Context, table string, q query.Request, format string) (out *Rows, next string, err error) {
+	t, ok := r.Node.Catalog().Table(table)
+	if !ok {
+		return nil, "", web.NoTable(table)
+	} else if q.Order == "" || q.Count {
+		return nil, "", web.BadRequest("cursor needs order=key or order=key_desc, and cannot be combined with count")
+	}
+	read := crc32.ChecksumIEEE(fmt.Appendf(nil, "%d %s %d %q", t.ID, q.Order, q.Tablet, q.Where))
+	c := cursor{At: q.At, Since: q.Since, Now: time.Now().UnixMicro(), Read: read}
+	if q.Cursor != api.CursorStart {
+		if c, q.After, ok = parseCursor(q.Cursor); !ok {
+			return nil, "", web.BadRequest("the cursor is damaged: want %s, or the header %s of the previous page", api.CursorStart,
+				api.CursorHeader)
+		} else if c.Read != read {
+			return nil, "", web.BadRequest("the cursor belongs to another table, order or where, or the table was rebuilt: start again")
+		}
+	}
+	q.At, q.Since, q.Now = c.At, c.Since, c.Now
+	rows := int(min(cmp.Or(q.Limit, pageBytes), pageBytes))
+	q.Limit = int64(rows) + 1 // the further row shows that the page is not the last
+	for held := heldBytes(rows, pageBytes); ; held = min(held*heldGrowth, pageBytes) {
+		out, err = r.rows(ctx, table, q, response{format: format, held: held})
+		if old, ok := errors.AsType[*web.Error](err); ok && old.Code == "history_too_old" && q.After != nil {
+			return nil, "", web.Errorf(old.Status, old.Code, "the cursor has expired, so start again: %v", old)
+		} else if err != nil {
+			return nil, "", err
+		}
+		page, more, err := collect(out, rows, held)
+		if err == nil && (!more || page.Rows == rows || held == pageBytes) {
+			if c.At = out.Timestamp; more {
+				next = c.encode(out.plan.KeyOf(page, page.Rows-1))
+			}
+			page.Columns = page.Columns[:len(out.Columns)]
+			out.Stream = &collected{out.Stream, page}
+			return out, next, nil
+		}
+		if err := errors.Join(err, out.Stream.Close()); err != nil {
+			return nil, "", err
+		}
+	}
+}
+
+// collect copies rows until it has this many rows or bytes, and reports whether more follow.
+func collect(in *Rows, rows int, bytes int64) (_ *batch.Batch, more bool, _ error) {
+	page := batch.NewBuilder(in.plan.Merged, 0)
+	for {
+		b, err := in.Stream.Next()
+		if err == io.EOF {
+			return new(page.View()), false, nil
+		} else if err != nil {
+			return nil, false, err
+		}
+		for row := range b.Rows {
+			if page.Rows() == rows || bytes <= 0 {
+				return new(page.View()), true, nil
+			}
+			for i := range page.Columns {
+				page.Columns[i].AppendCell(&b.Columns[i], row)
+			}
+			bytes -= b.RowBytes(row)
+		}
+	}
+}
+
+// collected returns the rows that were taken from a stream. Closing it closes that stream.
+type collected struct {
+	query.Stream
+	rows *batch.Batch
+}
+
+// Next implements query.Stream.
+func (c *collected) Next() (*batch.Batch, error) {
+	b := c.rows
+	if c.rows = nil; b == nil || b.Rows == 0 {
+		return nil, io.EOF
+	}
+	return b, nil
+}
