@@ -14,8 +14,9 @@ import (
 	"nyala/store/schema"
 )
 
-// derivedKeysMax limits the keys that are derived from the product of several lists.
-const derivedKeysMax = 10_000
+// derivedBytesMax limits the memory of the keys that are derived from predicates. They are the product
+// of several lists, which may be far larger than the request.
+const derivedBytesMax = 1 << 20
 
 // bindKeys sets s.keys from the options, or else from the predicates. It returns the predicates
 // that the keys do not already imply.
@@ -36,12 +37,15 @@ func (s *Scanner) bindKeys(table *schema.Schema, o *ScanOptions) ([]rowset.Predi
 		if i < 0 {
 			i = slices.IndexFunc(rest, func(p rowset.Predicate) bool { return isKeyPredicate(c, &p) && p.Op == rowset.In })
 		}
-		if i < 0 || len(prefixes) > 1 && len(prefixes)*len(rest[i].Values) > max(derivedKeysMax, len(prefixes)) {
+		var longer [][]byte
+		if i >= 0 {
+			longer = extendKeys(prefixes, c.Type, rest[i].Values)
+		}
+		if longer == nil {
 			s.bindRange(c, prefixes, rest)
 			return o.Where, nil
 		}
-		prefixes = extendKeys(prefixes, c.Type, rest[i].Values)
-		rest = slices.Concat(rest[:i], rest[i+1:])
+		prefixes, rest = longer, slices.Concat(rest[:i], rest[i+1:])
 	}
 	s.keys.Keys = prefixes
 	return rest, nil
@@ -75,15 +79,19 @@ func isKeyPredicate(c *schema.Column, p *rowset.Predicate) bool {
 	})
 }
 
-// extendKeys returns each prefix followed by each value, ascending and distinct.
+// extendKeys returns each prefix followed by each value, ascending and distinct, or nil if they
+// exceed derivedBytesMax.
 func extendKeys(prefixes [][]byte, t schema.Type, values []schema.Value) [][]byte {
-	keys := make([][]byte, 0, len(prefixes)*len(values))
-	buf := make([]byte, 0, cap(keys)*(len(prefixes[0])+t.Width()))
+	const overhead = 24 // a slice header
+	count := min(len(prefixes)*len(values), derivedBytesMax/overhead)
+	keys, buf := make([][]byte, 0, count), make([]byte, 0, count*t.Width())
 	for _, prefix := range prefixes {
 		for _, v := range values {
 			at := len(buf)
 			buf = schema.AppendKeyValue(append(buf, prefix...), t, v)
-			keys = append(keys, slices.Clip(buf[at:]))
+			if keys = append(keys, slices.Clip(buf[at:])); len(buf)+overhead*len(keys) > derivedBytesMax {
+				return nil
+			}
 		}
 	}
 	slices.SortFunc(keys, bytes.Compare)

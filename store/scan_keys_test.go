@@ -183,6 +183,22 @@ func TestGetSkipsOtherBatches(t *testing.T) {
 	wantVisits(t, tablet, ScanOptions{Keys: [][]byte{}})
 }
 
+func TestDerivedKeysAreBounded(t *testing.T) {
+	s := eventSchema()
+	tablet := benchTablet(t, s)
+	for n, wantKeys := range map[int]int{20: 8000, 2000: 0} {
+		var where []rowset.Predicate
+		for _, k := range s.Key {
+			where = append(where, rowset.Predicate{Column: s.Columns[k].ID, Op: rowset.In, Values: onID(rowset.In, ids(0, n, 1)...).Values})
+		}
+		in, err := tablet.Scan(ScanOptions{Where: where})
+		if err != nil || len(in.keys.Keys) != wantKeys || in.keys.All() {
+			t.Fatalf("three lists of %d values: want %d keys, or else a range: %v", n, wantKeys, err)
+		}
+		in.Close()
+	}
+}
+
 // Predicates on a composite key must select the same rows as a filter of all rows.
 func TestKeysDerivedFromPredicates(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
