@@ -127,7 +127,7 @@ func FuzzCommand(f *testing.F) {
 		if c, err := parseCommit(body); err == nil && !bytes.Equal(c.entry()[batch.HeaderSize:], body) {
 			t.Fatal("commit")
 		}
-		if to, err := parseAdvance(body); err == nil && !bytes.Equal(AdvanceEntry(to)[batch.HeaderSize:], body) {
+		if to, _, err := parseAdvance(body); err == nil && !bytes.HasPrefix(body, AdvanceEntry(to)[batch.HeaderSize:]) {
 			t.Fatal("advance")
 		}
 		if f, forget, err := parseFence(body); err == nil {
