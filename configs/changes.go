@@ -108,8 +108,10 @@ func flatten(n *node, path string) (leaves []leaf) {
 func flattenColumns(n *node, prefix string) (leaves []leaf) {
 	for _, c := range n.items {
 		key, text := prefix+c.get("name").text, c.get("type").text
-		if c.get("nullable") != nil {
-			text += " nullable"
+		for _, flag := range []string{"nullable", "bloom"} {
+			if c.get(flag) != nil {
+				text += " " + flag
+			}
 		}
 		for _, setting := range []string{"default", "from"} {
 			if v := c.get(setting); v != nil {

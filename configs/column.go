@@ -121,6 +121,11 @@ func (r *reader) readColumn(n *node, table string, number int, at place) (c colu
 	c.nameAt, c.typeAt, c.nullableAt = name.at, kind.at, nullable.at
 	renamed := optional(s, "renamed_from", "", parseColumnName)
 	c.RenamedFrom, c.renamedAt = renamed.value, renamed.at
+	bloom := optional(s, "bloom", false, parseBool)
+	if c.Bloom = bloom.value; c.Bloom && !c.Type.parsed().Bloomable() {
+		s.fault(bloom.at, s.object("bloom"), problem{fmt.Sprintf("a column of type %s cannot have a Bloom filter", c.Type),
+			"remove it, or store the value that you search for in a column of its own"})
+	}
 	s.readFields(&c, 0)
 	if d := s.node("default"); d != nil {
 		c.Default = s.readDefault(d, c.Column, kind.ok && nullable.ok)

@@ -128,6 +128,7 @@ type Column struct {
 	Name     string
 	Type     Type
 	Nullable bool
+	Bloom    bool // its files have a Bloom filter of it
 	// RenamedFrom is the name that the column had, or "".
 	RenamedFrom string
 	// Default is the value for a record that lacks the field. If it is nil, the value is null, or

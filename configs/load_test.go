@@ -41,7 +41,7 @@ tables:
     renamed_from: clicks
     dropped_columns: [agent]
     columns:
-      - {name: tenant, type: int32, renamed_from: customer}
+      - {name: tenant, type: int32, bloom: true, renamed_from: customer}
       - {name: event_time, type: timestamp, default: 2026-01-31T13:00:00+01:00}
       - {name: event_id, type: int64}
       - {name: user_id, type: int64, default: -7}

@@ -19,7 +19,7 @@ type Fields []Column
 // unknown.
 func (c Column) Schema() schema.Column {
 	out, _ := schema.ParseColumnType(c.Type.String())
-	out.Name, out.Nullable, out.Default = c.Name, c.Nullable, c.DefaultValue()
+	out.Name, out.Nullable, out.Default, out.Bloom = c.Name, c.Nullable, c.DefaultValue(), c.Bloom
 	for _, f := range c.fields() {
 		field, in := f.Schema(), out.Innermost()
 		field.Source = cmp.Or(f.From, f.RenamedFrom)
@@ -144,6 +144,9 @@ func (p *printer) column(indent int, c Column, isField bool, before, after strin
 	}
 	if c.Default != nil {
 		pairs = append(pairs, "default", formatDefault(c))
+	}
+	if c.Bloom {
+		pairs = append(pairs, "bloom", "true")
 	}
 	if c.From != "" {
 		pairs = append(pairs, "from", scalarText(c.From))

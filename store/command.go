@@ -29,7 +29,7 @@ type Timestamp = int64
 //	Compact  8 horizon: rows dead by then are dropped
 //	         4 rowsets removed   4 rowsets added
 //	         the rowsets, as in a Commit; the added one has id 0, and gets the entry's index
-//	         4 lowest schema version of the added rowset, only if the table has dropped a column
+//	         4 lowest schema version of the added rowset, only after a drop or a change of Bloom filters
 //	Advance  8 timestamp that the tablet must reach
 //	         8 timestamp up to which the leader may promise, only in a ReserveEntry
 //	Fence    4 settings version: the connector's entries with an older one are rejected
@@ -88,7 +88,7 @@ type compactCommand struct {
 	horizon Timestamp // rows that were dead at this time are dropped
 	removed []uint64
 	added   []added // one, or none if no rows remain
-	schema  uint32  // the columns that were dropped up to this version are removed
+	schema  uint32  // the drops and the changes of Bloom filters up to this version take effect
 }
 
 func command(kind batch.Kind, body []byte) []byte {

@@ -202,7 +202,7 @@ func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *compactor)
 	t.mu.RLock()
 	there := !slices.ContainsFunc(disks, func(d *diskRowSet) bool { return !slices.Contains(t.mu.disks, d) })
 	if there {
-		c.horizon, c.schema = t.mu.saved.horizon, t.mu.durableSchema().LastDrop()
+		c.horizon, c.schema = t.mu.saved.horizon, max(t.mu.durableSchema().LastDrop(), t.mu.durableBloomChange())
 		for _, d := range disks {
 			c.removed = append(c.removed, d.id)
 			d.refs.Add(1)

@@ -1,6 +1,6 @@
 package store
 
-// Removes dropped columns from files.
+// Removes dropped columns from files, and adds or removes their Bloom filters.
 
 import "nyala/store/schema"
 
@@ -21,6 +21,19 @@ func (s *state) durableSchema() *schema.Schema {
 		return s.schema
 	}
 	return s.schema.At(s.saved.schema)
+}
+
+// durableBloomChange returns the version whose Bloom filters a compaction writes, or 0.
+func (s *state) durableBloomChange() uint32 { return s.schema.At(s.saved.schema).LastBloomChange() }
+
+// pickOlder selects one rowset that was written before a schema version, or returns nil.
+func pickOlder(disks []*diskRowSet, version uint32) []*diskRowSet {
+	for _, d := range disks {
+		if d.Schema().Version < version {
+			return []*diskRowSet{d}
+		}
+	}
+	return nil
 }
 
 // pickDropped selects one rowset that has a column or a field which s has dropped, or returns nil.

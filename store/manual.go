@@ -52,8 +52,9 @@ func (m *Manager) FlushAll(ctx context.Context, id ID) (c FileChange, err error)
 }
 
 // CompactAll compacts all small DiskRowSets of a tablet into one, and rewrites the others that
-// contain dead rows or dropped columns. It flushes first, because compactions read only files, and
-// only a flush advances the horizon past recent deletions. This node must be the tablet's leader.
+// contain dead rows or dropped columns, or predate a change of Bloom filters. It flushes first,
+// because compactions read only files, and only a flush advances the horizon past recent deletions.
+// This node must be the tablet's leader.
 //
 // It considers only the rowsets that exist when it starts. Otherwise it would never finish under
 // continuous writes.
@@ -68,7 +69,8 @@ func (m *Manager) CompactAll(ctx context.Context, id ID) (c FileChange, err erro
 	s := t.stateNow()
 	c.Before = filesOf(s.disks)
 	c.After = c.Before
-	if s.onDisk() && len(s.disks) < 2 && c.Before.DeadRows == 0 && pickDropped(s.disks, s.schema) == nil {
+	if s.onDisk() && len(s.disks) < 2 && c.Before.DeadRows == 0 && pickDropped(s.disks, s.schema) == nil &&
+		pickOlder(s.disks, s.schema.LastBloomChange()) == nil {
 		return c, nil
 	}
 	if err := m.Flush(ctx, id); err != nil {
@@ -108,6 +110,9 @@ func (t *Tablet) compactNext(ctx context.Context, eligible map[uint64]bool, w *c
 	disks := pickAll(there, s.saved.horizon)
 	if len(disks) == 0 {
 		disks = pickDropped(there, s.durableSchema())
+	}
+	if len(disks) == 0 {
+		disks = pickOlder(there, s.durableBloomChange())
 	}
 	if len(disks) == 0 {
 		return 0, nil

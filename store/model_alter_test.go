@@ -69,6 +69,7 @@ func (m *model) alter() {
 		case c.Type.Kind < schema.Int64:
 			c.Type.Kind++
 		}
+		c.Bloom = c.Type.Bloomable() && next.Version%3 > 0
 		next.Alter(i, c)
 	}
 	if next.AlteredSince(next.Version - 1) {

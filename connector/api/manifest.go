@@ -54,6 +54,7 @@ type ExportColumn struct {
 	Name     string `json:"name"`
 	Type     string `json:"type"`
 	Nullable bool   `json:"nullable"`
+	Bloom    bool   `json:"bloom,omitempty"` // new files have a Bloom filter of the column
 	// Fields are the children of a nested column: the element of a list, the key and the value of a
 	// map, or the fields of a struct.
 	Fields *[]ExportColumn `json:"fields,omitempty"`
@@ -62,7 +63,7 @@ type ExportColumn struct {
 // ExportColumns describes columns.
 func ExportColumns(columns []schema.Column) (list []ExportColumn) {
 	for _, c := range columns {
-		out := ExportColumn{ID: uint32(c.ID), Name: c.Name, Type: c.TypeText(), Nullable: c.Nullable}
+		out := ExportColumn{ID: uint32(c.ID), Name: c.Name, Type: c.TypeText(), Nullable: c.Nullable, Bloom: c.Bloom}
 		if fields := ExportColumns(c.Fields); fields != nil {
 			out.Fields = &fields
 		}

@@ -43,7 +43,7 @@ func (t *Table) Altered(spec TableSpec) *Table {
 		}
 		has, key := next.Columns[p], slices.Contains(next.Key, p)
 		if c = evolvedLike(c, has); !c.Type.Holds(has.Type) || key && c.Type != has.Type {
-			c.Type, c.Default = has.Type, has.Default
+			c.Type, c.Default, c.Bloom = has.Type, has.Default, has.Bloom
 		}
 		if c.Nullable = has.Nullable || c.Nullable && !key; ownText(c) != ownText(has) {
 			next.Alter(p, c)

@@ -33,7 +33,7 @@ const (
 	// stored definition, and sparse columns in entries.
 	FormatGuards = 6
 	// FormatJobs adds fenced jobs, and records in the catalog what nodes had kept in memory. It
-	// also has nested columns, names outside ASCII, and patches of rescue columns.
+	// also has nested columns, names outside ASCII, Bloom filters, and patches of rescue columns.
 	FormatJobs   = 7
 	NewestFormat = FormatJobs
 
@@ -94,11 +94,11 @@ func needsFormat(what string, format int) Result {
 	return reject(NotReady, "%s needs data format %d: finish the upgrade of all nodes", what, format)
 }
 
-const columnsOfFormatJobs = "a nested column, or a column with a name outside ASCII,"
+const columnsOfFormatJobs = "a nested column, or a column with a Bloom filter or a name outside ASCII,"
 
 // NeedsFormatJobs reports whether older releases would reject the definition of a column.
 func NeedsFormatJobs(s *schema.Schema) bool {
 	return slices.ContainsFunc(s.Columns, func(c schema.Column) bool {
-		return c.Type.Nested() || utf8.RuneCountInString(c.Name) < len(c.Name)
+		return c.Type.Nested() || c.Bloom || utf8.RuneCountInString(c.Name) < len(c.Name)
 	})
 }

@@ -336,6 +336,9 @@ func textWithType(c schema.Column, typeText string) string {
 	if c.Nullable {
 		text += " nullable"
 	}
+	if c.Bloom {
+		text += " bloom"
+	}
 	if c.Default != nil {
 		text += " default " + string(schema.AppendText(nil, c.Type, *c.Default))
 	}

@@ -150,6 +150,9 @@ func addColumns(g *grid, prefix string, columns []api.ExportColumn) {
 		if c.Nullable {
 			null = "yes"
 		}
+		if c.Bloom {
+			c.Type += ", bloom"
+		}
 		g.add(prefix+c.Name, c.Type, null)
 		for c.Fields != nil && len(*c.Fields) > 0 && c.Type != "struct" {
 			c = (*c.Fields)[len(*c.Fields)-1]

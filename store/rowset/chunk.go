@@ -93,10 +93,12 @@ type writtenChunk struct {
 func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
 	c := &writtenChunk{plan: p, ascending: true, descending: true}
 	c.meta = format.ColumnMetaData{Type: physTypes[p.kind], PathInSchema: p.leaf.pathInSchema(), Codec: w.codec()}
+	w.bloom.begin(p.leaf.Column, n)
 	at := 0
 	if p.dict {
 		if at = w.dictPages(c, n); at > 0 {
 			w.putDictionary(c)
+			w.bloom.add(p.kind, &span{rows: w.dict.n, data: w.dict.data, off: w.dict.off})
 		}
 	}
 	c.hold = false
@@ -105,9 +107,11 @@ func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
 	}
 	for at < n {
 		s := w.take(at, min(p.pageRows(), n-at), p.pageBytes)
+		w.bloom.add(p.kind, &s)
 		w.plainPage(c, &s)
 		at += s.rows
 	}
+	w.putBloom(c)
 	c.finish()
 	return c
 }

@@ -9,12 +9,13 @@ import (
 	"nyala/store/vfs"
 )
 
-// small writes a rowset of a few KiB with nulls, dictionaries, text and two row groups.
+// small writes a rowset of a few KiB with nulls, dictionaries, text, a Bloom filter and two
+// row groups.
 func small(t testing.TB, fsys vfs.FS, base string) {
 	s := &schema.Schema{Version: 1, Buckets: 1, Key: []int{0}, Columns: []schema.Column{
 		{ID: 1, Name: "key_string", Type: schema.Type{Kind: schema.String}},
 		{ID: 2, Name: "number_null", Type: schema.Type{Kind: schema.Int64}, Nullable: true},
-		{ID: 3, Name: "name_few", Type: schema.Type{Kind: schema.String}},
+		{ID: 3, Name: "name_few", Type: schema.Type{Kind: schema.String}, Bloom: true},
 		{ID: 4, Name: "ratio", Type: schema.Type{Kind: schema.Float64}, Nullable: true},
 	}}
 	write(t, fsys, base, s, modelRows(t, seeded(9), s, 300), Options{GroupRows: 200})

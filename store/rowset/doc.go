@@ -50,6 +50,15 @@
 // FIXED_LEN_BYTE_ARRAY(16), dates DATE, and timestamps TIMESTAMP in UTC microseconds.
 // Options.Int32Decimals stores small decimals as INT32. A row group has at most 500,000 rows.
 //
+// # Bloom filters
+//
+// Each chunk of a column with schema.Column.Bloom is followed by Parquet's split block Bloom filter
+// of its values. Its size is the power of two that has 10 to 20 bits per distinct value, so 1 MiB
+// for 500,000 of them. A filter of floats always contains 0, -0 and NaN, and a decimal of 16 bytes
+// is also in it in Iceberg's shorter form. The header and each 4 KiB of a filter have a checksum in
+// N.keys, like a page. A scan for Equal or In reads only the pieces that it needs, and ignores a
+// filter that it cannot verify, such as that of an export.
+//
 // # Nested columns
 //
 // Only this package knows repetition and definition levels. Its callers pass and receive cells

@@ -163,7 +163,7 @@ func (s Step) take() {
 
 const (
 	// mergeFixedBytes estimates the fixed memory of a merge: encoders, a dictionary with its table
-	// and buffered pages, and the row positions of a group.
+	// and buffered pages, one Bloom filter, and the row positions of a group.
 	mergeFixedBytes = 32 << 20
 	// mergeRowBytes is the memory per row beyond the size of the inputs' key files: its insert
 	// time, and a key that compresses less well once merged.

@@ -193,7 +193,7 @@ func (p *parquetFile) bindGroup(m *format.RowGroup, sum *int) (rowGroup, error) 
 		if err := p.bindChunk(&c, &m.Columns[i], g.rows, column); err != nil {
 			return g, fmt.Errorf("column %s: %w", column.fullName(), err)
 		}
-		*sum += len(c.pages) + c.dictionaryPages()
+		*sum += len(c.pages) + c.dictionaryPages() + c.bloomPieces()
 		g.chunks = append(g.chunks, c)
 	}
 	return g, nil
@@ -207,6 +207,8 @@ func (p *parquetFile) bindChunk(c *columnChunk, m *format.ColumnChunk, rows int,
 		return corrupt("got type %s, want %s for %s", c.meta.Type, physTypes[physicalOf(column.Type)], column.Type)
 	case c.meta.NumValues < int64(rows) || column.rep == 0 && c.meta.NumValues != int64(rows):
 		return corrupt("got %d values, want %d", c.meta.NumValues, rows)
+	case c.meta.BloomFilterLength < 0 || int64(c.meta.BloomFilterLength) > p.size:
+		return corrupt("got a Bloom filter of %d bytes, want one within the %d of the file", c.meta.BloomFilterLength, p.size)
 	}
 	var oix format.OffsetIndex
 	if err := p.unmarshal(m.OffsetIndexOffset, m.OffsetIndexLength, &oix); err != nil {

@@ -94,6 +94,7 @@ type parquetWriter struct {
 	shredder shredder
 	take     func(at, n, limit int) span // the leaf being written; see columns
 	dict     dictionary
+	bloom    bloomWriter
 	ids      []int32
 	idSpan   span // the rows of ids
 	levels   []byte

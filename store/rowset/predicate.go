@@ -85,6 +85,7 @@ type matcher struct {
 	lo, hi int64   // nothing matches if lo > hi
 	list   []int64 // for In, ascending
 	values [][]byte
+	wanted []schema.Value // for Equal and In
 }
 
 func newMatcher(p *Predicate, t schema.Type) (matcher, error) {
@@ -114,6 +115,9 @@ func newMatcher(p *Predicate, t schema.Type) (matcher, error) {
 	}
 	slices.SortFunc(m.values, m.compare)
 	slices.Sort(m.list)
+	if p.Op == Equal || p.Op == In {
+		m.wanted = p.Values
+	}
 	if want == 1 && p.Op != In {
 		m.bound(m.list[0])
 	}

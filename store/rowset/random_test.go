@@ -27,7 +27,7 @@ func drawSchema(t *rapid.T) *schema.Schema {
 			c.Type.Precision = rapid.Uint8Range(1, schema.DecimalDigitsMax).Draw(t, "precision")
 			c.Type.Scale = rapid.Uint8Range(0, c.Type.Precision).Draw(t, "scale")
 		}
-		c.Name = fmt.Sprint("column ", i)
+		c.Name, c.Bloom = fmt.Sprint("column ", i), c.Type.Bloomable() && rapid.Bool().Draw(t, "bloom")
 		key := c.Type.Keyable() && (i == 0 || rapid.IntRange(0, 2).Draw(t, "key") == 0)
 		switch {
 		case key:

@@ -122,7 +122,7 @@ func (s *Scan) Close() {
 	}
 }
 
-// prune skips the pages that the column indexes rule out.
+// prune skips the pages that the column indexes or the Bloom filters rule out.
 func (s *Scan) prune(g *rowGroup, rows interval) []interval {
 	left := []interval{rows}
 	if s.options.Where == nil {
@@ -138,6 +138,9 @@ func (s *Scan) prune(g *rowGroup, rows interval) []interval {
 			continue
 		}
 		c := &g.chunks[own.first]
+		if len(left) == 0 || s.file.bloomExcludes(c, physicalOf(own.Type), m.wanted) {
+			return nil
+		}
 		if c.index == nil || own.children != nil {
 			continue
 		}

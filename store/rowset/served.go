@@ -224,8 +224,10 @@ func (p *parquetFile) readSummed(b []byte, off int64, want uint32) error {
 
 // ReadPages fills b from the Parquet file, below PagesEnd. It verifies each page that it touches,
 // because most engines do not.
-func (r *RowSet) ReadPages(b []byte, off int64) error {
-	p, end := r.parquet, off+int64(len(b))
+func (r *RowSet) ReadPages(b []byte, off int64) error { return r.parquet.readPages(b, off) }
+
+func (p *parquetFile) readPages(b []byte, off int64) error {
+	end := off + int64(len(b))
 	if off < 0 || end > p.tail {
 		return fmt.Errorf("rowset: %s: got a read of bytes %d to %d, want a part of 0 to %d", p.name, off, end, p.tail)
 	}
@@ -255,7 +257,8 @@ type summedPage struct {
 	sum       uint32
 }
 
-// allPages iterates over the pages in file order. They are contiguous.
+// allPages iterates over the pages and the pieces of Bloom filters in file order. They are
+// contiguous.
 func (p *parquetFile) allPages(yield func(summedPage) bool) {
 	for _, g := range p.groups {
 		for i := range g.chunks {
@@ -265,6 +268,11 @@ func (p *parquetFile) allPages(yield func(summedPage) bool) {
 			}
 			for k, l := range c.pages {
 				if !yield(summedPage{l.Offset, int64(l.CompressedPageSize), p.sums[c.sum+c.dictionaryPages()+k]}) {
+					return
+				}
+			}
+			for k := range c.bloomPieces() {
+				if !yield(p.bloomPieceAt(c, k)) {
 					return
 				}
 			}

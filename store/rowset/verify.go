@@ -72,6 +72,10 @@ func (p *parquetFile) verify(step Step) error {
 				}
 				at += int64(l.CompressedPageSize)
 			}
+			if m := c.chunk.meta; m.BloomFilterLength > 0 && m.BloomFilterOffset != at {
+				return corrupt("%s: got its Bloom filter at %d, want it at %d", c.chunkName(), m.BloomFilterOffset, at)
+			}
+			at += int64(c.chunk.meta.BloomFilterLength)
 			if err := c.verify(step); err != nil {
 				return err
 			}
@@ -101,10 +105,14 @@ func (p *parquetFile) assembleAll(n *node, tools *pageTools) *assembler {
 	return newAssembler(n, wantedIn(n.Column, nil), func(leaf int) *cursor { return newCursor(p, leaf, tools, 1) })
 }
 
-// verify decodes the chunk and compares it with its index.
+// verify decodes the chunk and compares it with its index and its Bloom filter.
 func (c *cursor) verify(step Step) error {
 	rows := c.file.groups[c.group].rows
-	nulls := int64(0)
+	nulls, kind := int64(0), physicalOf(c.leaf().Type)
+	filter, err := c.file.readBloom(c.chunk)
+	if err != nil {
+		return fmt.Errorf("%s: Bloom filter: %w", c.chunkName(), err)
+	}
 	for i := range c.chunk.pages {
 		step.take()
 		if err := c.verifyCRC(i); err != nil {
@@ -115,6 +123,11 @@ func (c *cursor) verify(step Step) error {
 			return err
 		}
 		nulls += int64(p.nulls())
+		for row := 0; len(filter) > 0 && row < p.rows; row++ {
+			if v := p.value(c.dict, row); !v.Null && !filter.Check(bloomHash(kind, v)) {
+				return corrupt("%s: row %d: got a Bloom filter without its value, want all values in it", c.pageName(i), row)
+			}
+		}
 		if c.chunk.index == nil {
 			continue
 		}
@@ -301,6 +314,9 @@ func (c *columnChunk) encodings() (text string) {
 			text += " "
 		}
 		text += fmt.Sprintf("%s:%s*%d", kind, e.Encoding, e.Count)
+	}
+	if c.bloomBytes() > 0 {
+		text += fmt.Sprintf(" bloom:%d", c.bloomBytes())
 	}
 	return text
 }

@@ -104,7 +104,8 @@ func (s *Schema) Next() *Schema {
 	return &next
 }
 
-// Alter gives a column of a result of Next the name, type, nullability and default of to.
+// Alter gives a column of a result of Next the name, type, nullability, default and Bloom filter
+// of to.
 func (s *Schema) Alter(position int, to Column) { s.AlterField(&s.Columns[position], to) }
 
 // AlterField is Alter for a column of s or anything inside one. It does not change c's own fields.
@@ -112,6 +113,7 @@ func (s *Schema) AlterField(c *Column, to Column) {
 	c.Earlier = &Former{Column: *c, Until: s.Version}
 	c.Earlier.Fields, c.Earlier.Dropped = nil, nil
 	c.Name, c.Type, c.Nullable, c.Default, c.Widened, c.Source = to.Name, to.Type, to.Nullable, to.Default, 0, to.Source
+	c.Bloom = to.Bloom
 }
 
 // EvolveField widens a leaf inside a column of a result of Next for a record.
@@ -205,6 +207,18 @@ func (s *Schema) DroppedIn(id ColumnID) uint32 {
 func (s *Schema) LastDrop() (last uint32) {
 	for d := range s.AllDropped() {
 		last = max(last, d.Until)
+	}
+	return last
+}
+
+// LastBloomChange returns the last version that added or removed a column's Bloom filter, or 0.
+func (s *Schema) LastBloomChange() (last uint32) {
+	for _, c := range s.Columns {
+		for ; c.Earlier != nil; c = c.Earlier.Column {
+			if c.Bloom != c.Earlier.Bloom {
+				last = max(last, c.Earlier.Until)
+			}
+		}
 	}
 	return last
 }

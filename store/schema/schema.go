@@ -37,6 +37,8 @@ type Column struct {
 	Earlier *Former `json:"earlier,omitempty"`
 	// IsVersion marks the table's version column. It never changes, and needs data format 6.
 	IsVersion bool `json:"is_version,omitempty"`
+	// Bloom gives the column a Bloom filter in Parquet files. It needs data format 7.
+	Bloom bool `json:"bloom,omitempty"`
 
 	// Fields are the children of a nested column, sorted by id: a list's element, a map's key and
 	// value, or a struct's fields. Each has its own history, so Earlier has none of them.
@@ -106,6 +108,8 @@ func (s *Schema) Validate() error {
 			return fmt.Errorf("schema: column %s: id %d is zero or a duplicate", c.Name, c.ID)
 		case !c.Type.Valid():
 			return fmt.Errorf("schema: column %s: type %s is not valid", c.Name, c.Type)
+		case c.Bloom && !c.Type.Bloomable():
+			return fmt.Errorf("schema: column %s: type %s cannot have a Bloom filter", c.Name, c.Type)
 		}
 		names[c.Name], ids[c.ID] = true, true
 		if err := c.validateNested(ids, 0); err != nil {

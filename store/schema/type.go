@@ -108,6 +108,10 @@ func (t Type) Integral() bool {
 	return false
 }
 
+// Bloomable reports whether a column of the type can have a Bloom filter. Parquet has none for
+// bools, and equal JSON values may differ as text.
+func (t Type) Bloomable() bool { return t.Kind != Bool && t.Kind != JSON && !t.Nested() }
+
 func (k Kind) String() string {
 	if int(k) < len(kindNames) && k != 0 {
 		return kindNames[k]

@@ -50,12 +50,18 @@ if step == "insert":  # enough exports for a rewrite
     appended = table.incremental_append_scan(from_snapshot_id_exclusive=table.snapshots()[0].snapshot_id).to_arrow()
     assert sorted(appended["id"].to_pylist()) == list(range(40)), appended
     expect("price < -17.50", range(3))
+    expect("price = -18.00", [2])
+    files = [task.file.file_path for task in table.scan().plan_files()]
+    for column, present, absent in ("id", 7, 77), ("ratio", 7.5, 7.25):
+        probe = "select bool_and(bloom_filter_excludes) from parquet_bloom_probe(?, ?, ?)"
+        assert [db.execute(probe, [files, column, v]).fetchone()[0] for v in (present, absent)] == [False, True], column
     live = load_catalog("nyala", type="rest", uri=f"http://{server}/iceberg").load_table("main.events")
     assert table.inspect.entries().num_rows and live.inspect.entries().num_rows
 else:
     write("delete", {"id": 30})
     left = [*range(21, 30), *range(31, 40), 100]
     expect("ratio > 21", left)
+    expect("ratio = 25.5", [25])
     for i in range(2):  # the versions of a table that starts over have the same names
         shutil.rmtree(lake)
         write("delete", {"id": left.pop(0)})

@@ -14,7 +14,10 @@ tables:
   - name: events
     primary_key: [id]
     hash: {columns: [id], buckets: 1}
-    columns: [{name: id, type: int64}, {name: ratio, type: float32, nullable: true}, {name: price, type: 'decimal(5,2)', nullable: true}]
+    columns:
+      - {name: id, type: int64, bloom: true}
+      - {name: ratio, type: float32, nullable: true, bloom: true}
+      - {name: price, type: 'decimal(5,2)', nullable: true, bloom: true}
 connectors: [{name: events, table: events, topics: [events], on_unknown_field: evolve}]
 exports: [{table: events, to: '%s/my lake', every: 1d}]
 `

@@ -90,6 +90,9 @@ func runTrial(t *testing.T, requirements string, engines ...string) *trial {
 	}
 	stop()
 	r.checkFilters(r.awaitAll("events", 3*time.Minute))
+	if e := r.engines[0]; e.name == "duckdb" {
+		r.checkBloomFilters(e)
+	}
 	return r
 }
 
@@ -261,6 +264,22 @@ func (r *trial) checkFilters(table string) {
 		} {
 			r.expect(e, request{Table: "events", Where: f.where},
 				slices.DeleteFunc(slices.Clone(all), func(cells []string) bool { return cells[f.column] != f.cell }))
+		}
+	}
+}
+
+// checkBloomFilters has DuckDB probe the filters of the table's files: those of a stored column,
+// and of one that was added with a default. A few row groups may not exclude an absent value.
+func (r *trial) checkBloomFilters(e *engine) {
+	_, err := e.query(request{Table: "events",
+		SQL: "set variable files = (select list(file_path) from iceberg_metadata(TABLE) where manifest_content = 'DATA')"})
+	check(r.t, err)
+	for probe, want := range map[string]string{"'c_string', ''": "not bool_and(x)", "'c_string', 'absent'": "avg(x::int) > 0.7",
+		"'tier', 'free'": "not bool_and(x)", "'tier', 'absent'": "avg(x::int) > 0.7"} {
+		sql := fmt.Sprintf("select %s from (select bloom_filter_excludes x from parquet_bloom_probe(getvariable('files'), %s))",
+			want, probe)
+		if got, err := e.query(request{Table: "events", SQL: sql}); !slices.Equal(got, []string{"true"}) {
+			r.t.Errorf("%s: got %v: %v", sql, got, err)
 		}
 	}
 }

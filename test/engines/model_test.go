@@ -25,20 +25,20 @@ tables:
       - {name: event_time, type: timestamp}
       - {name: version, type: int64}
       - {name: c_bool, type: bool, nullable: true}
-      - {name: c_int8, type: int8, nullable: true}
+      - {name: c_int8, type: int8, nullable: true, bloom: true}
       - {name: c_int16, type: int16, nullable: true}
-      - {name: c_int32, type: int32, nullable: true}
-      - {name: c_int64, type: int64, nullable: true}
-      - {name: c_float32, type: float32, nullable: true}
-      - {name: c_float64, type: float64, nullable: true}
-      - {name: c_small, type: "decimal(5,2)", nullable: true}
-      - {name: c_decimal, type: "decimal(18,4)", nullable: true}
-      - {name: c_string, type: string, nullable: true}
-      - {name: c_binary, type: binary, nullable: true}
-      - {name: c_uuid, type: uuid, nullable: true}
-      - {name: c_date, type: date, nullable: true}
+      - {name: c_int32, type: int32, nullable: true, bloom: true}
+      - {name: c_int64, type: int64, nullable: true, bloom: true}
+      - {name: c_float32, type: float32, nullable: true, bloom: true}
+      - {name: c_float64, type: float64, nullable: true, bloom: true}
+      - {name: c_small, type: "decimal(5,2)", nullable: true, bloom: true}
+      - {name: c_decimal, type: "decimal(18,4)", nullable: true, bloom: true}
+      - {name: c_string, type: string, nullable: true, bloom: true}
+      - {name: c_binary, type: binary, nullable: true, bloom: true}
+      - {name: c_uuid, type: uuid, nullable: true, bloom: true}
+      - {name: c_date, type: date, nullable: true, bloom: true}
       - {name: c_json, type: json, nullable: true}
-      - {name: c_wide, type: "decimal(38,18)", nullable: true}
+      - {name: c_wide, type: "decimal(38,18)", nullable: true, bloom: true}
 %s
     primary_key: [event_time, id]
     hash: {columns: [id], buckets: 2}
@@ -48,7 +48,7 @@ connectors:
 `
 
 const addedColumns = `
-      - {name: tier, type: string, default: free}
+      - {name: tier, type: string, default: free, bloom: true}
       - {name: score, type: int32, nullable: true, default: 7}
       - {name: note, type: string, nullable: true}`
 

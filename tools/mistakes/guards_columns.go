@@ -37,6 +37,8 @@ func columnGuards() []guard {
 		{rule{"a sleeping tablet keeps a dropped column", skip("connector/internal/routes/tablet_work.go",
 			`t.Asleep.Purged < lastDrop(view, t)`)}, "connector", "TestCompactRemovesADroppedColumnFromSleepingTablets",
 			"files had the column"},
+		{rule{"a scan trusts a damaged Bloom filter", skip("store/rowset/bloom.go",
+			`p.readSummed(blocks.Bytes(), piece.off, piece.sum) != nil`)}, "store/rowset", "TestDamagedBloomFilterHidesNoRow", "got 0 rows"},
 		{rule{"columns are altered in an older format", skip("connector/catalog/columns.go", `s.AlteredSince(0)`)},
 			"connector/catalog", "TestCommandsNeedTheirFormat", `change_table .*want not_ready`},
 	}

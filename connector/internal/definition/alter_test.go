@@ -16,6 +16,7 @@ import (
 	"nyala/connector/internal/routes"
 	"nyala/connector/read/query"
 	"nyala/store/rowset"
+	"nyala/store/vfs"
 )
 
 // alterDefinition has a column before the key, so that dropping it moves all others.
@@ -88,6 +89,15 @@ func (c *altering) compact() (done int) {
 
 // filesWith counts the Parquet files on all disks that have a column.
 func (c *altering) filesWith(column string) (n int) {
+	c.eachFile(func(_ vfs.FS, _ string, f *rowset.File) {
+		if f.Schema().Position(column) >= 0 {
+			n++
+		}
+	})
+	return n
+}
+
+func (c *altering) eachFile(visit func(fsys vfs.FS, name string, f *rowset.File)) {
 	for node, d := range c.Disks {
 		for _, t := range c.Nodes[node].Catalog.Snapshot().Tablets {
 			dir := fmt.Sprintf("data/%s/tablets/%d", node, t.ID)
@@ -95,15 +105,13 @@ func (c *altering) filesWith(column string) (n int) {
 			for _, name := range names {
 				if strings.HasSuffix(name, rowset.ParquetSuffix) {
 					f, err := rowset.OpenFile(d, dir+"/"+name)
-					if c.Must(err); f.Schema().Position(column) >= 0 {
-						n++
-					}
+					c.Must(err)
+					visit(d, dir+"/"+name, f)
 					f.Close()
 				}
 			}
 		}
 	}
-	return n
 }
 
 func TestAlteredColumnsKeepTheirRows(t *testing.T) {

@@ -23,8 +23,8 @@ func rejections(w catalog.Wanted, view *catalog.Snapshot, fit fitting) (list []c
 	for _, spec := range w.Tables {
 		list = append(list, mappingRejections(spec, w, view)...)
 		if view.Format < catalog.FormatJobs && catalog.NeedsFormatJobs(spec.Schema) {
-			list = append(list, reject([]string{"tables", spec.Name, "columns"}, "start all nodes with this release, or use json and ASCII",
-				"table %s: nested columns and names outside ASCII need data format %d", spec.Name, catalog.FormatJobs))
+			list = append(list, reject([]string{"tables", spec.Name, "columns"}, "start all nodes with this release, or do without",
+				"table %s: bloom, nested columns and names outside ASCII need data format %d", spec.Name, catalog.FormatJobs))
 		}
 		if t, exists := view.Table(spec.Name); exists {
 			list = slices.Concat(list, fit.check(spec, t), originRejections(spec, t, view))

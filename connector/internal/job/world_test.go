@@ -33,7 +33,7 @@ kafka: {brokers: [%s]}
 tables:
   - name: events
     columns:
-      - {name: id, type: int64}
+      - {name: id, type: int64, bloom: true}
       - {name: v, type: int32}
       - {name: text, type: string, nullable: true}
       - {name: items, type: list<struct>, fields: [{name: sku, type: string}, {name: qty, type: int8}, {name: card, type: string}]}

@@ -44,7 +44,7 @@ func (s *simulation) alterNewest() {
 			t.DroppedColumns = append(t.DroppedColumns, c.Name)
 		}
 		level := configs.Column{Name: "level", RenamedFrom: "level0", Type: configs.Type{Kind: fmt.Sprint("int", 8<<n)}, Nullable: n > 1,
-			Default: int64(s.alters)}
+			Default: int64(s.alters), Bloom: s.alters%2 == 1}
 		t.Columns, t.History = append([]configs.Column{level}, t.Columns[1+n:]...), t.History+time.Duration(n)*time.Second
 		for k := range spareColumns - n {
 			t.Columns[1+k].Type.Precision = 38
