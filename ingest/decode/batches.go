@@ -25,16 +25,15 @@ const (
 	rescuedBytesMax = 256 << 20
 )
 
-// Splitter is a Format that can read batches.
-type Splitter interface {
-	Format
-	FieldLister
-	// Split passes the elements of the arrays at Batches.Arrays to Batches.Add, each after those
+// ArraySplitter is a Format that can read batches.
+type ArraySplitter interface {
+	Splitter
+	// SplitArrays passes the elements of the arrays at Batches.Arrays to Batches.Add, each after those
 	// inside it. It stops at the first reason. A null array has no elements.
-	Split(value []byte, to *Batches) Reason
-	// Element is Value for an element of the value that was split last, also by another Splitter of
-	// the same format. All elements of one level go to the same Splitter.
-	Element(e *Element) (batch.Op, Reason)
+	SplitArrays(value []byte, to *Batches) Reason
+	// ReadElement is Value for an element of the value that was split last, also by another splitter
+	// of the same format. All elements of one level go to the same splitter.
+	ReadElement(e *Element) (batch.Op, Reason)
 }
 
 // Element is an element of one of a batch's arrays.
@@ -53,6 +52,7 @@ type Element struct {
 // is. So each level costs one pass over the record.
 type Batches struct {
 	Splitter
+	splitter ArraySplitter // the same format
 	// Arrays has the path of each level's array, relative to an element of that level.
 	Arrays [][]string
 	splits bool    // false: a probe whose columns are the same for all elements
@@ -72,7 +72,7 @@ type Batches struct {
 
 // NewBatches creates the format for options with Rows. newFormat creates the format of one row.
 func NewBatches(o Options, newFormat func(Options) (Format, error)) (*Batches, error) {
-	b := &Batches{Arrays: o.RowsPath(), splits: !o.Probe, pads: o.padsBatches()}
+	b := &Batches{Arrays: o.RowsArrays(), splits: !o.Probe, pads: o.padsBatches()}
 	b.levels, b.takesStrays = newLevels(b.Arrays), b.pads && o.HiddenFields() == nil
 	inner, rows := map[int][]string{}, len(b.Arrays)
 	for column, c := range o.Schema.Columns {
@@ -95,7 +95,10 @@ func NewBatches(o Options, newFormat func(Options) (Format, error)) (*Batches, e
 	if err != nil {
 		return nil, err
 	}
-	if b.Splitter, _ = f.(Splitter); b.Splitter == nil {
+	b.Splitter, _ = f.(Splitter)
+	if b.splitter, _ = f.(ArraySplitter); b.splitter == nil && b.Splitter != nil && rows == 1 {
+		b.splitter = oneArray{b.Splitter}
+	} else if b.splitter == nil {
 		return nil, errors.New("decode: rows: the format " + o.Format + " has no batches")
 	}
 	return b, nil
@@ -112,8 +115,8 @@ func (o *Options) padsBatches() bool {
 
 var blankElement = Element{Bytes: []byte("{}"), blank: true}
 
-// RowsPath returns the value for Batches.Arrays. The only path is empty for WholeValue.
-func (o *Options) RowsPath() [][]string {
+// RowsArrays returns the value for Batches.Arrays. The only path is empty for WholeValue.
+func (o *Options) RowsArrays() [][]string {
 	arrays := [][]string{nil}
 	if o.Rows == WholeValue {
 		return arrays
@@ -155,7 +158,7 @@ func (b *Batches) Lacks(level int, got string, at int) Reason {
 }
 
 // Stray reports whether a value is rescued that is where an object or the array of a level should be.
-// The Splitter then skips it.
+// The splitter then skips it.
 func (b *Batches) Stray() bool {
 	b.strays = b.takesStrays
 	return b.strays
@@ -201,7 +204,7 @@ func (b *Batches) Value(value []byte) (op batch.Op, reason Reason) {
 		e := &b.levels[len(b.Arrays)].elements[row.Record.Element]
 		blank = e.blank
 		if reason = b.enter(len(b.Arrays)-1, e.parent, value); reason == "" {
-			if op, reason = b.Element(e); reason != "" {
+			if op, reason = b.splitter.ReadElement(e); reason != "" {
 				row.Fault.At += e.At
 			}
 		}
@@ -226,7 +229,7 @@ func (b *Batches) open(value []byte) Reason {
 	if !b.splits {
 		return ""
 	}
-	switch reason := b.Split(value, b); {
+	switch reason := b.splitter.SplitArrays(value, b); {
 	case reason != "":
 		b.levels[len(b.Arrays)].elements = nil
 		return reason

@@ -61,7 +61,7 @@ func (o *Options) FromRoot(field string) []string {
 	if o.Rows == "" {
 		return SplitPath(field)
 	}
-	b := Batches{Arrays: o.RowsPath()}
+	b := Batches{Arrays: o.RowsArrays()}
 	b.levels = newLevels(b.Arrays)
 	n, within := b.levelOf(SplitPath(field))
 	return append(slices.Concat(b.Arrays[:n]...), within...)
@@ -127,7 +127,7 @@ func (b *Batches) enter(n, element int, value []byte) (reason Reason) {
 		if l.current = element; n == 0 {
 			_, l.reason = l.format.Value(value)
 		} else {
-			_, l.reason = l.format.(Splitter).Element(&l.elements[element])
+			_, l.reason = l.format.(ArraySplitter).ReadElement(&l.elements[element])
 			own.Fault.At += l.elements[element].At
 		}
 		if own.rescue != nil && l.reason == "" {

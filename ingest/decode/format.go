@@ -61,6 +61,8 @@ type Row struct {
 
 	deferred []int // columns that get a placeholder; written by Batches.Defer, reset by Release
 
+	elementType any // Element.Type of the value that SplitOneArray split last
+
 	rescue *rescuer // nil: nothing is rescued
 
 	nulls   []int // columns whose explicit null differs from an absent field; Decode resets it

@@ -16,7 +16,17 @@ type arrayAt struct {
 }
 
 // Split implements decode.Splitter.
-func (d *Decoder) Split(s []byte, to *decode.Batches) decode.Reason {
+//
+// Deprecated: use [Decoder.SplitArrays] and [Decoder.ReadElement].
+func (d *Decoder) Split(value []byte, add func([]byte, int) decode.Reason) decode.Reason {
+	return decode.SplitOneArray(d, value, add)
+}
+
+// Element implements decode.Splitter.
+func (d *Decoder) Element(b []byte) (batch.Op, decode.Reason) { return decode.ReadOneElement(d, b) }
+
+// SplitArrays implements decode.ArraySplitter.
+func (d *Decoder) SplitArrays(s []byte, to *decode.Batches) decode.Reason {
 	d.fields = nil
 	p, frame, reason := d.values.For(s)
 	if reason != "" {
@@ -89,8 +99,8 @@ func (d splitter) splitArray(t *Type, level, at int) (int, decode.Reason) {
 	})
 }
 
-// Element implements decode.Splitter.
-func (d *Decoder) Element(e *decode.Element) (batch.Op, decode.Reason) {
+// ReadElement implements decode.ArraySplitter.
+func (d *Decoder) ReadElement(e *decode.Element) (batch.Op, decode.Reason) {
 	p := e.Type.(*valuePlan)
 	if p.records == nil {
 		p.records = d.planRows(p.t)

@@ -8,7 +8,17 @@ import (
 )
 
 // Split implements decode.Splitter.
-func (d *Decoder) Split(data []byte, to *decode.Batches) decode.Reason {
+//
+// Deprecated: use [Decoder.SplitArrays] and [Decoder.ReadElement].
+func (d *Decoder) Split(value []byte, add func([]byte, int) decode.Reason) decode.Reason {
+	return decode.SplitOneArray(d, value, add)
+}
+
+// Element implements decode.Splitter.
+func (d *Decoder) Element(b []byte) (batch.Op, decode.Reason) { return decode.ReadOneElement(d, b) }
+
+// SplitArrays implements decode.ArraySplitter.
+func (d *Decoder) SplitArrays(data []byte, to *decode.Batches) decode.Reason {
 	row, reason := d.firstRow(data)
 	for found := true; found && reason == ""; {
 		end := row.End()
@@ -21,8 +31,8 @@ func (d *Decoder) Split(data []byte, to *decode.Batches) decode.Reason {
 	return reason
 }
 
-// Element implements decode.Splitter.
-func (d *Decoder) Element(e *decode.Element) (batch.Op, decode.Reason) {
+// ReadElement implements decode.ArraySplitter.
+func (d *Decoder) ReadElement(e *decode.Element) (batch.Op, decode.Reason) {
 	row, _ := d.line(e.Bytes, 0)
 	return d.Options.Op, d.fill(d.last, row)
 }

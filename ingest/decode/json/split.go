@@ -10,7 +10,17 @@ import (
 )
 
 // Split implements decode.Splitter.
-func (d *Decoder) Split(s []byte, to *decode.Batches) decode.Reason {
+//
+// Deprecated: use [Decoder.SplitArrays] and [Decoder.ReadElement].
+func (d *Decoder) Split(value []byte, add func([]byte, int) decode.Reason) decode.Reason {
+	return decode.SplitOneArray(d, value, add)
+}
+
+// Element implements decode.Splitter.
+func (d *Decoder) Element(b []byte) (batch.Op, decode.Reason) { return decode.ReadOneElement(d, b) }
+
+// SplitArrays implements decode.ArraySplitter.
+func (d *Decoder) SplitArrays(s []byte, to *decode.Batches) decode.Reason {
 	d.listed = nil
 	i := len(s) - len(bytes.TrimPrefix(s, []byte(byteOrderMark)))
 	if len(s) > headerBytes && s[0] == 0 && (s[headerBytes] == '{' || s[headerBytes] == '[') {
@@ -107,7 +117,7 @@ func (d *Decoder) splitOff(s []byte, i, level int, to *decode.Batches) (next int
 	return next, to.Add(level, decode.Element{Bytes: bytes.TrimRight(s[i:next], " \t\r\n"), At: i})
 }
 
-// skipToken returns the position of the token after the value at i, which Element validates.
+// skipToken returns the position of the token after the value at i, which ReadElement validates.
 func (d *Decoder) skipToken(s []byte, i int) (next int, reason decode.Reason) {
 	if next, reason = decode.SkipValue(s, i, 1); reason != "" {
 		if next, reason = decode.SkipLoose(s, i, 1); reason != "" {
@@ -117,8 +127,8 @@ func (d *Decoder) skipToken(s []byte, i int) (next int, reason decode.Reason) {
 	return decode.Space(s, next), ""
 }
 
-// Element implements decode.Splitter.
-func (d *Decoder) Element(e *decode.Element) (batch.Op, decode.Reason) { return d.Value(e.Bytes) }
+// ReadElement implements decode.ArraySplitter.
+func (d *Decoder) ReadElement(e *decode.Element) (batch.Op, decode.Reason) { return d.Value(e.Bytes) }
 
 // adviseRows names the setting for a rejected value, starting at i, that looks like a batch.
 func (d *Decoder) adviseRows(s []byte, i int) {

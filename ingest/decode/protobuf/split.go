@@ -8,7 +8,17 @@ import (
 )
 
 // Split implements decode.Splitter.
-func (d *Decoder) Split(data []byte, to *decode.Batches) decode.Reason {
+//
+// Deprecated: use [Decoder.SplitArrays] and [Decoder.ReadElement].
+func (d *Decoder) Split(value []byte, add func([]byte, int) decode.Reason) decode.Reason {
+	return decode.SplitOneArray(d, value, add)
+}
+
+// Element implements decode.Splitter.
+func (d *Decoder) Element(b []byte) (batch.Op, decode.Reason) { return decode.ReadOneElement(d, b) }
+
+// SplitArrays implements decode.ArraySplitter.
+func (d *Decoder) SplitArrays(data []byte, to *decode.Batches) decode.Reason {
 	d.last = nil
 	r, body, reason := d.open(d.values, data)
 	if reason != "" {
@@ -59,8 +69,8 @@ func (d *Decoder) splitField(r *root, all values, at, level int, to *decode.Batc
 	return reason
 }
 
-// Element implements decode.Splitter.
-func (d *Decoder) Element(e *decode.Element) (batch.Op, decode.Reason) {
+// ReadElement implements decode.ArraySplitter.
+func (d *Decoder) ReadElement(e *decode.Element) (batch.Op, decode.Reason) {
 	if d.last = e.Type.(*root); d.last.unbound {
 		d.last.binding, d.last.unbound = d.bindValue(d.last.message), false
 	}
