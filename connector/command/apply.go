@@ -169,6 +169,12 @@ func (p *program) confirmApply(ctx context.Context, file string, revision uint64
 
 const needsYes = "nothing was changed: pass --yes to skip confirmation"
 
+// readAnswer reads a line, and trims it.
+func (p *program) readAnswer() (string, error) {
+	line, err := bufio.NewReader(p.stdin).ReadString('\n')
+	return strings.TrimSpace(line), err
+}
+
 // confirm returns an error unless the user answers a question with yes.
 func (p *program) confirm(ctx context.Context, question string) error {
 	if !isTerminal(p.stdin) {
@@ -177,8 +183,8 @@ func (p *program) confirm(ctx context.Context, question string) error {
 	fmt.Fprintf(p.stderr, "%s [y/N] ", question)
 	answer := make(chan string, 1)
 	go func() { // a read cannot be interrupted; it ends with the process
-		line, _ := bufio.NewReader(p.stdin).ReadString('\n') // no answer means no
-		answer <- strings.ToLower(strings.TrimSpace(line))
+		line, _ := p.readAnswer() // no answer means no
+		answer <- strings.ToLower(line)
 	}()
 	select {
 	case text := <-answer:

@@ -3,7 +3,6 @@ package command
 // The nyala clock confirm command, and the conversion of a wall-clock time to a cluster timestamp.
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
@@ -66,8 +65,8 @@ differs from the cluster's by more than an hour.`,
 		}
 		if !yes {
 			fmt.Fprint(p.stderr, "Is that the correct time? Type yes to confirm: ")
-			if answer, _ := bufio.NewReader(p.stdin).ReadString('\n'); strings.TrimSpace(answer) != "yes" {
-				return fmt.Errorf("nothing was confirmed: got %q, want yes", strings.TrimSpace(answer))
+			if answer, _ := p.readAnswer(); answer != "yes" {
+				return fmt.Errorf("nothing was confirmed: got %q, want yes", answer)
 			}
 		}
 		here := url.Values{"time": {time.Now().UTC().Format(time.RFC3339)}}

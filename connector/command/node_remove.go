@@ -3,13 +3,11 @@ package command
 // The nyala node remove and nyala node replace commands.
 
 import (
-	"bufio"
 	"context"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
 
 	"github.com/spf13/cobra"
 
@@ -73,8 +71,8 @@ func (p *program) removing(c *cobra.Command, route string, plan func(args []stri
 
 func (p *program) promptName(name, what string) error {
 	fmt.Fprintf(p.stderr, "%s Type %s to continue: ", what, name)
-	answer, err := bufio.NewReader(p.stdin).ReadString('\n')
-	if answer = strings.TrimSpace(answer); answer != name {
+	answer, err := p.readAnswer()
+	if answer != name {
 		return fmt.Errorf("node %s was not removed: got %q, want its name", name, answer)
 	}
 	return err

@@ -3,7 +3,6 @@ package command
 // The nyala unsafe recover command.
 
 import (
-	"bufio"
 	"cmp"
 	"fmt"
 	"io"
@@ -171,8 +170,8 @@ func (p *program) confirmLost(r *api.Recovery) error {
 	want := strings.Join(r.Lost, " ")
 	fmt.Fprintf(p.stderr, "\nThis cannot be undone. %s must never be started again with the old data directory.\nType %q to continue: ",
 		strings.Join(r.Lost, ", "), want)
-	answer, err := bufio.NewReader(p.stdin).ReadString('\n')
-	if answer = strings.TrimSpace(answer); answer != want {
+	answer, err := p.readAnswer()
+	if answer != want {
 		return fmt.Errorf("nothing was changed: got %q, want %q", answer, want)
 	}
 	return err

@@ -3,11 +3,9 @@ package command
 // The nyala table release-archive command.
 
 import (
-	"bufio"
 	"fmt"
 	"net/http"
 	"net/url"
-	"strings"
 
 	"github.com/spf13/cobra"
 )
@@ -42,8 +40,8 @@ lacks the ranges that were dropped since. Purges no longer wait for the released
 		}
 		if !yes {
 			fmt.Fprint(p.stderr, "Type yes to continue: ")
-			if answer, _ := bufio.NewReader(p.stdin).ReadString('\n'); strings.TrimSpace(answer) != "yes" {
-				return fmt.Errorf("nothing was released: got %q, want yes", strings.TrimSpace(answer))
+			if answer, _ := p.readAnswer(); answer != "yes" {
+				return fmt.Errorf("nothing was released: got %q, want yes", answer)
 			}
 		}
 		route := "/api/v1/tables/" + args[0] + "/release-archive"

@@ -3,7 +3,6 @@ package command
 // The nyala table drop command.
 
 import (
-	"bufio"
 	"fmt"
 	"net/http"
 	"slices"
@@ -79,8 +78,8 @@ func (p *program) confirmDrop(s *api.Status, name string) error {
 	}
 	fmt.Fprintf(p.stderr, "This permanently deletes table %s with %s and %s. Type its name to continue: ",
 		name, rowsOf(s.Tables[i]), size(s.Tables[i].Bytes))
-	answer, err := bufio.NewReader(p.stdin).ReadString('\n')
-	if answer = strings.TrimSpace(answer); answer != name {
+	answer, err := p.readAnswer()
+	if answer != name {
 		return fmt.Errorf("table %s was not dropped: got %q, want its name", name, answer)
 	}
 	return err

@@ -3,6 +3,7 @@ package command
 // The nyala trace command.
 
 import (
+	"context"
 	"fmt"
 	"net/url"
 	"strings"
@@ -22,15 +23,10 @@ record replaced it, or whether it was ignored, filtered, late, a dead letter or 
 		Example: "  nyala trace app-events:0:1234",
 		Args:    arguments("TOPIC:PARTITION:OFFSET"),
 	}
-	t := p.target(c)
 	asJSON := c.Flags().Bool("json", false, "print the result as JSON")
-	c.RunE = func(c *cobra.Command, args []string) error {
-		client, err := t.client(c.Context())
-		if err != nil {
-			return err
-		}
+	c.RunE = p.target(c).withClient(func(ctx context.Context, client *api.Client, args []string) error {
 		var traces []api.Trace
-		if err := client.Get(c.Context(), "/api/v1/trace", url.Values{"record": args}, &traces); err != nil {
+		if err := client.Get(ctx, "/api/v1/trace", url.Values{"record": args}, &traces); err != nil {
 			return err
 		}
 		if *asJSON {
@@ -42,7 +38,7 @@ record replaced it, or whether it was ignored, filtered, late, a dead letter or 
 			}
 		}
 		return nil
-	}
+	})
 	return c
 }
 
