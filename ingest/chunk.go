@@ -40,7 +40,6 @@ type chunk struct {
 	oldest             int64
 	bytes              int64 // size of its records, charged to the memory budget until it is decided
 	reserved           int64 // charged likewise, for the expansion of its rows
-	deadLetters        int   // records that became dead letters
 	late               int   // records skipped because their range was dropped
 	reachedWhenDecided Point // if it has a parent: the failpoint reached when it is decided
 

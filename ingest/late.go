@@ -34,7 +34,6 @@ func (w *worker) decideLate(c *chunk, records []*kgo.Record, late []uint32) {
 		case r.Offset < decided:
 		case letters:
 			w.counters.letter(&rangeDropped)
-			c.deadLetters++
 			w.letters.add(r, &rangeDropped)
 		default:
 			c.late++

@@ -322,7 +322,7 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *r
 		w.counters.skipped.Add(1)
 		w.letters.skip(r)
 	default:
-		failure = w.rejectRecord(c, r, why)
+		failure = w.rejectRecord(r, why)
 	}
 	if w.converter.convertFormer(r, why, c.rows) {
 		c.addFormer(r.Offset, i)
@@ -331,12 +331,11 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *r
 }
 
 // rejectRecord applies the bad record policy.
-func (w *worker) rejectRecord(c *chunk, r *kgo.Record, why *rejection) string {
+func (w *worker) rejectRecord(r *kgo.Record, why *rejection) string {
 	if w.session.options.BadRecords == BadRecordFail {
 		return fmt.Sprintf(badRecordForm+" %s", r.Offset, why.message)
 	}
 	w.counters.letter(why)
-	c.deadLetters++
 	w.letters.add(r, why)
 	return ""
 }
@@ -345,7 +344,7 @@ func (w *worker) rejectRecord(c *chunk, r *kgo.Record, why *rejection) string {
 func (w *worker) rejectRows(c *chunk, records []*kgo.Record, rejected []uint32, failure string) string {
 	for _, row := range rejected {
 		r := records[c.records[row]]
-		if f := w.rejectRecord(c, r, &rangeRejected); f != "" {
+		if f := w.rejectRecord(r, &rangeRejected); f != "" {
 			// The chunk may hold later rows, which must not be sent. They are read again after a
 			// restart.
 			c.abandoned.Store(true)

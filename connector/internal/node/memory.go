@@ -9,7 +9,6 @@ package node
 //
 // The shares and their limits are listed in docs/sizing.md, "Memory".
 type memoryShares struct {
-	heap    int64 // the garbage collector's limit, GOMEMLIMIT
 	rows    int64 // store.Budget: rows in memory, keys of rows on disk, and records being converted
 	records int64 // the part of rows for fetched but unprocessed records, across all connectors
 	cache   int64 // the newest log entries, which share memory with rows until those are flushed
@@ -36,7 +35,6 @@ const (
 
 func divideMemory(memory int64) memoryShares {
 	return memoryShares{
-		heap:    MemoryLimit(memory),
 		rows:    min(memory*7/16, max(memory*5/16, (memory-programBytes)/2)), // the program takes much of a small node
 		records: min(memory/16, recordsMax),
 		cache:   min(memory/16, cacheMax),
