@@ -221,8 +221,7 @@ func (d *converter) rejectionOf(err error, r *kgo.Record) *rejection {
 		}
 	}
 	code := "unknown"
-	var bad *decode.BadRecord
-	if errors.As(err, &bad) {
+	if bad, ok := errors.AsType[*decode.BadRecord](err); ok {
 		code = string(bad.Reason)
 	}
 	return &rejection{stage: "decode", code: code, message: strings.TrimPrefix(err.Error(), "decode: ")}

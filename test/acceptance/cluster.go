@@ -251,8 +251,7 @@ func (c *Cluster) Run(ctx context.Context, node int, args ...string) ([]byte, er
 
 // ExitStatus returns the exit status in an error from Run.
 func ExitStatus(err error) int {
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		return exit.ExitCode()
 	}
 	if err != nil {

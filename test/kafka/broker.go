@@ -3,11 +3,13 @@ package kafka
 // One broker process in KRaft mode: start, kill, restart.
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/base64"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"os"
 	"os/exec"
@@ -204,10 +206,7 @@ func (b *Broker) Close() error {
 func (b *Broker) file(name string) string { return filepath.Join(b.dir, name) }
 
 func (b *Broker) java(class string, args ...string) []string {
-	heap := b.options.HeapBytes
-	if heap == 0 {
-		heap = 768 << 20
-	}
+	heap := cmp.Or(b.options.HeapBytes, 768<<20)
 	return slices.Concat(b.options.JavaFlags, []string{fmt.Sprintf("-Xmx%dm", heap>>20), "-XX:+UseSerialGC",
 		"-Dlog4j2.configurationFile=" + b.file("log4j2.properties"), "-cp", filepath.Join(b.libs, "*"), class}, args)
 }
@@ -241,9 +240,7 @@ func (b *Broker) properties() []byte {
 		set["advertised.listeners"] += "," + protocol + "://" + address
 		set["listener.security.protocol.map"] += "," + protocol + ":" + protocol
 	}
-	for key, value := range b.options.Settings {
-		set[key] = value
-	}
+	maps.Copy(set, b.options.Settings)
 	var lines []string
 	for key, value := range set {
 		lines = append(lines, key+"="+value+"\n")

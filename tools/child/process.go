@@ -133,8 +133,7 @@ func Tail(log string, lines int) string {
 
 // Cause describes how a process exited.
 func Cause(err error) string {
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
 		if status, ok := exit.Sys().(syscall.WaitStatus); ok && status.Signaled() {
 			return "killed by " + status.Signal().String()
 		}

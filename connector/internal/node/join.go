@@ -207,8 +207,7 @@ func (j *joiner) register(ctx context.Context) error {
 				j.phase.setIfNew("waiting for the system group's leader")
 			}
 			j.log.Debug("not registered yet", "error", err)
-			var rejected *catalog.RefusedError
-			if errors.As(err, &rejected) && rejected.Code != catalog.NotReady {
+			if rejected, ok := errors.AsType[*catalog.RefusedError](err); ok && rejected.Code != catalog.NotReady {
 				j.log.Error("node rejected", "error", err)
 			}
 			return err
