@@ -139,7 +139,8 @@ func (m *model) whereKey() (*modelWhere, ScanOptions) {
 			o.From, holds = encode(a), func(key string) bool { return key >= a && slices.Contains(list, key) }
 		}
 	case 4:
-		o.Where, holds = []rowset.Predicate{on(rowset.Greater, a), on(rowset.LessEqual, b)}, func(key string) bool { return key > a && key <= b }
+		o.Where = []rowset.Predicate{on(rowset.Greater, a), on(rowset.LessEqual, b)}
+		holds = func(key string) bool { return key > a && key <= b }
 	case 5:
 		o.Where, o.To = []rowset.Predicate{on(rowset.GreaterEqual, a)}, encode(b)
 		holds = func(key string) bool { return key >= a && key < b }

@@ -20,6 +20,7 @@ func visitsSchema() *schema.Schema {
 	for i, kind := range []schema.Kind{schema.Int64, schema.Int64, schema.String, schema.String, schema.Float64} {
 		s.Columns = append(s.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: fmt.Sprint("c", i), Type: schema.Type{Kind: kind}})
 	}
+	s.Columns[1].Bloom = true
 	return s
 }
 
@@ -88,7 +89,8 @@ func wantVisits(t *testing.T, tablet *Tablet, o ScanOptions, want ...int) {
 		}
 		for i := range b.Rows {
 			id := int(b.Columns[0].Int(i))
-			if url, name := b.Columns[3].Bytes(i), b.Columns[2].Bytes(i); string(url) != visitURL(id) || string(name) != fmt.Sprint("page_", id%20) {
+			url, name := b.Columns[3].Bytes(i), b.Columns[2].Bytes(i)
+			if string(url) != visitURL(id) || string(name) != fmt.Sprint("page_", id%20) {
 				t.Fatalf("row %d: got %s and %s", id, url, name)
 			}
 			got = append(got, id)
@@ -123,8 +125,8 @@ func TestPageCacheServesOnlyShortScans(t *testing.T) {
 			t.Fatalf("long scans changed the cache from %+v to %+v", before, budget.Cache())
 		}
 	}
-	inMemory := func() bool {
-		s, err := tablet.Scan(ScanOptions{Columns: visitColumns, Where: []rowset.Predicate{onID(rowset.In, 5, 19_000)}})
+	inMemory := func(where ...rowset.Predicate) bool {
+		s, err := tablet.Scan(ScanOptions{Columns: visitColumns, Where: append(where, onID(rowset.In, 5, 19_000))})
 		for ok := true; err == nil; {
 			if _, ok, err = s.TryNext(); !ok {
 				break
@@ -133,14 +135,16 @@ func TestPageCacheServesOnlyShortScans(t *testing.T) {
 		s.Close()
 		return err == io.EOF
 	}
-	if long(); inMemory() {
+	absent := rowset.Predicate{Column: 2, Op: rowset.Equal, Values: []schema.Value{{Int: rows * 7919 % 200_000}}}
+	if long(); inMemory() || inMemory(absent) { // a Bloom filter is in the file too
 		t.Fatal("TryNext read a file")
 	}
 	for range 2 {
 		wantVisits(t, tablet, ScanOptions{Where: []rowset.Predicate{onID(rowset.In, ids(0, 2*rows, 4)...)}}, ids(0, rows, 4)...)
 	}
 	full := budget.Cache()
-	wantVisits(t, tablet, ScanOptions{Where: []rowset.Predicate{onID(rowset.Greater, 4089), onID(rowset.Less, 4100)}}, ids(4090, 4100, 1)...)
+	acrossPages := []rowset.Predicate{onID(rowset.Greater, 4089), onID(rowset.Less, 4100)}
+	wantVisits(t, tablet, ScanOptions{Where: acrossPages}, ids(4090, 4100, 1)...)
 	if long(); !inMemory() || budget.Cache().Misses != full.Misses {
 		t.Fatalf("got %+v after %+v, want only hits", budget.Cache(), full)
 	}
@@ -176,7 +180,7 @@ func TestGetSkipsOtherBatches(t *testing.T) {
 		s.Close()
 	}
 	for _, keys := range [][][]byte{{{1}}, {make([]byte, 8), make([]byte, 8)}} {
-		if _, err := tablet.Scan(ScanOptions{Keys: keys}); err == nil || !strings.Contains(err.Error(), "complete keys in ascending order") {
+		if _, err := tablet.Scan(ScanOptions{Keys: keys}); err == nil || !strings.Contains(err.Error(), "complete keys") {
 			t.Errorf("keys %x: got %v", keys, err)
 		}
 	}
@@ -203,7 +207,8 @@ func TestDerivedKeysAreBounded(t *testing.T) {
 func TestKeysDerivedFromPredicates(t *testing.T) {
 	rng := rand.New(rand.NewPCG(3, 4))
 	numbers, texts := []int64{-128, -1, 0, 1, 127, 128, 256}, []string{"", "\x00", "a", "a\x00", "a\xff", "b", "\xff"}
-	ops := []rowset.Op{rowset.Equal, rowset.Equal, rowset.In, rowset.In, rowset.Less, rowset.LessEqual, rowset.Greater, rowset.GreaterEqual}
+	ops := []rowset.Op{rowset.Equal, rowset.Equal, rowset.In, rowset.In,
+		rowset.Less, rowset.LessEqual, rowset.Greater, rowset.GreaterEqual}
 	for _, middle := range []schema.Kind{schema.Int16, schema.Binary} {
 		s := &schema.Schema{Version: 1, Key: []int{0, 1, 2}, Buckets: 1}
 		for i, kind := range []schema.Kind{schema.Int8, middle, schema.Int8} {

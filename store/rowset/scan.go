@@ -138,7 +138,8 @@ func (s *Scan) prune(g *rowGroup, rows interval) []interval {
 			continue
 		}
 		c := &g.chunks[own.first]
-		if len(left) == 0 || s.file.bloomExcludes(c, physicalOf(own.Type), m.wanted) {
+		// A filter is read from the file, which costs more than the few rows of a cached scan.
+		if len(left) == 0 || !s.options.Cached && s.file.bloomExcludes(c, physicalOf(own.Type), m.wanted) {
 			return nil
 		}
 		if c.index == nil || own.children != nil {
