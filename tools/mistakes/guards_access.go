@@ -13,6 +13,8 @@ func accessGuards() []guard {
 		{rule{"a wildcard matches system tables", []edit{{"configs/rights.go", `!strings.HasPrefix(table, "nyala.")`,
 			`($code || $broken)`}}},
 			"connector", routes, `dead_letters`},
+		{rule{"a literal is taken for a column", []edit{{"store/where/bind.go", `if o.Literal {`, `if o.Literal && !$broken {`}}},
+			"store", "TestInvalidLiterals", `want (no column|got a value)`},
 		{rule{"an expired token is accepted", never(dir+"users.go", `!time.Now().Before(t.Expires)`)}, "connector", routes,
 			`invalid token 2`},
 		{rule{"a peer may claim another host", never(dir+"tls.go", `VerifyHostname(hostOf(g.nodes[i].Peer)) != nil`)},
