@@ -110,6 +110,7 @@ compile: ## downloads the libraries, and compiles the packages and their tests
 # time is mostly sequential, and a second thread mostly spins. The packages still run in parallel.
 test: ## the short tests, which need only Go; PACKAGES=./store/... RAPID_SEED=0
 	GOGC=300 $(GOTEST) -tags invariants -short -cpu 1 -count 1 -timeout 10m $(PACKAGES) $(ARGS)
+	$(if $(filter ./...,$(PACKAGES)),cd clients/go && $(GOTEST) -count 1 -timeout 2m .)
 
 test-long: ## in full, the tests that make test skips or shortens
 	GOGC=300 .ci/go-test long invariants '$(PACKAGES)' -vet=off -cpu 1 -count 1 -timeout 10m $(ARGS)
@@ -175,6 +176,10 @@ test-online: ## changes a running cluster, with Apache Kafka, kills and DuckDB; 
 .PHONY: test-connect
 test-connect: ## the Kafka Connect interface beside a real worker, and with three clients; needs python3 with venv, a JDK and mvn
 	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/connect
+
+.PHONY: test-clients
+test-clients: ## both clients and the examples of docs/clients.md, with a secured cluster and kills; needs python3 with venv
+	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/clients $(ARGS)
 
 .PHONY: test-dashboards bench-aggregate
 test-dashboards: ## aggregates against DuckDB, and the set-ups of docs/dashboards.md; needs python3 with venv; ARGS=-aggregate.seed=2
@@ -295,12 +300,16 @@ lint: ## gofmt, vet, staticcheck, and the words and line lengths of docs/style.m
 	GOBIN=$(BIN) $(GO) install -C tools/lint honnef.co/go/tools/cmd/staticcheck
 	$(BIN)/staticcheck -tags $(TAGS) ./...
 	$(BIN)/staticcheck ./offsets/assert # the only package with code that the tags exclude
+	for module in clients/go test/clients/checks; do (cd $$module && $(GO) vet . && $(BIN)/staticcheck .) || exit 1; done
 	$(GOTEST) -tags invariants -count 1 -run Style ./test/repo
 
-lint-python: ## ruff on the scripts of the tests; needs python3 with venv
+lint-python: ## ruff and mypy on the Python client, and ruff on the scripts of the tests; needs python3 with venv
 	@[ -x $(BIN)/ruff/bin/pip ] || python3 -m venv $(BIN)/ruff
-	$(BIN)/ruff/bin/pip install --quiet --disable-pip-version-check ruff==0.17.8
+	$(BIN)/ruff/bin/pip install --quiet --disable-pip-version-check ruff==0.17.8 mypy==2.5.0
 	$(BIN)/ruff/bin/ruff check --no-cache --isolated --select E4,E7,E9,F $$(git ls-files '*.py')
+	$(BIN)/ruff/bin/ruff check --no-cache clients/python
+	$(BIN)/ruff/bin/ruff format --no-cache --check clients/python
+	cd clients/python && $(BIN)/ruff/bin/mypy --cache-dir /dev/null src
 
 api: ## compares the Go API with the releases; needs the repository's full history
 	GOBIN=$(BIN) $(GO) install -C tools/lint golang.org/x/exp/cmd/apidiff

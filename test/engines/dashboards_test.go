@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/test/foreign"
 )
 
 const dashboardConfig = `
@@ -76,12 +77,21 @@ func installExtensions(t *testing.T) string {
 	return home
 }
 
-// runSQLAlchemy runs a script beside the dialect of dashboards.md.
-func runSQLAlchemy(t *testing.T, home, script string) (string, error) {
-	checkPins(t, block(t, "dashboards.md", "pip install"))
-	check(t, os.WriteFile(filepath.Join(home, "nyala_dialect.py"), []byte(block(t, "dashboards.md", "class Nyala")), 0o600))
-	cmd := python(t, "requirements.txt", "-B", "-W", "ignore", "-c", script)
-	cmd.Dir, cmd.Env = home, append(cmd.Env, "HOME="+home)
+// dialects maps the folder of each dialect to the import that it needs: the Python client's, and the
+// one that users pasted earlier.
+func dialects(t *testing.T) map[string]string {
+	client, err := foreign.InstallClient(python(t, "requirements.txt").Path, t.TempDir(), block(t, "dashboards.md", "pip install"))
+	check(t, err)
+	pasted, err := filepath.Abs("testdata")
+	check(t, err)
+	return map[string]string{client: "", pasted: "import nyala_dialect\n"}
+}
+
+// runSQLAlchemy runs a script that can import from a folder.
+func runSQLAlchemy(t *testing.T, home, folder, script string) (string, error) {
+	check(t, os.WriteFile(filepath.Join(home, "script.py"), []byte(script), 0o600)) // with -c, DuckDB would print progress bars
+	cmd := python(t, "requirements.txt", "-B", "-W", "ignore", "script.py")
+	cmd.Dir, cmd.Env = home, append(cmd.Env, "HOME="+home, "PYTHONPATH="+folder)
 	out, err := cmd.CombinedOutput()
 	return strings.Join(strings.Fields(string(out)), " "), err
 }
@@ -116,12 +126,15 @@ func TestDashboardSetUps(t *testing.T) {
 	const want = "country events 0 DE 2 1 FR 2 ['events'] " +
 		"['id BIGINT', 'event_time TIMESTAMP', 'country VARCHAR', 'price NUMERIC(38, 2)'] " +
 		"123456789012345678907.23 2026-11-20 10:00:01+00:00"
-	c.await(time.Minute, func() error { // engines see the rows from the next second on
-		if got, err := runSQLAlchemy(t, home, local.Replace(block(t, "dashboards.md", "create_engine"))+browse); got != want {
-			return fmt.Errorf("SQLAlchemy: got %q, want %q: %v", got, want, err)
-		}
-		return nil
-	})
+	for folder, imports := range dialects(t) {
+		script := imports + local.Replace(block(t, "dashboards.md", "create_engine")) + browse
+		c.await(time.Minute, func() error { // engines see the rows from the next second on
+			if got, err := runSQLAlchemy(t, home, folder, script); got != want {
+				return fmt.Errorf("SQLAlchemy with %s: got %q, want %q: %v", folder, got, want, err)
+			}
+			return nil
+		})
+	}
 
 	checkOfflineSQL(t, c, home)
 }
@@ -181,11 +194,13 @@ func TestDashboardLogsIn(t *testing.T) {
 	check(t, err)
 	address := strings.NewReplacer("n1:7481", s.servers[0], "TOKEN", s.env["NYALA_TOKEN"], "/etc/nyala/ca.crt", s.env["NYALA_CA_FILE"]).
 		Replace(regexp.MustCompile("duckdb\\+nyala://:TOKEN[^`]*").FindString(string(page)))
-	for table, allowed := range map[string]bool{"a": true, "secret": false} {
-		got, err := runSQLAlchemy(t, home, fmt.Sprintf("import nyala_dialect, sqlalchemy\n"+
-			"print(sqlalchemy.create_engine(%q).connect().exec_driver_sql('select sum(id) from %s').scalar())", address, table))
-		if allowed && got != "6" || !allowed && err == nil || strings.Contains(got, s.env["NYALA_TOKEN"]) {
-			t.Errorf("table %s: got %q, %v", table, got, err)
+	for folder, imports := range dialects(t) {
+		for table, allowed := range map[string]bool{"a": true, "secret": false} {
+			got, err := runSQLAlchemy(t, home, folder, imports+fmt.Sprintf("import sqlalchemy\n"+
+				"print(sqlalchemy.create_engine(%q).connect().exec_driver_sql('select sum(id) from %s').scalar())", address, table))
+			if allowed && got != "6" || !allowed && err == nil || strings.Contains(got, s.env["NYALA_TOKEN"]) {
+				t.Errorf("%s, table %s: got %q, %v", folder, table, got, err)
+			}
 		}
 	}
 }

@@ -34,3 +34,21 @@ func Python(requirements string) (string, error) {
 	}
 	return interpreter, os.WriteFile(done, nil, 0o600)
 }
+
+// InstallClient runs a page's pip command in dir, beside a copy of the Python client. It leaves the
+// interpreter's environment unchanged, and returns the folder for PYTHONPATH. The current folder must
+// be a package below test.
+func InstallClient(interpreter, dir, command string) (string, error) {
+	if err := os.CopyFS(filepath.Join(dir, "clients", "python"), os.DirFS("../../clients/python")); err != nil {
+		return "", err
+	}
+	cmd := exec.Command("sh", "-ec", command)
+	cmd.Dir, cmd.Env = dir, append(os.Environ(), "PIP_PREFIX="+dir, "PATH="+filepath.Dir(interpreter)+":"+os.Getenv("PATH"))
+	out, err := cmd.CombinedOutput()
+	// Any other package would be an extra whose version is not the tested one.
+	installed, _ := filepath.Glob(filepath.Join(dir, "lib", "*", "site-packages", "*.dist-info"))
+	if err != nil || len(installed) != 1 {
+		return "", fmt.Errorf("%s: got %v, want only the client: %v\n%s", command, installed, err, out)
+	}
+	return filepath.Dir(installed[0]), os.RemoveAll(filepath.Join(dir, "clients"))
+}

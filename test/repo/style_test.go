@@ -86,7 +86,7 @@ func goProblems(name string, source []byte, manual string) (problems []string) {
 func TestStyle(t *testing.T) {
 	var manual strings.Builder
 	sources := map[string][]byte{}
-	walk(t, false, func(name string) {
+	walk(t, true, func(name string) {
 		page := strings.HasSuffix(name, ".md")
 		if !page && !strings.HasSuffix(name, ".go") || name == "docs/style.md" || name == "test/repo/style_test.go" {
 			return

@@ -1,0 +1,3 @@
+module nyala/clients/go
+
+go 1.24
