@@ -99,6 +99,9 @@ func (w *world) finish() {
 	}
 	w.traffic()
 	w.wantTable(w.table, w.model())
+	if t, _ := w.view().Table(w.table); !t.Schema.Columns[t.Schema.Position("id")].Bloom {
+		w.T.Errorf("column id of table %s has lost its Bloom filter", w.table)
+	}
 	var s api.Status
 	ctx, cancel := context.WithTimeout(w.T.Context(), 3*time.Minute)
 	defer cancel()
