@@ -128,8 +128,8 @@ class Cluster:
         once: bool = False,
     ) -> T:
         """Sends the same bytes until read returns. With once, it stops when a write may have had an effect."""
-        if query := {name: value for name, value in (query or {}).items() if value is not None}:
-            path += "?" + urlencode(query)
+        if parameters := {name: value for name, value in (query or {}).items() if value is not None}:
+            path += "?" + urlencode(parameters)
         attempt, uncertain = 0, False
         while True:
             attempt, at, token, connection = attempt + 1, self._current, self.token(), None
@@ -150,7 +150,7 @@ class Cluster:
                     connection.close()
             if isinstance(error, ServerError):
                 transient = error.status >= 500
-                effect = transient and (error.code not in UNWRITTEN or "source" in query)
+                effect = transient and (error.code not in UNWRITTEN or "source" in parameters)
             else:
                 transient, effect = isinstance(error, Unavailable), connection is not None
             uncertain |= writes and effect
