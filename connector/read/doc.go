@@ -19,6 +19,9 @@
 // Between steps 2 and 3, a user's read passes admission control, which reserves its memory from the
 // budget (admission.go).
 //
+// A get (get.go) is such a read with a list of keys, and a page (page.go) one of the keys after its
+// cursor. Both collect their rows before they respond.
+//
 // Reads are repeatable: the same timestamp returns the same rows on any node, as long as it is
 // within the table's history.
 //

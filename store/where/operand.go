@@ -32,9 +32,11 @@ func (p *parser) left() (Operand, error) {
 	if first, _ := utf8.DecodeRuneInString(p.rest()); quotes[first] != "" && p.at < p.end {
 		return p.quoted()
 	}
-	if o.Text = pathPattern.FindString(p.rest()); strings.ContainsAny(o.Text, `('"`) { // these end any other word
-		p.at += len(o.Text)
-		return o, nil
+	if i := strings.IndexAny(p.rest(), " (["); i >= 0 && p.rest()[i] != ' ' { // the pattern costs more than the rest of a parse
+		if o.Text = pathPattern.FindString(p.rest()); strings.ContainsAny(o.Text, `('"`) { // these end any other word
+			p.at += len(o.Text)
+			return o, nil
+		}
 	}
 	for {
 		part := p.rest()

@@ -22,7 +22,8 @@ type guard struct {
 }
 
 var guards = slices.Concat(accessGuards(), clockGuards(), definitionGuards(), identityGuards(), ingestGuards(), limitGuards(),
-	backupGuards(), columnGuards(), eraseGuards(), jobGuards(), nestedGuards(), putGuards(), readGuards(), rebuildGuards(), seekGuards())
+	backupGuards(), columnGuards(), eraseGuards(), jobGuards(), keyGuards(),
+	nestedGuards(), putGuards(), readGuards(), rebuildGuards(), seekGuards())
 
 // guardRules returns the mutations of the guards.
 func guardRules() (list []rule) {

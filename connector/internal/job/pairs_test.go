@@ -113,6 +113,7 @@ func (w *world) finish() {
 	if err != nil {
 		w.T.Fatalf("%v: %q, %s", err, s.Reasons, clustertest.JSON(w.jobs()))
 	}
+	w.Must(w.CheckKeyedReads(w.node, w.table, 0))
 	for _, check := range slices.Backward(w.checks) {
 		check()
 	}

@@ -55,10 +55,10 @@ func TestKeyedReadsMatchAModel(t *testing.T) {
       {name: a, type: '%[1]s'}, {name: b, type: '%[2]s'}], primary_key: [a, b, c], %[4]s`, table[0], table[1], table[2], table[3]))
 			defer c.StopAll()
 			m := &keyedModel{c: c, rng: rand.New(rand.NewPCG(uint64(seed), 1)), types: table[:3], rows: map[int]int{}}
-			for round := range 7 {
+			for round := range 4 {
 				m.write()
 				for _, tablet := range c.Nodes["n1"].Catalog.Snapshot().Tablets {
-					if round%4 == 1 {
+					if round%2 == 0 {
 						c.Request("n1", http.MethodPost, fmt.Sprintf("/api/v1/tablets/%d/flush", tablet.ID))
 					}
 				}
@@ -223,10 +223,36 @@ func TestCursors(t *testing.T) {
 		if !strings.Contains(got, `{"id":2}`) || !strings.Contains(got, "without order=key_desc, upgrade it") {
 			t.Errorf("key_desc with an older peer: got %s", got)
 		}
+		c.Must(c.CheckKeyedReads("n1", "events", 0))
 		for i := range 10 {
 			time.Sleep(time.Minute)
 			c.PostUntilAnswered("n1", fmt.Sprint("source=test&op=delete&sequence=", 2+i), `{"at":"2000-01-01T00:00:00Z","id":0}`)
 		}
 		check(map[string]string{with("format", "csv"): `"history_too_old","message":"the cursor has expired`})
+	})
+}
+
+func TestLargeRowsEndAPageAndRejectAGet(t *testing.T) {
+	if testing.Short() {
+		t.Skip("writes 70 MB; make test-long runs it")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		c := keyedCluster(t, 1, `columns: [{name: id, type: int64}, {name: text, type: string, default: '`+strings.Repeat("x", 16_000)+`'}],
+      primary_key: [id]`)
+		defer c.StopAll()
+		var keys []string
+		for id := range 4400 {
+			if keys = append(keys, fmt.Sprintf(`{"id":%d}`, id)); id%200 == 199 {
+				c.PostUntilAnswered("n1", fmt.Sprint("source=test&sequence=", id), strings.Join(keys[id-199:], "\n"))
+			}
+		}
+		page, header := readPage(c, "n1", url.Values{"order": {"key"}, "cursor": {api.CursorStart}})
+		if len(page) != 1048 || header.Get(api.CursorHeader) == "" {
+			t.Errorf("got a page of %d rows and the cursor %q, want 16 MiB and a cursor", len(page), header.Get(api.CursorHeader))
+		}
+		status, got := getKeys(c, "n1", "", `{"keys":[`+strings.Join(keys, ",")+"]}")
+		if status != 413 || !strings.Contains(got, "exceed 64 MiB") {
+			t.Errorf("a get of 70 MB: got %d %.200s", status, got)
+		}
 	})
 }

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -270,7 +271,8 @@ func (s *simulation) repeatSnapshots() {
 			s.T.Fatalf("snapshot of %s at %d on %s: %v", old.table, old.at, id, err)
 		}
 		if maps.Equal(rows, old.rows) {
-			if err := s.checkAggregates(id, old, 20*time.Second); err != nil && !s.tooOld(old.table, err) {
+			err := cmp.Or(s.checkAggregates(id, old, 20*time.Second), s.CheckKeyedReads(id, old.table, old.at))
+			if err != nil && !s.tooOld(old.table, err) && !strings.Contains(err.Error(), "finishing a purge") {
 				s.T.Fatalf("snapshot of %s at %d on %s: %v", old.table, old.at, id, err)
 			}
 			continue

@@ -262,9 +262,12 @@ func (p *Plan) bindWhere(table string, r Request) error {
 		now = time.UnixMicro(r.Now)
 	}
 	for _, text := range r.Where {
-		c, err := where.Bind(text, table, p.Schema, now)
+		var c *where.Condition
+		var err error
 		if r.Exact {
 			c, err = where.BindExact(text, table, p.Schema)
+		} else {
+			c, err = where.Bind(text, table, p.Schema, now)
 		}
 		if err != nil {
 			return err
