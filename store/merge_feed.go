@@ -218,8 +218,9 @@ func (f *diskFeed) lastParts(o rowset.ScanOptions) (parts []*rowset.ScanBatch, _
 		} else if err != nil {
 			return nil, err
 		}
-		for parts, held = append(parts, c), held+c.MemoryBytes(); held-parts[0].MemoryBytes() > f.bytes; parts = slices.Delete(parts, 0, 1) {
+		for parts, held = append(parts, c), held+c.MemoryBytes(); held-parts[0].MemoryBytes() > f.bytes; {
 			held -= parts[0].MemoryBytes()
+			parts = slices.Delete(parts, 0, 1)
 		}
 	}
 }

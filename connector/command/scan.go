@@ -77,7 +77,7 @@ text that would be run as a formula.`,
 	f.StringVar(&o.at, "at", "", "read the table as of this `time`: 2026-11-20T10:00:00Z, '2026-11-20 10:00' or '5m ago' (default: now)")
 	f.Int64Var(&o.Limit, "limit", 0, "print at most this many `rows`; 0 means all")
 	f.StringVar(&o.Order, "order", "", "print rows by primary key, in this `order`: key, or key_desc for descending")
-	f.StringVar(&o.Cursor, "cursor", "", "with --order, print one page of --limit rows: start, or the `cursor` that the previous page printed")
+	f.StringVar(&o.Cursor, "cursor", "", "with --order, print one page of --limit rows: start, or the previous page's `cursor`")
 	f.StringVar(&o.format, "format", "table", "output format: "+strings.Join(scanFormats, ", "))
 	f.Int64Var(&o.newest, "newest", 0, "print this many `rows` with the latest times")
 	f.BoolVar(&o.follow, "follow", false, "keep running, and print rows as they are written")

@@ -423,8 +423,8 @@ func TestKeysOfConditions(t *testing.T) {
 	}
 	var rows [][]schema.Value
 	for i := range 125 {
-		rows = append(rows, []schema.Value{{Int: []int64{0, 1, 2, -3, 127}[i%5]}, {Bytes: []byte([]string{"", "a", "ab", "b", "aB"}[i/5%5])},
-			{Int: []int64{0, 5, 6, -1, 99}[i/25]}})
+		rows = append(rows, []schema.Value{{Int: []int64{0, 1, 2, -3, 127}[i%5]},
+			{Bytes: []byte([]string{"", "a", "ab", "b", "aB"}[i/5%5])}, {Int: []int64{0, 5, 6, -1, 99}[i/25]}})
 	}
 	check := func(t rapid.TB, text string, c *Condition) (exact, listed bool) {
 		from, to, exact := c.KeyRange(key)
@@ -437,7 +437,8 @@ func TestKeysOfConditions(t *testing.T) {
 			row, encoded := []schema.Value{k[0], k[1], {Int: int64(i % 2)}, k[2]}, string(encode(k))
 			within := encoded >= string(from) && (to == nil || encoded < string(to))
 			passes := !slices.ContainsFunc(c.conjuncts(), func(p *Condition) bool { return p.isPredicate() && !p.Fits(table, row) })
-			if fits := c.Fits(table, row); fits && (!within || listed && !slices.Contains(keys, encoded)) || !fits && exact && within && passes {
+			fits := c.Fits(table, row)
+			if fits && (!within || listed && !slices.Contains(keys, encoded)) || !fits && exact && within && passes {
 				t.Fatalf("%s: key %x matches: %t; got [%x, %x), exact %t, keys %x", text, encoded, fits, from, to, exact, keys)
 			}
 		}

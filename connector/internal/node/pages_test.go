@@ -207,7 +207,8 @@ func TestCursors(t *testing.T) {
 			with("format", "arrow"):   "\x02\x00\x00\x00\x00\x00\x00\x00\xff\xff\xff\xff",
 			with("order", "key_desc"): "belongs to another", with("where", "id > 0"): "belongs to another",
 			with("order", ""): "needs order=key", with("count", "true"): "combined with count", with("cursor", ""): "cursor is empty",
-			with("cursor", cursor[1:]): "is damaged", with("cursor", cursor[:len(cursor)-4]): "is damaged", with("cursor", "!"): "is damaged",
+			with("cursor", cursor[1:]): "is damaged", with("cursor", cursor[:len(cursor)-4]): "is damaged",
+			with("cursor", "!"): "is damaged",
 		})
 		// An older node sends rows before the cursor, and cannot send them in descending order.
 		got := ""
