@@ -117,7 +117,7 @@ var operations = map[string]openapi.Operation{
 	"GET /api/v1/tables/{table}/sources/{source...}": {ID: "getSource", Summary: "The recent writes of a source", Out: api.WriteSource{},
 		Lenient: true},
 	"DELETE /api/v1/tables/{table}/sources/{source...}": {ID: "deleteSource", Summary: "Delete a source, but not its rows",
-		Out: api.WriteSource{}, Lenient: true},
+		Out: api.WriteSource{}},
 	"POST /api/v1/tables/{table}/delete": {ID: "deleteRows", Summary: "Delete or purge the rows that match a filter",
 		In: api.DeleteRequest{}, Out: content{ndjson: []api.Deletion{}}},
 	"GET /api/v1/tables/{table}/snapshot": {ID: "getSnapshot", Summary: "What an export needs of a table", Out: export.Snapshot{},
