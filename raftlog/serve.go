@@ -250,11 +250,15 @@ func (c *inbound) propose(m *message) error {
 		c.reply(m.id, encodeStatus(statusUnavailable, fmt.Sprintf("no group %d on node %s", id, c.log.o.Node)))
 		return nil
 	}
+	sm, selective := g.sm.(interface{ Awaited(entry []byte) bool })
+	awaited := !selective || sm.Awaited(m.parts[0]) // by the proposer's replica
 	p := &proposal{data: m.parts[0], stamped: make(chan struct{})}
 	p.done = func(result []byte, err error) {
 		switch {
 		case err == nil:
-			g.tr.tellOnceCommitted(serverID(c.from.node, c.from.incarnation), p.future.Index())
+			if awaited {
+				g.tr.tellOnceCommitted(serverID(c.from.node, c.from.incarnation), p.future.Index())
+			}
 			c.reply(m.id, append(encodeStatus(statusOK, ""), result...))
 		case errors.Is(err, ErrUnknown):
 			c.reply(m.id, encodeStatus(statusUnknown, err.Error()))

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
 	"unicode/utf8"
 
 	"nyala/connector/api"
@@ -37,12 +38,59 @@ func (b *body) reject(row int, format string, args ...any) error {
 	return web.Errorf(http.StatusBadRequest, "bad_row", "%s %d: %s", b.unit, b.places[row], fmt.Sprintf(format, args...))
 }
 
+// decoderKey is all that a request's decoder depends on.
+type decoderKey struct {
+	schema        *schema.Schema
+	op            batch.Op
+	unit          decode.Unit
+	zone          string
+	ignoreUnknown bool
+}
+
+// decodersMax bounds the idle decoders of a node. Creating one costs more than decoding a row.
+const decodersMax = 32
+
+// decoders holds the decoders that small requests have returned, the most recent last.
+type decoders struct {
+	sync.Mutex
+	idle []idleDecoder
+}
+
+type idleDecoder struct {
+	decoderKey
+	*json.Decoder
+}
+
+func (all *decoders) take(k decoderKey) (*json.Decoder, error) {
+	all.Lock()
+	for i, d := range slices.Backward(all.idle) {
+		if d.decoderKey == k {
+			all.idle = slices.Delete(all.idle, i, i+1)
+			all.Unlock()
+			return d.Decoder, nil
+		}
+	}
+	all.Unlock()
+	return json.New(decode.Options{Schema: k.schema, Op: k.op, TimestampUnit: k.unit, TimeZone: k.zone,
+		CurrentNames: true, QuoteNames: true, RefuseUnknownFields: !k.ignoreUnknown})
+}
+
+func (all *decoders) release(k decoderKey, d *json.Decoder) {
+	d.Columns = nil // the request's rows
+	all.Lock()
+	defer all.Unlock()
+	all.idle = append(slices.Delete(all.idle, 0, len(all.idle)/decodersMax), idleDecoder{k, d})
+}
+
 // decode reads all rows.
-func (q *request) decode(s *schema.Schema) (*body, error) {
-	d, err := json.New(decode.Options{Schema: s, Op: q.op, TimestampUnit: q.unit, TimeZone: q.file.TimeZone,
-		CurrentNames: true, QuoteNames: true, RefuseUnknownFields: !q.file.IgnoreUnknown})
+func (q *request) decode(s *schema.Schema, decoders *decoders) (*body, error) {
+	key := decoderKey{s, q.op, q.unit, q.file.TimeZone, q.file.IgnoreUnknown}
+	d, err := decoders.take(key)
 	if err != nil {
 		return nil, web.BadRequest("%s", strings.TrimPrefix(err.Error(), "decode: "))
+	}
+	if len(q.body) < chunkBytes {
+		defer decoders.release(key, d)
 	}
 	o := q.file
 	o.Columns, o.BatchBytes = s.Columns, 2*rowsBytesMax

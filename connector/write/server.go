@@ -44,10 +44,11 @@ type Options struct {
 // Server handles a node's direct writes.
 type Server struct {
 	Options
-	slots  chan struct{} // one element for each request being decoded or written
-	small  chan struct{} // the same for bodies of one chunk, which hold it only until their rows are in the budget
-	bodies *bodies
-	puts   ingest.Putter
+	slots    chan struct{} // one element for each request being decoded or written
+	small    chan struct{} // the same for bodies of one chunk, which hold it only until their rows are in the budget
+	bodies   *bodies
+	puts     ingest.Putter
+	decoders decoders
 }
 
 const (
@@ -61,7 +62,7 @@ func New(o Options) *Server {
 	o.Context = cmp.Or(o.Context, context.Background())
 	slots, sender := min(max(o.MemoryBytes/memoryPerSlot, 1), slotsMax), sha256.Sum256([]byte(o.Self.String()))
 	return &Server{o, make(chan struct{}, slots), make(chan struct{}, slots), newBodies(o.MemoryBytes),
-		ingest.Putter{Context: o.Context, Sender: offsets.TopicID(sender[:])}}
+		ingest.Putter{Context: o.Context, Sender: offsets.TopicID(sender[:])}, decoders{}}
 }
 
 // ServeRows writes the rows of a request.
@@ -205,7 +206,7 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, view *catal
 	if err != nil {
 		return k, false, web.NoTable(q.table)
 	}
-	b, err := q.decode(layout.Schema)
+	b, err := q.decode(layout.Schema, &s.decoders)
 	// A started write must be finished, even if its ranges have been dropped since.
 	needsRanges := !begun && (q.op == batch.Insert || q.op == batch.Upsert || q.op == batch.Merge)
 	if err == nil && needsRanges {

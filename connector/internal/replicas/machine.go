@@ -8,6 +8,7 @@ import (
 
 	"nyala/raftlog"
 	"nyala/store"
+	"nyala/store/batch"
 )
 
 // Packages store and raftlog do not import each other. These adapters connect them, and only
@@ -30,6 +31,10 @@ func (m tabletMachine) Apply(entries []raftlog.Entry) [][]byte {
 	}
 	return m.Tablet.Apply(out)
 }
+
+// Awaited tells raftlog whether the node that forwarded an entry should learn of its commit at once.
+// For a put that would cost two more messages, and a read requests it when needed.
+func (tabletMachine) Awaited(entry []byte) bool { return !batch.IsPut(entry) }
 
 // Durable implements raftlog.StateMachine.
 func (m tabletMachine) Durable() raftlog.Durable { return raftlog.Durable(m.Tablet.Durable()) }

@@ -31,13 +31,22 @@ type Group struct {
 	Options
 	member atomic.Pointer[raftlog.Group] // this node's; set by Start, replaced by StartAlone
 	log    atomic.Pointer[raftlog.Log]   // set by Start
+	reads  struct {                      // of Current
+		turn      chan struct{} // holds an element while a caller reads
+		begun     atomic.Uint64
+		confirmed bool // the result of the last one; guarded by turn
+	}
 }
 
 // ID is the id of the system group in the log.
 const ID = raftlog.GroupID(catalog.SystemTablet)
 
 // New returns a Group that rejects commands until it is started.
-func New(o Options) *Group { return &Group{Options: o} }
+func New(o Options) *Group {
+	s := &Group{Options: o}
+	s.reads.turn = make(chan struct{}, 1)
+	return s
+}
 
 // Start starts this node's member. founders are the members of a new group, or nil to join one.
 func (s *Group) Start(log *raftlog.Log, founders []raftlog.Member) error {

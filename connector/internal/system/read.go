@@ -34,9 +34,22 @@ func (s *Group) ReadIndex(ctx context.Context, at int64, tablets []catalog.Table
 }
 
 // Current returns a catalog that contains everything committed before the call. Unlike Barrier, it
-// usually needs no log entry, and it passes no fence.
+// usually needs no log entry, and it passes no fence. Concurrent callers take turns, and one whose
+// turn follows a read that began after its call uses that read's result.
 func (s *Group) Current(ctx context.Context) (*catalog.Snapshot, error) {
-	if s.ReadIndex(ctx, 0, []catalog.TabletID{catalog.SystemTablet})[0] == 0 {
+	r, confirmed := &s.reads, false
+	before := r.begun.Load()
+	select {
+	case r.turn <- struct{}{}:
+		if r.begun.Load() == before {
+			r.begun.Add(1)
+			r.confirmed = s.ReadIndex(ctx, 0, []catalog.TabletID{catalog.SystemTablet})[0] != 0
+		}
+		confirmed = r.confirmed
+		<-r.turn
+	case <-ctx.Done():
+	}
+	if !confirmed {
 		return s.Barrier(ctx, 0)
 	}
 	return s.Catalog.Snapshot(), nil
