@@ -17,6 +17,8 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/ingest"
+	"nyala/ingest/decode"
+	"nyala/store"
 	"nyala/store/batch"
 )
 
@@ -269,5 +271,54 @@ func TestDeletedSourceLeavesItsLedgerName(t *testing.T) {
 			t.Errorf("got %+v, and late commands ended the new source's write: %v", got.Error, !unfinished)
 		}
 		awaitTexts(c, "n1", append(want, "8|d", "9|a")...)
+	})
+}
+
+func TestRecoveryLiftsFenceOfLostRebuild(t *testing.T) {
+	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		n := c.Nodes["n1"]
+		floor := n.Catalog.Snapshot().PutFloor()
+		floor.Version++
+		for _, id := range c.EventsTable().Partitions[0].Tablets {
+			_, err := n.Replicas.ProposeEntry(t.Context(), id, store.FenceEntry(floor))
+			c.Must(err)
+		}
+		before := c.Post("n1", "", directRow(1, "a")).Error
+		_, err := n.System.Commit(t.Context(), catalog.Recover{})
+		c.Must(err)
+		if after := c.Post("n1", "", directRow(1, "a")).Error; before.Code != "table_rebuilding" || after.Code != "" {
+			t.Errorf("got %+v before the recovery and %+v after it, want only the first rejected", before, after)
+		}
+	})
+}
+
+func TestPutSeesColumnsThatItsNodeMissed(t *testing.T) {
+	withNodes(t, 3, func(t *testing.T, c *clustertest.Cluster) {
+		c.Isolate("n3", true)
+		time.Sleep(10 * time.Second)
+		_, err := c.Submit("n1", clustertest.Replacing(clustertest.Extended(c.Config).ShownDefinition()))
+		c.Must(err)
+		c.AwaitThat("the columns are added", func() bool { return c.EventsSchema("n1").Version == 2 })
+		const row = `{"tenant":0,"id":1,"kafka_partition":0,"kafka_offset":0,"extra":"new"}`
+		time.AfterFunc(time.Second, func() { c.Isolate("n3", false) })
+		if got := c.Post("n3", "", row).Error; got.Code != "" {
+			t.Fatalf("got %+v from a node with an old catalog", got)
+		}
+		c.WantEvents("n1", []string{"1|new"}, "id", "extra")
+	})
+}
+
+func TestPutsNeedFormatSeven(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 1, 1, 1)
+		c.Rules["n1"] = decode.ThirdRules
+		c.StartAll()
+		defer c.StopAll()
+		c.PostUntilAnswered("n1", "source=s&sequence=1", directRow(1, "a"))
+		if got := c.Post("n1", "", directRow(2, "b")).Error; !strings.Contains(got.Message, "needs data format 7") {
+			t.Errorf("got %+v, want a rejection", got)
+		}
+		err := c.CallNode("n1", http.MethodDelete, "/api/v1/tables/events/sources/s", nil, &struct{}{})
+		clustertest.WantRemote(t, err, "not_ready", "needs data format 7")
 	})
 }
