@@ -89,7 +89,8 @@ func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
 	select {
 	case slots <- struct{}{}:
 	case <-ctx.Done():
-		return web.Errorf(http.StatusServiceUnavailable, "busy", "the node is busy with %d other writes: send the request again", cap(slots))
+		return web.Errorf(http.StatusServiceUnavailable, "busy", "the node is busy with %d other writes: send the request again",
+			cap(slots))
 	}
 	p.timer.Reset(stallLimit)
 	leave := sync.OnceFunc(func() { <-slots })

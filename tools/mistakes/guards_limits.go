@@ -44,8 +44,8 @@ func limitGuards() []guard {
 			conns, "TestIdleConnectionsAreEvicted", `locked out`},
 		{rule{"an upload holds a write slot", []edit{{"connector/write/server.go", `defer body.release()`, `$code
 			if $broken && r.ContentLength == api.WriteBytesMax {
-				s.slots <- struct{}{}
-				defer func() { <-s.slots }()
+				s.small <- struct{}{}
+				defer func() { <-s.small }()
 			}`}}},
 			"connector", "TestStalledUploadsBlockNoWrite", `beside stalled uploads`},
 		{rule{"cross-site requests may change state", []edit{{"connector/internal/routes/limits.go", `return protection.Handler(next)`,

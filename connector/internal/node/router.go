@@ -187,7 +187,8 @@ func (r *router) WriteRows(ctx context.Context, tablet uint64, entry []byte) (in
 			r.metrics.Outdated.Add(r.catalog.Snapshot(), catalog.TabletID(tablet), int64(result.Outdated))
 		}
 	case store.Hole:
-		a.Status, a.Segment, a.Position = ingest.Refused, int(result.Segment), result.Next
+		a.Position = result.Next
+		a.Status, a.Segment = ingest.Refused, int(result.Segment)
 	case store.Stale:
 		a.Status, a.Segment = ingest.Stale, int(result.Segment)
 	case store.Closed: // it was about to sleep
