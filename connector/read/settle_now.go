@@ -40,7 +40,7 @@ func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose c
 		// The catalog's clock may be ahead. The read must still be repeatable, even with its time
 		// truncated to the second.
 		at = max(at, int64(s.Table.Created), int64(s.Table.Forgotten)+time.Second.Microseconds())
-		if dropped := s.Table.Dropped; len(dropped) > 0 {
+		if dropped := s.Table.Dropped; promised && len(dropped) > 0 { // a user must not see rows after their drop
 			at = max(at, int64(dropped[len(dropped)-1].Dropped)+1)
 		}
 		for _, id := range s.Tablets {
