@@ -40,7 +40,7 @@ func (r *Reader) Rows(ctx context.Context, table string, q query.Request) (*Rows
 // rows starts a read. If it has a response format, it is a user read and must be admitted.
 func (r *Reader) rows(ctx context.Context, table string, q query.Request, to response) (*Rows, error) {
 	t, ok := r.Node.Catalog().Table(table)
-	if !ok || catalog.IsHidden(table) {
+	if !ok {
 		return nil, web.NoTable(table)
 	}
 	plan, groups, err := bind(table, t.Schema, q)
@@ -53,7 +53,7 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 		return nil, web.BadRequest("%v", err)
 	}
 	choose := func(t *catalog.Table) []catalog.TabletID { return pruneTablets(t, plan, q.Tablet) }
-	s, err := r.settle(ctx, table, q.At, choose, to.format != "")
+	s, err := r.settleVisible(ctx, table, q.At, choose, to.format != "")
 	if err != nil {
 		return nil, err
 	}

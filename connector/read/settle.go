@@ -60,10 +60,14 @@ func AllTablets(t *catalog.Table) (all []catalog.TabletID) {
 // A timestamp that this node knows to be final is not settled again, so historical reads, second
 // pages and retries write no log entries. All other reads wait for a round.
 func (r *Reader) Settle(ctx context.Context, table string, at int64, choose func(*catalog.Table) []catalog.TabletID) (*Settled, error) {
+	return r.settleVisible(ctx, table, at, choose, false)
+}
+
+func (r *Reader) settleVisible(ctx context.Context, table string, at int64, choose choice, promised bool) (*Settled, error) {
 	if catalog.IsHidden(table) {
 		return nil, web.NoTable(table)
 	}
-	return r.settle(ctx, table, at, choose, false)
+	return r.settle(ctx, table, at, choose, promised)
 }
 
 // settle is Settle for any table. With promised, tablets need not reach the timestamp, and usually

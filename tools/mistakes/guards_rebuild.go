@@ -35,7 +35,7 @@ func rebuildGuards() []guard {
 			"TestRebuildFinishesAnInterruptedReplay", "were being replayed"),
 		one("an owner routes by name", "connector/internal/node/bound_router.go", `table != b.name`, `$code || $broken`, fed,
 			"an owner from before"),
-		one("users read the hidden table", settle, `catalog.IsHidden(table)`, never, fed, "hidden table is readable"),
+		one("users read the hidden table", "connector/read/settle.go", `catalog.IsHidden(table)`, never, fed, "hidden table is readable"),
 		one("time travel finds a partial copy", state, `next.Forgotten = next.Rebuilt.At`, skip, fed, "before the swap"),
 		one("an old tablet reads as empty", "connector/read/rebuild.go", `s.Table.Rebuilt.At == 0`, `$code || $broken`,
 			fed, "before the swap"),

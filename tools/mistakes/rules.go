@@ -27,7 +27,7 @@ var senderRules = []rule{
 			return ingest.Answer{}, context.Canceled
 		}`}}},
 	{"a rejection counts as an acknowledgement", []edit{{"connector/internal/node/router.go",
-		`a.Status, a.Segment = ingest.Refused, int(result.Segment)`, `if !$broken {
+		`a.Status, a.Segment, a.Position = ingest.Refused, int(result.Segment), result.Next`, `if !$broken {
 			$code
 		}`}}},
 	{"an owner is not told that its entry was abandoned", []edit{{"ingest/sender.go",
@@ -385,10 +385,12 @@ var lookupRules = []rule{
 var readRules = []rule{
 	{"a read joins the running round", []edit{{"connector/read/rounds.go",
 		`		r.mu.next[key] = nil
-		r.mu.Unlock()`, `		if !$broken {
+		r.mu.Unlock()
+		stop :=`, `		if !$broken {
 			r.mu.next[key] = nil
 		}
-		r.mu.Unlock()`}, {"connector/read/rounds.go",
+		r.mu.Unlock()
+		stop :=`}, {"connector/read/rounds.go",
 		`close(now.done)`, `r.mu.Lock()
 		if r.mu.next[key] == now {
 			r.mu.next[key] = nil
