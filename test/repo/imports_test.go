@@ -97,9 +97,9 @@ var outside = map[string][]string{
 	"golang.org/x/sys":                            {"connector", "ingest", "raftlog", "store"},
 }
 
-// testsOnly may be imported by the tests of every room: an embedded broker and its clients, and the
-// property tester.
-var testsOnly = []string{"github.com/twmb/franz-go", "pgregory.net/rapid"}
+// testsOnly may be imported by the tests of every room: an embedded broker and its clients, the
+// property tester and the linearizability checker.
+var testsOnly = []string{"github.com/twmb/franz-go", "pgregory.net/rapid", "github.com/anishathalye/porcupine"}
 
 // hidden are the packages whose types may not be seen in the exported API of a room, so that what
 // it is built on stays its own.

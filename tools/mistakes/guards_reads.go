@@ -18,6 +18,7 @@ func readGuards() []guard {
 		one("the catalog's leader breaks its promise", "connector/catalog/promise.go", `c.promised.Raise(at)`, skip, promise, repeatable),
 		one("a new leader ignores the reservation", "internal/reserve/reserve.go", `term != s.Term`, `$code && !$broken`, promise,
 			repeatable),
-		one("a restart forgets the reservation", "store/tablet.go", `s.reserved = m.reserved`, skip, promise+"/restart", repeatable),
+		{rule{"a restart forgets the reservation", []edit{{"store/tablet.go", `s.reserved = m.reserved`, skip}}}, "store",
+			"TestReservationOutlastsARestart", "in a later term"},
 	}
 }

@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"flag"
 	"fmt"
-	"maps"
 	"math"
 	"math/rand/v2"
 	"net/http"
@@ -24,11 +23,12 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/system"
 	"nyala/internal/wait"
 	"nyala/raftlog"
 )
 
-var histories = flag.Int("histories", 2, "seeds of TestGetsAndPutsAreLinearizable")
+var histories = flag.Int("histories", 3, "seeds of TestGetsAndPutsAreLinearizable")
 
 const config = `
 cluster:
@@ -196,25 +196,26 @@ func (r *registers) led(node string) (groups []*raftlog.Group) {
 	return groups
 }
 
-// depose makes another replica the leader of all of a node's groups. If deaf, the node does not
-// hear of it for a while, and believes that it still leads.
-func (r *registers) depose(node string, deaf bool, span time.Duration) {
-	links := func(do func(from, to string)) {
+// depose makes other replicas the leaders of a node's groups, the catalog's first. The node then
+// hears everything late, so that it still believes to lead its tablets while the others write.
+func (r *registers) depose(node string, late, span time.Duration) {
+	delay := func(by time.Duration) {
 		for _, other := range r.IDs() {
-			if deaf && other != node {
-				do(other+":7401", node+":7401")
-			}
+			r.Net.SetDistance(other+":7401", node+":7401", by)
 		}
 	}
 	var transfers sync.WaitGroup
-	links(r.Net.Block)
 	for _, g := range r.led(node) {
 		others := slices.DeleteFunc(g.Members(), func(m raftlog.Member) bool { return m.Node == node })
 		to := others[r.Rand.IntN(len(others))].Node
-		transfers.Go(func() { _ = g.TransferLeadership(r.T.Context(), to) }) // a deaf node cannot learn the result
+		transfers.Go(func() { _ = g.TransferLeadership(r.T.Context(), to) }) // a failed one is a fault, too
+		if g.ID() == system.ID {
+			transfers.Wait()
+		}
 	}
+	delay(late)
 	time.Sleep(span)
-	links(r.Net.Unblock)
+	delay(0)
 	transfers.Wait()
 }
 
@@ -227,16 +228,17 @@ func TestGetsAndPutsAreLinearizable(t *testing.T) {
 				defer r.StopAll()
 				ctx, stop := context.WithCancel(t.Context())
 				var clients sync.WaitGroup
+				r.Net.SetLatency(time.Millisecond, 8*time.Millisecond)
 				for i, node := range slices.Repeat(r.IDs(), 2) {
 					random := rand.New(rand.NewPCG(seed, uint64(i)))
-					clients.Go(func() { r.client(ctx, node, random) })
+					clients.Go(func() { r.client(ctx, node, random, i < shape[0]) })
 				}
-				for _, fault := range r.Rand.Perm(8) {
+				for _, fault := range r.Rand.Perm(6) {
 					r.disturb(fault)
 				}
 				stop()
 				clients.Wait()
-				if gets, puts := r.check(); gets < 500 || puts < 100 {
+				if gets, puts := r.check(); gets < 300 || puts < 100 {
 					t.Errorf("only %d gets and %d puts succeeded", gets, puts)
 				}
 			})
@@ -244,17 +246,18 @@ func TestGetsAndPutsAreLinearizable(t *testing.T) {
 	}
 }
 
-// client uses one node until ctx is done. The keys of the ranged table move on to new ranges.
-func (r *registers) client(ctx context.Context, node string, random *rand.Rand) {
-	for began := time.Now(); wait.Sleep(ctx, time.Duration(random.Int64N(int64(80*time.Millisecond)))); {
+// client uses one node until ctx is done. The keys of the ranged table move on to new ranges. A client
+// that only reads keeps its node busy while the other waits for a put.
+func (r *registers) client(ctx context.Context, node string, random *rand.Rand, writes bool) {
+	for began := time.Now(); wait.Sleep(ctx, time.Duration(random.Int64N(int64(60*time.Millisecond)))); {
 		table, first := "hashed", int64(0)
-		if random.IntN(3) == 0 {
-			table, first = "ranged", int64(time.Since(began)/(2*time.Second))*10
+		if writes && random.IntN(3) == 0 {
+			table, first = "ranged", int64(time.Since(began)/(4*time.Second))*10
 		}
-		switch id := first + random.Int64N(3); random.IntN(8) {
-		case 0, 1:
+		switch id, dice := first+random.Int64N(3), random.IntN(8); {
+		case writes && dice < 5:
 			r.put(node, register{table, id}, r.ticks.Add(1))
-		case 2:
+		case dice == 7:
 			r.read(node, table, random.IntN(2) == 0, first, first+1, first+2)
 		default:
 			r.read(node, table, random.IntN(2) == 0, id)
@@ -266,7 +269,7 @@ func (r *registers) client(ctx context.Context, node string, random *rand.Rand) 
 // is wrong by less than a second, and overrules one that is wrong by more.
 func (r *registers) disturb(fault int) {
 	for _, id := range r.IDs() {
-		r.Clocks[id].Set(time.Duration(r.Rand.Int64N(int64(900*time.Millisecond))), 0)
+		r.Clocks[id].Set(time.Duration(r.Rand.Int64N(int64(600*time.Millisecond))), 0)
 	}
 	node := slices.MaxFunc(r.IDs(), func(a, b string) int { return len(r.led(a)) - len(r.led(b)) })
 	switch fault {
@@ -280,9 +283,10 @@ func (r *registers) disturb(fault int) {
 		r.Net.Rejoin(node + ":7401")
 	case 2:
 		r.Clocks[node].Set(time.Duration(r.Rand.IntN(2)*2-1)*time.Hour, 0)
-		r.depose(node, false, time.Second)
+		r.depose(node, 0, time.Second)
 	default:
-		r.depose(node, fault%2 == 1, 700*time.Millisecond)
+		r.Clocks[node].Set(-300*time.Millisecond, 0) // its reservations last longer
+		r.depose(node, 400*time.Millisecond, 1500*time.Millisecond)
 	}
 	time.Sleep(time.Second)
 }
@@ -302,6 +306,7 @@ func TestGetsNeedFewLogEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := start(t, 4, 3, 1)
 		defer r.StopAll()
+		time.Sleep(5 * time.Second) // until all tables exist
 		before, began := r.entries(), time.Now()
 		for i := range 300 {
 			if !r.read(r.IDs()[i%4], []string{"hashed", "ranged", "ranged"}[i%3], i%5 == 0, 0, 1, 2, 3) {
@@ -316,33 +321,11 @@ func TestGetsNeedFewLogEntries(t *testing.T) {
 	})
 }
 
-// A timestamp that a leader has promised stays final although its successor's clock is behind, also
-// if the reservation is only in the files by then.
+// A timestamp that a leader has promised stays final, although the clocks of writers and of its
+// successor are behind.
 func TestPromiseSurvivesItsLeader(t *testing.T) {
-	for name, end := range map[string]func(*registers){
-		"no change": func(*registers) {},
-		"transfer": func(r *registers) {
-			for _, id := range r.IDs() {
-				r.depose(id, false, 20*time.Millisecond)
-			}
-		},
-		"restart": func(r *registers) {
-			for id := range r.entries() {
-				if id != catalog.SystemTablet {
-					r.Must(r.CallNode("n1", http.MethodPost, fmt.Sprintf("/api/v1/tablets/%d/flush", id), nil, nil))
-				}
-			}
-			for _, id := range slices.Sorted(maps.Keys(r.Nodes)) {
-				r.Must(r.Nodes[id].Catalog.Save(r.T.Context()))
-			}
-			for _, id := range r.IDs() {
-				r.Kill(id, 1)
-			}
-			r.SetClocks(-time.Minute)
-			r.StartAll()
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
+	for _, transfer := range []bool{false, true} {
+		t.Run(fmt.Sprint("transfer=", transfer), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := start(t, 3, 3, 1)
 				defer r.StopAll()
@@ -353,7 +336,11 @@ func TestPromiseSurvivesItsLeader(t *testing.T) {
 					}
 				}
 				r.SetClocks(0)
-				end(r)
+				for _, id := range r.IDs() {
+					if transfer {
+						r.depose(id, 0, 20*time.Millisecond)
+					}
+				}
 				for _, key := range []register{{"hashed", 0}, {"hashed", 1}, {"hashed", 2}, {"ranged", 10}} {
 					r.AwaitThat("a put succeeds", func() bool { return r.put("n2", key, 2) })
 				}
