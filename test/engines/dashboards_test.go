@@ -194,10 +194,11 @@ func TestDashboardLogsIn(t *testing.T) {
 	check(t, err)
 	address := strings.NewReplacer("n1:7481", s.servers[0], "TOKEN", s.env["NYALA_TOKEN"], "/etc/nyala/ca.crt", s.env["NYALA_CA_FILE"]).
 		Replace(regexp.MustCompile("duckdb\\+nyala://:TOKEN[^`]*").FindString(string(page)))
+	t.Setenv("URL", address) // a traceback quotes the script
 	for folder, imports := range dialects(t) {
 		for table, allowed := range map[string]bool{"a": true, "secret": false} {
-			got, err := runSQLAlchemy(t, home, folder, imports+fmt.Sprintf("import sqlalchemy\n"+
-				"print(sqlalchemy.create_engine(%q).connect().exec_driver_sql('select sum(id) from %s').scalar())", address, table))
+			got, err := runSQLAlchemy(t, home, folder, imports+"import os, sqlalchemy\n"+
+				"print(sqlalchemy.create_engine(os.environ['URL']).connect().exec_driver_sql('select sum(id) from "+table+"').scalar())")
 			if allowed && got != "6" || !allowed && err == nil || strings.Contains(got, s.env["NYALA_TOKEN"]) {
 				t.Errorf("%s, table %s: got %q, %v", folder, table, got, err)
 			}
