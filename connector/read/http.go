@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -32,9 +31,6 @@ const (
 	parsedQueryFactor = 32
 )
 
-// rowsParameters are the parameters of a row read.
-var rowsParameters = append(slices.Clone(query.Parameters), "format", "after", "timeout")
-
 // ServeRows serves the rows of a table.
 func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 	if n := int64(len(req.URL.RawQuery)); n > longQueryBytes {
@@ -44,10 +40,7 @@ func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 		}
 		defer release()
 	}
-	values, err := web.Parameters(req, rowsParameters...)
-	if err != nil {
-		return err
-	}
+	values := req.URL.Query()
 	q, err := query.ParseRequest(values)
 	if err != nil {
 		return web.BadRequest("%v", err)

@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 	"testing/synctest"
+
+	"nyala/connector/read/query"
 )
 
 // The document needs no token, has every route for users, and says which parameters a route accepts.
@@ -48,6 +50,11 @@ func TestOpenAPIDescribesEveryRoute(t *testing.T) {
 					strings.Contains(twice, "want it once") == (p.Schema.Type == "array") {
 					t.Errorf("%s: got %+v, and %s", line, p, twice)
 				}
+			}
+		}
+		for _, name := range query.Parameters {
+			if got := request(c, c.Security.Admin, "GET /api/v1/tables/absent/rows?"+name+"=1").text; strings.Contains(got, "unknown_param") {
+				t.Errorf("the description of a read lacks a parameter: %s", got)
 			}
 		}
 		request(c, c.Security.Admin, "GET /api/v1/jobs?all=true").want(400, "unknown_parameter")
