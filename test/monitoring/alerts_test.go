@@ -50,6 +50,9 @@ const (
 	suspended = `nyala_connector_suspended{connector="app",`
 	backupAge = `nyala_backup_age_seconds{to="/backups",`
 
+	requests      = `nyala_http_requests_total{route="GET /api/v1/status",`
+	requestErrors = `nyala_http_errors_total{route="GET /api/v1/status",`
+
 	lagUnknown = `nyala_cluster_connector_lag_unknown{connector="app",`
 	expiry     = `nyala_certificate_expiry_timestamp_seconds{file="cert_file",`
 	lifetime   = `nyala_certificate_lifetime_seconds{file="cert_file",`
@@ -98,6 +101,8 @@ var cases = []struct {
 	{"NyalaMemoryFull", series{`nyala_memory_used_bytes{`: "96+0x180"}},
 	{"NyalaCertificateExpires", series{expiry: "25000+0x180"}},
 	{"NyalaCertificateExpires", series{expiry: "5000000+0x180", lifetime: "31536000+0x180"}},
+	{"NyalaRequestsFail", series{requests: rising, requestErrors + `status="503",`: "0+4x180"}},
+	{"", series{requests: rising, requestErrors + `status="503",`: "0+2x180", requestErrors + `status="404",`: "0+50x180"}},
 	{"NyalaDown", series{`nyala_cluster_severity{`: "2+0x180"}},
 	{"NyalaLagUnknown", series{lagUnknown: one}},
 	{"NyalaBackupLate", series{backupAge: "7300+0x180"}},

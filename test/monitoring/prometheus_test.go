@@ -111,6 +111,7 @@ func TestPrometheusScrapesTheDemo(t *testing.T) {
 		})
 	}
 	awaitData(`sum(nyala_cluster_healthy{job="$job"}) == 3 and sum(nyala_cluster_table_rows{job="$job"}) > 0`)
+	must(http.Get("http://" + n[0].HTTP + "/api/v1/tables/events/rows?after=absent:0:0&timeout=1ms")).Body.Close() // a 504
 
 	var dashboard struct {
 		Panels []struct {
