@@ -181,6 +181,10 @@ test-connect: ## the Kafka Connect interface beside a real worker, and with thre
 test-clients: ## both clients and the examples of docs/clients.md, with a secured cluster and kills; needs python3 with venv
 	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/clients $(ARGS)
 
+.PHONY: test-openapi
+test-openapi: ## schemathesis against the OpenAPI document; needs python3 with venv; ARGS="-openapi.seed=2 -openapi.examples=200"
+	$(GOTEST) -tags foreign -count 1 -timeout 20m -v ./test/openapi $(ARGS)
+
 .PHONY: test-dashboards bench-aggregate
 test-dashboards: ## aggregates against DuckDB, and the set-ups of docs/dashboards.md; needs python3 with venv; ARGS=-aggregate.seed=2
 	$(GOTEST) -tags foreign -run 'AggregatesEqual|Dashboard' -count 1 -timeout 15m ./test/engines $(ARGS)

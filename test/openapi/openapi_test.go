@@ -1,0 +1,234 @@
+//go:build foreign
+
+package openapi
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/connector/api"
+	"nyala/test/acceptance"
+	"nyala/test/foreign"
+	"nyala/tools/broker"
+)
+
+var (
+	seed     = flag.String("openapi.seed", "1", "the seed of the generated requests")
+	examples = flag.String("openapi.examples", "15", "random requests per operation, besides the boundary cases")
+	only     = flag.String("openapi.only", "", "test only the operations whose ids match this pattern")
+)
+
+const definition = `
+access: {ca_file: ca.crt, cert_file: "{node}.crt", key_file: "{node}.key", secret_file: secret, tokens_file: tokens.yaml}
+tables:
+  - name: wide
+    columns:
+      - {name: tenant, type: int32}
+      - {name: id, type: int64}
+      - {name: flag, type: bool, nullable: true}
+      - {name: tiny, type: int8, nullable: true}
+      - {name: small, type: int16, nullable: true}
+      - {name: ratio, type: float32, nullable: true}
+      - {name: score, type: float64, nullable: true}
+      - {name: amount, type: "decimal(38,2)", nullable: true}
+      - {name: name, type: string, nullable: true}
+      - {name: raw, type: binary, nullable: true}
+      - {name: session, type: uuid, nullable: true}
+      - {name: day, type: date, nullable: true}
+      - {name: at, type: timestamp, nullable: true}
+      - {name: details, type: json, nullable: true}
+      - {name: tags, type: list<string>, default: []}
+      - {name: props, type: "map<string,int64>", nullable: true}
+      - {name: geo, type: struct, nullable: true, fields: [{name: country, type: string}, {name: zip, type: int32}]}
+    primary_key: [tenant, id]
+    hash: {columns: [id], buckets: 2}
+  - {name: orders, columns: [{name: id, type: int64}], primary_key: [id], hash: {columns: [id], buckets: 1}}
+connectors: [{name: orders, topics: [orders], table: orders}]
+exports: [{table: wide, to: '%s/exports', every: 1d}]
+`
+
+const row = `{"tenant": 1, "id": 1, "flag": true, "tiny": -8, "small": 16, "ratio": 0.5, "score": 1e300, "amount": "12.34", ` +
+	`"name": "é\n", "raw": "AAE=", "session": "0e9c5b1a-7f00-4c1e-9d55-3a1b2c4d5e6f", "day": "2026-01-02", ` +
+	`"at": "2026-01-02T03:04:05Z", "details": {"a": [1]}, "tags": ["a"], "props": {"k": 1}, "geo": {"country": "FR", "zip": 1}}`
+
+// stages are patterns of operation ids. An operation runs in the first stage that matches it, so that
+// it finds what it needs before a later stage removes it.
+var stages = []string{
+	`^(get|list|scan|plan|trace|verify|connect(Get|List))`,
+	`^(createBackup|pauseConnector|connectCreate|writeRows|rotateToken|runExports|flushTablet|compactTablet)$`,
+	`^(seekConnector|connectStop|beginRestore)$`,
+	`^connect(Alter|Reset)Offsets$`,
+	`^connect(Resume|Pause|Patch|Put|Restart|Reset|Validate)|^(resume|restart|replay|cancel|apply|release|confirm|log)|^deleteRows`,
+	`Node$|^(connectDelete|removeConnector|revokeToken|recover|deleteSource)$`,
+	`.`,
+}
+
+// neverSucceed are the operations whose success the test does not arrange.
+var neverSucceed = []string{
+	"cancelJob", "cancelRebuild", "cancelRestore", // nothing runs long enough
+	"removeNode", "replaceNode", "drainNode", "recover", // all three nodes are needed, and up
+	"releaseArchive", // there is none
+	"logIn",          // the tokens are random
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// site is a secured cluster with rows and a dead letter.
+type site struct {
+	t        *testing.T
+	cluster  *acceptance.Cluster
+	url, ca  string
+	token    string
+	http     *http.Client
+	document []byte
+}
+
+func start(t *testing.T, dir string) *site {
+	kafka := must(broker.Start(broker.Options{Partitions: 1, Topics: []string{"orders"}}))
+	t.Cleanup(kafka.Close)
+	producer := must(kgo.NewClient(kgo.SeedBrokers(kafka.Addresses()...), kgo.DefaultProduceTopic("orders")))
+	defer producer.Close()
+	must(producer.ProduceSync(t.Context(), kgo.StringRecord(`{"id": 1}`), kgo.StringRecord(`{"id": "x"}`)).First())
+
+	c := must(acceptance.New(must(acceptance.Build(t.TempDir())), dir, kafka.Addresses()[0], 3))
+	t.Cleanup(c.Close)
+	must(0, c.Replace(acceptance.Config[strings.Index(acceptance.Config, "tables:"):], fmt.Sprintf(definition, dir)))
+	must(0, c.Replace("memory: 1GiB", fmt.Sprintf("memory: 1GiB\n  destinations: [%q, %q]", dir+"/backups", dir+"/exports")))
+	must(c.Run(t.Context(), 0, "access", "init", "--config", c.Config))
+	must(c.Run(t.Context(), 0, "token", "create", "spare", "monitor", "--config", c.Config))
+	token := must(c.Run(t.Context(), 0, "token", "create", "tester", "admin", "--config", c.Config))
+	s := &site{t: t, cluster: c, url: "https://" + c.Nodes[0].HTTP, ca: dir + "/ca.crt", token: strings.TrimSpace(string(token))}
+	roots := x509.NewCertPool()
+	roots.AppendCertsFromPEM(must(os.ReadFile(s.ca)))
+	s.http = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
+	for _, n := range c.Nodes {
+		must(0, n.Start())
+	}
+	s.await("POST", "/api/v1/tables/wide/rows?source=fixes&sequence=1", row+"\n"+`{"tenant": 1, "id": 2}`, "")
+	s.await("GET", "/api/v1/tables/nyala.dead_letters/rows", "", "orders")
+	s.await("GET", "/api/v1/status", "", `"healthy": true`)
+	s.document = s.await("GET", "/openapi.json", "", "")
+	return s
+}
+
+// await repeats a request until it succeeds with a response that contains want.
+func (s *site) await(method, path, body, want string) (text []byte) {
+	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
+		req := must(http.NewRequestWithContext(s.t.Context(), method, s.url+path, strings.NewReader(body)))
+		req.Header.Set("Authorization", "Bearer "+s.token)
+		if res, err := s.http.Do(req); err == nil {
+			text = must(io.ReadAll(res.Body))
+			if res.Body.Close(); res.StatusCode == http.StatusOK && strings.Contains(string(text), want) {
+				return text
+			}
+		}
+	}
+	for _, n := range s.cluster.Nodes {
+		s.t.Log(n.Node.Tail(30))
+	}
+	s.t.Fatalf("%s %s: got %s", method, path, text)
+	return nil
+}
+
+func (s *site) operations() (ids []string) {
+	var document struct {
+		Paths map[string]map[string]struct{ OperationID string }
+	}
+	must(0, json.Unmarshal(s.document, &document))
+	for _, methods := range document.Paths {
+		for _, o := range methods {
+			if must(regexp.MatchString(*only, o.OperationID)) {
+				ids = append(ids, o.OperationID)
+			}
+		}
+	}
+	return ids
+}
+
+func TestResponsesFollowTheDocument(t *testing.T) {
+	python, dir := must(foreign.Python("requirements.txt")), t.TempDir()
+	s := start(t, dir)
+	var tablets []api.TabletSummary
+	must(0, json.Unmarshal(s.await("GET", "/api/v1/tablets", "", ""), &tablets))
+	env := append(os.Environ(), "OPENAPI_DIR="+dir, "OPENAPI_SEED="+*seed, "OPENAPI_ROW="+row, "NO_PROXY=*", "OPENAPI_TABLETS=")
+	for _, tablet := range tablets {
+		env[len(env)-1] += " " + tablet.ID
+	}
+	must(0, os.WriteFile(dir+"/openapi.json", s.document, 0o600))
+	for _, name := range []string{"hooks.py", "schemathesis.toml"} {
+		must(0, os.WriteFile(filepath.Join(dir, name), must(os.ReadFile(name)), 0o600))
+	}
+	run := func(args ...string) {
+		cmd := exec.CommandContext(t.Context(), python, append([]string{"-m"}, args...)...)
+		cmd.Dir, cmd.Env = dir, env
+		if out, err := cmd.CombinedOutput(); err != nil {
+			t.Errorf("%s with seed %s: %v\n%s", args[0], *seed, err, out)
+		}
+	}
+	run("openapi_spec_validator", "openapi.json")
+
+	// fuzz tests the operations that match a stage, and returns the others.
+	fuzz := func(ids []string, stage string) (left []string) {
+		args := []string{"schemathesis.cli", "--config-file=schemathesis.toml", "run", "openapi.json", "--url", s.url,
+			"--tls-verify", s.ca, "--header", "Authorization: Bearer " + s.token, "--seed", *seed, "--max-examples", *examples,
+			"--phases=coverage,fuzzing", "--checks=not_a_server_error,status_code_conformance,content_type_conformance," +
+				"response_headers_conformance,response_schema_conformance"}
+		for _, id := range ids {
+			if must(regexp.MatchString(stage, id)) {
+				args = append(args, "--include-operation-id="+id)
+			} else {
+				left = append(left, id)
+			}
+		}
+		if len(left) < len(ids) {
+			run(args...)
+		}
+		return left
+	}
+	left := s.operations()
+	for _, stage := range stages {
+		left = fuzz(left, stage)
+	}
+	fuzz(s.operations(), `^(list|connectList$|get(Status|Overview|History|Events|Clock))`) // lists that are now empty must not be null
+
+	responses := string(must(os.ReadFile(dir + "/responses")))
+	t.Logf("%d requests for %d operations", strings.Count(responses, "\n"), len(s.operations()))
+	for _, id := range s.operations() {
+		want := `(?m)^` + id + ` [23]`
+		if slices.Contains(neverSucceed, id) {
+			want = `(?m)^` + id + ` `
+		}
+		if !must(regexp.MatchString(want, responses)) {
+			t.Errorf("%s never succeeded, so its response was not checked: add valid values to hooks.py:\n%s", id,
+				strings.Join(regexp.MustCompile(`(?m)^`+id+` .*`).FindAllString(responses, 20), "\n"))
+		}
+	}
+	for _, n := range s.cluster.Nodes {
+		log := must(os.ReadFile(n.Log))
+		if cause, died := n.Died(); died {
+			t.Errorf("node %s: %s\n%s", n.ID, cause, n.Tail())
+		} else if line := regexp.MustCompile(`(?m)panic serving.*(\n.*){0,20}|^.*request failed.*`).Find(log); line != nil {
+			t.Errorf("node %s: %s", n.ID, line)
+		}
+	}
+}
