@@ -53,7 +53,7 @@ func TestOpenAPIDescribesEveryRoute(t *testing.T) {
 			}
 		}
 		for _, name := range query.Parameters {
-			if got := request(c, c.Security.Admin, "GET /api/v1/tables/absent/rows?"+name+"=1").text; strings.Contains(got, "unknown_param") {
+			if got := request(c, c.Security.Admin, "GET /api/v1/tables/x/rows?"+name+"=1").text; strings.Contains(got, "unknown_param") {
 				t.Errorf("the description of a read lacks a parameter: %s", got)
 			}
 		}

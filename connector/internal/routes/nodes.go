@@ -88,7 +88,8 @@ func (s *Routes) removeNode(w http.ResponseWriter, r *http.Request) error {
 }
 
 // changeNode applies a change to the node that a request names, and responds with its new status.
-func (s *Routes) changeNode(w http.ResponseWriter, r *http.Request, do func(context.Context, *catalog.Snapshot, *catalog.Node) error) error {
+func (s *Routes) changeNode(w http.ResponseWriter, r *http.Request,
+	do func(context.Context, *catalog.Snapshot, *catalog.Node) error) error {
 	name, view := r.PathValue("node"), s.catalog.Snapshot()
 	node, ok := view.Node(name)
 	if !ok {

@@ -155,7 +155,7 @@ var operations = map[string]openapi.Operation{
 		Query: list{optional("revision", count, "The default is the newest.")}},
 	"POST /api/v1/definition":          {ID: "applyDefinition", Summary: "Apply a definition", In: api.ApplyRequest{}, Out: api.Plan{}},
 	"GET /api/v1/definition/revisions": {ID: "listRevisions", Summary: "The history of the definition", Out: []api.Revision{}},
-	"GET /api/v1/definition/progress":  {ID: "getProgress", Summary: "Whether the newest revision is in force", Out: api.RevisionProgress{}},
+	"GET /api/v1/definition/progress":  {ID: "getProgress", Summary: "Whether the definition is in force", Out: api.RevisionProgress{}},
 
 	"POST /api/v1/exports": {ID: "runExports", Summary: "Run the configured exports now", Out: []api.Export{},
 		Query: list{optional("table", "", "Only those of this table.")}},
