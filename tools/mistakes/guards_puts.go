@@ -29,6 +29,6 @@ func putGuards() []guard {
 			"TestNodeFinishesAbandonedRequest", "want the source to be free"),
 		one("a late finish ends a new source's write", writers, `cmd.First != 0`, never, vacant, "late commands ended"),
 		one("a late delete removes a new source", writers, `last.First != cmd.First`, never, vacant, "late commands ended"),
-		one("two sources share a ledger name", writers, `o.Ledger == name`, never, vacant, "share a ledger name|panic"),
+		one("two sources share a ledger name", writers, `o.Ledger == name`, never, vacant, "share a ledger name"),
 	}
 }

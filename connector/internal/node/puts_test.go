@@ -254,8 +254,8 @@ func TestDeletedSourceLeavesItsLedgerName(t *testing.T) {
 			if command.Kind() == catalog.KindFinishWrite {
 				writer.Propose = propose
 				c.PostUntilAnswered("n1", "source=a&sequence=1", directRow(9, "a"))
-				if t1 := c.EventsTable(); t1.Writer("a").Source() == t1.Writer("d").Source() {
-					t.Error("two sources share a ledger name")
+				if all := c.EventsTable().Writers; len(all) != 2 || all[0].Source() == all[1].Source() {
+					t.Errorf("two sources share a ledger name: %+v", all)
 				}
 				last, _ := c.EventsTable().Writer("d").Last()
 				forget("d")
