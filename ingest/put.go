@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -121,6 +122,7 @@ func (p *Putter) await(ctx context.Context, w *TableWriter, l *putLane, part *pu
 			return
 		case <-ctx.Done():
 		case l.turn <- struct{}{}:
+			runtime.Gosched() // puts that are ready to run join this entry
 			if parts := l.take(w, part); parts != nil {
 				p.send(w, l, parts)
 			}
