@@ -38,7 +38,8 @@ type Options struct {
 	Writer      func(*catalog.Snapshot) ingest.TableWriter
 	Acquire     func(ctx context.Context, bytes int64) error
 	Release     func(bytes int64)
-	MemoryBytes int64 // of the node
+	MemoryBytes int64         // of the node
+	DiskFull    func() string // why Acquire waits for disk space, or ""; may be nil
 }
 
 // Server handles a node's direct writes.
@@ -218,6 +219,10 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, view *catal
 	}
 	if k.Rows = int64(b.rows.Rows()); q.dry {
 		return k, false, nil
+	}
+	// A put that waited would outlast its client, which then could not know that it may send it again.
+	if q.source == "" && s.DiskFull != nil && s.DiskFull() != "" {
+		return k, false, errors.New(s.DiskFull())
 	}
 	q.body = nil
 	held := int64(b.rows.Capacity()) + requestBytes

@@ -322,3 +322,18 @@ func TestPutsNeedFormatSeven(t *testing.T) {
 		clustertest.WantRemote(t, err, "not_ready", "needs data format 7")
 	})
 }
+
+func TestFullDiskRejectsPutsAtOnce(t *testing.T) {
+	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		fillDisk(c, "n1", 1<<10)
+		c.AwaitStatusText(false, "free up space")
+		began := time.Now()
+		got := c.Post("n1", "", directRow(1, "lost"))
+		if got.Error.Code != "not_written" || !strings.Contains(got.Error.Message, "free up space") || time.Since(began) > time.Second {
+			t.Errorf("got %+v after %s, want not_written with the remedy, at once", got.Error, time.Since(began))
+		}
+		c.Disks["n1"].SetTotal(1 << 40)
+		c.PostUntilAnswered("n1", "", directRow(2, "kept"))
+		c.WantEvents("n1", []string{"2|kept"}, "id", "text")
+	})
+}

@@ -17,6 +17,7 @@ func (n *Node) newWriteServer() *write.Server {
 		Tables: func() []configs.Table { return n.Definition.Now().Config.Tables }, Now: n.Clocks.Now,
 		Barrier: func(ctx context.Context, _ int64) (*catalog.Snapshot, error) { return n.System.Current(ctx) },
 		Acquire: n.acquire, Release: n.Tablets.Budget().Release, MemoryBytes: n.options.Config.Node.MemoryBytes,
+		DiskFull: n.disks.Reason,
 		Propose: func(ctx context.Context, c catalog.Command) (*catalog.Snapshot, error) {
 			ctx, cancel := context.WithTimeout(ctx, n.System.Timeout())
 			defer cancel()
