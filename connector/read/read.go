@@ -52,7 +52,13 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 	} else if err != nil {
 		return nil, web.BadRequest("%v", err)
 	}
-	choose := func(t *catalog.Table) []catalog.TabletID { return pruneTablets(t, plan, q.Tablet) }
+	tablets := pruneTablets(t, plan, q.Tablet)
+	choose := func(now *catalog.Table) []catalog.TabletID {
+		if now == t { // as it usually is, in each of several calls
+			return tablets
+		}
+		return pruneTablets(now, plan, q.Tablet)
+	}
 	s, err := r.settleVisible(ctx, table, q.At, choose, to.format != "")
 	if err != nil {
 		return nil, err
