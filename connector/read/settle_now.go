@@ -55,22 +55,17 @@ func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose c
 			}
 		}
 		// Another node may already have acknowledged rows of the table that replaced this one.
-		if (s.Table.Schema.Range != nil || s.View.Rebuilding(table)) && told < at {
-			ask = append(ask, catalog.SystemTablet)
-		}
-		if len(ask) == 0 {
+		tell := (s.Table.Schema.Range != nil || s.View.Rebuilding(table)) && told < at
+		if len(ask) == 0 && !tell {
 			s.promises = asked
 			return s, nil
 		}
-		answers, err := r.finalize(ctx, ask, at, promised && s.View.Format >= catalog.FormatJobs)
+		answers, err := r.finalize(ctx, ask, tell, at, promised && s.View.Format >= catalog.FormatJobs)
 		if err != nil {
 			return nil, err
 		}
 		told = at
 		for i, id := range ask {
-			if id == catalog.SystemTablet {
-				continue
-			}
 			if asked[id].last == 0 { // also if it slept, because it may be woken before the next iteration
 				at = max(at, answers[i])
 			}
@@ -79,24 +74,28 @@ func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose c
 	}
 }
 
-// finalize makes a timestamp final in tablets, which may include the catalog's, and returns their
-// last timestamps. With promised, it uses the log only where no leader promises the timestamp, and
-// then reserves a span for later reads.
-func (r *Reader) finalize(ctx context.Context, tablets []catalog.TabletID, at int64, promised bool) ([]int64, error) {
+// finalize makes a timestamp final in tablets, and with tell also in the catalog. It returns the
+// tablets' last timestamps. With promised, it uses the log only where no leader promises the
+// timestamp, and then reserves a span for later reads.
+func (r *Reader) finalize(ctx context.Context, tablets []catalog.TabletID, tell bool, at int64, promised bool) ([]int64, error) {
+	groups := tablets
+	if tell {
+		groups = append(groups, catalog.SystemTablet)
+	}
 	var answers []int64
 	var until int64
 	if !promised {
-		answers = make([]int64, len(tablets))
-	} else if answers = r.Index.ReadIndex(ctx, at, tablets); slices.Contains(answers, 0) {
+		answers = make([]int64, len(groups))
+	} else if answers = r.Index.ReadIndex(ctx, at, groups); slices.Contains(answers, 0) {
 		until = r.Now().Add(reserveSpan).UnixMicro()
 	} else {
 		return answers, nil
 	}
 	g, ctx := errgroup.WithContext(ctx)
-	for i, id := range tablets {
+	for i, id := range groups {
 		switch {
 		case answers[i] != 0:
-		case id != catalog.SystemTablet:
+		case i < len(tablets):
 			g.Go(func() (err error) { answers[i], err = r.advance(ctx, id, at, until); return err })
 		case promised:
 			g.Go(func() error { return r.Index.Reserve(ctx, at, until) })
