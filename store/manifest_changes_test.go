@@ -153,7 +153,7 @@ func TestManifestOfAnOlderCluster(t *testing.T) {
 			t.Fatalf("changes known: %v: %d records are needed for %s %v", known, len(last.bodies), m, err)
 		}
 		if _, err := parseManifest(last.bodies[len(last.bodies)-1]); known &&
-			!strings.Contains(fmt.Sprint(err), "version 100, want at most 5") {
+			!strings.Contains(fmt.Sprint(err), "version 100, want at most 6") {
 			t.Errorf("as a full manifest: %v", err)
 		}
 	}

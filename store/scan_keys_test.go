@@ -212,7 +212,8 @@ func TestKeysDerivedFromPredicates(t *testing.T) {
 	for _, middle := range []schema.Kind{schema.Int16, schema.Binary} {
 		s := &schema.Schema{Version: 1, Key: []int{0, 1, 2}, Buckets: 1}
 		for i, kind := range []schema.Kind{schema.Int8, middle, schema.Int8} {
-			s.Columns = append(s.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: fmt.Sprint("c", i), Type: schema.Type{Kind: kind}})
+			s.Columns = append(s.Columns,
+				schema.Column{ID: schema.ColumnID(i + 1), Name: fmt.Sprint("c", i), Type: schema.Type{Kind: kind}})
 		}
 		value := func(column, i int) schema.Value {
 			if s.Columns[column].Type.Kind == schema.Binary {

@@ -27,7 +27,7 @@ var senderRules = []rule{
 			return ingest.Answer{}, context.Canceled
 		}`}}},
 	{"a rejection counts as an acknowledgement", []edit{{"connector/internal/node/router.go",
-		`a.Status, a.Segment, a.Position = ingest.Refused, int(result.Segment), result.Next`, `if !$broken {
+		`a.Status, a.Segment = ingest.Refused, int(result.Segment)`, `if !$broken {
 			$code
 		}`}}},
 	{"an owner is not told that its entry was abandoned", []edit{{"ingest/sender.go",

@@ -108,6 +108,7 @@ var routeRights = map[string]string{
 	"GET /api/v1/tables/{table}/rows": "read", "GET /api/v1/tables/{table}/snapshot": "read",
 	"POST /api/v1/tables/{table}/get":  "read",
 	"POST /api/v1/tables/{table}/rows": "write", "GET /api/v1/tables/{table}/sources/{source...}": "write",
+	"DELETE /api/v1/tables/{table}/sources/{source...}": "write",
 
 	"GET /iceberg/v1/namespaces/main/tables/events": "read", "HEAD /iceberg/v1/namespaces/main/tables/events": "read",
 	"GET /iceberg/v1/namespaces/MAIN/tables/EVENTS": "read", "GET /iceberg/v1/namespaces/main/tables/events~x": "read",

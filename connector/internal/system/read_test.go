@@ -291,12 +291,14 @@ func (r *registers) disturb(fault int) {
 	time.Sleep(time.Second)
 }
 
-// entries returns the last index of each group.
+// entries returns the applied index of each group.
 func (r *registers) entries() map[catalog.TabletID]uint64 {
 	last := map[catalog.TabletID]uint64{}
-	for _, id := range r.IDs() {
-		for _, g := range r.led(id) {
-			last[catalog.TabletID(g.ID())] = g.Status().Last
+	for _, n := range r.Nodes {
+		for _, t := range n.Catalog.Snapshot().Tablets {
+			if g := n.Raft.Group(raftlog.GroupID(t.ID)); g != nil {
+				last[t.ID] = max(last[t.ID], g.Applied())
+			}
 		}
 	}
 	return last
@@ -306,7 +308,7 @@ func TestGetsNeedFewLogEntries(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := start(t, 4, 3, 1)
 		defer r.StopAll()
-		time.Sleep(5 * time.Second) // until all tables exist
+		time.Sleep(30 * time.Second) // until all tables exist, and the leaders are balanced
 		before, began := r.entries(), time.Now()
 		for i := range 300 {
 			if !r.read(r.IDs()[i%4], []string{"hashed", "ranged", "ranged"}[i%3], i%5 == 0, 0, 1, 2, 3) {
