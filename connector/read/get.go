@@ -79,7 +79,7 @@ func (r *Reader) ServeGet(w http.ResponseWriter, req *http.Request) error {
 // parseGet parses an api.GetRequest. The keys remain text, because their values need the schema.
 func parseGet(body []byte) (q query.Request, _ error) {
 	const want = `want {"keys": [{"id": 42}], "columns": ["name"]}, in which columns is optional`
-	body = bytes.TrimSpace(body)
+	body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff")))
 	if end, reason := decode.SkipValue(body, 0, 0); reason != "" || end != len(body) || body[0] != '{' {
 		return q, errors.New("the body is not one JSON object: " + want)
 	}

@@ -72,6 +72,7 @@ func TestGetReturnsRowsOrNamesTheError(t *testing.T) {
 			{"", `{"keys":[],"colums":[]}`, 400, "colums"},
 			{"", `{"keys":{}}`, 400, "of another type"},
 			{"", `{}`, 400, "has no keys"},
+			{"", "\ufeff{\r\n\"keys\": []\r\n}\r\n", 200, `{"rows":[]}`},
 			{"", ``, 400, "not one JSON object"},
 			{"", `{"keys":[]}{}`, 400, "not one JSON object"},
 			{"limit=1", `{"keys":[]}`, 400, "unknown_parameter"},
