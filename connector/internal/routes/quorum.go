@@ -3,7 +3,6 @@ package routes
 // Ends the requests that wait for a lost quorum, with the error no_quorum.
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -89,7 +88,7 @@ func (q *quorumWatch) run(changes bool, cancel context.CancelCauseFunc) {
 // has stalled, it may be waiting for any tablet.
 func (q *quorumWatch) noQuorum(stalled bool) *web.Error {
 	r := q.request
-	table, named := q.routes.catalog.Snapshot().Table(cmp.Or(r.PathValue("table"), r.URL.Query().Get("table")))
+	table, named := q.routes.catalog.Snapshot().Table(tableOf(r))
 	return q.routes.Local.NoQuorum(func(t *catalog.Tablet) bool {
 		if id := r.PathValue("tablet"); id != "" {
 			return status.TabletID(t.ID) == id

@@ -3,7 +3,6 @@ package routes
 // The HTTP routes of a node.
 
 import (
-	"cmp"
 	"io"
 	"log/slog"
 	"net/http"
@@ -158,9 +157,17 @@ func New(o Options) *Routes {
 	return s
 }
 
+// tableOf returns the table that a request names, or "".
+func tableOf(r *http.Request) string {
+	if name := r.PathValue("table"); name != "" {
+		return name
+	}
+	return r.URL.Query().Get("table")
+}
+
 // catchUpWithTable updates the catalog if it lacks the table that a request names.
 func (s *Routes) catchUpWithTable(r *http.Request) {
-	if name := cmp.Or(r.PathValue("table"), r.URL.Query().Get("table")); name != "" {
+	if name := tableOf(r); name != "" {
 		if _, ok := s.catalog.Snapshot().Table(name); !ok {
 			s.Reader.CatchUp(r.Context())
 		}
