@@ -124,9 +124,10 @@ type Group struct {
 	cut          atomic.Bool // the log should be cut; set by Cut, reset by the housekeeper
 	election     election
 	arrival      arrival
-	transferring atomic.Bool   // TransferLeadership is in progress, and proposals are rejected
-	stamped      atomic.Uint64 // counts the proposals that the proposer has begun to stamp
-	watch        watch         // owned by the housekeeper
+	transferring atomic.Bool                   // TransferLeadership is in progress, and proposals are rejected
+	stamped      atomic.Uint64                 // counts the proposals that the proposer has begun to stamp
+	fastest      atomic.Pointer[raft.ServerID] // the voter that completed the last confirmation of a read
+	watch        watch                         // owned by the housekeeper
 	mu           struct {
 		sync.Mutex
 		running   bool               // start has succeeded

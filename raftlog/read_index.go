@@ -170,6 +170,10 @@ func (g *Group) serveRead(at int64, reader raft.ServerID, readerTerm uint64, don
 	})
 }
 
+// hedgeAfter is how long a confirmation waits for the voter that responded first last time, before
+// it queries the others.
+const hedgeAfter = 10 * time.Millisecond
+
 // confirm calls yes if a quorum of the voters is in no later term, and otherwise no. This replica
 // and the witness are known to be.
 func (g *Group) confirm(term uint64, witness raft.ServerID, yes, no func()) {
@@ -190,18 +194,31 @@ func (g *Group) confirm(term uint64, witness raft.ServerID, yes, no func()) {
 		return
 	}
 	var agreed, failed atomic.Int32
-	for _, id := range others {
-		node, incarnation := splitServerID(id)
-		g.log.query(node, &message{kind: kindTerm, to: incarnation}, func(theirs uint64) {
-			if theirs == 0 || theirs > term {
-				if failed.Add(1) == spare+1 {
-					no()
+	var hedge atomic.Pointer[time.Timer]
+	ask := func(ids ...raft.ServerID) {
+		for _, id := range ids {
+			node, incarnation := splitServerID(id)
+			g.log.query(node, &message{kind: kindTerm, to: incarnation}, func(theirs uint64) {
+				if theirs == 0 || theirs > term {
+					if failed.Add(1) == spare+1 {
+						no()
+					}
+				} else if agreed.Add(1) == missing {
+					if t := hedge.Load(); t != nil {
+						t.Stop()
+					}
+					g.fastest.Store(&id)
+					yes()
 				}
-			} else if agreed.Add(1) == missing {
-				yes()
-			}
-		}, uint64(g.id))
+			}, uint64(g.id))
+		}
 	}
+	if id := g.fastest.Load(); missing == 1 && id != nil && slices.Contains(others, *id) {
+		rest := slices.DeleteFunc(others, func(other raft.ServerID) bool { return other == *id })
+		others = []raft.ServerID{*id}
+		hedge.Store(time.AfterFunc(hedgeAfter, func() { ask(rest...) }))
+	}
+	ask(others...)
 }
 
 // waitingRead is a read that waits until a number of stamped proposals have completed.

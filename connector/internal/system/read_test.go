@@ -323,6 +323,25 @@ func TestGetsNeedFewLogEntries(t *testing.T) {
 	})
 }
 
+// A leader that needs one confirmation queries one follower, but does not wait for a silent one.
+func TestGetsPassASilentFollower(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := start(t, 3, 3, 1)
+		defer r.StopAll()
+		r.Net.SetLatency(time.Millisecond, time.Millisecond)
+		time.Sleep(30 * time.Second)
+		leader := r.IDs()[slices.IndexFunc(r.IDs(), func(id string) bool { return r.Nodes[id].System.Leads() })]
+		for _, follower := range slices.Repeat(slices.DeleteFunc(r.IDs(), func(id string) bool { return id == leader }), 2) {
+			r.Net.Block(follower+":7401", leader+":7401")
+			began := time.Now()
+			if _, err := r.Nodes[leader].System.Current(t.Context()); err != nil || time.Since(began) > 20*time.Millisecond {
+				t.Errorf("without %s: got %v after %s", follower, err, time.Since(began))
+			}
+			r.Net.Unblock(follower+":7401", leader+":7401")
+		}
+	})
+}
+
 // A timestamp that a leader has promised stays final, although the clocks of writers and of its
 // successor are behind.
 func TestPromiseSurvivesItsLeader(t *testing.T) {
