@@ -12,6 +12,6 @@ func keyGuards() []guard {
 			"TestGetOfManyKeysAndLargeRows", "reject a get from an older node"),
 		one("a cursor continues another read", page, `c.Read != read`, never, "TestCursors", "belongs to another"),
 		one("a page has its own times", page, `q.At, q.Since, q.Now = c.At, c.Since, c.Now`, `if !$broken { $code }`, "TestCursors",
-			"has expired"),
+			`want "id.n2.n"`),
 	}
 }
