@@ -111,7 +111,7 @@ func (s *Scanner) bindRange(c *schema.Column, prefixes [][]byte, where []rowset.
 	}
 	s.implied = s.keys.All()
 	first, last := slices.Clip(prefixes[0]), slices.Clip(prefixes[len(prefixes)-1])
-	narrow(first, afterPrefix(last))
+	narrow(first, rowset.AfterPrefix(last))
 	for _, p := range where {
 		if !isKeyPredicate(c, &p) {
 			continue
@@ -120,23 +120,13 @@ func (s *Scanner) bindRange(c *schema.Column, prefixes [][]byte, where []rowset.
 		case rowset.GreaterEqual:
 			narrow(schema.AppendKeyValue(first, c.Type, p.Values[0]), nil)
 		case rowset.Greater:
-			narrow(afterPrefix(schema.AppendKeyValue(first, c.Type, p.Values[0])), nil)
+			narrow(rowset.AfterPrefix(schema.AppendKeyValue(first, c.Type, p.Values[0])), nil)
 		case rowset.Less:
 			narrow(nil, schema.AppendKeyValue(last, c.Type, p.Values[0]))
 		case rowset.LessEqual:
-			narrow(nil, afterPrefix(schema.AppendKeyValue(last, c.Type, p.Values[0])))
+			narrow(nil, rowset.AfterPrefix(schema.AppendKeyValue(last, c.Type, p.Values[0])))
 		}
 	}
-}
-
-// afterPrefix returns the least bound above all keys with this prefix, or nil if there is none.
-func afterPrefix(prefix []byte) []byte {
-	for n := len(prefix); n > 0; n-- {
-		if prefix[n-1] != 0xff {
-			return append(prefix[:n-1:n-1], prefix[n-1]+1)
-		}
-	}
-	return nil
 }
 
 // smallBatchRows is the mean batch size below which comparing the keys of a MemRowSet costs less

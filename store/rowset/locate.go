@@ -48,6 +48,16 @@ func (s *KeySet) Overlaps(least, greatest []byte) bool {
 	return bytes.Compare(s.From, greatest) <= 0 && (s.To == nil || bytes.Compare(s.To, least) > 0)
 }
 
+// AfterPrefix returns the least bound above all byte strings with this prefix, or nil if there is none.
+func AfterPrefix(prefix []byte) []byte {
+	for n := len(prefix); n > 0; n-- {
+		if prefix[n-1] != 0xff {
+			return append(prefix[:n-1:n-1], prefix[n-1]+1)
+		}
+	}
+	return nil
+}
+
 // Spans lists row numbers, as ascending intervals.
 type Spans []interval
 

@@ -176,13 +176,3 @@ func exampleOf(t schema.Type) string {
 	}
 	return "7"
 }
-
-// successor returns the first string after all that start with prefix, or nil if there is none.
-func successor(prefix []byte) []byte {
-	for n := len(prefix); n > 0; n-- {
-		if prefix[n-1] != 0xff {
-			return append(prefix[:n-1:n-1], prefix[n-1]+1)
-		}
-	}
-	return nil
-}

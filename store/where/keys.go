@@ -109,10 +109,10 @@ func (c *Condition) KeyRange(key []schema.Column) (from, to []byte, exact bool) 
 	from, fromAfter := c.keyEdge(key, 1)
 	to, toBefore := c.keyEdge(key, -1)
 	if fromAfter {
-		from = successor(from)
+		from = rowset.AfterPrefix(from)
 	}
 	if !toBefore {
-		to = successor(to)
+		to = rowset.AfterPrefix(to)
 	}
 	if fromAfter && from == nil || toBefore && to == nil {
 		return []byte{0}, []byte{0}, exact

@@ -181,7 +181,7 @@ func (t *test) like(anyCase, negated bool) (*Condition, error) {
 		return never, nil
 	}
 	p := patternOf(o.Text)
-	low, next := schema.Value{Bytes: []byte(p.literal)}, successor([]byte(p.literal))
+	low, next := schema.Value{Bytes: []byte(p.literal)}, rowset.AfterPrefix([]byte(p.literal))
 	switch {
 	case anyCase || p.other || p.open && next == nil:
 		flags := "(?s)"
