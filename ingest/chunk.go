@@ -57,6 +57,7 @@ type piece struct {
 	after   int64 // where the lane's previous piece ended
 	bytes   int
 	lingers bool // it may wait for later pieces
+	ticks   bool // it waits for the Sender's tick; set by send
 }
 
 // lane is an owner's stream of segments to one tablet. A segment is derived from a chain of pieces,

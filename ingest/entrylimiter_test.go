@@ -49,7 +49,7 @@ func TestEntryRateIsSharedFairly(t *testing.T) {
 // one.
 func TestQueueRestsAfterSmallEntry(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const tablets, trickle, backlog, entryRows = 4, 1000, 20_000, 100
+		const tablets, steady, backlog, entryRows = 4, 1000, 20_000, 100
 		w := newWorld(t, map[string]int32{"app": 1})
 		var entries, last atomic.Int64
 		sender := NewSender(SenderOptions{EntryRows: entryRows, EntryRate: 1e6, Write: func(_ context.Context, tablet uint64,
@@ -63,8 +63,8 @@ func TestQueueRestsAfterSmallEntry(t *testing.T) {
 		}})
 		defer sender.Close()
 		defer w.connector(func(o *Options) { o.Sender, o.ChunkRows = sender, entryRows }).stop()
-		w.produce("app", 0, 0, 1)
-		w.awaitRows(1)
+		w.produce("app", 0, 0, trickleRows) // too many for the tick
+		w.awaitRows(trickleRows)
 		// period is the mean time from one entry of a tablet to the next.
 		period := func(rows int, produce func()) time.Duration {
 			began := time.Now()
@@ -73,15 +73,15 @@ func TestQueueRestsAfterSmallEntry(t *testing.T) {
 			w.awaitRows(rows)
 			return time.Unix(0, last.Load()).Sub(began) * tablets / time.Duration(entries.Load())
 		}
-		if got := period(trickle, func() {
-			for id := 1; id < trickle; id++ {
+		if got := period(steady, func() {
+			for id := trickleRows; id < steady; id++ {
 				w.produce("app", 0, id, 1)
 				time.Sleep(100 * time.Microsecond)
 			}
 		}); got < 7*time.Millisecond || got > 9*time.Millisecond {
-			t.Errorf("a trickle: an entry every %s, want 8ms", got)
+			t.Errorf("a steady load: an entry every %s, want 8ms", got)
 		}
-		if got := period(trickle+backlog, func() { w.produce("app", 0, trickle, backlog) }); got > 2*time.Millisecond {
+		if got := period(steady+backlog, func() { w.produce("app", 0, steady, backlog) }); got > 2*time.Millisecond {
 			t.Errorf("a backlog: an entry every %s, want about 1ms", got)
 		}
 	})

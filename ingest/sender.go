@@ -56,7 +56,7 @@ type SenderOptions struct {
 // The entry size adapts to the load. An idle tablet gets its rows immediately. While an entry is in
 // flight the queue fills, and the next entry takes all of it, up to a bound. So latency is one
 // round trip under low load, and entries are large under high load. In between, and with hundreds
-// of tablets, entrylimiter.go prevents tiny entries.
+// of tablets, entrylimiter.go prevents tiny entries. Those of a trickle share a tick (tick.go).
 type Sender struct {
 	options SenderOptions
 	limiter entryLimiter
@@ -67,6 +67,7 @@ type Sender struct {
 		sync.Mutex
 		queues   map[uint64]*tabletQueue
 		builders []*entryBuilder // the free list
+		tick     tick
 		closed   bool
 	}
 }
@@ -117,6 +118,7 @@ func NewSender(o SenderOptions) *Sender {
 // Close drops unacknowledged pieces and waits for the goroutines.
 func (s *Sender) Close() {
 	s.mu.Lock()
+	s.tickLocked()
 	s.mu.closed = true
 	s.mu.Unlock()
 	s.cancel()
@@ -124,7 +126,7 @@ func (s *Sender) Close() {
 }
 
 // tabletQueue holds the pieces that are waiting for one tablet. It has a goroutine while it is not
-// empty.
+// empty, unless it is waiting for the tick.
 type tabletQueue struct {
 	sender *Sender
 	tablet uint64
@@ -152,21 +154,28 @@ func (s *Sender) send(tablet uint64, p piece) {
 		q = &tabletQueue{sender: s, tablet: tablet, filled: make(chan struct{}, 1), due: make(chan struct{}, 1)}
 		s.mu.queues[tablet] = q
 	}
+	p.ticks = s.awaitsTickLocked(q, &p)
 	q.mu.Lock()
 	q.mu.pieces = append(q.mu.pieces, p)
 	if q.mu.queued.add(p); !q.mu.queued.small() {
 		wait.Signal(q.filled)
 	}
-	if !p.lingers || 2*q.mu.queued.rows >= s.options.EntryRows || 2*q.mu.queued.bytes >= s.options.EntryBytes {
+	if !p.lingers && !p.ticks || 2*q.mu.queued.rows >= s.options.EntryRows || 2*q.mu.queued.bytes >= s.options.EntryBytes {
 		wait.Signal(q.due)
 	}
-	start := !q.mu.running
-	q.mu.running = true
-	q.mu.Unlock()
-	if start {
-		s.wg.Go(q.run)
+	if !p.ticks {
+		q.startLocked()
 	}
+	q.mu.Unlock()
 	s.mu.Unlock()
+}
+
+// startLocked starts the goroutine unless it is running. The caller also holds Sender.mu.
+func (q *tabletQueue) startLocked() {
+	if !q.mu.running {
+		q.mu.running = true
+		q.sender.wg.Go(q.run)
+	}
 }
 
 // run sends until the queue is empty. Sender.Close waits for it.
@@ -175,9 +184,9 @@ func (q *tabletQueue) run() {
 		q.linger(q.sender.ctx)
 		q.sender.limiter.wait(q.sender.ctx)
 		pieces, began := q.take(), time.Now()
-		small := loadOf(pieces).small()
+		rests := loadOf(pieces).small() && !pieces[len(pieces)-1].ticks
 		q.deliver(pieces)
-		if small {
+		if rests {
 			rest(q.sender.ctx, time.Since(began), q.filled)
 		}
 	}
