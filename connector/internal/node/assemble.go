@@ -54,6 +54,7 @@ func (n *Node) assemblePeers() *peer.Handshakes {
 	})
 	n.Cluster = status.NewCluster(status.ClusterOptions{
 		Node: o.Node, Version: o.Version, Config: config, Definition: n.Definition, Catalog: n.Catalog, Peers: n.Peers, Clocks: n.Clocks,
+		System: n.System, Log: n.Raft,
 		Own: func(describe func(*store.Tablet) store.Status) api.Local { return n.Local.Report(describe) },
 	})
 

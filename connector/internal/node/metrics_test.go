@@ -4,12 +4,15 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/status"
+	"nyala/store"
 )
 
 // awaitMetrics waits until one scrape of a node has all of the lines.
@@ -95,5 +98,55 @@ func TestDebugRoutes(t *testing.T) {
 		get("pprof/heap?seconds=5").want(400, "no parameter")
 		get("pprof/goroutine?debug=3").want(400, "from 0 to 2")
 		get("pprof/profile?seconds=301").want(400, "from 1 to 300")
+	})
+}
+
+// The scrapes of a large cluster share the queries of the catalog's leader. That hides no failure for
+// long: of a table, of one link, or of that leader.
+func TestScrapesShareQueries(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 6, 3, 1)
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitHealthy("n1")
+		synctest.Wait()
+		var queries atomic.Int64
+		for _, n := range c.Nodes {
+			own := n.Cluster.Own
+			n.Cluster.Own = func(describe func(*store.Tablet) store.Status) api.Local { queries.Add(1); return own(describe) }
+		}
+		want := func(node string, lines ...string) {
+			t.Helper()
+			text := c.Request(node, http.MethodGet, "/metrics").Body.String()
+			for _, line := range lines {
+				if !strings.Contains(text, "\nnyala_cluster_"+line+"\n") {
+					t.Fatalf("the scrape of %s lacks %s", node, line)
+				}
+			}
+		}
+		for _, id := range c.IDs() {
+			want(id, "healthy 1", `node_up{node="n6"} 1`, `table_rows{table="events"} 0`)
+		}
+		if n := queries.Load(); n > 2 { // the leader may also measure the load
+			t.Errorf("six scrapes queried all nodes %d times", n)
+		}
+		c.Produce(0, 10)
+		c.Await("n1", 10)
+		time.Sleep(status.GaugesAgeMax)
+		want("n1", `table_rows{table="events"} 10`)
+
+		leader, _ := c.Nodes["n1"].System.Member().Leader()
+		others := slices.DeleteFunc(c.IDs(), func(id string) bool { return id == leader })
+		from, to := others[len(others)-1], others[len(others)-2]
+		for _, link := range clustertest.Links(from, to) {
+			c.Net.Partition(link[0], link[1])
+		}
+		time.Sleep(10 * time.Second)
+		want(from, "healthy 0", `node_up{node="`+to+`"} 0`)
+
+		c.Isolate(leader, true)
+		want(others[0], "healthy 0", `node_up{node="`+leader+`"} 0`)
+		time.Sleep(status.GaugesAgeMax)
+		want(leader, "healthy 0", `node_up{node="`+others[0]+`"} 0`)
 	})
 }

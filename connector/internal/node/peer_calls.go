@@ -48,6 +48,8 @@ func (n *Node) answerCall(ctx context.Context, from string, method uint8, body [
 		return peer.Serve(ctx, body, n.Replicas.ServeManifest)
 	case peer.MethodClock:
 		return n.Clocks.Answer()
+	case peer.MethodGauges:
+		return n.Cluster.AnswerGauges(ctx)
 	case peer.MethodRested:
 		return peer.Serve(ctx, body, n.Replicas.ServeRested)
 	case peer.MethodReplicaState:

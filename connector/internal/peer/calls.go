@@ -23,6 +23,7 @@ const (
 	MethodForceLeader  = 6 // makes a node the catalog's only voter
 	MethodClock        = 7 // returns a node's clock
 	MethodDialBack     = 8 // makes a node connect to the caller
+	MethodGauges       = 9 // returns the cluster's metrics
 )
 
 const (

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"nyala/configs"
@@ -19,7 +20,10 @@ import (
 	"nyala/connector/internal/clocks"
 	"nyala/connector/internal/definition"
 	"nyala/connector/internal/peer"
+	"nyala/connector/internal/system"
 	"nyala/connector/read"
+	"nyala/internal/wait"
+	"nyala/raftlog"
 	"nyala/store"
 	"nyala/store/schema"
 )
@@ -34,16 +38,22 @@ type ClusterOptions struct {
 	Config     *configs.Config
 	Definition *definition.Keeper
 	Catalog    *catalog.Catalog
+	System     *system.Group
+	Log        *raftlog.Log
 	Peers      *peer.Client
 	Clocks     *clocks.Keeper
 	Own        func(describe func(*store.Tablet) store.Status) api.Local // as Local.Report
 }
 
 // Cluster reports the state of the entire cluster.
-type Cluster struct{ ClusterOptions }
+type Cluster struct {
+	ClusterOptions
+	gathering wait.Shared[[]clusterGauge]
+	recent    atomic.Pointer[recentGauges] // set by AnswerGauges
+}
 
 // NewCluster returns a Cluster.
-func NewCluster(o ClusterOptions) *Cluster { return &Cluster{o} }
+func NewCluster(o ClusterOptions) *Cluster { return &Cluster{ClusterOptions: o} }
 
 // Nodes queries the status of every configured node that was not removed from the cluster. A node
 // that does not respond is reported as down.

@@ -3,7 +3,6 @@ package status
 // The metrics of the entire cluster.
 
 import (
-	"context"
 	"slices"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -12,19 +11,27 @@ import (
 )
 
 var (
-	descHealthy    = describe("cluster_healthy", "1 if the status is healthy, otherwise 0.")
-	descSeverity   = describe("cluster_severity", "0 if the status is ok, 1 if it is degraded, 2 if it is down.")
-	descLagUnknown = describe("cluster_connector_lag_unknown", "1 if the connector's lag is unknown, otherwise 0.", "connector")
-	descNodeUp     = describe("cluster_node_up", "1 if a node is up, 0 if it is down or starting.", "node")
-	descLeaderless = describe("cluster_tablets_without_leader", "Tablets that are awake and have no leader.", "table")
-	descTableRows  = describe("cluster_table_rows", "Live rows, counting one replica of each tablet.", "table")
-	descTableBytes = describe("cluster_table_bytes", "Bytes on disk and in memory, counting one replica of each tablet.", "table")
-	descNoSource   = describe("cluster_table_lost_connector", "1 if the definition has lost all connectors of the table.", "table")
-	descState      = describe("cluster_connector_state", "1 for the connector's state, 0 for the others.", "connector", "state")
-	descPartitions = describe("cluster_partitions", "Kafka partitions in each state.", "connector", "state")
-	descStopped    = describe("cluster_partition_stopped", "1 for a partition that needs an operator. Others have no series.",
+	gaugeHealthy    = describeGauge("cluster_healthy", "1 if the status is healthy, otherwise 0.")
+	gaugeSeverity   = describeGauge("cluster_severity", "0 if the status is ok, 1 if it is degraded, 2 if it is down.")
+	gaugeLagUnknown = describeGauge("cluster_connector_lag_unknown", "1 if the connector's lag is unknown, otherwise 0.", "connector")
+	gaugeNodeUp     = describeGauge("cluster_node_up", "1 if a node is up, 0 if it is down or starting.", "node")
+	gaugeLeaderless = describeGauge("cluster_tablets_without_leader", "Tablets that are awake and have no leader.", "table")
+	gaugeTableRows  = describeGauge("cluster_table_rows", "Live rows, counting one replica of each tablet.", "table")
+	gaugeTableBytes = describeGauge("cluster_table_bytes", "Bytes on disk and in memory, counting one replica of each tablet.", "table")
+	gaugeNoSource   = describeGauge("cluster_table_lost_connector", "1 if the definition has lost all connectors of the table.", "table")
+	gaugeState      = describeGauge("cluster_connector_state", "1 for the connector's state, 0 for the others.", "connector", "state")
+	gaugePartitions = describeGauge("cluster_partitions", "Kafka partitions in each state.", "connector", "state")
+	gaugeStopped    = describeGauge("cluster_partition_stopped", "1 for a partition that needs an operator. Others have no series.",
 		"connector", "topic", "partition", "state")
 )
+
+// gaugeDescriptions has the cluster's metrics by name.
+var gaugeDescriptions = map[string]*prometheus.Desc{}
+
+func describeGauge(name, help string, labels ...string) string {
+	gaugeDescriptions[name] = describe(name, help, labels...)
+	return name
+}
 
 const (
 	partitionRecreated = "topic_recreated"
@@ -36,53 +43,54 @@ var (
 	stoppedStates   = []string{api.ConnectorFailed, partitionRecreated, partitionHeld}
 )
 
-// clusterCollector derives metrics from the status, so that the two cannot disagree. Every node
-// reports them. If only the catalog's leader did, they would vanish with the quorum.
-//
-// It queries the other nodes, so it exists for one request and is not in Metrics.Registry.
-type clusterCollector struct {
-	ctx     context.Context
-	cluster *Cluster
-}
+// clusterCollector exists for one request, and is not in Metrics.Registry.
+type clusterCollector []clusterGauge
 
 // Describe implements prometheus.Collector. The node's collector lists the descriptions.
 func (clusterCollector) Describe(chan<- *prometheus.Desc) {}
 
 // Collect implements prometheus.Collector.
 func (c clusterCollector) Collect(ch chan<- prometheus.Metric) {
-	gauge := func(d *prometheus.Desc, v float64, labels ...string) {
-		ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, v, labels...)
+	for _, g := range c {
+		if d := gaugeDescriptions[g.Name]; d != nil { // a newer node may share more
+			ch <- prometheus.MustNewConstMetric(d, prometheus.GaugeValue, g.Value, g.Labels...)
+		}
 	}
-	s := c.cluster.status(c.ctx, true)
-	gauge(descHealthy, oneIf(s.Healthy))
-	gauge(descSeverity, float64(slices.Index(api.Severities, s.Severity)))
+}
+
+// gaugesOf derives metrics from the status, so that the two cannot disagree.
+func gaugesOf(s api.Status) (out []clusterGauge) {
+	gauge := func(name string, v float64, labels ...string) { out = append(out, clusterGauge{name, labels, v}) }
+	gauge(gaugeHealthy, oneIf(s.Healthy))
+	gauge(gaugeSeverity, float64(slices.Index(api.Severities, s.Severity)))
 	for _, n := range s.Nodes {
-		gauge(descNodeUp, oneIf(n.State == api.StateUp), n.ID)
+		gauge(gaugeNodeUp, oneIf(n.State == api.StateUp), n.ID)
 	}
 	leaderless := map[string]float64{}
 	for _, t := range s.Tablets {
 		leaderless[t.Table] += oneIf(t.Leader == "" && !t.Asleep)
 	}
 	for table, count := range leaderless {
-		gauge(descLeaderless, count, table)
+		gauge(gaugeLeaderless, count, table)
 	}
 	for _, t := range s.Tables {
 		if !t.SizeUnknown {
-			gauge(descTableRows, float64(t.Rows), t.Name)
-			gauge(descTableBytes, float64(t.Bytes), t.Name)
+			gauge(gaugeTableRows, float64(t.Rows), t.Name)
+			gauge(gaugeTableBytes, float64(t.Bytes), t.Name)
 		}
-		gauge(descNoSource, oneIf(t.LostConnector), t.Name)
+		gauge(gaugeNoSource, oneIf(t.LostConnector), t.Name)
 	}
 	for _, k := range s.Connectors {
 		for _, state := range connectorStates {
-			gauge(descState, oneIf(state == k.State), k.Name, state)
+			gauge(gaugeState, oneIf(state == k.State), k.Name, state)
 		}
-		gauge(descLagUnknown, oneIf(k.LagUnknown), k.Name)
+		gauge(gaugeLagUnknown, oneIf(k.LagUnknown), k.Name)
 		collectPartitions(k, gauge)
 	}
+	return out
 }
 
-func collectPartitions(k api.Connector, gauge func(*prometheus.Desc, float64, ...string)) {
+func collectPartitions(k api.Connector, gauge func(string, float64, ...string)) {
 	// A repeated series fails the entire scrape. A partition is listed twice during a rebalance,
 	// and after its topic was recreated.
 	states := map[[2]string]string{}
@@ -97,11 +105,11 @@ func collectPartitions(k api.Connector, gauge func(*prometheus.Desc, float64, ..
 	counts := map[string]float64{api.ConnectorRunning: 0, api.ConnectorUnassigned: 0, api.ConnectorFailed: 0}
 	for key, state := range states {
 		if counts[state]++; slices.Contains(stoppedStates, state) {
-			gauge(descStopped, 1, k.Name, key[0], key[1], state)
+			gauge(gaugeStopped, 1, k.Name, key[0], key[1], state)
 		}
 	}
 	for state, count := range counts {
-		gauge(descPartitions, count, k.Name, state)
+		gauge(gaugePartitions, count, k.Name, state)
 	}
 }
 

@@ -61,7 +61,7 @@ func (m *Metrics) Handler(local *Local, cluster *Cluster) http.Handler {
 	m.Registry.MustRegister(&collector{local, cluster.Version})
 	gather := func(ctx context.Context) prometheus.Gatherer {
 		ofCluster := prometheus.NewRegistry()
-		ofCluster.MustRegister(clusterCollector{ctx, cluster})
+		ofCluster.MustRegister(clusterCollector(cluster.gauges(ctx)))
 		return prometheus.GathererFunc(returning(prometheus.Gatherers{m.Registry, ofCluster}.Gather()))
 	}
 	var scrapes wait.Shared[prometheus.Gatherer]
