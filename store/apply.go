@@ -17,7 +17,7 @@ import (
 
 // scratch holds buffers that Apply reuses.
 type scratch struct {
-	hashes []uint64
+	hashes []uint64 // by key; empty until hash is called
 	older  []storedRow
 	lists  []*deletionList
 	floors []int64
@@ -132,6 +132,9 @@ func (t *Tablet) apply(e Entry) Result {
 	if h.Kind == batch.KindFreeze {
 		fresh = t.manager.nextMemRowSet(s.schema, int(s.mem.rows))
 		fresh.flushAt = t.nextFlush(s.mem)
+		if s.mem.read.Load() {
+			fresh.counters = nil
+		}
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -397,6 +400,13 @@ func (t *Tablet) rowsAhead(rows, bytes int) int {
 	return int(ahead * int64(rows) / int64(bytes))
 }
 
+// hash fills hashes for the keys of the entry, unless it has done so.
+func (x *scratch) hash(keys *batch.Keys) {
+	if len(x.hashes) == 0 {
+		x.hashes = hashKeys(keys, 0, x.hashes)
+	}
+}
+
 // ignore records that a row changed nothing, if several puts may share its entry.
 func (x *scratch) ignore(p *batch.Parsed, row int) {
 	if p.Segment == nil || !p.Segments[0].Source.OfPuts() {
@@ -429,9 +439,12 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	m.keys.Append(&p.Batch, 0, n)
 	m.lookups.Unlock()
 	x := &t.scratch
-	x.hashes = hashKeys(m.keys, int(base), x.hashes[:0])
-	x.sum += m.index.touch(x.hashes)
-	if err := t.findOlder(&p.Batch, m.keys, int(base)); err != nil {
+	keys, allNew := part(m.keys, int(base), n), m.counters.add(&p.Batch, int(base)+n)
+	if x.hashes = x.hashes[:0]; !allNew {
+		m.buildIndex()
+		x.hash(keys)
+	}
+	if err := t.findOlder(&p.Batch, keys); err != nil {
 		return r, err
 	}
 	versions, err := t.beginVersionCheck(&p.Batch, base)
@@ -444,14 +457,21 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	m.rows += uint32(n)
 	partial := t.beginCompletion(p)
 	m.lookups.Lock()
-	for i, h := range x.hashes {
+	for i := range n {
 		row := base + uint32(i)
+		var slot uint64
+		var old uint32
+		if !allNew {
+			m.index.prefetch(x.hashes, i)
+			slot, old = m.index.find(m.keys, x.hashes[i], keys.At(i))
+		} else if assert.Invariants {
+			m.checkAbsent(keys.At(i), row)
+		}
 		if p.Segment != nil && p.Offset(i) < x.floors[p.Segment[i]] {
 			m.deletions.set(row, ts)
 			r.Dropped++
 			continue
 		}
-		slot, old := m.index.find(m.keys, h, m.keys.At(int(row)))
 		var alive bool
 		if old != 0 {
 			alive = m.alive(old-1, ts)
@@ -477,7 +497,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 			if old != 0 {
 				m.deletions.set(old-1, ts)
 			} else {
-				t.deleteRow(x.older[i], ts, m.keys.At(int(row)))
+				t.deleteRow(x.older[i], ts, keys.At(i))
 			}
 		}
 		if op == batch.Delete || op == batch.Remember {
@@ -489,7 +509,9 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 			}
 			continue
 		}
-		m.setNewest(slot, h, row, old)
+		if !allNew {
+			m.setNewest(slot, x.hashes[i], row, old)
+		}
 		r.Rows++
 	}
 	m.lookups.Unlock()

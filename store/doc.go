@@ -58,6 +58,10 @@
 // does not track dead letters. An entry with a wrong checksum was corrupted on this node, so the
 // tablet stops and reports it (Failed).
 //
+// A key needs no lookup in a rowset whose ranges exclude it (key_ranges.go), or in a MemRowSet that
+// lacks the value of its counter, such as a Kafka offset (key_counters.go). Both are derived from the
+// stored keys alone. A MemRowSet builds its index only when a lookup or a read needs it.
+//
 // A row may keep some values of the row that it replaces (partial.go). A Write without rows may
 // delete all rows (truncate.go). In a table with a version column, a row is ignored if its key has
 // a higher version (versions.go), also from a recent delete (markers.go).

@@ -111,6 +111,7 @@ func (m *memRowSet) liveSince(hash uint64, key []byte, asOf Timestamp) (row uint
 	if m.rows == 0 {
 		return 0, false
 	}
+	m.buildIndex()
 	row1 := m.find(hash, key)
 	return row1 - 1, row1 != 0 && !m.deletions.has(row1-1) && m.insertTime(row1-1) <= asOf
 }

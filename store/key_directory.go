@@ -175,6 +175,7 @@ func (t *Tablet) findListed(b *batch.Batch, keys *batch.Keys) error {
 	if !t.mayHave(x.listed, b) {
 		return nil
 	}
+	x.hash(keys)
 	for _, table := range d.tables {
 		x.sum += table.probeAll(x.hashes, x.skip)
 		for g, matches := range table.matches {

@@ -80,21 +80,24 @@ func (x *keyIndex) grow(size int) {
 	x.pool.put(old)
 }
 
-// touch prefetches the slots of all hashes, so that the cache misses of a batch overlap. The sum
-// keeps the compiler from eliminating the loads.
-func (x *keyIndex) touch(hashes []uint64) (sum uint64) {
-	for _, h := range hashes {
-		sum += x.slots[h>>x.shift]
+// prefetch must precede the lookup of hashes[i] in a loop over all hashes. It loads the slots of a
+// group of them, so that their cache misses overlap. The slots of a complete entry would leave the
+// cache and the TLB before they are used.
+func (x *keyIndex) prefetch(hashes []uint64, i int) {
+	if i%probeGroup == 0 {
+		x.touch(hashes[i:min(i+probeGroup, len(hashes))])
 	}
-	return sum
 }
 
-// touchSome is like touch, but ignores the hashes marked in skip.
-func (x *keyIndex) touchSome(hashes []uint64, skip []bool) (sum uint64) {
-	for i, h := range hashes {
-		if !skip[i] {
-			sum += x.slots[h>>x.shift]
-		}
+// touch loads the slots at which the probes for hashes start, and those at which most end. It is
+// not inlined, and returns a sum, so that the compiler keeps the loads.
+//
+//go:noinline
+func (x *keyIndex) touch(hashes []uint64) (sum uint64) {
+	slots, shift := x.slots, x.shift&63
+	for _, h := range hashes {
+		at := h >> shift
+		sum += slots[at] + slots[(at+4)&uint64(len(slots)-1)]
 	}
 	return sum
 }

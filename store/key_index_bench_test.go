@@ -30,8 +30,8 @@ func BenchmarkKeyIndex(b *testing.B) {
 		x := newKeyIndex(rows, from)
 		for base := 0; base < rows; base += per {
 			hashes = hashKeys(part(keys, base, per), 0, hashes[:0])
-			x.touch(hashes)
 			for i, h := range hashes {
+				x.prefetch(hashes, i)
 				slot, _ := x.find(keys, h, keys.At(base+i))
 				x.put(slot, h, uint32(base+i))
 			}

@@ -5,6 +5,7 @@ package store
 import (
 	"bytes"
 	"slices"
+	"sync"
 
 	"nyala/offsets/assert"
 	"nyala/store/batch"
@@ -41,10 +42,10 @@ func (t *Tablet) deleteRow(p storedRow, ts Timestamp, key []byte) {
 }
 
 // findOlder stores in scratch.older the newest version of each key of b outside the active
-// MemRowSet. The slice stays empty if there are no other rowsets. The keys of b start at base in
-// keys. A frozen MemRowSet's index holds the newest version of a key, and if that is dead, so are
-// all older ones. A DiskRowSet may hold several adjacent versions of a key.
-func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys, base int) error {
+// MemRowSet. The slice stays empty if there are no other rowsets. A frozen MemRowSet's index holds
+// the newest version of a key, and if that is dead, so are all older ones. A DiskRowSet may hold
+// several adjacent versions of a key.
+func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys) error {
 	x, s := &t.scratch, &t.mu.state
 	if x.ranges == nil {
 		x.ranges, x.listed = newKeyRanges(s.schema), newKeyRanges(s.schema)
@@ -55,28 +56,46 @@ func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys, base int) error {
 	if len(s.frozen) == 0 && len(s.disks) == 0 {
 		return nil
 	}
-	n := len(x.hashes)
+	n := b.Rows
 	x.older, x.found = slices.Grow(x.older, n)[:n], slices.Grow(x.found[:0], n)[:n]
 	clear(x.older)
 	clear(x.found)
 	for k := len(s.frozen) - 1; k >= 0; k-- {
 		f := s.frozen[k]
-		if !t.mayHave(f.ranges, b) {
-			continue
-		}
-		x.sum += f.index.touchSome(x.hashes, x.skip)
-		for i, h := range x.hashes {
-			if x.skip[i] {
-				continue
-			}
-			if row1 := f.find(h, keys.At(base+i)); row1 != 0 {
-				x.older[i], x.found[i] = storedRow{frozen: f, row: row1 - 1}, true
-			}
+		if t.mayHave(f.ranges, b) {
+			x.findFrozen(f, b, keys)
 		}
 	}
-	err := t.findOnDisk(b, part(keys, base, n))
+	err := t.findOnDisk(b, keys)
 	x.prefetchDeletions()
 	return err
+}
+
+// findFrozen looks up the keys that are not marked in skip.
+func (x *scratch) findFrozen(f *frozenRowSet, b *batch.Batch, keys *batch.Keys) {
+	f.counters.exclude(b, x.skip)
+	for i := 0; assert.Invariants && i < b.Rows; i++ {
+		if x.skip[i] && !x.found[i] {
+			f.checkAbsent(keys.At(i), f.rows)
+		}
+	}
+	left := x.left()
+	if f.rows == 0 || left == 0 {
+		return
+	}
+	f.buildIndex()
+	x.hash(keys)
+	for i, h := range x.hashes {
+		if 4*left > int64(b.Rows) { // otherwise most of the loads would be wasted
+			f.index.prefetch(x.hashes, i)
+		}
+		if x.skip[i] {
+			continue
+		}
+		if row1 := f.find(h, keys.At(i)); row1 != 0 {
+			x.older[i], x.found[i] = storedRow{frozen: f, row: row1 - 1}, true
+		}
+	}
 }
 
 // prefetchDeletions loads the memory that deleting the older rows will write to. The cache misses
@@ -106,10 +125,14 @@ func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) error {
 		return nil
 	}
 	n := keys.Len()
-	ascending := true
-	for i := 1; i < n && ascending; i++ {
-		ascending = bytes.Compare(keys.At(i-1), keys.At(i)) <= 0
-	}
+	ascending := sync.OnceValue(func() bool {
+		for i := 1; i < n; i++ {
+			if bytes.Compare(keys.At(i-1), keys.At(i)) > 0 {
+				return false
+			}
+		}
+		return true
+	})
 	if err := t.findListed(b, keys); err != nil {
 		return err
 	}
@@ -129,7 +152,7 @@ func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) error {
 		if err := t.wantFilter(d); err != nil {
 			return err
 		}
-		if !ascending {
+		if x.hash(keys); !ascending() {
 			if err := t.findEach(d, keys); err != nil {
 				return err
 			}

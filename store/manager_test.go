@@ -294,7 +294,7 @@ func TestBackPressure(t *testing.T) {
 			b.Release(350_000)
 		}
 		var values []int64
-		for i := range int64(8000) {
+		for i := range int64(12_000) {
 			values = append(values, i, i)
 		}
 		g.write(values...)

@@ -69,6 +69,7 @@ func (m *memRowSet) markerOf(hash uint64, key []byte, horizon Timestamp) batch.V
 func (t *Tablet) findMarkers(v *versionCheck, b *batch.Batch) error {
 	x, horizon, lowest := &t.scratch, t.mu.horizon, slices.Min(v.given)
 	keys := part(t.mu.mem.keys, int(v.base), b.Rows)
+	x.hash(keys) // also for admits
 	var wanted []uint32
 	for _, d := range t.mu.disks {
 		if d.versionMax <= lowest {

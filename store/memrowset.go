@@ -11,6 +11,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"nyala/offsets/assert"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -38,24 +39,30 @@ func (b *memBatch) end() uint32 { return b.first + uint32(b.rows.Rows) }
 // Such a row is deleted at its insert time, so no reader sees it. This avoids copying the columns
 // before the flush, which drops those rows, except for delete markers (markers.go).
 //
-// Only Apply modifies it. Once it is frozen, rows can only be deleted. Readers copy the slice
-// header of batches under Tablet.mu, and the elements that it covers never change.
+// The index is built when it is first needed. Until then, counters proves that all keys differ.
+//
+// Only the holder of turn modifies it. Once it is frozen, rows can only be deleted. Readers copy the
+// slice header of batches under Tablet.mu, and the elements that it covers never change.
 type memRowSet struct {
-	// lookups guards keys, index and previous against scans, which hold it for reading. It is never held
-	// across I/O.
-	lookups sync.RWMutex
+	// lookups guards keys, index, previous and released against scans, which hold it for reading. It
+	// is never held across I/O.
+	lookups  sync.RWMutex
+	released bool
+	read     atomic.Bool // a scan has used the index, so the next MemRowSet starts with one
 
 	batches   []memBatch
 	keys      *batch.Keys // keys of all rows, by row number
 	piece     []uint64    // backing memory of fixed-width keys
 	pool      *memoryPool
-	index     keyIndex
-	previous  []uint32  // by row: the row that it replaced in index, plus one; ends with the last such row
-	ranges    keyRanges // ranges of the keys
+	index     keyIndex     // without slots until buildIndex
+	counters  *keyCounters // nil if the index is built, or the next write must build it
+	hint      int          // expected number of rows
+	previous  []uint32     // by row: the row that it replaced in index, plus one; ends with the last such row
+	ranges    keyRanges    // ranges of the keys
 	deletions deletions
 	rows      uint32
 	bytes     atomic.Int64 // approximate memory of its rows
-	base      int64        // memory that it used while empty
+	base      int64        // memory that does not count towards flushAt: what it preallocated; guarded by turn
 	flushAt   int64        // flush threshold for bytes; set by the tablet
 
 	versions []batch.Version // by row number, if the table has a version column; guarded by turn
@@ -68,7 +75,8 @@ func (m *memRowSet) full() bool { return m.bytes.Load() >= m.flushAt }
 // newMemRowSet returns a MemRowSet with capacity for hint rows, allocated from a pool, which may be
 // nil.
 func newMemRowSet(s *schema.Schema, hint int, from *memoryPool) *memRowSet {
-	m := &memRowSet{keys: batch.NewKeys(s), index: newKeyIndex(hint, from), ranges: newKeyRanges(s), pool: from, flushAt: math.MaxInt64}
+	m := &memRowSet{keys: batch.NewKeys(s), counters: newKeyCounters(s), hint: hint, ranges: newKeyRanges(s), pool: from,
+		flushAt: math.MaxInt64}
 	if w := m.keys.Width; w > 0 && hint > 0 {
 		m.growKeys(hint * w)
 	}
@@ -81,7 +89,39 @@ func (m *memRowSet) reserve(n int) {
 	if need := len(m.keys.Data) + n*m.keys.Width; cap(m.keys.Data) < need {
 		m.growKeys(need)
 	}
-	m.index.reserve(n)
+	if m.hint = max(m.hint, int(m.rows)+n); m.indexed() {
+		m.index.reserve(n)
+	}
+}
+
+// indexed reports whether the index is built. The caller holds turn or lookups.
+func (m *memRowSet) indexed() bool { return m.index.slots != nil }
+
+// buildIndex builds the index, unless it exists. It leaves out the rows that their own entry
+// deleted, as write does. The caller holds turn, and updates the Budget.
+func (m *memRowSet) buildIndex() {
+	if m.indexed() || m.released {
+		return
+	}
+	index := newKeyIndex(m.hint, m.pool)
+	var hashes []uint64
+	for _, b := range m.batches {
+		hashes = hashKeys(part(m.keys, int(b.first), b.rows.Rows), 0, hashes[:0])
+		for i, h := range hashes {
+			index.prefetch(hashes, i)
+			if row := b.first + uint32(i); m.deletions.at(row) != b.insertTime {
+				slot, old := index.find(m.keys, h, m.keys.At(int(row)))
+				if old != 0 {
+					assert.That(false, "store: the lookup of row %d was skipped, but row %d has its key", row, old-1)
+				}
+				index.put(slot, h, row)
+			}
+		}
+	}
+	m.lookups.Lock()
+	defer m.lookups.Unlock()
+	m.index, m.counters = index, nil
+	m.base += 8 * int64(len(index.slots))
 }
 
 // growKeys moves fixed-width keys into a piece of at least this many bytes. Variable-width keys
@@ -99,6 +139,7 @@ func (m *memRowSet) growKeys(bytes int) {
 func (m *memRowSet) release() {
 	m.lookups.Lock()
 	defer m.lookups.Unlock()
+	m.released = true
 	m.index.release()
 	if m.piece != nil {
 		m.keys.Data = nil
@@ -123,7 +164,7 @@ func (m *memRowSet) alive(row uint32, t Timestamp) bool {
 	return d == 0 || d > t
 }
 
-// find returns the newest row with the key plus one, or 0 if there is none.
+// find returns the newest row with the key plus one, or 0 if there is none. It needs the index.
 func (m *memRowSet) find(h uint64, key []byte) uint32 {
 	_, row1 := m.index.find(m.keys, h, key)
 	return row1
@@ -145,10 +186,10 @@ func (m *memRowSet) previousOf(row uint32) uint32 {
 	return 0
 }
 
-// footprint returns the memory of m, excluding the entries.
+// footprint returns the memory of m, excluding the entries and base.
 func (m *memRowSet) footprint() int64 {
 	return int64(cap(m.keys.Data)+4*cap(m.keys.Offsets)+8*len(m.index.slots)+8*cap(m.versions)+4*cap(m.previous)) +
-		m.deletions.bytes.Load() + m.markers.bytes()
+		m.deletions.bytes.Load() + m.markers.bytes() + m.counters.bytes() - m.base
 }
 
 // entryBytes returns the memory of a retained entry: its bytes plus its parsed metadata, which

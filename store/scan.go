@@ -123,7 +123,7 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 			s.mems[i].deletions = &m.of.markers.rows
 		}
 	}
-	if !s.narrow() { // the next snapshot has the flushed file instead
+	if !s.narrow(t) { // the next snapshot has the flushed file instead
 		releaseAll(s.disks)
 		return t.Scan(o)
 	}

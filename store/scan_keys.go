@@ -135,7 +135,7 @@ const smallBatchRows = 8
 
 // narrow drops the rowsets and batches that have none of the scan's keys. It fails if a flush has
 // released the keys of a MemRowSet since the snapshot.
-func (s *Scanner) narrow() (ok bool) {
+func (s *Scanner) narrow(t *Tablet) (ok bool) {
 	if s.keys.All() {
 		return true
 	}
@@ -149,7 +149,11 @@ func (s *Scanner) narrow() (ok bool) {
 		if s.implied && int(end) > smallBatchRows*len(visible) {
 			continue
 		}
-		rows, ok := m.of.rowsWith(&s.keys, end, s.dead)
+		indexed := s.keys.Keys != nil && !s.dead && end > 0
+		if indexed {
+			t.indexForRead(m.of)
+		}
+		rows, ok := m.of.rowsWith(&s.keys, end, indexed)
 		if !ok {
 			return false
 		}
@@ -171,20 +175,38 @@ func (s *Scanner) narrow() (ok bool) {
 	return true
 }
 
+// indexForRead ensures that m has its index, unless it is released.
+func (t *Tablet) indexForRead(m *memRowSet) {
+	if m.read.Load() {
+		return
+	}
+	m.lookups.RLock()
+	indexed := m.indexed()
+	m.lookups.RUnlock()
+	if !indexed {
+		t.lockTurn()
+		before := t.mu.usage()
+		m.buildIndex()
+		t.manager.budget.add(t.mu.usage().minus(before))
+		t.unlockTurn()
+	}
+	m.read.Store(true)
+}
+
 // keysPerLock is the number of keys that a scan examines before it lets Apply run.
 const keysPerLock = 4096
 
-// rowsWith returns, in ascending order, the rows below end whose keys are in the set. Unless dead
-// is set, it may omit those that a reader of these rows cannot see. It fails if the keys have been
-// released. It is safe for concurrent use.
-func (m *memRowSet) rowsWith(set *rowset.KeySet, end uint32, dead bool) (rows []uint32, ok bool) {
-	keys, indexed, count := set.Between(nil, nil), set.Keys != nil && !dead, int(end)
-	if indexed && end > 0 {
+// rowsWith returns, in ascending order, the rows below end whose keys are in the set. If indexed
+// is set, it uses the index, and may omit those that a reader of these rows cannot see. It fails if
+// the keys have been released. It is safe for concurrent use.
+func (m *memRowSet) rowsWith(set *rowset.KeySet, end uint32, indexed bool) (rows []uint32, ok bool) {
+	keys, count := set.Between(nil, nil), int(end)
+	if indexed {
 		count = len(keys)
 	}
 	for at := 0; at < count; at += keysPerLock {
 		m.lookups.RLock()
-		if m.index.slots == nil {
+		if m.released {
 			m.lookups.RUnlock()
 			return nil, false
 		}
