@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
+	"nyala/internal/wait"
 	"nyala/offsets"
 )
 
@@ -35,17 +36,7 @@ func (s *session) unlock() { s.gate <- struct{}{} }
 // checkpointer raises checkpoints as watermarks advance. It exits when pollCtx is done; close waits
 // for it.
 func (s *session) checkpointer() {
-	tick := time.NewTicker(s.options.CheckpointEvery)
-	defer tick.Stop()
-	for {
-		select {
-		case <-tick.C:
-		case <-s.pollCtx.Done():
-			return
-		}
-		if !s.lock(s.pollCtx) {
-			return
-		}
+	for wait.Sleep(s.pollCtx, untilMultiple(s.options.CheckpointEvery)) && s.lock(s.pollCtx) {
 		ctx, cancel := context.WithTimeout(s.pollCtx, requestTimeout)
 		s.publish(ctx, s.all(), true)
 		cancel()

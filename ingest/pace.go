@@ -16,6 +16,13 @@ func (o *Options) stretched(usual, most time.Duration) time.Duration {
 	return max(usual, min(usual*time.Duration(o.Connectors)/briskConnectors, most))
 }
 
+// untilMultiple returns the time to the next multiple of an interval on the wall clock. Loops that
+// wait for it share their wake-ups, and their writes share syncs.
+func untilMultiple(every time.Duration) time.Duration {
+	now := time.Now()
+	return now.Truncate(every).Add(every).Sub(now)
+}
+
 // The bounds of the stretched intervals. That of heartbeats is a third of the session timeout.
 const (
 	fetchWaitMax       = 4 * time.Second
@@ -43,7 +50,8 @@ func (c *Connector) fetchWait() time.Duration {
 	case c.shortFetchWait.Load():
 		return fetchWait
 	}
-	return c.options.stretched(fetchWait, fetchWaitMax)
+	// Empty fetches would be half of an idle node's requests, so their interval is stretched twice.
+	return c.options.stretched(c.options.stretched(fetchWait, fetchWaitMax), fetchWaitMax)
 }
 
 // shortenFetchWait is called when backpressure has ended for a partition. If the session has others,

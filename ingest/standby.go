@@ -68,7 +68,7 @@ func (c *Connector) standBy() bool {
 			every /= 6
 		}
 		select { // all connectors look at the same moment, so they share a request
-		case <-time.After(time.Until(time.Now().Truncate(every).Add(every))):
+		case <-time.After(untilMultiple(every)):
 		case <-c.restart:
 			return false
 		case <-c.ctx.Done():
@@ -97,9 +97,15 @@ func (o *Options) membersIn(group *describedGroup) (members int, usual bool) {
 
 // countMatching counts the partitions of the connector's topics.
 func (o *Options) countMatching(all kadm.TopicDetails) (n int) {
+	if o.TopicsRegex == "" {
+		for _, name := range o.Topics {
+			n += len(all[name].Partitions)
+		}
+		return n
+	}
 	pattern, err := regexp.Compile(o.TopicsRegex)
 	for name, t := range all {
-		if slices.Contains(o.Topics, name) || o.TopicsRegex != "" && err == nil && pattern.MatchString(name) {
+		if err == nil && pattern.MatchString(name) {
 			n += len(t.Partitions)
 		}
 	}

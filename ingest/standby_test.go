@@ -125,7 +125,7 @@ func TestBackpressureShortensFetchWait(t *testing.T) {
 		w.produce("app", 0, 0, 1000)
 		w.awaitRows(1000)
 		time.Sleep(time.Minute)
-		if got := fmt.Sprint(before, n.fetchWait(), len(n.Status().Partitions)); got != "2s 200ms 2" {
+		if got := fmt.Sprint(before, n.fetchWait(), len(n.Status().Partitions)); got != "4s 200ms 2" {
 			t.Errorf("got the waits and partitions %s", got)
 		}
 		w.exactlyOnce(map[int32][]int{0: ids(1000)})
