@@ -5,6 +5,7 @@ package raftlog
 import (
 	"fmt"
 	"io"
+	"slices"
 	"sync/atomic"
 
 	"github.com/hashicorp/raft"
@@ -40,7 +41,7 @@ func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 	}
 	for _, e := range entries {
 		if e.Kind == Membership {
-			m.members.Store(&membership{e.Data, e.Index})
+			m.members.Store(&membership{data: e.Data, index: e.Index})
 		}
 	}
 	out := make([]any, len(results))
@@ -85,15 +86,16 @@ func (m *machine) Restore(r io.ReadCloser) error {
 
 // membership is a committed configuration and its index.
 type membership struct {
-	data  []byte
-	index uint64
+	data    []byte
+	index   uint64
+	decoded atomic.Pointer[[]Member] // set by the first Committed, which is polled
 }
 
 // beginAt sets the applied position to d.
 func (m *machine) beginAt(d Durable) {
 	m.applied.Store(d.Index)
 	if d.MembersIndex > 0 {
-		m.members.Store(&membership{d.Members, d.MembersIndex})
+		m.members.Store(&membership{data: d.Members, index: d.MembersIndex})
 	}
 }
 
@@ -133,7 +135,10 @@ func (g *Group) Committed() ([]Member, uint64) {
 	if m == nil {
 		return nil, 0
 	}
-	members, err := DecodeMembers(m.data)
-	assert.That(err == nil, "raftlog: group %d: members at %d: %v", g.id, m.index, err)
-	return members, m.index
+	if m.decoded.Load() == nil {
+		members, err := DecodeMembers(m.data)
+		assert.That(err == nil, "raftlog: group %d: members at %d: %v", g.id, m.index, err)
+		m.decoded.Store(&members)
+	}
+	return slices.Clone(*m.decoded.Load()), m.index
 }

@@ -28,8 +28,9 @@ type runningConnector struct {
 	among   int    // how many connectors shared the memory for records then
 
 	// Owned by the goroutine that calls reconcile.
-	restarts uint32 // catalog.Connector.Restarts when it started
-	version  uint32 // the settings version in force when it was last followed
+	restarts uint32            // catalog.Connector.Restarts when it started
+	version  uint32            // the settings version in force when it was last followed
+	view     *catalog.Snapshot // the last in which follow found its table
 }
 
 // startSettings returns the settings that an instance reads only when it starts. It reads all
@@ -127,11 +128,13 @@ func (s *connectors) follow(view *catalog.Snapshot, c configs.Connector, running
 	if running != nil && (!known || running.Life() != wanted.Life) {
 		s.drop(c.Name)
 	}
-	if _, ok := view.Table(c.Table); !ok || !known {
+	if !known || wanted.Table != c.Table { // catalog.Plan reports the latter as a configuration error
 		return
 	}
-	if wanted.Table != c.Table {
-		return // catalog.Plan reports this as a configuration error
+	if running == nil || running.view != view { // the search is linear
+		if _, ok := view.Table(c.Table); !ok {
+			return
+		}
 	}
 	running, err := s.getOrStart(c, among)
 	if err != nil {
@@ -141,6 +144,7 @@ func (s *connectors) follow(view *catalog.Snapshot, c configs.Connector, running
 	if running == nil {
 		return
 	}
+	running.view = view
 	running.restarts = wanted.Restarts // retire has stopped an instance with another count
 	if why := running.Excluded(); why != "" {
 		s.faults.Set(status.ConnectorFault+c.Name, errors.New(why))
