@@ -19,6 +19,12 @@ func (e *encoder) u32(v uint32)    { e.b = binary.LittleEndian.AppendUint32(e.b,
 func (e *encoder) u64(v uint64)    { e.b = binary.LittleEndian.AppendUint64(e.b, v) }
 func (e *encoder) bytes(v []byte)  { e.u32(uint32(len(v))); e.b = append(e.b, v...) }
 func (e *encoder) string(v string) { e.u32(uint32(len(v))); e.b = append(e.b, v...) }
+func (e *encoder) u64s(values ...uint64) {
+	for _, v := range values {
+		e.u64(v)
+	}
+}
+
 func (e *encoder) bool(v bool) {
 	if v {
 		e.u8(1)

@@ -4,9 +4,10 @@
 // A Log is one node's instance. It owns the WAL (package wal), the listener, one connection to each
 // peer, and the groups. A Group is one replica of a replicated StateMachine, which is a tablet or
 // the catalog. Consensus is provided by hashicorp/raft, which the exported API does not expose.
-// This package implements the transport, the log store and snapshots. The decision table in
-// election.go determines whether a replica campaigns, waits, or transfers leadership. Reads
-// need no entries (read_index.go).
+// This package implements the transport, the log store and snapshots. raft's timers are off:
+// liveness belongs to nodes (detector.go, heartbeat.go), and an idle group sends nothing. The
+// decision table in election.go determines whether a replica campaigns, waits, or transfers
+// leadership. Reads need no entries (read_index.go).
 //
 // # Snapshots are manifests
 //
@@ -43,12 +44,11 @@
 //
 //	Log.accept                   one; accepts connections
 //	Log.housekeep                one; cuts logs and monitors followers
+//	Log.detect                   one; sends heartbeats, and acts on silent leaders and quorums
 //	Log.saveSeenLoop             one after BeginRun; persists the peers' positions
 //	Log.handOverWhileSlow        one; transfers leadership away while the disk is slow
 //	Log.serve                    one per inbound connection, plus a writer; decodes and dispatches
 //	                             requests, and never waits for their handlers
-//	Log.leaderEnded              one per leader process that exited, until this node has campaigned
-//	                             in that leader's groups
 //	Log.call                     one per inbound call, at most 256
 //	peer.run                     one per peer; dials and writes, plus a reader and a pinger while
 //	                             connected
@@ -56,8 +56,7 @@
 //	Group.propose                one per group; timestamps and proposes entries in log order
 //	Group.complete               one per group; waits for the results of proposals
 //	Group.catchUp                one per group that starts with a long log, until that is applied
-//	election.campaignAfterStart  one per newly started group, until it has a leader, plus one per
-//	                             voter that it queries
+//	election.search              one per group without a leader, plus one per voter that it polls
 //	transport.prepare            two while a group fetches the files of a manifest
 //	Group.change                 one per membership change in progress
 //
@@ -108,7 +107,7 @@
 //	             Data frame (kind 0): the next bytes of the parts, at most 256 KiB
 //
 //	kind  fields                                                                                parts
-//	 1    heartbeats: count u32, each: id u64, group u64, term u64                              -
+//	 1    heartbeats: count u32, each: id u64, group u64, term u64; for group 0 see roster      -
 //	 2    vote: group, term, last index, last term u64, transfer u8                             -
 //	 3    pre-vote: group, term, last index, last term u64                                      -
 //	 4    TimeoutNow: group u64                                                     -

@@ -22,35 +22,26 @@ func TestElectionRules(t *testing.T) {
 	}{
 		{leaderAsks, replaying | diskWasSlow, nil, waits},
 		{leaderAsks, diskWasSlow, nil, waits},
-		{leaderAsks, leaderAlive | heardLately, nil, campaigns},
+		{leaderAsks, leaderAlive, nil, campaigns},
 
 		{leaderEnded, notVoter | diskWasSlow, nil, waits},
 		{leaderEnded, overtaken | diskWasSlow, nil, waits},
 		{leaderEnded, diskIsSlow, nil, waits},
-		{leaderEnded, leaderKnown | leaderAlive | heardLately | promisedVote | replaying, nil, campaigns},
+		{leaderEnded, promisedVote | replaying, nil, campaigns},
 
-		{justStarted, notVoter | promisedVote, nil, givesUp},
-		{justStarted, startedBefore | promisedVote, nil, givesUp},
-		{justStarted, leaderKnown | heardLately, nil, givesUp},
-		{justStarted, heardLately | promisedVote, nil, waits},
-		{justStarted, promisedVote, nil, waits},
-		{justStarted, diskWasSlow | leaderlessLong, nil, waits},
-		{justStarted, replaying | leaderlessLong, nil, campaigns},
+		{noLeader, notVoter | promisedVote, nil, givesUp},
+		{noLeader, leaderAlive | overtaken, nil, givesUp},
+		{noLeader, overtaken | promisedVote, nil, waits},
+		{noLeader, promisedVote | leaderlessLong, nil, waits},
+		{noLeader, leaderlessLong | diskWasSlow, nil, campaigns},
+		{noLeader, diskWasSlow, nil, waits},
+		{noLeader, replaying, nil, campaigns},
 
 		{candidateBehind, notVoter, nil, waits},
 		{candidateBehind, overtaken, nil, waits},
-		{candidateBehind, leaderKnown | leaderAlive, nil, waits},
+		{candidateBehind, leaderAlive, nil, waits},
 		{candidateBehind, diskIsSlow, nil, waits},
-		{candidateBehind, diskWasSlow | leaderKnown | promisedVote, nil, campaigns},
-
-		{timerFired, promisedVote | leaderlessLong, nil, waits},
-		{timerFired, leaderlessLong | diskWasSlow, nil, campaigns},
-		{timerFired, diskWasSlow, nil, waits},
-		{timerFired, leaderKnown | replaying, nil, campaigns},
-
-		{votesPromised, leaderlessLong | diskWasSlow, nil, campaigns},
-		{votesPromised, diskWasSlow, nil, waits},
-		{votesPromised, promisedVote, nil, campaigns},
+		{candidateBehind, diskWasSlow | promisedVote, nil, campaigns},
 
 		{diskHangs, notLeading | newLeader, able, waits},
 		{diskHangs, newLeader | triedLately | diskWasSlow, able, stepsBack},
@@ -131,8 +122,8 @@ func (w *world) checkOneElection(seed uint64, before map[GroupID]uint64) {
 	}
 }
 
-// TestFirstElections: all nodes start at once, or one starts late. All groups have leaders before
-// any of raft's timers fire, and no vote is split: each group advances by one term.
+// TestFirstElections: all nodes start at once, or one starts late. All groups have leaders within
+// one heartbeat timeout, and no vote is split: each group advances by one term.
 func TestFirstElections(t *testing.T) {
 	seeds := uint64(10)
 	if testing.Short() {
@@ -182,7 +173,7 @@ func TestFirstElections(t *testing.T) {
 }
 
 // TestFirstElectionsSlowDisks: the same with 50 ms syncs, so that an election takes half a second.
-// raft's timers fire before it ends, but must not split the vote.
+// The next voter must wait for its end, and not split the vote.
 func TestFirstElectionsSlowDisks(t *testing.T) {
 	seeds := uint64(10)
 	if testing.Short() {
@@ -230,18 +221,19 @@ func TestCrossingPreVotes(t *testing.T) {
 		for _, n := range w.nodes {
 			for _, other := range w.nodes {
 				g := n.group()
-				term := g.running().CurrentTerm() + 10 + uint64(g.turnAfterStart(other.name))
+				term := g.running().CurrentTerm() + 10 + uint64(g.turn(other.name, ""))
 				ask := func(asking bool) bool {
 					g.election.asking.Store(asking)
 					defer g.election.asking.Store(false)
 					g.election.promised.Store(nil)
+					g.election.newest.Store(nil)
 					g.election.rememberPromise(&raft.RequestPreVoteRequest{RPCHeader: header(other.member(true).id()), Term: term},
-						&raft.RequestPreVoteResponse{Granted: true})
+						&raft.RequestPreVoteResponse{Granted: true}, other.name)
 					return g.election.keepsPromise(term)
 				}
-				if n != other && (!ask(false) || ask(true) != (g.turnAfterStart(other.name) < g.turnAfterStart(n.name))) {
+				if n != other && (!ask(false) || ask(true) != (g.turn(other.name, "") < g.turn(n.name, ""))) {
 					t.Errorf("%s, place %d, asked by %s, place %d: promises %v, asking itself %v",
-						n.name, g.turnAfterStart(n.name), other.name, g.turnAfterStart(other.name), ask(false), ask(true))
+						n.name, g.turn(n.name, ""), other.name, g.turn(other.name, ""), ask(false), ask(true))
 				}
 				g.election.promised.Store(nil)
 			}
@@ -386,7 +378,7 @@ func TestVoterWithLongerLogCampaignsAtOnce(t *testing.T) {
 			if n == l {
 				continue
 			}
-			if n.group().turnAfterEnd(l.name) == 0 {
+			if n.group().turn(n.name, l.name) == 0 {
 				first = n
 			} else {
 				second = n
@@ -470,38 +462,30 @@ func TestSilentLeader(t *testing.T) {
 	})
 }
 
-// TestCandidateNamesLeader: a candidate still reports its old leader, which is permanently down. It
-// must not deny its vote to the only replica that can win, because its own log is shorter.
-func TestCandidateNamesLeader(t *testing.T) {
+// TestLostElection: raft stays a candidate after it has lost. The replica follows the winner all the
+// same, and can win the next election.
+func TestLostElection(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.boot("n1", "n2", "n3")
-		l := w.waitLeader()
+		winner := w.settledLeader()
 		w.writes(3)
-		f := w.follower(l)
-		w.net.Isolate(f.name)
-		w.writes(3) // which f does not get
-		r := f.group().running()
-		f.group().election.campaign(event{})
-		if !w.until(5*time.Second, func() bool { return r.State() == raft.Candidate }) {
-			t.Fatal(w.describe())
+		loser := w.follower(winner)
+		w.net.Isolate(loser.name)
+		w.writes(1) // so that it cannot win
+		for _, n := range []*node{loser, winner} {
+			n.group().election.campaign(event{cause: leaderAsks})
 		}
-		answer := make(chan raft.RPCResponse, 1)
-		(*f.group().tr.beat.Load())(raft.RPC{RespChan: answer, Command: &raft.AppendEntriesRequest{RPCHeader: header(l.group().log.self),
-			Term: r.CurrentTerm()}})
-		if leader, _ := r.LeaderWithID(); leader == "" || r.State() != raft.Candidate {
-			t.Fatalf("%s is a %s and names %q, want a candidate that names a leader", f.name, r.State(), leader)
+		time.Sleep(50 * ms)
+		w.net.Rejoin(loser.name)
+		if l := w.settledLeader(); l != winner || loser.group().running().State() != raft.Candidate {
+			t.Fatalf("%s leads, want %s and a candidate: %s", l.name, winner.name, w.describe())
 		}
-		l.crash(1)
-		w.net.Rejoin(f.name)
-		other := w.otherLeader(l)
-		if other == f {
-			t.Errorf("%s leads, which has less", f.name)
+		w.writes(3)
+		if err := winner.group().TransferLeadership(t.Context(), loser.name); err != nil {
+			t.Errorf("%v: %s", err, w.describe())
 		}
-		if err := w.write(other, time.Second); err != nil {
-			t.Error(err)
-		}
-		l.up(nil)
+		w.writes(3)
 		w.finish()
 	})
 }

@@ -51,8 +51,7 @@ type message struct {
 	parts [][]byte
 
 	// Not on the wire:
-	to    string // the target's incarnation, or empty for any
-	later bool   // it has no parts, and is piggybacked on the next write
+	to string // the target's incarnation, or empty for any
 }
 
 func (m *message) size() int { return frameHeaderBytes + len(m.meta) + 4*len(m.parts) + m.partBytes() }

@@ -103,8 +103,8 @@ func DecodeMembers(data []byte) ([]Member, error) {
 //
 // It has three goroutines in addition to raft's. The pump passes inbound requests to raft
 // (receive.go). The proposer timestamps and proposes entries in log order, and the completer waits
-// for their results (propose.go). Two more run briefly after the start: campaignAfterStart
-// (election.go) and, if the log is long, catchUp (replay.go). stop waits for all of them.
+// for their results (propose.go). search runs while it has no leader (campaign.go), and catchUp
+// after a start with a long log (replay.go). stop waits for all of them.
 type Group struct {
 	log     *Log
 	id      GroupID
@@ -182,7 +182,6 @@ func (g *Group) start(bootstrap []Member, alone *Recovery) error {
 		g.wg.Go(g.tr.pump)
 		g.wg.Go(g.propose)
 		g.wg.Go(g.complete)
-		g.wg.Go(g.election.campaignAfterStart)
 		if !g.replay.all.Load() {
 			g.wg.Go(g.catchUp)
 		}
@@ -194,13 +193,14 @@ func (g *Group) start(bootstrap []Member, alone *Recovery) error {
 	return nil
 }
 
-// config disables raft's own snapshots and log truncation. raft starts from the manifest
+// config disables raft's own timers, snapshots and log truncation. raft starts from the manifest
 // (machine.Snapshot).
 func (g *Group) config() *raft.Config {
 	t := g.log.o.Timings
 	c := raft.DefaultConfig()
 	c.LocalID = g.log.self
-	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = t.Heartbeat, t.Heartbeat, t.Heartbeat
+	c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = never, never, never
+	c.PreVoteDisabled = true // wouldWin runs it
 	c.CommitTimeout = t.Commit
 	if watched := g.log.o.Watched; watched != 0 && watched != g.id {
 		c.CommitTimeout = t.commitLater()
@@ -209,7 +209,7 @@ func (g *Group) config() *raft.Config {
 	c.BatchApplyCh = true
 	c.ShutdownOnRemove = false // the catalog stops a removed replica
 	c.TrailingLogs, c.SnapshotThreshold = math.MaxUint64, math.MaxUint64
-	c.SnapshotInterval = 1000 * time.Hour
+	c.SnapshotInterval = never
 	c.NoSnapshotRestoreOnStart = true
 	c.NoLegacyTelemetry = true
 	c.Logger = newHCLogger(g.log.logger.With("group", uint64(g.id)), &g.log.warnings)
@@ -225,9 +225,8 @@ func (g *Group) running() *raft.Raft { return g.raft.Load() }
 // stop stops the group and waits for all its goroutines. It is idempotent.
 //
 // When raft shuts down, it never responds to proposals that it has not dequeued. So stop first
-// closes the intake and the transport. raft then responds to all remaining proposals: it dequeues
-// them in every state, and an isolated leader steps down within its lease. Only then is raft shut
-// down.
+// closes the intake and the transport, and makes a leader step down. raft then responds to all
+// remaining proposals, because it dequeues them in every state. Only then is raft shut down.
 func (g *Group) stop() {
 	g.mu.Lock()
 	first := !g.mu.stopping
@@ -239,13 +238,39 @@ func (g *Group) stop() {
 	}
 	close(g.stopping)
 	g.tr.close()
-	g.wg.Wait()
+	g.log.detector.version.Add(1)
 	if r := g.running(); r != nil {
+		g.drain(r)
 		if err := r.Shutdown().Error(); err != nil {
 			g.log.logger.Warn("raft shutdown failed", "group", g.id, "err", err)
 		}
 	}
 	close(g.stopped)
+}
+
+// drain waits for the group's goroutines. raft may win an election meanwhile, so it is told to step
+// down repeatedly.
+func (g *Group) drain(r *raft.Raft) {
+	done := make(chan struct{})
+	go func() {
+		g.wg.Wait()
+		close(done)
+	}()
+	for wait.SleepUnless(done, g.log.o.Timings.Heartbeat/10) {
+		if r.State() == raft.Leader {
+			g.tr.consumer <- raft.RPC{Command: leaderlessAppend(r.CurrentTerm()), RespChan: make(chan raft.RPCResponse, 1)}
+		}
+	}
+}
+
+// spawn runs f in a goroutine that stop waits for. It returns false if the group is stopping.
+func (g *Group) spawn(f func()) bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	if !g.mu.stopping {
+		g.wg.Go(f)
+	}
+	return !g.mu.stopping
 }
 
 // halt is called on raft's goroutines when the group's log fails, where raft would crash the
@@ -285,8 +310,13 @@ func (g *Group) Leader() (node string, known bool) {
 	if node, ok := g.election.otherLeader(); ok {
 		return node, true
 	}
-	node = followed(r)
-	return node, node != ""
+	if r.State() == raft.Leader {
+		return g.log.o.Node, true
+	}
+	if c := g.election.liveLeader(time.Now(), g.log.silenceLimit()); c != nil && !g.tr.isClosed() {
+		return c.node, true
+	}
+	return "", false
 }
 
 // IsLeader reports whether this replica believes that it is the leader. Another may already have
@@ -305,12 +335,14 @@ func (g *Group) IsLeader() bool {
 func (g *Group) Applied() uint64 { return max(g.machine.applied.Load(), g.sm.Durable().Index) }
 
 // Members returns the latest membership known to this replica, committed or not.
-func (g *Group) Members() []Member {
+func (g *Group) Members() []Member { return membersOf(raft.Configuration{Servers: g.servers()}) }
+
+func (g *Group) servers() []raft.Server {
 	r := g.running()
 	if r == nil {
 		return nil
 	}
-	return membersOf(r.GetConfiguration().Configuration())
+	return r.GetConfiguration().Configuration().Servers
 }
 
 // Cut signals that the state machine's durable index has advanced, so that the entries below it can
@@ -353,7 +385,9 @@ func (g *Group) Status() GroupStatus {
 	}
 	s.State, s.Term, s.Commit, s.Handled = r.State().String(), r.CurrentTerm(), r.CommitIndex(), r.AppliedIndex()
 	s.First, s.Last = g.store.wal.First(), g.store.wal.Last()
-	s.Leader, _ = g.Leader()
+	if s.Leader, _ = g.Leader(); s.Leader != "" && r.State() == raft.Candidate { // see passCampaign
+		s.State = raft.Follower.String()
+	}
 	if r.State() != raft.Leader {
 		return s
 	}
@@ -363,8 +397,8 @@ func (g *Group) Status() GroupStatus {
 			continue
 		}
 		p := g.tr.progressOf(m.id(), s.Term)
-		status := PeerStatus{Member: m, Match: p.match, Unheard: later(p.heartbeatAt, p.appended).IsZero(), Installing: p.installing > 0}
-		if contact := later(later(p.heartbeatAt, p.appended), p.since); !contact.IsZero() {
+		status := PeerStatus{Member: m, Match: p.match, Unheard: p.heard().IsZero(), Installing: p.installing > 0}
+		if contact := later(p.heard(), p.since); !contact.IsZero() {
 			status.Contact = now.Sub(contact)
 		}
 		if last := r.LastIndex(); p.match < last {

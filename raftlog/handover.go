@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -23,8 +22,8 @@ import (
 //
 // Another member may already lead while the local raft is blocked, for example if the disk hung
 // during a leadership transfer. Then there is no follower left to take over, and the local raft
-// still believes in the old leader. Inbound heartbeats are therefore recorded (claimedLeader)
-// before raft processes them.
+// still believes in the old leader. Leaders are therefore recorded (claimedLeader) before raft
+// processes their requests.
 const (
 	leaderlessMax = 10 * time.Second // after this long without a leader, a node campaigns despite a slow disk
 	offerPause    = time.Second      // delay before leadership is offered to the next follower
@@ -37,23 +36,6 @@ type handover struct {
 	term uint64
 	to   Member
 	at   time.Time
-}
-
-// claimedLeader is a leader known only from its heartbeat.
-type claimedLeader struct {
-	term   uint64
-	node   string
-	logged atomic.Bool // handOver has logged it
-}
-
-// noteLeader records the leader with the highest term.
-func (e *election) noteLeader(c *claimedLeader) {
-	for {
-		old := e.newest.Load()
-		if old != nil && old.term >= c.term || e.newest.CompareAndSwap(old, c) {
-			return
-		}
-	}
 }
 
 // newerLeader returns the leader of a term that the local raft has not reached, or nil.
@@ -115,7 +97,7 @@ func (e *election) lookForSuccessor(s *situation, r *raft.Raft, ev event) {
 		}
 		p := g.tr.progressOf(m.id(), term)
 		s.followers = append(s.followers, follower{
-			Member: m, match: p.match, silent: time.Since(later(p.heartbeatAt, p.appended)) > 2*t.Heartbeat,
+			Member: m, match: p.match, silent: time.Since(p.heard()) > 2*t.Heartbeat,
 			slow: g.log.peerSlow(m.Node), asked: offered != nil && offered.to == m,
 		})
 	}
@@ -164,13 +146,8 @@ func (e *election) handOver() {
 		g.failProposals()
 	case handsOver:
 		h := &handover{r.CurrentTerm(), d.to, time.Now()}
-		g.mu.Lock()
-		defer g.mu.Unlock()
-		if g.mu.stopping {
-			return
-		}
 		e.offered.Store(h)
-		g.wg.Go(func() { e.offer(h) })
+		g.spawn(func() { e.offer(h) })
 	}
 }
 
@@ -222,12 +199,7 @@ func (e *election) giveUp(stuck Member, match, last uint64) {
 	g.log.logger.Error("follower is stuck, leadership is given up", "group", g.id, "follower", stuck.Node, "match", match, "last", last,
 		"to", d.to.Node)
 	g.log.counters.transfers.Add(1)
-	g.mu.Lock()
-	defer g.mu.Unlock()
-	if g.mu.stopping {
-		return
-	}
-	g.wg.Go(func() {
+	g.spawn(func() {
 		if err := g.TransferLeadership(context.Background(), d.to.Node); err != nil {
 			g.log.logger.Error("leadership transfer failed", "group", g.id, "err", err)
 		}

@@ -14,7 +14,7 @@ import (
 )
 
 // hcLogger forwards hashicorp/raft's log lines to slog, one level lower: raft logs a failed
-// heartbeat as an error, although it is normal in a cluster. All groups of a node share warnings,
+// append as an error, although it is normal in a cluster. All groups of a node share warnings,
 // because each logs the same message about a restarting peer several times a second.
 type hcLogger struct {
 	hclog.Logger // a null logger, for the methods that raft does not call

@@ -1,119 +1,178 @@
 package raftlog
 
-// Batches the heartbeats of all groups to a peer into one frame.
+// Heartbeats between nodes. A group has none of its own.
 
 import (
 	"fmt"
+	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 )
 
-// sendHeartbeat sends a heartbeat with the next frame, and waits for the response.
+// leadership is a group that this node leads, and its term.
+type leadership struct {
+	group *Group
+	term  uint64
+}
+
+// roster lists the groups that this node leads and that have a given server as a member.
 //
-// Wakeups dominate the cost of an idle node, and raft has a timer per follower and group. So raft
-// is prompted to send an idle group's next heartbeat immediately. That heartbeat then waits in the
-// peer, whose single timer serves all groups, until half of the leader's lease has passed.
-func (t *transport) sendHeartbeat(id raft.ServerID, q *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) error {
-	var e encoder
-	e.u64(uint64(t.group.id))
-	e.u64(q.Term)
-	m := &message{meta: e.b}
-	p, err := t.peer(id, m)
+// The server responds to the roster for each group: whether its replica runs, its term, and its
+// commit index. From then on, a heartbeat only says that the roster is unchanged, its response says
+// that the replicas are unchanged, and any message counts as contact for all the groups. A change on
+// either side causes the roster to be sent again. So does a new connection.
+//
+// On the wire, a roster is a frame of heartbeats whose first one is for group 0. Release 0.3.0
+// rejects that one, so it gets the roster every time, which is what it expects. Its own frames lack
+// that heartbeat, and count only for the groups that they list.
+type roster struct {
+	next []leadership // collected by the detector's current round
+	sent *sentRoster
+}
+
+// sentRoster is one version of a roster.
+type sentRoster struct {
+	to     raft.ServerID
+	groups []leadership
+	known  atomic.Bool // the server has responded to it, and has reported no change since
+}
+
+const (
+	// The term of the heartbeat for group 0.
+	rosterFollows   = 0
+	rosterUnchanged = 1
+
+	// heartbeatIDs is the id of a frame's first heartbeat. It is no request's id, so the separate
+	// responses that release 0.3.0 sends to some heartbeats are ignored.
+	heartbeatIDs = 1 << 63
+)
+
+// sendHeartbeats sends a heartbeat to each follower, and returns the time until the next ones.
+func (l *Log) sendHeartbeats(rosters map[raft.ServerID]*roster) time.Duration {
+	pause := l.o.Timings.beat()
+	for id, r := range rosters {
+		if r.sent == nil || !slices.Equal(r.next, r.sent.groups) {
+			r.sent = &sentRoster{to: id, groups: slices.Clone(r.next)}
+		}
+		if len(r.next) == 0 {
+			delete(rosters, id) // if the empty roster is lost, the contact times out
+		}
+		if l.sendRoster(r.sent); !r.sent.known.Load() {
+			pause = l.o.Timings.beat() / 2
+		}
+	}
+	return pause
+}
+
+// sendRoster sends a roster, or only that it is unchanged. It does not block.
+func (l *Log) sendRoster(r *sentRoster) {
+	node, incarnation := splitServerID(r.to)
+	p, err := l.peer(node)
 	if err != nil {
-		return err
+		return // the log is being closed
 	}
-	timings, idle := t.log.o.Timings, t.group.idle()
-	wait := timings.tick()
-	if idle {
-		wait = max(wait, timings.Heartbeat/2-time.Since(t.progressOf(id, q.Term).heartbeatAt))
+	groups, form := r.groups, uint64(rosterFollows)
+	if r.known.Load() && p.contact.Load() != nil {
+		groups, form = nil, rosterUnchanged
 	}
-	ch := make(chan outcome, 1)
-	number := p.heartbeat(m, wait, idle, func(m *message, err error) { ch <- outcome{m, err} })
-	limit := wait + 2*timings.Heartbeat
-	if err := t.await(p, id, number, ch, limit, resp); err != nil {
-		return err
+	e := encoder{b: make([]byte, 0, 4+24*(1+len(groups)))}
+	e.u32(uint32(1 + len(groups)))
+	e.u64s(heartbeatIDs, identityGroup, form)
+	for i, led := range groups {
+		e.u64s(heartbeatIDs+1+uint64(i), uint64(led.group.id), led.term)
 	}
-	if resp.Success {
-		t.updateProgress(id, func(p *progress) { p.inTerm(q.Term); p.heartbeatAt = time.Now() })
-		t.group.skipHeartbeatTimers()
-	}
-	return nil
+	p.send(&message{kind: kindHeartbeats, meta: e.b, to: incarnation}, true, func(m *message, err error) {
+		heard := newContact()
+		known := err == nil && r.readResponse(m, heard)
+		if known && form == rosterFollows {
+			p.contact.Store(heard)
+		}
+		r.known.Store(known)
+	})
 }
 
-// heartbeat queues a heartbeat for the next frame, which is sent after wait. An active group may
-// postpone the frame, so that others join it. An idle group may not.
-func (p *peer) heartbeat(m *message, wait time.Duration, idle bool, done func(*message, error)) uint64 {
-	p.mu.Lock()
-	if p.mu.down || p.log.ctx.Err() != nil {
-		p.mu.Unlock()
-		done(nil, fmt.Errorf("%w: no connection to %s", errUnsent, p.node))
-		return 0
-	}
-	p.linkLocked()
-	p.mu.next++
-	m.id = p.mu.next
-	p.mu.pending[m.id] = &request{done: done}
-	if due := time.Now().Add(wait); !idle || len(p.mu.heartbeats) == 0 || due.Before(p.mu.due) {
-		p.mu.due = due
-		p.beats.Reset(wait) // this wakes no goroutine
-	}
-	p.mu.heartbeats = append(p.mu.heartbeats, m)
-	p.mu.Unlock()
-	return m.id
-}
-
-// tick sends the heartbeats queued since the last tick in one frame.
-func (p *peer) tick() {
-	var failed []*request
-	p.mu.Lock()
-	var e encoder
-	var count uint32
-	e.u32(0)
-	for _, h := range p.mu.heartbeats {
-		r := p.mu.pending[h.id]
-		if r == nil {
-			continue
-		}
-		if h.to != p.mu.incarnation {
-			delete(p.mu.pending, h.id)
-			failed = append(failed, r)
-			continue
-		}
-		r.sent = true
-		e.u64(h.id)
-		e.b = append(e.b, h.meta...)
-		count++
-	}
-	p.mu.heartbeats = p.mu.heartbeats[:0]
-	if count > 0 && p.mu.link != nil {
-		var n encoder
-		n.u32(count)
-		copy(e.b, n.b)
-		p.mu.next++
-		m := &message{kind: kindHeartbeats, id: p.mu.next, meta: e.b}
-		if p.mu.link.put(m, true) == nil {
-			p.mu.pending[m.id] = &request{done: func(*message, error) {}} // take looks it up
-		}
-	}
-	p.mu.Unlock()
-	for _, r := range failed {
-		r.done(nil, fmt.Errorf("%w: node %s has a different incarnation", errUnsent, p.node))
-	}
-}
-
-// beatReplies dispatches the responses to a frame of heartbeats. The message's own id is that of
-// the frame.
-func (p *peer) beatReplies(m *message) error {
-	p.answer(m.id, m)
+// readResponse records the state of each replica, and reports whether the server knows the roster.
+func (r *sentRoster) readResponse(m *message, heard *contact) (known bool) {
 	d := &decoder{b: m.meta}
 	for range d.u32() {
-		id := d.u64()
-		body := d.take(int(d.u16()))
+		i, body := d.u64()-heartbeatIDs, d.take(int(d.u16()))
+		if d.err != nil || i > uint64(len(r.groups)) {
+			return false
+		}
+		var a raft.AppendEntriesResponse
+		running := decodeAnswer(body, r.to, &a) == nil && a.Success
+		if i == 0 {
+			known = running
+			continue
+		}
+		led := r.groups[i-1]
+		if a.Term > led.term {
+			led.group.election.stepDown(a.Term, "a follower is in a later term")
+		}
+		led.group.tr.updateProgress(r.to, led.term, func(p *progress) {
+			if running {
+				p.contact = heard
+			}
+			if !known { // release 0.3.0 reports its last index instead
+				a.LastLog = 0
+			}
+			if a.LastLog < p.commit {
+				p.commit = a.LastLog
+				p.unpark()
+			}
+		})
+	}
+	return known
+}
+
+// heartbeats responds to a frame of heartbeats, without waiting for raft or the disk.
+func (c *inbound) heartbeats(m *message) error {
+	d, version, heard := &decoder{b: m.meta}, c.log.detector.version.Load(), newContact()
+	count := d.u32()
+	var e encoder
+	e.u32(count)
+	for range count {
+		id, group, term := d.u64(), GroupID(d.u64()), d.u64()
 		if d.err != nil {
 			return d.err
 		}
-		p.answer(id, &message{kind: kindReply, id: id, meta: body})
+		var meta []byte
+		switch g := c.group(group); {
+		case group == identityGroup:
+			if term == rosterFollows {
+				defer c.contact.expire() // of the groups that are no longer listed
+				c.contact, c.version = heard, version
+			}
+			meta = encodeAnswer(&raft.AppendEntriesResponse{Success: c.contact != nil && c.version == version}, nil)
+		case g == nil || g.tr.isClosed():
+			meta = encodeStatus(statusUnavailable, fmt.Sprintf("no group %d on node %s", group, c.log.o.Node))
+		default:
+			meta = encodeAnswer(g.heartbeat(c.from.node, term, heard), nil)
+		}
+		e.u64(id)
+		e.u16(uint16(len(meta)))
+		e.b = append(e.b, meta...)
 	}
+	c.put(&message{kind: kindBeatReply, id: m.id, meta: e.b})
 	return d.finish()
+}
+
+// heartbeat records a leader. The response has the commit index in place of the last index.
+func (g *Group) heartbeat(node string, term uint64, heard *contact) *raft.AppendEntriesResponse {
+	r := g.running()
+	current := r.CurrentTerm()
+	if term < current {
+		return &raft.AppendEntriesResponse{Term: current}
+	}
+	c := g.election.hear(node, term)
+	if c == nil {
+		return &raft.AppendEntriesResponse{Term: g.election.newest.Load().term}
+	}
+	c.contact.Store(heard)
+	if term > current {
+		g.election.stepDown(term, "there is a leader in a later term")
+	}
+	return &raft.AppendEntriesResponse{Term: term, Success: true, LastLog: r.CommitIndex()}
 }

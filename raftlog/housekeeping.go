@@ -12,8 +12,6 @@ import (
 
 // watch is the housekeeper's state for one group.
 type watch struct {
-	last   uint64    // last index of the log
-	quiet  time.Time // when last changed
 	held   time.Time // since when a lagging follower has blocked a cut; zero if none does
 	behind map[raft.ServerID]behind
 }
@@ -26,22 +24,29 @@ type behind struct {
 
 // housekeep runs in a goroutine of the log, the housekeeper. Log.Close waits for it.
 func (l *Log) housekeep() {
-	ticker := time.NewTicker(l.o.Timings.Heartbeat)
+	ticker := time.NewTicker(l.o.Timings.Watchdog / 5)
 	defer ticker.Stop()
+	var retry <-chan time.Time // nil unless a cut is pending
 	for {
 		select {
 		case <-ticker.C:
-			for _, g := range l.Groups() {
-				g.cutLog(time.Now())
+			for _, g := range l.sortedGroups() {
 				g.watchFollowers(time.Now())
-				g.adaptTimeouts(time.Now())
 			}
+			continue
 		case <-l.cutWanted:
-			for _, g := range l.Groups() {
-				g.cutLog(time.Now())
-			}
+		case <-retry:
 		case <-l.ctx.Done():
 			return
+		}
+		retry = nil
+		for _, g := range l.sortedGroups() {
+			if g.cut.Load() {
+				g.cutLog(time.Now())
+			}
+			if retry == nil && g.cut.Load() {
+				retry = time.After(l.o.Timings.Heartbeat)
+			}
 		}
 	}
 }
@@ -55,13 +60,10 @@ func (l *Log) wakeHousekeeper() {
 // to Timings.Retain, it keeps the entries that a live follower lacks, because they are far cheaper
 // to send than a manifest.
 func (g *Group) cutLog(now time.Time) {
-	if !g.cut.Swap(false) {
-		return
-	}
 	if g.snaps.pinned() {
-		g.cut.Store(true)
 		return
 	}
+	g.cut.Store(false)
 	d := g.sm.Durable()
 	index := g.retained(now, d.Index)
 	err := g.store.cutBelow(index)
@@ -93,7 +95,7 @@ func (g *Group) retained(now time.Time, index uint64) uint64 {
 			continue
 		}
 		p := g.tr.progressOf(m.id(), r.CurrentTerm())
-		if p.match < low && now.Sub(later(p.heartbeatAt, p.appended)) < 4*g.log.o.Timings.Heartbeat {
+		if p.match < low && now.Sub(p.heard()) < 4*g.log.o.Timings.Heartbeat {
 			low = p.match
 		}
 	}
@@ -123,7 +125,7 @@ func (g *Group) watchFollowers(now time.Time) {
 		}
 		p := g.tr.progressOf(id, term)
 		b, known := g.watch.behind[id]
-		if !known || p.match >= last || p.match != b.match || p.installing > 0 || now.Sub(p.heartbeatAt) > 2*g.log.o.Timings.Heartbeat {
+		if !known || p.match >= last || p.match != b.match || p.installing > 0 || now.Sub(p.heard()) > 2*g.log.o.Timings.Heartbeat {
 			g.watch.behind[id] = behind{p.match, now}
 			continue
 		}

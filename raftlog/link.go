@@ -5,56 +5,66 @@ package raftlog
 import (
 	"errors"
 	"net"
+	"sync"
 	"time"
+
+	"nyala/internal/wait"
 )
 
 const (
-	urgentQueue   = 4096 // queued messages without parts: heartbeats, votes, responses
-	bulkQueue     = 4096 // messages with parts, and those that must stay in order with them
-	laterQueue    = 4096 // piggybacked messages; any excess is sent immediately
-	writeBatch    = 256 << 10
-	writeBufsMax  = 256
-	writeDeadline = 10 * time.Second // a peer that reads nothing for this long is disconnected
+	queuedMessagesMax = 1 << 17 // in each queue; a group has only a few messages in flight
+	writeBatch        = 256 << 10
+	writeBufsMax      = 256
+	writeDeadline     = 10 * time.Second // a peer that reads nothing for this long is disconnected
 )
 
 var errLinkFull = errors.New("raftlog: connection: send queue is full")
 
-// link is the sending side of a connection. It has three queues. Urgent messages are sent before
-// the next chunk of a bulk message, so they wait for at most one write of writeBatch bytes.
-// Messages in the later queue are not worth waking the peer: they are piggybacked on the next
-// write, unordered relative to the others.
+// link is the sending side of a connection. It has two queues. Urgent messages are sent before the
+// next chunk of a bulk message, so they wait for at most one write of writeBatch bytes.
 type link struct {
-	urgent chan *message
-	bulk   chan *message
-	later  chan *message
+	ready  chan struct{} // capacity 1: a message was queued
 	broken chan struct{} // closed when the connection ends
+	mu     struct {
+		sync.Mutex
+		urgent []*message // messages without parts: heartbeats, votes, responses
+		bulk   []*message // messages with parts, and those that must stay in order with them
+	}
 }
 
-func newLink() *link {
-	return &link{urgent: make(chan *message, urgentQueue), bulk: make(chan *message, bulkQueue), later: make(chan *message, laterQueue),
-		broken: make(chan struct{})}
-}
+func newLink() *link { return &link{ready: make(chan struct{}, 1), broken: make(chan struct{})} }
 
 // put queues a message without blocking. Only a message without parts can be urgent, because it may
 // be sent between the chunks of another.
 func (l *link) put(m *message, urgent bool) error {
-	if m.later {
-		select {
-		case l.later <- m:
-			return nil
-		default:
-		}
-	}
-	q := l.bulk
+	l.mu.Lock()
+	q := &l.mu.bulk
 	if urgent && len(m.parts) == 0 {
-		q = l.urgent
+		q = &l.mu.urgent
 	}
-	select {
-	case q <- m:
-		return nil
-	default:
+	if len(*q) >= queuedMessagesMax {
+		l.mu.Unlock()
 		return errLinkFull
 	}
+	*q = append(*q, m)
+	l.mu.Unlock()
+	wait.Signal(l.ready)
+	return nil
+}
+
+// next dequeues an urgent message, or else a bulk message if the caller accepts one. It returns nil
+// if there is none.
+func (l *link) next(bulk bool) (m *message) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	q := &l.mu.urgent
+	if len(*q) == 0 && bulk {
+		q = &l.mu.bulk
+	}
+	if len(*q) > 0 {
+		m, (*q)[0], *q = (*q)[0], nil, (*q)[1:]
+	}
+	return m
 }
 
 // writer writes the queued messages to a connection.
@@ -67,32 +77,18 @@ type writer struct {
 	size int
 }
 
-// run writes until the link is broken or a write fails. When heartbeats are due, run calls tick,
-// which queues them.
-func (w *writer) run(due <-chan time.Time, tick func()) error {
+// run writes until the link is broken or a write fails. Whoever breaks it closes the connection.
+func (w *writer) run() error {
 	for {
-		if w.fill(); w.size > 0 {
+		select {
+		case <-w.l.ready:
+		case <-w.l.broken:
+			return net.ErrClosed
+		}
+		for w.fill(); w.size > 0; w.fill() {
 			if err := w.flush(); err != nil {
 				return err
 			}
-			select {
-			case <-w.l.broken:
-				return net.ErrClosed
-			case <-due:
-				tick()
-			default:
-			}
-			continue
-		}
-		select {
-		case m := <-w.l.urgent:
-			w.begin(m)
-		case m := <-w.l.bulk:
-			w.begin(m)
-		case <-due:
-			tick()
-		case <-w.l.broken:
-			return net.ErrClosed
 		}
 	}
 }
@@ -100,30 +96,17 @@ func (w *writer) run(due <-chan time.Time, tick func()) error {
 // fill collects the buffers for one write, urgent messages first.
 func (w *writer) fill() {
 	for w.size < writeBatch && len(w.bufs) < writeBufsMax {
-		select {
-		case m := <-w.l.urgent:
+		if m := w.l.next(w.cur == nil); m != nil {
 			w.begin(m)
 			continue
-		default:
 		}
-		if w.size > 0 && len(w.l.later) > 0 {
-			w.begin(<-w.l.later)
-			continue
-		}
-		if w.cur != nil {
-			var n int
-			w.bufs, n = w.cur.next(w.bufs)
-			w.size += n
-			if w.cur.done() {
-				w.cur = nil
-			}
-			continue
-		}
-		select {
-		case m := <-w.l.bulk:
-			w.begin(m)
-		default:
+		if w.cur == nil {
 			return
+		}
+		var n int
+		w.bufs, n = w.cur.next(w.bufs)
+		if w.size += n; w.cur.done() {
+			w.cur = nil
 		}
 	}
 }

@@ -68,6 +68,7 @@ type Log struct {
 	replays   chan struct{} // semaphore for followers replaying a long log after the start
 	diskHangs chan struct{} // capacity 1: a disk write is hanging
 	disk      diskSpeed
+	detector  detector
 	warnings  repeatedWarnings // raft's warnings, shared by all groups
 	uncertain uncertain
 	runs      runs
@@ -76,7 +77,8 @@ type Log struct {
 		sync.RWMutex // never held across I/O, a callback, or raft
 		groups       map[GroupID]*Group
 		starting     map[GroupID]bool
-		begun        map[GroupID]bool // groups that were started since Open
+		stopped      map[GroupID]time.Time // when StopGroup stopped it, until it starts again
+		sorted       []*Group              // the groups by id, or nil after a change; never modified
 		peers        map[string]*peer
 		connections  map[net.Conn]admitted     // message connections, inbound and outbound
 		rejected     map[string]*RejectedError // by node, if its last handshake was rejected
@@ -96,14 +98,14 @@ func Open(o Options) (*Log, error) {
 	}
 	o.SlowWrite = cmp.Or(o.SlowWrite, time.Second)
 	l := &Log{o: o, self: serverID(o.Node, o.Incarnation), logger: o.Logger, done: make(chan struct{}), cutWanted: make(chan struct{}, 1),
-		diskHangs: make(chan struct{}, 1),
-		inbounds:  make(chan struct{}, inboundMax), calls: make(chan struct{}, callsMax), sending: make(chan struct{}, filesMax),
+		diskHangs: make(chan struct{}, 1), detector: detector{wake: make(chan struct{}, 1)},
+		inbounds: make(chan struct{}, inboundMax), calls: make(chan struct{}, callsMax), sending: make(chan struct{}, filesMax),
 		replays: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 	if l.logger == nil {
 		l.logger = slog.New(slog.DiscardHandler)
 	}
-	l.mu.groups, l.mu.starting, l.mu.begun, l.mu.peers = map[GroupID]*Group{}, map[GroupID]bool{}, map[GroupID]bool{}, map[string]*peer{}
-	l.mu.connections, l.mu.rejected = map[net.Conn]admitted{}, map[string]*RejectedError{}
+	l.mu.groups, l.mu.starting, l.mu.peers = map[GroupID]*Group{}, map[GroupID]bool{}, map[string]*peer{}
+	l.mu.connections, l.mu.rejected, l.mu.stopped = map[net.Conn]admitted{}, map[string]*RejectedError{}, map[GroupID]time.Time{}
 	w, err := wal.Open(o.FS, o.Dir, wal.Options{SegmentBytes: o.SegmentBytes, CacheBytes: o.CacheBytes, WriteTimeout: o.WriteTimeout,
 		PageCache: o.PageCache, OnSync: l.noteWrite, SlowWrite: o.SlowWrite, OnSlow: l.noteHangingWrite, OnFailed: l.stopAll,
 		Reached: o.walReached()})
@@ -120,6 +122,7 @@ func Open(o Options) (*Log, error) {
 	l.ctx, l.cancel = context.WithCancel(context.Background())
 	l.wg.Go(l.accept)
 	l.wg.Go(l.housekeep)
+	l.wg.Go(l.detect)
 	l.wg.Go(l.handOverWhileSlow)
 	return l, nil
 }
@@ -178,18 +181,18 @@ func (l *Log) StartGroup(id GroupID, sm StateMachine, bootstrap []Member) (*Grou
 }
 
 func (l *Log) startGroup(id GroupID, sm StateMachine, bootstrap []Member, alone *Recovery) (*Group, error) {
-	again, err := l.reserveGroup(id)
-	if err != nil {
+	if err := l.reserveGroup(id); err != nil {
 		return nil, err
 	}
 	g := newGroup(l, id, sm)
-	g.election.restarted = again
-	err = g.start(bootstrap, alone)
+	err := g.start(bootstrap, alone)
 	l.mu.Lock()
+	g.election.stopped = l.mu.stopped[id]
+	delete(l.mu.stopped, id)
 	delete(l.mu.starting, id)
 	closed := l.mu.closed || l.mu.err != nil
 	if err == nil {
-		l.mu.groups[id] = g
+		l.mu.groups[id], l.mu.sorted = g, nil
 	}
 	l.mu.Unlock()
 	if err != nil {
@@ -199,24 +202,25 @@ func (l *Log) startGroup(id GroupID, sm StateMachine, bootstrap []Member, alone 
 		g.stop()
 		return nil, fmt.Errorf("raftlog: start group %d: %w", id, ErrStopped)
 	}
+	l.detector.version.Add(1)
+	g.election.startSearch()
 	return g, nil
 }
 
-// reserveGroup marks the group as starting, and reports whether it was started before since Open.
-func (l *Log) reserveGroup(id GroupID) (again bool, err error) {
+// reserveGroup marks the group as starting.
+func (l *Log) reserveGroup(id GroupID) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
 	case l.mu.closed:
-		return false, fmt.Errorf("raftlog: start group %d: %w", id, ErrStopped)
+		return fmt.Errorf("raftlog: start group %d: %w", id, ErrStopped)
 	case l.mu.err != nil:
-		return false, fmt.Errorf("raftlog: start group %d: %w", id, l.mu.err)
+		return fmt.Errorf("raftlog: start group %d: %w", id, l.mu.err)
 	case l.mu.groups[id] != nil || l.mu.starting[id]:
-		return false, fmt.Errorf("raftlog: start group %d: already started", id)
+		return fmt.Errorf("raftlog: start group %d: already started", id)
 	}
-	again = l.mu.begun[id]
-	l.mu.starting[id], l.mu.begun[id] = true, true
-	return again, nil
+	l.mu.starting[id] = true
+	return nil
 }
 
 // StopGroup stops this node's replica and waits for it. Its log is kept.
@@ -230,6 +234,7 @@ func (l *Log) StopGroup(id GroupID) error {
 	defer l.mu.Unlock()
 	if l.mu.groups[id] == g {
 		delete(l.mu.groups, id)
+		l.mu.sorted, l.mu.stopped[id] = nil, time.Now()
 	}
 	return nil
 }
@@ -257,10 +262,16 @@ func (l *Log) group(id GroupID) *Group {
 func (l *Log) Group(id GroupID) *Group { return l.group(id) }
 
 // Groups returns the started groups by id.
-func (l *Log) Groups() []*Group {
-	l.mu.RLock()
-	defer l.mu.RUnlock()
-	return slices.SortedFunc(maps.Values(l.mu.groups), func(a, b *Group) int { return cmp.Compare(a.id, b.id) })
+func (l *Log) Groups() []*Group { return slices.Clone(l.sortedGroups()) }
+
+// sortedGroups is Groups for callers that do not modify the result.
+func (l *Log) sortedGroups() []*Group {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.mu.sorted == nil {
+		l.mu.sorted = slices.SortedFunc(maps.Values(l.mu.groups), func(a, b *Group) int { return cmp.Compare(a.id, b.id) })
+	}
+	return l.mu.sorted
 }
 
 // peer returns the peer for a node. The first call creates it and starts its goroutine.

@@ -96,13 +96,9 @@ func (g *Group) change(ctx context.Context, what string, f func(*raft.Raft, time
 	}
 	limit := g.log.o.Timings.Transfer
 	ch := make(chan error, 1)
-	g.mu.Lock()
-	if g.mu.stopping {
-		g.mu.Unlock()
+	if !g.spawn(func() { ch <- f(r, limit).Error() }) { // raft responds at the latest when it steps down; see stop
 		return fmt.Errorf("raftlog: group %d: %s: %w", g.id, what, ErrStopped)
 	}
-	g.wg.Go(func() { ch <- f(r, limit).Error() }) // raft responds at the latest when it steps down; see stop
-	g.mu.Unlock()
 	var err error
 	select {
 	case err = <-ch:

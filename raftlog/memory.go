@@ -54,7 +54,7 @@ func (l *Log) awaitMemory(bytes int, stop <-chan struct{}) {
 }
 
 // awaitMemory delays an append, and all requests after it because it blocks the pump. Heartbeats
-// from a known leader bypass the pump.
+// bypass the pump.
 func (t *transport) awaitMemory(q *raft.AppendEntriesRequest) {
 	bytes := 0
 	for _, e := range q.Entries {

@@ -98,8 +98,8 @@ type Options struct {
 
 // Timings are the groups' timeouts and intervals. A zero field means its default.
 type Timings struct {
-	// Heartbeat is the heartbeat timeout. A follower campaigns after one to two times this long
-	// without contact from a leader. 0 means 500ms.
+	// Heartbeat is how late a node's heartbeat may be. Nodes send one every half of this, so a node
+	// counts as failed after one and a half times this long without a message. 0 means 500ms.
 	Heartbeat time.Duration
 	Commit    time.Duration // delay until followers of an idle watched group learn the commit index; 0 means 200ms
 	Append    time.Duration // timeout of an append, plus 1s per MiB; 0 means 10s
@@ -124,11 +124,12 @@ func (t Timings) withDefaults() Timings {
 	return t
 }
 
-// tick is how long a heartbeat waits for those of other groups to the same peer.
-func (t Timings) tick() time.Duration { return t.Heartbeat / 10 }
+// beat is the interval of heartbeats, and failure is the silence after which a node counts as failed.
+func (t Timings) beat() time.Duration    { return t.Heartbeat / 2 }
+func (t Timings) failure() time.Duration { return t.beat() + t.Heartbeat }
 
-// commitLater replaces Commit for unwatched groups. Each interval costs a round trip per follower
-// and group.
+// commitLater replaces Commit for unwatched groups. A write that no other follows within it
+// costs another round trip per follower.
 func (t Timings) commitLater() time.Duration { return 5 * t.Commit }
 
 // ping is the keepalive interval of a connection, and silence is its read timeout.

@@ -38,14 +38,14 @@ const (
 // While a peer is unreachable, requests fail immediately with errUnsent instead of queueing. All
 // callers retry.
 type peer struct {
-	log   *Log
-	node  string
-	wake  chan struct{} // capacity 1: a request arrived while there was no connection
-	beats *time.Timer   // fires when the heartbeat frame is due; each group has at most one in flight
-	back  chan struct{} // capacity 1: the peer has connected to this node, which ends run's backoff
-	slow  atomic.Bool   // its last ping response reported a slow disk
-	ended atomic.Bool   // its process has exited: the last dial got ECONNREFUSED, and it has been silent since
-	mu    struct {
+	log     *Log
+	node    string
+	wake    chan struct{}           // capacity 1: a request arrived while there was no connection
+	back    chan struct{}           // capacity 1: the peer has connected to this node, which ends run's backoff
+	slow    atomic.Bool             // its last ping response reported a slow disk
+	ended   atomic.Bool             // its process has exited: the last dial got ECONNREFUSED, and it has been silent since
+	contact atomic.Pointer[contact] // of the last roster that it responded to on this connection
+	mu      struct {
 		sync.Mutex
 		link        *link // nil if neither connected nor dialling
 		down        bool  // run is backing off before it redials
@@ -54,8 +54,6 @@ type peer struct {
 		next        uint64
 		queued      int           // bytes of unwritten requests
 		shrunk      chan struct{} // closed and replaced when queued shrinks
-		heartbeats  []*message    // queued for this tick; each holds the meta of one heartbeat
-		due         time.Time     // when they are sent
 	}
 }
 
@@ -67,8 +65,7 @@ type request struct {
 }
 
 func newPeer(l *Log, node string) *peer {
-	p := &peer{log: l, node: node, wake: make(chan struct{}, 1), beats: time.NewTimer(time.Hour), back: make(chan struct{}, 1)}
-	p.beats.Stop()
+	p := &peer{log: l, node: node, wake: make(chan struct{}, 1), back: make(chan struct{}, 1)}
 	p.mu.pending = map[uint64]*request{}
 	p.mu.shrunk = make(chan struct{})
 	return p
@@ -214,8 +211,7 @@ func (p *peer) run() {
 			redialUntil = time.Now().Add(2 * p.log.o.Timings.Heartbeat)
 		case errors.Is(err, syscall.ECONNREFUSED): // the machine is up, but no process is listening
 			redialUntil = time.Time{}
-			p.ended.Store(true)
-			p.log.leaderEnded(p.node)
+			p.noteExit()
 		}
 		if time.Since(since) > 2*p.log.o.Timings.Heartbeat {
 			pause.Reset()
@@ -277,7 +273,7 @@ func (p *peer) drop(cause error) {
 	pending := p.mu.pending
 	p.mu.pending = map[uint64]*request{}
 	p.mu.link, p.mu.down, p.mu.incarnation = nil, true, ""
-	p.mu.heartbeats = nil
+	p.contact.Store(nil)
 	p.mu.queued = 0
 	p.shrinkLocked(0)
 	p.mu.Unlock()
@@ -312,14 +308,14 @@ func (p *peer) connect() (established bool, err error) {
 	reader.Go(func() {
 		readErr = p.log.readMessages(conn, p.dispatch)
 		close(l.broken)
+		conn.Close() // ends a write
 	})
 	stop := context.AfterFunc(p.log.ctx, func() { conn.Close() })
 	defer stop()
 	var pings sync.WaitGroup
 	pings.Go(func() { p.ping(l) })
-	p.tick()
 	w := &writer{l: l, conn: conn, take: p.take}
-	err = w.run(p.beats.C, p.tick)
+	err = w.run()
 	conn.Close()
 	reader.Wait()
 	pings.Wait()
@@ -347,13 +343,12 @@ func (p *peer) ping(l *link) {
 
 // dispatch passes a response to its caller.
 func (p *peer) dispatch(m *message) error {
+	p.contact.Load().renew()
 	switch m.kind {
 	case kindPing:
 		p.slow.Store(len(m.meta) == 1 && m.meta[0] == 1)
-	case kindReply:
+	case kindReply, kindBeatReply:
 		p.answer(m.id, m)
-	case kindBeatReply:
-		return p.beatReplies(m)
 	default:
 		return fmt.Errorf("raftlog: response of unknown kind %d from %s", m.kind, p.node)
 	}

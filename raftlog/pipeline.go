@@ -36,13 +36,8 @@ const pipelineDepth = 2
 // no request follows a full one within pipelineIdle, raft is passed a synthetic rejection. It
 // closes the pipeline, and sends the remaining entries back to back.
 //
-// Connection errors are not delivered as responses, because raft would count them as contact with
-// the follower and keep its lease. The next AppendEntries returns them, at the latest after
-// CommitTimeout.
-//
-// In an idle group, raft resends its commit index every CommitTimeout, in case a follower has
-// restarted. Such a repeat is piggybacked on the next write, usually of heartbeats. It occupies at
-// most one slot, so it never delays an entry.
+// Connection errors are not delivered as responses. The next AppendEntries returns them, at the
+// latest after CommitTimeout. The pipeline of an idle group is parked (progress.go).
 type pipeline struct {
 	t       *transport
 	id      raft.ServerID
@@ -51,7 +46,6 @@ type pipeline struct {
 	broken  chan struct{}
 	once    sync.Once
 	sent    atomic.Int64 // number of requests
-	commit  uint64       // commit index of the last request; owned by raft's single sender
 }
 
 // pipelineIdle is the time without a request after which a pipeline is idle.
@@ -83,6 +77,9 @@ func (p *pipeline) Close() error {
 
 // AppendEntries sends a request when a slot is free.
 func (p *pipeline) AppendEntries(q *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
+	if !p.park(q) {
+		return nil, nil // raft does not use the future
+	}
 	select {
 	case <-p.broken:
 		return nil, raft.ErrPipelineShutdown
@@ -97,9 +94,7 @@ func (p *pipeline) AppendEntries(q *raft.AppendEntriesRequest, resp *raft.Append
 	}
 	p.sent.Add(1)
 	f := &appendFuture{start: time.Now(), q: q, resp: resp, done: make(chan struct{})}
-	repeat := len(q.Entries) == 0 && q.LeaderCommitIndex == p.commit && len(p.slots) == 1
-	p.commit = q.LeaderCommitIndex
-	call, err := p.t.sendAppend(p.id, q, resp, repeat, p.broken, func(err error) { p.finish(f, err) })
+	call, err := p.t.sendAppend(p.id, q, resp, p.broken, func(err error) { p.finish(f, err) })
 	if err != nil {
 		p.markBroken()
 		return nil, err

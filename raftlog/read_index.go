@@ -94,9 +94,7 @@ func (l *Log) query(node string, m *message, done func(uint64), fields ...uint64
 		return
 	}
 	e := encoder{b: make([]byte, 0, 8*len(fields))}
-	for _, f := range fields {
-		e.u64(f)
-	}
+	e.u64s(fields...)
 	m.meta = e.b
 	p.send(m, true, func(m *message, err error) {
 		if a, err := parseAnswer(outcome{m, err}); err == nil {
@@ -179,7 +177,7 @@ const hedgeAfter = 10 * time.Millisecond
 func (g *Group) confirm(term uint64, witness raft.ServerID, yes, no func()) {
 	var voters int32
 	var others []raft.ServerID
-	for _, s := range g.running().GetConfiguration().Configuration().Servers {
+	for _, s := range g.servers() {
 		if s.Suffrage != raft.Voter {
 			continue
 		}

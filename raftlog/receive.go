@@ -28,15 +28,18 @@ func (r *received) fail(s status, text string) { r.reply(encodeStatus(s, text)) 
 // receive queues a request for the pump. It does not block.
 func (t *transport) receive(r *received) {
 	setSender(r.rpc, r.sender())
-	select {
-	case <-t.closed:
+	if t.isClosed() {
 		r.fail(statusUnavailable, errGroupClosed.Error())
 		return
-	default:
 	}
-	if _, ok := r.rpc.(*raft.TimeoutNowRequest); ok {
+	switch q := r.rpc.(type) {
+	case *raft.TimeoutNowRequest:
 		t.group.election.probeDisk(r)
 		return
+	case *raft.AppendEntriesRequest: // a new leader's first append precedes its roster
+		if c := t.group.election.hear(r.from.node, q.Term); c != nil {
+			c.contact.Load().renew()
+		}
 	}
 	t.queue(r)
 }
@@ -47,36 +50,9 @@ func (t *transport) queue(r *received) {
 	default:
 		r.fail(statusUnavailable, fmt.Sprintf("group %d has %d requests queued", t.group.id, inboxMax))
 	}
-	select {
-	case <-t.closed:
+	if t.isClosed() {
 		t.rejectPending() // the pump may already have exited
-	default:
 	}
-}
-
-// heartbeat responds immediately to a heartbeat that changes neither the local term nor the state.
-// It queues any other heartbeat like a normal request and returns nil, because raft's own fast path
-// could store a term while its main loop stores a different one.
-func (t *transport) heartbeat(from hello, term uint64, later func(meta []byte)) []byte {
-	id := serverID(from.node, from.incarnation)
-	q := &raft.AppendEntriesRequest{RPCHeader: header(id), Term: term}
-	setSender(q, id)
-	beat, r := t.beat.Load(), t.group.running()
-	if beat != nil && r != nil && r.State() == raft.Follower && r.CurrentTerm() == term {
-		answer := make(chan raft.RPCResponse, 1)
-		(*beat)(raft.RPC{Command: q, RespChan: answer})
-		select {
-		case a := <-answer:
-			return encodeAnswer(a.Response, a.Error)
-		default:
-			return encodeStatus(statusUnavailable, errGroupClosed.Error()) // raft is shutting down
-		}
-	}
-	if r != nil && r.CurrentTerm() < term {
-		t.group.election.noteLeader(&claimedLeader{term: term, node: from.node})
-	}
-	t.receive(&received{rpc: q, from: from, reply: later})
-	return nil
 }
 
 // pump is the goroutine that passes requests to raft, one at a time, each after the previous
@@ -124,13 +100,12 @@ func (t *transport) deliver(r *received) {
 	case *raft.InstallSnapshotRequest:
 		t.startInstall(r, q)
 	case *raft.RequestVoteRequest, *raft.RequestPreVoteRequest:
-		r.reply(encodeAnswer(t.group.election.answerVote(q)))
+		r.reply(encodeAnswer(t.group.election.answerVote(q, r.from.node)))
 	case *raft.TimeoutNowRequest:
-		if err := t.group.election.checkCampaign(r.event, 0); err != nil {
-			r.fail(statusUnavailable, err.Error())
-			return
-		}
-		r.reply(encodeAnswer(t.pass(q, nil)))
+		r.reply(encodeAnswer(t.passCampaign(q, r.event)))
+	case *stepDown:
+		t.passStepDown(q)
+		r.reply(nil)
 	case *repeated:
 		t.repeat(q)
 		r.reply(nil)
@@ -155,11 +130,8 @@ func (t *transport) pass(q any, data io.Reader) (any, error) {
 	}
 }
 
-// passAppend is pass for an append or a heartbeat.
+// passAppend is pass for an append.
 func (t *transport) passAppend(q *raft.AppendEntriesRequest) (any, error) {
-	if isHeartbeat(q) {
-		return t.pass(q, nil)
-	}
 	sent := *q
 	t.awaitMemory(q)
 	t.shiftAppend(q)
@@ -220,9 +192,6 @@ type installation struct {
 // not compare a manifest's index with its applied index, and would roll back.
 func (t *transport) settled(q *raft.InstallSnapshotRequest) *raft.InstallSnapshotResponse {
 	r := t.group.running()
-	if r == nil {
-		return &raft.InstallSnapshotResponse{}
-	}
 	if term := r.CurrentTerm(); q.Term < term {
 		return &raft.InstallSnapshotResponse{Term: term}
 	}

@@ -33,17 +33,11 @@ const (
 
 // replay is the part of a group's log that was above the manifest at the start.
 type replay struct {
-	last     atomic.Uint64 // index of its last command, or 0; lowered by shortenReplay
-	revealed atomic.Uint64 // the highest commit index that raft may see; raised by catchUp
-	all      atomic.Bool   // raft may see any commit index; set when catchUp ends
-	newest   atomic.Pointer[leaderAppend]
-	appended chan struct{} // capacity 1: newest has changed
-}
-
-// leaderAppend is the last append from a leader, without its entries.
-type leaderAppend struct {
-	request raft.AppendEntriesRequest // starts after the entries
-	at      time.Time
+	last     atomic.Uint64                             // index of its last command, or 0; lowered by shortenReplay
+	revealed atomic.Uint64                             // the highest commit index that raft may see; raised by catchUp
+	all      atomic.Bool                               // raft may see any commit index; set when catchUp ends
+	newest   atomic.Pointer[raft.AppendEntriesRequest] // the leader's last append, without its entries
+	appended chan struct{}                             // capacity 1: newest has changed
 }
 
 // beginReplay is called before raft runs.
@@ -86,7 +80,7 @@ func (l *Log) leadsReplaying() bool {
 	if time.Since(l.opened) > leadersFirst*l.o.Timings.Heartbeat {
 		return false
 	}
-	for _, g := range l.Groups() {
+	for _, g := range l.sortedGroups() {
 		if g.replayingLong() && g.IsLeader() {
 			return true
 		}
@@ -100,11 +94,11 @@ func (t *transport) hideCommits(q *raft.AppendEntriesRequest) {
 	if p.all.Load() {
 		return
 	}
-	a := &leaderAppend{*q, time.Now()}
+	a := *q
 	if n := len(q.Entries); n > 0 {
-		a.request.PrevLogEntry, a.request.PrevLogTerm, a.request.Entries = q.Entries[n-1].Index, q.Entries[n-1].Term, nil
+		a.PrevLogEntry, a.PrevLogTerm, a.Entries = q.Entries[n-1].Index, q.Entries[n-1].Term, nil
 	}
-	p.newest.Store(a)
+	p.newest.Store(&a)
 	q.LeaderCommitIndex = min(q.LeaderCommitIndex, p.revealed.Load())
 	wait.Signal(p.appended)
 }
@@ -113,6 +107,7 @@ func (t *transport) hideCommits(q *raft.AppendEntriesRequest) {
 // reveals the commit index to raft in steps. It returns when the replay is complete. Group.stop
 // waits for it.
 func (g *Group) catchUp() {
+	defer g.log.detector.version.Add(1) // the leader then repeats its commit index
 	defer g.replay.all.Store(true)
 	select {
 	case <-g.replay.appended:
@@ -160,14 +155,9 @@ func (g *Group) awaitAppend() bool {
 }
 
 // reveal advances raft's commit index to index by repeating the leader's last append, and reports
-// whether raft accepted it. It does not repeat an old append, because raft would conclude that the
-// leader is alive.
+// whether raft accepted it.
 func (g *Group) reveal(index uint64) bool {
-	a := g.replay.newest.Load()
-	if time.Since(a.at) > g.log.o.Timings.Heartbeat {
-		return false
-	}
-	q := a.request
+	q := *g.replay.newest.Load()
 	q.LeaderCommitIndex = min(q.LeaderCommitIndex, index)
 	done := make(chan struct{})
 	again := &repeated{q: &q}

@@ -19,11 +19,7 @@ func header(from raft.ServerID) raft.RPCHeader {
 
 func encodeAppend(group GroupID, q *raft.AppendEntriesRequest) *message {
 	var e encoder
-	e.u64(uint64(group))
-	e.u64(q.Term)
-	e.u64(q.PrevLogEntry)
-	e.u64(q.PrevLogTerm)
-	e.u64(q.LeaderCommitIndex)
+	e.u64s(uint64(group), q.Term, q.PrevLogEntry, q.PrevLogTerm, q.LeaderCommitIndex)
 	e.u32(uint32(len(q.Entries)))
 	m := &message{kind: kindAppend}
 	for _, l := range q.Entries {
@@ -72,20 +68,14 @@ func fromUnixNano(n int64) time.Time {
 
 func encodeVote(group GroupID, q *raft.RequestVoteRequest) *message {
 	var e encoder
-	e.u64(uint64(group))
-	e.u64(q.Term)
-	e.u64(q.LastLogIndex)
-	e.u64(q.LastLogTerm)
+	e.u64s(uint64(group), q.Term, q.LastLogIndex, q.LastLogTerm)
 	e.bool(q.LeadershipTransfer)
 	return &message{kind: kindVote, meta: e.b}
 }
 
 func encodePreVote(group GroupID, q *raft.RequestPreVoteRequest) *message {
 	var e encoder
-	e.u64(uint64(group))
-	e.u64(q.Term)
-	e.u64(q.LastLogIndex)
-	e.u64(q.LastLogTerm)
+	e.u64s(uint64(group), q.Term, q.LastLogIndex, q.LastLogTerm)
 	return &message{kind: kindPreVote, meta: e.b}
 }
 
@@ -97,10 +87,7 @@ func encodeTimeoutNow(group GroupID) *message {
 
 func encodeInstall(group GroupID, q *raft.InstallSnapshotRequest, stream []byte) *message {
 	var e encoder
-	e.u64(uint64(group))
-	e.u64(q.Term)
-	e.u64(q.LastLogIndex)
-	e.u64(q.LastLogTerm)
+	e.u64s(uint64(group), q.Term, q.LastLogIndex, q.LastLogTerm)
 	e.bytes(q.Configuration)
 	e.u64(q.ConfigurationIndex)
 	return &message{kind: kindInstall, meta: e.b, parts: [][]byte{stream}}

@@ -29,6 +29,10 @@ type inbound struct {
 	peer admitted
 	link *link
 	once sync.Once
+
+	// The last roster, and the detector's version when it was received. The reader owns both.
+	contact *contact
+	version uint64
 }
 
 // accept is the listener's goroutine. Log.Close ends it by closing the listener, and waits.
@@ -105,7 +109,7 @@ func (l *Log) serve(conn net.Conn) {
 	var w sync.WaitGroup
 	w.Go(func() {
 		out := &writer{l: c.link, conn: conn}
-		if err := out.run(nil, nil); err != nil {
+		if err := out.run(); err != nil {
 			c.close()
 		}
 	})
@@ -156,6 +160,7 @@ func (c *inbound) put(m *message) {
 
 // dispatch routes one request. An error is a protocol violation, and closes the connection.
 func (c *inbound) dispatch(m *message) error {
+	c.contact.renew()
 	switch m.kind {
 	case kindPing:
 		c.log.runs.note(c.peer.id(), (&decoder{b: m.meta}).position())
@@ -202,37 +207,6 @@ func (c *inbound) raft(m *message) error {
 	}
 	g.tr.receive(&received{rpc: r, from: c.from, body: m.parts, reply: func(meta []byte) { c.reply(m.id, meta) }})
 	return nil
-}
-
-// heartbeats responds to a batch. Heartbeats that change no state get their responses immediately,
-// in one frame, without waiting for the disk. The others are queued like normal requests, and get
-// individual responses.
-func (c *inbound) heartbeats(m *message) error {
-	d := &decoder{b: m.meta}
-	var e encoder
-	e.u32(0)
-	answered := uint32(0)
-	for range d.u32() {
-		id, group, term := d.u64(), GroupID(d.u64()), d.u64()
-		if d.err != nil {
-			return d.err
-		}
-		var meta []byte
-		if g := c.group(group); g == nil {
-			meta = encodeStatus(statusUnavailable, fmt.Sprintf("no group %d on node %s", group, c.log.o.Node))
-		} else if meta = g.tr.heartbeat(c.from, term, func(meta []byte) { c.reply(id, meta) }); meta == nil {
-			continue
-		}
-		e.u64(id)
-		e.u16(uint16(len(meta)))
-		e.b = append(e.b, meta...)
-		answered++
-	}
-	var n encoder
-	n.u32(answered)
-	copy(e.b, n.b)
-	c.put(&message{kind: kindBeatReply, id: m.id, meta: e.b})
-	return d.finish()
 }
 
 // propose queues a forwarded proposal. The response is sent once the entry is applied locally.

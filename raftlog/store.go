@@ -3,6 +3,7 @@ package raftlog
 // logStore: raft's log store and stable store, backed by the WAL and the manifest.
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -128,8 +129,11 @@ func (s *logStore) bootstrap(members []Member) error {
 	return nil
 }
 
-func (s *logStore) FirstIndex() (uint64, error) { return s.wal.First(), nil }
-func (s *logStore) LastIndex() (uint64, error)  { return s.wal.Last(), nil }
+// FirstIndex reports an empty log. raft would use it only to read the first entry every ten seconds,
+// for a metric.
+func (s *logStore) FirstIndex() (uint64, error) { return 0, nil }
+
+func (s *logStore) LastIndex() (uint64, error) { return s.wal.Last(), nil }
 
 // beginScan is called before NewRaft, which reads all entries after the manifest to find membership
 // changes. For other entries it needs only the kind, so GetLog returns only that. Reading their
@@ -211,6 +215,7 @@ func (s *logStore) StoreLogs(logs []*raft.Log) error {
 		return fmt.Errorf("raftlog: group %d: %w", s.g.id, err)
 	}
 	s.setStale(entryID{}) // raft now caches the last of these entries
+	s.g.tr.unparkAll()
 	return nil
 }
 
@@ -331,6 +336,9 @@ func (s *logStore) cut(index uint64) error {
 
 // Set stores a stable value.
 func (s *logStore) Set(key, value []byte) error {
+	if string(key) == keyTerm && bytes.Equal(s.wal.Value(keyTerm), value) {
+		return nil // a leader that steps down stores its term again
+	}
 	if err := s.wal.Set(string(key), value); err != nil {
 		err = fmt.Errorf("raftlog: group %d: %w", s.g.id, err)
 		if string(key) == keyTerm {

@@ -35,7 +35,7 @@ func (g *Group) TellFollowers() {
 	if r == nil || r.State() != raft.Leader {
 		return
 	}
-	for _, s := range r.GetConfiguration().Configuration().Servers {
+	for _, s := range g.servers() {
 		g.tr.tellOnceCommitted(s.ID, r.CommitIndex())
 	}
 }

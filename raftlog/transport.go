@@ -8,7 +8,6 @@ import (
 	"io"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -25,8 +24,8 @@ var errGroupClosed = errors.New("raftlog: group is stopped")
 
 // transport is the raft.Transport of one group, over the connections that all groups share.
 //
-// It also enforces this package's additional rules (receive.go), and tracks each follower's match
-// index, which raft does not expose.
+// It also enforces this package's additional rules (receive.go), and tracks each follower's
+// progress (progress.go).
 type transport struct {
 	log      *Log
 	group    *Group
@@ -36,25 +35,11 @@ type transport struct {
 	prepared chan *installation
 	closed   chan struct{}
 	once     sync.Once
-	beat     atomic.Pointer[func(raft.RPC)]
 	mu       struct {
 		sync.Mutex
 		install *installation
 		peers   map[raft.ServerID]*progress
 	}
-}
-
-// progress is the leader's view of a follower.
-type progress struct {
-	term        uint64
-	since       time.Time // when this node first contacted it in this term
-	match       uint64    // highest index known to be replicated to it
-	matchTerm   uint64    // term of the entry at match
-	awaited     uint64    // highest index whose commit it is waiting for; 0 once notified
-	attempted   time.Time // when an append was last sent
-	appended    time.Time // when one last succeeded
-	heartbeatAt time.Time // when a heartbeat last succeeded
-	installing  int       // manifests that are being sent to it
 }
 
 func newTransport(g *Group) *transport {
@@ -68,6 +53,15 @@ func newTransport(g *Group) *transport {
 // raft down, because raft waits for its goroutines, which may be blocked in the transport.
 func (t *transport) close() { t.once.Do(func() { close(t.closed) }) }
 
+func (t *transport) isClosed() bool {
+	select {
+	case <-t.closed:
+		return true
+	default:
+		return false
+	}
+}
+
 // Close does nothing. raft calls it at the end of a shutdown, long after close.
 func (t *transport) Close() error { return nil }
 
@@ -75,47 +69,7 @@ func (t *transport) Consumer() <-chan raft.RPC                               { r
 func (t *transport) LocalAddr() raft.ServerAddress                           { return raft.ServerAddress(t.self) }
 func (t *transport) EncodePeer(_ raft.ServerID, a raft.ServerAddress) []byte { return []byte(a) }
 func (t *transport) DecodePeer(b []byte) raft.ServerAddress                  { return raft.ServerAddress(b) }
-func (t *transport) SetHeartbeatHandler(f func(raft.RPC))                    { t.beat.Store(&f) }
-
-// updateProgress modifies a follower's progress.
-func (t *transport) updateProgress(id raft.ServerID, f func(*progress)) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	p := t.mu.peers[id]
-	if p == nil {
-		p = &progress{}
-		t.mu.peers[id] = p
-	}
-	f(p)
-}
-
-// progressOf returns a copy of a follower's progress since this node became the leader of term.
-func (t *transport) progressOf(id raft.ServerID, term uint64) progress {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if p := t.mu.peers[id]; p != nil && p.term == term {
-		return *p
-	}
-	return progress{}
-}
-
-// inTerm resets p if it is from another term.
-func (p *progress) inTerm(term uint64) {
-	if p.term != term {
-		*p = progress{term: term, since: time.Now(), installing: p.installing}
-	}
-}
-
-// call sends a request and waits up to limit for the response.
-func (t *transport) call(id raft.ServerID, m *message, urgent bool, limit time.Duration, resp any) error {
-	p, err := t.peer(id, m)
-	if err != nil {
-		return err
-	}
-	ch := make(chan outcome, 1)
-	number := p.send(m, urgent, func(m *message, err error) { ch <- outcome{m, err} })
-	return t.await(p, id, number, ch, limit, resp)
-}
+func (t *transport) SetHeartbeatHandler(func(raft.RPC))                      {}
 
 // outcome is the response to a request, or its error.
 type outcome struct {
@@ -123,9 +77,15 @@ type outcome struct {
 	err error
 }
 
-// await waits for the outcome of a request. Only the waiting goroutine writes resp, because raft
-// reuses it after a timeout, when the response may still arrive.
-func (t *transport) await(p *peer, id raft.ServerID, number uint64, ch <-chan outcome, limit time.Duration, resp any) error {
+// call sends a request and waits up to limit for the response. Only the waiting goroutine writes
+// resp, because raft reuses it after a timeout, when the response may still arrive.
+func (t *transport) call(id raft.ServerID, m *message, urgent bool, limit time.Duration, resp any) error {
+	p, err := t.peer(id, m)
+	if err != nil {
+		return err
+	}
+	ch := make(chan outcome, 1)
+	number := p.send(m, urgent, func(m *message, err error) { ch <- outcome{m, err} })
 	timer := time.NewTimer(limit)
 	defer timer.Stop()
 	select {
@@ -145,29 +105,19 @@ func (t *transport) await(p *peer, id raft.ServerID, number uint64, ch <-chan ou
 
 // peer returns the peer for a server id, and addresses the message to its incarnation.
 func (t *transport) peer(id raft.ServerID, m *message) (*peer, error) {
-	select {
-	case <-t.closed:
+	if t.isClosed() {
 		return nil, errGroupClosed
-	default:
 	}
 	node, incarnation := splitServerID(id)
 	m.to = incarnation
 	return t.log.peer(node)
 }
 
-func isHeartbeat(q *raft.AppendEntriesRequest) bool {
-	return q.Term != 0 && q.PrevLogEntry == 0 && q.PrevLogTerm == 0 && len(q.Entries) == 0 && q.LeaderCommitIndex == 0
-}
-
-// AppendEntries sends entries in messages of at most appendBytesMax. Heartbeats are batched with
-// those of all other groups.
+// AppendEntries sends entries in messages of at most appendBytesMax.
 func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, q *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
-	if isHeartbeat(q) {
-		return t.sendHeartbeat(id, q, resp)
-	}
 	done := make(chan error, 1)
-	a, err := t.sendAppend(id, q, resp, false, nil, func(err error) { done <- err })
+	a, err := t.sendAppend(id, q, resp, nil, func(err error) { done <- err })
 	if err == errSentinel {
 		*resp = rejectSentinel(q)
 		return nil
@@ -190,25 +140,12 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, q *raf
 }
 
 func (t *transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, q *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
-	if !q.LeadershipTransfer { // a transfer was already checked as a TimeoutNowRequest
-		if err := t.group.election.checkCampaign(event{cause: votesPromised}, 0); err != nil {
-			return err
-		}
-	}
 	begin := time.Now()
 	err := t.call(id, encodeVote(t.group.id, q), true, electTimeMax, resp) // a voter writes to disk before it responds
 	if err == nil {
 		t.log.noteVote(time.Since(begin))
 	}
 	return err
-}
-
-func (t *transport) RequestPreVote(id raft.ServerID, _ raft.ServerAddress, q *raft.RequestPreVoteRequest,
-	resp *raft.RequestPreVoteResponse) error {
-	if err := t.group.election.checkCampaign(event{cause: timerFired, term: q.Term}, 0); err != nil {
-		return err
-	}
-	return t.call(id, encodePreVote(t.group.id, q), true, 2*t.log.o.Timings.Heartbeat, resp)
 }
 
 func (t *transport) TimeoutNow(id raft.ServerID, _ raft.ServerAddress, _ *raft.TimeoutNowRequest, resp *raft.TimeoutNowResponse) error {
@@ -226,23 +163,15 @@ func (t *transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, q *r
 	if len(stream) > streamBytesMax {
 		return fmt.Errorf("raftlog: manifest for %s: more than %d bytes", id, streamBytesMax)
 	}
-	t.updateProgress(id, func(p *progress) { p.inTerm(q.Term); p.installing++; p.attempted = time.Now() })
+	t.updateProgress(id, q.Term, func(p *progress) { p.installing++; p.attempted = time.Now() })
 	err = t.call(id, encodeInstall(t.group.id, q, stream), false, t.log.o.Timings.Install, resp)
-	t.updateProgress(id, func(p *progress) {
+	t.updateProgress(id, q.Term, func(p *progress) {
 		p.installing--
-		if p.term == q.Term && err == nil && resp.Success {
+		if err == nil && resp.Success {
 			p.matched(q.LastLogIndex, q.LastLogTerm)
 		}
 	})
 	return err
-}
-
-// matched records that the follower's log matches up to the entry with this index and term.
-func (p *progress) matched(index, term uint64) {
-	p.appended = time.Now()
-	if index > p.match {
-		p.match, p.matchTerm = index, term
-	}
 }
 
 // appendCall is one AppendEntries call, sent as one or more messages. All of them must succeed, and
@@ -282,10 +211,9 @@ func rejectSentinel(q *raft.AppendEntriesRequest) raft.AppendEntriesResponse {
 	return raft.AppendEntriesResponse{Term: q.Term, LastLog: max(q.PrevLogEntry, 1) - 1, NoRetryBackoff: true}
 }
 
-// sendAppend splits a request by size and sends it. done is called unless an error is returned. A
-// request without entries may be piggybacked on the next write to its peer.
-func (t *transport) sendAppend(id raft.ServerID, q *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, later bool,
-	abort <-chan struct{}, done func(error)) (*appendCall, error) {
+// sendAppend splits a request by size and sends it. done is called unless an error is returned.
+func (t *transport) sendAppend(id raft.ServerID, q *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse, abort <-chan struct{},
+	done func(error)) (*appendCall, error) {
 	if slices.ContainsFunc(q.Entries, isSentinel) && !t.log.o.test.without(14) {
 		return nil, errSentinel
 	}
@@ -300,7 +228,7 @@ func (t *transport) sendAppend(id raft.ServerID, q *raft.AppendEntriesRequest, r
 	if !p.reserve(abort, t.log.o.Timings.Append) {
 		return nil, fmt.Errorf("%w: queue to %s stays full", errUnsent, id)
 	}
-	t.updateProgress(id, func(p *progress) { p.inTerm(q.Term); p.attempted = time.Now() })
+	t.updateProgress(id, q.Term, func(p *progress) { p.attempted = time.Now() })
 	parts := cutAppend(q)
 	a := &appendCall{t: t, id: id, peer: p, q: q, resp: resp, done: done, limit: t.log.o.Timings.Append + transmission(p.backlog())}
 	for _, l := range q.Entries {
@@ -310,7 +238,6 @@ func (t *transport) sendAppend(id raft.ServerID, q *raft.AppendEntriesRequest, r
 	for _, part := range parts {
 		m := encodeAppend(t.group.id, part)
 		_, m.to = splitServerID(id)
-		m.later = later
 		number := p.send(m, false, a.answered)
 		a.mu.Lock()
 		a.mu.numbers = append(a.mu.numbers, number)
@@ -368,10 +295,9 @@ func (a *appendCall) answered(m *message, err error) {
 		if n := len(a.q.Entries); n > 0 {
 			index, term = a.q.Entries[n-1].Index, a.q.Entries[n-1].Term
 		}
-		a.t.updateProgress(a.id, func(p *progress) {
-			if p.term == a.q.Term {
-				p.matched(index, term)
-			}
+		a.t.updateProgress(a.id, a.q.Term, func(p *progress) {
+			p.matched(index, term)
+			p.commit = min(a.q.LeaderCommitIndex, index)
 		})
 		a.t.tellCommit(a.id)
 	}

@@ -10,20 +10,38 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// answerVote passes a vote or pre-vote request to raft. It also hides a silent leader from raft,
-// records a granted pre-vote, and campaigns itself if the candidate cannot win.
-func (e *election) answerVote(q any) (answer any, err error) {
+// answerVote passes a vote or pre-vote request to raft. The failure detector decides whether there is
+// a leader, and not raft. It also records a promise, and campaigns itself if the candidate cannot
+// win.
+func (e *election) answerVote(q any, candidate string) (answer any, err error) {
 	if err := e.mayVote(); err != nil {
 		return nil, err
 	}
 	e.admitUnknown(q)
-	if e.leaderSilent() {
-		e.hideLeader(q)
+	r := e.group.running()
+	switch q := q.(type) {
+	case *raft.RequestVoteRequest:
+		q.LeadershipTransfer = true // its only effect is that raft skips the check for a leader
+	case *raft.RequestPreVoteRequest:
+		if e.deniesPreVote(candidate) {
+			return &raft.RequestPreVoteResponse{Term: r.CurrentTerm()}, nil
+		}
+		if leader, _ := r.LeaderWithID(); leader != "" {
+			q.RPCHeader.Addr = []byte(leader) // raft does not reject its leader, which it identifies by this address alone
+		}
 	}
 	answer, err = e.group.tr.pass(q, nil)
-	e.rememberPromise(q, answer)
+	e.rememberPromise(q, answer, candidate)
 	e.campaignInstead(q, answer)
 	return answer, err
+}
+
+// deniesPreVote reports whether this replica leads, campaigns, or hears another leader. The candidate
+// has waited for the full timeout, but the last heartbeat may have arrived here one interval later.
+func (e *election) deniesPreVote(candidate string) bool {
+	l := e.group.log
+	c := e.liveLeader(time.Now(), l.silenceLimit()-l.o.Timings.beat())
+	return c != nil && c.node != candidate || e.group.running().State() == raft.Leader || e.campaigning()
 }
 
 // mayVote enforces rule 15. A replica that was removed and deleted may rejoin with the same server
@@ -68,44 +86,8 @@ func (e entryID) after(other entryID) bool {
 	return e.term > other.term || e.term == other.term && e.index > other.index
 }
 
-// leaderSilent reports whether this replica is a candidate, or follows a leader that has exited or
-// has been silent for three quarters of the heartbeat timeout. A candidate has waited for the full
-// timeout, but the last heartbeat may have arrived here slightly later.
-func (e *election) leaderSilent() bool {
-	l, r := e.group.log, e.group.running()
-	if r == nil {
-		return false
-	}
-	switch r.State() {
-	case raft.Follower:
-	case raft.Candidate: // raft may still report the leader that timed out
-		return true
-	default:
-		return false
-	}
-	// Entries that the leader sent before it exited may still arrive, and make it look alive.
-	if p := l.knownPeer(followed(r)); p != nil && p.ended.Load() {
-		return true
-	}
-	return time.Since(r.LastContact()) > l.o.Timings.Heartbeat*3/4
-}
-
-// hideLeader makes raft respond as if this replica knew no leader. On its own, raft rejects all
-// candidates until its timer fires, up to three heartbeat timeouts after the last heartbeat. A
-// rejected candidate then waits for another one or two.
-func (e *election) hideLeader(q any) {
-	switch q := q.(type) {
-	case *raft.RequestVoteRequest:
-		q.LeadershipTransfer = true // its only effect is that raft skips the check for a leader
-	case *raft.RequestPreVoteRequest:
-		if leader, _ := e.group.running().LeaderWithID(); leader != "" {
-			q.RPCHeader.Addr = []byte(leader) // raft does not reject its leader, which it identifies by this address alone
-		}
-	}
-}
-
 // campaignInstead makes this replica a candidate if it has just denied its vote to one with a
-// shorter log. Only this replica can win then, and otherwise both would wait for their timers.
+// shorter log. Only this replica can win then, so it does not wait for its turn.
 func (e *election) campaignInstead(q, answer any) {
 	var candidate entryID
 	switch q := q.(type) {
@@ -120,40 +102,52 @@ func (e *election) campaignInstead(q, answer any) {
 		}
 		candidate = entryID{q.LastLogIndex, q.LastLogTerm}
 	}
-	r := e.group.running()
-	if r != nil && e.group.lastEntry().after(candidate) {
-		e.campaign(event{cause: candidateBehind, term: r.CurrentTerm() + 1})
+	if e.group.lastEntry().after(candidate) {
+		e.campaign(event{cause: candidateBehind, term: e.group.running().CurrentTerm() + 1})
 	}
 }
 
-// promise is a granted pre-vote.
+// promise is a granted vote or pre-vote.
 type promise struct {
-	term uint64 // the term of the upcoming election
+	term uint64 // the term that this replica does not campaign for
 	at   time.Time
 }
 
-// rememberPromise records a granted pre-vote. Only the first in a term counts. Otherwise a
+// rememberPromise records a granted vote or pre-vote. Only the first in a term counts. Otherwise a
 // candidate that receives no responses and keeps retrying would block this replica forever. A
-// replica that is itself polling after a start makes no promise to those after it in the order.
-func (e *election) rememberPromise(q, answer any) {
-	asked, ok := q.(*raft.RequestPreVoteRequest)
-	a, answered := answer.(*raft.RequestPreVoteResponse)
-	if !ok || !answered || !a.Granted {
-		return
+// replica that is itself polling makes no promise to those after it in the order. Nor does any
+// to its last leader, which may have stepped down because it receives nothing.
+func (e *election) rememberPromise(q, answer any, candidate string) {
+	g, term := e.group, uint64(0)
+	switch a := answer.(type) {
+	case *raft.RequestVoteResponse:
+		if a.Granted {
+			term = a.Term + 1
+		}
+	case *raft.RequestPreVoteResponse:
+		lost := e.newest.Load()
+		goesFirst := lost != nil && lost.node == candidate || e.asking.Load() && g.turn(candidate, "") > g.turn(g.log.o.Node, "")
+		if a.Granted && !goesFirst {
+			term = q.(*raft.RequestPreVoteRequest).Term
+		}
 	}
-	g := e.group
-	candidate, _ := splitServerID(raft.ServerID(asked.RPCHeader.ID))
-	if e.asking.Load() && g.turnAfterStart(candidate) > g.turnAfterStart(g.log.o.Node) {
-		return
+	if p := e.openPromise(); p == nil || p.term < term {
+		e.promised.Store(&promise{term, time.Now()})
 	}
-	if p := e.promised.Load(); p == nil || p.term < asked.Term {
-		e.promised.Store(&promise{asked.Term, time.Now()})
+}
+
+// openPromise returns the last promise, unless a leader has been elected since.
+func (e *election) openPromise() *promise {
+	p, leader := e.promised.Load(), e.newest.Load()
+	if p == nil || leader != nil && leader.since.After(p.at) {
+		return nil
 	}
+	return p
 }
 
 // keepsPromise reports whether this replica promised its vote for this or a later term so recently
 // that the election may still be running.
 func (e *election) keepsPromise(term uint64) bool {
-	p, l := e.promised.Load(), e.group.log
+	p, l := e.openPromise(), e.group.log
 	return p != nil && p.term >= term && time.Since(p.at) < 2*l.o.Timings.Heartbeat+l.turnTime()
 }
