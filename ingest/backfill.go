@@ -1,6 +1,6 @@
 package ingest
 
-// Creating all ranges of a chunk at once, if its rows are scattered over many.
+// Chunks whose rows are scattered over many ranges or tablets.
 
 import (
 	"context"
@@ -19,8 +19,7 @@ type BulkRouter interface {
 }
 
 // scatteredRanges is the number of ranges from which a chunk counts as scattered. A backlog in time
-// order needs one range after another, and can wait until older ones sleep. A scattered chunk gains
-// nothing from that wait, because its rows wake all of its ranges again.
+// order needs one range after another.
 const scatteredRanges = 16
 
 // bulkRetryAfter is the minimum time between two requests for all ranges of a chunk.
@@ -44,12 +43,11 @@ func (r *scatteredRouter) EnsureRange(ctx context.Context, table string, value i
 	return r.Router.EnsureRange(ctx, table, value)
 }
 
-// routerFor returns the router for a chunk that lacks a range, and reports whether it lacks many.
-// column is its range column.
-func routerFor(r Router, l *Layout, column *batch.Column) (_ Router, many bool) {
+// routerFor returns the router for a chunk that lacks a range. column is its range column.
+func routerFor(r Router, l *Layout, column *batch.Column) Router {
 	bulk, ok := r.(BulkRouter)
 	if !ok {
-		return r, false
+		return r
 	}
 	ranges := map[int64]int64{} // a value of each range, by its lower bound
 	for i := range column.Rows {
@@ -58,8 +56,35 @@ func routerFor(r Router, l *Layout, column *batch.Column) (_ Router, many bool) 
 		}
 	}
 	if len(ranges) < scatteredRanges {
-		return r, false
+		return r
 	}
 	maps.DeleteFunc(ranges, func(_, v int64) bool { return l.find(v) >= 0 })
-	return &scatteredRouter{Router: r, bulk: bulk, values: slices.Sorted(maps.Values(ranges))}, len(ranges) >= scatteredRanges
+	return &scatteredRouter{Router: r, bulk: bulk, values: slices.Sorted(maps.Values(ranges))}
+}
+
+// A scattered chunk makes thousands of queues due at once. Their entries would fill the limiter and
+// the logs, and other tables would wait for seconds. So only a few are in flight, and the other queues
+// collect more rows meanwhile. A slow or failing tablet gives up its slot.
+const (
+	scatteredInFlight = 64
+	slotMax           = 250 * time.Millisecond
+)
+
+// takeSlot waits for a slot if the next entry has scattered rows.
+func (q *tabletQueue) takeSlot() {
+	q.mu.Lock()
+	scattered := q.mu.pieces[0].scattered
+	q.mu.Unlock()
+	if slots := q.sender.slots; scattered {
+		slots <- struct{}{} // after Close, the holders fail at once
+		q.slot = time.AfterFunc(slotMax, func() { <-slots })
+	}
+}
+
+// freeSlot returns the slot, if the queue still has one.
+func (q *tabletQueue) freeSlot() {
+	if q.slot != nil && q.slot.Stop() {
+		<-q.sender.slots
+	}
+	q.slot = nil
 }

@@ -29,7 +29,6 @@ type chunk struct {
 	noted     bool
 	truncates bool        // it is a single record that deletes the rows in scope
 	scope     batch.Scope // set if truncates
-	scattered bool        // routing it created many ranges
 	keeps     bool        // some of its rows keep values of the rows that they replace
 
 	span   offsets.Range // the offsets it decides
@@ -50,14 +49,15 @@ type chunk struct {
 
 // piece is the part of a chunk that belongs to one tablet.
 type piece struct {
-	chunk   *chunk
-	block   int // index in the chunk's blocks
-	rows    int
-	lane    *lane // nil: the rows have no origin
-	after   int64 // where the lane's previous piece ended
-	bytes   int
-	lingers bool // it may wait for later pieces
-	ticks   bool // it waits for the Sender's tick; set by send
+	chunk     *chunk
+	block     int // index in the chunk's blocks
+	rows      int
+	lane      *lane // nil: the rows have no origin
+	after     int64 // where the lane's previous piece ended
+	bytes     int
+	scattered bool // its chunk has rows for many tablets
+	lingers   bool // it may wait for later pieces
+	ticks     bool // it waits for the Sender's tick; set by send
 }
 
 // lane is an owner's stream of segments to one tablet. A segment is derived from a chain of pieces,

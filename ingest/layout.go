@@ -100,7 +100,7 @@ func (c *chunk) route(ctx context.Context, r Router, table string, l *Layout) (o
 		if at == nil || v < at.Low || v >= at.High && at.High != math.MaxInt64 {
 			if at = l.open(v); at == nil && column != nil && !checked && v >= l.Floor {
 				checked = true
-				r, c.scattered = routerFor(r, l, column)
+				r = routerFor(r, l, column)
 			}
 			if at == nil {
 				l, at, err = ensure(ctx, r, table, l, v)

@@ -43,7 +43,10 @@ type SenderOptions struct {
 	// Write proposes an entry to a tablet's group and waits until it is applied. The entry must not
 	// be modified afterwards. After an error its outcome is unknown, and it is resent unchanged.
 	// ErrTabletGone is not retried.
-	Write      func(ctx context.Context, tablet uint64, entry []byte) (Answer, error)
+	Write func(ctx context.Context, tablet uint64, entry []byte) (Answer, error)
+	// Wake, if not nil, is called before an entry is built, and waits while the tablet sleeps. The
+	// entry then has the rows that were queued meanwhile. Write must not rely on it.
+	Wake       func(ctx context.Context, tablet uint64)
 	EntryRows  int // no piece is added to an entry beyond this many rows; 0 means 16384
 	EntryBytes int // likewise in bytes; 0 means 512 KiB
 	EntryRate  int // maximum entries per second over all tablets; 0 means 500 times GOMAXPROCS
@@ -60,6 +63,7 @@ type SenderOptions struct {
 type Sender struct {
 	options SenderOptions
 	limiter entryLimiter
+	slots   chan struct{} // one element for each entry of scattered rows that is in flight
 	ctx     context.Context
 	cancel  context.CancelFunc
 	wg      sync.WaitGroup
@@ -109,7 +113,7 @@ func NewSender(o SenderOptions) *Sender {
 	setDefault(&o.EntryBytes, 512<<10) // entries of 2 MiB were no faster
 	setDefault(&o.EntryRate, entriesPerProcessor*runtime.GOMAXPROCS(0))
 	setDefault(&o.Logger, slog.Default())
-	s := &Sender{options: o, limiter: newEntryLimiter(o.EntryRate)}
+	s := &Sender{options: o, limiter: newEntryLimiter(o.EntryRate), slots: make(chan struct{}, scatteredInFlight)}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.mu.queues = map[uint64]*tabletQueue{}
 	return s
@@ -133,6 +137,7 @@ type tabletQueue struct {
 	filled chan struct{} // holds a token while the pieces are large enough for an entry
 	due    chan struct{} // holds a token while the pieces must not linger (linger.go)
 	merges int           // rows that the next entry of merges may have, or 0; owned by the run goroutine
+	slot   *time.Timer   // runs while it has one of the Sender's slots; owned by the run goroutine
 	mu     struct {
 		sync.Mutex
 		pieces  []piece
@@ -182,10 +187,15 @@ func (q *tabletQueue) startLocked() {
 func (q *tabletQueue) run() {
 	for q.more() {
 		q.linger(q.sender.ctx)
+		if wake := q.sender.options.Wake; wake != nil {
+			wake(q.sender.ctx, q.tablet)
+		}
+		q.takeSlot()
 		q.sender.limiter.wait(q.sender.ctx)
 		pieces, began := q.take(), time.Now()
 		rests := loadOf(pieces).small() && !pieces[len(pieces)-1].ticks
 		q.deliver(pieces)
+		q.freeSlot()
 		if rests {
 			rest(q.sender.ctx, time.Since(began), q.filled)
 		}
@@ -337,6 +347,7 @@ func (q *tabletQueue) write(pieces []piece, entry []byte) (answer Answer, err er
 		q.sender.options.reached(Proposing)
 		var err error
 		answer, err = q.sender.options.Write(q.sender.ctx, q.tablet, entry)
+		q.freeSlot()
 		if err != nil && q.sender.ctx.Err() == nil && tries >= triesQuiet && tries&(tries-1) == 0 {
 			q.sender.options.Logger.Warn("entry not applied yet", "tablet", q.tablet, "tries", tries, "error", err)
 		}

@@ -227,8 +227,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	w.counters.emptyColumns.count(c.schema, &c.view)
 	w.session.options.reached(Decoded)
 	left, err := c.route(w.ctx, w.router, w.session.options.Table, w.layout)
-	// New replicas need the CPU to start and elect their leaders, so no rows are decoded meanwhile.
-	if w.converter.outgrew(bytes) || c.scattered {
+	if w.converter.outgrew(bytes) {
 		c.released = make(chan struct{})
 		defer w.awaitChunk(c)
 	}
@@ -372,7 +371,8 @@ func (w *worker) send(c *chunk) {
 	c.cut()
 	for i := range c.slots {
 		s := &c.slots[i]
-		w.queue(s.tablet, piece{chunk: c, block: i, rows: len(s.rows), bytes: size * len(s.rows) / max(c.count, 1), lingers: lingers})
+		w.queue(s.tablet, piece{chunk: c, block: i, rows: len(s.rows), bytes: size * len(s.rows) / max(c.count, 1), lingers: lingers,
+			scattered: len(c.slots) > scatteredInFlight})
 	}
 	if hurry {
 		w.session.options.Sender.hurry()

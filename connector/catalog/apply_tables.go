@@ -99,6 +99,11 @@ func (cmd EnsureRange) apply(c *change) Result {
 	case len(t.Partitions) >= t.RangesMax && !cmd.Scheduled:
 		return c.rejectRange(t, low)
 	}
+	if cmd.Bounded != 0 {
+		if why := c.view().whyNoRange(t, low, cmd.Bounded); why != "" {
+			return reject(Conflict, "%s", why)
+		}
+	}
 	next := *t
 	if r, ok := c.createPartition(&next, low, high); !ok {
 		return r

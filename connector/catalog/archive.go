@@ -117,10 +117,12 @@ func (s *Snapshot) hasRange(t *Table, location string, p Partition) bool {
 	})
 }
 
-// isArchived reports whether a range sleeps, and these and all awaited archives have it.
+// isArchived reports whether a range sleeps, no record of it will be read again, and these and all
+// awaited archives have it.
 func (s *Snapshot) isArchived(t *Table, p Partition, locations ...string) bool {
 	all := slices.Concat(locations, s.AwaitedArchives(t, locations...))
-	return s.Sleeps(p) && !slices.ContainsFunc(all, func(l string) bool { return !s.hasRange(t, l, p) })
+	early := t.Early != nil && t.Early.Low <= p.Low
+	return s.Sleeps(p) && !early && !slices.ContainsFunc(all, func(l string) bool { return !s.hasRange(t, l, p) })
 }
 
 // AwaitsArchive reports whether a table's oldest range waits for an export so that it can be dropped.

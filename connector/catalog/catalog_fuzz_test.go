@@ -15,7 +15,7 @@ func commands() []Command {
 	m := Member{"n1", "00000001"}
 	return []Command{
 		InitCluster{"tracking", "c0ffee", []Member{m}}, register(1, 1), SetNodeState{"n1", "00000001", NodeDown, ""},
-		CreateTable{events("events", 4, 1)}, DropTable{Table: "events"}, EnsureRange{"events", 7, true},
+		CreateTable{events("events", 4, 1)}, DropTable{Table: "events"}, EnsureRange{Table: "events", Value: 7, Scheduled: true},
 		DropRanges{Table: "events", Below: 0},
 		SetConnector{"app", "events", "f00d", Running}, ReplaceReplica{2, m, Member{"n1", "00000011"}},
 		UpdateReplicas{2, 7, []Replica{{m, true, false}}},
@@ -31,12 +31,13 @@ func commands() []Command {
 		ListTopics{Connector: "app", Selectors: []string{"/a"}, Topics: []KnownTopic{{Name: "a"}}}, NoteDeleted{Connector: "app"},
 		StartSources{Connector: "app", At: []Position{{Next: 9}}, Gaps: []Gap{{Reason: "start_from"}}},
 		SetHistory{"events", 1}, SetRetentionClock{1, 2, true}, LowerFloor{"events", microsPerDay, 0},
-		RaiseFormat{2}, Sleep{2, 1, Content{Closed: 7, Rows: 3}}, Wake{2, 1}, SetRetain{"events", microsPerDay},
+		RaiseFormat{2}, Sleep{Tablet: 2, Wakes: 1, Content: Content{Closed: 7, Rows: 3}}, Wake{Tablet: 2, Wakes: 1}, SetRetain{"events", microsPerDay},
 		AddReplica{2, m}, RemoveReplica{2, m}, SetReplicas{"events", 5}, SetLeader{2, "n2"}, RemoveNode{"n1", "00000001"},
 		ReplaceNode{"n1", "00000001", "n2"}, Revise{Revision{Number: 1, Text: "tables: []"}, true, "f00d", "events", nil},
 		MatchFiles{1, "f00d"}, SetBuckets{1, 3}, Revise{Revision: Revision{Number: 1, Text: "a"}, Renames: []Rename{{1, "b"}}},
 		BeginRebuild{Old: 1, New: 2, Spec: events("events", 2, 1)}, AdvanceRebuild{New: 2, To: Pass{Cut: true}}, CancelRebuild{2},
 		Fenced{Revision: 1, Command: SetHistory{"events", 1}}, SetRemoved{"app", true}, Reserve{7}, ForgetWriter{1, "s", 7},
+		SetTabletLimit{"n1", 1}, Wake{2, 0, 5}, Sleep{Tablet: 2, Ahead: []Checkpoint{{offsets.Source{Connector: "app"}, 9}}},
 	}
 }
 

@@ -101,6 +101,7 @@ const (
 	KindSetRemoved
 	KindReserve
 	KindForgetWriter
+	KindSetTabletLimit
 )
 
 // kinds has the name of each kind and the parser of its body.
@@ -179,6 +180,7 @@ var kinds = map[Kind]struct {
 	KindSetRemoved:        {"set_removed", parseJSON[SetRemoved]},
 	KindReserve:           {"reserve", parseJSON[Reserve]},
 	KindForgetWriter:      {"forget_writer", parseJSON[ForgetWriter]},
+	KindSetTabletLimit:    {"set_tablet_limit", parseJSON[SetTabletLimit]},
 }
 
 // String is the command's name.
@@ -245,6 +247,7 @@ type EnsureRange struct {
 	Table     string `json:"table"`
 	Value     int64  `json:"value"`
 	Scheduled bool   `json:"scheduled,omitempty"` // created ahead of time rather than for a record, so the limit does not apply
+	Bounded   Micros `json:"bounded,omitempty"`   // as in Wake
 }
 
 // SetConnector registers a connector, or changes its desired state. It rejects settings that differ

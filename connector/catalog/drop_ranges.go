@@ -9,8 +9,8 @@ import (
 )
 
 // DropRanges removes the range partitions that lie entirely below Below, and prevents their
-// recreation. All of their tablets must be asleep. The checkpoints are then past all their records,
-// so an owner that resumes at a checkpoint never reads one of them again.
+// recreation. All of their tablets must be asleep, and the checkpoints past all their records (Early),
+// so that an owner that resumes at a checkpoint never reads one of them again.
 //
 // Historical reads can see the rows until the table's history has passed. Repeating the command
 // after that removes the ranges from the catalog, and the nodes delete their replicas.
@@ -46,7 +46,7 @@ func (cmd DropRanges) apply(c *change) Result {
 		return reject(TableInUse, "table %s: a tablet of the range from %d is not asleep", t.Name, gone[i].Low)
 	}
 	if slices.ContainsFunc(gone, func(p Partition) bool { return !c.view().isArchived(t, p, cmd.Archives...) }) {
-		return reject(TableInUse, "table %s: a range has changed since it was last exported", t.Name)
+		return reject(TableInUse, "table %s: a range has changed since it was last exported, or is ahead of a checkpoint", t.Name)
 	}
 	old, _ := slices.BinarySearchFunc(t.Dropped, c.now, func(d DroppedRange, now Micros) int {
 		if c.view().isForgotten(t, d, now) {

@@ -86,7 +86,7 @@ var formatOfKind = map[Kind]int{
 	KindNoteExport: FormatJobs, KindAwaitArchive: FormatJobs, KindReleaseArchive: FormatJobs, KindReplaceToken: FormatJobs,
 	KindFenced: FormatJobs, KindBeginJob: FormatJobs, KindCancelWrite: FormatJobs, KindLeaveUnread: FormatJobs, KindSetRemoved: FormatJobs,
 	KindReserve:      FormatJobs,
-	KindForgetWriter: FormatJobs,
+	KindForgetWriter: FormatJobs, KindSetTabletLimit: FormatJobs,
 }
 
 // needsFormat rejects what the catalog's format does not have.

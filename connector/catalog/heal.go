@@ -177,7 +177,7 @@ func (h *healer) replaceLost() {
 	}
 	for _, t := range h.Tablets { // a tablet may have fallen asleep just before its replicas changed
 		if t.Asleep != nil && t.replicasChange() && !h.touched[t.ID] {
-			h.do(t, Wake{t.ID, t.Wakes})
+			h.do(t, Wake{Tablet: t.ID, Wakes: t.Wakes})
 		}
 	}
 }
@@ -242,7 +242,7 @@ func (h *healer) change(t *Tablet, old Member, to *nodeLoad) bool {
 	var command Command = ReplaceReplica{Tablet: t.ID, Old: old, New: to.Member()}
 	switch {
 	case t.Asleep != nil:
-		command = Wake{t.ID, t.Wakes}
+		command = Wake{Tablet: t.ID, Wakes: t.Wakes}
 	case old == Member{}:
 		command = AddReplica{t.ID, to.Member()}
 	}

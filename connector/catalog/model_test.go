@@ -306,7 +306,7 @@ func drawCommand(t *rapid.T) Command {
 	case KindDropTable:
 		return DropTable{drawTable(t), rapid.Bool().Draw(t, "cleared")}
 	case KindEnsureRange, KindReplaceNode + 2, KindReplaceNode + 3:
-		return EnsureRange{drawTable(t), day(days), rapid.Bool().Draw(t, "scheduled")}
+		return EnsureRange{Table: drawTable(t), Value: day(days), Scheduled: rapid.Bool().Draw(t, "scheduled")}
 	case KindDropRanges:
 		return DropRanges{Table: drawTable(t), Below: int64(days) * microsPerDay}
 	case KindSetConnector:
@@ -336,9 +336,9 @@ func drawCommand(t *rapid.T) Command {
 	case KindRaiseFormat:
 		return RaiseFormat{rapid.IntRange(0, NewestFormat+1).Draw(t, "format")}
 	case KindSleep, KindReplaceNode + 8, KindReplaceNode + 9:
-		return Sleep{tablet, uint32(rapid.IntRange(0, 2).Draw(t, "wakes")), Content{Closed: 7, Rows: 3}}
+		return Sleep{tablet, uint32(rapid.IntRange(0, 2).Draw(t, "wakes")), Content{Closed: 7, Rows: 3}, drawCheckpoints(t)}
 	case KindWake:
-		return Wake{tablet, uint32(rapid.IntRange(0, 2).Draw(t, "wakes"))}
+		return Wake{Tablet: tablet, Wakes: uint32(rapid.IntRange(0, 2).Draw(t, "wakes"))}
 	case KindSetRetain:
 		return SetRetain{drawTable(t), int64(rapid.IntRange(-1, 3).Draw(t, "retain")) * microsPerDay}
 	case KindAddReplica:

@@ -208,7 +208,7 @@ func Replacements(s *Snapshot) []Command {
 		case ok && s.IsDropped(t):
 		case ok && t.Asleep != nil && changing < changedAtOnce:
 			changing++
-			commands = append(commands, Wake{t.ID, t.Wakes})
+			commands = append(commands, Wake{Tablet: t.ID, Wakes: t.Wakes})
 		case ok && t.Asleep == nil:
 			n, _ := s.Node(r.Node)
 			commands = append(commands, ReplaceReplica{Tablet: t.ID, Old: r.Member, New: n.Member()})

@@ -200,7 +200,7 @@ func TestPlanReportsWhatItCannotCreate(t *testing.T) {
 	r.want(Done, EnsureRange{Table: "events", Value: day(1)})
 	r.want(TooManyRanges, EnsureRange{Table: "events", Value: day(2)})
 	commands, errs := Plan(Wanted{Tables: []TableSpec{spec}}, r.Snapshot(), Micros(day(1)))
-	if len(commands) != 1 || commands[0] != (EnsureRange{"events", day(3), true}) || len(errs) != 1 ||
+	if len(commands) != 1 || commands[0] != (EnsureRange{Table: "events", Value: day(3), Scheduled: true}) || len(errs) != 1 ||
 		!strings.Contains(errs[0].Error(), "1 ahead of now") {
 		t.Errorf("got %+v, %v", commands, errs)
 	}

@@ -3,16 +3,13 @@ package catalog
 // Decides which ranges are created on demand, and which exceed a table's limits.
 
 import (
-	"fmt"
+	"errors"
 	"slices"
 )
 
 const (
-	// awakeTablets is how many tablets a table with ranges may have awake before a record outside
-	// its schedule has to wait. Each costs memory and heartbeats on every node that holds it. A
-	// backlog of a year opens one range after another, while the finished ones go to sleep.
-	awakeTablets = 300
-	awakeRanges  = 16 // but at least this many ranges
+	// A table with more than crowdedTablets awake, and more than crowdedRanges, is Crowded.
+	crowdedTablets, crowdedRanges = 150, 8
 	// rangesMost is the maximum number of ranges in a table. Every view of the catalog contains all
 	// of them.
 	rangesMost = 20_000
@@ -26,31 +23,32 @@ const (
 //
 // Scheduled ranges are always created, even if the cluster was down when their time came. They
 // extend from the range in which the table was created to the default bound on future times. Other
-// ranges may stem from plausible but wrong times, which must not crowd out ordinary rows. They are
-// created while few ranges are awake. At rangesMost, EnsureRange rejects them and records that.
+// ranges may stem from plausible but wrong times, which must not crowd out ordinary rows. At
+// rangesMost, EnsureRange rejects them and records that. An old range of either kind waits while a
+// node is at its limit of awake tablets.
 //
 // EnsureRange itself counts all ranges. So Scheduled is set when there is capacity, and otherwise
 // its rejection is correct. The proposer does the counting instead of Apply, because the log of an
 // earlier release must still produce the same state.
 func (s *Snapshot) PlanRange(t *Table, value int64, now Micros) (cmd EnsureRange, rejected bool, err error) {
-	cmd, rejected, throttled := t.planRange(value, now)
-	if !throttled {
-		return cmd, rejected, nil
+	cmd, rejected = t.planRange(value, now)
+	if cmd.Scheduled {
+		if why := s.whyNoRange(t, t.Schema.Range.RangeOf(value), now); why != "" {
+			return cmd, false, errors.New(why)
+		}
+		cmd.Bounded = s.Bounded(now)
 	}
-	if n, most := s.countAwake(t), t.awakeMost(); n >= most {
-		err = fmt.Errorf("catalog: table %s has %d ranges awake, want fewer than %d: one of them has to go to sleep first", t.Name, n, most)
-	}
-	return cmd, false, err
+	return cmd, rejected, nil
 }
 
-// planRange is PlanRange, except that it only reports whether the limit on awake ranges applies.
-func (t *Table) planRange(value int64, now Micros) (cmd EnsureRange, rejected, throttled bool) {
+// planRange is PlanRange without the limit on awake tablets.
+func (t *Table) planRange(value int64, now Micros) (cmd EnsureRange, rejected bool) {
 	cmd = EnsureRange{Table: t.Name, Value: value}
 	if t.Schema.Range == nil {
-		return cmd, false, false
+		return cmd, false
 	}
 	if _, exists := t.Partition(value); exists {
-		return cmd, false, false
+		return cmd, false
 	}
 	low := t.Schema.Range.RangeOf(value)
 	present, timed := t.timeOf(now)
@@ -63,41 +61,41 @@ func (t *Table) planRange(value int64, now Micros) (cmd EnsureRange, rejected, t
 	case (old || !timed) && t.rejectsUnrecorded(made):
 		rejected = true
 	case len(t.Partitions) < rangesMost:
-		cmd.Scheduled, throttled = true, true
+		cmd.Scheduled = true
 	}
-	return cmd, rejected, throttled
+	return cmd, rejected
 }
 
-// PlanRanges returns the commands that create the ranges of a backfill at once. The table may then
-// have that many tablets awake, or its usual limit if that is higher. Each value is of another range.
-// PlanRange must decide those that are left out: rejected and due ranges, and those beyond a limit.
-func (s *Snapshot) PlanRanges(t *Table, values []int64, at Times, tablets int) (commands []EnsureRange) {
-	room := min(max(tablets/t.rangeTablets(), t.awakeMost())-s.countAwake(t), rangesMost-len(t.Partitions))
+// PlanRanges returns the commands that create the next ranges of a backfill at once, up to most. Each
+// value is of another range. PlanRange must decide those that are left out: rejected and due ranges,
+// and those beyond a limit.
+func (s *Snapshot) PlanRanges(t *Table, values []int64, at Times, most int) (commands []EnsureRange) {
+	most, due := min(most, rangesMost-len(t.Partitions)), s.Due(t, at)
 	for _, v := range values {
-		if len(commands) >= room {
+		if len(commands) >= most {
 			break
 		}
-		if cmd, _, _ := t.planRange(v, at.Now); cmd.Scheduled && v >= s.Due(t, at) {
+		if cmd, _ := t.planRange(v, at.Now); cmd.Scheduled && v >= due {
+			if len(commands) == 0 && s.whyNoRange(t, t.Schema.Range.RangeOf(v), at.Now) != "" {
+				break
+			}
+			cmd.Bounded = s.Bounded(at.Now)
 			commands = append(commands, cmd)
 		}
 	}
 	return commands
 }
 
-func (t *Table) awakeMost() int { return max(awakeTablets/t.rangeTablets(), awakeRanges) }
-
-// Crowded reports whether a table has more than half as many ranges awake as PlanRange allows. Its
-// idle ranges should then go to sleep soon, before a record has to wait.
-func (s *Snapshot) Crowded(t *Table) bool { return s.countAwake(t) > t.awakeMost()/2 }
-
-// countAwake counts the ranges of a table that have a tablet awake.
-func (s *Snapshot) countAwake(t *Table) (n int) {
+// Crowded reports whether a table has many ranges awake. Its idle ranges should then go to sleep
+// soon.
+func (s *Snapshot) Crowded(t *Table) bool {
+	n := 0
 	for _, p := range t.Partitions {
 		if !s.Sleeps(p) {
 			n++
 		}
 	}
-	return n
+	return n > max(crowdedTablets/t.rangeTablets(), crowdedRanges)
 }
 
 // rejectsUnrecorded reports whether ranges from before the table's creation are permanently

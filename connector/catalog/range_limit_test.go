@@ -37,15 +37,10 @@ func agedTable(t *testing.T, days, outage int) *replica {
 }
 
 // TestScheduledRangesAreAlwaysCreated expects a range for every day of the table's life, however
-// many are awake. Other ranges wait until some sleep.
+// many it has.
 func TestScheduledRangesAreAlwaysCreated(t *testing.T) {
-	r := agedTable(t, awakeTablets+10, 10)
-	const today = awakeTablets + 10
-	for _, d := range []int{-1000, today + remoteRanges + 1} {
-		if code := r.ask(day(d), today); code != RangesFull {
-			t.Errorf("day %d: got %s, want %s", d, code, RangesFull)
-		}
-	}
+	const today = 30
+	r := agedTable(t, today, 10)
 	for d := today - 10; d <= today+remoteRanges; d++ { // an outage, today, and what is ahead
 		if code := r.ask(day(d), today); code != Done {
 			t.Fatalf("day %d: got %s, want %s", d, code, Done)
@@ -94,10 +89,10 @@ func TestPlanRangesKeepsTheLimits(t *testing.T) {
 	floored.Floor = day(-10)
 	for _, c := range []struct {
 		table         *Table
-		tablets, want int
-	}{{table, 0, awakeTablets - 3}, {table, 500, 497}, {table, 5000, 997}, {&floored, 5000, 10}} {
-		if got := view.PlanRanges(c.table, values, TimesAt(Micros(day(2))), c.tablets); len(got) != c.want {
-			t.Errorf("%d tablets above %d: got %d ranges, want %d", c.tablets, c.table.Floor, len(got), c.want)
+		most, want int
+	}{{table, 500, 500}, {table, 5000, 997}, {&floored, 5000, 10}} {
+		if got := view.PlanRanges(c.table, values, TimesAt(Micros(day(2))), c.most); len(got) != c.want {
+			t.Errorf("at most %d above %d: got %d ranges, want %d", c.most, c.table.Floor, len(got), c.want)
 		}
 	}
 }

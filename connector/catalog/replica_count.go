@@ -198,7 +198,7 @@ func (h *healer) removeOne(t *Tablet, staying []Replica) {
 		return slices.Compare(x[:], y[:])
 	})
 	if t.Asleep != nil {
-		h.do(t, Wake{t.ID, t.Wakes})
+		h.do(t, Wake{Tablet: t.ID, Wakes: t.Wakes})
 		return
 	}
 	h.do(t, RemoveReplica{t.ID, old.Member})

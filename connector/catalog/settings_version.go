@@ -75,8 +75,8 @@ func (s *Snapshot) Floors(table string) []offsets.SettingsFloor {
 }
 
 // TabletsHolding lists the tablets that store a table's records: its own and those of the dead
-// letters. It omits sleeping tablets. The checkpoints are past all their records, and they get the
-// current settings floors and columns before they accept rows again.
+// letters. It omits sleeping tablets. The checkpoints or Table.Early are past all their records, and
+// they get the current settings floors and columns before they accept rows again.
 func (s *Snapshot) TabletsHolding(table string) []TabletID {
 	var list []TabletID
 	for _, t := range s.Tables {
@@ -171,6 +171,13 @@ func (c *change) beginnings(old *Connector, held []Position) []Position {
 	}
 	for _, p := range held {
 		raise(p.source(old.Name), p.Next)
+	}
+	if t, ok := c.view().Table(old.Table); ok && t.Early != nil {
+		for _, p := range t.Early.Ledger {
+			if s, run := p.Source.SplitRun(); run == old.Run {
+				raise(s, p.Next)
+			}
+		}
 	}
 	for _, p := range old.InForce().From {
 		raise(p.source(old.Name), p.Next)

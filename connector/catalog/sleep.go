@@ -32,12 +32,17 @@ type Sleep struct {
 	Tablet  TabletID `json:"tablet"`
 	Wakes   uint32   `json:"wakes"` // the wake count according to the tablet's log
 	Content Content  `json:"content"`
+	// Ahead has the sources in which its ledger is ahead of the checkpoint. It needs FormatJobs.
+	Ahead []Checkpoint `json:"ahead,omitempty"`
 }
 
 // Wake wakes a tablet so that it can accept rows.
 type Wake struct {
 	Tablet TabletID `json:"tablet"`
 	Wakes  uint32   `json:"wakes"` // the wake count known to the proposer; if it is stale, nothing happens
+	// Bounded is the proposer's time of day if the limit on awake tablets applies, and otherwise 0. The
+	// limit rejects the command with Conflict. It needs FormatJobs.
+	Bounded Micros `json:"bounded,omitempty"`
 }
 
 // Kind implements Command.
@@ -61,6 +66,7 @@ func (cmd Sleep) apply(c *change) Result {
 	next := *t
 	next.Asleep = &cmd.Content
 	c.now = max(c.now, cmd.Content.Last)
+	c.noteEarly(t, cmd.Ahead)
 	return c.withTablet(&next)
 }
 
@@ -74,6 +80,8 @@ func (cmd Wake) apply(c *change) Result {
 		return reject(TabletNotFound, "the range of tablet %d was dropped", cmd.Tablet)
 	case t.Wakes != cmd.Wakes:
 		return c.unchanged()
+	case cmd.Bounded != 0 && !c.view().MayWake(t, cmd.Bounded):
+		return reject(Conflict, "tablet %d: a node has reached its limit of awake tablets", t.ID)
 	}
 	next := *t
 	next.Asleep, next.Wakes, next.Woken = nil, t.Wakes+1, c.now
@@ -109,7 +117,7 @@ func (s *Snapshot) planCleaning(t *Table, now Micros) (commands []Command) {
 			if len(commands) == 0 && s.Crowded(t) {
 				return nil
 			}
-			if commands = append(commands, Wake{id, tablet.Wakes}); len(commands) == cleanedAtOnce {
+			if commands = append(commands, Wake{Tablet: id, Wakes: tablet.Wakes}); len(commands) == cleanedAtOnce {
 				return commands
 			}
 		}

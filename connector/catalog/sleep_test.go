@@ -14,7 +14,7 @@ func (r *replica) putToSleep(table string) {
 	t, _ := r.Snapshot().Table(table)
 	for _, tablet := range r.Snapshot().Tablets {
 		if tablet.Table == t.ID {
-			r.want(Done, Sleep{tablet.ID, tablet.Wakes, Content{Closed: 9}})
+			r.want(Done, Sleep{Tablet: tablet.ID, Wakes: tablet.Wakes, Content: Content{Closed: 9}})
 		}
 	}
 }
@@ -117,7 +117,7 @@ func TestDeadRowsAreCleaned(t *testing.T) {
 	dead := map[TabletID]int64{}
 	for d, n := range []int64{0, 3, 9} {
 		id := r.want(Done, EnsureRange{Table: "events", Value: day(d)}).Tablets[0]
-		r.want(Done, Sleep{id, 0, Content{Closed: 7, Last: Micros(day(5)), Rows: 10, Dead: n}})
+		r.want(Done, Sleep{Tablet: id, Wakes: 0, Content: Content{Closed: 7, Last: Micros(day(5)), Rows: 10, Dead: n}})
 		dead[id] = n
 	}
 	wanted := Wanted{Tables: []TableSpec{spec}}

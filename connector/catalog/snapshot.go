@@ -82,6 +82,9 @@ type Node struct {
 	Successor   string    `json:"successor,omitempty"` // for a draining node: the node that takes its replicas, or "" for any
 	// PurgeDue is the index of the entry that obliged it to clean its disks. FinishPurge resets it.
 	PurgeDue uint64 `json:"purgeDue,omitempty"`
+	// TabletLimit bounds its awake replicas (awake.go). SetTabletLimit writes it, and a registration
+	// that changes the node resets it.
+	TabletLimit int `json:"tabletLimit,omitempty"`
 }
 
 // Member is the node as a member of groups.
@@ -136,6 +139,8 @@ type Table struct {
 	// Lineage is set in the old table of a rebuild and in a restored one, from FormatJobs on. Read it
 	// with LineageIn.
 	Lineage string `json:"lineage,omitempty"`
+	// Early is set by Sleep from FormatJobs on, and reset when the checkpoints have passed it.
+	Early *Early `json:"early,omitempty"`
 	// Change is the pending schema version, or nil.
 	Change *TableChange `json:"change,omitempty"`
 }

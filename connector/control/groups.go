@@ -31,13 +31,19 @@ func (g *Groups) Run(ctx context.Context) {
 	every(ctx, g.Node, func(view *catalog.Snapshot) {
 		leaders := map[catalog.TabletID]string{}
 		var leads []*catalog.Tablet
+		var reports []catalog.Command
 		for _, t := range view.Tablets {
 			if group := g.leads(t.ID); group != nil && ctx.Err() == nil {
-				g.keepMembers(ctx, view, t, group)
+				changeMembers(ctx, g.Node, g.Logger, group, planMembers(t, group.Members()))
+				members, index := group.Committed()
+				if report, changed := reportMembers(view, t, members, index); changed {
+					reports = append(reports, report)
+				}
 				leaders[t.ID] = g.Name
 				leads = append(leads, t)
 			}
 		}
+		each(reports, func(c catalog.Command) { propose(ctx, g.Node, g.Faults, g.Logger, c) })
 		g.notes.write(ctx, g, view, leads)
 		for _, t := range catalog.Rebalance(view, leaders, transfersAtOnce) {
 			g.transfer(ctx, t.Tablet, t.To)
@@ -51,16 +57,6 @@ func (g *Groups) leads(id catalog.TabletID) *raftlog.Group {
 		return group
 	}
 	return nil
-}
-
-// keepMembers takes one step towards the catalog's desired membership, and reports the actual one
-// to the catalog.
-func (g *Groups) keepMembers(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, group *raftlog.Group) {
-	changeMembers(ctx, g.Node, g.Logger, group, planMembers(t, group.Members()))
-	members, index := group.Committed()
-	if report, changed := reportMembers(view, t, members, index); changed {
-		propose(ctx, g.Node, g.Faults, g.Logger, report)
-	}
 }
 
 // changeMembers applies membership changes to a group. A failed change is planned again in the next

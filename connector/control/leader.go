@@ -13,8 +13,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"nyala/connector/catalog"
 	"nyala/raftlog"
 )
@@ -167,9 +165,6 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 	l.Faults.Set(ConfigurationFault, errors.Join(errs...))
 }
 
-// createsAtOnce bounds the concurrent proposals of createAtOnce.
-const createsAtOnce = 32
-
 // createAtOnce proposes the commands that create tables and connectors concurrently, if there are
 // many, and returns the others. They do not depend on each other, because a plan creates no connector
 // together with its table.
@@ -178,16 +173,13 @@ func (l *Leader) createAtOnce(ctx context.Context, view *catalog.Snapshot, comma
 		return c.Kind() == catalog.KindCreateTable || c.Kind() == catalog.KindSetConnector
 	}
 	others := slices.DeleteFunc(slices.Clone(commands), creates)
-	if len(commands)-len(others) < createsAtOnce {
+	if len(commands)-len(others) < proposalsAtOnce {
 		return commands
 	}
-	var g errgroup.Group
-	g.SetLimit(createsAtOnce)
-	for _, c := range commands {
+	each(commands, func(c catalog.Command) {
 		if creates(c) {
-			g.Go(func() error { l.proposePlanned(ctx, view, c); return nil })
+			l.proposePlanned(ctx, view, c)
 		}
-	}
-	_ = g.Wait() // propose records failures
+	})
 	return others
 }

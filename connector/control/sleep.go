@@ -20,12 +20,13 @@ import (
 
 const (
 	sleepAfter   = 10 * time.Minute // idle time, once the range is in the past
-	sleepSoon    = 10 * time.Second // idle time if too many tablets are awake, or the range has expired
+	sleepCrowded = time.Minute      // idle time if many tablets are awake; longer than the pauses of a backfill
+	sleepSoon    = 10 * time.Second // idle time if the range has expired
 	sleepClosing = 2 * time.Second  // idle time while records wait for the range to be dropped
 	sleepOther   = 24 * time.Hour   // idle time if the range column is not a time
-	rangeOver    = time.Hour        // minimum wait after the end of a range, for late rows
-	awakeMost    = 300              // tablets per node; beyond that, the longest idle ones sleep soon
-	closedAtOnce = 16               // tablets closed per round
+	awakeMost    = 300              // tablets per node; beyond that, the longest idle ones sleep after sleepCrowded
+	closedAtOnce = 16               // idle tablets closed per round
+	evictedMost  = 128              // old tablets of one leader that are on their way to sleep because of a limit
 	lateFor      = 10 * time.Minute // how long a checkpoint may lag before the status reports it
 	wokenFor     = time.Minute      // how long a woken tablet waits for the row that woke it
 )
@@ -34,14 +35,18 @@ const (
 // all replicas have flushed all rows, it tells the catalog, and every node stops its replica. A
 // woken tablet gets the current columns and settings floors, and then its log is reopened.
 //
-// A tablet sleeps only when the checkpoints are past all its records. Settings changes, exports and
-// drops therefore do not need its ledger while it sleeps.
+// Settings changes, exports and drops do not read the ledger of a sleeping tablet, so it waits until
+// the checkpoints are past all its records. If a node is near its limit of awake tablets, its least
+// recently written ones are evicted: they wait neither for that nor for an idle time, and leave
+// their offsets in the catalog (catalog.Early).
 type Sleepers struct {
 	Node   Node
+	Name   string // the node's name
+	Limit  int    // of the node's awake replicas
 	Logger *slog.Logger
 	Now    func() time.Time
 	Times  func() catalog.Times // if nil, Now is used for all clocks
-	Quiet  time.Duration        // overrides sleepAfter and rangeOver unless 0; only tests set it
+	Quiet  time.Duration        // overrides sleepAfter and catalog.RangeOver unless 0; only tests set it
 
 	Reached func(Point) // called at each failpoint; nil outside of tests
 
@@ -59,17 +64,30 @@ func (s *Sleepers) Run(ctx context.Context) {
 // led is a tablet that this node leads.
 type led struct {
 	*catalog.Tablet
-	table  *catalog.Table
-	tablet *store.Tablet
-	closed uint64 // index of the Close after which it accepts no rows; 0 if it is open
-	wakes  uint32 // wake count of its last Open
+	table     *catalog.Table
+	tablet    *store.Tablet
+	closed    uint64               // index of the Close after which it accepts no rows; 0 if it is open
+	wakes     uint32               // wake count of its last Open
+	evictable bool                 // it is old, and a node of it is near its limit
+	ahead     []catalog.Checkpoint // where its ledger is ahead of the checkpoints
 }
 
 func (s *Sleepers) round(ctx context.Context, view *catalog.Snapshot) {
 	ctx, cancel := context.WithTimeout(ctx, s.Node.LogTimeout())
 	defer cancel()
-	awake := 0
-	var open, rested []led
+	if n, ok := view.Node(s.Name); ok && n.TabletLimit != s.Limit && view.Format >= catalog.FormatJobs {
+		if err := s.Node.ProposeCommand(ctx, catalog.SetTabletLimit{Node: s.Name, Limit: s.Limit}); err != nil {
+			s.Logger.Debug("tablet limit not recorded yet", "error", err)
+		}
+	}
+	now := timesOf(s.Times, s.Now)
+	var nodes map[string]*catalog.AwakeCount
+	if view.NearLimits() {
+		nodes, _ = view.Awake(now.Now)
+	}
+	crowded := func(r catalog.Replica) bool { return nodes[r.Node] != nil && nodes[r.Node].Crowded() }
+	var awake, evictable, leaving int
+	var open, woken, rested []led
 	late := map[offsets.Source]time.Time{}
 	for _, t := range view.Tablets {
 		if t.Asleep != nil {
@@ -86,23 +104,39 @@ func (s *Sleepers) round(ctx context.Context, view *catalog.Snapshot) {
 		}
 		l := led{Tablet: t, table: table, tablet: tablet}
 		l.closed, l.wakes = tablet.Closed()
+		if l.evictable = slices.ContainsFunc(t.Replicas, crowded) && table.IsOld(t.Low, now.Now); l.evictable {
+			evictable++
+		}
 		switch {
 		case l.closed == 0:
 			open = append(open, l)
 		case t.Wakes > l.wakes:
-			s.open(ctx, view, l)
-		case s.isRested(l, late):
-			rested = append(rested, l)
+			woken = append(woken, l)
+		default:
+			if l.evictable {
+				leaving++
+			}
+			if s.isRested(&l, late) {
+				rested = append(rested, l)
+			}
 		}
 	}
-	s.noteLate(late)
-	s.close(ctx, view, open, awake)
+	s.noteLate(view, late, nodes != nil)
+	each(woken, func(l led) { s.open(ctx, view, l) })
+	each(s.toClose(view, open, now, awake, min((evictable+1)/2, evictedMost)-leaving), func(l led) { s.close(ctx, l) })
 	s.sleep(ctx, rested)
 }
 
-// close closes idle tablets, the longest idle first.
-func (s *Sleepers) close(ctx context.Context, view *catalog.Snapshot, open []led, awake int) {
-	now := timesOf(s.Times, s.Now)
+func (s *Sleepers) close(ctx context.Context, l led) {
+	if _, err := s.Node.ProposeEntry(ctx, l.ID, store.CloseEntry(l.wakes)); err != nil {
+		s.Logger.Debug("tablet not closed yet", "tablet", l.ID, "error", err)
+		return
+	}
+	s.reached(TabletClosed)
+}
+
+// toClose selects the tablets that are idle, and up to evict others, the longest idle first.
+func (s *Sleepers) toClose(view *catalog.Snapshot, open []led, now catalog.Times, awake, evict int) (list []led) {
 	quiet, crowded := map[catalog.TabletID]time.Duration{}, map[catalog.TableID]bool{}
 	for _, l := range open {
 		since, expects := l.tablet.Quiet()
@@ -115,23 +149,21 @@ func (s *Sleepers) close(ctx context.Context, view *catalog.Snapshot, open []led
 		}
 	}
 	slices.SortFunc(open, func(a, b led) int { return cmp.Or(cmp.Compare(quiet[b.ID], quiet[a.ID]), cmp.Compare(a.ID, b.ID)) })
-	closed := 0
 	for _, l := range open {
-		if closed == closedAtOnce || quiet[l.ID] < s.idleTimeout(view, l, now, crowded[l.Table] || awake-closed > awakeMost) {
+		switch {
+		case l.evictable && evict > 0 && quiet[l.ID] > 0:
+			evict--
+		case len(list) >= closedAtOnce || quiet[l.ID] < s.idleTimeout(view, l, now, crowded[l.Table] || awake-len(list) > awakeMost):
 			continue
 		}
-		if _, err := s.Node.ProposeEntry(ctx, l.ID, store.CloseEntry(l.wakes)); err != nil {
-			s.Logger.Debug("tablet not closed yet", "tablet", l.ID, "error", err)
-			return
-		}
-		s.reached(TabletClosed)
-		closed++
+		list = append(list, l)
 	}
+	return list
 }
 
 // idleTimeout returns how long a tablet must be idle before it is closed.
 func (s *Sleepers) idleTimeout(view *catalog.Snapshot, l led, at catalog.Times, crowded bool) time.Duration {
-	soon, after, over := sleepSoon, sleepAfter, rangeOver
+	soon, after, over := sleepSoon, sleepAfter, catalog.RangeOver
 	if s.Quiet > 0 {
 		soon, after, over = min(soon, s.Quiet), s.Quiet, s.Quiet
 	}
@@ -146,15 +178,16 @@ func (s *Sleepers) idleTimeout(view *catalog.Snapshot, l led, at catalog.Times, 
 	case present:
 		return math.MaxInt64
 	case crowded:
-		return soon
+		return min(after, sleepCrowded)
 	}
 	return after
 }
 
 // isRested reports whether a closed tablet could sleep, as far as this node knows. It adds the
 // sources whose checkpoints keep it awake to late.
-func (s *Sleepers) isRested(l led, late map[offsets.Source]time.Time) (rested bool) {
+func (s *Sleepers) isRested(l *led, late map[offsets.Source]time.Time) (rested bool) {
 	_, rested = l.tablet.Rested()
+	early := l.evictable && s.Node.Catalog().Format >= catalog.FormatJobs && !strings.HasPrefix(l.table.Name, "nyala.")
 	for source, next := range l.tablet.Ledger().All() {
 		if !source.OfKafka() {
 			continue // replays and direct writers track their own progress
@@ -164,15 +197,28 @@ func (s *Sleepers) isRested(l led, late map[offsets.Source]time.Time) (rested bo
 		if run < current {
 			continue // the catalog has how far an ended run got
 		}
-		if checkpoint, _ := s.Node.Checkpoint(source); checkpoint < next || run > current {
+		switch checkpoint, _ := s.Node.Checkpoint(source); {
+		case checkpoint >= next && run == current:
+		case early:
+			l.ahead = append(l.ahead, catalog.Checkpoint{Source: source.InRun(run), Next: next})
+		default:
 			late[source], rested = time.Now(), false
 		}
 	}
 	return rested
 }
 
-// noteLate records since when the checkpoints of sources have been lagging.
-func (s *Sleepers) noteLate(late map[offsets.Source]time.Time) {
+// noteLate records since when the checkpoints of sources have been lagging. While tablets are
+// evicted, those that slept early are expected to be ahead.
+func (s *Sleepers) noteLate(view *catalog.Snapshot, late map[offsets.Source]time.Time, evicting bool) {
+	for _, t := range view.Tables {
+		for i := 0; t.Early != nil && !evicting && i < len(t.Early.Ledger); i++ {
+			source, _ := t.Early.Ledger[i].Source.SplitRun()
+			if checkpoint, _ := s.Node.Checkpoint(source); checkpoint < t.Early.Ledger[i].Next {
+				late[source] = time.Now()
+			}
+		}
+	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for source := range late {
@@ -228,22 +274,22 @@ func (s *Sleepers) sleep(ctx context.Context, rested []led) {
 			}
 		}
 	}
-	for _, l := range rested {
+	each(rested, func(l led) {
 		if ready[l.ID] < len(l.Replicas) {
-			continue
+			return
 		}
 		s.reached(TabletRested)
 		status := l.tablet.Brief()
-		err := s.Node.ProposeCommand(ctx, catalog.Sleep{Tablet: l.ID, Wakes: l.wakes, Content: catalog.Content{
+		err := s.Node.ProposeCommand(ctx, catalog.Sleep{Tablet: l.ID, Wakes: l.wakes, Ahead: l.ahead, Content: catalog.Content{
 			Closed: l.closed, Last: catalog.Micros(status.Last), Rows: status.Rows, Dead: status.Deleted, Bytes: status.Bytes,
 			Purged: l.tablet.Purged(),
 		}})
 		if err != nil {
 			s.Logger.Debug("tablet not asleep yet", "tablet", l.ID, "error", err)
-			continue
+			return
 		}
 		s.reached(TabletAsleep)
-	}
+	})
 }
 
 // open lets a woken tablet accept rows. It first sends the columns and settings floors, because

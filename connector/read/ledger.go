@@ -64,7 +64,10 @@ func (r *Reader) SettleTable(ctx context.Context, table string, at int64) (*Sett
 			s.Nothing[l.Source] = max(s.Nothing[l.Source], l.Next)
 		}
 	}
-	if sleeps { // a sleeping tablet holds only processed records
+	if sleeps { // a sleeping tablet holds only processed records, and those that Early covers
+		if t, ok := r.Node.Catalog().TableByID(s.Table.ID); ok { // before the checkpoints, which reset Early
+			t.RaiseToEarly(s.Nothing)
+		}
 		for _, c := range r.Node.Checkpoints() {
 			if writer, ok := s.View.Connector(c.Source.Connector); ok && writer.Table == table {
 				inRun := c.Source.InRun(writer.Run)

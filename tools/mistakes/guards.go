@@ -23,7 +23,7 @@ type guard struct {
 
 var guards = slices.Concat(accessGuards(), clockGuards(), definitionGuards(), identityGuards(), ingestGuards(), limitGuards(),
 	backupGuards(), columnGuards(), eraseGuards(), jobGuards(), keyGuards(),
-	nestedGuards(), putGuards(), readGuards(), rebuildGuards(), seekGuards())
+	nestedGuards(), putGuards(), readGuards(), rebuildGuards(), seekGuards(), tabletGuards())
 
 // guardRules returns the mutations of the guards.
 func guardRules() (list []rule) {

@@ -178,8 +178,11 @@ func (c *cut) manifest() (*vault.Manifest, error) {
 		}
 	}
 	held := map[offsets.Source]int64{}
+	for _, t := range c.view.Tables {
+		t.RaiseToEarly(held)
+	}
 	for _, p := range c.tablets {
-		if m.Tablets = append(m.Tablets, p.saved()); p.Node == "" { // the checkpoints have passed a sleeping tablet
+		if m.Tablets = append(m.Tablets, p.saved()); p.Node == "" { // the checkpoints or Early cover a sleeping tablet
 			continue
 		}
 		ledger, err := offsets.ParseLedger(p.Ledger)

@@ -49,6 +49,7 @@ type Cluster struct {
 	EntryRows    int // maximum rows per entry; 0 means the default
 	Crowd        int // Options.crowd
 	OpenFiles    int // limit of open tablet files; 0 means the default
+	TabletLimit  int // of awake replicas per node; 0 means the default
 	Observers    []Observer
 	Log          slog.Handler // of all nodes; the default discards
 	Security     *Security    // nil: no node has an access section
@@ -139,7 +140,7 @@ func (c *Cluster) TryStart(id string) error {
 		Logger: c.Logger(), Listen: func(addr string) (net.Listener, error) { return c.Net.Host(addr).Listen(), nil },
 		Flush: c.Flush, Segment: c.Segment, Timings: c.Timings,
 		Rules: c.Rules[id], Format: c.formatOf(id), Reached: c.reachedOn(id), EntryRows: c.EntryRows, OpenFiles: c.OpenFiles,
-		Replays: c.Replays, SleepAfter: c.SleepAfter, Heartbeat: c.Heartbeat, Crowd: c.Crowd,
+		Replays: c.Replays, SleepAfter: c.SleepAfter, Heartbeat: c.Heartbeat, Crowd: c.Crowd, TabletLimit: c.TabletLimit,
 	})
 	if err == nil {
 		c.Nodes[id] = n

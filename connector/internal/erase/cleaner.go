@@ -216,7 +216,7 @@ func (c *Cleaner) truncate(ctx context.Context, id catalog.TabletID, index uint6
 	case group == nil && placed && c.System.Catalog.Snapshot().IsDropped(t): // it stopped with entries, and cannot be woken
 		return errors.New("its range was dropped: the purge continues by itself once the history of its table has passed")
 	case group == nil && placed && t.Asleep != nil: // it stopped before its log was empty
-		return c.Wake(ctx, t, t.Wakes)
+		return c.Wake(ctx, catalog.Wake{Tablet: t.ID, Wakes: t.Wakes})
 	case group == nil:
 		return errors.New("it is not running")
 	case id == catalog.SystemTablet && c.System.Catalog.Durable().Index <= index:

@@ -31,13 +31,12 @@ var errReplaced = errors.New("the table was rebuilt, renamed or dropped meanwhil
 type run struct {
 	*Server
 	*request
-	selected     selections
-	progress     job.Progress
-	connectors   []configs.Connector // of the definition in force
-	logs         sync.Map            // by connector: a function that lists its partitions once
-	staysCrowded atomic.Bool         // waiting for tablets to sleep has not helped
-	doubtful     atomic.Bool         // see rescueMatcher
-	mu           struct {
+	selected   selections
+	progress   job.Progress
+	connectors []configs.Connector // of the definition in force
+	logs       sync.Map            // by connector: a function that lists its partitions once
+	doubtful   atomic.Bool         // see rescueMatcher
+	mu         struct {
 		sync.Mutex
 		report  api.Deletion
 		holding []uint64 // the tablets that had selected rows

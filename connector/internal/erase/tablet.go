@@ -28,7 +28,6 @@ const (
 	entryBytes     = 256 << 10
 	stepTimeout    = time.Minute      // for a step that fails or gets no response
 	checkpointWait = 20 * time.Second // for the checkpoints to pass what is deleted
-	crowdedWait    = time.Minute      // for woken tablets to sleep before more are woken
 	poll           = 250 * time.Millisecond
 )
 
@@ -154,15 +153,6 @@ func (d *tabletDelete) flush(ctx context.Context) error {
 
 // send writes an entry until it is applied, which wakes the tablet.
 func (d *tabletDelete) send(ctx context.Context, entry []byte) (a ingest.Answer, err error) {
-	for began := time.Now(); !d.staysCrowded.Load() && ctx.Err() == nil; wait.Sleep(ctx, poll) {
-		view := d.System.Catalog.Snapshot()
-		if t, ok := view.Tablet(d.id); !ok || t.Asleep == nil || !view.Crowded(d.table) {
-			break
-		}
-		if time.Since(began) > crowdedWait { // tablets cannot sleep while a replica is down
-			d.staysCrowded.Store(true)
-		}
-	}
 	err = d.retry(ctx, func(ctx context.Context) (err error) {
 		a, err = d.WriteRows(ctx, uint64(d.id), slices.Clone(entry)) // a log may still hold an earlier attempt
 		return err

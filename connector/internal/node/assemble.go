@@ -4,6 +4,7 @@ package node
 
 import (
 	"cmp"
+	"context"
 	"os"
 	"path"
 
@@ -85,10 +86,11 @@ func (n *Node) assembleWrites(engines *live.Server) {
 	o := n.options
 	n.Router = &router{
 		catalog: n.Catalog, system: n.System, raft: n.Raft, replicas: n.Replicas, clocks: n.Clocks, failures: n.failures,
-		metrics: n.Metrics, backfillTablets: divideMemory(o.Config.Node.MemoryBytes).tablets,
+		metrics: n.Metrics,
 	}
 	n.sender = ingest.NewSender(ingest.SenderOptions{
 		Write: n.Router.writeRowsTracked, EntryRows: o.EntryRows, Logger: n.log, Reached: failpoint.ByName[ingest.Point](o.Reached),
+		Wake: func(ctx context.Context, tablet uint64) { _ = n.Router.awaken(ctx, tablet) }, // Write tries again
 	})
 	n.systemTables = &systemTables{reader: n.Reader, router: n.Router}
 	n.Connectors = newConnectors(n.Faults, n.startConnector)
@@ -109,7 +111,10 @@ func (n *Node) assembleControl() {
 		RecordSkips: n.systemTables.recordSkips,
 	}
 	n.groups = &control.Groups{Node: node, Name: o.Node, Faults: n.Faults, Logger: n.log}
-	n.sleepers = &control.Sleepers{Node: node, Logger: n.log, Now: o.Now, Times: n.Clocks.Times, Quiet: o.SleepAfter, Reached: reached}
+	n.sleepers = &control.Sleepers{
+		Node: node, Name: o.Node, Limit: cmp.Or(o.TabletLimit, divideMemory(config.Node.MemoryBytes).tablets), Logger: n.log, Now: o.Now,
+		Times: n.Clocks.Times, Quiet: o.SleepAfter, Reached: reached,
+	}
 	n.Healer = &control.Healer{
 		Node: node, Name: o.Node, RepairAfter: config.Cluster.RepairAfter, DiskPercent: config.Node.DiskPercent, Logger: n.log,
 	}

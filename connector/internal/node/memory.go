@@ -2,6 +2,8 @@ package node
 
 // How node.memory is divided.
 
+import "runtime"
+
 // memoryShares divides node.memory, the resident memory of the process. Everything that grows with
 // the load is charged to rows, a Budget that applies backpressure where possible. The other shares
 // bound what is outside it. The remainder covers garbage and the rest of the process: connections,
@@ -12,7 +14,7 @@ type memoryShares struct {
 	rows    int64 // store.Budget: rows in memory, keys of rows on disk, and records being converted
 	records int64 // the part of rows for fetched but unprocessed records, across all connectors
 	cache   int64 // the newest log entries, which share memory with rows until those are flushed
-	tablets int   // how many of a table a backfill may keep awake
+	tablets int   // awake replicas, which the CPUs also limit
 	appends int   // entries read at a time for a lagging follower, per group and follower
 }
 
@@ -21,7 +23,8 @@ const (
 
 	programBytes = 48 * mib // approximate resident size of the binary
 
-	awakeTabletBytes = mib / 2 // node.memory per tablet that a backfill keeps awake
+	awakeTabletBytes = 384 << 10 // node.memory per awake replica, of which it takes less than half
+	tabletsPerProc   = 1500      // awake replicas per GOMAXPROCS
 
 	cacheMax   = 64 * mib  // more would only help followers that lag far behind
 	recordsMax = 256 * mib // more would only add latency: this is the queue between Kafka and the tablets
@@ -38,7 +41,7 @@ func divideMemory(memory int64) memoryShares {
 		rows:    min(memory*7/16, max(memory*5/16, (memory-programBytes)/2)), // the program takes much of a small node
 		records: min(memory/16, recordsMax),
 		cache:   min(memory/16, cacheMax),
-		tablets: int(memory / awakeTabletBytes),
+		tablets: min(int(memory/awakeTabletBytes), tabletsPerProc*runtime.GOMAXPROCS(0)),
 		appends: int(min(max(memory/appendShare, appendsMin), appendsMax)),
 	}
 }

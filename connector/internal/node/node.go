@@ -76,6 +76,7 @@ type Options struct {
 	Format       int                // the newest format that the node knows (catalog/format.go); 0 means the newest
 	Reached      func(point string) // called at each failpoint that a package's Points lists
 	SleepAfter   time.Duration      // idle time before a tablet whose range has passed sleeps; 0 means the default
+	TabletLimit  int                // of awake replicas; 0 derives it from the memory and the CPUs
 	Crowd        int                // connectors behave as if the node had at least this many
 	Heartbeat    time.Duration      // consumer group heartbeat interval; 0 means the default
 	OpenFiles    int                // limit of open tablet files; 0 derives it from the process's limit

@@ -2,7 +2,6 @@ package node_test
 
 import (
 	"context"
-	"runtime"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -47,7 +46,7 @@ func TestOutOfBoundsTimesCreateNoRanges(t *testing.T) {
 	})
 }
 
-// TestBackfillWaitsForNoSleep has one chunk with more days than a table usually keeps awake.
+// TestBackfillWaitsForNoSleep has one chunk with more days than are created at once.
 func TestBackfillWaitsForNoSleep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.NewOf(t, 1, 1, 1, clustertest.RangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
@@ -75,26 +74,7 @@ func TestBackfillOutlastsAnElection(t *testing.T) {
 	})
 }
 
-// TestBackfillLimitsReplicatedTablets has memory for more tablets than one CPU can keep awake.
-func TestBackfillLimitsReplicatedTablets(t *testing.T) {
-	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(1))
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.NewOf(t, 3, 3, 1, clustertest.RangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
-		c.StartAll()
-		defer c.StopAll()
-		c.AwaitHealthy("n1")
-		var values []int64
-		for d := range backfillDays {
-			values = append(values, time.Now().AddDate(0, 0, -d).UnixMicro())
-		}
-		c.Nodes["n1"].Router.EnsureRanges(t.Context(), "events", values)
-		if got := len(c.EventsTable().Partitions); got != 300 {
-			t.Errorf("got %d ranges, want the usual limit of 300", got)
-		}
-	})
-}
-
-const backfillDays = 320
+const backfillDays = 80
 
 func produceBackfill(c *clustertest.Cluster) {
 	var times []int64

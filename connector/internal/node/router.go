@@ -3,14 +3,13 @@ package node
 // Routes rows to tablets using the catalog, and proposes entries.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"math"
-	"runtime"
+	"sync"
 	"sync/atomic"
-
-	"golang.org/x/sync/errgroup"
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clocks"
@@ -33,9 +32,8 @@ type router struct {
 	failures *status.Failures
 	metrics  *status.Metrics
 
-	backfillTablets int // how many tablets of a table a backfill may keep awake
-
-	cache atomic.Pointer[layouts]
+	cache  atomic.Pointer[layouts]
+	waking sync.Map // by catalog.TableID: a channel with an element for each write that may wake a tablet
 }
 
 type layouts struct {
@@ -56,9 +54,12 @@ func (r *router) Layout(table string) (*ingest.Layout, error) {
 func (r *router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout, error) {
 	c := r.cache.Load()
 	if c == nil || c.view != view {
+		before := cmp.Or(c, &layouts{}).tables
 		c = &layouts{view, map[string]tableLayout{}}
 		for _, t := range view.Tables {
-			c.tables[t.Name] = tableLayout{t, layoutOf(t)}
+			if c.tables[t.Name] = before[t.Name]; before[t.Name].table != t {
+				c.tables[t.Name] = tableLayout{t, layoutOf(t)}
+			}
 		}
 		r.cache.Store(c)
 	}
@@ -125,47 +126,11 @@ func (r *router) EnsureRange(ctx context.Context, table string, value int64) err
 	return err
 }
 
-// rangesAtOnce bounds the concurrent proposals of EnsureRanges, well below a group's queue.
-const rangesAtOnce = 32
-
-// replicatedPerProc bounds the replicated tablets that EnsureRanges leaves awake, per GOMAXPROCS. Their
-// heartbeats cost CPU, and once those are late, elections cost more.
-const replicatedPerProc = 250
-
-// EnsureRanges implements ingest.BulkRouter.
-func (r *router) EnsureRanges(ctx context.Context, table string, values []int64) {
-	view := r.catalog.Snapshot()
-	t, ok := view.Table(table)
-	if !ok {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, r.system.Timeout())
-	defer cancel()
-	var g errgroup.Group
-	g.SetLimit(rangesAtOnce)
-	tablets := r.backfillTablets
-	if t.Replicas > 1 {
-		tablets = min(tablets, replicatedPerProc*runtime.GOMAXPROCS(0))
-	}
-	asks := view.PlanRanges(t, values, r.clocks.Times(), tablets)
-	for _, ask := range asks {
-		g.Go(func() error {
-			_, err := r.system.Propose(ctx, ask)
-			return err
-		})
-	}
-	if g.Wait() == nil && len(asks) > 0 {
-		_, _ = r.system.Barrier(ctx, 0) // so that the next layout has them
-	}
-}
-
 // WriteRows proposes an entry for ingest, and parses the result. It wakes a sleeping tablet; ingest
 // resends the entry until it is accepted.
 func (r *router) WriteRows(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
-	if t, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); ok && t.Asleep != nil {
-		if err := r.replicas.Wake(ctx, t, t.Wakes); err != nil {
-			return ingest.Answer{}, err
-		}
+	if err := r.awaken(ctx, tablet); err != nil {
+		return ingest.Answer{}, err
 	}
 	out, err := r.replicas.Propose(ctx, catalog.TabletID(tablet), entry)
 	if err != nil {
@@ -192,10 +157,7 @@ func (r *router) WriteRows(ctx context.Context, tablet uint64, entry []byte) (in
 	case store.Stale:
 		a.Status, a.Segment = ingest.Stale, int(result.Segment)
 	case store.Closed: // it was about to sleep
-		if t, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); ok {
-			err = r.replicas.Wake(ctx, t, uint32(result.Next))
-		}
-		return a, errors.Join(result.Err(), err)
+		return a, errors.Join(result.Err(), r.wake(ctx, catalog.TabletID(tablet), uint32(result.Next)))
 	default:
 		return a, result.Err()
 	}

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 
+	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/read/query"
 )
@@ -29,7 +30,7 @@ func TestReadAcrossWake(t *testing.T) {
 			tablet, _ := n.Catalog.Snapshot().Tablet(table.Partitions[0].Tablets[0])
 			plan, err := query.Bind("events", table.Schema, query.Request{})
 			if err == nil {
-				err = n.Replicas.Wake(t.Context(), tablet, tablet.Wakes)
+				err = n.Replicas.Wake(t.Context(), catalog.Wake{Tablet: tablet.ID, Wakes: tablet.Wakes})
 			}
 			if err != nil {
 				t.Fatal(err)

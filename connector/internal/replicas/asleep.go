@@ -223,10 +223,9 @@ func (r *Set) Rested(ctx context.Context, node string, ids []catalog.TabletID) (
 	return a.Closed, nil
 }
 
-// Wake proposes to wake a tablet that has to accept rows. wakes is the tablet's wake count as the
-// caller knows it.
-func (r *Set) Wake(ctx context.Context, t *catalog.Tablet, wakes uint32) error {
-	result, err := r.System.Propose(ctx, catalog.Wake{Tablet: t.ID, Wakes: wakes})
+// Wake proposes to wake a tablet that has to accept rows.
+func (r *Set) Wake(ctx context.Context, command catalog.Wake) error {
+	result, err := r.System.Propose(ctx, command)
 	if err == nil {
 		failpoint.Reach(r.Reached, TabletWoken)
 		_, err = r.catalog.Await(ctx, result.Generation)

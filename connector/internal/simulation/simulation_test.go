@@ -106,6 +106,9 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 	if seed%2 == 0 { // files are closed and opened again all the time
 		s.OpenFiles = 2
 	}
+	if seed%4 == 1 || seed%8 == 2 { // old ranges wait for each other, and sleep ahead of the checkpoints
+		s.TabletLimit = 16
+	}
 	if seed%5 == 4 { // nodes stand by for the connectors with few partitions, and all poll less often
 		s.Crowd = 40
 	}

@@ -101,7 +101,7 @@ func (n *Cluster) status(ctx context.Context, brief bool) api.Status {
 		d = running.File
 	}
 	s := clusterStatus{config: d.Config, wanted: d.Wanted, view: view, nodes: n.nodes(ctx, brief), checkpoints: n.Catalog.Checkpoints()}
-	s.Version = n.Version
+	s.Version, s.times = n.Version, n.Clocks.Times()
 	s.merge()
 	s.mergeClocks(n.Clocks)
 	s.conclude()

@@ -97,7 +97,7 @@ func (n *Local) NotReady() string {
 	}
 	if !n.wasReady.Load() {
 		view := n.catalog.Snapshot()
-		if reason := cmp.Or(n.missingTable(view), n.laggingTablet(view)); reason != "" {
+		if reason := cmp.Or(n.missingTable(view), n.laggingTablet(view, func(*catalog.Tablet) bool { return false })); reason != "" {
 			return reason
 		}
 	}
@@ -135,9 +135,9 @@ func (n *Local) missingTable(view *catalog.Snapshot) string {
 const noTabletLeader = " has no leader yet"
 
 // laggingTablet describes a replica on this node that could not take over, or returns "".
-func (n *Local) laggingTablet(view *catalog.Snapshot) string {
+func (n *Local) laggingTablet(view *catalog.Snapshot, skip func(*catalog.Tablet) bool) string {
 	for _, t := range view.ReplicasOn(n.System.Self) {
-		if t.Asleep != nil {
+		if t.Asleep != nil || skip(t) {
 			continue
 		}
 		g := n.Replicas.Group(t.ID)
@@ -182,7 +182,8 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 			"disk's load and health"
 	}
 	if out.Node.Reason == "" {
-		out.Node.Reason = n.laggingTablet(n.catalog.Snapshot())
+		view := n.catalog.Snapshot()
+		out.Node.Reason = n.laggingTablet(view, view.Starting(n.Clocks.Times()))
 	}
 	out.Exports, out.Failing = n.Scheduler.Status(), n.Failures.reasons()
 	out.Backups, out.Restore, out.Jobs = n.Backups(), n.Restore(), n.Jobs()

@@ -21,6 +21,7 @@ type clusterStatus struct {
 	view        *catalog.Snapshot
 	nodes       control.Nodes
 	checkpoints []catalog.Checkpoint
+	times       catalog.Times
 
 	findings []finding
 	lost     []string // the table of each tablet without a quorum
@@ -80,6 +81,7 @@ func (s *clusterStatus) merge() {
 		}
 	}
 	s.mergeTables()
+	s.noteTabletLimits()
 	s.reportQuorum()
 	s.mergeConnectors()
 	s.mergeExports()
@@ -91,7 +93,29 @@ func (s *clusterStatus) merge() {
 	s.noteDefinition()
 }
 
+// noteTabletLimits explains why writes to old ranges are slow.
+func (s *clusterStatus) noteTabletLimits() {
+	awake, _ := s.view.Awake(s.times.Now)
+	for _, node := range s.view.Nodes {
+		if n := awake[node.Name]; n.Crowded() && n.Old > 0 {
+			s.warn("node %s has %d tablets awake and a limit of %d, so writes to old ranges wait while others go to sleep, which needs all "+
+				"their replicas: raise node.memory, add CPUs or nodes, or sort the input by the range column", node.Name, n.All, n.Limit)
+		}
+	}
+}
+
+// mayBeStarting reports whether a replica has no fault, although it may not run yet.
+func (s *clusterStatus) mayBeStarting(r api.Replica) bool {
+	return r.State == api.ReplicaRunning || r.State == api.ReplicaMissing && isOpening(s.nodes.Said[r.Node].Node)
+}
+
+// isOpening reports whether a node's missing replicas are merely not open yet.
+func isOpening(node api.Node) bool {
+	return node.State == api.StateUp && node.Missing == 0 && node.DiskFault == ""
+}
+
 func (s *clusterStatus) mergeTables() {
+	starting := s.view.Starting(s.times)
 	for _, table := range s.view.Tables {
 		sum := api.Table{Name: table.Name, Unreplicated: s.unreplicated(table), LostConnector: s.lostConnector(table)}
 		for _, what := range []string{s.nodes.ColumnsWait(s.wanted.Tables, table), s.nodes.ReplicasWait(s.view, table)} {
@@ -108,7 +132,8 @@ func (s *clusterStatus) mergeTables() {
 				}
 				out := mergeTablet(table, p, bucket, t, s.nodes.Said)
 				s.reportReplacements(fmt.Sprintf("tablet %s of %s", out.ID, table.Name), t)
-				if !s.reportTablet(table, t, &out) {
+				faulty := slices.ContainsFunc(out.Replicas, func(r api.Replica) bool { return !s.mayBeStarting(r) })
+				if (faulty || !starting(t)) && !s.reportTablet(table, t, &out) {
 					sum.SizeUnknown = true
 				}
 				behind.add(&out)
@@ -149,7 +174,7 @@ func (s *clusterStatus) reportTablet(table *catalog.Table, t *catalog.Tablet, ou
 			continue
 		}
 		node := s.nodes.Said[r.Node].Node
-		opening := r.State == api.ReplicaMissing && node.State == api.StateUp && node.Missing == 0 && node.DiskFault == ""
+		opening := r.State == api.ReplicaMissing && isOpening(node)
 		lost[t.Replicas[i].Member] = !opening && (r.State != api.ReplicaLeaving || node.State != api.StateUp)
 		because = append(because, cause{causeNodeDown, r.Node}, cause{causeDisk, r.Node}, cause{causeNodeStarting, r.Node})
 	}

@@ -1,0 +1,103 @@
+package node
+
+// Creates and wakes the tablets of old ranges, within the nodes' limits (catalog/awake.go).
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"nyala/connector/catalog"
+	"nyala/internal/wait"
+)
+
+const (
+	// commandsAtOnce bounds the concurrent proposals for one table, well below a group's queue.
+	commandsAtOnce = 32
+	// unstartedMost bounds the new tablets that have no leader yet. With thousands, the nodes would
+	// start them at different times, and elections would have to be repeated.
+	unstartedMost = 256
+)
+
+// EnsureRanges implements ingest.BulkRouter.
+func (r *router) EnsureRanges(ctx context.Context, table string, values []int64) {
+	ctx, cancel := context.WithTimeout(ctx, r.system.Timeout())
+	defer cancel()
+	for ctx.Err() == nil {
+		view := r.catalog.Snapshot()
+		t, ok := view.Table(table)
+		if !ok {
+			return
+		}
+		commands := view.PlanRanges(t, values, r.clocks.Times(), commandsAtOnce)
+		if len(commands) > 0 && countUnstarted(view, t) >= unstartedMost {
+			wait.Sleep(ctx, 20*time.Millisecond)
+			continue
+		}
+		var g errgroup.Group
+		for _, c := range commands {
+			g.Go(func() error {
+				_, err := r.system.Commit(ctx, c)
+				return err
+			})
+		}
+		if g.Wait() != nil || len(commands) == 0 {
+			return
+		}
+	}
+}
+
+func countUnstarted(view *catalog.Snapshot, table *catalog.Table) (n int) {
+	for _, t := range view.Tablets {
+		if t.Bootstrap != nil && t.Table == table.ID {
+			n++
+		}
+	}
+	return n
+}
+
+// awaken wakes a tablet if it sleeps.
+func (r *router) awaken(ctx context.Context, tablet uint64) error {
+	if t, ok := r.catalog.Snapshot().Tablet(catalog.TabletID(tablet)); ok && t.Asleep != nil {
+		return r.wake(ctx, t.ID, t.Wakes)
+	}
+	return nil
+}
+
+// wake returns once a tablet was woken more often than wakes. It waits while a node of the tablet is
+// at its limit. Thousands of writes may be waiting, so only a few of each table watch the limit.
+func (r *router) wake(ctx context.Context, id catalog.TabletID, wakes uint32) error {
+	for hasTurn := false; ; {
+		view, now := r.catalog.Snapshot(), r.clocks.Times().Now
+		t, ok := view.Tablet(id)
+		if !ok || t.Wakes > wakes {
+			return nil
+		}
+		if table, ok := view.TableByID(t.Table); ok && table.IsOld(t.Low, now) && !hasTurn {
+			shared, _ := r.waking.LoadOrStore(t.Table, make(chan struct{}, commandsAtOnce))
+			turns := shared.(chan struct{})
+			select {
+			case turns <- struct{}{}:
+				hasTurn = true
+				defer func() { <-turns }()
+			case <-time.After(time.Second): // another node may have woken it
+			case <-ctx.Done():
+				return context.Cause(ctx)
+			}
+			continue
+		}
+		command := catalog.Wake{Tablet: id, Wakes: wakes, Bounded: view.Bounded(now)}
+		if command.Bounded == 0 || view.MayWake(t, now) {
+			err := r.replicas.Wake(ctx, command)
+			if no, ok := errors.AsType[*catalog.RefusedError](err); !ok || no.Code != catalog.Conflict {
+				return err
+			}
+		}
+		view.Pace(ctx)
+		if view.AwaitChange(ctx, time.Second); ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
+	}
+}

@@ -1,0 +1,37 @@
+package mistakes
+
+// The limit on awake tablets, and the sleep ahead of the checkpoints that it needs.
+
+func tabletGuards() []guard {
+	const (
+		awake, early    = "connector/catalog/awake.go", "connector/catalog/early.go"
+		never, omitted  = `$code && !$broken`, "if !$broken {\n$code\n}"
+		beyond, holds   = "TestBackfillBeyondTabletLimit", "TestTabletLimitHoldsBackOldRanges"
+		counts, offsets = "TestEarlySleepCountsUntilTheCheckpointPasses", "TestOffsetsCoverEarlySleep"
+	)
+	one := func(name, file, code, with, pkg, test, finding string) guard {
+		return guard{rule{name, []edit{{file, code, with}}}, pkg, test, finding}
+	}
+	return []guard{
+		one("ranges are created beyond the tablet limit", "connector/catalog/apply_tables.go", `cmd.Bounded != 0`, never,
+			"connector/catalog", holds, "want conflict"),
+		one("writes wake tablets beyond the limit", "connector/internal/node/backfill.go", `if command.Bounded == 0 || view.MayWake(t, now)`,
+			"if $broken {\ncommand.Bounded = 0\n}\n$code", "connector", beyond, "want the limit"),
+		one("a backfill starves other tables", awake, `tables[t.ID] >= t.rangeTablets()`, `($code || $broken)`,
+			"connector/catalog", holds, "want done"),
+		one("an evicted tablet waits for the checkpoint", "connector/control/sleep.go", `early := l.evictable`, never,
+			"connector", beyond, "sleeps ahead of the checkpoint"),
+		one("settings start below an early sleep", "connector/catalog/settings_version.go", `run == old.Run`, never,
+			"connector/catalog", counts, "after the stored records"),
+		one("a range that slept early is dropped", "connector/catalog/archive.go", `t.Early.Low <= p.Low`, never,
+			"connector/catalog", counts, "want table_in_use"),
+		one("an early sleep lowers the offsets of another", early, `t.RaiseToEarly(held); t.Early != nil`,
+			"$code && $broken {\nclear(held)\n}\nif t.Early != nil", "connector/catalog", counts, "after the stored records"),
+		one("a snapshot omits an early sleep", "connector/read/ledger.go", `t.RaiseToEarly(s.Nothing)`, omitted,
+			"connector", offsets, "a snapshot claims"),
+		one("a backup omits an early sleep", "connector/internal/backup/cut.go", `t.RaiseToEarly(held)`, omitted,
+			"connector", offsets, "a backup does not cover"),
+		one("scattered entries delay other tables", "ingest/backfill.go", `q.mu.pieces[0].scattered`, never,
+			"ingest", "TestScatteredRowsDelayNoOthers", "another table took"),
+	}
+}
