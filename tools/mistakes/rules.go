@@ -364,7 +364,8 @@ var lookupRules = []rule{
 		`table.add(hashes, number)`, `if !$broken {
 			$code
 		}`}}},
-	{"the last key of a rowset is treated as outside its range", []edit{unchecked, {"store/key_ranges.go",
+	{"the last key of a rowset is treated as outside its range", []edit{unchecked, {"store/lookup.go",
+		`f.checkAbsent(keys.At(i), f.rows)`, `if !$broken { $code }`}, {"store/key_ranges.go",
 		`return r.exclude(b, x.ranges, x.skip)`, `if $broken {
 			r = append(keyRanges{}, r...)
 			for i := range r {
