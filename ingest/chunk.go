@@ -30,6 +30,7 @@ type chunk struct {
 	truncates bool        // it is a single record that deletes the rows in scope
 	scope     batch.Scope // set if truncates
 	keeps     bool        // some of its rows keep values of the rows that they replace
+	packs     bool        // its entries may have packed text columns
 
 	span   offsets.Range // the offsets it decides
 	first  int64         // offset of its first record; far after span.First if offsets jumped

@@ -39,6 +39,7 @@ func (b *entryBuilder) build(pieces []piece) ([]byte, []offsets.Segment) {
 	w := &b.write
 	schema := pieces[0].chunk.schema
 	w.Reset(batch.Header{Kind: batch.KindWrite, SchemaVersion: schema.Version}, pieces[0].chunk.noted)
+	w.Packs, w.Key = pieces[0].chunk.packs, schema.Key
 	b.keys.Begin(schema)
 	b.all, b.owners = b.all[:0], b.owners[:0]
 	columns := len(schema.Columns)

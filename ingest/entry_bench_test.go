@@ -25,7 +25,7 @@ func benchChunks(b *testing.B, chunks, rows int) []*chunk {
 	var e broker.Event
 	offset := int64(0)
 	for i := range out {
-		c := &chunk{decoded: pool.get(rows), schema: s}
+		c := &chunk{decoded: pool.get(rows), schema: s, packs: true}
 		for range rows {
 			g.Next(&e)
 			if _, rejection := d.convert(&kgo.Record{Value: e.AppendJSON(nil), Offset: offset}, c.rows); rejection != nil {

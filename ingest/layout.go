@@ -25,6 +25,8 @@ type Layout struct {
 	Closing struct{ Low, High int64 }
 	// Sparse is set if every replica can apply entries with sparse columns (batch.Sparse).
 	Sparse bool
+	// Packs is set if every replica can apply entries with packed text columns.
+	Packs bool
 }
 
 // RangeTablets is a range partition [Low, High) of the range column and its tablet per hash bucket.

@@ -77,3 +77,28 @@ func TestSparseEntriesFollowLayout(t *testing.T) {
 		})
 	}
 }
+
+// Entries have packed columns only if the layout says that every replica can apply them.
+func TestPackedEntriesFollowLayout(t *testing.T) {
+	for _, allowed := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := newWorld(t, map[string]int32{"app": 1})
+			w.mu.layouts["events"].Packs = allowed
+			var records []*kgo.Record
+			for id := range 400 {
+				records = append(records, &kgo.Record{Topic: "app", Value: fmt.Appendf(nil, `{"tenant":0,"id":%d,"text":"same"}`, id)})
+			}
+			w.produceRecords(records...)
+			var packed atomic.Bool
+			w.connector(w.countingSender(func(entry []byte) {
+				if p, err := batch.ParseSparse(entry); err == nil && p.Batch.Columns[2].Sparse.Packed() {
+					packed.Store(true)
+				}
+			}))
+			w.awaitRows(len(records))
+			if w.noProblems(); packed.Load() != allowed {
+				t.Errorf("allowed: %t, packed: %t", allowed, packed.Load())
+			}
+		})
+	}
+}

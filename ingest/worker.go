@@ -219,7 +219,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 		}
 	}
 	w.settleExpansion(c)
-	if w.layout.Sparse {
+	if c.packs = w.layout.Packs; w.layout.Sparse {
 		c.sealAs(c.rows.SparseView())
 	} else {
 		c.seal()

@@ -344,7 +344,7 @@ func (t *Tablet) fits(p *batch.Parsed) bool {
 	}
 	for i := range p.Batch.Columns {
 		c, want := &p.Batch.Columns[i], &s.Columns[i]
-		if c.ID != want.ID || c.Type != want.Type {
+		if c.ID != want.ID || c.Type != want.Type || c.Sparse != nil && slices.Contains(s.Key, i) {
 			return false
 		}
 		if c.Nulls == 0 || want.Nullable {

@@ -329,7 +329,7 @@ func Validate(entry []byte) error {
 	}
 	switch h.Kind {
 	case batch.KindWrite:
-		_, err = batch.ParseWrite(aligned(entry))
+		_, err = batch.ParseSparse(aligned(entry))
 	case batch.KindFreeze:
 		_, err = parseFreeze(body)
 	case batch.KindCommit:

@@ -23,7 +23,7 @@ func gather(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *
 			nulls, sparse = nulls || in[k].Nulls > 0, sparse || in[k].Sparse != nil
 		}
 		o := &out.Columns[i]
-		if sparse {
+		if sparse && c.Type.Layout() != schema.Bytes {
 			*o = gatherCells(c, in, refs)
 			continue
 		}
@@ -56,7 +56,7 @@ func gather(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *
 	return out
 }
 
-// gatherCells gathers a column that is sparse in some batch.
+// gatherCells gathers a fixed-width column that is sparse in some batch.
 func gatherCells(c schema.Column, in []*batch.Column, refs []batch.Ref) batch.Column {
 	out := &batch.NewBuilder([]schema.Column{c}, len(refs)).Columns[0]
 	for _, r := range refs {
@@ -95,16 +95,36 @@ func gatherNulls(o *batch.Column, in []*batch.Column, refs []batch.Ref) {
 	}
 }
 
+// gatherBytes finds all values before it copies any, so that their cache misses overlap.
 func gatherBytes(o *batch.Column, in []*batch.Column, refs []batch.Ref) {
+	type text struct {
+		offsets        []int32
+		values, prefix []byte
+	}
+	views := make([]text, len(in))
+	for k, c := range in {
+		if views[k] = (text{offsets: c.Stored().Offsets, values: c.Stored().Values}); c.Sparse != nil {
+			views[k].prefix = c.Sparse.Prefix
+		}
+	}
 	o.Offsets = make([]int32, len(refs)+1)
-	total := int32(0)
+	starts, total := make([]int32, len(refs)), int32(0)
 	for k, r := range refs {
-		at := in[r.Batch].Offsets
-		total += at[r.Row+1] - at[r.Row]
+		if !o.IsNull(k) {
+			if s := in[r.Batch].Sparse; s != nil {
+				r.Row = s.Index(r.Row)
+			}
+			v := &views[r.Batch]
+			starts[k] = v.offsets[r.Row]
+			total += int32(len(v.prefix)) + v.offsets[r.Row+1] - v.offsets[r.Row]
+		}
 		o.Offsets[k+1] = total
 	}
-	o.Values = slices.Grow([]byte(nil), int(total)+slackBytes)
-	for _, r := range refs {
-		o.Values = append(o.Values, in[r.Batch].Bytes(int(r.Row))...)
+	out := slices.Grow([]byte(nil), int(total)+slackBytes)
+	for k, r := range refs {
+		if v, n := &views[r.Batch], int(o.Offsets[k+1]-o.Offsets[k]); n > 0 {
+			out = append(append(out, v.prefix...), v.values[starts[k]:][:n-len(v.prefix)]...)
+		}
 	}
+	o.Values = out
 }

@@ -286,7 +286,7 @@ func (m *model) encode(w *batch.Write, rows []modelRow) []byte {
 		w.Refs = append(w.Refs, batch.Ref{Row: uint32(i)})
 		w.Segment, w.Delta, w.Ops = append(w.Segment, r.segment), append(w.Delta, r.delta), append(w.Ops, r.op)
 	}
-	w.Batches = []batch.Batch{b.SparseView()}
+	w.Batches, w.Packs, w.Key = []batch.Batch{b.SparseView()}, true, m.schemas[w.Header.SchemaVersion-1].Key
 	if len(rows) == 0 {
 		w.Ops = nil
 	}

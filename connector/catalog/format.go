@@ -33,7 +33,8 @@ const (
 	// stored definition, and sparse columns in entries.
 	FormatGuards = 6
 	// FormatJobs adds fenced jobs, and records in the catalog what nodes had kept in memory. It
-	// also has nested columns, names outside ASCII, Bloom filters, and patches of rescue columns.
+	// also has nested columns, names outside ASCII, Bloom filters, patches of rescue columns, and
+	// packed text in entries.
 	FormatJobs   = 7
 	NewestFormat = FormatJobs
 

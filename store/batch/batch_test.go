@@ -240,6 +240,8 @@ func TestFlippedBits(t *testing.T) {
 func FuzzParseWrite(f *testing.F) {
 	f.Add(small(f)[HeaderSize:])
 	f.Add(sparseEntry()[HeaderSize:])
+	f.Add(packedEntry(256, 3)[HeaderSize:])
+	f.Add(packedEntry(256, 256)[HeaderSize:])
 	f.Fuzz(func(t *testing.T, body []byte) {
 		entry := append(Begin(nil), body...)
 		Seal(entry, Header{Kind: KindWrite})

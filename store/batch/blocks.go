@@ -117,10 +117,12 @@ func (b *Blocks) addText(c *Column, rows []uint32) {
 		offsets[k+1] = n
 	}
 	b.texts = append(b.texts, n)
-	out := b.alloc(int(n))
+	at := len(b.data)
+	out := b.alloc(int(n) + shortBytes)
 	for _, r := range rows {
-		out = out[copy(out, c.Values[c.Offsets[r]:c.Offsets[r+1]]):]
+		out = out[copyShort(out, c.Values[c.Offsets[r]:c.Offsets[r+1]]):]
 	}
+	b.data = b.data[:at+int(n+7)&^7]
 }
 
 // Batch returns block i, using columns as storage for its column headers.

@@ -3,6 +3,7 @@ package batch
 // Column and Batch: typed views of buffers.
 
 import (
+	"slices"
 	"unsafe"
 
 	"nyala/store/schema"
@@ -95,13 +96,15 @@ func (c *Column) Int(i int) int64 {
 	return c.Int64s()[i]
 }
 
-// Value returns row i of any type of column, and is slow. Bytes alias the batch.
+// Value returns row i of any type of column, and is slow. Bytes may alias the batch.
 func (c *Column) Value(i int) schema.Value {
 	if c.IsNull(i) {
 		return schema.Null
 	}
-	if c.Sparse != nil {
-		return c.Sparse.Values.Value(int(c.Sparse.Index(uint32(i))))
+	if s := c.Sparse; s != nil && s.Prefix != nil {
+		return schema.Value{Bytes: slices.Concat(s.Prefix, s.Values.Bytes(i))}
+	} else if s != nil {
+		return s.Values.Value(int(s.Index(uint32(i))))
 	}
 	switch c.Type.Kind {
 	case schema.Float32:
@@ -130,7 +133,9 @@ const columnBytes = 192
 func (b *Batch) MemoryBytes() (n int64) {
 	for i := range b.Columns {
 		c := &b.Columns[i]
-		if n += int64(columnBytes + c.Size()); c.Sparse != nil {
+		if n += int64(columnBytes + c.Size()); c.Sparse.Packed() {
+			n += c.Sparse.length + int64(4*c.Rows)
+		} else if c.Sparse != nil {
 			n += int64(c.Nulls * max(c.Type.Width(), 4))
 		}
 	}

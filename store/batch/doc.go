@@ -38,7 +38,7 @@
 //	 .     if rows have origins: 2 bytes a row, the segment; then 4 bytes a row, offset minus the segment's first
 //	 .     if operations differ: 1 byte a row
 //	 .     column directory, 32 bytes a column:
-//	         4 column id, 1 kind, 1 precision, 1 scale, 1 flags (1: sparse),
+//	         4 column id, 1 kind, 1 precision, 1 scale, 1 form (0 dense, 1 sparse, 2 dictionary, 3 prefix),
 //	         4 null count, 4 validity bitmap's offset (0: no nulls), 4 values' offset, 4 values' length,
 //	         4 offsets' offset (0: none), 4 offset of the bitmap of cells that keep their current value (0: none)
 //	 .     buffers
@@ -51,6 +51,11 @@
 //
 // A sparse column (data format 6) has values and offsets only for its rows that are not null. So the
 // size of an entry follows its values, however many columns the table has. A bool is never sparse.
+//
+// A string, binary or json column outside the primary key may be packed (data format 7). With a
+// dictionary, the buffer of its offsets has a code of 1 byte a row, zeros to 8 bytes, and then the
+// offsets of the dictionary's values, as many as the highest code needs. With a prefix, the values
+// start with the bytes that all rows share, the first offset is their length, and the rows lack them.
 //
 // Every part is aligned to 8 bytes.
 package batch

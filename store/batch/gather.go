@@ -13,10 +13,11 @@ import (
 // entry's rows: the input exceeds the CPU caches and so is read sequentially, while the randomly
 // written output fits in them.
 type gathering struct {
-	runs   []run
-	places []uint32
-	at     []columnPlace
-	sparse sparseGathering
+	runs     []run
+	places   []uint32
+	at       []columnPlace
+	sparse   sparseGathering
+	packings []packing // by column of the entry
 }
 
 // run is the refs [from, to), which all refer to one batch.
@@ -29,10 +30,12 @@ type run struct {
 // columnPlace locates a column's buffers in the entry.
 type columnPlace struct {
 	nulls, values, offsets int
-	length                 int     // size of the values
-	null                   int     // number of nulls
-	kept                   int     // offset of the kept bitmap, or 0 if no cell is kept
-	built                  *Column // from gatherSparse; all its buffers start at values
+	length                 int      // size of the values
+	null                   int      // number of nulls
+	kept                   int      // offset of the kept bitmap, or 0 if no cell is kept
+	built                  *Column  // from gatherSparse; all its buffers start at values
+	packed                 *packing // its dictionary, or nil
+	prefix                 []byte   // what all its values start with, or nil
 }
 
 // A Write whose runs are shorter than runMin is filled batch by batch, not column by column. A
@@ -144,8 +147,10 @@ func (w *Write) layOut(at int, columns []Column) (end int) {
 			values := p.built.Stored()
 			p.length = (len(p.built.Valid)+7)&^7 + (4*len(values.Offsets)+7)&^7 + len(values.Values)
 		case t.Layout() == schema.Bytes:
-			p.offsets = alloc(4 * (rows + 1))
-			p.length = w.textLength(i)
+			if p.length = w.textLength(i); w.Packs {
+				w.pack(i, p)
+			}
+			p.offsets = alloc(p.offsetsBytes(rows))
 		case t.Layout() == schema.Bits:
 			p.length = (rows + 7) / 8
 		default:
@@ -190,7 +195,8 @@ func (w *Write) describe(dst, d []byte, c *Column, p *columnPlace) {
 	}
 	if c.Type.Layout() == schema.Bytes {
 		putOffsets(d, p.offsets)
-		padded(p.offsets, 4*(len(w.Refs)+1))
+		padded(p.offsets, p.offsetsBytes(len(w.Refs)))
+		p.putPacked(dst, d)
 	}
 	if c.Type.Layout() == schema.Bits {
 		clear(dst[p.values : p.values+bits])
@@ -216,9 +222,13 @@ func (w *Write) fill(dst []byte, r run, i int) {
 	}
 	switch out := dst[p.values:]; c.Type.Layout() {
 	case schema.Bytes:
+		if p.packed != nil {
+			return
+		}
+		skip := int32(len(p.prefix))
 		lengths := View[int32](dst[p.offsets:], len(w.Refs)+1)[1:]
 		for k, ref := range refs {
-			lengths[places[k]] = c.Offsets[ref.Row+1] - c.Offsets[ref.Row]
+			lengths[places[k]] = max(c.Offsets[ref.Row+1]-c.Offsets[ref.Row]-skip, 0) // a null has no prefix
 		}
 	case schema.Bits:
 		for k, ref := range refs {
@@ -256,12 +266,12 @@ func fillFixed[T number](w *Write, dst []byte, c *Column, r run, places []uint32
 // lengthsToOffsets converts the lengths of text values to offsets.
 func (w *Write) lengthsToOffsets(dst []byte, i int) {
 	p := &w.gathering.at[i]
-	if p.offsets == 0 {
+	if p.offsets == 0 || p.packed != nil {
 		return
 	}
 	offsets := View[int32](dst[p.offsets:], len(w.Refs)+1)
-	total := int32(0)
-	offsets[0] = 0
+	total := int32(len(p.prefix))
+	offsets[0] = total
 	for k := 1; k < len(offsets); k++ {
 		total += offsets[k]
 		offsets[k] = total
@@ -271,12 +281,13 @@ func (w *Write) lengthsToOffsets(dst []byte, i int) {
 // fillText copies the text values of a run.
 func (w *Write) fillText(dst []byte, r run, i int) {
 	p := &w.gathering.at[i]
-	if p.offsets == 0 {
+	if p.offsets == 0 || p.packed != nil {
 		return
 	}
 	c, values, offsets := &w.Batches[r.batch].Columns[i], dst[p.values:], View[int32](dst[p.offsets:], len(w.Refs)+1)
-	places := w.gathering.places[r.from:r.to]
+	places, skip := w.gathering.places[r.from:r.to], int32(len(p.prefix))
 	for k, ref := range w.Refs[r.from:r.to] {
-		copy(values[offsets[places[k]]:], c.Values[c.Offsets[ref.Row]:c.Offsets[ref.Row+1]])
+		end := c.Offsets[ref.Row+1]
+		copy(values[offsets[places[k]]:], c.Values[min(c.Offsets[ref.Row]+skip, end):end])
 	}
 }

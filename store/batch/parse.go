@@ -42,7 +42,7 @@ func (p *Parsed) Offset(i int) int64 { return p.Segments[p.Segment[i]].First + i
 
 // ParseWrite returns a view of a Write or Rows entry, which must be 8-byte aligned. It validates
 // everything that later accesses rely on, so a malformed entry causes an error and never a panic.
-// Sparse columns are copied into dense ones.
+// Sparse and packed columns are copied into dense ones.
 func ParseWrite(entry []byte) (*Parsed, error) {
 	p, err := ParseSparse(entry)
 	if err != nil {
@@ -54,7 +54,7 @@ func ParseWrite(entry []byte) (*Parsed, error) {
 	return p, nil
 }
 
-// ParseSparse is ParseWrite, except that the sparse columns of Batch stay sparse.
+// ParseSparse is ParseWrite, except that the sparse and packed columns of Batch keep their form.
 func ParseSparse(entry []byte) (*Parsed, error) {
 	h, body, err := Open(entry)
 	if err != nil {
@@ -181,7 +181,7 @@ func (c *cursor) origins(p *Parsed, rows int) error {
 		if int(s) >= len(p.Segments) {
 			return fmt.Errorf("row %d refers to segment %d of %d", i, s, len(p.Segments))
 		}
-		if r := p.Segments[s]; int64(p.Delta[i]) >= r.Next-r.First {
+		if r := &p.Segments[s]; int64(p.Delta[i]) >= r.Next-r.First {
 			return fmt.Errorf("row %d has offset %d, outside of [%d,%d)", i, r.First+int64(p.Delta[i]), r.First, r.Next)
 		}
 	}
@@ -226,6 +226,10 @@ func (c *cursor) column(out *Column, rows int, d []byte) (err error) {
 			return err
 		}
 	}
+	b := buffers{le.Uint32(d[16:]), le.Uint32(d[20:]), le.Uint32(d[24:])}
+	if d[7] == dictionaryFlag || d[7] == prefixFlag {
+		return c.packed(out, d[7], b)
+	}
 	if d[7] != 0 {
 		if d[7] != sparseFlag || out.Nulls == 0 || out.Type.Kind == schema.Bool {
 			return fmt.Errorf("flags %d with %d nulls of type %s", d[7], out.Nulls, out.Type)
@@ -236,15 +240,24 @@ func (c *cursor) column(out *Column, rows int, d []byte) (err error) {
 		}
 		out = &out.Sparse.Values
 	}
-	if out.Values, err = c.slice(le.Uint32(d[16:]), le.Uint32(d[20:])); err != nil {
+	return c.values(out, b)
+}
+
+// buffers locates a column's values and offsets in a body.
+type buffers struct{ values, length, offsets uint32 }
+
+// values sets the values and offsets of a column that has a slot for each row.
+func (c *cursor) values(out *Column, at buffers) (err error) {
+	if out.Values, err = c.slice(at.values, at.length); err != nil {
 		return err
 	}
+	rows := out.Rows
 	want := rows * out.Type.Width()
 	switch out.Type.Layout() {
 	case schema.Bits:
 		want = (rows + 7) / 8
 	case schema.Bytes:
-		b, err := c.slice(le.Uint32(d[24:]), uint32(rows+1)*4)
+		b, err := c.slice(at.offsets, uint32(rows+1)*4)
 		if err != nil {
 			return err
 		}

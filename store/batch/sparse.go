@@ -6,16 +6,24 @@ import (
 	"encoding/binary"
 	"math/bits"
 	"slices"
+	"sync/atomic"
+	"weak"
 
 	"nyala/offsets/assert"
 	"nyala/store/schema"
 )
 
-// Sparse holds the values of a column that is mostly null. Only Builder.SparseView and ParseSparse
-// return such columns. Their Values and Offsets are nil, so code that needs them calls Column.Dense.
+// Sparse holds the values of a column that does not store each row in full: one that is mostly null,
+// or packed text (packed.go). Only Builder.SparseView and ParseSparse return such columns. Their
+// Values and Offsets are nil, so code that needs them calls Column.Dense.
 type Sparse struct {
-	Values Column // the values that are not null, in row order
-	words  []rankedWord
+	Values Column       // the values that are not null in row order, a dictionary, or what follows Prefix in each row
+	Codes  []byte       // with a dictionary: each row's position in Values
+	Prefix []byte       // precedes every value of Values
+	words  []rankedWord // the bitmap; nil if the column is packed
+	length int64        // if packed: an upper bound of the values' bytes in dense form
+
+	unpacked atomic.Pointer[weak.Pointer[unpacked]] // the last result of unpack
 }
 
 // rankedWord is 64 bits of a validity bitmap.
@@ -47,12 +55,17 @@ func newSparse(c *Column, s *Sparse) *Sparse {
 
 // Index returns the position in Values of a row that is not null.
 func (s *Sparse) Index(row uint32) uint32 {
+	if s.Codes != nil {
+		return uint32(s.Codes[row])
+	} else if s.words == nil {
+		return row
+	}
 	w := &s.words[row>>6]
 	return uint32(w.before + bits.OnesCount64(w.bits&(1<<(row&63)-1)))
 }
 
 // sparseBytes is the memory of a Sparse without its words.
-const sparseBytes = 160
+const sparseBytes = 240
 
 // Overhead returns the memory that s needs in addition to the column's buffers. s may be nil.
 func (s *Sparse) Overhead() int64 {
@@ -85,6 +98,11 @@ func (c *Column) Dense() *Column {
 		return c
 	}
 	in, out := &c.Sparse.Values, *c
+	if out.Sparse = nil; c.Sparse.Packed() {
+		u := c.unpack()
+		out.Values, out.Offsets = u.values, u.offsets
+		return &out
+	}
 	b := ColumnBuilder{Type: c.Type, rows: c.Rows, omitted: c.Rows - in.Rows, valid: c.Valid, values: in.Values}
 	if in.Offsets != nil {
 		b.offsets = append(make([]int32, 0, c.Rows+1), in.Offsets...)
@@ -92,7 +110,7 @@ func (c *Column) Dense() *Column {
 		b.values = append(make([]byte, 0, c.Rows*c.Type.Width()+columnsTail), in.Values...)
 	}
 	b.spread()
-	out.Sparse, out.Values, out.Offsets = nil, b.values, b.offsets
+	out.Values, out.Offsets = b.values, b.offsets
 	return &out
 }
 

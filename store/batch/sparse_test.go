@@ -43,7 +43,7 @@ func drawSparse(t *rapid.T, columns []schema.Column, b *Builder) (rows [][]schem
 	return rows
 }
 
-func checkRows(t *rapid.T, what string, got *Batch, want [][]schema.Value) {
+func checkRows(t rapid.TB, what string, got *Batch, want [][]schema.Value) {
 	if got.Rows != len(want) {
 		t.Fatalf("%s: got %d rows, want %d", what, got.Rows, len(want))
 	}

@@ -54,6 +54,8 @@ type Write struct {
 	Delta    []uint32          // per row: its offset minus the segment's First
 	Op       Op                // the operation of all rows, if Ops is nil
 	Ops      []Op              // per row, if the operations differ
+	Packs    bool              // text columns may be packed, which needs data format 7; Batches must not be
+	Key      []int             // positions of the key columns, which are never packed
 
 	gathering gathering // scratch
 }
@@ -100,6 +102,7 @@ func AppendWrite(dst []byte, w *Write) []byte {
 		panic("batch: the columns do not start at their computed offset")
 	}
 	dst = w.appendPicked(dst, columns, end)
+	clear(w.gathering.at) // a prefix aliases a batch
 	Seal(dst, w.Header)
 	return dst
 }
@@ -157,8 +160,12 @@ func appendSegments(dst []byte, segments []offsets.Segment) []byte {
 
 const directoryEntry = 32
 
-// sparseFlag marks a sparse column in its directory entry. It needs data format 6.
-const sparseFlag = 1
+// The forms of a column in its directory entry, other than dense.
+const (
+	sparseFlag     = 1 // needs data format 6
+	dictionaryFlag = 2 // needs data format 7, as does prefixFlag
+	prefixFlag     = 3
+)
 
 // appendColumns appends the directory and each column's unchanged buffers.
 func appendColumns(dst []byte, columns []Column) []byte {
@@ -204,7 +211,9 @@ func (c *Column) appendTo(dst, d []byte) []byte {
 	if c.Kept != nil {
 		dst = c.appendKept(dst, d)
 	}
-	if c.Sparse != nil {
+	if c.Sparse.Packed() {
+		c = c.Dense()
+	} else if c.Sparse != nil {
 		c, d[7] = &c.Sparse.Values, sparseFlag
 	}
 	values := c.Values

@@ -70,7 +70,40 @@ func (f *Filter) Apply(b *batch.Batch, selection []uint64) {
 			filled := constantColumn(&f.columns[i], b.Rows)
 			c = &filled
 		}
-		f.matchers[i].apply(c.Dense(), 0, b.Rows, selection, 0)
+		if m := &f.matchers[i]; c.Sparse.Packed() && m.op != IsNull && m.op != IsNotNull {
+			m.applyPacked(c, selection)
+		} else if c.Sparse.Packed() {
+			m.apply(c, 0, b.Rows, selection, 0) // reads only the bitmap
+		} else {
+			m.apply(c.Dense(), 0, b.Rows, selection, 0)
+		}
+	}
+}
+
+// applyPacked compares the values of a packed column without unpacking them: each value of a
+// dictionary once, and the rest after a prefix with the rest of the operands.
+func (m *matcher) applyPacked(c *batch.Column, selection []uint64) {
+	if c.Nulls > 0 {
+		keepWhere(c.Rows, selection, 0, func(i int) bool { return !c.IsNull(i) })
+	}
+	s, rest := c.Sparse, *m
+	if s.Codes != nil {
+		var matches [256]bool
+		for code := range s.Values.Rows {
+			matches[code] = m.matchesBytes(s.Values.Bytes(code))
+		}
+		keepWhere(c.Rows, selection, 0, func(i int) bool { return matches[s.Codes[i]] })
+		return
+	}
+	rest.values = nil
+	at, _ := slices.BinarySearchFunc(m.values, s.Prefix, bytes.Compare)
+	for ; at < len(m.values) && bytes.HasPrefix(m.values[at], s.Prefix); at++ {
+		rest.values = append(rest.values, m.values[at][len(s.Prefix):])
+	}
+	if rest.values != nil {
+		rest.applyBytes(&s.Values, 0, c.Rows, selection, 0)
+	} else if !m.matchesBytes(s.Prefix) { // the prefix decides for all rows
+		clear(selection)
 	}
 }
 

@@ -93,6 +93,8 @@ type piece struct {
 	off    unsafe.Pointer
 	valid  unsafe.Pointer // nil if there are no nulls
 	sparse *batch.Sparse  // if not nil, values and off lack the nulls
+	codes  unsafe.Pointer // if not nil, values and off are a dictionary
+	prefix int            // so many bytes at the start of values precede each value
 }
 
 // source gathers the rows of one column into its own memory, in the order of refs. It reads through
@@ -176,6 +178,9 @@ func pieceOf(c *batch.Column) piece {
 	values, off := c.Stored().Values, c.Stored().Offsets
 	p := piece{values: unsafe.Pointer(unsafe.SliceData(values)), limit: len(values), off: unsafe.Pointer(unsafe.SliceData(off)),
 		sparse: c.Sparse}
+	if s := c.Sparse; s.Packed() {
+		p.sparse, p.codes, p.prefix = nil, unsafe.Pointer(unsafe.SliceData(s.Codes)), len(s.Prefix)
+	}
 	if c.Valid != nil && c.Nulls > 0 {
 		p.valid = unsafe.Pointer(unsafe.SliceData(c.Valid))
 	}
@@ -222,6 +227,7 @@ func checkColumn(want *schema.Column, c *batch.Column, rows int) error {
 		return fmt.Errorf("got %d nulls and a bitmap of %d bytes, want %d", c.Nulls, len(c.Valid), bitmap)
 	case c.Nulls > 0 && !want.Nullable:
 		return fmt.Errorf("got %d nulls, want none", c.Nulls)
+	case c.Sparse.Packed(): // only the parser creates one, and it has checked the buffers
 	case c.Sparse != nil:
 		return checkColumn(&schema.Column{Type: c.Sparse.Values.Type}, &c.Sparse.Values, rows-c.Nulls)
 	case l == schema.Bytes && len(c.Offsets) < rows+1:
@@ -454,12 +460,18 @@ func (s *source) gatherBytes(refs []Ref, sp *span, limit int) {
 			continue
 		}
 		p := &s.pieces[r.Batch]
+		if p.codes != nil {
+			r.Row = uint32(*(*byte)(unsafe.Add(p.codes, r.Row)))
+		}
 		o := (*[2]int32)(unsafe.Add(p.off, uintptr(r.Row)*4))
 		from, l := uint(o[0]), int(o[1]-o[0])
-		if uint(pos+l+slack) > uint(len(d)) {
+		if uint(pos+p.prefix+l+slack) > uint(len(d)) {
 			assert.That(l >= 0, "rowset: a batch has decreasing offsets")
-			d = append(make([]byte, 0, 2*(pos+l+slack)+1<<16), d[:pos]...)
+			d = append(make([]byte, 0, 2*(pos+p.prefix+l+slack)+1<<16), d[:pos]...)
 			d = d[:cap(d)]
+		}
+		if p.prefix > 0 {
+			pos += copy(d[pos:], unsafe.Slice((*byte)(p.values), p.prefix))
 		}
 		if uint(l) <= 16 && from+16 <= uint(p.limit) {
 			*(*[2]uint64)(unsafe.Pointer(&d[pos])) = *(*[2]uint64)(unsafe.Add(p.values, from))

@@ -54,11 +54,11 @@ func (r *router) Layout(table string) (*ingest.Layout, error) {
 func (r *router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout, error) {
 	c := r.cache.Load()
 	if c == nil || c.view != view {
-		before := cmp.Or(c, &layouts{}).tables
+		before := cmp.Or(c, &layouts{})
 		c = &layouts{view, map[string]tableLayout{}}
 		for _, t := range view.Tables {
-			if c.tables[t.Name] = before[t.Name]; before[t.Name].table != t {
-				c.tables[t.Name] = tableLayout{t, layoutOf(t)}
+			if c.tables[t.Name] = before.tables[t.Name]; before.tables[t.Name].table != t || before.view.Format != view.Format {
+				c.tables[t.Name] = tableLayout{t, layoutOf(t, view.Format)}
 			}
 		}
 		r.cache.Store(c)
@@ -70,8 +70,8 @@ func (r *router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout,
 	return r.gated(view, l.table, l.layout), nil
 }
 
-func layoutOf(t *catalog.Table) *ingest.Layout {
-	l := &ingest.Layout{Schema: t.Schema, Floor: t.Floor, Sparse: true}
+func layoutOf(t *catalog.Table, format int) *ingest.Layout {
+	l := &ingest.Layout{Schema: t.Schema, Floor: t.Floor, Sparse: true, Packs: format >= catalog.FormatJobs}
 	for _, p := range t.Partitions {
 		r := ingest.RangeTablets{Low: p.Low, High: p.High}
 		if t.Schema.Range == nil {
