@@ -37,17 +37,15 @@ func parseTimestamp(s []byte) (v int64, cut bool, fault Reason) {
 
 // fraction reads the fractional seconds at i as microseconds. next is 0 if there are no digits.
 func fraction(s []byte, i int) (micros int64, next int, cut bool) {
-	if next = digits(s, i); next == i {
-		return 0, 0, false
-	}
-	for j := range 6 {
-		micros *= 10
-		if i+j < next {
-			micros += int64(s[i+j] - '0')
+	for next = i; next < len(s) && s[next]-'0' <= 9; next++ {
+		if next < i+6 {
+			micros += int64(s[next]-'0') * powersInt[i+5-next]
+		} else {
+			cut = cut || s[next] != '0'
 		}
 	}
-	for j := i + 6; j < next; j++ {
-		cut = cut || s[j] != '0'
+	if next == i {
+		return 0, 0, false
 	}
 	return micros, next, cut
 }

@@ -9,6 +9,7 @@ import (
 	"math"
 	"time"
 
+	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
@@ -40,6 +41,19 @@ func (t *times) micros(v int64) (int64, bool) {
 // unusual values, which Number handles.
 func (row *Row) WholeTime(column int, v int64) (micros int64, ok bool) {
 	return row.times[column].micros(v)
+}
+
+// CopyTimestamp appends the JSON string at i if it is an RFC 3339 time that all rules read alike, and
+// returns the position after it. Otherwise it returns 0 and changes nothing.
+func CopyTimestamp(s []byte, i int, k *batch.ColumnBuilder) (next int) {
+	text := s[i+1:]
+	end := max(bytes.IndexByte(text, '"'), 0)
+	v, cut, fault := parseTimestamp(text[:end])
+	if fault != "" || cut || v < timeMin || v > timeMax {
+		return 0
+	}
+	k.AppendInt64(v)
+	return i + end + 2
 }
 
 // UnixTime appends a timestamp of seconds and nanoseconds since 1970.

@@ -107,6 +107,9 @@ func (d *Decoder) plain(s []byte, i int, k *batch.ColumnBuilder, p *pattern) (ne
 			return next
 		}
 	case schema.Timestamp:
+		if i < len(s) && s[i] == '"' {
+			return decode.CopyTimestamp(s, i, k)
+		}
 		if v, next, ok := decode.FastInt(s, i); ok {
 			if v, ok = d.WholeTime(int(p.leaf), v); ok {
 				k.AppendInt64(v)
