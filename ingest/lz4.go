@@ -81,7 +81,11 @@ func (p *recordPool) decompressLZ4(src []byte) ([]byte, bool) {
 	if !ok {
 		return nil, false
 	}
-	dst := p.buffer(max(decompressBufferSize(len(src)), f.sizeKnown))
+	size := decompressBufferSize(len(src))
+	if last := p.lz4Percent.Load(); last > 0 { // the client clears a buffer's entire capacity after each use
+		size = min(size, int(int64(len(src))*(last+last/32)/100))
+	}
+	dst := p.buffer(max(size, f.sizeKnown))
 	n := 0
 	for rest := f.blocks; ; {
 		block, plain, next, ok := f.next(rest)
@@ -90,6 +94,7 @@ func (p *recordPool) decompressLZ4(src []byte) ([]byte, bool) {
 			p.PutDecompressBytes(dst)
 			return nil, false
 		case block == nil:
+			p.lz4Percent.Store(100 * int64(n) / int64(len(src)))
 			return dst[:n], true
 		}
 		for {

@@ -188,3 +188,15 @@ func BenchmarkInflate(b *testing.B) {
 		})
 	}
 }
+
+// The client clears the entire buffer, so one should not be twice as large as its frames need.
+func TestLZ4BufferFollowsTheLastFrame(t *testing.T) {
+	content, p := make([]byte, 120_000), newRecordPool(1<<26)
+	rand.NewChaCha8([32]byte{}).Read(content[:60_000])
+	frame := lz4Frames(t, content)[fmt.Sprintf("%s, sums false, size 0", lz4.Block64Kb)]
+	for _, want := range []int{256 << 10, 128 << 10} {
+		if got, _ := p.decompressLZ4(frame); !bytes.Equal(got, content) || cap(got) != want {
+			t.Errorf("got %d bytes in a buffer of %d, want %d in one of %d", len(got), cap(got), len(content), want)
+		}
+	}
+}

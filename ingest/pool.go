@@ -5,6 +5,7 @@ package ingest
 import (
 	"math/bits"
 	"sync"
+	"sync/atomic"
 	"unsafe"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -23,8 +24,9 @@ func recycle(records []*kgo.Record) {
 // returns a batch's memory once all its records are recycled. There is one free list per power of
 // two.
 type recordPool struct {
-	limit int64 // maximum bytes that the pool retains
-	mu    struct {
+	limit      int64        // maximum bytes that the pool retains
+	lz4Percent atomic.Int64 // the last LZ4 frame's content, in percent of the frame; 0 before the first
+	mu         struct {
 		sync.Mutex
 		held    int64
 		takes   int64
