@@ -9,7 +9,7 @@ import (
 )
 
 const (
-	tickEvery = 40 * time.Millisecond
+	tickEvery = 50 * time.Millisecond
 	// loneSpan is how long the pieces of a lone write take to reach their queues.
 	loneSpan = 2 * time.Millisecond
 	// A node that queues this much in one period has no trickle. The bytes are those of the records,

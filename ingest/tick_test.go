@@ -44,7 +44,7 @@ func TestTrickleSharesTick(t *testing.T) {
 		if on, off := produce(1, 20); on != 0 || off < 2 {
 			t.Errorf("a lone write: %d entries waited for the tick, and %d did not", on, off)
 		}
-		if on, off := produce(100, 1); on < 17 || off != 1 {
+		if on, off := produce(100, 1); on < 13 || off != 1 {
 			t.Errorf("a trickle: %d entries on the tick and %d off it, want all but the first on it", on, off)
 		}
 		if on, off := produce(20, 100); off < 4*on {
