@@ -100,6 +100,25 @@ func TestPackedEntriesGiveTheSameRows(t *testing.T) {
 	}
 }
 
+// A flush writes the text in full, so well-packed entries must not fill a MemRowSet without bound.
+func TestPackedTextCountsTowardsTheFlush(t *testing.T) {
+	const rows, length = 256, 8000
+	b := batch.NewBuilder(pageSchema.Columns, rows)
+	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite}, Packs: true, Key: pageSchema.Key}
+	for row := range uint32(rows) {
+		b.Columns[0].AppendBytes(fmt.Append(nil, row))
+		b.Columns[1].AppendBytes(make([]byte, length))
+		b.Columns[2].AppendNull()
+		w.Refs = append(w.Refs, batch.Ref{Row: row})
+	}
+	w.Batches = []batch.Batch{b.View()}
+	tablet, entry := benchTablet(t, pageSchema), batch.AppendWrite(nil, w)
+	tablet.Apply([]Entry{{Index: 1, Term: 1, Data: entry}})
+	if got := tablet.mu.mem.bytes.Load(); len(entry) > 2*length || got < rows*length/8 {
+		t.Errorf("an entry of %d bytes counts as %d, want an eighth of its %d bytes of text", len(entry), got, rows*length)
+	}
+}
+
 // Keys are encoded from dense columns.
 func TestPackedKeyIsMalformed(t *testing.T) {
 	results := benchTablet(t, pageSchema).Apply([]Entry{pageEntry(1, 300, batch.Write{Packs: true})})

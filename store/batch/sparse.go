@@ -67,12 +67,16 @@ func (s *Sparse) Index(row uint32) uint32 {
 // sparseBytes is the memory of a Sparse without its words.
 const sparseBytes = 240
 
-// Overhead returns the memory that s needs in addition to the column's buffers. s may be nil.
+// packingMax bounds how much more text a MemRowSet holds than it is charged for, and with that the
+// size of its file and the time of its flush.
+const packingMax = 8
+
+// Overhead returns the memory to charge for s in addition to the column's buffers. s may be nil.
 func (s *Sparse) Overhead() int64 {
 	if s == nil {
 		return 0
 	}
-	return int64(sparseBytes + 16*len(s.words))
+	return int64(sparseBytes+16*len(s.words)) + max(s.length/packingMax-int64(len(s.Values.Values)), 0)
 }
 
 // Forget drops the references of columns to their buffers. Blocks.Batch can reuse the rest.

@@ -13,6 +13,8 @@ func columnGuards() []guard {
 		{rule{"entries are packed for older replicas", []edit{{"connector/internal/node/router.go", `format >= catalog.FormatJobs`,
 			`$code || $broken`}}}, "connector/internal/node", "TestEntriesArePackedFromTheirFormat", "want Packs to be false"},
 		{rule{"a packed key is applied", skip("store/apply.go", `c.Sparse != nil`)}, "store", "TestPackedKeyIsMalformed", "out of range"},
+		{rule{"packed text is not charged", []edit{{"store/batch/sparse.go", `return int64(sparseBytes+16*len(s.words))`,
+			"if $broken {\nreturn 0\n}\n$code"}}}, "store", "TestPackedTextCountsTowardsTheFlush", "want an eighth"},
 		{rule{"old rows get the new default", []edit{{"store/schema/alter.go", `for c.Earlier != nil {`,
 			`for c.Earlier != nil && !$broken {`}}}, "store", "TestModel", "seed"},
 		{rule{"an old reader gets defaults for a dropped column", skip(readers, `s.newestVersion() >= d.Until`)},
