@@ -57,8 +57,9 @@ func TestRunAgrees(t *testing.T) {
 func vary(rng *rand.Rand, event []byte) []byte {
 	text := string(event)
 	if rng.IntN(2) == 0 { // the time as text
-		at := []string{"2026-02-28T23:59:59", "0001-01-01t00:00:00", "9999-12-31 23:59:59", "2026-02-29T00:00:00"}[rng.IntN(2)*rng.IntN(4)] +
-			".123456000789"[:rng.IntN(2)*rng.IntN(14)] + []string{"Z", "+01:00", "-01:00", "", `\u005a`, "Z "}[rng.IntN(2)*rng.IntN(6)]
+		times := []string{"2026-02-28T23:59:59", "0001-01-01t00:00:00", "9999-12-31 23:59:59", "2026-02-29T00:00:00"}
+		zones := []string{"Z", "+01:00", "-01:00", "", `\u005a`, "Z "}
+		at := times[rng.IntN(2)*rng.IntN(4)] + ".123456000789"[:rng.IntN(2)*rng.IntN(14)] + zones[rng.IntN(2)*rng.IntN(6)]
 		text = strings.Replace(text, `"event_time":`, `"event_time":"`+at+`","x":`, 1)
 		event = []byte(text)
 	}
