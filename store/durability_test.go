@@ -47,7 +47,6 @@ mkdirall d
 syncdir .
 mkdirall d/3
 syncdir d
-syncdir .
 create d/3/manifest.tmp
 write d/3/manifest.tmp
 sync d/3/manifest.tmp
@@ -406,3 +405,22 @@ func TestOpenSyncsWhatItFinds(t *testing.T) {
 type neverSynced struct{ vfs.File }
 
 func (neverSynced) Sync() error { return nil }
+
+// TestBulkTabletSyncsNothingBeforeItsFlush cuts the power after the first flush, which allows the log
+// to be truncated.
+func TestBulkTabletSyncsNothingBeforeItsFlush(t *testing.T) {
+	mem := vfs.NewMem()
+	rec := vfs.NewRecorder(mem)
+	m := newSingle(t, rec).manager
+	rec.Take()
+	tablet, err := m.load(Spec{ID: 4, Table: "t", Schema: pairSchema(), Bulk: true}, 0)
+	if calls := rec.Take(); err != nil || strings.Contains(calls, "sync") {
+		t.Fatalf("got %v after\n%s", err, calls)
+	}
+	s := &single{tablet, t}
+	s.apply(pairs(batch.Upsert, 1, 1), 100)
+	s.flush(0)
+	if _, got, err := readManifest(mem.Crash(rand.New(rand.NewPCG(1, 1)), 0), "d/4"); err != nil || len(got.rowsets) != 1 {
+		t.Fatalf("after a power loss: got %+v, %v, want a manifest with one rowset", got, err)
+	}
+}

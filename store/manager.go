@@ -28,7 +28,7 @@ import (
 type ManagerOptions struct {
 	FS          vfs.FS
 	Dir         string           // parent of the tablets' directories
-	Home        func(ID) string  // overrides Dir for a tablet; must not change while the tablet has files
+	Home        func(ID) string  // overrides Dir for a tablet; must exist durably, and not change while the tablet has files
 	RefillRate  int64            // total bytes per second that new and damaged replicas may copy; 0 means no limit
 	Replica     string           // the node's name, which determines the flushes that it encodes for comparison
 	MemoryBytes int64            // limit of the Budget; 0 means 1 GiB
@@ -231,13 +231,15 @@ func (m *Manager) load(spec Spec, first uint64) (*Tablet, error) {
 		return nil, damaged(fmt.Errorf("store: %s is missing and cannot be rebuilt: the log starts at %d, want 1",
 			path.Join(dir, manifestName), first))
 	case isMissing(err):
-		if err := vfs.MakeDir(fsys, dir); err != nil {
+		if err := fsys.MkdirAll(dir); err != nil {
 			return nil, fmt.Errorf("store: %w", err)
 		}
 		from = emptyManifest(spec)
-		f = &manifestFile{fs: fsys, name: path.Join(dir, manifestName), reached: m.reached, changes: m.options.Changes}
-		if err := f.add(from, nil); err != nil {
-			return nil, err
+		f = &manifestFile{fs: fsys, name: path.Join(dir, manifestName), reached: m.reached, changes: m.options.Changes, newDir: true}
+		if !spec.Bulk {
+			if err := f.add(from, nil); err != nil {
+				return nil, err
+			}
 		}
 	default:
 		return nil, damaged(err)

@@ -45,6 +45,7 @@ type manifestFile struct {
 	reached  func(Point)
 	changes  func() bool // reports whether deltas may be written instead of full manifests
 	restored bool        // the newest record came from another replica
+	newDir   bool        // the name of the tablet's directory is not synced yet
 }
 
 const (
@@ -243,7 +244,11 @@ func (f *manifestFile) restore(m *manifest, body []byte) error {
 // replace writes a new file whose only record is a full manifest.
 func (f *manifestFile) replace(record []byte, before manifestBase) error {
 	err := f.close()
+	if err == nil && f.newDir {
+		err = f.fs.SyncDir(path.Dir(path.Dir(f.name)))
+	}
 	if err == nil {
+		f.newDir = false
 		err = vfs.ReplaceFile(f.fs, f.name, record)
 	}
 	if err != nil {

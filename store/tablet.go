@@ -37,6 +37,9 @@ type Spec struct {
 	History   time.Duration           // how far back reads may look
 	Begin     Timestamp               // all rows are newer, because reads up to this time preceded the tablet's creation
 	Fences    []offsets.SettingsFloor // the initial settings floors
+	// Bulk marks a tablet that may be one of thousands of new ones. Creating it syncs nothing: it has
+	// no manifest until it first writes one, and its log has everything until then.
+	Bulk bool
 }
 
 // Entry is a committed log entry. The tablet retains Data while its rows are in memory.

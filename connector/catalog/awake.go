@@ -153,14 +153,14 @@ func (s *Snapshot) Bounded(now Micros) Micros {
 	return now
 }
 
-// Starting returns a function that reports whether an old tablet was just created or woken together
+// Starting returns a function that reports whether a range's tablet was just created or woken together
 // with many others. Its replicas may not run yet, and that is not a fault. The function must not be
 // called concurrently.
 func (s *Snapshot) Starting(at Times) func(*Tablet) bool {
 	crowded := map[TableID]bool{}
 	return func(t *Tablet) bool {
 		table, ok := s.TableByID(t.Table)
-		if !ok || t.Asleep != nil || !table.IsOld(t.Low, at.Now) {
+		if !ok || t.Asleep != nil || table.Schema.Range == nil {
 			return false
 		}
 		if p, _ := table.Partition(t.Low); at.Timestamp-max(p.Created, t.Woken) >= startsWithin {

@@ -72,6 +72,9 @@ type led struct {
 	ahead     []catalog.Checkpoint // where its ledger is ahead of the checkpoints
 }
 
+// awaitsFirstRow reports whether the tablet is new and empty, as while a backfill creates its other ranges.
+func (l led) awaitsFirstRow() bool { return l.Wakes == 0 && l.tablet.Brief().Rows == 0 }
+
 func (s *Sleepers) round(ctx context.Context, view *catalog.Snapshot) {
 	ctx, cancel := context.WithTimeout(ctx, s.Node.LogTimeout())
 	defer cancel()
@@ -150,10 +153,11 @@ func (s *Sleepers) toClose(view *catalog.Snapshot, open []led, now catalog.Times
 	}
 	slices.SortFunc(open, func(a, b led) int { return cmp.Or(cmp.Compare(quiet[b.ID], quiet[a.ID]), cmp.Compare(a.ID, b.ID)) })
 	for _, l := range open {
+		soon := (crowded[l.Table] || awake-len(list) > awakeMost) && quiet[l.ID] >= sleepCrowded && !l.awaitsFirstRow()
 		switch {
 		case l.evictable && evict > 0 && quiet[l.ID] > 0:
 			evict--
-		case len(list) >= closedAtOnce || quiet[l.ID] < s.idleTimeout(view, l, now, crowded[l.Table] || awake-len(list) > awakeMost):
+		case len(list) >= closedAtOnce || quiet[l.ID] < s.idleTimeout(view, l, now, soon):
 			continue
 		}
 		list = append(list, l)

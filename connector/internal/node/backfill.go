@@ -18,7 +18,7 @@ const (
 	commandsAtOnce = 32
 	// unstartedMost bounds the new tablets that have no leader yet. With thousands, the nodes would
 	// start them at different times, and elections would have to be repeated.
-	unstartedMost = 256
+	unstartedMost = 512
 )
 
 // EnsureRanges implements ingest.BulkRouter.

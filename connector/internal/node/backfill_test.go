@@ -107,7 +107,7 @@ func TestStartingBackfillIsHealthy(t *testing.T) {
 		c.StartAll()
 		defer c.StopAll()
 		c.AwaitHealthy("n1")
-		c.Disks["n1"].Add(vfs.Rule{Op: vfs.OpSync, Path: "manifest*", Delay: 40 * time.Second})
+		c.Disks["n1"].Add(vfs.Rule{Op: vfs.OpMkdirAll, Delay: 40 * time.Second})
 		c.ProduceAt(time.Now().AddDate(0, 0, -5).UnixMilli(), time.Now().AddDate(0, 0, -6).UnixMilli())
 		time.Sleep(3 * time.Second)
 		if s := c.Nodes["n1"].Cluster.Status(t.Context()); !s.Healthy || len(c.EventsTable().Partitions) < 4 {

@@ -131,7 +131,7 @@ func TestVerifyWhileRangeIsCreated(t *testing.T) {
 		c.ProduceAt(time.Now().UnixMilli())
 		c.Await("n1", 1)
 		for _, d := range c.Disks {
-			d.Add(vfs.Rule{Op: vfs.OpSync, Path: "manifest*", Delay: time.Second})
+			d.Add(vfs.Rule{Op: vfs.OpMkdirAll, Delay: time.Second})
 		}
 		n := c.Nodes["n1"]
 		made, err := n.System.Propose(t.Context(), catalog.EnsureRange{Table: "events", Value: time.Now().AddDate(0, 0, -5).UnixMicro()})

@@ -97,7 +97,7 @@ func (n *Local) NotReady() string {
 	}
 	if !n.wasReady.Load() {
 		view := n.catalog.Snapshot()
-		if reason := cmp.Or(n.missingTable(view), n.laggingTablet(view, func(*catalog.Tablet) bool { return false })); reason != "" {
+		if reason := cmp.Or(n.missingTable(view), n.laggingTablet(view)); reason != "" {
 			return reason
 		}
 	}
@@ -135,9 +135,10 @@ func (n *Local) missingTable(view *catalog.Snapshot) string {
 const noTabletLeader = " has no leader yet"
 
 // laggingTablet describes a replica on this node that could not take over, or returns "".
-func (n *Local) laggingTablet(view *catalog.Snapshot, skip func(*catalog.Tablet) bool) string {
+func (n *Local) laggingTablet(view *catalog.Snapshot) string {
+	starting := view.Starting(n.Clocks.Times())
 	for _, t := range view.ReplicasOn(n.System.Self) {
-		if t.Asleep != nil || skip(t) {
+		if t.Asleep != nil || starting(t) {
 			continue
 		}
 		g := n.Replicas.Group(t.ID)
@@ -182,8 +183,7 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 			"disk's load and health"
 	}
 	if out.Node.Reason == "" {
-		view := n.catalog.Snapshot()
-		out.Node.Reason = n.laggingTablet(view, view.Starting(n.Clocks.Times()))
+		out.Node.Reason = n.laggingTablet(n.catalog.Snapshot())
 	}
 	out.Exports, out.Failing = n.Scheduler.Status(), n.Failures.reasons()
 	out.Backups, out.Restore, out.Jobs = n.Backups(), n.Restore(), n.Jobs()
