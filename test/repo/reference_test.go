@@ -51,7 +51,7 @@ func TestReferenceHasEveryRoute(t *testing.T) {
 
 var (
 	namedMetric     = regexp.MustCompile(`Name: +"(nyala_[a-z_]+)"`)
-	describedMetric = regexp.MustCompile(`describe\("([a-z_]+)"`)
+	describedMetric = regexp.MustCompile(`describe(?:Gauge)?\("([a-z_]+)"`)
 	metricRow       = regexp.MustCompile("(?m)^\\| (`nyala_[^|]*) \\|")
 	quotedName      = regexp.MustCompile("`([^`]+)`")
 )
