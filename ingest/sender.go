@@ -337,7 +337,10 @@ const triesQuiet = 4
 // write sends an entry until there is a response. It fails with ErrTabletGone, or if the sender is
 // closed or the write is cancelled.
 func (q *tabletQueue) write(pieces []piece, entry []byte) (answer Answer, err error) {
-	tries := 0
+	tries, ctx := 0, q.sender.ctx
+	if pieces[len(pieces)-1].ticks {
+		ctx = wait.WithDelay(ctx)
+	}
 	err = retry(q.sender.ctx, func() error {
 		// The log may still hold the first attempt's bytes, and a leader writes its timestamp into
 		// them.
@@ -346,7 +349,7 @@ func (q *tabletQueue) write(pieces []piece, entry []byte) (answer Answer, err er
 		}
 		q.sender.options.reached(Proposing)
 		var err error
-		answer, err = q.sender.options.Write(q.sender.ctx, q.tablet, entry)
+		answer, err = q.sender.options.Write(ctx, q.tablet, entry)
 		q.freeSlot()
 		if err != nil && q.sender.ctx.Err() == nil && tries >= triesQuiet && tries&(tries-1) == 0 {
 			q.sender.options.Logger.Warn("entry not applied yet", "tablet", q.tablet, "tries", tries, "error", err)

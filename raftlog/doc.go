@@ -97,8 +97,7 @@
 //
 //	offset size  frame
 //	0      4     length of the payload
-//	4      1     kind
-//	5      1     0
+//	4      2     kind
 //	6      2     number of parts (first frames)
 //	8      8     id: the request's number, repeated in its response
 //	16     4     CRC-32C of the payload
@@ -114,7 +113,7 @@
 //	 5    append: group, term, previous index, previous term, commit u64, count u32,
 //	      each: index u64, term u64, type u8, appended at i64 ns, extensions string             the entries' data
 //	 6    install: group, term, index, term u64, members string, members' index u64             the manifest stream
-//	 7    propose: group u64                                                                    the entry
+//	 7    propose: group u64. As kind 263, it may wait for others                               the entry
 //	 8    call: method u8, time limit u64 ns                                                    the body
 //	 9    ping: position; its answer is empty, or a byte 1 while the disk of the node is slow   -
 //	10    fetch (file connections): group u64, offset u64, name string                          -

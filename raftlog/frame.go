@@ -10,7 +10,7 @@ import (
 )
 
 // kind is the type of a frame. The values are part of the wire format.
-type kind uint8
+type kind uint16
 
 const (
 	kindData       kind = 0 // the next bytes of the current message's parts
@@ -29,6 +29,9 @@ const (
 	kindTerm       kind = 13
 	kindReply      kind = 16
 	kindBeatReply  kind = 17
+
+	// kindGather is a proposal that may wait for others (gather.go). Release 0.3.0 ignores the high byte.
+	kindGather = 1<<8 | kindPropose
 )
 
 const (
@@ -68,7 +71,7 @@ func (m *message) partBytes() int {
 func appendHeader(b []byte, k kind, parts int, id uint64, length int, crc uint32) []byte {
 	start := len(b)
 	b = binary.LittleEndian.AppendUint32(b, uint32(length))
-	b = append(b, byte(k), 0)
+	b = binary.LittleEndian.AppendUint16(b, uint16(k))
 	b = binary.LittleEndian.AppendUint16(b, uint16(parts))
 	b = binary.LittleEndian.AppendUint64(b, id)
 	b = binary.LittleEndian.AppendUint32(b, crc)
@@ -141,7 +144,7 @@ func readHeader(r io.Reader, b *[frameHeaderBytes]byte) (frameHeader, error) {
 	}
 	return frameHeader{
 		length: int(binary.LittleEndian.Uint32(b[0:])),
-		kind:   kind(b[4]),
+		kind:   kind(binary.LittleEndian.Uint16(b[4:])),
 		parts:  int(binary.LittleEndian.Uint16(b[6:])),
 		id:     binary.LittleEndian.Uint64(b[8:]),
 		crc:    binary.LittleEndian.Uint32(b[16:]),

@@ -71,6 +71,7 @@ type Log struct {
 	detector  detector
 	warnings  repeatedWarnings // raft's warnings, shared by all groups
 	uncertain uncertain
+	gathering gathering
 	runs      runs
 	counters  struct{ shifted, installed, sent, transfers, overMemory atomic.Int64 }
 	mu        struct {

@@ -13,6 +13,8 @@ import (
 	"unsafe"
 
 	"github.com/hashicorp/raft"
+
+	"nyala/internal/wait"
 )
 
 const (
@@ -24,11 +26,12 @@ const (
 
 // proposal is an entry that is being proposed to a group that this node leads.
 type proposal struct {
-	data    []byte
-	state   atomic.Int32
-	stamped chan struct{} // closed when the proposer no longer writes to data
-	future  raft.ApplyFuture
-	done    func(result []byte, err error) // called once, by Group.finish; must not block
+	data     []byte
+	state    atomic.Int32
+	stamped  chan struct{}   // closed when the proposer no longer writes to data
+	gathered <-chan struct{} // if not nil, it is not proposed before this is closed
+	future   raft.ApplyFuture
+	done     func(result []byte, err error) // called once, by Group.finish; must not block
 }
 
 const (
@@ -74,6 +77,9 @@ func (g *Group) proposeHere(ctx context.Context, data []byte) ([]byte, error) {
 	}
 	ch := make(chan outcome, 1)
 	p := &proposal{data: data, stamped: make(chan struct{}), done: func(result []byte, err error) { ch <- outcome{result, err} }}
+	if wait.MayDelay(ctx) {
+		p.gathered = g.log.gathering.join()
+	}
 	g.enqueue(p)
 	select {
 	case o := <-ch:
@@ -148,6 +154,9 @@ func (g *Group) propose() {
 }
 
 func (g *Group) proposeOne(p *proposal) {
+	if p.gathered != nil {
+		<-p.gathered
+	}
 	if !p.state.CompareAndSwap(proposalWaits, proposalTaken) {
 		return
 	}
@@ -200,7 +209,11 @@ func (g *Group) forward(ctx context.Context, node string, data []byte) ([]byte, 
 func (l *Log) ProposeAt(ctx context.Context, node string, id GroupID, data []byte) ([]byte, error) {
 	var e encoder
 	e.u64(uint64(id))
-	m, err := l.request(ctx, node, &message{kind: kindPropose, meta: e.b, parts: [][]byte{data}})
+	q := &message{kind: kindPropose, meta: e.b, parts: [][]byte{data}}
+	if wait.MayDelay(ctx) {
+		q.kind = kindGather
+	}
+	m, err := l.request(ctx, node, q)
 	if err != nil {
 		if errors.Is(err, ErrUnknown) {
 			l.uncertain.add(data)

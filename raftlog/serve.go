@@ -173,7 +173,7 @@ func (c *inbound) dispatch(m *message) error {
 		return c.heartbeats(m)
 	case kindAppend, kindInstall, kindVote, kindPreVote, kindTimeoutNow:
 		return c.raft(m)
-	case kindPropose:
+	case kindPropose, kindGather:
 		return c.propose(m)
 	case kindRead, kindTerm:
 		return c.read(m)
@@ -227,6 +227,9 @@ func (c *inbound) propose(m *message) error {
 	sm, selective := g.sm.(interface{ Awaited(entry []byte) bool })
 	awaited := !selective || sm.Awaited(m.parts[0]) // by the proposer's replica
 	p := &proposal{data: m.parts[0], stamped: make(chan struct{})}
+	if m.kind == kindGather {
+		p.gathered = c.log.gathering.join()
+	}
 	p.done = func(result []byte, err error) {
 		switch {
 		case err == nil:

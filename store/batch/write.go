@@ -107,12 +107,8 @@ func AppendWrite(dst []byte, w *Write) []byte {
 	return dst
 }
 
-// IsPut reports whether an entry's first segment is one of puts, without validating the entry.
-func IsPut(entry []byte) bool {
-	const name = HeaderSize + 16 + segmentBytes
-	const end = name + len(offsets.PutConnector)
-	return len(entry) >= end && Kind(entry[4]) == KindWrite && string(entry[name:end]) == offsets.PutConnector
-}
+// IsWrite reports whether an entry is of kind Write, without validating it.
+func IsWrite(entry []byte) bool { return len(entry) >= HeaderSize && Kind(entry[4]) == KindWrite }
 
 // AppendRows appends b as a sealed entry of kind Rows, which a scan sends to another node.
 func AppendRows(dst []byte, b *Batch, h Header) []byte {

@@ -33,8 +33,8 @@ func (m tabletMachine) Apply(entries []raftlog.Entry) [][]byte {
 }
 
 // Awaited tells raftlog whether the node that forwarded an entry should learn of its commit at once.
-// For a put that would cost two more messages, and a read requests it when needed.
-func (tabletMachine) Awaited(entry []byte) bool { return !batch.IsPut(entry) }
+// For rows that would cost two more messages, and a read requests it when needed.
+func (tabletMachine) Awaited(entry []byte) bool { return !batch.IsWrite(entry) }
 
 // Durable implements raftlog.StateMachine.
 func (m tabletMachine) Durable() raftlog.Durable { return raftlog.Durable(m.Tablet.Durable()) }
