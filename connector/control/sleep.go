@@ -68,6 +68,7 @@ type led struct {
 	tablet    *store.Tablet
 	closed    uint64               // index of the Close after which it accepts no rows; 0 if it is open
 	wakes     uint32               // wake count of its last Open
+	quiet     time.Duration        // since its last write; set by toClose
 	evictable bool                 // it is old, and a node of it is near its limit
 	ahead     []catalog.Checkpoint // where its ledger is ahead of the checkpoints
 }
@@ -140,24 +141,22 @@ func (s *Sleepers) close(ctx context.Context, l led) {
 
 // toClose selects the tablets that are idle, and up to evict others, the longest idle first.
 func (s *Sleepers) toClose(view *catalog.Snapshot, open []led, now catalog.Times, awake, evict int) (list []led) {
-	quiet, crowded := map[catalog.TabletID]time.Duration{}, map[catalog.TableID]bool{}
-	for _, l := range open {
-		since, expects := l.tablet.Quiet()
-		if expects && since < wokenFor {
-			since = 0
+	crowded := map[catalog.TableID]bool{}
+	for i, l := range open {
+		if since, expects := l.tablet.Quiet(); !expects || since >= wokenFor {
+			open[i].quiet = since
 		}
-		quiet[l.ID] = since
 		if _, seen := crowded[l.Table]; !seen {
 			crowded[l.Table] = view.Crowded(l.table)
 		}
 	}
-	slices.SortFunc(open, func(a, b led) int { return cmp.Or(cmp.Compare(quiet[b.ID], quiet[a.ID]), cmp.Compare(a.ID, b.ID)) })
+	slices.SortFunc(open, func(a, b led) int { return cmp.Or(cmp.Compare(b.quiet, a.quiet), cmp.Compare(a.ID, b.ID)) })
 	for _, l := range open {
-		soon := (crowded[l.Table] || awake-len(list) > awakeMost) && quiet[l.ID] >= sleepCrowded && !l.awaitsFirstRow()
+		soon := l.quiet >= sleepCrowded && (crowded[l.Table] || awake-len(list) > awakeMost) && !l.awaitsFirstRow()
 		switch {
-		case l.evictable && evict > 0 && quiet[l.ID] > 0:
+		case l.evictable && evict > 0 && l.quiet > 0:
 			evict--
-		case len(list) >= closedAtOnce || quiet[l.ID] < s.idleTimeout(view, l, now, soon):
+		case len(list) >= closedAtOnce || l.quiet < s.idleTimeout(view, l, now, soon):
 			continue
 		}
 		list = append(list, l)

@@ -23,7 +23,7 @@ const (
 
 	programBytes = 48 * mib // approximate resident size of the binary
 
-	awakeTabletBytes = 384 << 10 // node.memory per awake replica, of which it takes less than half
+	awakeTabletBytes = 384 << 10 // node.memory per awake replica, of which it takes about a third without its rows
 	tabletsPerProc   = 1500      // awake replicas per GOMAXPROCS
 
 	cacheMax   = 64 * mib  // more would only help followers that lag far behind
