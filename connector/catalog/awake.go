@@ -98,14 +98,19 @@ func (s *Snapshot) Awake(now Micros) (nodes map[string]*AwakeCount, tables map[T
 
 func (n *Node) tabletLimit() int { return cmp.Or(n.TabletLimit, defaultTabletLimit) }
 
-// NearLimits reports whether any node may be Crowded. It is much cheaper than Awake.
-func (s *Snapshot) NearLimits() bool {
-	awake := 0
+// CountAwake counts the tablets that are awake.
+func (s *Snapshot) CountAwake() (n int) {
 	for _, t := range s.Tablets {
 		if t.Asleep == nil {
-			awake++
+			n++
 		}
 	}
+	return n
+}
+
+// NearLimits reports whether any node may be Crowded. It is much cheaper than Awake.
+func (s *Snapshot) NearLimits() bool {
+	awake := s.CountAwake()
 	return slices.ContainsFunc(s.Nodes, func(n *Node) bool { return AwakeCount{awake, awake, n.tabletLimit()}.Crowded() })
 }
 

@@ -88,7 +88,7 @@ func TestPlanRangesKeepsTheLimits(t *testing.T) {
 	floored := *table
 	floored.Floor = day(-10)
 	for _, c := range []struct {
-		table         *Table
+		table      *Table
 		most, want int
 	}{{table, 500, 500}, {table, 5000, 997}, {&floored, 5000, 10}} {
 		if got := view.PlanRanges(c.table, values, TimesAt(Micros(day(2))), c.most); len(got) != c.want {

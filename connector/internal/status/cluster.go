@@ -31,6 +31,9 @@ import (
 // Timeout is how long a node may take to report its status before it counts as down.
 const Timeout = 2 * time.Second
 
+// tabletsPerTimeout is how many awake tablets extend Timeout by itself, because a report lists them all.
+const tabletsPerTimeout = 1500
+
 // ClusterOptions are the dependencies of a Cluster.
 type ClusterOptions struct {
 	Node       string
@@ -73,7 +76,8 @@ func (n *Cluster) nodes(ctx context.Context, brief bool) control.Nodes {
 			names, nodes[c.ID] = append(names, c.ID), c
 		}
 	}
-	said, _ := peer.QueryEach(ctx, names, Timeout, func(ctx context.Context, name string) (l api.Local, _ error) {
+	timeout := Timeout * time.Duration(min(1+view.CountAwake()/tabletsPerTimeout, 3))
+	said, _ := peer.QueryEach(ctx, names, timeout, func(ctx context.Context, name string) (l api.Local, _ error) {
 		if name == n.Node {
 			return n.Own(describe), nil
 		}
