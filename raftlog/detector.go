@@ -45,14 +45,14 @@ func (c *contact) last() time.Time {
 	return c.began.Add(time.Duration(c.after.Load()))
 }
 
-// detector replaces raft's timers. One goroutine visits all groups at each heartbeat, which takes no
-// message and wakes no other goroutine while they are healthy:
+// detector replaces raft's timers. Its goroutine visits the groups, and acts on silence:
 //
 //   - A leader that has not heard a quorum within Timings.failure steps down.
 //   - Any other replica that has not heard a leader for that long searches for one (campaign.go).
 //
-// It looks at the state and not at events, so there is nothing that it could miss. Safety does not
-// depend on it: a wrong verdict causes or delays an election.
+// If all groups are healthy, it then only watches the few contacts that they rely on, until one of
+// those falls silent or version grows. As a backstop, it visits them every backstopBeats anyway.
+// Safety does not depend on it: a wrong verdict causes or delays an election.
 type detector struct {
 	wake chan struct{} // capacity 1: a node's process has exited
 
@@ -60,20 +60,32 @@ type detector struct {
 	// so it is not counted as silence.
 	stall atomic.Int64
 
-	// version grows when this node might respond differently to a roster that it has already seen.
+	// version grows when a group starts or stops, or its role, term, leader or members change.
 	version atomic.Uint64
+}
+
+const backstopBeats = 20
+
+// visit is the result of checking all groups once.
+type visit struct {
+	at      time.Time
+	version uint64
+	rosters map[raft.ServerID]*roster
+	relied  map[*contact]bool // the contacts that were alive, of all groups
+	repeat  bool              // a group lacks a leader or a quorum, or has yet to hear them
 }
 
 // detect is the detector's goroutine. Log.Close waits for it.
 func (l *Log) detect() {
-	rosters := map[raft.ServerID]*roster{}
-	beat := time.Now().Add(l.o.Timings.beat())
-	due, timer := beat, time.NewTimer(l.o.Timings.beat())
+	v, t := &visit{rosters: map[raft.ServerID]*roster{}, relied: map[*contact]bool{}}, l.o.Timings
+	beat := time.Now().Add(t.beat())
+	due, timer := beat, time.NewTimer(t.beat())
 	defer timer.Stop()
 	for {
 		select {
 		case <-timer.C:
 		case <-l.detector.wake:
+			v.repeat = true
 		case <-l.ctx.Done():
 			return
 		}
@@ -81,23 +93,44 @@ func (l *Log) detect() {
 		if late := now.Sub(due); late >= 0 {
 			l.detector.stall.Store(int64(late))
 		}
-		oldest := now
-		for _, g := range l.sortedGroups() {
-			if heard := g.check(rosters, now); heard.Before(oldest) {
-				oldest = heard
-			}
+		if v.repeat || v.version != l.detector.version.Load() || now.Sub(v.oldest(now)) >= l.silenceLimit() ||
+			now.Sub(v.at) >= backstopBeats*t.beat() {
+			l.visitGroups(v, now)
 		}
 		if !now.Before(beat) {
-			beat = now.Add(l.sendHeartbeats(rosters))
+			beat = now.Add(l.sendHeartbeats(v.rosters))
 		}
-		for _, r := range rosters {
-			r.next = r.next[:0]
-		}
-		if due = oldest.Add(l.silenceLimit()); beat.Before(due) {
+		if due = v.oldest(now).Add(l.silenceLimit()); beat.Before(due) {
 			due = beat
 		}
 		timer.Reset(max(time.Until(due), time.Millisecond))
 	}
+}
+
+func (l *Log) visitGroups(v *visit, now time.Time) {
+	v.at, v.version, v.repeat = now, l.detector.version.Load(), false
+	clear(v.relied)
+	for _, r := range v.rosters {
+		r.next = r.next[:0]
+	}
+	for _, g := range l.sortedGroups() {
+		g.check(v)
+	}
+	for id, r := range v.rosters {
+		if r.sent == nil || !slices.Equal(r.next, r.sent.groups) {
+			r.sent = &sentRoster{to: id, groups: slices.Clone(r.next)}
+		}
+	}
+}
+
+// oldest returns when the node that has been silent for longest was last heard.
+func (v *visit) oldest(now time.Time) time.Time {
+	for c := range v.relied {
+		if last := c.last(); last.Before(now) {
+			now = last
+		}
+	}
+	return now
 }
 
 // silenceLimit is the silence after which a node counts as failed.
@@ -119,42 +152,58 @@ func (p *peer) noteExit() {
 }
 
 // check acts on the silence of a group's leader or followers, and adds a group that this node leads
-// to their rosters. It returns when the leader, or a quorum, was last heard, or now if it has acted.
-func (g *Group) check(rosters map[raft.ServerID]*roster, now time.Time) (heard time.Time) {
+// to their rosters.
+func (g *Group) check(v *visit) {
 	l, r := g.log, g.running()
 	if g.tr.isClosed() {
-		return now
+		return
 	}
 	term := r.CurrentTerm()
 	if r.State() != raft.Leader || r.CurrentTerm() != term {
-		if c := g.election.liveLeader(now, l.silenceLimit()); c != nil {
-			return c.contact.Load().last()
+		if c := g.election.liveLeader(v.at, l.silenceLimit()); c != nil {
+			v.relied[c.contact.Load()] = true
+			return
 		}
-		l.detector.version.Add(1) // a leader of an earlier term must learn of this one
+		v.repeat = true
 		g.election.startSearch()
-		return now
+		return
 	}
 	g.election.hear(l.o.Node, term)
-	voters := make([]time.Time, 0, 7)
+	var voters, heard int
 	for _, s := range g.servers() {
-		heard := now
-		if s.ID != l.self {
-			heard = g.tr.lastHeard(s.ID, term)
-			if rosters[s.ID] == nil {
-				rosters[s.ID] = &roster{}
+		if alive := s.ID == l.self || g.checkFollower(v, s.ID, term); s.Suffrage == raft.Voter {
+			if voters++; alive {
+				heard++
 			}
-			rosters[s.ID].next = append(rosters[s.ID].next, leadership{g, term})
-		}
-		if s.Suffrage == raft.Voter {
-			voters = append(voters, heard)
 		}
 	}
-	slices.SortFunc(voters, time.Time.Compare)
-	if heard = voters[(len(voters)-1)/2]; now.Sub(heard) < l.silenceLimit() {
-		return heard
+	if 2*heard <= voters {
+		v.repeat = true
+		g.election.stepDown(term, "a quorum is silent")
 	}
-	g.election.stepDown(term, "a quorum is silent")
-	return now
+}
+
+// checkFollower adds the group to a follower's roster, and reports whether the follower is alive.
+func (g *Group) checkFollower(v *visit, id raft.ServerID, term uint64) (alive bool) {
+	if v.rosters[id] == nil {
+		v.rosters[id] = &roster{}
+	}
+	v.rosters[id].next = append(v.rosters[id].next, leadership{g, term})
+	g.tr.updateProgress(id, term, func(p *progress) {
+		if p.contact == nil { // it has not responded to a roster yet
+			alive = v.at.Sub(later(p.appended, p.since)) < g.log.silenceLimit()
+			v.repeat = v.repeat || alive
+		} else if alive = v.at.Sub(p.contact.last()) < g.log.silenceLimit(); alive {
+			v.relied[p.contact] = true
+		}
+	})
+	return alive
+}
+
+// observe makes the detector notice raft's changes.
+func (l *Log) observe(*raft.Observation) (send bool) {
+	l.detector.version.Add(1)
+	return false
 }
 
 // claimedLeader is the leader of a term, known from its heartbeats and appends. The local raft may

@@ -174,6 +174,7 @@ func (g *Group) start(bootstrap []Member, alone *Recovery) error {
 	if err != nil {
 		return fmt.Errorf("raftlog: group %d: %w", g.id, err)
 	}
+	r.RegisterObserver(raft.NewObserver(nil, false, g.log.observe))
 	g.mu.Lock()
 	failed := g.mu.err
 	if failed == nil {

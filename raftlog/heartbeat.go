@@ -4,7 +4,6 @@ package raftlog
 
 import (
 	"fmt"
-	"slices"
 	"sync/atomic"
 	"time"
 
@@ -28,7 +27,7 @@ type leadership struct {
 // rejects that one, so it gets the roster every time, which is what it expects. Its own frames lack
 // that heartbeat, and count only for the groups that they list.
 type roster struct {
-	next []leadership // collected by the detector's current round
+	next []leadership // collected by the detector's last visit
 	sent *sentRoster
 }
 
@@ -53,28 +52,26 @@ const (
 func (l *Log) sendHeartbeats(rosters map[raft.ServerID]*roster) time.Duration {
 	pause := l.o.Timings.beat()
 	for id, r := range rosters {
-		if r.sent == nil || !slices.Equal(r.next, r.sent.groups) {
-			r.sent = &sentRoster{to: id, groups: slices.Clone(r.next)}
-		}
 		if len(r.next) == 0 {
 			delete(rosters, id) // if the empty roster is lost, the contact times out
 		}
-		if l.sendRoster(r.sent); !r.sent.known.Load() {
+		if l.sendRoster(r.sent) {
 			pause = l.o.Timings.beat() / 2
 		}
 	}
 	return pause
 }
 
-// sendRoster sends a roster, or only that it is unchanged. It does not block.
-func (l *Log) sendRoster(r *sentRoster) {
+// sendRoster sends a roster, or only that it is unchanged. It does not block. It reports whether the
+// next heartbeat should follow early, because the connection is new or the node is of release 0.3.0.
+func (l *Log) sendRoster(r *sentRoster) (early bool) {
 	node, incarnation := splitServerID(r.to)
 	p, err := l.peer(node)
 	if err != nil {
-		return // the log is being closed
+		return false // the log is being closed
 	}
 	groups, form := r.groups, uint64(rosterFollows)
-	if r.known.Load() && p.contact.Load() != nil {
+	if early = p.contact.Load() == nil; r.known.Load() && !early {
 		groups, form = nil, rosterUnchanged
 	}
 	e := encoder{b: make([]byte, 0, 4+24*(1+len(groups)))}
@@ -91,6 +88,7 @@ func (l *Log) sendRoster(r *sentRoster) {
 		}
 		r.known.Store(known)
 	})
+	return early
 }
 
 // readResponse records the state of each replica, and reports whether the server knows the roster.

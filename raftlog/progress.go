@@ -59,12 +59,6 @@ func (t *transport) progressOf(id raft.ServerID, term uint64) progress {
 // heard returns when the follower last responded, or the zero time.
 func (p *progress) heard() time.Time { return later(p.contact.last(), p.appended) }
 
-// lastHeard returns when a follower last responded, or when this node began to lead it.
-func (t *transport) lastHeard(id raft.ServerID, term uint64) (at time.Time) {
-	t.updateProgress(id, term, func(p *progress) { at = later(p.heard(), p.since) })
-	return at
-}
-
 // matched records that the follower's log matches up to the entry with this index and term.
 func (p *progress) matched(index, term uint64) {
 	p.appended = time.Now()

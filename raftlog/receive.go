@@ -116,7 +116,8 @@ func (t *transport) deliver(r *received) {
 
 // pass sends a request to raft and waits for the response.
 func (t *transport) pass(q any, data io.Reader) (any, error) {
-	answer := make(chan raft.RPCResponse, 1)
+	answer, r := make(chan raft.RPCResponse, 1), t.group.running()
+	term := r.CurrentTerm()
 	select {
 	case t.consumer <- raft.RPC{Command: q, Reader: data, RespChan: answer}:
 	case <-t.closed:
@@ -124,6 +125,9 @@ func (t *transport) pass(q any, data io.Reader) (any, error) {
 	}
 	select {
 	case a := <-answer:
+		if r.CurrentTerm() != term { // raft has no observation for that
+			t.log.detector.version.Add(1)
+		}
 		return a.Response, a.Error
 	case <-t.closed:
 		return nil, errGroupClosed

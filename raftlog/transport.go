@@ -140,6 +140,7 @@ func (t *transport) AppendEntries(id raft.ServerID, _ raft.ServerAddress, q *raf
 }
 
 func (t *transport) RequestVote(id raft.ServerID, _ raft.ServerAddress, q *raft.RequestVoteRequest, resp *raft.RequestVoteResponse) error {
+	t.log.detector.version.Add(1) // raft has entered the election's term
 	begin := time.Now()
 	err := t.call(id, encodeVote(t.group.id, q), true, electTimeMax, resp) // a voter writes to disk before it responds
 	if err == nil {
