@@ -306,7 +306,7 @@ func (t *Tablet) applyEntry(e Entry, data []byte, r Result) Result {
 	defer t.mu.Unlock()
 	if r.Outcome == Applied {
 		s.writes++
-		if p.Batch.Rows > 0 || p.Truncates() {
+		if p.Batch.Rows > 0 || p.Truncates() || t.expects { // it may have been woken for a note
 			t.quiet, t.expects = time.Now(), false
 		}
 		s.progress.note(p, s.ledger, r.Timestamp)

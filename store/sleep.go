@@ -97,7 +97,7 @@ func (t *Tablet) Closed() (index uint64, wakes uint32) {
 }
 
 // Quiet returns the time since this replica last saw a write. expects reports that the tablet was
-// woken and has received no rows since, so a write is imminent.
+// woken and has received no write since, so one is imminent.
 func (t *Tablet) Quiet() (since time.Duration, expects bool) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()

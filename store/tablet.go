@@ -99,7 +99,7 @@ type Tablet struct {
 	compactFault atomic.Pointer[error] // error of this replica's last compaction, or nil
 	quiet        time.Time             // time of the last write; guarded by mu
 	hash         savedHash
-	expects      bool // no row has arrived since the last Open; guarded by mu
+	expects      bool // no write has arrived since the last Open; guarded by mu
 
 	mu struct {
 		sync.RWMutex

@@ -68,6 +68,33 @@ func TestBackfillBeyondTabletLimit(t *testing.T) {
 	})
 }
 
+// TestRebuildBeyondTabletLimit has a rebuild whose last step wakes each old tablet for an entry without
+// rows. They must make way for the next ones before the step counts as stalled.
+func TestRebuildBeyondTabletLimit(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const days = 24
+		c := clustertest.NewOf(t, 1, 1, 1, clustertest.RangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.TabletLimit = 12
+		c.StartAll()
+		defer c.StopAll()
+		var times []int64
+		for d := range days {
+			times = append(times, time.Now().AddDate(0, 0, -2-d).UnixMilli())
+		}
+		c.ProduceAt(times...)
+		c.AwaitDecided("n1", days)
+		_, release := c.HoldRebuild("rebuild.advance", func(p catalog.Pass) bool { return p.Cut },
+			func() { c.BeginRebuild("[at, id]", "[id, at]") })
+		time.Sleep(20 * time.Second) // the new tablets go to sleep
+		release()
+		began := time.Now()
+		c.AwaitRebuild("n1")
+		if rows, _ := c.Count("n1", 0); rows != days || time.Since(began) > time.Minute {
+			t.Errorf("got %d rows after %v, want %d within a minute", rows, time.Since(began), days)
+		}
+	})
+}
+
 // TestOffsetsCoverEarlySleep has a table whose only record beyond the checkpoint is in a sleeping tablet.
 func TestOffsetsCoverEarlySleep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
