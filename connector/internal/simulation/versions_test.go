@@ -103,7 +103,7 @@ func (v *versioned) planMerges(rng *rand.Rand, rescues bool) {
 		}
 		v.add(p, fmt.Sprintf(`{"id":%d,"v":2,%q:%s}`, id, v.columns[2+p], value))
 		if rng.IntN(4) == 0 {
-			v.add(p, fmt.Sprintf(`{"id":%d,"v":1,"text":"outdated"%s}`, id, map[bool]string{true: `,"outdated":1`}[rescues]))
+			v.add(p, fmt.Sprintf(`{"id":%d,"v":1,"text":"outdated"%s}`, id, map[bool]string{true: `,"note":["outdated"]`}[rescues]))
 		}
 	}
 	for id, row := range cells {
