@@ -134,7 +134,9 @@ func (s *clusterStatus) mergeTables() {
 				out := mergeTablet(table, p, bucket, t, s.nodes.Said)
 				s.reportReplacements(fmt.Sprintf("tablet %s of %s", out.ID, table.Name), t)
 				faulty := slices.ContainsFunc(out.Replicas, func(r api.Replica) bool { return !s.mayBeStarting(r) })
-				if (faulty || !starting(t)) && !s.reportTablet(table, t, &out) {
+				if !faulty && starting(t) { // a new tablet is empty, but a woken one is not
+					sum.SizeUnknown = sum.SizeUnknown || t.Wakes > 0 && out.Leader == ""
+				} else if !s.reportTablet(table, t, &out) {
 					sum.SizeUnknown = true
 				}
 				behind.add(&out)
