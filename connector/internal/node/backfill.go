@@ -19,19 +19,29 @@ const (
 	// unstartedMost bounds the new tablets that have no leader yet. With thousands, the nodes would
 	// start them at different times, and elections would have to be repeated.
 	unstartedMost = 512
+	// rangesAtOnce keeps a batch of commands short, because each is linear in the tablets.
+	rangesAtOnce = 8
 )
 
-// EnsureRanges implements ingest.BulkRouter.
+// EnsureRanges implements ingest.BulkRouter. Callers take turns: they mostly need the same ranges, and
+// every read waits for the catalog's pending commands.
 func (r *router) EnsureRanges(ctx context.Context, table string, values []int64) {
 	ctx, cancel := context.WithTimeout(ctx, r.system.Timeout())
 	defer cancel()
+	shared, _ := r.creating.LoadOrStore(table, make(chan struct{}, 1))
+	turn := shared.(chan struct{})
+	select {
+	case turn <- struct{}{}:
+		defer func() { <-turn }()
+	case <-ctx.Done():
+	}
 	for ctx.Err() == nil {
 		view := r.catalog.Snapshot()
 		t, ok := view.Table(table)
 		if !ok {
 			return
 		}
-		commands := view.PlanRanges(t, values, r.clocks.Times(), commandsAtOnce)
+		commands := view.PlanRanges(t, values, r.clocks.Times(), rangesAtOnce)
 		if len(commands) > 0 && countUnstarted(view, t) >= unstartedMost {
 			wait.Sleep(ctx, 20*time.Millisecond)
 			continue

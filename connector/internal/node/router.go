@@ -32,8 +32,9 @@ type router struct {
 	failures *status.Failures
 	metrics  *status.Metrics
 
-	cache  atomic.Pointer[layouts]
-	waking sync.Map // by catalog.TableID: a channel with an element for each write that may wake a tablet
+	cache    atomic.Pointer[layouts]
+	creating sync.Map // by table name: a channel with an element while EnsureRanges runs
+	waking   sync.Map // by catalog.TableID: a channel with an element for each write that may wake a tablet
 }
 
 type layouts struct {
