@@ -134,6 +134,15 @@ func (n *Local) missingTable(view *catalog.Snapshot) string {
 
 const noTabletLeader = " has no leader yet"
 
+// applyQueue is the number of batches that raft queues for a state machine.
+const applyQueue = 128
+
+// applyLags reports whether a replica is behind its commit index. Every commit puts it behind for a
+// moment, so once the node is ready, that counts only if the queue may be full.
+func applyLags(s raftlog.GroupStatus, ready bool) bool {
+	return s.Handled < s.Commit && (!ready || s.Applied+applyQueue <= s.Commit)
+}
+
 // laggingTablet describes a replica on this node that could not take over, or returns "".
 func (n *Local) laggingTablet(view *catalog.Snapshot) string {
 	starting := view.Starting(n.Clocks.Times())
@@ -151,7 +160,7 @@ func (n *Local) laggingTablet(view *catalog.Snapshot) string {
 		}
 		if s := g.Status(); s.Leader == "" {
 			return replicas.Fault(t.ID) + noTabletLeader
-		} else if s.Handled < s.Commit {
+		} else if applyLags(s, n.wasReady.Load()) {
 			return fmt.Sprintf("tablet %d has applied %d of %d entries", t.ID, s.Handled, s.Commit)
 		} else if g.Replaying() { // it may not know yet that they are committed
 			return fmt.Sprintf("tablet %d has applied %d of %d entries", t.ID, s.Applied, s.Last)
