@@ -66,10 +66,17 @@ func (t *Table) planRange(value int64, now Micros) (cmd EnsureRange, rejected bo
 	return cmd, rejected
 }
 
-// PlanRanges returns the commands that create the next ranges of a backfill at once, up to most. Each
-// value is of another range. PlanRange must decide those that are left out: rejected and due ranges,
-// and those beyond a limit.
-func (s *Snapshot) PlanRanges(t *Table, values []int64, at Times, most int) (commands []EnsureRange) {
+// PlanRanges is PlanNextRanges for as many ranges as leave the table with that many tablets awake.
+//
+// Deprecated: use PlanNextRanges. The nodes' limits bound the awake tablets.
+func (s *Snapshot) PlanRanges(t *Table, values []int64, at Times, tablets int) []EnsureRange {
+	return s.PlanNextRanges(t, values, at, max(tablets/t.rangeTablets(), 2*t.crowdedAbove())-s.countAwake(t))
+}
+
+// PlanNextRanges returns the commands that create the next ranges of a backfill at once, up to most.
+// Each value is of another range. PlanRange must decide those that are left out: rejected and due
+// ranges, and those beyond a limit.
+func (s *Snapshot) PlanNextRanges(t *Table, values []int64, at Times, most int) (commands []EnsureRange) {
 	most, due := min(most, rangesMost-len(t.Partitions)), s.Due(t, at)
 	for _, v := range values {
 		if len(commands) >= most {
@@ -88,14 +95,18 @@ func (s *Snapshot) PlanRanges(t *Table, values []int64, at Times, most int) (com
 
 // Crowded reports whether a table has many ranges awake. Its idle ranges should then go to sleep
 // soon.
-func (s *Snapshot) Crowded(t *Table) bool {
-	n := 0
+func (s *Snapshot) Crowded(t *Table) bool { return s.countAwake(t) > t.crowdedAbove() }
+
+func (t *Table) crowdedAbove() int { return max(crowdedTablets/t.rangeTablets(), crowdedRanges) }
+
+// countAwake counts the ranges of a table that have a tablet awake.
+func (s *Snapshot) countAwake(t *Table) (n int) {
 	for _, p := range t.Partitions {
 		if !s.Sleeps(p) {
 			n++
 		}
 	}
-	return n > max(crowdedTablets/t.rangeTablets(), crowdedRanges)
+	return n
 }
 
 // rejectsUnrecorded reports whether ranges from before the table's creation are permanently

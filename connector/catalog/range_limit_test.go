@@ -91,7 +91,7 @@ func TestPlanRangesKeepsTheLimits(t *testing.T) {
 		table      *Table
 		most, want int
 	}{{table, 500, 500}, {table, 5000, 997}, {&floored, 5000, 10}} {
-		if got := view.PlanRanges(c.table, values, TimesAt(Micros(day(2))), c.most); len(got) != c.want {
+		if got := view.PlanNextRanges(c.table, values, TimesAt(Micros(day(2))), c.most); len(got) != c.want {
 			t.Errorf("at most %d above %d: got %d ranges, want %d", c.most, c.table.Floor, len(got), c.want)
 		}
 	}

@@ -41,7 +41,7 @@ func (r *router) EnsureRanges(ctx context.Context, table string, values []int64)
 		if !ok {
 			return
 		}
-		commands := view.PlanRanges(t, values, r.clocks.Times(), rangesAtOnce)
+		commands := view.PlanNextRanges(t, values, r.clocks.Times(), rangesAtOnce)
 		if len(commands) > 0 && countUnstarted(view, t) >= unstartedMost {
 			wait.Sleep(ctx, 20*time.Millisecond)
 			continue
