@@ -69,6 +69,9 @@ func (s *simulation) loseOne(id string) {
 	other := s.anyNode()
 	l := clustertest.Links(id, other)[s.Rand.IntN(2)]
 	after := s.Rand.IntN(200)
+	if other == id { // only the test's own requests take that link, also after the faults have ended
+		return
+	}
 	s.note("message %d from %s to %s is lost", after, l[0], l[1])
 	s.Net.LoseOne(l[0], l[1], after)
 }
