@@ -5,6 +5,7 @@ package acceptance
 import (
 	"bufio"
 	"bytes"
+	"context"
 	"encoding/csv"
 	"encoding/hex"
 	"encoding/json"
@@ -45,6 +46,7 @@ func (f *faults) add(format string, args ...any) {
 // committed.
 func (r *trial) settle() {
 	r.Helper()
+	r.awaitMarkers()
 	r.await("done reading", func(s api.Status) bool {
 		lag := int64(0)
 		for _, c := range s.Connectors {
@@ -307,14 +309,23 @@ func (r *trial) count(table string) int {
 	return n
 }
 
+// awaitMarkers returns the topic's final end offsets. The producer must be idle.
+func (r *trial) awaitMarkers() kadm.ListedOffsets {
+	r.Helper()
+	ctx, cancel := context.WithTimeout(r.ctx, waitTimeout)
+	defer cancel()
+	ends, err := kafka.AwaitMarkers(ctx, r.broker.Addr(), topic)
+	r.must(err)
+	return ends
+}
+
 // compareOffsets checks that the checkpoints, Kafka commits and lag converge.
 func (r *trial) compareOffsets() {
 	client, err := kgo.NewClient(kgo.SeedBrokers(r.broker.Addr()))
 	r.must(err)
 	defer client.Close()
 	admin := kadm.NewClient(client)
-	ends, err := admin.ListEndOffsets(r.ctx, topic)
-	r.must(err)
+	ends := r.awaitMarkers()
 	deadline := time.Now().Add(waitTimeout)
 	for {
 		s, err := r.cluster.Status(r.ctx, r.cluster.Any())

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"testing"
 	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
 )
 
 const (
@@ -112,6 +114,38 @@ func TestTransactionsWithUnknownOutcome(t *testing.T) {
 	compare(ctx, t, broker.Addr(), producer.Committed(), left+1000)
 }
 
+// AwaitMarkers does not return while a transaction lacks its marker, and then counts the marker.
+func TestAwaitMarkers(t *testing.T) {
+	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer cancel()
+	check := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	broker, err := Start(ctx, Options{HeapBytes: 512 << 20})
+	check(err)
+	defer broker.Close()
+	check(CreateTopic(ctx, broker.Addr(), topic, 1))
+	producer, err := NewProducer(broker.Addr(), topic, 1, 1)
+	check(err)
+	defer producer.Close()
+	check(producer.client.BeginTransaction())
+	check(producer.client.ProduceSync(ctx, kgo.StringRecord("open")).FirstErr())
+	short, stop := context.WithTimeout(ctx, time.Second)
+	defer stop()
+	if ends, err := AwaitMarkers(short, broker.Addr(), topic); !errors.Is(err, context.DeadlineExceeded) {
+		t.Fatalf("with an open transaction: got %v, %v, want a timeout", ends, err)
+	}
+	check(producer.client.EndTransaction(ctx, kgo.TryCommit))
+	ends, err := AwaitMarkers(ctx, broker.Addr(), topic)
+	check(err)
+	if end, _ := ends.Lookup(topic, 0); end.Offset != 2 {
+		t.Errorf("the partition ends at %d, want 2: the record and its marker", end.Offset)
+	}
+}
+
 // fence takes over the producer's transactional id.
 func fence(ctx context.Context, t *testing.T, addr string) {
 	t.Helper()
@@ -129,6 +163,9 @@ func compare(ctx context.Context, t *testing.T, addr string, want *Committed, ev
 	t.Helper()
 	if want.Len() != events {
 		t.Fatalf("%d events committed, want %d", want.Len(), events)
+	}
+	if _, err := AwaitMarkers(ctx, addr, topic); err != nil {
+		t.Fatal(err)
 	}
 	read := 0
 	err := Read(ctx, addr, topic, 1, nil, func(p int32, r Record, _ int64) error {

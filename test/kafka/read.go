@@ -5,11 +5,14 @@ package kafka
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/internal/wait"
 )
 
 // Read visits the committed records of a topic that was produced from seed, each with its event
@@ -53,6 +56,33 @@ func Read(ctx context.Context, addr, topic string, seed uint64, from []int64, vi
 		}
 	}
 	return nil
+}
+
+// AwaitMarkers waits until every transaction in a topic has its marker, and returns the end offsets.
+// A broker acknowledges a commit or an abort before it writes the markers. Until then, the last
+// transaction is invisible, and the ends are one offset short.
+func AwaitMarkers(ctx context.Context, addr, topic string) (kadm.ListedOffsets, error) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(addr))
+	if err != nil {
+		return nil, fmt.Errorf("kafka: %w", err)
+	}
+	defer client.Close()
+	for admin := kadm.NewClient(client); ; {
+		stable, stableErr := admin.ListCommittedOffsets(ctx, topic)
+		ends, endsErr := admin.ListEndOffsets(ctx, topic)
+		err := errors.Join(stableErr, stable.Error(), endsErr, ends.Error())
+		ends.Each(func(end kadm.ListedOffset) {
+			if at, _ := stable.Lookup(topic, end.Partition); at.Offset != end.Offset {
+				err = errors.Join(err, fmt.Errorf("partition %d is stable at %d, and ends at %d", end.Partition, at.Offset, end.Offset))
+			}
+		})
+		if err == nil {
+			return ends, nil
+		}
+		if !wait.Sleep(ctx, pollInterval) {
+			return nil, fmt.Errorf("kafka: markers of %s: %w: %w", topic, ctx.Err(), err)
+		}
+	}
 }
 
 // bounds returns where reading starts and ends. It omits partitions with nothing to read.
