@@ -119,6 +119,14 @@ func (p *plan) adapt(cluster configs.Cluster, view *catalog.Snapshot) {
 		}
 	}
 	d.Tables, d.Connectors = tables, connectors
+	for _, t := range p.Tables {
+		if t.Early != nil { // it stands for the ledgers of sleeping tablets, which are renamed as they are staged
+			for i, at := range t.Early.Ledger {
+				t.Early.Ledger[i].Source = renamed(p.names, at.Source)
+			}
+			slices.SortFunc(t.Early.Ledger, func(a, b catalog.Checkpoint) int { return a.Source.Compare(b.Source) })
+		}
+	}
 }
 
 // moveRecords files the purge and the exports of the only restored table under its new name.

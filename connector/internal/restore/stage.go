@@ -108,7 +108,8 @@ func (s *staging) tablet(ctx context.Context, table *catalog.Table, t *catalog.S
 			s.Reached("restore.copied")
 		}
 	}
-	return s.Replicas.Stage(ctx, t, store.ImportOptions{Open: s.object, Rename: s.rename, Copied: copied}, func() error {
+	rename := func(source offsets.Source) offsets.Source { return renamed(s.Names, source) }
+	return s.Replicas.Stage(ctx, t, store.ImportOptions{Open: s.object, Rename: rename, Copied: copied}, func() error {
 		if !table.IsSystem() || t.Image.Rows == 0 {
 			return nil
 		}
@@ -148,11 +149,11 @@ func (s *staging) object(ctx context.Context, o store.Object, off int64) (in io.
 	return in, nil
 }
 
-// rename returns a ledger's source under the new name of its connector.
-func (s *staging) rename(source offsets.Source) offsets.Source {
+// renamed returns a ledger's source under the new name of its connector.
+func renamed(names map[string]string, source offsets.Source) offsets.Source {
 	source, run := source.SplitRun()
 	name, replayed := strings.CutPrefix(source.Connector, read.ReplayPrefix)
-	if source.Connector = cmp.Or(s.Names[name], name); replayed {
+	if source.Connector = cmp.Or(names[name], name); replayed {
 		source.Connector = read.ReplayPrefix + source.Connector
 	}
 	return source.InRun(run)
