@@ -10,6 +10,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
@@ -52,6 +54,8 @@ func jobs() []feature {
 		{name: "a pause", around: pauseFor(3 * history)},
 		{name: "a seek", around: seekBack},
 		{name: "standby", nodes: 3, setup: func(w *world) { w.Crowd = 40 }, prepare: func(*world) { time.Sleep(time.Minute) }},
+		{name: "a backfill at the tablet limit", around: backfill, holds: sleepsEarly, setup: func(w *world) { w.TabletLimit = 8 },
+			config: []string{"buckets: 2}", fmt.Sprintf("buckets: 2}\n    range: {column: id, every: %d}", rangeKeys)}},
 	}
 }
 
@@ -481,6 +485,30 @@ func keepPutting(w *world, meanwhile func()) {
 	}
 }
 
+// backfill sends records for more ranges than may be awake. The checkpoints are held until after the
+// other feature has begun, so that the first tablets are certain to sleep ahead of them.
+func backfill(w *world, meanwhile func()) {
+	const ranges = 4
+	_, release := w.holdAt("ingest.checkpoint-raising", everyGoroutine)
+	var records []*kgo.Record
+	for id := rangeKeys; id <= ranges*rangeKeys; id += rangeKeys {
+		records = append(records, &kgo.Record{Topic: "app", Value: []byte(w.upserting(id, 1))})
+	}
+	w.Must(w.producer.ProduceSync(w.T.Context(), records...).FirstErr())
+	if k, _ := w.view().Connector("app"); k.Desired == catalog.Running && !w.isolated { // sleep needs all replicas
+		w.Must(w.try(func(ctx context.Context, w *world) error {
+			return until(ctx, "a tablet sleeps ahead of the checkpoint", func() bool { return sleepsEarly(w) })
+		}))
+	}
+	time.AfterFunc(3*time.Second, release)
+	meanwhile()
+}
+
+func sleepsEarly(w *world) bool {
+	t, ok := w.view().Table(w.table)
+	return ok && t.Early != nil
+}
+
 func wrongClock(w *world, meanwhile func()) {
 	w.SetClocks(365 * 24 * time.Hour)
 	time.Sleep(20 * time.Second)
@@ -494,8 +522,9 @@ func isolateLeader(w *world, meanwhile func()) {
 	ids := w.IDs()
 	i := slices.IndexFunc(ids, func(id string) bool { return w.Nodes[id].System.Leads() })
 	w.Isolate(ids[i], true)
-	w.node = ids[(i+1)%len(ids)]
+	w.node, w.isolated = ids[(i+1)%len(ids)], true
 	time.Sleep(30 * time.Second)
 	meanwhile()
 	w.Isolate(ids[i], false)
+	w.isolated = false
 }

@@ -32,6 +32,10 @@ type feature struct {
 	point   string
 	skip    int
 	around  func(w *world, meanwhile func())
+
+	// holds reports whether the state that the other feature must meet is there. Such a feature is
+	// the outer one by default.
+	holds func(*world) bool
 }
 
 func (f *feature) permanent() bool { return f.request == nil && f.around == nil }
@@ -135,7 +139,9 @@ func playPair(t *testing.T, outer, inner *feature) {
 		}
 	}
 	overlapped := outer.during(w, func() {
-		w.traffic()
+		if w.traffic(); outer.holds != nil && !outer.holds(w) {
+			t.Errorf("%s has ended before %s begins", outer.name, inner.name)
+		}
 		inner.during(w, w.traffic)
 	})
 	if !overlapped {
@@ -161,7 +167,7 @@ func pairs() (list [][2]*feature) {
 	for a := range jobs() {
 		for b := a + 1; b < len(all); b++ {
 			outer, inner := &all[a], &all[b]
-			if outer.permanent() || !inner.permanent() && (a+b)%2 == 0 {
+			if outer.permanent() || inner.holds != nil || outer.holds == nil && !inner.permanent() && (a+b)%2 == 0 {
 				outer, inner = inner, outer
 			}
 			if list = append(list, [2]*feature{outer, inner}); *bothOrders && !inner.permanent() {

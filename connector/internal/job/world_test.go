@@ -54,6 +54,9 @@ const (
 	oldKeys    // and the following ones
 )
 
+// rangeKeys is the width of a range, if the table has ranges. Only a backfill leaves the first.
+const rangeKeys = 10_000
+
 // world is a cluster, and a model of what its table must have.
 type world struct {
 	*clustertest.Cluster
@@ -61,6 +64,7 @@ type world struct {
 	table    string // its current name
 	versions bool
 	rescues  bool // upserts have a field without a column
+	isolated bool // a node is cut off
 	producer *kgo.Client
 
 	// The model. The table is fromKafka, overlaid with edits; a restored copy lacks those.
@@ -90,6 +94,7 @@ type target struct {
 // hold stops the goroutine that reaches a failpoint.
 type hold struct {
 	skip           int
+	all            bool // later goroutines stop too
 	fired, release chan struct{}
 }
 
@@ -146,13 +151,18 @@ func (w *world) Reached(_, point string) {
 	w.mu.Unlock()
 	if fires {
 		close(h.fired)
+	}
+	if fires || h != nil && h.all {
 		<-h.release
 	}
 }
 
+// everyGoroutine is a skip with which holdAt stops all goroutines that reach the point.
+const everyGoroutine = -1
+
 // holdAt stops the goroutine that reaches a point after skip others, until release is called.
 func (w *world) holdAt(point string, skip int) (fired <-chan struct{}, release func()) {
-	h := &hold{skip, make(chan struct{}), make(chan struct{})}
+	h := &hold{max(skip, 0), skip == everyGoroutine, make(chan struct{}), make(chan struct{})}
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.mu.holds[point] = h
@@ -198,13 +208,16 @@ func (w *world) withFieldsOf(table, text string) string {
 	return strings.ReplaceAll(strings.ReplaceAll(text, `"sku"`, `"code"`), `"card":"c"`, `"note":null`)
 }
 
-func (w *world) upsert(to target, id, version int) {
+func (w *world) upsert(to target, id, version int) { w.send(to, w.upserting(id, version)) }
+
+// upserting adds a row to the model, and returns the record that the caller must send.
+func (w *world) upserting(id, version int) string {
 	value := record(id, version)
 	if w.rescues {
 		value = fmt.Sprintf(`{"n":%d,%s`, version, value[1:])
 	}
-	w.send(to, value)
 	w.fromKafka[id] = row(id, version)
+	return value
 }
 
 // traffic inserts two keys in each partition, and updates and deletes those of the previous round. A
