@@ -51,6 +51,31 @@ func TestStatusWhileAReplacedReplicaVotes(t *testing.T) {
 	}
 }
 
+// No replica reports the rows of a woken tablet until it has started. A new tablet has none.
+func TestSizeOfAWakingTableIsUnknown(t *testing.T) {
+	for _, c := range []struct {
+		wakes            uint32
+		started, unknown bool
+	}{{0, false, false}, {1, false, true}, {1, true, false}} {
+		table := &catalog.Table{TableSpec: catalog.TableSpec{Name: "events", Replicas: 1, Schema: &schema.Schema{
+			Columns: []schema.Column{{Name: "id", Type: schema.Type{Kind: schema.Int64}}}, Buckets: 1, Range: &schema.Range{Every: 10},
+		}}, Partitions: []catalog.Partition{{High: 10, Tablets: []catalog.TabletID{7}}}}
+		replicas := []catalog.Replica{{Member: catalog.Member{Node: "n1"}, Voter: true}}
+		view := &catalog.Snapshot{Tables: []*catalog.Table{table}, Nodes: []*catalog.Node{{Name: "n1", TabletLimit: 1}},
+			Tablets: []*catalog.Tablet{{ID: 7, Replicas: replicas, Wakes: c.wakes}}}
+		local := api.Local{Node: api.Node{ID: "n1", State: api.StateUp}}
+		if c.started {
+			local.Replicas = map[string]api.Replica{"7": {Node: "n1", State: api.ReplicaRunning, Leader: true}}
+		}
+		nodes := control.Nodes{Names: []string{"n1"}, Said: map[string]api.Local{"n1": local}}
+		s := clusterStatus{config: &configs.Config{}, view: view, nodes: nodes}
+		s.mergeTables()
+		if s.conclude(); s.Tables[0].SizeUnknown != c.unknown || len(s.Reasons) > 0 {
+			t.Errorf("%+v: got %+v and the reasons %q", c, s.Tables[0], s.Reasons)
+		}
+	}
+}
+
 // merged merges a connector's status from three nodes, as the cluster status does.
 func merged(feeds ...api.NodeConnector) *mergedConnector {
 	m := &mergedConnector{Connector: api.Connector{Name: "app", Table: "events", State: api.ConnectorRunning}, group: "nyala-app",
