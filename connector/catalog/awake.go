@@ -40,7 +40,7 @@ func (cmd SetTabletLimit) apply(c *change) Result {
 	old, ok := c.view().Node(cmd.Node)
 	switch {
 	case !ok:
-		return reject(NodeNotFound, "there is no node %s", cmd.Node)
+		return reject(NodeNotFound, "node %s does not exist", cmd.Node)
 	case cmd.Limit < 1:
 		return reject(Malformed, "node %s: got a limit of %d tablets, want at least 1", cmd.Node, cmd.Limit)
 	case old.TabletLimit == cmd.Limit:
@@ -66,8 +66,8 @@ type AwakeCount struct{ All, Old, Limit int }
 
 func (n AwakeCount) full() bool { return n.All >= n.Limit && n.Old >= n.Limit/oldShare }
 
-// Crowded reports whether the node is so near its limit that old tablets must go to sleep.
-func (n AwakeCount) Crowded() bool {
+// NearLimit reports whether the node is so near its limit that old tablets must go to sleep.
+func (n AwakeCount) NearLimit() bool {
 	n.Limit -= n.Limit / reserveShare
 	return n.full()
 }
@@ -108,10 +108,10 @@ func (s *Snapshot) CountAwake() (n int) {
 	return n
 }
 
-// NearLimits reports whether any node may be Crowded. It is much cheaper than Awake.
+// NearLimits reports whether any node may be near its limit. It is much cheaper than Awake.
 func (s *Snapshot) NearLimits() bool {
 	awake := s.CountAwake()
-	return slices.ContainsFunc(s.Nodes, func(n *Node) bool { return AwakeCount{awake, awake, n.tabletLimit()}.Crowded() })
+	return slices.ContainsFunc(s.Nodes, func(n *Node) bool { return AwakeCount{awake, awake, n.tabletLimit()}.NearLimit() })
 }
 
 // whyFull returns why a table cannot have another old tablet awake on the nodes that selected

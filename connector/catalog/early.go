@@ -12,8 +12,8 @@ import (
 //
 // A chunk of records may need more tablets than can be awake, and its checkpoint advances only when
 // all of them have their rows. If they waited for the checkpoint before they slept, it would never
-// advance. So whoever relies on the checkpoints instead of the ledger of a sleeping tablet must also
-// consult Early: settings changes, snapshots of offsets, backups and retention.
+// advance. So any code that relies on the checkpoints instead of the ledger of a sleeping tablet must
+// also consult Early: settings changes, snapshots of offsets, backups and retention.
 type Early struct {
 	Low    int64        `json:"low"`    // the lowest of their ranges; neither it nor a later one may be dropped
 	Ledger []Checkpoint `json:"ledger"` // the maximum for each source, as segments name it; sorted

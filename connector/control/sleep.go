@@ -89,7 +89,7 @@ func (s *Sleepers) round(ctx context.Context, view *catalog.Snapshot) {
 	if view.NearLimits() {
 		nodes, _ = view.Awake(now.Now)
 	}
-	crowded := func(r catalog.Replica) bool { return nodes[r.Node] != nil && nodes[r.Node].Crowded() }
+	nearLimit := func(r catalog.Replica) bool { return nodes[r.Node] != nil && nodes[r.Node].NearLimit() }
 	var awake, evictable, leaving int
 	var open, woken, rested []led
 	late := map[offsets.Source]time.Time{}
@@ -108,7 +108,7 @@ func (s *Sleepers) round(ctx context.Context, view *catalog.Snapshot) {
 		}
 		l := led{Tablet: t, table: table, tablet: tablet}
 		l.closed, l.wakes = tablet.Closed()
-		if l.evictable = slices.ContainsFunc(t.Replicas, crowded) && table.IsOld(t.Low, now.Now); l.evictable {
+		if l.evictable = slices.ContainsFunc(t.Replicas, nearLimit) && table.IsOld(t.Low, now.Now); l.evictable {
 			evictable++
 		}
 		switch {

@@ -97,7 +97,7 @@ func (s *clusterStatus) merge() {
 func (s *clusterStatus) noteTabletLimits() {
 	awake, _ := s.view.Awake(s.times.Now)
 	for _, node := range s.view.Nodes {
-		if n := awake[node.Name]; n.Crowded() && n.Old > 0 {
+		if n := awake[node.Name]; n.NearLimit() && n.Old > 0 {
 			s.warn("node %s has %d tablets awake and a limit of %d, so writes to old ranges wait while others go to sleep, which "+
 				"needs all their replicas: raise node.memory, add CPUs or nodes, or sort the input by the range column",
 				node.Name, n.All, n.Limit)
