@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/internal/wait"
 	"nyala/raftlog"
 )
 
@@ -173,7 +174,7 @@ func (l *Leader) createAtOnce(ctx context.Context, view *catalog.Snapshot, comma
 		return c.Kind() == catalog.KindCreateTable || c.Kind() == catalog.KindSetConnector
 	}
 	others := slices.DeleteFunc(slices.Clone(commands), creates)
-	if len(commands)-len(others) < proposalsAtOnce {
+	if len(commands)-len(others) < wait.AtOnce {
 		return commands
 	}
 	each(commands, func(c catalog.Command) {

@@ -8,9 +8,8 @@ import (
 	"log/slog"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"nyala/connector/catalog"
+	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/raftlog"
 	"nyala/store"
@@ -63,18 +62,8 @@ func every(ctx context.Context, n Node, round func(*catalog.Snapshot)) {
 	}
 }
 
-// proposalsAtOnce bounds the concurrent calls of each, well below a group's queue.
-const proposalsAtOnce = 32
-
 // each calls do for all items, concurrently, so that their proposals share syncs and catalog views.
-func each[T any](items []T, do func(T)) {
-	var g errgroup.Group
-	g.SetLimit(proposalsAtOnce)
-	for _, item := range items {
-		g.Go(func() error { do(item); return nil })
-	}
-	_ = g.Wait() // do handles its failures
-}
+func each[T any](items []T, do func(T)) { wait.Each(items, wait.AtOnce, do) }
 
 // commandFault is the prefix of the fault names for failed commands.
 const commandFault = "command "

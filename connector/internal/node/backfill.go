@@ -5,17 +5,14 @@ package node
 import (
 	"context"
 	"errors"
+	"sync/atomic"
 	"time"
-
-	"golang.org/x/sync/errgroup"
 
 	"nyala/connector/catalog"
 	"nyala/internal/wait"
 )
 
 const (
-	// commandsAtOnce bounds the concurrent proposals for one table, well below a group's queue.
-	commandsAtOnce = 32
 	// unstartedMost bounds the new tablets that have no leader yet. With thousands, the nodes would
 	// start them at different times, and elections would have to be repeated.
 	unstartedMost = 512
@@ -28,12 +25,8 @@ const (
 func (r *router) EnsureRanges(ctx context.Context, table string, values []int64) {
 	ctx, cancel := context.WithTimeout(ctx, r.system.Timeout())
 	defer cancel()
-	shared, _ := r.creating.LoadOrStore(table, make(chan struct{}, 1))
-	turn := shared.(chan struct{})
-	select {
-	case turn <- struct{}{}:
-		defer func() { <-turn }()
-	case <-ctx.Done():
+	if release := r.creating.Acquire(ctx, table, 1); release != nil {
+		defer release()
 	}
 	for ctx.Err() == nil {
 		view := r.catalog.Snapshot()
@@ -46,14 +39,13 @@ func (r *router) EnsureRanges(ctx context.Context, table string, values []int64)
 			wait.Sleep(ctx, 20*time.Millisecond)
 			continue
 		}
-		var g errgroup.Group
-		for _, c := range commands {
-			g.Go(func() error {
-				_, err := r.system.Commit(ctx, c)
-				return err
-			})
-		}
-		if g.Wait() != nil || len(commands) == 0 {
+		var failed atomic.Bool
+		wait.Each(commands, rangesAtOnce, func(c catalog.EnsureRange) {
+			if _, err := r.system.Commit(ctx, c); err != nil {
+				failed.Store(true)
+			}
+		})
+		if failed.Load() || len(commands) == 0 {
 			return
 		}
 	}
@@ -86,14 +78,12 @@ func (r *router) wake(ctx context.Context, id catalog.TabletID, wakes uint32) er
 			return nil
 		}
 		if table, ok := view.TableByID(t.Table); ok && table.IsOld(t.Low, now) && !hasTurn {
-			shared, _ := r.waking.LoadOrStore(t.Table, make(chan struct{}, commandsAtOnce))
-			turns := shared.(chan struct{})
-			select {
-			case turns <- struct{}{}:
+			brief, cancel := context.WithTimeout(ctx, time.Second) // another node may wake it
+			release := r.waking.Acquire(brief, table.Name, wait.AtOnce)
+			if cancel(); release != nil {
 				hasTurn = true
-				defer func() { <-turns }()
-			case <-time.After(time.Second): // another node may have woken it
-			case <-ctx.Done():
+				defer release()
+			} else if ctx.Err() != nil {
 				return context.Cause(ctx)
 			}
 			continue

@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-	"sync"
 	"sync/atomic"
 
 	"nyala/connector/catalog"
@@ -17,6 +16,7 @@ import (
 	"nyala/connector/internal/status"
 	"nyala/connector/internal/system"
 	"nyala/ingest"
+	"nyala/internal/wait"
 	"nyala/raftlog"
 	"nyala/store"
 )
@@ -33,8 +33,8 @@ type router struct {
 	metrics  *status.Metrics
 
 	cache    atomic.Pointer[layouts]
-	creating sync.Map // by table name: a channel with an element while EnsureRanges runs
-	waking   sync.Map // by catalog.TableID: a channel with an element for each write that may wake a tablet
+	creating wait.Semaphores // by table: held while EnsureRanges runs
+	waking   wait.Semaphores // by table: held by each write that may wake a tablet
 }
 
 type layouts struct {
