@@ -28,10 +28,22 @@ import (
 // earlier rows, which this read would miss and a later read at the same timestamp would find. The
 // same applies to a sleeping tablet that is woken later. The catalog's state after that decides
 // whether a tablet still sleeps.
+//
+// A backfill creates and wakes tablets all the time. Those that follow the first current view cannot
+// have acknowledged rows before the call. They do not raise the timestamp, or the round would not end.
 func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose choice, promised bool) (*Settled, error) {
 	at = max(at, r.Now().UnixMicro())
 	told := int64(0) // the timestamp that is final in the catalog
 	asked := map[catalog.TabletID]promise{}
+	var current *Settled // the first view of a table with ranges after the catalog was told
+	raises := func(id catalog.TabletID) bool {
+		if current != nil {
+			if t, ok := current.View.Tablet(id); !ok || t.Asleep != nil {
+				return false
+			}
+		}
+		return asked[id].last == 0 // also if it slept, because it may be woken before the next iteration
+	}
 	for {
 		s, err := r.look(table, at, choose)
 		if err != nil {
@@ -43,10 +55,16 @@ func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose c
 		if dropped := s.Table.Dropped; promised && len(dropped) > 0 { // a user must not see rows after their drop
 			at = max(at, int64(dropped[len(dropped)-1].Dropped)+1)
 		}
+		if current != nil && current.Table.ID != s.Table.ID {
+			current = nil
+		}
 		for _, id := range s.Tablets {
-			if content := contentOf(s.View, id); content != nil {
+			if content := contentOf(s.View, id); content != nil && raises(id) {
 				at = max(at, int64(content.Last)) // possibly from a leader whose clock is ahead
 			}
+		}
+		if current == nil && told != 0 && s.Table.Schema.Range != nil {
+			current = s
 		}
 		var ask []catalog.TabletID
 		for _, id := range s.Tablets {
@@ -64,12 +82,17 @@ func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose c
 		if err != nil {
 			return nil, err
 		}
+		final := current != nil && !tell && !slices.ContainsFunc(ask, raises)
 		told = at
 		for i, id := range ask {
-			if asked[id].last == 0 { // also if it slept, because it may be woken before the next iteration
+			if raises(id) {
 				at = max(at, answers[i])
 			}
 			asked[id] = promise{answers[i], max(answers[i], told)}
+		}
+		if final { // another view would only have more tablets whose rows are all later
+			s.Timestamp, s.promises = at, asked
+			return s, nil
 		}
 	}
 }

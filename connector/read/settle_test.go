@@ -303,6 +303,59 @@ func TestTabletsWokenMeanwhileAreAdvanced(t *testing.T) {
 	})
 }
 
+// A backfill creates and wakes tablets all the time. A read does not wait for it to end.
+func TestReadSettlesDuringBackfill(t *testing.T) {
+	for _, wakes := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			const ranges = 40
+			l, r := newLogs(t, true)
+			a, b := l.tablets()
+			create := func(i int) { l.command(0, catalog.EnsureRange{Table: "events", Value: int64(i+1) * day, Scheduled: true}) }
+			for i := range catalog.TabletID(2 * ranges) {
+				l.leaders[b+1+i], l.late[b+1+i], l.elsewhere[b+1+i] = l.leaders[a], true, true
+				if wakes {
+					create(int(i) / 2)
+					l.command(0, catalog.Sleep{Tablet: b + 1 + i, Content: catalog.Content{Closed: 1}})
+				}
+			}
+			l.late[a] = true
+			var backfill sync.WaitGroup
+			defer backfill.Wait()
+			backfill.Go(func() {
+				for i := range ranges {
+					time.Sleep(commitTime * 3 / 4)
+					create(i)
+					l.command(0, catalog.Wake{Tablet: b + 1 + catalog.TabletID(2*i)})
+				}
+			})
+			began := time.Now()
+			s := l.settle(r, 0)
+			if took := time.Since(began); took > 4*commitTime {
+				t.Errorf("wakes %v: the read took %v, want at most four round trips", wakes, took)
+			}
+			if clock := l.Clock(); clock < s.Timestamp {
+				t.Errorf("wakes %v: a read is of %d, and a tablet may still be woken at %d", wakes, s.Timestamp, clock)
+			}
+		})
+	}
+}
+
+// A tablet that was woken before a read, which this node learns only during it, may have
+// acknowledged rows from a leader whose clock is ahead.
+func TestReadCoversTabletWokenBeforeIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, r := newLogs(t, true)
+		a, _ := l.tablets()
+		l.command(0, catalog.Sleep{Tablet: a, Content: catalog.Content{Closed: 1}})
+		ahead := time.Now().Add(10 * time.Second).UnixMicro()
+		l.write(a, ahead)
+		time.AfterFunc(commitTime/2, func() { l.command(0, catalog.Wake{Tablet: a}) })
+		if s := l.settle(r, 0); s.Timestamp < ahead {
+			t.Errorf("a read of %d misses an entry of %d", s.Timestamp, ahead)
+		}
+	})
+}
+
 // A read at now is repeatable, even if it touches no tablet and this node's clock is before the
 // table's creation.
 func TestClockBeforeTable(t *testing.T) {

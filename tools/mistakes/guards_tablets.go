@@ -33,6 +33,8 @@ func tabletGuards() []guard {
 			"connector", offsets, "a backup does not cover"),
 		one("a restored copy forgets an early sleep", "connector/internal/restore/plan.go", `t.Early != nil`, never,
 			"connector/internal/restore", "TestRestoreKeepsEarlySleep", "has forgotten the tablets"),
+		one("a read takes its first view for current", "connector/read/settle_now.go", `told != 0`, `($code || $broken)`,
+			"connector/read", "TestReadCoversTabletWokenBeforeIt", "misses an entry"),
 		one("the directory of a new tablet is not synced", "store/manifest_file.go", `err == nil && f.newDir`, never,
 			"store", "TestBulkTabletSyncsNothingBeforeItsFlush", "after a power loss"),
 		one("scattered entries delay other tables", "ingest/backfill.go", `q.mu.pieces[0].scattered`, never,
