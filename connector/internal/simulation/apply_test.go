@@ -8,6 +8,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 )
 
 // In a quarter of the seeds, settings and columns change through online applies, and the nodes keep
@@ -45,9 +46,10 @@ func (s *simulation) submitNewest(id string, patterns bool) bool {
 			next.Connectors[i].TopicsRegex = configs.WholePattern(regexp.QuoteMeta(k.Topics[0]))
 		}
 	}
+	tooEarly := s.Nodes[id].Catalog.Snapshot().Format < catalog.NewestFormat // a node has been down since the first start
 	plan, err := s.Submit(id, s.withOrdersLayout(id, next))
 	s.note("apply on %s: revision %d, applied %v, %v", id, plan.Revision, plan.Applied, err)
-	if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Code == api.DefinitionRejected {
+	if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Code == api.DefinitionRejected && !tooEarly {
 		s.T.Fatal(err)
 	}
 	if plan.Applied {
