@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/node"
@@ -29,8 +30,11 @@ type backups struct {
 	}
 }
 
+// backsUpAtLimit reports whether a seed takes backups of a table whose old ranges exceed the tablet limit.
+func backsUpAtLimit(seed uint64) bool { return seed%16 == 13 || seed%32 == 18 }
+
 func (s *simulation) prepareBackups() {
-	if s.Seed%8 == 6 || s.Seed%16 == 12 { // only the second kind applies definitions online
+	if s.Seed%8 == 6 || s.Seed%16 == 12 || backsUpAtLimit(s.Seed) { // the first kind applies no definitions online
 		s.backups = &backups{}
 		s.AllowVault()
 	}
@@ -75,6 +79,9 @@ func (s *simulation) backUpAmidChange() {
 	case kind == 2 && s.orders != nil:
 		point, change = "backup.listed", func() { s.writeOrders(0, 1) }
 	}
+	if s.TabletLimit > 0 {
+		s.provokeEarlySleep()
+	}
 	s.note("a backup waits at %s", point)
 	held, done := &clustertest.Trap{Point: point, Hold: make(chan struct{})}, make(chan error, 1)
 	s.ArmTrap(held)
@@ -88,6 +95,20 @@ func (s *simulation) backUpAmidChange() {
 	}()
 	if err := <-done; err != nil {
 		s.T.Fatalf("the backup failed: %v", err)
+	}
+}
+
+// provokeEarlySleep produces records until a tablet sleeps ahead of the checkpoints, or gives up.
+func (s *simulation) provokeEarlySleep() {
+	for i := range 200 {
+		if i%40 == 0 {
+			s.produceSome()
+		}
+		if slices.ContainsFunc(s.Nodes["n1"].Catalog.Snapshot().Tables, func(t *catalog.Table) bool { return t.Early != nil }) {
+			s.Happened("backup after an early sleep")
+			return
+		}
+		time.Sleep(100 * time.Millisecond)
 	}
 }
 

@@ -76,6 +76,9 @@ func newSimulation(t *testing.T, seed uint64) *simulation {
 
 func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation {
 	streams := newStreams(rand.New(rand.NewPCG(seed, 2)))
+	if backsUpAtLimit(seed) && !slices.ContainsFunc(streams, func(st *stream) bool { return st.ranged }) {
+		streams = append(streams, streamOf(&topic{name: "measures", repeat: true, ranged: true, begun: 2}, "insert"))
+	}
 	for _, st := range streams {
 		st.retained = st.ranged && seed%2 == 0
 		st.regex = st.regex || st.latest && rand.New(rand.NewPCG(seed, 44)).IntN(2) == 0
@@ -108,6 +111,9 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 	}
 	if seed%4 == 1 || seed%8 == 2 { // old ranges wait for each other, and sleep ahead of the checkpoints
 		s.TabletLimit = 16
+	}
+	if backsUpAtLimit(seed) {
+		s.TabletLimit = 8
 	}
 	if seed%5 == 4 { // nodes stand by for the connectors with few partitions, and all poll less often
 		s.Crowd = 40
