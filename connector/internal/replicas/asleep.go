@@ -60,7 +60,6 @@ func (r *Set) putToSleep(running *Replica) {
 		return
 	}
 	failpoint.Reach(r.Reached, ReplicaStopped)
-	r.markAsleep(running.ID)
 	r.Logger.Info("replica sleeps", "tablet", running.ID)
 }
 

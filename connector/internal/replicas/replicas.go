@@ -13,13 +13,12 @@ import (
 	"sync/atomic"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/disks"
 	"nyala/connector/internal/system"
 	"nyala/internal/failpoint"
+	"nyala/internal/wait"
 	"nyala/raftlog"
 	"nyala/store"
 	"nyala/store/vfs"
@@ -238,6 +237,7 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 	}
 	r.placed = slices.DeleteFunc(r.placed, func(t *catalog.Tablet) bool { return t.Asleep != nil && r.slept[t.ID] })
 	var fresh []*catalog.Tablet
+	var sleepy []*Replica
 	for _, t := range r.placed {
 		if ctx.Err() != nil || t.ID == catalog.SystemTablet || r.underRepair(t.ID) {
 			continue
@@ -248,7 +248,7 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 			if logErr == nil && tabletErr == nil && r.recoveryOf(t) == nil {
 				r.forgetRepair(running)
 				if t.Asleep != nil {
-					r.putToSleep(running)
+					sleepy = append(sleepy, running)
 				}
 				continue
 			}
@@ -271,36 +271,36 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 			r.Faults.Set(Fault(t.ID), nil) // no further start is attempted
 			continue
 		}
-		if r.Log.Next(raftlog.GroupID(t.ID)) == 0 {
+		if r.Log.Next(raftlog.GroupID(t.ID)) == 0 || r.slept[t.ID] {
 			fresh = append(fresh, t)
 		} else {
 			r.started(view, t, r.start(view, t))
 		}
 	}
 	r.startFresh(ctx, view, fresh)
+	wait.Each(sleepy, startsAtOnce, r.putToSleep)
+	for _, running := range sleepy {
+		if r.Get(running.ID) == nil {
+			r.markAsleep(running.ID)
+		}
+	}
 }
 
-// startsAtOnce bounds the concurrent starts of new replicas.
+// startsAtOnce bounds the concurrent starts and stops of replicas.
 const startsAtOnce = 64
 
-// startFresh starts replicas that have no log yet. Each waits for several syncs, which concurrent
-// starts share.
+// startFresh starts new and woken replicas, which have no log to replay. Each waits for several
+// syncs, which concurrent starts share.
 func (r *Set) startFresh(ctx context.Context, view *catalog.Snapshot, fresh []*catalog.Tablet) {
-	var g errgroup.Group
-	g.SetLimit(startsAtOnce)
-	errs := make([]error, len(fresh))
-	for i, t := range fresh {
-		g.Go(func() error {
-			if ctx.Err() == nil {
-				errs[i] = r.start(view, t)
-			}
-			return nil
-		})
-	}
-	_ = g.Wait() // errs has the errors
-	for i, t := range fresh {
-		r.started(view, t, errs[i])
-	}
+	var mu sync.Mutex // for the fields that the Run goroutine owns
+	wait.Each(fresh, startsAtOnce, func(t *catalog.Tablet) {
+		if ctx.Err() == nil {
+			err := r.start(view, t)
+			mu.Lock()
+			defer mu.Unlock()
+			r.started(view, t, err)
+		}
+	})
 }
 
 // started handles the result of start.
