@@ -71,7 +71,7 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 	}
 	scan := tabletScan{plan: plan, at: s.Timestamp, since: q.Since, ordered: q.Order != "" && !q.Count, aggregation: groups}
 	scan.keysOf, scan.get = keysByTablet(s.Table, plan), q.Keys != nil
-	scan.promises = s.promises
+	scan.promises, scan.view = s.promises, s.View
 	columns := plan.Columns
 	if to.held > 0 {
 		plan.Columns = plan.Merged

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/read/query"
 	"nyala/store"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -352,6 +353,32 @@ func TestReadCoversTabletWokenBeforeIt(t *testing.T) {
 		time.AfterFunc(commitTime/2, func() { l.command(0, catalog.Wake{Tablet: a}) })
 		if s := l.settle(r, 0); s.Timestamp < ahead {
 			t.Errorf("a read of %d misses an entry of %d", s.Timestamp, ahead)
+		}
+	})
+}
+
+// A count does not wait for a tablet that is woken after its timestamp was settled.
+func TestCountUsesTheSettledView(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, r := newLogs(t, true)
+		a, b := l.tablets()
+		for _, id := range []catalog.TabletID{a, b} {
+			l.command(0, catalog.Sleep{Tablet: id, Content: catalog.Content{Closed: 1, Rows: 5}})
+		}
+		r.Scanned, r.Reading = func(int) {}, func(int64) func() { return func() {} }
+		rows, err := r.Rows(t.Context(), "events", query.Request{Count: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer rows.Stream.Close()
+		l.command(0, catalog.Wake{Tablet: a})
+		l.write(a, rows.Timestamp) // its replica has no rows
+		total := 0
+		for got, err := rows.Stream.Next(); err == nil; got, err = rows.Stream.Next() {
+			total += got.Rows
+		}
+		if total != 10 {
+			t.Errorf("got %d rows, want the 10 that the catalog had", total)
 		}
 	})
 }

@@ -42,6 +42,7 @@ type tabletScan struct {
 	get        bool                          // the conditions do not imply keys, so another node must apply them
 
 	promises map[catalog.TabletID]promise // from Settled
+	view     *catalog.Snapshot            // likewise, or nil
 
 	aggregation *aggregation // if not nil, another node may return remoteGroups instead of rows
 
@@ -57,6 +58,11 @@ func (r *Reader) Tablet(ctx context.Context, id catalog.TabletID, plan *query.Pl
 
 // openTablet reads a tablet that is asleep, awake, or in transition.
 func (r *Reader) openTablet(ctx context.Context, id catalog.TabletID, scan tabletScan) (query.Stream, error) {
+	if scan.view != nil { // it may be waking by now, but only for later rows
+		if s, ok := countAsleep(contentOf(scan.view, id), &scan); ok {
+			return s, nil
+		}
+	}
 	scan.at = scan.promises[id].readAt(scan.at)
 	s, err := r.openReplica(ctx, id, scan)
 	if r.settledAgain(ctx, id, scan.at, err) {
