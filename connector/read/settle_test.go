@@ -311,7 +311,9 @@ func TestReadSettlesDuringBackfill(t *testing.T) {
 			const ranges = 40
 			l, r := newLogs(t, true)
 			a, b := l.tablets()
-			create := func(i int) { l.command(0, catalog.EnsureRange{Table: "events", Value: int64(i+1) * day, Scheduled: true}) }
+			create := func(i int) {
+				l.command(0, catalog.EnsureRange{Table: "events", Value: int64(i+1) * day, Scheduled: true})
+			}
 			for i := range catalog.TabletID(2 * ranges) {
 				l.leaders[b+1+i], l.late[b+1+i], l.elsewhere[b+1+i] = l.leaders[a], true, true
 				if wakes {

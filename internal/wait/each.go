@@ -5,8 +5,6 @@ package wait
 import (
 	"context"
 	"sync"
-
-	"golang.org/x/sync/errgroup"
 )
 
 // AtOnce is how many proposals one caller may have in flight, well below a Raft group's queue.
@@ -14,12 +12,13 @@ const AtOnce = 32
 
 // Each calls do for all items, up to most at a time, so that their proposals and syncs are shared.
 func Each[T any](items []T, most int, do func(T)) {
-	var g errgroup.Group
-	g.SetLimit(most)
+	var all sync.WaitGroup
+	running := make(chan struct{}, most)
 	for _, item := range items {
-		g.Go(func() error { do(item); return nil })
+		running <- struct{}{}
+		all.Go(func() { defer func() { <-running }(); do(item) })
 	}
-	_ = g.Wait() // do handles its failures
+	all.Wait()
 }
 
 // Semaphores is a semaphore for each key. One exists only while it is held or awaited. The zero

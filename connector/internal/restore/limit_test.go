@@ -20,7 +20,8 @@ func TestRestoreKeepsEarlySleep(t *testing.T) {
 		t.Run(table, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				const days = 8
-				c := clustertest.NewOf(t, 1, 1, 1, clustertest.RangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+				c := clustertest.NewOf(t, 1, 1, 1, clustertest.RangedConfig,
+					kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
 				c.TabletLimit = 8
 				c.AllowVault()
 				c.StartAll()
