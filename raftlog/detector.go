@@ -56,8 +56,8 @@ func (c *contact) last() time.Time {
 type detector struct {
 	wake chan struct{} // capacity 1: a node's process has exited
 
-	// stall is how late the goroutine last woke up. Messages may be waiting to be read for as long,
-	// so it is not counted as silence.
+	// stall is how late the goroutine last woke up, plus the waits for a CPU (run_queue.go).
+	// Messages may be delayed for as long, so it is not counted as silence.
 	stall atomic.Int64
 
 	// version grows when a group starts or stops, or its role, term, leader or members change.
@@ -91,7 +91,8 @@ func (l *Log) detect() {
 		}
 		now := time.Now()
 		if late := now.Sub(due); late >= 0 {
-			l.detector.stall.Store(int64(late))
+			cpuWait, _ := l.cpuWait()
+			l.detector.stall.Store(int64(late + waitsPerHeartbeat*cpuWait))
 		}
 		if v.repeat || v.version != l.detector.version.Load() || now.Sub(v.oldest(now)) >= l.silenceLimit() ||
 			now.Sub(v.at) >= backstopBeats*t.beat() {
@@ -99,6 +100,7 @@ func (l *Log) detect() {
 		}
 		if !now.Before(beat) {
 			beat = now.Add(l.sendHeartbeats(v.rosters))
+			l.probeCPU()
 		}
 		if due = v.oldest(now).Add(l.silenceLimit()); beat.Before(due) {
 			due = beat

@@ -45,6 +45,7 @@
 //	Log.accept                   one; accepts connections
 //	Log.housekeep                one; cuts logs and monitors followers
 //	Log.detect                   one; sends heartbeats, and acts on silent leaders and quorums
+//	Log.probeCPU                 at most one; measures the wait for a CPU
 //	Log.saveSeenLoop             one after BeginRun; persists the peers' positions
 //	Log.handOverWhileSlow        one; transfers leadership away while the disk is slow
 //	Log.serve                    one per inbound connection, plus a writer; decodes and dispatches
@@ -115,7 +116,7 @@
 //	 6    install: group, term, index, term u64, members string, members' index u64             the manifest stream
 //	 7    propose: group u64. As kind 263, it may wait for others                               the entry
 //	 8    call: method u8, time limit u64 ns                                                    the body
-//	 9    ping: position; its answer is empty, or a byte 1 while the disk of the node is slow   -
+//	 9    ping: position; its answer is empty, or a byte: 1 for a slow disk, 2 for a starved CPU  -
 //	10    fetch (file connections): group u64, offset u64, name string                          -
 //	11    end of the file; a payload is the text of an error                                    -
 //	12    read: group, timestamp, the reader's term and applied index u64; answer: position u64 -

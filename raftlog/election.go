@@ -147,7 +147,7 @@ type follower struct {
 	Member
 	match  uint64 // highest index known to be replicated to it
 	silent bool   // it has not responded recently
-	slow   bool   // it reports a slow disk
+	slow   bool   // it reports a slow disk, or a starved CPU
 	asked  bool   // it was the target of the last transfer in this term
 }
 

@@ -98,7 +98,8 @@ func (e *election) lookForSuccessor(s *situation, r *raft.Raft, ev event) {
 		p := g.tr.progressOf(m.id(), term)
 		s.followers = append(s.followers, follower{
 			Member: m, match: p.match, silent: time.Since(p.heard()) > 2*t.Heartbeat,
-			slow: g.log.peerSlow(m.Node), asked: offered != nil && offered.to == m,
+			slow:  g.log.peerSlow(m.Node) || ev.cause == diskHangs && g.log.peerStarved(m.Node),
+			asked: offered != nil && offered.to == m,
 		})
 	}
 }
@@ -107,6 +108,12 @@ func (e *election) lookForSuccessor(s *situation, r *raft.Raft, ev event) {
 func (l *Log) peerSlow(node string) bool {
 	p := l.knownPeer(node)
 	return p != nil && p.slow.Load()
+}
+
+// peerStarved reports whether another node has reported long waits for a CPU.
+func (l *Log) peerStarved(node string) bool {
+	p := l.knownPeer(node)
+	return p != nil && p.starved.Load()
 }
 
 // handOverWhileSlow runs in a goroutine of the log. While this node's disk is slow, it transfers
@@ -137,7 +144,7 @@ func (e *election) handOver() {
 	case keepsLeading:
 		const message = "disk is slow, and no other voter can lead"
 		if ok, alike := g.log.warnings.admit(message); ok { // a full disk may stay this slow for days
-			g.log.logger.Warn(message, "group", g.id, "alike_since_last", alike)
+			g.log.logger.Warn(message, "group", g.id, "short_of_cpu", g.log.Starved(), "alike_since_last", alike)
 		}
 	case stepsBack:
 		if c := e.newerLeader(r); c != nil && !c.logged.Swap(true) {

@@ -69,6 +69,7 @@ type Log struct {
 	diskHangs chan struct{} // capacity 1: a disk write is hanging
 	disk      diskSpeed
 	detector  detector
+	runQueue  runQueue
 	warnings  repeatedWarnings // raft's warnings, shared by all groups
 	uncertain uncertain
 	gathering gathering
@@ -98,6 +99,9 @@ func Open(o Options) (*Log, error) {
 		o.AwaitMemory = o.Room
 	}
 	o.SlowWrite = cmp.Or(o.SlowWrite, time.Second)
+	if o.Yield == nil {
+		o.Yield = runtime.Gosched
+	}
 	l := &Log{o: o, self: serverID(o.Node, o.Incarnation), logger: o.Logger, done: make(chan struct{}), cutWanted: make(chan struct{}, 1),
 		diskHangs: make(chan struct{}, 1), detector: detector{wake: make(chan struct{}, 1)},
 		inbounds: make(chan struct{}, inboundMax), calls: make(chan struct{}, callsMax), sending: make(chan struct{}, filesMax),

@@ -92,6 +92,7 @@ type Options struct {
 	OnSync  func(took time.Duration, bytes int64) // called after each WAL write and sync; must be fast
 	Logger  *slog.Logger                          // nil disables logging
 	Reached func(Point)                           // called at each failpoint; only tests set it
+	Yield   func()                                // waits for a CPU; nil means runtime.Gosched; only tests set it
 
 	test switches
 }

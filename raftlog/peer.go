@@ -43,6 +43,7 @@ type peer struct {
 	wake    chan struct{}           // capacity 1: a request arrived while there was no connection
 	back    chan struct{}           // capacity 1: the peer has connected to this node, which ends run's backoff
 	slow    atomic.Bool             // its last ping response reported a slow disk
+	starved atomic.Bool             // or long waits for a CPU
 	ended   atomic.Bool             // its process has exited: the last dial got ECONNREFUSED, and it has been silent since
 	contact atomic.Pointer[contact] // of the last roster that it responded to on this connection
 	mu      struct {
@@ -341,12 +342,19 @@ func (p *peer) ping(l *link) {
 	}
 }
 
+// The conditions that the response to a ping may report. Release 0.3.0 ignores pingStarved.
+const (
+	pingSlow    = 1
+	pingStarved = 2
+)
+
 // dispatch passes a response to its caller.
 func (p *peer) dispatch(m *message) error {
 	p.contact.Load().renew()
 	switch m.kind {
 	case kindPing:
-		p.slow.Store(len(m.meta) == 1 && m.meta[0] == 1)
+		p.slow.Store(len(m.meta) == 1 && m.meta[0] == pingSlow)
+		p.starved.Store(len(m.meta) == 1 && m.meta[0] == pingStarved)
 	case kindReply, kindBeatReply:
 		p.answer(m.id, m)
 	default:

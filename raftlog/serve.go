@@ -165,7 +165,9 @@ func (c *inbound) dispatch(m *message) error {
 	case kindPing:
 		c.log.runs.note(c.peer.id(), (&decoder{b: m.meta}).position())
 		if m.meta = nil; c.log.Slow() {
-			m.meta = []byte{1}
+			m.meta = []byte{pingSlow}
+		} else if c.log.Starved() {
+			m.meta = []byte{pingStarved}
 		}
 		c.put(m)
 		return nil

@@ -52,6 +52,8 @@ type world struct {
 		rng *rand.Rand
 	}
 	run sync.Mutex // guards nodes, and what runs on them: their log, machine and machines
+
+	cpuWait atomic.Int64 // how long the goroutines of all nodes seem to wait for a CPU
 }
 
 // node is a machine: its disk outlives its instances.
@@ -187,7 +189,7 @@ func (n *node) tryUp(bootstrap []Member) error {
 			return []byte(fmt.Sprintf("%s %d %s", from, method, body)), nil
 		},
 		Preferred: n.w.preferred, AwaitMemory: n.awaitMemory, Room: n.room, AppendMax: n.appendMax, Gone: n.ignores, VotesFrom: n.votesFrom,
-		test: n.test,
+		test: n.test, Yield: func() { time.Sleep(time.Duration(n.w.cpuWait.Load())) },
 	}
 	l, err := Open(options)
 	if err != nil {

@@ -46,10 +46,11 @@ type Cluster struct {
 	Clocks       map[string]*clock
 	Starts       uint64 // of any node so far
 	Seed         uint64
-	EntryRows    int // maximum rows per entry; 0 means the default
-	Crowd        int // Options.crowd
-	OpenFiles    int // limit of open tablet files; 0 means the default
-	TabletLimit  int // of awake replicas per node; 0 means the default
+	EntryRows    int    // maximum rows per entry; 0 means the default
+	Crowd        int    // Options.crowd
+	OpenFiles    int    // limit of open tablet files; 0 means the default
+	TabletLimit  int    // of awake replicas per node; 0 means the default
+	Yield        func() // of all nodes; simulates the wait for a CPU
 	Observers    []Observer
 	Log          slog.Handler // of all nodes; the default discards
 	Security     *Security    // nil: no node has an access section
@@ -138,7 +139,7 @@ func (c *Cluster) TryStart(id string) error {
 	n, err := node.Start(node.Options{
 		Config: config, Node: id, FS: c.Files(id), Dial: c.Dial(id), Entropy: c.Entropy(), Now: c.Clocks[id].Now,
 		Logger: c.Logger(), Listen: func(addr string) (net.Listener, error) { return c.Net.Host(addr).Listen(), nil },
-		Flush: c.Flush, Segment: c.Segment, Timings: c.Timings,
+		Flush: c.Flush, Segment: c.Segment, Timings: c.Timings, Yield: c.Yield,
 		Rules: c.Rules[id], Format: c.formatOf(id), Reached: c.reachedOn(id), EntryRows: c.EntryRows, OpenFiles: c.OpenFiles,
 		Replays: c.Replays, SleepAfter: c.SleepAfter, Heartbeat: c.Heartbeat, Crowd: c.Crowd, TabletLimit: c.TabletLimit,
 	})

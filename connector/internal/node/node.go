@@ -81,6 +81,7 @@ type Options struct {
 	Heartbeat    time.Duration      // consumer group heartbeat interval; 0 means the default
 	OpenFiles    int                // limit of open tablet files; 0 derives it from the process's limit
 	EntryRows    int                // rows per chunk and per entry; 0 means the defaults
+	Yield        func()             // simulates the wait for a CPU
 	Replays      replay.Breaks      // shrinks and interrupts the steps of replays
 }
 
@@ -262,7 +263,7 @@ func (n *Node) open() (err error) {
 		Preferred: n.System.PreferredLeader, Gone: n.System.IsGone, VotesFrom: n.System.VotesFrom, Watched: system.ID,
 		Files: n.openFile, Requests: n.answerCall, HTTP: n.server.AcceptPeer, AwaitMemory: n.awaitMemory,
 		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, WriteTimeout: logWriteTimeout, Timings: o.Timings,
-		OnSync: n.peaks.Sync(n.Metrics.ObserveSync), Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.Reached),
+		OnSync: n.peaks.Sync(n.Metrics.ObserveSync), Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.Reached), Yield: o.Yield,
 	})
 	if err != nil {
 		return errors.Join(n.data.withRemedy(err), peers.Close())

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -179,6 +180,47 @@ func TestAllDisksSlow(t *testing.T) {
 		}
 		c.Await("n1", 150)
 		c.AwaitHealthy("n1")
+		c.StopAll()
+	})
+}
+
+// TestStarvedCPUsAreNotSlowDisks: on nodes that all wait for a CPU, one after another has a slow
+// write. None gives its leaderships to the others, and the status names the CPU. Once the waits have
+// ended, a slow write is the disk's again.
+func TestStarvedCPUsAreNotSlowDisks(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, total := clustertest.New(t, 3, 3, 1), 0
+		var wait atomic.Int64
+		c.Yield = func() { time.Sleep(time.Duration(wait.Load())) }
+		c.StartAll()
+		c.AwaitHealthy("n1")
+		time.Sleep(20 * time.Second) // until the leaders are balanced
+		slowWrite := func(id, cause string) (transfers int64) {
+			t.Helper()
+			before := c.Nodes[id].Raft.Stats().Transfers
+			c.Disks[id].Add(vfs.Rule{Op: vfs.OpSync, Delay: 1500 * time.Millisecond})
+			c.Produce(total, total+50)
+			total += 50
+			time.Sleep(2 * time.Second)
+			c.Disks[id].Heal()
+			c.Await("n1", total)
+			c.AwaitStatusText(false, "node "+id+": "+cause)
+			transfers = c.Nodes[id].Raft.Stats().Transfers - before
+			c.AwaitHealthy("n1")
+			return transfers
+		}
+		wait.Store(int64(300 * time.Millisecond))
+		time.Sleep(3 * time.Second)
+		for _, id := range []string{"n1", "n2", "n3"} {
+			if n := slowWrite(id, "it is short of CPU"); n > 0 {
+				t.Errorf("%s gave %d leaderships to starved nodes", id, n)
+			}
+		}
+		wait.Store(0)
+		time.Sleep(35 * time.Second)
+		if slowWrite("n2", "the disk of its log is slow") == 0 {
+			t.Error("n2 kept its leaderships, although the other nodes are no longer starved")
+		}
 		c.StopAll()
 	})
 }

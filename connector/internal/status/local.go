@@ -190,6 +190,9 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	if n.Log.Slow() && out.Node.Reason == "" && out.Node.Disk == "" { // a log that is out of disk space is slow too
 		out.Node.Reason = "the disk of its log is slow, so it leads no tablets until writes take less than a second again: check the " +
 			"disk's load and health"
+		if n.Log.Starved() {
+			out.Node.Reason = "it is short of CPU, and log writes take over a second: give it more CPU, or pause a connector with a backlog"
+		}
 	}
 	if out.Node.Reason == "" {
 		out.Node.Reason = n.laggingTablet(n.catalog.Snapshot())
