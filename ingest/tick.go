@@ -46,7 +46,7 @@ func (t *tick) delay(p *piece) time.Duration {
 	if lone := t.before.rows == 0 && now.Sub(t.first) < loneSpan; lone || heavy || p.lingers {
 		return 0
 	}
-	return t.period.Add(tickEvery).Sub(now)
+	return untilMultiple(tickEvery)
 }
 
 // awaitsTickLocked reports whether p is part of a trickle. If so, the next tick starts its queue.

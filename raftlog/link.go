@@ -77,7 +77,7 @@ type writer struct {
 	size int
 }
 
-// run writes until the link is broken or a write fails. Whoever breaks it closes the connection.
+// run writes until the link is broken or a write fails. It does not close the connection.
 func (w *writer) run() error {
 	for {
 		select {

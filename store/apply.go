@@ -433,7 +433,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	}
 	base := m.rows
 	assert.That(uint64(base)+uint64(n) < rowsMax, "store: tablet %d: a MemRowSet of %d rows", t.spec.ID, uint64(base)+uint64(n))
-	at, ts := m.footprint(), r.Timestamp
+	at := m.footprint()
 	m.lookups.Lock()
 	m.reserve(max(n, t.rowsAhead(n, bytes)))
 	m.keys.Append(&p.Batch, 0, n)
@@ -453,9 +453,27 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	}
 	m.ranges.join(x.ranges)
 	rows := p.Batch // a pointer into p would retain its segments, which can be larger than the rows
-	m.batches = append(m.batches, memBatch{rows: &rows, first: base, insertTime: ts, sum: p.Sum, version: p.Header.SchemaVersion})
+	m.batches = append(m.batches, memBatch{rows: &rows, first: base, insertTime: r.Timestamp, sum: p.Sum, version: p.Header.SchemaVersion})
 	m.rows += uint32(n)
 	partial := t.beginCompletion(p)
+	t.resolve(p, &r, keys, allNew, versions, partial)
+	r.Ignored, x.ignored = string(x.ignored), x.ignored[:0]
+	x.versions.end()
+	m.bytes.Add(m.footprint() - at)
+	if partial != nil {
+		before := m.bytes.Load()
+		if err = partial.finish(); p.Has(batch.Merge) {
+			r.Next = m.bytes.Load() - before
+		}
+	}
+	return r, err
+}
+
+// resolve decides the effect of each row that write has just appended, and counts it in r. allNew
+// means that no key is in the MemRowSet yet, so its index is neither read nor updated.
+func (t *Tablet) resolve(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bool, versions *versionCheck, partial *completion) {
+	m, x, n, ts := t.mu.mem, &t.scratch, p.Batch.Rows, r.Timestamp
+	base := m.rows - uint32(n)
 	m.lookups.Lock()
 	for i := range n {
 		row := base + uint32(i)
@@ -515,14 +533,4 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 		r.Rows++
 	}
 	m.lookups.Unlock()
-	r.Ignored, x.ignored = string(x.ignored), x.ignored[:0]
-	x.versions.end()
-	m.bytes.Add(m.footprint() - at)
-	if partial != nil {
-		before := m.bytes.Load()
-		if err = partial.finish(); p.Has(batch.Merge) {
-			r.Next = m.bytes.Load() - before
-		}
-	}
-	return r, err
 }
