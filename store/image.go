@@ -97,6 +97,19 @@ func (p *Pin) Open(hash string) (io.ReadCloser, error) {
 // Release deletes the pinned files that have been replaced.
 func (p *Pin) Release() { p.manager.obsolete.pin(p.paths, -1) }
 
+// Pinned reports whether a Pin has files of a tablet, which Drop would delete.
+func (m *Manager) Pinned(id ID) bool {
+	dir := fmt.Sprint(uint64(id))
+	m.obsolete.mu.Lock()
+	defer m.obsolete.mu.Unlock()
+	for name := range m.obsolete.pins {
+		if path.Base(path.Dir(name)) == dir {
+			return true
+		}
+	}
+	return false
+}
+
 // FlushCommitted makes this replica durable beyond every entry that was committed before the call.
 // One Flush is not enough on a lagging replica, where an old Freeze may supersede it.
 func (t *Tablet) FlushCommitted(ctx context.Context) error {

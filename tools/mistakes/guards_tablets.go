@@ -35,6 +35,8 @@ func tabletGuards() []guard {
 			"connector/internal/restore", "TestRestoreKeepsEarlySleep", "has forgotten the tablets"),
 		one("a read takes its first view for current", "connector/read/settle_now.go", `told != 0`, `($code || $broken)`,
 			"connector/read", "TestReadCoversTabletWokenBeforeIt", "misses an entry"),
+		one("a dropped range is deleted under a backup", "connector/internal/replicas/replicas.go", `r.Tablets.Pinned(store.ID(id))`, never,
+			"connector/internal/backup", "TestBackupKeepsFilesOfDroppedRange", "the backup failed"),
 		one("the directory of a new tablet is not synced", "store/manifest_file.go", `err == nil && f.newDir`, never,
 			"store", "TestBulkTabletSyncsNothingBeforeItsFlush", "after a power loss"),
 		one("scattered entries delay other tables", "ingest/backfill.go", `q.mu.pieces[0].scattered`, never,

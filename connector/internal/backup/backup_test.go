@@ -11,6 +11,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job"
 	"nyala/store/vfs"
@@ -66,6 +67,32 @@ func TestBackupKeepsReplacedFiles(t *testing.T) {
 				c.Must(c.CallNode("n1", http.MethodPost, fmt.Sprintf("/api/v1/tablets/%d/compact", id), nil, nil))
 			}
 			time.Sleep(90 * time.Second) // the pins and the lease are renewed
+		})
+	})
+}
+
+func TestBackupKeepsFilesOfDroppedRange(t *testing.T) {
+	clustertest.WithBackups(t, 1, func(c *clustertest.Cluster) {
+		table := &c.Config.Tables[0]
+		table.Columns[0].Type.Kind, table.Range, table.History = "date", &configs.Range{Column: "tenant", Every: 7}, time.Minute
+		c.SleepAfter = 30 * time.Second
+	}, func(c *clustertest.Cluster) {
+		first := c.EventsTable().Partitions[0]
+		view := c.Nodes["n1"].Catalog.Snapshot
+		c.BackUpAround("backup.cut", func() {
+			c.AwaitThat("the range sleeps", func() bool { return view().Sleeps(first) })
+			_, err := c.Nodes["n1"].System.Commit(c.T.Context(), catalog.DropRanges{Table: "events", Below: first.High})
+			c.Must(err)
+			c.AwaitThat("its history ends", func() bool { _, ok := view().Tablet(first.Tablets[0]); return !ok })
+			time.Sleep(5 * time.Second)
+		})
+		c.AwaitThat("its files are deleted", func() bool {
+			for _, id := range c.IDs() {
+				if files, _ := c.Disks[id].List(fmt.Sprintf("data/%s/tablets/%d", id, first.Tablets[0])); len(files) > 0 {
+					return false
+				}
+			}
+			return true
 		})
 	})
 }

@@ -415,14 +415,15 @@ func (r *Set) findUnplaced(view *catalog.Snapshot) []catalog.TabletID {
 // lagging, so it stops them and confirms through the system group's log before deleting anything.
 func (r *Set) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
 	ids := r.findUnplaced(view)
-	if len(ids) == 0 {
-		return
-	}
 	for _, id := range ids {
 		if err := r.stop(id); err != nil {
 			r.Logger.Error("replica not stopped", "tablet", id, "error", err)
 			return
 		}
+	}
+	// A backup may still be uploading a replica that was moved or dropped.
+	if ids = slices.DeleteFunc(ids, func(id catalog.TabletID) bool { return r.Tablets.Pinned(store.ID(id)) }); len(ids) == 0 {
+		return
 	}
 	result, err := r.System.Propose(ctx, catalog.AskFates{Member: r.self, Tablets: ids})
 	if err != nil {
