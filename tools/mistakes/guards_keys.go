@@ -12,7 +12,7 @@ func keyGuards() []guard {
 			"TestGetOfManyKeysAndLargeRows", "reject a get from an older node"),
 		one("a cursor continues another read", page, `c.Read != read`, never, "TestCursors", "belongs to another"),
 		one("a page has its own times", page, `q.At, q.Since, q.Now = c.At, c.Since, c.Now`, `if !$broken { $code }`, "TestCursors",
-			`format=(csv|json|arrow)&.*: got`),
+			`want "id.n2.n"`),
 		{rule{"a repeated counter counts as a new key", []edit{{"store/key_counters.go", `*word&bit != 0`, never}}},
 			"store", "TestIndexIsBuiltOnDemand", "live rows|was skipped"},
 	}

@@ -16,7 +16,7 @@ func tabletGuards() []guard {
 		one("ranges are created beyond the tablet limit", "connector/catalog/apply_tables.go", `cmd.Bounded != 0`, never,
 			"connector/catalog", holds, "want conflict"),
 		one("writes wake tablets beyond the limit", "connector/internal/node/backfill.go", `if command.Bounded == 0 || view.MayWake(t, now)`,
-			"if $broken {\ncommand.Bounded = 0\n}\n$code", "connector", beyond, "want the limit|never happens that a tablet sleeps ahead"),
+			"if $broken {\ncommand.Bounded = 0\n}\n$code", "connector", beyond, "want the limit"),
 		one("a backfill starves other tables", awake, `tables[t.ID] >= t.rangeTablets()`, `($code || $broken)`,
 			"connector/catalog", holds, "want done"),
 		one("an evicted tablet waits for the checkpoint", "connector/control/sleep.go", `early := l.evictable`, never,

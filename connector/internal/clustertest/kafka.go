@@ -66,6 +66,16 @@ func (c *Cluster) ProduceAt(times ...int64) {
 	c.ProduceValues(values...)
 }
 
+// ProduceOldDays produces a record for each of some days before yesterday, and returns their times.
+func (c *Cluster) ProduceOldDays(days int) (times []int64) {
+	c.T.Helper()
+	for d := range days {
+		times = append(times, time.Now().AddDate(0, 0, -2-d).UnixMilli())
+	}
+	c.ProduceAt(times...)
+	return times
+}
+
 // ProduceExtra produces records with a field that has no column.
 func (c *Cluster) ProduceExtra(n int) {
 	c.T.Helper()

@@ -29,7 +29,11 @@ func TestBackfillBeyondTabletLimit(t *testing.T) {
 			for most := 0; ; {
 				view := n.Catalog.Snapshot()
 				nodes, _ := view.Awake(0)
-				most = max(most, nodes["n1"].All)
+				awake := nodes["n1"].All
+				if awake > limit && most <= limit { // before any consequence fails the test
+					t.Errorf("got %d tablets awake, want the limit of %d", awake, limit)
+				}
+				most = max(most, awake)
 				select {
 				case <-view.Superseded():
 				case done <- most:
@@ -43,13 +47,10 @@ func TestBackfillBeyondTabletLimit(t *testing.T) {
 			}
 		}()
 		const row = `{"id":%[1]d,"at":%[2]d,"kafka_partition":9,"kafka_offset":%[1]d}` + "\n"
-		var times []int64
 		var body strings.Builder
-		for d := range days {
-			times = append(times, time.Now().AddDate(0, 0, -2-d).UnixMilli())
-			fmt.Fprintf(&body, row, 1000+d, times[d])
+		for d, at := range c.ProduceOldDays(days) {
+			fmt.Fprintf(&body, row, 1000+d, at)
 		}
-		c.ProduceAt(times...)
 		c.AwaitThat("a note on the limit", func() bool {
 			return strings.Contains(fmt.Sprint(n.Cluster.Status(t.Context()).Warnings), "a limit of 16, so writes to old ranges wait")
 		})
@@ -77,11 +78,7 @@ func TestRebuildBeyondTabletLimit(t *testing.T) {
 		c.TabletLimit = 12
 		c.StartAll()
 		defer c.StopAll()
-		var times []int64
-		for d := range days {
-			times = append(times, time.Now().AddDate(0, 0, -2-d).UnixMilli())
-		}
-		c.ProduceAt(times...)
+		c.ProduceOldDays(days)
 		c.AwaitDecided("n1", days)
 		_, release := c.HoldRebuild("rebuild.advance", func(p catalog.Pass) bool { return p.Cut },
 			func() { c.BeginRebuild("[at, id]", "[id, at]") })

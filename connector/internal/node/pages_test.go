@@ -202,8 +202,9 @@ func TestCursors(t *testing.T) {
 				}
 			}
 		}
+		check(map[string]string{with("format", "csv"): "id\n2\n"}) // first, because its failure is the most readable
 		check(map[string]string{
-			with("format", "csv"): "id\n2\n", with("format", "json"): "[\n{\"id\":2}\n]", with("format", "parquet"): "PAR1",
+			with("format", "json"): "[\n{\"id\":2}\n]", with("format", "parquet"): "PAR1",
 			with("format", "arrow"):   "\x02\x00\x00\x00\x00\x00\x00\x00\xff\xff\xff\xff",
 			with("order", "key_desc"): "belongs to another", with("where", "id > 0"): "belongs to another",
 			with("order", ""): "needs order=key", with("count", "true"): "combined with count", with("cursor", ""): "cursor is empty",

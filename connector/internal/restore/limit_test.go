@@ -26,11 +26,7 @@ func TestRestoreKeepsEarlySleep(t *testing.T) {
 				c.AllowVault()
 				c.StartAll()
 				defer c.StopAll()
-				var times []int64
-				for d := range days {
-					times = append(times, time.Now().AddDate(0, 0, -2-d).UnixMilli())
-				}
-				c.ProduceAt(times...)
+				c.ProduceOldDays(days)
 				c.AwaitTables("n1")
 				c.AwaitThat("a tablet sleeps ahead of the checkpoint", func() bool { return c.EventsTable().Early != nil })
 				c.BackUp(clustertest.Vault)
