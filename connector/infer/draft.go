@@ -47,6 +47,7 @@ type draft struct {
 	names           evolve.Names
 	key             []*column
 	keyWhy          string
+	keyCertain      bool // the source names the key; create_tables creates no other table
 	keyFormat       configs.KeyFormat
 	changes         bool
 	history         bool // each of Debezium's events is a row

@@ -44,6 +44,7 @@ func (in *inference) guessKey(ctx context.Context, d *draft) error {
 		return nil
 	}
 	var fields []*column
+	d.keyCertain = true
 	if d.changes, d.keyWhy = true, "The topic is compacted"; !d.events {
 		fields, err = in.addedKey(ctx, d, keyShape)
 	} else if d.keyWhy = "These are Debezium change events"; origin != nil || !routed {
