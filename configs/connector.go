@@ -78,6 +78,7 @@ func (c *connectorSettings) read(known tables) {
 	c.ConsumerGroup = c.group.value
 	c.readTableName(known)
 	c.readKeys()
+	c.checkTranslated()
 	c.checkDeadLetterTopic()
 	c.readFields()
 	c.checkDebezium()

@@ -21,12 +21,29 @@ const (
 )
 
 var (
-	formats = []Format{
+	formats = append([]Format{
 		FormatJSON, FormatJSONSchema, FormatAvro, FormatProtobuf, FormatCSV, FormatRaw, FormatDebeziumJSON, FormatDebeziumAvro,
-	}
+	}, translatedFormats...)
+	// translatedFormats are read by package translate.
+	translatedFormats = []Format{}
 	// schemaFormats need a schema, from the registry or from the file.
 	schemaFormats = []Format{FormatAvro, FormatProtobuf, FormatDebeziumAvro}
 )
+
+// Translated reports whether the connector's records are rewritten as any number of JSON rows. Such a
+// connector needs data format 7, and always has edition 2.
+func (k *Connector) Translated() bool { return slices.Contains(translatedFormats, k.Format) }
+
+// checkTranslated must run after the keys are read.
+func (c *connectorSettings) checkTranslated() {
+	if !c.Translated() {
+		return
+	}
+	if c.Edition == 1 {
+		c.fault(c.node("edition").at, c.object("edition"), problem{"got 1, but these records need edition 2", "remove it"})
+	}
+	c.Edition = NewestEdition
+}
 
 // GivenSchema is the configured schema for records that do not identify their own.
 type GivenSchema struct {

@@ -90,7 +90,7 @@ func (c *connectorSettings) checkLevel(path string) error {
 // checkRows must run after the fields and the added and constant columns are read.
 func (c *connectorSettings) checkRows() {
 	n := c.node("rows")
-	if n == nil && slices.ContainsFunc(c.Add, func(a Add) bool { return a.From == AddIndex }) {
+	if n == nil && !c.Translated() && slices.ContainsFunc(c.Add, func(a Add) bool { return a.From == AddIndex }) {
 		c.fault(c.node("add").at, c.object("add"),
 			problem{"index is the position of an element in a batch, but rows is not set", "set rows to the array's path, or use offset"})
 	}

@@ -47,8 +47,9 @@ type settings struct {
 	Rules decode.Rules `json:"rules,omitempty"` // version of the decoder's rules; 0 means the first
 	recordSettings
 	guardSettings
-	Rescue string         `json:"rescue,omitempty"` // needs catalog.FormatJobs and decode.FourthRules
-	Nested configs.Nested `json:"nested,omitempty"` // likewise; empty for json
+	Rescue     string         `json:"rescue,omitempty"`     // needs catalog.FormatJobs and decode.FourthRules
+	Nested     configs.Nested `json:"nested,omitempty"`     // likewise; empty for json
+	Translated bool           `json:"translated,omitempty"` // likewise; see configs.Connector.Translated
 }
 
 // guardSettings need catalog.FormatGuards and decode.ThirdRules. Each is omitted from the text
@@ -115,7 +116,7 @@ func (s *settings) oldestRules() decode.Rules {
 			return decode.FourthRules
 		}
 	}
-	if s.Rescue != "" || s.Nested != "" || strings.Contains(s.Rows, decode.EachElement+".") {
+	if s.Rescue != "" || s.Nested != "" || s.Translated || strings.Contains(s.Rows, decode.EachElement+".") {
 		return decode.FourthRules
 	}
 	if s.needsGuards() {
@@ -163,6 +164,9 @@ func settingsOf(k configs.Connector) settings {
 	}
 	if k.Nested != configs.NestedJSON {
 		s.Nested = k.Nested
+	}
+	if s.Translated = k.Translated(); s.Translated {
+		s.Rows = decode.WholeValue
 	}
 	if k.Edition > 1 {
 		s.Edition = k.Edition

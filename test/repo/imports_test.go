@@ -127,6 +127,9 @@ func room(dir string) string {
 	if dir == "internal/launch" {
 		return "tools" // it starts processes with tools/child, and only tools and tests may import it
 	}
+	if within(dir, "internal/translate") {
+		return "ingest" // it builds on ingest/decode, and connector/infer recognizes its records
+	}
 	first, _, _ := strings.Cut(dir, "/")
 	return first
 }

@@ -3,6 +3,7 @@ package json
 // The decoder, which walks a record's objects.
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -109,6 +110,16 @@ func (d *Decoder) Value(value []byte) (batch.Op, decode.Reason) {
 	return op, reason
 }
 
+// Object is Value for an object that package translate has written. Options.Op is its operation.
+func (d *Decoder) Object(s []byte) (batch.Op, decode.Reason) {
+	n := &d.root
+	if d.listed = nil; d.Options.Op == batch.Delete {
+		n = cmp.Or(d.deleted, n)
+	}
+	defer d.dropLargeScratch()
+	return d.documentAs(s, 0, n, d.Options.Op)
+}
+
 // Key implements decode.Format.
 func (d *Decoder) Key(key []byte) decode.Reason {
 	reason := d.tombstone(key)
@@ -143,11 +154,15 @@ func (d *Decoder) value(s []byte) (op batch.Op, reason decode.Reason) {
 }
 
 // document decodes the object at i. Nothing may follow it.
-func (d *Decoder) document(s []byte, i int) (op batch.Op, reason decode.Reason) {
-	n, op := &d.root, d.Options.Op
+func (d *Decoder) document(s []byte, i int) (batch.Op, decode.Reason) {
 	if d.deleted != nil && saysDeleted(s, i) {
-		n, op = d.deleted, batch.Delete
+		return d.documentAs(s, i, d.deleted, batch.Delete)
 	}
+	return d.documentAs(s, i, &d.root, d.Options.Op)
+}
+
+// documentAs is document for the fields of n.
+func (d *Decoder) documentAs(s []byte, i int, n *fieldTree, op batch.Op) (batch.Op, decode.Reason) {
 	next, reason := d.object(s, i, n, 1)
 	if n.notes && (d.unknown || reason == decode.OutOfRange || d.Rescuing()) {
 		d.unknown, d.listed = false, append(d.list(s, i, n), d.listed...)
