@@ -90,6 +90,7 @@ func (c *connectorSettings) read(known tables) {
 	c.readHashColumns()
 	c.checkKeyFormat()
 	c.checkRows()
+	c.checkEnvelope()
 	c.checkMerge()
 	c.checkVersions()
 	c.checkDecoding(len(c.faults) == faults)

@@ -27,6 +27,7 @@ type Connector struct {
 	EmptyAsNull       bool
 	Decimals          Decimals // "" if not set
 	CSV               CSV
+	Envelope          Envelope
 	Transforms
 	StartFrom          StartFrom
 	OnOffsetOutOfRange OnOffsetOutOfRange
@@ -74,8 +75,9 @@ func (k *Connector) keySpecs() []keySpec {
 		defaultKey("dead_letter_topic", &k.DeadLetterTopic, "", parseOptionalTopic),
 		defaultKey("empty_as_null", &k.EmptyAsNull, false, parseBool),
 		sectionKey("csv", k.CSV.keySpecs(), k.CSV.Separator == "").only(FormatCSV),
+		k.Envelope.keySpec(),
 		optionalKey("decimals", &k.Decimals, choice(DecimalsText, DecimalsBase64)).only(FormatDebeziumJSON),
-		optionalKey("on_truncate", &k.OnTruncate, choice(TruncateApply, TruncateSkip)).only(FormatDebeziumJSON, FormatDebeziumAvro),
+		optionalKey("on_truncate", &k.OnTruncate, choice(TruncateApply, TruncateSkip)).only(FormatJSON, FormatDebeziumJSON, FormatDebeziumAvro),
 	}, k.Schema.keySpecs("schema"), k.KeySchema.keySpecs("key_schema"), []keySpec{
 		optionalKey("key_format", &k.KeyFormat, choice(KeyBinary, KeyText, KeyAvro, KeyProtobuf)),
 		optionalKey("message", &k.Message, parseText).only(FormatProtobuf),

@@ -1,6 +1,6 @@
 package configs
 
-// Constraints that the Debezium formats put on a connector's other settings.
+// Constraints that the Debezium formats and envelopes put on a connector's other settings.
 
 import (
 	"fmt"
@@ -25,19 +25,23 @@ const (
 // checkDebezium sets the default of write to changes, and rejects settings that would produce an
 // incorrect table. With edition 2, insert keeps a history of all events.
 func (c *connectorSettings) checkDebezium() {
-	if !c.isDebezium() {
+	if !c.isDebezium() && !c.Envelope.isSet() {
 		return
+	}
+	source := string(c.Format)
+	if c.Envelope.isSet() {
+		source = "an envelope"
 	}
 	if history := c.Write == WriteInsert && c.Edition >= 2; !history {
 		if n := c.node("write"); n != nil && (n.text == string(WriteUpsert) || n.text == string(WriteInsert) || c.Write == WriteMerge) {
 			c.fault(n.at, c.object("write"),
-				problem{fmt.Sprintf("got %s, but %s has updates and deletes", n.text, c.Format),
+				problem{fmt.Sprintf("got %s, but %s has updates and deletes", n.text, source),
 					"set write: changes, or remove it; with edition: 2, write: insert keeps each event as a row"})
 		}
 		c.Write = WriteChanges
 	}
 	for _, f := range c.Fields {
-		if inRow, ok := strings.CutPrefix(strings.TrimPrefix(f.Path, "payload."), "after."); ok {
+		if inRow, ok := strings.CutPrefix(strings.TrimPrefix(f.Path, "payload."), "after."); ok && c.isDebezium() {
 			c.fault(c.node("fields").at, c.object("fields")+" of "+f.Column,
 				problem{fmt.Sprintf("got %s, but %s unwraps the row automatically", quote(f.Path), c.Format), "write " + quote(inRow)})
 		}

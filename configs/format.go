@@ -32,7 +32,9 @@ var (
 
 // Translated reports whether the connector's records are rewritten as any number of JSON rows. Such a
 // connector needs data format 7, and always has edition 2.
-func (k *Connector) Translated() bool { return slices.Contains(translatedFormats, k.Format) }
+func (k *Connector) Translated() bool {
+	return slices.Contains(translatedFormats, k.Format) || k.Envelope.isSet()
+}
 
 // checkTranslated must run after the keys are read.
 func (c *connectorSettings) checkTranslated() {

@@ -68,6 +68,7 @@ var sectionNames = map[string]string{
 
 	"node.destinations[]":        "an element of node.destinations",
 	"connectors[].fields.COLUMN": "a column in fields",
+	"connectors[].envelope":      "a connector's envelope",
 	"connectors[].csv":           "a connector's csv",
 	"kafka.schema_registry":      "kafka.schema_registry",
 }

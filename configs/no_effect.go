@@ -111,7 +111,7 @@ func (c *connectorSettings) idleForColumns() (list []idleSetting) {
 	add(!slices.ContainsFunc(c.table.Columns, c.takesDecimals), "decimals", "no column reads decimals in this form",
 		"change a column's type to decimal(p,s) with the source's scale, or remove the setting")
 
-	readsKeys := c.Write == WriteChanges && len(c.tombstoneColumns()) > 0 ||
+	readsKeys := c.Write == WriteChanges && !c.Envelope.isSet() && len(c.tombstoneColumns()) > 0 ||
 		slices.ContainsFunc(c.Add, func(a Add) bool { return a.From == AddKey })
 	for _, key := range []string{"key_format", "key_schema", "key_schema_file"} {
 		add(!readsKeys, key, "keys are read only for tombstones and for add", "set write: changes or add: {COLUMN: key}, or remove it")

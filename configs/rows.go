@@ -33,7 +33,7 @@ func parseRows(v value) (string, error) {
 // parseFieldPath is parsePath for a path that may lead into the record around a batch's array.
 func (c *connectorSettings) parseFieldPath(v value) (string, error) {
 	rest, enclosing := strings.CutPrefix(v.text, enclosingPrefix)
-	if !enclosing || c.node("rows") == nil || c.Rows == wholeValue {
+	if !enclosing || c.node("rows") == nil && c.node("envelope") == nil || c.Rows == wholeValue {
 		return parsePath(v)
 	}
 	if inElement, ok := c.inElement(rest); ok {

@@ -32,6 +32,8 @@ func (d *converter) convertBatch(r *kgo.Record, rows *batch.Builder) (why *rejec
 		switch {
 		case err != nil:
 			why = d.rejectionOf(err, r)
+		case op == batch.Truncate: // the only element of its record
+			why = d.truncationOutcome()
 		case size > recordBytesMax:
 			why = &batchTooLarge
 		case d.exceeds(size+n*rowBytes, min((size/n+rowBytes)*int64(d.transforms.Len()), recordBytesMax)):

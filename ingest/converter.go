@@ -129,10 +129,7 @@ func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *reje
 	recorded := r.Timestamp.UnixMilli()
 	op, err := d.decode(r, rows)
 	if err == nil && op == batch.Truncate {
-		if d.truncations == TruncateNever {
-			return 0, &noRow
-		}
-		return 0, &truncation
+		return 0, d.truncationOutcome()
 	}
 	if err == nil && large && rows.Bytes()-before > recordBytesMax {
 		size = rows.Bytes() - before

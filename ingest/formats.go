@@ -12,10 +12,14 @@ import (
 	"nyala/ingest/decode/json"
 	"nyala/ingest/decode/protobuf"
 	"nyala/ingest/decode/raw"
+	"nyala/internal/translate/envelope"
 )
 
 // newFormat creates the decoder that the options select.
 func newFormat(o decode.Options) (decode.Format, error) {
+	if o.Envelope != nil {
+		return envelope.New(o)
+	}
 	if o.Rows != "" {
 		return decode.NewBatches(o, newRowFormat)
 	}

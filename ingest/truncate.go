@@ -29,6 +29,13 @@ const (
 var truncation = rejection{stage: "decode", code: "truncate",
 	message: "truncate: a truncation is not replayed: it would delete the rows that came after it", skip: true}
 
+func (d *converter) truncationOutcome() *rejection {
+	if d.truncations == TruncateNever {
+		return &noRow
+	}
+	return &truncation
+}
+
 // truncate turns c into a truncation chunk. The first call makes the record wait, which ends the
 // current chunk before it. The record is then retried as the first of a new chunk.
 func (w *worker) truncate(c *chunk, r *kgo.Record) (waits *rejection) {

@@ -10,6 +10,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/debezium"
+	"nyala/internal/translate/envelope"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -71,7 +72,7 @@ func (w *worker) checkOrigin(ctx context.Context, r *kgo.Record, scope batch.Sco
 		if other {
 			return fmt.Errorf("offset %d truncates one source table, but table %s may have rows of several, such as that of offset %d: "+
 				"set on_truncate to apply, which deletes them all, or to skip, which keeps them all. "+
-				"A column that takes source.table limits later truncations to their own rows", r.Offset, o.Table, earlier.Offset)
+				"A column that takes the source table limits later truncations to their own rows", r.Offset, o.Table, earlier.Offset)
 		}
 	}
 	return nil
@@ -80,7 +81,7 @@ func (w *worker) checkOrigin(ctx context.Context, r *kgo.Record, scope batch.Sco
 // originProbe reads the source table of records.
 type originProbe struct {
 	tables *converter // decodes all fields that identify the table
-	keys   *converter // the same, with the table as the primary key
+	keys   *converter // the same, with the table as the primary key; nil for an envelope
 	rows   *batch.Builder
 }
 
@@ -90,16 +91,23 @@ func newOriginProbe(of *SettingsVersion, o *Options) (p *originProbe, err error)
 		Format: of.Settings.Format, Rules: of.Settings.Rules, Given: of.Settings.Given, Changes: true, Fields: map[string]string{},
 	}}}
 	v.Settings.Transforms.CloudEvents = of.Settings.Transforms.CloudEvents
-	for _, name := range debezium.TableFields {
-		if name != "name" { // it changes when Debezium's connector is recreated
-			id := schema.ColumnID(len(s.Columns) + 1)
-			s.Columns = append(s.Columns, schema.Column{ID: id, Name: name, Type: schema.Type{Kind: schema.String}, Nullable: true})
-			v.Settings.Fields[name] = "source." + name
+	prefix, names := "source.", debezium.TableFields[1:] // the first changes when Debezium's connector is recreated
+	if e := of.Settings.Envelope; e != nil {
+		source, err := envelope.Resolve(e)
+		if err != nil {
+			return nil, err
 		}
+		prefix, names = decode.EnclosingPrefix, source.Table
+		v.Settings.Envelope, v.Settings.Rows, v.Settings.OriginOnly = e, of.Settings.Rows, true
+	}
+	for i, name := range names {
+		s.Columns = append(s.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: name, Type: schema.Type{Kind: schema.String},
+			Nullable: true})
+		v.Settings.Fields[name] = prefix + name
 	}
 	p = &originProbe{rows: batch.NewBuilder(s.Columns, 1)}
-	if p.tables, err = v.converter(s, o.Kafka.Registry); err != nil {
-		return nil, err
+	if p.tables, err = v.converter(s, o.Kafka.Registry); err != nil || v.Settings.OriginOnly {
+		return p, err
 	}
 	keyed := *s
 	keyed.Key = []int{s.Position("table")}
@@ -119,6 +127,8 @@ func (p *originProbe) mayBeOfAnother(ctx context.Context, r *kgo.Record, table b
 	_, why, err := p.convert(ctx, p.tables, r)
 	if view := p.rows.View(); err != nil || why == nil && !table.Covers(&view, 0) {
 		return true, err
+	} else if p.keys == nil {
+		return false, nil
 	}
 	tombstone := *r
 	tombstone.Value = nil

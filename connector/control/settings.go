@@ -47,9 +47,10 @@ type settings struct {
 	Rules decode.Rules `json:"rules,omitempty"` // version of the decoder's rules; 0 means the first
 	recordSettings
 	guardSettings
-	Rescue     string         `json:"rescue,omitempty"`     // needs catalog.FormatJobs and decode.FourthRules
-	Nested     configs.Nested `json:"nested,omitempty"`     // likewise; empty for json
-	Translated bool           `json:"translated,omitempty"` // likewise; see configs.Connector.Translated
+	Rescue     string                `json:"rescue,omitempty"`     // needs catalog.FormatJobs and decode.FourthRules
+	Nested     configs.Nested        `json:"nested,omitempty"`     // likewise; empty for json
+	Envelope   decode.ChangeEnvelope `json:"envelope,omitzero"`    // needs Translated
+	Translated bool                  `json:"translated,omitempty"` // likewise; see configs.Connector.Translated
 }
 
 // guardSettings need catalog.FormatGuards and decode.ThirdRules. Each is omitted from the text
@@ -154,6 +155,7 @@ func settingsOf(k configs.Connector) settings {
 		Format: k.Format, Write: k.Write, TimestampUnit: k.TimestampUnit, OnUnknownField: k.OnUnknownField,
 		Fields: map[string]string{}, Add: map[string]string{},
 		TimeZone: k.TimeZone, Times: map[string]timeForm{}, EmptyAsNull: k.EmptyAsNull, Rescue: k.Rescue,
+		Envelope: decode.ChangeEnvelope(k.Envelope),
 		recordSettings: recordSettings{
 			CSV: decode.CSV(k.CSV), CloudEvents: k.CloudEvents, Where: k.Where, Constants: map[string]string{},
 			DropFields: slices.Sorted(slices.Values(k.DropFields)), HashColumns: slices.Sorted(slices.Values(k.HashColumns)),
@@ -220,6 +222,9 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 			RefuseUnknownFields: s.OnUnknownField == configs.UnknownFieldDeadLetter,
 			Given:               decode.Given{Value: s.Schema, Key: s.KeySchema, Message: s.Message}, DroppedColumns: s.DroppedColumns,
 		},
+	}
+	if s.Envelope.Like+s.Envelope.Op != "" {
+		out.Envelope = &s.Envelope
 	}
 	if s.Format != configs.FormatJSON {
 		out.Format = string(s.Format)

@@ -24,7 +24,7 @@ var stringType, jsonType = schema.Type{Kind: schema.String}, schema.Type{Kind: s
 type column struct {
 	schema.Column
 	from *field // nil if Field is empty
-	path string // in Debezium's envelope
+	path string // in the envelope
 	add  string
 	unit configs.TimestampUnit // for a numeric timestamp
 	why  string
@@ -36,7 +36,7 @@ type draft struct {
 	warnings        []string
 	format          configs.Format
 	formatWhy       string
-	events          bool   // the records are Debezium's
+	events          bool   // the records are change events
 	rows            string // the path of the array of rows, or ""
 	rowsWhy         string
 	versionWhy      string
@@ -49,8 +49,10 @@ type draft struct {
 	keyWhy          string
 	keyCertain      bool // the source names the key; create_tables creates no other table
 	keyFormat       configs.KeyFormat
+	envelope, where string // the envelope is the content of a YAML mapping
+	localTimes      bool   // the source declares times without a zone
 	changes         bool
-	history         bool // each of Debezium's events is a row
+	history         bool // each change event is a row
 	buckets         int
 	bucketsWhy      string
 	every, everyWhy string // range width for the first key column; "" means no ranges
@@ -59,7 +61,7 @@ type draft struct {
 // newDraft returns a draft without columns.
 func newDraft(topic string, s *shape) *draft {
 	return &draft{topic: topic, format: s.format, formatWhy: s.why, rows: s.rows, names: evolve.Names{}, buckets: 1,
-		changes: isDebezium(s.format)}
+		changes: isDebezium(s.format), envelope: s.envelope, history: s.envelope != "", localTimes: s.envelope != "" && s.typed}
 }
 
 // newColumn returns a column with an unused name. It is not yet part of the table.
@@ -70,7 +72,7 @@ func (d *draft) newColumn(t schema.Type, name ...string) *column {
 // addPosition makes the position in Kafka the primary key, so that each record is a row.
 func (d *draft) addPosition() {
 	d.key = []*column{d.added(configs.AddPartition, schema.Int32), d.added(configs.AddOffset, schema.Int64)}
-	if d.rows != "" {
+	if d.rows != "" || d.envelope != "" {
 		d.key = append(d.key, d.added(configs.AddIndex, schema.Int32))
 	}
 }
@@ -195,7 +197,9 @@ func (d *draft) connector(p *page, name string) {
 		p.line("    rows: "+configs.Written(d.rows), "each record is a batch, and each of its elements becomes a row")
 	}
 	p.comment("    ", d.rowsWhy)
-	if d.changes {
+	if d.envelope != "" {
+		d.envelopeSettings(p)
+	} else if d.changes {
 		p.line("    write: changes", "a tombstone deletes the row of its key")
 	}
 	if d.history {

@@ -43,6 +43,9 @@ func Sections(ctx context.Context, s *ingest.Sample, schemas *registry.Client) (
 }
 
 func (in *inference) draft(ctx context.Context) (*draft, error) {
+	if stream := in.changeStream(); stream != nil {
+		return in.draftOfChanges(ctx, stream)
+	}
 	s, err := in.shapeOf(ctx, in.Records, "-value", in.wholeBatches())
 	if err != nil {
 		return nil, err
@@ -63,6 +66,14 @@ func (in *inference) draft(ctx context.Context) (*draft, error) {
 	if err := in.guessKey(ctx, d); err != nil {
 		return nil, err
 	}
+	if d.events && !s.typed && !s.hasDocuments() {
+		d.warnings = append(d.warnings, noSchemasWarning)
+	}
+	return d, in.finish(ctx, d)
+}
+
+// finish completes a draft that has its key.
+func (in *inference) finish(ctx context.Context, d *draft) error {
 	in.guessVersion(d)
 	d.buckets = max(1, min(in.Partitions, bucketsMax))
 	d.bucketsWhy = fmt.Sprintf("the topic's number of partitions (%d), but at most %d", in.Partitions, bucketsMax)
@@ -70,10 +81,7 @@ func (in *inference) draft(ctx context.Context) (*draft, error) {
 		d.rescue = d.newColumn(jsonType, "rescued")
 		d.rescue.why = "the values that no other column takes"
 	}
-	if d.events && !s.typed && !s.hasDocuments() {
-		d.warnings = append(d.warnings, noSchemasWarning)
-	}
-	return d, in.report(ctx, d)
+	return in.report(ctx, d)
 }
 
 // report describes what the finished draft does with the sample.

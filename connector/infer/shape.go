@@ -27,6 +27,7 @@ type shape struct {
 	why      string
 	typed    bool     // the decoder lists the types that schemas declare
 	rows     string   // decode.WholeValue if the fields are those of each value's elements
+	envelope string   // see draft
 	rejected []string // why records are dead letters under any definition
 }
 
@@ -90,7 +91,7 @@ func (in *inference) list(ctx context.Context, s *shape, rows string, records []
 // readValues collects the values of the listed fields, by decoding the records into a column for
 // each. A json column keeps them as they are written, but rejects NaN, and other formats' text.
 func (in *inference) readValues(ctx context.Context, s *shape) error {
-	for asWritten := isJSON(s.format) || s.hasDocuments(); ; asWritten = false {
+	for asWritten := isJSON(s.format) && !s.typed || s.hasDocuments(); ; asWritten = false {
 		d := newDraft(in.Topic, s)
 		for _, f := range s.fields {
 			if path, err := evolve.Path(f.name); err == nil && configs.IsPath(path) && f.kind.Valid() {

@@ -9,7 +9,7 @@ import (
 	"nyala/store/schema"
 )
 
-// Event is the change event metadata of a Row. Only Debezium's formats use it, under ThirdRules.
+// Event is the change event metadata of a Row. Envelopes use it, and Debezium's formats under ThirdRules.
 type Event struct {
 	// Origin lists the columns that name the source table of a record. No update changes them. The
 	// format sets it once.

@@ -50,6 +50,10 @@ type Options struct {
 	Enclosing Enclosing
 	// Probe is set by package transform if the rows only serve to evaluate a condition.
 	Probe bool
+	// Envelope describes the change events of format json. nil: the records are plain rows.
+	Envelope *ChangeEnvelope
+	// OriginOnly is set for a probe that needs the source table of an event, but none of its rows.
+	OriginOnly bool
 	// CloudEvents is set by package transform if the records are the data of CloudEvents.
 	CloudEvents bool
 	// Decimals is how debezium-json reads a decimal that has no schema: text or base64. Empty: text

@@ -149,7 +149,9 @@ func (d *Decoder) filterBadRecord(r *decode.Record, rows *batch.Builder, bad err
 	if err == decode.ErrWait {
 		return 0, err
 	}
-	if err == nil && op != batch.Delete && op != batch.Truncate {
+	// The verdict on one row cannot stand for all rows of a record that only the probe can split.
+	probe, splits := d.filter.probe.(*decode.Batches)
+	if err == nil && op != batch.Delete && op != batch.Truncate && !(splits && probe.Len() > max(d.Len(), 1)) {
 		if op, err = d.filter.apply(op, rows, d.common); err == decode.ErrNoRow || op == batch.Delete {
 			return op, err
 		}

@@ -47,7 +47,7 @@ func newGate(f *filter, origin []int, o decode.Options, newFormat func(decode.Op
 		return nil, nil
 	}
 	o.Schema, o.Fields, o.Add, o.Times, o.Unread, o.RefuseUnknownFields, o.Evolve = narrow, fields, add, nil, nil, false, false
-	o.Rescue = ""
+	o.Rescue, o.OriginOnly = "", true
 	g.rows = batch.NewBuilder(narrow.Columns, 1)
 	g.probe, err = newFormat(o)
 	return g, err
@@ -56,6 +56,12 @@ func newGate(f *filter, origin []int, o decode.Options, newFormat func(decode.Op
 // check returns decode.ErrNoRow for a record of another source table, or the error that prevents
 // deciding.
 func (g *gate) check(r *decode.Record) error {
+	if r.Element > 0 {
+		return nil // all rows of a record have the same source table
+	}
+	if batches, ok := g.probe.(*decode.Batches); ok {
+		defer batches.Release()
+	}
 	g.rows.Reset()
 	op, err := decode.Decode(g.probe, r, g.rows)
 	if err != nil {

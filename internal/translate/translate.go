@@ -122,6 +122,14 @@ func (f *format) ReadElement(e *decode.Element) (batch.Op, decode.Reason) {
 	return op, reason
 }
 
+// Key implements decode.Format. In a change stream, a tombstone only repeats the delete before it.
+func (f *format) Key(key []byte) decode.Reason {
+	if f.Options.Envelope != nil {
+		return decode.NoRow
+	}
+	return f.Decoder.Key(key)
+}
+
 // Fields implements decode.FieldLister.
 func (f *format) Fields() []decode.Field {
 	if f.types != nil {

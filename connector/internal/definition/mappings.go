@@ -12,6 +12,7 @@ import (
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/debezium"
+	"nyala/internal/translate/envelope"
 	"nyala/store/schema"
 )
 
@@ -111,8 +112,9 @@ func truncatesBy(k *catalog.Connector, t *catalog.Table, column schema.ColumnID)
 	for _, v := range control.SettingsVersions(k, t, decode.NewestRules).Each {
 		o, then := v.Settings.Options, v.Schema.PositionOf(column)
 		o.Schema = v.Schema
-		truncates := strings.HasPrefix(o.Format, "debezium") && o.Changes && v.Settings.Truncations != ingest.TruncateNever
-		if truncates && then >= 0 && debezium.NamesTable(&o, then) {
+		truncates := o.Changes && v.Settings.Truncations != ingest.TruncateNever && then >= 0
+		if truncates && (strings.HasPrefix(o.Format, "debezium") && debezium.NamesTable(&o, then) ||
+			o.Envelope != nil && envelope.NamesTable(&o, then)) {
 			return true
 		}
 	}

@@ -168,7 +168,7 @@ func (d *Decoder) documentAs(s []byte, i int, n *fieldTree, op batch.Op) (batch.
 		d.unknown, d.listed = false, append(d.list(s, i, n), d.listed...)
 	}
 	if d.Filled == 0 && d.wanted > 0 && d.Options.Rules != decode.FirstRules && (reason == "" || reason == decode.UnknownField) {
-		if got, want := envelope(s, i, n); got != "" {
+		if got, want := envelope(s, i, n, &d.Options); got != "" {
 			d.Fault.Got = got
 			return op, d.Stop(decode.Envelope, -1, i, want)
 		}

@@ -102,7 +102,7 @@ func (d *Decoder) payload(key []byte, i int) (from, to int) {
 	if i >= len(key) || key[i] != '{' {
 		return 0, 0
 	}
-	if got, _ := envelope(key, i, &d.key); got == "" {
+	if got, _ := envelope(key, i, &d.key, &d.Options); got == "" {
 		return 0, 0
 	}
 	for name, at := range decode.FieldsOf(key, i) {

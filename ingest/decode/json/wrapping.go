@@ -121,7 +121,7 @@ func everyOtherZero(s []byte) bool {
 
 // envelope describes the object at i if it is an envelope, which would otherwise become a row of
 // nulls. An object that has a field of n is not an envelope.
-func envelope(s []byte, i int, n *fieldTree) (got, want string) {
+func envelope(s []byte, i int, n *fieldTree, o *decode.Options) (got, want string) {
 	var schema, payload, before, after, op bool
 	for name := range decode.FieldsOf(s, i) {
 		if _, ok := n.index[string(name)]; ok {
@@ -148,6 +148,10 @@ func envelope(s []byte, i int, n *fieldTree) (got, want string) {
 	case before && after && op:
 		return "an envelope of before, after and op, as Debezium writes it",
 			"the row alone: set format: debezium-json, or name paths such as after.id in the connector's fields"
+	case o.Since(decode.FourthRules) && o.Envelope == nil:
+		if like := decode.EnvelopeLike(s, i); like != "" {
+			return "a change event of " + like, "the row alone: set the connector's envelope: " + like
+		}
 	}
 	return "", ""
 }

@@ -1,0 +1,86 @@
+package configs
+
+// Parsing of a connector's envelope, which describes the records of a change stream.
+
+import (
+	"fmt"
+	"reflect"
+	"slices"
+)
+
+// Envelope says where the parts of a change event are, and what its operations mean. It is zero if
+// the records are plain rows. See docs/envelopes.md.
+type Envelope struct {
+	Like                        string   // a built-in envelope, which the other fields adjust
+	Op, Row, Before, Key, Types string   // paths
+	Table                       []string // the paths of the parts of the source table's name
+	Only                        string   // that name, joined by dots; "" accepts all tables
+	// These are values of Op.
+	Upsert, Merge, Delete, Truncate, Skip []string
+}
+
+var envelopeNames = []string{"canal", "maxwell", "dms", "goldengate", "mongodb"}
+
+func (e *Envelope) isSet() bool { return !reflect.ValueOf(*e).IsZero() }
+
+// keySpec accepts a name as the short form of {like: NAME}.
+func (e *Envelope) keySpec() keySpec {
+	values := func(name string, field *[]string, parse func(value) (string, error), want string) keySpec {
+		k := listKey(name, field, parse, want)
+		k.omit = len(*field) == 0
+		return k
+	}
+	pathOrValue := func(v value) (string, error) {
+		if v.text == wholeValue {
+			return v.text, nil
+		}
+		return parsePath(v)
+	}
+	const ops = "a list of operations such as [I, U]"
+	k := sectionKey("envelope", []keySpec{
+		optionalKey("like", &e.Like, choice(envelopeNames...)),
+		optionalKey("op", &e.Op, parsePath), optionalKey("row", &e.Row, pathOrValue), optionalKey("before", &e.Before, parsePath),
+		optionalKey("key", &e.Key, parsePath), optionalKey("types", &e.Types, parsePath),
+		values("table", &e.Table, parsePath, "a list of paths such as [database, table]"), optionalKey("only", &e.Only, parseText),
+		values("upsert", &e.Upsert, anyText, ops), values("merge", &e.Merge, anyText, ops), values("delete", &e.Delete, anyText, ops),
+		values("truncate", &e.Truncate, anyText, ops), values("skip", &e.Skip, anyText, ops),
+	}, !e.isSet()).only(FormatJSON)
+	readKeys := k.read
+	k.want, k.read = "a name such as canal, or a mapping", func(outer *section) {
+		if n := outer.node(k.name); n == nil || n.kind != kindMapping {
+			e.Like = optional(outer, k.name, "", choice(envelopeNames...)).value
+		} else {
+			readKeys(outer)
+		}
+	}
+	return k
+}
+
+// checkEnvelope must run after the added columns are read.
+func (c *connectorSettings) checkEnvelope() {
+	n, e := c.node("envelope"), &c.Envelope
+	if n == nil && c.Format == FormatJSON {
+		c.notOfFormat("on_truncate")
+	}
+	if n == nil || c.Format != FormatJSON {
+		return
+	}
+	reject := func(wrong bool, message, hint string) {
+		if wrong {
+			c.fault(n.at, c.object("envelope"), problem{message, hint})
+		}
+	}
+	own := n.kind == kindMapping && peek(n, "like", "") == ""
+	ops := slices.Concat(e.Upsert, e.Merge, e.Delete, e.Truncate, e.Skip)
+	reject(own && (e.Op == "" || e.Row == "" || len(e.Upsert)+len(e.Merge)+len(e.Delete) == 0),
+		"needs op, row, and the operations to upsert, merge or delete", "set them, or set like to "+enumerate(envelopeNames, "or"))
+	reject(own && e.Only != "" && e.Table == nil, "only needs table", "list the paths of the source table's name")
+	reject(len(slices.Compact(slices.Sorted(slices.Values(ops)))) < len(ops), "an operation is in two lists", "")
+	reject(c.Rows != "", "got both envelope and rows", "remove rows: the envelope's row may be an array")
+	for _, a := range c.Add {
+		ofRecord := a.From == AddOffset || a.From == AddIndex || a.From == AddTimestamp
+		reject(ofRecord && c.Write == WriteChanges && c.table != nil && slices.Contains(c.table.PrimaryKey, a.Column),
+			fmt.Sprintf("primary key column %s takes the record's %s, so no update or delete could find its row", a.Column, a.From),
+			"use the source's key, or set write: insert to keep each change as a row")
+	}
+}

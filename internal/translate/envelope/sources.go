@@ -1,0 +1,121 @@
+package envelope
+
+// The built-in envelopes.
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"nyala/ingest/decode"
+)
+
+// Source describes the events of one producer. Stored settings name the built-in ones, so changing
+// what one of them does to a record needs new decode.Rules.
+type Source struct {
+	decode.ChangeEnvelope
+	Drop       []string // operations after which the source table no longer exists
+	Incomplete []string // paths that mark an event whose row is missing its values
+	Patch      string   // path of MongoDB's description of an update, which stands in for the row
+	KeyNames   string   // path of the list of the key's columns
+
+	// These name the settings at the source with which its events have the key, and the entire row.
+	ForKey, ForRow string
+}
+
+type list = []string
+
+var sources = map[string]Source{
+	"": {ForKey: "send it in row, before or key", ForRow: "send all columns in row or before"},
+	"canal": {
+		ChangeEnvelope: decode.ChangeEnvelope{Op: "type", Row: "data", Before: "old", Types: "mysqlType", Table: list{"database", "table"},
+			Upsert: list{"INSERT", "UPDATE"}, Delete: list{"DELETE"}, Truncate: list{"TRUNCATE"},
+			Skip: list{"CREATE", "ALTER", "RENAME", "CINDEX", "DINDEX", "QUERY", "GTID", "XACOMMIT", "XAROLLBACK", "MHEARTBEAT",
+				"TIDB_WATERMARK"}},
+		Drop: list{"ERASE"}, Incomplete: list{"_tidb.onlyHandleKey", "_tidb.claimCheckLocation"}, KeyNames: "pkNames",
+		ForKey: "give the source table a primary key, and set binlog_row_image=FULL",
+		ForRow: "set binlog_format=ROW and binlog_row_image=FULL; in TiCDC, set large-message-handle-option=none",
+	},
+	"maxwell": {
+		ChangeEnvelope: decode.ChangeEnvelope{Op: "type", Row: "data", Before: "old", Table: list{"database", "table"},
+			Upsert: list{"insert", "update", "bootstrap-insert"}, Delete: list{"delete"},
+			Skip: list{"bootstrap-start", "bootstrap-complete", "table-create", "table-alter", "database-create", "database-alter"}},
+		Drop: list{"table-drop", "database-drop"}, Incomplete: list{"reason"}, KeyNames: "primary_key_columns",
+		ForKey: "give the source table a primary key, and set output_primary_key_columns=true",
+		ForRow: "set binlog_row_image=FULL and encrypt=none, and raise kafka.max.request.size for large rows",
+	},
+	"dms": {
+		ChangeEnvelope: decode.ChangeEnvelope{Op: "metadata.operation", Row: "data", Before: "before-image",
+			Table:  list{"metadata.schema-name", "metadata.table-name"},
+			Upsert: list{"load", "insert", "update"}, Delete: list{"delete"}, Truncate: list{"truncate-table"},
+			Skip: list{"create-table", "rename-table", "add-column", "drop-column", "rename-column", "column-type-change"}},
+		Drop: list{"drop-table"}, KeyNames: "control.table-def.primary-key",
+		ForKey: "give the source table a primary key, and set IncludeControlDetails=true on the endpoint or partition by the key",
+		ForRow: "log all columns at the source, and set ColumnFilter=all in the task's BeforeImageSettings",
+	},
+	"goldengate": {
+		ChangeEnvelope: decode.ChangeEnvelope{Op: "op_type", Row: "after", Before: "before", Table: list{"table"},
+			Upsert: list{"I"}, Merge: list{"U"}, Delete: list{"D"}, Truncate: list{"T"}},
+		KeyNames: "primary_keys",
+		ForKey:   "log the key with ADD TRANDATA, and set format.includePrimaryKeys=true or add ${primarykeycolumns[primary_keys]}",
+		ForRow:   "log all columns with ADD TRANDATA ALLCOLS, and set LOGALLSUPCOLS or NOCOMPRESSUPDATES in Extract",
+	},
+	"mongodb": {
+		ChangeEnvelope: decode.ChangeEnvelope{Op: "operationType", Row: "fullDocument", Key: "documentKey", Table: list{"ns.db", "ns.coll"},
+			Upsert: list{"insert", "replace", "update"}, Delete: list{"delete"},
+			Skip: list{"create", "createIndexes", "dropIndexes", "modify", "shardCollection", "reshardCollection",
+				"refineCollectionShardKey"}},
+		Drop: list{"drop", "dropDatabase", "rename", "invalidate"}, Incomplete: list{"splitEvent"}, Patch: "updateDescription",
+		ForKey: "keep documentKey in the connector's pipeline, and use an _id of one type as the primary key",
+		ForRow: "set change.stream.full.document=updateLookup",
+	},
+}
+
+// action is what an operation does. The zero value is an unknown operation.
+type action uint8
+
+const (
+	upsert action = iota + 1
+	merge
+	remove
+	truncate
+	skip
+	drop
+)
+
+// Resolve returns the built-in envelope that e is like, with the paths that e sets.
+func Resolve(e *decode.ChangeEnvelope) (*Source, error) {
+	s, ok := sources[e.Like]
+	if !ok {
+		return nil, fmt.Errorf("envelope %q needs a newer release: upgrade nyala on this node", e.Like)
+	}
+	s.Op, s.Row, s.Before = cmp.Or(e.Op, s.Op), cmp.Or(e.Row, s.Row), cmp.Or(e.Before, s.Before)
+	s.Like, s.Key, s.Types, s.Only = e.Like, cmp.Or(e.Key, s.Key), cmp.Or(e.Types, s.Types), e.Only
+	if e.Table != nil {
+		s.Table = e.Table
+	}
+	return &s, nil
+}
+
+// actions returns the action of each operation. Those that own lists override the source's.
+func (s *Source) actions(own *decode.ChangeEnvelope) map[string]action {
+	all := map[string]action{}
+	for _, op := range s.Drop {
+		all[op] = drop
+	}
+	for _, e := range []*decode.ChangeEnvelope{&s.ChangeEnvelope, own} {
+		for a, ops := range [...]list{upsert: e.Upsert, merge: e.Merge, remove: e.Delete, truncate: e.Truncate, skip: e.Skip} {
+			for _, op := range ops {
+				all[op] = action(a)
+			}
+		}
+	}
+	return all
+}
+
+// NamesTable reports whether a column takes a part of the name of the source table.
+func NamesTable(o *decode.Options, column int) bool {
+	s, err := Resolve(o.Envelope)
+	path := o.Fields[o.Schema.Columns[column].Name]
+	return err == nil && slices.ContainsFunc(s.Table, func(part string) bool { return path == decode.EnclosingPrefix+part })
+}
