@@ -77,7 +77,8 @@ func (k *Connector) keySpecs() []keySpec {
 		sectionKey("csv", k.CSV.keySpecs(), k.CSV.Separator == "").only(FormatCSV),
 		k.Envelope.keySpec(),
 		optionalKey("decimals", &k.Decimals, choice(DecimalsText, DecimalsBase64)).only(FormatDebeziumJSON),
-		optionalKey("on_truncate", &k.OnTruncate, choice(TruncateApply, TruncateSkip)).only(FormatJSON, FormatDebeziumJSON, FormatDebeziumAvro),
+		optionalKey("on_truncate", &k.OnTruncate, choice(TruncateApply, TruncateSkip)).
+			only(FormatJSON, FormatDebeziumJSON, FormatDebeziumAvro),
 	}, k.Schema.keySpecs("schema"), k.KeySchema.keySpecs("key_schema"), []keySpec{
 		optionalKey("key_format", &k.KeyFormat, choice(KeyBinary, KeyText, KeyAvro, KeyProtobuf)),
 		optionalKey("message", &k.Message, parseText).only(FormatProtobuf),

@@ -12,13 +12,14 @@ tables: [{name: t, columns: [{name: a, type: int64}, {name: b, type: string, nul
 connectors: [{name: k, topics: [x], table: t, %s}]
 `
 
-const ownEnvelope = `envelope: {op: m.op, row: ".", before: old, key: k, types: kinds, table: [m.db, m.t], only: a.b, upsert: [c, 1], ` +
+const ownEnvelope = `envelope: {like: dms, op: m.op, row: ".", before: old, key: k, types: kinds, table: [m.db, m.t], only: a.b, upsert: [c, 1], ` +
 	`merge: [u], delete: [true], truncate: [t], skip: [h]}`
 
 func TestEnvelopeErrorsSayWhatWorks(t *testing.T) {
 	for settings, want := range map[string]string{
 		ownEnvelope: "",
 		`envelope: canal, fields: {b: $.table}, on_truncate: skip`:      "",
+		`envelope: {op: o, row: r, upsert: [c]}`:                        "",
 		`envelope: {like: dms, merge: [update]}`:                        "",
 		`envelope: mongodb, write: insert, add: {a: offset}`:            "",
 		`envelope: mongodb, add: {a: offset}`:                           "no update or delete could find its row",

@@ -112,8 +112,8 @@ func truncatesBy(k *catalog.Connector, t *catalog.Table, column schema.ColumnID)
 	for _, v := range control.SettingsVersions(k, t, decode.NewestRules).Each {
 		o, then := v.Settings.Options, v.Schema.PositionOf(column)
 		o.Schema = v.Schema
-		truncates := o.Changes && v.Settings.Truncations != ingest.TruncateNever && then >= 0
-		if truncates && (strings.HasPrefix(o.Format, "debezium") && debezium.NamesTable(&o, then) ||
+		truncates := o.Changes && v.Settings.Truncations != ingest.TruncateNever
+		if truncates && then >= 0 && (strings.HasPrefix(o.Format, "debezium") && debezium.NamesTable(&o, then) ||
 			o.Envelope != nil && envelope.NamesTable(&o, then)) {
 			return true
 		}
