@@ -26,3 +26,9 @@ func TestRescueNeedsDataFormatSeven(t *testing.T) {
 tables: [{name: t, columns: [{name: id, type: int64}, {name: x, type: json, nullable: true}], primary_key: [id]}]
 connectors: [{name: t, topics: [t], table: t, rescue: x}]`, "rescue needs data format 7")
 }
+
+func TestEnvelopeNeedsDataFormatSeven(t *testing.T) {
+	wantRejectedInFormatSix(t, `
+tables: [{name: t, columns: [{name: id, type: int64}], primary_key: [id]}]
+connectors: [{name: t, topics: [t], table: t, envelope: canal}]`, "needs data format 7")
+}

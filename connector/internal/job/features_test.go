@@ -66,6 +66,8 @@ func conditions() []feature {
 			config: []string{"    primary_key: [id]", "    primary_key: [id]\n    version_column: v\n    history: 1m"}},
 		{name: "rescue", setup: func(w *world) { w.rescues = true }, prepare: checkRescuedAtTheEnd, config: []string{
 			"string}]}", "string}]}\n      - {name: rest, type: json, nullable: true}", "changes}", "changes, rescue: rest}"}},
+		{name: "an envelope", setup: func(w *world) { w.wraps = true },
+			config: []string{"changes}", "changes, envelope: {op: op, row: rows, upsert: [insert], merge: [update], delete: [delete]}}"}},
 		{name: "a change of fields", around: alterFields},
 		{name: "a new topic", around: addTopic},
 		{name: "a new partition", around: addPartition},
@@ -126,7 +128,7 @@ func deleting(key int, purge bool) func(context.Context, *world) error {
 }
 
 func addLetter(w *world) {
-	w.WriteDeadLetters("n1", 0, 1, func(int) string { return record(replayedKey, 1) })
+	w.WriteDeadLetters("n1", 0, 1, func(int) string { return w.wrapped(record(replayedKey, 1)) })
 }
 
 func replay(ctx context.Context, w *world) error {
@@ -492,7 +494,7 @@ func backfill(w *world, meanwhile func()) {
 	_, release := w.holdAt("ingest.checkpoint-raising", everyGoroutine)
 	var records []*kgo.Record
 	for id := rangeKeys; id <= ranges*rangeKeys; id += rangeKeys {
-		records = append(records, &kgo.Record{Topic: "app", Value: []byte(w.upserting(id, 1))})
+		records = append(records, &kgo.Record{Topic: "app", Value: []byte(w.wrapped(w.upserting(id, 1)))})
 	}
 	w.Must(w.producer.ProduceSync(w.T.Context(), records...).FirstErr())
 	if k, _ := w.view().Connector("app"); k.Desired == catalog.Running && !w.isolated { // sleep needs all replicas

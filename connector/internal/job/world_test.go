@@ -64,6 +64,7 @@ type world struct {
 	table    string // its current name
 	versions bool
 	rescues  bool // upserts have a field without a column
+	wraps    bool // records are change events in an envelope
 	isolated bool // a node is cut off
 	producer *kgo.Client
 
@@ -178,8 +179,22 @@ func (w *world) holdAt(point string, skip int) (fired <-chan struct{}, release f
 
 func (w *world) send(to target, value string) {
 	w.T.Helper()
-	r := &kgo.Record{Topic: to.topic, Partition: to.partition, Value: []byte(value)}
+	r := &kgo.Record{Topic: to.topic, Partition: to.partition, Value: []byte(w.wrapped(value))}
 	w.Must(w.producer.ProduceSync(w.T.Context(), r).FirstErr())
+}
+
+// wrapped returns the record for a row. In an envelope, an update is a merge.
+func (w *world) wrapped(value string) string {
+	op := "insert"
+	switch {
+	case !w.wraps || value[0] != '{':
+		return value
+	case strings.Contains(value, "__deleted"):
+		op = "delete"
+	case strings.Contains(value, `"v":5`):
+		op = "update"
+	}
+	return fmt.Sprintf(`{"op":%q,"rows":[%s]}`, op, value)
 }
 
 func items(id, version int) string {

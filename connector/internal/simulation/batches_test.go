@@ -22,7 +22,8 @@ import (
 type batches struct {
 	rng     *rand.Rand
 	records []producedBatch
-	end     int64 // offset after the last record
+	op      string // starts each record if the connector reads it through an envelope
+	end     int64  // offset after the last record
 }
 
 type producedBatch struct {
@@ -51,7 +52,11 @@ func (s *simulation) prepareBatches() {
 	if s.old() || rng.IntN(4) != 0 {
 		return
 	}
-	more, err := configs.Parse("batches.yaml", []byte(batchesConfig), nil, nil)
+	config, op := batchesConfig, ""
+	if s.Seed%2 == 1 {
+		config, op = strings.Replace(config, "rows: data", "envelope: {op: op, row: data, upsert: [put]}", 1), `"op":"put",`
+	}
+	more, err := configs.Parse("batches.yaml", []byte(config), nil, nil)
 	if err == nil {
 		err = s.Broker.CreateTopic(batchesTable, 1, nil)
 	}
@@ -64,7 +69,7 @@ func (s *simulation) prepareBatches() {
 	for i := range s.Config.Tables { // rows turns settings without effect into errors
 		s.Config.Tables[i].History = max(s.Config.Tables[i].History, schema.HistoryMin)
 	}
-	s.batches = &batches{rng: rng}
+	s.batches = &batches{rng: rng, op: op}
 }
 
 // produceBatches is called before each fault.
@@ -87,7 +92,7 @@ func (s *simulation) produceBatches() {
 			p.ids, elements = append(p.ids, id), append(elements, fmt.Sprint(`{"id":`, id))
 		}
 		last := map[int]string{0: ".5", 1: `,"unknown":1`}[kind]
-		value := fmt.Appendf(nil, `{"data":[%s%s}],"number":%d}`, strings.Join(elements, "},"), last, number)
+		value := fmt.Appendf(nil, `{%s"data":[%s%s}],"number":%d}`, b.op, strings.Join(elements, "},"), last, number)
 		b.records, records = append(b.records, p), append(records, &kgo.Record{Topic: batchesTable, Value: value})
 	}
 	if err := s.producer().ProduceSync(context.Background(), records...).FirstErr(); err != nil {

@@ -188,6 +188,7 @@ func (t *translator) changes(a action, event Object, text []byte) (all []change,
 		at := t.tree.Inside[name]
 		return at != nil && at.Columns != nil && t.options.Schema.Columns[at.Columns[0]].Type.Kind == schema.String
 	})
+	update := parse(event.At(t.Patch))
 	for i := range n {
 		part := func(of [][]byte) Object {
 			if of == nil {
@@ -196,7 +197,7 @@ func (t *translator) changes(a action, event Object, text []byte) (all []change,
 			return t.types.convert(parse(of[i]))
 		}
 		c, key := change{a, part(rows), part(befores)}, part(keys)
-		if update := parse(event.At(t.Patch)); rows == nil && update != nil {
+		if rows == nil && update != nil && n == 1 {
 			var ok bool
 			if c.row, ok = t.patch(update); !ok {
 				return nil, reject(decode.MissingValue, "an update of a part of an object or array", "the entire document: "+t.ForRow)
