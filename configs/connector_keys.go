@@ -20,6 +20,7 @@ type Connector struct {
 	Schema, KeySchema GivenSchema
 	KeyFormat         KeyFormat // "" if not set
 	Message           string    // the Protobuf message in Schema; "" means the first
+	LengthPrefixed    bool      // each Protobuf message follows its length
 	Rows              string    // the path of an array with one row per element, or "." for the value; "" if not set
 	Write             Write
 	TimestampUnit     TimestampUnit
@@ -82,6 +83,7 @@ func (k *Connector) keySpecs() []keySpec {
 	}, k.Schema.keySpecs("schema"), k.KeySchema.keySpecs("key_schema"), []keySpec{
 		optionalKey("key_format", &k.KeyFormat, choice(KeyBinary, KeyText, KeyAvro, KeyProtobuf)),
 		optionalKey("message", &k.Message, parseText).only(FormatProtobuf),
+		optionalKey("length_prefixed", &k.LengthPrefixed, parseBool).only(FormatProtobuf),
 		optionalKey("rows", &k.Rows, parseRows).only(FormatJSON, FormatJSONSchema, FormatAvro, FormatProtobuf, FormatCSV),
 		{name: "fields", yaml: flowMapping(fields...), want: "column: path pairs such as {user_id: user.id}"},
 		{name: "add", yaml: flowMapping(add...), want: "column: source pairs such as {kafka_offset: offset}"},

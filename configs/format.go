@@ -70,6 +70,9 @@ func (g *GivenSchema) keySpecs(name string) []keySpec {
 func (c *connectorSettings) checkSchemas() {
 	switch {
 	case !slices.Contains(schemaFormats, c.Format), c.node("schema") != nil, c.node("schema_file") != nil:
+	case c.LengthPrefixed:
+		c.fault(c.node("length_prefixed").at, c.object("length_prefixed"),
+			problem{"records that use a schema registry have no length", "remove it, or set schema_file"})
 	case !c.hasRegistry:
 		c.fault(c.node("format").at, c.object("format"), problem{fmt.Sprintf("%s cannot be read without its schemas", c.Format),
 			"add schema_registry: {url: ...} to kafka, or a schema_file for records without a schema id"})

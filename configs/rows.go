@@ -99,8 +99,8 @@ func (c *connectorSettings) checkRows() {
 		return
 	case c.Format == FormatCSV && c.Rows != wholeValue:
 		c.fault(n.at, c.object("rows"), problem{"CSV has no arrays", `write "." to read each line as a row`})
-	case c.Format == FormatProtobuf && c.Rows == wholeValue:
-		c.fault(n.at, c.object("rows"), problem{"a Protobuf value is never an array", "name a repeated field"})
+	case c.Format == FormatProtobuf && c.Rows == wholeValue && !c.LengthPrefixed:
+		c.fault(n.at, c.object("rows"), problem{"a Protobuf value is never an array", "name a repeated field, or set length_prefixed"})
 	case c.table != nil && c.table.whole && !slices.ContainsFunc(c.table.PrimaryKey, c.differsByElement):
 		c.fault(n.at, c.object("rows"), problem{"all rows of a record would have the same primary key, so only one would remain",
 			"add a field of the elements to the key, or a column with add: {COLUMN: index}"})

@@ -18,6 +18,7 @@ connectors: [{name: k, topics: [x], table: t, %s}]
 		`rows: "$.data[*]"`:       `write "data"`,
 		`rows: $`:                 `write "."`,
 		`rows: data, format: csv`: `write "."`,
+		`format: protobuf, length_prefixed: true`:                                        "have no length",
 		`rows: ".", format: protobuf, schema: "message M {}"`:                            "name a repeated field",
 		`rows: data, format: debezium-json`:                                              "does not accept rows",
 		`rows: data, add: {a: offset}`:                                                   "the same primary key",

@@ -59,6 +59,8 @@ func batchSettings(name string) Settings {
 		case "protobuf":
 			s.Format, s.Given.Value = word, `syntax = "proto3"; message R { In in = 1; string db = 2; }
 				message In { repeated E data = 1; } message E { int64 id = 1; }`
+		case "prefixed":
+			s.Given.LengthPrefixed, s.Given.Message = true, map[string]string{".": "E"}[s.Rows]
 		case "csv":
 			s.Format = word
 		case "unquoted":
@@ -122,6 +124,10 @@ func group(db string, ids ...int) string {
 var batchCases = []struct{ settings, value, want string }{
 	{"", `{"id":9,"in":{"data":[{"id":1,"db":"y"}, {"id":2,"f":NaN} ]},"db":"x"} `, twoRows},
 	{"", "\x00\x00\x00\x00\x01" + `{"db":"x","in":{"data":[{"id":1},{"id":2}]}}`, twoRows},
+	{". protobuf prefixed", "\x02\x08\x01\x02\x08\x02", twoBareRows},
+	{". protobuf prefixed", "\x02\x08\x01\x03\x08\x02", "!bad_syntax exceeds the record at byte 3"},
+	{"protobuf prefixed", "\x0d\x0a\x08\x0a\x02\x08\x01\x0a\x02\x08\x02\x12\x01x", twoRows},
+	{"protobuf", "\x0d\x0a\x08\x0a\x02\x08\x01\x0a\x02\x08\x02\x12\x01x", "!bad_syntax set length_prefixed"},
 	{"", `{"in":{"data":[ ]}}`, "!no_row"},
 	{"", `{"in":{"data":null}}`, "!no_row"},
 	{"", `{"in":{"data":[{"id":1},{"id":"x"}]}}`, "!bad_type a string of 1 bytes for element 1 at byte 30"},

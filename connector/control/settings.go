@@ -51,6 +51,8 @@ type settings struct {
 	Nested     configs.Nested        `json:"nested,omitempty"`     // likewise; empty for json
 	Envelope   decode.ChangeEnvelope `json:"envelope,omitzero"`    // needs Translated
 	Translated bool                  `json:"translated,omitempty"` // likewise; see configs.Connector.Translated
+
+	LengthPrefixed bool `json:"length_prefixed,omitempty"` // needs the same as Rescue
 }
 
 // guardSettings need catalog.FormatGuards and decode.ThirdRules. Each is omitted from the text
@@ -117,7 +119,7 @@ func (s *settings) oldestRules() decode.Rules {
 			return decode.FourthRules
 		}
 	}
-	if s.Rescue != "" || s.Nested != "" || s.Translated || strings.Contains(s.Rows, decode.EachElement+".") {
+	if s.Rescue != "" || s.Nested != "" || s.Translated || s.LengthPrefixed || strings.Contains(s.Rows, decode.EachElement+".") {
 		return decode.FourthRules
 	}
 	if s.needsGuards() {
@@ -155,7 +157,7 @@ func settingsOf(k configs.Connector) settings {
 		Format: k.Format, Write: k.Write, TimestampUnit: k.TimestampUnit, OnUnknownField: k.OnUnknownField,
 		Fields: map[string]string{}, Add: map[string]string{},
 		TimeZone: k.TimeZone, Times: map[string]timeForm{}, EmptyAsNull: k.EmptyAsNull, Rescue: k.Rescue,
-		Envelope: decode.ChangeEnvelope(k.Envelope),
+		Envelope: decode.ChangeEnvelope(k.Envelope), LengthPrefixed: k.LengthPrefixed,
 		recordSettings: recordSettings{
 			CSV: decode.CSV(k.CSV), CloudEvents: k.CloudEvents, Where: k.Where, Constants: map[string]string{},
 			DropFields: slices.Sorted(slices.Values(k.DropFields)), HashColumns: slices.Sorted(slices.Values(k.HashColumns)),
@@ -220,7 +222,8 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 			Decimals: string(s.Decimals), Rescue: s.Rescue, TypedNested: s.Nested == configs.NestedTyped,
 			Evolve:              s.OnUnknownField == configs.UnknownFieldEvolve,
 			RefuseUnknownFields: s.OnUnknownField == configs.UnknownFieldDeadLetter,
-			Given:               decode.Given{Value: s.Schema, Key: s.KeySchema, Message: s.Message}, DroppedColumns: s.DroppedColumns,
+			Given:               decode.Given{Value: s.Schema, Key: s.KeySchema, Message: s.Message, LengthPrefixed: s.LengthPrefixed},
+			DroppedColumns:      s.DroppedColumns,
 		},
 	}
 	if s.Envelope.Like+s.Envelope.Op != "" {

@@ -104,6 +104,7 @@ var effectSettings = map[string][]string{
 	"key_schema_file":  {"map.avsc", "write: changes | map.avsc"},
 	"key_format":       {"binary", "write: changes | binary", "write: changes | text", "write: changes | avro", "add: {id: key} | binary"},
 	"message":          {"Other"},
+	"length_prefixed":  {"true"},
 	"write":            {"insert", "changes"},
 	"timestamp_unit":   {"s"},
 	"time_zone":        {"Asia/Tokyo"},

@@ -78,4 +78,6 @@ var ErrUnknownSchema = errors.New("the schema registry has no such schema")
 type Given struct {
 	Value, Key string // schema texts; empty: the records carry schema ids
 	Message    string // for Protobuf: the message in Value; empty: the first
+	// LengthPrefixed means that each Protobuf message in a value follows its length, as a varint.
+	LengthPrefixed bool
 }

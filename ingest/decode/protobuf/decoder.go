@@ -77,7 +77,7 @@ func New(o decode.Options) (d *Decoder, err error) {
 
 // Value implements decode.Format.
 func (d *Decoder) Value(data []byte) (batch.Op, decode.Reason) {
-	r, body, reason := d.open(d.values, data)
+	r, body, reason := d.openValue(data)
 	if d.last = r; reason != "" {
 		return 0, reason
 	}

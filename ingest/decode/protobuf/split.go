@@ -19,8 +19,10 @@ func (d *Decoder) Element(b []byte) (batch.Op, decode.Reason) { return decode.Re
 
 // SplitArrays implements decode.ArraySplitter.
 func (d *Decoder) SplitArrays(data []byte, to *decode.Batches) decode.Reason {
-	d.last = nil
-	r, body, reason := d.open(d.values, data)
+	if d.last = nil; d.Options.Given.LengthPrefixed && d.Options.Rows == decode.WholeValue {
+		return d.splitPrefixed(data, to)
+	}
+	r, body, reason := d.openValue(data)
 	if reason != "" {
 		return reason
 	}
