@@ -64,7 +64,7 @@ func (k *Connector) keySpecs() []keySpec {
 		{name: "table", yaml: scalarText(k.Table)},
 		{name: "format", yaml: scalarText(string(k.Format))},
 		defaultKey("write", &k.Write, defaultWrite, choice(WriteUpsert, WriteInsert, WriteChanges, WriteMerge)),
-		defaultKey("timestamp_unit", &k.TimestampUnit, defaultTimestampUnit, choice(timestampUnits...)),
+		defaultKey("timestamp_unit", &k.TimestampUnit, k.Format.defaultUnit(), choice(timestampUnits...)),
 		defaultKey("time_zone", &k.TimeZone, "", parseZone),
 		defaultKey("start_from", &k.StartFrom, StartFrom{At: defaultStartPosition}, parseStartFrom),
 		defaultKey("on_offset_out_of_range", &k.OnOffsetOutOfRange, defaultOnOffsetOutOfRange, choice(OutOfRangeFail, OutOfRangeSkip)),

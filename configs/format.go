@@ -18,6 +18,11 @@ const (
 	FormatProtobuf   Format = "protobuf"
 	FormatCSV        Format = "csv"
 	FormatRaw        Format = "raw" // the entire value in one column
+
+	FormatOTLPLogs    Format = "otlp-logs" // OpenTelemetry's protocol, in Protobuf or JSON
+	FormatOTLPTraces  Format = "otlp-traces"
+	FormatOTLPMetrics Format = "otlp-metrics"
+	FormatInflux      Format = "influx" // InfluxDB's line protocol
 )
 
 var (
@@ -25,7 +30,7 @@ var (
 		FormatJSON, FormatJSONSchema, FormatAvro, FormatProtobuf, FormatCSV, FormatRaw, FormatDebeziumJSON, FormatDebeziumAvro,
 	}, translatedFormats...)
 	// translatedFormats are read by package translate.
-	translatedFormats = []Format{}
+	translatedFormats = []Format{FormatOTLPLogs, FormatOTLPTraces, FormatOTLPMetrics, FormatInflux}
 	// schemaFormats need a schema, from the registry or from the file.
 	schemaFormats = []Format{FormatAvro, FormatProtobuf, FormatDebeziumAvro}
 )
@@ -45,6 +50,13 @@ func (c *connectorSettings) checkTranslated() {
 		c.fault(c.node("edition").at, c.object("edition"), problem{"got 1, but these records need edition 2", "remove it"})
 	}
 	c.Edition = NewestEdition
+}
+
+func (f Format) defaultUnit() TimestampUnit {
+	if f == FormatInflux {
+		return Nanoseconds
+	}
+	return defaultTimestampUnit
 }
 
 // GivenSchema is the configured schema for records that do not identify their own.

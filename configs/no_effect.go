@@ -104,7 +104,7 @@ func (c *connectorSettings) idleForColumns() (list []idleSetting) {
 		nullable = nullable || column.Nullable && (ofValue || c.adds(column.Name, AddKey))
 	}
 	add(c.Nested == NestedTyped && !evolves, "nested", "only evolve adds columns", "set on_unknown_field: evolve, or remove it")
-	add(!unit && c.TimestampUnit != defaultTimestampUnit, "timestamp_unit", "no timestamp column uses this unit", "remove it")
+	add(!unit && c.TimestampUnit != c.Format.defaultUnit(), "timestamp_unit", "no timestamp column uses this unit", "remove it")
 	add(!zone && c.TimeZone != "", "time_zone", "no timestamp column uses this zone", "remove it")
 	add(!nullable && c.EmptyAsNull, "empty_as_null", "no nullable column is read from the record's value",
 		"make a column nullable, or remove the setting")

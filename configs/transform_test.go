@@ -26,7 +26,8 @@ connectors:
     constants: {site: 007, shard: 3}
     hash_columns: [email]
     hash_secret: hunter2-hunter2-hunter2
-  - {name: bare, topics: [bare], table: orders, format: protobuf, schema: 'message A {} message B {}', message: B}
+  - {name: bare, topics: [bare], table: orders, format: protobuf, schema: 'message A {} message B {}', message: B,
+     length_prefixed: true}
   - {name: lines, topics: [lines], table: orders, format: csv, csv: {quotes: false}, rows: "."}
   - {name: changes, topics: [changes], table: orders, format: debezium-json, decimals: text}
 `

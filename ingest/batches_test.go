@@ -61,6 +61,8 @@ func batchSettings(name string) Settings {
 				message In { repeated E data = 1; } message E { int64 id = 1; }`
 		case "prefixed":
 			s.Given.LengthPrefixed, s.Given.Message = true, map[string]string{".": "E"}[s.Rows]
+		case "influx":
+			s.Format = word
 		case "csv":
 			s.Format = word
 		case "unquoted":
@@ -128,6 +130,9 @@ var batchCases = []struct{ settings, value, want string }{
 	{". protobuf prefixed", "\x02\x08\x01\x03\x08\x02", "!bad_syntax exceeds the record at byte 3"},
 	{"protobuf prefixed", "\x0d\x0a\x08\x0a\x02\x08\x01\x0a\x02\x08\x02\x12\x01x", twoRows},
 	{"protobuf", "\x0d\x0a\x08\x0a\x02\x08\x01\x0a\x02\x08\x02\x12\x01x", "!bad_syntax set length_prefixed"},
+	{". influx", "m id=1i\nm id=2i", twoBareRows},
+	{". influx evolve", `m id=1i,f=1,s="1",b=t,u=1u`,
+		batchNeeds + "measurement:string time:timestamp tags:json f:float64 s:string b:bool u:int64"},
 	{"", `{"in":{"data":[ ]}}`, "!no_row"},
 	{"", `{"in":{"data":null}}`, "!no_row"},
 	{"", `{"in":{"data":[{"id":1},{"id":"x"}]}}`, "!bad_type a string of 1 bytes for element 1 at byte 30"},

@@ -13,6 +13,8 @@ import (
 	"nyala/ingest/decode/protobuf"
 	"nyala/ingest/decode/raw"
 	"nyala/internal/translate/envelope"
+	"nyala/internal/translate/influx"
+	"nyala/internal/translate/otlp"
 )
 
 // newFormat creates the decoder that the options select.
@@ -34,6 +36,10 @@ func newRowFormat(o decode.Options) (decode.Format, error) {
 		return avro.New(o)
 	case "protobuf":
 		return protobuf.New(o)
+	case otlp.Logs, otlp.Traces, otlp.Metrics:
+		return otlp.New(o)
+	case "influx":
+		return influx.New(o)
 	case "csv":
 		return csv.New(o)
 	case "raw":

@@ -79,6 +79,9 @@ var effectFormats = map[string]struct {
 	"csv": {nil, func(r sampleRow) []string {
 		return []string{fmt.Sprintf(`1,%s,"%s",,`, r.at, r.note), fmt.Sprintf(`1,%s,%s`, r.at, r.note), "more,id\nm,1"}
 	}},
+	"influx": {nil, func(r sampleRow) []string {
+		return []string{fmt.Sprintf(`m id=1i,at=%q,note=%q,more="m"`, r.at, r.note)}
+	}},
 	"raw": {
 		map[string]string{"fields": "{note: value}", "add": "{id: offset}"},
 		func(r sampleRow) []string { return []string{r.note, r.at} },
@@ -173,6 +176,8 @@ func TestEverySettingHasARow(t *testing.T) {
 	_, err = configs.Parse("n.yaml", []byte(effectFile+"  format: '?'"), nil, nil)
 	_, names, _ := strings.Cut(strings.Split(fmt.Sprint(err), "\n")[0], "want ")
 	formats := strings.Fields(strings.NewReplacer(",", "", " or ", " ").Replace(names))
+	// OTLP cannot have the sample's fields. Its settings apply to translated rows, as those of influx do.
+	formats = slices.DeleteFunc(formats, func(f string) bool { return strings.HasPrefix(f, "otlp-") })
 	if slices.Sort(formats); !slices.Equal(formats, slices.Sorted(maps.Keys(effectFormats))) {
 		t.Errorf("there are the formats %v, and effectFormats has others", formats)
 	}
@@ -269,6 +274,8 @@ func TestEverySettingTakesEffectOrIsNamedInEveryFormat(t *testing.T) {
 				name, _, _ := strings.Cut(key, ".")
 				switch idle := strings.Contains(warnings, "has no effect") && warnings != warnedBefore; {
 				case faults != "" || isDefault:
+				case format == "influx" && (key == "edition" || settings["on_unknown_field"] == "dead_letter"):
+					// It always has edition 2, and its measurement is an unknown field.
 				case after == before && !strings.Contains(warnings, name):
 					t.Errorf("%s: %s: %s changes nothing, and config check does not name it", format, key, value)
 				case after != before && idle && key == "drop_fields":

@@ -56,11 +56,12 @@ type draft struct {
 	buckets         int
 	bucketsWhy      string
 	every, everyWhy string // range width for the first key column; "" means no ranges
+	source
 }
 
 // newDraft returns a draft without columns.
 func newDraft(topic string, s *shape) *draft {
-	return &draft{topic: topic, format: s.format, formatWhy: s.why, rows: s.rows, names: evolve.Names{}, buckets: 1,
+	return &draft{topic: topic, format: s.format, formatWhy: s.why, rows: s.rows, names: evolve.Names{}, buckets: 1, source: s.source,
 		changes: isDebezium(s.format), envelope: s.envelope, history: s.envelope != "", localTimes: s.envelope != "" && s.typed}
 }
 
@@ -72,7 +73,7 @@ func (d *draft) newColumn(t schema.Type, name ...string) *column {
 // addPosition makes the position in Kafka the primary key, so that each record is a row.
 func (d *draft) addPosition() {
 	d.key = []*column{d.added(configs.AddPartition, schema.Int32), d.added(configs.AddOffset, schema.Int64)}
-	if d.rows != "" || d.envelope != "" {
+	if d.rows != "" || d.envelope != "" || telemetryTimes[d.format] != "" {
 		d.key = append(d.key, d.added(configs.AddIndex, schema.Int32))
 	}
 }
@@ -193,6 +194,9 @@ func (d *draft) connector(p *page, name string) {
 	p.line(fmt.Sprintf("connectors:\n  - name: %s\n    topics: [%s]\n    table: %[1]s", name, configs.Written(d.topic)), "")
 	p.line(fmt.Sprint("    edition: ", configs.NewestEdition), "")
 	p.line("    format: "+string(d.format), d.formatWhy)
+	for _, setting := range d.settings {
+		p.line("    "+setting, "")
+	}
 	if d.rows != "" {
 		p.line("    rows: "+configs.Written(d.rows), "each record is a batch, and each of its elements becomes a row")
 	}

@@ -4,6 +4,7 @@ package infer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"maps"
@@ -23,6 +24,10 @@ var signs = map[configs.Format]string{
 	configs.FormatDebeziumJSON: "are Debezium or Kafka Connect JSON",
 	configs.FormatDebeziumAvro: "are Debezium Avro",
 	configs.FormatRaw:          "are not JSON objects and have no known schema id",
+	configs.FormatOTLPLogs:     "are OpenTelemetry logs",
+	configs.FormatOTLPTraces:   "are OpenTelemetry spans",
+	configs.FormatOTLPMetrics:  "are OpenTelemetry metrics",
+	configs.FormatInflux:       "are in InfluxDB's line protocol",
 }
 
 func isDebezium(f configs.Format) bool {
@@ -56,6 +61,8 @@ func (in *inference) formatOf(ctx context.Context, records []decode.Record) (mos
 				}
 			}
 			format = byID[frame.ID]
+		} else if format == configs.FormatJSON || format == configs.FormatRaw {
+			format = cmp.Or(telemetryOf(r.Value), format)
 		}
 		if votes[format]++; votes[format] > n {
 			most, n = format, votes[format]

@@ -50,8 +50,12 @@ func (in *inference) draft(ctx context.Context) (*draft, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := in.readValues(ctx, s); err != nil {
-		return nil, err
+	if lines := in.delimited(s); lines != nil {
+		s = lines
+	} else if telemetryTimes[s.format] == "" { // values must not change the types of a protocol
+		if err := in.readValues(ctx, s); err != nil {
+			return nil, err
+		}
 	}
 	d := newDraft(in.Topic, s)
 	d.events = in.hasEvents(d)

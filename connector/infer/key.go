@@ -36,7 +36,8 @@ func (in *inference) guessKey(ctx context.Context, d *draft) error {
 		return err
 	}
 	keyless := slices.ContainsFunc(in.plain.Records, func(i int) bool { return len(in.Records[i].Key) == 0 })
-	if keyless || !in.Compacted && (!d.events || len(keys)+len(keyShape.fields) == 0) {
+	// A record key, such as a trace id, is not the key of a batch's rows.
+	if keyless || telemetryTimes[d.format] != "" || !in.Compacted && (!d.events || len(keys)+len(keyShape.fields) == 0) {
 		if d.events {
 			return in.keepHistory(ctx, d)
 		}

@@ -59,7 +59,7 @@ func (d *draft) flatten(f, except *field, at place) {
 
 // knowsType reports whether a field's type can be told. The JSON of Avro and Protobuf has lost it.
 func (d *draft) knowsType(f *field) bool {
-	return f.origin != observed || isJSON(d.format) || d.format == configs.FormatDebeziumJSON || d.format == configs.FormatDebeziumAvro
+	return f.origin != observed || isJSON(d.format) || isDebezium(d.format) || d.format == configs.FormatCSV
 }
 
 // flattens reports whether a column's objects become columns. If they are JSON in a string, it

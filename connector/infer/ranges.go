@@ -35,6 +35,9 @@ func (in *inference) guessRanges(d *draft, plain *ingest.Trial) {
 		by.add = configs.Add{From: configs.AddTime, Header: own.Name}.String()
 		by.why = own.Name + ", or the Kafka timestamp if that is missing or implausible"
 		d.everyWhy = own.Name + " is the time closest to the records' Kafka timestamps"
+		if d.time != "" {
+			d.everyWhy = own.Name + " is the time of each row"
+		}
 	}
 	d.key, d.every = append([]*column{by}, d.key...), "30d"
 	if rate := in.recordsADay(); rate >= dailyRecords {
@@ -48,6 +51,9 @@ func (in *inference) guessRanges(d *draft, plain *ingest.Trial) {
 // eventTime returns the timestamp column that is closest to the records' timestamps, or nil if none
 // is close.
 func (in *inference) eventTime(d *draft, t *ingest.Trial) (best *column) {
+	if i := d.columnOf(d.time); d.time != "" && i >= 0 {
+		return d.columns[i]
+	}
 	least := eventLag
 	for i, c := range d.columns {
 		values := &t.Rows.Columns[i]

@@ -29,6 +29,13 @@ type shape struct {
 	rows     string   // decode.WholeValue if the fields are those of each value's elements
 	envelope string   // see draft
 	rejected []string // why records are dead letters under any definition
+	source
+}
+
+// source is what the format or the producer of a topic determines.
+type source struct {
+	settings []string // of the connector, each as "key: value"
+	time     string   // the column with the time of each row; "" if it must be guessed
 }
 
 var errNothing = errors.New("it has no records with a value")
@@ -45,6 +52,9 @@ func (in *inference) shapeOf(ctx context.Context, records []decode.Record, suffi
 		format, why = configs.FormatJSON, "the records are lists of JSON objects"
 	}
 	s := &shape{format: format, why: why, rows: rows, typed: !isJSON(format) && !lacksSchemas(format, records)}
+	if s.time = telemetryTimes[format]; format == configs.FormatInflux {
+		s.settings = in.influxPrecision()
+	}
 	switch format {
 	case "":
 		err = in.shapeOfSubject(ctx, s, in.Topic+suffix)

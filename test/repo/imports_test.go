@@ -62,6 +62,8 @@ var moved = map[string]string{
 var outside = map[string][]string{
 	"github.com/bufbuild/protocompile":            {"ingest"},
 	"google.golang.org/protobuf":                  {"ingest"},
+	"go.opentelemetry.io/proto/slim/otlp":         {"ingest"},
+	"github.com/influxdata/line-protocol/v2":      {"ingest"},
 	"github.com/goccy/go-yaml":                    {"configs"},
 	"github.com/parquet-go/parquet-go":            {"store"},
 	"github.com/hashicorp/raft":                   {"raftlog"},

@@ -1,0 +1,36 @@
+package infer
+
+// OpenTelemetry and InfluxDB's line protocol.
+
+import (
+	"nyala/configs"
+	"nyala/internal/translate/influx"
+	"nyala/internal/translate/otlp"
+)
+
+// telemetryTimes has the column with the time of each format's rows.
+var telemetryTimes = map[configs.Format]string{
+	configs.FormatOTLPLogs: "time", configs.FormatOTLPTraces: "start_time", configs.FormatOTLPMetrics: "time", configs.FormatInflux: "time",
+}
+
+// telemetryOf returns the format of a value, or "" if it is not telemetry.
+func telemetryOf(value []byte) configs.Format {
+	if _, ok := influx.Recognize(value); ok {
+		return configs.FormatInflux
+	}
+	return configs.Format(otlp.FormatOf(value))
+}
+
+// influxPrecision returns the setting under which the sample's first time is recent.
+func (in *inference) influxPrecision() []string {
+	for _, r := range in.Records {
+		at, _ := influx.Recognize(r.Value)
+		for _, unit := range []configs.TimestampUnit{configs.Seconds, configs.Milliseconds, configs.Microseconds, configs.Nanoseconds} {
+			if at >= secondsFirst && at < secondsNext {
+				return []string{"timestamp_unit: " + string(unit)}
+			}
+			at /= 1000
+		}
+	}
+	return nil
+}

@@ -1,0 +1,297 @@
+package otlp
+
+// The translator, which writes a record's rows.
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"math"
+	"math/bits"
+	"strconv"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"nyala/ingest/decode"
+	"nyala/internal/translate"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// depthMax bounds the arrays and maps around a value. JSON has four levels for each.
+const depthMax = 64
+
+type translator struct {
+	format string
+	// typed has the fields whose columns hold JSON. In the others, arrays and maps are JSON in a string.
+	typed map[string]bool
+}
+
+// New creates the decoder for Logs, Traces or Metrics.
+func New(o decode.Options) (decode.Format, error) {
+	t := &translator{format: o.Format, typed: map[string]bool{}}
+	for i := range o.Schema.Columns {
+		if path := o.Path(i); len(path) == 1 && o.Schema.Columns[i].Holds(schema.JSON) {
+			t.typed[path[0]] = true
+		}
+	}
+	return translate.New(o, t)
+}
+
+// FormatOf returns the format that finds rows in a value, or "".
+func FormatOf(value []byte) string {
+	for _, format := range []string{Logs, Traces, Metrics} {
+		if w := (&translator{format: format}).walk(value, nil); w.err == nil && w.rows > 0 && w.known {
+			return format
+		}
+	}
+	return ""
+}
+
+// Translate implements translate.Translator.
+func (t *translator) Translate(r *decode.Record, out *translate.Rows) error {
+	w := t.walk(r.Value, out)
+	if w.err == nil {
+		return nil
+	} else if w.err.Reason == decode.BadSyntax {
+		if other := FormatOf(r.Value); other != "" {
+			w.err.Want += ": the record is " + other + ", which needs a topic and a connector of its own"
+		}
+	}
+	return w.err
+}
+
+// walk is the state of one record. After an error, all its loops end.
+type walk struct {
+	*translator
+	*signal
+	out    *translate.Rows // nil: the rows are only counted
+	err    *decode.BadRecord
+	isJSON bool
+	// The record has a message that should have signal.mark, and one that has it.
+	needsMark, marked bool
+	known             bool // a row has no unknown fields
+	rows              int
+
+	row     []byte // the members of the open levels, each followed by a comma
+	unknown []byte // likewise, the elements of unknownColumn
+	asJSON  bool   // the current column is in translator.typed
+}
+
+func (t *translator) walk(value []byte, out *translate.Rows) *walk {
+	w := &walk{translator: t, signal: signals()[t.format], out: out, row: append(make([]byte, 0, 2048), '{')}
+	w.level(w.root, w.wireOf(value))
+	if w.needsMark && !w.marked && !w.isJSON {
+		w.fail(decode.BadSyntax, "a record without "+w.mark)
+	}
+	return w
+}
+
+var wants = map[decode.Reason]string{decode.TooDeep: fmt.Sprintf("at most %d levels of arrays and maps", depthMax),
+	decode.TooLarge: "smaller batches from the producer", decode.BadUTF8: "valid UTF-8"}
+
+func (w *walk) fail(reason decode.Reason, got string) {
+	if w.err == nil {
+		w.err = &decode.BadRecord{Reason: reason, Got: got, Want: cmp.Or(wants[reason], w.format+" in Protobuf or JSON")}
+	}
+}
+
+func (w *walk) ok() bool {
+	if w.err == nil && len(w.row)+len(w.unknown) > translate.BytesMax {
+		w.fail(decode.TooLarge, fmt.Sprintf("a row of more than %d bytes", translate.BytesMax))
+	}
+	return w.err == nil
+}
+
+// level adds the rows of a message that is a row or encloses some.
+func (w *walk) level(m *message, data []byte) {
+	var s slots
+	row, unknown, before := len(w.row), len(w.unknown), w.rows
+	w.needsMark = w.needsMark || m.name == "Span" || m.name == "Metric"
+	if w.members(m, data, &s, true); !m.encloses {
+		w.addRow()
+	}
+	for _, f := range m.fields {
+		if own := len(w.row); f.form == rows && f.list {
+			for v := range w.each(f, s.of[f.number].b) {
+				w.level(f.message, v.b)
+			}
+		} else if f.form == rows && s.has(f) {
+			w.key(typeColumn)
+			w.row = append(append(append(w.row, '"'), f.column...), `",`...)
+			w.level(f.message, s.of[f.number].b)
+			w.row = w.row[:own]
+		}
+	}
+	if w.rows == before && len(w.unknown) > unknown { // such as a new type of metric, or another signal in JSON
+		w.fail(decode.BadSyntax, m.name+" with an unknown field and no rows")
+	}
+	w.row, w.unknown = w.row[:row], w.unknown[:unknown]
+}
+
+func (w *walk) addRow() {
+	if w.rows, w.known = w.rows+1, w.known || len(w.unknown) == 0; w.out == nil || !w.ok() {
+		return
+	}
+	if len(w.unknown) > 0 {
+		w.key(unknownColumn)
+		w.row = append(append(append(w.row, '['), w.unknown[:len(w.unknown)-1]...), "],"...)
+	}
+	w.close('}')
+	if w.out.Add(batch.Upsert, w.row, w.signal.columns); w.out.Err() != nil {
+		errors.As(w.out.Err(), &w.err)
+	}
+}
+
+func (w *walk) key(name string) { w.row = append(append(append(w.row, '"'), name...), `":`...) }
+
+// close ends an object or an array.
+func (w *walk) close(bracket byte) { w.row = append(bytes.TrimSuffix(w.row, []byte{','}), bracket) }
+
+// members writes a message's fields, except those that lead to rows. isTop means that they are columns.
+func (w *walk) members(m *message, data []byte, s *slots, isTop bool) {
+	w.scan(m, data, s)
+	for i, f := range m.fields {
+		v := s.of[f.number]
+		if f.form == inline {
+			w.members(f.message, v.b, &slots{}, isTop)
+		}
+		if f.form == inline || f.form == rows || f.optional && !s.has(f) {
+			continue
+		} else if isTop && f.message != nil {
+			w.asJSON = w.typed[f.column]
+		}
+		w.key(f.column)
+		w.field(f, v, 0)
+		switch w.row = append(w.row, ','); {
+		case f.column == "value_int":
+			w.key("value")
+			w.row = append(decode.AppendFloat(w.row, float64(int64(v.n)), 64), ',')
+		case f.name == spanEnd && v.n != 0 && s.of[m.fields[i-1].number].n != 0:
+			w.key(durationColumn)
+			w.row = append(strconv.AppendInt(w.row, int64(v.n-s.of[m.fields[i-1].number].n), 10), ',')
+		case f.name == "Resource.attributes":
+			w.service(f, v.b)
+		}
+	}
+}
+
+// service writes the column for the last attribute service.name.
+func (w *walk) service(f *field, data []byte) {
+	var name []byte
+	unknown := len(w.unknown)
+	for v := range w.each(f, data) {
+		if key, value := w.entry(f, v.b); string(key) == "service.name" {
+			name = value
+		}
+	}
+	w.key("service_name")
+	w.asJSON = false
+	w.anyValue(f.message.byNumber[2].message, name, 0)
+	w.row, w.unknown = append(w.row, ','), w.unknown[:unknown] // the attributes have noted them
+}
+
+func (w *walk) entry(f *field, data []byte) (key, value []byte) {
+	var s slots
+	w.scan(f.message, data, &s)
+	return s.of[1].b, s.of[2].b
+}
+
+// field writes a field's value. depth counts the arrays and maps around it.
+func (w *walk) field(f *field, v value, depth int) {
+	if !f.list {
+		w.single(f, v, depth)
+		return
+	}
+	brackets := "[]"
+	if f.form == attributes {
+		brackets = "{}"
+	}
+	w.row = append(w.row, brackets[0])
+	for v := range w.each(f, v.b) {
+		w.single(f, v, depth)
+		w.row = append(w.row, ',')
+	}
+	w.close(brackets[1])
+}
+
+func (w *walk) single(f *field, v value, depth int) {
+	switch {
+	case f.form == attributes:
+		key, value := w.entry(f, v.b)
+		w.text(f, key)
+		w.row = append(w.row, ':')
+		w.anyValue(f.message.byNumber[2].message, value, depth)
+	case f.form == anyValue:
+		w.anyValue(f.message, v.b, depth)
+	case f.form == structs:
+		w.row = append(w.row, '{')
+		w.members(f.message, v.b, &slots{}, false)
+		w.close('}')
+	case f.form == nanos && v.n == 0, f.wire == protowire.BytesType && len(v.b) == 0 && !f.optional && !f.list:
+		w.row = append(w.row, "null"...)
+	case f.form == nanos:
+		w.row = append(time.Unix(int64(v.n/1e9), int64(v.n%1e9)).UTC().AppendFormat(append(w.row, '"'), time.RFC3339Nano), '"')
+	case f.form == id:
+		w.row = append(hex.AppendEncode(append(w.row, '"'), v.b), '"')
+	case f.kind == protoreflect.StringKind:
+		w.text(f, v.b)
+	case f.kind == protoreflect.BytesKind:
+		w.row = decode.AppendBase64(w.row, v.b)
+	default:
+		w.row = f.appendNumber(w.row, v.n)
+	}
+}
+
+func (w *walk) text(f *field, text []byte) {
+	if !utf8.Valid(text) {
+		w.fail(decode.BadUTF8, "other bytes in "+f.name)
+	}
+	w.row = decode.AppendQuoted(w.row, text)
+}
+
+func (f *field) appendNumber(to []byte, n uint64) []byte {
+	switch f.kind {
+	case protoreflect.BoolKind:
+		return strconv.AppendBool(to, n != 0)
+	case protoreflect.DoubleKind:
+		return decode.AppendFloat(to, math.Float64frombits(n), 64)
+	case protoreflect.Uint32Kind, protoreflect.Fixed32Kind, protoreflect.Uint64Kind, protoreflect.Fixed64Kind:
+		return strconv.AppendUint(to, n, 10)
+	case protoreflect.Sint32Kind:
+		n = uint64(protowire.DecodeZigZag(n))
+	case protoreflect.EnumKind:
+		if known := f.enum.ByNumber(protoreflect.EnumNumber(n)); known != nil {
+			return append(append(append(to, '"'), strings.TrimPrefix(string(known.Name()), f.enumPrefix)...), '"')
+		}
+	}
+	return strconv.AppendInt(to, int64(n), 10)
+}
+
+// anyValue writes the one field of an AnyValue, or null.
+func (w *walk) anyValue(m *message, data []byte, depth int) {
+	var s, inner slots
+	w.scan(m, data, &s)
+	f, from := m.byNumber[bits.Len32(s.seen>>1)], len(w.row)
+	switch {
+	case bits.OnesCount32(s.seen) > 1:
+		w.fail(decode.BadSyntax, "a value of several types")
+	case f == nil:
+		w.row = append(w.row, "null"...)
+	case f.message == nil:
+		w.single(f, s.of[f.number], depth)
+	case depth == depthMax:
+		w.fail(decode.TooDeep, "a deeper value")
+	default:
+		w.scan(f.message, s.of[f.number].b, &inner)
+		if w.field(f.message.fields[0], inner.of[1], depth+1); depth == 0 && !w.asJSON && w.ok() {
+			w.row = decode.AppendQuoted(w.row[:from], bytes.Clone(w.row[from:]))
+		}
+	}
+}
