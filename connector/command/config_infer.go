@@ -6,8 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"regexp"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -17,13 +17,10 @@ import (
 	"nyala/ingest"
 )
 
-// sampleTimeout limits the time to read a sample from Kafka.
-const sampleTimeout = 30 * time.Second
-
 type inferOptions struct {
-	topic, config, registry string
-	brokers                 []string
-	complete                bool
+	topic, pattern, config, registry string
+	brokers                          []string
+	complete                         bool
 }
 
 // oneNode is the cluster section of a complete file.
@@ -36,18 +33,23 @@ const oneNode = `cluster:
 func (p *program) inferCommand() *cobra.Command {
 	var o inferOptions
 	c := &cobra.Command{
-		Use:   "infer --topic TOPIC",
+		Use:   "infer (--topic TOPIC | --topics-regex RE)",
 		Short: "Infer a table and a connector from a topic",
 		Long: `Reads the last 1,000 records of a topic and their schemas, and prints the tables and connectors
 sections for it. A comment explains each guess, and warnings go to stderr. Needs no running node,
-and changes nothing in Kafka.`,
+and changes nothing in Kafka.
+
+With --topics-regex, it prints a table for each matching topic, and one connector for those that
+agree in their settings. Each topic that is left out is named on stderr.`,
 		Example: `  nyala config infer --topic shop.orders --brokers kafka:9092 --schema-registry http://registry:8081
   nyala config infer --topic shop.orders --config cluster.yaml
-  nyala config infer --topic shop.orders --brokers kafka:9092 --whole > nyala.yaml`,
+  nyala config infer --topic shop.orders --brokers kafka:9092 --whole > nyala.yaml
+  nyala config infer --topics-regex '^pg\.public\.' --config cluster.yaml | nyala apply - --add --yes`,
 		Args: arguments(),
 		RunE: func(c *cobra.Command, _ []string) error { return p.infer(c.Context(), o) },
 	}
 	c.Flags().StringVar(&o.topic, "topic", "", "`name` of the topic")
+	c.Flags().StringVar(&o.pattern, "topics-regex", "", "all topics whose names contain a match of this `pattern`, instead of --topic")
 	c.Flags().StringVar(&o.config, "config", "", "configuration `file`; only its kafka section is read; also NYALA_CONFIG")
 	c.Flags().StringSliceVar(&o.brokers, "brokers", nil, "Kafka brokers as `host:port`, instead of --config")
 	c.Flags().StringVar(&o.registry, "schema-registry", "", "`URL` of the schema registry, used with --brokers")
@@ -56,8 +58,14 @@ and changes nothing in Kafka.`,
 }
 
 func (p *program) infer(ctx context.Context, o inferOptions) error {
-	if o.topic = strings.TrimSpace(o.topic); o.topic == "" {
-		return usageError("the topic is missing: pass --topic TOPIC")
+	if o.topic = strings.TrimSpace(o.topic); o.topic == "" && o.pattern == "" {
+		return usageError("the topic is missing: pass --topic TOPIC or --topics-regex RE")
+	} else if o.topic != "" && o.pattern != "" {
+		return usageError("got both --topic and --topics-regex, want one of them")
+	}
+	pattern, err := regexp.Compile(o.pattern)
+	if err != nil {
+		return usageError("--topics-regex: %w", err)
 	}
 	if o.complete && len(o.brokers) == 0 {
 		return usageError("--whole needs --brokers HOST:PORT; with --config, omit it and append the output to that file")
@@ -70,13 +78,16 @@ func (p *program) infer(ctx context.Context, o inferOptions) error {
 	if err != nil {
 		return err
 	}
-	reading, cancel := context.WithTimeout(ctx, sampleTimeout)
-	defer cancel()
-	sample, err := ingest.TakeSample(reading, kafka, o.topic, infer.Records)
-	if err != nil {
-		return err
+	var text string
+	var warnings []string
+	if o.topic == "" {
+		text, warnings, err = infer.ProposeAll(ctx, kafka, pattern)
+	} else {
+		err = ingest.EachSample(ctx, kafka, []string{o.topic}, infer.Records, func(_ int, s *ingest.Sample) (err error) {
+			text, warnings, err = infer.Propose(ctx, s, kafka.Registry)
+			return err
+		})[0]
 	}
-	text, warnings, err := infer.Propose(ctx, sample, kafka.Registry)
 	for _, w := range warnings {
 		fmt.Fprintln(p.stderr, "warning: "+w)
 	}

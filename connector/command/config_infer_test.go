@@ -7,6 +7,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/configs"
 )
 
 // TestConfigInfer checks that the last thousand records are sampled, however they are spread over
@@ -52,4 +54,54 @@ func TestConfigInfer(t *testing.T) {
 	}
 	nyala(nil, "config", "infer", "--topic", "empty", "--brokers", address, "--schema-registry", address).want(t, 2, "", "want http://")
 	nyala(nil, "config", "infer", "--topic", "empty").want(t, 2, "", "pass --brokers")
+}
+
+func TestConfigInferAllTopics(t *testing.T) {
+	const change = `{"before":null,"after":{"id":1,%q:2},"op":"c"}`
+	var records []*kgo.Record
+	topics := []string{"db.empty"}
+	for topic, field := range map[string]string{
+		"db.a": "n", "db.b": "m", "db.odd": "a name", "db.xY": "n", "db.xy": "n", "db.letters": "n", "other": "n",
+		"db" + strings.Repeat(".n", 13): "n",
+	} {
+		r := &kgo.Record{Topic: topic, Key: []byte(`{"id":1}`), Value: fmt.Appendf(nil, change, field)}
+		if topic == "db.letters" {
+			r.Headers = []kgo.RecordHeader{{Key: "__connect.errors.topic", Value: []byte("db.a")}}
+		}
+		records, topics = append(records, r), append(topics, topic)
+	}
+	kafka, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, topics...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer kafka.Close()
+	client, err := kgo.NewClient(kgo.SeedBrokers(kafka.ListenAddrs()...))
+	if err == nil {
+		defer client.Close()
+		err = client.ProduceSync(t.Context(), records...).FirstErr()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	infer := []string{"config", "infer", "--brokers", kafka.ListenAddrs()[0], "--whole", "--topics-regex"}
+	got := nyala(nil, append(infer, `^db\.`)...)
+	for _, want := range []string{"db.empty is left out: it has no records", "db.letters is left out: it holds dead letters",
+		"db.xY is left out: topics db.xY and db.xy map to one table", "db.xy is left out"} {
+		got.want(t, 0, "tables:", want)
+	}
+	c, err := configs.Parse("out.yaml", []byte(got.stdout), nil, nil)
+	if err != nil {
+		t.Fatal(err, got.stdout)
+	}
+	var names []string
+	for _, k := range c.Connectors {
+		names = append(names, k.Name)
+	}
+	want := "[db-topics.db_a db-topics.db_b db" + strings.Repeat("_n", 13) + " db_odd]"
+	if fmt.Sprint(names) != want || len(c.Tables) != 4 {
+		t.Errorf("got the connectors %s, want %s, in\n%s", names, want, got.stdout)
+	}
+	nyala(nil, append(infer, "^none")...).want(t, 1, "", "0 topics match")
+	nyala(nil, append(infer, "(")...).want(t, 2, "", "--topics-regex")
+	nyala(nil, append(infer, "a", "--topic", "a")...).want(t, 2, "", "want one of them")
 }

@@ -8,5 +8,5 @@
 // No guess may lose a later record. Guessed columns are nullable, so that rescue takes their misfits,
 // and the primary key has only what the source guarantees.
 //
-// The package has no goroutines.
+// ProposeAll waits for the goroutines that sample its topics.
 package infer

@@ -38,6 +38,7 @@ type draft struct {
 	formatWhy       string
 	events          bool   // the records are change events
 	rows            string // the path of the array of rows, or ""
+	unflattened     bool   // the connector is given, so it has no paths into objects
 	rowsWhy         string
 	versionWhy      string
 	columns         []*column // in the table, the added key columns and rescue follow them
@@ -135,10 +136,14 @@ func printable(text string) string {
 	return strings.Join(strings.FieldsFunc(text, func(r rune) bool { return !unicode.IsPrint(r) }), " ")
 }
 
+func tableName(topic string) string {
+	name := configs.TableOfTopic(topic)
+	return name[:min(len(name), nameMax)]
+}
+
 func (d *draft) text() string {
 	var p page
-	name := configs.TableOfTopic(d.topic)
-	name = configs.Written(name[:min(len(name), nameMax)])
+	name := configs.Written(tableName(d.topic))
 	p.comment("", d.head)
 	for _, w := range d.warnings {
 		p.comment("", "warning: "+w)
