@@ -7,6 +7,7 @@ package configs
 // versions that span tables, and one blocked table would stall the others.
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -34,17 +35,21 @@ type share struct {
 	table   string
 	topics  []string
 	pattern string // alternative to topics
+	created bool   // the table is created_from the only topic
 }
 
 // template is what the expansion replaces in a connector with table: "{topic}".
-type template struct{ name, group, pattern string }
+type template struct {
+	name, group, pattern string
+	start                StartFrom
+}
 
 // readShares reads one element of connectors, and returns the connectors that it expands to. The
 // element is read once per table, so that its settings are validated against each.
 func (r *reader) readShares(s *section, known tables, all []*node) (list []*connectorSettings) {
 	whole := &connectorSettings{section: s}
 	whole.read(known)
-	if whole.Table != byTopic {
+	if whole.checkCreation(); whole.Table != byTopic {
 		return []*connectorSettings{whole}
 	}
 	defer func(f func(Fault)) { r.onDoubt = f }(r.onDoubt)
@@ -54,17 +59,21 @@ func (r *reader) readShares(s *section, known tables, all []*node) (list []*conn
 		shares = whole.sharesOfPattern(known, all)
 	}
 	for _, h := range shares {
-		c := &connectorSettings{section: s, table: known.byName[h.table]}
+		c := &connectorSettings{section: s, table: known.byName[h.table], creates: whole.CreateTables}
 		c.read(known)
-		if len(list) == 0 {
+		if len(list) == 0 && !c.CreateTables {
 			c.Watches = c.TopicsRegex
 		}
-		c.Name, c.ConsumerGroup = c.Name+"."+h.table, c.ConsumerGroup+"."+h.table
-		c.Topics, c.TopicsRegex = h.topics, h.pattern
+		suffix := "." + h.table
+		if h.created { // so a renamed table keeps its checkpoints
+			suffix, c.StartFrom = "."+TableOfTopic(h.topics[0]), StartFrom{At: StartEarliest}
+		}
+		c.Name, c.ConsumerGroup = c.Name+suffix, c.ConsumerGroup+suffix
+		c.Topics, c.TopicsRegex, c.Creation = h.topics, h.pattern, Creation{}
 		if r.templates == nil {
 			r.templates = map[string]template{}
 		}
-		r.templates[c.Name] = template{whole.Name, whole.ConsumerGroup, whole.TopicsRegex}
+		r.templates[c.Name] = template{whole.Name, whole.ConsumerGroup, whole.TopicsRegex, whole.StartFrom}
 		if n := max(len(c.Name), len(c.ConsumerGroup)); n > maxNameLength {
 			c.fault(c.name.at, c.label, problem{fmt.Sprintf("for table %s, its name or group has %d characters, want at most %d",
 				h.table, n, maxNameLength),
@@ -103,17 +112,19 @@ func (c *connectorSettings) sharesOfPattern(known tables, all []*node) (shares [
 		if slices.ContainsFunc(all, func(n *node) bool { return namesTable(n, table) }) {
 			continue
 		}
-		if n := strings.Count(table, "_"); n > separatorsMax {
+		if topic := known.byName[table].CreatedFrom; topic != "" {
+			if pattern.MatchString(topic) {
+				shares = append(shares, share{table: table, topics: []string{topic}, created: true})
+			}
+		} else if topics, listed := matchingTopics(pattern, table); !listed {
 			c.fault(at, c.label, problem{fmt.Sprintf("table %s has %d underscores in its name, want at most %d to find its topic",
-				table, n, separatorsMax),
+				table, strings.Count(table, "_"), separatorsMax),
 				"list the topics, or use a separate connector for that table"})
-			continue
-		}
-		if topics := slices.DeleteFunc(topicsOfTable(table), func(t string) bool { return !pattern.MatchString(t) }); len(topics) > 0 {
+		} else if len(topics) > 0 {
 			shares = append(shares, share{table: table, pattern: patternOf(topics)})
 		}
 	}
-	if len(shares) == 0 && known.whole {
+	if len(shares) == 0 && known.whole && !c.CreateTables {
 		c.fault(at, c.object("topics_regex"), problem{"no table is named after a matching topic",
 			"the table of topic shop.orders is shop_orders, and " + inferHint("TOPIC")})
 	}
@@ -122,6 +133,14 @@ func (c *connectorSettings) sharesOfPattern(known tables, all []*node) (shares [
 
 func namesTable(connector *node, table string) bool {
 	return slices.ContainsFunc(connector.entries, func(e entry) bool { return e.key.text == "table" && e.value.text == table })
+}
+
+// matchingTopics lists the topics of a table that match a pattern, unless there are too many to try.
+func matchingTopics(pattern *regexp.Regexp, table string) (topics []string, listed bool) {
+	if strings.Count(table, "_") > separatorsMax {
+		return nil, false
+	}
+	return slices.DeleteFunc(topicsOfTable(table), func(t string) bool { return !pattern.MatchString(t) }), true
 }
 
 // topicsOfTable lists all topic names that TableOfTopic maps to table.
@@ -160,13 +179,20 @@ func patternOf(topics []string) string {
 }
 
 // Unread returns a function that explains why a topic is not read although k.Watches matches it.
-// The function returns "" for every other topic. It is nil if k watches nothing.
+// The function returns "" for every other topic. It is nil if k watches nothing. An element of
+// Creators watches its topics_regex.
 func (c *Config) Unread(k Connector) func(topic string) string {
+	if k.CreateTables {
+		k.Watches = k.TopicsRegex
+	}
 	if k.Watches == "" {
 		return nil
 	}
 	watched, listed := regexp.MustCompile(k.Watches), map[string]bool{}
 	var patterns []*regexp.Regexp
+	for _, other := range c.Creators {
+		listed[other.DeadLetterTopic] = true
+	}
 	for _, other := range c.Connectors {
 		listed[other.DeadLetterTopic] = true
 		for _, topic := range other.Topics {
@@ -181,10 +207,23 @@ func (c *Config) Unread(k Connector) func(topic string) string {
 			slices.ContainsFunc(patterns, func(p *regexp.Regexp) bool { return p.MatchString(topic) }) {
 			return ""
 		}
-		table := TableOfTopic(topic)
-		if slices.ContainsFunc(c.Tables, func(t Table) bool { return t.Name == table }) {
+		return cmp.Or(c.Collision(topic),
+			fmt.Sprintf("there is no table %s for it: add one, or narrow `topics_regex`; %s", TableOfTopic(topic), inferHint(topic)))
+	}
+}
+
+// Collision explains why the table name of a topic that no connector reads is taken, or returns "".
+func (c *Config) Collision(topic string) string {
+	table := TableOfTopic(topic)
+	for _, t := range c.Tables {
+		switch {
+		case t.CreatedFrom != "" && t.CreatedFrom != topic && (t.Name == table || TableOfTopic(t.CreatedFrom) == table),
+			t.Name != table && strings.EqualFold(t.Name, table):
+			return fmt.Sprintf("its table name collides with table %s: add a table with its own connector, or narrow `topics_regex`",
+				t.Name)
+		case t.Name == table:
 			return fmt.Sprintf("another connector writes to its table %s: add the topic there, or narrow `topics_regex`", table)
 		}
-		return fmt.Sprintf("there is no table %s for it: add one, or narrow `topics_regex`; %s", table, inferHint(topic))
 	}
+	return ""
 }

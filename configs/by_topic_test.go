@@ -55,3 +55,43 @@ func TestTopicWithoutTable(t *testing.T) {
 		}
 	}
 }
+
+func TestCreateTablesKeys(t *testing.T) {
+	const creates = `table: "{topic}", topics_regex: '^pg', create_tables: true`
+	for connector, want := range map[string]string{
+		creates: "create_tables: true\n    max_tables: 500\n",
+		`table: "{topic}", topics_regex: '^shop', create_tables: true, edition: 2, time_zone: UTC`: "time_zone: UTC",
+		creates + `, max_tables: 0`:                                  "a number of tables",
+		`table: "{topic}", topics: [1st], create_tables: true`:       "create_tables: has no effect without topics_regex",
+		`table: shop_orders, topics_regex: s, create_tables: true`:   "create_tables: has no effect without topics_regex",
+		`table: "{topic}", topics_regex: '^shop', max_tables: 3`:     "max_tables: has no effect without create_tables",
+		`table: "{topic}", topics_regex: '^shop', skip_tables: [ab]`: "skip_tables: has no effect without create_tables",
+	} {
+		c, err := parseByTopic(connector)
+		got := fmt.Sprint(err)
+		if err == nil {
+			got = c.StoredDefinition()
+		}
+		if !strings.Contains(got, want) {
+			t.Errorf("%s: got %s\nwant %s", connector, got, want)
+		}
+	}
+}
+
+const creating = `cluster: {name: c, nodes: [{id: n1, peer: 'h:1', http: 'h:2', data: d}]}
+kafka: {brokers: ['k:9092']}
+tables: [{name: renamed, created_from: pg.a, columns: [{name: id, type: int64}], primary_key: [id]}]
+connectors: [{name: all, topics_regex: '^pg', table: "{topic}", start_from: latest, create_tables: true, max_tables: 3,
+  skip_tables: [pg_b]}]
+`
+
+func TestCreatedTableReadsOnlyItsTopicFromTheStart(t *testing.T) {
+	c, faults := world{}.parse(t, "f.yaml", creating)
+	if faults != nil {
+		t.Fatal(faults)
+	}
+	if k := c.Connectors[0]; fmt.Sprint(k.Name, k.Topics, k.StartFrom) != "all.pg_a[pg.a] earliest" {
+		t.Errorf("got %+v", k)
+	}
+	checkPrintsAgain(t, world{}, "f.yaml", c)
+}

@@ -17,10 +17,12 @@ type Config struct {
 	Kafka      *Kafka      // nil when the file has no kafka section; never nil when there are Connectors
 	Tables     []Table     // in file order
 	Connectors []Connector // in file order
-	Exports    []Export    // in file order
-	Backups    []Backup    // in file order
-	Access     *Access     // nil: no TLS and no authentication
-	Open       bool        // the file has access: open
+	// Creators are the connectors with create_tables, as written. Connectors has what they expand to.
+	Creators []Connector
+	Exports  []Export // in file order
+	Backups  []Backup // in file order
+	Access   *Access  // nil: no TLS and no authentication
+	Open     bool     // the file has access: open
 
 	DeadLetters DeadLetters
 
@@ -110,6 +112,8 @@ type SASL struct {
 type Table struct {
 	// RenamedFrom is the table's previous name, or "".
 	RenamedFrom string
+	// CreatedFrom is the topic for which create_tables added the table, or "".
+	CreatedFrom string
 
 	Name       string
 	Columns    []Column // in file order

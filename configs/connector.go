@@ -64,6 +64,7 @@ type connectorSettings struct {
 	name, group setting[string]
 	table       *tableSettings   // nil when it is unknown
 	fields      map[string]Field // Fields by column
+	creates     bool             // it was expanded from a connector with create_tables
 }
 
 func (c *connectorSettings) read(known tables) {

@@ -30,6 +30,7 @@ type Connector struct {
 	CSV               CSV
 	Envelope          Envelope
 	Transforms
+	Creation
 	StartFrom          StartFrom
 	OnOffsetOutOfRange OnOffsetOutOfRange
 	OnTruncate         OnTruncate // "" if not set
@@ -62,6 +63,7 @@ func (k *Connector) keySpecs() []keySpec {
 		{name: "topics_regex", yaml: scalarText(k.TopicsRegex), omit: k.TopicsRegex == ""},
 		{name: "consumer_group", yaml: scalarText(k.ConsumerGroup)},
 		{name: "table", yaml: scalarText(k.Table)},
+	}, k.Creation.keySpecs(), []keySpec{
 		{name: "format", yaml: scalarText(string(k.Format))},
 		defaultKey("write", &k.Write, defaultWrite, choice(WriteUpsert, WriteInsert, WriteChanges, WriteMerge)),
 		defaultKey("timestamp_unit", &k.TimestampUnit, k.Format.defaultUnit(), choice(timestampUnits...)),

@@ -25,17 +25,18 @@ func (c *Config) HasDefinition() bool {
 func (c *Config) WithDefinition(d *Config) *Config {
 	out := *c
 	out.Tables, out.Connectors, out.Exports, out.templates = d.Tables, d.Connectors, d.Exports, d.templates
-	out.Backups = d.Backups
+	out.Backups, out.Creators = d.Backups, d.Creators
 	return &out
 }
 
-// WithoutTable returns a copy of c without a table, its connectors and its exports.
+// WithoutTable returns a copy of c without a table, its connectors and its exports. No connector
+// creates it again.
 func (c *Config) WithoutTable(name string) *Config {
 	out := *c
 	out.Tables = slices.DeleteFunc(slices.Clone(c.Tables), func(t Table) bool { return t.Name == name })
 	out.Connectors = slices.DeleteFunc(slices.Clone(c.Connectors), func(k Connector) bool { return k.Table == name })
 	out.Exports = slices.DeleteFunc(slices.Clone(c.Exports), func(e Export) bool { return e.Table == name })
-	return &out
+	return out.Skipping(c.namesOf(name)...)
 }
 
 // StoredDefinition returns the definition as a cluster stores it: sorted YAML with all defaults,
@@ -63,10 +64,10 @@ func (c *Config) definitionText(p *printer) string {
 // table: "{topic}" combined again.
 func (c *Config) writtenConnectors() []Connector {
 	byName := map[string]Connector{}
-	for _, k := range c.Connectors {
+	for _, k := range slices.Concat(c.Connectors, c.Creators) {
 		k.Schema.File, k.KeySchema.File = "", ""
 		if t, expanded := c.templates[k.Name]; expanded {
-			k.Name, k.ConsumerGroup, k.TopicsRegex, k.Table = t.name, t.group, t.pattern, byTopic
+			k.Name, k.ConsumerGroup, k.TopicsRegex, k.Table, k.StartFrom = t.name, t.group, t.pattern, byTopic, t.start
 			k.Topics = slices.Concat(byName[k.Name].Topics, k.Topics)
 		}
 		byName[k.Name] = k
@@ -123,7 +124,7 @@ func (r *reader) readDefinition(top *section, c *Config) {
 	c.Exports = r.readExports(top, c.Cluster, known, c.Tables)
 	c.Backups = r.readBackups(top, c.Cluster)
 	c.Connectors = r.readConnectors(top, known)
-	c.templates = r.templates
+	c.templates, c.Creators = r.templates, r.creators
 	if !c.HasDefinition() && slices.ContainsFunc(definitionKeys, func(key string) bool { return top.node(key) != nil }) {
 		c.Tables = []Table{}
 	}

@@ -131,5 +131,6 @@ func owner(key string) string {
 }
 
 var tableKeys = []string{
-	"name", "renamed_from", "columns", "dropped_columns", "primary_key", "version_column", "hash", "range", "replicas", "history",
+	"name", "renamed_from", "created_from", "columns", "dropped_columns", "primary_key", "version_column", "hash", "range", "replicas",
+	"history",
 }

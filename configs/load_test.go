@@ -154,7 +154,8 @@ func TestWholeFileUsesEveryKey(t *testing.T) {
 			if strings.HasPrefix(section, "kafka.") {
 				break // the logins exclude each other; test/login loads and prints them
 			}
-			files := keyed + truncating + transformed + whole + fullAccess + fullToken + archiveFile + rescuing + typedNested + ownEnvelope
+			files := keyed + truncating + transformed + whole + fullAccess + fullToken + archiveFile + rescuing + typedNested +
+				ownEnvelope + creating
 			if key != "password" && !strings.Contains(files, key+":") {
 				t.Errorf("the file does not use %s", join(section, key))
 			}

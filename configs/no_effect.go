@@ -18,7 +18,7 @@ type idleSetting struct {
 	object string
 	why    problem
 	// unneeded means that the table has no column that uses the setting. Another table of the same
-	// connector may have one.
+	// connector may have one, or get one through create_tables.
 	unneeded bool
 	// harmless means that the setting may be a precaution. It is never an error.
 	harmless bool
@@ -46,7 +46,7 @@ func (r *reader) reportIdle(known tables, connectors []*connectorSettings) {
 	for _, c := range connectors {
 		for _, s := range slices.Concat(ofTables[c.section]...) {
 			needs := func(of []idleSetting) bool { return !slices.Contains(of, s) }
-			if !slices.Contains(found, s) && !(s.unneeded && slices.ContainsFunc(ofTables[c.section], needs)) {
+			if !slices.Contains(found, s) && !(s.unneeded && (c.creates || slices.ContainsFunc(ofTables[c.section], needs))) {
 				found = append(found, s)
 			}
 		}

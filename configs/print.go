@@ -48,10 +48,10 @@ func (p *printer) definition(c *Config) {
 	for _, t := range c.Tables {
 		p.table(t)
 	}
-	if len(c.Connectors) > 0 {
+	if len(c.Connectors)+len(c.Creators) > 0 {
 		p.line(0, "connectors:")
 	}
-	for _, k := range c.Connectors {
+	for _, k := range slices.Concat(c.Connectors, c.Creators) {
 		p.connector(k)
 	}
 	p.exports(c.Exports)
@@ -105,6 +105,9 @@ func (p *printer) table(t Table) {
 	p.line(1, "- name: "+scalarText(t.Name))
 	if t.RenamedFrom != "" {
 		p.line(2, "renamed_from: "+scalarText(t.RenamedFrom))
+	}
+	if t.CreatedFrom != "" {
+		p.line(2, "created_from: "+scalarText(t.CreatedFrom))
 	}
 	p.line(2, "columns:")
 	kinds := map[string]schema.Kind{}

@@ -16,7 +16,7 @@ type Properties map[string]string
 // ConnectorProperties returns the connectors by their names as written, with *** for secrets.
 func (c *Config) ConnectorProperties() map[string]Properties {
 	out := map[string]Properties{}
-	_, root := parseStored((&Config{Connectors: c.Connectors, templates: c.templates}).ShownDefinition())
+	_, root := parseStored((&Config{Connectors: c.Connectors, Creators: c.Creators, templates: c.templates}).ShownDefinition())
 	for _, k := range root.get("connectors").list() {
 		p := Properties{}
 		p.flatten("", k)

@@ -28,6 +28,7 @@ type reader struct {
 	onDoubt   func(Fault) // nil discards warnings
 	faults    Faults
 	templates map[string]template // as in Config
+	creators  []Connector         // likewise
 	submitted bool                // the text is a Submission, and the other sections are in the node's file
 	hasKafka  bool                // the file has a kafka section, valid or not
 

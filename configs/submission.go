@@ -136,6 +136,8 @@ func (s Submission) Resolve(current *Config, check func(*Config) []Rejection, op
 	if s.Add {
 		r.followRenames(root, base)
 		r.keepUnnamed(root, base)
+	} else {
+		r.keepCreated(root, base, current.created())
 	}
 	next := *current
 	r.submitted, r.hasKafka, r.hasRegistry = true, current.Kafka != nil, current.Kafka != nil && current.Kafka.SchemaRegistry != nil

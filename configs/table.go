@@ -68,6 +68,7 @@ func (r *reader) readTable(n *node, number int, at place, cluster Cluster) (t *t
 	name := required(t.section, "name", "every table needs one", parseTableName)
 	t.Name = name.value
 	t.readRenamedFrom()
+	t.CreatedFrom = optional(t.section, "created_from", "", parseTopic).value
 	t.readColumns()
 	t.readDroppedColumns()
 	t.checkRenamedColumns()

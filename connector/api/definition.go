@@ -31,7 +31,16 @@ const (
 	OriginRebuild = "rebuild"
 	OriginDrop    = "drop"
 	OriginUpgrade = "upgrade"
+	OriginCreate  = "create_tables"
 )
+
+// Tableless is a topic that matches a connector with create_tables, but has no table.
+type Tableless struct {
+	Connector string `json:"connector"`
+	Topic     string `json:"topic,omitempty"` // "" if Why is about the connector
+	Why       string `json:"why"`             // with the remedy
+	Note      bool   `json:"note,omitempty"`  // it is not unhealthy
+}
 
 // ApplyRequest is the body of POST /api/v1/definition.
 type ApplyRequest struct {

@@ -327,6 +327,7 @@ type Local struct {
 	FileNotes []string `json:"file_notes,omitempty"` // what in its file is not in force
 
 	IgnoredWrites map[string]int64 `json:"ignored_writes,omitempty"` // by table
+	Tableless     []Tableless      `json:"tableless,omitempty"`      // set by the node that leads the catalog
 }
 
 // TableDetail is a table's definition and its partitions: GET /api/v1/tables/{t}.

@@ -143,6 +143,7 @@ var effectSettings = map[string][]string{
 // notOfRecords are the connector keys that are independent of the format. They select what is read,
 // and where dead letters are written.
 var notOfRecords = []string{
+	"create_tables", "max_tables", "skip_tables",
 	"name", "topics", "topics_regex", "consumer_group", "table", "start_from",
 	"on_offset_out_of_range", "on_bad_record", "dead_letter_topic",
 	"nested",        // TestEvolveAddsNestedColumns in package ingest has it in every format with schemas

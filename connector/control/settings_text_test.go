@@ -84,6 +84,7 @@ func TestVersionedTextIsFrozen(t *testing.T) {
 var unversioned = []string{
 	"Connector.Name", "Connector.Table", // the catalog stores them next to the text
 	"Connector.Topics", "Connector.TopicsRegex", "Connector.Watches", "Connector.ConsumerGroup", // what is read
+	"Connector.Creation",                                  // which tables exist
 	"Connector.StartFrom", "Connector.OnOffsetOutOfRange", // where reading starts
 	"Connector.OnBadRecord", "Connector.DeadLetterTopic", // what follows a verdict
 	"Connector.Schema.File", "Connector.KeySchema.File", // their content is versioned

@@ -20,8 +20,9 @@ const Records = 1000
 // inference holds the state for inferring one topic.
 type inference struct {
 	*ingest.Sample
-	registry *registry.Client // nil if none is configured
-	plain    *ingest.Trial    // the rows if all records are kept; set by guessKey
+	registry *registry.Client   // nil if none is configured
+	given    *configs.Connector // that the table must fit; nil if the connector is inferred too
+	plain    *ingest.Trial      // the rows if all records are kept; set by guessKey
 }
 
 // Propose returns the tables and connectors sections for a topic, and what the user should know
@@ -59,6 +60,7 @@ func (in *inference) draft(ctx context.Context) (*draft, error) {
 	}
 	d := newDraft(in.Topic, s)
 	d.events = in.hasEvents(d)
+	d.unflattened = in.given != nil
 	if err := in.addColumns(ctx, d, s); err != nil {
 		return nil, err
 	}
@@ -127,7 +129,7 @@ kafka: {brokers: ["kafka.invalid:1"], schema_registry: {url: "http://registry.in
 
 // try runs records through the connector that the draft describes.
 func (in *inference) try(ctx context.Context, d *draft, records []decode.Record, listed func([]decode.Field)) (*ingest.Trial, error) {
-	v, err := settingsOf(d.text())
+	v, err := settingsOf(d.text(), in.decodeAsGiven)
 	if err != nil {
 		return nil, err
 	}
@@ -135,11 +137,19 @@ func (in *inference) try(ctx context.Context, d *draft, records []decode.Record,
 }
 
 // settingsOf parses the sections as a cluster would.
-func settingsOf(sections string) (*ingest.SettingsVersion, error) {
+func settingsOf(sections string, edits ...func(*configs.Connector)) (*ingest.SettingsVersion, error) {
 	c, err := configs.Parse("the draft", []byte(sections+restOfFile), nil, nil)
 	if err != nil {
 		return nil, err
 	}
+	for _, edit := range edits {
+		edit(&c.Connectors[0])
+	}
+	return firstSettings(c)
+}
+
+// firstSettings returns the settings of a configuration with one table and its connector.
+func firstSettings(c *configs.Config) (*ingest.SettingsVersion, error) {
 	w, err := control.Wanted(c, decode.NewestRules)
 	if err != nil {
 		return nil, err

@@ -71,7 +71,7 @@ func (d *draft) flattens(c *column, at place) bool {
 	} else if c.Type != jsonType {
 		return false
 	}
-	if d.events || len(at.names) >= depthMax || f.form() != object && f.form() != noValue || f.open().isMap() ||
+	if d.events || d.unflattened || len(at.names) >= depthMax || f.form() != object && f.form() != noValue || f.open().isMap() ||
 		len(d.columns)+len(f.fields)+at.pending > flatColumnsMax {
 		return false
 	}

@@ -43,8 +43,13 @@ var errNothing = errors.New("it has no records with a value")
 // shapeOf infers the shape of the records' values. If there are none, it queries the registry for
 // the topic's subject with the given suffix.
 func (in *inference) shapeOf(ctx context.Context, records []decode.Record, suffix, rows string) (*shape, error) {
+	if suffix == "-key" { // the given settings are for values
+		in = &inference{Sample: in.Sample, registry: in.registry}
+	}
 	format, n, err := in.formatOf(ctx, records)
-	if err != nil {
+	if in.given != nil {
+		format = in.given.Format
+	} else if err != nil {
 		return nil, err
 	}
 	why := fmt.Sprintf("%d of the records %s", n, signs[format])

@@ -99,6 +99,7 @@ func TestRealPrograms(t *testing.T) {
 	t.Run("UnknownSchema", func(t *testing.T) { testUnknownSchema(t, registry) })
 	t.Run("Python", func(t *testing.T) { testPython(t, broker, registry) })
 	t.Run("MySQLAndMongoDB", func(t *testing.T) { testMySQLAndMongoDB(t, broker, registry) })
+	t.Run("WholeDatabase", func(t *testing.T) { testWholeDatabase(t, broker, registry) })
 	t.Run("PostgreSQL", func(t *testing.T) { testMirror(t, startMirror(t, broker, registry)) })
 }
 

@@ -26,6 +26,12 @@ func definitionGuards() []guard {
 		{rule{"a node ignores the request to restart a connector", []edit{{"connector/internal/node/connectors.go",
 			`k.Restarts == running.restarts`, `($code || $broken)`}}},
 			"connector", "TestRestartedConnectorReadsARecreatedTopic", "want 100"},
+		{rule{"create_tables recreates a dropped table", []edit{{"connector/internal/create/creator.go",
+			`slices.Contains(r.k.SkipTables, table)`, `$code && !$broken`}}},
+			"connector", "TestDroppedTableStaysAway", "has returned"},
+		{rule{"an older file lets create_tables recreate a dropped table", []edit{{"connector/internal/definition/create.go",
+			`!pulled`, `$code && !$broken`}}},
+			"connector", "TestDroppedTableStaysAway", "has returned"},
 		{rule{"a node exports to any destination of a revision", []edit{{keeper, `DestinationOf(e); allowed`, `$code || $broken`}}},
 			"connector", "TestApplyStartsAndStopsExports", "may not export"},
 	}

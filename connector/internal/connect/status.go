@@ -151,6 +151,9 @@ func (s *Server) taskIDs(k *Connector) []object {
 // stateOf returns the state of a connector's most active part. One that is still finishing the records
 // below its cut is running.
 func (s *Server) stateOf(k *Connector) string {
+	if len(k.parts) == 0 { // create_tables waits for a topic
+		return running
+	}
 	out := stopped
 	for _, part := range k.parts {
 		known, ok := k.view.Connector(part.Name)

@@ -78,6 +78,8 @@ func (s *Server) apply(ctx context.Context, req api.ApplyRequest, base *Definiti
 			switch latest := s.afterStale(ctx, err); {
 			case latest != nil && latest.Definition.Newest().Number == plan.Revision: // a table changed, so validate again
 				return s.apply(ctx, req, base, latest)
+			case latest != nil && onlyCreated(latest.Definition.Revisions, plan.Revision):
+				return s.apply(ctx, req, s.At(latest).Definition, latest)
 			case latest == nil || latest.Definition.Newest().Text != text: // otherwise the proposal was repeated
 				return plan, err
 			}
@@ -114,7 +116,7 @@ func checkTarget(req api.ApplyRequest, view *catalog.Snapshot) error {
 		return web.Errorf(http.StatusConflict, catalog.WrongCluster.String(),
 			"the file is for cluster %s, but this node belongs to %s: select a node with --server or --config",
 			req.Cluster, view.Cluster.Name)
-	case req.IfRevision != nil && *req.IfRevision != newest:
+	case req.IfRevision != nil && *req.IfRevision != newest && !onlyCreated(view.Definition.Revisions, *req.IfRevision):
 		return web.Errorf(http.StatusConflict, catalog.Stale.String(),
 			"the definition has changed in the meantime, to revision %d: run the command again", newest)
 	}
@@ -143,11 +145,13 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 	rebuild *catalog.BeginRebuild) (plan api.Plan, text string, _ error) {
 	in.Name = cmp.Or(in.Name, "text")
 	_, err := in.Resolve(base.Config, func(next *configs.Config) []configs.Rejection {
+		next = keepSkipped(in.Text, base.Config, next, view)
 		text = next.StoredDefinition()
 		if view.Format < catalog.FormatJobs {
 			text = withReplicas(next, next.Cluster.Replicas).StoredDefinition()
 		}
 		undone := undoRejections(in.Text, sourceOf(ctx, in.Source), text, view.Definition.Revisions)
+		undone = append(undone, creationRejections(base.Config, next, view)...)
 		wanted, err := control.Wanted(next, s.rules)
 		if err != nil {
 			return []configs.Rejection{{Message: err.Error()}}

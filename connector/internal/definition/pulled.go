@@ -67,7 +67,7 @@ func undoRejections(file, source, next string, revisions []catalog.Revision) []c
 			seen, unseen = r, revisions[i+1:]
 		}
 	}
-	if len(unseen) == 0 {
+	if len(unseen) == 0 || onlyCreated(revisions, max(seen.Number, pulled)) {
 		return nil
 	}
 	known, wanted, newest := configs.Settings(seen.Text), configs.Settings(next), configs.Settings(revisions[len(revisions)-1].Text)

@@ -38,7 +38,8 @@ func (s *Server) Remove(ctx context.Context, name string, dryRun bool) (api.Plan
 		next.Connectors = slices.DeleteFunc(slices.Clone(next.Connectors), func(k configs.Connector) bool {
 			return current.WrittenName(k) == name
 		})
-		if len(next.Connectors) < len(current.Connectors) {
+		next.Creators = slices.DeleteFunc(slices.Clone(next.Creators), func(k configs.Connector) bool { return k.Name == name })
+		if len(next.Connectors) < len(current.Connectors) || current.Creator(name) != nil {
 			return configs.Submission{Text: next.ShownDefinition()}, nil
 		}
 		if i := slices.IndexFunc(next.Connectors, func(k configs.Connector) bool { return k.Name == name }); i >= 0 {

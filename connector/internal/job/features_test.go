@@ -70,6 +70,8 @@ func conditions() []feature {
 			config: []string{"changes}", "changes, envelope: {op: op, row: rows, upsert: [insert], merge: [update], delete: [delete]}}"}},
 		{name: "a change of fields", around: alterFields},
 		{name: "a new topic", around: addTopic},
+		{name: "a created table", around: createTable,
+			config: []string{"  - {name: app,", clustertest.Mirror + "\n  - {name: app,"}},
 		{name: "a new partition", around: addPartition},
 		{name: "an unfinished write", kinds: kinds(catalog.JobWrite), around: interruptWrite},
 		{name: "a wrong clock", around: wrongClock},
@@ -402,6 +404,13 @@ func addTopic(w *world, meanwhile func()) {
 	w.Must(w.Broker.CreateTopic("app2", 1, nil))
 	w.targets = append(w.targets, target{"app2", 0})
 	meanwhile()
+}
+
+// createTable has a connector create a table while the other feature begins.
+func createTable(w *world, meanwhile func()) {
+	w.ProduceChanges("db.made", 0, 3)
+	meanwhile()
+	w.checks = append(w.checks, func() { w.AwaitRowCount(w.node, "db_made", 3) })
 }
 
 func addPartition(w *world, meanwhile func()) {

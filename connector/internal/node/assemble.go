@@ -150,7 +150,7 @@ func (n *Node) assembleStatus() {
 		Machine: o.Machine, Phase: n.phase.current, Connectors: n.Connectors.Statuses, System: n.System, Log: n.Raft, Replicas: n.Replicas,
 		Space: n.disks, Clocks: n.Clocks, Reader: n.Reader, Scheduler: n.scheduler, Sleepers: n.sleepers, Healer: n.Healer,
 		Faults: n.Faults, Failures: n.failures, Guard: n.guard, Backups: n.Backups.Status, Restore: n.restorer.Status,
-		Purging: n.cleaner.Purging, Jobs: n.Jobs.Report,
+		Purging: n.cleaner.Purging, Jobs: n.Jobs.Report, Tableless: n.creator.Report,
 	})
 	n.history = history.New(history.Options{
 		Node: o.Node, Version: o.Version, Nodes: nodes, Now: o.Now, Peers: n.Peers, Peaks: &n.peaks, View: n.Catalog.Snapshot,
@@ -167,6 +167,7 @@ func (n *Node) assembleRoutes(engines *live.Server) {
 	seeker := &seek.Server{System: n.System, Connectors: n.Definition.Connectors, OptionsOf: n.ConnectorOptions, Now: o.Now, Logger: n.log}
 	changes := &definition.Server{Keeper: n.Definition, System: n.System, Nodes: n.Cluster.Nodes, Logger: n.log,
 		CheckCopy: rebuild.Planner{OptionsOf: n.ConnectorOptions}.Check}
+	n.creator.Definition, n.creator.Kafka = changes, n.kafka
 	shared := &status.Shared{Cluster: n.Cluster}
 	n.tokens = &tokens.Server{Guard: n.guard, System: n.System, Peers: n.Peers, Nodes: nodes}
 	n.Jobs.Sources = n.jobSources(seeker)

@@ -33,10 +33,7 @@ func (n *Node) startConnector(c configs.Connector) (*ingest.Connector, error) {
 
 // ConnectorOptions converts a configured connector to ingest options.
 func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
-	if n.options.Config.Kafka == nil {
-		return ingest.Options{}, errors.New("the node was started without a kafka section: add one to its file, and restart it")
-	}
-	kafka, err := kafkaOptions(&n.options, n.log)
+	kafka, err := n.kafka()
 	if err != nil {
 		return ingest.Options{}, err
 	}
@@ -113,12 +110,17 @@ func (n *Node) optionsInRun(o ingest.Options, view *catalog.Snapshot, run catalo
 // clientID returns a node's Kafka client id.
 func clientID(node string) string { return "nyala-" + node }
 
+// kafka returns the options with which this node connects to Kafka.
+func (n *Node) kafka() (ingest.Kafka, error) {
+	if n.options.Config.Kafka == nil {
+		return ingest.Kafka{}, errors.New("the node was started without a kafka section: add one to its file, and restart it")
+	}
+	return kafkaOptions(&n.options, n.log)
+}
+
 // kafkaID queries the id of the Kafka cluster.
 func (n *Node) kafkaID(ctx context.Context) (string, error) {
-	if n.options.Config.Kafka == nil {
-		return "", errors.New("connector: the node has no kafka section")
-	}
-	kafka, err := kafkaOptions(&n.options, n.log)
+	kafka, err := n.kafka()
 	if err != nil {
 		return "", err
 	}

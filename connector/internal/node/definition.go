@@ -24,6 +24,7 @@ func (n *Node) runDefinition(ctx context.Context) {
 	})
 	n.background(n.cleaner.AwaitClean)
 	n.background(n.Jobs.Run)
+	n.background(n.creator.Run)
 	var logged []string
 	for ctx.Err() == nil {
 		view := n.Catalog.Snapshot()

@@ -25,6 +25,7 @@ import (
 	"nyala/connector/internal/backup"
 	"nyala/connector/internal/clocks"
 	"nyala/connector/internal/clustertime"
+	"nyala/connector/internal/create"
 	"nyala/connector/internal/definition"
 	"nyala/connector/internal/diskspace"
 	"nyala/connector/internal/erase"
@@ -150,6 +151,7 @@ type Node struct {
 	cleaner      *erase.Cleaner
 	recoverer    *recovery.Recoverer
 	Backups      *backup.Service
+	creator      create.Creator
 	restorer     *restore.Service
 	leader       *control.Leader
 	groups       *control.Groups   // manages the groups that this node leads

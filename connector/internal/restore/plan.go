@@ -94,7 +94,9 @@ func (p *plan) adapt(cluster configs.Cluster, view *catalog.Snapshot) {
 		t.Name, t.Replicas = cmp.Or(name, t.Name), cluster.Replicas
 		if j >= 0 {
 			own := d.Tables[j]
-			own.Name, own.RenamedFrom = t.Name, ""
+			if own.Name, own.RenamedFrom = t.Name, ""; as != "" {
+				own.CreatedFrom = ""
+			}
 			if own.Replicas > len(cluster.Nodes) || own.Replicas == implied {
 				own.Replicas = 0
 			}
@@ -118,7 +120,9 @@ func (p *plan) adapt(cluster configs.Cluster, view *catalog.Snapshot) {
 			connectors = append(connectors, own)
 		}
 	}
-	d.Tables, d.Connectors = tables, connectors
+	if d.Tables, d.Connectors = tables, connectors; name != "" {
+		d.Creators = nil // they would create the tables that were not requested
+	}
 	for _, t := range p.Tables {
 		if t.Early != nil { // it stands for the ledgers of sleeping tablets, which are renamed as they are staged
 			for i, at := range t.Early.Ledger {
@@ -154,6 +158,12 @@ func (p *plan) findSecrets(known []configs.Connector) error {
 	}
 	find := func(fingerprint string) string { return secrets[fingerprint] }
 	p.definition = p.definition.WithSecrets(find)
+	const lacksSecret = "backups hold no secrets: pass the hash_secret that connector %s had with --hash-secret-file"
+	for _, k := range p.definition.Creators {
+		if len(k.HashColumns) > 0 && k.HashSecret == "" {
+			return rejected(lacksSecret, k.Name)
+		}
+	}
 	var kept []catalog.SavedConnector
 	for _, k := range p.Connectors {
 		checkpoints := checkpointsOf(&k)
@@ -168,7 +178,7 @@ func (p *plan) findSecrets(known []configs.Connector) error {
 		case p.wasRemoved(k.Name):
 			p.warn("the removed connector %s is restored without checkpoints and dead letters, unless you pass its hash_secret", k.Name)
 		default:
-			return rejected("backups hold no secrets: pass the hash_secret that connector %s had with --hash-secret-file", k.Name)
+			return rejected(lacksSecret, k.Name)
 		}
 	}
 	p.Connectors = kept

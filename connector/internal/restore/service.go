@@ -115,7 +115,7 @@ func (s *Service) begin(ctx context.Context, v *vault.Vault, p *plan, progress *
 		return out, nil
 	}
 	running := s.Definition.Now()
-	if err := p.findSecrets(slices.Concat(running.Config.Connectors, running.File.Config.Connectors)); err != nil {
+	if err := p.findSecrets(slices.Concat(running.Config.Connectors, running.Config.Creators, running.File.Config.Connectors)); err != nil {
 		return out, err
 	}
 	c, err := s.command(ctx, p)

@@ -44,7 +44,7 @@ func configParts(c *configs.Config) map[string]string {
 	for _, t := range c.Tables {
 		add("table "+t.Name, configs.Config{Tables: []configs.Table{t}})
 	}
-	for _, k := range c.Connectors {
+	for _, k := range slices.Concat(c.Connectors, c.Creators) {
 		k.Schema.File, k.KeySchema.File = "", "" // a revision has only the text
 		add("connector "+k.Name, configs.Config{Connectors: []configs.Connector{k}})
 	}
@@ -180,6 +180,36 @@ func (s *clusterStatus) noteUnreadTables() {
 		default:
 			s.warn("table %s is not in the definition, and keeps its rows: put it back, or run nyala table drop %[1]s", t.Name)
 		}
+	}
+}
+
+// reportTableless adds the topics for which create_tables has added no table, grouped by their cause.
+func (s *clusterStatus) reportTableless() {
+	var order []api.Tableless
+	topics := map[api.Tableless][]string{}
+	for _, name := range s.nodes.Names {
+		for _, t := range s.nodes.Said[name].Tableless {
+			topic := t.Topic
+			if t.Topic = ""; topics[t] == nil {
+				order = append(order, t)
+			}
+			topics[t] = append(topics[t], topic)
+		}
+	}
+	for _, t := range order {
+		f := finding{cause: cause{kind: causeTopic}, text: fmt.Sprintf("connector %s: %s", t.Connector, t.Why)}
+		if names := slices.Compact(slices.Sorted(slices.Values(topics[t]))); len(names) > 1 {
+			f.text = fmt.Sprintf("connector %s: %d topics have no table: %s; for each, %s", t.Connector, len(names),
+				strings.Join(names, ", "), t.Why)
+		} else if names[0] != "" {
+			f.text = fmt.Sprintf("connector %s: topic %s has no table: %s", t.Connector, names[0], t.Why)
+		} else if !t.Note {
+			f.because = anyOf(causeKafka, causeKafkaLogin)
+		}
+		if f.subject = f.text; t.Note {
+			f.severity = api.SeverityOK
+		}
+		s.report(f)
 	}
 }
 

@@ -51,6 +51,7 @@ type LocalOptions struct {
 	Scheduler  *lake.Scheduler
 	Jobs       func() []api.Job
 	Backups    func() []api.BackupSchedule
+	Tableless  func() []api.Tableless
 	Restore    func() api.RestoreProgress
 	Sleepers   *control.Sleepers
 	Healer     *control.Healer
@@ -198,7 +199,7 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 		out.Node.Reason = n.laggingTablet(n.catalog.Snapshot())
 	}
 	out.Exports, out.Failing = n.Scheduler.Status(), n.Failures.reasons()
-	out.Backups, out.Restore, out.Jobs = n.Backups(), n.Restore(), n.Jobs()
+	out.Backups, out.Restore, out.Jobs, out.Tableless = n.Backups(), n.Restore(), n.Jobs(), n.Tableless()
 	out.IgnoredWrites = n.Outdated.byName(n.catalog.Snapshot())
 	n.reportDefinition(&out)
 	n.Guard.Report(&out)

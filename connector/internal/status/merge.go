@@ -89,6 +89,7 @@ func (s *clusterStatus) merge() {
 	s.noteDifferentFiles()
 	s.noteAccess()
 	s.noteUnreadTables()
+	s.reportTableless()
 	s.noteUnreplicated()
 	s.noteDefinition()
 }

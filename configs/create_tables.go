@@ -1,0 +1,159 @@
+package configs
+
+// create_tables: what a definition records about the tables that a connector creates.
+//
+// That state is part of the definition, so that revisions order it and backups contain it. A created
+// table names its topic in created_from, and a connector lists in skip_tables what it must not create.
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+)
+
+const defaultMaxTables = 500
+
+// Creation has the settings with which a connector creates tables. It is zero in Config.Connectors.
+type Creation struct {
+	CreateTables bool
+	MaxTables    int      // it creates none once it fills this many
+	SkipTables   []string // sorted
+}
+
+func (c *Creation) keySpecs() []keySpec {
+	skip := listKey("skip_tables", &c.SkipTables, parseTableName, "a list of tables such as [shop_audit]")
+	skip.omit = len(c.SkipTables) == 0
+	return []keySpec{
+		optionalKey("create_tables", &c.CreateTables, parseBool),
+		optionalKey("max_tables", &c.MaxTables, parseInteger(1, 100_000, "a number of tables")), skip,
+	}
+}
+
+// checkCreation runs once for each element of connectors.
+func (c *connectorSettings) checkCreation() {
+	for _, key := range []string{"max_tables", "skip_tables"} {
+		if n := c.node(key); n != nil && !c.CreateTables {
+			c.fault(n.at, c.object(key), problem{"has no effect without create_tables: true", "set that, or remove it"})
+		}
+	}
+	if !c.CreateTables {
+		return
+	}
+	if c.Table != byTopic || c.node("topics_regex") == nil {
+		c.fault(c.node("create_tables").at, c.object("create_tables"),
+			problem{"has no effect without topics_regex and table: " + quote(byTopic), "set both, or remove it"})
+	}
+	c.MaxTables, c.SkipTables = cmp.Or(c.MaxTables, defaultMaxTables), slices.Compact(slices.Sorted(slices.Values(c.SkipTables)))
+	c.creators = append(c.creators, c.Connector)
+}
+
+// Creator returns the element of Creators with a name, or nil.
+func (c *Config) Creator(name string) *Connector {
+	if i := slices.IndexFunc(c.Creators, func(k Connector) bool { return k.Name == name }); i >= 0 {
+		return &c.Creators[i]
+	}
+	return nil
+}
+
+// PartsOf returns the connectors that a written connector expands to.
+func (c *Config) PartsOf(name string) []Connector {
+	return slices.DeleteFunc(slices.Clone(c.Connectors), func(k Connector) bool { return c.WrittenName(k) != name })
+}
+
+// Skipping returns a copy of c in which no connector creates these tables. skip_tables gets only the
+// names that its connector could create, and loses those of the tables that c has.
+func (c *Config) Skipping(tables ...string) *Config {
+	out := *c
+	out.Creators = slices.Clone(c.Creators)
+	for i, k := range out.Creators {
+		pattern, skipped := regexp.MustCompile(k.TopicsRegex), slices.Clone(k.SkipTables)
+		for _, table := range tables {
+			if topics, listed := matchingTopics(pattern, table); len(topics) > 0 || !listed {
+				skipped = append(skipped, table)
+			}
+		}
+		slices.Sort(skipped)
+		out.Creators[i].SkipTables = slices.DeleteFunc(slices.Compact(skipped), c.hasTable)
+	}
+	return &out
+}
+
+// Skipped returns the skip_tables of all connectors.
+func (c *Config) Skipped() (tables []string) {
+	for _, k := range c.Creators {
+		tables = append(tables, k.SkipTables...)
+	}
+	return tables
+}
+
+func (c *Config) hasTable(name string) bool {
+	return slices.ContainsFunc(c.Tables, func(t Table) bool { return t.Name == name })
+}
+
+// namesOf returns the names under which a connector could recreate a table.
+func (c *Config) namesOf(table string) []string {
+	names := []string{table}
+	for _, t := range c.Tables {
+		if t.Name == table && t.CreatedFrom != "" {
+			names = append(names, TableOfTopic(t.CreatedFrom))
+		}
+	}
+	for _, k := range c.Connectors {
+		for i := 0; k.Table == table && i < len(k.Topics); i++ {
+			names = append(names, TableOfTopic(k.Topics[i]))
+		}
+	}
+	return names
+}
+
+// created returns, by table, the written connector that fills each created table.
+func (c *Config) created() map[string]string {
+	fills, out := map[string]string{}, map[string]string{}
+	for _, k := range c.Connectors {
+		fills[k.Table] = c.templates[k.Name].name
+	}
+	for _, t := range c.Tables {
+		if t.CreatedFrom != "" && fills[t.Name] != "" {
+			out[t.Name] = fills[t.Name]
+		}
+	}
+	return out
+}
+
+// keepCreated adds the created tables of base that root lacks, if it has their connector. The file
+// may be older than they are.
+func (r *reader) keepCreated(root, base *node, created map[string]string) {
+	named, kept := map[string]bool{}, &node{kind: kindList}
+	for _, t := range root.get("tables").list() {
+		named[r.nameOf(t)], named[r.textOf(t.get("renamed_from"))] = true, true
+	}
+	for _, t := range base.get("tables").list() {
+		if by := created[r.nameOf(t)]; by != "" && !named[r.nameOf(t)] && r.child(root.get("connectors"), by) != nil {
+			kept.items = append(kept.items, t)
+		}
+	}
+	if kept.items == nil {
+		return
+	}
+	r.doubt(place{file: r.src.name}, "", problem{
+		fmt.Sprintf("it lacks %d of the tables that create_tables added, which stay as they are", len(kept.items)), ""})
+	if own := root.get("tables"); own != nil && own.kind == kindList {
+		own.items = append(kept.items, own.items...)
+	} else if own != nil && own.kind == kindNull {
+		*own = *kept
+	} else if own == nil {
+		root.entries = append(root.entries, entry{key: base.entries[0].key, value: kept})
+	}
+}
+
+// CreatedNotIn lists the created tables that c fills, and that next lacks.
+func (c *Config) CreatedNotIn(next *Config) []string {
+	created := c.created()
+	for _, t := range next.Tables {
+		delete(created, t.Name)
+		delete(created, t.RenamedFrom)
+	}
+	return slices.Sorted(maps.Keys(created))
+}
