@@ -128,6 +128,7 @@ var effectSettings = map[string][]string{
 	"cloudevents":  {"true"},
 	"rows":         {"more"},
 	"rescue":       {"extra"},
+	"envelope":     {"canal"},
 
 	"csv.separator": {`";"`},
 	"csv.header":    {"true"},
@@ -146,7 +147,10 @@ var notOfRecords = []string{
 	"create_tables", "max_tables", "skip_tables",
 	"name", "topics", "topics_regex", "consumer_group", "table", "start_from",
 	"on_offset_out_of_range", "on_bad_record", "dead_letter_topic",
-	"nested",        // TestEvolveAddsNestedColumns in package ingest has it in every format with schemas
+	"nested", // TestEvolveAddsNestedColumns in package ingest has it in every format with schemas
+	// TestOutcomesOfEvents in package envelope has these.
+	"envelope.like", "envelope.op", "envelope.row", "envelope.before", "envelope.key", "envelope.types", "envelope.table", "envelope.only",
+	"envelope.upsert", "envelope.merge", "envelope.delete", "envelope.truncate", "envelope.skip",
 	"format", "csv", // the rows and columns of this test
 }
 

@@ -38,7 +38,7 @@ func rejections(w catalog.Wanted, view *catalog.Snapshot, fit fitting) (list []c
 	for _, spec := range w.Connectors {
 		if view.Format < catalog.FormatJobs && control.NeedsFormatJobs(spec.Settings) {
 			list = append(list, reject([]string{"connectors", spec.Name}, "start all nodes with this release, or remove it",
-				"connector %s: each of nested, [] in rows, time.COLUMN in add and rescue needs data format %d",
+				"connector %s: each of envelope, nested, [] in rows, time.COLUMN in add and rescue needs data format %d",
 				spec.Name, catalog.FormatJobs))
 		}
 		if k, exists := view.Connector(spec.Name); exists && k.Table != spec.Table {

@@ -15,6 +15,7 @@ import (
 	"nyala/connector/control"
 	"nyala/ingest"
 	"nyala/ingest/decode"
+	"nyala/internal/translate/envelope"
 	"nyala/store/batch"
 	"nyala/store/schema"
 	"nyala/store/where"
@@ -33,7 +34,7 @@ const (
 var effects = map[string]effect{
 	"format": onAllRows, "write": onAllRows, "empty_as_null": onAllRows, "edition": onAllRows, "key_format": onAllRows,
 	"rows": onAllRows, "decimals": onAllRows, "cloudevents": onAllRows, "where": onAllRows, "on_truncate": onAllRows,
-	"schema": onAllRows, "key_schema": onAllRows, "message": onAllRows, "rescue": onAllRows,
+	"schema": onAllRows, "key_schema": onAllRows, "message": onAllRows, "rescue": onAllRows, "envelope": onAllRows, "translated": onAllRows,
 
 	"fields": onColumns, "add": onColumns, "constants": onColumns, "drop_fields": onColumns, "csv": onColumns,
 	"hash_columns": onColumns, "hash_secret": onColumns, "timestamp_unit": onColumns, "time_zone": onColumns, "times": onColumns,
@@ -159,7 +160,7 @@ func (f *feed) checkColumn(i, at int, first *feed) {
 		f.doubt(i, false, newTable, "joins or leaves the primary key, where edition 1 ignores the zone")
 	}
 	emptyIsNull := f.after.EmptyAsNull || f.after.Format == "csv"
-	if defaultText(was) != defaultText(c) && f.after.Op == batch.Merge { // no single record shows which rows got it
+	if defaultText(was) != defaultText(c) && merges(&f.after) { // no single record shows which rows got it
 		f.reject(path, separately, "column %s gets another default, which the rows that connector %s merged cannot follow", c.Name, f.name)
 	} else if defaultText(was) != defaultText(c) || was.Nullable != c.Nullable && (c.Default != nil || emptyIsNull) {
 		f.doubt(i, true, separately, "treats missing values differently")
@@ -208,6 +209,11 @@ func (f *feed) readsText() bool {
 	return slices.Contains([]string{"", "json-schema", "csv"}, f.after.Format)
 }
 
+// merges reports whether a connector writes partial updates.
+func merges(s *ingest.Settings) bool {
+	return s.Op == batch.Merge || s.Changes && s.Envelope != nil && envelope.Merges(s.Envelope)
+}
+
 // checkKey rejects a primary key under which deletes or partial updates would reach other rows.
 func (f *feed) checkKey() {
 	var was, is []schema.ColumnID // the key columns that a tombstone's key has, by their old ids
@@ -227,9 +233,9 @@ func (f *feed) checkKey() {
 		}
 	}
 	switch {
-	case f.after.Op == batch.Merge && gained != "":
+	case merges(&f.after) && gained != "":
 		f.reject(path, newTable, "connector %s has merged records that may differ in the new key column %s", f.name, gained)
-	case !f.after.Changes:
+	case !f.after.Changes, f.after.Envelope != nil: // an envelope skips tombstones
 	case len(is) == 1 && !slices.Contains(was, is[0]), f.after.Format == "csv" && len(is) > 0 && !slices.Equal(was, is):
 		f.reject(path, newTable, "connector %s would read the old key in a tombstone as the new one, and delete another row", f.name)
 	case gained != "":

@@ -59,7 +59,7 @@ func newConverter(old *schema.Schema, r *catalog.BeginRebuild) *converter {
 		c.options, s.Schema, s.Hashed = s.Options, to, s.Transforms.Hash
 		s.IgnoreDroppedColumns()
 		connectors = slices.Insert(connectors, 0, s)
-		c.collides = c.collides && s.Op != batch.Merge // a merge would combine the rows
+		c.collides = c.collides && !merges(&s) // a merge would combine the rows
 	}
 	times := map[string]decode.TimeForm{}
 	for _, column := range to.Columns {

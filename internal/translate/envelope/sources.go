@@ -113,6 +113,12 @@ func (s *Source) actions(own *decode.ChangeEnvelope) map[string]action {
 	return all
 }
 
+// Merges reports whether an envelope has partial updates.
+func Merges(e *decode.ChangeEnvelope) bool {
+	s := sources[e.Like]
+	return s.Patch != "" || len(s.Merge)+len(e.Merge) > 0
+}
+
 // NamesTable reports whether a column takes a part of the name of the source table.
 func NamesTable(o *decode.Options, column int) bool {
 	s, err := Resolve(o.Envelope)
