@@ -4,6 +4,7 @@ package infer
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -30,7 +31,7 @@ type changeEvent struct {
 	key []byte // of its record
 }
 
-// changeStream returns nil unless most records are events of one built-in envelope.
+// changeStream returns nil unless the given connector has an envelope, or most records have a built-in one.
 func (in *inference) changeStream() *changeStream {
 	events, votes, valued := make([]envelope.Object, len(in.Records)), map[string]int{}, 0
 	for i, r := range in.Records {
@@ -40,21 +41,23 @@ func (in *inference) changeStream() *changeStream {
 			valued++
 		}
 	}
-	like := mostFrequent(votes)
-	if like == "" || 2*votes[like] <= valued {
+	described := decode.ChangeEnvelope{Like: mostFrequent(votes)}
+	if in.given != nil {
+		described = decode.ChangeEnvelope(in.given.Envelope)
+	} else if 2*votes[described.Like] <= valued {
 		return nil
 	}
-	source, _ := envelope.Resolve(&decode.ChangeEnvelope{Like: like})
-	is := func(e envelope.Object, ops []string) bool {
-		return slices.Contains(ops, string(envelope.Content(e.At(source.Op))))
+	source, err := envelope.Resolve(&described)
+	if err != nil || source.Op == "" {
+		return nil
 	}
 	tables := map[string]int{}
 	for _, e := range events {
-		if is(e, source.Upsert) || is(e, source.Merge) || is(e, source.Delete) {
+		if source.ChangesRows(e) {
 			tables[source.TableOf(e)]++
 		}
 	}
-	if len(tables) == 0 && !slices.ContainsFunc(events, func(e envelope.Object) bool { return is(e, source.Skip) }) {
+	if in.given == nil && !slices.ContainsFunc(events, source.Knows) {
 		return nil // another log that has fields of these names
 	}
 	s := &changeStream{Source: source, table: mostFrequent(tables)}
@@ -82,9 +85,13 @@ func mostFrequent(counts map[string]int) (most string) {
 func (in *inference) draftOfChanges(ctx context.Context, stream *changeStream) (*draft, error) {
 	sample := *in.Sample
 	sample.Records = stream.own
-	one := &inference{Sample: &sample}
+	one, before := &inference{Sample: &sample, given: in.given}, stream.Before
+	// A given connector's envelope replaces that of the draft, which may then have any name.
 	s := &shape{format: configs.FormatJSON, why: "the records are change events", typed: stream.Types != "",
-		envelope: "like: " + stream.Like + stream.beforeImage()}
+		envelope: "like: " + cmp.Or(stream.Like, "maxwell") + stream.beforeImage()}
+	if in.given != nil && stream.Before != before {
+		return nil, fmt.Errorf("it needs envelope: {%s}", s.envelope)
+	}
 	if err := one.listRoot(ctx, s, sample.Records); err != nil {
 		return nil, err
 	} else if err := one.readValues(ctx, s); err != nil {

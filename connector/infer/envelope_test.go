@@ -2,7 +2,10 @@ package infer
 
 import (
 	"fmt"
+	"strings"
 	"testing"
+
+	"nyala/configs"
 )
 
 func canalEvent(table, op, key, row string) string {
@@ -47,6 +50,32 @@ func TestEnvelopeWithoutACertainKeyIsNotMirrored(t *testing.T) {
 		wantWords(t, sampleOf(c.records...), nil, c.words...)
 		if d, err := (&inference{Sample: sampleOf(c.records...)}).draft(t.Context()); err != nil || d.keyCertain != c.certain {
 			t.Errorf("%s: got %v, want a key that is certain: %v", c.records, err, c.certain)
+		}
+	}
+}
+
+func TestTableForAConnectorWithAnEnvelope(t *testing.T) {
+	orders := canalEvent("orders", "INSERT", `["id"]`, `{"id":"1","at":"2026-01-02 03:04:05"}`)
+	const (
+		own     = "envelope: {op: type, row: data, upsert: [INSERT]}"
+		history = ", write: insert, add: {p: partition, o: offset"
+		dms     = `{"data":{"id":1},"was":{"id":1},"metadata":{"operation":"update"}}`
+	)
+	for _, c := range []struct{ settings, record, want string }{
+		{"envelope: canal, time_zone: UTC", orders, "primary_key: [id]"},
+		{"write: changes", orders, "would be a guess"},
+		{own, orders, "would be a guess"},
+		{own + history + "}", orders, "would be a guess"},
+		{own + history + ", i: index}", orders, "primary_key: [p, o, i]"},
+		{"envelope: dms", dms, "it needs envelope: {like: dms, before: was}"},
+	} {
+		d, err := configs.ParseStoredDefinition(`connectors: [{name: k, topics_regex: "^shop.*$", table: "{topic}", create_tables: true, ` +
+			"on_unknown_field: evolve, " + c.settings + "}]")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := TableFor(t.Context(), sampleOf(c.record), nil, d.Creators[0]); !strings.Contains(fmt.Sprint(got, err), c.want) {
+			t.Errorf("%s: got %s%v, want %q", c.settings, got, err, c.want)
 		}
 	}
 }

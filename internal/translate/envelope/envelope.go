@@ -26,8 +26,7 @@ import (
 type translator struct {
 	*Source
 	options decode.Options // as if all columns were read
-	actions map[string]action
-	history bool // each change is a row
+	history bool           // each change is a row
 
 	tree         decode.PathTree // the fields of a row that lead to columns
 	columns      []int           // those columns
@@ -45,7 +44,7 @@ func New(o decode.Options) (decode.Format, error) {
 	if err != nil {
 		return nil, err
 	}
-	t := &translator{Source: s, options: o, actions: s.actions(o.Envelope), history: o.Op == batch.Insert,
+	t := &translator{Source: s, options: o, history: o.Op == batch.Insert,
 		keepsUnknown: o.Evolve || o.RefuseUnknownFields || o.Rescue != ""}
 	t.options.Unread, o.Fields, o.Changes = nil, maps.Clone(o.Fields), true
 	var origin []int

@@ -5,6 +5,7 @@ package envelope
 import (
 	"bytes"
 	"slices"
+	"strings"
 
 	"nyala/ingest/decode"
 )
@@ -85,9 +86,6 @@ func (o Object) index(name string) int {
 
 // get returns the value at a path, or nil if it is absent or null.
 func (o Object) get(path ...string) []byte {
-	if len(path) == 0 {
-		return nil
-	}
 	switch i := o.index(path[0]); {
 	case i < 0 || o[i].Value[0] == 'n':
 		return nil
@@ -99,13 +97,14 @@ func (o Object) get(path ...string) []byte {
 }
 
 // At is get for a path as the configuration writes it.
-func (o Object) At(path string) []byte { return o.get(split(path)...) }
-
-func split(path string) []string {
-	if path == "" {
+func (o Object) At(path string) []byte {
+	switch {
+	case path == "":
 		return nil
+	case strings.Contains(path, `\`):
+		return o.get(decode.SplitPath(path)...)
 	}
-	return decode.SplitPath(path)
+	return o.get(strings.Split(path, ".")...) // much faster
 }
 
 func (o Object) names() map[string]bool {

@@ -21,6 +21,8 @@ type Source struct {
 
 	// These name the settings at the source with which its events have the key, and the entire row.
 	ForKey, ForRow string
+
+	actions map[string]action // by operation; set by Resolve
 }
 
 type list = []string
@@ -83,7 +85,7 @@ const (
 	drop
 )
 
-// Resolve returns the built-in envelope that e is like, with the paths that e sets.
+// Resolve returns the built-in envelope that e is like, with the paths and operations that e sets.
 func Resolve(e *decode.ChangeEnvelope) (*Source, error) {
 	s, ok := sources[e.Like]
 	if !ok {
@@ -94,23 +96,28 @@ func Resolve(e *decode.ChangeEnvelope) (*Source, error) {
 	if e.Table != nil {
 		s.Table = e.Table
 	}
-	return &s, nil
-}
-
-// actions returns the action of each operation. Those that own lists override the source's.
-func (s *Source) actions(own *decode.ChangeEnvelope) map[string]action {
-	all := map[string]action{}
+	s.actions = map[string]action{}
 	for _, op := range s.Drop {
-		all[op] = drop
+		s.actions[op] = drop
 	}
-	for _, e := range []*decode.ChangeEnvelope{&s.ChangeEnvelope, own} {
+	for _, e := range []*decode.ChangeEnvelope{&s.ChangeEnvelope, e} {
 		for a, ops := range [...]list{upsert: e.Upsert, merge: e.Merge, remove: e.Delete, truncate: e.Truncate, skip: e.Skip} {
 			for _, op := range ops {
-				all[op] = action(a)
+				s.actions[op] = action(a)
 			}
 		}
 	}
-	return all
+	return &s, nil
+}
+
+func (s *Source) actionOf(event Object) action { return s.actions[string(Content(event.At(s.Op)))] }
+
+// Knows reports whether the source lists an event's operation.
+func (s *Source) Knows(event Object) bool { return s.actionOf(event) != 0 }
+
+// ChangesRows reports whether an event is an insert, an update or a delete.
+func (s *Source) ChangesRows(event Object) bool {
+	return slices.Contains([]action{upsert, merge, remove}, s.actionOf(event))
 }
 
 // Merges reports whether an envelope has partial updates.
