@@ -439,7 +439,8 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	m.keys.Append(&p.Batch, 0, n)
 	m.lookups.Unlock()
 	x := &t.scratch
-	keys, allNew := part(m.keys, int(base), n), m.counters.add(&p.Batch, int(base)+n)
+	byCell := t.mu.schema.CellVersionsColumn() >= 0
+	keys, allNew := part(m.keys, int(base), n), !byCell && m.counters.add(&p.Batch, int(base)+n)
 	if x.hashes = x.hashes[:0]; !allNew {
 		m.buildIndex()
 		x.hash(keys)
@@ -455,17 +456,21 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	rows := p.Batch // a pointer into p would retain its segments, which can be larger than the rows
 	m.batches = append(m.batches, memBatch{rows: &rows, first: base, insertTime: r.Timestamp, sum: p.Sum, version: p.Header.SchemaVersion})
 	m.rows += uint32(n)
-	partial := t.beginCompletion(p)
-	t.resolve(p, &r, keys, allNew, versions, partial)
-	r.Ignored, x.ignored = string(x.ignored), x.ignored[:0]
-	x.versions.end()
-	m.bytes.Add(m.footprint() - at)
-	if partial != nil {
-		before := m.bytes.Load()
-		if err = partial.finish(); p.Has(batch.Merge) {
-			r.Next = m.bytes.Load() - before
+	var completed int64
+	if byCell {
+		completed, err = t.mergeCells(p, &r, keys)
+	} else {
+		partial := t.beginCompletion(p)
+		if t.resolve(p, &r, keys, allNew, versions, partial); partial != nil {
+			completed, err = partial.finish()
 		}
 	}
+	if p.Has(batch.Merge) {
+		r.Next = completed
+	}
+	r.Ignored, x.ignored = string(x.ignored), x.ignored[:0]
+	x.versions.end()
+	m.bytes.Add(m.footprint() - at + completed)
 	return r, err
 }
 
@@ -497,7 +502,7 @@ func (t *Tablet) resolve(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bo
 			alive = x.older[i].alive(ts)
 		}
 		op := p.Op(i)
-		if op == batch.Insert && alive || op == batch.Update && !alive || op == batch.Remember && alive {
+		if op.Ignores(alive) {
 			m.deletions.set(row, ts)
 			x.ignore(p, i)
 			continue

@@ -56,20 +56,50 @@ func (s *state) markerInMemory(hash uint64, key []byte) batch.Version {
 }
 
 func (m *memRowSet) markerOf(hash uint64, key []byte, horizon Timestamp) batch.Version {
-	if index := &m.markers.newest; index.slots != nil {
-		if _, row1 := index.find(m.keys, hash, key); row1 != 0 && m.markers.rows.at(row1-1) > horizon {
-			return m.versions[row1-1]
-		}
+	if row1 := m.findMarker(hash, key, horizon); row1 != 0 {
+		return m.versions[row1-1]
 	}
 	return batch.NoVersion
+}
+
+// findMarker returns the row of a key's newest marker plus one, or 0 if it has none that counts.
+func (m *memRowSet) findMarker(hash uint64, key []byte, horizon Timestamp) uint32 {
+	if index := &m.markers.newest; index.slots != nil {
+		if _, row1 := index.find(m.keys, hash, key); row1 != 0 && m.markers.rows.at(row1-1) > horizon {
+			return row1
+		}
+	}
+	return 0
+}
+
+// newestMarker locates a key's newest marker in all MemRowSets. It returns the zero cell if none counts.
+func (s *state) newestMarker(hash uint64, key []byte) cell {
+	for m, older := s.mem, len(s.frozen); ; older-- {
+		if row1 := m.findMarker(hash, key, s.horizon); row1 != 0 {
+			return m.cell(row1 - 1)
+		} else if older == 0 {
+			return cell{}
+		}
+		m = s.frozen[older-1].memRowSet
+	}
 }
 
 // findMarkers fills v.deleted. It includes the keys that have a live row, because the entry itself
 // may delete that row without a version.
 func (t *Tablet) findMarkers(v *versionCheck, b *batch.Batch) error {
-	x, horizon, lowest := &t.scratch, t.mu.horizon, slices.Min(v.given)
 	keys := part(t.mu.mem.keys, int(v.base), b.Rows)
-	x.hash(keys) // also for admits
+	t.scratch.hash(keys) // also for admits
+	mayLose := func(i int, d *diskRowSet) bool { return v.given[i] < d.versionMax }
+	return t.eachMarkerOnDisk(keys, slices.Min(v.given), mayLose, func(i int, _ *diskRowSet, _ uint32, version batch.Version) {
+		v.deleted[i] = max(v.deleted[i], version)
+	})
+}
+
+// eachMarkerOnDisk visits the newest marker that each wanted key has in each file, if it counts. It
+// skips the files without a version above lowest.
+func (t *Tablet) eachMarkerOnDisk(keys *batch.Keys, lowest batch.Version, wants func(key int, d *diskRowSet) bool,
+	visit func(key int, d *diskRowSet, row uint32, version batch.Version)) error {
+	x, horizon := &t.scratch, t.mu.horizon
 	var wanted []uint32
 	for _, d := range t.mu.disks {
 		if d.versionMax <= lowest {
@@ -83,8 +113,8 @@ func (t *Tablet) findMarkers(v *versionCheck, b *batch.Batch) error {
 			continue
 		}
 		wanted = wanted[:0]
-		for i, version := range v.given {
-			if version < d.versionMax && d.MayContain(x.hashes[i]) {
+		for i, hash := range x.hashes {
+			if wants(i, d) && d.MayContain(hash) {
 				wanted = append(wanted, uint32(i))
 			}
 		}
@@ -95,7 +125,7 @@ func (t *Tablet) findMarkers(v *versionCheck, b *batch.Batch) error {
 		for _, h := range x.hits {
 			next, _ := slices.BinarySearch(markers.rows, h.Row+h.Count)
 			if at := next - 1; at >= 0 && markers.rows[at] >= h.Row && d.deletions.at(markers.rows[at]) > horizon {
-				v.deleted[h.Key] = max(v.deleted[h.Key], markers.versions[at])
+				visit(int(h.Key), d, markers.rows[at], markers.versions[at])
 			}
 		}
 	}

@@ -24,8 +24,8 @@ type completion struct {
 	entry    *batch.Parsed
 	mem      *memRowSet
 	own      memBatch        // the entry's batch in mem
-	columns  []schema.Column // the tablet's columns
-	given    []*batch.Column // the entry's, by position in columns; nil where it predates one
+	schema   *schema.Schema  // the tablet's
+	given    []*batch.Column // the entry's, by position in schema; nil where it predates one
 	replaced []replacedRow   // indexed by row of the entry
 }
 
@@ -53,9 +53,8 @@ func (t *Tablet) beginCompletion(p *batch.Parsed) *completion {
 		return nil
 	}
 	m, s := t.mu.mem, t.mu.schema
-	c := &completion{entry: p, mem: m, own: m.batches[len(m.batches)-1], columns: s.Columns,
+	c := &completion{entry: p, mem: m, own: m.batches[len(m.batches)-1], schema: s,
 		given: make([]*batch.Column, len(s.Columns)), replaced: make([]replacedRow, p.Batch.Rows)}
-	c.own.version = s.Version
 	for i := range c.given {
 		c.given[i] = p.Batch.Find(i, s.Columns[i].ID)
 	}
@@ -77,18 +76,25 @@ func (c *completion) keeps(row, column int) bool {
 	return c.given[column].IsKept(row)
 }
 
-// finish puts the completed rows into the MemRowSet. No reader has seen the partial ones yet.
-func (c *completion) finish() error {
+// finish puts the completed rows into the MemRowSet, and returns their memory.
+func (c *completion) finish() (bytes int64, err error) {
 	read, err := c.readDisks()
 	if err != nil {
-		return err
+		return 0, err
 	}
 	c.locate(read)
+	return c.mem.rewriteLast(c.schema, c.appendRow)
+}
+
+// rewriteLast replaces the rows of the last batch, which no reader has seen yet. It returns the memory
+// of the new ones.
+func (m *memRowSet) rewriteLast(s *schema.Schema, appendRow func(rows *batch.Builder, row int)) (bytes int64, err error) {
 	var full []memBatch
-	n, next := c.entry.Batch.Rows, c.own
-	rows := batch.NewBuilder(c.columns, n)
+	next := m.batches[len(m.batches)-1]
+	n := next.rows.Rows
+	rows := batch.NewBuilder(s.Columns, n)
 	for row := range n {
-		c.appendRow(rows, row)
+		appendRow(rows, row)
 		if row < n-1 && rows.Bytes() < completedBytes {
 			continue
 		}
@@ -96,16 +102,16 @@ func (c *completion) finish() error {
 		data := batch.AppendRows(make([]byte, 0, view.MemoryBytes()), &view, batch.Header{})
 		p, err := batch.ParseWrite(data)
 		if err != nil {
-			return err
+			return 0, err
 		}
-		next.rows = &p.Batch
+		next.rows, next.version = &p.Batch, s.Version
 		full = append(full, next)
 		next.first += uint32(view.Rows)
-		c.mem.bytes.Add(entryBytes(data, next.rows))
+		bytes += entryBytes(data, next.rows)
 		rows.Reset()
 	}
-	c.mem.batches = append(c.mem.batches[:len(c.mem.batches)-1], full...)
-	return nil
+	m.batches = append(m.batches[:len(m.batches)-1], full...)
+	return bytes, nil
 }
 
 // locate finds the values of the replaced rows.
@@ -127,8 +133,8 @@ func (c *completion) locate(read map[storedRow]cell) {
 // updates of one key cost only one copy.
 func (c *completion) appendRow(rows *batch.Builder, row int) {
 	seen := !c.mem.deletions.has(c.own.first + uint32(row))
-	for i := range c.columns {
-		from, column := cell{&c.entry.Batch, row}, &c.columns[i]
+	for i := range c.schema.Columns {
+		from, column := cell{&c.entry.Batch, row}, &c.schema.Columns[i]
 		var patches [][]byte
 		if seen {
 			from, patches = c.find(row, i)
@@ -173,8 +179,8 @@ func (m *memRowSet) cell(row uint32) cell {
 
 // readDisks reads the kept columns of the replaced rows that are in files. It reads each page once.
 func (c *completion) readDisks() (map[storedRow]cell, error) {
-	wanted := map[*diskRowSet][]uint32{}
-	kept := make([]bool, len(c.columns))
+	var wanted []storedRow
+	kept := make([]bool, len(c.schema.Columns))
 	for row, r := range c.replaced {
 		some := false
 		for i := 0; i < len(kept) && r.older.disk != nil; i++ {
@@ -183,16 +189,26 @@ func (c *completion) readDisks() (map[storedRow]cell, error) {
 			}
 		}
 		if some {
-			wanted[r.older.disk] = append(wanted[r.older.disk], r.older.row)
+			wanted = append(wanted, r.older)
 		}
 	}
 	var columns []schema.Column
 	for i, k := range kept {
 		if k {
-			columns = append(columns, c.columns[i])
+			columns = append(columns, c.schema.Columns[i])
 		}
 	}
-	read := map[storedRow]cell{}
+	return readStored(wanted, columns)
+}
+
+// readStored reads some columns of those rows that are in files.
+func readStored(stored []storedRow, columns []schema.Column) (map[storedRow]cell, error) {
+	wanted, read := map[*diskRowSet][]uint32{}, map[storedRow]cell{}
+	for _, p := range stored {
+		if p.disk != nil {
+			wanted[p.disk] = append(wanted[p.disk], p.row)
+		}
+	}
 	for d, rows := range wanted {
 		slices.Sort(rows)
 		err := d.readRows(rows, columns, func(b *rowset.ScanBatch) {

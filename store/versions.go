@@ -27,11 +27,11 @@ type versionCheck struct {
 }
 
 // beginVersionCheck prepares the check of an entry after findOlder, and does all its I/O. It
-// returns nil if the table has no version column.
+// returns nil if the table has no version column, or has cell versions.
 func (t *Tablet) beginVersionCheck(b *batch.Batch, base uint32) (*versionCheck, error) {
 	s, m, v := t.mu.schema, t.mu.mem, &t.scratch.versions
 	position := s.VersionColumn()
-	if position < 0 {
+	if position < 0 || s.CellVersionsColumn() >= 0 {
 		return nil, nil
 	}
 	v.column, v.base = b.Find(position, s.Columns[position].ID).Dense(), base

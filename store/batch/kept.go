@@ -57,6 +57,11 @@ func (p *Parsed) Has(op Op) bool { return Op(p.op) == op || slices.Contains(p.op
 // KeepsUnknown reports whether a row keeps the columns that its writer did not know.
 func (o Op) KeepsUnknown() bool { return o == Update || o == Merge }
 
+// Ignores reports whether a row has no effect because its key exists, or because it does not.
+func (o Op) Ignores(exists bool) bool {
+	return o == Update && !exists || (o == Insert || o == Remember) && exists
+}
+
 // keeps reports whether any selected row keeps column i.
 func (w *Write) keeps(i int) bool {
 	for _, r := range w.gathering.runs {

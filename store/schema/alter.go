@@ -289,7 +289,7 @@ func (s *Schema) checkAltered(old *Schema) error {
 		}
 	}
 	for d := range s.AllDropped() {
-		if old.DroppedIn(d.ID) != d.Until && (d.Until != s.Version || old.ByID(d.ID) == nil || d.IsVersion) {
+		if old.DroppedIn(d.ID) != d.Until && (d.Until != s.Version || old.ByID(d.ID) == nil || d.IsVersion || d.IsCellVersions) {
 			return fmt.Errorf("schema: column %s cannot have been dropped in version %d", d.Name, d.Until)
 		}
 	}

@@ -37,6 +37,11 @@ type Column struct {
 	Earlier *Former `json:"earlier,omitempty"`
 	// IsVersion marks the table's version column. It never changes, and needs data format 6.
 	IsVersion bool `json:"is_version,omitempty"`
+	// IsCellVersions marks the json column with the versions of a row's cells (batch.CellVersions). Cell
+	// is then the name of each column's cell, except for the key and the version. Neither ever changes,
+	// and both need data format 7.
+	IsCellVersions bool   `json:"is_cell_versions,omitempty"`
+	Cell           string `json:"cell,omitempty"`
 	// Bloom gives the column a Bloom filter in Parquet files. It needs data format 7.
 	Bloom bool `json:"bloom,omitempty"`
 
@@ -134,6 +139,9 @@ func (s *Schema) Validate() error {
 		return err
 	}
 	if err := s.validateVersionColumn(); err != nil {
+		return err
+	}
+	if err := s.validateCells(); err != nil {
 		return err
 	}
 	return s.validatePartitions()

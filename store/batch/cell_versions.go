@@ -1,0 +1,159 @@
+package batch
+
+// The versions of a row's cells, and how a write changes them.
+
+import (
+	"encoding/json"
+	"maps"
+	"math"
+	"strings"
+
+	"nyala/store/schema"
+)
+
+// CellVersions is the value of a table's cell versions column, which stores it as JSON. It describes
+// a stored row, or what a write does. Cells are named by schema.Column.Cell.
+//
+// Apply is commutative and idempotent, except that the later of two writes with the same version
+// wins. So the order of the writes does not matter, which is HBase's rule too.
+type CellVersions struct {
+	// Cells has the version of each cell that has a value. A row without any does not exist.
+	Cells map[string]int64 `json:"cells,omitempty"`
+	// Deleted has the version up to which cells are deleted, inclusive. Its key is a cell, or
+	// AllCells, also after a family as in "cf:*".
+	Deleted map[string]int64 `json:"deleted,omitempty"`
+}
+
+// AllCells ends the names of deletes that cover several cells, and no cell's name.
+const AllCells = "*"
+
+// ParseCellVersions reports false for null and for any other JSON. The maps are never nil.
+func ParseCellVersions(v schema.Value) (c CellVersions, ok bool) {
+	ok = !v.Null && json.Unmarshal(v.Bytes, &c) == nil && len(c.Cells)+len(c.Deleted) > 0
+	if !ok || c.Cells == nil {
+		c.Cells = map[string]int64{}
+	}
+	if !ok || c.Deleted == nil {
+		c.Deleted = map[string]int64{}
+	}
+	return c, ok
+}
+
+// Value returns the JSON, in which the keys are sorted.
+func (c CellVersions) Value() schema.Value {
+	text, _ := json.Marshal(c) // maps of integers cannot fail
+	return schema.Value{Bytes: text}
+}
+
+// CellWrite returns what a row of b does to the cells of a table. b may have an older schema version.
+// version is that of the cells which the row's own cell versions do not list. Cells includes those
+// that the row sets to null.
+func CellWrite(s *schema.Schema, b *Batch, row int, op Op, version int64) CellVersions {
+	p, given := s.CellVersionsColumn(), schema.Null
+	if k := b.Find(p, s.Columns[p].ID); op != Delete && !k.IsKept(row) {
+		given = k.Value(row)
+	}
+	w, listed := ParseCellVersions(given)
+	if op == Delete || op == Remember {
+		if clear(w.Cells); !listed {
+			w.Deleted[AllCells] = version
+		}
+		return w
+	}
+	replaces := !op.KeepsUnknown()
+	if replaces && !listed {
+		w.Deleted[AllCells] = below(version)
+	}
+	for i := range s.Columns {
+		c := &s.Columns[i]
+		_, has := w.Cells[c.Cell]
+		switch k := b.Find(i, c.ID); {
+		case c.Cell == "":
+		case k == nil || k.IsKept(row):
+			delete(w.Cells, c.Cell)
+		case !has && !(replaces && listed && k.IsNull(row)): // a copied row says nothing about its empty cells
+			w.Cells[c.Cell] = version
+		}
+	}
+	return w
+}
+
+func below(version int64) int64 { return max(version, math.MinInt64+1) - 1 }
+
+// DeletedUpTo returns the highest version of a cell that is deleted. ok is false if none is.
+func (c CellVersions) DeletedUpTo(cell string) (version int64, ok bool) {
+	version = math.MinInt64
+	for _, name := range [...]string{AllCells, cell[:strings.IndexByte(cell, ':')+1] + AllCells, cell} {
+		if v, has := c.Deleted[name]; has {
+			version, ok = max(version, v), true
+		}
+	}
+	return version, ok
+}
+
+// Deletes reports whether a version of a cell is deleted.
+func (c CellVersions) Deletes(cell string, version int64) bool {
+	upTo, ok := c.DeletedUpTo(cell)
+	return ok && version <= upTo
+}
+
+// Outdates reports whether a write of a cell is ignored.
+func (c CellVersions) Outdates(cell string, version int64) bool {
+	stored, ok := c.Cells[cell]
+	return ok && version < stored || c.Deletes(cell, version)
+}
+
+// Apply applies a write, and reports whether it has any effect. It calls put for each cell that takes
+// the write's value, and put reports whether that is not null.
+func (c CellVersions) Apply(w CellVersions, put func(cell string) bool) (changed bool) {
+	deletes := false
+	remove := func(name string, version int64) {
+		if !c.Outdates(name, version) {
+			c.Deleted[name], deletes = version, true
+		}
+	}
+	for name, version := range w.Deleted {
+		remove(name, version)
+	}
+	for cell, version := range w.Cells {
+		if c.Outdates(cell, version) {
+			continue
+		}
+		if changed, c.Cells[cell] = true, version; !put(cell) {
+			delete(c.Cells, cell)
+			remove(cell, below(version))
+		} else {
+			delete(c.Deleted, cell) // the cell's own version keeps those out
+		}
+	}
+	if deletes {
+		maps.DeleteFunc(c.Cells, c.Deletes)
+		for name, version := range maps.Clone(c.Deleted) { // a wider delete makes it redundant
+			if delete(c.Deleted, name); !c.Deletes(name, version) {
+				c.Deleted[name] = version
+			}
+		}
+	}
+	return changed || deletes
+}
+
+// Highest returns the highest version of the cells, or of the deletes if there is no cell.
+func (c CellVersions) Highest() int64 {
+	if len(c.Cells) == 0 {
+		return highest(c.Deleted)
+	}
+	return highest(c.Cells)
+}
+
+// Next returns a version that nothing in c outdates, unless it has the highest one.
+func (c CellVersions) Next() int64 {
+	return min(max(highest(c.Cells), highest(c.Deleted)), math.MaxInt64-1) + 1
+}
+
+func highest(versions map[string]int64) int64 {
+	most := int64(math.MinInt64 + 1) // the lowest would be NoVersion
+	for _, v := range versions {
+		most = max(most, v)
+	}
+	return most
+}

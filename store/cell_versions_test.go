@@ -1,0 +1,69 @@
+package store
+
+import (
+	"fmt"
+	"testing"
+
+	"nyala/store/batch"
+	"nyala/store/schema"
+	"nyala/store/vfs"
+)
+
+func cellSchema() *schema.Schema {
+	s, long := pairSchema(), schema.Type{Kind: schema.Int64}
+	s.Columns[1].Nullable, s.Columns[1].Cell = true, "a:x"
+	s.Columns = append(s.Columns, schema.Column{ID: 3, Name: "version", Type: long, IsVersion: true},
+		schema.Column{ID: 4, Name: "cells", Type: schema.Type{Kind: schema.JSON}, Nullable: true, IsCellVersions: true})
+	return s
+}
+
+// cellEntry has a merge of key 1 for each of the cell versions. It puts the value 7 if they list a cell.
+func cellEntry(versions ...string) []byte {
+	b := batch.NewBuilder(cellSchema().Columns, len(versions))
+	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: 1}, Op: batch.Merge}
+	for i, text := range versions {
+		for column, v := range []schema.Value{{Int: 1}, {Int: 7}, {}, {Bytes: []byte(text)}} {
+			b.Columns[column].AppendValue(v)
+		}
+		if given, _ := batch.ParseCellVersions(schema.Value{Bytes: []byte(text)}); len(given.Cells) == 0 {
+			b.Columns[1].KeepLast()
+		}
+		w.Refs = append(w.Refs, batch.Ref{Row: uint32(i)})
+	}
+	w.Batches = []batch.Batch{b.View()}
+	return batch.AppendWrite(nil, w)
+}
+
+// The newest marker has all deletes. Each bit of flushes puts one of the markers into a file.
+func TestMarkersKeepTheirCellVersions(t *testing.T) {
+	const put = `{"cells":{"a:x":5}}`
+	for flushes := range 8 {
+		s := newSingleOf(t, vfs.NewMem(), cellSchema())
+		for i, deleted := range []string{`"b:*":9`, `"a:*":5`, `"c:*":1`} {
+			if s.apply(cellEntry(`{"deleted":{`+deleted+`}}`), Timestamp(100*(i+1))); flushes>>i&1 != 0 {
+				s.flush(0)
+			}
+		}
+		if r := s.apply(cellEntry(put), 400); r.Outdated != 1 {
+			t.Errorf("flushes %03b: got %+v, want the put to be outdated", flushes, r)
+		}
+		s.want(400, "")
+		s.flush(350) // the markers expire
+		s.apply(cellEntry(`{"deleted":{"b:*":9}}`, put), 500)
+		s.want(500, "1=7 ")
+		s.apply(cellEntry(put, `{"deleted":{"a:x":5}}`, put), 600)
+		s.want(600, "")
+		s.want(500, "1=7 ")
+	}
+}
+
+func TestCellVersionsAreBounded(t *testing.T) {
+	s, text := newSingleOf(t, vfs.NewMem(), cellSchema()), `{"deleted":{"a:*":5`
+	for i := range cellVersionsMax {
+		text += fmt.Sprintf(`,"b:%d":1`, i)
+	}
+	s.apply(cellEntry(text+"}}", `{"cells":{"a:x":6}}`), 100)
+	if got := string(s.mu.batches[0].rows.Columns[3].Value(1).Bytes); got != `{"cells":{"a:x":6},"deleted":{"a:*":5}}` {
+		t.Errorf("got the cell versions %.100s", got)
+	}
+}
