@@ -41,6 +41,7 @@ command again to resume. A file that was already loaded is skipped.`,
 	f := c.Flags()
 	f.StringVar(&o.Op, "op", "upsert", "operation for each row: upsert, insert (new keys only), update (the file's columns only), "+
 		"merge (update or insert) or delete")
+	f.StringArrayVar(&o.File.Set, "set", nil, "fill a column that the files lack, as `COLUMN=VALUE`; may be repeated")
 	f.BoolVar(&o.Dry, "dry-run", false, "validate the files without writing")
 	f.BoolVar(&o.Again, "again", false, "also load files that were already loaded")
 	f.BoolVar(&o.File.IgnoreUnknown, "ignore-unknown", false, "ignore columns that the table does not have")

@@ -13,7 +13,9 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"nyala/connector/api"
@@ -108,12 +110,14 @@ func (l *Loader) Load(ctx context.Context, file *io.SectionReader) (r Result, er
 	var partition []rowfile.PartitionValue
 	if in, err := rowfile.Open(io.NewSectionReader(file, 0, file.Size()), l.File); err == nil { // otherwise check reports the error
 		partition = in.Partition
-	}
-	for i, p := range partition {
-		if i > 0 {
-			r.FromPath += ", "
+		fromPath := slices.DeleteFunc(slices.Clone(partition), func(p rowfile.PartitionValue) bool { return p.Set })
+		if len(partition)-len(fromPath) < len(l.File.Set) {
+			return r, fmt.Errorf("got --set %s, want COLUMN=VALUE, once for each, for columns of the table that the file lacks",
+				strings.Join(l.File.Set, " --set "))
 		}
-		r.FromPath += l.File.Columns[p.Column].Name
+		for _, p := range fromPath {
+			r.FromPath = strings.TrimPrefix(r.FromPath+", "+l.File.Columns[p.Column].Name, ", ")
+		}
 	}
 	source, err := l.sourceOf(file, partition)
 	if err != nil {

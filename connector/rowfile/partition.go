@@ -19,15 +19,21 @@ type PartitionValue struct {
 	Column int // position in the table
 	Text   string
 	Null   bool
+	Set    bool // it is from Options.Set
 }
 
 // bindPartition finds the directories that name a column that the file lacks. Others are ignored,
 // such as the range directories of an export. The innermost directory for a column wins.
 func (r *Reader) bindPartition(inFile func(column int) bool) {
-	for _, folder := range slices.Backward(strings.Split(filepath.ToSlash(filepath.Dir(r.options.Path)), "/")) {
+	folders := strings.Split(filepath.ToSlash(filepath.Dir(r.options.Path)), "/")
+	for n, folder := range slices.Backward(append(folders, r.options.Set...)) {
 		name, text, ok := strings.Cut(folder, "=")
 		i := r.position(unescape(name))
 		if !ok || i < 0 || inFile(i) || slices.ContainsFunc(r.Partition, func(p PartitionValue) bool { return p.Column == i }) {
+			continue
+		}
+		if n >= len(folders) {
+			r.Partition = append(r.Partition, PartitionValue{Column: i, Text: text, Set: true})
 			continue
 		}
 		kind := r.options.Columns[i].Type.Kind

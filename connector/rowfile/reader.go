@@ -43,6 +43,8 @@ type Options struct {
 	RejectThousands bool
 	// Path is the file's path. A directory name=value in it fills a column that the file lacks.
 	Path string
+	// Set has more such name=value pairs, which are not escaped, and take precedence.
+	Set []string
 	// DayLength is the length of a day in the unit of numeric timestamps. If it is set, an NDJSON
 	// date column also accepts a midnight timestamp, which is how pandas writes dates.
 	DayLength int64
