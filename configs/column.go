@@ -107,7 +107,7 @@ func parseType(v value) (Type, error) {
 // checks that depend on the type are skipped.
 type columnSettings struct {
 	Column
-	nameAt, typeAt, nullableAt, renamedAt place
+	nameAt, typeAt, nullableAt, renamedAt, cellAt place
 }
 
 // readColumn reads one element of tables[].columns; ok is false when it has no usable name.
@@ -121,6 +121,8 @@ func (r *reader) readColumn(n *node, table string, number int, at place) (c colu
 	c.nameAt, c.typeAt, c.nullableAt = name.at, kind.at, nullable.at
 	renamed := optional(s, "renamed_from", "", parseColumnName)
 	c.RenamedFrom, c.renamedAt = renamed.value, renamed.at
+	cell := optional(s, "cell", "", parseCell)
+	c.Cell, c.cellAt = cell.value, cell.at
 	bloom := optional(s, "bloom", false, parseBool)
 	if c.Bloom = bloom.value; c.Bloom && !c.Type.parsed().Bloomable() {
 		s.fault(bloom.at, s.object("bloom"), problem{fmt.Sprintf("a column of type %s cannot have a Bloom filter", c.Type),

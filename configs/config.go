@@ -125,6 +125,7 @@ type Table struct {
 
 	DroppedColumns []string // sorted
 	VersionColumn  string   // decides between two writes of a key; "" means that the later one wins
+	CellVersions   string   // the json column with which VersionColumn decides for each cell; "" means for the row
 }
 
 // Column is one column of a table.
@@ -132,7 +133,8 @@ type Column struct {
 	Name     string
 	Type     Type
 	Nullable bool
-	Bloom    bool // its files have a Bloom filter of it
+	Bloom    bool   // its files have a Bloom filter of it
+	Cell     string // its name in Table.CellVersions and in HBase; "" means Name
 	// RenamedFrom is the name that the column had, or "".
 	RenamedFrom string
 	// Default is the value for a record that lacks the field. If it is nil, the value is null, or

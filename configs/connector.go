@@ -94,6 +94,7 @@ func (c *connectorSettings) read(known tables) {
 	c.checkEnvelope()
 	c.checkMerge()
 	c.checkVersions()
+	c.checkCells()
 	c.checkDecoding(len(c.faults) == faults)
 }
 

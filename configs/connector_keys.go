@@ -29,6 +29,7 @@ type Connector struct {
 	Decimals          Decimals // "" if not set
 	CSV               CSV
 	Envelope          Envelope
+	HBase             HBase
 	Transforms
 	Creation
 	StartFrom          StartFrom
@@ -79,6 +80,7 @@ func (k *Connector) keySpecs() []keySpec {
 		defaultKey("empty_as_null", &k.EmptyAsNull, false, parseBool),
 		sectionKey("csv", k.CSV.keySpecs(), k.CSV.Separator == "").only(FormatCSV),
 		k.Envelope.keySpec(),
+		sectionKey("hbase", k.HBase.keySpecs(), k.Format != FormatHBase).only(FormatHBase),
 		optionalKey("decimals", &k.Decimals, choice(DecimalsText, DecimalsBase64)).only(FormatDebeziumJSON),
 		optionalKey("on_truncate", &k.OnTruncate, choice(TruncateApply, TruncateSkip)).
 			only(FormatJSON, FormatDebeziumJSON, FormatDebeziumAvro),

@@ -30,7 +30,7 @@ var (
 		FormatJSON, FormatJSONSchema, FormatAvro, FormatProtobuf, FormatCSV, FormatRaw, FormatDebeziumJSON, FormatDebeziumAvro,
 	}, translatedFormats...)
 	// translatedFormats are read by package translate.
-	translatedFormats = []Format{FormatOTLPLogs, FormatOTLPTraces, FormatOTLPMetrics, FormatInflux}
+	translatedFormats = []Format{FormatHBase, FormatOTLPLogs, FormatOTLPTraces, FormatOTLPMetrics, FormatInflux}
 	// schemaFormats need a schema, from the registry or from the file.
 	schemaFormats = []Format{FormatAvro, FormatProtobuf, FormatDebeziumAvro}
 )

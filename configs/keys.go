@@ -21,7 +21,7 @@ var keys = map[string][]string{
 	"kafka.tls":          clientTLSKeys,
 	"kafka.sasl":         slices.Concat([]string{"mechanism"}, mechanismKeys),
 	"tables[]":           tableKeys,
-	"tables[].columns[]": {"name", "type", "nullable", "default", "bloom", "renamed_from", "fields"},
+	"tables[].columns[]": {"name", "type", "nullable", "default", "bloom", "cell", "renamed_from", "fields"},
 	fieldSection:         {"name", "type", "nullable", "from", "renamed_from", "fields"},
 	"tables[].hash":      {"columns", "buckets"},
 	"tables[].range":     {"column", "every", "ahead", "past", "future", "retain", "late"},
@@ -69,6 +69,7 @@ var sectionNames = map[string]string{
 	"node.destinations[]":        "an element of node.destinations",
 	"connectors[].fields.COLUMN": "a column in fields",
 	"connectors[].envelope":      "a connector's envelope",
+	"connectors[].hbase":         "a connector's hbase",
 	"connectors[].csv":           "a connector's csv",
 	"kafka.schema_registry":      "kafka.schema_registry",
 }
@@ -131,6 +132,6 @@ func owner(key string) string {
 }
 
 var tableKeys = []string{
-	"name", "renamed_from", "created_from", "columns", "dropped_columns", "primary_key", "version_column", "hash", "range", "replicas",
-	"history",
+	"name", "renamed_from", "created_from", "columns", "dropped_columns", "primary_key", "version_column", "cell_versions", "hash",
+	"range", "replicas", "history",
 }

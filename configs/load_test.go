@@ -155,7 +155,7 @@ func TestWholeFileUsesEveryKey(t *testing.T) {
 				break // the logins exclude each other; test/login loads and prints them
 			}
 			files := keyed + truncating + transformed + whole + fullAccess + fullToken + archiveFile + rescuing + typedNested +
-				ownEnvelope + creating
+				ownEnvelope + creating + fromHBase
 			if key != "password" && !strings.Contains(files, key+":") {
 				t.Errorf("the file does not use %s", join(section, key))
 			}

@@ -148,6 +148,9 @@ func (p *printer) column(indent int, c Column, isField bool, before, after strin
 	if c.Bloom {
 		pairs = append(pairs, "bloom", "true")
 	}
+	if c.Cell != "" {
+		pairs = append(pairs, "cell", scalarText(c.Cell))
+	}
 	if c.From != "" {
 		pairs = append(pairs, "from", scalarText(c.From))
 	}

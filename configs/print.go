@@ -122,6 +122,9 @@ func (p *printer) table(t Table) {
 	if t.VersionColumn != "" {
 		p.line(2, "version_column: "+scalarText(t.VersionColumn))
 	}
+	if t.CellVersions != "" {
+		p.line(2, "cell_versions: "+scalarText(t.CellVersions))
+	}
 	p.line(2, "hash: "+t.Hash.yaml())
 	if r := t.Range; r != nil {
 		kind := kinds[r.Column]

@@ -74,6 +74,7 @@ func (r *reader) readTable(n *node, number int, at place, cluster Cluster) (t *t
 	t.checkRenamedColumns()
 	t.readPrimaryKey()
 	t.readVersionColumn()
+	t.readCellVersions()
 	t.readHash()
 	t.readRange()
 	t.Replicas = t.replicas(0, true, len(cluster.Nodes))

@@ -13,6 +13,7 @@ import (
 	"nyala/ingest/decode/protobuf"
 	"nyala/ingest/decode/raw"
 	"nyala/internal/translate/envelope"
+	"nyala/internal/translate/hbase"
 	"nyala/internal/translate/influx"
 	"nyala/internal/translate/otlp"
 )
@@ -48,6 +49,8 @@ func newRowFormat(o decode.Options) (decode.Format, error) {
 		return debezium.NewJSON(o)
 	case "debezium-avro":
 		return debezium.NewAvro(o)
+	case decode.FormatHBase:
+		return hbase.New(o)
 	}
 	return nil, fmt.Errorf("ingest: format %q needs a newer release: upgrade nyala on this node", o.Format)
 }

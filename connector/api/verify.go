@@ -93,7 +93,7 @@ type Verification struct {
 // Outcomes count each record once, so they add up to Verification.Records. A batch counts by its
 // first row. A record that was replayed, or read again after a seek, counts each time.
 type Outcomes struct {
-	Stored      int64 `json:"stored"`     // the last write of a row in the table
+	Stored      int64 `json:"stored"`     // the last write of a row in the table, or of a cell if those have versions
 	Superseded  int64 `json:"superseded"` // replaced, deleted or ignored because of another record
 	Deletes     int64 `json:"deletes"`    // including truncations
 	Filtered    int64 `json:"filtered"`

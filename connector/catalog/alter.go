@@ -29,7 +29,8 @@ func (t *Table) Altered(spec TableSpec) *Table {
 	is, former := t.Newest(), spec.Former()
 	next := is.Next()
 	for _, name := range former.Dropped {
-		if p := next.Position(name); p >= 0 && !slices.Contains(next.Key, p) && !next.Columns[p].IsVersion {
+		if p := next.Position(name); p >= 0 && !slices.Contains(next.Key, p) && !next.Columns[p].IsVersion &&
+			!next.Columns[p].IsCellVersions {
 			next.Drop(p)
 		}
 	}
@@ -45,7 +46,7 @@ func (t *Table) Altered(spec TableSpec) *Table {
 		if c = evolvedLike(c, has); !c.Type.Holds(has.Type) || key && c.Type != has.Type {
 			c.Type, c.Default, c.Bloom = has.Type, has.Default, has.Bloom
 		}
-		if c.Nullable = has.Nullable || c.Nullable && !key; ownText(c) != ownText(has) {
+		if c.Nullable, c.Cell = has.Nullable || c.Nullable && !key, has.Cell; ownText(c) != ownText(has) {
 			next.Alter(p, c)
 		}
 		former.alterFields(next, &next.Columns[p], &spec.Schema.Columns[i], c.Name)

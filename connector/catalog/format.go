@@ -95,11 +95,11 @@ func needsFormat(what string, format int) Result {
 	return reject(NotReady, "%s needs data format %d: finish the upgrade of all nodes", what, format)
 }
 
-const columnsOfFormatJobs = "a nested column, or a column with a Bloom filter or a name outside ASCII,"
+const columnsOfFormatJobs = "a nested column, or a column with cell versions, a Bloom filter or a name outside ASCII,"
 
 // NeedsFormatJobs reports whether older releases would reject the definition of a column.
 func NeedsFormatJobs(s *schema.Schema) bool {
 	return slices.ContainsFunc(s.Columns, func(c schema.Column) bool {
-		return c.Type.Nested() || c.Bloom || utf8.RuneCountInString(c.Name) < len(c.Name)
+		return c.Type.Nested() || c.Bloom || c.IsCellVersions || utf8.RuneCountInString(c.Name) < len(c.Name)
 	})
 }

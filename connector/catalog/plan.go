@@ -269,6 +269,8 @@ func differences(got, want TableSpec) []Difference {
 		names(g, g.Hash), names(w, w.Hash))
 	note("version_column", g.VersionColumnName() == w.VersionColumnName(), "version column %s (it has %s)",
 		cmp.Or(g.VersionColumnName(), "none"), cmp.Or(w.VersionColumnName(), "none"))
+	note("cell_versions", g.CellVersionsColumnName() == w.CellVersionsColumnName(), "cell versions in %s (it has %s)",
+		cmp.Or(g.CellVersionsColumnName(), "no column"), cmp.Or(w.CellVersionsColumnName(), "none"))
 	note("hash", rulesText(g) == rulesText(w), "further hash rules %s (it has %s)", rulesText(g), rulesText(w))
 	note("range", rangeText(g) == rangeText(w), "range %s (it has %s)", rangeText(g), rangeText(w))
 	for i, c := range g.Columns {
@@ -338,6 +340,9 @@ func textWithType(c schema.Column, typeText string) string {
 	}
 	if c.Bloom {
 		text += " bloom"
+	}
+	if c.Cell != "" {
+		text += " cell " + c.Cell
 	}
 	if c.Default != nil {
 		text += " default " + string(schema.AppendText(nil, c.Type, *c.Default))

@@ -50,6 +50,7 @@ type settings struct {
 	Rescue     string                `json:"rescue,omitempty"`     // needs catalog.FormatJobs and decode.FourthRules
 	Nested     configs.Nested        `json:"nested,omitempty"`     // likewise; empty for json
 	Envelope   decode.ChangeEnvelope `json:"envelope,omitzero"`    // needs Translated
+	HBase      decode.HBase          `json:"hbase,omitzero"`       // likewise
 	Translated bool                  `json:"translated,omitempty"` // likewise; see configs.Connector.Translated
 
 	LengthPrefixed bool `json:"length_prefixed,omitempty"` // needs the same as Rescue
@@ -166,6 +167,7 @@ func settingsOf(k configs.Connector) settings {
 		},
 		guardSettings: guardSettings{KeyFormat: k.KeyFormat, Rows: k.Rows, Decimals: k.Decimals},
 	}
+	s.HBase = decode.HBase{Table: k.HBase.Table, Text: slices.Sorted(slices.Values(k.HBase.Text))}
 	if k.Nested != configs.NestedJSON {
 		s.Nested = k.Nested
 	}
@@ -219,7 +221,7 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 			Rules: max(s.Rules, decode.FirstRules), Edition: s.Edition, Changes: s.Write == configs.WriteChanges,
 			Fields: s.Fields, Add: s.Add, Drop: s.DropFields, CSV: s.CSV, KeyFormat: decode.KeyFormat(s.KeyFormat), Rows: s.Rows,
 			TimestampUnit: timestampUnits[s.TimestampUnit], TimeZone: s.TimeZone, EmptyAsNull: s.EmptyAsNull,
-			Decimals: string(s.Decimals), Rescue: s.Rescue, TypedNested: s.Nested == configs.NestedTyped,
+			Decimals: string(s.Decimals), Rescue: s.Rescue, HBase: s.HBase, TypedNested: s.Nested == configs.NestedTyped,
 			Evolve:              s.OnUnknownField == configs.UnknownFieldEvolve,
 			RefuseUnknownFields: s.OnUnknownField == configs.UnknownFieldDeadLetter,
 			Given:               decode.Given{Value: s.Schema, Key: s.KeySchema, Message: s.Message, LengthPrefixed: s.LengthPrefixed},

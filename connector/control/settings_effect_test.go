@@ -63,6 +63,23 @@ func (r sampleRow) protobuf() string {
 	return "\x08\x01" + text(0x12, r.at) + text(0x1a, r.note) + text(0x22, "m")
 }
 
+func (r sampleRow) hbase() (records []string) {
+	text := func(s string) string { return string(binary.AppendVarint(nil, int64(len(s)))) + s }
+	for _, cell := range [][2]string{{"at", r.at}, {"note", r.note}, {"more", "m"}} {
+		records = append(records, text("\x00\x00\x00\x00\x00\x00\x00\x01")+"\x02\x00"+text(cell[1])+text(cell[0])+text("f")+text("t"))
+	}
+	return records
+}
+
+// withCells gives effectFile the table that HBase needs.
+var withCells = strings.NewReplacer("  columns:\n", `  version_column: v
+  cell_versions: cells
+  columns:
+  - {name: v, type: int64}
+  - {name: cells, type: json, nullable: true}
+`, "name: at,", "name: at, cell: 'f:at',", "name: note,", "name: note, cell: 'f:note',", "name: other,", "name: other, cell: 'f:other',",
+	"name: extra,", "name: extra, cell: 'f:extra',")
+
 // effectFormats has each format's minimal settings, and its encoding of a row.
 var effectFormats = map[string]struct {
 	settings map[string]string
@@ -82,6 +99,7 @@ var effectFormats = map[string]struct {
 	"influx": {nil, func(r sampleRow) []string {
 		return []string{fmt.Sprintf(`m id=1i,at=%q,note=%q,more="m"`, r.at, r.note)}
 	}},
+	"hbase": {map[string]string{"hbase": "{text: ['f:at']}"}, sampleRow.hbase},
 	"raw": {
 		map[string]string{"fields": "{note: value}", "add": "{id: offset}"},
 		func(r sampleRow) []string { return []string{r.note, r.at} },
@@ -130,6 +148,9 @@ var effectSettings = map[string][]string{
 	"rescue":       {"extra"},
 	"envelope":     {"canal"},
 
+	"hbase.table": {"other"},
+	"hbase.text":  {"['f:note']", "['f:absent']"},
+
 	"csv.separator": {`";"`},
 	"csv.header":    {"true"},
 	"csv.quotes":    {"false"},
@@ -151,7 +172,7 @@ var notOfRecords = []string{
 	// TestOutcomesOfEvents in package envelope has these.
 	"envelope.like", "envelope.op", "envelope.row", "envelope.before", "envelope.key", "envelope.types", "envelope.table", "envelope.only",
 	"envelope.upsert", "envelope.merge", "envelope.delete", "envelope.truncate", "envelope.skip",
-	"format", "csv", // the rows and columns of this test
+	"format", "csv", "hbase", // the rows and columns of this test
 }
 
 // TestEverySettingHasARow takes the keys from the manual, which a test of package configs compares
@@ -192,6 +213,8 @@ func TestEverySettingHasARow(t *testing.T) {
 func withSetting(settings map[string]string, key, value string) {
 	if inner, ok := strings.CutPrefix(key, "csv."); ok {
 		key, value = "csv", "{"+inner+": "+value+"}"
+	} else if inner, ok := strings.CutPrefix(key, "hbase."); ok {
+		key, value = "hbase", "{"+inner+": "+value+"}"
 	} else if inner, ok := strings.CutPrefix(key, "fields.COLUMN."); ok {
 		key, value = "fields", "{at: {"+inner+": "+value+"}}"
 	}
@@ -205,6 +228,9 @@ func withSetting(settings map[string]string, key, value string) {
 // the outcome of the sample records.
 func checked(t *testing.T, format string, settings map[string]string) (warnings, faults, outcome string) {
 	text := effectFile + "  format: " + format + "\n"
+	if format == "hbase" {
+		text = withCells.Replace(text)
+	}
 	for _, key := range slices.Sorted(maps.Keys(settings)) {
 		text += "  " + key + ": " + settings[key] + "\n"
 	}
@@ -275,7 +301,7 @@ func TestEverySettingTakesEffectOrIsNamedInEveryFormat(t *testing.T) {
 				warnedBefore, before := without[base][0], without[base][1]
 				withSetting(settings, key, parts[len(parts)-1])
 				warnings, faults, after := checked(t, format, settings)
-				isDefault := key == "write" && value == "changes" && strings.HasPrefix(format, "debezium")
+				isDefault := key == "write" && value == "changes" && (strings.HasPrefix(format, "debezium") || format == "hbase")
 				name, _, _ := strings.Cut(key, ".")
 				switch idle := strings.Contains(warnings, "has no effect") && warnings != warnedBefore; {
 				case faults != "" || isDefault:

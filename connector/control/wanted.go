@@ -72,7 +72,7 @@ func tableSchema(t configs.Table) (*schema.Schema, error) {
 	s := &schema.Schema{Version: 1, Buckets: t.Hash.Buckets}
 	for _, c := range t.Columns {
 		column := c.Schema()
-		column.IsVersion = c.Name == t.VersionColumn
+		column.IsVersion, column.IsCellVersions, column.Cell = c.Name == t.VersionColumn, c.Name == t.CellVersions, t.CellOf(c)
 		s.Columns = append(s.Columns, column)
 	}
 	s.Columns, _ = schema.Numbered(s.Columns, 0)

@@ -43,7 +43,10 @@ type draft struct {
 	versionWhy      string
 	columns         []*column // in the table, the added key columns and rescue follow them
 	rescue          *column   // nil in most trials, so that a value that does not fit is a dead letter
-	leaves          int       // of the nested columns
+	version         *column   // in columns; nil unless the table has cell versions
+	cellVersions    *column   // likewise
+	hbaseTable      string
+	leaves          int // of the nested columns
 	leftOut         []string
 	names           evolve.Names
 	key             []*column
@@ -158,8 +161,10 @@ func (d *draft) table(p *page, name string) {
 	p.line("    columns:", "nullable, so that producers may drop a field")
 	for _, c := range d.all() {
 		nullable := ", nullable: true"
-		if slices.Contains(d.key, c) {
+		if slices.Contains(d.key, c) || c == d.version {
 			nullable = ""
+		} else if c.Cell != "" {
+			nullable += ", cell: " + configs.Written(c.Cell)
 		}
 		p.column("      - ", &c.Column, nullable, "", c.why)
 	}
@@ -167,6 +172,10 @@ func (d *draft) table(p *page, name string) {
 	p.comment("    ", d.keyWhy)
 	p.line("    primary_key: "+listOf(d.key), "")
 	p.comment("    ", d.versionWhy)
+	if d.version != nil {
+		p.line("    version_column: "+d.version.Name, "")
+		p.line("    cell_versions: "+d.cellVersions.Name, "the newest version of each cell wins, in any order")
+	}
 	hashed := d.key
 	if d.every != "" {
 		hashed = d.key[1:]
@@ -206,6 +215,9 @@ func (d *draft) connector(p *page, name string) {
 		p.line("    rows: "+configs.Written(d.rows), "each record is a batch, and each of its elements becomes a row")
 	}
 	p.comment("    ", d.rowsWhy)
+	if d.hbaseTable != "" {
+		p.line("    hbase: {table: "+configs.Written(d.hbaseTable)+"}", "the records of other tables are skipped")
+	}
 	if d.envelope != "" {
 		d.envelopeSettings(p)
 	} else if d.changes {
@@ -233,7 +245,7 @@ func (d *draft) connector(p *page, name string) {
 			fields = append(fields, name+": "+c.path)
 		case c.unit != "":
 			fields = append(fields, fmt.Sprintf("%s: {path: %s, unit: %s}", name, configs.Written(path), c.unit))
-		case path != c.Name && c != d.rescue:
+		case path != c.Name && path != "":
 			fields = append(fields, name+": "+configs.Written(path))
 		}
 	}

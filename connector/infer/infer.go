@@ -44,6 +44,9 @@ func Sections(ctx context.Context, s *ingest.Sample, schemas *registry.Client) (
 }
 
 func (in *inference) draft(ctx context.Context) (*draft, error) {
+	if d := in.hbaseDraft(); d != nil {
+		return d, in.finish(ctx, d)
+	}
 	if stream := in.changeStream(); stream != nil {
 		return in.draftOfChanges(ctx, stream)
 	}
@@ -80,10 +83,12 @@ func (in *inference) draft(ctx context.Context) (*draft, error) {
 
 // finish completes a draft that has its key.
 func (in *inference) finish(ctx context.Context, d *draft) error {
-	in.guessVersion(d)
+	if d.version == nil {
+		in.guessVersion(d)
+	}
 	d.buckets = max(1, min(in.Partitions, bucketsMax))
 	d.bucketsWhy = fmt.Sprintf("the topic's number of partitions (%d), but at most %d", in.Partitions, bucketsMax)
-	if d.format != configs.FormatRaw {
+	if d.format != configs.FormatRaw && d.cellVersions == nil {
 		d.rescue = d.newColumn(jsonType, "rescued")
 		d.rescue.why = "the values that no other column takes"
 	}

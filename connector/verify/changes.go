@@ -17,7 +17,7 @@ var errKept = errors.New("verify: records keep further columns")
 // noteKept records which columns the rows of b keep.
 func (r *Run) noteKept(b *batch.Batch) {
 	for i := range b.Columns {
-		if b.Columns[i].Kept != nil && !slices.Contains(r.kept, i) {
+		if b.Columns[i].Kept != nil && !r.byCell && !slices.Contains(r.kept, i) {
 			r.kept = append(r.kept, i)
 		}
 	}
@@ -39,6 +39,9 @@ const anyValue = 0
 // add adds the digest of a row of b, and one for each column of Options.Kept. For such a column, a
 // record that keeps it acts as an insert: its own value counts only if no row exists.
 func (r *Run) add(d digest, b *batch.Batch, row int) error {
+	if r.byCell {
+		return r.addCells(d, b, row)
+	}
 	err := r.buckets.add(&d)
 	for i := 0; i < len(r.o.Kept) && err == nil; i++ {
 		part := d
@@ -103,7 +106,7 @@ func (r *Run) withTruncations(records []digest, like digest) []digest {
 func (r *Run) explainedByWrite(v verdict, kept bool) bool {
 	left := &r.written
 	inserts := slices.ContainsFunc(r.evidence, func(e evidence) bool { return e.inserts })
-	if v == missing || r.written == 0 && (v == differs && inserts || v != extra && (kept || r.versionColumn >= 0)) {
+	if v == missing && !r.byCell || r.written == 0 && (v == differs && inserts || v != extra && (kept || r.versionColumn >= 0)) {
 		left = &r.deleted
 	}
 	if v == doubled || *left == 0 {

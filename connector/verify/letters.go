@@ -184,8 +184,8 @@ func (r *Run) judgeKey(list []digest) {
 	}
 }
 
-// judgePart judges the digests of one part, and reports whether a row exists and matches in that
-// part.
+// judgePart judges the digests of one part, and reports whether it matches and the next part is
+// to be judged.
 func (r *Run) judgePart(list []digest) bool {
 	first := list[0]
 	var of [letterKind + 1][]digest
@@ -201,13 +201,13 @@ func (r *Run) judgePart(list []digest) bool {
 		return false
 	}
 	records, rows := r.withTruncations(of[recordKind], first), of[rowKind]
-	v, culprit := r.rules().judge(records, rows, first.part > 0)
-	if first.part == 0 {
+	v, culprit := r.rules().judge(records, rows, first.part > 0 && !r.byCell)
+	if first.part == 0 || r.byCell {
 		r.countWinner(v, records, rows)
 	}
 	switch {
 	case v == fine:
-		return len(rows) > 0
+		return len(rows) > 0 || r.byCell
 	case v == unchecked:
 		r.result.NotCheckable++
 	case r.explainedByWrite(v, first.part > 0):
@@ -215,7 +215,7 @@ func (r *Run) judgePart(list []digest) bool {
 	case culprit != nil:
 		r.differ(found{kind: rowKinds[v], key: first.key, part: first.part, source: int(culprit.source), offset: culprit.offset})
 	default:
-		r.differ(found{kind: rowKinds[v], key: first.key, source: -1})
+		r.differ(found{kind: rowKinds[v], key: first.key, part: first.part, source: -1})
 	}
 	return false
 }

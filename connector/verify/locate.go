@@ -168,7 +168,9 @@ func (r *Run) describe(f *found, record, row values) *api.Difference {
 	case record != nil:
 		d.Key = r.keyText(record)
 	}
-	if row != nil && record != nil && f.kind == api.OtherRow {
+	if r.byCell && f.part > 0 {
+		d.Columns = []string{r.o.Table.Schema.Columns[r.o.Kept[f.part-1]].Name}
+	} else if row != nil && record != nil && f.kind == api.OtherRow {
 		for i, c := range r.o.Table.Schema.Columns {
 			if slices.Index(r.o.Kept, i)+1 == int(f.part) && !same(&c, record[i], row[i]) {
 				d.Columns = append(d.Columns, c.Name)

@@ -92,6 +92,7 @@ type Run struct {
 	placing   []uint64           // bucket hashes of the current batch's rows
 
 	versionColumn    int                // its position, or -1
+	byCell           bool               // the table has cell versions; Options.Kept are then its cells
 	kept             []int              // Options.Kept, and those that this run has found
 	parts            [][]uint64         // by column of Options.Kept: hashes of the current batch's values
 	scoped           []scopedTruncation // found by this run
@@ -139,8 +140,12 @@ type found struct {
 
 // Prepare queries Kafka for the records to read. The caller closes the run.
 func Prepare(ctx context.Context, o Options) (*Run, error) {
-	r := &Run{o: o, began: time.Now(), readers: map[string]*ingest.Rereader{}, index: map[offsets.Source]uint32{},
-		later: map[offsets.Source]bool{}, refusals: map[recordID]bool{}}
+	cells := cellColumns(o.Table.Schema)
+	if cells != nil {
+		o.Kept = cells
+	}
+	r := &Run{o: o, byCell: o.Table.Schema.CellVersionsColumn() >= 0, began: time.Now(), readers: map[string]*ingest.Rereader{},
+		index: map[offsets.Source]uint32{}, later: map[offsets.Source]bool{}, refusals: map[recordID]bool{}}
 	r.result = api.Verification{Table: o.Table.Name, Cluster: o.Cluster, Timestamp: o.Timestamp, Kinds: map[string]int64{}}
 	r.hash, r.letters = newHasher(o.Table.Schema), newLetterHasher()
 	for i := range o.Table.Schema.Columns {

@@ -54,8 +54,9 @@ func (t *tracer) traceRows(ctx context.Context, in *ingest.Reread) error {
 		if err != nil {
 			return err
 		}
-		row := &tracedRow{TracedRow: &t.Rows[i], key: bytes.Clone(t.hash.keys.At(i)), op: in.Op(i), version: t.versionOf(b, i),
-			record: record.batch(s), stored: stored, differing: differing(t.o.Table.Schema, b, i, stored)}
+		row := &tracedRow{TracedRow: &t.Rows[i], key: bytes.Clone(t.hash.keys.At(i)), op: opOf(s, in, i),
+			version: t.versionOf(b, i),
+			record:  record.batch(s), stored: stored, differing: differing(t.o.Table.Schema, b, i, stored)}
 		row.Key = t.keyText(record)
 		switch p, place := t.rangeOf(b, i); {
 		case place == droppedRange || place == existingRange && t.isDropped(p) && stored == nil:
@@ -64,6 +65,7 @@ func (t *tracer) traceRows(ctx context.Context, in *ingest.Reread) error {
 			row.Outcome = api.TraceDeleted
 		case row.op != batch.Delete && stored != nil && row.differing == nil:
 			row.Outcome = api.TraceStored
+		case t.byCell && t.traceCells(row, cellWrite(s, b, i, in.Op(i))):
 		case t.open:
 			row.Outcome = api.TraceInFlight
 		default:
@@ -103,8 +105,9 @@ func (t *tracer) storedRow(ctx context.Context, record values) (row values, err 
 
 // differing lists the columns that a row of b sets to other values than the stored row has.
 func differing(s *schema.Schema, b *batch.Batch, row int, stored values) (columns []int) {
+	byCell := s.CellVersionsColumn() >= 0
 	for i := range stored {
-		if c := &b.Columns[i]; !c.IsKept(row) && !same(&s.Columns[i], c.Value(row), stored[i]) {
+		if c := &b.Columns[i]; (s.Columns[i].Cell != "" || !byCell) && !c.IsKept(row) && !same(&s.Columns[i], c.Value(row), stored[i]) {
 			columns = append(columns, i)
 		}
 	}
@@ -120,7 +123,8 @@ func (t *tracer) lose(row *tracedRow) {
 			row.Columns = append(row.Columns, columns[i].Name)
 		}
 	}
-	if v := t.versionColumn; v >= 0 && row.stored != nil && row.op.Outdated(row.version, batch.VersionOf(row.stored[v].Int)) {
+	if v := t.versionColumn; v >= 0 && !t.byCell && row.stored != nil &&
+		row.op.Outdated(row.version, batch.VersionOf(row.stored[v].Int)) {
 		row.Outcome, row.Reason = api.TraceOutdated, fmt.Sprintf("its %s is %s, and the row's is %s", columns[v].Name,
 			schema.AppendText(nil, columns[v].Type, row.record.Columns[v].Value(0)), schema.AppendText(nil, columns[v].Type, row.stored[v]))
 	}
@@ -179,7 +183,7 @@ func (t *tracer) explain(s *source, in *ingest.Reread) {
 	t.lost = slices.DeleteFunc(t.lost, func(row *tracedRow) bool {
 		for i, offset := range in.Offsets {
 			if bytes.Equal(t.hash.keys.At(i), row.key) && row.matchedBy(t.o.Table.Schema, in, i) &&
-				t.blame(row, s, offset, in.Op(i), t.versionOf(&in.Rows, i)) {
+				t.blame(row, s, offset, opOf(t.o.Table.Schema, in, i), t.versionOf(&in.Rows, i)) {
 				return true
 			}
 		}
@@ -195,7 +199,7 @@ func (t *tracer) explain(s *source, in *ingest.Reread) {
 // matchedBy reports whether the table has what another row with the same key wrote. Of a partial
 // update, one column in which the traced row differs is enough.
 func (row *tracedRow) matchedBy(s *schema.Schema, in *ingest.Reread, i int) bool {
-	if deletes := in.Op(i) == batch.Delete; deletes || row.stored == nil {
+	if deletes := opOf(s, in, i) == batch.Delete; deletes || row.stored == nil {
 		return deletes && row.stored == nil
 	}
 	other := differing(s, &in.Rows, i, row.stored)

@@ -132,6 +132,11 @@ func (f *format) Value([]byte) (op batch.Op, reason decode.Reason) {
 	} else {
 		reason = f.cells()
 	}
+	if p := f.Options.Schema.CellVersionsColumn(); p >= 0 && reason == "" && !f.Last(p).Null {
+		if _, ok := batch.ParseCellVersions(f.Last(p)); !ok {
+			reason = f.Stop(decode.BadType, p, 0, "cell versions as the table has stored them, or no value")
+		}
+	}
 	for i := 0; op == batch.Update && reason == "" && i < len(f.Columns); i++ {
 		switch {
 		case f.Columns[i].Rows() > f.Above:

@@ -28,7 +28,9 @@ func (o *Options) IgnoreDroppedColumns() {
 func (o *Options) droppedFields() []string {
 	paths := slices.Clone(o.DroppedColumns)
 	for _, d := range o.Schema.Dropped {
-		paths = append(paths, cmp.Or(d.Field, d.Name))
+		if paths = append(paths, cmp.Or(d.Field, d.Name)); d.Cell != "" {
+			paths = append(paths, JoinPath([]string{d.Cell}))
+		}
 	}
 	return slices.DeleteFunc(paths, func(path string) bool { c, _ := o.Schema.Lookup(path); return c != nil })
 }

@@ -41,6 +41,9 @@ type Options struct {
 	Drop   []string     // paths of fields that are neither stored nor unknown
 	Unread map[int]bool // indexes of columns that are not read from the record; set by package transform
 
+	// HBase has the settings of FormatHBase.
+	HBase HBase
+
 	// Rows is the path of an array with one row per element, or WholeValue. Empty: a record is one
 	// row.
 	Rows string
@@ -87,6 +90,15 @@ type CSV struct {
 	NoQuotes  bool     `json:"no_quotes,omitempty"` // a quote is an ordinary character
 }
 
+// FormatHBase is the Options.Format in which a column's field is its cell.
+const FormatHBase = "hbase"
+
+// HBase describes the records of HBase's Kafka proxy.
+type HBase struct {
+	Table string   `json:"table,omitempty"` // the records of other tables are skipped; empty: none is
+	Text  []string `json:"text,omitempty"`  // cells whose values are text, whatever their columns' types
+}
+
 // DroppedPaths returns the paths of Drop and then of Ignored, in the same form as Path.
 func (o *Options) DroppedPaths() (paths [][]string) {
 	for _, path := range slices.Concat(o.Drop, o.Ignored) {
@@ -131,6 +143,9 @@ func (o *Options) Path(column int) []string {
 	}
 	if path, ok := o.Fields[name]; ok {
 		return SplitPath(path)
+	}
+	if cell := o.Schema.Columns[column].Cell; cell != "" && o.Format == FormatHBase {
+		return []string{cell}
 	}
 	if path := o.Schema.Columns[column].Field; path != "" {
 		return SplitPath(path)

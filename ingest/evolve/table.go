@@ -3,16 +3,20 @@ package evolve
 // Comparing the fields of a record with the columns of a table.
 
 import (
+	"errors"
 	"slices"
 	"strings"
 
 	"nyala/ingest/decode"
+	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
 // ColumnsMax is how many columns records may add to a table. A producer that uses ids as field
 // names would otherwise add them without limit.
 const ColumnsMax = 256
+
+var errCell = errors.New("a new field ends with *, or has the name of another column's cell: map it to a column with fields")
 
 // fittingMax bounds the field lists that a Table caches.
 const fittingMax = 128
@@ -220,6 +224,13 @@ func (c *change) add(names []string, f decode.Field, suffix ...string) error {
 	}
 	k := c.column(f, schema.DepthMax)
 	k.Name, k.Nullable, k.Since, k.Field = name, true, c.next.Version, path
+	if c.old.CellVersionsColumn() >= 0 {
+		k.Cell = strings.Join(names, ".")
+		if strings.HasSuffix(k.Cell, batch.AllCells) ||
+			slices.ContainsFunc(c.next.Columns, func(o schema.Column) bool { return o.Cell == k.Cell }) {
+			return errCell
+		}
+	}
 	numbered, _ := schema.Numbered([]schema.Column{k}, c.next.LastID())
 	c.next.Columns, c.added, c.changed = append(c.next.Columns, numbered...), c.added+schema.Leaves(k), true
 	return nil

@@ -83,15 +83,15 @@ func New(o decode.Options, t Translator) (decode.Format, error) {
 	return &format{Decoder: d, translator: t, op: op}, nil
 }
 
-// keptBytesMax bounds the memory that a format keeps between records. Each partition has its own.
-const keptBytesMax = 64 << 10
+// KeptBytesMax bounds the memory that a format keeps between records. Each partition has its own.
+const KeptBytesMax = 64 << 10
 
 // SplitArrays implements decode.ArraySplitter. The elements own their memory if they are large.
 func (f *format) SplitArrays(_ []byte, to *decode.Batches) decode.Reason {
 	f.out, f.types = Rows{text: f.out.text[:0], rows: f.out.rows[:0]}, nil
 	err := cmp.Or(f.translator.Translate(f.Record, &f.out), f.out.err)
 	out := f.out
-	if cap(out.text) > keptBytesMax {
+	if cap(out.text) > KeptBytesMax {
 		f.out = Rows{}
 	}
 	if err != nil {

@@ -71,7 +71,11 @@ func (c *Cluster) VerifyWithin(ctx context.Context, id, table string) (*Verifica
 	if v.Result == nil {
 		return nil, errors.New("no result")
 	}
-	if o := v.Result.Outcomes; o.Superseded < 0 || o.Stored > v.Result.Rows ||
+	storedMax := v.Result.Rows
+	if t, ok := c.Nodes[id].Catalog.Snapshot().Table(table); ok && t.Schema.CellVersionsColumn() >= 0 {
+		storedMax *= int64(len(t.Schema.Columns) - len(t.Schema.Key) - 2) // one record for each cell
+	}
+	if o := v.Result.Outcomes; o.Superseded < 0 || o.Stored > storedMax ||
 		o.Stored+o.Superseded+o.Deletes+o.Filtered+o.DeadLetters+o.Dropped+o.InFlight+o.Unmatched != v.Result.Records {
 		c.T.Errorf("the outcomes do not add up to the records: %s", JSON(v.Result))
 	}

@@ -34,6 +34,8 @@ func columnRejections(spec catalog.TableSpec, has, wants *schema.Schema) (list [
 		case c.Type != has.Columns[p].Type:
 			no(at, rebuildHint, "column %s cannot change from %s to %s in place, because Iceberg has no such promotion",
 				c.Name, has.Columns[p].TypeText(), c.TypeText())
+		case c.Cell != has.Columns[p].Cell && c.Cell != "" && has.Columns[p].Cell != "":
+			no(at, "set cell: "+configs.Written(has.Columns[p].Cell), "column %s cannot get another cell", c.Name)
 		case has.Columns[p].Nullable && !c.Nullable:
 			no(at, rebuildHint, "column %s is nullable, and its rows may have nulls", c.Name)
 		default:
@@ -44,7 +46,7 @@ func columnRejections(spec catalog.TableSpec, has, wants *schema.Schema) (list [
 	for _, c := range has.Columns {
 		switch {
 		case wants.Position(c.Name) >= 0:
-		case slices.Contains(spec.Former().Dropped, c.Name) && c.IsVersion:
+		case slices.Contains(spec.Former().Dropped, c.Name) && (c.IsVersion || c.IsCellVersions):
 			no([]string{"dropped_columns"}, rebuildHint, "version column %s cannot be dropped in place", c.Name)
 		case slices.Contains(spec.Former().Dropped, c.Name):
 			no([]string{"dropped_columns"}, rebuildHint, "primary key column %s cannot be dropped in place", c.Name)

@@ -64,6 +64,7 @@ func (m *mapping) checkRenamed() {
 		case m.next.Add[c.Name] == "key" && m.has.Position(c.Name) < 0:
 			m.reject(at, "keep the name, or read the column from the value with fields",
 				"looks up column %s in the record's key by its name", from)
+		case m.next.Format == decode.FormatHBase: // it reads cells, whose names do not change
 		case m.next.Fields[c.Name] == "" && m.next.Add[c.Name] == "" && c.Field == "":
 			path := from
 			if m.now.Fields[from] != "" {

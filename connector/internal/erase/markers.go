@@ -50,7 +50,7 @@ func (d *tabletDelete) renewMarkers(ctx context.Context) (int64, error) {
 func appendMarker(rows *batch.Builder, table *schema.Schema, b *batch.Batch, row int) {
 	for i := range table.Columns {
 		v := decode.EmptyValue(&table.Columns[i])
-		if slices.Contains(table.Key, i) || table.Columns[i].IsVersion {
+		if slices.Contains(table.Key, i) || table.Columns[i].IsVersion || table.Columns[i].IsCellVersions {
 			v = b.Columns[i].Value(row)
 		}
 		rows.Columns[i].AppendValue(v)

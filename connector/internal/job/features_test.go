@@ -64,6 +64,10 @@ func conditions() []feature {
 		{name: "a rename", around: rename},
 		{name: "versions", setup: func(w *world) { w.versions = true },
 			config: []string{"    primary_key: [id]", "    primary_key: [id]\n    version_column: v\n    history: 1m"}},
+		{name: "cell versions", setup: func(w *world) { w.versions = true }, config: []string{
+			"v, type: int32", "v, type: int64", "list<struct>,", "list<struct>, nullable: true,",
+			"    primary_key: [id]", "      - {name: cells, type: json, nullable: true}\n    primary_key: [id]\n" +
+				"    version_column: v\n    cell_versions: cells\n    history: 1m"}},
 		{name: "rescue", setup: func(w *world) { w.rescues = true }, prepare: checkRescuedAtTheEnd, config: []string{
 			"string}]}", "string}]}\n      - {name: rest, type: json, nullable: true}", "changes}", "changes, rescue: rest}"}},
 		{name: "an envelope", setup: func(w *world) { w.wraps = true },

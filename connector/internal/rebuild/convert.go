@@ -49,6 +49,7 @@ func newConverter(old *schema.Schema, r *catalog.BeginRebuild) *converter {
 		k := slices.Index(c.positions, p)
 		return !slices.Contains(to.Key, k) || !to.Columns[k].Type.Holds(old.Columns[p].Type)
 	})
+	c.collides = c.collides && to.CellVersionsColumn() < 0 // the rows would be combined
 	var connectors []ingest.Settings
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(r.Settings))) {
 		s, err := control.ParseSettings(r.Settings[name])

@@ -34,7 +34,7 @@ func (s *step) copyMarkers(ctx context.Context, old *read.Settled) error {
 func (s *step) sendMarkers(ctx context.Context, old *read.Settled, op batch.Op) error {
 	c, to := s.newConverter(), s.hidden.Schema
 	for i := range c.omitted {
-		c.omitted[i] = !slices.Contains(to.Key, i) && !to.Columns[i].IsVersion
+		c.omitted[i] = !slices.Contains(to.Key, i) && !to.Columns[i].IsVersion && !to.Columns[i].IsCellVersions
 	}
 	flush := func() error {
 		if c.rows.Rows() == 0 {
@@ -81,6 +81,9 @@ func lower(k *batch.ColumnBuilder) bool {
 // keepsMarkers reports whether both tables have the same version column, and the new key has only
 // columns of the old one. A delete has no other values.
 func (c *converter) keepsMarkers(from, to *schema.Schema) bool {
+	if from.CellVersionsColumn() >= 0 && to.CellVersionsColumn() < 0 {
+		return false // its version would keep out the cells that it does not delete
+	}
 	return from.VersionColumn() >= 0 && to.VersionColumn() >= 0 && c.positions[to.VersionColumn()] == from.VersionColumn() &&
 		!slices.ContainsFunc(to.Key, func(k int) bool { return !slices.Contains(from.Key, c.positions[k]) })
 }

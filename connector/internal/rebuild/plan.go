@@ -3,6 +3,7 @@ package rebuild
 // Plan, and the sources of the new table's columns.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -58,7 +59,8 @@ type Plan struct {
 // Check rejects the plan unless a copied row equals the row that the new definition would make from
 // the same record. The notes name what it had to assume.
 func (p *Plan) Check(ctx context.Context) (notes []string, no []configs.Rejection) {
-	if p.mapColumns(); p.no != nil {
+	p.mapColumns()
+	if p.checkCells(); p.no != nil {
 		return nil, p.no
 	}
 	var feeds []*feed
@@ -112,6 +114,9 @@ func (p *Plan) mapColumns() {
 		switch {
 		case s.Position(column.Name) >= 0, slices.Contains(former.Dropped, column.Name):
 		case column.Field != "":
+			if column.Cell = cmp.Or(column.Cell, column.Name); s.CellVersionsColumn() < 0 {
+				column.Cell = ""
+			}
 			s.Columns = append(s.Columns, asDefined(column))
 		default:
 			p.reject([]string{"columns"}, "add it, or use dropped_columns or renamed_from", "column %s is missing", column.Name)
@@ -139,6 +144,22 @@ func (p *Plan) mapColumns() {
 	c.Spec.Schema = &s
 }
 
+// checkCells rejects the changes after which the copied cell versions would describe other values.
+func (p *Plan) checkCells() {
+	old, to := p.Table.Newest(), p.Command.Spec.Schema
+	if old.CellVersionsColumn() < 0 || to.CellVersionsColumn() < 0 {
+		return
+	}
+	for i, c := range to.Columns {
+		was := cmp.Or(old.ByID(p.Command.Sources[i].Column), &schema.Column{Cell: c.Cell})
+		if was.Cell != c.Cell || was.IsVersion != c.IsVersion || was.IsCellVersions != c.IsCellVersions ||
+			c.IsVersion && was.Type != c.Type {
+			p.reject([]string{"columns", c.Name}, "keep the cells, the version column and its type, or fill a new table",
+				"column %s would no longer match the stored cell versions", c.Name)
+		}
+	}
+}
+
 // inherit gives a column what records did to its source. A definition may list a column that evolve
 // widened with either type, before and after the rebuild.
 func inherit(c, source *schema.Column) {
@@ -155,7 +176,8 @@ func (p *Plan) keepOptional() {
 	old, s := p.Table.Newest(), p.Command.Spec.Schema
 	for i := range slices.Backward(s.Columns) {
 		c, at := &s.Columns[i], old.PositionOf(p.Command.Sources[i].Column)
-		if at >= 0 && old.Columns[at].Since == 0 || !c.Nullable && c.Default == nil || c.IsVersion || slices.Contains(s.Key, i) {
+		if at >= 0 && old.Columns[at].Since == 0 || !c.Nullable && c.Default == nil || c.IsVersion || c.IsCellVersions ||
+			slices.Contains(s.Key, i) {
 			return
 		}
 		c.Since = 1

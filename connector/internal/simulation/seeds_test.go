@@ -30,7 +30,8 @@ func ingestionSeeds() seedSet {
 		gate: []uint64{4, 5, 6, 14, 17, 19, 24, 26, 33, 34, 35, 41, 44, 47}, // 6 and 35 start as an older release
 		features: []string{
 			"older release", "access", "five nodes", "standby nodes", "one-minute ranges", "historical reads", "replays", "batches",
-			"versions", "merges", "rescue", "direct write", "put", "evolve", "live read", "write after a truncation", "space reclaimed",
+			"versions", "cell versions", "merges", "rescue",
+			"direct write", "put", "evolve", "live read", "write after a truncation", "space reclaimed",
 			"online apply", "rebuild", "rename", "exact cut", "rewind", "skip", "backup.uploaded", "restore.copied", "delete", "purge",
 			"recovered", "nested", "added field", "altered fields",
 		},

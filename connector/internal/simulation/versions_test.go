@@ -18,7 +18,8 @@ import (
 
 // versioned is a table with a version column, whose final rows do not depend on the order of its
 // partitions. Half of its seeds shuffle versioned upserts and deletes over them. In the others, each
-// partition merges a column of its own into the same rows, and some of its values are rescued.
+// partition merges a column of its own into the same rows, and some of its values are rescued. Every
+// third of these seeds shuffles HBase's cells and deletes instead.
 type versioned struct {
 	records []*kgo.Record // produced a few in each step
 	ends    [versionedPartitions]int64
@@ -55,12 +56,20 @@ func (s *simulation) prepareVersioned() {
 	if s.old() || s.Seed%3 != s.Seed/3%3 {
 		return
 	}
-	more, err := configs.Parse("versioned.yaml", []byte(versionedConfig), nil, nil)
+	config, byCell := versionedConfig, s.Seed/9%3 == 1
+	if byCell {
+		config = config[:strings.Index(config, "tables:")] + strings.NewReplacer("events", versionedTable, "app", versionedTable,
+			"buckets: 2", "buckets: 1").Replace(clustertest.HBaseDefinition)
+	}
+	more, err := configs.Parse("versioned.yaml", []byte(config), nil, nil)
 	if err = errors.Join(err, s.Broker.CreateTopic(versionedTable, versionedPartitions, nil)); err != nil {
 		s.T.Fatal(err)
 	}
 	s.versioned = &versioned{columns: []string{"id", "v", "text"}}
-	if rng := rand.New(rand.NewPCG(s.Seed, 33)); rng.IntN(2) == 0 {
+	if rng := rand.New(rand.NewPCG(s.Seed, 33)); byCell {
+		s.versioned.planCells(rng)
+		s.Happened("cell versions")
+	} else if rng.IntN(2) == 0 {
 		s.versioned.planVersions(rng)
 		s.Happened("versions")
 	} else {
@@ -86,6 +95,14 @@ func (v *versioned) planVersions(rng *rand.Rand) {
 	writes, v.rows = clustertest.VersionedWrites(rng, 30)
 	for _, i := range rng.Perm(len(writes)) {
 		v.add(rng.IntN(versionedPartitions), writes[i].String())
+	}
+}
+
+func (v *versioned) planCells(rng *rand.Rand) {
+	cells := clustertest.HBaseHistory(rng, 20)
+	v.columns, v.rows = clustertest.HBaseColumns, clustertest.HBaseRows(cells)
+	for _, c := range cells {
+		v.add(rng.IntN(versionedPartitions), c.String())
 	}
 }
 

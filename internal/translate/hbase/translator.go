@@ -1,0 +1,98 @@
+package hbase
+
+// The merge that a record becomes.
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"nyala/ingest/decode"
+	"nyala/internal/translate"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+type translator struct {
+	decode.Options
+	key, version, cellVersions *schema.Column
+
+	columns map[string]*schema.Column // by cell; nil for one that is dropped
+	object  []byte
+}
+
+// New creates the format.
+func New(o decode.Options) (decode.Format, error) {
+	s, t := o.Schema, &translator{Options: o, columns: map[string]*schema.Column{}}
+	key := slices.IndexFunc(s.Key, func(i int) bool { return o.Add[s.Columns[i].Name] == "" })
+	if s.CellVersionsColumn() < 0 || key < 0 {
+		return nil, errors.New("decode: the format hbase needs a table with cell_versions, and a column for the row key")
+	}
+	if slices.ContainsFunc(o.Tested, func(i int) bool { return !slices.Contains(s.Key, i) }) {
+		return nil, errors.New("where: a record of HBase has only one cell, so a condition can test only the primary key")
+	}
+	t.key, t.version, t.cellVersions = &s.Columns[s.Key[key]], &s.Columns[s.VersionColumn()], &s.Columns[s.CellVersionsColumn()]
+	for _, path := range o.DroppedPaths() {
+		t.columns[strings.Join(path, ".")] = nil
+	}
+	for i := range s.Columns {
+		if c := &s.Columns[i]; c.Cell != "" && o.Path(i) != nil {
+			t.columns[c.Cell] = c
+		}
+	}
+	return translate.New(o, t)
+}
+
+// Translate implements translate.Translator.
+func (t *translator) Translate(record *decode.Record, out *translate.Rows) error {
+	r, ok := Parse(record.Value)
+	if !ok {
+		return &decode.BadRecord{Reason: decode.BadSyntax, Got: fmt.Sprintf("another value of %d bytes", len(record.Value)),
+			Want: "an HBaseKafkaEvent in bare Avro, as HBase's Kafka proxy writes it"}
+	}
+	cell := r.Cell()
+	column, known := t.columns[cell]
+	unwanted := column == nil && (known || !t.Evolve && !t.RefuseUnknownFields) && !strings.HasSuffix(cell, batch.AllCells)
+	if unwanted && !t.Probe || t.HBase.Table != "" && t.HBase.Table != string(r.Table) {
+		return nil
+	}
+	t.object = append(t.object[:0], '{')
+	if err := t.appendMember(t.key.Name, t.key, r.Row, false); err != nil {
+		return err
+	}
+	versions, types := `:{"cells":{`, []decode.Field{}
+	switch {
+	case r.Delete:
+		versions = `:{"deleted":{`
+	case column != nil:
+		if err := t.appendMember(cell, column, r.Value, slices.Contains(t.HBase.Text, cell)); err != nil {
+			return err
+		}
+	default:
+		t.object = append(decode.AppendQuoted(t.object, []byte(cell)), ":0,"...)
+		if types = []decode.Field{{Name: cell, Type: schema.Type{Kind: KindOf(r.Value)}, Optional: true}}; IsZero(r.Value) {
+			types[0].Type.Kind = schema.Binary // a wrong guess would misread all later values
+		}
+	}
+	b := append(decode.AppendQuoted(t.object, []byte(t.version.Name)), ':')
+	b = append(strconv.AppendInt(b, r.Timestamp, 10), ',')
+	b = append(decode.AppendQuoted(b, []byte(t.cellVersions.Name)), versions...)
+	b = append(decode.AppendQuoted(b, []byte(cell)), ':')
+	b = append(strconv.AppendInt(b, r.Timestamp, 10), "}}}"...)
+	if out.Add(batch.Merge, b, types); cap(b) > translate.KeptBytesMax {
+		b = nil
+	}
+	t.object = b
+	return nil
+}
+
+func (t *translator) appendMember(name string, c *schema.Column, value []byte, isText bool) error {
+	object, want := appendValue(append(decode.AppendQuoted(t.object, []byte(name)), ':'), value, c.Type, isText)
+	if want != "" {
+		return &decode.BadRecord{Reason: decode.BadType, Column: c.Name, Got: fmt.Sprintf("a value of %d bytes", len(value)), Want: want}
+	}
+	t.object = append(object, ',')
+	return nil
+}
