@@ -123,7 +123,8 @@ func newMigration(t *testing.T) *migration {
 	m.start(m.cluster.Nodes)
 
 	server := m.cluster.Nodes[0].HTTP
-	page := strings.NewReplacer("127.0.0.1:9092", m.broker, "127.0.0.1:7481", server).Replace(string(must(os.ReadFile("../../docs/hbase.md"))))
+	local := strings.NewReplacer("127.0.0.1:9092", m.broker, "127.0.0.1:7481", server)
+	page := local.Replace(string(must(os.ReadFile("../../docs/hbase.md"))))
 	for section := range strings.SplitSeq(page, "\n## ") {
 		heading, _, _ := strings.Cut(strings.TrimLeft(section, "0123456789. "), "\n")
 		for _, block := range fenced.FindAllStringSubmatch(section, -1) {
@@ -236,7 +237,8 @@ func (m *migration) export(dir string) map[string]row {
 	rows := m.scanHBase()
 	check(m.T, os.MkdirAll(dir, 0o755))
 	for i, region := range []string{"row_key < '2'", "row_key >= '2'"} {
-		output(m.T, exec.CommandContext(m.ctx, "duckdb", "-c", fmt.Sprintf("copy (from 'scan.ndjson' where %s) to '%s/%d.parquet'", region, dir, i)))
+		query := fmt.Sprintf("copy (from 'scan.ndjson' where %s) to '%s/%d.parquet'", region, dir, i)
+		output(m.T, exec.CommandContext(m.ctx, "duckdb", "-c", query))
 	}
 	return rows
 }
