@@ -121,7 +121,14 @@ func TestCommandsLogIn(t *testing.T) {
 	if got := nyala(writer, "load", "events", mustWrite(t, filepath.Join(dir, "rows.csv"), "id\n7\n")); got.status != exitDone {
 		t.Errorf("load: %+v", got)
 	}
+	for _, set := range []string{"id=8", "other=8", "id"} {
+		nyala(writer, "load", "events", filepath.Join(dir, "rows.csv"), "--set", set).want(t, exitFailed, "", "that the file lacks")
+	}
 	nyala(reader, "scan", "events", "--count", "--server", "https://"+server+"/").want(t, exitDone, "1\n", "")
+	if got := nyala(writer, "load", "events", mustWrite(t, filepath.Join(dir, "empty.json"), "{}\n"), "--set",
+		"id=7"); got.status != exitDone {
+		t.Errorf("load --set: %+v", got)
+	}
 	nyala(reader, "scan", "events", "--count", "--at", time.Now().Format(time.RFC3339Nano)).want(t, exitDone, "1\n", "")
 	nyala(reader, "export", "events", "--to", t.TempDir()).want(t, exitDone, "rows   1", "")
 	nyala(reader, "table", "describe", "events").want(t, exitDone, "events: 1 row", "")

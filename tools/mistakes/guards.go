@@ -22,7 +22,7 @@ type guard struct {
 }
 
 var guards = slices.Concat(accessGuards(), clockGuards(), definitionGuards(), identityGuards(), ingestGuards(), limitGuards(),
-	backupGuards(), columnGuards(), envelopeGuards(), eraseGuards(), jobGuards(), keyGuards(),
+	backupGuards(), cellGuards(), columnGuards(), envelopeGuards(), eraseGuards(), jobGuards(), keyGuards(),
 	nestedGuards(), putGuards(), readGuards(), rebuildGuards(), seekGuards(), tabletGuards())
 
 // guardRules returns the mutations of the guards.

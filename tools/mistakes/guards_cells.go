@@ -1,0 +1,19 @@
+package mistakes
+
+// Guards of tables with cell versions.
+
+func cellGuards() []guard {
+	const node, changes = "connector/internal/node", "TestHBaseCellsSurviveChangesOfTheTable"
+	skip := func(file, condition string) []edit { return []edit{{file, condition, `($code) && !$broken`}} }
+	always := func(file, condition string) []edit { return []edit{{file, condition, `($code || $broken)`}} }
+	return []guard{
+		{rule{"a put wins against a delete of its version", []edit{{"store/batch/cell_versions.go", `version <= upTo`,
+			`($code && !($broken && version == upTo))`}}}, "store", "TestMarkersKeepTheirCellVersions", "want the put to be outdated"},
+		{rule{"the oldest marker has a key's deletes", skip("store/cell_versions.go", `p.disk.deletions.at(p.row) < d.deletions.at(row)`)},
+			"store", "TestMarkersKeepTheirCellVersions", "want the put to be outdated"},
+		{rule{"a rebuild copies markers without their cell versions",
+			always("connector/internal/rebuild/markers.go", `!to.Columns[i].IsCellVersions`)}, node, changes, `r2\|NULL\|NULL\|b:1`},
+		{rule{"a rebuild changes a cell", skip("connector/internal/rebuild/plan.go", `was.Cell != c.Cell`)},
+			node, changes, "would no longer match"},
+	}
+}
