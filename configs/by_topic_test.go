@@ -61,6 +61,7 @@ func TestCreateTablesKeys(t *testing.T) {
 	for connector, want := range map[string]string{
 		creates: "create_tables: true\n    max_tables: 500\n",
 		`table: "{topic}", topics_regex: '^shop', create_tables: true, edition: 2, time_zone: UTC`: "time_zone: UTC",
+		creates + `, format: csv`:                                    "does not accept create_tables",
 		creates + `, max_tables: 0`:                                  "a number of tables",
 		`table: "{topic}", topics: [1st], create_tables: true`:       "create_tables: has no effect without topics_regex",
 		`table: shop_orders, topics_regex: s, create_tables: true`:   "create_tables: has no effect without topics_regex",

@@ -44,6 +44,8 @@ func (c *connectorSettings) checkCreation() {
 	if c.Table != byTopic || c.node("topics_regex") == nil {
 		c.fault(c.node("create_tables").at, c.object("create_tables"),
 			problem{"has no effect without topics_regex and table: " + quote(byTopic), "set both, or remove it"})
+	} else if c.Format == FormatCSV { // its lines have neither types nor a key
+		c.notOfFormat("create_tables")
 	}
 	c.MaxTables, c.SkipTables = cmp.Or(c.MaxTables, defaultMaxTables), slices.Compact(slices.Sorted(slices.Values(c.SkipTables)))
 	c.creators = append(c.creators, c.Connector)

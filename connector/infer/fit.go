@@ -28,7 +28,7 @@ func TableFor(ctx context.Context, s *ingest.Sample, schemas *registry.Client, k
 	}
 	in := &inference{Sample: s, registry: schemas, given: &k}
 	d, err := in.draft(ctx)
-	if errors.Is(err, errUnreadable) {
+	if errors.Is(err, errUnreadable) || (in.hbaseDraft() != nil) != (k.Format == configs.FormatHBase) {
 		return "", fmt.Errorf("%w as %s", errUnreadable, k.Format)
 	} else if err != nil {
 		return "", err
@@ -67,7 +67,8 @@ func (in *inference) decodeAsGiven(trial *configs.Connector) {
 	k := *in.given
 	k.Name, k.Table, k.Edition, k.Fields, k.Add, k.Rows = trial.Name, trial.Table, trial.Edition, trial.Fields, trial.Add, trial.Rows
 	k.Write, k.OnUnknownField, k.Rescue, k.Nested = trial.Write, trial.OnUnknownField, trial.Rescue, trial.Nested
-	k.KeyFormat, k.Transforms = cmp.Or(k.KeyFormat, trial.KeyFormat), configs.Transforms{CloudEvents: k.CloudEvents}
+	k.KeyFormat, k.TimeZone = cmp.Or(k.KeyFormat, trial.KeyFormat), cmp.Or(k.TimeZone, trial.TimeZone)
+	k.Transforms = configs.Transforms{CloudEvents: k.CloudEvents}
 	*trial = k
 }
 
@@ -119,13 +120,16 @@ func (in *inference) fitColumns(ctx context.Context, d *draft) error {
 	var columns []*column
 	for _, c := range d.all() {
 		path, isKey := cmp.Or(c.path, c.Field, c.Name), slices.Contains(d.key, c)
-		if !isKey && !in.keeps(&c.Column, path) {
+		if !isKey && !in.keeps(&c.Column, cmp.Or(decode.JoinPath([]string{c.Cell}), path)) {
 			continue
 		}
 		// A schema's type takes all future values, and the connector has only one unit.
 		if f := c.from; f != nil && c.Type.Kind == schema.Timestamp && f.kind.Valid() &&
 			(f.origin == declared || c.unit != "" && (d.events || c.unit != k.TimestampUnit)) {
 			c.Type = f.kind
+		}
+		if d.localTimes && k.TimeZone == "" && c.from != nil && c.Type.Kind == schema.Timestamp {
+			return fmt.Errorf("its column %s needs the connector's time_zone", c.Name)
 		}
 		i := slices.IndexFunc(named, func(o *column) bool {
 			return o.add == c.add && (c.add != "" || cmp.Or(o.path, o.Field) == path)
@@ -150,9 +154,9 @@ func (in *inference) fitColumns(ctx context.Context, d *draft) error {
 	for _, name := range k.HashColumns { // one that the topic lacks is hashed if it appears later
 		i := slices.IndexFunc(d.columns, func(c *column) bool { return c.Name == name })
 		if i < 0 {
-			i, d.columns = len(d.columns), append(d.columns, &column{})
+			i, d.columns = len(d.columns), append(d.columns, &column{Column: schema.Column{Name: name}})
 		}
-		d.columns[i].Column = schema.Column{Name: name, Type: stringType}
+		d.columns[i].Type, d.columns[i].Fields = stringType, nil
 	}
 	for _, c := range d.columns {
 		c.add = "" // draft.all would repeat it

@@ -92,6 +92,9 @@ func (in *inference) finish(ctx context.Context, d *draft) error {
 		d.rescue = d.newColumn(jsonType, "rescued")
 		d.rescue.why = "the values that no other column takes"
 	}
+	if in.given != nil { // TableFor has its own last trial
+		return nil
+	}
 	return in.report(ctx, d)
 }
 

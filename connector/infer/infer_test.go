@@ -229,6 +229,8 @@ func TestDebezium(t *testing.T) {
 			}
 			wantWords(t, s, schemas, fmt.Sprintf("accepts %d of", taken), why, "format: debezium-", "write: changes",
 				"These columns are the records' key", "!only the column rescued")
+			format := map[bool]string{true: "avro", false: "json"}[strings.HasSuffix(form, "avro")]
+			wantTable(t, s, schemas, "on_unknown_field: evolve, format: debezium-"+format, "created_from")
 		}
 	}
 }
