@@ -208,7 +208,7 @@ func TestOutcomesOfEvents(t *testing.T) {
 	for _, c := range cases() {
 		got := c.outcome(t, c.value)
 		if words, bad := strings.CutPrefix(c.want, "!"); bad && !strings.Contains(got, words) || !bad && got != c.want {
-			t.Errorf("%s\ngot  %s\nwant %s", c.value, got, c.want)
+			t.Errorf("got %s, want %s, for\n%s", got, c.want, c.value)
 		}
 	}
 }
