@@ -132,7 +132,8 @@ var renderers = map[string]func(c change) []object{
 			{"data": present(c.row()), "was": present(c.before), "metadata": about(c.op("load", "update", "delete"))}}
 	},
 	"goldengate": func(c change) []object {
-		e := object{"table": "SHOP.ORDERS", "op_type": c.op("I", "U", "D"), "primary_keys": []string{"id"}, "before": c.before, "after": c.after}
+		e := object{"table": "SHOP.ORDERS", "op_type": c.op("I", "U", "D"), "primary_keys": []string{"id"},
+			"before": c.before, "after": c.after}
 		if part := c.changed(c.after); part != nil {
 			if e["after"], part["id"] = part, c.after["id"]; !c.moves() {
 				e["before"] = object{}
@@ -158,8 +159,8 @@ func renderMongoDB(c change) []object {
 		return append(renderMongoDB(change{c.before, nil}), renderMongoDB(change{nil, c.after})...)
 	}
 	id := object{"$numberLong": fmt.Sprint(c.row()["id"])}
-	e := object{"_id": object{"_data": "82"}, "operationType": c.op("insert", "update", "delete"), "ns": object{"db": "shop", "coll": "orders"},
-		"documentKey": object{"_id": id}}
+	e := object{"_id": object{"_data": "82"}, "operationType": c.op("insert", "update", "delete"),
+		"ns": object{"db": "shop", "coll": "orders"}, "documentKey": object{"_id": id}}
 	if part := c.changed(c.after); part != nil {
 		removed := filter(part, func(_ string, v any) bool { return v == nil })
 		e["updateDescription"] = object{"updatedFields": present(part), "removedFields": slices.Collect(maps.Keys(removed))}

@@ -219,7 +219,8 @@ func TestColumnsEvolveWithMySQLTypes(t *testing.T) {
 		"tinyint(1)": "int32", "int(10) unsigned zerofill": "int64", "bigint(20)": "int64", "BIGINT UNSIGNED": "decimal(20,0)",
 		"bit(8)": "int64", "bit": "decimal(20,0)", "decimal(8,2)": "decimal(8,2)", "decimal(8,2) unsigned": "decimal(8,2)",
 		"decimal": "decimal(38,18)", "decimal(65,30)": "string", "float": "float32", "double": "float64", "datetime(6)": "timestamp",
-		"date": "date", "time": "string", "year(4)": "int32", "json": "json", "longblob": "binary", "enum('unsigned','b')": "string", "": "string",
+		"date": "date", "time": "string", "year(4)": "int32", "json": "json", "longblob": "binary",
+		"enum('unsigned','b')": "string", "": "string",
 	} {
 		trial, _ := c.try(t, canal("INSERT", fmt.Sprintf(`"mysqlType":{"id":"bigint","x":%q},"data":[{"id":"1","x":null}]`, declared)))
 		if trial.Needs == nil || trial.Needs.Columns[2].Type.String() != want {
