@@ -18,7 +18,7 @@ func TestOpenTelemetryGetsAFixedTable(t *testing.T) {
 	} {
 		for _, value := range []string{c.json, c.wire} {
 			wantWords(t, compacted("trace => "+value), nil, "accepts 1 of", "format: otlp-"+c.format, "event_time: time."+c.time, key,
-				c.column, "name, type: string", "resource_attributes, type: map<string,string>", "!warning", "!write:", "!will get a column")
+				c.column, "name, type: string", "resource_attributes, type: map<string,string>", "!warning", "!write:", "!will get")
 		}
 	}
 	wantWords(t, sampleOf(`{"resourceLogs":[{"id":1}]}`), nil, "format: json")

@@ -23,7 +23,8 @@ type guard struct {
 
 var guards = slices.Concat(accessGuards(), clockGuards(), definitionGuards(), identityGuards(), ingestGuards(), limitGuards(),
 	backupGuards(), cellGuards(), columnGuards(), envelopeGuards(), eraseGuards(), jobGuards(), keyGuards(),
-	nestedGuards(), putGuards(), readGuards(), rebuildGuards(), seekGuards(), tabletGuards())
+	nestedGuards(), putGuards(), readGuards(), rebuildGuards(), seekGuards(), tabletGuards(),
+	telemetryGuards())
 
 // guardRules returns the mutations of the guards.
 func guardRules() (list []rule) {

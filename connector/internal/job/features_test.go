@@ -76,6 +76,7 @@ func conditions() []feature {
 		{name: "a new topic", around: addTopic},
 		{name: "a created table", around: createTable,
 			config: []string{"  - {name: app,", clustertest.Mirror + "\n  - {name: app,"}},
+		{name: "line protocol", around: sendPoints, config: []string{"tables:\n", pointsTable, "  - {name: app,", pointsConnector}},
 		{name: "a new partition", around: addPartition},
 		{name: "an unfinished write", kinds: kinds(catalog.JobWrite), around: interruptWrite},
 		{name: "a wrong clock", around: wrongClock},
@@ -415,6 +416,29 @@ func createTable(w *world, meanwhile func()) {
 	w.ProduceChanges("db.made", 0, 3)
 	meanwhile()
 	w.checks = append(w.checks, func() { w.AwaitRowCount(w.node, "db_made", 3) })
+}
+
+const (
+	pointsTable = `tables:
+  - {name: points, columns: [{name: at, type: int64}, {name: line, type: int32}], primary_key: [at, line], hash: {buckets: 1}}
+`
+	pointsConnector = `  - {name: points, topics: [points], table: points, format: influx, on_unknown_field: evolve, add: {at: offset, line: index}}
+  - {name: app,`
+)
+
+// sendPoints sends batches of lines that evolve their table, before and after the other feature.
+func sendPoints(w *world, meanwhile func()) {
+	w.Must(w.Broker.CreateTopic("points", 1, nil))
+	w.send(target{"points", 0}, "cpu,host=a used=1.5\ncpu,host=b used=2")
+	meanwhile()
+	w.send(target{"points", 0}, "mem,host=a free=7i")
+	w.checks = append(w.checks, func() {
+		w.AwaitRowCount(w.node, "points", 3)
+		got, err := w.Table(w.node, "points", "at", "line", "used", "free")
+		if slices.Sort(got); !slices.Equal(got, []string{"0|0|1.5|NULL", "0|1|2|NULL", "1|0|NULL|7"}) {
+			w.T.Errorf("got the points %q, %v", got, err)
+		}
+	})
 }
 
 func addPartition(w *world, meanwhile func()) {

@@ -165,7 +165,7 @@ func TestBothEncodingsKeepEveryFieldAndNameTheirSignal(t *testing.T) {
 		}
 		for other, f := range decoders {
 			for _, value := range [][]byte{wire, json} {
-				if got := outcome(f, value); other != format && !decodetest.Matches(got, "!bad_syntax the record is "+format) {
+				if got := outcome(f, value); other != format && !decodetest.Matches(got, "!bad_syntax a record of "+format) {
 					t.Fatalf("%s\nas %s: got %s", json, other, got)
 				}
 			}
@@ -244,7 +244,7 @@ var cases = [][4]string{
 		span(`"kind":2,"spanId":"AB01","startTimeUnixNano":"5","endTimeUnixNano":"12"`),
 		"kind=SERVER status_code=UNSET duration_ns=7 span_id=ab01"},
 	{Traces, "", in(in("0123456789abcdef", 1)+in("01234567", 2)+in("", 5), 1, 2, 2), "!bad_syntax without Span.start_time"},
-	{Metrics, "", in("INFO", 1, 2, 2, 3), "!bad_syntax the record is otlp-logs"},
+	{Metrics, "", in("INFO", 1, 2, 2, 3), "!bad_syntax a record of otlp-logs"},
 	{Metrics, "type string; value float64; value_int int64 null; aggregation_temporality string",
 		metric(`"sum":{"dataPoints":[{"asInt":"9007199254740993"},{"asDouble":0}],"aggregationTemporality":1}`),
 		"type=sum value=9.007199254740992e+15 value_int=9007199254740993 aggregation_temporality=DELTA; " +
@@ -286,7 +286,7 @@ func FuzzRecords(f *testing.F) {
 		f.Add(wire)
 		f.Add(json)
 	}
-	expected := regexp.MustCompile(`^[^!]|^!(out_of_range|too_deep|bad_utf8)|in Protobuf or JSON`)
+	expected := regexp.MustCompile(`^[^!]|^!(out_of_range|too_deep|bad_utf8)|want otlp-`)
 	f.Fuzz(func(t *testing.T, value []byte) {
 		for _, d := range decoders {
 			if got := outcome(d, append([]byte{}, value...)); !expected.MatchString(got) {

@@ -59,9 +59,9 @@ func (t *translator) Translate(r *decode.Record, out *translate.Rows) error {
 	w := t.walk(r.Value, out)
 	if w.err == nil {
 		return nil
-	} else if w.err.Reason == decode.BadSyntax {
+	} else if w.err.Reason != decode.TooLarge {
 		if other := FormatOf(r.Value); other != "" {
-			w.err.Want += ": the record is " + other + ", which needs a topic and a connector of its own"
+			return &decode.BadRecord{Reason: decode.BadSyntax, Got: "a record of " + other, Want: t.format + ": use a topic for each signal"}
 		}
 	}
 	return w.err

@@ -1,0 +1,25 @@
+package mistakes
+
+// Guards of OpenTelemetry, the line protocol and length-prefixed Protobuf.
+
+func telemetryGuards() []guard {
+	const (
+		never        = `$code && !$broken`
+		otlp, prefix = "internal/translate/otlp", "ingest/decode/protobuf/prefix.go"
+	)
+	one := func(name, file, code, with, pkg, test, finding string) guard {
+		return guard{rule{name, []edit{{file, code, with}}}, pkg, test, finding}
+	}
+	return []guard{
+		one("a record of another signal is read", otlp+"/rows.go", `w.needsMark && !w.marked`, never, otlp, "TestRecords", "without Span"),
+		one("an unknown field without a row is lost", otlp+"/rows.go", `w.rows == before`, never, otlp, "TestRecords", "an unknown field"),
+		one("a field overwrites its line's time", "internal/translate/influx/influx.go", `reserved.Match(key)`, never,
+			"internal/translate/influx", "TestLines", "field_time"),
+		one("a compacted topic's key replaces telemetry", "connector/infer/key.go", `telemetryTimes[d.format] != ""`, never,
+			"connector/infer", "TestOpenTelemetryGetsAFixedTable", "event_time"),
+		one("a length is read as a tag", prefix, `r.message.looksPrefixed(body)`, never,
+			"ingest/decode/protobuf", "TestLengthPrefix", "set length_prefixed"),
+		one("older rules reject a length", prefix, `d.Options.Since(decode.FourthRules)`, `($code || $broken)`,
+			"ingest/decode/protobuf", "TestLengthPrefix", "size=4458"),
+	}
+}
