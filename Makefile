@@ -180,6 +180,7 @@ test-connect: ## the Kafka Connect interface beside a real worker, and with thre
 .PHONY: test-hbase
 test-hbase: ## docs/hbase.md with HBase, Apache Kafka and kills; needs python3 with venv, a JDK, mvn and curl; ARGS='-proxy CHECKOUT -seed 2'
 	$(GOTEST) -tags foreign -count 1 -timeout 20m -v ./test/hbase $(ARGS)
+
 .PHONY: test-telemetry
 test-telemetry: ## OpenTelemetry's SDK, with Apache Kafka and kills; needs python3 with venv, a JDK and mvn
 	$(GOTEST) -tags foreign -count 1 -timeout 15m -v ./test/telemetry

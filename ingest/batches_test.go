@@ -196,6 +196,17 @@ var batchCases = []struct{ settings, value, want string }{
 	{"protobuf misspelt", "\x12\x01x", "!envelope"},
 }
 
+func TestPathsLeadIntoAttributes(t *testing.T) {
+	s := Settings{Options: decode.Options{Format: "otlp-logs", Rows: ".", Edition: 2, Add: map[string]string{"i": "index"},
+		Fields: map[string]string{"route": `attributes.http\.route`}, Drop: []string{`attributes.user\.email`}}}
+	value := `{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"attributes":[{"key":"http.route","value":{"stringValue":"/pay"}},` +
+		`{"key":"user.email","value":{"stringValue":"ann"}}]}]}]}]}`
+	got := convertedRows(t, "i int32 key; route string; attributes map<string,string>", s, &kgo.Record{Value: []byte(value)})
+	if want := `i=0 route=/pay attributes={"http.route":"/pay"}`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestBatchIsAllRowsOrOneRejection(t *testing.T) {
 	for _, c := range append(slices.Clip(batchCases), []struct{ settings, value, want string }{
 		{".", strings.Repeat("{}", decode.ElementsMax+1), "!too_large elements"},

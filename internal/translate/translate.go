@@ -12,6 +12,7 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
@@ -54,6 +55,9 @@ func (o *Rows) Add(op batch.Op, object []byte, types []decode.Field) {
 			Got: fmt.Sprintf("more than %d rows, or rows of more than %d bytes", decode.ElementsMax, BytesMax)}
 	}
 	if o.err == nil {
+		if len(o.text)+len(object) > cap(o.text) { // append would grow it by only a quarter
+			o.text = slices.Grow(o.text, min(len(o.text)+len(object), BytesMax-len(o.text)))
+		}
 		o.text = append(o.text, object...)
 		o.rows = append(o.rows, row{op, len(o.text), types})
 	}

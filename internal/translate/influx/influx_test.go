@@ -61,7 +61,8 @@ func FuzzLines(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, value string) {
 		got := outcome(t, decode.Nanoseconds, value)
-		if strings.HasPrefix(got, "!") && !strings.Contains(got, "want measurement,") && !strings.Contains(got, "column time") {
+		if !strings.Contains(got, " tags=") && got != "no row" && !strings.Contains(got, "want measurement,") &&
+			!strings.Contains(got, "column time") {
 			t.Error(got)
 		}
 	})
