@@ -81,6 +81,9 @@ func (t *tableSettings) readCellVersions() {
 
 // checkCells must run after the fields and the added and constant columns are read.
 func (c *connectorSettings) checkCells() {
+	if c.Format == FormatHBase && c.node("write") == nil { // also without a table, as with create_tables
+		c.Write = WriteChanges
+	}
 	t := c.table
 	if t == nil || !t.whole {
 		return
@@ -101,11 +104,10 @@ func (c *connectorSettings) checkCells() {
 	if t.CellVersions == "" {
 		return
 	}
-	if c.node("write") != nil && c.Write != WriteChanges || len(c.Fields) > 0 || t.columns[t.VersionColumn].Type.kind() != schema.Int64 {
+	if c.Write != WriteChanges || len(c.Fields) > 0 || t.columns[t.VersionColumn].Type.kind() != schema.Int64 {
 		c.fault(at, object, problem{"the records decide the operation and the column, and their timestamps can be any int64",
 			"remove write and fields, and use a version_column of type int64"})
 	}
-	c.Write = WriteChanges
 	keys, cells := 0, map[string]bool{}
 	for _, name := range t.names {
 		key, _ := c.filledBy(name)
