@@ -17,11 +17,18 @@ func TestOpenTelemetryGetsAFixedTable(t *testing.T) {
 			"\x0a\x0b\x12\x09\x12\x07\x0a\x01m\x2a\x02\x0a\x00", "metrics", "time", "bucket_counts, type: list<int64>"},
 	} {
 		for _, value := range []string{c.json, c.wire} {
-			wantWords(t, compacted("trace => "+value), nil, "accepts 1 of", "format: otlp-"+c.format, "event_time: time."+c.time, key,
-				c.column, "name, type: string", "resource_attributes, type: map<string,string>", "!warning", "!write:", "!will get")
+			wantWords(t, sampleOf(value), nil, "accepts 1 of", "format: otlp-"+c.format, "event_time: time."+c.time, key,
+				c.column, "name, type: string", "resource_attributes, type: map<string,string>", "!warning", "!will get")
 		}
 	}
 	wantWords(t, sampleOf(`{"resourceLogs":[{"id":1}]}`), nil, "format: json")
+}
+
+func TestRecordKeysDoNotReplaceTelemetry(t *testing.T) {
+	got, _, err := Propose(t.Context(), compacted("a => cpu,host=a used=1\nmem,host=a used=2"), nil)
+	if !strings.Contains(got, "kafka_offset, kafka_index]") {
+		t.Errorf("want a key that ends with the index, got %v\n%s", err, got)
+	}
 }
 
 func TestLineProtocol(t *testing.T) {

@@ -11,12 +11,12 @@ func telemetryGuards() []guard {
 		return guard{rule{name, []edit{{file, code, with}}}, pkg, test, finding}
 	}
 	return []guard{
-		one("a record of another signal is read", otlp+"/rows.go", `w.needsMark && !w.marked`, never, otlp, "TestRecords", "without Span"),
+		one("a record of another signal is read", otlp+"/rows.go", `w.needsMark && !w.marked`, never, otlp, "TestRecords", "otlp-traces"),
 		one("an unknown field without a row is lost", otlp+"/rows.go", `w.rows == before`, never, otlp, "TestRecords", "an unknown field"),
 		one("a field overwrites its line's time", "internal/translate/influx/influx.go", `reserved.Match(key)`, never,
 			"internal/translate/influx", "TestLines", "field_time"),
 		one("a compacted topic's key replaces telemetry", "connector/infer/key.go", `telemetryTimes[d.format] != ""`, never,
-			"connector/infer", "TestOpenTelemetryGetsAFixedTable", "event_time"),
+			"connector/infer", "TestRecordKeysDoNotReplaceTelemetry", "ends with the index"),
 		one("a length is read as a tag", prefix, `r.message.looksPrefixed(body)`, never,
 			"ingest/decode/protobuf", "TestLengthPrefix", "set length_prefixed"),
 		one("older rules reject a length", prefix, `d.Options.Since(decode.FourthRules)`, `($code || $broken)`,
