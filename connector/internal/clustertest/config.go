@@ -120,12 +120,12 @@ func Widened(c *configs.Config, n int) *configs.Config {
 	out := *c
 	out.Tables, out.Connectors = slices.Clone(c.Tables), slices.Clone(c.Connectors)
 	for i := range out.Tables {
-		if out.Tables[i].Name != EvolvingTable {
+		if out.Tables[i].Name != EvolvingTable && out.Tables[i].CellVersions == "" { // a cell has no default
 			out.Tables[i].Columns = append(slices.Clip(out.Tables[i].Columns), AppendedColumns[:n]...)
 		}
 	}
 	for i := range out.Connectors {
-		if n == len(AppendedColumns) && out.Connectors[i].Table != EvolvingTable {
+		if k := out.Connectors[i]; n == len(AppendedColumns) && k.Table != EvolvingTable && k.Format != configs.FormatHBase {
 			out.Connectors[i].Add = append(slices.Clip(out.Connectors[i].Add), configs.Add{Column: "came", From: configs.AddOffset})
 		}
 	}

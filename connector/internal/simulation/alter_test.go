@@ -21,7 +21,7 @@ const spareColumns = 3
 
 func (s *simulation) prepareAlters() {
 	for i, t := range s.Config.Tables {
-		if s.online && t.Name != ordersTable {
+		if s.online && t.Name != ordersTable && t.CellVersions == "" { // a cell has no default
 			columns := []configs.Column{{Name: "level0", Type: configs.Type{Kind: "int8"}, Default: int64(0)}}
 			for k := range spareColumns {
 				columns = append(columns, configs.Column{Name: fmt.Sprint("spare", k), Type: configs.Type{Kind: "decimal", Precision: 18},
@@ -37,7 +37,7 @@ func (s *simulation) alterNewest() {
 	s.alters++
 	n := min(s.alters, spareColumns)
 	for i, t := range s.newest.Tables {
-		if t.Name == ordersTable {
+		if t.Name == ordersTable || t.CellVersions != "" {
 			continue
 		}
 		for _, c := range t.Columns[1 : 1+n] {
@@ -52,7 +52,7 @@ func (s *simulation) alterNewest() {
 		s.newest.Tables[i] = t
 	}
 	for i, k := range s.newest.Connectors {
-		if k.Table != ordersTable {
+		if k.Table != ordersTable && k.Format != configs.FormatHBase {
 			s.newest.Connectors[i].Fields = append(slices.Clip(k.Fields), configs.Field{Column: "level", Path: "level0"})
 		}
 	}
