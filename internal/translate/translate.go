@@ -10,6 +10,7 @@ package translate
 
 import (
 	"cmp"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"slices"
@@ -65,6 +66,12 @@ func (o *Rows) Add(op batch.Op, object []byte, types []decode.Field) {
 
 // Err reports that the rows exceed a limit. The record is then rejected, so a translator can stop.
 func (o *Rows) Err() error { return o.err }
+
+// AppendBinary appends the JSON for a binary column. Its line break keeps the base64 from being
+// rejected as hexadecimal digits.
+func AppendBinary(dst, value []byte) []byte {
+	return append(base64.StdEncoding.AppendEncode(append(dst, '"'), value), `\n"`...)
+}
 
 // format is the decode.ArraySplitter for a Translator.
 type format struct {

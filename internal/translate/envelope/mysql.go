@@ -4,11 +4,11 @@ package envelope
 
 import (
 	"bytes"
-	"encoding/base64"
 	"slices"
 	"strings"
 
 	"nyala/ingest/decode"
+	"nyala/internal/translate"
 	"nyala/store/schema"
 )
 
@@ -84,7 +84,7 @@ func (t *types) convert(row Object) Object {
 				raw, highest = append(raw, byte(r)), max(highest, r)
 			}
 			if highest <= 0xff { // other text is not base64 either, so the decoder rejects it
-				m.Value = append(base64.StdEncoding.AppendEncode([]byte(`"`), raw), '"')
+				m.Value = translate.AppendBinary(nil, raw)
 			}
 		case kind == schema.JSON:
 			if inside := validated(Content(m.Value)); inside != nil {

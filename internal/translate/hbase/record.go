@@ -1,8 +1,8 @@
 // Package hbase reads the records of the Kafka proxy of Apache's hbase-connectors.
 //
 // A record is one cell or one delete, and becomes a merge into a table with cell versions
-// (batch.CellVersions). The proxy spreads the cells of a row over all partitions, so only their
-// timestamps order them.
+// (batch.CellVersions). Only the timestamps order the cells of a row: clients can choose them, and
+// replication repeats and reorders its batches.
 package hbase
 
 import (

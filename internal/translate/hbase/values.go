@@ -4,7 +4,6 @@ package hbase
 
 import (
 	"bytes"
-	"encoding/base64"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -14,6 +13,7 @@ import (
 	"unicode/utf8"
 
 	"nyala/ingest/decode"
+	"nyala/internal/translate"
 	"nyala/store/schema"
 )
 
@@ -62,8 +62,8 @@ func floatOf(v []byte) float64 {
 func appendValue(dst, v []byte, t schema.Type, isText bool) (_ []byte, want string) {
 	const orText = `, as Bytes.toBytes writes it; if the values are text, list the cell in the connector's hbase.text`
 	switch kind, width := t.Kind, t.Width(); {
-	case kind == schema.Binary: // the line break keeps it from looking like hexadecimal digits
-		return append(base64.StdEncoding.AppendEncode(append(dst, '"'), v), `\n"`...), ""
+	case kind == schema.Binary:
+		return translate.AppendBinary(dst, v), ""
 	case len(v) == 0 && kind != schema.String:
 		return append(dst, "null"...), ""
 	case kind == schema.UUID && len(v) == 16:
