@@ -345,6 +345,9 @@ type TableDetail struct {
 	Partitions  []PartitionDetail `json:"partitions"`
 
 	VersionColumn string `json:"version_column,omitempty"`
+	// DeletesExpired is set if the table has a version column and is older than its history, so that it
+	// may have forgotten deletes.
+	DeletesExpired bool `json:"deletes_expired,omitempty"`
 }
 
 // HashRule is one of a table's hash rules after the first.

@@ -23,6 +23,7 @@ import (
 
 func (p *program) loadCommand() *cobra.Command {
 	var o load.Options
+	var yes bool
 	c := &cobra.Command{
 		Use:   "load TABLE FILE...",
 		Short: "Load Parquet, CSV, NDJSON or Arrow files into a table",
@@ -43,6 +44,7 @@ command again to resume. A file that was already loaded is skipped.`,
 		"merge (update or insert) or delete")
 	f.StringArrayVar(&o.File.Set, "set", nil, "fill a column that the files lack, as `COLUMN=VALUE`; may be repeated")
 	f.BoolVar(&o.Dry, "dry-run", false, "validate the files without writing")
+	f.BoolVar(&yes, "yes", false, "skip the confirmation for a version from --set, if the table may have forgotten deletes")
 	f.BoolVar(&o.Again, "again", false, "also load files that were already loaded")
 	f.BoolVar(&o.File.IgnoreUnknown, "ignore-unknown", false, "ignore columns that the table does not have")
 	f.StringVar(&o.File.TimeZone, "time-zone", "", "time `zone` for times without one, such as UTC or Europe/Berlin")
@@ -65,12 +67,32 @@ command again to resume. A file that was already loaded is skipped.`,
 		}
 		o.Table, o.Progress, o.File.RejectThousands = args[0], p.showLoad, !*decimalPoint
 		l, err := load.New(c.Context(), o)
+		if err == nil && !yes {
+			err = p.confirmOldRows(c.Context(), l)
+		}
 		for i := 0; i < len(files) && err == nil; i++ {
 			err = p.loadFile(c.Context(), l, files[i])
 		}
 		return err
 	}
 	return c
+}
+
+// confirmOldRows asks before a load with a constant version can bring deleted rows back.
+func (p *program) confirmOldRows(ctx context.Context, l *load.Loader) error {
+	setsVersion := func(pair string) bool {
+		name, _, _ := strings.Cut(pair, "=")
+		return strings.EqualFold(name, l.Detail.VersionColumn)
+	}
+	if !l.Detail.DeletesExpired || l.Op == "delete" || !slices.ContainsFunc(l.File.Set, setsVersion) {
+		return nil
+	}
+	fmt.Fprintf(p.stderr, "Table %s remembers a deleted row only for its history of %s, and is older than that. If a row was deleted "+
+		"after the files were written and before that history, it comes back.\n", l.Table, l.Detail.History)
+	if l.Dry {
+		return nil
+	}
+	return p.confirm(ctx, "Are the files newer than the history?")
 }
 
 // filesToLoad checks that the files exist, and expands an export's directory to its files.
@@ -141,6 +163,8 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 		return fmt.Errorf("%s: %w", name, err)
 	case err != nil && ctx.Err() != nil:
 		return err
+	case err != nil && l.Versioned && strings.Contains(err.Error(), "column "+l.Detail.VersionColumn+": got no value"):
+		return fmt.Errorf("%s was not loaded: %v; --set %s=0 lets its rows lose against newer ones", name, err, l.Detail.VersionColumn)
 	case err != nil:
 		return fmt.Errorf("%s was not loaded: %s", name, asFlags.Replace(err.Error()))
 	case r.Rows == 0:

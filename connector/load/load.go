@@ -41,6 +41,7 @@ type Options struct {
 type Loader struct {
 	Options
 	Versioned bool // the table has a version column
+	Detail    api.TableDetail
 	client    *api.Client
 }
 
@@ -95,7 +96,7 @@ func New(ctx context.Context, o Options) (l *Loader, err error) {
 	if err := l.client.Get(ctx, l.path(""), nil, &table); err != nil {
 		return nil, err
 	}
-	l.Versioned = table.VersionColumn != ""
+	l.Versioned, l.Detail = table.VersionColumn != "", table
 	l.File.BatchBytes, l.File.DayLength = batchBytes, dayLengths[cmp.Or(o.TimestampUnit, "ms")]
 	if l.File.Columns, err = api.ParseColumns(table.Schema.Columns); err != nil {
 		return nil, err

@@ -6,7 +6,6 @@ import (
 	"slices"
 
 	"nyala/store/batch"
-	"nyala/store/schema"
 )
 
 // loses reports whether d is ignored if its key has the given version, from a row or from a recent
@@ -28,9 +27,8 @@ type rules struct {
 }
 
 func (r *Run) rules() rules {
-	t, versioned := r.o.Table, r.versionColumn >= 0
-	old := r.o.Timestamp-int64(t.Created) >= max(t.History, schema.HistoryMin).Microseconds()
-	return rules{r.evidence, versioned, versioned && (old || r.o.purged)}
+	versioned := r.versionColumn >= 0
+	return rules{r.evidence, versioned, versioned && (r.o.Table.OlderThanHistory(r.o.Timestamp) || r.o.purged)}
 }
 
 // judge compares one part of a key's rows with its records. kept is true for a column of

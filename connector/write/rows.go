@@ -234,7 +234,7 @@ func (f *format) explain(err error) string {
 		}
 	}
 	if o := f.Options; o.Op == batch.Merge && bad.Reason == decode.MissingValue && bad.Got == "no value" &&
-		!slices.Contains(o.Schema.Key, o.Schema.Position(bad.Column)) {
+		!slices.Contains(o.Schema.Key, o.Schema.Position(bad.Column)) && o.Schema.CellVersionsColumn() < 0 {
 		return fmt.Sprintf("column %s: got no value, which a new row needs: if the row exists, use op=update", bad.Column)
 	}
 	if bad.Column == "" {

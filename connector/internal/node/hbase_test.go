@@ -104,6 +104,12 @@ func TestOldRowsLoseAgainstHBaseCells(t *testing.T) {
 		post("delete", `{"id":"changed"}`, 0)
 		post("insert", `{"id":"changed","y":"again","version":1}`, 0)
 		c.want("changed|NULL|again|NULL", "same|new|NULL|NULL")
+		expired := func() bool { return fetchJSON[api.TableDetail](c.Cluster, "/api/v1/tables/events").DeletesExpired }
+		young := expired()
+		c.Apply(clustertest.Adding(c.EditedTable("history: 30d", "history: 1m")))
+		if time.Sleep(time.Minute); young || !expired() {
+			t.Errorf("got deletes_expired %t within the history and %t after it", young, expired())
+		}
 		if got := c.Post("n1", "", `{"id":"r","version":1,"cells":{"a:x":1}}`); !strings.Contains(got.Error.Message, "cell versions") {
 			t.Errorf("got %+v for invalid cell versions", got)
 		}

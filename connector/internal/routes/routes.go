@@ -347,7 +347,9 @@ func (s *Routes) getTable(w http.ResponseWriter, r *http.Request) error {
 	if !ok {
 		return web.NoTable(r.PathValue("table"))
 	}
-	return web.WriteJSON(w, status.TableDetail(t))
+	d := status.TableDetail(t)
+	d.DeletesExpired = d.VersionColumn != "" && t.OlderThanHistory(s.Writer.Now().UnixMicro())
+	return web.WriteJSON(w, d)
 }
 
 func (s *Routes) getTablet(w http.ResponseWriter, r *http.Request) error {
