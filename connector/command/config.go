@@ -33,7 +33,8 @@ With --server or --config, it also checks that the cluster can follow the file, 
 			}
 			p.recommendEdition(c)
 			fmt.Fprintf(p.stderr, "%s is valid: cluster %s with %s, %s, %s\n", args[0], c.Cluster.Name,
-				plural(len(c.Cluster.Nodes), "node"), plural(len(c.Tables), "table"), plural(len(c.Connectors)+len(c.Creators), "connector"))
+				plural(len(c.Cluster.Nodes), "node"), plural(len(c.Tables), "table"),
+				plural(len(c.Connectors)+len(c.Creators), "connector"))
 			return nil
 		},
 	}

@@ -92,6 +92,9 @@ func TestTablesFitTheirConnector(t *testing.T) {
 		`hash_columns: [email], hash_secret: %q, rescue: rest, on_unknown_field: evolve`, clustertest.Secret)
 	play(t, 1, with(settings), func(w world) {
 		w.AwaitStatusText(true, "no topic visible")
+		if got := w.Request("n1", http.MethodGet, "/connect/connectors/all/status").Body.String(); !strings.Contains(got, "RUNNING") {
+			t.Errorf("Kafka Connect's status is %s", got)
+		}
 		w.ProduceChanges("db.orders", 0, 3)
 		w.AwaitRowCount("n1", "db_orders", 2)
 		table, _ := w.view().Table("db_orders")
@@ -122,6 +125,21 @@ func TestTablesFitTheirConnector(t *testing.T) {
 		w.drop("db_orders")
 		w.Restore(api.RestoreRequest{Table: "db_orders"})
 		w.AwaitRowCount("n1", "db_orders", 2)
+		w.ReplaceCluster(1)
+		w.WantNoRestore(api.RestoreRequest{}, "the hash_secret that connector all had")
+	})
+}
+
+func TestOneTopicDoesNotHoldUpOthers(t *testing.T) {
+	const table = "{name: %s, columns: [{name: id, type: int64}], primary_key: [id]}"
+	own := original + "  - {name: all.db_taken, topics: [own], table: own}\ntables: [" + fmt.Sprintf(table, "own")
+	play(t, 1, own+", "+fmt.Sprintf(table, "db_left")+"]", func(w world) {
+		w.Apply(clustertest.Replacing(own + "]"))
+		w.ProduceChanges("db.left", 0, 1)
+		w.ProduceChanges("db.taken", 0, 1)
+		w.mirror("db.free")
+		w.AwaitStatusText(false, "topic db.left has no table: its table exists, but is not in the definition")
+		w.AwaitStatusText(false, "is already the name of a connector")
 	})
 }
 
