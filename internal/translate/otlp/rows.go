@@ -61,7 +61,7 @@ func (t *translator) Translate(r *decode.Record, out *translate.Rows) error {
 		return nil
 	} else if w.err.Reason != decode.TooLarge {
 		if other := FormatOf(r.Value); other != "" {
-			return &decode.BadRecord{Reason: decode.BadSyntax, Got: "a record of " + other, Want: t.format + ": use a topic for each signal"}
+			return &decode.BadRecord{Reason: decode.BadSyntax, Got: "a record of " + other, Want: t.format + ": use one topic per signal"}
 		}
 	}
 	return w.err
