@@ -345,6 +345,7 @@ type TableDetail struct {
 	Partitions  []PartitionDetail `json:"partitions"`
 
 	VersionColumn string `json:"version_column,omitempty"`
+	CellVersions  string `json:"cell_versions,omitempty"` // the column with which that applies to each cell
 	// DeletesExpired is set if the table has a version column and is older than its history, so that it
 	// may have forgotten deletes.
 	DeletesExpired bool `json:"deletes_expired,omitempty"`

@@ -87,6 +87,9 @@ func (p *program) describe(d *api.TableDetail, s *api.Status) error {
 	}
 	line("Primary key", "%s", strings.Join(d.Schema.PrimaryKey, ", "))
 	if d.VersionColumn != "" {
+		if d.CellVersions != "" {
+			d.VersionColumn += ", of each cell"
+		}
 		line("Version", "%s; %s ignored since the nodes started", d.VersionColumn, plural(t.IgnoredWrites, "older write"))
 	}
 	line("Buckets", "%d, by the hash of %s", d.Buckets, strings.Join(d.Hash, ", "))

@@ -24,7 +24,7 @@ func rejections(w catalog.Wanted, view *catalog.Snapshot, fit fitting) (list []c
 		list = append(list, mappingRejections(spec, w, view)...)
 		if view.Format < catalog.FormatJobs && catalog.NeedsFormatJobs(spec.Schema) {
 			list = append(list, reject([]string{"tables", spec.Name, "columns"}, "start all nodes with this release, or do without",
-				"table %s: bloom, nested columns and names outside ASCII need data format %d", spec.Name, catalog.FormatJobs))
+				"table %s: cell_versions, bloom, nested columns and names outside ASCII need data format %d", spec.Name, catalog.FormatJobs))
 		}
 		if t, exists := view.Table(spec.Name); exists {
 			list = slices.Concat(list, fit.check(spec, t), originRejections(spec, t, view))
@@ -38,7 +38,8 @@ func rejections(w catalog.Wanted, view *catalog.Snapshot, fit fitting) (list []c
 	for _, spec := range w.Connectors {
 		if view.Format < catalog.FormatJobs && control.NeedsFormatJobs(spec.Settings) {
 			list = append(list, reject([]string{"connectors", spec.Name}, "start all nodes with this release, or remove it",
-				"connector %s: each of envelope, nested, [] in rows, time.COLUMN in add and rescue needs data format %d",
+				"connector %s: each of the formats hbase, influx and otlp, envelope, length_prefixed, nested, [] in rows, "+
+					"time.COLUMN in add and rescue needs data format %d",
 				spec.Name, catalog.FormatJobs))
 		}
 		if k, exists := view.Connector(spec.Name); exists && k.Table != spec.Table {

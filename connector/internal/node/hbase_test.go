@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"encoding/base64"
 	"fmt"
 	"slices"
 	"strings"
@@ -8,7 +9,10 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/node"
 	"nyala/store/batch"
@@ -129,6 +133,7 @@ func TestHBaseCellsSurviveChangesOfTheTable(t *testing.T) {
 			c.WantRejection(clustertest.Replacing(strings.NewReplacer(edit...).Replace(table)), want)
 		}
 		c.WantRejection(c.Rebuilding("a:x", "a:other"), "would no longer match the stored cell versions")
+		c.WantRejection(c.Rebuilding("{name: x, type: string", "{name: x, type: int64"), "reads the bytes of column x by its type")
 		c.BeginRebuild("buckets: 2", "buckets: 3")
 		c.AwaitRebuild("n1")
 		purge := api.DeleteRequest{Where: []string{"id = 'r3'"}, Purge: true}
@@ -142,6 +147,36 @@ func TestHBaseCellsSurviveChangesOfTheTable(t *testing.T) {
 		c.AwaitRevision(3)
 		c.send(putCell("r1", "a:x", 4), putCell("r2", "a:x", 6), putCell("r4", "a:later", 6))
 		c.WantEvents("n1", []string{"r1|a:x5|NULL", "r2|a:x6|NULL"}, "id", "w", "a_new_1")
+	})
+}
+
+// That is the remedy for a type that was guessed wrongly.
+func TestHBaseCellIsReadAgainIntoANewColumn(t *testing.T) {
+	withHBase(t, func(t *testing.T, c *hbaseCluster) {
+		c.send(putCell("r1", "a:x", 5), putCell("r1", "a:x", 4), putCell("r2", "a:x", 1), deleteCell("r2", "a:", 1))
+		c.Apply(clustertest.Adding(c.EditedTable("      - {name: x, type: string, nullable: true, cell: a:x}\n", "", "    primary_key:",
+			"      - {name: raw, type: binary, nullable: true, cell: a:x}\n    dropped_columns: [x]\n    primary_key:")))
+		c.AwaitRevision(2)
+		c.SetDesired(catalog.Paused)
+		c.Seek(clustertest.ToOffset(0, 0))
+		c.SetDesired(catalog.Running)
+		c.AwaitDecided("n1", c.sent)
+		c.WantEvents("n1", []string{"r1|" + base64.StdEncoding.EncodeToString([]byte("a:x5"))}, "id", "raw")
+	})
+}
+
+func TestCreatedTableMirrorsHBase(t *testing.T) {
+	withHBase(t, func(t *testing.T, c *hbaseCluster) {
+		c.Apply(clustertest.Adding(`connectors:
+  - {name: all, topics_regex: '^hbase\.', table: "{topic}", create_tables: true, format: hbase, on_unknown_field: evolve}`))
+		history := clustertest.HBaseHistory(c.Rand, 10)
+		for _, one := range history {
+			c.ProduceTo("hbase.t", &kgo.Record{Value: []byte(one.String())})
+		}
+		c.AwaitThat("the table has HBase's rows", func() bool {
+			rows, _ := c.Table("n1", "hbase_t", "row_key", "a_x", "a_y", "b_")
+			return slices.Equal(rows, clustertest.HBaseRows(history))
+		})
 	})
 }
 

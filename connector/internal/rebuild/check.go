@@ -35,6 +35,7 @@ var effects = map[string]effect{
 	"format": onAllRows, "write": onAllRows, "empty_as_null": onAllRows, "edition": onAllRows, "key_format": onAllRows,
 	"rows": onAllRows, "decimals": onAllRows, "cloudevents": onAllRows, "where": onAllRows, "on_truncate": onAllRows,
 	"schema": onAllRows, "key_schema": onAllRows, "message": onAllRows, "rescue": onAllRows, "envelope": onAllRows, "translated": onAllRows,
+	"hbase": onAllRows, "length_prefixed": onAllRows,
 
 	"fields": onColumns, "add": onColumns, "constants": onColumns, "drop_fields": onColumns, "csv": onColumns,
 	"hash_columns": onColumns, "hash_secret": onColumns, "timestamp_unit": onColumns, "time_zone": onColumns, "times": onColumns,
@@ -178,6 +179,9 @@ func (f *feed) checkType(i, at int, first *feed) {
 	oldUnit := timeForm(&first.before.Options, was.Name).Unit
 	f.Command.Sources[i].Nanos = unitNanos[oldUnit]
 	switch {
+	case f.after.Format == decode.FormatHBase && !to.Holds(from):
+		f.reject(path, "drop the column, add one with the same cell, and seek back; the row key needs a new table",
+			"connector %s reads the bytes of column %s by its type, so the copied values would differ", f.name, c.Name)
 	case f.sameNumber(from, to):
 	case f.Format < catalog.FormatJobs: // an older leader would convert differently
 		f.reject(path, "finish the upgrade of all nodes", "the new type of column %s needs data format %d", c.Name, catalog.FormatJobs)
@@ -211,7 +215,7 @@ func (f *feed) readsText() bool {
 
 // merges reports whether a connector writes partial updates.
 func merges(s *ingest.Settings) bool {
-	return s.Op == batch.Merge || s.Changes && s.Envelope != nil && envelope.Merges(s.Envelope)
+	return s.Op == batch.Merge || s.Format == decode.FormatHBase || s.Changes && s.Envelope != nil && envelope.Merges(s.Envelope)
 }
 
 // checkKey rejects a primary key under which deletes or partial updates would reach other rows.

@@ -179,7 +179,7 @@ func (n *Cluster) Offsets(ctx context.Context) []api.Offset {
 // TableDetail describes a table for GET /api/v1/tables/{t}.
 func TableDetail(t *catalog.Table) api.TableDetail {
 	out := api.TableDetail{Name: t.Name, Schema: export.Schema(t.Schema), Replicas: t.Replicas, Buckets: t.Buckets(),
-		History: t.History.String(), VersionColumn: t.Schema.VersionColumnName()}
+		History: t.History.String(), VersionColumn: t.Schema.VersionColumnName(), CellVersions: t.Schema.CellVersionsColumnName()}
 	for _, h := range t.Schema.Hash {
 		out.Hash = append(out.Hash, t.Schema.Columns[h].Name)
 	}
