@@ -1,6 +1,6 @@
 package envelope
 
-// MongoDB's description of an update, and its timestamps.
+// MongoDB's description of an update, its keys and its timestamps.
 
 import (
 	"bytes"
@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"nyala/ingest/decode"
+	"nyala/store/schema"
 )
 
 // edit sets the value at a path in a document.
@@ -95,6 +96,15 @@ func replacing(value []byte, tree *decode.PathTree, held bool) (_ []byte, ok boo
 		return value, true
 	}
 	return appendObject(nil, o), true
+}
+
+// changesType reports whether a column would read a number as text, or text as a number.
+func changesType(v []byte, column schema.Type) bool {
+	if column.Kind == schema.String {
+		o := parse(v)
+		return decode.IsNumber(v) || v[0] == '{' && len(o) == 1 && bytes.HasPrefix(o[0].Name, []byte("$number"))
+	}
+	return v[0] == '"' && column.Kind >= schema.Int8 && column.Kind <= schema.Decimal
 }
 
 // ordinal converts a BSON timestamp, such as clusterTime, to a number in the same order: its seconds
