@@ -31,7 +31,7 @@ func ingestionSeeds() seedSet {
 		features: []string{
 			"older release", "access", "five nodes", "standby nodes", "one-minute ranges", "historical reads", "replays", "batches",
 			"versions", "cell versions", "merges", "rescue",
-			"direct write", "put", "evolve", "live read", "write after a truncation", "space reclaimed",
+			"created tables", "direct write", "put", "evolve", "live read", "write after a truncation", "space reclaimed",
 			"online apply", "rebuild", "rename", "exact cut", "rewind", "skip", "backup.uploaded", "restore.copied", "delete", "purge",
 			"recovered", "nested", "added field", "altered fields",
 		},
