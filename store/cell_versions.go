@@ -170,7 +170,7 @@ func (t *Tablet) placeMerged(c *cellMerge, keys *batch.Keys, at Timestamp) {
 		case row.inMem != 0:
 			m.deletions.set(row.inMem-1, at)
 		case row.alive:
-			t.deleteRow(x.older[i], at, keys.At(i))
+			t.deleteRow(x.older[row.first], at, keys.At(i))
 		}
 		if row.last == i && len(row.versions.Cells) > 0 {
 			slot, old := m.index.find(m.keys, x.hashes[i], keys.At(i))

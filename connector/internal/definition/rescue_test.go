@@ -27,6 +27,11 @@ tables: [{name: t, columns: [{name: id, type: int64}, {name: x, type: json, null
 connectors: [{name: t, topics: [t], table: t, rescue: x}]`, "rescue needs data format 7")
 }
 
+func TestCellVersionsNeedDataFormatSeven(t *testing.T) {
+	wantRejectedInFormatSix(t, `tables: [{name: t, primary_key: [id], version_column: v, cell_versions: c,
+  columns: [{name: id, type: int64}, {name: v, type: int64}, {name: c, type: json, nullable: true}]}]`, "cell_versions, bloom")
+}
+
 func TestEnvelopeNeedsDataFormatSeven(t *testing.T) {
 	wantRejectedInFormatSix(t, `
 tables: [{name: t, columns: [{name: id, type: int64}], primary_key: [id]}]
