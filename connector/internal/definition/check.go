@@ -24,7 +24,8 @@ func rejections(w catalog.Wanted, view *catalog.Snapshot, fit fitting) (list []c
 		list = append(list, mappingRejections(spec, w, view)...)
 		if view.Format < catalog.FormatJobs && catalog.NeedsFormatJobs(spec.Schema) {
 			list = append(list, reject([]string{"tables", spec.Name, "columns"}, "start all nodes with this release, or do without",
-				"table %s: cell_versions, bloom, nested columns and names outside ASCII need data format %d", spec.Name, catalog.FormatJobs))
+				"table %s: cell_versions, bloom, nested columns and names outside ASCII need data format %d", spec.Name,
+				catalog.FormatJobs))
 		}
 		if t, exists := view.Table(spec.Name); exists {
 			list = slices.Concat(list, fit.check(spec, t), originRejections(spec, t, view))
