@@ -237,7 +237,8 @@ func (t *translator) check(c *change) (former Object, _ error) {
 			return nil, t.lacks(decode.BadKey, column, "a change without its key", t.ForKey)
 		}
 		if t.Patch != "" && is != nil && changesType(is, t.options.Schema.Columns[column].Type) {
-			return nil, &decode.BadRecord{Reason: decode.BadKey, Column: t.options.Schema.Columns[column].Name, Got: "a key of another type",
+			return nil, &decode.BadRecord{Reason: decode.BadKey, Column: t.options.Schema.Columns[column].Name,
+				Got:  "a key of another type",
 				Want: `the column's, because 7 and "7" are two documents: use a table and a pipeline for each type`}
 		}
 		moved = moved || c.action != remove && was != nil && !bytes.Equal(was, is)
