@@ -132,7 +132,6 @@ func TestHBaseCellsSurviveChangesOfTheTable(t *testing.T) {
 			table, _, _ := strings.Cut(clustertest.HBaseDefinition, "connectors:")
 			c.WantRejection(clustertest.Replacing(strings.NewReplacer(edit...).Replace(table)), want)
 		}
-		c.WantRejection(c.Rebuilding("a:x", "a:other"), "would no longer match the stored cell versions")
 		c.WantRejection(c.Rebuilding("{name: x, type: string", "{name: x, type: int64"), "reads the bytes of column x by its type")
 		c.BeginRebuild("buckets: 2", "buckets: 3")
 		c.AwaitRebuild("n1")
@@ -147,6 +146,20 @@ func TestHBaseCellsSurviveChangesOfTheTable(t *testing.T) {
 		c.AwaitRevision(3)
 		c.send(putCell("r1", "a:x", 4), putCell("r2", "a:x", 6), putCell("r4", "a:later", 6))
 		c.WantEvents("n1", []string{"r1|a:x5|NULL", "r2|a:x6|NULL"}, "id", "w", "a_new_1")
+	})
+}
+
+// The table has no connector, whose own checks would reject some of these too.
+func TestRebuildKeepsCellsAndTheirVersions(t *testing.T) {
+	withHBase(t, func(t *testing.T, c *hbaseCluster) {
+		table := c.EditedTable("events", "direct")
+		c.Apply(clustertest.Adding(table))
+		c.AwaitRevision(2)
+		for _, edit := range [][2]string{{"a:x", "a:other"}, {"version, type: int64", "version, type: timestamp"}} {
+			request := clustertest.Adding(strings.Replace(table, edit[0], edit[1], 1))
+			request.Rebuild = true
+			c.WantRejection(request, "would no longer match the stored cell versions")
+		}
 	})
 }
 
