@@ -129,6 +129,9 @@ func (s *simulation) checkSpace() {
 	}
 	s.awaitOrders()
 	time.Sleep(ordersHistory)
+	for _, h := range s.Nodes["n1"].Catalog.Snapshot().Holds { // an earlier oracle's read was slow, and its hold outlasts endLimit
+		time.Sleep(time.Until(time.UnixMicro(int64(h.Until))))
+	}
 	s.await(time.Now().Add(endLimit), func() error {
 		time.Sleep(10 * time.Second)
 		_, err := work(routes.Flush)
