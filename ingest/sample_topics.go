@@ -7,13 +7,13 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
+	"nyala/internal/wait"
 )
 
 const (
@@ -59,21 +59,18 @@ func (k Kafka) Topics(ctx context.Context, selected func(topic string) bool) (li
 // EachSample calls use concurrently with the index and a sample of each topic, and returns each
 // topic's error.
 func EachSample(ctx context.Context, k Kafka, topics []string, n int, use func(int, *Sample) error) []error {
-	failed, slots := make([]error, len(topics)), make(chan struct{}, samplesAtOnce)
-	var all sync.WaitGroup
-	for i, topic := range topics {
-		slots <- struct{}{}
-		all.Go(func() {
-			defer func() { <-slots }()
-			reading, cancel := context.WithTimeout(ctx, sampleTimeout)
-			defer cancel()
-			s, err := TakeSample(reading, k, topic, n)
-			if failed[i] = err; err == nil {
-				failed[i] = use(i, s)
-			}
-		})
+	failed, indexes := make([]error, len(topics)), make([]int, len(topics))
+	for i := range indexes {
+		indexes[i] = i
 	}
-	all.Wait()
+	wait.Each(indexes, samplesAtOnce, func(i int) {
+		reading, cancel := context.WithTimeout(ctx, sampleTimeout)
+		defer cancel()
+		s, err := TakeSample(reading, k, topics[i], n)
+		if failed[i] = err; err == nil {
+			failed[i] = use(i, s)
+		}
+	})
 	return failed
 }
 

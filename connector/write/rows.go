@@ -98,7 +98,8 @@ func (q *request) decode(s *schema.Schema, decoders *decoders) (*body, error) {
 	if err != nil {
 		return nil, web.Errorf(http.StatusBadRequest, "bad_row", "%v", err)
 	}
-	f, b := &format{Decoder: d, in: in}, &body{rows: batch.NewBuilder(s.Columns, min(len(q.body)/256+1, 64)), unit: in.Unit()}
+	f := &format{Decoder: d, in: in, cellVersions: s.CellVersionsColumn()}
+	b := &body{rows: batch.NewBuilder(s.Columns, min(len(q.body)/256+1, 64)), unit: in.Unit()}
 	record := &decode.Record{Value: []byte{}} // the format reads f.row
 	for {
 		if f.row, err = in.Next(); err == io.EOF {
@@ -123,6 +124,8 @@ type format struct {
 	*json.Decoder
 	in  *rowfile.Reader
 	row rowfile.Row
+
+	cellVersions int // that column's position, or -1
 }
 
 // Value implements decode.Format.
@@ -132,7 +135,7 @@ func (f *format) Value([]byte) (op batch.Op, reason decode.Reason) {
 	} else {
 		reason = f.cells()
 	}
-	if p := f.Options.Schema.CellVersionsColumn(); p >= 0 && reason == "" && !f.Last(p).Null {
+	if p := f.cellVersions; p >= 0 && reason == "" && !f.Last(p).Null {
 		if _, ok := batch.ParseCellVersions(f.Last(p)); !ok {
 			reason = f.Stop(decode.BadType, p, 0, "cell versions as the table has stored them, or no value")
 		}
@@ -234,7 +237,7 @@ func (f *format) explain(err error) string {
 		}
 	}
 	if o := f.Options; o.Op == batch.Merge && bad.Reason == decode.MissingValue && bad.Got == "no value" &&
-		!slices.Contains(o.Schema.Key, o.Schema.Position(bad.Column)) && o.Schema.CellVersionsColumn() < 0 {
+		!slices.Contains(o.Schema.Key, o.Schema.Position(bad.Column)) && f.cellVersions < 0 {
 		return fmt.Sprintf("column %s: got no value, which a new row needs: if the row exists, use op=update", bad.Column)
 	}
 	if bad.Column == "" {

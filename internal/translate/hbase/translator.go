@@ -72,7 +72,7 @@ func (t *translator) Translate(record *decode.Record, out *translate.Rows) error
 		}
 	default:
 		t.object = append(decode.AppendQuoted(t.object, []byte(cell)), ":0,"...)
-		if types = []decode.Field{{Name: cell, Type: schema.Type{Kind: KindOf(r.Value)}, Optional: true}}; IsZero(r.Value) {
+		if types = []decode.Field{translate.Field(cell, KindOf(r.Value))}; IsZero(r.Value) {
 			types[0].Type.Kind = schema.Binary // a wrong guess would misread all later values
 		}
 	}
