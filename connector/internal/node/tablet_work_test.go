@@ -16,7 +16,7 @@ import (
 func TestFlushAndCompactFromAnyNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, 3, 1)
-		c.Flush.Age = time.Hour
+		c.Flush.Bytes, c.Flush.Age = 64<<20, time.Hour // so that only the requests flush
 		c.StartAll()
 		defer c.StopAll()
 		work := func(node string, w routes.Work) (all []api.TabletWork) {
