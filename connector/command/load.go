@@ -78,18 +78,15 @@ command again to resume. A file that was already loaded is skipped.`,
 	return c
 }
 
-// confirmOldRows asks before a load with a constant version can bring deleted rows back.
+// confirmOldRows warns if a load can bring deleted rows back. It asks only for a version from --set,
+// so that scripts that load files with their own versions keep working.
 func (p *program) confirmOldRows(ctx context.Context, l *load.Loader) error {
-	setsVersion := func(pair string) bool {
-		name, _, _ := strings.Cut(pair, "=")
-		return strings.EqualFold(name, l.Detail.VersionColumn)
-	}
-	if !l.Detail.DeletesExpired || l.Op == "delete" || !slices.ContainsFunc(l.File.Set, setsVersion) {
+	if !l.Detail.DeletesExpired || l.Op == "delete" || l.Op == "update" { // neither adds a row
 		return nil
 	}
 	fmt.Fprintf(p.stderr, "Table %s remembers a deleted row only for its history of %s, and is older than that. If a row was deleted "+
 		"after the files were written and before that history, it comes back.\n", l.Table, l.Detail.History)
-	if l.Dry {
+	if l.Dry || !l.File.Sets(l.Detail.VersionColumn) {
 		return nil
 	}
 	return p.confirm(ctx, "Are the files newer than the history?")

@@ -3,6 +3,7 @@ package command
 import (
 	"net/http"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"nyala/connector/api"
@@ -15,8 +16,16 @@ func TestLoadAsksBeforeDeletedRowsCanComeBack(t *testing.T) {
 		c.json(w, api.TableDetail{Name: "old", Schema: export.Schema(c.schema), VersionColumn: "tenant", History: "1h0m0s",
 			DeletesExpired: true})
 	})
-	c.run("load", "old", file, "--set", "tenant=0").want(t, exitUsage, "", "only for its history of 1h0m0s")
+	const warning = "only for its history of 1h0m0s"
+	for _, name := range []string{"tenant", "Tenant", "Ten_Ant", "ten%61nt"} { // each of them fills the column
+		c.run("load", "old", file, "--set", name+"=0").want(t, exitUsage, "", warning)
+	}
 	// This cluster takes no rows, so a load that has passed the question fails later.
 	c.run("load", "old", file, "--set", "tenant=0", "--yes").want(t, exitFailed, "", "was not loaded")
 	c.run("load", "old", file, "--set", "url=u").want(t, exitFailed, "", "was not loaded")
+	if r := c.run("load", "old", file, "--op", "update"); strings.Contains(r.stderr, warning) {
+		t.Errorf("an update cannot bring a row back, but printed %q", r.stderr)
+	}
+	// Scripts load files that have their own versions, so these get the warning without the question.
+	c.run("load", "old", file).want(t, exitFailed, "", warning)
 }

@@ -82,7 +82,7 @@ func (f *csvFile) takeHeader(line []byte) bool {
 		}
 		names, known := make([]string, len(f.record)), 0
 		for i, field := range f.record {
-			if names[i] = string(bytes.TrimSpace(field.text)); f.position(names[i]) >= 0 {
+			if names[i] = string(bytes.TrimSpace(field.text)); f.options.position(names[i]) >= 0 {
 				known++
 			}
 		}

@@ -32,8 +32,8 @@ func (t *typedRows) bindFrame(names []string, metadata string, rows int64) error
 		return t.bind(names)
 	}
 	x := &frame.Indexes[0]
-	column := t.position(x.Name)
-	lacked := column >= 0 && !slices.ContainsFunc(names, func(name string) bool { return t.position(name) == column })
+	column := t.options.position(x.Name)
+	lacked := column >= 0 && !slices.ContainsFunc(names, func(name string) bool { return t.options.position(name) == column })
 	if lacked && x.Kind == "range" && x.Step != 0 && (rows < 0 || rows == x.rows()) {
 		t.index, x.field, names = x, len(names), append(slices.Clip(names), x.Name)
 	}

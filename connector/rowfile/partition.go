@@ -28,7 +28,7 @@ func (r *Reader) bindPartition(inFile func(column int) bool) {
 	folders := strings.Split(filepath.ToSlash(filepath.Dir(r.options.Path)), "/")
 	for n, folder := range slices.Backward(append(folders, r.options.Set...)) {
 		name, text, ok := strings.Cut(folder, "=")
-		i := r.position(unescape(name))
+		i := r.options.position(unescape(name))
 		if !ok || i < 0 || inFile(i) || slices.ContainsFunc(r.Partition, func(p PartitionValue) bool { return p.Column == i }) {
 			continue
 		}
@@ -40,6 +40,15 @@ func (r *Reader) bindPartition(inFile func(column int) bool) {
 		null := text == "__HIVE_DEFAULT_PARTITION__" || text == "NULL" && kind != schema.String && kind != schema.Binary
 		r.Partition = append(r.Partition, PartitionValue{Column: i, Text: unescape(text), Null: null})
 	}
+}
+
+// Sets reports whether o.Set names a column, in any spelling that a Reader accepts.
+func (o *Options) Sets(column string) bool {
+	return slices.ContainsFunc(o.Set, func(pair string) bool {
+		name, _, _ := strings.Cut(pair, "=")
+		i := o.position(unescape(name))
+		return i >= 0 && o.Columns[i].Name == column
+	})
 }
 
 // unescape decodes %XX. A name with a stray percent sign was not escaped.

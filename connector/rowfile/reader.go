@@ -142,7 +142,7 @@ func (r *Reader) Unit() string {
 // bind maps the file's columns to the table's. Unnamed columns are skipped.
 func (r *Reader) bind(names []string) error {
 	for field, name := range names {
-		i := r.position(name)
+		i := r.options.position(name)
 		switch {
 		case i < 0 && (name == "" || r.options.IgnoreUnknown || strings.HasPrefix(name, "__index_level_")): // a pandas index
 		case i < 0:
@@ -165,9 +165,9 @@ func (r *Reader) bind(names []string) error {
 
 // position finds a column by its exact name, or by a unique match that ignores case and separators:
 // "Event Time" matches event_time. It returns -1 if there is none.
-func (r *Reader) position(name string) int {
+func (o *Options) position(name string) int {
 	found, fitting, letters := -1, 0, fold(name)
-	for i, c := range r.options.Columns {
+	for i, c := range o.Columns {
 		if c.Name == name {
 			return i
 		}
