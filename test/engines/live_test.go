@@ -60,17 +60,17 @@ func runTrial(t *testing.T, requirements string, engines ...string) *trial {
 		r.engines = append(r.engines, startEngine(t, requirements, name, r.balancer))
 	}
 	r.awaitAll("events", 3*time.Minute)
-	r.during("no rows", false, func() {})
+	r.during("no rows", noError, func() {})
 	check(t, r.model.produce(r.producer, 1500))
 	r.awaitAll("events", 3*time.Minute)
 	stop := r.keepProducing()
 	defer stop()
-	r.during("flushes", false, func() { r.tablets("flush", "events") })
+	r.during("flushes", noError, func() { r.tablets("flush", "events") })
 	r.change(func(m *model) { m.late = 1 })
-	r.during("a compaction", false, func() { r.tablets("flush", "events"); r.tablets("compact", "events") })
+	r.during("a compaction", noError, func() { r.tablets("flush", "events"); r.tablets("compact", "events") })
 	r.configure(fmt.Sprintf(eventsConfig, addedColumns))
 	for i := range 3 * *rounds {
-		r.during("a kill", true, r.nodes[i%3].Kill)
+		r.during("a kill", anyError, r.nodes[i%3].Kill)
 		r.start(i % 3)
 		r.awaitReady()
 	}
@@ -83,7 +83,7 @@ func runTrial(t *testing.T, requirements string, engines ...string) *trial {
 	r.awaitAll("events", 3*time.Minute)
 	r.change(func(m *model) { m.added = true })
 	check(t, r.model.produce(r.producer, 50))
-	r.during("new columns", false, func() { r.awaitAll("events", 3*time.Minute); r.tablets("flush", "events") })
+	r.during("new columns", columnsChanged, func() { r.awaitAll("events", 3*time.Minute); r.tablets("flush", "events") })
 	r.checkPast()
 	if e := r.engines[0]; e.name == "duckdb" {
 		r.checkOneInstant(e)
@@ -115,15 +115,25 @@ func (r *trial) keepProducing() (stop func()) {
 	return func() { cancel(); wg.Wait() }
 }
 
-// during has each engine query during an event and again after it. A query may fail if a node dies
-// with its manifests, but none may return a wrong result.
-func (r *trial) during(what string, deadly bool, event func()) {
+func noError(error) bool { return false }
+
+// anyError allows every failure, because a node may die with a query's manifests.
+func anyError(error) bool { return true }
+
+// columnsChanged matches Spark's rejection of a query that it analyzed before a column was widened.
+func columnsChanged(err error) bool {
+	return strings.Contains(err.Error(), "INCOMPATIBLE_TABLE_CHANGE_AFTER_ANALYSIS.COLUMNS_MISMATCH")
+}
+
+// during has each engine query during an event and again after it. The first query may fail with an
+// allowed error, but none may return a wrong result.
+func (r *trial) during(what string, allowed func(error) bool, event func()) {
 	var wg sync.WaitGroup
 	r.t.Logf("%s: %s", time.Now().Format(time.TimeOnly), what)
 	over := make(chan struct{})
 	for _, e := range r.engines {
 		wg.Go(func() {
-			if err := r.checkNow(e); err != nil && deadly {
+			if err := r.checkNow(e); err != nil && allowed(err) {
 				r.t.Logf("%s, during %s: %v", e.name, what, err)
 			} else if err != nil {
 				r.t.Errorf("%s, during %s: %v", e.name, what, err)
