@@ -28,6 +28,9 @@ type bloomWriter struct {
 	// short is the fewest bytes that hold a wide decimal's precision, or 0. Iceberg's Java library
 	// looks up that form, although the file has 16 bytes, so the filter has both.
 	short int
+	// widens is set for a 4-byte number that can be widened to 8 bytes. After a widening, Trino 476
+	// looks up the wide form in older files too, and would skip their rows, so the filter has both.
+	widens bool
 }
 
 // bloomBlocks returns the size of a filter. Arrow's reader accepts only powers of two.
@@ -40,15 +43,21 @@ func (b *bloomWriter) begin(c *schema.Column, rows int) {
 	if b.filter, b.distinct = b.filter[:0], 0; !c.Bloom {
 		return
 	}
-	if b.short = 0; c.Type.IsDecimal128() {
-		b.short, rows = (int(c.Type.Precision)*3322/1000+2+7)/8, 2*rows // log2(10) bits per digit, and a sign
+	kind, wide := physicalOf(c.Type), physicalOf(c.Type.Widest())
+	b.short, b.widens = 0, kind.width() == 4 && wide != kind
+	if c.Type.IsDecimal128() {
+		b.short = (int(c.Type.Precision)*3322/1000 + 2 + 7) / 8 // log2(10) bits per digit, and a sign
+	}
+	if b.short > 0 || b.widens {
+		rows *= 2
 	}
 	b.filter = grow(b.filter, bloomBlocks(rows))
 	b.filter.Reset()
-	if kind := physicalOf(c.Type); kind == physFloat || kind == physDouble {
+	if wide == physDouble {
 		// Engines look up the bits of their constant, although other bits may be an equal value.
 		for _, f := range []float64{0, math.Copysign(0, -1), quietNaN, -quietNaN} {
 			b.filter.Insert(bloomHash(kind, schema.Value{Float: f}))
+			b.filter.Insert(bloomHash(wide, schema.Value{Float: f}))
 		}
 	}
 }
@@ -63,10 +72,25 @@ func (b *bloomWriter) add(kind physical, s *span) {
 		if kind == physBytes {
 			from, to = int(s.off[i]), int(s.off[i+1])
 		}
-		if b.insert(s.data[from:to]); b.short > 0 {
+		b.insert(s.data[from:to])
+		switch {
+		case b.short > 0:
 			b.insert(s.data[to-b.short : to])
+		case b.widens:
+			wide := widenPlain(kind, binary.LittleEndian.Uint32(s.data[from:]))
+			b.insert(wide[:])
 		}
 	}
+}
+
+// widenPlain returns the plain encoding of an INT32 as an INT64, or of a FLOAT as a DOUBLE.
+func widenPlain(kind physical, narrow uint32) (plain [8]byte) {
+	wide := uint64(int32(narrow))
+	if kind == physFloat {
+		wide = math.Float64bits(float64(math.Float32frombits(narrow)))
+	}
+	binary.LittleEndian.PutUint64(plain[:], wide)
+	return plain
 }
 
 func (b *bloomWriter) insert(plain []byte) {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/parquet-go/parquet-go"
+	"github.com/parquet-go/parquet-go/bloom"
 
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -152,6 +153,36 @@ func TestBloomFilterHasEqualValuesWithOtherBits(t *testing.T) {
 		filter, plain := foreignFilter(t, readFile(t, fsys, "2.parquet"), 1), v.Decimal128()
 		wantInFilter(t, filter, plain[:], true)
 		wantInFilter(t, filter, plain[16-length:], true)
+	}
+}
+
+// Trino 476 looks up a constant in the type of the table, also in a file from before a widening.
+func TestBloomFilterHasValuesInTheWidenedType(t *testing.T) {
+	for _, kind := range []schema.Kind{schema.Int8, schema.Int16, schema.Int32, schema.Float32} {
+		for _, repeats := range []int{1, 10} { // without and with a dictionary
+			s, rows := valueRows(schema.Type{Kind: kind}, 200*repeats, func(row int) schema.Value {
+				if kind == schema.Float32 {
+					return schema.Value{Float: float64(row%200-100) / 4}
+				}
+				return schema.Value{Int: int64(row%200 - 100)}
+			})
+			fsys := vfs.NewMem()
+			write(t, fsys, "1", s, rows, Options{})
+			r := open(t, fsys, "1")
+			filter, err := r.parquet.readBloom(&r.parquet.groups[0].chunks[1])
+			if err = errors.Join(err, r.Close()); err != nil {
+				t.Fatal(err)
+			}
+			for n := int64(-100); n < 100; n++ {
+				wide := uint64(n)
+				if kind == schema.Float32 {
+					wide = math.Float64bits(float64(n) / 4)
+				}
+				if !filter.Check(bloom.XXH64{}.Sum64Uint64(wide)) {
+					t.Fatalf("%s, %d repeats: value %d is not in the filter in its 8 bytes", s.Columns[1].Type, repeats, n)
+				}
+			}
+		}
 	}
 }
 

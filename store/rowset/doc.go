@@ -54,10 +54,11 @@
 //
 // Each chunk of a column with schema.Column.Bloom is followed by Parquet's split block Bloom filter
 // of its values. Its size is the power of two that has 10 to 20 bits per distinct value, so 1 MiB
-// for 500,000 of them. A filter of floats always contains 0, -0 and NaN, and a decimal of 16 bytes
-// is also in it in Iceberg's shorter form. The header and each 4 KiB of a filter have a checksum in
-// N.keys, like a page. A scan for Equal or In reads only the pieces that it needs, and ignores a
-// filter that it cannot verify, such as that of an export.
+// for 500,000 of them. A filter of floats always contains 0, -0 and NaN. Some values are in it in
+// two forms, and count twice: a decimal of 16 bytes in Iceberg's shorter form, and an integer or a
+// float of 4 bytes in the 8 bytes that it can be widened to. The header and each 4 KiB of a filter
+// have a checksum in N.keys, like a page. A scan for Equal or In reads only the pieces that it
+// needs, and ignores a filter that it cannot verify, such as that of an export.
 //
 // # Nested columns
 //

@@ -42,7 +42,7 @@ def compare():
     # Constants for the widened column fit its former type, because ClickHouse and PyIceberg fail otherwise.
     for column, op, value in [(0, ">=", rows[0][0]), (0, "<", Decimal(-2**64)), (0, "=", rows[190][0]), (1, "<", rows[0][1]),
                               (1, ">=", rows[5][1]), (1, "=", rows[8][1]), (1, "=", rows[9][1]), (2, "<", Decimal("-3.25")),
-                              (2, ">=", Decimal("140.25"))]:
+                              (2, ">=", Decimal("140.25")), (2, "=", Decimal("-7.25"))]:
         name, test = NAMES[column], OPERATORS[op]
         want = sorted(row for row in rows if row[column] is not None and test(row[column], value))
         where = f"{name} {op} '{value:f}'"  # without quotes, some engines read the number as a float

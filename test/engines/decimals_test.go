@@ -14,7 +14,10 @@ tables:
   - name: events
     primary_key: [id]
     hash: {columns: [id], buckets: 2}
-    columns: [{name: id, type: 'decimal(20,0)'}, {name: v, type: 'decimal(38,18)', nullable: true}, {name: grown, type: 'decimal(9,2)'}]
+    columns:
+      - {name: id, type: 'decimal(20,0)'}
+      - {name: v, type: 'decimal(38,18)', nullable: true}
+      - {name: grown, type: 'decimal(9,2)', bloom: true}
 connectors: [{name: events, table: events, topics: [events], on_unknown_field: evolve}]
 exports: [{table: events, to: '%s/lake', every: 1d}]
 `

@@ -270,6 +270,7 @@ func (r *trial) checkFilters(table string) {
 			cell   string
 		}{
 			{"id = " + some[0], 0, some[0]}, {"c_int32 = " + some[6], 6, some[6]}, {"c_string = ''", 12, ""},
+			{"c_int32 = -2147483648", 6, "-2147483648"}, // in files and Bloom filters from before and after the widening
 			{"tier = 'free'", 18, fmt.Sprintf("%x", "free")}, {"score > 6", 19, "7"}, {"note is null", 20, "null"},
 		} {
 			r.expect(e, request{Table: "events", Where: f.where},

@@ -44,6 +44,8 @@ func columnGuards() []guard {
 			"files had the column"},
 		{rule{"a scan trusts a damaged Bloom filter", skip("store/rowset/bloom.go",
 			`p.readSummed(blocks.Bytes(), piece.off, piece.sum) != nil`)}, "store/rowset", "TestDamagedBloomFilterHidesNoRow", "got 0 rows"},
+		{rule{"a Bloom filter lacks the widened values", skip("store/rowset/bloom.go", `wide != kind`)},
+			"store/rowset", "TestBloomFilterHasValuesInTheWidenedType", "is not in the filter"},
 		{rule{"columns are altered in an older format", skip("connector/catalog/columns.go", `s.AlteredSince(0)`)},
 			"connector/catalog", "TestCommandsNeedTheirFormat", `change_table .*want not_ready`},
 	}
