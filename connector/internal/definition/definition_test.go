@@ -18,7 +18,6 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
-	"nyala/store/vfs"
 )
 
 func TestApplyStartsAndStopsConnectors(t *testing.T) {
@@ -34,25 +33,22 @@ func TestApplyStartsAndStopsConnectors(t *testing.T) {
 			t.Fatal(err)
 		}
 		c.Kill("n3", 1)
-		for range 400 { // entries that n3 must apply before it learns of the next revision
-			if _, err := c.Nodes["n1"].System.Latest(t.Context()); err != nil {
-				t.Fatal(err)
-			}
-		}
 		if plan := c.Apply(clustertest.Replacing(clustertest.SecondTable)); !strings.Contains(fmt.Sprint(plan.Warnings),
 			"table events is left out") {
 			t.Errorf("got %+v", plan)
 		}
 		c.Produce(100, 200)
-		c.Start("n3") // its file and its catalog still have the connector, and its log is slow to catch up
-		c.Disks["n3"].Add(vfs.Rule{Op: vfs.OpSync, Delay: 200 * time.Millisecond})
-		for range 200 {
+		// n3's file and catalog still have the connector. It registers through the follower, but gets no log.
+		leader, _ := c.Nodes["n1"].System.Member().Leader()
+		c.Net.Partition("n3:7401", leader+":7401")
+		c.Start("n3")
+		for range 600 {
 			if time.Sleep(50 * time.Millisecond); c.Nodes["n3"].Connectors.All()["app"] != nil {
 				t.Error("n3 runs the removed connector")
 				break
 			}
 		}
-		c.Disks["n3"].Heal()
+		c.Net.Rejoin("n3:7401")
 		c.AwaitStatusText(true, "its connector app is not in the definition")
 		c.Await("n3", 100)
 		c.Apply(clustertest.Adding(c.Config.ShownDefinition()))
