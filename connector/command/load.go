@@ -81,7 +81,8 @@ command again to resume. A file that was already loaded is skipped.`,
 // confirmOldRows warns if a load can bring deleted rows back. It asks only for a version from --set,
 // so that scripts that load files with their own versions keep working.
 func (p *program) confirmOldRows(ctx context.Context, l *load.Loader) error {
-	if !l.Detail.DeletesExpired || l.Op == "delete" || l.Op == "update" { // neither adds a row
+	// An update adds no row, but it can bring the deleted cells of a recreated row back.
+	if !l.Detail.DeletesExpired || l.Op == "delete" || l.Op == "update" && l.Detail.CellVersions == "" {
 		return nil
 	}
 	fmt.Fprintf(p.stderr, "Table %s remembers a deleted row only for its history of %s, and is older than that. If a row was deleted "+

@@ -12,10 +12,12 @@ import (
 
 func TestLoadAsksBeforeDeletedRowsCanComeBack(t *testing.T) {
 	c, file := newCluster(t), mustWrite(t, filepath.Join(t.TempDir(), "old.csv"), "event_id\n7\n")
-	c.mux.HandleFunc("GET /api/v1/tables/old", func(w http.ResponseWriter, _ *http.Request) {
-		c.json(w, api.TableDetail{Name: "old", Schema: export.Schema(c.schema), VersionColumn: "tenant", History: "1h0m0s",
-			DeletesExpired: true})
-	})
+	for table, cellVersions := range map[string]string{"old": "", "cells": "url"} {
+		c.mux.HandleFunc("GET /api/v1/tables/"+table, func(w http.ResponseWriter, _ *http.Request) {
+			c.json(w, api.TableDetail{Name: table, Schema: export.Schema(c.schema), VersionColumn: "tenant", History: "1h0m0s",
+				DeletesExpired: true, CellVersions: cellVersions})
+		})
+	}
 	const warning = "only for its history of 1h0m0s"
 	for _, name := range []string{"tenant", "Tenant", "Ten_Ant", "ten%61nt"} { // each of them fills the column
 		c.run("load", "old", file, "--set", name+"=0").want(t, exitUsage, "", warning)
@@ -26,6 +28,7 @@ func TestLoadAsksBeforeDeletedRowsCanComeBack(t *testing.T) {
 	if r := c.run("load", "old", file, "--op", "update"); strings.Contains(r.stderr, warning) {
 		t.Errorf("an update cannot bring a row back, but printed %q", r.stderr)
 	}
+	c.run("load", "cells", file, "--op", "update", "--set", "tenant=0").want(t, exitUsage, "", warning)
 	// Scripts load files that have their own versions, so these get the warning without the question.
 	c.run("load", "old", file).want(t, exitFailed, "", warning)
 }
