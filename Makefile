@@ -212,10 +212,10 @@ test-console: $(CONSOLE)/.package-lock.json ## the console in Chromium; needs np
 	$(GOTEST) -tags foreign -count 1 -timeout 20m ./test/console $(ARGS)
 
 lint-console: $(CONSOLE)/.package-lock.json ## Biome and tsc on the console, and whether its uPlot is the pinned one; needs npm
-	$(CONSOLE)/.bin/biome ci --error-on-warnings connector/internal/console test/console
+	$(CONSOLE)/.bin/biome ci --error-on-warnings connector/internal/http/console test/console
 	$(CONSOLE)/.bin/tsc -p test/console
 	for file in LICENSE dist/uPlot.iife.min.js dist/uPlot.min.css; do \
-		cmp $(CONSOLE)/uplot/$$file connector/internal/console/static/uplot/$${file#dist/} || exit 1; \
+		cmp $(CONSOLE)/uplot/$$file connector/internal/http/console/static/uplot/$${file#dist/} || exit 1; \
 	done
 
 test-spark: ## Spark reads live tables while nodes are killed, and nested columns; needs python3 with venv, a JDK and mvn

@@ -14,7 +14,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/internal/access"
-	"nyala/connector/internal/accessfiles"
+	"nyala/connector/internal/access/accessfiles"
 )
 
 func (p *program) accessCommand() *cobra.Command {

@@ -21,8 +21,8 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/export/place"
-	"nyala/connector/internal/backup"
-	"nyala/connector/internal/vault"
+	"nyala/connector/internal/job/backup"
+	"nyala/connector/internal/job/vault"
 	"nyala/store"
 	"nyala/store/vfs"
 )

@@ -7,7 +7,7 @@ import (
 	"io"
 	"regexp"
 
-	"nyala/connector/internal/inert"
+	"nyala/internal/inert"
 )
 
 // sqlCSV is a writer that rewrites DuckDB's CSV field by field. DuckDB prints an empty string as an

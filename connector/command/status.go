@@ -15,7 +15,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"nyala/connector/api"
-	"nyala/connector/internal/inert"
+	"nyala/internal/inert"
 )
 
 // linesMax limits the lines in each section of the status page. --json has no limit.

@@ -11,7 +11,7 @@ import (
 
 	"github.com/schollz/progressbar/v3"
 
-	"nyala/connector/internal/inert"
+	"nyala/internal/inert"
 )
 
 // escaping returns w, or a writer that escapes control characters if w is a terminal.

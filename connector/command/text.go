@@ -16,7 +16,7 @@ import (
 	"github.com/mattn/go-isatty"
 	"golang.org/x/term"
 
-	"nyala/connector/internal/inert"
+	"nyala/internal/inert"
 )
 
 // isTerminal reports whether w is a terminal.

@@ -10,7 +10,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"nyala/configs"
-	"nyala/connector/internal/accessfiles"
+	"nyala/connector/internal/access/accessfiles"
 )
 
 const copyTokens = "Copy %s to the other nodes. They load it within seconds."

@@ -18,7 +18,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/internal/access"
-	"nyala/connector/internal/accessfiles"
+	"nyala/connector/internal/access/accessfiles"
 )
 
 const tokenChangeLimit = 40 * time.Second

@@ -11,7 +11,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"nyala/connector/api"
-	"nyala/connector/internal/inert"
+	"nyala/internal/inert"
 )
 
 func (p *program) traceCommand() *cobra.Command {

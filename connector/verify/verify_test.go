@@ -15,7 +15,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/replay"
+	"nyala/connector/internal/job/replay"
 	"nyala/connector/read/query"
 	"nyala/ingest"
 	"nyala/store/batch"

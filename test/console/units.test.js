@@ -3,11 +3,11 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { diagnose, split, subject } from "../../connector/internal/console/static/advice.js";
-import { micros, nyala, timestamp } from "../../connector/internal/console/static/format.js";
-import { diskLasts, extend, recentRates, timeline } from "../../connector/internal/console/static/history.js";
-import { members, parse } from "../../connector/internal/console/static/json.js";
-import { agreement } from "../../connector/internal/console/static/screens/tablet.js";
+import { diagnose, split, subject } from "../../connector/internal/http/console/static/advice.js";
+import { micros, nyala, timestamp } from "../../connector/internal/http/console/static/format.js";
+import { diskLasts, extend, recentRates, timeline } from "../../connector/internal/http/console/static/history.js";
+import { members, parse } from "../../connector/internal/http/console/static/json.js";
+import { agreement } from "../../connector/internal/http/console/static/screens/tablet.js";
 
 let seed = 1;
 function below(n) {

@@ -12,7 +12,7 @@
 //     and ingest)
 //   - compact_test.go: a tablet's files are compacted while rows in them are being deleted (package
 //     store)
-//   - rebuild_test.go: a table is copied while it is fed, and swapped (connector/internal/rebuild)
+//   - rebuild_test.go: a table is copied while it is fed, and swapped (connector/internal/job/rebuild)
 //
 // A model shares only its rules with the real code, and each rule can be switched off. The
 // invariants must hold with all rules, and fail without any one of them. The shortest

@@ -16,7 +16,7 @@ var (
 
 // docs/http.md has each route that a user may ask, and no other. What nodes say to each other is not the users'.
 func TestReferenceHasEveryRoute(t *testing.T) {
-	sources, err := filepath.Glob("connector/internal/routes/routes.go")
+	sources, err := filepath.Glob("connector/internal/http/routes/routes.go")
 	if err != nil || len(sources) == 0 {
 		t.Fatalf("got sources %v and %v", sources, err)
 	}

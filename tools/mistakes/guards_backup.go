@@ -3,7 +3,7 @@ package mistakes
 // Guards of backups and restores.
 
 func backupGuards() []guard {
-	const cut, never, always = "connector/internal/backup/cut.go", `$code && !$broken`, `($code || $broken)`
+	const cut, never, always = "connector/internal/job/backup/cut.go", `$code && !$broken`, `($code || $broken)`
 	one := func(name, file, code, mutated, test, finding string) guard {
 		return guard{rule{"backup: " + name, []edit{{file, code, mutated}}}, "connector", test, finding}
 	}
@@ -20,7 +20,7 @@ func backupGuards() []guard {
 			"TestBackupHoldsDirectWrites", "at sequence 2"),
 		one("pinned files are deleted", "store/obsolete.go", `if l.pins[name] > 0`, never,
 			"TestBackupKeepsReplacedFiles", "the backup failed"),
-		one("expiry ignores a running backup", "connector/internal/vault/lease.go", `name != owner`, never,
+		one("expiry ignores a running backup", "connector/internal/job/vault/lease.go", `name != owner`, never,
 			"TestScheduledBackupsExpire", "is missing"),
 		one("a restored connector reads", "connector/internal/node/sources.go", `k.Restored`, never,
 			"TestRestoredConnectorStaysOutOfItsGroup", "has read records"),

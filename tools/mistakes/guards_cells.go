@@ -12,9 +12,9 @@ func cellGuards() []guard {
 		{rule{"the oldest marker has a key's deletes", skip("store/cell_versions.go", `p.disk.deletions.at(p.row) < d.deletions.at(row)`)},
 			"store", "TestMarkersKeepTheirCellVersions", "want the put to be outdated"},
 		{rule{"a rebuild copies markers without their cell versions",
-			always("connector/internal/rebuild/markers.go", `!to.Columns[i].IsCellVersions`)}, node, changes,
+			always("connector/internal/job/rebuild/markers.go", `!to.Columns[i].IsCellVersions`)}, node, changes,
 			`got \[r1\|a:x5\|a:y1\|NULL\],`},
-		{rule{"a rebuild changes a cell", skip("connector/internal/rebuild/plan.go", `was.Cell != c.Cell`)},
+		{rule{"a rebuild changes a cell", skip("connector/internal/job/rebuild/plan.go", `was.Cell != c.Cell`)},
 			node, "TestRebuildKeepsCellsAndTheirVersions", "would no longer match"},
 	}
 }

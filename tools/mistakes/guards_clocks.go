@@ -3,7 +3,7 @@ package mistakes
 // Guards against incorrect clocks on nodes and producers.
 
 func clockGuards() []guard {
-	const clock, retention = "connector/internal/clustertime/clock.go", "connector/catalog/retention_clock.go"
+	const clock, retention = "connector/internal/cluster/clustertime/clock.go", "connector/catalog/retention_clock.go"
 	return []guard{
 		{rule{"a node stamps with its own clock", []edit{{clock,
 			`m.wall = c.medianLocked(own)`, `$code
@@ -13,7 +13,7 @@ func clockGuards() []guard {
 		{rule{"timestamps follow every step of the clocks", []edit{{clock,
 			`first := !m.agreed && m.base == 0`, `$code || $broken`}}},
 			"connector", "TestClockAheadOnTheOnlyNodeDropsNothing", "has a timestamp that is off"},
-		{rule{"timestamps do not wait for the catalog's log", []edit{{"connector/internal/clocks/clocks.go",
+		{rule{"timestamps do not wait for the catalog's log", []edit{{"connector/internal/cluster/clocks/clocks.go",
 			`g != nil && !g.Replaying()`, `$code || $broken`}}},
 			"connector", "TestTimestampsResumeFromTheLogAfterASlowElection", "has a timestamp that is off"},
 		{rule{"timestamps that are ahead stop advancing", []edit{{clock,

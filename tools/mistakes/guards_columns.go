@@ -3,7 +3,7 @@ package mistakes
 // Guards of rows against changes of their columns.
 
 func columnGuards() []guard {
-	const mappings, readers = "connector/internal/definition/mappings.go", "store/old_readers.go"
+	const mappings, readers = "connector/internal/cluster/definition/mappings.go", "store/old_readers.go"
 	const rejects, evolves = "TestImpossibleColumnChangesAreRejected", "TestEvolveWidensAndLeavesDroppedColumns"
 	skip := func(file, condition string) []edit { return []edit{{file, condition, `$code && !$broken`}} }
 	return []guard{
@@ -39,7 +39,7 @@ func columnGuards() []guard {
 		{rule{"a renamed column loses its field", skip(mappings, `m.next.Fields[c.Name] == ""`)}, "connector", rejects, "set fields"},
 		{rule{"a drop shifts the values of CSV", skip(mappings, `len(m.next.CSV.Names) == 0`)}, "connector", rejects, "csv.names"},
 		{rule{"a drop takes a truncation's scope", skip(mappings, `truncates && then >= 0`)}, "connector", rejects, "to truncate"},
-		{rule{"a sleeping tablet keeps a dropped column", skip("connector/internal/routes/tablet_work.go",
+		{rule{"a sleeping tablet keeps a dropped column", skip("connector/internal/http/routes/tablet_work.go",
 			`t.Asleep.Purged < lastDrop(view, t)`)}, "connector", "TestCompactRemovesADroppedColumnFromSleepingTablets",
 			"files had the column"},
 		{rule{"a scan trusts a damaged Bloom filter", skip("store/rowset/bloom.go",

@@ -3,7 +3,7 @@ package mistakes
 // Guards of the definition against outdated files and unsafe requests.
 
 func definitionGuards() []guard {
-	const keeper, files = "connector/internal/definition/keeper.go", "connector/internal/definition/files.go"
+	const keeper, files = "connector/internal/cluster/definition/keeper.go", "connector/internal/cluster/definition/files.go"
 	return []guard{
 		{rule{"an edited file undoes an online change", []edit{{keeper, `d.Files != r.Digest`, `$code && !$broken`}}},
 			"connector", "TestFilesNeverUndoAnOnlineChange", "the edited definition is not applied"},
@@ -26,10 +26,10 @@ func definitionGuards() []guard {
 		{rule{"a node ignores the request to restart a connector", []edit{{"connector/internal/node/connectors.go",
 			`k.Restarts == running.restarts`, `($code || $broken)`}}},
 			"connector", "TestRestartedConnectorReadsARecreatedTopic", "want 100"},
-		{rule{"create_tables recreates a dropped table", []edit{{"connector/internal/create/creator.go",
+		{rule{"create_tables recreates a dropped table", []edit{{"connector/internal/job/create/creator.go",
 			`slices.Contains(r.k.SkipTables, table)`, `$code && !$broken`}}},
 			"connector", "TestDroppedTableStaysAway", "has returned"},
-		{rule{"an older file lets create_tables recreate a dropped table", []edit{{"connector/internal/definition/create.go",
+		{rule{"an older file lets create_tables recreate a dropped table", []edit{{"connector/internal/cluster/definition/create.go",
 			`!pulled`, `$code && !$broken`}}},
 			"connector", "TestDroppedTableStaysAway", "has returned"},
 		{rule{"a node exports to any destination of a revision", []edit{{keeper, `DestinationOf(e); allowed`, `$code || $broken`}}},

@@ -4,7 +4,7 @@ package mistakes
 
 func eraseGuards() []guard {
 	const (
-		erase, lake   = "connector/internal/erase/", "connector/export/lake/"
+		erase, lake   = "connector/internal/job/erase/", "connector/export/lake/"
 		never, always = `$code && !$broken`, `($code || $broken)`
 		omitted       = "if !$broken {\n$code\n}"
 

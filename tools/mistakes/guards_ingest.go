@@ -32,7 +32,7 @@ func ingestGuards() []guard {
 			"ingest", "TestLostPieceIsReadAgain", `got 4 rows`},
 		{rule{"a resent truncation empties newer tablets", []edit{{"ingest/truncate.go", `tablet < w.truncateBelow`, `$code || $broken`}}},
 			"connector", "TestResentTruncationSparesLaterRows", `want both`},
-		{rule{"marked claims are not sent again", []edit{{"connector/internal/replay/replay.go", `out, err := r.Reader.Rows(`, `if $broken {
+		{rule{"marked claims are not sent again", []edit{{"connector/internal/job/replay/replay.go", `out, err := r.Reader.Rows(`, `if $broken {
 				where = append(where, "replayed is null")
 			}
 			$code`}}},

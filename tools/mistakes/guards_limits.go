@@ -6,7 +6,7 @@ func limitGuards() []guard {
 	const (
 		disk    = "TestFailingDiskWorkIsUnhealthy"
 		missing = `the status does not report`
-		conns   = "connector/internal/conns"
+		conns   = "connector/internal/http/conns"
 	)
 	skip := func(file, statement string) []edit { return []edit{{file, statement, "if !$broken {\n$code\n}"}} }
 	return []guard{
@@ -57,7 +57,7 @@ func limitGuards() []guard {
 				defer func() { <-s.small }()
 			}`}}},
 			"connector", "TestStalledUploadsBlockNoWrite", `beside stalled uploads`},
-		{rule{"cross-site requests may change state", []edit{{"connector/internal/routes/limits.go", `return protection.Handler(next)`,
+		{rule{"cross-site requests may change state", []edit{{"connector/internal/http/routes/limits.go", `return protection.Handler(next)`,
 			"if $broken {\nreturn next\n}\n$code"}}},
 			"connector", "TestOtherSitesChangeNothing", `with Sec-Fetch-Site: cross-site: got`},
 		{rule{"errors quote secrets", []edit{{"configs/redact.go", `var words []string`, "if $broken {\nreturn message\n}\n$code"}}},

@@ -23,7 +23,7 @@ func nestedGuards() []guard {
 			"ingest", values, "card"),
 		one("a hashed field is rescued", rescue, `hidden = append(hidden, o.Path(column))`, omitted, "ingest", "TestRescueOfText", "mail"),
 		one("a struct's dropped field is rescued", rescue, `c.Type.Nested() && o.Path(column) != nil`, never, "ingest", values, "old"),
-		one("a purge misses a rescued leaf", "connector/internal/erase/rescued.go", `inside[i] != nil`, never,
+		one("a purge misses a rescued leaf", "connector/internal/job/erase/rescued.go", `inside[i] != nil`, never,
 			"connector", "TestPurgeByAPathFindsARescuedLeaf", "want 2 rows"),
 	}
 }

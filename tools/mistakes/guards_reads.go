@@ -4,7 +4,7 @@ package mistakes
 
 func readGuards() []guard {
 	const (
-		index, pkg       = "raftlog/read_index.go", "connector/internal/system"
+		index, pkg       = "raftlog/read_index.go", "connector/internal/cluster/system"
 		history, promise = "TestGetsAndPutsAreLinearizable", "TestPromiseSurvivesItsLeader"
 		skip, repeatable = `if !$broken { $code }`, "is not repeatable"
 	)

@@ -5,7 +5,7 @@ package mistakes
 func rebuildGuards() []guard {
 	const (
 		state, blocks = "connector/catalog/rebuild.go", "connector/catalog/conflicts.go"
-		pass, settle  = "connector/internal/rebuild/pass.go", "connector/read/settle_now.go"
+		pass, settle  = "connector/internal/job/rebuild/pass.go", "connector/read/settle_now.go"
 		fed, stops    = "TestRebuildWhileFed", "TestRebuildStopsBeforeTheSwap"
 		keeps, steps  = "TestRebuildKeepsWritesAndReplaysApplied", "TestRebuildCommands"
 		never, skip   = `$code && !$broken`, `if !$broken { $code }`
@@ -19,19 +19,19 @@ func rebuildGuards() []guard {
 		one("a replaced owner raises a checkpoint", state, `moved.Life = v.Version`, skip, steps, "raise_checkpoints"),
 		one("a connector resumes before the swap", blocks, `r.Pass.Cut`, never, fed, "was resumed"),
 		one("a cancel leaves connectors paused", state, `SetDesired{Connector: name, Desired: Running}.apply(c)`, skip, stops, "want 141"),
-		one("replaced rows stay", "connector/internal/rebuild/rebuilder.go", `Inserting: p.Number == 0`, `$code || $broken`,
+		one("replaced rows stay", "connector/internal/job/rebuild/rebuilder.go", `Inserting: p.Number == 0`, `$code || $broken`,
 			"TestRebuildSurvivesItsLeaders", "the copy has 4 rows"),
 		one("rows collide", pass, `rows != p.Rows && !collided`, never, stops, "rows collide"),
-		one("integers wrap around", "connector/internal/rebuild/convert.go", `v.Int<<unused>>unused == v.Int`, `$code || $broken`,
+		one("integers wrap around", "connector/internal/job/rebuild/convert.go", `v.Int<<unused>>unused == v.Int`, `$code || $broken`,
 			stops, "do not convert"),
 		one("the history expires", "connector/catalog/hold.go", `at = s.Rebuild.held()`, skip, steps, "history"),
 		one("direct writes continue", blocks, `return s.Conflict(JobWrite, table)`, `if $broken { return "" }; $code`, keeps,
 			"sequence 2 of source s is unfinished"),
-		one("replays are applied again", "connector/internal/replay/rebuild.go", `ok && open.predates(row, t)`, never,
+		one("replays are applied again", "connector/internal/job/replay/rebuild.go", `ok && open.predates(row, t)`, never,
 			keeps, "replay: got"),
-		one("a replay follows the final pass", "connector/internal/replay/rebuild.go", `view.Swapping(table)`, never,
+		one("a replay follows the final pass", "connector/internal/job/replay/rebuild.go", `view.Swapping(table)`, never,
 			keeps, "a replay during"),
-		one("a claim stays open", "connector/internal/rebuild/rebuilder.go", `if err := s.FinishReplays(`, `if $broken { break }; $code`,
+		one("a claim stays open", "connector/internal/job/rebuild/rebuilder.go", `if err := s.FinishReplays(`, `if $broken { break }; $code`,
 			"TestRebuildFinishesAnInterruptedReplay", "were being replayed"),
 		one("an owner routes by name", "connector/internal/node/bound_router.go", `table != b.name`, `$code || $broken`, fed,
 			"an owner from before"),

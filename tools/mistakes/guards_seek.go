@@ -4,8 +4,8 @@ package mistakes
 
 func seekGuards() []guard {
 	const (
-		pause, seek, plan = "connector/catalog/pause.go", "connector/catalog/seek.go", "connector/internal/seek/seek.go"
-		recovery          = "connector/internal/recovery/recovery.go"
+		pause, seek, plan = "connector/catalog/pause.go", "connector/catalog/seek.go", "connector/internal/cluster/seek/seek.go"
+		recovery          = "connector/internal/cluster/recovery/recovery.go"
 		never, always     = `$code && !$broken`, `($code || $broken)`
 		omitted           = "if !$broken {\n$code\n}"
 

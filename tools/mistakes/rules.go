@@ -103,7 +103,7 @@ var checkpointRules = []rule{
 			delete(c.next, s)
 		}
 		$code`}}},
-	{"an owner starts at the group's commit", []edit{{"connector/internal/system/group.go",
+	{"an owner starts at the group's commit", []edit{{"connector/internal/cluster/system/group.go",
 		`r, err := s.Propose(ctx, c)`, `$code
 		if $broken {
 			return starts, err
@@ -130,14 +130,14 @@ $code`}}},
 			return entropy{rand.New(rand.NewPCG(c.Seed, 0))}
 		}
 		$code`}}},
-	{"a replay marks claims before their rows are sent", []edit{{"connector/internal/replay/replay.go",
+	{"a replay marks claims before their rows are sent", []edit{{"connector/internal/job/replay/replay.go",
 		`outcomes, err := r.send(ctx, table, open, rows)`, `if $broken {
 			if err := r.mark(ctx, open, rows, slices.Repeat([]ingest.ClaimOutcome{ingest.ClaimSent}, len(rows))); err != nil {
 				return err
 			}
 		}
 		$code`}}},
-	{"the claims of an interrupted replay are never finished", []edit{{"connector/internal/replay/replay.go",
+	{"the claims of an interrupted replay are never finished", []edit{{"connector/internal/job/replay/replay.go",
 		`outcomes, err := r.send(ctx, table, open, rows)`, `if $broken {
 			rows = slices.DeleteFunc(rows, func(row int) bool { return open.run(row) != r.run })
 		}

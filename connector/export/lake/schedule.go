@@ -19,7 +19,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/export"
 	"nyala/connector/export/place"
-	"nyala/connector/internal/restcatalog"
+	"nyala/connector/internal/job/restcatalog"
 	"nyala/internal/wait"
 )
 

@@ -24,7 +24,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/internal/access"
-	"nyala/connector/internal/accessfiles"
+	"nyala/connector/internal/access/accessfiles"
 	"nyala/connector/web"
 	"nyala/raftlog/simnet"
 )

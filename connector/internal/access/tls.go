@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"nyala/configs"
-	"nyala/connector/internal/conns"
+	"nyala/connector/internal/http/conns"
 )
 
 const handshakeLimit = 5 * time.Second

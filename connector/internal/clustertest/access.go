@@ -14,7 +14,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
-	"nyala/connector/internal/accessfiles"
+	"nyala/connector/internal/access/accessfiles"
 )
 
 // stage is how far a node is in the procedure that turns access on.

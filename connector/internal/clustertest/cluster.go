@@ -21,8 +21,8 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/job/replay"
 	"nyala/connector/internal/node"
-	"nyala/connector/internal/replay"
 	"nyala/ingest/decode"
 	"nyala/raftlog"
 	"nyala/raftlog/simnet"

@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/job/replay"
 	"nyala/connector/internal/node"
-	"nyala/connector/internal/replay"
 	"nyala/ingest"
 	"nyala/store/batch"
 	"nyala/store/schema"

@@ -13,7 +13,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
-	"nyala/connector/internal/system"
+	"nyala/connector/internal/cluster/system"
 	"nyala/connector/web"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
-	"nyala/connector/internal/system"
+	"nyala/connector/internal/cluster/system"
 	"nyala/internal/wait"
 )
 

@@ -10,7 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"nyala/connector/internal/accessfiles"
+	"nyala/connector/internal/access/accessfiles"
 	"nyala/connector/internal/clustertest"
 	"nyala/raftlog"
 	"nyala/store/vfs"

@@ -17,7 +17,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/internal/access"
-	"nyala/connector/internal/accessfiles"
+	"nyala/connector/internal/access/accessfiles"
 	"nyala/connector/internal/clustertest"
 )
 

@@ -10,7 +10,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/internal/access"
-	"nyala/connector/internal/accessfiles"
+	"nyala/connector/internal/access/accessfiles"
 	"nyala/connector/internal/clustertest"
 )
 

@@ -9,7 +9,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/system"
+	"nyala/connector/internal/cluster/system"
 	"nyala/ingest"
 	"nyala/offsets"
 )

@@ -17,7 +17,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/peer"
+	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/web"
 	"nyala/internal/wait"
 	"nyala/raftlog"

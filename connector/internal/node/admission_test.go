@@ -14,9 +14,9 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/node"
-	"nyala/connector/internal/peer"
 	"nyala/store/vfs"
 )
 

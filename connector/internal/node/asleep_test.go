@@ -14,7 +14,7 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/replay"
+	"nyala/connector/internal/job/replay"
 	"nyala/ingest"
 	"nyala/raftlog"
 	"nyala/store"

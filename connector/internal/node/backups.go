@@ -6,9 +6,9 @@ import (
 	"os"
 
 	exportplace "nyala/connector/export/place"
-	"nyala/connector/internal/backup"
-	"nyala/connector/internal/definition"
-	"nyala/connector/internal/restore"
+	"nyala/connector/internal/cluster/definition"
+	"nyala/connector/internal/job/backup"
+	"nyala/connector/internal/job/restore"
 	"nyala/ingest"
 )
 

@@ -12,7 +12,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/replay"
+	"nyala/connector/internal/job/replay"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )

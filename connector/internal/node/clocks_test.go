@@ -18,7 +18,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/iceberg"
-	"nyala/connector/internal/clocks"
+	"nyala/connector/internal/cluster/clocks"
 	"nyala/connector/internal/clustertest"
 	"nyala/store"
 	"nyala/store/vfs"

@@ -14,7 +14,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
-	"nyala/connector/internal/login"
+	"nyala/connector/internal/access/login"
 	"nyala/ingest"
 	"nyala/internal/failpoint"
 	"nyala/offsets"

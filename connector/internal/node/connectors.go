@@ -15,7 +15,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
-	"nyala/connector/internal/definition"
+	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/status"
 	"nyala/ingest"
 )

@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"nyala/connector/control"
-	"nyala/connector/internal/peer"
-	"nyala/connector/internal/system"
+	"nyala/connector/internal/cluster/peer"
+	"nyala/connector/internal/cluster/system"
 	"nyala/internal/wait"
 	"nyala/raftlog"
 )

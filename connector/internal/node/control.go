@@ -8,7 +8,7 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/control"
-	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/status"
 	"nyala/connector/read"
 	"nyala/offsets"

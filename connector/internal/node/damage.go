@@ -15,7 +15,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/disks"
-	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/cluster/replicas"
 	"nyala/internal/wait"
 	"nyala/raftlog"
 	"nyala/store"

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"nyala/configs"
-	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/cluster/replicas"
 	"nyala/internal/wait"
 )
 

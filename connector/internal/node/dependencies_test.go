@@ -29,7 +29,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/accessfiles"
+	"nyala/connector/internal/access/accessfiles"
 	"nyala/connector/internal/clustertest"
 	"nyala/store/vfs"
 	"nyala/tools/fakeregistry"

@@ -17,7 +17,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/replay"
+	"nyala/connector/internal/job/replay"
 	"nyala/offsets"
 	"nyala/store/schema"
 )

@@ -10,8 +10,8 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/erase"
-	"nyala/connector/internal/routes"
+	"nyala/connector/internal/http/routes"
+	"nyala/connector/internal/job/erase"
 	"nyala/connector/live"
 )
 

@@ -17,8 +17,8 @@ import (
 	"nyala/configs"
 	"nyala/connector/control"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/job/replay"
 	"nyala/connector/internal/node"
-	"nyala/connector/internal/replay"
 	"nyala/store/schema"
 )
 

@@ -1,7 +1,7 @@
 package node
 
 import (
-	"nyala/connector/internal/peer"
+	"nyala/connector/internal/cluster/peer"
 )
 
 // Private state that only the tests of this package examine.

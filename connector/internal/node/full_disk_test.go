@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/cluster/diskspace"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/diskspace"
 	"nyala/store/vfs"
 )
 

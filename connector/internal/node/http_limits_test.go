@@ -15,8 +15,8 @@ import (
 	"time"
 
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/conns"
-	"nyala/connector/internal/routes"
+	"nyala/connector/internal/http/conns"
+	"nyala/connector/internal/http/routes"
 	"nyala/store/vfs"
 )
 

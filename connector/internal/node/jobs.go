@@ -9,8 +9,8 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/seek"
 	"nyala/connector/internal/job"
-	"nyala/connector/internal/seek"
 )
 
 const (

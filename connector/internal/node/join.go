@@ -17,9 +17,9 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/peer"
-	"nyala/connector/internal/replicas"
-	"nyala/connector/internal/system"
+	"nyala/connector/internal/cluster/peer"
+	"nyala/connector/internal/cluster/replicas"
+	"nyala/connector/internal/cluster/system"
 	"nyala/internal/wait"
 	"nyala/raftlog"
 )

@@ -10,7 +10,7 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/control"
-	"nyala/connector/internal/peer"
+	"nyala/connector/internal/cluster/peer"
 	"nyala/raftlog"
 )
 

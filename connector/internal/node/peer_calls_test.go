@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"nyala/configs"
-	"nyala/connector/internal/peer"
+	"nyala/connector/internal/cluster/peer"
 )
 
 // A node's log listens while the node is still being constructed. A founder that calls it at that

@@ -9,8 +9,8 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/peer"
-	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/cluster/peer"
+	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/status"
 	"nyala/connector/read"
 )

@@ -3,7 +3,7 @@ package node
 // Connects rebuilds to the node.
 
 import (
-	"nyala/connector/internal/rebuild"
+	"nyala/connector/internal/job/rebuild"
 	"nyala/ingest"
 )
 

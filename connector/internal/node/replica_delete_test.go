@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/replicas"
 	"nyala/store/vfs"
 )
 

@@ -11,10 +11,10 @@ import (
 	"sync/atomic"
 
 	"nyala/connector/catalog"
-	"nyala/connector/internal/clocks"
-	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/cluster/clocks"
+	"nyala/connector/internal/cluster/replicas"
+	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/status"
-	"nyala/connector/internal/system"
 	"nyala/ingest"
 	"nyala/internal/wait"
 	"nyala/raftlog"

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"nyala/connector/catalog"
-	"nyala/connector/internal/system"
+	"nyala/connector/internal/cluster/system"
 	"nyala/offsets"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/routes"
+	"nyala/connector/internal/http/routes"
 )
 
 // TestFlushAndCompactFromAnyNode: any node can make the leader flush and compact a tablet, and the

@@ -12,7 +12,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/replay"
+	"nyala/connector/internal/job/replay"
 	"nyala/tools/fakeregistry"
 )
 

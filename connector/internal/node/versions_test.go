@@ -13,8 +13,8 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/job/replay"
 	"nyala/connector/internal/node"
-	"nyala/connector/internal/replay"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )

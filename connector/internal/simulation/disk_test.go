@@ -4,8 +4,8 @@ import (
 	"time"
 
 	"nyala/connector/control"
+	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/replicas"
 	"nyala/ingest"
 	"nyala/store"
 	"nyala/store/vfs"

@@ -16,7 +16,7 @@ import (
 	exportplace "nyala/connector/export/place"
 	"nyala/connector/iceberg"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/routes"
+	"nyala/connector/internal/http/routes"
 	"nyala/connector/read/query"
 	"nyala/tools/exported"
 )

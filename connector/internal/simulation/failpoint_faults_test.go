@@ -3,7 +3,7 @@ package simulation
 import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
-	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/cluster/replicas"
 	"nyala/ingest"
 	"nyala/raftlog"
 	"nyala/store"

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"nyala/connector/control"
-	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/cluster/replicas"
 	"nyala/store"
 )
 

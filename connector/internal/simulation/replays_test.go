@@ -13,7 +13,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/replay"
+	"nyala/connector/internal/job/replay"
 	"nyala/connector/read"
 	"nyala/internal/wait"
 	"nyala/store/batch"

@@ -10,9 +10,9 @@ import (
 	"syscall"
 	"time"
 
+	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/node"
-	"nyala/connector/internal/replicas"
 	"nyala/offsets"
 	"nyala/store"
 	"nyala/store/vfs"

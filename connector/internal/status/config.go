@@ -13,7 +13,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
-	"nyala/connector/internal/definition"
+	"nyala/connector/internal/cluster/definition"
 )
 
 // configParts returns a fingerprint of each part of a file that must be equal on all nodes. It

@@ -16,7 +16,7 @@ import (
 	"syscall"
 	"time"
 
-	"nyala/connector/internal/replicas"
+	"nyala/connector/internal/cluster/replicas"
 	"nyala/ingest"
 	"nyala/offsets/assert"
 	"nyala/store"

@@ -8,7 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"nyala/connector/internal/peer"
+	"nyala/connector/internal/cluster/peer"
 )
 
 const (

@@ -12,7 +12,7 @@ import (
 
 	"github.com/jedib0t/go-pretty/v6/table"
 
-	"nyala/connector/internal/inert"
+	"nyala/internal/inert"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )

@@ -1,0 +1,100 @@
+package definition
+
+// Server, and the routes that read the definition.
+
+import (
+	"context"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strconv"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/connector/internal/cluster/system"
+	"nyala/connector/web"
+)
+
+// Server serves the definition over HTTP.
+type Server struct {
+	*Keeper
+	System *system.Group
+	Nodes  func(context.Context) control.Nodes
+	Logger *slog.Logger
+	// CheckCopy is rebuild.Planner.Check.
+	CheckCopy func(context.Context, *catalog.BeginRebuild, *configs.Config, *catalog.Snapshot) (notes []string, no []configs.Rejection)
+}
+
+// latest returns a view with everything committed before a request.
+func (s *Server) latest(r *http.Request) (*catalog.Snapshot, error) {
+	ctx, cancel := context.WithTimeout(r.Context(), s.System.Timeout())
+	defer cancel()
+	return s.System.Latest(ctx)
+}
+
+// ServeDefinition responds with a revision, by default the newest. Before the first revision, it
+// responds with the definition in this node's file.
+func (s *Server) ServeDefinition(w http.ResponseWriter, r *http.Request) error {
+	view, err := s.latest(r)
+	if err != nil {
+		return err
+	}
+	all, chosen := view.Definition.Revisions, view.Definition.Newest()
+	if query := r.URL.Query(); query.Has("revision") {
+		i := slices.IndexFunc(all, func(r catalog.Revision) bool { return strconv.FormatUint(r.Number, 10) == query.Get("revision") })
+		if i < 0 || all[i].Text == "" {
+			return web.Errorf(http.StatusNotFound, "revision_not_found",
+				"the cluster does not have the text of revision %q: nyala config history lists the revisions", query.Get("revision"))
+		}
+		chosen = all[i]
+	}
+	d := s.At(view).File
+	if chosen.Number > 0 {
+		d = s.fromRevision(d, chosen)
+	}
+	if err := d.readable(); err != nil {
+		return err
+	}
+	out := api.Definition{Revision: chosen.Number, Text: d.Config.ShownDefinition()}
+	if newest := view.Definition.Newest().Number; newest != chosen.Number {
+		out.Newest = newest
+	}
+	return web.WriteJSON(w, out)
+}
+
+// readable returns an error for a revision that this node could not parse.
+func (d *Definition) readable() error {
+	if d.Digest != "" && !d.Config.HasDefinition() {
+		return web.Errorf(http.StatusConflict, "revision_unreadable", "this node: %s", d.errors[0])
+	}
+	return nil
+}
+
+// ServeRevisions responds with the history, oldest first.
+func (s *Server) ServeRevisions(w http.ResponseWriter, r *http.Request) error {
+	view, err := s.latest(r)
+	if err != nil {
+		return err
+	}
+	out := []api.Revision{}
+	for _, r := range view.Definition.Revisions {
+		out = append(out, api.Revision{
+			Revision: r.Number, Time: time.UnixMicro(int64(r.Time)).UTC(), Author: r.Author, Origin: r.Origin, Summary: r.Summary,
+		})
+	}
+	return web.WriteJSON(w, out)
+}
+
+// ServeProgress responds with what the newest revision waits for.
+func (s *Server) ServeProgress(w http.ResponseWriter, r *http.Request) error {
+	view, err := s.latest(r)
+	if err != nil {
+		return err
+	}
+	waits := Waits(s.Wanted(view), view, s.Nodes(r.Context()))
+	return web.WriteJSON(w, api.RevisionProgress{Revision: view.Definition.Newest().Number, InForce: waits == nil, Waits: waits,
+		Rebuild: RebuildOf(view), RebuildError: view.RebuildError})
+}

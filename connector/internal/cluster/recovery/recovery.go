@@ -1,0 +1,486 @@
+package recovery
+
+// Recovery from permanent quorum loss.
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/peer"
+	"nyala/connector/internal/cluster/replicas"
+	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/status"
+	"nyala/connector/read"
+	"nyala/connector/web"
+	"nyala/ingest"
+	"nyala/internal/wait"
+	"nyala/offsets"
+	"nyala/raftlog"
+	"nyala/store/schema"
+)
+
+// Options are the dependencies of a Recoverer.
+type Options struct {
+	Config     *configs.Config
+	Connectors func() []configs.Connector
+	OptionsOf  func(configs.Connector) (ingest.Options, error)
+	System     *system.Group
+	Log        *raftlog.Log
+	Replicas   *replicas.Set
+	Logger     *slog.Logger
+}
+
+// Recoverer determines what was lost with permanently failed machines, and lets the remaining nodes
+// continue.
+//
+// Each step may be interrupted and repeated. If the system group lost its quorum, the node with its
+// newest log continues alone (ForceCatalogLeader). A single catalog command (catalog.Recover) then
+// does the rest: each node applies it to its replicas (package replicas).
+type Recoverer struct {
+	Options
+	catalog    *catalog.Catalog
+	nodes      []string    // all configured nodes
+	recovering atomic.Bool // ForceCatalogLeader is running
+}
+
+// New returns a Recoverer.
+func New(o Options) *Recoverer {
+	r := &Recoverer{Options: o, catalog: o.System.Catalog}
+	for _, c := range o.Config.Cluster.Nodes {
+		r.nodes = append(r.nodes, c.ID)
+	}
+	return r
+}
+
+// replicaState is the state of a node's replica of a group.
+type replicaState struct {
+	Index  uint64                  `json:"index"` // of its last log entry
+	Term   uint64                  `json:"term"`
+	Ledger []catalog.Checkpoint    `json:"ledger,omitempty"` // of a tablet, which has all its records below these offsets
+	Floors []offsets.SettingsFloor `json:"floors,omitempty"`
+}
+
+// nodeState is a node's response to peer.MethodReplicaState.
+type nodeState struct {
+	Member  catalog.Member                    `json:"member"` // the responding node
+	System  replicaState                      `json:"system"`
+	Tablets map[catalog.TabletID]replicaState `json:"tablets"` // those running on the node
+	Next    catalog.TabletID                  `json:"next"`    // higher than every tablet that the node has data of
+}
+
+// ServeReplicaState handles peer.MethodReplicaState.
+func (r *Recoverer) ServeReplicaState(_ context.Context, ids []catalog.TabletID) (nodeState, error) {
+	system := r.System.Member()
+	if system == nil {
+		return nodeState{}, fmt.Errorf("connector: node %s has not opened its catalog yet", r.System.Self.Node)
+	}
+	out := nodeState{Member: r.System.Self, Tablets: map[catalog.TabletID]replicaState{}}
+	out.System.Index, out.System.Term = system.Last()
+	for _, id := range r.Log.Stored() {
+		out.Next = max(out.Next, catalog.TabletID(id)+1)
+	}
+	for _, id := range ids {
+		running := r.Replicas.Get(id)
+		if running == nil || running.Tablet.Err() != nil {
+			continue
+		}
+		var has replicaState
+		has.Index, has.Term = running.Group.Last()
+		ledger := running.Tablet.Ledger()
+		has.Floors = ledger.Floors()
+		for s, next := range ledger.All() {
+			has.Ledger = append(has.Ledger, catalog.Checkpoint{Source: s, Next: next})
+		}
+		if has.Index > 0 {
+			out.Tablets[id] = has
+		}
+	}
+	return out, nil
+}
+
+// recoveryPlan describes what a recovery will do.
+type recoveryPlan struct {
+	api.Recovery
+	command catalog.Recover
+	left    []leftTablet
+}
+
+// leftTablet is a surviving replica of a tablet that may lack records.
+type leftTablet struct {
+	table   string
+	created catalog.Micros
+	ledger  map[offsets.Source]int64
+	floors  []offsets.SettingsFloor
+}
+
+// holds reports whether the tablet stores a connector's rows, dead letters or gaps.
+func (t *leftTablet) holds(k *catalog.Connector) bool {
+	return t.table == k.Table || t.table == schema.DeadLettersTable || t.table == schema.GapsTable
+}
+
+// plan determines what was lost with the given nodes. If none is given, it assumes the unresponsive
+// nodes.
+func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, error) {
+	view := r.catalog.Snapshot()
+	if view.Format < catalog.FormatMembers { // without a quorum, the format of an old directory cannot be raised
+		return nil, web.Errorf(http.StatusConflict, "not_ready",
+			"recovery is unavailable: the cluster has not recorded that every node was upgraded to data format 4")
+	}
+	said, silent := r.askAll(ctx, view)
+	lost, err := checkLost(view, said, silent, lost)
+	if err != nil {
+		return nil, err
+	}
+	p := &recoveryPlan{Recovery: api.Recovery{Lost: lost, Tablets: []api.LostTablet{}, Records: []api.MissingRecord{}}}
+	for _, node := range view.Nodes {
+		if !runs(said, node.Member()) && !view.IsGone(node.Member()) {
+			p.command.Lost = append(p.command.Lost, node.Member())
+		}
+	}
+	for _, s := range said {
+		p.command.NextTablet = max(p.command.NextTablet, s.Next)
+	}
+	running := func(m catalog.Member) bool { return runs(said, m) }
+	var group catalog.Tablet // the system group as its log has it, which may be newer than the catalog
+	for _, m := range r.System.Member().Members() {
+		member := catalog.Member{Node: m.Node, Incarnation: m.Incarnation}
+		group.Replicas = append(group.Replicas, catalog.Replica{Member: member, Voter: m.Voter})
+	}
+	if !group.HasQuorum(running) {
+		for _, name := range r.nodes {
+			if s, ok := said[name]; ok && (p.Catalog == "" || s.System.newer(said[p.Catalog].System)) {
+				p.Catalog = name
+			}
+		}
+	}
+	for _, t := range view.Tablets {
+		if t.ID != catalog.SystemTablet && !t.HasQuorum(running) {
+			p.add(view, t, said)
+		}
+	}
+	checkpoints := r.catalog.Checkpoints()
+	for _, k := range view.Connectors {
+		table, _ := view.Table(k.Table)
+		if fallen := p.fall(k, table, checkpoints); fallen != nil {
+			p.checkReread(k, table, fallen)
+			p.command.Connectors = append(p.command.Connectors, *fallen)
+			p.Records = append(p.Records, r.missing(ctx, view, k, fallen.From)...)
+			for _, m := range r.describe(ctx, view, k, p.beforeSeeks(k)) {
+				m.NeedsSeek = true
+				p.Records = append(p.Records, m)
+			}
+		}
+	}
+	return p, nil
+}
+
+// newer reports whether a replica's log is more up to date than another's.
+func (m replicaState) newer(o replicaState) bool {
+	return cmp.Or(cmp.Compare(m.Term, o.Term), cmp.Compare(m.Index, o.Index)) > 0
+}
+
+// askAll queries all nodes for the state of their replicas. silent holds the errors of those that
+// did not respond.
+func (r *Recoverer) askAll(ctx context.Context, view *catalog.Snapshot) (said map[string]nodeState, silent map[string]error) {
+	ids := []catalog.TabletID{}
+	for _, t := range view.Tablets {
+		ids = append(ids, t.ID)
+	}
+	return peer.QueryEach(ctx, r.nodes, peer.CallLimit, func(ctx context.Context, node string) (nodeState, error) {
+		return peer.Call[nodeState](ctx, r.Log, node, peer.MethodReplicaState, ids)
+	})
+}
+
+// checkLost returns the lost nodes: those that do not respond or have lost their data. If any are
+// named, the names must match them exactly.
+func checkLost(view *catalog.Snapshot, said map[string]nodeState, silent map[string]error, named []string) (lost []string, err error) {
+	for _, node := range view.Nodes {
+		if !runs(said, node.Member()) {
+			lost = append(lost, node.Name)
+		}
+	}
+	if len(named) == 0 {
+		return lost, nil
+	}
+	for _, name := range named {
+		if _, ok := view.Node(name); !ok {
+			return nil, web.Errorf(http.StatusNotFound, "node_not_found", "there is no node %q", name)
+		}
+		if !slices.Contains(lost, name) {
+			return nil, web.Errorf(http.StatusConflict, "node_up", "node %s answers and has its data: it is not lost", name)
+		}
+	}
+	for _, name := range lost {
+		if !slices.Contains(named, name) {
+			return nil, web.Errorf(http.StatusConflict, "node_down",
+				"node %s does not answer: start it, since it may have data that the others lost, or name it as lost too (%v)",
+				name, silent[name])
+		}
+	}
+	return lost, nil
+}
+
+// runs reports whether a member responded. A node that lost its data is a different member.
+func runs(said map[string]nodeState, m catalog.Member) bool { return said[m.Node].Member == m }
+
+// add plans the recovery of a tablet that lost its quorum. A sleeping tablet lacks nothing, because
+// all its replicas had the same rows.
+func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, said map[string]nodeState) {
+	table, _ := view.TableByID(t.Table)
+	partition, _ := table.PartitionOf(t)
+	out := api.LostTablet{ID: status.TabletID(t.ID), Table: table.Name, Range: status.RangeText(table.Schema, partition), Bucket: t.Bucket,
+		Whole: t.Asleep != nil}
+	var best replicaState
+	var from catalog.Member
+	for _, m := range t.Replicas {
+		has, open := said[m.Node].Tablets[t.ID]
+		if runs(said, m.Member) && (open || out.Whole && m.Voter) && (out.Node == "" || has.newer(best)) {
+			out.Node, best, from = m.Node, has, m.Member
+		}
+	}
+	p.Tablets = append(p.Tablets, out)
+	if out.Node == "" {
+		return
+	}
+	p.command.Tablets = append(p.command.Tablets, catalog.Survivor{Tablet: t.ID, Member: from})
+	if !out.Whole {
+		left := leftTablet{table.Name, partition.Created, map[offsets.Source]int64{}, best.Floors}
+		for _, l := range best.Ledger {
+			left.ledger[l.Source] = l.Next
+		}
+		p.left = append(p.left, left)
+		p.checkCopy(table, &left, &out)
+	}
+}
+
+// fall returns how far a connector's checkpoints must be rewound, or nil if no tablet can lack its
+// records.
+func (p *recoveryPlan) fall(k *catalog.Connector, table *catalog.Table, checkpoints []catalog.Checkpoint) *catalog.Fallen {
+	var left []leftTablet
+	for _, t := range p.left {
+		if t.holds(k) {
+			left = append(left, t)
+		}
+	}
+	if len(left) == 0 {
+		return nil
+	}
+	f := &catalog.Fallen{Connector: k.Name}
+	for _, c := range checkpoints {
+		if c.Source.Connector != k.Name {
+			continue
+		}
+		next := c.Next
+		for _, t := range left {
+			next = min(next, max(t.ledger[c.Source.InRun(k.Run)], t.startsAt(k, table, c.Source)))
+		}
+		f.From = append(f.From, catalog.Position{Topic: c.Source.Topic, Partition: c.Source.Partition, Next: next})
+	}
+	return f
+}
+
+// missing lists the records of a connector that some tablets may lack, and checks which of them
+// Kafka still has.
+func (r *Recoverer) missing(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector,
+	from []catalog.Position) []api.MissingRecord {
+	var sources []ingest.RereadSource
+	for _, p := range from {
+		source := offsets.Source{Connector: k.Name, Topic: p.Topic, Partition: p.Partition}
+		checkpoint, _ := r.catalog.Checkpoint(source)
+		begun, _ := r.catalog.Begun(source)
+		if first := max(p.Next, begun); first < checkpoint {
+			sources = append(sources, ingest.RereadSource{Source: source, Wanted: offsets.Range{First: first, Next: checkpoint}})
+		}
+	}
+	return r.describe(ctx, view, k, sources)
+}
+
+// beforeSeeks lists the records of ended runs that some tablets may lack. A replica that has the
+// fence of a seek has all rows before it. These records are not read again automatically, because
+// that would undo the seek.
+func (p *recoveryPlan) beforeSeeks(k *catalog.Connector) (sources []ingest.RereadSource) {
+	for _, run := range k.Ended {
+		fenced := func(f offsets.SettingsFloor) bool { return f.Connector == k.Name && f.Version >= run.Until }
+		for _, span := range run.Read {
+			source, first := span.Source(k.Name), span.Next
+			for _, t := range p.left {
+				if t.holds(k) && t.table != schema.GapsTable && !slices.ContainsFunc(t.floors, fenced) {
+					first = min(first, max(span.First, t.ledger[source.InRun(run.Run)]))
+				}
+			}
+			if first < span.Next {
+				sources = append(sources, ingest.RereadSource{Source: source, Wanted: offsets.Range{First: first, Next: span.Next}})
+			}
+		}
+	}
+	return sources
+}
+
+// describe adds to ranges of missing records what Kafka has of them.
+func (r *Recoverer) describe(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector,
+	sources []ingest.RereadSource) []api.MissingRecord {
+	if len(sources) == 0 {
+		return nil
+	}
+	found, err := r.askKafka(ctx, view, k, sources)
+	var out []api.MissingRecord
+	for i, s := range sources {
+		m := api.MissingRecord{
+			Connector: k.Name, TopicID: read.TopicID(s.Source.Topic), Partition: s.Source.Partition, First: s.Wanted.First,
+			Next: s.Wanted.Next, Kept: s.Wanted.First,
+		}
+		if err != nil {
+			m.Unknown = err.Error()
+		} else if m.Topic = found[i].Topic; m.Topic == "" {
+			m.Kept = m.Next
+		} else {
+			m.Kept = min(max(found[i].Found.First, m.First), m.Next)
+		}
+		out = append(out, m)
+	}
+	return out
+}
+
+// askKafka fills in the offsets that Kafka still has for a connector's sources.
+func (r *Recoverer) askKafka(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector,
+	sources []ingest.RereadSource) ([]ingest.RereadSource, error) {
+	configured := r.Connectors()
+	i := slices.IndexFunc(configured, func(c configs.Connector) bool { return c.Name == k.Name })
+	table, ok := view.Table(k.Table)
+	if i < 0 || !ok {
+		return nil, fmt.Errorf("connector %s is not in the configuration file", k.Name)
+	}
+	options, err := r.OptionsOf(configured[i])
+	if err != nil {
+		return nil, err
+	}
+	kafka, err := ingest.OpenReread(ctx, ingest.RereadOptions{Connector: options, Schema: table.Schema, Sources: sources})
+	if err != nil {
+		return nil, err
+	}
+	defer kafka.Close()
+	return kafka.Sources(), nil
+}
+
+// ServePlan responds with what a recovery would do.
+func (r *Recoverer) ServePlan(w http.ResponseWriter, req *http.Request) error {
+	plan, err := r.asked(req)
+	if err != nil {
+		return err
+	}
+	return web.WriteJSON(w, plan.Recovery)
+}
+
+func (r *Recoverer) asked(req *http.Request) (*recoveryPlan, error) {
+	q := req.URL.Query()
+	var lost []string
+	if text := q.Get("lost"); text != "" {
+		lost = strings.Split(text, ",")
+	}
+	return r.plan(req.Context(), lost)
+}
+
+// ServeRecover executes a recovery. The request must name the lost nodes.
+func (r *Recoverer) ServeRecover(w http.ResponseWriter, req *http.Request) error {
+	if req.URL.Query().Get("lost") == "" {
+		return web.BadRequest("name the permanently lost nodes: lost=n2,n3")
+	}
+	plan, err := r.asked(req)
+	if err != nil {
+		return err
+	}
+	out := plan.Recovery
+	if plan.Catalog != "" {
+		if err := r.recoverCatalog(req.Context(), plan); err != nil {
+			return err
+		}
+		if plan, err = r.asked(req); err != nil { // plan again with the newest catalog
+			return err
+		}
+	}
+	if len(plan.Tablets) > 0 { // even if none has a replica left: empty directories cannot join until then
+		if err := r.apply(req.Context(), plan); err != nil {
+			return err
+		}
+	}
+	return web.WriteJSON(w, out)
+}
+
+// recoverCatalog makes the node with the newest catalog continue alone, and waits until it leads.
+func (r *Recoverer) recoverCatalog(ctx context.Context, plan *recoveryPlan) error {
+	body, err := json.Marshal(catalog.Recover{Lost: plan.command.Lost, NextTablet: plan.command.NextTablet})
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, peer.CallMost)
+	defer cancel()
+	if _, err := r.Log.Call(ctx, plan.Catalog, peer.MethodForceLeader, body); err != nil {
+		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "node %s has not recovered the catalog yet, try again: %v",
+			plan.Catalog, err)
+	}
+	_, err = r.System.Latest(ctx)
+	return err
+}
+
+// ForceCatalogLeader handles peer.MethodForceLeader: this node becomes the system group's only
+// voter. The body is the first command that the catalog then applies.
+func (r *Recoverer) ForceCatalogLeader(ctx context.Context, body []byte) error {
+	var command catalog.Recover
+	if err := json.Unmarshal(body, &command); err != nil {
+		return fmt.Errorf("connector: recovery of the catalog: %w", err)
+	}
+	if !r.recovering.CompareAndSwap(false, true) {
+		return errors.New("connector: the catalog is already being recovered")
+	}
+	defer r.recovering.Store(false)
+	if err := r.awaitNoLeader(ctx); err != nil {
+		return err
+	}
+	command.Tablets = []catalog.Survivor{{Tablet: catalog.SystemTablet, Member: r.System.Self}}
+	if err := r.System.StartAlone(ctx, r.Log, command); err != nil {
+		return err
+	}
+	r.Logger.Warn("catalog recovered after quorum loss", "lost", command.Lost)
+	return nil
+}
+
+// leaderLapse exceeds the time for which a node follows a leader that has lost its quorum.
+const leaderLapse = 10 * time.Second
+
+// awaitNoLeader fails if the system group keeps its leader.
+func (r *Recoverer) awaitNoLeader(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, leaderLapse)
+	defer cancel()
+	for ; ; wait.Sleep(ctx, 50*time.Millisecond) {
+		leader, known := r.System.Member().Leader()
+		if !known {
+			return nil
+		}
+		if ctx.Err() != nil {
+			return fmt.Errorf("connector: node %s leads the system group, which needs no recovery", leader)
+		}
+	}
+}
+
+// apply proposes the recovery to the catalog, and waits until this node has applied it.
+func (r *Recoverer) apply(ctx context.Context, plan *recoveryPlan) error {
+	done, err := r.System.Propose(ctx, plan.command)
+	if err != nil {
+		return system.AsConflict(err)
+	}
+	r.Logger.Warn("tablets recovered after quorum loss", "lost", plan.Lost, "tablets", len(plan.command.Tablets))
+	_, err = r.catalog.Await(ctx, done.Generation)
+	return err
+}

@@ -1,0 +1,236 @@
+package replicas
+
+// This node's replicas of sleeping tablets. Their Raft groups are stopped, and reads open their
+// files on demand.
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/peer"
+	"nyala/ingest"
+	"nyala/internal/failpoint"
+	"nyala/raftlog"
+	"nyala/store"
+)
+
+const (
+	asleepOpen      = 256              // maximum number of sleeping tablets with open files
+	asleepIdle      = time.Minute      // their files are closed this long after the last read
+	sleepLogTimeout = 30 * time.Second // how long a group may keep running to truncate its log
+)
+
+// asleepReplica is a sleeping replica whose files are open or being opened.
+type asleepReplica struct {
+	opened chan struct{} // closed by the opener once tablet and err are set
+	tablet *store.Tablet // nil if opening failed
+	err    error
+	used   time.Time // time of the last use; guarded by Set.mu
+}
+
+// putToSleep stops a running replica of a sleeping tablet. It first truncates the tablet's log
+// entries, which would otherwise pin a log segment for as long as the tablet sleeps.
+func (r *Set) putToSleep(running *Replica) {
+	if running.sleepy.IsZero() {
+		running.sleepy = time.Now()
+	}
+	if err := running.Tablet.Rest(); err != nil {
+		r.Logger.Warn("manifest of a sleeping tablet cannot be written yet", "tablet", running.ID, "error", err)
+	}
+	running.Group.Cut()
+	if r.Log.Bytes(raftlog.GroupID(running.ID), 0) > 0 && time.Since(running.sleepy) < sleepLogTimeout {
+		return // Run retries soon
+	}
+	if running.told.IsZero() && running.Group.IsLeader() {
+		running.Group.TellFollowers()
+		running.told = time.Now()
+	}
+	if time.Since(running.told) < ReconcileInterval {
+		return // let the followers truncate their logs first
+	}
+	failpoint.Reach(r.Reached, LogLetGo)
+	if err := r.stop(running.ID); err != nil {
+		r.Logger.Error("replica not stopped", "tablet", running.ID, "error", err)
+		return
+	}
+	failpoint.Reach(r.Reached, ReplicaStopped)
+	r.Logger.Info("replica sleeps", "tablet", running.ID)
+}
+
+// markAsleep makes Run skip a replica while its tablet sleeps. A pending repair would then never
+// finish, so openMissing checks whether the files are intact.
+func (r *Set) markAsleep(id catalog.TabletID) {
+	r.slept[id] = true
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.mu.repairs[id] != nil {
+		r.mu.missing[id] = true
+	}
+}
+
+// Asleep opens the files of a sleeping tablet. It returns nil if the tablet is awake or has no
+// replica on this node.
+func (r *Set) Asleep(id catalog.TabletID) (*store.Tablet, error) {
+	view := r.catalog.Snapshot()
+	t, ok := view.Tablet(id)
+	if !ok || t.Asleep == nil {
+		return nil, nil
+	}
+	if _, here := t.Replica(r.self); !here {
+		return nil, nil
+	}
+	if r.underRepair(id) {
+		return nil, fmt.Errorf("connector: tablet %d is being repaired on %s", id, r.self.Node)
+	}
+	r.mu.Lock()
+	if running := r.mu.running[id]; running != nil {
+		r.mu.Unlock()
+		return running.Tablet, nil
+	}
+	a, known := r.mu.asleep[id]
+	if !known {
+		a = &asleepReplica{opened: make(chan struct{})}
+		r.mu.asleep[id] = a
+	}
+	a.used = time.Now()
+	tooMany := len(r.mu.asleep) > asleepOpen
+	r.mu.Unlock()
+	if tooMany {
+		r.lookNow()
+	}
+	if !known {
+		var spec store.Spec
+		if spec, a.err = specOf(view, t); a.err == nil {
+			a.tablet, a.err = r.Tablets.OpenAbove(spec, r.Log.Begin(raftlog.GroupID(id)))
+		}
+		close(a.opened)
+	}
+	<-a.opened
+	if a.err != nil && r.takeAsleep(id) == a && errors.Is(a.err, store.ErrDamaged) {
+		r.repair(view, t, a.err)
+	}
+	return a.tablet, a.err
+}
+
+// allAsleep lists this node's replicas of sleeping tablets, for the scan for damaged files.
+func (r *Set) allAsleep() map[store.ID]func() (*store.Tablet, error) {
+	all := map[store.ID]func() (*store.Tablet, error){}
+	for _, t := range r.catalog.Snapshot().ReplicasOn(r.self) {
+		if t.Asleep != nil {
+			all[store.ID(t.ID)] = func() (*store.Tablet, error) { return r.Asleep(t.ID) }
+		}
+	}
+	return all
+}
+
+// OpenTablet returns this node's replica of a tablet, running or sleeping.
+func (r *Set) OpenTablet(id catalog.TabletID) (*store.Tablet, error) {
+	if running := r.Get(id); running != nil {
+		return running.Tablet, nil
+	}
+	tablet, err := r.Asleep(id)
+	if tablet == nil && err == nil {
+		err = notRunning(store.ID(id), r.self.Node)
+	}
+	return tablet, err
+}
+
+// closeIdle closes the files of sleeping tablets that have not been read for a while, and of the
+// least recently read if too many are open. Reads in progress continue. Run calls it.
+func (r *Set) closeIdle() {
+	r.mu.Lock()
+	unread := r.idleLocked()
+	r.mu.Unlock()
+	for _, id := range unread {
+		if a := r.takeAsleep(id); a != nil && a.tablet != nil {
+			if err := r.Tablets.CloseTablet(store.ID(id)); err != nil {
+				r.Logger.Warn("closing the files of a sleeping tablet failed", "tablet", id, "error", err)
+			}
+		}
+	}
+}
+
+func (r *Set) idleLocked() (unread []catalog.TabletID) {
+	ids := slices.Collect(maps.Keys(r.mu.asleep))
+	slices.SortFunc(ids, func(a, b catalog.TabletID) int {
+		return cmp.Or(r.mu.asleep[a].used.Compare(r.mu.asleep[b].used), cmp.Compare(a, b))
+	})
+	for i, id := range ids {
+		if len(ids)-i > asleepOpen || time.Since(r.mu.asleep[id].used) > asleepIdle {
+			unread = append(unread, id)
+		}
+	}
+	return unread
+}
+
+// takeAsleep removes a tablet from those opened for reads, so that it can be started or closed. It
+// returns nil if the tablet is not among them.
+func (r *Set) takeAsleep(id catalog.TabletID) *asleepReplica {
+	r.mu.Lock()
+	a := r.mu.asleep[id]
+	delete(r.mu.asleep, id)
+	r.mu.Unlock()
+	if a != nil {
+		<-a.opened
+	}
+	return a
+}
+
+// restedRequest queries which of these tablets are ready to sleep on a node.
+type restedRequest struct {
+	Tablets []catalog.TabletID `json:"tablets"`
+}
+
+// restedAnswer holds, for each tablet, the index of the Close entry after which all rows are on
+// disk and nothing is left to compact, or 0 if the tablet is not ready.
+type restedAnswer struct {
+	Closed []uint64 `json:"closed"`
+}
+
+// ServeRested handles a restedRequest.
+func (r *Set) ServeRested(_ context.Context, q restedRequest) (restedAnswer, error) {
+	closed := make([]uint64, len(q.Tablets))
+	for i, id := range q.Tablets {
+		if running := r.Get(id); running != nil {
+			if at, ok := running.Tablet.Rested(); ok {
+				closed[i] = at
+			}
+		}
+	}
+	return restedAnswer{closed}, nil
+}
+
+// Rested queries a node for the tablets that are ready to sleep there.
+func (r *Set) Rested(ctx context.Context, node string, ids []catalog.TabletID) ([]uint64, error) {
+	if node == r.self.Node {
+		a, err := r.ServeRested(ctx, restedRequest{ids})
+		return a.Closed, err
+	}
+	a, err := peer.Call[restedAnswer](ctx, r.Log, node, peer.MethodRested, restedRequest{ids})
+	if err == nil && len(a.Closed) != len(ids) {
+		err = errors.New("response has the wrong length")
+	}
+	if err != nil {
+		return nil, fmt.Errorf("connector: node %s: tablets ready to sleep: %w", node, err)
+	}
+	return a.Closed, nil
+}
+
+// Wake proposes to wake a tablet that has to accept rows.
+func (r *Set) Wake(ctx context.Context, command catalog.Wake) error {
+	result, err := r.System.Propose(ctx, command)
+	if err == nil {
+		failpoint.Reach(r.Reached, TabletWoken)
+		_, err = r.catalog.Await(ctx, result.Generation)
+	}
+	if no := (*catalog.RefusedError)(nil); errors.As(err, &no) && no.Code == catalog.TabletNotFound {
+		return fmt.Errorf("%w: %w", err, ingest.ErrTabletGone)
+	}
+	return err
+}

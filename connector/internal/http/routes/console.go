@@ -1,0 +1,76 @@
+package routes
+
+// The console's page, and the summaries of the status that it polls.
+
+import (
+	"net/http"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/internal/access"
+	"nyala/connector/internal/http/console"
+	"nyala/connector/web"
+)
+
+func (s *Routes) getPage(w http.ResponseWriter, r *http.Request) error {
+	return console.WritePage(w, s.overview(r))
+}
+
+func (s *Routes) getOverview(w http.ResponseWriter, r *http.Request) error {
+	return web.WriteJSON(w, s.overview(r))
+}
+
+// overview omits the tablets, which make up megabytes of a large cluster's status.
+func (s *Routes) overview(r *http.Request) api.Overview {
+	ctx := r.Context()
+	out := api.Overview{
+		Status: s.Cluster.Status(ctx), Node: s.self.Node, Time: s.History.Now().UTC().Truncate(time.Millisecond), Secured: s.Guard != nil,
+		User: access.Name(ctx), Admin: access.Allows(ctx, "admin"), Readable: []string{},
+	}
+	for _, t := range out.Tablets {
+		if t.Leader == "" && !t.Asleep {
+			out.Leaderless++
+		}
+	}
+	for _, t := range out.Tables {
+		if access.Allows(ctx, "read:"+t.Name) {
+			out.Readable = append(out.Readable, t.Name)
+		}
+	}
+	out.Tablets = []api.Tablet{}
+	return out
+}
+
+func (s *Routes) getTablets(w http.ResponseWriter, r *http.Request) error {
+	q := r.URL.Query()
+	view, name := s.catalog.Snapshot(), q.Get("table")
+	if _, ok := view.Table(name); !ok && q.Has("table") {
+		return web.NoTable(name)
+	}
+	out := []api.TabletSummary{}
+	for _, t := range s.Cluster.Status(r.Context()).Tablets {
+		if table, ok := view.Table(t.Table); ok && (name == "" || name == t.Table) {
+			out = append(out, api.TabletSummary{ID: t.ID, Table: t.Table, Range: t.Range, Bucket: t.Bucket,
+				State: tabletState(t, table.Replicas), Leader: t.Leader, Rows: t.Rows, Bytes: t.Bytes})
+		}
+	}
+	return web.WriteCompactJSON(w, out)
+}
+
+func tabletState(t api.Tablet, replicas int) string {
+	states := map[string]int{}
+	for _, r := range t.Replicas {
+		states[r.State]++
+	}
+	switch {
+	case t.Leader == "" && !t.Asleep:
+		return api.TabletLeaderless
+	case states[api.ReplicaRunning]+states[api.ReplicaAsleep] < replicas:
+		return api.TabletUnderReplicated
+	case states[api.ReplicaJoining]+states[api.ReplicaLeaving] > 0:
+		return api.TabletMoving
+	case t.Asleep:
+		return api.TabletAsleep
+	}
+	return api.TabletRunning
+}

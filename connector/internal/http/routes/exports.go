@@ -1,0 +1,100 @@
+package routes
+
+// Runs scheduled exports on request, and releases archives.
+
+import (
+	"context"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"net/http"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/job"
+	"nyala/connector/internal/status"
+	"nyala/connector/web"
+)
+
+// postExports runs the configured exports now. A request cannot name another destination, because
+// the node would write there with its own credentials.
+func (s *Routes) postExports(w http.ResponseWriter, r *http.Request) error {
+	values := r.URL.Query()
+	if r.ContentLength != 0 {
+		return web.BadRequest("the request must have no body: it runs the configured exports, all or those of ?table=NAME")
+	}
+	var done []api.Export
+	var failed []error
+	for _, e := range s.Definition.Now().Config.Exports {
+		if values.Has("table") && values.Get("table") != e.Table {
+			continue
+		}
+		one, err := s.exportNow(r.Context(), e)
+		if done = append(done, one); err != nil {
+			failed = append(failed, fmt.Errorf("export of %s to %s: %w", e.Table, e.Location(), err))
+		}
+	}
+	if len(failed) > 0 {
+		return web.Errorf(http.StatusServiceUnavailable, "export_failed", "%v", errors.Join(failed...))
+	}
+	if len(done) == 0 {
+		return web.Errorf(http.StatusNotFound, "export_not_found",
+			"the configuration has no such export: nyala status lists the configured exports")
+	}
+	return web.WriteJSON(w, done)
+}
+
+func (s *Routes) exportNow(ctx context.Context, e configs.Export) (done api.Export, err error) {
+	if s.WritesExport(e) {
+		return s.exportHere(ctx, e.Location())
+	}
+	said := status.Export(e, s.Cluster.Nodes(ctx))
+	if said.Node == "" {
+		return done, errors.New(said.Reason)
+	}
+	err = s.Peers.Post(ctx, said.Node, "/internal/v1/exports/"+hex.EncodeToString([]byte(said.To)), &done)
+	return done, err
+}
+
+func (s *Routes) exportHere(ctx context.Context, location string) (done api.Export, err error) {
+	err = s.Jobs.Do(ctx, job.Spec{Kind: catalog.JobExport, Subject: location}, &job.Progress{}, func(ctx context.Context) (err error) {
+		done, err = s.Scheduler.ExportNow(ctx, location)
+		return err
+	})
+	return done, err
+}
+
+// postExportHere handles exportNow requests from other nodes.
+func (s *Routes) postExportHere(w http.ResponseWriter, r *http.Request) error {
+	location, err := hex.DecodeString(r.PathValue("location"))
+	if err != nil {
+		return web.BadRequest("location: %v", err)
+	}
+	done, err := s.exportHere(r.Context(), string(location))
+	if err != nil {
+		return web.Errorf(http.StatusServiceUnavailable, "export_failed", "%v", err)
+	}
+	return web.WriteJSON(w, done)
+}
+
+// postReleaseArchive makes a table stop relying on an archive.
+func (s *Routes) postReleaseArchive(w http.ResponseWriter, r *http.Request) error {
+	values := r.URL.Query()
+	ctx, cancel := context.WithTimeout(r.Context(), s.System.Timeout())
+	defer cancel()
+	view, err := s.System.Latest(ctx)
+	if err == nil && view.Format < catalog.FormatJobs {
+		return web.Errorf(http.StatusConflict, catalog.NotReady.String(), "finish the upgrade of all nodes first")
+	}
+	if err == nil {
+		_, err = s.System.Commit(ctx, catalog.ReleaseArchive{Table: r.PathValue("table"), Location: values.Get("location")})
+	}
+	if _, rejected := errors.AsType[*catalog.RefusedError](err); rejected {
+		return system.AsConflict(err)
+	} else if err != nil {
+		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "the outcome is unknown: check nyala status: %v", err)
+	}
+	return web.WriteJSON(w, struct{}{})
+}

@@ -1,0 +1,75 @@
+package routes
+
+// Serves the OpenAPI document, and holds requests to it.
+
+import (
+	"net/http"
+	"strings"
+	"sync"
+
+	"nyala/connector/api"
+	"nyala/connector/internal/access"
+	"nyala/connector/internal/http/connect"
+	"nyala/connector/internal/http/openapi"
+	"nyala/connector/web"
+)
+
+const introduction = `Every node serves this API for the entire cluster. Without an access section, no route needs a token.
+
+A response of the type application/x-ndjson has the elements of its array one per line. If it fails after its first byte, the node aborts
+the connection, or the last line has an error. Later releases may add fields to responses.
+
+Two interfaces have their own specifications: the Iceberg REST catalog below /iceberg/v1
+(https://iceberg.apache.org/rest-catalog-spec/), and its files below /nyala-*, which are read as from Amazon S3.`
+
+var rights = map[access.Need]string{
+	access.User: "any", access.Monitor: "monitor", access.Read: "read:{table}", access.Write: "write:{table}",
+	access.ReadOrWrite: "read:{table} or write:{table}", access.Admin: "admin", access.Progress: "admin",
+}
+
+// serveDocument builds the document on the first request. It is the same for all clusters, so it is public.
+func (s *Routes) serveDocument() route {
+	document := sync.OnceValue(func() any {
+		var all []openapi.Route
+		for _, e := range s.table() {
+			if o, ok := operations[e.pattern]; ok {
+				all = append(all, e.describe(o))
+			}
+		}
+		return openapi.Document(introduction, access.CookieName, all)
+	})
+	return atMost(historiesMax, "requests for the document", func(w http.ResponseWriter, _ *http.Request) error {
+		return web.WriteCompactJSON(w, document())
+	})
+}
+
+func (e entry) describe(o openapi.Operation) openapi.Route {
+	out := openapi.Route{Operation: o, Pattern: e.pattern, Tag: "node", Right: rights[e.need], Error: api.Error{}}
+	if _, rest, ok := strings.Cut(e.pattern, " /api/v1/"); ok {
+		out.Tag, _, _ = strings.Cut(rest, "/")
+	} else if e.isConnect() {
+		out.Tag, out.Error = "connect", connect.Error{}
+	}
+	return out
+}
+
+func (e entry) isConnect() bool { return strings.Contains(e.pattern, " "+connect.Path) }
+
+// withParameters rejects the query parameters that a route's description lacks, so handlers need not.
+// Probes, browsers and Kafka Connect's clients add their own.
+func (e entry) withParameters() route {
+	o, ok := operations[e.pattern]
+	if !ok || o.Lenient || e.need <= access.Public || e.isConnect() {
+		return e.serve
+	}
+	var names []string
+	for _, p := range o.Query {
+		names = append(names, p.Name)
+	}
+	return func(w http.ResponseWriter, r *http.Request) error {
+		if _, err := web.Parameters(r, names...); err != nil {
+			return err
+		}
+		return e.serve(w, r)
+	}
+}

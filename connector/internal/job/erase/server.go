@@ -1,0 +1,161 @@
+package erase
+
+// The route of deletes, and the expiry of dead letters.
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"log/slog"
+	"net/http"
+	"time"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/connector/export/lake"
+	"nyala/connector/internal/access"
+	"nyala/connector/internal/cluster/peer"
+	"nyala/connector/internal/cluster/replicas"
+	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/job"
+	"nyala/connector/internal/status"
+	"nyala/connector/read"
+	"nyala/connector/web"
+	"nyala/ingest"
+	"nyala/store/schema"
+)
+
+// RequestsMax is the number of deletes that a node executes at once. Their scans bypass admission.
+const RequestsMax = 2
+
+const (
+	requestBytesMax = 256 << 10 // conditions reach other nodes in URLs
+	expireEvery     = time.Minute
+)
+
+// Server executes deletes on a node.
+type Server struct {
+	System    *system.Group
+	Reader    *read.Reader
+	Scheduler *lake.Scheduler
+	Peers     *peer.Client
+	Runner    *job.Runner
+	Replicas  *replicas.Set
+	Config    func() *configs.Config // with the current definition
+	Nodes     func(context.Context) control.Nodes
+	Times     func() catalog.Times
+	WriteRows func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error)
+	InForce   func(*catalog.Snapshot) (*configs.Config, error)
+	OptionsOf func(configs.Connector) (ingest.Options, error)
+	Compact   func(context.Context, *catalog.Snapshot, *catalog.Tablet) error
+	Caches    Caches
+	Logger    *slog.Logger
+}
+
+// ServeDelete takes an api.DeleteRequest, and responds with an api.Deletion every second.
+func (s *Server) ServeDelete(w http.ResponseWriter, req *http.Request) error {
+	q := &request{Table: req.PathValue("table"), Now: int64(s.Times().Now)}
+	body := json.NewDecoder(http.MaxBytesReader(w, req.Body, requestBytesMax))
+	body.DisallowUnknownFields()
+	const want = `want a JSON body of at most 256 KiB, such as {"where": ["user_id = 42"], "dry_run": true}`
+	if req.URL.RawQuery != "" {
+		return web.BadRequest("got parameters in the URL, %s", want)
+	} else if err := body.Decode(&q.DeleteRequest); err != nil {
+		return web.BadRequest("%s: %v", want, err)
+	}
+	r, err := s.begin(req.Context(), q)
+	if err != nil {
+		return system.AsConflict(err)
+	}
+	log := s.Logger.With("who", cmp.Or(access.Name(req.Context()), "anonymous"), "table", q.Table, "purge", q.Purge)
+	if q.DryRun {
+		log = slog.New(slog.DiscardHandler)
+	}
+	log.Info("delete begins")
+	last := r.stream(req.Context(), w)
+	log.Info("delete ended", "complete", last.Complete, "rows", last.Rows, "dead_letters", last.DeadLetters, "tablets", last.Tablets)
+	return nil
+}
+
+// stream executes the request, and reports its progress. It stops if the client leaves.
+func (r *run) stream(ctx context.Context, w http.ResponseWriter) api.Deletion {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	w.Header().Set("Content-Type", "application/x-ndjson")
+	send := func(d api.Deletion) api.Deletion {
+		if json.NewEncoder(w).Encode(d) != nil || http.NewResponseController(w).Flush() != nil {
+			cancel()
+		}
+		return d
+	}
+	ended := make(chan error)
+	go func() { ended <- r.asJob(ctx) }()
+	for {
+		select {
+		case <-time.After(time.Second):
+			send(r.report())
+		case err := <-ended:
+			d := r.report()
+			if d.Step, d.Done = "", err == nil; err != nil {
+				d.Error = err.Error()
+				web.NoteFailure(w)
+			}
+			d.Complete = d.Done && !d.DryRun && len(d.Remaining) == 0
+			return send(d)
+		}
+	}
+}
+
+// asJob executes the request as a job, unless it changes nothing.
+func (r *run) asJob(ctx context.Context) error {
+	if r.DryRun {
+		return r.execute(ctx)
+	}
+	spec := job.Spec{Kind: catalog.JobDelete, Subject: r.Table, Table: r.target().ID}
+	if r.Purge {
+		spec.Kind = catalog.JobPurge
+	}
+	return system.AsConflict(r.Runner.Do(ctx, spec, &r.progress, r.execute))
+}
+
+// Jobs implements job.Source.
+func (s *Server) Jobs(view *catalog.Snapshot) []job.Spec {
+	jobs, retain := s.clearJobs(view), s.Config().DeadLetters.Retain
+	if retain <= 0 {
+		return jobs
+	}
+	return append(jobs, job.Spec{
+		Kind: catalog.JobExpire, Key: "dead-letters", Subject: schema.DeadLettersTable, Quiet: true, Work: status.WorkExpireLetters,
+		Delay: expireEvery, Every: expireEvery, RetryMax: expireEvery,
+		Step: func(ctx context.Context, _ *job.Attempt) error { return s.expire(ctx, retain) },
+	})
+}
+
+// expire guards against a wrong clock with the retention clock, and with the insert time of the rows:
+// their time column comes from one node's clock.
+func (s *Server) expire(ctx context.Context, retain time.Duration) error {
+	if !s.Nodes(ctx).AllHave(func(l api.Local) bool { return l.RetainLetters == retain }) {
+		return fmt.Errorf("dead_letters.retain is not %s on all nodes", retain)
+	}
+	if s.System.Catalog.Snapshot().RetentionClock == 0 {
+		return errors.New("the retention clock has not started yet")
+	}
+	at := s.Times()
+	before := time.UnixMicro(int64(min(at.Now, at.Retention))).Add(-retain)
+	q := &request{Table: schema.DeadLettersTable}
+	q.Where = []string{"time < '" + before.UTC().Format(time.RFC3339) + "'"}
+	r, err := s.begin(ctx, q)
+	if err != nil {
+		return err
+	}
+	r.selected.letters.before = before.UnixMicro()
+	err = r.deleteFrom(ctx, r.selected.letters)
+	if n := r.report().DeadLetters; n > 0 {
+		s.Logger.Info("dead letters expired", "dead_letters", n)
+	}
+	return err
+}

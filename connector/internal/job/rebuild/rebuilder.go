@@ -1,0 +1,271 @@
+package rebuild
+
+// Rebuilder, which chooses and runs the next step.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/definition"
+	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/job"
+	"nyala/connector/internal/status"
+	"nyala/connector/read"
+	"nyala/connector/read/query"
+	"nyala/connector/web"
+	"nyala/ingest"
+	"nyala/internal/wait"
+	"nyala/store"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+const (
+	shortPass  = 2 * time.Second // after a pass this short, the connectors pause for the final one
+	passesMax  = 10              // they also pause after this many, since the copy may never catch up
+	stallLimit = 30 * time.Second
+	awaitLimit = 5 * time.Second // an attempt fails after it has waited this long for writes or the cut
+	retryPause = 200 * time.Millisecond
+	awaitPoll  = 50 * time.Millisecond
+	// The rebuild stops if it waits longer for a direct write, or fails for longer while it has paused
+	// the connectors. Both hold up other writers.
+	writeDeadline = time.Minute
+	cutDeadline   = 5 * time.Minute
+)
+
+// Rebuilder advances the catalog's rebuild.
+type Rebuilder struct {
+	System        *system.Group
+	Reader        *read.Reader
+	Writer        ingest.TableWriter
+	Logger        *slog.Logger
+	Acquire       func(ctx context.Context, bytes int64) error
+	Release       func(bytes int64)
+	FinishReplays func(ctx context.Context, connector string) error
+	BatchRows     int               // 0 means the default
+	Reached       func(step string) // called before each write and command; nil outside of tests
+}
+
+// step is one attempt to advance a rebuild.
+type step struct {
+	*Rebuilder
+	catalog.Rebuild // advance updates Pass
+	old, hidden     *catalog.Table
+	connectors      []*catalog.Connector
+	progress        func() // postpones the restart of a stalled step
+	advanced        func() // ends a streak of failures
+}
+
+// failure ends a rebuild. Only the lines after its first may show values.
+type failure string
+
+func (f failure) Error() string { return string(f) }
+
+// Jobs implements job.Source.
+func (r *Rebuilder) Jobs(view *catalog.Snapshot) []job.Spec {
+	b := view.Rebuild
+	if b == nil {
+		return nil
+	}
+	progress := definition.RebuildOf(view)
+	spec := job.Spec{
+		Kind: catalog.JobRebuild, Key: fmt.Sprint(b.New), Subject: b.Spec.Name, Table: b.Old, Step: r.run, Stall: stallLimit,
+		Detail: fmt.Sprintf("%d of %d rows: %s", progress.Copied, progress.Rows, progress.Step),
+		Cancel: catalog.CancelRebuild{New: b.New}, Work: status.WorkRebuild, RetryMax: time.Second,
+		GiveUp: func(err error) catalog.Command {
+			return catalog.AdvanceRebuild{New: b.New, From: b.Pass, Error: "it held up other writes for too long: " + err.Error()}
+		},
+	}
+	if view.AwaitedWrite() != "" {
+		spec.Deadline = writeDeadline
+	} else if b.Pass.Cut {
+		spec.Deadline = cutDeadline
+	}
+	return []job.Spec{spec}
+}
+
+// run takes steps until the rebuild has ended.
+func (r *Rebuilder) run(ctx context.Context, a *job.Attempt) error {
+	for view := a.View; view.Rebuild != nil && view.Rebuild.New == a.View.Rebuild.New; view = r.System.Catalog.Snapshot() {
+		if err := r.takeStep(ctx, view, a); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (r *Rebuilder) takeStep(ctx context.Context, view *catalog.Snapshot, a *job.Attempt) error {
+	s := &step{Rebuilder: r, Rebuild: *view.Rebuild, progress: a.Alive, advanced: a.Advanced}
+	s.old, _ = view.TableByID(s.Old)
+	s.hidden, _ = view.TableByID(s.New)
+	s.connectors = view.ConnectorsOf(s.old.Name)
+	err := s.run(ctx)
+	if known, ok := errors.AsType[*web.Error](err); ok && known.Code == "history_too_old" {
+		// The leader of a tablet had a catalog without the rebuild, and did not hold the history.
+		r.Logger.Warn("rebuild starts again", "table", s.old.Name, "error", err)
+		_, err = r.System.Commit(ctx, catalog.AdvanceRebuild{New: s.New, From: s.Pass, Error: err.Error(), Again: true})
+	}
+	if why, ok := errors.AsType[failure](err); ok {
+		_, err = r.System.Commit(ctx, catalog.AdvanceRebuild{New: s.New, From: s.Pass, Error: string(why)})
+	}
+	return err
+}
+
+// await polls until lacks returns "", and otherwise returns that as an error.
+func await(ctx context.Context, lacks func() string) error {
+	for began := time.Now(); ; {
+		why := lacks()
+		if why == "" {
+			return nil
+		}
+		if time.Since(began) > awaitLimit || !wait.Sleep(ctx, awaitPoll) {
+			return errors.New(why)
+		}
+	}
+}
+
+func (s *step) run(ctx context.Context) error {
+	err := await(ctx, func() string { // no new write begins, so this delays only the first pass
+		if view := s.System.Catalog.Snapshot(); view.Rebuild != nil {
+			return view.AwaitedWrite()
+		}
+		return ""
+	})
+	if err != nil {
+		return err
+	}
+	switch p := s.Pass; {
+	case p.Number > 0 && p.Checked == 0:
+		return s.finishPass(ctx)
+	case p.Cut:
+		if err := s.checkCut(ctx); err != nil {
+			return err
+		}
+	case p.Number >= passesMax || p.Number > 0 && time.Duration(p.Checked-p.At)*time.Microsecond < shortPass:
+		for _, k := range s.connectors {
+			if err := s.FinishReplays(ctx, k.Name); err != nil {
+				return err
+			}
+		}
+		p.Cut = true
+		return s.advance(ctx, p)
+	}
+	return s.beginPass(ctx)
+}
+
+// checkCut returns an error unless the old table has received its last row.
+func (s *step) checkCut(ctx context.Context) error {
+	for _, k := range s.connectors {
+		err := await(ctx, func() string {
+			if _, complete := s.System.Catalog.Cut(k.Name); !complete {
+				return "connector " + k.Name + " has not finished the records before its pause"
+			}
+			return ""
+		})
+		if err != nil {
+			return err
+		}
+		// A replay that claims later finds the cut, and sends nothing.
+		claims, err := s.Reader.Rows(ctx, schema.ReplaysTable, query.Request{Count: true,
+			Where: []string{"replayed is null", "connector = '" + k.Name + "'"}})
+		if err != nil {
+			return err
+		}
+		err = s.each(claims.Stream, func(*batch.Batch) error { return failure("dead letters of " + k.Name + " were being replayed") })
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (s *step) beginPass(ctx context.Context) error {
+	if s.Pass.Number == 0 {
+		if err := s.fencePuts(ctx); err != nil {
+			return err
+		}
+	}
+	now, rows, err := s.count(ctx, s.old)
+	if err != nil {
+		return err
+	}
+	p := s.Pass
+	if catalog.Micros(now.Timestamp) < p.At { // all tablets sleep, so none corrects this node's clock
+		return errors.New("this node's clock is behind the last pass")
+	}
+	for i := 0; p.Number == 0 && now.View.Format >= catalog.FormatJobs && i < len(now.Tablets); i++ {
+		if err := s.Reader.CountPuts(ctx, now, now.Tablets[i], &p.Puts); err != nil {
+			return err
+		}
+		s.progress()
+	}
+	return s.advance(ctx, catalog.Pass{Number: p.Number + 1, Since: p.At, At: catalog.Micros(now.Timestamp), Inserting: p.Number == 0,
+		First: p.Next, Next: p.Next, Rows: rows, Cut: p.Cut, Final: p.Cut, Puts: p.Puts})
+}
+
+// fencePuts makes the old table reject the puts that were admitted before the rebuild and are still
+// in flight. A tablet that is created or woken later gets the floor from the catalog.
+func (s *step) fencePuts(ctx context.Context) error {
+	view := s.System.Catalog.Snapshot()
+	var awake []catalog.TabletID
+	for _, t := range view.Tablets {
+		if t.Table == s.Old && t.Asleep == nil {
+			awake = append(awake, t.ID)
+		}
+	}
+	return s.writeAll(ctx, awake, func() []byte { return store.FenceEntry(view.PutFloor()) })
+}
+
+// advance records the progress in the catalog.
+func (s *step) advance(ctx context.Context, to catalog.Pass) error {
+	s.reached("rebuild.advance")
+	if _, err := s.System.Commit(ctx, catalog.AdvanceRebuild{New: s.New, From: s.Pass, To: to}); err != nil {
+		return err
+	}
+	s.Pass = to
+	s.progress()
+	s.advanced()
+	return nil
+}
+
+func (s *step) reached(name string) {
+	if s.Reached != nil {
+		s.Reached(name)
+	}
+}
+
+// count settles a table now, and counts its rows.
+func (s *step) count(ctx context.Context, t *catalog.Table) (now *read.Settled, rows int64, err error) {
+	if now, err = s.Reader.SettleAll(ctx, t, 0); err == nil {
+		err = s.scan(ctx, now, query.Request{Count: true}, func(b *batch.Batch) error { rows += int64(b.Rows); return nil })
+	}
+	return now, rows, err
+}
+
+// scan visits a table's rows in any order.
+func (s *step) scan(ctx context.Context, of *read.Settled, q query.Request, visit func(*batch.Batch) error) error {
+	plan, err := query.Bind(of.Table.Name, of.Table.Schema, q)
+	for i := 0; err == nil && i < len(of.Tablets); i++ {
+		var rows query.Stream
+		if rows, err = s.Reader.Tablet(ctx, of.Tablets[i], plan, of.Timestamp); err == nil {
+			err = s.each(rows, visit)
+		}
+	}
+	return err
+}
+
+// each visits the batches that have rows, and closes the stream.
+func (s *step) each(rows query.Stream, visit func(*batch.Batch) error) error {
+	defer rows.Close()
+	s.progress()
+	return read.Each(rows, func(b *batch.Batch) error {
+		if s.progress(); b.Rows == 0 {
+			return nil
+		}
+		return visit(b)
+	})
+}

@@ -1,0 +1,198 @@
+package restore
+
+// Service, and its routes.
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+	"strconv"
+	"sync/atomic"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/definition"
+	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/job"
+	"nyala/connector/internal/job/backup"
+	"nyala/connector/internal/job/vault"
+	"nyala/connector/internal/status"
+	"nyala/connector/web"
+	"nyala/ingest"
+)
+
+// ObjectsPath is the prefix of the route between nodes.
+const ObjectsPath = "/internal/v1/restore/"
+
+const requestBytesMax = 1 << 20
+
+// Service begins restores, and does a node's part of them.
+type Service struct {
+	backup.Options
+	Changes   *definition.Server
+	OptionsOf func(configs.Connector) (ingest.Options, error)
+	Writer    ingest.TableWriter
+	Acquire   func(ctx context.Context, bytes int64) error // waits for memory and disk space
+	Release   func(bytes int64)
+
+	attempt atomic.Pointer[job.Attempt] // the latest on this node; nil before the first
+}
+
+// ServeBegin plans a restore, and begins it unless the request is a dry run.
+func (s *Service) ServeBegin(w http.ResponseWriter, r *http.Request) (err error) {
+	var q api.RestoreRequest
+	body := json.NewDecoder(http.MaxBytesReader(w, r.Body, requestBytesMax))
+	body.DisallowUnknownFields()
+	if err := body.Decode(&q); err != nil {
+		return web.BadRequest(`want a JSON object such as {"from": "s3://vault/tracking"}: %v`, err)
+	}
+	if q.From, err = backup.ParseLocation("from", q.From); err != nil {
+		return err
+	}
+	if q.As == q.Table {
+		q.As = ""
+	} else if q.Table == "" {
+		return web.BadRequest("--as needs --table")
+	}
+	if err := configs.CheckTableName(q.As); q.As != "" && err != nil {
+		return web.BadRequest("--as: %v", err)
+	}
+	v, err := s.Open(q.From)
+	if err != nil {
+		return backup.Failed(err)
+	}
+	defer v.Close()
+	return backup.Report(w, r, func(progress *job.Progress) (api.BackupEvent, error) {
+		p, err := s.plan(r.Context(), v, q)
+		if err != nil {
+			return api.BackupEvent{}, err
+		}
+		out, err := s.begin(r.Context(), v, p, progress)
+		return api.BackupEvent{Restore: &out, Warnings: p.warnings, Bytes: progress.Bytes.Load()}, err
+	})
+}
+
+// plan reads the manifest, and reduces it to the request.
+func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest) (*plan, error) {
+	view, err := s.Latest(ctx)
+	if err != nil {
+		return nil, err
+	}
+	id, err := choose(ctx, v, q, view)
+	if err != nil {
+		return nil, err
+	}
+	p := &plan{request: q, names: map[string]string{}}
+	if p.Manifest, err = v.Read(ctx, id); err == nil {
+		p.definition, err = configs.ParseStoredDefinition(p.Definition)
+	}
+	if err != nil {
+		return nil, rejected("%v", err)
+	}
+	if err := p.narrow(view); err != nil {
+		return nil, err
+	}
+	if view.Format >= catalog.FormatJobs {
+		p.noteOriginals()
+	}
+	p.findRemoved()
+	if q.WithoutDefinition {
+		p.definition = &configs.Config{}
+	}
+	p.warnOfPurges(view)
+	if p.adapt(s.Definition.At(view).Config.Cluster, view); q.RetainAll {
+		p.retainAll()
+	}
+	return p, p.check(view, s.Times())
+}
+
+func (s *Service) begin(ctx context.Context, v *vault.Vault, p *plan, progress *job.Progress) (api.RestorePlan, error) {
+	out := api.RestorePlan{Backup: p.Describe(), Revision: p.repeats(s.System.Catalog.Snapshot())}
+	if out.Begun = out.Revision != 0; out.Begun {
+		return out, nil
+	}
+	running := s.Definition.Now()
+	if err := p.findSecrets(slices.Concat(running.Config.Connectors, running.Config.Creators, running.File.Config.Connectors)); err != nil {
+		return out, err
+	}
+	c, err := s.command(ctx, p)
+	if err != nil {
+		return out, err
+	}
+	p.warnOfLosses(s.Now(), running.Config)
+	s.warnOfKafka(ctx, p)
+	if out.Revision = c.Revise.Revision.Number; p.request.DryRun {
+		return out, nil
+	}
+	progress.Step("verifying")
+	if bad, err := v.Verify(ctx, p.Objects(), &progress.Bytes); err != nil {
+		return out, err
+	} else if len(bad) > 0 {
+		return out, rejected("backup %s: %s", p.ID, someOf(p.Damage(bad)))
+	}
+	if c, err = s.command(ctx, p); err != nil { // the verification may have taken hours
+		return out, err
+	}
+	out.Revision, out.Begun = c.Revise.Revision.Number, true
+	if err := s.commit(ctx, c); err != nil {
+		return out, err
+	}
+	s.Logger.Info("restore begun", "from", c.From, "what", p.summary(), "author", c.Revise.Revision.Author)
+	return out, nil
+}
+
+func (s *Service) commit(ctx context.Context, c catalog.Command) error {
+	ctx, cancel := context.WithTimeout(ctx, 3*s.System.Timeout())
+	defer cancel()
+	_, err := s.System.Commit(ctx, c)
+	if err = system.AsConflict(err); err == nil || errors.As(err, new(*web.Error)) {
+		return err
+	}
+	return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "the catalog did not respond: run the command again: %v", err)
+}
+
+// ServeProgress responds with the progress of the running restore.
+func (s *Service) ServeProgress(w http.ResponseWriter, r *http.Request) error {
+	view, err := s.Latest(r.Context())
+	if err != nil {
+		return err
+	}
+	return web.WriteJSON(w, status.Restore(view, s.Changes.Nodes(r.Context())))
+}
+
+// ServeCancel cancels the running restore.
+func (s *Service) ServeCancel(w http.ResponseWriter, r *http.Request) error {
+	view, err := s.Latest(r.Context())
+	if err != nil {
+		return err
+	}
+	if view.Restore == nil {
+		return web.Errorf(http.StatusNotFound, "restore_not_found", "no restore is running")
+	}
+	if err := s.commit(r.Context(), catalog.CancelRestore{ID: view.Restore.ID}); err != nil {
+		return err
+	}
+	return web.WriteJSON(w, struct{}{})
+}
+
+// ServeObject reads an object of the running restore for another node.
+func (s *Service) ServeObject(w http.ResponseWriter, r *http.Request) error {
+	off, err := strconv.ParseUint(r.PathValue("offset"), 10, 63)
+	running := s.System.Catalog.Snapshot().Restore
+	if err != nil || running == nil {
+		return web.BadRequest("no restore is running, or the offset is invalid")
+	}
+	v, err := s.Open(running.From)
+	if err != nil {
+		return backup.Failed(err)
+	}
+	defer v.Close()
+	in, err := v.Object(r.Context(), r.PathValue("hash"), int64(off))
+	if err != nil {
+		return backup.Failed(err)
+	}
+	return backup.Send(w, r, in)
+}
