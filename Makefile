@@ -159,7 +159,7 @@ nemesis: ## five node processes under load and faults; FOR=10m RATE=1000 SEED=17
 	$(GOTEST) -tags nemesis -timeout 0 -count 1 -v -run '^TestNemesis$$' ./test/nemesis \
 		-nemesis.for $(FOR) -nemesis.rate $(RATE) -nemesis.seed $(SEED) $(ARGS)
 
-test-nemesis: ## a short nemesis, and the commands of docs/runbooks.md
+test-nemesis: ## a short nemesis, and the commands of docs/operate/runbooks.md
 	$(GOTEST) -tags nemesis -timeout 20m -count 1 -parallel 3 ./test/nemesis -nemesis.short -nemesis.seed 1
 
 test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of other languages; needs python3 with venv, and minio or micromamba
@@ -178,7 +178,7 @@ test-connect: ## the Kafka Connect interface beside a real worker, and with thre
 	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/connect
 
 .PHONY: test-hbase
-test-hbase: ## docs/hbase.md with HBase, Apache Kafka and kills; needs python3 with venv, a JDK, mvn and curl; ARGS='-proxy CHECKOUT -seed 2'
+test-hbase: ## docs/ingest/hbase.md with HBase, Apache Kafka and kills; needs python3 with venv, a JDK, mvn and curl; ARGS='-proxy CHECKOUT -seed 2'
 	$(GOTEST) -tags foreign -count 1 -timeout 20m -v ./test/hbase $(ARGS)
 
 .PHONY: test-telemetry
@@ -186,7 +186,7 @@ test-telemetry: ## OpenTelemetry's SDK, with Apache Kafka and kills; needs pytho
 	$(GOTEST) -tags foreign -count 1 -timeout 15m -v ./test/telemetry
 
 .PHONY: test-clients
-test-clients: ## both clients and the examples of docs/clients.md, with a secured cluster and kills; needs python3 with venv
+test-clients: ## both clients and the examples of docs/query/clients.md, with a secured cluster and kills; needs python3 with venv
 	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/clients $(ARGS)
 
 .PHONY: test-openapi
@@ -194,7 +194,7 @@ test-openapi: ## schemathesis against the OpenAPI document; needs python3 with v
 	$(GOTEST) -tags foreign -count 1 -timeout 20m -v ./test/openapi $(ARGS)
 
 .PHONY: test-dashboards bench-aggregate
-test-dashboards: ## aggregates against DuckDB, and the set-ups of docs/dashboards.md; needs python3 with venv; ARGS=-aggregate.seed=2
+test-dashboards: ## aggregates against DuckDB, and the set-ups of docs/query/dashboards.md; needs python3 with venv; ARGS=-aggregate.seed=2
 	$(GOTEST) -tags foreign -run 'AggregatesEqual|Dashboard' -count 1 -timeout 15m ./test/engines $(ARGS)
 
 bench-aggregate: ## a count by minute over 20 million rows, beside DuckDB's over their export
@@ -294,18 +294,18 @@ test-race: ## the gate's tests under the race detector; needs a C compiler
 	$(MAKE) -j 2 race-seed race-cluster race CLUSTER='$(GATE_CLUSTER)' RACESKIP='$(GATE_SKIP)' \
 		RACED='./ingest ./raftlog ./raftlog/wal ./store'
 
-bench: ## benchmarks, compared with docs/bench.txt; BENCH=Scan COUNT=5 BENCHTIME=0.3s
+bench: ## benchmarks, compared with docs/internals/bench.txt; BENCH=Scan COUNT=5 BENCHTIME=0.3s
 	@mkdir -p $(BIN)
 	@GOBIN=$(BIN) $(GO) install -C tools/lint golang.org/x/perf/cmd/benchstat
 	$(GOTEST) -run '^$$' -bench '$(BENCH)' -skip '$(SKIP)' -benchtime $(BENCHTIME) -count $(COUNT) -timeout 60m $(PACKAGES) \
 		>$(BIN)/bench.log || { cat $(BIN)/bench.log; exit 1; }
 	@grep -E '^(goos|goarch|pkg|cpu|Benchmark)' $(BIN)/bench.log >$(BIN)/bench.txt
-	@$(BIN)/benchstat stored=docs/bench.txt now=$(BIN)/bench.txt
+	@$(BIN)/benchstat stored=docs/internals/bench.txt now=$(BIN)/bench.txt
 
-bench-store: bench ## the same, and writes docs/bench.txt anew
-	cp $(BIN)/bench.txt docs/bench.txt
+bench-store: bench ## the same, and writes docs/internals/bench.txt anew
+	cp $(BIN)/bench.txt docs/internals/bench.txt
 
-lint: ## gofmt, vet, staticcheck, and the words and line lengths of docs/style.md
+lint: ## gofmt, vet, staticcheck, and the words and line lengths of docs/internals/style.md
 	@unformatted="$$(gofmt -s -l .)"; \
 	if [ -n "$$unformatted" ]; then echo "gofmt -s -w is needed for:"; echo "$$unformatted"; exit 1; fi
 	$(GO) vet -tags $(TAGS) ./...

@@ -45,7 +45,7 @@ type Connector struct {
 }
 
 // keySpecs lists a connector's keys in the order in which they are printed. To add a setting, see
-// docs/architecture.md.
+// docs/internals/architecture.md.
 func (k *Connector) keySpecs() []keySpec {
 	var fields, add, constants []string
 	for _, f := range k.Fields {

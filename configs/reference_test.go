@@ -10,7 +10,7 @@ import (
 
 // TestReferenceHasEveryKey checks that the manual lists each key exactly once, in its section.
 func TestReferenceHasEveryKey(t *testing.T) {
-	text, err := os.ReadFile("../docs/configuration.md")
+	text, err := os.ReadFile("../docs/reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -36,11 +36,11 @@ func TestReferenceHasEveryKey(t *testing.T) {
 		want := slices.Sorted(slices.Values(names))
 		slices.Sort(got[section])
 		if !slices.Equal(got[section], want) {
-			t.Errorf("docs/configuration.md, %s: got the keys %v, want %v", section, got[section], want)
+			t.Errorf("docs/reference/configuration.md, %s: got the keys %v, want %v", section, got[section], want)
 		}
 		delete(got, section)
 	}
 	for section, names := range got {
-		t.Errorf("docs/configuration.md: there is no section %s with %v", section, names)
+		t.Errorf("docs/reference/configuration.md: there is no section %s with %v", section, names)
 	}
 }

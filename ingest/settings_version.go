@@ -35,7 +35,7 @@ func (s *Settings) Check(table *schema.Schema) error {
 
 // SettingsVersions holds the versions of a connector's settings that its sources may still need. A
 // record's outcome never changes, so in each source a version starts after all previously decided
-// records (docs/exactly-once.md).
+// records (docs/internals/exactly-once.md).
 //
 // An owner keeps the SettingsVersions that it started with, and restarts when there are newer ones.
 // It cannot switch while running: its decoded but undelivered rows may lie after the offset where

@@ -1,5 +1,5 @@
 // Package nyala is a client for Nyala's tables: gets, puts, scans, and a Writer that stores each row
-// exactly once. docs/clients.md in Nyala's repository is its manual.
+// exactly once. docs/query/clients.md in Nyala's repository is its manual.
 //
 // Clients, tables and writers are safe for concurrent use.
 package nyala

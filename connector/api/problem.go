@@ -19,7 +19,7 @@ type Problem struct {
 	Severity string   `json:"severity"`
 	Text     string   `json:"text"`
 	Remedy   string   `json:"remedy,omitempty"`  // absent if Text includes it
-	Runbook  string   `json:"runbook,omitempty"` // a section of the manual, such as docs/runbooks.md#a-lost-quorum
+	Runbook  string   `json:"runbook,omitempty"` // a section of the manual, such as docs/operate/runbooks.md#a-lost-quorum
 	Effects  []string `json:"effects,omitempty"` // what follows from it, and the same problem elsewhere
 }
 

@@ -44,7 +44,7 @@ func TestEveryCombination(t *testing.T) {
 	}
 }
 
-// wrongHealing returns the rule of docs/cluster.md that Heal violates, or "".
+// wrongHealing returns the rule of docs/internals/replication.md that Heal violates, or "".
 func wrongHealing(s Snapshot, cases []nodeCase) string {
 	p, is := Presence{Silent: map[string]time.Duration{}, RepairAfter: gone}, map[string]nodeCase{}
 	s.Nodes = slices.Clone(s.Nodes)

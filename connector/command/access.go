@@ -114,7 +114,7 @@ func (p *program) initAccess(path string, c *configs.Config, _ []string) error {
 		fmt.Fprintln(p.stderr, "The files exist, and were kept.")
 	} else {
 		fmt.Fprintf(p.stderr, "Created:\n  %s\nCopy each node's certificate and key, and the shared files, to its machine.\n"+
-			"No node needs %s. If the cluster is running, start with enforce: false (docs/security.md).\n",
+			"No node needs %s. If the cluster is running, start with enforce: false (docs/operate/security.md).\n",
 			strings.Join(created, "\n  "), accessfiles.CAKey(c.Access))
 	}
 	if admin != "" {

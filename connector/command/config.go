@@ -74,7 +74,8 @@ func (p *program) recommendEdition(c *configs.Config) {
 	if len(names) > 0 {
 		fmt.Fprintf(p.stderr, "note: edition: %d is recommended for %s (%s). "+
 			"It keeps nulls, text in bytes, renamed fields and the fields of keys.\n"+
-			"Read \"Editions\" in docs/configuration.md before you change a connector that has written rows; edition: 1 keeps its "+
+			"Read \"Editions\" in docs/reference/configuration.md before you change a connector that has written rows; "+
+			"edition: 1 keeps its "+
 			"behavior.\n\n",
 			configs.NewestEdition, plural(len(names), "connector"), strings.Join(names, ", "))
 	}

@@ -16,7 +16,8 @@ import (
 // alerts, and the pages that those refer to.
 func eachAdvice(t *testing.T, visit func(file, text string)) {
 	comments, joints := regexp.MustCompile(`(?m)^\s*//.*$`), regexp.MustCompile(`"\s*\+\s*"`)
-	for _, root := range []string{"connector", "ingest", "configs", "packaging/monitoring", "docs/runbooks.md", "docs/troubleshooting.md"} {
+	for _, root := range []string{"connector", "ingest", "configs", "packaging/monitoring", "docs/operate/runbooks.md",
+"docs/operate/troubleshooting.md"} {
 		err := filepath.WalkDir("../../"+root, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil || !slices.Contains([]string{".go", ".js", ".yaml", ".md"}, filepath.Ext(name)) ||
 				strings.HasSuffix(name, "_test.go") || strings.Contains(name, "testdata") {
@@ -89,7 +90,8 @@ func TestRemediesNameRealCommands(t *testing.T) {
 }
 
 func TestRemediesNameRealSections(t *testing.T) {
-	anchor, title := regexp.MustCompile(`docs/([a-z-]+\.md)#([a-z-]+)`), regexp.MustCompile(`"([^"\\]+)\\?" in (?:docs/)?([a-z-]+\.md)`)
+	anchor := regexp.MustCompile(`docs/([a-z/-]+\.md)#([a-z-]+)`)
+	title := regexp.MustCompile(`"([^"\\]+)\\?" in (?:docs/)?([a-z/-]+\.md)`)
 	slug := func(s string) string {
 		return strings.ToLower(strings.NewReplacer(" ", "-", ",", "", "`", "").Replace(s))
 	}

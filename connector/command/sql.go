@@ -43,7 +43,7 @@ The tables are read-only. Dead letters and gaps are in nyala.system.dead_letters
 nyala.system.gaps.
 
 The tested version is DuckDB ` + testedDuckDB + `. On its first run, DuckDB downloads its iceberg, avro and httpfs
-extensions. Once they are in ~/.duckdb/extensions, it needs no internet access. docs/engines.md
+extensions. Once they are in ~/.duckdb/extensions, it needs no internet access. docs/query/engines.md
 shows how to install them offline.`,
 		Example: `  nyala sql "select tenant, count(*) from events group by 1"
   nyala sql --format csv < report.sql`,

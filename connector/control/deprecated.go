@@ -1,6 +1,6 @@
 package control
 
-// Names of earlier releases. See docs/compatibility.md.
+// Names of earlier releases. See docs/internals/compatibility.md.
 
 import "nyala/connector/catalog"
 

@@ -178,7 +178,7 @@ var notOfRecords = []string{
 // TestEverySettingHasARow takes the keys from the manual, which a test of package configs compares
 // with those that a file may have.
 func TestEverySettingHasARow(t *testing.T) {
-	manual, err := os.ReadFile("../../docs/configuration.md")
+	manual, err := os.ReadFile("../../docs/reference/configuration.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -22,7 +22,7 @@ const (
 )
 
 // comingVersion is a pending version of a connector's settings or of a table's columns. New columns
-// include a settings version for each connector that writes the table. See docs/exactly-once.md.
+// include a settings version for each connector that writes the table. See docs/internals/exactly-once.md.
 //
 // The leader sends the columns to every tablet of the table, and fences each against rows decoded
 // with older settings versions. It then reads the offsets that each tablet has reached. The catalog

@@ -1,6 +1,6 @@
 package decode
 
-// Names of releases that were renamed or moved. See docs/compatibility.md.
+// Names of releases that were renamed or moved. See docs/internals/compatibility.md.
 
 import "nyala/store/batch"
 

@@ -8,7 +8,7 @@
 //
 // The result depends only on the fields and the settings version. No owner can therefore decide
 // such a record under that version, and the next version starts at or before it
-// (docs/exactly-once.md). For the same reason, changing the limits in this package requires a new
+// (docs/internals/exactly-once.md). For the same reason, changing the limits in this package requires a new
 // version of the decoder's rules.
 //
 // The package has no goroutines and does no I/O.

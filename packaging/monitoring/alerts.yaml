@@ -28,7 +28,7 @@ groups:
         annotations:
           summary: Cluster {{ $labels.job }} is not healthy.
           description: The status of at least one node lists a problem, such as work that keeps failing or a Kafka that does not respond.
-          remedy: Run nyala status, and look up each reason in troubleshooting.md.
+          remedy: Run nyala status, and look up each reason in docs/operate/troubleshooting.md.
 
       - alert: NyalaDown
         expr: min by (job) (nyala_cluster_severity) == 2
@@ -37,7 +37,7 @@ groups:
         annotations:
           summary: Cluster {{ $labels.job }} is down.
           description: Every node reports that the catalog or a tablet has no quorum, so rows can be neither written nor read.
-          remedy: Start or reconnect the nodes that nyala status lists. If they are permanently lost, see "A lost quorum" in runbooks.md.
+          remedy: Start or reconnect the nodes that nyala status lists. If they are permanently lost, see "A lost quorum" in docs/operate/runbooks.md.
 
       - alert: NyalaLagUnknown
         expr: max by (job, connector) (nyala_cluster_connector_lag_unknown) == 1
@@ -55,7 +55,7 @@ groups:
         annotations:
           summary: "{{ $value }} tablets of {{ $labels.table }} have no leader."
           description: Most of their replicas are down or cut off, so their rows can be neither written nor read.
-          remedy: Start or reconnect the nodes that nyala status lists. If they are permanently lost, see "A lost quorum" in runbooks.md.
+          remedy: Start or reconnect the nodes that nyala status lists. If they are permanently lost, see "A lost quorum" in docs/operate/runbooks.md.
 
       - alert: NyalaReplicasLacking
         expr: max by (job) (nyala_under_replicated_tablets) > 0
@@ -64,7 +64,7 @@ groups:
         annotations:
           summary: "{{ $value }} tablets of {{ $labels.job }} lack a replica."
           description: A node is down, and its replicas have not been re-replicated. Another failure can stop these tablets.
-          remedy: Start the node, or see "A lost node" in runbooks.md. Do not stop another node.
+          remedy: Start the node, or see "A lost node" in docs/operate/runbooks.md. Do not stop another node.
 
       - alert: NyalaPartitionStopped
         expr: max by (job, connector, topic, partition) (nyala_cluster_partition_stopped) > 0
@@ -73,7 +73,7 @@ groups:
         annotations:
           summary: Connector {{ $labels.connector }} has stopped reading partition {{ $labels.partition }} of {{ $labels.topic }}.
           description: A record is bad, Kafka has deleted unread records, the topic was recreated, or the table lacks a range.
-          remedy: Run nyala status, and follow its remedy; see "Stopped partitions" in troubleshooting.md.
+          remedy: Run nyala status, and follow its remedy; see "Stopped partitions" in docs/operate/troubleshooting.md.
 
       - alert: NyalaConnectorNotRunning
         expr: max by (job, connector) (nyala_cluster_connector_state{state=~"failed|starting|unassigned"}) > 0
@@ -93,7 +93,7 @@ groups:
         annotations:
           summary: Connector {{ $labels.connector }} is {{ $value | humanizeDuration }} behind.
           description: Records arrive faster than they are ingested, or the connector waits for Kafka, memory or disk space.
-          remedy: Run nyala offsets to see what each partition waits for. If none waits, add nodes or CPU; see sizing.md.
+          remedy: Run nyala offsets to see what each partition waits for. If none waits, add nodes or CPU; see docs/operate/sizing.md.
 
       - alert: NyalaConnectorPaused
         expr: max by (job, connector) (nyala_connector_suspended) == 1
@@ -111,7 +111,7 @@ groups:
         annotations:
           summary: Table {{ $labels.table }} has lost its connector, and gets no rows from Kafka.
           description: A revision removed it. Records are lost if Kafka deletes them before it is added again.
-          remedy: Add the connector again, or drop the table; see "A lost connector" in runbooks.md.
+          remedy: Add the connector again, or drop the table; see "A lost connector" in docs/operate/runbooks.md.
 
       - alert: NyalaRecordsRefused
         expr: sum by (job, connector, reason) (increase(nyala_dead_letters_total[15m])) > 0
@@ -145,7 +145,7 @@ groups:
         annotations:
           summary: Log writes on {{ $labels.instance }} take {{ $value | humanizeDuration }} at the 99th percentile.
           description: The disk is overloaded or failing. Every write waits for the disks of a quorum.
-          remedy: Check the disk's load and health; see "Slow disks" in troubleshooting.md.
+          remedy: Check the disk's load and health; see "Slow disks" in docs/operate/troubleshooting.md.
 
       - alert: NyalaFlushesStuck
         expr: max by (job, instance) (nyala_tablets{state="failed"} > 0 or nyala_wal_pinned_bytes > 8e9)
@@ -154,7 +154,7 @@ groups:
         annotations:
           summary: A tablet on {{ $labels.instance }} has failed, or does not flush.
           description: Its disk is full or returns errors. The log grows until the tablet has flushed.
-          remedy: Run nyala status for the error; see "Work that keeps failing" in troubleshooting.md.
+          remedy: Run nyala status for the error; see "Work that keeps failing" in docs/operate/troubleshooting.md.
 
       - alert: NyalaMemoryFull
         expr: nyala_memory_used_bytes > 0.95 * nyala_memory_limit_bytes
@@ -182,7 +182,7 @@ groups:
         annotations:
           summary: The certificate in {{ $labels.file }} on {{ $labels.instance }} has less than a fifth of its lifetime left.
           description: It has not been renewed. Peers and clients reject an expired certificate.
-          remedy: Run nyala access cert NODE and copy its files. For ca_file, see "Renew certificates, or replace the CA" in security.md.
+          remedy: Run nyala access cert NODE and copy its files. For ca_file, see "Renew certificates, or replace the CA" in docs/operate/security.md.
 
       - alert: NyalaBackupLate
         expr: >-
@@ -202,4 +202,4 @@ groups:
         annotations:
           summary: The nodes of {{ $labels.job }} run {{ $value }} versions of Nyala.
           description: An upgrade was not finished. Features of a new data format wait until all nodes support it.
-          remedy: Query nyala_build_info for the remaining nodes, and upgrade them; see "An upgrade" in runbooks.md.
+          remedy: Query nyala_build_info for the remaining nodes, and upgrade them; see "An upgrade" in docs/operate/runbooks.md.

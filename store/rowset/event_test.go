@@ -12,7 +12,7 @@ import (
 	"nyala/store/schema"
 )
 
-// eventSchema is the app event of docs/performance.md: 11 columns, key (tenant, event_time,
+// eventSchema is the app event of docs/reference/performance.md: 11 columns, key (tenant, event_time,
 // event_id).
 func eventSchema() *schema.Schema {
 	s := &schema.Schema{Version: 1, Buckets: 4, Key: []int{0, 1, 2}, Hash: []int{2}}

@@ -51,7 +51,7 @@ func check(t *testing.T, err error) {
 
 // blocks returns the manual's code blocks in a language.
 func blocks(t *testing.T, language string) (found []string) {
-	page, err := os.ReadFile("../../docs/clients.md")
+	page, err := os.ReadFile("../../docs/query/clients.md")
 	check(t, err)
 	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
 		found = append(found, m[1])

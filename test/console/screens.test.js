@@ -290,7 +290,7 @@ test("a stopped partition", async () => {
 
 test("a node is down, and then the console's own", async () => {
   await control({ Kill: "n3" });
-  await w.go("", "Node n3 is down", "start it if it has stopped", "runbooks.md#a-lost-node", "2 of 3 up", "16 lacking a replica");
+  await w.go("", "Node n3 is down", "start it if it has stopped", "docs/operate/runbooks.md#a-lost-node", "2 of 3 up", "16 lacking a replica");
   await w.inspect("overview-down");
   await w.go("tables/events", "Lacks a replica 12");
   await w.inspect("table-down");

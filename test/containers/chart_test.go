@@ -152,7 +152,8 @@ func TestChartFormsAClusterAndGrows(t *testing.T) {
 		await(t, "the pods are admitted", prints(names, `kubectl get pods -o 'jsonpath={.items[*].metadata.name}'`))
 	}
 	awaitPods("db-0 db-1 db-2")
-	await(t, "the budget covers them", prints("2 of 3", `kubectl get pdb db -o 'jsonpath={.status.desiredHealthy} of {.status.expectedPods}'`))
+	await(t, "the budget covers them", prints("2 of 3",
+`kubectl get pdb db -o 'jsonpath={.status.desiredHealthy} of {.status.expectedPods}'`))
 	_, commands, _ := strings.Cut(notes, "and keep it:\n\n")
 	commands, _, _ = strings.Cut(commands, "\n\n")
 	s.token = regexp.MustCompile(`nyala_\w{64}`).FindString(sh(`cd "$1"; exec 2>&1; `+commands, s.dir))
@@ -176,8 +177,8 @@ func TestChartFormsAClusterAndGrows(t *testing.T) {
 		t.Errorf("the bundle has:\n%s", files)
 	}
 
-	// The steps of docs/containers.md for a fourth node. The rolling restart changes each address.
-	_, commands, _ = strings.Cut(string(must(os.ReadFile("../../docs/containers.md"))), "### Add a node\n")
+	// The steps of docs/operate/containers.md for a fourth node. The rolling restart changes each address.
+	_, commands, _ = strings.Cut(string(must(os.ReadFile("../../docs/operate/containers.md"))), "### Add a node\n")
 	steps := strings.Split(strings.Split(commands, "```")[1], "kubectl rollout status statefulset/db\n")
 	sh(`ln -s "$(realpath ../../packaging)" "$1"; cd "$1"`+steps[0], s.dir)
 	for i := 2; i >= 0; i-- {
@@ -205,7 +206,7 @@ func TestChartFormsAClusterAndGrows(t *testing.T) {
 func TestChartUpgradesKeepTheQuorum(t *testing.T) {
 	startKubernetes(t)
 	dir := t.TempDir()
-	sh(`grep '^volume.*kafka-token' ../../docs/kafka-login.md >"$1/values.yaml"; ln -s "$(realpath ../../packaging)" "$1"
+	sh(`grep '^volume.*kafka-token' ../../docs/ingest/kafka-login.md >"$1/values.yaml"; ln -s "$(realpath ../../packaging)" "$1"
 		echo '{"apiVersion": "storage.k8s.io/v1", "kind": "StorageClass", "metadata": {"name": "grows"}, "provisioner": "none",
 			"allowVolumeExpansion": true}' | kubectl apply -f -
 		helm install db $2 --set image=nyala:1,storage.className=grows --values "$1/values.yaml"`, dir, chart)
@@ -235,7 +236,7 @@ func TestChartUpgradesKeepTheQuorum(t *testing.T) {
 	const uids = `kubectl get pods -o 'jsonpath={.items[*].metadata.uid}'`
 	before := sh(uids)
 	sh(`for i in 0 1 2; do kubectl patch pvc data-db-$i --subresource status -p '{"status": {"phase": "Bound"}}'; done`)
-	_, commands, _ := strings.Cut(string(must(os.ReadFile("../../docs/containers.md"))), "### Enlarge the volumes\n")
+	_, commands, _ := strings.Cut(string(must(os.ReadFile("../../docs/operate/containers.md"))), "### Enlarge the volumes\n")
 	sh(`cd "$1"`+strings.Split(commands, "```")[1], dir)
 	await(t, "the pods are adopted", prints("db db db", `kubectl get pods -o 'jsonpath={.items[*].metadata.ownerReferences[0].name}'`))
 	await(t, "they are the same", prints(before, uids))

@@ -37,7 +37,7 @@ const dashboardRows = `id,event_time,country,price
 
 // block returns the first code block of a page that contains a text.
 func block(t *testing.T, page, containing string) string {
-	text, err := os.ReadFile(filepath.Join("..", "..", "docs", page))
+	text, err := os.ReadFile(filepath.Join("..", "..", page))
 	check(t, err)
 	for _, m := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
 		if strings.Contains(m[1], containing) {
@@ -63,11 +63,11 @@ func checkPins(t *testing.T, text string) {
 	}
 }
 
-// installExtensions runs the offline installation of engines.md in a new home, which it returns. The
+// installExtensions runs the offline installation of docs/query/engines.md in a new home, which it returns. The
 // packages are already there.
 func installExtensions(t *testing.T) string {
 	bin, home := filepath.Dir(python(t, "requirements.txt").Path), t.TempDir()
-	pip, script, _ := strings.Cut(block(t, "engines.md", "INSTALL"), "\n")
+	pip, script, _ := strings.Cut(block(t, "docs/query/engines.md", "INSTALL"), "\n")
 	checkPins(t, pip)
 	cmd := exec.Command("sh", "-ec", script)
 	cmd.Env = append(os.Environ(), "HOME="+home, "PATH="+bin+":"+os.Getenv("PATH"))
@@ -80,7 +80,8 @@ func installExtensions(t *testing.T) string {
 // dialects maps the folder of each dialect to the import that it needs: the Python client's, and the
 // one that users pasted earlier.
 func dialects(t *testing.T) map[string]string {
-	client, err := foreign.InstallClient(python(t, "requirements.txt").Path, t.TempDir(), block(t, "dashboards.md", "pip install"))
+	client, err := foreign.InstallClient(python(t, "requirements.txt").Path, t.TempDir(),
+block(t, "docs/query/dashboards.md", "pip install"))
 	check(t, err)
 	pasted, err := filepath.Abs("testdata")
 	check(t, err)
@@ -121,13 +122,13 @@ func TestDashboardSetUps(t *testing.T) {
 	local := strings.NewReplacer("n1:7481", c.servers[0], "${__from:date:iso}", "2026-11-20T10:00:00.000Z",
 		"${__to:date:iso}", "2026-11-20T11:00:00.000Z")
 
-	t.Run("Grafana's request", func(t *testing.T) { checkPanel(t, local.Replace(block(t, "dashboards.md", "url_options"))) })
+	t.Run("Grafana's request", func(t *testing.T) { checkPanel(t, local.Replace(block(t, "docs/query/dashboards.md", "url_options"))) })
 
 	const want = "country events 0 DE 2 1 FR 2 ['events'] " +
 		"['id BIGINT', 'event_time TIMESTAMP', 'country VARCHAR', 'price NUMERIC(38, 2)'] " +
 		"123456789012345678907.23 2026-11-20 10:00:01+00:00"
 	for folder, imports := range dialects(t) {
-		script := imports + local.Replace(block(t, "dashboards.md", "create_engine")) + browse
+		script := imports + local.Replace(block(t, "docs/query/dashboards.md", "create_engine")) + browse
 		c.await(time.Minute, func() error { // engines see the rows from the next second on
 			if got, err := runSQLAlchemy(t, home, folder, script); got != want {
 				return fmt.Errorf("SQLAlchemy with %s: got %q, want %q: %v", folder, got, want, err)
@@ -190,7 +191,7 @@ func checkOfflineSQL(t *testing.T, c *cluster, home string) {
 
 func TestDashboardLogsIn(t *testing.T) {
 	home, s := installExtensions(t), startSecured(t)
-	page, err := os.ReadFile("../../docs/dashboards.md")
+	page, err := os.ReadFile("../../docs/query/dashboards.md")
 	check(t, err)
 	address := strings.NewReplacer("n1:7481", s.servers[0], "TOKEN", s.env["NYALA_TOKEN"], "/etc/nyala/ca.crt", s.env["NYALA_CA_FILE"]).
 		Replace(regexp.MustCompile("duckdb\\+nyala://:TOKEN[^`]*").FindString(string(page)))

@@ -11,7 +11,7 @@ import (
 	"nyala/store/schema"
 )
 
-// dialect is how an engine reports nested values. docs/nested.md lists these differences.
+// dialect is how an engine reports nested values. docs/ingest/nested.md lists these differences.
 type dialect string
 
 // blur removes what the engine does not report reliably. Whether PyIceberg reads a null list or map of

@@ -230,7 +230,7 @@ func runNestedTrial(t *testing.T, requirements string, engines ...string) {
 	step("rebuilt", []string{"n"}, func() { r.untyped = false; r.apply(r.definition(r.schema, ""), "--rebuild") })
 }
 
-// checkExamples runs the SQL of docs/nested.md that paths do not cover: it expands a list into rows,
+// checkExamples runs the SQL of docs/ingest/nested.md that paths do not cover: it expands a list into rows,
 // and extracts a field from a json column.
 func (r *nestedTrial) checkExamples() {
 	examples := map[string][2]string{

@@ -1,4 +1,4 @@
-// Package hbase follows docs/hbase.md with HBase, Apache Kafka and three nodes that are killed, and
+// Package hbase follows docs/ingest/hbase.md with HBase, Apache Kafka and three nodes that are killed, and
 // compares the table with a Scan of HBase. Its test has the build tag foreign, and is run by make
 // test-hbase.
 //

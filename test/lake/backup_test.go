@@ -68,7 +68,7 @@ func (s site) until(line string) (out string) {
 
 // follow runs the commands of a runbook.
 func (s site) follow(heading string) {
-	_, text, _ := strings.Cut(string(must(os.ReadFile("../../docs/runbooks.md"))), "\n## "+heading+"\n")
+	_, text, _ := strings.Cut(string(must(os.ReadFile("../../docs/operate/runbooks.md"))), "\n## "+heading+"\n")
 	text, _, _ = strings.Cut(strings.ReplaceAll(text, "s3://vault/tracking", vault), "\n## ")
 	lines := regexp.MustCompile(`(?m)^n1\$ (until )?nyala ([^;\n]*)`).FindAllStringSubmatch(text, -1)
 	if len(lines) == 0 || len(lines) != strings.Count(text, "$ ") {

@@ -124,7 +124,7 @@ func TestSectionsLoadAndPrint(t *testing.T) {
 			return os.ReadFile(s.path(filepath.Base(name)))
 		}, configs.Doubts(func(f configs.Fault) { t.Error(f) })))
 	}
-	sections := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(must(os.ReadFile("../../docs/kafka-login.md")), -1)
+	sections := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(must(os.ReadFile("../../docs/ingest/kafka-login.md")), -1)
 	if len(sections) < 7 {
 		t.Fatalf("got %d sections, want one for each service", len(sections))
 	}

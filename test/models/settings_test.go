@@ -3,7 +3,7 @@ package models
 import "testing"
 
 // settingsState models a change of settings while a tablet sleeps. Before new settings are
-// activated, all tablets must reject rows decoded with the old ones (docs/exactly-once.md). A
+// activated, all tablets must reject rows decoded with the old ones (docs/internals/exactly-once.md). A
 // sleeping tablet is skipped, and is fenced when it wakes. New columns work the same way.
 //
 // The leaders of the system group and of the tablet may use any view of the catalog that contains

@@ -35,7 +35,7 @@ var mishaps = map[string]func(*operator){
 // once.
 func TestRunbooks(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/runbooks.md")
+	page, err := os.ReadFile("../../docs/operate/runbooks.md")
 	if err != nil {
 		t.Fatal(err)
 	}

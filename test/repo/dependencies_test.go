@@ -8,7 +8,7 @@ import (
 	"testing"
 )
 
-// docs/dependencies.md has a line for every module that the code imports, at the version of go.mod.
+// docs/internals/dependencies.md has a line for every module that the code imports, at the version of go.mod.
 func TestDependenciesAreExplained(t *testing.T) {
 	required := requirements(t, "go.mod")
 	for _, file := range []string{"tools/lint/go.mod", "packaging/go.mod"} {
@@ -18,7 +18,7 @@ func TestDependenciesAreExplained(t *testing.T) {
 			}
 		}
 	}
-	text, err := os.ReadFile("docs/dependencies.md")
+	text, err := os.ReadFile("docs/internals/dependencies.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -30,7 +30,7 @@ func TestDependenciesAreExplained(t *testing.T) {
 			got = tool.version // the product only inherits the module, so the line is about the tool
 		}
 		if got != line[2] {
-			t.Errorf("docs/dependencies.md: %s %s, want %q as in go.mod", line[1], line[2], got)
+			t.Errorf("docs/internals/dependencies.md: %s %s, want %q as in go.mod", line[1], line[2], got)
 		}
 	}
 	files, set := sourceFiles(t)
@@ -44,7 +44,7 @@ func TestDependenciesAreExplained(t *testing.T) {
 				}
 			}
 			if longest != "" && !explained[longest] {
-				t.Errorf("%s: docs/dependencies.md does not say why we use %s", set.Position(spec.Pos()), longest)
+				t.Errorf("%s: docs/internals/dependencies.md does not say why we use %s", set.Position(spec.Pos()), longest)
 			}
 			if required[longest].indirect {
 				t.Errorf("%s: go.mod says that we do not import %s: go mod tidy", set.Position(spec.Pos()), longest)

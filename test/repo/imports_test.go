@@ -58,7 +58,7 @@ var moved = map[string]string{
 
 // outside says which rooms may import a package from elsewhere. The longest prefix of its path that
 // stands here decides; what does not stand here may not be imported at all: a new one is a
-// decision, and has its reason in docs/dependencies.md.
+// decision, and has its reason in docs/internals/dependencies.md.
 var outside = map[string][]string{
 	"github.com/bufbuild/protocompile":            {"ingest"},
 	"google.golang.org/protobuf":                  {"ingest"},
@@ -232,7 +232,7 @@ func importFault(f sourceFile, imported string) string {
 		}
 	}
 	if longest < 0 {
-		return "it is not in the table of this test, nor may it be in docs/dependencies.md"
+		return "it is not in the table of this test, nor may it be in docs/internals/dependencies.md"
 	}
 	if !slices.Contains(outside[prefix], from) {
 		return "only these rooms may: " + strings.Join(outside[prefix], ", ")

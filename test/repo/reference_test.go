@@ -14,7 +14,7 @@ var (
 	documented = regexp.MustCompile("(?m)^\\| `((?:GET|POST|PUT|PATCH|DELETE) /[^`]*)` \\|")
 )
 
-// docs/http.md has each route that a user may ask, and no other. What nodes say to each other is not the users'.
+// docs/query/rows.md has each route that a user may ask, and no other. What nodes say to each other is not the users'.
 func TestReferenceHasEveryRoute(t *testing.T) {
 	sources, err := filepath.Glob("connector/internal/http/routes/routes.go")
 	if err != nil || len(sources) == 0 {
@@ -35,7 +35,7 @@ func TestReferenceHasEveryRoute(t *testing.T) {
 			}
 		}
 	}
-	text, err := os.ReadFile("docs/http.md")
+	text, err := os.ReadFile("docs/query/rows.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -45,7 +45,7 @@ func TestReferenceHasEveryRoute(t *testing.T) {
 	slices.Sort(want)
 	slices.Sort(got)
 	if len(want) < 10 || !slices.Equal(got, want) {
-		t.Errorf("docs/http.md has the routes\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+		t.Errorf("docs/query/rows.md has the routes\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 
@@ -56,7 +56,7 @@ var (
 	quotedName      = regexp.MustCompile("`([^`]+)`")
 )
 
-// docs/monitoring.md has each metric, and no other.
+// docs/operate/monitoring.md has each metric, and no other.
 func TestReferenceHasEveryMetric(t *testing.T) {
 	var want, got []string
 	for _, source := range nodeSources(t) {
@@ -75,11 +75,11 @@ func TestReferenceHasEveryMetric(t *testing.T) {
 	slices.Sort(want)
 	slices.Sort(got)
 	if len(want) < 10 || !slices.Equal(got, want) {
-		t.Errorf("docs/monitoring.md has the metrics\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
+		t.Errorf("docs/operate/monitoring.md has the metrics\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
 	}
 }
 
-// The messages of the log that docs/monitoring.md explains are written by the code.
+// The messages of the log that docs/operate/monitoring.md explains are written by the code.
 func TestReferenceHasLogMessagesOfToday(t *testing.T) {
 	_, section, _ := strings.Cut(monitoring(t), "\n## Log\n")
 	section, _, _ = strings.Cut(section, "\n## ")
@@ -91,18 +91,18 @@ func TestReferenceHasLogMessagesOfToday(t *testing.T) {
 		first, _, _ := strings.Cut(line[2:], " |")
 		for _, m := range quotedName.FindAllStringSubmatch(first, -1) {
 			if explained++; !strings.Contains(code, `"`+m[1]+`"`) {
-				t.Errorf("docs/monitoring.md explains the log message %q: no code writes it", m[1])
+				t.Errorf("docs/operate/monitoring.md explains the log message %q: no code writes it", m[1])
 			}
 		}
 	}
 	if explained < 5 {
-		t.Errorf("docs/monitoring.md explains %d log messages, want at least 5", explained)
+		t.Errorf("docs/operate/monitoring.md explains %d log messages, want at least 5", explained)
 	}
 }
 
 func monitoring(t *testing.T) string {
 	t.Helper()
-	text, err := os.ReadFile("docs/monitoring.md")
+	text, err := os.ReadFile("docs/operate/monitoring.md")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -128,7 +128,7 @@ func nodeSources(t *testing.T) (sources []string) {
 
 var testName = regexp.MustCompile("`((?:Test|Fuzz)[A-Za-z0-9]+)(\\*?)`")
 
-// The tests that docs/testing.md names are there. A name that ends in * is the beginning of some.
+// The tests that docs/internals/testing.md names are there. A name that ends in * is the beginning of some.
 func TestReferenceHasTestsOfToday(t *testing.T) {
 	var code strings.Builder
 	walk(t, false, func(name string) {
@@ -141,13 +141,13 @@ func TestReferenceHasTestsOfToday(t *testing.T) {
 		}
 		code.Write(text)
 	})
-	text, err := os.ReadFile("docs/testing.md")
+	text, err := os.ReadFile("docs/internals/testing.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	named := testName.FindAllStringSubmatch(string(text), -1)
 	if len(named) < 10 {
-		t.Errorf("docs/testing.md names %d tests, want at least 10", len(named))
+		t.Errorf("docs/internals/testing.md names %d tests, want at least 10", len(named))
 	}
 	for _, m := range named {
 		want := "\nfunc " + m[1]
@@ -155,7 +155,7 @@ func TestReferenceHasTestsOfToday(t *testing.T) {
 			want += "("
 		}
 		if !strings.Contains(code.String(), want) {
-			t.Errorf("docs/testing.md names %s: there is no such test", m[1])
+			t.Errorf("docs/internals/testing.md names %s: there is no such test", m[1])
 		}
 	}
 }

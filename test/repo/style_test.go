@@ -13,7 +13,7 @@ import (
 	"unicode/utf8"
 )
 
-// avoided maps the worst words of docs/style.md to their replacements. The patterns are in lower
+// avoided maps the worst words of docs/internals/style.md to their replacements. The patterns are in lower
 // case, because a capitalized word may be an exported name, which cannot change.
 var avoided = map[string]string{
 	`mend(s|ed|ing)?`:                "repair, fix",
@@ -88,7 +88,7 @@ func TestStyle(t *testing.T) {
 	sources := map[string][]byte{}
 	walk(t, true, func(name string) {
 		page := strings.HasSuffix(name, ".md")
-		if !page && !strings.HasSuffix(name, ".go") || name == "docs/style.md" || name == "test/repo/style_test.go" {
+		if !page && !strings.HasSuffix(name, ".go") || name == "docs/internals/style.md" || name == "test/repo/style_test.go" {
 			return
 		}
 		text, err := os.ReadFile(name)

@@ -1,2 +1,2 @@
-// Package tutorial runs the commands of docs/tutorial.md in a shell, against an embedded Kafka broker.
+// Package tutorial runs the commands of docs/start/tutorial.md in a shell, against an embedded Kafka broker.
 package tutorial

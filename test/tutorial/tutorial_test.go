@@ -56,9 +56,9 @@ func TestMain(m *testing.M) {
 // Only the ports differ from the page. Without -tutorial.duckdb, the SQL step only checks that the
 // query reaches DuckDB.
 func TestTutorialCommandsPrintWhatThePageShows(t *testing.T) {
-	page, err := os.ReadFile("../../docs/tutorial.md")
+	page, err := os.ReadFile("../../docs/start/tutorial.md")
 	check(t, err)
-	changes, err := os.ReadFile("../../docs/changes.md") // it continues with the tutorial's node
+	changes, err := os.ReadFile("../../docs/operate/apply.md") // it continues with the tutorial's node
 	check(t, err)
 	page = append(page, changes...)
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1))

@@ -86,7 +86,7 @@ func ingestCommand() *cobra.Command {
 		Short: "Measure ingestion from Kafka into Parquet files",
 		Long: `Measures the throughput from Kafka into Parquet files, the CPU time per event, how soon an event is
 readable, and how long writes stop when a leader is disconnected. All replicas run on this machine.
-docs/performance.md explains each figure.
+docs/reference/performance.md explains each figure.
 
 --tablets and --stored accept lists. Each combination is measured on a new cluster, and compared
 with the first.

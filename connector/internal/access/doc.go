@@ -1,5 +1,5 @@
 // Package access decides who may use a node: peers by their certificates, users by their tokens, and
-// engines by S3 keys. docs/security.md has the threat model.
+// engines by S3 keys. docs/operate/security.md has the threat model.
 //
 // A [Guard] remembers nothing about a client. Cookies and S3 keys are grants: they name their owner,
 // and are signed with the secret that all nodes share. Each request looks up the owner's current

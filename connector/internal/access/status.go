@@ -43,7 +43,7 @@ func (g *Guard) Report(out *api.Local) {
 	for _, key := range slices.Sorted(maps.Keys(certificates)) {
 		c, remedy := certificates[key], renewal
 		if key == "ca_file" {
-			remedy = "replace the CA (docs/security.md)"
+			remedy = "replace the CA (docs/operate/security.md)"
 		}
 		if left, end := time.Until(c.NotAfter), c.NotAfter.Format(time.RFC3339); left < 0 {
 			out.Failing = append(out.Failing,

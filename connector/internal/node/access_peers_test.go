@@ -31,7 +31,7 @@ func keepProducing(c *clustertest.Cluster) (stop func() int) {
 	return func() int { cancel(); work.Wait(); return produced }
 }
 
-// TestAccessIsTurnedOnAndTheCAReplacedUnderWrites follows both procedures of docs/security.md. After each
+// TestAccessIsTurnedOnAndTheCAReplacedUnderWrites follows both procedures of docs/operate/security.md. After each
 // step, all connections are new, and the cluster is healthy and ingests.
 func TestAccessIsTurnedOnAndTheCAReplacedUnderWrites(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -144,7 +144,7 @@ func (s *simulation) checkErasures() {
 		} else if err != nil && tries >= 4 {
 			s.T.Fatalf("the delete is not complete: %v", err)
 		} else if err != nil && strings.Contains(err.Error(), "its range was dropped") {
-			time.Sleep(time.Hour) // the table's history, as docs/deleting.md says
+			time.Sleep(time.Hour) // the table's history, as docs/operate/delete.md says
 			s.snapshots = nil     // their history has passed too
 		}
 	}

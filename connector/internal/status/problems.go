@@ -36,9 +36,9 @@ const (
 )
 
 var runbooks = map[string]string{
-	causeNoQuorum: "docs/runbooks.md#a-lost-quorum", causeNodeDown: "docs/runbooks.md#a-lost-node",
-	causeDiskFull: "docs/troubleshooting.md#full-disks", causeBadRecord: "docs/troubleshooting.md#bad-records",
-	causeClock: "docs/runbooks.md#a-wrong-clock",
+	causeNoQuorum: "docs/operate/runbooks.md#a-lost-quorum", causeNodeDown: "docs/operate/runbooks.md#a-lost-node",
+	causeDiskFull: "docs/operate/troubleshooting.md#full-disks", causeBadRecord: "docs/operate/troubleshooting.md#bad-records",
+	causeClock: "docs/operate/runbooks.md#a-wrong-clock",
 }
 
 // effectsMax bounds the effects of a problem: a connector may have thousands of partitions.

@@ -1,4 +1,4 @@
-# docs/containers.md explains the setup. An unknown key is an error.
+# docs/operate/containers.md explains the setup. An unknown key is an error.
 
 image: ""                      # required: the image that `make image` built, in your registry
 imagePullPolicy: IfNotPresent

@@ -1,4 +1,4 @@
-# The dialect that users pasted from docs/dashboards.md before the Python client existed. It must keep working.
+# The dialect that users pasted from docs/query/dashboards.md before the Python client existed. It must keep working.
 import duckdb_engine
 from sqlalchemy import types
 from sqlalchemy.dialects import registry

@@ -1,4 +1,4 @@
-"""A client for Nyala's tables. docs/clients.md in Nyala's repository is its manual."""
+"""A client for Nyala's tables. docs/query/clients.md in Nyala's repository is its manual."""
 
 from ._client import Client
 from ._errors import Error, Interrupted, ServerError, Unavailable, UnknownOutcome

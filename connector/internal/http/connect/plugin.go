@@ -94,7 +94,7 @@ func keys() []configs.Property {
 }
 
 func describe(i int, k configs.Property) object {
-	importance, text := "MEDIUM", "See "+k.Name+" under connectors[] in Nyala's docs/configuration.md."
+	importance, text := "MEDIUM", "See "+k.Name+" under connectors[] in Nyala's docs/reference/configuration.md."
 	switch k.Name {
 	case "name", "table", "topics", "format":
 		importance = "HIGH"

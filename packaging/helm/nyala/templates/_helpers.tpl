@@ -97,6 +97,6 @@ and from an update strategy that it filled in itself, which one without the anno
 {{- end -}}
 {{- $size := dig "metadata" "annotations" "nyala/storage-size" .Values.storage.size $running -}}
 {{- if ne $size .Values.storage.size -}}
-{{- fail (printf "storage.size is %s: resize the volume claims (docs/containers.md), %s" $size $recreate) -}}
+{{- fail (printf "storage.size is %s: resize the volume claims (docs/operate/containers.md), %s" $size $recreate) -}}
 {{- end -}}
 {{- end -}}

@@ -193,7 +193,7 @@ function exportNow(name) {
 }
 
 /**
- * The settings are those of docs/engines.md and docs/security.md.
+ * The settings are those of docs/query/engines.md and docs/operate/security.md.
  * @param {Context} c
  */
 function engines(c) {
