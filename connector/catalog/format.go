@@ -30,11 +30,13 @@ const (
 	// writes and scheduled exports.
 	FormatRecords = 5
 	// FormatGuards adds guards against wrong clocks and operator errors, connector editions, the
-	// stored definition, and sparse columns in entries.
+	// stored definition, changed and dropped columns, long decimals, deletes by condition, purges,
+	// and sparse columns in entries.
 	FormatGuards = 6
 	// FormatJobs adds fenced jobs, and records in the catalog what nodes had kept in memory. It
-	// also has nested columns, names outside ASCII, Bloom filters, patches of rescue columns, and
-	// packed text in entries.
+	// also has nested columns, names outside ASCII, Bloom filters, patches of rescue columns, packed
+	// text in entries, reserved timestamps, writes without a source, versions per cell, the
+	// translated formats, and create_tables.
 	FormatJobs   = 7
 	NewestFormat = FormatJobs
 

@@ -1,3 +1,12 @@
 // Package simulation has only tests. They run complete clusters of package clustertest under
 // faults, and check them against a model of what was produced. See docs/internals/testing.md.
+//
+// The seed selects the features. One seed in seven has one-minute ranges, and cuts the power while
+// they are compacted, put to sleep, woken and dropped. More than half add a Debezium table with
+// truncations, schema evolution, direct writes, live reads and a scheduled export. One in eight is
+// upgraded from an older release during the faults, and two in five use TLS and tokens.
+//
+// The gate's seeds must reach every feature, and a run of 250 seeds must reach every fault and step.
+// seeds_test.go has the lists. Admit a new seed to the gate after 20 clean runs. The regression seeds
+// once failed, but pin nothing, so only the release check plays them.
 package simulation

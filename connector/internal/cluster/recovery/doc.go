@@ -1,3 +1,14 @@
 // Package recovery lets a cluster continue after permanent quorum loss. [Recoverer] describes the
 // steps. They run in the goroutine of the request.
+//
+// The surviving replica may lack acknowledged rows. So the checkpoints are rewound to offsets up to
+// which it is complete, and tablets that lost nothing deduplicate what is consumed again.
+//
+//   - The ledger of a tablet that rarely receives a row lags far behind. Each tablet therefore
+//     records the checkpoints in its log every 5 minutes.
+//   - An owner that started at the higher checkpoint would hide the gap, because its segments start
+//     after it. So each connector gets a new settings version, and the tablet fences off older ones
+//     before it accepts any write.
+//   - Replayed dead letters are resent from nyala.replays to each tablet whose ledger lacks them.
+//   - Machines that were declared lost but still run are ignored. One alone cannot decide anything.
 package recovery
