@@ -16,8 +16,7 @@ import (
 // alerts, and the pages that those refer to.
 func eachAdvice(t *testing.T, visit func(file, text string)) {
 	comments, joints := regexp.MustCompile(`(?m)^\s*//.*$`), regexp.MustCompile(`"\s*\+\s*"`)
-	for _, root := range []string{"connector", "ingest", "configs", "packaging/monitoring", "docs/operate/runbooks.md",
-"docs/operate/troubleshooting.md"} {
+	for _, root := range []string{"connector", "ingest", "configs", "packaging/monitoring", "docs/operate"} {
 		err := filepath.WalkDir("../../"+root, func(name string, _ fs.DirEntry, err error) error {
 			if err != nil || !slices.Contains([]string{".go", ".js", ".yaml", ".md"}, filepath.Ext(name)) ||
 				strings.HasSuffix(name, "_test.go") || strings.Contains(name, "testdata") {

@@ -202,4 +202,4 @@ groups:
         annotations:
           summary: The nodes of {{ $labels.job }} run {{ $value }} versions of Nyala.
           description: An upgrade was not finished. Features of a new data format wait until all nodes support it.
-          remedy: Query nyala_build_info for the remaining nodes, and upgrade them; see "An upgrade" in docs/operate/runbooks.md.
+          remedy: Query nyala_build_info for the remaining nodes, and upgrade them; see "A rolling upgrade" in docs/operate/upgrade.md.

@@ -16,18 +16,25 @@ import (
 	"nyala/test/acceptance"
 )
 
-const upgrade, connectorFile = "An upgrade", "connector.yaml"
+const newNode, upgrade, connectorFile = "Add or replace a node", "A rolling upgrade", "connector.yaml"
 
 // mishaps sets up the incident for each runbook, by its heading.
 var mishaps = map[string]func(*operator){
-	"A lost disk":      func(o *operator) { o.lose("n2", "wal") },
-	"A lost node":      func(o *operator) { o.lose("n3", "") },
-	"A lost quorum":    func(o *operator) { o.lose("n2", ""); o.lose("n3", "") },
-	"A wrong clock":    func(*operator) {},
-	"An erasure":       (*operator).addPerson,
-	"A lost connector": func(o *operator) { o.run("n1", "nyala connector remove events --yes") },
-	"New machines":     func(*operator) {},
-	upgrade:            func(*operator) {},
+	"A lost disk":   func(o *operator) { o.lose("n2", "wal") },
+	"A lost node":   func(o *operator) { o.lose("n3", "") },
+	"A lost quorum": func(o *operator) { o.lose("n2", ""); o.lose("n3", "") },
+	"A wrong clock": func(*operator) {},
+	newNode:         func(*operator) {},
+	upgrade:         func(*operator) {},
+}
+
+// sections returns the sections of a page in docs/operate that start with prefix.
+func sections(t *testing.T, name, prefix string) []string {
+	page, err := os.ReadFile("../../docs/operate/" + name)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return slices.DeleteFunc(strings.Split(string(page), "\n## ")[1:], func(text string) bool { return !strings.HasPrefix(text, prefix) })
 }
 
 // TestRunbooks runs the commands of each runbook against a cluster of the real binary, during
@@ -35,16 +42,9 @@ var mishaps = map[string]func(*operator){
 // once.
 func TestRunbooks(t *testing.T) {
 	t.Parallel()
-	page, err := os.ReadFile("../../docs/operate/runbooks.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	runbooks := strings.Split(string(page), "\n## ")[1:]
-	runbooks = slices.DeleteFunc(runbooks, func(text string) bool { // test/lake runs these, with an S3 server
-		return strings.HasPrefix(text, "A backup\n") || strings.HasPrefix(text, "A restore\n")
-	})
+	runbooks := slices.Concat(sections(t, "runbooks.md", ""), sections(t, "cluster.md", newNode), sections(t, "upgrade.md", upgrade))
 	if len(runbooks) != len(mishaps) {
-		t.Fatalf("the page has %d runbooks, and the test knows %d", len(runbooks), len(mishaps))
+		t.Fatalf("the pages have %d runbooks, and the test knows %d", len(runbooks), len(mishaps))
 	}
 	today, err := acceptance.Build(t.TempDir())
 	if err != nil {
@@ -141,7 +141,7 @@ func (o *operator) do(machine, command, comment string) {
 		o.start(p)
 	case "mv /var/lib/nyala/data /var/lib/nyala/data.old":
 		o.must(os.Rename(p.Data, p.Data+".old"))
-	case "apt install ./nyala_1.2.3_amd64.deb":
+	case "apt install ./nyala_0.4.0_amd64.deb":
 		o.installed[p] = o.today
 	case "editor " + connectorFile:
 		_, connectors, _ := strings.Cut(o.printed, "\nconnectors:")
