@@ -2,6 +2,23 @@
 // exactly once. docs/query/clients.md in Nyala's repository is its manual.
 //
 // Clients, tables and writers are safe for concurrent use.
+//
+// With a token or a certificate, a client uses only https. It follows no redirect, uses no proxy
+// from the environment, and keeps the token out of its errors.
+//
+// # Types
+//
+//	column                          field
+//	integers, floats, bool, string  the same; NaN and the infinities are strings, and need an any
+//	decimal                         json.Number
+//	timestamp                       time.Time
+//	date, uuid                      string, or a type with MarshalText and UnmarshalText
+//	binary                          []byte
+//	json                            json.RawMessage, or any type
+//	list, map, struct               a slice, a map, a struct
+//	nullable                        a pointer
+//
+// In a map[string]any, numbers are json.Number, and times and bytes are their text.
 package nyala
 
 import (

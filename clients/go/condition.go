@@ -28,7 +28,8 @@ var (
 )
 
 // Where returns a condition in which each ? outside quotes stands for an argument. An argument is
-// always a value, unless it is a Column. A slice is a list, as in Where("id in ?", ids).
+// always a value, unless it is a Column. A slice is a list, as in Where("id in ?", ids). It must
+// not be empty. After =, nil means is null.
 func Where(text string, args ...any) (c Condition) {
 	n := 0
 	c.text = placeholder.ReplaceAllStringFunc(text, func(found string) string {

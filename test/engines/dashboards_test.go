@@ -81,7 +81,7 @@ func installExtensions(t *testing.T) string {
 // one that users pasted earlier.
 func dialects(t *testing.T) map[string]string {
 	client, err := foreign.InstallClient(python(t, "requirements.txt").Path, t.TempDir(),
-block(t, "docs/query/dashboards.md", "pip install"))
+		block(t, "docs/query/dashboards.md", "pip install"))
 	check(t, err)
 	pasted, err := filepath.Abs("testdata")
 	check(t, err)

@@ -113,7 +113,8 @@ _PLACEHOLDER = re.compile(r"""'[^']*'|"[^"]*"|`[^`]*`|[‘’‚‛][^‘’‛]
 def where(text: str, *arguments: object) -> Condition:
     """Returns a condition in which each ? outside quotes stands for an argument.
 
-    An argument is always a value, unless it is a Column. A list, tuple or set is a list, as in where("id in ?", ids).
+    An argument is always a value, unless it is a Column. A list, tuple or set is a list, as in where("id in ?", ids). It must not be
+    empty. After =, None means is null.
     """
     if (wanted := _PLACEHOLDER.findall(text).count("?")) != len(arguments):
         raise ValueError(f"condition {text!r}: got {len(arguments)} arguments for {wanted} placeholders")
