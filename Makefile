@@ -186,7 +186,7 @@ test-telemetry: ## OpenTelemetry's SDK, with Apache Kafka and kills; needs pytho
 	$(GOTEST) -tags foreign -count 1 -timeout 15m -v ./test/telemetry
 
 .PHONY: test-clients
-test-clients: ## both clients and the examples of docs/query/clients.md, with a secured cluster and kills; needs python3 with venv
+test-clients: ## both clients and the examples of docs/query/clients.md, with a secured cluster and kills; needs curl, and python3 with venv
 	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/clients $(ARGS)
 
 .PHONY: test-openapi

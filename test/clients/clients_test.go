@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"maps"
 	"math/rand/v2"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -16,6 +15,7 @@ import (
 
 func TestClients(t *testing.T) {
 	s := startSite(t)
+	t.Run("after the tutorial", s.followManual)
 	t.Run("manual", s.checkManual) // the calls read its rows
 	s.save(s.path("access", "texts.json"), drawTexts())
 	for _, language := range languages {
@@ -49,15 +49,12 @@ func drawTexts() string {
 // checkManual runs the examples while each node in turn is killed, and again while it is down.
 func (s *site) checkManual(t *testing.T) {
 	run := func(language string, duckDB bool) {
-		var want []string
-		for _, m := range regexp.MustCompile(`(?m) prints (.*)$`).FindAllStringSubmatch(strings.Join(blocks(t, language), ""), -1) {
-			want = append(want, m[1])
-		}
+		want := printed(securedProgram(t, language))
 		out, err := s.program(language, "manual", "manual", nil).CombinedOutput()
 		if language == "python" && !duckDB { // the last line's connection does not fail over
 			want, err = want[:len(want)-1], nil
 		}
-		if err != nil || len(want) < 3 || !strings.HasPrefix(string(out), strings.Join(want, "\n")+"\n") {
+		if err != nil || len(want) < 2 || !strings.HasPrefix(string(out), strings.Join(want, "\n")+"\n") {
 			t.Errorf("%s: got %v\n%s\nwant %q", language, err, out, want)
 		}
 	}

@@ -10,7 +10,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -47,16 +46,6 @@ func check(t *testing.T, err error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-}
-
-// blocks returns the manual's code blocks in a language.
-func blocks(t *testing.T, language string) (found []string) {
-	page, err := os.ReadFile("../../docs/query/clients.md")
-	check(t, err)
-	for _, m := range regexp.MustCompile("(?s)```"+language+"\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
-		found = append(found, m[1])
-	}
-	return found
 }
 
 // site is a secured cluster of three nodes, and the programs that use it.
@@ -97,7 +86,7 @@ func startSite(t *testing.T) *site {
 	check(t, err)
 	s.nodes, err = launch.NewNodes(1, 3, s.dir)
 	check(t, err)
-	config := s.nodes.Section("clients", 3) + blocks(t, "yaml")[0] + tables
+	config := s.nodes.Section("clients", 3) + find(t, "(?s)<<'EOF'\n(.*?)EOF") + tables
 	s.save(s.path("nyala.yaml"), config)
 	s.save(s.path("nyala.yaml"), config+s.run(s.dir, s.binary, "access", "init", "--config", "nyala.yaml"))
 	for name, rights := range map[string]string{"manual": "read:users write:users", "writer": "write:events",
@@ -141,7 +130,7 @@ func (s *site) start(nodes ...*launch.Node) error {
 
 // install builds the manual's examples and the checks with the manual's commands, outside the checkout.
 func (s *site) install() {
-	t, commands := s.t, blocks(s.t, "sh")
+	t := s.t
 	local := strings.NewReplacer("n1:7481", s.addresses[0], "n2:7481", s.addresses[1], "n3:7481", s.addresses[2])
 	read := func(name string) string {
 		text, err := os.ReadFile(name)
@@ -149,19 +138,20 @@ func (s *site) install() {
 		return string(text)
 	}
 	check(t, os.CopyFS(s.path("src", "nyala", "clients", "go"), os.DirFS("../../clients/go")))
-	for name, source := range map[string]string{"manual": local.Replace(blocks(t, "go")[0]), "checks": read("checks/main.go")} {
+	for name, source := range map[string]string{"manual": local.Replace(securedProgram(t, "go")), "checks": read("checks/main.go")} {
 		s.save(s.path("src", name, "main.go"), source)
-		s.run(s.path("src", name), "sh", "-ec", "go mod init service\n"+commands[0]+"go mod tidy\ngo build -o ../../"+name)
+		s.run(s.path("src", name), "sh", "-ec", find(t, `((?:go mod .*\n)+)`)+"go mod tidy\ngo build -o ../../"+name)
 	}
 
 	var err error
 	s.python, err = foreign.Python("requirements.txt")
 	check(t, err)
-	packages, err := foreign.InstallClient(s.python, s.path("python"), commands[1])
+	install := find(t, `(pip install .*)`) + "'" + find(t, "extras `(.*?)`") + "'"
+	packages, err := foreign.InstallClient(s.python, s.path("python", "nyala"), install)
 	check(t, err)
 	read(filepath.Join(packages, "nyala", "py.typed"))
 	s.env = append(os.Environ(), "PYTHONPATH="+packages, "HOME="+s.dir, "AWS_EC2_METADATA_DISABLED=true")
-	s.save(s.path("manual.py"), local.Replace(strings.Join(blocks(t, "python"), "")))
+	s.save(s.path("manual.py"), local.Replace(securedProgram(t, "python")))
 	s.save(s.path("checks.py"), read("checks/main.py"))
 	s.run(s.dir, "env", "HOME="+s.dir, s.python, "-c", `import duckdb, importlib, pathlib
 for name in "httpfs", "avro", "iceberg":
