@@ -32,7 +32,19 @@ compressed with gzip, zstd or bzip2. FILE may also be the directory of an export
 input. A directory such as region=eu in a file's path fills the column region if the file lacks it.
 
 Each file is validated before any of its rows is written. After an interruption, run the same
-command again to resume. A file that was already loaded is skipped.`,
+command again to resume. A file that was already loaded is skipped.
+
+Text must be UTF-8, or UTF-16 with a byte order mark, unless you pass --encoding. A line of JSON has
+at most 16 MiB. A date column also accepts a timestamp at midnight, which is how pandas writes dates.
+In a path, __HIVE_DEFAULT_PARTITION__ means null, and directories that name no column are ignored.
+
+CSV is separated by commas, semicolons, tabs or |. The header "Event Time" matches the column
+event_time. Spaces around text are kept, unless the header has a space at each separator. 1,5 is a
+number, but 1,500 needs --decimal-comma. With semicolons, 1.500 may need that or --decimal-point.
+
+In Parquet and Arrow, lists, maps and structs fill nested or json columns. In json, NaN and the
+infinities become strings. A named pandas index fills the column with its name. Page checksums are
+verified. LZO, Hadoop's LZ4, and the types INTERVAL and VARIANT are rejected.`,
 		Example: "  nyala load events 2025/*.parquet\n  nyala load events fixes.csv --op update",
 		Args: func(c *cobra.Command, args []string) error {
 			return arguments("TABLE", "FILE")(c, args[:min(len(args), 2)])

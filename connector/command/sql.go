@@ -42,6 +42,10 @@ and exits. Otherwise it reads statements from standard input, or shows its promp
 The tables are read-only. Dead letters and gaps are in nyala.system.dead_letters and
 nyala.system.gaps.
 
+A json column has DuckDB's JSON type, through a temporary view with the table's name. In
+nyala.main.TABLE it is text. Restart the prompt after a table's json columns have changed. In CSV,
+null is an empty field and the empty string is "", unless the script has dot commands.
+
 The tested version is DuckDB ` + testedDuckDB + `. On its first run, DuckDB downloads its iceberg, avro and httpfs
 extensions. Once they are in ~/.duckdb/extensions, it needs no internet access. docs/query/engines.md
 shows how to install them offline.`,
