@@ -1,205 +1,237 @@
 package tutorial
 
 import (
-	"bufio"
 	"context"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
+	"sync"
+	"syscall"
 	"testing"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
-	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
-	"github.com/twmb/franz-go/pkg/kgo"
 
-	"nyala/connector/command"
 	"nyala/internal/launch"
+	"nyala/store/vfs"
 	"nyala/tools/child"
+	"nyala/tools/exported"
 )
 
-var duckdb = flag.String("tutorial.duckdb", "", "the `path` of DuckDB, to check the result of the SQL query as well")
+const (
+	tutorial    = "start/tutorial"
+	pageTimeout = 3 * time.Minute
+	erased      = "ann@example.com" // the person of operate/delete
+)
 
-// programs are what the tutorial expects on the PATH. The test binary acts as each of them.
-var programs = map[string]func(args []string) error{
-	"nyala": func(args []string) error {
-		os.Exit(command.Main(args, os.Stdin, os.Stdout, os.Stderr, os.LookupEnv, command.Tools{}))
-		return nil
-	},
-	"kafka-topics.sh":           createTopic,
-	"kafka-console-producer.sh": produceLines,
-	"duckdb": func(args []string) error {
-		_, err := fmt.Println(strings.Join(args, "\n"))
-		return err
-	},
+var (
+	// sequels are the pages that continue the tutorial.
+	sequels = []string{
+		"start/three-nodes", "operate/apply", "operate/change-table", "operate/seek", "operate/backup", "operate/delete", "operate/verify",
+	}
+	// addresses are those that the pages give to nodes. The first is the default of --server.
+	addresses = []string{"127.0.0.1:7481", "127.0.0.1:7482", "127.0.0.1:7483", "127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"}
+
+	startsNode = regexp.MustCompile(`^nyala run .*--node (\w+)\n`)
+	stopsNode  = regexp.MustCompile(`^# Stop (\w+) .*Ctrl-C`)
+	// onlyReads matches a single command that may be repeated until records have reached the table.
+	onlyReads = regexp.MustCompile(`^nyala (scan|verify|trace|(dead-letters|connector|node) list|delete .*--dry-run)\b.*\n$`)
+	// leavesNoState matches the tutorial's steps that a sequel does not depend on.
+	leavesNoState = regexp.MustCompile(`^nyala (config infer|sql) .*\n$`)
+)
+
+// Each page gets its own broker and directory, and starts where the tutorial ends. Without
+// -tutorial.duckdb, the SQL step only checks that the query reaches DuckDB.
+func TestPagesPrintWhatTheyShow(t *testing.T) {
+	t.Setenv("PATH", installPrograms(t)+string(os.PathListSeparator)+os.Getenv("PATH"))
+	ports, err := launch.FreePorts((1 + len(sequels)) * len(addresses))
+	check(t, err)
+	var pages sync.WaitGroup // t.Parallel would run only one per core, and they mostly wait
+	for i, page := range append([]string{tutorial}, sequels...) {
+		pages.Go(func() {
+			t.Run(page, func(t *testing.T) {
+				r := newReader(t, ports[i*len(addresses):])
+				if page != tutorial {
+					r.follow(slices.DeleteFunc(r.read(tutorial), func(s step) bool { return leavesNoState.MatchString(s.script) }))
+				}
+				r.follow(r.read(page))
+				if found := r.filesWith(erased); found != nil {
+					t.Errorf("the erased value is in %q", found)
+				}
+			})
+		})
+	}
+	pages.Wait()
 }
 
-func TestMain(m *testing.M) {
-	program := programs[filepath.Base(os.Args[0])]
-	if program == nil {
-		os.Exit(m.Run())
-	}
-	if err := program(os.Args[1:]); err != nil {
-		fmt.Fprintln(os.Stderr, err)
-		os.Exit(1)
-	}
+// reader follows pages in one directory.
+type reader struct {
+	*testing.T
+	ctx   context.Context
+	dir   string
+	local *strings.Replacer         // from the addresses of the pages to free ones
+	nodes map[string]*child.Process // the running ones, by id
 }
 
-// Each sh block of the page must succeed, and must print the lines of the text block that follows it.
-// Only the ports differ from the page. Without -tutorial.duckdb, the SQL step only checks that the
-// query reaches DuckDB.
-func TestTutorialCommandsPrintWhatThePageShows(t *testing.T) {
-	page, err := os.ReadFile("../../docs/start/tutorial.md")
-	check(t, err)
-	changes, err := os.ReadFile("../../docs/operate/apply.md") // it continues with the tutorial's node
-	check(t, err)
-	page = append(page, changes...)
+func newReader(t *testing.T, ports []int) *reader {
 	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
 	check(t, err)
-	defer broker.Close()
-	ports, err := launch.FreePorts(2)
-	check(t, err)
-	peer, http := fmt.Sprint("127.0.0.1:", ports[0]), fmt.Sprint("127.0.0.1:", ports[1])
-	local := strings.NewReplacer("127.0.0.1:9092", broker.ListenAddrs()[0], "127.0.0.1:7401", peer, "127.0.0.1:7481", http)
-	steps := parseSteps(local.Replace(string(page)))
-	if len(steps) < 10 {
-		t.Fatalf("found %d command blocks, want at least 10", len(steps))
+	t.Cleanup(broker.Close)
+	pairs := []string{"127.0.0.1:9092", broker.ListenAddrs()[0]}
+	for i, address := range addresses {
+		pairs = append(pairs, address, fmt.Sprint("127.0.0.1:", ports[i]))
 	}
-
-	t.Setenv("PATH", installPrograms(t)+string(os.PathListSeparator)+os.Getenv("PATH"))
-	t.Setenv("NYALA_SERVER", http)
-	t.Chdir(t.TempDir())
-	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
-	defer cancel()
-	for _, s := range steps {
-		switch {
-		case strings.HasPrefix(s.script, "nyala run "):
-			node, err := child.StartLogged("node.log", "sh", "-c", "exec "+s.script)
-			check(t, err)
-			t.Setenv("PID", strconv.Itoa(node.PID()))
-			defer func() {
-				if err := node.Stop(time.Minute); err != nil || t.Failed() {
-					t.Errorf("the node stopped with %v; its log:\n%s", err, child.Tail("node.log", 20))
-				}
-			}()
-			continue
-		case strings.HasPrefix(s.script, "nyala sql ") && *duckdb == "":
-			s.want = "-c\n" + strings.Split(s.script, `"`)[1]
-		}
-		check(t, s.run(ctx))
-	}
+	ctx, cancel := context.WithTimeout(t.Context(), pageTimeout)
+	t.Cleanup(cancel)
+	r := &reader{T: t, ctx: ctx, dir: t.TempDir(), local: strings.NewReplacer(pairs...), nodes: map[string]*child.Process{}}
+	t.Cleanup(func() { r.stop("all") })
+	return r
 }
 
-// step is a block of commands, and the output that the page shows for it, if any.
-type step struct{ script, want string }
-
-var fenced = regexp.MustCompile("(?ms)^```(sh|text)\n(.*?)^```$")
-
-func parseSteps(page string) (steps []step) {
-	for _, m := range fenced.FindAllStringSubmatch(page, -1) {
-		if m[1] == "sh" {
-			steps = append(steps, step{script: m[2]})
-		} else {
-			steps[len(steps)-1].want = m[2]
-		}
+func (r *reader) read(page string) []step {
+	text, err := os.ReadFile("../../docs/" + page + ".md")
+	check(r.T, err)
+	steps, err := parseSteps(r.local.Replace(string(text)))
+	check(r.T, err)
+	if len(steps) < 2 {
+		r.Fatalf("%s has %d steps, want at least 2", page, len(steps))
 	}
 	return steps
 }
 
-// run retries a step whose output differs: the test types faster than records reach the table.
-// Such steps only read.
-func (s step) run(ctx context.Context) (last error) {
-	_ = backoff.Retry(func() error { // it would return the context's error, not the step's
-		cmd := exec.CommandContext(ctx, "sh", "-ec", s.script)
-		cmd.WaitDelay = time.Second
-		out, err := cmd.CombinedOutput()
-		switch {
-		case err != nil && last != nil && ctx.Err() != nil: // keep the difference that was seen
-		case err != nil:
-			last = fmt.Errorf("%s%w\n%s", s.script, err, out)
-			return backoff.Permanent(last)
-		case !hasLines(string(out), s.want):
-			last = fmt.Errorf("%sprinted\n%s\nwant the lines\n%s", s.script, out, s.want)
-		default:
-			last = nil
+func (r *reader) follow(steps []step) {
+	for _, s := range steps {
+		if s.diff != "" {
+			r.edit(s.diff)
+			continue
 		}
-		return last
-	}, backoff.WithContext(backoff.NewConstantBackOff(200*time.Millisecond), ctx))
-	return last
-}
-
-// hasLines reports whether out has the lines of want, in order. It ignores spacing and comments.
-func hasLines(out, want string) bool {
-	rest := normalize(out)
-	for _, line := range normalize(want) {
-		i := slices.Index(rest, line)
-		if i < 0 {
-			return false
+		if strings.HasPrefix(s.script, "nyala sql ") && *duckdb == "" {
+			s.want = "-c\n" + strings.Split(s.script, `"`)[1]
 		}
-		rest = rest[i+1:]
-	}
-	return true
-}
-
-func normalize(text string) (lines []string) {
-	for line := range strings.Lines(text) {
-		line, _, _ = strings.Cut(line, " # ")
-		lines = append(lines, strings.Join(strings.Fields(line), " "))
-	}
-	return lines
-}
-
-// installPrograms returns a directory that has a link for each of the programs.
-func installPrograms(t *testing.T) string {
-	self, err := os.Executable()
-	check(t, err)
-	dir := t.TempDir()
-	for name := range programs {
-		target := self
-		if name == "duckdb" && *duckdb != "" {
-			target = *duckdb
+		if strings.Contains(s.script, "--purge --yes") && r.filesWith(erased) == nil {
+			r.Fatalf("the search does not find %s before the purge", erased)
 		}
-		check(t, os.Symlink(target, filepath.Join(dir, name)))
+		if out := r.runBlock(s); !hasLines(out, s.want) {
+			r.Fatalf("%sprinted\n%s\nwant the lines\n%s", s.script, out, s.want)
+		}
 	}
-	return dir
 }
 
-func option(args []string, name string) string { return args[slices.Index(args, name)+1] }
+func (r *reader) edit(diff string) {
+	header, hunks, _ := strings.Cut(diff, "\n")
+	name := filepath.Join(r.dir, strings.TrimPrefix(header, "--- "))
+	before, err := os.ReadFile(name)
+	check(r.T, err)
+	after, err := patch(string(before), hunks)
+	check(r.T, err)
+	check(r.T, os.WriteFile(name, []byte(after), 0o600))
+}
 
-func createTopic(args []string) error {
-	partitions, err := strconv.ParseInt(option(args, "--partitions"), 10, 32)
+// runBlock returns the output of a block. The test types faster than a person, so it waits for
+// what a person would take for granted: that records have arrived, and that a reload has ended.
+func (r *reader) runBlock(s step) (out string) {
+	if onlyReads.MatchString(s.script) {
+		r.await(func() bool { out = r.run(s.script); return hasLines(out, s.want) })
+		return out
+	}
+	pending := ""
+	for line := range strings.Lines(s.script) {
+		start, stop := startsNode.FindStringSubmatch(line), stopsNode.FindStringSubmatch(line)
+		if start == nil && stop == nil {
+			pending += line
+			continue
+		}
+		out += r.run(pending)
+		pending = ""
+		if start != nil {
+			r.start(start[1], line)
+		} else {
+			r.stop(stop[1])
+		}
+	}
+	out += r.run(pending)
+	if strings.Contains(s.script, "kill -HUP") {
+		r.await(func() bool { return strings.Contains(child.Tail(r.log("n1"), 100), "configuration reloaded") })
+	}
+	return out
+}
+
+// await polls until done returns true, for at most a third of the page's time.
+func (r *reader) await(done func() bool) {
+	pauses := backoff.NewExponentialBackOff(backoff.WithInitialInterval(200*time.Millisecond), backoff.WithMaxInterval(time.Second),
+		backoff.WithMaxElapsedTime(pageTimeout/3))
+	ticks := backoff.NewTicker(pauses)
+	defer ticks.Stop()
+	for range ticks.C {
+		if done() {
+			return
+		}
+	}
+	r.Error("timed out")
+}
+
+func (r *reader) shell(ctx context.Context, script string) *exec.Cmd {
+	cmd := exec.CommandContext(ctx, "sh", "-ec", script)
+	cmd.Dir, cmd.WaitDelay = r.dir, time.Second
+	cmd.Env = append(os.Environ(), "NYALA_SERVER="+r.local.Replace(addresses[0]))
+	if n1 := r.nodes["n1"]; n1 != nil {
+		cmd.Env = append(cmd.Env, fmt.Sprint("PID=", n1.PID()))
+	}
+	return cmd
+}
+
+func (r *reader) run(script string) string {
+	if script == "" {
+		return ""
+	}
+	out, err := r.shell(r.ctx, script).CombinedOutput()
 	if err != nil {
-		return err
+		r.Fatalf("%s%v\n%s", script, err, out)
 	}
-	client, err := kgo.NewClient(kgo.SeedBrokers(option(args, "--bootstrap-server")))
-	if err != nil {
-		return err
-	}
-	defer client.Close()
-	_, err = kadm.NewClient(client).CreateTopic(context.Background(), int32(partitions), 1, nil, option(args, "--topic"))
-	return err
+	r.Logf("%s%s", script, out)
+	return string(out)
 }
 
-func produceLines(args []string) error {
-	client, err := kgo.NewClient(kgo.SeedBrokers(option(args, "--bootstrap-server")), kgo.DefaultProduceTopic(option(args, "--topic")))
-	if err != nil {
-		return err
+func (r *reader) log(id string) string { return filepath.Join(r.dir, id+".log") }
+
+func (r *reader) start(id, command string) {
+	if r.nodes[id] != nil {
+		r.Fatalf("%s is already running", id)
 	}
-	defer client.Close()
-	lines := bufio.NewScanner(os.Stdin)
-	for lines.Scan() {
-		if err := client.ProduceSync(context.Background(), kgo.StringRecord(lines.Text())).FirstErr(); err != nil {
-			return err
+	node, err := child.StartWithLog(r.shell(context.Background(), "exec "+command), r.log(id))
+	check(r.T, err)
+	r.nodes[id] = node
+}
+
+// stop presses Ctrl-C in the terminal of a node, or of "all".
+func (r *reader) stop(which string) {
+	if which != "all" && r.nodes[which] == nil {
+		r.Fatalf("%s is not running", which)
+	}
+	for id, node := range r.nodes {
+		if which != "all" && which != id {
+			continue
 		}
+		node.Signal(syscall.SIGINT)
+		hung := time.AfterFunc(time.Minute, node.Kill)
+		if err := node.Wait(); err != nil || r.Failed() {
+			r.Errorf("%s stopped with %v; its log:\n%s", id, err, child.Tail(r.log(id), 20))
+		}
+		hung.Stop()
+		delete(r.nodes, id)
 	}
-	return lines.Err()
+}
+
+// filesWith searches the directory, including the nodes' logs.
+func (r *reader) filesWith(text string) []string {
+	found, err := exported.Holding(vfs.OS(), r.dir, text)
+	check(r.T, err)
+	return found
 }
 
 func check(t *testing.T, err error) {
