@@ -15,13 +15,13 @@ var definitionKeys = []string{"tables", "connectors", "exports", "backups"}
 // storedName is the file name in errors about a stored definition.
 const storedName = "the cluster's definition"
 
-// HasDefinition reports whether the file has any of the sections tables, connectors and exports.
+// HasDefinition reports whether the file has any of the sections of a definition.
 // "tables: []" is a definition, with nothing in it.
 func (c *Config) HasDefinition() bool {
 	return c.Tables != nil || c.Connectors != nil || c.Exports != nil || c.Backups != nil
 }
 
-// WithDefinition returns a copy of c with the tables, connectors and exports of d.
+// WithDefinition returns a copy of c with the definition of d.
 func (c *Config) WithDefinition(d *Config) *Config {
 	out := *c
 	out.Tables, out.Connectors, out.Exports, out.templates = d.Tables, d.Connectors, d.Exports, d.templates

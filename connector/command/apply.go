@@ -37,18 +37,23 @@ func (p *program) applyCommand() *cobra.Command {
 	var o applyOptions
 	c := &cobra.Command{
 		Use:   "apply FILE",
-		Short: "Change tables, connectors and exports without a restart",
-		Long: `Compares the tables, connectors and exports of a file with the cluster's, shows the changes, and
-applies them after a confirmation. FILE may be - for standard input. A rejected file changes nothing.
+		Short: "Change tables, connectors, exports and backups without a restart",
+		Long: `Compares the tables, connectors, exports and backups of a file with the cluster's, shows the changes,
+and applies them after a confirmation. FILE may be - for standard input. The other sections stay in
+each node's own file.
 
-Connectors and exports that the file leaves out are stopped, unless you pass --add. A table that it
-leaves out keeps its rows. The other sections stay in each node's own file.`,
+Connectors, exports and backups that the file leaves out are stopped, unless you pass --add. A table
+that it leaves out keeps its rows.
+
+The exit status is 2 if the file is rejected. It is 1 if another revision was stored meanwhile, or if
+the file names another cluster. Nothing is changed in these cases. Once the revision is stored, the
+cluster applies it even if the command is interrupted or times out.`,
 		Example: `  nyala apply nyala.yaml --dry-run
   nyala apply nyala.yaml
   nyala config infer --topic shop.orders --brokers kafka:9092 | nyala apply - --add --yes`,
 		Args: arguments("FILE"),
 	}
-	c.Flags().BoolVar(&o.add, "add", false, "keep the tables, connectors and exports that the file does not name")
+	c.Flags().BoolVar(&o.add, "add", false, "keep the tables, connectors, exports and backups that the file does not name")
 	c.Flags().BoolVar(&o.rebuild, "rebuild", false, "copy a table whose key, partitioning or types change, while it is read and fed")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the changes without applying them")
 	c.Flags().BoolVar(&o.yes, "yes", false, "skip confirmation")

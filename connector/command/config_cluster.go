@@ -19,10 +19,14 @@ import (
 func (p *program) pullCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "pull",
-		Short: "Print the cluster's tables, connectors and exports",
+		Short: "Print the cluster's tables, connectors, exports and backups",
 		Long: `Prints the cluster's definition as YAML, with defaults filled in. Secrets are printed as "***", which
 nyala apply reads as "unchanged". Keep the first line: with it, nyala apply rejects the file if it would
-undo a revision that someone made after the pull.`,
+undo a revision that someone made after the pull. To undo that revision, delete the line.
+
+The cluster recognizes a file by its path and your token's name, so you can edit and apply it
+repeatedly. Standard input has no path: it is rejected only if it returns a setting to the value that
+it had at the pull.`,
 		Example: "  nyala config pull > definition.yaml\n  nyala config pull --revision 7 | nyala apply - --yes",
 		Args:    arguments(),
 	}

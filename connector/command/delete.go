@@ -52,6 +52,9 @@ condition. The affected tablets lose their history, and the exports their earlie
 It lists the copies that it cannot reach, such as Kafka and backups. The exit status is 3 if Nyala
 itself still stores something, for example on a node that is down.
 
+--contains finds a text in the same case, also with JSON's escapes. A number, or a text below 8 bytes,
+must be a word: 42 is not in 142, 1.42 or 10:42:00.
+
 For a hashed column, pass the clear value or its hash. A condition may test paths into nested
 columns, as in nyala scan.`,
 		Example: `  nyala delete events --where 'user_id = 42' --dry-run

@@ -39,7 +39,11 @@ table. The connectors are restored paused. After nyala connector resume, they co
 the backup ends.
 
 The nodes read the backup, so their files must have its location in node.destinations or in backups.
-The cluster continues a restore if this command or a node stops. Run it again to see the progress.`,
+The cluster continues a restore if this command or a node stops. Run it again to see the progress.
+
+--table follows a table through renames and rebuilds, and takes the last backup that has it. With
+--as, its connectors and their consumer groups get the suffix -NAME, and no dead_letter_topic. A table
+follows cluster.replicas, unless it has its own replicas and there are enough nodes.`,
 		Example: `  nyala restore --from s3://vault/tracking
   nyala restore --from /mnt/backups --backup 20261120T060000Z-1f2e3d4c --table events --as events_friday
   nyala restore --cancel`,

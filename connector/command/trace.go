@@ -18,8 +18,22 @@ func (p *program) traceCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "trace TOPIC:PARTITION:OFFSET",
 		Short: "Show what became of a record",
-		Long: `Reads one record again, and shows what each connector of its topic did with it: which row it is, which
-record replaced it, or whether it was ignored, filtered, late, a dead letter or in a gap.`,
+		Long: `Reads one record again, and shows what each connector of its topic did with it:
+
+  stored             the table's row has the record's values
+  replaced, deleted  the table matches the named record instead, or a delete's key has no row
+  ignored            the key had a higher version, or it existed and the connector has write: insert
+  outdated           the key has a higher version now, so the record was ignored or replaced
+  late               retain has dropped the row's range
+  filtered, truncation, dead letter, gap
+                     the record has no row
+  not read           the offset is before the connector's start
+  in flight          the connector has not processed it yet
+  unmatched          the table differs, and no record explains it; usually a direct write does
+  unknown            Kafka does not have the record, or it predates a rebuild
+
+The search for the record that replaced it takes at most 20 seconds. If several have the row's values,
+it names one of them. Of a batch, the first 100 rows are traced.`,
 		Example: "  nyala trace app-events:0:1234",
 		Args:    arguments("TOPIC:PARTITION:OFFSET"),
 	}

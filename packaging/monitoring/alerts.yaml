@@ -111,7 +111,7 @@ groups:
         annotations:
           summary: Table {{ $labels.table }} has lost its connector, and gets no rows from Kafka.
           description: A revision removed it. Records are lost if Kafka deletes them before it is added again.
-          remedy: Add the connector again, or drop the table; see "A lost connector" in docs/operate/runbooks.md.
+          remedy: Drop the table, or see "Add a connector again" in docs/operate/apply.md.
 
       - alert: NyalaRecordsRefused
         expr: sum by (job, connector, reason) (increase(nyala_dead_letters_total[15m])) > 0

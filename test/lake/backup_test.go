@@ -66,13 +66,19 @@ func (s site) until(line string) (out string) {
 	return out
 }
 
-// follow runs the commands of a runbook.
+// onThisSite adapts the commands of the manual, which continue the tutorial.
+var onThisSite = strings.NewReplacer(" backups\n", " "+vault+"\n", "--from backups ", "--from "+vault+" ",
+	"resume orders", "resume app-events", "verify orders", "verify events")
+
+// follow runs the nyala commands of a section of the manual. The test starts the nodes and counts
+// the rows itself.
 func (s site) follow(heading string) {
-	_, text, _ := strings.Cut(string(must(os.ReadFile("../../docs/operate/runbooks.md"))), "\n## "+heading+"\n")
-	text, _, _ = strings.Cut(strings.ReplaceAll(text, "s3://vault/tracking", vault), "\n## ")
-	lines := regexp.MustCompile(`(?m)^n1\$ (until )?nyala ([^;\n]*)`).FindAllStringSubmatch(text, -1)
-	if len(lines) == 0 || len(lines) != strings.Count(text, "$ ") {
-		s.Fatalf("runbook %q has commands that the test does not know, or none", heading)
+	_, text, _ := strings.Cut(string(must(os.ReadFile("../../docs/operate/backup.md"))), "\n## "+heading+"\n")
+	text, _, _ = strings.Cut(onThisSite.Replace(text), "\n## ")
+	lines := regexp.MustCompile(`(?m)^(until )?nyala ([^;\n]*)`).FindAllStringSubmatch(text, -1)
+	lines = slices.DeleteFunc(lines, func(l []string) bool { return strings.HasPrefix(l[2], "run ") || strings.HasPrefix(l[2], "scan ") })
+	if len(lines) < 3 {
+		s.Fatalf("section %q has %d commands, want at least 3", heading, len(lines))
 	}
 	for _, l := range lines {
 		if l[1] != "" {
@@ -133,7 +139,7 @@ func TestBackupAndRestore(t *testing.T) {
 	s = newSite(t, broker.Addr(), 3, to, "")
 	s.checkObjects(address)
 	s.restoreThroughAKill(faulty)
-	s.follow("A restore")
+	s.follow("Restore")
 	s.awaitRows(800)
 	s.until("verify events")
 }
@@ -152,7 +158,7 @@ func (s site) backUpThroughAKill(faulty *proxy) {
 	must(0, s.Nodes[0].Start())
 	faulty.mu.Unlock()
 	s.until("status")
-	s.follow("A backup")
+	s.follow("Take a backup")
 	var second api.BackupEvent
 	must(0, json.Unmarshal([]byte(s.until("backup create --json --to "+vault)), &second))
 	if s.Logf("the second backup uploads %d of %d bytes", second.Bytes, second.Backup.Bytes); second.Bytes*100 > second.Backup.Bytes {

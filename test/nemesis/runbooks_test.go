@@ -16,7 +16,10 @@ import (
 	"nyala/test/acceptance"
 )
 
-const newNode, upgrade, connectorFile = "Add or replace a node", "A rolling upgrade", "connector.yaml"
+const (
+	newNode, upgrade, connectorFile = "Add or replace a node", "A rolling upgrade", "connector.yaml"
+	erasure, lostConnector          = "Erase a person", "Add a connector again"
+)
 
 // mishaps sets up the incident for each runbook, by its heading.
 var mishaps = map[string]func(*operator){
@@ -24,6 +27,8 @@ var mishaps = map[string]func(*operator){
 	"A lost node":   func(o *operator) { o.lose("n3", "") },
 	"A lost quorum": func(o *operator) { o.lose("n2", ""); o.lose("n3", "") },
 	"A wrong clock": func(*operator) {},
+	erasure:         (*operator).addPerson,
+	lostConnector:   func(o *operator) { o.run("n1", "nyala connector remove events --yes") },
 	newNode:         func(*operator) {},
 	upgrade:         func(*operator) {},
 }
@@ -37,12 +42,19 @@ func sections(t *testing.T, name, prefix string) []string {
 	return slices.DeleteFunc(strings.Split(string(page), "\n## ")[1:], func(text string) bool { return !strings.HasPrefix(text, prefix) })
 }
 
+// onThisCluster rewrites a section that continues the tutorial as a runbook for the test's table.
+var onThisCluster = strings.NewReplacer("\nnyala ", "\nn1$ nyala ", "orders", "events", "email =", "user_id =",
+	"cat >"+connectorFile+" <<'EOF'", "n1$ editor "+connectorFile)
+
 // TestRunbooks runs the commands of each runbook against a cluster of the real binary, during
 // ingestion. Afterwards the cluster must be healthy and fully replicated, and have each record
 // once.
 func TestRunbooks(t *testing.T) {
 	t.Parallel()
 	runbooks := slices.Concat(sections(t, "runbooks.md", ""), sections(t, "cluster.md", newNode), sections(t, "upgrade.md", upgrade))
+	for _, text := range slices.Concat(sections(t, "delete.md", erasure), sections(t, "apply.md", lostConnector)) {
+		runbooks = append(runbooks, onThisCluster.Replace(text))
+	}
 	if len(runbooks) != len(mishaps) {
 		t.Fatalf("the pages have %d runbooks, and the test knows %d", len(runbooks), len(mishaps))
 	}

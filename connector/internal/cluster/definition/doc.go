@@ -1,4 +1,5 @@
-// Package definition decides which tables, connectors and exports a node runs, and changes them.
+// Package definition decides which tables, connectors, exports and backups a node runs, and changes
+// them.
 //
 // Every node runs the catalog's newest revision, and the leader plans from it alone. A node's file
 // only proposes a revision: the leader records it once all nodes that are up report its digest. If
