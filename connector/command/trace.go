@@ -27,8 +27,8 @@ func (p *program) traceCommand() *cobra.Command {
   late               retain has dropped the row's range
   filtered, truncation, dead letter, gap
                      the record has no row
-  not read           the offset is before the connector's start
-  in flight          the connector has not processed it yet
+  not read           the connector started after it, or has not reached it
+  in flight          the connector is writing it
   unmatched          the table differs, and no record explains it; usually a direct write does
   unknown            Kafka does not have the record, or it predates a rebuild
 
