@@ -68,6 +68,7 @@ func hasLines(out, want string) bool {
 func normalize(text string) (lines []string) {
 	for line := range strings.Lines(text) {
 		line, _, _ = strings.Cut(line, " # ")
+		line = strings.Replace(line, " leads ", " votes ", 1) // in nyala node list: any voter may lead the catalog
 		lines = append(lines, strings.Join(strings.Fields(line), " "))
 	}
 	return lines

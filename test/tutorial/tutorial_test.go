@@ -136,7 +136,12 @@ func (r *reader) edit(diff string) {
 // what a person would take for granted: that records have arrived, and that a reload has ended.
 func (r *reader) runBlock(s step) (out string) {
 	if onlyReads.MatchString(s.script) {
-		r.await(func() bool { out = r.run(s.script); return hasLines(out, s.want) })
+		r.await(func() bool {
+			printed, err := r.shell(r.ctx, s.script).CombinedOutput() // it fails until a node listens, or evolve has added a column
+			out = string(printed)
+			r.Logf("%s%s", s.script, out)
+			return err == nil && hasLines(out, s.want)
+		})
 		return out
 	}
 	pending := ""
