@@ -99,6 +99,11 @@ test-monitoring: ## the alert rules and the dashboard; needs prometheus and prom
 demo: build ## three nodes, a Kafka broker and a producer on this machine; ARGS="--for 60s --chaos"
 	./nyala demo $(ARGS)
 
+.PHONY: docs
+docs: ## rewrites the generated pages of docs/reference: commands, routes, errors and metrics
+	$(GOTEST) -tags invariants -count 1 -run '^Test(Help|RoutesPage|ErrorsPage|MetricsPage)$$' ./connector/command \
+		./connector/internal/http/routes -update
+
 gate: ## what each commit must pass: .ci/run
 	.ci/run
 

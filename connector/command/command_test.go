@@ -15,8 +15,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/spf13/cobra"
-
 	"nyala/connector/api"
 	"nyala/connector/export"
 	"nyala/connector/read/query"
@@ -84,27 +82,6 @@ func (r result) want(t *testing.T, status int, stdout, stderr string) {
 
 // tools are the binary's tools, so that their help and flags are checked like all others.
 var tools = Tools{Demo: demo.Command, Perf: perf.Command}
-
-func TestHelp(t *testing.T) {
-	var pages strings.Builder
-	var walk func(c *cobra.Command)
-	walk = func(c *cobra.Command) {
-		args := append(strings.Fields(c.CommandPath())[1:], "--help")
-		r := nyala(nil, args...)
-		if r.status != exitDone || r.stderr != "" {
-			t.Errorf("%s --help: status %d, stderr %q", c.CommandPath(), r.status, r.stderr)
-		}
-		if c.Hidden {
-			return
-		}
-		fmt.Fprintf(&pages, "$ %s --help\n%s\n", c.CommandPath(), r.stdout)
-		for _, sub := range c.Commands() {
-			walk(sub)
-		}
-	}
-	walk(newRoot(&program{}, tools))
-	golden(t, "help", pages.String())
-}
 
 func TestVersion(t *testing.T) {
 	nyala(nil, "version").want(t, exitDone, "nyala "+Version(), "")

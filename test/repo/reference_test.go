@@ -9,75 +9,7 @@ import (
 	"testing"
 )
 
-var (
-	registered = regexp.MustCompile(`"((?:GET|POST|PUT|PATCH|DELETE) /[^"]*)"`)
-	documented = regexp.MustCompile("(?m)^\\| `((?:GET|POST|PUT|PATCH|DELETE) /[^`]*)` \\|")
-)
-
-// docs/query/rows.md has each route that a user may ask, and no other. What nodes say to each other is not the users'.
-func TestReferenceHasEveryRoute(t *testing.T) {
-	sources, err := filepath.Glob("connector/internal/http/routes/routes.go")
-	if err != nil || len(sources) == 0 {
-		t.Fatalf("got sources %v and %v", sources, err)
-	}
-	var want, got []string
-	for _, name := range sources {
-		if strings.HasSuffix(name, "_test.go") {
-			continue
-		}
-		text, err := os.ReadFile(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, m := range registered.FindAllStringSubmatch(string(text), -1) {
-			if route := strings.ReplaceAll(m[1], "{$}", ""); !strings.Contains(route, "/internal/") {
-				want = append(want, route)
-			}
-		}
-	}
-	text, err := os.ReadFile("docs/query/rows.md")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for _, m := range documented.FindAllStringSubmatch(string(text), -1) {
-		got = append(got, m[1])
-	}
-	slices.Sort(want)
-	slices.Sort(got)
-	if len(want) < 10 || !slices.Equal(got, want) {
-		t.Errorf("docs/query/rows.md has the routes\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
-	}
-}
-
-var (
-	namedMetric     = regexp.MustCompile(`Name: +"(nyala_[a-z_]+)"`)
-	describedMetric = regexp.MustCompile(`describe(?:Gauge)?\("([a-z_]+)"`)
-	metricRow       = regexp.MustCompile("(?m)^\\| (`nyala_[^|]*) \\|")
-	quotedName      = regexp.MustCompile("`([^`]+)`")
-)
-
-// docs/operate/monitoring.md has each metric, and no other.
-func TestReferenceHasEveryMetric(t *testing.T) {
-	var want, got []string
-	for _, source := range nodeSources(t) {
-		for _, m := range namedMetric.FindAllStringSubmatch(source, -1) {
-			want = append(want, m[1])
-		}
-		for _, m := range describedMetric.FindAllStringSubmatch(source, -1) {
-			want = append(want, "nyala_"+m[1])
-		}
-	}
-	for _, row := range metricRow.FindAllStringSubmatch(monitoring(t), -1) {
-		for _, m := range quotedName.FindAllStringSubmatch(row[1], -1) {
-			got = append(got, m[1])
-		}
-	}
-	slices.Sort(want)
-	slices.Sort(got)
-	if len(want) < 10 || !slices.Equal(got, want) {
-		t.Errorf("docs/operate/monitoring.md has the metrics\n%s\nwant\n%s", strings.Join(got, "\n"), strings.Join(want, "\n"))
-	}
-}
+var quotedName = regexp.MustCompile("`([^`]+)`")
 
 // The messages of the log that docs/operate/monitoring.md explains are written by the code.
 func TestReferenceHasLogMessagesOfToday(t *testing.T) {

@@ -2,6 +2,8 @@ package node_test
 
 import (
 	"encoding/json"
+	"os"
+	"regexp"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -77,6 +79,23 @@ func TestRequestsAreCountedByRoute(t *testing.T) {
 			want(200, `nyala_http_errors_total{route="/",status="404"} 1`).text
 		if strings.Contains(strings.ToLower(got), "secret") || strings.Contains(got, "/api/v1/jobs") {
 			t.Errorf("the metrics have a client's text, or an unused route:\n%s", got)
+		}
+	})
+}
+
+// The generator of the page infers the types of most metrics from their names.
+func TestMetricsHaveTheirDocumentedTypes(t *testing.T) {
+	page, err := os.ReadFile("../../../docs/reference/metrics.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		c := securedCluster(t, 1)
+		scrape := request(c, c.Security.Admin, "GET /metrics").want(200, "# TYPE nyala_cluster_healthy gauge\n").text
+		for _, m := range regexp.MustCompile(`# TYPE (nyala_\w+) (\w+)`).FindAllStringSubmatch(scrape, -1) {
+			if !strings.Contains(string(page), "| `"+m[1]+"` | "+m[2]+" |") {
+				t.Errorf("docs/reference/metrics.md lacks the %s %s", m[2], m[1])
+			}
 		}
 	})
 }

@@ -13,16 +13,19 @@ import (
 var (
 	gaugeHealthy    = describeGauge("cluster_healthy", "1 if the status is healthy, otherwise 0.")
 	gaugeSeverity   = describeGauge("cluster_severity", "0 if the status is ok, 1 if it is degraded, 2 if it is down.")
-	gaugeLagUnknown = describeGauge("cluster_connector_lag_unknown", "1 if the connector's lag is unknown, otherwise 0.", "connector")
+	gaugeLagUnknown = describeGauge("cluster_connector_lag_unknown",
+		"1 if the connector's lag is unknown, otherwise 0. nyala_ingest_lag_records then lacks those partitions.", "connector")
 	gaugeNodeUp     = describeGauge("cluster_node_up", "1 if a node is up, 0 if it is down or starting.", "node")
 	gaugeLeaderless = describeGauge("cluster_tablets_without_leader", "Tablets that are awake and have no leader.", "table")
-	gaugeTableRows  = describeGauge("cluster_table_rows", "Live rows, counting one replica of each tablet.", "table")
-	gaugeTableBytes = describeGauge("cluster_table_bytes", "Bytes on disk and in memory, counting one replica of each tablet.", "table")
-	gaugeNoSource   = describeGauge("cluster_table_lost_connector", "1 if the definition has lost all connectors of the table.", "table")
-	gaugeState      = describeGauge("cluster_connector_state", "1 for the connector's state, 0 for the others.", "connector", "state")
+	gaugeTableRows  = describeGauge("cluster_table_rows", "Live rows, counting one replica of each tablet. Absent while unknown.", "table")
+	gaugeTableBytes = describeGauge("cluster_table_bytes",
+		"Bytes on disk and in memory, counting one replica of each tablet. Absent while unknown.", "table")
+	gaugeNoSource = describeGauge("cluster_table_lost_connector", "1 if the definition has lost all connectors of the table.", "table")
+	gaugeState    = describeGauge("cluster_connector_state", "1 for the connector's state, 0 for the others: running, "+
+		"paused (by backpressure), starting, unassigned, failed, and pausing, suspended and stopped (by an operator).", "connector", "state")
 	gaugePartitions = describeGauge("cluster_partitions", "Kafka partitions in each state.", "connector", "state")
-	gaugeStopped    = describeGauge("cluster_partition_stopped", "1 for a partition that needs an operator. Others have no series.",
-		"connector", "topic", "partition", "state")
+	gaugeStopped    = describeGauge("cluster_partition_stopped", "1 for a partition that needs an operator: failed, topic_recreated, "+
+		"or held by a missing range or by deleted records. Others have no series.", "connector", "topic", "partition", "state")
 )
 
 // gaugeDescriptions has the cluster's metrics by name.

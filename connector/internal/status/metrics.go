@@ -40,14 +40,14 @@ var fastBuckets = prometheus.ExponentialBuckets(50e-6, 2, 18) // 50 us to 6.5 s
 func NewMetrics(onFreshness func(seconds float64, rows int)) *Metrics {
 	m := &Metrics{onFreshness: onFreshness, Registry: prometheus.NewRegistry()}
 	m.Duplicates = prometheus.NewCounter(prometheus.CounterOpts{
-		Name: "nyala_duplicates_dropped_total", Help: "Rows that a tablet already had and deduplicated."})
+		Name: "nyala_duplicates_dropped_total", Help: "Rows that were sent again and deduplicated, which is normal after a crash."})
 	m.Scanned = prometheus.NewCounter(prometheus.CounterOpts{
 		Name: "nyala_scan_rows_total", Help: "Rows returned to readers."})
 	m.freshness = prometheus.NewHistogramVec(prometheus.HistogramOpts{
 		Name: "nyala_ingest_freshness_seconds", Help: "From a record's timestamp to its row being readable.",
 		Buckets: prometheus.ExponentialBuckets(1e-3, 2, 20)}, []string{"connector"})
 	m.fsync = prometheus.NewHistogram(prometheus.HistogramOpts{
-		Name: "nyala_wal_fsync_seconds", Help: "Duration of an fsync of the write-ahead log.", Buckets: fastBuckets})
+		Name: "nyala_wal_fsync_seconds", Help: "Duration of a write to the log, including its fsync.", Buckets: fastBuckets})
 	m.compaction = prometheus.NewHistogram(prometheus.HistogramOpts{
 		Name: "nyala_compaction_seconds", Help: "Duration of a compaction performed by this node.",
 		Buckets: prometheus.ExponentialBuckets(0.01, 4, 10)})
@@ -105,34 +105,42 @@ var (
 	descRecords = describe("ingest_records_total", "Offsets consumed from Kafka.", "connector")
 	descBytes   = describe("ingest_bytes_total", "Bytes of records consumed from Kafka.", "connector")
 	descRows    = describe("ingest_rows_total", "Rows acknowledged.", "connector")
-	descLag     = describe("ingest_lag_records", "Offsets from the watermark to the end of the partition.", "connector", "topic",
-		"partition")
-	descLagSeconds  = describe("ingest_lag_seconds", "Age of the oldest record that may be unprocessed.", "connector", "topic", "partition")
-	descPaused      = describe("paused_partitions", "Partitions paused because memory is exhausted or a disk is nearly full.", "connector")
-	descSuspended   = describe("connector_suspended", "1 if an operator has paused or stopped the connector, otherwise 0.", "connector")
-	descDeadLetters = describe("dead_letters_total", "Records that could not be converted to rows.", "connector", "stage", "reason")
+	descLag     = describe("ingest_lag_records", "Offsets from the watermark to the end of the partition: LAG in the status.",
+		"connector", "topic", "partition")
+	descLagSeconds = describe("ingest_lag_seconds", "Age of the oldest record that may be unprocessed: BEHIND in the status.",
+		"connector", "topic", "partition")
+	descPaused    = describe("paused_partitions", "Partitions paused because memory is exhausted or a disk is nearly full.", "connector")
+	descSuspended = describe("connector_suspended",
+		"1 if an operator has paused or stopped the connector, otherwise 0. Its lag metrics continue.", "connector")
+	descDeadLetters = describe("dead_letters_total", "Bad records that became dead letters.", "connector", "stage", "reason")
 	descSkipped     = describe("skipped_records_total", "Records skipped intentionally, such as heartbeats and filtered records.",
 		"connector", "table")
-	descRowless     = describe("rowless_elements_total", "Enclosing elements of batches that had no rows.", "connector", "table")
-	descLate        = describe("late_records_total", "Records skipped because retention has dropped their range.", "connector", "table")
-	descRescued     = describe("rescued_values_total", "Values stored in a rescue column.", "connector", "column", "reason")
+	descRowless = describe("rowless_elements_total",
+		"Enclosing elements of batches that were skipped, because their inner array is empty or absent.", "connector", "table")
+	descLate = describe("late_records_total",
+		"Records skipped because retention has dropped their range, including batches that were skipped in part.", "connector", "table")
+	descRescued = describe("rescued_values_total",
+		"Values stored in a rescue column. The label column is the one that they do not fit, or empty if they have none.",
+		"connector", "column", "reason")
 	descIgnored     = describe("ignored_writes_total", "Writes ignored because their key has a higher version.", "table")
 	descGaps        = describe("gap_records_total", "Offsets that were deleted before they were read.", "connector")
-	descLeaders     = describe("raft_leaders", "Groups that this node leads.")
-	descMemoryUsed  = describe("memory_used_bytes", "Memory in use for rows.")
+	descLeaders     = describe("raft_leaders", "Raft groups that this node leads.")
+	descMemoryUsed  = describe("memory_used_bytes", "Memory in use for rows, without the page cache.")
 	descMemoryLimit = describe("memory_limit_bytes", "The part of node.memory that is available for rows.")
 	descCacheBytes  = describe("page_cache_bytes", "Memory of decoded pages, which is released when rows need it.")
 	descCacheHits   = describe("page_cache_hits_total", "Pages that short reads found in the page cache.")
 	descCacheMisses = describe("page_cache_misses_total", "Pages that short reads had to read from a file.")
-	descDiskFree    = describe("disk_free_bytes", "Free bytes on the disk of a data directory.", "directory")
+	descDiskFree    = describe("disk_free_bytes", "Free bytes on the disk of tablets, wal or one of disks, which may be shared.", "directory")
 	descDiskTotal   = describe("disk_total_bytes", "Size in bytes of the disk of a data directory.", "directory")
 	descRefilled    = describe("repair_bytes_total",
-		"Bytes received by new, lagging and damaged replicas, from other nodes or from files that this node still had.", "from")
-	descTablets = describe("tablets", "Replicas on this node.", "state")
+		"Bytes received by new, lagging and damaged replicas, from other nodes or from files that were still on the disk.", "from")
+	descTablets = describe("tablets", "Replicas on this node: running, failed or asleep.", "state")
 	descUnder   = describe("under_replicated_tablets",
-		"Tablets with too few replicas on running nodes, reported by the node that leads the catalog.")
-	descMoving    = describe("moving_replicas", "Replicas being created on another node, reported by the node that leads the catalog.")
-	descExpiry    = describe("certificate_expiry_timestamp_seconds", "When a certificate in use expires.", "file")
+		"Tablets with too few replicas on running nodes. The catalog's leader counts them; others report 0. Absent without a leader.")
+	descMoving = describe("moving_replicas",
+		"Replicas being created on another node. The catalog's leader counts them; others report 0. Absent without a leader.")
+	descExpiry = describe("certificate_expiry_timestamp_seconds",
+		"When the certificate in cert_file, http_cert_file or ca_file expires.", "file")
 	descLifetime  = describe("certificate_lifetime_seconds", "From the start to the end of a certificate's validity.", "file")
 	descBuild     = describe("build_info", "Always 1. The labels are the node's id and version.", "node", "version")
 	descWALBytes  = describe("wal_bytes", "Bytes of write-ahead log segments in use.")

@@ -12,6 +12,7 @@ import (
 // Operation describes what a route takes and returns.
 type Operation struct {
 	ID, Summary string
+	Details     string // sentences that follow the summary; may be empty
 	Query       []Parameter
 	Lenient     bool        // the route ignores other query parameters, instead of rejecting them
 	In, Out     any         // a value of the JSON body's type, or a Content; nil if there is no body
@@ -79,7 +80,10 @@ func (s schemas) operation(r Route, path string) object {
 	if r.Right == "" {
 		out["security"] = []object{}
 	} else {
-		out["x-right"], out["description"] = r.Right, "Right: "+r.Right+"."
+		out["x-right"], r.Details = r.Right, r.Details+" Right: "+r.Right+"."
+	}
+	if r.Details != "" {
+		out["description"] = strings.TrimSpace(r.Details)
 	}
 	return out
 }

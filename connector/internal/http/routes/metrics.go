@@ -21,9 +21,11 @@ type requestMetrics struct {
 func newRequestMetrics(registry prometheus.Registerer) *requestMetrics {
 	m := &requestMetrics{
 		prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "nyala_http_requests_total", Help: "Requests that have ended."}, []string{"route"}),
+			Name: "nyala_http_requests_total", Help: "Requests at the http address that have ended. " +
+				"The label route is the route's pattern, or / if none matches, and appears with its first request."}, []string{"route"}),
 		prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "nyala_http_errors_total", Help: "Requests that have failed."}, []string{"route", "status"}),
+			Name: "nyala_http_errors_total", Help: "Requests that have failed, by HTTP status. The status aborted is an error after the " +
+				"response began, and cancelled means that the client left or the node is stopping."}, []string{"route", "status"}),
 		prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "nyala_http_request_seconds", Help: "From a request's headers to the end of its response.",
 			Buckets: prometheus.ExponentialBuckets(125e-6, 2, 19)}, []string{"route"}),
