@@ -55,7 +55,7 @@ func unknownIn(c *cobra.Command, before string, words []string) string {
 		}
 	}
 	for _, word := range words {
-		flag := regexp.MustCompile(`^--([a-z-]+)`).FindStringSubmatch(word)
+		flag := regexp.MustCompile(`^--([a-z0-9-]+)`).FindStringSubmatch(word)
 		if flag != nil && flag[1] != "help" && c.Flag(flag[1]) == nil {
 			return word
 		}

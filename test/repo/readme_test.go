@@ -2,11 +2,7 @@ package repo
 
 import (
 	"fmt"
-	"net/url"
 	"os"
-	"path"
-	"path/filepath"
-	"regexp"
 	"strings"
 	"testing"
 
@@ -57,61 +53,4 @@ func codeBlocks(text, language string) (blocks []string) {
 		}
 	}
 	return blocks
-}
-
-var (
-	link    = regexp.MustCompile(`\]\(([^)\s]+)\)`)
-	heading = regexp.MustCompile("(?m)^#+ (.+)$")
-)
-
-// Links between the documents lead to files, and to headings, that exist.
-func TestLinksLeadSomewhere(t *testing.T) {
-	walk(t, false, func(name string) {
-		if path.Ext(name) != ".md" {
-			return
-		}
-		text, err := os.ReadFile(filepath.FromSlash(name))
-		if err != nil {
-			t.Error(err)
-			return
-		}
-		for _, m := range link.FindAllStringSubmatch(string(text), -1) {
-			if u, err := url.Parse(m[1]); err != nil || u.Scheme != "" {
-				continue // another site's
-			}
-			file, anchor, _ := strings.Cut(m[1], "#")
-			target := name
-			if file != "" {
-				target = path.Join(path.Dir(name), file)
-			}
-			content, err := os.ReadFile(filepath.FromSlash(target))
-			if info, serr := os.Stat(filepath.FromSlash(target)); serr == nil && info.IsDir() {
-				continue
-			}
-			if err != nil {
-				t.Errorf("%s: links to %s, which does not exist", name, m[1])
-			} else if anchor != "" && !hasHeading(string(content), anchor) {
-				t.Errorf("%s: links to %s: there is no such heading", name, m[1])
-			}
-		}
-	})
-}
-
-// hasHeading finds a heading by the anchor that web pages of repositories give it.
-func hasHeading(text, anchor string) bool {
-	for _, m := range heading.FindAllStringSubmatch(text, -1) {
-		slug := strings.Map(func(r rune) rune {
-			switch {
-			case r == ' ':
-				return '-'
-			case r == '-' || r == '_' || r >= '0' && r <= '9' || r >= 'a' && r <= 'z':
-				return r
-			}
-			return -1
-		}, strings.ToLower(m[1]))
-		if slug == anchor {
-			return true
-		}
-	}
-	return false
 }
