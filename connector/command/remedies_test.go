@@ -41,6 +41,9 @@ func unknownIn(c *cobra.Command, before string, words []string) string {
 	if slices.Contains([]string{"a", "no", "the", "its", "older", "newer"}, before) { // the program, not a command
 		return ""
 	}
+	if strings.HasSuffix(before, "helm/") { // the chart's directory
+		return ""
+	}
 	for ; c.HasSubCommands() && len(words) > 0 && !strings.ContainsAny(words[0][:1], "-%$"); words = words[1:] {
 		word := strings.TrimRight(words[0], ".:")
 		i := slices.IndexFunc(c.Commands(), func(sub *cobra.Command) bool { return sub.Name() == word })
