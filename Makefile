@@ -45,7 +45,7 @@ PORT     ?= 9092
 # Of make install and make package.
 PREFIX   ?= /usr/local
 DESTDIR  ?=
-VERSION  ?= $(shell git describe --tags --match 'v[0-9]*' 2>/dev/null || echo "0.0.0-dev+$$(git rev-parse --short=12 HEAD)")
+VERSION  ?= $(shell sed -n 's/^const Number = "\(.*\)"/\1/p' internal/release/release.go)
 ARCHS    ?= amd64 arm64
 
 .PHONY: help build install package test-package demo test test-benchmarks release-check test-kafka test-debezium test-overload chaos
@@ -70,6 +70,8 @@ install: build ## nyala, its systemd unit, example files and the manual, below P
 	ln -sfn ../../nyala $(DESTDIR)$(PREFIX)/share/doc/nyala/packaging
 	cp -R README.md LICENSE docs $(DESTDIR)$(PREFIX)/share/doc/nyala/
 	cp -R configs/examples $(DESTDIR)$(PREFIX)/share/doc/nyala/configs/
+	rm -rf $(DESTDIR)$(PREFIX)/share/doc/nyala/licenses
+	packaging/licenses nyala $(DESTDIR)$(PREFIX)/share/doc/nyala/licenses
 
 package: ## tar.gz, deb and rpm for Linux, in bin/package; VERSION=v1.2.3 ARCHS="amd64 arm64"
 	@echo 'building the packages of $(VERSION)'
@@ -88,7 +90,8 @@ ARCH   ?= $(shell $(GO) env GOARCH)
 image: ## the container image; IMAGE=localhost/nyala:dev ENGINE=docker (or podman, buildah) ARCH=arm64
 	GOOS=linux GOARCH=$(ARCH) $(GO) build -ldflags '-s -w -X nyala/connector/command.version=$(VERSION)' -o $(BIN)/nyala-image .
 	packaging/container/context $(BIN)/nyala-image $(BIN)/image
-	$(ENGINE) build --platform linux/$(ARCH) --file $(BIN)/image/Containerfile --tag $(IMAGE) $(BIN)/image
+	$(ENGINE) build --platform linux/$(ARCH) --label org.opencontainers.image.version=$(VERSION) \
+		--file $(BIN)/image/Containerfile --tag $(IMAGE) $(BIN)/image
 
 test-containers: ## the image, Compose file and Helm chart; needs root on Linux, buildah, umoci, runc, openssl and micromamba
 	$(GOTEST) -tags foreign -count 1 -timeout 20m ./test/containers $(ARGS)

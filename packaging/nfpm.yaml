@@ -24,5 +24,6 @@ contents:
   - {src: "packaging", dst: /usr/share/nyala, type: tree}
   - {src: "../../nyala", dst: /usr/share/doc/nyala/packaging, type: symlink} # for the manual's links
   - {src: "LICENSE", dst: /usr/share/doc/nyala/copyright, file_info: {mode: 0644}}
+  - {src: "licenses", dst: /usr/share/doc/nyala/licenses, type: tree}
 scripts:
   postinstall: ../postinstall.sh

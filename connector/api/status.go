@@ -17,7 +17,7 @@ type Status struct {
 	Reasons         []string    `json:"reasons,omitempty"`  // why it is unhealthy, one sentence each
 	Warnings        []string    `json:"warnings,omitempty"` // notes that do not affect health
 	Durability      string      `json:"durability"`         // fsync or page_cache
-	Version         string      `json:"version"`
+	Version         string      `json:"version"`            // of the node that responded
 	Nodes           []Node      `json:"nodes"`
 	Tables          []Table     `json:"tables"`
 	Tablets         []Tablet    `json:"tablets"`
@@ -95,9 +95,10 @@ type Node struct {
 	HTTP        string `json:"http"`
 	Peer        string `json:"peer"`
 	Rack        string `json:"rack,omitempty"`
-	Memory      string `json:"memory,omitempty"` // what is wrong with its memory
-	Disk        string `json:"disk,omitempty"`   // why a full disk has paused reading from Kafka
-	Reads       string `json:"reads,omitempty"`  // why reads are queued, if any are
+	Version     string `json:"version,omitempty"` // its release; absent if unknown, as when it is down
+	Memory      string `json:"memory,omitempty"`  // what is wrong with its memory
+	Disk        string `json:"disk,omitempty"`    // why a full disk has paused reading from Kafka
+	Reads       string `json:"reads,omitempty"`   // why reads are queued, if any are
 	MemoryUsed  int64  `json:"memory_used_bytes"`
 	MemoryLimit int64  `json:"memory_limit_bytes"`
 	Leaders     int    `json:"leaders"`

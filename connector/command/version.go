@@ -5,40 +5,23 @@ package command
 import (
 	"fmt"
 	"runtime"
-	"runtime/debug"
 
 	"github.com/spf13/cobra"
+
+	"nyala/internal/release"
 )
 
-// version is set in release builds: -ldflags "-X nyala/connector/command.version=v1.2.3".
+// version is the VERSION of make package and make image:
+// -ldflags "-X nyala/connector/command.version=v1.2.3".
 var version string
 
-// Version returns the version of this binary: the release or module version, or else the commit
-// that it was built from.
+// Version returns the version of this binary: its release, and its commit if that is known, unless
+// the build was given another version.
 func Version() string {
-	if version != "" {
+	if version != "" && version != release.Number {
 		return version
 	}
-	info, ok := debug.ReadBuildInfo()
-	if !ok {
-		return "development"
-	}
-	if v := info.Main.Version; v != "" && v != "(devel)" {
-		return v
-	}
-	revision, dirty := "", ""
-	for _, s := range info.Settings {
-		switch {
-		case s.Key == "vcs.revision":
-			revision = s.Value[:min(12, len(s.Value))]
-		case s.Key == "vcs.modified" && s.Value == "true":
-			dirty = "+changes"
-		}
-	}
-	if revision == "" {
-		return "development"
-	}
-	return "development-" + revision + dirty
+	return release.Version()
 }
 
 func (p *program) versionCommand() *cobra.Command {

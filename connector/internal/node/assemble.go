@@ -145,8 +145,8 @@ func (n *Node) assembleMembership(handshakes *peer.Handshakes) {
 func (n *Node) assembleStatus() {
 	o, config, nodes := n.options, n.options.Config, n.options.Config.Cluster.Nodes
 	n.Local = status.NewLocal(status.LocalOptions{
-		Outdated: &n.Metrics.Outdated,
-		Self:     n.self, Config: config, Definition: n.Definition, Rules: n.rules(), Format: cmp.Or(o.Format, catalog.NewestFormat),
+		Outdated: &n.Metrics.Outdated, Version: o.Version,
+		Self: n.self, Config: config, Definition: n.Definition, Rules: n.rules(), Format: cmp.Or(o.Format, catalog.NewestFormat),
 		Machine: o.Machine, Phase: n.phase.current, Connectors: n.Connectors.Statuses, System: n.System, Log: n.Raft, Replicas: n.Replicas,
 		Space: n.disks, Clocks: n.Clocks, Reader: n.Reader, Scheduler: n.scheduler, Sleepers: n.sleepers, Healer: n.Healer,
 		Faults: n.Faults, Failures: n.failures, Guard: n.guard, Backups: n.Backups.Status, Restore: n.restorer.Status,

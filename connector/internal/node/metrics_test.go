@@ -12,6 +12,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/status"
+	"nyala/internal/release"
 	"nyala/store"
 )
 
@@ -42,7 +43,7 @@ func TestClusterMetricsFollowTheStatus(t *testing.T) {
 		for id := range c.Nodes {
 			text := awaitMetrics(c, id, "cluster_healthy 1", `cluster_table_rows{table="events"} 100`, `cluster_node_up{node="n3"} 1`,
 				`cluster_tablets_without_leader{table="events"} 0`, `cluster_connector_state{connector="app",state="running"} 1`,
-				`cluster_partitions{connector="app",state="running"} 4`, `build_info{node="`+id+`",version=""} 1`)
+				`cluster_partitions{connector="app",state="running"} 4`, `build_info{node="`+id+`",version="`+release.Version()+`"} 1`)
 			if strings.Contains(text, "partition_stopped") || strings.Contains(text, `table_bytes{table="events"} 0`) {
 				t.Errorf("node %s reports a stopped partition, or an empty table:\n%s", id, text)
 			}

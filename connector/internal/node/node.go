@@ -45,6 +45,7 @@ import (
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/internal/failpoint"
+	"nyala/internal/release"
 	"nyala/internal/wait"
 	"nyala/raftlog"
 	"nyala/store"
@@ -183,6 +184,7 @@ func Start(o Options) (*Node, error) {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
+	o.Version = cmp.Or(o.Version, release.Version())
 	clock := clustertime.New(o.Now)
 	o.Now = clock.Timestamp // timestamps never come from the machine's clock
 	log, ready := o.Logger.With("node", o.Node), make(chan struct{})

@@ -33,6 +33,7 @@ import (
 // LocalOptions are the parts of a node that a Local reports on.
 type LocalOptions struct {
 	Self       configs.ClusterNode
+	Version    string
 	Config     *configs.Config
 	Definition *definition.Keeper
 	Rules      decode.Rules // the newest version of the decoder's rules that the node knows
@@ -183,7 +184,7 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	if h := n.Healer.Status(); h != nil {
 		out.Healing = &api.Healing{Changing: h.Changing, Waits: h.Waits}
 	}
-	out.Node = api.Node{ID: n.Self.ID, State: api.StateUp, HTTP: n.Self.HTTP, Peer: n.Self.Peer, Rack: n.Self.Rack}
+	out.Node = api.Node{ID: n.Self.ID, State: api.StateUp, HTTP: n.Self.HTTP, Peer: n.Self.Peer, Rack: n.Self.Rack, Version: n.Version}
 	if reason := n.NotReady(); reason != "" {
 		out.Node.State, out.Node.Reason = api.StateStarting, reason
 	}

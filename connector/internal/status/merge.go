@@ -47,6 +47,7 @@ func (s *clusterStatus) merge() {
 	placed := placedOn(s.view, s.nodes.Said)
 	for _, name := range s.nodes.Names {
 		node := s.nodes.Said[name].Node
+		node.Version = versionOf(s.nodes.Said[name])
 		placed.describe(s.view, &node)
 		s.reportNode(&node)
 		s.Nodes = append(s.Nodes, node)
@@ -65,6 +66,7 @@ func (s *clusterStatus) merge() {
 				"cluster with nyala node remove %s", node.ID, node.ID)
 		}
 	}
+	s.noteMixedReleases()
 	if s.view.Cluster.ID == "" {
 		s.report(finding{cause: cause{kind: causeNotCreated}, severity: api.SeverityDown,
 			text: "the cluster has not been created yet: start every node in the configuration file"})

@@ -230,3 +230,28 @@ func TestCompactionBacklogInTheStatus(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestVersionOfEachNode(t *testing.T) {
+	up := func(version string, format int) api.Local {
+		return api.Local{Node: api.Node{State: api.StateUp, Version: version}, Format: format}
+	}
+	down := api.Local{Node: api.Node{State: api.StateDown}}
+	for _, c := range []struct {
+		other         api.Local
+		want, warning string
+	}{
+		{up("0.4.0", 7), "0.4.0", ""},
+		{down, "", ""},
+		{up("", 7), "", ""},
+		{up("", 6), "0.3.0", "the nodes run different releases (0.3.0 on n2; 0.4.0 on n1, n3): finish the upgrade"},
+	} {
+		var s clusterStatus
+		for i, l := range []api.Local{up("0.4.0", 7), c.other, up("0.4.0", 7)} {
+			s.Nodes = append(s.Nodes, api.Node{ID: []string{"n1", "n2", "n3"}[i], Version: versionOf(l)})
+		}
+		s.noteMixedReleases()
+		if s.Nodes[1].Version != c.want || strings.Join(s.Warnings, "") != c.warning {
+			t.Errorf("%+v: got %q and the warnings %q", c.other.Node, s.Nodes[1].Version, s.Warnings)
+		}
+	}
+}

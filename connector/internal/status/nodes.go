@@ -4,12 +4,14 @@ package status
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/internal/release"
 )
 
 // reportNode reports a node's problems. One that only waits for the cluster's quorum is up.
@@ -51,6 +53,31 @@ func (s *clusterStatus) reportNode(node *api.Node) {
 	for _, what := range s.nodes.Said[id].Failing {
 		c, because := causeOfWork(id, what)
 		report(c, what, because...)
+	}
+}
+
+// versionOf returns the version of the node that sent a report, or "" if it is unknown.
+func versionOf(l api.Local) string {
+	if l.Node.Version != "" || l.Node.State == api.StateDown {
+		return l.Node.Version
+	}
+	return release.OfFormat(l.Format)
+}
+
+// noteMixedReleases warns if the nodes are known to run more than one version.
+func (s *clusterStatus) noteMixedReleases() {
+	nodes := map[string][]string{} // by version
+	for _, n := range s.Nodes {
+		if n.Version != "" {
+			nodes[n.Version] = append(nodes[n.Version], n.ID)
+		}
+	}
+	var parts []string
+	for _, version := range slices.Sorted(maps.Keys(nodes)) {
+		parts = append(parts, version+" on "+strings.Join(nodes[version], ", "))
+	}
+	if len(parts) > 1 {
+		s.warn("the nodes run different releases (%s): finish the upgrade", strings.Join(parts, "; "))
 	}
 }
 

@@ -2,5 +2,6 @@ apiVersion: v2
 name: nyala
 description: Kafka topics as replicated, updatable, columnar tables
 type: application
-version: 0.1.0
+version: 0.4.0
+appVersion: 0.4.0
 kubeVersion: ">=1.27.0-0"

@@ -45,7 +45,7 @@ const errorText = "An error. Programs should match on its code."
 var wildcard = regexp.MustCompile(`{(\w+)}`)
 
 // Document returns the document for encoding/json. cookie is the name of the login cookie.
-func Document(description, cookie string, routes []Route) any {
+func Document(version, description, cookie string, routes []Route) any {
 	s, paths := schemas{}, map[string]object{}
 	for _, r := range routes {
 		method, path, _ := strings.Cut(strings.NewReplacer("{$}", "", "...", "").Replace(r.Pattern), " ")
@@ -55,7 +55,7 @@ func Document(description, cookie string, routes []Route) any {
 		paths[path][strings.ToLower(method)] = s.operation(r, path)
 	}
 	return object{
-		"openapi": "3.1.0", "info": object{"title": "Nyala", "version": "1", "description": description}, "paths": paths,
+		"openapi": "3.1.0", "info": object{"title": "Nyala", "version": version, "description": description}, "paths": paths,
 		"security": []object{{"bearer": []string{}}, {"basic": []string{}}, {"cookie": []string{}}},
 		"components": object{"schemas": s, "securitySchemes": object{
 			"bearer": object{"type": "http", "scheme": "bearer", "description": "A token of the cluster, or a JWT of its OIDC provider."},

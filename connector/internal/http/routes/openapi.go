@@ -27,7 +27,7 @@ var rights = map[access.Need]string{
 	access.ReadOrWrite: "read:{table} or write:{table}", access.Admin: "admin", access.Progress: "admin",
 }
 
-// serveDocument builds the document on the first request. It is the same for all clusters, so it is public.
+// serveDocument builds the document on the first request. It depends only on the build, so it is public.
 func (s *Routes) serveDocument() route {
 	document := sync.OnceValue(func() any {
 		var all []openapi.Route
@@ -36,7 +36,7 @@ func (s *Routes) serveDocument() route {
 				all = append(all, e.describe(o))
 			}
 		}
-		return openapi.Document(introduction, access.CookieName, all)
+		return openapi.Document(s.Cluster.Version, introduction, access.CookieName, all)
 	})
 	return atMost(historiesMax, "requests for the document", func(w http.ResponseWriter, _ *http.Request) error {
 		return web.WriteCompactJSON(w, document())
