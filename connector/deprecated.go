@@ -1,6 +1,6 @@
 package connector
 
-// Names of release 9e26a73 that were renamed or moved. See docs/internals/compatibility.md.
+// Names of release 0.1.0 that were renamed or moved. See docs/internals/compatibility.md.
 
 import "nyala/connector/control"
 

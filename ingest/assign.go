@@ -128,7 +128,7 @@ func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.Ep
 		c.commit.Offset, c.renewed = -1, made.cluster.ID == s.options.committer().ID
 	case s.options.Cluster.ID == "":
 	case made.cluster.ID == "" && s.options.Life == 0:
-		c.commit.Epoch = -1 // release 9e26a73 also committed epochs from before a gap
+		c.commit.Epoch = -1 // release 0.1.0 also committed epochs from before a gap
 	case made.cluster.ID != s.options.committer().ID:
 		c.ignoredCommit, c.committer = commit.Offset, made.cluster
 		c.commit.Offset = -1

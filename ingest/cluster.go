@@ -43,7 +43,7 @@ func (c Cluster) instance(node string) string {
 }
 
 // parseInstance is the inverse of instance. ok is false for members that are not Nyala nodes, and
-// for those of release 9e26a73, which did not name their cluster.
+// for those of release 0.1.0, which did not name their cluster.
 func parseInstance(name string) (node string, c Cluster, ok bool) {
 	part := instancePattern.FindStringSubmatch(name)
 	if part == nil {
@@ -55,7 +55,7 @@ func parseInstance(name string) (node string, c Cluster, ok bool) {
 
 // A commit's metadata identifies the topic and the cluster that wrote it. A commit for a deleted
 // topic does not apply to a new topic with the same name, and another cluster's commit does not
-// describe the rows in this one. Release 9e26a73 wrote only the topic.
+// describe the rows in this one. Release 0.1.0 wrote only the topic.
 const (
 	commitTopic   = "nyala/1 " // topic id
 	commitCluster = "nyala/2 " // topic id, cluster id, cluster name
@@ -81,7 +81,7 @@ func (o *Options) committer() Cluster {
 }
 
 // commitOrigin is the parsed metadata of a commit. Commits of other programs have no topic, and
-// those of release 9e26a73 have no cluster.
+// those of release 0.1.0 have no cluster.
 type commitOrigin struct {
 	topic   string
 	cluster Cluster

@@ -91,7 +91,7 @@ func TestTwoClustersAtOnce(t *testing.T) {
 }
 
 // TestMembersWithoutName adds members that do not count as another cluster: other consumers, and
-// nodes of release 9e26a73, which send only their node name.
+// nodes of release 0.1.0, which send only their node name.
 func TestMembersWithoutName(t *testing.T) {
 	for _, name := range []string{"", "n1", "consumer-1.example.org", "a.b.c.d", "n1.00000000000000ff", ".00000000000000ff.1.x",
 		"n1.00000000000000fg.1.x", "n1.00000000000000ff.99999999999999999999.x"} {
@@ -131,10 +131,10 @@ func TestLostState(t *testing.T) {
 	}{
 		"a previous incarnation": {Cluster{Name: "tracking", ID: "000000000000000a", Created: 5}, Start{}, 150,
 			"a previous incarnation of this cluster"},
-		"another":         {clusters[1], Start{}, 150, "another Nyala cluster, test"},
-		"from the end":    {clusters[1], Start{Latest: true}, 0, "app/0 at 150 instead of 100"},
-		"itself":          {clusters[0], Start{}, 50, ""},
-		"release 9e26a73": {Cluster{}, Start{}, 50, ""},
+		"another":       {clusters[1], Start{}, 150, "another Nyala cluster, test"},
+		"from the end":  {clusters[1], Start{Latest: true}, 0, "app/0 at 150 instead of 100"},
+		"itself":        {clusters[0], Start{}, 50, ""},
+		"release 0.1.0": {Cluster{}, Start{}, 50, ""},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

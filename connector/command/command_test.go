@@ -300,7 +300,7 @@ func (c *cluster) getRows(w http.ResponseWriter, r *http.Request) {
 		io.WriteString(w, "5\n")
 		return
 	}
-	if q.Has("aggregate") { // as release bf2ae78 does
+	if q.Has("aggregate") { // as release 0.2.0 does
 		w.WriteHeader(http.StatusBadRequest)
 		c.json(w, api.Error{Error: api.ErrorBody{Code: "unknown_parameter", Message: "no parameter aggregate"}})
 		return

@@ -26,7 +26,7 @@ connectors:
   `
 
 // TestVersionedTextIsFrozen pins the text of every setting. Nodes store and compare the text, so
-// never change an expectation here. The cases with rules 1 and 2 are what release bf2ae78 writes.
+// never change an expectation here. The cases with rules 1 and 2 are what release 0.2.0 writes.
 func TestVersionedTextIsFrozen(t *testing.T) {
 	const bounds = `"past":172800000000,"future":3600000000,"late":"dead_letter",`
 	for _, c := range []struct {
@@ -149,7 +149,7 @@ func TestEverySettingIsVersionedOrDeclaredUnversioned(t *testing.T) {
 	})
 }
 
-// releasedSettings is what release 0fa6045f can read of the versioned text. Only a release extends
+// releasedSettings is what release 0.3.0 can read of the versioned text. Only a release extends
 // it.
 type releasedSettings struct {
 	Format, Write, Late, Where, Schema, Message, Rows string
@@ -176,7 +176,7 @@ type releasedSettings struct {
 	DroppedColumns any `json:"dropped_columns"`
 }
 
-// A node of 0fa6045f rejects a key that it does not know, and takes an unknown write for upsert.
+// A node of 0.3.0 rejects a key that it does not know, and takes an unknown write for upsert.
 func TestSettingsThatTheLastReleaseCannotReadNeedNewerRules(t *testing.T) {
 	var all struct{ Connector configs.Connector }
 	check := func(what string) {
@@ -190,7 +190,7 @@ func TestSettingsThatTheLastReleaseCannotReadNeedNewerRules(t *testing.T) {
 		d.DisallowUnknownFields()
 		known := d.Decode(&old) == nil && slices.Contains([]string{"upsert", "insert", "changes", "merge"}, old.Write)
 		if newer := s.oldestRules() > decode.ThirdRules; newer == known {
-			t.Errorf("%s: 0fa6045f can read it: %v; it needs newer rules: %v. See oldestRules", what, known, newer)
+			t.Errorf("%s: 0.3.0 can read it: %v; it needs newer rules: %v. See oldestRules", what, known, newer)
 		}
 	}
 	_, err := configs.Parse("n.yaml", []byte(goldenFile+"write: '?'"), nil, nil)

@@ -1,4 +1,4 @@
-// Package query forwards the names of release 9e26a73 to the package's current import path.
+// Package query forwards the names of release 0.1.0 to the package's current import path.
 //
 // Deprecated: use [nyala/connector/read/query].
 package query

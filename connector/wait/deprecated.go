@@ -1,4 +1,4 @@
-// Package wait forwards the names of release bf2ae78 to an internal package.
+// Package wait forwards the names of release 0.2.0 to an internal package.
 //
 // Deprecated: use a backoff library, such as github.com/cenkalti/backoff.
 package wait

@@ -13,7 +13,7 @@ import (
 	"nyala/store/batch"
 )
 
-// releasedSplitter has only the methods of release 0fa6045f, with their signatures spelt out.
+// releasedSplitter has only the methods of release 0.3.0, with their signatures spelt out.
 type releasedSplitter interface {
 	decode.Format
 	decode.FieldLister

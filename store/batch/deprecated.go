@@ -1,6 +1,6 @@
 package batch
 
-// Names of release 9e26a73 that were renamed or moved. See docs/internals/compatibility.md.
+// Names of release 0.1.0 that were renamed or moved. See docs/internals/compatibility.md.
 
 // KindInstall is the former name of KindCommit.
 //

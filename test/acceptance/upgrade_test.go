@@ -30,7 +30,7 @@ func release(commit string) func(*testing.T, string) string {
 	}
 }
 
-// leaveSmallFiles has release 9e26a73 write days' worth of files within a minute, by temporarily
+// leaveSmallFiles has release 0.1.0 write days' worth of files within a minute, by temporarily
 // running a build of it that flushes every entry.
 func (r *trial) leaveSmallFiles(files int) {
 	plain := r.cluster.Binary

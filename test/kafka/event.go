@@ -25,7 +25,7 @@ type Event struct {
 	compact    bool // without white space
 }
 
-// CompactSeed is the seed for events without white space between tokens. Release 9e26a73 may reject
+// CompactSeed is the seed for events without white space between tokens. Release 0.1.0 may reject
 // other events.
 const CompactSeed = 1 << 40
 

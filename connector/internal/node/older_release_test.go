@@ -39,7 +39,7 @@ func listenAsOlder(c *clustertest.Cluster, id string) (stop func()) {
 }
 
 // stoppedAtFormat5 returns a stopped cluster of three nodes with 100 rows, whose catalogs have the
-// format of release bf2ae78.
+// format of release 0.2.0.
 func stoppedAtFormat5(t *testing.T) *clustertest.Cluster {
 	c := clustertest.New(t, 3, 3, 1)
 	c.StartAll()

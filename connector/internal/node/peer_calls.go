@@ -20,7 +20,7 @@ type hello struct {
 	Initialised bool     `json:"initialised"`       // it has, or had, part of the system group's log
 	Removed     bool     `json:"removed,omitempty"` // the caller's incarnation was removed
 
-	Format  int             `json:"format,omitempty"`  // the newest data format that it knows; 0fa6045f requires it
+	Format  int             `json:"format,omitempty"`  // the newest data format that it knows; 0.3.0 requires it
 	Cluster string          `json:"cluster,omitempty"` // the cluster's id
 	Created int64           `json:"created,omitempty"`
 	Leader  string          `json:"leader,omitempty"`  // of the system group

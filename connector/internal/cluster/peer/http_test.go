@@ -12,7 +12,7 @@ import (
 	"nyala/configs"
 )
 
-// TestPeerClient queries a node that serves HTTP at its peer port, and one of release 9e26a73,
+// TestPeerClient queries a node that serves HTTP at its peer port, and one of release 0.1.0,
 // which does not.
 func TestPeerClient(t *testing.T) {
 	server := func(text string) string {

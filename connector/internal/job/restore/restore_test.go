@@ -148,7 +148,7 @@ func TestRestoreFollowsARenamedTable(t *testing.T) {
 	})
 }
 
-// TestGoldenBackup restores a backup of format 1, as release 0fa6045f writes it. The file must
+// TestGoldenBackup restores a backup of format 1, as release 0.3.0 writes it. The file must
 // never be regenerated.
 func TestGoldenBackup(t *testing.T) {
 	clustertest.WithBackups(t, 1, nil, func(c *clustertest.Cluster) {
