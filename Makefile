@@ -167,7 +167,7 @@ nemesis: ## five node processes under load and faults; FOR=10m RATE=1000 SEED=17
 	$(GOTEST) -tags nemesis -timeout 0 -count 1 -v -run '^TestNemesis$$' ./test/nemesis \
 		-nemesis.for $(FOR) -nemesis.rate $(RATE) -nemesis.seed $(SEED) $(ARGS)
 
-test-nemesis: ## a short nemesis, and the commands of docs/operate/runbooks.md
+test-nemesis: ## a short nemesis, and the procedures of docs/operate
 	$(GOTEST) -tags nemesis -timeout 20m -count 1 -parallel 3 ./test/nemesis -nemesis.short -nemesis.seed 1
 
 test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of other languages; needs python3 with venv, and minio or micromamba

@@ -1,5 +1,5 @@
 // Package nemesis injects machine, network and operator faults into a cluster of real processes
-// during ingestion. It also executes the commands in docs/operate/runbooks.md. Both require the build tag
+// during ingestion. It also executes the procedures in docs/operate. Both require the build tag
 // nemesis.
 //
 // It does not modify the host. The test binary doubles as the node: it runs package connector with
