@@ -22,7 +22,8 @@ var (
 		"Bytes on disk and in memory, counting one replica of each tablet. Absent while unknown.", "table")
 	gaugeNoSource = describeGauge("cluster_table_lost_connector", "1 if the definition has lost all connectors of the table.", "table")
 	gaugeState    = describeGauge("cluster_connector_state", "1 for the connector's state, 0 for the others: running, "+
-		"paused (by backpressure), starting, unassigned, failed, and pausing, suspended and stopped (by an operator).", "connector", "state")
+		"paused (by backpressure), starting, unassigned, failed, and pausing, suspended and stopped (by an operator).",
+		"connector", "state")
 	gaugePartitions = describeGauge("cluster_partitions", "Kafka partitions in each state.", "connector", "state")
 	gaugeStopped    = describeGauge("cluster_partition_stopped", "1 for a partition that needs an operator: failed, topic_recreated, "+
 		"or held by a missing range or by deleted records. Others have no series.", "connector", "topic", "partition", "state")

@@ -130,9 +130,10 @@ var (
 	descCacheBytes  = describe("page_cache_bytes", "Memory of decoded pages, which is released when rows need it.")
 	descCacheHits   = describe("page_cache_hits_total", "Pages that short reads found in the page cache.")
 	descCacheMisses = describe("page_cache_misses_total", "Pages that short reads had to read from a file.")
-	descDiskFree    = describe("disk_free_bytes", "Free bytes on the disk of tablets, wal or one of disks, which may be shared.", "directory")
-	descDiskTotal   = describe("disk_total_bytes", "Size in bytes of the disk of a data directory.", "directory")
-	descRefilled    = describe("repair_bytes_total",
+	descDiskFree    = describe("disk_free_bytes", "Free bytes on the disk of tablets, wal or one of disks, which may be shared.",
+		"directory")
+	descDiskTotal = describe("disk_total_bytes", "Size in bytes of the disk of a data directory.", "directory")
+	descRefilled  = describe("repair_bytes_total",
 		"Bytes received by new, lagging and damaged replicas, from other nodes or from files that were still on the disk.", "from")
 	descTablets = describe("tablets", "Replicas on this node: running, failed or asleep.", "state")
 	descUnder   = describe("under_replicated_tablets",

@@ -140,7 +140,7 @@ var errorSections = []struct {
 		{"not_leader", "yes", "The tablet's leader has changed, or the tablet is still waking."},
 		{"no_room", "later", "A compaction lacks memory or disk space."},
 	}},
-	{"Kafka Connect and Iceberg", "These interfaces have their own forms of errors, with the status and the message but without the code. " +
+	{"Kafka Connect and Iceberg", "These interfaces have their own forms of errors, with the status and the message but no code. " +
 		"Only `no_quorum` starts\ntheir message. The files of tables have the errors of Amazon S3, whose codes are those with capitals.",
 		[]errorRow{
 			{"exists", "no", "The connector exists already."},

@@ -69,7 +69,7 @@ var routeSections = []struct{ heading, pattern string }{
 
 func TestRoutesPage(t *testing.T) {
 	sections := map[string]string{
-		"Kafka Connect": "\nThese routes follow [Kafka Connect's REST API](../ingest/kafka-connect.md). Each path may also end in a slash.\n",
+		"Kafka Connect": "\nThese routes follow [Kafka Connect's REST API](../ingest/kafka-connect.md). A path may end in a slash.\n",
 	}
 	var engines string
 	routes := &Routes{Options: Options{Eraser: new(erase.Server)}} // the table reads one of its fields
