@@ -166,12 +166,12 @@ func (v *surveyor) account(ctx context.Context, found *Survey, topics kadm.Topic
 	}
 	for _, p := range found.Unread {
 		if p.Next >= 0 {
-			v.connector.traceOf(p.TopicID).saw(p.Partition, p.Next, p.End)
+			v.connector.traceOf(p.TopicID).observe(p.Partition, p.Next, p.End)
 		}
 	}
 	for _, o := range v.all() {
 		p := o.status(found.At)
-		v.connector.traceOf(p.TopicID).saw(p.Partition, p.Checkpoint, p.HighWatermark)
+		v.connector.traceOf(p.TopicID).observe(p.Partition, p.Checkpoint, p.HighWatermark)
 	}
 	for id, t := range v.options.knownTopics() {
 		switch trace := v.connector.traceOf(id); {
@@ -193,7 +193,7 @@ func (c *Connector) traceOf(id offsets.TopicID) *topicTrace {
 	return c.traces[id]
 }
 
-func (t *topicTrace) saw(partition int32, next, end int64) {
+func (t *topicTrace) observe(partition int32, next, end int64) {
 	t.unread[partition] = offsets.Range{First: next, Next: max(end, t.unread[partition].Next)}
 }
 

@@ -29,15 +29,15 @@ const bulkRetryAfter = time.Second
 // an earlier request may have timed out, or reached the limit on awake tablets.
 type scatteredRouter struct {
 	Router
-	bulk   BulkRouter
-	values []int64 // one of each range that was missing
-	asked  time.Time
+	bulk    BulkRouter
+	values  []int64 // one of each range that was missing
+	queried time.Time
 }
 
 // EnsureRange implements Router.
 func (r *scatteredRouter) EnsureRange(ctx context.Context, table string, value int64) error {
-	if time.Since(r.asked) >= bulkRetryAfter {
-		r.asked = time.Now()
+	if time.Since(r.queried) >= bulkRetryAfter {
+		r.queried = time.Now()
 		r.bulk.EnsureRanges(ctx, table, r.values)
 	}
 	return r.Router.EnsureRange(ctx, table, value)

@@ -79,10 +79,10 @@ func (d *converter) fullOfBatches(rows *batch.Builder, chunkRows int) bool {
 	return d.batches && (rows.Rows() >= chunkRows || rows.Rows() >= keepingRowsMax && rows.Keeps())
 }
 
-// settleBatches extends the rejection of a row to its entire record, whose rows it takes out of the
-// slots. It returns the first row of each record that is rejected, or late in every row. It counts
-// those that are late in some.
-func (c *chunk) settleBatches(left unplaced) (out unplaced) {
+// finalizeBatches extends the rejection of a row to its entire record, whose rows it takes out of
+// the slots. It returns the first row of each record that is rejected, or late in every row. It
+// counts those that are late in some.
+func (c *chunk) finalizeBatches(left unplaced) (out unplaced) {
 	if len(left.rejected)+len(left.late) == 0 {
 		return left
 	}

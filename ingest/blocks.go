@@ -20,9 +20,9 @@ type tabletBlocks struct {
 	op       batch.Op
 }
 
-// cut copies the rows of c into blocks, slot i into block i. Entries no longer need the decoded
-// rows afterwards.
-func (c *chunk) cut() {
+// fillBlocks copies the rows of c into blocks, slot i into block i. Entries no longer need the
+// decoded rows afterwards.
+func (c *chunk) fillBlocks() {
 	b := c.pool.getBlocks()
 	b.Reset(&c.view)
 	b.op = c.op

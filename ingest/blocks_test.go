@@ -18,7 +18,7 @@ import (
 )
 
 // TestBlocks builds the entries of many tablets, and compares them with the chunks' rows before
-// they were cut into blocks. Some rows have nulls, some are deletes, and some are rejected.
+// they were copied into blocks. Some rows have nulls, some are deletes, and some are rejected.
 func TestBlocks(t *testing.T) {
 	s := benchSchema()
 	for _, c := range []int{7, 10} {
@@ -70,7 +70,7 @@ func TestBlocks(t *testing.T) {
 				tablet := c.slots[i].tablet
 				want[tablet] = append(want[tablet], rowsOf(c, c.slots[i].rows)...)
 			}
-			c.cut()
+			c.fillBlocks()
 			for i := range c.slots {
 				tablet := c.slots[i].tablet
 				pieces[tablet] = append(pieces[tablet], piece{chunk: c, block: i, rows: len(c.slots[i].rows), lane: ln})
@@ -103,7 +103,7 @@ type entryRow struct {
 	op          batch.Op
 }
 
-// rowsOf reads rows of a chunk that is not cut yet.
+// rowsOf reads rows of a chunk that has no blocks yet.
 func rowsOf(c *chunk, rows []uint32) (out []entryRow) {
 	keys := batch.NewKeys(c.schema)
 	keys.Append(&c.view, 0, c.view.Rows)

@@ -50,18 +50,18 @@ type Connector struct {
 
 	mu struct {
 		sync.Mutex
-		session  *session
-		pool     *decodedPool
-		paused   bool
-		started  bool      // partitions have been assigned at least once
-		starting time.Time // when started was last reset
-		closed   bool
-		failure  string // why the client could not be created, or empty
-		excluded string // why the group is not joined, or empty
-		reason   string // what currently blocks progress, or empty
-		broker   string // the last connection error; cleared by a successful connection
-		notices  map[subject]notice
-		closeCtx context.Context
+		session       *session
+		pool          *decodedPool
+		paused        bool
+		started       bool      // partitions have been assigned at least once
+		startingSince time.Time // when started was last reset
+		closed        bool
+		failure       string // why the client could not be created, or empty
+		excluded      string // why the group is not joined, or empty
+		reason        string // what currently blocks progress, or empty
+		broker        string // the last connection error; cleared by a successful connection
+		notices       map[subject]notice
+		closeCtx      context.Context
 	}
 }
 
@@ -75,7 +75,7 @@ func New(o Options) (*Connector, error) {
 	c.ctx, c.cancel = context.WithCancel(context.Background())
 	c.survey.Store(&Survey{})
 	c.pauseMarks, c.traces = map[string]string{}, map[offsets.TopicID]*topicTrace{}
-	c.mu.starting = c.made
+	c.mu.startingSince = c.made
 	go c.supervise()
 	return c, nil
 }
@@ -142,7 +142,7 @@ func (c *Connector) isPaused() bool {
 // supervise runs one session at a time until Close.
 func (c *Connector) supervise() {
 	defer close(c.done)
-	if o := &c.options; o.Lookout != nil && o.Connectors > briskConnectors {
+	if o := &c.options; o.Lookout != nil && o.Connectors > unstretchedConnectorsMax {
 		var release func()
 		c.watch, release = o.Lookout.use(o.Kafka)
 		defer release()

@@ -179,7 +179,7 @@ func (o *owner) sendSystem(c *chunk, table string) {
 		return
 	}
 	c.pending.Add(int32(len(c.slots)))
-	c.cut()
+	c.fillBlocks()
 	for i := range c.slots {
 		o.session.options.Sender.send(c.slots[i].tablet, piece{chunk: c, block: i, rows: len(c.slots[i].rows), bytes: c.rows.Bytes()})
 	}

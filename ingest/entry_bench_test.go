@@ -67,7 +67,7 @@ func BenchmarkEntry(b *testing.B) {
 		if _, err := c.route(context.Background(), nil, "events", l); err != nil {
 			b.Fatal(err)
 		}
-		c.cut()
+		c.fillBlocks()
 	}
 	var builder entryBuilder
 	built, pieces := 0, make([]piece, 0, together)
@@ -91,7 +91,7 @@ func BenchmarkEntryOfMany(b *testing.B) {
 	chunks := manyTablets(b, 64, rows, tablets)
 	pieces := make([][]piece, tablets*len(chunks)/together)
 	for at, c := range chunks {
-		c.cut()
+		c.fillBlocks()
 		for i := range c.slots {
 			k := at/together*tablets + int(c.slots[i].tablet)
 			pieces[k] = append(pieces[k], piece{chunk: c, block: i, rows: len(c.slots[i].rows),
@@ -125,12 +125,12 @@ func manyTablets(b *testing.B, chunks, rows, tablets int) []*chunk {
 	return all
 }
 
-// BenchmarkCut cuts chunks of rows of 256 tablets into blocks.
-func BenchmarkCut(b *testing.B) {
+// BenchmarkFillBlocks copies chunks of rows of 256 tablets into blocks.
+func BenchmarkFillBlocks(b *testing.B) {
 	const rows = 4096
 	c := manyTablets(b, 1, rows, 256)[0]
 	for b.Loop() {
-		c.cut()
+		c.fillBlocks()
 		c.pool.putBlocks(c.blocks)
 	}
 	b.ReportMetric(float64(b.Elapsed().Nanoseconds())/float64(b.N)/rows, "ns/row")

@@ -41,7 +41,7 @@ func TestBuilderOfTwoTables(t *testing.T) {
 			"t", &Layout{Schema: s, Ranges: []RangeTablets{{Low: math.MinInt64, High: math.MaxInt64, Tablets: []uint64{1}}}}); err != nil {
 			t.Fatal(err)
 		}
-		c.cut()
+		c.fillBlocks()
 		return []piece{{chunk: c, rows: 5, lane: &lane{owner: o}}}
 	}
 	var b entryBuilder

@@ -38,8 +38,9 @@ func (e *expansion) exceeds(n, all int64) bool {
 // and the next one starts only after it is decided.
 func (e *expansion) outgrew(counted int64) bool { return e.expanded > 4*counted+freeExpansion }
 
-// settleExpansion releases what a decoded chunk has reserved in vain, and sizes the next reservation.
-func (w *worker) settleExpansion(c *chunk) {
+// finalizeExpansion releases what a decoded chunk has reserved in vain, and sizes the next
+// reservation.
+func (w *worker) finalizeExpansion(c *chunk) {
 	e := &w.converter.expansion
 	c.reserved = expandedCopies * min(w.reserves, e.expanded)
 	if unused := expandedCopies*w.reserves - c.reserved; unused > 0 {

@@ -23,7 +23,7 @@ type fetchSize struct {
 		// bytes in memory per byte on the wire; rises immediately and decays slowly
 		growth float64
 		bytes  int32    // size of the next fetch
-		told   [2]int32 // the last result of adjust
+		last   [2]int32 // the last result of adjust
 	}
 }
 
@@ -77,8 +77,8 @@ func (f *fetchSize) adjust(partitions int) (bytes, partition int32, changed bool
 		clear(f.mu.brokers)
 	}
 	bytes, partition = f.mu.bytes, partitionOf(f.mu.bytes, partitions)
-	changed = f.mu.told != [2]int32{bytes, partition}
-	f.mu.told = [2]int32{bytes, partition}
+	changed = f.mu.last != [2]int32{bytes, partition}
+	f.mu.last = [2]int32{bytes, partition}
 	return bytes, partition, changed
 }
 

@@ -60,7 +60,7 @@ func describeGroups(ctx context.Context, admin *kadm.Client, names ...string) ma
 	return out
 }
 
-// of reports whether a cluster wrote the commit, in any life of its connector.
+// of reports whether a cluster wrote the commit, in any incarnation of its connector.
 func (o commitOrigin) of(c Cluster) bool {
 	id, _, _ := strings.Cut(o.cluster.ID, ".")
 	return id == c.ID

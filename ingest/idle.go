@@ -39,7 +39,7 @@ func (c *Connector) watchIdle() error {
 	s.leaveAsStaticMember(s.ctx) // the membership outlasts a crash
 	for {
 		ctx, cancel := context.WithTimeout(c.ctx, requestTimeout)
-		found, err := v.askIdle(ctx)
+		found, err := v.surveyIdle(ctx)
 		cancel()
 		if err != nil {
 			*found = *c.survey.Load()
@@ -64,14 +64,14 @@ func (c *Connector) watchIdle() error {
 func (c *Connector) setIdle(idle bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.mu.started, c.mu.starting = false, time.Now()
+	c.mu.started, c.mu.startingSince = false, time.Now()
 	c.mu.failure, c.mu.excluded, c.mu.reason, c.mu.broker, c.mu.notices = "", "", "", "", nil
 	c.survey.Store(&Survey{At: c.survey.Load().At})
 	c.idle.Store(idle)
 }
 
-// askIdle is a survey in which all partitions are unread.
-func (v *surveyor) askIdle(ctx context.Context) (*Survey, error) {
+// surveyIdle is a survey in which all partitions are unread.
+func (v *surveyor) surveyIdle(ctx context.Context) (*Survey, error) {
 	out := &Survey{At: time.Now()}
 	topics, err := v.topics(ctx, out)
 	if err != nil {

@@ -22,9 +22,9 @@ type laggingPartitions struct {
 	*session
 	admin *kadm.Client
 	// next offset of each owner that was idle at the last check
-	idleAt         map[*owner]int64
-	deletesKept    map[string]keeps // by topic
-	askedRetention time.Time        // when deletesKept was last requested
+	idleAt           map[*owner]int64
+	deletesKept      map[string]keeps // by topic
+	retentionQueried time.Time        // when deletesKept was last requested
 }
 
 // keeps is how long a compacted topic retains a tombstone. It is 0 if the topic is not compacted or
@@ -32,16 +32,16 @@ type laggingPartitions struct {
 type keeps time.Duration
 
 const (
-	laggingLookEvery  = 30 * time.Second
-	retentionAskEvery = 10 * time.Minute
+	laggingCheckEvery   = 30 * time.Second
+	retentionQueryEvery = 10 * time.Minute
 )
 
 // watchLagging exits when pollCtx is done. close waits for it.
 func (s *session) watchLagging() {
 	w := &laggingPartitions{session: s, admin: kadm.NewClient(s.client)}
-	for wait.Sleep(s.pollCtx, laggingLookEvery) {
+	for wait.Sleep(s.pollCtx, laggingCheckEvery) {
 		ctx, cancel := context.WithTimeout(s.pollCtx, requestTimeout)
-		if w.fetchesBringNothing(ctx) {
+		if w.fetchesAreEmpty(ctx) {
 			s.connector.longFetchWait.Store(true)
 			s.fail(fmt.Errorf("ingest: fetches return no records although some exist, as when a broker reads from tiered storage: "+
 				"raising the fetch wait to %s", remoteWait))
@@ -51,10 +51,10 @@ func (s *session) watchLagging() {
 	}
 }
 
-// fetchesBringNothing reports whether a partition has records although no fetch returned any
+// fetchesAreEmpty reports whether a partition has records although no fetch returned any
 // between two checks. Before Kafka 3.9, a broker aborts a read from tiered storage when the fetch
 // wait expires, and starts over with the next fetch.
-func (w *laggingPartitions) fetchesBringNothing(ctx context.Context) bool {
+func (w *laggingPartitions) fetchesAreEmpty(ctx context.Context) bool {
 	before := w.idleAt
 	w.idleAt = map[*owner]int64{}
 	if w.connector.longFetchWait.Load() || w.connector.isPaused() {
@@ -129,7 +129,7 @@ func (o *owner) missesDeletes(keeps time.Duration, now time.Time) string {
 // refreshRetention requests the topics' tombstone retention. If it is not readable, there is no
 // warning.
 func (w *laggingPartitions) refreshRetention(ctx context.Context, owners []*owner) {
-	if time.Since(w.askedRetention) < retentionAskEvery {
+	if time.Since(w.retentionQueried) < retentionQueryEvery {
 		return
 	}
 	var topics []string
@@ -144,7 +144,7 @@ func (w *laggingPartitions) refreshRetention(ctx context.Context, owners []*owne
 		w.options.Logger.Debug("cannot read topic configuration", "error", err)
 		return
 	}
-	w.askedRetention, w.deletesKept = time.Now(), map[string]keeps{}
+	w.retentionQueried, w.deletesKept = time.Now(), map[string]keeps{}
 	for _, t := range all {
 		if t.Err == nil && isCompacted(t) {
 			ms, _ := strconv.ParseInt(configOf(t, "delete.retention.ms"), 10, 64)

@@ -51,13 +51,13 @@ func TestMissedDeletes(t *testing.T) {
 				}
 				w.setWrite(func(uint64, int) writeFault { return writeFails }) // it keeps lagging
 				n = w.connector(changes)
-				time.Sleep(2 * laggingLookEvery)
+				time.Sleep(2 * laggingCheckEvery)
 				if got := n.Status().Reason; !strings.HasPrefix(got, c.want) || c.want == "" && got != "" {
 					t.Errorf("got %q, want %q", got, c.want)
 				}
 				w.setWrite(nil)
 				w.checkpointed(map[int32]int64{0: 2})
-				time.Sleep(2 * laggingLookEvery)
+				time.Sleep(2 * laggingCheckEvery)
 				if got := n.Status().Reason; got != "" {
 					t.Errorf("no longer lagging, but got %q", got)
 				}

@@ -22,7 +22,7 @@ const (
 
 // lingers reports whether the pieces of c may wait for later ones. If it also returns hurry, the
 // caller must call Sender.hurry once they are queued.
-func (w *worker) lingers(c *chunk) (lingers, hurry bool) {
+func (w *worker) lingers(c *chunk) (lingers, endLinger bool) {
 	w.mu.Lock()
 	backlog := w.mu.high - c.span.Next
 	w.mu.Unlock()
@@ -35,8 +35,8 @@ func (w *worker) lingers(c *chunk) (lingers, hurry bool) {
 	return w.lingered, before && !w.lingered
 }
 
-// hurry ends the lingering of all queues.
-func (s *Sender) hurry() {
+// endLinger ends the lingering of all queues.
+func (s *Sender) endLinger() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, q := range s.mu.queues {

@@ -15,8 +15,9 @@ import (
 	"nyala/internal/wait"
 )
 
-// Lookout watches Kafka for the connectors of a node, which must have the same Options.Kafka. The
-// zero value is ready for use. It has a client and a goroutine only while connectors use it.
+// Lookout is a group watcher. It watches Kafka for the connectors of a node, which must have the
+// same Options.Kafka. The zero value is ready for use. It has a client and a goroutine only while
+// connectors use it.
 type Lookout struct {
 	mu struct {
 		sync.Mutex
@@ -32,21 +33,21 @@ type watch struct {
 	wanted chan struct{} // signals that next has a group; capacity 1
 	mu     struct {
 		sync.Mutex
-		next *sighting
+		next *watchRound
 	}
 }
 
-// sighting is one round of requests. Only asked may be used before done is closed.
-type sighting struct {
-	asked  map[string]bool // the groups; guarded by watch.mu
-	done   chan struct{}
-	groups map[string]*describedGroup
-	topics *kadm.TopicDetails // all topics; the same pointer until they are listed again
-	err    error
+// watchRound is one round of requests. Only requested may be used before done is closed.
+type watchRound struct {
+	requested map[string]bool // the groups; guarded by watch.mu
+	done      chan struct{}
+	groups    map[string]*describedGroup
+	topics    *kadm.TopicDetails // all topics; the same pointer until they are listed again
+	err       error
 }
 
-// lookGather is how long a round waits for more connectors to join it.
-const lookGather = 100 * time.Millisecond
+// watchLinger is how long a round waits for more connectors to join it.
+const watchLinger = 100 * time.Millisecond
 
 // use returns the watch. The caller must call release, once.
 func (l *Lookout) use(k Kafka) (w *watch, release func()) {
@@ -88,7 +89,7 @@ func (w *watch) run(ctx context.Context, k Kafka) {
 		case <-ctx.Done():
 			return
 		}
-		wait.Sleep(ctx, lookGather)
+		wait.Sleep(ctx, watchLinger)
 		w.mu.Lock()
 		s := w.mu.next
 		w.mu.next = nil
@@ -101,22 +102,22 @@ func (w *watch) run(ctx context.Context, k Kafka) {
 			}
 		}
 		if s.topics = topics; s.err == nil {
-			s.groups = describeGroups(ctx, kadm.NewClient(client), slices.Sorted(maps.Keys(s.asked))...)
+			s.groups = describeGroups(ctx, kadm.NewClient(client), slices.Sorted(maps.Keys(s.requested))...)
 		}
 		cancel()
 		close(s.done)
 	}
 }
 
-// look describes a group as it is after the call began. The topics may be surveyEvery older.
-func (w *watch) look(ctx context.Context, name string) (*describedGroup, *kadm.TopicDetails, error) {
+// describe describes a group as it is after the call began. The topics may be surveyEvery older.
+func (w *watch) describe(ctx context.Context, name string) (*describedGroup, *kadm.TopicDetails, error) {
 	w.mu.Lock()
 	if w.mu.next == nil {
-		w.mu.next = &sighting{asked: map[string]bool{}, done: make(chan struct{})}
+		w.mu.next = &watchRound{requested: map[string]bool{}, done: make(chan struct{})}
 		wait.Signal(w.wanted)
 	}
 	s := w.mu.next
-	s.asked[name] = true
+	s.requested[name] = true
 	w.mu.Unlock()
 	select {
 	case <-s.done:

@@ -90,8 +90,8 @@ type Options struct {
 	// static membership.
 	Instance string
 	Cluster  Cluster // without an ID, members of other clusters are not detected
-	// Life distinguishes the connector from earlier ones with the same name, which were dropped
-	// with their tables. It is 0 if there were none.
+	// Life is the incarnation, which distinguishes the connector from earlier ones with the same name,
+	// which were dropped with their tables. It is 0 if there were none.
 	Life uint32
 	// Run identifies the connector's run in segments (offsets.Source.InRun). A seek raises it.
 	Run uint32

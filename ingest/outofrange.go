@@ -29,8 +29,8 @@ func (o *owner) topicRecreated(id offsets.TopicID) string {
 // A recreated topic's metadata takes a moment to reach all brokers, so it is requested several
 // times.
 const (
-	recreatedLooks = 5
-	recreatedPause = time.Second
+	recreatedChecks = 5
+	recreatedPause  = time.Second
 )
 
 // rewritten stops o because the log has lost records. Brokers respond by topic name, so the topic
@@ -38,7 +38,7 @@ const (
 func (s *session) rewritten(o *owner, why string) {
 	o.fail(Failed, why)
 	s.spawn(func() {
-		for range recreatedLooks {
+		for range recreatedChecks {
 			if why := s.recreated(o); why != "" {
 				o.replaceFailure(TopicRecreated, why)
 				return

@@ -7,13 +7,14 @@ package ingest
 
 import "time"
 
-// briskConnectors is the number of connectors up to which the intervals are the usual ones.
-const briskConnectors = 20
+// unstretchedConnectorsMax is the number of connectors up to which the intervals are the usual
+// ones.
+const unstretchedConnectorsMax = 20
 
 // stretched scales an interval, up to a bound, so that all connectors of the node together make
-// no more requests than briskConnectors would.
+// no more requests than unstretchedConnectorsMax would.
 func (o *Options) stretched(usual, most time.Duration) time.Duration {
-	return max(usual, min(usual*time.Duration(o.Connectors)/briskConnectors, most))
+	return max(usual, min(usual*time.Duration(o.Connectors)/unstretchedConnectorsMax, most))
 }
 
 // untilMultiple returns the time to the next multiple of an interval on the wall clock. Loops that

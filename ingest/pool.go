@@ -49,8 +49,8 @@ func class(n int) int { return bits.Len(uint(max(n, 1) - 1)) }
 
 // freeList holds the free buffers of one class.
 type freeList[T any] struct {
-	free  [][]T
-	asked int64 // value of takes when this list was last used
+	free     [][]T
+	lastUsed int64 // value of takes when this list was last used
 }
 
 // take removes a buffer from a free list. It returns nil if the list is empty.
@@ -58,7 +58,7 @@ func take[T any](p *recordPool, l *freeList[T], size int) []T {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.mu.takes++
-	l.asked = p.mu.takes
+	l.lastUsed = p.mu.takes
 	n := len(l.free)
 	if n == 0 {
 		return nil
@@ -90,7 +90,7 @@ func put[T any](p *recordPool, l *freeList[T], v []T, size int) {
 
 // evictIdle empties a list that was not used in the last poolIdleTakes takes.
 func evictIdle[T any](p *recordPool, l *freeList[T], size int) {
-	if p.mu.takes-l.asked < poolIdleTakes {
+	if p.mu.takes-l.lastUsed < poolIdleTakes {
 		return
 	}
 	for _, v := range l.free {

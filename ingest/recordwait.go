@@ -42,8 +42,8 @@ func (w *worker) await(why *rejection, offset int64) error {
 	}, errRestartOwner)
 }
 
-// giveBack removes records from a chunk's accounting. A later chunk processes them.
-func (w *worker) giveBack(c *chunk, records []*kgo.Record) {
+// unaccount removes records from a chunk's accounting. A later chunk processes them.
+func (w *worker) unaccount(c *chunk, records []*kgo.Record) {
 	var bytes int64
 	for _, r := range records {
 		bytes += recordBytes(r)

@@ -59,7 +59,7 @@ type Rereader struct {
 	sources      []RereadSource
 	client       *kgo.Client
 	decompressor *boundedDecompressor
-	trouble      connectTrouble
+	lastError    connectError
 	converter    rereadConverter
 
 	positions  map[topicPartition]int // index of each partition in sources
@@ -109,7 +109,7 @@ func (r *Rereader) clientOptions(maxWait time.Duration) []kgo.Opt {
 		kgo.MaxConcurrentFetches(2),
 		kgo.WithDecompressor(r.decompressor),
 		kgo.WithPools(r.decompressor.pool),
-		kgo.WithHooks(&r.trouble),
+		kgo.WithHooks(&r.lastError),
 		kgo.WithLogger(clientLogger{r.options.Connector.Logger}),
 	)
 }
@@ -244,7 +244,7 @@ func (r *Rereader) topicNames(ctx context.Context) (map[offsets.TopicID]string, 
 // explain adds the brokers to err and, if known, why they are unreachable.
 func (r *Rereader) explain(err error) error {
 	brokers := strings.Join(r.options.Connector.Kafka.Brokers, ", ")
-	if last := r.trouble.last(); last != nil {
+	if last := r.lastError.last(); last != nil {
 		return fmt.Errorf("ingest: kafka at %s does not answer: %w", brokers, r.options.Connector.Kafka.withRemedy(last))
 	}
 	if errors.Is(err, context.DeadlineExceeded) {
@@ -253,20 +253,20 @@ func (r *Rereader) explain(err error) error {
 	return fmt.Errorf("ingest: kafka at %s: %w", brokers, err)
 }
 
-// connectTrouble holds the last connection error, until a connection succeeds.
-type connectTrouble struct {
+// connectError holds the last connection error, until a connection succeeds.
+type connectError struct {
 	mu sync.Mutex
 	by error
 }
 
 // OnBrokerConnect implements kgo.HookBrokerConnect.
-func (t *connectTrouble) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
+func (t *connectError) OnBrokerConnect(_ kgo.BrokerMetadata, _ time.Duration, _ net.Conn, err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.by = err
 }
 
-func (t *connectTrouble) last() error {
+func (t *connectError) last() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.by

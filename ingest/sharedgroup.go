@@ -23,7 +23,7 @@ import (
 // clusters, so they agree on which one that is. It then finds the other cluster in the group and
 // stays out.
 const (
-	otherClustersLook = 10 * time.Second
+	otherClustersPoll = 10 * time.Second
 	// otherClustersGone is how long another cluster must be absent before this one joins. All nodes
 	// of a cluster may restart at once, and must be able to rejoin their own group.
 	otherClustersGone = 30 * time.Second
@@ -90,7 +90,7 @@ func (c *Connector) mayJoinGroup() bool {
 			c.options.Group, otherClustersGone))
 	}
 	select {
-	case <-time.After(otherClustersLook):
+	case <-time.After(otherClustersPoll):
 	case <-c.restart:
 	case <-c.ctx.Done():
 	}
@@ -102,7 +102,7 @@ func (c *Connector) mayJoinGroup() bool {
 func (c *Connector) findOtherCluster(name string) (why string, err error) {
 	var group *describedGroup
 	if c.watch != nil {
-		group, _, err = c.watch.look(c.ctx, name)
+		group, _, err = c.watch.describe(c.ctx, name)
 	} else {
 		group, err = c.describeGroup(name)
 	}

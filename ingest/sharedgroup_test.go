@@ -48,7 +48,7 @@ func TestSecondClusterStaysOutOfGroup(t *testing.T) {
 		first.stop()
 		stopped := time.Now()
 		w.await("the partitions", func() bool { return len(second.Status().Partitions) == 2 })
-		if took := time.Since(stopped); took < otherClustersGone-otherClustersLook {
+		if took := time.Since(stopped); took < otherClustersGone-otherClustersPoll {
 			t.Errorf("the first cluster would not have got back into its group after %s", took)
 		}
 		if second.Excluded() != "" || second.Status().Reason != "" {

@@ -19,9 +19,9 @@ import (
 )
 
 const (
-	standbyLook = 3 * time.Second
-	// standbyPatience is how long a node waits for those before it to start, or for Kafka to respond.
-	standbyPatience = 10 * time.Second
+	standbyPoll = 3 * time.Second
+	// standbyTimeout is how long a node waits for those before it to start, or for Kafka to respond.
+	standbyTimeout = 10 * time.Second
 )
 
 // rank returns this node's position in the connector's order of nodes.
@@ -43,7 +43,7 @@ func (c *Connector) standBy() bool {
 	var counted *kadm.TopicDetails
 	partitions, covered, last := 0, false, time.Now()
 	for {
-		group, topics, err := c.watch.look(c.ctx, o.Group)
+		group, topics, err := c.watch.describe(c.ctx, o.Group)
 		if err == nil && topics != counted {
 			counted, partitions = topics, o.countMatching(*topics)
 			if o.Start.Latest && o.knownTopics() == nil {
@@ -60,10 +60,10 @@ func (c *Connector) standBy() bool {
 			c.survey.Store(&Survey{At: last, Partitions: partitions})
 			c.exclude("") // the group has no other cluster now
 			c.assigned()
-		case err == nil && covered, time.Since(last) >= standbyPatience:
+		case err == nil && covered, time.Since(last) >= standbyTimeout:
 			return true
 		}
-		every := standbyLook
+		every := standbyPoll
 		if !covered {
 			every /= 6
 		}

@@ -81,11 +81,11 @@ func TestStandbyWithoutFirstNode(t *testing.T) {
 		w := newWorld(t, map[string]int32{"app": 1})
 		w.produce("app", 0, 0, 10)
 		n := w.crowd(nil, 2)[0]
-		time.Sleep(standbyPatience / 2)
+		time.Sleep(standbyTimeout / 2)
 		if s := n.Status(); s.State != Starting || !s.LagUnknown {
 			t.Errorf("got %+v", s)
 		}
-		time.Sleep(standbyPatience)
+		time.Sleep(standbyTimeout)
 		w.exactlyOnce(map[int32][]int{0: ids(10)})
 	})
 }

@@ -159,7 +159,7 @@ func (c *Connector) Status() ConnectorStatus {
 	c.mu.Lock()
 	s := c.mu.session
 	paused, started, closed, failure := c.mu.paused, c.mu.started, c.mu.closed, cmp.Or(c.mu.excluded, c.mu.failure)
-	idle, starting := c.idle.Load(), c.mu.starting
+	idle, starting := c.idle.Load(), c.mu.startingSince
 	st.Reason = c.reasonLocked()
 	c.mu.Unlock()
 	now := time.Now()

@@ -162,12 +162,12 @@ const rowBytes = 64
 // prepareFor gets the table's layout and the converter for the record at an offset. It fails if the
 // context is done or the owner must restart.
 func (w *worker) prepareFor(offset int64) error {
-	troubled := false
+	failed := false
 	return retry(w.ctx, func() error {
 		o := w.session.options
 		l, err := o.Router.Layout(o.Table)
 		if err != nil {
-			troubled = true
+			failed = true
 			w.session.connector.setReason(fmt.Sprintf("table %s: %v", o.Table, err))
 			return err
 		}
@@ -175,12 +175,12 @@ func (w *worker) prepareFor(offset int64) error {
 			w.session.connector.setReason("")
 			return err
 		} else if err != nil {
-			troubled = true
+			failed = true
 			w.session.connector.setReason(err.Error())
 			return err
 		}
 		w.layout = l
-		if troubled {
+		if failed {
 			w.session.connector.setReason("")
 		}
 		return nil
@@ -210,7 +210,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 		}
 		if waits != nil || full {
 			done = i
-			w.giveBack(c, records[i:])
+			w.unaccount(c, records[i:])
 		}
 		if failure != "" || waits != nil || full {
 			c.span.Next = max(r.Offset, c.span.First)
@@ -218,7 +218,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 			break
 		}
 	}
-	w.settleExpansion(c)
+	w.finalizeExpansion(c)
 	if c.packs = w.layout.Packs; w.layout.Sparse {
 		c.sealAs(c.rows.SparseView())
 	} else {
@@ -232,7 +232,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 		defer w.awaitChunk(c)
 	}
 	if left = c.formers.without(left); w.converter.batches {
-		left = c.settleBatches(left)
+		left = c.finalizeBatches(left)
 	}
 	if err != nil {
 		c.abandoned.Store(true)
@@ -368,14 +368,14 @@ func (w *worker) send(c *chunk) {
 	c.pending.Add(int32(len(c.slots)))
 	size := c.entryBytes()
 	lingers, hurry := w.lingers(c)
-	c.cut()
+	c.fillBlocks()
 	for i := range c.slots {
 		s := &c.slots[i]
 		w.queue(s.tablet, piece{chunk: c, block: i, rows: len(s.rows), bytes: size * len(s.rows) / max(c.count, 1), lingers: lingers,
 			scattered: len(c.slots) > scatteredInFlight})
 	}
 	if hurry {
-		w.session.options.Sender.hurry()
+		w.session.options.Sender.endLinger()
 	}
 	c.free()
 }

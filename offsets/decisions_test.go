@@ -9,7 +9,7 @@ import (
 // table, and one dead letter tablet. Owners behave as in TestExactlyOnce: any number of them may
 // have started at any past checkpoint, may send any segment at any time, and may or may not see an
 // acknowledgement. Owners of version 1 always exist, because a node may lag. Owners of version 2
-// exist only once it is in force.
+// exist only once it is active.
 const (
 	deadLetters    = 2 // the dead letter tablet
 	changeTablets  = 3
@@ -28,7 +28,7 @@ type changeWorld struct {
 	tablets    [changeTablets]changeTablet
 	checkpoint int8
 	starts     uint8 // one bit for each past value of the checkpoint
-	step       int8  // 0: no change; 1: floors are raised and ledgers read; 2: the new version is in force
+	step       int8  // 0: no change; 1: floors are raised and ledgers read; 2: the new version is active
 	begin      int8  // first offset of the new version
 	fault      string
 }

@@ -42,7 +42,7 @@ type worldTablet struct {
 // worldBackup is copied piece by piece while ingestion continues. A new cluster then starts from
 // it.
 type worldBackup struct {
-	pieces     int8 // number copied so far, or none once restored
+	pieces     int8 // number copied so far, or none once installed
 	checkpoint int8
 	tablets    [worldTablets]worldTablet
 }

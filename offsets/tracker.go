@@ -46,7 +46,7 @@ func (t *Tracker) Done(r Range) {
 	}
 	if r.First <= t.low {
 		t.low = r.Next
-		t.settle()
+		t.prune()
 		return
 	}
 	// Coalesce r with the ranges [i, j), which overlap or adjoin it.
@@ -89,8 +89,8 @@ func (t *Tracker) DoneAll(ranges []Range) {
 	t.check()
 }
 
-// settle removes the ranges that the watermark has reached.
-func (t *Tracker) settle() {
+// prune removes the ranges that the watermark has reached.
+func (t *Tracker) prune() {
 	n := 0
 	for n < len(t.above) && t.above[n].First <= t.low {
 		t.low = max(t.low, t.above[n].Next)

@@ -20,8 +20,8 @@ type arrival struct {
 	caughtUp atomic.Bool
 
 	// Owned by the pump: a commit index of the leader, and when it was received.
-	commit uint64
-	told   time.Time
+	commit   uint64
+	notified time.Time
 }
 
 // took records an append that raft has accepted, as the leader sent it.
@@ -29,8 +29,8 @@ func (a *arrival) took(q *raft.AppendEntriesRequest) {
 	if a.caughtUp.Load() {
 		return
 	}
-	if time.Since(a.told) > arrivalLag {
-		a.commit, a.told = q.LeaderCommitIndex, time.Now()
+	if time.Since(a.notified) > arrivalLag {
+		a.commit, a.notified = q.LeaderCommitIndex, time.Now()
 	}
 	if q.PrevLogEntry+uint64(len(q.Entries)) >= a.commit {
 		a.caughtUp.Store(true)

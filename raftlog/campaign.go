@@ -27,7 +27,7 @@ func (e *election) startSearch() {
 // it.
 func (e *election) search() {
 	defer e.searching.Store(false)
-	defer e.asking.Store(false)
+	defer e.polling.Store(false)
 	g, l, heartbeat, begin := e.group, e.group.log, e.group.log.o.Timings.Heartbeat, time.Now()
 	lost, overdue := cmp.Or(e.newest.Load(), &claimedLeader{}), leaderlessMax
 	turn := g.turn(l.o.Node, lost.node)
@@ -43,7 +43,7 @@ func (e *election) search() {
 	}
 	// The first voter skips the wait: a zero timer crashes Go's race detector in a synctest bubble.
 	for pause == 0 || g.pause(pause) {
-		e.asking.Store(true)
+		e.polling.Store(true)
 		waited := time.Since(begin)
 		ev := event{cause: noLeader, term: g.running().CurrentTerm() + 1, overdue: waited > overdue}
 		switch decide(e.assess(ev)).does {

@@ -17,8 +17,8 @@ var (
 	chaosLess  = flag.Int("without", 0, "take this rule away in TestChaos, to see what it is good for: many runs must fail")
 )
 
-// chaos is one run: three voters on crashing disks, continuous writes, checkpoints and log cuts,
-// and a series of events drawn from the seed.
+// chaos is one run: three voters on crashing disks, continuous writes, checkpoints and log
+// truncations, and a series of events drawn from the seed.
 type chaos struct {
 	*world
 	quiet  atomic.Bool // stops the automatic checkpoints
@@ -90,7 +90,7 @@ func (c *chaos) run() {
 			break
 		}
 	}
-	c.lastBlow()
+	c.finalFault()
 	w.net.SetLoss(0)
 	c.over.Store(true)
 	time.Sleep(2 * time.Second)
@@ -273,9 +273,9 @@ func (c *chaos) replace() {
 	}
 }
 
-// lastBlow ends a run with one of the two hardest situations, and no later checkpoint that could
+// finalFault ends a run with one of the two hardest situations, and no later checkpoint that could
 // mask it.
-func (c *chaos) lastBlow() {
+func (c *chaos) finalFault() {
 	c.quiet.Store(true)
 	time.Sleep(500 * ms)
 	l := c.leader()
@@ -316,7 +316,7 @@ func (c *chaos) staleTail(l *node) {
 	c.net.Rejoin(l.name)
 }
 
-// forgetSent waits until the log is cut and the partitioned connections have timed out. Their
+// forgetSent waits until the log is truncated and the partitioned connections have timed out. Their
 // buffered messages could otherwise mask a bug.
 func (c *chaos) forgetSent() {
 	if c.chance(0.7) {

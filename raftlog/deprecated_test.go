@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func TestLargeEntriesWaitForRoom(t *testing.T) {
+func TestLargeEntriesWaitForSpace(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.boot("n1", "n2", "n3")

@@ -22,13 +22,13 @@
 //
 //	 1  the entry at F always exists, at least as (F, term); an install drops all up to it  logStore
 //	 2  an append that starts below F is shifted to start at F                              shiftAppend
-//	 3  a manifest at or below the applied index is acknowledged and otherwise ignored      settled
+//	 3  a manifest at or below the applied index is acknowledged and otherwise ignored      shortCircuit
 //	 4  an append's commit index is capped at its last entry                                shiftAppend
-//	 5  the log is not cut while a manifest is being sent, or shortly afterwards            pin
+//	 5  the log is not truncated while a manifest is being sent, or shortly afterwards      pin
 //	 6  a missing entry is reported as raft.ErrLogNotFound, unwrapped                       logStore
 //	 7  the manifest alone sets where raft starts; the log may have a gap only after F      logStore
 //	 8  F is an entry that the state machine applied or passed, with the members as of it   machine
-//	 9  a received manifest is staged, and becomes the state when raft restores it          sink
+//	 9  a received manifest is staged, and becomes the state when raft installs it          sink
 //	10  only members that keep up receive leadership or become voters                       members
 //	11  a node that lost its disk is a new server; a removed server must be notified        Incarnation
 //	12  pipelines neither block nor lose an error; raft.Restore is never called             pipeline
@@ -43,7 +43,7 @@
 // Log.Close waits for all of them.
 //
 //	Log.accept                   one; accepts connections
-//	Log.housekeep                one; cuts logs and monitors followers
+//	Log.housekeep                one; truncates logs and monitors followers
 //	Log.detect                   one; sends heartbeats, and acts on silent leaders and quorums
 //	Log.probeCPU                 at most one; measures the wait for a CPU
 //	Log.saveSeenLoop             one after BeginRun; persists the peers' positions

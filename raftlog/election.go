@@ -32,7 +32,7 @@ type election struct {
 	group        *Group
 	stopped      time.Time   // when the group last stopped in this process; set by StartGroup
 	searching    atomic.Bool // the goroutine of search is running
-	asking       atomic.Bool // it is polling the other voters
+	polling      atomic.Bool // it is polling the other voters
 	steppingDown atomic.Bool // a stepDown is queued
 	promised     atomic.Pointer[promise]
 	candidacy    atomic.Pointer[candidacy] // the last one; written by the pump
@@ -52,7 +52,7 @@ type cause uint8
 
 // The causes. A request from another node has the zero value.
 const (
-	leaderAsks      cause = iota // the leader is transferring leadership to this replica
+	leaderTransfers cause = iota // the leader is transferring leadership to this replica
 	leaderEnded                  // the leader's process has exited
 	noLeader                     // this replica has just started, or no longer hears its leader
 	candidateBehind              // a candidate with a shorter log than this replica's requested a vote
@@ -75,7 +75,7 @@ const (
 	diskWasSlow                     // its disk had a slow write within slowMemory
 	diskIsSlow                      // its disk was slow in a probe write just now
 	newLeader                       // there is a leader in a later term, unknown to the local raft
-	triedLately                     // it recently attempted a transfer
+	triedRecently                   // it recently attempted a transfer
 	noSuccessor                     // no other voter can lead
 )
 
@@ -99,9 +99,9 @@ var electionRules = []struct {
 	does  action
 	why   string
 }{
-	{leaderAsks, replaying, waits, "it is replaying its log, which would delay writes"},
-	{leaderAsks, diskWasSlow | diskIsSlow, waits, "its disk is slow"},
-	{leaderAsks, always, campaigns, "the leader is transferring leadership to it"},
+	{leaderTransfers, replaying, waits, "it is replaying its log, which would delay writes"},
+	{leaderTransfers, diskWasSlow | diskIsSlow, waits, "its disk is slow"},
+	{leaderTransfers, always, campaigns, "the leader is transferring leadership to it"},
 
 	{leaderEnded, notVoter, waits, "it is not a voter"},
 	{leaderEnded, overtaken | leaderAlive, waits, "there is another leader, or an election has started"},
@@ -125,12 +125,12 @@ var electionRules = []struct {
 
 	{diskHangs, notLeading, waits, "it is not the leader"},
 	{diskHangs, newLeader, stepsBack, "there already is another leader"},
-	{diskHangs, triedLately, waits, "it has just attempted a transfer"},
+	{diskHangs, triedRecently, waits, "it has just attempted a transfer"},
 	{diskHangs, noSuccessor, keepsLeading, "its disk is slow, but no other voter can lead"},
 	{diskHangs, always, handsOver, "its disk is slow"},
 
 	{followerStuck, notLeading, waits, "it is not the leader"},
-	{followerStuck, triedLately, waits, "it recently transferred leadership for this reason"},
+	{followerStuck, triedRecently, waits, "it recently transferred leadership for this reason"},
 	{followerStuck, noSuccessor, keepsLeading, "a follower is stuck, but no other voter can lead"},
 	{followerStuck, always, handsOver, "a follower is stuck, and may recover under another leader"},
 }
@@ -221,7 +221,7 @@ func (e *election) assess(ev event) situation {
 	case leaderEnded, noLeader, candidateBehind:
 		note(overtaken, r.State() == raft.Leader || e.campaigning() || r.CurrentTerm()+1 != ev.term)
 	case diskHangs, followerStuck:
-		e.lookForSuccessor(&s, r, ev)
+		e.findSuccessor(&s, r, ev)
 	}
 	return s
 }

@@ -20,9 +20,9 @@ func TestElectionRules(t *testing.T) {
 		followers []follower
 		want      action
 	}{
-		{leaderAsks, replaying | diskWasSlow, nil, waits},
-		{leaderAsks, diskWasSlow, nil, waits},
-		{leaderAsks, leaderAlive, nil, campaigns},
+		{leaderTransfers, replaying | diskWasSlow, nil, waits},
+		{leaderTransfers, diskWasSlow, nil, waits},
+		{leaderTransfers, leaderAlive, nil, campaigns},
 
 		{leaderEnded, notVoter | diskWasSlow, nil, waits},
 		{leaderEnded, overtaken | diskWasSlow, nil, waits},
@@ -44,13 +44,13 @@ func TestElectionRules(t *testing.T) {
 		{candidateBehind, diskWasSlow | promisedVote, nil, campaigns},
 
 		{diskHangs, notLeading | newLeader, able, waits},
-		{diskHangs, newLeader | triedLately | diskWasSlow, able, stepsBack},
-		{diskHangs, triedLately | diskWasSlow, able, waits},
+		{diskHangs, newLeader | triedRecently | diskWasSlow, able, stepsBack},
+		{diskHangs, triedRecently | diskWasSlow, able, waits},
 		{diskHangs, diskWasSlow, nil, keepsLeading},
 		{diskHangs, diskWasSlow, able, handsOver},
 
 		{followerStuck, notLeading, able, waits},
-		{followerStuck, triedLately, nil, waits},
+		{followerStuck, triedRecently, nil, waits},
 		{followerStuck, always, nil, keepsLeading},
 		{followerStuck, diskWasSlow, able, handsOver},
 	}
@@ -223,11 +223,11 @@ func TestCrossingPreVotes(t *testing.T) {
 				g := n.group()
 				term := g.running().CurrentTerm() + 10 + uint64(g.turn(other.name, ""))
 				ask := func(asking bool) bool {
-					g.election.asking.Store(asking)
-					defer g.election.asking.Store(false)
+					g.election.polling.Store(asking)
+					defer g.election.polling.Store(false)
 					g.election.promised.Store(nil)
 					g.election.newest.Store(nil)
-					g.election.rememberPromise(&raft.RequestPreVoteRequest{RPCHeader: header(other.member(true).id()), Term: term},
+					g.election.recordPromise(&raft.RequestPreVoteRequest{RPCHeader: header(other.member(true).id()), Term: term},
 						&raft.RequestPreVoteResponse{Granted: true}, other.name)
 					return g.election.keepsPromise(term)
 				}
@@ -435,7 +435,7 @@ func TestSilentLeader(t *testing.T) {
 		w := newWorld(t, 1)
 		w.boot("n1", "n2", "n3")
 		for round := range 12 {
-			l := w.settledLeader()
+			l := w.stableLeader()
 			w.writes(1)
 			behind, ahead := w.nodes[0], w.nodes[1]
 			switch l {
@@ -468,17 +468,17 @@ func TestLostElection(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.boot("n1", "n2", "n3")
-		winner := w.settledLeader()
+		winner := w.stableLeader()
 		w.writes(3)
 		loser := w.follower(winner)
 		w.net.Isolate(loser.name)
 		w.writes(1) // so that it cannot win
 		for _, n := range []*node{loser, winner} {
-			n.group().election.campaign(event{cause: leaderAsks})
+			n.group().election.campaign(event{cause: leaderTransfers})
 		}
 		time.Sleep(50 * ms)
 		w.net.Rejoin(loser.name)
-		if l := w.settledLeader(); l != winner || loser.group().running().State() != raft.Candidate {
+		if l := w.stableLeader(); l != winner || loser.group().running().State() != raft.Candidate {
 			t.Fatalf("%s leads, want %s and a candidate: %s", l.name, winner.name, w.describe())
 		}
 		w.writes(3)

@@ -18,7 +18,7 @@ const (
 	LogCut                         // entries below the durable index are deleted
 	ManifestReceived               // a manifest has arrived from the leader
 	ManifestPrepared               // its files have been fetched
-	ManifestRestored               // the state machine is restored from it, but the log is unchanged
+	ManifestRestored               // the state machine has installed it, but the log is unchanged
 	ManifestInstalled              // the log starts after it
 	pointCount
 )

@@ -121,7 +121,7 @@ type Group struct {
 	stopping     chan struct{}
 	stopped      chan struct{}
 	wg           sync.WaitGroup
-	cut          atomic.Bool // the log should be cut; set by Cut, reset by the housekeeper
+	truncate     atomic.Bool // the log should be truncated; set by Cut, reset by the housekeeper
 	election     election
 	arrival      arrival
 	transferring atomic.Bool                   // TransferLeadership is in progress, and proposals are rejected
@@ -349,7 +349,7 @@ func (g *Group) servers() []raft.Server {
 // Cut signals that the state machine's durable index has advanced, so that the entries below it can
 // be deleted. It does not wait for the deletion.
 func (g *Group) Cut() {
-	g.cut.Store(true)
+	g.truncate.Store(true)
 	g.log.wakeHousekeeper()
 }
 

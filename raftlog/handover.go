@@ -77,8 +77,8 @@ func (e *election) likelyLeader() (node string, known bool) {
 	return "", false
 }
 
-// lookForSuccessor adds to s what a leader needs to know to decide on a transfer.
-func (e *election) lookForSuccessor(s *situation, r *raft.Raft, ev event) {
+// findSuccessor adds to s what a leader needs to know to decide on a transfer.
+func (e *election) findSuccessor(s *situation, r *raft.Raft, ev event) {
 	g, term, t := e.group, r.CurrentTerm(), e.group.log.o.Timings
 	if e.newerLeader(r) != nil {
 		s.facts |= newLeader
@@ -89,7 +89,7 @@ func (e *election) lookForSuccessor(s *situation, r *raft.Raft, ev event) {
 	}
 	if ev.cause == diskHangs && offered != nil && time.Since(offered.at) < offerPause ||
 		ev.cause == followerStuck && !e.gaveUp.IsZero() && time.Since(e.gaveUp) < 8*t.Watchdog {
-		s.facts |= triedLately
+		s.facts |= triedRecently
 	}
 	for _, m := range g.Members() {
 		if m.id() == g.log.self || m.Node == ev.node {

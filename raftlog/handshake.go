@@ -128,8 +128,8 @@ func (l *Log) introduce(conn net.Conn, node string, p purpose) (admitted, error)
 	return peer, conn.SetDeadline(time.Time{})
 }
 
-// welcome performs the listener's side of a handshake.
-func (l *Log) welcome(conn net.Conn) (hello, admitted, error) {
+// acceptHandshake performs the listener's side of a handshake.
+func (l *Log) acceptHandshake(conn net.Conn) (hello, admitted, error) {
 	h, own, err := l.answerHello(conn)
 	peer := admitted{Member: Member{Node: h.node, Incarnation: h.incarnation}}
 	if err == nil {

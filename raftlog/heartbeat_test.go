@@ -70,7 +70,7 @@ func idleWorld(t *testing.T) (*world, *node) {
 	w.boot("n1", "n2", "n3")
 	w.writes(3)
 	time.Sleep(2 * time.Second)
-	return w, w.settledLeader()
+	return w, w.stableLeader()
 }
 
 func (n *node) stopGroup() {
@@ -157,7 +157,7 @@ func TestFollowerInLaterTerm(t *testing.T) {
 		f, term := w.follower(l), l.group().Status().Term
 		f.group().election.stepDown(term+1, "test")
 		time.Sleep(5 * w.timings.Heartbeat)
-		if s := w.settledLeader().group().Status(); s.Term <= term {
+		if s := w.stableLeader().group().Status(); s.Term <= term {
 			t.Errorf("the leader is in term %d, want a later one", s.Term)
 		}
 		w.finish()

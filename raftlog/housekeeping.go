@@ -1,6 +1,6 @@
 package raftlog
 
-// Housekeeping: one goroutine cuts the logs of all groups and monitors their followers.
+// Housekeeping: one goroutine truncates the logs of all groups and monitors their followers.
 
 import (
 	"time"
@@ -12,7 +12,7 @@ import (
 
 // watch is the housekeeper's state for one group.
 type watch struct {
-	held   time.Time // since when a lagging follower has blocked a cut; zero if none does
+	held   time.Time // since when a lagging follower has blocked a truncation; zero if none does
 	behind map[raft.ServerID]behind
 }
 
@@ -26,7 +26,7 @@ type behind struct {
 func (l *Log) housekeep() {
 	ticker := time.NewTicker(l.o.Timings.Watchdog / 5)
 	defer ticker.Stop()
-	var retry <-chan time.Time // nil unless a cut is pending
+	var retry <-chan time.Time // nil unless a truncation is pending
 	for {
 		select {
 		case <-ticker.C:
@@ -34,17 +34,17 @@ func (l *Log) housekeep() {
 				g.watchFollowers(time.Now())
 			}
 			continue
-		case <-l.cutWanted:
+		case <-l.truncateWanted:
 		case <-retry:
 		case <-l.ctx.Done():
 			return
 		}
 		retry = nil
 		for _, g := range l.sortedGroups() {
-			if g.cut.Load() {
-				g.cutLog(time.Now())
+			if g.truncate.Load() {
+				g.truncateLog(time.Now())
 			}
-			if retry == nil && g.cut.Load() {
+			if retry == nil && g.truncate.Load() {
 				retry = time.After(l.o.Timings.Heartbeat)
 			}
 		}
@@ -52,21 +52,21 @@ func (l *Log) housekeep() {
 }
 
 func (l *Log) wakeHousekeeper() {
-	wait.Signal(l.cutWanted)
+	wait.Signal(l.truncateWanted)
 }
 
-// cutLog handles a request from Cut. It removes the entries below the durable index, and the entry
-// at that index if it is the last. It does nothing while a manifest is being sent (rule 5). For up
-// to Timings.Retain, it keeps the entries that a live follower lacks, because they are far cheaper
-// to send than a manifest.
-func (g *Group) cutLog(now time.Time) {
+// truncateLog handles a request from Cut. It removes the entries below the durable index, and the
+// entry at that index if it is the last. It does nothing while a manifest is being sent (rule 5).
+// For up to Timings.Retain, it keeps the entries that a live follower lacks, because they are far
+// cheaper to send than a manifest.
+func (g *Group) truncateLog(now time.Time) {
 	if g.snaps.pinned() {
 		return
 	}
-	g.cut.Store(false)
+	g.truncate.Store(false)
 	d := g.sm.Durable()
 	index := g.retained(now, d.Index)
-	err := g.store.cutBelow(index)
+	err := g.store.truncateBelow(index)
 	if err == nil && index == d.Index {
 		err = g.store.empty(d)
 	}
@@ -74,7 +74,7 @@ func (g *Group) cutLog(now time.Time) {
 		g.log.logger.Warn("log truncation failed", "group", g.id, "index", index, "err", err)
 	}
 	if index < d.Index {
-		g.cut.Store(true)
+		g.truncate.Store(true)
 	} else {
 		g.watch.held = time.Time{}
 	}

@@ -13,8 +13,8 @@ import (
 // emptyLog reports whether a node's replica of the first group has no entry in the log.
 func (n *node) emptyLog() bool { return n.group().Status().First == 0 }
 
-// settle makes a node's machine durable to its end, and waits until its log is empty.
-func (n *node) settle() {
+// awaitEmptyLog makes a node's machine durable to its end, and waits until its log is empty.
+func (n *node) awaitEmptyLog() {
 	n.w.t.Helper()
 	if !n.w.until(20*time.Second, func() bool { return n.machine.checkpoint(0) == nil && n.emptyLog() }) {
 		n.w.t.Fatalf("the log of %s is not emptied: %s", n.name, n.w.describe())
@@ -46,7 +46,7 @@ func TestIdleGroups(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-		settle := func() {
+		quiesce := func() {
 			t.Helper()
 			for _, m := range n.machines {
 				if err := m.checkpoint(0); err != nil {
@@ -61,11 +61,11 @@ func TestIdleGroups(t *testing.T) {
 		if s := n.log.Stats().WAL; s.Segments < groups/10 {
 			t.Errorf("%d segments are needed before the machines are durable, want more than %d", s.Segments, groups/10)
 		}
-		settle()
+		quiesce()
 		for range 20 { // each new segment frees older ones
 			write(w.groups[0])
 		}
-		settle()
+		quiesce()
 		if s := n.log.Stats().WAL; s.Segments >= 10 {
 			t.Errorf("%d segments are needed for idle groups, want fewer than 10; pins %v", s.Segments, n.log.Pins())
 		}
@@ -86,16 +86,16 @@ func TestEmptyLogs(t *testing.T) {
 		w := newWorld(t, 1)
 		w.boot("n1", "n2", "n3")
 		w.writes(10)
-		late := w.follower(w.settledLeader())
+		late := w.follower(w.stableLeader())
 		w.until(5*time.Second, func() bool { return late.caughtUp(w.leader()) })
-		late.settle()
+		late.awaitEmptyLog()
 		late.stop()
 		w.writes(5)
 		rest := []*node{}
 		for _, n := range w.nodes {
 			if n != late {
 				w.until(5*time.Second, func() bool { return n.caughtUp(w.leader()) })
-				n.settle()
+				n.awaitEmptyLog()
 				rest = append(rest, n)
 			}
 		}
@@ -127,7 +127,7 @@ func TestPassedSkipsNoOps(t *testing.T) {
 		n := w.add("n1")
 		n.up(w.members(true, n))
 		w.writes(3)
-		n.settle()
+		n.awaitEmptyLog()
 		n.stop()
 		n.up(nil)
 		w.waitLeader()
@@ -153,7 +153,7 @@ func TestPassedSkipsNoOps(t *testing.T) {
 func TestRule14SentinelIsNeverSent(t *testing.T) {
 	both(t, 14, func(t *testing.T, w *world) error {
 		w.boot("n1", "n2", "n3")
-		l := w.settledLeader()
+		l := w.stableLeader()
 		w.writes(5)
 		next, late := w.follower(l), w.nodes[2]
 		if late == next || late == l {
@@ -162,17 +162,17 @@ func TestRule14SentinelIsNeverSent(t *testing.T) {
 		for _, n := range []*node{next, late} {
 			w.until(5*time.Second, func() bool { return n.caughtUp(l) })
 		}
-		next.settle()
+		next.awaitEmptyLog()
 		next.stop()
 		next.up(nil)
 		time.Sleep(time.Second)
-		if w.settledLeader() != l {
+		if w.stableLeader() != l {
 			t.Fatal("another leader: the next entry will be no command")
 		}
 		late.stop()
 		w.writes(1)
 		w.until(5*time.Second, func() bool { return next.caughtUp(l) })
-		next.settle()
+		next.awaitEmptyLog()
 		l.stop()
 		late.up(nil)
 		if !w.until(20*time.Second, func() bool { return next.group().IsLeader() && late.caughtUp(next) }) {
@@ -183,20 +183,20 @@ func TestRule14SentinelIsNeverSent(t *testing.T) {
 }
 
 // TestEmptyAfterElections: an idle group changes its leader repeatedly. Each leader's first entry
-// is cut too.
+// is truncated too.
 func TestEmptyAfterElections(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.boot("n1", "n2", "n3")
 		w.writes(3)
 		for range 3 {
-			l := w.settledLeader()
+			l := w.stableLeader()
 			if err := l.group().TransferLeadership(t.Context(), w.follower(l).name); err != nil {
 				t.Fatal(err)
 			}
-			w.settledLeader()
+			w.stableLeader()
 			for _, n := range w.nodes {
-				n.settle()
+				n.awaitEmptyLog()
 			}
 		}
 		w.finish()

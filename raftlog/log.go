@@ -38,7 +38,7 @@ type StateMachine interface {
 	Manifest() (Durable, []byte, error)
 	// Prepare fetches the files that a manifest needs and that are missing locally. It has no
 	// visible effect. It may run concurrently with Apply, and may be called again for a manifest
-	// that was never restored.
+	// that was never installed.
 	Prepare(ctx context.Context, manifest []byte, fetch Fetcher) error
 	// Restore durably installs a prepared manifest as the state. It must be fast, because it blocks
 	// the group.
@@ -57,25 +57,25 @@ type Log struct {
 	wal    *wal.WAL
 	opened time.Time
 
-	ctx       context.Context // done when Close has stopped the groups
-	cancel    context.CancelFunc
-	wg        sync.WaitGroup
-	done      chan struct{} // closed when the node must stop
-	cutWanted chan struct{} // capacity 1: a group's log should be cut
-	inbounds  chan struct{} // semaphore for inbound connections
-	calls     chan struct{} // semaphore for calls being served
-	sending   chan struct{} // semaphore for files being sent
-	replays   chan struct{} // semaphore for followers replaying a long log after the start
-	diskHangs chan struct{} // capacity 1: a disk write is hanging
-	disk      diskSpeed
-	detector  detector
-	runQueue  runQueue
-	warnings  repeatedWarnings // raft's warnings, shared by all groups
-	uncertain uncertain
-	gathering gathering
-	runs      runs
-	counters  struct{ shifted, installed, sent, transfers, overMemory atomic.Int64 }
-	mu        struct {
+	ctx            context.Context // done when Close has stopped the groups
+	cancel         context.CancelFunc
+	wg             sync.WaitGroup
+	done           chan struct{} // closed when the node must stop
+	truncateWanted chan struct{} // capacity 1: a group's log should be truncated
+	inbounds       chan struct{} // semaphore for inbound connections
+	calls          chan struct{} // semaphore for calls being served
+	sending        chan struct{} // semaphore for files being sent
+	replays        chan struct{} // semaphore for followers replaying a long log after the start
+	diskHangs      chan struct{} // capacity 1: a disk write is hanging
+	disk           diskSpeed
+	detector       detector
+	runQueue       runQueue
+	warnings       repeatedWarnings // raft's warnings, shared by all groups
+	uncertain      uncertain
+	gathering      gathering
+	runs           runs
+	counters       struct{ shifted, installed, sent, transfers, overMemory atomic.Int64 }
+	mu             struct {
 		sync.RWMutex // never held across I/O, a callback, or raft
 		groups       map[GroupID]*Group
 		starting     map[GroupID]bool
@@ -102,7 +102,7 @@ func Open(o Options) (*Log, error) {
 	if o.Yield == nil {
 		o.Yield = runtime.Gosched
 	}
-	l := &Log{o: o, self: serverID(o.Node, o.Incarnation), logger: o.Logger, done: make(chan struct{}), cutWanted: make(chan struct{}, 1),
+	l := &Log{o: o, self: serverID(o.Node, o.Incarnation), logger: o.Logger, done: make(chan struct{}), truncateWanted: make(chan struct{}, 1),
 		diskHangs: make(chan struct{}, 1), detector: detector{wake: make(chan struct{}, 1)},
 		inbounds: make(chan struct{}, inboundMax), calls: make(chan struct{}, callsMax), sending: make(chan struct{}, filesMax),
 		replays: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}

@@ -100,8 +100,8 @@ func TestJoin(t *testing.T) {
 		if !w.until(10*time.Second, func() bool { return n.caughtUp(l) }) {
 			t.Fatalf("joiner is behind: %s", w.describe())
 		}
-		if n.machine.mu.restored != 1 || n.machine.mu.prepared != 1 {
-			t.Errorf("joiner restored %d, prepared %d manifests, want 1", n.machine.mu.restored, n.machine.mu.prepared)
+		if n.machine.mu.installed != 1 || n.machine.mu.prepared != 1 {
+			t.Errorf("joiner restored %d, prepared %d manifests, want 1", n.machine.mu.installed, n.machine.mu.prepared)
 		}
 		if err := l.group().Promote(t.Context(), n.member(true)); err != nil {
 			t.Errorf("promote: %v", err)

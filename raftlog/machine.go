@@ -54,8 +54,8 @@ func (m *machine) ApplyBatch(logs []*raft.Log) []any {
 // Apply only satisfies the interface: raft never calls it on a batching FSM.
 func (m *machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0] }
 
-// Snapshot always fails. raft would label the manifest with its last applied index and cut the log
-// there, but the state machine's durable index is lower.
+// Snapshot always fails. raft would label the manifest with its last applied index and truncate
+// the log there, but the state machine's durable index is lower.
 func (m *machine) Snapshot() (raft.FSMSnapshot, error) { return nil, raft.ErrNothingNewToSnapshot }
 
 // Restore installs a received manifest as the state, and drops the entries that it replaces.
@@ -122,7 +122,7 @@ func (g *Group) Passed(index uint64) (last, term uint64) {
 		return last, term
 	}
 	e, err := g.store.wal.Get(last)
-	if err != nil { // cut in the meantime, or corrupt, which raft will detect
+	if err != nil { // truncated in the meantime, or corrupt, which raft will detect
 		return index, 0
 	}
 	return last, e.Term

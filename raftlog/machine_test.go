@@ -42,13 +42,13 @@ type chainMachine struct {
 	disk  chan struct{} // holds an element while the manifest is being replaced
 	mu    struct {
 		sync.Mutex
-		dead     bool // its node crashed
-		cur      image
-		durable  image
-		history  []image
-		prepared int
-		restored int
-		seen     []Entry // the first few
+		dead      bool // its node crashed
+		cur       image
+		durable   image
+		history   []image
+		prepared  int
+		installed int
+		seen      []Entry // the first few
 	}
 }
 
@@ -177,11 +177,12 @@ func (m *chainMachine) Restore(d Durable, manifest []byte) error {
 		m.truth.rewound(m.node, m.mu.cur.Index, i.Index)
 	}
 	m.mu.cur, m.mu.durable = i, i
-	m.mu.restored++
+	m.mu.installed++
 	return nil
 }
 
-// checkpoint persists the newest state at or below limit, and has the log cut. 0 means no limit.
+// checkpoint persists the newest state at or below limit, and has the log truncated. 0 means no
+// limit.
 func (m *chainMachine) checkpoint(limit uint64) error {
 	m.mu.Lock()
 	i := m.mu.cur

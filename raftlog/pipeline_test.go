@@ -130,14 +130,14 @@ func TestPipelineTimeLimit(t *testing.T) {
 	})
 }
 
-func TestCutAppend(t *testing.T) {
+func TestSplitAppend(t *testing.T) {
 	q := &raft.AppendEntriesRequest{Term: 3, PrevLogEntry: 10, PrevLogTerm: 2, LeaderCommitIndex: 9}
 	for i := range 20 {
 		q.Entries = append(q.Entries, &raft.Log{Index: uint64(11 + i), Term: 3, Data: make([]byte, appendBytesMax/4)})
 	}
 	q.Entries[7].Data = make([]byte, 2*appendBytesMax)
 	prev, prevTerm, next := q.PrevLogEntry, q.PrevLogTerm, q.PrevLogEntry+1
-	for _, part := range cutAppend(q) {
+	for _, part := range splitAppend(q) {
 		if part.PrevLogEntry != prev || part.PrevLogTerm != prevTerm {
 			t.Errorf("part follows (%d, %d), want (%d, %d)", part.PrevLogEntry, part.PrevLogTerm, prev, prevTerm)
 		}
@@ -157,7 +157,7 @@ func TestCutAppend(t *testing.T) {
 	if next != 31 {
 		t.Errorf("parts end at %d, want 31", next)
 	}
-	if parts := cutAppend(&raft.AppendEntriesRequest{Term: 1}); len(parts) != 1 {
+	if parts := splitAppend(&raft.AppendEntriesRequest{Term: 1}); len(parts) != 1 {
 		t.Errorf("%d parts of an empty request", len(parts))
 	}
 }

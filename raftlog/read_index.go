@@ -129,7 +129,7 @@ func (c *inbound) read(m *message) error {
 		from := serverID(c.from.node, c.from.incarnation)
 		g.serveRead(int64(at), from, term, func(position int64) {
 			if index := g.Applied(); position > 0 && applied < index {
-				g.tr.tellOnceCommitted(from, index)
+				g.tr.notifyOnceCommitted(from, index)
 			}
 			reply(uint64(position))
 		})

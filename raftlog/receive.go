@@ -174,7 +174,7 @@ func (t *transport) shiftAppend(q *raft.AppendEntriesRequest) {
 		t.log.counters.shifted.Add(1)
 	}
 	if d := t.group.sm.Durable(); q.PrevLogEntry == d.Index && q.PrevLogTerm == d.Term {
-		if term, differs := t.group.store.remembered(d.Index); differs {
+		if term, differs := t.group.store.cachedTerm(d.Index); differs {
 			q.PrevLogTerm = term
 		}
 	}
@@ -192,9 +192,9 @@ type installation struct {
 	err    error     // the result of prepare
 }
 
-// settled returns the response to an install that must not reach raft, or nil. Rule 3: raft does
-// not compare a manifest's index with its applied index, and would roll back.
-func (t *transport) settled(q *raft.InstallSnapshotRequest) *raft.InstallSnapshotResponse {
+// shortCircuit returns the response to an install that must not reach raft, or nil. Rule 3: raft
+// does not compare a manifest's index with its applied index, and would roll back.
+func (t *transport) shortCircuit(q *raft.InstallSnapshotRequest) *raft.InstallSnapshotResponse {
 	r := t.group.running()
 	if term := r.CurrentTerm(); q.Term < term {
 		return &raft.InstallSnapshotResponse{Term: term}
@@ -206,7 +206,7 @@ func (t *transport) settled(q *raft.InstallSnapshotRequest) *raft.InstallSnapsho
 }
 
 func (t *transport) startInstall(r *received, q *raft.InstallSnapshotRequest) {
-	if done := t.settled(q); done != nil {
+	if done := t.shortCircuit(q); done != nil {
 		r.reply(encodeAnswer(done, nil))
 		return
 	}
@@ -271,7 +271,7 @@ func (t *transport) finishInstall(i *installation) {
 		r.fail(statusError, i.err.Error())
 		return
 	}
-	if done := t.settled(q); done != nil {
+	if done := t.shortCircuit(q); done != nil {
 		r.reply(encodeAnswer(done, nil))
 		return
 	}

@@ -12,7 +12,7 @@ func TestStartAlone(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)
 		w.boot("n1", "n2", "n3")
-		l := w.settledLeader()
+		l := w.stableLeader()
 		w.writes(20)
 		f := w.follower(l)
 		if !w.until(10*time.Second, func() bool { return f.caughtUp(l) }) {

@@ -3,7 +3,7 @@ package raftlog
 // Removes everything that the log has written so far from the disk, for a purge.
 
 // Retire marks the log's files for removal. Later entries are written to new files. The caller then
-// cuts the logs that RetiredEntries lists, and calls RemoveRetired until it succeeds.
+// truncates the logs that RetiredEntries lists, and calls RemoveRetired until it succeeds.
 func (l *Log) Retire() error { return l.wal.Retire(identityGroup) }
 
 // RetiredEntries returns, by group, the index of the last entry that keeps a retired file in use.

@@ -86,7 +86,7 @@ func TestRule01InstallDropsStaleEntries(t *testing.T) {
 		if !w.until(5*time.Second, func() bool { return l.group().Status().First > 20 }) {
 			t.Fatalf("log is not cut: %s", w.describe())
 		}
-		time.Sleep(10 * time.Second) // until nothing from before the cut is in flight
+		time.Sleep(10 * time.Second) // until nothing from before the partition is in flight
 		w.net.Rejoin(old.name)
 		if !w.until(20*time.Second, func() bool { return old.caughtUp(w.waitLeader()) }) {
 			return fmt.Errorf("old leader never catches up: %d manifests sent", l.log.Stats().Sent)
@@ -344,8 +344,8 @@ func TestRule07GapAfterManifest(t *testing.T) {
 				t.Fatalf("not caught up: %s", w.describe())
 			}
 			_, d := n.machine.state()
-			if first := n.group().Status().First; first != d.Index+1 || n.machine.mu.restored != 1 {
-				t.Errorf("log begins at %d, durable %d, %d restores", first, d.Index, n.machine.mu.restored)
+			if first := n.group().Status().First; first != d.Index+1 || n.machine.mu.installed != 1 {
+				t.Errorf("log begins at %d, durable %d, %d restores", first, d.Index, n.machine.mu.installed)
 			}
 			n.crash(0)
 			n.up(nil)
@@ -403,8 +403,8 @@ func TestRule08MembersAsOfDurableIndex(t *testing.T) {
 	})
 }
 
-// TestRule09SlowRestore: a restore, and the fetch before it, may outlast every other timeout.
-func TestRule09SlowRestore(t *testing.T) {
+// TestRule09SlowInstall: an install, and the fetch before it, may outlast every other timeout.
+func TestRule09SlowInstall(t *testing.T) {
 	for _, limit := range []time.Duration{time.Minute, 10 * time.Second} {
 		sim(t, func(t *testing.T) {
 			w := newWorld(t, 1)
@@ -442,7 +442,7 @@ func TestRule09SlowRestore(t *testing.T) {
 	}
 }
 
-// TestRule09StagedManifestIsNotState: a manifest that was received and not restored is not the
+// TestRule09StagedManifestIsNotState: a manifest that was received and not installed is not the
 // state.
 func TestRule09StagedManifestIsNotState(t *testing.T) {
 	sim(t, func(t *testing.T) {

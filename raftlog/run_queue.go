@@ -31,9 +31,9 @@ type runQueue struct {
 	worstAt      time.Time     // when it ended
 }
 
-// fadedLocked returns what is left of the longest wait. If that expired at once, the shorter waits
-// since then would be forgotten with it.
-func (q *runQueue) fadedLocked() time.Duration {
+// decayedLocked returns what is left of the longest wait. If that expired at once, the shorter
+// waits since then would be forgotten with it.
+func (q *runQueue) decayedLocked() time.Duration {
 	return time.Duration(float64(q.worst) * max(0, 1-time.Since(q.worstAt).Seconds()/cpuMemory.Seconds()))
 }
 
@@ -52,7 +52,7 @@ func (l *Log) probeCPU() {
 		defer q.Unlock()
 		now := time.Now()
 		wait := min(now.Sub(q.probing), cpuWaitMax)
-		if wait >= q.fadedLocked() {
+		if wait >= q.decayedLocked() {
 			q.worst, q.worstAt = wait, now
 		}
 		if wait >= starvedFrom {
@@ -68,7 +68,7 @@ func (l *Log) cpuWait() (wait time.Duration, starved bool) {
 	q := &l.runQueue
 	q.Lock()
 	defer q.Unlock()
-	wait = q.fadedLocked()
+	wait = q.decayedLocked()
 	if !q.probing.IsZero() {
 		wait = max(wait, min(time.Since(q.probing), cpuWaitMax))
 	}

@@ -64,7 +64,7 @@ func (h history) lacks(p position) bool {
 
 // runs holds this log's history and the positions at which its peers were last seen.
 //
-// A restored snapshot is internally consistent, so only a peer can detect that it has lost votes
+// A rolled-back disk is internally consistent, so only a peer can detect that it has lost votes
 // and entries. Each node therefore reports its position in handshakes and pings, and its peers
 // store it. A node reports only synced writes, so a crash never takes it back before a reported
 // position. A counter of starts alone would miss a snapshot of a running node, and a copy that is

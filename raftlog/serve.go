@@ -82,7 +82,7 @@ func (l *Log) serve(conn net.Conn) {
 	stop := context.AfterFunc(l.ctx, func() { conn.Close() })
 	defer stop()
 	limitWriteBuffer(conn)
-	h, peer, err := l.welcome(conn)
+	h, peer, err := l.acceptHandshake(conn)
 	if err != nil {
 		if rejected := (*RejectedError)(nil); !errors.As(err, &rejected) { // admit logs those, once
 			l.logger.Warn("peer rejected", "remote", conn.RemoteAddr(), "err", err)
@@ -236,7 +236,7 @@ func (c *inbound) propose(m *message) error {
 		switch {
 		case err == nil:
 			if awaited {
-				g.tr.tellOnceCommitted(serverID(c.from.node, c.from.incarnation), p.future.Index())
+				g.tr.notifyOnceCommitted(serverID(c.from.node, c.from.incarnation), p.future.Index())
 			}
 			c.reply(m.id, append(encodeStatus(statusOK, ""), result...))
 		case errors.Is(err, ErrUnknown):

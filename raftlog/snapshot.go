@@ -45,14 +45,14 @@ type snapshotStore struct {
 	g  *Group
 	mu struct {
 		sync.Mutex
-		staged map[string]*sink // received manifests that raft has not restored yet
+		staged map[string]*sink // received manifests that raft has not installed yet
 		next   int
 		pins   map[*pin]bool
 	}
 }
 
-// pin prevents the log from being cut while a manifest is being sent, and a little longer, because
-// the follower resumes with the entry after it (rule 5).
+// pin prevents the log from being truncated while a manifest is being sent, and a little longer,
+// because the follower resumes with the entry after it (rule 5).
 type pin struct {
 	until time.Time // zero while the manifest is open
 }
@@ -86,14 +86,14 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	return []*raft.SnapshotMeta{m}, nil
 }
 
-// Open opens the manifest for sending, or a received one for restoring.
+// Open opens the manifest for sending, or a received one for installing.
 func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
 	if id != manifestID {
 		return s.openStaged(id)
 	}
 	p := &pin{}
 	s.mu.Lock()
-	s.mu.pins[p] = true // pin before reading the manifest, so that its index is not cut in between
+	s.mu.pins[p] = true // pin before reading the manifest, so that its index is not truncated in between
 	s.mu.Unlock()
 	d, manifest, err := s.g.sm.Manifest()
 	if err == nil && d.Index == 0 {
@@ -134,7 +134,7 @@ func (s *snapshotStore) unpin(p *pin) {
 	delete(s.mu.pins, p)
 }
 
-// pinned reports whether the log must not be cut now, and drops expired pins.
+// pinned reports whether the log must not be truncated now, and drops expired pins.
 func (s *snapshotStore) pinned() bool {
 	if s.g.log.o.test.without(5) {
 		return false
@@ -164,7 +164,7 @@ func (s *snapshotStore) Create(_ raft.SnapshotVersion, index, _ uint64, _ raft.C
 }
 
 // sink keeps a received manifest in memory. Close only stages it; it becomes durable when raft
-// restores it (rule 9).
+// installs it (rule 9).
 type sink struct {
 	bytes.Buffer
 	s  *snapshotStore
@@ -176,7 +176,7 @@ func (k *sink) Cancel() error { return nil }
 func (k *sink) Close() error {
 	k.s.mu.Lock()
 	defer k.s.mu.Unlock()
-	clear(k.s.mu.staged) // raft has abandoned any that it did not restore
+	clear(k.s.mu.staged) // raft has abandoned any that it did not install
 	k.s.mu.staged[k.id] = k
 	return nil
 }

@@ -64,7 +64,7 @@ type entryID struct{ index, term uint64 }
 func newLogStore(g *Group, w *wal.GroupLog) *logStore { return &logStore{g: g, wal: w} }
 
 // recover reconciles the log with the manifest at startup. A crash may have interrupted an install
-// between its two steps, or undone a cut of the log.
+// between its two steps, or undone a truncation of the log.
 func (s *logStore) recover() error {
 	d := s.g.sm.Durable()
 	first, last := s.wal.First(), s.wal.Last()
@@ -225,9 +225,9 @@ func (s *logStore) setStale(e entryID) {
 	s.mu.stale = e
 }
 
-// remembered returns raft's cached term for the entry at index, if it differs from the entry's real
+// cachedTerm returns raft's cached term for the entry at index, if it differs from the entry's real
 // term (rule 13).
-func (s *logStore) remembered(index uint64) (term uint64, differs bool) {
+func (s *logStore) cachedTerm(index uint64) (term uint64, differs bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.mu.stale.term, index != 0 && s.mu.stale.index == index && !s.g.log.o.test.without(13)
@@ -315,18 +315,19 @@ func (s *logStore) empty(d Durable) error {
 	if last := s.wal.Last(); last != d.Index || last <= 1 || s.g.log.o.test.without(1) {
 		return nil
 	}
-	return s.cut(d.Index + 1)
+	return s.truncate(d.Index + 1)
 }
 
-// cutBelow removes the entries below index, which is at most F. It keeps the entry at F itself.
-func (s *logStore) cutBelow(index uint64) error {
+// truncateBelow removes the entries below index, which is at most F. It keeps the entry at F
+// itself.
+func (s *logStore) truncateBelow(index uint64) error {
 	if first, last := s.wal.First(), s.wal.Last(); first == 0 || first >= index || last < index {
 		return nil
 	}
-	return s.cut(index)
+	return s.truncate(index)
 }
 
-func (s *logStore) cut(index uint64) error {
+func (s *logStore) truncate(index uint64) error {
 	if err := s.wal.CutBelow(index); err != nil {
 		return fmt.Errorf("raftlog: group %d: %w", s.g.id, err)
 	}

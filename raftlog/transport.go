@@ -230,7 +230,7 @@ func (t *transport) sendAppend(id raft.ServerID, q *raft.AppendEntriesRequest, r
 		return nil, fmt.Errorf("%w: queue to %s stays full", errUnsent, id)
 	}
 	t.updateProgress(id, q.Term, func(p *progress) { p.attempted = time.Now() })
-	parts := cutAppend(q)
+	parts := splitAppend(q)
 	a := &appendCall{t: t, id: id, peer: p, q: q, resp: resp, done: done, limit: t.log.o.Timings.Append + transmission(p.backlog())}
 	for _, l := range q.Entries {
 		a.limit += transmission(len(l.Data))
@@ -254,9 +254,9 @@ func transmission(bytes int) time.Duration {
 	return time.Duration(bytes) * time.Second / slowestBytesPerSecond
 }
 
-// cutAppend splits a request into messages of at most appendBytesMax, or of a single larger entry.
-// Each is a complete request that continues after the last entry of the previous one.
-func cutAppend(q *raft.AppendEntriesRequest) []*raft.AppendEntriesRequest {
+// splitAppend splits a request into messages of at most appendBytesMax, or of a single larger
+// entry. Each is a complete request that continues after the last entry of the previous one.
+func splitAppend(q *raft.AppendEntriesRequest) []*raft.AppendEntriesRequest {
 	var parts []*raft.AppendEntriesRequest
 	part := *q
 	part.Entries = nil
@@ -300,7 +300,7 @@ func (a *appendCall) answered(m *message, err error) {
 			p.matched(index, term)
 			p.commit = min(a.q.LeaderCommitIndex, index)
 		})
-		a.t.tellCommit(a.id)
+		a.t.notifyCommit(a.id)
 	}
 	a.done(err)
 }

@@ -31,7 +31,7 @@ func (e *election) answerVote(q any, candidate string) (answer any, err error) {
 		}
 	}
 	answer, err = e.group.tr.pass(q, nil)
-	e.rememberPromise(q, answer, candidate)
+	e.recordPromise(q, answer, candidate)
 	e.campaignInstead(q, answer)
 	return answer, err
 }
@@ -113,11 +113,11 @@ type promise struct {
 	at   time.Time
 }
 
-// rememberPromise records a granted vote or pre-vote. Only the first in a term counts. Otherwise a
+// recordPromise records a granted vote or pre-vote. Only the first in a term counts. Otherwise a
 // candidate that receives no responses and keeps retrying would block this replica forever. A
 // replica that is itself polling makes no promise to those after it in the order. Nor does any
 // to its last leader, which may have stepped down because it receives nothing.
-func (e *election) rememberPromise(q, answer any, candidate string) {
+func (e *election) recordPromise(q, answer any, candidate string) {
 	g, term := e.group, uint64(0)
 	switch a := answer.(type) {
 	case *raft.RequestVoteResponse:
@@ -126,8 +126,8 @@ func (e *election) rememberPromise(q, answer any, candidate string) {
 		}
 	case *raft.RequestPreVoteResponse:
 		lost := e.newest.Load()
-		goesFirst := lost != nil && lost.node == candidate || e.asking.Load() && g.turn(candidate, "") > g.turn(g.log.o.Node, "")
-		if a.Granted && !goesFirst {
+		precedes := lost != nil && lost.node == candidate || e.polling.Load() && g.turn(candidate, "") > g.turn(g.log.o.Node, "")
+		if a.Granted && !precedes {
 			term = q.(*raft.RequestPreVoteRequest).Term
 		}
 	}

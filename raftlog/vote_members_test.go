@@ -94,7 +94,7 @@ func TestRule17LeaderDoesNotRemoveItself(t *testing.T) {
 						w.test = without(17)
 					}
 					w.boot(names...)
-					l := w.settledLeader()
+					l := w.stableLeader()
 					w.writes(5)
 					others := slices.DeleteFunc(slices.Clone(w.nodes), func(n *node) bool { return n == l })
 					for _, n := range others {

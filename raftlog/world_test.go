@@ -343,12 +343,12 @@ func (w *world) waitLeader() *node {
 	return l
 }
 
-// settledLeader waits until all nodes are up and follow one leader, so that no candidate can depose
+// stableLeader waits until all nodes are up and follow one leader, so that no candidate can depose
 // it.
-func (w *world) settledLeader() *node {
+func (w *world) stableLeader() *node {
 	w.t.Helper()
 	var l *node
-	settled := func() bool {
+	stable := func() bool {
 		if l = w.leader(); l == nil {
 			return false
 		}
@@ -360,7 +360,7 @@ func (w *world) settledLeader() *node {
 		}
 		return true
 	}
-	if !w.until(30*time.Second, settled) {
+	if !w.until(30*time.Second, stable) {
 		w.t.Fatalf("no leader that all follow: %s", w.describe())
 	}
 	return l
@@ -452,7 +452,7 @@ func (w *world) describe() string {
 		if g := n.group(); g != nil {
 			cur, durable := n.machine.state()
 			s += fmt.Sprintf("\n  %s: machine %d (%d commands) durable %d restored %d; %+v; err %v",
-				n.name, cur.Index, cur.Commands, durable.Index, n.machine.mu.restored, g.Status(), g.Err())
+				n.name, cur.Index, cur.Commands, durable.Index, n.machine.mu.installed, g.Status(), g.Err())
 		} else {
 			s += fmt.Sprintf("\n  %s: down", n.name)
 		}

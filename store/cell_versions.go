@@ -66,7 +66,7 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes
 			r.Outdated++
 		}
 	}
-	t.placeMerged(c, keys, r.Timestamp)
+	t.indexMerged(c, keys, r.Timestamp)
 	return m.rewriteLast(s, c.appendRow)
 }
 
@@ -157,8 +157,8 @@ func (c *cellMerge) apply(row *mergedRow, i int, op batch.Op) bool {
 	return changed || op == batch.Remember // which renews the marker
 }
 
-// placeMerged replaces the stored rows in the index and the deletion vectors.
-func (t *Tablet) placeMerged(c *cellMerge, keys *batch.Keys, at Timestamp) {
+// indexMerged replaces the stored rows in the index and the deletion vectors.
+func (t *Tablet) indexMerged(c *cellMerge, keys *batch.Keys, at Timestamp) {
 	m, x := t.mu.mem, &t.scratch
 	base := m.rows - uint32(len(c.rows))
 	m.lookups.Lock()

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// tabletLife simulates a tablet with flushes of one size, which are compacted as soon as they are
-// due.
-type tabletLife struct {
+// tabletHistory simulates a tablet with flushes of one size, which are compacted as soon as they
+// are due.
+type tabletHistory struct {
 	flushMiB int
 	flushes  int
 	keysMiB  int // total size with one row per key; 0 means that all keys are new and increase with time
@@ -25,7 +25,7 @@ type tabletLife struct {
 
 const rowsPerMiB = 64 // enough rows to compute shares of dead rows
 
-func (l *tabletLife) add(mib int, lo, hi int64) {
+func (l *tabletHistory) add(mib int, lo, hi int64) {
 	l.next++
 	l.disks = append(l.disks, &diskRowSet{
 		added:  added{id: l.next, rows: uint64(mib * rowsPerMiB), parquet: file{size: int64(mib) << (20 - l.smaller)}},
@@ -33,7 +33,7 @@ func (l *tabletLife) add(mib int, lo, hi int64) {
 	})
 }
 
-func (l *tabletLife) run() {
+func (l *tabletHistory) run() {
 	l.rng = rand.New(rand.NewPCG(1, 2))
 	for i := range l.flushes {
 		lo, hi := int64(i)*1000, int64(i)*1000+1500 // some rows come late
@@ -58,7 +58,7 @@ func (l *tabletLife) run() {
 	}
 }
 
-func (l *tabletLife) living() (n int) {
+func (l *tabletHistory) living() (n int) {
 	for _, d := range l.disks {
 		n += int(d.rows) - int(d.deletions.count.Load())
 	}
@@ -66,7 +66,7 @@ func (l *tabletLife) living() (n int) {
 }
 
 // deleteRow deletes the live row with number at.
-func (l *tabletLife) deleteRow(at int) {
+func (l *tabletHistory) deleteRow(at int) {
 	for _, d := range l.disks {
 		n := int(d.rows) - int(d.deletions.count.Load())
 		if at >= n {
@@ -81,7 +81,7 @@ func (l *tabletLife) deleteRow(at int) {
 	}
 }
 
-func (l *tabletLife) compact(picked []*diskRowSet) {
+func (l *tabletHistory) compact(picked []*diskRowSet) {
 	rows, lo, hi := 0, picked[0].ranges[0].lo, picked[0].ranges[0].hi
 	for _, d := range picked {
 		rows += int(d.rows) - int(d.deletions.count.Load())
@@ -95,7 +95,7 @@ func (l *tabletLife) compact(picked []*diskRowSet) {
 }
 
 // overlap returns the maximum number of rowsets whose ranges contain the same key.
-func (l *tabletLife) overlap() (most int) {
+func (l *tabletHistory) overlap() (most int) {
 	for _, d := range l.disks {
 		n := 0
 		for _, o := range l.disks {
@@ -111,19 +111,19 @@ func (l *tabletLife) overlap() (most int) {
 // TestCompactionPolicy pins a tablet's file count, height and write amplification.
 func TestCompactionPolicy(t *testing.T) {
 	for name, c := range map[string]struct {
-		life          tabletLife
+		history       tabletHistory
 		files, height int
 		again         float64
 		space         float64 // MiB at the end
 	}{
-		"times, a large flush":     {tabletLife{flushMiB: 30, flushes: 700}, 100, 2, 1.1, 21_000},
-		"times, a trickle":         {tabletLife{flushMiB: 1, flushes: 4000}, 30, 2, 3, 4000},
-		"times, a day of 8 KiB":    {tabletLife{flushMiB: 1, flushes: 720, smaller: 7}, 10, 2, 5, 720},
-		"few rows, 20 times":       {tabletLife{flushMiB: 3, flushes: 720, keysMiB: 108, smaller: 9}, 10, 10, 4, 172},
-		"random keys, 2.5 GiB":     {tabletLife{flushMiB: 30, flushes: 1500, keysMiB: 2500}, 25, 25, 4, 4200},
-		"one day's rows, 20 times": {tabletLife{flushMiB: 10, flushes: 2000, keysMiB: 1000}, 25, 25, 4, 1700},
+		"times, a large flush":     {tabletHistory{flushMiB: 30, flushes: 700}, 100, 2, 1.1, 21_000},
+		"times, a trickle":         {tabletHistory{flushMiB: 1, flushes: 4000}, 30, 2, 3, 4000},
+		"times, a day of 8 KiB":    {tabletHistory{flushMiB: 1, flushes: 720, smaller: 7}, 10, 2, 5, 720},
+		"few rows, 20 times":       {tabletHistory{flushMiB: 3, flushes: 720, keysMiB: 108, smaller: 9}, 10, 10, 4, 172},
+		"random keys, 2.5 GiB":     {tabletHistory{flushMiB: 30, flushes: 1500, keysMiB: 2500}, 25, 25, 4, 4200},
+		"one day's rows, 20 times": {tabletHistory{flushMiB: 10, flushes: 2000, keysMiB: 1000}, 25, 25, 4, 1700},
 	} {
-		l := c.life
+		l := c.history
 		l.run()
 		space := int64(0)
 		for _, d := range l.disks {

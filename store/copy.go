@@ -158,10 +158,10 @@ func (t *Tablet) durableFiles() map[string]file {
 	return out
 }
 
-// Restore durably replaces the tablet's state with another replica's manifest, whose files Prepare
-// has fetched. The manifest must not be older than the local one. It may lack compactions that were
-// executed here, which the log then repeats. Rejecting such a manifest could stall the tablet,
-// because a new leader may need this replica before it can execute them itself.
+// Restore durably installs another replica's manifest as the tablet's state. It needs the files
+// that Prepare has fetched. The manifest must not be older than the local one. It may lack
+// compactions that were executed here, which the log then repeats. Rejecting such a manifest could
+// stall the tablet, because a new leader may need this replica before it can execute them itself.
 func (t *Tablet) Restore(d Durable, body []byte) error {
 	m, err := t.parseOwn(body)
 	if err != nil {
@@ -201,7 +201,7 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 	if err != nil {
 		return err
 	}
-	if err := t.manifest.restore(m, body); err != nil {
+	if err := t.manifest.install(m, body); err != nil {
 		releaseAll(fresh.disks)
 		return err
 	}
@@ -213,7 +213,7 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 // replace swaps the entire state. Files that the new state does not need are deleted once no scan
 // uses them.
 func (t *Tablet) replace(fresh *state, need map[string]file) {
-	for name, f := range t.prepared { // left from a manifest that was never restored
+	for name, f := range t.prepared { // left from a manifest that was never installed
 		t.remove(preparedName(name, f))
 	}
 	clear(t.prepared)

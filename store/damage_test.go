@@ -137,7 +137,7 @@ var namedOffset = regexp.MustCompile(` at \d+|(missing|not exist|bytes of hash)`
 // TestDamage applies each kind of damage to each file of a tablet whose log is truncated. Check
 // must report the damage that matters. Open must reject the file by name, or scans must fail rather
 // than return wrong rows. With a peer, scans must return the right rows immediately, and a repair
-// must restore identical files.
+// must produce identical files.
 func TestDamage(t *testing.T) {
 	w := newDamageFixture(t)
 	if got := w.good.rows(ScanOptions{Ordered: true}); got != wornRows {

@@ -97,10 +97,10 @@ sync d/3/manifest
 			t.Errorf("prepare: %s lacks %s", prepared, part)
 		}
 	}
-	restored := calls()
-	if i, j := strings.LastIndex(restored, ".fetch "), strings.Index(restored, "syncdir d/3\ncreate d/3/manifest.tmp\nwrite "+
+	installed := calls()
+	if i, j := strings.LastIndex(installed, ".fetch "), strings.Index(installed, "syncdir d/3\ncreate d/3/manifest.tmp\nwrite "+
 		"d/3/manifest.tmp\nsync d/3/manifest.tmp\nrename d/3/manifest.tmp d/3/manifest\nsyncdir d/3\n"); i < 0 || j < i {
-		t.Errorf("restore:\n%s", restored)
+		t.Errorf("restore:\n%s", installed)
 	}
 }
 
@@ -171,19 +171,19 @@ func TestDivergentFlushAdoptsLeaderFiles(t *testing.T) {
 	both(pairs(batch.Upsert, 1, 6))
 	both(pairs(batch.Delete, 3, 0))
 	other := b.mu.frozen[0] // encode as if the deletions after the Freeze had preceded it
-	settled := other.manifest
+	saved := other.manifest
 	other.manifest.timestamp, other.manifest.horizon = math.MaxInt64, math.MaxInt64
 	if err := errors.Join(a.work(), b.work()); err != nil {
 		t.Fatal(err)
 	}
-	other.manifest = settled
+	other.manifest = saved
 	f := a.mu.frozen[0]
 	both(a.commitOf(f).entry())
 	both(pairs(batch.Delete, 4, 0))
-	cut := 0
+	streams := 0
 	b.manager.options.Fetch = func(_ context.Context, _ ID, name string, off int64) (io.ReadCloser, error) {
 		in, err := a.OpenFile(name, off)
-		if cut++; cut%2 == 1 && err == nil { // every other stream is interrupted
+		if streams++; streams%2 == 1 && err == nil { // every other stream is interrupted
 			return struct {
 				io.Reader
 				io.Closer

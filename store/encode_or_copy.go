@@ -282,7 +282,7 @@ func (t *Tablet) compare(f *frozenRowSet, w *waitingCommit) {
 }
 
 // differs records that this replica has diverged from the leader. The replica continues with the
-// leader's files. Its status shows the difference until it is restored or reopened.
+// leader's files. Its status shows the difference until it installs a manifest or is reopened.
 func (t *Tablet) differs(job uint64, what, got, want string) {
 	t.log.Error("replica differs from the leader", "job", job, "what", what, "got", got, "want", want)
 	t.mu.Lock()

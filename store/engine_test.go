@@ -246,7 +246,7 @@ func TestAdvance(t *testing.T) {
 	}
 }
 
-// A scan sees the state at its start, regardless of concurrent flushes, deletions and restores.
+// A scan sees the state at its start, regardless of concurrent flushes, deletions and installs.
 func TestScanKeepsItsRowSets(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	s.apply(pairs(batch.Upsert, 1, 10, 2, 20), 100)

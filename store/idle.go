@@ -26,22 +26,22 @@ const (
 type idle struct {
 	applied uint64    // the last applied entry at the previous call of due
 	quiet   time.Time // when that entry was first seen
-	looked  time.Time // time of the last check
+	checked time.Time // time of the last check
 }
 
 // due reports whether a check is due, given the last applied entry and how long to wait for
 // another.
 func (i *idle) due(applied uint64, wait time.Duration, now time.Time) bool {
-	if i.looked.IsZero() {
-		i.looked = now
+	if i.checked.IsZero() {
+		i.checked = now
 	}
 	if applied != i.applied || i.quiet.IsZero() {
 		i.applied, i.quiet = applied, now
 	}
-	if now.Sub(i.quiet) < wait && now.Sub(i.looked) < idleMost {
+	if now.Sub(i.quiet) < wait && now.Sub(i.checked) < idleMost {
 		return false
 	}
-	i.quiet, i.looked = now, now
+	i.quiet, i.checked = now, now
 	return true
 }
 

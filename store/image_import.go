@@ -54,7 +54,7 @@ func (m *Manager) Import(ctx context.Context, o ImportOptions) error {
 			disks[i].deletions.set(k.row, k.at)
 		}
 	}
-	if err := f.restore(from, from.appendTo(nil, disks)); err != nil {
+	if err := f.install(from, from.appendTo(nil, disks)); err != nil {
 		return err
 	}
 	return f.close()

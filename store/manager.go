@@ -224,7 +224,7 @@ func (m *Manager) load(spec Spec, first uint64) (*Tablet, error) {
 	switch {
 	case err == nil:
 		f.reached, f.changes = m.reached, m.options.Changes
-		if err := f.settle(from, first); err != nil {
+		if err := f.stabilize(from, first); err != nil {
 			return nil, err
 		}
 	case isMissing(err) && first > 1:

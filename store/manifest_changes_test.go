@@ -98,7 +98,7 @@ func TestManifestChanges(t *testing.T) {
 				if perr != nil {
 					t.Fatal(perr)
 				}
-				err = f.restore(m, body)
+				err = f.install(m, body)
 			} else {
 				err = f.add(&c.m, c.disks)
 			}

@@ -42,15 +42,15 @@ type manifestFile struct {
 	full   int64        // size of the newest full manifest record
 	before manifestBase // the newest record, on which the next delta builds
 
-	reached  func(Point)
-	changes  func() bool // reports whether deltas may be written instead of full manifests
-	restored bool        // the newest record came from another replica
-	newDir   bool        // the name of the tablet's directory is not synced yet
+	reached   func(Point)
+	changes   func() bool // reports whether deltas may be written instead of full manifests
+	installed bool        // the newest record came from another replica
+	newDir    bool        // the name of the tablet's directory is not synced yet
 }
 
 const (
 	manifestMagic  = "NYMANIF1"
-	restoredMagic  = "NYMANIR1"
+	installedMagic = "NYMANIR1"
 	manifestHeader = 24
 	manifestGrowth = 32 << 10 // a file is rewritten once it exceeds both this and manifestTimes full manifests
 	manifestTimes  = 4
@@ -69,7 +69,7 @@ func manifestRecord(magic string, seq uint64, body []byte) []byte {
 
 // parseManifestRecord returns the record at the start of b. body is nil if there is no valid one.
 func parseManifestRecord(b []byte) (seq uint64, body []byte, size int) {
-	if len(b) < manifestHeader || string(b[:8]) != manifestMagic && string(b[:8]) != restoredMagic {
+	if len(b) < manifestHeader || string(b[:8]) != manifestMagic && string(b[:8]) != installedMagic {
 		return 0, nil, 0
 	}
 	n := int(binary.LittleEndian.Uint32(b[16:]))
@@ -85,15 +85,15 @@ func parseManifestRecord(b []byte) (seq uint64, body []byte, size int) {
 
 // lastManifest is the final state of a manifest file.
 type lastManifest struct {
-	seq      uint64
-	bodies   [][]byte // the newest full manifest and the deltas after it
-	at, end  int      // byte range of the last record
-	torn     bool     // bytes follow the last record
-	restored bool
+	seq       uint64
+	bodies    [][]byte // the newest full manifest and the deltas after it
+	at, end   int      // byte range of the last record
+	torn      bool     // bytes follow the last record
+	installed bool
 }
 
 // readManifests returns the last intact record of a manifest file. Any bytes after it are a torn
-// write that was never relied on. They are ignored, and replaying the log restores what they
+// write that was never relied on. They are ignored, and replaying the log recreates what they
 // contained.
 func readManifests(b []byte) (last lastManifest, err error) {
 	for last.end < len(b) {
@@ -105,7 +105,7 @@ func readManifests(b []byte) (last lastManifest, err error) {
 			last.bodies = last.bodies[:0]
 		}
 		last.bodies = append(last.bodies, found)
-		last.seq, last.at, last.end, last.restored = s, last.end, last.end+n, string(b[last.end:][:8]) == restoredMagic
+		last.seq, last.at, last.end, last.installed = s, last.end, last.end+n, string(b[last.end:][:8]) == installedMagic
 	}
 	last.torn = last.end < len(b)
 	for at := last.end + 8&^7; at < len(b); at += 8 {
@@ -169,7 +169,7 @@ func openManifest(fsys vfs.FS, dir string) (*manifestFile, *manifest, error) {
 		return nil, nil, err
 	}
 	f := &manifestFile{fs: fsys, name: path.Join(dir, manifestName), seq: last.seq, size: int64(last.end), full: int64(len(last.bodies[0])),
-		before: m.base(), restored: last.restored}
+		before: m.base(), installed: last.installed}
 	if !last.torn {
 		if f.file, err = fsys.OpenFile(f.name); err != nil {
 			return nil, nil, fmt.Errorf("store: manifest: %w", err)
@@ -178,13 +178,13 @@ func openManifest(fsys vfs.FS, dir string) (*manifestFile, *manifest, error) {
 	return f, m, nil
 }
 
-// settle prepares a file that was just opened for being relied on. m is its newest manifest, and
+// stabilize prepares a file that was just opened for being relied on. m is its newest manifest, and
 // first is where the log starts. A failed attempt or a killed process may have left the file's name
 // or its last record unsynced, and a power loss would then undo them after the log was truncated.
 //
 // Reads open thousands of sleeping tablets, so those are not synced. Their logs are truncated
 // already, and their next record replaces the file.
-func (f *manifestFile) settle(m *manifest, first uint64) error {
+func (f *manifestFile) stabilize(m *manifest, first uint64) error {
 	if m.closed != 0 && first > m.durable.Index {
 		return f.close()
 	}
@@ -230,14 +230,14 @@ func (f *manifestFile) add(m *manifest, disks []*diskRowSet) error {
 		f.full = int64(len(record))
 	}
 	f.reached(ManifestSynced)
-	f.restored = false
+	f.installed = false
 	return nil
 }
 
-// restore durably replaces the file with m, which another replica sent as body.
-func (f *manifestFile) restore(m *manifest, body []byte) error {
-	err := f.replace(manifestRecord(restoredMagic, f.seq+1, body), m.base())
-	f.restored = f.restored || err == nil
+// install durably replaces the file with m, which another replica sent as body.
+func (f *manifestFile) install(m *manifest, body []byte) error {
+	err := f.replace(manifestRecord(installedMagic, f.seq+1, body), m.base())
+	f.installed = f.installed || err == nil
 	return err
 }
 
@@ -254,7 +254,7 @@ func (f *manifestFile) replace(record []byte, before manifestBase) error {
 	if err != nil {
 		return fmt.Errorf("store: manifest %s: %w", f.name, err)
 	}
-	f.size, f.full, f.before, f.restored = int64(len(record)), int64(len(record)), before, false
+	f.size, f.full, f.before, f.installed = int64(len(record)), int64(len(record)), before, false
 	f.seq++
 	if f.file, err = f.fs.OpenFile(f.name); err != nil {
 		f.file = nil // the record is durable; the next one replaces the file again

@@ -50,7 +50,7 @@ func TestManualCompaction(t *testing.T) {
 // A manual compaction combines any number of small files into one, and rewrites large ones only for
 // their dead rows.
 func TestPickAll(t *testing.T) {
-	l := tabletLife{}
+	l := tabletHistory{}
 	for range 30 {
 		l.add(1, 0, 100)
 	}

@@ -281,7 +281,7 @@ func (f *memFeed) load(r *run) error {
 			kept = append(kept, k)
 		}
 		if r.refs = kept; f.held(r) > f.bytes && len(kept) > 1 {
-			below = f.cut(r)
+			below = f.halve(r)
 		}
 		rows, size = rows+int64(b.rows.Rows), size+b.rows.MemoryBytes()
 	}
@@ -306,8 +306,8 @@ func (f *memFeed) sort(keys *batch.Keys, order []uint32) []uint32 {
 // held returns the memory that the rows of r use in this feed.
 func (f *memFeed) held(r *run) int64 { return int64(len(r.keys.Data) + len(r.refs)*sortBytes) }
 
-// cut keeps the first half of the rows in r, and returns the first key of the rest.
-func (f *memFeed) cut(r *run) []byte {
+// halve keeps the first half of the rows in r, and returns the first key of the rest.
+func (f *memFeed) halve(r *run) []byte {
 	order := f.sort(r.keys, nil)
 	half := len(order) / 2
 	below := bytes.Clone(r.keys.At(int(order[half])))

@@ -21,7 +21,7 @@ import (
 )
 
 // The model test generates one log of random commands. Three replicas apply it while they lag,
-// crash, delay Commits and are restored from each other. The model, a plain list of row versions,
+// crash, delay Commits and install each other's manifests. The model, a plain list of row versions,
 // applies it too. Every few steps, each replica must match the model at every readable timestamp,
 // have the model's ledger for its entry, and have the same file contents as the other replicas.
 
@@ -427,8 +427,8 @@ func (m *model) crash(r *modelReplica) {
 	m.open(r)
 }
 
-// restore copies one replica's manifest to another, which may be empty.
-func (m *model) restore(r, from *modelReplica) {
+// install copies one replica's manifest to another, which may be empty.
+func (m *model) install(r, from *modelReplica) {
 	d, body, err := from.tablet.Manifest()
 	if err != nil || r == from {
 		return
@@ -508,7 +508,7 @@ func (m *model) run(steps int) error {
 			m.crash(r)
 		case 15:
 			if m.rng.IntN(2) == 0 {
-				m.restore(r, m.replicas[m.rng.IntN(3)])
+				m.install(r, m.replicas[m.rng.IntN(3)])
 			}
 		}
 		if m.fault == nil && m.rng.IntN(3) == 0 {

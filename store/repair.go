@@ -145,7 +145,7 @@ func (m *Manager) adoptManifest(ctx context.Context, spec Spec, dir string, body
 		return err
 	}
 	f := &manifestFile{fs: m.options.FS, name: path.Join(dir, manifestName)}
-	if err := f.restore(from, body); err != nil {
+	if err := f.install(from, body); err != nil {
 		return err
 	}
 	m.options.Logger.Warn("adopted another replica's manifest", "tablet", uint64(spec.ID), "index", from.durable.Index)
@@ -172,7 +172,7 @@ func Extents(fsys vfs.FS, dir string) ([]Extent, error) {
 			continue
 		}
 		if m, err := last.head(); err == nil && m.tablet == uint64(id) {
-			out = append(out, Extent{id, m.durable.Index, last.restored})
+			out = append(out, Extent{id, m.durable.Index, last.installed})
 		}
 	}
 	return out, err

@@ -26,7 +26,7 @@ type Status struct {
 	Hash      rowset.Hash // hash of the durable manifest; equal on replicas with equal Durable and Committed
 	Failed    error       // why the replica has stopped applying entries
 	Fault     error       // last error of background work, which is being retried
-	Differs   error       // how a flush differed from the leader's, since the replica was opened or restored
+	Differs   error       // how a flush differed from the leader's, since the replica was opened or installed a manifest
 	Damage    error       // a damaged file that is being copied from another replica
 	Deleted   int64       // dead rows in DiskRowSets
 	DeadBytes int64       // their approximate size in the files

@@ -71,7 +71,7 @@ func fail(status int, code string) http.HandlerFunc {
 	}
 }
 
-func cut(text string) http.HandlerFunc {
+func truncated(text string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		io.WriteString(w, text)
 		w.(http.Flusher).Flush()
@@ -92,7 +92,7 @@ func TestPutIsResentOnlyIfThatIsSafeOrWanted(t *testing.T) {
 		failed, unknown bool
 	}{
 		"no response":          {WriteOptions{}, drop, ok, 1, true, true},
-		"half a response":      {WriteOptions{}, cut("{"), ok, 1, true, true},
+		"half a response":      {WriteOptions{}, truncated("{"), ok, 1, true, true},
 		"no quorum":            {WriteOptions{}, fail(503, "no_quorum"), ok, 1, true, true},
 		"not written":          {WriteOptions{}, fail(503, "not_written"), ok, 2, false, false},
 		"always busy":          {WriteOptions{}, fail(503, "busy"), fail(503, "busy"), 2, true, false},
@@ -143,7 +143,7 @@ func TestTruncatedScanIsAnError(t *testing.T) {
 		io.WriteString(w, one)
 	}
 	for want, first := range map[string]http.HandlerFunc{
-		"1 error": cut(one), "1 1 error": reply(one + one + `{"id":2}`), "error": unframed, "1": cut(""),
+		"1 error": truncated(one), "1 1 error": reply(one + one + `{"id":2}`), "error": unframed, "1": truncated(""),
 	} {
 		table, _ := start(t, first, reply(one))
 		var got []string

@@ -181,7 +181,7 @@ type Connector struct {
 	Table      string      `json:"table"`
 	State      string      `json:"state"` // running, paused, failed, starting, unassigned, pausing, suspended, stopped
 	Reason     string      `json:"reason,omitempty"`
-	Decision   uint32      `json:"decision"` // the settings version in force
+	Decision   uint32      `json:"decision"` // the active settings version
 	LagRecords int64       `json:"lag_records"`
 	LagSeconds float64     `json:"lag_seconds"`
 	LagUnknown bool        `json:"lag_unknown,omitempty"`      // the lag is not known yet; both numbers are lower bounds, and never 0
@@ -325,7 +325,7 @@ type Local struct {
 	Proposes  bool     `json:"proposes,omitempty"`   // that becomes the next revision once all nodes have it
 	Running   string   `json:"running,omitempty"`    // digest of the definition that it runs, which the fields above describe
 	Revision  uint64   `json:"revision,omitempty"`   // the newest with which its connectors and exports were reconciled
-	FileNotes []string `json:"file_notes,omitempty"` // what in its file is not in force
+	FileNotes []string `json:"file_notes,omitempty"` // what in its file is not active
 
 	IgnoredWrites map[string]int64 `json:"ignored_writes,omitempty"` // by table
 	Tableless     []Tableless      `json:"tableless,omitempty"`      // set by the node that leads the catalog

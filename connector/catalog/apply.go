@@ -60,7 +60,7 @@ func (c *change) execute(command Command) Result {
 	}
 	result := command.apply(c)
 	c.forgetJobs(func(j Job) bool { return !c.view().runsJobs(j.Node) })
-	c.forgetEarly()
+	c.clearSleepLedger()
 	return result
 }
 

@@ -121,8 +121,8 @@ func (s *Snapshot) hasRange(t *Table, location string, p Partition) bool {
 // awaited archives have it.
 func (s *Snapshot) isArchived(t *Table, p Partition, locations ...string) bool {
 	all := slices.Concat(locations, s.AwaitedArchives(t, locations...))
-	early := t.Early != nil && t.Early.Low <= p.Low
-	return s.Sleeps(p) && !early && !slices.ContainsFunc(all, func(l string) bool { return !s.hasRange(t, l, p) })
+	sleepsAhead := t.SleepLedger != nil && t.SleepLedger.Low <= p.Low
+	return s.Sleeps(p) && !sleepsAhead && !slices.ContainsFunc(all, func(l string) bool { return !s.hasRange(t, l, p) })
 }
 
 // AwaitsArchive reports whether a table's oldest range waits for an export so that it can be dropped.

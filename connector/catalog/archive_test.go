@@ -28,7 +28,7 @@ func TestNewTableWithAnArchiveGetsNoFloor(t *testing.T) {
 	}
 }
 
-func TestArchiveOfFormatGuardsIsKnownAfterAnUpgrade(t *testing.T) {
+func TestArchiveOfFormat6IsKnownAfterAnUpgrade(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
 	r.want(Done, RaiseFormat{FormatGuards})

@@ -15,7 +15,7 @@ import (
 //
 // No write waits forever. Current ranges are exempt, old ones always get a share of the limit, and
 // each table may have one old range awake. A tablet can sleep without waiting for any other tablet
-// (early.go).
+// (sleep_ledger.go).
 const (
 	defaultTabletLimit = 1000 // until a node has recorded its own
 	oldShare           = 4    // old tablets may use this fraction of the limit, however many others are awake
@@ -158,10 +158,10 @@ func (s *Snapshot) Bounded(now Micros) Micros {
 	return now
 }
 
-// Starting returns a function that reports whether a range's tablet was just created or woken together
-// with many others. Its replicas may not run yet, and that is not a fault. The function must not be
-// called concurrently.
-func (s *Snapshot) Starting(at Times) func(*Tablet) bool {
+// InStartupGrace returns a function that reports whether a range's tablet was just created or woken
+// together with many others. Its replicas may not run yet, and that is not a fault. The function
+// must not be called concurrently.
+func (s *Snapshot) InStartupGrace(at Times) func(*Tablet) bool {
 	crowded := map[TableID]bool{}
 	return func(t *Tablet) bool {
 		table, ok := s.TableByID(t.Table)

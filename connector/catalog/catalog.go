@@ -30,7 +30,7 @@ type Options struct {
 	Dir         string
 	SaveEntries int           // save after this many entries; 0 means 10,000
 	SaveBytes   int64         // or after this many bytes of entries; 0 means 4 MiB
-	SaveAge     time.Duration // or after this time, so that the log can be cut; 0 means 30s
+	SaveAge     time.Duration // or after this time, so that the log can be truncated; 0 means 30s
 	SaveSoon    time.Duration // or this long after the view changes, because a start uses the file; 0 means 2s
 	Logger      *slog.Logger  // nil means slog.Default
 	Reached     func(Point)   // called at each failpoint; only tests set it
@@ -281,7 +281,7 @@ func (c *Catalog) Manifest() (Durable, []byte, error) {
 	return c.mu.durable, c.mu.manifest, nil
 }
 
-// Prepare checks a manifest that is about to be restored. There are no files to fetch.
+// Prepare checks a manifest that is about to be installed. There are no files to fetch.
 func (c *Catalog) Prepare(_ context.Context, manifest []byte) error {
 	if _, err := parseImage(manifest); err != nil {
 		return fmt.Errorf("catalog: manifest: %w", err)
@@ -374,9 +374,9 @@ func (c *Catalog) saveInTime(ctx context.Context) error {
 }
 
 // Run saves after enough entries, bytes or time, and shortly after a change of the view. It calls
-// saved when the durable index has advanced, so that the log can be cut. It returns nil when ctx is
-// done, or the first error. It does not save before it returns: for a graceful stop, the caller
-// calls Save.
+// saved when the durable index has advanced, so that the log can be truncated. It returns nil when
+// ctx is done, or the first error. It does not save before it returns: for a graceful stop, the
+// caller calls Save.
 func (c *Catalog) Run(ctx context.Context, saved func()) error {
 	ticker := time.NewTicker(c.options.SaveAge)
 	defer ticker.Stop()

@@ -178,7 +178,7 @@ func (cmd SettleTable) apply(c *change) Result {
 	s := c.edit()
 	s.Tables = put(s.Tables, &next, tableID)
 	for i, k := range writers {
-		s.Connectors = put(s.Connectors, c.settled(k, cmd.Connectors[i].From), connectorName)
+		s.Connectors = put(s.Connectors, c.activated(k, cmd.Connectors[i].From), connectorName)
 	}
 	return c.done()
 }
@@ -194,8 +194,8 @@ func (s *Snapshot) checkChange(t *Table, fault func(string, ...any)) {
 		if len(k.Versions) == 0 {
 			continue
 		}
-		comes := k.Coming != nil && k.Coming.Schema != k.InForce().Schema
-		if comes != (t.Change != nil) || comes && k.Coming.Schema != t.Change.Schema.Version {
+		pending := k.Coming != nil && k.Coming.Schema != k.InForce().Schema
+		if pending != (t.Change != nil) || pending && k.Coming.Schema != t.Change.Schema.Version {
 			fault("table %s: connector %s does not match the table's pending schema", t.Name, k.Name)
 		}
 	}

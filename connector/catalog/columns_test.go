@@ -88,17 +88,17 @@ func TestChangeOfColumns(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", name, strings.Join(got, " "), want)
 		}
 	}
-	born := ""
+	addedIn := ""
 	for _, p := range table.Partitions {
 		tablet, _ := r.Snapshot().Tablet(p.Tablets[0])
-		born += fmt.Sprintf("%d%v ", tablet.Schema, tablet.Fences)
+		addedIn += fmt.Sprintf("%d%v ", tablet.Schema, tablet.Fences)
 		if got := table.SchemaAt(tablet.Schema); got.Version != tablet.Schema || len(got.Columns) != 4+int(tablet.Schema) {
 			t.Errorf("tablet %d: version %d with %d columns", tablet.ID, got.Version, len(got.Columns))
 		}
 	}
 	if want := fmt.Sprintf("%d%v %d%v ", 1, []offsets.SettingsFloor(nil), 2, []offsets.SettingsFloor{{Connector: "app", Version: 2},
-		{Connector: "web", Version: 3}}); born != want {
-		t.Errorf("tablets are created with %s, want %s", born, want)
+		{Connector: "web", Version: 3}}); addedIn != want {
+		t.Errorf("tablets are created with %s, want %s", addedIn, want)
 	}
 	r.want(Done, SetConnector{Name: "new", Table: "events", Settings: "a", Desired: Running})
 	if got := r.connector("new").InForce().Schema; got != 2 {

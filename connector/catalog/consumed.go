@@ -12,14 +12,14 @@ import (
 // Consumed is a moment at which Kafka had no record for a connector that is not below its
 // checkpoints now. The moment has two readings, which differ only if a clock is or was wrong.
 type Consumed struct {
-	// Life is that of the connector. Whatever lowers a checkpoint starts a new life, and thereby
-	// invalidates the watermark.
-	Life      uint32 `json:"life,omitempty"`
-	Time      Micros `json:"time"`      // to compare with the times in records
-	Timestamp Micros `json:"timestamp"` // to compare with the timestamps of rows
+	// Incarnation is Connector.Life. Whatever lowers a checkpoint starts a new incarnation, and
+	// thereby invalidates the watermark.
+	Incarnation uint32 `json:"life,omitempty"`
+	Time        Micros `json:"time"`      // to compare with the times in records
+	Timestamp   Micros `json:"timestamp"` // to compare with the timestamps of rows
 }
 
-// NoteConsumed sets the watermarks of connectors. It ignores those of another life.
+// NoteConsumed sets the watermarks of connectors. It ignores those of another incarnation.
 type NoteConsumed struct {
 	Connectors map[string]Consumed `json:"connectors"`
 }
@@ -30,7 +30,7 @@ func (NoteConsumed) Kind() Kind { return KindNoteConsumed }
 func (cmd NoteConsumed) apply(c *change) Result {
 	result := c.unchanged()
 	for _, k := range c.view().Connectors {
-		if at, ok := cmd.Connectors[k.Name]; ok && at.Life == k.Life && at != k.Consumed {
+		if at, ok := cmd.Connectors[k.Name]; ok && at.Incarnation == k.Life && at != k.Consumed {
 			next := *k
 			next.Consumed = at
 			result = c.withConnector(&next)
@@ -45,7 +45,7 @@ func (k *Connector) ConsumedAt(at Times) Consumed {
 }
 
 func (k *Connector) consumed() Consumed {
-	if k.Consumed.Life != k.Life {
+	if k.Consumed.Incarnation != k.Life {
 		return Consumed{}
 	}
 	return k.Consumed

@@ -120,28 +120,28 @@ func (s *Snapshot) floorsOfDropped(table string) (list []offsets.SettingsFloor) 
 	return list
 }
 
-// lifeMark separates a connector's name from its life. Names cannot contain it.
-const lifeMark = "@"
+// incarnationMark separates a connector's name from its incarnation. Names cannot contain it.
+const incarnationMark = "@"
 
 // WithLife returns a source as checkpoint commands name it. The suffix is Connector.Life, which
 // distinguishes connectors of the same name.
-func WithLife(s offsets.Source, life uint32) offsets.Source {
-	if life > 0 {
-		s.Connector += lifeMark + strconv.FormatUint(uint64(life), 10)
+func WithLife(s offsets.Source, incarnation uint32) offsets.Source {
+	if incarnation > 0 {
+		s.Connector += incarnationMark + strconv.FormatUint(uint64(incarnation), 10)
 	}
 	return s
 }
 
-// liveCheckpoints strips the life from the checkpoints' sources. It rejects the list if any of them
-// belongs to a dropped connector.
+// liveCheckpoints strips the incarnation from the checkpoints' sources. It rejects the list if any
+// of them belongs to a dropped connector.
 func (c *change) liveCheckpoints(list []Checkpoint) ([]Checkpoint, Result) {
 	list = slices.Clone(list)
 	for i := range list {
 		s := &list[i].Source
-		name, text, _ := strings.Cut(s.Connector, lifeMark)
-		life, _ := strconv.ParseUint(text, 10, 32) // 0 without a mark, as for the first connector of a name
+		name, text, _ := strings.Cut(s.Connector, incarnationMark)
+		incarnation, _ := strconv.ParseUint(text, 10, 32) // 0 without a mark, as for the first connector of a name
 		k, ok := c.view().Connector(name)
-		if ok && k.Life != uint32(life) || !ok && c.view().lastVersion(name) > 0 {
+		if ok && k.Life != uint32(incarnation) || !ok && c.view().lastVersion(name) > 0 {
 			return nil, reject(ConnectorNotFound, "connector %s was dropped with its table", name)
 		}
 		s.Connector = name

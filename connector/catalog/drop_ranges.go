@@ -9,8 +9,8 @@ import (
 )
 
 // DropRanges removes the range partitions that lie entirely below Below, and prevents their
-// recreation. All of their tablets must be asleep, and the checkpoints past all their records (Early),
-// so that an owner that resumes at a checkpoint never reads one of them again.
+// recreation. All of their tablets must be asleep, and the checkpoints past all their records
+// (SleepLedger), so that an owner that resumes at a checkpoint never reads one of them again.
 //
 // Historical reads can see the rows until the table's history has passed. Repeating the command
 // after that removes the ranges from the catalog, and the nodes delete their replicas.
@@ -115,7 +115,7 @@ func (s *Snapshot) planDrops(t *Table, at Times, archives ...string) []Command {
 		return nil
 	}
 	if t.FloorAhead(at) {
-		return nil // LowerFloor restores what is not deleted yet
+		return nil // LowerFloor brings back what is not deleted yet
 	}
 	below := s.Due(t, at)
 	for _, p := range t.Partitions {

@@ -68,9 +68,9 @@ func (s *Snapshot) putExport(e Export) {
 
 // inheritExports passes exports on to a table that continues theirs. They have none of its tablets
 // yet. It must be called on a copy returned by edit.
-func (s *Snapshot) inheritExports(exports []Export, heir TableID) {
+func (s *Snapshot) inheritExports(exports []Export, successor TableID) {
 	for _, e := range exports {
-		e.Table, e.Below = heir, math.MinInt64
+		e.Table, e.Below = successor, math.MinInt64
 		if s.Format >= FormatJobs {
 			s.putExport(e)
 		}

@@ -45,10 +45,10 @@ type Original struct {
 // ListTopics records the topics that a connector's selectors match now. The first listing of a
 // selector decides which topics existed.
 type ListTopics struct {
-	Connector string       `json:"connector"`
-	Life      uint32       `json:"life"`
-	Selectors []string     `json:"selectors"` // topic names, or PatternMark and a regular expression
-	Topics    []KnownTopic `json:"topics"`    // Existing is the current number of partitions
+	Connector   string       `json:"connector"`
+	Incarnation uint32       `json:"life"`
+	Selectors   []string     `json:"selectors"` // topic names, or PatternMark and a regular expression
+	Topics      []KnownTopic `json:"topics"`    // Existing is the current number of partitions
 	// Logs are the offsets below the checkpoints. Their parts below the starts of the sources are the
 	// gaps that an older format did not record.
 	Logs []Gap `json:"logs,omitempty"`
@@ -60,20 +60,20 @@ const PatternMark = "/"
 // StartSources is CreateCheckpoints with the gaps below the checkpoints. It records only the gaps of
 // the sources that it starts.
 type StartSources struct {
-	Connector string     `json:"connector"`
-	Life      uint32     `json:"life"`
-	At        []Position `json:"at"`
-	Gaps      []Gap      `json:"gaps"`
+	Connector   string     `json:"connector"`
+	Incarnation uint32     `json:"life"`
+	At          []Position `json:"at"`
+	Gaps        []Gap      `json:"gaps"`
 }
 
 // NoteDeleted records the gaps at the end of a deleted topic. Each node reports the partitions that
 // it has seen. The only value of the result is the number of offsets that no report had before.
 type NoteDeleted struct {
-	Connector string          `json:"connector"`
-	Life      uint32          `json:"life"`
-	Topic     offsets.TopicID `json:"topic"`
-	Unread    []Skip          `json:"unread"`    // a checkpoint takes precedence over First
-	Unwatched bool            `json:"unwatched"` // nobody was fetching, so each partition gets a gap
+	Connector   string          `json:"connector"`
+	Incarnation uint32          `json:"life"`
+	Topic       offsets.TopicID `json:"topic"`
+	Unread      []Skip          `json:"unread"`    // a checkpoint takes precedence over First
+	Unwatched   bool            `json:"unwatched"` // nobody was fetching, so each partition gets a gap
 }
 
 // Kind implements Command.
@@ -107,7 +107,7 @@ func (k *Connector) hasSelected(topic string) bool {
 }
 
 func (cmd ListTopics) apply(c *change) Result {
-	old, rejected := c.connectorInLife(cmd.Connector, cmd.Life)
+	old, rejected := c.connectorOfIncarnation(cmd.Connector, cmd.Incarnation)
 	if old == nil {
 		return rejected
 	} else if !old.Lacks(cmd) {
@@ -139,7 +139,7 @@ func (cmd ListTopics) apply(c *change) Result {
 }
 
 func (cmd StartSources) apply(c *change) Result {
-	old, rejected := c.connectorInLife(cmd.Connector, cmd.Life)
+	old, rejected := c.connectorOfIncarnation(cmd.Connector, cmd.Incarnation)
 	if old == nil {
 		return rejected
 	} else if slices.ContainsFunc(cmd.At, func(p Position) bool { return p.Next < 0 || p.Partition < 0 }) {
@@ -163,7 +163,7 @@ func (c *change) addStartGaps(k *Connector, gaps []Gap) {
 }
 
 func (cmd NoteDeleted) apply(c *change) Result {
-	old, rejected := c.connectorInLife(cmd.Connector, cmd.Life)
+	old, rejected := c.connectorOfIncarnation(cmd.Connector, cmd.Incarnation)
 	if old == nil {
 		return rejected
 	}
@@ -215,10 +215,11 @@ func (c *change) addDeletedGap(k *Connector, s Skip) int64 {
 	return s.Next - from
 }
 
-// connectorInLife is connectorToNote for a command of a connector's instance, which may be outdated.
-func (c *change) connectorInLife(name string, life uint32) (*Connector, Result) {
+// connectorOfIncarnation is connectorToNote for a command of a connector's instance, which may be
+// outdated.
+func (c *change) connectorOfIncarnation(name string, incarnation uint32) (*Connector, Result) {
 	k, rejected := c.connectorToNote(name)
-	if k != nil && k.Life != life {
+	if k != nil && k.Life != incarnation {
 		return nil, reject(Stale, "connector %s was restarted by a seek, rebuild, restore or recovery", name)
 	}
 	return k, rejected

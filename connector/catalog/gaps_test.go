@@ -33,7 +33,7 @@ func TestFirstListingDecidesWhichTopicsExisted(t *testing.T) {
 			t.Errorf("%+v: got %+v, %v", step, k.Known, r.Err())
 		}
 	}
-	if r := (ListTopics{Connector: "app", Life: 7, Selectors: []string{"c"}}).apply(c); r.Code != Stale {
+	if r := (ListTopics{Connector: "app", Incarnation: 7, Selectors: []string{"c"}}).apply(c); r.Code != Stale {
 		t.Errorf("a listing of another life: got %+v", r)
 	}
 }

@@ -27,7 +27,7 @@ func TestEveryCombination(t *testing.T) {
 	for nodes := 3; nodes <= 5; nodes++ {
 		for _, racks := range []int{0, 3} {
 			h := newHealed(t, nodes, racks, 2, 3)
-			h.settle()
+			h.converge()
 			h.putToSleep("ranged")
 			var combine func([]nodeCase)
 			combine = func(cases []nodeCase) {

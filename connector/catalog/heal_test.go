@@ -51,8 +51,8 @@ func (h *healed) join(n, racks int) {
 	h.want(Done, r)
 }
 
-// settle applies Heal's plans until nothing is left to do, and returns what is still blocked.
-func (h *healed) settle() []string {
+// converge applies Heal's plans until nothing is left to do, and returns what is still blocked.
+func (h *healed) converge() []string {
 	h.t.Helper()
 	for range 2000 {
 		view := h.Snapshot()
@@ -150,14 +150,14 @@ func TestLeastMovement(t *testing.T) {
 		t.Run(fmt.Sprintf("seed %d: %d nodes, %d racks, %d buckets, %d replicas", seed, nodes, racks, buckets, replicas),
 			func(t *testing.T) {
 				h := newHealed(t, nodes, racks, buckets, replicas)
-				if waits := h.settle(); len(waits) > 0 {
+				if waits := h.converge(); len(waits) > 0 {
 					t.Fatalf("at the beginning: %q", waits)
 				}
 				h.moves, h.left = 0, map[string]bool{}
 				_, sum := h.loads()
 				doubled := h.doubledRacks()
 				h.join(nodes+1, racks)
-				h.settle()
+				h.converge()
 				if now := h.doubledRacks(); now > doubled {
 					t.Errorf("a new node: %d replicas share a rack, before %d", now, doubled)
 				}
@@ -175,7 +175,7 @@ func TestLeastMovement(t *testing.T) {
 				})
 				h.moves, h.left = 0, map[string]bool{}
 				h.silent[dead] = time.Hour
-				waits := h.settle()
+				waits := h.converge()
 				loads, _ = h.loads()
 				if lost {
 					if len(waits) != 1 || !strings.Contains(waits[0], "no quorum of their replicas responds") {
@@ -200,7 +200,7 @@ func TestLeadersSpread(t *testing.T) {
 			h.want(Done, SetLeader{tablet.ID, "n1"})
 		}
 	}
-	h.settle()
+	h.converge()
 	leads := map[string]int{}
 	for _, tablet := range h.Snapshot().Tablets {
 		leads[tablet.Leader]++

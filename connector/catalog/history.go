@@ -8,7 +8,7 @@ import (
 	"nyala/store/schema"
 )
 
-// SetHistory changes a table's history. A longer one restores nothing, because the horizons of
+// SetHistory changes a table's history. A longer one recovers nothing, because the horizons of
 // tablets and Table.Forgotten never move back.
 type SetHistory struct {
 	Table   string        `json:"table"`

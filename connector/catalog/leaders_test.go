@@ -32,7 +32,7 @@ func TestLeadersOfAwakeTablets(t *testing.T) {
 		h.propose(SetLeader{tablet.ID, asleep[tablet.ID]})
 		h.want(Done, Sleep{Tablet: tablet.ID})
 	}
-	h.settle()
+	h.converge()
 	leads, moved := map[string]int{}, 0
 	for _, tablet := range h.Snapshot().Tablets {
 		if tablet.Asleep == nil {

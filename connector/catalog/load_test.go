@@ -13,7 +13,7 @@ func TestBusyNodeIsRelieved(t *testing.T) {
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 19))
 		h := newHealed(t, 3+rng.IntN(5), 0, 6+rng.IntN(3), 3)
-		h.settle()
+		h.converge()
 		before := h.Snapshot()
 		write := func(rate int64) {
 			h.load = Load{Rates: map[TabletID]int64{}, Fresh: true}
@@ -22,7 +22,7 @@ func TestBusyNodeIsRelieved(t *testing.T) {
 					h.load.Rates[t.ID] = rate
 				}
 			}
-			h.settle()
+			h.converge()
 		}
 		if write(1000); h.Snapshot() != before {
 			t.Fatalf("seed %d: a trickle changed the catalog", seed)
@@ -55,7 +55,7 @@ func TestBalancingConverges(t *testing.T) {
 		for _, t := range h.Snapshot().Tablets[1:] {
 			h.load.Rates[t.ID] = rng.Int64N(8 * busyFrom >> rng.IntN(12))
 		}
-		h.settle()
+		h.converge()
 		if _, all := h.loads(); h.moves > all {
 			t.Errorf("seed %d: %d moves of %d replicas", seed, h.moves, all)
 		}

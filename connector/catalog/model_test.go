@@ -24,7 +24,7 @@ func TestModel(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		first, crashing, installed := newModel(t), newModel(t), newModel(t)
 		promises := promises{ranges: map[string]Result{}, checkpoints: map[offsets.Source]int64{}, owners: map[TabletID]string{},
-			versions: map[string]uint32{}, lives: map[string]uint32{}}
+			versions: map[string]uint32{}, incarnations: map[string]uint32{}}
 		var views []*Snapshot
 		var texts [][]byte
 		steps := rapid.IntRange(5, 120).Draw(t, "steps")
@@ -170,15 +170,15 @@ func (r *modelReplica) install(t *rapid.T, leader *modelReplica) {
 
 // promises is what callers were told and rely on.
 type promises struct {
-	ranges      map[string]Result // by table id and lower bound: the existing tablets, or a final rejection
-	checkpoints map[offsets.Source]int64
-	owners      map[TabletID]string
-	versions    map[string]uint32 // by connector: the newest that any of its name had
-	lives       map[string]uint32
+	ranges       map[string]Result // by table id and lower bound: the existing tablets, or a final rejection
+	checkpoints  map[offsets.Source]int64
+	owners       map[TabletID]string
+	versions     map[string]uint32 // by connector: the newest that any of its name had
+	incarnations map[string]uint32
 }
 
 func (p *promises) check(t *rapid.T, s *Snapshot, c Command, r Result) {
-	p.checkLives(t, s)
+	p.checkIncarnations(t, s)
 	switch c := c.(type) {
 	case DropTable:
 		for source := range p.checkpoints {
@@ -224,13 +224,13 @@ func (p *promises) check(t *rapid.T, s *Snapshot, c Command, r Result) {
 	}
 }
 
-// checkLives: a connector never has a settings version that an earlier one of its name had.
-func (p *promises) checkLives(t *rapid.T, s *Snapshot) {
+// checkIncarnations: a connector never has a settings version that an earlier one of its name had.
+func (p *promises) checkIncarnations(t *rapid.T, s *Snapshot) {
 	for _, k := range s.Connectors {
-		if first := k.Versions[0].Version; k.Life != p.lives[k.Name] && first <= p.versions[k.Name] {
+		if first := k.Versions[0].Version; k.Life != p.incarnations[k.Name] && first <= p.versions[k.Name] {
 			t.Fatalf("connector %s restarts with settings version %d, an earlier one of its name had %d", k.Name, first, p.versions[k.Name])
 		}
-		p.lives[k.Name], p.versions[k.Name] = k.Life, max(p.versions[k.Name], k.floor().Version)
+		p.incarnations[k.Name], p.versions[k.Name] = k.Life, max(p.versions[k.Name], k.floor().Version)
 	}
 }
 
@@ -249,7 +249,7 @@ func (p *promises) raise(t *rapid.T, list []Checkpoint, r Result, up bool) {
 		return
 	}
 	for i, c := range list {
-		c.Source.Connector, _, _ = strings.Cut(c.Source.Connector, lifeMark)
+		c.Source.Connector, _, _ = strings.Cut(c.Source.Connector, incarnationMark)
 		v, known := p.checkpoints[c.Source]
 		if !known || (up && c.Next > v) {
 			v = c.Next

@@ -71,7 +71,7 @@ func TestPlanFollowsTime(t *testing.T) {
 	if got := r.lows("events"); got != "110 111 112" {
 		t.Errorf("ranges on day 110: got %s", got)
 	}
-	r.reconcile(wanted, Micros(day(50))) // a clock that moves backwards neither drops nor restores anything
+	r.reconcile(wanted, Micros(day(50))) // a clock that moves backwards neither drops nor recreates anything
 	if got := r.lows("events"); got != "110 111 112" {
 		t.Errorf("ranges after the clock went back: got %s", got)
 	}

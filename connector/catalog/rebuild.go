@@ -276,7 +276,7 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 	s.Exports = slices.DeleteFunc(slices.Clone(s.Exports), func(e Export) bool { return e.Table == old.ID })
 	s.Tables = put(put(s.Tables, &retired, tableID), &next, tableID)
 	for _, k := range connectors {
-		// The earlier versions produce rows of the old table. A new life restarts the connector's
+		// The earlier versions produce rows of the old table. A new incarnation restarts the connector's
 		// instances, and rejects the checkpoints of those that still write the old table.
 		moved, v := *k, k.InForce()
 		v.Version, v.Schema, v.Since, v.From = v.Version+1, next.Schema.Version, c.now, c.beginnings(k, nil)

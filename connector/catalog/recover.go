@@ -13,7 +13,7 @@ import (
 // that lowers checkpoints, and it atomically makes all the changes that this requires:
 //
 //   - Each connector whose checkpoints are lowered gets a new settings version with the same
-//     settings, and a new life. The recovered tablets reject older versions from their first entry
+//     settings, and a new incarnation. The recovered tablets reject older versions from their first entry
 //     on. Otherwise an owner that started at a higher checkpoint would send later records, and hide
 //     the missing ones.
 //   - The new version starts at the former checkpoints, and no later version starts below them. So
@@ -42,7 +42,8 @@ type Survivor struct {
 	Member Member   `json:"member"`
 }
 
-// Fallen is the offsets up to which the recovered tablets have a connector's records.
+// Fallen is a rewind of checkpoints, to the offsets up to which the recovered tablets have a
+// connector's records.
 type Fallen struct {
 	Connector string `json:"connector"`
 	// From are the new checkpoints, sorted by source. A source that is not listed is read again
@@ -126,9 +127,9 @@ func (c *change) readAgain(old *Connector, from []Position) *Connector {
 	next.Versions = append(slices.Clone(old.Versions), last)
 	next.Life = last.Version
 	if old.Coming != nil {
-		coming := *old.Coming
-		coming.Version = last.Version + 1
-		next.Coming = &coming
+		pending := *old.Coming
+		pending.Version = last.Version + 1
+		next.Coming = &pending
 	}
 	if len(old.Ended) > 0 {
 		c.fenceOwners(&next) // the leader then rewrites the skipped offsets, which nyala.gaps may have lost

@@ -53,7 +53,7 @@ func TestNodesDieInTurn(t *testing.T) {
 	h := newHealed(t, 6, 0, 3, 3)
 	for _, dead := range []string{"n1", "n2", "n3"} {
 		h.silent[dead] = time.Hour
-		if waits := h.settle(); len(waits) > 0 {
+		if waits := h.converge(); len(waits) > 0 {
 			t.Fatalf("%s: got %q", dead, waits)
 		}
 		loads, sum := h.loads()
@@ -62,11 +62,11 @@ func TestNodesDieInTurn(t *testing.T) {
 		}
 	}
 	h.silent["n4"] = time.Hour
-	if waits := h.settle(); len(waits) != 1 || !strings.Contains(waits[0], "n4 is still down, and no other node can take") {
+	if waits := h.converge(); len(waits) != 1 || !strings.Contains(waits[0], "n4 is still down, and no other node can take") {
 		t.Errorf("n4: got %q", waits)
 	}
 	delete(h.silent, "n1") // it returns with its data
-	if waits := h.settle(); len(waits) > 0 {
+	if waits := h.converge(); len(waits) > 0 {
 		t.Errorf("n1 is back: got %q", waits)
 	}
 }
@@ -82,7 +82,7 @@ func TestNodeReturnsInTime(t *testing.T) {
 	}
 	delete(h.silent, "n1")
 	h.left = map[string]bool{}
-	h.settle()
+	h.converge()
 	if after, _ := h.loads(); after["n1"] < before["n1"]-4*joiningMax {
 		t.Errorf("n1 had %d replicas, and has %d", before["n1"], after["n1"])
 	}
@@ -96,7 +96,7 @@ func TestJoiningNodeDies(t *testing.T) {
 	to := h.Snapshot().Nodes[i]
 	h.want(Done, ReplaceReplica{tablet.ID, tablet.Replicas[0].Member, to.Member()})
 	h.silent[to.Name] = time.Hour
-	if waits := h.settle(); len(waits) > 0 {
+	if waits := h.converge(); len(waits) > 0 {
 		t.Errorf("got %q", waits)
 	}
 	if now, _ := h.Snapshot().Tablet(tablet.ID); replicasText(now.Replicas) != replicasText(tablet.Replicas) {
@@ -109,7 +109,7 @@ func TestSleepingTabletsAreRepaired(t *testing.T) {
 	h := newHealed(t, 5, 0, 8, 3)
 	h.putToSleep("ranged")
 	h.silent["n2"] = time.Hour
-	h.settle()
+	h.converge()
 	if loads, _ := h.loads(); loads["n2"] != 0 {
 		t.Errorf("got %v", loads)
 	}
@@ -124,18 +124,18 @@ func TestDrain(t *testing.T) {
 	h.want(Done, SetNodeState{"n2", "00000002", NodeDown, ""})
 	h.want(Done, SetNodeState{"n2", "00000002", NodeDraining, ""})
 	h.want(Unchanged, SetNodeState{"n2", "00000002", NodeUp, NodeDown}) // the leader has not heard of the drain
-	if waits := h.settle(); len(waits) > 0 {
+	if waits := h.converge(); len(waits) > 0 {
 		t.Errorf("got %q", waits)
 	}
 	if loads, _ := h.loads(); loads["n2"] != 0 {
 		t.Errorf("got %v", loads)
 	}
 	h.want(Done, SetNodeState{"n3", "00000003", NodeDraining, ""})
-	if waits := h.settle(); len(waits) != 1 || !strings.Contains(waits[0], "n3 is drained, and no other node can take 13 replicas") {
+	if waits := h.converge(); len(waits) != 1 || !strings.Contains(waits[0], "n3 is drained, and no other node can take 13 replicas") {
 		t.Errorf("got %q", waits)
 	}
 	h.want(Done, SetNodeState{"n2", "00000002", NodeUp, ""})
-	if waits := h.settle(); len(waits) > 0 {
+	if waits := h.converge(); len(waits) > 0 {
 		t.Errorf("got %q", waits)
 	}
 }
@@ -146,7 +146,7 @@ func TestNumberOfReplicasFollows(t *testing.T) {
 	for _, n := range []int{3, 5, 3, 1} {
 		h.want(Done, SetReplicas{"flat", n})
 		h.want(Done, SetReplicas{"ranged", n})
-		if waits := h.settle(); len(waits) > 0 {
+		if waits := h.converge(); len(waits) > 0 {
 			t.Errorf("%d replicas: got %q", n, waits)
 		}
 		for _, tablet := range h.Snapshot().Tablets[1:] {

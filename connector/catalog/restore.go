@@ -138,7 +138,7 @@ func (c *change) reserve(r *Restore) {
 }
 
 // renumber assigns new ids in the order of the old ones, on which truncations rely. Each connector
-// starts a new life, which fences the owners of a dropped connector with its name.
+// starts a new incarnation, which fences the owners of a dropped connector with its name.
 func (r *Restore) renumber(s *Snapshot, now Micros) {
 	next := func(old TabletID) TabletID {
 		i, _ := slices.BinarySearchFunc(r.Tablets, old, func(t SavedTablet, id TabletID) int { return cmp.Compare(t.ID, id) })
@@ -278,7 +278,7 @@ func (c *change) install(r *Restore) *Snapshot {
 			c.checkpoints.Raise(span.source(saved.Name), span.Next)
 			held = append(held, Position{span.Topic, span.Partition, span.Limit})
 		}
-		k := c.settled(&saved.Connector, held)
+		k := c.activated(&saved.Connector, held)
 		k.Desired, k.Since, k.Restored = Paused, c.now, true
 		c.withConnector(k)
 	}

@@ -4,7 +4,7 @@ package catalog
 
 import "math"
 
-// SetRetain changes a table's retention. A longer one restores no rows, because it does not lower
+// SetRetain changes a table's retention. A longer one recovers no rows, because it does not lower
 // the table's floor.
 type SetRetain struct {
 	Table  string `json:"table"`

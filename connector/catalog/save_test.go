@@ -74,7 +74,7 @@ func bytesOf(t rapid.TB, c *Catalog) []byte {
 
 // TestCrashes fails each call of a second save in turn, cuts the power there, and restarts.
 func TestCrashes(t *testing.T) {
-	cut := errors.New("cut")
+	errPowerLoss := errors.New("cut")
 	for _, op := range []vfs.Op{vfs.OpCreate, vfs.OpWrite, vfs.OpSync, vfs.OpClose, vfs.OpRename, vfs.OpSyncDir, ""} {
 		for seed := range uint64(40) {
 			rng := rand.New(rand.NewPCG(seed, 1))
@@ -89,8 +89,8 @@ func TestCrashes(t *testing.T) {
 			r.want(Done, CreateTable{events("events", 4, 1)})
 			r.want(Done, raise(100))
 			if op != "" {
-				faulty.Add(vfs.Rule{Op: op, Err: cut, Short: rng.IntN(200)})
-				if err := r.Save(t.Context()); !errors.Is(err, cut) {
+				faulty.Add(vfs.Rule{Op: op, Err: errPowerLoss, Short: rng.IntN(200)})
+				if err := r.Save(t.Context()); !errors.Is(err, errPowerLoss) {
 					t.Fatalf("%s: got %v", op, err)
 				}
 				if got := r.Durable().Index; got != saved {
@@ -224,15 +224,15 @@ func TestRun(t *testing.T) {
 			t.Fatal(err)
 		}
 		r := &replica{Catalog: c, t: t}
-		cuts := make(chan uint64, 10)
+		truncations := make(chan uint64, 10)
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)
-		go func() { done <- c.Run(ctx, func() { cuts <- c.Durable().Index }) }()
+		go func() { done <- c.Run(ctx, func() { truncations <- c.Durable().Index }) }()
 		r.initialise(3)
 		time.Sleep(59 * time.Second)
 		synctest.Wait()
-		if len(cuts) != 0 {
-			t.Errorf("saved %d times before its time", len(cuts))
+		if len(truncations) != 0 {
+			t.Errorf("saved %d times before its time", len(truncations))
 		}
 		time.Sleep(10 * time.Minute) // by age, and then there is nothing more
 		for i := range 12 {
@@ -242,10 +242,10 @@ func TestRun(t *testing.T) {
 		r.propose(raise(12))
 		signal(c.due) // as by an entry that arrived during the last save
 		synctest.Wait()
-		if len(cuts) != 2 {
-			t.Errorf("saved %d times, want 2", len(cuts))
+		if len(truncations) != 2 {
+			t.Errorf("saved %d times, want 2", len(truncations))
 		}
-		if byAge, byCount := <-cuts, <-cuts; byAge != 4 || byCount < 14 {
+		if byAge, byCount := <-truncations, <-truncations; byAge != 4 || byCount < 14 {
 			t.Errorf("saved at %d and %d, want 4 and then 14 or more", byAge, byCount)
 		}
 		cancel()

@@ -15,7 +15,7 @@ import (
 // trace. So it also starts a new run:
 //
 //   - Segments name the run, so that the ledgers of earlier runs do not apply (offsets.InRun).
-//   - A new life rejects the checkpoints of earlier owners, and a new settings version their rows.
+//   - A new incarnation rejects the checkpoints of earlier owners, and a new settings version their rows.
 //   - The active settings apply from offset 0 on. The ended run keeps its own, for `nyala verify`.
 //   - The leader writes the skipped offsets to nyala.gaps before it activates that version.
 type Seek struct {

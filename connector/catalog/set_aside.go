@@ -1,6 +1,6 @@
 package catalog
 
-// Restores an intact catalog that an older release set aside.
+// Reinstates an intact catalog that an older release set aside.
 
 import (
 	"errors"

@@ -75,8 +75,8 @@ func (s *Snapshot) Floors(table string) []offsets.SettingsFloor {
 }
 
 // TabletsHolding lists the tablets that store a table's records: its own and those of the dead
-// letters. It omits sleeping tablets. The checkpoints or Table.Early are past all their records, and
-// they get the current settings floors and columns before they accept rows again.
+// letters. It omits sleeping tablets. The checkpoints or Table.SleepLedger are past all their
+// records, and they get the current settings floors and columns before they accept rows again.
 func (s *Snapshot) TabletsHolding(table string) []TabletID {
 	var list []TabletID
 	for _, t := range s.Tables {
@@ -142,12 +142,12 @@ func (cmd SettleSettings) apply(c *change) Result {
 		return reject(Conflict, "connector %s: settings version %d must be activated with the columns of table %s",
 			old.Name, cmd.Version, old.Table)
 	}
-	return c.withConnector(c.settled(old, cmd.From))
+	return c.withConnector(c.activated(old, cmd.From))
 }
 
-// settled returns the connector with its pending version activated. The version starts after the
+// activated returns the connector with its pending version activated. The version starts after the
 // last stored record.
-func (c *change) settled(old *Connector, held []Position) *Connector {
+func (c *change) activated(old *Connector, held []Position) *Connector {
 	next := *old
 	next.Versions = append(slices.Clone(old.Versions), SettingsVersion{
 		Version: old.Coming.Version, Settings: old.Coming.Settings, Schema: old.Coming.Schema, Since: c.now,
@@ -172,8 +172,8 @@ func (c *change) beginnings(old *Connector, held []Position) []Position {
 	for _, p := range held {
 		raise(p.source(old.Name), p.Next)
 	}
-	if t, ok := c.view().Table(old.Table); ok && t.Early != nil {
-		for _, p := range t.Early.Ledger {
+	if t, ok := c.view().Table(old.Table); ok && t.SleepLedger != nil {
+		for _, p := range t.SleepLedger.Offsets {
 			if s, run := p.Source.SplitRun(); run == old.Run {
 				raise(s, p.Next)
 			}
@@ -198,8 +198,8 @@ func (cmd ForgetSettings) apply(c *change) Result {
 	if !ok {
 		return reject(ConnectorNotFound, "there is no connector %s", cmd.Connector)
 	}
-	if settled := old.OldestNeeded(c.checkpoints.Get); cmd.Below > settled {
-		return reject(Conflict, "connector %s: settings version %d still applies to unprocessed records", old.Name, settled)
+	if oldest := old.OldestNeeded(c.checkpoints.Get); cmd.Below > oldest {
+		return reject(Conflict, "connector %s: settings version %d still applies to unprocessed records", old.Name, oldest)
 	}
 	i, _ := slices.BinarySearchFunc(old.Versions, cmd.Below, func(d SettingsVersion, v uint32) int { return cmp.Compare(d.Version, v) })
 	if i == 0 {

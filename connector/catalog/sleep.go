@@ -66,7 +66,7 @@ func (cmd Sleep) apply(c *change) Result {
 	next := *t
 	next.Asleep = &cmd.Content
 	c.now = max(c.now, cmd.Content.Last)
-	c.noteEarly(t, cmd.Ahead)
+	c.noteSleepLedger(t, cmd.Ahead)
 	return c.withTablet(&next)
 }
 

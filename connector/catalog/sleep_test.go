@@ -136,21 +136,21 @@ func TestDeadRowsAreCleaned(t *testing.T) {
 // dropped ranges that are kept for historical reads.
 func TestDroppedRangesDoNotBlockNodeRemoval(t *testing.T) {
 	h := newHealed(t, 4, 0, 2, 3)
-	h.settle()
+	h.converge()
 	for _, t := range h.Snapshot().Tablets {
 		h.follow(t)
 	}
 	h.putToSleep("ranged")
 	h.want(Done, DropRanges{Table: "ranged", Below: day(4) / microsPerDay * microsPerDay})
 	h.want(Done, SetNodeState{"n2", member(2).Incarnation, NodeDraining, ""})
-	if waits := h.settle(); len(waits) > 0 {
+	if waits := h.converge(); len(waits) > 0 {
 		t.Errorf("n2 is drained: got %q", waits)
 	}
 	h.want(Done, RemoveNode{"n2", member(2).Incarnation})
 	if errs := h.Snapshot().Check(); len(errs) > 0 {
 		t.Error(errs)
 	}
-	if waits := h.settle(); len(waits) > 0 {
+	if waits := h.converge(); len(waits) > 0 {
 		t.Errorf("n2 was removed: got %q", waits)
 	}
 }

@@ -139,8 +139,8 @@ type Table struct {
 	// Lineage is set in the old table of a rebuild and in a restored one, from FormatJobs on. Read it
 	// with LineageIn.
 	Lineage string `json:"lineage,omitempty"`
-	// Early is set by Sleep from FormatJobs on, and reset when the checkpoints have passed it.
-	Early *Early `json:"early,omitempty"`
+	// SleepLedger is set by Sleep from FormatJobs on, and reset when the checkpoints have passed it.
+	SleepLedger *SleepLedger `json:"early,omitempty"`
 	// Change is the pending schema version, or nil.
 	Change *TableChange `json:"change,omitempty"`
 }
@@ -268,8 +268,9 @@ type Connector struct {
 	// the earlier runs, oldest first (seek.go).
 	Run   uint32     `json:"run,omitempty"`
 	Ended []EndedRun `json:"ended,omitempty"`
-	// Life is the connector's first settings version if an earlier connector of the same name was
-	// dropped, and otherwise 0. It distinguishes the two. A recovery or seek also raises it.
+	// Life is the connector's incarnation: its first settings version if an earlier connector of the
+	// same name was dropped, and otherwise 0. It distinguishes the two. A recovery or seek also raises
+	// it.
 	Life uint32 `json:"life,omitempty"`
 	// Versions are the settings versions that may still apply to a record, oldest first. The last
 	// one is active. Nodes use it instead of their configuration files, so that they all decode

@@ -11,7 +11,7 @@ func TestCrowdedNodeIsRelieved(t *testing.T) {
 	for seed := range uint64(60) {
 		rng := rand.New(rand.NewPCG(seed, 18))
 		h := newHealed(t, 4+rng.IntN(3), 0, 2+rng.IntN(8), 3)
-		h.settle()
+		h.converge()
 		bytes, limits := map[TabletID]int64{}, map[string]int64{}
 		for _, t := range h.Snapshot().Tablets[1:] {
 			bytes[t.ID] = 1000 << rng.IntN(8)
@@ -29,7 +29,7 @@ func TestCrowdedNodeIsRelieved(t *testing.T) {
 			limits[name] = s.Used
 		}
 		h.moves = 0
-		if h.settle(); h.moves > 0 {
+		if h.converge(); h.moves > 0 {
 			t.Fatalf("seed %d: %d replicas moved between full nodes", seed, h.moves)
 		}
 		for name := range limits {
@@ -38,7 +38,7 @@ func TestCrowdedNodeIsRelieved(t *testing.T) {
 			}
 		}
 		limits["n1"] = limits["n1"] * 2 / 3
-		h.settle()
+		h.converge()
 		if s := h.storage().Nodes["n1"]; 10*s.Used > 9*s.Limit {
 			t.Errorf("seed %d: n1 has %d bytes of %d", seed, s.Used, s.Limit)
 		}

@@ -201,12 +201,12 @@ func (p *program) confirm(ctx context.Context, question string) error {
 	return errors.New("nothing was changed")
 }
 
-// awaitRevision waits until a revision or a later one is in force. After the first second, it says
+// awaitRevision waits until a revision or a later one is active. After the first second, it says
 // what it waits for.
 func (p *program) awaitRevision(ctx context.Context, client *api.Client, revision uint64, timeout time.Duration) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	began, waits, said := time.Now(), "a response", ""
+	began, waits, printed := time.Now(), "a response", ""
 	for ; ctx.Err() == nil; wait.Sleep(ctx, min(progressPoll+time.Since(began)/10, time.Second)) {
 		var progress api.RevisionProgress
 		switch err := client.Get(ctx, definitionPath+"/progress", nil, &progress); {
@@ -218,8 +218,8 @@ func (p *program) awaitRevision(ctx context.Context, client *api.Client, revisio
 		case ctx.Err() == nil:
 			waits = "a response (" + err.Error() + ")"
 		}
-		if waits != said && time.Since(began) > time.Second {
-			said = waits
+		if waits != printed && time.Since(began) > time.Second {
+			printed = waits
 			fmt.Fprintf(p.stderr, "Waiting for %s.\n", waits)
 		}
 	}

@@ -58,10 +58,10 @@ func (p *program) pause(ctx context.Context, client *api.Client, name string, ti
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	for began, said := time.Now(), ""; at.State == api.ConnectorPausing; {
-		if time.Since(began) > 3*time.Second && at.Waits != said {
-			said = at.Waits
-			fmt.Fprintf(p.stderr, "waiting: %s\n", said)
+	for began, printed := time.Now(), ""; at.State == api.ConnectorPausing; {
+		if time.Since(began) > 3*time.Second && at.Waits != printed {
+			printed = at.Waits
+			fmt.Fprintf(p.stderr, "waiting: %s\n", printed)
 		}
 		if !wait.Sleep(ctx, min(progressPoll+time.Since(began)/10, time.Second)) {
 			return at, fmt.Errorf("connector %s is still pausing: %s. The pause continues; see nyala status", name, at.Waits)

@@ -165,7 +165,7 @@ func (p *program) printSystem(in query.Stream, l systemList) error {
 // letterBlock formats a dead letter as several lines: its source, the reason and its content.
 func letterBlock(b *batch.Batch, row int) string {
 	cell := func(column int) any { return systemCell(&b.Columns[column], row) }
-	reason := cutText(b.Columns[letterReason].Value(row).Bytes, reasonText)
+	reason := truncateText(b.Columns[letterReason].Value(row).Bytes, reasonText)
 	return fmt.Sprintf("%v  %v\n  from    %v: topic %v, partition %v, offset %v\n  %-7v %s\n  key     %v\n  value   %v\n\n",
 		cell(letterTime), cell(letterState),
 		cell(letterConnector), cell(letterTopic), cell(letterPartition), cell(letterOffset), cell(letterStage), reason, cell(letterKey),
@@ -185,11 +185,11 @@ func systemCell(c *batch.Column, row int) any {
 }
 
 // shortText truncates text to the width of a cell.
-func shortText(b []byte) string { return cutText(b, screenText) }
+func shortText(b []byte) string { return truncateText(b, screenText) }
 
-// cutText formats bytes as one line, truncated to a number of characters. Control characters in
-// text are escaped, because a terminal could interpret them. Invalid UTF-8 is shown in hex.
-func cutText(b []byte, most int) string {
+// truncateText formats bytes as one line, truncated to a number of characters. Control characters
+// in text are escaped, because a terminal could interpret them. Invalid UTF-8 is shown in hex.
+func truncateText(b []byte, most int) string {
 	if !utf8.Valid(b) {
 		if len(b) > most/2 {
 			return fmt.Sprintf("0x%x… (%d bytes)", b[:most/2], len(b))

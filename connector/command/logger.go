@@ -39,7 +39,7 @@ func (h *uniqueKeys) WithAttrs(attrs []slog.Attr) slog.Handler {
 	have := slices.Clip(h.have)
 	var fresh []slog.Attr
 	for _, a := range attrs {
-		if a, unsaid := uniqueKey(a, have); unsaid {
+		if a, unique := uniqueKey(a, have); unique {
 			have, fresh = append(have, a), append(fresh, a)
 		}
 	}
@@ -56,7 +56,7 @@ func (h *uniqueKeys) Handle(ctx context.Context, r slog.Record) error {
 	out := slog.NewRecord(r.Time, r.Level, r.Message, r.PC)
 	have := slices.Clip(h.have)
 	r.Attrs(func(a slog.Attr) bool {
-		if a, unsaid := uniqueKey(a, have); unsaid {
+		if a, unique := uniqueKey(a, have); unique {
 			have = append(have, a)
 			out.AddAttrs(a)
 		}

@@ -150,7 +150,7 @@ const drainPoll = time.Second
 // awaitDrained waits until done reports true for a draining node, and returns the node's final
 // state. It prints what the cluster is waiting for.
 func (p *program) awaitDrained(ctx context.Context, client *api.Client, n *api.Node, done func(*api.Node) bool) (*api.Node, error) {
-	said := map[string]bool{}
+	printed := map[string]bool{}
 	for pause := time.Duration(0); !done(n); pause = drainPoll {
 		p.showProgress("%s and %s left ", plural(n.Leaders, "leader"), plural(max(n.Placed, n.ToMove), "replica"))
 		wait.Sleep(ctx, pause)
@@ -159,8 +159,8 @@ func (p *program) awaitDrained(ctx context.Context, client *api.Client, n *api.N
 			return nil, err
 		}
 		for _, what := range s.Healing.Waits {
-			if !said[what] {
-				said[what] = true
+			if !printed[what] {
+				printed[what] = true
 				p.showProgress("")
 				fmt.Fprintln(p.stderr, what)
 			}

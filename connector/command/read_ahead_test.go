@@ -12,7 +12,7 @@ import (
 func TestReadAheadKeepsAPausedResponseAlive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from, to := io.Pipe()
-		cut, want := errors.New("cut"), []byte{}
+		errTruncated, want := errors.New("cut"), []byte{}
 		for i := range 20 {
 			want = append(want, bytes.Repeat([]byte{byte(i)}, readAheadBytes)...)
 		}
@@ -24,12 +24,12 @@ func TestReadAheadKeepsAPausedResponseAlive(t *testing.T) {
 					t.Errorf("the node waited for %s", waited)
 				}
 			}
-			to.CloseWithError(cut)
+			to.CloseWithError(errTruncated)
 		}()
 		r := newReadAhead(from)
 		defer r.Close()
 		time.Sleep(time.Minute)
-		if got, err := io.ReadAll(r); err != cut || !bytes.Equal(got, want) {
+		if got, err := io.ReadAll(r); err != errTruncated || !bytes.Equal(got, want) {
 			t.Errorf("got %d bytes and %v, want all %d and the node's error", len(got), err, len(want))
 		}
 	})

@@ -21,7 +21,7 @@ const rebuildBarWidth = 20
 // awaitRebuild shows a rebuild's progress until it has stored the plan's revision. timeout limits
 // only the time without a response.
 func (p *program) awaitRebuild(ctx context.Context, client *api.Client, plan api.Plan, timeout time.Duration) error {
-	began, said := time.Now(), ""
+	began, printed := time.Now(), ""
 	for answered := began; ctx.Err() == nil && time.Since(answered) < timeout; wait.Sleep(ctx, 5*progressPoll) {
 		var progress api.RevisionProgress
 		if client.Get(ctx, definitionPath+"/progress", nil, &progress) != nil {
@@ -33,8 +33,8 @@ func (p *program) awaitRebuild(ctx context.Context, client *api.Client, plan api
 			return p.reportRebuild(ctx, client, plan, progress.RebuildError)
 		}
 		bar := strings.Repeat("#", int(rebuildBarWidth*r.Copied/max(r.Rows, 1)))
-		if said != bar+r.Step && (r.Rows > 0 || time.Since(began) > time.Second) { // the rows are counted first
-			said = bar + r.Step
+		if printed != bar+r.Step && (r.Rows > 0 || time.Since(began) > time.Second) { // the rows are counted first
+			printed = bar + r.Step
 			fmt.Fprintf(p.stderr, "[%-*s] %s of %s: %s\n", rebuildBarWidth, bar, count(r.Copied), plural(r.Rows, "row"), r.Step)
 		}
 	}

@@ -144,16 +144,16 @@ func (p *program) followReplay(in io.Reader) (last api.Replay, err error) {
 }
 
 func (p *program) printReplay(r api.Replay) error {
-	refused := int64(0)
+	rejected := int64(0)
 	for _, f := range r.Refused {
-		refused += f.Letters
+		rejected += f.Letters
 	}
 	if r.Dry {
 		if err := p.printSample(r); err != nil {
 			return err
 		}
 		fmt.Fprintf(p.stdout, "Of %s not yet replayed, %s would become rows and %s would not.\n", letterCount(r.Letters), count(r.Replayed),
-			count(refused))
+			count(rejected))
 	} else {
 		fmt.Fprintf(p.stdout, "Replayed %s.\n", letterCount(r.Replayed))
 	}
@@ -163,10 +163,10 @@ func (p *program) printReplay(r api.Replay) error {
 	if r.Elsewhere > 0 {
 		fmt.Fprintf(p.stdout, "A concurrent replay wrote %s.\n", letterCount(r.Elsewhere))
 	}
-	if refused == 0 {
+	if rejected == 0 {
 		return nil
 	}
-	fmt.Fprintf(p.stdout, "\nStill rejected: %s\n", letterCount(refused))
+	fmt.Fprintf(p.stdout, "\nStill rejected: %s\n", letterCount(rejected))
 	g := newGrid(">DEAD LETTERS", "CONNECTOR", "STAGE", "SAMPLE REASON")
 	for _, f := range r.Refused {
 		g.add(count(f.Letters), f.Connector, f.Stage, f.Reason)

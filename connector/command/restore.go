@@ -131,7 +131,7 @@ func (p *program) showRestore(e api.BackupEvent, asJSON bool) error {
 
 // awaitRestore shows the progress of a restore until it has ended.
 func (p *program) awaitRestore(ctx context.Context, client *api.Client, plan *api.RestorePlan) error {
-	said, pauses := "", wait.Jittered(20*time.Millisecond, 300*time.Millisecond)
+	printed, pauses := "", wait.Jittered(20*time.Millisecond, 300*time.Millisecond)
 	for well := time.Now(); time.Since(well) < restoreStuckLimit && wait.Sleep(ctx, pauses.NextBackOff()); {
 		var r api.RestoreProgress
 		err := client.Get(ctx, restorePath, nil, &r)
@@ -143,8 +143,8 @@ func (p *program) awaitRestore(ctx context.Context, client *api.Client, plan *ap
 		case r.Errors == nil:
 			well = time.Now()
 		}
-		if why := strings.Join(r.Errors, "; "); why != "" && why != said {
-			said = why
+		if why := strings.Join(r.Errors, "; "); why != "" && why != printed {
+			printed = why
 			fmt.Fprintln(p.stderr, "waiting:", why)
 		}
 		p.showProgress("copying: %s of %s", size(r.Copied), size(r.Bytes))

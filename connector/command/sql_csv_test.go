@@ -15,13 +15,13 @@ func TestDuckDBsCSVIsRewrittenAtAnyWriteBoundary(t *testing.T) {
 		{"N", true, "-1,-1.5e-07,-x,\"=a,b\",N\n", "-1,-1.5e-07,'-x,\"'=a,b\",\n"},
 		{"", false, ",N\n\n", ",N\n\n"},
 	} {
-		for cut := range len(k.in) {
+		for length := range len(k.in) {
 			var out strings.Builder
 			w := &sqlCSV{out: &out, null: k.null, safe: k.safe}
-			w.Write([]byte(k.in[:cut]))
-			w.Write([]byte(k.in[cut:]))
+			w.Write([]byte(k.in[:length]))
+			w.Write([]byte(k.in[length:]))
 			if w.flush(); out.String() != k.want {
-				t.Fatalf("%q cut at %d: got %q, want %q", k.in, cut, &out, k.want)
+				t.Fatalf("%q cut at %d: got %q, want %q", k.in, length, &out, k.want)
 			}
 		}
 	}

@@ -35,7 +35,7 @@ type Healer struct {
 	memory  silenceMemory
 
 	storage  catalog.Storage // as last reported by the nodes; owned by the Run goroutine
-	asked    time.Time       // when storage was queried
+	queried  time.Time       // when storage was queried
 	moved    time.Time       // when a round last had work to do
 	returned time.Time       // when a node whose replicas were re-replicated responded again
 	load     loadMeter
@@ -65,14 +65,14 @@ func (h *Healer) Run(ctx context.Context) {
 func (h *Healer) round(ctx context.Context, view *catalog.Snapshot) {
 	system := h.Node.Group(catalog.SystemTablet)
 	if view.Format < catalog.RollingFormat || !system.IsLeader() { // the leader raises the format first
-		h.silent, h.last, h.load = nil, time.Time{}, loadMeter{asked: time.Now()}
+		h.silent, h.last, h.load = nil, time.Time{}, loadMeter{queried: time.Now()}
 		h.memory.setCounted(false)
 		h.status.Store(nil)
 		return
 	}
 	h.listen(view, system.Status().Peers, time.Now())
 	h.load.ask(ctx, h.Node)
-	if !h.askStorage(ctx, view) && !h.load.Fresh && len(h.silent) == 0 && h.healthy == view && h.Status() != nil {
+	if !h.queryStorage(ctx, view) && !h.load.Fresh && len(h.silent) == 0 && h.healthy == view && h.Status() != nil {
 		return
 	}
 	healing := catalog.Heal(view, catalog.Presence{Silent: h.silent, RepairAfter: h.RepairAfter, Storage: h.storage, Load: h.load.Load})
@@ -127,7 +127,7 @@ func (h *Healer) listen(view *catalog.Snapshot, peers []raftlog.PeerStatus, now 
 	h.memory.setCounted(true)
 	for name, away := range h.silent {
 		if away >= h.RepairAfter && silent[name] == 0 {
-			h.returned, h.asked = now, time.Time{}
+			h.returned, h.queried = now, time.Time{}
 		}
 	}
 	h.silent = silent

@@ -41,9 +41,9 @@ type Leader struct {
 	VersionsKept int         // settings versions to keep per connector; 0 means the default
 	Reached      func(Point) // called at each failpoint; nil outside of tests
 
-	prepared map[string]*prepared // by the name of the pending version
-	settled  *catalog.Snapshot    // the view for which the last plan was empty, or nil
-	planned  time.Time            // when that plan was made
+	prepared  map[string]*prepared // by the name of the pending version
+	converged *catalog.Snapshot    // the view for which the last plan was empty, or nil
+	planned   time.Time            // when that plan was made
 }
 
 // An unchanged catalog is planned again because time passes and files are reloaded. With many tables
@@ -67,7 +67,7 @@ func (l *Leader) Run(ctx context.Context) {
 			for _, kind := range []string{commandFault, ConfigurationFault, settingsFault, columnsFault} {
 				l.Faults.Clear(kind) // the current leader reports its own
 			}
-			l.settled = nil
+			l.converged = nil
 			return
 		}
 		if view.Cluster.ID == "" {
@@ -112,7 +112,7 @@ func (l *Leader) initCluster(ctx context.Context, system *raftlog.Group) {
 
 // followConfiguration proposes the commands that reconcile the catalog with the configuration.
 func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot) {
-	if view == l.settled && time.Since(l.planned) < min(replanPerTable*time.Duration(len(view.Tables)), replanMax) {
+	if view == l.converged && time.Since(l.planned) < min(replanPerTable*time.Duration(len(view.Tables)), replanMax) {
 		return
 	}
 	l.Faults.Clear(commandFault) // a command that is no longer planned no longer counts as failing
@@ -151,8 +151,8 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 	if c := l.PlanRevision(view, query); c != nil {
 		commands = []catalog.Command{c} // the others are planned again from the new revision
 	}
-	if l.settled, l.planned = nil, time.Now(); len(commands) == 0 {
-		l.settled = view
+	if l.converged, l.planned = nil, time.Now(); len(commands) == 0 {
+		l.converged = view
 	}
 	for _, c := range l.createAtOnce(ctx, view, commands) {
 		if isDrop(c) {

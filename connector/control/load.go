@@ -15,17 +15,17 @@ const loadEvery = 5 * time.Minute
 // loadMeter measures the rates between two queries.
 type loadMeter struct {
 	catalog.Load
-	said  Nodes
-	asked time.Time
+	reports Nodes
+	queried time.Time
 }
 
 // ask queries the nodes if a measurement is due.
 func (m *loadMeter) ask(ctx context.Context, n Node) {
-	passed := time.Since(m.asked)
+	passed := time.Since(m.queried)
 	if m.Fresh = passed >= loadEvery; m.Fresh {
 		now := n.Nodes(ctx)
-		m.Rates = now.ratesSince(m.said, passed)
-		m.said, m.asked = now, time.Now()
+		m.Rates = now.ratesSince(m.reports, passed)
+		m.reports, m.queried = now, time.Now()
 	}
 }
 

@@ -17,7 +17,7 @@ import (
 // Nodes holds the reports of all configured nodes at one moment.
 type Nodes struct {
 	Names []string             // in the order of the configuration
-	Said  map[string]api.Local // by name; a node that did not respond is down
+	Said  map[string]api.Local // the reports by node; a node that did not respond is down
 }
 
 // up lists the nodes that responded.

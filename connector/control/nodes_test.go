@@ -11,15 +11,15 @@ import (
 	"nyala/store/schema"
 )
 
-// said is the report of a node. State "" means up.
-type said struct {
+// nodeReport is the report of a node. State "" means up.
+type nodeReport struct {
 	state   string
 	running string // the digest of its revision
 	rules   int
 	format  int
 }
 
-func nodesOf(list ...said) Nodes {
+func nodesOf(list ...nodeReport) Nodes {
 	n := Nodes{Said: map[string]api.Local{}}
 	for i, s := range list {
 		name := []string{"n1", "n2", "n3"}[i]
@@ -45,8 +45,8 @@ func columns(count int) *schema.Schema {
 }
 
 func TestAgreed(t *testing.T) {
-	down := said{state: api.StateDown}
-	old, fresh := said{running: "old", rules: 2}, said{running: "new", rules: 2}
+	down := nodeReport{state: api.StateDown}
+	old, fresh := nodeReport{running: "old", rules: 2}, nodeReport{running: "new", rules: 2}
 	settings, table := catalog.ChangeSettings{Connector: "app"}, catalog.ChangeTable{Table: "events"}
 	mixed := nodesOf(fresh, fresh)
 	for i, name := range mixed.Names {
@@ -61,7 +61,7 @@ func TestAgreed(t *testing.T) {
 	}{
 		"all run the revision":              {nodesOf(fresh, fresh, fresh), settings, true},
 		"one runs an older one":             {nodesOf(fresh, fresh, old), table, false},
-		"one has older rules":               {nodesOf(fresh, fresh, said{running: "new"}), settings, false},
+		"one has older rules":               {nodesOf(fresh, fresh, nodeReport{running: "new"}), settings, false},
 		"one is down":                       {nodesOf(fresh, fresh, down), table, true},
 		"no quorum is up":                   {nodesOf(fresh, down, down), settings, false},
 		"retention needs no agreement":      {nodesOf(old, down, down), catalog.SetRetain{}, true},
@@ -85,9 +85,9 @@ func TestNewConnectorInUpgrade(t *testing.T) {
 		settings string
 		want     string
 	}{
-		"all nodes are new":      {nodesOf(said{rules: 2}, said{rules: 2}), `{"format":"json","rules":2}`, `"rules":2`},
-		"one runs data format 1": {nodesOf(said{rules: 2}, said{}), `{"format":"json","past":7,"rules":2}`, ""},
-		"the settings need the newest rules": {nodesOf(said{rules: 2}, said{}), `{"format":"json","time_zone":"UTC","rules":2}`,
+		"all nodes are new":      {nodesOf(nodeReport{rules: 2}, nodeReport{rules: 2}), `{"format":"json","rules":2}`, `"rules":2`},
+		"one runs data format 1": {nodesOf(nodeReport{rules: 2}, nodeReport{}), `{"format":"json","past":7,"rules":2}`, ""},
+		"the settings need the newest rules": {nodesOf(nodeReport{rules: 2}, nodeReport{}), `{"format":"json","time_zone":"UTC","rules":2}`,
 			`"rules":2`},
 	} {
 		got, errs := c.nodes.agreed([]catalog.Command{catalog.SetConnector{Name: "app", Settings: c.settings}}, "")
@@ -99,7 +99,7 @@ func TestNewConnectorInUpgrade(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", name, text, c.want)
 		}
 	}
-	_, errs := nodesOf(said{}).agreed([]catalog.Command{catalog.SetConnector{Name: "app", Settings: "{"}}, "")
+	_, errs := nodesOf(nodeReport{}).agreed([]catalog.Command{catalog.SetConnector{Name: "app", Settings: "{"}}, "")
 	if len(errs) != 1 || !strings.Contains(errs[0].Error(), "settings of app") {
 		t.Errorf("damaged settings: got %v", errs)
 	}
@@ -108,7 +108,7 @@ func TestNewConnectorInUpgrade(t *testing.T) {
 // The newest format is hypothetical, so that the test also runs while no release has a newer one.
 func TestFormatOfAll(t *testing.T) {
 	const previous, newest = catalog.RollingFormat, catalog.RollingFormat + 1
-	fresh, older, down := said{format: newest}, said{format: previous}, said{state: api.StateDown}
+	fresh, older, down := nodeReport{format: newest}, nodeReport{format: previous}, nodeReport{state: api.StateDown}
 	waiting := fmt.Sprintf("the features of data format %d are unavailable until n3 has run the upgraded nyala", newest)
 	for name, c := range map[string]struct {
 		nodes         Nodes
@@ -116,7 +116,7 @@ func TestFormatOfAll(t *testing.T) {
 		status        string
 	}{
 		"all nodes are new":              {nodesOf(fresh, fresh, fresh), previous, newest, ""},
-		"one is newer":                   {nodesOf(said{format: newest + 1}), previous, newest, ""},
+		"one is newer":                   {nodesOf(nodeReport{format: newest + 1}), previous, newest, ""},
 		"rolling upgrade":                {nodesOf(fresh, fresh, older), previous, previous, waiting},
 		"rolling upgrade, one is down":   {nodesOf(fresh, fresh, down), previous, previous, waiting},
 		"after the upgrade, one is down": {nodesOf(fresh, fresh, down), newest, newest, ""},
@@ -137,18 +137,18 @@ func TestSettingsWait(t *testing.T) {
 	version := func(settings string) *catalog.Connector {
 		return &catalog.Connector{Name: "app", Versions: []catalog.SettingsVersion{{Version: 1, Settings: settings}}}
 	}
-	coming := version("{}")
-	coming.Coming = &catalog.ComingSettings{Version: 2}
+	pending := version("{}")
+	pending.Coming = &catalog.ComingSettings{Version: 2}
 	for name, c := range map[string]struct {
 		nodes Nodes
 		of    *catalog.Connector
 		want  string
 	}{
-		"nothing is pending":   {nodesOf(said{}, said{}), version("{}"), ""},
-		"a version is pending": {nodesOf(said{}, said{}), coming, "are changing to version 2"},
-		"an older nyala runs on n2 and n3": {nodesOf(said{rules: 2}, said{}, said{}), version("{}"),
+		"nothing is pending":   {nodesOf(nodeReport{}, nodeReport{}), version("{}"), ""},
+		"a version is pending": {nodesOf(nodeReport{}, nodeReport{}), pending, "are changing to version 2"},
+		"an older nyala runs on n2 and n3": {nodesOf(nodeReport{rules: 2}, nodeReport{}, nodeReport{}), version("{}"),
 			"waiting for n2, n3 to be restarted with the newer nyala that runs on n1"},
-		"an older nyala cannot read them": {nodesOf(said{rules: 2}, said{}), version(`{"rules":2}`), ""},
+		"an older nyala cannot read them": {nodesOf(nodeReport{rules: 2}, nodeReport{}), version(`{"rules":2}`), ""},
 	} {
 		if got := c.nodes.SettingsWait(c.of); c.want == "" && got != "" || !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %q, want %q", name, got, c.want)
@@ -159,16 +159,16 @@ func TestSettingsWait(t *testing.T) {
 func TestOutdated(t *testing.T) {
 	c := &catalog.Connector{Name: "app", Versions: []catalog.SettingsVersion{{Version: 1, Settings: `{"rules":2}`}}}
 	for want, nodes := range map[string]Nodes{
-		"":                                    nodesOf(said{rules: 2}, said{rules: 2}),
-		"n2 cannot decode its records":        nodesOf(said{rules: 2}, said{}),
-		"newer nyala that runs on n1, n3":     nodesOf(said{rules: 2}, said{}, said{rules: 3}),
-		"restart n1, n2 with the newer nyala": nodesOf(said{}, said{rules: 1}),
+		"":                                    nodesOf(nodeReport{rules: 2}, nodeReport{rules: 2}),
+		"n2 cannot decode its records":        nodesOf(nodeReport{rules: 2}, nodeReport{}),
+		"newer nyala that runs on n1, n3":     nodesOf(nodeReport{rules: 2}, nodeReport{}, nodeReport{rules: 3}),
+		"restart n1, n2 with the newer nyala": nodesOf(nodeReport{}, nodeReport{rules: 1}),
 	} {
 		if got := nodes.Outdated(c); want == "" && got != "" || !strings.Contains(got, want) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
-	reads := nodesOf(said{rules: 2}, said{})
+	reads := nodesOf(nodeReport{rules: 2}, nodeReport{})
 	n2 := reads.Said["n2"]
 	n2.Connectors = nil
 	reads.Said["n2"] = n2
@@ -178,7 +178,7 @@ func TestOutdated(t *testing.T) {
 }
 
 func TestNodesUp(t *testing.T) {
-	n := nodesOf(said{}, said{state: api.StateDown}, said{state: api.StateStarting})
+	n := nodesOf(nodeReport{}, nodeReport{state: api.StateDown}, nodeReport{state: api.StateStarting})
 	n.Names = append(n.Names, "n4") // nothing is known of it
 	if got := n.up(); !reflect.DeepEqual(got, []string{"n1", "n3"}) {
 		t.Errorf("got %v", got)

@@ -14,16 +14,16 @@ func TestPlanNote(t *testing.T) {
 	source := func(connector string, partition int32) offsets.Source {
 		return offsets.Source{Connector: connector, Partition: partition}
 	}
-	settled := []catalog.SettingsVersion{{Version: 1}, {Version: 3}}
+	versions := []catalog.SettingsVersion{{Version: 1}, {Version: 3}}
 	view := &catalog.Snapshot{
 		Tables: []*catalog.Table{
 			{ID: 1, TableSpec: catalog.TableSpec{Name: "events"}}, {ID: 2, TableSpec: catalog.TableSpec{Name: schema.DeadLettersTable}},
 			{ID: 3, TableSpec: catalog.TableSpec{Name: schema.ReplaysTable}},
 		},
 		Connectors: []*catalog.Connector{
-			{Name: "app", Table: "events", Versions: settled},
-			{Name: "changing", Table: "events", Versions: settled, Coming: &catalog.ComingSettings{Version: 4}},
-			{Name: "other", Table: "others", Versions: settled},
+			{Name: "app", Table: "events", Versions: versions},
+			{Name: "changing", Table: "events", Versions: versions, Coming: &catalog.ComingSettings{Version: 4}},
+			{Name: "other", Table: "others", Versions: versions},
 		},
 	}
 	checkpoints := []catalog.Checkpoint{{Source: source("app", 0), Next: 10}, {Source: source("app", 1), Next: 20},

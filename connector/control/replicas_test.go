@@ -10,7 +10,7 @@ import (
 // TestReplicasAgreed: a table's replica count changes only when all nodes' files agree.
 func TestReplicasAgreed(t *testing.T) {
 	copies := func(wanted ...int) Nodes { // -1: the node is down
-		n := nodesOf(make([]said, len(wanted))...)
+		n := nodesOf(make([]nodeReport, len(wanted))...)
 		for i, name := range n.Names {
 			l := n.Said[name]
 			if wanted[i] > 0 {

@@ -46,7 +46,7 @@ type settings struct {
 	Late  configs.Late `json:"late,omitempty"`
 	Rules decode.Rules `json:"rules,omitempty"` // version of the decoder's rules; 0 means the first
 	recordSettings
-	guardSettings
+	format6Settings
 	Rescue     string                `json:"rescue,omitempty"`     // needs catalog.FormatJobs and decode.FourthRules
 	Nested     configs.Nested        `json:"nested,omitempty"`     // likewise; empty for json
 	Envelope   decode.ChangeEnvelope `json:"envelope,omitzero"`    // needs Translated
@@ -56,9 +56,9 @@ type settings struct {
 	LengthPrefixed bool `json:"length_prefixed,omitempty"` // needs the same as Rescue
 }
 
-// guardSettings need catalog.FormatGuards and decode.ThirdRules. Each is omitted from the text
+// format6Settings need catalog.FormatGuards and decode.ThirdRules. Each is omitted from the text
 // while it has its default.
-type guardSettings struct {
+type format6Settings struct {
 	Edition   int               `json:"edition,omitempty"`
 	KeyFormat configs.KeyFormat `json:"key_format,omitempty"`
 	Rows      string            `json:"rows,omitempty"`
@@ -104,12 +104,12 @@ func (s *settings) needsRecords() bool {
 		!slices.Contains([]configs.OnUnknownField{"", configs.UnknownFieldIgnore, configs.UnknownFieldDeadLetter}, s.OnUnknownField)
 }
 
-// needsGuards reports whether a node without catalog.FormatGuards would reject the settings.
-func (s *settings) needsGuards() bool {
+// needsFormat6 reports whether a node without catalog.FormatGuards would reject the settings.
+func (s *settings) needsFormat6() bool {
 	if protobundle.Is(s.Schema+s.KeySchema) || slices.Contains(slices.Collect(maps.Values(s.Add)), string(configs.AddType)) {
 		return true
 	}
-	added, err := json.Marshal(s.guardSettings)
+	added, err := json.Marshal(s.format6Settings)
 	return err != nil || string(added) != "{}" || s.CSV.NoQuotes || s.Write == configs.WriteMerge
 }
 
@@ -123,7 +123,7 @@ func (s *settings) oldestRules() decode.Rules {
 	if s.Rescue != "" || s.Nested != "" || s.Translated || s.LengthPrefixed || strings.Contains(s.Rows, decode.EachElement+".") {
 		return decode.FourthRules
 	}
-	if s.needsGuards() {
+	if s.needsFormat6() {
 		return decode.ThirdRules
 	}
 	if s.TimeZone != "" || len(s.Times) > 0 || s.EmptyAsNull || s.needsRecords() {
@@ -165,7 +165,7 @@ func settingsOf(k configs.Connector) settings {
 			HashSecret: []byte(k.HashSecret.Reveal()), OnTruncate: k.OnTruncate,
 			Schema: k.Schema.Text, KeySchema: k.KeySchema.Text, Message: k.Message,
 		},
-		guardSettings: guardSettings{KeyFormat: k.KeyFormat, Rows: k.Rows, Decimals: k.Decimals},
+		format6Settings: format6Settings{KeyFormat: k.KeyFormat, Rows: k.Rows, Decimals: k.Decimals},
 	}
 	s.HBase = decode.HBase{Table: k.HBase.Table, Text: slices.Sorted(slices.Values(k.HBase.Text))}
 	if k.Nested != configs.NestedJSON {
@@ -300,15 +300,15 @@ func RulesOf(text string) decode.Rules {
 	return max(s.Rules, decode.FirstRules)
 }
 
-// SameSettings reports whether the wanted settings differ from those in force at most in their
+// SameSettings reports whether the wanted settings differ from the active ones at most in their
 // decoding rules, which change with an upgrade.
-func SameSettings(inForce, wanted string) bool {
+func SameSettings(active, wanted string) bool {
 	var s settings
-	if inForce == wanted || json.Unmarshal([]byte(wanted), &s) != nil {
-		return inForce == wanted
+	if active == wanted || json.Unmarshal([]byte(wanted), &s) != nil {
+		return active == wanted
 	}
-	text, err := s.text(RulesOf(inForce))
-	return err == nil && text == inForce
+	text, err := s.text(RulesOf(active))
+	return err == nil && text == active
 }
 
 // Fingerprint returns a short hash of settings, which nodes exchange to compare their configuration

@@ -110,7 +110,7 @@ func visitFields(path string, v reflect.Value, visit func(path string, v reflect
 	}
 }
 
-// change gives a field another value, and returns the function that restores it.
+// change gives a field another value, and returns the function that resets it.
 func change(t *testing.T, path string, v reflect.Value) (restore func()) {
 	old := reflect.ValueOf(v.Interface())
 	switch {

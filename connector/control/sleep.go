@@ -38,7 +38,7 @@ const (
 // Settings changes, exports and drops do not read the ledger of a sleeping tablet, so it waits until
 // the checkpoints are past all its records. If a node is near its limit of awake tablets, its least
 // recently written ones are evicted: they wait neither for that nor for an idle time, and leave
-// their offsets in the catalog (catalog.Early).
+// their offsets in the catalog (catalog.SleepLedger).
 type Sleepers struct {
 	Node   Node
 	Name   string // the node's name
@@ -190,7 +190,7 @@ func (s *Sleepers) idleTimeout(view *catalog.Snapshot, l led, at catalog.Times, 
 // sources whose checkpoints keep it awake to late.
 func (s *Sleepers) isRested(l *led, late map[offsets.Source]time.Time) (rested bool) {
 	_, rested = l.tablet.Rested()
-	early := l.evictable && s.Node.Catalog().Format >= catalog.FormatJobs && !strings.HasPrefix(l.table.Name, "nyala.")
+	maySleepAhead := l.evictable && s.Node.Catalog().Format >= catalog.FormatJobs && !strings.HasPrefix(l.table.Name, "nyala.")
 	for source, next := range l.tablet.Ledger().All() {
 		if !source.OfKafka() {
 			continue // replays and direct writers track their own progress
@@ -202,7 +202,7 @@ func (s *Sleepers) isRested(l *led, late map[offsets.Source]time.Time) (rested b
 		}
 		switch checkpoint, _ := s.Node.Checkpoint(source); {
 		case checkpoint >= next && run == current:
-		case early:
+		case maySleepAhead:
 			l.ahead = append(l.ahead, catalog.Checkpoint{Source: source.InRun(run), Next: next})
 		default:
 			late[source], rested = time.Now(), false
@@ -215,9 +215,9 @@ func (s *Sleepers) isRested(l *led, late map[offsets.Source]time.Time) (rested b
 // evicted, those that slept early are expected to be ahead.
 func (s *Sleepers) noteLate(view *catalog.Snapshot, late map[offsets.Source]time.Time, evicting bool) {
 	for _, t := range view.Tables {
-		for i := 0; t.Early != nil && !evicting && i < len(t.Early.Ledger); i++ {
-			source, _ := t.Early.Ledger[i].Source.SplitRun()
-			if checkpoint, _ := s.Node.Checkpoint(source); checkpoint < t.Early.Ledger[i].Next {
+		for i := 0; t.SleepLedger != nil && !evicting && i < len(t.SleepLedger.Offsets); i++ {
+			source, _ := t.SleepLedger.Offsets[i].Source.SplitRun()
+			if checkpoint, _ := s.Node.Checkpoint(source); checkpoint < t.SleepLedger.Offsets[i].Next {
 				late[source] = time.Now()
 			}
 		}

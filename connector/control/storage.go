@@ -14,13 +14,13 @@ import (
 const (
 	storageEvery  = 30 * time.Second
 	storageMoving = 2 * time.Second  // while replicas are moving
-	storageSettle = 5 * time.Second  // after a move, until the old replica's files are deleted
+	storageDelay  = 5 * time.Second  // after a move, until the old replica's files are deleted
 	storageReturn = 15 * time.Second // after a node returns, until it knows which replicas it has lost
 )
 
-// askStorage queries the nodes if that is due, and reports whether it did. It skips the query if
+// queryStorage queries the nodes if that is due, and reports whether it did. It skips the query if
 // every node has every tablet, because nothing could move.
-func (h *Healer) askStorage(ctx context.Context, view *catalog.Snapshot) bool {
+func (h *Healer) queryStorage(ctx context.Context, view *catalog.Snapshot) bool {
 	h.storage.Fresh = false
 	every := storageEvery
 	if h.storage.Returning {
@@ -31,12 +31,12 @@ func (h *Healer) askStorage(ctx context.Context, view *catalog.Snapshot) bool {
 			every = storageMoving
 		}
 	}
-	if time.Since(h.asked) < every ||
+	if time.Since(h.queried) < every ||
 		!slices.ContainsFunc(view.Tables, func(t *catalog.Table) bool { return t.Replicas < len(view.Nodes) }) {
 		return false
 	}
 	h.storage = h.Node.Nodes(ctx).storage(h.DiskPercent)
-	h.asked, h.storage.Fresh = time.Now(), time.Since(h.moved) > storageSettle
+	h.queried, h.storage.Fresh = time.Now(), time.Since(h.moved) > storageDelay
 	h.storage.Returning = time.Since(h.returned) < storageReturn
 	return true
 }

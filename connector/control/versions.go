@@ -21,13 +21,14 @@ const (
 	versionsKept  = 16 // settings versions per connector; `nyala verify` needs them to decode older records
 )
 
-// comingVersion is a pending version of a connector's settings or of a table's columns. New columns
-// include a settings version for each connector that writes the table. See docs/internals/exactly-once.md.
+// pendingVersion is a pending version of a connector's settings or of a table's columns. New
+// columns include a settings version for each connector that writes the table. See
+// docs/internals/exactly-once.md.
 //
 // The leader sends the columns to every tablet of the table, and fences each against rows decoded
 // with older settings versions. It then reads the offsets that each tablet has reached. The catalog
 // activates the new version after those offsets.
-type comingVersion struct {
+type pendingVersion struct {
 	name       string // its fault name: "settings of app", "columns of events"
 	version    uint32 // the settings version or schema version
 	table      string
@@ -35,30 +36,30 @@ type comingVersion struct {
 	connectors []*catalog.Connector // those that get a new settings version
 }
 
-// comingVersions lists the pending versions.
-func comingVersions(view *catalog.Snapshot) (list []comingVersion) {
+// pendingVersions lists the pending versions.
+func pendingVersions(view *catalog.Snapshot) (list []pendingVersion) {
 	changing := map[string]bool{} // tables whose columns change
 	for _, t := range view.Tables {
 		if t.Change == nil {
 			continue
 		}
 		changing[t.Name] = true
-		v := comingVersion{name: columnsFault + t.Name, version: t.Change.Schema.Version, table: t.Name, columns: t.Change.Schema}
+		v := pendingVersion{name: columnsFault + t.Name, version: t.Change.Schema.Version, table: t.Name, columns: t.Change.Schema}
 		v.connectors = view.ConnectorsOf(t.Name)
 		list = append(list, v)
 	}
 	for _, c := range view.Connectors {
 		if c.Coming != nil && !changing[c.Table] {
-			list = append(list, comingVersion{name: settingsFault + c.Name, version: c.Coming.Version, table: c.Table,
+			list = append(list, pendingVersion{name: settingsFault + c.Name, version: c.Coming.Version, table: c.Table,
 				connectors: []*catalog.Connector{c}})
 		}
 	}
 	return list
 }
 
-// inForce returns the command that activates the version. held are the offsets after the tablets'
-// last records.
-func (v comingVersion) inForce(held map[offsets.Source]int64) catalog.Command {
+// activation returns the command that activates the version. held are the offsets after the
+// tablets' last records.
+func (v pendingVersion) activation(held map[offsets.Source]int64) catalog.Command {
 	var each []catalog.SettleSettings
 	for _, c := range v.connectors {
 		from := []catalog.Position{}
@@ -113,13 +114,13 @@ type prepared struct {
 
 // prepareVersions advances every pending version by one step.
 func (l *Leader) prepareVersions(ctx context.Context, view *catalog.Snapshot) {
-	coming := map[string]bool{}
-	for _, v := range comingVersions(view) {
-		coming[v.name] = true
+	pending := map[string]bool{}
+	for _, v := range pendingVersions(view) {
+		pending[v.name] = true
 		l.prepareVersion(ctx, view, v)
 	}
 	for name := range l.prepared {
-		if !coming[name] {
+		if !pending[name] {
 			delete(l.prepared, name)
 			l.Faults.Set(name, nil)
 		}
@@ -128,7 +129,7 @@ func (l *Leader) prepareVersions(ctx context.Context, view *catalog.Snapshot) {
 
 // prepareVersion prepares the tablets, and activates the version once all are prepared. Tablets
 // that time out are retried in the next round.
-func (l *Leader) prepareVersion(ctx context.Context, view *catalog.Snapshot, v comingVersion) {
+func (l *Leader) prepareVersion(ctx context.Context, view *catalog.Snapshot, v pendingVersion) {
 	p := l.prepared[v.name]
 	if p == nil || p.version != v.version {
 		p = &prepared{v.version, map[catalog.TabletID]map[offsets.Source]int64{}}
@@ -159,12 +160,12 @@ func (l *Leader) prepareVersion(ctx context.Context, view *catalog.Snapshot, v c
 			held[s] = max(held[s], next)
 		}
 	}
-	l.propose(ctx, v.inForce(held))
+	l.propose(ctx, v.activation(held))
 	l.reached(VersionInForce)
 }
 
 // prepareTablets prepares the remaining tablets. The error says why some failed.
-func (l *Leader) prepareTablets(ctx context.Context, view *catalog.Snapshot, v comingVersion, p *prepared, ids []catalog.TabletID) error {
+func (l *Leader) prepareTablets(ctx context.Context, view *catalog.Snapshot, v pendingVersion, p *prepared, ids []catalog.TabletID) error {
 	held := make([]map[offsets.Source]int64, len(ids))
 	errs := make([]error, len(ids))
 	var g errgroup.Group
@@ -197,7 +198,7 @@ func (l *Leader) prepareTablets(ctx context.Context, view *catalog.Snapshot, v c
 // prepareTablet sends a tablet the new columns, fences it against older settings versions, and then
 // reads its ledger. The ledger is read last, because an entry of an older version may still be
 // applied until the fence is.
-func (l *Leader) prepareTablet(ctx context.Context, view *catalog.Snapshot, v comingVersion, id catalog.TabletID) (map[offsets.Source]int64,
+func (l *Leader) prepareTablet(ctx context.Context, view *catalog.Snapshot, v pendingVersion, id catalog.TabletID) (map[offsets.Source]int64,
 	error) {
 	t, ok := view.Tablet(id)
 	if !ok {
@@ -221,7 +222,7 @@ func (l *Leader) prepareTablet(ctx context.Context, view *catalog.Snapshot, v co
 
 // fenceOlder makes a tablet reject the older settings versions of all connectors that get a new
 // one. It returns the timestamp of the last entry.
-func (l *Leader) fenceOlder(ctx context.Context, v comingVersion, id catalog.TabletID) (at int64, err error) {
+func (l *Leader) fenceOlder(ctx context.Context, v pendingVersion, id catalog.TabletID) (at int64, err error) {
 	for _, c := range v.connectors {
 		floor := offsets.SettingsFloor{Connector: c.Name, Version: c.Coming.Version}
 		if at, err = l.Node.ProposeEntry(ctx, id, store.FenceEntry(floor)); err != nil {

@@ -8,19 +8,19 @@ import (
 	"nyala/offsets"
 )
 
-// connector returns a connector with the given active version, and a pending one if coming is set.
-func connector(name, table string, version uint32, coming bool) *catalog.Connector {
+// connector returns a connector with the given active version, and a pending one if pending is set.
+func connector(name, table string, version uint32, pending bool) *catalog.Connector {
 	c := &catalog.Connector{Name: name, Table: table}
 	for v := uint32(1); v <= version; v++ {
 		c.Versions = append(c.Versions, catalog.SettingsVersion{Version: v})
 	}
-	if coming {
+	if pending {
 		c.Coming = &catalog.ComingSettings{Version: version + 1}
 	}
 	return c
 }
 
-func TestComingVersions(t *testing.T) {
+func TestPendingVersions(t *testing.T) {
 	table := func(name string, next int) *catalog.Table {
 		t := &catalog.Table{TableSpec: catalog.TableSpec{Name: name, Schema: columns(1)}}
 		if next > 0 {
@@ -32,20 +32,20 @@ func TestComingVersions(t *testing.T) {
 	still := connector("d", "users", 2, false)
 	for name, c := range map[string]struct {
 		view *catalog.Snapshot
-		want []comingVersion
+		want []pendingVersion
 	}{
 		"nothing changes": {&catalog.Snapshot{Tables: []*catalog.Table{table("users", 0)}, Connectors: []*catalog.Connector{still}}, nil},
 		"settings change": {&catalog.Snapshot{Tables: []*catalog.Table{table("users", 0)}, Connectors: []*catalog.Connector{other, still}},
-			[]comingVersion{{name: "settings of c", version: 3, table: "users", connectors: []*catalog.Connector{other}}}},
+			[]pendingVersion{{name: "settings of c", version: 3, table: "users", connectors: []*catalog.Connector{other}}}},
 		"columns change, and with them the settings of all connectors of the table": {
 			&catalog.Snapshot{Tables: []*catalog.Table{table("events", 2), table("users", 0)},
 				Connectors: []*catalog.Connector{a, b, other}},
-			[]comingVersion{
+			[]pendingVersion{
 				{name: "columns of events", version: 2, table: "events", columns: columns(2), connectors: []*catalog.Connector{a, b}},
 				{name: "settings of c", version: 3, table: "users", connectors: []*catalog.Connector{other}},
 			}},
 	} {
-		if got := comingVersions(c.view); !reflect.DeepEqual(got, c.want) {
+		if got := pendingVersions(c.view); !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s: got %+v, want %+v", name, got, c.want)
 		}
 	}
@@ -54,15 +54,15 @@ func TestComingVersions(t *testing.T) {
 func TestVersionStartsAfterStoredRecords(t *testing.T) {
 	a, b := connector("a", "events", 1, true), connector("b", "events", 4, true)
 	held := map[offsets.Source]int64{{Connector: "a", Partition: 3}: 70, {Connector: "other", Partition: 3}: 90}
-	settings := comingVersion{version: 2, table: "events", connectors: []*catalog.Connector{a}}
+	settings := pendingVersion{version: 2, table: "events", connectors: []*catalog.Connector{a}}
 	wantA := catalog.SettleSettings{Connector: "a", Version: 2, From: []catalog.Position{{Partition: 3, Next: 70}}}
-	if got := settings.inForce(held); !reflect.DeepEqual(got, wantA) {
+	if got := settings.activation(held); !reflect.DeepEqual(got, wantA) {
 		t.Errorf("settings: got %+v, want %+v", got, wantA)
 	}
 	wantB := catalog.SettleSettings{Connector: "b", Version: 5, From: []catalog.Position{}}
-	table := comingVersion{version: 2, table: "events", columns: columns(2), connectors: []*catalog.Connector{a, b}}
+	table := pendingVersion{version: 2, table: "events", columns: columns(2), connectors: []*catalog.Connector{a, b}}
 	want := catalog.SettleTable{Table: "events", Version: 2, Connectors: []catalog.SettleSettings{wantA, wantB}}
-	if got := table.inForce(held); !reflect.DeepEqual(got, want) {
+	if got := table.activation(held); !reflect.DeepEqual(got, want) {
 		t.Errorf("columns: got %+v, want %+v", got, want)
 	}
 }

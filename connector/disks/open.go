@@ -96,16 +96,16 @@ func (s *Set) rejectAliases() error {
 // Found is a tablet's directory on a disk.
 type Found struct {
 	store.Extent
-	Dir   string
-	disk  *disk
-	whole bool // its manifest can be read
+	Dir    string
+	disk   *disk
+	intact bool // its manifest can be read
 }
 
 // before reports whether f takes precedence over another directory of the same tablet.
 func (f Found) before(o Found) bool {
 	switch {
-	case f.whole != o.whole:
-		return f.whole
+	case f.intact != o.intact:
+		return f.intact
 	case f.disk.returned != o.disk.returned:
 		return o.disk.returned
 	}
@@ -116,7 +116,7 @@ func (f Found) before(o Found) bool {
 // manifest cannot belong to the node's log. That is fatal, unless the node has run without the
 // disk, in which case the replica was deleted meanwhile. Scan deletes such tablets, and those that
 // were recreated on another disk.
-func (s *Set) Scan(fits func(Found) error) (whole map[store.ID]bool, err error) {
+func (s *Set) Scan(fits func(Found) error) (intact map[store.ID]bool, err error) {
 	best := map[store.ID]Found{}
 	var stale []Found
 	for _, d := range s.disks {
@@ -144,7 +144,7 @@ func (s *Set) Scan(fits func(Found) error) (whole map[store.ID]bool, err error) 
 		}
 		s.options.Logger.Info("old copy of a tablet deleted", "tablet", uint64(f.ID), "dir", f.Dir)
 	}
-	return s.settle(best), s.save(func(working map[string]bool) {
+	return s.assignDisks(best), s.save(func(working map[string]bool) {
 		for dir := range working {
 			working[dir] = false
 		}
@@ -156,19 +156,19 @@ func (s *Set) Scan(fits func(Found) error) (whole map[store.ID]bool, err error) 
 	})
 }
 
-// settle records each tablet's disk, and returns the tablets that have a manifest.
-func (s *Set) settle(found map[store.ID]Found) map[store.ID]bool {
+// assignDisks records each tablet's disk, and returns the tablets that have a manifest.
+func (s *Set) assignDisks(found map[store.ID]Found) map[store.ID]bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	whole := map[store.ID]bool{}
+	intact := map[store.ID]bool{}
 	for id, f := range found {
 		s.mu.homes[id] = f.disk
 		f.disk.tablets++
-		if f.whole {
-			whole[id] = true
+		if f.intact {
+			intact[id] = true
 		}
 	}
-	return whole
+	return intact
 }
 
 func (s *Set) tabletsOn(d *disk) (found []Found, err error) {
@@ -184,7 +184,7 @@ func (s *Set) tabletsOn(d *disk) (found []Found, err error) {
 	for _, id := range ids { // both are sorted
 		f := Found{Extent: store.Extent{ID: id}, Dir: path.Join(dir, fmt.Sprint(uint64(id))), disk: d}
 		if len(extents) > 0 && extents[0].ID == id {
-			f.Extent, f.whole, extents = extents[0], true, extents[1:]
+			f.Extent, f.intact, extents = extents[0], true, extents[1:]
 		}
 		found = append(found, f)
 	}

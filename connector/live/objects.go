@@ -37,12 +37,12 @@ func (s *Server) read(ctx context.Context, n name, b []byte, off int64) (size in
 		if size, here = s.readHere(ctx, n, b, off); here == nil {
 			return nil
 		}
-		var unsure error // the error from a node that may have the object
+		var uncertain error // the error from a node that may have the object
 		ask := func(node *catalog.Node) (err error) {
 			size, err = s.readThere(ctx, node, n, b, off)
 			if remote := (*api.RemoteError)(nil); err != nil &&
 				!(errors.As(err, &remote) && remote.Status < http.StatusInternalServerError) {
-				unsure = err
+				uncertain = err
 			}
 			return err
 		}
@@ -54,7 +54,7 @@ func (s *Server) read(ctx context.Context, n name, b []byte, off int64) (size in
 			}
 			return here // a node that is down has lost the objects that it generated
 		}
-		if err := s.reader.AskReplicas(n.tablet, ask); err == nil || unsure != nil {
+		if err := s.reader.AskReplicas(n.tablet, ask); err == nil || uncertain != nil {
 			return err
 		}
 		return here

@@ -78,34 +78,34 @@ func (s *Server) sources(ctx context.Context, p *present, listings []*listing) [
 
 // topics caches topic names, which only the nodes that consume the topics know.
 type topics struct {
-	mu    sync.Mutex
-	names map[string]string // by id
-	asked time.Time
+	mu      sync.Mutex
+	names   map[string]string // by id
+	queried time.Time
 }
 
 const (
-	topicsAskEvery = 5 * time.Second // while a name is unknown
-	topicsAskLimit = time.Second
+	topicsQueryEvery = 5 * time.Second // while a name is unknown
+	topicsQueryLimit = time.Second
 )
 
 // name returns the name of a topic, or "" if no node has reported it.
 func (t *topics) name(ctx context.Context, node read.Node, id string) string {
 	t.mu.Lock()
-	known, due := t.names[id], time.Since(t.asked) >= topicsAskEvery
+	known, due := t.names[id], time.Since(t.queried) >= topicsQueryEvery
 	t.mu.Unlock()
 	if known != "" || !due {
 		return known
 	}
-	ctx, cancel := context.WithTimeout(ctx, topicsAskLimit)
+	ctx, cancel := context.WithTimeout(ctx, topicsQueryLimit)
 	defer cancel()
-	said := node.Offsets(ctx)
+	reported := node.Offsets(ctx)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	names := map[string]string{}
-	for _, o := range said {
+	for _, o := range reported {
 		names[o.TopicID] = max(names[o.TopicID], t.names[o.TopicID], o.Topic)
 	}
-	t.names, t.asked = names, time.Now()
+	t.names, t.queried = names, time.Now()
 	return names[id]
 }
 

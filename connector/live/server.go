@@ -54,7 +54,7 @@ type Server struct {
 	topics   topics
 	mu       struct {
 		sync.Mutex
-		told map[string]time.Time // when the other nodes were last told to keep a table's files
+		notified map[string]time.Time // when the other nodes were last told to keep a table's files
 	}
 }
 
@@ -75,7 +75,7 @@ func New(reader *read.Reader, tablets *store.Manager) *Server {
 	for range cap(s.encoders) {
 		s.encoders <- &rowset.Encoder{}
 	}
-	s.mu.told = map[string]time.Time{}
+	s.mu.notified = map[string]time.Time{}
 	return s
 }
 
@@ -83,9 +83,9 @@ func New(reader *read.Reader, tablets *store.Manager) *Server {
 // that listed them.
 func (s *Server) keep(table string) {
 	s.mu.Lock()
-	due := time.Since(s.mu.told[table]) >= keepEvery
+	due := time.Since(s.mu.notified[table]) >= keepEvery
 	if due {
-		s.mu.told[table] = time.Now()
+		s.mu.notified[table] = time.Now()
 	}
 	s.mu.Unlock()
 	if !due {

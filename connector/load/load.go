@@ -147,7 +147,7 @@ func (l *Loader) Load(ctx context.Context, file *io.SectionReader) (r Result, er
 	}
 	p, err := openParts(file, l.File, r.Before)
 	for err == nil && !p.ended {
-		if err = p.cut(at.rows); err != nil {
+		if err = p.buildNext(at.rows); err != nil {
 			break
 		}
 		var w api.Written
@@ -182,7 +182,7 @@ func (l *Loader) sourceOf(file *io.SectionReader, partition []rowfile.PartitionV
 func (l *Loader) check(ctx context.Context, file *io.SectionReader, skip int64) (int64, error) {
 	p, err := openParts(file, l.File, skip)
 	for err == nil && !p.ended {
-		if err = p.cut(0); err == nil {
+		if err = p.buildNext(0); err == nil {
 			_, err = l.send(ctx, p, url.Values{"dry_run": {"true"}})
 			l.Progress(p.rows, 0)
 		}

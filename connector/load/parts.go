@@ -57,9 +57,9 @@ func (p *parts) advance() (err error) {
 	return err
 }
 
-// cut builds the next part. It ends after row until if that row is still ahead, and otherwise when
-// it is full.
-func (p *parts) cut(until int64) error {
+// buildNext builds the next part. It ends after row until if that row is still ahead, and otherwise
+// when it is full.
+func (p *parts) buildNext(until int64) error {
 	p.text, p.lines, p.places = nil, p.lines[:0], p.places[:0] // a failed request may still be reading the previous body
 	line, fixed := int64(1), until > p.rows
 	if p.in.Format != rowfile.NDJSON {

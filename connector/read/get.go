@@ -116,7 +116,7 @@ func (r *Reader) get(ctx context.Context, w http.ResponseWriter, table string, q
 		}
 		i, _ := slices.BinarySearchFunc(keys, in.Key(), func(k query.Key, key []byte) int { return bytes.Compare(k.Encoded, key) })
 		for ; i < len(keys) && bytes.Equal(keys[i].Encoded, in.Key()); i++ {
-			rows[keys[i].Asked] = [2]int{start, len(text)}
+			rows[keys[i].Index] = [2]int{start, len(text)}
 		}
 	}
 	if err != io.EOF {

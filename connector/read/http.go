@@ -188,7 +188,7 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 	if err != nil {
 		return web.BadRequest("%v", err)
 	}
-	id, local, err := r.askedReplica(req, q.At)
+	id, local, err := r.requestedReplica(req, q.At)
 	if err != nil {
 		return err
 	}
@@ -200,7 +200,7 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 		return web.NoTable(table.Name)
 	}
 	q.Exact = true
-	scan, err := r.askedScan(table, q, values)
+	scan, err := r.requestedScan(table, q, values)
 	if err != nil {
 		return err
 	}
@@ -228,8 +228,8 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 	return r.writeBatches(w, s)
 }
 
-// askedScan returns the scan that another node's openRemote has encoded.
-func (r *Reader) askedScan(table *catalog.Table, q query.Request, values url.Values) (scan tabletScan, err error) {
+// requestedScan returns the scan that another node's openRemote has encoded.
+func (r *Reader) requestedScan(table *catalog.Table, q query.Request, values url.Values) (scan tabletScan, err error) {
 	scan = tabletScan{at: q.At, since: q.Since}
 	if scan.keys, err = keysOf(values, "keys"); err != nil {
 		return scan, err

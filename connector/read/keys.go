@@ -40,8 +40,9 @@ func keysByTablet(t *catalog.Table, plan *query.Plan) map[catalog.TabletID][][]b
 	return all
 }
 
-// cutKeys returns the keys of one scan, and the rest. Only a get, which needs no order, has a rest.
-func cutKeys(keys [][]byte) (first, rest [][]byte) {
+// splitKeys returns the keys of one scan, and the rest. Only a get, which needs no order, has a
+// rest.
+func splitKeys(keys [][]byte) (first, rest [][]byte) {
 	size := 0
 	for i, key := range keys {
 		if size += len(key); size > query.KeyBytesMax {

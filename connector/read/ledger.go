@@ -64,9 +64,9 @@ func (r *Reader) SettleTable(ctx context.Context, table string, at int64) (*Sett
 			s.Nothing[l.Source] = max(s.Nothing[l.Source], l.Next)
 		}
 	}
-	if sleeps { // a sleeping tablet holds only processed records, and those that Early covers
-		if t, ok := r.Node.Catalog().TableByID(s.Table.ID); ok { // before the checkpoints, which reset Early
-			t.RaiseToEarly(s.Nothing)
+	if sleeps { // a sleeping tablet holds only processed records, and those that SleepLedger covers
+		if t, ok := r.Node.Catalog().TableByID(s.Table.ID); ok { // before the checkpoints, which reset SleepLedger
+			t.RaiseToSleepLedger(s.Nothing)
 		}
 		for _, c := range r.Node.Checkpoints() {
 			if writer, ok := s.View.Connector(c.Source.Connector); ok && writer.Table == table {
@@ -152,7 +152,7 @@ func (r *Reader) ServeTabletLedger(w http.ResponseWriter, req *http.Request) err
 	if err != nil {
 		return web.BadRequest("%v", err)
 	}
-	_, local, err := r.askedReplica(req, at)
+	_, local, err := r.requestedReplica(req, at)
 	if err != nil {
 		return err
 	}
@@ -163,9 +163,9 @@ func (r *Reader) ServeTabletLedger(w http.ResponseWriter, req *http.Request) err
 	return web.WriteJSON(w, out)
 }
 
-// askedReplica finds the replica named in another node's request, and waits until it has applied
-// all entries up to at.
-func (r *Reader) askedReplica(req *http.Request, at int64) (catalog.TabletID, Replica, error) {
+// requestedReplica finds the replica named in another node's request, and waits until it has
+// applied all entries up to at.
+func (r *Reader) requestedReplica(req *http.Request, at int64) (catalog.TabletID, Replica, error) {
 	text := req.PathValue("tablet")
 	number, err := strconv.ParseUint(text, 10, 64)
 	if err != nil {

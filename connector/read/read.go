@@ -176,7 +176,7 @@ func (r *Reader) inTurn(ctx context.Context, tablets []catalog.TabletID, scan ta
 	for _, id := range tablets {
 		for rest, more := scan.keysOf[id], true; more; more = rest != nil {
 			scan := scan
-			scan.keys, rest = cutKeys(rest)
+			scan.keys, rest = splitKeys(rest)
 			s.left = append(s.left, func() (query.Stream, error) {
 				in, err := r.openTablet(ctx, id, scan)
 				if err != nil {

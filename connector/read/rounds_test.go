@@ -37,7 +37,7 @@ func TestCancelledReadsLeaveTheirRound(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, r := newLogs(t, false)
 		a, _ := l.tablets()
-		l.cutOff(a, true) // so a round continues until the tablet has a leader
+		l.isolate(a, true) // so a round continues until the tablet has a leader
 		settle := func(ctx context.Context) chan error {
 			done := make(chan error, 1)
 			go func() {
@@ -71,7 +71,7 @@ func TestCancelledReadsLeaveTheirRound(t *testing.T) {
 		impatient, end = context.WithCancel(t.Context())
 		patient = append(patient, settle(t.Context()))
 		giveUp(end, settle(impatient)) // together with a read that keeps waiting
-		l.cutOff(a, false)
+		l.isolate(a, false)
 		for _, done := range patient {
 			if err := <-done; err != nil {
 				t.Errorf("a read failed because others gave up: %v", err)
@@ -85,7 +85,7 @@ func TestRoundsEndWithTheNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, r := newLogs(t, false)
 		a, _ := l.tablets()
-		l.cutOff(a, true)
+		l.isolate(a, true)
 		var reads sync.WaitGroup
 		for range 3 {
 			reads.Go(func() {

@@ -31,15 +31,15 @@ type logs struct {
 	commands sync.Mutex // one command at a time
 	entries  uint64     // of the catalog; guarded by commands
 
-	mu        sync.Mutex
-	told      int                      // how often a timestamp was written to the catalog's log
-	proposed  map[catalog.TabletID]int // entries that reads proposed
-	leaders   map[catalog.TabletID]*store.Tablet
-	here      map[catalog.TabletID]*store.Tablet
-	cut       map[catalog.TabletID]bool // has no leader
-	late      map[catalog.TabletID]bool // the local replica applies no new entries
-	elsewhere map[catalog.TabletID]bool // it has no local replica
-	close     func()                    // stops the node's goroutines for reads
+	mu         sync.Mutex
+	told       int                      // how often a timestamp was written to the catalog's log
+	proposed   map[catalog.TabletID]int // entries that reads proposed
+	leaders    map[catalog.TabletID]*store.Tablet
+	here       map[catalog.TabletID]*store.Tablet
+	leaderless map[catalog.TabletID]bool // has no leader
+	late       map[catalog.TabletID]bool // the local replica applies no new entries
+	elsewhere  map[catalog.TabletID]bool // it has no local replica
+	close      func()                    // stops the node's goroutines for reads
 }
 
 // newLogs creates a Reader and a table with 2 tablets, or 2 for each day.
@@ -58,7 +58,7 @@ func newLogs(t *testing.T, ranges bool) (*logs, *Reader) {
 		t.Fatal(err)
 	}
 	l := &logs{t: t, catalog: c, proposed: map[catalog.TabletID]int{}, leaders: map[catalog.TabletID]*store.Tablet{},
-		here: map[catalog.TabletID]*store.Tablet{}, cut: map[catalog.TabletID]bool{}, late: map[catalog.TabletID]bool{},
+		here: map[catalog.TabletID]*store.Tablet{}, leaderless: map[catalog.TabletID]bool{}, late: map[catalog.TabletID]bool{},
 		elsewhere: map[catalog.TabletID]bool{}}
 	now := time.Now().UnixMicro()
 	l.command(now, catalog.InitCluster{Name: "c", ID: "1", System: []catalog.Member{{Node: "n1", Incarnation: "1"}}})
@@ -148,12 +148,12 @@ func (l *logs) Replica(id catalog.TabletID) (Replica, bool) {
 
 func (l *logs) Propose(ctx context.Context, id catalog.TabletID, entry []byte) ([]byte, error) {
 	l.mu.Lock()
-	cut := l.cut[id]
-	if !cut {
+	leaderless := l.leaderless[id]
+	if !leaderless {
 		l.proposed[id]++
 	}
 	l.mu.Unlock()
-	if cut {
+	if leaderless {
 		return nil, errors.New("no leader")
 	}
 	time.Sleep(commitTime / 2) // in each direction
@@ -162,11 +162,11 @@ func (l *logs) Propose(ctx context.Context, id catalog.TabletID, entry []byte) (
 	return out, nil
 }
 
-// cutOff removes or restores a tablet's leader.
-func (l *logs) cutOff(id catalog.TabletID, cut bool) {
+// isolate removes or reinstates a tablet's leader.
+func (l *logs) isolate(id catalog.TabletID, leaderless bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.cut[id] = cut
+	l.leaderless[id] = leaderless
 }
 
 // settle settles a time, and returns it.
@@ -288,15 +288,15 @@ func TestTabletsWokenMeanwhileAreAdvanced(t *testing.T) {
 		a, b := l.tablets()
 		ahead := time.Now().Add(10 * time.Second).UnixMicro()
 		l.write(a, ahead)
-		l.cutOff(a, true)
-		l.cutOff(b, true) // the read waits for this one
+		l.isolate(a, true)
+		l.isolate(b, true) // the read waits for this one
 		go func() {
 			time.Sleep(time.Second)
 			l.command(0, catalog.Sleep{Tablet: a, Content: catalog.Content{Closed: 1, Last: catalog.Micros(ahead)}})
 			time.Sleep(time.Second)
 			l.command(0, catalog.Wake{Tablet: a})
-			l.cutOff(a, false)
-			l.cutOff(b, false)
+			l.isolate(a, false)
+			l.isolate(b, false)
 		}()
 		if s := l.settle(r, 0); s.Timestamp < ahead {
 			t.Errorf("a read of %d misses an entry of %d", s.Timestamp, ahead)

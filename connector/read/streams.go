@@ -73,14 +73,14 @@ func (s *sequence) Close() error {
 // counted reports the number of rows that a stream returns.
 type counted struct {
 	query.Stream
-	tell func(rows int)
+	report func(rows int)
 }
 
 // Next implements query.Stream.
 func (c *counted) Next() (*batch.Batch, error) {
 	b, err := c.Stream.Next()
 	if err == nil {
-		c.tell(b.Rows)
+		c.report(b.Rows)
 	}
 	return b, err
 }

@@ -32,11 +32,11 @@ type recordID struct {
 	offset int64
 }
 
-// noteRefusal remembers a dead letter that may be a batch with a row in a rejected range. The
+// noteRejection remembers a dead letter that may be a batch with a row in a rejected range. The
 // catalog forgets such a range once retention has passed it.
-func (r *Run) noteRefusal(s offsets.Source, offset int64, reason []byte) {
+func (r *Run) noteRejection(s offsets.Source, offset int64, reason []byte) {
 	if at, known := r.index[s]; known && bytes.HasPrefix(reason, []byte("range_refused")) && r.rowsPerRecord() > 1 {
-		r.refusals[recordID{at, offset}] = true
+		r.rejections[recordID{at, offset}] = true
 	}
 }
 
@@ -59,7 +59,7 @@ func (r *Run) batchFates(at uint32, in *ingest.Reread) map[int64]batchFate {
 		case place == rejectedRange:
 			f.rejected = true
 		case place == droppedRange || place == existingRange && r.isDropped(p):
-			f.doubtful = r.refusals[recordID{at, offset}]
+			f.doubtful = r.rejections[recordID{at, offset}]
 		default:
 			f.kept = true
 		}

@@ -72,7 +72,7 @@ func withoutKeeping(records []digest) []digest {
 	return out
 }
 
-// addTruncation adds a record that deletes all rows. Only a source's last settled truncation
+// addTruncation adds a record that deletes all rows. Only a source's last applied truncation
 // matters.
 func (r *Run) addTruncation(s *source, at uint32, offset int64, scope batch.Scope) {
 	d := digest{offset: s.base + offset, kind: recordKind, op: batch.Delete, source: at, open: offset >= s.CompleteBelow}

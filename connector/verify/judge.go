@@ -36,9 +36,9 @@ type evidence struct {
 // none.
 //
 // Records of one source take effect in order, but sources are not ordered relative to each other,
-// so each source has its own candidates for the row. For upserts, they are the last settled record
+// so each source has its own candidates for the row. For upserts, they are the last applied record
 // and any open record after it. For inserts, it is the first record. The last candidate to arrive
-// wins. An insert wins only if no row exists yet: after a settled upsert, no insert can win unless
+// wins. An insert wins only if no row exists yet: after an applied upsert, no insert can win unless
 // some record deletes.
 func judge(records, rows []digest, sources []evidence) (v verdict, culprit int) {
 	if len(rows) > 1 {
@@ -72,26 +72,26 @@ func judge(records, rows []digest, sources []evidence) (v verdict, culprit int) 
 // judgement gathers the candidates of all sources.
 type judgement struct {
 	sources []evidence
-	settled []uint32 // sources with a settled upsert or delete
+	applied []uint32 // sources with an applied upsert or delete
 
 	lasts, firsts []digest // candidates from upsert sources, and from insert sources
-	upserted      bool     // some upsert or delete is settled
-	present       bool     // some record is settled
+	upserted      bool     // some upsert or delete is applied
+	present       bool     // some record is applied
 	deletes       bool     // some record deletes
 	culprit       int
 }
 
 // take adds the records of one source. at is the position of the first one.
 func (j *judgement) take(records []digest, at int) {
-	settled := 0
-	for settled < len(records) && !records[settled].open {
-		settled++
+	applied := 0
+	for applied < len(records) && !records[applied].open {
+		applied++
 	}
 	j.deletes = j.deletes || slices.ContainsFunc(records, isDelete)
-	if settled > 0 {
+	if applied > 0 {
 		j.present = true
 	}
-	last := settled - 1 // the last settled record that is not an insert
+	last := applied - 1 // the last applied record that is not an insert
 	for last >= 0 && records[last].op == batch.Insert {
 		last--
 	}
@@ -100,11 +100,11 @@ func (j *judgement) take(records []digest, at int) {
 			j.culprit = at + last
 		}
 		j.upserted = true
-		j.settled = append(j.settled, records[0].source)
+		j.applied = append(j.applied, records[0].source)
 		j.lasts = append(j.lasts, records[last:]...)
 		return
 	}
-	if settled > 0 && j.culprit < 0 {
+	if applied > 0 && j.culprit < 0 {
 		j.culprit = at
 	}
 	for _, d := range records {
@@ -154,7 +154,7 @@ func (j *judgement) lostExplains(there bool) bool {
 		case !e.lost:
 		case e.inserts && there && (!j.upserted || j.deletes):
 			return true
-		case e.upserts && !slices.Contains(j.settled, uint32(i)) && (there || e.deletes):
+		case e.upserts && !slices.Contains(j.applied, uint32(i)) && (there || e.deletes):
 			return true
 		}
 	}

@@ -31,13 +31,13 @@ func drawHistory(t *rapid.T) history {
 		case 1:
 			holes = true
 		}
-		settled := rapid.IntRange(lost, n).Draw(t, "settled")
+		applied := rapid.IntRange(lost, n).Draw(t, "settled")
 		e.lost = lost > 0
 		var list []digest
 		var gone []bool
 		for i := range n {
 			row++
-			d := digest{row: row, offset: int64(i), source: uint32(s), open: i >= settled}
+			d := digest{row: row, offset: int64(i), source: uint32(s), open: i >= applied}
 			switch {
 			case e.inserts && (!e.upserts || rapid.Bool().Draw(t, "insert")):
 				d.op = batch.Insert
@@ -45,7 +45,7 @@ func drawHistory(t *rapid.T) history {
 				d.op = batch.Delete
 			}
 			list = append(list, d)
-			hole := holes && i < settled && rapid.Bool().Draw(t, "hole")
+			hole := holes && i < applied && rapid.Bool().Draw(t, "hole")
 			gone = append(gone, i < lost || hole)
 			e.holes = e.holes || hole
 		}

@@ -217,7 +217,7 @@ func (r *Run) readLetters(ctx context.Context) error {
 		if !r.ours(source) {
 			continue
 		}
-		r.noteRefusal(source, offset, c.Value(s.Position("reason")).Bytes)
+		r.noteRejection(source, offset, c.Value(s.Position("reason")).Bytes)
 		if err = r.addLetter(ctx, source, offset, hashes[c.At]); err != nil {
 			break
 		}

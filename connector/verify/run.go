@@ -51,7 +51,7 @@ type Options struct {
 	// lettersDeleted returns catalog.Snapshot.LettersDeletedBelow as of now. It may be nil.
 	lettersDeleted func(context.Context) (func(offsets.Source) int64, error)
 
-	purged bool                  // a purge has cut the table's history short
+	purged bool                  // a purge has shortened the table's history
 	scoped []scopedTruncation    // found by an earlier run
 	ended  map[string][]endedRun // by connector, oldest first
 	paused map[string]bool       // by connector
@@ -71,25 +71,25 @@ type Source struct {
 
 // Run is one verification. It is not safe for concurrent use.
 type Run struct {
-	o         Options
-	began     time.Time
-	hash      *hasher
-	letters   *letterHasher
-	readers   map[string]*ingest.Rereader // by connector
-	sources   []source
-	logs      []ingest.Log // all partitions of the connectors
-	index     map[offsets.Source]uint32
-	later     map[offsets.Source]bool // sources that the snapshot does not have: whether they began after it
-	evidence  []evidence
-	buckets   *buckets
-	refusals  map[recordID]bool // see noteRefusal
-	total     int64             // offsets to read
-	done      int64             // offsets read so far
-	result    api.Verification
-	found     []found            // at most Limit
-	columns   []int              // positions of the schema's columns, except Options.Kept
-	lastRange *catalog.Partition // the previous row's range, which usually holds the next row too
-	placing   []uint64           // bucket hashes of the current batch's rows
+	o          Options
+	began      time.Time
+	hash       *hasher
+	letters    *letterHasher
+	readers    map[string]*ingest.Rereader // by connector
+	sources    []source
+	logs       []ingest.Log // all partitions of the connectors
+	index      map[offsets.Source]uint32
+	later      map[offsets.Source]bool // sources that the snapshot does not have: whether they began after it
+	evidence   []evidence
+	buckets    *buckets
+	rejections map[recordID]bool // see noteRejection
+	total      int64             // offsets to read
+	done       int64             // offsets read so far
+	result     api.Verification
+	found      []found            // at most Limit
+	columns    []int              // positions of the schema's columns, except Options.Kept
+	lastRange  *catalog.Partition // the previous row's range, which usually holds the next row too
+	placing    []uint64           // bucket hashes of the current batch's rows
 
 	versionColumn    int                // its position, or -1
 	byCell           bool               // the table has cell versions; Options.Kept are then its cells
@@ -145,7 +145,7 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 		o.Kept = cells
 	}
 	r := &Run{o: o, byCell: o.Table.Schema.CellVersionsColumn() >= 0, began: time.Now(), readers: map[string]*ingest.Rereader{},
-		index: map[offsets.Source]uint32{}, later: map[offsets.Source]bool{}, refusals: map[recordID]bool{}}
+		index: map[offsets.Source]uint32{}, later: map[offsets.Source]bool{}, rejections: map[recordID]bool{}}
 	r.result = api.Verification{Table: o.Table.Name, Cluster: o.Cluster, Timestamp: o.Timestamp, Kinds: map[string]int64{}}
 	r.hash, r.letters = newHasher(o.Table.Schema), newLetterHasher()
 	for i := range o.Table.Schema.Columns {

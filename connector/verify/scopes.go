@@ -16,7 +16,7 @@ type scopedTruncation struct {
 	scope  batch.Scope
 }
 
-// noteScoped records a scoped truncation. Only the last settled one of a source and scope matters.
+// noteScoped records a scoped truncation. Only the last applied one of a source and scope matters.
 func (r *Run) noteScoped(d digest, scope batch.Scope) {
 	if !d.open {
 		r.scoped = slices.DeleteFunc(r.scoped, func(t scopedTruncation) bool { return t.source == d.source && t.scope.Equal(&scope) })

@@ -130,7 +130,7 @@ func appendContenders(out, records []digest, others highest, kept, expired bool)
 		if loses(d, least) {
 			continue
 		}
-		settled := !d.open
+		applied := !d.open
 		d.open = d.open || loses(d, max(most, lingering))
 		out, most = append(out, d), max(most, d.version)
 		if isDelete(d) {
@@ -142,7 +142,7 @@ func appendContenders(out, records []digest, others highest, kept, expired bool)
 			if !d.open {
 				most = batch.NoVersion
 			}
-		case settled && !others.resets && !(expired && loses(d, lingering)):
+		case applied && !others.resets && !(expired && loses(d, lingering)):
 			least = d.version
 			if !kept || !d.open && d.op != batch.Insert {
 				lasting = d.version

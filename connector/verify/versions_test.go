@@ -49,10 +49,10 @@ func TestVersionsAgainstAllOrders(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	for range 60_000 {
 		kept, tombstones, expiry := rng.IntN(2) == 0, rng.IntN(2) == 0, rng.IntN(4) == 0
-		sources, settled := make([][]digest, 1+rng.IntN(3)), 1+rng.IntN(9)
+		sources, applied := make([][]digest, 1+rng.IntN(3)), 1+rng.IntN(9)
 		n := 1 + rng.IntN(6)
 		for i := range n {
-			d := digest{row: uint64(i + 1), offset: int64(i), source: uint32(rng.IntN(len(sources))), open: i >= settled,
+			d := digest{row: uint64(i + 1), offset: int64(i), source: uint32(rng.IntN(len(sources))), open: i >= applied,
 				version: batch.Version(1 + rng.IntN(4))}
 			if kept {
 				d.part = 1
@@ -78,7 +78,7 @@ func TestVersionsAgainstAllOrders(t *testing.T) {
 				continue
 			}
 			v, _ := u.judge(records, rows, kept)
-			exact := !tombstones && !expiry && settled >= n && (!kept || len(sources) == 1)
+			exact := !tombstones && !expiry && applied >= n && (!kept || len(sources) == 1)
 			if possible[d.row] && v != fine && (v != unchecked || !expiry) || !possible[d.row] && exact && v == fine {
 				t.Fatalf("row %d: got verdict %d, but the possible rows are %v (expiry %t) of %+v", d.row, v, possible, expiry, sources)
 			}

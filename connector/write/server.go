@@ -196,7 +196,7 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, view *catal
 	if q.source == "" && !q.dry && view.Format < catalog.FormatJobs {
 		return k, false, needsUpgrade("a write without source and sequence")
 	}
-	k, begun, err := q.standing(t)
+	k, begun, err := q.lookUpWrite(t)
 	if err != nil || k.Timestamp != 0 {
 		return k, true, err
 	}
@@ -289,7 +289,7 @@ func (s *Server) note(ctx context.Context, q *request, table catalog.TableID, c 
 	if !ok {
 		return nil, catalog.Write{}, web.NoTable(q.table)
 	}
-	k, begun, err := q.standing(t)
+	k, begun, err := q.lookUpWrite(t)
 	if finish, ok := c.(catalog.FinishWrite); ok && finish.First != 0 && finish.First != k.First {
 		return nil, k, web.Errorf(http.StatusConflict, "sequence_cancelled", "source %s no longer has sequence %d, which may be "+
 			"partly written: the source was deleted, or the table recovered", q.source, q.sequence)
@@ -316,8 +316,8 @@ func checkWritable(view *catalog.Snapshot, t *catalog.Table, begun bool) error {
 	return nil
 }
 
-// standing finds the request in the catalog. The error says why it cannot be applied.
-func (q *request) standing(t *catalog.Table) (k catalog.Write, begun bool, err error) {
+// lookUpWrite finds the request in the catalog. The error says why it cannot be applied.
+func (q *request) lookUpWrite(t *catalog.Table) (k catalog.Write, begun bool, err error) {
 	w := t.Writer(q.source)
 	k, begun = w.Find(q.sequence)
 	last, wrote := w.Last()

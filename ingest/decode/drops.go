@@ -30,8 +30,8 @@ func (d Drops) Below(name string, aliases []string) (within Drops, dropped bool)
 // Cutter removes fields from JSON. The zero value is ready to use.
 type Cutter struct{ name []byte }
 
-// cutterScratchMax bounds the memory that a Cutter keeps between calls.
-const cutterScratchMax = 64 << 10
+// removerScratchMax bounds the memory that a Cutter keeps between calls.
+const removerScratchMax = 64 << 10
 
 // Without appends value, which must be valid JSON, without the field at path. The path applies to
 // every element of an array.
@@ -71,7 +71,7 @@ func (c *Cutter) withoutInText(dst, value []byte, path []string) []byte {
 // unquote returns the content of a valid string. The result is valid until the next call.
 func (c *Cutter) unquote(quoted []byte) []byte {
 	name, _ := AppendUnescaped(c.name[:0], quoted[1:len(quoted)-1])
-	if cap(name) <= cutterScratchMax {
+	if cap(name) <= removerScratchMax {
 		c.name = name
 	}
 	return name

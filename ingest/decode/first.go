@@ -44,8 +44,8 @@ func (row *Row) firstText(column int, text []byte) Reason {
 		return appendInt(k, v, reason)
 	case schema.Timestamp:
 		if !IsNumber(text) {
-			v, cut, reason := parseTimestamp(text)
-			if cut {
+			v, truncated, reason := parseTimestamp(text)
+			if truncated {
 				reason = Inexact
 			}
 			return appendInt(k, v, reason)

@@ -26,7 +26,7 @@ type nesting struct {
 	plans    map[int]*cellPlan // by column, on first use
 	sources  map[sourceKey]sourceTypes
 	leaves   Row // converts one leaf at a time
-	cutter   Cutter
+	remover  Cutter
 	debezium bool
 
 	growth []Growth // of the current record; Decode resets it
@@ -138,7 +138,7 @@ func (row *Row) Nested(column int, text []byte, source Composite) Reason {
 	n, k := row.nesting, &row.Columns[column]
 	p := n.plan(column)
 	for _, path := range p.drops {
-		text = n.cutter.Without(nil, text, path)
+		text = n.remover.Without(nil, text, path)
 	}
 	n.row, n.column, n.text, n.source = row, column, text, n.sourceTypes(p.Column, source)
 	n.path, n.spans, n.memberBytes, n.leaves.times = n.path[:0], n.spans[:0], 0, row.times[column:]
@@ -148,7 +148,7 @@ func (row *Row) Nested(column int, text []byte, source Composite) Reason {
 		k.AppendScratch(cell)
 		row.Expanded += max(0, len(cell)-start-len(text))
 	}
-	if n.text = nil; max(cap(n.sorted), cap(n.name), 8*cap(n.spans)) > cutterScratchMax {
+	if n.text = nil; max(cap(n.sorted), cap(n.name), 8*cap(n.spans)) > removerScratchMax {
 		n.sorted, n.name, n.spans = nil, nil, nil
 	}
 	return reason
@@ -361,7 +361,7 @@ func (n *nesting) leaf(dst []byte, i int, p *cellPlan) (_ []byte, next int, reas
 	}
 	converted := p.builder[0].View()
 	dst = schema.AppendLeaf(dst, p.Type, converted.Value(0))
-	if p.builder[0].Truncate(0); next-i > cutterScratchMax {
+	if p.builder[0].Truncate(0); next-i > removerScratchMax {
 		p.builder = nil
 	}
 	return dst, next, ""

@@ -18,12 +18,12 @@ import (
 // nothing, and formats share one implementation of paths, duplicates and hidden fields. A misfit whose
 // value is not found there remains a bad record, so no error in a format can lose one.
 type rescuer struct {
-	column int
-	spares []bool   // by column: its value is rescued if it does not fit
-	hidden Drops    // dropped and hashed fields
-	former Drops    // hidden, and the fields of dropped columns that other columns read in part
-	names  []string // the table's dropped_columns
-	cutter Cutter
+	column  int
+	spares  []bool   // by column: its value is rescued if it does not fit
+	hidden  Drops    // dropped and hashed fields
+	former  Drops    // hidden, and the fields of dropped columns that other columns read in part
+	names   []string // the table's dropped_columns
+	remover Cutter
 
 	// These describe the current record. reset clears them.
 	pending bool // RescueObject has work to do
@@ -251,7 +251,7 @@ func (row *Row) fillRescue(op batch.Op) Reason {
 	if row.Filled++; r.patches {
 		k.KeepLast()
 	}
-	if max(cap(r.values), cap(r.removed), cap(r.key)) > cutterScratchMax {
+	if max(cap(r.values), cap(r.removed), cap(r.key)) > removerScratchMax {
 		r.values, r.removed, r.key = nil, nil, nil
 	}
 	return ""

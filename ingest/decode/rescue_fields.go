@@ -36,7 +36,7 @@ func (row *Row) RescueObject(tree *PathTree, text []byte) Reason {
 	r := row.rescue
 	r.begin(&row.Options)
 	reason := row.rescueFields(text, scope{tree: tree, hidden: r.hidden, former: r.former, array: row.Options.Enclosing.Array})
-	if clear(r.members[:cap(r.members)]); cap(r.members) > cutterScratchMax/64 { // they would pin the record
+	if clear(r.members[:cap(r.members)]); cap(r.members) > removerScratchMax/64 { // they would pin the record
 		r.members = nil
 	}
 	r.members = r.members[:0]
@@ -260,7 +260,7 @@ func (row *Row) save(value []byte, drops Drops) Reason {
 			return row.Stop(BadSyntax, -1, 0, "valid JSON, from which rescue can remove the field")
 		}
 		for _, path := range drops {
-			value = r.cutter.Without(nil, value, path)
+			value = r.remover.Without(nil, value, path)
 		}
 	}
 	if r.values = append(AppendQuoted(r.values, r.key), ':'); valid {

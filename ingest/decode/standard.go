@@ -8,9 +8,9 @@ import "encoding/binary"
 // 3339 does, and takes ten times as long.
 
 // parseTimestamp parses an RFC 3339 time as microseconds since 1970 UTC. The T may be a space or
-// lower case. It truncates to microseconds; cut is true if a dropped digit was not zero. It rejects
-// leap seconds.
-func parseTimestamp(s []byte) (v int64, cut bool, fault Reason) {
+// lower case. It truncates to microseconds; truncated is true if a dropped digit was not zero. It
+// rejects leap seconds.
+func parseTimestamp(s []byte) (v int64, truncated bool, fault Reason) {
 	if len(s) < 20 || s[10]|0x20 != 't' && s[10] != ' ' || s[13] != ':' || s[16] != ':' {
 		return 0, false, BadType
 	}
@@ -24,30 +24,30 @@ func parseTimestamp(s []byte) (v int64, cut bool, fault Reason) {
 	i := 19
 	var micros int64
 	if s[i] == '.' {
-		if micros, i, cut = fraction(s, i+1); i == 0 {
+		if micros, i, truncated = fraction(s, i+1); i == 0 {
 			return 0, false, BadType
 		}
 	}
 	offset, fault := parseZone(s[i:])
 	if fault != "" {
-		return 0, cut, fault
+		return 0, truncated, fault
 	}
-	return (days*86400+hour*3600+minute*60+second-offset)*1e6 + micros, cut, ""
+	return (days*86400+hour*3600+minute*60+second-offset)*1e6 + micros, truncated, ""
 }
 
 // fraction reads the fractional seconds at i as microseconds. next is 0 if there are no digits.
-func fraction(s []byte, i int) (micros int64, next int, cut bool) {
+func fraction(s []byte, i int) (micros int64, next int, truncated bool) {
 	for next = i; next < len(s) && s[next]-'0' <= 9; next++ {
 		if next < i+6 {
 			micros += int64(s[next]-'0') * powersInt[i+5-next]
 		} else {
-			cut = cut || s[next] != '0'
+			truncated = truncated || s[next] != '0'
 		}
 	}
 	if next == i {
 		return 0, 0, false
 	}
-	return micros, next, cut
+	return micros, next, truncated
 }
 
 // parseZone reads Z or ±hh:mm as seconds east of UTC.

@@ -48,8 +48,8 @@ func (row *Row) WholeTime(column int, v int64) (micros int64, ok bool) {
 func CopyTimestamp(s []byte, i int, k *batch.ColumnBuilder) (next int) {
 	text := s[i+1:]
 	end := max(bytes.IndexByte(text, '"'), 0)
-	v, cut, fault := parseTimestamp(text[:end])
-	if fault != "" || cut || v < timeMin || v > timeMax {
+	v, truncated, fault := parseTimestamp(text[:end])
+	if fault != "" || truncated || v < timeMin || v > timeMax {
 		return 0
 	}
 	k.AppendInt64(v)
@@ -192,13 +192,13 @@ func (row *Row) momentMicros(t *times, m *moment) (int64, Reason) {
 // timeNumber parses a number in the unit as microseconds since 1970. It rounds down, as for text,
 // so that a time has the same value in any notation.
 func (row *Row) timeNumber(unit Unit, text []byte) (int64, Reason) {
-	v, cut, ok := floorScaled(text, microScale[unit])
+	v, truncated, ok := floorScaled(text, microScale[unit])
 	switch {
 	case isWrittenDate(text) && (len(text) != 12 || v%60e6 != 0 || unit == Seconds):
 		return 0, row.Refuse(BadType, wantForm)
 	case !ok || v < timeMin || v > timeMax:
 		return 0, row.Refuse(OutOfRange, wantUnit)
-	case cut && unit != Seconds && v > -nearEpoch && v < nearEpoch:
+	case truncated && unit != Seconds && v > -nearEpoch && v < nearEpoch:
 		return 0, row.Refuse(Inexact, wantFine)
 	}
 	return v, ""
@@ -233,9 +233,9 @@ func isWrittenDate(text []byte) bool {
 	return ok && m.second < endOfDay
 }
 
-// floorScaled returns text * 10^scale, rounded down. cut is true if it was rounded. text must
+// floorScaled returns text * 10^scale, rounded down. truncated is true if it was rounded. text must
 // satisfy isWrittenNumber and have no plus sign. ok is false if the result does not fit an int64.
-func floorScaled(text []byte, scale int) (v int64, cut, ok bool) {
+func floorScaled(text []byte, scale int) (v int64, truncated, ok bool) {
 	negative, mantissa, point, exponent := splitNumber(text, scale)
 	whole := int64(point) + exponent // digits before the point after scaling
 	var u uint64
@@ -244,7 +244,7 @@ func floorScaled(text []byte, scale int) (v int64, cut, ok bool) {
 			continue
 		}
 		if whole--; whole < 0 {
-			cut = cut || c != '0'
+			truncated = truncated || c != '0'
 			continue
 		}
 		if u > math.MaxInt64/10-1 {
@@ -260,11 +260,11 @@ func floorScaled(text []byte, scale int) (v int64, cut, ok bool) {
 	}
 	v = int64(u)
 	if negative {
-		if v = -v; cut {
+		if v = -v; truncated {
 			v--
 		}
 	}
-	return v, cut, true
+	return v, truncated, true
 }
 
 // dotNetDate extracts the milliseconds from /Date(1136214245000)/. An offset after them does not

@@ -43,7 +43,7 @@ func (c *Client) byID(ctx context.Context, id decode.SchemaID) (s *decode.Writer
 }
 
 // isForeign reports whether the registry has evidence that a schema does not belong to a topic's
-// keys or, for a strict id, none that it does. The lookup by subject does not settle that, because
+// keys or, for a strict id, none that it does. The lookup by subject does not decide that, because
 // some registries ignore the subject. subject is the one with which s was found, or empty.
 func (c *Client) isForeign(ctx context.Context, id decode.SchemaID, s *decode.WriterSchema, path, subject string) (bool, error) {
 	ctx = sr.WithParams(ctx, sr.ShowDeleted)

@@ -68,9 +68,9 @@ func (d *Decoder) noteCommon(rows *batch.Builder) {
 			continue
 		}
 		text := bytes.Clone(v.Bytes)
-		for i := 0; d.cutter != nil && i < len(d.cutter.cuts); i++ {
-			if cut := d.cutter.cuts[i]; cut.column == column {
-				text = d.cutter.without(nil, text, cut.path)
+		for i := 0; d.remover != nil && i < len(d.remover.removals); i++ {
+			if removal := d.remover.removals[i]; removal.column == column {
+				text = d.remover.without(nil, text, removal.path)
 			}
 		}
 		value := commonValue{text, text}

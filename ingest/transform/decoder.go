@@ -29,13 +29,13 @@ func (Secret) Format(f fmt.State, _ rune) { fmt.Fprint(f, "***") }
 
 // Decoder decodes records and transforms their rows.
 type Decoder struct {
-	Format decode.Format
-	events *cloudevents.Opener // nil: records are not CloudEvents
-	cutter *cutter             // nil: no json column holds a dropped field
-	gate   *gate               // nil: the condition excludes no source table
-	filter *filter             // nil: all rows match
-	hasher *hasher             // nil: no column is hashed
-	common *common             // nil: records are not batches, or rows are not transformed
+	Format  decode.Format
+	events  *cloudevents.Opener // nil: records are not CloudEvents
+	remover *remover            // nil: no json column holds a dropped field
+	gate    *gate               // nil: the condition excludes no source table
+	filter  *filter             // nil: all rows match
+	hasher  *hasher             // nil: no column is hashed
+	common  *common             // nil: records are not batches, or rows are not transformed
 }
 
 // New creates a decoder. newFormat creates the format that the options select.
@@ -55,7 +55,7 @@ func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.For
 	if t.CloudEvents {
 		d.events = cloudevents.New(&o)
 	}
-	d.cutter = newCutter(&o)
+	d.remover = newRemover(&o)
 	if d.filter != nil {
 		if d.gate, err = newGate(d.filter, d.Format.AsRow().Event.Origin, o, newFormat); err != nil {
 			return nil, err
@@ -66,7 +66,7 @@ func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.For
 			return nil, err
 		}
 	}
-	if batches, ok := d.Format.(*decode.Batches); ok && (d.cutter != nil || d.filter != nil || d.hasher != nil) {
+	if batches, ok := d.Format.(*decode.Batches); ok && (d.remover != nil || d.filter != nil || d.hasher != nil) {
 		d.common = &common{batches.Common(), map[int]commonValue{}}
 	}
 	return d, nil
@@ -135,8 +135,8 @@ func (d *Decoder) decode(f decode.Format, r *decode.Record, rows *batch.Builder)
 			d.noteCommon(rows)
 		}
 	}
-	if err == nil && op != batch.Truncate && d.cutter != nil {
-		d.cutter.apply(rows)
+	if err == nil && op != batch.Truncate && d.remover != nil {
+		d.remover.apply(rows)
 	}
 	return op, err
 }

@@ -151,12 +151,12 @@ func TestTheSecretIsNotPrinted(t *testing.T) {
 	}
 }
 
-// FuzzCut compares with the deletion from a tree of encoding/json.
-func FuzzCut(f *testing.F) {
+// FuzzRemoveFields compares with the deletion from a tree of encoding/json.
+func FuzzRemoveFields(f *testing.F) {
 	f.Add(`[{"a":1, "b":{"a":2}} , [{"\u0061":[]}],{ },"x"]`)
 	f.Add(`"{\"a\":1,\"b\":2}"`)
-	var tree func(v any, cut bool) any
-	tree = func(v any, cut bool) any {
+	var tree func(v any, stripped bool) any
+	tree = func(v any, stripped bool) any {
 		switch v := v.(type) {
 		case string:
 			if !strings.Contains(v, "{") {
@@ -164,12 +164,12 @@ func FuzzCut(f *testing.F) {
 			}
 			return nil // TestRecords has objects in text
 		case map[string]any:
-			if cut {
+			if stripped {
 				delete(v, "a")
 			}
 		case []any:
 			for i := range v {
-				v[i] = tree(v[i], cut)
+				v[i] = tree(v[i], stripped)
 			}
 		}
 		return v
@@ -180,9 +180,9 @@ func FuzzCut(f *testing.F) {
 			standard.Unmarshal([]byte(text), &want) != nil {
 			return
 		}
-		cut := new(cutter).without(nil, []byte(text), []string{"a"})
-		if err := standard.Unmarshal(cut, &got); err != nil || !reflect.DeepEqual(tree(got, false), tree(want, true)) {
-			t.Fatalf("got %s, want %v: %v", cut, want, err)
+		stripped := new(remover).without(nil, []byte(text), []string{"a"})
+		if err := standard.Unmarshal(stripped, &got); err != nil || !reflect.DeepEqual(tree(got, false), tree(want, true)) {
+			t.Fatalf("got %s, want %v: %v", stripped, want, err)
 		}
 	})
 }

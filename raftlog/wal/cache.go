@@ -4,7 +4,7 @@ package wal
 
 // cache holds the newest entries of all groups, up to a size limit, and evicts the oldest first.
 // raft reads the tail of the log to replicate and to apply. The cache retains the caller's slices
-// without copying. It is an intrusive list, because cutting a log also removes entries from its
+// without copying. It is an intrusive list, because truncating a log also removes entries from its
 // middle. It is guarded by WAL.mu.
 type cache struct {
 	limit  int64

@@ -9,10 +9,10 @@ import (
 
 // chain is the log as described by the newest valid header.
 type chain struct {
-	images []*image // all slots
-	newest *image   // nil when the log has no segment yet
-	live   []link   // the newest segment and those that it lists, by number
-	cut    bool     // there are newer segments, which are not part of the log
+	images   []*image // all slots
+	newest   *image   // nil when the log has no segment yet
+	live     []link   // the newest segment and those that it lists, by number
+	detached bool     // there are newer segments, which are not part of the log
 }
 
 // link is one segment of the chain.
@@ -35,7 +35,7 @@ func newChain(images []*image, upTo uint64) (*chain, *Problem) {
 		}
 		byNumber[img.header.number] = img
 		if img.header.number > upTo {
-			c.cut = true
+			c.detached = true
 		} else if c.newest == nil || c.newest.header.number < img.header.number {
 			c.newest = img
 		}
@@ -154,7 +154,7 @@ func (c *chain) missing(number uint64) (*Problem, error) {
 // For an intact log, checkEnd reads only the rest of the newest segment, and the files without a
 // header. Headers in other files are from earlier uses of the slot, or were already verified.
 func (c *chain) checkEnd(e *ending, first *Problem) error {
-	thorough := e.broken || c.cut
+	thorough := e.broken || c.detached
 	for _, img := range c.images {
 		from := int64(0)
 		switch {
@@ -188,7 +188,7 @@ func (c *chain) checkEnd(e *ending, first *Problem) error {
 // is the first unreadable position. If there is none, img itself has lost its header and is
 // reported.
 func (c *chain) damage(first *Problem, img *image, at int64) error {
-	if img.header == nil && !c.cut {
+	if img.header == nil && !c.detached {
 		return *img.problem(0, "lost the header of a synced segment, according to its drain at %d: %v", at, img.why)
 	}
 	if first == nil {

@@ -30,8 +30,8 @@ func take(t testing.TB, fsys vfs.FS) snapshot {
 	return s
 }
 
-// restore creates a file system from a snapshot, with one file replaced.
-func (s snapshot) restore(t testing.TB, name string, data []byte) *vfs.Mem {
+// load creates a file system from a snapshot, with one file replaced.
+func (s snapshot) load(t testing.TB, name string, data []byte) *vfs.Mem {
 	t.Helper()
 	m := vfs.NewMem()
 	check(t, vfs.MakeDir(m, "/wal"))
@@ -52,14 +52,14 @@ func (s snapshot) restore(t testing.TB, name string, data []byte) *vfs.Mem {
 	return m
 }
 
-// wornLog creates a closed log of several segments in recycled slots, and returns it with each
+// recycledLog creates a closed log of several segments in recycled slots, and returns it with each
 // group's entries.
-func wornLog(t testing.TB) (snapshot, map[uint64][]Record, Options) {
+func recycledLog(t testing.TB) (snapshot, map[uint64][]Record, Options) {
 	t.Helper()
-	return wornLogOf(t, 30)
+	return recycledLogOf(t, 30)
 }
 
-func wornLogOf(t testing.TB, entries uint64) (snapshot, map[uint64][]Record, Options) {
+func recycledLogOf(t testing.TB, entries uint64) (snapshot, map[uint64][]Record, Options) {
 	t.Helper()
 	opts := Options{SegmentBytes: 5 * pageSize, SpareSegments: 2, Salt: salts()}
 	m := vfs.NewMem()
@@ -101,7 +101,7 @@ type region struct{ from, to, named int64 }
 // vital returns the regions of each file on which the log depends.
 func vital(t testing.TB, s snapshot) map[string][]region {
 	t.Helper()
-	m := s.restore(t, "", nil)
+	m := s.load(t, "", nil)
 	images, err := openImages(m, "/wal", m.Open)
 	check(t, err)
 	defer closeImages(images)
@@ -136,7 +136,7 @@ func vital(t testing.TB, s snapshot) map[string][]region {
 // TestFlippedBits flips a bit at many positions of a log. If the log depends on the bit, Open
 // reports the position, and otherwise nothing changes. Open never returns different contents.
 func TestFlippedBits(t *testing.T) {
-	s, have, opts := wornLog(t)
+	s, have, opts := recycledLog(t)
 	regions := vital(t, s)
 	if len(regions) < 4 || len(s) < 6 {
 		t.Fatalf("%d live segments, %d files: the log is too young", len(regions), len(s))
@@ -154,7 +154,7 @@ func TestFlippedBits(t *testing.T) {
 				}
 			}
 			data[at] ^= 1 << (at % 8)
-			w, err := Open(s.restore(t, "", nil), "/wal", opts)
+			w, err := Open(s.load(t, "", nil), "/wal", opts)
 			data[at] ^= 1 << (at % 8)
 			var p Problem
 			switch {
@@ -180,13 +180,13 @@ func TestFlippedBits(t *testing.T) {
 
 // TestMissingFiles removes or truncates files.
 func TestMissingFiles(t *testing.T) {
-	s, have, opts := wornLog(t)
+	s, have, opts := recycledLog(t)
 	regions := vital(t, s)
-	newest := strings.Fields(lineWith(dump(t, s.restore(t, "", nil)), ", current,"))[0]
+	newest := strings.Fields(lineWith(dump(t, s.load(t, "", nil)), ", current,"))[0]
 	for name, data := range s {
 		for _, rest := range [][]byte{nil, data[:len(data)/2], data[:100]} {
 			needed := regions[name] != nil && regions[name][len(regions[name])-1].to > int64(len(rest))
-			w, err := Open(s.restore(t, name, rest), "/wal", opts)
+			w, err := Open(s.load(t, name, rest), "/wal", opts)
 			switch {
 			case name+":" == newest && err == nil:
 				check(t, w.Close()) // the loss of the newest segment, or of its end, is undetectable
@@ -271,7 +271,7 @@ func staleTail(t *testing.T) {
 		}
 		check(t, w.Group(1).Append(entries(1, last, last, 1, 1000)))
 		check(t, w.Group(1).CutBelow(last-min(last, 2)))
-		synctest.Wait() // for the tidier
+		synctest.Wait() // for the recycler
 		images, err := openImages(m, "/wal", m.Open)
 		check(t, err)
 		c, _ := newChain(images, math.MaxUint64)
@@ -312,9 +312,9 @@ func TestForeignRecord(t *testing.T) {
 }
 
 func TestDuplicateSegment(t *testing.T) {
-	s, _, opts := wornLog(t)
+	s, _, opts := recycledLog(t)
 	for name := range vital(t, s) {
-		m := s.restore(t, "", nil)
+		m := s.load(t, "", nil)
 		f, err := m.Create("/wal/00000099.wal")
 		check(t, err)
 		_, err = f.Write(s[name])
@@ -328,8 +328,8 @@ func TestDuplicateSegment(t *testing.T) {
 // TestNumberOfDamagedHeader has a header of which only the first half survived a power failure. Its
 // number is not reused, because a second failure could complete the header.
 func TestNumberOfDamagedHeader(t *testing.T) {
-	s, have, opts := wornLog(t)
-	m := s.restore(t, "", nil)
+	s, have, opts := recycledLog(t)
+	m := s.load(t, "", nil)
 	images, err := openImages(m, "/wal", m.Open)
 	check(t, err)
 	c, _ := newChain(images, math.MaxUint64)
@@ -361,12 +361,12 @@ func TestNumberOfDamagedHeader(t *testing.T) {
 }
 
 func TestNewerVersionIsRejected(t *testing.T) {
-	s, _, opts := wornLog(t)
+	s, _, opts := recycledLog(t)
 	for name := range vital(t, s) {
 		data := bytes.Clone(s[name])
 		order.PutUint32(data[8:], 2)
 		order.PutUint32(data[12:], segmentHeaderCRC(data[:pageSize]))
-		if _, err := Open(s.restore(t, name, data), "/wal", opts); !errors.Is(err, errVersion) || !strings.Contains(err.Error(), name) {
+		if _, err := Open(s.load(t, name, data), "/wal", opts); !errors.Is(err, errVersion) || !strings.Contains(err.Error(), name) {
 			t.Fatalf("version 2 in %s: %v", name, err)
 		}
 	}
@@ -375,8 +375,8 @@ func TestNewerVersionIsRejected(t *testing.T) {
 // TestCheck: Check reports several corruptions at once, each with its position, and changes
 // nothing.
 func TestCheck(t *testing.T) {
-	s, _, _ := wornLog(t)
-	m := s.restore(t, "", nil)
+	s, _, _ := recycledLog(t)
+	m := s.load(t, "", nil)
 	if problems, err := Check(m, "/wal"); len(problems) > 0 || err != nil {
 		t.Fatalf("of a good log: %v, %v", problems, err)
 	}
@@ -386,7 +386,7 @@ func TestCheck(t *testing.T) {
 		s[name][r.from+5] ^= 4
 		want[fmt.Sprint(name, " ", r.named)] = true
 	}
-	m = s.restore(t, "", nil)
+	m = s.load(t, "", nil)
 	problems, err := Check(m, "/wal")
 	check(t, err)
 	for _, p := range problems {
@@ -409,9 +409,9 @@ func TestCheck(t *testing.T) {
 // The log is either rejected with the position, or intact. It may end earlier only if the newest
 // segment or the entire log is an older copy. It never has a hole or different contents.
 func TestDamagedFiles(t *testing.T) {
-	older, _, _ := wornLogOf(t, 22)
-	s, have, opts := wornLogOf(t, 30)
-	newest := strings.TrimSuffix(strings.Fields(lineWith(dump(t, s.restore(t, "", nil)), ", current,"))[0], ":")
+	older, _, _ := recycledLogOf(t, 22)
+	s, have, opts := recycledLogOf(t, 30)
+	newest := strings.TrimSuffix(strings.Fields(lineWith(dump(t, s.load(t, "", nil)), ", current,"))[0], ":")
 	found := map[string]int{}
 	try := func(what, name string, disk *vfs.Mem) {
 		t.Helper()
@@ -443,20 +443,20 @@ func TestDamagedFiles(t *testing.T) {
 		for at := 0; at < len(data); at += pageSize {
 			bad := bytes.Clone(data)
 			clear(bad[at:min(at+pageSize, len(bad))])
-			try("zeroed page", name, s.restore(t, name, bad))
+			try("zeroed page", name, s.load(t, name, bad))
 		}
-		try("garbage", name, s.restore(t, name, append(bytes.Clone(data), bytes.Repeat([]byte("garbage."), 1000)...)))
+		try("garbage", name, s.load(t, name, append(bytes.Clone(data), bytes.Repeat([]byte("garbage."), 1000)...)))
 		if before, ok := older[name]; ok {
-			try("older copy", name, s.restore(t, name, before))
-			try("longer by an older copy", name, s.restore(t, name, append(bytes.Clone(data), before...)))
+			try("older copy", name, s.load(t, name, before))
+			try("longer by an older copy", name, s.load(t, name, append(bytes.Clone(data), before...)))
 		}
 		for other, content := range s {
 			if other != name {
-				try("another's copy", name, s.restore(t, name, content))
+				try("another's copy", name, s.load(t, name, content))
 			}
 		}
 	}
-	try("older copy of all", "", older.restore(t, "", nil))
+	try("older copy of all", "", older.load(t, "", nil))
 	t.Log(found)
 	for _, what := range []string{"zeroed page: rejected", "zeroed page: intact", "older copy: rejected", "another's copy: rejected",
 		"garbage: intact"} {

@@ -29,11 +29,11 @@ func newDeadline(limit time.Duration, expired func()) *deadline {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.mu.left = deadlineSteps
-	d.mu.timer = time.AfterFunc(d.step, d.look)
+	d.mu.timer = time.AfterFunc(d.step, d.check)
 	return d
 }
 
-func (d *deadline) look() {
+func (d *deadline) check() {
 	d.mu.Lock()
 	d.mu.left--
 	left := d.mu.left

@@ -89,7 +89,7 @@ func TestReadsDuringDirectWrites(t *testing.T) {
 	for id := range uint64(groups) {
 		readers.Go(func() {
 			for g := w.Group(id + 1); !done.Load(); runtime.Gosched() {
-				// An entry that another goroutine cuts concurrently is not found, but never appears
+				// An entry that another goroutine truncates concurrently is not found, but never appears
 				// corrupt.
 				if _, err := g.Get(g.Last()); err != nil && !errors.Is(err, ErrNotFound) {
 					t.Error(err)
@@ -103,8 +103,8 @@ func TestReadsDuringDirectWrites(t *testing.T) {
 		defer w.mu.Unlock()
 		return len(w.mu.freed) > 0
 	}
-	// The groups and the tidier keep in step. If one of them lagged, scheduling would decide how many
-	// files are recycled.
+	// The groups and the recycler keep in step. If one of them lagged, scheduling would decide how
+	// many files are recycled.
 	for i := uint64(1); i <= rounds && !t.Failed(); i++ {
 		var writers sync.WaitGroup
 		for id := range uint64(groups) {
@@ -118,8 +118,8 @@ func TestReadsDuringDirectWrites(t *testing.T) {
 	done.Store(true)
 	readers.Wait()
 	check(t, w.Close())
-	if files, lives := w.mu.nextSlot, w.writer.number; files > lives/2 {
-		t.Errorf("%d files for %d segments, want them to be used again", files, lives)
+	if files, segments := w.mu.nextSlot, w.writer.number; files > segments/2 {
+		t.Errorf("%d files for %d segments, want them to be used again", files, segments)
 	}
 	if w, err = Open(vfs.OS(), dir, opts); err != nil {
 		t.Fatal(err)

@@ -10,10 +10,10 @@ import (
 )
 
 // BenchmarkDisk appends 1 GiB to a real disk, in records of 256 KiB from 4 concurrent groups. It
-// reports the process's CPU time, including the tidier's, because a node runs out of CPU before
+// reports the process's CPU time, including the recycler's, because a node runs out of CPU before
 // disk bandwidth. Run it with -benchtime 1x.
 //
-//   - fresh: nothing is cut, so every segment is in a new file.
+//   - fresh: nothing is truncated, so every segment is in a new file.
 //   - recycled: old entries are cut, so files are soon reused.
 func BenchmarkDisk(b *testing.B) {
 	const warmUp, measured = 512 << 20, 1 << 30

@@ -4,7 +4,7 @@
 //
 // # Goroutines
 //
-// The writer collects pending requests, writes and syncs them, and acknowledges them. The tidier
+// The writer collects pending requests, writes and syncs them, and acknowledges them. The recycler
 // preallocates files and removes surplus ones. Close waits for both. Each write arms a timer that
 // poisons the log if the disk hangs; it runs in a goroutine of the runtime. Callers compute the
 // checksums of their own records, so that the writer mostly just waits for the disk.
@@ -12,8 +12,8 @@
 // # Locks
 //
 // WAL.mu guards all shared state, and is never held across I/O. A read takes it to locate the
-// entry, and then reads without it. If the bytes are not the expected ones, the entry was cut and
-// its file recycled in the meantime, so the read looks up the entry again.
+// entry, and then reads without it. If the bytes are not the expected ones, the entry was removed
+// and its file recycled in the meantime, so the read looks up the entry again.
 //
 // # Files
 //
@@ -80,8 +80,8 @@
 //
 // The data of a state record are the group's stable values: their count (4), and then, in key
 // order, each key's length (4) and bytes and each value's length (4) and bytes. A state supersedes
-// all earlier states of the group: entries below its first index are cut, and entries at or above
-// its next index are truncated. Set, TruncateAfter, Reset, Drop and CutBelow each write a state. If
+// all earlier states of the group: entries below its first index are removed, and so are entries at
+// or above its next index. Set, TruncateAfter, Reset, Drop and CutBelow each write a state. If
 // a state is the only live record in its segment, it is rewritten at the head of the log, and the
 // segment is freed.
 //

@@ -24,7 +24,7 @@ func TestOrderOfFileCalls(t *testing.T) {
 		step := func(title string, do func() error) {
 			t.Helper()
 			check(t, do())
-			synctest.Wait() // for the tidier
+			synctest.Wait() // for the recycler
 			fmt.Fprintf(&got, "-- %s\n%s", title, byGoroutine(rec.Take()))
 		}
 		var w *WAL
@@ -32,7 +32,7 @@ func TestOrderOfFileCalls(t *testing.T) {
 		add := func(i uint64) func() error {
 			return func() error { return w.Group(1).Append(entries(1, i, i, 1, 3000)) }
 		}
-		step("a new log: the tidier prepares a file", reopen)
+		step("a new log: the recycler prepares a file", reopen)
 		step("the first append begins a segment in it; the next file is prepared", add(1))
 		step("an append", add(2))
 		step("a value", func() error { return w.Group(1).Set("term", []byte{1}) })
@@ -51,10 +51,11 @@ func TestOrderOfFileCalls(t *testing.T) {
 	})
 }
 
-// byGoroutine sorts a step's calls so that the writer's come before the tidier's, each in their own
-// order. The tidier's are those from a create on, except for the writer's calls on existing files.
+// byGoroutine sorts a step's calls so that the writer's come before the recycler's, each in their
+// own order. The recycler's are those from a create on, except for the writer's calls on existing
+// files.
 func byGoroutine(calls string) string {
-	var writer, tidier strings.Builder
+	var writer, recycler strings.Builder
 	created := ""
 	for _, line := range strings.SplitAfter(calls, "\n") {
 		op, name, _ := strings.Cut(strings.TrimSpace(line), " ")
@@ -63,15 +64,15 @@ func byGoroutine(calls string) string {
 			created = name
 		}
 		if created != "" && (name == created || op == "syncdir") {
-			tidier.WriteString(line)
+			recycler.WriteString(line)
 		} else {
 			writer.WriteString(line)
 		}
 	}
-	return writer.String() + tidier.String()
+	return writer.String() + recycler.String()
 }
 
-const orderGolden = `-- a new log: the tidier prepares a file
+const orderGolden = `-- a new log: the recycler prepares a file
 mkdirall /wal
 syncdir /
 syncdir /wal

@@ -8,13 +8,13 @@ import (
 // FuzzFile uses arbitrary bytes as a slot. Nothing panics, and a log that opens has the same
 // contents after a reopen.
 func FuzzFile(f *testing.F) {
-	s, _, opts := wornLog(f)
+	s, _, opts := recycledLog(f)
 	for _, data := range s {
 		f.Add(data)
 	}
 	f.Add([]byte(segmentMagic))
 	f.Fuzz(func(t *testing.T, data []byte) {
-		m := snapshot{"00000001.wal": data}.restore(t, "", nil)
+		m := snapshot{"00000001.wal": data}.load(t, "", nil)
 		var out bytes.Buffer
 		if err := Dump(m, "/wal", &out); err != nil {
 			return

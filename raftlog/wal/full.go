@@ -22,8 +22,8 @@ import (
 // A file can be reused only once the header of a later segment is synced, and that segment needs a
 // file. So on a full disk, two spare files are reserved, and the log resumes as soon as its groups
 // need less of it. The last spare is used only for a segment that frees another, and the second to
-// last only to record a cut, which must be written first. A newly opened log may use both: without
-// the node's startup writes, no group has a leader that could free anything.
+// last only to record a CutBelow, which must be written first. A newly opened log may use both:
+// without the node's startup writes, no group has a leader that could free anything.
 const keptWhenFull = 2
 
 // fullPause is how long the writer waits before it retries on a full disk.
@@ -41,7 +41,7 @@ func (w *WAL) awaitSpace(err error) bool {
 	if w.opts.OnSlow != nil {
 		w.opts.OnSlow() // other nodes can lead in the meantime
 	}
-	wait.Signal(w.tidy)
+	wait.Signal(w.recycleWanted)
 	if !wait.SleepUnless(w.hurry, w.opts.fullPause) {
 		return false
 	}

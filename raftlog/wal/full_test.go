@@ -63,7 +63,7 @@ func TestFullDisk(t *testing.T) {
 		<-waiting
 
 		w = open(t, m, small())
-		synctest.Wait() // the tidier has found no space
+		synctest.Wait() // the recycler has found no space
 		wantEntries(t, w.Group(1), entries(1, 1, last, 1, 3000))
 		check(t, w.Group(2).Set("term", []byte("2"))) // in the reserved file
 		check(t, w.Group(1).CutBelow(last+1))

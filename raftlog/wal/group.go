@@ -16,8 +16,8 @@ type GroupLog struct {
 	wal *WAL
 	id  uint64
 
-	// The durable state, guarded by WAL.mu. Entries below first were cut, and are kept until the
-	// record of the cut is durable.
+	// The durable state, guarded by WAL.mu. Entries below first were removed, and are kept until the
+	// record of their removal is durable.
 	first, next uint64 // [first, next) can be read
 	base        uint64 // index of entries[0]
 	entries     []position
@@ -91,7 +91,7 @@ func (w *WAL) Drop(id uint64) error {
 	return w.do(&request{group: w.Group(id), kind: dropRequest})
 }
 
-// CutBelow removes the entries below index, which may be all of them. The cut is visible
+// CutBelow truncates the entries below index, which may be all of them. The truncation is visible
 // immediately, but becomes durable only with the next write, so entries may reappear after a crash.
 func (g *GroupLog) CutBelow(index uint64) error {
 	w := g.wal
@@ -161,7 +161,7 @@ func (g *GroupLog) Get(index uint64) (Record, error) {
 	if err == nil {
 		return r, nil
 	}
-	// The entry may have been cut, and its file recycled, during the read.
+	// The entry may have been removed, and its file recycled, during the read.
 	if again, ok := g.find(index); !ok || again.segment != p.segment || again.offset != p.offset {
 		return Record{}, ErrNotFound
 	}
@@ -252,7 +252,7 @@ func (g *GroupLog) truncateLocked(next uint64) {
 	g.first = min(g.first, next)
 }
 
-// releaseLocked forgets the entries below first, which must have been cut.
+// releaseLocked forgets the entries below first, which must have been removed.
 func (g *GroupLog) releaseLocked(first uint64) {
 	n := 0
 	for n < len(g.entries) && g.base+uint64(n) < first {
@@ -272,8 +272,8 @@ func (g *GroupLog) forgetLocked(p *position) {
 	*p = position{}
 }
 
-// setStateLocked applies a state that is durable in seg. A later cut may have moved first past the
-// state's. That cut is kept, unless reset discards the old log.
+// setStateLocked applies a state that is durable in seg. A later CutBelow may have moved first past
+// the state's. That is kept, unless reset discards the old log.
 func (g *GroupLog) setStateLocked(s groupState, seg *segment, reset bool) {
 	if reset || s.dropped {
 		g.truncateLocked(0)

@@ -24,8 +24,8 @@ var (
 // modelGroup is what a group must have.
 type modelGroup struct {
 	first, next uint64            // next 0: never had an entry
-	low         uint64            // a crash may bring back cut entries down to this one
-	records     map[uint64]Record // also those that were cut but may be back
+	low         uint64            // a crash may bring back truncated entries down to this one
+	records     map[uint64]Record // also those that were truncated but may be back
 	values      map[string]string
 }
 
@@ -39,9 +39,9 @@ func newModelGroup() *modelGroup {
 	return &modelGroup{records: map[uint64]Record{}, values: map[string]string{}}
 }
 
-// wish is an operation on one group, with the states that it may leave if it is not acknowledged.
-// The last is the state if it is.
-type wish struct {
+// operation is a change to one group, with the states that it may leave if it is not
+// acknowledged. The last is the state if it is.
+type operation struct {
 	text   string
 	do     func() error
 	states []*modelGroup
@@ -73,49 +73,49 @@ func (s *simulation) note(format string, args ...any) {
 	s.trace = append(s.trace, fmt.Sprintf(format, args...))
 }
 
-func (s *simulation) wish(id uint64) wish {
+func (s *simulation) newOperation(id uint64) operation {
 	m, g := s.groups[id], s.wal.Group(id)
 	after := m.clone()
 	s.term++
 	switch s.rng.IntN(20) {
 	default:
-		return s.appendWish(g, m)
+		return s.appendOperation(g, m)
 	case 0, 1:
 		if m.next == 0 {
-			return s.appendWish(g, m)
+			return s.appendOperation(g, m)
 		}
 		index := m.next - 1 - min(m.next-1, s.rng.Uint64N(12))
 		if index+1 < m.next {
 			after.truncate(index + 1)
 		}
-		return wish{fmt.Sprintf("group %d truncate after %d", id, index), func() error { return g.TruncateAfter(index) },
+		return operation{fmt.Sprintf("group %d truncate after %d", id, index), func() error { return g.TruncateAfter(index) },
 			[]*modelGroup{m, after}}
 	case 2:
 		first := 1 + s.rng.Uint64N(300)
 		*after = *newModelGroup()
 		after.values = m.values
 		after.first, after.next, after.low = first, first, first
-		return wish{fmt.Sprintf("group %d reset %d", id, first), func() error { return g.Reset(first) }, []*modelGroup{m, after}}
+		return operation{fmt.Sprintf("group %d reset %d", id, first), func() error { return g.Reset(first) }, []*modelGroup{m, after}}
 	case 3, 4:
 		key, value := fmt.Sprint("key", s.rng.IntN(3)), fmt.Sprint(s.rng.Uint64())
 		after.values[key] = value
-		return wish{fmt.Sprintf("group %d set %s", id, key), func() error { return g.Set(key, []byte(value)) }, []*modelGroup{m, after}}
+		return operation{fmt.Sprintf("group %d set %s", id, key), func() error { return g.Set(key, []byte(value)) }, []*modelGroup{m, after}}
 	case 5:
 		if s.rng.IntN(4) > 0 {
-			return s.appendWish(g, m)
+			return s.appendOperation(g, m)
 		}
-		return wish{fmt.Sprintf("group %d drop", id), func() error { return s.wal.Drop(id) }, []*modelGroup{m, newModelGroup()}}
+		return operation{fmt.Sprintf("group %d drop", id), func() error { return s.wal.Drop(id) }, []*modelGroup{m, newModelGroup()}}
 	case 6, 7, 8, 9:
 		if m.next == 0 {
-			return s.appendWish(g, m)
+			return s.appendOperation(g, m)
 		}
 		index := m.first + s.rng.Uint64N(m.next-m.first+2)
 		after.first = max(m.first, min(index, m.next))
-		return wish{fmt.Sprintf("group %d cut below %d", id, index), func() error { return g.CutBelow(index) }, []*modelGroup{after}}
+		return operation{fmt.Sprintf("group %d cut below %d", id, index), func() error { return g.CutBelow(index) }, []*modelGroup{after}}
 	}
 }
 
-func (s *simulation) appendWish(g *GroupLog, m *modelGroup) wish {
+func (s *simulation) appendOperation(g *GroupLog, m *modelGroup) operation {
 	from := m.next
 	if from == 0 {
 		from = 1 + s.rng.Uint64N(50)
@@ -135,7 +135,7 @@ func (s *simulation) appendWish(g *GroupLog, m *modelGroup) wish {
 		after.next = r.Index + 1
 		states = append(states, after)
 	}
-	return wish{fmt.Sprintf("group %d append %d to %d of %d", g.id, from, from+uint64(len(records))-1, size),
+	return operation{fmt.Sprintf("group %d append %d to %d of %d", g.id, from, from+uint64(len(records))-1, size),
 		func() error { return g.Append(records) }, states}
 }
 
@@ -177,17 +177,17 @@ func (m *modelGroup) matches(g *GroupLog, crashed bool) error {
 
 // round runs one operation on every group concurrently.
 func (s *simulation) round() (open map[uint64][]*modelGroup) {
-	wishes := map[uint64]wish{}
+	operations := map[uint64]operation{}
 	errs := map[uint64]error{}
 	var mu sync.Mutex
 	var wg sync.WaitGroup
 	for _, id := range slices.Sorted(maps.Keys(s.groups)) {
 		if s.rng.IntN(3) > 0 {
-			wishes[id] = s.wish(id)
-			s.note("%s", wishes[id].text)
+			operations[id] = s.newOperation(id)
+			s.note("%s", operations[id].text)
 		}
 	}
-	for id, w := range wishes {
+	for id, w := range operations {
 		wg.Add(1)
 		go func() {
 			defer wg.Done()
@@ -199,7 +199,7 @@ func (s *simulation) round() (open map[uint64][]*modelGroup) {
 	}
 	wg.Wait()
 	open = map[uint64][]*modelGroup{}
-	for id, w := range wishes {
+	for id, w := range operations {
 		switch err := errs[id]; {
 		case err == nil:
 			s.groups[id] = w.states[len(w.states)-1]
@@ -214,9 +214,9 @@ func (s *simulation) round() (open map[uint64][]*modelGroup) {
 
 var errFault = errors.New("fault")
 
-// life opens and checks the log, runs operations until a fault or for a while, and ends as a
+// runOnce opens and checks the log, runs operations until a fault or for a while, and ends as a
 // process might.
-func (s *simulation) life(open map[uint64][]*modelGroup, crashed bool) (map[uint64][]*modelGroup, bool) {
+func (s *simulation) runOnce(open map[uint64][]*modelGroup, crashed bool) (map[uint64][]*modelGroup, bool) {
 	s.faulty = vfs.NewFaulty(s.mem)
 	s.note("open")
 	var fsys vfs.FS = s.faulty
@@ -231,7 +231,7 @@ func (s *simulation) life(open map[uint64][]*modelGroup, crashed bool) (map[uint
 	}
 	s.wal = w
 	for id, m := range s.groups {
-		s.settle(id, m, open[id], crashed)
+		s.resolve(id, m, open[id], crashed)
 	}
 	if s.rng.IntN(3) > 0 {
 		op := []vfs.Op{vfs.OpWrite, vfs.OpSync, vfs.OpSyncDir, vfs.OpCreate}[s.rng.IntN(4)]
@@ -276,8 +276,8 @@ func (s *simulation) end(open map[uint64][]*modelGroup) (map[uint64][]*modelGrou
 	return open, true
 }
 
-// settle finds which of the possible states a group is in, and updates the model to it.
-func (s *simulation) settle(id uint64, m *modelGroup, states []*modelGroup, crashed bool) {
+// resolve finds which of the possible states a group is in, and updates the model to it.
+func (s *simulation) resolve(id uint64, m *modelGroup, states []*modelGroup, crashed bool) {
 	if states == nil {
 		states = []*modelGroup{m}
 	}
@@ -313,7 +313,7 @@ func TestAgainstModel(t *testing.T) {
 			var open map[uint64][]*modelGroup
 			crashed := false
 			for range 8 {
-				open, crashed = s.life(open, crashed)
+				open, crashed = s.runOnce(open, crashed)
 			}
 			s.checkFiles()
 		})

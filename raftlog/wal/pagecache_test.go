@@ -25,8 +25,8 @@ func TestPageCache(t *testing.T) {
 			s.groups[id+1] = newModelGroup()
 		}
 		history := []map[uint64]*modelGroup{s.cloned()}
-		for life := range 6 {
-			s.note("seed %d, life %d: open", seed, life)
+		for round := range 6 {
+			s.note("seed %d, life %d: open", seed, round)
 			var err error
 			if s.wal, err = Open(s.mem, "/wal", s.opts); err != nil {
 				s.fail("open: %v", err)
@@ -72,7 +72,7 @@ func (s *simulation) cloned() map[uint64]*modelGroup {
 // one runs one operation and returns the resulting state.
 func (s *simulation) one() map[uint64]*modelGroup {
 	id := 1 + s.rng.Uint64N(uint64(len(s.groups)))
-	w := s.wish(id)
+	w := s.newOperation(id)
 	s.note("%s", w.text)
 	if err := w.do(); err != nil {
 		s.fail("%s: %v", w.text, err)

@@ -41,7 +41,7 @@ func (w *WAL) load(images []*image) error {
 	}
 	w.adopt(r)
 	w.writer.number, w.writer.sequence, w.mu.durable = c.maxNumber(), e.last, e.last
-	w.writer.switchNow, w.writer.proved = e.leftover || c.cut, r.proved
+	w.writer.switchNow, w.writer.proved = e.leftover || c.detached, r.proved
 	if err := w.syncRecovered(c, e); err != nil {
 		return err
 	}
@@ -106,7 +106,7 @@ func rewrite(s *slot, off, n int64) error {
 }
 
 // assignFiles classifies each file as a live segment, the current segment, or a spare. If the chain
-// was cut, the newest header on disk still lists files that are no longer live. They are
+// ends early, the newest header on disk still lists files that are no longer live. They are
 // quarantined until the next header.
 func (w *WAL) assignFiles(c *chain) {
 	if n := len(w.mu.segments); n > 0 {
@@ -120,7 +120,7 @@ func (w *WAL) assignFiles(c *chain) {
 	for _, img := range c.images {
 		switch {
 		case inUse[img.slot]:
-		case c.cut:
+		case c.detached:
 			w.writer.quarantine = append(w.writer.quarantine, img.slot)
 		case img.size == w.opts.SegmentBytes && len(w.mu.spares) < w.sparesMaxLocked():
 			w.mu.spares = append(w.mu.spares, img.slot)

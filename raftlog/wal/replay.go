@@ -10,8 +10,8 @@ import (
 
 // replay applies the records of a log in write order to reconstruct each group.
 //
-// Unneeded segments are removed from the middle of the log, along with entries that were later cut
-// or truncated and the states that recorded this. So during the replay, a group may appear to jump
+// Unneeded segments are removed from the middle of the log, along with entries that were later
+// truncated and the states that recorded this. So during the replay, a group may appear to jump
 // ahead, have a hole, or move backwards. Only the final result must be contiguous.
 type replay struct {
 	segments []*segment

@@ -23,7 +23,7 @@ func (w *WAL) Retire(group uint64) error {
 	w.mu.retired = w.mu.nextSlot
 	w.mu.freed, w.mu.spares = append(w.mu.freed, w.mu.spares...), nil
 	w.mu.Unlock()
-	wait.Signal(w.tidy)
+	wait.Signal(w.recycleWanted)
 	return w.do(&request{group: w.Group(group), kind: retireRequest})
 }
 
@@ -51,7 +51,7 @@ func (w *WAL) RemoveRetired(group uint64) error {
 	if err := w.do(&request{group: w.Group(group), kind: retireRequest}); err != nil {
 		return err
 	}
-	wait.Signal(w.tidy)
+	wait.Signal(w.recycleWanted)
 	w.mu.Lock()
 	orphans := w.mu.orphans
 	w.mu.orphans = nil

@@ -46,7 +46,7 @@ func openImages(fsys vfs.FS, dir string, open func(string) (vfs.File, error)) ([
 		}
 		img, err := openImage(path.Join(dir, name), name, open)
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // Dump may read an open log, whose tidier has just removed the file
+			continue // Dump may read an open log, whose recycler has just removed the file
 		}
 		if err != nil {
 			closeImages(images)

@@ -1,6 +1,6 @@
 package wal
 
-// Recycled segment files, and the tidier that prepares them.
+// Recycled segment files, and the recycler that prepares them.
 
 import (
 	"errors"
@@ -22,7 +22,7 @@ type slot struct {
 	name string   // without the directory
 	file vfs.File // for reads, and for the writes of recovery
 
-	// Guarded by its holder: the writer, the tidier, or the lists in WAL.mu.
+	// Guarded by its holder: the writer, the recycler, or the lists in WAL.mu.
 	size   int64
 	direct vfs.File // for direct I/O; nil until opened; equal to file if direct I/O is not used
 }
@@ -133,7 +133,7 @@ func (w *WAL) takeSpare() *slot {
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if len(w.mu.spares) == 0 { // the tidier has just removed it
+	if len(w.mu.spares) == 0 { // the recycler has just removed it
 		return nil
 	}
 	s := w.mu.spares[0]
@@ -147,8 +147,8 @@ type usage struct {
 	most, before int
 }
 
-// usageWindow is longer than a log takes to grow and be cut: tablets are flushed every two minutes
-// or more often.
+// usageWindow is longer than a log takes to grow and be truncated: tablets are flushed every two
+// minutes or more often.
 const usageWindow = 10 * time.Minute
 
 // noteUsageLocked is called when a segment begins.
@@ -160,7 +160,7 @@ func (w *WAL) noteUsageLocked() {
 	u.most = max(u.most, len(w.mu.segments))
 }
 
-// sparesMaxLocked returns how many free files to keep. A log that is cut soon needs the space
+// sparesMaxLocked returns how many free files to keep. A log that is truncated soon needs the space
 // again. Removing files and preallocating new ones would double the writes, and a file system that
 // discards freed blocks delays syncs while it does so.
 func (w *WAL) sparesMaxLocked() int {
@@ -174,13 +174,13 @@ func (w *WAL) sparesMaxLocked() int {
 // sparesMaxLocked.
 const sparesAhead = 2
 
-// runTidier is the tidier goroutine. It recycles freed files, removes surplus ones, and
+// runRecycler is the recycler goroutine. It recycles freed files, removes surplus ones, and
 // preallocates new ones. After an error it waits for the next signal: the log works without spares,
 // only more slowly, and the writer will notice a full or broken disk itself.
-func (w *WAL) runTidier() {
-	defer close(w.tidied)
+func (w *WAL) runRecycler() {
+	defer close(w.recyclerDone)
 	for {
-		more, err := w.tidyOnce()
+		more, err := w.recycleOnce()
 		if err != nil {
 			w.mu.Lock()
 			w.mu.stats.SpareError = err
@@ -190,15 +190,15 @@ func (w *WAL) runTidier() {
 			continue
 		}
 		select {
-		case <-w.tidy:
+		case <-w.recycleWanted:
 		case <-w.closing:
 			return
 		}
 	}
 }
 
-// tidyOnce performs one pending task, and reports whether there was one.
-func (w *WAL) tidyOnce() (more bool, err error) {
+// recycleOnce performs one pending task, and reports whether there was one.
+func (w *WAL) recycleOnce() (more bool, err error) {
 	var s *slot
 	var sync, keep, create bool
 	w.mu.Lock()
@@ -216,8 +216,8 @@ func (w *WAL) tidyOnce() (more bool, err error) {
 		s = w.mu.spares[spares-1]
 		w.mu.spares = w.mu.spares[:spares-1]
 	default:
-		coming := len(w.writer.quarantine) // free as soon as the current drain is synced
-		create = spares+coming < min(sparesAhead, w.opts.SpareSegments)
+		quarantined := len(w.writer.quarantine) // free as soon as the current drain is synced
+		create = spares+quarantined < min(sparesAhead, w.opts.SpareSegments)
 	}
 	w.mu.Unlock()
 	switch {
@@ -234,10 +234,10 @@ func (w *WAL) tidyOnce() (more bool, err error) {
 	case s == nil:
 		return false, nil
 	}
-	return true, w.tidyUp(s, keep)
+	return true, w.recycle(s, keep)
 }
 
-func (w *WAL) tidyUp(s *slot, keep bool) error {
+func (w *WAL) recycle(s *slot, keep bool) error {
 	if !keep {
 		w.opts.reached(SegmentRemoving)
 		err := s.close()
@@ -306,7 +306,7 @@ func (w *WAL) fill(s *slot) error {
 	return w.fs.SyncDir(w.dir)
 }
 
-// Filling a file at full speed would stall every commit until it is done. So the tidier sleeps
+// Filling a file at full speed would stall every commit until it is done. So the recycler sleeps
 // fillRest times as long as it wrote, and at most fillRestMax.
 const fillRest, fillRestMax = 15, 10 * time.Millisecond
 

@@ -9,8 +9,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// TestSparesFollowDemand: a log that was cut keeps as many files as it recently needed, and grows
-// again without new ones. They are removed once it has been small for a long time.
+// TestSparesFollowDemand: a log that was truncated keeps as many files as it recently needed, and
+// grows again without new ones. They are removed once it has been small for a long time.
 func TestSparesFollowDemand(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fsys := vfs.NewMem()
@@ -24,7 +24,7 @@ func TestSparesFollowDemand(t *testing.T) {
 			}
 			synctest.Wait()
 		}
-		cut := func() {
+		truncate := func() {
 			t.Helper()
 			check(t, g.CutBelow(next))
 			for at := w.Stats().Segments; w.Stats().Segments >= at; { // unneeded segments are detected when a new one starts
@@ -44,14 +44,14 @@ func TestSparesFollowDemand(t *testing.T) {
 		}
 		const peak = 20
 		grow(peak)
-		cut()
+		truncate()
 		before := files()
 		if s := w.Stats(); s.Spares+s.Segments < peak {
 			t.Fatalf("%d segments and %d free files, want %d together", s.Segments, s.Spares, peak)
 		}
 		for range 3 {
 			grow(peak)
-			cut()
+			truncate()
 		}
 		if after := files(); !slices.Equal(after, before) {
 			t.Errorf("got files %v, want those that were there, %v", after, before)
@@ -61,14 +61,14 @@ func TestSparesFollowDemand(t *testing.T) {
 		g = w.Group(1)
 		synctest.Wait()
 		grow(peak)
-		cut()
+		truncate()
 		if after := files(); !slices.Equal(after, before) {
 			t.Errorf("after a restart: got files %v, want those that were there, %v", after, before)
 		}
 		for range 3 {
 			time.Sleep(usageWindow)
 			grow(6)
-			cut()
+			truncate()
 		}
 		if s := w.Stats(); s.Spares+s.Segments > 8 {
 			t.Errorf("%d segments and %d free files long after there were many", s.Segments, s.Spares)

@@ -117,14 +117,14 @@ type WAL struct {
 	dir  string
 	opts Options
 
-	wake    chan struct{} // for the writer: there is something to write
-	tidy    chan struct{} // for the tidier: there is something to prepare or remove
-	closing chan struct{} // closed by Close
-	written chan struct{} // closed when the writer has ended
-	tidied  chan struct{} // closed when the tidier has ended
-	hurry   chan struct{} // closed by Hurry
-	writer  writer        // owned by the writer goroutine
-	mu      struct {      // never held across I/O, a channel or a callback
+	wake          chan struct{} // for the writer: there is something to write
+	recycleWanted chan struct{} // for the recycler: there is something to prepare or remove
+	closing       chan struct{} // closed by Close
+	written       chan struct{} // closed when the writer has ended
+	recyclerDone  chan struct{} // closed when the recycler has ended
+	hurry         chan struct{} // closed by Hurry
+	writer        writer        // owned by the writer goroutine
+	mu            struct {      // never held across I/O, a channel or a callback
 		sync.Mutex
 		err       error // the error that poisoned the log; never changes once set
 		closed    bool
@@ -134,7 +134,7 @@ type WAL struct {
 		dirty     []*GroupLog // groups whose state the next drain must write
 		segments  []*segment  // by number; the last one is written to
 		spares    []*slot     // ready to become a segment
-		freed     []*slot     // for the tidier to recycle or remove
+		freed     []*slot     // for the recycler to recycle or remove
 		usage     usage
 		retired   uint64   // files up to this number are removed instead of recycled; set by Retire
 		orphans   []string // files whose removal has failed
@@ -181,7 +181,7 @@ type Pin struct {
 	Group   uint64
 	Segment uint64 // the oldest segment that has an entry of the group
 	First   uint64 // index of the group's first entry
-	Bytes   int64  // size of that and all later segments: the most that a cut could free
+	Bytes   int64  // size of that and all later segments: the most that a truncation could free
 }
 
 // Open opens the log in a directory, or creates it. It reads and verifies every live record. An
@@ -193,8 +193,8 @@ func Open(fsys vfs.FS, dir string, opts Options) (*WAL, error) {
 	}
 	w := &WAL{
 		fs: fsys, dir: dir, opts: opts,
-		wake: make(chan struct{}, 1), tidy: make(chan struct{}, 1), closing: make(chan struct{}),
-		written: make(chan struct{}), tidied: make(chan struct{}), hurry: make(chan struct{}),
+		wake: make(chan struct{}, 1), recycleWanted: make(chan struct{}, 1), closing: make(chan struct{}),
+		written: make(chan struct{}), recyclerDone: make(chan struct{}), hurry: make(chan struct{}),
 	}
 	w.mu.groups = map[uint64]*GroupLog{}
 	w.mu.cache.limit = opts.CacheBytes
@@ -203,7 +203,7 @@ func Open(fsys vfs.FS, dir string, opts Options) (*WAL, error) {
 		return nil, err
 	}
 	go w.write()
-	go w.runTidier()
+	go w.runRecycler()
 	return w, nil
 }
 
@@ -256,7 +256,7 @@ func (w *WAL) SyncSoon() {
 	w.mu.Lock()
 	w.mu.syncFirst = w.opts.PageCache
 	w.mu.Unlock()
-	wait.Signal(w.tidy)
+	wait.Signal(w.recycleWanted)
 }
 
 // Pins returns the pin of each group that has entries, oldest segment first.
@@ -317,7 +317,7 @@ func (w *WAL) Close() error {
 	if w.opts.WriteTimeout > 0 {
 		limit = time.After(2 * w.opts.WriteTimeout)
 	}
-	for _, ended := range []chan struct{}{w.written, w.tidied} {
+	for _, ended := range []chan struct{}{w.written, w.recyclerDone} {
 		select {
 		case <-ended:
 		case <-limit:

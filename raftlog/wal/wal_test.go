@@ -155,22 +155,22 @@ func TestAlignment(t *testing.T) {
 	check(t, w.Close())
 }
 
-// TestOnDisk has several goroutines use a log on the real file system, with cuts that recycle its
-// files.
+// TestOnDisk has several goroutines use a log on the real file system, with truncations that
+// recycle its files.
 func TestOnDisk(t *testing.T) {
 	dir := t.TempDir()
 	opts := Options{SegmentBytes: 1 << 18, CacheBytes: 1 << 16}
-	for life := range uint64(3) {
+	for round := range uint64(3) {
 		w, err := Open(vfs.OS(), dir, opts)
 		check(t, err)
 		var wg sync.WaitGroup
 		for id := range uint64(4) {
 			wg.Go(func() {
 				g := w.Group(id)
-				if life > 0 && g.Last() != life*50 {
+				if round > 0 && g.Last() != round*50 {
 					t.Errorf("group %d ends with %d", id, g.Last())
 				}
-				for i := life*50 + 1; i <= life*50+50; i++ {
+				for i := round*50 + 1; i <= round*50+50; i++ {
 					r := entry(id, i, 1, 7000)
 					if err := g.Append([]Record{r}); err != nil {
 						t.Error(err)

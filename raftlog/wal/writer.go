@@ -219,8 +219,8 @@ func (d *drain) add(s step) {
 	d.size += recordSize(&s.record)
 }
 
-// addState adds a record with the group's planned state, including any pending cut. A reset, or a
-// truncation below the cut, makes the cut obsolete.
+// addState adds a record with the group's planned state, including any pending CutBelow. A reset,
+// or a TruncateAfter below its index, makes that obsolete.
 func (d *drain) addState(g *GroupLog, reset bool) {
 	if !reset {
 		g.planned.first = min(max(g.planned.first, g.first), g.planned.next)
@@ -231,7 +231,7 @@ func (d *drain) addState(g *GroupLog, reset bool) {
 }
 
 // takeDirtyLocked adds the states of dirty groups to this drain. A group whose state is already in
-// it waits for the next drain, because its planned log may differ from the one that was cut.
+// it waits for the next drain, because its planned log may differ from the one that was truncated.
 func (w *WAL) takeDirtyLocked() {
 	var later []*GroupLog
 	for _, g := range w.mu.dirty {
@@ -339,7 +339,7 @@ func (w *WAL) store() (int64, error) {
 	w.writer.sequence++
 	w.writer.wrote, w.writer.starved, w.writer.header, w.writer.created = true, false, nil, false
 	if prefix != nil {
-		wait.Signal(w.tidy) // not earlier: preallocation would compete with this write
+		wait.Signal(w.recycleWanted) // not earlier: preallocation would compete with this write
 	}
 	return want, nil
 }
@@ -486,7 +486,7 @@ func (w *WAL) finish(bytes int64) {
 			w.mu.freed = append(w.mu.freed, w.writer.quarantine...)
 			w.writer.quarantine = nil
 			w.mu.syncFirst = w.opts.PageCache
-			defer wait.Signal(w.tidy)
+			defer wait.Signal(w.recycleWanted)
 		}
 	}
 	for i := range d.steps {

@@ -15,7 +15,7 @@ import (
 type gathering struct {
 	runs     []run
 	places   []uint32
-	at       []columnPlace
+	at       []columnPosition
 	sparse   sparseGathering
 	packings []packing // by column of the entry
 }
@@ -27,8 +27,8 @@ type run struct {
 	contiguous bool // the rows are adjacent in the batch
 }
 
-// columnPlace locates a column's buffers in the entry.
-type columnPlace struct {
+// columnPosition locates a column's buffers in the entry.
+type columnPosition struct {
 	nulls, values, offsets int
 	length                 int      // size of the values
 	null                   int      // number of nulls
@@ -132,9 +132,9 @@ func (w *Write) layOut(at int, columns []Column) (end int) {
 	for i := range columns {
 		p := &w.gathering.at[i]
 		if w.hasSparse(i) {
-			*p = columnPlace{built: w.gatherSparse(i)}
+			*p = columnPosition{built: w.gatherSparse(i)}
 		} else {
-			*p = columnPlace{null: w.countNulls(i)}
+			*p = columnPosition{null: w.countNulls(i)}
 		}
 		if p.null > 0 {
 			p.nulls = alloc((rows + 7) / 8)
@@ -177,7 +177,7 @@ func (w *Write) countNulls(i int) (n int) {
 }
 
 // describe writes a column's directory entry, and zeroes its bitmaps and padding.
-func (w *Write) describe(dst, d []byte, c *Column, p *columnPlace) {
+func (w *Write) describe(dst, d []byte, c *Column, p *columnPosition) {
 	clear(d)
 	c.describe(d)
 	if p.built != nil {

@@ -36,7 +36,7 @@ func (s *Sparse) Packed() bool { return s != nil && s.words == nil }
 func packable(t schema.Type) bool { return t.Layout() == schema.Bytes && !t.Nested() }
 
 // pack chooses the form of text column i, whose values have p.length bytes, and updates p.
-func (w *Write) pack(i int, p *columnPlace) {
+func (w *Write) pack(i int, p *columnPosition) {
 	if len(w.Refs) < packRowsMin && !assert.Invariants || slices.Contains(w.Key, i) || !packable(w.Batches[0].Columns[i].Type) {
 		return
 	}
@@ -131,7 +131,7 @@ func (w *Write) findPrefix(i int) (prefix []byte, values int) {
 }
 
 // offsetsBytes returns the size of the buffer that the directory lists as a text column's offsets.
-func (p *columnPlace) offsetsBytes(rows int) int {
+func (p *columnPosition) offsetsBytes(rows int) int {
 	if p.packed != nil {
 		return (rows+7)&^7 + 4*len(p.packed.dictionary.offsets)
 	}
@@ -139,7 +139,7 @@ func (p *columnPlace) offsetsBytes(rows int) int {
 }
 
 // putPacked writes the flag and the shared bytes of a text column, and the codes of a dictionary.
-func (p *columnPlace) putPacked(dst, d []byte) {
+func (p *columnPosition) putPacked(dst, d []byte) {
 	if k := p.packed; k != nil {
 		d[7] = dictionaryFlag
 		copy(dst[len(pad(append(dst[:p.offsets], k.codes...))):], BytesOf(k.dictionary.offsets))

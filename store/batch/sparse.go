@@ -123,7 +123,7 @@ func (b *Builder) SparseView() Batch {
 	out := Batch{Rows: b.Rows(), Columns: make([]Column, len(b.Columns))}
 	for i := range b.Columns {
 		c, o := &b.Columns[i], &out.Columns[i]
-		if !c.paysSparse() {
+		if !c.isCheaperSparse() {
 			*o = c.View()
 			continue
 		}
@@ -138,9 +138,9 @@ func (b *Builder) SparseView() Batch {
 // sparseNullsMin is the number of nulls whose slots outweigh a Sparse.
 const sparseNullsMin = 32
 
-// paysSparse reports whether the column is cheaper in sparse form. With invariants it need not be,
-// so that tests with few rows meet sparse columns too.
-func (c *ColumnBuilder) paysSparse() bool {
+// isCheaperSparse reports whether the column is cheaper in sparse form. With invariants it need not
+// be, so that tests with few rows meet sparse columns too.
+func (c *ColumnBuilder) isCheaperSparse() bool {
 	if c.omitted != c.nulls || c.Type.Kind == schema.Bool {
 		return false
 	}

@@ -25,7 +25,8 @@ const (
 	// Merge is an Upsert that keeps the columns that were added after its schema version. It needs
 	// data format 6, as does Remember.
 	Merge Op = 5
-	// Remember is a Delete that is ignored if the row exists, so it only keeps older versions out.
+	// Remember writes a delete marker. It is a Delete that is ignored if the row exists, so it only
+	// keeps older versions out.
 	Remember Op = 6
 )
 

@@ -165,16 +165,16 @@ func wordAfter(v []byte, skip int) uint64 {
 	return load8(unsafe.Add(unsafe.Pointer(unsafe.SliceData(v)), skip), min(len(v)-skip, 8))
 }
 
-// cutBelow and cutAbove truncate byte bounds so that they remain valid bounds. Text is cut at a
-// character boundary, because readers check that text bounds are valid UTF-8.
-func cutBelow(v []byte, text bool) []byte {
+// truncateLower and truncateUpper truncate byte bounds so that they remain valid bounds. Text is
+// truncated at a character boundary, because readers check that text bounds are valid UTF-8.
+func truncateLower(v []byte, text bool) []byte {
 	if len(v) <= boundLimit {
 		return v
 	}
-	return v[:cutPoint(v, text)]
+	return v[:truncatedLength(v, text)]
 }
 
-func cutPoint(v []byte, text bool) int {
+func truncatedLength(v []byte, text bool) int {
 	n := boundLimit
 	for text && n > 0 && !utf8.RuneStart(v[n]) {
 		n--
@@ -182,32 +182,32 @@ func cutPoint(v []byte, text bool) int {
 	return n
 }
 
-// cutAbove increments the last byte or character that can be incremented. If there is none, it
+// truncateUpper increments the last byte or character that can be incremented. If there is none, it
 // returns v.
-func cutAbove(v []byte, text bool) []byte {
+func truncateUpper(v []byte, text bool) []byte {
 	if len(v) <= boundLimit {
 		return v
 	}
-	cut := v[:cutPoint(v, text)]
-	for len(cut) > 0 {
+	prefix := v[:truncatedLength(v, text)]
+	for len(prefix) > 0 {
 		if !text {
-			last := cut[len(cut)-1]
-			cut = cut[:len(cut)-1]
+			last := prefix[len(prefix)-1]
+			prefix = prefix[:len(prefix)-1]
 			if last != 0xff {
-				return append(append([]byte{}, cut...), last+1)
+				return append(append([]byte{}, prefix...), last+1)
 			}
 			continue
 		}
-		r, n := utf8.DecodeLastRune(cut)
+		r, n := utf8.DecodeLastRune(prefix)
 		if r == utf8.RuneError && n == 1 {
 			return v // not valid UTF-8
 		}
-		cut = cut[:len(cut)-n]
+		prefix = prefix[:len(prefix)-n]
 		if r == 0xd7ff {
 			r = 0xdfff // skip the surrogates
 		}
 		if r < utf8.MaxRune {
-			return utf8.AppendRune(append([]byte{}, cut...), r+1)
+			return utf8.AppendRune(append([]byte{}, prefix...), r+1)
 		}
 	}
 	return v

@@ -180,7 +180,7 @@ func (w *parquetWriter) dictPages(c *writtenChunk, n int) int {
 	for at := 0; at < n; {
 		page := uint32(len(c.oix.PageLocations) + 1)
 		s := w.takeIDs(c, &t, at, n, page)
-		if at == 0 && (s.rows == 0 || !c.plan.dictAlways && !t.pays(w.dict.size(c.plan.kind), w.dict.n)) {
+		if at == 0 && (s.rows == 0 || !c.plan.dictAlways && !t.isWorthwhile(w.dict.size(c.plan.kind), w.dict.n)) {
 			return 0
 		}
 		if s.rows > 0 {
@@ -208,8 +208,9 @@ type dictTally struct {
 	futile bool // nearly all are distinct
 }
 
-// pays reports whether a dictionary of this size and number of values saves at least a fifth.
-func (t *dictTally) pays(size, n int) bool {
+// isWorthwhile reports whether a dictionary of this size and number of values saves at least a
+// fifth.
+func (t *dictTally) isWorthwhile(size, n int) bool {
 	return !t.futile && n > 0 && size+t.values*bits.Len(uint(n))/8 <= t.plain*4/5
 }
 
@@ -330,7 +331,7 @@ func (c *writtenChunk) index(levels, nulls int, lo, hi []byte, ok bool) {
 	}
 	k := c.plan.kind
 	if k == physBytes {
-		lo, hi = cutBelow(lo, c.plan.text), cutAbove(hi, c.plan.text)
+		lo, hi = truncateLower(lo, c.plan.text), truncateUpper(hi, c.plan.text)
 	}
 	if c.lo == nil || plainLess(k, lo, c.lo) {
 		c.lo = lo

@@ -110,7 +110,7 @@ func stream(t *testing.T, base string, s *schema.Schema, rows *Rows) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, b := range cut(t, s, rows, 900).Batches {
+	for _, b := range rebatch(t, s, rows, 900).Batches {
 		if err := st.Append(b, nil); err != nil {
 			t.Fatal(err)
 		}

@@ -193,8 +193,8 @@ func modelValue(r *rand.Rand, c *schema.Column, row, mode int) schema.Value {
 	return randomValue(r, c.Type, few)
 }
 
-// cut returns the same rows in the same order, regrouped into sorted batches of size rows.
-func cut(t testing.TB, s *schema.Schema, rows *Rows, size int) *Rows {
+// rebatch returns the same rows in the same order, regrouped into sorted batches of size rows.
+func rebatch(t testing.TB, s *schema.Schema, rows *Rows, size int) *Rows {
 	out := &Rows{}
 	for at := 0; at < len(rows.Refs); at += size {
 		b := batch.NewBuilder(s.Columns, size)

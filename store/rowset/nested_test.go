@@ -98,7 +98,7 @@ func TestNestedColumnsKeepTheirCells(t *testing.T) {
 			n = 12_000 // several pages
 		}
 		rows, o := modelRows(t, r, s, n), Options{GroupRows: []int{0, 100}[seed%2]}
-		if a, b := write(t, fsys, "a", s, rows, o), write(t, fsys, "b", s, cut(t, s, rows, 7), o); a.Parquet != b.Parquet {
+		if a, b := write(t, fsys, "a", s, rows, o), write(t, fsys, "b", s, rebatch(t, s, rows, 7), o); a.Parquet != b.Parquet {
 			t.Fatalf("seed %d: the bytes depend on the batches", seed)
 		}
 		if same, err := SameRows(fsys, "a", "b"); !same || errors.Join(err, Verify(fsys, "a")) != nil {

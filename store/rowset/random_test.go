@@ -56,7 +56,7 @@ func TestRandomSchemas(t *testing.T) {
 		o := Options{GroupRows: rapid.SampledFrom([]int{0, 1000}).Draw(rt, "group")}
 		fsys := vfs.NewMem()
 		a := write(t, fsys, "a", s, rows, o)
-		b := write(t, fsys, "b", s, cut(t, s, rows, rapid.SampledFrom([]int{1, 77, 4096}).Draw(rt, "size")), o)
+		b := write(t, fsys, "b", s, rebatch(t, s, rows, rapid.SampledFrom([]int{1, 77, 4096}).Draw(rt, "size")), o)
 		if a.Parquet != b.Parquet || a.Keys != b.Keys {
 			rt.Fatal("other batches, other bytes")
 		}

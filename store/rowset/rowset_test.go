@@ -278,7 +278,7 @@ func TestFilesAreDeterministic(t *testing.T) {
 	}
 	for _, size := range sizes {
 		for range 2 {
-			out, err := w.Write(fsys, "b", cut(t, s, rows, size))
+			out, err := w.Write(fsys, "b", rebatch(t, s, rows, size))
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -14,8 +14,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// fulfils is the reference implementation of a predicate.
-func fulfils(p *Predicate, t schema.Type, v schema.Value) bool {
+// satisfies is the reference implementation of a predicate.
+func satisfies(p *Predicate, t schema.Type, v schema.Value) bool {
 	switch {
 	case p.Op == IsNull || p.Op == IsNotNull:
 		return v.Null == (p.Op == IsNull)
@@ -104,7 +104,7 @@ func checkWhere(t *testing.T, name string, r *RowSet, s *schema.Schema, rows *Ro
 		keep := n >= o.First && (o.Next == 0 || n < o.Next) && (o.At == 0 || rows.insertTime(ref) <= o.At) && (o.Mask == nil || n%7 != 3)
 		for k := range where {
 			c := rows.Batches[ref.Batch].Column(where[k].Column)
-			keep = keep && fulfils(&where[k], c.Type, c.Value(int(ref.Row)))
+			keep = keep && satisfies(&where[k], c.Type, c.Value(int(ref.Row)))
 		}
 		if keep {
 			want = append(want, n)
@@ -140,7 +140,7 @@ func TestFilter(t *testing.T) {
 			f.Apply(b, selection)
 			c := b.Column(p.Column)
 			for i := range b.Rows {
-				if got := selection[i>>6]>>(i&63)&1 != 0; got != fulfils(&p, c.Type, c.Value(i)) {
+				if got := selection[i>>6]>>(i&63)&1 != 0; got != satisfies(&p, c.Type, c.Value(i)) {
 					t.Fatalf("%v of %v: %v", p, c.Value(i), got)
 				}
 			}
@@ -233,7 +233,7 @@ func TestAddedColumn(t *testing.T) {
 	}
 }
 
-// TestStream writes the same rows from other batches, with row groups cut by rows and by bytes.
+// TestStream writes the same rows from other batches, with row groups limited by rows and by bytes.
 func TestStream(t *testing.T) {
 	s := everyType()
 	rows := modelRows(t, seeded(8), s, 9000)
@@ -250,7 +250,7 @@ func TestStream(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			for _, b := range cut(t, s, rows, size).Batches {
+			for _, b := range rebatch(t, s, rows, size).Batches {
 				half := uint32(b.Rows / 2)
 				for _, list := range [][]uint32{span32(0, half), span32(half, uint32(b.Rows))} {
 					if err := st.Append(b, list); err != nil {
@@ -396,17 +396,18 @@ func TestWriterRejectsInvalidInput(t *testing.T) {
 	}
 }
 
-// TestCutBounds checks that truncated bounds remain valid bounds, and valid text where required.
-func TestCutBounds(t *testing.T) {
+// TestTruncatedBounds checks that truncated bounds remain valid bounds, and valid text where
+// required.
+func TestTruncatedBounds(t *testing.T) {
 	for _, v := range edges(schema.Type{Kind: schema.String}) {
-		lo, hi := cutBelow(v.Bytes, true), cutAbove(v.Bytes, true)
+		lo, hi := truncateLower(v.Bytes, true), truncateUpper(v.Bytes, true)
 		if bytes.Compare(lo, v.Bytes) > 0 || bytes.Compare(hi, v.Bytes) < 0 || !bytes.Equal(bytes.ToValidUTF8(lo, nil), lo) ||
 			!bytes.Equal(bytes.ToValidUTF8(hi, nil), hi) {
 			t.Errorf("%q: bounds %q and %q", v.Bytes, lo, hi)
 		}
 	}
 	for _, v := range edges(schema.Type{Kind: schema.Binary}) {
-		if lo, hi := cutBelow(v.Bytes, false), cutAbove(v.Bytes, false); bytes.Compare(lo, v.Bytes) > 0 || bytes.Compare(hi, v.Bytes) < 0 {
+		if lo, hi := truncateLower(v.Bytes, false), truncateUpper(v.Bytes, false); bytes.Compare(lo, v.Bytes) > 0 || bytes.Compare(hi, v.Bytes) < 0 {
 			t.Errorf("%x: bounds %x and %x", v.Bytes, lo, hi)
 		}
 	}

@@ -332,7 +332,7 @@ func (s *source) gatherSparse(refs []Ref, sp *span, limit int) {
 	}
 	for row := range ones(s.valid) { // the span ends with the value that reached the limit
 		if values.rows--; values.rows == 0 {
-			s.cut(sp, row+1)
+			s.truncate(sp, row+1)
 			return
 		}
 	}
@@ -453,7 +453,7 @@ func (s *source) gatherBytes(refs []Ref, sp *span, limit int) {
 	s.off[0] = 0
 	for i, r := range refs {
 		if pos >= limit {
-			s.cut(sp, i)
+			s.truncate(sp, i)
 			break
 		}
 		if sp.valid != nil && bit(sp.valid, i) == 0 {
@@ -491,8 +491,8 @@ func (s *source) gatherBytes(refs []Ref, sp *span, limit int) {
 	sp.data, sp.off = d[:pos], s.off[:j+1]
 }
 
-// cut truncates a span to its first n rows.
-func (s *source) cut(sp *span, n int) {
+// truncate truncates a span to its first n rows.
+func (s *source) truncate(sp *span, n int) {
 	sp.rows = n
 	if sp.valid == nil {
 		return

@@ -13,7 +13,7 @@ func alterable() *Schema {
 	}}
 }
 
-func TestAtRestoresAlteredVersions(t *testing.T) {
+func TestAtReconstructsAlteredVersions(t *testing.T) {
 	all := []*Schema{alterable()}
 	for _, change := range []func(*Schema){
 		func(s *Schema) { s.Evolve(0, Type{Kind: Int64}) },

@@ -11,7 +11,7 @@ import (
 )
 
 // Each change of a table's columns increments the schema's version. A schema contains its own
-// history, so that At can restore every earlier version. Rows are never rewritten for a change:
+// history, so that At can reconstruct every earlier version. Rows are never rewritten for a change:
 // readers match their columns by id, convert them to the current type, and fill in Column.Initial
 // where a row predates a column. Positions, also those of the key, differ between versions.
 

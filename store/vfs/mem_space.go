@@ -5,7 +5,7 @@ package vfs
 import "math"
 
 // SetTotal limits the total size of all files, counted in 4 KiB blocks. 0 removes the limit. A
-// write that exceeds it is cut short, and fails with ENOSPC. Zeros and holes count like other
+// write that exceeds it is partial, and fails with ENOSPC. Zeros and holes count like other
 // bytes. A removed file does not count, even if it is still open.
 func (m *Mem) SetTotal(bytes int64) {
 	m.mu.Lock()

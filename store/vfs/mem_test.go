@@ -143,8 +143,8 @@ func writeBoth(t *rapid.T, m *Mem, model *naive, name string) {
 	must(t, err)
 	off := rapid.IntRange(0, 12000).Draw(t, "off")
 	p := bytes.Repeat([]byte{byte(rapid.IntRange(0, 255).Draw(t, "byte"))}, rapid.IntRange(1, 9000).Draw(t, "len"))
-	cut := rapid.IntRange(0, len(p)).Draw(t, "cut")
-	if n, err := file.WritevAt([][]byte{p[:cut], p[cut:]}, int64(off)); err != nil || n != len(p) {
+	split := rapid.IntRange(0, len(p)).Draw(t, "cut")
+	if n, err := file.WritevAt([][]byte{p[:split], p[split:]}, int64(off)); err != nil || n != len(p) {
 		t.Fatalf("wrote %d: %v", n, err)
 	}
 	data := make([]byte, max(len(f.data), off+len(p)))

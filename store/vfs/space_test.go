@@ -21,7 +21,7 @@ func TestSpace(t *testing.T) {
 	}
 }
 
-// A write to a full Mem is cut short. Existing data can still be overwritten, and freed space can
+// A write to a full Mem is partial. Existing data can still be overwritten, and freed space can
 // be reused.
 func TestFullMemReturnsENOSPC(t *testing.T) {
 	m := NewMem()

@@ -32,7 +32,7 @@ func killOne(r *trial) {
 	resumed := r.watchResume(p.ID)
 	p.Kill()
 	resumed()
-	r.say("%s is killed", p.ID)
+	r.logf("%s is killed", p.ID)
 	r.pause(2 * time.Second)
 	r.must(p.Start())
 }
@@ -44,7 +44,7 @@ func killAll(r *trial) {
 		p.Kill()
 	}
 	resumed()
-	r.say("all nodes are killed")
+	r.logf("all nodes are killed")
 	for _, p := range r.cluster.Nodes {
 		r.must(p.Start())
 	}
@@ -53,7 +53,7 @@ func killAll(r *trial) {
 // crashLoop repeatedly kills a node during its startup.
 func crashLoop(r *trial) {
 	p := r.cluster.Nodes[r.rng.IntN(len(r.cluster.Nodes))]
-	r.say("%s is killed %d times", p.ID, crashes)
+	r.logf("%s is killed %d times", p.ID, crashes)
 	for range crashes {
 		p.Kill()
 		r.must(p.Start())
@@ -61,16 +61,16 @@ func crashLoop(r *trial) {
 	}
 }
 
-// wipe kills a node, deletes its data, and waits until the others have restored it.
+// wipe kills a node, deletes its data, and waits until the others have re-replicated it.
 func wipe(r *trial) {
 	r.await("healthy", func(s api.Status) bool { return s.Healthy })
 	p := r.cluster.Nodes[r.rng.IntN(len(r.cluster.Nodes))]
 	p.Kill()
 	r.must(os.RemoveAll(p.Data))
-	r.say("%s is killed, and its data are gone", p.ID)
+	r.logf("%s is killed, and its data are gone", p.ID)
 	r.must(p.Start())
 	r.await("healthy", func(s api.Status) bool { return s.Healthy })
-	r.say("%s has its replicas again", p.ID)
+	r.logf("%s has its replicas again", p.ID)
 }
 
 // freezeAll pauses every node, like a suspended machine. They all resume as zombies.
@@ -80,22 +80,22 @@ func freezeAll(r *trial) {
 	for _, p := range r.cluster.Nodes {
 		p.Freeze()
 	}
-	r.say("all nodes are stopped")
+	r.logf("all nodes are stopped")
 	time.Sleep(frozenFor)
 	for _, p := range r.cluster.Nodes {
 		p.Thaw()
 	}
-	r.say("all nodes are woken")
+	r.logf("all nodes are woken")
 }
 
 // freezeBroker pauses the broker until all connections to it have timed out.
 func freezeBroker(r *trial) {
 	r.pause(time.Second)
 	r.broker.Freeze()
-	r.say("the broker is stopped")
+	r.logf("the broker is stopped")
 	time.Sleep(frozenFor)
 	r.broker.Thaw()
-	r.say("the broker is woken")
+	r.logf("the broker is woken")
 }
 
 // freezeLeader pauses the node that leads the most tablets, and resumes it long after others have
@@ -133,7 +133,7 @@ func (r *trial) freeze(what string, of func(*Process) int) {
 			frozen = p
 		}
 	}
-	r.say("%s, which has %s (%d), is stopped", frozen.ID, what, of(frozen))
+	r.logf("%s, which has %s (%d), is stopped", frozen.ID, what, of(frozen))
 	frozen.Freeze()
 	defer frozen.Thaw()
 	woken := time.Now().Add(frozenFor)
@@ -147,9 +147,9 @@ func (r *trial) freeze(what string, of func(*Process) int) {
 		}
 		return others
 	})
-	r.say("others have taken over all that %s had", frozen.ID)
+	r.logf("others have taken over all that %s had", frozen.ID)
 	time.Sleep(time.Until(woken))
-	r.say("%s is woken", frozen.ID)
+	r.logf("%s is woken", frozen.ID)
 }
 
 // churn has foreign consumers join and leave the consumer group in turn.
@@ -162,7 +162,7 @@ func churn(r *trial) {
 			held++
 		}
 	}
-	r.say("%d strangers were in the group for %s each; %d were given partitions; checkpoints rose by %d meanwhile",
+	r.logf("%d strangers were in the group for %s each; %d were given partitions; checkpoints rose by %d meanwhile",
 		strangers, strangerIn, held, r.checkpointed()-before)
 }
 
@@ -170,7 +170,7 @@ func churn(r *trial) {
 func (r *trial) checkpointed() (sum int64) {
 	at, err := r.cluster.Offsets(r.ctx, r.cluster.Any())
 	if err != nil {
-		r.say("offsets are not known: %v", err)
+		r.logf("offsets are not known: %v", err)
 	}
 	for _, o := range at {
 		if o.Connector == "app-events" {
@@ -213,10 +213,10 @@ func killBroker(r *trial) {
 	r.pause(time.Second)
 	r.producer.BrokerEnds()
 	r.must(r.broker.Kill())
-	r.say("the broker is killed")
+	r.logf("the broker is killed")
 	r.pause(3 * time.Second)
 	r.must(r.broker.Restart(r.ctx))
-	r.say("the broker is back")
+	r.logf("the broker is back")
 }
 
 // stopBroker restarts the broker as an operator would.
@@ -225,7 +225,7 @@ func stopBroker(r *trial) {
 	r.producer.BrokerEnds()
 	r.must(r.broker.Stop())
 	r.must(r.broker.Restart(r.ctx))
-	r.say("the broker was stopped and is back")
+	r.logf("the broker was stopped and is back")
 }
 
 // grow adds partitions to the topic.
@@ -267,7 +267,7 @@ func (r *trial) loseUnread() {
 		r.deleted[p] = below[p]
 	}
 	r.must(kafka.DeleteRecords(r.ctx, r.broker.Addr(), topic, below))
-	r.say("no node runs, and records are deleted below these offsets: %v", below)
+	r.logf("no node runs, and records are deleted below these offsets: %v", below)
 }
 
 // recreate deletes and recreates the topic after all of it was read, sometimes while all nodes are
@@ -275,7 +275,7 @@ func (r *trial) loseUnread() {
 // followed.
 func recreate(partitions int32) func(*trial) {
 	return func(r *trial) {
-		r.settle()
+		r.awaitAndCompare()
 		away := r.rng.IntN(2) == 0
 		if away {
 			for _, p := range r.cluster.Nodes {
@@ -286,8 +286,8 @@ func recreate(partitions int32) func(*trial) {
 		r.must(kafka.CreateTopic(r.ctx, r.broker.Addr(), topic, partitions))
 		old, err := r.producer.Renew(partitions)
 		r.must(err)
-		r.lives, r.partitions, r.deleted = append(r.lives, old), partitions, map[int32]int64{}
-		r.say("the topic is deleted and recreated")
+		r.incarnations, r.partitions, r.deleted = append(r.incarnations, old), partitions, map[int32]int64{}
+		r.logf("the topic is deleted and recreated")
 		r.must(r.producer.Produce(r.ctx, 1000, 1000, 0))
 		if !away {
 			r.awaitRecreated()
@@ -314,5 +314,5 @@ func (r *trial) awaitRecreated() {
 		}
 		return len(sources(s)) > 0 && !s.Healthy
 	})
-	r.say("status says: %v", s.Reasons)
+	r.logf("status says: %v", s.Reasons)
 }

@@ -29,7 +29,7 @@ func TestExactlyOnceWithRealKafka(t *testing.T) {
 				steps = longSteps(r.rng)
 			}
 			r.run(steps, *events)
-			r.settle()
+			r.awaitAndCompare()
 			r.finish()
 		})
 	}
@@ -83,7 +83,7 @@ func longSteps(rng *rand.Rand) []step {
 func TestRetention(t *testing.T) {
 	r := begin(t, 1, 4, policyFail)
 	r.must(r.producer.Produce(r.ctx, 20_000, 1000, abortEach))
-	r.settle()
+	r.awaitAndCompare()
 	checkpoints := map[int32]int64{}
 	s := r.await("healthy", func(s api.Status) bool { return s.Healthy })
 	for _, p := range sources(s) {
@@ -101,7 +101,7 @@ func TestRetention(t *testing.T) {
 	if got := ExitStatus(err); got != 3 {
 		r.Errorf("nyala status: exit status %d, want 3: %v", got, err)
 	}
-	r.say("status says: %v; %s", s.Reasons, s.Connectors[0].Partitions[0].Reason)
+	r.logf("status says: %v; %s", s.Reasons, s.Connectors[0].Partitions[0].Reason)
 	if n := len(r.gaps()); n != 0 {
 		r.Errorf("%d gaps with on_offset_out_of_range: fail, want none", n)
 	}
@@ -111,7 +111,7 @@ func TestRetention(t *testing.T) {
 		r.must(p.Stop())
 		r.must(p.Start())
 	}
-	r.settle()
+	r.awaitAndCompare()
 	got := r.gaps()
 	if len(got) != connectors*len(r.deleted) {
 		r.Errorf("gaps: got %+v, want one of each connector of each of %v", got, r.deleted)

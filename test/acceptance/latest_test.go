@@ -15,7 +15,7 @@ type latestKey struct{ partition, tenant int32 }
 type latestRow struct{ id, offset int64 }
 
 // compareLatest compares the table whose keys repeat with the last record for each key. An old
-// entry that was applied late or twice would have restored an older row. Rows from an earlier
+// entry that was applied late or twice would have brought back an older row. Rows from an earlier
 // incarnation of the topic may also be present.
 func (r *trial) compareLatest(f *faults, want map[latestKey]latestRow) {
 	out, err := r.cluster.Run(r.ctx, r.cluster.Any(), "scan", "latest", "--format", "csv", "--columns",
@@ -37,7 +37,7 @@ func (r *trial) compareLatest(f *faults, want map[latestKey]latestRow) {
 		found[key] = true
 		if w, known := want[key]; known && got != w {
 			f.add("latest: %+v is %+v, want %+v", key, got, w)
-		} else if !known && len(r.lives) == 0 && len(r.deleted) == 0 {
+		} else if !known && len(r.incarnations) == 0 && len(r.deleted) == 0 {
 			f.add("latest: %+v is of no record: %+v", key, got)
 		}
 	}

@@ -42,9 +42,9 @@ func (f *faults) add(format string, args ...any) {
 	}
 }
 
-// settle waits until everything is read, and compares topic, table and offsets with what was
-// committed.
-func (r *trial) settle() {
+// awaitAndCompare waits until everything is read, and compares topic, table and offsets with what
+// was committed.
+func (r *trial) awaitAndCompare() {
 	r.Helper()
 	r.awaitMarkers()
 	r.await("done reading", func(s api.Status) bool {
@@ -54,7 +54,7 @@ func (r *trial) settle() {
 		}
 		return s.Healthy && r.reads(s) && lag == 0
 	})
-	r.say("all is read")
+	r.logf("all is read")
 	f := &faults{r: r}
 	now := r.compareTopic(f)
 	lost := r.compareGaps(f)
@@ -73,7 +73,7 @@ func (r *trial) settle() {
 	r.compareOffsets()
 	r.verify(rows, gone, now.records, back)
 	r.verifyLatest(back)
-	r.say("exactly once: %d rows; %d transactions were looked up, %d gaps", rows, r.producer.LookedUp(), len(lost))
+	r.logf("exactly once: %d rows; %d transactions were looked up, %d gaps", rows, r.producer.LookedUp(), len(lost))
 }
 
 // topicNow is the topic's current content.
@@ -156,8 +156,8 @@ func (r *trial) compareGaps(f *faults) []gap {
 	return all
 }
 
-// heldLife tracks which records from one incarnation of the topic are in the table.
-type heldLife struct {
+// heldIncarnation tracks which records from one incarnation of the topic are in the table.
+type heldIncarnation struct {
 	*kafka.Committed
 	topicID string
 	seen    [][]bool
@@ -168,27 +168,27 @@ type heldLife struct {
 // many of their records are no longer in Kafka, and how many records in gaps have reappeared in
 // Kafka.
 func (r *trial) compareRows(f *faults, now topicNow, lost []gap) (rows, gone, back int) {
-	var lives []heldLife
-	for i, c := range append(r.lives[:len(r.lives):len(r.lives)], r.producer.Committed()) {
-		life := heldLife{Committed: c, topicID: r.topicIDs[i]}
+	var incarnations []heldIncarnation
+	for i, c := range append(r.incarnations[:len(r.incarnations):len(r.incarnations)], r.producer.Committed()) {
+		incarnation := heldIncarnation{Committed: c, topicID: r.topicIDs[i]}
 		for p := range c.Partitions() {
-			life.seen = append(life.seen, make([]bool, len(c.Partition(int32(p)))))
+			incarnation.seen = append(incarnation.seen, make([]bool, len(c.Partition(int32(p)))))
 		}
-		lives = append(lives, life)
+		incarnations = append(incarnations, incarnation)
 	}
 	r.scan(func(e kafka.Event, partition int32, offset int64) {
 		rows++
 		hash, known := e.Hash(), false
-		for n, life := range lives {
-			i, found := life.Find(partition, offset)
-			if !found || life.Partition(partition)[i].Hash != hash {
+		for n, incarnation := range incarnations {
+			i, found := incarnation.Find(partition, offset)
+			if !found || incarnation.Partition(partition)[i].Hash != hash {
 				continue
 			}
-			if known = true; life.seen[partition][i] {
+			if known = true; incarnation.seen[partition][i] {
 				f.add("partition %d offset %d is there twice", partition, offset)
 			}
-			life.seen[partition][i] = true
-			if n < len(lives)-1 || now.begins[partition] < 0 || offset < now.begins[partition] {
+			incarnation.seen[partition][i] = true
+			if n < len(incarnations)-1 || now.begins[partition] < 0 || offset < now.begins[partition] {
 				gone++
 			}
 		}
@@ -196,15 +196,15 @@ func (r *trial) compareRows(f *faults, now topicNow, lost []gap) (rows, gone, ba
 			f.add("partition %d offset %d was not committed with these values: %+v", partition, offset, e)
 		}
 	})
-	for n, life := range lives {
-		for p := range life.Partitions() {
-			for i, seen := range life.seen[p] {
-				offset := life.Partition(int32(p))[i].Offset
+	for n, incarnation := range incarnations {
+		for p := range incarnation.Partitions() {
+			for i, seen := range incarnation.seen[p] {
+				offset := incarnation.Partition(int32(p))[i].Offset
 				switch {
 				case seen:
-				case !accounted(lost, life.topicID, int32(p), offset):
+				case !accounted(lost, incarnation.topicID, int32(p), offset):
 					f.add("partition %d offset %d is missing, and in no gap", p, offset)
-				case n == len(lives)-1 && now.begins[p] >= 0 && offset >= now.begins[p]:
+				case n == len(incarnations)-1 && now.begins[p] >= 0 && offset >= now.begins[p]:
 					back++
 				}
 			}
@@ -373,16 +373,16 @@ func (r *trial) finish() {
 			r.Errorf("check %s: %v\n%s", p.ID, err, out)
 		}
 	}
-	r.sayResumes()
-	r.sayErrors()
-	r.say("files of %d pairs of replicas are equal, and every directory is intact", len(pairs(s)))
+	r.logResumes()
+	r.logErrors()
+	r.logf("files of %d pairs of replicas are equal, and every directory is intact", len(pairs(s)))
 }
 
 var logged = regexp.MustCompile(`level=ERROR msg=("[^"]*"|\S+).*`)
 
-// sayErrors logs the nodes that exited unexpectedly, and the errors that they logged. A panic fails
+// logErrors logs the nodes that exited unexpectedly, and the errors that they logged. A panic fails
 // the test.
-func (r *trial) sayErrors() {
+func (r *trial) logErrors() {
 	count, first := map[string]int{}, map[string]string{}
 	for _, p := range r.cluster.Nodes {
 		text, err := os.ReadFile(p.Log)
@@ -397,11 +397,11 @@ func (r *trial) sayErrors() {
 			count[string(m[1])]++
 		}
 		if len(p.exits) > 0 {
-			r.say("%s exited unexpectedly: %v", p.ID, p.exits)
+			r.logf("%s exited unexpectedly: %v", p.ID, p.exits)
 		}
 	}
 	for _, msg := range slices.Sorted(maps.Keys(count)) {
-		r.say("nodes logged %s %d times, first: %s", msg, count[msg], first[msg])
+		r.logf("nodes logged %s %d times, first: %s", msg, count[msg], first[msg])
 	}
 }
 

@@ -55,7 +55,7 @@ func (r *trial) watchResume(node string) func() {
 				r.resumes.mu.none++
 				return
 			}
-			r.say("all that %s read moves again %s after the kill", cmp.Or(node, "the nodes"), took.Round(10*time.Millisecond))
+			r.logf("all that %s read moves again %s after the kill", cmp.Or(node, "the nodes"), took.Round(10*time.Millisecond))
 			if node == "" {
 				r.resumes.mu.all = append(r.resumes.mu.all, took)
 			} else {
@@ -89,8 +89,8 @@ func (r *trial) awaitResume(wanted map[int32]api.Offset, killed time.Time) time.
 	return 0
 }
 
-// sayResumes prints the distribution.
-func (r *trial) sayResumes() {
+// logResumes prints the distribution.
+func (r *trial) logResumes() {
 	r.watching.Wait()
 	r.resumes.mu.Lock()
 	defer r.resumes.mu.Unlock()
@@ -102,10 +102,10 @@ func (r *trial) sayResumes() {
 		at := func(share float64) time.Duration {
 			return took[int(share*float64(len(took)-1))].Round(10 * time.Millisecond)
 		}
-		r.say("all partitions moved again after a kill of %s: %d times, median %s, 90 %% %s, longest %s",
+		r.logf("all partitions moved again after a kill of %s: %d times, median %s, 90 %% %s, longest %s",
 			name, len(took), at(0.5), at(0.9), at(1))
 	}
 	if n := r.resumes.mu.none; n > 0 {
-		r.say("%d kills had the next fault before all partitions moved", n)
+		r.logf("%d kills had the next fault before all partitions moved", n)
 	}
 }

@@ -43,21 +43,21 @@ const (
 // trial is one run: a broker, three nodes and a producer, in their own directory.
 type trial struct {
 	*testing.T
-	ctx        context.Context
-	begin      time.Time
-	rng        *rand.Rand
-	dir        string
-	broker     *kafka.Broker
-	cluster    *Cluster
-	producer   *kafka.Producer
-	seed       uint64
-	events     uint64 // the seed of the events
-	partitions int32
-	lives      []*kafka.Committed // the topic's earlier incarnations
-	topicIDs   []string           // of all its incarnations
-	deleted    map[int32]int64    // this incarnation's records below these offsets are deleted
-	watching   sync.WaitGroup
-	resumes    resumes
+	ctx          context.Context
+	begin        time.Time
+	rng          *rand.Rand
+	dir          string
+	broker       *kafka.Broker
+	cluster      *Cluster
+	producer     *kafka.Producer
+	seed         uint64
+	events       uint64 // the seed of the events
+	partitions   int32
+	incarnations []*kafka.Committed // the topic's earlier incarnations
+	topicIDs     []string           // of all its incarnations
+	deleted      map[int32]int64    // this incarnation's records below these offsets are deleted
+	watching     sync.WaitGroup
+	resumes      resumes
 }
 
 // begin starts the broker, the topic and the nodes.
@@ -77,7 +77,7 @@ func beginWith(t *testing.T, seed uint64, partitions int32, policy string, event
 	var err error
 	r.dir, err = os.MkdirTemp(*folder, fmt.Sprintf("nyala-%s-", strings.ReplaceAll(t.Name(), "/", "-")))
 	r.must(err)
-	r.say("seed %d, in %s", seed, r.dir)
+	r.logf("seed %d, in %s", seed, r.dir)
 	t.Cleanup(func() { r.end(cancel) })
 	r.must(os.Mkdir(filepath.Join(r.dir, "kafka"), 0o755))
 	r.broker, err = kafka.Start(ctx, kafka.Options{Dir: filepath.Join(r.dir, "kafka"), HeapBytes: 512 << 20})
@@ -96,7 +96,7 @@ func beginWith(t *testing.T, seed uint64, partitions int32, policy string, event
 	r.must(err)
 	s := r.await("reading all partitions", func(s api.Status) bool { return s.Healthy && r.reads(s) })
 	r.topicIDs = []string{s.Connectors[0].Partitions[0].TopicID}
-	r.say("cluster and broker are up")
+	r.logf("cluster and broker are up")
 	return r
 }
 
@@ -146,7 +146,7 @@ func (r *trial) must(err error) {
 	}
 }
 
-func (r *trial) say(format string, args ...any) {
+func (r *trial) logf(format string, args ...any) {
 	r.Helper()
 	r.Logf("%7.1f s  %s", time.Since(r.begin).Seconds(), fmt.Sprintf(format, args...))
 }
@@ -168,7 +168,7 @@ func (r *trial) pause(most time.Duration) { time.Sleep(time.Duration(r.rng.Int64
 func (r *trial) reads(s api.Status) bool {
 	for _, c := range s.Connectors {
 		for _, p := range c.Partitions {
-			if p.Node == "" || p.State != api.ConnectorRunning || len(r.topicIDs) > len(r.lives) && p.TopicID != r.topicIDs[len(r.lives)] {
+			if p.Node == "" || p.State != api.ConnectorRunning || len(r.topicIDs) > len(r.incarnations) && p.TopicID != r.topicIDs[len(r.incarnations)] {
 				return false
 			}
 		}
@@ -199,7 +199,7 @@ type step struct {
 func (r *trial) run(steps []step, events int) {
 	share := events / len(steps)
 	for i, s := range steps {
-		r.say("step %d of %d: %s", i+1, len(steps), s.name)
+		r.logf("step %d of %d: %s", i+1, len(steps), s.name)
 		if s.quiet {
 			s.do(r)
 			r.must(r.producer.Produce(r.ctx, share, eachTxn, abortEach))
@@ -234,7 +234,7 @@ func (r *trial) produce(share int, stop chan struct{}) error {
 func (r *trial) revive() {
 	for _, p := range r.cluster.Nodes {
 		if cause, died := p.Died(); died {
-			r.say("%s exited unexpectedly: %s\n%s", p.ID, cause, p.Tail())
+			r.logf("%s exited unexpectedly: %s\n%s", p.ID, cause, p.Tail())
 			r.must(p.Start())
 		}
 	}

@@ -42,7 +42,7 @@ func (r *trial) leaveSmallFiles(files int) {
 		r.must(err)
 	}
 	r.restartWith(plain)
-	r.say("n1 has %d DiskRowSets", r.cluster.Nodes[0].files())
+	r.logf("n1 has %d DiskRowSets", r.cluster.Nodes[0].files())
 }
 
 func (r *trial) restartWith(binary string) {
@@ -91,7 +91,7 @@ func TestUpgradeFromLastRelease(t *testing.T) {
 	}
 	r.run(steps, 45_000)
 	r.await("upgraded", upgraded)
-	r.settle()
+	r.awaitAndCompare()
 	r.finish()
 	for _, p := range r.cluster.Nodes {
 		if len(p.exits) > 0 {
@@ -138,7 +138,7 @@ func (r *trial) compareNodes() {
 			r.Fatalf("at %s, the %d rows on %s differ from the %d on n1", at, len(got), p.ID, len(want))
 		}
 	}
-	r.say("all nodes have the same %d rows", len(want))
+	r.logf("all nodes have the same %d rows", len(want))
 }
 
 // rows returns the rows of both tables in key order, as a node reads them.
@@ -179,11 +179,11 @@ func (r *trial) restore(saved []string) {
 	if got := r.rows(0); !slices.Equal(got, saved) {
 		r.Fatalf("the %d restored rows differ from the %d in the backup", len(got), len(saved))
 	}
-	r.say("the backup of the old release was restored: %d rows", len(saved))
+	r.logf("the backup of the old release was restored: %d rows", len(saved))
 	r.nyala("connector", "resume", "app-events")
 	r.nyala("connector", "resume", "latest")
 	r.compareOffsets()
-	r.settle()
+	r.awaitAndCompare()
 }
 
 // TestUpgradeFromOlderReleases upgrades three nodes of each release that has no rolling upgrade.
@@ -206,7 +206,7 @@ func TestUpgradeFromOlderReleases(t *testing.T) {
 			}, 100_000)
 			r.await("upgraded", upgraded)
 			r.await("compacted", compacted)
-			r.settle()
+			r.awaitAndCompare()
 			r.finish()
 			r.upgradeOne(old, today, upgraded)
 		})
@@ -274,7 +274,7 @@ func (r *trial) oldAmongNew(old, today string) {
 	r.await("rejecting n3", func(s api.Status) bool {
 		return !p.Running() || strings.Contains(fmt.Sprint(s.Reasons), "an older nyala runs on n3, and the cluster has been upgraded")
 	})
-	r.say("the old binary runs: %t; it says:\n%s", p.Running(), p.Tail())
+	r.logf("the old binary runs: %t; it says:\n%s", p.Running(), p.Tail())
 	p.Kill()
 	r.startWith(p, today)
 	r.await("healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
@@ -343,7 +343,7 @@ func (r *trial) upgradeOne(old, today string, upgraded func(api.Status) bool) {
 	}
 	_, err = one.Run(r.ctx, 0, "verify", "events")
 	r.must(err)
-	r.say("the directory of one node was opened: %s rows", strings.TrimSpace(string(after)))
+	r.logf("the directory of one node was opened: %s rows", strings.TrimSpace(string(after)))
 }
 
 func lag(s api.Status) (records int64) {

@@ -29,7 +29,7 @@ func startPostgres(t *testing.T) *postgres {
 	dir, err := os.MkdirTemp("", "nyala-postgres-") // another user cannot reach t.TempDir
 	check(t, err)
 	t.Cleanup(func() { check(t, os.RemoveAll(dir)) })
-	owner := giveAway(t, dir)
+	owner := chownToNobody(t, dir)
 	command := func(name string, args ...string) *exec.Cmd {
 		cmd := exec.Command(filepath.Join(p.bin, name), append([]string{"-D", dir}, args...)...)
 		cmd.Dir, cmd.SysProcAttr = dir, &syscall.SysProcAttr{Credential: owner}
@@ -61,9 +61,9 @@ func postgresPrograms(t *testing.T) string {
 	return filepath.Dir(initdb)
 }
 
-// giveAway changes a directory's owner from root to the user nobody, because PostgreSQL does not
-// run as root. It returns that user, or nil if the test does not run as root.
-func giveAway(t *testing.T, dir string) *syscall.Credential {
+// chownToNobody changes a directory's owner from root to the user nobody, because PostgreSQL does
+// not run as root. It returns that user, or nil if the test does not run as root.
+func chownToNobody(t *testing.T, dir string) *syscall.Credential {
 	if os.Geteuid() != 0 {
 		return nil
 	}

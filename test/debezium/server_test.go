@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	askAgain = 300 * time.Millisecond
-	waitMax  = 10 * time.Minute // for one condition on a busy machine
+	retryAfter = 300 * time.Millisecond
+	waitMax    = 10 * time.Minute // for one condition on a busy machine
 )
 
 // server is one run of a program. It is killed when the test ends.
@@ -54,7 +54,7 @@ func (s *server) await(t *testing.T, ask func() error) {
 			t.Fatalf("%s has ended (%s): %v", s.name, child.Cause(s.Wait()), err)
 		case <-deadline:
 			t.Fatalf("after %s: %v", waitMax, err)
-		case <-time.After(askAgain):
+		case <-time.After(retryAfter):
 		}
 	}
 }

@@ -137,13 +137,13 @@ func (p *Producer) Recheck(ctx context.Context) error {
 // marker, and waits for the markers.
 func (p *Producer) abortAll(ctx context.Context) error {
 	for {
-		if err := p.settle(ctx); err != nil {
+		if err := p.reconnect(ctx); err != nil {
 			return err
 		}
 		first := p.next
 		p.next += int64(100 * len(p.committed.partitions)) // enough events to reach every partition
 		if p.transaction(ctx, first, false) == nil {
-			return p.settle(ctx)
+			return p.reconnect(ctx)
 		}
 	}
 }
@@ -248,7 +248,7 @@ func (h *pending) acknowledged(hash uint64) func(*kgo.Record, error) {
 // lookUp reads from the topic the outcome of the last transaction, whose events start at first.
 func (p *Producer) lookUp(ctx context.Context, first int64) error {
 	p.lookedUp++
-	if err := p.settle(ctx); err != nil {
+	if err := p.reconnect(ctx); err != nil {
 		return err
 	}
 	return p.readOn(ctx, func(partition int32, r Record, n int64) error {
@@ -259,8 +259,8 @@ func (p *Producer) lookUp(ctx context.Context, first int64) error {
 	})
 }
 
-// settle reconnects once a broker is available, which ends any open transaction.
-func (p *Producer) settle(ctx context.Context) error {
+// reconnect reconnects once a broker is available, which ends any open transaction.
+func (p *Producer) reconnect(ctx context.Context) error {
 	for {
 		p.client.Close() // a client that failed to get its producer id does not retry
 		if err := p.connect(); err != nil {

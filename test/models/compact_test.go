@@ -277,13 +277,13 @@ func (r compactRules) next(s compactState, visit func(compactState, step)) {
 			visit(c, step{"replica %d compacts its files, after entry %d", who, s.last})
 		}
 		if c := s; r.idle(&c.replicas[i], s.last) {
-			visit(r.cut(c), step{"replica %d has nothing in memory, and writes its manifest", who, 0})
+			visit(r.truncate(c), step{"replica %d has nothing in memory, and writes its manifest", who, 0})
 		}
 	}
 	for w := s.replicas[1].waiting; w != 0; w &= w - 1 {
 		c := s
 		r.execute(&c.replicas[1], w.least(), s.log[w.least()])
-		visit(r.cut(c), step{"replica 1 executes entry %d", w.least(), 0})
+		visit(r.truncate(c), step{"replica 1 executes entry %d", w.least(), 0})
 		if !r.anyOrder {
 			break
 		}
@@ -310,7 +310,7 @@ func (r compactRules) entries(s compactState, visit func(compactState, step)) {
 		if x := &c.replicas[0]; x.waiting != 0 {
 			r.execute(x, x.waiting.least(), c.log[x.waiting.least()])
 		}
-		visit(r.cut(c), step{name, c.last, e.freeze})
+		visit(r.truncate(c), step{name, c.last, e.freeze})
 	}
 	log("%d: upsert", compactEntry{kind: upsert})
 	log("%d: delete", compactEntry{kind: remove})
@@ -326,8 +326,8 @@ func (r compactRules) entries(s compactState, visit func(compactState, step)) {
 	}
 }
 
-// cut forgets the log that no replica needs.
-func (r compactRules) cut(s compactState) compactState {
+// truncate forgets the log that no replica needs.
+func (r compactRules) truncate(s compactState) compactState {
 	below := min(s.replicas[0].saved.durable, s.replicas[1].saved.durable)
 	if w := s.replicas[1].waiting; w != 0 {
 		below = min(below, w.least()-1)

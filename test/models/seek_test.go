@@ -21,10 +21,10 @@ type seekRules struct {
 }
 
 type seekState struct {
-	paused, cutting, coming, wasPaused bool
-	version, boundary, checkpoint      int8
-	run, skippedFrom, begun            int8
-	gapWritten                         bool
+	paused, cutting, pending, wasPaused bool
+	version, boundary, checkpoint       int8
+	run, skippedFrom, begun             int8
+	gapWritten                          bool
 
 	tablets [2]struct {
 		floor    int8
@@ -47,7 +47,7 @@ type seekOwner struct {
 func (seekRules) start() seekState { return seekState{} }
 
 func (s *seekState) floor() int8 {
-	if s.coming {
+	if s.pending {
 		return s.version + 1
 	}
 	return s.version
@@ -73,13 +73,13 @@ func (r seekRules) next(s seekState, visit func(seekState, step)) {
 // operate pauses once, and may seek once, even if the cut is incomplete.
 func (r seekRules) operate(s seekState, visit func(seekState, step)) {
 	if !s.wasPaused {
-		s.wasPaused, s.paused, s.cutting, s.coming = true, true, !r.pauseUnfenced, !r.pauseUnfenced
+		s.wasPaused, s.paused, s.cutting, s.pending = true, true, !r.pauseUnfenced, !r.pauseUnfenced
 		visit(s, step{format: "pause"})
 		return
 	}
-	for to := int8(0); to <= seekRecords && s.paused && !s.coming && s.run == 0; to++ {
+	for to := int8(0); to <= seekRecords && s.paused && !s.pending && s.run == 0; to++ {
 		c := s
-		c.run, c.skippedFrom, c.begun, c.checkpoint, c.boundary, c.coming = 1, s.checkpoint, to, to, 0, !r.seekUnfenced
+		c.run, c.skippedFrom, c.begun, c.checkpoint, c.boundary, c.pending = 1, s.checkpoint, to, to, 0, !r.seekUnfenced
 		visit(c, step{"seek to %d", to, 0})
 	}
 	s.paused = false
@@ -87,7 +87,7 @@ func (r seekRules) operate(s seekState, visit func(seekState, step)) {
 }
 
 func (r seekRules) lead(s seekState, visit func(seekState, step)) {
-	if !s.coming {
+	if !s.pending {
 		return
 	}
 	c, ready := s, s.run == 0 || s.gapWritten || r.gapLater
@@ -109,13 +109,13 @@ func (r seekRules) lead(s seekState, visit func(seekState, step)) {
 	c.held, c.tablets[0].prepared, c.tablets[1].prepared = 0, false, false
 	visit(c, step{format: "the leader changes"})
 	if ready {
-		c.version, c.coming, c.cutting, c.boundary = s.floor(), false, false, max(s.held, s.checkpoint)
+		c.version, c.pending, c.cutting, c.boundary = s.floor(), false, false, max(s.held, s.checkpoint)
 		visit(c, step{"the version is active from %d", c.boundary, 0})
 	}
 }
 
 func (r seekRules) own(s seekState, i int8, visit func(seekState, step)) {
-	if c, at := s, s.checkpoint; !s.coming && (i == 0 || s.run == 0) { // owner 1 is the one that hangs through the seek
+	if c, at := s, s.checkpoint; !s.pending && (i == 0 || s.run == 0) { // owner 1 is the one that hangs through the seek
 		c.owners[i] = seekOwner{s.version, s.run, seekRecords, [2]int8{at + at%2, at + 1 - at%2}}
 		if s.paused && !r.passCut {
 			c.owners[i].limit = s.boundary
@@ -136,7 +136,7 @@ func (r seekRules) own(s seekState, i int8, visit func(seekState, step)) {
 		if record >= t.ledger[o.run] && (record >= t.ledger[0] || !r.sharedLedger) {
 			if c.applied[o.run][record] {
 				c.flaw = "a run applies a record twice"
-			} else if o.run < s.run && !s.coming {
+			} else if o.run < s.run && !s.pending {
 				c.flaw = "an ended run adds a row"
 			}
 			c.applied[o.run][record], t.ledger[o.run] = true, record+1
@@ -157,7 +157,7 @@ func (r seekRules) fault(s seekState) string {
 			return "a row is beyond the cut"
 		case !applied && s.begun <= i && i < s.checkpoint:
 			return "a record below the checkpoint is lost"
-		case s.skippedFrom <= i && i < s.begun && !s.coming && !s.gapWritten:
+		case s.skippedFrom <= i && i < s.begun && !s.pending && !s.gapWritten:
 			return "a skipped record has no gap"
 		}
 	}

@@ -16,10 +16,10 @@ type settingsState struct {
 
 	asleep  bool
 	wakes   int8
-	coming  bool                    // the new settings are announced
+	pending bool                    // the new settings are announced
 	knows   [settingsWakes + 1]bool // by wake: every view with that wake also has the new settings
 	slept   bool                    // some view with the new settings says that the tablet sleeps
-	inForce bool
+	active  bool
 	flaw    string
 }
 
@@ -37,7 +37,7 @@ func (r settingsRules) start() settingsState { return settingsState{} }
 
 func (r settingsRules) next(s settingsState, each func(settingsState, step)) {
 	visit := func(c settingsState, name string) {
-		c.slept = c.slept || c.asleep && (c.coming || r.passOldView)
+		c.slept = c.slept || c.asleep && (c.pending || r.passOldView)
 		each(c, step{format: name})
 	}
 	if !s.closed {
@@ -48,7 +48,7 @@ func (r settingsRules) next(s settingsState, each func(settingsState, step)) {
 	if !s.closed && !s.rejects {
 		c := s
 		c.open = true
-		if s.inForce {
+		if s.active {
 			c.flaw = "old settings decide about a record of the new ones"
 		}
 		visit(c, "a row of the old settings is written")
@@ -66,7 +66,7 @@ func (r settingsRules) next(s settingsState, each func(settingsState, step)) {
 	if s.closed && s.opened == s.wakes && s.wakes < settingsWakes {
 		c := s
 		c.wakes++
-		c.asleep, c.knows[c.wakes] = false, s.coming
+		c.asleep, c.knows[c.wakes] = false, s.pending
 		visit(c, "a late row wakes the tablet")
 	}
 	for wake := s.opened + 1; s.closed && wake <= s.wakes; wake++ {
@@ -80,8 +80,8 @@ func (r settingsRules) next(s settingsState, each func(settingsState, step)) {
 
 // changes visits what the leader of the system group may do next.
 func (r settingsRules) changes(s settingsState, visit func(settingsState, string)) {
-	if !s.coming {
-		s.coming = true
+	if !s.pending {
+		s.pending = true
 		visit(s, "new settings are announced")
 		return
 	}
@@ -90,17 +90,17 @@ func (r settingsRules) changes(s settingsState, visit func(settingsState, string
 		c.rejects = true
 		visit(c, "the tablet is told to reject rows of the old settings")
 	}
-	if s.inForce {
+	if s.active {
 		return
 	}
 	if s.rejects {
 		c := s
-		c.inForce = true
+		c.active = true
 		visit(c, "the new settings are active after all rows of the tablet")
 	}
 	if s.slept {
 		c := s
-		c.inForce = true
+		c.active = true
 		if s.open {
 			c.flaw = "new settings decide about a record that is a row of the old ones"
 		}

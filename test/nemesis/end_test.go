@@ -44,7 +44,7 @@ func (r *trial) checkTables() {
 	}
 	s := r.awaitStatus("equal replicas", func(s api.Status) error { return cmp.Or(checkReplicated(s), checkEqual(s)) })
 	r.nyala("verify", "events")
-	r.say("%d nodes have each of %d events once, and %d tablets are fully replicated and equal", len(r.running()), events, len(s.Tablets))
+	r.logf("%d nodes have each of %d events once, and %d tablets are fully replicated and equal", len(r.running()), events, len(s.Tablets))
 }
 
 func (r *trial) awaitEvents(p *node, first int64, at string) (s snapshot) {
@@ -78,7 +78,7 @@ func (c *clients) checkAnswers() {
 			}
 		}
 	}
-	c.say("%d accesses are linearizable, %d of them writes; %d snapshots were right, and %d are the same on every node",
+	c.logf("%d accesses are linearizable, %d of them writes; %d snapshots were right, and %d are the same on every node",
 		len(c.mu.history), c.mu.written, c.taken, len(c.snapshots))
 }
 

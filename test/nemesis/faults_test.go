@@ -23,7 +23,7 @@ var faults = map[string]func(*nemesis){
 	"freeze-all":   lasting(func(n *nemesis) { n.freeze(n.cluster.Nodes) }),
 	"halves":       lasting((*nemesis).halves),
 	"ring":         lasting((*nemesis).ring),
-	"one-way":      lasting(func(n *nemesis) { n.oneWay(link{cut: true}) }),
+	"one-way":      lasting(func(n *nemesis) { n.oneWay(link{blocked: true}) }),
 	"firewall":     lasting(func(n *nemesis) { n.oneWay(link{walled: true}) }),
 	"delay":        lasting((*nemesis).delay),
 	"slow-disk":    lasting((*nemesis).slowDisk),
@@ -33,7 +33,7 @@ var faults = map[string]func(*nemesis){
 	"clocks":       lasting((*nemesis).clocks),
 	"lost-disk":    (*nemesis).loseDisk,
 	"away":         (*nemesis).stayAway,
-	"cut-off":      (*nemesis).cutOff,
+	"cut-off":      (*nemesis).isolate,
 	"drain":        (*nemesis).drain,
 	"replace":      (*nemesis).replace,
 	"resize":       (*nemesis).resize,
@@ -72,14 +72,14 @@ func ids(nodes []*node) (list []string) {
 }
 
 func (n *nemesis) kill(nodes []*node) {
-	n.say("kill -9 %v", ids(nodes))
+	n.logf("kill -9 %v", ids(nodes))
 	for _, p := range nodes {
 		p.Kill()
 	}
 }
 
 func (n *nemesis) freeze(nodes []*node) {
-	n.say("SIGSTOP %v", ids(nodes))
+	n.logf("SIGSTOP %v", ids(nodes))
 	for _, p := range nodes {
 		if p.Running() {
 			p.Freeze()
@@ -100,18 +100,18 @@ func (n *nemesis) link(from, to []string, l link) {
 func (n *nemesis) halves() {
 	all := ids(n.some(len(n.cluster.Nodes)))
 	few, many := all[:len(all)/2], append(all[len(all)/2:], oneOf(n, nil, []string{"kafka"})...)
-	n.say("%v are apart from %v", few, many)
-	n.link(few, many, link{cut: true})
-	n.link(many, few, link{cut: true})
+	n.logf("%v are apart from %v", few, many)
+	n.link(few, many, link{blocked: true})
+	n.link(many, few, link{blocked: true})
 }
 
 // ring lets each node reach its two neighbors only.
 func (n *nemesis) ring() {
 	all := ids(n.some(len(n.cluster.Nodes)))
-	n.say("the ring is %v", all)
+	n.logf("the ring is %v", all)
 	for i, from := range all {
 		for step := 2; step < len(all)-1; step++ {
-			n.network.set(from, all[(i+step)%len(all)], link{cut: true})
+			n.network.set(from, all[(i+step)%len(all)], link{blocked: true})
 		}
 	}
 }
@@ -122,7 +122,7 @@ func (n *nemesis) oneWay(l link) {
 	if n.rng.IntN(2) == 0 {
 		from, to = to, from
 	}
-	n.say("from %v to %v: %+v", from, to, l)
+	n.logf("from %v to %v: %+v", from, to, l)
 	n.link(from, to, l)
 }
 
@@ -135,7 +135,7 @@ func (n *nemesis) delay() {
 
 func (n *nemesis) disk(f diskFault) {
 	p := n.some(1)[0]
-	n.say("the disk of %s: %+v", p.ID, f)
+	n.logf("the disk of %s: %+v", p.ID, f)
 	n.change(p, func(c *condition) { c.Disk = f })
 }
 
@@ -155,7 +155,7 @@ func (n *nemesis) fullDisk() { n.disk(diskFault{Op: vfs.OpWrite, Errno: syscall.
 
 func (n *nemesis) clocks() {
 	two := n.some(2)
-	n.say("the clock of %s is an hour ahead, that of %s an hour behind", two[0].ID, two[1].ID)
+	n.logf("the clock of %s is an hour ahead, that of %s an hour behind", two[0].ID, two[1].ID)
 	n.change(two[0], func(c *condition) { c.Clock = time.Hour })
 	n.change(two[1], func(c *condition) { c.Clock = -time.Hour })
 }
@@ -175,13 +175,13 @@ func (n *nemesis) stayAway() {
 	n.pass(n.between(32*time.Second, 40*time.Second))
 }
 
-// cutOff isolates a node from everything but Kafka. The others must still read all partitions.
-func (n *nemesis) cutOff() {
+// isolate isolates a node from everything but Kafka. The others must still read all partitions.
+func (n *nemesis) isolate() {
 	n.awaitHealthy()
 	n.awaitStatus("all replicas", checkReplicated)
 	one, all := []string{oneOf(n, n.cluster.Nodes[1:]...).ID}, ids(n.cluster.Nodes) // the test queries the first node
-	l := oneOf(n, link{cut: true}, link{walled: true})
-	n.say("from %v: %+v", one, l)
+	l := oneOf(n, link{blocked: true}, link{walled: true})
+	n.logf("from %v: %+v", one, l)
 	n.link(one, all, l)
 	n.pass(time.Second)
 	n.awaitRead()
@@ -190,7 +190,7 @@ func (n *nemesis) cutOff() {
 func (n *nemesis) operate(args ...string) {
 	n.Helper()
 	n.awaitHealthy()
-	n.say("nyala %v", args)
+	n.logf("nyala %v", args)
 	n.nyala(args...)
 }
 
@@ -215,7 +215,7 @@ func (n *nemesis) add() *node {
 	p, err := n.cluster.Add()
 	n.must(err)
 	n.must(n.wiring.place(p))
-	n.say("%s is added", p.ID)
+	n.logf("%s is added", p.ID)
 	n.restart()
 	n.repair()
 	n.await(p.ID, func(ctx context.Context) error {

@@ -174,7 +174,7 @@ func (h *hosts) route(from *host, packet []byte) {
 		dialed = way{along.to, along.from}
 	}
 	switch l, _ := h.linkOf(along, dialed); { // a write that fails is one more packet lost
-	case l.cut || rand.Float64() < l.loss:
+	case l.blocked || rand.Float64() < l.loss:
 	case l.delay > 0:
 		late := bytes.Clone(packet)
 		time.AfterFunc(l.delay, func() { _, _ = to.device.Write(late) })

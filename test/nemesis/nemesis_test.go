@@ -57,14 +57,14 @@ func TestNemesis(t *testing.T) {
 		if i%len(names) == 0 {
 			n.rng.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 		}
-		n.say("--- %s", names[i%len(names)])
+		n.logf("--- %s", names[i%len(names)])
 		faults[names[i%len(names)]](n)
 		n.repair()
 		if n.rng.IntN(3) > 0 { // otherwise the next fault hits a cluster that has not recovered
 			n.awaitRead()
 		}
 	}
-	n.say("--- a node is permanently lost")
+	n.logf("--- a node is permanently lost")
 	n.awaitStatus("all replicas", checkReplicated)
 	n.kill(n.some(1))
 	n.checkTables()
@@ -151,7 +151,7 @@ func (n *nemesis) supervise() {
 		if cause != "exit status 1" || !n.excused[p] && !hung.MatchString(p.Tail()) {
 			n.Fatalf("%s ended without a reason: %s\n%s", p.ID, cause, p.Tail())
 		}
-		n.say("%s ended by itself, and is started again", p.ID)
+		n.logf("%s ended by itself, and is started again", p.ID)
 		n.start(p)
 	}
 }

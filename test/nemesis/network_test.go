@@ -28,10 +28,10 @@ type way struct{ from, to string }
 
 // link is the faults of one direction between two hosts. The zero value means none.
 type link struct {
-	cut    bool // no bytes go this way
-	walled bool // connections dialed in this direction carry no data, as with a firewall
-	delay  time.Duration
-	loss   float64 // the share of packets that are lost; a proxy sees none
+	blocked bool // no bytes go this way
+	walled  bool // connections dialed in this direction carry no data, as with a firewall
+	delay   time.Duration
+	loss    float64 // the share of packets that are lost; a proxy sees none
 }
 
 func newNetwork() *network {
@@ -77,6 +77,6 @@ func (n *network) linkOf(along, dialed way) (l link, repaired <-chan struct{}) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	l = n.mu.links[along]
-	l.cut = l.cut || n.mu.links[dialed].walled
+	l.blocked = l.blocked || n.mu.links[dialed].walled
 	return l, n.mu.repaired
 }

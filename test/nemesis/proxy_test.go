@@ -19,8 +19,8 @@ import (
 // caller sends its name and the target, and receives one byte when it is connected. Only named
 // addresses can be reached.
 //
-// A cut link reports no error: bytes are delayed until it is repaired, as with TCP retransmission.
-// That includes the last bytes of a process that was killed in the meantime.
+// A blocked link reports no error: bytes are delayed until it is repaired, as with TCP
+// retransmission. That includes the last bytes of a process that was killed in the meantime.
 type proxy struct {
 	*network
 	listener net.Listener
@@ -60,7 +60,7 @@ func (n *proxy) proxyAddress() string { return n.listener.Addr().String() }
 // travel waits until data sent at the given time has crossed the link.
 func (n *proxy) travel(along, dialed way, sent time.Time) {
 	l, repaired := n.linkOf(along, dialed)
-	if l.cut {
+	if l.blocked {
 		<-repaired
 	}
 	if l.delay > 0 {
@@ -175,7 +175,7 @@ func TestProxy(t *testing.T) {
 		link     link // from a to b
 		from, to net.Conn
 		held     bool
-	}{{link{cut: true}, a, b, true}, {link{cut: true}, b, a, false}, {link{walled: true}, b, a, true},
+	}{{link{blocked: true}, a, b, true}, {link{blocked: true}, b, a, false}, {link{walled: true}, b, a, true},
 		{link{delay: time.Hour}, a, b, true}} {
 		n.set("a", "b", c.link)
 		fmt.Fprint(c.from, "x")

@@ -21,8 +21,8 @@ const (
 	erasure, lostConnector          = "Erase a person", "Add a connector again"
 )
 
-// mishaps sets up the incident for each runbook, by its heading.
-var mishaps = map[string]func(*operator){
+// incidents sets up the incident for each runbook, by its heading.
+var incidents = map[string]func(*operator){
 	"A lost disk":   func(o *operator) { o.lose("n2", "wal") },
 	"A lost node":   func(o *operator) { o.lose("n3", "") },
 	"A lost quorum": func(o *operator) { o.lose("n2", ""); o.lose("n3", "") },
@@ -55,8 +55,8 @@ func TestRunbooks(t *testing.T) {
 	for _, text := range slices.Concat(sections(t, "delete.md", erasure), sections(t, "apply.md", lostConnector)) {
 		runbooks = append(runbooks, onThisCluster.Replace(text))
 	}
-	if len(runbooks) != len(mishaps) {
-		t.Fatalf("the pages have %d runbooks, and the test knows %d", len(runbooks), len(mishaps))
+	if len(runbooks) != len(incidents) {
+		t.Fatalf("the pages have %d runbooks, and the test knows %d", len(runbooks), len(incidents))
 	}
 	today, err := acceptance.Build(t.TempDir())
 	if err != nil {
@@ -67,13 +67,13 @@ func TestRunbooks(t *testing.T) {
 		t.Run(heading, func(t *testing.T) {
 			t.Parallel()
 			lines := typed.FindAllStringSubmatch(text, -1)
-			if mishaps[heading] == nil || len(lines) == 0 {
-				t.Fatal("want a runbook that has commands, and is in the table mishaps")
+			if incidents[heading] == nil || len(lines) == 0 {
+				t.Fatal("want a runbook that has commands, and is in the table incidents")
 			}
 			o := newOperator(t, today, heading == upgrade)
-			mishaps[heading](o)
+			incidents[heading](o)
 			for _, line := range lines {
-				o.say("%s", line[0])
+				o.logf("%s", line[0])
 				o.do(line[1], line[2], line[3])
 			}
 			o.checkDone()

@@ -115,8 +115,8 @@ func (r *trial) must(err error) {
 	}
 }
 
-// say logs with a timestamp, for comparison with the nodes' logs.
-func (r *trial) say(format string, args ...any) {
+// logf logs with a timestamp, for comparison with the nodes' logs.
+func (r *trial) logf(format string, args ...any) {
 	r.Helper()
 	r.Logf("%s %s", time.Now().Format("15:04:05.0"), fmt.Sprintf(format, args...))
 }

@@ -37,15 +37,15 @@ func TestAlterColumns(t *testing.T) {
 		}
 	})
 	// Each partition has switched to the new default at one offset, before apply returned.
-	cuts := [partitions]int{}
+	boundaries := [partitions]int{}
 	for line := range strings.Lines(r.awaitOldLevels()) {
 		var id, seq int
 		if _, err := fmt.Sscanf(line, "%d,%d", &id, &seq); err == nil {
-			cuts[id%partitions] = min(from, max(cuts[id%partitions], seq+1))
+			boundaries[id%partitions] = min(from, max(boundaries[id%partitions], seq+1))
 		}
 	}
 	m.columns, m.row = "key,day,seq,n,price,ratio,level", func(rec record, row map[string]any) bool {
-		if row["key"], row["level"], row["url"] = rec.id, 2, "new"; rec.seq < cuts[rec.partition] {
+		if row["key"], row["level"], row["url"] = rec.id, 2, "new"; rec.seq < boundaries[rec.partition] {
 			row["level"] = 1
 		}
 		return true

@@ -191,7 +191,7 @@ func (r *trial) edit(edits ...string) (file string) {
 	return file
 }
 
-// apply edits the definition, and returns the plan once the revision is in force.
+// apply edits the definition, and returns the plan once the revision is active.
 func (r *trial) apply(edits ...string) string {
 	r.Helper()
 	return r.nyala("apply", r.edit(edits...), "--yes")

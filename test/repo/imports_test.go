@@ -124,8 +124,8 @@ func (f sourceFile) dir() string {
 	return ""
 }
 
-// room is the first element of the path of a package; "" for main.
-func room(dir string) string {
+// topFolder is the first element of the path of a package; "" for main.
+func topFolder(dir string) string {
 	if dir == "internal/launch" {
 		return "tools" // it starts processes with tools/child, and only tools and tests may import it
 	}
@@ -186,8 +186,8 @@ func isModule(dir string) bool {
 func TestImportsOnlyGoDown(t *testing.T) {
 	files, set := sourceFiles(t)
 	for _, f := range files {
-		if _, known := below[room(f.dir())]; !known {
-			t.Errorf("%s: %q is not a room", f.name, room(f.dir()))
+		if _, known := below[topFolder(f.dir())]; !known {
+			t.Errorf("%s: %q is not a room", f.name, topFolder(f.dir()))
 			continue
 		}
 		for _, spec := range f.Imports {
@@ -201,7 +201,7 @@ func TestImportsOnlyGoDown(t *testing.T) {
 
 // importFault says why the file may not import a package, or nothing.
 func importFault(f sourceFile, imported string) string {
-	from := room(f.dir())
+	from := topFolder(f.dir())
 	if imported == module {
 		return "nothing imports main"
 	}
@@ -210,7 +210,7 @@ func importFault(f sourceFile, imported string) string {
 		if dir == harness && !f.test {
 			return "only tests may"
 		}
-		if f.test && (room(dir) == "tools" || dir == "test/nested") {
+		if f.test && (topFolder(dir) == "tools" || dir == "test/nested") {
 			return "" // tests of every room may use the tools and the generator
 		}
 		return ownImportFault(f.dir(), dir)
@@ -250,16 +250,16 @@ func ownImportFault(from, to string) string {
 	if from == foundation {
 		return "the package imports nothing of ours"
 	}
-	if to == foundation || room(to) == "internal" {
+	if to == foundation || topFolder(to) == "internal" {
 		return ""
 	}
 	if _, leaf := leaves[from]; leaf {
 		return "the package is a leaf"
 	}
-	if room(from) == room(to) || from == "configs" && to == "store/schema" {
+	if topFolder(from) == topFolder(to) || from == "configs" && to == "store/schema" {
 		return ""
 	}
-	if slices.Contains(leaves[to], room(from)) || slices.Contains(below[room(from)], room(to)) {
+	if slices.Contains(leaves[to], topFolder(from)) || slices.Contains(below[topFolder(from)], topFolder(to)) {
 		return ""
 	}
 	return "imports only go down"
@@ -273,7 +273,7 @@ func within(imported, prefix string) bool {
 func TestExportedAPIsHideWhatTheyAreBuiltOn(t *testing.T) {
 	files, set := sourceFiles(t)
 	for _, f := range files {
-		prefixes := hidden[room(f.dir())]
+		prefixes := hidden[topFolder(f.dir())]
 		if f.test || len(prefixes) == 0 {
 			continue
 		}

@@ -46,7 +46,7 @@ func nodeSources(t *testing.T) (sources []string) {
 	t.Helper()
 	walk(t, false, func(name string) {
 		if !strings.HasSuffix(name, ".go") || strings.HasSuffix(name, "_test.go") ||
-			!slices.Contains([]string{"connector", "ingest", "raftlog", "store"}, room(name)) {
+			!slices.Contains([]string{"connector", "ingest", "raftlog", "store"}, topFolder(name)) {
 			return
 		}
 		text, err := os.ReadFile(filepath.FromSlash(name))

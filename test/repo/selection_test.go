@@ -206,7 +206,7 @@ func TestSuitesTriggerOnTheirOwnDirectories(t *testing.T) {
 		}
 		for _, c := range testCommands(t, row.arguments...) {
 			for _, pkg := range c.packages {
-				if dir := pkg[len("./"):]; room(dir) == "test" && !slices.Contains(row.paths, dir) {
+				if dir := pkg[len("./"):]; topFolder(dir) == "test" && !slices.Contains(row.paths, dir) {
 					t.Errorf("make %s runs the tests of %s: add it to the suite's paths", row.arguments[0], dir)
 				}
 			}

@@ -53,7 +53,7 @@ func (d *demo) killAndRestart(ctx, producing context.Context, n *launch.Node) er
 	d.mu.Lock()
 	d.mu.kills++
 	d.mu.Unlock()
-	d.screen.say("          %s", d.screen.in(red, fmt.Sprintf("%s was killed (SIGKILL); it led %s",
+	d.screen.printf("          %s", d.screen.in(red, fmt.Sprintf("%s was killed (SIGKILL); it led %s",
 		n.ID, english.Plural(leads, "tablet", ""))))
 	wait.Sleep(producing, between(deadMin, deadMax))
 	if ctx.Err() != nil {
@@ -62,7 +62,7 @@ func (d *demo) killAndRestart(ctx, producing context.Context, n *launch.Node) er
 	if err := d.cluster.start(n); err != nil {
 		return err
 	}
-	d.screen.say("          %s is started again after %s", n.ID, seconds(time.Since(killed)))
+	d.screen.printf("          %s is started again after %s", n.ID, seconds(time.Since(killed)))
 	for {
 		limited, cancel := context.WithTimeout(producing, remindEvery)
 		err := d.watch.awaitHealthy(limited)
@@ -72,14 +72,14 @@ func (d *demo) killAndRestart(ctx, producing context.Context, n *launch.Node) er
 			d.mu.Lock()
 			d.mu.slowest = max(d.mu.slowest, took)
 			d.mu.Unlock()
-			d.screen.say("          %s", d.screen.in(green, fmt.Sprintf("healthy again %s after the kill", seconds(took))))
+			d.screen.printf("          %s", d.screen.in(green, fmt.Sprintf("healthy again %s after the kill", seconds(took))))
 			return nil
 		}
 		if producing.Err() != nil {
 			return nil // drain continues to wait
 		}
 		v, _ := d.watch.now()
-		d.screen.say("          not healthy yet %s after the kill: %s", seconds(took), v.reason())
+		d.screen.printf("          not healthy yet %s after the kill: %s", seconds(took), v.reason())
 	}
 }
 

@@ -195,7 +195,7 @@ nyala_ingest_freshness_seconds_sum{connector="a"} 9
 func TestScreen(t *testing.T) {
 	var out bytes.Buffer
 	s := newScreen(&out)
-	s.say("a %d", 1)
+	s.printf("a %d", 1)
 	s.show("b")
 	s.clear()
 	s.keep()
@@ -205,7 +205,7 @@ func TestScreen(t *testing.T) {
 	out.Reset()
 	s.terminal = true
 	s.show("b")
-	s.say("c")
+	s.printf("c")
 	s.clear()
 	if got, want := out.String(), "\r\x1b[Kb\r\x1b[Kc\nb\r\x1b[K"; got != want {
 		t.Errorf("on a terminal: got %q, want %q", got, want)

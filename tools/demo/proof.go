@@ -82,7 +82,7 @@ func (d *demo) try(ctx context.Context, doing string, look func(context.Context,
 	err error) {
 	for i := range attempts {
 		if i > 0 {
-			d.screen.say("%s: %v; retrying when the cluster is healthy", doing, err)
+			d.screen.printf("%s: %v; retrying when the cluster is healthy", doing, err)
 			if err := d.watch.awaitHealthy(ctx); err != nil {
 				return evidence{}, err
 			}
@@ -171,7 +171,7 @@ func (d *demo) export(ctx context.Context, client *api.Client) (evidence, error)
 		bytes += f.Bytes
 	}
 	d.screen.clear()
-	d.screen.say("exported in %s: %d Parquet files, %s, %.1f bytes a row", seconds(time.Since(began)), len(m.Files), size(bytes),
+	d.screen.printf("exported in %s: %d Parquet files, %s, %.1f bytes a row", seconds(time.Since(began)), len(m.Files), size(bytes),
 		float64(bytes)/float64(max(m.Rows, 1)))
 	return evidence{}, nil
 }
@@ -230,7 +230,7 @@ func (d *demo) print(lines []evidence) {
 		return pretty.ColumnConfig{Number: n, Align: text.AlignRight, AlignHeader: text.AlignRight}
 	}
 	t.SetColumnConfigs([]pretty.ColumnConfig{right(2), right(3), right(4), right(5), right(6)})
-	d.screen.say("\n%s", t.Render())
+	d.screen.printf("\n%s", t.Render())
 }
 
 // explain lists missing records and counts dead letters after a failed verification.
@@ -244,13 +244,13 @@ func (d *demo) explain(ctx context.Context, lines []evidence) {
 			texts = append(texts, fmt.Sprintf("%d:%d", m.partition, m.offset))
 		}
 		if len(texts) > 0 {
-			d.screen.say("missing records, as partition:offset: %s", strings.Join(texts, " "))
+			d.screen.printf("missing records, as partition:offset: %s", strings.Join(texts, " "))
 			break
 		}
 	}
 	client := &api.Client{Server: d.watch.server(), HTTP: &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}}
 	if letters, err := countRows(ctx, client, schema.DeadLettersTable); err == nil && letters > 0 {
-		d.screen.say("%s records are in %s", count(letters), schema.DeadLettersTable)
+		d.screen.printf("%s records are in %s", count(letters), schema.DeadLettersTable)
 	}
 }
 
@@ -274,10 +274,10 @@ func (d *demo) verdict(lines []evidence) error {
 		story += "; nodes exited unexpectedly " + english.Plural(exits, "time", "")
 	}
 	if !equal {
-		d.screen.say("%s", d.screen.in(red, "produced, readable and exported are NOT equal"+story))
+		d.screen.printf("%s", d.screen.in(red, "produced, readable and exported are NOT equal"+story))
 		return unequal{"produced, readable and exported are not equal"}
 	}
-	d.screen.say("%s%s",
+	d.screen.printf("%s%s",
 		d.screen.in(green, "produced = readable = exported: each of "+count(lines[0].rows)+" records is present once, unchanged"), story)
 	return nil
 }

@@ -160,7 +160,7 @@ func (d *demo) stop() error {
 	if err != nil {
 		return d.failed(err, d.cluster.nodes...)
 	}
-	d.screen.say("\nthe nodes stopped in %s", seconds(time.Since(began)))
+	d.screen.printf("\nthe nodes stopped in %s", seconds(time.Since(began)))
 	return nil
 }
 
@@ -171,28 +171,28 @@ func (d *demo) banner(temporary bool) {
 	if d.options.chaos {
 		what += "; nodes are killed repeatedly"
 	}
-	s.say("\n%s: %s\n", s.in(bold, "nyala demo"), what)
-	s.say("  console    %s\n", s.in(bold, "http://"+c.nodes[0].HTTP))
+	s.printf("\n%s: %s\n", s.in(bold, "nyala demo"), what)
+	s.printf("  console    %s\n", s.in(bold, "http://"+c.nodes[0].HTTP))
 	for _, n := range c.nodes {
-		s.say("  node %s    http://%s    log %s", n.ID, n.HTTP, n.Log)
+		s.printf("  node %s    http://%s    log %s", n.ID, n.HTTP, n.Log)
 	}
-	s.say("  kafka      %s, topic %s, %d partitions", c.kafka.Addresses()[0], topic, partitions)
+	s.printf("  kafka      %s, topic %s, %d partitions", c.kafka.Addresses()[0], topic, partitions)
 	kept := "kept"
 	if temporary {
 		kept = "deleted on exit if the verification succeeds; --dir DIR keeps it"
 	}
-	s.say("  data       %s (%s)", c.dir, kept)
-	s.say("\nin another terminal:")
+	s.printf("  data       %s (%s)", c.dir, kept)
+	s.printf("\nin another terminal:")
 	server := ""
 	if c.nodes[0].HTTP != "127.0.0.1:7481" {
 		server = " --server " + c.nodes[0].HTTP
 	}
 	for _, line := range []string{"status%s", "scan events%s --limit 5", "scan events%s --where 'tenant = 7' --count", "offsets%s"} {
-		s.say("  %s", s.in(bold, os.Args[0]+" "+fmt.Sprintf(line, server)))
+		s.printf("  %s", s.in(bold, os.Args[0]+" "+fmt.Sprintf(line, server)))
 	}
 	sql := os.Args[0] + " sql" + server + ` "select country, count(*) from events group by 1"`
-	s.say("  %s    # needs duckdb on the PATH", s.in(bold, sql))
-	s.say("")
+	s.printf("  %s    # needs duckdb on the PATH", s.in(bold, sql))
+	s.printf("")
 }
 
 // await waits until the cluster is healthy. If a node exits, it prints the end of the node's log.
@@ -213,7 +213,7 @@ func (d *demo) await(ctx context.Context, end <-chan struct{}) error {
 			if err == nil {
 				d.screen.clear()
 				tablets := d.watch.tablets(func(t api.Tablet) bool { return t.Table == table })
-				d.screen.say("healthy after %s: %d tablets, %d replicas of each\n", seconds(time.Since(began)), tablets, nodes)
+				d.screen.printf("healthy after %s: %d tablets, %d replicas of each\n", seconds(time.Since(began)), tablets, nodes)
 				return nil
 			}
 			if errors.Is(err, errStopped) {
@@ -240,8 +240,8 @@ func (d *demo) died(exit *launch.Exit) error {
 	return d.failed(fmt.Errorf("demo: %w", exit), exit.Node)
 }
 
-// lifeMin is how long a node must have run to be restarted after an unexpected exit.
-const lifeMin = 5 * time.Second
+// uptimeMin is how long a node must have run to be restarted after an unexpected exit.
+const uptimeMin = 5 * time.Second
 
 // restartEnded restarts nodes that exit unexpectedly, as systemd would. A node exits when its disk
 // stalls, and the others continue. If one exits soon after it starts, the demo fails.
@@ -252,11 +252,11 @@ func (d *demo) restartEnded(ctx context.Context, abort context.CancelCauseFunc) 
 			return
 		case exit := <-d.cluster.exits:
 			err := d.died(exit)
-			if exit.Age < lifeMin {
+			if exit.Age < uptimeMin {
 				abort(err)
 				return
 			}
-			d.screen.say("%s; restarting it", d.screen.in(red, strings.TrimPrefix(err.Error(), "demo: ")))
+			d.screen.printf("%s; restarting it", d.screen.in(red, strings.TrimPrefix(err.Error(), "demo: ")))
 			d.mu.Lock()
 			d.mu.exits++
 			d.mu.Unlock()
@@ -275,7 +275,7 @@ const tailLines = 12
 func (d *demo) failed(err error, show ...*launch.Node) error {
 	d.screen.clear()
 	for _, n := range show {
-		d.screen.say("%s\n%s\n", d.screen.in(red, "the end of "+n.Log), n.Tail(tailLines))
+		d.screen.printf("%s\n%s\n", d.screen.in(red, "the end of "+n.Log), n.Tail(tailLines))
 	}
 	return err
 }
@@ -300,7 +300,7 @@ func (d *demo) produce(ctx context.Context, end <-chan struct{}) error {
 	err = errors.Join(err, <-produced, <-chaos)
 	d.screen.keep()
 	if err == nil {
-		d.screen.say("the producer stopped: %s records acknowledged by Kafka", count(p.Acked()))
+		d.screen.printf("the producer stopped: %s records acknowledged by Kafka", count(p.Acked()))
 	}
 	return err
 }
@@ -324,7 +324,7 @@ func (d *demo) showRates(ctx context.Context, line *line, end <-chan struct{}, p
 			produced <- err
 			if err == nil {
 				d.screen.keep()
-				d.screen.say("the producer stopped after %s records, because the broker keeps them all in memory", count(recordsMax))
+				d.screen.printf("the producer stopped after %s records, because the broker keeps them all in memory", count(recordsMax))
 			}
 			return nil
 		case <-over:
@@ -391,12 +391,12 @@ func (d *demo) drain(ctx context.Context) error {
 		}
 		if v.at.After(began) && rows >= want && lag == 0 && v.status.Healthy {
 			d.screen.clear()
-			d.screen.say("all records are readable after %s", seconds(time.Since(began)))
+			d.screen.printf("all records are readable after %s", seconds(time.Since(began)))
 			return nil
 		}
 		if time.Since(moved) > idleLimit {
 			d.screen.clear()
-			d.screen.say("%s", d.screen.in(red, fmt.Sprintf("no new row for %s: %s of %s rows are readable; %s",
+			d.screen.printf("%s", d.screen.in(red, fmt.Sprintf("no new row for %s: %s of %s rows are readable; %s",
 				idleLimit, count(rows), count(want), v.reason())))
 			return nil // the verification will report what is missing
 		}
@@ -414,16 +414,16 @@ func (d *demo) drain(ctx context.Context) error {
 func (d *demo) keepOrRemove(dir string, temporary bool, err error) error {
 	switch {
 	case !temporary && err == nil:
-		d.screen.say("kept: %s and %s", filepath.Join(dir, "exports", table), filepath.Join(dir, "nyala.yaml"))
+		d.screen.printf("kept: %s and %s", filepath.Join(dir, "exports", table), filepath.Join(dir, "nyala.yaml"))
 	case !temporary:
-		d.screen.say("kept: %s, logs in %s", dir, filepath.Join(dir, "logs"))
+		d.screen.printf("kept: %s, logs in %s", dir, filepath.Join(dir, "logs"))
 	case err == nil:
 		if err := os.RemoveAll(dir); err != nil {
 			return fmt.Errorf("demo: cannot remove the data: %w", err)
 		}
-		d.screen.say("removed: %s (--dir DIR keeps the data and the export)", dir)
+		d.screen.printf("removed: %s (--dir DIR keeps the data and the export)", dir)
 	default:
-		d.screen.say("kept, because the demo did not succeed: %s", dir)
+		d.screen.printf("kept, because the demo did not succeed: %s", dir)
 	}
 	return nil
 }

@@ -50,8 +50,8 @@ func (s *screen) in(look, text string) string {
 	return "\x1b[" + look + "m" + text + "\x1b[0m"
 }
 
-// say prints a permanent line. Errors are ignored, because the demo can run without output.
-func (s *screen) say(format string, args ...any) {
+// printf prints a permanent line. Errors are ignored, because the demo can run without output.
+func (s *screen) printf(format string, args ...any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	text := fmt.Sprintf(format, args...)
@@ -65,7 +65,7 @@ func (s *screen) say(format string, args ...any) {
 // show updates the status line.
 func (s *screen) show(line string) {
 	if !s.terminal {
-		s.say("%s", line)
+		s.printf("%s", line)
 		return
 	}
 	line = s.fit(line)

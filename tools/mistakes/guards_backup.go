@@ -3,7 +3,7 @@ package mistakes
 // Guards of backups and restores.
 
 func backupGuards() []guard {
-	const cut, never, always = "connector/internal/job/backup/cut.go", `$code && !$broken`, `($code || $broken)`
+	const cut, never, always = "connector/internal/job/backup/snapshot.go", `$code && !$broken`, `($code || $broken)`
 	one := func(name, file, code, mutated, test, finding string) guard {
 		return guard{rule{"backup: " + name, []edit{{file, code, mutated}}}, "connector", test, finding}
 	}

@@ -4,7 +4,7 @@ package mistakes
 
 func tabletGuards() []guard {
 	const (
-		awake, early    = "connector/catalog/awake.go", "connector/catalog/early.go"
+		awake, early    = "connector/catalog/awake.go", "connector/catalog/sleep_ledger.go"
 		never, omitted  = `$code && !$broken`, "if !$broken {\n$code\n}"
 		beyond, holds   = "TestBackfillBeyondTabletLimit", "TestTabletLimitHoldsBackOldRanges"
 		counts, offsets = "TestEarlySleepCountsUntilTheCheckpointPasses", "TestOffsetsCoverEarlySleep"
@@ -23,15 +23,15 @@ func tabletGuards() []guard {
 			"connector", beyond, "sleeps ahead of the checkpoint"),
 		one("settings start below an early sleep", "connector/catalog/settings_version.go", `run == old.Run`, never,
 			"connector/catalog", counts, "after the stored records"),
-		one("a range that slept early is dropped", "connector/catalog/archive.go", `t.Early.Low <= p.Low`, never,
+		one("a range that slept early is dropped", "connector/catalog/archive.go", `t.SleepLedger.Low <= p.Low`, never,
 			"connector/catalog", counts, "want table_in_use"),
-		one("an early sleep lowers the offsets of another", early, `t.RaiseToEarly(held); t.Early != nil`,
-			"$code && $broken {\nclear(held)\n}\nif t.Early != nil", "connector/catalog", counts, "after the stored records"),
-		one("a snapshot omits an early sleep", "connector/read/ledger.go", `t.RaiseToEarly(s.Nothing)`, omitted,
+		one("an early sleep lowers the offsets of another", early, `t.RaiseToSleepLedger(held); t.SleepLedger != nil`,
+			"$code && $broken {\nclear(held)\n}\nif t.SleepLedger != nil", "connector/catalog", counts, "after the stored records"),
+		one("a snapshot omits an early sleep", "connector/read/ledger.go", `t.RaiseToSleepLedger(s.Nothing)`, omitted,
 			"connector", offsets, "a snapshot claims"),
-		one("a backup omits an early sleep", "connector/internal/job/backup/cut.go", `t.RaiseToEarly(held)`, omitted,
+		one("a backup omits an early sleep", "connector/internal/job/backup/snapshot.go", `t.RaiseToSleepLedger(held)`, omitted,
 			"connector", offsets, "a backup does not cover"),
-		one("a restored copy forgets an early sleep", "connector/internal/job/restore/plan.go", `t.Early != nil`, never,
+		one("a restored copy forgets an early sleep", "connector/internal/job/restore/plan.go", `t.SleepLedger != nil`, never,
 			"connector/internal/job/restore", "TestRestoreKeepsEarlySleep", "has forgotten the tablets"),
 		one("a read takes its first view for current", "connector/read/settle_now.go", `told != 0`, `($code || $broken)`,
 			"connector/read", "TestReadCoversTabletWokenBeforeIt", "misses an entry"),

@@ -131,7 +131,7 @@ func (a *aging) awaitCheckpoints(ctx context.Context) error {
 
 // measureAge waits until old tablets sleep, restarts the nodes, and measures.
 func (a *aging) measureAge(m *run, ctx context.Context) error {
-	if a.options.settle > 0 {
+	if a.options.sleepTimeout > 0 {
 		if err := a.awaitAsleep(ctx, time.Now); err != nil {
 			return err
 		}
@@ -164,7 +164,7 @@ func (a *aging) measureAge(m *run, ctx context.Context) error {
 // awaitAsleep waits until the tablets of old days sleep and no tablet's compactions are behind. A
 // day is old once a full day has passed since its end.
 func (a *aging) awaitAsleep(ctx context.Context, now func() time.Time) error {
-	limit := a.options.settle
+	limit := a.options.sleepTimeout
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	high := map[string]int64{} // upper bound of each tablet's range

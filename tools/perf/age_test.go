@@ -140,7 +140,7 @@ func TestAgeAwaitsSleep(t *testing.T) {
 	defer server.Close()
 	wait := func() error {
 		asked = 0
-		a := &aging{run: &run{options: options{settle: time.Hour}, progress: &progress{}}}
+		a := &aging{run: &run{options: options{sleepTimeout: time.Hour}, progress: &progress{}}}
 		node := &launch.Node{ID: "n1", HTTP: strings.TrimPrefix(server.URL, "http://")}
 		a.cluster = &cluster{http: server.Client(), nodes: []*member{{Node: node}}}
 		return a.awaitAsleep(ctx, func() time.Time { return now })

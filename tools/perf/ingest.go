@@ -226,7 +226,7 @@ func (i *ingestion) freshness(ctx context.Context) error {
 	if err := i.release(); err != nil {
 		return err
 	}
-	if err := i.produce(request{Rate: rate, Millis: settle.Milliseconds()}); err != nil {
+	if err := i.produce(request{Rate: rate, Millis: warmUp.Milliseconds()}); err != nil {
 		return err
 	}
 	if err := i.cluster.awaitCommitted(ctx, i.produced, func(int64) {}); err != nil {

@@ -59,12 +59,12 @@ type options struct {
 	restarts  int
 
 	// Flags of perf age.
-	every  string // width of the table's ranges; "" means no ranges
-	days   int64
-	rows   int64 // events per day
-	keep   bool
-	settle time.Duration // timeout for old tablets to sleep; 0 does not wait
-	idle   time.Duration // how long the CPU usage of idle nodes is measured
+	every        string // width of the table's ranges; "" means no ranges
+	days         int64
+	rows         int64 // events per day
+	keep         bool
+	sleepTimeout time.Duration // timeout for old tablets to sleep; 0 does not wait
+	idle         time.Duration // how long the CPU usage of idle nodes is measured
 }
 
 // validate reports all errors in the flags.
@@ -95,7 +95,7 @@ func (o *options) validate() error {
 	if o.command == "ingest" {
 		need(o.idle > 0, "--idle %s: want more than 0", o.idle)
 	} else {
-		need(o.settle >= 0 && o.idle > 0, "--settle %s and --idle %s: want 0 or more, and more than 0", o.settle, o.idle)
+		need(o.sleepTimeout >= 0 && o.idle > 0, "--settle %s and --idle %s: want 0 or more, and more than 0", o.sleepTimeout, o.idle)
 	}
 	need(!o.keep || o.dir != "", "--keep needs --dir")
 	need(o.unflushed == 0 || o.restarts > 0, "--restarts %d: want at least 1", o.restarts)

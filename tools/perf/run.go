@@ -149,6 +149,6 @@ func (m *run) check(ctx context.Context) (rows int64, err error) {
 	return rows, err
 }
 
-// settle is the warm-up time before freshness is measured, in which consumers and buffers adapt to
+// warmUp is the warm-up time before freshness is measured, in which consumers and buffers adapt to
 // the rate.
-const settle = time.Second
+const warmUp = time.Second

@@ -54,7 +54,8 @@ func manyTables(ctx context.Context, o options, p *progress, binary string) (f f
 	return f, err
 }
 
-// idleCPU lets the cluster settle, and then measures the CPU usage while nothing is produced.
+// idleCPU waits for the cluster to become idle, and then measures the CPU usage while nothing is
+// produced.
 func (m *run) idleCPU(ctx context.Context, f figures) error {
 	m.progress.begin("idle", 0, "")
 	wait.Sleep(ctx, m.options.idle)
@@ -98,7 +99,7 @@ func (m *run) trickle(ctx context.Context, client *kgo.Client, names []string, f
 	}); err != nil {
 		return err
 	}
-	wait.Sleep(ctx, min(o.freshness, settle)) // counting would delay the last rows
+	wait.Sleep(ctx, min(o.freshness, warmUp)) // counting would delay the last rows
 	after, err := m.cluster.awaitTables(ctx, names, first+o.events)
 	if err != nil {
 		return err

@@ -36,7 +36,7 @@ func (a *attempt) commit(ctx context.Context) error {
 		if errors.Is(err, fs.ErrExist) { // created by another node, or by a request whose response was lost
 			var got []byte
 			if got, err = place.Read(ctx, a.Place, name); err == nil && !bytes.Equal(got, v.metadata) {
-				return errOvertaken
+				return errConcurrentExport
 			}
 		}
 		if err != nil {
@@ -45,7 +45,7 @@ func (a *attempt) commit(ctx context.Context) error {
 	}
 	n, err := writeHint(ctx, a.Place)
 	if err == nil && n != a.next.Number {
-		return errOvertaken
+		return errConcurrentExport
 	}
 	return err
 }

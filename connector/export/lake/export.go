@@ -50,7 +50,7 @@ type Options struct {
 // stallLimit is how long an export may run without progress, since a node or a server may hang.
 const stallLimit = 15 * time.Minute
 
-var errOvertaken = errors.New("another node wrote this export concurrently")
+var errConcurrentExport = errors.New("another node wrote this export concurrently")
 
 // attempt is one attempt to write the next export.
 type attempt struct {

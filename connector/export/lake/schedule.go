@@ -132,7 +132,7 @@ func (s *Scheduler) Step(ctx context.Context, e configs.Export) error {
 	if do == nil {
 		return nil
 	}
-	if err := s.step(ctx, j, do); !errors.Is(err, errOvertaken) {
+	if err := s.step(ctx, j, do); !errors.Is(err, errConcurrentExport) {
 		return err
 	}
 	return nil
@@ -187,7 +187,7 @@ func (s *Scheduler) step(ctx context.Context, j *job, do step) error {
 		case done != nil || err == nil:
 			*st = jobState{since: st.since, known: true, last: done, err: err}
 		case ctx.Err() != nil: // the node is stopping, or the requesting client has disconnected
-		case errors.Is(err, errOvertaken):
+		case errors.Is(err, errConcurrentExport):
 			st.known = false
 		default:
 			st.err = err

@@ -31,7 +31,7 @@ func Adding(text string) api.ApplyRequest {
 	return api.ApplyRequest{Submission: configs.Submission{Text: text, Add: true}}
 }
 
-// Apply applies a change through n1, and waits until it is in force.
+// Apply applies a change through n1, and waits until it is active.
 func (c *Cluster) Apply(req api.ApplyRequest) api.Plan {
 	c.T.Helper()
 	plan, err := c.Submit("n1", req)
@@ -42,7 +42,7 @@ func (c *Cluster) Apply(req api.ApplyRequest) api.Plan {
 	return plan
 }
 
-// AwaitRevision waits until a revision is in force.
+// AwaitRevision waits until a revision is active.
 func (c *Cluster) AwaitRevision(revision uint64) {
 	c.T.Helper()
 	var p api.RevisionProgress
@@ -78,7 +78,7 @@ func WithRevisionOne(t *testing.T, nodes int, test func(*testing.T, *Cluster)) {
 	})
 }
 
-// ChangeTo restarts all nodes with another configuration and waits until its settings are in force.
+// ChangeTo restarts all nodes with another configuration and waits until its settings are active.
 func (c *Cluster) ChangeTo(config *configs.Config, version uint32) {
 	c.T.Helper()
 	c.Config = config

@@ -146,8 +146,8 @@ func (c *Cluster) Trapped(id string) bool {
 	return c.traps.dead[id] != nil
 }
 
-// sprung returns the contents of a node's disk if a trap fired there, and restores its network. It
-// returns nil if none fired.
+// sprung returns the contents of a node's disk if a trap fired there, and reconnects its network.
+// It returns nil if none fired.
 func (c *Cluster) sprung(id string) *vfs.Mem {
 	c.traps.Lock()
 	t := c.traps.dead[id]

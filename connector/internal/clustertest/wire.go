@@ -13,22 +13,22 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 )
 
-// Wire is a node's link to Kafka. Cutting it resets its connections and rejects new ones. Stalling
+// Wire is a node's link to Kafka. Breaking it resets its connections and rejects new ones. Stalling
 // it holds back traffic, so that the group evicts a member that does not notice: a zombie.
 type Wire struct {
 	mu       sync.Mutex
-	cut      bool
+	broken   bool
 	rejected string        // the broker with this address is unreachable
 	stalled  chan struct{} // closed when the stall ends; nil if there is none
 	Conns    map[*WireConn]bool
 }
 
-func (w *Wire) Set(cut bool) {
+func (w *Wire) Set(broken bool) {
 	w.mu.Lock()
 	var conns []*WireConn
-	w.cut = cut
+	w.broken = broken
 	for c := range w.Conns {
-		if cut {
+		if broken {
 			conns = append(conns, c)
 			delete(w.Conns, c)
 		}
@@ -42,10 +42,10 @@ func (w *Wire) Set(cut bool) {
 // Reset closes all connections, but allows new ones.
 func (w *Wire) Reset() {
 	w.mu.Lock()
-	cut := w.cut
+	broken := w.broken
 	w.mu.Unlock()
 	w.Set(true)
-	w.Set(cut)
+	w.Set(broken)
 }
 
 // Reject makes one broker unreachable, or none for "".
@@ -71,14 +71,14 @@ func (w *Wire) Stall(on bool) {
 	}
 }
 
-var errCut = errors.New("the way to kafka is cut")
+var errBroken = errors.New("the way to kafka is cut")
 
 func (w *Wire) dial(ctx context.Context, k *kfake.VirtualNetwork, addr string) (net.Conn, error) {
 	w.mu.Lock()
-	cut, stalled := w.cut || w.rejected == addr, w.stalled
+	broken, stalled := w.broken || w.rejected == addr, w.stalled
 	w.mu.Unlock()
-	if cut {
-		return nil, errCut
+	if broken {
+		return nil, errBroken
 	}
 	if stalled != nil {
 		select {
@@ -95,9 +95,9 @@ func (w *Wire) dial(ctx context.Context, k *kfake.VirtualNetwork, addr string) (
 	c.mu.changed = make(chan struct{})
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.cut {
+	if w.broken {
 		conn.Close()
-		return nil, errCut
+		return nil, errBroken
 	}
 	w.Conns[c] = true
 	return c, nil

@@ -545,7 +545,7 @@ func backfill(w *world, meanwhile func()) {
 
 func sleepsEarly(w *world) bool {
 	t, ok := w.view().Table(w.table)
-	return ok && t.Early != nil
+	return ok && t.SleepLedger != nil
 }
 
 func wrongClock(w *world, meanwhile func()) {

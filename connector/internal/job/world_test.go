@@ -74,7 +74,7 @@ type world struct {
 	targets   []target       // where traffic goes
 	round     int
 	deleted   time.Time // when the last round deleted its key
-	second    uint32    // the first life of connector second
+	second    uint32    // the first incarnation of connector second
 	start     [2]int    // offsets of topic app after the keys of the features
 
 	later  []func() error // requests that were rejected or failed, to be repeated

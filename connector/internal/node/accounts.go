@@ -16,9 +16,9 @@ import (
 
 // accounts implements ingest.Accounts for one instance of a connector.
 type accounts struct {
-	system    *system.Group
-	connector configs.Connector
-	life      uint32
+	system      *system.Group
+	connector   configs.Connector
+	incarnation uint32
 }
 
 // Topics implements ingest.Accounts.
@@ -37,7 +37,7 @@ func (a accounts) Topics() map[offsets.TopicID]ingest.KnownTopic {
 
 // NoteTopics implements ingest.Accounts.
 func (a accounts) NoteTopics(ctx context.Context, topics []ingest.KnownTopic, logs []ingest.Gap) error {
-	c := catalog.ListTopics{Connector: a.connector.Name, Life: a.life, Selectors: a.connector.Topics, Logs: catalogGaps(logs)}
+	c := catalog.ListTopics{Connector: a.connector.Name, Incarnation: a.incarnation, Selectors: a.connector.Topics, Logs: catalogGaps(logs)}
 	if a.connector.TopicsRegex != "" {
 		c.Selectors = []string{catalog.PatternMark + a.connector.TopicsRegex}
 	}
@@ -53,7 +53,7 @@ func (a accounts) NoteTopics(ctx context.Context, topics []ingest.KnownTopic, lo
 
 // NoteStarts implements ingest.Accounts.
 func (a accounts) NoteStarts(ctx context.Context, sources []offsets.Source, starts []int64, gaps []ingest.Gap) error {
-	c := catalog.StartSources{Connector: a.connector.Name, Life: a.life, Gaps: catalogGaps(gaps)}
+	c := catalog.StartSources{Connector: a.connector.Name, Incarnation: a.incarnation, Gaps: catalogGaps(gaps)}
 	for i, s := range sources {
 		c.At = append(c.At, catalog.Position{Topic: s.Topic, Partition: s.Partition, Next: starts[i]})
 	}
@@ -63,7 +63,7 @@ func (a accounts) NoteStarts(ctx context.Context, sources []offsets.Source, star
 
 // NoteDeleted implements ingest.Accounts.
 func (a accounts) NoteDeleted(ctx context.Context, topic offsets.TopicID, unread map[int32]offsets.Range, unwatched bool) (int64, error) {
-	c := catalog.NoteDeleted{Connector: a.connector.Name, Life: a.life, Topic: topic, Unwatched: unwatched}
+	c := catalog.NoteDeleted{Connector: a.connector.Name, Incarnation: a.incarnation, Topic: topic, Unwatched: unwatched}
 	for _, p := range slices.Sorted(maps.Keys(unread)) {
 		c.Unread = append(c.Unread, skipOf(topic, "", p, unread[p]))
 	}

@@ -29,7 +29,7 @@ const probeLimit = time.Second
 // admission keeps a node out of the cluster while its peers know that it would do harm there.
 //
 // Every handshake is checked (raftlog.RejectedError), so incompatible nodes never talk. But a
-// restored snapshot could elect a leader together with a peer that does not know it is stale. So a
+// rolled-back disk could elect a leader together with a peer that does not know it is stale. So a
 // node first contacts all running peers, and starts no group while one of them objects. It waits
 // instead of exiting, because the others may be the ones with the wrong directories.
 type admission struct {
@@ -50,7 +50,7 @@ type admission struct {
 // await returns when no peer objects to this node, or with an error when ctx is done.
 func (a *admission) await(ctx context.Context) error {
 	return wait.Retry(ctx, 100*time.Millisecond, time.Second, func() error {
-		err := a.meetPeers(ctx)
+		err := a.handshakePeers(ctx)
 		if errors.Is(err, errNoAnswer) {
 			return err
 		}
@@ -58,7 +58,7 @@ func (a *admission) await(ctx context.Context) error {
 			a.held.Store(nil)
 			a.passed.Store(true)
 			a.raft.Announce()
-		} else if why, said := err.Error(), a.held.Load(); (said == nil || *said != why) && ctx.Err() == nil {
+		} else if why, logged := err.Error(), a.held.Load(); (logged == nil || *logged != why) && ctx.Err() == nil {
 			a.held.Store(&why)
 			a.phase.set(why)
 			a.log.Error("node does not join", "reason", err)
@@ -67,8 +67,8 @@ func (a *admission) await(ctx context.Context) error {
 	})
 }
 
-// meetPeers performs a handshake with every other node, and returns why this one has to wait.
-func (a *admission) meetPeers(ctx context.Context) error {
+// handshakePeers performs a handshake with every other node, and returns why this one has to wait.
+func (a *admission) handshakePeers(ctx context.Context) error {
 	var strangers []*raftlog.RejectedError
 	var met []string
 	_, failed := peer.QueryEach(ctx, a.others, probeLimit, a.raft.Probe)

@@ -340,9 +340,9 @@ func TestNodeThatOnlyTheLeaderCannotReachLeaves(t *testing.T) {
 	})
 }
 
-// TestRestoredSnapshotNeverVotes: a node is restored from a copy of its directory. The copy of a
+// TestRolledBackDiskNeverVotes: a node is rolled back to a copy of its directory. The copy of a
 // running node has the same start count as the original.
-func TestRestoredSnapshotNeverVotes(t *testing.T) {
+func TestRolledBackDiskNeverVotes(t *testing.T) {
 	t.Parallel()
 	for _, taken := range []string{"stopped", "running", "page_cache"} {
 		t.Run(taken, func(t *testing.T) {
@@ -394,9 +394,9 @@ func TestRestoredSnapshotNeverVotes(t *testing.T) {
 // seenSaved exceeds the time until a node persists its peers' progress.
 const seenSaved = 12 * time.Second
 
-// TestRestoredQuorumStopsWhenWitnessReturns: two nodes are restored while the third is down, so no
-// node can detect it. They exit when it returns, and either state can be kept.
-func TestRestoredQuorumStopsWhenWitnessReturns(t *testing.T) {
+// TestRolledBackQuorumStopsWhenWitnessReturns: two nodes are rolled back while the third is down,
+// so no node can detect it. They exit when it returns, and either state can be kept.
+func TestRolledBackQuorumStopsWhenWitnessReturns(t *testing.T) {
 	t.Parallel()
 	for _, keep := range []string{"restored", "newer"} {
 		t.Run(keep, func(t *testing.T) {

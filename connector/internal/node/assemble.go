@@ -154,7 +154,7 @@ func (n *Node) assembleStatus() {
 	})
 	n.history = history.New(history.Options{
 		Node: o.Node, Version: o.Version, Nodes: nodes, Now: o.Now, Peers: n.Peers, Peaks: &n.peaks, View: n.Catalog.Snapshot,
-		Connectors: n.Connectors.Statuses, Exports: n.scheduler.Status, Space: n.disks, Wall: n.clock.Now, Troubles: n.Local.Troubles,
+		Connectors: n.Connectors.Statuses, Exports: n.scheduler.Status, Space: n.disks, Wall: n.clock.Now, ActiveFailures: n.Local.ActiveFailures,
 	})
 }
 

@@ -54,7 +54,7 @@ func TestBackfillBeyondTabletLimit(t *testing.T) {
 		c.AwaitThat("a note on the limit", func() bool {
 			return strings.Contains(fmt.Sprint(n.Cluster.Status(t.Context()).Warnings), "a limit of 16, so writes to old ranges wait")
 		})
-		c.AwaitThat("a tablet sleeps ahead of the checkpoint", func() bool { return c.EventsTable().Early != nil })
+		c.AwaitThat("a tablet sleeps ahead of the checkpoint", func() bool { return c.EventsTable().SleepLedger != nil })
 		began := time.Now()
 		if p := c.Post("n2", "", fmt.Sprintf(row, 999, began.UnixMilli())); p.Rows != 1 || time.Since(began) > time.Second {
 			t.Errorf("a current row: got %+v after %s", p, time.Since(began))
@@ -63,8 +63,8 @@ func TestBackfillBeyondTabletLimit(t *testing.T) {
 		if p := c.Post("n1", "source=load&sequence=1", body.String()); p.Rows != days {
 			t.Errorf("a direct write: got %+v", p)
 		}
-		if rows, _ := c.Count("n3", 0); rows != 2*days+1 || c.EventsTable().Early != nil {
-			t.Errorf("got %d rows and %+v, want %d rows below the checkpoint", rows, c.EventsTable().Early, 2*days+1)
+		if rows, _ := c.Count("n3", 0); rows != 2*days+1 || c.EventsTable().SleepLedger != nil {
+			t.Errorf("got %d rows and %+v, want %d rows below the checkpoint", rows, c.EventsTable().SleepLedger, 2*days+1)
 		}
 	})
 }

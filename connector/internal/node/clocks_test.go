@@ -55,7 +55,7 @@ func wantTimestampsRight(c *clustertest.Cluster) {
 func wantEnginesFresh(c *clustertest.Cluster, rows int) {
 	c.T.Helper()
 	var answer struct{ Metadata iceberg.Table }
-	body, err := askLive(c, "n1", "/iceberg/v1/namespaces/main/tables/events")
+	body, err := fetchLive(c, "n1", "/iceberg/v1/namespaces/main/tables/events")
 	if err != nil || json.Unmarshal(body, &answer) != nil {
 		c.T.Fatal(err, string(body))
 	}
@@ -275,7 +275,7 @@ func TestTimestampsThatAreAheadKeepRunning(t *testing.T) {
 		c.Produce(0, 100) // replaces all rows
 		c.Produce(100, 110)
 		time.Sleep(10 * time.Second)
-		if _, err := askLive(c, "n2", "/iceberg/v1/namespaces/main/tables/events@"+before.Format(time.RFC3339)); err != nil {
+		if _, err := fetchLive(c, "n2", "/iceberg/v1/namespaces/main/tables/events@"+before.Format(time.RFC3339)); err != nil {
 			t.Error(err)
 		}
 		for at, want := range map[string]string{

@@ -38,12 +38,12 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 		return ingest.Options{}, err
 	}
 	view := n.Catalog.Snapshot()
-	cluster, life, originalGroup := view.Cluster, uint32(0), ""
+	cluster, incarnation, originalGroup := view.Cluster, uint32(0), ""
 	if known, ok := view.Connector(c.Name); ok {
 		if known.Table != c.Table {
 			return ingest.Options{}, fmt.Errorf("connector %s writes table %s, not %s", c.Name, known.Table, c.Table)
 		}
-		life = known.Life
+		incarnation = known.Life
 		if known.Original.DeadLetterTopic == c.DeadLetterTopic {
 			originalGroup = known.Original.Group
 		}
@@ -52,18 +52,18 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 	connectors := max(1, len(n.Definition.Connectors()))
 	o := ingest.Options{
 		Cluster: ingest.Cluster{Name: cluster.Name, ID: cluster.ID, Created: int64(cluster.Created)},
-		Life:    life, Name: c.Name, Kafka: kafka, Topics: c.Topics, TopicsRegex: c.TopicsRegex, Group: c.ConsumerGroup,
+		Life:    incarnation, Name: c.Name, Kafka: kafka, Topics: c.Topics, TopicsRegex: c.TopicsRegex, Group: c.ConsumerGroup,
 		Instance: n.options.Node, Table: c.Table, Start: ingest.Start{Latest: c.StartFrom.At == configs.StartLatest,
 			Time: c.StartFrom.Time},
 		Unread:           n.unread(c),
 		DeadLetterTopic:  c.DeadLetterTopic,
-		SettingsVersions: (&settingsVersions{catalog: n.Catalog, connector: c.Name, life: life, rules: n.rules()}).get,
+		SettingsVersions: (&settingsVersions{catalog: n.Catalog, connector: c.Name, incarnation: incarnation, rules: n.rules()}).get,
 		Router:           n.Router.bound(view, c.Table), Sender: n.sender,
 		CreateCheckpoint: func(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error) {
-			return n.System.CreateCheckpoints(ctx, life, sources, starts)
+			return n.System.CreateCheckpoints(ctx, incarnation, sources, starts)
 		},
 		RaiseCheckpoints: func(ctx context.Context, next map[offsets.Source]int64) error {
-			return n.System.RaiseCheckpoints(ctx, life, next)
+			return n.System.RaiseCheckpoints(ctx, incarnation, next)
 		},
 		Checkpoint: n.Catalog.Checkpoint, Decided: n.Catalog.Decided, UnknownSchemas: n.systemTables.unknownSchemas(notes.run),
 		ChangeTable: notes.changeTable, Acquire: n.acquire, Release: n.Tablets.Budget().Release, DiskFull: n.disks.Reason,
@@ -75,8 +75,8 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 		ChunkRows:       n.options.EntryRows, Heartbeat: n.options.Heartbeat, Connectors: max(connectors, n.options.Crowd),
 	}
 	o.Run, o.EarlierRuns, o.DeadLetters = notes.run, notes.reached, n.systemTables.deadLetters
-	o.Accounts, o.OriginalGroup = accounts{n.System, c, life}, originalGroup
-	o.Lookout, o.Reaches = &n.lookout, n.Raft.Connected
+	o.Accounts, o.OriginalGroup = accounts{n.System, c, incarnation}, originalGroup
+	o.Lookout, o.Reaches = &n.groupWatcher, n.Raft.Connected
 	o.Idle, o.CountsIdle = notes.atCut, n.System.Leads
 	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation
 	for _, node := range n.options.Config.Cluster.Nodes {

@@ -29,7 +29,7 @@ type runningConnector struct {
 
 	// Owned by the goroutine that calls reconcile.
 	restarts uint32            // catalog.Connector.Restarts when it started
-	version  uint32            // the settings version in force when it was last followed
+	version  uint32            // the active settings version when it was last followed
 	view     *catalog.Snapshot // the last in which follow found its table
 }
 
@@ -46,9 +46,9 @@ const retireLimit = 5 * time.Second
 
 // connectors starts, pauses and stops this node's instance of each connector.
 type connectors struct {
-	faults *control.Faults
-	start  func(configs.Connector) (*ingest.Connector, error)
-	cutOff atomic.Pointer[error] // why no connector may run; set and reset by contact
+	faults   *control.Faults
+	start    func(configs.Connector) (*ingest.Connector, error)
+	isolated atomic.Pointer[error] // why no connector may run; set and reset by contact
 
 	// Owned by the goroutine that calls reconcile.
 	settingsOf *definition.Definition
@@ -69,7 +69,7 @@ func newConnectors(faults *control.Faults, start func(configs.Connector) (*inges
 
 // reconcile runs the connectors of a definition, and no others. It reports whether all are running.
 func (s *connectors) reconcile(ctx context.Context, view *catalog.Snapshot, d *definition.Definition) bool {
-	if why := s.cutOff.Load(); why != nil {
+	if why := s.isolated.Load(); why != nil {
 		s.abandon(ctx, *why)
 		return false
 	}

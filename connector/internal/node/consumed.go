@@ -80,7 +80,7 @@ func (c *consumption) round(ctx context.Context, view *catalog.Snapshot) (err er
 
 func (c *consumption) isSampled(k *catalog.Connector) bool {
 	s, ok := c.samples[k.Name]
-	return ok && s.at.Life == k.Life
+	return ok && s.at.Incarnation == k.Life
 }
 
 func (c *consumption) hasPassed(k *catalog.Connector) bool {
@@ -124,7 +124,7 @@ func endingAt(logs, earlier []ingest.Log) []ingest.Log {
 // listLogs is ingest.Kafka.ListLogs. A connector that was removed from the definition has no logs,
 // even if Kafka is down.
 func (c *consumption) listLogs(ctx context.Context, view *catalog.Snapshot, of []*catalog.Connector) (map[string][]ingest.Log, error) {
-	d, err := c.Definition.InForce(view)
+	d, err := c.Definition.Active(view)
 	if err != nil {
 		return nil, err
 	}

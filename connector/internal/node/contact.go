@@ -20,9 +20,9 @@ import (
 
 const (
 	contactInterval = 2 * time.Second
-	// cutOffAfter exceeds both an election and the time for which Kafka keeps a dead node in a
+	// isolatedAfter exceeds both an election and the time for which Kafka keeps a dead node in a
 	// consumer group.
-	cutOffAfter = 15 * time.Second
+	isolatedAfter = 15 * time.Second
 )
 
 // contact monitors whether this node can reach the leader of the system group.
@@ -52,7 +52,7 @@ func (c *contact) run(ctx context.Context) {
 		if c.raft.Dialled() {
 			dialled = time.Now()
 		}
-		if time.Since(dialled) >= cutOffAfter && c.leaveIfUnreachable(ctx) {
+		if time.Since(dialled) >= isolatedAfter && c.leaveIfUnreachable(ctx) {
 			continue
 		}
 		leader, known := c.system.Member().Leader()
@@ -62,10 +62,10 @@ func (c *contact) run(ctx context.Context) {
 		}
 		if led = leads; leads || known && c.answers(ctx, leader) {
 			last = time.Now()
-			c.connectors.cutOff.Store(nil)
-		} else if time.Since(last) >= cutOffAfter {
-			if why := c.whyCutOff(c.queryPeers(ctx)); why != nil {
-				c.connectors.cutOff.Store(&why)
+			c.connectors.isolated.Store(nil)
+		} else if time.Since(last) >= isolatedAfter {
+			if why := c.whyIsolated(c.queryPeers(ctx)); why != nil {
+				c.connectors.isolated.Store(&why)
 			}
 		}
 	}
@@ -79,23 +79,23 @@ func (c *contact) leaveIfUnreachable(ctx context.Context) bool {
 	if why == nil || errors.Is(why, errNoAnswer) {
 		return false
 	}
-	c.connectors.cutOff.Store(&why)
+	c.connectors.isolated.Store(&why)
 	c.groups.HandOver(ctx)
 	return true
 }
 
 // queryPeers queries all other nodes, and returns their responses.
 func (c *contact) queryPeers(ctx context.Context) map[string]hello {
-	answers := c.joiner.askOthers(ctx, peer.CallLimit)
+	answers := c.joiner.queryOthers(ctx, peer.CallLimit)
 	for _, h := range answers {
 		c.note(h)
 	}
 	return answers
 }
 
-// whyCutOff returns why a node without a leader must give up its partitions, or nil if it keeps
+// whyIsolated returns why a node without a leader must give up its partitions, or nil if it keeps
 // them.
-func (c *contact) whyCutOff(answers map[string]hello) error {
+func (c *contact) whyIsolated(answers map[string]hello) error {
 	for _, running := range c.connectors.All() {
 		alive := slices.DeleteFunc(running.NodesInGroup(), func(node string) bool {
 			_, answered := answers[node]

@@ -43,9 +43,9 @@ func newReadingCluster(t *testing.T, nodes int) *clustertest.Cluster {
 	return c
 }
 
-// TestCutOffNodeGivesUpPartitions: a node reaches Kafka, but no other node. The others read its
+// TestIsolatedNodeReleasesPartitions: a node reaches Kafka, but no other node. The others read its
 // partitions until it is back.
-func TestCutOffNodeGivesUpPartitions(t *testing.T) {
+func TestIsolatedNodeReleasesPartitions(t *testing.T) {
 	for _, id := range []string{"n3", "n4"} { // one votes on the catalog, the other follows it
 		t.Run(id, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -54,9 +54,9 @@ func TestCutOffNodeGivesUpPartitions(t *testing.T) {
 				c.Isolate(id, true)
 				c.Produce(100, 200)
 				c.Await("n1", 200)
-				if said := strings.Join(c.Nodes[id].Cluster.Status(t.Context()).Reasons, "; "); !strings.Contains(said,
+				if reasons := strings.Join(c.Nodes[id].Cluster.Status(t.Context()).Reasons, "; "); !strings.Contains(reasons,
 					"is cut off from n1, n2") {
-					t.Errorf("got the reasons %s", said)
+					t.Errorf("got the reasons %s", reasons)
 				}
 				c.Isolate(id, false)
 				awaitReads(c, id)
@@ -88,7 +88,7 @@ func TestNodeRemovedWhileAway(t *testing.T) {
 		defer c.StopAll()
 		c.Isolate("n4", true)
 		awaitEmpty(c, "n4")
-		if _, err := askNode(c, http.MethodDelete, "n4"); err != nil {
+		if _, err := nodeRequest(c, http.MethodDelete, "n4"); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
@@ -112,11 +112,11 @@ func TestRemovedNodeStopsSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newReadingCluster(t, 4)
 		defer c.StopAll()
-		if _, err := askNode(c, http.MethodPost, "n2/drain"); err != nil {
+		if _, err := nodeRequest(c, http.MethodPost, "n2/drain"); err != nil {
 			t.Fatal(err)
 		}
 		awaitEmpty(c, "n2")
-		if _, err := askNode(c, http.MethodDelete, "n2"); err != nil {
+		if _, err := nodeRequest(c, http.MethodDelete, "n2"); err != nil {
 			t.Fatal(err)
 		}
 		c.Produce(100, 200)

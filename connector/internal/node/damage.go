@@ -161,7 +161,7 @@ func (d *dataDirectory) recoverCatalog(ctx context.Context, raft *raftlog.Log, c
 	return wait.Retry(ctx, 100*time.Millisecond, time.Second, func() error {
 		var errs []error
 		for _, node := range d.others {
-			m, err := replicas.AskManifest(ctx, raft, node, raftlog.GroupID(catalog.SystemTablet), least)
+			m, err := replicas.RequestManifest(ctx, raft, node, raftlog.GroupID(catalog.SystemTablet), least)
 			if err == nil {
 				err = checkOwnCatalog(m, self, node)
 			}

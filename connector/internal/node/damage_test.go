@@ -69,13 +69,13 @@ func put(t *testing.T, fsys vfs.FS, name string, data []byte) {
 	}
 }
 
-// harm is one way to damage a file; older is what the file held before.
-type harm struct {
+// corruption is one way to damage a file; older is what the file held before.
+type corruption struct {
 	name string
 	do   func(rng *rand.Rand, data, older []byte) []byte
 }
 
-var harms = []harm{
+var corruptions = []corruption{
 	{"flipped bit", func(rng *rand.Rand, data, _ []byte) []byte {
 		data[rng.IntN(len(data))] ^= 1 << rng.IntN(8)
 		return data
@@ -232,7 +232,7 @@ func (d *damageRun) replaceIfStale(id string) {
 	}
 }
 
-// judge is the oracle: no read is wrong, and the original state is eventually restored.
+// judge is the oracle: no read is wrong, and the original state is eventually recovered.
 func (d *damageRun) judge(what string) {
 	d.T.Helper()
 	ids := []string{"n1", "n2", "n3"}
@@ -256,15 +256,15 @@ func (d *damageRun) judge(what string) {
 			d.T.Fatalf("%s: %s does not respond: %v; %v", what, id, err, d.Nodes[id].Cluster.Status(context.Background()).Reasons)
 		}
 	}
-	d.settled(what)
+	d.awaitRepaired(what)
 	for _, id := range ids {
 		_, repairs := d.Nodes[id].Replicas.Counts()
 		d.found["repaired"] += repairs
 	}
 }
 
-// settled waits until the cluster is healthy and its replicas are equal.
-func (d *damageRun) settled(what string) {
+// awaitRepaired waits until the cluster is healthy and its replicas are equal.
+func (d *damageRun) awaitRepaired(what string) {
 	d.T.Helper()
 	var s api.Status
 	for range 600 {
@@ -330,8 +330,8 @@ func TestDamage(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				d := newDamageRun(t, 1)
 				defer d.end()
-				for i := range kind.rounds * len(harms) {
-					d.one([]string{"n1", "n2", "n3"}[i%3], kind.match, harms[i%len(harms)])
+				for i := range kind.rounds * len(corruptions) {
+					d.one([]string{"n1", "n2", "n3"}[i%3], kind.match, corruptions[i%len(corruptions)])
 				}
 				t.Log(d.found)
 			})
@@ -362,7 +362,7 @@ func (d *damageRun) check(id, what, name string) bool {
 }
 
 // one damages a file of a node.
-func (d *damageRun) one(id string, kind *regexp.Regexp, h harm) {
+func (d *damageRun) one(id string, kind *regexp.Regexp, h corruption) {
 	d.T.Helper()
 	d.Kill(id, 1)
 	now := tree(d.T, d.Disks[id].Mem, "data/"+id)
@@ -540,7 +540,7 @@ func TestUnassignedTabletsAreDeletedAtStart(t *testing.T) {
 		disk := d.Disks["n2"].Mem
 		put(t, disk, "data/n2/tablets/999/manifest", []byte("of a tablet that this cluster has not created yet"))
 		d.Start("n2")
-		d.settled("a strange directory")
+		d.awaitRepaired("a strange directory")
 		if _, err := disk.Stat("data/n2/tablets/999/manifest"); err != nil {
 			t.Errorf("an unknown tablet was deleted: %v", err)
 		}

@@ -27,8 +27,8 @@ import (
 // one does not even learn of the drop for a while. The new table starts at start_from, and has each
 // record once and nothing of the old table.
 func TestDropUnderLoad(t *testing.T) {
-	for _, cutOff := range []string{"", "n3"} {
-		t.Run("cut off "+cutOff, func(t *testing.T) {
+	for _, isolate := range []string{"", "n3"} {
+		t.Run("cut off "+isolate, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := clustertest.New(t, 3, 3, 1)
 				c.StartAll()
@@ -56,8 +56,8 @@ func TestDropUnderLoad(t *testing.T) {
 					produced <- n
 				}()
 				time.Sleep(300 * time.Millisecond)
-				if cutOff != "" {
-					c.Net.Isolate(cutOff + ":7401")
+				if isolate != "" {
+					c.Net.Isolate(isolate + ":7401")
 				}
 				for range 2 { // the second one is as sudden as the first
 					before := awaitConnector(c, "n1", "app", 0)
@@ -95,11 +95,11 @@ func TestDropUnderLoad(t *testing.T) {
 	}
 }
 
-// awaitConnector waits until the catalog has a connector with at least the given life.
-func awaitConnector(c *clustertest.Cluster, node, name string, life uint32) *catalog.Connector {
+// awaitConnector waits until the catalog has a connector with at least the given incarnation.
+func awaitConnector(c *clustertest.Cluster, node, name string, incarnation uint32) *catalog.Connector {
 	c.T.Helper()
 	for range 600 {
-		if k, ok := c.Nodes[node].Catalog.Snapshot().Connector(name); ok && k.Life >= life {
+		if k, ok := c.Nodes[node].Catalog.Snapshot().Connector(name); ok && k.Life >= incarnation {
 			return k
 		}
 		time.Sleep(100 * time.Millisecond)

@@ -38,7 +38,7 @@ type joiner struct {
 	identity Identity
 	nodes    []configs.ClusterNode // all configured nodes
 	voters   int                   // how many of the first nodes vote in a new system group
-	asked    int                   // the next node for register to try, so that an unresponsive one cannot block the rest
+	nextPeer int                   // the next node for register to try, so that an unresponsive one cannot block the rest
 	data     *dataDirectory
 	catalog  *catalog.Catalog
 	raft     *raftlog.Log
@@ -82,7 +82,7 @@ func (j *joiner) startSystemGroup(ctx context.Context) error {
 	if err := j.data.recoverCatalog(ctx, j.raft, j.catalog, j.identity, j.phase); err != nil {
 		return err
 	}
-	members, err := j.founders(ctx)
+	members, err := j.initialMembers(ctx)
 	if err != nil {
 		return err
 	}
@@ -105,8 +105,9 @@ func (j *joiner) initialised() bool {
 	return j.data.catalogLost.Load() != nil || j.catalog.Durable().Index > 0 || j.raft.HasEntries(raftlog.GroupID(catalog.SystemTablet))
 }
 
-// founders returns the initial members of the system group, or nil if this node does not create it.
-func (j *joiner) founders(ctx context.Context) ([]raftlog.Member, error) {
+// initialMembers returns the initial members of the system group, or nil if this node does not
+// create it.
+func (j *joiner) initialMembers(ctx context.Context) ([]raftlog.Member, error) {
 	if j.initialised() || j.nodes[0].ID != j.self.ID {
 		return nil, nil
 	}
@@ -155,8 +156,8 @@ func (j *joiner) ask(ctx context.Context, node string) (h hello, err error) {
 	return peer.Call[hello](ctx, j.raft, node, peer.MethodHello, []byte(j.identity.Incarnation))
 }
 
-// askOthers returns the other nodes' responses to peer.MethodHello.
-func (j *joiner) askOthers(ctx context.Context, limit time.Duration) map[string]hello {
+// queryOthers returns the other nodes' responses to peer.MethodHello.
+func (j *joiner) queryOthers(ctx context.Context, limit time.Duration) map[string]hello {
 	answers, _ := peer.QueryEach(ctx, j.data.others, limit, j.ask)
 	return answers
 }
@@ -166,7 +167,7 @@ func (j *joiner) chooseCluster(ctx context.Context) error {
 	if j.initialised() || j.raft.ClusterID().ID != "" {
 		return nil
 	}
-	answers := j.askOthers(ctx, probeLimit)
+	answers := j.queryOthers(ctx, probeLimit)
 	var chosen raftlog.ClusterID
 	var by string
 	for _, node := range slices.Sorted(maps.Keys(answers)) {
@@ -248,8 +249,8 @@ func (j *joiner) registerWith(ctx context.Context, c catalog.RegisterNode) error
 	}
 	errs := []error{errors.New("connector: no node accepted the registration")}
 	for range j.nodes {
-		node := j.nodes[j.asked%len(j.nodes)]
-		if j.asked++; node.ID == j.self.ID {
+		node := j.nodes[j.nextPeer%len(j.nodes)]
+		if j.nextPeer++; node.ID == j.self.ID {
 			continue
 		}
 		if _, err = j.raft.Call(ctx, node.ID, peer.MethodRegister, body); err == nil {

@@ -20,8 +20,8 @@ import (
 	"nyala/connector/internal/clustertest"
 )
 
-// askLive fetches an object by its URI, or a catalog resource by its path.
-func askLive(c *clustertest.Cluster, id, path string) ([]byte, error) {
+// fetchLive fetches an object by its URI, or a catalog resource by its path.
+func fetchLive(c *clustertest.Cluster, id, path string) ([]byte, error) {
 	client := api.Client{Server: id + ":7481", HTTP: c.Nodes[id].Peers.Users}
 	res, err := client.Do(c.T.Context(), http.MethodGet, strings.TrimPrefix(path, "s3:/"), nil, nil)
 	if err != nil {
@@ -35,7 +35,7 @@ func askLive(c *clustertest.Cluster, id, path string) ([]byte, error) {
 func loadLive(c *clustertest.Cluster, id, table string, want int) iceberg.Snapshot {
 	c.T.Helper()
 	var answer struct{ Metadata iceberg.Table }
-	text, err := askLive(c, id, "/iceberg/v1/namespaces/main/tables/"+table)
+	text, err := fetchLive(c, id, "/iceberg/v1/namespaces/main/tables/"+table)
 	if err != nil || json.Unmarshal(text, &answer) != nil {
 		c.T.Fatalf("node %s, table %s: %s %v", id, table, text, err)
 	}
@@ -52,7 +52,7 @@ var objectURI = regexp.MustCompile(`s3://[-/\w]+\.(avro|parquet)`)
 // liveFiles reads the Parquet files below a manifest list.
 func liveFiles(c *clustertest.Cluster, id, uri string, files map[string][]byte) map[string][]byte {
 	c.T.Helper()
-	body, err := askLive(c, id, uri)
+	body, err := fetchLive(c, id, uri)
 	if err != nil {
 		c.T.Fatalf("node %s, %s: %v", id, uri, err)
 	}
@@ -70,7 +70,7 @@ func wantLiveFiles(c *clustertest.Cluster, files map[string][]byte) {
 	c.T.Helper()
 	for id := range c.Nodes {
 		for uri, want := range files {
-			if got, err := askLive(c, id, uri); !bytes.Equal(got, want) {
+			if got, err := fetchLive(c, id, uri); !bytes.Equal(got, want) {
 				c.T.Fatalf("node %s, %s: got %d bytes that are not the %d of before: %v", id, uri, len(got), len(want), err)
 			}
 		}

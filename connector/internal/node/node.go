@@ -140,7 +140,7 @@ type Node struct {
 	Cluster      *status.Cluster
 	Router       *router
 	sender       *ingest.Sender
-	lookout      ingest.Lookout
+	groupWatcher ingest.Lookout
 	longReads    *longReads
 	Reader       *read.Reader
 	Jobs         *job.Runner

@@ -46,7 +46,7 @@ func TestReplaceNode(t *testing.T) {
 				expected = append(expected, tablet.ID)
 			}
 		}
-		if _, err := askNode(c, http.MethodPost, "n2/replace?by=n5"); err != nil {
+		if _, err := nodeRequest(c, http.MethodPost, "n2/replace?by=n5"); err != nil {
 			t.Fatal(err)
 		}
 		c.Produce(300, 600)
@@ -57,7 +57,7 @@ func TestReplaceNode(t *testing.T) {
 				t.Errorf("tablet %d of n2 went to %v, want n5", id, tablet.Replicas)
 			}
 		}
-		if _, err := askNode(c, http.MethodDelete, "n2"); err != nil {
+		if _, err := nodeRequest(c, http.MethodDelete, "n2"); err != nil {
 			t.Fatal(err)
 		}
 		select {
@@ -99,12 +99,12 @@ func TestRemoveOfNeededNodeIsRejected(t *testing.T) {
 		wantRejected(c, http.MethodPost, "n2/replace?by=n2", "bad_successor", "want a different node")
 		wantRejected(c, http.MethodPost, "n2/replace?by=n9", "node_not_found", `no node "n9"`)
 		wantRejected(c, http.MethodPost, "n2/replace", "node_not_found", "want one of n1, n2, n3, n4")
-		if _, err := askNode(c, http.MethodPost, "n4/drain"); err != nil {
+		if _, err := nodeRequest(c, http.MethodPost, "n4/drain"); err != nil {
 			t.Fatal(err)
 		}
 		wantRejected(c, http.MethodPost, "n2/replace?by=n4", "bad_successor", "not drained")
 		awaitEmpty(c, "n4")
-		if _, err := askNode(c, http.MethodDelete, "n4"); err != nil {
+		if _, err := nodeRequest(c, http.MethodDelete, "n4"); err != nil {
 			t.Fatal(err)
 		}
 		wantRejected(c, http.MethodDelete, "n3", "too_few_nodes",

@@ -15,8 +15,8 @@ import (
 	"nyala/store"
 )
 
-// askNode sends a request about nodes to n1, as a command does.
-func askNode(c *clustertest.Cluster, method, path string) (out api.Node, err error) {
+// nodeRequest sends a request about nodes to n1, as a command does.
+func nodeRequest(c *clustertest.Cluster, method, path string) (out api.Node, err error) {
 	client := api.Client{Server: "n1:7481", HTTP: c.Nodes["n1"].Peers.Users}
 	path, query, _ := strings.Cut(path, "?")
 	given, err := url.ParseQuery(query)
@@ -34,7 +34,7 @@ func askNode(c *clustertest.Cluster, method, path string) (out api.Node, err err
 // wantRejected sends n1 a request that it must reject.
 func wantRejected(c *clustertest.Cluster, method, path, code, text string) {
 	c.T.Helper()
-	_, err := askNode(c, method, path)
+	_, err := nodeRequest(c, method, path)
 	if remote := (*api.RemoteError)(nil); !errors.As(err, &remote) || remote.Code != code || !strings.Contains(remote.Message, text) {
 		c.T.Errorf("%s %s: got %v, want %s: %s", method, path, err, code, text)
 	}
@@ -66,7 +66,7 @@ func TestDrain(t *testing.T) {
 		}
 		for _, node := range []string{"n1", "n2", "n3"} { // one of them leads the catalog
 			awaitLeads(node, true)
-			if now, err := askNode(c, http.MethodPost, node+"/drain"); err != nil || !now.Draining || now.Placed != 5 {
+			if now, err := nodeRequest(c, http.MethodPost, node+"/drain"); err != nil || !now.Draining || now.Placed != 5 {
 				t.Fatalf("drain %s: got %+v, %v", node, now, err)
 			}
 			awaitLeads(node, false)
@@ -82,7 +82,7 @@ func TestDrain(t *testing.T) {
 				!strings.Contains(s.Warnings[0], "nyala node undrain "+node) {
 				t.Errorf("the notes are %q", s.Warnings)
 			}
-			if now, err := askNode(c, http.MethodPost, node+"/undrain"); err != nil || now.Draining {
+			if now, err := nodeRequest(c, http.MethodPost, node+"/undrain"); err != nil || now.Draining {
 				t.Fatalf("undrain %s: got %+v, %v", node, now, err)
 			}
 			awaitLeads(node, true)
@@ -98,13 +98,13 @@ func TestUnsafeDrainIsRejected(t *testing.T) {
 		c.AwaitHealthy("n1")
 		wantRejected(c, http.MethodPost, "n7/drain", "node_not_found", `no node "n7", want one of n1, n2, n3`)
 		for range 2 { // a drain is idempotent
-			if _, err := askNode(c, http.MethodPost, "n2/drain"); err != nil {
+			if _, err := nodeRequest(c, http.MethodPost, "n2/drain"); err != nil {
 				t.Error(err)
 			}
 		}
 		wantRejected(c, http.MethodPost, "n3/drain", "too_few_nodes",
 			"more than half of 3 replicas must run, and only n1 would be left (n2 is drained)")
-		if _, err := askNode(c, http.MethodPost, "n2/undrain"); err != nil {
+		if _, err := nodeRequest(c, http.MethodPost, "n2/undrain"); err != nil {
 			t.Error(err)
 		}
 		c.Kill("n3", 1)
@@ -120,13 +120,13 @@ func TestDrainInElection(t *testing.T) {
 		c.StartAll()
 		defer c.StopAll()
 		c.AwaitHealthy("n1")
-		if _, err := askNode(c, http.MethodPost, "n1/drain"); err != nil {
+		if _, err := nodeRequest(c, http.MethodPost, "n1/drain"); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(10 * time.Second)
 		leader, _ := c.Nodes["n1"].System.Member().Leader()
 		c.Kill(leader, 1)
-		if node, err := askNode(c, http.MethodPost, "n1/undrain"); err != nil || node.Draining {
+		if node, err := nodeRequest(c, http.MethodPost, "n1/undrain"); err != nil || node.Draining {
 			t.Errorf("right after the end of %s: got %+v, %v", leader, node, err)
 		}
 	})

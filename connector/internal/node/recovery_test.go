@@ -42,7 +42,7 @@ func TestRecoverTablets(t *testing.T) {
 	}
 }
 
-func recoverTablets(t *testing.T, cut time.Duration) {
+func recoverTablets(t *testing.T, crashAfter time.Duration) {
 	c := clustertest.New(t, 5, 3, 1)
 	c.StartAll()
 	defer c.StopAll()
@@ -81,7 +81,7 @@ func recoverTablets(t *testing.T, cut time.Duration) {
 	if _, err := c.Recovery(alive[0], http.MethodPost, lost...); err != nil {
 		t.Fatal(err)
 	}
-	time.Sleep(cut)
+	time.Sleep(crashAfter)
 	c.Kill(left, 0.5)
 	c.Start(left)
 
@@ -125,7 +125,7 @@ func TestRecoverCatalog(t *testing.T) {
 	}
 }
 
-func recoverCatalog(t *testing.T, cut time.Duration) {
+func recoverCatalog(t *testing.T, crashAfter time.Duration) {
 	c := clustertest.New(t, 3, 3, 1)
 	c.StartAll()
 	defer c.StopAll()
@@ -153,7 +153,7 @@ func recoverCatalog(t *testing.T, cut time.Duration) {
 		_, err := c.Recovery("n2", http.MethodPost, lost...)
 		first <- err
 	}()
-	time.Sleep(cut)
+	time.Sleep(crashAfter)
 	c.Kill("n2", 0.5)
 	<-first
 	c.Start("n2")

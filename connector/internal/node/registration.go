@@ -37,7 +37,7 @@ func (j *joiner) admit(ctx context.Context, from string, body []byte) error {
 		return fmt.Errorf("connector: node %s has no catalog of data format %d yet", j.self.ID, catalog.RollingFormat)
 	}
 	if !j.system.Knows(command.Name, command.Incarnation) {
-		if err := j.checkNewcomer(ctx, view, command); err != nil {
+		if err := j.checkNewDirectory(ctx, view, command); err != nil {
 			return err
 		}
 		command.KeepQuorum = true
@@ -50,10 +50,10 @@ func (j *joiner) admit(ctx context.Context, from string, body []byte) error {
 	return err
 }
 
-// checkNewcomer checks a data directory that the cluster has not seen. A registration permanently
-// evicts the node's previous directory, so that one must be unresponsive, and the new one must
-// respond at the node's address.
-func (j *joiner) checkNewcomer(ctx context.Context, view *catalog.Snapshot, command catalog.RegisterNode) error {
+// checkNewDirectory checks a data directory that the cluster has not seen. A registration
+// permanently evicts the node's previous directory, so that one must be unresponsive, and the new
+// one must respond at the node's address.
+func (j *joiner) checkNewDirectory(ctx context.Context, view *catalog.Snapshot, command catalog.RegisterNode) error {
 	name := command.Name
 	old, replaces := view.Node(name)
 	if !replaces && command.Cluster != "" {

@@ -35,13 +35,13 @@ func cutPowerInDeletion(t *testing.T, failures time.Duration) {
 		t.Fatal(err)
 	}
 	had := len(n.Catalog.Snapshot().ReplicasOn(n.Member()))
-	cut := c.Arm(replicas.FilesDeleted.String(), "n4", 0, 0)
+	trap := c.Arm(replicas.FilesDeleted.String(), "n4", 0, 0)
 	defer time.AfterFunc(failures, c.Disks["n4"].Faulty.Add(vfs.Rule{Op: vfs.OpRename, Err: clustertest.ErrDisk})).Stop()
 	if _, err := n.System.Propose(t.Context(), catalog.SetNodeState{Name: "n4", Incarnation: n.Member().Incarnation,
 		State: catalog.NodeDraining}); err != nil {
 		t.Fatal(err)
 	}
-	if !cut.Await(time.Minute) {
+	if !trap.Await(time.Minute) {
 		t.Fatal("no replica was deleted")
 	}
 	c.Kill("n4", 0)
@@ -71,7 +71,7 @@ func TestReplicaThatCannotStartLeaves(t *testing.T) {
 		if len(c.Nodes["n4"].Faults.All()) == 0 {
 			t.Fatal("all replicas run")
 		}
-		if _, err := askNode(c, http.MethodPost, "n4/drain"); err != nil {
+		if _, err := nodeRequest(c, http.MethodPost, "n4/drain"); err != nil {
 			t.Fatal(err)
 		}
 		awaitPlaced(c, "n1", func(loads map[string]int) bool { return loads["n4"] == 0 })

@@ -16,11 +16,11 @@ import (
 // records. They come from the catalog, never from this node's file, because the files differ during
 // a rolling restart.
 type settingsVersions struct {
-	catalog   *catalog.Catalog
-	connector string
-	life      uint32       // of the connector
-	rules     decode.Rules // the newest decoder rules that this node knows
-	last      atomic.Pointer[convertedVersions]
+	catalog     *catalog.Catalog
+	connector   string
+	incarnation uint32       // of the connector
+	rules       decode.Rules // the newest decoder rules that this node knows
+	last        atomic.Pointer[convertedVersions]
 }
 
 // convertedVersions caches a connector's settings versions in the form that ingest uses.
@@ -37,7 +37,7 @@ func (s *settingsVersions) get() (*ingest.SettingsVersions, error) {
 	if !ok {
 		return nil, fmt.Errorf("connector: connector %s is not in the catalog", s.connector)
 	}
-	if c.Life != s.life {
+	if c.Life != s.incarnation {
 		return nil, fmt.Errorf("connector: connector %s was recreated, recovered or moved by a seek", s.connector)
 	}
 	if c.Coming != nil {

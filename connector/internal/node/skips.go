@@ -25,11 +25,11 @@ const gapsStall = 15 * time.Second
 type systemTables struct {
 	reader *read.Reader
 	router *router
-	copied sync.Map // by connector: its life and number of gaps when this node last wrote them
+	copied sync.Map // by connector: its incarnation and number of gaps when this node last wrote them
 }
 
 // gapJobs implements job.Source. Writing is idempotent, so a new leader writes all gaps. So does a new
-// life of a connector, which follows a recovery or restore.
+// incarnation of a connector, which follows a recovery or restore.
 func (t *systemTables) gapJobs(view *catalog.Snapshot) []job.Spec {
 	extent := func(k *catalog.Connector) [2]int { return [2]int{int(k.Life), len(k.Gaps)} }
 	uncopied := func(view *catalog.Snapshot) []*catalog.Connector {

@@ -25,7 +25,7 @@ func TestFlushAndCompactFromAnyNode(t *testing.T) {
 			table, _ := view.Table("events")
 			for _, id := range table.Partitions[0].Tablets {
 				tablet, _ := view.Tablet(id)
-				done, err := c.Nodes[node].Routes.AskLeader(context.Background(), view, tablet, w)
+				done, err := c.Nodes[node].Routes.RunOnLeader(context.Background(), view, tablet, w)
 				if err != nil {
 					t.Fatalf("%s: %s of %d: %v", node, w, id, err)
 				}

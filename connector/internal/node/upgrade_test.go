@@ -74,8 +74,8 @@ func (u *upgrade) says(id, words string, unhealthy bool) {
 	u.T.Fatalf("%s says %q %q, want %q", id, st.Warnings, st.Reasons, words)
 }
 
-// inForce waits until a connector uses the given rules, and returns it.
-func (u *upgrade) inForce(id, connector string, rules decode.Rules) *catalog.Connector {
+// awaitActive waits until a connector uses the given rules, and returns it.
+func (u *upgrade) awaitActive(id, connector string, rules decode.Rules) *catalog.Connector {
 	u.T.Helper()
 	for range 300 {
 		if c, ok := u.Nodes[id].Catalog.Snapshot().Connector(connector); ok && c.Coming == nil &&
@@ -113,10 +113,10 @@ func TestRollingUpgrade(t *testing.T) {
 			"nyala that runs on n1", false)
 		u.restart("n2", 0, file)
 		u.restart("n3", decode.FirstRules, file) // by now, another node leads the system group
-		if late := u.inForce("n1", "late", decode.FirstRules); strings.Contains(late.InForce().Settings, "rules") {
+		if late := u.awaitActive("n1", "late", decode.FirstRules); strings.Contains(late.InForce().Settings, "rules") {
 			t.Errorf("the older release cannot read the settings %s", late.InForce().Settings)
 		}
-		if app := u.inForce("n1", "app", decode.FirstRules); app.InForce().Version != 1 {
+		if app := u.awaitActive("n1", "app", decode.FirstRules); app.InForce().Version != 1 {
 			t.Errorf("settings version %d before the last node is new", app.InForce().Version)
 		}
 		u.says("n2", "connector late: its settings change with the upgrade of nyala: waiting for n3", false)
@@ -125,7 +125,7 @@ func TestRollingUpgrade(t *testing.T) {
 		}
 		u.restart("n3", 0, file)
 		for _, name := range []string{"app", "late"} {
-			if c := u.inForce("n3", name, decode.NewestRules); c.InForce().Version != 2 {
+			if c := u.awaitActive("n3", name, decode.NewestRules); c.InForce().Version != 2 {
 				t.Errorf("%s: settings version %d, want 2", name, c.InForce().Version)
 			}
 		}
@@ -148,13 +148,13 @@ func TestOlderNodeComesBack(t *testing.T) {
 		for _, id := range []string{"n1", "n2", "n3"} {
 			u.restart(id, 0, nil)
 		}
-		u.inForce("n1", "app", decode.NewestRules)
+		u.awaitActive("n1", "app", decode.NewestRules)
 		u.Await("n1", u.produced)
 		u.restart("n3", decode.FirstRules, nil)
 		u.says("n1", "connector app: n3 cannot decode its records: its nyala is older than the settings require", true)
 		time.Sleep(time.Minute)
 		u.more()
-		if c := u.inForce("n1", "app", decode.NewestRules); c.InForce().Version != 2 {
+		if c := u.awaitActive("n1", "app", decode.NewestRules); c.InForce().Version != 2 {
 			t.Errorf("settings version %d, want 2", c.InForce().Version)
 		}
 		u.restart("n3", 0, nil)
@@ -170,7 +170,7 @@ func TestUpgradeOfOneNode(t *testing.T) {
 		u := newUpgrade(t, 1)
 		u.restart("n1", 0, nil)
 		began := time.Now()
-		u.inForce("n1", "app", decode.NewestRules)
+		u.awaitActive("n1", "app", decode.NewestRules)
 		if took := time.Since(began); took > 10*time.Second {
 			t.Errorf("the newest rules came into force after %v", took)
 		}
@@ -192,7 +192,7 @@ func TestUpgradeWithColumns(t *testing.T) {
 		u.says("n1", "table events: its columns change with the upgrade of nyala: waiting for n2 to be restarted with the newer nyala "+
 			"that runs on n1, n3", false)
 		u.restart("n2", 0, file)
-		c := u.inForce("n2", "app", decode.NewestRules)
+		c := u.awaitActive("n2", "app", decode.NewestRules)
 		if table, _ := u.Nodes["n2"].Catalog.Snapshot().Table("events"); len(table.Schema.Columns) != 7 || c.InForce().Version != 2 ||
 			c.InForce().Schema != 2 {
 			t.Errorf("got %d columns under decision %+v", len(table.Schema.Columns), c.InForce())

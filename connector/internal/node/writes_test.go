@@ -113,12 +113,12 @@ func TestWritesSurvivePowerCuts(t *testing.T) {
 			for n, enough := int64(0), int64(round*rows+1+c.Rand.IntN(rows/3)); n < enough && len(ended) == 0; {
 				n, _ = c.Count("n1", 0)
 			}
-			cut := [][]string{ids, {ids[round%3]}}[round%2]
-			for _, id := range cut {
+			crashed := [][]string{ids, {ids[round%3]}}[round%2]
+			for _, id := range crashed {
 				c.Kill(id, 0.5)
 			}
 			<-ended
-			for _, id := range cut {
+			for _, id := range crashed {
 				c.Start(id)
 			}
 			other := ids[(round+1)%3]

@@ -62,9 +62,9 @@ func (s *simulation) backUpSome(step int) {
 	})
 }
 
-// backUpAmidChange suspends a backup at one of its steps, and meanwhile makes the change that is
+// backUpDuringChange suspends a backup at one of its steps, and meanwhile makes the change that is
 // most dangerous there.
-func (s *simulation) backUpAmidChange() {
+func (s *simulation) backUpDuringChange() {
 	if s.backups == nil {
 		return
 	}
@@ -104,7 +104,7 @@ func (s *simulation) provokeEarlySleep() {
 		if i%40 == 0 {
 			s.produceSome()
 		}
-		if slices.ContainsFunc(s.Nodes["n1"].Catalog.Snapshot().Tables, func(t *catalog.Table) bool { return t.Early != nil }) {
+		if slices.ContainsFunc(s.Nodes["n1"].Catalog.Snapshot().Tables, func(t *catalog.Table) bool { return t.SleepLedger != nil }) {
 			s.Happened("backup after an early sleep")
 			return
 		}
@@ -154,7 +154,7 @@ func (s *simulation) checkRestore(id string) {
 	for id := range s.Nodes {
 		s.Stop(id)
 	}
-	s.eyes.forgetHistory(s.IDs())
+	s.witness.forgetHistory(s.IDs())
 	s.ReplaceCluster(len(s.IDs()) - 2)
 	s.Restore(api.RestoreRequest{Backup: id, AcceptTimestamps: true})
 	s.await(time.Now().Add(endLimit), s.compareRestoredWrites)

@@ -36,7 +36,7 @@ func (s *simulation) misclock(id string) {
 		s.renew(id, false)
 	}
 	if s.Nodes[id] != nil {
-		if stream, _, err := s.ReadAt(id, s.streams[0].table, 0, rowColumns, lookLimit); err == nil {
+		if stream, _, err := s.ReadAt(id, s.streams[0].table, 0, rowColumns, readLimit); err == nil {
 			stream.Close()
 		}
 	}

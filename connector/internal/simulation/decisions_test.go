@@ -100,7 +100,7 @@ func (s *simulation) finishSettings() {
 }
 
 // compareOdd checks each odd record against the settings version at its offset, and that the newest
-// settings are in force.
+// settings are active.
 func (s *simulation) compareOdd(id string, st *stream, rows map[int64]row, letters map[place]bool, claims map[letter]bool,
 	lost []lostRange) error {
 	view, err := s.newestView(id) // settings that changed twice look like the original ones

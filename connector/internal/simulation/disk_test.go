@@ -43,7 +43,7 @@ var decisions = []string{
 	ingest.Proposing.String(), ingest.CheckpointRaising.String(), ingest.CheckpointRaised.String(), store.CommitProposing.String(),
 	store.CompactProposing.String(),
 	control.TabletRested.String(), control.TabletOpening.String(), control.RangesDropping.String(), replicas.TabletWoken.String(),
-	replicas.LogLetGo.String(), replicas.FilesDeleted.String(),
+	replicas.LogTruncated.String(), replicas.FilesDeleted.String(),
 }
 
 // hangNode hangs a node just after it has decided something. The others continue without it. It

@@ -121,7 +121,7 @@ func (s *simulation) checkSpace() {
 		t, _ := view.Tablet(tablet)
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
-		return n.Routes.AskLeader(ctx, view, t, w)
+		return n.Routes.RunOnLeader(ctx, view, t, w)
 	}
 	s.await(time.Now().Add(endLimit), func() error { _, err := work(routes.Flush); return err })
 	for shard := range orderShards {

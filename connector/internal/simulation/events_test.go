@@ -27,8 +27,8 @@ func (s *simulation) noteFeatures() {
 	}
 }
 
-// tellEvents prints what happened in a seed, for the runner.
-func (s *simulation) tellEvents() {
+// printEvents prints what happened in a seed, for the runner.
+func (s *simulation) printEvents() {
 	if *simInside {
 		fmt.Println("events:", strings.Join(s.Events(), ", "))
 	}

@@ -21,10 +21,10 @@ func (s *simulation) block(from, to string) {
 func (s *simulation) split(string) {
 	ids := s.IDs()
 	s.Rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
-	cut := 1 + s.Rand.IntN(len(ids)-1)
-	s.note("%v are apart from %v", ids[:cut], ids[cut:])
-	for _, a := range ids[:cut] {
-		for _, b := range ids[cut:] {
+	size := 1 + s.Rand.IntN(len(ids)-1)
+	s.note("%v are apart from %v", ids[:size], ids[size:])
+	for _, a := range ids[:size] {
+		for _, b := range ids[size:] {
 			s.block(a, b)
 			s.block(b, a)
 		}

@@ -102,11 +102,11 @@ func (s *stream) check(rows map[int64]row, want expectation) error {
 		history = slices.DeleteFunc(slices.Clone(history), func(r record) bool { return r.offset < want.begun[r.partition] })
 		got, there := rows[id]
 		ok := false
-		settled := 0 // this many of the key's records must have been applied
-		for settled < len(history) && history[settled].offset < want.floor(history[settled].partition) {
-			settled++
+		applied := 0 // this many of the key's records must have been applied
+		for applied < len(history) && history[applied].offset < want.floor(history[applied].partition) {
+			applied++
 		}
-		for n := settled; n <= len(history) && !ok; n++ {
+		for n := applied; n <= len(history) && !ok; n++ {
 			should, exists := s.after(history[:n])
 			ok = exists == there && (!exists || should == got)
 		}
@@ -115,10 +115,10 @@ func (s *stream) check(rows map[int64]row, want expectation) error {
 			ok = true
 		}
 		if !ok && !there {
-			return fmt.Errorf("%s: key %d is missing: %v, below the checkpoint: %d", s.name, id, history, settled)
+			return fmt.Errorf("%s: key %d is missing: %v, below the checkpoint: %d", s.name, id, history, applied)
 		}
 		if !ok {
-			return &wrongRows{fmt.Sprintf("%s: key %d is %v, want one of %v from number %d on", s.name, id, got, history, settled)}
+			return &wrongRows{fmt.Sprintf("%s: key %d is %v, want one of %v from number %d on", s.name, id, got, history, applied)}
 		}
 	}
 	return nil
@@ -202,9 +202,9 @@ type snapshot struct {
 	from  string
 }
 
-// lookLimit bounds a read during faults, in the bubble's time. There may be no quorum, and a seed
+// readLimit bounds a read during faults, in the bubble's time. There may be no quorum, and a seed
 // should not be spent waiting for one.
-const lookLimit = time.Second
+const readLimit = time.Second
 
 // takeSnapshot reads a table during faults, if it can, and checks it against the earlier
 // checkpoints.
@@ -215,7 +215,7 @@ func (s *simulation) takeSnapshot() {
 		return
 	}
 	floors := maps.Clone(s.marks)
-	stream, at, err := s.ReadAt(id, table, 0, rowColumns, lookLimit)
+	stream, at, err := s.ReadAt(id, table, 0, rowColumns, readLimit)
 	if err != nil {
 		return // there may be no quorum
 	}
@@ -223,7 +223,7 @@ func (s *simulation) takeSnapshot() {
 	rows, err := readRows(stream)
 	var wrong *wrongRows
 	if err != nil && !errors.As(err, &wrong) {
-		return // the read was cut short
+		return // the read was interrupted
 	}
 	if err == nil {
 		err = s.checkSnapshot(table, rows, floors)
@@ -318,11 +318,11 @@ func (s *simulation) checkMarks() {
 		if len(list.Checkpoints) == 0 {
 			continue
 		}
-		ctx, cancel := context.WithTimeout(context.Background(), lookLimit)
+		ctx, cancel := context.WithTimeout(context.Background(), readLimit)
 		named := slices.Clone(list.Checkpoints)
 		for i, c := range named {
 			if k, ok := n.Catalog.Snapshot().Connector(c.Source.Connector); ok && k.Name == ordersTable && s.orders.layout > 0 {
-				named[i].Source = catalog.WithLife(c.Source, k.Life) // a rebuild starts a new life
+				named[i].Source = catalog.WithLife(c.Source, k.Life) // a rebuild starts a new incarnation
 			}
 		}
 		r, err := n.System.Propose(ctx, catalog.CreateCheckpoints{Checkpoints: named})

@@ -110,7 +110,7 @@ func (s *simulation) useOrders() {
 		s.writeOrders(s.Rand.IntN(s.orders.oldest+1), s.Rand.IntN(orderDays))
 	}
 	if id := s.anyNode(); s.Nodes[id] != nil {
-		if _, err := s.liveRows(id, lookLimit); err == nil {
+		if _, err := s.liveRows(id, readLimit); err == nil {
 			s.Happened("live read")
 		}
 	}
@@ -191,7 +191,7 @@ func (s *simulation) truncateAndWrite(string) {
 	row := fmt.Sprint(marker, "|", s.orders.rows[marker].text)
 	s.truncateOrders(shardOf(marker))
 	if !s.soon(func() bool {
-		rows, err := s.readOrders("n1", lookLimit)
+		rows, err := s.readOrders("n1", readLimit)
 		return err == nil && !slices.Contains(rows, row)
 	}) {
 		return
@@ -250,7 +250,7 @@ func (s *simulation) sendWrite(id string, w *directWrite) error {
 	for row, day := range w.days {
 		fmt.Fprintf(&body, `{%s,"text":"direct"}`+"\n", clustertest.OrderKey(day, w.id(row)))
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 3*lookLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), 3*readLimit)
 	defer cancel()
 	client := s.AsAdmin(id, false)
 	query := url.Values{"source": {"sim"}, "sequence": {fmt.Sprint(w.sequence)}}

@@ -58,10 +58,10 @@ func (s *simulation) readClocks() (times []time.Time) {
 		times = append(times, s.Clocks[id].Now())
 	}
 	slices.SortFunc(times, time.Time.Compare)
-	s.eyes.mu.Lock()
-	defer s.eyes.mu.Unlock()
-	if agreed := times[len(times)/2]; agreed.After(s.eyes.mu.agreed) {
-		s.eyes.mu.agreed = agreed
+	s.witness.mu.Lock()
+	defer s.witness.mu.Unlock()
+	if agreed := times[len(times)/2]; agreed.After(s.witness.mu.agreed) {
+		s.witness.mu.agreed = agreed
 	}
 	return times
 }
@@ -80,13 +80,13 @@ func (s *simulation) followFloors() {
 // checkFloors checks that no range is dropped before a quorum of the clocks allows it.
 func (s *simulation) checkFloors() {
 	s.readClocks()
-	w := s.eyes
+	w := s.witness
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for id, n := range w.mu.nodes {
 		for _, st := range s.streams {
 			if t, ok := n.Catalog.Snapshot().Table(st.table); ok && st.retained && t.Floor > st.keptFrom(w.mu.agreed) {
-				w.accuseLocked("%s: %s has dropped what is below %s, and the clocks allow %s at most",
+				w.failLocked("%s: %s has dropped what is below %s, and the clocks allow %s at most",
 					st.table, id, micros(t.Floor), micros(st.keptFrom(w.mu.agreed)))
 			}
 		}
@@ -98,14 +98,14 @@ func micros(at int64) string { return fmt.Sprint(time.UnixMicro(at).UTC()) }
 // rangePoints are the failpoints of compactions, and of tablets that sleep, wake and are dropped.
 var rangePoints = []string{
 	store.CompactWritten.String(), store.CompactProposing.String(),
-	control.TabletClosed.String(), control.TabletRested.String(), control.TabletAsleep.String(), replicas.LogLetGo.String(),
+	control.TabletClosed.String(), control.TabletRested.String(), control.TabletAsleep.String(), replicas.LogTruncated.String(),
 	replicas.ReplicaStopped.String(), replicas.TabletWoken.String(), control.TabletOpening.String(), control.TabletOpened.String(),
 	control.RangesDropping.String(), control.RangesDropped.String(), replicas.FilesDeleted.String(), replicas.ReplicaDeleted.String(),
 }
 
-// cutAtRange cuts a node's power at one of the rangePoints, three times in a seed with one-minute
+// crashAtRange cuts a node's power at one of the rangePoints, three times in a seed with one-minute
 // ranges. Seeds take turns, so a few hundred cover each failpoint several times.
-func (s *simulation) cutAtRange(step int) {
+func (s *simulation) crashAtRange(step int) {
 	if minutes, _ := hasMinutes(s.Seed); !minutes || step%4 != 1 {
 		return
 	}

@@ -28,7 +28,7 @@ func (s *simulation) loseQuorum(left string) {
 	}
 	s.checkErasures() // a recovery may lose a delete
 	if s.seeks != nil {
-		s.awaitSought()
+		s.awaitSeekCaughtUp()
 	}
 	if !s.soon(func() bool { return s.Nodes[left].Catalog.Snapshot().Format == catalog.NewestFormat }) || !s.healthyAgain() {
 		return
@@ -43,7 +43,7 @@ func (s *simulation) loseQuorum(left string) {
 	time.Sleep(8 * time.Second) // the others elect their leaders
 	s.produceSome()
 	if s.seeks != nil {
-		s.produceSought()
+		s.produceForSeek()
 	}
 	var doubtful *directWrite
 	if s.orders != nil {
@@ -64,7 +64,7 @@ func (s *simulation) loseQuorum(left string) {
 		s.Kill(id, 0)
 		s.Disks[id] = clustertest.NewDisk(vfs.NewMem())
 	}
-	s.eyes.forgetHistory(lost)
+	s.witness.forgetHistory(lost)
 	s.Isolate(left, false)
 	time.Sleep(5 * time.Second)
 	s.await(time.Now().Add(endLimit), func() error {
@@ -84,7 +84,7 @@ func (s *simulation) loseQuorum(left string) {
 	}
 	s.healAll()
 	s.await(time.Now().Add(endLimit), func() error {
-		ctx, cancel := context.WithTimeout(context.Background(), lookLimit)
+		ctx, cancel := context.WithTimeout(context.Background(), readLimit)
 		defer cancel()
 		_, err := s.Nodes["n1"].Reader.Node.Barrier(ctx, 0)
 		return err

@@ -90,7 +90,7 @@ func (s *simulation) replayAll() {
 		return
 	}
 	s.replaying.wg.Wait()
-	for range 4 { // the settings are in force by now, so these have work to be interrupted in
+	for range 4 { // the settings are active by now, so these have work to be interrupted in
 		s.replayFrom(s.anyNode())
 	}
 	s.replaying.wg.Wait()

@@ -290,7 +290,7 @@ func (s *simulation) takeLedger() {
 	if n == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), lookLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), readLimit)
 	defer cancel()
 	settled, err := n.Reader.Settle(ctx, table, 0, func(t *catalog.Table) []catalog.TabletID {
 		if len(t.Partitions) == 0 {

@@ -193,9 +193,9 @@ func (m *moments) Reached(id, point string) {
 	}
 }
 
-// lookBack reads tables at some of the moments, on two nodes each. Both must agree, and no key may
-// revert, because a partition's records are applied once and in order.
-func (s *simulation) lookBack() {
+// readHistory reads tables at some of the moments, on two nodes each. Both must agree, and no key
+// may revert, because a partition's records are applied once and in order.
+func (s *simulation) readHistory() {
 	s.moments.Lock()
 	list := slices.Clone(s.moments.list)
 	s.moments.Unlock()
@@ -217,14 +217,14 @@ func (s *simulation) lookBack() {
 			if at > settled.Timestamp {
 				break // from another table, whose clock is ahead
 			}
-			if err := s.lookAt(st, at, reached); err != nil && !s.tooOld(st.table, err) {
+			if err := s.readAt(st, at, reached); err != nil && !s.tooOld(st.table, err) {
 				s.T.Fatalf("%s at %d: %v", st.table, at, err)
 			}
 		}
 	}
 }
 
-func (s *simulation) lookAt(st *stream, at int64, reached map[int64]int) error {
+func (s *simulation) readAt(st *stream, at int64, reached map[int64]int) error {
 	a, b := s.anyNode(), s.anyNode()
 	rows, err := s.localRows(a, st.table, at)
 	if err != nil {

@@ -68,7 +68,7 @@ func (s *simulation) prepareSeeks() {
 		decided: map[place]bool{}, skipped: map[place]bool{}}
 }
 
-func (s *simulation) produceSought() {
+func (s *simulation) produceForSeek() {
 	var records []*kgo.Record
 	for range 10 + s.Rand.IntN(30) {
 		id := 1 + s.Rand.IntN(300)
@@ -93,7 +93,7 @@ func (s *simulation) useSeeks() {
 	if n == nil {
 		return
 	}
-	k, err := s.checkCut(n, lookLimit)
+	k, err := s.checkCut(n, readLimit)
 	if wrong, ok := errors.AsType[*wrongRows](err); ok {
 		s.T.Fatal(wrong)
 	}
@@ -101,7 +101,7 @@ func (s *simulation) useSeeks() {
 	case k == nil:
 	case k.Desired == catalog.Running:
 		s.trapSeek("ingest.proposing", "ingest.answered", "ingest.checkpoint-raising", "control.tablets-prepared")
-		s.produceSought()
+		s.produceForSeek()
 		s.pause(10 * time.Millisecond)
 		_ = s.desire(n, catalog.Paused)
 	case err == nil:
@@ -113,7 +113,7 @@ func (s *simulation) useSeeks() {
 	case s.Rand.IntN(6) == 0: // before the cut is complete
 		_ = s.desire(n, catalog.Running)
 	}
-	s.produceSought()
+	s.produceForSeek()
 }
 
 // trapSeek sometimes cuts the power of an owner or of the catalog's leader, or suspends it until it
@@ -128,7 +128,7 @@ func (s *simulation) trapSeek(points ...string) {
 }
 
 func (s *simulation) desire(n *node.Node, d catalog.Desired) error {
-	ctx, cancel := context.WithTimeout(context.Background(), lookLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), readLimit)
 	defer cancel()
 	err := n.Routes.Seeker.SetDesired(ctx, seekTable, d)
 	s.note("%s is set to %s: %v", seekTable, d, err)
@@ -140,7 +140,7 @@ func (s *simulation) seekSomewhere(n *node.Node, k *catalog.Connector) error {
 	req := api.SeekRequest{IfVersion: k.InForce().Version}
 	to, repeated := s.seeks.asked[req.IfVersion+1]
 	for p, log := range s.seeks.log {
-		if _, begun := n.Catalog.Checkpoint(s.soughtSource(p)); !begun {
+		if _, begun := n.Catalog.Checkpoint(s.seekSource(p)); !begun {
 			to[p] = 0 // a first checkpoint skips nothing
 		} else if !repeated {
 			to[p] = s.Rand.Int64N(int64(len(log)) + 1)
@@ -148,7 +148,7 @@ func (s *simulation) seekSomewhere(n *node.Node, k *catalog.Connector) error {
 		req.Partitions = append(req.Partitions, api.SeekTarget{Topic: seekTable, Partition: int32(p), To: fmt.Sprint(to[p])})
 	}
 	s.seeks.asked[req.IfVersion+1] = to
-	ctx, cancel := context.WithTimeout(context.Background(), lookLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), readLimit)
 	defer cancel()
 	plan, err := n.Routes.Seeker.Seek(ctx, seekTable, req)
 	s.note("seek from %v to %v in version %d: %v", s.seeks.next, to, req.IfVersion, err)
@@ -159,7 +159,7 @@ func (s *simulation) seekSomewhere(n *node.Node, k *catalog.Connector) error {
 	return err
 }
 
-func (s *simulation) soughtSource(partition int) offsets.Source {
+func (s *simulation) seekSource(partition int) offsets.Source {
 	return offsets.Source{Connector: seekTable, Topic: s.Broker.TopicInfo(seekTable).TopicID, Partition: int32(partition)}
 }
 
@@ -177,7 +177,7 @@ func (s *simulation) checkCut(n *node.Node, limit time.Duration) (*catalog.Conne
 	if k == nil || !complete || k.Coming != nil {
 		return k, errors.New("the connector is not at a cut")
 	}
-	got, err := soughtRows(ctx, n)
+	got, err := seekRows(ctx, n)
 	if err == nil {
 		view, err = n.System.Barrier(ctx, 0)
 	}
@@ -231,7 +231,7 @@ func (s *simulation) advanceSeeks(run uint32, cut []catalog.Position) {
 	}
 }
 
-// lines returns what soughtRows must return.
+// lines returns what seekRows must return.
 func (m *seeks) lines() []string {
 	lines := slices.Collect(maps.Values(m.rows))
 	for at := range m.decided {
@@ -246,8 +246,8 @@ func (m *seeks) lines() []string {
 	return lines
 }
 
-// soughtRows returns a sorted line for each row, dead letter and skipped offset.
-func soughtRows(ctx context.Context, n *node.Node) (lines []string, _ error) {
+// seekRows returns a sorted line for each row, dead letter and skipped offset.
+func seekRows(ctx context.Context, n *node.Node) (lines []string, _ error) {
 	ours := []string{"connector = '" + seekTable + "'"}
 	for table, q := range map[string]query.Request{
 		seekTable:               {Columns: []string{"id", "kafka_offset"}},
@@ -274,12 +274,12 @@ func soughtRows(ctx context.Context, n *node.Node) (lines []string, _ error) {
 	return lines, nil
 }
 
-// awaitSought resumes the connector, and waits until it has caught up.
-func (s *simulation) awaitSought() {
+// awaitSeekCaughtUp resumes the connector, and waits until it has caught up.
+func (s *simulation) awaitSeekCaughtUp() {
 	s.await(time.Now().Add(endLimit), func() error {
 		err := s.desire(s.Nodes["n1"], catalog.Running)
 		for p, log := range s.seeks.log {
-			if next, _ := s.Nodes["n1"].Catalog.Checkpoint(s.soughtSource(p)); next != int64(len(log)) {
+			if next, _ := s.Nodes["n1"].Catalog.Checkpoint(s.seekSource(p)); next != int64(len(log)) {
 				return fmt.Errorf("%s/%d is at %d, want %d", seekTable, p, next, len(log))
 			}
 		}
@@ -311,7 +311,7 @@ func (s *simulation) checkSeeks() {
 		return k
 	}
 	_ = s.seekSomewhere(n, cut())
-	s.awaitSought()
+	s.awaitSeekCaughtUp()
 	cut()
-	s.awaitSought()
+	s.awaitSeekCaughtUp()
 }

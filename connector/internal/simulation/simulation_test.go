@@ -33,7 +33,7 @@ func TestSimulation(t *testing.T) {
 // simulation is a cluster, what was produced to it, and what was seen of it.
 type simulation struct {
 	*clustertest.Cluster
-	eyes       *witness
+	witness    *witness
 	moments    *moments // nil if historical reads are not checked
 	began      time.Time
 	streams    []*stream
@@ -58,7 +58,7 @@ type simulation struct {
 	versioned  *versioned           // likewise
 	healing    bool                 // nodes join and leave
 	misclocked string               // the node whose clock is far off, or ""
-	dealt      []string             // the faults, each with its node
+	injected   []string             // the faults, each with its node
 	rejections []*kfake.FaultHandle // the errors injected into Kafka
 	steps      []string             // what note recorded
 	trace      *os.File             // the steps and the logs of the nodes
@@ -96,9 +96,9 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 		Cluster: clustertest.NewOf(t, nodes, replicas, seed, streamsConfig(streams), kafka...),
 		began:   time.Now(), streams: streams, marks: map[offsets.Source]int64{}, ledgers: map[catalog.TabletID]map[offsets.Source]int64{},
 	}
-	s.eyes, s.trace = newWitness(), newTrace(t, seed)
-	s.Observers = []clustertest.Observer{s.eyes, newFencer(s.Cluster)}
-	s.Log = slog.NewMultiHandler(slog.NewTextHandler(s.eyes, &slog.HandlerOptions{Level: slog.LevelError}),
+	s.witness, s.trace = newWitness(), newTrace(t, seed)
+	s.Observers = []clustertest.Observer{s.witness, newFencer(s.Cluster)}
+	s.Log = slog.NewMultiHandler(slog.NewTextHandler(s.witness, &slog.HandlerOptions{Level: slog.LevelError}),
 		slog.NewTextHandler(s.trace, nil))
 	s.Flush = node.FlushOptions{Bytes: 4 << 10 << (2 * s.Rand.IntN(3)), Age: []time.Duration{time.Second, 3 * time.Second,
 		10 * time.Second}[s.Rand.IntN(3)]}
@@ -174,18 +174,18 @@ func TestSeedFixesTheFaults(t *testing.T) {
 	if testing.Short() {
 		t.Skip("plays a seed twice; make test-long runs it")
 	}
-	var dealt [2][]string
-	for i := range dealt {
+	var injected [2][]string
+	for i := range injected {
 		synctest.Test(t, func(t *testing.T) {
 			s := newSimulation(t, 2)
 			s.Starts = uint64(1000 * i)
 			s.Rand = rand.New(rand.NewPCG(uint64(i), 0))
 			s.play()
-			dealt[i] = s.dealt
+			injected[i] = s.injected
 		})
 	}
-	if len(dealt[0]) == 0 || !slices.Equal(dealt[0], dealt[1]) {
-		t.Errorf("got the faults %q, and then %q", dealt[0], dealt[1])
+	if len(injected[0]) == 0 || !slices.Equal(injected[0], injected[1]) {
+		t.Errorf("got the faults %q, and then %q", injected[0], injected[1])
 	}
 }
 
@@ -223,7 +223,7 @@ func (s *simulation) play() {
 		s.phase(step, 1)
 		s.disturb()
 		s.phase(step, 2)
-		s.cutAtRange(step)
+		s.crashAtRange(step)
 		s.phase(step, 3)
 		if (s.replaying != nil || s.online) && step == simSteps/2 {
 			s.changeSettings("")
@@ -242,7 +242,7 @@ func (s *simulation) play() {
 	}
 	s.phase(simSteps, 0)
 	s.endFaults()
-	s.backUpAmidChange()
+	s.backUpDuringChange()
 	s.checkEnd()
 }
 
@@ -292,7 +292,7 @@ func (s *simulation) checkEnd() {
 	s.verifyAll("n1")
 	s.checkBatches()
 	if s.moments != nil {
-		s.lookBack()
+		s.readHistory()
 	}
 	s.checkOrders()
 	s.checkSeen()
@@ -306,7 +306,7 @@ func (s *simulation) checkEnd() {
 // end cleans up after a failure, which the end of the bubble would otherwise hide.
 func (s *simulation) end() {
 	s.note("end")
-	s.tellEvents()
+	s.printEvents()
 	if !s.T.Failed() {
 		return
 	}
@@ -344,7 +344,7 @@ func (s *simulation) disturb() {
 		if n -= f.weight; n < 0 {
 			s.Happened(f.name)
 			id := s.anyNode()
-			s.dealt = append(s.dealt, f.name+" "+id)
+			s.injected = append(s.injected, f.name+" "+id)
 			f.do(s, id)
 			break
 		}

@@ -65,17 +65,17 @@ func (s *simulation) note(format string, args ...any) {
 	line := fmt.Sprintf("%8.3fs ", time.Since(s.began).Seconds()) + fmt.Sprintf(format, args...)
 	s.steps = append(s.steps, line)
 	fmt.Fprintln(s.trace, line)
-	if s.talks() {
+	if s.verbose() {
 		fmt.Println(line)
 	}
 }
 
-// talks reports whether the steps are printed as they happen.
-func (s *simulation) talks() bool { return testing.Verbose() && !*simInside }
+// verbose reports whether the steps are printed as they happen.
+func (s *simulation) verbose() bool { return testing.Verbose() && !*simInside }
 
 // traceFailure prints the steps, and adds the stacks of all goroutines to the trace.
 func (s *simulation) traceFailure() {
-	if !s.talks() {
+	if !s.verbose() {
 		s.T.Logf("seed %d:\n%s", s.Seed, strings.Join(s.steps, "\n"))
 	}
 	if err := pprof.Lookup("goroutine").WriteTo(s.trace, 1); err != nil {

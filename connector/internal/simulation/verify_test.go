@@ -12,7 +12,7 @@ func (s *simulation) verifySome(step int) {
 	if s.Nodes[id] == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 2*lookLimit)
+	ctx, cancel := context.WithTimeout(context.Background(), 2*readLimit)
 	defer cancel()
 	v, err := s.VerifyWithin(ctx, id, st.table)
 	if err != nil {

@@ -71,7 +71,7 @@ func (w *witness) verdict() string {
 	return w.mu.broken
 }
 
-func (w *witness) accuseLocked(format string, args ...any) {
+func (w *witness) failLocked(format string, args ...any) {
 	if w.mu.broken == "" {
 		w.mu.broken = fmt.Sprintf(format, args...)
 	}
@@ -85,21 +85,21 @@ func (w *witness) Started(id string, n *node.Node) {
 	w.mu.nodes[id] = n
 }
 
-// complaints are what nodes log when a disk lost synced data, or when replicas produced different
-// files from the same entries.
-var complaints = []string{"replica differs from the leader", "replica is damaged", "file is damaged", "the catalog is damaged",
+// corruptionMessages are what nodes log when a disk lost synced data, or when replicas produced
+// different files from the same entries.
+var corruptionMessages = []string{"replica differs from the leader", "replica is damaged", "file is damaged", "the catalog is damaged",
 	"tablet failed"}
 
-// excuses are the errors of injected disk faults.
-var excuses = []string{clustertest.ErrDisk.Error(), vfs.ErrCrashed.Error(), syscall.ENOSPC.Error()}
+// injectedErrors are the errors of injected disk faults.
+var injectedErrors = []string{clustertest.ErrDisk.Error(), vfs.ErrCrashed.Error(), syscall.ENOSPC.Error()}
 
 // Write implements io.Writer for a logger of errors: each call is a line.
 func (w *witness) Write(line []byte) (int, error) {
 	says := func(words string) bool { return strings.Contains(string(line), words) }
-	if slices.ContainsFunc(complaints, says) && !slices.ContainsFunc(excuses, says) {
+	if slices.ContainsFunc(corruptionMessages, says) && !slices.ContainsFunc(injectedErrors, says) {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.accuseLocked("a node complains: %s", strings.TrimSpace(string(line)))
+		w.failLocked("a node complains: %s", strings.TrimSpace(string(line)))
 	}
 	return len(line), nil
 }
@@ -144,18 +144,18 @@ func (w *witness) manifestLocked(id string, n *node.Node, t *store.Tablet) {
 	undone := last.durable < has.durable && has.durable < last.committed
 	switch {
 	case d.Index > has.durable:
-		w.accuseLocked("tablet %d on %s lets its log go up to %d, and its manifest is durable to %d", t.Spec().ID, id, d.Index, has.durable)
+		w.failLocked("tablet %d on %s lets its log go up to %d, and its manifest is durable to %d", t.Spec().ID, id, d.Index, has.durable)
 	case has.durable < last.durable || has.committed < last.committed && !undone:
-		w.accuseLocked("a manifest of tablet %d on %s is %+v, one before was %+v", t.Spec().ID, id, has, last)
+		w.failLocked("a manifest of tablet %d on %s is %+v, one before was %+v", t.Spec().ID, id, has, last)
 	case d.MembersIndex > d.Index:
-		w.accuseLocked("a manifest of tablet %d on %s is durable to %d and has the members of %d", t.Spec().ID, id, d.Index, d.MembersIndex)
+		w.failLocked("a manifest of tablet %d on %s is durable to %d and has the members of %d", t.Spec().ID, id, d.Index, d.MembersIndex)
 	}
 	key, now := manifestKey{t.Spec().ID, has}, seenManifest{id, body}
 	was, ok := w.mu.manifests[key]
 	if !ok {
 		w.mu.manifests[key] = now
 	} else if !bytes.Equal(was.body, now.body) {
-		w.accuseLocked("manifests of tablet %d durable to %d differ: %s", key.tablet, key.durable, difference(was, now))
+		w.failLocked("manifests of tablet %d durable to %d differ: %s", key.tablet, key.durable, difference(was, now))
 	}
 }
 
@@ -184,7 +184,7 @@ const watchEvery = 100 * time.Millisecond
 
 // watch samples the checkpoints and floors of all nodes until stop is closed.
 func (s *simulation) watch(stop <-chan struct{}) {
-	w := s.eyes
+	w := s.witness
 	tick := time.NewTicker(watchEvery)
 	defer tick.Stop()
 	for {
@@ -217,7 +217,7 @@ func (w *witness) checkpointsLocked(id string, n *node.Node) {
 			continue
 		}
 		if was := w.mu.marks[n][c.Source.InRun(run)]; view.Decided(c.Source, c.Next) < was {
-			w.accuseLocked("on %s the checkpoint of %s went back from %d to %d", id, c.Source, was, c.Next)
+			w.failLocked("on %s the checkpoint of %s went back from %d to %d", id, c.Source, was, c.Next)
 		}
 		w.mu.marks[n][c.Source.InRun(run)] = c.Next
 	}
@@ -233,7 +233,7 @@ func (s *simulation) watchNodes() (end func()) {
 // checkSeen fails the run if the witness saw a violation.
 func (s *simulation) checkSeen() {
 	s.T.Helper()
-	if broken := s.eyes.verdict(); broken != "" {
+	if broken := s.witness.verdict(); broken != "" {
 		s.T.Fatal(broken)
 	}
 }

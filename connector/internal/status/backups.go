@@ -24,9 +24,9 @@ func (s *clusterStatus) mergeBackups() {
 		b := api.BackupSchedule{To: wanted.To, EverySeconds: wanted.Every.Seconds(), State: api.ExportUnassigned,
 			Reason: "no node writes it: " + cmp.Or(wanted.Node, "the catalog's leader") + " must be running with it in its configuration"}
 		for _, name := range s.nodes.Names {
-			said := s.nodes.Said[name].Backups
-			if i := slices.IndexFunc(said, func(o api.BackupSchedule) bool { return o.To == b.To }); i >= 0 {
-				b = said[i]
+			reported := s.nodes.Said[name].Backups
+			if i := slices.IndexFunc(reported, func(o api.BackupSchedule) bool { return o.To == b.To }); i >= 0 {
+				b = reported[i]
 			}
 		}
 		s.Backups = append(s.Backups, b)

@@ -77,7 +77,7 @@ func (n *Cluster) nodes(ctx context.Context, brief bool) control.Nodes {
 		}
 	}
 	timeout := Timeout * time.Duration(min(1+view.CountAwake()/tabletsPerTimeout, 3))
-	said, _ := peer.QueryEach(ctx, names, timeout, func(ctx context.Context, name string) (l api.Local, _ error) {
+	reports, _ := peer.QueryEach(ctx, names, timeout, func(ctx context.Context, name string) (l api.Local, _ error) {
 		if name == n.Node {
 			return n.Own(describe), nil
 		}
@@ -91,7 +91,7 @@ func (n *Cluster) nodes(ctx context.Context, brief bool) control.Nodes {
 		}
 		return l, nil
 	})
-	return control.Nodes{Names: names, Said: said}
+	return control.Nodes{Names: names, Said: reports}
 }
 
 // Status queries all nodes, and merges their responses into the cluster's status.

@@ -121,7 +121,7 @@ func (s *clusterStatus) noteSplits(fingerprints func(api.Local) map[string]strin
 	}
 }
 
-// noteDefinition adds what the newest revision waits for, and what in the files is not in force.
+// noteDefinition adds what the newest revision waits for, and what in the files is not active.
 func (s *clusterStatus) noteDefinition() {
 	s.Revision = s.view.Definition.Newest().Number
 	if waits := definition.Waits(s.wanted, s.view, s.nodes); waits != nil && s.Revision > 0 {

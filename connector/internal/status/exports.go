@@ -18,9 +18,9 @@ var descExportLag = describe("export_lag_seconds", "Age of the last export, repo
 // Export returns an export's status as reported by the node that writes it.
 func Export(e configs.Export, nodes control.Nodes) api.Export {
 	for _, name := range nodes.Names {
-		said := nodes.Said[name].Exports
-		if i := slices.IndexFunc(said, func(s api.Export) bool { return s.To == e.Location() }); i >= 0 {
-			return said[i]
+		reported := nodes.Said[name].Exports
+		if i := slices.IndexFunc(reported, func(s api.Export) bool { return s.To == e.Location() }); i >= 0 {
+			return reported[i]
 		}
 	}
 	writer := "the node that leads the catalog"

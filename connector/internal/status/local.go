@@ -147,7 +147,7 @@ func applyLags(s raftlog.GroupStatus, ready bool) bool {
 
 // laggingTablet describes a replica on this node that could not take over, or returns "".
 func (n *Local) laggingTablet(view *catalog.Snapshot) string {
-	starting := view.Starting(n.Clocks.Times())
+	starting := view.InStartupGrace(n.Clocks.Times())
 	for _, t := range view.ReplicasOn(n.System.Self) {
 		if t.Asleep != nil || starting(t) {
 			continue
@@ -247,7 +247,7 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	return out
 }
 
-// reportDefinition adds what the node runs, and what in its file is not in force.
+// reportDefinition adds what the node runs, and what in its file is not active.
 func (n *Local) reportDefinition(out *api.Local) {
 	d := n.Definition.Now()
 	for _, c := range d.Wanted.Connectors {

@@ -119,7 +119,7 @@ func isOpening(node api.Node) bool {
 }
 
 func (s *clusterStatus) mergeTables() {
-	starting := s.view.Starting(s.times)
+	starting := s.view.InStartupGrace(s.times)
 	for _, table := range s.view.Tables {
 		sum := api.Table{Name: table.Name, Unreplicated: s.unreplicated(table), LostConnector: s.lostConnector(table)}
 		for _, what := range []string{s.nodes.ColumnsWait(s.wanted.Tables, table), s.nodes.ReplicasWait(s.view, table)} {

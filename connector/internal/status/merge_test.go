@@ -216,9 +216,9 @@ func oneLine(t *testing.T, list []string, want ...string) {
 // once.
 func TestCompactionBacklogInTheStatus(t *testing.T) {
 	var b compactionBacklog
-	add := func(id, leaderSays string) {
+	add := func(id, leaderReports string) {
 		b.add(&api.Tablet{ID: id, Replicas: []api.Replica{{Node: "n1", MergesBehind: "it waits for files"},
-			{Node: "n2", Leader: true, MergesBehind: leaderSays}}})
+			{Node: "n2", Leader: true, MergesBehind: leaderReports}}})
 	}
 	add("4", "")
 	if got := b.text(); got != "" {

@@ -104,8 +104,8 @@ type placement struct {
 	bytes                      int64 // as reported by the node, or as recorded when the tablets went to sleep
 }
 
-// placedOn counts each node's replicas. said holds the nodes' own reports.
-func placedOn(view *catalog.Snapshot, said map[string]api.Local) placements {
+// placedOn counts each node's replicas. reports are the nodes' own.
+func placedOn(view *catalog.Snapshot, reports map[string]api.Local) placements {
 	out := placements{}
 	for _, n := range view.Nodes {
 		out[n.Name] = &placement{}
@@ -130,7 +130,7 @@ func placedOn(view *catalog.Snapshot, said map[string]api.Local) placements {
 			if !r.Voter {
 				p.joining++
 			}
-			if running, ok := said[r.Node].Replicas[TabletID(t.ID)]; ok {
+			if running, ok := reports[r.Node].Replicas[TabletID(t.ID)]; ok {
 				p.bytes += running.Bytes
 			} else if t.Asleep != nil {
 				p.bytes += t.Asleep.Bytes

@@ -34,7 +34,7 @@ type Key struct {
 	Encoded []byte
 	Hash    uint64 // for schema.Schema.TabletOf
 	Range   int64  // the value of the range column, if there is one
-	Asked   int    // its position in Request.Keys
+	Index   int    // its position in Request.Keys
 }
 
 // ParseKey parses a JSON object with a value for each column of the primary key.
@@ -102,7 +102,7 @@ func (p *Plan) bindKeys(asked []byte) (err error) {
 				keys[i].Range = v.Int
 			}
 		}
-		keys[i].Encoded, keys[i].Hash, keys[i].Asked = slices.Clip(all[start:]), hashes[i], i
+		keys[i].Encoded, keys[i].Hash, keys[i].Index = slices.Clip(all[start:]), hashes[i], i
 		if asked == nil && len(all) > KeyBytesMax {
 			return nil
 		} else if n := len(all) - start; n > KeyBytesMax {

@@ -30,14 +30,14 @@ func TestStreamRoundTrip(t *testing.T) {
 		t.Fatalf("got %v, want EOF", err)
 	}
 	// A stream that is truncated anywhere never looks complete.
-	for cut := range whole {
-		r := NewStreamReader(bytes.NewReader(whole[:cut]))
+	for length := range whole {
+		r := NewStreamReader(bytes.NewReader(whole[:length]))
 		var err error
 		for err == nil {
 			_, err = r.Next()
 		}
 		if !errors.Is(err, ErrCut) {
-			t.Fatalf("cut at %d: got %v, want ErrCut", cut, err)
+			t.Fatalf("cut at %d: got %v, want ErrCut", length, err)
 		}
 	}
 }

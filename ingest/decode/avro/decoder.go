@@ -28,7 +28,7 @@ type Decoder struct {
 	key      []int          // the columns that a tombstone's key fills
 	fields   []decode.Field // the fields of the last decoded value
 	given    [2]*Type       // by decode.Part: the last compiled schema, which is that of the settings if they have one
-	cutter   decode.Cutter
+	remover  decode.Cutter
 	rowText  []byte // the current row as JSON, for Options.Rescue
 }
 
@@ -127,7 +127,7 @@ func (d *Decoder) readRow(p *valuePlan, s []byte, at int) (batch.Op, decode.Reas
 	for i := range p.records {
 		if r := &p.records[i]; r.t == t {
 			d.fields = r.fields
-			if r.deletion != nil && d.saysDeleted(r, s, at) {
+			if r.deletion != nil && d.isMarkedDeleted(r, s, at) {
 				return batch.Delete, d.readAll(r.deletion, s, at)
 			}
 			if reason = d.readAll(r.row, s, at); reason == "" && d.Rescuing() {
@@ -152,9 +152,9 @@ func (d *Decoder) readAll(p *Plan, s []byte, at int) decode.Reason {
 	return reason
 }
 
-// saysDeleted reports whether the record at an offset has a true deletedField. It ignores errors,
-// which recur when the record is read.
-func (d *Decoder) saysDeleted(r *recordPlan, s []byte, at int) bool {
+// isMarkedDeleted reports whether the record at an offset has a true deletedField. It ignores
+// errors, which recur when the record is read.
+func (d *Decoder) isMarkedDeleted(r *recordPlan, s []byte, at int) bool {
 	defer d.ClearFault()
 	var reason decode.Reason
 	for _, f := range r.t.Fields[:r.deleted] {

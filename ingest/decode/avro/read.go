@@ -174,7 +174,7 @@ func (d *Decoder) cell(p *Plan, s []byte, at, column int) (next int, reason deco
 		reason = d.Decimal(column, b, int(v))
 	default:
 		if p.drops != nil && d.Columns[column].Type.Kind == schema.JSON {
-			b = d.cutter.TextWithout(b, p.drops)
+			b = d.remover.TextWithout(b, p.drops)
 		}
 		reason = d.LogicalString(column, t.logical, b)
 	}

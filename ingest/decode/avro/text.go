@@ -169,7 +169,7 @@ func (w *textWriter) scalar(t *Type, at int, drops decode.Drops) (next int, reas
 			return 0, w.d.Stop(decode.BadUTF8, -1, at, "")
 		}
 		if drops != nil {
-			b = w.d.cutter.TextWithout(b, drops)
+			b = w.d.remover.TextWithout(b, drops)
 		}
 		w.out = decode.AppendQuoted(w.out, b)
 	}

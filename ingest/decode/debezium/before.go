@@ -11,7 +11,7 @@ import (
 )
 
 // noteFormerKey encodes the key in an update's before. It sets Moved if there is one, and
-// settleMoved clears that if after has the same key.
+// finalizeMoved clears that if after has the same key.
 func (e *events) noteFormerKey(value []byte) {
 	if len(e.keyInRow) == 0 || e.history || !e.encoding.currentShape().isEnvelope() {
 		return
@@ -26,8 +26,8 @@ func (e *events) noteFormerKey(value []byte) {
 	e.withheld = e.withheld[:0]
 }
 
-// settleMoved is called once after has been read.
-func (e *events) settleMoved(value []byte) {
+// finalizeMoved is called once after has been read.
+func (e *events) finalizeMoved(value []byte) {
 	if !e.row.Event.Moved {
 		return
 	}

@@ -82,7 +82,7 @@ func expect(t *testing.T, name string, f decode.Format, records []decode.Record,
 	}
 	for i, r := range records {
 		got := outcome(f, r)
-		if head, cut := strings.CutSuffix(want[i], "..."); cut && strings.HasPrefix(got, head) && !strings.Contains(got, "keep:") {
+		if head, abridged := strings.CutSuffix(want[i], "..."); abridged && strings.HasPrefix(got, head) && !strings.Contains(got, "keep:") {
 			continue
 		}
 		if !decodetest.Matches(got, want[i]) {

@@ -139,7 +139,7 @@ func (e *events) upsert(value []byte, created bool) decode.Reason {
 		e.row.Fault.Got = "an event whose after is not a record"
 		return e.row.Stop(decode.Envelope, -1, 0, "the row's fields in after")
 	}
-	e.settleMoved(value)
+	e.finalizeMoved(value)
 	for _, column := range e.withheld {
 		// The value is in the old key's row, which is deleted and may be in another tablet.
 		moved := created || e.row.Event.Moved || e.row.Record.Header(oldKeyHeader) != nil

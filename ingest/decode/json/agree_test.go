@@ -135,7 +135,7 @@ func TestAgreement(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		d.careful = careful
+		d.noFastPath = careful
 		return d
 	}
 	rapid.Check(t, func(t *rapid.T) {
@@ -189,7 +189,7 @@ func FuzzNewestRules(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	careful.careful = true
+	careful.noFastPath = true
 	f.Fuzz(func(t *testing.T, value, key []byte) {
 		r := decode.Record{Value: value, Key: key}
 		if len(value) == 0 {

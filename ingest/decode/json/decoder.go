@@ -23,10 +23,10 @@ type Decoder struct {
 	root  fieldTree       // the fields of a value
 	key   fieldTree       // the fields of a tombstone's key
 	// the key's fields in a value that is marked as deleted; nil without Options.Changes
-	deleted *fieldTree
-	paths   *decode.PathTree // those of root; nil without Options.Rescue
-	wanted  int              // number of columns that root fills
-	careful bool             // disables run; set only by tests
+	deleted    *fieldTree
+	paths      *decode.PathTree // those of root; nil without Options.Rescue
+	wanted     int              // number of columns that root fills
+	noFastPath bool             // disables run; set only by tests
 
 	scratch []byte // unescaped text of the current record
 	name    []byte // an unescaped field name
@@ -155,7 +155,7 @@ func (d *Decoder) value(s []byte) (op batch.Op, reason decode.Reason) {
 
 // document decodes the object at i. Nothing may follow it.
 func (d *Decoder) document(s []byte, i int) (batch.Op, decode.Reason) {
-	if d.deleted != nil && saysDeleted(s, i) {
+	if d.deleted != nil && isMarkedDeleted(s, i) {
 		return d.documentAs(s, i, d.deleted, batch.Delete)
 	}
 	return d.documentAs(s, i, &d.root, d.Options.Op)

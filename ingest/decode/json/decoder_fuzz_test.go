@@ -56,7 +56,7 @@ func FuzzJSON(f *testing.F) {
 	if err != nil {
 		f.Fatal(err)
 	}
-	careful.careful = true
+	careful.noFastPath = true
 	rows, other := batch.NewBuilder(s.Columns, 4), batch.NewBuilder(s.Columns, 4)
 	f.Fuzz(func(t *testing.T, record []byte) {
 		rows.Reset()

@@ -15,8 +15,8 @@ import (
 // deletedField is the field with which Debezium's ExtractNewRecordState marks deleted rows.
 const deletedField = "__deleted"
 
-// saysDeleted reports whether the object at i has a true deletedField.
-func saysDeleted(s []byte, i int) (yes bool) {
+// isMarkedDeleted reports whether the object at i has a true deletedField.
+func isMarkedDeleted(s []byte, i int) (yes bool) {
 	// Every record of such a topic has the field, and it is usually false, so this must be fast.
 	at := bytes.Index(s, []byte(`"`+deletedField+`"`))
 	if at < 0 || !bytes.Contains(s[at:], []byte("true")) {

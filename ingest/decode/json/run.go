@@ -28,7 +28,7 @@ const (
 // with each other and with encoding/json.
 func (d *Decoder) run(s []byte, i int, n *fieldTree, last int) (next, field int, at runEnd) {
 	columns, base, filled := d.Columns, d.Above, d.Filled
-	if len(n.fields) == 0 || d.careful {
+	if len(n.fields) == 0 || d.noFastPath {
 		return i, last, atKey
 	}
 	for {

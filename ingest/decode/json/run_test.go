@@ -27,7 +27,7 @@ func TestRunAgrees(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		careful.careful = true
+		careful.noFastPath = true
 		a, b := batch.NewBuilder(s.Columns, 64), batch.NewBuilder(s.Columns, 64)
 		good := 0
 		for i, event := range eventRecords(20_000) {

@@ -24,9 +24,9 @@ import (
 )
 
 const (
-	year      = 365 * 24 * time.Hour
-	caLife    = 10 * year
-	backdated = 2 * time.Hour // for clocks that are behind
+	year       = 365 * 24 * time.Hour
+	caLifetime = 10 * year
+	backdated  = 2 * time.Hour // for clocks that are behind
 )
 
 // CAKey returns the path of the CA's key, which is next to ca_file. No node needs it.
@@ -46,7 +46,7 @@ func AddCA(c *configs.Config) (err error) {
 		return fmt.Errorf("%s exists without %s: copy the certificate back from a node", CAKey(c.Access), path)
 	}
 	certificate, key, err := create(&x509.Certificate{
-		Subject: pkix.Name{CommonName: fmt.Sprintf("Nyala CA %.40s %.8s", c.Cluster.Name, rand.Text())}, NotAfter: time.Now().Add(caLife),
+		Subject: pkix.Name{CommonName: fmt.Sprintf("Nyala CA %.40s %.8s", c.Cluster.Name, rand.Text())}, NotAfter: time.Now().Add(caLifetime),
 		IsCA: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 	}, nil)
 	if err != nil {

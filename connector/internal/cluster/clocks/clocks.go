@@ -52,7 +52,7 @@ type Keeper struct {
 	agreed  chan struct{} // closed when the clocks of a quorum were first compared
 	mu      struct {      // order: mu, then the Clock's
 		sync.Mutex
-		asked     map[string]bool                // peers queried since startup, whether or not they responded
+		queried   map[string]bool                // peers queried since startup, whether or not they responded
 		retention catalog.Micros                 // the stored retention clock
 		seen      time.Time                      // when this node first saw that value
 		overdue   map[catalog.TabletID]time.Time // when each table's oldest range became due, keyed by its first tablet
@@ -64,7 +64,7 @@ func New(clock *clustertime.Clock, o Options) *Keeper {
 	c := &Keeper{Options: o, Clock: clock, self: o.System.Self.Node, catalog: o.System.Catalog, agreed: make(chan struct{})}
 	c.used = o.Log.HasEntries(system.ID)
 	c.Resume(int64(c.catalog.Clock()))
-	c.mu.asked = map[string]bool{}
+	c.mu.queried = map[string]bool{}
 	return c
 }
 
@@ -132,16 +132,16 @@ func (c *Keeper) Answer() ([]byte, error) {
 
 // count records that a node was queried, and decides whether the known clocks form a quorum: more
 // than half of all nodes or, once all were queried, of the catalog's voters.
-func (c *Keeper) count(asked string) {
+func (c *Keeper) count(queried string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.mu.asked[asked] = true
+	c.mu.queried[queried] = true
 	view, all := c.catalog.Snapshot(), c.Nodes
 	known := append(c.Voters(), c.self)
 	system, ok := view.Tablet(catalog.SystemTablet)
 	votersKnown := ok && system.HasQuorum(func(m catalog.Member) bool { return slices.Contains(known, m.Node) })
 	before := c.Agreed()
-	c.SetQuorum(len(known) > len(all)/2 || len(c.mu.asked) == len(all) && votersKnown)
+	c.SetQuorum(len(known) > len(all)/2 || len(c.mu.queried) == len(all) && votersKnown)
 	if !before && c.Agreed() {
 		close(c.agreed)
 	}

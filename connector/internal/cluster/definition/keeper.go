@@ -92,8 +92,9 @@ func (k *Keeper) Connectors() []configs.Connector { return k.Now().Config.Connec
 // Wanted returns what the leader plans from a view.
 func (k *Keeper) Wanted(view *catalog.Snapshot) catalog.Wanted { return k.At(view).Wanted }
 
-// InForce returns the definition of a view's newest revision, or an error if the node cannot read it.
-func (k *Keeper) InForce(view *catalog.Snapshot) (*configs.Config, error) {
+// Active returns the definition of a view's newest revision, or an error if the node cannot read
+// it.
+func (k *Keeper) Active(view *catalog.Snapshot) (*configs.Config, error) {
 	r := k.At(view)
 	if r.Digest == "" && len(view.Connectors) > 0 { // the data of a release without revisions
 		return nil, errors.New("definition: there is no revision until the nodes' files agree")

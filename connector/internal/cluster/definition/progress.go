@@ -1,6 +1,6 @@
 package definition
 
-// What remains until a definition is in force.
+// What remains until a definition is active.
 
 import (
 	"fmt"
@@ -11,7 +11,7 @@ import (
 	"nyala/connector/control"
 )
 
-// Waits lists what keeps the newest revision from being in force. A node that is down does not
+// Waits lists what keeps the newest revision from being active. A node that is down does not
 // count, because it catches up before it starts a connector.
 func Waits(w catalog.Wanted, view *catalog.Snapshot, nodes control.Nodes) (waits []string) {
 	wait := func(format string, args ...any) { waits = append(waits, fmt.Sprintf(format, args...)) }
@@ -67,7 +67,7 @@ func hasColumns(t *catalog.Table, spec catalog.TableSpec) bool {
 	return active.Altered(spec) == &active
 }
 
-// HasSettings reports whether a connector's wanted settings and columns are in force.
+// HasSettings reports whether a connector's wanted settings and columns are active.
 func HasSettings(w catalog.Wanted, view *catalog.Snapshot, connector string) bool {
 	k, exists := view.Connector(connector)
 	if !exists || k.Removed {

@@ -56,20 +56,20 @@ type Usage struct {
 // New returns a Monitor that has measured the disks once.
 func New(o Options) *Monitor {
 	d := &Monitor{Options: o}
-	d.look()
+	d.measure()
 	return d
 }
 
 // Watch polls until ctx is done.
 func (d *Monitor) Watch(ctx context.Context) {
 	for wait.Sleep(ctx, Interval) {
-		d.look()
+		d.measure()
 	}
 }
 
-// look measures disk usage, and pauses or resumes ingestion. The log and the tablets may be on
+// measure measures disk usage, and pauses or resumes ingestion. The log and the tablets may be on
 // different disks. A disk of unknown usage pauses ingestion only if the log is out of space.
-func (d *Monitor) look() {
+func (d *Monitor) measure() {
 	log := d.Stats().WAL
 	d.mu.Lock()
 	before := d.mu.disks

@@ -53,7 +53,7 @@ func TestDiskLimitPausesAndResumes(t *testing.T) {
 		{-1, -1, 0, syscall.ENOSPC, "the log is out of disk space"},
 	} {
 		fs.tablets, fs.wal, log.WAL.FreeBytes, log.WAL.Full = step.tablets, step.wal, step.own, step.full
-		d.look()
+		d.measure()
 		if got := d.Reason(); !strings.HasPrefix(got, step.want) || step.want == "" && got != "" {
 			t.Errorf("step %d: got %q, want %q", i, got, step.want)
 		}

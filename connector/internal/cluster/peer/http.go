@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	peerDialLimit = 500 * time.Millisecond // timeout for connecting to another node's peer port
-	peerAskAgain  = time.Minute            // after a failure, the node's http address is used for this long
+	peerDialLimit  = 500 * time.Millisecond // timeout for connecting to another node's peer port
+	peerRetryAfter = time.Minute            // after a failure, the node's http address is used for this long
 )
 
 // Client sends HTTP requests to other nodes. It tries the peer port first, and falls back to the
@@ -144,7 +144,7 @@ func (c *Client) isSilent(node string) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	at, ok := c.mu.silent[node]
-	return ok && time.Since(at) < peerAskAgain
+	return ok && time.Since(at) < peerRetryAfter
 }
 
 // Get decodes a JSON response into out.

@@ -45,13 +45,13 @@ func (p *recoveryPlan) checkCopy(table *catalog.Table, left *leftTablet, t *api.
 }
 
 // checkReread reports the ranges in which records from before a rebuild may be applied again.
-func (p *recoveryPlan) checkReread(k *catalog.Connector, table *catalog.Table, fallen *catalog.Fallen) {
+func (p *recoveryPlan) checkReread(k *catalog.Connector, table *catalog.Table, rewind *catalog.Fallen) {
 	before := func(at catalog.Position) bool {
 		cut, known := cutOf(k, table, offsets.Source{Connector: k.Name, Topic: at.Topic, Partition: at.Partition})
 		return known && at.Next < cut || !known && at.Next == 0
 	}
 	later := func(r catalog.Partition) bool { return r.Created > table.Rebuilt.At }
-	if table.Rebuilt.At != 0 && slices.ContainsFunc(table.Partitions, later) && slices.ContainsFunc(fallen.From, before) {
+	if table.Rebuilt.At != 0 && slices.ContainsFunc(table.Partitions, later) && slices.ContainsFunc(rewind.From, before) {
 		p.Losses = append(p.Losses, fmt.Sprintf("connector %s may read records from before the rebuild of %s again. They can undo "+
 			"direct writes to the ranges that table %s got since then: repeat those writes when it has caught up",
 			k.Name, swapText(table), table.Name))

@@ -30,11 +30,11 @@ func TestPlanNamesWhatARebuiltTableLoses(t *testing.T) {
 			Versions: []catalog.SettingsVersion{{Version: 2, Since: c.since, From: []catalog.Position{{Next: 40}}}}}
 		p := &recoveryPlan{left: []leftTablet{{table: "t", created: c.created, ledger: c.ledger}}}
 		p.checkCopy(table, &p.left[0], &api.LostTablet{Bucket: 1})
-		fallen := p.fall(k, table, []catalog.Checkpoint{{Source: app, Next: 60}})
-		p.checkReread(k, table, fallen)
+		rewind := p.rewindOf(k, table, []catalog.Checkpoint{{Source: app, Next: 60}})
+		p.checkReread(k, table, rewind)
 		says := func(text string) bool { return strings.Contains(fmt.Sprint(p.Losses), text) }
-		if fallen.From[0].Next != c.from || says("table t, bucket 1, may lack") != c.lacks || says("can undo direct writes") != c.undoes {
-			t.Errorf("%s: got %+v and %q", name, fallen.From, p.Losses)
+		if rewind.From[0].Next != c.from || says("table t, bucket 1, may lack") != c.lacks || says("can undo direct writes") != c.undoes {
+			t.Errorf("%s: got %+v and %q", name, rewind.From, p.Losses)
 		}
 	}
 }

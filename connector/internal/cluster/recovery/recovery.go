@@ -138,21 +138,21 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 		return nil, web.Errorf(http.StatusConflict, "not_ready",
 			"recovery is unavailable: the cluster has not recorded that every node was upgraded to data format 4")
 	}
-	said, silent := r.askAll(ctx, view)
-	lost, err := checkLost(view, said, silent, lost)
+	reports, silent := r.queryAll(ctx, view)
+	lost, err := checkLost(view, reports, silent, lost)
 	if err != nil {
 		return nil, err
 	}
 	p := &recoveryPlan{Recovery: api.Recovery{Lost: lost, Tablets: []api.LostTablet{}, Records: []api.MissingRecord{}}}
 	for _, node := range view.Nodes {
-		if !runs(said, node.Member()) && !view.IsGone(node.Member()) {
+		if !runs(reports, node.Member()) && !view.IsGone(node.Member()) {
 			p.command.Lost = append(p.command.Lost, node.Member())
 		}
 	}
-	for _, s := range said {
+	for _, s := range reports {
 		p.command.NextTablet = max(p.command.NextTablet, s.Next)
 	}
-	running := func(m catalog.Member) bool { return runs(said, m) }
+	running := func(m catalog.Member) bool { return runs(reports, m) }
 	var group catalog.Tablet // the system group as its log has it, which may be newer than the catalog
 	for _, m := range r.System.Member().Members() {
 		member := catalog.Member{Node: m.Node, Incarnation: m.Incarnation}
@@ -160,23 +160,23 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 	}
 	if !group.HasQuorum(running) {
 		for _, name := range r.nodes {
-			if s, ok := said[name]; ok && (p.Catalog == "" || s.System.newer(said[p.Catalog].System)) {
+			if s, ok := reports[name]; ok && (p.Catalog == "" || s.System.newer(reports[p.Catalog].System)) {
 				p.Catalog = name
 			}
 		}
 	}
 	for _, t := range view.Tablets {
 		if t.ID != catalog.SystemTablet && !t.HasQuorum(running) {
-			p.add(view, t, said)
+			p.add(view, t, reports)
 		}
 	}
 	checkpoints := r.catalog.Checkpoints()
 	for _, k := range view.Connectors {
 		table, _ := view.Table(k.Table)
-		if fallen := p.fall(k, table, checkpoints); fallen != nil {
-			p.checkReread(k, table, fallen)
-			p.command.Connectors = append(p.command.Connectors, *fallen)
-			p.Records = append(p.Records, r.missing(ctx, view, k, fallen.From)...)
+		if rewind := p.rewindOf(k, table, checkpoints); rewind != nil {
+			p.checkReread(k, table, rewind)
+			p.command.Connectors = append(p.command.Connectors, *rewind)
+			p.Records = append(p.Records, r.missing(ctx, view, k, rewind.From)...)
 			for _, m := range r.describe(ctx, view, k, p.beforeSeeks(k)) {
 				m.NeedsSeek = true
 				p.Records = append(p.Records, m)
@@ -191,9 +191,9 @@ func (m replicaState) newer(o replicaState) bool {
 	return cmp.Or(cmp.Compare(m.Term, o.Term), cmp.Compare(m.Index, o.Index)) > 0
 }
 
-// askAll queries all nodes for the state of their replicas. silent holds the errors of those that
+// queryAll queries all nodes for the state of their replicas. silent holds the errors of those that
 // did not respond.
-func (r *Recoverer) askAll(ctx context.Context, view *catalog.Snapshot) (said map[string]nodeState, silent map[string]error) {
+func (r *Recoverer) queryAll(ctx context.Context, view *catalog.Snapshot) (reports map[string]nodeState, silent map[string]error) {
 	ids := []catalog.TabletID{}
 	for _, t := range view.Tablets {
 		ids = append(ids, t.ID)
@@ -205,9 +205,9 @@ func (r *Recoverer) askAll(ctx context.Context, view *catalog.Snapshot) (said ma
 
 // checkLost returns the lost nodes: those that do not respond or have lost their data. If any are
 // named, the names must match them exactly.
-func checkLost(view *catalog.Snapshot, said map[string]nodeState, silent map[string]error, named []string) (lost []string, err error) {
+func checkLost(view *catalog.Snapshot, reports map[string]nodeState, silent map[string]error, named []string) (lost []string, err error) {
 	for _, node := range view.Nodes {
-		if !runs(said, node.Member()) {
+		if !runs(reports, node.Member()) {
 			lost = append(lost, node.Name)
 		}
 	}
@@ -233,11 +233,11 @@ func checkLost(view *catalog.Snapshot, said map[string]nodeState, silent map[str
 }
 
 // runs reports whether a member responded. A node that lost its data is a different member.
-func runs(said map[string]nodeState, m catalog.Member) bool { return said[m.Node].Member == m }
+func runs(reports map[string]nodeState, m catalog.Member) bool { return reports[m.Node].Member == m }
 
 // add plans the recovery of a tablet that lost its quorum. A sleeping tablet lacks nothing, because
 // all its replicas had the same rows.
-func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, said map[string]nodeState) {
+func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, reports map[string]nodeState) {
 	table, _ := view.TableByID(t.Table)
 	partition, _ := table.PartitionOf(t)
 	out := api.LostTablet{ID: status.TabletID(t.ID), Table: table.Name, Range: status.RangeText(table.Schema, partition), Bucket: t.Bucket,
@@ -245,8 +245,8 @@ func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, said map[s
 	var best replicaState
 	var from catalog.Member
 	for _, m := range t.Replicas {
-		has, open := said[m.Node].Tablets[t.ID]
-		if runs(said, m.Member) && (open || out.Whole && m.Voter) && (out.Node == "" || has.newer(best)) {
+		has, open := reports[m.Node].Tablets[t.ID]
+		if runs(reports, m.Member) && (open || out.Whole && m.Voter) && (out.Node == "" || has.newer(best)) {
 			out.Node, best, from = m.Node, has, m.Member
 		}
 	}
@@ -265,9 +265,9 @@ func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, said map[s
 	}
 }
 
-// fall returns how far a connector's checkpoints must be rewound, or nil if no tablet can lack its
-// records.
-func (p *recoveryPlan) fall(k *catalog.Connector, table *catalog.Table, checkpoints []catalog.Checkpoint) *catalog.Fallen {
+// rewindOf returns how far a connector's checkpoints must be rewound, or nil if no tablet can lack
+// its records.
+func (p *recoveryPlan) rewindOf(k *catalog.Connector, table *catalog.Table, checkpoints []catalog.Checkpoint) *catalog.Fallen {
 	var left []leftTablet
 	for _, t := range p.left {
 		if t.holds(k) {
@@ -334,7 +334,7 @@ func (r *Recoverer) describe(ctx context.Context, view *catalog.Snapshot, k *cat
 	if len(sources) == 0 {
 		return nil
 	}
-	found, err := r.askKafka(ctx, view, k, sources)
+	found, err := r.queryKafka(ctx, view, k, sources)
 	var out []api.MissingRecord
 	for i, s := range sources {
 		m := api.MissingRecord{
@@ -353,8 +353,8 @@ func (r *Recoverer) describe(ctx context.Context, view *catalog.Snapshot, k *cat
 	return out
 }
 
-// askKafka fills in the offsets that Kafka still has for a connector's sources.
-func (r *Recoverer) askKafka(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector,
+// queryKafka fills in the offsets that Kafka still has for a connector's sources.
+func (r *Recoverer) queryKafka(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector,
 	sources []ingest.RereadSource) ([]ingest.RereadSource, error) {
 	configured := r.Connectors()
 	i := slices.IndexFunc(configured, func(c configs.Connector) bool { return c.Name == k.Name })
@@ -376,14 +376,14 @@ func (r *Recoverer) askKafka(ctx context.Context, view *catalog.Snapshot, k *cat
 
 // ServePlan responds with what a recovery would do.
 func (r *Recoverer) ServePlan(w http.ResponseWriter, req *http.Request) error {
-	plan, err := r.asked(req)
+	plan, err := r.planFor(req)
 	if err != nil {
 		return err
 	}
 	return web.WriteJSON(w, plan.Recovery)
 }
 
-func (r *Recoverer) asked(req *http.Request) (*recoveryPlan, error) {
+func (r *Recoverer) planFor(req *http.Request) (*recoveryPlan, error) {
 	q := req.URL.Query()
 	var lost []string
 	if text := q.Get("lost"); text != "" {
@@ -397,7 +397,7 @@ func (r *Recoverer) ServeRecover(w http.ResponseWriter, req *http.Request) error
 	if req.URL.Query().Get("lost") == "" {
 		return web.BadRequest("name the permanently lost nodes: lost=n2,n3")
 	}
-	plan, err := r.asked(req)
+	plan, err := r.planFor(req)
 	if err != nil {
 		return err
 	}
@@ -406,7 +406,7 @@ func (r *Recoverer) ServeRecover(w http.ResponseWriter, req *http.Request) error
 		if err := r.recoverCatalog(req.Context(), plan); err != nil {
 			return err
 		}
-		if plan, err = r.asked(req); err != nil { // plan again with the newest catalog
+		if plan, err = r.planFor(req); err != nil { // plan again with the newest catalog
 			return err
 		}
 	}

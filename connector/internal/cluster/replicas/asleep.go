@@ -47,14 +47,14 @@ func (r *Set) putToSleep(running *Replica) {
 	if r.Log.Bytes(raftlog.GroupID(running.ID), 0) > 0 && time.Since(running.sleepy) < sleepLogTimeout {
 		return // Run retries soon
 	}
-	if running.told.IsZero() && running.Group.IsLeader() {
+	if running.notified.IsZero() && running.Group.IsLeader() {
 		running.Group.TellFollowers()
-		running.told = time.Now()
+		running.notified = time.Now()
 	}
-	if time.Since(running.told) < ReconcileInterval {
+	if time.Since(running.notified) < ReconcileInterval {
 		return // let the followers truncate their logs first
 	}
-	failpoint.Reach(r.Reached, LogLetGo)
+	failpoint.Reach(r.Reached, LogTruncated)
 	if err := r.stop(running.ID); err != nil {
 		r.Logger.Error("replica not stopped", "tablet", running.ID, "error", err)
 		return
@@ -102,7 +102,7 @@ func (r *Set) Asleep(id catalog.TabletID) (*store.Tablet, error) {
 	tooMany := len(r.mu.asleep) > asleepOpen
 	r.mu.Unlock()
 	if tooMany {
-		r.lookNow()
+		r.reconcileNow()
 	}
 	if !known {
 		var spec store.Spec

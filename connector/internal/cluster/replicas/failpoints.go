@@ -9,7 +9,7 @@ type Point int
 
 // The failpoints, in the order in which a tablet reaches them.
 const (
-	LogLetGo       Point = iota // a sleeping tablet's log is truncated; its replica still runs
+	LogTruncated   Point = iota // a sleeping tablet's log is truncated; its replica still runs
 	ReplicaStopped              // the replica has stopped
 	TabletWoken                 // the catalog has woken the tablet for a late row; this node does not know yet
 	FilesDeleted                // the replica is no longer assigned here, and only its log remains

@@ -50,7 +50,7 @@ func (r *Set) openMissing() {
 			r.mu.Lock()
 			delete(r.mu.missing, id)
 			r.mu.Unlock()
-			r.lookNow()
+			r.reconcileNow()
 		}
 	}
 }

@@ -101,7 +101,7 @@ func (r *Set) repair(view *catalog.Snapshot, t *catalog.Tablet, reason error) {
 		} else if err == nil {
 			r.Logger.Info("replica repaired", "tablet", t.ID, "from", from)
 		}
-		r.lookNow()
+		r.reconcileNow()
 	})
 }
 
@@ -183,7 +183,7 @@ func (r *Set) fetchManifest(ctx context.Context, id store.ID, least uint64) ([]b
 	}
 	var errs []error
 	for _, node := range nodes {
-		a, err := AskManifest(ctx, r.Log, node, raftlog.GroupID(id), least)
+		a, err := RequestManifest(ctx, r.Log, node, raftlog.GroupID(id), least)
 		if err == nil {
 			r.repairedFrom(catalog.TabletID(id), node)
 			return a.Manifest, nil
@@ -222,8 +222,8 @@ type Manifest struct {
 	Manifest []byte          `json:"manifest"`
 }
 
-// AskManifest requests the manifest of a group from a node.
-func AskManifest(ctx context.Context, raft *raftlog.Log, node string, id raftlog.GroupID, least uint64) (a Manifest, err error) {
+// RequestManifest requests the manifest of a group from a node.
+func RequestManifest(ctx context.Context, raft *raftlog.Log, node string, id raftlog.GroupID, least uint64) (a Manifest, err error) {
 	return peer.Call[Manifest](ctx, raft, node, peer.MethodManifest, manifestRequest{id, least})
 }
 

@@ -26,13 +26,13 @@ import (
 
 // Replica is a tablet replica running on this node.
 type Replica struct {
-	ID      catalog.TabletID
-	Tablet  *store.Tablet
-	Group   *raftlog.Group
-	Applied *atomic.Int64 // bytes of entries applied since began
-	began   time.Time
-	sleepy  time.Time // when the tablet was first seen asleep in the catalog; owned by the Run goroutine
-	told    time.Time // when this leader announced that all is committed; owned by the Run goroutine
+	ID       catalog.TabletID
+	Tablet   *store.Tablet
+	Group    *raftlog.Group
+	Applied  *atomic.Int64 // bytes of entries applied since began
+	began    time.Time
+	sleepy   time.Time // when the tablet was first seen asleep in the catalog; owned by the Run goroutine
+	notified time.Time // when this leader announced that all is committed; owned by the Run goroutine
 }
 
 // Options are the dependencies of a Set.
@@ -59,7 +59,7 @@ type Set struct {
 	self    catalog.Member
 	catalog *catalog.Catalog
 
-	look chan struct{} // signals Run to reconcile immediately
+	reconcileWanted chan struct{} // signals Run to reconcile immediately
 	// held lists the tablets that may have data here: those on disk at startup or assigned since,
 	// and not yet deleted. It is owned by the Run goroutine.
 	held map[catalog.TabletID]bool
@@ -92,7 +92,7 @@ const WorkDelete = "delete replica"
 
 // Open opens the store. It starts no replica.
 func Open(o Options) (r *Set, err error) {
-	r = &Set{Options: o, self: o.System.Self, catalog: o.System.Catalog, look: make(chan struct{}, 1)}
+	r = &Set{Options: o, self: o.System.Self, catalog: o.System.Catalog, reconcileWanted: make(chan struct{}, 1)}
 	r.mu.running = map[catalog.TabletID]*Replica{}
 	r.mu.repairs = map[catalog.TabletID]*repair{}
 	r.mu.asleep = map[catalog.TabletID]*asleepReplica{}
@@ -111,8 +111,8 @@ func Open(o Options) (r *Set, err error) {
 		}
 	}
 	s := o.Store
-	s.Replica, s.Home, s.Asleep, s.Failed = r.self.Node, o.Disks.Home, r.allAsleep, func(store.ID) { r.lookNow() }
-	s.Propose, s.IsLeader, s.Durable, s.Passed = r.proposeEntry, r.IsLeader, r.cutLog, r.passedInLog
+	s.Replica, s.Home, s.Asleep, s.Failed = r.self.Node, o.Disks.Home, r.allAsleep, func(store.ID) { r.reconcileNow() }
+	s.Propose, s.IsLeader, s.Durable, s.Passed = r.proposeEntry, r.IsLeader, r.truncateLog, r.passedInLog
 	s.Fetch, s.Manifest = r.fetchFile, r.fetchManifest
 	// StartSaved runs replicas before the format of an old directory is raised.
 	s.Merges = func() bool { return r.catalog.Snapshot().Format >= catalog.FormatMerges }
@@ -213,17 +213,17 @@ func (r *Set) Run(ctx context.Context) {
 		view.Pace(ctx)
 		select {
 		case <-view.Superseded():
-		case <-r.look:
+		case <-r.reconcileWanted:
 		case <-time.After(ReconcileInterval):
 		case <-ctx.Done():
 		}
 	}
 }
 
-// lookNow makes Run reconcile immediately.
-func (r *Set) lookNow() {
+// reconcileNow makes Run reconcile immediately.
+func (r *Set) reconcileNow() {
 	select {
-	case r.look <- struct{}{}:
+	case r.reconcileWanted <- struct{}{}:
 	default:
 	}
 }
@@ -478,8 +478,8 @@ func (r *Set) IsLeader(id store.ID) bool {
 	return running != nil && running.Group.IsLeader()
 }
 
-// cutLog truncates the log entries that a tablet has flushed.
-func (r *Set) cutLog(id store.ID) {
+// truncateLog truncates the log entries that a tablet has flushed.
+func (r *Set) truncateLog(id store.ID) {
 	if running := r.Get(catalog.TabletID(id)); running != nil {
 		running.Group.Cut()
 	}

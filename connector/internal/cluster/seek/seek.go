@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	settleTimeout = 5 * time.Second // for the cut before a seek, and for the fences after it
-	settlePoll    = 50 * time.Millisecond
+	awaitTimeout = 5 * time.Second // for the cut before a seek, and for the fences after it
+	awaitPoll    = 50 * time.Millisecond
 )
 
 // Seek moves the checkpoints of a paused or stopped connector, all or none. A dry run also accepts
@@ -35,19 +35,19 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 	if err != nil {
 		return plan, err
 	}
-	k, settled := s.settle(ctx, k, req.Force)
+	k, ready := s.awaitCut(ctx, k, req.Force)
 	switch {
 	case k.Desired == catalog.Running && !req.DryRun:
 		return plan, web.Errorf(http.StatusBadRequest, "connector_running",
 			"connector %s is running: pause it first, with nyala connector pause %s", name, name)
-	case !settled && k.Coming != nil:
+	case !ready && k.Coming != nil:
 		return plan, web.Errorf(http.StatusConflict, "settings_changing", "connector %s: %s: see nyala status",
 			name, s.waits(k, nil, k.Unread))
-	case !settled && k.Restored:
+	case !ready && k.Restored:
 		return plan, web.Errorf(http.StatusBadRequest, "connector_restored",
 			"connector %s was restored between two checkpoints: resume and pause it first, or pass --force if Kafka has lost the records",
 			name)
-	case !settled:
+	case !ready:
 		return plan, web.Errorf(http.StatusConflict, "connector_pausing",
 			"connector %s is still pausing: %s. Wait, or pass --force if Kafka has lost these records",
 			name, s.waits(k, s.topicNames(ctx, c), k.Unread))
@@ -80,15 +80,15 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 		return plan, err
 	}
 	s.Logger.Warn("checkpoints moved", "connector", name, "partitions", len(moves), "reread", plan.Reread, "skipped", plan.Skipped)
-	s.settle(ctx, k, true) // so that the caller usually sees the gaps; the leader finishes in any case
+	s.awaitCut(ctx, k, true) // so that the caller usually sees the gaps; the leader finishes in any case
 	plan.Applied = true
 	return plan, nil
 }
 
-// settle waits briefly until a paused connector has no pending version and, unless force is set,
+// awaitCut waits briefly until a paused connector has no pending version and, unless force is set,
 // has reached its cut.
-func (s *Server) settle(ctx context.Context, k *catalog.Connector, force bool) (_ *catalog.Connector, settled bool) {
-	ctx, cancel := context.WithTimeout(ctx, settleTimeout)
+func (s *Server) awaitCut(ctx context.Context, k *catalog.Connector, force bool) (_ *catalog.Connector, ready bool) {
+	ctx, cancel := context.WithTimeout(ctx, awaitTimeout)
 	defer cancel()
 	for ctx.Err() == nil {
 		view := s.System.Catalog.Snapshot()
@@ -98,7 +98,7 @@ func (s *Server) settle(ctx context.Context, k *catalog.Connector, force bool) (
 		if k.Desired == catalog.Running || k.Coming == nil && (force || k.AtCut(s.System.Catalog.Checkpoint)) {
 			return k, true
 		}
-		view.AwaitChange(ctx, settlePoll)
+		view.AwaitChange(ctx, awaitPoll)
 	}
 	return k, false
 }

@@ -183,11 +183,11 @@ func (s *Group) Latest(ctx context.Context) (*catalog.Snapshot, error) {
 }
 
 // CreateCheckpoints creates the sources' first checkpoints, and returns their values. An existing
-// checkpoint is kept. life is the life of the sources' connector.
-func (s *Group) CreateCheckpoints(ctx context.Context, life uint32, sources []offsets.Source, starts []int64) ([]int64, error) {
+// checkpoint is kept. incarnation is that of the sources' connector.
+func (s *Group) CreateCheckpoints(ctx context.Context, incarnation uint32, sources []offsets.Source, starts []int64) ([]int64, error) {
 	c := catalog.CreateCheckpoints{}
 	for i, source := range sources {
-		c.Checkpoints = append(c.Checkpoints, catalog.Checkpoint{Source: catalog.WithLife(source, life), Next: starts[i]})
+		c.Checkpoints = append(c.Checkpoints, catalog.Checkpoint{Source: catalog.WithLife(source, incarnation), Next: starts[i]})
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
 	defer cancel()
@@ -199,10 +199,10 @@ func (s *Group) CreateCheckpoints(ctx context.Context, life uint32, sources []of
 }
 
 // RaiseCheckpoints advances the checkpoints of sources. It never moves one back.
-func (s *Group) RaiseCheckpoints(ctx context.Context, life uint32, next map[offsets.Source]int64) error {
+func (s *Group) RaiseCheckpoints(ctx context.Context, incarnation uint32, next map[offsets.Source]int64) error {
 	c := catalog.RaiseCheckpoints{}
 	for source, at := range next {
-		c.Checkpoints = append(c.Checkpoints, catalog.Checkpoint{Source: catalog.WithLife(source, life), Next: at})
+		c.Checkpoints = append(c.Checkpoints, catalog.Checkpoint{Source: catalog.WithLife(source, incarnation), Next: at})
 	}
 	ctx, cancel := context.WithTimeout(ctx, s.Timeout())
 	defer cancel()

@@ -11,7 +11,7 @@ import (
 	"nyala/connector/catalog"
 )
 
-const settlePoll = 50 * time.Millisecond // checkpoints do not signal their changes
+const awaitPoll = 50 * time.Millisecond // checkpoints do not signal their changes
 
 // ServeDesired returns the route that sets a state. A stop waits for its cut, because a change of the
 // offsets usually follows.
@@ -40,10 +40,10 @@ func (s *Server) setDesired(ctx context.Context, k *Connector, desired catalog.D
 
 // await updates k until its state is accepted. It returns false after settleLimit.
 func (s *Server) await(ctx context.Context, k *Connector, accept func(state string) bool) bool {
-	ctx, cancel := context.WithTimeout(ctx, settleLimit)
+	ctx, cancel := context.WithTimeout(ctx, awaitLimit)
 	defer cancel()
 	for !accept(s.stateOf(k)) && ctx.Err() == nil {
-		k.view.AwaitChange(ctx, settlePoll)
+		k.view.AwaitChange(ctx, awaitPoll)
 		k.view = s.System.Catalog.Snapshot()
 	}
 	return ctx.Err() == nil

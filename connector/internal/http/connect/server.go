@@ -28,7 +28,7 @@ const (
 	class        = "nyala.NyalaSinkConnector"
 	bodyBytesMax = 2 << 20
 	briefLimit   = 2 * time.Second  // for what a response can do without
-	settleLimit  = 20 * time.Second // for a change to reach the state that a client's next request expects
+	awaitLimit   = 20 * time.Second // for a change to reach the state that a client's next request expects
 )
 
 // Server serves the interface. It is safe for concurrent use.

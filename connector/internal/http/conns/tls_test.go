@@ -36,7 +36,7 @@ func TestLimitsHoldWithTLS(t *testing.T) {
 	t.Run("idle", TestIdleConnectionsAreEvicted)
 }
 
-func TestCutResponseNeverLooksCompleteWithTLS(t *testing.T) {
+func TestTruncatedResponseNeverLooksCompleteWithTLS(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)

@@ -47,11 +47,11 @@ func getProfile(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	debug, err := wholeNumber("debug", cmp.Or(query.Get("debug"), "0"), 0, 2)
+	debug, err := parseInteger("debug", cmp.Or(query.Get("debug"), "0"), 0, 2)
 	if err != nil {
 		return err
 	}
-	gc, err := wholeNumber("gc", cmp.Or(query.Get("gc"), "0"), 0, 1)
+	gc, err := parseInteger("gc", cmp.Or(query.Get("gc"), "0"), 0, 1)
 	if err != nil {
 		return err
 	}
@@ -70,7 +70,7 @@ func getCPUProfile(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	seconds, err := wholeNumber("seconds", cmp.Or(query.Get("seconds"), "30"), 1, profileSecondsMax)
+	seconds, err := parseInteger("seconds", cmp.Or(query.Get("seconds"), "30"), 1, profileSecondsMax)
 	if err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (s *Routes) getConfig(w http.ResponseWriter, r *http.Request) error {
 	return send(w, &out, true)
 }
 
-func wholeNumber(name, text string, least, most int) (int, error) {
+func parseInteger(name, text string, least, most int) (int, error) {
 	n, err := strconv.Atoi(text)
 	if err != nil || n < least || n > most {
 		return 0, web.BadRequest("%s: got %q, want an integer from %d to %d", name, text, least, most)

@@ -50,11 +50,11 @@ func (s *Routes) exportNow(ctx context.Context, e configs.Export) (done api.Expo
 	if s.WritesExport(e) {
 		return s.exportHere(ctx, e.Location())
 	}
-	said := status.Export(e, s.Cluster.Nodes(ctx))
-	if said.Node == "" {
-		return done, errors.New(said.Reason)
+	export := status.Export(e, s.Cluster.Nodes(ctx))
+	if export.Node == "" {
+		return done, errors.New(export.Reason)
 	}
-	err = s.Peers.Post(ctx, said.Node, "/internal/v1/exports/"+hex.EncodeToString([]byte(said.To)), &done)
+	err = s.Peers.Post(ctx, export.Node, "/internal/v1/exports/"+hex.EncodeToString([]byte(export.To)), &done)
 	return done, err
 }
 

@@ -37,7 +37,7 @@ func (s *Routes) wakeAndCompact(ctx context.Context, t *catalog.Tablet) (api.Tab
 	awake := *t
 	awake.Asleep = nil
 	for {
-		done, err := s.AskLeader(ctx, s.catalog.Snapshot(), &awake, Compact)
+		done, err := s.RunOnLeader(ctx, s.catalog.Snapshot(), &awake, Compact)
 		e, known := errors.AsType[*web.Error](err)
 		if !known || e.Code != codeNotLeader && e.Code != "tablet_unavailable" || !wait.Sleep(waking, wakePoll) {
 			return done, err

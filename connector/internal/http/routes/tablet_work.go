@@ -51,9 +51,9 @@ func noTablet(id string) error {
 	return web.Errorf(http.StatusNotFound, "tablet_not_found", "there is no tablet %q; GET /api/v1/status lists the tablets", id)
 }
 
-// AskLeader does the work locally if this node leads the tablet. Otherwise it tries each node with
-// a replica in turn.
-func (s *Routes) AskLeader(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, w Work) (done api.TabletWork, err error) {
+// RunOnLeader does the work locally if this node leads the tablet. Otherwise it tries each node
+// with a replica in turn.
+func (s *Routes) RunOnLeader(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, w Work) (done api.TabletWork, err error) {
 	if w == Compact && t.Asleep != nil && t.Asleep.Purged < lastDrop(view, t) && !view.IsDropped(t) {
 		return s.wakeAndCompact(ctx, t)
 	}

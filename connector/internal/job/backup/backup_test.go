@@ -166,7 +166,7 @@ func TestWrongClockExpiresNoBackup(t *testing.T) {
 	})
 }
 
-func TestBackupHasTheDefinitionInForce(t *testing.T) {
+func TestBackupHasTheActiveDefinition(t *testing.T) {
 	clustertest.WithBackups(t, 3, nil, func(c *clustertest.Cluster) {
 		c.AwaitRevision(1)
 		file := c.EditedFile()

@@ -82,7 +82,7 @@ func (b *run) write(ctx context.Context) (*vault.Manifest, error) {
 		return nil, err
 	}
 	b.Step("flushing tablets")
-	c, err := b.takeCut(ctx)
+	c, err := b.takeSnapshot(ctx)
 	if err != nil {
 		return nil, err
 	}
@@ -90,7 +90,7 @@ func (b *run) write(ctx context.Context) (*vault.Manifest, error) {
 	if err != nil {
 		return nil, err
 	}
-	d, err := b.Definition.InForce(c.view)
+	d, err := b.Definition.Active(c.view)
 	if err != nil {
 		return nil, err
 	}
@@ -104,7 +104,8 @@ func (b *run) write(ctx context.Context) (*vault.Manifest, error) {
 	return m, b.lease.Complete(ctx, m)
 }
 
-// uploadAsleep uploads the sleeping tablets before the cut, which thousands of them would prolong.
+// uploadAsleep uploads the sleeping tablets before the snapshot, which thousands of them would
+// prolong.
 func (b *run) uploadAsleep(ctx context.Context, view *catalog.Snapshot) error {
 	if err := b.readLast(ctx, view.Cluster); err != nil {
 		return err
@@ -112,7 +113,7 @@ func (b *run) uploadAsleep(ctx context.Context, view *catalog.Snapshot) error {
 	parts := slices.DeleteFunc(phases(view)[0], func(p *part) bool { return p.Asleep == nil || b.reuse(p) })
 	err := each(ctx, parts, vault.AtOnce, func(ctx context.Context, p *part) (err error) {
 		if p.pinned, err = b.pin(ctx, view, p.Tablet); err != nil {
-			return ctx.Err() // it may have been woken or dropped, and the cut tries again
+			return ctx.Err() // it may have been woken or dropped, and the snapshot tries again
 		}
 		return b.upload(ctx, p)
 	})
@@ -187,7 +188,7 @@ func (b *run) upload(ctx context.Context, p *part) error {
 func (b *run) expire(ctx context.Context, to string, newest *vault.Manifest) error {
 	b.Step("deleting expired backups")
 	view := b.System.Catalog.Snapshot()
-	d, err := b.Definition.InForce(view)
+	d, err := b.Definition.Active(view)
 	if err != nil {
 		return err
 	}

@@ -101,7 +101,7 @@ func (r *round) problem(topic, format string, args ...any) {
 const (
 	noRecords = "it has no records yet, and gets its table with the first"
 	// The remedy names no topic, so that the status can list all topics with one cause together.
-	byHand = "add a table for it (`nyala config infer --topic TOPIC` proposes one), or list that table in `skip_tables`"
+	manualRemedy = "add a table for it (`nyala config infer --topic TOPIC` proposes one), or list that table in `skip_tables`"
 )
 
 func (r *round) run(ctx context.Context) {
@@ -160,7 +160,7 @@ func (r *round) fail(topic string, f failure) {
 	if r.failed[topic] = f; errors.Is(f.err, infer.ErrNoValues) {
 		r.note(topic, noRecords)
 	} else {
-		r.problem(topic, "%s: %s", strings.Join(strings.Fields(f.err.Error()), " "), byHand)
+		r.problem(topic, "%s: %s", strings.Join(strings.Fields(f.err.Error()), " "), manualRemedy)
 	}
 }
 

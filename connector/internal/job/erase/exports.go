@@ -123,11 +123,11 @@ func (r *run) purgeExport(ctx context.Context, e configs.Export) error {
 	if r.Scheduler.Mine(e) {
 		return r.purgeExportHere(ctx, q)
 	}
-	said := status.Export(e, r.Nodes(ctx))
-	if said.Node == "" {
-		return errors.New(said.Reason)
+	export := status.Export(e, r.Nodes(ctx))
+	if export.Node == "" {
+		return errors.New(export.Reason)
 	}
-	return r.Peers.PostJSON(ctx, said.Node, ExportPath, q, new(struct{}))
+	return r.Peers.PostJSON(ctx, export.Node, ExportPath, q, new(struct{}))
 }
 
 // ServeExport purges an export for another node.

@@ -21,17 +21,17 @@ import (
 // hashing is what the connectors of a table's lineage hash, or once did. Each secret is tried on each
 // column, because a superfluous hash matches nothing.
 type hashing struct {
-	table         *catalog.Table
-	ever, inForce []string // names of columns
-	secrets       []transform.Secret
-	used          []string // the hashed columns of the conditions that were rewritten
+	table        *catalog.Table
+	ever, active []string // names of columns
+	secrets      []transform.Secret
+	used         []string // the hashed columns of the conditions that were rewritten
 }
 
 func hashingOf(view *catalog.Snapshot, t *catalog.Table) *hashing {
 	h := &hashing{table: t}
 	for _, s := range settingsOf(view, t) {
-		if h.add(s.Transforms.Hash, s.Transforms.Secret); s.inForce {
-			h.inForce = append(h.inForce, s.Transforms.Hash...)
+		if h.add(s.Transforms.Hash, s.Transforms.Secret); s.active {
+			h.active = append(h.active, s.Transforms.Hash...)
 		}
 	}
 	return h
@@ -40,16 +40,16 @@ func hashingOf(view *catalog.Snapshot, t *catalog.Table) *hashing {
 // connectorSettings are those that a connector has, or once had.
 type connectorSettings struct {
 	ingest.Settings
-	inForce bool
+	active bool
 }
 
 // settingsOf lists the settings of the connectors of a table's lineage, newest first. It also reads the
 // revisions that hash or rescue, which outlast the settings versions.
 func settingsOf(view *catalog.Snapshot, t *catalog.Table) (all []connectorSettings) {
 	var tables, connectors []string
-	add := func(text string, inForce bool) {
+	add := func(text string, active bool) {
 		s, _ := control.ParseSettings(text) // those of a newer release are in a revision, too
-		all = append(all, connectorSettings{s, inForce})
+		all = append(all, connectorSettings{s, active})
 	}
 	for _, of := range slices.Insert(view.Copies(t), 0, t) {
 		tables = append(tables, of.Name, of.FormerName)
@@ -128,7 +128,7 @@ func (h *hashing) rewriteNode(n *where.Node) error {
 	}
 	h.used = append(h.used, c.Name)
 	if n.Op != where.Equal && n.Op != where.NotEqual && n.Op != where.In {
-		if slices.Contains(h.inForce, c.Name) {
+		if slices.Contains(h.active, c.Name) {
 			return fmt.Errorf("column %s is hashed, so %s cannot compare its clear values: use = or in", c.Name, n.Op)
 		}
 		return nil

@@ -56,14 +56,14 @@ type matcher struct {
 
 func (s *Server) newMatcher(ctx context.Context, q *request, view *catalog.Snapshot, rows *selection, contains search) *matcher {
 	m := &matcher{request: q, view: view, rows: rows, contains: contains, probes: map[string]*ingest.Probe{}}
-	m.values, m.long = searchesOf(rows.asked)
+	m.values, m.long = searchesOf(rows.requested)
 	m.decode = func(b *batch.Batch, row int) (matches, known bool) {
 		source := sourceOf(b, row)
 		if m.probes[source.Connector] == nil {
 			k, _ := view.Connector(source.Connector)
 			o, _ := s.OptionsOf(configs.Connector{Name: k.Name, Table: k.Table}) // Match fails if it lacks the registry
 			m.probes[k.Name] = &ingest.Probe{
-				Condition: rows.asked.Condition(), Versions: control.SettingsVersions(k, rows.table, decode.NewestRules),
+				Condition: rows.requested.Condition(), Versions: control.SettingsVersions(k, rows.table, decode.NewestRules),
 				Registry: o.Kafka.Registry,
 			}
 		}

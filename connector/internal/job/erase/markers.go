@@ -43,7 +43,7 @@ func (d *tabletDelete) renewMarkers(ctx context.Context) (int64, error) {
 				appendMarker(rows, table, b, row)
 			}
 		}
-		return d.remember(ctx, table, rows.View())
+		return d.addMarkers(ctx, table, rows.View())
 	})
 }
 
@@ -57,7 +57,7 @@ func appendMarker(rows *batch.Builder, table *schema.Schema, b *batch.Batch, row
 	}
 }
 
-func (d *tabletDelete) remember(ctx context.Context, table *schema.Schema, b batch.Batch) error {
+func (d *tabletDelete) addMarkers(ctx context.Context, table *schema.Schema, b batch.Batch) error {
 	if b.Rows == 0 {
 		return nil
 	}

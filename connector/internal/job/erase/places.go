@@ -26,7 +26,7 @@ const (
 // holders are in the order that the package comment explains. Reads and aggregates cache no rows, and
 // the files of a verification have only keyed digests.
 var holders = []holder{
-	{"dropped columns", (*run).purgeDroppedColumns, ofRows | notDry},
+	{"dropped columns", (*run).removeDroppedColumns, ofRows | notDry},
 	{"records that connectors will read again", (*run).awaitCheckpoints, ofRows | notDry},
 	{"dead letters and their replayed rows", (*run).purgeSystemTables, ofRows},
 	{"tables of rebuilds and restores", (*run).listTables, ofRows},

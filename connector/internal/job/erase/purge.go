@@ -20,10 +20,10 @@ import (
 
 const downAfter = 10 * time.Second // how long a purge waits for a node that does not respond
 
-// purgeDroppedColumns compacts away the dropped columns that had the name of one in the condition. They
-// cannot be searched, but nobody needs their values.
-func (r *run) purgeDroppedColumns(ctx context.Context) error {
-	if len(namesakes(r.selected.rows.asked)) == 0 {
+// removeDroppedColumns compacts away the dropped columns that had the name of one in the condition.
+// They cannot be searched, but nobody needs their values.
+func (r *run) removeDroppedColumns(ctx context.Context) error {
+	if len(droppedWithSameName(r.selected.rows.requested)) == 0 {
 		return nil
 	}
 	return r.compact(ctx, r.target())
@@ -41,8 +41,9 @@ func (r *run) compact(ctx context.Context, t *catalog.Table) error {
 	return nil
 }
 
-// namesakes lists the dropped columns and fields that had the name of one in a plan's conditions.
-func namesakes(plan *query.Plan) (found []schema.Former) {
+// droppedWithSameName lists the dropped columns and fields that had the name of one in a plan's
+// conditions.
+func droppedWithSameName(plan *query.Plan) (found []schema.Former) {
 	ids := plan.Condition().Columns()
 	for _, path := range plan.Condition().Paths() {
 		ids = append(ids, path.IDs...)
@@ -92,7 +93,7 @@ func (r *run) record(ctx context.Context) error {
 	s, err := r.settle(ctx, r.target(), func(*catalog.Table) []catalog.TabletID { return nil })
 	if err == nil {
 		of := r.selected.of(r.Table)
-		forget := len(namesakes(of.asked)) > 0 || r.mayStore(ctx, of, droppedTablets(s.Table), s.Timestamp)
+		forget := len(droppedWithSameName(of.requested)) > 0 || r.mayStore(ctx, of, droppedTablets(s.Table), s.Timestamp)
 		_, err = r.commit(ctx, catalog.RecordPurge{Table: s.Table.ID, Forget: forget})
 	}
 	return err
@@ -102,10 +103,10 @@ func (r *run) record(ctx context.Context) error {
 func (r *run) awaitNodes(ctx context.Context) error {
 	began, heard := time.Now(), map[string]time.Time{}
 	for wait.Sleep(ctx, time.Second) {
-		said, view := r.Nodes(ctx).Said, r.System.Catalog.Snapshot()
+		reports, view := r.Nodes(ctx).Said, r.System.Catalog.Snapshot()
 		var waits []string
 		for _, n := range view.Nodes {
-			l, configured := said[n.Name]
+			l, configured := reports[n.Name]
 			if configured && l.Node.State != api.StateDown {
 				heard[n.Name] = time.Now()
 			}
@@ -114,7 +115,7 @@ func (r *run) awaitNodes(ctx context.Context) error {
 			}
 		}
 		if len(waits) == 0 {
-			r.listNodes(view, said)
+			r.listNodes(view, reports)
 			return nil
 		}
 		r.step("waiting for %s", waits[0])

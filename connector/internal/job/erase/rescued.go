@@ -54,7 +54,7 @@ func (r *run) selectRows(view *catalog.Snapshot, table string, contains search) 
 		wider += " or " + where.Text(&rowset.Predicate{Column: s.plan.Schema.Columns[cell].ID, Op: rowset.IsNotNull}, s.plan.Schema)
 	}
 	if s, err = r.selectFrom(view, table, []string{wider}, m.matches); err == nil {
-		s.asked, s.fits = m.plan, m.fits
+		s.requested, s.fits = m.plan, m.fits
 	}
 	return s, err
 }
@@ -125,7 +125,7 @@ func (m *rescueMatcher) fits(row []schema.Value) bool {
 	}
 	for i, r := range m.readers {
 		if c := &m.plan.Schema.Columns[r.column]; inside[i] != nil && c.Type.Nested() && !row[r.column].Null {
-			options[r.column] = append(options[r.column], m.restored(&r, c.AppendRecordJSON(nil, row[r.column]), inside[i])...)
+			options[r.column] = append(options[r.column], m.withRescued(&r, c.AppendRecordJSON(nil, row[r.column]), inside[i])...)
 		}
 	}
 	all, related = recordOf(nil, all...), recordOf(nil, related...)
@@ -139,10 +139,10 @@ func (m *rescueMatcher) fits(row []schema.Value) bool {
 	return false
 }
 
-// restored returns a nested column's cell with the values that were rescued from inside it: as they are,
-// and with each array replaced by its first element that has a value of the condition. A cell for each
-// value would take quadratic time.
-func (m *rescueMatcher) restored(r *rescueReader, cell []byte, fields []rescued.Field) (cells []schema.Value) {
+// withRescued returns a nested column's cell with the values that were rescued from inside it: as
+// they are, and with each array replaced by its first element that has a value of the condition. A
+// cell for each value would take quadratic time.
+func (m *rescueMatcher) withRescued(r *rescueReader, cell []byte, fields []rescued.Field) (cells []schema.Value) {
 	elements := slices.Clone(fields)
 	for i, f := range fields {
 		for e := decode.MembersOf(f.Value); f.Value[0] == '[' && e.Next(); {

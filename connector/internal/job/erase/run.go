@@ -33,7 +33,7 @@ type run struct {
 	*request
 	selected   selections
 	progress   job.Progress
-	connectors []configs.Connector // of the definition in force
+	connectors []configs.Connector // of the active definition
 	logs       sync.Map            // by connector: a function that lists its partitions once
 	doubtful   atomic.Bool         // see rescueMatcher
 	mu         struct {
@@ -57,7 +57,7 @@ func (r *run) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defined, err := r.InForce(view)
+	defined, err := r.Active(view)
 	if err != nil {
 		return err
 	}

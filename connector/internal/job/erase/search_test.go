@@ -59,7 +59,7 @@ func TestReplayedRowPredatesAFieldOfTheSameName(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	of, rows := &selection{asked: plan}, batch.NewBuilder(columns, 0).View()
+	of, rows := &selection{requested: plan}, batch.NewBuilder(columns, 0).View()
 	for version, want := range map[uint32]bool{1: false, 2: true} {
 		if _, known := replayMatches(of, batch.AppendRows(nil, &rows, batch.Header{SchemaVersion: version})); known != want {
 			t.Errorf("a row of version %d: got known %v", version, known)

@@ -31,11 +31,11 @@ type selection struct {
 	table *catalog.Table
 	plan  *query.Plan                        // its columns include the key
 	test  func(b *batch.Batch, row int) bool // applies after the plan's conditions; nil accepts all
-	// asked has the request's conditions, and fits selects a row by its values. plan and test may read
-	// more rows to find rescued values.
-	asked  *query.Plan
-	fits   func([]schema.Value) bool
-	before int64 // unless 0, rows that were written after this time stay
+	// requested has the request's conditions, and fits selects a row by its values. plan and test may
+	// read more rows to find rescued values.
+	requested *query.Plan
+	fits      func([]schema.Value) bool
+	before    int64 // unless 0, rows that were written after this time stay
 }
 
 // selections are those of a request. Any of them may be nil.
@@ -136,7 +136,7 @@ func (q *request) selectFrom(view *catalog.Snapshot, table string, conditions []
 		return nil, web.BadRequest("%v", err)
 	}
 	fits := func(row []schema.Value) bool { return plan.Condition().Fits(plan.Schema, row) }
-	return &selection{table: t, plan: plan, test: test, asked: plan, fits: fits}, nil
+	return &selection{table: t, plan: plan, test: test, requested: plan, fits: fits}, nil
 }
 
 // of returns the selection of a table, or nil.
@@ -152,7 +152,7 @@ func (s selections) of(table string) *selection {
 // replayMatches evaluates a selection on the row of a replayed dead letter. known is false if
 // the row has the columns from before a rebuild, or a dropped one in place of the condition's.
 func replayMatches(of *selection, entry []byte) (matches, known bool) {
-	s := of.asked.Schema
+	s := of.requested.Schema
 	w, err := parseClaim(entry)
 	if err != nil || w.Batch.Column(s.Columns[s.Key[0]].ID) == nil {
 		return false, false
@@ -164,8 +164,8 @@ func replayMatches(of *selection, entry []byte) (matches, known bool) {
 		}
 		matches = matches || of.fits(values)
 	}
-	return matches, !slices.ContainsFunc(namesakes(of.asked), func(d schema.Former) bool {
-		return w.Batch.Column(d.ID) != nil || len(of.asked.Condition().Paths()) > 0 && w.Header.SchemaVersion < d.Until
+	return matches, !slices.ContainsFunc(droppedWithSameName(of.requested), func(d schema.Former) bool {
+		return w.Batch.Column(d.ID) != nil || len(of.requested.Condition().Paths()) > 0 && w.Header.SchemaVersion < d.Until
 	})
 }
 

@@ -49,7 +49,7 @@ type Server struct {
 	Nodes     func(context.Context) control.Nodes
 	Times     func() catalog.Times
 	WriteRows func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error)
-	InForce   func(*catalog.Snapshot) (*configs.Config, error)
+	Active    func(*catalog.Snapshot) (*configs.Config, error)
 	OptionsOf func(configs.Connector) (ingest.Options, error)
 	Compact   func(context.Context, *catalog.Snapshot, *catalog.Tablet) error
 	Caches    Caches

@@ -13,9 +13,9 @@ import (
 	"nyala/connector/read"
 )
 
-func (r *run) listNodes(view *catalog.Snapshot, said map[string]api.Local) {
+func (r *run) listNodes(view *catalog.Snapshot, reports map[string]api.Local) {
 	for _, n := range view.Nodes {
-		switch fault := said[n.Name].Node.DiskFault; {
+		switch fault := reports[n.Name].Node.DiskFault; {
 		case n.PurgeDue != 0:
 			r.remains("node %s is down: it purges its disks before it serves again; if it never returns, wipe them", n.Name)
 		case fault != "":
@@ -43,7 +43,7 @@ func (r *run) listTables(ctx context.Context) error {
 // copyMayStore first compacts a copy that may have the values in a dropped column.
 func (r *run) copyMayStore(ctx context.Context, view *catalog.Snapshot, t *catalog.Table) bool {
 	of, err := r.selectRows(view, t.Name, r.selected.search)
-	if err != nil || !r.DryRun && len(namesakes(of.asked)) > 0 && (len(t.Dropped) > 0 || r.compact(ctx, t) != nil) {
+	if err != nil || !r.DryRun && len(droppedWithSameName(of.requested)) > 0 && (len(t.Dropped) > 0 || r.compact(ctx, t) != nil) {
 		return true
 	}
 	s, err := r.settle(ctx, t, func(t *catalog.Table) []catalog.TabletID { return read.Candidates(t, of.plan) })

@@ -1,6 +1,6 @@
 package rebuild
 
-// Settling a plan's doubts: the copy is compared with the new definition on the newest records.
+// Resolving a plan's doubts: the copy is compared with the new definition on the newest records.
 
 import (
 	"bytes"

@@ -22,7 +22,7 @@ type mover struct {
 	tree       decode.PathTree  // the columns that all those connectors read alike
 	hidden     decode.Drops
 	converters map[int]*rescued.Converter
-	cutter     decode.Cutter
+	remover    decode.Cutter
 
 	// These describe the current row.
 	row   oldRow
@@ -85,14 +85,14 @@ func (m *mover) move(cell schema.Value, row oldRow, moved map[int]schema.Value) 
 		}
 		for _, path := range drops {
 			if m.settings.Dropped(slices.Concat(f.Path, path)) { // a hashed column must see its field first
-				f.Value = m.cutter.Without(nil, f.Value, path)
+				f.Value = m.remover.Without(nil, f.Value, path)
 			}
 		}
 		if node != nil && len(f.Steps) == len(f.Path) {
 			f.Value = m.take(node, f.Value)
 		}
 		for i := 0; i < len(drops) && f.Value != nil; i++ {
-			f.Value = m.cutter.Without(nil, f.Value, drops[i])
+			f.Value = m.remover.Without(nil, f.Value, drops[i])
 		}
 		if f.Value == nil || dropped {
 			continue

@@ -16,7 +16,7 @@ import (
 
 // Finish applies a connector's existing claims.
 func (s *Replayer) Finish(ctx context.Context, connector string) error {
-	return s.restore(ctx, connector)
+	return s.resend(ctx, connector)
 }
 
 // sendable returns the claims to send, by table. It leaves out those from before a rebuild: their

@@ -91,7 +91,7 @@ type Options struct {
 // Replayer starts the replays of a node.
 type Replayer struct {
 	Options
-	restored sync.Map // by connector, the life whose claims this node has applied again
+	resent sync.Map // by connector, the incarnation whose claims this node has applied again
 }
 
 // New returns a Replayer.
@@ -235,7 +235,7 @@ func (r *Replay) judge(ctx context.Context, connector string, l *ingest.DeadLett
 	return v, j.Table(), err
 }
 
-// judgeOf creates a connector's judge. It uses the settings in force, which are the same on all
+// judgeOf creates a connector's judge. It uses the active settings, which are the same on all
 // nodes.
 func (s *Replayer) judgeOf(name string) (*ingest.Judge, error) {
 	connectors := s.Connectors()

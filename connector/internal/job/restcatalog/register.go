@@ -26,10 +26,10 @@ import (
 )
 
 const (
-	timeout          = time.Minute      // of a registration
-	replaceTimeout   = 20 * time.Second // of a drop with its registration, and of the repair after a failure
-	restoreAttempts  = 3
-	responseBytesMax = 64 << 20 // a table's metadata lists all snapshots
+	timeout            = time.Minute      // of a registration
+	replaceTimeout     = 20 * time.Second // of a drop with its registration, and of the repair after a failure
+	reregisterAttempts = 3
+	responseBytesMax   = 64 << 20 // a table's metadata lists all snapshots
 )
 
 type client struct {
@@ -175,17 +175,17 @@ func (t entry) replace(ctx context.Context, old, next string) error {
 		_, err = t.point(ctx, next, false)
 	}
 	if err != nil {
-		return errors.Join(err, t.restore(context.WithoutCancel(ctx), old))
+		return errors.Join(err, t.reregister(context.WithoutCancel(ctx), old))
 	}
 	return nil
 }
 
-// restore registers a file again, unless the table exists: a request whose response was lost may
+// reregister registers a file again, unless the table exists: a request whose response was lost may
 // have been applied.
-func (t entry) restore(ctx context.Context, old string) (err error) {
+func (t entry) reregister(ctx context.Context, old string) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, replaceTimeout)
 	defer cancel()
-	for range restoreAttempts {
+	for range reregisterAttempts {
 		var status int
 		if status, err = t.point(ctx, old, false); err == nil || status == http.StatusConflict {
 			return nil

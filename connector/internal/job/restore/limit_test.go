@@ -28,7 +28,7 @@ func TestRestoreKeepsEarlySleep(t *testing.T) {
 				defer c.StopAll()
 				c.ProduceOldDays(days)
 				c.AwaitTables("n1")
-				c.AwaitThat("a tablet sleeps ahead of the checkpoint", func() bool { return c.EventsTable().Early != nil })
+				c.AwaitThat("a tablet sleeps ahead of the checkpoint", func() bool { return c.EventsTable().SleepLedger != nil })
 				c.BackUp(clustertest.Vault)
 				c.SleepAfter = time.Second
 				c.ReplaceCluster(1)
@@ -36,7 +36,7 @@ func TestRestoreKeepsEarlySleep(t *testing.T) {
 
 				n := c.Nodes["n1"]
 				restored := func() *catalog.Table { t, _ := n.Catalog.Snapshot().Table(table); return t }
-				if restored().Early == nil {
+				if restored().SleepLedger == nil {
 					t.Fatal("the restored table has forgotten the tablets that slept early")
 				}
 				checkpoint := n.Catalog.Checkpoints()[0]
@@ -45,13 +45,13 @@ func TestRestoreKeepsEarlySleep(t *testing.T) {
 					t.Errorf("at checkpoint %d, a snapshot claims no record from %d on, want 0 and %d",
 						checkpoint.Next, settled.Nothing[checkpoint.Source], days)
 				}
-				first, _ := restored().Partition(restored().Early.Low)
+				first, _ := restored().Partition(restored().SleepLedger.Low)
 				_, err = n.System.Commit(t.Context(), catalog.DropRanges{Table: table, Below: first.High})
 				if no, ok := errors.AsType[*catalog.RefusedError](err); !ok || no.Code != catalog.TableInUse {
 					t.Errorf("the drop of a range whose records will be read again: got %v", err)
 				}
 				c.ResumeConnector(checkpoint.Source.Connector)
-				c.AwaitThat("the checkpoint passes", func() bool { return restored().Early == nil })
+				c.AwaitThat("the checkpoint passes", func() bool { return restored().SleepLedger == nil })
 				c.AwaitRestored(table, "id", days)
 			})
 		})

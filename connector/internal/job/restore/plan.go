@@ -124,11 +124,11 @@ func (p *plan) adapt(cluster configs.Cluster, view *catalog.Snapshot) {
 		d.Creators = nil // they would create the tables that were not requested
 	}
 	for _, t := range p.Tables {
-		if t.Early != nil { // it stands for the ledgers of sleeping tablets, which are renamed as they are staged
-			for i, at := range t.Early.Ledger {
-				t.Early.Ledger[i].Source = renamed(p.names, at.Source)
+		if t.SleepLedger != nil { // it stands for the ledgers of sleeping tablets, which are renamed as they are staged
+			for i, at := range t.SleepLedger.Offsets {
+				t.SleepLedger.Offsets[i].Source = renamed(p.names, at.Source)
 			}
-			slices.SortFunc(t.Early.Ledger, func(a, b catalog.Checkpoint) int { return a.Source.Compare(b.Source) })
+			slices.SortFunc(t.SleepLedger.Offsets, func(a, b catalog.Checkpoint) int { return a.Source.Compare(b.Source) })
 		}
 	}
 }

@@ -22,11 +22,11 @@ func TestRestoreContinuesAtTheCheckpoints(t *testing.T) {
 	clustertest.WithBackups(t, 3, nil, func(c *clustertest.Cluster) {
 		c.BackUpAround("backup.pinned", func() { c.Produce(100, 200); time.Sleep(5 * time.Second) })
 		c.ReplaceCluster(3)
-		cut := c.Arm("restore.copied", "n2", 1, 0.5)
+		trap := c.Arm("restore.copied", "n2", 1, 0.5)
 		_, err := c.BeginRestore(api.RestoreRequest{})
 		c.Must(err)
 		c.AwaitStatusText(false, "the restore of backup")
-		<-cut.Fired
+		<-trap.Fired
 		c.Kill("n2", 0)
 		c.Start("n2")
 		time.Sleep(10 * time.Second)

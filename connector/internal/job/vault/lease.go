@@ -59,15 +59,15 @@ func (v *Vault) Acquire(ctx context.Context, owner string, waiting func(holder s
 			return l, l.start(ctx)
 		}
 		waiting(locks[i])
-		if err := errors.Join(l.unlock(ctx, owner), l.outwait(ctx, locks[i])); err != nil {
+		if err := errors.Join(l.unlock(ctx, owner), l.awaitExpiry(ctx, locks[i])); err != nil {
 			return nil, err
 		}
 		l.until.Store(nil)
 	}
 }
 
-// outwait returns when another node's lock is gone, and removes it if it is not renewed.
-func (l *Lease) outwait(ctx context.Context, holder string) error {
+// awaitExpiry returns when another node's lock is gone, and removes it if it is not renewed.
+func (l *Lease) awaitExpiry(ctx context.Context, holder string) error {
 	seen, since := "", time.Now()
 	for wait.Sleep(ctx, rand.N(2*time.Second)) {
 		switch now, err := place.Read(ctx, l.Place, locksDir+"/"+holder); {

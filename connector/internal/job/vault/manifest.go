@@ -59,7 +59,7 @@ type Manifest struct {
 	ID         ID              `json:"id"`
 	Format     int             `json:"format"` // the data format of the catalog and the objects
 	Cluster    catalog.Cluster `json:"cluster"`
-	At         catalog.Micros  `json:"at"`         // the catalog's clock before the cut
+	At         catalog.Micros  `json:"at"`         // the catalog's clock before the backup's snapshot
 	Definition string          `json:"definition"` // as from configs.Config.StoredDefinition
 	catalog.SavedState
 }

@@ -68,16 +68,16 @@ func (r *Recorder) ownEvents() []api.Event {
 	return append(r.events.list(), newEvent(started, api.EventNode, "node %s started, with version %s", r.Node, r.Version))
 }
 
-// trouble is a failure that lasts.
-type trouble struct {
+// failure is a failure that lasts.
+type failure struct {
 	since    time.Time
 	recorded bool
 }
 
-// noteTroubles records the failures that two calls in a row have seen, and their ends.
-func (r *Recorder) noteTroubles() {
-	now, texts := r.Wall(), r.Troubles()
-	for text, t := range r.troubles {
+// noteFailures records the failures that two calls in a row have seen, and their ends.
+func (r *Recorder) noteFailures() {
+	now, texts := r.Wall(), r.ActiveFailures()
+	for text, t := range r.failures {
 		lasts := slices.Contains(texts, text)
 		if lasts && !t.recorded {
 			t.recorded = true
@@ -86,12 +86,12 @@ func (r *Recorder) noteTroubles() {
 			r.events.add(newEvent(now, api.EventRecovery, "resolved: %s", text))
 		}
 		if !lasts {
-			delete(r.troubles, text)
+			delete(r.failures, text)
 		}
 	}
 	for _, text := range texts {
-		if r.troubles[text] == nil {
-			r.troubles[text] = &trouble{since: time.Now()}
+		if r.failures[text] == nil {
+			r.failures[text] = &failure{since: time.Now()}
 		}
 	}
 }

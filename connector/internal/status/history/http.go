@@ -25,8 +25,8 @@ const (
 	EventsPath  = "/internal/v1/events"
 )
 
-// settle is how long a step is withheld, so that all nodes have sampled it.
-const settle = time.Second
+// sampleDelay is how long a step is withheld, so that all nodes have sampled it.
+const sampleDelay = time.Second
 
 // ServeHistory responds with api.History.
 func (r *Recorder) ServeHistory(w http.ResponseWriter, req *http.Request) error {
@@ -38,7 +38,7 @@ func (r *Recorder) ServeHistory(w http.ResponseWriter, req *http.Request) error 
 	now := r.Now()
 	since = max(since, now.Add(-span).Unix())
 	parts, _ := gather(req.Context(), r, SamplesPath+strconv.FormatInt(since, 10), r.own(since))
-	return web.WriteCompactJSON(w, merge(parts, now.Add(-settle).Unix()))
+	return web.WriteCompactJSON(w, merge(parts, now.Add(-sampleDelay).Unix()))
 }
 
 // ServeOwnSamples responds with this node's api.History.
@@ -85,7 +85,7 @@ func gather[T any](ctx context.Context, r *Recorder, path string, own T) (parts 
 			others = append(others, n.ID)
 		}
 	}
-	said, failed := peer.QueryEach(ctx, others, status.Timeout, func(ctx context.Context, node string) (out T, _ error) {
+	reports, failed := peer.QueryEach(ctx, others, status.Timeout, func(ctx context.Context, node string) (out T, _ error) {
 		body, err := r.Peers.Stream(ctx, node, path)
 		if err != nil {
 			return out, err
@@ -94,7 +94,7 @@ func gather[T any](ctx context.Context, r *Recorder, path string, own T) (parts 
 		err = json.NewDecoder(body).Decode(&out)
 		return out, err
 	})
-	return append(slices.Collect(maps.Values(said)), own), slices.Sorted(maps.Keys(failed))
+	return append(slices.Collect(maps.Values(reports)), own), slices.Sorted(maps.Keys(failed))
 }
 
 // merge combines the nodes' samples up to a time.

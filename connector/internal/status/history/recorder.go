@@ -25,24 +25,24 @@ const (
 
 // Options are the parts of a node that a Recorder observes.
 type Options struct {
-	Node, Version string
-	Nodes         []configs.ClusterNode
-	Now           func() time.Time // the cluster's timestamp, so that the steps of all nodes align
-	Wall          func() time.Time // the time of day, for events; valid before the clocks are agreed
-	Troubles      func() []string  // as status.Local.Troubles
-	Peers         *peer.Client
-	Peaks         *Peaks
-	View          func() *catalog.Snapshot
-	Connectors    func() map[string]ingest.ConnectorStatus
-	Exports       func() []api.Export
-	Space         *diskspace.Monitor
+	Node, Version  string
+	Nodes          []configs.ClusterNode
+	Now            func() time.Time // the cluster's timestamp, so that the steps of all nodes align
+	Wall           func() time.Time // the time of day, for events; valid before the clocks are agreed
+	ActiveFailures func() []string  // as status.Local.Troubles
+	Peers          *peer.Client
+	Peaks          *Peaks
+	View           func() *catalog.Snapshot
+	Connectors     func() map[string]ingest.ConnectorStatus
+	Exports        func() []api.Export
+	Space          *diskspace.Monitor
 }
 
 // Recorder keeps the samples and events of one node.
 type Recorder struct {
 	Options
 	started  time.Time
-	troubles map[string]*trouble // by text; owned by the Run goroutine
+	failures map[string]*failure // by text; owned by the Run goroutine
 	events   eventLog
 	mu       struct {
 		sync.Mutex
@@ -52,7 +52,7 @@ type Recorder struct {
 
 // New returns the Recorder of a node that has just started.
 func New(o Options) *Recorder {
-	return &Recorder{Options: o, started: time.Now(), troubles: map[string]*trouble{}}
+	return &Recorder{Options: o, started: time.Now(), failures: map[string]*failure{}}
 }
 
 // Run takes a sample at each multiple of the step until ctx is done.
@@ -69,7 +69,7 @@ func (r *Recorder) Run(ctx context.Context) {
 			r.events.add(catalogEvents(view)...)
 		}
 		r.events.add(exportEvents(r.Exports())...)
-		r.noteTroubles()
+		r.noteFailures()
 		now := r.Now()
 		if !wait.Sleep(ctx, now.Round(step).Add(step).Sub(now)) {
 			return

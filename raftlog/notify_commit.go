@@ -13,9 +13,9 @@ import "github.com/hashicorp/raft"
 // acknowledged the previous entry, and the index was committed. If it is lost, raft notifies the
 // follower later.
 
-// tellOnceCommitted records that a follower is waiting for an entry that this node has committed,
+// notifyOnceCommitted records that a follower is waiting for an entry that this node has committed,
 // and notifies it if it has the entry.
-func (t *transport) tellOnceCommitted(id raft.ServerID, index uint64) {
+func (t *transport) notifyOnceCommitted(id raft.ServerID, index uint64) {
 	if id == t.self {
 		return
 	}
@@ -25,7 +25,7 @@ func (t *transport) tellOnceCommitted(id raft.ServerID, index uint64) {
 		p.awaited = max(p.awaited, index)
 	}
 	t.mu.Unlock()
-	t.tellCommit(id)
+	t.notifyCommit(id)
 }
 
 // TellFollowers sends the commit index to all followers immediately, if this node leads. raft would
@@ -36,13 +36,13 @@ func (g *Group) TellFollowers() {
 		return
 	}
 	for _, s := range g.servers() {
-		g.tr.tellOnceCommitted(s.ID, r.CommitIndex())
+		g.tr.notifyOnceCommitted(s.ID, r.CommitIndex())
 	}
 }
 
-// tellCommit sends the commit index to a follower that is waiting for it and has the entry. It does
-// not block.
-func (t *transport) tellCommit(id raft.ServerID) {
+// notifyCommit sends the commit index to a follower that is waiting for it and has the entry. It
+// does not block.
+func (t *transport) notifyCommit(id raft.ServerID) {
 	t.mu.Lock()
 	p := t.mu.peers[id]
 	if p == nil || p.awaited == 0 || p.match < p.awaited {

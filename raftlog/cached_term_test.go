@@ -23,7 +23,7 @@ func TestRule13InstallAtLastIndex(t *testing.T) {
 		if !w.until(5*time.Second, func() bool { w.writes(1); return l.group().Status().First >= end }) {
 			t.Fatalf("log is not cut: %s", w.describe())
 		}
-		time.Sleep(10 * time.Second) // until nothing from before the cut is in flight
+		time.Sleep(10 * time.Second) // until nothing from before the partition is in flight
 		w.net.Rejoin(old.name)
 		if !w.until(20*time.Second, func() bool { return old.caughtUp(w.waitLeader()) }) {
 			return fmt.Errorf("old leader never catches up: %d manifests sent", l.log.Stats().Sent)

@@ -11,9 +11,9 @@ import (
 	"nyala/ingest"
 )
 
-// Troubles lists what is failing on this node. It sends no request. A text stays the same while its
-// failure lasts, and quotes no error, which may contain a record's values.
-func (n *Local) Troubles() (all []string) {
+// ActiveFailures lists what is failing on this node. It sends no request. A text stays the same
+// while its failure lasts, and quotes no error, which may contain a record's values.
+func (n *Local) ActiveFailures() (all []string) {
 	add := func(failing bool, format string, args ...any) {
 		if failing {
 			all = append(all, "node "+n.Self.ID+": "+fmt.Sprintf(format, args...))

@@ -16,7 +16,7 @@ func peerOf(s *single) Fetcher {
 
 // A Restore repairs a failed replica, even if one of its files has the same name as the others' but
 // different content. A scan that started earlier continues.
-func TestRestoreRepairsFailedReplica(t *testing.T) {
+func TestInstallRepairsFailedReplica(t *testing.T) {
 	mem := vfs.NewMem()
 	good, bad := newSingle(t, vfs.NewMem()), newSingle(t, mem)
 	good.apply(pairs(batch.Upsert, 1, 1, 2, 2), 100)
@@ -75,7 +75,7 @@ func TestRestoreRepairsFailedReplica(t *testing.T) {
 }
 
 // Restore rejects a manifest of another tablet, or one that differs from what Raft announced.
-func TestRestoreRejectsWrongManifest(t *testing.T) {
+func TestInstallRejectsWrongManifest(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	m := emptyManifest(Spec{ID: 4, Schema: pairSchema()})
 	if err := s.Restore(Durable{}, m.appendTo(nil, nil)); err == nil {
@@ -100,7 +100,7 @@ func TestRestoreRejectsWrongManifest(t *testing.T) {
 // A manifest with a later index may predate this replica's last compaction. The inputs then return,
 // and so does the output when the log repeats the compaction. A scan that pinned them when they
 // became obsolete must not delete them.
-func TestRestoreUndoesCompaction(t *testing.T) {
+func TestInstallUndoesCompaction(t *testing.T) {
 	mem := vfs.NewMem()
 	leader, ahead := newSingle(t, vfs.NewMem()), newSingle(t, mem)
 	for k := range int64(2) {

@@ -9,11 +9,11 @@ import (
 	"nyala/store/schema"
 )
 
-func TestCutExplainsOnlyWhatKeepsItsVerdicts(t *testing.T) {
-	newCut := func() *cut {
+func TestSnapshotExplainsOnlyWhatKeepsItsVerdicts(t *testing.T) {
+	newSnapshot := func() *snapshot {
 		table := &catalog.Table{ID: 1, TableSpec: catalog.TableSpec{Name: "t", Schema: &schema.Schema{Version: 1}}}
 		k := catalog.Connector{Name: "k", Versions: []catalog.SettingsVersion{{Version: 1}}}
-		return &cut{
+		return &snapshot{
 			view:       &catalog.Snapshot{Tables: []*catalog.Table{table}},
 			connectors: []catalog.SavedConnector{{Connector: k, Read: []catalog.Span{{}}}},
 		}
@@ -34,9 +34,9 @@ func TestCutExplainsOnlyWhatKeepsItsVerdicts(t *testing.T) {
 		"new columns":      {func(t *catalog.Table, _ *catalog.SavedConnector) { t.Schema.Version++ }, "columns"},
 		"a direct write":   {func(t *catalog.Table, _ *catalog.SavedConnector) { t.Writers = make([]catalog.Writer, 1) }, "direct writes"},
 	} {
-		later := newCut()
+		later := newSnapshot()
 		c.change(later.view.Tables[0], &later.connectors[0])
-		if got := fmt.Sprint(newCut().explains(later)); !strings.Contains(got, c.want) {
+		if got := fmt.Sprint(newSnapshot().explains(later)); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}

@@ -13,15 +13,15 @@ import (
 	"nyala/connector/internal/status"
 )
 
-const restoreLimit = time.Hour // timeout of one attempt
+const resendLimit = time.Hour // timeout of one attempt
 
-// Jobs implements job.Source. A recovery starts a new life of a connector, whose claims are then
-// applied again. Kafka's records are re-read from the checkpoints, but nothing else would restore
-// these rows. Each new leader repeats that, and the ledgers deduplicate it.
+// Jobs implements job.Source. A recovery starts a new incarnation of a connector, whose claims are
+// then applied again. Kafka's records are re-read from the checkpoints, but nothing else would
+// rewrite these rows. Each new leader repeats that, and the ledgers deduplicate it.
 func (s *Replayer) Jobs(view *catalog.Snapshot) []job.Spec {
 	done := func(k *catalog.Connector) bool {
-		life, _ := s.restored.Load(k.Name)
-		return k.Life == 0 || life == k.Life
+		incarnation, _ := s.resent.Load(k.Name)
+		return k.Life == 0 || incarnation == k.Life
 	}
 	return []job.Spec{{
 		Kind: catalog.JobReplay, Key: "recovered", Subject: "recovered tables", Quiet: true, Work: status.WorkResend,
@@ -29,20 +29,20 @@ func (s *Replayer) Jobs(view *catalog.Snapshot) []job.Spec {
 		Due:      func() bool { return len(slices.DeleteFunc(slices.Clone(view.Connectors), done)) > 0 },
 		Step: func(ctx context.Context, a *job.Attempt) (err error) {
 			for _, k := range slices.DeleteFunc(slices.Clone(a.View.Connectors), done) {
-				if failed := s.restore(ctx, k.Name); failed != nil {
+				if failed := s.resend(ctx, k.Name); failed != nil {
 					err = fmt.Errorf("connector %s: %w", k.Name, failed)
 					continue
 				}
-				s.restored.Store(k.Name, k.Life)
+				s.resent.Store(k.Name, k.Life)
 			}
 			return err
 		},
 	}}
 }
 
-// restore applies a connector's existing claims, and creates no new ones.
-func (s *Replayer) restore(ctx context.Context, connector string) error {
-	ctx, cancel := context.WithTimeout(ctx, restoreLimit)
+// resend applies a connector's existing claims, and creates no new ones.
+func (s *Replayer) resend(ctx context.Context, connector string) error {
+	ctx, cancel := context.WithTimeout(ctx, resendLimit)
 	defer cancel()
 	r := s.newReplay(Request{})
 	err := r.apply(ctx, textIs("connector", connector))

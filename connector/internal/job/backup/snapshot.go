@@ -1,6 +1,6 @@
 package backup
 
-// The cut: a catalog and pinned tablets that fit together.
+// The snapshot: a catalog and pinned tablets that fit together.
 
 import (
 	"cmp"
@@ -18,23 +18,23 @@ import (
 )
 
 const (
-	cutAttempts = 12
-	cutLimit    = 2 * time.Minute // no attempt starts later
-	holdLimit   = 15 * time.Second
-	pinsAtOnce  = 16
+	snapshotAttempts = 12
+	snapshotLimit    = 2 * time.Minute // no attempt starts later
+	holdLimit        = 15 * time.Second
+	pinsAtOnce       = 16
 )
 
 var errWritten = errors.New("direct writes did not pause")
 
-// cut is what a backup contains. Ingestion continues while it is taken:
+// snapshot is what a backup contains. Ingestion continues while it is taken:
 //
 //  1. The checkpoints and the list of tablets are read together. Later checkpoints would vouch for
 //     rows that a pinned tablet lacks, or that are in a tablet that is not listed.
 //  2. The tablets are flushed and pinned: first the users', then the claims, then the dead letters.
 //     These are written in the opposite order, so none lacks its cause.
-//  3. The catalog is read again. The cut is discarded if a tablet may have rows that the first
+//  3. The catalog is read again. The snapshot is discarded if a tablet may have rows that the first
 //     reading does not explain.
-type cut struct {
+type snapshot struct {
 	view       *catalog.Snapshot
 	connectors []catalog.SavedConnector
 	time       time.Time
@@ -42,16 +42,16 @@ type cut struct {
 	tablets    []*part
 }
 
-// part is one tablet of a cut. Its Node is "" if the vault has it already.
+// part is one tablet of a snapshot. Its Node is "" if the vault has it already.
 type part struct {
 	*catalog.Tablet
 	pinned
 }
 
-// takeCut repeats the cut until it is valid. It holds direct writes back only after an attempt that
-// failed because of them. That attempt has flushed all tablets, so the hold is short, and a tablet
-// without a quorum cannot block the writes to others.
-func (b *run) takeCut(ctx context.Context) (c *cut, err error) {
+// takeSnapshot takes snapshots until one is valid. It holds direct writes back only after an
+// attempt that failed because of them. That attempt has flushed all tablets, so the hold is short,
+// and a tablet without a quorum cannot block the writes to others.
+func (b *run) takeSnapshot(ctx context.Context) (c *snapshot, err error) {
 	held, began, pauses := false, time.Now(), wait.Doubling(100*time.Millisecond, 5*time.Second)
 	hold := func(on bool) {
 		if on || held {
@@ -61,7 +61,7 @@ func (b *run) takeCut(ctx context.Context) (c *cut, err error) {
 	}
 	defer hold(false)
 	for attempt := 1; ; attempt++ {
-		if c, err = b.tryCut(ctx); err == nil || attempt == cutAttempts || time.Since(began) > cutLimit {
+		if c, err = b.trySnapshot(ctx); err == nil || attempt == snapshotAttempts || time.Since(began) > snapshotLimit {
 			return c, err
 		}
 		if hold(errors.Is(err, errWritten)); !held && !wait.Sleep(ctx, pauses.NextBackOff()) {
@@ -70,7 +70,8 @@ func (b *run) takeCut(ctx context.Context) (c *cut, err error) {
 	}
 }
 
-// holdWrites starts or ends the hold. It may fail: the cut is checked anyway, and a hold expires.
+// holdWrites starts or ends the hold. It may fail: the snapshot is checked anyway, and a hold
+// expires.
 func (b *run) holdWrites(ctx context.Context, on bool) {
 	var command catalog.HoldWrites
 	if on {
@@ -81,7 +82,7 @@ func (b *run) holdWrites(ctx context.Context, on bool) {
 	_, _ = b.System.Propose(ctx, command)
 }
 
-func (b *run) tryCut(ctx context.Context) (*cut, error) {
+func (b *run) trySnapshot(ctx context.Context) (*snapshot, error) {
 	c, err := b.readCatalog(ctx)
 	if err != nil {
 		return nil, err
@@ -110,8 +111,8 @@ func (b *run) tryCut(ctx context.Context) (*cut, error) {
 	return c, c.explains(later)
 }
 
-func (b *run) readCatalog(ctx context.Context) (*cut, error) {
-	c := &cut{time: b.Now(), at: catalog.Micros(b.System.Now().UnixMicro())}
+func (b *run) readCatalog(ctx context.Context) (*snapshot, error) {
+	c := &snapshot{time: b.Now(), at: catalog.Micros(b.System.Now().UnixMicro())}
 	if _, err := b.Latest(ctx); err != nil {
 		return nil, err
 	}
@@ -133,7 +134,7 @@ func phases(view *catalog.Snapshot) (parts [3][]*part) {
 
 // explains returns an error if, by a later reading of the catalog, tablets may have records that
 // this one would decide differently, or writes that it has not numbered.
-func (c *cut) explains(later *cut) (written error) {
+func (c *snapshot) explains(later *snapshot) (written error) {
 	if !slices.EqualFunc(c.connectors, later.connectors, sameVerdicts) {
 		return errors.New("the settings or partitions of a connector are being changed")
 	}
@@ -161,8 +162,8 @@ func sameWrites(a, b catalog.Writer) bool {
 	return a.Name == b.Name && a.Deleted == b.Deleted && slices.Equal(a.Writes, b.Writes)
 }
 
-// manifest describes the cut, without the definition.
-func (c *cut) manifest() (*vault.Manifest, error) {
+// manifest describes the snapshot, without the definition.
+func (c *snapshot) manifest() (*vault.Manifest, error) {
 	m := &vault.Manifest{ID: vault.NewID(c.view.Cluster, c.time), Format: c.view.Format, Cluster: c.view.Cluster, At: c.at}
 	m.Purged, m.Exports = map[string]catalog.Micros{}, map[string][]catalog.Export{}
 	for _, t := range c.view.Tables {
@@ -179,10 +180,10 @@ func (c *cut) manifest() (*vault.Manifest, error) {
 	}
 	held := map[offsets.Source]int64{}
 	for _, t := range c.view.Tables {
-		t.RaiseToEarly(held)
+		t.RaiseToSleepLedger(held)
 	}
 	for _, p := range c.tablets {
-		if m.Tablets = append(m.Tablets, p.saved()); p.Node == "" { // the checkpoints or Early cover a sleeping tablet
+		if m.Tablets = append(m.Tablets, p.saved()); p.Node == "" { // the checkpoints or SleepLedger cover a sleeping tablet
 			continue
 		}
 		ledger, err := offsets.ParseLedger(p.Ledger)

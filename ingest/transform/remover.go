@@ -19,15 +19,15 @@ func droppedColumns(o *decode.Options) map[int]bool {
 	return columns
 }
 
-// cutter removes dropped fields from json columns.
-type cutter struct {
-	cuts []cut
-	text []byte // scratch
-	json decode.Cutter
+// remover removes dropped fields from json columns.
+type remover struct {
+	removals []removal
+	text     []byte // scratch
+	json     decode.Cutter
 }
 
-// cut is one dropped field within a column.
-type cut struct {
+// removal is one dropped field within a column.
+type removal struct {
 	column int
 	path   []string // relative to the column's value
 }
@@ -35,28 +35,28 @@ type cut struct {
 // scratchMax bounds the memory that a cutter keeps between records.
 const scratchMax = 64 << 10
 
-// newCutter returns nil if there is nothing to cut.
-func newCutter(o *decode.Options) *cutter {
-	var cuts []cut
+// newRemover returns nil if there is nothing to remove.
+func newRemover(o *decode.Options) *remover {
+	var removals []removal
 	for i, column := range o.Schema.Columns {
 		for _, path := range o.DropsInside(i) {
-			if column.Type.Kind == schema.JSON { // the converter of a nested column cuts by itself
-				cuts = append(cuts, cut{i, path})
+			if column.Type.Kind == schema.JSON { // the converter of a nested column removes its own
+				removals = append(removals, removal{i, path})
 			}
 		}
 	}
-	if cuts == nil {
+	if removals == nil {
 		return nil
 	}
-	return &cutter{cuts: cuts}
+	return &remover{removals: removals}
 }
 
 // apply removes the fields from the last row.
-func (c *cutter) apply(rows *batch.Builder) {
-	for _, cut := range c.cuts {
-		k := &rows.Columns[cut.column]
+func (c *remover) apply(rows *batch.Builder) {
+	for _, removal := range c.removals {
+		k := &rows.Columns[removal.column]
 		if v, kept := last(k); len(v.Bytes) > 0 && !kept {
-			c.text = c.without(c.text[:0], v.Bytes, cut.path)
+			c.text = c.without(c.text[:0], v.Bytes, removal.path)
 			replace(k, schema.Value{Bytes: c.text})
 		}
 	}
@@ -66,6 +66,6 @@ func (c *cutter) apply(rows *batch.Builder) {
 }
 
 // without appends valid JSON without the field at a path.
-func (c *cutter) without(dst, value []byte, path []string) []byte {
+func (c *remover) without(dst, value []byte, path []string) []byte {
 	return c.json.Without(dst, value, path)
 }

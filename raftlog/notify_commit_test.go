@@ -12,7 +12,7 @@ func TestProposerIsNotifiedOfCommit(t *testing.T) {
 		w := newWorld(t, 1)
 		w.timings.Commit = 20 * time.Second
 		w.boot("n1", "n2", "n3")
-		l := w.settledLeader()
+		l := w.stableLeader()
 		asks := w.follower(l)
 		for range 20 {
 			time.Sleep(time.Duration(w.intn(1000)) * ms)
@@ -34,7 +34,7 @@ func TestTellFollowers(t *testing.T) {
 		w := newWorld(t, 1)
 		w.timings.Commit = 20 * time.Second
 		w.boot("n1", "n2", "n3")
-		l := w.settledLeader()
+		l := w.stableLeader()
 		if err := w.write(l, time.Second); err != nil {
 			t.Fatal(err)
 		}
