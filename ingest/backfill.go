@@ -75,7 +75,8 @@ func (q *tabletQueue) takeSlot() {
 	q.mu.Lock()
 	scattered := q.mu.pieces[0].scattered
 	q.mu.Unlock()
-	if slots := q.sender.slots; scattered {
+	slots := q.sender.slots
+	if scattered {
 		slots <- struct{}{} // after Close, the holders fail at once
 		q.slot = time.AfterFunc(slotMax, func() { <-slots })
 	}

@@ -25,7 +25,8 @@ func (d *converter) convertBatch(r *kgo.Record, rows *batch.Builder) (why *rejec
 	above, before, recorded := rows.Rows(), rows.Bytes(), r.Timestamp.UnixMilli()
 	d.ops = d.ops[:0]
 	for op, err := range d.transforms.Elements(d.load(r), rows) {
-		if d.rowless = d.transforms.Rowless(); err == decode.ErrNoRow {
+		d.rowless = d.transforms.Rowless()
+		if err == decode.ErrNoRow {
 			continue
 		}
 		size, n := int64(rows.Bytes()-before), int64(len(d.ops)+1)

@@ -281,7 +281,8 @@ func TestBatchesWithRowsThatHaveNoRange(t *testing.T) {
 		for offset, ids := range batches {
 			r := &kgo.Record{Topic: "app"}
 			for _, id := range ids {
-				if r.Value = append(r.Value, event(0, id)...); id >= 400 && offset != 2 {
+				r.Value = append(r.Value, event(0, id)...)
+				if id >= 400 && offset != 2 {
 					want = append(want, fmt.Sprintf("0|%d|t%[1]d|0|%d", id, offset))
 				}
 			}

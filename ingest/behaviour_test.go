@@ -208,7 +208,8 @@ func TestBrokenDeadLetterTopicLosesNothing(t *testing.T) {
 		defer c.Close()
 		for at := ""; at != "3"; {
 			c.PollFetches(context.Background()).EachRecord(func(r *kgo.Record) {
-				if at = headerOf(r, "__connect.errors.offset"); at == "3" && (r.Key != nil || r.Value != nil ||
+				at = headerOf(r, "__connect.errors.offset")
+				if at == "3" && (r.Key != nil || r.Value != nil ||
 					headerOf(r, "nyala.left_out.bytes") == "") {
 					t.Errorf("a record that is too large for the topic: %+v", r.Headers)
 				}

@@ -58,7 +58,8 @@ func TestBlocks(t *testing.T) {
 			if _, err := c.route(context.Background(), nil, "events", l); err != nil {
 				t.Fatal(err)
 			}
-			if drop := rng.IntN(len(c.slots)); seed > 3 { // as if their range were rejected
+			drop := rng.IntN(len(c.slots))
+			if seed > 3 { // as if their range were rejected
 				c.slots[drop].rows = c.slots[drop].rows[:1]
 			}
 			return c

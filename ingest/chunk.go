@@ -78,7 +78,8 @@ func (c *chunk) release(decided bool) {
 	if c.pending.Add(-1) > 0 {
 		return
 	}
-	if decided = !c.abandoned.Load(); c.parent != nil {
+	decided = !c.abandoned.Load()
+	if c.parent != nil {
 		if decided {
 			c.owner.session.options.reached(c.reachedWhenDecided)
 		}

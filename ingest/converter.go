@@ -111,7 +111,8 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 // convert appends r to rows, or returns why it cannot. In that case rows is unchanged. A batch appends
 // any number of rows, so callers pass the operation to rowOps.
 func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *rejection) {
-	if d.rescued = d.rescued[:0]; d.unknown.has(r.Offset) {
+	d.rescued = d.rescued[:0]
+	if d.unknown.has(r.Offset) {
 		return 0, &wasUnknown
 	}
 	size, before := kafkaBytes(r), 0
@@ -172,7 +173,8 @@ func (d *converter) checkRow(op batch.Op, rows *batch.Builder, recorded int64) *
 
 // decode is decode.Decode with the transforms.
 func (d *converter) decode(r *kgo.Record, rows *batch.Builder) (op batch.Op, err error) {
-	if in := d.load(r); d.plain {
+	in := d.load(r)
+	if d.plain {
 		op, err = decode.Decode(d.format, in, rows)
 	} else {
 		op, err = d.transforms.Decode(in, rows)

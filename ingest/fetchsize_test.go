@@ -25,23 +25,28 @@ func TestFetchSize(t *testing.T) {
 	if bytes != 8<<20 || partition != 512<<10 {
 		t.Fatalf("%d bytes, %d of a partition, for records that stay as they are", bytes, partition)
 	}
-	if _, _, changed = f.adjust(4); changed {
+	_, _, changed = f.adjust(4)
+	if changed {
 		t.Fatal("nothing has changed")
 	}
-	if _, partition, _ = f.adjust(1000); partition != 8<<20/32 {
+	_, partition, _ = f.adjust(1000)
+	if partition != 8<<20/32 {
 		t.Fatalf("%d bytes of each of 1000 partitions", partition)
 	}
 	read(1, 1<<20, 16<<20, 0)
-	if bytes, _, _ = f.adjust(1000); bytes != 512<<10 {
+	bytes, _, _ = f.adjust(1000)
+	if bytes != 512<<10 {
 		t.Fatalf("%d bytes when they become 16 times as many", bytes)
 	}
 	read(1, 1<<20, 16<<20, 0)
 	read(2, 1<<20, 16<<20, 0)
-	if bytes, _, _ = f.adjust(1000); bytes != 256<<10 {
+	bytes, _, _ = f.adjust(1000)
+	if bytes != 256<<10 {
 		t.Fatalf("%d bytes from each of two brokers", bytes)
 	}
 	read(1, 1<<20, 1<<30, 1<<20)
-	if bytes, _, _ = f.adjust(1000); bytes != fetchBytesMin {
+	bytes, _, _ = f.adjust(1000)
+	if bytes != fetchBytesMin {
 		t.Fatalf("%d bytes after a bomb", bytes)
 	}
 	if tiny := newFetchSize(1); tiny.mu.bytes != fetchBytesMin {

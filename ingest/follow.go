@@ -111,7 +111,8 @@ func (d *converter) declareTypes(why *rejection, r *kgo.Record) *rejection {
 		return why
 	}
 	frame, framed := decode.FrameOf(d.load(r))
-	if d.unload(); !framed {
+	d.unload()
+	if !framed {
 		return why
 	}
 	s, err := d.schemas.Schema(frame.ID)

@@ -104,7 +104,8 @@ func (j *Judge) convert(ctx context.Context, l *DeadLetter) (Verdict, error) {
 		op = batch.Delete // the new row is skipped
 	}
 	view := j.rows.View()
-	if ops := j.converter.rowOps(op); j.converter.batches {
+	ops := j.converter.rowOps(op)
+	if j.converter.batches {
 		return Verdict{Op: ops[0], Row: batchClaim(&view, ops, j.schema.Version)}, nil
 	}
 	return Verdict{Op: op, Row: batch.AppendRows(nil, &view, batch.Header{SchemaVersion: j.schema.Version})}, nil

@@ -105,7 +105,8 @@ func TestAddedKeyLosesItsFramingInEditionTwo(t *testing.T) {
 			if got := tombstoneOutcome(t, table, o, c.key); !decodetest.Matches(got, want) {
 				t.Errorf("%s, key %q: got %s, want %s", format, c.key, got, want)
 			}
-			if o.Edition = 1; c.kind == "string" {
+			o.Edition = 1
+			if c.kind == "string" {
 				if got := tombstoneOutcome(t, table, o, c.key); got != "delete city="+c.key {
 					t.Errorf("%s in edition 1, key %q: got %s", format, c.key, got)
 				}

@@ -75,10 +75,12 @@ func TestFirstLoad(t *testing.T) {
 	if o.missesDeletes(24*time.Hour, now) == "" {
 		t.Error("no warning for an owner that is 100 days behind")
 	}
-	if o.readingSince = now.Add(-time.Hour); o.missesDeletes(24*time.Hour, now) != "" {
+	o.readingSince = now.Add(-time.Hour)
+	if o.missesDeletes(24*time.Hour, now) != "" {
 		t.Error("there is a warning after the first hour")
 	}
-	if o.readingSince = now.Add(-13 * time.Hour); o.missesDeletes(24*time.Hour, now) == "" {
+	o.readingSince = now.Add(-13 * time.Hour)
+	if o.missesDeletes(24*time.Hour, now) == "" {
 		t.Error("there is no warning after 13 hours")
 	}
 }

@@ -100,7 +100,8 @@ func (c *chunk) route(ctx context.Context, r Router, table string, l *Layout) (o
 			v = column.Int(i)
 		}
 		if at == nil || v < at.Low || v >= at.High && at.High != math.MaxInt64 {
-			if at = l.open(v); at == nil && column != nil && !checked && v >= l.Floor {
+			at = l.open(v)
+			if at == nil && column != nil && !checked && v >= l.Floor {
 				checked = true
 				r = routerFor(r, l, column)
 			}

@@ -71,7 +71,8 @@ func TestSparseEntriesFollowLayout(t *testing.T) {
 				}
 			}))
 			w.awaitRows(len(records))
-			if w.noProblems(); sparse.Load() != allowed {
+			w.noProblems()
+			if sparse.Load() != allowed {
 				t.Errorf("allowed: %t, sparse: %t", allowed, sparse.Load())
 			}
 		})
@@ -96,7 +97,8 @@ func TestPackedEntriesFollowLayout(t *testing.T) {
 				}
 			}))
 			w.awaitRows(len(records))
-			if w.noProblems(); packed.Load() != allowed {
+			w.noProblems()
+			if packed.Load() != allowed {
 				t.Errorf("allowed: %t, packed: %t", allowed, packed.Load())
 			}
 		})

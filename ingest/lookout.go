@@ -53,7 +53,8 @@ const watchLinger = 100 * time.Millisecond
 func (l *Lookout) use(k Kafka) (w *watch, release func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.mu.users++; l.mu.watch == nil {
+	l.mu.users++
+	if l.mu.watch == nil {
 		ctx, cancel := context.WithCancel(context.Background())
 		l.mu.watch = &watch{cancel: cancel, done: make(chan struct{}), wanted: make(chan struct{}, 1)}
 		go l.mu.watch.run(ctx, k)
@@ -101,7 +102,8 @@ func (w *watch) run(ctx context.Context, k Kafka) {
 				topics, listed = &all, time.Now()
 			}
 		}
-		if s.topics = topics; s.err == nil {
+		s.topics = topics
+		if s.err == nil {
 			s.groups = describeGroups(ctx, kadm.NewClient(client), slices.Sorted(maps.Keys(s.requested))...)
 		}
 		cancel()

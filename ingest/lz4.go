@@ -50,7 +50,8 @@ func parseLZ4(src []byte) (f lz4Frame, ok bool) {
 	f = lz4Frame{blockMax: lz4Window << (2 * (size - lz4SmallestBlock)), linked: flags&lz4Independent == 0, sizeKnown: -1}
 	header := lz4HeaderMin
 	if flags&lz4ContentSize != 0 {
-		if header += 8; len(src) < header {
+		header += 8
+		if len(src) < header {
 			return f, false
 		}
 		n := binary.LittleEndian.Uint64(src[6:])

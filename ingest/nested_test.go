@@ -20,7 +20,8 @@ const nestedTable = "id int64 key; tags list<string> null; props map<string,int3
 
 func nestedSettings(words string) Settings {
 	s := rescueSettings(words)
-	if s.Fields = nil; !strings.Contains(words, "rescue") {
+	s.Fields = nil
+	if !strings.Contains(words, "rescue") {
 		s.Rescue = ""
 	}
 	s.EmptyAsNull, s.TypedNested = strings.Contains(words, "empty"), strings.Contains(words, "typed")
@@ -200,7 +201,8 @@ func TestEvolveAddsNestedColumns(t *testing.T) {
 	for format, want := range map[string]string{"json": asJSON, "protobuf": fmt.Sprintf(typed, "string"), "avro": "", "debezium-avro": "",
 		"debezium-json": ""} {
 		event, s := nestedEvent()[format], nestedSettings("evolve typed format="+format)
-		if s.Given.Value = event[0]; want == "" {
+		s.Given.Value = event[0]
+		if want == "" {
 			want = fmt.Sprintf(typed, "decimal(9,2)")
 		}
 		checkNested(t, "id int64 key", s, event[1], want)

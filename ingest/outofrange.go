@@ -94,7 +94,8 @@ func (s *session) outOfRange(o *owner) {
 	var first, end int64
 	var other string
 	err := retry(s.ctx, func() error {
-		if other = s.recreated(o); other != "" {
+		other = s.recreated(o)
+		if other != "" {
 			return nil
 		}
 		admin := kadm.NewClient(s.client)

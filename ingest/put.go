@@ -81,7 +81,8 @@ func (p *Putter) Put(ctx context.Context, w *TableWriter, d *Direct, epoch uint3
 		for rows := s.rows; len(rows) > 0; {
 			n := w.entryRows(d.chunk, rows)
 			part := &putPart{chunk: d.chunk, rows: rows[:n], epoch: epoch, done: make(chan struct{})}
-			if p.await(ctx, w, lane, part); part.sent {
+			p.await(ctx, w, lane, part)
+			if part.sent {
 				sent.Store(true)
 			}
 			if part.err != nil {

@@ -22,7 +22,8 @@ func (q *queueSpeed) begin(now time.Time) { q.since, q.bytes = now, 0 }
 
 // decided counts bytes towards a round of that size.
 func (q *queueSpeed) decided(now time.Time, bytes, round int64) {
-	if q.bytes += bytes; q.bytes >= round {
+	q.bytes += bytes
+	if q.bytes >= round {
 		q.last, q.known = now.Sub(q.since), true
 		q.begin(now)
 	}

@@ -57,7 +57,8 @@ func TestQueueSpeed(t *testing.T) {
 		{"a quick one again", ms, round, true},
 	} {
 		now = now.Add(step.after)
-		if q.decided(now, step.bytes, round); q.within(now, fetchWait) != step.want {
+		q.decided(now, step.bytes, round)
+		if q.within(now, fetchWait) != step.want {
 			t.Errorf("%s: got %t, want %t", step.what, !step.want, step.want)
 		}
 	}

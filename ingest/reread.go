@@ -139,7 +139,8 @@ func (r *Rereader) find(ctx context.Context) error {
 	var topics []string
 	for i := range r.sources {
 		s := &r.sources[i]
-		if s.Topic = names[s.Source.Topic]; s.Topic != "" && !slices.Contains(topics, s.Topic) {
+		s.Topic = names[s.Source.Topic]
+		if s.Topic != "" && !slices.Contains(topics, s.Topic) {
 			topics = append(topics, s.Topic)
 		}
 	}
@@ -393,7 +394,8 @@ func (r *Rereader) fetched(ctx context.Context, t *kgo.FetchTopic, p *kgo.FetchP
 
 func (r *Rereader) moveTo(i int, next int64) {
 	s := &r.sources[i]
-	if r.next[i] = next; next >= s.Wanted.Next {
+	r.next[i] = next
+	if next >= s.Wanted.Next {
 		r.unfinished--
 		r.client.PauseFetchPartitions(map[string][]int32{s.Topic: {s.Source.Partition}})
 	}

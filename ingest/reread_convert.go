@@ -112,7 +112,8 @@ func (c *rereadConverter) take(ctx context.Context, s *RereadSource, at int, nex
 			return err
 		}
 		next = c.out.Span.Next
-		if records = records[n:]; len(records) == 0 || next >= s.Wanted.Next {
+		records = records[n:]
+		if len(records) == 0 || next >= s.Wanted.Next {
 			return nil
 		}
 	}
@@ -154,7 +155,8 @@ func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int
 		}
 		bytes += recordBytes(r)
 		c.out.Holes += r.Offset - next
-		if next = r.Offset + 1; r.Attrs.IsControl() {
+		next = r.Offset + 1
+		if r.Attrs.IsControl() {
 			continue
 		}
 		c.out.Records++

@@ -24,7 +24,8 @@ func (r *Rereader) checkStarts(ctx context.Context, starts kadm.ListedOffsets) e
 		if !ok || first.Err != nil || first.Offset >= s.Wanted.First {
 			continue
 		}
-		if s.Skipped = s.Wanted.First - first.Offset; s.Source.Partition == 0 {
+		s.Skipped = s.Wanted.First - first.Offset
+		if s.Source.Partition == 0 {
 			continue
 		}
 		var err error

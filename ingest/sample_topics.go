@@ -67,7 +67,8 @@ func EachSample(ctx context.Context, k Kafka, topics []string, n int, use func(i
 		reading, cancel := context.WithTimeout(ctx, sampleTimeout)
 		defer cancel()
 		s, err := TakeSample(reading, k, topics[i], n)
-		if failed[i] = err; err == nil {
+		failed[i] = err
+		if err == nil {
 			failed[i] = use(i, s)
 		}
 	})

@@ -109,7 +109,8 @@ func TestRegistryIsWaitedFor(t *testing.T) {
 				t.Errorf("failure %d: got %+v", failure, p)
 			}
 			began := time.Now() // on the bubble's clock
-			if n.stop(); time.Since(began) > time.Second || w.mu.held != 0 {
+			n.stop()
+			if time.Since(began) > time.Second || w.mu.held != 0 {
 				t.Errorf("the stop took %s, and left %d bytes held", time.Since(began), w.mu.held)
 			}
 			n = w.start()

@@ -162,7 +162,8 @@ func (s *Sender) send(tablet uint64, p piece) {
 	p.ticks = s.awaitsTickLocked(q, &p)
 	q.mu.Lock()
 	q.mu.pieces = append(q.mu.pieces, p)
-	if q.mu.queued.add(p); !q.mu.queued.small() {
+	q.mu.queued.add(p)
+	if !q.mu.queued.small() {
 		wait.Signal(q.filled)
 	}
 	if !p.lingers && !p.ticks || 2*q.mu.queued.rows >= s.options.EntryRows || 2*q.mu.queued.bytes >= s.options.EntryBytes {
@@ -246,7 +247,8 @@ func (q *tabletQueue) take() []piece {
 func (q *tabletQueue) deliver(pieces []piece) {
 	for {
 		checkChains(pieces)
-		if pieces = dropOfDeadOwners(pieces); len(pieces) == 0 {
+		pieces = dropOfDeadOwners(pieces)
+		if len(pieces) == 0 {
 			return
 		}
 		var distant *piece
@@ -344,7 +346,8 @@ func (q *tabletQueue) write(pieces []piece, entry []byte) (answer Answer, err er
 	err = retry(q.sender.ctx, func() error {
 		// The log may still hold the first attempt's bytes, and a leader writes its timestamp into
 		// them.
-		if tries++; tries > 1 {
+		tries++
+		if tries > 1 {
 			entry = slices.Clone(entry)
 		}
 		q.sender.options.reached(Proposing)

@@ -216,7 +216,8 @@ func (s *session) bytesMoving() (held int64) {
 	now := time.Now()
 	for _, o := range s.all() {
 		n, pause := o.bytesMoving(now)
-		if held += n; pause {
+		held += n
+		if pause {
 			s.pause(o)
 		}
 	}

@@ -71,7 +71,8 @@ func (c *Connector) mayJoinGroup() bool {
 	}
 	why, err := c.findOtherCluster(c.options.Group)
 	if original := c.options.OriginalGroup; why == "" && err == nil && original != "" && original != c.options.Group {
-		if why, err = c.findOtherCluster(original); why != "" {
+		why, err = c.findOtherCluster(original)
+		if why != "" {
 			why = fmt.Sprintf("it was restored from a connector that another Nyala cluster still has, in the consumer group %s, and both "+
 				"would write to %s: change or remove its `dead_letter_topic`, or stop the other cluster",
 				original, c.options.DeadLetterTopic)

@@ -18,7 +18,8 @@ func (w *world) crowd(reaches *atomic.Bool, ranks ...int) (nodes []*node) {
 		nodes = append(nodes, w.connector(func(o *Options) {
 			o.Cluster, o.Members, o.Connectors, o.Lookout = clusters[0], members, 200, &Lookout{}
 			for _, id := range members {
-				if o.Kafka.ClientID, o.Instance = id, id; o.rank() == rank {
+				o.Kafka.ClientID, o.Instance = id, id
+				if o.rank() == rank {
 					break
 				}
 			}

@@ -166,7 +166,8 @@ func (s *session) noteTopics(ctx context.Context) {
 		if noted[o.topic] {
 			continue
 		}
-		if noted[o.topic] = true; s.options.NoteTopic(ctx, o.topic) != nil {
+		noted[o.topic] = true
+		if s.options.NoteTopic(ctx, o.topic) != nil {
 			return // the next survey retries
 		}
 	}

@@ -205,7 +205,8 @@ func (c *Connector) Status() ConnectorStatus {
 		if p.State == Running {
 			continue
 		}
-		if others++; stopped == nil {
+		others++
+		if stopped == nil {
 			stopped, others = p, 0
 		}
 	}

@@ -192,7 +192,8 @@ func (v *surveyor) topics(ctx context.Context, out *Survey) (kadm.TopicDetails, 
 	names := o.Topics
 	if o.TopicsRegex != "" {
 		// the client has found none yet, or there are none
-		if names = v.client.GetConsumeTopics(); len(names) == 0 {
+		names = v.client.GetConsumeTopics()
+		if len(names) == 0 {
 			return v.matching(ctx, out)
 		}
 	}

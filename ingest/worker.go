@@ -202,7 +202,8 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	var failure string
 	for i, r := range records {
 		full := w.converter.outgrew(bytes) || c.endsAfter(i) || w.converter.fullOfBatches(c.rows, w.session.options.ChunkRows)
-		if failure = w.check(r); failure == "" && !full && !r.Attrs.IsControl() {
+		failure = w.check(r)
+		if failure == "" && !full && !r.Attrs.IsControl() {
 			failure, waits = w.row(c, r, int32(i))
 		}
 		if waits == &outgrown {
@@ -219,7 +220,8 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 		}
 	}
 	w.finalizeExpansion(c)
-	if c.packs = w.layout.Packs; w.layout.Sparse {
+	c.packs = w.layout.Packs
+	if w.layout.Sparse {
 		c.sealAs(c.rows.SparseView())
 	} else {
 		c.seal()
@@ -231,19 +233,23 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 		c.released = make(chan struct{})
 		defer w.awaitChunk(c)
 	}
-	if left = c.formers.without(left); w.converter.batches {
+	left = c.formers.without(left)
+	if w.converter.batches {
 		left = c.finalizeBatches(left)
 	}
 	if err != nil {
 		c.abandoned.Store(true)
 		w.stop() // the next segment would cover this chunk
-	} else if failure = w.rejectRows(c, records, left.rejected, failure); !c.abandoned.Load() {
-		w.decideLate(c, records, left.late)
-		w.session.options.reached(Routed)
-		repaired := w.findRepaired(c, records, left)
-		if w.sendDeadLetters(c) {
-			w.markRepaired(c, repaired)
-			w.send(c)
+	} else {
+		failure = w.rejectRows(c, records, left.rejected, failure)
+		if !c.abandoned.Load() {
+			w.decideLate(c, records, left.late)
+			w.session.options.reached(Routed)
+			repaired := w.findRepaired(c, records, left)
+			if w.sendDeadLetters(c) {
+				w.markRepaired(c, repaired)
+				w.send(c)
+			}
 		}
 	}
 	w.letters.reset()
@@ -294,7 +300,8 @@ func (w *worker) seenLocked() {
 // stop, and waits is why the record cannot be decided yet.
 func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *rejection) {
 	at := r.Timestamp.UnixMilli()
-	if c.newest = max(c.newest, at); c.oldest == 0 || at < c.oldest {
+	c.newest = max(c.newest, at)
+	if c.oldest == 0 || at < c.oldest {
 		c.oldest = at
 	}
 	op, why := w.converter.convert(r, c.rows)

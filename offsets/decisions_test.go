@@ -103,7 +103,8 @@ func (r *changeRules) changes(w changeWorld, visit func(changeWorld)) {
 			c.tablets[i].old = true
 			visit(c)
 		}
-		if c = w; t.read == none && (t.old || r.noFloor || r.readFirst) {
+		c = w
+		if t.read == none && (t.old || r.noFloor || r.readFirst) {
 			c.tablets[i].read = int8(t.ledger().Next(worldSource))
 			visit(c)
 		}
@@ -161,7 +162,8 @@ func (r *changeRules) apply(w *changeWorld, i, v int, start, first, next int8) b
 		}
 		t.held |= 1 << o
 	}
-	if l.Advance(g); i != deadLetters || !r.unnoted {
+	l.Advance(g)
+	if i != deadLetters || !r.unnoted {
 		t.came[v] = max(t.came[v], next)
 	}
 	return true
@@ -173,7 +175,8 @@ func (r *changeRules) checkpoints(w changeWorld, v int, start int8, visit func(c
 		if t != &w.tablets[deadLetters] && next >= t.came[v] || t == &w.tablets[deadLetters] && t.rows[v]>>next&1 == 0 {
 			return
 		}
-		if next++; next > w.checkpoint {
+		next++
+		if next > w.checkpoint {
 			c := w
 			c.checkpoint = next
 			c.starts |= 1 << next

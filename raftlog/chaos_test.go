@@ -249,10 +249,12 @@ func (c *chaos) replace() {
 		return // outcome unknown: keep it running, as it may be a member
 	}
 	time.Sleep(c.upTo(400 * ms))
-	if l = c.leader(); l == nil || l.group().Promote(ctx, n.member(true)) != nil {
+	l = c.leader()
+	if l == nil || l.group().Promote(ctx, n.member(true)) != nil {
 		return
 	}
-	if l = c.leader(); l == nil {
+	l = c.leader()
+	if l == nil {
 		return
 	}
 	members := l.group().Members()

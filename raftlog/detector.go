@@ -102,7 +102,8 @@ func (l *Log) detect() {
 			beat = now.Add(l.sendHeartbeats(v.rosters))
 			l.probeCPU()
 		}
-		if due = v.oldest(now).Add(l.silenceLimit()); beat.Before(due) {
+		due = v.oldest(now).Add(l.silenceLimit())
+		if beat.Before(due) {
 			due = beat
 		}
 		timer.Reset(max(time.Until(due), time.Millisecond))
@@ -173,8 +174,10 @@ func (g *Group) check(v *visit) {
 	g.election.hear(l.o.Node, term)
 	var voters, heard int
 	for _, s := range g.servers() {
-		if alive := s.ID == l.self || g.checkFollower(v, s.ID, term); s.Suffrage == raft.Voter {
-			if voters++; alive {
+		alive := s.ID == l.self || g.checkFollower(v, s.ID, term)
+		if s.Suffrage == raft.Voter {
+			voters++
+			if alive {
 				heard++
 			}
 		}
@@ -195,8 +198,11 @@ func (g *Group) checkFollower(v *visit, id raft.ServerID, term uint64) (alive bo
 		if p.contact == nil { // it has not responded to a roster yet
 			alive = v.at.Sub(later(p.appended, p.since)) < g.log.silenceLimit()
 			v.repeat = v.repeat || alive
-		} else if alive = v.at.Sub(p.contact.last()) < g.log.silenceLimit(); alive {
-			v.relied[p.contact] = true
+		} else {
+			alive = v.at.Sub(p.contact.last()) < g.log.silenceLimit()
+			if alive {
+				v.relied[p.contact] = true
+			}
 		}
 	})
 	return alive

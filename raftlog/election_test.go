@@ -158,7 +158,8 @@ func TestFirstElections(t *testing.T) {
 				time.Sleep(w.upTo(w.timings.Heartbeat / 2))
 				n.up(nil)
 			}
-			if begin := time.Now(); !w.until(w.timings.Heartbeat, all) {
+			begin := time.Now()
+			if !w.until(w.timings.Heartbeat, all) {
 				count, _ := led()
 				t.Errorf("seed %d: %d of %d groups have leaders %v after the start", seed, count, len(w.groups), time.Since(begin))
 			}
@@ -355,7 +356,8 @@ func TestLeaderProcessEnds(t *testing.T) {
 				}
 				return count == len(w.groups)
 			}
-			if begin := time.Now(); !w.until(w.timings.Heartbeat, all) {
+			begin := time.Now()
+			if !w.until(w.timings.Heartbeat, all) {
 				t.Errorf("not all groups have a leader %v after the end of %s", time.Since(begin), victim.name)
 			}
 			victim.up(nil)

@@ -141,7 +141,8 @@ func TestProposeErrors(t *testing.T) {
 		w.writes(1)
 		// A forwarded proposal whose response is lost.
 		l = w.waitLeader()
-		if f = w.follower(l); !w.until(5*time.Second, func() bool { name, ok := f.group().Leader(); return ok && name == l.name }) {
+		f = w.follower(l)
+		if !w.until(5*time.Second, func() bool { name, ok := f.group().Leader(); return ok && name == l.name }) {
 			t.Fatal(w.describe())
 		}
 		w.write(f, time.Second)

@@ -107,7 +107,8 @@ func (c *chunker) next(bufs [][]byte) ([][]byte, int) {
 		if len(b) > chunkBytes-size {
 			b = b[:chunkBytes-size]
 		}
-		if c.off += len(b); c.off == len(c.m.parts[c.part]) {
+		c.off += len(b)
+		if c.off == len(c.m.parts[c.part]) {
 			c.part, c.off = c.part+1, 0
 		}
 		if len(b) == 0 {
@@ -238,7 +239,8 @@ func (f *frameReader) data(h frameHeader) (*message, error) {
 		}
 		crc = crc32.Update(crc, castagnoli, p)
 		left -= len(p)
-		if f.off += len(p); f.off == f.left[f.part] {
+		f.off += len(p)
+		if f.off == f.left[f.part] {
 			f.part, f.off = f.part+1, 0
 			f.skipEmpty()
 		}

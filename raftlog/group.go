@@ -386,7 +386,8 @@ func (g *Group) Status() GroupStatus {
 	}
 	s.State, s.Term, s.Commit, s.Handled = r.State().String(), r.CurrentTerm(), r.CommitIndex(), r.AppliedIndex()
 	s.First, s.Last = g.store.wal.First(), g.store.wal.Last()
-	if s.Leader, _ = g.Leader(); s.Leader != "" && r.State() == raft.Candidate { // see passCampaign
+	s.Leader, _ = g.Leader()
+	if s.Leader != "" && r.State() == raft.Candidate { // see passCampaign
 		s.State = raft.Follower.String()
 	}
 	if r.State() != raft.Leader {

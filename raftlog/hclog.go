@@ -64,7 +64,8 @@ func (h *hcLogger) Log(level hclog.Level, msg string, args ...any) {
 	to, heldBack := slogLevel(level), 0
 	if to == slog.LevelWarn {
 		var ok bool
-		if ok, heldBack = h.warnings.admit(msg); !ok {
+		ok, heldBack = h.warnings.admit(msg)
+		if !ok {
 			to = slog.LevelDebug
 		}
 	}

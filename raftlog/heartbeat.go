@@ -71,7 +71,8 @@ func (l *Log) sendRoster(r *sentRoster) (early bool) {
 		return false // the log is being closed
 	}
 	groups, form := r.groups, uint64(rosterFollows)
-	if early = p.contact.Load() == nil; r.known.Load() && !early {
+	early = p.contact.Load() == nil
+	if r.known.Load() && !early {
 		groups, form = nil, rosterUnchanged
 	}
 	e := encoder{b: make([]byte, 0, 4+24*(1+len(groups)))}

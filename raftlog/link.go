@@ -105,7 +105,8 @@ func (w *writer) fill() {
 		}
 		var n int
 		w.bufs, n = w.cur.next(w.bufs)
-		if w.size += n; w.cur.done() {
+		w.size += n
+		if w.cur.done() {
 			w.cur = nil
 		}
 	}

@@ -102,8 +102,8 @@ func Open(o Options) (*Log, error) {
 	if o.Yield == nil {
 		o.Yield = runtime.Gosched
 	}
-	l := &Log{o: o, self: serverID(o.Node, o.Incarnation), logger: o.Logger, done: make(chan struct{}), truncateWanted: make(chan struct{}, 1),
-		diskHangs: make(chan struct{}, 1), detector: detector{wake: make(chan struct{}, 1)},
+	l := &Log{o: o, self: serverID(o.Node, o.Incarnation), logger: o.Logger, done: make(chan struct{}),
+		truncateWanted: make(chan struct{}, 1), diskHangs: make(chan struct{}, 1), detector: detector{wake: make(chan struct{}, 1)},
 		inbounds: make(chan struct{}, inboundMax), calls: make(chan struct{}, callsMax), sending: make(chan struct{}, filesMax),
 		replays: make(chan struct{}, max(1, runtime.GOMAXPROCS(0)/2))}
 	if l.logger == nil {

@@ -109,7 +109,8 @@ func (g *Group) Passed(index uint64) (last, term uint64) {
 		return index, 0
 	}
 	d := g.sm.Durable() // entries skipped earlier may no longer be in the log
-	if last = index; last < d.Index {
+	last = index
+	if last < d.Index {
 		last, term = d.Index, d.Term
 	}
 	first := last

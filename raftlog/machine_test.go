@@ -96,7 +96,8 @@ func (m *chainMachine) Apply(entries []Entry) [][]byte {
 			m.truth.fail("%s: entry %d of kind %d", m.node, e.Index, e.Kind)
 		}
 		results[i] = binary.LittleEndian.AppendUint64(nil, e.Index)
-		if m.mu.history = append(m.mu.history, m.mu.cur); len(m.mu.history) > 4000 {
+		m.mu.history = append(m.mu.history, m.mu.cur)
+		if len(m.mu.history) > 4000 {
 			m.mu.history = m.mu.history[2000:]
 		}
 	}

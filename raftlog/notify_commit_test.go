@@ -47,7 +47,8 @@ func TestTellFollowers(t *testing.T) {
 			}
 			return n
 		}
-		if time.Sleep(time.Second); behind() != 2 {
+		time.Sleep(time.Second)
+		if behind() != 2 {
 			t.Fatalf("%d nodes have not heard of the commit, want 2", behind())
 		}
 		l.group().TellFollowers()

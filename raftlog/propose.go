@@ -333,7 +333,8 @@ func (u *uncertain) add(data []byte) {
 		u.mu.set = map[uintptr]int{}
 	}
 	slot := &u.mu.ring[u.mu.next%len(u.mu.ring)]
-	if u.mu.set[*slot]--; u.mu.set[*slot] <= 0 {
+	u.mu.set[*slot]--
+	if u.mu.set[*slot] <= 0 {
 		delete(u.mu.set, *slot)
 	}
 	*slot = a

@@ -181,7 +181,8 @@ func (g *Group) confirm(term uint64, witness raft.ServerID, yes, no func()) {
 		if s.Suffrage != raft.Voter {
 			continue
 		}
-		if voters++; s.ID != g.log.self && s.ID != witness {
+		voters++
+		if s.ID != g.log.self && s.ID != witness {
 			others = append(others, s.ID)
 		}
 	}

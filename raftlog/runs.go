@@ -91,7 +91,8 @@ func (l *Log) openRuns() error {
 	rand.Read(token[:]) // never fails
 	this := position{run: 1, token: binary.LittleEndian.Uint64(token[:]) | 1, sequence: math.MaxUint64}
 	if d := (&decoder{b: values.Value(runsKey)}); len(d.b) > 0 {
-		if r.history = d.history(); d.err != nil {
+		r.history = d.history()
+		if d.err != nil {
 			return d.err
 		}
 	}

@@ -31,7 +31,8 @@ func TestStartScan(t *testing.T) {
 				t.Errorf("entry %d: %+v, %v", i, l, err)
 			}
 			if l.Type == raft.LogCommand {
-				if commands++; len(l.Data) == 0 {
+				commands++
+				if len(l.Data) == 0 {
 					t.Errorf("command %d has no data", i)
 				}
 			}

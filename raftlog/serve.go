@@ -164,7 +164,8 @@ func (c *inbound) dispatch(m *message) error {
 	switch m.kind {
 	case kindPing:
 		c.log.runs.note(c.peer.id(), (&decoder{b: m.meta}).position())
-		if m.meta = nil; c.log.Slow() {
+		m.meta = nil
+		if c.log.Slow() {
 			m.meta = []byte{pingSlow}
 		} else if c.log.Starved() {
 			m.meta = []byte{pingStarved}

@@ -47,7 +47,8 @@ func TestRule15RejoiningReplicaDoesNotVote(t *testing.T) {
 				w := newWorld(t, 1)
 				_, removed, added, index := moveWhileOneLags(w)
 				w.net.Isolate(added.name)
-				if removed.mem = vfs.NewMem(); kept {
+				removed.mem = vfs.NewMem()
+				if kept {
 					removed.votesFrom = func(GroupID) uint64 { return index }
 				}
 				removed.up(nil)

@@ -349,7 +349,8 @@ func (w *world) stableLeader() *node {
 	w.t.Helper()
 	var l *node
 	stable := func() bool {
-		if l = w.leader(); l == nil {
+		l = w.leader()
+		if l == nil {
 			return false
 		}
 		lead := l.group().Status()

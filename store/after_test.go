@@ -23,11 +23,13 @@ func TestScanAfter(t *testing.T) {
 			at := s.mu.last + 1
 			s.apply(pairs(op, p...), at)
 			for k := 0; k < len(p); k += 2 {
-				if insertTime[p[k]], value[p[k]] = at, p[k+1]; op == batch.Delete {
+				insertTime[p[k]], value[p[k]] = at, p[k+1]
+				if op == batch.Delete {
 					delete(insertTime, p[k])
 				}
 			}
-			if times = append(times, at); rng.IntN(4) == 0 {
+			times = append(times, at)
+			if rng.IntN(4) == 0 {
 				s.flush(0)
 			}
 		}
@@ -56,7 +58,8 @@ func TestScanAfter(t *testing.T) {
 					rows++
 				}
 			}
-			if sc.Close(); !maps.Equal(got, want) || rows != len(want) {
+			sc.Close()
+			if !maps.Equal(got, want) || rows != len(want) {
 				t.Errorf("seed %d, after %d, ordered %v: got %d rows, %v, want %v", seed, after, ordered, rows, got, want)
 			}
 		}

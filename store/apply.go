@@ -441,7 +441,8 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	x := &t.scratch
 	byCell := t.mu.schema.CellVersionsColumn() >= 0
 	keys, allNew := part(m.keys, int(base), n), !byCell && m.counters.add(&p.Batch, int(base)+n)
-	if x.hashes = x.hashes[:0]; !allNew {
+	x.hashes = x.hashes[:0]
+	if !allNew {
 		m.buildIndex()
 		x.hash(keys)
 	}
@@ -461,7 +462,8 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 		completed, err = t.mergeCells(p, &r, keys)
 	} else {
 		partial := t.beginCompletion(p)
-		if t.resolve(p, &r, keys, allNew, versions, partial); partial != nil {
+		t.resolve(p, &r, keys, allNew, versions, partial)
+		if partial != nil {
 			completed, err = partial.finish()
 		}
 	}

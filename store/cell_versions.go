@@ -177,7 +177,8 @@ func (t *Tablet) indexMerged(c *cellMerge, keys *batch.Keys, at Timestamp) {
 			m.setNewest(slot, x.hashes[i], number, old)
 			continue
 		}
-		if m.deletions.set(number, at); row.last == i && len(row.versions.Deleted) > 0 {
+		m.deletions.set(number, at)
+		if row.last == i && len(row.versions.Deleted) > 0 {
 			m.addMarker(number, x.hashes[i], at)
 		}
 	}

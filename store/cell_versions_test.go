@@ -40,7 +40,8 @@ func TestMarkersKeepTheirCellVersions(t *testing.T) {
 	for flushes := range 8 {
 		s := newSingleOf(t, vfs.NewMem(), cellSchema())
 		for i, deleted := range []string{`"b:*":9`, `"a:*":5`, `"c:*":1`} {
-			if s.apply(cellEntry(`{"deleted":{`+deleted+`}}`), Timestamp(100*(i+1))); flushes>>i&1 != 0 {
+			s.apply(cellEntry(`{"deleted":{`+deleted+`}}`), Timestamp(100*(i+1)))
+			if flushes>>i&1 != 0 {
 				s.flush(0)
 			}
 		}

@@ -148,7 +148,8 @@ func (c commitCommand) entry() []byte {
 
 func (c compactCommand) entry() []byte {
 	b := binary.LittleEndian.AppendUint64(nil, uint64(c.horizon))
-	if b = appendReplaced(b, c.removed, c.added); c.schema != 0 {
+	b = appendReplaced(b, c.removed, c.added)
+	if c.schema != 0 {
 		b = binary.LittleEndian.AppendUint32(b, c.schema)
 	}
 	return command(batch.KindCompact, b)
@@ -292,7 +293,8 @@ func (r *reader) replaced() (gone []uint64, fresh []added) {
 
 func parseAdvance(body []byte) (to, until Timestamp, err error) {
 	r := &reader{b: body}
-	if to = int64(r.u64()); len(r.b) > 0 {
+	to = int64(r.u64())
+	if len(r.b) > 0 {
 		until = int64(r.u64())
 	}
 	return to, until, r.end("advance command")
@@ -302,7 +304,8 @@ func parseFence(body []byte) (f offsets.SettingsFloor, forget bool, err error) {
 	r := &reader{b: body}
 	f.Version = r.u32()
 	f.Connector = string(r.bytes())
-	if forget = len(r.b) == 1 && r.b[0] == forgets; forget {
+	forget = len(r.b) == 1 && r.b[0] == forgets
+	if forget {
 		r.b = nil
 	}
 	if r.err == nil && (f.Version == 0 || f.Connector == "" || len(f.Connector) > offsets.MaxConnector) {

@@ -17,7 +17,8 @@ func TestCompactionPacing(t *testing.T) {
 			t.Helper()
 			time.Sleep(worked)
 			begin := time.Now()
-			if step(); time.Since(begin) != want {
+			step()
+			if time.Since(begin) != want {
 				t.Errorf("%s: got a rest of %s, want %s", what, time.Since(begin), want)
 			}
 		}

@@ -47,7 +47,8 @@ func pickCompaction(disks []*diskRowSet, horizon Timestamp, final bool) []*diskR
 				same = same[:0]
 			}
 			last = c
-			if same = append(same, c.diskRowSet); len(same) == fanIn {
+			same = append(same, c.diskRowSet)
+			if len(same) == fanIn {
 				if level == 0 {
 					return withoutLargest(same)
 				}

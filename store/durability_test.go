@@ -183,7 +183,8 @@ func TestDivergentFlushAdoptsLeaderFiles(t *testing.T) {
 	streams := 0
 	b.manager.options.Fetch = func(_ context.Context, _ ID, name string, off int64) (io.ReadCloser, error) {
 		in, err := a.OpenFile(name, off)
-		if streams++; streams%2 == 1 && err == nil { // every other stream is interrupted
+		streams++
+		if streams%2 == 1 && err == nil { // every other stream is interrupted
 			return struct {
 				io.Reader
 				io.Closer

@@ -64,7 +64,8 @@ func (t *Tablet) obtain(ctx context.Context, f *frozenRowSet, w *waitingCommit) 
 		return o, nil
 	}
 	if f.encoded == nil && !f.copied && !t.encodes(f) {
-		if f.copied = t.copyFiles(ctx, w.index, w.added[0], nil); !f.copied && ctx.Err() != nil {
+		f.copied = t.copyFiles(ctx, w.index, w.added[0], nil)
+		if !f.copied && ctx.Err() != nil {
 			return o, ctx.Err()
 		}
 		f.copyFailed = !f.copied
@@ -267,7 +268,8 @@ func (t *Tablet) compare(f *frozenRowSet, w *waitingCommit) {
 	}
 	f.compared = true
 	got, want := t.sumsOf(f), w.sums
-	if got.before = frozenSum(f); want.before>>32 != frozenMark {
+	got.before = frozenSum(f)
+	if want.before>>32 != frozenMark {
 		got.before = want.before // a Commit of data format 1 has a sum that cannot be recomputed
 	}
 	f.same = got.entries == want.entries && got.deletions == want.deletions

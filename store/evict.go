@@ -52,7 +52,8 @@ func (m *Manager) evict() {
 		for _, d := range t.diskRowSets() {
 			lookups := d.lookups.Load()
 			d.heat = d.heat*heatKept + float64(lookups-d.lookupsAtTick)
-			if d.lookupsAtTick = lookups; d.heat < coldHeat {
+			d.lookupsAtTick = lookups
+			if d.heat < coldHeat {
 				d.heat = 0
 			}
 			if keys, filter := d.Evicted(); !keys || !filter && d.heat == 0 { // something can be evicted

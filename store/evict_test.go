@@ -116,7 +116,8 @@ func TestHotKeysYieldToCompaction(t *testing.T) {
 	}
 	m.budget.Lend(limit)
 	defer m.budget.Lend(-limit)
-	if m.evict(); m.excess() > 0 {
+	m.evict()
+	if m.excess() > 0 {
 		t.Errorf("keys keep %d bytes of the merge's", m.excess())
 	}
 }
@@ -275,7 +276,8 @@ func TestEvictedWhileOpened(t *testing.T) {
 	limit := residentBytes(disks) / 2
 	o := opening{excess: -limit}
 	for i, d := range disks {
-		if o.add(d); residentBytes(disks[:i+1]) > limit {
+		o.add(d)
+		if residentBytes(disks[:i+1]) > limit {
 			t.Errorf("%d rowsets hold %d bytes, want at most %d", i+1, residentBytes(disks[:i+1]), limit)
 		}
 	}

@@ -103,7 +103,8 @@ func gatherBytes(o *batch.Column, in []*batch.Column, refs []batch.Ref) {
 	}
 	views := make([]text, len(in))
 	for k, c := range in {
-		if views[k] = (text{offsets: c.Stored().Offsets, values: c.Stored().Values}); c.Sparse != nil {
+		views[k] = (text{offsets: c.Stored().Offsets, values: c.Stored().Values})
+		if c.Sparse != nil {
 			views[k].prefix = c.Sparse.Prefix
 		}
 	}

@@ -75,7 +75,8 @@ func TestIndexIsBuiltOnDemand(t *testing.T) {
 				if got := count(t, tablet, [][]byte{m.keys.At(5)}); got != 1 {
 					t.Errorf("a get found %d rows, want 1", got)
 				}
-				if applyNow(t, tablet, freeze()); tablet.mu.mem.counters != nil {
+				applyNow(t, tablet, freeze())
+				if tablet.mu.mem.counters != nil {
 					t.Error("the MemRowSet after a get defers its index")
 				}
 			}

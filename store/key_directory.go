@@ -112,7 +112,8 @@ func (t *keyTable) add(hashes []uint64, number uint16) {
 	for _, h := range hashes {
 		at, tag := t.homeSlot(h)
 		for t.slots[at] != 0 {
-			if at++; at == len(t.slots) {
+			at++
+			if at == len(t.slots) {
 				at = 0
 			}
 		}
@@ -153,7 +154,8 @@ func (t *keyTable) probe(at int, tag uint16, key uint32) {
 				t.matches[g] = append(a, key)
 			}
 		}
-		if at++; at == len(t.slots) {
+		at++
+		if at == len(t.slots) {
 			at = 0
 		}
 	}

@@ -152,7 +152,8 @@ func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) error {
 		if err := t.wantFilter(d); err != nil {
 			return err
 		}
-		if x.hash(keys); !ascending() {
+		x.hash(keys)
+		if !ascending() {
 			if err := t.findEach(d, keys); err != nil {
 				return err
 			}

@@ -37,7 +37,8 @@ func (t *Tablet) run(ctx context.Context) {
 		t.setFault(err)
 		t.attempted(WorkFlush, err)
 		if err == nil {
-			if pauses.Reset(); more {
+			pauses.Reset()
+			if more {
 				continue
 			}
 			select {

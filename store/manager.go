@@ -88,7 +88,8 @@ func (o *ManagerOptions) fill() error {
 	if o.Now == nil {
 		o.Now = time.Now
 	}
-	if dir := o.Dir; o.Home == nil {
+	dir := o.Dir
+	if o.Home == nil {
 		o.Home = func(ID) string { return dir }
 	}
 	if o.Merges == nil {

@@ -106,7 +106,8 @@ func (g *group) propose(ctx context.Context, from int, entry []byte) (result []b
 	e := Entry{Index: uint64(len(g.log) + 1), Term: 1, Data: entry}
 	g.log = append(g.log, e)
 	for i, t := range g.tablets {
-		if r := t.Apply([]Entry{e})[0]; i == from {
+		r := t.Apply([]Entry{e})[0]
+		if i == from {
 			result = r
 		}
 	}
@@ -195,7 +196,8 @@ func TestFlushesAreStaggered(t *testing.T) {
 		write := func(rowsets int) {
 			t.Helper()
 			for g.tablets[0].Status().RowSets < rowsets {
-				if key++; key > 10_000 {
+				key++
+				if key > 10_000 {
 					t.Fatalf("no rowset %d", rowsets)
 				}
 				g.write(key, key)

@@ -226,7 +226,8 @@ func (f *manifestFile) add(m *manifest, disks []*diskRowSet) error {
 	}
 	f.size += int64(len(record))
 	f.seq++
-	if f.before = before; all {
+	f.before = before
+	if all {
 		f.full = int64(len(record))
 	}
 	f.reached(ManifestSynced)

@@ -89,7 +89,8 @@ func (m *memRowSet) reserve(n int) {
 	if need := len(m.keys.Data) + n*m.keys.Width; cap(m.keys.Data) < need {
 		m.growKeys(need)
 	}
-	if m.hint = max(m.hint, int(m.rows)+n); m.indexed() {
+	m.hint = max(m.hint, int(m.rows)+n)
+	if m.indexed() {
 		m.index.reserve(n)
 	}
 }

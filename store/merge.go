@@ -71,7 +71,8 @@ func (r *run) row() (*batch.Batch, uint32) {
 
 // step advances to the next row. After the last loaded row, head is left unchanged.
 func (r *run) step() {
-	if r.at++; r.at < r.rows {
+	r.at++
+	if r.at < r.rows {
 		r.head = r.keys.At(r.position())
 	}
 }

@@ -280,7 +280,8 @@ func (f *memFeed) load(r *run) error {
 			}
 			kept = append(kept, k)
 		}
-		if r.refs = kept; f.held(r) > f.bytes && len(kept) > 1 {
+		r.refs = kept
+		if f.held(r) > f.bytes && len(kept) > 1 {
 			below = f.halve(r)
 		}
 		rows, size = rows+int64(b.rows.Rows), size+b.rows.MemoryBytes()
@@ -297,7 +298,8 @@ func (f *memFeed) load(r *run) error {
 
 // sort returns the positions of keys in the order of the merge.
 func (f *memFeed) sort(keys *batch.Keys, order []uint32) []uint32 {
-	if order = f.sorter.Sort(keys, order); f.s.merge.sign < 0 {
+	order = f.sorter.Sort(keys, order)
+	if f.s.merge.sign < 0 {
 		slices.Reverse(order)
 	}
 	return order

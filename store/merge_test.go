@@ -116,7 +116,8 @@ func mergeIsASort(t *testing.T, rng *rand.Rand) {
 	}
 	want := collect(t, s.Tablet, o)
 	slices.SortFunc(want, func(a, b [2]int64) int { return cmp.Compare(a[1], b[1]) })
-	if o.Descending = rng.IntN(2) == 0; o.Descending {
+	o.Descending = rng.IntN(2) == 0
+	if o.Descending {
 		slices.Reverse(want)
 	}
 	o.Ordered, o.Memory = true, 1<<(5+rng.IntN(22))

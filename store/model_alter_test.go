@@ -105,7 +105,8 @@ func (r *modelReplica) newestSchema() *schema.Schema {
 
 // withoutDefaults returns a column as an engine knows it.
 func withoutDefaults(c schema.Column) schema.Column {
-	if c.Default, c.Nullable = nil, true; c.Earlier != nil {
+	c.Default, c.Nullable = nil, true
+	if c.Earlier != nil {
 		c.Earlier = &schema.Former{Column: withoutDefaults(c.Earlier.Column)}
 	}
 	return c

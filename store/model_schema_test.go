@@ -66,7 +66,8 @@ func extra(k int, value int64, gone bool) schema.Value {
 
 // read returns the value of extra column k as a reader sees it.
 func (v version) read(k int) schema.Value {
-	if v = v.writerOf(3 + k); k < v.schema {
+	v = v.writerOf(3 + k)
+	if k < v.schema {
 		return extra(k, v.value, false)
 	}
 	if d := extraColumns[k%3].Default; d != nil {
@@ -197,7 +198,8 @@ func (m *model) schemaChange() {
 
 // writer picks the schema of the next writer, and counts its appended columns.
 func (m *model) writer(h *history) (s *schema.Schema, appended int) {
-	if s = m.schemas[h.version]; m.rng.IntN(3) == 0 {
+	s = m.schemas[h.version]
+	if m.rng.IntN(3) == 0 {
 		s = m.schemas[m.rng.IntN(h.version+1)]
 	}
 	return s, roleOf(s.Columns[len(s.Columns)-1].ID) - 2

@@ -279,7 +279,8 @@ func (m *model) encode(w *batch.Write, rows []modelRow) []byte {
 	b := batch.NewBuilder(columns, len(rows))
 	for i, r := range rows {
 		for k, c := range columns {
-			if b.Columns[k].AppendValue(m.cell(r, c)); r.keeps>>roleOf(c.ID)&1 != 0 {
+			b.Columns[k].AppendValue(m.cell(r, c))
+			if r.keeps>>roleOf(c.ID)&1 != 0 {
 				b.Columns[k].KeepLast()
 			}
 		}

@@ -23,7 +23,8 @@ func TestModelWithVersions(t *testing.T) {
 		for _, r := range m.replicas {
 			m.checkMarkers(r)
 		}
-		if m.close(); m.fault != nil {
+		m.close()
+		if m.fault != nil {
 			t.Fatalf("seed %d: %v", seed, m.fault)
 		}
 	}
@@ -51,7 +52,8 @@ func (m *model) versionAdmits(r modelRow, h *history) bool {
 		return true
 	}
 	stored := int64(math.MinInt64)
-	if marker := m.markers[r.key]; alive {
+	marker := m.markers[r.key]
+	if alive {
 		stored = m.versions[old].writerOf(1).value
 	} else if marker.insertTime > h.horizon {
 		stored = marker.value
@@ -61,7 +63,8 @@ func (m *model) versionAdmits(r modelRow, h *history) bool {
 		return false
 	}
 	if r.versioned {
-		if m.markers[r.key] = (version{value: r.value, insertTime: h.last}); !alive {
+		m.markers[r.key] = (version{value: r.value, insertTime: h.last})
+		if !alive {
 			h.rows++
 		}
 	}

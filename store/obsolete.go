@@ -69,7 +69,8 @@ func (l *obsoleteFiles) pin(names []string, delta int) {
 		l.pins = map[string]int{}
 	}
 	for _, name := range names {
-		if l.pins[name] += delta; l.pins[name] != 0 {
+		l.pins[name] += delta
+		if l.pins[name] != 0 {
 			continue
 		}
 		delete(l.pins, name)

@@ -63,7 +63,8 @@ func (t *Tablet) beginCompletion(p *batch.Parsed) *completion {
 
 // note records the row that a row of the entry replaces: inMem if it is set, otherwise older[row].
 func (c *completion) note(row int, inMem uint32, older []storedRow) {
-	if c.replaced[row].inMem = inMem; inMem == 0 {
+	c.replaced[row].inMem = inMem
+	if inMem == 0 {
 		c.replaced[row].older = older[row]
 	}
 }
@@ -139,7 +140,8 @@ func (c *completion) appendRow(rows *batch.Builder, row int) {
 		if seen {
 			from, patches = c.find(row, i)
 		}
-		if k := from.rows.Find(i, column.ID); patches != nil {
+		k := from.rows.Find(i, column.ID)
+		if patches != nil {
 			stored := schema.Null
 			if k != nil && !k.IsPatch(from.row) {
 				stored = k.Value(from.row)

@@ -154,7 +154,8 @@ func (t *Tablet) Part(id PartID) (*Part, error) {
 		return nil, missing
 	}
 	for _, m := range s.mems {
-		if m = m.insertedIn(id.First, id.Last); len(m.batches) > 0 {
+		m = m.insertedIn(id.First, id.Last)
+		if len(m.batches) > 0 {
 			return &Part{ID: id, mem: m, schema: columns}, nil
 		}
 	}
@@ -264,7 +265,8 @@ func (p *Part) HiddenSince(at Timestamp) (since Timestamp) {
 	if youngest > at {
 		return at
 	}
-	if p.disk.deletions.each(uint32(p.disk.rows), at, note); since == 0 {
+	p.disk.deletions.each(uint32(p.disk.rows), at, note)
+	if since == 0 {
 		return 0
 	}
 	return max(since, youngest)

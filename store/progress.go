@@ -93,7 +93,8 @@ func (p *progress) note(w *batch.Parsed, ledger *offsets.Ledger, at Timestamp) {
 func leastOffsets(w *batch.Parsed) []int64 {
 	least := make([]int64, len(w.Segments))
 	for i, g := range w.Segments {
-		if least[i] = g.Next; w.Segment == nil || w.Truncates() {
+		least[i] = g.Next
+		if w.Segment == nil || w.Truncates() {
 			least[i] = g.First
 		}
 	}

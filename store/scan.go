@@ -171,7 +171,8 @@ func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
 func (t *Tablet) snapshot(s *Scanner, at Timestamp) (*schema.Schema, error) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	if s.at = at; at == 0 {
+	s.at = at
+	if at == 0 {
 		s.at = t.mu.last
 	}
 	switch {
@@ -239,7 +240,8 @@ func (s *Scanner) TryNext() (b *batch.Batch, ok bool, err error) {
 	}
 	s.trying = true
 	b, err = s.Next()
-	if s.trying = false; err == rowset.ErrNotCached {
+	s.trying = false
+	if err == rowset.ErrNotCached {
 		return nil, false, nil
 	}
 	return b, true, err
@@ -344,7 +346,8 @@ func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (*rowset.Scan, e
 		return nil, rowset.ErrNotCached
 	}
 	var err error
-	if o.Cached = s.short; !s.keys.All() {
+	o.Cached = s.short
+	if !s.keys.All() {
 		if o.Only, err = s.locate(d); err != nil {
 			return nil, err
 		}

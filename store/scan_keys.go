@@ -21,7 +21,8 @@ const derivedBytesMax = 1 << 20
 // bindKeys sets s.keys from the options, or else from the predicates. It returns the predicates
 // that the keys do not already imply.
 func (s *Scanner) bindKeys(table *schema.Schema, o *ScanOptions) ([]rowset.Predicate, error) {
-	if s.keys = (rowset.KeySet{Keys: o.Keys, From: o.From, To: o.To}); o.Keys != nil {
+	s.keys = (rowset.KeySet{Keys: o.Keys, From: o.From, To: o.To})
+	if o.Keys != nil {
 		width := table.KeyWidth()
 		for i, key := range o.Keys {
 			if width > 0 && len(key) != width || i > 0 && bytes.Compare(o.Keys[i-1], key) >= 0 {
@@ -89,7 +90,8 @@ func extendKeys(prefixes [][]byte, t schema.Type, values []schema.Value) [][]byt
 		for _, v := range values {
 			at := len(buf)
 			buf = schema.AppendKeyValue(append(buf, prefix...), t, v)
-			if keys = append(keys, slices.Clip(buf[at:])); len(buf)+overhead*len(keys) > derivedBytesMax {
+			keys = append(keys, slices.Clip(buf[at:]))
+			if len(buf)+overhead*len(keys) > derivedBytesMax {
 				return nil
 			}
 		}

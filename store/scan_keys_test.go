@@ -99,7 +99,8 @@ func wantVisits(t *testing.T, tablet *Tablet, o ScanOptions, want ...int) {
 			clear(b.Columns[i].Values)
 		}
 	}
-	if slices.Sort(got); !slices.Equal(got, want) {
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
 		t.Fatalf("got %v, want %v", got, want)
 	}
 }
@@ -128,7 +129,8 @@ func TestPageCacheServesOnlyShortScans(t *testing.T) {
 	inMemory := func(where ...rowset.Predicate) bool {
 		s, err := tablet.Scan(ScanOptions{Columns: visitColumns, Where: append(where, onID(rowset.In, 5, 19_000))})
 		for ok := true; err == nil; {
-			if _, ok, err = s.TryNext(); !ok {
+			_, ok, err = s.TryNext()
+			if !ok {
 				break
 			}
 		}
@@ -136,7 +138,8 @@ func TestPageCacheServesOnlyShortScans(t *testing.T) {
 		return err == io.EOF
 	}
 	absent := rowset.Predicate{Column: 2, Op: rowset.Equal, Values: []schema.Value{{Int: rows * 7919 % 200_000}}}
-	if long(); inMemory() || inMemory(absent) { // a Bloom filter is in the file too
+	long()
+	if inMemory() || inMemory(absent) { // a Bloom filter is in the file too
 		t.Fatal("TryNext read a file")
 	}
 	for range 2 {
@@ -145,7 +148,8 @@ func TestPageCacheServesOnlyShortScans(t *testing.T) {
 	full := budget.Cache()
 	acrossPages := []rowset.Predicate{onID(rowset.Greater, 4089), onID(rowset.Less, 4100)}
 	wantVisits(t, tablet, ScanOptions{Where: acrossPages}, ids(4090, 4100, 1)...)
-	if long(); !inMemory() || budget.Cache().Misses != full.Misses {
+	long()
+	if !inMemory() || budget.Cache().Misses != full.Misses {
 		t.Fatalf("got %+v after %+v, want only hits", budget.Cache(), full)
 	}
 
@@ -251,7 +255,8 @@ func TestKeysDerivedFromPredicates(t *testing.T) {
 					got += b.Rows
 				}
 			}
-			if in.Close(); err != io.EOF || got != batch.CountBits(want) {
+			in.Close()
+			if err != io.EOF || got != batch.CountBits(want) {
 				t.Fatalf("%+v: got %d rows, want %d: %v", where, got, batch.CountBits(want), err)
 			}
 		}

@@ -57,7 +57,8 @@ func TestDeletions(t *testing.T) {
 	}
 	n, last := 0, -1
 	d.each(math.MaxUint32, 50, func(row uint32, at Timestamp) {
-		if n++; int(row) <= last || want[row] != at || at > 50 {
+		n++
+		if int(row) <= last || want[row] != at || at > 50 {
 			t.Fatalf("row %d at %d after row %d", row, at, last)
 		}
 		last = int(row)
@@ -99,7 +100,8 @@ func TestDeletionsAreReadConcurrently(t *testing.T) {
 		now = d.count.Load()
 		found := now / 2
 		d.between(0, rows, now/2, now, func(row uint32, at Timestamp) {
-			if found++; order[at-1] != int(row) || d.at(row) != at {
+			found++
+			if order[at-1] != int(row) || d.at(row) != at {
 				t.Fatalf("row %d was deleted at %d, or at %d", row, at, d.at(row))
 			}
 		})
@@ -172,7 +174,8 @@ func TestGather(t *testing.T) {
 				if columns[i].Type.Layout() == schema.Bytes {
 					v.Bytes = v.Bytes[rng.IntN(17):]
 				}
-				if v.Null = n > 1 && rng.IntN(5) == 0; v.Null {
+				v.Null = n > 1 && rng.IntN(5) == 0
+				if v.Null {
 					v = schema.Null
 				}
 				b.Columns[i].AppendValue(v)

@@ -255,7 +255,8 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 	}
 	sc := t.spec.Schema
 	if m.changed != nil {
-		if sc = m.changed; sc.Version <= t.spec.Schema.Version || !sc.At(t.spec.Schema.Version).Equal(t.spec.Schema) {
+		sc = m.changed
+		if sc.Version <= t.spec.Schema.Version || !sc.At(t.spec.Schema.Version).Equal(t.spec.Schema) {
 			return nil, fmt.Errorf("store: tablet %d: schema version %d in the manifest does not extend the table's version %d: %w",
 				t.spec.ID, sc.Version, t.spec.Schema.Version, batch.ErrCorrupt)
 		}

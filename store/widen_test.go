@@ -61,7 +61,8 @@ func (w *widening) check(step string, version uint32, at Timestamp, rows int) {
 		}
 		where := []rowset.Predicate{{Column: known.Columns[c].ID, Op: rowset.Greater, Values: []schema.Value{bound}}}
 		got := w.read(ScanOptions{At: at, Columns: []schema.ColumnID{1, 3, 4}, Where: where, Ordered: round&2 == 0, Schema: known})
-		if slices.Sort(want); !slices.Equal(got, want) {
+		slices.Sort(want)
+		if !slices.Equal(got, want) {
 			w.tb.Fatalf("%s, where %v: got %d rows, want %d, or they differ", step, where, len(got), len(want))
 		}
 	}

@@ -108,7 +108,8 @@ func (c Config) tls() (*tls.Config, error) {
 	settings := &tls.Config{}
 	if c.CAFile != "" {
 		pem, err := os.ReadFile(c.CAFile)
-		if settings.RootCAs = x509.NewCertPool(); err != nil || !settings.RootCAs.AppendCertsFromPEM(pem) {
+		settings.RootCAs = x509.NewCertPool()
+		if err != nil || !settings.RootCAs.AppendCertsFromPEM(pem) {
 			return nil, cmp.Or(err, fmt.Errorf("%s has no PEM certificate", c.CAFile))
 		}
 	}

@@ -36,7 +36,8 @@ func Where(text string, args ...any) (c Condition) {
 		if found != "?" {
 			return found
 		}
-		if n++; n > len(args) {
+		n++
+		if n > len(args) {
 			return ""
 		}
 		found, err := literal(args[n-1])

@@ -124,7 +124,8 @@ func (w *Writer[R]) Write(ctx context.Context, row R) error {
 				return err
 			}
 		}
-		if w.batch, w.rows = append(w.batch, line...), w.rows+1; w.rows == max(w.redo, 1) {
+		w.batch, w.rows = append(w.batch, line...), w.rows+1
+		if w.rows == max(w.redo, 1) {
 			w.timer.Reset(w.options.FlushAge)
 		}
 		return nil

@@ -40,7 +40,8 @@ func (w *Writer) Write(b *batch.Batch) error {
 	rows, size := batch.NewBuilder(w.columns, b.Rows), 0
 	for row := range b.Rows {
 		for i := range b.Columns {
-			if rows.Columns[i].AppendCell(&b.Columns[i], row); w.columns[i].Type.Nested() {
+			rows.Columns[i].AppendCell(&b.Columns[i], row)
+			if w.columns[i].Type.Nested() {
 				size += w.columns[i].SlotBytes() + w.columns[i].MemberBytes(b.Columns[i].Value(row).Bytes)
 			}
 		}
@@ -144,7 +145,8 @@ func dataOf(c *schema.Column, t arrow.DataType, values *batch.Column) (arrow.Arr
 	if c.Type.Kind == schema.Map {
 		children = []arrow.ArrayData{array.NewData(parent, inner.Rows(), []*memory.Buffer{nil}, children, 0, 0)}
 	}
-	if buffers = buffers[:1]; c.Type.Kind != schema.Struct {
+	buffers = buffers[:1]
+	if c.Type.Kind != schema.Struct {
 		buffers = append(buffers, memory.NewBufferBytes(batch.BytesOf(offsets)))
 	}
 	return array.NewData(t, values.Rows, buffers, children, values.Nulls, 0), nil

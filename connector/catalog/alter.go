@@ -43,10 +43,12 @@ func (t *Table) Altered(spec TableSpec) *Table {
 			continue
 		}
 		has, key := next.Columns[p], slices.Contains(next.Key, p)
-		if c = evolvedLike(c, has); !c.Type.Holds(has.Type) || key && c.Type != has.Type {
+		c = evolvedLike(c, has)
+		if !c.Type.Holds(has.Type) || key && c.Type != has.Type {
 			c.Type, c.Default, c.Bloom = has.Type, has.Default, has.Bloom
 		}
-		if c.Nullable, c.Cell = has.Nullable || c.Nullable && !key, has.Cell; ownText(c) != ownText(has) {
+		c.Nullable, c.Cell = has.Nullable || c.Nullable && !key, has.Cell
+		if ownText(c) != ownText(has) {
 			next.Alter(p, c)
 		}
 		former.alterFields(next, &next.Columns[p], &spec.Schema.Columns[i], c.Name)

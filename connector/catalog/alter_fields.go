@@ -35,7 +35,8 @@ func (f FormerColumns) alterFields(next *schema.Schema, has, want *schema.Column
 
 func (f FormerColumns) alterField(next *schema.Schema, has, want *schema.Column, path string) {
 	to := *has
-	if to.Name = want.Name; want.Type.Holds(has.Type) {
+	to.Name = want.Name
+	if want.Type.Holds(has.Type) {
 		to.Type = want.Type
 	}
 	source := has.RecordName() // a renamed field keeps it

@@ -69,7 +69,8 @@ func (k *SavedConnector) ReplaceSecrets(replace func(secret string) string) {
 	all := func(versions []SettingsVersion) (kept []SettingsVersion) {
 		for _, v := range versions {
 			v.Settings, v.Replaced = in(v.Settings), in(v.Replaced)
-			if kept = append(kept, v); v.Settings == "" {
+			kept = append(kept, v)
+			if v.Settings == "" {
 				kept = nil
 			}
 		}

@@ -290,7 +290,8 @@ func TestNodesRejoinAsNewIncarnations(t *testing.T) {
 	}
 	r.want(Done, RaiseFormat{FormatSleep})
 	r.want(Done, DropTable{Table: "flat"})
-	if fates = r.want(Unchanged, AskFates{old.Member, []TabletID{1, 2, 3, 4}}); !slices.Equal(fates.Tablets, []TabletID{2, 3}) {
+	fates = r.want(Unchanged, AskFates{old.Member, []TabletID{1, 2, 3, 4}})
+	if !slices.Equal(fates.Tablets, []TabletID{2, 3}) {
 		t.Errorf("fates after the drop: got %v", fates.Tablets)
 	}
 }
@@ -385,7 +386,8 @@ func TestChangeOfSettings(t *testing.T) {
 	r.want(Conflict, ForgetSettings{"app", 2}) // partition 2 has no checkpoint yet
 	r.want(Done, ChangeSettings{"app", 3, "a"})
 	r.want(Done, SettleSettings{Connector: "app", Version: 3}) // a dropped tablet's ledger is gone
-	if c = r.connector("app"); !slices.Equal(c.InForce().From, []Position{{Partition: 0, Next: 40}, {Partition: 1, Next: 95},
+	c = r.connector("app")
+	if !slices.Equal(c.InForce().From, []Position{{Partition: 0, Next: 40}, {Partition: 1, Next: 95},
 		{Partition: 2, Next: 4}}) {
 		t.Errorf("got %+v", c)
 	}
@@ -393,7 +395,8 @@ func TestChangeOfSettings(t *testing.T) {
 	r.want(Conflict, ForgetSettings{"app", 4})
 	r.want(Done, ForgetSettings{"app", 3})
 	r.want(Unchanged, ForgetSettings{"app", 3})
-	if c = r.connector("app"); len(c.Versions) != 1 || c.InForce().Version != 3 || c.InForce().Replaced != "b" ||
+	c = r.connector("app")
+	if len(c.Versions) != 1 || c.InForce().Version != 3 || c.InForce().Replaced != "b" ||
 		len(c.InForce().From) != 3 {
 		t.Errorf("got %+v", c)
 	}

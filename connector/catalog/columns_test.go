@@ -71,7 +71,8 @@ func TestChangeOfColumns(t *testing.T) {
 	r.want(Done, SettleTable{"events", 2, settled})
 	r.want(Unchanged, SettleTable{"events", 2, settled})
 	r.want(Stale, ChangeTable{"events", next, both})
-	if table, _ = r.Snapshot().Table("events"); !table.Schema.Equal(next) || table.Change != nil {
+	table, _ = r.Snapshot().Table("events")
+	if !table.Schema.Equal(next) || table.Change != nil {
 		t.Errorf("got %+v", table)
 	}
 	for name, want := range map[string]string{"app": "1:a:1 2:a:2[7]", "web": "1:a:1 2:b:1 3:b:2[9]", "else": "1:a:1"} {
@@ -136,7 +137,8 @@ func TestPlanOfColumns(t *testing.T) {
 		t.Errorf("got %+v", commands[0])
 	}
 	r.want(Done, c)
-	if commands, errs = Plan(w, r.Snapshot(), 0); len(commands)+len(errs) > 0 {
+	commands, errs = Plan(w, r.Snapshot(), 0)
+	if len(commands)+len(errs) > 0 {
 		t.Errorf("while it changes: %+v, %v", commands, errs)
 	}
 	r.want(Done, SettleTable{"events", 2, []SettleSettings{{"app", 2, nil}, {"old", 2, nil}}})

@@ -113,7 +113,8 @@ func (c *change) withDefinition(d Definition) Result {
 func trimmed(revisions []Revision) []Revision {
 	kept, bytes := slices.Clone(revisions[max(0, len(revisions)-revisionsKept+1):]), 0
 	for i, r := range slices.Backward(kept) {
-		if bytes += len(r.Text); bytes > olderTextsBytes {
+		bytes += len(r.Text)
+		if bytes > olderTextsBytes {
 			kept[i].Text = ""
 		}
 	}

@@ -52,7 +52,8 @@ func wrongHealing(s Snapshot, cases []nodeCase) string {
 	for i, c := range cases {
 		n := *s.Nodes[i]
 		n.State, s.Nodes[i], is[n.Name] = c.state, &n, c
-		if inRack[n.Rack]++; c.silent > 0 {
+		inRack[n.Rack]++
+		if c.silent > 0 {
 			p.Silent[n.Name] = c.silent
 			silentInRack[n.Rack]++
 		}

@@ -136,7 +136,8 @@ func (c *change) forgetJobs(selected func(Job) bool) Result {
 		return c.unchanged()
 	}
 	s := c.edit()
-	if s.Jobs = slices.DeleteFunc(slices.Clone(s.Jobs), selected); len(s.Jobs) == 0 {
+	s.Jobs = slices.DeleteFunc(slices.Clone(s.Jobs), selected)
+	if len(s.Jobs) == 0 {
 		s.Jobs = nil // as after a reload
 	}
 	return c.done()

@@ -24,7 +24,8 @@ func TestBusyNodeIsRelieved(t *testing.T) {
 			}
 			h.converge()
 		}
-		if write(1000); h.Snapshot() != before {
+		write(1000)
+		if h.Snapshot() != before {
 			t.Fatalf("seed %d: a trickle changed the catalog", seed)
 		}
 		write(busyFrom)

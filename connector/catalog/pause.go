@@ -50,7 +50,8 @@ func (cmd SetDesired) apply(c *change) Result {
 // fenceOwners announces a settings version that changes nothing. A version that is already pending
 // serves as well, because no owner has used it.
 func (c *change) fenceOwners(k *Connector) {
-	if v := k.InForce(); k.Coming == nil {
+	v := k.InForce()
+	if k.Coming == nil {
 		k.Coming = &ComingSettings{Version: v.Version + 1, Settings: v.Settings, Schema: v.Schema, Since: c.now}
 	}
 }

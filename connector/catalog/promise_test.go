@@ -22,7 +22,8 @@ func TestReservedTimesOutlastARestart(t *testing.T) {
 	}
 	r = newReplica(t, fsys)
 	barrier, _ := Encode(0, Barrier(Member{}))
-	if r.Apply([]Entry{{Index: 99, Term: 2, Data: barrier}}); r.Clock() != until {
+	r.Apply([]Entry{{Index: 99, Term: 2, Data: barrier}})
+	if r.Clock() != until {
 		t.Errorf("got time %d in a later term, want the end of the reservation", r.Clock())
 	}
 }

@@ -175,7 +175,8 @@ func (cmd AdvanceRebuild) apply(c *change) Result {
 		return reject(Stale, "the rebuild has advanced or ended")
 	case cmd.Error != "":
 		c.abandonRebuild(cmd.Error)
-		if again := r.BeginRebuild; cmd.Again {
+		again := r.BeginRebuild
+		if cmd.Again {
 			again.New = c.view().NextTable
 			again.apply(c) // a rejection leaves the error
 		}

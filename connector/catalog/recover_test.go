@@ -68,7 +68,8 @@ func TestRecover(t *testing.T) {
 	r.want(NodeReplaced, register(2, 2))
 	r.want(Stale, UpdateReplicas{id, 51, []Replica{{Member: n1, Voter: true}, {Member: n2, Voter: true}, {Member: n3, Voter: true}}})
 	r.want(Done, UpdateReplicas{id, 45, []Replica{{Member: n1, Voter: true}}})
-	if tablet, _ = r.Snapshot().Tablet(id); tablet.Recovered != nil {
+	tablet, _ = r.Snapshot().Tablet(id)
+	if tablet.Recovered != nil {
 		t.Errorf("still being recovered: %+v", tablet)
 	}
 

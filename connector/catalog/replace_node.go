@@ -24,7 +24,8 @@ func (cmd ReplaceNode) apply(c *change) Result {
 		return c.unchanged()
 	}
 	next := *old
-	if next.Successor = cmd.By; old.State != NodeDraining {
+	next.Successor = cmd.By
+	if old.State != NodeDraining {
 		next.State, next.Since = NodeDraining, c.now
 	}
 	return c.withNode(&next)

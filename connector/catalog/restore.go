@@ -187,7 +187,8 @@ func (r *Restore) place(s *Snapshot) error {
 				t.Wakes = 1 // its leader reopens it, with the columns that it may have missed
 			}
 			for _, m := range placed[i].Replicas {
-				if t.Replicas = append(t.Replicas, Replica{Member: m, Voter: true}); !slices.Contains(r.Waiting, m) {
+				t.Replicas = append(t.Replicas, Replica{Member: m, Voter: true})
+				if !slices.Contains(r.Waiting, m) {
 					r.Waiting = append(r.Waiting, m)
 				}
 			}

@@ -151,7 +151,8 @@ func (k *Connector) Skips(from int64, to Move) (list []Skip) {
 	slices.SortFunc(known, func(a, b offsets.Range) int { return cmp.Compare(a.First, b.First) })
 	for _, r := range known {
 		skip := Skip{to, from}
-		if skip.Next = min(r.First, to.Next); from < skip.Next {
+		skip.Next = min(r.First, to.Next)
+		if from < skip.Next {
 			list = append(list, skip)
 		}
 		from = max(from, r.Next)
@@ -165,7 +166,8 @@ func withEnded(runs []EndedRun, run EndedRun) []EndedRun {
 	if len(run.Read)+len(run.Skipped) == 0 {
 		return runs
 	}
-	if runs = append(slices.Clone(runs), run); len(runs) <= runsKept {
+	runs = append(slices.Clone(runs), run)
+	if len(runs) <= runsKept {
 		return runs
 	}
 	merged := EndedRun{Run: runs[1].Run, Until: runs[1].Until, Ended: runs[1].Ended}

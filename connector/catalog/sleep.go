@@ -117,7 +117,8 @@ func (s *Snapshot) planCleaning(t *Table, now Micros) (commands []Command) {
 			if len(commands) == 0 && s.Crowded(t) {
 				return nil
 			}
-			if commands = append(commands, Wake{Tablet: id, Wakes: tablet.Wakes}); len(commands) == cleanedAtOnce {
+			commands = append(commands, Wake{Tablet: id, Wakes: tablet.Wakes})
+			if len(commands) == cleanedAtOnce {
 				return commands
 			}
 		}

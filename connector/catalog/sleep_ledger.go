@@ -38,7 +38,8 @@ func (c *change) noteSleepLedger(tablet *Tablet, ledger []Checkpoint) {
 	}
 	next, held := *t, map[offsets.Source]int64{}
 	next.SleepLedger = &SleepLedger{Low: tablet.Low}
-	if t.RaiseToSleepLedger(held); t.SleepLedger != nil {
+	t.RaiseToSleepLedger(held)
+	if t.SleepLedger != nil {
 		next.SleepLedger.Low = min(tablet.Low, t.SleepLedger.Low)
 	}
 	for _, p := range ledger {

@@ -29,7 +29,8 @@ func TestCrowdedNodeIsRelieved(t *testing.T) {
 			limits[name] = s.Used
 		}
 		h.moves = 0
-		if h.converge(); h.moves > 0 {
+		h.converge()
+		if h.moves > 0 {
 			t.Fatalf("seed %d: %d replicas moved between full nodes", seed, h.moves)
 		}
 		for name := range limits {

@@ -222,7 +222,8 @@ func (cmd FinishWrite) apply(c *change) Result {
 	if !wrote || last.Sequence != cmd.Sequence || last.Timestamp != 0 || cmd.First != 0 && cmd.First != last.First {
 		return c.unchanged()
 	}
-	if last.Timestamp, last.Ignored = cmd.Timestamp, cmd.Ignored; last.Timestamp <= 0 { // no tablet received a row
+	last.Timestamp, last.Ignored = cmd.Timestamp, cmd.Ignored
+	if last.Timestamp <= 0 { // no tablet received a row
 		last.Timestamp = c.now
 	}
 	w.Writes = append(slices.Clone(w.Writes[:len(w.Writes)-1]), last)

@@ -55,7 +55,8 @@ node.destinations or in backups.`,
 		if err != nil {
 			return err
 		}
-		if p.printWarnings(done); *asJSON {
+		p.printWarnings(done)
+		if *asJSON {
 			return p.printJSON(done)
 		}
 		_, err = fmt.Fprintf(p.stdout, "Backup %s is complete: %s, %s, of which %s were uploaded.\n",
@@ -105,7 +106,8 @@ func (p *program) withVault(c *cobra.Command, run func(context.Context, *vault.V
 				return err
 			}
 			var known bool
-			if d.S3, known = file.DestinationAt(d.To); !known && *config != "" {
+			d.S3, known = file.DestinationAt(d.To)
+			if !known && *config != "" {
 				return usageError("%s has no settings for %s: omit --config to take them from the environment", name, d.To)
 			}
 		}
@@ -178,10 +180,12 @@ Backups share objects. Delete a damaged one, so that the next backup uploads it 
 		for _, id := range ids {
 			p.showProgress("verifying %s", id)
 			damage, err := verifyBackup(ctx, v, id, checked)
-			if p.showProgress(""); err != nil {
+			p.showProgress("")
+			if err != nil {
 				return err
 			}
-			if all = append(all, verifiedBackup{id, damage == nil, damage}); !*asJSON {
+			all = append(all, verifiedBackup{id, damage == nil, damage})
+			if !*asJSON {
 				fmt.Fprintf(p.stdout, "%s: %s\n", id, cmp.Or(strings.Join(damage, "\n"+string(id)+": "), "intact"))
 			}
 		}

@@ -29,7 +29,8 @@ func TestClockConfirm(t *testing.T) {
 	confirmed := 0
 	c.mux.HandleFunc("GET /api/v1/clock", func(w http.ResponseWriter, _ *http.Request) { c.json(w, clock) })
 	c.mux.HandleFunc("POST /api/v1/clock/confirm", func(w http.ResponseWriter, r *http.Request) {
-		if confirmed++; r.URL.Query().Get("time") == now.Format(time.RFC3339) {
+		confirmed++
+		if r.URL.Query().Get("time") == now.Format(time.RFC3339) {
 			t.Error("the cluster's time was sent back, want this machine's")
 		}
 		c.json(w, clock)

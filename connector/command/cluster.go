@@ -82,7 +82,8 @@ func (t *target) client(ctx context.Context) (*api.Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	if client.TLS = a != nil; client.TLS {
+	client.TLS = a != nil
+	if client.TLS {
 		alive, err := firstAlive(ctx, c, client)
 		if !a.Permissive || !errors.Is(err, http.ErrSchemeMismatch) { // otherwise no node has been restarted yet
 			return alive, err

@@ -58,7 +58,8 @@ agree in their settings. Each topic that is left out is named on stderr.`,
 }
 
 func (p *program) infer(ctx context.Context, o inferOptions) error {
-	if o.topic = strings.TrimSpace(o.topic); o.topic == "" && o.pattern == "" {
+	o.topic = strings.TrimSpace(o.topic)
+	if o.topic == "" && o.pattern == "" {
 		return usageError("the topic is missing: pass --topic TOPIC or --topics-regex RE")
 	} else if o.topic != "" && o.pattern != "" {
 		return usageError("got both --topic and --topics-regex, want one of them")

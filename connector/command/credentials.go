@@ -37,7 +37,8 @@ func (t *target) newClient() (*api.Client, error) {
 	config := &tls.Config{}
 	if t.caFile != "" {
 		text, err := configs.ReadText(t.caFile)
-		if config.RootCAs = x509.NewCertPool(); err != nil || !config.RootCAs.AppendCertsFromPEM([]byte(text)) {
+		config.RootCAs = x509.NewCertPool()
+		if err != nil || !config.RootCAs.AppendCertsFromPEM([]byte(text)) {
 			return nil, usageError("the cluster's CA: %v: %s", cmp.Or(err, errors.New(t.caFile+" has no PEM certificate")), caHint)
 		}
 	}

@@ -116,7 +116,8 @@ func (s *letterStream) Next() (*batch.Batch, error) {
 		return nil, io.EOF
 	}
 	if s.limit > 0 {
-		if s.limit -= n; s.limit == 0 {
+		s.limit -= n
+		if s.limit == 0 {
 			s.limit = -1 // exhausted; 0 would mean no limit
 		}
 	}

@@ -199,7 +199,8 @@ func truncateText(b []byte, most int) string {
 	var out strings.Builder
 	runes := 0
 	for _, r := range string(b) {
-		if runes++; runes > most {
+		runes++
+		if runes > most {
 			out.WriteString("…")
 			break
 		}

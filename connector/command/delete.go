@@ -155,7 +155,8 @@ func (p *program) requestDelete(ctx context.Context, client *api.Client, table s
 		if err := lines.Decode(&d); err != nil || d.Error != "" {
 			return d, fmt.Errorf("the delete is not complete: %v: run the command again", cmp.Or(err, errors.New(d.Error)))
 		}
-		if p.showProgress("%.*s ", max(widthOf(p.stderr)-2, 78), d.Step); !isTerminal(p.stderr) && time.Since(printed) > stepEvery {
+		p.showProgress("%.*s ", max(widthOf(p.stderr)-2, 78), d.Step)
+		if !isTerminal(p.stderr) && time.Since(printed) > stepEvery {
 			fmt.Fprintln(p.stderr, d.Step)
 			printed = time.Now()
 		}
@@ -165,7 +166,8 @@ func (p *program) requestDelete(ctx context.Context, client *api.Client, table s
 
 func deletionSummary(d api.Deletion, purge bool) string {
 	what := plural(d.Rows, "row") + " of table " + d.Table
-	if letters := plural(d.DeadLetters, "dead letter"); d.Table == schema.DeadLettersTable {
+	letters := plural(d.DeadLetters, "dead letter")
+	if d.Table == schema.DeadLettersTable {
 		what = letters
 	} else if purge {
 		what += " and " + letters

@@ -35,7 +35,8 @@ func TestDeleteSucceedsOnlyIfItIsComplete(t *testing.T) {
 		var out strings.Builder
 		args := []string{"delete", "events", "--where", "id = 1", "--purge", "--server", node.Listener.Addr().String(), c.flag}
 		status := Main(args, strings.NewReader(""), &out, &out, func(string) (string, bool) { return "", false }, Tools{})
-		if node.Close(); status != c.status || !strings.Contains(out.String(), c.want) {
+		node.Close()
+		if status != c.status || !strings.Contains(out.String(), c.want) {
 			t.Errorf("%+v: got status %d and %s", c, status, &out)
 		}
 	}

@@ -140,7 +140,8 @@ func (t *remoteTable) get(ctx context.Context, keys []json.RawMessage, columns [
 
 // keyObject converts a key as people type it to a valid JSON object.
 func keyObject(s *schema.Schema, key string) (object []byte, err error) {
-	if object = []byte(key); !strings.HasPrefix(key, "{") || !json.Valid(object) {
+	object = []byte(key)
+	if !strings.HasPrefix(key, "{") || !json.Valid(object) {
 		parts := []string{key}
 		if len(s.Key) > 1 {
 			in := csv.NewReader(strings.NewReader(key))
@@ -152,7 +153,8 @@ func keyObject(s *schema.Schema, key string) (object []byte, err error) {
 		values := map[string]string{}
 		for i, part := range parts {
 			name, value, named := strings.Cut(part, "=")
-			if name = strings.TrimSpace(name); !named || !slices.Contains(keyNames(s), name) {
+			name = strings.TrimSpace(name)
+			if !named || !slices.Contains(keyNames(s), name) {
 				name, value = s.Columns[s.Key[i]].Name, part
 			}
 			if i := s.Position(name); s.Columns[i].Type.Kind != schema.String {

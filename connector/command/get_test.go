@@ -29,7 +29,8 @@ func TestGet(t *testing.T) {
 				t.Error(err)
 			}
 			for i, key := range q.Keys {
-				if key["id"], key["doc"] = json.Number(fmt.Sprint(key["id"])), "x"; key["id"] == json.Number("0") {
+				key["id"], key["doc"] = json.Number(fmt.Sprint(key["id"])), "x"
+				if key["id"] == json.Number("0") {
 					q.Keys[i] = nil
 				}
 			}

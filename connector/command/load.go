@@ -67,7 +67,8 @@ verified. LZO, Hadoop's LZ4, and the types INTERVAL and VARIANT are rejected.`,
 	decimalPoint := f.Bool("decimal-point", false, "read the dot in 1.234 as a decimal point, even in CSV with semicolons")
 	c.MarkFlagsMutuallyExclusive("decimal-comma", "decimal-point")
 	c.RunE = func(c *cobra.Command, args []string) error {
-		if o.Op = strings.ToLower(o.Op); !slices.Contains([]string{"upsert", "insert", "update", "merge", "delete"}, o.Op) {
+		o.Op = strings.ToLower(o.Op)
+		if !slices.Contains([]string{"upsert", "insert", "update", "merge", "delete"}, o.Op) {
 			return usageError("got --op %q, want upsert, insert, update, merge or delete", o.Op)
 		}
 		if _, err := decode.ParseUnit(o.TimestampUnit); err != nil {
@@ -156,7 +157,8 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 		return err
 	}
 	defer file.Close()
-	if l.File.Path = ""; name != "-" {
+	l.File.Path = ""
+	if name != "-" {
 		if l.File.Path, err = filepath.Abs(name); err != nil {
 			return err
 		}

@@ -37,7 +37,8 @@ level=INFO msg=c node=n1 room=ingest g.node=n2
 			}
 			got += line[strings.Index(line, "level"):]
 		}
-		if got = strings.ReplaceAll(got, "level\":\"INFO", "\"level\":\"INFO"); got != want {
+		got = strings.ReplaceAll(got, "level\":\"INFO", "\"level\":\"INFO")
+		if got != want {
 			t.Errorf("%s: got\n%swant\n%s", format, got, want)
 		}
 	}

@@ -160,7 +160,8 @@ type rowList struct {
 // Next implements query.Stream.
 func (l *rowList) Next() (*batch.Batch, error) {
 	b := l.rows
-	if l.rows = nil; b == nil || b.Rows == 0 {
+	l.rows = nil
+	if b == nil || b.Rows == 0 {
 		return nil, io.EOF
 	}
 	return b, nil

@@ -88,7 +88,8 @@ func (w *written) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 		one.Columns[0].AppendInt(time)
 		one.Columns[1].AppendInt(int64(id))
 		row, selected := one.View(), []uint64{1}
-		if filter.Apply(&row, selected); selected[0] == 0 || w.insertTimes[id] <= req.Since {
+		filter.Apply(&row, selected)
+		if selected[0] == 0 || w.insertTimes[id] <= req.Since {
 			continue
 		}
 		rows++
@@ -157,7 +158,8 @@ func TestFollow(t *testing.T) {
 	defer cancel()
 	reads := 0
 	w.asked = func() { // the first read is for --newest
-		if reads++; reads == 5 {
+		reads++
+		if reads == 5 {
 			cancel()
 		} else if reads > 1 {
 			w.write(at - 100) // an old time, but newly written

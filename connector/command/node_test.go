@@ -42,7 +42,8 @@ func newDraining(t *testing.T) *draining {
 	d.status.Nodes = nodesOfCluster()
 	n2 := &d.status.Nodes[1]
 	answer := func(w http.ResponseWriter, r *http.Request) {
-		if d.asked = append(d.asked, r.Method+" "+strings.TrimPrefix(r.URL.RequestURI(), "/api/v1/nodes/")); r.PathValue("node") != "n2" {
+		d.asked = append(d.asked, r.Method+" "+strings.TrimPrefix(r.URL.RequestURI(), "/api/v1/nodes/"))
+		if r.PathValue("node") != "n2" {
 			w.WriteHeader(http.StatusConflict)
 			d.json(w, api.Error{Error: api.ErrorBody{Code: "too_few_nodes", Message: "node n1 cannot be spared"}})
 			return

@@ -25,7 +25,8 @@ func TestRecover(t *testing.T) {
 	done := 0
 	c.mux.HandleFunc("GET /api/v1/recovery", func(w http.ResponseWriter, q *http.Request) { c.json(w, r) })
 	c.mux.HandleFunc("POST /api/v1/recovery", func(w http.ResponseWriter, q *http.Request) {
-		if done++; q.URL.Query().Get("lost") != "n2,n3" {
+		done++
+		if q.URL.Query().Get("lost") != "n2,n3" {
 			t.Errorf("requested %s", q.URL)
 		}
 		c.json(w, r)

@@ -135,7 +135,8 @@ func (p *program) awaitRestore(ctx context.Context, client *api.Client, plan *ap
 	for well := time.Now(); time.Since(well) < restoreStuckLimit && wait.Sleep(ctx, pauses.NextBackOff()); {
 		var r api.RestoreProgress
 		err := client.Get(ctx, restorePath, nil, &r)
-		switch p.showProgress(""); {
+		p.showProgress("")
+		switch {
 		case err != nil:
 			r.Errors = []string{err.Error()}
 		case r.Backup != plan.ID || r.Revision != plan.Revision:

@@ -62,7 +62,8 @@ shows how to install them offline.`,
 	t := p.target(c)
 	c.Flags().StringVar(&format, "format", "table", "output format: table, csv, csv-safe, ndjson")
 	c.RunE = func(c *cobra.Command, statements []string) error {
-		if format = strings.ToLower(format); format != "table" && sqlFormats[format] == nil {
+		format = strings.ToLower(format)
+		if format != "table" && sqlFormats[format] == nil {
 			return usageError("invalid format %q: want table, csv, csv-safe or ndjson", format)
 		}
 		duckdb, err := exec.LookPath("duckdb")
@@ -137,7 +138,8 @@ func runBatch(cmd *exec.Cmd, format string, statements []string) error {
 			cmd.Stdin = bytes.NewReader(script)
 		}
 		csv = &sqlCSV{out: cmd.Stdout, safe: format == query.SafeCSV}
-		if cmd.Stdout = csv; !dotCommand.Match(script) { // a dot command could write the marker to a file
+		cmd.Stdout = csv
+		if !dotCommand.Match(script) { // a dot command could write the marker to a file
 			csv.null = rand.Text()
 			cmd.Args = append(cmd.Args, "-nullvalue", csv.null)
 		}

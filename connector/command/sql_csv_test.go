@@ -20,7 +20,8 @@ func TestDuckDBsCSVIsRewrittenAtAnyWriteBoundary(t *testing.T) {
 			w := &sqlCSV{out: &out, null: k.null, safe: k.safe}
 			w.Write([]byte(k.in[:length]))
 			w.Write([]byte(k.in[length:]))
-			if w.flush(); out.String() != k.want {
+			w.flush()
+			if out.String() != k.want {
 				t.Fatalf("%q cut at %d: got %q, want %q", k.in, length, &out, k.want)
 			}
 		}

@@ -265,7 +265,8 @@ func (p *page) tablets(tablets []api.Tablet) {
 		if (t.Leader != "" || t.Asleep) && len(ill) == 0 {
 			continue
 		}
-		if lines++; lines <= linesMax {
+		lines++
+		if lines <= linesMax {
 			g.add(t.ID, t.Table, t.Bucket, dash(shortRange(t.Range)), dash(t.Leader), dash(strings.Join(ill, ", ")))
 		}
 	}

@@ -16,7 +16,8 @@ func TestTabletWork(t *testing.T) {
 		id, work := r.PathValue("tablet"), r.PathValue("work")
 		asked <- work + " " + id
 		out := api.TabletWork{Tablet: id, Table: "events", Node: "n1", Before: api.Files{DiskRowSets: 1, Bytes: 5000}}
-		if out.After = out.Before; id == c.status.Tablets[0].ID && work == "compact" {
+		out.After = out.Before
+		if id == c.status.Tablets[0].ID && work == "compact" {
 			out.Done, out.Before = true, api.Files{DiskRowSets: 12, Bytes: 3 << 20, DeadRows: 4_500}
 			out.After.DeadRows = 7
 		}

@@ -77,7 +77,8 @@ func (h *Healer) round(ctx context.Context, view *catalog.Snapshot) {
 	}
 	healing := catalog.Heal(view, catalog.Presence{Silent: h.silent, RepairAfter: h.RepairAfter, Storage: h.storage, Load: h.load.Load})
 	h.status.Store(&healing)
-	if h.healthy = nil; len(h.silent)+len(healing.Commands)+healing.Changing+len(healing.Waits) == 0 {
+	h.healthy = nil
+	if len(h.silent)+len(healing.Commands)+healing.Changing+len(healing.Waits) == 0 {
 		h.healthy = view
 	}
 	for _, c := range healing.Commands {

@@ -151,7 +151,8 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 	if c := l.PlanRevision(view, query); c != nil {
 		commands = []catalog.Command{c} // the others are planned again from the new revision
 	}
-	if l.converged, l.planned = nil, time.Now(); len(commands) == 0 {
+	l.converged, l.planned = nil, time.Now()
+	if len(commands) == 0 {
 		l.converged = view
 	}
 	for _, c := range l.createAtOnce(ctx, view, commands) {

@@ -30,7 +30,8 @@ func TestUnchangedCatalogIsPlannedAgainAfterADelay(t *testing.T) {
 				plans int
 			}{{0, view, 1}, {delay - 1, view, 1}, {1, view, 2}, {0, view, 2}, {0, &changed, 3}} {
 				time.Sleep(step.after)
-				if l.followConfiguration(t.Context(), step.view); plans != step.plans {
+				l.followConfiguration(t.Context(), step.view)
+				if plans != step.plans {
 					t.Fatalf("%d tables, step %d: got %d plans, want %d", tables, i, plans, step.plans)
 				}
 			}

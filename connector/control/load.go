@@ -22,7 +22,8 @@ type loadMeter struct {
 // ask queries the nodes if a measurement is due.
 func (m *loadMeter) ask(ctx context.Context, n Node) {
 	passed := time.Since(m.queried)
-	if m.Fresh = passed >= loadEvery; m.Fresh {
+	m.Fresh = passed >= loadEvery
+	if m.Fresh {
 		now := n.Nodes(ctx)
 		m.Rates = now.ratesSince(m.reports, passed)
 		m.reports, m.queried = now, time.Now()

@@ -142,7 +142,8 @@ func NeedsFormatJobs(text string) bool {
 // text returns the settings as the catalog stores them, with the given decoding rules. Data format
 // 1 has neither rules nor bounds, so the text for the first rules omits them.
 func (s settings) text(rules decode.Rules) (string, error) {
-	if s.Rules = rules; rules == decode.FirstRules {
+	s.Rules = rules
+	if rules == decode.FirstRules {
 		s.Rules, s.Past, s.Future = 0, 0, 0
 	}
 	text, err := json.Marshal(s)
@@ -171,7 +172,8 @@ func settingsOf(k configs.Connector) settings {
 	if k.Nested != configs.NestedJSON {
 		s.Nested = k.Nested
 	}
-	if s.Translated = k.Translated(); s.Translated {
+	s.Translated = k.Translated()
+	if s.Translated {
 		s.Rows = decode.WholeValue
 	}
 	if k.Edition > 1 {

@@ -196,7 +196,8 @@ func TestEverySettingHasARow(t *testing.T) {
 		}
 	}
 	rows := append(slices.Collect(maps.Keys(effectSettings)), notOfRecords...)
-	if slices.Sort(keys); !slices.Equal(keys, slices.Sorted(slices.Values(rows))) {
+	slices.Sort(keys)
+	if !slices.Equal(keys, slices.Sorted(slices.Values(rows))) {
 		t.Errorf("connectors have the keys\n%v\nand effectSettings and notOfRecords have\n%v", keys, slices.Sorted(slices.Values(rows)))
 	}
 	_, err = configs.Parse("n.yaml", []byte(effectFile+"  format: '?'"), nil, nil)
@@ -204,7 +205,8 @@ func TestEverySettingHasARow(t *testing.T) {
 	formats := strings.Fields(strings.NewReplacer(",", "", " or ", " ").Replace(names))
 	// OTLP cannot have the sample's fields. Its settings apply to translated rows, as those of influx do.
 	formats = slices.DeleteFunc(formats, func(f string) bool { return strings.HasPrefix(f, "otlp-") })
-	if slices.Sort(formats); !slices.Equal(formats, slices.Sorted(maps.Keys(effectFormats))) {
+	slices.Sort(formats)
+	if !slices.Equal(formats, slices.Sorted(maps.Keys(effectFormats))) {
 		t.Errorf("there are the formats %v, and effectFormats has others", formats)
 	}
 }
@@ -270,7 +272,8 @@ func checked(t *testing.T, format string, settings map[string]string) (warnings,
 	outcome = fmt.Sprintln(trial.Records, len(trial.Refused), fields, s.Op, s.Truncations)
 	for _, column := range trial.Rows.Columns {
 		for row := range column.Rows {
-			if outcome += ","; !column.IsNull(row) {
+			outcome += ","
+			if !column.IsNull(row) {
 				outcome += "=" + string(schema.AppendText(nil, column.Type, column.Value(row)))
 			}
 		}

@@ -108,7 +108,8 @@ func (s *Sleepers) round(ctx context.Context, view *catalog.Snapshot) {
 		}
 		l := led{Tablet: t, table: table, tablet: tablet}
 		l.closed, l.wakes = tablet.Closed()
-		if l.evictable = slices.ContainsFunc(t.Replicas, nearLimit) && table.IsOld(t.Low, now.Now); l.evictable {
+		l.evictable = slices.ContainsFunc(t.Replicas, nearLimit) && table.IsOld(t.Low, now.Now)
+		if l.evictable {
 			evictable++
 		}
 		switch {

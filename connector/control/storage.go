@@ -27,7 +27,8 @@ func (h *Healer) queryStorage(ctx context.Context, view *catalog.Snapshot) bool 
 		every = storageMoving
 	}
 	if s := h.Status(); s != nil && len(s.Commands)+s.Changing > 0 {
-		if h.moved = time.Now(); len(h.silent) == 0 { // a silent node would delay each query
+		h.moved = time.Now()
+		if len(h.silent) == 0 { // a silent node would delay each query
 			every = storageMoving
 		}
 	}

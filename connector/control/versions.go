@@ -198,8 +198,8 @@ func (l *Leader) prepareTablets(ctx context.Context, view *catalog.Snapshot, v p
 // prepareTablet sends a tablet the new columns, fences it against older settings versions, and then
 // reads its ledger. The ledger is read last, because an entry of an older version may still be
 // applied until the fence is.
-func (l *Leader) prepareTablet(ctx context.Context, view *catalog.Snapshot, v pendingVersion, id catalog.TabletID) (map[offsets.Source]int64,
-	error) {
+func (l *Leader) prepareTablet(ctx context.Context, view *catalog.Snapshot, v pendingVersion,
+	id catalog.TabletID) (map[offsets.Source]int64, error) {
 	t, ok := view.Tablet(id)
 	if !ok {
 		return nil, fmt.Errorf("connector: tablet %d is not in the catalog", id)

@@ -28,7 +28,8 @@ func Open(o Options) (s *Set, err error) {
 	}
 	for _, dir := range o.Dirs {
 		d := data
-		if dir = path.Clean(dir); dir != data.dir {
+		dir = path.Clean(dir)
+		if dir != data.dir {
 			worked, known := s.record.Working[dir]
 			d = &disk{dir: dir, returned: !worked, failed: s.claim(dir, known)}
 			s.disks = append(s.disks, d)
@@ -86,7 +87,8 @@ func (s *Set) rejectAliases() error {
 		if errors.Is(err, vfs.ErrLocked) {
 			return fmt.Errorf("disks: %s: it is another name of a directory that is in use: %w", d.dir, errNotOurs)
 		}
-		if d.failed = err; err == nil {
+		d.failed = err
+		if err == nil {
 			defer lock.Close()
 		}
 	}

@@ -62,7 +62,8 @@ func (s *Set) save(change func(working map[string]bool)) error {
 	s.saving <- struct{}{}
 	defer func() { <-s.saving }()
 	next := record{recordFormat, maps.Clone(s.record.Working)}
-	if change(next.Working); maps.Equal(next.Working, s.record.Working) {
+	change(next.Working)
+	if maps.Equal(next.Working, s.record.Working) {
 		return nil
 	}
 	text, err := json.Marshal(next)

@@ -38,7 +38,8 @@ func (s *Set) watch(ctx context.Context, d *disk) {
 	errs := 0
 	for wait.Sleep(ctx, probeEvery); ctx.Err() == nil; wait.Sleep(ctx, probeEvery) {
 		err := s.try(d)
-		if errs++; err == nil {
+		errs++
+		if err == nil {
 			errs = 0
 		}
 		if errs < probeFailuresMax {

@@ -46,7 +46,8 @@ func NewKeys(key *schema.Schema, in query.Stream) *Keys {
 // Next advances to the next key. It must not be called at the end.
 func (k *Keys) Next() {
 	k.Number++
-	if k.Key, k.err = nil, k.cursor.Next(); k.err == nil {
+	k.Key, k.err = nil, k.cursor.Next()
+	if k.err == nil {
 		k.Key = k.cursor.Key()
 	}
 }

@@ -52,7 +52,8 @@ func OpenChain(ctx context.Context, manifest string, o place.Options) (c Chain, 
 		} else if err != nil {
 			return c, fmt.Errorf("export: --since needs the manifest of an earlier export, such as DIR/TABLE/%s: %w", manifestName, err)
 		}
-		if c = append(c, l); l.Since == nil {
+		c = append(c, l)
+		if l.Since == nil {
 			return c, nil
 		}
 		manifest = l.Since.Manifest
@@ -195,7 +196,8 @@ func (r *run) openDeleted(ctx context.Context, tablet uint64) (query.Stream, err
 		}
 	}
 	for _, l := range r.o.Since {
-		if add(l.dir, l.Files, true); l.Since != nil {
+		add(l.dir, l.Files, true)
+		if l.Since != nil {
 			add(l.dir, l.Since.Deleted, false)
 		}
 	}

@@ -60,7 +60,8 @@ func TestIncrementalExportsReproduceTheTable(t *testing.T) {
 		o := export.Options{FS: vfs.NewMem(), TextUUID: text, FileBytes: 20_000}
 		m.Write(0, 2000)
 		for day := range 7 {
-			if m.Change(rng); day == 3 {
+			m.Change(rng)
+			if day == 3 {
 				m.Delete(0, exported.TabletKeys)
 			} else if day == 5 {
 				m.AddColumn(&schema.Value{Int: 7})

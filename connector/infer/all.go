@@ -53,7 +53,8 @@ func ProposeAll(ctx context.Context, kafka ingest.Kafka, pattern *regexp.Regexp)
 			warnings = append(warnings, fmt.Sprintf("topic %s: %s", topic, w))
 		}
 	}
-	if drafts = slices.DeleteFunc(drafts, func(d *draft) bool { return d == nil }); len(drafts) == 0 || ctx.Err() != nil {
+	drafts = slices.DeleteFunc(drafts, func(d *draft) bool { return d == nil })
+	if len(drafts) == 0 || ctx.Err() != nil {
 		return "", warnings, errors.Join(ctx.Err(), fmt.Errorf("infer: %d topics match %s, and none has a table", len(topics), pattern))
 	}
 	return p.String() + combine(drafts, pattern.String()), warnings, nil
@@ -74,7 +75,8 @@ func combine(drafts []*draft, pattern string) string {
 		}
 		c.Tables = nil
 		settings := c.StoredDefinition()
-		if agree[settings] = append(agree[settings], d); len(agree[settings]) > len(agree[common]) {
+		agree[settings] = append(agree[settings], d)
+		if len(agree[settings]) > len(agree[common]) {
 			common = settings
 		}
 	}

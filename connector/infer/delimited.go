@@ -43,7 +43,8 @@ func (in *inference) delimited(s *shape) *shape {
 			if end.Fault != "" || len(bytes.TrimSpace(r.Value[end.Rest:])) > 0 {
 				continue
 			}
-			if byCount[end.Values] = append(byCount[end.Values], line); len(byCount[end.Values]) > len(byCount[most]) {
+			byCount[end.Values] = append(byCount[end.Values], line)
+			if len(byCount[end.Values]) > len(byCount[most]) {
 				most = end.Values
 			}
 		}

@@ -36,7 +36,8 @@ func (in *inference) changeStream() *changeStream {
 	events, votes, valued := make([]envelope.Object, len(in.Records)), map[string]int{}, 0
 	for i, r := range in.Records {
 		var text []byte
-		if events[i], text = envelope.Open(r.Value); r.Value != nil {
+		events[i], text = envelope.Open(r.Value)
+		if r.Value != nil {
 			votes[decode.EnvelopeLike(text, 0)]++
 			valued++
 		}
@@ -99,12 +100,14 @@ func (in *inference) draftOfChanges(ctx context.Context, stream *changeStream) (
 	}
 	d := newDraft(in.Topic, s)
 	d.events = true
-	if d.flatten(&s.field, nil, place{}); len(d.columns) == 0 {
+	d.flatten(&s.field, nil, place{})
+	if len(d.columns) == 0 {
 		return nil, fmt.Errorf("its last %d records are events of %s, but none has a row: retry when there are more records",
 			len(in.Records), stream.Like)
 	}
 	stream.selectTable(d)
-	if d.key = stream.primaryKey(d); d.key != nil {
+	d.key = stream.primaryKey(d)
+	if d.key != nil {
 		d.changes, d.history, d.keyCertain = true, false, stream.others == nil
 		d.keyWhy = "The events name these columns as the key of their source table."
 		if stream.Like == "dms" && !slices.ContainsFunc(stream.events, func(e changeEvent) bool { return e.At(stream.Before) != nil }) {

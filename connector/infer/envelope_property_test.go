@@ -43,11 +43,13 @@ func randomHistory(rng *rand.Rand, n int) (changes []change, rows []string) {
 			fallthrough
 		default:
 			column := sourceColumns[1+rng.IntN(2+2*step/n)]
-			if c.after[column] = map[bool]any{true: step, false: fmt.Sprint("v", step)}[column == "qty"]; rng.IntN(3) == 0 {
+			c.after[column] = map[bool]any{true: step, false: fmt.Sprint("v", step)}[column == "qty"]
+			if rng.IntN(3) == 0 {
 				c.after[column] = nil
 			}
 		}
-		if delete(table, id); c.after != nil {
+		delete(table, id)
+		if c.after != nil {
 			table[c.after["id"].(int)] = c.after
 		}
 		changes = append(changes, c)
@@ -135,7 +137,8 @@ var renderers = map[string]func(c change) []object{
 		e := object{"table": "SHOP.ORDERS", "op_type": c.op("I", "U", "D"), "primary_keys": []string{"id"},
 			"before": c.before, "after": c.after}
 		if part := c.changed(c.after); part != nil {
-			if e["after"], part["id"] = part, c.after["id"]; !c.moves() {
+			e["after"], part["id"] = part, c.after["id"]
+			if !c.moves() {
 				e["before"] = object{}
 			}
 		}
@@ -204,7 +207,8 @@ func TestEveryEnvelopeGivesTheSameTable(t *testing.T) {
 		changes, want := randomHistory(rand.New(rand.NewPCG(seed, 48)), 300)
 		withCluster(t, seed, ownSections, names, func(c *clustertest.Cluster) {
 			for _, name := range names {
-				if sample := produce(c, name, changes); name != "own" {
+				sample := produce(c, name, changes)
+				if name != "own" {
 					sections, _, err := infer.Propose(c.T.Context(), sample, nil)
 					c.Must(err)
 					c.Apply(clustertest.Adding(sections))
@@ -220,7 +224,8 @@ func TestEveryEnvelopeGivesTheSameTable(t *testing.T) {
 					got, _ = c.Table("n1", name, columns...)
 					return slices.Contains(got, want[len(want)-1]) && c.Nodes["n1"].Cluster.Status(c.T.Context()).Healthy
 				})
-				if got, _ = c.Table("n1", name, columns...); !slices.Equal(got, want) {
+				got, _ = c.Table("n1", name, columns...)
+				if !slices.Equal(got, want) {
 					c.T.Errorf("seed %d, %s: got %q, want %q", seed, name, got, want)
 				}
 				c.WantExact("n1", name, int64(len(want)))

@@ -46,7 +46,8 @@ type field struct {
 func (f *field) child(name string) *field {
 	c := f.byName[name]
 	if c == nil {
-		if c = (&field{name: name, parent: f}); f.byName == nil {
+		c = (&field{name: name, parent: f})
+		if f.byName == nil {
 			f.byName = map[string]*field{}
 		}
 		if len(f.fields) <= fieldsMax {
@@ -84,7 +85,8 @@ func (f *field) describe(listed decode.Field, from origin) {
 	if f.kind.Valid() && f.kind != kind && from == f.origin {
 		kind = commonType(f.kind, kind)
 	}
-	if f.kind, f.origin = kind, from; listed.Inner != nil && !f.isInside(listed.Inner) {
+	f.kind, f.origin = kind, from
+	if listed.Inner != nil && !f.isInside(listed.Inner) {
 		f.schemas = append(f.schemas, listed.Inner)
 	}
 }
@@ -103,8 +105,11 @@ func (f *field) open() *field {
 	for _, s := range f.schemas {
 		if kind, children := s.Children(); kind == schema.Struct {
 			f.merge(children, f.origin)
-		} else if f.keyed = kind == schema.Map; kind == schema.List {
-			f.each().describe(children[0], f.origin)
+		} else {
+			f.keyed = kind == schema.Map
+			if kind == schema.List {
+				f.each().describe(children[0], f.origin)
+			}
 		}
 	}
 	for _, v := range f.values {
@@ -166,7 +171,8 @@ func isExtended(v []byte, prefix string) bool {
 // form returns the form that all values have.
 func (f *field) form() (all form) {
 	for _, v := range f.values {
-		if own := formOf(v); all == noValue {
+		own := formOf(v)
+		if all == noValue {
 			all = own
 		} else if own != all {
 			return mixed

@@ -136,7 +136,8 @@ func (in *inference) fitColumns(ctx context.Context, d *draft) error {
 		})
 		switch taken := slices.ContainsFunc(named, func(o *column) bool { return strings.EqualFold(o.Name, c.Name) }); {
 		case i >= 0:
-			if c.Name = named[i].Name; named[i].unit != "" {
+			c.Name = named[i].Name
+			if named[i].unit != "" {
 				c.Type = named[i].Type
 			}
 			named[i] = c
@@ -210,11 +211,13 @@ func (in *inference) namedColumns(ctx context.Context, d *draft) (named []*colum
 				c.from.add(v.Bytes)
 			}
 		}
-		if c.guess(f.Column, false); c.unit != "" && c.unit != k.TimestampUnit {
+		c.guess(f.Column, false)
+		if c.unit != "" && c.unit != k.TimestampUnit {
 			c.Type = schema.Type{Kind: schema.Int64}
 		}
 		own := add(f.Column, cmp.Or(c.Type, stringType))
-		if own.Field = f.Path; f.Unit != "" || f.Zone != "" {
+		own.Field = f.Path
+		if f.Unit != "" || f.Zone != "" {
 			own.Type, own.unit = schema.Type{Kind: schema.Timestamp}, cmp.Or(f.Unit, k.TimestampUnit)
 		}
 	}

@@ -64,7 +64,8 @@ func (in *inference) formatOf(ctx context.Context, records []decode.Record) (mos
 		} else if format == configs.FormatJSON || format == configs.FormatRaw {
 			format = cmp.Or(telemetryOf(r.Value), format)
 		}
-		if votes[format]++; votes[format] > n {
+		votes[format]++
+		if votes[format] > n {
 			most, n = format, votes[format]
 		}
 	}

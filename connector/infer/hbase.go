@@ -29,7 +29,8 @@ func (in *inference) hbaseDraft() *draft {
 	d := newDraft(in.Topic, &shape{format: configs.FormatHBase, why: "the values are cells from HBase's Kafka proxy"})
 	tables := slices.Sorted(maps.Keys(byTable))
 	d.hbaseTable = slices.MaxFunc(tables, func(a, b string) int { return cmp.Compare(len(byTable[a]), len(byTable[b])) })
-	if d.keyCertain = len(tables) == 1; !d.keyCertain {
+	d.keyCertain = len(tables) == 1
+	if !d.keyCertain {
 		d.warnings = append(d.warnings, fmt.Sprintf("the topic has the HBase tables %s, and all but %s are skipped: "+
 			"route each to a topic of its own", printable(strings.Join(tables, ", ")), printable(d.hbaseTable)))
 	}
@@ -47,7 +48,8 @@ func (in *inference) hbaseDraft() *draft {
 	d.columns, d.key, d.keyWhy = []*column{key}, []*column{key}, "HBase's row key"
 	for _, cell := range slices.Sorted(maps.Keys(cells)) {
 		c := d.newColumn(schema.Type{Kind: kindOfCell(cells[cell])}, cell)
-		if c.Cell, d.columns = cell, append(d.columns, c); c.Type.Width() > 1 {
+		c.Cell, d.columns = cell, append(d.columns, c)
+		if c.Type.Width() > 1 {
 			c.why = "a guess from the bytes: check it against the writer's Bytes.toBytes"
 		}
 	}
@@ -67,13 +69,15 @@ func kindOfCell(values [][]byte) schema.Kind {
 	kinds, widths, floats := map[schema.Kind]bool{}, map[int]bool{}, 0
 	for _, v := range slices.DeleteFunc(values, func(v []byte) bool { return len(v) == 0 }) {
 		kind := hbase.KindOf(v)
-		if kinds[kind], widths[len(v)] = true, true; kind == schema.Float64 || kind == schema.Float32 {
+		kinds[kind], widths[len(v)] = true, true
+		if kind == schema.Float64 || kind == schema.Float32 {
 			floats++
 		} else if kind != schema.String && !hbase.IsZero(v) {
 			floats--
 		}
 	}
-	switch delete(kinds, schema.String); {
+	delete(kinds, schema.String)
+	switch {
 	case len(kinds) == 0:
 		return schema.String
 	case len(widths) > 1 || kinds[schema.Binary]:

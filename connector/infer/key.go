@@ -46,17 +46,22 @@ func (in *inference) guessKey(ctx context.Context, d *draft) error {
 	}
 	var fields []*column
 	d.keyCertain = true
-	if d.changes, d.keyWhy = true, "The topic is compacted"; !d.events {
+	d.changes, d.keyWhy = true, "The topic is compacted"
+	if !d.events {
 		fields, err = in.addedKey(ctx, d, keyShape)
-	} else if d.keyWhy = "These are Debezium change events"; origin != nil || !routed {
-		fields, err = in.sourceKey(ctx, d, keyShape)
+	} else {
+		d.keyWhy = "These are Debezium change events"
+		if origin != nil || !routed {
+			fields, err = in.sourceKey(ctx, d, keyShape)
+		}
 	}
 	for _, c := range fields {
 		if isInteger(c.Type.Kind) && c.Type.Kind != schema.Int64 {
 			c.Type.Kind, c.why = schema.Int64, "wider than its field, because a key column cannot be widened in place"
 		}
 	}
-	if d.key = fields; fields == nil {
+	d.key = fields
+	if fields == nil {
 		d.key = []*column{d.rawKey(keys)}
 	}
 	d.keyWhy += ", so a record replaces the row with its key.\nThese columns are the records' key."
@@ -83,7 +88,8 @@ func keysOf(records []decode.Record) (keys []decode.Record) {
 			continue
 		}
 		id := r.Header("__key_schema_id")
-		if r.Value, r.Headers = r.Key, nil; id != nil {
+		r.Value, r.Headers = r.Key, nil
+		if id != nil {
 			r.Headers = []decode.Header{{Key: "__value_schema_id", Value: id}}
 		}
 		keys = append(keys, r)

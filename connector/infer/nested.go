@@ -41,7 +41,8 @@ func (d *draft) flatten(f, except *field, at place) {
 		within := place{at.prefix, append(slices.Clip(at.names), inner.name), at.pending + len(f.fields) - i - 1}
 		path, err := evolve.Path(within.names...)
 		c := &column{from: inner}
-		switch c.guess(strings.Join(within.names, "_"), fractions); {
+		c.guess(strings.Join(within.names, "_"), fractions)
+		switch {
 		case err != nil:
 			d.leftOut = append(d.leftOut, "A field has no column: "+err.Error())
 		case !c.Type.Valid() || !configs.IsPath(path) || !d.knowsType(inner):
@@ -124,7 +125,8 @@ func (d *draft) nest(c *column) {
 func (d *draft) typeOf(f *field, depth int) schema.Column {
 	inside := func(inner *field, fractions bool) schema.Column {
 		c := &column{from: inner}
-		if c.guess("", fractions); c.Type == jsonType || inner.form() == mixed {
+		c.guess("", fractions)
+		if c.Type == jsonType || inner.form() == mixed {
 			return d.typeOf(inner, depth+1)
 		}
 		return c.Column

@@ -57,7 +57,8 @@ func (in *inference) shapeOf(ctx context.Context, records []decode.Record, suffi
 		format, why = configs.FormatJSON, "the records are lists of JSON objects"
 	}
 	s := &shape{format: format, why: why, rows: rows, typed: !isJSON(format) && !lacksSchemas(format, records)}
-	if s.time = telemetryTimes[format]; format == configs.FormatInflux {
+	s.time = telemetryTimes[format]
+	if format == configs.FormatInflux {
 		s.settings = in.influxPrecision()
 	}
 	switch format {
@@ -111,7 +112,8 @@ func (in *inference) readValues(ctx context.Context, s *shape) error {
 		for _, f := range s.fields {
 			if path, err := evolve.Path(f.name); err == nil && configs.IsPath(path) && f.kind.Valid() {
 				c := d.newColumn(f.kind, f.name)
-				if c.Field, c.from, d.columns = path, f, append(d.columns, c); asWritten {
+				c.Field, c.from, d.columns = path, f, append(d.columns, c)
+				if asWritten {
 					c.Type = jsonType
 				}
 			}
@@ -167,7 +169,8 @@ func (in *inference) declaredByRecords(ctx context.Context, s *shape, records []
 // declare adds the fields of a JSON Schema.
 func (s *shape) declare(w *decode.WriterSchema) {
 	root := &field{}
-	if root.describe(json.Declared(w, nil), unchecked); s.rows != "" {
+	root.describe(json.Declared(w, nil), unchecked)
+	if s.rows != "" {
 		root = root.open().each()
 	}
 	for _, declared := range root.schemas {

@@ -72,11 +72,13 @@ func (c *column) guess(name string, fractions bool) {
 	}
 	// Many schemas do not mark times.
 	mayBeTime := !binds || f.kind == stringType || f.kind.Kind == schema.Int64 || f.kind.Kind == schema.Float64
-	if c.Type = f.kind; f.values == nil || mayBeTime && c.guessTime(name, binds) || binds {
+	c.Type = f.kind
+	if f.values == nil || mayBeTime && c.guessTime(name, binds) || binds {
 		return
 	}
 	candidates := append(f.candidates(), stringType, jsonType)
-	if c.Type = candidates[slices.IndexFunc(candidates, f.fits)]; f.form() == mixed {
+	c.Type = candidates[slices.IndexFunc(candidates, f.fits)]
+	if f.form() == mixed {
 		c.why = "its values have mixed types"
 	}
 	if fractions && c.Type.Kind == schema.Int64 && f.mayHaveFractions() {

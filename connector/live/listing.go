@@ -55,7 +55,8 @@ func (s *Server) list(ctx context.Context, view *catalog.Snapshot, q listingRequ
 	if !ok || t.Asleep == nil {
 		return s.listAnywhere(ctx, q)
 	}
-	if q.Closed = t.Asleep.Closed; q.At < int64(t.Asleep.Last) {
+	q.Closed = t.Asleep.Closed
+	if q.At < int64(t.Asleep.Last) {
 		return s.listAnywhere(ctx, q)
 	}
 	key := q
@@ -196,7 +197,8 @@ func (s *Server) makeFile(ctx context.Context, n name, columns *schema.Schema, p
 		}
 		n.digest = digestOf(0, made)
 	} else {
-		if f.Rows = int64(p.Rows()); f.Rows == 0 {
+		f.Rows = int64(p.Rows())
+		if f.Rows == 0 {
 			return f, nil, nil
 		}
 		served, err := p.Serve(encoder, columns)

@@ -124,7 +124,8 @@ func (n *node) forgetAll() {
 
 func (n *node) do(method, uri, part string) *httptest.ResponseRecorder {
 	w, r := httptest.NewRecorder(), httptest.NewRequest(method, strings.TrimPrefix(uri, "s3:/"), nil)
-	if r.Header.Set("Range", part); IsObject(r) {
+	r.Header.Set("Range", part)
+	if IsObject(r) {
 		n.server.ServeObject(w, r)
 	} else {
 		n.server.Catalog().ServeHTTP(w, r)
@@ -194,7 +195,8 @@ func TestANameKeepsItsBytes(t *testing.T) {
 	snapshots := n.load()
 	objects := map[string][]byte{}
 	for todo := []string{snapshots[0].List, snapshots[1].List}; len(todo) > 0; todo = todo[1:] {
-		if objects[todo[0]] = n.get(todo[0]); strings.HasSuffix(todo[0], ".avro") {
+		objects[todo[0]] = n.get(todo[0])
+		if strings.HasSuffix(todo[0], ".avro") {
 			todo = append(todo, n.namedBy(todo[0])...)
 		}
 	}
@@ -270,7 +272,8 @@ func TestMemoryDoesNotGrowWithClients(t *testing.T) {
 	for range 50 {
 		wg.Go(query)
 	}
-	if wg.Wait(); budget.Used() != one {
+	wg.Wait()
+	if budget.Used() != one {
 		t.Errorf("got %d bytes after 50 more clients, and %d after one", budget.Used(), one)
 	}
 	n.server.metadata.limit = 200 << 10

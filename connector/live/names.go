@@ -135,7 +135,8 @@ func (n name) withPart(part store.PartID, d digest) name {
 
 // deletes returns the name of a data file's delete file, without its digest.
 func (n name) deletes(at int64) name {
-	if n.kind = kindRunDeletes; n.part.RowSet != 0 {
+	n.kind = kindRunDeletes
+	if n.part.RowSet != 0 {
 		n.kind = kindRowSetDeletes
 	}
 	n.of, n.at, n.digest = n.digest, at, digest{}

@@ -34,7 +34,8 @@ func within(b []byte, off, size int64) []byte { return b[:max(0, min(int64(len(b
 func (s *Server) read(ctx context.Context, n name, b []byte, off int64) (size int64, err error) {
 	err = withRetries(ctx, func(ctx context.Context) error {
 		var here error
-		if size, here = s.readHere(ctx, n, b, off); here == nil {
+		size, here = s.readHere(ctx, n, b, off)
+		if here == nil {
 			return nil
 		}
 		var uncertain error // the error from a node that may have the object

@@ -92,7 +92,8 @@ func (s *Server) sendObject(w http.ResponseWriter, r *http.Request, n name, modi
 		if _, err := w.Write(b); err != nil {
 			return nil // engines close the connection once they have read enough
 		}
-		if off += int64(len(b)); off == end {
+		off += int64(len(b))
+		if off == end {
 			break
 		}
 		b = within(piece[:], off, end)

@@ -131,7 +131,8 @@ func (l *Loader) Load(ctx context.Context, file *io.SectionReader) (r Result, er
 	var at position
 	if n := len(known.Writes); n > 0 {
 		last := known.Writes[n-1]
-		switch at = positionOf(last.Sequence); {
+		at = positionOf(last.Sequence)
+		switch {
 		case last.Timestamp == 0: // resend this part
 			r.Before, r.Begun = at.rows-last.Rows, true
 		case !at.last:

@@ -67,7 +67,8 @@ func (p *parts) buildNext(until int64) error {
 		for _, i := range p.in.Columns {
 			names = append(names, []byte(p.columns[i].Name))
 		}
-		if p.text, line = appendRecord(p.text, names), 2; p.in.Format != rowfile.CSV {
+		p.text, line = appendRecord(p.text, names), 2
+		if p.in.Format != rowfile.CSV {
 			p.typed = newArrowPart(names)
 		}
 	}
@@ -85,7 +86,8 @@ func (p *parts) buildNext(until int64) error {
 		if err := p.advance(); err != nil {
 			return err
 		}
-		if full = p.rows == until; !fixed {
+		full = p.rows == until
+		if !fixed {
 			full = len(p.lines) == partRows || len(p.text) >= partBytes || len(p.lines)*len(p.columns)*cellBytes >= 2*partBytes
 		}
 	}

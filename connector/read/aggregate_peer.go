@@ -85,7 +85,8 @@ func (p *partialGroups) Next() (*batch.Batch, error) {
 			if err == nil {
 				err = groups.Add(b)
 			}
-			if p.ended = err == io.EOF; err != nil && !p.ended {
+			p.ended = err == io.EOF
+			if err != nil && !p.ended {
 				return nil, err
 			}
 		}

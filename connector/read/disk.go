@@ -40,7 +40,8 @@ func (d *diskStream) read() bool {
 	if d.next != nil || d.isReady {
 		return d.isReady
 	}
-	if d.ready.b, d.isReady, d.ready.err = d.from.TryNext(); d.isReady {
+	d.ready.b, d.isReady, d.ready.err = d.from.TryNext()
+	if d.isReady {
 		return true
 	}
 	next := make(chan diskBatch, 1)

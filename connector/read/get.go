@@ -111,7 +111,8 @@ func (r *Reader) get(ctx context.Context, w http.ResponseWriter, table string, q
 	in := query.NewCursor(out.plan.Schema, out.plan.Merged, out.Stream)
 	for err = in.Next(); err == nil; err = in.Next() {
 		start := len(text)
-		if text = objects.Append(text, in.Rows, in.At); int64(len(text)) > held {
+		text = objects.Append(text, in.Rows, in.At)
+		if int64(len(text)) > held {
 			return errResponseFull
 		}
 		i, _ := slices.BinarySearchFunc(keys, in.Key(), func(k query.Key, key []byte) int { return bytes.Compare(k.Encoded, key) })

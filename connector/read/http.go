@@ -59,8 +59,11 @@ func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 	var next string
 	if q.Cursor == "" {
 		out, err = r.rows(req.Context(), req.PathValue("table"), q, response{format: format})
-	} else if out, next, err = r.page(req.Context(), req.PathValue("table"), q, format); next != "" {
-		w.Header().Set(api.CursorHeader, next)
+	} else {
+		out, next, err = r.page(req.Context(), req.PathValue("table"), q, format)
+		if next != "" {
+			w.Header().Set(api.CursorHeader, next)
+		}
 	}
 	if err != nil {
 		return err

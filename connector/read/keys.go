@@ -45,7 +45,8 @@ func keysByTablet(t *catalog.Table, plan *query.Plan) map[catalog.TabletID][][]b
 func splitKeys(keys [][]byte) (first, rest [][]byte) {
 	size := 0
 	for i, key := range keys {
-		if size += len(key); size > query.KeyBytesMax {
+		size += len(key)
+		if size > query.KeyBytesMax {
 			return keys[:i], keys[i:]
 		}
 	}

@@ -77,7 +77,8 @@ func (r *Reader) page(ctx context.Context, table string, q query.Request, format
 		}
 		page, more, err := collect(out, rows, held)
 		if err == nil && (!more || page.Rows == rows || held == pageBytes) {
-			if c.At = out.Timestamp; more {
+			c.At = out.Timestamp
+			if more {
 				next = c.encode(out.plan.KeyOf(page, page.Rows-1))
 			}
 			page.Columns = page.Columns[:len(out.Columns)]
@@ -121,7 +122,8 @@ type collected struct {
 // Next implements query.Stream.
 func (c *collected) Next() (*batch.Batch, error) {
 	b := c.rows
-	if c.rows = nil; b == nil || b.Rows == 0 {
+	c.rows = nil
+	if b == nil || b.Rows == 0 {
 		return nil, io.EOF
 	}
 	return b, nil

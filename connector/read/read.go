@@ -194,7 +194,8 @@ func (r *Reader) inTurn(ctx context.Context, tablets []catalog.TabletID, scan ta
 func (r *Reader) ordered(ctx context.Context, t *catalog.Table, tablets []catalog.TabletID, scan tabletScan) (query.Stream, error) {
 	groups := [][]catalog.TabletID{tablets}
 	if g := t.Schema.Range; g != nil && slices.Index(t.Schema.Key, g.Column) <= scan.plan.FixedKey() {
-		if groups = byRange(t, tablets); scan.descending {
+		groups = byRange(t, tablets)
+		if scan.descending {
 			slices.Reverse(groups)
 		}
 	}
@@ -228,7 +229,8 @@ func (r *Reader) merge(ctx context.Context, s *schema.Schema, tablets []catalog.
 	if err != nil {
 		return nil, err
 	}
-	if m.Descending = scan.descending; isSmall(scan.limit) {
+	m.Descending = scan.descending
+	if isSmall(scan.limit) {
 		m.Rows = int(scan.limit)
 	}
 	return m, nil

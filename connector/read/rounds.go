@@ -112,7 +112,8 @@ func (r *rounds) resume(table, key string, promised bool) {
 func (r *rounds) leave(key string, in *round) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if in.waiting--; in.waiting > 0 {
+	in.waiting--
+	if in.waiting > 0 {
 		return
 	}
 	in.cancel()

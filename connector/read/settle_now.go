@@ -109,10 +109,13 @@ func (r *Reader) finalize(ctx context.Context, tablets []catalog.TabletID, tell 
 	var until int64
 	if !promised {
 		answers = make([]int64, len(groups))
-	} else if answers = r.Index.ReadIndex(ctx, at, groups); slices.Contains(answers, 0) {
-		until = r.Now().Add(reserveSpan).UnixMicro()
 	} else {
-		return answers, nil
+		answers = r.Index.ReadIndex(ctx, at, groups)
+		if slices.Contains(answers, 0) {
+			until = r.Now().Add(reserveSpan).UnixMicro()
+		} else {
+			return answers, nil
+		}
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	for i, id := range groups {

@@ -68,13 +68,15 @@ func (f *arrowFile) read() (_ Row, err error) {
 
 // take accounts for a value's memory. Dictionaries and nulls can make a row larger than its batch.
 func (f *arrowFile) take(bytes int) {
-	if f.remaining -= bytes; f.remaining < 0 {
+	f.remaining -= bytes
+	if f.remaining < 0 {
 		panic(fmt.Sprintf("row %d takes more than %d bytes", f.row.Place, f.options.BatchBytes/2))
 	}
 }
 
 func (f *arrowFile) value(column arrow.Array, i int) any {
-	if f.take(32); column.DataType().ID() == arrow.NULL || column.IsNull(i) {
+	f.take(32)
+	if column.DataType().ID() == arrow.NULL || column.IsNull(i) {
 		return nil
 	}
 	switch c := column.(type) {

@@ -27,7 +27,8 @@ func checkArrowStream(file *io.SectionReader) error {
 			return fmt.Errorf("no message begins at byte %d", at)
 		}
 		size := int64(le.Uint32(head[4:]))
-		if at += 8; size == 0 && at < file.Size() {
+		at += 8
+		if size == 0 && at < file.Size() {
 			return errors.New("unexpected data after the end of the stream")
 		} else if size == 0 {
 			return nil
@@ -37,7 +38,8 @@ func checkArrowStream(file *io.SectionReader) error {
 			return fmt.Errorf("got %d bytes of metadata at byte %d, want %d", n, at, size)
 		}
 		body := m.message()
-		if at += size; body < 0 || body > file.Size()-at {
+		at += size
+		if body < 0 || body > file.Size()-at {
 			return fmt.Errorf("got %d bytes of a batch, want %d", file.Size()-at, body)
 		}
 		at += body
@@ -101,7 +103,8 @@ func (m *flatBuffer) pairs(table, number int) {
 // name accounts for a string, which the library copies once per reference.
 func (m *flatBuffer) name(table, number int) {
 	if at := m.follow(m.field(table, number)); at != 0 {
-		if m.text += int(le.Uint32(m.b[at:])); m.text > metadataMax {
+		m.text += int(le.Uint32(m.b[at:]))
+		if m.text > metadataMax {
 			panic("its names are too long")
 		}
 	}

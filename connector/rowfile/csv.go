@@ -82,7 +82,8 @@ func (f *csvFile) takeHeader(line []byte) bool {
 		}
 		names, known := make([]string, len(f.record)), 0
 		for i, field := range f.record {
-			if names[i] = string(bytes.TrimSpace(field.text)); f.options.position(names[i]) >= 0 {
+			names[i] = string(bytes.TrimSpace(field.text))
+			if f.options.position(names[i]) >= 0 {
 				known++
 			}
 		}
@@ -191,7 +192,8 @@ func (f *csvFile) fillCells() error {
 func (f *csvFile) cell(field csvField, c *schema.Column) ([]byte, error) {
 	text, kind := field.text, c.Type.Kind
 	if !field.quoted && (f.padded || kind != schema.String) {
-		if text = bytes.TrimSpace(text); text == nil {
+		text = bytes.TrimSpace(text)
+		if text == nil {
 			text = []byte{}
 		}
 	}

@@ -30,7 +30,8 @@ func (r *Reader) openNDJSON(l *lines, first []byte) {
 		if !ahead {
 			row, err = in.next()
 		}
-		if ahead = false; err == nil && len(dates) > 0 {
+		ahead = false
+		if err == nil && len(dates) > 0 {
 			row.Object = midnightsAsDates(row.Object, dates, r.options.DayLength)
 		}
 		return row, err

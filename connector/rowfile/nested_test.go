@@ -51,7 +51,8 @@ func withFloats(c *schema.Column, v any) any {
 		}
 	case map[string]any:
 		for name := range v {
-			if at := c.FieldNamed(name); c.Type.Kind == schema.Struct {
+			at := c.FieldNamed(name)
+			if c.Type.Kind == schema.Struct {
 				v[name] = withFloats(&c.Fields[at], v[name])
 			} else if c.Type.Nested() {
 				v[name] = withFloats(c.Element(), v[name])

@@ -59,14 +59,16 @@ func (o *objects) nextElement() (row Row, err error) {
 	if o.count == 0 && !o.closed {
 		skip('[')
 	}
-	if o.closed = o.closed || skip(']'); o.closed {
+	o.closed = o.closed || skip(']')
+	if o.closed {
 		if err = o.fill(); err == nil {
 			err = fmt.Errorf("line %d: got %.20q after the end of the array, want nothing", o.number, o.rest)
 		}
 		return row, err
 	}
 	separated := err == nil && (o.count == 0 || skip(','))
-	if o.count++; separated {
+	o.count++
+	if separated {
 		err = o.fill()
 	}
 	switch {
@@ -80,7 +82,8 @@ func (o *objects) nextElement() (row Row, err error) {
 	default:
 		row.Object, err = o.scan()
 	}
-	if row.Place = o.count; err != nil {
+	row.Place = o.count
+	if err != nil {
 		err = fmt.Errorf("row %d: %w", row.Place, err)
 	}
 	return row, err
@@ -107,7 +110,8 @@ func (o *objects) scan() ([]byte, error) {
 			case !quoted && c == '{':
 				depth++
 			case !quoted && c == '}':
-				if depth--; depth == 0 {
+				depth--
+				if depth == 0 {
 					o.joined, o.rest = append(o.joined, o.rest[:i+1]...), bytes.TrimSpace(o.rest[i+1:])
 					return o.joined, nil
 				}

@@ -66,7 +66,8 @@ func (r *Reader) withPartition(row Row) Row {
 		var value any
 		var cell []byte
 		if !p.Null {
-			if value, cell = p.Text, append([]byte{}, p.Text...); c.Type.Kind == schema.Binary {
+			value, cell = p.Text, append([]byte{}, p.Text...)
+			if c.Type.Kind == schema.Binary {
 				cell = base64.StdEncoding.AppendEncode([]byte{}, cell)
 			}
 		}

@@ -48,10 +48,12 @@ func (r *Reader) openText(raw *io.SectionReader, head []byte) error {
 	if err != nil && err != io.EOF {
 		return err
 	}
-	if l.again = err == nil; !l.again || r.Format == "" && (first[0] == '{' || first[0] == '[') {
+	l.again = err == nil
+	if !l.again || r.Format == "" && (first[0] == '{' || first[0] == '[') {
 		r.Format = NDJSON
 	}
-	if r.Format = cmp.Or(r.Format, CSV); r.Format == CSV {
+	r.Format = cmp.Or(r.Format, CSV)
+	if r.Format == CSV {
 		return r.openCSV(l)
 	}
 	r.openNDJSON(l, first)
@@ -138,7 +140,8 @@ func (l *lines) next() ([]byte, error) {
 func (l *lines) nextFilled() ([]byte, error) {
 	for {
 		line, err := l.next()
-		if line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte(byteOrderMark))); err != nil || len(line) > 0 {
+		line = bytes.TrimSpace(bytes.TrimPrefix(line, []byte(byteOrderMark)))
+		if err != nil || len(line) > 0 {
 			return line, err
 		}
 	}

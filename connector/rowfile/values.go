@@ -40,7 +40,8 @@ func (t *typedRows) nextRow(value func(field int) any) (_ Row, err error) {
 		} else {
 			v = value(field)
 		}
-		if from, c := len(t.text), &t.options.Columns[t.Columns[k]]; v != nil {
+		from, c := len(t.text), &t.options.Columns[t.Columns[k]]
+		if v != nil {
 			if c.Type.Nested() {
 				v, err = t.withLeaves(v, c)
 			}
@@ -50,7 +51,8 @@ func (t *typedRows) nextRow(value func(field int) any) (_ Row, err error) {
 			if err != nil {
 				return Row{}, fmt.Errorf("row %d: column %s: %w", t.row.Place, c.Name, err)
 			}
-			if cell = t.text[from:]; !utf8.Valid(cell) {
+			cell = t.text[from:]
+			if !utf8.Valid(cell) {
 				return Row{}, fmt.Errorf("row %d: column %s: got bytes that are not UTF-8, want %s", t.row.Place, c.Name, c.Type)
 			}
 		}

@@ -71,7 +71,8 @@ func (b *buckets) name(i int) string { return path.Join(b.dir, fmt.Sprintf("%04d
 func (b *buckets) add(d *digest) error {
 	i, _ := bits.Mul64(d.key[0], uint64(len(b.all)))
 	k := &b.all[i]
-	if k.buffer = d.appendTo(k.buffer); len(k.buffer) < b.limit {
+	k.buffer = d.appendTo(k.buffer)
+	if len(k.buffer) < b.limit {
 		return nil
 	}
 	return b.spill(int(i))

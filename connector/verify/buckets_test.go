@@ -68,10 +68,12 @@ func TestBucketsSpillAndLoad(t *testing.T) {
 			got = append(got, list...)
 		}
 		want := slices.Clone(all)
-		if sortDigests(want); folds {
+		sortDigests(want)
+		if folds {
 			want = fold(want)
 		}
-		if sortDigests(got); !slices.Equal(got, want) {
+		sortDigests(got)
+		if !slices.Equal(got, want) {
 			t.Errorf("folds %v: got %d digests, want %d", folds, len(got), len(want))
 		}
 		if names, err := mem.List("verify"); err != nil || len(names) > 0 {

@@ -11,7 +11,8 @@ import (
 // countRecord counts a record by the digest of its first row. A write counts as superseded until
 // countWinner finds its row.
 func (r *Run) countRecord(d *digest, place placement) {
-	switch o := &r.result.Outcomes; {
+	o := &r.result.Outcomes
+	switch {
 	case place == rejectedRange:
 		o.DeadLetters++
 	case place == droppedRange:
@@ -34,7 +35,8 @@ func (r *Run) countWinner(v verdict, records, rows []digest) {
 		return
 	}
 	o := &r.result.Outcomes
-	if o.Superseded--; v == fine {
+	o.Superseded--
+	if v == fine {
 		o.Stored++
 	} else {
 		o.Unmatched++

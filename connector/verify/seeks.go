@@ -97,7 +97,8 @@ func (e *evidence) merge(o evidence) {
 // noteGone records that Kafka has deleted records of one run. They are older than all remaining
 // ones, unless the run stopped short of an earlier run.
 func (r *Run) noteGone(part *source) {
-	if i := r.index[part.Source.Source]; part.gone > 0 {
+	i := r.index[part.Source.Source]
+	if part.gone > 0 {
 		e := &r.evidence[i]
 		e.lost = true
 		e.holes = e.holes || slices.ContainsFunc(r.sources[i].ended, func(o *source) bool { return o.CompleteBelow > part.CompleteBelow })

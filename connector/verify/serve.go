@@ -143,7 +143,8 @@ func (s *Server) run(ctx context.Context, w *web.Answer, table string, o Options
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.Header().Set(api.TimestampHeader, strconv.FormatInt(run.o.Timestamp, 10))
 	result, err := run.Do(ctx, func(d *api.Difference) error { return out.send(api.VerifyEvent{Difference: d}) })
-	if cerr := run.Close(); err == nil {
+	cerr := run.Close()
+	if err == nil {
 		err = cerr
 	}
 	if errors.Is(err, errKept) {
@@ -391,7 +392,8 @@ func (s *Server) sources(t *read.SettledTable, applied map[offsets.Source]map[ca
 	}
 	holds := func(source offsets.Source, next int64) {
 		source, run := source.SplitRun()
-		if of := at(source); run == t.View.RunOf(source.Connector) {
+		of := at(source)
+		if run == t.View.RunOf(source.Connector) {
 			of.NothingFrom = max(of.NothingFrom, next)
 		}
 	}

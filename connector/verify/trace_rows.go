@@ -142,7 +142,8 @@ func (t *tracer) findCauses(ctx context.Context) error {
 	defer cancel()
 	reason := "no record that the connectors have read since their last seek explains it; a direct write, a delete, a replay or a record " +
 		"that Kafka has deleted may"
-	if err := t.search(bounded); bounded.Err() != nil {
+	err := t.search(bounded)
+	if bounded.Err() != nil {
 		reason = fmt.Sprintf("a search of %s found no record that explains it", searchTimeout)
 	} else if err != nil && !errors.Is(err, errExplained) {
 		return err
@@ -160,7 +161,8 @@ func (t *tracer) findCauses(ctx context.Context) error {
 func (t *tracer) search(ctx context.Context) error {
 	read := func(c ingest.Options, sources []ingest.RereadSource) error {
 		return t.reread(ctx, c, sources, func(in *ingest.Reread) error {
-			if t.explain(&t.sources[t.index[sources[in.Source].Source]], in); len(t.lost) == 0 {
+			t.explain(&t.sources[t.index[sources[in.Source].Source]], in)
+			if len(t.lost) == 0 {
 				return errExplained
 			}
 			return nil

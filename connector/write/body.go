@@ -57,7 +57,8 @@ func (u *upload) receive(ctx context.Context, body io.Reader, length int64) erro
 		chunk := make([]byte, 0, size)
 		for len(chunk) < size {
 			n, err := body.Read(chunk[len(chunk):size])
-			if chunk = chunk[:len(chunk)+n]; err == io.EOF {
+			chunk = chunk[:len(chunk)+n]
+			if err == io.EOF {
 				u.chunks = append(u.chunks, chunk)
 				return nil
 			} else if err != nil {

@@ -130,7 +130,8 @@ type format struct {
 
 // Value implements decode.Format.
 func (f *format) Value([]byte) (op batch.Op, reason decode.Reason) {
-	if op = f.Options.Op; f.in.Format == rowfile.NDJSON {
+	op = f.Options.Op
+	if f.in.Format == rowfile.NDJSON {
 		reason = f.object()
 	} else {
 		reason = f.cells()

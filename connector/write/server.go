@@ -217,7 +217,8 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, view *catal
 	if err != nil {
 		return k, false, err
 	}
-	if k.Rows = int64(b.rows.Rows()); q.dry {
+	k.Rows = int64(b.rows.Rows())
+	if q.dry {
 		return k, false, nil
 	}
 	// A put that waited would outlast its client, which then could not know that it may send it again.

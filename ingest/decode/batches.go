@@ -96,7 +96,8 @@ func NewBatches(o Options, newFormat func(Options) (Format, error)) (*Batches, e
 		return nil, err
 	}
 	b.Splitter, _ = f.(Splitter)
-	if b.splitter, _ = f.(ArraySplitter); b.splitter == nil && b.Splitter != nil && rows == 1 {
+	b.splitter, _ = f.(ArraySplitter)
+	if b.splitter == nil && b.Splitter != nil && rows == 1 {
 		b.splitter = oneArray{b.Splitter}
 	} else if b.splitter == nil {
 		return nil, errors.New("decode: rows: the format " + o.Format + " has no batches")
@@ -167,7 +168,8 @@ func (b *Batches) Stray() bool {
 // Add adds an element to a level after the first.
 func (b *Batches) Add(level int, e Element) Reason {
 	l := &b.levels[level]
-	if row := b.AsRow(); len(l.elements) == ElementsMax || b.rowless > ElementsMax {
+	row := b.AsRow()
+	if len(l.elements) == ElementsMax || b.rowless > ElementsMax {
 		row.Fault.Got = fmt.Sprintf("more than %d elements", ElementsMax)
 		return row.Stop(TooLarge, -1, e.At, "smaller batches from the producer")
 	}
@@ -198,7 +200,8 @@ func (b *Batches) Value(value []byte) (op batch.Op, reason Reason) {
 		return 0, b.reason
 	}
 	blank, rescued := false, b.rescued
-	if op = row.Options.Op; !b.splits {
+	op = row.Options.Op
+	if !b.splits {
 		reason = b.enter(0, 0, value)
 	} else {
 		e := &b.levels[len(b.Arrays)].elements[row.Record.Element]

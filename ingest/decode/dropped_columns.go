@@ -28,7 +28,8 @@ func (o *Options) IgnoreDroppedColumns() {
 func (o *Options) droppedFields() []string {
 	paths := slices.Clone(o.DroppedColumns)
 	for _, d := range o.Schema.Dropped {
-		if paths = append(paths, cmp.Or(d.Field, d.Name)); d.Cell != "" {
+		paths = append(paths, cmp.Or(d.Field, d.Name))
+		if d.Cell != "" {
 			paths = append(paths, JoinPath([]string{d.Cell}))
 		}
 	}
@@ -42,7 +43,8 @@ func (p *cellPlan) appendDropped(paths Drops, above []string) Drops {
 		return p.children[0].appendDropped(paths, above)
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.fields)) {
-		if path := append(slices.Clip(above), name); p.fields[name] < 0 {
+		path := append(slices.Clip(above), name)
+		if p.fields[name] < 0 {
 			paths = append(paths, path)
 		} else {
 			paths = p.children[p.fields[name]].appendDropped(paths, path)

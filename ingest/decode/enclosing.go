@@ -121,10 +121,12 @@ func (b *Batches) enter(n, element int, value []byte) (reason Reason) {
 		own.Columns, own.Record, own.Filled, own.Expanded, own.nulls = l.shared.Columns, row.Record, 0, 0, own.nulls[:0]
 		own.ClearFault()
 		own.ResetRescue()
-		if own.nesting.resetGrowth(); b.strays {
+		own.nesting.resetGrowth()
+		if b.strays {
 			own.Unmapped()
 		}
-		if l.current = element; n == 0 {
+		l.current = element
+		if n == 0 {
 			_, l.reason = l.format.Value(value)
 		} else {
 			_, l.reason = l.format.(ArraySplitter).ReadElement(&l.elements[element])
@@ -163,7 +165,8 @@ func (l *level) fill(row *Row) (rescued int) {
 func (l *level) release() {
 	const keptElements, keptBytes = 1024, 64 << 10 // each partition has its own format
 	clear(l.elements)
-	if l.current, l.elements = -1, l.elements[:0]; cap(l.elements) > keptElements {
+	l.current, l.elements = -1, l.elements[:0]
+	if cap(l.elements) > keptElements {
 		l.elements = nil
 	}
 	if l.shared != nil && l.shared.Capacity() > keptBytes+128*len(l.shared.Columns) {

@@ -23,7 +23,8 @@ type ChangeEnvelope struct {
 func EnvelopeLike(s []byte, i int) string {
 	has := map[string]bool{}
 	for name, at := range FieldsOf(s, i) {
-		if has[string(name)] = true; string(name) == "metadata" && at < len(s) && s[at] == '{' {
+		has[string(name)] = true
+		if string(name) == "metadata" && at < len(s) && s[at] == '{' {
 			for inner := range FieldsOf(s, at) {
 				has["metadata."+string(inner)] = true
 			}

@@ -226,7 +226,8 @@ func dateParts(v []byte) (parts [7]int64, n int) {
 		}
 		parts[n] = x
 		n++
-		if i = Space(v, next); v[i] == ',' {
+		i = Space(v, next)
+		if v[i] == ',' {
 			i = Space(v, i+1)
 		}
 	}

@@ -65,7 +65,8 @@ func LowerAlias(name string) string {
 // text: one value that looks like a time implies nothing about the next.
 func FieldFor(name string, v []byte, emptyAsNull bool) Field {
 	f := Field{Name: name, Optional: true}
-	switch kind := &f.Type.Kind; {
+	kind := &f.Type.Kind
+	switch {
 	case v == nil, emptyAsNull && string(v) == `""`:
 	case v[0] == '"':
 		*kind = schema.String

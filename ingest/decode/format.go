@@ -128,7 +128,8 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 	row.Record, row.Expanded, row.nulls = r, 0, row.nulls[:0]
 	row.Event.Moved, row.Event.Truncated = false, row.Event.Truncated[:0]
 	row.nesting.resetGrowth()
-	if row.ClearFault(); row.rescue != nil {
+	row.ClearFault()
+	if row.rescue != nil {
 		row.ResetRescue()
 	}
 	op, text := row.Options.Op, r.Value

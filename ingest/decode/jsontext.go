@@ -237,7 +237,8 @@ func skipContainer(s []byte, i, depth int) (next int, fault Reason) {
 			if i, fault = SkipValue(s, i, depth); fault != "" {
 				return 0, fault
 			}
-			if i = Space(s, i); i >= len(s) || s[i] != ':' {
+			i = Space(s, i)
+			if i >= len(s) || s[i] != ':' {
 				return 0, BadSyntax
 			}
 			i = Space(s, i+1)
@@ -245,7 +246,8 @@ func skipContainer(s []byte, i, depth int) (next int, fault Reason) {
 		if i, fault = SkipValue(s, i, depth); fault != "" {
 			return 0, fault
 		}
-		if i = Space(s, i); i >= len(s) {
+		i = Space(s, i)
+		if i >= len(s) {
 			return 0, BadSyntax
 		}
 		if s[i] == closer {
@@ -276,8 +278,11 @@ func surrogatesPaired(raw []byte) bool {
 			n = 1
 		} else if raw[i+1] != 'u' {
 			n = 2
-		} else if _, n = escapedRune(raw, i); n == 0 {
-			return false
+		} else {
+			_, n = escapedRune(raw, i)
+			if n == 0 {
+				return false
+			}
 		}
 	}
 	return true
@@ -286,11 +291,13 @@ func surrogatesPaired(raw []byte) bool {
 // escapedRune decodes the validated \u escape or surrogate pair at i. n is its length, or 0 for an
 // unpaired surrogate.
 func escapedRune(raw []byte, i int) (r rune, n int) {
-	if r, _ = hex4(raw, i+2); !utf16.IsSurrogate(r) {
+	r, _ = hex4(raw, i+2)
+	if !utf16.IsSurrogate(r) {
 		return r, 6
 	}
 	low, _ := hex4(raw, i+8)
-	if r = utf16.DecodeRune(r, low); r == utf8.RuneError || string(raw[i+6:i+8]) != `\u` {
+	r = utf16.DecodeRune(r, low)
+	if r == utf8.RuneError || string(raw[i+6:i+8]) != `\u` {
 		return 0, 0
 	}
 	return r, 12
@@ -319,7 +326,8 @@ func CopyString(s []byte, i int, k *batch.ColumnBuilder) (next int) {
 		}
 		b := firstByte(m)
 		seen |= v & (1<<(8*b) - 1)
-		if n += int(b); in[n] != '"' || seen&highs != 0 && !utf8.Valid(in[:n]) {
+		n += int(b)
+		if in[n] != '"' || seen&highs != 0 && !utf8.Valid(in[:n]) {
 			return 0
 		}
 		k.AppendScratch(tail[:len(tail)+n])

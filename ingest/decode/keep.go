@@ -13,7 +13,8 @@ import (
 // gets its default, or null, or its type's zero value. The column must not be in the primary key.
 func (row *Row) Keep(column int) {
 	if r := row.rescue; r != nil { // the column's last value may have been rescued
-		if r.patches = true; column == r.column {
+		r.patches = true
+		if column == r.column {
 			return
 		}
 	}

@@ -133,7 +133,8 @@ func (row *Row) LogicalBytes(column int, l Logical, b []byte) Reason {
 // bits appends a BIT value as a number.
 func (row *Row) bits(column int, b []byte) Reason {
 	var v [8]byte
-	if b = bytes.TrimRight(b, "\x00"); copy(v[:], b) < len(b) {
+	b = bytes.TrimRight(b, "\x00")
+	if copy(v[:], b) < len(b) {
 		return row.Refuse(OutOfRange, "at most 64 bits; a column of type binary takes any number")
 	}
 	return row.Uint(column, binary.LittleEndian.Uint64(v[:]))

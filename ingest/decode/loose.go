@@ -15,7 +15,8 @@ func SkipLoose(s []byte, i, depth int) (next int, fault Reason) {
 	var closers [DepthMax]byte // for the open brackets
 	open := 0
 	for {
-		if i = Space(s, i); i >= len(s) {
+		i = Space(s, i)
+		if i >= len(s) {
 			return 0, BadSyntax
 		}
 		switch c := s[i]; c {
@@ -70,14 +71,16 @@ func SkipLoose(s []byte, i, depth int) (next int, fault Reason) {
 func FieldsOf(s []byte, i int) iter.Seq2[[]byte, int] {
 	return func(yield func([]byte, int) bool) {
 		for {
-			if i = Space(s, i+1); i >= len(s) || s[i] != '"' {
+			i = Space(s, i+1)
+			if i >= len(s) || s[i] != '"' {
 				return
 			}
 			name, escaped, next, fault := RawString(s, i)
 			if escaped {
 				name, _ = AppendUnescaped(nil, name)
 			}
-			if next = Space(s, next); fault != "" || next >= len(s) || s[next] != ':' {
+			next = Space(s, next)
+			if fault != "" || next >= len(s) || s[next] != ':' {
 				return
 			}
 			at := Space(s, next+1)
@@ -87,7 +90,8 @@ func FieldsOf(s []byte, i int) iter.Seq2[[]byte, int] {
 			if i, fault = SkipLoose(s, at, 1); fault != "" {
 				return
 			}
-			if i = Space(s, i); i >= len(s) || s[i] != ',' {
+			i = Space(s, i)
+			if i >= len(s) || s[i] != ',' {
 				return
 			}
 		}

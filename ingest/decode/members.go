@@ -20,7 +20,8 @@ func (m *Members) Next() bool {
 		return false
 	}
 	if m.text[0] == '{' {
-		if m.Name = m.take(); m.Name == nil {
+		m.Name = m.take()
+		if m.Name == nil {
 			return false
 		}
 	}

@@ -99,8 +99,10 @@ func (m *moment) clock(s []byte) (rest []byte, ok bool) {
 	case n == 2 && len(s) >= 5 && s[2] == ':' && digits(s[:5], 3) == 5:
 		hour, _ = twoDigits(s, 0)
 		minute, _ = twoDigits(s, 3)
-		if s = s[5:]; len(s) >= 3 && s[0] == ':' {
-			if second, seconds = twoDigits(s, 1); !seconds {
+		s = s[5:]
+		if len(s) >= 3 && s[0] == ':' {
+			second, seconds = twoDigits(s, 1)
+			if !seconds {
 				return nil, false
 			}
 			s = s[3:]
@@ -108,19 +110,22 @@ func (m *moment) clock(s []byte) (rest []byte, ok bool) {
 	case n == 4 || n == 6:
 		hour, _ = twoDigits(s, 0)
 		minute, _ = twoDigits(s, 2)
-		if seconds = n == 6; seconds {
+		seconds = n == 6
+		if seconds {
 			second, _ = twoDigits(s, 4)
 		}
 		s = s[n:]
 	default:
 		return nil, false
 	}
-	if m.second = hour*3600 + minute*60 + second; m.second > endOfDay || minute > 59 || second > 59 {
+	m.second = hour*3600 + minute*60 + second
+	if m.second > endOfDay || minute > 59 || second > 59 {
 		return nil, false
 	}
 	if seconds && len(s) > 0 && (s[0] == '.' || s[0] == ',') {
 		next := 0
-		if m.micros, next, _ = fraction(s, 1); next == 0 || m.second == endOfDay && len(bytes.Trim(s[1:next], "0")) > 0 {
+		m.micros, next, _ = fraction(s, 1)
+		if next == 0 || m.second == endOfDay && len(bytes.Trim(s[1:next], "0")) > 0 {
 			return nil, false
 		}
 		s = s[next:]
@@ -130,7 +135,8 @@ func (m *moment) clock(s []byte) (rest []byte, ok bool) {
 
 // readZone reads everything after the time of day, which must be empty or a zone.
 func (m *moment) readZone(s []byte) (ok bool) {
-	if s = bytes.TrimLeft(s, " "); len(s) == 0 {
+	s = bytes.TrimLeft(s, " ")
+	if len(s) == 0 {
 		return true
 	}
 	m.zoned = true
@@ -160,7 +166,8 @@ func cutUTCName(s []byte) (rest []byte, ok bool) {
 func offset(s []byte) (seconds int64, rest []byte, ok bool) {
 	rest, west := bytes.CutPrefix(s, []byte("−"))
 	if !west {
-		if west = s[0] == '-'; !west && s[0] != '+' {
+		west = s[0] == '-'
+		if !west && s[0] != '+' {
 			return 0, nil, false
 		}
 		rest = s[1:]

@@ -77,7 +77,8 @@ func newNesting(owner *Row) *nesting {
 
 // nestedText appends the JSON that is the content of a string.
 func (row *Row) nestedText(column int, text []byte) Reason {
-	if text = bytes.TrimSpace(text); !isJSON(text) {
+	text = bytes.TrimSpace(text)
+	if !isJSON(text) {
 		return row.Refuse(BadType, row.Options.Schema.Columns[column].TypeText()+" as JSON")
 	}
 	return row.Nested(column, text, nil)
@@ -105,7 +106,8 @@ func newCellPlan(c *schema.Column, dropped Drops, currentNames bool) cellPlan {
 	for i := range c.Fields {
 		f := &c.Fields[i]
 		within, _ := dropped.Below(f.Name, nil)
-		if p.children = append(p.children, newCellPlan(f, within, currentNames)); currentNames {
+		p.children = append(p.children, newCellPlan(f, within, currentNames))
+		if currentNames {
 			p.fields[f.Name] = i
 		} else {
 			p.fields[f.RecordName()] = i
@@ -148,7 +150,8 @@ func (row *Row) Nested(column int, text []byte, source Composite) Reason {
 		k.AppendScratch(cell)
 		row.Expanded += max(0, len(cell)-start-len(text))
 	}
-	if n.text = nil; max(cap(n.sorted), cap(n.name), 8*cap(n.spans)) > removerScratchMax {
+	n.text = nil
+	if max(cap(n.sorted), cap(n.name), 8*cap(n.spans)) > removerScratchMax {
 		n.sorted, n.name, n.spans = nil, nil, nil
 	}
 	return reason
@@ -185,7 +188,8 @@ func (n *nesting) value(dst []byte, i int, p *cellPlan) (_ []byte, next int, rea
 		if reason != "" {
 			return nil, 0, reason
 		}
-		if i = Space(s, i); s[i] == ',' {
+		i = Space(s, i)
+		if s[i] == ',' {
 			i = Space(s, i+1)
 		}
 	}
@@ -212,7 +216,8 @@ func (n *nesting) nullAt(i int, p *cellPlan) int {
 }
 
 func (n *nesting) item(dst []byte, i int, p *cellPlan) (_ []byte, next int, reason Reason) {
-	if next = n.nullAt(i, p); next > 0 {
+	next = n.nullAt(i, p)
+	if next > 0 {
 		return schema.AppendNullItem(dst), next, ""
 	}
 	depth, above := len(n.path), len(n.spans)
@@ -237,13 +242,15 @@ func (n *nesting) field(dst []byte, i int, p *cellPlan) (_ []byte, next int, rea
 	i = Space(n.text, Space(n.text, next)+1)
 	at, known := p.fields[string(name)]
 	if !known || at < 0 {
-		if next, _ = SkipValue(n.text, i, 0); !known {
+		next, _ = SkipValue(n.text, i, 0)
+		if !known {
 			reason = n.unknown(p, string(name), n.text[i:next])
 		}
 		return dst, next, reason
 	}
 	from, f := len(dst), &p.children[at]
-	if n.path[len(n.path)-1].index, next = at, n.nullAt(i, f); next == 0 {
+	n.path[len(n.path)-1].index, next = at, n.nullAt(i, f)
+	if next == 0 {
 		dst = schema.AppendFieldID(dst, f.ID)
 		start := len(dst)
 		if dst, next, reason = n.item(dst, i, f); reason == "" && dst[start] == 0 { // it was rescued
@@ -340,14 +347,16 @@ func (n *nesting) leaf(dst []byte, i int, p *cellPlan) (_ []byte, next int, reas
 			return schema.AppendLeaf(dst, p.Type, schema.Value{Float: v}), next, ""
 		}
 	}
-	if next, _ = SkipValue(s, i, 0); kind == schema.JSON {
+	next, _ = SkipValue(s, i, 0)
+	if kind == schema.JSON {
 		return append(dst, s[i:next]...), next, ""
 	}
 	if p.builder == nil {
 		p.builder = batch.NewBuilder([]schema.Column{{Type: p.Type}}, 1).Columns
 	}
 	row := &n.leaves
-	if row.Columns, row.Fault = p.builder, (Fault{}); s[i] == '"' {
+	row.Columns, row.Fault = p.builder, (Fault{})
+	if s[i] == '"' {
 		text, _, _ := StringAt(s, i, &n.name)
 		reason = row.Text(0, text)
 	} else {
@@ -361,7 +370,8 @@ func (n *nesting) leaf(dst []byte, i int, p *cellPlan) (_ []byte, next int, reas
 	}
 	converted := p.builder[0].View()
 	dst = schema.AppendLeaf(dst, p.Type, converted.Value(0))
-	if p.builder[0].Truncate(0); next-i > removerScratchMax {
+	p.builder[0].Truncate(0)
+	if next-i > removerScratchMax {
 		p.builder = nil
 	}
 	return dst, next, ""
@@ -371,13 +381,16 @@ func (n *nesting) leaf(dst []byte, i int, p *cellPlan) (_ []byte, next int, reas
 func (n *nesting) unknown(p *cellPlan, name string, value []byte) Reason {
 	all := n.path
 	defer func() { n.path = all }()
-	if n.path = all[:len(all)-1]; n.options.RefuseUnknownFields {
-		if n.row.Fault.Got = "a field that the struct lacks in " + n.pathText(true); n.options.QuoteNames {
+	n.path = all[:len(all)-1]
+	if n.options.RefuseUnknownFields {
+		n.row.Fault.Got = "a field that the struct lacks in " + n.pathText(true)
+		if n.options.QuoteNames {
 			n.row.Fault.Got = fmt.Sprintf("the unknown field %.60q in %s", name, n.pathText(true))
 		}
 		return n.row.Refuse(UnknownField, "only the struct's fields")
 	}
-	if n.add(p, name, value); !n.rescues() {
+	n.add(p, name, value)
+	if !n.rescues() {
 		return ""
 	}
 	return n.rescue(value, Rescued{}, name)
@@ -406,7 +419,8 @@ func (n *nesting) rescue(value []byte, cause Rescued, below ...string) Reason {
 
 // reject describes the value at i, and returns reason.
 func (n *nesting) reject(reason Reason, i int, want string) Reason {
-	if n.row.Fault.Got = DescribeJSON(n.text, i); len(n.path) > 0 {
+	n.row.Fault.Got = DescribeJSON(n.text, i)
+	if len(n.path) > 0 {
 		n.row.Fault.Got += " in " + n.pathText(true)
 	}
 	return n.row.Refuse(reason, want)

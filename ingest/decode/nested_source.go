@@ -45,7 +45,8 @@ func (n *nesting) sourceTypes(c *schema.Column, source Composite) sourceTypes {
 // EachSource calls visit for c and everything inside it, with the field that it comes from. It omits
 // those that f does not describe.
 func EachSource(c *schema.Column, f Field, visit func(*schema.Column, Field)) {
-	if visit(c, f); f.Inner == nil || !c.Type.Nested() {
+	visit(c, f)
+	if f.Inner == nil || !c.Type.Nested() {
 		return
 	}
 	kind, children := f.Inner.Children()

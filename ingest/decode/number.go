@@ -84,7 +84,8 @@ func FastInt(s []byte, i int) (v int64, next int, ok bool) {
 	for i+8 <= len(s) && i-start <= 16 {
 		w, n := eightDigits(binary.LittleEndian.Uint64(s[i:]))
 		u = u*uint64(powersInt[n]) + w
-		if i += n; n < 8 {
+		i += n
+		if n < 8 {
 			break
 		}
 	}
@@ -112,7 +113,8 @@ func FastInt(s []byte, i int) (v int64, next int, ok bool) {
 // splitNumber splits text * 10^scale into its parts. point is the position of the mantissa's
 // decimal point, or its length if it has none.
 func splitNumber(text []byte, scale int) (negative bool, mantissa []byte, point int, exponent int64) {
-	if negative = text[0] == '-'; negative {
+	negative = text[0] == '-'
+	if negative {
 		text = text[1:]
 	}
 	point = len(text)
@@ -238,7 +240,8 @@ func readDigits(s []byte, i int) (u uint64, next int) {
 	if i+8 <= len(s) {
 		var n int
 		u, n = eightDigits(binary.LittleEndian.Uint64(s[i:]))
-		if i += n; n < 8 {
+		i += n
+		if n < 8 {
 			return u, i
 		}
 	}

@@ -53,7 +53,8 @@ func FrameOf(r *Record) (f Frame, ok bool) {
 
 // read finds the id in a header or, if that is nil, in front of data.
 func (f *Frame) read(header, data []byte) (ok bool) {
-	switch f.InHeader = header != nil; {
+	f.InHeader = header != nil
+	switch {
 	case header == nil && len(data) >= numberBytes && data[0] == 0:
 		f.ID.Number, f.At = int32(binary.BigEndian.Uint32(data[1:])), numberBytes
 	case len(header) >= numberBytes && header[0] == 0:
@@ -128,7 +129,8 @@ func (p *Plans[T]) Framed(data []byte) bool {
 // Fault.
 func (p *Plans[T]) For(data []byte) (plan T, f Frame, reason Reason) {
 	if p.given != nil {
-		if f.Given = true; p.row.BodyAt != nil {
+		f.Given = true
+		if p.row.BodyAt != nil {
 			f.At, reason = p.row.BodyAt(p.part, data)
 		}
 		return p.given.plan, f, reason

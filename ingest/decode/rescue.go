@@ -175,7 +175,8 @@ func (row *Row) Rejected(column int) bool {
 
 // forget undoes what was noted of a column, whose field is repeated if had is true.
 func (r *rescuer) forget(column int, had bool) {
-	if r.pending = r.pending || had; r.places[column] > 0 {
+	r.pending = r.pending || had
+	if r.places[column] > 0 {
 		r.misfits[r.places[column]-1].reason = ""
 	}
 	if had {
@@ -210,7 +211,9 @@ func (row *Row) checkMisfits() Reason {
 	for _, v := range r.inside {
 		if row.Columns[v.column].Rows() == row.Above {
 			continue
-		} else if r.values = append(r.values, v.text...); v.cause.Values == 0 {
+		}
+		r.values = append(r.values, v.text...)
+		if v.cause.Values == 0 {
 			r.unknown++
 		} else {
 			r.leaves = append(r.leaves, v.cause)
@@ -241,14 +244,16 @@ func (row *Row) fillRescue(op batch.Op) Reason {
 	} else {
 		text = append(text, '{')
 	}
-	if text = append(text, r.values...); text[len(text)-1] == ',' {
+	text = append(text, r.values...)
+	if text[len(text)-1] == ',' {
 		text[len(text)-1] = '}'
 		k.AppendScratch(text)
 		row.Expanded += len(text) - start
 	} else {
 		k.AppendNull()
 	}
-	if row.Filled++; r.patches {
+	row.Filled++
+	if r.patches {
 		k.KeepLast()
 	}
 	if max(cap(r.values), cap(r.removed), cap(r.key)) > removerScratchMax {
@@ -268,7 +273,8 @@ func (row *Row) AppendRescued(list []Rescued) []Rescued {
 			list = append(list, Rescued{row.Options.Schema.Columns[m.column].Name, m.reason, m.remedy, 1})
 		}
 	}
-	if list = append(list, r.leaves...); r.unknown == 0 {
+	list = append(list, r.leaves...)
+	if r.unknown == 0 {
 		return list
 	}
 	remedy := "add columns for them, or set on_unknown_field: evolve"

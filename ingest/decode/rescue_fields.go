@@ -36,7 +36,8 @@ func (row *Row) RescueObject(tree *PathTree, text []byte) Reason {
 	r := row.rescue
 	r.begin(&row.Options)
 	reason := row.rescueFields(text, scope{tree: tree, hidden: r.hidden, former: r.former, array: row.Options.Enclosing.Array})
-	if clear(r.members[:cap(r.members)]); cap(r.members) > removerScratchMax/64 { // they would pin the record
+	clear(r.members[:cap(r.members)])
+	if cap(r.members) > removerScratchMax/64 { // they would pin the record
 		r.members = nil
 	}
 	r.members = r.members[:0]
@@ -55,10 +56,13 @@ func (row *Row) rescueInside(column int, path []string, value []byte, cause Resc
 	for _, name := range slices.Concat(row.Options.Path(column), path) {
 		if index := strings.Trim(name, "[]"); len(index) == len(name)-2 && name[0] == '[' && IsNumber([]byte(index)) {
 			r.key = append(r.key, name...)
-		} else if hidden, dropped = hidden.Below(name, nil); dropped {
-			return ""
 		} else {
-			r.enter([]byte(name))
+			hidden, dropped = hidden.Below(name, nil)
+			if dropped {
+				return ""
+			} else {
+				r.enter([]byte(name))
+			}
 		}
 	}
 	from := len(r.values)
@@ -109,7 +113,8 @@ func (row *Row) rescueFields(text []byte, in scope) (reason Reason) {
 	members := r.members[first:]
 	slices.SortFunc(members, func(a, b member) int { return cmp.Or(bytes.Compare(a.name, b.name), a.order-b.order) })
 	for i, replaced := 0, 0; i < len(members) && reason == ""; i++ {
-		if replaced++; i+1 == len(members) || !bytes.Equal(members[i].name, members[i+1].name) {
+		replaced++
+		if i+1 == len(members) || !bytes.Equal(members[i].name, members[i+1].name) {
 			replaced = 0
 		}
 		if m := &members[i]; above > 0 || !row.isMetadata(m) {
@@ -176,7 +181,8 @@ func (row *Row) rescueStrays(value []byte, isArray bool) (reason Reason) {
 			r.key, r.unknown = fmt.Appendf(r.key[:above], "[%d]", i), r.unknown+1
 			reason = row.save(value[at:end], nil)
 		}
-		if at = Space(value, end); value[at] == ',' {
+		at = Space(value, end)
+		if value[at] == ',' {
 			at = Space(value, at+1)
 		}
 	}
@@ -220,7 +226,8 @@ func objectIn(value []byte) []byte {
 	if value[0] == '"' {
 		value, _, _ = StringAt(value, 0, new([]byte))
 	}
-	if value = value[Space(value, 0):]; len(value) == 0 || value[0] != '{' {
+	value = value[Space(value, 0):]
+	if len(value) == 0 || value[0] != '{' {
 		return nil
 	}
 	return value
@@ -254,7 +261,8 @@ const (
 // or half of a surrogate pair, is saved as a string.
 func (row *Row) save(value []byte, drops Drops) Reason {
 	r, valid := row.rescue, isJSON(value)
-	if drops = append(slices.Clip(drops), row.Options.Enclosing.hidden...); len(drops) > 0 && bytes.IndexByte(value, '{') >= 0 {
+	drops = append(slices.Clip(drops), row.Options.Enclosing.hidden...)
+	if len(drops) > 0 && bytes.IndexByte(value, '{') >= 0 {
 		if object := objectIn(value); !valid || object != nil && !isJSON(bytes.TrimSpace(object)) {
 			row.Fault.Got = "invalid JSON around a dropped or hashed field"
 			return row.Stop(BadSyntax, -1, 0, "valid JSON, from which rescue can remove the field")
@@ -263,7 +271,8 @@ func (row *Row) save(value []byte, drops Drops) Reason {
 			value = r.remover.Without(nil, value, path)
 		}
 	}
-	if r.values = append(AppendQuoted(r.values, r.key), ':'); valid {
+	r.values = append(AppendQuoted(r.values, r.key), ':')
+	if valid {
 		r.values = append(append(r.values, value...), ',')
 	} else {
 		r.values = append(AppendQuoted(r.values, value), ',')

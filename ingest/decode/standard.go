@@ -24,7 +24,8 @@ func parseTimestamp(s []byte) (v int64, truncated bool, fault Reason) {
 	i := 19
 	var micros int64
 	if s[i] == '.' {
-		if micros, i, truncated = fraction(s, i+1); i == 0 {
+		micros, i, truncated = fraction(s, i+1)
+		if i == 0 {
 			return 0, false, BadType
 		}
 	}

@@ -243,7 +243,8 @@ func floorScaled(text []byte, scale int) (v int64, truncated, ok bool) {
 		if c == '.' {
 			continue
 		}
-		if whole--; whole < 0 {
+		whole--
+		if whole < 0 {
 			truncated = truncated || c != '0'
 			continue
 		}
@@ -260,7 +261,8 @@ func floorScaled(text []byte, scale int) (v int64, truncated, ok bool) {
 	}
 	v = int64(u)
 	if negative {
-		if v = -v; truncated {
+		v = -v
+		if truncated {
 			v--
 		}
 	}

@@ -30,7 +30,8 @@ func (row *Row) Text(column int, text []byte) Reason {
 	case schema.Binary:
 		return row.base64Text(k, text)
 	}
-	if text = bytes.Trim(text, " \t\r\n"); len(text) == 0 {
+	text = bytes.Trim(text, " \t\r\n")
+	if len(text) == 0 {
 		return BadType
 	}
 	switch k.Type.Kind {

@@ -21,7 +21,8 @@ func Typed(f decode.Field, edition2 bool, leavesMax int) schema.Column {
 
 func typedWithin(f decode.Field, edition2 bool, leavesMax, depthMax int) schema.Column {
 	t := typing{edition2: edition2, left: leavesMax, depthMax: depthMax}
-	if c := t.column(f, nil); t.left >= 0 {
+	c := t.column(f, nil)
+	if t.left >= 0 {
 		return c
 	}
 	return schema.Column{Type: f.ColumnType(edition2)}
@@ -46,7 +47,8 @@ func (t *typing) column(f decode.Field, above []decode.Composite) schema.Column 
 	case kind == schema.Map:
 		return schema.MapOf(t.column(children[0], above))
 	case len(children) == 0 || slices.ContainsFunc(children, hasNoName):
-		if t.left--; !f.Type.Valid() {
+		t.left--
+		if !f.Type.Valid() {
 			return schema.Column{Type: schema.Type{Kind: schema.JSON}}
 		}
 		return schema.Column{Type: f.ColumnType(t.edition2)}
@@ -75,7 +77,8 @@ func FieldNames(fields []schema.Column) Names {
 
 // Field returns c as the field of a struct that has this name in records.
 func (n Names) Field(name string, c schema.Column) schema.Column {
-	if c.Name, c.Nullable = n.For(name), true; c.Name != name {
+	c.Name, c.Nullable = n.For(name), true
+	if c.Name != name {
 		c.Source = name
 	}
 	return c

@@ -63,7 +63,8 @@ func (t *Table) Next(fields []decode.Field) (*schema.Schema, error) {
 // small integer or a decimal, because few formats can declare that a field is small.
 func (t *Table) Wider(fields []decode.Field, column string) (*schema.Schema, error) {
 	c := t.newChange()
-	if c.rescues = t.options.Rescue != ""; t.options.Corrected() {
+	c.rescues = t.options.Rescue != ""
+	if t.options.Corrected() {
 		c.overflown = column
 	}
 	for _, g := range t.growth() {
@@ -150,7 +151,8 @@ func (c *change) compare(fields []decode.Field, in []*decode.PathTree, path []st
 		if entered {
 			err = c.compare(f.Fields, nodes, append(path, f.Name), within, whole)
 		} else if !whole && f.Type.Valid() {
-			if err = c.add(append(path, f.Name), f); c.rescues {
+			err = c.add(append(path, f.Name), f)
+			if c.rescues {
 				err = nil
 			}
 		}

@@ -82,7 +82,8 @@ func TestReferencesAndNames(t *testing.T) {
 	for range 8 {
 		all.Go(func() { check(c.Fetch(t.Context(), decode.SchemaID{GUID: [16]byte{1}})) })
 	}
-	if all.Wait(); requests.Load() != 3 {
+	all.Wait()
+	if requests.Load() != 3 {
 		t.Errorf("got %d requests for three schemas", requests.Load())
 	}
 	check(c.Newest(t.Context(), "t-value"))

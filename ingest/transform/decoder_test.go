@@ -34,7 +34,8 @@ func outcome(d *Decoder, text string) string {
 	s := d.Format.AsRow().Options.Schema
 	rows := batch.NewBuilder(s.Columns, 1)
 	op, err := d.Decode(&r, rows)
-	if k := &rows.Columns[len(s.Columns)-1]; err == nil {
+	k := &rows.Columns[len(s.Columns)-1]
+	if err == nil {
 		if _, kept := last(k); kept {
 			return decodetest.Text(s, rows, op, err) + " (kept)"
 		}

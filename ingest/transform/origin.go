@@ -70,10 +70,13 @@ func (g *gate) check(r *decode.Record) error {
 	for i, column := range g.columns {
 		if op == batch.Truncate {
 			g.values[column] = g.probe.AsRow().Event.Truncated[i]
-		} else if g.values[column], _ = last(&g.rows.Columns[i]); op == batch.Delete && g.values[column].Null {
-			return &decode.BadRecord{
-				Reason: decode.BadKey, Column: g.table.Columns[column].Name, Got: "a delete that does not name its source table",
-				Want: "the value, because where tests it",
+		} else {
+			g.values[column], _ = last(&g.rows.Columns[i])
+			if op == batch.Delete && g.values[column].Null {
+				return &decode.BadRecord{
+					Reason: decode.BadKey, Column: g.table.Columns[column].Name, Got: "a delete that does not name its source table",
+					Want: "the value, because where tests it",
+				}
 			}
 		}
 	}

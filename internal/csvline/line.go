@@ -53,7 +53,8 @@ func (l *Line) Next() bool {
 		}
 		l.Text = l.Data[l.Rest:end]
 	}
-	if l.Values++; !blank {
+	l.Values++
+	if !blank {
 		l.Filled = l.Values
 	}
 	l.ended = l.Fault != "" || end == len(l.Data) || l.Data[end] != l.Separator
@@ -66,7 +67,8 @@ func (l *Line) unquote(from int) int {
 	for at := from; ; {
 		n := bytes.IndexByte(l.Data[at:], '"')
 		if n < 0 {
-			if at = len(l.Data); l.More != nil {
+			at = len(l.Data)
+			if l.More != nil {
 				l.Data = append(l.Data, l.More()...)
 			}
 			if at == len(l.Data) {
@@ -75,7 +77,8 @@ func (l *Line) unquote(from int) int {
 			}
 			continue
 		}
-		if at += n; at+1 < len(l.Data) && l.Data[at+1] == '"' {
+		at += n
+		if at+1 < len(l.Data) && l.Data[at+1] == '"' {
 			at += 2
 			continue
 		}
@@ -134,7 +137,8 @@ func (c *Cell) Content(scratch *[]byte) []byte {
 	}
 	out := append((*scratch)[:0], c.Text...)[:0]
 	for i := 0; i < len(c.Text); i++ {
-		if out = append(out, c.Text[i]); c.Text[i] == '"' {
+		out = append(out, c.Text[i])
+		if c.Text[i] == '"' {
 			i++
 		}
 	}

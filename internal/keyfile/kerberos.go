@@ -17,7 +17,8 @@ import (
 // Keytab parses a keytab, which must have a key for the principal NAME@REALM.
 func Keytab(data, principal string) (keys *keytab.Keytab, err error) {
 	defer rejectOnPanic(&err)
-	if keys = keytab.New(); keys.Unmarshal([]byte(data)) != nil { // its error quotes the keys
+	keys = keytab.New()
+	if keys.Unmarshal([]byte(data)) != nil { // its error quotes the keys
 		return nil, errors.New("is not a complete keytab")
 	}
 	var names []string

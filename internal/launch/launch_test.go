@@ -42,7 +42,8 @@ func TestOnlyUnexpectedExitsAreReported(t *testing.T) {
 	if now, peak := Resident(n.PID()); runtime.GOOS == "linux" && (now < 4096 || peak < 4096) {
 		t.Errorf("got %d resident bytes, and a peak of %d", now, peak)
 	}
-	if nodes.Kill(); n.Running() || nodes.Failed() != nil {
+	nodes.Kill()
+	if n.Running() || nodes.Failed() != nil {
 		t.Errorf("after Kill: running %v, failed %v", n.Running(), nodes.Failed())
 	}
 	start(t, n, "stopped")
@@ -62,7 +63,8 @@ func TestOnlyUnexpectedExitsAreReported(t *testing.T) {
 			t.Errorf("got %v, want %s", got, want)
 		}
 	}
-	if n.Kill(); n.Exited() != nil || len(exits) > 0 || !strings.Contains(n.Tail(9), "killed nyala") {
+	n.Kill()
+	if n.Exited() != nil || len(exits) > 0 || !strings.Contains(n.Tail(9), "killed nyala") {
 		t.Errorf("got exit %v, %d more reports, and the log\n%s", n.Exited(), len(exits), n.Tail(9))
 	}
 }

@@ -29,8 +29,11 @@ func FreePorts(n int, preferred ...int) (ports []int, err error) {
 		if err == nil {
 			defer l.Close() // keep all open until the end, so that they differ
 			ports, failures = append(ports, port), 0
-		} else if failures++; failures == portTries {
-			return nil, fmt.Errorf("cannot listen on 127.0.0.1: %w", err)
+		} else {
+			failures++
+			if failures == portTries {
+				return nil, fmt.Errorf("cannot listen on 127.0.0.1: %w", err)
+			}
 		}
 	}
 	return ports, nil

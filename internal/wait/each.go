@@ -57,7 +57,8 @@ func (s *Semaphores) use(key string, most, users int) *semaphore {
 		s.byKey[key] = &semaphore{held: make(chan struct{}, most)}
 	}
 	one := s.byKey[key]
-	if one.users += users; one.users == 0 {
+	one.users += users
+	if one.users == 0 {
 		delete(s.byKey, key)
 	}
 	return one

@@ -24,7 +24,8 @@ func TestSemaphoresBoundEachKeyAndForgetIt(t *testing.T) {
 		if s.Acquire(ctx, "a", 1) != nil {
 			t.Error("a second holder was admitted")
 		}
-		if release(); len(s.byKey) > 0 {
+		release()
+		if len(s.byKey) > 0 {
 			t.Errorf("unused keys remain: %v", s.byKey)
 		}
 	})

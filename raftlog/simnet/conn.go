@@ -180,7 +180,8 @@ func (p *pipe) read(b []byte) (int, error) {
 				break
 			}
 			n := copy(b, s.data)
-			if s.data = s.data[n:]; len(s.data) == 0 {
+			s.data = s.data[n:]
+			if len(s.data) == 0 {
 				p.mu.segments = p.mu.segments[1:]
 			}
 			p.mu.size -= n
@@ -204,7 +205,8 @@ func (p *pipe) write(b []byte, c *conn) (int, error) {
 		if err := p.push(part, latency, transmission); err != nil {
 			return written, err
 		}
-		if written += len(part); written == len(b) {
+		written += len(part)
+		if written == len(b) {
 			return written, nil
 		}
 	}

@@ -100,7 +100,8 @@ func (g *GroupLog) CutBelow(index uint64) error {
 	if w.mu.err != nil {
 		return w.mu.err
 	}
-	if index = min(index, g.next); index <= g.first {
+	index = min(index, g.next)
+	if index <= g.first {
 		return nil
 	}
 	for i := g.first; i < index; i++ {
@@ -191,7 +192,8 @@ func (g *GroupLog) Reach(index uint64, bytes int64) uint64 {
 	defer g.wal.mu.Unlock()
 	last := index
 	for i := max(index, g.first); i < g.next; i++ {
-		if bytes -= int64(g.entries[i-g.base].size); bytes < 0 {
+		bytes -= int64(g.entries[i-g.base].size)
+		if bytes < 0 {
 			break
 		}
 		last = i

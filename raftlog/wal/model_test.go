@@ -99,7 +99,8 @@ func (s *simulation) newOperation(id uint64) operation {
 	case 3, 4:
 		key, value := fmt.Sprint("key", s.rng.IntN(3)), fmt.Sprint(s.rng.Uint64())
 		after.values[key] = value
-		return operation{fmt.Sprintf("group %d set %s", id, key), func() error { return g.Set(key, []byte(value)) }, []*modelGroup{m, after}}
+		set := func() error { return g.Set(key, []byte(value)) }
+		return operation{fmt.Sprintf("group %d set %s", id, key), set, []*modelGroup{m, after}}
 	case 5:
 		if s.rng.IntN(4) > 0 {
 			return s.appendOperation(g, m)
@@ -243,7 +244,8 @@ func (s *simulation) runOnce(open map[uint64][]*modelGroup, crashed bool) (map[u
 	}
 	open = nil
 	for range s.rng.IntN(40) {
-		if open = s.round(); vfs.IsFull(w.Err()) {
+		open = s.round()
+		if vfs.IsFull(w.Err()) {
 			s.fail("a full disk ended the log: %v", w.Err())
 		} else if w.Err() != nil {
 			break

@@ -109,7 +109,8 @@ func TestWriteRoundTrip(t *testing.T) {
 			w.Segment, w.Delta = append(w.Segment, 0), append(w.Delta, o)
 			w.Ops = append(w.Ops, Op(o%3))
 		}
-		if w.Refs = sorted; rapid.Bool().Draw(t, "places") {
+		w.Refs = sorted
+		if rapid.Bool().Draw(t, "places") {
 			w.Refs, w.Places = refs, make([]uint32, len(refs))
 			for place, o := range order {
 				w.Places[o] = uint32(place)

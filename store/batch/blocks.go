@@ -140,7 +140,8 @@ func (b *Blocks) Batch(i int, columns []Column) Batch {
 		if c.Kept != nil {
 			c.Kept = next((rows + 7) / 8)
 		}
-		if c.Rows = rows; c.Nulls > 0 {
+		c.Rows = rows
+		if c.Nulls > 0 {
 			c.Valid = next((rows + 7) / 8)
 		}
 		if c.Sparse != nil {

@@ -36,7 +36,8 @@ func NewBuilder(columns []schema.Column, rows int) *Builder {
 	for i, c := range columns {
 		k := &b.Columns[i]
 		k.ID, k.Type = c.ID, c.Type
-		switch w := c.Type.Width(); {
+		w := c.Type.Width()
+		switch {
 		case c.Type.Layout() == schema.Bytes:
 			k.offsets = append(make([]int32, 0, rows+2), 0)
 			k.values = make([]byte, 0, rows*16+64)
@@ -143,7 +144,8 @@ func (c *ColumnBuilder) Truncate(n int) {
 	c.truncateKept(n)
 	if c.valid != nil {
 		removed := c.nulls
-		if c.valid = growBits(c.valid, c.rows); n > 0 {
+		c.valid = growBits(c.valid, c.rows)
+		if n > 0 {
 			removed = 0
 			for i := n; i < c.rows; i++ {
 				removed += int(^c.valid[i>>3] >> (i & 7) & 1)
@@ -154,7 +156,8 @@ func (c *ColumnBuilder) Truncate(n int) {
 			c.valid, c.spare = nil, c.valid
 		}
 	}
-	switch slots := n - c.omitted; c.Type.Layout() {
+	slots := n - c.omitted
+	switch c.Type.Layout() {
 	case schema.Bytes:
 		c.values, c.offsets = c.values[:c.offsets[slots]], c.offsets[:slots+1]
 	case schema.Bits:
@@ -212,7 +215,8 @@ func (c *ColumnBuilder) beginNulls() {
 
 // AppendBool appends to a bool column.
 func (c *ColumnBuilder) AppendBool(v bool) {
-	if c.values = growBits(c.values, c.rows+1); v {
+	c.values = growBits(c.values, c.rows+1)
+	if v {
 		c.values[c.rows>>3] |= 1 << (c.rows & 7)
 	}
 	c.next()

@@ -55,7 +55,8 @@ func CellWrite(s *schema.Schema, b *Batch, row int, op Op, version int64) CellVe
 	}
 	w, listed := ParseCellVersions(given)
 	if op == Delete || op == Remember {
-		if clear(w.Cells); !listed {
+		clear(w.Cells)
+		if !listed {
 			w.Deleted[AllCells] = version
 		}
 		return w
@@ -119,7 +120,8 @@ func (c CellVersions) Apply(w CellVersions, put func(cell string) bool) (changed
 		if c.Outdates(cell, version) {
 			continue
 		}
-		if changed, c.Cells[cell] = true, version; !put(cell) {
+		changed, c.Cells[cell] = true, version
+		if !put(cell) {
 			delete(c.Cells, cell)
 			remove(cell, below(version))
 		} else {
@@ -129,7 +131,8 @@ func (c CellVersions) Apply(w CellVersions, put func(cell string) bool) (changed
 	if deletes {
 		maps.DeleteFunc(c.Cells, c.Deletes)
 		for name, version := range maps.Clone(c.Deleted) { // a wider delete makes it redundant
-			if delete(c.Deleted, name); !c.Deletes(name, version) {
+			delete(c.Deleted, name)
+			if !c.Deletes(name, version) {
 				c.Deleted[name] = version
 			}
 		}

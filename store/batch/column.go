@@ -133,7 +133,8 @@ const columnBytes = 192
 func (b *Batch) MemoryBytes() (n int64) {
 	for i := range b.Columns {
 		c := &b.Columns[i]
-		if n += int64(columnBytes + c.Size()); c.Sparse.Packed() {
+		n += int64(columnBytes + c.Size())
+		if c.Sparse.Packed() {
 			n += c.Sparse.length + int64(4*c.Rows)
 		} else if c.Sparse != nil {
 			n += int64(c.Nulls * max(c.Type.Width(), 4))

@@ -118,7 +118,8 @@ func (w *Write) appendPicked(dst []byte, columns []Column, end int) []byte {
 func (w *Write) layOut(at int, columns []Column) (end int) {
 	w.findRuns()
 	rows, g := len(w.Refs), &w.gathering
-	if g.places = w.Places; g.places == nil {
+	g.places = w.Places
+	if g.places == nil {
 		g.places = make([]uint32, rows)
 		for i := range g.places {
 			g.places[i] = uint32(i)
@@ -147,7 +148,8 @@ func (w *Write) layOut(at int, columns []Column) (end int) {
 			values := p.built.Stored()
 			p.length = (len(p.built.Valid)+7)&^7 + (4*len(values.Offsets)+7)&^7 + len(values.Values)
 		case t.Layout() == schema.Bytes:
-			if p.length = w.textLength(i); w.Packs {
+			p.length = w.textLength(i)
+			if w.Packs {
 				w.pack(i, p)
 			}
 			p.offsets = alloc(p.offsetsBytes(rows))
@@ -220,7 +222,8 @@ func (w *Write) fill(dst []byte, r run, i int) {
 			}
 		}
 	}
-	switch out := dst[p.values:]; c.Type.Layout() {
+	out := dst[p.values:]
+	switch c.Type.Layout() {
 	case schema.Bytes:
 		if p.packed != nil {
 			return

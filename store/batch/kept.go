@@ -81,7 +81,8 @@ func (w *Write) fillKept(dst, d []byte, i int) {
 	marks := dst[at : at+(len(w.Refs)+63)/64*8]
 	clear(marks)
 	for k, ref := range w.Refs {
-		if place := w.gathering.places[k]; w.Batches[ref.Batch].Columns[i].IsKept(int(ref.Row)) {
+		place := w.gathering.places[k]
+		if w.Batches[ref.Batch].Columns[i].IsKept(int(ref.Row)) {
 			marks[place>>3] |= 1 << (place & 7)
 		}
 	}

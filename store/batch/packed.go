@@ -113,7 +113,8 @@ func (w *Write) findPrefix(i int) (prefix []byte, values int) {
 			if len(v) == 0 && c.IsNull(int(ref.Row)) {
 				continue
 			}
-			if values++; values == 1 {
+			values++
+			if values == 1 {
 				prefix = v
 			} else if !bytes.HasPrefix(v, prefix) {
 				n := 0
@@ -154,7 +155,8 @@ func (p *columnPosition) putPacked(dst, d []byte) {
 // code needs, so every code is valid once its buffers are.
 func (c *cursor) packed(out *Column, flag byte, b buffers) (err error) {
 	s := &Sparse{Values: Column{ID: out.ID, Type: out.Type, Rows: out.Rows}}
-	if out.Sparse = s; !packable(out.Type) || out.Rows == 0 {
+	out.Sparse = s
+	if !packable(out.Type) || out.Rows == 0 {
 		return fmt.Errorf("flags %d with %d rows of type %s", flag, out.Rows, out.Type)
 	}
 	if flag == dictionaryFlag {

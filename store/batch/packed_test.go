@@ -32,7 +32,8 @@ func TestPackedRoundTrip(t *testing.T) {
 				} else if odd && r.IntN(300) == 0 {
 					v.Bytes = v.Bytes[:r.IntN(len(v.Bytes)+1)]
 				}
-				if b.Columns[0].AppendValue(v); row == 0 || r.IntN(9) > 0 {
+				b.Columns[0].AppendValue(v)
+				if row == 0 || r.IntN(9) > 0 {
 					w.Refs, all = append(w.Refs, Ref{uint32(len(w.Batches)), uint32(row)}), append(all, []schema.Value{v})
 				}
 			}

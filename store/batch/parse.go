@@ -116,7 +116,8 @@ func (c *cursor) parse(p *Parsed) error {
 	default:
 		return fmt.Errorf("origins %d are unknown", head[13])
 	}
-	if p.op = head[12]; p.op == opPerRow {
+	p.op = head[12]
+	if p.op == opPerRow {
 		b, err := c.take(rows)
 		if err != nil {
 			return err
@@ -216,7 +217,8 @@ func (c *cursor) column(out *Column, rows int, d []byte) (err error) {
 	if !out.Type.Valid() {
 		return fmt.Errorf("type %s is not valid", out.Type)
 	}
-	if out.Nulls = int(le.Uint32(d[8:])); out.Nulls > 0 {
+	out.Nulls = int(le.Uint32(d[8:]))
+	if out.Nulls > 0 {
 		if out.Valid, err = c.slice(le.Uint32(d[12:]), uint32(rows+7)/8); err != nil {
 			return err
 		}
@@ -235,7 +237,8 @@ func (c *cursor) column(out *Column, rows int, d []byte) (err error) {
 			return fmt.Errorf("flags %d with %d nulls of type %s", d[7], out.Nulls, out.Type)
 		}
 		out.Sparse = newSparse(out, nil)
-		if rows -= out.Nulls; rows != out.Sparse.Values.Rows {
+		rows -= out.Nulls
+		if rows != out.Sparse.Values.Rows {
 			return fmt.Errorf("%d values in the bitmap, want %d", out.Sparse.Values.Rows, rows)
 		}
 		out = &out.Sparse.Values

@@ -50,7 +50,8 @@ func Patched(stored schema.Value, patches [][]byte) schema.Value {
 					delete(members, above)
 				}
 			}
-			if members[path] = value; string(value) == "null" {
+			members[path] = value
+			if string(value) == "null" {
 				delete(members, path)
 			}
 		}

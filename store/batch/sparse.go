@@ -82,7 +82,8 @@ func (s *Sparse) Overhead() int64 {
 // Forget drops the references of columns to their buffers. Blocks.Batch can reuse the rest.
 func Forget(columns []Column) {
 	for i := range columns {
-		if columns[i] = (Column{Sparse: columns[i].Sparse}); columns[i].Sparse != nil {
+		columns[i] = (Column{Sparse: columns[i].Sparse})
+		if columns[i].Sparse != nil {
 			columns[i].Sparse.Values = Column{}
 		}
 	}
@@ -102,7 +103,8 @@ func (c *Column) Dense() *Column {
 		return c
 	}
 	in, out := &c.Sparse.Values, *c
-	if out.Sparse = nil; c.Sparse.Packed() {
+	out.Sparse = nil
+	if c.Sparse.Packed() {
 		u := c.unpack()
 		out.Values, out.Offsets = u.values, u.offsets
 		return &out
@@ -233,13 +235,15 @@ func (w *Write) gatherSparse(i int) *Column {
 		b.offsets = append(b.offsets, 0)
 	}
 	for _, ref := range g.order {
-		if from := w.Batches[ref.Batch].Columns[i].Stored(); width == 0 {
+		from := w.Batches[ref.Batch].Columns[i].Stored()
+		if width == 0 {
 			b.AppendBytes(from.Bytes(int(ref.Row)))
 		} else {
 			b.values = append(b.values, from.Values[int(ref.Row)*width:][:width]...)
 		}
 	}
-	if out.Sparse.Values.Values = b.values; width == 0 {
+	out.Sparse.Values.Values = b.values
+	if width == 0 {
 		out.Sparse.Values.Offsets = b.offsets
 	}
 	if out.Nulls == 0 {

@@ -27,12 +27,14 @@ func drawSparse(t *rapid.T, columns []schema.Column, b *Builder) (rows [][]schem
 	for range rapid.IntRange(1, 200).Draw(t, "rows") {
 		row := make([]schema.Value, len(columns))
 		for i, c := range columns {
-			if row[i] = schema.Null; r.IntN(oneIn) == 0 {
+			row[i] = schema.Null
+			if r.IntN(oneIn) == 0 {
 				row[i] = drawValue(t, c)
 			}
 			b.Columns[i].AppendValue(row[i])
 		}
-		switch rows = append(rows, row); r.IntN(20) {
+		rows = append(rows, row)
+		switch r.IntN(20) {
 		case 0:
 			rows = rows[:max(1, len(rows)-r.IntN(12))]
 			b.Truncate(len(rows))

@@ -21,7 +21,8 @@ func (c *Column) As(t schema.Type) *Column {
 	}
 	c = c.Dense()
 	out := *c
-	switch out.Type = t; t.Kind {
+	out.Type = t
+	switch t.Kind {
 	case schema.Int64:
 		out.Values = integers[int64](c)
 	case schema.Int32:

@@ -121,7 +121,8 @@ func (f *File) nextGroup() error {
 		}
 		n.taken = 0
 	}
-	switch f.row, f.rows = 0, 0; {
+	f.row, f.rows = 0, 0
+	switch {
 	case f.group+1 < f.in.NumRowGroups():
 		f.group++
 		f.rows = f.in.MetaData().RowGroups[f.group].NumRows

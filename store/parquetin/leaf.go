@@ -73,7 +73,8 @@ func (l *leaf) nextBatch() (err error) {
 	if l.levels, err = read(); err == nil && l.levels == 0 && p.levels > 0 {
 		err = io.ErrUnexpectedEOF
 	}
-	if p.levels -= l.levels; p.levels <= 0 {
+	p.levels -= l.levels
+	if p.levels <= 0 {
 		l.pages = l.pages[1:]
 	}
 	return err

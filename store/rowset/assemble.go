@@ -48,7 +48,8 @@ func wantedIn(c *schema.Column, fields []schema.ColumnID) func(schema.ColumnID) 
 		for i := range c.Fields {
 			some = visit(&c.Fields[i], all) || some
 		}
-		if wanted[c.ID] = some; some && c.Type.Kind == schema.Map {
+		wanted[c.ID] = some
+		if some && c.Type.Kind == schema.Map {
 			wanted[c.Fields[0].ID] = true
 		}
 		return some
@@ -67,7 +68,8 @@ func (a *assembler) appendCell(dst []byte, row, until int) (_ []byte, null bool,
 			return dst, false, err
 		}
 	}
-	if null = a.isNull(); null {
+	null = a.isNull()
+	if null {
 		a.skip()
 	} else {
 		dst = a.appendValue(dst)
@@ -187,7 +189,8 @@ func (l *leafReader) advance() {
 	if l.def == l.defMax {
 		l.value++
 	}
-	if l.left--; l.left < 0 {
+	l.left--
+	if l.left < 0 {
 		l.rep, l.def = 0, 0
 	} else {
 		l.rep, l.def = l.reps.next(), l.defs.next()

@@ -28,7 +28,8 @@ func appendPacked(dst []byte, values []uint64, width uint) []byte {
 	var held uint
 	for _, v := range values {
 		acc |= v << held
-		if held += width; held >= 64 {
+		held += width
+		if held >= 64 {
 			dst = binary.LittleEndian.AppendUint64(dst, acc)
 			held -= 64
 			acc = v >> (width - held) // width-held bits of v were written; a shift by 64 yields 0

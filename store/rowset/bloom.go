@@ -40,7 +40,8 @@ func bloomBlocks(values int) int {
 
 // begin starts the filter of a chunk, if its column has one.
 func (b *bloomWriter) begin(c *schema.Column, rows int) {
-	if b.filter, b.distinct = b.filter[:0], 0; !c.Bloom {
+	b.filter, b.distinct = b.filter[:0], 0
+	if !c.Bloom {
 		return
 	}
 	kind, wide := physicalOf(c.Type), physicalOf(c.Type.Widest())
@@ -191,7 +192,8 @@ func (p *parquetFile) bloomExcludes(c *columnChunk, kind physical, values []sche
 		block := int(hash >> 32 * uint64(c.bloomBytes()/bloom.BlockSize) >> 32)
 		if i := 1 + block/len(blocks); i != read {
 			piece := p.bloomPieceAt(c, i)
-			if read = i; p.readSummed(blocks.Bytes(), piece.off, piece.sum) != nil {
+			read = i
+			if p.readSummed(blocks.Bytes(), piece.off, piece.sum) != nil {
 				return false
 			}
 		}

@@ -78,7 +78,8 @@ func readFile(t *testing.T, fsys vfs.FS, name string) []byte {
 func TestBloomFilterSkipsAbsentValues(t *testing.T) {
 	for _, c := range everyType().Columns {
 		value := func(n int) schema.Value {
-			if n -= 100; c.Type.Kind == schema.Float32 || c.Type.Kind == schema.Float64 {
+			n -= 100
+			if c.Type.Kind == schema.Float32 || c.Type.Kind == schema.Float64 {
 				return schema.Value{Float: float64(n) / 4}
 			} else if c.Type.Integral() || c.Type.Kind == schema.Decimal {
 				return schema.Value{Int: int64(n)}
@@ -98,7 +99,8 @@ func TestBloomFilterSkipsAbsentValues(t *testing.T) {
 				skips := 0
 				for n := range 200 {
 					got, skipped := search(t, r, column, value(n))
-					if skips += int(oneIf(skipped)); got != repeats*(1-n%2) {
+					skips += int(oneIf(skipped))
+					if got != repeats*(1-n%2) {
 						t.Fatalf("%s as %s, value %d: got %d rows", c.Type, column.Type, n, got)
 					}
 				}

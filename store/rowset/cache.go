@@ -61,7 +61,8 @@ func (c *Cache) Stats() CacheStats { return CacheStats{c.hits.Load(), c.misses.L
 
 // SetLimit sets the capacity in bytes, and evicts what exceeds it.
 func (c *Cache) SetLimit(limit int64) {
-	if c.limit.Store(max(limit, 0)); c.bytes.Load() > max(limit, 0) {
+	c.limit.Store(max(limit, 0))
+	if c.bytes.Load() > max(limit, 0) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.evictLocked()

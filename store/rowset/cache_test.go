@@ -43,7 +43,8 @@ func TestCachedScansOfScatteredRows(t *testing.T) {
 					got = append(got, b)
 				}
 			}
-			if scan.Close(); err != io.EOF {
+			scan.Close()
+			if err != io.EOF {
 				t.Fatal(err)
 			}
 			checkScan(t, s.Columns, rows, got, want)

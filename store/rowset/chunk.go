@@ -96,7 +96,8 @@ func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
 	w.bloom.begin(p.leaf.Column, n)
 	at := 0
 	if p.dict {
-		if at = w.dictPages(c, n); at > 0 {
+		at = w.dictPages(c, n)
+		if at > 0 {
 			w.putDictionary(c)
 			w.bloom.add(p.kind, &span{rows: w.dict.n, data: w.dict.data, off: w.dict.off})
 		}
@@ -190,7 +191,8 @@ func (w *parquetWriter) dictPages(c *writtenChunk, n int) int {
 			lo, hi, ok := bounds(c.plan.kind, &seen)
 			c.index(s.levels(), s.nulls, lo, hi, ok)
 		}
-		if at += s.rows; at == n || t.full {
+		at += s.rows
+		if at == n || t.full {
 			if c.plan.kind == physBytes {
 				c.meta.SizeStatistics.UnencodedByteArrayDataBytes += int64(t.plain - 4*t.values)
 			}
@@ -224,7 +226,8 @@ func (w *parquetWriter) takeIDs(c *writtenChunk, t *dictTally, at, n int, page u
 			break
 		}
 		s := w.take(at+p.rows, min(dictStep, dictRows-p.rows, n-at-p.rows), dictStepMax)
-		if t.full = s.values() > dictRows || c.plan.kind == physBytes && s.longest() > dictValueMax; t.full {
+		t.full = s.values() > dictRows || c.plan.kind == physBytes && s.longest() > dictValueMax
+		if t.full {
 			break
 		}
 		if c.plan.kind == physBytes {

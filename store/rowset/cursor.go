@@ -101,7 +101,8 @@ func (c *cursor) page(i, until int) (*page, error) {
 	slot := c.chunk.sum + c.chunk.dictionaryPages() + i
 	var err error
 	if p := c.tools.cache.get(slot); p != nil {
-		if s.page = *p; p.ids != nil {
+		s.page = *p
+		if p.ids != nil {
 			_, err = c.dictionary()
 		}
 	} else if c.tools.onlyCached {
@@ -126,13 +127,15 @@ func (c *cursor) decode(i, until int, d *pageDecoder, p *page) error {
 	if err == nil {
 		err = use(b)
 	}
-	if l := &c.chunk.pages[i]; err != nil {
+	l := &c.chunk.pages[i]
+	if err != nil {
 		if err = c.file.readOtherCopy(l.Offset, int(l.CompressedPageSize), err, use); err != nil {
 			return err
 		}
 	}
 	first, next := c.chunk.rowsOf(i, c.file.groups[c.group].rows)
-	if p.first = first; p.rows != next-first {
+	p.first = first
+	if p.rows != next-first {
 		return corrupt("got %d rows, want %d", p.rows, next-first)
 	}
 	if p.ids == nil {
@@ -227,7 +230,8 @@ type columnOut struct {
 
 func newColumnOut(c schema.Column, rows int) *columnOut {
 	o := &columnOut{column: c}
-	switch w := c.Type.Width(); c.Type.Layout() {
+	w := c.Type.Width()
+	switch c.Type.Layout() {
 	case schema.Bits:
 		o.values = make([]byte, (rows+7)/8, (rows+7)/8+slack)
 	case schema.Bytes:
@@ -254,7 +258,8 @@ func (o *columnOut) take(p *page, dict *batch.Column, rows []uint32, total int) 
 		from, ids = dict, p.ids
 	}
 	run := ids == nil && int(rows[len(rows)-1]-rows[0]) == len(rows)-1
-	switch w := o.column.Type.Width(); o.column.Type.Layout() {
+	w := o.column.Type.Width()
+	switch o.column.Type.Layout() {
 	case schema.Bits:
 		for i, r := range rows {
 			o.values[(o.rows+i)>>3] |= bit(from.Values, int(r)) << ((o.rows + i) & 7)

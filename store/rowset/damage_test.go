@@ -139,7 +139,8 @@ func TestDiskErrors(t *testing.T) {
 		broken := errors.New("broken")
 		calls := 0
 		fsys := failing{FS: vfs.NewMem(), fail: func() error {
-			if calls++; calls == i+1 {
+			calls++
+			if calls == i+1 {
 				return broken
 			}
 			return nil

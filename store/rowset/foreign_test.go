@@ -77,7 +77,8 @@ func nestedFiles(t *testing.T, dir string) {
 
 		next := s.Next()
 		for f := range schema.Walk(next.Columns) {
-			if to := *f; f.Name == "f0" {
+			to := *f
+			if f.Name == "f0" {
 				to.Name = "renamed"
 				next.AlterField(f, to)
 			}

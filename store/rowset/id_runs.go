@@ -85,7 +85,8 @@ func appendEight(dst []byte, v *[8]int32, width uint) []byte {
 	var held uint
 	for _, x := range v { // at most 31+32 bits are held
 		acc |= uint64(x) << held
-		if held += width; held >= 32 {
+		held += width
+		if held >= 32 {
 			dst = binary.LittleEndian.AppendUint32(dst, uint32(acc))
 			acc >>= 32
 			held -= 32

@@ -100,7 +100,8 @@ func (w *keysWriter) add(key []byte, insertTime int64) error {
 	}
 	w.last = w.block.add(key)
 	w.insertTimes.add(insertTime)
-	if w.rows++; len(w.block.ends) == keyBlockRows {
+	w.rows++
+	if len(w.block.ends) == keyBlockRows {
 		w.endBlock()
 	}
 	return nil

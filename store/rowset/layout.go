@@ -35,7 +35,8 @@ func (l *layout) add(columns []schema.Column, parent *node, def, rep uint8) []no
 	for i := range nodes {
 		n := &nodes[i]
 		*n = node{Column: &columns[i], parent: parent, first: len(l.leaves), def: def + oneIf(columns[i].Nullable), rep: rep}
-		if repeated := oneIf(n.Element() != nil); n.Type.Nested() {
+		repeated := oneIf(n.Element() != nil)
+		if n.Type.Nested() {
 			n.children = l.add(n.Fields, n, n.def+repeated, rep+repeated)
 		} else {
 			l.leaves = append(l.leaves, n)

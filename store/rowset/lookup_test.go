@@ -91,7 +91,8 @@ func checkLookups(t *testing.T, s *schema.Schema, rows *Rows, r *RowSet) {
 	for i := range sorted.Len() {
 		k := sorted.At(i)
 		h := want[string(k)]
-		if h.Count++; h.Count == 1 {
+		h.Count++
+		if h.Count == 1 {
 			h.Row = uint32(i)
 			other := slices.Clone(k)
 			other[len(other)-1] ^= 1

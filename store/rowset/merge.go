@@ -109,7 +109,8 @@ func (w *Writer) merge(ctx context.Context, out *Written, inputs []Input) error 
 			if err := w.keys.add(c.key, c.insertTime); err != nil {
 				return err
 			}
-			if group.add(c.input, c.row); len(group.order)%keyBlockRows == 0 {
+			group.add(c.input, c.row)
+			if len(group.order)%keyBlockRows == 0 {
 				w.options.Step.take()
 			}
 			if err := order.next(); err != nil {

@@ -45,7 +45,8 @@ func TestMergeBytes(t *testing.T) {
 	before, most := live(), int64(0)
 	steps := 0
 	w, err := NewWriter(eventSchema(), Options{Step: func() {
-		if steps++; steps%64 == 0 {
+		steps++
+		if steps%64 == 0 {
 			most = max(most, live()-before)
 		}
 	}})

@@ -112,13 +112,15 @@ func (m *mergedGroup) cells(leaf *node) (cell func(row int) []byte, same bool) {
 	unpaced := 0
 	m.data = slices.Grow(m.data, slack) // not nil
 	return func(row int) []byte {
-		if unpaced += 1 + len(m.data); unpaced >= pageBytes && m.err == nil {
+		unpaced += 1 + len(m.data)
+		if unpaced >= pageBytes && m.err == nil {
 			m.step.take()
 			m.err, unpaced = m.ctx.Err(), 0
 		}
 		r := m.order[row]
 		p, null := &m.parts[r.Batch], false
-		if m.data = m.data[:0]; p.step == 0 {
+		m.data = m.data[:0]
+		if p.step == 0 {
 			null = p.constant.IsNull(0) // a default is empty
 		} else if m.err == nil {
 			m.data, null, m.err = inputs[r.Batch].appendCell(m.data, int(r.Row), p.until)
@@ -214,7 +216,8 @@ func (m *mergedGroup) loadPage(p *mergedPart, piece *piece, row int) error {
 		return err
 	}
 	values := &page.col
-	if p.ids = page.ids; p.ids != nil {
+	p.ids = page.ids
+	if p.ids != nil {
 		values = p.cursor.dict
 	}
 	values = widened(values, m.column)

@@ -37,7 +37,8 @@ func newMergeCase(t testing.TB, r *rand.Rand, fsys vfs.FS, schemas []*schema.Sch
 		write(t, fsys, base, s, rows, Options{GroupRows: 1 + r.IntN(2*sizes[i])})
 		out := make([]bool, len(rows.Refs))
 		for row, ref := range rows.Refs {
-			if out[row] = r.IntN(100) < leftOut; out[row] {
+			out[row] = r.IntN(100) < leftOut
+			if out[row] {
 				continue
 			}
 			keys.Append(rows.Batches[ref.Batch], int(ref.Row), int(ref.Row)+1)
@@ -309,7 +310,8 @@ func TestMergeCancelled(t *testing.T) {
 		ctx, cancel := context.WithCancel(context.Background())
 		steps = 0
 		w, err := NewWriter(s, Options{Step: func() {
-			if steps++; steps == stop {
+			steps++
+			if steps == stop {
 				cancel()
 			}
 		}})

@@ -82,7 +82,8 @@ func only(c schema.Column, id schema.ColumnID) schema.Column {
 		if (&schema.Schema{Columns: c.Fields[i : i+1]}).ByID(id) == nil {
 			continue
 		}
-		if c.Fields[i] = only(f, id); c.Type.Kind == schema.Struct {
+		c.Fields[i] = only(f, id)
+		if c.Type.Kind == schema.Struct {
 			c.Fields = c.Fields[i : i+1]
 		}
 		break
@@ -128,7 +129,8 @@ func TestNestedColumnsMergeAcrossVersions(t *testing.T) {
 			next := versions[i].Next()
 			nested.Alter(r, next, &next.Columns[0])
 			nested.Alter(r, next, &next.Columns[1])
-			if added := nested.Column(r, 2); i == 0 {
+			added := nested.Column(r, 2)
+			if i == 0 {
 				added.Name, added.Since, added.Default = "added", next.Version, []*schema.Value{nil, {}}[seed%2]
 				columns, _ := schema.Numbered([]schema.Column{added}, next.LastID())
 				next.Columns = append(next.Columns, columns...)

@@ -236,7 +236,8 @@ func (w *parquetWriter) writeColumns(rows columns, n int) error {
 		if err := rows.reset(p.leaf.path()[0].Column); err != nil {
 			return err
 		}
-		if w.take = rows.take; p.leaf.parent != nil {
+		w.take = rows.take
+		if p.leaf.parent != nil {
 			cell, same := rows.cells(p.leaf)
 			w.shredder.begin(p.leaf, cell, same)
 			w.take = w.shredder.take

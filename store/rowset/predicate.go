@@ -168,11 +168,13 @@ func (m *matcher) bound(v int64) {
 	case GreaterEqual:
 		m.lo = v
 	case Less:
-		if m.hi = v - 1; v == math.MinInt64 {
+		m.hi = v - 1
+		if v == math.MinInt64 {
 			m.lo, m.hi = 1, 0
 		}
 	case Greater:
-		if m.lo = v + 1; v == math.MaxInt64 {
+		m.lo = v + 1
+		if v == math.MaxInt64 {
 			m.lo, m.hi = 1, 0
 		}
 	}

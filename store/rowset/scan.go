@@ -192,7 +192,8 @@ func (s *Scan) Next() (*ScanBatch, error) {
 	for len(s.todo) > 0 && (numbers == nil || len(numbers) < s.combine && s.at < end) {
 		r := s.todo[0]
 		if s.at == r.next {
-			if s.todo = s.todo[1:]; len(s.todo) > 0 {
+			s.todo = s.todo[1:]
+			if len(s.todo) > 0 {
 				s.at = s.todo[0].first
 			}
 			continue
@@ -204,9 +205,12 @@ func (s *Scan) Next() (*ScanBatch, error) {
 		first, next := s.at, r.next
 		if numbers != nil {
 			next, until = min(next, end, first+s.combine-len(numbers)), 0
-		} else if end, until = s.batchEnd(), r.next; s.options.Rows > 0 {
-			next = min(next, first+s.options.Rows)
-			until = next
+		} else {
+			end, until = s.batchEnd(), r.next
+			if s.options.Rows > 0 {
+				next = min(next, first+s.options.Rows)
+				until = next
+			}
 		}
 		s.at = s.pagesEnd(min(next, first+scanBatchRows))
 		left, err := s.filter(first, s.at-first, until)
@@ -240,7 +244,8 @@ func (s *Scan) TryNext() (*ScanBatch, error) {
 	todo, at := s.todo, s.at
 	s.buffers.onlyCached = true
 	b, err := s.Next()
-	if s.buffers.onlyCached = false; err == ErrNotCached {
+	s.buffers.onlyCached = false
+	if err == ErrNotCached {
 		s.todo, s.at = todo, at
 	}
 	return b, err
@@ -410,7 +415,8 @@ func (s *Scan) read(numbers []uint32, until int) (*ScanBatch, error) {
 			continue
 		}
 		var err error
-		if a := s.assemblers[len(s.ids)+i]; !column.Had(own.Type) {
+		a := s.assemblers[len(s.ids)+i]
+		if !column.Had(own.Type) {
 			err = fmt.Errorf("rowset: %s: column %s: got a scan for type %s, want %s", s.file.name, column.Name, column.Type, own.Type)
 		} else if a != nil {
 			out.Columns[i], err = a.column(out.Numbers, until)

@@ -41,7 +41,8 @@ func randomPredicate(r *rand.Rand, s *schema.Schema, rows *Rows) Predicate {
 	for len(p.Values) < count {
 		ref := rows.Refs[r.IntN(len(rows.Refs))]
 		v := rows.Batches[ref.Batch].Columns[i].Value(int(ref.Row))
-		if e := edges(c.Type); r.IntN(4) == 0 || v.Null {
+		e := edges(c.Type)
+		if r.IntN(4) == 0 || v.Null {
 			v = e[r.IntN(len(e))]
 		}
 		p.Values = append(p.Values, v)
@@ -407,7 +408,8 @@ func TestTruncatedBounds(t *testing.T) {
 		}
 	}
 	for _, v := range edges(schema.Type{Kind: schema.Binary}) {
-		if lo, hi := truncateLower(v.Bytes, false), truncateUpper(v.Bytes, false); bytes.Compare(lo, v.Bytes) > 0 || bytes.Compare(hi, v.Bytes) < 0 {
+		lo, hi := truncateLower(v.Bytes, false), truncateUpper(v.Bytes, false)
+		if bytes.Compare(lo, v.Bytes) > 0 || bytes.Compare(hi, v.Bytes) < 0 {
 			t.Errorf("%x: bounds %x and %x", v.Bytes, lo, hi)
 		}
 	}

@@ -76,11 +76,13 @@ func (s *shredder) add(depth int, item []byte, rep uint8) {
 		for len(item) > 0 {
 			var key, value []byte
 			if n.Type.Kind == schema.Map {
-				if key, item = schema.NextItem(item); key == nil {
+				key, item = schema.NextItem(item)
+				if key == nil {
 					break
 				}
 			}
-			if value, item = schema.NextItem(item); isKey {
+			value, item = schema.NextItem(item)
+			if isKey {
 				value = key
 			}
 			s.add(depth+1, value, rep)

@@ -327,11 +327,13 @@ func (s *source) gatherSparse(refs []Ref, sp *span, limit int) {
 	}
 	values := span{rows: len(s.present)}
 	s.gatherValues(s.present, &values, limit)
-	if sp.data, sp.off = values.data, values.off; s.layout != schema.Bytes || len(sp.data) < limit {
+	sp.data, sp.off = values.data, values.off
+	if s.layout != schema.Bytes || len(sp.data) < limit {
 		return
 	}
 	for row := range ones(s.valid) { // the span ends with the value that reached the limit
-		if values.rows--; values.rows == 0 {
+		values.rows--
+		if values.rows == 0 {
 			s.truncate(sp, row+1)
 			return
 		}
@@ -389,7 +391,8 @@ func (s *source) gatherValid(refs []Ref, sp *span) {
 		s.valid[at>>3] = b
 		n += bits.OnesCount8(b)
 	}
-	if sp.nulls = len(refs) - n; sp.nulls > 0 {
+	sp.nulls = len(refs) - n
+	if sp.nulls > 0 {
 		sp.valid = s.valid
 	}
 }
@@ -505,7 +508,8 @@ func (s *source) truncate(sp *span, n int) {
 	for _, b := range sp.valid {
 		set += bits.OnesCount8(b)
 	}
-	if sp.nulls = n - set; sp.nulls == 0 {
+	sp.nulls = n - set
+	if sp.nulls == 0 {
 		sp.valid = nil
 	}
 }

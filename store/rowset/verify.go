@@ -91,7 +91,8 @@ func (p *parquetFile) verify(step Step) error {
 			if cell, _, err = a.appendCell(cell[:0], row, 0); err != nil {
 				return err
 			}
-			if unpaced += len(cell) + len(a.leaves); unpaced >= pageBytes {
+			unpaced += len(cell) + len(a.leaves)
+			if unpaced >= pageBytes {
 				step.take()
 				unpaced = 0
 			}
@@ -173,7 +174,8 @@ func (c *cursor) verifyBounds(i int, p *page) error {
 		}
 		at := r
 		if p.ids != nil {
-			if at = int(p.ids[r]); checked[at] {
+			at = int(p.ids[r])
+			if checked[at] {
 				continue
 			}
 			checked[at] = true

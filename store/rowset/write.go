@@ -158,7 +158,8 @@ func (w *Writer) write(out *Written, rows *Rows) error {
 	for refs := rows.Refs; len(refs) > 0; {
 		n := min(len(refs), w.options.GroupRows)
 		for i, bytes := 0, int64(0); len(p.nested) > 0 && i < n; i++ {
-			if bytes += p.levelBytesOf(rows.Batches[refs[i].Batch], refs[i].Row); bytes >= w.options.GroupBytes {
+			bytes += p.levelBytesOf(rows.Batches[refs[i].Batch], refs[i].Row)
+			if bytes >= w.options.GroupBytes {
 				n = i + 1
 			}
 		}

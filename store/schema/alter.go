@@ -141,7 +141,8 @@ func (s *Schema) DropField(from *Column, position int) {
 // Evolve widens a column of a result of Next for a record.
 func (s *Schema) Evolve(position int, to Type) {
 	c := &s.Columns[position]
-	if *c = c.At(s.Version - 1); c.Earlier == nil && c.Type.Wide() == to {
+	*c = c.At(s.Version - 1)
+	if c.Earlier == nil && c.Type.Wide() == to {
 		c.Widened = s.Version
 	} else {
 		s.Alter(position, *c)

@@ -125,7 +125,8 @@ func ItemValue(t Type, item []byte) (v Value) {
 	case t.Kind == UUID:
 	case len(item) <= 8:
 		for i, b := range item {
-			if v.Int = v.Int<<8 | int64(b); i == 0 {
+			v.Int = v.Int<<8 | int64(b)
+			if i == 0 {
 				v.Int = int64(int8(b))
 			}
 		}
@@ -174,7 +175,8 @@ func (c *Column) SlotBytes() int {
 func (c *Column) MemberBytes(cell []byte) (n int) {
 	members := 0
 	c.EachItem(cell, func(f *Column, item []byte) {
-		if members++; len(item) > 0 {
+		members++
+		if len(item) > 0 {
 			n += f.MemberBytes(item)
 		}
 	})
@@ -219,7 +221,8 @@ func (c *Column) EachItem(cell []byte, visit func(child *Column, item []byte)) {
 	}
 	for len(cell) > 0 && len(c.Fields) > 0 {
 		for i := range c.Fields {
-			if item, cell = NextItem(cell); item == nil && !c.Fields[i].Nullable {
+			item, cell = NextItem(cell)
+			if item == nil && !c.Fields[i].Nullable {
 				return
 			}
 			visit(&c.Fields[i], item)

@@ -61,7 +61,8 @@ func (c *Column) appendCell(dst, cell []byte, asRecord bool) []byte {
 	c.EachItem(cell, func(f *Column, item []byte) {
 		name := f.Name
 		if asRecord && c.Type.Kind == Struct {
-			if name = f.RecordName(); item == nil {
+			name = f.RecordName()
+			if item == nil {
 				return
 			}
 		}

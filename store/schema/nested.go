@@ -89,7 +89,8 @@ func ParseColumnType(text string) (Column, error) {
 	name, inner, opened := strings.Cut(strings.TrimSpace(text), "<")
 	inner, closed := strings.CutSuffix(inner, ">")
 	key, value, _ := strings.Cut(inner, ",")
-	switch name = strings.TrimSpace(name); {
+	name = strings.TrimSpace(name)
+	switch {
 	case name == "struct" && !opened:
 		return StructOf(), nil
 	case name == "list" && closed:

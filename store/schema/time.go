@@ -35,7 +35,8 @@ func ParseTime(text string, zones Zones) (at time.Time, ok bool) {
 	text = strings.TrimSpace(text)
 	m := writtenTime.FindStringSubmatch(text)
 	if m == nil {
-		if m = basicTime.FindStringSubmatch(text); m == nil {
+		m = basicTime.FindStringSubmatch(text)
+		if m == nil {
 			return time.Time{}, false
 		}
 	}

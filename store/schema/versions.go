@@ -123,7 +123,8 @@ func (s *Schema) Follows(old *Schema) error {
 func (s *Schema) validateAdded() error {
 	since := uint32(0)
 	for i, c := range s.Columns {
-		switch c = c.At(c.Since); {
+		c = c.At(c.Since)
+		switch {
 		case c.Since < since || c.Since > s.Version:
 			return fmt.Errorf("schema: column %s is of version %d, after one of version %d in version %d",
 				c.Name, c.Since, since, s.Version)

@@ -164,7 +164,8 @@ func (m *Mem) findLocked(elements []string) (*inode, error) {
 		if n.dir == nil {
 			return nil, fs.ErrNotExist
 		}
-		if n = n.dir.entries[e]; n == nil {
+		n = n.dir.entries[e]
+		if n == nil {
 			return nil, fs.ErrNotExist
 		}
 	}

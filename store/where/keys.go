@@ -129,7 +129,8 @@ func (c *Condition) keyEdge(key []schema.Column, sign int) (prefix []byte, exclu
 		if e.rank != atValue {
 			return prefix, e.rank == noRows
 		}
-		if prefix, fixed = schema.AppendKeyValue(prefix, key[i].Type, e.value), append(fixed, e.value); e.open == 1 {
+		prefix, fixed = schema.AppendKeyValue(prefix, key[i].Type, e.value), append(fixed, e.value)
+		if e.open == 1 {
 			return prefix, true
 		}
 	}

@@ -33,7 +33,8 @@ func (p *parser) left() (Operand, error) {
 		return p.quoted()
 	}
 	if i := strings.IndexAny(p.rest(), " (["); i >= 0 && p.rest()[i] != ' ' { // the pattern costs more than the rest of a parse
-		if o.Text = pathPattern.FindString(p.rest()); strings.ContainsAny(o.Text, `('"`) { // these end any other word
+		o.Text = pathPattern.FindString(p.rest())
+		if strings.ContainsAny(o.Text, `('"`) { // these end any other word
 			p.at += len(o.Text)
 			return o, nil
 		}
@@ -47,7 +48,8 @@ func (p *parser) left() (Operand, error) {
 		o.Text = p.text[o.At:p.at]
 		after := p.at
 		// A time may contain a space: 2026-12-18 18:00 < event_time.
-		if p.space(); part == "" || !startsWithDigit(o.Text) || !startsWithDigit(p.rest()) {
+		p.space()
+		if part == "" || !startsWithDigit(o.Text) || !startsWithDigit(p.rest()) {
 			p.at = after
 			break
 		}
@@ -59,7 +61,8 @@ func (p *parser) left() (Operand, error) {
 }
 
 func (o Operand) nullOrText() Operand {
-	if o.Null = strings.EqualFold(o.Text, "null"); o.Null {
+	o.Null = strings.EqualFold(o.Text, "null")
+	if o.Null {
 		o.Text = "null"
 	}
 	return o
@@ -69,7 +72,8 @@ func startsWithDigit(s string) bool { return s != "" && s[0] >= '0' && s[0] <= '
 
 // value parses the single value after an operator.
 func (p *parser) value(after string) (Operand, error) {
-	if p.space(); p.at >= p.end || p.closes() {
+	p.space()
+	if p.at >= p.end || p.closes() {
 		return Operand{}, p.fail(p.at, "want a value after %s", after)
 	}
 	at := p.at
@@ -77,7 +81,8 @@ func (p *parser) value(after string) (Operand, error) {
 		p.space()
 		if first, _ := utf8.DecodeRuneInString(p.rest()); quotes[first] != "" && p.at < p.end {
 			v, err := p.quoted()
-			if p.space(); err == nil && !p.symbol(")") {
+			p.space()
+			if err == nil && !p.symbol(")") {
 				err = p.fail(p.at, "want one value after %s: for several, as in: tenant in (7, 8)", after)
 			}
 			return v, err
@@ -88,7 +93,8 @@ func (p *parser) value(after string) (Operand, error) {
 	if err != nil {
 		return v, err
 	}
-	if p.space(); strings.HasPrefix(p.rest(), ",") {
+	p.space()
+	if strings.HasPrefix(p.rest(), ",") {
 		return v, p.fail(at, "want one value after %s: for several, as in: tenant in (7, 8)", after)
 	}
 	return v, nil
@@ -96,7 +102,8 @@ func (p *parser) value(after string) (Operand, error) {
 
 // item parses a value of a list.
 func (p *parser) item() (Operand, error) {
-	if p.space(); p.at >= p.end || p.closes() || strings.HasPrefix(p.rest(), ",") {
+	p.space()
+	if p.at >= p.end || p.closes() || strings.HasPrefix(p.rest(), ",") {
 		return Operand{}, p.fail(p.at, "want a value, as in: tenant in (7, 8)")
 	}
 	return p.one(true)
@@ -110,12 +117,14 @@ func (p *parser) one(listed bool) (Operand, error) {
 	end := p.at
 	for p.run(listed); p.at > end; p.run(listed) {
 		end = p.at
-		if p.space(); p.stops() {
+		p.space()
+		if p.stops() {
 			break
 		}
 	}
 	p.at = end
-	switch o.Text = p.text[o.At:end]; {
+	o.Text = p.text[o.At:end]
+	switch {
 	case o.Text == "":
 		return o, p.fail(o.At, "want a value; one with this character needs quotes")
 	case o.Text == "*":

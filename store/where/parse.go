@@ -67,14 +67,16 @@ func (p *parser) fail(at int, format string, args ...any) error {
 
 func (p *parser) parse() (*Node, error) {
 	p.end = len(strings.TrimRightFunc(p.text, func(r rune) bool { return r == ';' || isSpace(r) }))
-	if p.space(); p.word("where") && p.operatorFollows() {
+	p.space()
+	if p.word("where") && p.operatorFollows() {
 		p.at -= len("where") // it is a column's name
 	}
 	n, err := p.or()
 	if err != nil {
 		return nil, err
 	}
-	if p.space(); p.at < p.end {
+	p.space()
+	if p.at < p.end {
 		return nil, p.fail(p.at, "want the end of the condition, `and` or `or`; a string with spaces or quotes needs quotes: 'it''s'")
 	}
 	return n, nil
@@ -117,7 +119,8 @@ func comparison(left Operand, op Op, right Operand) *Node {
 func (p *parser) not() (*Node, error) {
 	p.space()
 	at := p.at
-	if p.nested++; p.nested > nestingMax {
+	p.nested++
+	if p.nested > nestingMax {
 		return nil, p.fail(at, "want at most %d nested parentheses", nestingMax)
 	}
 	defer func() { p.nested-- }()
@@ -129,7 +132,8 @@ func (p *parser) not() (*Node, error) {
 		}
 		return &Node{Op: Not, Args: []*Node{n}}, nil
 	}
-	if p.at = at; !p.symbol("(") {
+	p.at = at
+	if !p.symbol("(") {
 		return p.test()
 	}
 	if columns, err := p.tupleColumns(); err != nil {
@@ -143,7 +147,8 @@ func (p *parser) not() (*Node, error) {
 		return nil, err
 	}
 	p.open = p.open[:len(p.open)-1]
-	if p.space(); !p.symbol(")") {
+	p.space()
+	if !p.symbol(")") {
 		return nil, p.fail(p.at, "want a closing parenthesis")
 	}
 	return n, nil
@@ -158,7 +163,8 @@ func (p *parser) test() (*Node, error) {
 	at := p.at
 	op, negated, ok := p.operator()
 	if !ok {
-		if p.at = at; !p.ends() {
+		p.at = at
+		if !p.ends() {
 			p.space()
 			return nil, p.fail(p.at, "want one of = != < <= > >= in (..), between .. and .., like, contains, is null, is not null after %s",
 				left.Text)
@@ -191,7 +197,8 @@ func (p *parser) between() ([]Operand, error) {
 	if err != nil {
 		return nil, err
 	}
-	if p.space(); !p.word("and") {
+	p.space()
+	if !p.word("and") {
 		return nil, p.fail(p.at, "want between .. and ..")
 	}
 	high, err := p.value("and")
@@ -219,7 +226,8 @@ func (p *parser) list() ([]Operand, error) {
 			return nil, err
 		}
 		all = append(all, v)
-		if p.space(); p.symbol(",") {
+		p.space()
+		if p.symbol(",") {
 			continue
 		}
 		if closing != "" && !p.symbol(closing) {
@@ -284,10 +292,12 @@ func (p *parser) comparison() (Op, bool) {
 			continue
 		}
 		after := p.at
-		if p.space(); p.symbol(s.second) { // also accept > =
+		p.space()
+		if p.symbol(s.second) { // also accept > =
 			return s.both, true
 		}
-		if p.at = after; s.alone != "" {
+		p.at = after
+		if s.alone != "" {
 			return s.alone, true
 		}
 		p.at = at

@@ -120,7 +120,8 @@ func (p *Path) descend(c *schema.Column, text string) (*schema.Column, error) {
 	} else if c.Type.Kind == schema.List && strings.Trim(name, "-0123456789") == "" {
 		return nil, fmt.Errorf("a list has no index: use contains in a condition, or each in group_by")
 	}
-	switch c = p.crossLists(c); c.Type.Kind {
+	c = p.crossLists(c)
+	switch c.Type.Kind {
 	case schema.Map:
 		return p.add(step{from: schema.Map, key: name}, c.Element()), nil
 	case schema.Struct:
@@ -140,7 +141,8 @@ func (p *Path) crossLists(c *schema.Column) *schema.Column {
 }
 
 func (p *Path) add(s step, to *schema.Column) *schema.Column {
-	if p.IDs = append(slices.Clip(p.IDs), to.ID); s.all || p.spread != nil {
+	p.IDs = append(slices.Clip(p.IDs), to.ID)
+	if s.all || p.spread != nil {
 		p.spread = append(slices.Clip(p.spread), s)
 	} else {
 		p.steps = append(p.steps, s)
@@ -158,7 +160,8 @@ func (p *Path) Elements() (*Path, error) {
 	if p.spread != nil {
 		c = c.Element()
 	}
-	if c = out.crossLists(c); c.Type.Kind == schema.Map {
+	c = out.crossLists(c)
+	if c.Type.Kind == schema.Map {
 		c = out.add(step{from: schema.Map, all: true}, &c.Fields[0])
 	} else if c.Type.Nested() {
 		return nil, fmt.Errorf("the elements of %s are structs: name a field, as in %[1]s.%s", p.Name, c.Fields[0].Name)
@@ -242,7 +245,8 @@ func (p *Path) satisfies(root schema.Value, test func(schema.Type, schema.Value)
 
 // start returns the item after p.steps, or nil for null.
 func (p *Path) start(root schema.Value) (item []byte) {
-	if item = root.Bytes; item == nil && !root.Null {
+	item = root.Bytes
+	if item == nil && !root.Null {
 		item = []byte{}
 	}
 	for _, s := range p.steps {
@@ -258,7 +262,8 @@ func (s step) follow(cell []byte) (value []byte) {
 	}
 	for len(cell) > 0 {
 		key, rest := schema.NextItem(cell)
-		if value, cell = schema.NextItem(rest); string(key) == s.key {
+		value, cell = schema.NextItem(rest)
+		if string(key) == s.key {
 			return value
 		}
 	}
@@ -275,7 +280,8 @@ func reaches(steps []step, item []byte, found func(item []byte) bool) bool {
 	}
 	for len(item) > 0 {
 		var element []byte
-		if element, item = schema.NextItem(item); steps[0].from == schema.Map {
+		element, item = schema.NextItem(item)
+		if steps[0].from == schema.Map {
 			_, item = schema.NextItem(item)
 		}
 		if reaches(steps[1:], element, found) {

@@ -49,7 +49,8 @@ func drawItem(t *rapid.T, c *schema.Column) (value any, item []byte) {
 	if n == 4 {
 		return nil, nil
 	}
-	switch item = []byte{}; c.Type.Kind {
+	item = []byte{}
+	switch c.Type.Kind {
 	case schema.String:
 		return texts[n], append(item, texts[n]...)
 	case schema.Int16:
@@ -70,7 +71,8 @@ func drawItem(t *rapid.T, c *schema.Column) (value any, item []byte) {
 	}
 	for i := range c.Fields {
 		var inner []byte
-		if object[c.Fields[i].Name], inner = drawItem(t, &c.Fields[i]); inner != nil {
+		object[c.Fields[i].Name], inner = drawItem(t, &c.Fields[i])
+		if inner != nil {
 			item = schema.AppendItem(schema.AppendFieldID(item, c.Fields[i].ID), inner)
 		}
 	}
@@ -146,7 +148,8 @@ func TestPathsFollowTheModel(t *testing.T) {
 				pushed, rest := c.Split()
 				f, _ := NewFilter(rest, nested)
 				selection := []uint64{1}
-				if f.Apply(&view, selection); len(pushed) > 0 || (selection[0] == 1) != want || c.Fits(nested, row) != want {
+				f.Apply(&view, selection)
+				if len(pushed) > 0 || (selection[0] == 1) != want || c.Fits(nested, row) != want {
 					t.Fatalf("%s: got %v, %v and %v, want %v for %v", text, pushed, selection, c.Fits(nested, row), want, object)
 				}
 			}
@@ -155,7 +158,8 @@ func TestPathsFollowTheModel(t *testing.T) {
 			v := modelValue(object, modelPaths[text])
 			p := checkValue(text, v)
 			checkTest(text+" is null", true, v == nil)
-			switch s, _ := v.(string); p.Type.Kind {
+			s, _ := v.(string)
+			switch p.Type.Kind {
 			case schema.String:
 				checkTest(text+" in (b, '', zz)", v != nil, s == "" || s == "b")
 				checkTest(text+" = a or "+text+" = b", v != nil, s == "a" || s == "b")

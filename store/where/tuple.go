@@ -23,7 +23,8 @@ func (p *parser) tupleColumns() (columns []Operand, err error) {
 		case len(columns) == tupleMax || p.nested+4 > nestingMax: // the expansion has parentheses of its own
 			return nil, p.fail(column.At, "want at most %d columns in a row, within fewer than %d parentheses", tupleMax, nestingMax-4)
 		}
-		if columns = append(columns, column); !more && p.symbol(")") {
+		columns = append(columns, column)
+		if !more && p.symbol(")") {
 			return columns, nil
 		} else if !more {
 			return nil, p.fail(p.at, "want a comma, or ) at the end of the columns")
@@ -39,7 +40,8 @@ func (p *parser) tupleTest(columns []Operand) (*Node, error) {
 	if mirrored[op] != "" {
 		return p.tuple(op, columns)
 	}
-	if p.space(); op != In || !p.symbol("(") {
+	p.space()
+	if op != In || !p.symbol("(") {
 		return nil, p.fail(at, "want one of = != < <= > >= in ((..), (..)) after a row of columns, as in: (a, b) > (7, 114)")
 	}
 	var rows []*Node
@@ -76,7 +78,8 @@ func (p *parser) tuple(op Op, columns []Operand) (*Node, error) {
 	}
 	equal := make([]*Node, len(columns))
 	for i := range columns {
-		if equal[i] = comparison(columns[i], Equal, values[i]); equal[i].Values[0].Null {
+		equal[i] = comparison(columns[i], Equal, values[i])
+		if equal[i].Values[0].Null {
 			equal[i].Op = In // unknown, as in SQL, whereas = null means is null
 		}
 	}

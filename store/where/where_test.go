@@ -191,7 +191,8 @@ func naive(n *Node, row map[string]any) truth {
 			pair := func(op Op) truth {
 				return naive(&Node{Op: op, Left: column, Values: n.Values[i : i+1]}, row)
 			}
-			if equal = min(equal, pair(In)); n.Op != Equal && n.Op != NotEqual && (equal != yes || i == len(n.tuple)-1) {
+			equal = min(equal, pair(In))
+			if n.Op != Equal && n.Op != NotEqual && (equal != yes || i == len(n.tuple)-1) {
 				return pair(n.Op)
 			}
 		}
@@ -299,7 +300,8 @@ func drawLeaf(t *rapid.T) *Node {
 	case "ok":
 		ops = append(ops, IsTrue, IsFalse, Holds)
 	}
-	switch n.Op = rapid.SampledFrom(ops).Draw(t, "op"); n.Op {
+	n.Op = rapid.SampledFrom(ops).Draw(t, "op")
+	switch n.Op {
 	case IsNull, IsTrue, IsFalse, Holds:
 	case In:
 		for range rapid.IntRange(1, 3).Draw(t, "values") {
@@ -310,7 +312,8 @@ func drawLeaf(t *rapid.T) *Node {
 	case Like, ILike:
 		n.Values = []Operand{{Text: rapid.StringOfN(rapid.SampledFrom([]rune("aAb%_")), 0, 4, -1).Draw(t, "pattern")}}
 	default:
-		if n.Values = []Operand{value()}; n.Values[0].Null {
+		n.Values = []Operand{value()}
+		if n.Values[0].Null {
 			n.Op = Less // = null means is null
 		}
 	}

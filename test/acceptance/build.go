@@ -48,7 +48,8 @@ func BuildRelease(commit string, patches ...Patch) (binary string, err error) {
 		return "", err
 	}
 	dir := filepath.Join(cache, "nyala", "releases", commit)
-	if binary = filepath.Join(dir, "nyala"); len(patches) > 0 {
+	binary = filepath.Join(dir, "nyala")
+	if len(patches) > 0 {
 		binary += fmt.Sprintf("-%.4x", sha256.Sum256(fmt.Append(nil, patches)))
 	}
 	if _, err := os.Stat(binary); err == nil {

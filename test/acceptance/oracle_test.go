@@ -37,7 +37,8 @@ type faults struct {
 
 func (f *faults) add(format string, args ...any) {
 	f.r.Helper()
-	if f.count++; f.count <= faultsShown {
+	f.count++
+	if f.count <= faultsShown {
 		f.r.Errorf(format, args...)
 	}
 }
@@ -92,7 +93,8 @@ func (r *trial) compareTopic(f *faults) topicNow {
 		if i, found := want.Find(p, got.Offset); !found || want.Partition(p)[i] != got {
 			f.add("topic: partition %d offset %d was not committed, or with other values", p, got.Offset)
 		}
-		if now.records++; now.begins[p] < 0 {
+		now.records++
+		if now.begins[p] < 0 {
 			now.begins[p] = got.Offset
 		}
 		if got.Offset >= r.deleted[p] {
@@ -149,7 +151,8 @@ func (r *trial) compareGaps(f *faults) []gap {
 			continue
 		}
 		at := source{g.Connector, g.Partition}
-		if of[at]++; of[at] > 1 || g.Next != r.deleted[g.Partition] {
+		of[at]++
+		if of[at] > 1 || g.Next != r.deleted[g.Partition] {
 			f.add("gap: %+v: want one of the source, that ends at %d", g, r.deleted[g.Partition])
 		}
 	}
@@ -184,7 +187,8 @@ func (r *trial) compareRows(f *faults, now topicNow, lost []gap) (rows, gone, ba
 			if !found || incarnation.Partition(partition)[i].Hash != hash {
 				continue
 			}
-			if known = true; incarnation.seen[partition][i] {
+			known = true
+			if incarnation.seen[partition][i] {
 				f.add("partition %d offset %d is there twice", partition, offset)
 			}
 			incarnation.seen[partition][i] = true
@@ -290,11 +294,14 @@ func parseRow(row []string) (e kafka.Event, partition int32, offset int64, err e
 		return e, 0, 0, fmt.Errorf("session %q: %w", row[4], herr)
 	}
 	copy(e.Session[:], id)
-	if e.HasURL = row[5] != ""; e.HasURL {
+	e.HasURL = row[5] != ""
+	if e.HasURL {
 		e.URL = row[5]
 	}
-	if e.HasValue = row[6] != ""; e.HasValue {
-		if e.Value, terr = strconv.ParseFloat(row[6], 64); terr != nil {
+	e.HasValue = row[6] != ""
+	if e.HasValue {
+		e.Value, terr = strconv.ParseFloat(row[6], 64)
+		if terr != nil {
 			return e, 0, 0, terr
 		}
 	}

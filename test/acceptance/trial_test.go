@@ -168,7 +168,8 @@ func (r *trial) pause(most time.Duration) { time.Sleep(time.Duration(r.rng.Int64
 func (r *trial) reads(s api.Status) bool {
 	for _, c := range s.Connectors {
 		for _, p := range c.Partitions {
-			if p.Node == "" || p.State != api.ConnectorRunning || len(r.topicIDs) > len(r.incarnations) && p.TopicID != r.topicIDs[len(r.incarnations)] {
+			if p.Node == "" || p.State != api.ConnectorRunning ||
+				len(r.topicIDs) > len(r.incarnations) && p.TopicID != r.topicIDs[len(r.incarnations)] {
 				return false
 			}
 		}

@@ -58,7 +58,8 @@ func (s *site) checkManual(t *testing.T) {
 			t.Errorf("%s: got %v\n%s\nwant %q", language, err, out, want)
 		}
 	}
-	if run("go", false); t.Failed() {
+	run("go", false)
+	if t.Failed() {
 		return
 	}
 	time.Sleep(time.Second) // DuckDB sees the rows from the next second on

@@ -107,7 +107,8 @@ func startSite(t *testing.T) *site {
 	s.install()
 	t.Cleanup(func() {
 		for _, n := range s.nodes {
-			if n.Kill(); t.Failed() {
+			n.Kill()
+			if t.Failed() {
 				t.Logf("%s:\n%s", n.ID, n.Tail(5))
 			}
 		}

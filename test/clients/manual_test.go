@@ -108,13 +108,15 @@ func (s *site) followManual(t *testing.T) {
 	var out, program, last string
 	_, all := manual(t)
 	for _, b := range all {
-		switch text := local.Replace(b.text); {
+		text := local.Replace(b.text)
+		switch {
 		case b.secured(): // checkManual runs it
 		case files[b.language] != "":
 			program = text
 			s.save(s.path("reader", "service", files[b.language]), program)
 		case b.language == "sh":
-			if out, last = shell(text), text; program != "" {
+			out, last = shell(text), text
+			if program != "" {
 				expect(out, strings.Join(printed(program), "\n")+"\n")
 				program = ""
 			}

@@ -44,7 +44,8 @@ type consumer struct {
 func (c *consumer) send(method string, query url.Values, body []byte) (text []byte, err error) {
 	turn := 0
 	err = c.nodes.Await(c.t.Context(), time.Minute, 20*time.Millisecond, func(ctx context.Context) error {
-		if turn++; turn%3+1 == int(c.hanging.Load()) {
+		turn++
+		if turn%3+1 == int(c.hanging.Load()) {
 			turn++
 		}
 		client := api.Client{Server: c.addresses[turn%3], TLS: true, Token: c.tokens["consumer"],
@@ -70,7 +71,8 @@ func (c *consumer) consume(t *testing.T) {
 		}
 		c.counts[e]++
 	}
-	if c.sequence++; err == nil && len(rows) > 0 {
+	c.sequence++
+	if err == nil && len(rows) > 0 {
 		_, err = c.send(http.MethodPost, url.Values{"op": {"delete"}, "source": {"consumer"}, "sequence": {strconv.Itoa(c.sequence)}}, rows)
 	}
 	if err != nil {
@@ -86,7 +88,8 @@ func (s *site) proxies(t *testing.T, after func(*http.Request, *httptest.Respons
 		proxy.Transport, proxy.ErrorLog = s.transport, log.New(io.Discard, "", 0)
 		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			got := httptest.NewRecorder()
-			if proxy.ServeHTTP(got, r); !after(r, got) {
+			proxy.ServeHTTP(got, r)
+			if !after(r, got) {
 				panic(http.ErrAbortHandler)
 			}
 			w.WriteHeader(got.Code)
@@ -133,7 +136,8 @@ func (c *consumer) checkWriter(t *testing.T, language string) {
 	nodes := c.proxies(t, func(r *http.Request, got *httptest.ResponseRecorder) bool {
 		if r.Method == http.MethodGet {
 			var source api.WriteSource
-			if json.Unmarshal(got.Body.Bytes(), &source); len(source.Writes) > 0 && interrupt.CompareAndSwap(true, false) {
+			json.Unmarshal(got.Body.Bytes(), &source)
+			if len(source.Writes) > 0 && interrupt.CompareAndSwap(true, false) {
 				// The last batch appears unfinished. The node still checks that its replay has the same bytes.
 				source.Writes[len(source.Writes)-1].Timestamp = 0
 				got.Body.Reset()
@@ -200,7 +204,8 @@ func (c *consumer) checkWriter(t *testing.T, language string) {
 			t.Fatalf("row %d was applied %d times", id, got)
 		}
 	}
-	if t.Logf("%d batches were repeated", repeated.Load()); repeated.Load() < 10 || interrupt.Load() {
+	t.Logf("%d batches were repeated", repeated.Load())
+	if repeated.Load() < 10 || interrupt.Load() {
 		t.Errorf("the faults did not occur")
 	}
 }

@@ -38,7 +38,8 @@ func drive(ctx context.Context, cmd *exec.Cmd, dir string, servers []*child.Proc
 	defer out.Close()
 	cmd.Stdout, cmd.Stderr = stdout, log
 	p, err := child.Start(cmd)
-	if _ = stdout.Close(); err != nil { // the child has its own descriptor
+	_ = stdout.Close()
+	if err != nil { // the child has its own descriptor
 		return "", d, err
 	}
 	defer p.Kill()

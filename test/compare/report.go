@@ -35,7 +35,8 @@ func report(w io.Writer, b backlog, systems []*system) error {
 		}
 		t.AppendRow(row)
 		note := strings.TrimRight(fmt.Sprintf("%s: %s. %s", s.name, s.settings, s.limits), ". ") + "."
-		if note = text.WrapSoft(note, 120); !slices.Contains(notes, note) {
+		note = text.WrapSoft(note, 120)
+		if !slices.Contains(notes, note) {
 			notes = append(notes, note)
 		}
 	}

@@ -243,7 +243,8 @@ func startWorker(t *testing.T, broker string) server {
 		javaWith(t, "connect-worker-"+kafka.Version, workerPOM, "org.apache.kafka.connect.cli.ConnectDistributed", settings)...)
 	check(t, err)
 	t.Cleanup(func() {
-		if p.Kill(); t.Failed() {
+		p.Kill()
+		if t.Failed() {
 			t.Log(child.Tail(log, 5))
 		}
 	})

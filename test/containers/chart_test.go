@@ -27,7 +27,8 @@ func startKubernetes(t *testing.T) {
 		log := filepath.Join(dir, args[0]+".log")
 		p := must(child.StartLogged(log, args[0], args[1:]...))
 		t.Cleanup(func() {
-			if p.Kill(); t.Failed() {
+			p.Kill()
+			if t.Failed() {
 				t.Logf("%s:\n%s", args[0], child.Tail(log, 5))
 			}
 		})
@@ -153,7 +154,7 @@ func TestChartFormsAClusterAndGrows(t *testing.T) {
 	}
 	awaitPods("db-0 db-1 db-2")
 	await(t, "the budget covers them", prints("2 of 3",
-`kubectl get pdb db -o 'jsonpath={.status.desiredHealthy} of {.status.expectedPods}'`))
+		`kubectl get pdb db -o 'jsonpath={.status.desiredHealthy} of {.status.expectedPods}'`))
 	_, commands, _ := strings.Cut(notes, "and keep it:\n\n")
 	commands, _, _ = strings.Cut(commands, "\n\n")
 	s.token = regexp.MustCompile(`nyala_\w{64}`).FindString(sh(`cd "$1"; exec 2>&1; `+commands, s.dir))

@@ -52,7 +52,8 @@ func newSite(t *testing.T) *site {
 	t.Cleanup(s.producer.Close)
 	t.Cleanup(func() {
 		for _, c := range s.all {
-			if s.unplug(c); t.Failed() {
+			s.unplug(c)
+			if t.Failed() {
 				t.Logf("%s:\n%s", c.hostname, child.Tail(s.log(c), 25))
 			}
 		}
@@ -114,7 +115,8 @@ func (s *site) stop(c *container) {
 	before := stops()
 	must(s.runc("kill", s.id(c), "TERM"))
 	await(s.t, c.hostname+" stops", func() error { _, err := s.runc("delete", s.id(c)); return err })
-	if s.unplug(c); stops() != before+1 {
+	s.unplug(c)
+	if stops() != before+1 {
 		s.t.Fatalf("%s did not stop gracefully", c.hostname)
 	}
 }

@@ -87,7 +87,8 @@ func testWholeDatabase(t *testing.T, broker string, registry *registry) {
 	execute format('call change%%s(%%s)', floor(random() * %d), floor(random() * 100)); commit; perform pg_sleep(0.004);
 end loop; end $$`, tables)
 		go func() { _, err := m.db.try(statements); changed <- err }()
-		if time.Sleep(pause); round == 3 {
+		time.Sleep(pause)
+		if round == 3 {
 			m.nyala.crash(t, nodes...)
 		} else {
 			m.nyala.crash(t, nodes[round%len(nodes)])

@@ -149,7 +149,8 @@ func (s *secured) trustStore() []string {
 func (s *secured) checkEngines(requirements string, names ...string) {
 	python(s.t, requirements) // installed while the system's CAs are still trusted
 	for _, name := range []string{"NYALA_CA_FILE", "SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "AWS_CA_BUNDLE"} {
-		if s.t.Setenv(name, s.env["NYALA_CA_FILE"]); strings.HasSuffix(name, "BUNDLE") {
+		s.t.Setenv(name, s.env["NYALA_CA_FILE"])
+		if strings.HasSuffix(name, "BUNDLE") {
 			os.Unsetenv(name)
 		}
 	}
@@ -191,7 +192,8 @@ func (s *secured) checkEngine(e *engine) {
 		if err != nil {
 			got = "error: " + err.Error()
 		}
-		if s.t.Logf("%s, %s: %.200q", e.name, what, got); !regexp.MustCompile("(?is)^(" + pattern + ")$").MatchString(got) {
+		s.t.Logf("%s, %s: %.200q", e.name, what, got)
+		if !regexp.MustCompile("(?is)^(" + pattern + ")$").MatchString(got) {
 			s.t.Errorf("%s, %s: got %.2000s, want %s", e.name, what, got, pattern)
 		}
 	}

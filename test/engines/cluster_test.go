@@ -100,7 +100,8 @@ func (c *cluster) startNodes(tables string) {
 	for i, n := range c.nodes {
 		c.start(i)
 		t.Cleanup(func() {
-			if n.Kill(); t.Failed() {
+			n.Kill()
+			if t.Failed() {
 				t.Logf("%s:\n%s", n.ID, n.Tail(8))
 			}
 		})

@@ -310,7 +310,8 @@ func (r *trial) checkFreshness() {
 				found[i] = err == nil && len(rows) == 1
 			})
 		}
-		if wg.Wait(); !slices.Contains(found, false) {
+		wg.Wait()
+		if !slices.Contains(found, false) {
 			return
 		}
 		r.t.Logf("2 s after its record, the engines found the row: %v", found)

@@ -17,7 +17,8 @@ func TestLoadEqualsPyarrow(t *testing.T) {
 	self, err := os.Executable()
 	check(t, err)
 	out, err := python(t, "requirements.txt", "-B", "load.py", "compare", self, c.servers[0], t.TempDir()).CombinedOutput()
-	if t.Logf("%s", out); err != nil {
+	t.Logf("%s", out)
+	if err != nil {
 		t.Error(err)
 	}
 }

@@ -47,7 +47,8 @@ func (d dialect) cellText(c *schema.Column, cell []byte, path []string) string {
 	var items []string
 	var key string
 	c.EachItem(cell, func(f *schema.Column, item []byte) {
-		switch text := d.text(f, schema.ItemValue(f.Type, item), path); {
+		text := d.text(f, schema.ItemValue(f.Type, item), path)
+		switch {
 		case c.Type.Kind == schema.Struct:
 			items = append(items, fmt.Sprintf("%x:%s", f.Name, text))
 		case f.Nullable:

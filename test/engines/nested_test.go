@@ -106,7 +106,8 @@ func startNestedTrial(t *testing.T, untyped bool, copies ...string) *nestedTrial
 // definition returns the configuration. copies are further tables with the same columns.
 func (r *nestedTrial) definition(before *schema.Schema, dropped string, copies ...string) string {
 	columns := slices.Clone(r.schema.Columns)
-	if doc := &columns[r.schema.Position("doc")]; r.untyped {
+	doc := &columns[r.schema.Position("doc")]
+	if r.untyped {
 		doc.Type.Kind, doc.Fields = schema.JSON, nil
 	}
 	text := fmt.Sprintf("exports: [{table: events, to: '%s/lake', every: 1d}]\ntables:\n", r.dir)
@@ -148,7 +149,8 @@ func (r *nestedTrial) write() {
 	var upserts, deletes string
 	for i := range 20 {
 		id := r.nextID
-		if r.nextID++; i%10 == 9 {
+		r.nextID++
+		if i%10 == 9 {
 			id = r.rng.Int64N(id)
 		}
 		row := []schema.Value{{Int: id}}
@@ -178,7 +180,8 @@ func runNestedTrial(t *testing.T, requirements string, engines ...string) {
 		r.write()
 		change()
 		r.write()
-		if r.checkAll(what, fields); t.Failed() {
+		r.checkAll(what, fields)
+		if t.Failed() {
 			t.FailNow()
 		}
 	}
@@ -188,7 +191,8 @@ func runNestedTrial(t *testing.T, requirements string, engines ...string) {
 			r.schema = before.Next()
 			for _, path := range changingStructs {
 				c, _ := r.schema.Lookup(path)
-				if each(r.schema, c.Innermost()); dropped != "" {
+				each(r.schema, c.Innermost())
+				if dropped != "" {
 					paths += path + "." + dropped + ","
 				}
 			}
@@ -365,7 +369,8 @@ func (r *nestedTrial) expected(d dialect, paths []string, match matcher) (rows [
 		var cells []string
 		for _, path := range paths {
 			steps := strings.Split(path, ".")
-			if c, v := r.at(row, steps[0]); path != "doc" || !r.untyped {
+			c, v := r.at(row, steps[0])
+			if path != "doc" || !r.untyped {
 				cells = append(cells, d.text(c, v, steps[1:]))
 			} else {
 				v.Bytes = c.AppendJSON(nil, v)
@@ -385,7 +390,8 @@ func firstDifference(got, want []string) string {
 		return fmt.Sprintf("got %d rows, want %d", len(got), len(want))
 	}
 	for i, row := range want {
-		if at := 0; got[i] != row {
+		at := 0
+		if got[i] != row {
 			for at < min(len(got[i]), len(row)) && got[i][at] == row[at] {
 				at++
 			}

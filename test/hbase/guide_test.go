@@ -128,7 +128,8 @@ func newMigration(t *testing.T) *migration {
 	for section := range strings.SplitSeq(page, "\n## ") {
 		heading, _, _ := strings.Cut(strings.TrimLeft(section, "0123456789. "), "\n")
 		for _, block := range fenced.FindAllStringSubmatch(section, -1) {
-			if steps := m.steps[heading]; block[1] == "sh" {
+			steps := m.steps[heading]
+			if block[1] == "sh" {
 				m.steps[heading] = append(steps, step{script: block[2]})
 			} else {
 				steps[len(steps)-1].want = block[2]
@@ -153,7 +154,8 @@ func (m *migration) follow(heading string) {
 		}
 		out, err := m.shell(s.script)
 		m.Logf("%s%s", s.script, out)
-		if check(m.T, err); !hasLines(out, s.want) {
+		check(m.T, err)
+		if !hasLines(out, s.want) {
 			m.Fatalf("want the lines\n%s", s.want)
 		}
 	}
@@ -169,7 +171,8 @@ func (m *migration) shell(script string) (string, error) {
 func hasLines(out, want string) bool {
 	missing := slices.Collect(strings.Lines(want))
 	for line := range strings.Lines(out) {
-		if line, _, _ = strings.Cut(line, " # "); len(missing) > 0 && strings.TrimSpace(line) == strings.TrimSpace(missing[0]) {
+		line, _, _ = strings.Cut(line, " # ")
+		if len(missing) > 0 && strings.TrimSpace(line) == strings.TrimSpace(missing[0]) {
 			missing = missing[1:]
 		}
 	}
@@ -192,7 +195,8 @@ func (m *migration) awaitRecords(want int64) {
 	m.await("the feed", func() error {
 		var got int64
 		ends, err := kadm.NewClient(client).ListEndOffsets(m.ctx, topic)
-		if ends.Each(func(o kadm.ListedOffset) { got += o.Offset }); got < want {
+		ends.Each(func(o kadm.ListedOffset) { got += o.Offset })
+		if got < want {
 			return fmt.Errorf("got %d records, want %d: %v", got, want, err)
 		}
 		return nil

@@ -124,7 +124,8 @@ func (h *hbase) java(args ...string) *exec.Cmd {
 func (h *hbase) start(name string, cmd *exec.Cmd) *child.Process {
 	log := must(os.Create(filepath.Join(h.t.TempDir(), "log")))
 	defer log.Close() // the process has its own
-	if cmd.Stderr = log; cmd.Stdout == nil {
+	cmd.Stderr = log
+	if cmd.Stdout == nil {
 		cmd.Stdout = log
 	}
 	p := must(child.Start(cmd))

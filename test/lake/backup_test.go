@@ -161,7 +161,8 @@ func (s site) backUpThroughAKill(faulty *proxy) {
 	s.follow("Take a backup")
 	var second api.BackupEvent
 	must(0, json.Unmarshal([]byte(s.until("backup create --json --to "+vault)), &second))
-	if s.Logf("the second backup uploads %d of %d bytes", second.Bytes, second.Backup.Bytes); second.Bytes*100 > second.Backup.Bytes {
+	s.Logf("the second backup uploads %d of %d bytes", second.Bytes, second.Backup.Bytes)
+	if second.Bytes*100 > second.Backup.Bytes {
 		s.Error("want under 1 %")
 	}
 }

@@ -158,14 +158,16 @@ func (w *world) round(n int, added bool) {
 			id = (n*131 + i*17) % (40*n + 40)
 		}
 		r := row{"id": id, "round": n}
-		if at := time.UnixMicro(int64(id-20) * 86_400_000_001).UTC(); id%5 > 0 {
+		at := time.UnixMicro(int64(id-20) * 86_400_000_001).UTC()
+		if id%5 > 0 {
 			maps.Copy(r, row{"ratio": float64(id) / 4, "tiny": int8(id), "flag": id%2 == 0, "price": fmt.Sprintf("%d.25", id-50),
 				"text": strings.Repeat("é", id%4),
 				"raw":  []byte{0xff, byte(id)}, "session": fmt.Sprintf("%02x000000-0000-4000-8000-%012x", byte(id), n),
 				"day":  at.Format(time.DateOnly),
 				"time": at.Format(time.RFC3339Nano), "doc": []int{id}})
 		}
-		if w.rows[id] = r; added {
+		w.rows[id] = r
+		if added {
 			r["added"], r["round"], r["ratio"] = id, int64(n)<<32, 1e100 // a new column, and two widened ones
 		}
 		if i >= 42 {
@@ -176,7 +178,8 @@ func (w *world) round(n int, added bool) {
 	}
 	w.produce("events", rows)
 	last := w.export("events")[0].Last
-	if w.Snapshots[last.Timestamp] = maps.Clone(w.rows); last.WrittenRows > 42 {
+	w.Snapshots[last.Timestamp] = maps.Clone(w.rows)
+	if last.WrittenRows > 42 {
 		w.t.Errorf("round %d: more than the changes were written: %+v", n, last)
 	}
 }
@@ -189,7 +192,8 @@ func (w *world) exportManually(args ...string) (to string) {
 		to = "s3://lake/" + rand.Text()
 		status := command.Main(append([]string{"export", "events", "--server", w.Node, "--to", to}, args...), nil, &out, &out, os.LookupEnv,
 			command.Tools{})
-		if w.t.Log(&out); status != 0 {
+		w.t.Log(&out)
+		if status != 0 {
 			return fmt.Errorf("exit status %d", status)
 		}
 		return nil
@@ -239,7 +243,8 @@ func TestExportsThroughErrorsOfS3(t *testing.T) {
 	read.Stdin, read.Env = bytes.NewReader(must(json.Marshal(w))), append(os.Environ(), "PYTHONPATH=../engines",
 		"AWS_ENDPOINT_URL_S3=http://"+w.S3)
 	out, err := read.CombinedOutput()
-	if t.Logf("%s", out); err != nil {
+	t.Logf("%s", out)
+	if err != nil {
 		t.Error(err)
 	}
 }
@@ -258,7 +263,8 @@ func (w *world) dieInAnUpload(p *proxy, kill func()) {
 	p.mu.inUpload = func() { kill(); dead.Store(true) }
 	p.mu.Unlock()
 	await(w.t, func() error {
-		if _, err := w.ask("POST", "exports?table=blobs"); !dead.Load() {
+		_, err := w.ask("POST", "exports?table=blobs")
+		if !dead.Load() {
 			return fmt.Errorf("no upload had two parts: %v", err)
 		}
 		return nil

@@ -127,7 +127,8 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case "half a body":
 		answer := httptest.NewRecorder()
 		r.Body = io.NopCloser(io.LimitReader(r.Body, r.ContentLength/2))
-		if p.to.ServeHTTP(answer, r); r.Method == http.MethodGet {
+		p.to.ServeHTTP(answer, r)
+		if r.Method == http.MethodGet {
 			maps.Copy(w.Header(), answer.Header())
 			w.WriteHeader(answer.Code)
 			w.Write(answer.Body.Next(answer.Body.Len() / 2))

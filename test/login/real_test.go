@@ -127,7 +127,8 @@ func (v *servers) testRotation(s site, binary string, r rotation) {
 			i := slices.IndexFunc(st.Tables, func(t api.Table) bool { return t.Name == "events" })
 			return i >= 0 && wanted(st, st.Connectors[0].Reason, st.Tables[i].Rows)
 		})
-		if s.Logf("%s after %s: %v", what, time.Since(start).Round(time.Millisecond), st.Reasons); err != nil {
+		s.Logf("%s after %s: %v", what, time.Since(start).Round(time.Millisecond), st.Reasons)
+		if err != nil {
 			s.Fatal(err, shown.String()[max(0, shown.Len()-2000):])
 		}
 	}

@@ -34,17 +34,20 @@ type rebuildRules struct {
 func (r rebuildRules) start() rebuildState { return rebuildState{checked: true} }
 
 func (r rebuildRules) next(s rebuildState, visit func(rebuildState, step)) {
-	if c := s; !s.swapped && int(s.records) < len(r.topic) && (!s.cut || s.records < s.boundary || r.noCut) {
+	if !s.swapped && int(s.records) < len(r.topic) && (!s.cut || s.records < s.boundary || r.noCut) {
+		c := s
 		c.old[r.topic[s.records][0]] = r.topic[s.records][1]
 		c.records++
 		visit(c, step{"record %d is applied", s.records, 0})
 	}
-	if c := s; !s.swapped && (s.pass == 0 || r.acceptWrites) {
+	if !s.swapped && (s.pass == 0 || r.acceptWrites) {
+		c := s
 		c.direct[0] = true
 		visit(c, step{format: "a direct write is acknowledged"})
 	}
 	for o := range s.records {
-		if c := s; s.swapped && r.routeByName && r.topic[o][1] != 0 {
+		c := s
+		if s.swapped && r.routeByName && r.topic[o][1] != 0 {
 			c.hidden[r.topic[o][1]] = 1 + r.topic[o][0]
 			visit(c, step{"a replaced owner resends record %d", o, 0})
 		}
@@ -72,7 +75,8 @@ func (r rebuildRules) write(s rebuildState, offset int8) rebuildState {
 
 // commands visits the changes of the catalog. A failed check leads nowhere: the rebuild stops.
 func (r rebuildRules) commands(s rebuildState, visit func(rebuildState, step)) {
-	switch c, at := s, s.passes[s.pass]; {
+	c, at := s, s.passes[s.pass]
+	switch {
 	case s.swapped:
 	case s.next < s.ledger:
 		c.next++
@@ -87,7 +91,8 @@ func (r rebuildRules) commands(s rebuildState, visit func(rebuildState, step)) {
 			c.cut = true
 			visit(c, step{"the cut is at %d", c.boundary, 0})
 		}
-		if c = s; int(s.pass) < len(s.passes)-1 && (s.records >= s.boundary || r.earlyFinal) {
+		c = s
+		if int(s.pass) < len(s.passes)-1 && (s.records >= s.boundary || r.earlyFinal) {
 			c.pass++
 			c.passes[c.pass], c.direct[1], c.checked, c.final = s.old, s.direct[0], false, s.cut
 			visit(c, step{"pass %d begins", c.pass, 0})

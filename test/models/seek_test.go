@@ -60,7 +60,8 @@ func (r seekRules) next(s seekState, visit func(seekState, step)) {
 		r.own(s, i, visit)
 	}
 	if t := &s.tablets[0]; t.asleep {
-		if t.asleep = false; !r.wakeUnfenced {
+		t.asleep = false
+		if !r.wakeUnfenced {
 			t.floor = s.floor()
 		}
 		visit(s, step{format: "tablet 0 wakes"})
@@ -98,8 +99,10 @@ func (r seekRules) lead(s seekState, visit func(seekState, step)) {
 			continue
 		}
 		c, ready = s, false
-		if c.tablets[i].prepared = true; !t.asleep {
-			if c.held = max(s.held, t.ledger[s.run]); !r.readEarly {
+		c.tablets[i].prepared = true
+		if !t.asleep {
+			c.held = max(s.held, t.ledger[s.run])
+			if !r.readEarly {
 				c.tablets[i].floor = s.floor()
 			}
 		}
@@ -115,7 +118,8 @@ func (r seekRules) lead(s seekState, visit func(seekState, step)) {
 }
 
 func (r seekRules) own(s seekState, i int8, visit func(seekState, step)) {
-	if c, at := s, s.checkpoint; !s.pending && (i == 0 || s.run == 0) { // owner 1 is the one that hangs through the seek
+	if !s.pending && (i == 0 || s.run == 0) { // owner 1 is the one that hangs through the seek
+		c, at := s, s.checkpoint
 		c.owners[i] = seekOwner{s.version, s.run, seekRecords, [2]int8{at + at%2, at + 1 - at%2}}
 		if s.paused && !r.passCut {
 			c.owners[i].limit = s.boundary
@@ -123,7 +127,8 @@ func (r seekRules) own(s seekState, i int8, visit func(seekState, step)) {
 		visit(c, step{"owner %d starts at %d", i, at})
 	}
 	o := s.owners[i]
-	if c := s; o.run == s.run || r.anyCheckpoint {
+	if o.run == s.run || r.anyCheckpoint {
+		c := s
 		c.checkpoint = max(s.checkpoint, min(o.next[0], o.next[1]))
 		visit(c, step{"owner %d raises the checkpoint to %d", i, c.checkpoint})
 	}

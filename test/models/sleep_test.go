@@ -231,17 +231,20 @@ func (r sleepRules) reads(s sleepState, visit func(sleepState, step)) {
 			c.answer(s.known)
 			visit(c, step{"a read of now at %d, on a node that has not heard of the wake", c.read.at, 0})
 		}
-		if c = s; s.read.phase == answered && s.asleep.closed != 0 && s.asleep.closed != s.read.closed {
+		c = s
+		if s.read.phase == answered && s.asleep.closed != 0 && s.asleep.closed != s.read.closed {
 			c.read.closed = s.asleep.closed
 			visit(c, step{"another read as of %d finds it asleep", c.read.at, 0})
 		}
 		return
 	}
-	if c := s; s.read.at < s.clock+2 && s.clock+2 <= sleepTime {
+	if s.read.at < s.clock+2 && s.clock+2 <= sleepTime {
+		c := s
 		c.read.at, c.read.asked, c.read.told = s.clock+2, false, s.read.told && r.readUntold
 		visit(c, step{"the time of the read is %d, by its own clock or by another tablet", c.read.at, 0})
 	}
-	if c := s; max(s.last+1, s.read.at) <= sleepTime {
+	if max(s.last+1, s.read.at) <= sleepTime {
+		c := s
 		c.last = max(s.last+1, s.read.at)
 		c.read.told = s.read.told && (c.last == s.read.at || r.readUntold)
 		c.read.at, c.read.asked = c.last, true

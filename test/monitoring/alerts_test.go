@@ -132,7 +132,8 @@ func TestEachAlertFiresForItsCauseAlone(t *testing.T) {
 		all["b"] = one
 		maps.Copy(all, c.changes)
 		for name, values := range all {
-			if name += `job="nyala",instance="a"}`; strings.HasPrefix(name, "b") {
+			name += `job="nyala",instance="a"}`
+			if strings.HasPrefix(name, "b") {
 				name = `up{job="nyala",instance="b"}`
 			}
 			input = append(input, object{"series": name, "values": values})

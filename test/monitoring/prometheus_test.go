@@ -65,7 +65,8 @@ func TestPrometheusScrapesTheDemo(t *testing.T) {
 		log := filepath.Join(dir, args[0]+".log")
 		p := must(child.StartLogged(log, name, args...))
 		t.Cleanup(func() {
-			if p.Kill(); t.Failed() {
+			p.Kill()
+			if t.Failed() {
 				t.Logf("%s %s:\n%s", name, args[0], child.Tail(log, 10))
 			}
 		})
@@ -133,7 +134,8 @@ func TestPrometheusScrapesTheDemo(t *testing.T) {
 			}
 		}
 	}
-	if t.Logf("%d queries return data", queries); queries == 0 {
+	t.Logf("%d queries return data", queries)
+	if queries == 0 {
 		t.Error("the dashboard is empty")
 	}
 

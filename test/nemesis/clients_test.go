@@ -152,7 +152,8 @@ func (c *clients) takeSnapshots() {
 		if !ok {
 			continue
 		}
-		if c.taken++; c.taken <= snapshotsKept {
+		c.taken++
+		if c.taken <= snapshotsKept {
 			c.snapshots = append(c.snapshots, s)
 		} else if i := rand.N(c.taken); i < snapshotsKept {
 			c.snapshots[i] = s

@@ -124,7 +124,8 @@ func (r *trial) logf(format string, args ...any) {
 // pass waits for d. It ends the trial if a client has found an error.
 func (r *trial) pass(d time.Duration) {
 	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(min(time.Until(end), time.Second)) {
-		if r.tend(); r.Failed() {
+		r.tend()
+		if r.Failed() {
 			r.FailNow()
 		}
 	}

@@ -131,7 +131,8 @@ func Alter(r *rand.Rand, next *schema.Schema, c *schema.Column) {
 	for i := range c.Fields {
 		f := &c.Fields[i]
 		Alter(r, next, f)
-		switch to := *f; {
+		to := *f
+		switch {
 		case r.IntN(3) > 0:
 		case f.Type.Widest() != f.Type:
 			to.Type = f.Type.Widest()

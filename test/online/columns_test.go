@@ -32,7 +32,8 @@ func TestAlterColumns(t *testing.T) {
 		"- {name: url, type: string}", "", "history: 2h", "dropped_columns: [url]",
 		"name: id,", "name: key, renamed_from: id,", "[id", "[key", "# more of the connector", "fields: {key: id}")
 	from := r.load.setFields(func(rec record) {
-		if rec.fields["price"], rec.fields["ratio"] = "123456789012.75", 0.123456789012; rec.seq%2 == 0 {
+		rec.fields["price"], rec.fields["ratio"] = "123456789012.75", 0.123456789012
+		if rec.seq%2 == 0 {
 			rec.fields["n"] = rec.seq << 33
 		}
 	})
@@ -45,7 +46,8 @@ func TestAlterColumns(t *testing.T) {
 		}
 	}
 	m.columns, m.row = "key,day,seq,n,price,ratio,level", func(rec record, row map[string]any) bool {
-		if row["key"], row["level"], row["url"] = rec.id, 2, "new"; rec.seq < boundaries[rec.partition] {
+		row["key"], row["level"], row["url"] = rec.id, 2, "new"
+		if rec.seq < boundaries[rec.partition] {
 			row["level"] = 1
 		}
 		return true

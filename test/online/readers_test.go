@@ -44,7 +44,8 @@ func (m model) rows(records []record) []string {
 		}
 		cells := strings.Split(m.columns, ",")
 		for i, name := range cells {
-			if cells[i] = ""; row[name] != nil {
+			cells[i] = ""
+			if row[name] != nil {
 				cells[i] = fmt.Sprint(row[name])
 			}
 		}

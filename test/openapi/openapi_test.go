@@ -138,7 +138,8 @@ func (s *site) await(method, path, body, want string) (text []byte) {
 		req.Header.Set("Authorization", "Bearer "+s.token)
 		if res, err := s.http.Do(req); err == nil {
 			text = must(io.ReadAll(res.Body))
-			if res.Body.Close(); res.StatusCode == http.StatusOK && strings.Contains(string(text), want) {
+			res.Body.Close()
+			if res.StatusCode == http.StatusOK && strings.Contains(string(text), want) {
 				return text
 			}
 		}

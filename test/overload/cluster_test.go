@@ -105,7 +105,8 @@ func (w *world) await(what string, limit time.Duration, ok func(s *api.Status) b
 			return nil
 		}
 		figures := w.figures(&s, err)
-		if tick++; tick%10 == 1 {
+		tick++
+		if tick%10 == 1 {
 			w.t.Logf("%s: %s", what, figures)
 		}
 		return errors.New(figures)

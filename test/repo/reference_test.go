@@ -22,7 +22,8 @@ func TestReferenceHasLogMessagesOfToday(t *testing.T) {
 		}
 		first, _, _ := strings.Cut(line[2:], " |")
 		for _, m := range quotedName.FindAllStringSubmatch(first, -1) {
-			if explained++; !strings.Contains(code, `"`+m[1]+`"`) {
+			explained++
+			if !strings.Contains(code, `"`+m[1]+`"`) {
 				t.Errorf("docs/operate/monitoring.md explains the log message %q: no code writes it", m[1])
 			}
 		}

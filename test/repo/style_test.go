@@ -65,7 +65,8 @@ func goProblems(name string, source []byte, manual string) (problems []string) {
 					raw[line+i] = true
 				}
 			}
-			if text = text[1 : len(text)-1]; !strings.Contains(text, " ") || strings.Contains(manual, "`"+text+"`") {
+			text = text[1 : len(text)-1]
+			if !strings.Contains(text, " ") || strings.Contains(manual, "`"+text+"`") {
 				continue
 			}
 		} else if kind != token.COMMENT {

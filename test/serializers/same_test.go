@@ -141,7 +141,8 @@ func TestTheSameEventIsTheSameRow(t *testing.T) {
 		e, inAvro, inProtobuf := event{}, object{}, object{}
 		for _, f := range fields {
 			var v any
-			if inAvro[f.name] = nil; !strings.HasSuffix(f.column, "null") || rapid.Bool().Draw(t, "has "+f.name) {
+			inAvro[f.name] = nil
+			if !strings.HasSuffix(f.column, "null") || rapid.Bool().Draw(t, "has "+f.name) {
 				v, inAvro[f.name], inProtobuf[f.name] = draw(t, f.name)
 			}
 			e[f.name] = must(standard.Marshal(v))

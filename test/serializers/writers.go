@@ -122,7 +122,8 @@ func prepare() (input []byte, rows [][]schema.Value, err error) {
 	}
 	for i := 0; i <= file.Imports().Len(); i++ {
 		d := protodesc.ToFileDescriptorProto(file)
-		if d.Name = new("event.proto"); i < file.Imports().Len() {
+		d.Name = new("event.proto")
+		if i < file.Imports().Len() {
 			d = protodesc.ToFileDescriptorProto(file.Imports().Get(i))
 		}
 		raw, err := proto.Marshal(d)

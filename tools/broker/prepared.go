@@ -190,7 +190,8 @@ func (p *Prepared) Send(ctx context.Context) error {
 func (p *Prepared) inOrder(yield func(burst) bool) {
 	for i := range p.first {
 		b := p.first[i]
-		if p.first[i] = (burst{}); !yield(b) {
+		p.first[i] = (burst{})
+		if !yield(b) {
 			return
 		}
 	}

@@ -17,7 +17,7 @@ func nestedGuards() []guard {
 			"connector", "TestImpossibleFieldChangesAreRejected", "must keep one of its original fields"),
 		one("verify compares dropped fields", "connector/verify/digest.go", `nested != nil`, never,
 			"connector", "TestTraceAndVerifyCompareCells", "verify: "),
-		one("drop_fields stops at a nested column", "ingest/decode/nested.go", `text = n.cutter.Without(nil, text, path)`, omitted,
+		one("drop_fields stops at a nested column", "ingest/decode/nested.go", `text = n.remover.Without(nil, text, path)`, omitted,
 			"ingest", values, "card"),
 		one("a dropped field is rescued", rescue, `hidden := o.DroppedPaths()`, "$code\nif $broken {\nhidden = nil\n}",
 			"ingest", values, "card"),

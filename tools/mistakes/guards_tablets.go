@@ -4,10 +4,10 @@ package mistakes
 
 func tabletGuards() []guard {
 	const (
-		awake, early    = "connector/catalog/awake.go", "connector/catalog/sleep_ledger.go"
-		never, omitted  = `$code && !$broken`, "if !$broken {\n$code\n}"
-		beyond, holds   = "TestBackfillBeyondTabletLimit", "TestTabletLimitHoldsBackOldRanges"
-		counts, offsets = "TestEarlySleepCountsUntilTheCheckpointPasses", "TestOffsetsCoverEarlySleep"
+		awake, sleepLedger = "connector/catalog/awake.go", "connector/catalog/sleep_ledger.go"
+		never, omitted     = `$code && !$broken`, "if !$broken {\n$code\n}"
+		beyond, holds      = "TestBackfillBeyondTabletLimit", "TestTabletLimitHoldsBackOldRanges"
+		counts, offsets    = "TestEarlySleepCountsUntilTheCheckpointPasses", "TestOffsetsCoverEarlySleep"
 	)
 	one := func(name, file, code, with, pkg, test, finding string) guard {
 		return guard{rule{name, []edit{{file, code, with}}}, pkg, test, finding}
@@ -19,14 +19,14 @@ func tabletGuards() []guard {
 			"if $broken {\ncommand.Bounded = 0\n}\n$code", "connector", beyond, "want the limit"),
 		one("a backfill starves other tables", awake, `tables[t.ID] >= t.rangeTablets()`, `($code || $broken)`,
 			"connector/catalog", holds, "want done"),
-		one("an evicted tablet waits for the checkpoint", "connector/control/sleep.go", `early := l.evictable`, never,
+		one("an evicted tablet waits for the checkpoint", "connector/control/sleep.go", `maySleepAhead := l.evictable`, never,
 			"connector", beyond, "sleeps ahead of the checkpoint"),
 		one("settings start below an early sleep", "connector/catalog/settings_version.go", `run == old.Run`, never,
 			"connector/catalog", counts, "after the stored records"),
 		one("a range that slept early is dropped", "connector/catalog/archive.go", `t.SleepLedger.Low <= p.Low`, never,
 			"connector/catalog", counts, "want table_in_use"),
-		one("an early sleep lowers the offsets of another", early, `t.RaiseToSleepLedger(held); t.SleepLedger != nil`,
-			"$code && $broken {\nclear(held)\n}\nif t.SleepLedger != nil", "connector/catalog", counts, "after the stored records"),
+		one("an early sleep lowers the offsets of another", sleepLedger, `t.RaiseToSleepLedger(held)`,
+			"$code\nif $broken {\nclear(held)\n}", "connector/catalog", counts, "after the stored records"),
 		one("a snapshot omits an early sleep", "connector/read/ledger.go", `t.RaiseToSleepLedger(s.Nothing)`, omitted,
 			"connector", offsets, "a snapshot claims"),
 		one("a backup omits an early sleep", "connector/internal/job/backup/snapshot.go", `t.RaiseToSleepLedger(held)`, omitted,

@@ -85,7 +85,7 @@ var checkpointRules = []rule{
 		}
 		o.mu.tracker.Done(decided)`}}},
 	{"the checkpoint is the read position", []edit{{"connector/internal/node/connector_options.go",
-		`return n.System.RaiseCheckpoints(ctx, life, next)`, `if running := n.Connectors.All()[c.Name]; $broken && running != nil {
+		`return n.System.RaiseCheckpoints(ctx, incarnation, next)`, `if running := n.Connectors.All()[c.Name]; $broken && running != nil {
 			read := map[offsets.Source]int64{}
 			for s, at := range next {
 				for _, p := range running.Status().Partitions {
@@ -255,7 +255,7 @@ var ledgerRules = []rule{
 		}
 		$code`}}},
 	{"a tablet is copied without its ledger", []edit{{"store/copy.go",
-		`if err := t.manifest.restore(m, body); err != nil {`, `if $broken {
+		`if err := t.manifest.install(m, body); err != nil {`, `if $broken {
 			fresh.ledger = emptyManifest(t.spec).ledger
 		}
 		$code`}}},

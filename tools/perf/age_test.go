@@ -77,21 +77,24 @@ func TestYear(t *testing.T) {
 			assign(&e)
 			k := eventKey{e.Tenant, e.EventTime, e.EventID}
 			if first, known := keys[k]; known {
-				if again[first]++; first == day {
+				again[first]++
+				if first == day {
 					t.Fatalf("day %d writes the row %v twice", day, k)
 				}
 				continue
 			}
 			keys[k] = day
 			of := (k.time - y.Begin) / dayMicros
-			if ofDay[of]++; of != day {
+			ofDay[of]++
+			if of != day {
 				late++
 			}
 		}
 	}
 	sum := int64(0)
 	for day, n := range again {
-		if sum += n; n > y.Rows/4 {
+		sum += n
+		if n > y.Rows/4 {
 			t.Errorf("%d rows of day %d are written again: its files have so many dead rows that it sleeps late", n, day)
 		}
 	}
@@ -145,7 +148,8 @@ func TestAgeAwaitsSleep(t *testing.T) {
 		a.cluster = &cluster{http: server.Client(), nodes: []*member{{Node: node}}}
 		return a.awaitAsleep(ctx, func() time.Time { return now })
 	}
-	if asleep = 3; wait() != nil || asked != 3 {
+	asleep = 3
+	if wait() != nil || asked != 3 {
 		t.Errorf("queried %d times, want 3: until all old tablets sleep", asked)
 	}
 	asleep, behind = 2, true

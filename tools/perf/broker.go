@@ -88,7 +88,8 @@ func brokerCommand() *cobra.Command {
 					return fmt.Errorf("perf: broker: %w", err)
 				}
 				a, err := s.serve(c.Context(), r)
-				if a.End = true; err != nil {
+				a.End = true
+				if err != nil {
 					a.Error = err.Error()
 				}
 				if err := s.out.Encode(a); err != nil {

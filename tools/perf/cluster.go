@@ -361,11 +361,13 @@ func (c *cluster) awaitCommitted(ctx context.Context, n int64, progress func(int
 	var last, failed error
 	stalled, best := time.Now(), int64(-1)
 	err := launch.Poll(ctx, pollEvery, func() bool {
-		if failed = c.failed(); failed != nil {
+		failed = c.failed()
+		if failed != nil {
 			return true
 		}
 		now, err := c.committed(ctx)
-		if last = err; err != nil {
+		last = err
+		if err != nil {
 			return false
 		}
 		if now > best {

@@ -230,7 +230,8 @@ With --keep, the table stays in --dir, and the next run with the same --dir reus
 	f.Int64Var(&o.days, "days", 365, "number of days in the table, each a range with 4 tablets")
 	countFlag(c, &o.rows, "rows", 20_000, "number of events per day")
 	f.BoolVar(&o.keep, "keep", false, "keep the table in --dir for later runs")
-	f.DurationVar(&o.sleepTimeout, "settle", time.Hour, "wait at most this long for the tablets of old days to sleep; 0 measures immediately")
+	f.DurationVar(&o.sleepTimeout, "settle", time.Hour,
+		"wait at most this long for the tablets of old days to sleep; 0 measures immediately")
 	f.DurationVar(&o.idle, "idle", 30*time.Second, "measure the CPU usage of idle nodes for this long")
 	return measuring(c, &o, func(ctx context.Context, p *progress) (result, error) { return age(ctx, o, c.Flags().Changed, p) })
 }

@@ -39,7 +39,8 @@ func (d *distribution) quantile(q float64) float64 {
 	}
 	sum, want := int64(0), q*float64(d.weight())
 	for _, v := range d.values {
-		if sum += int64(v.weight); float64(sum) >= want {
+		sum += int64(v.weight)
+		if float64(sum) >= want {
 			return v.value
 		}
 	}

@@ -45,7 +45,8 @@ func at(t *testing.T, r map[string]any, path string) any {
 	var v any = r
 	for _, name := range strings.Split(path, ".") {
 		o, ok := v.(map[string]any)
-		if v = o[name]; !ok || v == nil {
+		v = o[name]
+		if !ok || v == nil {
 			t.Errorf("%s: is not in %v", path, r)
 			return nil
 		}

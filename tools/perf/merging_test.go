@@ -13,7 +13,8 @@ func TestMerging(t *testing.T) {
 		t.Errorf("got %+v", m)
 	}
 	var calm merging
-	if calm.add(second{}, &distribution{}); calm.finish() {
+	calm.add(second{}, &distribution{})
+	if calm.finish() {
 		t.Error("a phase without merges has a comparison")
 	}
 }

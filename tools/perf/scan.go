@@ -98,7 +98,8 @@ func (s *scanning) read(ctx context.Context, r reading) error {
 		if err != nil {
 			return err
 		}
-		if out.Rows = rows; s.options.rate == 0 && r.query.Has("where") == (rows == s.report.Rows) || !r.query.Has("where") &&
+		out.Rows = rows
+		if s.options.rate == 0 && r.query.Has("where") == (rows == s.report.Rows) || !r.query.Has("where") &&
 			rows < s.report.Rows {
 			return fmt.Errorf("%d rows of %d", rows, s.report.Rows)
 		}
@@ -136,7 +137,8 @@ func (s *scanning) rows(ctx context.Context, q url.Values, each func(*batch.Batc
 		if err != nil {
 			return rows, err
 		}
-		if rows += int64(b.Rows); each != nil {
+		rows += int64(b.Rows)
+		if each != nil {
 			each(b)
 		}
 	}

@@ -128,7 +128,8 @@ func (r *shapeReport) write(w io.Writer) error {
 		for i, b := range r.Binaries {
 			cell := ""
 			if v, ok := b.Median[row.name]; ok {
-				if cell = humanize.Commaf(round(v, row.digits)); i > 0 && base > 0 {
+				cell = humanize.Commaf(round(v, row.digits))
+				if i > 0 && base > 0 {
 					cell += fmt.Sprintf(" (%.2fx)", v/base)
 				}
 			}

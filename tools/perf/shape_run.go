@@ -46,7 +46,8 @@ func ingestShape(ctx context.Context, o options, p *progress) (_ result, err err
 			return r.inTurn(o.runs, p, func(binary string) (figures, error) { return drain(ctx, o, p, binary, topic) })
 		})
 	}
-	if err = errors.Join(err, o.left.removeAll()); len(r.Binaries[0].Runs) == 0 {
+	err = errors.Join(err, o.left.removeAll())
+	if len(r.Binaries[0].Runs) == 0 {
 		return nil, err
 	}
 	r.Machine.LoadEnd = loadAverage()

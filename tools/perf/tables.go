@@ -136,7 +136,8 @@ func (c *cluster) awaitTables(ctx context.Context, names []string, want int64) (
 		for lines.Scan() {
 			h.add(lines.Text())
 		}
-		if _ = response.Body.Close(); lines.Err() != nil { // the body was only read
+		_ = response.Body.Close()
+		if lines.Err() != nil { // the body was only read
 			return nil, fmt.Errorf("perf: metrics of %s: %w", m.ID, lines.Err())
 		}
 	}
@@ -174,7 +175,8 @@ func (h *histogram) since(earlier *histogram) (mean, p99 float64) {
 	count := max(h.upTo[math.Inf(1)]-earlier.upTo[math.Inf(1)], 1)
 	bounds := slices.Sorted(maps.Keys(h.upTo))
 	for _, bound := range bounds[:len(bounds)-1] {
-		if p99 = bound; h.upTo[bound]-earlier.upTo[bound] >= 0.99*count {
+		p99 = bound
+		if h.upTo[bound]-earlier.upTo[bound] >= 0.99*count {
 			break
 		}
 	}

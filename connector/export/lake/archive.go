@@ -115,7 +115,8 @@ func (s *surviving) Next() (*batch.Batch, error) {
 	}
 	purged, out := s.purge.rowsOf(b), batch.NewBuilder(s.columns, b.Rows)
 	for row := range b.Rows {
-		if s.read++; s.read > s.dead.rows || s.dead.isDead(s.read-1) || purged[row/64]>>(row%64)&1 != 0 {
+		s.read++
+		if s.read > s.dead.rows || s.dead.isDead(s.read-1) || purged[row/64]>>(row%64)&1 != 0 {
 			continue
 		}
 		for i := range out.Columns {

@@ -85,7 +85,8 @@ func (a *attempt) removeGarbage(ctx context.Context) error {
 
 func (a *attempt) sweep(ctx context.Context, garbage func(dir, name string) bool) (first error) {
 	for _, dir := range []string{metadataDir, dataDir} {
-		if err := a.Place.Sweep(ctx, dir, func(name string) bool { a.progress(); return garbage(dir, name) }); first == nil {
+		err := a.Place.Sweep(ctx, dir, func(name string) bool { a.progress(); return garbage(dir, name) })
+		if first == nil {
 			first = err
 		}
 	}

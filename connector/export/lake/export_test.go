@@ -122,7 +122,8 @@ func TestSmallFilesAreCombined(t *testing.T) {
 	w.Write(500, 800)
 	w.export()
 	for i := range int64(generationsMax + 1) {
-		if w.Write(4*i, 4*i+4); i == searchesMax+2 { // deletes in more generations than are read concurrently
+		w.Write(4*i, 4*i+4)
+		if i == searchesMax+2 { // deletes in more generations than are read concurrently
 			for key := int64(0); key < 4*i; key += 4 {
 				w.Delete(key, key+1)
 			}
@@ -167,7 +168,8 @@ type hanging struct {
 }
 
 func (h *hanging) call() place.Place {
-	if h.calls--; h.calls == 0 {
+	h.calls--
+	if h.calls == 0 {
 		h.meanwhile()
 	}
 	return h.Place

@@ -124,8 +124,11 @@ func summary(data, deletes []iceberg.File) map[string]string {
 			changes := []string{"total-"}
 			if f.Removed {
 				changes = []string{removed}
-			} else if counts["total-files-size"] += f.Size; f.Snapshot == 0 {
-				changes = append(changes, "added-")
+			} else {
+				counts["total-files-size"] += f.Size
+				if f.Snapshot == 0 {
+					changes = append(changes, "added-")
+				}
 			}
 			for _, change := range changes {
 				counts[change+filesKey]++

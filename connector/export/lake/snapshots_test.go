@@ -68,7 +68,8 @@ func TestIncrementalReadersGetEachInsertOnce(t *testing.T) {
 		f.Write(next, next+2)
 		next += 2
 		f.export()
-		if f.follow(); strings.Join(f.operations, " ") != want {
+		f.follow()
+		if strings.Join(f.operations, " ") != want {
 			t.Fatalf("at key %d: got snapshots %v, want %s", next, f.operations, want)
 		}
 		if s := f.table().Snapshots; len(f.operations) == 2 && s[len(s)-2].TimeMillis >= s[len(s)-1].TimeMillis {
@@ -85,7 +86,8 @@ func TestIncrementalReadersGetEachInsertOnce(t *testing.T) {
 	f.AddColumn(&schema.Value{Int: 7})
 	insertAndExport("append overwrite")
 	insertAndExport("append")
-	if slices.Sort(f.keys); len(f.keys) != int(next)+1 || len(slices.Compact(f.keys)) != int(next)+1 {
+	slices.Sort(f.keys)
+	if len(f.keys) != int(next)+1 || len(slices.Compact(f.keys)) != int(next)+1 {
 		t.Errorf("got the keys %v, want each of %d once", f.keys, next+1)
 	}
 }
@@ -119,7 +121,8 @@ func TestAnExportThatEndsBetweenItsSnapshotsIsFinished(t *testing.T) {
 		t.Errorf("got %+v, %v: want the scheduler to export at once", last, err)
 	}
 	f.export() // compares the rows, with their defaults
-	if f.follow(); len(f.keys) != 6 || len(f.table().Schemas) != 2 {
+	f.follow()
+	if len(f.keys) != 6 || len(f.table().Schemas) != 2 {
 		t.Errorf("got the keys %v and %d schemas, want 6 keys and 2", f.keys, len(f.table().Schemas))
 	}
 }
@@ -171,13 +174,15 @@ func TestATableThatStartsAgainHasANewUUID(t *testing.T) {
 	w := newWorld(t)
 	w.export()
 	first := w.table()
-	if w.export(); w.table().UUID != first.UUID || first.Location != "file:///lake/events" {
+	w.export()
+	if w.table().UUID != first.UUID || first.Location != "file:///lake/events" {
 		t.Errorf("got %s at %s, and then %s", first.UUID, first.Location, w.table().UUID)
 	}
 	must(0, w.disk.Remove("/lake/events/"+claimName))
 	w.export() // the table is recognized without the claim file
 	w.disk = vfs.NewMem()
-	if w.export(); w.table().UUID == first.UUID {
+	w.export()
+	if w.table().UUID == first.UUID {
 		t.Error("the new table has the old UUID")
 	}
 }

@@ -144,7 +144,8 @@ func (s *state) files() map[string]listed {
 	for _, generations := range s.Tablets {
 		for _, g := range generations {
 			for _, f := range g.Files {
-				if all[f.Name] = (listed{file: f}); f.Deletes != nil {
+				all[f.Name] = (listed{file: f})
+				if f.Deletes != nil {
 					all[f.Deletes.Name] = listed{*f.Deletes, f.Name}
 				}
 			}

@@ -162,7 +162,8 @@ func (s *s3) list(ctx context.Context, dir string) (names []string, _ error) {
 func (s *s3) Sweep(ctx context.Context, dir string, garbage func(string) bool) error {
 	names, err := s.List(ctx, dir)
 	for _, name := range names {
-		if file := path.Join(dir, name); err == nil && garbage(name) {
+		file := path.Join(dir, name)
+		if err == nil && garbage(name) {
 			err = s.failed("remove", file, s.core.RemoveObject(ctx, s.bucket, s.key(file), minio.RemoveObjectOptions{}))
 		}
 	}

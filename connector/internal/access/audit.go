@@ -61,7 +61,8 @@ type recorder struct {
 
 // WriteHeader implements http.ResponseWriter.
 func (r *recorder) WriteHeader(status int) {
-	if r.status = status; status == http.StatusUnauthorized {
+	r.status = status
+	if status == http.StatusUnauthorized {
 		if !r.browser {
 			r.Header().Add("WWW-Authenticate", `Basic realm="nyala"`)
 		}
@@ -97,7 +98,8 @@ func (r *rejections) count() (omitted int, ok bool) {
 	if time.Since(r.mu.second) >= time.Second {
 		r.mu.second, r.mu.logged = time.Now(), 0
 	}
-	if r.mu.logged++; r.mu.logged > auditedPerSecond {
+	r.mu.logged++
+	if r.mu.logged > auditedPerSecond {
 		r.mu.omitted++
 		return 0, false
 	}

@@ -29,7 +29,8 @@ func groupsOf(claims map[string]any, c *configs.OIDC) (groups []string, hint str
 	default:
 		return nil, fmt.Sprintf(": the JWT has no groups in the claim %s: check access.oidc.groups_claim", name)
 	}
-	if groups = slices.DeleteFunc(all, func(g string) bool { return c.Groups[g] == nil }); len(groups) == 0 {
+	groups = slices.DeleteFunc(all, func(g string) bool { return c.Groups[g] == nil })
+	if len(groups) == 0 {
 		return nil, ": none of the groups of the JWT is in access.oidc.groups"
 	}
 	return groups, ""

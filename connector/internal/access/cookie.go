@@ -15,7 +15,8 @@ const cookieLifetime = 8 * time.Hour
 // LogIn checks a token and sets the cookie, which does not outlive the token.
 func (g *Guard) LogIn(w http.ResponseWriter, r *http.Request, token string) error {
 	s := sessionOf(r.Context())
-	if s.user, s.rejection = g.byToken(r.Context(), token); s.rejection != nil {
+	s.user, s.rejection = g.byToken(r.Context(), token)
+	if s.rejection != nil {
 		return s.rejection
 	}
 	if end := time.Now().Add(cookieLifetime).UnixMilli(); s.user.Expires == 0 || s.user.Expires > end {

@@ -82,7 +82,8 @@ func (n *node) want(status int, part, line string, headers ...string) *http.Resp
 	for i := 0; i < len(headers); i += 2 {
 		r.Header.Set(headers[i], headers[i+1])
 	}
-	if n.mux.ServeHTTP(w, r); w.Code != status || !strings.Contains(w.Body.String(), part) {
+	n.mux.ServeHTTP(w, r)
+	if w.Code != status || !strings.Contains(w.Body.String(), part) {
 		n.t.Errorf("%s: got %d, want %d with %q: %s", line, w.Code, status, part, w.Body)
 	}
 	return w.Result()
@@ -236,7 +237,8 @@ func TestOIDC(t *testing.T) {
 		n := newNode(t, "  oidc: {issuer: '"+issuer+"', audience: nyala, groups_claim: realm.roles, groups: {analysts: [read:events]}}\n")
 		var key, fetches atomic.Int32 // key 0: the provider hangs
 		server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			if fetches.Add(1); key.Load() == 0 {
+			fetches.Add(1)
+			if key.Load() == 0 {
 				<-r.Context().Done()
 			}
 			web.WriteJSON(w, map[string]any{"issuer": issuer, "jwks_uri": issuer + "/keys",
@@ -252,7 +254,8 @@ func TestOIDC(t *testing.T) {
 
 		synctest.Wait()
 		began := time.Now()
-		if read(200, "admin", n.admin); time.Since(began) > 0 {
+		read(200, "admin", n.admin)
+		if time.Since(began) > 0 {
 			t.Error("a named token waits for the provider")
 		}
 		read(503, "provider_down", n.jwt(1, nil))

@@ -133,7 +133,8 @@ const operatorPrefix = "nyala_operator_"
 // sign a cookie too. It lets nyala token reach the cluster with nothing but the access files.
 func OperatorToken(path string) (string, error) {
 	var f files
-	if f.secret.reread(readBinary, parseSecret, path); f.secret.value == nil {
+	f.secret.reread(readBinary, parseSecret, path)
+	if f.secret.value == nil {
 		return "", fmt.Errorf("cannot sign a request: %w", f.secret.err)
 	}
 	g := &Guard{}

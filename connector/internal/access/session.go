@@ -55,7 +55,8 @@ func CheckObject(ctx context.Context, id uint64, name string) error {
 	if s == nil {
 		return nil
 	}
-	if s.table = name; s.user.Table != "" && s.user.TableID != id {
+	s.table = name
+	if s.user.Table != "" && s.user.TableID != id {
 		return s.enforce(forbidden("these keys are only for the table %s", s.user.Table))
 	}
 	return CheckRead(ctx, cmp.Or(name, s.user.Table))

@@ -78,7 +78,8 @@ func (b bucket) round(values, out []int64) {
 			if m < 0 {
 				m += b.every
 			}
-			if low, high = v-m, v+(b.every-1-m); low > v || low < b.least {
+			low, high = v-m, v+(b.every-1-m)
+			if low > v || low < b.least {
 				low = b.least
 			}
 		}

@@ -37,7 +37,8 @@ const (
 func parseCalendar(interval string) (b bucket, ok bool) {
 	number := strings.TrimRight(interval, "wmoy")
 	n, err := strconv.ParseInt(number, 10, 32)
-	switch ok = err == nil && n > 0 && n <= yearsMax; interval[len(number):] {
+	ok = err == nil && n > 0 && n <= yearsMax
+	switch interval[len(number):] {
 	case "w":
 		return bucket{every: n * 7 * dayMicros, unit: weeks}, ok
 	case "mo":
@@ -89,7 +90,8 @@ func (b bucket) roundByCalendar(values, out []int64) {
 	limit := calendarTimeMax / scale
 	var start, low, next int64 // the times from low until next are in the bucket that begins at start
 	for i, v := range values {
-		if v = max(-limit, min(v, limit)) * scale; v < low || v >= next {
+		v = max(-limit, min(v, limit)) * scale
+		if v < low || v >= next {
 			offset, until := b.offsetAt(v)
 			first, after := b.localBounds(v + offset)
 			start, low, next = b.instantOf(first, v), v, min(until, after-offset)
@@ -141,8 +143,11 @@ func (b bucket) offsetAt(at int64) (offset, until int64) {
 	_, seconds := t.Zone()
 	if _, end := t.ZoneBounds(); end.IsZero() {
 		until = math.MaxInt64
-	} else if until = end.UnixMicro(); until <= at { // package time ends a leap year one day early
-		until = floor(at, dayMicros) + dayMicros
+	} else {
+		until = end.UnixMicro()
+		if until <= at { // package time ends a leap year one day early
+			until = floor(at, dayMicros) + dayMicros
+		}
 	}
 	return int64(seconds) * 1e6, until
 }

@@ -50,8 +50,10 @@ func TestCalendarBuckets(t *testing.T) {
 		if got := time.UnixMicro(v[0]).UTC().Format(layout); got != c.want {
 			t.Errorf("%+v: got %s", c, got)
 		}
-		if day := []int64{floor(at.UnixMicro(), dayMicros) / dayMicros}; c.zone == "" {
-			if bucketOf(t, "bucket(date,"+c.interval+")", "").round(day, day); day[0]*dayMicros != v[0] {
+		day := []int64{floor(at.UnixMicro(), dayMicros) / dayMicros}
+		if c.zone == "" {
+			bucketOf(t, "bucket(date,"+c.interval+")", "").round(day, day)
+			if day[0]*dayMicros != v[0] {
 				t.Errorf("%+v: got day %d for a date", c, day[0])
 			}
 		}
@@ -91,7 +93,8 @@ func TestBucketsStartWithTheirLocalDates(t *testing.T) {
 func TestCalendarsDoNotOverflow(t *testing.T) {
 	for _, interval := range []string{"1us", "3650000d", "10000w", "10000y"} {
 		v := []int64{math.MinInt64, -1, math.MaxInt64}
-		if bucketOf(t, "bucket(time,"+interval+")", "Europe/Berlin").round(v, v); v[0] >= v[1] || v[1] >= v[2] {
+		bucketOf(t, "bucket(time,"+interval+")", "Europe/Berlin").round(v, v)
+		if v[0] >= v[1] || v[1] >= v[2] {
 			t.Errorf("%s: got %v, want ascending buckets", interval, v)
 		}
 	}

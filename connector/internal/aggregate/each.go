@@ -46,7 +46,8 @@ func (p *Plan) Expand(in query.Stream) query.Stream {
 
 // setRows completes a plan whose Inputs are final.
 func (p *Plan) setRows() {
-	if p.rows = p.Inputs; p.each != nil {
+	p.rows = p.Inputs
+	if p.each != nil {
 		p.rows = append(slices.Clip(p.Inputs), p.each.elements.Column)
 		p.keys[p.each.key].input = len(p.Inputs)
 	}

@@ -13,7 +13,8 @@ func planExtreme(columns []schema.Column, least bool) aggregatePlan {
 	p := aggregatePlan{result: columns[len(columns)-1].Type, bytes: 1}
 	for _, c := range columns {
 		p.state = append(p.state, c.Type)
-		if p.bytes += 8; isWide(c.Type) {
+		p.bytes += 8
+		if isWide(c.Type) {
 			p.bytes += 16
 		}
 	}

@@ -43,7 +43,8 @@ func (t *idTable) find(code int64) *idSlot {
 // fill sets the empty slot that find returned.
 func (t *idTable) fill(s *idSlot, code int64, id int32) {
 	*s = idSlot{code, id + 1}
-	if t.used++; 2*t.used > len(t.slots) {
+	t.used++
+	if 2*t.used > len(t.slots) {
 		t.resize(2 * len(t.slots))
 	}
 }
@@ -140,7 +141,8 @@ func (k *key) split(groups, ids []int32) {
 	for i, id := range ids {
 		pair := int64(groups[i])<<32 | int64(id)
 		s := k.pairs.find(pair)
-		if groups[i] = s.next - 1; groups[i] < 0 {
+		groups[i] = s.next - 1
+		if groups[i] < 0 {
 			groups[i] = int32(k.pairs.used)
 			k.pairs.fill(s, pair, groups[i])
 		}
@@ -149,7 +151,8 @@ func (k *key) split(groups, ids []int32) {
 
 // compare orders two groups by this key. Null comes first.
 func (k *key) compare(a, b int32) int {
-	switch a, b = k.of[a], k.of[b]; {
+	a, b = k.of[a], k.of[b]
+	switch {
 	case a == b:
 		return 0
 	case a == k.null:

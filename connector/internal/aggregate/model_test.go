@@ -165,7 +165,8 @@ func (t modelTerm) key(r row) schema.Value {
 	if t.every > 0 && !v.Null {
 		every := big.NewInt(t.every)
 		low := new(big.Int).Div(big.NewInt(v.Int), every)
-		if v.Int = math.MinInt64; low.Mul(low, every).IsInt64() {
+		v.Int = math.MinInt64
+		if low.Mul(low, every).IsInt64() {
 			v.Int = low.Int64()
 		}
 	}
@@ -214,7 +215,8 @@ func (t modelTerm) sum(rows []row, typ schema.Type) (string, error) {
 		count = int64(len(rows))
 	}
 	for _, r := range rows {
-		if float += r[t.x].Float; !isFloat(typ) {
+		float += r[t.x].Float
+		if !isFloat(typ) {
 			v, _ := new(big.Rat).SetString(string(schema.AppendText(nil, typ, r[t.x])))
 			exact.Add(exact, v)
 		}

@@ -124,7 +124,8 @@ func (p *Plan) bindKey(table string, s *schema.Schema, t term) (err error) {
 	} else {
 		err = checkOrdered(c)
 	}
-	if p.groupBytes += keyBytes; p.Grouped() {
+	p.groupBytes += keyBytes
+	if p.Grouped() {
 		p.groupBytes += idBytes
 	}
 	p.keys = append(p.keys, k)

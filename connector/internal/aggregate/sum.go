@@ -59,7 +59,8 @@ func (e *exactSums) add(groups []int32, in []*batch.Column, scratch *[2][]int64)
 	c := in[0]
 	if c.Type.IsDecimal128() {
 		for i, g := range groups {
-			if v := wideAt(c, i); !c.IsNull(i) {
+			v := wideAt(c, i)
+			if !c.IsNull(i) {
 				mid := binary.BigEndian.Uint64(v)
 				e.sums[g].add(1, binary.BigEndian.Uint64(v[8:]), mid, uint64(int64(mid)>>63))
 			}
@@ -157,7 +158,8 @@ func addFloats[T float32 | float64](sums []floatSum, groups []int32, c *batch.Co
 			continue
 		}
 		s := &sums[groups[i]]
-		if s.count++; isFinite(float64(v)) {
+		s.count++
+		if isFinite(float64(v)) {
 			s.addFinite(float64(v))
 		} else {
 			s.nonFinite += float64(v)

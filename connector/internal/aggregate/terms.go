@@ -65,7 +65,8 @@ func parseLists(lists []string, check func(*term) error) (terms []term, err erro
 	for _, list := range lists {
 		for list != "" && len(terms) <= termsMax {
 			var text string
-			if text, list = where.CutList(list); text == "" {
+			text, list = where.CutList(list)
+			if text == "" {
 				continue
 			}
 			t, err := parseTerm(text)

@@ -72,7 +72,8 @@ func (c *Cluster) withAccess(id string, config configs.Config) *configs.Config {
 	if _, restart := s.stages.Load(id); restart && !behind {
 		at = min(at+1, Enforced)
 	}
-	if s.stages.Store(id, at); at > Unsecured {
+	s.stages.Store(id, at)
+	if at > Unsecured {
 		config.Access = new(*s.Access)
 		config.Access.Permissive = at == permissive
 		c.Must(accessfiles.Issue(&config, id))

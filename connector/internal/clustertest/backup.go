@@ -32,7 +32,8 @@ func (c *Cluster) AllowVault() {
 func WithBackups(t *testing.T, replicas int, adjust func(*Cluster), test func(*Cluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		c := New(t, 3, replicas, 1)
-		if c.AllowVault(); adjust != nil {
+		c.AllowVault()
+		if adjust != nil {
 			adjust(c)
 		}
 		c.StartAll()

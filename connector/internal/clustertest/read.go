@@ -91,7 +91,8 @@ func (c *Cluster) EventsSchema(id string) *schema.Schema {
 func (c *Cluster) WantEvents(id string, want []string, columns ...string) {
 	c.T.Helper()
 	got, err := c.Table(id, "events", columns...)
-	if slices.Sort(got); err != nil || !slices.Equal(got, slices.Sorted(slices.Values(want))) {
+	slices.Sort(got)
+	if err != nil || !slices.Equal(got, slices.Sorted(slices.Values(want))) {
 		c.T.Fatalf("%s: got %v, %v\nwant %v", id, got, err, want)
 	}
 }
@@ -147,7 +148,8 @@ func (c *Cluster) AwaitTables(id string) {
 func (c *Cluster) WantColumn(table, column string, want ...string) {
 	c.T.Helper()
 	got, err := c.Table("n1", table, column)
-	if slices.Sort(got); err != nil || !slices.Equal(got, want) {
+	slices.Sort(got)
+	if err != nil || !slices.Equal(got, want) {
 		c.T.Fatalf("%s of %s: got %q, %v, want %q", column, table, got, err, want)
 	}
 }

@@ -40,7 +40,8 @@ func (c *Cluster) AwaitAsleep(asleep, running int) {
 	var gotAsleep, gotRunning int
 	for id := range c.Nodes {
 		for range 1800 {
-			if gotAsleep, gotRunning = c.Asleep(id); gotAsleep == asleep && gotRunning == running {
+			gotAsleep, gotRunning = c.Asleep(id)
+			if gotAsleep == asleep && gotRunning == running {
 				break
 			}
 			time.Sleep(time.Second)
@@ -56,7 +57,8 @@ func (c *Cluster) AwaitHealthy(id string) api.Status {
 	c.T.Helper()
 	var s api.Status
 	for range 600 {
-		if s = c.Nodes[id].Cluster.Status(context.Background()); s.Healthy {
+		s = c.Nodes[id].Cluster.Status(context.Background())
+		if s.Healthy {
 			return s
 		}
 		time.Sleep(100 * time.Millisecond)
@@ -93,7 +95,8 @@ func (c *Cluster) AwaitStatusText(healthy bool, text string) {
 	c.T.Helper()
 	var s api.Status
 	for range 200 {
-		if s = c.Nodes["n1"].Cluster.Status(c.T.Context()); s.Healthy == healthy &&
+		s = c.Nodes["n1"].Cluster.Status(c.T.Context())
+		if s.Healthy == healthy &&
 			strings.Contains(fmt.Sprint(s.Reasons, s.Warnings, Effects(&s)), text) {
 			return
 		}
@@ -140,7 +143,8 @@ func (c *Cluster) WantExported(id string, records int) {
 	}
 	want, err1 := exported.Texts(rows.Stream, rows.Columns...)
 	got, err2 := exported.Rows(ctx, p, last, rows.Columns)
-	if slices.Sort(want); err1 != nil || err2 != nil || len(want) == 0 || !slices.Equal(got, want) {
+	slices.Sort(want)
+	if err1 != nil || err2 != nil || len(want) == 0 || !slices.Equal(got, want) {
 		c.T.Fatalf("export %d has %d rows that are not the table's %d: %v, %v", last.Sequence, len(got), len(want), err1, err2)
 	}
 	if offsets := last.Summary[iceberg.OffsetsKey]; !strings.Contains(offsets, fmt.Sprintf(`"complete_below":%d,"nothing_from":%[1]d}`,

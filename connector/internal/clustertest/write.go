@@ -33,7 +33,8 @@ func RequestDelete(ctx context.Context, client *api.Client, table string, q api.
 	}
 	defer res.Body.Close()
 	for lines := json.NewDecoder(res.Body); err == nil && !d.Done; {
-		if err = lines.Decode(&d); d.Error != "" {
+		err = lines.Decode(&d)
+		if d.Error != "" {
 			err = errors.New(d.Error)
 		}
 	}

@@ -435,7 +435,8 @@ func sendPoints(w *world, meanwhile func()) {
 	w.checks = append(w.checks, func() {
 		w.AwaitRowCount(w.node, "points", 3)
 		got, err := w.Table(w.node, "points", "at", "line", "used", "free")
-		if slices.Sort(got); !slices.Equal(got, []string{"0|0|1.5|NULL", "0|1|2|NULL", "1|0|NULL|7"}) {
+		slices.Sort(got)
+		if !slices.Equal(got, []string{"0|0|1.5|NULL", "0|1|2|NULL", "1|0|NULL|7"}) {
 			w.T.Errorf("got the points %q, %v", got, err)
 		}
 	})
@@ -519,7 +520,8 @@ func keepPutting(w *world, meanwhile func()) {
 	}()
 	meanwhile()
 	close(stop)
-	if <-stopped; want != "" {
+	<-stopped
+	if want != "" {
 		w.edits[writtenKey] = want
 	}
 }

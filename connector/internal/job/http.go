@@ -92,7 +92,8 @@ func (s *Server) List(ctx context.Context) []api.Job {
 	}
 	for _, spec := range s.specs(view) {
 		out := describe(spec)
-		if out.State = api.JobWaiting; spec.Step != nil {
+		out.State = api.JobWaiting
+		if spec.Step != nil {
 			out.State, out.Reason = api.JobUnknown, "no node reports it: "+cmp.Or(spec.Node, "the catalog's leader")+" must be running"
 		}
 		jobs[out.ID], specs[out.ID] = out, spec

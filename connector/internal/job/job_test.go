@@ -231,7 +231,8 @@ func TestRebuildWaitsForAnUnfinishedWrite(t *testing.T) {
 					w.Must(w.post(w.T.Context(), writeBody, false))
 				}
 				w.Must(<-result)
-				if err := w.post(w.T.Context(), writeBody, false); remedy == "cancelled" {
+				err = w.post(w.T.Context(), writeBody, false)
+				if remedy == "cancelled" {
 					w.wantError(err, "sequence_cancelled")
 				} else {
 					w.Must(err)

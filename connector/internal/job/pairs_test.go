@@ -139,7 +139,8 @@ func playPair(t *testing.T, outer, inner *feature) {
 		}
 	}
 	overlapped := outer.during(w, func() {
-		if w.traffic(); outer.holds != nil && !outer.holds(w) {
+		w.traffic()
+		if outer.holds != nil && !outer.holds(w) {
 			t.Errorf("%s has ended before %s begins", outer.name, inner.name)
 		}
 		inner.during(w, w.traffic)
@@ -170,7 +171,8 @@ func pairs() (list [][2]*feature) {
 			if outer.permanent() || inner.holds != nil || outer.holds == nil && !inner.permanent() && (a+b)%2 == 0 {
 				outer, inner = inner, outer
 			}
-			if list = append(list, [2]*feature{outer, inner}); *bothOrders && !inner.permanent() {
+			list = append(list, [2]*feature{outer, inner})
+			if *bothOrders && !inner.permanent() {
 				list = append(list, [2]*feature{inner, outer})
 			}
 		}

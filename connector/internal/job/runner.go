@@ -173,7 +173,8 @@ func (r *Runner) follow(ctx context.Context, view *catalog.Snapshot) (ready []st
 			j.ctx, j.stop = context.WithCancel(ctx)
 			r.mu.jobs[id] = j
 		}
-		if j.spec = s; !j.Running && !now.Before(j.next) {
+		j.spec = s
+		if !j.Running && !now.Before(j.next) {
 			ready = append(ready, *j)
 		}
 	}

@@ -291,10 +291,12 @@ func (w *world) wantTable(table string, model map[int]string, optional ...int) {
 	var wrong []string
 	for began, equal := time.Now(), 0; time.Since(began) < 3*time.Minute; time.Sleep(time.Second) {
 		got, err := w.Table(w.node, table, "id", "v", "text", "items")
-		if wrong = w.differences(table, got, model, optional...); err != nil {
+		wrong = w.differences(table, got, model, optional...)
+		if err != nil {
 			wrong = []string{err.Error()}
 		}
-		if equal++; wrong != nil {
+		equal++
+		if wrong != nil {
 			equal = 0
 		} else if equal == 3 {
 			return

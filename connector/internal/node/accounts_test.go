@@ -56,7 +56,8 @@ func awaitGaps(c *clustertest.Cluster, want ...string) {
 	var got []string
 	for range 60 {
 		got, _ = c.Table("n1", schema.GapsTable, "topic", "first", "next", "reason")
-		if slices.Sort(got); slices.Equal(got, want) {
+		slices.Sort(got)
+		if slices.Equal(got, want) {
 			return
 		}
 		time.Sleep(time.Second)

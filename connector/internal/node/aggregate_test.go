@@ -116,7 +116,8 @@ func TestAggregatesAcrossNodes(t *testing.T) {
 type releasedPeers struct{ read.Node }
 
 func (p releasedPeers) Ask(ctx context.Context, node *catalog.Node, path string, query url.Values) (*http.Response, error) {
-	if query.Del("time_zone"); query.Get("partial") != "1" {
+	query.Del("time_zone")
+	if query.Get("partial") != "1" {
 		query.Del("partial")
 	}
 	return p.Node.Ask(ctx, node, path, query)

@@ -175,7 +175,8 @@ func TestSleepAfterRepair(t *testing.T) {
 		r := c.Nodes["n2"].Replicas.Get(table.Partitions[0].Tablets[0])
 		broken := store.AdvanceEntry(1)
 		broken[len(broken)-1] ^= 1
-		if r.Tablet.Apply([]store.Entry{{Index: r.Group.Applied() + 1, Term: 99, Data: broken}}); r.Tablet.Err() == nil {
+		r.Tablet.Apply([]store.Entry{{Index: r.Group.Applied() + 1, Term: 99, Data: broken}})
+		if r.Tablet.Err() == nil {
 			t.Fatal("the tablet took a damaged entry")
 		}
 		c.AwaitAsleep(1, 2)

@@ -154,7 +154,8 @@ func (n *Node) assembleStatus() {
 	})
 	n.history = history.New(history.Options{
 		Node: o.Node, Version: o.Version, Nodes: nodes, Now: o.Now, Peers: n.Peers, Peaks: &n.peaks, View: n.Catalog.Snapshot,
-		Connectors: n.Connectors.Statuses, Exports: n.scheduler.Status, Space: n.disks, Wall: n.clock.Now, ActiveFailures: n.Local.ActiveFailures,
+		Connectors: n.Connectors.Statuses, Exports: n.scheduler.Status, Space: n.disks, Wall: n.clock.Now,
+		ActiveFailures: n.Local.ActiveFailures,
 	})
 }
 

@@ -80,7 +80,8 @@ func (r *router) wake(ctx context.Context, id catalog.TabletID, wakes uint32) er
 		if table, ok := view.TableByID(t.Table); ok && table.IsOld(t.Low, now) && !hasTurn {
 			brief, cancel := context.WithTimeout(ctx, time.Second) // another node may wake it
 			release := r.waking.Acquire(brief, table.Name, wait.AtOnce)
-			if cancel(); release != nil {
+			cancel()
+			if release != nil {
 				hasTurn = true
 				defer release()
 			} else if ctx.Err() != nil {
@@ -96,7 +97,8 @@ func (r *router) wake(ctx context.Context, id catalog.TabletID, wakes uint32) er
 			}
 		}
 		view.Pace(ctx)
-		if view.AwaitChange(ctx, time.Second); ctx.Err() != nil {
+		view.AwaitChange(ctx, time.Second)
+		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
 	}

@@ -112,7 +112,8 @@ func TestOffsetsCoverEarlySleep(t *testing.T) {
 			c.Must(err)
 		}
 		settled, err := n.Reader.SettleTable(t.Context(), "events", 0)
-		if c.Must(err); settled.Nothing[source] != 7 {
+		c.Must(err)
+		if settled.Nothing[source] != 7 {
 			t.Errorf("a snapshot claims no record from %d on, want 7", settled.Nothing[source])
 		}
 		c.BackUp(clustertest.Vault)

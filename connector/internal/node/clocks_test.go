@@ -141,14 +141,16 @@ func TestClockAheadOnTheOnlyNodeDropsNothing(t *testing.T) {
 					c.Start("n1")
 				}
 				time.Sleep(time.Minute)
-				if c.Await("n1", 2); off > 0 {
+				c.Await("n1", 2)
+				if off > 0 {
 					c.WantWarning("n1", "nyala clock confirm")
 				}
 			}
 			c.ProduceAt(time.Now().UnixMilli())
 			c.Await("n1", 3)
 			c.WantExact("n1", "events", 3)
-			if s := c.AwaitHealthy("n1"); k.off != 3*aDay { // that could be an outage, so timestamps have followed
+			s := c.AwaitHealthy("n1")
+			if k.off != 3*aDay { // that could be an outage, so timestamps have followed
 				wantTimestampsRight(c)
 				if len(s.Warnings) > 0 {
 					t.Errorf("%+v: warnings: %q", k, s.Warnings)

@@ -53,7 +53,8 @@ func (c *consumption) round(ctx context.Context, view *catalog.Snapshot) (err er
 	now := c.Clocks.Times()
 	for _, k := range view.Connectors {
 		if t, ok := view.Table(k.Table); ok && t.TracksInput() {
-			if tracked = append(tracked, k); t.ConsumedIsDue(k, now) {
+			tracked = append(tracked, k)
+			if t.ConsumedIsDue(k, now) {
 				due = append(due, k)
 			}
 		}
@@ -100,7 +101,8 @@ func (c *consumption) sample(ctx context.Context, view *catalog.Snapshot, tracke
 		logs, listed := found[k.Name]
 		next := sample{k.ConsumedAt(now), logs, !listed}
 		if old := c.samples[k.Name]; c.isSampled(k) && !old.failed && !c.hasPassed(k) {
-			if next = old; listed {
+			next = old
+			if listed {
 				next.logs = endingAt(logs, old.logs)
 			}
 		}

@@ -60,7 +60,8 @@ func (c *contact) run(ctx context.Context) {
 		if leads && !led {
 			c.queryPeers(ctx) // inherit the silence that the previous leader counted
 		}
-		if led = leads; leads || known && c.answers(ctx, leader) {
+		led = leads
+		if leads || known && c.answers(ctx, leader) {
 			last = time.Now()
 			c.connectors.isolated.Store(nil)
 		} else if time.Since(last) >= isolatedAfter {

@@ -153,7 +153,8 @@ func TestRollingRestartDelaysNoRow(t *testing.T) {
 			c.Start(id)
 			ingest(ids[(i+1)%3], 5*time.Second)
 		}
-		if t.Logf("the latest row came after %s", latest); latest >= 2*time.Second {
+		t.Logf("the latest row came after %s", latest)
+		if latest >= 2*time.Second {
 			t.Fail()
 		}
 	})
@@ -180,7 +181,8 @@ func TestHealthyMeansCaughtUp(t *testing.T) {
 		began := time.Now()
 		c.Stop("n2")
 		c.Produce(200, 300)
-		if c.Await("n1", 300); time.Since(began) >= 2*time.Second {
+		c.Await("n1", 300)
+		if time.Since(began) >= 2*time.Second {
 			t.Errorf("rows came after %s", time.Since(began))
 		}
 	})
@@ -206,7 +208,8 @@ func TestSilentMachineDelaysNoRow(t *testing.T) {
 				c.Produce(rows, rows+20)
 				rows += 20
 				began := time.Now()
-				if c.Await(id, rows); round > 0 && time.Since(began) > time.Second {
+				c.Await(id, rows)
+				if round > 0 && time.Since(began) > time.Second {
 					t.Errorf("rows came to %s after %s", id, time.Since(began))
 				}
 				time.Sleep(time.Second)

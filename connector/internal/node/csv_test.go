@@ -37,7 +37,8 @@ func TestBrowsersGetCSVThatIsSafeForSpreadsheets(t *testing.T) {
 				t.Fatal(err)
 			}
 			got, _ := io.ReadAll(res.Body)
-			if res.Body.Close(); string(got) != k.want {
+			res.Body.Close()
+			if string(got) != k.want {
 				t.Errorf("%s with %q: got %q, want %q", k.format, k.headers, got, k.want)
 			}
 		}

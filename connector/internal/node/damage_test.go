@@ -245,7 +245,8 @@ func (d *damageRun) judge(what string) {
 	for _, id := range ids {
 		whole := false
 		for range 300 {
-			if whole = d.readAll(id, what); whole || d.T.Failed() {
+			whole = d.readAll(id, what)
+			if whole || d.T.Failed() {
 				break
 			}
 			d.replaceIfStale(id)
@@ -268,7 +269,8 @@ func (d *damageRun) awaitRepaired(what string) {
 	d.T.Helper()
 	var s api.Status
 	for range 600 {
-		if s = d.Nodes["n1"].Cluster.Status(context.Background()); s.Healthy && !slices.ContainsFunc(s.Tablets, unequal) {
+		s = d.Nodes["n1"].Cluster.Status(context.Background())
+		if s.Healthy && !slices.ContainsFunc(s.Tablets, unequal) {
 			return
 		}
 		time.Sleep(200 * time.Millisecond)
@@ -385,7 +387,8 @@ func (d *damageRun) one(id string, kind *regexp.Regexp, h corruption) {
 	bad := h.do(d.Rand, slices.Clone(now[name]), slices.Clone(older))
 	put(d.T, d.Disks[id].Mem, name, bad)
 	seen, rejected := d.check(id, what, name), d.found["rejected"]
-	if d.revive(id, what, name); d.found["rejected"] > rejected && !seen {
+	d.revive(id, what, name)
+	if d.found["rejected"] > rejected && !seen {
 		d.T.Errorf("%s: rejected, but check finds nothing", what)
 	}
 	d.judge(what)

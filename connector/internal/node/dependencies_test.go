@@ -313,7 +313,8 @@ func (o outage) run(t *testing.T) {
 	follow(found[0].String())
 	for end := time.Now().Add(6 * time.Minute); len(found) > 0 || s.Connectors[0].LagRecords > 0; time.Sleep(2 * time.Second) {
 		s = c.Nodes["n1"].Cluster.Status(t.Context())
-		if found = unusual(s); time.Now().After(end) {
+		found = unusual(s)
+		if time.Now().After(end) {
 			t.Fatalf("after the remedy: got %s and %+v", clustertest.JSON(found), s.Connectors)
 		}
 	}

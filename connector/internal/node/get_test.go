@@ -112,7 +112,8 @@ func TestGetOfManyKeysAndLargeRows(t *testing.T) {
 		defer c.StopAll()
 		var rows, keys []string
 		for i := range api.GetKeysMax {
-			if keys = append(keys, fmt.Sprintf(`{"id":"%0120d"}`, i)); i%1000 == 999 {
+			keys = append(keys, fmt.Sprintf(`{"id":"%0120d"}`, i))
+			if i%1000 == 999 {
 				rows = append(rows, fmt.Sprintf(`{"id":"%0120d","text":"%s"}`, i, strings.Repeat("x", 100<<10)))
 			}
 		}

@@ -71,7 +71,8 @@ func TestHBaseCellsInAnyOrder(t *testing.T) {
 			records := slices.Concat(history, history[:30])
 			for _, r := range records {
 				c.Send(c.Rand.Int32N(3), r.String())
-				if time.Sleep(time.Duration(c.Rand.IntN(1+100*int(seed))) * time.Millisecond); c.Rand.IntN(100) == 0 {
+				time.Sleep(time.Duration(c.Rand.IntN(1+100*int(seed))) * time.Millisecond)
+				if c.Rand.IntN(100) == 0 {
 					c.Kill("n1", 0.5)
 					c.Start("n1")
 				}
@@ -111,7 +112,8 @@ func TestOldRowsLoseAgainstHBaseCells(t *testing.T) {
 		expired := func() bool { return fetchJSON[api.TableDetail](c.Cluster, "/api/v1/tables/events").DeletesExpired }
 		young := expired()
 		c.Apply(clustertest.Adding(c.EditedTable("history: 30d", "history: 1m")))
-		if time.Sleep(time.Minute); young || !expired() {
+		time.Sleep(time.Minute)
+		if young || !expired() {
 			t.Errorf("got deletes_expired %t within the history and %t after it", young, expired())
 		}
 		if got := c.Post("n1", "", `{"id":"r","version":1,"cells":{"a:x":1}}`); !strings.Contains(got.Error.Message, "cell versions") {

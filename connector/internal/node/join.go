@@ -250,7 +250,8 @@ func (j *joiner) registerWith(ctx context.Context, c catalog.RegisterNode) error
 	errs := []error{errors.New("connector: no node accepted the registration")}
 	for range j.nodes {
 		node := j.nodes[j.nextPeer%len(j.nodes)]
-		if j.nextPeer++; node.ID == j.self.ID {
+		j.nextPeer++
+		if node.ID == j.self.ID {
 			continue
 		}
 		if _, err = j.raft.Call(ctx, node.ID, peer.MethodRegister, body); err == nil {

@@ -105,7 +105,8 @@ func TestLiveFilesOutliveTheirNode(t *testing.T) {
 		c.Kill("n1", 0)
 		c.Start("n1")
 		for asleep, i := 0, 0; asleep < 3; asleep, _ = c.Asleep("n2") {
-			if time.Sleep(time.Second); i > 300 {
+			time.Sleep(time.Second)
+			if i > 300 {
 				t.Fatal("the tablets do not fall asleep")
 			}
 			i++

@@ -36,7 +36,8 @@ func (l *longReads) begin(at int64) (done func()) {
 	return sync.OnceFunc(func() {
 		l.mu.Lock()
 		defer l.mu.Unlock()
-		if l.times[at]--; l.times[at] == 0 {
+		l.times[at]--
+		if l.times[at] == 0 {
 			delete(l.times, at)
 		}
 	})

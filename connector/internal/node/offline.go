@@ -144,7 +144,8 @@ func (r *DataReport) compare(fsys vfs.FS, dir string, homes []string, tablets ma
 	}
 	for _, id := range slices.Sorted(maps.Keys(spans)) {
 		own := cmp.Or(tablets[store.ID(id)], path.Join(dir, tabletsDir, strconv.FormatUint(uint64(id), 10)))
-		if name := path.Join(own, manifestFile); !has[id] && spans[id].First > 1 {
+		name := path.Join(own, manifestFile)
+		if !has[id] && spans[id].First > 1 {
 			if _, serr := fsys.Stat(name); errors.Is(serr, fs.ErrNotExist) {
 				r.add(name+" at 0", fmt.Errorf("the file is missing, but the log begins at %d", spans[id].First))
 			}

@@ -38,7 +38,8 @@ func TestOpenAPIDescribesEveryRoute(t *testing.T) {
 			if o.Summary == "" || ids[o.OperationID] {
 				t.Errorf("%s: want a summary and an id of its own in routes/operations.go, got %+v", pattern, o)
 			}
-			if ids[o.OperationID] = true; (o.Right == "") != (routeRights[pattern] == "all") {
+			ids[o.OperationID] = true
+			if (o.Right == "") != (routeRights[pattern] == "all") {
 				t.Errorf("%s: got the right %q", pattern, o.Right)
 			}
 			for _, p := range o.Parameters {

@@ -102,7 +102,8 @@ func (m *keyedModel) write() {
 	op, body := []string{"upsert", "upsert", "delete"}[m.sequence%3], ""
 	for _, key := range m.rng.Perm(125)[:1+m.rng.IntN(40)] {
 		m.rows[key] = m.sequence*1000 + key
-		if body += m.object(key, fmt.Sprint(`,"v":`, m.rows[key])) + "\n"; op == "delete" {
+		body += m.object(key, fmt.Sprint(`,"v":`, m.rows[key])) + "\n"
+		if op == "delete" {
 			delete(m.rows, key)
 		}
 	}
@@ -158,7 +159,8 @@ func (m *keyedModel) checkPages() {
 		for cursor, pages := api.CursorStart, 0; cursor != ""; pages++ {
 			q.Set("cursor", cursor)
 			page, header := readPage(m.c, m.node(), q)
-			if got, cursor = append(got, page...), header.Get(api.CursorHeader); cursor != "" && len(page) != limit ||
+			got, cursor = append(got, page...), header.Get(api.CursorHeader)
+			if cursor != "" && len(page) != limit ||
 				pages > 0 && len(page) == 0 || len(got) > len(want) {
 				m.c.T.Fatalf("%v: page %d has %d rows after %v", q, pages, len(page), got)
 			}
@@ -244,7 +246,8 @@ func TestLargeRowsEndAPageAndRejectAGet(t *testing.T) {
 		defer c.StopAll()
 		var keys []string
 		for id := range 4400 {
-			if keys = append(keys, fmt.Sprintf(`{"id":%d}`, id)); id%200 == 199 {
+			keys = append(keys, fmt.Sprintf(`{"id":%d}`, id))
+			if id%200 == 199 {
 				c.PostUntilAnswered("n1", fmt.Sprint("source=test&sequence=", id), strings.Join(keys[id-199:], "\n"))
 			}
 		}

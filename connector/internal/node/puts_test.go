@@ -46,7 +46,8 @@ func TestConcurrentPutsShareEntries(t *testing.T) {
 		for id := range timestamps {
 			wg.Go(func() {
 				got := c.Post("n2", "op=insert", directRow(100+id, "new")+directRow(id, "new"))
-				if timestamps[id] = got.Timestamp; got.Rows != 2 || got.Ignored != int64(1-id%2) || got.Source != "" {
+				timestamps[id] = got.Timestamp
+				if got.Rows != 2 || got.Ignored != int64(1-id%2) || got.Source != "" {
 					t.Errorf("insert of %d: got %+v", id, got)
 				}
 			})
@@ -207,7 +208,8 @@ func TestRebuildFencesNewRanges(t *testing.T) {
 			return acquire(ctx, bytes)
 		}
 		got := c.Post("n1", "", directRow(1000, "late"))
-		if release(); got.Error.Code != "table_rebuilding" {
+		release()
+		if got.Error.Code != "table_rebuilding" {
 			t.Errorf("got %+v, want a rejection", got)
 		}
 	})

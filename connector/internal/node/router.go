@@ -58,7 +58,8 @@ func (r *router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout,
 		before := cmp.Or(c, &layouts{})
 		c = &layouts{view, map[string]tableLayout{}}
 		for _, t := range view.Tables {
-			if c.tables[t.Name] = before.tables[t.Name]; before.tables[t.Name].table != t || before.view.Format != view.Format {
+			c.tables[t.Name] = before.tables[t.Name]
+			if before.tables[t.Name].table != t || before.view.Format != view.Format {
 				c.tables[t.Name] = tableLayout{t, layoutOf(t, view.Format)}
 			}
 		}

@@ -36,7 +36,8 @@ func (n *Node) watch(ctx context.Context) {
 		case <-n.Raft.Done():
 			n.cause = cmp.Or(n.Raft.Err(), errors.New("connector: the log is closed"))
 		case <-tick.C:
-			if n.cause = n.broken(); errors.Is(n.cause, ErrRemoved) {
+			n.cause = n.broken()
+			if errors.Is(n.cause, ErrRemoved) {
 				n.leave(ctx)
 			} else if n.cause != nil {
 				n.log.Error("the node cannot continue", "error", n.cause)

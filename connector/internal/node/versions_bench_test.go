@@ -76,7 +76,8 @@ func BenchmarkUpdates(b *testing.B) {
 }
 
 func mustInBenchmark(b *testing.B, err error) {
-	if b.Helper(); err != nil {
+	b.Helper()
+	if err != nil {
 		b.Fatal(err)
 	}
 }

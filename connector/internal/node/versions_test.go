@@ -71,7 +71,8 @@ func sendShuffled(c *clustertest.Cluster, writes []clustertest.VersionedWrite, d
 		}
 		c.Send(c.Rand.Int32N(3), value)
 		records++
-		if time.Sleep(time.Duration(c.Rand.IntN(200)) * time.Millisecond); c.Rand.IntN(50) == 0 {
+		time.Sleep(time.Duration(c.Rand.IntN(200)) * time.Millisecond)
+		if c.Rand.IntN(50) == 0 {
 			c.Kill("n1", 0.5)
 			c.Start("n1")
 			c.AwaitThat("the node is ready", func() bool { return c.Nodes["n1"].Local.NotReady() == "" })

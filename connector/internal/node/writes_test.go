@@ -28,7 +28,8 @@ func awaitTexts(c *clustertest.Cluster, id string, want ...string) {
 	slices.Sort(want)
 	for tries := 0; ; tries++ {
 		got, err := c.Table(id, "events", "id", "text")
-		if slices.Sort(got); err == nil && slices.Equal(got, want) {
+		slices.Sort(got)
+		if err == nil && slices.Equal(got, want) {
 			return
 		}
 		if tries == 120 {
@@ -143,7 +144,8 @@ func TestWritesSurvivePowerCuts(t *testing.T) {
 			c.PostUntilAnswered(other, query, body)
 			awaitTexts(c, ids[round%3], want...)
 		}
-		if t.Logf("%d requests were cut half way", halves); halves == 0 {
+		t.Logf("%d requests were cut half way", halves)
+		if halves == 0 {
 			t.Error("want one at least")
 		}
 	})

@@ -23,7 +23,8 @@ func (s *simulation) applyOnline() {
 	for range 2 {
 		s.produceSome()
 		s.submitNewest(s.anyNode(), s.Rand.IntN(2) == 0)
-		if s.pause(300 * time.Millisecond); s.Rand.IntN(3) == 0 {
+		s.pause(300 * time.Millisecond)
+		if s.Rand.IntN(3) == 0 {
 			s.renew(s.anyNode(), false)
 		}
 		for range 4 {

@@ -194,7 +194,8 @@ func TestSettingsChange(t *testing.T) {
 			t.Helper()
 			var st api.Status
 			for range 100 {
-				if st = s.Nodes["n2"].Cluster.Status(context.Background()); slices.ContainsFunc(st.Warnings,
+				st = s.Nodes["n2"].Cluster.Status(context.Background())
+				if slices.ContainsFunc(st.Warnings,
 					func(w string) bool { return strings.Contains(w, words) }) {
 					return
 				}

@@ -106,7 +106,8 @@ func TestTopicRecreated(t *testing.T) {
 			named = false
 			time.Sleep(100 * time.Millisecond)
 		}
-		if s := c.Nodes["n3"].Cluster.Status(context.Background()); !named {
+		if !named {
+			s := c.Nodes["n3"].Cluster.Status(context.Background())
 			t.Errorf("status: %v %+v", s.Reasons, s.Connectors)
 		}
 		c.StopAll()

@@ -98,7 +98,8 @@ func (s *simulation) compareExport() error {
 	}
 	want, err1 := exported.Texts(rows.Stream, rows.Columns...)
 	got, err2 := exported.Rows(ctx, p, snapshots[len(snapshots)-1], rows.Columns)
-	if slices.Sort(want); err1 != nil || err2 != nil || !slices.Equal(got, want) {
+	slices.Sort(want)
+	if err1 != nil || err2 != nil || !slices.Equal(got, want) {
 		exports := s.Nodes["n1"].Cluster.Status(ctx).Exports
 		return errors.Join(fmt.Errorf("the export is stale or wrong: got %q, want %q; %s", got, want, clustertest.JSON(exports)), err1,
 			err2)

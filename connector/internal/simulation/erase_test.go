@@ -107,7 +107,8 @@ func (s *simulation) finishErasure() error {
 	err := <-e.running
 	e.cancel()
 	s.note("delete of %s: %v", emailOf(e.next), err)
-	if e.running = nil; err != nil {
+	e.running = nil
+	if err != nil {
 		return err
 	}
 	for _, id := range s.IDs() {

@@ -220,7 +220,8 @@ func (h *healing) removeLeaving() (left error) {
 		if n, ok := h.view().Node(id); ok && n.State != catalog.NodeDraining {
 			h.drain(id)
 		}
-		if err := h.ask("removed", http.MethodDelete, id, nil); !h.view().WasRemoved(id) {
+		err := h.ask("removed", http.MethodDelete, id, nil)
+		if !h.view().WasRemoved(id) {
 			left = fmt.Errorf("%s is not removed: %v; %v", id, err, h.atRest())
 			continue
 		}

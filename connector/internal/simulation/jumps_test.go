@@ -28,7 +28,8 @@ func (s *simulation) jumpOffsets(string) {
 	}
 	for _, end := range ends {
 		res, err := end.RequestWith(context.Background(), s.producer())
-		if errs = append(errs, err); err == nil {
+		errs = append(errs, err)
+		if err == nil {
 			errs = append(errs, kerr.ErrorForCode(res.ErrorCode))
 		}
 	}

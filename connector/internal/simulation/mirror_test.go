@@ -57,7 +57,8 @@ func (s *simulation) checkMirror() {
 		var got []string
 		for _, table := range []string{"db_0", "db_1"} {
 			rows, err := s.Table("n1", table, "step")
-			if got = append(got, rows...); err != nil {
+			got = append(got, rows...)
+			if err != nil {
 				return err
 			}
 		}

@@ -99,7 +99,8 @@ func partsOf(text []byte, altered bool, more string) string {
 			head = fmt.Sprintf(`"code":"s%d"`, h%11)
 		}
 		tags := []string{`null`, `{}`, `{"a":null}`, `{"a":[],"b":[1,null]}`, `{"":[-2]}`}[h%5]
-		if parts[i] = "null"; h%7 > 0 {
+		parts[i] = "null"
+		if h%7 > 0 {
 			parts[i] = fmt.Sprintf(`{%s,"price":%d,"tags":%s%s}`, head, int32(h), tags, more)
 		}
 	}

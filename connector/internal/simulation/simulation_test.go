@@ -341,7 +341,8 @@ func (s *simulation) disturb() {
 	}
 	n := s.Rand.IntN(total)
 	for _, f := range s.faults {
-		if n -= f.weight; n < 0 {
+		n -= f.weight
+		if n < 0 {
 			s.Happened(f.name)
 			id := s.anyNode()
 			s.injected = append(s.injected, f.name+" "+id)

@@ -67,7 +67,8 @@ func (s *simulation) prepareVersioned() {
 		s.T.Fatal(err)
 	}
 	s.versioned = &versioned{columns: []string{"id", "v", "text"}}
-	if rng := rand.New(rand.NewPCG(s.Seed, 33)); byCell {
+	rng := rand.New(rand.NewPCG(s.Seed, 33))
+	if byCell {
 		s.versioned.planCells(rng)
 		for i := range s.Config.Tables { // the format turns settings without effect into errors
 			s.Config.Tables[i].History = max(s.Config.Tables[i].History, schema.HistoryMin)
@@ -79,7 +80,8 @@ func (s *simulation) prepareVersioned() {
 	} else {
 		more.Connectors[0].Write = configs.WriteMerge
 		s.versioned.planMerges(rng, !s.online)
-		if s.Happened("merges"); !s.online { // a request to rebuild the orders might rebuild this table for its altered columns
+		s.Happened("merges")
+		if !s.online { // a request to rebuild the orders might rebuild this table for its altered columns
 			more.Connectors[0].Rescue = "rest"
 			s.Happened("rescue")
 		}
@@ -116,7 +118,8 @@ func (v *versioned) planMerges(rng *rand.Rand, rescues bool) {
 	rescued := make([][versionedPartitions]string, len(cells))
 	for _, i := range rng.Perm(4 * len(cells)) {
 		id, p, value := i%len(cells), rng.IntN(versionedPartitions), fmt.Sprint(i)
-		if cells[id][p], rescued[id][p] = value, ""; rng.IntN(4) == 0 {
+		cells[id][p], rescued[id][p] = value, ""
+		if rng.IntN(4) == 0 {
 			cells[id][p], value = "NULL", "null"
 		} else if rescues && i%3 == 0 {
 			value = "[" + value + "]"

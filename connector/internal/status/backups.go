@@ -61,7 +61,8 @@ func Restore(view *catalog.Snapshot, nodes control.Nodes) (out api.RestoreProgre
 	out.Backup, out.Revision = r.Backup, r.Revise.Revision.Number
 	for _, t := range r.Tablets {
 		for _, replica := range t.Replicas {
-			if out.Bytes += t.Image.Bytes; !slices.Contains(r.Waiting, replica.Member) {
+			out.Bytes += t.Image.Bytes
+			if !slices.Contains(r.Waiting, replica.Member) {
 				out.Copied += t.Image.Bytes
 			}
 		}
@@ -72,7 +73,8 @@ func Restore(view *catalog.Snapshot, nodes control.Nodes) (out api.RestoreProgre
 	}
 	for _, m := range r.Waiting {
 		l := nodes.Said[m.Node]
-		if out.Copied += l.Restore.Copied; l.Node.State == api.StateDown {
+		out.Copied += l.Restore.Copied
+		if l.Node.State == api.StateDown {
 			l.Restore.Errors = []string{"it is down: start it, or run nyala restore --cancel"}
 		}
 		for _, why := range l.Restore.Errors {

@@ -108,7 +108,8 @@ func collectPartitions(k api.Connector, gauge func(string, float64, ...string)) 
 	}
 	counts := map[string]float64{api.ConnectorRunning: 0, api.ConnectorUnassigned: 0, api.ConnectorFailed: 0}
 	for key, state := range states {
-		if counts[state]++; slices.Contains(stoppedStates, state) {
+		counts[state]++
+		if slices.Contains(stoppedStates, state) {
 			gauge(gaugeStopped, 1, k.Name, key[0], key[1], state)
 		}
 	}

@@ -190,7 +190,8 @@ func (s *clusterStatus) reportTableless() {
 	for _, name := range s.nodes.Names {
 		for _, t := range s.nodes.Said[name].Tableless {
 			topic := t.Topic
-			if t.Topic = ""; topics[t] == nil {
+			t.Topic = ""
+			if topics[t] == nil {
 				order = append(order, t)
 			}
 			topics[t] = append(topics[t], topic)
@@ -206,7 +207,8 @@ func (s *clusterStatus) reportTableless() {
 		} else if !t.Note {
 			f.because = anyOf(causeKafka, causeKafkaLogin)
 		}
-		if f.subject = f.text; t.Note {
+		f.subject = f.text
+		if t.Note {
 			f.severity = api.SeverityOK
 		}
 		s.report(f)

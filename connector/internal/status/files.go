@@ -63,7 +63,8 @@ func (b *compactionBacklog) add(t *api.Tablet) {
 		if !r.Leader || r.MergesBehind == "" {
 			continue
 		}
-		if b.tablets++; b.tablets == 1 {
+		b.tablets++
+		if b.tablets == 1 {
 			b.first = fmt.Sprintf("tablet %s on %s: %s", t.ID, r.Node, r.MergesBehind)
 		}
 	}

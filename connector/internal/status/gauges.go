@@ -62,7 +62,8 @@ func (n *Cluster) AnswerGauges(ctx context.Context) ([]byte, error) {
 			return r.gauges
 		}
 		r := &recentGauges{began: time.Now()}
-		if r.gauges = gaugesOf(n.status(ctx, true)); ctx.Err() == nil {
+		r.gauges = gaugesOf(n.status(ctx, true))
+		if ctx.Err() == nil {
 			n.recent.Store(r)
 		}
 		return r.gauges

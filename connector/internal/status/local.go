@@ -204,7 +204,8 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	out.IgnoredWrites = n.Outdated.byName(n.catalog.Snapshot())
 	n.reportDefinition(&out)
 	n.Guard.Report(&out)
-	if out.Purging, _ = n.Purging(); out.Purging != "" {
+	out.Purging, _ = n.Purging()
+	if out.Purging != "" {
 		out.Notes = append(out.Notes, "a purge is in progress: "+out.Purging)
 	}
 	out.Node.Reads = n.Reader.Waiting()

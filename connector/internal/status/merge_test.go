@@ -70,7 +70,8 @@ func TestSizeOfAWakingTableIsUnknown(t *testing.T) {
 		nodes := control.Nodes{Names: []string{"n1"}, Said: map[string]api.Local{"n1": local}}
 		s := clusterStatus{config: &configs.Config{}, view: view, nodes: nodes}
 		s.mergeTables()
-		if s.conclude(); s.Tables[0].SizeUnknown != c.unknown || len(s.Reasons) > 0 {
+		s.conclude()
+		if s.Tables[0].SizeUnknown != c.unknown || len(s.Reasons) > 0 {
 			t.Errorf("%+v: got %+v and the reasons %q", c, s.Tables[0], s.Reasons)
 		}
 	}

@@ -31,7 +31,8 @@ func NewCursor(s *schema.Schema, columns []schema.Column, in Stream) *Cursor {
 
 // Next advances to the next row, or returns io.EOF after the last one. Errors are sticky.
 func (c *Cursor) Next() error {
-	if c.At++; c.Rows != nil && c.At < c.Rows.Rows {
+	c.At++
+	if c.Rows != nil && c.At < c.Rows.Rows {
 		return nil
 	}
 	c.At, c.Rows = 0, nil

@@ -48,7 +48,8 @@ func (f *filtered) Next() (*batch.Batch, error) {
 }
 
 func (f *filtered) choose(b *batch.Batch) *batch.Batch {
-	if f.selection = batch.SelectAll(f.selection, b.Rows); f.filter != nil {
+	f.selection = batch.SelectAll(f.selection, b.Rows)
+	if f.filter != nil {
 		f.filter.Apply(b, f.selection)
 	}
 	out := &batch.Batch{Rows: batch.CountBits(f.selection), Columns: make([]batch.Column, len(f.columns))}

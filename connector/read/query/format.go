@@ -32,7 +32,8 @@ const SafeCSV = "csv-safe"
 
 // FormatOf normalizes a format name: it ignores case, and resolves the aliases of NDJSON.
 func FormatOf(name string) string {
-	switch name = strings.ToLower(strings.TrimSpace(name)); name {
+	name = strings.ToLower(strings.TrimSpace(name))
+	switch name {
 	case "json", "jsonl", "jsonlines":
 		return "ndjson"
 	}
@@ -65,7 +66,8 @@ type buffer struct {
 }
 
 func (b *buffer) endRow(end string) error {
-	if b.text = append(b.text, end...); len(b.text) < 64<<10 {
+	b.text = append(b.text, end...)
+	if len(b.text) < 64<<10 {
 		return nil
 	}
 	return b.Close()

@@ -73,7 +73,8 @@ func (p *Plan) bindAfter(r Request) error {
 // bindKeys sets p.Keys from a request's keys. It derives keys, and a range of them, from conditions
 // such as row comparisons. Tablets do that themselves for p.Where.
 func (p *Plan) bindKeys(asked []byte) (err error) {
-	if p.Complete = true; asked == nil && p.Rest == nil {
+	p.Complete = true
+	if asked == nil && p.Rest == nil {
 		return nil
 	}
 	s := project(p.Schema, p.Schema.Key)
@@ -98,7 +99,8 @@ func (p *Plan) bindKeys(asked []byte) (err error) {
 	for i := range keys {
 		start := len(all)
 		for k, v := range values[i*len(s.Key):][:len(s.Key)] {
-			if all = schema.AppendKeyValue(all, s.Columns[k].Type, v); p.Schema.Range != nil && p.Schema.Range.Column == p.Schema.Key[k] {
+			all = schema.AppendKeyValue(all, s.Columns[k].Type, v)
+			if p.Schema.Range != nil && p.Schema.Range.Column == p.Schema.Key[k] {
 				keys[i].Range = v.Int
 			}
 		}

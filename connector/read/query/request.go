@@ -140,7 +140,8 @@ func SplitColumns(lists []string) (names []string) {
 	for _, list := range lists {
 		for list != "" {
 			var name string
-			if name, list = where.CutList(list); name != "" {
+			name, list = where.CutList(list)
+			if name != "" {
 				names = append(names, name)
 			}
 		}
@@ -151,7 +152,8 @@ func SplitColumns(lists []string) (names []string) {
 // ParseRequest parses URL parameters.
 func ParseRequest(v url.Values) (r Request, err error) {
 	r.Columns, r.Where, r.GroupBy, r.Aggregate = SplitColumns(v["columns"]), v["where"], v["group_by"], v["aggregate"]
-	if r.TimeZone = v.Get("time_zone"); strings.HasPrefix(r.TimeZone, " ") { // an unescaped + in a URL
+	r.TimeZone = v.Get("time_zone")
+	if strings.HasPrefix(r.TimeZone, " ") { // an unescaped + in a URL
 		r.TimeZone = "+" + r.TimeZone[1:]
 	}
 	if r.At, err = ParseTime(v.Get("at")); err != nil {
@@ -165,10 +167,12 @@ func ParseRequest(v url.Values) (r Request, err error) {
 			return r, fmt.Errorf("query: limit %q: want a number of rows", text)
 		}
 	}
-	if r.Order = strings.ToLower(v.Get("order")); r.Order != "" && r.Order != OrderKey && r.Order != OrderKeyDesc {
+	r.Order = strings.ToLower(v.Get("order"))
+	if r.Order != "" && r.Order != OrderKey && r.Order != OrderKeyDesc {
 		return r, fmt.Errorf("query: order %q: want %q or %q", r.Order, OrderKey, OrderKeyDesc)
 	}
-	if r.Cursor = v.Get("cursor"); r.Cursor == "" && v.Has("cursor") { // it would return the first rows again
+	r.Cursor = v.Get("cursor")
+	if r.Cursor == "" && v.Has("cursor") { // it would return the first rows again
 		return r, errors.New("query: cursor is empty: want start, or the previous page's; a page without one is the last")
 	}
 	if text := v.Get("tablet"); text != "" {
@@ -218,7 +222,8 @@ func Bind(table string, s *schema.Schema, r Request) (*Plan, error) {
 		p.Fetch = with(p.Fetch, id)
 	}
 	for _, path := range append(paths, p.Rest.Paths()...) {
-		if p.Fetch = with(p.Fetch, path.IDs[0]); len(r.Columns) > 0 || r.Count {
+		p.Fetch = with(p.Fetch, path.IDs[0])
+		if len(r.Columns) > 0 || r.Count {
 			p.Fields = append(p.Fields, path.End())
 		}
 	}
@@ -274,7 +279,8 @@ func (p *Plan) bindWhere(table string, r Request) error {
 		}
 		all = append(all, c)
 	}
-	if p.all = where.Every(all...); r.After != nil {
+	p.all = where.Every(all...)
+	if r.After != nil {
 		if err := p.bindAfter(r); err != nil {
 			return err
 		}

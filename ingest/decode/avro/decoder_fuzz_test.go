@@ -65,7 +65,8 @@ func checkAnyRecord(t *testing.T, d *Decoder, r decode.Record) {
 	// With the longest allowed text preallocated, all other allocations must fit into ten times the
 	// record.
 	if err != nil && s.Columns[0].Type.Kind == schema.JSON {
-		if rows = preallocated; size > textExtra/20 {
+		rows = preallocated
+		if size > textExtra/20 {
 			return
 		}
 	}

@@ -40,7 +40,8 @@ func (t *Type) mayBePreset(s []byte, at int) bool {
 		return false
 	}
 	v, b, _ := t.scalar(s, at)
-	switch preset := fmt.Sprint(t.preset); t.Kind {
+	preset := fmt.Sprint(t.preset)
+	switch t.Kind {
 	case Int, Long:
 		number, err := strconv.ParseFloat(preset, 64)
 		return err != nil || number == float64(v)

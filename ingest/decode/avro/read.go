@@ -71,12 +71,14 @@ const wantKnownFields = "only fields that a column takes"
 func (d *Decoder) readFields(fields []*Plan, s []byte, at int) (next int, reason decode.Reason) {
 	for _, p := range fields {
 		if p.step == chooseBranch && at < len(s) && s[at]&0x81 == 0 && int(s[at]>>1) < len(p.parts) {
-			if p, at = p.parts[s[at]>>1], at+1; p.t.Kind == Null && p.step == skipValue {
+			p, at = p.parts[s[at]>>1], at+1
+			if p.t.Kind == Null && p.step == skipValue {
 				continue
 			}
 		}
 		next = -1
-		switch k := &d.Columns[p.column]; p.step {
+		k := &d.Columns[p.column]
+		switch p.step {
 		case longToInt64:
 			if v, end := readLong(s, at); end >= 0 {
 				k.AppendInt64(v)

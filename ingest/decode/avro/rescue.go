@@ -31,7 +31,8 @@ func (d *Decoder) misfit(reason decode.Reason, p *Plan, s []byte, at int, column
 // enter returns a field's label, and moves paths to it. A field that a column reads by an alias is
 // written with that name.
 func (w *textWriter) enter(f *Field, in *decode.PathTree) []byte {
-	if w.paths = nil; in == nil {
+	w.paths = nil
+	if in == nil {
 		return f.label
 	}
 	w.paths = in.Inside[f.Name]

@@ -49,10 +49,14 @@ func (d *Decoder) jsonCell(p *Plan, s []byte, at, column int) (next int, reason 
 	if d.Withheld != nil && d.Withheld(column, w.out[start:]) {
 		return next, ""
 	}
-	if d.Expanded += len(w.out) - start; !k.Type.Nested() {
+	d.Expanded += len(w.out) - start
+	if !k.Type.Nested() {
 		k.AppendScratch(w.out)
-	} else if reason = d.Nested(column, w.out, p.t); cap(w.out) <= rowTextMax {
-		d.rowText = w.out
+	} else {
+		reason = d.Nested(column, w.out, p.t)
+		if cap(w.out) <= rowTextMax {
+			d.rowText = w.out
+		}
 	}
 	return next, d.Took(column, at, reason)
 }
@@ -121,7 +125,8 @@ func (w *textWriter) items(t *Type, at, depth int, drops decode.Drops) (next int
 	w.out = append(w.out, brackets[0])
 	first, in := len(w.out), w.paths
 	next, reason = w.d.eachItem(t, w.s, at, func(key []byte, at int) (int, decode.Reason) {
-		if w.paths = nil; in != nil && t.Kind == Map {
+		w.paths = nil
+		if in != nil && t.Kind == Map {
 			w.paths = in.Inside[string(key)]
 		}
 		within, dropped := drops, false

@@ -234,7 +234,8 @@ func (t *Type) field(name string) int {
 // withoutNull returns a union's only non-null branch. It returns any other type unchanged.
 func (t *Type) withoutNull() (other *Type, nullable bool) {
 	rest := slices.DeleteFunc(slices.Clone(t.Branches), func(b *Type) bool { return b.Kind == Null })
-	if nullable = t.Kind == Null || len(rest) < len(t.Branches); len(rest) == 1 {
+	nullable = t.Kind == Null || len(rest) < len(t.Branches)
+	if len(rest) == 1 {
 		return rest[0], nullable
 	}
 	return t, nullable
@@ -269,7 +270,8 @@ func (t *Type) columns(above []*Type, left *int) (list []decode.Field) {
 func (f *Field) listed() decode.Field {
 	t, nullable := f.Type.withoutNull()
 	out := decode.Field{Name: f.Name, Aliases: f.aliases, Type: t.logical.ColumnType(kinds[t.Kind].column)}
-	if out.Optional = nullable || f.hasDefault; !t.isScalar() && t.Kind != Union {
+	out.Optional = nullable || f.hasDefault
+	if !t.isScalar() && t.Kind != Union {
 		out.Inner = t
 	}
 	return out

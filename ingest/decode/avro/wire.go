@@ -35,8 +35,11 @@ func ReadBytes(s []byte, at int) (b []byte, next int) {
 	var n int64
 	if at < len(s) && s[at]&0x81 == 0 {
 		n, at = int64(s[at]>>1), at+1
-	} else if n, at = readLong(s, at); at < 0 {
-		return nil, -1
+	} else {
+		n, at = readLong(s, at)
+		if at < 0 {
+			return nil, -1
+		}
 	}
 	if uint64(n) > uint64(len(s)-at) {
 		return nil, -1
@@ -54,7 +57,8 @@ func (t *Type) scalar(s []byte, at int) (v int64, b []byte, next int) {
 	case Long:
 		v, next = readLong(s, at)
 	case Int, Record:
-		if v, next = readLong(s, at); next < 0 || v != int64(int32(v)) {
+		v, next = readLong(s, at)
+		if next < 0 || v != int64(int32(v)) {
 			return 0, nil, -1
 		}
 		if t.Kind == Record {
@@ -63,7 +67,8 @@ func (t *Type) scalar(s []byte, at int) (v int64, b []byte, next int) {
 	case Bytes, String:
 		b, next = ReadBytes(s, at)
 	case Enum:
-		if v, next = readLong(s, at); uint64(v) >= uint64(len(t.symbols)) {
+		v, next = readLong(s, at)
+		if uint64(v) >= uint64(len(t.symbols)) {
 			return 0, nil, -1
 		}
 		b = t.symbols[v]
@@ -105,7 +110,8 @@ func (d *Decoder) Branch(t *Type, s []byte, at int) (branch *Type, next int, rea
 
 // readBlock reads a block's item count; 0 marks the end. next is negative if the count is invalid.
 func readBlock(s []byte, at int) (items int64, next int) {
-	if items, next = readLong(s, at); items == math.MinInt64 {
+	items, next = readLong(s, at)
+	if items == math.MinInt64 {
 		return 0, -1
 	} else if items < 0 {
 		_, next = readLong(s, next) // the block's size, unused because each item is validated anyway
@@ -125,8 +131,10 @@ func (d *Decoder) eachItem(t *Type, s []byte, at int, read func(key []byte, at i
 		}
 		for at = next; items > 0 && read != nil; items-- {
 			var key []byte
-			if next = at; t.Kind == Map {
-				if key, next = ReadBytes(s, at); next < 0 {
+			next = at
+			if t.Kind == Map {
+				key, next = ReadBytes(s, at)
+				if next < 0 {
 					return 0, d.broken(t, at)
 				}
 			}
@@ -148,7 +156,8 @@ func (d *Decoder) skip(t *Type, s []byte, at, depth int) (next int, reason decod
 	case reason != "":
 		return 0, reason
 	case t.isScalar():
-		if _, _, next = t.scalar(s, at); next < 0 {
+		_, _, next = t.scalar(s, at)
+		if next < 0 {
 			return 0, d.broken(t, at)
 		}
 		return next, ""

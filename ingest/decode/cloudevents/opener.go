@@ -141,7 +141,8 @@ func (p *Opener) data(name, value []byte) error {
 		if err != nil || value[0] != '"' {
 			return reject(decode.BadSyntax, 0, fmt.Sprintf("%s of %d bytes", name, len(value)), "text in base64")
 		}
-		if p.scratch = grown; len(grown) > from {
+		p.scratch = grown
+		if len(grown) > from {
 			p.record.Value = grown[from:]
 		}
 	case string(name) == "data" && p.json:
@@ -157,7 +158,8 @@ func (p *Opener) text(value []byte) []byte {
 	if value[0] != '"' {
 		return value
 	}
-	if value = value[1 : len(value)-1]; bytes.IndexByte(value, '\\') < 0 {
+	value = value[1 : len(value)-1]
+	if bytes.IndexByte(value, '\\') < 0 {
 		return value
 	}
 	from := len(p.scratch)

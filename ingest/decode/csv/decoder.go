@@ -60,7 +60,8 @@ func (d *Decoder) Value(data []byte) (batch.Op, decode.Reason) {
 // firstRow finds the first line with values, and sets d.last to its layout.
 func (d *Decoder) firstRow(data []byte) (csvline.Line, decode.Reason) {
 	l, row, reason := d.findRow(data)
-	switch d.last = l; {
+	d.last = l
+	switch {
 	case reason != "":
 	case !l.known && len(d.plain.names) > 0:
 		return row, d.reject(decode.BadSyntax, 0, "names that match no column",

@@ -45,7 +45,8 @@ func newLayout(o *decode.Options, names []string) *layout {
 		if name == "" || at < 0 {
 			continue
 		}
-		if l.known = true; o.Path(column) != nil {
+		l.known = true
+		if o.Path(column) != nil {
 			l.columns[at] = append(l.columns[at], column)
 		}
 	}
@@ -70,7 +71,8 @@ func settingsLayout(o *decode.Options) *layout {
 	least := 0
 	for i, c := range o.Schema.Columns {
 		if name := nameOf(*o, i); name != "" && !slices.Contains(names, name) {
-			if names = append(names, name); c.Since == 0 {
+			names = append(names, name)
+			if c.Since == 0 {
 				least = len(names)
 			}
 		}

@@ -84,7 +84,8 @@ func (d *Avro) compile(s *decode.WriterSchema) (*avroPlan, error) {
 		return nil, err
 	}
 	p := &avroPlan{root: root, record: branchOf(root, avro.Record)}
-	if p.ofCloudEvent = d.Options.CloudEvents && d.Options.Corrected(); p.record == nil && d.Options.Corrected() {
+	p.ofCloudEvent = d.Options.CloudEvents && d.Options.Corrected()
+	if p.record == nil && d.Options.Corrected() {
 		p.record = branchOf(root, avro.String) // from the outbox router
 	}
 	if p.record == nil {
@@ -220,7 +221,8 @@ func (d *Avro) side(deletion bool) *avroSide {
 
 // rowAt finds the row of a side.
 func (d *Avro) rowAt(side *avroSide) (row avroValue, found bool) {
-	if row = (avroValue{d.plan.record, d.at}); d.plan.isEnvelope() {
+	row = (avroValue{d.plan.record, d.at})
+	if d.plan.isEnvelope() {
 		row = d.parts[side.part]
 	}
 	return row, row.t != nil && row.t == side.t
@@ -232,10 +234,12 @@ func (d *Avro) readRow(value []byte, deletion bool) (found bool, reason decode.R
 	if !found {
 		return false, ""
 	}
-	if _, reason = d.plain.Read(side.row, value, row.at); deletion && !d.events.history {
+	_, reason = d.plain.Read(side.row, value, row.at)
+	if deletion && !d.events.history {
 		return true, reason
 	}
-	if d.listed = d.plan.fields; reason == "" && d.Rescuing() {
+	d.listed = d.plan.fields
+	if reason == "" && d.Rescuing() {
 		reason = d.plain.RescueRow(side.row, value, row.at)
 	}
 	return true, reason

@@ -82,7 +82,8 @@ func expect(t *testing.T, name string, f decode.Format, records []decode.Record,
 	}
 	for i, r := range records {
 		got := outcome(f, r)
-		if head, abridged := strings.CutSuffix(want[i], "..."); abridged && strings.HasPrefix(got, head) && !strings.Contains(got, "keep:") {
+		head, abridged := strings.CutSuffix(want[i], "...")
+		if abridged && strings.HasPrefix(got, head) && !strings.Contains(got, "keep:") {
 			continue
 		}
 		if !decodetest.Matches(got, want[i]) {
@@ -131,7 +132,8 @@ func TestTypesOfPostgreSQL(t *testing.T) {
 				continue
 			}
 			first, moved := want, want
-			if name := strings.Fields(c.column)[0]; want[0] != '!' {
+			name := strings.Fields(c.column)[0]
+			if want[0] != '!' {
 				first, moved = "id=1 "+name+"="+want, "id=3 "+name+"="+want
 			}
 			f := newFormat(t, form, "id int32 key;"+c.column+" null", decode.Options{})

@@ -35,8 +35,10 @@ func (d *documents) init(o *decode.Options, ofDeletion []int) {
 		if path == nil || inEnvelope != nil {
 			continue
 		}
-		if d.row.paths[column] = path; slices.Contains(ofDeletion, column) {
-			if d.deletion.paths[column] = path; path[0] == IDField {
+		d.row.paths[column] = path
+		if slices.Contains(ofDeletion, column) {
+			d.deletion.paths[column] = path
+			if path[0] == IDField {
 				d.id.paths[column] = path
 			}
 		}

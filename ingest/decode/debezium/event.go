@@ -61,13 +61,15 @@ func newEvents(row *decode.Row, e encoding) events {
 	o := &row.Options
 	unread := func(column int) bool { return o.Path(column) == nil }
 	out := events{row: row, encoding: e, key: slices.DeleteFunc(row.KeyColumns(), unread), history: o.Op == batch.Insert}
-	if out.ofDeletion = out.key; !o.Corrected() {
+	out.ofDeletion = out.key
+	if !o.Corrected() {
 		return out
 	}
 	row.Event.Origin, out.ofDeletion = originColumns(o), nil
 	for column := range o.Schema.Columns {
 		inKey, ofOrigin := slices.Contains(out.key, column), slices.Contains(row.Event.Origin, column)
-		if _, inEnvelope := paths(o, column); inKey && ofOrigin {
+		_, inEnvelope := paths(o, column)
+		if inKey && ofOrigin {
 			out.keyOrigin = append(out.keyOrigin, column)
 		} else if inKey && inEnvelope == nil {
 			out.keyInRow = append(out.keyInRow, column)
@@ -161,7 +163,8 @@ func (e *events) withhold(column int, value []byte) bool {
 	if !isUnavailable(value) && !(e.row.Options.Corrected() && isOtherUnavailable(value)) {
 		return false
 	}
-	if e.row.Unmapped(); !slices.Contains(e.withheld, column) {
+	e.row.Unmapped()
+	if !slices.Contains(e.withheld, column) {
 		e.withheld = append(e.withheld, column)
 	}
 	return true

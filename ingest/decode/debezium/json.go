@@ -92,7 +92,8 @@ func (d *JSON) value(value []byte) (batch.Op, decode.Reason) {
 	if reason := d.open(value, decode.OfValue, e); reason != "" {
 		return 0, reason
 	}
-	switch e.ofCloudEvent = d.Options.CloudEvents && d.Options.Corrected(); {
+	e.ofCloudEvent = d.Options.CloudEvents && d.Options.Corrected()
+	switch {
 	case value[e.at] == 'n': // older converters wrap tombstones, too
 		return batch.Delete, d.events.tombstone(d.Record.Key)
 	case value[e.at] != '{' && d.events.document(value, false) == nil:
@@ -112,7 +113,8 @@ func (d *JSON) Key(key []byte) decode.Reason {
 	defer d.dropLargeScratch()
 	d.listed = nil
 	d.registry.reset(d.Row)
-	if reason := d.events.tombstone(key); !d.registry.again(d.Row) {
+	reason := d.events.tombstone(key)
+	if !d.registry.again(d.Row) {
 		return reason
 	}
 	return d.events.tombstone(key)
@@ -310,7 +312,8 @@ func eachOfTextKey(key []byte, visit visitor) {
 	payload := 0
 	for c := enter(key, at); c.next(); {
 		p := partsByName[string(c.name)]
-		if s.add(p, false); p == wrappedPayload {
+		s.add(p, false)
+		if p == wrappedPayload {
 			payload = c.at
 		}
 	}

@@ -57,7 +57,8 @@ func (a *aliases) of(name []byte) string {
 			a.taken[string(a.object.name)] = true
 		}
 	}
-	if a.listed = true; a.taken[a.upper[string(name)]] {
+	a.listed = true
+	if a.taken[a.upper[string(name)]] {
 		return ""
 	}
 	return a.upper[string(name)]

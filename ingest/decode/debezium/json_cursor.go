@@ -58,7 +58,8 @@ func (c *cursor) next() bool {
 		if fault != "" {
 			return c.stop(i, fault)
 		}
-		if i = decode.Space(c.text, end); byteAt(c.text, i) != ':' {
+		i = decode.Space(c.text, end)
+		if byteAt(c.text, i) != ':' {
 			return c.stop(i, decode.BadSyntax)
 		}
 		c.name, i = name, decode.Space(c.text, i+1)

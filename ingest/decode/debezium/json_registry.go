@@ -91,7 +91,8 @@ func registeredType(node any, depth int) *connectType {
 		t.preset = string(preset)
 	}
 	properties, _ := n["properties"].(map[string]any)
-	if t.addProperties(properties, depth); len(properties) == 0 {
+	t.addProperties(properties, depth)
+	if len(properties) == 0 {
 		t.items = cmp.Or(registeredType(n["items"], depth+1), registeredType(n["additionalProperties"], depth+1))
 		t.isMap = n["items"] == nil
 	}

@@ -104,7 +104,8 @@ func parseType(text []byte, depth int) (t *connectType, err error) {
 	var name []byte
 	parameters := map[string]string{}
 	for c := enter(text, 0); err == nil && c.next(); {
-		switch value := c.value(); string(c.name) {
+		value := c.value()
+		switch string(c.name) {
 		case "type":
 			t.kind = connectKinds[string(word(value))]
 		case "field":

@@ -24,7 +24,8 @@ const (
 func (d *JSON) cell(column int, value []byte, t *connectType) decode.Reason {
 	if t != nil && t.registered && !d.Options.Edition2() {
 		d.registry.ambiguous = false
-		if reason := d.cell(column, value, nil); !d.registry.ambiguous {
+		reason := d.cell(column, value, nil)
+		if !d.registry.ambiguous {
 			return reason
 		}
 		d.ClearFault()
@@ -115,7 +116,8 @@ func (d *JSON) numberCell(column int, number []byte, t *connectType) decode.Reas
 		// Debezium chooses a unit for each column, so the connector's default would be a guess.
 		form, given := d.Options.Times[c.Name]
 		if !given {
-			if form.Unit = d.Options.TimestampUnit; form.Unit == decode.Milliseconds {
+			form.Unit = d.Options.TimestampUnit
+			if form.Unit == decode.Milliseconds {
 				d.registry.ambiguous = true
 				return d.Refuse(decode.BadType, wantUnit)
 			}

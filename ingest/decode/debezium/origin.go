@@ -25,7 +25,8 @@ func tableField(o *decode.Options, column int) string {
 		name = inRow[0]
 	}
 	name, added := strings.CutPrefix(name, flatPrefix)
-	if name = strings.TrimPrefix(name, "source_"); added && slices.Contains(TableFields, name) {
+	name = strings.TrimPrefix(name, "source_")
+	if added && slices.Contains(TableFields, name) {
 		return name
 	}
 	return ""

@@ -37,7 +37,8 @@ func parseType(text string) (c schema.Column, rest string) {
 	end := strings.IndexAny(text+"|", "{|}")
 	c, err := schema.ParseColumnType(text[:end])
 	assert.That(err == nil, "decodetest: %v", err)
-	if rest = text[end:]; !strings.HasPrefix(rest, "{") {
+	rest = text[end:]
+	if !strings.HasPrefix(rest, "{") {
 		return c, rest
 	}
 	for in := c.Innermost(); rest[0] != '}'; {
@@ -106,7 +107,8 @@ func Bounded(t testing.TB, recordBytes, freeBytes int, run func()) {
 	for range 3 {
 		runtime.ReadMemStats(&before)
 		run()
-		if runtime.ReadMemStats(&after); after.TotalAlloc-before.TotalAlloc <= uint64(10*recordBytes+freeBytes) {
+		runtime.ReadMemStats(&after)
+		if after.TotalAlloc-before.TotalAlloc <= uint64(10*recordBytes+freeBytes) {
 			return
 		}
 	}

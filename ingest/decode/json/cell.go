@@ -39,7 +39,8 @@ func (d *Decoder) cell(s []byte, i, column, depth int) (next int, reason decode.
 		}
 	case schema.String:
 		if !d.emptyNull(s, i, column) {
-			if next = decode.CopyString(s, i, k); next > 0 {
+			next = decode.CopyString(s, i, k)
+			if next > 0 {
 				d.Filled++
 				return next, ""
 			}

@@ -46,7 +46,8 @@ func New(o decode.Options) (*Decoder, error) {
 		return nil, err
 	}
 	d.Wants, d.KeyColumn = wants, d.keyColumn
-	if d.compile(); o.Rescue != "" {
+	d.compile()
+	if o.Rescue != "" {
 		d.paths = o.RescueTree()
 	}
 	return d, nil
@@ -113,7 +114,8 @@ func (d *Decoder) Value(value []byte) (batch.Op, decode.Reason) {
 // Object is Value for an object that package translate has written. Options.Op is its operation.
 func (d *Decoder) Object(s []byte) (batch.Op, decode.Reason) {
 	n := &d.root
-	if d.listed = nil; d.Options.Op == batch.Delete {
+	d.listed = nil
+	if d.Options.Op == batch.Delete {
 		n = cmp.Or(d.deleted, n)
 	}
 	defer d.dropLargeScratch()
@@ -176,7 +178,8 @@ func (d *Decoder) documentAs(s []byte, i int, n *fieldTree, op batch.Op) (batch.
 	if reason != "" {
 		return op, reason
 	}
-	if next = decode.Space(s, next); next != len(s) && (d.Options.Rules == decode.FirstRules || !onlyEnd(s[next:])) {
+	next = decode.Space(s, next)
+	if next != len(s) && (d.Options.Rules == decode.FirstRules || !onlyEnd(s[next:])) {
 		return op, d.Stop(decode.BadSyntax, -1, next, "nothing after the object")
 	}
 	if d.paths != nil && op != batch.Delete && d.Rescuing() {
@@ -197,7 +200,8 @@ func (d *Decoder) object(s []byte, i int, n *fieldTree, depth int) (next int, re
 	last := len(n.fields) // index of the previous field; len(n.fields) means none
 	for {
 		var end runEnd
-		if i, last, end = d.run(s, i, n, last); end == afterObject {
+		i, last, end = d.run(s, i, n, last)
+		if end == afterObject {
 			return i, ""
 		}
 		if end == atKey {
@@ -220,7 +224,8 @@ func (d *Decoder) object(s []byte, i int, n *fieldTree, depth int) (next int, re
 		if s[i] != ',' {
 			return 0, d.Stop(decode.BadSyntax, -1, i, ", or }")
 		}
-		if i++; i < len(s) && s[i] <= ' ' {
+		i++
+		if i < len(s) && s[i] <= ' ' {
 			i = decode.Space(s, i)
 		}
 	}
@@ -256,7 +261,8 @@ func (d *Decoder) pair(s []byte, i int, n *fieldTree, last, depth int) (next, fi
 		if fault != "" {
 			return 0, 0, d.Stop(fault, -1, i, "")
 		}
-		if d.Unmapped(); n.notes && s[i] != 'n' {
+		d.Unmapped()
+		if n.notes && s[i] != 'n' {
 			d.unknown = true
 		}
 		return next, last, ""
@@ -285,7 +291,8 @@ func (d *Decoder) fieldName(s []byte, i int, n *fieldTree) (f, next int, reason 
 		if d.name, ok = decode.AppendUnescaped(d.name[:0], name); !ok && d.Options.Rules == decode.FirstRules {
 			return 0, 0, d.Stop(decode.BadUTF8, -1, at, "")
 		}
-		if name = d.name; !ok {
+		name = d.name
+		if !ok {
 			name = nil // no column's name has an unpaired surrogate
 			if n.notes {
 				d.listed = unnamed
@@ -337,7 +344,8 @@ func (d *Decoder) field(s []byte, i int, f *field, depth int) (next int, reason 
 	}
 	if f.child != nil {
 		if i >= len(s) || s[i] != '{' {
-			if next, reason = 0, ""; d.Options.Rules != decode.FirstRules {
+			next, reason = 0, ""
+			if d.Options.Rules != decode.FirstRules {
 				next, reason = d.objectInString(s, i, f, depth)
 			}
 			if next == 0 && reason == "" {

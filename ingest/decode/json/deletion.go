@@ -123,7 +123,8 @@ func (d *Decoder) plainKey(key []byte) decode.Reason {
 	if i < len(key) && key[i] == '{' {
 		next, reason := d.object(key, i, &d.key, 1)
 		if reason == "" {
-			if next = decode.Space(key, next); next != len(key) {
+			next = decode.Space(key, next)
+			if next != len(key) {
 				reason = d.Stop(decode.BadSyntax, -1, next, "nothing after the object")
 			}
 		}

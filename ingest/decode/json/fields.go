@@ -83,7 +83,8 @@ type field struct {
 
 // add maps the path names to column.
 func (n *fieldTree) add(names []string, column int) {
-	if f := n.field(names[0]); len(names) == 1 {
+	f := n.field(names[0])
+	if len(names) == 1 {
 		f.columns = append(f.columns, column)
 	} else {
 		f.enter().add(names[1:], column)

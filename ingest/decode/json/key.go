@@ -107,7 +107,8 @@ func membersOf(object []byte, name string) (members int, value []byte) {
 		return 0, nil
 	}
 	for found, at := range decode.FieldsOf(object, 0) {
-		if members++; string(found) == name {
+		members++
+		if string(found) == name {
 			end, _ := decode.SkipValue(object, at, 0)
 			value = object[at:end]
 		}

@@ -39,7 +39,8 @@ func (d *Decoder) run(s []byte, i int, n *fieldTree, last int) (next, field int,
 		}
 		if word := binary.LittleEndian.Uint64(s[i:]); word&p.mask != p.head || p.size > 8 && !p.endsAt(s, i) {
 			f = int(*n.guess(s[i:]))
-			if p = &n.patterns[f]; word&p.mask != p.head || p.size > 8 && !p.endsAt(s, i) || p.size == 0 {
+			p = &n.patterns[f]
+			if word&p.mask != p.head || p.size > 8 && !p.endsAt(s, i) || p.size == 0 {
 				break
 			}
 			n.nextField[last] = int32(f)
@@ -55,18 +56,21 @@ func (d *Decoder) run(s []byte, i int, n *fieldTree, last int) (next, field int,
 		if j < len(s) && s[j] == ' ' {
 			j++
 		}
-		if j = d.plain(s, j, k, p); j == 0 {
+		j = d.plain(s, j, k, p)
+		if j == 0 {
 			break
 		}
 		filled++
 		last = f
-		if i = j; i >= len(s) {
+		i = j
+		if i >= len(s) {
 			d.Filled = filled
 			return i, last, afterValue
 		}
 		switch s[i] {
 		case ',':
-			if i++; i < len(s) && s[i] == ' ' {
+			i++
+			if i < len(s) && s[i] == ' ' {
 				i++
 			}
 		case '}':

@@ -31,7 +31,8 @@ func TestRunAgrees(t *testing.T) {
 		a, b := batch.NewBuilder(s.Columns, 64), batch.NewBuilder(s.Columns, 64)
 		good := 0
 		for i, event := range eventRecords(20_000) {
-			if event = vary(rng, event); i%64 == 0 {
+			event = vary(rng, event)
+			if i%64 == 0 {
 				a.Reset()
 				b.Reset()
 			}

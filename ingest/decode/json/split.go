@@ -33,7 +33,8 @@ func (d *Decoder) SplitArrays(s []byte, to *decode.Batches) decode.Reason {
 	}
 	s = s[:i+len(bytes.TrimRight(s[i:], " \t\r\n\x00"))]
 	path := to.Arrays[0]
-	if i = decode.Space(s, i); len(path) == 0 && i < len(s) && s[i] == '{' {
+	i = decode.Space(s, i)
+	if len(path) == 0 && i < len(s) && s[i] == '{' {
 		return d.splitLines(s, i, to)
 	}
 	end, reason := d.splitAt(s, i, path, 0, to)
@@ -67,10 +68,12 @@ func (d *Decoder) splitAt(s []byte, i int, path []string, level int, to *decode.
 	found := false
 	next, reason = d.eachMember(s, i, func(i int) (int, decode.Reason) {
 		name, colon, fault := decode.StringAt(s, i, new([]byte))
-		if colon = decode.Space(s, colon); fault != "" || colon == len(s) || s[colon] != ':' {
+		colon = decode.Space(s, colon)
+		if fault != "" || colon == len(s) || s[colon] != ':' {
 			return 0, d.Stop(decode.BadSyntax, -1, i, "a field name and a colon")
 		}
-		if i = decode.Space(s, colon+1); string(name) != path[0] {
+		i = decode.Space(s, colon+1)
+		if string(name) != path[0] {
 			return d.skipToken(s, i)
 		} else if found {
 			return 0, d.NoArray("that field twice", i)
@@ -88,7 +91,8 @@ func (d *Decoder) splitAt(s []byte, i int, path []string, level int, to *decode.
 // next token.
 func (d *Decoder) eachMember(s []byte, i int, read func(int) (int, decode.Reason)) (next int, reason decode.Reason) {
 	closer := s[i] + 2 // in ASCII, } is { plus 2, and ] is [ plus 2
-	if next = decode.Space(s, i+1); next < len(s) && s[next] == closer {
+	next = decode.Space(s, i+1)
+	if next < len(s) && s[next] == closer {
 		i = next
 	}
 	for s[i] != closer {

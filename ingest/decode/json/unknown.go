@@ -39,13 +39,17 @@ func (d *Decoder) list(s []byte, i int, n *fieldTree) (fields []decode.Field) {
 		}
 		f := decode.Field{Optional: true}
 		if x, known := n.index[string(name)]; known {
-			if f.Type, f.Fields = d.listKnown(s, at, &n.fields[x]); !f.Type.Valid() {
+			f.Type, f.Fields = d.listKnown(s, at, &n.fields[x])
+			if !f.Type.Valid() {
 				continue
 			}
 		} else if !n.notes || d.deleted != nil && string(name) == deletedField {
 			continue
-		} else if f = decode.FieldFor("", valueAt(s, at), d.Options.EmptyAsNull); !f.Type.Valid() && len(fields) >= listedMax/2 {
-			continue
+		} else {
+			f = decode.FieldFor("", valueAt(s, at), d.Options.EmptyAsNull)
+			if !f.Type.Valid() && len(fields) >= listedMax/2 {
+				continue
+			}
 		}
 		f.Name = string(name)
 		if before, twice := listed[f.Name]; twice {
@@ -71,7 +75,8 @@ func (d *Decoder) listKnown(s []byte, i int, f *field) (t schema.Type, below []d
 		i = decode.Space(s, 0)
 	}
 	if i < len(s) && s[i] == '{' {
-		if below = d.list(s, i, f.child); len(below) > 0 {
+		below = d.list(s, i, f.child)
+		if len(below) > 0 {
 			t.Kind = schema.JSON
 		}
 	}

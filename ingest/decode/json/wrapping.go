@@ -77,7 +77,8 @@ func onlyEnd(s []byte) bool {
 // string, or an empty array, which is how PHP writes an empty object. next is 0 for anything else.
 func (d *Decoder) objectInString(s []byte, i int, f *field, depth int) (next int, reason decode.Reason) {
 	if i < len(s) && s[i] == '[' {
-		if i = decode.Space(s, i+1); i < len(s) && s[i] == ']' {
+		i = decode.Space(s, i+1)
+		if i < len(s) && s[i] == ']' {
 			return i + 1, ""
 		}
 		return 0, ""

@@ -98,7 +98,8 @@ func (t *target) add(path []string, column int) {
 
 // rejectUnknown marks the binding as strict. above is the path to its message.
 func (b *binding) rejectUnknown(o *decode.Options, above []string) {
-	if b.strict = b.message.meaning == object; !b.strict {
+	b.strict = b.message.meaning == object
+	if !b.strict {
 		return
 	}
 	for i := range b.message.fields {

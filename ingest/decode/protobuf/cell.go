@@ -69,7 +69,8 @@ func (d *Decoder) textCell(column int, source decode.Composite, reason decode.Re
 }
 
 func (d *Decoder) messageCell(column int, m *message, data []byte) decode.Reason {
-	if d.text = d.text[:0]; m.meaning == object || d.Columns[column].Type.Kind == schema.JSON || d.Columns[column].Type.Nested() {
+	d.text = d.text[:0]
+	if m.meaning == object || d.Columns[column].Type.Kind == schema.JSON || d.Columns[column].Type.Nested() {
 		return d.textCell(column, m, d.writeMessage(m, data))
 	}
 	slots, reason := d.scan(m, data, false)

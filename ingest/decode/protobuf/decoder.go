@@ -56,7 +56,8 @@ func New(o decode.Options) (d *Decoder, err error) {
 	}
 	d.Wants = map[decode.Reason]string{decode.BadSyntax: "a Protobuf message", decode.NoValue: "a Protobuf message"}
 	d.KeyColumn = d.keyColumn
-	if d.key = d.KeyColumns(); o.Rescue != "" {
+	d.key = d.KeyColumns()
+	if o.Rescue != "" {
 		d.paths = o.RescueTree()
 	}
 	d.values, err = decode.NewPlans(&d.Row, decode.OfValue, decode.Protobuf, func(s *decode.WriterSchema) (*file, error) {
@@ -78,7 +79,8 @@ func New(o decode.Options) (d *Decoder, err error) {
 // Value implements decode.Format.
 func (d *Decoder) Value(data []byte) (batch.Op, decode.Reason) {
 	r, body, reason := d.openValue(data)
-	if d.last = r; reason != "" {
+	d.last = r
+	if reason != "" {
 		return 0, reason
 	}
 	return d.readRow(r, data, body)
@@ -130,7 +132,8 @@ func (d *Decoder) Describe(text []byte, _ int) string {
 
 // finish completes a value or key whose body starts at bodyAt.
 func (d *Decoder) finish(reason decode.Reason, bodyAt int) decode.Reason {
-	if d.entries = d.entries[:0]; max(cap(d.text), cap(d.entries), cap(d.slots)) > scratchMax {
+	d.entries = d.entries[:0]
+	if max(cap(d.text), cap(d.entries), cap(d.slots)) > scratchMax {
 		d.text, d.entries, d.slots = nil, nil, nil
 	}
 	if reason == "" {
@@ -141,7 +144,8 @@ func (d *Decoder) finish(reason decode.Reason, bodyAt int) decode.Reason {
 
 // spend charges bytes to the record's budget.
 func (d *Decoder) spend(bytes int) decode.Reason {
-	if d.allowed -= bytes; d.allowed < 0 {
+	d.allowed -= bytes
+	if d.allowed < 0 {
 		return d.tooLarge()
 	}
 	return ""
@@ -249,7 +253,8 @@ func (d *Decoder) lookUp(key mapKey, entries values) decode.Reason {
 
 // rejected records that a column does not accept a field.
 func (d *Decoder) rejected(reason decode.Reason, column int, f *field) decode.Reason {
-	if d.column = column; d.Fault.Got != "" {
+	d.column = column
+	if d.Fault.Got != "" {
 		return reason
 	}
 	kind := f.kind.String()

@@ -39,7 +39,8 @@ func BenchmarkEvent(b *testing.B) {
 		return func(b *testing.B) {
 			rows, r := batch.NewBuilder(f.AsRow().Options.Schema.Columns, 4096), &decode.Record{}
 			for i := 0; b.Loop(); i++ {
-				if r.Value = records[i%count]; i%4096 == 0 {
+				r.Value = records[i%count]
+				if i%4096 == 0 {
 					rows.Reset()
 				}
 				must(decode.Decode(f, r, rows))

@@ -17,7 +17,8 @@ func (d *Decoder) isTrue(m *message, f *field, data []byte) bool {
 		return false
 	}
 	s := slots[f.slot]
-	if data = data[s.from:s.to]; f.message != nil {
+	data = data[s.from:s.to]
+	if f.message != nil {
 		return f.message.meaning == wrapper && d.isTrue(f.message, &f.message.fields[0], data)
 	}
 	return string(data) == "true" || f.kind == protoreflect.BoolKind && s.n != 0

@@ -59,7 +59,8 @@ func (f *file) root(d protoreflect.MessageDescriptor) *root {
 	r := f.roots[d.FullName()]
 	if r == nil {
 		m, err := messages{}.compile(d)
-		if r = (&root{err: err}); err == nil {
+		r = (&root{err: err})
+		if err == nil {
 			r.binding = f.bind(m)
 		}
 		f.roots[d.FullName()] = r
@@ -81,7 +82,8 @@ func (f *file) follow(path []byte, byText bool) (r *root, size int) {
 	var m protoreflect.MessageDescriptor
 	for siblings := f.descriptor.Messages(); count > 0; count-- {
 		position, n := binary.Varint(path[size:])
-		if m = declared(siblings, position, f.unwritten); m == nil || !byText {
+		m = declared(siblings, position, f.unwritten)
+		if m == nil || !byText {
 			m = numbered(siblings, position)
 		}
 		if n <= 0 || m == nil {
@@ -102,7 +104,8 @@ func (d *Decoder) open(plans *decode.Plans[*file], data []byte) (r *root, body [
 	switch {
 	case frame.Given && decode.HasGlueHeader(data) && d.Options.Corrected(): // no field has the tag 3
 		index, n := binary.Uvarint(data[decode.GlueBytes:])
-		if r, size = f.usual, decode.GlueBytes+n; n <= 0 || index != f.glueIndex {
+		r, size = f.usual, decode.GlueBytes+n
+		if n <= 0 || index != f.glueIndex {
 			d.Fault.Got = "AWS Glue's header for another message than " + r.message.name
 			return nil, nil, d.Stop(decode.BadSchema, -1, decode.GlueBytes,
 				"the producer's complete schema in schema_file, and its message")

@@ -83,7 +83,8 @@ func TestLengthPrefixIsToldFromChance(t *testing.T) {
 			misreadBefore++
 		}
 	}
-	if t.Log(lookalikes, misreadBefore); lookalikes < 100 || misreadBefore < 20 {
+	t.Log(lookalikes, misreadBefore)
+	if lookalikes < 100 || misreadBefore < 20 {
 		t.Errorf("only %d bare messages start with their length, and the old rules misread only %d", lookalikes, misreadBefore)
 	}
 }

@@ -71,7 +71,8 @@ func (d *Decoder) writeRow(m *message, data []byte, paths *decode.PathTree, hidd
 func (d *Decoder) writeUndeclared(m *message, data []byte) {
 	for at := 0; at < len(data); {
 		tag, n, from, to, next := consume(data, at)
-		if at = next; m.byNumber(tag>>3) != nil {
+		at = next
+		if m.byNumber(tag>>3) != nil {
 			continue
 		}
 		d.comma()

@@ -93,13 +93,15 @@ func (d *Decoder) straightCell(s *step, data []byte) int {
 	}
 	n, size := uint64(data[0]), 1
 	if n >= 0x80 {
-		if n, size = protowire.ConsumeVarint(data); size < 0 {
+		n, size = protowire.ConsumeVarint(data)
+		if size < 0 {
 			return 0
 		}
 	}
 	switch s.kind {
 	case schema.String:
-		if data = data[size:]; n == 0 || n > uint64(len(data)) || !utf8.Valid(data[:n]) {
+		data = data[size:]
+		if n == 0 || n > uint64(len(data)) || !utf8.Valid(data[:n]) {
 			return 0
 		}
 		k.AppendBytes(data[:n])
@@ -132,7 +134,8 @@ func (d *Decoder) anyStep(s *step, data []byte, at int, oneofs *uint64) int {
 		}
 		found, at = slot{n, int32(from), int32(to), first, found.count + 1}, next
 	}
-	if bit := uint64(1) << (f.oneof & 63); found.count > 0 && f.oneof != 0 {
+	bit := uint64(1) << (f.oneof & 63)
+	if found.count > 0 && f.oneof != 0 {
 		if *oneofs&bit != 0 {
 			return -1
 		}

@@ -22,7 +22,8 @@ type slot struct {
 // scan locates the fields of a message. The caller frees the slots with release, in LIFO order.
 // strict rejects fields that the schema does not have.
 func (d *Decoder) scan(m *message, data []byte, strict bool) ([]slot, decode.Reason) {
-	if d.depth++; d.depth > depthMax {
+	d.depth++
+	if d.depth > depthMax {
 		return nil, d.Refuse(decode.TooDeep, fmt.Sprintf("at most %d levels of messages", depthMax))
 	}
 	if d.used+m.slots > len(d.slots) {
@@ -86,14 +87,16 @@ func consume(data []byte, at int) (tag, n uint64, from, to, next int) {
 	if tag >= 0x80 {
 		tag, size = protowire.ConsumeVarint(data[at:])
 	}
-	if at += size; size < 0 || tag < 8 || tag>>3 > uint64(protowire.MaxValidNumber) || at >= len(data) {
+	at += size
+	if size < 0 || tag < 8 || tag>>3 > uint64(protowire.MaxValidNumber) || at >= len(data) {
 		return 0, 0, 0, 0, -1
 	}
 	wire := protowire.Type(tag & 7)
 	switch {
 	case wire == protowire.StartGroupType:
 		var body []byte
-		if body, size = protowire.ConsumeGroup(protowire.Number(tag>>3), data[at:]); size >= 0 {
+		body, size = protowire.ConsumeGroup(protowire.Number(tag>>3), data[at:])
+		if size >= 0 {
 			return tag, 0, at, at + len(body), at + size
 		}
 	case data[at] < 0x80 && (wire == protowire.VarintType || wire == protowire.BytesType):
@@ -101,7 +104,8 @@ func consume(data []byte, at int) (tag, n uint64, from, to, next int) {
 	default:
 		n, size = consumeNumber(wire, data[at:])
 	}
-	switch at += size; {
+	at += size
+	switch {
 	case size < 0 || wire == protowire.BytesType && n > uint64(len(data)-at):
 		return 0, 0, 0, 0, -1
 	case wire == protowire.BytesType:
@@ -156,7 +160,8 @@ func (v *values) next() bool {
 		v.packed = v.data[from:to]
 	}
 	n, size := consumeNumber(v.field.wire, v.packed)
-	if v.damaged = size < 0; v.damaged {
+	v.damaged = size < 0
+	if v.damaged {
 		return false
 	}
 	v.n, v.packed = n, v.packed[size:]

@@ -188,7 +188,8 @@ func named(file protoreflect.FileDescriptor, name string) (protoreflect.MessageD
 func declared(siblings protoreflect.MessageDescriptors, position int64, unwritten implied) protoreflect.MessageDescriptor {
 	for i := range siblings.Len() {
 		if m := siblings.Get(i); !unwritten[m.FullName()] {
-			if position--; position == -1 && !m.IsMapEntry() {
+			position--
+			if position == -1 && !m.IsMapEntry() {
 				return m
 			}
 		}
@@ -208,7 +209,8 @@ func numbered(siblings protoreflect.MessageDescriptors, position int64) protoref
 	}
 	for i := range siblings.Len() {
 		if m := siblings.Get(i); !m.IsMapEntry() {
-			if position--; position < 0 {
+			position--
+			if position < 0 {
 				return m
 			}
 		}

@@ -19,7 +19,8 @@ func (d *Decoder) Element(b []byte) (batch.Op, decode.Reason) { return decode.Re
 
 // SplitArrays implements decode.ArraySplitter.
 func (d *Decoder) SplitArrays(data []byte, to *decode.Batches) decode.Reason {
-	if d.last = nil; d.Options.Given.LengthPrefixed && d.Options.Rows == decode.WholeValue {
+	d.last = nil
+	if d.Options.Given.LengthPrefixed && d.Options.Rows == decode.WholeValue {
 		return d.splitPrefixed(data, to)
 	}
 	r, body, reason := d.openValue(data)
@@ -73,7 +74,8 @@ func (d *Decoder) splitField(r *root, all values, at, level int, to *decode.Batc
 
 // ReadElement implements decode.ArraySplitter.
 func (d *Decoder) ReadElement(e *decode.Element) (batch.Op, decode.Reason) {
-	if d.last = e.Type.(*root); d.last.unbound {
+	d.last = e.Type.(*root)
+	if d.last.unbound {
 		d.last.binding, d.last.unbound = d.bindValue(d.last.message), false
 	}
 	d.begin(e.Bytes)

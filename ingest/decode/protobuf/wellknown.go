@@ -131,7 +131,8 @@ var zero = []byte{0}
 
 // decimalOf returns the unscaled value and the scale of a decimal.
 func decimalOf(data []byte, s []slot) (unscaled []byte, scale int) {
-	if unscaled = data[s[0].from:s[0].to]; len(unscaled) == 0 {
+	unscaled = data[s[0].from:s[0].to]
+	if len(unscaled) == 0 {
 		unscaled = zero
 	}
 	return unscaled, int(s[2].small())

@@ -39,7 +39,8 @@ func New(o decode.Options) (d *Decoder, err error) {
 		}
 	}
 	if d.columns == nil {
-		if d.columns = free; len(free) != 1 {
+		d.columns = free
+		if len(free) != 1 {
 			return nil, errors.New("decode: format raw needs one column for the value: name it with fields: {COLUMN: value}")
 		}
 	}

@@ -58,12 +58,14 @@ func New(o decode.Options) (decode.Format, error) {
 		}
 		// A field of the event becomes a field of each row, whose name is the entire path.
 		if field := o.Fields[c.Name]; strings.HasPrefix(field, decode.EnclosingPrefix) {
-			if o.Fields[c.Name] = decode.JoinPath([]string{field}); !o.Unread[i] && !slices.Contains(t.outer, field) {
+			o.Fields[c.Name] = decode.JoinPath([]string{field})
+			if !o.Unread[i] && !slices.Contains(t.outer, field) {
 				t.outer = append(t.outer, field)
 			}
 		} else if path != nil && !o.Dropped(path) {
 			t.tree.Add(path, i)
-			if t.columns = append(t.columns, i); inKey {
+			t.columns = append(t.columns, i)
+			if inKey {
 				t.key = append(t.key, i)
 			}
 		}
@@ -245,7 +247,8 @@ func (t *translator) check(c *change) (former Object, _ error) {
 	}
 	if c.action == merge && (moved || t.tested) { // the table may not have the row
 		got := "a partial update of a row that where may have left out"
-		if c.row = c.row.or(c.before); moved {
+		c.row = c.row.or(c.before)
+		if moved {
 			c.action, got = upsert, "a partial update that changes the primary key"
 		}
 		has := c.row.names()

@@ -34,8 +34,10 @@ func (t *translator) patch(update Object) (row Object, ok bool) {
 		path, at := strings.Split(string(m.Name), "."), &t.tree
 		for i := 0; i < len(path)-1 && at != nil; i++ {
 			literal := at.Inside[strings.Join(path[i:], ".")] != nil // a name with a dot is written in the same way
-			if at = at.Inside[path[i]]; literal || at != nil && at.Columns != nil || at == nil && t.keepsUnknown {
-				if at = nil; !t.options.Dropped(path) {
+			at = at.Inside[path[i]]
+			if literal || at != nil && at.Columns != nil || at == nil && t.keepsUnknown {
+				at = nil
+				if !t.options.Dropped(path) {
 					return nil, false
 				}
 			}
@@ -65,7 +67,8 @@ func nest(edits []edit, tree *decode.PathTree) (o Object, ok bool) {
 			edits = edits[1:]
 			value, ok = replacing(value, tree.Inside[name], false)
 		}
-		if o = append(o, Member{[]byte(name), value}); !ok {
+		o = append(o, Member{[]byte(name), value})
+		if !ok {
 			return nil, false
 		}
 	}

@@ -66,7 +66,8 @@ func (t *types) read(text []byte, takesText func(name string) bool) {
 	*t = types{text: string(text), kinds: map[string]schema.Kind{}}
 	for _, m := range parse(text) {
 		f := mysqlField(string(m.Name), string(Content(m.Value)))
-		if t.fields = append(t.fields, f); !takesText(f.Name) {
+		t.fields = append(t.fields, f)
+		if !takesText(f.Name) {
 			t.kinds[f.Name] = f.Type.Kind
 		}
 	}

@@ -21,7 +21,8 @@ type Member struct{ Name, Value []byte }
 // text is its JSON. Both are nil if the value is not a JSON object.
 func Open(value []byte) (event Object, text []byte) {
 	text = objectText(validated(value))
-	if event = parse(text); len(event) == 2 && event.get("schema") != nil && event.get("payload") != nil {
+	event = parse(text)
+	if len(event) == 2 && event.get("schema") != nil && event.get("payload") != nil {
 		text = objectText(event.get("payload"))
 		event = parse(text)
 	}
@@ -48,7 +49,8 @@ func objectText(v []byte) []byte {
 }
 
 func parse(v []byte) (o Object) {
-	if v = objectText(v); v != nil {
+	v = objectText(v)
+	if v != nil {
 		o = make(Object, 0, 16)
 	}
 	for m := decode.MembersOf(v); m.Next(); {

@@ -27,16 +27,19 @@ type Record struct {
 // Parse reports false unless s is exactly one record. The result aliases s.
 func Parse(s []byte) (r Record, ok bool) {
 	at := 0
-	if r.Row, at = avro.ReadBytes(s, 0); at < 0 {
+	r.Row, at = avro.ReadBytes(s, 0)
+	if at < 0 {
 		return r, false
 	}
 	timestamp, n := binary.Varint(s[at:])
-	if at += n; n <= 0 || at == len(s) || s[at] > 1 {
+	at += n
+	if n <= 0 || at == len(s) || s[at] > 1 {
 		return r, false
 	}
 	r.Timestamp, r.Delete, at = timestamp, s[at] == 1, at+1
 	for _, field := range []*[]byte{&r.Value, &r.Qualifier, &r.Family, &r.Table} {
-		if *field, at = avro.ReadBytes(s, at); at < 0 {
+		*field, at = avro.ReadBytes(s, at)
+		if at < 0 {
 			return r, false
 		}
 	}

@@ -72,7 +72,8 @@ func (t *translator) Translate(record *decode.Record, out *translate.Rows) error
 		}
 	default:
 		t.object = append(decode.AppendQuoted(t.object, []byte(cell)), ":0,"...)
-		if types = []decode.Field{translate.Field(cell, KindOf(r.Value))}; IsZero(r.Value) {
+		types = []decode.Field{translate.Field(cell, KindOf(r.Value))}
+		if IsZero(r.Value) {
 			types[0].Type.Kind = schema.Binary // a wrong guess would misread all later values
 		}
 	}
@@ -81,7 +82,8 @@ func (t *translator) Translate(record *decode.Record, out *translate.Rows) error
 	b = append(decode.AppendQuoted(b, []byte(t.cellVersions.Name)), versions...)
 	b = append(decode.AppendQuoted(b, []byte(cell)), ':')
 	b = append(strconv.AppendInt(b, r.Timestamp, 10), "}}}"...)
-	if out.Add(batch.Merge, b, types); cap(b) > translate.KeptBytesMax {
+	out.Add(batch.Merge, b, types)
+	if cap(b) > translate.KeptBytesMax {
 		b = nil
 	}
 	t.object = b

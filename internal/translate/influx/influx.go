@@ -98,7 +98,8 @@ func (l *line) read(d *lineprotocol.Decoder, recorded int64) error {
 		return err
 	}
 	text, err := d.TimeBytes()
-	if l.row = append(l.row, `,"time":`...); text != nil {
+	l.row = append(l.row, `,"time":`...)
+	if text != nil {
 		l.time, err = strconv.ParseInt(string(text), 10, 64)
 		l.row = strconv.AppendInt(l.row, l.time, 10) // the column applies the connector's unit
 	} else if recorded > 0 {
@@ -119,7 +120,8 @@ func (l *line) readFields(d *lineprotocol.Decoder) error {
 			key = append([]byte("field_"), key...)
 		}
 		l.signature = append(append(append(l.signature, byte(v.Kind())+'a'), key...), '\n')
-		switch l.row = append(decode.AppendQuoted(append(l.row, ','), key), ':'); v.Kind() {
+		l.row = append(decode.AppendQuoted(append(l.row, ','), key), ':')
+		switch v.Kind() {
 		case lineprotocol.String:
 			l.row = decode.AppendQuoted(l.row, v.BytesV())
 		case lineprotocol.Int:
@@ -150,7 +152,8 @@ func (t *translator) typesOf(signature []byte) []decode.Field {
 		f.Unsigned = kind == lineprotocol.Uint
 		types = append(types, f)
 	}
-	if t.bytes += len(signature); t.bytes > signatureBytesMax {
+	t.bytes += len(signature)
+	if t.bytes > signatureBytesMax {
 		t.types, t.bytes = map[string][]decode.Field{}, len(signature)
 	}
 	t.types[string(signature)] = types

@@ -51,8 +51,10 @@ func (r *rewriter) more() bool {
 	if !r.ok() {
 		return false
 	}
-	if r.at = decode.Space(r.json, r.at); r.json[r.at] != '}' && r.json[r.at] != ']' {
-		if r.at = decode.Space(r.json, r.at+1); r.json[r.at] != '}' && r.json[r.at] != ']' {
+	r.at = decode.Space(r.json, r.at)
+	if r.json[r.at] != '}' && r.json[r.at] != ']' {
+		r.at = decode.Space(r.json, r.at+1)
+		if r.json[r.at] != '}' && r.json[r.at] != ']' {
 			return true
 		}
 	}
@@ -79,7 +81,8 @@ func (r *rewriter) message(m *message) {
 		if !r.ok() {
 			return
 		}
-		switch r.at = decode.Space(r.json, decode.Space(r.json, r.at)+1); {
+		r.at = decode.Space(r.json, decode.Space(r.json, r.at)+1)
+		switch {
 		case r.json[r.at] == 'n':
 			r.token()
 		case f == nil:
@@ -99,7 +102,8 @@ func (r *rewriter) message(m *message) {
 
 func (r *rewriter) value(f *field) {
 	first, valid := r.json[r.at], false
-	switch r.wire = protowire.AppendTag(r.wire, f.number, f.wire); {
+	r.wire = protowire.AppendTag(r.wire, f.number, f.wire)
+	switch {
 	case f.message != nil && first == '{':
 		at := len(r.wire)
 		r.wire = append(r.wire, 0, 0, 0, 0, 0) // a varint may have more bytes than it needs
@@ -151,7 +155,8 @@ func (f *field) appendParsed(to []byte, text string) (_ []byte, valid bool) {
 		if v, err = strconv.ParseInt(text, 10, 64); err != nil && f.enum != nil && f.enum.ByName(protoreflect.Name(text)) != nil {
 			v, err = int64(f.enum.ByName(protoreflect.Name(text)).Number()), nil
 		}
-		if n = uint64(v); f.kind == protoreflect.Sint32Kind {
+		n = uint64(v)
+		if f.kind == protoreflect.Sint32Kind {
 			n = protowire.EncodeZigZag(v)
 		}
 	}

@@ -74,13 +74,15 @@ func (g *generator) fill(m protoreflect.Message, depth int) {
 	for fields, i := m.Descriptor().Fields(), 0; i < fields.Len(); i++ {
 		f := fields.Get(i)
 		if one := f.ContainingOneof(); one != nil && !one.IsSynthetic() {
-			if f = one.Fields().Get(g.IntN(one.Fields().Len())); m.WhichOneof(one) != nil {
+			f = one.Fields().Get(g.IntN(one.Fields().Len()))
+			if m.WhichOneof(one) != nil {
 				continue
 			}
 		} else if !needed.MatchString(string(f.Name())) && (g.IntN(3) == 0 || depth > 10) {
 			continue
 		}
-		if g.filled[f.FullName()] = true; strings.HasSuffix(string(f.Name()), "_strindex") {
+		g.filled[f.FullName()] = true
+		if strings.HasSuffix(string(f.Name()), "_strindex") {
 			continue
 		} else if !f.IsList() {
 			m.Set(f, g.value(f, m.NewField(f), depth))
@@ -106,7 +108,8 @@ func (g *generator) value(f protoreflect.FieldDescriptor, v protoreflect.Value, 
 	case string:
 		v = protoreflect.ValueOf(text + "\"é\n")
 	case []byte:
-		if v, text = protoreflect.ValueOf([]byte(text+"\xff")), hex.EncodeToString([]byte(text+"\xff")); f.Name() == "bytes_value" {
+		v, text = protoreflect.ValueOf([]byte(text+"\xff")), hex.EncodeToString([]byte(text+"\xff"))
+		if f.Name() == "bytes_value" {
 			text = base64.StdEncoding.EncodeToString(v.Bytes())
 		}
 	case float64:
@@ -118,7 +121,8 @@ func (g *generator) value(f protoreflect.FieldDescriptor, v protoreflect.Value, 
 	case uint32:
 		v = protoreflect.ValueOf(uint32(n))
 	case uint64:
-		if v = protoreflect.ValueOf(uint64(n)); strings.HasSuffix(string(f.Name()), "_nano") {
+		v = protoreflect.ValueOf(uint64(n))
+		if strings.HasSuffix(string(f.Name()), "_nano") {
 			v, text = protoreflect.ValueOf(uint64(n)*1e9+999), time.Unix(int64(n), 0).UTC().Format(time.RFC3339)
 		}
 	}

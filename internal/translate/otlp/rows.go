@@ -114,11 +114,13 @@ func (w *walk) level(m *message, data []byte) {
 	var s slots
 	row, unknown, before := len(w.row), len(w.unknown), w.rows
 	w.needsMark = w.needsMark || m.name == "Span" || m.name == "Metric"
-	if w.members(m, data, &s, true); !m.encloses {
+	w.members(m, data, &s, true)
+	if !m.encloses {
 		w.addRow()
 	}
 	for _, f := range m.fields {
-		if own := len(w.row); f.form == rows && f.list {
+		own := len(w.row)
+		if f.form == rows && f.list {
 			for v := range w.each(f, s.of[f.number].b) {
 				w.level(f.message, v.b)
 			}
@@ -136,7 +138,8 @@ func (w *walk) level(m *message, data []byte) {
 }
 
 func (w *walk) addRow() {
-	if w.rows, w.known = w.rows+1, w.known || len(w.unknown) == 0; w.out == nil || !w.ok() {
+	w.rows, w.known = w.rows+1, w.known || len(w.unknown) == 0
+	if w.out == nil || !w.ok() {
 		return
 	}
 	if len(w.unknown) > 0 {
@@ -144,7 +147,8 @@ func (w *walk) addRow() {
 		w.row = append(append(append(w.row, '['), w.unknown[:len(w.unknown)-1]...), "],"...)
 	}
 	w.close('}')
-	if w.out.Add(batch.Upsert, w.row, w.signal.columns); w.out.Err() != nil {
+	w.out.Add(batch.Upsert, w.row, w.signal.columns)
+	if w.out.Err() != nil {
 		errors.As(w.out.Err(), &w.err)
 	}
 }
@@ -169,7 +173,8 @@ func (w *walk) members(m *message, data []byte, s *slots, isTop bool) {
 		}
 		w.key(f.column)
 		w.field(f, v, 0)
-		switch w.row = append(w.row, ','); {
+		w.row = append(w.row, ',')
+		switch {
 		case f.column == "value_int":
 			w.key("value")
 			w.row = append(decode.AppendFloat(w.row, float64(int64(v.n)), 64), ',')
@@ -290,7 +295,8 @@ func (w *walk) anyValue(m *message, data []byte, depth int) {
 		w.fail(decode.TooDeep, "a deeper value")
 	default:
 		w.scan(f.message, s.of[f.number].b, &inner)
-		if w.field(f.message.fields[0], inner.of[1], depth+1); depth == 0 && !w.asJSON && w.ok() {
+		w.field(f.message.fields[0], inner.of[1], depth+1)
+		if depth == 0 && !w.asJSON && w.ok() {
 			w.row = decode.AppendQuoted(w.row[:from], bytes.Clone(w.row[from:]))
 		}
 	}

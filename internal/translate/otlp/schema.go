@@ -127,7 +127,8 @@ func compile(d protoreflect.MessageDescriptor, prefix string, values map[protore
 			f.compileMessage(from, values)
 		case from.Enum() != nil:
 			f.enum = from.Enum().Values()
-			if first := string(f.enum.Get(0).Name()); name == "severity_number" { // users compare it
+			first := string(f.enum.Get(0).Name())
+			if name == "severity_number" { // users compare it
 				f.kind = protoreflect.Int32Kind
 			} else {
 				f.enumPrefix = first[:strings.LastIndexByte(first, '_')+1]
@@ -175,8 +176,11 @@ func (m *message) columns(all []decode.Field) []decode.Field {
 		}
 		if f.form == rows || f.form == inline {
 			all = f.message.columns(all)
-		} else if add(f.describe()); f.name == spanEnd {
-			add(translate.Field(durationColumn, schema.Int64))
+		} else {
+			add(f.describe())
+			if f.name == spanEnd {
+				add(translate.Field(durationColumn, schema.Int64))
+			}
 		}
 	}
 	return all

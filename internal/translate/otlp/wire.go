@@ -28,7 +28,8 @@ func (s *slots) has(f *field) bool { return s.seen&(1<<f.number) != 0 }
 
 // consume reads a value. size is negative if there is none.
 func consume(wire protowire.Type, data []byte) (v value, size int) {
-	switch size = -1; wire {
+	size = -1
+	switch wire {
 	case protowire.VarintType:
 		v.n, size = protowire.ConsumeVarint(data)
 	case protowire.Fixed64Type:
@@ -46,7 +47,8 @@ func consume(wire protowire.Type, data []byte) (v value, size int) {
 // next reads the first field of data. size is 0 if it is not complete.
 func next(data []byte) (number protowire.Number, wire protowire.Type, v value, size int) {
 	if number, wire, at := protowire.ConsumeTag(data); at > 0 {
-		if v, size = consume(wire, data[at:]); size > 0 {
+		v, size = consume(wire, data[at:])
+		if size > 0 {
 			return number, wire, v, at + size
 		}
 	}
@@ -91,13 +93,15 @@ func (w *walk) each(f *field, data []byte) iter.Seq[value] {
 	return func(yield func(value) bool) {
 		for len(data) > 0 && w.ok() {
 			number, wire, v, size := next(data)
-			if data = data[size:]; number != f.number {
+			data = data[size:]
+			if number != f.number {
 				continue
 			} else if wire == f.wire && !yield(v) {
 				return
 			}
 			for packed := v.b; wire != f.wire && len(packed) > 0 && w.ok(); packed = packed[max(size, 0):] {
-				if v, size = consume(f.wire, packed); size < 0 {
+				v, size = consume(f.wire, packed)
+				if size < 0 {
 					w.fail(decode.BadSyntax, "an incomplete number in "+f.name)
 				} else if !yield(v) {
 					return

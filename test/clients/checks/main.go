@@ -146,7 +146,8 @@ func calls(client *nyala.Client) {
 		{nyala.Upsert, row{"id": -1, "name": "a", "visits": 1}, "a 1"}, {nyala.Insert, row{"id": -1, "name": "b"}, "a 1"},
 		{nyala.Update, row{"id": -1, "name": "c"}, "c 1"}, {nyala.Merge, row{"id": -1, "name": "d"}, "d 1"},
 	} {
-		if written := must(table.Write(ctx, nyala.WriteOptions{Op: c.op}, c.row)); i == 0 {
+		written := must(table.Write(ctx, nyala.WriteOptions{Op: c.op}, c.row))
+		if i == 0 {
 			first = written
 		}
 		got := must(table.GetMany(ctx, keys, nyala.GetOptions{}))

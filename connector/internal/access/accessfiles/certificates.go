@@ -46,8 +46,9 @@ func AddCA(c *configs.Config) (err error) {
 		return fmt.Errorf("%s exists without %s: copy the certificate back from a node", CAKey(c.Access), path)
 	}
 	certificate, key, err := create(&x509.Certificate{
-		Subject: pkix.Name{CommonName: fmt.Sprintf("Nyala CA %.40s %.8s", c.Cluster.Name, rand.Text())}, NotAfter: time.Now().Add(caLifetime),
-		IsCA: true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
+		Subject:  pkix.Name{CommonName: fmt.Sprintf("Nyala CA %.40s %.8s", c.Cluster.Name, rand.Text())},
+		NotAfter: time.Now().Add(caLifetime),
+		IsCA:     true, MaxPathLenZero: true, KeyUsage: x509.KeyUsageCertSign,
 	}, nil)
 	if err != nil {
 		return err

@@ -86,7 +86,8 @@ func (c *Keeper) Run(ctx context.Context) {
 		c.Observe(stored)
 		at := c.Times()
 		c.noteOverdue(at)
-		if stored = c.LatestStored(); stored <= int64(at.Timestamp) {
+		stored = c.LatestStored()
+		if stored <= int64(at.Timestamp) {
 			stored = 0
 		}
 	}

@@ -79,7 +79,8 @@ func (c *altering) compact() (done int) {
 	for _, p := range c.EventsTable().Partitions {
 		for _, id := range p.Tablets {
 			var w api.TabletWork
-			if c.Must(c.CallNode("n1", http.MethodPost, fmt.Sprintf("/api/v1/tablets/%d/%s", id, routes.Compact), nil, &w)); w.Done {
+			c.Must(c.CallNode("n1", http.MethodPost, fmt.Sprintf("/api/v1/tablets/%d/%s", id, routes.Compact), nil, &w))
+			if w.Done {
 				done++
 			}
 		}

@@ -60,7 +60,8 @@ func (f fitting) check(spec catalog.TableSpec, t *catalog.Table) (list []configs
 	if f[t.Name] == t {
 		return nil
 	}
-	if list = tableRejections(spec, t); len(list) == 0 {
+	list = tableRejections(spec, t)
+	if len(list) == 0 {
 		f[t.Name] = t
 	}
 	return list
@@ -70,7 +71,8 @@ func tableRejections(spec catalog.TableSpec, t *catalog.Table) (list []configs.R
 	at := func(path ...string) []string { return append([]string{"tables", t.Name}, path...) }
 	altered := t.Altered(spec)
 	has, wants := altered.Newest(), altered.Completed(spec.Schema)
-	if list = columnRejections(spec, has, wants); list != nil {
+	list = columnRejections(spec, has, wants)
+	if list != nil {
 		return list // later columns may have moved
 	}
 	for i, c := range wants.Columns {

@@ -233,7 +233,8 @@ func TestInvalidColumnChangesAreRejected(t *testing.T) {
 			found, reasons := false, ""
 			for range 200 {
 				reasons = strings.Join(c.Nodes["n1"].Cluster.Status(t.Context()).Reasons, "; ")
-				if found = strings.Contains(reasons, want); found {
+				found = strings.Contains(reasons, want)
+				if found {
 					break
 				}
 				time.Sleep(100 * time.Millisecond)

@@ -19,7 +19,8 @@ func (c *altering) wantCounts(counts map[string]int) {
 			c.Must(err)
 			got += b.Rows
 		}
-		if rows.Stream.Close(); got != want {
+		rows.Stream.Close()
+		if got != want {
 			c.T.Errorf("%s: got %d rows, want %d", where, got, want)
 		}
 	}

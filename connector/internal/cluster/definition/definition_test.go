@@ -43,7 +43,8 @@ func TestApplyStartsAndStopsConnectors(t *testing.T) {
 		c.Net.Partition("n3:7401", leader+":7401")
 		c.Start("n3")
 		for range 600 {
-			if time.Sleep(50 * time.Millisecond); c.Nodes["n3"].Connectors.All()["app"] != nil {
+			time.Sleep(50 * time.Millisecond)
+			if c.Nodes["n3"].Connectors.All()["app"] != nil {
 				t.Error("n3 runs the removed connector")
 				break
 			}
@@ -338,7 +339,8 @@ func TestNewTableOnLaggingNode(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if res.Body.Close(); res.StatusCode != http.StatusOK {
+			res.Body.Close()
+			if res.StatusCode != http.StatusOK {
 				t.Errorf("%s: got %s", path, res.Status)
 			}
 		}

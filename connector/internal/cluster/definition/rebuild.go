@@ -80,7 +80,8 @@ func unreachable(spec catalog.TableSpec, t *catalog.Table) (list []string) {
 // is right. It returns the notes for the user.
 func (s *Server) checkRebuild(ctx context.Context, c *catalog.BeginRebuild, next *configs.Config, w catalog.Wanted,
 	view *catalog.Snapshot) (notes []string, no []configs.Rejection) {
-	if no = mappingRejections(c.Spec, w, view); no != nil {
+	no = mappingRejections(c.Spec, w, view)
+	if no != nil {
 		return nil, no
 	}
 	notes, no = s.CheckCopy(ctx, c, next, view)

@@ -343,10 +343,13 @@ func (r *Recoverer) describe(ctx context.Context, view *catalog.Snapshot, k *cat
 		}
 		if err != nil {
 			m.Unknown = err.Error()
-		} else if m.Topic = found[i].Topic; m.Topic == "" {
-			m.Kept = m.Next
 		} else {
-			m.Kept = min(max(found[i].Found.First, m.First), m.Next)
+			m.Topic = found[i].Topic
+			if m.Topic == "" {
+				m.Kept = m.Next
+			} else {
+				m.Kept = min(max(found[i].Found.First, m.First), m.Next)
+			}
 		}
 		out = append(out, m)
 	}

@@ -90,7 +90,8 @@ func (r *Set) repair(view *catalog.Snapshot, t *catalog.Tablet, reason error) {
 		err := r.Tablets.Repair(ctx, spec, r.Log.Begin(raftlog.GroupID(t.ID)))
 		r.mu.Lock()
 		p.underway = false
-		if pause := p.pauses.NextBackOff(); err != nil || p.tries > 1 {
+		pause := p.pauses.NextBackOff()
+		if err != nil || p.tries > 1 {
 			p.retryAt = time.Now().Add(pause)
 		}
 		from := p.from

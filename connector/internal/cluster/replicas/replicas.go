@@ -422,7 +422,8 @@ func (r *Set) deleteUnplaced(ctx context.Context, view *catalog.Snapshot) {
 		}
 	}
 	// A backup may still be uploading a replica that was moved or dropped.
-	if ids = slices.DeleteFunc(ids, func(id catalog.TabletID) bool { return r.Tablets.Pinned(store.ID(id)) }); len(ids) == 0 {
+	ids = slices.DeleteFunc(ids, func(id catalog.TabletID) bool { return r.Tablets.Pinned(store.ID(id)) })
+	if len(ids) == 0 {
 		return
 	}
 	result, err := r.System.Propose(ctx, catalog.AskFates{Member: r.self, Tablets: ids})

@@ -29,7 +29,8 @@ func TestPauseSurvivesRestartsAndKeepsLag(t *testing.T) {
 		if groups, err := c.KafkaAdmin().DescribeGroups(t.Context(), group); err != nil || len(groups[group].Members) > 0 {
 			t.Errorf("got %+v, %v, want an empty group", groups, err)
 		}
-		if c.SetDesired(catalog.Stopped); c.AwaitHealthy("n1").Connectors[0].State != api.ConnectorStopped {
+		c.SetDesired(catalog.Stopped)
+		if c.AwaitHealthy("n1").Connectors[0].State != api.ConnectorStopped {
 			t.Error("it is not stopped")
 		}
 		c.SetDesired(catalog.Running)

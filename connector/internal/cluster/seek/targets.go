@@ -46,7 +46,8 @@ const positionForms = "earliest, latest, group, start_from, or a past time such 
 
 func parseTargets(req api.SeekRequest, now time.Time) (t targets, err error) {
 	if req.To != "" || len(req.Partitions) == 0 && !req.Force { // force alone only ends an incomplete pause
-		if t.others = parsePosition(req.To, now); t.others == nil {
+		t.others = parsePosition(req.To, now)
+		if t.others == nil {
 			return t, web.BadRequest("cannot seek to %q: want TOPIC:PARTITION:OFFSET, %s", req.To, positionForms)
 		}
 	}
@@ -58,8 +59,11 @@ func parseTargets(req api.SeekRequest, now time.Time) (t targets, err error) {
 		}
 		if offset, err := strconv.ParseInt(p.To, 10, 64); err == nil {
 			t.each[at] = &position{offset: offset}
-		} else if t.each[at] = parsePosition(p.To, now); t.each[at] == nil {
-			return t, web.BadRequest("cannot seek %s to %q: want an offset, %s", at, p.To, positionForms)
+		} else {
+			t.each[at] = parsePosition(p.To, now)
+			if t.each[at] == nil {
+				return t, web.BadRequest("cannot seek %s to %q: want an offset, %s", at, p.To, positionForms)
+			}
 		}
 	}
 	return t, nil
@@ -129,7 +133,8 @@ func (t targets) check(logs []ingest.Log, o ingest.Options) error {
 		begun[p.Topic] = begun[p.Topic] || ok
 	}
 	for at := range t.each {
-		switch listed[at.topic]++; {
+		listed[at.topic]++
+		switch {
 		case count[at.topic] == 0:
 			return web.Errorf(http.StatusBadRequest, "source_not_found",
 				"connector %s does not read topic %q: nyala offsets lists what it reads, such as %s", o.Name, at.topic, logs[0].Topic)
@@ -149,7 +154,8 @@ func (t targets) check(logs []ingest.Log, o ingest.Options) error {
 
 func (to *position) offsetIn(ctx context.Context, logs *ingest.Logs, p ingest.Log, o ingest.Options) (next int64, err error) {
 	at, what := partition{p.Topic, p.Source.Partition}, "offset"
-	switch next = to.offset; {
+	next = to.offset
+	switch {
 	case to.name == api.SeekGroup:
 		what = "the group's commit"
 		if next, err = logs.Commit(ctx, p); err != nil {

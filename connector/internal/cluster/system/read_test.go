@@ -157,7 +157,8 @@ func (r *registers) check() (gets, puts int) {
 		last := map[int64]access{}
 		for _, op := range history {
 			if a := op.Input.(access); !a.put {
-				if gets++; a.timestamp > last[a.value].timestamp {
+				gets++
+				if a.timestamp > last[a.value].timestamp {
 					last[a.value] = a
 				}
 			} else if op.Return != math.MaxInt64 {

@@ -28,7 +28,8 @@ func toConnect(p configs.Properties) configs.Properties {
 	out := maps.Clone(p)
 	out["connector.class"] = class
 	if pattern := p["topics_regex"]; pattern != "" {
-		if out["topics.regex"] = pattern; configs.WholePattern(pattern) != pattern {
+		out["topics.regex"] = pattern
+		if configs.WholePattern(pattern) != pattern {
 			out["topics.regex"] = ".*(" + pattern + ").*"
 		}
 		delete(out, "topics_regex")
@@ -87,7 +88,8 @@ func (s *Server) submit(ctx context.Context, name string, dryRun bool, edit func
 		if err != nil {
 			return in, err
 		}
-		if p["name"] = cmp.Or(p["name"], name); p["name"] != name {
+		p["name"] = cmp.Or(p["name"], name)
+		if p["name"] != name {
 			return in, invalid{"name": {fmt.Sprintf("name: got %q, but the request is for %q", p["name"], name)}}
 		}
 		if config["tasks.max"] != nil {

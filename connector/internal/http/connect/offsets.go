@@ -27,7 +27,8 @@ func (s *Server) ServeOffsets(w http.ResponseWriter, r *http.Request, k *Connect
 			return err
 		}
 		for _, p := range checkpoints.Partitions {
-			if unnamed = unnamed || p.Topic == ""; p.Topic != "" {
+			unnamed = unnamed || p.Topic == ""
+			if p.Topic != "" {
 				list = append(list, object{
 					"partition": object{"kafka_topic": p.Topic, "kafka_partition": p.Partition}, "offset": object{"kafka_offset": p.Offset},
 				})
@@ -95,7 +96,8 @@ func (s *Server) seek(w http.ResponseWriter, r *http.Request, k *Connector, requ
 			if known, ok := k.view.Connector(k.parts[i].Name); !ok || known.Desired != catalog.Stopped {
 				return web.BadRequest("offsets can be changed only in the state STOPPED: send PUT %s/connectors/%s/stop", Path, k.name)
 			}
-			if req.DryRun = dryRun; req.To == "" && req.Partitions == nil {
+			req.DryRun = dryRun
+			if req.To == "" && req.Partitions == nil {
 				continue
 			}
 			plan, err := s.Seeker.Seek(r.Context(), k.parts[i].Name, req)

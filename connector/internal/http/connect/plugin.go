@@ -69,7 +69,8 @@ func (s *Server) ServeValidate(w http.ResponseWriter, r *http.Request) error {
 	for i, k := range all {
 		value := config[k.Name]
 		if value != nil {
-			if value = fmt.Sprint(value); k.Type == "PASSWORD" || i >= known { // an unknown key may be a password too
+			value = fmt.Sprint(value)
+			if k.Type == "PASSWORD" || i >= known { // an unknown key may be a password too
 				value = "[hidden]"
 			}
 		}
@@ -86,7 +87,8 @@ func (s *Server) ServeValidate(w http.ResponseWriter, r *http.Request) error {
 func keys() []configs.Property {
 	all := []configs.Property{{Name: "connector.class", Type: "STRING"}, {Name: "tasks.max", Type: "INT"}}
 	for _, k := range configs.PropertyKeys() {
-		if k.Name = strings.Replace(k.Name, "topics_regex", "topics.regex", 1); k.Type != "MAP" && !strings.HasSuffix(k.Name, "_file") {
+		k.Name = strings.Replace(k.Name, "topics_regex", "topics.regex", 1)
+		if k.Type != "MAP" && !strings.HasSuffix(k.Name, "_file") {
 			all = append(all, k)
 		}
 	}

@@ -63,7 +63,8 @@ func (s *Server) ServeList(w http.ResponseWriter, r *http.Request) error {
 	out, nodes := map[string]object{}, s.Cluster.Nodes(r.Context())
 	for name, k := range all {
 		k = &Connector{name, k.properties, k.parts, view}
-		if out[name] = (object{}); slices.Contains(expand, "status") {
+		out[name] = (object{})
+		if slices.Contains(expand, "status") {
 			out[name]["status"] = s.status(k, nodes)
 		}
 		if slices.Contains(expand, "info") {
@@ -182,7 +183,8 @@ func (s *Server) status(k *Connector, nodes control.Nodes) Status {
 		task.ID, task.Worker = &i, l.Node.HTTP
 		for _, part := range k.parts {
 			share, runs := l.Connectors[part.Name]
-			if task.Trace = cmp.Or(task.Trace, failureOf(share)); task.Trace != "" {
+			task.Trace = cmp.Or(task.Trace, failureOf(share))
+			if task.Trace != "" {
 				task.State = failed
 			} else if !runs || (share.State == api.ConnectorStarting || share.Silent != "") && own.State == running {
 				task.State = unassigned

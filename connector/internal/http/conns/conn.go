@@ -33,7 +33,8 @@ func (c *conn) evictableAfter(grace time.Duration) {
 }
 
 func (c *conn) setIdle(idle bool) {
-	if c.idle.Store(idle); idle {
+	c.idle.Store(idle)
+	if idle {
 		c.evictableAfter(idleGrace)
 	} else {
 		c.evictable.Store(0)
@@ -76,7 +77,8 @@ func (c *conn) Write(b []byte) (written int, _ error) {
 			return written, err
 		}
 		n, err := c.Conn.Write(b[written:])
-		if written += n; !errors.Is(err, os.ErrDeadlineExceeded) {
+		written += n
+		if !errors.Is(err, os.ErrDeadlineExceeded) {
 			return written, err
 		}
 		if n > 0 {

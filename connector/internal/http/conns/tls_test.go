@@ -43,7 +43,8 @@ func TestTruncatedResponseNeverLooksCompleteWithTLS(t *testing.T) {
 	}
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		a := web.NewAnswer(w, r)
-		if a.Write(make([]byte, 1<<16)); r.URL.Path == "/cut" {
+		a.Write(make([]byte, 1<<16))
+		if r.URL.Path == "/cut" {
 			a.Fail(errors.New("a tablet is gone"))
 		}
 	})}

@@ -100,7 +100,8 @@ func (s schemas) responses(r Route) object {
 	for _, status := range r.Status {
 		response := object{"description": http.StatusText(status), "headers": headers}
 		if content := s.content(r.Out, false); content != nil && status != http.StatusNoContent && status/100 != 3 {
-			if response["content"] = content; status >= http.StatusBadRequest { // a page for browsers, or else an error
+			response["content"] = content
+			if status >= http.StatusBadRequest { // a page for browsers, or else an error
 				content[jsonType] = s.content(r.Error, false)[jsonType]
 			}
 		}
@@ -125,7 +126,8 @@ func (s schemas) content(body any, request bool) object {
 	}
 	out := object{}
 	for name, v := range types {
-		if out[name] = (object{}); v != nil {
+		out[name] = (object{})
+		if v != nil {
 			out[name] = object{"schema": s.ofValue(v, request)}
 		}
 	}

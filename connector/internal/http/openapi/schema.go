@@ -82,7 +82,8 @@ func (s schemas) ofStruct(t reflect.Type, request bool) object {
 			tag[0] = f.Name
 		}
 		optional := slices.Contains(tag[1:], "omitzero") || slices.Contains(tag[1:], "omitempty") && f.Type.Kind() != reflect.Struct
-		if properties[tag[0]] = s.of(f.Type, request, !optional); !optional {
+		properties[tag[0]] = s.of(f.Type, request, !optional)
+		if !optional {
 			required = append(required, tag[0])
 		}
 	}

@@ -32,7 +32,8 @@ func (s *Routes) postExports(w http.ResponseWriter, r *http.Request) error {
 			continue
 		}
 		one, err := s.exportNow(r.Context(), e)
-		if done = append(done, one); err != nil {
+		done = append(done, one)
+		if err != nil {
 			failed = append(failed, fmt.Errorf("export of %s to %s: %w", e.Table, e.Location(), err))
 		}
 	}

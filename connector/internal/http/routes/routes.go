@@ -147,7 +147,8 @@ func New(o Options) *Routes {
 		if e.at&peers != 0 {
 			s.peers.Handle(e.pattern, serve)
 		}
-		switch protected := metrics.measure(e.pattern, s.Guard.Protect(e.pattern, e.need, serve, s.fail)); {
+		protected := metrics.measure(e.pattern, s.Guard.Protect(e.pattern, e.need, serve, s.fail))
+		switch {
 		case e.pattern == objects:
 			s.objects = protected
 		case e.at&users != 0, e.at&fallback != 0 && !s.Guard.Enforces():

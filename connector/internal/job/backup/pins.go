@@ -53,7 +53,8 @@ type pinned struct {
 func (p *pins) set(key pinKey, pin *store.Pin) {
 	p.Lock()
 	old := p.held[key]
-	if p.held[key], p.renewed[key.run] = pin, time.Now(); pin == nil {
+	p.held[key], p.renewed[key.run] = pin, time.Now()
+	if pin == nil {
 		delete(p.held, key)
 	}
 	p.Unlock()
@@ -173,7 +174,8 @@ func (b *run) pin(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet
 		} else {
 			err = b.Peers.Post(ctx, r.Node, key.path(view.Generation), &out)
 		}
-		if cancel(); err == nil {
+		cancel()
+		if err == nil {
 			return out, nil
 		}
 	}

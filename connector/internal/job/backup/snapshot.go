@@ -64,7 +64,8 @@ func (b *run) takeSnapshot(ctx context.Context) (c *snapshot, err error) {
 		if c, err = b.trySnapshot(ctx); err == nil || attempt == snapshotAttempts || time.Since(began) > snapshotLimit {
 			return c, err
 		}
-		if hold(errors.Is(err, errWritten)); !held && !wait.Sleep(ctx, pauses.NextBackOff()) {
+		hold(errors.Is(err, errWritten))
+		if !held && !wait.Sleep(ctx, pauses.NextBackOff()) {
 			return nil, err
 		}
 	}
@@ -167,7 +168,8 @@ func (c *snapshot) manifest() (*vault.Manifest, error) {
 	m := &vault.Manifest{ID: vault.NewID(c.view.Cluster, c.time), Format: c.view.Format, Cluster: c.view.Cluster, At: c.at}
 	m.Purged, m.Exports = map[string]catalog.Micros{}, map[string][]catalog.Export{}
 	for _, t := range c.view.Tables {
-		if saved := *t; !catalog.IsHidden(t.Name) {
+		saved := *t
+		if !catalog.IsHidden(t.Name) {
 			saved.Dropped, saved.Archives = nil, nil
 			if p, ok := c.view.LastPurge(t.Name); ok {
 				m.Purged[t.Name] = p.At
@@ -183,7 +185,8 @@ func (c *snapshot) manifest() (*vault.Manifest, error) {
 		t.RaiseToSleepLedger(held)
 	}
 	for _, p := range c.tablets {
-		if m.Tablets = append(m.Tablets, p.saved()); p.Node == "" { // the checkpoints or SleepLedger cover a sleeping tablet
+		m.Tablets = append(m.Tablets, p.saved())
+		if p.Node == "" { // the checkpoints or SleepLedger cover a sleeping tablet
 			continue
 		}
 		ledger, err := offsets.ParseLedger(p.Ledger)

@@ -157,7 +157,8 @@ func (r *round) run(ctx context.Context) {
 }
 
 func (r *round) fail(topic string, f failure) {
-	if r.failed[topic] = f; errors.Is(f.err, infer.ErrNoValues) {
+	r.failed[topic] = f
+	if errors.Is(f.err, infer.ErrNoValues) {
 		r.note(topic, noRecords)
 	} else {
 		r.problem(topic, "%s: %s", strings.Join(strings.Fields(f.err.Error()), " "), manualRemedy)

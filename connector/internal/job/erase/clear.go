@@ -83,7 +83,8 @@ func (s *Server) clearTable(ctx context.Context, a *job.Attempt, table, connecto
 			})
 		}
 		err := s.each(ctx, of, id, settled.Timestamp, false, func(b *batch.Batch, row int) error {
-			if keys = append(keys, keyOf(of.plan.Schema, b, row)); len(keys) < entryKeys {
+			keys = append(keys, keyOf(of.plan.Schema, b, row))
+			if len(keys) < entryKeys {
 				return nil
 			}
 			return send()

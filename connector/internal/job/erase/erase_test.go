@@ -224,7 +224,8 @@ func TestPurgeOfAnEarlierVersionWaitsForReads(t *testing.T) {
 		began := time.Now()
 		time.AfterFunc(time.Minute, func() { scan.Close() })
 		wantDeleted(c, "events", purging(isErased), 0, 0)
-		if wantErased(c, "n1", "lake"); time.Since(began) < time.Minute {
+		wantErased(c, "n1", "lake")
+		if time.Since(began) < time.Minute {
 			t.Error("the purge ended while a read had the file open")
 		}
 		c.WantColumn("events", "email", "bob", "eve", "joe")

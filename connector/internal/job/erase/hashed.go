@@ -30,7 +30,8 @@ type hashing struct {
 func hashingOf(view *catalog.Snapshot, t *catalog.Table) *hashing {
 	h := &hashing{table: t}
 	for _, s := range settingsOf(view, t) {
-		if h.add(s.Transforms.Hash, s.Transforms.Secret); s.active {
+		h.add(s.Transforms.Hash, s.Transforms.Secret)
+		if s.active {
 			h.active = append(h.active, s.Transforms.Hash...)
 		}
 	}

@@ -179,7 +179,8 @@ func (r *run) listLetters(ctx context.Context, selected func(key []byte)) error 
 		if f == unsearched || f == doubtful {
 			report = r.remains
 		}
-		if l := first[f]; counts[f] > 0 {
+		l := first[f]
+		if counts[f] > 0 {
 			report("%s %s (the first is %s:%d:%d)", english.Plural(counts[f], "dead letter", ""), f, l.Topic, l.Partition, l.Offset)
 		}
 	}

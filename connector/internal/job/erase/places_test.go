@@ -59,7 +59,8 @@ func (c *crawler) serving(texts ...string) (found []string) {
 			body, fsys := c.get(id, paths[i]), vfs.NewMem()
 			c.Must(vfs.ReplaceFile(fsys, "/body", body))
 			holding, err := exported.Holding(fsys, "/", texts...)
-			if c.Must(err); holding != nil {
+			c.Must(err)
+			if holding != nil {
 				found = append(found, paths[i])
 			}
 			for _, uri := range objectURI.FindAllSubmatch(body, -1) {
@@ -181,7 +182,8 @@ func TestPurgeFollowsARename(t *testing.T) {
 			renamed <- err
 		})
 		d := wantDeleted(c, "events", purging(isErased), 1, 0)
-		if c.Must(<-renamed); d.Table != "people" {
+		c.Must(<-renamed)
+		if d.Table != "people" {
 			t.Errorf("got %+v", d)
 		}
 		wantErased(c, "n1")

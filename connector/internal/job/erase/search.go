@@ -102,7 +102,8 @@ func searchText(text []byte) search {
 
 // anyOf combines the searches that are not nil. It returns nil if there are none.
 func anyOf(searches ...search) search {
-	if searches = slices.DeleteFunc(searches, func(s search) bool { return s == nil }); len(searches) == 0 {
+	searches = slices.DeleteFunc(searches, func(s search) bool { return s == nil })
+	if len(searches) == 0 {
 		return nil
 	}
 	return func(r record) bool { return slices.ContainsFunc(searches, func(s search) bool { return s(r) }) }
@@ -124,7 +125,8 @@ func hasWord(data, word []byte) bool {
 		if i < 0 {
 			return false
 		}
-		if from += i; !continues(from-1, -1) && !continues(from+len(word), 1) {
+		from += i
+		if !continues(from-1, -1) && !continues(from+len(word), 1) {
 			return true
 		}
 	}

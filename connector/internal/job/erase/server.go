@@ -100,7 +100,8 @@ func (r *run) stream(ctx context.Context, w http.ResponseWriter) api.Deletion {
 			send(r.report())
 		case err := <-ended:
 			d := r.report()
-			if d.Step, d.Done = "", err == nil; err != nil {
+			d.Step, d.Done = "", err == nil
+			if err != nil {
 				d.Error = err.Error()
 				web.NoteFailure(w)
 			}

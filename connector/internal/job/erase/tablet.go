@@ -125,7 +125,8 @@ func (d *tabletDelete) add(ctx context.Context, b *batch.Batch, row int) error {
 		}
 	}
 	key := keyOf(d.plan.Schema, b, row)
-	if d.keys, d.bytes = append(d.keys, key), d.bytes+len(key); len(d.keys) < entryKeys && d.bytes < entryBytes {
+	d.keys, d.bytes = append(d.keys, key), d.bytes+len(key)
+	if len(d.keys) < entryKeys && d.bytes < entryBytes {
 		return nil
 	}
 	return d.flush(ctx)

@@ -72,7 +72,8 @@ func (r *run) listCopies(context.Context) error {
 			topics = slices.Concat(topics, k.Topics, strings.Fields(k.DeadLetterTopic))
 		}
 	}
-	if slices.Sort(topics); len(topics) > 0 {
+	slices.Sort(topics)
+	if len(topics) > 0 {
 		r.outOfReach("Kafka: the records in %s; a seek or a recovery can read them again", strings.Join(slices.Compact(topics), ", "))
 	}
 	for _, b := range config.Backups {

@@ -90,7 +90,8 @@ func (f *feed) compareTopic(ctx context.Context, topic string, equal []int) erro
 	for r, record := range records {
 		where, wanted := fmt.Sprintf("offset %d of %s/%d", record.Offset, topic, record.Partition), rowsOf(fresh, r)
 		for n, row := range rowsOf(old, r) {
-			if c.rows.Reset(); c.append(&old.Rows, row) != nil {
+			c.rows.Reset()
+			if c.append(&old.Rows, row) != nil {
 				continue // the rebuild stops if the table still has this row
 			}
 			if n >= len(wanted) {

@@ -70,7 +70,8 @@ func newConverter(old *schema.Schema, r *catalog.BeginRebuild) *converter {
 	}
 	own := decode.Options{Schema: to, Times: times, EmptyAsNull: c.options.EmptyAsNull, RefuseUnknownFields: true, QuoteNames: true}
 	c.err, c.decoder.Columns = c.decoder.Init(own), c.rows.Columns
-	if c.old = old; c.err == nil {
+	c.old = old
+	if c.err == nil {
 		c.movers, c.err = newMovers(connectors)
 	}
 	return c

@@ -102,13 +102,15 @@ func drawRecord(r *rand.Rand, l layout, id, x notation, deletes bool) decode.Rec
 	var object, line []string
 	add := func(names string) {
 		for name := range strings.SplitSeq(names, ", ") {
-			if line = append(line, strings.Trim(values[name], `"`)); values[name] != "" {
+			line = append(line, strings.Trim(values[name], `"`))
+			if values[name] != "" {
 				object = append(object, fmt.Sprintf("%q:%s", name, values[name]))
 			}
 		}
 	}
 	if deletes && l.write == "changes" && r.IntN(4) == 0 {
-		if add(l.key); len(line) == 1 || l.format == "csv" {
+		add(l.key)
+		if len(line) == 1 || l.format == "csv" {
 			return decode.Record{Key: []byte(strings.Join(line, ","))}
 		}
 		return decode.Record{Key: []byte("{" + strings.Join(object, ",") + "}")}
@@ -162,7 +164,8 @@ func (m model) apply(s *schema.Schema, b *batch.Batch, row int, op batch.Op) {
 		}
 		values[i].Bytes = slices.Clone(values[i].Bytes)
 	}
-	if m[key] = values; op == batch.Delete {
+	m[key] = values
+	if op == batch.Delete {
 		delete(m, key)
 	}
 }
@@ -195,7 +198,8 @@ func (m model) copied(p *Plan) model {
 	}
 	c, old := newConverter(p.Table.Schema, p.Command), rows.View()
 	for row := range old.Rows {
-		if c.rows.Reset(); c.append(&old, row) != nil {
+		c.rows.Reset()
+		if c.append(&old, row) != nil {
 			return nil
 		}
 		out.apply(p.Command.Spec.Schema, new(c.rows.View()), 0, batch.Upsert)
@@ -241,7 +245,8 @@ func TestCopyEqualsIngestion(t *testing.T) {
 			counts["invalid"]++
 			continue
 		}
-		if early = old.ingest(t, p.Before["c"], p.Table.Schema, early); len(old) == 0 {
+		early = old.ingest(t, p.Before["c"], p.Table.Schema, early)
+		if len(old) == 0 {
 			counts["empty"]++
 			continue
 		}

@@ -34,7 +34,8 @@ func (s *step) explainConversion(ctx context.Context, old *read.Settled) error {
 	err := s.eachRow(ctx, old, func(b *batch.Batch, row int) {
 		c.rows.Reset()
 		if err := c.append(b, row); err != nil {
-			if bad++; bad <= examplesMax {
+			bad++
+			if bad <= examplesMax {
 				examples += fmt.Sprintf("\n  row %s: %v", keyText(s.old.Schema, b, row), err)
 			}
 		}
@@ -61,7 +62,8 @@ func (s *step) explainCount(ctx context.Context, old, hidden *read.Settled, rows
 	}
 	eachConverted := func(visit func(b *batch.Batch, row int, cell uint64)) error {
 		return s.eachRow(ctx, old, func(b *batch.Batch, row int) {
-			if c.rows.Reset(); c.append(b, row) == nil {
+			c.rows.Reset()
+			if c.append(b, row) == nil {
 				visit(b, row, cellOf(new(c.rows.View()), 0))
 			}
 		})

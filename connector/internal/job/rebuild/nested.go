@@ -24,7 +24,8 @@ func asDefined(c schema.Column) schema.Column {
 
 // inheritFields is mapColumns for the inside of a column. source is empty if there is none.
 func (p *Plan) inheritFields(c, source *schema.Column, path string, former catalog.FormerColumns) {
-	if c, source = c.Innermost(), source.Innermost(); c.Type.Kind != schema.Struct {
+	c, source = c.Innermost(), source.Innermost()
+	if c.Type.Kind != schema.Struct {
 		return
 	}
 	ignore := func(name string) {
@@ -75,7 +76,8 @@ func changesInside(was, c *schema.Column) bool {
 // appendNested appends a value to a column if either of them is nested. text is the value's JSON.
 func (c *converter) appendNested(column int, text []byte) error {
 	to := &c.columns[column]
-	if c.decoder.ClearFault(); to.Type.Nested() && string(text) == "null" && to.Nullable {
+	c.decoder.ClearFault()
+	if to.Type.Nested() && string(text) == "null" && to.Nullable {
 		c.rows.Columns[column].AppendNull()
 	} else if c.decoder.BareText(column, text) != "" {
 		return fmt.Errorf("column %s: got %s, want %s", to.Name,

@@ -60,7 +60,8 @@ type Plan struct {
 // the same record. The notes name what it had to assume.
 func (p *Plan) Check(ctx context.Context) (notes []string, no []configs.Rejection) {
 	p.mapColumns()
-	if p.checkCells(); p.no != nil {
+	p.checkCells()
+	if p.no != nil {
 		return nil, p.no
 	}
 	var feeds []*feed
@@ -114,7 +115,8 @@ func (p *Plan) mapColumns() {
 		switch {
 		case s.Position(column.Name) >= 0, slices.Contains(former.Dropped, column.Name):
 		case column.Field != "":
-			if column.Cell = cmp.Or(column.Cell, column.Name); s.CellVersionsColumn() < 0 {
+			column.Cell = cmp.Or(column.Cell, column.Name)
+			if s.CellVersionsColumn() < 0 {
 				column.Cell = ""
 			}
 			s.Columns = append(s.Columns, asDefined(column))

@@ -77,7 +77,8 @@ func TestRebuildWhileFed(t *testing.T) {
 		_, release = c.HoldRebuild("rebuild.advance", finalPass, release)
 		c.Produce(200, 300)
 		_, err = c.Nodes["n1"].System.Propose(t.Context(), catalog.SetDesired{Connector: "app", Desired: catalog.Running})
-		if time.Sleep(10 * time.Second); err == nil {
+		time.Sleep(10 * time.Second)
+		if err == nil {
 			t.Error("a connector was resumed during the final pass")
 		}
 		release()
@@ -321,7 +322,8 @@ func TestRebuildStartsAgainWithoutItsHistory(t *testing.T) {
 		}
 		release()
 		c.AwaitRebuild("n1")
-		if c.Await("n1", 10); c.EventsTable().ID != r.New+1 {
+		c.Await("n1", 10)
+		if c.EventsTable().ID != r.New+1 {
 			t.Errorf("got table %d, want the second hidden one", c.EventsTable().ID)
 		}
 	})

@@ -263,7 +263,8 @@ func (s *step) each(rows query.Stream, visit func(*batch.Batch) error) error {
 	defer rows.Close()
 	s.progress()
 	return read.Each(rows, func(b *batch.Batch) error {
-		if s.progress(); b.Rows == 0 {
+		s.progress()
+		if b.Rows == 0 {
 			return nil
 		}
 		return visit(b)

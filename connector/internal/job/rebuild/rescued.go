@@ -97,7 +97,8 @@ func (m *mover) move(cell schema.Value, row oldRow, moved map[int]schema.Value) 
 		if f.Value == nil || dropped {
 			continue
 		}
-		if m.rest[f.Key] = f.Value; nested >= 0 && f.Steps != nil {
+		m.rest[f.Key] = f.Value
+		if nested >= 0 && f.Steps != nil {
 			f.Steps = f.Steps[depth:]
 			inside[nested] = append(inside[nested], f)
 		}
@@ -153,7 +154,8 @@ func (m *mover) take(node *decode.PathTree, value []byte) []byte {
 		members, before := batch.Members(schema.Value{Bytes: object}), len(m.moved)
 		for _, name := range slices.Sorted(maps.Keys(members)) {
 			if inner := node.Inside[m.fold(name)]; inner != nil {
-				if members[name] = m.take(inner, members[name]); members[name] == nil {
+				members[name] = m.take(inner, members[name])
+				if members[name] == nil {
 					delete(members, name)
 				}
 			}

@@ -26,7 +26,8 @@ connectors: [{name: c, topics: [t], table: t, rescue: x}]`
 	}
 	p.mapColumns()
 	before, err := control.ParseSettings(p.Before["c"])
-	if before.Schema = p.Table.Schema; err != nil {
+	before.Schema = p.Table.Schema
+	if err != nil {
 		t.Fatal(err)
 	}
 	for items, want := range map[string]string{

@@ -55,7 +55,8 @@ func (r *Replay) RunAll(ctx context.Context) api.Replay {
 	err := r.asJob(ctx)
 	last := r.progress
 	last.Sample = r.sample
-	if last.Done = err == nil; !last.Done {
+	last.Done = err == nil
+	if !last.Done {
 		last.Error = err.Error()
 		log.Warn("replay ended with an error; the next one finishes it", "letters", last.Letters, "replayed", last.Replayed, "error", err)
 		return last

@@ -101,7 +101,8 @@ func Graft(text []byte, fields []Field) (_ []byte, placed bool) {
 		if members[step] == nil && (text[0] != '{' || len(fields[0].Steps) > 0) {
 			return nil, false
 		}
-		if members[step], placed = Graft(members[step], fields); !placed {
+		members[step], placed = Graft(members[step], fields)
+		if !placed {
 			return nil, false
 		}
 	}

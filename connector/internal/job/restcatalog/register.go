@@ -166,7 +166,8 @@ func (t entry) replace(ctx context.Context, old, next string) error {
 	if !slices.Contains(lackOverwrite, status) {
 		return err
 	}
-	if status, _ = t.point(ctx, old, true); !slices.Contains(lackOverwrite, status) {
+	status, _ = t.point(ctx, old, true)
+	if !slices.Contains(lackOverwrite, status) {
 		return err // it rejects the new file, not the overwrite
 	}
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), replaceTimeout) // a stopping node must not end after the drop

@@ -41,7 +41,8 @@ func TestRestoreKeepsEarlySleep(t *testing.T) {
 				}
 				checkpoint := n.Catalog.Checkpoints()[0]
 				settled, err := n.Reader.SettleTable(t.Context(), table, 0)
-				if c.Must(err); checkpoint.Next != 0 || settled.Nothing[checkpoint.Source] != days {
+				c.Must(err)
+				if checkpoint.Next != 0 || settled.Nothing[checkpoint.Source] != days {
 					t.Errorf("at checkpoint %d, a snapshot claims no record from %d on, want 0 and %d",
 						checkpoint.Next, settled.Nothing[checkpoint.Source], days)
 				}

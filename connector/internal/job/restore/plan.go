@@ -84,7 +84,8 @@ func (p *plan) adapt(cluster configs.Cluster, view *catalog.Snapshot) {
 	var tables []configs.Table
 	for i := range p.Tables {
 		t := &p.Tables[i]
-		if t.Replicas = 1; t.IsSystem() {
+		t.Replicas = 1
+		if t.IsSystem() {
 			continue
 		}
 		j := slices.IndexFunc(d.Tables, func(o configs.Table) bool { return o.Name == t.Name })
@@ -94,7 +95,8 @@ func (p *plan) adapt(cluster configs.Cluster, view *catalog.Snapshot) {
 		t.Name, t.Replicas = cmp.Or(name, t.Name), cluster.Replicas
 		if j >= 0 {
 			own := d.Tables[j]
-			if own.Name, own.RenamedFrom = t.Name, ""; as != "" {
+			own.Name, own.RenamedFrom = t.Name, ""
+			if as != "" {
 				own.CreatedFrom = ""
 			}
 			if own.Replicas > len(cluster.Nodes) || own.Replicas == implied {
@@ -120,7 +122,8 @@ func (p *plan) adapt(cluster configs.Cluster, view *catalog.Snapshot) {
 			connectors = append(connectors, own)
 		}
 	}
-	if d.Tables, d.Connectors = tables, connectors; name != "" {
+	d.Tables, d.Connectors = tables, connectors
+	if name != "" {
 		d.Creators = nil // they would create the tables that were not requested
 	}
 	for _, t := range p.Tables {

@@ -86,7 +86,8 @@ func TestRestoreBesideTheOriginal(t *testing.T) {
 		c.Config.Connectors[0].HashColumns, c.Config.Connectors[0].HashSecret = []string{"text"}, clustertest.Secret
 	}, func(c *clustertest.Cluster) {
 		c.BackUp(clustertest.Vault)
-		if data, _ := json.MarshalIndent(c.VaultFiles("backups", "objects"), "", ""); *newGoldenBackup != "" {
+		if *newGoldenBackup != "" {
+			data, _ := json.MarshalIndent(c.VaultFiles("backups", "objects"), "", "")
 			c.Must(os.WriteFile(*newGoldenBackup, data, 0o644))
 		}
 		for name, data := range c.VaultFiles("backups") {

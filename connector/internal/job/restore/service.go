@@ -103,7 +103,8 @@ func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest
 		p.definition = &configs.Config{}
 	}
 	p.warnOfPurges(view)
-	if p.adapt(s.Definition.At(view).Config.Cluster, view); q.RetainAll {
+	p.adapt(s.Definition.At(view).Config.Cluster, view)
+	if q.RetainAll {
 		p.retainAll()
 	}
 	return p, p.check(view, s.Times())
@@ -111,7 +112,8 @@ func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest
 
 func (s *Service) begin(ctx context.Context, v *vault.Vault, p *plan, progress *job.Progress) (api.RestorePlan, error) {
 	out := api.RestorePlan{Backup: p.Describe(), Revision: p.repeats(s.System.Catalog.Snapshot())}
-	if out.Begun = out.Revision != 0; out.Begun {
+	out.Begun = out.Revision != 0
+	if out.Begun {
 		return out, nil
 	}
 	running := s.Definition.Now()
@@ -124,7 +126,8 @@ func (s *Service) begin(ctx context.Context, v *vault.Vault, p *plan, progress *
 	}
 	p.warnOfLosses(s.Now(), running.Config)
 	s.warnOfKafka(ctx, p)
-	if out.Revision = c.Revise.Revision.Number; p.request.DryRun {
+	out.Revision = c.Revise.Revision.Number
+	if p.request.DryRun {
 		return out, nil
 	}
 	progress.Step("verifying")

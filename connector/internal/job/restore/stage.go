@@ -81,7 +81,8 @@ func (s *Service) stage(ctx context.Context, a *job.Attempt) error {
 	if last := s.attempt.Swap(a); last != nil && last.View.Restore.ID == r.ID {
 		st.before = last.Bytes.Load()
 	}
-	if st.vault, st.unopened = s.Open(r.From); st.unopened == nil {
+	st.vault, st.unopened = s.Open(r.From)
+	if st.unopened == nil {
 		defer st.vault.Close()
 	}
 	g, copying := errgroup.WithContext(ctx)
@@ -153,7 +154,8 @@ func (s *staging) object(ctx context.Context, o store.Object, off int64) (in io.
 func renamed(names map[string]string, source offsets.Source) offsets.Source {
 	source, run := source.SplitRun()
 	name, replayed := strings.CutPrefix(source.Connector, read.ReplayPrefix)
-	if source.Connector = cmp.Or(names[name], name); replayed {
+	source.Connector = cmp.Or(names[name], name)
+	if replayed {
 		source.Connector = read.ReplayPrefix + source.Connector
 	}
 	return source.InRun(run)

@@ -106,7 +106,8 @@ func catalogEvents(view *catalog.Snapshot) (out []api.Event) {
 		out = append(out, newEvent(time.UnixMicro(int64(max(at, view.Cluster.Created))), kind, format, args...))
 	}
 	for _, n := range view.Nodes {
-		if add(n.Registered, api.EventNode, "node %s joined the cluster", n.Name); n.Since != n.Registered {
+		add(n.Registered, api.EventNode, "node %s joined the cluster", n.Name)
+		if n.Since != n.Registered {
 			add(n.Since, api.EventNode, "node %s was marked as %s", n.Name, n.State)
 		}
 	}

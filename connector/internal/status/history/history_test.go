@@ -43,7 +43,8 @@ func TestRatesSurviveRestartsAndRebalances(t *testing.T) {
 			s.Partitions = append(s.Partitions, ingest.PartitionStatus{Partition: int32(p), HighWatermark: end})
 		}
 		var got api.ConnectorSample
-		if got, m = m.next(&s, now); got.Consumed != c.consumed || got.Produced != c.produced || got.Sampled != c.sampled {
+		got, m = m.next(&s, now)
+		if got.Consumed != c.consumed || got.Produced != c.produced || got.Sampled != c.sampled {
 			t.Errorf("step %d: got %+v, want %+v", i, got, c)
 		}
 	}

@@ -61,7 +61,8 @@ func (r *Recorder) Run(ctx context.Context) {
 	var observed *catalog.Snapshot
 	for first := true; ; first = false {
 		var sample api.Sample
-		if sample, meters = r.sample(meters); !first { // a rate needs two readings
+		sample, meters = r.sample(meters)
+		if !first { // a rate needs two readings
 			r.keep(sample)
 		}
 		if view := r.View(); view != observed {
@@ -92,7 +93,8 @@ func (r *Recorder) sample(before map[string]meter) (api.Sample, map[string]meter
 	for name, status := range r.Connectors() {
 		last, known := before[name]
 		var c api.ConnectorSample
-		if c, meters[name] = last.next(&status, time.Now()); known {
+		c, meters[name] = last.next(&status, time.Now())
+		if known {
 			c.FreshnessSeconds = freshness[name]
 			out.Connectors[name] = c
 		}
@@ -156,7 +158,8 @@ func (m meter) next(s *ingest.ConnectorStatus, now time.Time) (api.ConnectorSamp
 		}
 		if last, ok := m.ends[source]; ok && last.offset >= 0 && end.offset >= last.offset {
 			out.Sampled++
-			if end.rate = last.rate; end.at.After(last.at) { // a survey can be older than a step
+			end.rate = last.rate
+			if end.at.After(last.at) { // a survey can be older than a step
 				end.rate = float64(end.offset-last.offset) / end.at.Sub(last.at).Seconds()
 			}
 		}
@@ -169,7 +172,8 @@ func (m meter) next(s *ingest.ConnectorStatus, now time.Time) (api.ConnectorSamp
 		add(offsets.Source{Topic: p.TopicID, Partition: p.Partition}, logEnd{offset: p.HighWatermark, at: now}, p.LagRecords, p.LagUnknown)
 	}
 	for _, p := range s.Survey.Unread {
-		if lag, _ := p.Lag(now); p.Counted {
+		lag, _ := p.Lag(now)
+		if p.Counted {
 			end := logEnd{offset: p.End, at: s.Survey.At}
 			add(offsets.Source{Topic: p.TopicID, Partition: p.Partition}, end, lag, min(p.Next, p.End) < 0)
 		}
