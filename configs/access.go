@@ -11,6 +11,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // Access describes how a node secures its ports. File names are as written; Path resolves them.
@@ -47,9 +49,10 @@ func (a *Access) Path(name, node string) string {
 }
 
 // ReadText reads a small text file, in any encoding that a configuration may have.
-func ReadText(path string) (string, error) { return resolver{readFile: readFile}.file(path) }
+func ReadText(path string) (string, error) { return yamldoc.Resolver{ReadFile: readFile}.File(path) }
 
-// ForClient reads only the sections cluster and access, so that it needs none of the nodes' secrets.
+// ForClient reads only the sections cluster and access, so that it needs none of the nodes'
+// secrets.
 func ForClient() Option { return func(r *reader) { r.forClient = true } }
 
 // ExposedWarning is the text for a configuration that is Exposed.
@@ -73,105 +76,106 @@ func isLoopback(host string) bool {
 }
 
 func (r *reader) readAccess(top *section, c *Config) {
-	switch n := top.node("access"); {
+	switch n := top.Node("access"); {
 	case n == nil:
-	case n.kind == kindText && n.text == "open":
+	case n.Kind == yamldoc.KindText && n.Text == "open":
 		c.Open = true
-	case n.kind != kindMapping:
-		r.wrongKind(n, "access", "open, or the mapping that nyala access init prints")
+	case n.Kind != yamldoc.KindMapping:
+		r.WrongKind(n, "access", "open, or the mapping that nyala access init prints")
 	default:
-		c.Access = r.section(n, "access", "access", top.at).access()
+		c.Access = r.section(n, "access", "access", top.At).access()
 	}
 }
 
 func (s *section) access() *Access {
 	const why = "nyala access init creates the files and prints the section"
 	a := &Access{
-		Dir:         filepath.Dir(s.src.name),
-		CAFile:      required(s, "ca_file", why, s.parseFileName).value,
-		CertFile:    required(s, "cert_file", why, s.parseFileName).value,
-		KeyFile:     required(s, "key_file", why, s.parseFileName).value,
-		SecretFile:  required(s, "secret_file", why, s.parseFileName).value,
-		TokensFile:  optional(s, "tokens_file", "", s.parseFileName).value,
+		Dir:         filepath.Dir(s.Source.Name),
+		CAFile:      yamldoc.Required(s.Section, "ca_file", why, s.parseFileName).Value,
+		CertFile:    yamldoc.Required(s.Section, "cert_file", why, s.parseFileName).Value,
+		KeyFile:     yamldoc.Required(s.Section, "key_file", why, s.parseFileName).Value,
+		SecretFile:  yamldoc.Required(s.Section, "secret_file", why, s.parseFileName).Value,
+		TokensFile:  yamldoc.Optional(s.Section, "tokens_file", "", s.parseFileName).Value,
 		OIDC:        s.oidc(),
-		Anonymous:   s.rights(s.node("anonymous"), s.object("anonymous")),
-		PlainHTTP:   optional(s, "plain_http", false, parseBool).value,
-		KeyLifetime: optional(s, "key_lifetime", time.Hour, parseKeyLifetime).value,
-		Permissive:  !optional(s, "enforce", true, parseBool).value,
+		Anonymous:   s.rights(s.Node("anonymous"), s.Object("anonymous")),
+		PlainHTTP:   yamldoc.Optional(s.Section, "plain_http", false, parseBool).Value,
+		KeyLifetime: yamldoc.Optional(s.Section, "key_lifetime", time.Hour, parseKeyLifetime).Value,
+		Permissive:  !yamldoc.Optional(s.Section, "enforce", true, parseBool).Value,
 	}
-	if s.node("http_cert_file") != nil || s.node("http_key_file") != nil {
-		a.HTTPCertFile = required(s, "http_cert_file", "http_key_file needs it", s.parseFileName).value
-		a.HTTPKeyFile = required(s, "http_key_file", "http_cert_file needs it", s.parseFileName).value
+	if s.Node("http_cert_file") != nil || s.Node("http_key_file") != nil {
+		a.HTTPCertFile = yamldoc.Required(s.Section, "http_cert_file", "http_key_file needs it", s.parseFileName).Value
+		a.HTTPKeyFile = yamldoc.Required(s.Section, "http_key_file", "http_cert_file needs it", s.parseFileName).Value
 	}
-	hosts, _ := list(s, "hosts", parseHost)
-	a.Hosts = values(hosts)
-	if s.node("oidc") == nil && s.node("tokens_file") == nil && len(a.Anonymous) == 0 {
-		s.doubt(s.at, s.label, problem{"nobody can log in", "add tokens_file or oidc"})
+	hosts, _ := yamldoc.List(s.Section, "hosts", parseHost)
+	a.Hosts = yamldoc.Values(hosts)
+	if s.Node("oidc") == nil && s.Node("tokens_file") == nil && len(a.Anonymous) == 0 {
+		s.warn(s.At, s.Label, yamldoc.Problem{Message: "nobody can log in", Hint: "add tokens_file or oidc"})
 	}
 	return a
 }
 
 func (s *section) oidc() *OIDC {
-	s = s.section(s.node("oidc"), "access.oidc", "access: oidc", s.at)
-	if !s.given {
+	s = s.section(s.Node("oidc"), "access.oidc", "access: oidc", s.At)
+	if !s.Present {
 		return nil
 	}
 	o := &OIDC{
-		Issuer:      required(s, "issuer", "it is the URL in the claim iss of the provider's tokens", parseIssuer).value,
-		Audience:    required(s, "audience", "without it, tokens for other services would be accepted", parseText).value,
-		CAFile:      optional(s, "ca_file", "", s.parseFileName).value,
-		GroupsClaim: optional(s, "groups_claim", "groups", parseText).value,
+		Issuer:      yamldoc.Required(s.Section, "issuer", "it is the URL in the claim iss of the provider's tokens", parseIssuer).Value,
+		Audience:    yamldoc.Required(s.Section, "audience", "without it, tokens for other services would be accepted", parseText).Value,
+		CAFile:      yamldoc.Optional(s.Section, "ca_file", "", s.parseFileName).Value,
+		GroupsClaim: yamldoc.Optional(s.Section, "groups_claim", "groups", parseText).Value,
 		Groups:      map[string]Rights{},
 	}
 	const example = "a mapping such as {analysts: [read:events]}"
-	switch n := s.node("groups"); {
+	switch n := s.Node("groups"); {
 	case n == nil:
-		s.missing("groups", "grant rights with "+example)
-	case n.kind != kindMapping:
-		s.wrongKind(n, s.object("groups"), example)
+		s.ReportMissing("groups", "grant rights with "+example)
+	case n.Kind != yamldoc.KindMapping:
+		s.WrongKind(n, s.Object("groups"), example)
 	default:
-		for _, e := range s.unique(n, s.object("groups"), "group") {
-			o.Groups[e.key.text] = s.rights(e.value, s.object("groups")+": "+e.key.text)
+		for _, e := range s.Unique(n, s.Object("groups"), "group") {
+			o.Groups[e.Key.Text] = s.rights(e.Value, s.Object("groups")+": "+e.Key.Text)
 		}
 	}
 	return o
 }
 
 // parseFileName rejects a file's content in place of its name, which later errors would print.
-func (r *reader) parseFileName(v value) (string, error) {
-	if strings.Contains(v.text, "-----BEGIN") || strings.HasPrefix(v.from, "${file:") {
-		return "", problem{"got the content of a file, want its name", ""}
+func (r *reader) parseFileName(v yamldoc.Value) (string, error) {
+	if strings.Contains(v.Text, "-----BEGIN") || strings.HasPrefix(v.From, "${file:") {
+		return "", yamldoc.Problem{Message: "got the content of a file, want its name"}
 	}
 	name, err := parseText(v)
 	if err != nil {
 		return "", err
 	}
-	return expandFolder(name, r.resolver.env)
+	return expandPath(name, r.Resolver.Env)
 }
 
 // parseIssuer keeps a trailing slash, because the claim must be equal.
-func parseIssuer(v value) (string, error) {
-	u, err := url.Parse(v.text)
+func parseIssuer(v yamldoc.Value) (string, error) {
+	u, err := url.Parse(v.Text)
 	switch {
 	case err != nil || u.User != nil || u.Host == "" || u.Scheme != "https" && (u.Scheme != "http" || !isLoopback(u.Hostname())):
-		return "", problem{"want an https URL without a user", "such as https://login.example.com/realms/data"}
+		return "", yamldoc.Problem{Message: "want an https URL without a user", Hint: "such as https://login.example.com/realms/data"}
 	case strings.Contains(u.Path, "/.well-known/"):
-		return "", problem{"got the URL of the discovery document, want the issuer", "remove /.well-known/ and what follows"}
+		return "", yamldoc.Problem{Message: "got the URL of the discovery document, want the issuer",
+			Hint: "remove /.well-known/ and what follows"}
 	}
-	return v.text, nil
+	return v.Text, nil
 }
 
-func parseKeyLifetime(v value) (time.Duration, error) {
+func parseKeyLifetime(v yamldoc.Value) (time.Duration, error) {
 	d, err := parseDuration(v)
 	if err == nil && (d < time.Second || d > 24*time.Hour) {
-		err = got(v, "1s to 1d")
+		err = yamldoc.Got(v, "1s to 1d")
 	}
 	return d, err
 }
 
-func parseHost(v value) (string, error) {
-	if net.ParseIP(v.text) != nil {
-		return v.text, nil
+func parseHost(v yamldoc.Value) (string, error) {
+	if net.ParseIP(v.Text) != nil {
+		return v.Text, nil
 	}
 	return matching(v, hostPattern, 253, "a host name or an IP address, without scheme and port")
 }

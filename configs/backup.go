@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 const (
@@ -25,29 +27,29 @@ type Backup struct {
 
 // readBackups reads the backups section.
 func (r *reader) readBackups(top *section, cluster Cluster) (read []Backup) {
-	items, _ := top.elements("backups")
+	items, _ := top.Elements("backups")
 	var nodes []string
 	for _, n := range cluster.Nodes {
 		nodes = append(nodes, n.ID)
 	}
 	for i, n := range items {
-		s := r.section(n, "backups[]", fmt.Sprintf("backup number %d", i+1), top.at)
-		to := required(s, "to", "specify a directory or s3://BUCKET/PREFIX", parseDestination)
+		s := r.section(n, "backups[]", fmt.Sprintf("backup number %d", i+1), top.At)
+		to := yamldoc.Required(s.Section, "to", "specify a directory or s3://BUCKET/PREFIX", parseDestination)
 		b := Backup{
-			To:    to.value,
-			Every: optional(s, "every", defaultBackupEvery, parseDurationFrom(minExportEvery)).value,
-			Keep:  optional(s, "keep", defaultBackupKeep, parseDurationFrom(minExportKeep)).value,
-			Node:  optional(s, "node", "", parseAmong("node", nodes)).value,
+			To:    to.Value,
+			Every: yamldoc.Optional(s.Section, "every", defaultBackupEvery, parseDurationFrom(minExportEvery)).Value,
+			Keep:  yamldoc.Optional(s.Section, "keep", defaultBackupKeep, parseDurationFrom(minExportKeep)).Value,
+			Node:  yamldoc.Optional(s.Section, "node", "", parseAmong("node", nodes)).Value,
 			S3:    s.readS3(),
 		}
 		switch folder := !strings.HasPrefix(b.To, "s3://"); {
-		case !to.ok:
+		case !to.OK:
 		case slices.ContainsFunc(read, func(o Backup) bool { return o.To == b.To }):
-			s.fault(to.at, s.object("to"), problem{"another backup already writes to " + quote(b.To), ""})
+			s.Report(to.At, s.Object("to"), yamldoc.Problem{Message: "another backup already writes to " + yamldoc.Quote(b.To)})
 		case folder && b.S3 != S3{}:
-			s.fault(to.at, s.object("to"), s3OfDirectory)
-		case folder && s.node("node") == nil && len(nodes) > 1:
-			s.doubt(to.at, s.object("to"), sharedDirectory(nodes[0]))
+			s.Report(to.At, s.Object("to"), s3OfDirectory)
+		case folder && s.Node("node") == nil && len(nodes) > 1:
+			s.warn(to.At, s.Object("to"), sharedDirectory(nodes[0]))
 		}
 		read = append(read, b)
 	}

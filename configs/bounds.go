@@ -5,13 +5,14 @@ package configs
 import (
 	"fmt"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/store/schema"
 )
 
 // bound reads past or future: how far a time in the range column may be from its record's
 // timestamp. The result is in microseconds, and 0 means no limit. The default is the width of the
-// given number of ranges, but no less than least. Only time columns have bounds.
-func (s *section) bound(key string, least, ranges int64, kind schema.Kind, every int64) int64 {
+// given number of ranges, but no less than lowest. Only time columns have bounds.
+func (s *section) bound(key string, lowest, ranges int64, kind schema.Kind, every int64) int64 {
 	if !isTime(kind) {
 		s.needsTimeRange(kind, key)
 		return 0
@@ -19,7 +20,7 @@ func (s *section) bound(key string, least, ranges int64, kind schema.Kind, every
 	if kind == schema.Date {
 		every = min(every, maxBound/microsPerDay) * microsPerDay
 	}
-	return optional(s, key, max(least, min(every, maxBound/ranges)*ranges), parseBound).value
+	return yamldoc.Optional(s.Section, key, max(lowest, min(every, maxBound/ranges)*ranges), parseBound).Value
 }
 
 // boundUnits are the duration units in microseconds, because a time.Duration overflows at 292
@@ -31,9 +32,9 @@ var boundUnits = func() (units []unit) {
 	return units
 }()
 
-func parseBound(v value) (int64, error) {
+func parseBound(v yamldoc.Value) (int64, error) {
 	const want = "a duration such as 366d or 3650d, or none"
-	if v.text == "none" {
+	if v.Text == "none" {
 		return 0, nil
 	}
 	n, err := parseUnits(v, boundUnits, want, len(boundUnits))
@@ -41,9 +42,9 @@ func parseBound(v value) (int64, error) {
 	case err != nil:
 		return 0, err
 	case n < minBound:
-		return 0, got(v, fmt.Sprintf("at least %s, or none", formatBound(minBound)))
+		return 0, yamldoc.Got(v, fmt.Sprintf("at least %s, or none", formatBound(minBound)))
 	case n > maxBound:
-		return 0, got(v, fmt.Sprintf("at most %s, or none", formatBound(maxBound)))
+		return 0, yamldoc.Got(v, fmt.Sprintf("at most %s, or none", formatBound(maxBound)))
 	}
 	return n, nil
 }

@@ -12,6 +12,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 const byTopic = "{topic}"
@@ -46,14 +48,14 @@ type template struct {
 
 // readShares reads one element of connectors, and returns the connectors that it expands to. The
 // element is read once per table, so that its settings are validated against each.
-func (r *reader) readShares(s *section, known tables, all []*node) (list []*connectorSettings) {
+func (r *reader) readShares(s *section, known tables, all []*yamldoc.Node) (list []*connectorSettings) {
 	whole := &connectorSettings{section: s}
 	whole.read(known)
 	if whole.checkCreation(); whole.Table != byTopic {
 		return []*connectorSettings{whole}
 	}
-	defer func(f func(Fault)) { r.onDoubt = f }(r.onDoubt)
-	r.onDoubt = nil // the first read has reported all warnings
+	defer func(f func(Fault)) { r.onWarning = f }(r.onWarning)
+	r.onWarning = nil // the first read has reported all warnings
 	shares := whole.sharesOfTopics(known)
 	if whole.TopicsRegex != "" {
 		shares = whole.sharesOfPattern(known, all)
@@ -75,9 +77,9 @@ func (r *reader) readShares(s *section, known tables, all []*node) (list []*conn
 		}
 		r.templates[c.Name] = template{whole.Name, whole.ConsumerGroup, whole.TopicsRegex, whole.StartFrom}
 		if n := max(len(c.Name), len(c.ConsumerGroup)); n > maxNameLength {
-			c.fault(c.name.at, c.label, problem{fmt.Sprintf("for table %s, its name or group has %d characters, want at most %d",
-				h.table, n, maxNameLength),
-				"use a separate connector for that topic"})
+			c.Report(c.name.At, c.Label, yamldoc.Problemf("for table %s, its name or group has %d characters, want at most %d",
+				h.table, n, maxNameLength).
+				WithHint("use a separate connector for that topic"))
 		}
 		list = append(list, c)
 	}
@@ -92,9 +94,9 @@ func (c *connectorSettings) sharesOfTopics(known tables) (shares []share) {
 			shares[i].topics = append(shares[i].topics, topic)
 		case known.byName[table] != nil:
 			shares = append(shares, share{table: table, topics: []string{topic}})
-		case known.whole:
-			c.fault(c.node("topics").at, c.object("topics"), problem{fmt.Sprintf("there is no table %s for topic %s", table, topic),
-				inferHint(topic)})
+		case known.complete:
+			c.Report(c.Node("topics").At, c.Object("topics"), yamldoc.Problemf("there is no table %s for topic %s", table, topic).
+				WithHint(inferHint(topic)))
 		}
 	}
 	return shares
@@ -106,10 +108,10 @@ func inferHint(topic string) string {
 
 // sharesOfPattern finds the tables whose topics match the pattern, except those that another
 // connector names.
-func (c *connectorSettings) sharesOfPattern(known tables, all []*node) (shares []share) {
-	pattern, at := regexp.MustCompile(c.TopicsRegex), c.node("topics_regex").at
+func (c *connectorSettings) sharesOfPattern(known tables, all []*yamldoc.Node) (shares []share) {
+	pattern, at := regexp.MustCompile(c.TopicsRegex), c.Node("topics_regex").At
 	for _, table := range known.names {
-		if slices.ContainsFunc(all, func(n *node) bool { return namesTable(n, table) }) {
+		if slices.ContainsFunc(all, func(n *yamldoc.Node) bool { return namesTable(n, table) }) {
 			continue
 		}
 		if topic := known.byName[table].CreatedFrom; topic != "" {
@@ -117,25 +119,26 @@ func (c *connectorSettings) sharesOfPattern(known tables, all []*node) (shares [
 				shares = append(shares, share{table: table, topics: []string{topic}, created: true})
 			}
 		} else if topics, listed := matchingTopics(pattern, table); !listed {
-			c.fault(at, c.label, problem{fmt.Sprintf("table %s has %d underscores in its name, want at most %d to find its topic",
-				table, strings.Count(table, "_"), separatorsMax),
-				"list the topics, or use a separate connector for that table"})
+			c.Report(at, c.Label, yamldoc.Problemf("table %s has %d underscores in its name, want at most %d to find its topic",
+				table, strings.Count(table, "_"), separatorsMax).
+				WithHint("list the topics, or use a separate connector for that table"))
 		} else if len(topics) > 0 {
 			shares = append(shares, share{table: table, pattern: patternOf(topics)})
 		}
 	}
-	if len(shares) == 0 && known.whole && !c.CreateTables {
-		c.fault(at, c.object("topics_regex"), problem{"no table is named after a matching topic",
-			"the table of topic shop.orders is shop_orders, and " + inferHint("TOPIC")})
+	if len(shares) == 0 && known.complete && !c.CreateTables {
+		c.Report(at, c.Object("topics_regex"), yamldoc.Problem{Message: "no table is named after a matching topic",
+			Hint: "the table of topic shop.orders is shop_orders, and " + inferHint("TOPIC")})
 	}
 	return shares
 }
 
-func namesTable(connector *node, table string) bool {
-	return slices.ContainsFunc(connector.entries, func(e entry) bool { return e.key.text == "table" && e.value.text == table })
+func namesTable(connector *yamldoc.Node, table string) bool {
+	return slices.ContainsFunc(connector.Entries, func(e yamldoc.Entry) bool { return e.Key.Text == "table" && e.Value.Text == table })
 }
 
-// matchingTopics lists the topics of a table that match a pattern, unless there are too many to try.
+// matchingTopics lists the topics of a table that match a pattern, unless there are too many to
+// try.
 func matchingTopics(pattern *regexp.Regexp, table string) (topics []string, listed bool) {
 	if strings.Count(table, "_") > separatorsMax {
 		return nil, false

@@ -87,12 +87,12 @@ connectors: [{name: all, topics_regex: '^pg', table: "{topic}", start_from: late
 `
 
 func TestCreatedTableReadsOnlyItsTopicFromTheStart(t *testing.T) {
-	c, faults := world{}.parse(t, "f.yaml", creating)
+	c, faults := testEnv{}.parse(t, "f.yaml", creating)
 	if faults != nil {
 		t.Fatal(faults)
 	}
 	if k := c.Connectors[0]; fmt.Sprint(k.Name, k.Topics, k.StartFrom) != "all.pg_a[pg.a] earliest" {
 		t.Errorf("got %+v", k)
 	}
-	checkPrintsAgain(t, world{}, "f.yaml", c)
+	checkPrintsAgain(t, testEnv{}, "f.yaml", c)
 }

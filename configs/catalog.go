@@ -5,10 +5,12 @@ package configs
 import (
 	"slices"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
-// Catalog is the Iceberg REST catalog in which an export is registered. Like S3, it is set only by a
-// node's own file, because the node sends its credentials there.
+// Catalog is the Iceberg REST catalog in which an export is registered. Like S3, it is set only by
+// a node's own file, because the node sends its credentials there.
 type Catalog struct {
 	URL       string // without /v1; "" means no catalog
 	Namespace string // with dots between its levels
@@ -20,8 +22,8 @@ type Catalog struct {
 
 var catalogKeys = []string{"url", "namespace", "warehouse", "token_file", "client_id", "client_secret_file", "token_url", "scope"}
 
-// CatalogOf returns the catalog that this file has for an export of a stored definition: that of its
-// own export to the location, or of the innermost of node.destinations.
+// CatalogOf returns the catalog that this file has for an export of a stored definition: that of
+// its own export to the location, or of the innermost of node.destinations.
 func (c *Config) CatalogOf(e Export) (catalog Catalog) {
 	if i := slices.IndexFunc(c.Exports, func(o Export) bool { return o.Location() == e.Location() && o.Catalog.URL != "" }); i >= 0 {
 		return c.Exports[i].Catalog
@@ -36,50 +38,54 @@ func (c *Config) CatalogOf(e Export) (catalog Catalog) {
 }
 
 func (s *section) readCatalog() (c Catalog) {
-	n := s.node("catalog")
+	n := s.Node("catalog")
 	if n == nil {
 		return c
 	}
-	if n.kind != kindMapping { // do not quote the value, which may be a URL with a password
-		s.fault(n.at, s.object("catalog"), problem{"want a mapping, such as {url: https://catalog:8181, namespace: tracking}", ""})
+	if n.Kind != yamldoc.KindMapping { // do not quote the value, which may be a URL with a password
+		s.Report(n.At, s.Object("catalog"),
+			yamldoc.Problem{Message: "want a mapping, such as {url: https://catalog:8181, namespace: tracking}"})
 		return c
 	}
-	k := s.section(n, "exports[].catalog", s.object("catalog"), s.at)
-	c.URL = strings.TrimSuffix(required(k, "url", "such as https://catalog:8181", parseCatalogURL).value, "/v1")
-	c.Namespace = required(k, "namespace", "name the table's namespace in the catalog", parseNamespace).value
-	c.Warehouse = optional(k, "warehouse", "", parseText).value
-	if grant := catalogKeys[4:]; k.node("token_file") != nil {
+	k := s.section(n, "exports[].catalog", s.Object("catalog"), s.At)
+	c.URL = strings.TrimSuffix(yamldoc.Required(k.Section, "url", "such as https://catalog:8181", parseCatalogURL).Value, "/v1")
+	c.Namespace = yamldoc.Required(k.Section, "namespace", "name the table's namespace in the catalog", parseNamespace).Value
+	c.Warehouse = yamldoc.Optional(k.Section, "warehouse", "", parseText).Value
+	if grant := catalogKeys[4:]; k.Node("token_file") != nil {
 		k.rejectKeys("with a token_file", grant...)
-		c.TokenFile = optional(k, "token_file", "", k.parseBesideFile).value
+		c.TokenFile = yamldoc.Optional(k.Section, "token_file", "", k.parseBesideFile).Value
 	} else if k.hasAny(grant) {
-		c.ClientID = required(k, "client_id", "name the client", parseText).value
-		c.ClientSecretFile = required(k, "client_secret_file", "name the file with the client's secret", k.parseBesideFile).value
-		c.TokenURL, c.Scope = optional(k, "token_url", "", parseCatalogURL).value, optional(k, "scope", "", parseText).value
+		c.ClientID = yamldoc.Required(k.Section, "client_id", "name the client", parseText).Value
+		c.ClientSecretFile = yamldoc.Required(k.Section, "client_secret_file", "name the file with the client's secret",
+			k.parseBesideFile).Value
+		c.TokenURL, c.Scope = yamldoc.Optional(k.Section, "token_url", "", parseCatalogURL).Value,
+			yamldoc.Optional(k.Section, "scope", "", parseText).Value
 	}
 	return c
 }
 
 // OnThisMachine returns c with a leading ~ or $NAME in paths expanded as in a shell.
 func (c Catalog) OnThisMachine(env func(string) (string, bool)) (_ Catalog, err error) {
-	if c.TokenFile, err = expandFolder(c.TokenFile, env); err == nil {
-		c.ClientSecretFile, err = expandFolder(c.ClientSecretFile, env)
+	if c.TokenFile, err = expandPath(c.TokenFile, env); err == nil {
+		c.ClientSecretFile, err = expandPath(c.ClientSecretFile, env)
 	}
 	return c, err
 }
 
-func parseCatalogURL(v value) (string, error) {
+func parseCatalogURL(v yamldoc.Value) (string, error) {
 	text, err := parseRegistryURL(v)
 	if err != nil {
-		return "", problem{"want http:// or https://, a host, and at most a port and a path", "such as https://catalog:8181"}
+		return "", yamldoc.Problem{Message: "want http:// or https://, a host, and at most a port and a path",
+			Hint: "such as https://catalog:8181"}
 	}
 	return text, nil
 }
 
-func parseNamespace(v value) (string, error) {
-	if slices.Contains(strings.Split(v.text, "."), "") || strings.ContainsAny(v.text, "/ ") {
-		return "", got(v, "a name such as tracking or lake.tracking")
+func parseNamespace(v yamldoc.Value) (string, error) {
+	if slices.Contains(strings.Split(v.Text, "."), "") || strings.ContainsAny(v.Text, "/ ") {
+		return "", yamldoc.Got(v, "a name such as tracking or lake.tracking")
 	}
-	return v.text, nil
+	return v.Text, nil
 }
 
 func (c Catalog) pairs() []string {

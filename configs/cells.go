@@ -4,10 +4,10 @@ package configs
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/store/schema"
 )
 
@@ -27,9 +27,9 @@ func (h *HBase) keySpecs() []keySpec {
 	}
 }
 
-func parseCell(v value) (string, error) {
-	if strings.HasSuffix(v.text, "*") {
-		return "", problem{got(v, "the name of one cell").message, `a column takes one qualifier; write a * at its end as \x2A`}
+func parseCell(v yamldoc.Value) (string, error) {
+	if strings.HasSuffix(v.Text, "*") {
+		return "", yamldoc.Got(v, "the name of one cell").WithHint(`a column takes one qualifier; write a * at its end as \x2A`)
 	}
 	return parseText(v)
 }
@@ -44,15 +44,16 @@ func (t *Table) CellOf(c Column) string {
 
 // readCellVersions must run after the primary key and the version column are read.
 func (t *tableSettings) readCellVersions() {
-	name, object := optional(t.section, "cell_versions", "", anyText), t.object("cell_versions")
-	if name.value != "" {
-		switch c, version := t.column(name.value, name.at, object), t.columns[t.VersionColumn]; {
+	name, object := yamldoc.Optional(t.Section, "cell_versions", "", anyText), t.Object("cell_versions")
+	if name.Value != "" {
+		switch c, version := t.column(name.Value, name.At, object), t.columns[t.VersionColumn]; {
 		case c == nil || c.Type.Kind == "":
 		case c.Type.kind() != schema.JSON || !c.Nullable || c.Default != nil:
-			t.fault(name.at, object, problem{"column " + c.Name + " must be of type json, nullable, and without a default", ""})
+			t.Report(name.At, object, yamldoc.Problem{Message: "column " + c.Name +
+				" must be of type json, nullable, and without a default"})
 		case version == nil || version.Type.parsed().Width() != 8:
-			t.fault(name.at, object, problem{"the table needs a version_column of type int64 or timestamp",
-				"it has the version of each write"})
+			t.Report(name.At, object, yamldoc.Problem{Message: "the table needs a version_column of type int64 or timestamp",
+				Hint: "it has the version of each write"})
 		default:
 			t.CellVersions = c.Name
 		}
@@ -63,17 +64,18 @@ func (t *tableSettings) readCellVersions() {
 	columnOf := map[string]string{}
 	for _, name := range t.names {
 		c := t.columns[name]
-		cell, object := t.CellOf(c.Column), t.label+", column "+name
+		cell, object := t.CellOf(c.Column), t.Label+", column "+name
 		switch {
 		case cell == "" && c.Cell != "":
-			t.fault(c.cellAt, object, problem{"cell needs the table's cell_versions, and a column outside the key and the versions",
-				"remove it"})
+			t.Report(c.cellAt, object, yamldoc.Problem{
+				Message: "cell needs the table's cell_versions, and a column outside the key and the versions",
+				Hint:    "remove it"})
 		case cell == "":
 		case columnOf[cell] != "":
-			t.fault(c.nameAt, object, problem{fmt.Sprintf("column %s already has the cell %s", columnOf[cell], quote(cell)), ""})
+			t.Report(c.nameAt, object, yamldoc.Problemf("column %s already has the cell %s", columnOf[cell], yamldoc.Quote(cell)))
 		case !c.Nullable || c.Default != nil:
-			t.fault(c.nameAt, object, problem{"any cell can be absent or deleted, because the table has cell_versions",
-				"add nullable: true, and set no default"})
+			t.Report(c.nameAt, object, yamldoc.Problem{Message: "any cell can be absent or deleted, because the table has cell_versions",
+				Hint: "add nullable: true, and set no default"})
 		}
 		columnOf[cell] = name
 	}
@@ -81,32 +83,33 @@ func (t *tableSettings) readCellVersions() {
 
 // checkCells must run after the fields and the added and constant columns are read.
 func (c *connectorSettings) checkCells() {
-	if c.Format == FormatHBase && c.node("write") == nil { // also without a table, as with create_tables
+	if c.Format == FormatHBase && c.Node("write") == nil { // also without a table, as with create_tables
 		c.Write = WriteChanges
 	}
 	t := c.table
-	if t == nil || !t.whole {
+	if t == nil || !t.complete {
 		return
 	}
 	if t.CellVersions != "" && c.Rescue != "" {
-		c.fault(c.node("rescue").at, c.object("rescue"),
-			problem{"rescued values have no versions, but table " + t.Name + " has cell_versions",
-				"remove it; a value that fits no column is then a dead letter"})
+		c.Report(c.Node("rescue").At, c.Object("rescue"),
+			yamldoc.Problem{Message: "rescued values have no versions, but table " + t.Name + " has cell_versions",
+				Hint: "remove it; a value that fits no column is then a dead letter"})
 	}
 	if c.Format != FormatHBase {
 		return
 	}
-	at, object := c.node("format").at, c.object("format")
-	if t.node("cell_versions") == nil {
-		c.fault(at, object, problem{"HBase's cells arrive in any order, so table " + t.Name + " needs cell_versions",
-			"`nyala config infer` generates such a table"})
+	at, object := c.Node("format").At, c.Object("format")
+	if t.Node("cell_versions") == nil {
+		c.Report(at, object, yamldoc.Problem{Message: "HBase's cells arrive in any order, so table " + t.Name + " needs cell_versions",
+			Hint: "`nyala config infer` generates such a table"})
 	}
 	if t.CellVersions == "" {
 		return
 	}
 	if c.Write != WriteChanges || len(c.Fields) > 0 || t.columns[t.VersionColumn].Type.kind() != schema.Int64 {
-		c.fault(at, object, problem{"the records decide the operation and the column, and their timestamps can be any int64",
-			"remove write and fields, and use a version_column of type int64"})
+		c.Report(at, object, yamldoc.Problem{
+			Message: "the records decide the operation and the column, and their timestamps can be any int64",
+			Hint:    "remove write and fields, and use a version_column of type int64"})
 	}
 	keys, cells := 0, map[string]bool{}
 	for _, name := range t.names {
@@ -117,25 +120,27 @@ func (c *connectorSettings) checkCells() {
 			keys++
 		case slices.Contains(t.PrimaryKey, name):
 		case added:
-			c.fault(c.node(key).at, c.object(key),
-				problem{"column " + name + " is not in the primary key, so only HBase's cells can fill it", ""})
+			c.Report(c.Node(key).At, c.Object(key),
+				yamldoc.Problem{Message: "column " + name + " is not in the primary key, so only HBase's cells can fill it"})
 		case cell != "" && !strings.Contains(cell, ":"):
-			c.doubt(at, "warning: "+object, problem{"no record fills or deletes column " + name, `set its cell, such as "cf:` + name + `"`})
+			c.warn(at, "warning: "+object,
+				yamldoc.Problem{Message: "no record fills or deletes column " + name, Hint: `set its cell, such as "cf:` + name + `"`})
 		}
 	}
 	if keys != 1 {
-		c.fault(at, object, problem{fmt.Sprintf("got %d columns for the row key in the primary key of table %s, want 1", keys, t.Name), ""})
+		c.Report(at, object, yamldoc.Problemf("got %d columns for the row key in the primary key of table %s, want 1", keys, t.Name))
 	}
 	for _, path := range c.DropFields {
 		if !strings.Contains(path, ":") || len(pathNames(path)) > 1 {
-			c.fault(c.node("drop_fields").at, c.object("drop_fields"),
-				problem{"got " + quote(path) + ", want a cell", `write family:qualifier, and a dot in it as \.`})
+			c.Report(c.Node("drop_fields").At, c.Object("drop_fields"),
+				yamldoc.Problem{Message: "got " + yamldoc.Quote(path) + ", want a cell",
+					Hint: `write family:qualifier, and a dot in it as \.`})
 		}
 	}
 	for _, cell := range c.HBase.Text {
 		if !cells[cell] {
-			c.fault(c.node("hbase").at, c.object("hbase"),
-				problem{"text: no column has the cell " + quote(cell), "list cells as family:qualifier"})
+			c.Report(c.Node("hbase").At, c.Object("hbase"),
+				yamldoc.Problem{Message: "text: no column has the cell " + yamldoc.Quote(cell), Hint: "list cells as family:qualifier"})
 		}
 	}
 }

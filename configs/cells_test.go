@@ -44,16 +44,16 @@ func TestErrorsOfCellsSayWhatWorks(t *testing.T) {
 		{"table: t,", "table: t, add: {id: key},", "got 0 columns for the row key"},
 		{"table: t,", "table: t, rescue: cells,", "rescued values have no versions"},
 	} {
-		said := ""
-		config, err := Parse("f", []byte(strings.Replace(fromHBase, c[0], c[1], 1)), nil, nil, Doubts(func(f Fault) { said += f.Message }))
+		message := ""
+		config, err := Parse("f", []byte(strings.Replace(fromHBase, c[0], c[1], 1)), nil, nil, Doubts(func(f Fault) { message += f.Message }))
 		if err != nil {
-			said += err.Error()
+			message += err.Error()
 		} else if stored, err := ParseStoredDefinition(config.StoredDefinition()); err != nil ||
 			fmt.Sprint(stored.Tables, stored.Connectors) != fmt.Sprint(config.Tables, config.Connectors) {
 			t.Errorf("%s: got %v from\n%s", c[1], err, config.StoredDefinition())
 		}
-		if (said == "") != (c[2] == "") || !strings.Contains(said, c[2]) {
-			t.Errorf("%q instead of %q: got %s, want %s", c[1], c[0], said, c[2])
+		if (message == "") != (c[2] == "") || !strings.Contains(message, c[2]) {
+			t.Errorf("%q instead of %q: got %s, want %s", c[1], c[0], message, c[2])
 		}
 	}
 }

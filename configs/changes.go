@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // Change is how one table, connector or export differs between two definitions.
@@ -28,18 +30,18 @@ func Changes(from, to string) []Change {
 	changes := []Change{}
 	for _, key := range definitionKeys {
 		kind := strings.TrimSuffix(key, "s")
-		for _, n := range after.get(key).list() {
+		for _, n := range after.Get(key).List() {
 			name, now := r.nameOf(n), flatten(n, "")
-			if old := cmp.Or(r.child(before.get(key), name), r.renamed(n, before.get(key))); old == nil {
+			if old := cmp.Or(r.child(before.Get(key), name), r.renamed(n, before.Get(key))); old == nil {
 				now = slices.DeleteFunc(now, func(s leaf) bool { return !slices.Contains(summaryKeys, s.key) })
 				changes = append(changes, Change{kind, name, "add", compareLeaves(nil, now)})
 			} else if details := compareLeaves(flatten(old, ""), now); details != nil {
 				changes = append(changes, Change{kind, name, "change", details})
 			}
 		}
-		for _, n := range before.get(key).list() {
-			renames := func(next *node) bool { return r.renamed(next, before.get(key)) == n }
-			if r.child(after.get(key), r.nameOf(n)) == nil && !slices.ContainsFunc(after.get(key).list(), renames) {
+		for _, n := range before.Get(key).List() {
+			renames := func(next *yamldoc.Node) bool { return r.renamed(next, before.Get(key)) == n }
+			if r.child(after.Get(key), r.nameOf(n)) == nil && !slices.ContainsFunc(after.Get(key).List(), renames) {
 				changes = append(changes, Change{Kind: kind, Name: r.nameOf(n), Action: "remove"})
 			}
 		}
@@ -48,13 +50,13 @@ func Changes(from, to string) []Change {
 }
 
 // Settings returns each setting in a result of StoredDefinition, by a name such as "table events:
-// history". A table, connector, export or backup is also listed by itself, as in "table events". The
-// values include secrets.
+// history". A table, connector, export or backup is also listed by itself, as in "table events".
+// The values include secrets.
 func Settings(text string) map[string]string {
 	r, root := parseStored(text)
 	all := map[string]string{}
 	for _, key := range definitionKeys {
-		for _, n := range root.get(key).list() {
+		for _, n := range root.Get(key).List() {
 			object := strings.TrimSuffix(key, "s") + " " + r.nameOf(n)
 			all[object] = "exists"
 			for _, l := range flatten(n, "") {
@@ -69,60 +71,61 @@ func Settings(text string) map[string]string {
 type leaf struct{ key, text string }
 
 func (l leaf) shown() string {
-	if secretKeys[join("connectors[]", l.key)] {
-		return hidden
+	if secretKeys[yamldoc.JoinPath("connectors[]", l.key)] {
+		return yamldoc.Redacted
 	}
 	text := []rune(strings.Join(strings.Fields(l.text), " "))
-	if len(text) > excerptLength {
-		return string(text[:excerptLength]) + "…"
+	if len(text) > yamldoc.ExcerptLength {
+		return string(text[:yamldoc.ExcerptLength]) + "…"
 	}
-	return cmp.Or(string(text), quote(l.text))
+	return cmp.Or(string(text), yamldoc.Quote(l.text))
 }
 
-func flatten(n *node, path string) (leaves []leaf) {
+func flatten(n *yamldoc.Node, path string) (leaves []leaf) {
 	switch {
-	case n.kind == kindMapping:
-		for _, e := range n.entries {
-			leaves = append(leaves, flatten(e.value, join(path, e.key.text))...)
+	case n.Kind == yamldoc.KindMapping:
+		for _, e := range n.Entries {
+			leaves = append(leaves, flatten(e.Value, yamldoc.JoinPath(path, e.Key.Text))...)
 		}
 	case path == "columns":
 		return flattenColumns(n, "column ")
 	case path == "hash":
-		leaves = flatten(n.items[0], path)
-		for i, rule := range n.items[1:] {
+		leaves = flatten(n.Items[0], path)
+		for i, rule := range n.Items[1:] {
 			leaves = append(leaves, flatten(rule, "hash["+strconv.Itoa(i+2)+"]")...)
 		}
-	case n.kind == kindList:
+	case n.Kind == yamldoc.KindList:
 		var texts []string
-		for _, item := range n.items {
-			texts = append(texts, item.text)
+		for _, item := range n.Items {
+			texts = append(texts, item.Text)
 		}
 		return []leaf{{path, flowList(texts)}}
 	default:
-		return []leaf{{path, n.text}}
+		return []leaf{{path, n.Text}}
 	}
 	return leaves
 }
 
 // flattenColumns lists columns, or fields with their paths. prefix precedes each name.
-func flattenColumns(n *node, prefix string) (leaves []leaf) {
-	for _, c := range n.items {
-		key, text := prefix+c.get("name").text, c.get("type").text
+func flattenColumns(n *yamldoc.Node, prefix string) (leaves []leaf) {
+	for _, c := range n.Items {
+		key, text := prefix+c.Get("name").Text, c.Get("type").Text
 		for _, flag := range []string{"nullable", "bloom"} {
-			if c.get(flag) != nil {
+			if c.Get(flag) != nil {
 				text += " " + flag
 			}
 		}
 		for _, setting := range []string{"default", "from"} {
-			if v := c.get(setting); v != nil {
-				text += " " + setting + " " + cmp.Or(v.text, map[kind]string{kindList: "[]", kindMapping: "{}"}[v.kind])
+			if v := c.Get(setting); v != nil {
+				text += " " + setting + " " + cmp.Or(v.Text,
+					map[yamldoc.Kind]string{yamldoc.KindList: "[]", yamldoc.KindMapping: "{}"}[v.Kind])
 			}
 		}
 		leaves = append(leaves, leaf{key, text})
-		if from := c.get("renamed_from"); from != nil {
-			leaves = append(leaves, leaf{key + renamedSuffix, strings.TrimPrefix(prefix, "column ") + from.text})
+		if from := c.Get("renamed_from"); from != nil {
+			leaves = append(leaves, leaf{key + renamedSuffix, strings.TrimPrefix(prefix, "column ") + from.Text})
 		}
-		if fields := c.get("fields"); fields != nil {
+		if fields := c.Get("fields"); fields != nil {
 			leaves = append(leaves, flattenColumns(fields, key+".")...)
 		}
 	}

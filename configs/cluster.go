@@ -10,20 +10,22 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // readCluster reads the cluster section.
 func (r *reader) readCluster(top *section) Cluster {
-	s := r.section(top.node("cluster"), "cluster", "cluster", top.at)
-	if top.node("cluster") == nil {
-		top.missing("cluster", "name the cluster and its nodes")
+	s := r.section(top.Node("cluster"), "cluster", "cluster", top.At)
+	if top.Node("cluster") == nil {
+		top.ReportMissing("cluster", "name the cluster and its nodes")
 	}
-	c := Cluster{Name: required(s, "name", "nodes reject peers with a different cluster name", parseName).value}
-	items, ok := s.elements("nodes")
-	if s.node("nodes") == nil {
-		s.missing("nodes", "list at least one node: {id: n1, peer: host:7401, http: host:7481, data: data/n1}")
+	c := Cluster{Name: yamldoc.Required(s.Section, "name", "nodes reject peers with a different cluster name", parseName).Value}
+	items, ok := s.Elements("nodes")
+	if s.Node("nodes") == nil {
+		s.ReportMissing("nodes", "list at least one node: {id: n1, peer: host:7401, http: host:7481, data: data/n1}")
 	} else if ok && len(items) == 0 {
-		s.fault(s.node("nodes").at, s.object("nodes"), problem{"got no node, want at least one", ""})
+		s.Report(s.Node("nodes").At, s.Object("nodes"), yamldoc.Problem{Message: "got no node, want at least one"})
 	}
 	c.Nodes, c.Disks = r.readNodes(items, s)
 	replicas := 1
@@ -31,36 +33,36 @@ func (r *reader) readCluster(top *section) Cluster {
 		replicas = defaultReplicas
 	}
 	c.Replicas = s.replicas(replicas, ok, len(items))
-	c.RepairAfter = optional(s, "repair_after", defaultRepairAfter, parseRepairAfter).value
-	c.RepairRate = optional(s, "repair_rate", defaultRepairRate, parseRepairRate).value
+	c.RepairAfter = yamldoc.Optional(s.Section, "repair_after", defaultRepairAfter, parseRepairAfter).Value
+	c.RepairRate = yamldoc.Optional(s.Section, "repair_rate", defaultRepairRate, parseRepairRate).Value
 	return c
 }
 
-func parseRepairAfter(v value) (time.Duration, error) {
+func parseRepairAfter(v yamldoc.Value) (time.Duration, error) {
 	d, err := parseDuration(v)
 	if err == nil && d < minRepairAfter {
-		err = got(v, "at least "+formatDuration(minRepairAfter)+", to allow for a restart")
+		err = yamldoc.Got(v, "at least "+formatDuration(minRepairAfter)+", to allow for a restart")
 	}
 	return d, err
 }
 
 // parseRepairRate parses a size, with or without /s. Below 1 MiB/s, a node would consider a copy
 // stalled.
-func parseRepairRate(v value) (int64, error) {
-	v.text = strings.TrimSuffix(v.text, "/s")
+func parseRepairRate(v yamldoc.Value) (int64, error) {
+	v.Text = strings.TrimSuffix(v.Text, "/s")
 	rate, err := parseUnits(v, sizeUnits, "a rate such as 100MiB/s", 1)
 	if err == nil && rate < 1<<20 {
-		err = got(v, "at least 1MiB/s")
+		err = yamldoc.Got(v, "at least 1MiB/s")
 	}
 	return rate, err
 }
 
 // parseDisk requires an absolute path, because the data directory records it for commands that may
 // run in any working directory.
-func parseDisk(v value) (string, error) {
-	dir, err := parseFolder(v)
+func parseDisk(v yamldoc.Value) (string, error) {
+	dir, err := parseDirectory(v)
 	if err == nil && !filepath.IsAbs(dir) {
-		err = got(v, "an absolute path such as /mnt/disk1/nyala")
+		err = yamldoc.Got(v, "an absolute path such as /mnt/disk1/nyala")
 	}
 	return filepath.Clean(dir), err
 }
@@ -68,38 +70,38 @@ func parseDisk(v value) (string, error) {
 // nodeSettings are the settings of one node, with their positions.
 type nodeSettings struct {
 	label                      string
-	id, peer, http, data, rack setting[string]
-	disks                      []located[string]
+	id, peer, http, data, rack yamldoc.Setting[string]
+	disks                      []yamldoc.Located[string]
 }
 
-func (r *reader) readNodes(items []*node, cluster *section) (nodes []ClusterNode, disks map[string][]string) {
+func (r *reader) readNodes(items []*yamldoc.Node, cluster *section) (nodes []ClusterNode, disks map[string][]string) {
 	var read []nodeSettings
 	labels := map[string]bool{}
 	for i, n := range items {
 		numbered := fmt.Sprintf("number %d of cluster.nodes", i+1)
-		label := "node " + peek(n, "id", numbered)
+		label := "node " + yamldoc.Peek(n, "id", numbered)
 		if labels[label] { // duplicate id
 			label = "node " + numbered
 		}
 		labels[label] = true
-		s := r.section(n, "cluster.nodes[]", label, cluster.at)
+		s := r.section(n, "cluster.nodes[]", label, cluster.At)
 		one := nodeSettings{
 			label: label,
-			id:    required(s, "id", "it identifies the node in run, status and logs", parseName),
-			peer:  required(s, "peer", "it is the address for other nodes, such as 10.0.0.1:7401", parsePeer),
-			http:  required(s, "http", "it is the address for clients, such as 10.0.0.1:7481", parseListen),
-			data:  required(s, "data", "it is the node's data directory", parseFolder),
-			rack:  optional(s, "rack", "", parseText),
+			id:    yamldoc.Required(s.Section, "id", "it identifies the node in run, status and logs", parseName),
+			peer:  yamldoc.Required(s.Section, "peer", "it is the address for other nodes, such as 10.0.0.1:7401", parsePeer),
+			http:  yamldoc.Required(s.Section, "http", "it is the address for clients, such as 10.0.0.1:7481", parseListen),
+			data:  yamldoc.Required(s.Section, "data", "it is the node's data directory", parseDirectory),
+			rack:  yamldoc.Optional(s.Section, "rack", "", parseText),
 		}
-		if one.disks, _ = list(s, "disks", parseDisk); len(one.disks) > 0 {
+		if one.disks, _ = yamldoc.List(s.Section, "disks", parseDisk); len(one.disks) > 0 {
 			if disks == nil {
 				disks = map[string][]string{}
 			}
-			disks[one.id.value] = values(one.disks)
+			disks[one.id.Value] = yamldoc.Values(one.disks)
 		}
 		read = append(read, one)
-		nodes = append(nodes, ClusterNode{ID: one.id.value, Peer: one.peer.value, HTTP: one.http.value, Data: one.data.value,
-			Rack: one.rack.value})
+		nodes = append(nodes, ClusterNode{ID: one.id.Value, Peer: one.peer.Value, HTTP: one.http.Value, Data: one.data.Value,
+			Rack: one.rack.Value})
 	}
 	r.checkNodes(read)
 	r.checkDisks(read)
@@ -113,26 +115,25 @@ func (r *reader) readNodes(items []*node, cluster *section) (nodes []ClusterNode
 func (r *reader) checkNodes(nodes []nodeSettings) {
 	ids, addresses := map[string]int{}, map[string]string{}
 	for i, n := range nodes {
-		if n.id.ok {
-			if first, duplicate := ids[n.id.value]; duplicate {
-				r.fault(n.id.at, n.label, problem{
-					fmt.Sprintf("id: %q is already the id of node number %d, on line %d", n.id.value, first+1, nodes[first].id.at.line),
-					""})
+		if n.id.OK {
+			if first, duplicate := ids[n.id.Value]; duplicate {
+				r.Report(n.id.At, n.label, yamldoc.Problemf(
+					"id: %q is already the id of node number %d, on line %d", n.id.Value, first+1, nodes[first].id.At.Line))
 			} else {
-				ids[n.id.value] = i
+				ids[n.id.Value] = i
 			}
 		}
-		host := hostOf(n.peer.value)
+		host := hostOf(n.peer.Value)
 		for _, a := range []struct {
 			key     string
-			address setting[string]
+			address yamldoc.Setting[string]
 		}{{"peer", n.peer}, {"http", n.http}} {
-			if !a.address.ok {
+			if !a.address.OK {
 				continue
 			}
-			where := effectiveAddress(a.address.value, host)
+			where := effectiveAddress(a.address.Value, host)
 			if first, duplicate := addresses[where]; duplicate {
-				r.fault(a.address.at, n.label, problem{fmt.Sprintf("%s: %q is already %s", a.key, a.address.value, first), ""})
+				r.Report(a.address.At, n.label, yamldoc.Problemf("%s: %q is already %s", a.key, a.address.Value, first))
 				continue
 			}
 			addresses[where] = fmt.Sprintf("the %s address of %s", a.key, n.label)
@@ -147,17 +148,17 @@ func (r *reader) checkNodes(nodes []nodeSettings) {
 
 // checkDirectories reports two nodes on one host whose directories are equal or nested.
 func (r *reader) checkDirectories(first, second nodeSettings) (reported bool) {
-	if !first.data.ok || !second.data.ok || !first.peer.ok || !second.peer.ok || hostOf(first.peer.value) != hostOf(second.peer.value) {
+	if !first.data.OK || !second.data.OK || !first.peer.OK || !second.peer.OK || hostOf(first.peer.Value) != hostOf(second.peer.Value) {
 		return false
 	}
-	a, b := filepath.Clean(first.data.value), filepath.Clean(second.data.value)
+	a, b := filepath.Clean(first.data.Value), filepath.Clean(second.data.Value)
 	switch {
 	case a == b:
-		r.fault(second.data.at, second.label, problem{fmt.Sprintf("data: %q is already the directory of %s, on the same host",
-			second.data.value, first.label), ""})
+		r.Report(second.data.At, second.label, yamldoc.Problemf("data: %q is already the directory of %s, on the same host",
+			second.data.Value, first.label))
 	case contains(a, b) || contains(b, a):
-		r.fault(second.data.at, second.label, problem{fmt.Sprintf("data: %q and the directory %q of %s, on the same host, are nested",
-			second.data.value, first.data.value, first.label), ""})
+		r.Report(second.data.At, second.label, yamldoc.Problemf("data: %q and the directory %q of %s, on the same host, are nested",
+			second.data.Value, first.data.Value, first.label))
 	default:
 		return false
 	}
@@ -169,11 +170,11 @@ func (r *reader) checkDisks(nodes []nodeSettings) {
 	for i, n := range nodes {
 		for _, disk := range n.disks {
 			for j, other := range nodes {
-				taken := i != j && filepath.Clean(other.data.value) == disk.value ||
-					j < i && slices.Contains(values(other.disks), disk.value)
-				if taken && n.peer.ok && hostOf(n.peer.value) == hostOf(other.peer.value) {
-					r.fault(disk.at, n.label, problem{fmt.Sprintf("disks: %q is already a directory of %s, on the same host",
-						disk.value, other.label), ""})
+				taken := i != j && filepath.Clean(other.data.Value) == disk.Value ||
+					j < i && slices.Contains(yamldoc.Values(other.disks), disk.Value)
+				if taken && n.peer.OK && hostOf(n.peer.Value) == hostOf(other.peer.Value) {
+					r.Report(disk.At, n.label, yamldoc.Problemf("disks: %q is already a directory of %s, on the same host",
+						disk.Value, other.label))
 					break
 				}
 			}
@@ -211,18 +212,18 @@ func effectiveAddress(address, host string) string {
 
 // readNode reads the node section.
 func (r *reader) readNode(top *section) (Node, []Destination) {
-	s := r.section(top.node("node"), "node", "node", top.at)
-	memory := optional(s, "memory", cmp.Or(r.defaultMemory, defaultMemoryBytes), parseSize)
-	if memory.ok && (memory.value < minMemoryBytes || memory.value > maxMemoryBytes) {
-		s.fault(memory.at, s.object("memory"), problem{fmt.Sprintf("got %s, want %s to %s",
-			formatSize(memory.value), formatSize(minMemoryBytes), formatSize(maxMemoryBytes)), ""})
+	s := r.section(top.Node("node"), "node", "node", top.At)
+	memory := yamldoc.Optional(s.Section, "memory", cmp.Or(r.defaultMemory, defaultMemoryBytes), parseSize)
+	if memory.OK && (memory.Value < minMemoryBytes || memory.Value > maxMemoryBytes) {
+		s.Report(memory.At, s.Object("memory"), yamldoc.Problemf("got %s, want %s to %s",
+			formatSize(memory.Value), formatSize(minMemoryBytes), formatSize(maxMemoryBytes)))
 	}
-	durability := optional(s, "durability", defaultDurability, choice(Fsync, PageCache))
-	disk := optional(s, "disk", defaultDiskPercent, parsePercent)
-	if disk.ok && (disk.value < minDiskPercent || disk.value > 100) {
-		s.fault(disk.at, s.object("disk"), problem{fmt.Sprintf("got %d%%, want %d%% to 100%%", disk.value, minDiskPercent), ""})
+	durability := yamldoc.Optional(s.Section, "durability", defaultDurability, choice(Fsync, PageCache))
+	disk := yamldoc.Optional(s.Section, "disk", defaultDiskPercent, parsePercent)
+	if disk.OK && (disk.Value < minDiskPercent || disk.Value > 100) {
+		s.Report(disk.At, s.Object("disk"), yamldoc.Problemf("got %d%%, want %d%% to 100%%", disk.Value, minDiskPercent))
 	}
-	level := optional(s, "log_level", "", choice("debug", "info", "warn", "error"))
-	n := Node{MemoryBytes: memory.value, Durability: durability.value, DiskPercent: disk.value, LogLevel: level.value}
+	level := yamldoc.Optional(s.Section, "log_level", "", choice("debug", "info", "warn", "error"))
+	n := Node{MemoryBytes: memory.Value, Durability: durability.Value, DiskPercent: disk.Value, LogLevel: level.Value}
 	return n, s.readDestinations()
 }

@@ -14,6 +14,7 @@ import (
 
 	"github.com/dustin/go-humanize/english"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/store/schema"
 )
 
@@ -65,38 +66,38 @@ var (
 	nestedType  = regexp.MustCompile(`(?i)^(list|map|struct|array)\b|\[\]$`)
 )
 
-func parseType(v value) (Type, error) {
-	if slices.Contains(simpleKinds, v.text) {
-		return Type{Kind: v.text}, nil
+func parseType(v yamldoc.Value) (Type, error) {
+	if slices.Contains(simpleKinds, v.Text) {
+		return Type{Kind: v.Text}, nil
 	}
-	if nestedType.MatchString(v.text) {
+	if nestedType.MatchString(v.Text) {
 		return parseNestedType(v)
 	}
-	if match := decimalType.FindStringSubmatch(v.text); match != nil {
+	if match := decimalType.FindStringSubmatch(v.Text); match != nil {
 		precision, _ := strconv.Atoi(match[1])
 		scale, _ := strconv.Atoi(match[2])
 		if precision < 1 || precision > schema.DecimalDigitsMax {
-			return Type{}, problem{fmt.Sprintf("got a decimal with %s, want 1 to %d", english.Plural(precision, "digit", ""),
-				schema.DecimalDigitsMax), ""}
+			return Type{}, yamldoc.Problemf("got a decimal with %s, want 1 to %d", english.Plural(precision, "digit", ""),
+				schema.DecimalDigitsMax)
 		}
 		if scale > precision {
-			return Type{}, problem{fmt.Sprintf("got a decimal with %d of %s after the decimal point",
-				scale, english.Plural(precision, "digit", "")),
-				fmt.Sprintf("the scale must not exceed the precision, %d", precision)}
+			return Type{}, yamldoc.Problemf("got a decimal with %d of %s after the decimal point",
+				scale, english.Plural(precision, "digit", "")).
+				WithHint(fmt.Sprintf("the scale must not exceed the precision, %d", precision))
 		}
 		return Type{Kind: schema.Decimal.String(), Precision: precision, Scale: scale}, nil
 	}
-	p := problem{message: "unknown type " + quote(v.text)}
-	base, parameters, _ := strings.Cut(v.text, "(")
+	p := yamldoc.Problem{Message: "unknown type " + yamldoc.Quote(v.Text)}
+	base, parameters, _ := strings.Cut(v.Text, "(")
 	switch {
 	case strings.EqualFold(strings.TrimSpace(base), schema.Decimal.String()):
-		p.hint = "a decimal needs a precision and a scale, such as decimal(18,2)"
+		p.Hint = "a decimal needs a precision and a scale, such as decimal(18,2)"
 	case parameters != "" && slices.Contains(simpleKinds, strings.TrimSpace(base)):
-		p.hint = fmt.Sprintf("%s has no parameters", strings.TrimSpace(base))
+		p.Hint = fmt.Sprintf("%s has no parameters", strings.TrimSpace(base))
 	default:
-		p.hint = suggest(v.text, append([]string{"decimal(18,2)"}, simpleKinds...))
-		if p.hint == "" {
-			p.hint = suggestOrList(base, "the types",
+		p.Hint = yamldoc.Suggest(v.Text, append([]string{"decimal(18,2)"}, simpleKinds...))
+		if p.Hint == "" {
+			p.Hint = yamldoc.SuggestOrList(base, "the types",
 				append(slices.Clone(simpleKinds), "decimal(p,s)", "list<T>", "map<string,T>", "struct"))
 		}
 	}
@@ -107,58 +108,60 @@ func parseType(v value) (Type, error) {
 // checks that depend on the type are skipped.
 type columnSettings struct {
 	Column
-	nameAt, typeAt, nullableAt, renamedAt, cellAt place
+	nameAt, typeAt, nullableAt, renamedAt, cellAt yamldoc.Position
 }
 
 // readColumn reads one element of tables[].columns; ok is false when it has no usable name.
-func (r *reader) readColumn(n *node, table string, number int, at place) (c columnSettings, ok bool) {
-	label := fmt.Sprintf("%s, column %s", table, peek(n, "name", fmt.Sprintf("number %d", number)))
+func (r *reader) readColumn(n *yamldoc.Node, table string, number int, at yamldoc.Position) (c columnSettings, ok bool) {
+	label := fmt.Sprintf("%s, column %s", table, yamldoc.Peek(n, "name", fmt.Sprintf("number %d", number)))
 	s := r.section(n, "tables[].columns[]", label, at)
-	name := required(s, "name", "every column needs one", parseColumnName)
-	kind := required(s, "type", "use a type such as int64, string or timestamp", parseType)
-	nullable := optional(s, "nullable", false, parseBool)
-	c.Column = Column{Name: name.value, Type: kind.value, Nullable: nullable.value}
-	c.nameAt, c.typeAt, c.nullableAt = name.at, kind.at, nullable.at
-	renamed := optional(s, "renamed_from", "", parseColumnName)
-	c.RenamedFrom, c.renamedAt = renamed.value, renamed.at
-	cell := optional(s, "cell", "", parseCell)
-	c.Cell, c.cellAt = cell.value, cell.at
-	bloom := optional(s, "bloom", false, parseBool)
-	if c.Bloom = bloom.value; c.Bloom && !c.Type.parsed().Bloomable() {
-		s.fault(bloom.at, s.object("bloom"), problem{fmt.Sprintf("a column of type %s cannot have a Bloom filter", c.Type),
-			"remove it, or store the value that you search for in a column of its own"})
+	name := yamldoc.Required(s.Section, "name", "every column needs one", parseColumnName)
+	kind := yamldoc.Required(s.Section, "type", "use a type such as int64, string or timestamp", parseType)
+	nullable := yamldoc.Optional(s.Section, "nullable", false, parseBool)
+	c.Column = Column{Name: name.Value, Type: kind.Value, Nullable: nullable.Value}
+	c.nameAt, c.typeAt, c.nullableAt = name.At, kind.At, nullable.At
+	renamed := yamldoc.Optional(s.Section, "renamed_from", "", parseColumnName)
+	c.RenamedFrom, c.renamedAt = renamed.Value, renamed.At
+	cell := yamldoc.Optional(s.Section, "cell", "", parseCell)
+	c.Cell, c.cellAt = cell.Value, cell.At
+	bloom := yamldoc.Optional(s.Section, "bloom", false, parseBool)
+	if c.Bloom = bloom.Value; c.Bloom && !c.Type.parsed().Bloomable() {
+		s.Report(bloom.At, s.Object("bloom"), yamldoc.Problemf("a column of type %s cannot have a Bloom filter", c.Type).
+			WithHint("remove it, or store the value that you search for in a column of its own"))
 	}
 	s.readFields(&c, 0)
-	if d := s.node("default"); d != nil {
-		c.Default = s.readDefault(d, c.Column, kind.ok && nullable.ok)
+	if d := s.Node("default"); d != nil {
+		c.Default = s.readDefault(d, c.Column, kind.OK && nullable.OK)
 	}
-	return c, name.ok
+	return c, name.OK
 }
 
 // readDefault reads a column's default. typed reports whether the column's type is known.
-func (s *section) readDefault(n *node, c Column, typed bool) any {
-	object := s.object("default")
+func (s *section) readDefault(n *yamldoc.Node, c Column, typed bool) any {
+	object := s.Object("default")
 	switch {
-	case n.kind == kindNull && (c.Nullable || !typed):
+	case n.Kind == yamldoc.KindNull && (c.Nullable || !typed):
 		return nil
-	case n.kind == kindNull:
-		s.fault(n.at, object, problem{"got null, but the column is not nullable", "add nullable: true, or remove the default"})
+	case n.Kind == yamldoc.KindNull:
+		s.Report(n.At, object, yamldoc.Problem{Message: "got null, but the column is not nullable",
+			Hint: "add nullable: true, or remove the default"})
 		return nil
 	case c.Type.parsed().Nested():
 		return s.readEmptyDefault(n, c)
-	case n.kind > kindBool && c.Type.kind() == schema.JSON:
-		s.fault(n.at, object, problem{"got a YAML list or mapping, want JSON as text", `put it in quotes, such as '{"a": 1}'`})
+	case n.Kind > yamldoc.KindBool && c.Type.kind() == schema.JSON:
+		s.Report(n.At, object, yamldoc.Problem{Message: "got a YAML list or mapping, want JSON as text",
+			Hint: `put it in quotes, such as '{"a": 1}'`})
 		return nil
 	}
 	want := "a single value"
 	if typed {
 		want = "a value of type " + c.Type.String()
 	}
-	v, ok := s.scalar(n, object, want, false)
+	v, ok := s.Scalar(n, object, want, false)
 	if !ok || !typed {
 		return nil
 	}
-	result, ok := parseValue(s.reader, v, object, func(v value) (any, error) { return parseDefault(v, c.Type) })
+	result, ok := yamldoc.ParseValue(s.Reader, v, object, func(v yamldoc.Value) (any, error) { return parseDefault(v, c.Type) })
 	if !ok {
 		return nil
 	}
@@ -167,7 +170,7 @@ func (s *section) readDefault(n *node, c Column, typed bool) any {
 
 // parseDefault returns a column's default as the Go type that Column.Default documents. The value
 // is the same as from schema.ParseValue, but fewer spellings are accepted.
-func parseDefault(v value, t Type) (any, error) {
+func parseDefault(v yamldoc.Value, t Type) (any, error) {
 	want := "a value of type " + t.String()
 	switch t.kind() {
 	case schema.Bool:
@@ -180,62 +183,62 @@ func parseDefault(v value, t Type) (any, error) {
 		return parseDecimalDefault(v, t.parsed(), want)
 	}
 	text := v
-	text.kind = kindText
+	text.Kind = yamldoc.KindText
 	result, err := parseTextDefault(text, t.parsed())
-	if err == nil && !v.isText() {
-		return nil, problem{got(v, want).message, fmt.Sprintf("put it in quotes: %q", v.text)}
+	if err == nil && !v.IsText() {
+		return nil, yamldoc.Got(v, want).WithHint(fmt.Sprintf("put it in quotes: %q", v.Text))
 	}
-	if p := (problem{}); !v.isText() && errors.As(err, &p) {
-		return nil, problem{got(v, want).message, p.hint}
+	if p := (yamldoc.Problem{}); !v.IsText() && errors.As(err, &p) {
+		return nil, yamldoc.Got(v, want).WithHint(p.Hint)
 	}
 	return result, err
 }
 
 // unquotedNumber rejects a quoted number, which is text.
-func unquotedNumber(v value, want string) error {
-	if v.quoted && v.from == "" {
-		return problem{fmt.Sprintf("got the text %s, want %s", quote(v.text), want), "remove the quotes"}
+func unquotedNumber(v yamldoc.Value, want string) error {
+	if v.Quoted && v.From == "" {
+		return yamldoc.Problemf("got the text %s, want %s", yamldoc.Quote(v.Text), want).WithHint("remove the quotes")
 	}
 	return nil
 }
 
-func parseIntegerDefault(v value, t schema.Type) (int64, error) {
+func parseIntegerDefault(v yamldoc.Value, t schema.Type) (int64, error) {
 	want := "an " + t.String() + " in plain digits"
-	n, err := schema.ParseValue(t, v.text)
+	n, err := schema.ParseValue(t, v.Text)
 	switch {
 	case errors.Is(err, strconv.ErrRange):
-		return 0, got(v, fmt.Sprintf("an %s, from %d to %d", t, -integerMax(t.Kind)-1, integerMax(t.Kind)))
-	case err != nil, strings.HasPrefix(v.text, "+"), v.text == "-0":
-		return 0, got(v, want)
+		return 0, yamldoc.Got(v, fmt.Sprintf("an %s, from %d to %d", t, -integerMax(t.Kind)-1, integerMax(t.Kind)))
+	case err != nil, strings.HasPrefix(v.Text, "+"), v.Text == "-0":
+		return 0, yamldoc.Got(v, want)
 	}
 	return n.Int, unquotedNumber(v, want)
 }
 
 var floatPattern = regexp.MustCompile(`^-?[0-9]+(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
 
-func parseFloatDefault(v value, t schema.Type, want string) (float64, error) {
-	n, err := schema.ParseValue(t, v.text)
-	switch lower := strings.ToLower(v.text); {
+func parseFloatDefault(v yamldoc.Value, t schema.Type, want string) (float64, error) {
+	n, err := schema.ParseValue(t, v.Text)
+	switch lower := strings.ToLower(v.Text); {
 	case strings.Contains(lower, "nan"), strings.Contains(lower, "inf"):
-		return 0, got(v, "a finite number")
-	case !floatPattern.MatchString(v.text):
-		return 0, got(v, want)
+		return 0, yamldoc.Got(v, "a finite number")
+	case !floatPattern.MatchString(v.Text):
+		return 0, yamldoc.Got(v, want)
 	case err != nil:
-		return 0, got(v, fmt.Sprintf("%s: a smaller number", t))
+		return 0, yamldoc.Got(v, fmt.Sprintf("%s: a smaller number", t))
 	case n.Float == 0 && math.Signbit(n.Float):
-		return 0, problem{got(v, "a number").message, "a default cannot be -0, write 0"}
+		return 0, yamldoc.Got(v, "a number").WithHint("a default cannot be -0, write 0")
 	}
 	return n.Float, unquotedNumber(v, want)
 }
 
 // parseDecimalDefault returns the unscaled value of a number in plain digits.
-func parseDecimalDefault(v value, t schema.Type, want string) (any, error) {
-	n, err := schema.ParseValue(t, v.text)
+func parseDecimalDefault(v yamldoc.Value, t schema.Type, want string) (any, error) {
+	n, err := schema.ParseValue(t, v.Text)
 	switch {
-	case !floatPattern.MatchString(v.text), strings.ContainsAny(v.text, "eE"):
-		return 0, got(v, "a value of type "+t.String()+" in plain digits")
+	case !floatPattern.MatchString(v.Text), strings.ContainsAny(v.Text, "eE"):
+		return 0, yamldoc.Got(v, "a value of type "+t.String()+" in plain digits")
 	case err != nil:
-		return 0, got(v, fmt.Sprintf("%s: at most %s before the decimal point and %d after it",
+		return 0, yamldoc.Got(v, fmt.Sprintf("%s: at most %s before the decimal point and %d after it",
 			t, english.Plural(int(t.Precision-t.Scale), "digit", ""), t.Scale))
 	case n.High != 0:
 		return n, unquotedNumber(v, want)
@@ -244,25 +247,25 @@ func parseDecimalDefault(v value, t schema.Type, want string) (any, error) {
 }
 
 // parseTextDefault parses the defaults that are written as text.
-func parseTextDefault(v value, t schema.Type) (any, error) {
+func parseTextDefault(v yamldoc.Value, t schema.Type) (any, error) {
 	if t.Kind == schema.Timestamp {
 		want := "a time in RFC 3339, such as 2026-01-31T12:00:00Z"
 		at, err := parseTime(v, want)
 		if err != nil {
-			return nil, problem{got(v, want).message, cmp.Or(withoutZone(v.text), otherDate(v.text), sinceEpoch(v.text))}
+			return nil, yamldoc.Got(v, want).WithHint(cmp.Or(withoutZone(v.Text), otherDate(v.Text), sinceEpoch(v.Text)))
 		}
 		if at.Nanosecond()%1000 != 0 {
-			return nil, got(v, "a time with at most six fractional digits")
+			return nil, yamldoc.Got(v, "a time with at most six fractional digits")
 		}
 		return at.UnixMicro(), nil
 	}
-	parsed, err := schema.ParseValue(t, v.text)
-	canonical := err == nil && strings.EqualFold(string(schema.AppendText(nil, t, parsed)), v.text)
+	parsed, err := schema.ParseValue(t, v.Text)
+	canonical := err == nil && strings.EqualFold(string(schema.AppendText(nil, t, parsed)), v.Text)
 	switch {
 	case !canonical && t.Kind == schema.Date:
-		return nil, problem{got(v, "a date such as 2026-01-31").message, otherDate(v.text)}
+		return nil, yamldoc.Got(v, "a date such as 2026-01-31").WithHint(otherDate(v.Text))
 	case !canonical:
-		return nil, got(v, wantedTexts[t.Kind])
+		return nil, yamldoc.Got(v, wantedTexts[t.Kind])
 	case t.Kind == schema.Date:
 		return parsed.Int, nil
 	case t.Kind == schema.Binary:
@@ -270,7 +273,7 @@ func parseTextDefault(v value, t schema.Type) (any, error) {
 	case t.Kind == schema.UUID:
 		return [16]byte(parsed.Bytes), nil
 	}
-	return v.text, nil
+	return v.Text, nil
 }
 
 var wantedTexts = map[schema.Kind]string{

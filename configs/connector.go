@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/store/schema"
 )
 
@@ -16,43 +17,43 @@ const headerPrefix, timePrefix = "headers.", "time."
 
 // readConnectors reads the connectors section.
 func (r *reader) readConnectors(top *section, known tables) []Connector {
-	items, _ := top.elements("connectors")
+	items, _ := top.Elements("connectors")
 	if len(items) > 0 && !r.hasKafka {
-		p := problem{"kafka is missing, but connectors need it", "add kafka: {brokers: [host:9092]}"}
+		p := yamldoc.Problem{Message: "kafka is missing, but connectors need it", Hint: "add kafka: {brokers: [host:9092]}"}
 		if r.submitted {
-			p.hint += " to the nodes' files, and restart them"
+			p.Hint += " to the nodes' files, and restart them"
 		}
-		top.fault(top.node("connectors").at, "", p)
+		top.Report(top.Node("connectors").At, "", p)
 	}
 	var read []Connector
 	names, groups := map[string]int{}, map[string]*Connector{}
 	var all []*connectorSettings
 	for i, n := range items {
-		label := "connector " + peek(n, "name", fmt.Sprintf("number %d", i+1))
-		for _, c := range r.readShares(r.section(n, "connectors[]", label, top.at), known, items) {
+		label := "connector " + yamldoc.Peek(n, "name", fmt.Sprintf("number %d", i+1))
+		for _, c := range r.readShares(r.section(n, "connectors[]", label, top.At), known, items) {
 			c.number = i + 1
 			all = append(all, c)
 		}
 	}
 	for _, c := range all {
 		read = append(read, c.Connector)
-		if !c.name.ok {
+		if !c.name.OK {
 			continue
 		}
 		if line, duplicate := names[c.Name]; duplicate {
-			r.fault(c.name.at, fmt.Sprintf("connector number %d", c.number), problem{
-				fmt.Sprintf("name: %q is already the name of a connector, on line %d", c.Name, line), ""})
+			r.Report(c.name.At, fmt.Sprintf("connector number %d", c.number), yamldoc.Problemf(
+				"name: %q is already the name of a connector, on line %d", c.Name, line))
 			continue
 		}
-		names[c.Name] = c.name.at.line
-		if first := groups[c.ConsumerGroup]; first != nil && c.group.ok {
-			r.fault(c.group.at, c.object("consumer_group"), problem{
-				fmt.Sprintf("%q is already the group of connector %s", c.ConsumerGroup, first.Name), "each connector needs its own group"})
+		names[c.Name] = c.name.At.Line
+		if first := groups[c.ConsumerGroup]; first != nil && c.group.OK {
+			r.Report(c.group.At, c.Object("consumer_group"), yamldoc.Problemf(
+				"%q is already the group of connector %s", c.ConsumerGroup, first.Name).WithHint("each connector needs its own group"))
 			continue
 		}
 		groups[c.ConsumerGroup] = &c.Connector
 	}
-	r.reportIdle(known, all)
+	r.reportIneffective(known, all)
 	return read
 }
 
@@ -61,22 +62,22 @@ type connectorSettings struct {
 	*section
 	Connector
 	number      int // 1-based position in the file
-	name, group setting[string]
+	name, group yamldoc.Setting[string]
 	table       *tableSettings   // nil when it is unknown
 	fields      map[string]Field // Fields by column
 	creates     bool             // it was expanded from a connector with create_tables
 }
 
 func (c *connectorSettings) read(known tables) {
-	s, faults := c.section, len(c.faults)
-	c.name = required(s, "name", "it identifies the connector in status and logs", parseGroupName)
-	c.Name = c.name.value
+	s, faults := c.section, len(c.Faults)
+	c.name = yamldoc.Required(s.Section, "name", "it identifies the connector in status and logs", parseGroupName)
+	c.Name = c.name.Value
 	c.readTopics()
-	c.group = optional(s, "consumer_group", defaultGroupPrefix+c.Name, parseGroupName)
-	if !c.group.given {
-		c.group.ok, c.group.at = c.name.ok, c.name.at
+	c.group = yamldoc.Optional(s.Section, "consumer_group", defaultGroupPrefix+c.Name, parseGroupName)
+	if !c.group.Present {
+		c.group.OK, c.group.At = c.name.OK, c.name.At
 	}
-	c.ConsumerGroup = c.group.value
+	c.ConsumerGroup = c.group.Value
 	c.readTableName(known)
 	c.readKeys()
 	c.checkTranslated()
@@ -95,16 +96,16 @@ func (c *connectorSettings) read(known tables) {
 	c.checkMerge()
 	c.checkVersions()
 	c.checkCells()
-	c.checkDecoding(len(c.faults) == faults)
+	c.checkDecoding(len(c.Faults) == faults)
 }
 
 // readKeys reads the format, and then each key that depends on no other.
 func (c *connectorSettings) readKeys() {
-	format := optional(c.section, "format", defaultFormat, choice(formats...))
-	c.Format = format.value
+	format := yamldoc.Optional(c.Section, "format", defaultFormat, choice(formats...))
+	c.Format = format.Value
 	for _, k := range c.keySpecs() {
 		switch {
-		case k.formats != nil && !format.ok:
+		case k.formats != nil && !format.OK:
 		case k.formats != nil && !slices.Contains(k.formats, c.Format):
 			c.notOfFormat(k.name)
 		case k.read != nil:
@@ -115,22 +116,22 @@ func (c *connectorSettings) readKeys() {
 }
 
 func (c *connectorSettings) readTopics() {
-	topics, ok := list(c.section, "topics", parseTopic)
-	c.Topics = values(topics)
-	pattern := optional(c.section, "topics_regex", "", parsePattern)
-	c.TopicsRegex = pattern.value
-	if whole := WholePattern(pattern.value); pattern.ok && pattern.given && whole != pattern.value {
-		c.doubt(pattern.at, c.object("topics_regex"), problem{
-			fmt.Sprintf("%s matches anywhere in a topic's name, unlike the topics.regex of Kafka Connect", quote(pattern.value)),
-			fmt.Sprintf("%s matches only complete names", quote(whole))})
+	topics, ok := yamldoc.List(c.Section, "topics", parseTopic)
+	c.Topics = yamldoc.Values(topics)
+	pattern := yamldoc.Optional(c.Section, "topics_regex", "", parsePattern)
+	c.TopicsRegex = pattern.Value
+	if whole := WholePattern(pattern.Value); pattern.OK && pattern.Present && whole != pattern.Value {
+		c.warn(pattern.At, c.Object("topics_regex"), yamldoc.Problemf(
+			"%s matches anywhere in a topic's name, unlike the topics.regex of Kafka Connect", yamldoc.Quote(pattern.Value)).
+			WithHint(fmt.Sprintf("%s matches only complete names", yamldoc.Quote(whole))))
 	}
-	switch n := c.node("topics"); {
-	case n != nil && pattern.given:
-		c.fault(pattern.at, c.label, problem{"got both topics and topics_regex, want one of them", ""})
-	case n == nil && !pattern.given:
-		c.missing("topics", "list the topics to read, or set topics_regex")
+	switch n := c.Node("topics"); {
+	case n != nil && pattern.Present:
+		c.Report(pattern.At, c.Label, yamldoc.Problem{Message: "got both topics and topics_regex, want one of them"})
+	case n == nil && !pattern.Present:
+		c.ReportMissing("topics", "list the topics to read, or set topics_regex")
 	case ok && len(topics) == 0:
-		c.fault(n.at, c.object("topics"), problem{"got no topic, want at least one", ""})
+		c.Report(n.At, c.Object("topics"), yamldoc.Problem{Message: "got no topic, want at least one"})
 	}
 }
 
@@ -146,56 +147,57 @@ func WholePattern(pattern string) string {
 	return "^(" + strings.TrimSuffix(strings.TrimPrefix(pattern, "^"), "$") + ")$"
 }
 
-func parsePattern(v value) (string, error) {
+func parsePattern(v yamldoc.Value) (string, error) {
 	text, err := parseText(v)
 	if err != nil {
 		return "", err
 	}
 	if _, err := regexp.Compile(text); err != nil {
-		return "", problem{got(v, "a regular expression").message, strings.TrimPrefix(err.Error(), "error parsing regexp: ")}
+		return "", yamldoc.Got(v, "a regular expression").WithHint(strings.TrimPrefix(err.Error(), "error parsing regexp: "))
 	}
 	return text, nil
 }
 
 func (c *connectorSettings) readTableName(known tables) {
-	if n := c.node("table"); n != nil && n.kind == kindMapping && len(n.entries) == 1 && n.entries[0].key.text == "topic" {
-		c.fault(n.at, c.object("table"), problem{"YAML reads " + byTopic + " as a mapping", "put it in quotes: " + quote(byTopic)})
+	if n := c.Node("table"); n != nil && n.Kind == yamldoc.KindMapping && len(n.Entries) == 1 && n.Entries[0].Key.Text == "topic" {
+		c.Report(n.At, c.Object("table"),
+			yamldoc.Problem{Message: "YAML reads " + byTopic + " as a mapping", Hint: "put it in quotes: " + yamldoc.Quote(byTopic)})
 		return
 	}
-	found := required(c.section, "table", "name the table to write to", anyText)
+	found := yamldoc.Required(c.Section, "table", "name the table to write to", anyText)
 	if c.table != nil { // a connector that byTopic expanded to
 		c.Table = c.table.Name
 		return
 	}
-	c.Table = found.value
-	if !found.ok || c.Table == byTopic {
+	c.Table = found.Value
+	if !found.OK || c.Table == byTopic {
 		return
 	}
-	c.table = known.byName[found.value]
-	if c.table == nil && known.whole {
-		hint := suggestOrList(found.value, "the tables", known.names)
+	c.table = known.byName[found.Value]
+	if c.table == nil && known.complete {
+		hint := yamldoc.SuggestOrList(found.Value, "the tables", known.names)
 		if len(known.names) == 0 {
 			hint = "the file has no tables"
-		} else if strings.Contains(found.value, "{") {
-			hint = quote(byTopic) + " is the only placeholder, and must be the entire value"
+		} else if strings.Contains(found.Value, "{") {
+			hint = yamldoc.Quote(byTopic) + " is the only placeholder, and must be the entire value"
 		}
 		if c.submitted && len(known.names) == 0 {
 			hint += ": pass --add to keep the cluster's"
 		}
-		c.fault(found.at, c.object("table"), problem{"there is no table " + quote(found.value), hint})
+		c.Report(found.At, c.Object("table"), yamldoc.Problem{Message: "there is no table " + yamldoc.Quote(found.Value), Hint: hint})
 	}
 }
 
-func parseStartFrom(v value) (StartFrom, error) {
-	if v.text == string(StartEarliest) || v.text == string(StartLatest) {
-		return StartFrom{At: StartPosition(v.text)}, nil
+func parseStartFrom(v yamldoc.Value) (StartFrom, error) {
+	if v.Text == string(StartEarliest) || v.Text == string(StartLatest) {
+		return StartFrom{At: StartPosition(v.Text)}, nil
 	}
 	want := "earliest, latest or a time in RFC 3339 such as 2026-01-31T12:00:00Z"
-	p := got(v, want)
+	p := yamldoc.Got(v, want)
 	if at, err := parseTime(v, want); err == nil {
 		return StartFrom{At: StartAtTime, Time: at}, nil
 	}
-	p.hint = cmp.Or(suggest(v.text, []string{string(StartEarliest), string(StartLatest)}), withoutZone(v.text))
+	p.Hint = cmp.Or(yamldoc.Suggest(v.Text, []string{string(StartEarliest), string(StartLatest)}), withoutZone(v.Text))
 	return StartFrom{}, p
 }
 
@@ -206,18 +208,18 @@ func (c *connectorSettings) checkDeadLetterTopic() {
 	}
 	pattern, err := regexp.Compile(c.TopicsRegex)
 	if slices.Contains(c.Topics, topic) || c.TopicsRegex != "" && err == nil && pattern.MatchString(topic) {
-		c.fault(c.node("dead_letter_topic").at, c.object("dead_letter_topic"),
-			problem{fmt.Sprintf("the connector itself reads %q", topic), "dead letters would loop forever"})
+		c.Report(c.Node("dead_letter_topic").At, c.Object("dead_letter_topic"),
+			yamldoc.Problemf("the connector itself reads %q", topic).WithHint("dead letters would loop forever"))
 	}
 }
 
 func (c *connectorSettings) readFields() {
 	c.fields = map[string]Field{}
-	for _, e := range c.byColumn("fields") {
+	for _, e := range c.Entries("fields") {
 		var column *columnSettings
 		f, ok := c.readField(e)
 		if c.table != nil {
-			column = c.table.column(f.Column, e.key.at, c.object("fields"))
+			column = c.table.column(f.Column, e.Key.At, c.Object("fields"))
 		}
 		if ok && (c.table == nil || column != nil) {
 			c.Fields, c.fields[f.Column] = append(c.Fields, f), f
@@ -227,29 +229,29 @@ func (c *connectorSettings) readFields() {
 
 // readField reads the source of a column's value: either a path, or a mapping with a path, a time
 // unit and a zone.
-func (c *connectorSettings) readField(e entry) (f Field, ok bool) {
-	f.Column = e.key.text
-	object := fmt.Sprintf("%s of %s", c.object("fields"), f.Column)
-	if e.value.kind != kindMapping {
-		v, ok := c.scalar(e.value, object, "a single value", false)
+func (c *connectorSettings) readField(e yamldoc.Entry) (f Field, ok bool) {
+	f.Column = e.Key.Text
+	object := fmt.Sprintf("%s of %s", c.Object("fields"), f.Column)
+	if e.Value.Kind != yamldoc.KindMapping {
+		v, ok := c.Scalar(e.Value, object, "a single value", false)
 		if ok {
-			f.Path, ok = parseValue(c.reader, v, object, c.parseFieldPath)
+			f.Path, ok = yamldoc.ParseValue(c.Reader, v, object, c.parseFieldPath)
 		}
-		if message := doubtfulPath(f.Path); ok && message != "" {
-			c.doubt(v.at, object, problem{message, ""})
+		if message := pathWarning(f.Path); ok && message != "" {
+			c.warn(v.At, object, yamldoc.Problem{Message: message})
 		}
 		return f, ok
 	}
-	s := c.reader.section(e.value, "connectors[].fields.COLUMN", object, e.value.at)
-	path := optional(s, "path", f.Column, c.parseFieldPath)
-	unit := optional(s, "unit", "", choice(timestampUnits...))
-	zone := optional(s, "zone", "", parseZone)
+	s := c.reader.section(e.Value, "connectors[].fields.COLUMN", object, e.Value.At)
+	path := yamldoc.Optional(s.Section, "path", f.Column, c.parseFieldPath)
+	unit := yamldoc.Optional(s.Section, "unit", "", choice(timestampUnits...))
+	zone := yamldoc.Optional(s.Section, "zone", "", parseZone)
 	c.timestampOnly(s, f.Column, "unit", "zone")
-	f.Path, f.Unit, f.Zone = path.value, unit.value, zone.value
-	if message := doubtfulPath(f.Path); path.given && path.ok && message != "" {
-		c.doubt(path.at, s.object("path"), problem{message, ""})
+	f.Path, f.Unit, f.Zone = path.Value, unit.Value, zone.Value
+	if message := pathWarning(f.Path); path.Present && path.OK && message != "" {
+		c.warn(path.At, s.Object("path"), yamldoc.Problem{Message: message})
 	}
-	return f, path.ok && unit.ok && zone.ok
+	return f, path.OK && unit.OK && zone.OK
 }
 
 // timestampOnly reports timestamp-only keys that are set for a column of another type.
@@ -259,9 +261,9 @@ func (c *connectorSettings) timestampOnly(s *section, column string, keys ...str
 	}
 	kind := c.table.columns[column].Type
 	for _, key := range keys {
-		if n := s.node(key); n != nil && kind.Kind != "" && !c.table.columns[column].holds(schema.Timestamp) {
-			s.fault(n.at, s.object(key), problem{fmt.Sprintf("column %s is of type %s, but only a timestamp has a %s", column, kind, key),
-				"remove it"})
+		if n := s.Node(key); n != nil && kind.Kind != "" && !c.table.columns[column].holds(schema.Timestamp) {
+			s.Report(n.At, s.Object(key), yamldoc.Problemf("column %s is of type %s, but only a timestamp has a %s", column, kind, key).
+				WithHint("remove it"))
 		}
 	}
 }
@@ -279,15 +281,15 @@ var addTypes = map[AddFrom][]schema.Kind{
 }
 
 func (c *connectorSettings) readAdd() {
-	for _, p := range c.pairs("add") {
-		add, ok := parseValue(c.reader, p.value, p.object, parseAdd)
-		add.Column = p.name
+	for _, p := range c.Pairs("add") {
+		add, ok := yamldoc.ParseValue(c.Reader, p.Value, p.Object, parseAdd)
+		add.Column = p.Name
 		if add.From == AddType && c.Format != FormatAvro && c.Format != FormatProtobuf {
-			c.fault(p.at, c.object("add"), problem{fmt.Sprintf("the format %s has no type names, want avro or protobuf", c.Format),
-				"fill the column from a field or a header"})
+			c.Report(p.At, c.Object("add"), yamldoc.Problemf("the format %s has no type names, want avro or protobuf", c.Format).
+				WithHint("fill the column from a field or a header"))
 		}
 		if c.table != nil {
-			column := c.table.column(p.name, p.at, c.object("add"))
+			column := c.table.column(p.Name, p.At, c.Object("add"))
 			if column == nil || !ok {
 				continue
 			}
@@ -297,13 +299,13 @@ func (c *connectorSettings) readAdd() {
 				for _, kind := range kinds {
 					names = append(names, kind.String())
 				}
-				c.fault(p.at, c.object("add"), problem{fmt.Sprintf("column %s is of type %s, but the %s needs %s",
-					p.name, column.Type, add.From, enumerate(names, "or")), ""})
+				c.Report(p.At, c.Object("add"), yamldoc.Problemf("column %s is of type %s, but the %s needs %s",
+					p.Name, column.Type, add.From, yamldoc.Enumerate(names, "or")))
 			}
 		}
-		if _, both := c.fields[p.name]; both {
-			c.fault(p.at, c.object("add"), problem{fmt.Sprintf("column %s is already in fields", p.name),
-				"a column can have only one source"})
+		if _, both := c.fields[p.Name]; both {
+			c.Report(p.At, c.Object("add"), yamldoc.Problemf("column %s is already in fields", p.Name).
+				WithHint("a column can have only one source"))
 		}
 		if ok {
 			c.Add = append(c.Add, add)
@@ -317,28 +319,28 @@ func (c *connectorSettings) checkTimes() {
 		if a.From != AddTime {
 			continue
 		}
-		at := c.node("add").at
+		at := c.Node("add").At
 		source := c.column(a.Header, at, "add")
 		if _, path := c.filledBy(a.Header); source != nil && (path == nil || source.Type.kind() != schema.Timestamp) {
-			c.fault(at, c.object("add"), problem{fmt.Sprintf("%s needs a timestamp column that reads a field of the record", a), ""})
+			c.Report(at, c.Object("add"), yamldoc.Problemf("%s needs a timestamp column that reads a field of the record", a))
 		}
 	}
 }
 
-func parseAdd(v value) (Add, error) {
+func parseAdd(v yamldoc.Value) (Add, error) {
 	sources := []AddFrom{AddTopic, AddPartition, AddOffset, AddTimestamp, AddKey, AddType, AddIndex}
-	if slices.Contains(sources, AddFrom(v.text)) {
-		return Add{From: AddFrom(v.text)}, nil
+	if slices.Contains(sources, AddFrom(v.Text)) {
+		return Add{From: AddFrom(v.Text)}, nil
 	}
-	if header, found := strings.CutPrefix(v.text, headerPrefix); found && header != "" {
-		if err := checkUnquoted(header); err != nil && !v.quoted {
+	if header, found := strings.CutPrefix(v.Text, headerPrefix); found && header != "" {
+		if err := yamldoc.CheckUnquoted(header); err != nil && !v.Quoted {
 			return Add{}, err
 		}
 		return Add{From: AddHeader, Header: header}, nil
 	}
-	if column, found := strings.CutPrefix(v.text, timePrefix); found && column != "" {
+	if column, found := strings.CutPrefix(v.Text, timePrefix); found && column != "" {
 		return Add{From: AddTime, Header: column}, nil
 	}
 	names := []string{"topic", "partition", "offset", "timestamp", "key", "type", "index", headerPrefix + "NAME", timePrefix + "COLUMN"}
-	return Add{}, problem{got(v, enumerate(names, "or")).message, suggest(v.text, names)}
+	return Add{}, yamldoc.Got(v, yamldoc.Enumerate(names, "or")).WithHint(yamldoc.Suggest(v.Text, names))
 }

@@ -5,6 +5,8 @@ package configs
 import (
 	"slices"
 	"time"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // Connector ingests topics into one table.
@@ -114,9 +116,9 @@ func (c *CSV) keySpecs() []keySpec {
 		defaultKey("separator", &c.Separator, ",", parseSeparator),
 		defaultKey("header", &c.Header, false, parseBool),
 		listKey("names", &c.Names, anyText, "a list of names such as [id, price]"),
-		defaultKey("null_text", &c.NullText, "", func(v value) (string, error) { return v.text, nil }),
+		defaultKey("null_text", &c.NullText, "", func(v yamldoc.Value) (string, error) { return v.Text, nil }),
 		{name: "quotes", yaml: "false", omit: !c.NoQuotes, read: func(s *section) {
-			c.NoQuotes = !optional(s, "quotes", true, parseBool).value
+			c.NoQuotes = !yamldoc.Optional(s.Section, "quotes", true, parseBool).Value
 		}},
 	}
 }

@@ -2,15 +2,17 @@ package configs
 
 // create_tables: what a definition records about the tables that a connector creates.
 //
-// That state is part of the definition, so that revisions order it and backups contain it. A created
-// table names its topic in created_from, and a connector lists in skip_tables what it must not create.
+// That state is part of the definition, so that revisions order it and backups contain it. A
+// created table names its topic in created_from, and a connector lists in skip_tables what it must
+// not create.
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 const defaultMaxTables = 500
@@ -34,16 +36,18 @@ func (c *Creation) keySpecs() []keySpec {
 // checkCreation runs once for each element of connectors.
 func (c *connectorSettings) checkCreation() {
 	for _, key := range []string{"max_tables", "skip_tables"} {
-		if n := c.node(key); n != nil && !c.CreateTables {
-			c.fault(n.at, c.object(key), problem{"has no effect without create_tables: true", "set that, or remove it"})
+		if n := c.Node(key); n != nil && !c.CreateTables {
+			c.Report(n.At, c.Object(key),
+				yamldoc.Problem{Message: "has no effect without create_tables: true", Hint: "set that, or remove it"})
 		}
 	}
 	if !c.CreateTables {
 		return
 	}
-	if c.Table != byTopic || c.node("topics_regex") == nil {
-		c.fault(c.node("create_tables").at, c.object("create_tables"),
-			problem{"has no effect without topics_regex and table: " + quote(byTopic), "set both, or remove it"})
+	if c.Table != byTopic || c.Node("topics_regex") == nil {
+		c.Report(c.Node("create_tables").At, c.Object("create_tables"),
+			yamldoc.Problem{Message: "has no effect without topics_regex and table: " + yamldoc.Quote(byTopic),
+				Hint: "set both, or remove it"})
 	} else if c.Format == FormatCSV { // its lines have neither types nor a key
 		c.notOfFormat("create_tables")
 	}
@@ -64,8 +68,8 @@ func (c *Config) PartsOf(name string) []Connector {
 	return slices.DeleteFunc(slices.Clone(c.Connectors), func(k Connector) bool { return c.WrittenName(k) != name })
 }
 
-// Skipping returns a copy of c in which no connector creates these tables. skip_tables gets only the
-// names that its connector could create, and loses those of the tables that c has.
+// Skipping returns a copy of c in which no connector creates these tables. skip_tables gets only
+// the names that its connector could create, and loses those of the tables that c has.
 func (c *Config) Skipping(tables ...string) *Config {
 	out := *c
 	out.Creators = slices.Clone(c.Creators)
@@ -126,27 +130,27 @@ func (c *Config) created() map[string]string {
 
 // keepCreated adds the created tables of base that root lacks, if it has their connector. The file
 // may be older than they are.
-func (r *reader) keepCreated(root, base *node, created map[string]string) {
-	named, kept := map[string]bool{}, &node{kind: kindList}
-	for _, t := range root.get("tables").list() {
-		named[r.nameOf(t)], named[r.textOf(t.get("renamed_from"))] = true, true
+func (r *reader) keepCreated(root, base *yamldoc.Node, created map[string]string) {
+	named, kept := map[string]bool{}, &yamldoc.Node{Kind: yamldoc.KindList}
+	for _, t := range root.Get("tables").List() {
+		named[r.nameOf(t)], named[r.TextOf(t.Get("renamed_from"))] = true, true
 	}
-	for _, t := range base.get("tables").list() {
-		if by := created[r.nameOf(t)]; by != "" && !named[r.nameOf(t)] && r.child(root.get("connectors"), by) != nil {
-			kept.items = append(kept.items, t)
+	for _, t := range base.Get("tables").List() {
+		if by := created[r.nameOf(t)]; by != "" && !named[r.nameOf(t)] && r.child(root.Get("connectors"), by) != nil {
+			kept.Items = append(kept.Items, t)
 		}
 	}
-	if kept.items == nil {
+	if kept.Items == nil {
 		return
 	}
-	r.doubt(place{file: r.src.name}, "", problem{
-		fmt.Sprintf("it lacks %d of the tables that create_tables added, which stay as they are", len(kept.items)), ""})
-	if own := root.get("tables"); own != nil && own.kind == kindList {
-		own.items = append(kept.items, own.items...)
-	} else if own != nil && own.kind == kindNull {
+	r.warn(yamldoc.Position{File: r.Source.Name}, "", yamldoc.Problemf(
+		"it lacks %d of the tables that create_tables added, which stay as they are", len(kept.Items)))
+	if own := root.Get("tables"); own != nil && own.Kind == yamldoc.KindList {
+		own.Items = append(kept.Items, own.Items...)
+	} else if own != nil && own.Kind == yamldoc.KindNull {
 		*own = *kept
 	} else if own == nil {
-		root.entries = append(root.entries, entry{key: base.entries[0].key, value: kept})
+		root.Entries = append(root.Entries, yamldoc.Entry{Key: base.Entries[0].Key, Value: kept})
 	}
 }
 

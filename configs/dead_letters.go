@@ -5,6 +5,8 @@ package configs
 import (
 	"strings"
 	"time"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // DeadLetters holds the settings of nyala.dead_letters. They must be equal on all nodes.
@@ -13,15 +15,16 @@ type DeadLetters struct {
 }
 
 func (r *reader) readDeadLetters(top *section) (d DeadLetters) {
-	if n := top.node("dead_letters"); n != nil {
-		d.Retain = optional(r.section(n, "dead_letters", "dead_letters", top.at), "retain", 0, parseLetterRetain).value
+	if n := top.Node("dead_letters"); n != nil {
+		d.Retain = yamldoc.Optional(r.section(n, "dead_letters", "dead_letters", top.At).Section, "retain", 0,
+			parseDeadLetterRetention).Value
 	}
 	return d
 }
 
-// parseLetterRetain has a minimum of an hour, which also catches 3m for three months.
-func parseLetterRetain(v value) (time.Duration, error) {
-	if strings.EqualFold(v.text, "forever") || strings.EqualFold(v.text, "never") {
+// parseDeadLetterRetention has a minimum of an hour, which also catches 3m for three months.
+func parseDeadLetterRetention(v yamldoc.Value) (time.Duration, error) {
+	if strings.EqualFold(v.Text, "forever") || strings.EqualFold(v.Text, "never") {
 		return 0, nil
 	}
 	return parseDurationFrom(time.Hour)(v)

@@ -3,8 +3,9 @@ package configs
 // Constraints that the Debezium formats and envelopes put on a connector's other settings.
 
 import (
-	"fmt"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // Formats of Debezium's change events.
@@ -33,17 +34,18 @@ func (c *connectorSettings) checkDebezium() {
 		source = "an envelope"
 	}
 	if history := c.Write == WriteInsert && c.Edition >= 2; !history {
-		if n := c.node("write"); n != nil && (n.text == string(WriteUpsert) || n.text == string(WriteInsert) || c.Write == WriteMerge) {
-			c.fault(n.at, c.object("write"),
-				problem{fmt.Sprintf("got %s, but %s has updates and deletes", n.text, source),
-					"set write: changes, or remove it; with edition: 2, write: insert keeps each event as a row"})
+		if n := c.Node("write"); n != nil && (n.Text == string(WriteUpsert) || n.Text == string(WriteInsert) || c.Write == WriteMerge) {
+			c.Report(n.At, c.Object("write"),
+				yamldoc.Problemf("got %s, but %s has updates and deletes", n.Text, source).
+					WithHint("set write: changes, or remove it; with edition: 2, write: insert keeps each event as a row"))
 		}
 		c.Write = WriteChanges
 	}
 	for _, f := range c.Fields {
 		if inRow, ok := strings.CutPrefix(strings.TrimPrefix(f.Path, "payload."), "after."); ok && c.isDebezium() {
-			c.fault(c.node("fields").at, c.object("fields")+" of "+f.Column,
-				problem{fmt.Sprintf("got %s, but %s unwraps the row automatically", quote(f.Path), c.Format), "write " + quote(inRow)})
+			c.Report(c.Node("fields").At, c.Object("fields")+" of "+f.Column,
+				yamldoc.Problemf("got %s, but %s unwraps the row automatically", yamldoc.Quote(f.Path), c.Format).
+					WithHint("write "+yamldoc.Quote(inRow)))
 		}
 	}
 }

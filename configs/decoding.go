@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // DecodingChecks validate the settings whose syntax this package does not know.
@@ -22,17 +24,17 @@ func Decoding(checks DecodingChecks) Option { return func(r *reader) { r.decodin
 // checkDecoding runs the checks. faultless reports that the connector has no other error, which
 // could cause a spurious decoder error.
 func (c *connectorSettings) checkDecoding(faultless bool) {
-	if c.decoding == nil || c.table == nil || !c.table.whole {
+	if c.decoding == nil || c.table == nil || !c.table.complete {
 		return
 	}
 	if c.Where != "" {
 		if from, to, err := c.decoding.Where(c.Where, c.table.Table); err != nil {
-			at := c.node("where").at
-			if near := c.Where[from:to]; near != "" && strings.TrimSpace(c.node("where").text) == c.Where {
+			at := c.Node("where").At
+			if near := c.Where[from:to]; near != "" && strings.TrimSpace(c.Node("where").Text) == c.Where {
 				before := c.Where[:from]
-				at = c.referencePlace(at, utf8.RuneCountInString(before), near, map[string]int{near: strings.Count(before, near)})
+				at = c.ReferencePosition(at, utf8.RuneCountInString(before), near, map[string]int{near: strings.Count(before, near)})
 			}
-			c.fault(at, c.object("where"), problem{err.Error(), ""})
+			c.Report(at, c.Object("where"), yamldoc.Problem{Message: err.Error()})
 			return
 		}
 	}
@@ -40,10 +42,10 @@ func (c *connectorSettings) checkDecoding(faultless bool) {
 		return
 	}
 	if key, err := c.decoding.Format(c.Connector, c.table.Table); err != nil {
-		keys, at := []string{key, key + "_file"}, c.at
-		if i := slices.IndexFunc(keys, func(key string) bool { return c.node(key) != nil }); i >= 0 {
-			key, at = keys[i], c.node(keys[i]).at
+		keys, at := []string{key, key + "_file"}, c.At
+		if i := slices.IndexFunc(keys, func(key string) bool { return c.Node(key) != nil }); i >= 0 {
+			key, at = keys[i], c.Node(keys[i]).At
 		}
-		c.fault(at, c.object(key), problem{err.Error(), ""})
+		c.Report(at, c.Object(key), yamldoc.Problem{Message: err.Error()})
 	}
 }

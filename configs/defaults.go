@@ -2,7 +2,11 @@ package configs
 
 // All defaults, and the limits on values with their reasons.
 
-import "time"
+import (
+	"time"
+
+	"nyala/configs/internal/yamldoc"
+)
 
 // The default of every optional key. Print writes them all.
 const (
@@ -42,7 +46,7 @@ const (
 	maxBound       = 10_000 * 366 * microsPerDay // no two times in a table are further apart
 	pastRanges     = 1024                        // records create no more ranges than this, so the default rejects no row that fit before
 	maxReplicas    = 15                          // each extra replica costs a write and adds no safety
-	maxColumns     = 4096                        // each costs buffers in every batch
+	maxColumns     = yamldoc.MaxKeys             // each costs buffers in every batch, and may be a key of fields
 	maxNameLength  = 128                         // names become directories, with space for a suffix
 	maxTopicLength = 249                         // Kafka's own limit
 )

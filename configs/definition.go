@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // definitionKeys are the sections of the definition. The others stay in each node's file.
@@ -82,7 +84,7 @@ func breakLine(out *strings.Builder, line string) {
 	letter := func(b byte) bool { return b|0x20 >= 'g' && b|0x20 <= 'z' } // not a digit of an escape
 	from, quoted := 0, false
 	for i := 0; i < len(line)-1; i++ {
-		switch due := i-from > maxLineLength/4; {
+		switch due := i-from > yamldoc.MaxLineLength/4; {
 		case line[i] == '\\':
 			i++
 		case line[i] == '"':
@@ -105,15 +107,15 @@ func ParseStoredDefinition(text string) (*Config, error) {
 	c := &Config{}
 	if root != nil {
 		r.hasKafka, r.hasRegistry = true, true
-		r.readDefinition(r.section(root, "", "", root.at), c)
+		r.readDefinition(r.section(root, "", "", root.At), c)
 	}
 	return r.result(c)
 }
 
 // parseStored parses a stored definition. Its nodes have no lines, because no user has that text.
-func parseStored(text string) (*reader, *node) {
+func parseStored(text string) (*reader, *yamldoc.Node) {
 	r, root := parseFile(storedName, []byte(text), nil, nil)
-	root.walk(func(n *node) { n.at = place{file: storedName} })
+	root.Walk(func(n *yamldoc.Node) { n.At = yamldoc.Position{File: storedName} })
 	return r, root
 }
 
@@ -125,7 +127,7 @@ func (r *reader) readDefinition(top *section, c *Config) {
 	c.Backups = r.readBackups(top, c.Cluster)
 	c.Connectors = r.readConnectors(top, known)
 	c.templates, c.Creators = r.templates, r.creators
-	if !c.HasDefinition() && slices.ContainsFunc(definitionKeys, func(key string) bool { return top.node(key) != nil }) {
+	if !c.HasDefinition() && slices.ContainsFunc(definitionKeys, func(key string) bool { return top.Node(key) != nil }) {
 		c.Tables = []Table{}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // Destination is a prefix below which a stored definition may export, and how to connect to it.
@@ -19,8 +21,8 @@ type Destination struct {
 // OnThisMachine returns To and S3, with a leading ~ or $NAME in paths expanded as in a shell.
 func (d Destination) OnThisMachine(env func(string) (string, bool)) (location string, s3 S3, err error) {
 	s3 = d.S3
-	if s3.CredentialsFile, err = expandFolder(s3.CredentialsFile, env); err == nil {
-		location, err = expandFolder(d.To, env)
+	if s3.CredentialsFile, err = expandPath(s3.CredentialsFile, env); err == nil {
+		location, err = expandPath(d.To, env)
 	}
 	return location, s3, err
 }
@@ -62,21 +64,22 @@ func (c *Config) DestinationAt(location string) (s3 S3, ok bool) {
 
 // readDestinations reads node.destinations. An element is a prefix, or a mapping with S3 settings.
 func (s *section) readDestinations() []Destination {
-	items, ok := s.elements("destinations")
+	items, ok := s.Elements("destinations")
 	if !ok {
 		return nil
 	}
 	read := []Destination{}
 	for i, n := range items {
-		if n.kind != kindMapping {
-			n = &node{kind: kindMapping, at: n.at, entries: []entry{{&node{text: "to", at: n.at}, n}}}
+		if n.Kind != yamldoc.KindMapping {
+			n = &yamldoc.Node{Kind: yamldoc.KindMapping, At: n.At,
+				Entries: []yamldoc.Entry{{Key: &yamldoc.Node{Text: "to", At: n.At}, Value: n}}}
 		}
-		d := s.section(n, "node.destinations[]", fmt.Sprintf("destination number %d", i+1), s.at)
-		to, s3 := required(d, "to", "specify a directory or s3://BUCKET/PREFIX", parseDestination), d.readS3()
-		if to.ok && !strings.HasPrefix(to.value, "s3://") && s3 != (S3{}) {
-			d.fault(to.at, d.object("to"), s3OfDirectory)
+		d := s.section(n, "node.destinations[]", fmt.Sprintf("destination number %d", i+1), s.At)
+		to, s3 := yamldoc.Required(d.Section, "to", "specify a directory or s3://BUCKET/PREFIX", parseDestination), d.readS3()
+		if to.OK && !strings.HasPrefix(to.Value, "s3://") && s3 != (S3{}) {
+			d.Report(to.At, d.Object("to"), s3OfDirectory)
 		}
-		read = append(read, Destination{to.value, s3, d.readCatalog()})
+		read = append(read, Destination{to.Value, s3, d.readCatalog()})
 	}
 	return read
 }

@@ -65,6 +65,6 @@
 // time_zone to text without a zone. If a producer mixes encodings, fields can set the unit and zone
 // of individual columns.
 //
-// The package has no goroutines, locks or files of its own. It is the only package that imports the
-// YAML library, and does so only in syntax.go.
+// The package has no goroutines, locks or files of its own. Package internal/yamldoc reads the
+// YAML and formats the errors.
 package configs

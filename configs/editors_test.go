@@ -10,6 +10,8 @@ import (
 	"unicode/utf16"
 
 	"pgregory.net/rapid"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 const savedFile = `cluster:
@@ -39,7 +41,7 @@ func inUTF16(order binary.AppendByteOrder, text string) string {
 // TestSavedForms parses one configuration in the forms in which editors, shells and web pages save
 // it.
 func TestSavedForms(t *testing.T) {
-	w := world{files: map[string]string{"user": "ann\n", "secret": "hunter2\n"}}
+	w := testEnv{files: map[string]string{"user": "ann\n", "secret": "hunter2\n"}}
 	want, faults := w.parse(t, "nyala.yaml", savedFile)
 	if faults != nil {
 		t.Fatal(faults)
@@ -54,7 +56,7 @@ func TestSavedForms(t *testing.T) {
 		"beginning of a code fence": func(s string) string { return "```\n" + s },
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := world{files: map[string]string{}}
+			w := testEnv{files: map[string]string{}}
 			for file, text := range map[string]string{"user": "ann\n", "secret": "hunter2\n"} {
 				w.files[file] = strings.ReplaceAll(form(text), "```", "")
 				if strings.Contains(name, "fence") {
@@ -72,7 +74,7 @@ func TestSavedForms(t *testing.T) {
 // TestNoBreakSpaces checks that special spaces in the file's structure are equivalent to plain
 // ones, and that quoted ones are kept.
 func TestNoBreakSpaces(t *testing.T) {
-	w := world{files: map[string]string{"user": "ann\n", "secret": "hunter2\n"}}
+	w := testEnv{files: map[string]string{"user": "ann\n", "secret": "hunter2\n"}}
 	want, _ := w.parse(t, "nyala.yaml", savedFile)
 	rapid.Check(t, func(rt *rapid.T) {
 		blank := rapid.SampledFrom([]rune{' ', '\u00a0', '\u202f', '\u2003', '\u3000'})
@@ -106,7 +108,7 @@ func TestOtherPaths(t *testing.T) {
 		".user.id":  "write user.id", "user[0].id": "array", "items[*]": "array", "a.*.b": "array", "$.a[2]": "array",
 		"user.id": "", `a\.b`: "", "soap:Body": "", "_id.$oid": "", "a/b": "", "$type": "",
 	} {
-		_, err := parsePath(value{text: path})
+		_, err := parsePath(yamldoc.Value{Text: path})
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", path, err, want)
 		}
@@ -115,17 +117,17 @@ func TestOtherPaths(t *testing.T) {
 
 // TestDoubts checks the warnings for valid files that may not mean what was intended.
 func TestDoubts(t *testing.T) {
-	w := world{files: map[string]string{"user": "ann\n", "secret": "hunter2\n"}}
+	w := testEnv{files: map[string]string{"user": "ann\n", "secret": "hunter2\n"}}
 	for from, to := range map[string]string{
 		"topics: [events]":     `topics_regex: "app-.*"`,
 		"{event_id: id}":       "{event_id: user:id}",
 		"fields: {event_id: i": "fields: {event_id: 'id ', note: i",
 	} {
-		var doubts []Fault
+		var warnings []Fault
 		file := strings.Replace(savedFile, from, to, 1)
-		if _, faults := w.parse(t, "nyala.yaml", file, Doubts(func(f Fault) { doubts = append(doubts, f) })); faults != nil ||
-			len(doubts) != 1 || doubts[0].Line == 0 {
-			t.Errorf("%s: got errors %v and warnings %v, want one warning with its position", to, faults, doubts)
+		if _, faults := w.parse(t, "nyala.yaml", file, Doubts(func(f Fault) { warnings = append(warnings, f) })); faults != nil ||
+			len(warnings) != 1 || warnings[0].Line == 0 {
+			t.Errorf("%s: got errors %v and warnings %v, want one warning with its position", to, faults, warnings)
 		}
 	}
 	for _, whole := range []string{"^app-.*$", "^(a|b)$"} {
@@ -142,7 +144,7 @@ func TestDoubts(t *testing.T) {
 // name.
 func TestDataFolder(t *testing.T) {
 	t.Chdir(t.TempDir())
-	env := world{env: map[string]string{"HOME": "/home/ann", "DATA": "/srv/"}}.lookup
+	env := testEnv{env: map[string]string{"HOME": "/home/ann", "DATA": "/srv/"}}.lookup
 	for written, want := range map[string]string{
 		"~/nyala": "/home/ann/nyala", "$HOME/nyala": "/home/ann/nyala", "$DATA/nyala": "/srv/nyala", "data/~": "data/~", "~x/a": "~x/a",
 		"a$HOME": "a$HOME",

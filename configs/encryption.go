@@ -5,6 +5,8 @@ package configs
 import (
 	"errors"
 	"fmt"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // The values of S3.Encryption, as in the header x-amz-server-side-encryption.
@@ -26,13 +28,13 @@ func (s S3) CheckEncryption() error {
 
 // withEncryption adds a section's encryption settings to s3.
 func (s *section) withEncryption(s3 S3) S3 {
-	kind, key := optional(s, "encryption", "", parseText), optional(s, "kms_key", "", parseText)
-	s3.Encryption, s3.KMSKey = kind.value, key.value
-	if !kind.given {
-		kind.at = key.at
+	kind, key := yamldoc.Optional(s.Section, "encryption", "", parseText), yamldoc.Optional(s.Section, "kms_key", "", parseText)
+	s3.Encryption, s3.KMSKey = kind.Value, key.Value
+	if !kind.Present {
+		kind.At = key.At
 	}
 	if err := s3.CheckEncryption(); err != nil {
-		s.fault(kind.at, s.object("encryption"), problem{message: err.Error()})
+		s.Report(kind.At, s.Object("encryption"), yamldoc.Problem{Message: err.Error()})
 	}
 	return s3
 }

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // Envelope says where the parts of a change event are, and what its operations mean. It is zero if
@@ -25,14 +27,14 @@ func (e *Envelope) isSet() bool { return !reflect.ValueOf(*e).IsZero() }
 
 // keySpec accepts a name as the short form of {like: NAME}.
 func (e *Envelope) keySpec() keySpec {
-	values := func(name string, field *[]string, parse func(value) (string, error), want string) keySpec {
+	values := func(name string, field *[]string, parse func(yamldoc.Value) (string, error), want string) keySpec {
 		k := listKey(name, field, parse, want)
 		k.omit = len(*field) == 0
 		return k
 	}
-	pathOrValue := func(v value) (string, error) {
-		if v.text == wholeValue {
-			return v.text, nil
+	pathOrValue := func(v yamldoc.Value) (string, error) {
+		if v.Text == wholeValue {
+			return v.Text, nil
 		}
 		return parsePath(v)
 	}
@@ -47,8 +49,8 @@ func (e *Envelope) keySpec() keySpec {
 	}, !e.isSet()).only(FormatJSON)
 	readKeys := k.read
 	k.want, k.read = "a name such as canal, or a mapping", func(outer *section) {
-		if n := outer.node(k.name); n == nil || n.kind != kindMapping {
-			e.Like = optional(outer, k.name, "", choice(envelopeNames...)).value
+		if n := outer.Node(k.name); n == nil || n.Kind != yamldoc.KindMapping {
+			e.Like = yamldoc.Optional(outer.Section, k.name, "", choice(envelopeNames...)).Value
 		} else {
 			readKeys(outer)
 		}
@@ -58,7 +60,7 @@ func (e *Envelope) keySpec() keySpec {
 
 // checkEnvelope must run after the added columns are read.
 func (c *connectorSettings) checkEnvelope() {
-	n, e := c.node("envelope"), &c.Envelope
+	n, e := c.Node("envelope"), &c.Envelope
 	if n == nil && c.Format == FormatJSON {
 		c.notOfFormat("on_truncate")
 	}
@@ -67,13 +69,13 @@ func (c *connectorSettings) checkEnvelope() {
 	}
 	reject := func(wrong bool, message, hint string) {
 		if wrong {
-			c.fault(n.at, c.object("envelope"), problem{message, hint})
+			c.Report(n.At, c.Object("envelope"), yamldoc.Problem{Message: message, Hint: hint})
 		}
 	}
-	own := n.kind == kindMapping && peek(n, "like", "") == ""
+	own := n.Kind == yamldoc.KindMapping && yamldoc.Peek(n, "like", "") == ""
 	ops := slices.Concat(e.Upsert, e.Merge, e.Delete, e.Truncate, e.Skip)
 	reject(own && (e.Op == "" || e.Row == "" || len(e.Upsert)+len(e.Merge)+len(e.Delete) == 0),
-		"needs op, row, and the operations to upsert, merge or delete", "set them, or set like to "+enumerate(envelopeNames, "or"))
+		"needs op, row, and the operations to upsert, merge or delete", "set them, or set like to "+yamldoc.Enumerate(envelopeNames, "or"))
 	reject(own && e.Only != "" && e.Table == nil, "only needs table", "list the paths of the source table's name")
 	reject(len(slices.Compact(slices.Sorted(slices.Values(ops)))) < len(ops), "an operation is in two lists", "")
 	reject(c.Rows != "", "got both envelope and rows", "remove rows: the envelope's row may be an array")

@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 const (
@@ -63,55 +65,57 @@ func (e Export) OnThisMachine(env func(string) (string, bool)) (location string,
 
 // readExports reads the exports section.
 func (r *reader) readExports(top *section, cluster Cluster, known tables, defined []Table) (read []Export) {
-	items, _ := top.elements("exports")
+	items, _ := top.Elements("exports")
 	var nodes []string
 	for _, n := range cluster.Nodes {
 		nodes = append(nodes, n.ID)
 	}
 	for i, n := range items {
-		s := r.section(n, "exports[]", fmt.Sprintf("export number %d", i+1), top.at)
-		table := required(s, "table", "name the table to export", known.parseExported)
-		to := required(s, "to", "specify a directory or s3://BUCKET/PREFIX", parseDestination)
+		s := r.section(n, "exports[]", fmt.Sprintf("export number %d", i+1), top.At)
+		table := yamldoc.Required(s.Section, "table", "name the table to export", known.parseExported)
+		to := yamldoc.Required(s.Section, "to", "specify a directory or s3://BUCKET/PREFIX", parseDestination)
 		e := Export{
-			Table: table.value, To: to.value,
-			Every:     optional(s, "every", defaultExportEvery, parseDurationFrom(minExportEvery)).value,
-			FileBytes: optional(s, "file_size", defaultExportFileBytes, parseFileSize).value,
-			Keep:      optional(s, "keep", defaultExportKeep, parseDurationFrom(minExportKeep)).value,
-			Node:      optional(s, "node", "", parseAmong("node", nodes)).value,
+			Table: table.Value, To: to.Value,
+			Every:     yamldoc.Optional(s.Section, "every", defaultExportEvery, parseDurationFrom(minExportEvery)).Value,
+			FileBytes: yamldoc.Optional(s.Section, "file_size", defaultExportFileBytes, parseFileSize).Value,
+			Keep:      yamldoc.Optional(s.Section, "keep", defaultExportKeep, parseDurationFrom(minExportKeep)).Value,
+			Node:      yamldoc.Optional(s.Section, "node", "", parseAmong("node", nodes)).Value,
 			S3:        s.readS3(),
 			Catalog:   s.readCatalog(),
 		}
-		archive := optional(s, "keep_dropped", false, parseBool)
-		if e.KeepDropped = archive.value; e.KeepDropped && (strings.HasPrefix(e.Table, "nyala.") ||
+		archive := yamldoc.Optional(s.Section, "keep_dropped", false, parseBool)
+		if e.KeepDropped = archive.Value; e.KeepDropped && (strings.HasPrefix(e.Table, "nyala.") ||
 			slices.ContainsFunc(defined, func(t Table) bool { return t.Name == e.Table && t.Range == nil })) {
-			s.fault(archive.at, s.object("keep_dropped"), problem{"table " + e.Table + " has no ranges that could be dropped", "remove it"})
+			s.Report(archive.At, s.Object("keep_dropped"),
+				yamldoc.Problem{Message: "table " + e.Table + " has no ranges that could be dropped", Hint: "remove it"})
 		}
 		switch folder := !strings.HasPrefix(e.To, "s3://"); {
-		case !table.ok || !to.ok:
+		case !table.OK || !to.OK:
 		case slices.ContainsFunc(read, func(o Export) bool { return o.Location() == e.Location() }):
-			s.fault(to.at, s.object("to"), problem{"another export already writes to " + quote(e.Location()), ""})
+			s.Report(to.At, s.Object("to"), yamldoc.Problem{Message: "another export already writes to " + yamldoc.Quote(e.Location())})
 		case folder && e.S3 != S3{}:
-			s.fault(to.at, s.object("to"), s3OfDirectory)
-		case folder && s.node("node") == nil && len(nodes) > 1:
-			s.doubt(to.at, s.object("to"), sharedDirectory(nodes[0]))
+			s.Report(to.At, s.Object("to"), s3OfDirectory)
+		case folder && s.Node("node") == nil && len(nodes) > 1:
+			s.warn(to.At, s.Object("to"), sharedDirectory(nodes[0]))
 		}
 		read = append(read, e)
 	}
 	return read
 }
 
-func sharedDirectory(node string) problem {
-	return problem{"any node may write to this directory, so all nodes must share it", "for a local disk, add node: " + node}
+func sharedDirectory(node string) yamldoc.Problem {
+	return yamldoc.Problem{Message: "any node may write to this directory, so all nodes must share it",
+		Hint: "for a local disk, add node: " + node}
 }
 
-var s3OfDirectory = problem{"got a directory, but endpoint, region, credentials_file and encryption apply only to buckets",
-	"write s3://BUCKET/PREFIX"}
+var s3OfDirectory = yamldoc.Problem{Message: "got a directory, but endpoint, region, credentials_file and encryption apply only to buckets",
+	Hint: "write s3://BUCKET/PREFIX"}
 
 func (s *section) readS3() S3 {
 	return s.withEncryption(S3{
-		Endpoint:        optional(s, "endpoint", "", parseEndpoint).value,
-		Region:          strings.ToLower(optional(s, "region", "", parseText).value),
-		CredentialsFile: optional(s, "credentials_file", "", s.parseBesideFile).value,
+		Endpoint:        yamldoc.Optional(s.Section, "endpoint", "", parseEndpoint).Value,
+		Region:          strings.ToLower(yamldoc.Optional(s.Section, "region", "", parseText).Value),
+		CredentialsFile: yamldoc.Optional(s.Section, "credentials_file", "", s.parseBesideFile).Value,
 	})
 }
 
@@ -121,48 +125,48 @@ func (s S3) pairs() []string {
 }
 
 // parseExported accepts a table from the file or a system table.
-func (t tables) parseExported(v value) (string, error) {
-	if !t.whole {
-		return v.text, nil
+func (t tables) parseExported(v yamldoc.Value) (string, error) {
+	if !t.complete {
+		return v.Text, nil
 	}
 	return parseAmong("table", append(slices.Clone(t.names), "nyala.dead_letters", "nyala.gaps", "nyala.replays"))(v)
 }
 
-func parseAmong(what string, names []string) func(value) (string, error) {
-	return func(v value) (string, error) {
-		if len(names) > 0 && !slices.Contains(names, v.text) {
-			return "", problem{fmt.Sprintf("there is no %s %s", what, v), suggestOrList(v.text, "the "+what+"s", names)}
+func parseAmong(what string, names []string) func(yamldoc.Value) (string, error) {
+	return func(v yamldoc.Value) (string, error) {
+		if len(names) > 0 && !slices.Contains(names, v.Text) {
+			return "", yamldoc.Problemf("there is no %s %s", what, v).WithHint(yamldoc.SuggestOrList(v.Text, "the "+what+"s", names))
 		}
-		return v.text, nil
+		return v.Text, nil
 	}
 }
 
-func parseDurationFrom(least time.Duration) func(value) (time.Duration, error) {
-	return func(v value) (time.Duration, error) {
+func parseDurationFrom(lowest time.Duration) func(yamldoc.Value) (time.Duration, error) {
+	return func(v yamldoc.Value) (time.Duration, error) {
 		d, err := parseDuration(v)
-		if err == nil && d < least {
-			err = got(v, "at least "+formatDuration(least))
+		if err == nil && d < lowest {
+			err = yamldoc.Got(v, "at least "+formatDuration(lowest))
 		}
 		return d, err
 	}
 }
 
-func parseFileSize(v value) (int64, error) {
+func parseFileSize(v yamldoc.Value) (int64, error) {
 	size, err := parseSize(v)
 	if err == nil && (size < minExportFileBytes || size > maxExportFileBytes) {
-		err = got(v, formatSize(minExportFileBytes)+" to "+formatSize(maxExportFileBytes))
+		err = yamldoc.Got(v, formatSize(minExportFileBytes)+" to "+formatSize(maxExportFileBytes))
 	}
 	return size, err
 }
 
 // parseBesideFile parses the name of a file that is read later. Like all files that the
 // configuration names, it is relative to the configuration's directory.
-func (r *reader) parseBesideFile(v value) (string, error) {
+func (r *reader) parseBesideFile(v yamldoc.Value) (string, error) {
 	name, err := parseText(v)
-	if err != nil || filepath.IsAbs(name) || strings.HasPrefix(name, "~/") || variableFolder.MatchString(name) {
+	if err != nil || filepath.IsAbs(name) || strings.HasPrefix(name, "~/") || leadingVariablePattern.MatchString(name) {
 		return name, err
 	}
-	return filepath.Abs(filepath.Join(filepath.Dir(r.src.name), name))
+	return filepath.Abs(filepath.Join(filepath.Dir(r.Source.Name), name))
 }
 
 var (
@@ -191,16 +195,16 @@ func ParseDestination(text string) (string, error) {
 	return "s3://" + rest, nil
 }
 
-func parseDestination(v value) (string, error) {
-	text, err := parseFolder(v)
+func parseDestination(v yamldoc.Value) (string, error) {
+	text, err := parseDirectory(v)
 	if err != nil {
 		return "", err
 	}
 	if text, err = ParseDestination(text); err != nil {
-		return "", problem{message: err.Error()}
+		return "", yamldoc.Problem{Message: err.Error()}
 	}
 	if strings.ContainsAny(text, "#?%*") {
-		return "", got(v, "a path without #, ?, % and *, which engines interpret differently")
+		return "", yamldoc.Got(v, "a path without #, ?, % and *, which engines interpret differently")
 	}
 	if strings.HasPrefix(text, "s3://") {
 		return text, nil
@@ -220,10 +224,10 @@ func ParseEndpoint(text string) (*url.URL, error) {
 	return u, nil
 }
 
-func parseEndpoint(v value) (string, error) {
-	u, err := ParseEndpoint(v.text)
+func parseEndpoint(v yamldoc.Value) (string, error) {
+	u, err := ParseEndpoint(v.Text)
 	if err != nil {
-		return "", problem{message: err.Error()}
+		return "", yamldoc.Problem{Message: err.Error()}
 	}
 	return u.String(), nil
 }

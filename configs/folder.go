@@ -8,15 +8,17 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
-// variableFolder matches a path that starts with a shell variable.
-var variableFolder = regexp.MustCompile(`^\$([A-Za-z_][A-Za-z0-9_]*)(/|$)`)
+// leadingVariablePattern matches a path that starts with a shell variable.
+var leadingVariablePattern = regexp.MustCompile(`^\$([A-Za-z_][A-Za-z0-9_]*)(/|$)`)
 
-// expandFolder expands a leading ~ or $NAME in a path, as a shell does.
-func expandFolder(path string, env func(string) (string, bool)) (string, error) {
+// expandPath expands a leading ~ or $NAME in a path, as a shell does.
+func expandPath(path string, env func(string) (string, bool)) (string, error) {
 	name, rest := "", ""
-	if match := variableFolder.FindStringSubmatch(path); match != nil {
+	if match := leadingVariablePattern.FindStringSubmatch(path); match != nil {
 		name, rest = match[1], path[1+len(match[1]):]
 	} else if path == "~" || strings.HasPrefix(path, "~/") {
 		name, rest = "HOME", path[1:]
@@ -37,22 +39,22 @@ func (n ClusterNode) DataFolder(env func(string) (string, bool)) (string, error)
 	if _, err := os.Stat(n.Data); err == nil {
 		return n.Data, nil
 	}
-	return expandFolder(n.Data, env)
+	return expandPath(n.Data, env)
 }
 
-// parseFolder accepts a directory unchanged, but rejects file:// URLs and %NAME% variables.
-func parseFolder(v value) (string, error) {
+// parseDirectory accepts a directory unchanged, but rejects file:// URLs and %NAME% variables.
+func parseDirectory(v yamldoc.Value) (string, error) {
 	text, err := parseText(v)
 	if err != nil {
 		return "", err
 	}
-	p := got(v, "a directory such as /var/lib/nyala")
+	p := yamldoc.Got(v, "a directory such as /var/lib/nyala")
 	if rest, found := strings.CutPrefix(text, "file://"); found {
-		p.hint = "write " + rest
+		p.Hint = "write " + rest
 		return "", p
 	}
 	if match := regexp.MustCompile(`^%([A-Za-z_][A-Za-z0-9_()]*)%`).FindStringSubmatch(text); match != nil {
-		p.hint = fmt.Sprintf("write ${env:%s} for the variable, or ./%s for a directory of this name", match[1], text)
+		p.Hint = fmt.Sprintf("write ${env:%s} for the variable, or ./%s for a directory of this name", match[1], text)
 		return "", p
 	}
 	return text, nil

@@ -3,11 +3,11 @@ package configs
 // Parsing of a connector's format and of the schemas in the configuration.
 
 import (
-	"fmt"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/internal/protobundle"
 )
 
@@ -35,8 +35,8 @@ var (
 	schemaFormats = []Format{FormatAvro, FormatProtobuf, FormatDebeziumAvro}
 )
 
-// Translated reports whether the connector's records are rewritten as any number of JSON rows. Such a
-// connector needs data format 7, and always has edition 2.
+// Translated reports whether the connector's records are rewritten as any number of JSON rows. Such
+// a connector needs data format 7, and always has edition 2.
 func (k *Connector) Translated() bool {
 	return slices.Contains(translatedFormats, k.Format) || k.Envelope.isSet()
 }
@@ -47,7 +47,8 @@ func (c *connectorSettings) checkTranslated() {
 		return
 	}
 	if c.Edition == 1 {
-		c.fault(c.node("edition").at, c.object("edition"), problem{"got 1, but these records need edition 2", "remove it"})
+		c.Report(c.Node("edition").At, c.Object("edition"),
+			yamldoc.Problem{Message: "got 1, but these records need edition 2", Hint: "remove it"})
 	}
 	c.Edition = NewestEdition
 }
@@ -81,86 +82,88 @@ func (g *GivenSchema) keySpecs(name string) []keySpec {
 // checkSchemas checks that a format which needs schemas has a source for them.
 func (c *connectorSettings) checkSchemas() {
 	switch {
-	case !slices.Contains(schemaFormats, c.Format), c.node("schema") != nil, c.node("schema_file") != nil:
+	case !slices.Contains(schemaFormats, c.Format), c.Node("schema") != nil, c.Node("schema_file") != nil:
 	case c.LengthPrefixed:
-		c.fault(c.node("length_prefixed").at, c.object("length_prefixed"),
-			problem{"records that use a schema registry have no length", "remove it, or set schema_file"})
+		c.Report(c.Node("length_prefixed").At, c.Object("length_prefixed"),
+			yamldoc.Problem{Message: "records that use a schema registry have no length", Hint: "remove it, or set schema_file"})
 	case !c.hasRegistry:
-		c.fault(c.node("format").at, c.object("format"), problem{fmt.Sprintf("%s cannot be read without its schemas", c.Format),
-			"add schema_registry: {url: ...} to kafka, or a schema_file for records without a schema id"})
-	case c.Format == FormatProtobuf && c.node("message") != nil:
-		c.fault(c.node("message").at, c.object("message"),
-			problem{"records that use a schema registry identify their own message", "remove it, or set schema_file"})
+		c.Report(c.Node("format").At, c.Object("format"), yamldoc.Problemf("%s cannot be read without its schemas", c.Format).
+			WithHint("add schema_registry: {url: ...} to kafka, or a schema_file for records without a schema id"))
+	case c.Format == FormatProtobuf && c.Node("message") != nil:
+		c.Report(c.Node("message").At, c.Object("message"),
+			yamldoc.Problem{Message: "records that use a schema registry identify their own message",
+				Hint: "remove it, or set schema_file"})
 	}
 }
 
 // notOfFormat reports a key that has no meaning for the connector's format.
 func (c *connectorSettings) notOfFormat(key string) {
-	if n := c.node(key); n != nil {
-		c.fault(n.at, c.object(key), problem{fmt.Sprintf("the format %s does not accept %s", c.Format, key),
-			"set another format, or remove it"})
+	if n := c.Node(key); n != nil {
+		c.Report(n.At, c.Object(key), yamldoc.Problemf("the format %s does not accept %s", c.Format, key).
+			WithHint("set another format, or remove it"))
 	}
 }
 
 // readSchema reads a schema from key, or from the file named by key_file.
 func (s *section) readSchema(key string) GivenSchema {
-	if n := s.node(key); n != nil && n.kind == kindMapping {
-		s.fault(n.at, s.object(key), problem{"got a mapping, want the schema as text", "put it in single quotes, or use " + key + "_file"})
+	if n := s.Node(key); n != nil && n.Kind == yamldoc.KindMapping {
+		s.Report(n.At, s.Object(key),
+			yamldoc.Problem{Message: "got a mapping, want the schema as text", Hint: "put it in single quotes, or use " + key + "_file"})
 		return GivenSchema{}
 	}
-	text := optional(s, key, "", parseSchema)
-	file, content, ok := s.readFileWith(key+"_file", s.resolver.schemaFile)
-	if text.given && file.given {
-		s.fault(file.at, s.label, problem{fmt.Sprintf("got both %s and %s_file, want one of them", key, key), ""})
+	text := yamldoc.Optional(s.Section, key, "", parseSchema)
+	file, content, ok := s.readFileWith(key+"_file", s.schemaFile)
+	if text.Present && file.Present {
+		s.Report(file.At, s.Label, yamldoc.Problemf("got both %s and %s_file, want one of them", key, key))
 	} else if ok {
-		text.value, _ = parseValue(s.reader, value{at: file.at, text: content}, s.object(key+"_file"), parseSchema)
+		text.Value, _ = yamldoc.ParseValue(s.Reader, yamldoc.Value{At: file.At, Text: content}, s.Object(key+"_file"), parseSchema)
 	}
-	return GivenSchema{Text: text.value, File: file.value}
+	return GivenSchema{Text: text.Value, File: file.Value}
 }
 
 // schemaFile returns a schema with the .proto files that it imports. An import is relative to the
 // schema's directory, or else to one of the parent directories that name lists.
-func (r resolver) schemaFile(name string) (string, error) {
-	text, err := r.file(name)
+func (r *reader) schemaFile(name string) (string, error) {
+	text, err := r.Resolver.File(name)
 	if err != nil {
 		return "", err
 	}
 	return protobundle.Join(text, func(imported string) (string, error) {
 		if !filepath.IsLocal(imported) {
-			return "", problem{fmt.Sprintf("got the import %q, want a relative path without ..", imported), ""}
+			return "", yamldoc.Problemf("got the import %q, want a relative path without ..", imported)
 		}
 		for dir := name; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
-			if text, err := r.file(filepath.Join(filepath.Dir(dir), imported)); err == nil {
+			if text, err := r.Resolver.File(filepath.Join(filepath.Dir(dir), imported)); err == nil {
 				return text, nil
 			}
 		}
-		_, err := r.file(filepath.Join(filepath.Dir(name), imported))
-		return "", problem{fmt.Sprintf("import %q: %v", imported, err), "put the imported files beside the schema"}
+		_, err := r.Resolver.File(filepath.Join(filepath.Dir(name), imported))
+		return "", yamldoc.Problemf("import %q: %v", imported, err).WithHint("put the imported files beside the schema")
 	})
 }
 
 // parseSchema normalizes line endings, because nodes compare their settings.
-func parseSchema(v value) (string, error) {
-	text := strings.TrimSpace(strings.ReplaceAll(v.text, "\r\n", "\n"))
+func parseSchema(v yamldoc.Value) (string, error) {
+	text := strings.TrimSpace(strings.ReplaceAll(v.Text, "\r\n", "\n"))
 	switch {
 	case text == "":
-		return "", problem{"got no text, want a schema", ""}
+		return "", yamldoc.Problem{Message: "got no text, want a schema"}
 	case len(text) > schemaBytesMax:
-		return "", problem{fmt.Sprintf("got a schema of %d bytes, want at most %s", len(text), formatSize(schemaBytesMax)), ""}
+		return "", yamldoc.Problemf("got a schema of %d bytes, want at most %s", len(text), formatSize(schemaBytesMax))
 	case !strings.ContainsAny(text, "{[\""):
-		return "", problem{got(v, "the text of a schema").message, "use schema_file or key_schema_file for a file name"}
+		return "", yamldoc.Got(v, "the text of a schema").WithHint("use schema_file or key_schema_file for a file name")
 	}
 	return text, nil
 }
 
 var separatorNames = map[string]string{"tab": "\t", `\t`: "\t", "comma": ",", "semicolon": ";", "pipe": "|", "space": " "}
 
-func parseSeparator(v value) (string, error) {
-	if separator := separatorNames[strings.ToLower(v.text)]; separator != "" {
+func parseSeparator(v yamldoc.Value) (string, error) {
+	if separator := separatorNames[strings.ToLower(v.Text)]; separator != "" {
 		return separator, nil
 	}
-	if len(v.text) != 1 || strings.ContainsAny(v.text, "\"\r\n") {
-		return "", got(v, `one character of ASCII, such as ";" or "|", or the word tab`)
+	if len(v.Text) != 1 || strings.ContainsAny(v.Text, "\"\r\n") {
+		return "", yamldoc.Got(v, `one character of ASCII, such as ";" or "|", or the word tab`)
 	}
-	return v.text, nil
+	return v.Text, nil
 }

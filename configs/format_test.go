@@ -33,7 +33,7 @@ func TestFormatAndRegistryErrors(t *testing.T) {
 		{"{url: http://r, password: hunter2}", "format: avro", "username is missing"},
 		{"{url: http://r, username: u}", "format: avro", "password is missing"},
 	} {
-		_, faults := worldOf(t).parse(t, "etc/nyala.yaml", fileWithFormat(c[0], c[1]))
+		_, faults := fullEnv(t).parse(t, "etc/nyala.yaml", fileWithFormat(c[0], c[1]))
 		if got := fmt.Sprint(faults); len(faults) != 1 || !strings.Contains(got, c[2]) || strings.Contains(got, "hunter2") {
 			t.Errorf("%q: got %s", c, got)
 		}
@@ -41,7 +41,7 @@ func TestFormatAndRegistryErrors(t *testing.T) {
 }
 
 func TestSchemaFileAsEditorsSaveIt(t *testing.T) {
-	w := world{files: map[string]string{"etc/a.avsc": "\ufeff{\r\n}\r\n"}}
+	w := testEnv{files: map[string]string{"etc/a.avsc": "\ufeff{\r\n}\r\n"}}
 	c, faults := w.parse(t, "etc/nyala.yaml", fileWithFormat("", "format: avro, schema_file: a.avsc"))
 	if faults != nil || c.Connectors[0].Schema.Text != "{\n}" {
 		t.Fatalf("got %+v, %v", c, faults)

@@ -3,38 +3,39 @@ package configs
 // Dropped and renamed columns.
 
 import (
-	"fmt"
 	"slices"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 func (t *tableSettings) readDroppedColumns() {
-	found, _ := list(t.section, "dropped_columns", parseColumnPath)
+	found, _ := yamldoc.List(t.Section, "dropped_columns", parseColumnPath)
 	for _, name := range found {
-		root, _, _ := strings.Cut(name.value, ".")
+		root, _, _ := strings.Cut(name.Value, ".")
 		c := t.columns[root]
-		listed := root == name.value
+		listed := root == name.Value
 		if c != nil {
-			c.EachField(func(path string, _ Column) { listed = listed || path == name.value })
+			c.EachField(func(path string, _ Column) { listed = listed || path == name.Value })
 		}
 		if c != nil && listed {
-			t.fault(name.at, t.object("dropped_columns"), problem{
-				fmt.Sprintf("column %s is also in columns (line %d)", name.value, c.nameAt.line),
-				"remove it there to drop it, or here to have it"})
+			t.Report(name.At, t.Object("dropped_columns"), yamldoc.Problemf(
+				"column %s is also in columns (line %d)", name.Value, c.nameAt.Line).
+				WithHint("remove it there to drop it, or here to have it"))
 		}
 	}
-	t.DroppedColumns = slices.Sorted(slices.Values(values(found)))
+	t.DroppedColumns = slices.Sorted(slices.Values(yamldoc.Values(found)))
 }
 
 // parseColumnPath parses the name of a column, or the path of a field inside one, such as geo.zip.
-func parseColumnPath(v value) (string, error) {
+func parseColumnPath(v yamldoc.Value) (string, error) {
 	name := v
-	for name.text = range strings.SplitSeq(v.text, ".") {
+	for name.Text = range strings.SplitSeq(v.Text, ".") {
 		if _, err := parseColumnName(name); err != nil {
-			return "", got(v, "a column's name, or a field's path such as geo.zip")
+			return "", yamldoc.Got(v, "a column's name, or a field's path such as geo.zip")
 		}
 	}
-	return v.text, nil
+	return v.Text, nil
 }
 
 // checkRenamedColumns rejects a former name that is in use. The definition would then mean one
@@ -42,24 +43,24 @@ func parseColumnPath(v value) (string, error) {
 func (t *tableSettings) checkRenamedColumns() {
 	renamed := map[string]string{}
 	for _, name := range t.names {
-		c, object := t.columns[name], t.label+", column "+name+": renamed_from"
+		c, object := t.columns[name], t.Label+", column "+name+": renamed_from"
 		switch from := c.RenamedFrom; {
 		case from == "":
 		case t.columns[from] != nil:
-			t.fault(c.renamedAt, object, problem{fmt.Sprintf("column %s is still in columns (line %d)", from, t.columns[from].nameAt.line),
-				"to use the name again, apply the rename first, and then remove renamed_from"})
+			t.Report(c.renamedAt, object, yamldoc.Problemf("column %s is still in columns (line %d)", from, t.columns[from].nameAt.Line).
+				WithHint("to use the name again, apply the rename first, and then remove renamed_from"))
 		case slices.Contains(t.DroppedColumns, from):
-			t.fault(c.renamedAt, object, problem{fmt.Sprintf("column %s is also in dropped_columns", from),
-				"remove it there to keep its values"})
+			t.Report(c.renamedAt, object, yamldoc.Problemf("column %s is also in dropped_columns", from).
+				WithHint("remove it there to keep its values"))
 		case renamed[from] != "":
-			t.fault(c.renamedAt, object, problem{fmt.Sprintf("column %s is already renamed to %s", from, renamed[from]),
-				"keep one of them"})
+			t.Report(c.renamedAt, object, yamldoc.Problemf("column %s is already renamed to %s", from, renamed[from]).
+				WithHint("keep one of them"))
 		}
 		renamed[c.RenamedFrom] = name
 		c.EachField(func(path string, f Column) {
 			if from := strings.TrimSuffix(path, f.Name) + f.RenamedFrom; slices.Contains(t.DroppedColumns, from) {
-				t.fault(c.nameAt, object, problem{fmt.Sprintf("field %s is also in dropped_columns", from),
-					"remove it there to keep its values"})
+				t.Report(c.nameAt, object, yamldoc.Problemf("field %s is also in dropped_columns", from).
+					WithHint("remove it there to keep its values"))
 			}
 		})
 	}

@@ -3,25 +3,26 @@ package configs
 // Parsing and printing of a table's hash rules.
 
 import (
-	"fmt"
 	"slices"
 	"strconv"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // readHash reads the hash partitioning: one rule, or a list. The default is one bucket.
 func (t *tableSettings) readHash() {
-	n := t.node("hash")
-	if len(n.list()) == 0 {
+	n := t.Node("hash")
+	if len(n.List()) == 0 {
 		t.Hash = t.readHashRule(n)
 		return
 	}
 	var hashed []string
-	for i, item := range n.items {
+	for i, item := range n.Items {
 		rule := t.readHashRule(item)
 		if k := slices.IndexFunc(rule.Columns, func(c string) bool { return slices.Contains(hashed, c) }); k >= 0 {
-			t.fault(item.at, t.object("hash"), problem{fmt.Sprintf("column %s is in two rules", rule.Columns[k]),
-				"list different columns in each rule; without columns, a rule hashes the entire primary key"})
+			t.Report(item.At, t.Object("hash"), yamldoc.Problemf("column %s is in two rules", rule.Columns[k]).
+				WithHint("list different columns in each rule; without columns, a rule hashes the entire primary key"))
 		}
 		if hashed = append(hashed, rule.Columns...); i == 0 {
 			t.Hash = rule
@@ -29,32 +30,32 @@ func (t *tableSettings) readHash() {
 			t.Hash.More = append(t.Hash.More, rule)
 		}
 		if tablets := t.Hash.tablets(); tablets > maxBuckets {
-			t.fault(item.at, t.object("hash"), problem{fmt.Sprintf("got %d buckets in total, want at most %d", tablets, maxBuckets),
-				"the buckets of the rules multiply"})
+			t.Report(item.At, t.Object("hash"), yamldoc.Problemf("got %d buckets in total, want at most %d", tablets, maxBuckets).
+				WithHint("the buckets of the rules multiply"))
 			return
 		}
 	}
 }
 
-func (t *tableSettings) readHashRule(rule *node) Hash {
-	s := t.section.section(rule, "tables[].hash", t.object("hash"), t.at)
+func (t *tableSettings) readHashRule(rule *yamldoc.Node) Hash {
+	s := t.section.section(rule, "tables[].hash", t.Object("hash"), t.At)
 	h := Hash{Columns: slices.Clone(t.PrimaryKey), Buckets: defaultBuckets}
-	if n := s.node("columns"); n != nil {
-		found, ok := list(s, "columns", anyText)
-		object := s.object("columns")
+	if n := s.Node("columns"); n != nil {
+		found, ok := yamldoc.List(s.Section, "columns", anyText)
+		object := s.Object("columns")
 		for _, l := range found {
-			t.inKey(t.column(l.value, l.at, object), l.at, object, "only key columns can be hashed")
+			t.inKey(t.column(l.Value, l.At, object), l.At, object, "only key columns can be hashed")
 		}
 		if ok && len(found) == 0 {
-			s.fault(n.at, object, problem{"got no column, want one or more primary key columns",
-				"remove it to hash the entire primary key"})
+			s.Report(n.At, object, yamldoc.Problem{Message: "got no column, want one or more primary key columns",
+				Hint: "remove it to hash the entire primary key"})
 		}
-		h.Columns = values(found)
+		h.Columns = yamldoc.Values(found)
 	}
-	if s.given && s.node("buckets") == nil {
-		s.missing("buckets", "set the number of tablets to distribute the rows across, such as buckets: 4")
+	if s.Present && s.Node("buckets") == nil {
+		s.ReportMissing("buckets", "set the number of tablets to distribute the rows across, such as buckets: 4")
 	}
-	h.Buckets = optional(s, "buckets", defaultBuckets, parseInteger(1, maxBuckets, "a number of buckets")).value
+	h.Buckets = yamldoc.Optional(s.Section, "buckets", defaultBuckets, parseInteger(1, maxBuckets, "a number of buckets")).Value
 	return h
 }
 

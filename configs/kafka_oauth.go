@@ -10,6 +10,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // OAuth describes the source of bearer tokens: either a file, or the client credentials grant.
@@ -36,60 +38,62 @@ var (
 )
 
 // readOAuth reads oauthKeys. parseExtension validates the name of an extension.
-func (s *section) readOAuth(parseExtension func(value) (string, error)) *OAuth {
+func (s *section) readOAuth(parseExtension func(yamldoc.Value) (string, error)) *OAuth {
 	o := &OAuth{Extensions: s.readExtensions(parseExtension)}
-	if file, content, ok := s.readFile("token_file"); file.given {
+	if file, content, ok := s.readFile("token_file"); file.Present {
 		s.rejectKeys("with token_file", grantKeys...)
-		o.TokenFile, o.Token = file.value, Secret(strings.TrimSpace(content))
+		o.TokenFile, o.Token = file.Value, Secret(strings.TrimSpace(content))
 		if ok && !bearerTokenPattern.MatchString(o.Token.Reveal()) {
-			s.fileFault("token_file", file, errors.New("must contain only the token, without JSON or the word Bearer"), "")
+			s.reportFileError("token_file", file, errors.New("must contain only the token, without JSON or the word Bearer"), "")
 		}
 		return o
 	}
-	address := required(s, "token_url", "name the provider's token endpoint, or set token_file", parseTokenURL)
-	o.ClientID = required(s, "client_id", "name the client that is registered with the provider", parseText).value
-	o.ClientSecret = Secret(required(s, "client_secret", "such as ${file:client-secret}", parseText).value)
-	scopes, _ := list(s, "scopes", parseText)
-	o.Scopes, o.Audience = values(scopes), optional(s, "audience", "", parseText).value
+	address := yamldoc.Required(s.Section, "token_url", "name the provider's token endpoint, or set token_file", parseTokenURL)
+	o.ClientID = yamldoc.Required(s.Section, "client_id", "name the client that is registered with the provider", parseText).Value
+	o.ClientSecret = Secret(yamldoc.Required(s.Section, "client_secret", "such as ${file:client-secret}", parseText).Value)
+	scopes, _ := yamldoc.List(s.Section, "scopes", parseText)
+	o.Scopes, o.Audience = yamldoc.Values(scopes), yamldoc.Optional(s.Section, "audience", "", parseText).Value
 	o.CAFile, o.CA = s.readCAFile("token_ca_file")
-	if !address.ok {
+	if !address.OK {
 		return o
 	}
-	if o.TokenURL = address.value.String(); address.value.Scheme == "http" {
+	if o.TokenURL = address.Value.String(); address.Value.Scheme == "http" {
 		s.rejectKeys("with an http token_url", "token_ca_file")
-		if host := address.value.Hostname(); host != "localhost" && !net.ParseIP(host).IsLoopback() {
-			s.doubt(address.at, s.object("token_url"), problem{"the client secret is sent unencrypted", "use https"})
+		if host := address.Value.Hostname(); host != "localhost" && !net.ParseIP(host).IsLoopback() {
+			s.warn(address.At, s.Object("token_url"), yamldoc.Problem{Message: "the client secret is sent unencrypted", Hint: "use https"})
 		}
 	}
 	return o
 }
 
-func (s *section) readExtensions(parseName func(value) (string, error)) (extensions map[string]string) {
-	for _, p := range s.pairs("extensions") {
+func (s *section) readExtensions(parseName func(yamldoc.Value) (string, error)) (extensions map[string]string) {
+	for _, p := range s.Pairs("extensions") {
 		if extensions == nil {
 			extensions = map[string]string{}
 		}
-		name, _ := parseValue(s.reader, value{text: p.name, kind: kindText, at: p.at}, s.object("extensions"), parseName)
-		extensions[name], _ = parseValue(s.reader, p.value, p.object, parseText)
+		name, _ := yamldoc.ParseValue(s.Reader, yamldoc.Value{Text: p.Name, Kind: yamldoc.KindText, At: p.At}, s.Object("extensions"),
+			parseName)
+		extensions[name], _ = yamldoc.ParseValue(s.Reader, p.Value, p.Object, parseText)
 	}
 	return extensions
 }
 
-func parseSASLExtension(v value) (string, error) {
-	if !saslExtensionPattern.MatchString(v.text) || v.text == "auth" {
-		return "", got(v, "a name of letters other than auth, such as logicalCluster")
+func parseSASLExtension(v yamldoc.Value) (string, error) {
+	if !saslExtensionPattern.MatchString(v.Text) || v.Text == "auth" {
+		return "", yamldoc.Got(v, "a name of letters other than auth, such as logicalCluster")
 	}
-	return v.text, nil
+	return v.Text, nil
 }
 
 // parseTokenURL never quotes the value in an error, because it may contain a password.
-func parseTokenURL(v value) (*url.URL, error) {
-	u, err := url.Parse(strings.TrimSpace(v.text))
+func parseTokenURL(v yamldoc.Value) (*url.URL, error) {
+	u, err := url.Parse(strings.TrimSpace(v.Text))
 	switch {
-	case withoutSecret(v.text) != v.text || err == nil && u.User != nil:
-		return nil, problem{"got a URL with credentials, want one without", "use the keys client_id and client_secret"}
+	case yamldoc.TruncateSecret(v.Text) != v.Text || err == nil && u.User != nil:
+		return nil, yamldoc.Problem{Message: "got a URL with credentials, want one without",
+			Hint: "use the keys client_id and client_secret"}
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "":
-		return nil, problem{"want a URL such as https://login.example.com/oauth2/token", ""}
+		return nil, yamldoc.Problem{Message: "want a URL such as https://login.example.com/oauth2/token"}
 	}
 	return u, nil
 }

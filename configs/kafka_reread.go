@@ -7,27 +7,33 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // kafkaOrigin is the kafka section as it was written. Rereading evaluates it again, so that each
 // file and each reference is decoded and validated exactly as at startup.
 type kafkaOrigin struct {
-	src  *source
-	node *node
+	src  *yamldoc.Source
+	node *yamldoc.Node
 }
 
-// onDisk marks a configuration whose files can be read again. The functions that are passed to Parse
-// are not used after it returns.
+// onDisk marks a configuration whose files can be read again. The functions that are passed to
+// Parse are not used after it returns.
 func onDisk(r *reader) { r.onDisk = true }
 
 // refersToFiles reports whether a part of the kafka section has files to read again.
-func refersToFiles(n *node) bool {
-	return strings.Contains(n.text, "${file:") || slices.ContainsFunc(n.items, refersToFiles) ||
-		slices.ContainsFunc(n.entries, func(e entry) bool { return strings.HasSuffix(e.key.text, "_file") || refersToFiles(e.value) })
+func refersToFiles(n *yamldoc.Node) bool {
+	return strings.Contains(n.Text, "${file:") || slices.ContainsFunc(n.Items, refersToFiles) ||
+		slices.ContainsFunc(n.Entries, func(e yamldoc.Entry) bool {
+			return strings.HasSuffix(e.Key.Text, "_file") ||
+				refersToFiles(e.Value)
+		})
 }
 
-// CurrentTLS returns k.TLS with the current content of the files that it refers to. The configuration
-// file itself is not read again. Unless k is from Load, it returns k.TLS. It is safe for concurrent use.
+// CurrentTLS returns k.TLS with the current content of the files that it refers to. The
+// configuration file itself is not read again. Unless k is from Load, it returns k.TLS. It is safe
+// for concurrent use.
 func (k *Kafka) CurrentTLS() (*TLS, error) { return reread(k.origin, k.TLS, (*reader).readTLS) }
 
 // CurrentSASL is like CurrentTLS, for k.SASL.
@@ -52,17 +58,15 @@ func reread[T any](origin *kafkaOrigin, loaded *T, read func(*reader, *section) 
 	if origin == nil || loaded == nil {
 		return loaded, nil
 	}
-	src := *origin.src
-	src.shown = slices.Clone(src.shown) // an error may hide more of a line
-	r := newReader(&src, os.LookupEnv, func(name string) ([]byte, error) {
+	r := newReader(origin.src.Clone(), os.LookupEnv, func(name string) ([]byte, error) {
 		if info, err := os.Stat(name); err == nil && !info.Mode().IsRegular() {
 			return nil, errors.New("it is not a regular file") // a pipe would block
 		}
 		return readFile(name)
 	})
-	current := read(r, r.section(origin.node, "kafka", "kafka", origin.node.at))
-	if len(r.faults) > 0 {
-		return nil, errors.New(strings.TrimSuffix(r.faults[0].Message+"; "+r.faults[0].Hint, "; "))
+	current := read(r, r.section(origin.node, "kafka", "kafka", origin.node.At))
+	if len(r.Faults) > 0 {
+		return nil, errors.New(strings.TrimSuffix(r.Faults[0].Message+"; "+r.Faults[0].Hint, "; "))
 	}
 	return current, nil
 }
@@ -80,13 +84,13 @@ func (k *Kafka) fixedAtStart() any {
 	return fixed
 }
 
-func withoutPositions(n *node) any {
+func withoutPositions(n *yamldoc.Node) any {
 	entries := map[string]any{}
-	for _, e := range n.entries {
-		entries[e.key.text] = withoutPositions(e.value)
+	for _, e := range n.Entries {
+		entries[e.Key.Text] = withoutPositions(e.Value)
 	}
-	all := []any{n.text, entries}
-	for _, item := range n.items {
+	all := []any{n.Text, entries}
+	for _, item := range n.Items {
 		all = append(all, withoutPositions(item))
 	}
 	return all

@@ -4,10 +4,10 @@ package configs
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/internal/keyfile"
 )
 
@@ -42,30 +42,31 @@ func keysOfMechanism(mechanism string) []string {
 
 // readSASL reads kafka.sasl and the files that it names.
 func (r *reader) readSASL(kafka *section) *SASL {
-	n := kafka.node("sasl")
+	n := kafka.Node("sasl")
 	if n == nil {
 		return nil
 	}
-	s := r.section(n, "kafka.sasl", "kafka: sasl", kafka.at)
-	mechanism := required(s, "mechanism", "want "+enumerate(saslMechanisms, "or"), choice(saslMechanisms...))
+	s := r.section(n, "kafka.sasl", "kafka: sasl", kafka.At)
+	mechanism := yamldoc.Required(s.Section, "mechanism", "want "+yamldoc.Enumerate(saslMechanisms, "or"), choice(saslMechanisms...))
 	for _, key := range mechanismKeys { // first, because it may hide a misplaced secret from later errors
-		if mechanism.ok && !slices.Contains(keysOfMechanism(mechanism.value), key) {
-			s.rejectKeys("with the mechanism "+mechanism.value, key)
+		if mechanism.OK && !slices.Contains(keysOfMechanism(mechanism.Value), key) {
+			s.rejectKeys("with the mechanism "+mechanism.Value, key)
 		}
 	}
-	a := &SASL{Mechanism: mechanism.value}
+	a := &SASL{Mechanism: mechanism.Value}
 	switch {
 	case a.Mechanism == "OAUTHBEARER":
 		a.OAuth = s.readOAuth(parseSASLExtension)
 	case a.Mechanism == "GSSAPI":
 		a.Kerberos = s.readKerberos()
 	case a.Mechanism == "AWS_MSK_IAM":
-		a.CredentialsFile = optional(s, "credentials_file", "", r.parseBesideFile).value
-		if kafka.node("tls") == nil {
-			s.doubt(mechanism.at, s.object("mechanism"), problem{"MSK accepts AWS_MSK_IAM only over TLS", "add tls: {}"})
+		a.CredentialsFile = yamldoc.Optional(s.Section, "credentials_file", "", r.parseBesideFile).Value
+		if kafka.Node("tls") == nil {
+			s.warn(mechanism.At, s.Object("mechanism"),
+				yamldoc.Problem{Message: "MSK accepts AWS_MSK_IAM only over TLS", Hint: "add tls: {}"})
 		}
-	case mechanism.ok || s.hasAny(passwordKeys):
-		a.Username = required(s, "username", "name the user", parseText).value
+	case mechanism.OK || s.hasAny(passwordKeys):
+		a.Username = yamldoc.Required(s.Section, "username", "name the user", parseText).Value
 		a.Password, a.PasswordFile = s.readPassword()
 	}
 	return a
@@ -73,51 +74,51 @@ func (r *reader) readSASL(kafka *section) *SASL {
 
 // readPassword reads password or password_file. Exactly one is required.
 func (s *section) readPassword() (secret Secret, fileName string) {
-	password := optional(s, "password", "", parseText)
+	password := yamldoc.Optional(s.Section, "password", "", parseText)
 	file, content, fileOK := s.readFile("password_file")
-	secret = Secret(password.value)
+	secret = Secret(password.Value)
 	switch {
-	case password.given && file.given:
-		s.fault(file.at, s.label, problem{"got both password and password_file, want one of them", ""})
-	case file.given:
+	case password.Present && file.Present:
+		s.Report(file.At, s.Label, yamldoc.Problem{Message: "got both password and password_file, want one of them"})
+	case file.Present:
 		content = strings.TrimSuffix(strings.TrimSuffix(content, "\n"), "\r")
 		secret = Secret(content)
 		if fileOK && content == "" {
-			s.fault(file.at, s.object("password_file"), problem{fmt.Sprintf("the file %q contains no password", file.value), ""})
+			s.Report(file.At, s.Object("password_file"), yamldoc.Problemf("the file %q contains no password", file.Value))
 		}
-	case !password.given:
-		s.missing("password", "set it, or set password_file")
+	case !password.Present:
+		s.ReportMissing("password", "set it, or set password_file")
 	}
-	return secret, file.value
+	return secret, file.Value
 }
 
 func (s *section) readKerberos() *Kerberos {
-	principal := required(s, "principal", "such as nyala@EXAMPLE.COM", parsePrincipal)
-	keytab, content, ok := s.readFileWith("keytab_file", s.resolver.binaryFile)
-	if !keytab.given {
-		s.missing("keytab_file", "name the file with the principal's keys")
-	} else if ok && principal.ok {
-		_, err := keyfile.Keytab(content, principal.value)
-		s.fileFault("keytab_file", keytab, err, "")
+	principal := yamldoc.Required(s.Section, "principal", "such as nyala@EXAMPLE.COM", parsePrincipal)
+	keytab, content, ok := s.readFileWith("keytab_file", s.Resolver.BinaryFile)
+	if !keytab.Present {
+		s.ReportMissing("keytab_file", "name the file with the principal's keys")
+	} else if ok && principal.OK {
+		_, err := keyfile.Keytab(content, principal.Value)
+		s.reportFileError("keytab_file", keytab, err, "")
 	}
-	fromEnv, _ := s.resolver.env("KRB5_CONFIG")
-	config := optional(s, "kerberos_config_file", cmp.Or(fromEnv, defaultKerberosConfig), parseText)
-	text, err := s.resolver.file(config.value)
-	if err != nil && config.ok {
-		s.fault(config.at, s.object("kerberos_config_file"), problem{err.Error(), ""})
-	} else if _, realm, _ := strings.Cut(principal.value, "@"); config.ok && principal.ok {
+	fromEnv, _ := s.Resolver.Env("KRB5_CONFIG")
+	config := yamldoc.Optional(s.Section, "kerberos_config_file", cmp.Or(fromEnv, defaultKerberosConfig), parseText)
+	text, err := s.Resolver.File(config.Value)
+	if err != nil && config.OK {
+		s.Report(config.At, s.Object("kerberos_config_file"), yamldoc.Problem{Message: err.Error()})
+	} else if _, realm, _ := strings.Cut(principal.Value, "@"); config.OK && principal.OK {
 		_, err := keyfile.KerberosConfig(text, realm)
-		s.fileFault("kerberos_config_file", config, err, "")
+		s.reportFileError("kerberos_config_file", config, err, "")
 	}
 	return &Kerberos{
-		Principal: principal.value, ServiceName: optional(s, "service_name", defaultKerberosService, parseText).value,
-		KeytabFile: keytab.value, Keytab: Secret(content), ConfigFile: config.value, Config: text,
+		Principal: principal.Value, ServiceName: yamldoc.Optional(s.Section, "service_name", defaultKerberosService, parseText).Value,
+		KeytabFile: keytab.Value, Keytab: Secret(content), ConfigFile: config.Value, Config: text,
 	}
 }
 
-func parsePrincipal(v value) (string, error) {
-	if name, realm, _ := strings.Cut(v.text, "@"); name == "" || realm == "" {
-		return "", got(v, "a name with its realm, such as nyala@EXAMPLE.COM")
+func parsePrincipal(v yamldoc.Value) (string, error) {
+	if name, realm, _ := strings.Cut(v.Text, "@"); name == "" || realm == "" {
+		return "", yamldoc.Got(v, "a name with its realm, such as nyala@EXAMPLE.COM")
 	}
 	return parseText(v)
 }

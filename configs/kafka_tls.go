@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"strings"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/internal/keyfile"
 )
 
@@ -17,22 +18,22 @@ var clientTLSKeys = []string{"ca_file", "cert_file", "key_file", "server_name", 
 
 // readTLS reads kafka.tls and the files that it names.
 func (r *reader) readTLS(kafka *section) *TLS {
-	n := kafka.node("tls")
+	n := kafka.Node("tls")
 	if n == nil {
 		return nil
 	}
-	if n.kind != kindMapping {
-		r.wrongKind(n, kafka.object("tls"), "a mapping such as {ca_file: ca.pem}, or {} to trust the system's certificates")
+	if n.Kind != yamldoc.KindMapping {
+		r.WrongKind(n, kafka.Object("tls"), "a mapping such as {ca_file: ca.pem}, or {} to trust the system's certificates")
 		return nil
 	}
-	return r.section(n, "kafka.tls", "kafka: tls", kafka.at).readCertificates()
+	return r.section(n, "kafka.tls", "kafka: tls", kafka.At).readCertificates()
 }
 
 // readCertificates reads the TLS keys, and converts the files that they name to plain PEM.
 func (s *section) readCertificates() *TLS {
-	verify := optional(s, "verify_name", true, parseBool)
-	t := &TLS{ServerName: optional(s, "server_name", "", parseText).value, AnyName: !verify.value}
-	if s.node("truststore_file") != nil {
+	verify := yamldoc.Optional(s.Section, "verify_name", true, parseBool)
+	t := &TLS{ServerName: yamldoc.Optional(s.Section, "server_name", "", parseText).Value, AnyName: !verify.Value}
+	if s.Node("truststore_file") != nil {
 		s.rejectKeys("with truststore_file", "ca_file")
 		t.TruststoreFile, t.TruststorePassword = s.readStore("truststore", func(data, password string) (err error) {
 			t.CA, err = keyfile.Truststore(data, password)
@@ -42,7 +43,7 @@ func (s *section) readCertificates() *TLS {
 		s.rejectKeys("without truststore_file", "truststore_password")
 		t.CAFile, t.CA = s.readCAFile("ca_file")
 	}
-	if s.node("keystore_file") != nil {
+	if s.Node("keystore_file") != nil {
 		s.rejectKeys("with keystore_file, which takes keystore_password", "cert_file", "key_file", "key_password")
 		t.KeystoreFile, t.KeystorePassword = s.readStore("keystore", func(data, password string) error {
 			chain, key, err := keyfile.Keystore(data, password)
@@ -54,7 +55,8 @@ func (s *section) readCertificates() *TLS {
 		s.readKeyPair(t)
 	}
 	if t.AnyName && t.CAFile == "" && t.TruststoreFile == "" {
-		s.doubt(verify.at, s.object("verify_name"), problem{"any certificate from a public CA is accepted", "set ca_file to your own CA"})
+		s.warn(verify.At, s.Object("verify_name"),
+			yamldoc.Problem{Message: "any certificate from a public CA is accepted", Hint: "set ca_file to your own CA"})
 	}
 	return t
 }
@@ -63,81 +65,83 @@ func (s *section) readCertificates() *TLS {
 func (s *section) readCAFile(key string) (name, content string) {
 	file, content, ok := s.readKeyFile(key, false)
 	if ok && !x509.NewCertPool().AppendCertsFromPEM([]byte(content)) {
-		s.fileFault(key, file, errors.New("contains no certificate, want PEM: -----BEGIN CERTIFICATE-----"), "")
+		s.reportFileError(key, file, errors.New("contains no certificate, want PEM: -----BEGIN CERTIFICATE-----"), "")
 	}
-	return file.value, content
+	return file.Value, content
 }
 
 // readKeyPair reads cert_file, key_file and key_password.
 func (s *section) readKeyPair(t *TLS) {
 	cert, certPEM, certOK := s.readKeyFile("cert_file", false)
 	key, keyPEM, keyOK := s.readKeyFile("key_file", false)
-	password := optional(s, "key_password", "", parseText)
+	password := yamldoc.Optional(s.Section, "key_password", "", parseText)
 	if keyfile.IsEncrypted(keyPEM) {
 		var err error
-		if keyPEM, err = keyfile.Decrypt(keyPEM, password.value); err != nil && password.ok {
-			s.fileFault("key_file", key, err, "key_password")
+		if keyPEM, err = keyfile.Decrypt(keyPEM, password.Value); err != nil && password.OK {
+			s.reportFileError("key_file", key, err, "key_password")
 		}
 		keyOK = err == nil
-	} else if keyOK || !key.given {
+	} else if keyOK || !key.Present {
 		s.rejectKeys("without an encrypted key_file", "key_password")
 	}
-	t.CertFile, t.Cert, t.KeyFile, t.Key, t.KeyPassword = cert.value, certPEM, key.value, Secret(keyPEM), Secret(password.value)
+	t.CertFile, t.Cert, t.KeyFile, t.Key, t.KeyPassword = cert.Value, certPEM, key.Value, Secret(keyPEM), Secret(password.Value)
 	switch {
-	case cert.given && !key.given:
-		s.missing("key_file", "a cert_file needs its private key")
-	case key.given && !cert.given:
-		s.missing("cert_file", "a key_file needs its certificate")
+	case cert.Present && !key.Present:
+		s.ReportMissing("key_file", "a cert_file needs its private key")
+	case key.Present && !cert.Present:
+		s.ReportMissing("cert_file", "a key_file needs its certificate")
 	case certOK && keyOK:
 		if _, err := tls.X509KeyPair([]byte(certPEM), []byte(keyPEM)); err != nil {
-			s.fault(cert.at, s.object("cert_file"), problem{fmt.Sprintf("the files %q and %q are not a valid certificate and key: %s",
-				cert.value, key.value, strings.TrimPrefix(err.Error(), "tls: ")), ""})
+			s.Report(cert.At, s.Object("cert_file"), yamldoc.Problemf("the files %q and %q are not a valid certificate and key: %s",
+				cert.Value, key.Value, strings.TrimPrefix(err.Error(), "tls: ")))
 		}
 	}
 }
 
-// readStore reads the file and the password of a keystore or a truststore, and passes them to decode.
+// readStore reads the file and the password of a keystore or a truststore, and passes them to
+// decode.
 func (s *section) readStore(store string, decode func(data, password string) error) (name string, _ Secret) {
 	file, data, ok := s.readKeyFile(store+"_file", true)
-	password := optional(s, store+"_password", "", parseText)
-	if ok && password.ok {
-		s.fileFault(store+"_file", file, decode(data, password.value), store+"_password")
+	password := yamldoc.Optional(s.Section, store+"_password", "", parseText)
+	if ok && password.OK {
+		s.reportFileError(store+"_file", file, decode(data, password.Value), store+"_password")
 	}
-	return file.value, Secret(password.value)
+	return file.Value, Secret(password.Value)
 }
 
-// readKeyFile is readFile for keys and certificates. It names the remedy for a file in another format.
-func (s *section) readKeyFile(key string, binary bool) (name setting[string], content string, ok bool) {
-	name, content, ok = s.readFileWith(key, s.resolver.binaryFile)
+// readKeyFile is readFile for keys and certificates. It names the remedy for a file in another
+// format.
+func (s *section) readKeyFile(key string, binary bool) (name yamldoc.Setting[string], content string, ok bool) {
+	name, content, ok = s.readFileWith(key, s.Resolver.BinaryFile)
 	var err error
 	switch {
 	case keyfile.IsJKS(content):
 		err = fmt.Errorf("is in JKS format; convert it for keystore_file or truststore_file: "+
 			"keytool -importkeystore -srckeystore %q -destkeystore %q -deststoretype PKCS12",
-			name.value, strings.TrimSuffix(name.value, ".jks")+".p12")
+			name.Value, strings.TrimSuffix(name.Value, ".jks")+".p12")
 	case binary && strings.Contains(content, "-----BEGIN"):
 		err = errors.New("is in PEM format; use ca_file, or cert_file and key_file")
 	case !binary && keyfile.IsDER(content):
 		err = errors.New("is binary, want PEM; for PKCS #12, use keystore_file or truststore_file")
 	case !binary:
-		content = decodeText([]byte(content))
-		if err := checkContent(fmt.Sprintf("the file %q", name.value), content); err != nil {
-			s.fault(name.at, s.object(key), problem{err.Error(), ""})
+		content = yamldoc.DecodeText([]byte(content))
+		if err := yamldoc.CheckContent(fmt.Sprintf("the file %q", name.Value), content); err != nil {
+			s.Report(name.At, s.Object(key), yamldoc.Problem{Message: err.Error()})
 			ok = false
 		}
 	}
-	s.fileFault(key, name, err, "")
+	s.reportFileError(key, name, err, "")
 	return name, content, ok && err == nil
 }
 
-// fileFault reports an error in the content of a key's file, unless err is nil.
-func (s *section) fileFault(key string, file setting[string], err error, passwordKey string) {
+// reportFileError reports an error in the content of a key's file, unless err is nil.
+func (s *section) reportFileError(key string, file yamldoc.Setting[string], err error, passwordKey string) {
 	hint := ""
 	if errors.Is(err, keyfile.ErrPassword) {
 		hint = passwordKey + " is wrong or missing"
 	}
 	if err != nil {
-		s.fault(file.at, s.object(key), problem{fmt.Sprintf("the file %q %v", file.value, err), hint})
+		s.Report(file.At, s.Object(key), yamldoc.Problemf("the file %q %v", file.Value, err).WithHint(hint))
 	}
 }
 

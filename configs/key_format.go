@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // KeyFormat is the encoding of a record's key. If it is not set, the encoding is detected for each
@@ -26,7 +28,7 @@ func (c *connectorSettings) checkKeyFormat() {
 		return
 	}
 	fault := func(message, hint string) {
-		c.fault(c.node("key_format").at, c.object("key_format"), problem{message, hint})
+		c.Report(c.Node("key_format").At, c.Object("key_format"), yamldoc.Problem{Message: message, Hint: hint})
 	}
 	bare := c.KeyFormat == KeyBinary || c.KeyFormat == KeyText
 	switch {
@@ -39,7 +41,8 @@ func (c *connectorSettings) checkKeyFormat() {
 	case !bare && c.Schema.Text != "":
 		fault("the registry is not used when the schema is configured", "set key_schema instead")
 	case bare && c.Write == WriteChanges && len(c.tombstoneColumns()) > 1:
-		fault(fmt.Sprintf("a %s key is a single value, but a tombstone needs %s", c.KeyFormat, enumerate(c.tombstoneColumns(), "and")), "")
+		fault(fmt.Sprintf("a %s key is a single value, but a tombstone needs %s", c.KeyFormat,
+			yamldoc.Enumerate(c.tombstoneColumns(), "and")), "")
 	}
 }
 

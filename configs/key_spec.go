@@ -2,7 +2,11 @@ package configs
 
 // One description of a key, by which it is recognized, read and printed.
 
-import "fmt"
+import (
+	"fmt"
+
+	"nyala/configs/internal/yamldoc"
+)
 
 // keySpec describes a key of a connector, and is bound to the field that holds its value.
 type keySpec struct {
@@ -24,15 +28,16 @@ func registerKeys(path string, specs []keySpec) {
 	for _, k := range specs {
 		keys[path] = append(keys[path], k.name)
 		if k.want != "" {
-			wants[join(path, k.name)] = k.want
+			wants[yamldoc.JoinPath(path, k.name)] = k.want
 		}
-		registerKeys(join(path, k.name), k.inner)
+		registerKeys(yamldoc.JoinPath(path, k.name), k.inner)
 	}
 }
 
 // defaultKey describes a key with a single value and a default. It is always printed.
-func defaultKey[T any](name string, field *T, fallback T, parse func(value) (T, error)) keySpec {
-	k := keySpec{name: name, yaml: fmt.Sprint(*field), read: func(s *section) { *field = optional(s, name, fallback, parse).value }}
+func defaultKey[T any](name string, field *T, fallback T, parse func(yamldoc.Value) (T, error)) keySpec {
+	k := keySpec{name: name, yaml: fmt.Sprint(*field),
+		read: func(s *section) { *field = yamldoc.Optional(s.Section, name, fallback, parse).Value }}
 	switch any(field).(type) {
 	case *bool, *int:
 	default:
@@ -42,7 +47,7 @@ func defaultKey[T any](name string, field *T, fallback T, parse func(value) (T, 
 }
 
 // optionalKey describes a key with a single value that is zero, and not printed, unless it is set.
-func optionalKey[T comparable](name string, field *T, parse func(value) (T, error)) keySpec {
+func optionalKey[T comparable](name string, field *T, parse func(yamldoc.Value) (T, error)) keySpec {
 	var zero T
 	k := defaultKey(name, field, zero, parse)
 	k.omit = *field == zero
@@ -50,10 +55,10 @@ func optionalKey[T comparable](name string, field *T, parse func(value) (T, erro
 }
 
 // listKey describes a key with a list of texts.
-func listKey(name string, field *[]string, parse func(value) (string, error), want string) keySpec {
+func listKey(name string, field *[]string, parse func(yamldoc.Value) (string, error), want string) keySpec {
 	return keySpec{name: name, yaml: flowList(*field), want: want, read: func(s *section) {
-		found, _ := list(s, name, parse)
-		*field = values(found)
+		found, _ := yamldoc.List(s.Section, name, parse)
+		*field = yamldoc.Values(found)
 	}}
 }
 
@@ -66,7 +71,7 @@ func sectionKey(name string, inner []keySpec, omit bool) keySpec {
 		}
 	}
 	return keySpec{name: name, yaml: flowMapping(pairs...), omit: omit, inner: inner, read: func(outer *section) {
-		s := outer.section(outer.node(name), join(outer.path, name), outer.object(name), outer.at)
+		s := outer.section(outer.Node(name), yamldoc.JoinPath(outer.Path, name), outer.Object(name), outer.At)
 		for _, k := range inner {
 			k.read(s)
 		}

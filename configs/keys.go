@@ -5,6 +5,9 @@ package configs
 import (
 	"fmt"
 	"slices"
+	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // keys lists the keys of every section of the file. A section is identified by its path, in which
@@ -74,6 +77,28 @@ var sectionNames = map[string]string{
 	"kafka.schema_registry":      "kafka.schema_registry",
 }
 
+// wants describes the expected value of a key in messages, by the key's path. The default is "a
+// single value".
+var wants = map[string]string{
+	"kafka.brokers":            "a list such as [kafka-1:9092, kafka-2:9092]",
+	"cluster.nodes":            "a list of nodes",
+	"tables":                   "a list of tables",
+	"connectors":               "a list of connectors",
+	"exports":                  "a list of exports",
+	"backups":                  "a list of backups",
+	"tables[].columns":         "a list of columns",
+	"tables[].dropped_columns": "a list of columns such as [referrer]",
+	"tables[].primary_key":     "a list of columns such as [tenant, event_id]",
+	"tables[].hash.columns":    "a list of columns such as [event_id]",
+	"connectors[].where":       `one condition such as "country = 'DE' and price > 0"`,
+	"tables[].columns[].type":  "a type such as int64 or decimal(18,2)",
+
+	"kafka.sasl.scopes":                "a list such as [kafka]",
+	"kafka.sasl.extensions":            "a mapping such as {logicalCluster: lkc-1}",
+	"kafka.schema_registry.scopes":     "a list such as [registry]",
+	"kafka.schema_registry.extensions": "a mapping such as {logicalCluster: lsrc-1}",
+}
+
 // secretKeys are the full paths of the keys whose values must not be shown.
 var secretKeys = map[string]bool{
 	"kafka.sasl.password": true, "connectors[].hash_secret": true, "kafka.schema_registry.password": true,
@@ -101,14 +126,6 @@ func NodeFlags() []Flag {
 	}
 }
 
-// join returns the path of a key in a section.
-func join(section, key string) string {
-	if section == "" {
-		return key
-	}
-	return section + "." + key
-}
-
 // owner returns the name of the only section that has the key, or "".
 func owner(key string) string {
 	name := ""
@@ -134,4 +151,19 @@ func owner(key string) string {
 var tableKeys = []string{
 	"name", "renamed_from", "created_from", "columns", "dropped_columns", "primary_key", "version_column", "cell_versions", "hash",
 	"range", "replicas", "history",
+}
+
+// isSecretFile reports whether a key names a file that holds a secret.
+func isSecretFile(key string) bool {
+	return slices.Contains([]string{"password_file", "key_file", "token_file", "keytab_file", "keystore_file"}, key)
+}
+
+// hasCredentials reports whether an unknown key in a section may be a secret.
+func hasCredentials(path string) bool {
+	return path == "kafka.sasl" || path == "kafka.schema_registry" || strings.HasPrefix(path, "exports[]") || path == "backups[]"
+}
+
+// fileSchema describes the keys to the YAML reader.
+var fileSchema = &yamldoc.Schema{
+	Keys: keys, Wants: wants, Secrets: secretKeys, Owner: owner, IsSecretFile: isSecretFile, HasCredentials: hasCredentials,
 }

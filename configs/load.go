@@ -1,6 +1,6 @@
 package configs
 
-// The entry points Load and Parse, and their options.
+// The entry points Load and Parse, their options and their errors.
 
 import (
 	"errors"
@@ -10,7 +10,16 @@ import (
 	"os"
 	"slices"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
+
+// Fault is one error in a configuration. It has the fields File, Line, Column, Message, Hint and
+// Excerpt. File is the name of a flag, such as --memory, if that set the value.
+type Fault = yamldoc.Fault
+
+// Faults are all errors in a configuration, sorted by position. Load and Parse return this type.
+type Faults = yamldoc.Faults
 
 // Option changes how a configuration is read.
 type Option func(*reader)
@@ -26,10 +35,11 @@ func Override(key, text string) Option {
 		}
 		if slices.Contains(names, key) {
 			flag := "--" + strings.TrimPrefix(key, "node.")
-			r.overrides[key] = value{text: text, from: flag, at: place{file: flag}}
+			r.Overrides[key] = yamldoc.Value{Text: text, From: flag, At: yamldoc.Position{File: flag}}
 			return
 		}
-		r.fault(place{file: key}, "", problem{"this key cannot be overridden", suggestOrList(key, "the keys", names)})
+		r.Report(yamldoc.Position{File: key}, "",
+			yamldoc.Problem{Message: "this key cannot be overridden", Hint: yamldoc.SuggestOrList(key, "the keys", names)})
 	}
 }
 
@@ -51,9 +61,12 @@ func MemoryLimit(bytes int64, shared bool) Option {
 	}
 }
 
+// OnlyKafka reads only the kafka section. The other sections may be missing or incomplete.
+func OnlyKafka() Option { return func(r *reader) { r.onlyKafka = true } }
+
 // Doubts passes warnings to f. A warning is about a setting that is valid but may be unintended,
 // such as a topic pattern that matches in the middle of a name.
-func Doubts(f func(Fault)) Option { return func(r *reader) { r.onDoubt = f } }
+func Doubts(f func(Fault)) Option { return func(r *reader) { r.onWarning = f } }
 
 // Load reads a configuration file from disk, using the process's environment. Its error is always
 // of type Faults, even if the file cannot be read.
@@ -75,7 +88,7 @@ func readFile(name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	data, err := io.ReadAll(io.LimitReader(f, max(maxFileBytes, maxReferencedBytes)+1))
+	data, err := io.ReadAll(io.LimitReader(f, max(yamldoc.MaxFileBytes, yamldoc.MaxReferencedBytes)+1))
 	return data, errors.Join(err, f.Close())
 }
 
@@ -94,38 +107,30 @@ func Parse(name string, data []byte, env func(string) (string, bool), readFile f
 
 // parseFile parses the YAML of a file. The root is nil if the reader has an error that prevents it.
 func parseFile(name string, data []byte, env func(string) (string, bool), readFile func(string) ([]byte, error),
-	options ...Option) (_ *reader, root *node) {
-	src, text, faults := newSource(name, data)
-	r := newReader(src, env, readFile)
+	options ...Option) (_ *reader, root *yamldoc.Node) {
+	r := newReader(yamldoc.NewSource(name, data), env, readFile)
 	for _, option := range options {
 		option(r)
 	}
-	report := func(at place, p problem) { r.fault(at, "", p) }
-	for _, f := range faults {
-		report(f.at, f.value)
-	}
-	if len(faults) > 0 {
-		return r, nil // the YAML parser would only add follow-on errors
-	}
-	return r, parseYAML(src, text, report)
+	return r, r.Parse()
 }
 
 // result returns c, unless the reader has errors.
 func (r *reader) result(c *Config) (*Config, error) {
-	if len(r.faults) > 0 {
-		return nil, r.faults.sorted()
+	if err := r.Err(); err != nil {
+		return nil, err
 	}
 	return c, nil
 }
 
 // readConfig reads the entire file. Each section is read after those that it refers to.
-func (r *reader) readConfig(root *node, c *Config) {
-	if root.kind == kindNull {
-		r.fault(root.at, "", problem{"the file is empty, want at least the cluster section", ""})
+func (r *reader) readConfig(root *yamldoc.Node, c *Config) {
+	if root.Kind == yamldoc.KindNull {
+		r.Report(root.At, "", yamldoc.Problem{Message: "the file is empty, want at least the cluster section"})
 		return
 	}
-	top := r.section(root, "", "", root.at)
-	if !top.given {
+	top := r.section(root, "", "", root.At)
+	if !top.Present {
 		return
 	}
 	if r.onlyKafka {
@@ -139,6 +144,9 @@ func (r *reader) readConfig(root *node, c *Config) {
 	c.Node, c.Destinations = r.readNode(top)
 	c.DeadLetters = r.readDeadLetters(top)
 	c.Kafka = r.readKafka(top)
-	r.hasKafka = top.node("kafka") != nil
+	r.hasKafka = top.Node("kafka") != nil
 	r.readDefinition(top, c)
 }
+
+// Nearest returns the known name that a misspelled one most likely means, or "" if none is close.
+func Nearest(written string, known []string) string { return yamldoc.Nearest(written, known) }

@@ -23,12 +23,11 @@ func FuzzParse(f *testing.F) {
 		}
 	}
 	certificate, key := certificateAndKey(f)
-	w := world{
+	w := testEnv{
 		env:   map[string]string{"TEXT": "some text", "NYALA_KAFKA_PASSWORD": "hunter2", "MEMORY": "2GiB"},
 		files: map[string]string{"ca.pem": certificate, "client.key": key, "secret": "hunter2"},
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		checkPlaces(t, text)
 		c, _ := w.parse(t, "nyala.yaml", text)
 		if c != nil {
 			checkPrintsAgain(t, w, "nyala.yaml", c)

@@ -12,10 +12,12 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"nyala/configs/internal/yamldoc"
 )
 
-// whole uses every key.
-const whole = `
+// fullFile uses every key.
+const fullFile = `
 cluster:
   name: tracking
   replicas: 3
@@ -88,10 +90,10 @@ connectors:
   - {name: keyed, topics: [keyed], table: events, format: avro, schema: '{"type": "map", "values": "long"}', key_schema_file: e.avsc}
 `
 
-// worldOf returns the files that the configuration above refers to.
-func worldOf(t testing.TB) world {
+// fullEnv returns the files that the configuration above refers to.
+func fullEnv(t testing.TB) testEnv {
 	certificate, key := certificateAndKey(t)
-	return world{
+	return testEnv{
 		env: map[string]string{"EMPTY": "", "MEMORY": "2GiB", "BROKERS": "a:1, b:2", "PASSWORD": "hunter2", "BUCKETS": "8"},
 		files: map[string]string{
 			"etc/e.avsc": `{"type": "map", "values": "long"}`,
@@ -101,9 +103,9 @@ func worldOf(t testing.TB) world {
 	}
 }
 
-func TestWholeFile(t *testing.T) {
-	w := worldOf(t)
-	c, faults := w.parse(t, "etc/nyala.yaml", whole)
+func TestFullFile(t *testing.T) {
+	w := fullEnv(t)
+	c, faults := w.parse(t, "etc/nyala.yaml", fullFile)
 	if faults != nil {
 		t.Fatal(faults)
 	}
@@ -154,10 +156,10 @@ func TestWholeFileUsesEveryKey(t *testing.T) {
 			if strings.HasPrefix(section, "kafka.") {
 				break // the logins exclude each other; test/login loads and prints them
 			}
-			files := keyed + truncating + transformed + whole + fullAccess + fullToken + archiveFile + rescuing + typedNested +
+			files := keyed + truncating + transformed + fullFile + fullAccess + fullToken + archiveFile + rescuing + typedNested +
 				ownEnvelope + creating + fromHBase
 			if key != "password" && !strings.Contains(files, key+":") {
-				t.Errorf("the file does not use %s", join(section, key))
+				t.Errorf("the file does not use %s", yamldoc.JoinPath(section, key))
 			}
 		}
 		if sectionNames[section] == "" {
@@ -181,7 +183,7 @@ func TestWholeFileUsesEveryKey(t *testing.T) {
 const smallest = `cluster: {name: c, nodes: [{id: n1, peer: localhost:1, http: localhost:2, data: d}]}`
 
 func TestDefaults(t *testing.T) {
-	c, faults := world{}.parse(t, "nyala.yaml", smallest+`
+	c, faults := testEnv{}.parse(t, "nyala.yaml", smallest+`
 kafka: {brokers: [b:1]}
 tables: [{name: t, columns: [{name: a, type: int8}, {name: d, type: date}], primary_key: [d, a], range: {column: d, every: 30d}}]
 connectors: [{name: k, topics: [x], table: t}]
@@ -212,7 +214,7 @@ connectors: [{name: k, topics: [x], table: t}]
 		"1h}": {3650, 42}, "1d}": {3650, 1024}, "1d}, hash: {buckets: 4}": {3650, 400}, "365d}": {373_760, 373_760},
 		"20000d}": {3_660_000, 3_660_000},
 	} {
-		c, faults := world{}.parse(t, "nyala.yaml", smallest+`
+		c, faults := testEnv{}.parse(t, "nyala.yaml", smallest+`
 tables: [{name: t, columns: [{name: a, type: timestamp}], primary_key: [a], range: {column: a, every: `+every+`}]
 `)
 		if faults != nil {
@@ -224,20 +226,20 @@ tables: [{name: t, columns: [{name: a, type: timestamp}], primary_key: [a], rang
 		}
 	}
 	three := strings.Replace(smallest, "]}", ", {id: n2, peer: b:1, http: b:2, data: d}, {id: n3, peer: c:1, http: c:2, data: d}]}", 1)
-	if c, faults = (world{}).parse(t, "nyala.yaml", three); faults != nil || c.Cluster.Replicas != 3 {
+	if c, faults = (testEnv{}).parse(t, "nyala.yaml", three); faults != nil || c.Cluster.Replicas != 3 {
 		t.Errorf("three nodes: got %+v, faults %v, want 3 replicas", c, faults)
 	}
 }
 
 func TestReferences(t *testing.T) {
-	w := worldOf(t)
+	w := fullEnv(t)
 	text := strings.NewReplacer(
 		"4GiB", "${env:MEMORY}", "[127.0.0.1:9092]", `["${env:BROKERS}", c:3]`, "username: u",
 		"username: x-${file:/run/user}-${env:EMPTY:-y}",
 		"password_file: secret", "password: ${file:secret}", "buckets: 4", "buckets: ${env:BUCKETS}", "seen, type: bool, default: true",
 		"seen, type: bool, default: '${env:NO:-false}'",
 		"server_name: kafka", "server_name: '$${x}$'",
-	).Replace(whole)
+	).Replace(fullFile)
 	c, faults := w.parse(t, "etc/nyala.yaml", text)
 	if faults != nil {
 		t.Fatal(faults)
@@ -255,7 +257,7 @@ func TestReferences(t *testing.T) {
 
 // TestReferenceIsNotYAML checks that a reference's value cannot change the file's structure.
 func TestReferenceIsNotYAML(t *testing.T) {
-	w := world{env: map[string]string{"RACK": `a, id: n9}, {x: ${env:RACK} "# '`}}
+	w := testEnv{env: map[string]string{"RACK": `a, id: n9}, {x: ${env:RACK} "# '`}}
 	c, faults := w.parse(t, "nyala.yaml", strings.Replace(smallest, "data: d", "data: d, rack: ${env:RACK}", 1))
 	if faults != nil || c.Cluster.Nodes[0].Rack != w.env["RACK"] {
 		t.Fatalf("got %+v, faults %v", c, faults)
@@ -264,13 +266,13 @@ func TestReferenceIsNotYAML(t *testing.T) {
 }
 
 func TestOverride(t *testing.T) {
-	c, faults := world{}.parse(t, "nyala.yaml", smallest+"\nnode: {memory: 2GiB}", Override("node.memory", "3GiB"),
+	c, faults := testEnv{}.parse(t, "nyala.yaml", smallest+"\nnode: {memory: 2GiB}", Override("node.memory", "3GiB"),
 		Override("node.durability", "page_cache"), Override("node.disk", "80%"))
 	if faults != nil || c.Node != (Node{MemoryBytes: 3 << 30, Durability: PageCache, DiskPercent: 80}) {
 		t.Errorf("got %+v, faults %v", c, faults)
 	}
 	for _, text := range []string{smallest, smallest + "\nnode: {memory: 1}"} {
-		_, faults = world{}.parse(t, "nyala.yaml", text, Override("node.memory", "3GB"), Override("node.durability", "never"),
+		_, faults = testEnv{}.parse(t, "nyala.yaml", text, Override("node.memory", "3GB"), Override("node.durability", "never"),
 			Override("node.memry", "1GiB"))
 		got := faults.Error()
 		for _, want := range []string{
@@ -319,7 +321,7 @@ func TestLoad(t *testing.T) {
 	if c, err := Load(filepath.Join(dir, "nyala.yaml")); err != nil || c.Cluster.Name != "from-a-file" {
 		t.Errorf("got %+v, %v", c, err)
 	}
-	write("nyala.yaml", smallest+"\n"+strings.Repeat("# a comment\n", maxFileBytes/12+1))
+	write("nyala.yaml", smallest+"\n"+strings.Repeat("# a comment\n", yamldoc.MaxFileBytes/12+1))
 	if _, err := Load(filepath.Join(dir, "nyala.yaml")); err == nil || !strings.Contains(err.Error(), "want at most 1MiB") {
 		t.Errorf("a large file: got %v", err)
 	}
@@ -327,13 +329,13 @@ func TestLoad(t *testing.T) {
 
 // TestFaultsOfFiles checks the errors for files that the configuration refers to.
 func TestFaultsOfFiles(t *testing.T) {
-	w := worldOf(t)
+	w := fullEnv(t)
 	w.files["etc/secret"] = "\n"
 	w.files["etc/ca.pem"] = "\xff"
 	w.files["etc/client.pem"], w.files["etc/client.key"] = w.files["etc/client.key"], w.files["etc/client.pem"]
-	w.files["/run/user"] = strings.Repeat("x", maxReferencedBytes+1)
+	w.files["/run/user"] = strings.Repeat("x", yamldoc.MaxReferencedBytes+1)
 	w.env["MEMORY"] = "a\x00b"
-	text := strings.NewReplacer("username: u", "username: ${file:/run/user}", "4GiB", "${env:MEMORY}").Replace(whole)
+	text := strings.NewReplacer("username: u", "username: ${file:/run/user}", "4GiB", "${env:MEMORY}").Replace(fullFile)
 	_, faults := w.parse(t, "etc/nyala.yaml", text)
 	want := []string{
 		"the environment variable MEMORY contains the character U+0000", `the file "ca.pem" is not UTF-8 text`,

@@ -14,25 +14,25 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// world is the environment and the files that the tests' configurations refer to.
-type world struct {
+// testEnv is the environment and the files that the tests' configurations refer to.
+type testEnv struct {
 	env   map[string]string
 	files map[string]string
 }
 
-func (w world) lookup(name string) (string, bool) {
+func (w testEnv) lookup(name string) (string, bool) {
 	text, ok := w.env[name]
 	return text, ok
 }
 
-func (w world) read(name string) ([]byte, error) {
+func (w testEnv) read(name string) ([]byte, error) {
 	if text, ok := w.files[filepath.ToSlash(name)]; ok {
 		return []byte(text), nil
 	}
 	return nil, &fs.PathError{Op: "open", Path: name, Err: errors.New("no such file or directory")}
 }
 
-func (w world) parse(t testing.TB, name, text string, options ...Option) (*Config, Faults) {
+func (w testEnv) parse(t testing.TB, name, text string, options ...Option) (*Config, Faults) {
 	t.Helper()
 	c, err := Parse(name, []byte(text), w.lookup, w.read, options...)
 	if err == nil {
@@ -78,7 +78,7 @@ func TestMalformed(t *testing.T) {
 		t.Fatalf("got %d malformed files, want at least 50", len(files))
 	}
 	certificate, _ := certificateAndKey(t)
-	w := world{
+	w := testEnv{
 		env:   map[string]string{"TEXT": "some text"},
 		files: map[string]string{"not-a-certificate.pem": "hello\n", "ca.pem": certificate, "secret": "hunter2\n"},
 	}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"strings"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/store/schema"
 )
 
@@ -52,17 +53,18 @@ func (c Column) holds(kind schema.Kind) bool {
 	return s.Holds(kind)
 }
 
-var tooDeep = problem{fmt.Sprintf("got more than %d levels of lists, maps and structs", schema.DepthMax), "use json for the inner levels"}
+var tooDeep = yamldoc.Problemf("got more than %d levels of lists, maps and structs", schema.DepthMax).
+	WithHint("use json for the inner levels")
 
 // parseNestedType parses a type that starts with list, map or struct.
-func parseNestedType(v value) (Type, error) {
-	c, err := schema.ParseColumnType(v.text)
+func parseNestedType(v yamldoc.Value) (Type, error) {
+	c, err := schema.ParseColumnType(v.Text)
 	switch {
-	case strings.Count(v.text, "<") > schema.DepthMax:
+	case strings.Count(v.Text, "<") > schema.DepthMax:
 		return Type{}, tooDeep
 	case err != nil:
-		return Type{}, problem{"unknown type " + quote(v.text),
-			"write list<T> or map<string,T> with a T such as int64, or struct with fields: [{name: zip, type: int32}]"}
+		return Type{}, yamldoc.Problem{Message: "unknown type " + yamldoc.Quote(v.Text),
+			Hint: "write list<T> or map<string,T> with a T such as int64, or struct with fields: [{name: zip, type: int32}]"}
 	case c.Element() != nil:
 		return Type{Kind: c.Type.String(), Of: c.Element().TypeText()}, nil
 	}
@@ -72,23 +74,24 @@ func parseNestedType(v value) (Type, error) {
 // readFields reads the fields of the struct that a column or a field holds. depth counts the lists,
 // maps and structs around it.
 func (s *section) readFields(c *columnSettings, depth int) {
-	items, ok := s.elements("fields")
-	n, own := s.node("fields"), c.Schema()
+	items, ok := s.Elements("fields")
+	n, own := s.Node("fields"), c.Schema()
 	isStruct := own.Innermost().Type.Kind == schema.Struct
 	depth += strings.Count(c.Type.String(), "<")
 	switch {
 	case !isStruct && n != nil && c.Type.Kind != "":
-		s.fault(n.at, s.object("fields"), problem{fmt.Sprintf("type %s has no fields", c.Type), "use struct or list<struct>"})
+		s.Report(n.At, s.Object("fields"), yamldoc.Problemf("type %s has no fields", c.Type).WithHint("use struct or list<struct>"))
 		return
 	case depth > schema.DepthMax, isStruct && depth == schema.DepthMax:
-		s.fault(c.typeAt, s.object("type"), tooDeep)
+		s.Report(c.typeAt, s.Object("type"), tooDeep)
 		return
 	case !isStruct:
 		return
 	case n == nil:
-		s.missing("fields", "a struct needs them, such as fields: [{name: zip, type: int32}]")
+		s.ReportMissing("fields", "a struct needs them, such as fields: [{name: zip, type: int32}]")
 	case ok && len(items) == 0:
-		s.fault(n.at, s.object("fields"), problem{"got no field, want at least one", "use json for an object without known fields"})
+		s.Report(n.At, s.Object("fields"),
+			yamldoc.Problem{Message: "got no field, want at least one", Hint: "use json for an object without known fields"})
 	}
 	var fields Fields
 	taken := map[string]string{"null": "NULL"} // by folded name
@@ -99,40 +102,41 @@ func (s *section) readFields(c *columnSettings, depth int) {
 		switch other, clash := taken[strings.ToLower(f.Name)]; {
 		case !ok:
 		case clash:
-			s.fault(f.nameAt, s.label, problem{fmt.Sprintf("SQL engines would mistake field %q for %s", f.Name, other),
-				fmt.Sprintf("choose another name, and add from: %s", scalarText(f.Name))})
+			s.Report(f.nameAt, s.Label, yamldoc.Problemf("SQL engines would mistake field %q for %s", f.Name, other).
+				WithHint(fmt.Sprintf("choose another name, and add from: %s", scalarText(f.Name))))
 		case read[source] != "":
-			s.fault(f.nameAt, s.label, problem{fmt.Sprintf("fields %s and %s both come from %q", read[source], f.Name, source),
-				"give one of them another from; to reuse the former name of a field, replace its renamed_from with from"})
+			s.Report(f.nameAt, s.Label, yamldoc.Problemf("fields %s and %s both come from %q", read[source], f.Name, source).
+				WithHint("give one of them another from; to reuse the former name of a field, replace its renamed_from with from"))
 		default:
-			taken[strings.ToLower(f.Name)], read[source], fields = "field "+quote(f.Name), f.Name, append(fields, f.Column)
+			taken[strings.ToLower(f.Name)], read[source], fields = "field "+yamldoc.Quote(f.Name), f.Name, append(fields, f.Column)
 		}
 	}
 	c.Fields = &fields
 }
 
-func (s *section) readField(n *node, number, depth int) (f columnSettings, ok bool) {
-	in := s.section(n, fieldSection, fmt.Sprintf("%s, field %s", s.label, peek(n, "name", fmt.Sprintf("number %d", number))), s.at)
-	name := required(in, "name", "every field needs one", parseColumnName)
-	kind := required(in, "type", "use a type such as int64, string or timestamp", parseType)
-	if nullable := optional(in, "nullable", true, parseBool); !nullable.value {
-		in.fault(nullable.at, in.object("nullable"), problem{"a field is always nullable", "remove it"})
+func (s *section) readField(n *yamldoc.Node, number, depth int) (f columnSettings, ok bool) {
+	in := s.section(n, fieldSection, fmt.Sprintf("%s, field %s", s.Label, yamldoc.Peek(n, "name", fmt.Sprintf("number %d", number))), s.At)
+	name := yamldoc.Required(in.Section, "name", "every field needs one", parseColumnName)
+	kind := yamldoc.Required(in.Section, "type", "use a type such as int64, string or timestamp", parseType)
+	if nullable := yamldoc.Optional(in.Section, "nullable", true, parseBool); !nullable.Value {
+		in.Report(nullable.At, in.Object("nullable"), yamldoc.Problem{Message: "a field is always nullable", Hint: "remove it"})
 	}
-	f.Column = Column{Name: name.value, Type: kind.value, Nullable: true, From: optional(in, "from", "", anyText).value,
-		RenamedFrom: optional(in, "renamed_from", "", parseColumnName).value}
-	f.nameAt, f.typeAt = name.at, kind.at
+	f.Column = Column{Name: name.Value, Type: kind.Value, Nullable: true, From: yamldoc.Optional(in.Section, "from", "", anyText).Value,
+		RenamedFrom: yamldoc.Optional(in.Section, "renamed_from", "", parseColumnName).Value}
+	f.nameAt, f.typeAt = name.At, kind.At
 	in.readFields(&f, depth)
-	return f, name.ok
+	return f, name.OK
 }
 
 // readEmptyDefault reads the only default that a nested column can have.
-func (s *section) readEmptyDefault(n *node, c Column) any {
+func (s *section) readEmptyDefault(n *yamldoc.Node, c Column) any {
 	want := string(schema.AppendText(nil, c.Type.parsed(), schema.Value{}))
-	if want == "[]" && n.kind == kindList && len(n.items) == 0 || want == "{}" && n.kind == kindMapping && len(n.entries) == 0 ||
-		n.kind == kindText && n.text == want {
+	if want == "[]" && n.Kind == yamldoc.KindList && len(n.Items) == 0 || want == "{}" && n.Kind == yamldoc.KindMapping &&
+		len(n.Entries) == 0 ||
+		n.Kind == yamldoc.KindText && n.Text == want {
 		return schema.Value{}
 	}
-	s.fault(n.at, s.object("default"), problem{fmt.Sprintf("the default of a %s must be %s", c.Type.Kind, want), ""})
+	s.Report(n.At, s.Object("default"), yamldoc.Problemf("the default of a %s must be %s", c.Type.Kind, want))
 	return nil
 }
 

@@ -7,16 +7,17 @@ import (
 	"slices"
 	"strings"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/store/schema"
 )
 
-// idleSetting is a setting that has no effect. Releases accepted most of these, so one is an error
-// only in a file that uses a key that no release supports. A default value is never reported,
+// ineffectiveSetting is a setting that has no effect. Releases accepted most of these, so one is an
+// error only in a file that uses a key that no release supports. A default value is never reported,
 // because Config.Print writes defaults.
-type idleSetting struct {
-	at     place
+type ineffectiveSetting struct {
+	at     yamldoc.Position
 	object string
-	why    problem
+	why    yamldoc.Problem
 	// unneeded means that the table has no column that uses the setting. Another table of the same
 	// connector may have one, or get one through create_tables.
 	unneeded bool
@@ -24,28 +25,28 @@ type idleSetting struct {
 	harmless bool
 }
 
-func (s *section) idle(key, why, hint string) idleSetting {
-	return idleSetting{at: s.node(key).at, object: s.object(key), why: problem{"has no effect: " + why, hint}}
+func (s *section) ineffective(key, why, hint string) ineffectiveSetting {
+	return ineffectiveSetting{at: s.Node(key).At, object: s.Object(key), why: yamldoc.Problem{Message: "has no effect: " + why, Hint: hint}}
 }
 
-// reportIdle reports the settings without effect, unless the file has other errors.
-func (r *reader) reportIdle(known tables, connectors []*connectorSettings) {
-	if len(r.faults) > 0 {
+// reportIneffective reports the settings without effect, unless the file has other errors.
+func (r *reader) reportIneffective(known tables, connectors []*connectorSettings) {
+	if len(r.Faults) > 0 {
 		return
 	}
-	var found []idleSetting
+	var found []ineffectiveSetting
 	for _, name := range known.names {
-		found = append(found, known.byName[name].idleSettings()...)
+		found = append(found, known.byName[name].ineffectiveSettings()...)
 	}
 	strict := false
-	ofTables := map[*section][][]idleSetting{} // one element of connectors may expand to several
+	ofTables := map[*section][][]ineffectiveSetting{} // one element of connectors may expand to several
 	for _, c := range connectors {
 		strict = strict || c.Edition != 0 || c.KeyFormat != "" || c.Rows != "" || c.Decimals != ""
-		ofTables[c.section] = append(ofTables[c.section], c.idleSettings())
+		ofTables[c.section] = append(ofTables[c.section], c.ineffectiveSettings())
 	}
 	for _, c := range connectors {
 		for _, s := range slices.Concat(ofTables[c.section]...) {
-			needs := func(of []idleSetting) bool { return !slices.Contains(of, s) }
+			needs := func(of []ineffectiveSetting) bool { return !slices.Contains(of, s) }
 			if !slices.Contains(found, s) && !(s.unneeded && (c.creates || slices.ContainsFunc(ofTables[c.section], needs))) {
 				found = append(found, s)
 			}
@@ -53,42 +54,42 @@ func (r *reader) reportIdle(known tables, connectors []*connectorSettings) {
 		delete(ofTables, c.section)
 	}
 	for _, s := range found {
-		if strict && !s.harmless && s.at.file != storedName {
-			r.fault(s.at, s.object, s.why)
+		if strict && !s.harmless && s.at.File != storedName {
+			r.Report(s.at, s.object, s.why)
 		} else {
-			r.doubt(s.at, "warning: "+s.object, s.why)
+			r.warn(s.at, "warning: "+s.object, s.why)
 		}
 	}
 }
 
-func (t *tableSettings) idleSettings() (list []idleSetting) {
+func (t *tableSettings) ineffectiveSettings() (list []ineffectiveSetting) {
 	if t.History < schema.HistoryMin {
-		list = append(list, t.idle("history", "a table keeps at least "+formatDuration(schema.HistoryMin), "write 1m"))
+		list = append(list, t.ineffective("history", "a table keeps at least "+formatDuration(schema.HistoryMin), "write 1m"))
 	}
 	if t.Range == nil {
 		return list
 	}
-	s := t.section.section(t.node("range"), "tables[].range", t.object("range"), t.at)
+	s := t.section.section(t.Node("range"), "tables[].range", t.Object("range"), t.At)
 	kind := t.columns[t.Range.Column].Type.kind()
 	if !isTime(kind) && t.Range.Ahead != 0 && t.Range.Ahead != defaultAhead {
 		list = append(list,
-			s.idle("ahead", "only time ranges are created ahead, and the column is of type "+kind.String(), "remove it"))
+			s.ineffective("ahead", "only time ranges are created ahead, and the column is of type "+kind.String(), "remove it"))
 	}
 	if t.Range.Late == LateDeadLetter && t.Range.Retain == 0 {
-		list = append(list, s.idle("late", "no range is dropped without retain", "set retain, or remove it"))
+		list = append(list, s.ineffective("late", "no range is dropped without retain", "set retain, or remove it"))
 	}
 	return list
 }
 
-func (c *connectorSettings) idleSettings() []idleSetting {
-	return slices.Concat(c.idleForColumns(), c.idleForFormat(), c.idleFields(), c.idleDrops())
+func (c *connectorSettings) ineffectiveSettings() []ineffectiveSetting {
+	return slices.Concat(c.ineffectiveForColumns(), c.ineffectiveForFormat(), c.ineffectiveFields(), c.ineffectiveDrops())
 }
 
-// idleForColumns lists the settings that need a column that the table lacks.
-func (c *connectorSettings) idleForColumns() (list []idleSetting) {
+// ineffectiveForColumns lists the settings that need a column that the table lacks.
+func (c *connectorSettings) ineffectiveForColumns() (list []ineffectiveSetting) {
 	add := func(idle bool, key, why, hint string) {
-		if idle && c.node(key) != nil {
-			s := c.idle(key, why, hint)
+		if idle && c.Node(key) != nil {
+			s := c.ineffective(key, why, hint)
 			s.unneeded = true
 			list = append(list, s)
 		}
@@ -152,25 +153,26 @@ func (c *connectorSettings) positional() bool {
 	return c.Format == FormatCSV && !c.CSV.Header && len(c.CSV.Names) == 0
 }
 
-// idleForFormat lists the settings that need something that the connector's records lack.
-func (c *connectorSettings) idleForFormat() (list []idleSetting) {
+// ineffectiveForFormat lists the settings that need something that the connector's records lack.
+func (c *connectorSettings) ineffectiveForFormat() (list []ineffectiveSetting) {
 	switch {
 	case c.OnUnknownField == UnknownFieldIgnore:
 	case c.Format == FormatRaw:
-		list = append(list, c.idle("on_unknown_field", "a raw value has no fields", "remove it"))
+		list = append(list, c.ineffective("on_unknown_field", "a raw value has no fields", "remove it"))
 	case c.positional():
-		list = append(list, c.idle("on_unknown_field", "the fields of a line have no names",
+		list = append(list, c.ineffective("on_unknown_field", "the fields of a line have no names",
 			"set csv.header or csv.names, or remove it"))
 	}
 	if text := c.CSV.NullText; text != "" && (strings.Contains(text, c.CSV.Separator) || text[0] == '"' && !c.CSV.NoQuotes) {
-		s := c.reader.section(c.node("csv"), "connectors[].csv", c.object("csv"), c.at)
-		list = append(list, s.idle("null_text", "only a value without quotes and separators can represent null", ""))
+		s := c.reader.section(c.Node("csv"), "connectors[].csv", c.Object("csv"), c.At)
+		list = append(list, s.ineffective("null_text", "only a value without quotes and separators can represent null", ""))
 	}
 	if c.OnTruncate != "" && c.Write == WriteInsert {
-		list = append(list, c.idle("on_truncate", "with write: insert, a truncation is stored as a row like any other event", "remove it"))
+		list = append(list, c.ineffective("on_truncate", "with write: insert, a truncation is stored as a row like any other event",
+			"remove it"))
 	}
 	if c.isDebezium() && c.Edition < 2 {
-		list = append(list, c.idleKeyZones()...)
+		list = append(list, c.ineffectiveKeyZones()...)
 	}
 	return list
 }
@@ -179,8 +181,9 @@ func (c *connectorSettings) isDebezium() bool {
 	return c.Format == FormatDebeziumJSON || c.Format == FormatDebeziumAvro
 }
 
-// idleKeyZones lists the zones set for primary key columns. Edition 1 applies them only to text.
-func (c *connectorSettings) idleKeyZones() (list []idleSetting) {
+// ineffectiveKeyZones lists the zones set for primary key columns. Edition 1 applies them only to
+// text.
+func (c *connectorSettings) ineffectiveKeyZones() (list []ineffectiveSetting) {
 	for _, name := range c.table.PrimaryKey {
 		key := "time_zone"
 		if c.fields[name].Zone != "" {
@@ -189,7 +192,7 @@ func (c *connectorSettings) idleKeyZones() (list []idleSetting) {
 			continue
 		}
 		if _, ofValue := c.valuePath(name); ofValue && c.table.columns[name].Type.kind() == schema.Timestamp {
-			s := c.idle(key, fmt.Sprintf("in edition 1, a DATETIME in primary key column %s is read as UTC", name),
+			s := c.ineffective(key, fmt.Sprintf("in edition 1, a DATETIME in primary key column %s is read as UTC", name),
 				"edition: 2 applies the zone, which changes the rows' keys")
 			s.harmless = true
 			list = append(list, s)
@@ -198,8 +201,8 @@ func (c *connectorSettings) idleKeyZones() (list []idleSetting) {
 	return list
 }
 
-// idleFields lists the paths in fields that can never match.
-func (c *connectorSettings) idleFields() (list []idleSetting) {
+// ineffectiveFields lists the paths in fields that can never match.
+func (c *connectorSettings) ineffectiveFields() (list []ineffectiveSetting) {
 	readers, unescape := map[string]int{}, strings.NewReplacer(`\\`, `\`, `\.`, ".")
 	for _, column := range c.table.names {
 		_, path := c.filledBy(column)
@@ -217,11 +220,11 @@ func (c *connectorSettings) idleFields() (list []idleSetting) {
 			why, hint = "the fields of a line map to the columns by position", "set csv.header or csv.names"
 		case c.Format == FormatCSV && !c.CSV.Header && len(c.CSV.Names) > 0 &&
 			!slices.ContainsFunc(c.CSV.Names, func(n string) bool { return strings.EqualFold(n, name) }):
-			why, hint = "csv.names has no "+quote(name), suggestOrList(name, "the names", c.CSV.Names)
+			why, hint = "csv.names has no "+yamldoc.Quote(name), yamldoc.SuggestOrList(name, "the names", c.CSV.Names)
 		default:
 			continue
 		}
-		s := c.idle("fields", why, hint)
+		s := c.ineffective("fields", why, hint)
 		s.object += " of " + f.Column
 		list = append(list, s)
 	}

@@ -7,14 +7,15 @@ import (
 	"slices"
 	"strings"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/store/schema"
 )
 
-func (c *connectorSettings) idleDrops() (idle []idleSetting) {
-	found, _ := list(c.section, "drop_fields", c.parseFieldPath)
+func (c *connectorSettings) ineffectiveDrops() (idle []ineffectiveSetting) {
+	found, _ := yamldoc.List(c.Section, "drop_fields", c.parseFieldPath)
 	for _, drop := range found {
-		if s := c.checkDrop(drop.value); s.why.message != "" {
-			s.at, s.object = drop.at, c.object("drop_fields")
+		if s := c.checkDrop(drop.Value); s.why.Message != "" {
+			s.at, s.object = drop.At, c.Object("drop_fields")
 			idle = append(idle, s)
 		}
 	}
@@ -22,13 +23,13 @@ func (c *connectorSettings) idleDrops() (idle []idleSetting) {
 }
 
 // checkDrop explains why a path in drop_fields has no effect. The result is zero if it has one.
-func (c *connectorSettings) checkDrop(drop string) idleSetting {
+func (c *connectorSettings) checkDrop(drop string) ineffectiveSetting {
 	dropped := pathNames(drop)
-	idle := func(why, hint string) idleSetting {
-		return idleSetting{why: problem{quote(drop) + " has no effect: " + why, hint}}
+	idle := func(why, hint string) ineffectiveSetting {
+		return ineffectiveSetting{why: yamldoc.Problem{Message: yamldoc.Quote(drop) + " has no effect: " + why, Hint: hint}}
 	}
-	var works, entered bool // works: a column loses the field; entered: a column's path has the same first name
-	var missed idleSetting  // the column that was probably meant
+	var works, entered bool       // works: a column loses the field; entered: a column's path has the same first name
+	var missed ineffectiveSetting // the column that was probably intended
 	for _, column := range c.table.Columns {
 		key, _ := c.filledBy(column.Name)
 		path, ofValue := c.valuePath(column.Name)
@@ -41,11 +42,11 @@ func (c *connectorSettings) checkDrop(drop string) idleSetting {
 			return idle(fmt.Sprintf("column %s is of type %s and keeps its entire value", column.Name, kind),
 				"fields can be removed only from json and nested columns")
 		case c.isDebezium() && len(path) > 1 && path[0] == "before" && c.startsWith(path[1:], dropped) && !c.dropsAll(path):
-			why := fmt.Sprintf("column %s keeps the previous value of %s", column.Name, quote(drop))
-			return idleSetting{why: problem{why, "remove it from fields"}, harmless: true}
+			why := fmt.Sprintf("column %s keeps the previous value of %s", column.Name, yamldoc.Quote(drop))
+			return ineffectiveSetting{why: yamldoc.Problem{Message: why, Hint: "remove it from fields"}, harmless: true}
 		case key != "" && column.Name == drop:
-			missed = idleSetting{why: problem{fmt.Sprintf("column %s keeps the value from %s", column.Name, key),
-				"drop_fields takes paths in the record, not columns"}}
+			missed = ineffectiveSetting{why: yamldoc.Problemf("column %s keeps the value from %s", column.Name, key).
+				WithHint("drop_fields takes paths in the record, not columns")}
 		case ofValue && len(path) > 0 && strings.EqualFold(strings.Join(path, "."), strings.Join(dropped, ".")):
 			missed = idle(fmt.Sprintf("column %s reads a field whose name differs in case", column.Name), "")
 		}
@@ -53,14 +54,14 @@ func (c *connectorSettings) checkDrop(drop string) idleSetting {
 	inRow, wrapped := c.withoutEnvelope(drop)
 	switch {
 	case wrapped && !works && !entered:
-		return idle("paths are relative to the row", "write "+quote(inRow))
+		return idle("paths are relative to the row", "write "+yamldoc.Quote(inRow))
 	case works || (c.OnUnknownField != UnknownFieldIgnore || c.Rescue != "") && c.Format != FormatRaw && !c.positional():
 		missed.harmless = true
 		return missed
-	case missed.why.message != "":
+	case missed.why.Message != "":
 		return missed
 	}
-	s := idle("no column reads this field", suggest(drop, c.table.names))
+	s := idle("no column reads this field", yamldoc.Suggest(drop, c.table.names))
 	s.unneeded, s.harmless = true, c.Format != FormatRaw
 	return s
 }

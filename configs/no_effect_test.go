@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-const idleFile = `cluster: {name: c, nodes: [{id: n1, peer: localhost:1, http: localhost:2, data: d}]}
+const ineffectiveFile = `cluster: {name: c, nodes: [{id: n1, peer: localhost:1, http: localhost:2, data: d}]}
 kafka: {brokers: [localhost:9092], schema_registry: {url: http://localhost:8081}}
 tables:
 - {name: a, columns: [{name: id, type: int64}, {name: card, type: string, nullable: true}], primary_key: [id]}
@@ -53,14 +53,14 @@ func TestIdleSettingsAreWarningsUnlessTheFileIsNew(t *testing.T) {
 	} {
 		for _, edition := range []string{"", "edition: 2, "} {
 			var warnings []Fault
-			file := fmt.Sprintf(idleFile, c.table, edition+c.connector)
-			_, faults := world{}.parse(t, "nyala.yaml", file, Doubts(func(f Fault) { warnings = append(warnings, f) }))
-			said, other := warnings, []Fault(faults)
+			file := fmt.Sprintf(ineffectiveFile, c.table, edition+c.connector)
+			_, faults := testEnv{}.parse(t, "nyala.yaml", file, Doubts(func(f Fault) { warnings = append(warnings, f) }))
+			message, other := warnings, []Fault(faults)
 			if edition != "" && !c.harmless {
-				said, other = other, said
+				message, other = other, message
 			}
-			named := len(said) == 1 && said[0].Line > 0 && strings.Contains(said[0].Error(), c.want)
-			if len(other) > 0 || c.want == "" && len(said) > 0 || c.want != "" && !named {
+			named := len(message) == 1 && message[0].Line > 0 && strings.Contains(message[0].Error(), c.want)
+			if len(other) > 0 || c.want == "" && len(message) > 0 || c.want != "" && !named {
 				t.Errorf("%s %s%s: got the warnings %v and the faults %v, want %q", c.table, edition, c.connector, warnings, faults, c.want)
 			}
 		}
@@ -75,26 +75,26 @@ func TestKeyFormatMustFitTheConnector(t *testing.T) {
 		"table: a, key_format: text, format: debezium-json":              "does not accept key_format",
 		`table: a, key_format: text, format: avro, key_schema: '"long"'`: "want one of them",
 	} {
-		_, faults := world{}.parse(t, "nyala.yaml", fmt.Sprintf(idleFile, "", settings))
+		_, faults := testEnv{}.parse(t, "nyala.yaml", fmt.Sprintf(ineffectiveFile, "", settings))
 		if len(faults) != 1 || !strings.Contains(faults[0].Message, want) {
 			t.Errorf("%s: got %v, want %q", settings, faults, want)
 		}
 	}
 }
 
-var keyed = fmt.Sprintf(idleFile, "", "table: a, edition: 2, key_format: binary, write: changes")
+var keyed = fmt.Sprintf(ineffectiveFile, "", "table: a, edition: 2, key_format: binary, write: changes")
 
 func TestEditionAndKeyFormatArePrinted(t *testing.T) {
-	c, faults := world{}.parse(t, "nyala.yaml", keyed)
+	c, faults := testEnv{}.parse(t, "nyala.yaml", keyed)
 	if faults != nil || c.Connectors[0].Edition != 2 || c.Connectors[0].KeyFormat != KeyBinary {
 		t.Fatalf("got %+v, %v", c, faults)
 	}
-	checkPrintsAgain(t, world{}, "nyala.yaml", c)
+	checkPrintsAgain(t, testEnv{}, "nyala.yaml", c)
 }
 
 func TestOnTruncateIsIdleInAHistory(t *testing.T) {
-	file := fmt.Sprintf(idleFile, "", "table: a, edition: 2, format: debezium-json, write: insert, on_truncate: skip")
-	if _, faults := (world{}).parse(t, "nyala.yaml", file); len(faults) != 1 ||
+	file := fmt.Sprintf(ineffectiveFile, "", "table: a, edition: 2, format: debezium-json, write: insert, on_truncate: skip")
+	if _, faults := (testEnv{}).parse(t, "nyala.yaml", file); len(faults) != 1 ||
 		!strings.Contains(faults[0].Message, "on_truncate: has no effect") {
 		t.Errorf("got %v", faults)
 	}

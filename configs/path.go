@@ -7,22 +7,24 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // parsePath accepts names separated by dots. A dot in a name is written \.
-func parsePath(v value) (string, error) {
-	text := v.text
+func parsePath(v yamldoc.Value) (string, error) {
+	text := v.Text
 	if plain, notation := otherPath(text); notation != "" {
-		p := problem{fmt.Sprintf("%s is written as %s, want names separated by dots", quote(text), notation), ""}
+		p := yamldoc.Problemf("%s is written as %s, want names separated by dots", yamldoc.Quote(text), notation)
 		if plain != "" {
-			p.hint = "write " + plain
+			p.Hint = "write " + plain
 		} else {
-			p.hint = "a path cannot index into an array; use a json column for the entire array"
+			p.Hint = "a path cannot index into an array; use a json column for the entire array"
 		}
 		return "", p
 	}
 	if slices.Contains(pathNames(text), "") {
-		return "", problem{got(v, "a path such as user.id").message, `a dot that belongs to a name is written \.`}
+		return "", yamldoc.Got(v, "a path such as user.id").WithHint(`a dot that belongs to a name is written \.`)
 	}
 	return text, nil
 }
@@ -71,14 +73,22 @@ func otherPath(text string) (plain, notation string) {
 
 func escapeName(name string) string { return nameEscapes.Replace(name) }
 
-// doubtfulPath returns a warning for a path that may not mean what was intended, or "".
-func doubtfulPath(path string) string {
+// pathWarning returns a warning for a path that may not mean what was intended, or "".
+func pathWarning(path string) string {
 	switch {
-	case slices.ContainsFunc(pathNames(path), func(name string) bool { return strings.TrimFunc(name, isBlank) != name }):
-		return fmt.Sprintf("%s has a leading or trailing space in a name, so it matches only a field with the same space", quote(path))
+	case slices.ContainsFunc(pathNames(path), func(name string) bool { return strings.TrimFunc(name, yamldoc.IsSpace) != name }):
+		return fmt.Sprintf("%s has a leading or trailing space in a name, so it matches only a field with the same space",
+			yamldoc.Quote(path))
 	case strings.Contains(path, ":") && !strings.Contains(path, "."):
 		return fmt.Sprintf("%s is a single name that contains a colon; a nested field is written %s",
-			quote(path), strings.ReplaceAll(path, ":", "."))
+			yamldoc.Quote(path), strings.ReplaceAll(path, ":", "."))
 	}
 	return ""
+}
+
+// IsPath reports whether a path is valid in a connector's fields. Some field names resemble other
+// notations and are rejected.
+func IsPath(path string) bool {
+	_, err := parsePath(yamldoc.Value{Text: path})
+	return err == nil
 }

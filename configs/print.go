@@ -246,3 +246,6 @@ func isYAMLWord(text string) bool {
 	}
 	return false
 }
+
+// Written formats text as a YAML scalar, in quotes if it would otherwise be read differently.
+func Written(text string) string { return scalarText(text) }

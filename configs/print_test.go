@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/offsets/assert"
 	"nyala/store/schema"
 )
@@ -31,7 +32,7 @@ func withoutSecrets(c *Config) *Config {
 	copied.templates = nil // Print writes the expanded connectors
 	if c.Kafka != nil && c.Kafka.SASL != nil && c.Kafka.SASL.PasswordFile == "" {
 		kafka, sasl := *c.Kafka, *c.Kafka.SASL
-		sasl.Password = hidden
+		sasl.Password = yamldoc.Redacted
 		kafka.SASL = &sasl
 		copied.Kafka = &kafka
 	}
@@ -45,7 +46,7 @@ func withoutSecrets(c *Config) *Config {
 }
 
 // checkPrintsAgain checks that c survives a round trip through Print and Parse.
-func checkPrintsAgain(t testing.TB, w world, name string, c *Config) {
+func checkPrintsAgain(t testing.TB, w testEnv, name string, c *Config) {
 	t.Helper()
 	text := printed(t, c)
 	again, faults := w.parse(t, name, text)
@@ -69,7 +70,7 @@ func asJSON(t testing.TB, v any) string {
 func TestPrintReadsAgain(t *testing.T) {
 	certificate, key := certificateAndKey(t)
 	rapid.Check(t, func(rt *rapid.T) {
-		w := world{files: map[string]string{
+		w := testEnv{files: map[string]string{
 			"etc/ca.pem": certificate, "etc/a folder/client.pem": certificate, "etc/client.key": key, "etc/secret": "hunter2\r\n",
 		}}
 		c := drawConfig(rt, certificate, key)
@@ -233,8 +234,8 @@ func drawDefault(t *rapid.T, kind Type) any {
 	case schema.Bool:
 		return rapid.Bool().Draw(t, "bool")
 	case schema.Int8, schema.Int16, schema.Int32, schema.Int64:
-		most := integerMax(kind.kind())
-		return rapid.Int64Range(-most-1, most).Draw(t, "integer")
+		highest := integerMax(kind.kind())
+		return rapid.Int64Range(-highest-1, highest).Draw(t, "integer")
 	case schema.Float32:
 		return float64(rapid.Float32().Draw(t, "float32")) + 0 // -0 becomes 0
 	case schema.Float64:
@@ -243,11 +244,11 @@ func drawDefault(t *rapid.T, kind Type) any {
 		if kind.Precision > 19 && rapid.Bool().Draw(t, "beyond int64") {
 			return schema.Value{High: rapid.SampledFrom([]int64{-4, -1, 1, 4}).Draw(t, "high"), Int: rapid.Int64().Draw(t, "low")}
 		}
-		most := int64(1)
+		highest := int64(1)
 		for range min(kind.Precision, schema.Decimal64DigitsMax) {
-			most *= 10
+			highest *= 10
 		}
-		return rapid.Int64Range(1-most, most-1).Draw(t, "decimal")
+		return rapid.Int64Range(1-highest, highest-1).Draw(t, "decimal")
 	case schema.String:
 		return freeText.Draw(t, "string")
 	case schema.JSON:
@@ -341,6 +342,6 @@ func TestExamples(t *testing.T) {
 		if strings.Contains(text, "hunter2") {
 			t.Errorf("%s: the password is printed:\n%s", file, text)
 		}
-		checkPrintsAgain(t, world{}, file, c)
+		checkPrintsAgain(t, testEnv{}, file, c)
 	}
 }

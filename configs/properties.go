@@ -7,17 +7,19 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
-// Properties are a connector's keys, joined with dots, and their values as text. A list is separated by
-// commas, or is a JSON array.
+// Properties are a connector's keys, joined with dots, and their values as text. A list is
+// separated by commas, or is a JSON array.
 type Properties map[string]string
 
 // ConnectorProperties returns the connectors by their names as written, with *** for secrets.
 func (c *Config) ConnectorProperties() map[string]Properties {
 	out := map[string]Properties{}
 	_, root := parseStored((&Config{Connectors: c.Connectors, Creators: c.Creators, templates: c.templates}).ShownDefinition())
-	for _, k := range root.get("connectors").list() {
+	for _, k := range root.Get("connectors").List() {
 		p := Properties{}
 		p.flatten("", k)
 		out[p["name"]] = p
@@ -33,21 +35,21 @@ func (c *Config) WrittenName(k Connector) string {
 	return k.Name
 }
 
-func (p Properties) flatten(key string, n *node) {
-	for _, e := range n.entries {
-		p.flatten(join(key, e.key.text), e.value)
+func (p Properties) flatten(key string, n *yamldoc.Node) {
+	for _, e := range n.Entries {
+		p.flatten(yamldoc.JoinPath(key, e.Key.Text), e.Value)
 	}
 	var items []string
-	for _, item := range n.items {
-		items = append(items, item.text)
+	for _, item := range n.Items {
+		items = append(items, item.Text)
 	}
 	if items != nil {
 		if p[key] = strings.Join(items, ","); !slices.Equal(splitList(p[key]), items) {
 			text, _ := json.Marshal(items) // strings cannot fail
 			p[key] = string(text)
 		}
-	} else if n.kind <= kindBool && (n.text != "" || strings.HasPrefix(key, "constants.")) {
-		p[key] = n.text
+	} else if n.Kind <= yamldoc.KindBool && (n.Text != "" || strings.HasPrefix(key, "constants.")) {
+		p[key] = n.Text
 	}
 }
 
@@ -73,13 +75,13 @@ func PropertyKeys() []Property { return propertyKeys("", new(Connector).keySpecs
 
 func propertyKeys(path string, specs []keySpec) (all []Property) {
 	for _, k := range specs {
-		name := join(path, k.name)
+		name := yamldoc.JoinPath(path, k.name)
 		kind, typed := map[string]string{"false": "BOOLEAN", "0": "INT", "[]": "LIST", "{}": "MAP"}[k.yaml]
 		switch {
 		case k.inner != nil:
 			all = append(all, propertyKeys(name, k.inner)...)
 			continue
-		case secretKeys[join("connectors[]", name)]:
+		case secretKeys[yamldoc.JoinPath("connectors[]", name)]:
 			kind = "PASSWORD"
 		case !typed:
 			kind = "STRING"
@@ -89,8 +91,9 @@ func propertyKeys(path string, specs []keySpec) (all []Property) {
 	return all
 }
 
-// Submission returns a definition that adds or replaces the connector, and the key on each of its lines.
-// References stay references, so that a node rejects them instead of storing one as a secret.
+// Submission returns a definition that adds or replaces the connector, and the key on each of its
+// lines. References stay references, so that a node rejects them instead of storing one as a
+// secret.
 func (p Properties) Submission() (_ Submission, keyOfLine map[int]string) {
 	types := map[string]string{}
 	for _, k := range PropertyKeys() {

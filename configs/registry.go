@@ -5,6 +5,8 @@ package configs
 import (
 	"net/url"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // SchemaRegistry describes how to connect to a registry that implements Confluent's API.
@@ -18,41 +20,43 @@ type SchemaRegistry struct {
 }
 
 func (r *reader) readRegistry(kafka *section) *SchemaRegistry {
-	n := kafka.node("schema_registry")
+	n := kafka.Node("schema_registry")
 	if n == nil {
 		return nil
 	}
 	r.hasRegistry = true
-	if n.kind != kindMapping { // do not quote the value, which may be a URL with a password
-		r.fault(n.at, kafka.object("schema_registry"), problem{"want a mapping, such as {url: https://registry:8081}", ""})
+	if n.Kind != yamldoc.KindMapping { // do not quote the value, which may be a URL with a password
+		r.Report(n.At, kafka.Object("schema_registry"), yamldoc.Problem{Message: "want a mapping, such as {url: https://registry:8081}"})
 		return nil
 	}
-	s := r.section(n, "kafka.schema_registry", "kafka: schema_registry", kafka.at)
-	address := required(s, "url", "such as https://registry:8081", parseRegistryURL)
-	out := &SchemaRegistry{URL: address.value, TLS: *s.readCertificates()}
+	s := r.section(n, "kafka.schema_registry", "kafka: schema_registry", kafka.At)
+	address := yamldoc.Required(s.Section, "url", "such as https://registry:8081", parseRegistryURL)
+	out := &SchemaRegistry{URL: address.Value, TLS: *s.readCertificates()}
 	if s.hasAny(passwordKeys) {
 		s.rejectKeys("with a username or a password", oauthKeys...)
-		out.Username = required(s, "username", "name the user, or the API key", parseText).value
+		out.Username = yamldoc.Required(s.Section, "username", "name the user, or the API key", parseText).Value
 		out.Password, out.PasswordFile = s.readPassword()
 	} else if s.hasAny(oauthKeys) {
 		out.OAuth = s.readOAuth(choice("logicalCluster", "identityPoolId"))
 	}
 	if out.TLS != (TLS{}) && strings.HasPrefix(out.URL, "http:") {
-		s.fault(address.at, s.object("url"), problem{"got http with TLS settings, want https", ""})
+		s.Report(address.At, s.Object("url"), yamldoc.Problem{Message: "got http with TLS settings, want https"})
 	}
 	return out
 }
 
 // parseRegistryURL never quotes the value in an error, because it may contain a password.
-func parseRegistryURL(v value) (string, error) {
-	u, err := url.Parse(strings.TrimRight(strings.TrimSpace(v.text), "/"))
+func parseRegistryURL(v yamldoc.Value) (string, error) {
+	u, err := url.Parse(strings.TrimRight(strings.TrimSpace(v.Text), "/"))
 	switch {
-	case strings.Contains(v.text, "@"):
-		return "", problem{"got a URL with a user, want one without", "use the keys username and password"}
-	case strings.Contains(v.text, ","):
-		return "", problem{"got several URLs, want one", "use one host name that resolves to all of the registry's servers"}
-	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || strings.ContainsAny(v.text, "?#"):
-		return "", problem{"want http:// or https://, a host, and at most a port and a path", "such as https://registry:8081"}
+	case strings.Contains(v.Text, "@"):
+		return "", yamldoc.Problem{Message: "got a URL with a user, want one without", Hint: "use the keys username and password"}
+	case strings.Contains(v.Text, ","):
+		return "", yamldoc.Problem{Message: "got several URLs, want one",
+			Hint: "use one host name that resolves to all of the registry's servers"}
+	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Hostname() == "" || strings.ContainsAny(v.Text, "?#"):
+		return "", yamldoc.Problem{Message: "want http:// or https://, a host, and at most a port and a path",
+			Hint: "such as https://registry:8081"}
 	}
 	return u.String(), nil
 }

@@ -5,6 +5,7 @@ package configs
 import (
 	"fmt"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/store/schema"
 )
 
@@ -13,19 +14,20 @@ func (c *connectorSettings) checkRescue() {
 	if c.Rescue == "" {
 		return
 	}
-	at, object := c.node("rescue").at, c.object("rescue")
+	at, object := c.Node("rescue").At, c.Object("rescue")
 	definition := fmt.Sprintf("define it as {name: %s, type: json, nullable: true}", c.Rescue)
 	switch column := c.column(c.Rescue, at, "rescue"); {
 	case c.Format == FormatRaw:
-		c.fault(at, object, problem{"a raw value has no fields to rescue", "remove it, or set another format"})
+		c.Report(at, object, yamldoc.Problem{Message: "a raw value has no fields to rescue", Hint: "remove it, or set another format"})
 	case column == nil:
 	case column.Type.kind() != schema.JSON:
-		c.fault(at, object, problem{fmt.Sprintf("column %s is of type %s, want json", c.Rescue, column.Type), definition})
+		c.Report(at, object, yamldoc.Problemf("column %s is of type %s, want json", c.Rescue, column.Type).WithHint(definition))
 	case !column.Nullable || column.Default != nil:
-		c.fault(at, object, problem{fmt.Sprintf("column %s must be null in a row without rescued values", c.Rescue), definition})
+		c.Report(at, object, yamldoc.Problemf("column %s must be null in a row without rescued values", c.Rescue).WithHint(definition))
 	default:
 		if key, _ := c.filledBy(c.Rescue); key != "rescue" {
-			c.fault(at, object, problem{fmt.Sprintf("column %s is already in %s", c.Rescue, key), "a column can have only one source"})
+			c.Report(at, object, yamldoc.Problemf("column %s is already in %s", c.Rescue, key).
+				WithHint("a column can have only one source"))
 		}
 	}
 }

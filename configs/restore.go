@@ -5,6 +5,8 @@ package configs
 import (
 	"maps"
 	"slices"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // WithSecrets returns a copy of c in which each secret of the definition is replaced.
@@ -21,7 +23,8 @@ func (c *Config) WithSecrets(replace func(secret string) string) *Config {
 	return &out
 }
 
-// WithTablesOf returns a copy of c with the tables and connectors of more added. It validates nothing.
+// WithTablesOf returns a copy of c with the tables and connectors of more added. It validates
+// nothing.
 func (c *Config) WithTablesOf(more *Config) *Config {
 	out := *c
 	out.Tables, out.Connectors = slices.Concat(c.Tables, more.Tables), slices.Concat(more.Connectors, c.Connectors)
@@ -34,6 +37,6 @@ func (c *Config) WithTablesOf(more *Config) *Config {
 
 // CheckTableName returns an error unless a user's table may have this name.
 func CheckTableName(name string) error {
-	_, err := parseTableName(value{text: name})
+	_, err := parseTableName(yamldoc.Value{Text: name})
 	return err
 }

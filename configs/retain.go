@@ -5,6 +5,7 @@ package configs
 import (
 	"fmt"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/store/schema"
 )
 
@@ -24,29 +25,30 @@ func (s *section) retention(kind schema.Kind, every int64) (retain int64, late L
 		s.needsTimeRange(kind, "retain", "late")
 		return 0, ""
 	}
-	retain = optional(s, "retain", 0, func(v value) (int64, error) { return parseRetain(v, kind, every) }).value
-	return retain, optional(s, "late", defaultLate, choice(LateSkip, LateDeadLetter)).value
+	retain = yamldoc.Optional(s.Section, "retain", 0, func(v yamldoc.Value) (int64, error) { return parseRetain(v, kind, every) }).Value
+	return retain, yamldoc.Optional(s.Section, "late", defaultLate, choice(LateSkip, LateDeadLetter)).Value
 }
 
 // needsTimeRange reports keys of a range whose column is neither a timestamp nor a date.
 func (s *section) needsTimeRange(kind schema.Kind, keys ...string) {
 	for _, key := range keys {
-		if n := s.node(key); n != nil && kind != 0 {
-			s.fault(n.at, s.object(key),
-				problem{"the range column is of type " + kind.String() + ", want a timestamp or a date", "remove the key"})
+		if n := s.Node(key); n != nil && kind != 0 {
+			s.Report(n.At, s.Object(key),
+				yamldoc.Problem{Message: "the range column is of type " + kind.String() + ", want a timestamp or a date",
+					Hint: "remove the key"})
 		}
 	}
 }
 
 // parseRetain parses a duration in the unit of the range column. 0 means forever.
-func parseRetain(v value, kind schema.Kind, every int64) (int64, error) {
-	if v.text == "none" {
+func parseRetain(v yamldoc.Value, kind schema.Kind, every int64) (int64, error) {
+	if v.Text == "none" {
 		return 0, nil
 	}
 	n, err := parseEvery(v, kind)
 	if err == nil && n < every {
-		err = problem{got(v, "at least "+formatEvery(every, kind)).message, fmt.Sprintf("a range is %s wide, and is dropped as a unit",
-			formatEvery(every, kind))}
+		err = yamldoc.Got(v, "at least "+formatEvery(every, kind)).WithHint(fmt.Sprintf("a range is %s wide, and is dropped as a unit",
+			formatEvery(every, kind)))
 	}
 	return n, err
 }

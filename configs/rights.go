@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // Rights is a list of monitor, admin, read:TABLE and write:TABLE. TABLE may end in *.
@@ -26,32 +28,32 @@ var rightPattern = regexp.MustCompile(`^(monitor|admin|(read|write):(\*|[A-Za-z_
 
 // CheckRight returns an error if text is not a right.
 func CheckRight(text string) error {
-	_, err := parseRight(value{text: text, kind: kindText})
+	_, err := parseRight(yamldoc.Value{Text: text, Kind: yamldoc.KindText})
 	return err
 }
 
-func parseRight(v value) (string, error) {
-	if rightPattern.MatchString(v.text) {
-		return v.text, nil
+func parseRight(v yamldoc.Value) (string, error) {
+	if rightPattern.MatchString(v.Text) {
+		return v.Text, nil
 	}
-	p := got(v, "monitor, admin, read:TABLE or write:TABLE")
-	if p.hint = "TABLE may end in *"; strings.Contains(v.text, ":nyala.") {
-		p.hint = "system tables are read-only, and need their full name, as in read:nyala.dead_letters"
+	p := yamldoc.Got(v, "monitor, admin, read:TABLE or write:TABLE")
+	if p.Hint = "TABLE may end in *"; strings.Contains(v.Text, ":nyala.") {
+		p.Hint = "system tables are read-only, and need their full name, as in read:nyala.dead_letters"
 	}
 	return "", p
 }
 
 // rights reads a list of rights. A nil node is an empty list.
-func (r *reader) rights(n *node, object string) (out Rights) {
+func (r *reader) rights(n *yamldoc.Node, object string) (out Rights) {
 	if n == nil {
 		return nil
 	}
-	if n.kind != kindList {
-		r.wrongKind(n, object, "a list of rights such as [monitor, read:events]")
+	if n.Kind != yamldoc.KindList {
+		r.WrongKind(n, object, "a list of rights such as [monitor, read:events]")
 	}
-	for _, item := range n.items {
-		if v, ok := r.scalar(item, object, "a right such as read:events, without a space", false); ok {
-			right, _ := parseValue(r, v, object, parseRight)
+	for _, item := range n.Items {
+		if v, ok := r.Scalar(item, object, "a right such as read:events, without a space", false); ok {
+			right, _ := yamldoc.ParseValue(r.Reader, v, object, parseRight)
 			out = append(out, right)
 		}
 	}

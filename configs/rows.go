@@ -3,9 +3,10 @@ package configs
 // Parsing of rows, with which a record has a row for each element of an array.
 
 import (
-	"fmt"
 	"slices"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 const (
@@ -14,35 +15,36 @@ const (
 	eachElement     = "[]." // follows the name of an array whose elements a path leads into
 )
 
-func parseRows(v value) (string, error) {
-	text := strings.TrimSuffix(strings.TrimSuffix(strings.ReplaceAll(v.text, "[*]", "[]"), "[]"), ".*")
+func parseRows(v yamldoc.Value) (string, error) {
+	text := strings.TrimSuffix(strings.TrimSuffix(strings.ReplaceAll(v.Text, "[*]", "[]"), "[]"), ".*")
 	if text == "" || text == "$" {
 		text = wholeValue
 	}
 	switch {
-	case text != v.text:
-		return "", problem{got(v, "the path of an array").message, "write " + quote(strings.TrimPrefix(text, enclosingPrefix))}
+	case text != v.Text:
+		return "", yamldoc.Got(v, "the path of an array").WithHint("write " + yamldoc.Quote(strings.TrimPrefix(text, enclosingPrefix)))
 	case text == wholeValue:
 		return text, nil
 	case slices.Contains(pathNames(text), "[]") || strings.Contains(text, "[][]"):
-		return "", problem{got(v, "a field name before each []").message, "rows cannot cross an array that has no name"}
+		return "", yamldoc.Got(v, "a field name before each []").WithHint("rows cannot cross an array that has no name")
 	}
 	return parsePath(v)
 }
 
 // parseFieldPath is parsePath for a path that may lead into the record around a batch's array.
-func (c *connectorSettings) parseFieldPath(v value) (string, error) {
-	rest, enclosing := strings.CutPrefix(v.text, enclosingPrefix)
-	if !enclosing || c.node("rows") == nil && c.node("envelope") == nil || c.Rows == wholeValue {
+func (c *connectorSettings) parseFieldPath(v yamldoc.Value) (string, error) {
+	rest, enclosing := strings.CutPrefix(v.Text, enclosingPrefix)
+	if !enclosing || c.Node("rows") == nil && c.Node("envelope") == nil || c.Rows == wholeValue {
 		return parsePath(v)
 	}
 	if inElement, ok := c.inElement(rest); ok {
-		return "", problem{quote(v.text) + " leads into the array of rows", "write " + quote(inElement) + " for a field of each element"}
+		return "", yamldoc.Problem{Message: yamldoc.Quote(v.Text) + " leads into the array of rows",
+			Hint: "write " + yamldoc.Quote(inElement) + " for a field of each element"}
 	}
 	if err := c.checkLevel(rest); err != nil {
 		return "", err
 	}
-	v.text = rest
+	v.Text = rest
 	path, err := parsePath(v)
 	return enclosingPrefix + path, err
 }
@@ -79,39 +81,43 @@ func (c *connectorSettings) checkLevel(path string) error {
 	}
 	switch array := strings.TrimSuffix(names[n], "[]"); {
 	case array == strings.TrimSuffix(rows[n], "[]") && n == len(names)-1:
-		return problem{quote(enclosingPrefix+path) + " contains the rows", "name a field beside them"}
+		return yamldoc.Problem{Message: yamldoc.Quote(enclosingPrefix+path) + " contains the rows", Hint: "name a field beside them"}
 	case array == strings.TrimSuffix(rows[n], "[]") || strings.Contains(strings.Join(names[n:], "."), eachElement):
-		return problem{quote(enclosingPrefix+path) + " does not cross the same arrays as rows",
-			"write [] after the same names as in " + quote(c.Rows) + "; use a json column for another array"}
+		return yamldoc.Problem{Message: yamldoc.Quote(enclosingPrefix+path) + " does not cross the same arrays as rows",
+			Hint: "write [] after the same names as in " + yamldoc.Quote(c.Rows) + "; use a json column for another array"}
 	}
 	return nil
 }
 
 // checkRows must run after the fields and the added and constant columns are read.
 func (c *connectorSettings) checkRows() {
-	n := c.node("rows")
+	n := c.Node("rows")
 	if n == nil && !c.Translated() && slices.ContainsFunc(c.Add, func(a Add) bool { return a.From == AddIndex }) {
-		c.fault(c.node("add").at, c.object("add"),
-			problem{"index is the position of an element in a batch, but rows is not set", "set rows to the array's path, or use offset"})
+		c.Report(c.Node("add").At, c.Object("add"),
+			yamldoc.Problem{Message: "index is the position of an element in a batch, but rows is not set",
+				Hint: "set rows to the array's path, or use offset"})
 	}
 	switch {
 	case c.Rows == "":
 		return
 	case c.Format == FormatCSV && c.Rows != wholeValue:
-		c.fault(n.at, c.object("rows"), problem{"CSV has no arrays", `write "." to read each line as a row`})
+		c.Report(n.At, c.Object("rows"), yamldoc.Problem{Message: "CSV has no arrays", Hint: `write "." to read each line as a row`})
 	case c.Format == FormatProtobuf && c.Rows == wholeValue && !c.LengthPrefixed:
-		c.fault(n.at, c.object("rows"), problem{"a Protobuf value is never an array", "name a repeated field, or set length_prefixed"})
-	case c.table != nil && c.table.whole && !slices.ContainsFunc(c.table.PrimaryKey, c.differsByElement):
-		c.fault(n.at, c.object("rows"), problem{"all rows of a record would have the same primary key, so only one would remain",
-			"add a field of the elements to the key, or a column with add: {COLUMN: index}"})
+		c.Report(n.At, c.Object("rows"),
+			yamldoc.Problem{Message: "a Protobuf value is never an array", Hint: "name a repeated field, or set length_prefixed"})
+	case c.table != nil && c.table.complete && !slices.ContainsFunc(c.table.PrimaryKey, c.differsByElement):
+		c.Report(n.At, c.Object("rows"),
+			yamldoc.Problem{Message: "all rows of a record would have the same primary key, so only one would remain",
+				Hint: "add a field of the elements to the key, or a column with add: {COLUMN: index}"})
 	case c.table != nil && c.table.Range != nil && c.table.Range.Late == LateDeadLetter && c.differsByElement(c.table.Range.Column):
-		c.doubt(n.at, "warning: "+c.object("rows"),
-			problem{"a batch is a late dead letter only if all its rows are late; otherwise its late rows are skipped", ""})
+		c.warn(n.At, "warning: "+c.Object("rows"),
+			yamldoc.Problem{Message: "a batch is a late dead letter only if all its rows are late; otherwise its late rows are skipped"})
 	}
 	for _, f := range c.Fields {
 		if inElement, ok := c.fromElement(f.Path); ok {
-			c.doubt(c.node("fields").at, "warning: "+c.object("fields")+" of "+f.Column,
-				problem{fmt.Sprintf("got %s, but paths are relative to each element of rows", quote(f.Path)), "write " + quote(inElement)})
+			c.warn(c.Node("fields").At, "warning: "+c.Object("fields")+" of "+f.Column,
+				yamldoc.Problemf("got %s, but paths are relative to each element of rows", yamldoc.Quote(f.Path)).
+					WithHint("write "+yamldoc.Quote(inElement)))
 		}
 	}
 }

@@ -2,10 +2,11 @@ package configs
 
 // Secret, a string that always prints as ***.
 
-import "log/slog"
+import (
+	"log/slog"
 
-// hidden replaces a secret in all output.
-const hidden = "***"
+	"nyala/configs/internal/yamldoc"
+)
 
 // Secret is a string that must not be shown, such as a password or a private key. It prints as ***
 // in fmt, slog, encoding/json and YAML. Only Reveal returns the value.
@@ -19,7 +20,7 @@ func (s Secret) String() string {
 	if s == "" {
 		return ""
 	}
-	return hidden
+	return yamldoc.Redacted
 }
 
 // GoString keeps the secret out of %#v.

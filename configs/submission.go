@@ -6,6 +6,8 @@ import (
 	"errors"
 	"slices"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // Submission is a file's definition, with everything that it refers to. A node resolves references
@@ -28,68 +30,62 @@ type Submission struct {
 // Faults.
 func NewSubmission(name string, data []byte, env func(string) (string, bool)) (s Submission, omitted []string, err error) {
 	r, root := parseFile(name, data, env, readFile)
-	if len(r.faults) > 0 {
-		return s, nil, r.faults.sorted()
+	if len(r.Faults) > 0 {
+		return s, nil, r.Err()
 	}
-	s = Submission{Name: name, Env: map[string]string{}, Files: map[string]string{}, Cluster: r.textOf(root.get("cluster").get("name"))}
-	if root.kind != kindNull {
-		r.section(root, "", "", root.at) // a misspelled section must be neither sent nor ignored
+	s = Submission{Name: name, Env: map[string]string{}, Files: map[string]string{}, Cluster: r.TextOf(root.Get("cluster").Get("name"))}
+	if root.Kind != yamldoc.KindNull {
+		r.section(root, "", "", root.At) // a misspelled section must be neither sent nor ignored
 	}
-	r.resolver = s.recording(r.resolver)
+	r.Resolver = s.recording(r.Resolver)
 	for _, key := range definitionKeys {
-		root.get(key).walk(r.followReferences)
+		root.Get(key).Walk(r.CheckReferences)
 	}
-	for _, k := range root.get("connectors").list() {
+	for _, k := range root.Get("connectors").List() {
 		for _, key := range []string{"schema_file", "key_schema_file"} {
-			if n := k.get(key); r.textOf(n) != "" {
-				parseValue(r, value{at: n.at}, key, func(value) (string, error) { return r.resolver.schemaFile(r.textOf(n)) })
+			if n := k.Get(key); r.TextOf(n) != "" {
+				yamldoc.ParseValue(r.Reader, yamldoc.Value{At: n.At}, key,
+					func(yamldoc.Value) (string, error) { return r.schemaFile(r.TextOf(n)) })
 			}
 		}
 	}
-	if len(r.faults) > 0 {
-		return Submission{}, nil, r.faults.sorted()
+	if len(r.Faults) > 0 {
+		return Submission{}, nil, r.Err()
 	}
 	s.Text, omitted = r.onlyDefinition(root)
 	return s, omitted, nil
 }
 
 // recording returns a resolver that adds whatever it reads to s.
-func (s Submission) recording(from resolver) resolver {
+func (s Submission) recording(from yamldoc.Resolver) yamldoc.Resolver {
 	out := from
-	out.env = func(name string) (string, bool) {
-		text, set := from.env(name)
+	out.Env = func(name string) (string, bool) {
+		text, set := from.Env(name)
 		if set {
 			s.Env[name] = text
 		}
 		return text, set
 	}
-	out.readFile = func(name string) ([]byte, error) {
-		data, err := from.readFile(name)
+	out.ReadFile = func(name string) ([]byte, error) {
+		data, err := from.ReadFile(name)
 		if err == nil {
-			s.Files[name] = decodeText(data)
+			s.Files[name] = yamldoc.DecodeText(data)
 		}
 		return data, err
 	}
 	return out
 }
 
-func (r *reader) followReferences(n *node) {
-	nth := map[string]int{}
-	r.resolver.resolve(n.text, func(index int, reference string, p problem) {
-		r.fault(r.referencePlace(n.at, index, reference, nth), "", p)
-	})
-}
-
 // onlyDefinition returns the file's text with spaces instead of the other sections, so that the
 // definition keeps its positions.
-func (r *reader) onlyDefinition(root *node) (text string, omitted []string) {
+func (r *reader) onlyDefinition(root *yamldoc.Node) (text string, omitted []string) {
 	var out strings.Builder
-	rest, blank, braces := root.entries, false, len(root.entries) > 0 && root.at != root.entries[0].key.at
-	for y, line := range r.src.lines {
+	rest, blank, braces := root.Entries, false, len(root.Entries) > 0 && root.At != root.Entries[0].Key.At
+	for y, line := range r.Source.Lines {
 		for x, character := range line {
-			if len(rest) > 0 && rest[0].key.at.line == y+1 && rest[0].key.at.column == x+1 {
-				if blank = !slices.Contains(definitionKeys, rest[0].key.text); blank {
-					omitted = append(omitted, rest[0].key.text)
+			if len(rest) > 0 && rest[0].Key.At.Line == y+1 && rest[0].Key.At.Column == x+1 {
+				if blank = !slices.Contains(definitionKeys, rest[0].Key.Text); blank {
+					omitted = append(omitted, rest[0].Key.Text)
 				}
 				rest = rest[1:]
 			}
@@ -117,8 +113,8 @@ type Rejection struct {
 // result. The error is of type Faults.
 func (s Submission) Resolve(current *Config, check func(*Config) []Rejection, options ...Option) (*Config, error) {
 	r, root := parseFile(s.Name, []byte(s.Text), nil, nil, options...)
-	r.resolver.env = func(name string) (string, bool) { text, set := s.Env[name]; return text, set }
-	r.resolver.readFile = func(name string) ([]byte, error) {
+	r.Resolver.Env = func(name string) (string, bool) { text, set := s.Env[name]; return text, set }
+	r.Resolver.ReadFile = func(name string) ([]byte, error) {
 		if text, sent := s.Files[name]; sent {
 			return []byte(text), nil
 		}
@@ -141,10 +137,10 @@ func (s Submission) Resolve(current *Config, check func(*Config) []Rejection, op
 	}
 	next := *current
 	r.submitted, r.hasKafka, r.hasRegistry = true, current.Kafka != nil, current.Kafka != nil && current.Kafka.SchemaRegistry != nil
-	r.readDefinition(r.section(root, "", "", root.at), &next)
-	if len(r.faults) == 0 {
+	r.readDefinition(r.section(root, "", "", root.At), &next)
+	if len(r.Faults) == 0 {
 		for _, no := range check(&next) {
-			r.fault(r.locate(root, no.Path), "", problem{no.Message, no.Hint})
+			r.Report(r.locate(root, no.Path), "", yamldoc.Problem{Message: no.Message, Hint: no.Hint})
 		}
 	}
 	return r.result(&next)
@@ -154,52 +150,53 @@ var errNotSent = errors.New("the request does not include it, and a node reads n
 
 // checkSections reports whether the input is a definition and nothing else. Empty input usually
 // comes from a failed command in a pipe, and must not stop all connectors.
-func (r *reader) checkSections(root *node) bool {
-	for _, e := range root.entries {
-		if !slices.Contains(definitionKeys, e.key.text) {
-			r.fault(e.key.at, "", problem{quote(e.key.text) + " is not part of the definition",
-				"send only " + enumerate(definitionKeys, "and")})
+func (r *reader) checkSections(root *yamldoc.Node) bool {
+	for _, e := range root.Entries {
+		if !slices.Contains(definitionKeys, e.Key.Text) {
+			r.Report(e.Key.At, "", yamldoc.Problem{Message: yamldoc.Quote(e.Key.Text) + " is not part of the definition",
+				Hint: "send only " + yamldoc.Enumerate(definitionKeys, "and")})
 		}
 	}
-	if len(root.entries) == 0 {
-		r.fault(place{file: r.src.name}, "", problem{"got no " + enumerate(definitionKeys, "or"),
-			"nyala config pull prints the current ones, and tables: [] is an empty definition"})
+	if len(root.Entries) == 0 {
+		r.Report(yamldoc.Position{File: r.Source.Name}, "", yamldoc.Problem{Message: "got no " + yamldoc.Enumerate(definitionKeys, "or"),
+			Hint: "nyala config pull prints the current ones, and tables: [] is an empty definition"})
 	}
-	return len(r.faults) == 0
+	return len(r.Faults) == 0
 }
 
 // keepSecrets replaces *** with the secret that the connector has in base.
-func (r *reader) keepSecrets(root, base *node) {
-	for _, k := range root.get("connectors").list() {
-		secret := k.get("hash_secret")
-		if secret == nil || secret.text != hidden {
+func (r *reader) keepSecrets(root, base *yamldoc.Node) {
+	for _, k := range root.Get("connectors").List() {
+		secret := k.Get("hash_secret")
+		if secret == nil || secret.Text != yamldoc.Redacted {
 			continue
 		}
-		if old := r.child(base.get("connectors"), r.nameOf(k)).get("hash_secret"); old != nil {
-			secret.text = old.text
+		if old := r.child(base.Get("connectors"), r.nameOf(k)).Get("hash_secret"); old != nil {
+			secret.Text = old.Text
 			continue
 		}
-		secret.kind = kindRejected
-		r.fault(secret.at, "connector "+r.nameOf(k), problem{"the cluster has no hash_secret of this connector to keep",
-			"write the secret, or a reference to its file"})
+		secret.Kind = yamldoc.KindRejected
+		r.Report(secret.At, "connector "+r.nameOf(k), yamldoc.Problem{Message: "the cluster has no hash_secret of this connector to keep",
+			Hint: "write the secret, or a reference to its file"})
 	}
 }
 
 // keepUnnamed adds the tables, connectors and exports of base that root does not name. They come
 // first, so that a conflict is reported at the user's line.
-func (r *reader) keepUnnamed(root, base *node) {
-	for _, e := range base.entries {
-		own := root.get(e.key.text)
+func (r *reader) keepUnnamed(root, base *yamldoc.Node) {
+	for _, e := range base.Entries {
+		own := root.Get(e.Key.Text)
 		if own == nil {
-			root.entries = append(root.entries, e)
+			root.Entries = append(root.Entries, e)
 			continue
 		}
-		own.items = append(slices.DeleteFunc(e.value.items, func(n *node) bool { return r.child(own, r.nameOf(n)) != nil }), own.items...)
+		own.Items = append(slices.DeleteFunc(e.Value.Items, func(n *yamldoc.Node) bool { return r.child(own, r.nameOf(n)) != nil }),
+			own.Items...)
 	}
 }
 
 // locate returns the position of as much of a path as the file has.
-func (r *reader) locate(n *node, path []string) place {
+func (r *reader) locate(n *yamldoc.Node, path []string) yamldoc.Position {
 	for _, step := range path {
 		next := r.child(n, step)
 		if next == nil {
@@ -207,5 +204,52 @@ func (r *reader) locate(n *node, path []string) place {
 		}
 		n = next
 	}
-	return n.at
+	return n.At
+}
+
+// maxReferredBytes limits all references in a Submission, which may repeat one.
+const maxReferredBytes = 64 << 20
+
+// limitReferences makes references fail once they have yielded maxReferredBytes.
+func (r *reader) limitReferences() {
+	env, readFile, left := r.Resolver.Env, r.Resolver.ReadFile, maxReferredBytes
+	tooMuch := yamldoc.Problemf("the references expand to more than %s", formatSize(maxReferredBytes))
+	r.Resolver.Env = func(name string) (string, bool) {
+		text, set := env(name)
+		if left -= len(text); left < 0 {
+			r.Report(yamldoc.Position{File: r.Source.Name}, "", tooMuch)
+			return "", set
+		}
+		return text, set
+	}
+	r.Resolver.ReadFile = func(name string) ([]byte, error) {
+		if left < 0 {
+			return nil, tooMuch
+		}
+		data, err := readFile(name)
+		left -= len(data)
+		return data, err
+	}
+}
+
+// nameOf identifies an element of a list: by its name, or by its location if it is an export.
+func (r *reader) nameOf(n *yamldoc.Node) string {
+	if n.Get("to") == nil {
+		return r.TextOf(n.Get("name"))
+	}
+	to, _ := parseDestination(yamldoc.Value{Text: r.TextOf(n.Get("to"))}) // readExports reports the error
+	if n.Get("table") == nil {                                            // a backup
+		return to
+	}
+	return Export{Table: r.TextOf(n.Get("table")), To: to}.Location()
+}
+
+// child returns the value of a mapping's key, or the element of a list that has this name.
+func (r *reader) child(n *yamldoc.Node, name string) *yamldoc.Node {
+	for _, item := range n.List() {
+		if r.nameOf(item) == name {
+			return item
+		}
+	}
+	return n.Get(name)
 }

@@ -7,16 +7,17 @@ import (
 	"strings"
 	"time"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/store/schema"
 )
 
 // parseTime parses a time and returns it in UTC. It rejects a UTC year outside 0 to 9999, which
 // could not be printed.
-func parseTime(v value, want string) (time.Time, error) {
-	if at, ok := schema.ParseTime(v.text, schema.ZoneRequired); ok && at.Year() >= 0 && at.Year() <= 9999 {
+func parseTime(v yamldoc.Value, want string) (time.Time, error) {
+	if at, ok := schema.ParseTime(v.Text, schema.ZoneRequired); ok && at.Year() >= 0 && at.Year() <= 9999 {
 		return at, nil
 	}
-	return time.Time{}, got(v, want)
+	return time.Time{}, yamldoc.Got(v, want)
 }
 
 // withoutZone returns the hint for a time or a date without a zone, or "" for other text.
@@ -25,7 +26,7 @@ func withoutZone(text string) string {
 		time.DateOnly: "T00:00:00Z", "2006-01-02T15:04:05": "Z", time.DateTime: "Z", "2006-01-02T15:04": ":00Z", "2006-01-02 15:04": ":00Z",
 	} {
 		if _, err := time.Parse(layout, text); err == nil {
-			return didYouMean(strings.Replace(text, " ", "T", 1)+fix) + " A time needs a zone"
+			return yamldoc.DidYouMean(strings.Replace(text, " ", "T", 1)+fix) + " A time needs a zone"
 		}
 	}
 	return ""
@@ -35,7 +36,7 @@ func withoutZone(text string) string {
 func otherDate(text string) string {
 	for _, layout := range []string{"20060102", "2006/01/02", "2006.01.02", "2006-1-2"} {
 		if at, err := time.Parse(layout, text); err == nil {
-			return didYouMean(at.Format(time.DateOnly))
+			return yamldoc.DidYouMean(at.Format(time.DateOnly))
 		}
 	}
 	return ""
@@ -50,5 +51,5 @@ func sinceEpoch(text string) string {
 	if len(text) == 10 {
 		n *= 1000
 	}
-	return didYouMean(time.UnixMilli(n).UTC().Format(time.RFC3339Nano))
+	return yamldoc.DidYouMean(time.UnixMilli(n).UTC().Format(time.RFC3339Nano))
 }

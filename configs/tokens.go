@@ -3,11 +3,11 @@ package configs
 // The tokens file.
 
 import (
-	"fmt"
 	"regexp"
 	"strings"
 	"time"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/store/schema"
 )
 
@@ -28,23 +28,23 @@ func (t Token) Line() string {
 	return "- " + flowMapping(pairs...) + "\n"
 }
 
-// ParseTokens parses a tokens file. Its error is of type Faults. It quotes no line, which may have a
-// token in place of its hash.
+// ParseTokens parses a tokens file. Its error is of type Faults. It quotes no line, which may have
+// a token in place of its hash.
 func ParseTokens(name, content string) ([]Token, error) {
 	r, root := parseFile(name, []byte(content), nil, nil)
 	var tokens []Token
-	if root != nil && root.kind == kindList {
+	if root != nil && root.Kind == yamldoc.KindList {
 		tokens = r.readTokens(root)
-	} else if root != nil && root.kind != kindNull {
-		r.fault(root.at, "", problem{"want a list of tokens", "add them with nyala token create"})
+	} else if root != nil && root.Kind != yamldoc.KindNull {
+		r.Report(root.At, "", yamldoc.Problem{Message: "want a list of tokens", Hint: "add them with nyala token create"})
 	}
-	if len(r.faults) == 0 {
+	if len(r.Faults) == 0 {
 		return tokens, nil
 	}
-	for i, f := range r.faults {
-		r.faults[i].Excerpt, r.faults[i].Message = "", tokenPattern.ReplaceAllString(f.Message, hidden)
+	for i, f := range r.Faults {
+		r.Faults[i].Excerpt, r.Faults[i].Message = "", tokenPattern.ReplaceAllString(f.Message, yamldoc.Redacted)
 	}
-	return nil, r.faults.sorted()
+	return nil, r.Err()
 }
 
 var (
@@ -53,50 +53,50 @@ var (
 	hashPattern      = regexp.MustCompile(`^[0-9a-fA-F]{64}$`)
 )
 
-func (r *reader) readTokens(list *node) (tokens []Token) {
+func (r *reader) readTokens(list *yamldoc.Node) (tokens []Token) {
 	lines := map[string]int{} // by name and by hash
-	for _, n := range list.items {
-		s := r.section(n, "tokens[]", "token", list.at)
-		name := required(s, "name", "it identifies the token in the audit log", parseTokenName)
-		hash := required(s, "sha256", "nyala token create writes it", parseTokenHash)
-		if s.node("rights") == nil {
-			s.missing("rights", "such as [monitor, read:events]")
+	for _, n := range list.Items {
+		s := r.section(n, "tokens[]", "token", list.At)
+		name := yamldoc.Required(s.Section, "name", "it identifies the token in the audit log", parseTokenName)
+		hash := yamldoc.Required(s.Section, "sha256", "nyala token create writes it", parseTokenHash)
+		if s.Node("rights") == nil {
+			s.ReportMissing("rights", "such as [monitor, read:events]")
 		}
-		for _, unique := range []setting[string]{name, hash} {
-			if line, duplicate := lines[unique.value]; duplicate && unique.ok {
-				s.fault(unique.at, s.label, problem{fmt.Sprintf("the token on line %d has the same name or hash", line), ""})
+		for _, unique := range []yamldoc.Setting[string]{name, hash} {
+			if line, duplicate := lines[unique.Value]; duplicate && unique.OK {
+				s.Report(unique.At, s.Label, yamldoc.Problemf("the token on line %d has the same name or hash", line))
 			}
-			lines[unique.value] = n.at.line
+			lines[unique.Value] = n.At.Line
 		}
-		tokens = append(tokens, Token{name.value, hash.value, s.rights(s.node("rights"), s.object("rights")),
-			optional(s, "expires", time.Time{}, parseExpiry).value})
+		tokens = append(tokens, Token{name.Value, hash.Value, s.rights(s.Node("rights"), s.Object("rights")),
+			yamldoc.Optional(s.Section, "expires", time.Time{}, parseExpiry).Value})
 	}
 	return tokens
 }
 
 // CheckTokenName returns an error if text cannot be the name of a token.
 func CheckTokenName(text string) error {
-	_, err := parseTokenName(value{text: text, kind: kindText})
+	_, err := parseTokenName(yamldoc.Value{Text: text, Kind: yamldoc.KindText})
 	return err
 }
 
-func parseTokenName(v value) (string, error) {
-	if v.text == "anonymous" {
-		return "", got(v, "another name: the audit log uses this one for requests without a token")
+func parseTokenName(v yamldoc.Value) (string, error) {
+	if v.Text == "anonymous" {
+		return "", yamldoc.Got(v, "another name: the audit log uses this one for requests without a token")
 	}
 	return matching(v, tokenNamePattern, maxNameLength, "a name of letters, digits and _.@-")
 }
 
-func parseTokenHash(v value) (string, error) {
-	if !hashPattern.MatchString(v.text) {
-		return "", problem{"want the SHA-256 hash of the token, as 64 hex digits", ""}
+func parseTokenHash(v yamldoc.Value) (string, error) {
+	if !hashPattern.MatchString(v.Text) {
+		return "", yamldoc.Problem{Message: "want the SHA-256 hash of the token, as 64 hex digits"}
 	}
-	return strings.ToLower(v.text), nil
+	return strings.ToLower(v.Text), nil
 }
 
 // ParseExpiry parses when a token expires: a time, a date, or a duration after now.
 func ParseExpiry(text string, now time.Time) (time.Time, error) {
-	v := value{text: text, kind: kindText}
+	v := yamldoc.Value{Text: text, Kind: yamldoc.KindText}
 	if d, err := parseDuration(v); err == nil {
 		return now.Add(d + time.Second - 1).Truncate(time.Second).UTC(), nil
 	}
@@ -108,13 +108,13 @@ func ParseOverlap(text string) (time.Duration, error) {
 	if text == "0" || text == "0s" {
 		return 0, nil
 	}
-	return parseDuration(value{text: text, kind: kindText})
+	return parseDuration(yamldoc.Value{Text: text, Kind: yamldoc.KindText})
 }
 
-func parseExpiry(v value) (time.Time, error) {
-	at, ok := schema.ParseTime(v.text, schema.ZoneOptional)
+func parseExpiry(v yamldoc.Value) (time.Time, error) {
+	at, ok := schema.ParseTime(v.Text, schema.ZoneOptional)
 	if !ok || at.IsZero() {
-		return at, got(v, "a date or a time such as 2030-01-31T12:00:00Z")
+		return at, yamldoc.Got(v, "a date or a time such as 2030-01-31T12:00:00Z")
 	}
 	return at.UTC().Truncate(time.Second), nil
 }

@@ -3,10 +3,10 @@ package configs
 // Parsing of a connector's transforms: its filter, dropped fields, and hashed and constant columns.
 
 import (
-	"fmt"
 	"slices"
 	"strings"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/store/schema"
 )
 
@@ -30,21 +30,21 @@ type Constant struct {
 const hashSecretBytesMin = 16
 
 // parseCondition accepts multi-line text. DecodingChecks validate its syntax.
-func parseCondition(v value) (string, error) {
-	text := strings.TrimSpace(strings.ReplaceAll(v.text, "\r\n", "\n"))
+func parseCondition(v yamldoc.Value) (string, error) {
+	text := strings.TrimSpace(strings.ReplaceAll(v.Text, "\r\n", "\n"))
 	if text == "" {
-		return "", got(v, wants["connectors[].where"])
+		return "", yamldoc.Got(v, wants["connectors[].where"])
 	}
 	return text, nil
 }
 
 // column looks up a column of the connector's table. It returns nil if the column or its type is
 // unknown.
-func (c *connectorSettings) column(name string, at place, key string) *columnSettings {
+func (c *connectorSettings) column(name string, at yamldoc.Position, key string) *columnSettings {
 	if c.table == nil {
 		return nil
 	}
-	if column := c.table.column(name, at, c.object(key)); column != nil && column.Type.Kind != "" {
+	if column := c.table.column(name, at, c.Object(key)); column != nil && column.Type.Kind != "" {
 		return column
 	}
 	return nil
@@ -72,22 +72,22 @@ func (c *connectorSettings) filledBy(column string) (key string, path []string) 
 }
 
 func (c *connectorSettings) readConstants() {
-	for _, p := range c.pairs("constants") {
-		if key, _ := c.filledBy(p.name); key != "" && key != "rescue" {
-			c.fault(p.at, c.object("constants"), problem{fmt.Sprintf("column %s is already in %s", p.name, key),
-				"a column can have only one source"})
+	for _, p := range c.Pairs("constants") {
+		if key, _ := c.filledBy(p.Name); key != "" && key != "rescue" {
+			c.Report(p.At, c.Object("constants"), yamldoc.Problemf("column %s is already in %s", p.Name, key).
+				WithHint("a column can have only one source"))
 		}
-		if column := c.column(p.name, p.at, "constants"); column != nil {
-			parseValue(c.reader, p.value, p.object, func(v value) (any, error) { return parseConstant(v, column.Type) })
+		if column := c.column(p.Name, p.At, "constants"); column != nil {
+			yamldoc.ParseValue(c.Reader, p.Value, p.Object, func(v yamldoc.Value) (any, error) { return parseConstant(v, column.Type) })
 		}
-		c.Constants = append(c.Constants, Constant{p.name, p.value.text})
+		c.Constants = append(c.Constants, Constant{p.Name, p.Value.Text})
 	}
 }
 
 // parseConstant is like parseDefault, but ignores quotes, because the column determines the type.
-func parseConstant(v value, t Type) (any, error) {
+func parseConstant(v yamldoc.Value, t Type) (any, error) {
 	typed := v
-	typed.quoted, typed.from = false, "constants" // like text from a reference, it converts to any type
+	typed.Quoted, typed.From = false, "constants" // like text from a reference, it converts to any type
 	if result, err := parseDefault(typed, t); err == nil {
 		return result, nil
 	}
@@ -95,52 +95,52 @@ func parseConstant(v value, t Type) (any, error) {
 }
 
 func (c *connectorSettings) readDropFields() {
-	found, _ := list(c.section, "drop_fields", c.parseFieldPath)
-	if c.DropFields = values(found); c.table == nil || c.Format == FormatRaw {
+	found, _ := yamldoc.List(c.Section, "drop_fields", c.parseFieldPath)
+	if c.DropFields = yamldoc.Values(found); c.table == nil || c.Format == FormatRaw {
 		return
 	}
 	for _, drop := range found {
-		dropped := pathNames(drop.value)
+		dropped := pathNames(drop.Value)
 		for _, column := range c.table.Columns {
 			_, path := c.filledBy(column.Name)
 			switch {
 			case len(path) < len(dropped) || !slices.Equal(path[:len(dropped)], dropped):
 			case slices.Contains(c.table.PrimaryKey, column.Name):
-				c.fault(drop.at, c.object("drop_fields"), problem{fmt.Sprintf("primary key column %s reads this field", column.Name),
-					"hash_columns can hide its values"})
+				c.Report(drop.At, c.Object("drop_fields"), yamldoc.Problemf("primary key column %s reads this field", column.Name).
+					WithHint("hash_columns can hide its values"))
 			case !column.Nullable && column.Default == nil:
-				c.fault(drop.at, c.object("drop_fields"), problem{fmt.Sprintf("column %s reads this field and needs a value", column.Name),
-					"make it nullable, or set a default"})
+				c.Report(drop.At, c.Object("drop_fields"), yamldoc.Problemf("column %s reads this field and needs a value", column.Name).
+					WithHint("make it nullable, or set a default"))
 			}
 		}
 	}
 }
 
 func (c *connectorSettings) readHashColumns() {
-	found, ok := list(c.section, "hash_columns", anyText)
-	c.HashColumns = values(found)
+	found, ok := yamldoc.List(c.Section, "hash_columns", anyText)
+	c.HashColumns = yamldoc.Values(found)
 	for _, name := range found {
-		column := c.column(name.value, name.at, "hash_columns")
+		column := c.column(name.Value, name.At, "hash_columns")
 		if column != nil && column.Type.kind() != schema.String && column.Type.kind() != schema.Binary {
-			c.fault(name.at, c.object("hash_columns"), problem{
-				fmt.Sprintf("column %s is of type %s, but a hash needs string or binary", name.value, column.Type),
-				"a string column also accepts numbers"})
+			c.Report(name.At, c.Object("hash_columns"), yamldoc.Problemf(
+				"column %s is of type %s, but a hash needs string or binary", name.Value, column.Type).
+				WithHint("a string column also accepts numbers"))
 		}
 	}
-	secret := optional(c.section, "hash_secret", "", parseHashSecret)
-	c.HashSecret = Secret(secret.value)
+	secret := yamldoc.Optional(c.Section, "hash_secret", "", parseHashSecret)
+	c.HashSecret = Secret(secret.Value)
 	switch {
-	case len(found) > 0 && !secret.given:
-		c.missing("hash_secret", `hash_columns needs one, such as "${file:hash.secret}"`)
-	case len(found) == 0 && secret.given && (ok || c.node("hash_columns") == nil):
-		c.missing("hash_columns", "list the columns that hash_secret is for")
+	case len(found) > 0 && !secret.Present:
+		c.ReportMissing("hash_secret", `hash_columns needs one, such as "${file:hash.secret}"`)
+	case len(found) == 0 && secret.Present && (ok || c.Node("hash_columns") == nil):
+		c.ReportMissing("hash_columns", "list the columns that hash_secret is for")
 	}
 }
 
-func parseHashSecret(v value) (string, error) {
-	if len(v.text) < hashSecretBytesMin {
-		return "", problem{fmt.Sprintf("the secret is too short, want at least %d characters", hashSecretBytesMin),
-			"generate one with openssl rand -hex 32"}
+func parseHashSecret(v yamldoc.Value) (string, error) {
+	if len(v.Text) < hashSecretBytesMin {
+		return "", yamldoc.Problemf("the secret is too short, want at least %d characters", hashSecretBytesMin).
+			WithHint("generate one with openssl rand -hex 32")
 	}
-	return v.text, nil
+	return v.Text, nil
 }

@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // transformed uses every key of CSV, of Protobuf and of the transforms.
@@ -33,7 +35,7 @@ connectors:
 `
 
 func TestTransformsPrintAgain(t *testing.T) {
-	c, faults := world{}.parse(t, "n.yaml", transformed)
+	c, faults := testEnv{}.parse(t, "n.yaml", transformed)
 	if faults != nil {
 		t.Fatal(faults)
 	}
@@ -44,10 +46,11 @@ func TestTransformsPrintAgain(t *testing.T) {
 		t.Errorf("got %+v", k)
 	}
 	text := printed(t, c)
-	if _, faults := (world{}).parse(t, "n.yaml", text); strings.Contains(text, "hunter2") || faults == nil {
+	if _, faults := (testEnv{}).parse(t, "n.yaml", text); strings.Contains(text, "hunter2") || faults == nil {
 		t.Errorf("the secret is printed, or the stars are taken for one:\n%s", text)
 	}
-	if again, faults := (world{}).parse(t, "n.yaml", strings.Replace(text, hidden, want.HashSecret.Reveal(), 1)); !reflect.DeepEqual(again,
+	if again, faults := (testEnv{}).parse(t, "n.yaml",
+		strings.Replace(text, yamldoc.Redacted, want.HashSecret.Reveal(), 1)); !reflect.DeepEqual(again,
 		c) {
 		t.Errorf("%v: read otherwise:\n%s", faults, text)
 	}
@@ -69,7 +72,7 @@ func TestTransformErrors(t *testing.T) {
 		{"hash_secret", "#", "8:5", "hash_secret is missing"},
 		{"hash_columns", "#", "8:5", "hash_columns is missing"},
 	} {
-		_, faults := world{}.parse(t, "n.yaml", strings.Replace(transformed, c[0], c[1], 1))
+		_, faults := testEnv{}.parse(t, "n.yaml", strings.Replace(transformed, c[0], c[1], 1))
 		if got := faults.Error(); len(faults) != 1 || !strings.HasPrefix(got, "n.yaml:"+c[2]+":") || !strings.Contains(got, c[3]) ||
 			strings.Contains(got, "hunter2") {
 			t.Errorf("%s: got\n%s\nwant %q at %s", c[1], got, c[3], c[2])

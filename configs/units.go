@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"nyala/configs/internal/yamldoc"
 	"nyala/offsets/assert"
 )
 
@@ -42,37 +43,37 @@ var unitAliases = map[string]string{
 // unitMultiples are unsupported units that are multiples of supported ones.
 var unitMultiples = map[string]unit{"w": {"d", 7}, "week": {"d", 7}, "weeks": {"d", 7}}
 
-func parseSize(v value) (int64, error) {
+func parseSize(v yamldoc.Value) (int64, error) {
 	return parseUnits(v, sizeUnits, "a size such as 256MiB or 4GiB", 1)
 }
 
-func parsePercent(v value) (int64, error) {
+func parsePercent(v yamldoc.Value) (int64, error) {
 	return parseUnits(v, []unit{{"%", 1}}, "a percentage such as 90%", 1)
 }
 
-func parseDuration(v value) (time.Duration, error) {
+func parseDuration(v yamldoc.Value) (time.Duration, error) {
 	d, err := parseUnits(v, durationUnits, "a duration such as 90s, 1h or 30d", len(durationUnits))
 	return time.Duration(d), err
 }
 
 // parseUnits sums at most limit numbers, each followed by a unit, without spaces. For a near miss,
 // the error suggests the correct form.
-func parseUnits(v value, units []unit, want string, limit int) (int64, error) {
-	if joined := strings.ReplaceAll(v.text, " ", ""); joined != v.text {
-		p := got(v, want)
+func parseUnits(v yamldoc.Value, units []unit, want string, limit int) (int64, error) {
+	if joined := strings.ReplaceAll(v.Text, " ", ""); joined != v.Text {
+		p := yamldoc.Got(v, want)
 		if fixed, _, ok := correctUnits(joined, units, limit); ok {
-			p.hint = didYouMean(fixed)
+			p.Hint = yamldoc.DidYouMean(fixed)
 		}
 		return 0, p
 	}
-	fixed, total, ok := correctUnits(v.text, units, limit)
+	fixed, total, ok := correctUnits(v.Text, units, limit)
 	switch {
 	case !ok:
-		return 0, got(v, want)
-	case fixed != v.text:
-		return 0, problem{got(v, want).message, didYouMean(fixed)}
+		return 0, yamldoc.Got(v, want)
+	case fixed != v.Text:
+		return 0, yamldoc.Got(v, want).WithHint(yamldoc.DidYouMean(fixed))
 	case total < 0:
-		return 0, got(v, "a smaller value")
+		return 0, yamldoc.Got(v, "a smaller value")
 	}
 	return total, nil
 }

@@ -29,9 +29,9 @@ func TestVersionColumnAndMerge(t *testing.T) {
 		{"", "write: merge, format: csv", "set csv.header"},
 		{"", "write: merge, format: debezium-json", "set write: changes"},
 	} {
-		config, faults := world{}.parse(t, "nyala.yaml", fmt.Sprintf(versionsFile, c.table, c.connector))
+		config, faults := testEnv{}.parse(t, "nyala.yaml", fmt.Sprintf(versionsFile, c.table, c.connector))
 		if c.fault == "" && faults == nil {
-			checkPrintsAgain(t, world{}, "nyala.yaml", config)
+			checkPrintsAgain(t, testEnv{}, "nyala.yaml", config)
 		} else if c.fault == "" || len(faults) != 1 || !strings.Contains(faults[0].Error(), c.fault) {
 			t.Errorf("%s, %s: got %v, want %q", c.table, c.connector, faults, c.fault)
 		}

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // zoneText lists all names in the IANA time zone database, sorted. They are embedded so that a file
@@ -28,22 +30,22 @@ var (
 
 // parseZone parses a time zone name, or a UTC offset, which it returns as +HH:MM. Empty text means
 // no zone.
-func parseZone(v value) (string, error) {
-	if v.isText() && v.text == "" {
+func parseZone(v yamldoc.Value) (string, error) {
+	if v.IsText() && v.Text == "" {
 		return "", nil
 	}
-	if zone, ok := offsetZone(v.text); ok {
+	if zone, ok := offsetZone(v.Text); ok {
 		return zone, nil
 	}
-	p := got(v, "a time zone such as Europe/Berlin, UTC or +02:00")
-	if !v.isText() {
+	p := yamldoc.Got(v, "a time zone such as Europe/Berlin, UTC or +02:00")
+	if !v.IsText() {
 		return "", p
 	}
 	names := strings.Fields(zoneText)
-	if _, known := slices.BinarySearch(names, v.text); known {
-		return v.text, nil
+	if _, known := slices.BinarySearch(names, v.Text); known {
+		return v.Text, nil
 	}
-	p.hint = zoneHint(v.text, names)
+	p.Hint = zoneHint(v.Text, names)
 	return "", p
 }
 
@@ -71,16 +73,16 @@ func zoneHint(text string, names []string) string {
 	}
 	if m := zonePrefix.FindStringSubmatch(text); m != nil {
 		if zone, ok := offsetZone(m[1] + text[len(m[0]):]); ok {
-			return didYouMean(zone)
+			return yamldoc.DidYouMean(zone)
 		}
 	}
 	for _, name := range names { // only the city was given
-		if _, city, found := strings.Cut(name, "/"); found && fold(city) == fold(text) {
-			return didYouMean(name)
+		if _, city, found := strings.Cut(name, "/"); found && yamldoc.Fold(city) == yamldoc.Fold(text) {
+			return yamldoc.DidYouMean(name)
 		}
 	}
 	if zoneLetters.MatchString(text) {
 		return "an abbreviation can be ambiguous, so use a Region/City name"
 	}
-	return suggest(text, names)
+	return yamldoc.Suggest(text, names)
 }

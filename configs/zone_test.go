@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 	_ "time/tzdata" // what the names are compared with, whatever this machine has
+
+	"nyala/configs/internal/yamldoc"
 )
 
 // TestZones checks that every accepted name is a loadable zone, and that offsets are normalized.
@@ -24,12 +26,12 @@ func TestZones(t *testing.T) {
 		"-9:30": "-09:30", "+14:00": "+14:00",
 		"America/Argentina/Buenos_Aires": "America/Argentina/Buenos_Aires",
 	} {
-		if got, err := parseZone(value{text: text}); err != nil || got != want {
+		if got, err := parseZone(yamldoc.Value{Text: text}); err != nil || got != want {
 			t.Errorf("%q: got %q, %v, want %q", text, got, err, want)
 		}
 	}
 	for _, text := range []string{"Local", "+14:01", "+1:60", "+100:00", "+", "2", "CEST", "europe/berlin", "Factory", "../Berlin"} {
-		if got, err := parseZone(value{text: text}); err == nil {
+		if got, err := parseZone(yamldoc.Value{Text: text}); err == nil {
 			t.Errorf("%q: got %q, want a fault", text, got)
 		}
 	}

@@ -60,7 +60,7 @@ func limitGuards() []guard {
 		{rule{"cross-site requests may change state", []edit{{"connector/internal/http/routes/limits.go", `return protection.Handler(next)`,
 			"if $broken {\nreturn next\n}\n$code"}}},
 			"connector", "TestOtherSitesChangeNothing", `with Sec-Fetch-Site: cross-site: got`},
-		{rule{"errors quote secrets", []edit{{"configs/redact.go", `var words []string`, "if $broken {\nreturn message\n}\n$code"}}},
+		{rule{"errors quote secrets", []edit{{"configs/internal/yamldoc/redact.go", `var words []string`, "if $broken {\nreturn message\n}\n$code"}}},
 			"configs", "TestFaultsShowNoSecret", `the secret shows`},
 	}
 }

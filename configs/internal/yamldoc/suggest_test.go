@@ -1,9 +1,11 @@
-package configs
+package yamldoc
 
 import "testing"
 
 func TestNearest(t *testing.T) {
 	columns := []string{"tenant", "event_time", "event_id", "url"}
+	types := []string{"bool", "int8", "int16", "int32", "int64", "float64", "string", "timestamp", "date"}
+	cluster := []string{"name", "replicas", "repair_after", "repair_rate", "nodes"}
 	for _, c := range []struct {
 		written string
 		known   []string
@@ -18,16 +20,16 @@ func TestNearest(t *testing.T) {
 		{"colour", columns, ""},
 		{"", columns, ""},
 		{"x", columns, ""},
-		{"varchar", simpleKinds, "string"},
-		{"int23", simpleKinds, "int32"},
-		{"Timestmap", simpleKinds, "timestamp"},
-		{"geometry", simpleKinds, ""},
-		{"bootstrap.servers", keys["kafka"], "brokers"},
-		{"replication-factor", keys["cluster"], ""},
-		{"replication_factor", keys["cluster"], "replicas"},
+		{"varchar", types, "string"},
+		{"int23", types, "int32"},
+		{"Timestmap", types, "timestamp"},
+		{"geometry", types, ""},
+		{"bootstrap.servers", []string{"brokers", "tls", "sasl"}, "brokers"},
+		{"replication-factor", cluster, ""},
+		{"replication_factor", cluster, "replicas"},
 		{"a", nil, ""},
 	} {
-		if got := nearest(c.written, c.known); got != c.want {
+		if got := Nearest(c.written, c.known); got != c.want {
 			t.Errorf("%q among %v: got %q, want %q", c.written, c.known, got, c.want)
 		}
 	}
@@ -64,7 +66,7 @@ func TestSuggestOrList(t *testing.T) {
 		{"other", nil, ""},
 		{"other", many, "the tables are a, b, c, d, e, f, g, h, i, j, k, l, m, n, o, p and 3 more"},
 	} {
-		if got := suggestOrList(c.written, "the tables", c.known); got != c.want {
+		if got := SuggestOrList(c.written, "the tables", c.known); got != c.want {
 			t.Errorf("%q: got %q, want %q", c.written, got, c.want)
 		}
 	}

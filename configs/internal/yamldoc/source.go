@@ -1,10 +1,11 @@
-package configs
+package yamldoc
 
 // The file's text, with positions and excerpts for errors.
 
 import (
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf8"
@@ -13,111 +14,125 @@ import (
 // The YAML parser takes quadratic time in the nesting depth and the line length. No real
 // configuration approaches these limits.
 const (
-	maxFileBytes  = 1 << 20
-	maxLineLength = 16 << 10 // characters
+	MaxFileBytes  = 1 << 20
+	MaxLineLength = 16 << 10 // characters
 	maxNesting    = 64       // of [ and {
 )
 
-// excerptLength is how many characters of a long line are shown around the caret.
-const excerptLength = 120
+// ExcerptLength is how many characters of a long line are shown around the caret.
+const ExcerptLength = 120
 
-// place is a position in the file, or a flag. Line 0 means that there is no line to show.
-type place struct {
-	file         string
-	line, column int // 1-based, in characters
-	width        int // characters to underline, at least 1
+// Position is a position in the file, or a flag. Line 0 means that there is no line to show.
+type Position struct {
+	File         string
+	Line, Column int // 1-based, in characters
+	Width        int // characters to underline, at least 1
 }
 
-// source is the text of the file, kept for excerpts.
-type source struct {
-	name  string
-	lines [][]rune // without line endings
-	shown []shownLine
+// Source is the text of the file, kept for excerpts.
+type Source struct {
+	Name     string
+	Lines    [][]rune // without line endings
+	redacted []redactedLine
+
+	// masked is the text for the YAML parser. It has no byte-order mark and normalized line
+	// endings. Every character keeps its position.
+	masked  string
+	invalid []Located[Problem] // why the file is not readable text
 }
 
-// shownLine is a redacted line, in which the characters [from, to) were replaced by ***. from and
-// to are 0 if the line has no secret.
-type shownLine struct {
+// redactedLine is a redacted line, in which the characters [from, to) were replaced by ***. from
+// and to are 0 if the line has no secret.
+type redactedLine struct {
 	text     []rune
 	from, to int
 }
 
-// newSource splits the file into lines. The returned text is for the YAML parser: it is masked, and
-// has no byte-order mark and normalized line endings. Every character keeps its position. For a
-// file that is not readable text, newSource returns errors instead.
-func newSource(name string, data []byte) (src *source, text string, faults []located[problem]) {
-	src = &source{name: name}
-	if len(data) > maxFileBytes {
-		return src, "", []located[problem]{{at: place{file: name}, value: problem{
-			message: fmt.Sprintf("got a file of %d bytes, want at most %s", len(data), formatSize(maxFileBytes))}}}
+// NewSource splits a file into lines. Reader.Parse reports the errors that it finds.
+func NewSource(name string, data []byte) *Source {
+	src := &Source{Name: name}
+	if len(data) > MaxFileBytes {
+		src.invalid = []Located[Problem]{{At: Position{File: name}, Value: Problem{
+			Message: fmt.Sprintf("got a file of %d bytes, want at most %dMiB", len(data), MaxFileBytes>>20)}}}
+		return src
 	}
-	text = strings.ReplaceAll(decodeText(data), "\r\n", "\n")
+	text := strings.ReplaceAll(DecodeText(data), "\r\n", "\n")
 	text = strings.ReplaceAll(text, "\r", "\n")
 	if !utf8.ValidString(text) {
-		return src, "", []located[problem]{src.notUTF8(text)}
+		src.invalid = []Located[Problem]{src.notUTF8(text)}
+		return src
 	}
 	lines := strings.Split(text, "\n")
 	dropFences(lines)
 	depth := 0
 	for i, line := range lines {
-		line = plainBlanks(line)
+		line = normalizeSpaces(line)
 		lines[i] = line
-		src.lines = append(src.lines, []rune(line))
-		column, p := checkLine(line, src.lines[i], &depth)
-		if p.message != "" {
-			faults = append(faults, located[problem]{p, place{file: name, line: i + 1, column: column + 1, width: 1}})
+		src.Lines = append(src.Lines, []rune(line))
+		column, p := checkLine(line, src.Lines[i], &depth)
+		if p.Message != "" {
+			src.invalid = append(src.invalid, Located[Problem]{p, Position{File: name, Line: i + 1, Column: column + 1, Width: 1}})
 		}
 	}
-	src.shown = hideSecrets(src.lines)
-	return src, mask(strings.Join(lines, "\n")), faults
+	src.redacted = redactLines(src.Lines)
+	src.masked = mask(strings.Join(lines, "\n"))
+	return src
+}
+
+// Clone returns a copy for another Reader. An error may hide more of a line, so readers that run
+// concurrently cannot share a source.
+func (s *Source) Clone() *Source {
+	clone := *s
+	clone.redacted = slices.Clone(s.redacted)
+	return &clone
 }
 
 // notUTF8 returns the only error for a file in another encoding, at its first invalid byte.
-func (s *source) notUTF8(text string) located[problem] {
-	at := place{file: s.name, width: 1}
+func (s *Source) notUTF8(text string) Located[Problem] {
+	at := Position{File: s.Name, Width: 1}
 	for i, line := range strings.Split(text, "\n") {
-		s.lines = append(s.lines, []rune(strings.ToValidUTF8(line, "\ufffd")))
-		if at.line > 0 || utf8.ValidString(line) {
+		s.Lines = append(s.Lines, []rune(strings.ToValidUTF8(line, "\ufffd")))
+		if at.Line > 0 || utf8.ValidString(line) {
 			continue
 		}
-		at.line, at.column = i+1, 1
+		at.Line, at.Column = i+1, 1
 		for r, size := utf8.DecodeRuneInString(line); r != utf8.RuneError || size != 1; r, size = utf8.DecodeRuneInString(line) {
-			line, at.column = line[size:], at.column+1
+			line, at.Column = line[size:], at.Column+1
 		}
 		text = line
 	}
-	s.shown = hideSecrets(s.lines)
-	return located[problem]{problem{fmt.Sprintf("got the byte 0x%02x, want a UTF-8 file", text[0]),
+	s.redacted = redactLines(s.Lines)
+	return Located[Problem]{Problem{fmt.Sprintf("got the byte 0x%02x, want a UTF-8 file", text[0]),
 		"save it as UTF-8; it may currently be Latin-1 or Windows-1252"}, at}
 }
 
 // checkLine returns the problem that prevents a line from being parsed, and its index in
 // characters. depth counts the open brackets in all lines so far, including quoted ones, because it
 // only needs to be approximate.
-func checkLine(line string, characters []rune, depth *int) (column int, p problem) {
-	if len(characters) > maxLineLength {
-		return maxLineLength, problem{fmt.Sprintf("got a line of %d characters, want at most %d", len(characters), maxLineLength), ""}
+func checkLine(line string, characters []rune, depth *int) (column int, p Problem) {
+	if len(characters) > MaxLineLength {
+		return MaxLineLength, Problem{fmt.Sprintf("got a line of %d characters, want at most %d", len(characters), MaxLineLength), ""}
 	}
-	if mergePattern.MatchString(line) {
-		return 0, problem{"got a git conflict marker", "resolve the conflict and remove the markers"}
+	if conflictMarkerPattern.MatchString(line) {
+		return 0, Problem{"got a git conflict marker", "resolve the conflict and remove the markers"}
 	}
 	if fault, column := badCharacter(line); fault != "" {
-		return column, problem{fault, ""}
+		return column, Problem{fault, ""}
 	}
 	if tab := tabPattern.FindStringIndex(line); tab != nil && !commentPattern.MatchString(line[:tab[1]]) {
-		return utf8.RuneCountInString(line[:tab[0]]), problem{"got a tab, want spaces", `inside double quotes a tab is written \t`}
+		return utf8.RuneCountInString(line[:tab[0]]), Problem{"got a tab, want spaces", `inside double quotes a tab is written \t`}
 	}
 	for column, r := range characters {
 		switch r {
 		case '[', '{':
 			if *depth++; *depth == maxNesting+1 {
-				return column, problem{fmt.Sprintf("got brackets nested %d deep, want at most %d", *depth, maxNesting), ""}
+				return column, Problem{fmt.Sprintf("got brackets nested %d deep, want at most %d", *depth, maxNesting), ""}
 			}
 		case ']', '}':
 			*depth = max(0, *depth-1)
 		}
 	}
-	return 0, problem{}
+	return 0, Problem{}
 }
 
 // A tab is allowed at the end of a line or in a comment. Elsewhere, YAML forbids it or the parser
@@ -197,39 +212,39 @@ func unmask(text string) string {
 }
 
 // column maps a 0-based column of the original line to the redacted line.
-func (s shownLine) column(column int) int {
+func (s redactedLine) column(column int) int {
 	switch {
 	case column <= s.from:
 		return column
 	case column < s.to:
 		return s.from
 	default:
-		return column - (s.to - s.from) + s.hiddenLength()
+		return column - (s.to - s.from) + s.markLength()
 	}
 }
 
-func (s shownLine) hiddenLength() int {
+func (s redactedLine) markLength() int {
 	if s.to == 0 {
 		return 0
 	}
-	return len(hidden)
+	return len(Redacted)
 }
 
 // excerpt returns the line at a position, followed by a line with a caret.
-func (s *source) excerpt(at place) string {
-	if at.line < 1 || at.line > len(s.lines) {
+func (s *Source) excerpt(at Position) string {
+	if at.Line < 1 || at.Line > len(s.Lines) {
 		return ""
 	}
-	line := s.shown[at.line-1]
-	first := min(line.column(at.column-1), len(line.text))
-	last := min(line.column(at.column-1+at.width), len(line.text))
-	if first < line.from+line.hiddenLength() && first >= line.from && line.to > 0 {
-		last = line.from + line.hiddenLength()
+	line := s.redacted[at.Line-1]
+	first := min(line.column(at.Column-1), len(line.text))
+	last := min(line.column(at.Column-1+at.Width), len(line.text))
+	if first < line.from+line.markLength() && first >= line.from && line.to > 0 {
+		last = line.from + line.markLength()
 	}
 	from, to, before, after := 0, len(line.text), "", ""
-	if to > excerptLength {
-		from = max(0, min(first-excerptLength/3, to-excerptLength))
-		to = min(len(line.text), from+excerptLength)
+	if to > ExcerptLength {
+		from = max(0, min(first-ExcerptLength/3, to-ExcerptLength))
+		to = min(len(line.text), from+ExcerptLength)
 		if from > 0 {
 			before = "…"
 		}
@@ -250,7 +265,7 @@ func (s *source) excerpt(at place) string {
 			caret.WriteByte(' ')
 		}
 	}
-	number := fmt.Sprintf("%5d | ", at.line)
+	number := fmt.Sprintf("%5d | ", at.Line)
 	margin := strings.Repeat(" ", len(number)-2) + "| "
 	underline := "^" + strings.Repeat("~", max(0, min(last, to)-first-1))
 	return number + before + text.String() + after + "\n" +

@@ -1,4 +1,4 @@
-package configs
+package yamldoc
 
 // Suggestions for misspelled names.
 
@@ -43,20 +43,21 @@ var synonyms = map[string][]string{
 // maxListed limits the names in a hint, because more would obscure the error.
 const maxListed = 16
 
-func didYouMean(name string) string { return fmt.Sprintf("did you mean %q?", name) }
+// DidYouMean returns a hint that suggests a name.
+func DidYouMean(name string) string { return fmt.Sprintf("did you mean %q?", name) }
 
-// suggest returns a hint with the known name closest to the written one, or "".
-func suggest(written string, known []string) string {
-	if name := nearest(written, known); name != "" {
-		return didYouMean(name)
+// Suggest returns a hint with the known name closest to the written one, or "".
+func Suggest(written string, known []string) string {
+	if name := Nearest(written, known); name != "" {
+		return DidYouMean(name)
 	}
 	return ""
 }
 
-// suggestOrList is like suggest, but lists all names if none is close. what is their plural
+// SuggestOrList is like Suggest, but lists all names if none is close. what is their plural
 // description.
-func suggestOrList(written, what string, known []string) string {
-	if hint := suggest(written, known); hint != "" {
+func SuggestOrList(written, what string, known []string) string {
+	if hint := Suggest(written, known); hint != "" {
 		return hint
 	}
 	switch len(known) {
@@ -68,18 +69,18 @@ func suggestOrList(written, what string, known []string) string {
 	if len(known) > maxListed {
 		return fmt.Sprintf("%s are %s and %d more", what, strings.Join(known[:maxListed], ", "), len(known)-maxListed)
 	}
-	return what + " are " + enumerate(known, "and")
+	return what + " are " + Enumerate(known, "and")
 }
 
-// nearest returns the known name with the smallest edit distance to the written one, if that
+// Nearest returns the known name with the smallest edit distance to the written one, if that
 // distance is small relative to its length. The first name wins a tie.
-func nearest(written string, known []string) string {
-	folded := fold(written)
+func Nearest(written string, known []string) string {
+	folded := Fold(written)
 	if folded == "" {
 		return ""
 	}
 	for _, name := range known {
-		if fold(name) == folded {
+		if Fold(name) == folded {
 			return name
 		}
 	}
@@ -90,15 +91,15 @@ func nearest(written string, known []string) string {
 	}
 	best, bestDistance := "", max(1, (len([]rune(folded))+1)/3)+1
 	for _, name := range known {
-		if d := distance([]rune(folded), []rune(fold(name)), bestDistance); d < bestDistance {
+		if d := distance([]rune(folded), []rune(Fold(name)), bestDistance); d < bestDistance {
 			best, bestDistance = name, d
 		}
 	}
 	return best
 }
 
-// fold normalizes case and word separators.
-func fold(name string) string { return strings.ToLower(separators.Replace(name)) }
+// Fold normalizes case and word separators.
+func Fold(name string) string { return strings.ToLower(separators.Replace(name)) }
 
 var separators = strings.NewReplacer("_", "", "-", "", " ", "", ".", "")
 
@@ -129,7 +130,7 @@ func distance(a, b []rune, limit int) int {
 	return min(last[len(b)], limit)
 }
 
-// enumerate joins names as in a sentence: a, b and c.
-func enumerate(names []string, conjunction string) string {
+// Enumerate joins names as in a sentence: a, b and c.
+func Enumerate(names []string, conjunction string) string {
 	return english.WordSeries(names, conjunction)
 }

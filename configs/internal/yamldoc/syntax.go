@@ -1,4 +1,4 @@
-package configs
+package yamldoc
 
 // The adapter for the YAML library. It converts to one node type and rejects unsupported YAML.
 
@@ -15,65 +15,64 @@ import (
 	"github.com/goccy/go-yaml/token"
 )
 
-// kind is the type of a YAML node.
-type kind int
+// Kind is the type of a YAML node.
+type Kind int
 
 const (
-	kindText   kind = iota
-	kindNumber      // unquoted
-	kindBool        // unquoted
-	kindNull        // nothing, ~ or null
-	kindList
-	kindMapping
-	kindRejected // an error was reported; report nothing more about it
+	KindText   Kind = iota
+	KindNumber      // unquoted
+	KindBool        // unquoted
+	KindNull        // nothing, ~ or null
+	KindList
+	KindMapping
+	KindRejected // an error was reported; report nothing more about it
 )
 
-// node is a value in the file, with its position. The rest of the package sees YAML only through
-// it.
-type node struct {
-	kind    kind
-	at      place
-	text    string // of a scalar, with quotes and escapes removed
-	quoted  bool   // or a block scalar
-	entries []entry
-	items   []*node
+// Node is a value in the file, with its position. Callers see YAML only through it.
+type Node struct {
+	Kind    Kind
+	At      Position
+	Text    string // of a scalar, with quotes and escapes removed
+	Quoted  bool   // or a block scalar
+	Entries []Entry
+	Items   []*Node
 }
 
-// entry is a key and its value in a mapping, in file order. Keys may repeat.
-type entry struct {
-	key   *node
-	value *node
+// Entry is a key and its value in a mapping, in file order. Keys may repeat.
+type Entry struct {
+	Key   *Node
+	Value *Node
 }
 
 // parseYAML returns the text's only document, or nil after reporting an error. An empty document is
-// a node of kindNull.
-func parseYAML(src *source, text string, report func(place, problem)) *node {
+// a node of KindNull.
+func parseYAML(src *Source, text string, report func(Position, Problem)) *Node {
 	file, err := parseProtected(text)
 	if costly, ok := errors.AsType[shapeError](err); ok {
-		report(converter{src: src}.place(costly.at, ""), costly.problem)
+		report(converter{src: src}.position(costly.at, ""), costly.Problem)
 		return nil
 	}
 	if err != nil {
-		at, p := syntaxFault(src, err)
+		at, p := syntaxError(src, err)
 		report(at, p)
 		return nil
 	}
 	c := converter{src: src, report: report}
-	var root *node
+	var root *Node
 	for _, document := range file.Docs {
 		switch {
 		case document.Body == nil || document.Body.Type() == ast.CommentType:
 		case root != nil:
-			at := c.place(document.Start, "")
-			c.report(at, problem{message: "got a second document, want one per file",
-				hint: "remove this line, and combine the two documents"})
+			at := c.position(document.Start, "")
+			c.report(at, Problem{Message: "got a second document, want one per file",
+				Hint: "remove this line, and combine the two documents"})
 			return nil
 		default:
 			root = c.node(document.Body)
 		}
 	}
 	if root == nil {
-		root = &node{kind: kindNull, at: place{file: src.name, line: 1, column: 1, width: 1}}
+		root = &Node{Kind: KindNull, At: Position{File: src.Name, Line: 1, Column: 1, Width: 1}}
 	}
 	return root
 }
@@ -94,87 +93,87 @@ func parseProtected(text string) (file *ast.File, err error) {
 
 // shapeError is a finding of checkShape.
 type shapeError struct {
-	problem
+	Problem
 	at *token.Token
 }
 
 // converter turns the library's tree into ours.
 type converter struct {
-	src    *source
-	report func(place, problem)
+	src    *Source
+	report func(Position, Problem)
 }
 
-func (c converter) node(n ast.Node) *node {
+func (c converter) node(n ast.Node) *Node {
 	switch n := n.(type) {
 	case *ast.MappingNode:
-		m := &node{kind: kindMapping, at: c.place(n.GetToken(), "")}
+		m := &Node{Kind: KindMapping, At: c.position(n.GetToken(), "")}
 		for _, value := range n.Values {
-			m.entries = append(m.entries, c.entry(value))
+			m.Entries = append(m.Entries, c.entry(value))
 		}
-		if !n.IsFlowStyle && len(m.entries) > 0 {
-			m.at = m.entries[0].key.at
+		if !n.IsFlowStyle && len(m.Entries) > 0 {
+			m.At = m.Entries[0].Key.At
 		}
 		return m
 	case *ast.MappingValueNode:
 		e := c.entry(n)
-		return &node{kind: kindMapping, at: e.key.at, entries: []entry{e}}
+		return &Node{Kind: KindMapping, At: e.Key.At, Entries: []Entry{e}}
 	case *ast.SequenceNode:
-		l := &node{kind: kindList, at: c.place(n.GetToken(), "")}
+		l := &Node{Kind: KindList, At: c.position(n.GetToken(), "")}
 		for _, value := range n.Values {
-			l.items = append(l.items, c.node(value))
+			l.Items = append(l.Items, c.node(value))
 		}
 		return l
 	case *ast.LiteralNode:
-		return &node{kind: kindText, at: c.place(n.GetToken(), ""), text: unmask(n.Value.Value), quoted: true}
+		return &Node{Kind: KindText, At: c.position(n.GetToken(), ""), Text: unmask(n.Value.Value), Quoted: true}
 	case *ast.NullNode:
-		at := c.place(n.GetToken(), n.GetToken().Value)
-		return &node{kind: kindNull, at: at}
+		at := c.position(n.GetToken(), n.GetToken().Value)
+		return &Node{Kind: KindNull, At: at}
 	case *ast.StringNode:
-		return c.scalar(kindText, n)
+		return c.scalar(KindText, n)
 	case *ast.BoolNode:
-		return c.scalar(kindBool, n)
+		return c.scalar(KindBool, n)
 	case *ast.IntegerNode, *ast.FloatNode, *ast.InfinityNode, *ast.NanNode:
-		return c.scalar(kindNumber, n)
+		return c.scalar(KindNumber, n)
 	}
 	return c.reject(n)
 }
 
-func (c converter) scalar(k kind, n ast.Node) *node {
+func (c converter) scalar(k Kind, n ast.Node) *Node {
 	tk := n.GetToken()
 	quoted := tk.Type == token.SingleQuoteType || tk.Type == token.DoubleQuoteType
 	plain := tk.Value
 	if quoted {
 		plain = ""
 	}
-	return &node{kind: k, at: c.place(tk, plain), text: unmask(tk.Value), quoted: quoted}
+	return &Node{Kind: k, At: c.position(tk, plain), Text: unmask(tk.Value), Quoted: quoted}
 }
 
-func (c converter) entry(n *ast.MappingValueNode) entry {
-	e := entry{key: c.key(n.Key)}
+func (c converter) entry(n *ast.MappingValueNode) Entry {
+	e := Entry{Key: c.key(n.Key)}
 	if n.Value == nil {
-		e.value = &node{kind: kindNull}
+		e.Value = &Node{Kind: KindNull}
 	} else {
-		e.value = c.node(n.Value)
+		e.Value = c.node(n.Value)
 	}
 	// An absent value has no position of its own, so errors point to its key.
-	if e.value.kind == kindNull && (e.value.at.line != e.key.at.line || n.Value.GetToken().Type == token.ImplicitNullType) {
-		e.value.at = e.key.at
+	if e.Value.Kind == KindNull && (e.Value.At.Line != e.Key.At.Line || n.Value.GetToken().Type == token.ImplicitNullType) {
+		e.Value.At = e.Key.At
 	}
 	return e
 }
 
-func (c converter) key(n ast.MapKeyNode) *node {
+func (c converter) key(n ast.MapKeyNode) *Node {
 	switch n.(type) {
 	case nil:
-		return &node{kind: kindRejected}
+		return &Node{Kind: KindRejected}
 	case *ast.StringNode, *ast.BoolNode, *ast.IntegerNode, *ast.FloatNode, *ast.InfinityNode, *ast.NanNode, *ast.NullNode:
-		return c.scalar(kindText, n)
+		return c.scalar(KindText, n)
 	}
 	return c.reject(n)
 }
 
 // reject reports a YAML feature that a configuration may not use.
-func (c converter) reject(n ast.Node) *node {
+func (c converter) reject(n ast.Node) *Node {
 	what := "a YAML feature"
 	hint := ""
 	switch n.(type) {
@@ -191,48 +190,48 @@ func (c converter) reject(n ast.Node) *node {
 	case *ast.DirectiveNode:
 		what = "a directive (%)"
 	}
-	at := c.place(n.GetToken(), "")
-	c.report(at, problem{message: "got " + what + ", which is not supported", hint: hint})
-	return &node{kind: kindRejected, at: at}
+	at := c.position(n.GetToken(), "")
+	c.report(at, Problem{Message: "got " + what + ", which is not supported", Hint: hint})
+	return &Node{Kind: KindRejected, At: at}
 }
 
-// place returns a token's position. text is the still-masked value of an unquoted token, or "".
-func (c converter) place(tk *token.Token, text string) place {
-	at := place{file: c.src.name, line: 1, column: 1, width: 1}
+// position returns a token's position. text is the still-masked value of an unquoted token, or "".
+func (c converter) position(tk *token.Token, text string) Position {
+	at := Position{File: c.src.Name, Line: 1, Column: 1, Width: 1}
 	if tk == nil || tk.Position == nil {
 		return at
 	}
-	at.line = min(max(1, tk.Position.Line), len(c.src.lines))
-	line := c.src.lines[at.line-1]
-	at.column = min(max(1, tk.Position.Column), len(line)+1)
-	at = c.realPlace(at, text)
-	at.width = tokenWidth(c.src.lines[at.line-1][at.column-1:], text)
+	at.Line = min(max(1, tk.Position.Line), len(c.src.Lines))
+	line := c.src.Lines[at.Line-1]
+	at.Column = min(max(1, tk.Position.Column), len(line)+1)
+	at = c.correctPosition(at, text)
+	at.Width = tokenWidth(c.src.Lines[at.Line-1][at.Column-1:], text)
 	return at
 }
 
-// realPlace corrects the position of unquoted text by searching for its first word. The library
-// counts trailing spaces as if they preceded the text, and may report multi-line text at its last
-// line.
-func (c converter) realPlace(at place, text string) place {
+// correctPosition corrects the position of unquoted text by searching for its first word. The
+// library counts trailing spaces as if they preceded the text, and may report multi-line text at
+// its last line.
+func (c converter) correctPosition(at Position, text string) Position {
 	words := strings.Fields(unmask(text))
-	line := c.src.lines[at.line-1]
-	if len(words) == 0 || strings.HasPrefix(string(line[at.column-1:min(len(line), at.column-1+len(words[0]))]), words[0]) {
+	line := c.src.Lines[at.Line-1]
+	if len(words) == 0 || strings.HasPrefix(string(line[at.Column-1:min(len(line), at.Column-1+len(words[0]))]), words[0]) {
 		return at
 	}
-	rest := string(line[at.column-1:])
-	end := min(len(line), at.column-1+utf8.RuneCountInString(words[0]))
-	for i := at.line; i > 0; i-- {
-		before := string(c.src.lines[i-1][:end])
+	rest := string(line[at.Column-1:])
+	end := min(len(line), at.Column-1+utf8.RuneCountInString(words[0]))
+	for i := at.Line; i > 0; i-- {
+		before := string(c.src.Lines[i-1][:end])
 		if start := strings.LastIndex(before, words[0]); start >= 0 {
-			at.line, at.column = i, utf8.RuneCountInString(before[:start])+1
+			at.Line, at.Column = i, utf8.RuneCountInString(before[:start])+1
 			return at
 		}
-		if start := strings.Index(rest, words[0]); i == at.line && start >= 0 {
-			at.column += utf8.RuneCountInString(rest[:start])
+		if start := strings.Index(rest, words[0]); i == at.Line && start >= 0 {
+			at.Column += utf8.RuneCountInString(rest[:start])
 			return at
 		}
 		if i > 1 {
-			end = len(c.src.lines[i-2])
+			end = len(c.src.Lines[i-2])
 		}
 	}
 	return at
@@ -264,9 +263,9 @@ func tokenWidth(rest []rune, text string) int {
 	return width
 }
 
-// syntaxFaults maps the YAML library's error messages to clearer ones. Messages that are not listed
+// syntaxErrors maps the YAML library's error messages to clearer ones. Messages that are not listed
 // are passed through.
-var syntaxFaults = map[string]problem{
+var syntaxErrors = map[string]Problem{
 	"non-map value is specified":                         {`want "key: value" here`, "a colon needs a space after it"},
 	"sequence end token ']' not found":                   {"this [ is never closed", ""},
 	"could not find flow mapping end token '}'":          {"this { is never closed", ""},
@@ -286,57 +285,57 @@ var syntaxFaults = map[string]problem{
 	"unexpected scalar value type":                                 {"want a value here", ""},
 }
 
-// syntaxFault converts the library's error to a problem with a position.
-func syntaxFault(src *source, err error) (place, problem) {
+// syntaxError converts the library's error to a problem with a position.
+func syntaxError(src *Source, err error) (Position, Problem) {
 	c := converter{src: src}
 	var syntax yaml.Error
 	if !errors.As(err, &syntax) || syntax.GetToken() == nil {
-		return place{file: src.name}, problem{message: "invalid YAML: " + unmask(err.Error())}
+		return Position{File: src.Name}, Problem{Message: "invalid YAML: " + unmask(err.Error())}
 	}
 	message := unmask(syntax.GetMessage())
-	at := c.place(syntax.GetToken(), "")
-	p, known := syntaxFaults[message]
+	at := c.position(syntax.GetToken(), "")
+	p, known := syntaxErrors[message]
 	switch {
 	case message == "mapping value is not allowed in this context":
 		at, p = c.secondColon(at)
 	case message == "',' or ']' must be specified", message == "',' or '}' must be specified":
 		p = c.notClosed(at)
-	case fencePattern.MatchString(string(src.lines[at.line-1])):
-		p = problem{"got a Markdown code fence", "remove everything that is not part of the configuration"}
+	case fencePattern.MatchString(string(src.Lines[at.Line-1])):
+		p = Problem{"got a Markdown code fence", "remove everything that is not part of the configuration"}
 	case strings.HasPrefix(message, "found invalid tag character"):
-		p = problem{"got a tag (!), which is not supported", "text that begins with ! needs quotes"}
+		p = Problem{"got a tag (!), which is not supported", "text that begins with ! needs quotes"}
 	case strings.HasSuffix(message, "is a reserved character"):
-		p = problem{message: fmt.Sprintf("a value cannot begin with %s", string(src.lines[at.line-1][at.column-1:][:1])),
-			hint: "put it in quotes"}
+		p = Problem{Message: fmt.Sprintf("a value cannot begin with %s", string(src.Lines[at.Line-1][at.Column-1:][:1])),
+			Hint: "put it in quotes"}
 	case strings.HasPrefix(message, "found unknown escape character"):
-		p = problem{message: "got " + strings.TrimPrefix(message, "found "),
-			hint: `in double quotes write \\ for a backslash, or use single quotes`}
+		p = Problem{Message: "got " + strings.TrimPrefix(message, "found "),
+			Hint: `in double quotes write \\ for a backslash, or use single quotes`}
 	case !known:
-		p = problem{message: "invalid YAML: " + message}
+		p = Problem{Message: "invalid YAML: " + message}
 	}
-	switch line := string(src.lines[at.line-1]); {
-	case p.hint != "":
+	switch line := string(src.Lines[at.Line-1]); {
+	case p.Hint != "":
 	case strings.Contains(line, "${") && !referencePattern.MatchString(line):
-		p.hint = "the reference ${ in this line is not closed"
+		p.Hint = "the reference ${ in this line is not closed"
 	}
-	if i, strange := strangeSign(src.lines[at.line-1]); strange.message != "" {
-		at.column, at.width, p = i+1, 1, strange
+	if i, fullWidth := findFullWidth(src.Lines[at.Line-1]); fullWidth.Message != "" {
+		at.Column, at.Width, p = i+1, 1, fullWidth
 	}
 	// The parser stops at the first error, so this is the only one that the user sees.
-	p.hint = strings.TrimPrefix(p.hint+"; nothing else could be checked", "; ")
+	p.Hint = strings.TrimPrefix(p.Hint+"; nothing else could be checked", "; ")
 	return at, p
 }
 
 // notClosed explains a position inside [ ] or { } where a comma or a closing bracket is expected.
-func (c converter) notClosed(at place) problem {
+func (c converter) notClosed(at Position) Problem {
 	type bracket struct {
 		r    rune
 		line int
 	}
 	var open []bracket
-	for i, line := range c.src.lines[:at.line] {
-		if i == at.line-1 {
-			line = line[:at.column-1]
+	for i, line := range c.src.Lines[:at.Line] {
+		if i == at.Line-1 {
+			line = line[:at.Column-1]
 		}
 		for j, r := range line {
 			if r == '#' && (j == 0 || line[j-1] == ' ') {
@@ -352,31 +351,31 @@ func (c converter) notClosed(at place) problem {
 		}
 	}
 	if len(open) == 0 {
-		return problem{"a bracket is not closed, or a comma is missing before this", ""}
+		return Problem{"a bracket is not closed, or a comma is missing before this", ""}
 	}
 	last := open[len(open)-1]
-	return problem{fmt.Sprintf("the %c on line %d is not closed, or a comma is missing before this", last.r, last.line), ""}
+	return Problem{fmt.Sprintf("the %c on line %d is not closed, or a comma is missing before this", last.r, last.line), ""}
 }
 
 // secondColon explains a value that contains ": ", either on its own line or on the next line,
 // which continues the value if it is indented deeper. The library reports only the value's
 // position.
-func (c converter) secondColon(at place) (place, problem) {
-	line := c.src.lines[at.line-1]
-	value := string(line[at.column-1:])
+func (c converter) secondColon(at Position) (Position, Problem) {
+	line := c.src.Lines[at.Line-1]
+	value := string(line[at.Column-1:])
 	if i := strings.Index(value, ": "); i >= 0 || strings.HasSuffix(value, ":") {
 		if i < 0 {
 			i = len(value) - 1
 		}
-		at.column += utf8.RuneCountInString(value[:i])
-		return at, problem{message: "got a second colon on one line", hint: "put the value in quotes, or the second key on its own line"}
+		at.Column += utf8.RuneCountInString(value[:i])
+		return at, Problem{Message: "got a second colon on one line", Hint: "put the value in quotes, or the second key on its own line"}
 	}
-	for i := at.line; i < len(c.src.lines); i++ {
-		text := string(c.src.lines[i])
+	for i := at.Line; i < len(c.src.Lines); i++ {
+		text := string(c.src.Lines[i])
 		if trimmed := strings.TrimLeft(text, " "); trimmed != "" && trimmed[0] != '#' {
-			at.line, at.column = i+1, len(text)-len(trimmed)+1
-			return at, syntaxFaults["value is not allowed in this context. map key-value is pre-defined"]
+			at.Line, at.Column = i+1, len(text)-len(trimmed)+1
+			return at, syntaxErrors["value is not allowed in this context. map key-value is pre-defined"]
 		}
 	}
-	return at, problem{message: "got a colon at the end of a value", hint: "put the value in quotes"}
+	return at, Problem{Message: "got a colon at the end of a value", Hint: "put the value in quotes"}
 }

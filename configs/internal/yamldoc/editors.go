@@ -1,4 +1,4 @@
-package configs
+package yamldoc
 
 // Handling of encodings, code fences, whitespace and quotes in copied files.
 
@@ -17,9 +17,9 @@ import (
 // file is read like a clean one. Characters keep their positions, so that errors show the line that
 // the user sees.
 
-// decodeText decodes a UTF-8 or UTF-16 file, with or without a byte-order mark. Windows PowerShell
+// DecodeText decodes a UTF-8 or UTF-16 file, with or without a byte-order mark. Windows PowerShell
 // writes UTF-16 where other shells write UTF-8.
-func decodeText(data []byte) string {
+func DecodeText(data []byte) string {
 	var order binary.ByteOrder
 	switch {
 	case bytes.HasPrefix(data, []byte("\xff\xfe")):
@@ -61,16 +61,16 @@ func dropFences(lines []string) {
 	}
 }
 
-// isBlank reports whether a character looks like a space.
-func isBlank(r rune) bool {
+// IsSpace reports whether a character looks like a space.
+func IsSpace(r rune) bool {
 	return r == ' ' || r == '\t' || r != '\u2028' && r != '\u2029' && unicode.Is(unicode.Z, r)
 }
 
-// plainBlanks replaces special spaces in the YAML structure with plain ones, such as the
+// normalizeSpaces replaces special spaces in the YAML structure with plain ones, such as the
 // non-breaking spaces in text copied from a web page. It replaces those before and after a line, a
 // comment or a value. Spaces inside a value or in quotes are kept.
-func plainBlanks(line string) string {
-	if !strings.ContainsFunc(line, func(r rune) bool { return r > unicode.MaxASCII && isBlank(r) }) {
+func normalizeSpaces(line string) string {
+	if !strings.ContainsFunc(line, func(r rune) bool { return r > unicode.MaxASCII && IsSpace(r) }) {
 		return line
 	}
 	characters := []rune(line)
@@ -78,7 +78,7 @@ func plainBlanks(line string) string {
 	before := rune(0) // the last non-blank character; 0 at the start of the line
 	for i := 0; i < len(characters); {
 		r := characters[i]
-		if !isBlank(r) {
+		if !IsSpace(r) {
 			switch {
 			case quote != 0 && r == '\\' && quote == '"':
 				i++
@@ -86,17 +86,17 @@ func plainBlanks(line string) string {
 				quote = 0
 			case quote == 0 && (r == '"' || r == '\'') && strings.ContainsRune("\x00:-,[{", before):
 				quote = r
-			case quote == 0 && r == '#' && i > 0 && isBlank(characters[i-1]):
+			case quote == 0 && r == '#' && i > 0 && IsSpace(characters[i-1]):
 				return string(characters)
 			}
-			if before = r; r == '-' && strings.TrimFunc(string(characters[:i]), isBlank) != "" {
+			if before = r; r == '-' && strings.TrimFunc(string(characters[:i]), IsSpace) != "" {
 				before = 'x' // not a list marker
 			}
 			i++
 			continue
 		}
 		end := i
-		for end < len(characters) && isBlank(characters[end]) {
+		for end < len(characters) && IsSpace(characters[end]) {
 			end++
 		}
 		if quote == 0 && (strings.ContainsRune("\x00:-,[{", before) || end == len(characters) ||
@@ -112,21 +112,21 @@ func plainBlanks(line string) string {
 	return string(characters)
 }
 
-// mergePattern matches a git conflict marker.
-var mergePattern = regexp.MustCompile(`^(<<<<<<<|>>>>>>>|\|\|\|\|\|\|\|)( |$)`)
+// conflictMarkerPattern matches a git conflict marker.
+var conflictMarkerPattern = regexp.MustCompile(`^(<<<<<<<|>>>>>>>|\|\|\|\|\|\|\|)( |$)`)
 
-// wideSigns maps the full-width punctuation of Chinese and Japanese keyboards to YAML's.
-var wideSigns = map[rune]string{'：': ":", '，': ",", '［': "[", '］': "]", '｛': "{", '｝': "}", '＃': "#", '＂': `"`, '＇': "'"}
+// fullWidthPunctuation maps the full-width punctuation of Chinese and Japanese keyboards to YAML's.
+var fullWidthPunctuation = map[rune]string{'：': ":", '，': ",", '［': "[", '］': "]", '｛': "{", '｝': "}", '＃': "#", '＂': `"`, '＇': "'"}
 
-// strangeSign explains a syntax error by a character in the line that only resembles YAML
+// findFullWidth explains a syntax error by a character in the line that only resembles YAML
 // punctuation. The problem is zero if there is none.
-func strangeSign(line []rune) (column int, p problem) {
+func findFullWidth(line []rune) (column int, p Problem) {
 	for i, r := range line {
-		if plain := wideSigns[r]; plain != "" {
-			return i, problem{fmt.Sprintf("got %c, want a plain %s", r, plain), fmt.Sprintf("this is the full-width character U+%04X", r)}
+		if plain := fullWidthPunctuation[r]; plain != "" {
+			return i, Problem{fmt.Sprintf("got %c, want a plain %s", r, plain), fmt.Sprintf("this is the full-width character U+%04X", r)}
 		}
 	}
-	return 0, problem{}
+	return 0, Problem{}
 }
 
 const (
@@ -134,19 +134,19 @@ const (
 	closingQuotes = "”“‟’‘‛»›」』"
 )
 
-// checkUnquoted rejects unquoted text that is surrounded by typographic quotes or contains
+// CheckUnquoted rejects unquoted text that is surrounded by typographic quotes or contains
 // invisible characters. Both are almost always accidental.
-func checkUnquoted(text string) error {
+func CheckUnquoted(text string) error {
 	first, size := utf8.DecodeRuneInString(text)
 	last, _ := utf8.DecodeLastRuneInString(text)
 	if len(text) > size && strings.ContainsRune(openingQuotes, first) && strings.ContainsRune(closingQuotes, last) {
 		inner := strings.TrimSuffix(text[size:], string(last))
-		return problem{fmt.Sprintf("got the typographic quotes %c and %c, want plain ones", first, last),
-			fmt.Sprintf("write %s, or %q if these quotes belong to the text", quote(inner), text)}
+		return Problem{fmt.Sprintf("got the typographic quotes %c and %c, want plain ones", first, last),
+			fmt.Sprintf("write %s, or %q if these quotes belong to the text", Quote(inner), text)}
 	}
 	for _, r := range text {
 		if unicode.Is(unicode.Cf, r) && r != '\u200c' && r != '\u200d' { // these two are part of some scripts and emoji
-			return problem{fmt.Sprintf("got the invisible character U+%04X", r),
+			return Problem{fmt.Sprintf("got the invisible character U+%04X", r),
 				"retype the value, or put it in double quotes if the character is intended"}
 		}
 	}

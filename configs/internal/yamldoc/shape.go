@@ -1,6 +1,6 @@
-package configs
+package yamldoc
 
-// Limits on the work that a small file can cause.
+// Limits on the work that a small file can cause in the YAML parser.
 
 import (
 	"fmt"
@@ -9,10 +9,8 @@ import (
 )
 
 const (
-	maxKeys          = maxColumns // per mapping; the YAML parser takes quadratic time
-	maxPathBytes     = 64 << 20   // the YAML parser stores the complete path of each node
-	maxReferredBytes = 64 << 20   // of all references in a Submission, which may repeat one
-	maxFaults        = 100        // that are described; a suggestion compares a name with all others
+	MaxKeys      = 4096     // per mapping; the YAML parser takes quadratic time
+	maxPathBytes = 64 << 20 // the YAML parser stores the complete path of each node
 )
 
 // level is an open list or mapping.
@@ -24,7 +22,7 @@ type level struct {
 }
 
 // checkShape returns the token at which a document becomes too costly to parse, or nil.
-func checkShape(tokens token.Tokens) (*token.Token, problem) {
+func checkShape(tokens token.Tokens) (*token.Token, Problem) {
 	const indexBytes = 8
 	open, paths := []level{{}}, 0
 	top := func() *level { return &open[len(open)-1] }
@@ -54,34 +52,12 @@ func checkShape(tokens token.Tokens) (*token.Token, problem) {
 		}
 		switch paths += top().path; {
 		case len(open) > maxNesting+1:
-			return t, problem{fmt.Sprintf("got lists and mappings nested %d deep, want at most %d", len(open)-1, maxNesting), ""}
-		case top().keys > maxKeys:
-			return t, problem{fmt.Sprintf("got more than %d keys in one mapping", maxKeys), ""}
+			return t, Problem{fmt.Sprintf("got lists and mappings nested %d deep, want at most %d", len(open)-1, maxNesting), ""}
+		case top().keys > MaxKeys:
+			return t, Problem{fmt.Sprintf("got more than %d keys in one mapping", MaxKeys), ""}
 		case paths > maxPathBytes:
-			return t, problem{"got too many values below long keys", ""}
+			return t, Problem{"got too many values below long keys", ""}
 		}
 	}
-	return nil, problem{}
-}
-
-// limitReferences makes references fail once they have yielded maxReferredBytes.
-func (r *reader) limitReferences() {
-	env, readFile, left := r.resolver.env, r.resolver.readFile, maxReferredBytes
-	tooMuch := problem{fmt.Sprintf("the references expand to more than %s", formatSize(maxReferredBytes)), ""}
-	r.resolver.env = func(name string) (string, bool) {
-		text, set := env(name)
-		if left -= len(text); left < 0 {
-			r.fault(place{file: r.src.name}, "", tooMuch)
-			return "", set
-		}
-		return text, set
-	}
-	r.resolver.readFile = func(name string) ([]byte, error) {
-		if left < 0 {
-			return nil, tooMuch
-		}
-		data, err := readFile(name)
-		left -= len(data)
-		return data, err
-	}
+	return nil, Problem{}
 }

@@ -1,12 +1,12 @@
-package configs
+package yamldoc
 
 import (
 	"strings"
 	"testing"
 )
 
-// TestHideSecrets checks the excerpts of lines with and around a password.
-func TestHideSecrets(t *testing.T) {
+// TestRedactLines checks the excerpts of lines with and around a password.
+func TestRedactLines(t *testing.T) {
 	for _, c := range []struct{ file, want string }{
 		{"password: hunter2", "password: ***"},
 		{"  password: 'hunter2, }'  ", "  password: ***  "},
@@ -29,9 +29,9 @@ func TestHideSecrets(t *testing.T) {
 		{"password: $${hunter2}", "password: ***"},
 		{"passport: 1", "passport: 1"},
 	} {
-		src, _, _ := newSource("nyala.yaml", []byte(c.file))
+		src := NewSource("nyala.yaml", []byte(c.file))
 		var got []string
-		for _, line := range src.shown {
+		for _, line := range src.redacted {
 			got = append(got, string(line.text))
 		}
 		if text := strings.Join(got, "\n"); text != c.want {
@@ -58,18 +58,18 @@ func TestExcerpt(t *testing.T) {
 		{"{password: secret, x: y}", 20, 1, "    1 | {password: ***, x: y}\n      |                 ^"},
 		{"{password: secret, x: y}", 12, 6, "    1 | {password: ***, x: y}\n      |            ^~~"},
 		{"a\u202eb", 3, 1, "    1 | a\ufffdb\n      |   ^"},
-		{long, 150, 500, "    1 | …" + strings.Repeat("a", excerptLength) + "…\n      | " + strings.Repeat(" ", 41) + "^" +
+		{long, 150, 500, "    1 | …" + strings.Repeat("a", ExcerptLength) + "…\n      | " + strings.Repeat(" ", 41) + "^" +
 			strings.Repeat("~", 79)},
-		{long, 1, 1, "    1 | " + strings.Repeat("a", excerptLength) + "…\n      | ^"},
-		{long, 301, 1, "    1 | …" + strings.Repeat("a", excerptLength) + "\n      | " + strings.Repeat(" ", 121) + "^"},
+		{long, 1, 1, "    1 | " + strings.Repeat("a", ExcerptLength) + "…\n      | ^"},
+		{long, 301, 1, "    1 | …" + strings.Repeat("a", ExcerptLength) + "\n      | " + strings.Repeat(" ", 121) + "^"},
 	} {
-		src, _, _ := newSource("nyala.yaml", []byte(c.line))
-		if got := src.excerpt(place{line: 1, column: c.column, width: c.width}); got != c.want {
+		src := NewSource("nyala.yaml", []byte(c.line))
+		if got := src.excerpt(Position{Line: 1, Column: c.column, Width: c.width}); got != c.want {
 			t.Errorf("%q at %d: got\n%s\nwant\n%s", c.line, c.column, got, c.want)
 		}
 	}
-	src, _, _ := newSource("nyala.yaml", nil)
-	if got := src.excerpt(place{}); got != "" {
+	src := NewSource("nyala.yaml", nil)
+	if got := src.excerpt(Position{}); got != "" {
 		t.Errorf("no position: got %q", got)
 	}
 }

@@ -1,6 +1,6 @@
-package configs
+package yamldoc
 
-// Configuration errors and their formatting.
+// Errors in a document, and their formatting.
 
 import (
 	"cmp"
@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Fault is one error in a configuration.
+// Fault is one error in a document.
 type Fault struct {
 	File    string // or the flag that set the value, such as "--memory"
 	Line    int    // 1-based; 0 if the error has no position, as for a missing file or a flag
@@ -36,7 +36,7 @@ func (f Fault) Error() string {
 	return b.String()
 }
 
-// Faults are all errors in a configuration, sorted by position. Load and Parse return this type.
+// Faults are all errors in a document, sorted by position.
 type Faults []Fault
 
 // Error formats all errors, followed by their count if there are several.
@@ -62,19 +62,30 @@ func (f Faults) sorted() Faults {
 	return slices.Compact(f)
 }
 
-// problem is an error in a value that has no position yet. The functions that parse values return
+// Problem is an error in a value that has no position yet. The functions that parse values return
 // it.
-type problem struct{ message, hint string }
+type Problem struct{ Message, Hint string }
 
 // Error returns the message and the hint.
-func (p problem) Error() string {
-	if p.hint == "" {
-		return p.message
+func (p Problem) Error() string {
+	if p.Hint == "" {
+		return p.Message
 	}
-	return p.message + "; " + p.hint
+	return p.Message + "; " + p.Hint
 }
 
-// got returns a problem of the form "got X, want Y".
-func got(v value, want string) problem {
-	return problem{message: fmt.Sprintf("got %s, want %s", v, want)}
+// Got returns a problem of the form "got X, want Y".
+func Got(v Value, want string) Problem {
+	return Problem{Message: fmt.Sprintf("got %s, want %s", v, want)}
+}
+
+// Problemf returns a problem with a formatted message.
+func Problemf(format string, args ...any) Problem {
+	return Problem{Message: fmt.Sprintf(format, args...)}
+}
+
+// WithHint returns the problem with a hint.
+func (p Problem) WithHint(hint string) Problem {
+	p.Hint = hint
+	return p
 }

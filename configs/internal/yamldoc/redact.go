@@ -1,4 +1,4 @@
-package configs
+package yamldoc
 
 // Redaction of secrets in errors, including secrets that are misplaced or break the file's syntax.
 
@@ -9,6 +9,9 @@ import (
 	"unicode"
 	"unicode/utf8"
 )
+
+// Redacted replaces a secret in all output.
+const Redacted = "***"
 
 // secretName matches the end of a key that holds a secret, whether it is ours, misspelled, or from
 // another program. It does not match a key that names a file with a secret.
@@ -42,8 +45,8 @@ func loginStart(text string) int {
 	return max(m[2], m[4])
 }
 
-// withoutSecret truncates text at the start of a secret.
-func withoutSecret(text string) string {
+// TruncateSecret truncates text at the start of a secret.
+func TruncateSecret(text string) string {
 	end := len(text)
 	if i := loginStart(text); i >= 0 {
 		end = i
@@ -57,15 +60,15 @@ func withoutSecret(text string) string {
 	if end == len(text) {
 		return text
 	}
-	return text[:end] + hidden
+	return text[:end] + Redacted
 }
 
-// hideSecrets returns the lines with secrets redacted, for use in excerpts. It operates on the
+// redactLines returns the lines with secrets redacted, for use in excerpts. It operates on the
 // text, so that it also works for a file that cannot be parsed, and errs on the side of hiding too
 // much. A value that is only a reference is shown, because its name is needed to fix it. A
 // reference with a default is hidden.
-func hideSecrets(lines [][]rune) []shownLine {
-	shown := make([]shownLine, len(lines))
+func redactLines(lines [][]rune) []redactedLine {
+	shown := make([]redactedLine, len(lines))
 	below := -1    // lines indented deeper than this belong to a secret
 	next := false  // the secret is on the next line
 	inKey := false // the line is in a private key
@@ -73,18 +76,18 @@ func hideSecrets(lines [][]rune) []shownLine {
 	for i, line := range lines {
 		text := string(line)
 		indent := len(text) - len(strings.TrimLeft(text, " "))
-		shown[i] = shownLine{text: line}
+		shown[i] = redactedLine{text: line}
 		switch {
 		case strings.TrimSpace(text) == "":
 		case next || inKey || below >= 0 && indent > below:
-			next, shown[i] = false, hideRange(line, indent, len(line))
+			next, shown[i] = false, redactRange(line, indent, len(line))
 		default:
 			s := findSecrets(text, depth > 0)
 			if below, next = -1, s.next; s.continues {
 				below = indent
 			}
 			if s.from < s.to {
-				shown[i] = hideRange(line, utf8.RuneCountInString(text[:s.from]), utf8.RuneCountInString(text[:s.to]))
+				shown[i] = redactRange(line, utf8.RuneCountInString(text[:s.from]), utf8.RuneCountInString(text[:s.to]))
 			}
 		}
 		inKey = (inKey || privateKeyPattern.MatchString(text)) && !strings.Contains(text, "-----END")
@@ -132,9 +135,9 @@ func secretEnd(text string, flow bool) (end int, continues bool) {
 	if !flow {
 		return len(strings.TrimRight(text, " ")), true
 	}
-	if quote := prefix(text, func(c byte) bool { return c == '"' || c == '\'' }); quote != "" {
+	if strings.HasPrefix(text, `"`) || strings.HasPrefix(text, "'") {
 		// Use the last quote on the line, so that an escaped quote does not end the secret early.
-		if end = strings.LastIndexByte(text, quote[0]); end == 0 {
+		if end = strings.LastIndexByte(text, text[0]); end == 0 {
 			return len(text), true
 		}
 	}
@@ -144,84 +147,69 @@ func secretEnd(text string, flow bool) (end int, continues bool) {
 	return end, end == len(text)
 }
 
-func hideRange(line []rune, from, to int) shownLine {
-	return shownLine{text: slices.Concat(line[:from], []rune(hidden), line[to:]), from: from, to: to}
+func redactRange(line []rune, from, to int) redactedLine {
+	return redactedLine{text: slices.Concat(line[:from], []rune(Redacted), line[to:]), from: from, to: to}
 }
 
-// hide redacts a line from the given column to its end, in all later excerpts.
-func (s *source) hide(line, column int) {
-	if line < 1 || line > len(s.lines) {
+// RedactFrom redacts a line from the given column to its end, in all later excerpts.
+func (s *Source) RedactFrom(line, column int) {
+	if line < 1 || line > len(s.Lines) {
 		return
 	}
-	from := min(column-1, len(s.lines[line-1]))
-	if before := s.shown[line-1]; before.to > 0 {
+	from := min(column-1, len(s.Lines[line-1]))
+	if before := s.redacted[line-1]; before.to > 0 {
 		from = min(from, before.from)
 	}
-	s.shown[line-1] = hideRange(s.lines[line-1], from, len(s.lines[line-1]))
+	s.redacted[line-1] = redactRange(s.Lines[line-1], from, len(s.Lines[line-1]))
 }
 
 // redact removes any part of a secret that a message about a position quotes.
-func (s *source) redact(at place, message string) string {
+func (s *Source) redact(schema *Schema, at Position, message string) string {
 	var words []string // the words of the secret, if the position is inside one
-	if at.line >= 1 && at.line <= len(s.shown) {
-		if line := s.shown[at.line-1]; at.column > line.from && at.column <= line.to {
-			words = strings.FieldsFunc(string(s.lines[at.line-1][line.from:line.to]), isNotInWord)
+	if at.Line >= 1 && at.Line <= len(s.redacted) {
+		if line := s.redacted[at.Line-1]; at.Column > line.from && at.Column <= line.to {
+			words = strings.FieldsFunc(string(s.Lines[at.Line-1][line.from:line.to]), isNotInWord)
 		}
 	}
 	message = quotedPattern.ReplaceAllStringFunc(message, func(quoted string) string {
 		inner := quoted[1 : len(quoted)-1]
-		if len(words) > 0 && !isKey(inner) {
-			return `"` + hidden + `"`
+		if len(words) > 0 && !schema.isKey(inner) {
+			return `"` + Redacted + `"`
 		}
-		return quoted[:1] + withoutSecret(inner) + quoted[:1]
+		return quoted[:1] + TruncateSecret(inner) + quoted[:1]
 	})
 	for _, word := range words {
-		if len(word) > 3 && !isKey(word) {
-			message = regexp.MustCompile(`\b`+word+`\b`).ReplaceAllLiteralString(message, hidden)
+		if len(word) > 3 && !schema.isKey(word) {
+			message = regexp.MustCompile(`\b`+word+`\b`).ReplaceAllLiteralString(message, Redacted)
 		}
 	}
 	if i := loginStart(message); i >= 0 { // a hint may repeat an address without quotes
-		message = message[:i] + hidden + message[strings.LastIndexByte(message, '@'):]
+		message = message[:i] + Redacted + message[strings.LastIndexByte(message, '@'):]
 	}
 	return message
 }
 
 func isNotInWord(r rune) bool { return r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) }
 
-// isKey reports whether some section has a key of this name.
-func isKey(name string) bool {
-	for _, names := range keys {
-		if slices.Contains(names, name) {
-			return true
-		}
-	}
-	return false
-}
-
-// hideUnknown hides the value of an unknown key in a section with credentials, unless the key
+// redactUnknown hides the value of an unknown key in a section with credentials, unless the key
 // resembles one that is not secret.
-func (s *section) hideUnknown(e entry, meant string) {
-	credentials := s.path == "kafka.sasl" || s.path == "kafka.schema_registry" || strings.HasPrefix(s.path, "exports[]") ||
-		s.path == "backups[]"
-	harmless := meant != "" && !secretKeys[join(s.path, meant)] && !holdsSecret(meant) || owner(e.key.text) != ""
-	if credentials && !harmless && e.value.kind <= kindBool && e.value.at.line > 0 && s.src.shown[e.value.at.line-1].to == 0 {
-		s.src.hide(e.value.at.line, e.value.at.column)
+func (s *Section) redactUnknown(e Entry, intended string) {
+	schema, src := s.reader.schema, s.reader.Source
+	harmless := intended != "" && !s.isSecret(intended) && !schema.IsSecretFile(intended) || schema.Owner(e.Key.Text) != ""
+	if schema.HasCredentials(s.Path) && !harmless && e.Value.Kind <= KindBool && e.Value.At.Line > 0 &&
+		src.redacted[e.Value.At.Line-1].to == 0 {
+		src.RedactFrom(e.Value.At.Line, e.Value.At.Column)
 	}
 }
 
-// holdsSecret reports whether a key names a file that holds a secret.
-func holdsSecret(key string) bool {
-	return slices.Contains([]string{"password_file", "key_file", "token_file", "keytab_file", "keystore_file"}, key)
-}
-
-// hideMistakenName returns the error for a secret's file that cannot be read. The file name may be
+// SecretFileError returns the error for a secret's file that cannot be read. The file name may be
 // the secret itself, written under the wrong key.
-func (s *section) hideMistakenName(key string, name setting[string], err error) error {
-	if !holdsSecret(key) || fileNamePattern.MatchString(name.value) && !strings.Contains(s.node(key).text, "${") {
+func (s *Section) SecretFileError(key string, name Setting[string], err error) error {
+	if !s.reader.schema.IsSecretFile(key) || fileNamePattern.MatchString(name.Value) && !strings.Contains(s.Node(key).Text, "${") {
 		return err
 	}
-	if !onlyReference.MatchString(s.node(key).text) || strings.Contains(s.node(key).text, ":-") {
-		s.src.hide(name.at.line, name.at.column)
+	if !onlyReference.MatchString(s.Node(key).Text) || strings.Contains(s.Node(key).Text, ":-") {
+		s.reader.Source.RedactFrom(name.At.Line, name.At.Column)
 	}
-	return problem{quotedPattern.ReplaceAllLiteralString(err.Error(), `"`+hidden+`"`), key + " takes a file name, not the file's content"}
+	return Problem{quotedPattern.ReplaceAllLiteralString(err.Error(), `"`+Redacted+`"`), key + " takes a file name, not the file's content"}
 }

@@ -1,0 +1,70 @@
+package configs
+
+// The YAML reader, with the state that reading a configuration adds to it.
+
+import (
+	"errors"
+	"io/fs"
+	"path/filepath"
+
+	"nyala/configs/internal/yamldoc"
+)
+
+// reader holds the state for reading a file.
+type reader struct {
+	*yamldoc.Reader
+	decoding  *DecodingChecks // nil skips these checks
+	onlyKafka bool
+	forClient bool
+	onWarning func(Fault)         // nil discards warnings
+	templates map[string]template // as in Config
+	creators  []Connector         // likewise
+	submitted bool                // the text is a Submission, and the other sections are in the node's file
+	hasKafka  bool                // the file has a kafka section, valid or not
+
+	defaultMemory int64 // set by MemoryLimit; 0 means defaultMemoryBytes
+
+	hasRegistry bool // the file has kafka.schema_registry, valid or not
+	onDisk      bool // set by Load
+}
+
+// newReader returns a reader that resolves file names relative to the source's directory.
+func newReader(src *yamldoc.Source, env func(string) (string, bool), readFile func(string) ([]byte, error)) *reader {
+	if env == nil {
+		env = func(string) (string, bool) { return "", false }
+	}
+	if readFile == nil {
+		readFile = func(string) ([]byte, error) { return nil, fs.ErrNotExist }
+	}
+	readRelative := func(written string) ([]byte, error) {
+		name := written
+		if !filepath.IsAbs(name) {
+			name = filepath.Join(filepath.Dir(src.Name), name)
+		}
+		data, err := readFile(name)
+		expanded, expandErr := expandPath(written, env)
+		if errors.Is(err, fs.ErrNotExist) && expandErr == nil && expanded != written {
+			return readFile(expanded)
+		}
+		return data, err
+	}
+	return &reader{Reader: yamldoc.NewReader(src, fileSchema, yamldoc.Resolver{Env: env, ReadFile: readRelative})}
+}
+
+// warn reports a warning about a setting that is valid but may be unintended.
+func (r *reader) warn(at yamldoc.Position, object string, p yamldoc.Problem) {
+	if r.onWarning != nil && at.File != storedName {
+		r.onWarning(r.Describe(at, object, p))
+	}
+}
+
+// section is a mapping in the file, with the reader that it belongs to.
+type section struct {
+	*reader
+	*yamldoc.Section
+}
+
+// section reads the keys of a mapping. path is as in keys, and label names it in messages.
+func (r *reader) section(n *yamldoc.Node, path, label string, at yamldoc.Position) *section {
+	return &section{r, r.ReadSection(n, path, label, at)}
+}
