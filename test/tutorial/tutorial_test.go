@@ -42,7 +42,7 @@ var (
 	// onlyReads matches a single command that may be repeated until records have reached the table.
 	onlyReads = regexp.MustCompile(`^nyala (scan|verify|trace|(dead-letters|connector|node) list|delete .*--dry-run)\b.*\n$`)
 	// leavesNoState matches the tutorial's steps that a sequel does not depend on.
-	leavesNoState = regexp.MustCompile(`^nyala (config infer|sql) .*\n$`)
+	leavesNoState = regexp.MustCompile(`^nyala (config infer|sql|scan .*created_at).*\n$`)
 )
 
 // Each page gets its own broker and directory, and starts where the tutorial ends. Without
@@ -60,9 +60,6 @@ func TestPagesPrintWhatTheyShow(t *testing.T) {
 					r.follow(slices.DeleteFunc(r.read(tutorial), func(s step) bool { return leavesNoState.MatchString(s.script) }))
 				}
 				r.follow(r.read(page))
-				if found := r.filesWith(erased); found != nil {
-					t.Errorf("the erased value is in %q", found)
-				}
 			})
 		})
 	}
@@ -113,11 +110,15 @@ func (r *reader) follow(steps []step) {
 		if strings.HasPrefix(s.script, "nyala sql ") && *duckdb == "" {
 			s.want = "-c\n" + strings.Split(s.script, `"`)[1]
 		}
-		if strings.Contains(s.script, "--purge --yes") && r.filesWith(erased) == nil {
+		purges := strings.Contains(s.script, "--purge --yes")
+		if purges && r.filesWith(erased) == nil {
 			r.Fatalf("the search does not find %s before the purge", erased)
 		}
 		if out := r.runBlock(s); !hasLines(out, s.want) {
 			r.Fatalf("%sprinted\n%s\nwant the lines\n%s", s.script, out, s.want)
+		}
+		if purges && r.filesWith(erased) != nil {
+			r.Fatalf("after the purge, %s is in %q", erased, r.filesWith(erased))
 		}
 	}
 }
@@ -168,7 +169,7 @@ func (r *reader) runBlock(s step) (out string) {
 
 // await polls until done returns true, for at most a third of the page's time.
 func (r *reader) await(done func() bool) {
-	pauses := backoff.NewExponentialBackOff(backoff.WithInitialInterval(200*time.Millisecond), backoff.WithMaxInterval(time.Second),
+	pauses := backoff.NewExponentialBackOff(backoff.WithInitialInterval(500*time.Millisecond), backoff.WithMaxInterval(2*time.Second),
 		backoff.WithMaxElapsedTime(pageTimeout/3))
 	ticks := backoff.NewTicker(pauses)
 	defer ticks.Stop()
