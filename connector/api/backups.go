@@ -18,6 +18,9 @@ type BackupSchedule struct {
 	// AgeSeconds is the age of Last or, if there is none, how long the node has been trying.
 	AgeSeconds     float64 `json:"age_seconds"`
 	FailingSeconds float64 `json:"failing_seconds,omitempty"`
+	// None means that the node has listed the destination, and found no backup of this cluster. With
+	// neither None nor Last, it is not known whether there is one.
+	None bool `json:"none,omitempty"`
 }
 
 // Backup describes a complete backup.

@@ -1,6 +1,7 @@
 package backup_test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -114,6 +115,31 @@ func TestScheduledBackupsExpire(t *testing.T) {
 		c.ReplaceCluster(1)
 		c.Restore(api.RestoreRequest{})
 		c.Await("n1", 100)
+	})
+}
+
+func TestStatusTellsNoBackupFromAnUnknownOne(t *testing.T) {
+	var repair func()
+	clustertest.WithBackups(t, 3, func(c *clustertest.Cluster) {
+		c.Config.Backups = []configs.Backup{{To: clustertest.Vault, Every: time.Hour, Keep: time.Hour, Node: "n2"}}
+		repair = c.Shared.Add(vfs.Rule{Op: vfs.OpCreate, Err: errors.New("denied")})
+	}, func(c *clustertest.Cluster) {
+		await := func(state string, last, none bool) {
+			c.AwaitThat(fmt.Sprintf("the backup is %s, with last %t and none %t", state, last, none), func() bool {
+				b := c.Nodes["n1"].Cluster.Status(c.T.Context()).Backups[0]
+				return b.State == state && (b.Last != "") == last && b.None == none
+			})
+		}
+		await(api.ExportFailed, false, true)
+		repair()
+		await(api.ExportWaiting, true, false)
+		c.Stop("n2")
+		await(api.ExportUnassigned, false, false)
+		repair = c.Shared.Add(vfs.Rule{Op: vfs.OpList, Err: errors.New("denied")})
+		c.Start("n2")
+		await(api.ExportFailed, false, false)
+		repair()
+		await(api.ExportWaiting, true, false)
 	})
 }
 

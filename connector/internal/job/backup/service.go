@@ -191,11 +191,12 @@ func (s *Service) Status() (all []api.BackupSchedule) {
 		if !mine {
 			continue
 		}
-		last := s.note(b.To, func(*listing) {}).last
+		seen := s.note(b.To, func(*listing) {})
 		out := api.BackupSchedule{To: b.To, EverySeconds: b.Every.Seconds(), Node: s.System.Self.Node, State: api.ExportWaiting,
-			Last: string(last), AgeSeconds: time.Since(j.Since).Seconds()}
-		if last != "" {
-			out.AgeSeconds = max(0, s.Now().Sub(last.Time()).Seconds())
+			Last: string(seen.last), AgeSeconds: time.Since(j.Since).Seconds()}
+		out.None = seen.last == "" && !seen.at.Before(j.Since) // another node may have written since an earlier listing
+		if seen.last != "" {
+			out.AgeSeconds = max(0, s.Now().Sub(seen.last.Time()).Seconds())
 		}
 		if j.Err != nil {
 			out.State, out.FailingSeconds = api.ExportFailed, time.Since(j.Failing).Seconds()
