@@ -16,6 +16,16 @@ type Overview struct {
 	Readable   []string  `json:"readable"` // the tables whose rows the client may read
 }
 
+// Session is who the client is, and what it may read: GET /api/v1/session. Unlike Overview, it needs no
+// right, and says nothing about the cluster.
+type Session struct {
+	Time     time.Time `json:"time"`           // the node's timestamp
+	Secured  bool      `json:"secured"`        // the node has an access section
+	User     string    `json:"user,omitempty"` // the token's name
+	Monitor  bool      `json:"monitor"`        // the client has the right monitor
+	Readable []string  `json:"readable"`       // the tables whose rows the client may read
+}
+
 // TabletSummary is an element of GET /api/v1/tablets.
 type TabletSummary struct {
 	ID     string `json:"id"`

@@ -38,14 +38,21 @@ func Allows(ctx context.Context, right string) bool {
 	return s == nil || !s.guard.Enforces() || s.has(right)
 }
 
-// CheckRead returns an error unless the client of a request may read a table.
-func CheckRead(ctx context.Context, table string) error {
+// CheckRight returns an error unless the client of a request has a right.
+func CheckRight(ctx context.Context, right string) error {
 	s := sessionOf(ctx)
 	if s == nil {
 		return nil
 	}
-	s.table = table
-	return s.enforce(s.require("read:" + table))
+	return s.enforce(s.require(right))
+}
+
+// CheckRead returns an error unless the client of a request may read a table.
+func CheckRead(ctx context.Context, table string) error {
+	if s := sessionOf(ctx); s != nil {
+		s.table = table
+	}
+	return CheckRight(ctx, "read:"+table)
 }
 
 // CheckObject is CheckRead for a request with S3 keys, which must be those of the table. name is ""

@@ -95,11 +95,13 @@ var routeRights = map[string]string{
 	"GET /health": "all", "GET /ready": "all", "GET /login": "all", "POST /login": "all", "POST /logout": "all", "/": "all",
 	"GET /console/{file...}": "all", "GET /openapi.json": "all",
 
-	"GET /api/v1/tables": "tokens", "GET /api/v1/clock": "tokens", "/iceberg/": "tokens",
+	"GET /api/v1/tables": "tokens", "GET /api/v1/clock": "tokens", "GET /api/v1/session": "tokens", "/iceberg/": "tokens",
 	"GET /iceberg/v1/config": "tokens", "GET /iceberg/v1/namespaces": "tokens", "GET /iceberg/v1/namespaces/main": "tokens",
 	"GET /iceberg/v1/namespaces/main/tables": "tokens",
 
-	"GET /{$}": "monitor", "GET /metrics": "monitor", "GET /api/v1/status": "monitor", "GET /api/v1/nodes": "monitor",
+	"GET /{$}": "monitor read letters",
+
+	"GET /metrics": "monitor", "GET /api/v1/status": "monitor", "GET /api/v1/nodes": "monitor",
 	"GET /api/v1/offsets": "monitor", "GET /api/v1/tablets/{tablet}": "monitor", "GET /api/v1/connectors": "monitor",
 	"GET /api/v1/jobs":     "monitor",
 	"GET /api/v1/overview": "monitor", "GET /api/v1/history": "monitor", "GET /api/v1/events": "monitor", "GET /api/v1/tablets": "monitor",
@@ -236,7 +238,7 @@ func TestBrowserLogin(t *testing.T) {
 		}
 		request(c, "", "GET /", html).want(303, "/login")
 		request(c, "", "POST /login token=wrong", form).want(401, "Access denied")
-		request(c, "", "GET /", html, logIn(newToken(c, "reader", time.Time{}, "read:events"))).want(403, "lacks the right monitor")
+		request(c, "", "GET /", html, logIn(newToken(c, "writer", time.Time{}, "write:events"))).want(403, "lacks the right monitor")
 		cookie := logIn(newToken(c, "ops", time.Time{}, "admin"))
 		request(c, "", "GET /", html, cookie).want(200, "Logged in as ops")
 		request(c, "", "POST /api/v1/nodes/n1/drain", cookie, withHeader("Sec-Fetch-Site", "same-site")).want(403, "from_browser")
@@ -246,6 +248,32 @@ func TestBrowserLogin(t *testing.T) {
 		revoke(c, "ops")
 		request(c, newToken(c, "ops", time.Time{}, "admin"), "GET /").want(200, "")
 		request(c, "", "GET /", cookie).want(401, "revoked")
+	})
+}
+
+func TestConsoleShowsAReaderOnlyItsTables(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := securedCluster(t, 1)
+		c.Nodes["n1"].Faults.Set("a part", errors.New("it is broken"))
+		request(c, c.Security.Admin, "GET /").want(200, "it is broken").want(200, "n1").want(200, c.Config.Cluster.Name+": not healthy")
+		token := newToken(c, "reader", time.Time{}, "read:events")
+		login := request(c, "", "POST /login token="+token, withHeader("Content-Type", "application/x-www-form-urlencoded")).want(303, "")
+		cookie := func(r *http.Request) { r.AddCookie(login.Cookies()[0]) }
+		for path, part := range map[string]string{
+			"/": "Logged in as reader", "/api/v1/session": `"monitor": false`, "/api/v1/tables": `"rows": 100`,
+			"/api/v1/tables/events": "primary_key", "/api/v1/tables/events/rows?group_by=text&aggregate=count": "event 99",
+		} {
+			got := request(c, "", "GET "+path, cookie).want(200, part).want(200, "event").text
+			for _, hidden := range []string{"it is broken", "healthy", "n1", "connector", "nyala.", c.Config.Cluster.Name} {
+				if strings.Contains(got, hidden) {
+					t.Errorf("%s shows %q: %s", path, hidden, got)
+				}
+			}
+		}
+		for _, path := range []string{"overview", "history", "tablets?table=events", "trace?record=app:0:0", "tables/nyala.gaps/rows"} {
+			request(c, "", "GET /api/v1/"+path, cookie).want(403, "reader lacks the right")
+		}
+		request(c, newToken(c, "writer", time.Time{}, "write:events"), "GET /api/v1/session").want(200, `"readable": []`)
 	})
 }
 

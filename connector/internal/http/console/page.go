@@ -43,6 +43,11 @@ func WritePage(w http.ResponseWriter, o api.Overview) error {
 	return render(w, http.StatusOK, "page.html", o)
 }
 
+// WriteReaderPage responds with the console, for a client that may not see the cluster's health.
+func WriteReaderPage(w http.ResponseWriter, s api.Session) error {
+	return render(w, http.StatusOK, "reader.html", s)
+}
+
 // WriteLogin responds with the login form. user and failure may be empty.
 func WriteLogin(w http.ResponseWriter, status int, user, failure string) error {
 	return render(w, status, "login", struct{ User, Failure string }{user, failure})

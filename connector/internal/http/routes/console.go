@@ -12,8 +12,32 @@ import (
 	"nyala/connector/web"
 )
 
+// getPage rejects a client to which the console would show nothing.
 func (s *Routes) getPage(w http.ResponseWriter, r *http.Request) error {
+	if who := s.session(r); !who.Monitor && len(who.Readable) > 0 {
+		return console.WriteReaderPage(w, who)
+	}
+	if err := access.CheckRight(r.Context(), "monitor"); err != nil {
+		s.fail(w, r, err)
+		return nil
+	}
 	return console.WritePage(w, s.overview(r))
+}
+
+func (s *Routes) getSession(w http.ResponseWriter, r *http.Request) error {
+	return web.WriteJSON(w, s.session(r))
+}
+
+func (s *Routes) session(r *http.Request) api.Session {
+	ctx := r.Context()
+	out := api.Session{Time: s.History.Now().UTC().Truncate(time.Millisecond), Secured: s.Guard != nil, User: access.Name(ctx),
+		Monitor: access.Allows(ctx, "monitor"), Readable: []string{}}
+	for _, t := range s.catalog.Snapshot().Tables {
+		if access.Allows(ctx, "read:"+t.Name) {
+			out.Readable = append(out.Readable, t.Name)
+		}
+	}
+	return out
 }
 
 func (s *Routes) getOverview(w http.ResponseWriter, r *http.Request) error {
@@ -22,19 +46,12 @@ func (s *Routes) getOverview(w http.ResponseWriter, r *http.Request) error {
 
 // overview omits the tablets, which make up megabytes of a large cluster's status.
 func (s *Routes) overview(r *http.Request) api.Overview {
-	ctx := r.Context()
-	out := api.Overview{
-		Status: s.Cluster.Status(ctx), Node: s.self.Node, Time: s.History.Now().UTC().Truncate(time.Millisecond), Secured: s.Guard != nil,
-		User: access.Name(ctx), Admin: access.Allows(ctx, "admin"), Readable: []string{},
-	}
+	out := api.Overview{Status: s.Cluster.Status(r.Context()), Node: s.self.Node, Admin: access.Allows(r.Context(), "admin")}
+	who := s.session(r) // after the status, so that it has the same tables or newer ones
+	out.Time, out.Secured, out.User, out.Readable = who.Time, who.Secured, who.User, who.Readable
 	for _, t := range out.Tablets {
 		if t.Leader == "" && !t.Asleep {
 			out.Leaderless++
-		}
-	}
-	for _, t := range out.Tables {
-		if access.Allows(ctx, "read:"+t.Name) {
-			out.Readable = append(out.Readable, t.Name)
 		}
 	}
 	out.Tablets = []api.Tablet{}

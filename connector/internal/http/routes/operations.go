@@ -73,6 +73,7 @@ var operations = map[string]openapi.Operation{
 
 	"GET /api/v1/status":   {ID: "getStatus", Summary: "The health of the cluster, with reasons", Out: api.Status{}, Lenient: true},
 	"GET /api/v1/overview": {ID: "getOverview", Summary: "The status without tablets, and the client's rights", Out: api.Overview{}},
+	"GET /api/v1/session":  {ID: "getSession", Summary: "The client's name, and the tables that it may read", Out: api.Session{}},
 	"GET /api/v1/events":   {ID: "getEvents", Summary: "Recent events, newest first", Out: api.Events{}},
 	"GET /api/v1/history": {ID: "getHistory", Summary: "The samples of the last hour", Out: api.History{},
 		Query: list{optional("since", count, "Only later samples, in seconds since 1970.")}},

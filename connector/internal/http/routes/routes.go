@@ -198,7 +198,7 @@ func (s *Routes) Patterns() (all []string) {
 func (s *Routes) table() []entry {
 	return append([]entry{
 		{users, access.Probe, "GET /health", getHealth},
-		{users, access.Monitor, "GET /{$}", s.getPage},
+		{users, access.User, "GET /{$}", polled(s.getPage)},
 		{users, access.Public, "GET /console/{file...}", console.ServeFile},
 		{users, access.Probe, "GET /ready", s.getReady},
 		{users, access.Public, "GET /openapi.json", s.serveDocument()},
@@ -211,6 +211,7 @@ func (s *Routes) table() []entry {
 		{users, access.Admin, "GET /debug/config", s.getConfig},
 		{users, access.Monitor, "GET /api/v1/status", s.getStatus},
 		{users, access.Monitor, "GET /api/v1/nodes", s.getNodes},
+		{users, access.User, "GET /api/v1/session", polled(s.getSession)},
 		{users, access.Monitor, "GET /api/v1/overview", s.getOverview},
 		{users, access.Monitor, "GET /api/v1/history", atMost(historiesMax, "requests for the history", s.History.ServeHistory)},
 		{users, access.Monitor, "GET /api/v1/events", atMost(historiesMax, "requests for events", s.History.ServeEvents)},
