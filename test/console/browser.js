@@ -61,7 +61,7 @@ export class Window {
       await this.page.goto(`${this.origin}/login`);
       await this.page.getByLabel("Token").fill(token);
       await Promise.all([this.page.waitForEvent("load"), this.page.keyboard.press("Enter")]);
-      assert.equal(this.page.url(), `${this.origin}/`);
+      assert.equal(new URL(this.page.url()).pathname, "/");
     });
   }
 
@@ -94,6 +94,15 @@ export class Window {
 
   press(name, scope = "main") {
     return this.page.locator(scope).getByRole("button", { name, exact: true }).click();
+  }
+
+  /** Opens the time picker, and chooses a preset, or else two times. */
+  async pick(from, to) {
+    await this.page.locator(".picker summary").click();
+    if (to === undefined) return this.follow(from, ".picker");
+    await this.page.getByLabel("From (UTC)").fill(from);
+    await this.page.getByLabel("To (UTC)").fill(to);
+    await this.page.keyboard.press("Enter");
   }
 
   /** Opens an action's dialog, and confirms it. */

@@ -52,6 +52,8 @@ connectors:
   - {name: orders, edition: 2, topics: [orders], table: orders, fields: {amount: amount}}
 exports:
   - {table: orders, to: '%s', every: 1d}
+backups:
+  - {to: '%s', every: 1d}
 `
 
 // wideTable has 5,000 tablets: the current range and 99 after it, with 50 buckets each.
@@ -79,7 +81,7 @@ func TestConsole(t *testing.T) {
 	s.binary, err = acceptance.Build(t.TempDir())
 	s.check(err)
 	s.startKafka()
-	s.check(s.start("tracking", 3, fmt.Sprintf(tables, broker.ColumnsYAML(broker.EventColumns()), t.TempDir())))
+	s.check(s.start("tracking", 3, fmt.Sprintf(tables, broker.ColumnsYAML(broker.EventColumns()), t.TempDir(), t.TempDir())))
 	control := httptest.NewServer(s)
 	defer control.Close()
 

@@ -14,6 +14,7 @@ const tokens = {
   monitor: await newToken("watcher", "monitor"),
   analyst: await newToken("analyst", "monitor", "read:orders"),
   reader: await newToken("reader", "read:orders"),
+  writer: await newToken("writer", "write:orders"),
 };
 const nyala = async (...args) => (await control({ Nyala: args, Token: tokens.ops })).output;
 
@@ -67,6 +68,61 @@ test("rows keep their text and all their digits", async () => {
   assert.equal(await page.getByLabel("Where").inputValue(), "nte = 'x'");
 });
 
+test("a period selects rows, and stays in the URL", async () => {
+  const ids = async () => (await w.cells(".rows tbody tr")).map((row) => row[0]);
+  await w.go("rows/orders", "No rows match in the last hour");
+  await w.pick("2020-01-01", "2020-01-03 00:00");
+  await w.see("2 rows", /--where .* < .*2020-01-03T00:00:00Z/);
+  await page.reload();
+  await w.see("2 rows", "2020-01-01 to 2020-01-03 00:00");
+  assert.deepEqual(await ids(), ["-9007199254740993", "1"]);
+  await page.getByLabel("Where").fill("id > 0");
+  await page.keyboard.press("Enter");
+  await w.see("1 row ");
+  assert.deepEqual(await ids(), ["1"]);
+  await page.locator(".picker summary").click();
+  await w.inspect("picker");
+  await page.keyboard.press("Escape");
+  await w.pick(html, "");
+  await w.seeIn("main .notice.bad", `"${html}" is not a time`);
+  await w.pick("All time");
+  await w.see("3 rows");
+  assert.equal(await page.locator(".picker[open]").count(), 0);
+});
+
+test("rows are grouped", async () => {
+  const run = async (keys, terms, ...texts) => {
+    await page.getByLabel("Group by").fill(keys);
+    await page.getByLabel("Aggregate").fill(terms);
+    await page.keyboard.press("Enter");
+    await w.see(...texts);
+    return w.cells(".rows tbody tr");
+  };
+  await w.go("rows/orders?period=All time", "4 rows");
+  const notes = await run("note", "", "4 groups", "--group-by note --aggregate count");
+  assert.deepEqual(notes.flat(), ["empty", "1", html, "1", "=1+1 \\u202eright", "1", "null", "1"]);
+  assert.deepEqual(await run("", "count, sum(amount)", "1 group "), [["4", "123456789012345678901234567890123456.70"]]);
+  await run("nte", "", /nte.*On the command line/);
+  await w.seeIn("main .notice.bad", "nte");
+  await run("bucket(placed,1d)", "last(id,placed), count", "4 groups");
+  await w.follow("Largest last(id,placed) first");
+  await w.seeIn(".rows tbody", /^ ?2020-01-03\S+ 9223372036854775807 1 2020-01-01\S+ 1 1 2020-01-02\S+ -9007199254740993 1 null null 1/);
+  const [download] = await Promise.all([page.waitForEvent("download"), w.follow("Download CSV")]);
+  assert.match(readFileSync(await download.path(), "utf8"), /^2020-01-01T00:00:00Z,1,1\r?$/m);
+
+  await w.go("rows/events?group_by=event_id", /1–100 of/);
+  await w.go("rows/events?group_by=tenant&aggregate=count,max(event_time)&order=largest", "max(event_time)");
+  await w.inspect("rows-groups");
+  const at = /as of (\S+)/.exec(await w.see())[1];
+  const want = await nyala("scan", "events", "--at", at, "--group-by", "tenant", "--aggregate", "count,max(event_time)", "--format", "csv");
+  const largest = want
+    .split("\n")
+    .slice(1)
+    .map((line) => line.split(","))
+    .sort((a, b) => b[1] - a[1]);
+  assert.deepEqual(await w.cells(".rows tbody tr"), largest.slice(0, 100));
+});
+
 test("unknown addresses are errors, and stay text", async () => {
   for (const screen of ["connectors", "tables", "rows", "tablets"]) await w.go(`${screen}/${encodeURIComponent(html)}`, "Not found", html);
   await w.go("tables/%zz", "Not found");
@@ -95,7 +151,7 @@ test("a table and its tablets", async () => {
 });
 
 test("a healthy cluster", async () => {
-  await w.go("", "tracking is healthy", "3 of 3 up", "All available and replicated");
+  await w.go("", "tracking is healthy", "3 of 3 up", "All available and replicated", /Last backup [1-9]\d* (s|min) ago Due every 24 h/);
   await w.seeIn("[data-key=app-events]", /Records [1-9][\d.]+\/s/, /Freshness [\d.]+ m?s/);
   assert.equal(await page.title(), "Healthy · tracking · Nyala");
   await w.inspect("overview");
@@ -111,6 +167,35 @@ test("a healthy cluster", async () => {
     const times = await page.locator("nyala-chart time").allInnerTexts();
     assert.deepEqual(times, Array(4).fill(times[0] ?? "a time"), "all charts follow one cursor");
   });
+});
+
+test("the charts follow the time picker, and a drag", async () => {
+  const spans = () => page.locator("nyala-chart").evaluateAll((all) => all.map(({ spec }) => [spec.times[0], spec.times.at(-1)].join()));
+  const text = (seconds) => new Date(seconds * 1000).toISOString().slice(0, 19);
+  await w.go("", "Last hour");
+  const last = Number((await spans())[0].split(",")[1]);
+  await w.pick(text(last - 30), text(last - 5));
+  await eventually(async () => assert.deepEqual(await spans(), Array(6).fill(`${last - 30},${last - 10}`)));
+  assert.deepEqual(await page.locator("nyala-chart .value").allInnerTexts(), [], "an old value is not shown as the current one");
+  await w.follow("app-events");
+  await w.see("Recent history");
+  assert.deepEqual(await spans(), Array(4).fill(`${last - 30},${last - 10}`));
+  await w.pick("2020-01-01", "2020-01-02");
+  await w.see("too few samples", "Nodes keep an hour of samples");
+  await w.pick("Last 5 minutes");
+  await w.see("Produced");
+  const [from, to] = (await spans())[0].split(",").map(Number);
+  const plot = page.locator(".u-over").first();
+  const { width } = await plot.boundingBox();
+  await plot.hover({ position: { x: width / 2, y: 20 } });
+  await page.mouse.down();
+  await plot.hover({ position: { x: (3 * width) / 4, y: 20 } });
+  await page.mouse.up();
+  await w.seeIn(".picker summary", " to ");
+  const [start, end] = (await spans())[0].split(",").map(Number);
+  assert.ok(Math.abs(start - (from + to) / 2) <= 15 && Math.abs(end - (from + 3 * to) / 4) <= 15, `${start}..${end} of ${from}..${to}`);
+  await page.goBack();
+  await w.seeIn(".picker summary", "Last 5 minutes");
 });
 
 test("dead letters are grouped, shown and replayed", async () => {
@@ -149,6 +234,27 @@ test("dead letters are grouped, shown and replayed", async () => {
   await page.keyboard.press("Escape");
   await w.go("connectors/orders", "fields.amount total");
   await w.act("Restart", "restarting");
+});
+
+test("a record is traced", async () => {
+  const trace = async (record, ...texts) => {
+    await page.getByLabel("Record").fill(record);
+    await page.keyboard.press("Enter");
+    await w.see(...texts);
+  };
+  await w.follow("Trace", ".bar");
+  await w.see("What became of a record?");
+  await trace(html, html, "want TOPIC:PARTITION:OFFSET");
+  await trace("nowhere:0:1", 'No connector reads topic "nowhere"');
+  await trace("orders:0:7", "Dead letter bad_syntax", "nyala trace orders:0:7");
+  await trace("orders:0:1000", "Not read");
+  await produce("orders", `{"id": 1, "placed": "2020-01-01T00:00:00Z", "note": "newer"}`);
+  await eventually(async () => assert.equal(await nyala("scan", "orders", "--where", "note = 'newer'", "--count"), "1"));
+  await trace("orders:0:2", "1 row · Table orders", "id=1 Replaced orders:0:9");
+  await w.inspect("trace");
+  await w.follow("orders:0:9");
+  await w.see("id=1 Stored");
+  assert.equal(await page.getByLabel("Record").inputValue(), "orders:0:9");
 });
 
 test("the newest rows are found in a crowded bar of the histogram", async () => {
@@ -225,6 +331,7 @@ test("a connector is paused, moved and resumed, by keyboard", async () => {
 test("a node is drained, and events say who did it", async () => {
   const n2 = "[aria-label='Node n2']";
   await w.go("nodes", "No replica is moving", /Slowest sync [\d.]+ m?s/);
+  await w.seeIn(n2, /Release \d+\.\d+\.\d+/);
   await w.inspect("nodes");
   await w.act("Drain", "is draining", n2);
   await w.seeIn(n2, "Drained", "Leaders 0");
@@ -248,9 +355,9 @@ test("screens and buttons follow the rights", async () => {
   await guest.page.goto(origin);
   await guest.see("Log in to Nyala");
   await guest.inspect("login");
-  await guest.logIn(tokens.reader);
-  await guest.see("reader lacks the right monitor");
-  const buttons = () => guest.page.locator("main button:not(.link)").allInnerTexts();
+  await guest.logIn(tokens.writer);
+  await guest.see("writer lacks the right monitor");
+  const buttons = () => guest.page.locator("main button:not(.link, .picker button)").allInnerTexts();
   for (const who of ["monitor", "analyst"]) {
     await guest.logIn(tokens[who]);
     await guest.go(
@@ -264,6 +371,7 @@ test("screens and buttons follow the rights", async () => {
       ["tablets/2", "Replicas"],
       ["nodes", "Moves"],
       ["dead-letters", "It needs the right read:nyala.dead_letters"],
+      ["trace?record=orders:0:2", "It needs the right admin"],
       ["events", "Table events was created"],
     ];
     for (const [path, text] of screens) {
@@ -279,6 +387,34 @@ test("screens and buttons follow the rights", async () => {
   await guest.close();
 });
 
+test("a token that may only read a table browses it, without a rejected request", async () => {
+  const reader = await Window.open(origin);
+  await reader.logIn(tokens.reader);
+  reader.page.on("response", (r) => r.status() >= 400 && reader.faults.push(`${r.status()} from ${r.url()}`));
+  await reader.see(/^Tables Table Rows Size Tablets orders [\d,]+ [\d.]+ \w+ 1 Browse rows On the command line/);
+  assert.deepEqual(await reader.page.locator(".bar nav a").allInnerTexts(), ["Tables"]);
+  assert.doesNotMatch(await reader.seeIn(".bar", "reader"), /tracking|Healthy|Degraded|Unknown/);
+  await reader.inspect("reader-tables");
+  await reader.follow("orders");
+  await reader.see("Primary key id", "nyala.main");
+  await reader.inspect("reader-table");
+  await reader.follow("Browse rows");
+  await reader.follow("Search all time");
+  await reader.see("the newest 100 shown");
+  await reader.go("rows/orders?period=All time&aggregate=max(id)", "9223372036854775807");
+  for (const [right, ...paths] of [
+    ["read:events", "tables/events", "rows/events"],
+    ["read:missing", "tables/missing", "rows/missing"],
+    ["read:nyala.dead_letters", "dead-letters", "dead-letters/a:0:1"],
+    ["monitor", "connectors", "connectors/orders", "tablets/2", "nodes", "jobs", "events"],
+    ["admin", "trace?record=orders:0:2"],
+  ]) {
+    for (const path of paths) await reader.go(path, `It needs the right ${right}`);
+  }
+  assert.equal(await reader.page.locator(".banner").innerText(), "");
+  await reader.close();
+});
+
 test("a stopped partition", async () => {
   await produce("app-events", html);
   await w.go("", "tracking is degraded", "Connector app-events is failed", "nyala connector seek app-events --to app-events:0:");
@@ -286,18 +422,28 @@ test("a stopped partition", async () => {
   await w.see("1 of 6 partitions stopped", "Partition 0 of app-events: bad record at offset");
   assert.deepEqual((await w.cells("[aria-label=Partitions] tbody tr"))[0].slice(0, 2), ["app-events / 0", "Failed"]);
   await w.inspect("connector-stopped");
+  const record = /--to (app-events:0:)(\d+)/.exec(await w.see());
+  await w.go(`trace?record=${record[1]}${record[2] - 1}`, "stops its partition", `Value ${html}`);
+  await w.inspect("trace-stopped");
 });
 
 test("a node is down, and then the console's own", async () => {
   await control({ Kill: "n3" });
-  await w.go("", "Node n3 is down", "start it if it has stopped", "docs/operate/runbooks.md#a-lost-node", "2 of 3 up", "16 lacking a replica");
+  await w.go(
+    "",
+    "Node n3 is down",
+    "start it if it has stopped",
+    "docs/operate/runbooks.md#a-lost-node",
+    "2 of 3 up",
+    "16 lacking a replica",
+  );
   await w.inspect("overview-down");
   await w.go("tables/events", "Lacks a replica 12");
   await w.inspect("table-down");
   await page.locator(".grid a").first().click();
   await w.see("On n3: unknown");
   await w.go("events", "that only n3 recorded are missing");
-  await w.go("nodes", /n3 Down/);
+  await w.go("nodes", /n3 Down.* Release unknown/);
   await w.inspect("nodes-down");
   await w.go("", "is degraded");
   await control({ Kill: "n1" });
@@ -305,6 +451,21 @@ test("a node is down, and then the console's own", async () => {
   await w.see("The health of tracking is unknown");
   await w.seeIn(".bar", "Unknown", /Updated \d.* ago/);
   await w.inspect("overview-stale");
+});
+
+test("without a quorum", async () => {
+  await page.goto("about:blank");
+  const last = await Window.open(`https://${nodes.n2}`);
+  await last.logIn(tokens.ops);
+  await last.see("no quorum", "1 of 3 up", "Last backup Unknown", "orders into orders No quorum");
+  await last.inspect("overview-no-quorum");
+  await last.go("nodes", /n1 Down/);
+  await last.inspect("nodes-no-quorum");
+  await last.logIn(tokens.reader);
+  await last.go("tables/orders", "Primary key id");
+  await last.go("rows/orders?group_by=note", "quorum");
+  await last.inspect("reader-no-quorum");
+  await last.close();
 });
 
 test("a table of 5,000 tablets, without an access section", async () => {
@@ -316,7 +477,7 @@ test("a table of 5,000 tablets, without an access section", async () => {
   await large.inspect("table-5000");
   await large.page.locator(".grid a").last().click();
   await large.see("Bucket 49", "Flush");
-  await large.go("", "5,003", "No connectors yet");
+  await large.go("", "5,003", "No connectors yet", "Last backup Not scheduled");
   await large.inspect("overview-empty");
   await large.close();
 });

@@ -3,10 +3,11 @@
 import assert from "node:assert/strict";
 import { execFileSync } from "node:child_process";
 import { test } from "node:test";
-import { diagnose, split, subject } from "../../connector/internal/http/console/static/advice.js";
+import { diagnose, lastBackup, split, subject } from "../../connector/internal/http/console/static/advice.js";
 import { micros, nyala, timestamp } from "../../connector/internal/http/console/static/format.js";
 import { diskLasts, extend, recentRates, timeline } from "../../connector/internal/http/console/static/history.js";
 import { members, parse } from "../../connector/internal/http/console/static/json.js";
+import { parseTime, periodOf, rowPresets } from "../../connector/internal/http/console/static/period.js";
 import { agreement } from "../../connector/internal/http/console/static/screens/tablet.js";
 
 let seed = 1;
@@ -57,7 +58,7 @@ test("timestamps keep their microseconds", () => {
   assert.equal(micros("1970-01-01T00:00:01.5Z"), 1500000n);
 });
 
-const historyOf = (samples) => ({ step_seconds: 5, versions: {}, samples });
+const historyOf = (samples) => ({ step_seconds: 5, samples });
 const sample = (time, app, nodes = { n1: {} }) => ({
   time,
   nodes,
@@ -71,6 +72,45 @@ test("a gap stays a gap, and a partial sample is approximate", () => {
   assert.deepEqual(t.lag.slice(-5), [7, null, null, 7, null]);
   assert.deepEqual(t.axis.approximate.slice(-5), [false, false, false, true, false]);
   assert.equal(recentRates(t), undefined);
+});
+
+test("a chart covers its period, as far as the history reaches", () => {
+  const history = historyOf(Array.from({ length: 100 }, (_, i) => sample(1000 + 5 * i)));
+  const axis = (from, to) => timeline(history, "app", 1500, { from, to }).axis;
+  assert.deepEqual(axis(1100, 1115), { times: [1100, 1105, 1110], past: true, approximate: [false, false, false] });
+  assert.deepEqual(axis(0, 1010).times, [1000, 1005]);
+  assert.deepEqual(axis(1490, Infinity), { times: [1490, 1495], past: false, approximate: [false, false] });
+  assert.deepEqual(axis(0, 1000).times, []);
+});
+
+test("a period is a preset, or two times in UTC", () => {
+  const period = (query) => periodOf(new URLSearchParams(query), rowPresets, 90000);
+  assert.deepEqual(period(""), { from: 86400, to: Infinity });
+  assert.deepEqual(period("period=All time"), { from: -Infinity, to: Infinity });
+  assert.deepEqual(period("period=Last day&from=1970-01-02&to=5m ago"), { from: 86400, to: 89700 });
+  assert.deepEqual(period("to=1970-01-01 01:00"), { from: -Infinity, to: 3600 });
+  assert.equal(parseTime("1970-01-01T02:00:01+01:00", 0), 3601);
+  assert.throws(() => period("from=now&to=1h ago"), /now is not before 1h ago/);
+  for (const text of ["2026-02-30", "2026-13-01", "2026-01-01 25:00", "10:00", "5", "1y ago", "1' or 'a"]) {
+    assert.throws(() => parseTime(text, 0), /is not a time/, text);
+  }
+});
+
+test("a backup that is unknown, missing or overdue has a warning, and no age that is not a backup's", () => {
+  const say = (...changes) => {
+    const schedules = changes.map((b) => ({ to: "/a", every_seconds: 3600, state: "waiting", age_seconds: 0, ...b }));
+    return Object.values(lastBackup(schedules)).filter(Boolean).join(" | ");
+  };
+  assert.match(say(), /^Not scheduled/);
+  assert.equal(say({ last: "x" }), "1 s ago | Due every 60 min");
+  assert.match(say({ last: "x", age_seconds: 7201 }), /^2 h ago \| Overdue.* bad$/);
+  assert.match(say({ last: "x", age_seconds: 600, state: "failed" }), /^10 min ago .* failed \| warn$/);
+  assert.match(say({ none: true, state: "failed", age_seconds: 30 }), /^None yet \| None has succeeded \| bad$/);
+  assert.match(say({ none: true, state: "running", age_seconds: 30 }), /^None yet .* warn$/);
+  for (const state of ["unassigned", "waiting", "running", "failed"])
+    assert.match(say({ state, age_seconds: 30 }), /^Unknown .* (warn|bad)$/);
+  assert.match(say({ last: "x" }, { to: "/b", state: "unassigned" }, { last: "x" }), /^Unknown .*\(\/b\)/);
+  assert.match(say({ last: "x", age_seconds: 5 }, { to: "/b", last: "x", age_seconds: 50 }), /^50 s ago .*\(\/b\)/);
 });
 
 test("a complete sample is kept when its node has restarted, for an hour", () => {
@@ -112,6 +152,9 @@ test("a connector's headline names what it waits for", () => {
   const outage = { cause: "kafka", text: "node n1: Kafka has not responded for 1m0s: EOF" };
   assert.match(say({}, { lag_unknown: true }, [outage]), /^bad \| It is waiting for Kafka \|/);
   assert.match(say({}, { lag_unknown: true, lag_records: 1, lag_seconds: 1 }), /^warn .* not known/);
+  const lost = (text) => say({}, { lag_records: 0 }, [{ cause: "no_quorum", text, remedy: "start n1" }]);
+  assert.match(lost("the cluster has no quorum: node n1 is down"), /^bad .* no quorum \| Start n1/);
+  assert.match(lost("1 tablet of orders has no quorum"), /up to date/);
   assert.match(say({}, { lag_seconds: 1 }), /^good .* keeping up/);
 });
 

@@ -6,7 +6,16 @@ type Child = Node | string | number | false | null | undefined | Child[];
 type Tone = "good" | "warn" | "bad" | "plain";
 type Params = Record<string, Int | string[] | undefined>;
 
-interface Overview {
+interface Session {
+  time: string;
+  secured: boolean;
+  user?: string;
+  monitor: boolean;
+  readable: string[];
+}
+
+/** Without the right monitor, it has only the session and the readable tables. */
+interface Overview extends Session {
   cluster: string;
   healthy: boolean;
   severity: string;
@@ -17,15 +26,32 @@ interface Overview {
   tables: Table[] | null;
   connectors: Connector[] | null;
   exports?: Export[];
+  backups?: BackupSchedule[];
   under_replicated_tablets: number;
   leaderless_tablets: number;
   healing: { changing_tablets: number; waits?: string[] };
   node: string;
-  time: string;
-  secured: boolean;
-  user?: string;
   admin: boolean;
-  readable: string[];
+}
+
+interface BackupSchedule {
+  to: string;
+  every_seconds: number;
+  state: string;
+  last?: string;
+  none?: boolean;
+  age_seconds: number;
+}
+
+interface Trace {
+  connector: string;
+  table: string;
+  outcome: string;
+  reason?: string;
+  rows?: { key: string; outcome: string; by?: string; columns?: string[]; reason?: string }[];
+  more_rows?: number;
+  key?: string;
+  value?: string;
 }
 
 interface Job {
@@ -55,6 +81,7 @@ interface ClusterNode {
   state: string;
   reason?: string;
   http: string;
+  version?: string;
   rack?: string;
   memory?: string;
   disk?: string;
@@ -211,7 +238,6 @@ interface ClusterEvents {
 interface Samples {
   step_seconds: number;
   samples: Sample[];
-  versions: Record<string, string>;
 }
 
 interface Sample {
@@ -245,6 +271,16 @@ interface ChartSpec {
   small?: boolean;
   /** The seconds that a bar spans. */
   bars?: number;
+  /** The last value is not the current one, so the caption omits it. */
+  past?: boolean;
+  /** Called when the user has dragged over a span of time, in seconds since 1970. */
+  zoom?: (from: number, to: number) => void;
+}
+
+/** A span of time in seconds since 1970, which includes from and excludes to. An open end is infinite. */
+interface Period {
+  from: number;
+  to: number;
 }
 
 /** What a screen is drawn from. */

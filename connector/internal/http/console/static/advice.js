@@ -1,4 +1,4 @@
-// Turns the status into advice: where to look for each problem, and why a connector is behind.
+// Turns the status into advice: where to look for each problem, how old the last backup is, and why a connector is behind.
 
 import { capital, count, duration, plural, rate } from "./format.js";
 
@@ -39,8 +39,35 @@ export function backlog(connector) {
   return { unread, writing };
 }
 
+/**
+ * Describes the last complete backup of the destination that is worst off. It is overdue after two intervals, as in the status.
+ * @param {BackupSchedule[]} schedules
+ * @returns {{ figure: string, detail: string, tone?: Tone }}
+ */
+export function lastBackup(schedules) {
+  if (!schedules.length) return { figure: "Not scheduled", detail: "The definition has no backups" };
+  /** @param {BackupSchedule} b @returns {[rank: number, figure: string, detail: string, tone?: Tone]} */
+  const judge = (b) => {
+    const [age, failing] = [`${duration(Math.max(1, Math.round(b.age_seconds))).replace(/\.\d+/, "")} ago`, b.state === "failed"];
+    if (b.none) return failing ? [0, "None yet", "None has succeeded", "bad"] : [3, "None yet", "The first is not complete", "warn"];
+    if (!b.last && failing) return [1, "Unknown", "Cannot list the backups", "bad"];
+    if (!b.last) return [3, "Unknown", b.state === "unassigned" ? "No node writes backups" : "Not listed yet", "warn"];
+    if (b.age_seconds > 2 * b.every_seconds) return [2, age, `Overdue: due every ${duration(b.every_seconds)}`, "bad"];
+    return failing ? [4, age, "The last attempt failed", "warn"] : [5, age, `Due every ${duration(b.every_seconds)}`];
+  };
+  const [worst] = [...schedules].sort((a, b) => judge(a)[0] - judge(b)[0] || b.age_seconds - a.age_seconds);
+  const [, figure, detail, tone] = judge(worst);
+  return { figure, detail: schedules.length > 1 ? `${detail} (${worst.to})` : detail, tone };
+}
+
 /** @param {Partition} p */
 export const isBlocked = (p) => !!p.held || p.state === "failed" || p.state === "topic_recreated";
+
+/**
+ * Returns the problem of a cluster without a quorum, in which a connector's state stays running. It omits single tablets.
+ * @param {Problem[]} problems
+ */
+export const lostQuorum = (problems) => problems.find((p) => p.cause === "no_quorum" && p.text.startsWith("the cluster"));
 
 /** A connector within this many seconds of Kafka counts as keeping up. */
 const keepingUp = 5;
@@ -61,7 +88,7 @@ export function diagnose(k, problems, rates) {
   const kafka = outage ? outage.text : own.find((r) => /^topic \S+ cannot be read/.test(r));
   const [blocked, unassigned] = [partitions.filter(isBlocked), partitions.filter((p) => p.state === "unassigned")];
   const [disk, memory] = [waiting("paused: disk"), waiting("paused: memory")];
-  const why = capital(k.reason ?? "");
+  const [why, quorum] = [capital(k.reason ?? ""), lostQuorum(problems)];
 
   if (blocked.length) {
     const [p] = blocked;
@@ -72,6 +99,7 @@ export function diagnose(k, problems, rates) {
   if (k.state === "failed") return ["bad", "It has failed", why];
   if (k.state === "pausing") return ["warn", "It is pausing", why];
   if (k.state === "suspended" || k.state === "stopped") return ["warn", "It is paused", `${why}. It reads nothing until it is resumed.`];
+  if (quorum) return ["bad", "The cluster has no quorum", capital(quorum.remedy ?? "")];
   if (kafka) return ["bad", "It is waiting for Kafka", capital(kafka)];
   if (k.state === "starting" || k.state === "unassigned") return ["warn", "It is not reading yet", why];
   if (disk.length) return ["bad", "It is waiting for disk space", `Node ${disk[0].node}, ${disk[0].reason}`];

@@ -5,6 +5,9 @@ import { clock, dateTime } from "./format.js";
 
 const dark = matchMedia("(prefers-color-scheme: dark)");
 
+/** Charts share the cursor, but not a drag. */
+const sync = { key: "charts", filters: { pub: (/** @type {string} */ type) => type !== "mousedown" && type !== "mouseup" } };
+
 /** @param {string} name */
 const color = (name) => getComputedStyle(document.documentElement).getPropertyValue(`--${name}`).trim();
 
@@ -60,9 +63,9 @@ class Chart extends HTMLElement {
 
   /** Shows the values at the cursor, or else the latest. */
   #describe() {
-    const { title, times, series, format, bars, approximate, small } = this.#spec;
+    const { title, times, series, format, bars, approximate, small, past } = this.#spec;
     const pointed = this.#plot?.cursor.idx ?? -1;
-    const i = pointed >= 0 && pointed < times.length ? pointed : bars ? -1 : times.length - 1;
+    const i = pointed >= 0 && pointed < times.length ? pointed : bars || past ? -1 : times.length - 1;
     const values = series.map(({ label, values, color }) => {
       const value = values[i] ?? null;
       const text = value === null ? "–" : (approximate?.[i] ? "≈ " : "") + format(value);
@@ -70,6 +73,13 @@ class Chart extends HTMLElement {
     });
     const time = i === pointed && i >= 0 && (bars ? dateTime : clock)(times[i] * 1000);
     update(this.#caption, h("span.title", null, title, time && !small && h("time", null, time)), h("span.values", null, i >= 0 && values));
+  }
+
+  /** @param {import("uplot")} plot */
+  #zoom(plot) {
+    const { left, width } = plot.select;
+    if (width > 0) this.#spec.zoom?.(plot.posToVal(left, "x"), plot.posToVal(left + width, "x"));
+    plot.setSelect({ left: 0, top: 0, width: 0, height: 0 }, false);
   }
 
   /** @returns {Omit<import("uplot").Options, "width" | "height">} */
@@ -81,8 +91,8 @@ class Chart extends HTMLElement {
       legend: { show: false },
       padding: small ? [3, 2, 2, 2] : [8, 12, 0, 0],
       tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), "Etc/UTC"),
-      cursor: { y: false, drag: { x: false, y: false }, points: { show: false }, sync: { key: "charts" } },
-      hooks: { setCursor: [() => this.#describe()] },
+      cursor: { y: false, drag: { x: !!this.#spec.zoom, y: false, setScale: false, dist: 8 }, points: { show: false }, sync },
+      hooks: { setCursor: [() => this.#describe()], setSelect: [(plot) => this.#zoom(plot)] },
       scales: {
         x: { range: () => [(this.#spec.times[0] ?? 0) - half(), (this.#spec.times.at(-1) ?? 1) + half()] },
         y: { range: (_, __, max) => [0, Math.max((max ?? 0) * 1.1, this.#spec.least ?? 1)] },

@@ -16,21 +16,24 @@ export function extend(old, fetched, now) {
 }
 
 /**
- * Returns a connector's values at each step of at least two minutes. A step without a sample is null.
- * @param {Samples} history @param {string} connector @param {number} now seconds since 1970
+ * Returns a connector's values at each step of a period, as far as the history reaches. That counts as at least two minutes.
+ * A step without a sample is null.
+ * @param {Samples} history @param {string} connector @param {number} now seconds since 1970 @param {Period} [period]
  */
-export function timeline(history, connector, now) {
+export function timeline(history, connector, now, period = { from: -Infinity, to: Infinity }) {
   const step = history.step_seconds;
   const steps = new Map(
     history.samples.map((s) => [s.time, s.connectors && Object.hasOwn(s.connectors, connector) && s.connectors[connector]]),
   );
   const end = Math.max(history.samples.at(-1)?.time ?? 0, (Math.floor(now / step) - 2) * step);
   const times = [];
-  for (let t = Math.min(history.samples[0]?.time ?? end, end - 120); t <= end; t += step) times.push(t);
+  for (let t = Math.min(history.samples[0]?.time ?? end, end - 120); t <= end; t += step) {
+    if (period.from <= t && t < period.to) times.push(t);
+  }
   const samples = times.map((t) => steps.get(t) || undefined);
   const values = (/** @type {(s: ConnectorSample) => number | undefined} */ pick) => samples.map((s) => (s && pick(s)) ?? null);
   return {
-    axis: { times, approximate: samples.map((s) => !!s && s.sampled_partitions !== s.partitions) },
+    axis: { times, past: period.to <= end, approximate: samples.map((s) => !!s && s.sampled_partitions !== s.partitions) },
     produced: values((s) => (s.lag_unknown ? undefined : s.produced)),
     consumed: values((s) => s.consumed),
     lag: values((s) => (s.lag_unknown ? undefined : Number(s.lag_records))),

@@ -13,6 +13,15 @@ export const href = (screen, name, params = {}) => `#/${screen}${name ? `/${enco
  */
 export const varied = (c, changes) => location.hash.split("?")[0] + search({ ...Object.fromEntries(c.query), ...changes });
 
+/**
+ * Opens a URL of the console. If that is the current one, the screen reads its data again.
+ * @param {string} to
+ */
+export function visit(to) {
+  if (to === location.hash) dispatchEvent(new Event("refresh"));
+  else location.hash = to;
+}
+
 /** @param {string} to @param {Child[]} children */
 export const link = (to, ...children) => h("a", { href: to }, children);
 
@@ -167,5 +176,8 @@ export const field = (label, name, attributes) =>
 /** @param {HTMLFormElement} form */
 export const valuesOf = (form) => Object.fromEntries([...new FormData(form)].map(([name, value]) => [name, String(value).trim()]));
 
+/** @param {string} right */
+export const lacks = (right) => empty("Your token cannot read this", "It needs the right ", h("code", null, right), ".");
+
 /** @param {string} table */
-export const needsRight = (table) => empty("Your token cannot read this", "It needs the right ", h("code", null, `read:${table}`), ".");
+export const needsRight = (table) => lacks(`read:${table}`);

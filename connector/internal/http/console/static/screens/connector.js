@@ -1,13 +1,31 @@
 // The list of connectors, and one connector: why it is behind.
 
 import { actionButton } from "../action.js";
-import { backlog, diagnose, isBlocked } from "../advice.js";
+import { backlog, diagnose, isBlocked, lostQuorum } from "../advice.js";
 import { get, path, post, RequestError } from "../api.js";
 import { chart } from "../chart.js";
 import { h } from "../dom.js";
-import { capital, compact, count, duration, nyala, plural, rate } from "../format.js";
+import { capital, clock, compact, count, duration, nyala, plural, rate } from "../format.js";
 import { recentRates, timeline } from "../history.js";
-import { badge, card, empty, facts, field, href, link, notice, orError, paged, section, soft, state, stats, table } from "../ui.js";
+import { chartPresets, periodOf, picker, zoom } from "../period.js";
+import {
+  badge,
+  card,
+  empty,
+  facts,
+  field,
+  href,
+  link,
+  message,
+  notice,
+  orError,
+  paged,
+  section,
+  soft,
+  state,
+  stats,
+  table,
+} from "../ui.js";
 
 export const noConnectors = () =>
   empty("No connectors yet", "Add one to the definition, then run ", h("code", null, "nyala apply FILE"), ".");
@@ -21,6 +39,32 @@ export function byUrgency(list) {
   return [...list].sort((a, b) => rank(a) - rank(b) || a.name.localeCompare(b.name));
 }
 
+/**
+ * Returns the time picker of the charts, and their period. problem says why there is nothing to draw.
+ * @param {Context} c
+ * @returns {{ picker: Child, period?: Period, problem?: Child }}
+ */
+export function chartPeriod(c) {
+  const [now, first] = [Date.parse(c.overview.time) / 1000, c.history.samples[0]?.time];
+  const reach = "Nodes keep an hour of samples.";
+  const control = picker(c, chartPresets, `${reach} Drag over a chart to zoom in.`);
+  try {
+    const period = periodOf(c.query, chartPresets, now);
+    const steps = timeline(c.history, "", now, period).axis.times.length;
+    const start = first > period.from + 60 && h("span", { "data-key": "start" }, `Samples start at ${clock(first * 1000)} UTC`);
+    return {
+      picker: [start, control],
+      period,
+      problem: steps < 2 && notice("plain", `This period has too few samples for a chart. ${reach}`),
+    };
+  } catch (error) {
+    return { picker: control, problem: notice("bad", message(error)) };
+  }
+}
+
+/** @param {Context} c @param {Connector} k */
+export const connectorState = (c, k) => state(k.state === "running" && lostQuorum(c.overview.problems ?? []) ? "no_quorum" : k.state);
+
 /** @param {Lag} l */
 const lagCells = (l) => (l.lag_unknown ? [soft("unknown"), soft("unknown")] : [count(l.lag_records), duration(l.lag_seconds)]);
 
@@ -33,7 +77,7 @@ export function connectors(c) {
   /** @param {Connector} k */
   const row = (k) => {
     const names = [link(href("connectors", k.name), k.name), link(href("tables", k.table), k.table)];
-    return [...names, state(k.state), diagnose(k, c.overview.problems ?? [])[1], count(k.partitions?.length ?? 0), ...lagCells(k)];
+    return [...names, connectorState(c, k), diagnose(k, c.overview.problems ?? [])[1], count(k.partitions?.length ?? 0), ...lagCells(k)];
   };
   const heads = ["Connector", "Table", "State", "Summary", "#Partitions", "#Lag", "#Behind by"];
   const body = all.length ? paged(c, all, 50, (some) => table(heads, some.map(row))) : noConnectors();
@@ -48,8 +92,10 @@ export async function connector(c) {
   const o = c.overview;
   const k = o.connectors?.find((k) => k.name === c.name);
   if (!k) throw new RequestError(404, `there is no connector "${c.name}"`);
-  const t = timeline(c.history, k.name, Date.parse(o.time) / 1000);
-  const [tone, headline, explanation] = diagnose(k, o.problems ?? [], recentRates(t));
+  const [now, chosen] = [Date.parse(o.time) / 1000, chartPeriod(c)];
+  const t = timeline(c.history, k.name, now, chosen.period);
+  const axis = { ...t.axis, zoom: zoom(c) };
+  const [tone, headline, explanation] = diagnose(k, o.problems ?? [], recentRates(timeline(c.history, k.name, now)));
   const { unread, writing } = backlog(k);
   const [lag, behind] = lagCells(k);
   const series = [
@@ -57,15 +103,15 @@ export async function connector(c) {
     { label: "Consumed", values: t.consumed, color: "accent" },
   ];
   const charts = [
-    chart({ ...t.axis, title: "Records", series, format: rate }),
-    chart({ ...t.axis, title: "Lag in records", series: [{ values: t.lag }], format: compact, least: 10 }),
-    chart({ ...t.axis, title: "Freshness", series: [{ values: t.freshness }], format: duration, least: 0.1 }),
-    chart({ ...t.axis, title: "Dead letters", series: [{ values: t.deadLetters }], format: rate }),
+    chart({ ...axis, title: "Records", series, format: rate }),
+    chart({ ...axis, title: "Lag in records", series: [{ values: t.lag }], format: compact, least: 10 }),
+    chart({ ...axis, title: "Freshness", series: [{ values: t.freshness }], format: duration, least: 0.1 }),
+    chart({ ...axis, title: "Dead letters", series: [{ values: t.deadLetters }], format: rate }),
   ];
   const dashed = t.axis.approximate.includes(true) && "Dashed: a rebalance, or a node's samples are missing";
   return {
     title: k.name,
-    heading: [k.name, state(k.state)],
+    heading: [k.name, connectorState(c, k)],
     trail: [["Connectors", href("connectors")]],
     actions: o.admin && actions(k),
     command: "nyala connector list\nnyala offsets",
@@ -77,9 +123,9 @@ export async function connector(c) {
         ["Waiting for Kafka or decoding", k.lag_unknown ? lag : count(unread), "Not fetched or decoded yet"],
         ["Waiting for the log", k.lag_unknown ? lag : count(writing), "Decoded, not replicated yet"],
       ),
-      section("Recent history", dashed || "Up to an hour, in UTC", h("div.pair", null, charts)),
+      section("Recent history", chosen.picker, chosen.problem || [h("div.pair", null, charts), dashed && h("p.aside", null, dashed)]),
       section("Partitions", "Worst first", partitions(c, k.partitions ?? [])),
-      section("Settings", `Version ${k.decision} is in force`, await orError(settings(c, k))),
+      section("Settings", `Version ${k.decision} of the settings is active`, await orError(settings(c, k))),
     ],
   };
 }

@@ -45,7 +45,7 @@ export async function deadLetter(c) {
     preview: () => previewReplay({ connector, topic, partition, from: offset, to: String(BigInt(offset) + 1n) }),
   };
   const position = facts(
-    ["Connector", link(href("connectors", connector), connector)],
+    ["Connector", c.overview.monitor ? link(href("connectors", connector), connector) : connector],
     ["Stage", cell(row, "stage")],
     ["Kafka timestamp", cell(row, "timestamp")],
     ["Rejected at", cell(row, "time")],
@@ -54,8 +54,8 @@ export async function deadLetter(c) {
     title: record,
     heading: [record, replay && state(replay)],
     trail,
-    actions: c.overview.admin && actionButton("Replay", action),
-    command: nyala("trace", record),
+    actions: c.overview.admin && [h("a.button", { href: href("trace", "", { record }) }, "Trace"), actionButton("Replay", action)],
+    command: c.overview.monitor ? nyala("trace", record) : "nyala dead-letters list",
     body: [
       notice("plain", h("h2", null, "Why it was rejected"), h("p", null, cell(row, "reason"))),
       card(position),
@@ -70,7 +70,7 @@ export async function deadLetter(c) {
  * Shows bytes as text if they are UTF-8, and otherwise in hex.
  * @param {string | null} base64 @param {boolean} hex
  */
-function content(base64, hex) {
+export function content(base64, hex) {
   if (!base64) return h("span.null", null, base64 === null ? "null" : "empty");
   const all = atob(base64);
   const data = Uint8Array.from(all.slice(0, bytesShown), (c) => c.charCodeAt(0));

@@ -48,7 +48,7 @@ function nodeCard(c, n) {
   const details = facts(
     ["Address", n.http],
     ["Rack", n.rack],
-    ["Version", answers && (c.history.versions[n.id] ?? soft("unknown"))],
+    ["Release", n.version ?? soft("unknown")],
     ["Catalog", answers && ({ leads: "leader", votes: "voter" }[n.catalog ?? ""] ?? "non-voter")],
     ["Leaders", answers && count(n.leaders)],
     ["Replicas", count(n.placed_replicas)],

@@ -1,12 +1,13 @@
 // The overview: whether all is well and, if not, what to do.
 
-import { split, subject } from "../advice.js";
+import { lastBackup, split, subject } from "../advice.js";
 import { chart } from "../chart.js";
 import { h } from "../dom.js";
 import { bytes, capital, clock, compact, count, duration, plural, rate } from "../format.js";
 import { diskLasts, timeline } from "../history.js";
-import { badge, href, link, section, severityTone, soft, state, stats } from "../ui.js";
-import { byUrgency, noConnectors } from "./connector.js";
+import { periodParams, zoom } from "../period.js";
+import { badge, href, link, section, severityTone, soft, stats } from "../ui.js";
+import { byUrgency, chartPeriod, connectorState, noConnectors } from "./connector.js";
 
 const connectorsShown = 6;
 const problemsShown = 12;
@@ -23,7 +24,8 @@ export function overview(c) {
   const notes = o.problems?.filter((p) => p.severity === "ok") ?? [];
   const all = byUrgency(o.connectors ?? []);
   const more = all.length > connectorsShown && link(href("connectors"), `All ${count(all.length)} connectors`);
-  const cards = all.slice(0, connectorsShown).map((k) => connectorCard(c, k));
+  const { picker, period, problem } = chartPeriod(c);
+  const cards = all.slice(0, connectorsShown).map((k) => connectorCard(c, k, problem ? undefined : period));
   return {
     title: c.stale ? "Unknown" : o.healthy ? "Healthy" : "Not healthy",
     heading: [h(`span.verdict.${tone}`, { "aria-hidden": "true" }), verdict],
@@ -32,7 +34,7 @@ export function overview(c) {
     body: [
       found.length > 0 && section("What to do", null, problemList(found, "bad")),
       figures(c),
-      section("Connectors", more, all.length ? cards : noConnectors()),
+      all.length ? section("Connectors", [more, picker], problem, cards) : section("Connectors", null, noConnectors()),
       notes.length > 0 && section("Notes", "These do not affect health", problemList(notes, "plain")),
     ],
   };
@@ -80,11 +82,13 @@ function figures(c) {
   const measured = o.nodes.filter((n) => n.disk_total_bytes > 0);
   const rows = own.reduce((total, t) => total + BigInt(t.rows), 0n);
   const size = `${bytes(sum(own.map((t) => t.bytes)))} in ${plural(own.length, "table")}`;
+  const backup = lastBackup(o.backups ?? []);
   return stats(
     ["Nodes", `${nodes("up")} of ${o.nodes.length} up`, nodeMarks.some(Boolean) ? nodeMarks : "None drained or down"],
     ["Tablets", count(sum(tables.map((t) => t.tablets))), tabletMarks.some(Boolean) ? tabletMarks : tabletState],
     ["Rows", count(rows), o.leaderless_tablets || own.some((t) => t.size_unknown) ? `At least; ${size}` : size],
     ["Least free disk", measured.length ? bytes(Math.min(...measured.map((n) => n.disk_free_bytes))) : "Unknown", forecast(c, measured)],
+    ["Last backup", backup.figure, backup.tone ? badge(backup.tone, backup.detail) : backup.detail],
   );
 }
 
@@ -98,17 +102,19 @@ function forecast(c, nodes) {
   return seconds < 3 * 86400 ? badge("warn", text) : text;
 }
 
-/** @param {Context} c @param {Connector} k */
-function connectorCard(c, k) {
-  const t = timeline(c.history, k.name, Date.parse(c.overview.time) / 1000);
-  const small = { ...t.axis, small: true };
-  const name = h("h3", null, link(href("connectors", k.name), k.name));
+/** @param {Context} c @param {Connector} k @param {Period} [period] without one, the card has no charts */
+function connectorCard(c, k, period) {
+  const t = timeline(c.history, k.name, Date.parse(c.overview.time) / 1000, period);
+  const small = { ...t.axis, small: true, zoom: zoom(c) };
+  const name = h("h3", null, link(href("connectors", k.name, periodParams(c)), k.name));
   return h(
     "div.card.connector",
     { "data-key": k.name },
-    h("div.about", null, name, h("p.soft", null, "into ", link(href("tables", k.table), k.table)), state(k.state)),
-    chart({ ...small, title: "Records", series: [{ values: t.consumed }], format: rate }),
-    chart({ ...small, title: "Lag", series: [{ values: t.lag }], format: compact, least: 10 }),
-    chart({ ...small, title: "Freshness", series: [{ values: t.freshness }], format: duration, least: 0.1 }),
+    h("div.about", null, name, h("p.soft", null, "into ", link(href("tables", k.table), k.table)), connectorState(c, k)),
+    period && [
+      chart({ ...small, title: "Records", series: [{ values: t.consumed }], format: rate }),
+      chart({ ...small, title: "Lag", series: [{ values: t.lag }], format: compact, least: 10 }),
+      chart({ ...small, title: "Freshness", series: [{ values: t.freshness }], format: duration, least: 0.1 }),
+    ],
   );
 }

@@ -1,4 +1,4 @@
-// A table's rows: a query, its histogram over time, and the newest rows.
+// A table's rows: a query, and either its groups, or its histogram over time and the newest rows.
 
 import { aggregate, get, identifier, literal, path, RequestError, readRows, rowsPath, search } from "../api.js";
 import { chart } from "../chart.js";
@@ -6,19 +6,12 @@ import { h } from "../dom.js";
 import { compact, count, duration, nyala, plural, timestamp } from "../format.js";
 import { cell } from "../json.js";
 import { barsOf, histogram, newest } from "../newest.js";
-import { empty, field, href, link, message, needsRight, notice, section, valuesOf, varied } from "../ui.js";
+import { periodLabel, periodOf, picker, rowPresets, zoom } from "../period.js";
+import { empty, field, href, link, message, needsRight, notice, paged, section, tabs, valuesOf, varied, visit } from "../ui.js";
 
 const shown = 100;
 /** Characters of a value. A download has all of it. */
 const textShown = 2000;
-
-/** The seconds of each period. The default is short, because a period is scanned completely. */
-const periods = new Map([
-  ["Last hour", 3600],
-  ["Last day", 86400],
-  ["Last 30 days", 30 * 86400],
-  ["All time", 0],
-]);
 
 /** When the next read of a followed query is due. Slow queries are repeated less often. */
 let [due, round] = [0, 0];
@@ -29,7 +22,7 @@ let [due, round] = [0, 0];
  */
 export async function rows(c) {
   const name = c.name;
-  if (!c.overview.tables?.some((t) => t.name === name)) throw new RequestError(404, `there is no table "${name}"`);
+  if (c.overview.monitor && !c.overview.tables?.some((t) => t.name === name)) throw new RequestError(404, `there is no table "${name}"`);
   /** @type {View} */
   const view = {
     title: `Rows of ${name}`,
@@ -48,53 +41,59 @@ export async function rows(c) {
   const by = times.find((t) => t === detail.range_column) ?? times.at(0);
   const follow = c.query.get("follow") === "on" && !c.query.get("at");
   if (follow && performance.now() >= due) round++;
-  const form = queryForm(c, detail, by, follow);
+  const form = queryForm(c, detail, follow);
+  const period = by && picker(c, rowPresets, `The period selects rows by ${by}, and is scanned completely.`);
   const result = await c.memo("result", follow && round, () => read(c, by).catch((error) => ({ error })));
-  if ("error" in result) return { ...view, body: [form, notice("bad", message(result.error))] };
+  if ("error" in result) return { ...view, actions: period, body: [form, notice("bad", message(result.error))] };
 
-  const { where, columns, at } = result;
+  const { where, columns, group_by, at } = result;
   // Without an instant, a download is of the present: that of the screen soon leaves the table's history.
-  const params = { where, columns: columns.join(), at: c.query.get("at") ? at : "" };
+  const params = { where, columns, group_by, aggregate: result.aggregate, at: c.query.get("at") ? at : "" };
   const download = (/** @type {string} */ format, /** @type {string} */ label) =>
     h(
       "a.button",
       { href: rowsPath(name) + search({ ...params, format }), download: `${name}.${label.toLowerCase()}` },
       `Download ${label}`,
     );
-  const flags = [...where.flatMap((w) => ["--where", w]), params.columns && "--columns", params.columns, params.at && "--at", params.at];
+  const flags = Object.entries(params).flatMap(([name, values]) =>
+    [values].flat().flatMap((v) => (v ? [`--${name.replace("_", "-")}`, v] : [])),
+  );
   const ordered = by !== undefined && by === detail.range_column;
+  if (!result.aggregate) flags.push(ordered ? "--newest" : "--limit", String(shown), follow ? "--follow" : "");
   return {
     ...view,
-    actions: [download("csv-safe", "CSV"), download("parquet", "Parquet")],
-    command: nyala("scan", name, ...flags, ordered ? "--newest" : "--limit", String(shown), follow && "--follow"),
+    actions: [period, download("csv-safe", "CSV"), download("parquet", "Parquet")],
+    command: nyala("scan", name, ...flags),
     body: [form, results(c, detail, by, result)],
   };
 }
 
-/** @param {Context} c */
-const periodOf = (c) => [...periods.keys()].find((p) => p === c.query.get("period")) ?? "Last hour";
-
-/** @param {Context} c @param {TableDetail} detail @param {string | undefined} by @param {boolean} follow */
-function queryForm(c, detail, by, follow) {
+/** @param {Context} c @param {TableDetail} detail @param {boolean} follow */
+function queryForm(c, detail, follow) {
   /** @param {Event} event */
   function onsubmit(event) {
     event.preventDefault();
-    const to = href("rows", c.name, valuesOf(/** @type {HTMLFormElement} */ (event.currentTarget)));
-    if (to === location.hash) dispatchEvent(new Event("refresh"));
-    else location.hash = to;
+    visit(varied(c, { follow: "", page: "", ...valuesOf(/** @type {HTMLFormElement} */ (event.currentTarget)) }));
   }
   const input = (/** @type {string} */ label, /** @type {string} */ name, /** @type {string} */ placeholder) =>
     field(label, name, { value: c.query.get(name) ?? "", placeholder });
-  const options = [...periods.keys()].map((p) => h("option", { selected: p === periodOf(c) }, p));
+  const { columns, primary_key: key } = detail.schema;
+  const time = columns.find((k) => k.type === "timestamp");
+  const examples = [(columns.find((k) => k.type === "string") ?? columns[0]).name, time && `bucket(${time.name},1h)`].filter(Boolean);
   return h(
     "form.card.query",
     { onsubmit },
-    input("Where", "where", `${detail.schema.primary_key[0]} = …`),
+    input("Where", "where", `${key[0]} = …`),
     input("Columns", "columns", "all"),
     input("As of", "at", "now, or 5m ago"),
-    by && h("label", null, "Period", h("select", { name: "period" }, options)),
-    h("label.check", null, h("input", { type: "checkbox", name: "follow", checked: follow }), "Follow"),
-    h("button.primary", null, "Run"),
+    input("Group by", "group_by", `none, or such as ${examples.join(", ")}`),
+    input("Aggregate", "aggregate", "count, sum(x), max(x)"),
+    h(
+      "div.run",
+      null,
+      h("label.check", null, h("input", { type: "checkbox", name: "follow", checked: follow }), "Follow"),
+      h("button.primary", null, "Run"),
+    ),
   );
 }
 
@@ -105,49 +104,118 @@ function queryForm(c, detail, by, follow) {
 async function read(c, by) {
   const { name: table, signal, query } = c;
   const began = performance.now();
-  const columns = (query.get("columns") ?? "").split(",").flatMap((name) => name.trim() || []);
-  const probe = await readRows(table, signal, { at: query.get("at") ?? "", columns: columns.join(), limit: 1 });
-  const [at, period] = [probe.at, periods.get(periodOf(c))];
-  const names = [...(probe.rows[0]?.keys() ?? [])];
-  const where = [query.get("where") ?? ""].filter(Boolean);
-  if (by && period) where.push(`${identifier(by)} >= ${literal(timestamp((BigInt(at) / 1000000n - BigInt(period)) * 1000000n))}`);
-  const selection = by && { table, signal, by, where, at };
-  const bars = selection ? await histogram(selection) : undefined;
-  const total = bars?.total ?? (await aggregate(table, signal, { where, at, aggregate: "count" }))[0][0];
-  const found = selection && bars ? await newest(selection, bars, names, shown) : [];
-  if (found.length < Math.min(total, shown)) {
-    const rest = by ? [...where, `${identifier(by)} is null`] : where;
-    found.push(...(await readRows(table, signal, { where: rest, at, columns: names.join(), limit: shown - found.length })).rows);
+  const text = (/** @type {string} */ name) => query.get(name) ?? "";
+  const columns = text("columns")
+    .split(",")
+    .flatMap((name) => name.trim() || [])
+    .join();
+  const terms = { group_by: text("group_by"), aggregate: text("aggregate") || (text("group_by") && "count") };
+  if (columns && terms.aggregate) throw new Error("groups have their own columns: clear Columns, or else Group by and Aggregate");
+  const {
+    at,
+    rows: [any],
+  } = await readRows(table, signal, { at: text("at"), columns, limit: 1 });
+  const where = [text("where")].filter(Boolean);
+  if (by) {
+    const { from, to } = periodOf(query, rowPresets, Number(BigInt(at) / 1000000n));
+    const bound = (/** @type {string} */ op, /** @type {number} */ t) =>
+      `${identifier(by)} ${op} ${literal(timestamp(BigInt(t) * 1000000n))}`;
+    if (Number.isFinite(from)) where.push(bound(">=", from));
+    if (Number.isFinite(to)) where.push(bound("<", to));
   }
+  const selection = { table, signal, where, at };
+  const found = await (terms.aggregate ? readGroups(selection, terms) : readNewest(selection, by, [...(any?.keys() ?? [])]));
   const took = performance.now() - began;
   due = performance.now() + 9 * took;
-  return { where, columns, names, at, bars, total, rows: found, took };
+  return { ...found, ...terms, where, columns, at, took, isEmpty: !any };
 }
 
-/** @param {Context} c @param {TableDetail} detail @param {string | undefined} by @param {Awaited<ReturnType<typeof read>>} r */
+/**
+ * @typedef {Omit<import("../newest.js").Selection, "by">} Selection
+ * @typedef {{ total: number, rows: Row[], bars?: import("../newest.js").Histogram }} Found
+ * @typedef {Awaited<ReturnType<typeof read>>} Result
+ */
+
+/**
+ * @param {Selection} s @param {string | undefined} by @param {string[]} names
+ * @returns {Promise<Found>}
+ */
+async function readNewest(s, by, names) {
+  const { table, signal, where, at } = s;
+  const bars = by ? await histogram({ ...s, by }) : undefined;
+  const total = bars?.total ?? (await aggregate(table, signal, { where, at, aggregate: "count" }))[0][0];
+  const rows = by && bars ? await newest({ ...s, by }, bars, names, shown) : [];
+  if (rows.length < Math.min(total, shown)) {
+    const rest = by ? [...where, `${identifier(by)} is null`] : where;
+    rows.push(...(await readRows(table, signal, { where: rest, at, columns: names.join(), limit: shown - rows.length })).rows);
+  }
+  return { total, bars, rows: rows.map((row) => new Map(names.map((name) => [name, row.get(name) ?? "null"]))) };
+}
+
+/**
+ * Reads all groups, because the node sorts them only by their keys. It rejects more than 100,000.
+ * @param {Selection} s @param {Params} terms
+ * @returns {Promise<Found>}
+ */
+async function readGroups({ table, signal, where, at }, terms) {
+  const { rows } = await readRows(table, signal, { where, at, ...terms });
+  return { total: rows.length, rows };
+}
+
+/** @param {Context} c @param {TableDetail} detail @param {string | undefined} by @param {Result} r */
 function results(c, detail, by, r) {
   if (!r.total) {
-    if (!r.names.length) return empty("The table is empty", "Rows appear here as soon as a connector or a direct write adds them.");
-    const wider = by && periods.get(periodOf(c)) && link(varied(c, { period: "All time" }), "Search all time");
-    return empty(wider ? `No rows match in the ${periodOf(c).toLowerCase()}` : "No rows match", wider || "Change the condition.");
+    if (r.isEmpty) return empty("The table is empty", "Rows appear here as soon as a connector or a direct write adds them.");
+    const period = by ? periodLabel(c.query, rowPresets) : "All time";
+    if (period === "All time") return empty("No rows match", "Change the condition.");
+    const wider = link(varied(c, { period: "All time", from: "", to: "" }), "Search all time");
+    return empty(`No rows match in ${rowPresets.has(period) ? `the ${period.toLowerCase()}` : "this period"}`, wider);
   }
   const types = new Map(detail.schema.columns.map((k) => [k.name, k.type]));
-  const kind = (/** @type {string} */ name) => (/^(int|float|decimal)/.test(types.get(name) ?? "") ? ".n" : "");
-  const head = r.names.map((name) => h(`th${kind(name)}`, { scope: "col" }, name, h("small", null, types.get(name))));
-  const body = r.rows.map((row) =>
-    h(
-      "tr",
-      null,
-      r.names.map((name) => h(`td${kind(name)}`, null, value(row, name, types.get(name)))),
-    ),
-  );
-  const grid = h("table", null, h("thead", null, h("tr", null, head)), h("tbody", null, body));
   const part = r.total > r.rows.length && `${by ? "the newest" : "any"} ${count(r.rows.length)} shown · `;
-  const summary = [part, `${duration(r.took / 1000)} · as of ${timestamp(BigInt(r.at))}`];
+  const total = h("strong", null, plural(r.total, r.aggregate ? "group" : "row"));
+  const summary = h("span", null, total, " · ", part, `${duration(r.took / 1000)} · as of ${timestamp(BigInt(r.at))}`);
+  if (r.aggregate) return groups(c, r, types, summary);
+  const title = `Rows per ${duration(r.bars?.width ?? 0)} of ${by}`;
   return [
-    !!r.bars?.bars.length && chart({ ...barsOf(r.bars), title: `Rows per ${duration(r.bars.width)} of ${by}`, format: compact }),
-    section("Result", [h("strong", null, plural(r.total, "row")), " · ", summary], h("div.card.rows", { tabindex: 0 }, grid)),
+    !!r.bars?.bars.length && chart({ ...barsOf(r.bars), title, format: compact, zoom: zoom(c) }),
+    section("Result", summary, grid(r.rows, types)),
   ];
+}
+
+/** @param {Context} c @param {Result} r @param {Map<string, string>} types @param {Child} summary */
+function groups(c, r, types, summary) {
+  // A field is named as its term was written, and a term may contain commas.
+  const first = [...r.rows[0].keys()].find((name) => r.aggregate.startsWith(name) && /^\s*(,|$)/.test(r.aggregate.slice(name.length)));
+  const sortable = first !== undefined && r.total > 1 && isNumeric(r.rows, first);
+  const size = (/** @type {Row} */ row) => Number(cell(row, first ?? "") ?? -Infinity);
+  const sorted = sortable && c.query.get("order") === "largest" ? [...r.rows].sort((a, b) => size(b) - size(a) || 0) : r.rows;
+  const orders =
+    sortable &&
+    tabs(c, "order", [
+      ["", "By key"],
+      ["largest", `Largest ${first} first`],
+    ]);
+  return section(
+    "Result",
+    [summary, orders],
+    paged(c, sorted, shown, (some) => grid(some, types)),
+  );
+}
+
+/** @param {Row[]} rows @param {string} name */
+const isNumeric = (rows, name) => rows.every((row) => /^(-?\d|null$)/.test(row.get(name) ?? ""));
+
+/** @param {Row[]} rows @param {Map<string, string>} types of the table's columns; a path or a term has none */
+function grid(rows, types) {
+  const columns = [...(rows[0]?.keys() ?? [])].map((name) => {
+    const type = types.get(name);
+    return { name, type, kind: (type ? /^(int|float|decimal)/.test(type) : isNumeric(rows, name)) ? ".n" : "" };
+  });
+  const head = columns.map((k) => h(`th${k.kind}`, { scope: "col" }, k.name, h("small", null, k.type)));
+  const cells = (/** @type {Row} */ row) => columns.map((k) => h(`td${k.kind}`, null, value(row, k.name, k.type)));
+  const body = rows.map((row) => h("tr", null, cells(row)));
+  return h("div.card.rows", { tabindex: 0 }, h("table", null, h("thead", null, h("tr", null, head)), h("tbody", null, body)));
 }
 
 /** @param {Row} row @param {string} name @param {string} [type] */

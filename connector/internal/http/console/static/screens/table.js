@@ -23,9 +23,11 @@ export function tables(c) {
     return [link(href("tables", t.name), t.name), ...size, count(t.tablets), browse];
   };
   const list = (/** @type {Table[]} */ some) => table(["Table", "#Rows", "#Size", "#Tablets", "#"], some.map(row));
-  const own = all.filter((t) => !isSystem(t));
-  const none = empty("No tables yet", h("code", null, "nyala config infer --topic TOPIC"), " proposes one for a topic.");
-  const body = [own.length ? paged(c, own, 50, list) : none, section("System tables", null, list(all.filter(isSystem)))];
+  const [own, system] = [all.filter((t) => !isSystem(t)), all.filter(isSystem)];
+  const none = c.overview.monitor
+    ? empty("No tables yet", h("code", null, "nyala config infer --topic TOPIC"), " proposes one for a topic.")
+    : !system.length && empty("No tables", "None of the tables that your token may read exists.");
+  const body = [own.length ? paged(c, own, 50, list) : none, system.length > 0 && section("System tables", null, list(system))];
   return { title: "Tables", command: "nyala table list", body };
 }
 
@@ -35,6 +37,7 @@ export function tables(c) {
  */
 export async function tableScreen(c) {
   const { name, overview: o } = c;
+  if (!o.monitor) return readersTable(c);
   const readable = o.readable.includes(name);
   /** @type {[TabletSummary[], TableDetail | undefined]} */
   const [tablets, detail] = await Promise.all([
@@ -70,6 +73,26 @@ export async function tableScreen(c) {
       section("Exports", null, exportList(exports)),
       engines(c),
     ],
+  };
+}
+
+/**
+ * The screen without the right monitor, which the tablets, connectors and exports need.
+ * @param {Context} c
+ * @returns {Promise<View>}
+ */
+async function readersTable(c) {
+  const name = c.name;
+  /** @type {View} */
+  const view = { title: name, trail: [["Tables", href("tables")]], command: nyala("table", "describe", name), body: needsRight(name) };
+  const t = c.overview.tables?.find((t) => t.name === name);
+  if (!t) return view;
+  const least = t.size_unknown && "At least: some tablets do not respond";
+  const figures = stats(["Rows", count(t.rows), least], ["Size", bytes(t.bytes), least || "Of one replica"], ["Tablets", count(t.tablets)]);
+  return {
+    ...view,
+    actions: h("a.button.primary", { href: href("rows", name) }, "Browse rows"),
+    body: [figures, section("Definition", null, definition(await get(path`/api/v1/tables/${name}`, c.signal))), engines(c)],
   };
 }
 
