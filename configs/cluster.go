@@ -1,6 +1,6 @@
 package configs
 
-// Parsing of the cluster and node sections.
+// Parsing of the cluster and node sections, and of the number of replicas.
 
 import (
 	"cmp"
@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/dustin/go-humanize/english"
 
 	"nyala/configs/internal/yamldoc"
 )
@@ -226,4 +228,19 @@ func (r *reader) readNode(top *section) (Node, []Destination) {
 	level := yamldoc.Optional(s.Section, "log_level", "", choice("debug", "info", "warn", "error"))
 	n := Node{MemoryBytes: memory.Value, Durability: durability.Value, DiskPercent: disk.Value, LogLevel: level.Value}
 	return n, s.readDestinations()
+}
+
+// replicas reads the replicas key. known reports whether the node list was readable.
+func (s *section) replicas(fallback int, known bool, nodes int) int {
+	found := yamldoc.Optional(s.Section, "replicas", fallback, parseInteger(1, maxReplicas, "an odd number"))
+	switch {
+	case !found.Present || !found.OK:
+	case found.Value%2 == 0:
+		s.Report(found.At, s.Object("replicas"), yamldoc.Problemf("got %d, want an odd number", found.Value).
+			WithHint(fmt.Sprintf("%d replicas tolerate no more failures than %d", found.Value, found.Value-1)))
+	case known && nodes > 0 && found.Value > nodes:
+		s.Report(found.At, s.Object("replicas"), yamldoc.Problemf("got %d, want at most one per node", found.Value).
+			WithHint(fmt.Sprintf("cluster.nodes lists %s", english.Plural(nodes, "node", ""))))
+	}
+	return found.Value
 }

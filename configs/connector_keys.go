@@ -1,6 +1,6 @@
 package configs
 
-// A connector's settings: their fields, their keys in the file, and their values.
+// A connector's settings: their fields, their keys in the file, their values, and the edition.
 
 import (
 	"slices"
@@ -267,4 +267,20 @@ func (a Add) String() string {
 		return timePrefix + a.Header
 	}
 	return string(a.From)
+}
+
+// Editions, with which a connector opts in to results that differ from a release's documented
+// behavior.
+
+// NewestEdition is the edition that new connectors should use.
+const NewestEdition = 2
+
+func parseEdition(v yamldoc.Value) (int, error) {
+	switch v.Text {
+	case "1":
+		return 1, nil
+	case "2":
+		return 2, nil
+	}
+	return 0, yamldoc.Got(v, "1 or 2")
 }

@@ -1,6 +1,7 @@
 package ingest
 
-// Background work whose attempts are reported to Options.Attempted.
+// Background work: its unlimited retries with exponential backoff, and the attempts that are
+// reported to Options.Attempted.
 
 import (
 	"context"
@@ -9,7 +10,10 @@ import (
 	"net"
 	"time"
 
+	"github.com/cenkalti/backoff/v4"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/internal/wait"
 )
 
 // The kinds of background work.
@@ -52,4 +56,19 @@ func (c *Connector) connectAttempted(broker kgo.BrokerMetadata, conn net.Conn, e
 		}
 		c.attempted(WorkConnect, detail, err)
 	}
+}
+
+// retry calls f until it succeeds, returns one of the final errors, or ctx is done. Its pauses begin
+// at 20 ms and double up to 2 s, with jitter.
+func retry(ctx context.Context, f func() error, final ...error) error {
+	pauses := wait.Jittered(20*time.Millisecond, 2*time.Second, backoff.WithMultiplier(2))
+	return backoff.Retry(func() error {
+		err := f()
+		for _, e := range final {
+			if errors.Is(err, e) {
+				return backoff.Permanent(err)
+			}
+		}
+		return err
+	}, backoff.WithContext(pauses, ctx))
 }

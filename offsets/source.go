@@ -1,12 +1,14 @@
 package offsets
 
-// Sources and segments, which identify the records that a log entry covers.
+// Sources and segments, which identify the records that a log entry covers. Puts have their own
+// sources, and a seek starts a run of new ones.
 
 import (
 	"bytes"
 	"cmp"
 	"encoding/base64"
 	"fmt"
+	"strconv"
 	"strings"
 )
 
@@ -84,4 +86,48 @@ func (g Segment) validate() error {
 			g.Source, g.Range, g.Start, ErrMalformed)
 	}
 	return nil
+}
+
+// PutConnector is the connector of all sources of puts, so that one settings floor fences them all.
+// Their topic identifies the sending node, and their partition is the operation of their rows.
+const PutConnector = WriterPrefix + "#"
+
+// PutEpoch is how far a node's process advances the position of a source of puts before it sends
+// rows. That makes duplicates of the entries that an earlier process left in flight. Each row then
+// takes one offset, so a position modulo PutEpoch is at least the number of rows put.
+const PutEpoch = 1 << 40
+
+// OfPuts reports whether s is a source of puts.
+func (s Source) OfPuts() bool { return s.Connector == PutConnector }
+
+// runMark separates a connector's name from its run. Names cannot contain it.
+const runMark = "#"
+
+// InRun returns a source as segments and ledgers name it during a run of its connector. The first
+// run is 0. Checkpoints and settings floors use the plain name.
+//
+// Ledger positions thus never apply to another run. Resetting them instead would have to reach
+// every sleeping tablet and recovered replica exactly once, and a missed one would drop rows.
+func (s Source) InRun(run uint32) Source {
+	if run > 0 {
+		s.Connector += runMark + strconv.FormatUint(uint64(run), 10)
+	}
+	return s
+}
+
+// SplitRun is the inverse of InRun.
+func (s Source) SplitRun() (plain Source, run uint32) {
+	name, text, found := strings.Cut(s.Connector, runMark)
+	if !found || !s.OfKafka() {
+		return s, 0
+	}
+	number, _ := strconv.ParseUint(text, 10, 32) // InRun wrote it
+	s.Connector = name
+	return s, uint32(number)
+}
+
+// Plain returns the source without its run.
+func (s Source) Plain() Source {
+	s, _ = s.SplitRun()
+	return s
 }

@@ -1,6 +1,7 @@
 package raftlog
 
-// Housekeeping: one goroutine truncates the logs of all groups and monitors their followers.
+// Housekeeping: one goroutine cuts the logs of all groups and monitors their followers. A purge
+// removes all that was written.
 
 import (
 	"time"
@@ -135,3 +136,13 @@ func (g *Group) watchFollowers(now time.Time) {
 		}
 	}
 }
+
+// Retire marks the log's files for removal. Later entries are written to new files. The caller then
+// truncates the logs that RetiredEntries lists, and calls RemoveRetired until it succeeds.
+func (l *Log) Retire() error { return l.wal.Retire(identityGroup) }
+
+// RetiredEntries returns, by group, the index of the last entry that keeps a retired file in use.
+func (l *Log) RetiredEntries() map[uint64]uint64 { return l.wal.RetiredEntries() }
+
+// RemoveRetired frees the retired files, in several steps. It returns nil once all are deleted.
+func (l *Log) RemoveRetired() error { return l.wal.RemoveRetired(identityGroup) }

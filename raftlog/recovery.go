@@ -1,6 +1,6 @@
 package raftlog
 
-// Recovery of a group from permanent quorum loss.
+// Groups that start from an existing state: after permanent quorum loss, or from a seed.
 
 import (
 	"encoding/binary"
@@ -89,4 +89,23 @@ func (s *logStore) forceSingleMember(r *Recovery) error {
 	}
 	s.g.log.logger.Warn("group continues with only this replica", "group", s.g.id, "index", next-1, "term", term)
 	return nil
+}
+
+// Seed creates the log of a new group as if it had been truncated after index, unless the log exists.
+// It returns what the state machine must report as durable. All members must pass the same
+// arguments, and have the same state.
+func (l *Log) Seed(id GroupID, index uint64, members []Member) (Durable, error) {
+	d := Durable{Index: index, Term: 1, Members: raft.EncodeConfiguration(configuration(members)), MembersIndex: 1}
+	log := l.wal.Group(uint64(id))
+	if log.Next() != 0 {
+		return d, nil
+	}
+	err := log.Set(keyTerm, binary.LittleEndian.AppendUint64(nil, d.Term))
+	if err == nil {
+		err = log.Reset(index + 1)
+	}
+	if err != nil {
+		return d, fmt.Errorf("raftlog: group %d: seed: %w", id, err)
+	}
+	return d, nil
 }

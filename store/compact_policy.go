@@ -1,12 +1,16 @@
 package store
 
-// The compaction policy: which DiskRowSets to compact, and when.
+// The compaction policy: which DiskRowSets to compact and when, also to remove dropped columns, and
+// whether compaction keeps up.
 
 import (
 	"cmp"
+	"fmt"
 	"math/bits"
 	"slices"
 	"time"
+
+	"nyala/store/schema"
 )
 
 // Without compaction, every flush would add a DiskRowSet, and the space of dead rows would never be
@@ -144,4 +148,96 @@ func (d *diskRowSet) deadAt(horizon Timestamp) bool {
 func (d *diskRowSet) deletedBy(horizon Timestamp) (n int64) {
 	d.deletions.each(uint32(d.rows), horizon, func(uint32, Timestamp) { n++ })
 	return n
+}
+
+// Purged returns the schema version of the last drop of a column if no DiskRowSet has a dropped
+// column, and otherwise 0.
+func (t *Tablet) Purged() uint32 {
+	s := t.stateNow()
+	if pickDropped(s.disks, s.schema) != nil {
+		return 0
+	}
+	return s.schema.LastDrop()
+}
+
+// durableSchema returns the schema whose dropped columns a compaction may remove. A later drop must
+// wait, because a partial row that is replayed after a restart may still read the column.
+func (s *state) durableSchema() *schema.Schema {
+	if s.schema.LastDrop() <= s.saved.schema {
+		return s.schema
+	}
+	return s.schema.At(s.saved.schema)
+}
+
+// durableBloomChange returns the version whose Bloom filters a compaction writes, or 0.
+func (s *state) durableBloomChange() uint32 { return s.schema.At(s.saved.schema).LastBloomChange() }
+
+// pickOlder selects one rowset that was written before a schema version, or returns nil.
+func pickOlder(disks []*diskRowSet, version uint32) []*diskRowSet {
+	for _, d := range disks {
+		if d.Schema().Version < version {
+			return []*diskRowSet{d}
+		}
+	}
+	return nil
+}
+
+// pickDropped selects one rowset that has a column or a field which s has dropped, or returns nil.
+func pickDropped(disks []*diskRowSet, s *schema.Schema) []*diskRowSet {
+	for c := range s.AllDropped() {
+		for _, d := range disks {
+			if d.Schema().Version < c.Until && d.Schema().ByID(c.ID) != nil {
+				return []*diskRowSet{d}
+			}
+		}
+	}
+	return nil
+}
+
+// Compaction is behind if a tablet has more than compactBehind small DiskRowSets older than
+// behindAfter. When nothing is due, at most 21 remain: seven per level.
+const compactBehind, behindAfter = 64, 10 * time.Minute
+
+// smallFiles counts the DiskRowSets that qualify for compaction by size alone.
+func (t *Tablet) smallFiles() (n int) {
+	for _, d := range t.diskRowSets() {
+		if d.fileBytes() < overlapBytes {
+			n++
+		}
+	}
+	return n
+}
+
+// behind returns the reason why compaction is behind, or "" if it is not.
+func (t *Tablet) behind(s *state) string {
+	small, before := 0, t.manager.options.Now().Add(-behindAfter).UnixMicro()
+	for _, d := range s.disks {
+		if _, inserted := d.Births(); inserted < before && d.fileBytes() < overlapBytes {
+			small++
+		}
+	}
+	if small <= compactBehind || !t.manager.options.Merges() {
+		return ""
+	}
+	why := "rows arrive faster than this node can compact them"
+	if failed := t.compactFault.Load(); failed != nil {
+		why = (*failed).Error()
+	} else if !t.hasCapacityFor(pickCompaction(s.disks, s.saved.horizon, false)) {
+		why = "not enough disk space for new files next to the old ones, or not enough memory to compact"
+	}
+	return fmt.Sprintf("%d small files are older than %d minutes: %s", small, int(behindAfter.Minutes()), why)
+}
+
+// setCompactFault records the error of the tablet's last compaction, or nil if it succeeded.
+func (t *Tablet) setCompactFault(err error) {
+	if err == nil {
+		t.compactFault.Store(nil)
+	} else {
+		t.compactFault.Store(&err)
+	}
+}
+
+// deadBytes estimates the file space that the DiskRowSet's dead rows occupy.
+func (d *diskRowSet) deadBytes() int64 {
+	return int64(float64(d.fileBytes()) * float64(d.deletions.count.Load()) / float64(max(d.rows, 1)))
 }

@@ -65,7 +65,7 @@ type ManagerOptions struct {
 	// still waiting. Only the leader's bound has an effect. It may be nil.
 	HorizonMax func(ID) Timestamp
 
-	// Attempted receives the outcome of each attempt at background work (work.go). It must not
+	// Attempted receives the outcome of each attempt at background work (maintain.go). It must not
 	// block, and may be nil.
 	Attempted func(work string, id ID, err error)
 }

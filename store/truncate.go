@@ -1,8 +1,15 @@
 package store
 
-// Truncation, which deletes all rows of a tablet.
+// Truncation, which deletes all rows of a tablet, or those in the scope of one source table.
 
-import "nyala/store/batch"
+import (
+	"fmt"
+	"slices"
+
+	"nyala/store/batch"
+	"nyala/store/rowset"
+	"nyala/store/schema"
+)
 
 // truncate applies a validated entry that empties the tablet, unless its record is a duplicate. The
 // effect is that of deleting each row: earlier snapshots still see the rows, and compactions drop
@@ -40,4 +47,71 @@ func (d *deletions) setAll(rows uint32, t Timestamp) {
 	for row := uint32(0); row < rows && d.count.Load() < int64(rows); row++ {
 		d.set(row, t)
 	}
+}
+
+// truncateScope marks the live rows of a scope deleted. It reads the scope's columns of all files.
+// Every replica has the same live rows as of the entry, so all delete the same ones.
+func (t *Tablet) truncateScope(scope *batch.Scope, r Result) (Result, error) {
+	s, at := &t.mu.state, r.Timestamp
+	var columns []schema.Column
+	for i := range scope.Columns {
+		position := s.schema.PositionOf(scope.Columns[i].ID)
+		if position < 0 {
+			r.Outcome = Malformed
+			return r, nil
+		}
+		columns = append(columns, s.schema.Columns[position])
+	}
+	for _, d := range s.disks {
+		if err := t.truncateDisk(d, scope, columns, at); err != nil {
+			return r, fmt.Errorf("rowset %d: read rows to truncate: %w", d.id, err)
+		}
+	}
+	for _, f := range s.frozen {
+		f.eachInScope(scope, columns, func(row uint32) { t.deleteRow(storedRow{frozen: f, row: row}, at, nil) })
+	}
+	before := s.mem.footprint()
+	s.mem.eachInScope(scope, columns, func(row uint32) { s.mem.deletions.set(row, at) })
+	s.mem.bytes.Add(s.mem.footprint() - before)
+	return r, nil
+}
+
+func (m *memRowSet) eachInScope(scope *batch.Scope, columns []schema.Column, visit func(row uint32)) {
+	for _, b := range m.batches {
+		rows := rowset.Fill(b.rows, columns)
+		for i := range rows.Rows {
+			if scope.Covers(rows, i) {
+				visit(b.first + uint32(i))
+			}
+		}
+	}
+}
+
+// truncateDisk also reads the keys if d is being compacted, because the compaction finds deleted
+// rows by key.
+func (t *Tablet) truncateDisk(d *diskRowSet, scope *batch.Scope, columns []schema.Column, at Timestamp) error {
+	s := t.mu.schema
+	for _, position := range s.Key {
+		if c := s.Columns[position]; d.compacting && scope.Column(c.ID) == nil {
+			columns = append(slices.Clip(columns), c)
+		}
+	}
+	o := rowset.ScanOptions{
+		Columns: columns, Mask: func(first int, selection []uint64) { d.deletions.mask(first, selection, at) },
+	}
+	return d.eachBatch(o, func(b *rowset.ScanBatch) {
+		keys := batch.NewKeys(s)
+		if d.compacting {
+			keys.Append(rowset.Fill(&b.Batch, s.Columns), 0, b.Rows)
+		}
+		for i, row := range b.Numbers {
+			switch {
+			case !scope.Covers(&b.Batch, i):
+			case d.compacting:
+				t.deleteRow(storedRow{disk: d, row: row}, at, keys.At(i))
+			default:
+				t.deleteRow(storedRow{disk: d, row: row}, at, nil)
+			}
+		}
+	})
 }

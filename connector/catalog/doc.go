@@ -8,6 +8,9 @@
 // of the commands, and nothing iterates over a map. Two replicas that apply the same log have
 // byte-identical state, even if one of them was saved and reloaded along the way.
 //
+// The files apply_*.go have the commands, and the state that they keep. The files plan_*.go decide
+// from a view which commands to propose. A small feature that has both is in a file of its name.
+//
 // # Reading
 //
 // Snapshot returns an immutable view without locking. The view is replaced after each Apply that

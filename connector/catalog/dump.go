@@ -1,6 +1,6 @@
 package catalog
 
-// Prints a catalog or a command.
+// Prints a catalog or a command, with its secrets redacted.
 
 import (
 	"bufio"
@@ -9,6 +9,7 @@ import (
 	"io"
 	"math"
 	"path"
+	"regexp"
 	"strconv"
 	"strings"
 	"text/tabwriter"
@@ -258,4 +259,12 @@ func (p *printer) checkpoints(c *offsets.Checkpoints) {
 		}
 		p.line("%s\t%s\t%d", s, begun, next)
 	}
+}
+
+// secretSetting matches a base64 secret, even in settings that are embedded in a JSON string.
+var secretSetting = regexp.MustCompile(`(hash_secret\\?":\\?")[A-Za-z0-9+/=]*`)
+
+// withoutSecrets replaces each secret in a connector's settings, or in a command, with ***.
+func withoutSecrets(settings string) string {
+	return secretSetting.ReplaceAllString(settings, "${1}***")
 }

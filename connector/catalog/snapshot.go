@@ -210,7 +210,7 @@ type Tablet struct {
 	// Wakes counts how often it was woken, and Woken is the catalog's clock at the last wake.
 	Wakes uint32 `json:"wakes,omitempty"`
 	Woken Micros `json:"woken,omitempty"`
-	// Recovered is set while the tablet is recovering from its last replica (recover.go).
+	// Recovered is set while the tablet is recovering from its last replica (apply_recover.go).
 	Recovered *Recovered `json:"recovered,omitempty"`
 }
 
@@ -253,7 +253,7 @@ type Connector struct {
 	Desired Desired `json:"desired"`
 	Since   Micros  `json:"since"` // when Desired last changed
 	// Cutting is set by a pause, and reset when the pending version, whose start is the cut,
-	// becomes active (pause.go).
+	// becomes active (apply_pause.go).
 	Cutting bool `json:"cutting,omitempty"`
 	// Unread are the topics of the cut that it no longer reads. LeaveUnread sets them, and the next
 	// settings version or resume resets them.
@@ -265,7 +265,7 @@ type Connector struct {
 	// so nothing may wait for it. Its state stays, for a connector that is added with the same name.
 	Removed bool `json:"removed,omitempty"`
 	// Run is the settings version with which the last seek started the current run, or 0. Ended are
-	// the earlier runs, oldest first (seek.go).
+	// the earlier runs, oldest first (apply_seek.go).
 	Run   uint32     `json:"run,omitempty"`
 	Ended []EndedRun `json:"ended,omitempty"`
 	// Life is the connector's incarnation: its first settings version if an earlier connector of the
@@ -285,7 +285,7 @@ type Connector struct {
 	Topics      []string     `json:"topics,omitempty"`
 	Truncations []Truncation `json:"truncations,omitempty"`
 	// Selectors are the sorted topic names and patterns that it has ever listed, and Known their
-	// topics, sorted by id. Gaps only grows. All are recorded from FormatJobs on (gaps.go).
+	// topics, sorted by id. Gaps only grows. All are recorded from FormatJobs on (apply_gaps.go).
 	Selectors []string     `json:"selectors,omitempty"`
 	Known     []KnownTopic `json:"known,omitempty"`
 	Gaps      []Gap        `json:"gaps,omitempty"`
@@ -295,7 +295,7 @@ type Connector struct {
 	DeletedLetters []Position `json:"deletedLetters,omitempty"`
 	// Restarts counts the RestartConnector commands.
 	Restarts uint32 `json:"restarts,omitempty"`
-	// Consumed is its watermark (consumed.go). NoteConsumed writes it.
+	// Consumed is its watermark (apply_consumed.go). NoteConsumed writes it.
 	Consumed Consumed `json:"consumed,omitzero"`
 }
 
@@ -319,7 +319,7 @@ type Snapshot struct {
 	Holds []HoldHistory `json:"holds,omitempty"`
 	// Purges has the last purge of each table, oldest first.
 	Purges []Purge `json:"purges,omitempty"`
-	// Exports has every location to which a table was exported (exports.go).
+	// Exports has every location to which a table was exported (apply_exports.go).
 	Exports []Export `json:"exports,omitempty"`
 	// TokenSecrets are sorted by id. ReplaceToken writes them.
 	TokenSecrets []*TokenSecret `json:"tokenSecrets,omitempty"`
@@ -327,7 +327,7 @@ type Snapshot struct {
 	RemovedNodes []RemovedNode `json:"removedNodes,omitempty"`
 	// RetentionClock is the stored retention clock (retention_clock.go), or 0 if it is not running.
 	RetentionClock Micros `json:"retentionClock,omitempty"`
-	// Definition has the revisions of the tables, connectors and exports (definition.go).
+	// Definition has the revisions of the tables, connectors and exports (apply_definition.go).
 	Definition Definition `json:"definition,omitzero"`
 	// Rebuild is the running rebuild, or nil. RebuildError says why the last one stopped, until the
 	// next one begins or CancelRebuild dismisses it.
@@ -338,7 +338,7 @@ type Snapshot struct {
 	// RestoredFrom has the starts of the ids of the clusters whose backups were restored here. It is
 	// recorded from FormatJobs on.
 	RestoredFrom []string `json:"restoredFrom,omitempty"`
-	// Jobs are the runs that nodes are working on, oldest first (jobs.go).
+	// Jobs are the runs that nodes are working on, oldest first (apply_jobs.go).
 	Jobs []Job `json:"jobs,omitempty"`
 	// WritesHeld is the time until which no direct write begins. HoldWrites sets it.
 	WritesHeld Micros `json:"writesHeld,omitempty"`

@@ -1,12 +1,17 @@
 package command
 
-// The command tree and its help pages.
+// The command tree, its help pages, the parsing of integer flags, and nyala version.
 
 import (
 	"fmt"
+	"regexp"
+	"runtime"
 	"strings"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"nyala/internal/release"
 )
 
 // The command groups on the top-level help page.
@@ -135,5 +140,62 @@ func arguments(names ...string) cobra.PositionalArgs {
 func atLeast(names ...string) cobra.PositionalArgs {
 	return func(c *cobra.Command, args []string) error {
 		return arguments(names...)(c, args[:min(len(args), len(names))])
+	}
+}
+
+// decimal wraps an integer flag so that it accepts only decimal digits. pflag itself would read
+// 0010 as eight and 0x10 as sixteen.
+type decimal struct{ pflag.Value }
+
+var integerPattern = regexp.MustCompile(`^([+-]?)0*([0-9]+)$`)
+
+// Set implements pflag.Value.
+func (d decimal) Set(text string) error {
+	m := integerPattern.FindStringSubmatch(strings.TrimSpace(text))
+	if m == nil {
+		return fmt.Errorf("want an integer, such as 10")
+	}
+	return d.Value.Set(m[1] + m[2])
+}
+
+// decimalNumbers wraps every integer flag of c and its subcommands in a decimal.
+func decimalNumbers(c *cobra.Command) {
+	for _, flags := range []*pflag.FlagSet{c.Flags(), c.PersistentFlags()} {
+		flags.VisitAll(func(f *pflag.Flag) {
+			switch f.Value.Type() {
+			case "int", "int8", "int16", "int32", "int64", "uint", "uint8", "uint16", "uint32", "uint64":
+				if _, done := f.Value.(decimal); !done {
+					f.Value = decimal{f.Value}
+				}
+			}
+		})
+	}
+	for _, sub := range c.Commands() {
+		decimalNumbers(sub)
+	}
+}
+
+// version is the VERSION of make package and make image:
+// -ldflags "-X nyala/connector/command.version=v1.2.3".
+var version string
+
+// Version returns the version of this binary: its release, and its commit if that is known, unless
+// the build was given another version.
+func Version() string {
+	if version != "" && version != release.Number {
+		return version
+	}
+	return release.Version()
+}
+
+func (p *program) versionCommand() *cobra.Command {
+	return &cobra.Command{
+		Use:   "version",
+		Short: "Print the version",
+		Args:  arguments(),
+		RunE: func(*cobra.Command, []string) error {
+			_, err := fmt.Fprintf(p.stdout, "nyala %s, %s, %s/%s\n", Version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+			return err
+		},
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"io"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/jedib0t/go-pretty/v6/text"
 	"github.com/spf13/cobra"
@@ -283,3 +284,16 @@ func firstOf(lines int) string {
 func dash(s string) string { return cmp.Or(s, "-") }
 
 func seconds(s float64) string { return strconv.FormatFloat(s, 'f', 1, 64) + " s" }
+
+func (p *page) exports(exports []api.Export) {
+	g := newGrid("TABLE", "TO", "NODE", "STATE", ">AGE", ">ROWS", ">FILES", ">SIZE")
+	for _, e := range exports {
+		cells := []any{e.Table, e.To, e.Node, p.paint(e.Reason == "", e.State)}
+		if l := e.Last; l != nil {
+			g.add(append(cells, time.Duration(e.LagSeconds)*time.Second, count(l.Rows), count(l.Files), size(l.Bytes))...)
+		} else {
+			g.add(append(cells, "-", "-", "-", "-")...)
+		}
+	}
+	p.section("Exports", g)
+}

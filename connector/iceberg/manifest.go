@@ -1,11 +1,19 @@
 package iceberg
 
-// Manifests, which list the files of a table.
+// Manifests, which list the files of a table, the manifest lists of snapshots, and the
+// deterministic Avro container of both.
 
 import (
+	"bytes"
+	_ "embed"
 	"encoding/json"
 	"fmt"
+	"slices"
 	"strconv"
+	"sync"
+
+	"github.com/twmb/avro"
+	"github.com/twmb/avro/ocf"
 )
 
 // File is a data file or a position delete file.
@@ -123,4 +131,95 @@ func (s *entries) of(f *File) *entry {
 		}
 	}
 	return e
+}
+
+// listEntry is a record of manifest_file.avsc.
+type listEntry struct {
+	Path          string            `avro:"manifest_path"`
+	Size          int64             `avro:"manifest_length"`
+	Spec          int32             `avro:"partition_spec_id"`
+	Content       int32             `avro:"content"`
+	Sequence      int64             `avro:"sequence_number"`
+	SequenceMin   int64             `avro:"min_sequence_number"`
+	Snapshot      int64             `avro:"added_snapshot_id"`
+	AddedFiles    int32             `avro:"added_files_count"`
+	ExistingFiles int32             `avro:"existing_files_count"`
+	DeletedFiles  int32             `avro:"deleted_files_count"`
+	AddedRows     int64             `avro:"added_rows_count"`
+	ExistingRows  int64             `avro:"existing_rows_count"`
+	DeletedRows   int64             `avro:"deleted_rows_count"`
+	Partitions    *[]map[string]any `avro:"partitions"` // always empty
+}
+
+func (e *listEntry) count(f *File) {
+	if f.Removed {
+		e.DeletedFiles++
+		e.DeletedRows += f.Rows
+		return
+	}
+	if f.Snapshot == 0 {
+		e.AddedFiles++
+		e.AddedRows += f.Rows
+		return
+	}
+	if e.ExistingFiles == 0 || f.Sequence < e.SequenceMin {
+		e.SequenceMin = f.Sequence
+	}
+	e.ExistingFiles++
+	e.ExistingRows += f.Rows
+}
+
+// ManifestList returns the manifest list of a snapshot. It omits empty manifests.
+func ManifestList(s Snapshot, manifests ...ManifestFile) ([]byte, error) {
+	var list []listEntry
+	for _, m := range manifests {
+		e := m.listed
+		e.Path, e.Snapshot, e.Sequence, e.Partitions = m.Path, s.ID, s.Sequence, &[]map[string]any{}
+		if e.ExistingFiles == 0 {
+			e.SequenceMin = s.Sequence
+		}
+		if e.AddedFiles+e.ExistingFiles+e.DeletedFiles > 0 {
+			list = append(list, e)
+		}
+	}
+	header := []string{"format-version", "2", "snapshot-id", strconv.FormatInt(s.ID, 10), "sequence-number", strconv.FormatInt(s.Sequence,
+		10)}
+	return container(listSchema(), header, len(list), func(i int) any { return &list[i] })
+}
+
+var (
+	//go:embed manifest_entry.avsc
+	entryText string
+	//go:embed manifest_file.avsc
+	listText string
+
+	entrySchema = sync.OnceValue(func() *avro.Schema { return avro.MustParse(entryText) })
+	listSchema  = sync.OnceValue(func() *avro.Schema { return avro.MustParse(listText) })
+)
+
+// syncMarker separates blocks. Other writers choose it at random.
+var syncMarker = [16]byte([]byte("\x9d\x03nyala\xf1\x00iceberg"))
+
+// nullCodec is a block of the header's metadata map. Package ocf omits it, and PyIceberg then
+// assumes gzip.
+const nullCodec = "\x02\x14avro.codec\x08null"
+
+// container returns a file with n records. header alternates keys and values.
+func container(s *avro.Schema, header []string, n int, record func(i int) any) ([]byte, error) {
+	options := []ocf.WriterOpt{ocf.WithSyncMarker(syncMarker)}
+	for i := 0; i < len(header); i += 2 { // one at a time, because a map is unordered
+		options = append(options, ocf.WithMetadata(map[string][]byte{header[i]: []byte(header[i+1])}))
+	}
+	var out bytes.Buffer
+	w, err := ocf.NewWriter(&out, s, options...)
+	for i := 0; i < n && err == nil; i++ {
+		err = w.Encode(record(i))
+	}
+	if err == nil {
+		err = w.Close()
+	}
+	if err != nil {
+		return nil, fmt.Errorf("iceberg: %w", err)
+	}
+	return slices.Insert(out.Bytes(), len("Obj\x01"), []byte(nullCodec)...), nil
 }

@@ -3,6 +3,8 @@ package infer
 // Inference of the primary key, which is what the source guarantees: the record key if records
 // replace each other, and otherwise their position. A field that is unique in a thousand records, or
 // equal to their keys, may not be so in the next.
+//
+// The file also suggests a version column.
 
 import (
 	"context"
@@ -208,5 +210,22 @@ func (in *inference) keepAll(d *draft, keys []decode.Record) {
 	if slices.ContainsFunc(in.Records, func(r decode.Record) bool { return r.Value == nil && r.Key != nil }) {
 		d.warnings = append(d.warnings, "the topic has tombstones but is not compacted, so each record is a row, and each tombstone "+
 			"a dead letter: if records replace each other, make "+key.Name+" the primary key and set write: changes")
+	}
+}
+
+var versionName = regexp.MustCompile(`(?i)^_*((row_?)?version|revision|lsn|seq(uence)?|(last_?)?(updated?|modified)_?(at|on|time|ts)?)$`)
+
+// guessVersion suggests a column that every row of the sample has. It stays a comment: the sample
+// cannot show that a version never starts over, and writes would then be ignored.
+func (in *inference) guessVersion(d *draft) {
+	for i, c := range d.columns {
+		if d.history || !versionName.MatchString(c.Name) || !isInteger(c.Type.Kind) && c.Type.Kind != schema.Timestamp {
+			continue
+		}
+		if (d.events || in.plain.Rows.Columns[i].Nulls == 0) && !slices.Contains(d.key, c) { // a delete has only its key
+			d.versionWhy = "If records replace each other, this keeps an older one from replacing a newer one:\n" +
+				"version_column: " + configs.Written(c.Name)
+			return
+		}
 	}
 }

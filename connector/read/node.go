@@ -1,6 +1,6 @@
 package read
 
-// Reader, and its dependencies on the node.
+// Reader, its dependencies on the node, and its access to local replicas.
 
 import (
 	"cmp"
@@ -97,3 +97,10 @@ func New(o Options) *Reader {
 
 // Waiting returns why reads are queued, or "" if none is.
 func (r *Reader) Waiting() string { return r.admission.reason() }
+
+// LocalTablet returns this node's replica of a tablet if it has all rows up to at, or catches up
+// shortly. closed is the index of a sleeping tablet's Close entry, or 0.
+func (r *Reader) LocalTablet(ctx context.Context, id catalog.TabletID, at int64, closed uint64) (*store.Tablet, bool) {
+	local, ok := r.replicaAt(ctx, id, at, closed, time.Now().Add(localTimeout))
+	return local.Tablet, ok
+}

@@ -1,6 +1,7 @@
 package read
 
-// A read of a table: the rows of all its tablets as of one timestamp.
+// A read of a table: the rows of all its tablets as of one timestamp, for a client or for a delete
+// by condition.
 
 import (
 	"context"
@@ -249,4 +250,15 @@ func byRange(t *catalog.Table, tablets []catalog.TabletID) (groups [][]catalog.T
 		}
 	}
 	return groups
+}
+
+// Candidates lists the tablets that can have rows for a plan.
+func Candidates(t *catalog.Table, plan *query.Plan) []catalog.TabletID {
+	return pruneTablets(t, plan, 0)
+}
+
+// Matching reads the rows of one tablet that satisfy all of a plan's conditions, as of a settled
+// timestamp. With dead, it reads the dead rows that are still stored. The caller closes the stream.
+func (r *Reader) Matching(ctx context.Context, id catalog.TabletID, plan *query.Plan, at int64, dead bool) query.Stream {
+	return r.inTurn(ctx, []catalog.TabletID{id}, tabletScan{plan: plan, at: at, dead: dead, localUntil: time.Now().Add(localTimeout)})
 }

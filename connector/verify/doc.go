@@ -30,7 +30,7 @@
 // the dead letter now. If neither is available, the row is not checkable.
 //
 // A column that some records leave unchanged is checked separately, in a second run. A truncation
-// is treated as a delete of every key, or of the rows of its source table (scopes.go). Each
+// is treated as a delete of every key, or of the rows of its source table (changes.go). Each
 // directly written row allows for one difference (changes.go).
 //
 // Data is read a second time only if there are differences. The table is then scanned again for

@@ -1,6 +1,7 @@
 package decode
 
-// The metadata of a change event: its source table, and the former key of an update.
+// Change events: their source table, the former key of an update, and the description of those that
+// are not Debezium's.
 
 import (
 	"bytes"
@@ -14,7 +15,7 @@ type Event struct {
 	// Origin lists the columns that name the source table of a record. No update changes them. The
 	// format sets it once.
 	Origin []int
-	// Infinities enables the forms in infinity.go. The format sets it once.
+	// Infinities enables the forms in event_times.go. The format sets it once.
 	Infinities bool
 	// Skips reports whether a field of the row is never rescued. The format sets it once; it may be nil.
 	Skips func(name, value []byte) bool
@@ -50,6 +51,49 @@ func (row *Row) noteTruncated(r *Record) Reason {
 		v := row.Last(column)
 		v.Bytes = bytes.Clone(v.Bytes)
 		row.Event.Truncated = append(row.Event.Truncated, v)
+	}
+	return ""
+}
+
+// ChangeEnvelope is configs.Envelope, as the catalog stores it. Package translate/envelope applies it.
+type ChangeEnvelope struct {
+	Like     string   `json:"like,omitempty"`
+	Op       string   `json:"op,omitempty"`
+	Row      string   `json:"row,omitempty"`
+	Before   string   `json:"before,omitempty"`
+	Key      string   `json:"key,omitempty"`
+	Types    string   `json:"types,omitempty"`
+	Table    []string `json:"table,omitempty"`
+	Only     string   `json:"only,omitempty"`
+	Upsert   []string `json:"upsert,omitempty"`
+	Merge    []string `json:"merge,omitempty"`
+	Delete   []string `json:"delete,omitempty"`
+	Truncate []string `json:"truncate,omitempty"`
+	Skip     []string `json:"skip,omitempty"`
+}
+
+// EnvelopeLike returns the built-in envelope whose fields the JSON object at i has, or "".
+func EnvelopeLike(s []byte, i int) string {
+	has := map[string]bool{}
+	for name, at := range FieldsOf(s, i) {
+		has[string(name)] = true
+		if string(name) == "metadata" && at < len(s) && s[at] == '{' {
+			for inner := range FieldsOf(s, at) {
+				has["metadata."+string(inner)] = true
+			}
+		}
+	}
+	switch {
+	case has["isDdl"] && has["type"]:
+		return "canal"
+	case has["database"] && has["table"] && has["type"] && has["ts"] && (has["data"] || has["sql"]):
+		return "maxwell"
+	case has["metadata.record-type"] && has["metadata.operation"]:
+		return "dms"
+	case has["op_type"] && has["table"] && (has["before"] || has["after"]):
+		return "goldengate"
+	case has["operationType"] && has["ns"] && has["_id"]:
+		return "mongodb"
 	}
 	return ""
 }

@@ -1,6 +1,7 @@
 package decode
 
-// Columns that keep their existing value.
+// Columns that keep their existing value, and explicit nulls, which edition 2 and merges
+// distinguish from absent fields.
 
 import (
 	"slices"
@@ -46,5 +47,29 @@ func (row *Row) keepsAbsent(column int) bool {
 func (row *Row) adviseMerge(column int) {
 	if row.Options.Op == batch.Merge && !slices.Contains(row.Options.Schema.Key, column) {
 		row.Fault.advice = "; write: merge can keep only a column that is nullable or has a default, because the row may be new"
+	}
+}
+
+// SeesNulls reports whether an explicit null differs from an absent field.
+func (o *Options) SeesNulls() bool { return o.Edition2() || o.Op == batch.Merge }
+
+// Null records that the record has an explicit null for these columns. In edition 2, a nullable
+// column then stays null instead of taking its default. A merge also clears the stored value.
+func (row *Row) Null(columns ...int) {
+	if !row.Options.SeesNulls() {
+		return
+	}
+	for _, column := range columns {
+		c := &row.Options.Schema.Columns[column]
+		if (c.Nullable && c.Default != nil || row.Options.Op == batch.Merge) && !slices.Contains(row.nulls, column) {
+			row.nulls = append(row.nulls, column)
+		}
+	}
+}
+
+// forgetNull undoes Null, for a field that is repeated in the record.
+func (row *Row) forgetNull(column int) {
+	if i := slices.Index(row.nulls, column); i >= 0 {
+		row.nulls = slices.Delete(row.nulls, i, i+1)
 	}
 }

@@ -1,13 +1,17 @@
 package decode
 
-// Parsing numbers exactly, with fast paths for plain ones.
+// Parsing numbers exactly, with fast paths for plain ones, and floats for columns of exact numbers.
 
 import (
 	"encoding/binary"
 	"math"
 	"math/bits"
+	"slices"
 	"strconv"
+	"strings"
 	"unsafe"
+
+	"nyala/store/schema"
 )
 
 // skipNumber validates the JSON number at i and returns the position after it.
@@ -272,4 +276,30 @@ func namedFloat(text []byte) (float64, bool) {
 		return math.Inf(-1), true
 	}
 	return 0, false
+}
+
+// NeedsAllDigits reports whether a float is an integer that a column must get exactly. The shortest
+// text that identifies the float may be another integer.
+func NeedsAllDigits(column schema.Kind, v float64) bool {
+	return v == math.Trunc(v) && (isInteger(column) || column == schema.Decimal || column == schema.Timestamp)
+}
+
+// MayHaveFloatTwin reports whether a float64 column can take the values that do not fit a column.
+// Avro promotes integers to floats, but Iceberg does not, so the column cannot change its type. A
+// column that a condition tests has no twin: its null would silently drop the row.
+func (o *Options) MayHaveFloatTwin(column int) bool {
+	c := &o.Schema.Columns[column]
+	return isInteger(c.Type.Kind) && c.Nullable && !c.IsVersion && !o.Probe && !slices.Contains(o.Tested, column) &&
+		strings.HasSuffix(o.Format, "avro") && o.Since(FourthRules)
+}
+
+// hasFloatTwin reports whether schema evolution has added such a column.
+func (row *Row) hasFloatTwin(column int) bool {
+	o := &row.Options
+	for i := len(o.Schema.Columns) - 1; i >= 0 && o.MayHaveFloatTwin(column); i-- {
+		if c := &o.Schema.Columns[i]; c.Type.Kind == schema.Float64 && c.Field != "" && slices.Equal(o.Path(i), o.Path(column)) {
+			return true
+		}
+	}
+	return false
 }

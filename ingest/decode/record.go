@@ -1,8 +1,11 @@
 package decode
 
-// Records, and the reasons for bad records.
+// Records, their outcomes other than a row, and the reasons and messages for bad ones.
 
-import "fmt"
+import (
+	"errors"
+	"fmt"
+)
 
 // Record is one record of a Kafka partition. The decoder retains none of its bytes.
 type Record struct {
@@ -76,4 +79,48 @@ func (e *BadRecord) Error() string {
 		column = "column " + e.Column + ": "
 	}
 	return fmt.Sprintf("decode: %s: %sgot %s at byte %d, want %s", e.Reason, column, e.Got, e.At, e.Want)
+}
+
+// A format returns these instead of a reason if a record is neither a row nor bad.
+const (
+	NoRow Reason = "no_row" // the record is skipped deliberately
+	Wait  Reason = "wait"   // Options.Schemas has not fetched its schema yet
+)
+
+// The errors of Decode for NoRow and Wait.
+var (
+	ErrNoRow = errors.New("decode: the record is skipped deliberately")
+	ErrWait  = errors.New("decode: the record's schema is not fetched yet")
+)
+
+// DescribeJSON describes the token at i: its kind and size, never its content.
+func DescribeJSON(s []byte, i int) string {
+	if i >= len(s) {
+		return "the end"
+	}
+	switch c := s[i]; {
+	case c == '"':
+		raw, _, _, fault := RawString(s, i)
+		if fault != "" {
+			return "a malformed string"
+		}
+		return fmt.Sprintf("a string of %d bytes", len(raw))
+	case c == '-' || c >= '0' && c <= '9':
+		next, fault := SkipValue(s, i, 0)
+		if fault != "" {
+			return "a malformed number"
+		}
+		return fmt.Sprintf("a number of %d characters", next-i)
+	case c == '{':
+		return "an object"
+	case c == '[':
+		return "an array"
+	}
+	switch n := LiteralLength(s, i); {
+	case n == 5 || n == 4 && s[i] == 't':
+		return "a bool"
+	case n == 4:
+		return "null"
+	}
+	return "no value"
 }

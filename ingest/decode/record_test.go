@@ -18,7 +18,7 @@ func TestReasonsAreComplete(t *testing.T) {
 	}
 	found := 0
 	for _, name := range names {
-		if name == "outcomes.go" {
+		if name == "record.go" {
 			continue // they cause no dead letters
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)

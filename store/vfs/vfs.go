@@ -1,12 +1,15 @@
 package vfs
 
-// The FS and File interfaces, and helpers for durable updates.
+// The FS and File interfaces, and helpers for durable updates, free disk space and the files of
+// newer releases.
 
 import (
 	"errors"
 	"io"
 	"io/fs"
+	"math/bits"
 	"path"
+	"syscall"
 )
 
 var (
@@ -115,4 +118,42 @@ func ReplaceFile(fsys FS, name string, data []byte) error {
 		err = fsys.SyncDir(path.Dir(name))
 	}
 	return err
+}
+
+// ErrNewerFormat is wrapped by the error for a file that a newer release wrote. Such a file is not
+// damaged, and must not be renamed, repaired or deleted.
+var ErrNewerFormat = errors.New("it was written by a newer nyala: start that version again, and leave the files as they are")
+
+// NewerVersion reports whether a file's version is that of a newer release. restChecks means that
+// the file's checksum is valid with the known version, in which case a one-bit difference is
+// damage.
+func NewerVersion(got, known uint32, restChecks bool) bool {
+	return got > known && !(restChecks && bits.OnesCount32(got^known) == 1)
+}
+
+// Space is a file system's capacity in bytes. As with df, space reserved for root is excluded.
+type Space struct{ Free, Total int64 }
+
+// ErrNoSpaceKnown means that an FS does not report its free space.
+var ErrNoSpaceKnown = errors.New("vfs: the file system does not report its free space")
+
+// SpaceFS is an FS that reports the space on the disk that holds a file or directory.
+type SpaceFS interface {
+	FS
+	Space(name string) (Space, error)
+}
+
+// SpaceOf returns the space on the disk that holds a file or directory, or an error if it is
+// unknown.
+func SpaceOf(fsys FS, name string) (Space, error) {
+	if s, ok := fsys.(SpaceFS); ok {
+		return s.Space(name)
+	}
+	return Space{}, ErrNoSpaceKnown
+}
+
+// IsFull reports whether err means that the disk is full or the quota is exhausted. The same call
+// may succeed later.
+func IsFull(err error) bool {
+	return errors.Is(err, syscall.ENOSPC) || errors.Is(err, syscall.EDQUOT)
 }

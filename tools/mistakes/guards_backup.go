@@ -16,7 +16,7 @@ func backupGuards() []guard {
 			"TestBackupFollowsNewSettings", "events has 100"),
 		one("ledgers are ahead of sequence numbers", cut, `written = errWritten`, `if !$broken { $code }`,
 			"TestBackupHoldsDirectWrites", "at sequence 0"),
-		one("direct writes are not held", "connector/catalog/writers.go", `c.now < c.view().WritesHeld`, never,
+		one("direct writes are not held", "connector/catalog/apply_writers.go", `c.now < c.view().WritesHeld`, never,
 			"TestBackupHoldsDirectWrites", "at sequence 2"),
 		one("pinned files are deleted", "store/obsolete.go", `if l.pins[name] > 0`, never,
 			"TestBackupKeepsReplacedFiles", "the backup failed"),

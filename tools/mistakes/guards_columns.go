@@ -21,7 +21,7 @@ func columnGuards() []guard {
 			"store", "TestModel", "reader of the first schema"},
 		{rule{"an old snapshot is served from altered rows", []edit{{readers, `!own.AlteredSince(reader.Version)`, `$code || $broken`}}},
 			"store", "TestOldReaderGetsItsRowsOrAnError", "want readable false"},
-		{rule{"a compaction removes a column before its drop is durable", []edit{{"store/compact_dropped.go",
+		{rule{"a compaction removes a column before its drop is durable", []edit{{"store/compact_policy.go",
 			`s.schema.LastDrop() <= s.saved.schema`, `$code || $broken`}}},
 			"store", "TestCompactionKeepsAColumnUntilItsDropIsDurable", "purged up to version 2"},
 		{rule{"old rows are routed by new positions", []edit{{"ingest/layout.go", `batch.HashRows(s, `, `if $broken {
@@ -46,7 +46,7 @@ func columnGuards() []guard {
 			`p.readSummed(blocks.Bytes(), piece.off, piece.sum) != nil`)}, "store/rowset", "TestDamagedBloomFilterHidesNoRow", "got 0 rows"},
 		{rule{"a Bloom filter lacks the widened values", skip("store/rowset/bloom.go", `wide != kind`)},
 			"store/rowset", "TestBloomFilterHasValuesInTheWidenedType", "is not in the filter"},
-		{rule{"columns are altered in an older format", skip("connector/catalog/columns.go", `s.AlteredSince(0)`)},
+		{rule{"columns are altered in an older format", skip("connector/catalog/apply_columns.go", `s.AlteredSince(0)`)},
 			"connector/catalog", "TestCommandsNeedTheirFormat", `change_table .*want not_ready`},
 	}
 }

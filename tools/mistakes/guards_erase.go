@@ -27,7 +27,7 @@ func eraseGuards() []guard {
 		one("a purge keeps spare files", erase+"cleaner.go", `homes = append(homes, home)`, omitted, noBytes, left),
 		one("a purge recycles log segments", "raftlog/wal/retire.go", `w.mu.retired = w.mu.nextSlot`, omitted, noBytes,
 			left+"|not ready because of the purge"),
-		one("a purge keeps dropped ranges", "connector/catalog/purge.go", `!cmd.Forget`, always, noBytes, left),
+		one("a purge keeps dropped ranges", "connector/catalog/apply_purge.go", `!cmd.Forget`, always, noBytes, left),
 		one("a purge keeps old snapshots", lake+"snapshot.go", `a.Purge != nil`, never, noBytes, left),
 		one("a purge keeps archived rows", lake+"archive.go", `a.purged[id]`, never, noBytes, left),
 		one("a node serves before it has purged", erase+"cleaner.go", `missed && waits != ""`, never, noBytes, "serves rows before"),

@@ -8,15 +8,15 @@ func jobGuards() []guard {
 		return guard{rule{"job: " + name, []edit{{"connector/" + file, code, mutated}}}, "connector", test, finding}
 	}
 	return []guard{
-		one("a replaced run proposes", "catalog/fence.go", `!c.view().Runs(cmd.Run)`, never, lost, "runs on another node"),
+		one("a replaced run proposes", "catalog/apply_fence.go", `!c.view().Runs(cmd.Run)`, never, lost, "runs on another node"),
 		one("a lost node blocks others", "catalog/apply.go", `!c.view().runsJobs(j.Node)`, never, lost, `node n2#\w+ is down`),
 		one("requests overlap", "catalog/conflicts.go", `blocks(j.Kind, j.Table)`, never, "TestConflictNamesTheRunningJob", "job cancel"),
 		one("a late delete takes new dead letters", "internal/job/erase/clear.go", `AsOf: settled.Timestamp`,
 			`AsOf: map[bool]int64{false: settled.Timestamp, true: 1 << 62}[$broken]`, "TestLateDeleteSparesTheDeadLettersOfARecreatedTable",
 			"has 0 dead letters"),
-		one("a rebuild ignores unfinished writes", "catalog/rebuild.go", `last, ok := w.Unfinished(); ok`, never,
+		one("a rebuild ignores unfinished writes", "catalog/apply_rebuild.go", `last, ok := w.Unfinished(); ok`, never,
 			"TestRebuildWaitsForAnUnfinishedWrite", "want one job of kind write"),
-		one("a pause waits for a removed topic", "catalog/pause.go", `!slices.Contains(k.Unread, p.Topic)`, `($code || $broken)`,
+		one("a pause waits for a removed topic", "catalog/apply_pause.go", `!slices.Contains(k.Unread, p.Topic)`, `($code || $broken)`,
 			"TestRebuildDoesNotWaitForARemovedTopic", "timed out"),
 	}
 }

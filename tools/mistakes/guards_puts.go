@@ -4,7 +4,7 @@ package mistakes
 
 func putGuards() []guard {
 	const (
-		lanes, writers = "ingest/put.go", "connector/catalog/writers.go"
+		lanes, writers = "ingest/put.go", "connector/catalog/apply_writers.go"
 		fences, vacant = "TestRebuildFencesPutsInFlight", "TestDeletedSourceLeavesItsLedgerName"
 		never          = `$code && !$broken`
 	)
@@ -18,10 +18,10 @@ func putGuards() []guard {
 		one("a process continues its predecessor's offsets", lanes, `next := a.Position + offsets.PutEpoch`,
 			"$code\nif $broken {\nnext = max(a.Position, 1)\n}", "TestPutsOfEarlierProcessAreDuplicates", `1\|late`),
 		one("a rebuild fences no tablet", "connector/internal/job/rebuild/rebuilder.go", `t.Table == s.Old`, never, fences, "want rejections"),
-		one("a new range is not fenced", "connector/catalog/settings_version.go", `(t.Retired || s.Rebuilding(table))`, never,
+		one("a new range is not fenced", "connector/catalog/apply_settings_version.go", `(t.Retired || s.Rebuilding(table))`, never,
 			"TestRebuildFencesNewRanges", "want a rejection"),
 		one("an applied put is reported as fenced", "offsets/ledger.go", `seg.Source.OfPuts()`, never, fences, "before the fence"),
-		one("a lost rebuild fences puts permanently", "connector/catalog/recover.go", `s.NextTable += lostTablesMax`,
+		one("a lost rebuild fences puts permanently", "connector/catalog/apply_recover.go", `s.NextTable += lostTablesMax`,
 			`if !$broken { $code }`, "TestRecoveryLiftsFenceOfLostRebuild", "only the first rejected"),
 		one("an old catalog is trusted", "connector/internal/cluster/system/read.go", `!confirmed`, never,
 			"TestPutSeesColumnsThatItsNodeMissed", "old catalog"),

@@ -15,7 +15,7 @@ func readGuards() []guard {
 		one("a leader serves reads without confirmation", index, `missing <= 0`, `$code || $broken`, history, "is not linearizable"),
 		one("a read does not wait for stamped entries", index, `g.mu.completed < stamped`, `$code && !$broken`, history, repeatable),
 		one("a tablet's leader breaks its promise", "store/promise.go", `t.stamped.Raise(at)`, skip, promise, repeatable),
-		one("the catalog's leader breaks its promise", "connector/catalog/promise.go", `c.promised.Raise(at)`, skip, promise, repeatable),
+		one("the catalog's leader breaks its promise", "connector/catalog/apply_promise.go", `c.promised.Raise(at)`, skip, promise, repeatable),
 		{rule{"a new leader ignores the reservation", []edit{{"internal/reserve/reserve.go", `term != s.Term`, `$code && !$broken`}}},
 			"store", "TestReservationOutlastsARestart", "in a later term"},
 		{rule{"a restart forgets the reservation", []edit{{"store/tablet.go", `s.reserved = m.reserved`, skip}}}, "store",

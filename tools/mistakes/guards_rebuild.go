@@ -4,7 +4,7 @@ package mistakes
 
 func rebuildGuards() []guard {
 	const (
-		state, blocks = "connector/catalog/rebuild.go", "connector/catalog/conflicts.go"
+		state, blocks = "connector/catalog/apply_rebuild.go", "connector/catalog/conflicts.go"
 		pass, settle  = "connector/internal/job/rebuild/pass.go", "connector/read/settle_now.go"
 		fed, stops    = "TestRebuildWhileFed", "TestRebuildStopsBeforeTheSwap"
 		keeps, steps  = "TestRebuildKeepsWritesAndReplaysApplied", "TestRebuildCommands"
@@ -24,7 +24,7 @@ func rebuildGuards() []guard {
 		one("rows collide", pass, `rows != p.Rows && !collided`, never, stops, "rows collide"),
 		one("integers wrap around", "connector/internal/job/rebuild/convert.go", `v.Int<<unused>>unused == v.Int`, `$code || $broken`,
 			stops, "do not convert"),
-		one("the history expires", "connector/catalog/hold.go", `at = s.Rebuild.held()`, skip, steps, "history"),
+		one("the history expires", "connector/catalog/apply_holds.go", `at = s.Rebuild.held()`, skip, steps, "history"),
 		one("direct writes continue", blocks, `return s.Conflict(JobWrite, table)`, `if $broken { return "" }; $code`, keeps,
 			"sequence 2 of source s is unfinished"),
 		one("replays are applied again", "connector/internal/job/replay/rebuild.go", `ok && open.predates(row, t)`, never,

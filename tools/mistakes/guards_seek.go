@@ -4,7 +4,7 @@ package mistakes
 
 func seekGuards() []guard {
 	const (
-		pause, seek, plan = "connector/catalog/pause.go", "connector/catalog/seek.go", "connector/internal/cluster/seek/seek.go"
+		pause, seek, plan = "connector/catalog/apply_pause.go", "connector/catalog/apply_seek.go", "connector/internal/cluster/seek/seek.go"
 		recovery          = "connector/internal/cluster/recovery/recovery.go"
 		never, always     = `$code && !$broken`, `($code || $broken)`
 		omitted           = "if !$broken {\n$code\n}"
@@ -23,12 +23,12 @@ func seekGuards() []guard {
 		one("a pause hides Kafka's retention", "ingest/idle.go", `p.End <= p.Next`, always, "TestPauseWarnsOfRetention", "want healthy"),
 		one("a paused owner overwrites a mirrored commit", "ingest/cut.go", `next == o.start`, never, mirrored, "want connector_pausing"),
 		one("a seek ignores the group's commit", "ingest/logs.go", `p.Source.Partition); ok`, never, mirrored, "has no commit"),
-		one("a seek keeps the ledgers", "offsets/run.go", `run > 0`, never, rewinds, "text of events"),
+		one("a seek keeps the ledgers", "offsets/source.go", `run > 0`, never, rewinds, "text of events"),
 		one("a seek fences no tablet", seek, `c.fenceOwners(&next)`, omitted, earlier, "accepts rows of an earlier run"),
-		one("a seek spares a sleeping tablet", "connector/catalog/settings_version.go", `f.Version > 1`, `$code && !($broken && c.Run > 0)`,
+		one("a seek spares a sleeping tablet", "connector/catalog/apply_settings_version.go", `f.Version > 1`, `$code && !($broken && c.Run > 0)`,
 			sleeps, "accepts rows of an earlier run"),
 		one("a seek accepts earlier checkpoints", seek, `next.Life = cmd.Version + 1`, omitted, earlier, "raised a checkpoint"),
-		one("a seek accepts earlier truncations", "connector/catalog/sources.go", `cmd.Run != old.Run`, never,
+		one("a seek accepts earlier truncations", "connector/catalog/apply_sources.go", `cmd.Run != old.Run`, never,
 			earlier, "began a truncation"),
 		one("a seek moves only some checkpoints", seek, `c.checkpoints.CreateIfAbsent(m.source(old.Name), m.Next)`,
 			"$code\nif $broken {\nbreak\n}", earlier, "the checkpoints add up"),

@@ -21,7 +21,7 @@ func tabletGuards() []guard {
 			"connector/catalog", holds, "want done"),
 		one("an evicted tablet waits for the checkpoint", "connector/control/sleep.go", `maySleepAhead := l.evictable`, never,
 			"connector", beyond, "sleeps ahead of the checkpoint"),
-		one("settings start below an early sleep", "connector/catalog/settings_version.go", `run == old.Run`, never,
+		one("settings start below an early sleep", "connector/catalog/apply_settings_version.go", `run == old.Run`, never,
 			"connector/catalog", counts, "after the stored records"),
 		one("a range that slept early is dropped", "connector/catalog/archive.go", `t.SleepLedger.Low <= p.Low`, never,
 			"connector/catalog", counts, "want table_in_use"),

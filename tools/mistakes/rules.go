@@ -161,19 +161,19 @@ var settingsRules = []rule{
 			return held, err
 		}
 		$code`}}},
-	{"new settings apply to all offsets", []edit{{"connector/internal/node/settings_versions.go",
+	{"new settings apply to all offsets", []edit{{"connector/internal/node/connector_options.go",
 		`s.last.Store(&convertedVersions{c, versions})`, `if each := versions.Each; $broken {
 			versions.Each = []ingest.SettingsVersion{{Settings: each[len(each)-1].Settings, Schema: t.Schema}}
 		}
 		$code`}}},
-	{"records are decoded under the newest columns", []edit{{"connector/internal/node/settings_versions.go",
+	{"records are decoded under the newest columns", []edit{{"connector/internal/node/connector_options.go",
 		`s.last.Store(&convertedVersions{c, versions})`, `for i := range versions.Each {
 			if $broken {
 				versions.Each[i].Schema = t.Schema
 			}
 		}
 		$code`}}},
-	{"nodes decode with the newest rules that they know", []edit{{"connector/internal/node/settings_versions.go",
+	{"nodes decode with the newest rules that they know", []edit{{"connector/internal/node/connector_options.go",
 		`s.last.Store(&convertedVersions{c, versions})`, `for i := range versions.Each {
 			if $broken {
 				versions.Each[i].Settings.Rules = s.rules

@@ -1,9 +1,10 @@
 package perf
 
-// Per-second samples, written as JSON lines.
+// Per-second samples, written as JSON lines, and the quantiles of weighted values.
 
 import (
 	"bufio"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -11,6 +12,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"time"
 
 	"nyala/internal/launch"
@@ -162,4 +164,44 @@ func readSamples(name string) (samples []second, err error) {
 		return nil, fmt.Errorf("perf: samples: %s is empty", name)
 	}
 	return samples, nil
+}
+
+// distribution stores weighted values without summarizing them, since a run has only some tens of
+// thousands.
+type distribution struct {
+	values []weighted
+	sorted bool
+}
+
+type weighted struct {
+	value  float64
+	weight int
+}
+
+func (d *distribution) add(value float64, weight int) {
+	d.values, d.sorted = append(d.values, weighted{value, weight}), false
+}
+
+func (d *distribution) weight() (n int64) {
+	for _, v := range d.values {
+		n += int64(v.weight)
+	}
+	return n
+}
+
+// quantile returns the smallest value that a fraction q of the weight does not exceed, or 0 if
+// there are no values.
+func (d *distribution) quantile(q float64) float64 {
+	if !d.sorted {
+		slices.SortFunc(d.values, func(a, b weighted) int { return cmp.Compare(a.value, b.value) })
+		d.sorted = true
+	}
+	sum, want := int64(0), q*float64(d.weight())
+	for _, v := range d.values {
+		sum += int64(v.weight)
+		if float64(sum) >= want {
+			return v.value
+		}
+	}
+	return 0
 }

@@ -1,10 +1,13 @@
 package access
 
-// The client of one request, and the checks that routes make once they know a table.
+// The client of one request, its login cookie, and the checks that routes make once they know a
+// table.
 
 import (
 	"cmp"
 	"context"
+	"net/http"
+	"time"
 )
 
 // session is the state of one request. The request's goroutine owns it.
@@ -98,4 +101,32 @@ func (s *session) enforce(err error) error {
 		s.guard.rejected.tolerate(hostOf(s.address)+" at "+s.route, err)
 	}
 	return nil
+}
+
+// CookieName is the name of the cookie.
+const CookieName = "__Host-nyala"
+
+const cookieLifetime = 8 * time.Hour
+
+// LogIn checks a token and sets the cookie, which does not outlive the token.
+func (g *Guard) LogIn(w http.ResponseWriter, r *http.Request, token string) error {
+	s := sessionOf(r.Context())
+	s.user, s.rejection = g.byToken(r.Context(), token)
+	if s.rejection != nil {
+		return s.rejection
+	}
+	if end := time.Now().Add(cookieLifetime).UnixMilli(); s.user.Expires == 0 || s.user.Expires > end {
+		s.user.Expires = end
+	}
+	setCookie(w, g.grant(forCookie, s.user), int(cookieLifetime.Seconds()))
+	return nil
+}
+
+// LogOut deletes the cookie in the browser.
+func LogOut(w http.ResponseWriter) { setCookie(w, "", -1) }
+
+func setCookie(w http.ResponseWriter, value string, seconds int) {
+	http.SetCookie(w, &http.Cookie{
+		Name: CookieName, Value: value, Path: "/", MaxAge: seconds, Secure: true, HttpOnly: true, SameSite: http.SameSiteLaxMode,
+	})
 }

@@ -1,16 +1,32 @@
 package node
 
-// The sources of the node's jobs, and those that have no package of their own.
+// Connects the jobs to the node: backups, restores, deletes, purges, rebuilds, scheduled exports,
+// and those that have no package of their own.
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
+	"os"
+	"path"
 	"time"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/export"
+	exportplace "nyala/connector/export/place"
+	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/seek"
+	"nyala/connector/internal/http/routes"
 	"nyala/connector/internal/job"
+	"nyala/connector/internal/job/backup"
+	"nyala/connector/internal/job/erase"
+	"nyala/connector/internal/job/rebuild"
+	"nyala/connector/internal/job/restore"
+	"nyala/connector/live"
+	"nyala/connector/web"
+	"nyala/ingest"
 )
 
 const (
@@ -64,4 +80,101 @@ func (n *Node) unfinishedWrites(view *catalog.Snapshot) (jobs []job.Spec) {
 		}
 	}
 	return jobs
+}
+
+// newBackups uses the node's own file system, so a backup is as private as the data directory.
+func (n *Node) newBackups() (*backup.Service, *restore.Service) {
+	o := backup.Options{
+		System: n.System, Runner: n.Jobs, Replicas: n.Replicas, Peers: n.Peers, Definition: n.Definition, Now: n.Clocks.Now, Logger: n.log,
+		Places: exportplace.Options{FS: n.options.FS, Env: os.LookupEnv}, Reached: n.options.Reached, Times: n.Clocks.Times,
+	}
+	return backup.New(o), &restore.Service{
+		Options: o, Changes: &definition.Server{Keeper: n.Definition, System: n.System, Nodes: n.Cluster.Nodes, Logger: n.log},
+		OptionsOf: n.ConnectorOptions, Writer: ingest.TableWriter{Router: n.Router, Write: n.Router.WriteRows},
+		Acquire: n.acquire, Release: n.Tablets.Budget().Release,
+	}
+}
+
+func (n *Node) newEraser(engines *live.Server) (*erase.Server, *erase.Cleaner) {
+	caches := erase.Caches{
+		{Name: "the files and manifests for engines", Clear: func() error { engines.Forget(); return nil }},
+		{Name: "the examples of rejected records", Clear: n.Connectors.forgetExamples},
+		{Name: "the damaged catalog", Clear: n.data.removeDamagedCatalog},
+	}
+	return &erase.Server{
+		System: n.System, Reader: n.Reader, Scheduler: n.scheduler, Peers: n.Peers, Runner: n.Jobs, Nodes: n.Cluster.Nodes,
+		Config: func() *configs.Config { return n.Definition.Now().Config }, Times: n.Clocks.Times, WriteRows: n.Router.WriteRows,
+		Replicas: n.Replicas, Logger: n.log, Active: n.Definition.Active, OptionsOf: n.ConnectorOptions, Caches: caches,
+		Compact: func(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet) error {
+			_, err := n.Routes.RunOnLeader(ctx, view, t, routes.Compact)
+			return err
+		},
+	}, &erase.Cleaner{Set: n.Replicas, Failures: n.failures, Caches: caches}
+}
+
+func (s *connectors) forgetExamples() error {
+	for _, running := range s.All() {
+		running.ForgetExamples()
+	}
+	return nil
+}
+
+// removeDamagedCatalog removes the file that openCatalog has set aside, with a rebuild's error in it.
+func (d *dataDirectory) removeDamagedCatalog() error {
+	dir := path.Join(d.dir, catalogDir)
+	err := d.fs.Remove(path.Join(dir, catalog.File+catalog.DamagedSuffix))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return errors.Join(err, d.fs.SyncDir(dir))
+}
+
+func (n *Node) newRebuilder() *rebuild.Rebuilder {
+	return &rebuild.Rebuilder{
+		System: n.System, Reader: n.Reader, Logger: n.log, Acquire: n.acquire, Release: n.Tablets.Budget().Release,
+		Writer:        ingest.TableWriter{Router: n.Router, Write: n.Router.WriteRows, EntryRows: n.options.EntryRows},
+		FinishReplays: n.Replayer.Finish, BatchRows: n.options.EntryRows, Reached: n.options.Reached,
+	}
+}
+
+// awaitsArchive implements lake.SchedulerOptions.Awaited.
+func (n *Node) awaitsArchive(e configs.Export) bool {
+	return n.Catalog.Snapshot().AwaitsArchive(e.Table, e.Location(), n.Clocks.Times())
+}
+
+// knownExport implements lake.SchedulerOptions.Known.
+func (n *Node) knownExport(ctx context.Context, table, location string) (catalog.Export, error) {
+	ctx, cancel := context.WithTimeout(ctx, n.System.Timeout())
+	defer cancel()
+	view, err := n.System.Barrier(ctx, 0)
+	if err != nil {
+		return catalog.Export{}, fmt.Errorf("the catalog is unavailable: %w", err)
+	}
+	t, ok := view.Table(table)
+	if !ok {
+		return catalog.Export{}, web.NoTable(table)
+	}
+	e, known := view.ExportAt(t, location)
+	if !known && view.Format >= catalog.FormatJobs {
+		_, err = n.System.Commit(ctx, catalog.NoteExport{Table: t.ID, Location: location})
+	}
+	return e, err
+}
+
+// noteExport implements lake.SchedulerOptions.Note.
+func (n *Node) noteExport(ctx context.Context, s *export.Snapshot, note catalog.NoteExport) (err error) {
+	view := n.Catalog.Snapshot()
+	t, ok := view.TableByID(note.Table)
+	if !ok || t.Name != s.Table || s.TableID != fmt.Sprintf("%s/%d", view.Cluster.ID, t.ID) {
+		return fmt.Errorf("table %s was rebuilt, renamed or dropped during the export", s.Table)
+	}
+	ctx, cancel := context.WithTimeout(ctx, n.System.Timeout())
+	defer cancel()
+	note.Below = view.Due(t, n.Clocks.Times())
+	if view.Format >= catalog.FormatJobs {
+		_, err = n.System.Commit(ctx, note)
+	} else if note.Archive {
+		_, err = n.System.Commit(ctx, catalog.NoteArchive{Table: t.ID, Archive: catalog.Archive{Location: note.Location, At: note.At}})
+	}
+	return err
 }

@@ -1,6 +1,6 @@
 package status
 
-// Queries all nodes for their state.
+// Queries all nodes for their state, and shares the result among HTTP requests.
 
 import (
 	"context"
@@ -204,4 +204,24 @@ func TableDetail(t *catalog.Table) api.TableDetail {
 		out.Retain = t.RetainText(t.Retain)
 	}
 	return out
+}
+
+// Shared is a Cluster whose concurrent callers share their queries and results, so that the work
+// does not grow with the number of clients. The results are read-only.
+type Shared struct {
+	*Cluster
+	statuses wait.Shared[api.Status]
+	reports  wait.Shared[control.Nodes]
+	offsets  wait.Shared[[]api.Offset]
+}
+
+// Status is Cluster.Status.
+func (s *Shared) Status(ctx context.Context) api.Status { return s.statuses.Do(ctx, s.Cluster.Status) }
+
+// Nodes is Cluster.Nodes.
+func (s *Shared) Nodes(ctx context.Context) control.Nodes { return s.reports.Do(ctx, s.Cluster.Nodes) }
+
+// Offsets is Cluster.Offsets.
+func (s *Shared) Offsets(ctx context.Context) []api.Offset {
+	return s.offsets.Do(ctx, s.Cluster.Offsets)
 }

@@ -1,6 +1,7 @@
 package query
 
-// Formats rows as an aligned table, CSV or NDJSON.
+// Formats rows as an aligned table, CSV or NDJSON, and converts JSON columns to strings for
+// Parquet.
 
 import (
 	"bytes"
@@ -256,4 +257,17 @@ func (w *tableWriter) Close() error {
 		_, err = fmt.Fprintf(w.out, "(the first %d rows: use --limit or --where for fewer, --format csv for all)\n", TableRows)
 	}
 	return err
+}
+
+// Converts JSON columns to strings for Parquet files, because Polars rejects Parquet's JSON type.
+
+// JSONAsStrings returns b with its JSON columns retyped as strings. It copies no values.
+func JSONAsStrings(b *batch.Batch) *batch.Batch {
+	out := &batch.Batch{Rows: b.Rows, Columns: slices.Clone(b.Columns)}
+	for i := range out.Columns {
+		if t := &out.Columns[i].Type; t.Kind == schema.JSON {
+			t.Kind = schema.String
+		}
+	}
+	return out
 }

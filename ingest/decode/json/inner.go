@@ -1,8 +1,11 @@
 package json
 
-// Support for formats that wrap a row's JSON in an envelope, or have JSON in a string.
+// Support for formats that wrap a row's JSON in an envelope, have JSON in a string, or need the
+// names in an object.
 
 import (
+	"iter"
+
 	"nyala/ingest/decode"
 	"nyala/offsets/assert"
 )
@@ -44,3 +47,6 @@ func collectPaths(paths map[int][]string, field *decode.PathTree, depth int) {
 		collectPaths(paths, inner, depth)
 	}
 }
+
+// Members yields an object's names and the positions of their values, up to the first syntax error.
+func Members(text []byte) iter.Seq2[[]byte, int] { return decode.FieldsOf(text, decode.Space(text, 0)) }

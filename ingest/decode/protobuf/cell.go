@@ -1,6 +1,7 @@
 package protobuf
 
-// Converting one field to its column.
+// Converting one field to its column, including the name of a oneof's member and values that mark
+// their row as deleted.
 
 import (
 	"math"
@@ -142,4 +143,44 @@ func (d *Decoder) keyColumn(column int, key []byte) decode.Reason {
 		reason = d.cell(column, f, body, &slots[f.slot])
 	}
 	return d.finish(reason, at)
+}
+
+type oneofColumn struct{ slot, column int }
+
+// addOneof maps a oneof to a column. It returns false if the message has none of that name.
+func (b *binding) addOneof(name string, column int) bool {
+	o := b.message.oneofs.ByName(protoreflect.Name(name))
+	if o != nil {
+		b.oneofs = append(b.oneofs, oneofColumn{len(b.message.fields) + o.Index(), column})
+	}
+	return o != nil
+}
+
+// fillOneof fills a string column. For other types and under older rules, a oneof is absent.
+func (d *Decoder) fillOneof(m *message, o oneofColumn, slots []slot) {
+	if k, set := &d.Columns[o.column], slots[o.slot].n; set > 0 && k.Type.Kind == schema.String && d.Options.Corrected() {
+		name := m.fields[set-1].name
+		k.AppendScratch(append(k.Scratch(), name...))
+		d.Filled, d.Expanded = d.Filled+1, d.Expanded+len(name)
+	}
+}
+
+// deletedField is the field with which Debezium's ExtractNewRecordState marks deleted rows.
+const deletedField = "__deleted"
+
+// isTrue reports whether a message's field is true, as a bool or as text, possibly inside a
+// wrapper. It returns false for a malformed message, whose error recurs when it is read.
+func (d *Decoder) isTrue(m *message, f *field, data []byte) bool {
+	defer func(before progress) { d.progress = before }(d.progress)
+	slots, reason := d.scan(m, data, false)
+	if reason != "" || f.repeated {
+		d.ClearFault()
+		return false
+	}
+	s := slots[f.slot]
+	data = data[s.from:s.to]
+	if f.message != nil {
+		return f.message.meaning == wrapper && d.isTrue(f.message, &f.message.fields[0], data)
+	}
+	return string(data) == "true" || f.kind == protoreflect.BoolKind && s.n != 0
 }

@@ -1,14 +1,18 @@
 package login
 
-// Converts the kafka section to the options of its clients.
+// Converts the kafka section to the options of its clients, including TLS and settings whose files
+// may be replaced at any time.
 
 import (
 	"cmp"
 	"context"
 	"crypto/tls"
+	"crypto/x509"
+	"fmt"
 	"log/slog"
 	"net"
 	"net/http"
+	"sync"
 
 	"nyala/configs"
 	"nyala/connector/export/place"
@@ -97,4 +101,71 @@ func newRegistry(k *configs.Kafka, o Options) (*registry.Client, error) {
 		}
 		return clientTLS("kafka.schema_registry", &r.TLS)
 	}})
+}
+
+// clientTLS converts the TLS settings of a configuration section.
+func clientTLS(section string, t *configs.TLS) (*tls.Config, error) {
+	out := &tls.Config{ServerName: t.ServerName, MinVersion: tls.VersionTLS12}
+	if t.CA != "" {
+		out.RootCAs = x509.NewCertPool()
+		if !out.RootCAs.AppendCertsFromPEM([]byte(t.CA)) {
+			return nil, fmt.Errorf("login: %s: %s has no certificate in PEM", section, t.CAFile)
+		}
+	}
+	if t.Cert != "" {
+		pair, err := tls.X509KeyPair([]byte(t.Cert), []byte(t.Key.Reveal()))
+		if err != nil {
+			return nil, fmt.Errorf("login: %s: cert_file %s and key_file %s: %w", section, t.CertFile, t.KeyFile, err)
+		}
+		out.Certificates = []tls.Certificate{pair}
+	}
+	if t.AnyName { // crypto/tls can only skip all checks, so the chain is verified here
+		out.InsecureSkipVerify = true
+		out.VerifyConnection = func(s tls.ConnectionState) error {
+			options := x509.VerifyOptions{Roots: out.RootCAs, Intermediates: x509.NewCertPool()}
+			for _, c := range s.PeerCertificates[1:] {
+				options.Intermediates.AddCert(c)
+			}
+			_, err := s.PeerCertificates[0].Verify(options)
+			return err
+		}
+	}
+	return out, nil
+}
+
+// rotating holds the last valid settings of a section. It is safe for concurrent use.
+type rotating[T any] struct {
+	reread func() (*T, error)
+	logger *slog.Logger
+	mu     struct {
+		sync.Mutex
+		valid *T
+		err   error // of the last reread
+	}
+}
+
+func newRotating[T any](loaded *T, reread func() (*T, error), logger *slog.Logger) *rotating[T] {
+	r := &rotating[T]{reread: reread, logger: logger}
+	r.mu.valid = loaded
+	return r
+}
+
+// get returns the current settings, or the last valid ones. A repeated error is logged once.
+func (r *rotating[T]) get() *T {
+	current, err := r.reread()
+	if before := r.err(); err != nil && (before == nil || before.Error() != err.Error()) {
+		r.logger.Warn("credentials not reloaded", "error", err)
+	}
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.mu.err = err; err == nil {
+		r.mu.valid = current
+	}
+	return r.mu.valid
+}
+
+func (r *rotating[T]) err() error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.mu.err
 }

@@ -1,6 +1,6 @@
 package definition
 
-// Server, and the routes that read the definition.
+// Server, and the routes that read the definition and restart a connector.
 
 import (
 	"context"
@@ -97,4 +97,33 @@ func (s *Server) ServeProgress(w http.ResponseWriter, r *http.Request) error {
 	waits := Waits(s.Wanted(view), view, s.Nodes(r.Context()))
 	return web.WriteJSON(w, api.RevisionProgress{Revision: view.Definition.Newest().Number, InForce: waits == nil, Waits: waits,
 		Rebuild: RebuildOf(view), RebuildError: view.RebuildError})
+}
+
+// ServeRestart responds once the catalog has the request. Each node then restarts its instance.
+func (s *Server) ServeRestart(w http.ResponseWriter, r *http.Request) error {
+	view, err := s.latest(r)
+	if err != nil {
+		return err
+	}
+	name := r.PathValue("connector")
+	if !slices.ContainsFunc(s.At(view).Config.Connectors, func(k configs.Connector) bool { return k.Name == name }) {
+		return web.Errorf(http.StatusNotFound, catalog.ConnectorNotFound.String(),
+			"there is no connector %q; `nyala connector list` shows the connectors", name)
+	}
+	if err := s.Restart(r.Context(), name); err != nil {
+		return err
+	}
+	w.WriteHeader(http.StatusAccepted)
+	return nil
+}
+
+// Restart makes each node restart its instance of a connector.
+func (s *Server) Restart(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, s.System.Timeout())
+	defer cancel()
+	if _, err := s.System.Propose(ctx, catalog.RestartConnector{Connector: name}); err != nil {
+		return system.AsConflict(err)
+	}
+	s.Logger.Info("connector restart requested", "connector", name)
+	return nil
 }

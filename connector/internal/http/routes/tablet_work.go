@@ -1,6 +1,7 @@
 package routes
 
-// Flushes and compactions of a tablet on a user's request.
+// Flushes and compactions of a tablet on a user's request, including a sleeping one whose files may
+// have a dropped column.
 
 import (
 	"context"
@@ -9,11 +10,13 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/status"
 	"nyala/connector/web"
+	"nyala/internal/wait"
 	"nyala/raftlog"
 	"nyala/store"
 )
@@ -135,4 +138,35 @@ func workOf(view *catalog.Snapshot, t *catalog.Tablet) api.TabletWork {
 
 func filesOf(f store.Files) api.Files {
 	return api.Files{DiskRowSets: f.RowSets, Bytes: f.Bytes, DeadRows: f.DeadRows}
+}
+
+const (
+	wakeTimeout = time.Minute // for a woken tablet to get a leader and the table's columns
+	wakePoll    = 200 * time.Millisecond
+)
+
+// lastDrop returns the schema version in which a tablet's table last dropped a column, or 0.
+func lastDrop(view *catalog.Snapshot, t *catalog.Tablet) uint32 {
+	if table, ok := view.TableByID(t.Table); ok {
+		return table.Schema.LastDrop()
+	}
+	return 0
+}
+
+func (s *Routes) wakeAndCompact(ctx context.Context, t *catalog.Tablet) (api.TabletWork, error) {
+	waking, cancel := context.WithTimeout(ctx, wakeTimeout)
+	defer cancel()
+	if _, err := s.System.Propose(waking, catalog.Wake{Tablet: t.ID, Wakes: t.Wakes}); err != nil {
+		return api.TabletWork{}, web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable",
+			"tablet %d cannot be woken: %v", t.ID, err)
+	}
+	awake := *t
+	awake.Asleep = nil
+	for {
+		done, err := s.RunOnLeader(ctx, s.catalog.Snapshot(), &awake, Compact)
+		e, known := errors.AsType[*web.Error](err)
+		if !known || e.Code != codeNotLeader && e.Code != "tablet_unavailable" || !wait.Sleep(waking, wakePoll) {
+			return done, err
+		}
+	}
 }

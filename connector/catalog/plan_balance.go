@@ -1,0 +1,213 @@
+package catalog
+
+// Plans the moves that balance the nodes' replica counts, write rates and disk usage.
+
+import (
+	"cmp"
+	"slices"
+)
+
+const (
+	replicasSlack = 2 // new ranges even out small differences, and each move copies files
+	leadersSlack  = 1
+)
+
+// pair is two nodes, one of which has a much higher load than the other.
+type pair struct{ most, least *nodeLoad }
+
+// unevenPairs lists the pairs of nodes that should be balanced, the most uneven first. It tolerates
+// a difference of slack plus 10%.
+func unevenPairs(nodes []*nodeLoad, slack int, carries func(*nodeLoad) int) (pairs []pair) {
+	for _, a := range nodes {
+		for _, b := range nodes {
+			if a.takes() && b.takes() && carries(a)-carries(b) > slack+carries(b)/10 {
+				pairs = append(pairs, pair{a, b})
+			}
+		}
+	}
+	slices.SortStableFunc(pairs, func(a, b pair) int {
+		return cmp.Compare(carries(b.most)-carries(b.least), carries(a.most)-carries(a.least))
+	})
+	return pairs
+}
+
+// balance moves replicas to nodes that have far fewer than others.
+func (h *healer) balance() {
+	for !h.Storage.Returning {
+		t, old, to := h.replicaToMove()
+		if t == nil || !h.change(t, old, to) {
+			return
+		}
+	}
+}
+
+// replicaToMove finds the best replica to move. It prefers one that shares a rack with another
+// replica of its tablet, then one whose partition has more replicas on the old node than on the new
+// one, then one whose files the new node still has, and then one that is awake.
+//
+// While a node is down, replicas move only to a node with less than half as many, which must be
+// new. Other moves would have to be rebalanced again when the node returns.
+func (h *healer) replicaToMove() (found *Tablet, old Member, to *nodeLoad) {
+	away := slices.ContainsFunc(h.nodes, func(c *nodeLoad) bool { return c.silent > 0 })
+	for _, p := range unevenPairs(h.nodes, replicasSlack, func(c *nodeLoad) int { return c.replicas }) {
+		if away && p.most.replicas <= 2*(p.least.replicas+replicasSlack) {
+			continue
+		}
+		from := p.most.Member()
+		var best [4]int
+		for _, t := range h.Tablets {
+			if !h.mayMove(t, p) || !h.hasCapacity(t, p) || worsensLoad(p.most.applied, p.least.applied, h.Load.Rates[t.ID]) {
+				continue
+			}
+			worse := h.rackUse(t, from, p.least) - h.rackUse(t, from, p.most)
+			rank := [4]int{worse, h.here()[place{t.Table, t.Low, p.least.Name}] - h.here()[place{t.Table, t.Low, p.most.Name}], 0, 0}
+			if !p.least.storage.Spare[t.ID] {
+				rank[2] = 1
+			}
+			if t.Asleep != nil {
+				rank[3] = 1
+			}
+			if found == nil || slices.Compare(rank[:], best[:]) < 0 {
+				found, old, to, best = t, from, p.least, rank
+			}
+		}
+		if found != nil {
+			return found, old, to
+		}
+	}
+	return nil, old, nil
+}
+
+// mayMove reports whether a replica of t can move between the pair without sharing a rack with more
+// replicas than before.
+func (h *healer) mayMove(t *Tablet, p pair) bool {
+	from := p.most.Member()
+	r, ok := t.Replica(from)
+	return ok && r.Voter && t.ID != SystemTablet && !h.touched[t.ID] && !t.replicasChange() &&
+		h.mayJoin(t, from, p.least) && h.rackUse(t, from, p.least) <= h.rackUse(t, from, p.most)
+}
+
+// Load is the recent write rate of the tablets.
+type Load struct {
+	Rates map[TabletID]int64 // bytes per second through the tablet's log
+	Fresh bool               // the rates were just measured; each measurement moves at most one tablet
+}
+
+const (
+	busyFrom = 4 << 20 // bytes per second, about 30,000 events; a lower load is not worth a move
+	busierBy = 1.5     // load ratio between two nodes that triggers a move
+	gainMin  = 0.1     // the fraction of a busy node's load that a move must remove
+)
+
+// gain returns how much the higher of two loads falls when rate moves from the first to the second.
+func gain(from, to, rate int64) int64 { return max(from, to) - max(from-rate, to+rate) }
+
+// worsensLoad reports whether a move that only balances counts would unbalance the load, and would
+// therefore be reverted.
+func worsensLoad(from, to, rate int64) bool { return to+rate >= busyFrom && gain(from, to, rate) < 0 }
+
+// relieveBusy moves a replica off a node that applies far more than another. If there is no such
+// move, it does the same for leaders, which write the files.
+func (h *healer) relieveBusy() {
+	if !h.Load.Fresh || h.changing > 0 {
+		return
+	}
+	fits := func(t *Tablet, p pair) bool { return h.mayMove(t, p) && h.hasCapacity(t, p) }
+	if t, p := h.busiestToMove(func(c *nodeLoad) int64 { return c.applied }, fits); t != nil {
+		h.change(t, p.most.Member(), p.least)
+	} else if t, p := h.busiestToMove(func(c *nodeLoad) int64 { return c.led }, h.mayLead); t != nil {
+		h.setLeader(t, p)
+	}
+}
+
+// busiestToMove finds the move with the highest gain.
+func (h *healer) busiestToMove(load func(*nodeLoad) int64, may func(*Tablet, pair) bool) (found *Tablet, between pair) {
+	var best int64
+	for _, p := range unevenPairs(h.nodes, 0, func(c *nodeLoad) int { return int(load(c)) }) {
+		from, to := load(p.most), load(p.least)
+		if from < busyFrom || float64(from) <= busierBy*float64(to) {
+			continue
+		}
+		for _, t := range h.Tablets {
+			if g := gain(from, to, h.Load.Rates[t.ID]); g > best && float64(g) >= gainMin*float64(from) && may(t, p) {
+				found, between, best = t, p, g
+			}
+		}
+	}
+	return found, between
+}
+
+// Storage is the disk usage that the nodes have reported.
+type Storage struct {
+	Nodes map[string]NodeStorage // omits nodes that did not respond
+	Bytes map[TabletID]int64     // size of one replica of each awake tablet
+	// Fresh means that no replica has moved since shortly before the nodes were queried.
+	Fresh bool
+	// Returning means that a node is back after its replicas were re-replicated, and may not have
+	// reported its spare files yet.
+	Returning bool
+}
+
+// NodeStorage is the combined usage of a node's tablet disks.
+type NodeStorage struct {
+	Used, Limit int64             // bytes; at Limit the node stops reading from Kafka
+	Spare       map[TabletID]bool // tablets for which it still has files
+}
+
+// Fractions of NodeStorage.Limit. The gaps between them keep a replica from moving back and forth.
+const (
+	crowdedFrom  = 0.9  // a node sheds replicas from this level
+	receiveBelow = 0.8  // a node receives replicas as long as it stays below this level
+	fullerBy     = 0.05 // nodes that differ by less count as equally full
+)
+
+// fill returns the fraction of its limit that a node would use with more additional bytes, or 0 if
+// unknown.
+func (c *nodeLoad) fill(more int64) float64 {
+	if c.storage.Limit <= 0 {
+		return 0
+	}
+	return float64(c.storage.Used+more) / float64(c.storage.Limit)
+}
+
+func (h *healer) bytesOf(t *Tablet) int64 {
+	if t.Asleep != nil {
+		return t.Asleep.Bytes
+	}
+	return h.Storage.Bytes[t.ID]
+}
+
+// hasCapacity reports whether the target has enough disk space for a move that only balances the
+// nodes.
+func (h *healer) hasCapacity(t *Tablet, p pair) bool {
+	after := p.least.fill(h.bytesOf(t))
+	return after < receiveBelow || after < p.most.fill(-h.bytesOf(t))+fullerBy
+}
+
+// relieve moves the largest replicas of nearly full nodes to nodes with free space.
+func (h *healer) relieve() {
+	if !h.Storage.Fresh || h.changing > 0 {
+		return
+	}
+	for _, from := range h.nodes {
+		for from.takes() && from.fill(0) >= crowdedFrom {
+			if t, to := h.largestToMove(from); t == nil || !h.change(t, from.Member(), to) {
+				break
+			}
+		}
+	}
+}
+
+func (h *healer) largestToMove(from *nodeLoad) (found *Tablet, to *nodeLoad) {
+	var most int64
+	for _, t := range h.Tablets {
+		bytes := h.bytesOf(t)
+		for _, c := range h.nodes {
+			better := bytes > most || t == found && c.fill(bytes) < to.fill(bytes)
+			if better && c.storage.Limit > 0 && c.fill(bytes) < receiveBelow && h.mayMove(t, pair{from, c}) {
+				found, to, most = t, c, bytes
+			}
+		}
+	}
+	return found, to
+}

@@ -1,0 +1,144 @@
+package catalog
+
+// Plans the re-replication of the replicas on lost and drained nodes, and counts those that are
+// missing or moving.
+
+import (
+	"fmt"
+	"slices"
+
+	"github.com/dustin/go-humanize/english"
+)
+
+// fewNodes is the cluster size below which two nodes are never replaced at once, because a power or
+// network outage is more likely.
+const fewNodes = 5
+
+// repair replaces the replicas of nodes that have been silent for too long.
+func (h *healer) repair() {
+	var silent, gone []*nodeLoad
+	for _, c := range h.nodes {
+		if c.silent > 0 && c.replicas > 0 {
+			silent = append(silent, c)
+			if c.silent >= h.RepairAfter {
+				gone = append(gone, c)
+			}
+		}
+	}
+	h.repairing = h.repairing || len(silent) > 0
+	for _, c := range silent {
+		if c.silent >= downAfter && !slices.Contains(gone, c) {
+			h.wait("%s is not responding: if it stays down for %g minutes, other nodes get its %s",
+				c.Name, h.RepairAfter.Minutes(), english.Plural(c.replicas, "replica", ""))
+		}
+	}
+	if len(gone) == 0 {
+		return
+	}
+	if why := h.whyWait(silent); why != "" {
+		h.wait("the replicas of %s are not being re-replicated: %s", namesOf(gone), why)
+		return
+	}
+	h.empty(gone, "%s is still down, and no other node can take %s: restart it, or add a node")
+}
+
+// whyWait returns why the silent nodes may all return by themselves, or "" if that is unlikely.
+// Silent nodes without replicas do not count.
+func (h *healer) whyWait(silent []*nodeLoad) string {
+	var counts []*nodeLoad
+	for _, c := range h.nodes {
+		if c.silent == 0 || c.replicas > 0 {
+			counts = append(counts, c)
+		}
+	}
+	if 2*len(silent) >= len(counts) {
+		return fmt.Sprintf("only %d of %d nodes respond", len(counts)-len(silent), len(counts))
+	}
+	if len(silent) > 1 && len(counts) < fewNodes {
+		return namesOf(silent) + " failed together"
+	}
+	for _, c := range silent {
+		rack := slices.DeleteFunc(slices.Clone(counts), func(o *nodeLoad) bool { return o.Rack != c.Rack })
+		answers := slices.ContainsFunc(rack, func(o *nodeLoad) bool { return o.silent == 0 })
+		if c.Rack != "" && len(rack) > 1 && !answers {
+			return "all of rack " + c.Rack + " failed together"
+		}
+	}
+	return ""
+}
+
+// empty moves the replicas of the given nodes to other nodes. stuck is the message format for a
+// node whose replicas cannot be placed.
+func (h *healer) empty(nodes []*nodeLoad, stuck string) {
+	unplaced, lost := map[string]int{}, 0
+	for _, t := range h.awakeFirst() {
+		at := slices.IndexFunc(t.Replicas, func(r Replica) bool {
+			return !r.Leaving && slices.ContainsFunc(nodes, func(c *nodeLoad) bool { return c.Name == r.Node })
+		})
+		if at < 0 || h.touched[t.ID] {
+			continue
+		}
+		old := t.Replicas[at]
+		if i := slices.IndexFunc(t.Replicas, Replica.isJoining); i >= 0 { // a joining replica blocks the others, so handle it first
+			old = t.Replicas[i]
+			if !slices.ContainsFunc(nodes, func(c *nodeLoad) bool { return c.Name == old.Node }) {
+				continue
+			}
+		}
+		to := h.nodeFor(t, old.Member)
+		switch {
+		case !h.canChange(t):
+			lost++
+		case to != nil:
+			h.change(t, old.Member, to)
+		case old.isJoining():
+			h.do(t, RemoveReplica{t.ID, old.Member})
+		default:
+			unplaced[old.Node]++
+		}
+	}
+	if lost > 0 {
+		h.wait("%s cannot be re-replicated, because no quorum of their replicas responds", english.Plural(lost, "tablet", ""))
+	}
+	for _, c := range nodes {
+		if n := unplaced[c.Name]; n > 0 {
+			h.wait(stuck, c.Name, english.Plural(n, "replica", ""))
+		}
+	}
+}
+
+// drain moves the replicas of drained nodes to other nodes. It needs no grace period, because these
+// nodes are up and can serve their files.
+func (h *healer) drain() {
+	var draining []*nodeLoad
+	for _, c := range h.nodes {
+		if c.State == NodeDraining && c.replicas > 0 && c.silent == 0 {
+			draining = append(draining, c)
+		}
+	}
+	if len(draining) > 0 {
+		h.repairing = true
+		h.empty(draining, "%s is drained, and no other node can take %s")
+	}
+}
+
+// ReplicaTotals counts the under-replicated tablets and the joining replicas. Replicas on down
+// nodes do not count, and a node is down 30 seconds after its last response.
+func (s *Snapshot) ReplicaTotals() (under, joining int) {
+	for _, t := range s.Tablets {
+		have := 0
+		for _, r := range t.Replicas {
+			n, ok := s.Node(r.Node)
+			switch {
+			case r.isJoining():
+				joining++
+			case !r.Leaving && ok && n.Incarnation == r.Incarnation && n.State != NodeDown:
+				have++
+			}
+		}
+		if table, ok := s.TableByID(t.Table); ok && have < table.Replicas {
+			under++
+		}
+	}
+	return under, joining
+}
