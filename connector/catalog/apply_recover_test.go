@@ -55,7 +55,7 @@ func TestRecover(t *testing.T) {
 	}
 	k := r.connector("app")
 	if k.Life != 4 || k.InForce().Version != 4 || k.InForce().Settings != "b" || k.Coming.Version != 5 || k.InForce().From[0].Next != 100 {
-		t.Errorf("the connector: %+v, in force %+v, coming %+v", k, k.InForce(), k.Coming)
+		t.Errorf("the connector: %+v, active %+v, pending %+v", k, k.InForce(), k.Coming)
 	}
 	if v := k.Versions[0]; v.Version != 2 || v.From != nil {
 		t.Errorf("no version applies to records below 40: %+v", v)

@@ -14,7 +14,7 @@ import (
 // disk bandwidth. Run it with -benchtime 1x.
 //
 //   - fresh: nothing is truncated, so every segment is in a new file.
-//   - recycled: old entries are cut, so files are soon reused.
+//   - recycled: old entries are truncated, so files are soon reused.
 func BenchmarkDisk(b *testing.B) {
 	const warmUp, measured = 512 << 20, 1 << 30
 	for _, bench := range []struct {
