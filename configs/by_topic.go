@@ -51,7 +51,8 @@ type template struct {
 func (r *reader) readShares(s *section, known tables, all []*yamldoc.Node) (list []*connectorSettings) {
 	whole := &connectorSettings{section: s}
 	whole.read(known)
-	if whole.checkCreation(); whole.Table != byTopic {
+	whole.checkCreation()
+	if whole.Table != byTopic {
 		return []*connectorSettings{whole}
 	}
 	defer func(f func(Fault)) { r.onWarning = f }(r.onWarning)

@@ -51,7 +51,8 @@ func (s *section) readCatalog() (c Catalog) {
 	c.URL = strings.TrimSuffix(yamldoc.Required(k.Section, "url", "such as https://catalog:8181", parseCatalogURL).Value, "/v1")
 	c.Namespace = yamldoc.Required(k.Section, "namespace", "name the table's namespace in the catalog", parseNamespace).Value
 	c.Warehouse = yamldoc.Optional(k.Section, "warehouse", "", parseText).Value
-	if grant := catalogKeys[4:]; k.Node("token_file") != nil {
+	grant := catalogKeys[4:]
+	if k.Node("token_file") != nil {
 		k.rejectKeys("with a token_file", grant...)
 		c.TokenFile = yamldoc.Optional(k.Section, "token_file", "", k.parseBesideFile).Value
 	} else if k.hasAny(grant) {

@@ -115,7 +115,8 @@ func (c *connectorSettings) checkCells() {
 	for _, name := range t.names {
 		key, _ := c.filledBy(name)
 		added, cell := key == "add" || key == "constants", t.CellOf(t.columns[name].Column)
-		switch cells[cell] = true; {
+		cells[cell] = true
+		switch {
 		case slices.Contains(t.PrimaryKey, name) && !added:
 			keys++
 		case slices.Contains(t.PrimaryKey, name):

@@ -45,7 +45,8 @@ func TestErrorsOfCellsSayWhatWorks(t *testing.T) {
 		{"table: t,", "table: t, rescue: cells,", "rescued values have no versions"},
 	} {
 		message := ""
-		config, err := Parse("f", []byte(strings.Replace(fromHBase, c[0], c[1], 1)), nil, nil, Doubts(func(f Fault) { message += f.Message }))
+		note := Doubts(func(f Fault) { message += f.Message })
+		config, err := Parse("f", []byte(strings.Replace(fromHBase, c[0], c[1], 1)), nil, nil, note)
 		if err != nil {
 			message += err.Error()
 		} else if stored, err := ParseStoredDefinition(config.StoredDefinition()); err != nil ||

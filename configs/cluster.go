@@ -95,7 +95,8 @@ func (r *reader) readNodes(items []*yamldoc.Node, cluster *section) (nodes []Clu
 			data:  yamldoc.Required(s.Section, "data", "it is the node's data directory", parseDirectory),
 			rack:  yamldoc.Optional(s.Section, "rack", "", parseText),
 		}
-		if one.disks, _ = yamldoc.List(s.Section, "disks", parseDisk); len(one.disks) > 0 {
+		one.disks, _ = yamldoc.List(s.Section, "disks", parseDisk)
+		if len(one.disks) > 0 {
 			if disks == nil {
 				disks = map[string][]string{}
 			}

@@ -125,7 +125,8 @@ func (r *reader) readColumn(n *yamldoc.Node, table string, number int, at yamldo
 	cell := yamldoc.Optional(s.Section, "cell", "", parseCell)
 	c.Cell, c.cellAt = cell.Value, cell.At
 	bloom := yamldoc.Optional(s.Section, "bloom", false, parseBool)
-	if c.Bloom = bloom.Value; c.Bloom && !c.Type.parsed().Bloomable() {
+	c.Bloom = bloom.Value
+	if c.Bloom && !c.Type.parsed().Bloomable() {
 		s.Report(bloom.At, s.Object("bloom"), yamldoc.Problemf("a column of type %s cannot have a Bloom filter", c.Type).
 			WithHint("remove it, or store the value that you search for in a column of its own"))
 	}

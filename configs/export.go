@@ -84,7 +84,8 @@ func (r *reader) readExports(top *section, cluster Cluster, known tables, define
 			Catalog:   s.readCatalog(),
 		}
 		archive := yamldoc.Optional(s.Section, "keep_dropped", false, parseBool)
-		if e.KeepDropped = archive.Value; e.KeepDropped && (strings.HasPrefix(e.Table, "nyala.") ||
+		e.KeepDropped = archive.Value
+		if e.KeepDropped && (strings.HasPrefix(e.Table, "nyala.") ||
 			slices.ContainsFunc(defined, func(t Table) bool { return t.Name == e.Table && t.Range == nil })) {
 			s.Report(archive.At, s.Object("keep_dropped"),
 				yamldoc.Problem{Message: "table " + e.Table + " has no ranges that could be dropped", Hint: "remove it"})
@@ -214,7 +215,8 @@ func parseDestination(v yamldoc.Value) (string, error) {
 
 // ParseEndpoint parses the address of an S3 server. The scheme defaults to https.
 func ParseEndpoint(text string) (*url.URL, error) {
-	if text = strings.TrimSpace(text); !strings.Contains(text, "://") {
+	text = strings.TrimSpace(text)
+	if !strings.Contains(text, "://") {
 		text = "https://" + text
 	}
 	u, err := url.Parse(strings.TrimRight(text, "/"))

@@ -24,7 +24,8 @@ func (t *tableSettings) readHash() {
 			t.Report(item.At, t.Object("hash"), yamldoc.Problemf("column %s is in two rules", rule.Columns[k]).
 				WithHint("list different columns in each rule; without columns, a rule hashes the entire primary key"))
 		}
-		if hashed = append(hashed, rule.Columns...); i == 0 {
+		hashed = append(hashed, rule.Columns...)
+		if i == 0 {
 			t.Hash = rule
 		} else {
 			t.Hash.More = append(t.Hash.More, rule)

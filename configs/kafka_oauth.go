@@ -57,7 +57,8 @@ func (s *section) readOAuth(parseExtension func(yamldoc.Value) (string, error)) 
 	if !address.OK {
 		return o
 	}
-	if o.TokenURL = address.Value.String(); address.Value.Scheme == "http" {
+	o.TokenURL = address.Value.String()
+	if address.Value.Scheme == "http" {
 		s.rejectKeys("with an http token_url", "token_ca_file")
 		if host := address.Value.Hostname(); host != "localhost" && !net.ParseIP(host).IsLoopback() {
 			s.warn(address.At, s.Object("token_url"), yamldoc.Problem{Message: "the client secret is sent unencrypted", Hint: "use https"})

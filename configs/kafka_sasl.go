@@ -106,9 +106,12 @@ func (s *section) readKerberos() *Kerberos {
 	text, err := s.Resolver.File(config.Value)
 	if err != nil && config.OK {
 		s.Report(config.At, s.Object("kerberos_config_file"), yamldoc.Problem{Message: err.Error()})
-	} else if _, realm, _ := strings.Cut(principal.Value, "@"); config.OK && principal.OK {
-		_, err := keyfile.KerberosConfig(text, realm)
-		s.reportFileError("kerberos_config_file", config, err, "")
+	} else {
+		_, realm, _ := strings.Cut(principal.Value, "@")
+		if config.OK && principal.OK {
+			_, err := keyfile.KerberosConfig(text, realm)
+			s.reportFileError("kerberos_config_file", config, err, "")
+		}
 	}
 	return &Kerberos{
 		Principal: principal.Value, ServiceName: yamldoc.Optional(s.Section, "service_name", defaultKerberosService, parseText).Value,

@@ -138,7 +138,8 @@ func (r *reader) readConfig(root *yamldoc.Node, c *Config) {
 		return
 	}
 	c.Cluster = r.readCluster(top)
-	if r.readAccess(top, c); r.forClient {
+	r.readAccess(top, c)
+	if r.forClient {
 		return
 	}
 	c.Node, c.Destinations = r.readNode(top)

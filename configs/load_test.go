@@ -226,7 +226,8 @@ tables: [{name: t, columns: [{name: a, type: timestamp}], primary_key: [a], rang
 		}
 	}
 	three := strings.Replace(smallest, "]}", ", {id: n2, peer: b:1, http: b:2, data: d}, {id: n3, peer: c:1, http: c:2, data: d}]}", 1)
-	if c, faults = (testEnv{}).parse(t, "nyala.yaml", three); faults != nil || c.Cluster.Replicas != 3 {
+	c, faults = (testEnv{}).parse(t, "nyala.yaml", three)
+	if faults != nil || c.Cluster.Replicas != 3 {
 		t.Errorf("three nodes: got %+v, faults %v, want 3 replicas", c, faults)
 	}
 }

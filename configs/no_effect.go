@@ -135,7 +135,8 @@ func (c *connectorSettings) adds(column string, from AddFrom) bool {
 
 // valuePath returns a column's path in a record's value. The path is empty for an entire raw value.
 func (c *connectorSettings) valuePath(column string) (path []string, ok bool) {
-	if _, path = c.filledBy(column); c.Format != FormatRaw || path == nil {
+	_, path = c.filledBy(column)
+	if c.Format != FormatRaw || path == nil {
 		return path, path != nil
 	}
 	named := slices.ContainsFunc(c.table.names, func(name string) bool {

@@ -65,7 +65,8 @@ func otherPath(text string) (plain, notation string) {
 		intoArray = intoArray || parts[3] != ""
 		return "." + escapeName(parts[1]+parts[2])
 	})
-	if plain = strings.TrimPrefix(plain, "."); intoArray || slices.Contains(pathNames(plain), "") {
+	plain = strings.TrimPrefix(plain, ".")
+	if intoArray || slices.Contains(pathNames(plain), "") {
 		plain = ""
 	}
 	return plain, notation

@@ -44,7 +44,8 @@ func (p Properties) flatten(key string, n *yamldoc.Node) {
 		items = append(items, item.Text)
 	}
 	if items != nil {
-		if p[key] = strings.Join(items, ","); !slices.Equal(splitList(p[key]), items) {
+		p[key] = strings.Join(items, ",")
+		if !slices.Equal(splitList(p[key]), items) {
 			text, _ := json.Marshal(items) // strings cannot fail
 			p[key] = string(text)
 		}

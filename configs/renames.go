@@ -94,7 +94,8 @@ func applyRenames(before, after []leaf) (_ []leaf, details []string) {
 
 func (t *tableSettings) readRenamedFrom() {
 	old := yamldoc.Optional(t.Section, "renamed_from", "", parseTableName)
-	if t.RenamedFrom = old.Value; old.Value != "" && old.Value == t.Name {
+	t.RenamedFrom = old.Value
+	if old.Value != "" && old.Value == t.Name {
 		t.Report(old.At, t.Object("renamed_from"), yamldoc.Problem{Message: "got the table's own name", Hint: "set name to the new name"})
 	}
 }

@@ -37,7 +37,8 @@ func parseRight(v yamldoc.Value) (string, error) {
 		return v.Text, nil
 	}
 	p := yamldoc.Got(v, "monitor, admin, read:TABLE or write:TABLE")
-	if p.Hint = "TABLE may end in *"; strings.Contains(v.Text, ":nyala.") {
+	p.Hint = "TABLE may end in *"
+	if strings.Contains(v.Text, ":nyala.") {
 		p.Hint = "system tables are read-only, and need their full name, as in read:nyala.dead_letters"
 	}
 	return "", p

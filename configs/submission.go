@@ -84,7 +84,8 @@ func (r *reader) onlyDefinition(root *yamldoc.Node) (text string, omitted []stri
 	for y, line := range r.Source.Lines {
 		for x, character := range line {
 			if len(rest) > 0 && rest[0].Key.At.Line == y+1 && rest[0].Key.At.Column == x+1 {
-				if blank = !slices.Contains(definitionKeys, rest[0].Key.Text); blank {
+				blank = !slices.Contains(definitionKeys, rest[0].Key.Text)
+				if blank {
 					omitted = append(omitted, rest[0].Key.Text)
 				}
 				rest = rest[1:]
@@ -216,7 +217,8 @@ func (r *reader) limitReferences() {
 	tooMuch := yamldoc.Problemf("the references expand to more than %s", formatSize(maxReferredBytes))
 	r.Resolver.Env = func(name string) (string, bool) {
 		text, set := env(name)
-		if left -= len(text); left < 0 {
+		left -= len(text)
+		if left < 0 {
 			r.Report(yamldoc.Position{File: r.Source.Name}, "", tooMuch)
 			return "", set
 		}

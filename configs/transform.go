@@ -96,7 +96,8 @@ func parseConstant(v yamldoc.Value, t Type) (any, error) {
 
 func (c *connectorSettings) readDropFields() {
 	found, _ := yamldoc.List(c.Section, "drop_fields", c.parseFieldPath)
-	if c.DropFields = yamldoc.Values(found); c.table == nil || c.Format == FormatRaw {
+	c.DropFields = yamldoc.Values(found)
+	if c.table == nil || c.Format == FormatRaw {
 		return
 	}
 	for _, drop := range found {

@@ -89,7 +89,8 @@ func normalizeSpaces(line string) string {
 			case quote == 0 && r == '#' && i > 0 && IsSpace(characters[i-1]):
 				return string(characters)
 			}
-			if before = r; r == '-' && strings.TrimFunc(string(characters[:i]), IsSpace) != "" {
+			before = r
+			if r == '-' && strings.TrimFunc(string(characters[:i]), IsSpace) != "" {
 				before = 'x' // not a list marker
 			}
 			i++

@@ -83,7 +83,8 @@ func redactLines(lines [][]rune) []redactedLine {
 			next, shown[i] = false, redactRange(line, indent, len(line))
 		default:
 			s := findSecrets(text, depth > 0)
-			if below, next = -1, s.next; s.continues {
+			below, next = -1, s.next
+			if s.continues {
 				below = indent
 			}
 			if s.from < s.to {
@@ -137,7 +138,8 @@ func secretEnd(text string, flow bool) (end int, continues bool) {
 	}
 	if strings.HasPrefix(text, `"`) || strings.HasPrefix(text, "'") {
 		// Use the last quote on the line, so that an escaped quote does not end the secret early.
-		if end = strings.LastIndexByte(text, text[0]); end == 0 {
+		end = strings.LastIndexByte(text, text[0])
+		if end == 0 {
 			return len(text), true
 		}
 	}

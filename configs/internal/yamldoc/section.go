@@ -77,7 +77,8 @@ func (s *Schema) unknownKey(path, name string, present []string) (p Problem, int
 			missing = append(missing, key)
 		}
 	}
-	if intended = Nearest(name, missing); intended != "" {
+	intended = Nearest(name, missing)
+	if intended != "" {
 		p.Hint = DidYouMean(intended)
 		return p, intended
 	}

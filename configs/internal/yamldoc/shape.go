@@ -50,7 +50,8 @@ func checkShape(tokens token.Tokens) (*token.Token, Problem) {
 			top().keys++
 			top().path = open[len(open)-2].path + len(t.Value) + 1
 		}
-		switch paths += top().path; {
+		paths += top().path
+		switch {
 		case len(open) > maxNesting+1:
 			return t, Problem{fmt.Sprintf("got lists and mappings nested %d deep, want at most %d", len(open)-1, maxNesting), ""}
 		case top().keys > MaxKeys:

@@ -125,7 +125,8 @@ func checkLine(line string, characters []rune, depth *int) (column int, p Proble
 	for column, r := range characters {
 		switch r {
 		case '[', '{':
-			if *depth++; *depth == maxNesting+1 {
+			*depth++
+			if *depth == maxNesting+1 {
 				return column, Problem{fmt.Sprintf("got brackets nested %d deep, want at most %d", *depth, maxNesting), ""}
 			}
 		case ']', '}':
