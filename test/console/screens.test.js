@@ -110,7 +110,7 @@ test("rows are grouped", async () => {
   const [download] = await Promise.all([page.waitForEvent("download"), w.follow("Download CSV")]);
   assert.match(readFileSync(await download.path(), "utf8"), /^2020-01-01T00:00:00Z,1,1\r?$/m);
 
-  await w.go("rows/events?group_by=event_id", /1–100 of/);
+  await w.go("rows/events?group_by=event_id&follow=on", /1–100 of/);
   await w.go("rows/events?group_by=tenant&aggregate=count,max(event_time)&order=largest", "max(event_time)");
   await w.inspect("rows-groups");
   const at = /as of (\S+)/.exec(await w.see())[1];
@@ -172,7 +172,9 @@ test("a healthy cluster", async () => {
 test("the charts follow the time picker, and a drag", async () => {
   const spans = () => page.locator("nyala-chart").evaluateAll((all) => all.map(({ spec }) => [spec.times[0], spec.times.at(-1)].join()));
   const text = (seconds) => new Date(seconds * 1000).toISOString().slice(0, 19);
-  await w.go("", "Last hour");
+  await page.goto(origin); // without a fragment, as after a login
+  await w.pick("Last 15 minutes");
+  await w.seeIn(".picker summary", "Last 15 minutes");
   const last = Number((await spans())[0].split(",")[1]);
   await w.pick(text(last - 30), text(last - 5));
   await eventually(async () => assert.deepEqual(await spans(), Array(6).fill(`${last - 30},${last - 10}`)));

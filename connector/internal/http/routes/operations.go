@@ -53,7 +53,7 @@ var operations = map[string]openapi.Operation{
 	"GET /openapi.json": {ID: "getOpenAPI", Summary: "The OpenAPI document of this API", Out: object{}},
 	"GET /metrics":      {ID: "getMetrics", Summary: "Metrics for Prometheus", Out: text, Lenient: true},
 	"GET /{$}": {ID: "getConsole", Summary: "The console", Out: html, Status: []int{200, 303, 403}, Lenient: true,
-		Details: "Without JavaScript, it is a summary of the cluster's health."},
+		Details: "The token needs `monitor`, or the right to read a table. Without JavaScript, the page is a summary."},
 	"GET /console/{file...}": {ID: "getConsoleFile", Summary: "A script or style of the console", Status: []int{200, 304},
 		Out: content{"text/javascript": nil, "text/css": nil, "image/svg+xml": nil, "text/plain": nil}},
 	"GET /login": {ID: "getLogin", Summary: "The login form for browsers", Out: html, Status: []int{200, 303}},

@@ -89,7 +89,7 @@ class Chart extends HTMLElement {
     const half = () => (this.#spec.bars ?? 0) / 2;
     return {
       legend: { show: false },
-      padding: small ? [3, 2, 2, 2] : [8, 12, 0, 0],
+      padding: small ? [3, 2, 2, 2] : [8, 28, 0, 0],
       tzDate: (seconds) => uPlot.tzDate(new Date(seconds * 1000), "Etc/UTC"),
       cursor: { y: false, drag: { x: !!this.#spec.zoom, y: false, setScale: false, dist: 8 }, points: { show: false }, sync },
       hooks: { setCursor: [() => this.#describe()], setSelect: [(plot) => this.#zoom(plot)] },

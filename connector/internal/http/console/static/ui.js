@@ -11,7 +11,7 @@ export const href = (screen, name, params = {}) => `#/${screen}${name ? `/${enco
  * Returns the URL of the current screen with other parameters.
  * @param {Context} c @param {Params} changes
  */
-export const varied = (c, changes) => location.hash.split("?")[0] + search({ ...Object.fromEntries(c.query), ...changes });
+export const varied = (c, changes) => (location.hash.split("?")[0] || "#/") + search({ ...Object.fromEntries(c.query), ...changes });
 
 /**
  * Opens a URL of the console. If that is the current one, the screen reads its data again.

@@ -42,7 +42,7 @@ export async function rows(c) {
   const follow = c.query.get("follow") === "on" && !c.query.get("at");
   if (follow && performance.now() >= due) round++;
   const form = queryForm(c, detail, follow);
-  const period = by && picker(c, rowPresets, `The period selects rows by ${by}, and is scanned completely.`);
+  const period = by && picker(c, rowPresets, `The period applies to the column ${by}. All its rows are scanned.`);
   const result = await c.memo("result", follow && round, () => read(c, by).catch((error) => ({ error })));
   if ("error" in result) return { ...view, actions: period, body: [form, notice("bad", message(result.error))] };
 
