@@ -68,9 +68,9 @@ install: build ## nyala, its systemd unit, example files and the manual, below P
 	cp -R packaging/container packaging/helm packaging/monitoring $(DESTDIR)$(PREFIX)/share/nyala/
 	mkdir -p $(DESTDIR)$(PREFIX)/share/doc/nyala/configs
 	ln -sfn ../../nyala $(DESTDIR)$(PREFIX)/share/doc/nyala/packaging
+	rm -rf $(DESTDIR)$(PREFIX)/share/doc/nyala/docs $(DESTDIR)$(PREFIX)/share/doc/nyala/licenses
 	cp -R README.md LICENSE docs $(DESTDIR)$(PREFIX)/share/doc/nyala/
 	cp -R configs/examples $(DESTDIR)$(PREFIX)/share/doc/nyala/configs/
-	rm -rf $(DESTDIR)$(PREFIX)/share/doc/nyala/licenses
 	packaging/licenses nyala $(DESTDIR)$(PREFIX)/share/doc/nyala/licenses
 
 package: ## tar.gz, deb and rpm for Linux, in bin/package; VERSION=v1.2.3 ARCHS="amd64 arm64"

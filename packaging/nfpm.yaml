@@ -19,7 +19,7 @@ contents:
   - {src: "completion/_nyala", dst: /usr/share/zsh/vendor-completions/_nyala, file_info: {mode: 0644}}
   - {src: "completion/nyala.fish", dst: /usr/share/fish/vendor_completions.d/nyala.fish, file_info: {mode: 0644}}
   - {src: "README.md", dst: /usr/share/doc/nyala/README.md, file_info: {mode: 0644}}
-  - {src: docs/, dst: /usr/share/doc/nyala/docs/, file_info: {mode: 0644}}
+  - {src: "docs", dst: /usr/share/doc/nyala/docs, type: tree}
   - {src: "configs/examples/*", dst: /usr/share/doc/nyala/configs/examples/, file_info: {mode: 0644}}
   - {src: "packaging", dst: /usr/share/nyala, type: tree}
   - {src: "../../nyala", dst: /usr/share/doc/nyala/packaging, type: symlink} # for the manual's links
