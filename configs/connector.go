@@ -69,7 +69,7 @@ type connectorSettings struct {
 }
 
 func (c *connectorSettings) read(known tables) {
-	s, faults := c.section, len(c.Faults)
+	s, faults := c.section, len(c.Errors)
 	c.name = yamldoc.Required(s.Section, "name", "it identifies the connector in status and logs", parseGroupName)
 	c.Name = c.name.Value
 	c.readTopics()
@@ -96,7 +96,7 @@ func (c *connectorSettings) read(known tables) {
 	c.checkMerge()
 	c.checkVersions()
 	c.checkCells()
-	c.checkDecoding(len(c.Faults) == faults)
+	c.checkDecoding(len(c.Errors) == faults)
 }
 
 // readKeys reads the format, and then each key that depends on no other.

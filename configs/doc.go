@@ -66,5 +66,5 @@
 // of individual columns.
 //
 // The package has no goroutines, locks or files of its own. Package internal/yamldoc reads the
-// YAML and formats the errors.
+// YAML and locates the errors.
 package configs

@@ -65,8 +65,8 @@ func reread[T any](origin *kafkaOrigin, loaded *T, read func(*reader, *section) 
 		return readFile(name)
 	})
 	current := read(r, r.section(origin.node, "kafka", "kafka", origin.node.At))
-	if len(r.Faults) > 0 {
-		return nil, errors.New(strings.TrimSuffix(r.Faults[0].Message+"; "+r.Faults[0].Hint, "; "))
+	if len(r.Errors) > 0 {
+		return nil, errors.New(strings.TrimSuffix(r.Errors[0].Message+"; "+r.Errors[0].Hint, "; "))
 	}
 	return current, nil
 }

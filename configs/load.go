@@ -14,13 +14,6 @@ import (
 	"nyala/configs/internal/yamldoc"
 )
 
-// Fault is one error in a configuration. It has the fields File, Line, Column, Message, Hint and
-// Excerpt. File is the name of a flag, such as --memory, if that set the value.
-type Fault = yamldoc.Fault
-
-// Faults are all errors in a configuration, sorted by position. Load and Parse return this type.
-type Faults = yamldoc.Faults
-
 // Option changes how a configuration is read.
 type Option func(*reader)
 
@@ -117,7 +110,7 @@ func parseFile(name string, data []byte, env func(string) (string, bool), readFi
 
 // result returns c, unless the reader has errors.
 func (r *reader) result(c *Config) (*Config, error) {
-	if err := r.Err(); err != nil {
+	if err := r.err(); err != nil {
 		return nil, err
 	}
 	return c, nil

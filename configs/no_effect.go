@@ -31,7 +31,7 @@ func (s *section) ineffective(key, why, hint string) ineffectiveSetting {
 
 // reportIneffective reports the settings without effect, unless the file has other errors.
 func (r *reader) reportIneffective(known tables, connectors []*connectorSettings) {
-	if len(r.Faults) > 0 {
+	if len(r.Errors) > 0 {
 		return
 	}
 	var found []ineffectiveSetting

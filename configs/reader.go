@@ -54,7 +54,7 @@ func newReader(src *yamldoc.Source, env func(string) (string, bool), readFile fu
 // warn reports a warning about a setting that is valid but may be unintended.
 func (r *reader) warn(at yamldoc.Position, object string, p yamldoc.Problem) {
 	if r.onWarning != nil && at.File != storedName {
-		r.onWarning(r.Describe(at, object, p))
+		r.onWarning(Fault(r.Describe(at, object, p)))
 	}
 }
 

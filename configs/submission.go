@@ -30,8 +30,8 @@ type Submission struct {
 // Faults.
 func NewSubmission(name string, data []byte, env func(string) (string, bool)) (s Submission, omitted []string, err error) {
 	r, root := parseFile(name, data, env, readFile)
-	if len(r.Faults) > 0 {
-		return s, nil, r.Err()
+	if len(r.Errors) > 0 {
+		return s, nil, r.err()
 	}
 	s = Submission{Name: name, Env: map[string]string{}, Files: map[string]string{}, Cluster: r.TextOf(root.Get("cluster").Get("name"))}
 	if root.Kind != yamldoc.KindNull {
@@ -49,8 +49,8 @@ func NewSubmission(name string, data []byte, env func(string) (string, bool)) (s
 			}
 		}
 	}
-	if len(r.Faults) > 0 {
-		return Submission{}, nil, r.Err()
+	if len(r.Errors) > 0 {
+		return Submission{}, nil, r.err()
 	}
 	s.Text, omitted = r.onlyDefinition(root)
 	return s, omitted, nil
@@ -139,7 +139,7 @@ func (s Submission) Resolve(current *Config, check func(*Config) []Rejection, op
 	next := *current
 	r.submitted, r.hasKafka, r.hasRegistry = true, current.Kafka != nil, current.Kafka != nil && current.Kafka.SchemaRegistry != nil
 	r.readDefinition(r.section(root, "", "", root.At), &next)
-	if len(r.Faults) == 0 {
+	if len(r.Errors) == 0 {
 		for _, no := range check(&next) {
 			r.Report(r.locate(root, no.Path), "", yamldoc.Problem{Message: no.Message, Hint: no.Hint})
 		}
@@ -162,7 +162,7 @@ func (r *reader) checkSections(root *yamldoc.Node) bool {
 		r.Report(yamldoc.Position{File: r.Source.Name}, "", yamldoc.Problem{Message: "got no " + yamldoc.Enumerate(definitionKeys, "or"),
 			Hint: "nyala config pull prints the current ones, and tables: [] is an empty definition"})
 	}
-	return len(r.Faults) == 0
+	return len(r.Errors) == 0
 }
 
 // keepSecrets replaces *** with the secret that the connector has in base.

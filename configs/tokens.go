@@ -38,13 +38,13 @@ func ParseTokens(name, content string) ([]Token, error) {
 	} else if root != nil && root.Kind != yamldoc.KindNull {
 		r.Report(root.At, "", yamldoc.Problem{Message: "want a list of tokens", Hint: "add them with nyala token create"})
 	}
-	if len(r.Faults) == 0 {
+	if len(r.Errors) == 0 {
 		return tokens, nil
 	}
-	for i, f := range r.Faults {
-		r.Faults[i].Excerpt, r.Faults[i].Message = "", tokenPattern.ReplaceAllString(f.Message, yamldoc.Redacted)
+	for i, f := range r.Errors {
+		r.Errors[i].Excerpt, r.Errors[i].Message = "", tokenPattern.ReplaceAllString(f.Message, yamldoc.Redacted)
 	}
-	return nil, r.Err()
+	return nil, r.err()
 }
 
 var (

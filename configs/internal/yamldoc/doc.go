@@ -11,7 +11,7 @@
 // ${file:PATH} only at this step, so a reference cannot change the structure of the document.
 //
 // A function that parses a Value returns a Problem, which has no position. Reader.Report turns it
-// into a Fault, and redacts secrets in its message and excerpt. Redaction works on the text, so it
+// into a Diagnostic, and redacts secrets in its message and excerpt. Redaction works on the text, so it
 // also covers a file that cannot be parsed.
 //
 // The package has no goroutines or locks, and accesses files and the environment only through a

@@ -9,9 +9,9 @@ import (
 	"unicode/utf8"
 )
 
-// maxFaults limits the errors that are described, because a suggestion compares a name with all
+// maxErrors limits the errors that are described, because a suggestion compares a name with all
 // others.
-const maxFaults = 100
+const maxErrors = 100
 
 // Reader reads one document, and collects its errors.
 //
@@ -21,7 +21,7 @@ type Reader struct {
 	Source    *Source
 	Resolver  Resolver
 	Overrides map[string]Value // by key: values that take precedence over the document's
-	Faults    Faults           // in the order in which they were reported
+	Errors    []Diagnostic     // in the order in which they were reported
 	schema    *Schema
 }
 
@@ -42,30 +42,22 @@ func (r *Reader) Parse() *Node {
 	return parseYAML(r.Source, r.Source.masked, report)
 }
 
-// Err returns the sorted Faults, or nil if there are none.
-func (r *Reader) Err() error {
-	if len(r.Faults) == 0 {
-		return nil
-	}
-	return r.Faults.sorted()
-}
-
 // Report reports an error in an object at a position. object may be empty.
 func (r *Reader) Report(at Position, object string, p Problem) {
-	if len(r.Faults) >= maxFaults { // sorted removes the duplicates
-		r.Faults = append(r.Faults, Fault{File: r.Source.Name, Message: fmt.Sprintf("only the first %d errors are shown", maxFaults)})
+	if len(r.Errors) >= maxErrors { // the caller removes the duplicates
+		r.Errors = append(r.Errors, Diagnostic{File: r.Source.Name, Message: fmt.Sprintf("only the first %d errors are shown", maxErrors)})
 		return
 	}
-	r.Faults = append(r.Faults, r.Describe(at, object, p))
+	r.Errors = append(r.Errors, r.Describe(at, object, p))
 }
 
-// Describe returns a problem as a Fault, with its secrets redacted. It reports nothing.
-func (r *Reader) Describe(at Position, object string, p Problem) Fault {
+// Describe returns a problem as a Diagnostic, with its secrets redacted. It reports nothing.
+func (r *Reader) Describe(at Position, object string, p Problem) Diagnostic {
 	message := r.Source.redact(r.schema, at, p.Message)
 	if object != "" {
 		message = object + ": " + message
 	}
-	f := Fault{File: at.File, Message: message, Hint: r.Source.redact(r.schema, at, p.Hint)}
+	f := Diagnostic{File: at.File, Message: message, Hint: r.Source.redact(r.schema, at, p.Hint)}
 	if at.Line > 0 {
 		f.Line, f.Column, f.Excerpt = at.Line, at.Column, r.Source.excerpt(at)
 	}

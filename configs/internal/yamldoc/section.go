@@ -40,7 +40,7 @@ func (r *Reader) ReadSection(n *Node, path, label string, at Position) *Section 
 	for _, e := range r.Unique(n, label, "key") {
 		name := e.Key.Text
 		if !slices.Contains(r.schema.Keys[path], name) {
-			if len(r.Faults) > maxFaults { // it would not be shown, and a suggestion is costly
+			if len(r.Errors) > maxErrors { // it would not be shown, and a suggestion is costly
 				continue
 			}
 			p, intended := r.schema.unknownKey(path, name, presentKeys(n))

@@ -1,6 +1,6 @@
-package yamldoc
+package configs
 
-// Errors in a document, and their formatting.
+// Configuration errors and their formatting.
 
 import (
 	"cmp"
@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Fault is one error in a document.
+// Fault is one error in a configuration.
 type Fault struct {
 	File    string // or the flag that set the value, such as "--memory"
 	Line    int    // 1-based; 0 if the error has no position, as for a missing file or a flag
@@ -36,7 +36,7 @@ func (f Fault) Error() string {
 	return b.String()
 }
 
-// Faults are all errors in a document, sorted by position.
+// Faults are all errors in a configuration, sorted by position. Load and Parse return this type.
 type Faults []Fault
 
 // Error formats all errors, followed by their count if there are several.
@@ -54,38 +54,18 @@ func (f Faults) Error() string {
 	return b.String()
 }
 
-// sorted returns the errors in file order, without duplicates. Those without a position come first.
-func (f Faults) sorted() Faults {
-	slices.SortStableFunc(f, func(a, b Fault) int {
+// err returns the reader's errors as Faults, or nil. They are in file order and without duplicates,
+// and those without a position come first.
+func (r *reader) err() error {
+	if len(r.Errors) == 0 {
+		return nil
+	}
+	var faults Faults
+	for _, d := range r.Errors {
+		faults = append(faults, Fault(d))
+	}
+	slices.SortStableFunc(faults, func(a, b Fault) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Column, b.Column))
 	})
-	return slices.Compact(f)
-}
-
-// Problem is an error in a value that has no position yet. The functions that parse values return
-// it.
-type Problem struct{ Message, Hint string }
-
-// Error returns the message and the hint.
-func (p Problem) Error() string {
-	if p.Hint == "" {
-		return p.Message
-	}
-	return p.Message + "; " + p.Hint
-}
-
-// Got returns a problem of the form "got X, want Y".
-func Got(v Value, want string) Problem {
-	return Problem{Message: fmt.Sprintf("got %s, want %s", v, want)}
-}
-
-// Problemf returns a problem with a formatted message.
-func Problemf(format string, args ...any) Problem {
-	return Problem{Message: fmt.Sprintf(format, args...)}
-}
-
-// WithHint returns the problem with a hint.
-func (p Problem) WithHint(hint string) Problem {
-	p.Hint = hint
-	return p
+	return slices.Compact(faults)
 }
