@@ -55,9 +55,9 @@ func ReadText(path string) (string, error) { return yamldoc.Resolver{ReadFile: r
 // secrets.
 func ForClient() Option { return func(r *reader) { r.forClient = true } }
 
-// ExposedWarning is the text for a configuration that is Exposed.
-const ExposedWarning = "the configuration has no access section, so anyone who can reach a node can read, change and delete all data: " +
-	"run nyala access init (docs/operate/security.md), or add `access: open` to accept this"
+// OpenAccessWarning is the text for a configuration that is Exposed.
+const OpenAccessWarning = "the configuration has no access section, so anyone who can reach a node can read, change and delete " +
+	"all data: run nyala access init (docs/operate/security.md), or add `access: open` to accept this"
 
 // Exposed reports whether other machines may reach a node, and the file says nothing about access.
 func (c *Config) Exposed() bool {

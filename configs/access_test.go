@@ -67,7 +67,7 @@ func TestAccessErrorsAndWarnings(t *testing.T) {
 		if config, err := Parse("nyala.yaml", []byte(c[0]), nil, read, Doubts(func(f Fault) { got += f.Error() })); err != nil {
 			got += err.Error()
 		} else if config.Exposed() {
-			got += ExposedWarning
+			got += OpenAccessWarning
 		}
 		if !strings.Contains(got, c[1]) || c[1] == "" && got != "" || strings.Contains(got, "hunter2") {
 			t.Errorf("%s\ngot %q, want %q", c[0], got, c[1])

@@ -143,7 +143,7 @@ func (p *program) issueCertificates(c *configs.Config, nodes []string) error {
 // is only a note, because each machine has its own.
 func (p *program) checkAccessFiles(path string, c *configs.Config) error {
 	if c.Exposed() {
-		fmt.Fprintf(p.stderr, "warning: %s\n\n", configs.ExposedWarning)
+		fmt.Fprintf(p.stderr, "warning: %s\n\n", configs.OpenAccessWarning)
 	}
 	if c.Access == nil {
 		return nil

@@ -48,7 +48,7 @@ type Guard struct {
 // the OIDC provider.
 func New(c *configs.Config, self configs.ClusterNode, dial Dial, log *slog.Logger) (*Guard, error) {
 	if c.Exposed() {
-		log.Warn("access is open", "reason", configs.ExposedWarning)
+		log.Warn("access is open", "reason", configs.OpenAccessWarning)
 	}
 	if c.Access == nil {
 		return nil, nil

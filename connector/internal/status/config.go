@@ -67,7 +67,7 @@ func (s *clusterStatus) noteDifferentFiles() {
 // noteAccess adds the notes on TLS and tokens.
 func (s *clusterStatus) noteAccess() {
 	if s.config.Exposed() {
-		s.warn("%s", configs.ExposedWarning)
+		s.warn("%s", configs.OpenAccessWarning)
 	}
 	s.noteSplits(func(l api.Local) map[string]string { return l.Access },
 		"the access files differ (%s) in %s: copy the same files to all nodes")
