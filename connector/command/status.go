@@ -158,11 +158,12 @@ func (p *page) nodes(nodes []api.Node) {
 	g := newGrid("NODE", "STATE", "RACK", "HTTP", ">LEADERS", ">REPLICAS", ">MEMORY", "VERSION")
 	for _, n := range nodes {
 		up := n.State == api.StateUp
-		leaders, replicas, memory := count(int64(n.Leaders)), count(int64(n.Replicas)), size(n.MemoryUsed)+" of "+size(n.MemoryLimit)
+		leaders, replicas, memory := count(int64(n.Leaders)), count(int64(n.Replicas)), size(n.MemoryUsed)+"/"+size(n.MemoryLimit)
 		if n.State == api.StateDown {
 			leaders, replicas, memory = "-", "-", "-"
 		}
-		g.add(n.ID, p.paint(up, n.State), dash(n.Rack), n.HTTP, leaders, replicas, memory, cmp.Or(n.Version, "unknown"))
+		release, _, _ := strings.Cut(n.Version, "+") // the commit would not fit a terminal
+		g.add(n.ID, p.paint(up, n.State), dash(n.Rack), n.HTTP, leaders, replicas, memory, cmp.Or(release, "unknown"))
 	}
 	p.section("Nodes", g)
 }

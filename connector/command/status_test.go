@@ -25,7 +25,7 @@ func healthyStatus() api.Status {
 		Cluster: "tracking", Healthy: true, Durability: "fsync", Version: "v1.2.3",
 		Nodes: []api.Node{
 			{ID: "n1", State: api.StateUp, HTTP: "10.0.0.1:7481", Rack: "a", MemoryUsed: 120 << 20, MemoryLimit: 4 << 30, Leaders: 2,
-				Replicas: 3, Version: "v1.2.3"},
+				Replicas: 3, Version: "v1.2.3+1f2e3d4c5b6a"},
 			{ID: "n2", State: api.StateUp, HTTP: "10.0.0.2:7481", Rack: "b", MemoryUsed: 3 << 30, MemoryLimit: 4 << 30, Leaders: 1,
 				Replicas: 3, Version: "v1.2.3"},
 			{ID: "n3", State: api.StateUp, HTTP: "10.0.0.3:7481", Rack: "c", MemoryUsed: 999, MemoryLimit: 4 << 30, Replicas: 3,
