@@ -28,7 +28,7 @@ type Options struct {
 	Entropy io.Reader
 	Now     func() time.Time // the machine's clock, never used for waits and ages; nil means time.Now
 	Logger  *slog.Logger
-	Version string // reported in the status and the metrics; "" means that of this build
+	Version string          // reported in the status and the metrics; "" means that of this build
 	Timings raftlog.Timings // the zero value means the defaults
 	Flush   FlushOptions
 	Segment int64 // size of a log segment in bytes; 0 means the log's default
