@@ -97,6 +97,7 @@ With --shape, --brokers, --binary or --runs, each node is a separate process. Th
   backfill   a backlog whose times span --days daily ranges, in random order
   wide       a backlog whose events fill 30 of 300 columns
   sustained  a long backlog (40M events by default): the rate of the first minute, and the later rate
+  steady     the same events at --rate for the time of --freshness: their CPU time and freshness
   tables     many small tables: the time until they are healthy, idle CPU, and freshness (at 400
              events a second by default)
 

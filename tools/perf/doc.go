@@ -51,6 +51,8 @@
 //     tablets would dominate it. It has no events_per_second, and its CPU time ends with the commit.
 //   - running_per_second: events committed from the first row to the end, which excludes the startup.
 //   - first_per_second, later_per_second: the same during --first, and from then to the end.
+//   - produced_per_second: the rate that the producer of steady or tables reached. The CPU time of
+//     steady excludes the start of the nodes, and includes a final flush.
 //   - healthy_seconds: from starting the nodes until every table is healthy and has a consumer.
 //   - idle_cores, idle_cores_elsewhere: CPU of the nodes while nothing is produced, and that of the
 //     rest of the machine, which includes a local broker.

@@ -51,8 +51,7 @@ func drain(ctx context.Context, o options, p *progress, binary, topic string) (f
 	if o.shape == shapeBackfill {
 		o.every = "1d"
 	}
-	o.sections = o.kafkaSection() + o.table() +
-		fmt.Sprintf("connectors:\n  - {name: %s, topics: [%s], table: events, format: json, timestamp_unit: us}\n", uniqueName(), topic)
+	o.sections = o.eventSections(topic)
 	err = measure(ctx, o, p, binary, func(m *run, ctx context.Context) error {
 		m.produced = o.events
 		measured, err := m.readBacklog(ctx)

@@ -192,6 +192,7 @@ func TestUsageErrors(t *testing.T) {
 		"ingest --shape wide --days 5":             "--days does not apply to the shape wide",
 		"ingest --brokers a:1 --kills 0":           "--kills does not apply to the shape reference",
 		"ingest --shape tables --events 5":         "--events does not apply to the shape tables",
+		"ingest --shape steady":                    "the shape steady needs a --rate",
 		"ingest --shape wide --tablets 4,8":        "--tablets: a list does not apply",
 		"ingest --shape tables --idle 0s":          "--idle 0s: want more than 0",
 		"ingest --binary /nowhere/nyala":           "--binary: ",

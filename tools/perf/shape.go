@@ -23,6 +23,7 @@ const (
 	shapeTables    = "tables"
 	shapeWide      = "wide"
 	shapeSustained = "sustained"
+	shapeSteady    = "steady"
 )
 
 // The flags that each kind of run reads, besides commonFlags. Any other flag is rejected. The kind
@@ -38,6 +39,7 @@ var (
 		shapeBackfill:  slices.Concat(backlogFlags, []string{"session", "days"}),
 		shapeSustained: slices.Concat(backlogFlags, []string{"session", "first"}),
 		shapeWide:      backlogFlags,
+		shapeSteady:    slices.Concat(processFlags, []string{"tablets", "partitions", "session", "rate", "freshness"}),
 		shapeTables:    slices.Concat(processFlags, []string{"tables", "idle", "rate", "freshness"}),
 	}
 )
@@ -51,7 +53,7 @@ const (
 
 // shapeFlags adds the flags that only runs with node processes read.
 func (o *options) shapeFlags(f *pflag.FlagSet) {
-	f.StringVar(&o.shape, "shape", shapeReference, "shape of the data: reference, backfill, tables, wide or sustained")
+	f.StringVar(&o.shape, "shape", shapeReference, "shape of the data: reference, backfill, tables, wide, sustained or steady")
 	f.StringSliceVar(&o.brokers, "brokers", nil, "create temporary topics on the Kafka at these `addresses` (default: an embedded broker)")
 	f.StringSliceVar(&o.binaries, "binary", nil,
 		"run the nodes from this `file`, or a list to measure each in turn (default: this program)")
@@ -72,7 +74,7 @@ func (o *options) chooseShape(f *pflag.FlagSet, tablets []int64) error {
 		}
 	}
 	if o.shape == "" || flagsOfShape[o.shape] == nil {
-		return fmt.Errorf("perf: --shape %q: want reference, backfill, tables, wide or sustained", o.shape)
+		return fmt.Errorf("perf: --shape %q: want reference, backfill, tables, wide, sustained or steady", o.shape)
 	}
 	kind := "to the shape " + o.shape + ", which runs node processes"
 	if !slices.ContainsFunc(processFlags, f.Changed) {
@@ -89,6 +91,7 @@ func (o *options) chooseShape(f *pflag.FlagSet, tablets []int64) error {
 		o.rate = tablesRate
 	}
 	need(o.shape == "" || len(tablets) == 1, "--tablets: a list does not apply %s", kind)
+	need(o.shape != shapeSteady || o.rate*o.freshness.Milliseconds() >= 1000, "the shape steady needs a --rate, and --freshness above 0")
 	need(o.runs > 0, "--runs %d: want at least 1", o.runs)
 	need(o.tables > 0 && o.tables <= 1000, "--tables %d: want 1 to 1000", o.tables)
 	need(o.first > 0, "--first %s: want more than 0", o.first)

@@ -58,6 +58,7 @@ var figureRows = []struct {
 	{"later_to_first", "  later to first", "", 2},
 	{"seconds", "all rows flushed", "s", 2},
 	{"events_per_second", "flushed on every replica", "events/s", 0},
+	{"produced_per_second", "produced", "events/s", 0},
 	{"cpu_us_per_event", "CPU", "us per event, all nodes", 2},
 	{"healthy_seconds", "healthy after", "s", 1},
 	{"idle_cores", "idle CPU", "cores, all nodes", 3},
@@ -76,6 +77,8 @@ func newShapeReport(o options) *shapeReport {
 		r.Days = o.days
 	case shapeSustained:
 		r.First = o.first.Seconds()
+	case shapeSteady:
+		r.Rate, r.Events = o.rate, o.rate*o.freshness.Milliseconds()/1000
 	case shapeTables:
 		r.Tables, r.Rate, r.Events, r.Tablets, r.Partitions = o.tables, o.rate, 0, 0, 0
 	}
@@ -149,6 +152,8 @@ func (r *shapeReport) facts() []string {
 		size += fmt.Sprintf(", %d days", r.Days)
 	case shapeSustained:
 		size += fmt.Sprintf(", a first period of %g s", r.First)
+	case shapeSteady:
+		size += fmt.Sprintf(", %s events/s", perSecond(float64(r.Rate)))
 	case shapeTables:
 		size = fmt.Sprintf("%d tables, %s events/s", r.Tables, perSecond(float64(r.Rate)))
 	}

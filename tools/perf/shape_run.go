@@ -39,9 +39,12 @@ func ingestShape(ctx context.Context, o options, p *progress) (_ result, err err
 		o.brokers = embedded.Addresses()
 	}
 	o.left = &leftovers{}
-	if o.shape == shapeTables {
+	switch o.shape {
+	case shapeTables:
 		err = r.inTurn(o.runs, p, func(binary string) (figures, error) { return manyTables(ctx, o, p, binary) })
-	} else {
+	case shapeSteady:
+		err = r.inTurn(o.runs, p, func(binary string) (figures, error) { return steady(ctx, o, p, binary) })
+	default:
 		err = withBacklog(ctx, o, p, func(topic string) error {
 			return r.inTurn(o.runs, p, func(binary string) (figures, error) { return drain(ctx, o, p, binary, topic) })
 		})
@@ -111,4 +114,10 @@ func withBacklog(ctx context.Context, o options, p *progress, do func(topic stri
 // kafkaSection returns the configuration's section for the brokers.
 func (o *options) kafkaSection() string {
 	return fmt.Sprintf("kafka: {brokers: ['%s']}\n", strings.Join(o.brokers, "', '"))
+}
+
+// eventSections returns the configuration that reads a topic of events into their table.
+func (o *options) eventSections(topic string) string {
+	return o.kafkaSection() + o.table() +
+		fmt.Sprintf("connectors:\n  - {name: %s, topics: [%s], table: events, format: json, timestamp_unit: us}\n", uniqueName(), topic)
 }

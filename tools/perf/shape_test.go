@@ -58,6 +58,8 @@ func TestShapes(t *testing.T) {
 		{"--events 5000 --tablets 1 --replicas 3", "first_row_seconds committed_per_second events_per_second", 1, 5000},
 		{"--shape wide --events 300 --tablets 1 --replicas 1", "events_per_second", 2, 300},
 		{"--shape backfill --days 2 --events 300 --tablets 1 --replicas 1", "committed_seconds", 1, 300},
+		{"--shape steady --rate 400 --freshness 100ms --partitions 2 --tablets 1 --replicas 1",
+			"produced_per_second freshness_mean_ms", 1, 42},
 		{"--shape tables --tables 2 --idle 50ms --freshness 100ms --replicas 1",
 			"healthy_seconds freshness_mean_ms freshness_p99_ms", 1, 42},
 	} {

@@ -1,6 +1,6 @@
 package perf
 
-// The shape tables: many small tables with a topic each, as from a database.
+// The shapes whose records arrive at an even rate: steady, and many small tables with a topic each.
 
 import (
 	"bufio"
@@ -41,11 +41,44 @@ func manyTables(ctx context.Context, o options, p *progress, binary string) (f f
 			if err := m.idleCPU(ctx, measured); err != nil {
 				return err
 			}
-			if err := m.trickle(ctx, client, names, measured); err != nil {
+			if err := m.trickle(ctx, client, names, int64(o.tables), measured, func(i int64) *kgo.Record {
+				return &kgo.Record{Topic: names[i%int64(o.tables)], Value: fmt.Appendf(nil, `{"id":%d,"s":"x"}`, i)}
+			}); err != nil {
 				return err
 			}
 			if bytes := m.cluster.residentMax(); bytes > 0 {
 				measured["rss_bytes_max"] = float64(bytes)
+			}
+			f = measured
+			return nil
+		})
+	})
+	return f, err
+}
+
+// steady measures what a backlog hides: fetches and log entries are small, so an event costs more.
+func steady(ctx context.Context, o options, p *progress, binary string) (f figures, err error) {
+	const linger = 5 * time.Millisecond // the default of Kafka's own producer
+	topic, partitions, value := uniqueName(), int64(o.partitions), o.values(time.Now())
+	o.sections = o.eventSections(topic)
+	o.events = o.rate * o.freshness.Milliseconds() / 1000
+	err = withTopics(ctx, o.brokers, []string{topic}, o.partitions, linger, func(client *kgo.Client) error {
+		return measure(ctx, o, p, binary, func(m *run, ctx context.Context) error {
+			if err := m.cluster.awaitHealthyWithin(ctx, o.partitions, startLimit); err != nil {
+				return err
+			}
+			measured, before := figures{}, m.cluster.cpu()
+			if err := m.trickle(ctx, client, []string{"events"}, partitions, measured, func(i int64) *kgo.Record {
+				return &kgo.Record{Topic: topic, Partition: int32(i % partitions), Value: value()}
+			}); err != nil {
+				return err
+			}
+			if err := m.cluster.flush(ctx); err != nil {
+				return err
+			}
+			if cpu := m.cluster.cpu() - before; cpu > 0 {
+				measured["cpu_us_per_event"] = float64(cpu.Microseconds()) / float64(o.events)
+				measured["rss_bytes_max"] = float64(m.cluster.residentMax())
 			}
 			f = measured
 			return nil
@@ -71,22 +104,19 @@ func (m *run) idleCPU(ctx context.Context, f figures) error {
 	return m.cluster.failed()
 }
 
-// trickle produces to the topics in turn at an even rate, counts the rows, and reports their freshness.
-func (m *run) trickle(ctx context.Context, client *kgo.Client, names []string, f figures) error {
+// trickle produces at an even rate, counts the rows of the tables, and reports their freshness. The
+// first records are not measured, because the client looks up each partition before it uses it.
+func (m *run) trickle(ctx context.Context, client *kgo.Client, tables []string, first int64, f figures,
+	record func(int64) *kgo.Record) error {
 	o := &m.options
 	if o.events == 0 {
 		return nil
-	}
-	// The client looks up each topic before its first record. That must not count as the nodes' delay.
-	first := int64(len(names))
-	record := func(i int64) *kgo.Record {
-		return &kgo.Record{Topic: names[i%first], Value: fmt.Appendf(nil, `{"id":%d,"s":"x"}`, i)}
 	}
 	m.progress.begin("freshness, settling", 0, "")
 	if err := produceAll(ctx, client, first, record); err != nil {
 		return err
 	}
-	before, err := m.cluster.awaitTables(ctx, names, first)
+	before, err := m.cluster.awaitTables(ctx, tables, first)
 	if err != nil {
 		return err
 	}
@@ -99,8 +129,9 @@ func (m *run) trickle(ctx context.Context, client *kgo.Client, names []string, f
 	}); err != nil {
 		return err
 	}
+	f["produced_per_second"] = float64(o.events) / time.Since(begin).Seconds()
 	wait.Sleep(ctx, min(o.freshness, warmUp)) // counting would delay the last rows
-	after, err := m.cluster.awaitTables(ctx, names, first+o.events)
+	after, err := m.cluster.awaitTables(ctx, tables, first+o.events)
 	if err != nil {
 		return err
 	}
