@@ -14,7 +14,8 @@ import (
 )
 
 var (
-	descBackupAge      = describe("backup_age_seconds", "Age of the last complete backup, reported by the node that writes it.", "to")
+	descBackupAge = describe("backup_age_seconds",
+		"Age of the last complete backup, reported by the node that writes it. Absent while unknown.", "to")
 	descBackupInterval = describe("backup_interval_seconds", "Interval of a scheduled backup.", "to")
 )
 

@@ -180,7 +180,9 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		ch <- prometheus.MustNewConstMetric(descIgnored, prometheus.CounterValue, float64(rows), table)
 	}
 	for _, b := range l.Backups {
-		gauge(descBackupAge, b.AgeSeconds, b.To)
+		if b.Last != "" || b.None {
+			gauge(descBackupAge, b.AgeSeconds, b.To)
+		}
 	}
 	for _, b := range n.Definition.Now().Config.Backups {
 		gauge(descBackupInterval, b.Every.Seconds(), b.To)

@@ -138,6 +138,9 @@ func TestStatusTellsNoBackupFromAnUnknownOne(t *testing.T) {
 		repair = c.Shared.Add(vfs.Rule{Op: vfs.OpList, Err: errors.New("denied")})
 		c.Start("n2")
 		await(api.ExportFailed, false, false)
+		if age := c.Metric("n2", "nyala_backup_age_seconds"); age != 0 {
+			c.T.Errorf("the metrics report an age of %v s for a backup that is unknown", age)
+		}
 		repair()
 		await(api.ExportWaiting, true, false)
 	})
