@@ -123,8 +123,10 @@ func (m *run) trickle(ctx context.Context, client *kgo.Client, tables []string, 
 	m.progress.begin("freshness", o.events, "events")
 	begin := time.Now()
 	if err := produceAll(ctx, client, o.events, func(i int64) *kgo.Record {
-		wait.Sleep(ctx, time.Until(begin.Add(time.Duration(float64(i)/float64(o.rate)*float64(time.Second)))))
-		m.progress.at(i)
+		if early := time.Until(begin.Add(time.Duration(float64(i) / float64(o.rate) * float64(time.Second)))); early > 0 {
+			wait.Sleep(ctx, max(early, time.Millisecond)) // a timer for each record would limit the rate
+			m.progress.at(i)
+		}
 		return record(first + i)
 	}); err != nil {
 		return err
