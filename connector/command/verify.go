@@ -201,12 +201,21 @@ func (p *program) printVerified(v verified) error {
 		{v.NotCheckable, "rows or dead letters could not be checked: Kafka has deleted their records" +
 			v.ifRebuilt(", or they predate the rebuild") + v.ifDeletesExpired(", or a newer delete may have left the history")},
 	} {
+		if line.n == 1 {
+			line.what = singular.Replace(line.what)
+		}
 		if line.n > 0 {
 			fmt.Fprintf(out, "  %s %s\n", count(line.n), line.what)
 		}
 	}
 	return errors.Join(p.printVerifiedSources(v), p.printDifferences(v))
 }
+
+// singular rewrites the lines above for a count of one.
+var singular = strings.NewReplacer("offsets have", "offset has", "offsets precede", "offset precedes", "offsets are", "offset is",
+	"records were", "record was", "records belong to ranges", "record belongs to a range", "rows differ", "row differs",
+	"dead letters are", "dead letter is", "rows or dead letters", "row or dead letter", "their records", "its record",
+	"they predate", "it predates", "were not", "was not")
 
 // outcomeSum lists the outcomes that occurred.
 func outcomeSum(o api.Outcomes) string {

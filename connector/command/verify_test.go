@@ -83,6 +83,9 @@ func TestVerifyPrintsWhatItLeftOut(t *testing.T) {
 	for _, text := range []string{"exact so far, with 7 offsets unread", "7 unread", "8 offsets precede", "9 offsets are still in Kafka"} {
 		r.want(t, exitDone, text, "comparing")
 	}
+	v.Sources[1].Skipped = 1
+	c.verify = verifyEvents(v)
+	c.run("verify", "events").want(t, exitDone, "1 offset precedes the start of the connectors, and was not compared", "comparing")
 }
 
 func TestVerify(t *testing.T) {
