@@ -198,14 +198,14 @@ func recoverCommand() *cobra.Command {
   restart  from restarting all nodes, killed with unflushed rows, until a count returns every row`,
 		Example: `  nyala perf recover
   nyala perf recover --kills 5 --unflushed 0
-  nyala perf recover --kills 0 --unflushed 4M --restarts 5 --json`,
+  nyala perf recover --kills 0 --unflushed 4M --tablets 128 --restarts 5 --json`,
 	}
 	o.shared(c, "4GiB")
 	f := c.Flags()
 	f.IntVar(&o.tablets, "tablets", 16, "number of tablets in the table")
 	f.IntVar(&o.kills, "kills", 50, "kill a leader this many times; 0 skips it")
 	countFlag(c, &o.rate, "rate", 10_000, "produce this many events a second during the measurement")
-	countFlag(c, &o.unflushed, "unflushed", 4e6, "number of unflushed rows when all nodes are killed; 0 skips the restart measurement")
+	countFlag(c, &o.unflushed, "unflushed", 6e5, "number of unflushed rows when all nodes are killed; 0 skips the restart measurement")
 	f.IntVar(&o.restarts, "restarts", 3, "kill all nodes this many times")
 	return measuring(c, &o, func(ctx context.Context, p *progress) (result, error) { return recovery(ctx, o, p) })
 }

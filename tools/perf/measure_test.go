@@ -144,12 +144,12 @@ func TestRecover(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts node processes, and measures them in real time")
 	}
-	r := perf(t, "recover", "--tablets", "4", "--kills", "1", "--rate", "2k", "--unflushed", "20k", "--restarts", "1")
+	r := perf(t, "recover", "--kills", "1", "--rate", "2k", "--restarts", "1")
 	ordered(t, r, "resume_ms")
 	ordered(t, r, "restart_ms")
 	above0(t, r, "resume_ms.rows", "restart_ms.wal_bytes")
-	equal(t, r, map[string]float64{"replicas": 3, "tablets": 4, "resume_ms.kills": 1, "resume_ms.rate": 2000, "restart_ms.restarts": 1,
-		"restart_ms.unflushed_rows": 20_000})
+	equal(t, r, map[string]float64{"replicas": 3, "tablets": 16, "resume_ms.kills": 1, "resume_ms.rate": 2000, "restart_ms.restarts": 1,
+		"restart_ms.unflushed_rows": 600_000})
 }
 
 func TestScanUnderLoad(t *testing.T) {
@@ -199,7 +199,7 @@ func TestUsageErrors(t *testing.T) {
 		"ingest --runs 0":                          "--runs 0: want at least 1",
 		"ingest more":                              `takes only flags, got "more"`,
 		"scan --for 0s":                            "--for 0s: want more than 0",
-		"recover --unflushed 4M --tablets 4":       "a tablet flushes at",
+		"recover --unflushed 2M":                   "a tablet flushes at 8",
 		"recover --unflushed 4M --memory 1GiB":     "a node flushes at",
 		"recover --restarts 0":                     "--restarts 0: want at least 1",
 		"heal --replicas 1":                        "want at least 3 replicas",
