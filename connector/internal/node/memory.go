@@ -8,8 +8,6 @@ import "runtime"
 // the load is charged to rows, a Budget that applies backpressure where possible. The other shares
 // bound what is outside it. The remainder covers garbage and the rest of the process: connections,
 // goroutines, a Kafka fetch in flight, files being encoded, pages being read, and programBytes.
-//
-// The shares and their limits are listed in docs/operate/sizing.md, "Memory".
 type memoryShares struct {
 	rows    int64 // store.Budget: rows in memory, keys of rows on disk, and records being converted
 	records int64 // the part of rows for fetched but unprocessed records, across all connectors
