@@ -18,9 +18,6 @@ func TestReasonsAreComplete(t *testing.T) {
 	}
 	found := 0
 	for _, name := range names {
-		if name == "record.go" {
-			continue // they cause no dead letters
-		}
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, 0)
 		if err != nil {
 			t.Fatal(err)
@@ -34,6 +31,9 @@ func TestReasonsAreComplete(t *testing.T) {
 				return true
 			}
 			for i, name := range v.Names {
+				if name.Name == "NoRow" || name.Name == "Wait" {
+					continue // they cause no dead letters
+				}
 				found++
 				text, err := strconv.Unquote(v.Values[i].(*ast.BasicLit).Value)
 				if err != nil || !slices.Contains(Reasons, Reason(text)) {

@@ -37,7 +37,7 @@ const (
 
 var runbooks = map[string]string{
 	causeNoQuorum: "docs/operate/runbooks.md#a-lost-quorum", causeNodeDown: "docs/operate/runbooks.md#a-lost-node",
-	causeDiskFull: "docs/operate/troubleshooting.md#full-disks", causeBadRecord: "docs/ingest/bad-records.md#dead-letters",
+	causeDiskFull: "docs/operate/troubleshooting.md#full-disks", causeBadRecord: "docs/ingest/bad-records.md#stop-instead",
 	causeClock: "docs/operate/runbooks.md#a-wrong-clock",
 }
 
