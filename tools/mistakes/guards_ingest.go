@@ -4,6 +4,10 @@ package mistakes
 
 func ingestGuards() []guard {
 	return []guard{
+		{rule{"a checkpoint is set, not raised", []edit{{"offsets/checkpoint.go", `return c.next.raise(s, next)`, `if $broken {
+			delete(c.next, s)
+		}
+		$code`}}}, "connector/catalog", "TestCheckpoints", `raised: got \[9 99\]`},
 		{rule{"start_from applies to added partitions", []edit{{"ingest/start.go", `} else if known {`, `} else if known && !$broken {`}}},
 			"connector", "TestAddedPartitionStartsAtItsFirstOffset", `got \d+ rows`},
 		{rule{"a topic is identified only by its id", []edit{{"connector/internal/node/sources.go", `ok && k.HasRead(topic) ||`,

@@ -98,11 +98,6 @@ var checkpointRules = []rule{
 			next = read
 		}
 		$code`}}},
-	{"a checkpoint is set, not raised", []edit{{"offsets/checkpoint.go",
-		`return c.next.raise(s, next)`, `if $broken {
-			delete(c.next, s)
-		}
-		$code`}}},
 	{"an owner starts at the group's commit", []edit{{"connector/internal/cluster/system/group.go",
 		`r, err := s.Propose(ctx, c)`, `$code
 		if $broken {

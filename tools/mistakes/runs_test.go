@@ -87,7 +87,6 @@ var simulated = []mutation{
 		"pieces are not checked for holes"}, seeds: 20, finding: rowsLost + "|" + notCaughtUp, quick: true},
 	{rules: []string{"the checkpoint is the read position"}, seeds: 40, finding: rowsLost},
 	{rules: []string{"the watermark is the highest processed offset"}, seeds: 40, finding: rowsLost},
-	{rules: []string{"a checkpoint is set, not raised"}, seeds: 300, finding: `checkpoint of .* went back`},
 	{rules: []string{"an owner starts at the group's commit"}, seeds: 120, finding: rowsLost + "|" + verifyOther},
 	{rules: []string{"the first start offset is not stored"}, seeds: 40, finding: rowsLost},
 	{rules: []string{"a segment begins at its first own row"}, seeds: 20, finding: notCaughtUp + "|" + rowsLost},
