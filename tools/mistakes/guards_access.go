@@ -12,7 +12,7 @@ func accessGuards() []guard {
 	return []guard{
 		{rule{"a wildcard matches system tables", []edit{{"configs/rights.go", `!strings.HasPrefix(table, "nyala.")`,
 			`($code || $broken)`}}},
-			"connector", routes, `dead_letters`},
+			"connector", routes, `GET / as other: got 200`}, // the console admits whoever may read a table
 		{rule{"a literal is taken for a column", []edit{{"store/where/bind.go", `if o.Literal {`, `if o.Literal && !$broken {`}}},
 			"store", "TestInvalidLiterals", `want (no column|got a value)`},
 		{rule{"an expired token is accepted", never(dir+"users.go", `!time.Now().Before(t.Expires)`)}, "connector", routes,
