@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -28,7 +29,7 @@ func perfIn(t *testing.T, dir string, args ...string) map[string]any {
 	var out bytes.Buffer
 	c := Command()
 	c.SetOut(&out)
-	c.SetArgs(append(args, "--memory", "128MiB", "--dir", dir, "--json"))
+	c.SetArgs(slices.Concat(args[:1], []string{"--memory", "128MiB"}, args[1:], []string{"--dir", dir, "--json"})) // the last flag wins
 	if err := c.ExecuteContext(t.Context()); err != nil {
 		t.Fatal(err)
 	}
@@ -144,7 +145,7 @@ func TestRecover(t *testing.T) {
 	if testing.Short() {
 		t.Skip("starts node processes, and measures them in real time")
 	}
-	r := perf(t, "recover", "--kills", "1", "--rate", "2k", "--restarts", "1")
+	r := perf(t, "recover", "--memory", "4GiB", "--kills", "1", "--rate", "2k", "--restarts", "1")
 	ordered(t, r, "resume_ms")
 	ordered(t, r, "restart_ms")
 	above0(t, r, "resume_ms.rows", "restart_ms.wal_bytes")
@@ -199,7 +200,7 @@ func TestUsageErrors(t *testing.T) {
 		"ingest --runs 0":                          "--runs 0: want at least 1",
 		"ingest more":                              `takes only flags, got "more"`,
 		"scan --for 0s":                            "--for 0s: want more than 0",
-		"recover --unflushed 2M":                   "a tablet flushes at 8",
+		"recover --unflushed 4M --tablets 4":       "a tablet flushes at",
 		"recover --unflushed 4M --memory 1GiB":     "a node flushes at",
 		"recover --restarts 0":                     "--restarts 0: want at least 1",
 		"heal --replicas 1":                        "want at least 3 replicas",

@@ -100,10 +100,10 @@ func (o *options) validate() error {
 	need(!o.keep || o.dir != "", "--keep needs --dir")
 	need(o.unflushed == 0 || o.restarts > 0, "--restarts %d: want at least 1", o.restarts)
 	if o.unflushed > 0 && err == nil {
-		rows, tabletRows, memoryRows := o.unflushed*unflushedBytes, min(flushBytes, memory/20)/8, memory/4
-		need(rows < int64(o.tablets)*tabletRows,
+		rows, memoryRows := o.unflushed*unflushedBytes, memory/4
+		need(rows < int64(o.tablets)*min(flushBytes, memory/20),
 			"--unflushed %d: %s of rows in --tablets %d are too many: a tablet flushes at %s",
-			o.unflushed, bytesText(rows), o.tablets, bytesText(tabletRows))
+			o.unflushed, bytesText(rows), o.tablets, bytesText(min(flushBytes, memory/20)))
 		need(rows < memoryRows, "--unflushed %d: %s of rows are too many for --memory %s: a node flushes at about %s",
 			o.unflushed, bytesText(rows), o.memory, bytesText(memoryRows))
 	}

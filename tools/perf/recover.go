@@ -77,7 +77,8 @@ func (m *run) killAll(ctx context.Context) (*restarted, error) {
 		for _, n := range m.cluster.nodes {
 			if files, _ := filepath.Glob(filepath.Join(n.Data, "tablets", "*", "*.parquet")); len(files) > 0 {
 				return nil, fmt.Errorf("perf: recover: %d rowsets of node %s were flushed before it was killed (a tablet flushes after 2 "+
-					"minutes), so not all rows are in the log: shorten the run with fewer --unflushed or --restarts", len(files), n.ID)
+					"minutes, or at 8 MiB or more), so not all rows are in the log: use more --tablets, or fewer --unflushed or --restarts",
+					len(files), n.ID)
 			}
 		}
 		took, err := m.restart(ctx)
