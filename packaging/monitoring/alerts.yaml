@@ -81,7 +81,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Connector {{ $labels.connector }} has failed, or cannot start.
-          description: Kafka is unreachable or rejects the login, a topic is missing, or a partition has stopped.
+          description: Kafka is unreachable or rejects the login, a topic is missing, a partition has stopped, or a quorum is lost.
           remedy: Run nyala connector list for the reason. Check the brokers, credentials, topic names and ACLs.
 
       - alert: NyalaBehind

@@ -336,6 +336,9 @@ func (o outage) check(c *clustertest.Cluster, s *api.Status) {
 		!strings.Contains(metrics, `nyala_cluster_connector_lag_unknown{connector="app"} 1`)) {
 		c.T.Errorf("the lag is not unknown: %+v", k)
 	}
+	if k := s.Connectors[0]; o.cause == "no_quorum" && (api.HealthyState(k.State) || !strings.Contains(k.Reason, "quorum")) {
+		c.T.Errorf("without a quorum, the connector is %s: %s", k.State, k.Reason)
+	}
 	if o.cause != "kafka" {
 		return
 	}

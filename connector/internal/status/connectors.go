@@ -114,6 +114,10 @@ func (s *clusterStatus) mergeConnectors() {
 		m.addUnread(s.checkpointed(c.Name))
 		s.mergePause(&m)
 		m.sum()
+		// This follows sum, because the lag is still known.
+		if (m.State == api.ConnectorRunning || m.State == api.ConnectorPaused) && s.lacksQuorum(c.Table) {
+			m.State, m.Reason = api.ConnectorStarting, "it waits for a quorum"
+		}
 		s.findings = append(s.findings, m.findings()...)
 		for _, hint := range append(m.hints(), m.matchedInPart(c.TopicsRegex)...) {
 			if hint == m.rejected() {

@@ -75,6 +75,11 @@ func (s *clusterStatus) catalogIsLed() bool {
 	})
 }
 
+// lacksQuorum reports whether the catalog or one of a table's tablets has no quorum.
+func (s *clusterStatus) lacksQuorum(table string) bool {
+	return !s.catalogIsLed() || slices.Contains(s.lost, table)
+}
+
 // reportQuorum reports that the catalog or some tablets have no quorum. The text includes the
 // reasons of the nodes that are down, which may have remedies of their own.
 func (s *clusterStatus) reportQuorum() {
