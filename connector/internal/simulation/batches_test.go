@@ -66,9 +66,6 @@ func (s *simulation) prepareBatches() {
 	more = clustertest.Rejecting(more, s.rejects)
 	more.Tables[0].Replicas = s.Config.Tables[0].Replicas
 	s.Config.Tables, s.Config.Connectors = append(s.Config.Tables, more.Tables...), append(s.Config.Connectors, more.Connectors...)
-	for i := range s.Config.Tables { // rows turns settings without effect into errors
-		s.Config.Tables[i].History = max(s.Config.Tables[i].History, schema.HistoryMin)
-	}
 	s.batches = &batches{rng: rng, op: op}
 }
 

@@ -158,7 +158,7 @@ func (s *stream) tableConfig() string {
     hash: {columns: [id], buckets: %d}
 `, s.table, 3-s.begun/2)
 	if s.short {
-		text += "    history: 1s\n"
+		text += "    history: 1m\n"
 	}
 	switch {
 	case s.minutes:

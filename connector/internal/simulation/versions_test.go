@@ -14,7 +14,6 @@ import (
 	"nyala/configs"
 	"nyala/connector/internal/clustertest"
 	"nyala/offsets"
-	"nyala/store/schema"
 )
 
 // versioned is a table with a version column, whose final rows do not depend on the order of its
@@ -70,9 +69,6 @@ func (s *simulation) prepareVersioned() {
 	rng := rand.New(rand.NewPCG(s.Seed, 33))
 	if byCell {
 		s.versioned.planCells(rng)
-		for i := range s.Config.Tables { // the format turns settings without effect into errors
-			s.Config.Tables[i].History = max(s.Config.Tables[i].History, schema.HistoryMin)
-		}
 		s.Happened("cell versions")
 	} else if rng.IntN(2) == 0 {
 		s.versioned.planVersions(rng)
