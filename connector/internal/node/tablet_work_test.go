@@ -49,7 +49,7 @@ func TestFlushAndCompactFromAnyNode(t *testing.T) {
 				}
 			}
 		}
-		time.Sleep(time.Second)
+		time.Sleep(10 * time.Second) // the followers take up to 3 s to install the new files
 		c.Await("n2", 300)
 		merges, again := 0.0, 0.0
 		for _, node := range []string{"n1", "n2", "n3"} {
