@@ -157,6 +157,9 @@ type Options struct {
 	// Accounts records the topics and gaps. nil means that only this process knows which topics are
 	// new, and that only owners record gaps.
 	Accounts Accounts
+	// Resumed means that the connector has checkpoints from before this instance. While Accounts keeps
+	// no record, each topic that it has not read then counts as newer than Start.Latest.
+	Resumed bool
 	// OriginalGroup is the group of the connector that this one was restored from, if both have the same
 	// DeadLetterTopic. This one does not read while another cluster uses that group.
 	OriginalGroup string

@@ -151,11 +151,11 @@ func (s *session) noteExisting(ctx context.Context) {
 	}
 }
 
-// appeared reports whether a topic was created while the connector was running. All its records are
-// after `latest`, however long the client takes to discover it.
+// appeared reports whether a topic that was never read was created after the connector's first start.
+// All its records are after `latest`, however long the client takes to discover it.
 func (c *Connector) appeared(topic string) bool {
 	names := c.existing.Load()
-	return names != nil && !slices.Contains(*names, topic)
+	return c.options.Resumed && c.options.Start.Latest || names != nil && !slices.Contains(*names, topic)
 }
 
 // noteTopics records in the catalog the names of the topics that this node reads. Each survey calls

@@ -114,6 +114,20 @@ func TestUpgradeRecordsTheStartAndReadsNewTopics(t *testing.T) {
 	})
 }
 
+// The connector may find the topic before the data format is raised, as it does while another node
+// still has to be upgraded.
+func TestTopicCreatedDuringARestartIsReadUnderAnOlderFormat(t *testing.T) {
+	withLatest(t, 1, func(c *clustertest.Cluster) { c.Rules["n1"] = decode.FirstRules }, func(c *clustertest.Cluster) {
+		c.Stop("n1")
+		createTopic(c, "app2", 0, 10)
+		c.Start("n1")
+		c.AwaitRestored("events", "id", 10)
+		if format := c.Nodes["n1"].Catalog.Snapshot().Format; format >= catalog.FormatJobs {
+			t.Errorf("got data format %d, want an older one", format)
+		}
+	})
+}
+
 func TestLatestAppliesToATopicThatIsSelectedLater(t *testing.T) {
 	withLatest(t, 1, nil, func(c *clustertest.Cluster) {
 		createTopic(c, "other", 0, 10)
