@@ -88,7 +88,7 @@ func conditions() []feature {
 // checkRescuedAtTheEnd checks that each row from Kafka has the field for which there is no column.
 func checkRescuedAtTheEnd(w *world) {
 	w.checks = append(w.checks, func() {
-		rows, err := w.Table(w.node, w.table, "id", "v", "rest")
+		rows, err := w.Table(w.node(), w.table(), "id", "v", "rest")
 		w.Must(err)
 		for _, r := range rows {
 			var id, version int
@@ -101,7 +101,7 @@ func checkRescuedAtTheEnd(w *world) {
 }
 
 func rebuild(ctx context.Context, w *world) error {
-	done := func() bool { t, ok := w.view().Table(w.table); return ok && t.Schema.Buckets == 3 }
+	done := func() bool { t, ok := w.view().Table(w.table()); return ok && t.Schema.Buckets == 3 }
 	if done() {
 		return nil
 	}
@@ -116,12 +116,12 @@ func rebuild(ctx context.Context, w *world) error {
 	return errors.New("not rebuilt: " + w.view().RebuildError)
 }
 
-func (w *world) view() *catalog.Snapshot { return w.Nodes[w.node].Catalog.Snapshot() }
+func (w *world) view() *catalog.Snapshot { return w.Nodes[w.node()].Catalog.Snapshot() }
 
 func deleting(key int, purge bool) func(context.Context, *world) error {
 	return func(ctx context.Context, w *world) error {
 		q := api.DeleteRequest{Where: []string{fmt.Sprint("id = ", key)}, Purge: purge}
-		d, err := clustertest.RequestDelete(ctx, w.AsAdmin(w.node, true), w.table, q)
+		d, err := clustertest.RequestDelete(ctx, w.AsAdmin(w.node(), true), w.table(), q)
 		if err != nil {
 			return err
 		}
@@ -159,7 +159,7 @@ func ageLetter(w *world) {
 	added := time.Now()
 	w.checks = append(w.checks, func() {
 		has := func(offset int) bool {
-			rows, err := w.Table(w.node, "nyala.dead_letters", "connector", "offset")
+			rows, err := w.Table(w.node(), "nyala.dead_letters", "connector", "offset")
 			w.Must(err)
 			return slices.Contains(rows, fmt.Sprint("app|", offset))
 		}
@@ -195,7 +195,7 @@ func (w *world) backUpTo(ctx context.Context, to string) error {
 func checkBackupAtTheEnd(w *world) {
 	w.checks = slices.Insert(w.checks, 0, func() {
 		w.ReplaceCluster(1)
-		w.node = "n1"
+		w.nodeID.Store(new("n1"))
 		w.Restore(api.RestoreRequest{})
 		k, _ := w.view().Connector("app")
 		if w.versions {
@@ -240,10 +240,10 @@ func checkExportAtTheEnd(w *world) {
 		w.Must(err)
 		snapshots, err := exported.Snapshots(w.T.Context(), p)
 		w.Must(err)
-		t, _ := w.view().Table(w.table)
+		t, _ := w.view().Table(w.table())
 		rows, err := exported.Rows(w.T.Context(), p, snapshots[len(snapshots)-1], t.Schema.Columns[:4])
 		w.Must(err)
-		if wrong := w.differences(w.table, rows, w.model()); wrong != nil {
+		if wrong := w.differences(w.table(), rows, w.model()); wrong != nil {
 			w.T.Errorf("the export: %q", wrong)
 		}
 	})
@@ -272,7 +272,7 @@ func dropAndCreate(ctx context.Context, w *world) error {
 	if err := until(ctx, "the table is cleared", func() bool { return len(w.view().Clearing()) == 0 }); err != nil {
 		return err
 	}
-	if _, err := w.Submit(w.node, clustertest.Adding(secondTable)); err != nil {
+	if _, err := w.Submit(w.node(), clustertest.Adding(secondTable)); err != nil {
 		return err
 	}
 	return until(ctx, "the dead letter returns", func() bool { n, _ := w.letters("second"); return n == 1 })
@@ -293,7 +293,7 @@ func readOldTopic(ctx context.Context, w *world) error {
 		return err
 	}
 	return until(ctx, "the gap is listed", func() bool {
-		rows, _ := w.Table(w.node, "nyala.gaps", "connector", "topic", "first", "next")
+		rows, _ := w.Table(w.node(), "nyala.gaps", "connector", "topic", "first", "next")
 		return slices.Contains(rows, "app|late|0|1")
 	})
 }
@@ -302,7 +302,7 @@ func pause(ctx context.Context, w *world) error {
 	if err := w.call(http.MethodPost, "connectors/app/pause", nil, nil); err != nil {
 		return err
 	}
-	return until(ctx, "the pause is complete", func() bool { _, complete := w.Nodes[w.node].Catalog.Cut("app"); return complete })
+	return until(ctx, "the pause is complete", func() bool { _, complete := w.Nodes[w.node()].Catalog.Cut("app"); return complete })
 }
 
 func resume(_ context.Context, w *world) error {
@@ -347,8 +347,8 @@ func removeTopicAfterCrash(w *world) {
 	for i := range 5 {
 		w.upsert(target{"old", 0}, oldKeys+i, 1)
 	}
-	for rows := []string(nil); w.differences(w.table, rows, w.model()) != nil; time.Sleep(time.Millisecond) {
-		rows, _ = w.Table("n1", w.table, "id", "v", "text", "items")
+	for rows := []string(nil); w.differences(w.table(), rows, w.model()) != nil; time.Sleep(time.Millisecond) {
+		rows, _ = w.Table("n1", w.table(), "id", "v", "text", "items")
 	}
 	for _, id := range w.IDs() {
 		w.Kill(id, 1)
@@ -375,7 +375,7 @@ func rename(w *world, meanwhile func()) {
 		if err != nil {
 			return err
 		}
-		w.table = "renamed"
+		w.tableName.Store(new("renamed"))
 		return until(ctx, "the rename", func() bool { _, ok := w.view().Table("renamed"); return ok })
 	}
 	w.repeatLater(w.try(request), request)
@@ -394,14 +394,14 @@ func alterFields(w *world, meanwhile func()) {
 		if err != nil {
 			return err
 		}
-		return until(ctx, "the fields change", func() bool { return w.altered(w.table) })
+		return until(ctx, "the fields change", func() bool { return w.altered(w.table()) })
 	}
 	w.repeatLater(w.try(request), request)
 	meanwhile()
 	w.checks = append(w.checks, func() {
 		w.send(target{"app", 0}, fmt.Sprintf(`{"id":%d,"v":1,"items":[{"sku":"s","qty":300,"card":"c","note":"n"}]}`, alteredKey))
 		w.edits[alteredKey] = fmt.Sprint(alteredKey, `|1|NULL|[{"code":"s","qty":300,"note":"n"}]`)
-		w.wantTable(w.table, w.model())
+		w.wantTable(w.table(), w.model())
 	})
 }
 
@@ -415,7 +415,7 @@ func addTopic(w *world, meanwhile func()) {
 func createTable(w *world, meanwhile func()) {
 	w.ProduceChanges("db.made", 0, 3)
 	meanwhile()
-	w.checks = append(w.checks, func() { w.AwaitRowCount(w.node, "db_made", 3) })
+	w.checks = append(w.checks, func() { w.AwaitRowCount(w.node(), "db_made", 3) })
 }
 
 const (
@@ -433,8 +433,8 @@ func sendPoints(w *world, meanwhile func()) {
 	meanwhile()
 	w.send(target{"points", 0}, "mem,host=a free=7i")
 	w.checks = append(w.checks, func() {
-		w.AwaitRowCount(w.node, "points", 3)
-		got, err := w.Table(w.node, "points", "at", "line", "used", "free")
+		w.AwaitRowCount(w.node(), "points", 3)
+		got, err := w.Table(w.node(), "points", "at", "line", "used", "free")
 		slices.Sort(got)
 		if !slices.Equal(got, []string{"0|0|1.5|NULL", "0|1|2|NULL", "1|0|NULL|7"}) {
 			w.T.Errorf("got the points %q, %v", got, err)
@@ -459,7 +459,7 @@ var writeBody = record(updatedKey, 1) + "\n" + record(writtenKey, 1)
 func (w *world) post(ctx context.Context, body string, interrupted bool) error {
 	ctx, leave := context.WithCancelCause(ctx)
 	defer leave(nil)
-	writer := w.Nodes[w.node].Routes.Writer
+	writer := w.Nodes[w.node()].Routes.Writer
 	propose := writer.Propose
 	defer func() { writer.Propose = propose }()
 	writer.Propose = func(ctx context.Context, c catalog.Command) (*catalog.Snapshot, error) {
@@ -469,7 +469,7 @@ func (w *world) post(ctx context.Context, body string, interrupted bool) error {
 		}
 		return propose(ctx, c)
 	}
-	if res := w.Serve(ctx, w.node, http.MethodPost, "/api/v1/tables/"+w.table+"/rows?"+writeQuery, body); res.Code != http.StatusOK {
+	if res := w.Serve(ctx, w.node(), http.MethodPost, "/api/v1/tables/"+w.table()+"/rows?"+writeQuery, body); res.Code != http.StatusOK {
 		return errors.New(res.Body.String())
 	}
 	return nil
@@ -478,14 +478,14 @@ func (w *world) post(ctx context.Context, body string, interrupted bool) error {
 // interruptWrite leaves a direct write unfinished, and updates one of its rows. The retry must not
 // undo that.
 func interruptWrite(w *world, meanwhile func()) {
-	body := w.withFieldsOf(w.table, writeBody)
+	body := w.withFieldsOf(w.table(), writeBody)
 	_ = w.post(w.T.Context(), body, true)
-	t, _ := w.view().Table(w.table)
+	t, _ := w.view().Table(w.table())
 	if _, begun := t.Writer("s").Unfinished(); begun {
 		w.upsert(target{"app", 0}, updatedKey, 2)
 		time.Sleep(11 * time.Second)
 		if slices.ContainsFunc(w.jobs(), func(j api.Job) bool { return j.Kind == string(catalog.JobWrite) }) {
-			w.Reached(w.node, "job.write.listed")
+			w.Reached(w.node(), "job.write.listed")
 		}
 	} else {
 		w.edits[updatedKey] = row(updatedKey, 1)
@@ -502,7 +502,7 @@ func keepPutting(w *world, meanwhile func()) {
 	go func() {
 		defer close(stopped)
 		for version := 1; ; version++ {
-			if got := w.Post(w.node, "op=merge", record(writtenKey, version)); got.Error.Code == "" {
+			if got := w.Post(w.node(), "op=merge", record(writtenKey, version)); got.Error.Code == "" {
 				want = row(writtenKey, version)
 			} else if got.Error.Code != "table_rebuilding" {
 				w.T.Errorf("put: %+v", got.Error)
@@ -512,7 +512,7 @@ func keepPutting(w *world, meanwhile func()) {
 				return
 			case <-time.After(time.Duration(version) * 100 * time.Millisecond):
 			}
-			rows, err := w.Table(w.node, w.table, "id", "v", "text", "items")
+			rows, err := w.Table(w.node(), w.table(), "id", "v", "text", "items")
 			if err == nil && want != "" && !slices.Contains(rows, want) {
 				w.T.Errorf("the put of %s is lost", want)
 			}
@@ -546,7 +546,7 @@ func backfill(w *world, meanwhile func()) {
 }
 
 func sleepsEarly(w *world) bool {
-	t, ok := w.view().Table(w.table)
+	t, ok := w.view().Table(w.table())
 	return ok && t.SleepLedger != nil
 }
 
@@ -563,7 +563,8 @@ func isolateLeader(w *world, meanwhile func()) {
 	ids := w.IDs()
 	i := slices.IndexFunc(ids, func(id string) bool { return w.Nodes[id].System.Leads() })
 	w.Isolate(ids[i], true)
-	w.node, w.isolated = ids[(i+1)%len(ids)], true
+	w.nodeID.Store(&ids[(i+1)%len(ids)])
+	w.isolated = true
 	time.Sleep(30 * time.Second)
 	meanwhile()
 	w.Isolate(ids[i], false)

@@ -102,22 +102,22 @@ func (w *world) finish() {
 		}
 	}
 	w.traffic()
-	w.wantTable(w.table, w.model())
-	if t, _ := w.view().Table(w.table); !t.Schema.Columns[t.Schema.Position("id")].Bloom {
-		w.T.Errorf("column id of table %s has lost its Bloom filter", w.table)
+	w.wantTable(w.table(), w.model())
+	if t, _ := w.view().Table(w.table()); !t.Schema.Columns[t.Schema.Position("id")].Bloom {
+		w.T.Errorf("column id of table %s has lost its Bloom filter", w.table())
 	}
 	var s api.Status
 	ctx, cancel := context.WithTimeout(w.T.Context(), 3*time.Minute)
 	defer cancel()
 	err := until(ctx, "the cluster is healthy, and its jobs have ended", func() bool {
-		s = w.Nodes[w.node].Cluster.Status(w.T.Context())
+		s = w.Nodes[w.node()].Cluster.Status(w.T.Context())
 		calm := !slices.ContainsFunc(s.Reasons, func(r string) bool { return !strings.Contains(r, "rejected for bad_syntax") })
 		return calm && !slices.ContainsFunc(w.jobs(), func(j api.Job) bool { return j.State != api.JobScheduled })
 	})
 	if err != nil {
 		w.T.Fatalf("%v: %q, %s", err, s.Reasons, clustertest.JSON(w.jobs()))
 	}
-	w.Must(w.CheckKeyedReads(w.node, w.table, 0))
+	w.Must(w.CheckKeyedReads(w.node(), w.table(), 0))
 	for _, check := range slices.Backward(w.checks) {
 		check()
 	}

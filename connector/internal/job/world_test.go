@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -60,8 +61,9 @@ const rangeKeys = 10_000
 // world is a cluster, and a model of what its table must have.
 type world struct {
 	*clustertest.Cluster
-	node     string // that gets the requests
-	table    string // its current name
+	// A feature may change these while the request of another one runs.
+	nodeID, tableName atomic.Pointer[string]
+
 	versions bool
 	rescues  bool // upserts have a field without a column
 	wraps    bool // records are change events in an envelope
@@ -87,6 +89,12 @@ type world struct {
 	}
 }
 
+// node returns the node that gets the requests.
+func (w *world) node() string { return *w.nodeID.Load() }
+
+// table returns the table's current name.
+func (w *world) table() string { return *w.tableName.Load() }
+
 type target struct {
 	topic     string
 	partition int32
@@ -102,7 +110,9 @@ type hold struct {
 func newWorld(t *testing.T, nodes int, edits ...string) *world {
 	c := clustertest.NewOf(t, nodes, nodes, 1, strings.NewReplacer(edits...).Replace(worldConfig),
 		kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(2, "app"), kfake.SeedTopics(1, "old", "other"))
-	w := &world{Cluster: c, node: "n1", table: "events", fromKafka: map[int]string{}, edits: map[int]string{}}
+	w := &world{Cluster: c, fromKafka: map[int]string{}, edits: map[int]string{}}
+	w.nodeID.Store(new("n1"))
+	w.tableName.Store(new("events"))
 	w.targets = []target{{"app", 0}, {"app", 1}}
 	w.mu.holds, w.mu.reached = map[string]*hold{}, map[string]bool{}
 	c.AllowVault()
@@ -123,7 +133,7 @@ func (w *world) begin() {
 	w.upsert(target{"app", 1}, purgedKey, 1)
 	w.start = [2]int{1, 1}
 	w.traffic()
-	w.wantTable(w.table, w.model())
+	w.wantTable(w.table(), w.model())
 }
 
 func (w *world) stop() {
@@ -290,7 +300,7 @@ func (w *world) wantTable(table string, model map[int]string, optional ...int) {
 	w.T.Helper()
 	var wrong []string
 	for began, equal := time.Now(), 0; time.Since(began) < 3*time.Minute; time.Sleep(time.Second) {
-		got, err := w.Table(w.node, table, "id", "v", "text", "items")
+		got, err := w.Table(w.node(), table, "id", "v", "text", "items")
 		wrong = w.differences(table, got, model, optional...)
 		if err != nil {
 			wrong = []string{err.Error()}
@@ -302,22 +312,22 @@ func (w *world) wantTable(table string, model map[int]string, optional ...int) {
 			return
 		}
 	}
-	s := w.Nodes[w.node].Cluster.Status(w.T.Context())
+	s := w.Nodes[w.node()].Cluster.Status(w.T.Context())
 	w.T.Fatalf("table %s: %q; status: %q %q; jobs: %s", table, wrong, s.Reasons, s.Warnings, clustertest.JSON(w.jobs()))
 }
 
 func (w *world) letters(connector string) (n int, _ error) {
-	rows, err := w.Table(w.node, schema.DeadLettersTable, "connector", "offset")
+	rows, err := w.Table(w.node(), schema.DeadLettersTable, "connector", "offset")
 	return len(slices.DeleteFunc(rows, func(r string) bool { return !strings.HasPrefix(r, connector+"|") })), err
 }
 
 func (w *world) call(method, path string, body, out any) error {
-	return w.CallNode(w.node, method, "/api/v1/"+path, body, out)
+	return w.CallNode(w.node(), method, "/api/v1/"+path, body, out)
 }
 
 // stream returns the last line of a response.
 func (w *world) stream(ctx context.Context, path string, query url.Values, body, last any) error {
-	res, err := w.AsAdmin(w.node, true).Do(ctx, http.MethodPost, "/api/v1/"+path, query, body)
+	res, err := w.AsAdmin(w.node(), true).Do(ctx, http.MethodPost, "/api/v1/"+path, query, body)
 	if err != nil {
 		return err
 	}
@@ -339,20 +349,20 @@ func (w *world) jobs() (list []api.Job) {
 
 // edit applies a change to the newest revision.
 func (w *world) edit(rebuild bool, change func(*configs.Config)) error {
-	d, err := configs.ParseStoredDefinition(w.Nodes[w.node].Catalog.Snapshot().Definition.Newest().Text)
+	d, err := configs.ParseStoredDefinition(w.Nodes[w.node()].Catalog.Snapshot().Definition.Newest().Text)
 	if err != nil {
 		return err
 	}
 	change(d)
 	req := clustertest.Replacing(d.StoredDefinition())
 	req.Rebuild = rebuild
-	_, err = w.Submit(w.node, req)
+	_, err = w.Submit(w.node(), req)
 	return err
 }
 
 // ours returns the table and the connector of the model.
 func (w *world) ours(d *configs.Config) (*configs.Table, *configs.Connector) {
-	return &d.Tables[slices.IndexFunc(d.Tables, func(t configs.Table) bool { return t.Name == w.table })],
+	return &d.Tables[slices.IndexFunc(d.Tables, func(t configs.Table) bool { return t.Name == w.table() })],
 		&d.Connectors[slices.IndexFunc(d.Connectors, func(k configs.Connector) bool { return k.Name == "app" })]
 }
 
