@@ -360,8 +360,8 @@ func (r *trial) compareOffsets() {
 	}
 }
 
-// finish compares the files of each tablet's replicas that are durable to the same index, stops all
-// nodes gracefully, and verifies their data directories with `nyala check`.
+// finish compares the files of each tablet's replicas that have installed the same flushes and
+// compactions, stops all nodes gracefully, and verifies their data directories with `nyala check`.
 func (r *trial) finish() {
 	s := r.await("healthy, with files to compare", func(s api.Status) bool {
 		return s.Healthy && len(pairs(s)) > 0
@@ -412,12 +412,13 @@ func (r *trial) logErrors() {
 	}
 }
 
-// pairs returns the pairs of replicas of the same tablet at the same durable index.
+// pairs returns the pairs of replicas of the same tablet that must have the same files. The durable
+// index alone does not tell, because a compaction advances only the committed index.
 func pairs(s api.Status) (out [][2]api.Replica) {
 	for _, tablet := range s.Tablets {
 		for _, a := range tablet.Replicas {
 			for _, b := range tablet.Replicas {
-				if a.DurableIndex == b.DurableIndex && a.DurableIndex > 0 && a.Node < b.Node {
+				if a.DurableIndex == b.DurableIndex && a.CommittedIndex == b.CommittedIndex && a.DurableIndex > 0 && a.Node < b.Node {
 					out = append(out, [2]api.Replica{a, b})
 				}
 			}
