@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -147,7 +148,7 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 		if ctx.Err() != nil || isCompacted(err) {
 			t.log.Warn("files not copied, encoding them locally", "job", a.id, "took", time.Since(begin), "error", err)
 			t.manager.reached(CopyFailed)
-			t.removeCopies(a)
+			t.removeTemporary(a.id, fetchSuffix)
 			if ctx.Err() != nil {
 				t.noCopiesTo = t.stateNow().applied
 			}
@@ -160,14 +161,34 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 	return true
 }
 
-// removeCopies deletes incompletely copied files.
-func (t *Tablet) removeCopies(a added) {
-	for i := range a.names() {
-		name := tempName(a.id, fetchSuffix, i)
+// removeTemporary deletes the files of a rowset that have temporary names with this suffix.
+func (t *Tablet) removeTemporary(id uint64, suffix string) {
+	for i := range 2 {
+		name := tempName(id, suffix, i)
 		if _, err := t.fs.Stat(path.Join(t.dir, name)); err == nil {
 			t.remove(name)
 		}
 	}
+}
+
+// beginJob notes that a flush or compaction may create temporary files for the rowset with this id.
+func (t *Tablet) beginJob(id uint64) {
+	if !slices.Contains(t.jobs, id) {
+		t.jobs = append(t.jobs, id)
+	}
+}
+
+// cleanUpJobs deletes the temporary files of the jobs that have ended. A job leaves some if a
+// Restore cancels it, or if it writes files and then adopts another replica's.
+func (t *Tablet) cleanUpJobs(s *state) {
+	t.jobs = slices.DeleteFunc(t.jobs, func(id uint64) bool {
+		if s.isWriting(id) {
+			return false
+		}
+		t.removeTemporary(id, flushSuffix)
+		t.removeTemporary(id, fetchSuffix)
+		return true
+	})
 }
 
 type tabletFetcher = func(ctx context.Context, id ID, name string, off int64) (io.ReadCloser, error)

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -251,4 +252,52 @@ func TestCopyKeepsLastOfEntry(t *testing.T) {
 			t.Errorf("%d rows where the file was copied, want %d", g.tablets[1].Status().Rows, alive)
 		}
 	})
+}
+
+// The temporary files of a flush are deleted if the replica ends up with other files.
+func TestUnusedTemporaryFilesAreDeleted(t *testing.T) {
+	for name, finish := range map[string]func(t *testing.T, leader, follower *single, commit []byte){
+		"a manifest is installed": func(t *testing.T, leader, follower *single, _ []byte) {
+			d, body, err := leader.Manifest()
+			if err := errors.Join(err, follower.Prepare(t.Context(), body, peerOf(leader)), follower.Restore(d, body)); err != nil {
+				t.Fatal(err)
+			}
+		},
+		"the leader's files differ": func(_ *testing.T, leader, follower *single, commit []byte) {
+			follower.manager.options.Fetch = func(_ context.Context, _ ID, name string, off int64) (io.ReadCloser, error) {
+				return leader.OpenFile(name, off)
+			}
+			follower.apply(commit, 0)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			mem := vfs.NewMem()
+			leader, follower := newSingle(t, vfs.NewMem()), newSingle(t, mem)
+			work := func(s *single) {
+				t.Helper()
+				if err := errors.Join(s.work(), s.work()); err != nil {
+					t.Fatal(err)
+				}
+			}
+			for i, s := range []*single{leader, follower} {
+				s.apply(pairs(batch.Upsert, 1, int64(i)), 100)
+				s.apply(freezeCommand{}.entry(), 0)
+				work(s)
+			}
+			want := func(names ...string) {
+				t.Helper()
+				if got, err := mem.List("d/3"); err != nil || !slices.Equal(got, names) {
+					t.Fatalf("got the files %v, %v, want %v", got, err, names)
+				}
+			}
+			want(tempName(2, flushSuffix, 1), tempName(2, flushSuffix, 0), manifestName)
+			commit := leader.commitOf(leader.mu.frozen[0]).entry()
+			leader.apply(bytes.Clone(commit), 0)
+			work(leader)
+			finish(t, leader, follower, commit)
+			work(follower)
+			want(tempName(2, "", 1), tempName(2, "", 0), manifestName)
+			follower.want(0, "1=0 ")
+		})
+	}
 }

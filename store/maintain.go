@@ -4,6 +4,7 @@ package store
 // Commits.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"math/bits"
@@ -67,14 +68,18 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 	if s.failed != nil {
 		return false, nil
 	}
+	t.cleanUpJobs(&s)
 	if len(s.damagedFiles) > 0 && t.repairOne(ctx) {
 		return true, nil
 	}
 	if len(s.waiting) > 0 {
-		return true, t.executeCommit(ctx, s.waiting[0], s.generation)
+		w := s.waiting[0]
+		t.beginJob(cmp.Or(w.freeze, w.index)) // a Compact has no Freeze
+		return true, t.executeCommit(ctx, w, s.generation)
 	}
 	for _, f := range s.frozen {
 		if f.encoded == nil && t.encodes(f) {
+			t.beginJob(f.freeze)
 			return true, t.encode(ctx, f)
 		}
 		if f.encoded != nil && s.pending[0] == f.freeze && t.leads() {

@@ -95,6 +95,7 @@ type Tablet struct {
 		freeze uint64 // the Freeze that started the MemRowSet
 	}
 	idle         idle                  // owned by the tablet's goroutine
+	jobs         []uint64              // ids of the rowsets that may have temporary files; owned by the tablet's goroutine
 	noCopiesTo   uint64                // jobs up to this index encode locally; owned by the tablet's goroutine
 	compactFault atomic.Pointer[error] // error of this replica's last compaction, or nil
 	quiet        time.Time             // time of the last write; guarded by mu
