@@ -147,6 +147,7 @@ func (s *simulation) checkErasures() {
 		} else if err != nil && strings.Contains(err.Error(), "its range was dropped") {
 			time.Sleep(time.Hour) // the table's history, as docs/operate/delete.md says
 			s.snapshots = nil     // their history has passed too
+			s.moments.forget()
 		}
 	}
 	var want []string

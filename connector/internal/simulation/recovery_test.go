@@ -74,11 +74,7 @@ func (s *simulation) loseQuorum(left string) {
 	s.Happened("recovered")
 	clear(s.marks)
 	clear(s.ledgers)
-	if s.moments != nil {
-		s.moments.Lock()
-		s.moments.list, s.moments.until = nil, time.Time{} // the history at those moments is lost
-		s.moments.Unlock()
-	}
+	s.moments.forget() // the history at those moments is lost
 	if doubtful != nil {
 		doubtful.before = -1 // the runbook says to send it again
 	}

@@ -193,6 +193,16 @@ func (m *moments) Reached(id, point string) {
 	}
 }
 
+// forget drops the moments so far, if the seed collects any.
+func (m *moments) forget() {
+	if m == nil {
+		return
+	}
+	m.Lock()
+	defer m.Unlock()
+	m.list, m.until = nil, time.Time{}
+}
+
 // readHistory reads tables at some of the moments, on two nodes each. Both must agree, and no key
 // may revert, because a partition's records are applied once and in order.
 func (s *simulation) readHistory() {
