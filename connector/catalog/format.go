@@ -38,7 +38,7 @@ const (
 	// text in entries, reserved timestamps, writes without a source, versions per cell, the
 	// translated formats, and create_tables.
 	FormatJobs   = 7
-	NewestFormat = FormatJobs
+	NewestFormat = 8
 
 	// RollingFormat is the oldest format from which a rolling upgrade starts. The handshake rejects
 	// the releases below it, because they present no credentials. It cannot tell later formats
