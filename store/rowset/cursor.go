@@ -28,6 +28,7 @@ type cursor struct {
 	slots    []cursorSlot  // the most recently decoded pages
 	buf      []byte        // read-ahead buffer
 	bufOff   int64
+	ahead    int64 // the most to read at once
 }
 
 type cursorSlot struct {
@@ -38,7 +39,7 @@ type cursorSlot struct {
 
 // newCursor returns a cursor that caches this many decoded pages.
 func newCursor(f *parquetFile, position int, tools *pageTools, pages int) *cursor {
-	c := &cursor{file: f, tools: tools, slots: make([]cursorSlot, pages)}
+	c := &cursor{file: f, tools: tools, ahead: readAhead, slots: make([]cursorSlot, pages)}
 	for i := range c.slots {
 		c.slots[i].decoder = &pageDecoder{pageTools: tools}
 	}
@@ -108,7 +109,7 @@ func (c *cursor) page(i, until int) (*page, error) {
 	} else if c.tools.onlyCached {
 		err = ErrNotCached
 	} else if err = c.decode(i, until, s.decoder, &s.page); err == nil {
-		c.tools.cache.offer(slot, &s.page)
+		c.tools.cache.offer(c.file, slot, &s.page)
 	}
 	if err == ErrNotCached {
 		return nil, err
@@ -168,7 +169,7 @@ func (c *cursor) bytes(i, until int) ([]byte, error) {
 	end := to
 	for k := i + 1; k < len(c.chunk.pages); k++ {
 		n := &c.chunk.pages[k]
-		if n.Offset != end || int(n.FirstRowIndex) >= until || end+int64(n.CompressedPageSize)-from > readAhead {
+		if n.Offset != end || int(n.FirstRowIndex) >= until || end+int64(n.CompressedPageSize)-from > c.ahead {
 			break
 		}
 		end += int64(n.CompressedPageSize)
@@ -214,7 +215,7 @@ func (c *cursor) dictionary() (*batch.Column, error) {
 			return nil, fmt.Errorf("at %d: %w", off, err)
 		}
 	}
-	c.tools.cache.offer(c.chunk.sum, &page{col: *c.dict})
+	c.tools.cache.offer(c.file, c.chunk.sum, &page{col: *c.dict})
 	return c.dict, nil
 }
 

@@ -144,22 +144,23 @@ func TestErrorTextsWithValidChecksums(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	index, err := r.keys.loadIndex(r.footer, streaming)
+	if err != nil {
+		t.Fatal(err)
+	}
 	end := len(keys) - keysEnd
 	footer := keys[end-int(binary.LittleEndian.Uint32(keys[end:])) : end+4]
-	for i, s := range r.keys.Load().sections {
+	for i, s := range r.footer.sections {
 		part := keys[s.off : s.off+min(s.size, 300)]
 		flipped(part, func() {
 			binary.LittleEndian.PutUint32(footer[footerHead+i*sectionEntry+16:], crc32.Checksum(keys[s.off:s.off+s.size+-s.size&7],
 				castagnoli))
 			binary.LittleEndian.PutUint32(keys[end+4:], crc32.Checksum(footer, castagnoli))
-			k := &keysFile{}
-			if err := k.parse(append(append([]byte{}, keys...), make([]byte, packedSlack)...)[:len(keys)]); err != nil {
-				check(err, "")
-				return
-			}
-			for n := range k.count {
-				b := k.block(n)
-				check(b.each(func(int, []byte) error { return nil }), "")
+			put(t, fsys, "1"+KeysSuffix, keys)
+			check(Verify(fsys, "1"), "rowset: 1.")
+			if i == sectionBlocks { // Verify stops at the block's own checksum
+				b := keyBlock{data: keys[s.off:][:index.place(1)], rows: keyBlockRows}
+				check(b.decode(new(keyList)), "")
 			}
 		})
 		binary.LittleEndian.PutUint32(footer[footerHead+i*sectionEntry+16:], s.crc)

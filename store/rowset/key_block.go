@@ -16,7 +16,7 @@ const keyBlockRows = 256
 // full.
 const keyRestart = 16
 
-// keyBlock is a run of sorted keys that can be searched without being decompressed. Resident keys
+// keyBlock is a run of sorted keys that can be searched without being decompressed. Cached keys
 // therefore cost a few bytes per row, and a lookup takes a few hundred nanoseconds.
 //
 // If all key columns have a fixed width, each is treated as a big-endian unsigned integer (a UUID
@@ -51,6 +51,20 @@ func keyWidths(s *schema.Schema) (widths []int) {
 	return widths
 }
 
+// keyWidthOf returns the width of a key with these parts, or -1 if one has an invalid width.
+func keyWidthOf(widths []int) (total int) {
+	for _, w := range widths {
+		if w != 1 && w != 2 && w != 4 && w != 8 {
+			return -1
+		}
+		total += w
+	}
+	return total
+}
+
+// shortKey is the length up to which a variable-width key is decoded on the stack.
+const shortKey = 128
+
 // keyPart reads a big-endian integer of w bytes.
 func keyPart(b []byte, w int) uint64 {
 	switch w {
@@ -67,10 +81,7 @@ func keyPart(b []byte, w int) uint64 {
 // appendKeyParts appends a block for concatenated keys whose parts have the given widths.
 func appendKeyParts(dst, keys []byte, widths []int) []byte {
 	var values [keyBlockRows]uint64
-	stride := 0
-	for _, w := range widths {
-		stride += w
-	}
+	stride := keyWidthOf(widths)
 	n, off := len(keys)/stride, 0
 	for _, w := range widths {
 		for i := range n {
@@ -144,6 +155,11 @@ func (p *partReader) at(i int) uint64 { return p.base + uint64(i)*p.step + p.res
 
 const partHeader = 17
 
+// partOf decodes the header of a column.
+func partOf(d []byte) partReader {
+	return partReader{base: binary.LittleEndian.Uint64(d), step: binary.LittleEndian.Uint64(d[8:]), residuals: packed{width: uint(d[16])}}
+}
+
 // keyPartsMax is the maximum number of key parts, which a search keeps on the stack. Primary keys
 // have few columns.
 const keyPartsMax = 16
@@ -157,7 +173,7 @@ func (b *keyBlock) parts(out []partReader) ([]partReader, error) {
 			return nil, corrupt("key column %d: got %d bytes, want %d that begin with values of at most 64 bits",
 				len(out), len(d), partHeader)
 		}
-		p := partReader{base: binary.LittleEndian.Uint64(d), step: binary.LittleEndian.Uint64(d[8:]), residuals: packed{width: uint(d[16])}}
+		p := partOf(d)
 		n := packedBytes(b.rows, p.residuals.width)
 		if len(d) < partHeader+n {
 			return nil, corrupt("key column %d: got %d bytes, want %d", len(out), len(d), partHeader+n)
@@ -232,16 +248,6 @@ func compareParts(parts []partReader, wants []uint64, i int) int {
 	return 0
 }
 
-// appendKey appends key i of a fixed-width block.
-func appendKey(dst []byte, parts []partReader, widths []int, i int) []byte {
-	for k, w := range widths {
-		var be [8]byte
-		binary.BigEndian.PutUint64(be[:], parts[k].at(i))
-		dst = append(dst, be[8-w:]...)
-	}
-	return dst
-}
-
 // prefixed splits a variable-width block into its keys and its restart offsets.
 func (b *keyBlock) prefixed() (keys, restarts []byte, err error) {
 	n := (b.rows + keyRestart - 1) / keyRestart * 4
@@ -286,7 +292,7 @@ func (b *keyBlock) searchPrefixed(key []byte) (row, equal int, err error) {
 	}
 	from := max(lo-1, 0)
 	d := keys[min(int(binary.LittleEndian.Uint32(restarts[from*4:])), len(keys)):]
-	var k []byte
+	k := make([]byte, 0, shortKey)
 	first := -1
 	for i := from * keyRestart; i < b.rows; i++ {
 		if k, d, err = nextPrefixed(k, d); err != nil {
@@ -321,38 +327,43 @@ func restartKey(keys, restarts []byte, m int) (key, rest []byte, err error) {
 	return keys[at : at+int(length)], keys[at+int(length):], nil
 }
 
-// each calls fn with every key in order. The key is valid until fn returns.
-func (b *keyBlock) each(fn func(i int, key []byte) error) error {
+// decode replaces keys with those of the block.
+func (b *keyBlock) decode(keys *keyList) error {
+	keys.reset()
 	if b.widths != nil {
-		var buf [keyPartsMax]partReader
-		parts, err := b.parts(buf[:0])
-		if err != nil {
-			return err
-		}
-		var key []byte
-		for i := range b.rows {
-			key = appendKey(key[:0], parts, b.widths, i)
-			if err := fn(i, key); err != nil {
-				return err
-			}
-		}
-		return nil
+		return b.decodeParts(keys)
 	}
 	d, _, err := b.prefixed()
 	if err != nil {
 		return err
 	}
-	var k []byte
-	for i := range b.rows {
+	k := make([]byte, 0, shortKey)
+	for range b.rows {
 		if k, d, err = nextPrefixed(k, d); err != nil {
 			return err
 		}
-		if err := fn(i, k); err != nil {
-			return err
-		}
+		keys.add(k)
 	}
 	if len(d) != 0 {
 		return corrupt("got %d bytes after the last key, want none", len(d))
 	}
+	return nil
+}
+
+func (b *keyBlock) decodeParts(keys *keyList) error {
+	var buf [keyPartsMax]partReader
+	parts, err := b.parts(buf[:0])
+	if err != nil {
+		return err
+	}
+	data, ends, at := grow(keys.data, b.rows*keyWidthOf(b.widths)+8), grow(keys.ends, b.rows), 0
+	for i := range ends {
+		for k, w := range b.widths {
+			binary.BigEndian.PutUint64(data[at:], parts[k].at(i)<<((64-8*w)&63)) // the next part overwrites the rest
+			at += w
+		}
+		ends[i] = at
+	}
+	keys.data, keys.ends = data[:at], ends
 	return nil
 }

@@ -4,9 +4,11 @@ package rowset
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"slices"
 
 	"github.com/parquet-go/parquet-go/bloom"
 
@@ -34,24 +36,27 @@ const (
 )
 
 // keysWriter writes key files, and reuses its buffers. Rows are added between begin and finish,
-// sorted by key and insert time. It buffers about as much as the file's size.
+// sorted by key and insert time. With a spillFile, it holds only the filter and the index.
 type keysWriter struct {
 	schema  *schema.Schema
 	widths  []int
 	out     *output
 	encoded []*batch.Keys // by batch; scratch for addAll
+	times   insertTimeSet // filled by addAll
 
-	rows        int
-	filter      bloom.SplitBlockFilter
-	insertTimes insertTimeList
-	blocks      []byte   // compressed
-	entries     []byte   // index entries
-	firsts      []byte   // the first key of each block
-	block       keyList  // not yet compressed
-	before      keyList  // the previous block
-	last        []byte   // the last key, which aliases block or before
-	hashes      []uint64 // for one block
-	section     []byte   // scratch
+	rows     int
+	filter   bloom.SplitBlockFilter
+	numbers  spillBuffer // 4 bytes for the insert time of each row; see timeNumbering
+	blocks   spillBuffer // compressed
+	entries  []byte      // index entries
+	firsts   []byte      // the first key of each block
+	block    keyList     // not yet compressed
+	before   keyList     // the previous block
+	last     []byte      // the last key, which aliases block or before
+	lastTime int64
+	words    []uint64 // scratch for one block
+	scratch  []byte
+	section  section // the one being written
 }
 
 // keyList is a list of concatenated keys of any length.
@@ -77,13 +82,22 @@ func (l *keyList) at(i int) []byte {
 	return l.data[l.ends[i-1]:l.ends[i]]
 }
 
-// begin starts a file. The number of rows determines the size of its filter.
-func (w *keysWriter) begin(rows int) {
+func (l *keyList) appendHashes(dst []uint64) []uint64 {
+	from := 0
+	for _, to := range l.ends {
+		dst, from = append(dst, schema.HashBytes(l.data[from:to])), to
+	}
+	return dst
+}
+
+// begin starts a file. The number of rows determines the size of its filter. spill may be nil.
+func (w *keysWriter) begin(rows int, spill *spillFile) {
 	w.filter = grow(w.filter, max(bloom.NumSplitBlocksOf(int64(rows), bloomBits), 1))
 	w.filter.Reset()
-	w.insertTimes.reset(rows)
+	w.numbers.reset(spill)
+	w.blocks.reset(spill)
 	w.block.reset()
-	w.rows, w.blocks, w.entries, w.firsts = 0, w.blocks[:0], w.entries[:0], w.firsts[:0]
+	w.rows, w.entries, w.firsts = 0, w.entries[:0], w.firsts[:0]
 }
 
 // release frees the per-row buffers, which are large after a compaction.
@@ -91,37 +105,36 @@ func (w *keysWriter) release() {
 	*w = keysWriter{schema: w.schema, widths: w.widths, out: w.out}
 }
 
-// add adds a row. It does not retain key.
-func (w *keysWriter) add(key []byte, insertTime int64) error {
+// add adds a row. It does not retain key. insertTime only serves to check the order, and number is
+// that of the timeNumbering.
+func (w *keysWriter) add(key []byte, insertTime int64, number uint32) error {
 	if w.rows > 0 {
-		if c := bytes.Compare(w.last, key); c > 0 || c == 0 && w.insertTimes.last > insertTime {
+		if c := bytes.Compare(w.last, key); c > 0 || c == 0 && w.lastTime > insertTime {
 			return fmt.Errorf("rowset: row %d: got a key and insert time below those of the previous row, want ascending order", w.rows)
 		}
 	}
-	w.last = w.block.add(key)
-	w.insertTimes.add(insertTime)
+	w.last, w.lastTime = w.block.add(key), insertTime
+	w.numbers.data = binary.LittleEndian.AppendUint32(w.numbers.data, number)
 	w.rows++
 	if len(w.block.ends) == keyBlockRows {
 		w.endBlock()
+		return cmp.Or(w.blocks.spillIfFull(), w.numbers.spillIfFull())
 	}
 	return nil
 }
 
 // endBlock compresses the block and begins the next.
 func (w *keysWriter) endBlock() {
-	n := len(w.block.ends)
-	w.hashes = w.hashes[:0]
-	for i := range n {
-		w.hashes = append(w.hashes, schema.HashBytes(w.block.at(i)))
-	}
-	w.filter.InsertBulk(w.hashes)
-	start := len(w.blocks)
+	w.words = w.block.appendHashes(w.words[:0])
+	w.filter.InsertBulk(w.words)
+	b := &w.blocks
+	start := len(b.data)
 	if w.widths == nil {
-		w.blocks = appendPrefixed(w.blocks, n, w.block.at)
+		b.data = appendPrefixed(b.data, len(w.block.ends), w.block.at)
 	} else {
-		w.blocks = appendKeyParts(w.blocks, w.block.data, w.widths)
+		b.data = appendKeyParts(b.data, w.block.data, w.widths)
 	}
-	w.appendEntry(start, crc32.Checksum(w.blocks[start:], castagnoli))
+	w.appendEntry(b.size+start, crc32.Checksum(b.data[start:], castagnoli))
 	w.firsts = append(w.firsts, w.block.at(0)...)
 	w.block, w.before = w.before, w.block
 	w.block.reset()
@@ -134,30 +147,30 @@ func (w *keysWriter) appendEntry(start int, sum uint32) {
 }
 
 // finish writes the key file for the added rows. Their Parquet file must already be written.
-func (w *keysWriter) finish(f vfs.File, parquet FileInfo, tail int64, sums []uint32) (FileInfo, error) {
+func (w *keysWriter) finish(f vfs.File, times timeNumbering, parquet FileInfo, tail int64, sums []uint32) (FileInfo, error) {
 	if len(w.block.ends) > 0 {
 		w.endBlock()
 	}
-	w.appendEntry(len(w.blocks), 0)
+	w.appendEntry(w.blocks.size+len(w.blocks.data), 0)
 	w.out.reset(f, false)
 	w.out.put([]byte(keysMagic))
 	footer := make([]byte, keysFooter)
-	put := func(i int, b []byte) {
-		d := footer[footerHead+i*sectionEntry:]
-		binary.LittleEndian.PutUint64(d, uint64(w.out.size()))
-		binary.LittleEndian.PutUint64(d[8:], uint64(len(b)))
-		b = append(b, make([]byte, -len(b)&7)...)
-		binary.LittleEndian.PutUint32(d[16:], crc32.Checksum(b, castagnoli))
-		w.out.put(b)
+	w.section = section{off: w.out.size()}
+	w.put(w.filter.Bytes())
+	w.endSection(footer, sectionBloom)
+	w.putIndex()
+	w.endSection(footer, sectionIndex)
+	if err := w.blocks.each(w.put); err != nil {
+		return FileInfo{}, err
 	}
-	put(sectionBloom, w.filter.Bytes())
-	w.section = w.appendIndex(w.section[:0])
-	put(sectionIndex, w.section)
-	put(sectionBlocks, w.blocks)
-	var least, greatest int64
-	w.section, least, greatest = w.insertTimes.appendTo(w.section[:0])
-	put(sectionInsertTimes, w.section)
-	put(sectionPages, appendSums(w.section[:0], tail, sums))
+	w.endSection(footer, sectionBlocks)
+	least, greatest, err := w.putInsertTimes(times)
+	if err != nil {
+		return FileInfo{}, err
+	}
+	w.endSection(footer, sectionInsertTimes)
+	w.put(appendSums(w.scratch[:0], tail, sums))
+	w.endSection(footer, sectionPages)
 
 	lo, hi := w.firsts[:w.firstLength()], w.last
 	binary.LittleEndian.PutUint32(footer, keysVersion)
@@ -175,26 +188,45 @@ func (w *keysWriter) finish(f vfs.File, parquet FileInfo, tail int64, sums []uin
 	return w.out.finish()
 }
 
+// put adds bytes to the current section.
+func (w *keysWriter) put(b []byte) {
+	w.section.size += int64(len(b))
+	w.section.crc = crc32.Update(w.section.crc, castagnoli, b)
+	w.out.put(b)
+}
+
+// endSection pads the current section, records it in the footer as section i, and begins the next.
+func (w *keysWriter) endSection(footer []byte, i int) {
+	d := footer[footerHead+i*sectionEntry:]
+	binary.LittleEndian.PutUint64(d, uint64(w.section.off))
+	binary.LittleEndian.PutUint64(d[8:], uint64(w.section.size))
+	w.put(make([]byte, -w.section.size&7))
+	binary.LittleEndian.PutUint32(d[16:], w.section.crc)
+	w.section = section{off: w.out.size()}
+}
+
 // firstLength returns the length of the first key, which is the offset of the next one in the
 // second index entry.
 func (w *keysWriter) firstLength() uint32 {
 	return binary.LittleEndian.Uint32(w.entries[indexEntry+8:])
 }
 
-// appendIndex appends the section that locates the blocks:
+// putIndex writes the section that locates the blocks:
 //
 //	4 blocks, 4 rows of a block, 1 number of key parts (0: lengths differ), their widths, zeros to 8 bytes
 //	per block, and once more at the end: 8 offset in the blocks section, 4 offset of its first key, 4 CRC32C of the block
 //	first keys, concatenated
-func (w *keysWriter) appendIndex(d []byte) []byte {
-	d = binary.LittleEndian.AppendUint32(d, uint32(len(w.entries)/indexEntry-1))
+func (w *keysWriter) putIndex() {
+	d := binary.LittleEndian.AppendUint32(w.scratch[:0], uint32(len(w.entries)/indexEntry-1))
 	d = binary.LittleEndian.AppendUint32(d, keyBlockRows)
 	d = append(d, byte(len(w.widths)))
 	for _, p := range w.widths {
 		d = append(d, byte(p))
 	}
 	d = append(d, make([]byte, -len(d)&7)...)
-	return append(append(d, w.entries...), w.firsts...)
+	w.put(d)
+	w.put(w.entries)
+	w.put(w.firsts)
 }
 
 // addAll adds rows from memory. The refs must have been checked.
@@ -203,13 +235,19 @@ func (w *keysWriter) addAll(rows *Rows) error {
 	if err != nil {
 		return err
 	}
-	w.begin(len(rows.Refs))
+	w.begin(len(rows.Refs), nil)
+	w.times.reset()
+	w.numbers.data = slices.Grow(w.numbers.data, 4*len(rows.Refs))
+	number := uint32(0)
 	for _, r := range rows.Refs {
 		insertTimes, row := rows.Births[r.Batch], r.Row
 		if len(insertTimes) == 1 {
 			row = 0
 		}
-		if err := w.add(keys[r.Batch].At(int(r.Row)), insertTimes[row]); err != nil {
+		if w.rows == 0 || insertTimes[row] != w.lastTime {
+			number = w.times.id(insertTimes[row])
+		}
+		if err := w.add(keys[r.Batch].At(int(r.Row)), insertTimes[row], number); err != nil {
 			return err
 		}
 	}

@@ -4,7 +4,6 @@ package rowset
 
 import (
 	"bytes"
-	"fmt"
 	"slices"
 	"sort"
 
@@ -75,45 +74,68 @@ func (s Spans) Add(first, next int) Spans {
 func (s Spans) Bounds() (first, next int) { return s[0].first, s[len(s)-1].next }
 
 // Locate returns the rows whose keys are in s, dead or alive.
-func (r *RowSet) Locate(s *KeySet) (rows Spans, err error) {
-	k := r.keys.Load()
-	blocks := newBlockReader()
-	defer blocks.free()
-	first, next, block := 0, k.rows, 0
-	if s.Keys == nil {
-		if bytes.Compare(s.From, k.lo) > 0 {
-			first, block, err = k.seek(s.From, block, blocks)
-		}
-		if err == nil && s.To != nil && bytes.Compare(s.To, k.hi) <= 0 {
-			next, block, err = k.seek(s.To, block, blocks)
-		}
-		rows = rows.Add(first, next)
-	}
-	keys := s.Between(k.lo, k.hi)
-	for i := 0; i < len(keys) && err == nil; i++ {
-		if k.mayContain(schema.HashBytes(keys[i])) {
-			var versions int
-			first, versions, block, err = k.lookup(keys[i], block, blocks)
-			rows = rows.Add(first, first+versions)
-		}
+func (h *Handle) Locate(s *KeySet) (Spans, error) { return h.keys.locate(s, forRead) }
+
+// TryLocate is like Locate, but returns ErrNotCached instead of reading the file.
+func (h *Handle) TryLocate(s *KeySet) (Spans, error) { return h.keys.locate(s, cachedOnly) }
+
+// Locate is Handle.Locate.
+func (r *RowSet) Locate(s *KeySet) (rows Spans, err error) { return r.handle.Locate(s) }
+
+func (k *keysFile) locate(set *KeySet, a access) (rows Spans, err error) {
+	s, err := k.newSearch(0, a)
+	defer s.free()
+	switch {
+	case err != nil:
+	case set.Keys == nil:
+		rows, err = s.locateRange(set.From, set.To)
+	default:
+		rows, err = s.locateKeys(set.Between(s.footer.lo, s.footer.hi))
 	}
 	if err != nil {
-		return nil, fmt.Errorf("rowset: %s: block %d: %w", k.name, block, err)
+		return nil, k.named(err)
 	}
 	return rows, nil
 }
 
-// seek is like lookup, and returns the first row whose key is at least bound. The bound may have
-// any length.
-func (k *keysFile) seek(bound []byte, near int, blocks *blockReader) (row, block int, err error) {
+// locateKeys uses only the cached part of the filter. Otherwise it reads the key's block, which
+// unlike a piece of the filter is cached for the next get.
+func (s *keySearch) locateKeys(keys [][]byte) (rows Spans, err error) {
+	s.filter, err = s.file.filterFor(s.footer, len(keys), s.access)
+	for i := 0; i < len(keys) && err == nil; i++ {
+		if !s.filter.excludes(schema.HashBytes(keys[i])) {
+			var first, versions int
+			first, versions, err = s.lookup(keys[i])
+			rows = rows.Add(first, first+versions)
+		}
+	}
+	return rows, err
+}
+
+func (s *keySearch) locateRange(from, to []byte) (rows Spans, err error) {
+	first, next := 0, s.footer.rows
+	if bytes.Compare(from, s.footer.lo) > 0 {
+		first, err = s.seek(from)
+	}
+	if err == nil && to != nil && bytes.Compare(to, s.footer.hi) <= 0 {
+		next, err = s.seek(to)
+	}
+	return rows.Add(first, next), err
+}
+
+// seek returns the first row whose key is at least bound. The bound may have any length.
+func (s *keySearch) seek(bound []byte) (int, error) {
+	if err := s.loadIndex(); err != nil {
+		return 0, err
+	}
 	key := bound
-	if k.widths != nil && len(bound) != len(k.lo) {
-		key = make([]byte, len(k.lo))
+	if s.index.widths != nil && len(bound) != len(s.footer.lo) {
+		key = make([]byte, len(s.footer.lo))
 		copy(key, bound)
 	}
-	row, equal, block, err := k.lookup(key, near, blocks)
+	row, equal, err := s.lookup(key)
 	if len(key) < len(bound) {
 		row += equal
 	}
-	return row, block, err
+	return row, err
 }

@@ -176,36 +176,3 @@ func TestKeyParts(t *testing.T) {
 		}
 	})
 }
-
-func TestInsertTimesWithin(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		of := rapid.SliceOfN(rapid.Int64Range(-5, rapid.SampledFrom([]int64{-5, 3, 5000}).Draw(t, "most")), 1, 3000).Draw(t, "insert times")
-		var list insertTimeList
-		for _, b := range of {
-			list.add(b)
-		}
-		d, least, greatest := list.appendTo(nil)
-		if least != slices.Min(of) || greatest != slices.Max(of) {
-			t.Fatalf("insert times from %d to %d, want %d to %d", least, greatest, slices.Min(of), slices.Max(of))
-		}
-		s, err := parseInsertTimes(append(d, make([]byte, packedSlack)...)[:len(d)], len(of))
-		if err != nil {
-			t.Fatal(err)
-		}
-		at, after := rapid.Int64Range(-6, 5001).Draw(t, "at"), rapid.Int64Range(-6, 5001).Draw(t, "after")
-		first := rapid.IntRange(0, len(of)-1).Draw(t, "first")
-		selection := make([]uint64, (len(of)-first+63)/64)
-		for i := range selection {
-			selection[i] = ^uint64(0)
-		}
-		s.within(after, at, first, selection)
-		for i, b := range of {
-			if s.at(i) != b {
-				t.Fatalf("row %d: insert time %d, want %d", i, s.at(i), b)
-			}
-			if k := i - first; k >= 0 && selection[k>>6]>>(k&63)&1 != uint64(oneIf(b <= at && b > after)) {
-				t.Fatalf("row %d inserted at %d, read at %d after %d", i, b, at, after)
-			}
-		}
-	})
-}

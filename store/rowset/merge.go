@@ -1,11 +1,13 @@
 package rowset
 
-// Merges several DiskRowSets into one, for a compaction.
+// Merges several DiskRowSets into one or more, for a compaction.
 
 import (
+	"bytes"
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"slices"
 
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -14,8 +16,8 @@ import (
 // Input is a DiskRowSet to merge, with the rows to drop from it.
 type Input struct {
 	*RowSet
-	// LeftOut reports whether a row is dropped. The merging goroutine calls it several times per
-	// row, and the result must not change. If it is nil, all rows are kept.
+	// LeftOut reports whether a row is dropped. The merging goroutine calls it in ascending
+	// passes, and the result must not change. If it is nil, all rows are kept.
 	LeftOut func(row uint32) bool
 }
 
@@ -24,7 +26,7 @@ func (i *Input) drops(row int) bool { return i.LeftOut != nil && i.LeftOut(uint3
 // left returns the number of rows that are kept.
 func (i *Input) left() int {
 	n := i.Rows()
-	for row := range i.Rows() {
+	for row := 0; i.LeftOut != nil && row < i.Rows(); row++ {
 		if i.drops(row) {
 			n--
 		}
@@ -40,19 +42,62 @@ func (i *Input) left() int {
 // a few pages of rows: it iterates over the keys of a row group, records where each row is, and
 // then copies the group column by column, with one page per input. Gathering complete rows would
 // need a page of every column of every input, plus a row group.
-func (w *Writer) Merge(ctx context.Context, fsys vfs.FS, base string, inputs []Input) (*Written, error) {
-	rows := 0
+func (w *Writer) Merge(ctx context.Context, fsys vfs.FS, base string, inputs []Input) (merged *Written, err error) {
+	err = w.MergeInto(ctx, fsys, inputs, 0, func(int) string { return base }, func(_ int, out *Written) error {
+		merged = out
+		return nil
+	})
+	return merged, err
+}
+
+// MergeInto is like Merge, but splits the rows into about equal outputs of at most about fileRows
+// rows; 0 means one output. An output ends between two keys, unless it reaches twice its share. Keys
+// with many versions can therefore leave fewer outputs. The bytes depend only on the inputs and
+// fileRows.
+//
+// Output i is named base(i). When it is complete, done must Sync or Close it. After an error,
+// partial files may remain.
+func (w *Writer) MergeInto(ctx context.Context, fsys vfs.FS, inputs []Input, fileRows int, base func(i int) string,
+	done func(i int, out *Written) error) (err error) {
+	if fileRows < 0 {
+		return fmt.Errorf("rowset: merge: got files of %d rows, want 0 or more", fileRows)
+	}
+	m := merger{Writer: w}
 	for i := range inputs {
 		if err := w.check(inputs[i].Schema()); err != nil {
-			return nil, fmt.Errorf("rowset: merge %s into %s: %w", inputs[i].base, base, err)
+			return fmt.Errorf("rowset: merge %s into %s: %w", inputs[i].base(), base(0), err)
 		}
-		rows += inputs[i].left()
+		m.rows += inputs[i].left()
 	}
-	if rows == 0 {
-		return nil, nil
+	if m.rows == 0 {
+		return nil
 	}
+	if m.order, err = newKeyOrder(ctx, inputs); err != nil {
+		return err
+	}
+	defer m.order.close()
+	if m.group, err = newMergedGroup(ctx, inputs, w.options.Step); err != nil {
+		return err
+	}
+	defer m.group.close()
 	defer w.keys.release()
-	return create(fsys, base, rows, func(out *Written) error { return w.merge(ctx, out, inputs) })
+	outputs := 1 + (m.rows-1)/cmp.Or(fileRows, m.rows)
+	m.groupRows = groupRowsOf(inputs, &w.options)
+	m.group.order = make([]Ref, 0, min(m.groupRows, m.rows, 2*m.rows/outputs))
+	for i := 0; m.taken < m.rows; i++ {
+		name, share := base(i), 1+(m.rows-m.taken-1)/(outputs-i)
+		out, err := create(fsys, name, share, func(out *Written) error {
+			spill := &spillFile{fsys: fsys, name: name + SpillSuffix, after: w.spillAfter}
+			return errors.Join(m.writeOutput(out, share, spill), spill.remove())
+		})
+		if err != nil {
+			return err
+		}
+		if err := done(i, out); err != nil {
+			return errors.Join(err, out.Close())
+		}
+	}
+	return nil
 }
 
 // check verifies that the Writer's schema can hold rows of schema s, and loses only dropped columns.
@@ -86,46 +131,55 @@ func (w *Writer) check(s *schema.Schema) error {
 	return nil
 }
 
-func (w *Writer) merge(ctx context.Context, out *Written, inputs []Input) error {
-	order, err := newKeyOrder(ctx, inputs)
-	if err != nil {
-		return err
-	}
-	defer order.close()
-	group, err := newMergedGroup(ctx, inputs, w.options.Step)
-	if err != nil {
-		return err
-	}
-	defer group.close()
-	most := min(out.Rows, groupRowsOf(inputs, &w.options))
-	group.order = make([]Ref, 0, most)
-	w.parquet.begin(out.files[0], w.options.SHA256)
-	w.keys.begin(out.Rows)
-	w.keys.blocks = slices.Grow(w.keys.blocks, int(blockBytes(inputs)))
-	for len(order.heap) > 0 {
-		group.clear()
-		for len(order.heap) > 0 && len(group.order) < most {
-			c := order.first()
-			if err := w.keys.add(c.key, c.insertTime); err != nil {
+// merger is the state of MergeInto.
+type merger struct {
+	*Writer
+	order     *keyOrder
+	group     *mergedGroup
+	groupRows int
+	rows      int // in all outputs
+	taken     int // rows so far
+}
+
+// writeOutput writes the next share rows, and the remaining versions of the last key. Those add
+// nothing to the filter, so its size is known in advance.
+func (m *merger) writeOutput(out *Written, share int, spill *spillFile) error {
+	m.parquet.begin(out.files[0], m.options.SHA256)
+	m.keys.begin(share, spill)
+	clear(m.order.times.used)
+	for m.continues(share) {
+		m.group.clear()
+		for len(m.group.order) < m.groupRows && m.continues(share) {
+			c := m.order.first()
+			if err := m.keys.add(c.key, int64(c.rank), c.rank); err != nil {
 				return err
 			}
-			group.add(c.input, c.row)
-			if len(group.order)%keyBlockRows == 0 {
-				w.options.Step.take()
+			m.order.times.use(c.rank)
+			m.group.add(c.input, c.row)
+			m.taken++
+			if len(m.group.order)%keyBlockRows == 0 {
+				m.options.Step.take()
 			}
-			if err := order.next(); err != nil {
+			if err := m.order.next(); err != nil {
 				return err
 			}
 		}
-		if err := w.parquet.writeColumns(group, len(group.order)); err != nil {
+		if err := m.parquet.writeColumns(m.group, len(m.group.order)); err != nil {
 			return err
 		}
 	}
-	if w.keys.rows != out.Rows {
-		return fmt.Errorf("rowset: merge: got %d rows, want %d: LeftOut changed its result after the rows were counted",
-			w.keys.rows, out.Rows)
+	if len(m.order.heap) == 0 && m.taken != m.rows {
+		return fmt.Errorf("rowset: merge: got %d rows, want %d: LeftOut changed its result after the rows were counted", m.taken, m.rows)
 	}
-	return w.finish(out)
+	out.Rows = m.keys.rows
+	return m.finish(out, m.order.times)
+}
+
+// continues reports whether the next row belongs to the current output. Rows beyond the count do,
+// so that they are noticed.
+func (m *merger) continues(share int) bool {
+	return len(m.order.heap) > 0 &&
+		(m.keys.rows < share || m.taken >= m.rows || m.keys.rows < 2*share && bytes.Equal(m.order.first().key, m.keys.last))
 }
 
 // groupRowsOf returns the number of rows that makes a row group of about GroupBytes. It uses the
@@ -144,14 +198,6 @@ func groupRowsOf(inputs []Input, o *Options) int {
 	return int(min(int64(o.GroupRows), max(1, o.GroupBytes/(bytes/rows+1))))
 }
 
-// blockBytes returns the compressed size of all keys of the inputs.
-func blockBytes(inputs []Input) (n int64) {
-	for i := range inputs {
-		n += inputs[i].keys.Load().sections[sectionBlocks].size
-	}
-	return n
-}
-
 // Step lets a caller pace long-running work. It is called for each page and each key block, and may
 // be nil.
 type Step func()
@@ -162,28 +208,48 @@ func (s Step) take() {
 	}
 }
 
-const (
-	// mergeFixedBytes estimates the fixed memory of a merge: encoders, a dictionary with its table
-	// and buffered pages, one Bloom filter, and the row positions of a group.
-	mergeFixedBytes = 32 << 20
-	// mergeRowBytes is the memory per row beyond the size of the inputs' key files: its insert
-	// time, and a key that compresses less well once merged.
-	mergeRowBytes = 4 + 4
-)
+// mergeReadAhead returns how much of a column to read at once from each of n inputs.
+func mergeReadAhead(n int) int64 { return min(readAhead, 4*readAhead/int64(n)) }
 
-// MergeBytes estimates the peak memory of merging the inputs: the key file being built, the insert
-// times of evicted inputs, and the pages of one column.
-func MergeBytes(inputs []Input) int64 {
-	total := int64(mergeFixedBytes)
+// MergeBytes is MergeIntoBytes for Merge.
+func MergeBytes(inputs []Input) int64 { return MergeIntoBytes(inputs, 0) }
+
+// MergeIntoBytes estimates the peak memory of MergeInto with default Options. It includes the
+// Writer, the footers of the inputs, and a Verify of each output. It performs no I/O.
+func MergeIntoBytes(inputs []Input, fileRows int) int64 {
+	const (
+		writerBytes = 4 << 20 // an output block and the compressors
+		// columnBytes limits what grows with a column chunk: pages, a dictionary with its table, a Bloom
+		// filter, and the cursors of Verify.
+		columnBytes = 8 << 20
+	)
+	var total, rows, decoded, keys, held, largest int64
 	for i := range inputs {
-		p, k := inputs[i].parquet, inputs[i].keys.Load()
-		most := int64(0)
-		for g := range p.groups {
-			for _, leaf := range p.leaves {
-				most = max(most, p.groups[g].cursorBytes(leaf))
+		r, most := inputs[i].RowSet, int64(0)
+		for _, g := range r.parquet.groups {
+			for _, leaf := range r.parquet.leaves {
+				most = max(most, g.cursorBytes(leaf, mergeReadAhead(len(inputs)), 3)) // a decoder has a buffer for each type
+				largest = max(largest, g.cursorBytes(leaf, 0, 1))
+				decoded += g.decodedBytes(leaf)
 			}
 		}
-		total += most + 2*k.size + mergeRowBytes*int64(k.rows)
+		s := &r.footer.sections
+		total += most + r.footerBytes() + s[sectionIndex].size + min(3*streamBytes, 3*r.keys.size) + 2*r.footer.distinctMax()
+		rows, keys = rows+int64(r.Rows()), keys+r.keys.size
+		held += s[sectionBloom].size + s[sectionIndex].size + r.footerBytes()
 	}
-	return total
+	if fileRows > 0 && int64(fileRows) < rows {
+		held, rows = int64(float64(held)*float64(fileRows)/float64(rows)), int64(fileRows)
+	}
+	total += held*9/4 + 8*min(2*rows, groupRows) + min(2*(keys+4*rows), 4*spillBytes) // Verify also holds the filter and indexes
+	return total + writerBytes + min(4*decoded, max(columnBytes, 6*largest))
+}
+
+// distinctMax returns the most distinct insert times for which their section is large enough.
+func (f *keyFooter) distinctMax() int64 {
+	width := uint(0)
+	for 1<<width < f.rows && int64(packedBytes(f.rows, width+1)+1<<width) <= f.sections[sectionInsertTimes].size {
+		width++
+	}
+	return int64(min(1<<width, f.rows))
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"runtime"
+	"strings"
 	"testing"
 
 	"nyala/store/vfs"
@@ -53,7 +54,7 @@ func TestMergeBytes(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, err := w.Merge(context.Background(), sink{}, "merged", inputs); err != nil {
+	if _, err := w.Merge(context.Background(), spillingSink{vfs.NewMem()}, "merged", inputs); err != nil {
 		t.Fatal(err)
 	}
 	if want := MergeBytes(inputs); most > want || most < want/20 {
@@ -88,7 +89,7 @@ func BenchmarkMerge(b *testing.B) {
 		b.Fatal(err)
 	}
 	benchMerges(b, func(inputs []Input) error {
-		_, err := w.Merge(context.Background(), sink{}, "merged", inputs)
+		_, err := w.Merge(context.Background(), spillingSink{vfs.NewMem()}, "merged", inputs)
 		return err
 	})
 }
@@ -98,3 +99,15 @@ func BenchmarkOrder(b *testing.B) {
 		return Order(context.Background(), inputs, func(int, uint32) error { return nil })
 	})
 }
+
+// spillingSink discards all files but the temporary one.
+type spillingSink struct{ vfs.FS }
+
+func (s spillingSink) Create(name string) (vfs.File, error) {
+	if strings.HasSuffix(name, SpillSuffix) {
+		return s.FS.Create(name)
+	}
+	return sinkFile{}, nil
+}
+
+func (spillingSink) OpenFile(string) (vfs.File, error) { return sinkFile{}, nil }

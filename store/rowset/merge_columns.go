@@ -92,6 +92,7 @@ func (m *mergedGroup) reset(c *schema.Column) error {
 func (m *mergedGroup) open(p *mergedPart, leaf int) *cursor {
 	if p.cursor == nil {
 		p.cursor = newCursor(p.file, leaf, m.tools, 1)
+		p.cursor.ahead = mergeReadAhead(len(m.parts))
 	}
 	p.cursor.retarget(leaf)
 	return p.cursor

@@ -5,11 +5,11 @@ package rowset
 import (
 	"bytes"
 	"context"
-	"fmt"
+	"encoding/binary"
 )
 
 // Order calls take for each row that Merge would keep, in output order: the n-th call is for row n
-// of the file. It reads key files block by block, and does not reload evicted keys.
+// of the file, or of the concatenated outputs of MergeInto. It streams the key files.
 func Order(ctx context.Context, inputs []Input, take func(input int, row uint32) error) error {
 	o, err := newKeyOrder(ctx, inputs)
 	if err != nil {
@@ -30,15 +30,19 @@ func Order(ctx context.Context, inputs []Input, take func(input int, row uint32)
 
 // keyOrder merges the keys of inputs.
 type keyOrder struct {
-	ctx    context.Context
-	blocks *blockReader
-	heap   []*keyCursor // min-heap of the cursors that are not exhausted
+	ctx   context.Context
+	times *mergedTimes
+	heap  []*keyCursor // min-heap of the cursors that are not exhausted
 }
 
 func newKeyOrder(ctx context.Context, inputs []Input) (*keyOrder, error) {
-	o := &keyOrder{ctx: ctx, blocks: newBlockReader()}
+	times, err := newMergedTimes(ctx, inputs)
+	if err != nil {
+		return nil, err
+	}
+	o := &keyOrder{ctx: ctx, times: times}
 	for i := range inputs {
-		c := &keyCursor{of: &inputs[i], input: i, rows: inputs[i].Rows()}
+		c := &keyCursor{of: &inputs[i], input: i, rows: inputs[i].Rows(), blocks: inputs[i].blocks(streaming)}
 		more, err := o.advance(c)
 		if err != nil {
 			o.close()
@@ -54,7 +58,7 @@ func newKeyOrder(ctx context.Context, inputs []Input) (*keyOrder, error) {
 	return o, nil
 }
 
-func (o *keyOrder) close() { o.blocks.free() }
+func (o *keyOrder) close() { o.times.close() }
 
 // first returns the cursor at the smallest row. The heap must not be empty.
 func (o *keyOrder) first() *keyCursor { return o.heap[0] }
@@ -94,27 +98,32 @@ func (o *keyOrder) sink(i int) {
 
 // keyCursor iterates over the rows of an input that are kept.
 type keyCursor struct {
-	of         *Input
-	input      int
-	row        uint32
-	key        []byte
-	insertTime int64
+	of     *Input
+	input  int
+	row    uint32
+	key    []byte
+	prefix uint64 // the first 8 bytes of key, padded with zeros
+	rank   uint32 // of the insert time; see mergedTimes
 
-	rows        int          // number of rows in the input
-	next        int          // the next row to examine
-	insertTimes *insertTimes // read on demand if the input is evicted
-	from        int          // row number of the first element of keys
-	keys        keyList      // for one block
-	inserted    []int64
+	rows   int // number of rows in the input
+	next   int // the next row to examine
+	blocks blockReader
+	from   int     // row number of the first element of keys
+	keys   keyList // for one block
+	ranks  []uint64
 }
 
 // before orders by key, insert time and input.
 func (c *keyCursor) before(d *keyCursor) bool {
+	return c.prefix < d.prefix || c.prefix == d.prefix && c.breakTie(d)
+}
+
+func (c *keyCursor) breakTie(d *keyCursor) bool {
 	if k := bytes.Compare(c.key, d.key); k != 0 {
 		return k < 0
 	}
-	if c.insertTime != d.insertTime {
-		return c.insertTime < d.insertTime
+	if c.rank != d.rank {
+		return c.rank < d.rank
 	}
 	return c.input < d.input
 }
@@ -125,47 +134,38 @@ func (o *keyOrder) advance(c *keyCursor) (bool, error) {
 		if c.of.drops(c.next) {
 			continue
 		}
-		if c.next >= c.from+len(c.inserted) {
+		if c.next >= c.from+len(c.ranks) {
 			if err := o.load(c, c.next/keyBlockRows); err != nil {
 				return false, err
 			}
 		}
 		i := c.next - c.from
-		c.row, c.key, c.insertTime = uint32(c.next), c.keys.at(i), c.inserted[i]
+		c.row, c.key, c.rank = uint32(c.next), c.keys.at(i), uint32(c.ranks[i])
+		c.prefix = keyPrefix(c.key)
 		c.next++
 		return true, nil
 	}
 	return false, nil
 }
 
-// load decodes a block. The key file may be evicted or reloaded between calls.
+func keyPrefix(key []byte) uint64 {
+	if len(key) >= 8 {
+		return binary.BigEndian.Uint64(key)
+	}
+	var padded [8]byte
+	copy(padded[:], key)
+	return binary.BigEndian.Uint64(padded[:])
+}
+
+// load decodes a block.
 func (o *keyOrder) load(c *keyCursor, block int) error {
 	if err := o.ctx.Err(); err != nil {
 		return err
 	}
-	k := c.of.keys.Load()
-	insertTimes, err := k.insertTimes, error(nil)
-	if k.blocks == nil {
-		if c.insertTimes == nil {
-			c.insertTimes, err = k.allInsertTimes()
-		}
-		insertTimes = c.insertTimes
-	}
-	var b keyBlock
+	c.from = block * keyBlockRows
+	err := c.blocks.decode(block, &c.keys)
 	if err == nil {
-		b, err = o.blocks.at(k, block)
+		c.ranks, err = o.times.ranksOf(c.input, c.from, c.from+len(c.keys.ends))
 	}
-	if err == nil {
-		c.from, c.inserted = block*keyBlockRows, c.inserted[:0]
-		c.keys.reset()
-		err = b.each(func(i int, key []byte) error {
-			c.keys.add(key)
-			c.inserted = append(c.inserted, insertTimes.at(c.from+i))
-			return nil
-		})
-	}
-	if err != nil {
-		return fmt.Errorf("rowset: %s: block %d: %w", k.name, block, err)
-	}
-	return nil
+	return c.of.keys.named(err)
 }

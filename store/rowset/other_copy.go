@@ -1,10 +1,11 @@
 package rowset
 
-// An open file whose damaged parts are read from another copy.
+// A file that is opened on demand, and whose damaged parts are read from another copy.
 
 import (
 	"errors"
 	"fmt"
+	"os"
 	"sync"
 	"sync/atomic"
 
@@ -19,38 +20,41 @@ type OtherCopy func(b []byte, off int64, cause error) error
 // one.
 const otherCopyAttempts = 3
 
-// sharedFile is an open file that other replicas also have. It lets a scan continue past a damaged
+// sharedFile is a file that other replicas also have. It lets a scan continue past a damaged
 // page: the copies are identical, so another copy's page passes the same checksum. Restarting the
 // scan on another replica would return duplicate rows, unless the entire response were buffered.
 type sharedFile struct {
-	name  string
-	size  int64
-	first ReaderAt // the originally opened file
-	spare atomic.Pointer[OtherCopy]
-	fresh atomic.Pointer[vfs.File] // replaces first, if not nil
-	mu    struct {
+	name    string
+	size    int64
+	spare   atomic.Pointer[OtherCopy]
+	current atomic.Pointer[ReaderAt] // nil before the first read and after renew; written under mu
+	closed  atomic.Bool              // written under mu
+	mu      struct {
 		sync.Mutex
-		opened []vfs.File // all replacements, which stay open until close
-		closed bool
+		fsys     vfs.FS
+		opened   []ReaderAt // replaced files too, which may still be in use
+		renewals int
 	}
 }
 
-// SetOtherCopies sets the fallback for unreadable bytes of each file. Scans and lookups call the
-// functions from their own goroutines.
-func (r *RowSet) SetOtherCopies(parquet, keys OtherCopy) {
-	r.parquet.spare.Store(&parquet)
-	r.keys.Load().spare.Store(&keys)
+// readFunc fills b from off, or fails.
+type readFunc func(b []byte, off int64) error
+
+// newShared returns a file of a known size, without opening it. other may be nil.
+func newShared(fsys vfs.FS, name string, size int64, other OtherCopy) *sharedFile {
+	s := &sharedFile{name: name, size: size}
+	s.mu.fsys = fsys
+	s.spare.Store(&other)
+	return s
 }
 
-// RenewParquet reopens the Parquet file by name, after it was replaced with identical content. Open
-// scans continue with the new file.
-func (r *RowSet) RenewParquet(fsys vfs.FS) error {
-	defer r.parquet.cache.drop(false)
-	return r.parquet.renew(fsys)
+// sharedOf returns a file that is already open.
+func sharedOf(name string, size int64, r ReaderAt) *sharedFile {
+	s := newShared(nil, name, size, nil)
+	s.mu.opened = []ReaderAt{r}
+	s.current.Store(&r)
+	return s
 }
-
-// RenewKeys is RenewParquet for the keys file.
-func (r *RowSet) RenewKeys(fsys vfs.FS) error { return r.keys.Load().renew(fsys) }
 
 // openShared opens a file and finds its size.
 func openShared(fsys vfs.FS, name string) (*sharedFile, error) {
@@ -62,71 +66,116 @@ func openShared(fsys vfs.FS, name string) (*sharedFile, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("rowset: %s: %w", name, err), f.Close())
 	}
-	return &sharedFile{name: name, size: size, first: f}, nil
+	return sharedOf(name, size, f), nil
 }
 
+// named adds the file's name to an error. Callers compare ErrNotCached directly.
+func (s *sharedFile) named(err error) error {
+	if err == nil || err == ErrNotCached {
+		return err
+	}
+	return fmt.Errorf("rowset: %s: %w", s.name, err)
+}
+
+// renew makes the next read open the file again.
 func (s *sharedFile) renew(fsys vfs.FS) error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.closed.Load() {
+		return s.named(os.ErrClosed)
+	}
+	s.mu.fsys = fsys
+	s.mu.renewals++
+	s.current.Store(nil)
+	return nil
+}
+
+// open sets s.current, unless a concurrent open, renew or close intervenes.
+func (s *sharedFile) open() error {
+	s.mu.Lock()
+	fsys, renewals := s.mu.fsys, s.mu.renewals
+	s.mu.Unlock()
+	if s.closed.Load() {
+		return os.ErrClosed
+	}
 	f, err := fsys.Open(s.name)
 	if err != nil {
-		return fmt.Errorf("rowset: %w", err)
+		return err
 	}
 	size, err := f.Size()
 	if err == nil && size != s.size {
 		err = corrupt("got %d bytes, want %d", size, s.size)
 	}
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	if err == nil && s.mu.closed {
-		err = errors.New("closed concurrently")
+	wanted := err == nil && renewals == s.mu.renewals && !s.closed.Load() && s.current.Load() == nil
+	if wanted {
+		s.mu.opened = append(s.mu.opened, f)
+		s.current.Store(new(ReaderAt(f)))
 	}
-	if err != nil {
-		return errors.Join(fmt.Errorf("rowset: %s: %w", s.name, err), f.Close())
+	s.mu.Unlock()
+	if wanted {
+		return nil
 	}
-	s.mu.opened = append(s.mu.opened, f)
-	s.fresh.Store(&f)
-	return nil
+	return errors.Join(err, f.Close())
 }
 
-// read fills b from off, or fails.
+// read is the readFunc of the local copy.
 func (s *sharedFile) read(b []byte, off int64) error {
-	f := s.first
-	if fresh := s.fresh.Load(); fresh != nil {
-		f = *fresh
+	for {
+		if f := s.current.Load(); f != nil {
+			return readAt(*f, b, off)
+		}
+		if err := s.open(); err != nil {
+			return err
+		}
 	}
-	return readAt(f, b, off)
 }
 
-func (s *sharedFile) close() error {
+func (s *sharedFile) close() (err error) {
 	s.mu.Lock()
-	defer s.mu.Unlock()
-	s.mu.closed = true
-	err := s.first.Close()
-	for _, f := range s.mu.opened {
+	opened := s.mu.opened
+	s.mu.opened = nil
+	s.closed.Store(true)
+	s.current.Store(nil)
+	s.mu.Unlock()
+	for _, f := range opened {
 		err = errors.Join(err, f.Close())
 	}
-	s.mu.opened = nil
 	return err
 }
 
-// readOtherCopy reads n bytes at off from other copies until use accepts them. It returns cause if
-// no attempt succeeds, or there is no other copy.
-func (s *sharedFile) readOtherCopy(off int64, n int, cause error, use func(b []byte) error) error {
-	spare := s.spare.Load()
-	if spare == nil || cause == nil {
+// fromAnyCopy calls load with the local copy, and then with other copies until it succeeds.
+func (s *sharedFile) fromAnyCopy(load func(readFunc) error) error {
+	return s.fromOtherCopy(load(s.read), load)
+}
+
+// fromOtherCopy calls load with other copies until it succeeds. It returns cause if no attempt
+// does, or there is no other copy.
+func (s *sharedFile) fromOtherCopy(cause error, load func(readFunc) error) error {
+	other := *s.spare.Load()
+	if other == nil || cause == nil || s.closed.Load() || errors.Is(cause, vfs.ErrNewerFormat) {
 		return cause
 	}
-	b := make([]byte, n)
+	all := cause
 	for range otherCopyAttempts {
-		err := (*spare)(b, off, cause)
-		if err == nil {
-			err = use(b)
-		}
+		err := load(func(b []byte, off int64) error { return other(b, off, all) })
 		if err == nil {
 			return nil
 		}
-		cause = errors.Join(cause, fmt.Errorf("from another copy: %w", err))
+		all = errors.Join(all, fmt.Errorf("from another copy: %w", err))
 	}
-	return cause
+	return all
+}
+
+// readOtherCopy reads n bytes at off from other copies until use accepts them.
+func (s *sharedFile) readOtherCopy(off int64, n int, cause error, use func(b []byte) error) error {
+	return s.fromOtherCopy(cause, func(read readFunc) error {
+		b := make([]byte, n)
+		if err := read(b, off); err != nil {
+			return err
+		}
+		return use(b)
+	})
 }
 
 // readChecked fills b with bytes from off that pass check. It falls back to another copy of the

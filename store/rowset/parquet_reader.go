@@ -30,7 +30,7 @@ type parquetFile struct {
 	tail      int64        // end of the pages; without sums, the start of the footer
 	tailBytes []byte       // all bytes from tail on; set only during load
 	sums      []uint32     // CRC32C of each page in file order, then of the tail; nil if unknown
-	cache     *cachedPages // nil without UseCache
+	cache     *cachedPages // nil for a File
 }
 
 type rowGroup struct {
@@ -76,23 +76,20 @@ func readAt(f io.ReaderAt, b []byte, off int64) error {
 	return fmt.Errorf("read at %d: %w", off, err)
 }
 
-// openParquet reads the footer and the indexes. tail and sums come from the key file. If they are
-// given, all bytes are verified before they are decoded.
-func openParquet(fsys vfs.FS, name string, tail int64, sums []uint32) (*parquetFile, error) {
-	f, err := openShared(fsys, name)
-	if err != nil {
-		return nil, err
+// openParquet reads the footer and the indexes of a file without a key file. On failure it closes f.
+func openParquet(f *sharedFile) (*File, error) {
+	p := &parquetFile{sharedFile: f}
+	if err := p.load(f.read); err != nil {
+		return nil, errors.Join(f.named(err), f.close())
 	}
-	p := &parquetFile{sharedFile: f, tail: tail, sums: sums}
-	if err := p.load(); err != nil {
-		return nil, errors.Join(fmt.Errorf("rowset: %s: %w", name, err), f.close())
-	}
-	return p, nil
+	return &File{p}, nil
 }
 
 const parquetEnd = 8 // length of the footer, magic
 
-func (p *parquetFile) load() (err error) {
+// load reads the footer and the indexes. If p has tail and sums from a key file, all bytes are
+// verified before they are decoded.
+func (p *parquetFile) load(read readFunc) (err error) {
 	defer func() { // parquet-go may panic on malformed input
 		if r := recover(); r != nil {
 			err = corrupt("footer: cannot be decoded: %v", r)
@@ -103,7 +100,7 @@ func (p *parquetFile) load() (err error) {
 	if p.size < int64(len(head)+len(end)) {
 		return corrupt("got its end at %d, want a Parquet file, which has at least %d bytes", p.size, len(head)+len(end))
 	}
-	if err := errors.Join(p.read(head[:], 0), p.read(end[:], p.size-parquetEnd)); err != nil {
+	if err := errors.Join(read(head[:], 0), read(end[:], p.size-parquetEnd)); err != nil {
 		return err
 	}
 	length := int64(binary.LittleEndian.Uint32(end[:]))
@@ -120,7 +117,7 @@ func (p *parquetFile) load() (err error) {
 		return corrupt("footer: got it at %d, want it after the pages, which end at %d", p.size-parquetEnd-length, start)
 	}
 	tailBytes := make([]byte, p.size-start)
-	if err := p.read(tailBytes, start); err != nil {
+	if err := read(tailBytes, start); err != nil {
 		return err
 	}
 	p.tailBytes, p.tail = tailBytes, start

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -16,12 +17,12 @@ import (
 // SameRows reports whether two RowSets have the same rows, insert times and row numbers. Equal rows
 // produce equal files only within a release, because compression may change.
 func SameRows(fsys vfs.FS, base, other string) (bool, error) {
-	a, err := Open(fsys, base)
+	a, err := openFooters(fsys, base)
 	if err != nil {
 		return false, err
 	}
 	defer a.Close()
-	b, err := Open(fsys, other)
+	b, err := openFooters(fsys, other)
 	if err != nil {
 		return false, err
 	}
@@ -29,10 +30,8 @@ func SameRows(fsys vfs.FS, base, other string) (bool, error) {
 	if a.Rows() != b.Rows() || !a.Schema().Equal(b.Schema()) || len(a.parquet.groups) != len(b.parquet.groups) {
 		return false, nil
 	}
-	for row := range a.Rows() {
-		if a.Birth(row) != b.Birth(row) {
-			return false, nil
-		}
+	if same, err := sameInsertTimes(a, b); !same || err != nil {
+		return false, err
 	}
 	tools, err := newPageTools()
 	if err != nil {
@@ -54,6 +53,33 @@ func SameRows(fsys vfs.FS, base, other string) (bool, error) {
 			if same, err := left.same(right); !same || err != nil {
 				return false, err
 			}
+		}
+	}
+	return true, nil
+}
+
+// sameInsertTimes verifies the key files of equally many rows, and compares their insert times.
+func sameInsertTimes(a, b *RowSet) (bool, error) {
+	var readers [2]*timeReader
+	var times [2][]int64
+	var err error
+	for i, k := range []*keysFile{a.keys, b.keys} {
+		if err = k.verifySums(nil); err == nil {
+			readers[i], err = k.readTimes(streaming)
+		}
+		if err != nil {
+			return false, k.named(err)
+		}
+		defer readers[i].free()
+	}
+	for row := 0; row < a.Rows(); row += scanBatchRows {
+		for i, r := range readers {
+			if times[i], err = r.appendTimes(times[i][:0], row, min(row+scanBatchRows, a.Rows())); err != nil {
+				return false, r.keys.named(err)
+			}
+		}
+		if !slices.Equal(times[0], times[1]) {
+			return false, nil
 		}
 	}
 	return true, nil

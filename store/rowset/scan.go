@@ -29,7 +29,8 @@ type ScanOptions struct {
 	// those subtrees, with the nulls, list lengths and map keys that lead to them.
 	Fields []schema.ColumnID
 	// Mask clears the bits of unwanted rows before any column is read. Bit i of selection is row
-	// first+i, and some bits may already be clear. The tablet uses it to exclude dead rows.
+	// first+i, and some bits, but not all, may already be clear. It is not called for pruned rows.
+	// The tablet uses it to exclude dead rows.
 	Mask func(first int, selection []uint64)
 }
 
@@ -54,10 +55,10 @@ type interval struct{ first, next int }
 type Scan struct {
 	file        *parquetFile
 	options     ScanOptions
-	insertTimes func(first int, selection []uint64) // filters by insert time; nil if all rows pass
-	buffers     *scanBuffers                        // nil once closed
-	assemblers  []*assembler                        // by matcher, then by column of the result; nil for flat columns
-	todo        []interval                          // each within one row group
+	insertTimes *timeFilter  // nil if all rows pass
+	buffers     *scanBuffers // nil once closed
+	assemblers  []*assembler // by matcher, then by column of the result; nil for flat columns
+	todo        []interval   // each within one row group
 	at          int
 	group       int
 	ids         []predicateTable // by matcher
@@ -118,6 +119,7 @@ func newScan(f *parquetFile, o ScanOptions) (*Scan, error) {
 func (s *Scan) Close() {
 	if s.buffers != nil {
 		s.buffers.release()
+		s.insertTimes.close()
 		s.buffers, s.todo = nil, nil
 	}
 }
@@ -312,11 +314,23 @@ func (s *Scan) pagesEnd(next int) int {
 	return next
 }
 
+func (s *Scan) access() access {
+	switch {
+	case s.buffers.onlyCached:
+		return cachedOnly
+	case s.options.Cached:
+		return forRead
+	}
+	return streaming
+}
+
 // filter computes s.selection for the rows [first, first+n), and returns how many are selected.
 func (s *Scan) filter(first, n, until int) (int, error) {
 	s.selection = batch.SelectAll(s.selection, n)
 	if s.insertTimes != nil {
-		s.insertTimes(first, s.selection)
+		if err := s.insertTimes.apply(first, first+n, s.selection, s.access()); err != nil || batch.CountBits(s.selection) == 0 {
+			return 0, err
+		}
 	}
 	if s.options.Mask != nil {
 		s.options.Mask(first, s.selection)

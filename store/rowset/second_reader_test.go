@@ -51,16 +51,16 @@ func TestOwnFilesAvoidTheFaultsOfParquetGo(t *testing.T) {
 	_, err = out.Finish()
 	ok(err)
 
-	ours, err := openParquet(fsys, "x", 0, nil)
+	ours, err := OpenFile(fsys, "x")
 	ok(err)
-	defer ours.close()
-	for k, c := range ours.groups[0].chunks {
+	defer ours.parquet.close()
+	for k, c := range ours.parquet.groups[0].chunks {
 		wanted := []format.Encoding{format.DeltaBinaryPacked, format.Plain, format.DeltaBinaryPacked, format.DeltaBinaryPacked}[k]
 		if !slices.Contains(c.meta.Encoding, wanted) || c.dictionaryPages() > 0 {
 			t.Errorf("column %d: got encodings %v, want %v", k, c.meta.Encoding, wanted)
 		}
 	}
-	d := pageDecoder{column: ours.leaves[1], kind: physBool}
+	d := pageDecoder{column: ours.parquet.leaves[1], kind: physBool}
 	if err := d.decodeValues(format.RLE, []byte{2, 0, 0, 0, 16, 1}, &page{rows: 8}); err == nil {
 		t.Error("RLE booleans were decoded, want them rejected")
 	}

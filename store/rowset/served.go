@@ -4,7 +4,6 @@ package rowset
 
 import (
 	"bytes"
-	"cmp"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -278,36 +277,4 @@ func (p *parquetFile) allPages(yield func(summedPage) bool) {
 			}
 		}
 	}
-}
-
-// InsertTimes returns a function like Birth that also works if the keys are evicted.
-func (r *RowSet) InsertTimes() (func(row int) int64, error) {
-	insertTimes, err := r.keys.Load().allInsertTimes()
-	if err != nil {
-		return nil, err
-	}
-	return insertTimes.at, nil
-}
-
-// BornIn returns the rows with insert times in [first, last]. They are ascending, or sorted by
-// insert time and key if byInsertTime is true.
-func (r *RowSet) BornIn(first, last int64, byInsertTime bool) (rows []uint32, err error) {
-	if least, greatest := r.Births(); greatest < first || least > last {
-		return nil, nil
-	}
-	insertTimes, err := r.keys.Load().allInsertTimes()
-	if err != nil {
-		return nil, err
-	}
-	for row := range insertTimes.rows {
-		if at := insertTimes.at(row); at >= first && at <= last {
-			rows = append(rows, uint32(row))
-		}
-	}
-	if byInsertTime {
-		slices.SortFunc(rows, func(a, b uint32) int {
-			return cmp.Or(cmp.Compare(insertTimes.at(int(a)), insertTimes.at(int(b))), cmp.Compare(a, b))
-		})
-	}
-	return rows, nil
 }

@@ -14,7 +14,7 @@ func (r *RowSet) ScanBytes(columns []schema.Column) int64 {
 	for _, leaf := range r.parquet.leavesOf(columns) {
 		most := int64(0)
 		for g := range r.parquet.groups {
-			most = max(most, r.parquet.groups[g].cursorBytes(leaf))
+			most = max(most, r.parquet.groups[g].cursorBytes(leaf, readAhead, cursorPages))
 		}
 		total += most
 	}
@@ -22,10 +22,10 @@ func (r *RowSet) ScanBytes(columns []schema.Column) int64 {
 }
 
 // cursorBytes estimates the memory of a cursor for a leaf of this group.
-func (g *rowGroup) cursorBytes(leaf *node) int64 {
+func (g *rowGroup) cursorBytes(leaf *node, ahead, decoded int64) int64 {
 	c := &g.chunks[leaf.first]
 	pages := int64(len(c.pages))
-	total := min(readAhead, c.meta.TotalCompressedSize) + g.decodedBytes(leaf)*min(cursorPages, pages)/pages
+	total := min(ahead, c.meta.TotalCompressedSize) + g.decodedBytes(leaf)*min(decoded, pages)/pages
 	if c.dictionaryPages() > 0 {
 		total += min(dictMax, c.meta.TotalUncompressedSize)
 	}
@@ -66,4 +66,11 @@ func (p *parquetFile) rowBytes(columns []schema.Column) int64 {
 		}
 	}
 	return total/int64(max(1, p.rows)) + 1
+}
+
+// footerBytes estimates the memory of r, which is mostly the decoded Parquet footer and indexes.
+func (r *RowSet) footerBytes() int64 {
+	const fixed, perLeaf, perChunk, perPage = 1024, 512, 900, 100
+	p := r.parquet
+	return r.footer.bytes() + 2*(p.size-p.tail) + int64(fixed+len(p.leaves)*(perLeaf+perChunk*len(p.groups))+perPage*len(p.sums))
 }

@@ -4,8 +4,6 @@ package rowset
 
 import (
 	"bufio"
-	"bytes"
-	"errors"
 	"fmt"
 	"io"
 
@@ -23,18 +21,18 @@ func Verify(fsys vfs.FS, base string) error { return VerifyInSteps(fsys, base, n
 
 // VerifyInSteps is like Verify, but calls step for pacing.
 func VerifyInSteps(fsys vfs.FS, base string, step Step) error {
-	r, err := Open(fsys, base)
+	r, err := openFooters(fsys, base)
 	if err != nil {
 		return err
 	}
 	defer r.Close()
+	if err := r.keys.verifySums(step); err != nil {
+		return r.keys.named(err)
+	}
 	if err := r.parquet.verify(step); err != nil {
 		return err
 	}
-	if err := r.verifyKeys(step); err != nil {
-		return fmt.Errorf("rowset: %s: %w", r.keys.Load().name, err)
-	}
-	return nil
+	return r.keys.named(r.verifyKeys(step, verifyFilterBytes))
 }
 
 // VerifyFile is Verify for a file that a Stream wrote.
@@ -204,85 +202,20 @@ func within(c *batch.Column, lo, hi []byte) func(row int) bool {
 	return func(row int) bool { v := ordinal(c.Type, c.Value(row)); return least <= v && v <= most }
 }
 
-// verifyKeys compares the keys file with the rows.
-func (r *RowSet) verifyKeys(step Step) error {
-	s := r.Schema()
-	columns := make([]schema.Column, len(s.Key))
-	for i, k := range s.Key {
-		columns[i] = s.Columns[k]
-	}
-	scan, err := r.Scan(ScanOptions{Columns: columns})
-	if err != nil {
-		return err
-	}
-	defer scan.Close()
-	keys, row := batch.NewKeys(s), 0
-	at := 0 // in keys
-	next := func() ([]byte, error) {
-		for at == keys.Len() {
-			c, err := scan.Next()
-			if err != nil {
-				return nil, err
-			}
-			view := batch.Batch{Rows: c.Rows, Columns: make([]batch.Column, len(s.Columns))}
-			for i, k := range s.Key {
-				view.Columns[k] = c.Columns[i]
-			}
-			keys.Reset()
-			keys.Append(&view, 0, c.Rows)
-			at = 0
-		}
-		at++
-		return keys.At(at - 1), nil
-	}
-	var last []byte
-	k := r.keys.Load()
-	blocks := newBlockReader()
-	defer blocks.free()
-	for i := range k.count {
-		step.take()
-		b, err := blocks.at(k, i)
-		if err != nil {
-			return fmt.Errorf("block %d: %w", i, err)
-		}
-		err = b.each(func(_ int, key []byte) error {
-			want, err := next()
-			if err != nil {
-				return fmt.Errorf("row %d: %w", row, err)
-			}
-			if c := bytes.Compare(last, key); !bytes.Equal(key, want) || row > 0 && (c > 0 || c == 0 && r.Birth(row-1) > r.Birth(row)) {
-				return corrupt("row %d: got key %x, want %x as in the Parquet file, and in order after %x", row, key, want, last)
-			}
-			if !k.mayContain(schema.HashBytes(key)) {
-				return corrupt("row %d: got a Bloom filter without its key %x", row, key)
-			}
-			last = append(last[:0], key...)
-			row++
-			return nil
-		})
-		if err != nil {
-			return err
-		}
-	}
-	_, err = next()
-	switch {
-	case err == nil:
-		return corrupt("got %d rows, want more as in the Parquet file", row)
-	case errors.Is(err, io.EOF):
-		return nil
-	}
-	return fmt.Errorf("row %d: %w", row, err)
-}
-
 // Dump prints the layout of both files.
 func (r *RowSet) Dump(w io.Writer) error {
-	k := r.keys.Load()
+	times, err := r.keys.readTimes(streaming)
+	if err != nil {
+		return r.keys.named(err)
+	}
+	defer times.free()
+	k := r.footer
 	least, greatest := r.Births()
 	out := bufio.NewWriter(w)
 	fmt.Fprintf(out, "rowset %s: %d rows, insert times %d to %d (%d distinct)\n",
-		r.base, r.Rows(), least, greatest, len(k.insertTimes.table))
+		r.base(), r.Rows(), least, greatest, times.distinct)
 	fmt.Fprintf(out, "keys %s: %d bytes, %d blocks, %d bytes of filter, %d of keys, key %x to %x\n",
-		k.name, k.size, k.count, k.sections[sectionBloom].size, k.sections[sectionBlocks].size, k.lo, k.hi)
+		r.keys.name, r.keys.size, k.blockCount(), k.sections[sectionBloom].size, k.sections[sectionBlocks].size, k.lo, k.hi)
 	return r.parquet.dump(out)
 }
 

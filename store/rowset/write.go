@@ -66,9 +66,10 @@ func (w *Written) Close() error {
 // Consecutive files with the same schema need only one SetSchema. It is not safe for concurrent
 // use.
 type Writer struct {
-	parquet *parquetWriter
-	keys    *keysWriter
-	options Options
+	parquet    *parquetWriter
+	keys       *keysWriter
+	options    Options
+	spillAfter int // spillBytes, except in tests
 }
 
 // NewWriter returns a Writer. All replicas must use the same options.
@@ -80,7 +81,7 @@ func NewWriter(s *schema.Schema, o Options) (*Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := &Writer{parquet: p, keys: &keysWriter{out: p.out}, options: o}
+	w := &Writer{parquet: p, keys: &keysWriter{out: p.out}, options: o, spillAfter: spillBytes}
 	if err := w.SetSchema(s); err != nil {
 		return nil, err
 	}
@@ -171,17 +172,17 @@ func (w *Writer) write(out *Written, rows *Rows) error {
 	if err := w.keys.addAll(rows); err != nil {
 		return err
 	}
-	return w.finish(out)
+	return w.finish(out, &w.keys.times)
 }
 
 // finish completes the Parquet file and writes the key file, once both have all rows.
-func (w *Writer) finish(out *Written) (err error) {
+func (w *Writer) finish(out *Written, times timeNumbering) (err error) {
 	tail := w.parquet.out.size()
 	if out.Parquet, err = w.parquet.end(); err != nil {
 		return err
 	}
 	w.options.written(ParquetSuffix)
-	out.Keys, err = w.keys.finish(out.files[1], out.Parquet, tail, w.parquet.sums)
+	out.Keys, err = w.keys.finish(out.files[1], times, out.Parquet, tail, w.parquet.sums)
 	if err == nil {
 		w.options.written(KeysSuffix)
 	}

@@ -22,7 +22,7 @@ func eraseGuards() []guard {
 		one("a purge ignores dead rows", erase+"tablet.go", `d.Purge && !d.holds`, never, noBytes, left),
 		one("a purge rewrites no file", "store/purge.go", `d.deletedBy(at) > 0`, never, "TestPurgeOfAnEarlierVersion.*", left),
 		one("a purge keeps temporary files", "store/purge.go", `s.isWriting(idOf(name))`, always, noBytes, left),
-		one("a purge keeps cached pages", "store/rowset/rowset.go", `r.parquet.cache.drop(true)`, omitted,
+		one("a purge keeps cached pages", "store/rowset/handle.go", `h.pages.slots.Drop()`, omitted,
 			"TestPurgeEmptiesThePageCache", "cache still has"),
 		one("a purge keeps spare files", erase+"cleaner.go", `homes = append(homes, home)`, omitted, noBytes, left),
 		one("a purge recycles log segments", "raftlog/wal/retire.go", `w.mu.retired = w.mu.nextSlot`, omitted, noBytes,

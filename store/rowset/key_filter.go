@@ -1,0 +1,175 @@
+package rowset
+
+// Probes the Bloom filter of the keys, and decides how much of it to cache.
+
+import (
+	"fmt"
+	"math"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"unsafe"
+
+	"github.com/parquet-go/parquet-go/bloom"
+
+	"nyala/store/internal/cache"
+)
+
+const (
+	filterPiece   = 512       // bytes that an uncached probe reads
+	filterSegment = 256 << 10 // bytes that are cached together
+	// readCostBytes is the number of bytes that cost about as much to copy as one more read.
+	readCostBytes = 4 << 10
+	// reviewProbesMin keeps the first few gets from loading a filter, however small it is.
+	reviewProbesMin = 16
+	// rateReviews is the number of reviews over which a file's share of the probes is averaged.
+	rateReviews = 256
+)
+
+// keyFilter is the Bloom filter of a key file. Until a file has had enough lookups to pay for
+// streaming its filter once, it has no keyFilter, and each lookup reads a key block. From then on, a
+// probe uses a cached segment, or reads one piece.
+type keyFilter struct {
+	pieces
+	segments []cache.Slot[bloom.SplitBlockFilter]
+}
+
+// probeRate measures a file's share of the probes of all files.
+type probeRate struct {
+	recent atomic.Int64 // probes since the last review
+	mu     struct {
+		sync.Mutex
+		own, all float64 // decaying sums of probes
+		clock    int64   // Cache.probes at the last review
+	}
+}
+
+// share adds the probes of a review, and returns the average over about window probes.
+func (p *probeRate) share(probes, clock, window int64) float64 {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	m := &p.mu
+	elapsed := probes // unknown at the first review, which the second corrects
+	if m.clock > 0 {
+		elapsed = max(probes, clock-m.clock)
+	}
+	kept := float64(window) / float64(window+probes)
+	m.own, m.all, m.clock = m.own*kept+float64(probes), m.all*kept+float64(elapsed), clock
+	return m.own / m.all
+}
+
+// filterFor counts n probes, and returns the filter for them, or nil. Whenever the probes would
+// have paid for reading the complete filter, it reviews what is cached.
+func (k *keysFile) filterFor(footer *keyFooter, n int, a access) (*keyFilter, error) {
+	if k.cache == nil {
+		return nil, nil
+	}
+	size := footer.sections[sectionBloom].size
+	clock, probes, due := k.cache.probes.Add(int64(n)), k.probes.recent.Add(int64(n)), reviewProbesMin+size/readCostBytes
+	if probes < due || a == cachedOnly || !k.probes.recent.CompareAndSwap(probes, 0) {
+		return k.filter.Get(), nil
+	}
+	return k.loadFilter(footer, cache.Filter(k.probes.share(probes, clock, rateReviews*due), size))
+}
+
+// loadFilter caches as much of the filter as its class allows. It returns nil if not even the
+// checksums fit.
+func (k *keysFile) loadFilter(footer *keyFooter, class cache.Class) (*keyFilter, error) {
+	f := k.filter.Get()
+	if f == nil {
+		size := footer.sections[sectionBloom].size
+		segments := (size + filterSegment - 1) / filterSegment
+		memory := int64(unsafe.Sizeof(*f)) + 4*size/filterPiece + slotBytes*segments
+		if !k.cache.Shared().Admits(memory, cache.Index) {
+			return nil, nil
+		}
+		p, err := k.sumPieces(footer, sectionBloom, filterPiece)
+		if err != nil {
+			return nil, err
+		}
+		f = keep(k.cache, k.sharedFile, &k.filter, &keyFilter{p, make([]cache.Slot[bloom.SplitBlockFilter], segments)}, memory)
+	}
+	parent := k.filter.Parent(f)
+	for i := range f.segments {
+		slot, size := &f.segments[i], int64(min(filterSegment, f.size-i*filterSegment))
+		if old, ok := slot.Class(); ok && old == class || !ok && !parent.Admits(size, class) {
+			continue
+		}
+		segment := slot.Get()
+		if segment == nil {
+			segment = new(make(bloom.SplitBlockFilter, size/bloom.BlockSize))
+			if err := f.read(segment.Bytes(), i*filterSegment); err != nil {
+				return nil, fmt.Errorf("section %d: %w", sectionBloom, err)
+			}
+		}
+		slot.PutUnder(parent, segment, size, class)
+	}
+	return f, nil
+}
+
+// filterBlock returns the block for a hash in a filter of size bytes.
+func filterBlock(hash uint64, size int) uint64 {
+	return hash >> 32 * (uint64(size) / bloom.BlockSize) >> 32
+}
+
+const segmentBlocks = filterSegment / bloom.BlockSize
+
+// excludes reports whether a cached segment proves that the key is absent. f may be nil.
+func (f *keyFilter) excludes(hash uint64) bool {
+	if f == nil {
+		return false
+	}
+	block := filterBlock(hash, f.size)
+	segment := f.segments[block/segmentBlocks].Get()
+	return segment != nil && !(*segment)[block%segmentBlocks].Check(uint32(hash))
+}
+
+// prober filters many keys at once, and reuses its buffers.
+type prober struct {
+	passed   []uint32
+	uncached []uint64 // a block of the filter in the high half, and an index of passed in the low
+	buf      bloom.SplitBlockFilter
+}
+
+// filter returns those of the positions whose keys may be present. The result is valid until the
+// next call.
+func (p *prober) filter(f *keyFilter, hashes []uint64, at []uint32) ([]uint32, error) {
+	p.passed, p.uncached = p.passed[:0], p.uncached[:0]
+	for _, i := range at {
+		block := filterBlock(hashes[i], f.size)
+		if segment := f.segments[block/segmentBlocks].Get(); segment == nil {
+			p.uncached = append(p.uncached, block<<32|uint64(len(p.passed)))
+		} else if !(*segment)[block%segmentBlocks].Check(uint32(hashes[i])) {
+			continue
+		}
+		p.passed = append(p.passed, i)
+	}
+	if len(p.uncached) == 0 {
+		return p.passed, nil
+	}
+	return p.filterUncached(f, hashes)
+}
+
+// filterUncached reads the pieces in file order, and those that are close to each other at once.
+func (p *prober) filterUncached(f *keyFilter, hashes []uint64) ([]uint32, error) {
+	const absent = math.MaxUint32
+	pieceOf := func(probe uint64) int { return int(probe>>32) * bloom.BlockSize &^ (filterPiece - 1) }
+	slices.Sort(p.uncached)
+	for rest := p.uncached; len(rest) > 0; {
+		from, n := pieceOf(rest[0]), 1
+		for n < len(rest) && pieceOf(rest[n])-pieceOf(rest[n-1]) <= readCostBytes/2 && pieceOf(rest[n])-from < streamBytes {
+			n++
+		}
+		p.buf = grow(p.buf, (min(pieceOf(rest[n-1])+filterPiece, f.size)-from)/bloom.BlockSize)
+		if err := f.read(p.buf.Bytes(), from); err != nil {
+			return nil, fmt.Errorf("section %d: %w", sectionBloom, err)
+		}
+		for _, probe := range rest[:n] {
+			if i := &p.passed[uint32(probe)]; !p.buf[int(probe>>32)-from/bloom.BlockSize].Check(uint32(hashes[*i])) {
+				*i = absent
+			}
+		}
+		rest = rest[n:]
+	}
+	return slices.DeleteFunc(p.passed, func(i uint32) bool { return i == absent }), nil
+}

@@ -1,0 +1,202 @@
+package rowset
+
+// The index of the key blocks, and reading the blocks.
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+	"unsafe"
+)
+
+// keyIndex locates the key blocks of a file.
+type keyIndex struct {
+	*keyFooter
+	widths  []int
+	entries []byte // of indexEntry bytes, one more than there are blocks
+	firsts  []byte
+	count   int         // number of blocks
+	blocks  []bytesSlot // nil if the index was loaded for streaming
+}
+
+const indexEntry = 16
+
+func (f *keyFooter) blockCount() int { return (f.rows + keyBlockRows - 1) / keyBlockRows }
+
+// indexBytes returns the memory of a cached index.
+func (f *keyFooter) indexBytes() int64 {
+	return int64(unsafe.Sizeof(keyIndex{})) + f.bytes() + f.sections[sectionIndex].size + slotBytes*int64(f.blockCount())
+}
+
+func (k *keysFile) loadIndex(f *keyFooter, a access) (*keyIndex, error) {
+	if x := k.index.Get(); x != nil {
+		return x, nil
+	}
+	if a == cachedOnly {
+		return nil, ErrNotCached
+	}
+	d, err := k.readSection(f, sectionIndex)
+	if err != nil {
+		return nil, err
+	}
+	x := &keyIndex{keyFooter: f}
+	if err := x.parse(d); err != nil {
+		return nil, fmt.Errorf("key index at %d: %w", f.sections[sectionIndex].off, err)
+	}
+	if a == streaming {
+		return x, nil
+	}
+	x.blocks = make([]bytesSlot, x.count)
+	return keep(k.cache, k.sharedFile, &k.index, x, f.indexBytes()), nil
+}
+
+func (k *keyIndex) parse(d []byte) error {
+	if len(d) < 9 {
+		return corrupt("got %d bytes, want at least 9", len(d))
+	}
+	k.count = int(binary.LittleEndian.Uint32(d))
+	parts := int(d[8])
+	head := 9 + parts
+	head += -head & 7
+	entries := (k.count + 1) * indexEntry
+	count, rows := k.blockCount(), binary.LittleEndian.Uint32(d[4:])
+	if k.count != count || rows != keyBlockRows || parts > keyPartsMax || len(d) < head+entries {
+		return corrupt("got %d blocks of %d rows with %d key columns in %d bytes, want %d of %d with at most %d in at least %d",
+			k.count, rows, parts, len(d), count, keyBlockRows, keyPartsMax, head+entries)
+	}
+	for _, w := range d[9 : 9+parts] {
+		k.widths = append(k.widths, int(w))
+	}
+	if width := keyWidthOf(k.widths); parts > 0 && width != len(k.lo) {
+		return corrupt("got key columns of %v bytes, want 1, 2, 4 or 8 each and %d in total", k.widths, len(k.lo))
+	}
+	k.entries, k.firsts = d[head:head+entries], d[head+entries:]
+	for i := range k.count {
+		if k.place(i) > k.place(i+1) || k.firstAt(i) > k.firstAt(i+1) {
+			return corrupt("got block %d after block %d, want them in order", i, i+1)
+		}
+	}
+	if k.place(k.count) != uint64(k.sections[sectionBlocks].size) || k.firstAt(k.count) != len(k.firsts) {
+		return corrupt("got blocks of %d bytes and first keys of %d, want %d and %d", k.place(k.count), k.firstAt(k.count),
+			k.sections[sectionBlocks].size, len(k.firsts))
+	}
+	return nil
+}
+
+func (k *keyIndex) place(i int) uint64 { return binary.LittleEndian.Uint64(k.entries[i*indexEntry:]) }
+func (k *keyIndex) firstAt(i int) int {
+	return int(binary.LittleEndian.Uint32(k.entries[i*indexEntry+8:]))
+}
+
+// first returns the first key of block i.
+func (k *keyIndex) first(i int) []byte { return k.firsts[k.firstAt(i):k.firstAt(i+1)] }
+
+// rowsOf returns the number of keys in block i.
+func (k *keyIndex) rowsOf(i int) int { return min(keyBlockRows, k.rows-i*keyBlockRows) }
+
+// find returns the last block whose first key is below key, or 0. It gallops from near, so
+// ascending keys are cheap.
+func (k *keyIndex) find(key []byte, near int) int {
+	lo, step := near, 1
+	for lo+step < k.count && bytes.Compare(k.first(lo+step), key) < 0 {
+		lo += step
+		step *= 2
+	}
+	hi := min(lo+step, k.count)
+	for lo+1 < hi {
+		m := int(uint(lo+hi) >> 1)
+		if bytes.Compare(k.first(m), key) < 0 {
+			lo = m
+		} else {
+			hi = m
+		}
+	}
+	return lo
+}
+
+// blockReader returns the key blocks of a file. It keeps what it read last, because the next key is
+// often in it. It is not safe for concurrent use.
+type blockReader struct {
+	file        *keysFile
+	footer      *keyFooter
+	access      access
+	index       *keyIndex // nil until it is needed
+	buf         []byte
+	first, next int // the blocks in buf
+}
+
+func (r *blockReader) loadIndex() (err error) {
+	if r.index == nil {
+		r.index, err = r.file.loadIndex(r.footer, r.access)
+	}
+	return err
+}
+
+// at returns block i, which is valid until the next call. The index must be loaded.
+func (r *blockReader) at(i int) (keyBlock, error) {
+	x := r.index
+	b, n := keyBlock{rows: x.rowsOf(i), widths: x.widths}, int(x.place(i+1)-x.place(i))
+	if i < r.first || i >= r.next {
+		if r.access != streaming {
+			b.data = x.blocks[i].get(n)
+		}
+		if b.data != nil {
+			return b, nil
+		}
+		if err := r.read(i); err != nil {
+			return b, err
+		}
+	}
+	b.data = r.buf[x.place(i)-x.place(r.first):][:n]
+	return b, nil
+}
+
+// read fills the buffer, starting with block first.
+func (r *blockReader) read(first int) error {
+	if r.access == cachedOnly {
+		return ErrNotCached
+	}
+	x, next := r.index, first+1
+	for r.access == streaming && next < x.count && x.place(next+1)-x.place(first) <= streamBytes {
+		next++
+	}
+	start, n := x.sections[sectionBlocks].off, int(x.place(next)-x.place(first))
+	r.buf, r.next = grow(r.buf, n+packedSlack)[:n], 0
+	err := r.file.readChecked(r.buf, start+int64(x.place(first)), func(b []byte) error {
+		for i := first; i < next; i++ {
+			s := section{start + int64(x.place(i)), int64(x.place(i+1) - x.place(i)), binary.LittleEndian.Uint32(x.entries[i*indexEntry+12:])}
+			if err := s.check(b[:s.size]); err != nil {
+				return err
+			}
+			b = b[s.size:]
+		}
+		return nil
+	})
+	if err != nil {
+		return err
+	}
+	r.first, r.next = first, next
+	if r.access != streaming {
+		x.blocks[first].offer(r.file.index.Parent(x), r.buf, r.access.class())
+	}
+	return nil
+}
+
+// decode replaces keys with those of block i.
+func (r *blockReader) decode(i int, keys *keyList) error {
+	if err := r.loadIndex(); err != nil {
+		return err
+	}
+	b, err := r.at(i)
+	if err == nil {
+		err = b.decode(keys)
+	}
+	return inBlock(i, err)
+}
+
+func inBlock(i int, err error) error {
+	if err == nil || err == ErrNotCached {
+		return err
+	}
+	return fmt.Errorf("block %d: %w", i, err)
+}

@@ -1,0 +1,125 @@
+package rowset
+
+// Finds the rows of keys.
+
+import (
+	"bytes"
+	"sync"
+
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// Hit locates a key: its versions are the rows [Row, Row+Count), by ascending insert time.
+type Hit struct {
+	Key   uint32 // index of the key in the request
+	Row   uint32
+	Count uint32
+}
+
+// AppendHashes appends the Bloom filter hash of each key. Callers compute the hashes once for the
+// lookups in all rowsets.
+func AppendHashes(dst []uint64, keys *batch.Keys) []uint64 {
+	for i := range keys.Len() {
+		dst = append(dst, schema.HashBytes(keys.At(i)))
+	}
+	return dst
+}
+
+// Find appends a Hit for each key at the given positions that is present. Those keys must be
+// ascending, and may repeat. hashes must come from AppendHashes. It reads only the key file.
+func (h *Handle) Find(keys *batch.Keys, hashes []uint64, at []uint32, hits []Hit) ([]Hit, error) {
+	if len(at) == 0 {
+		return hits, nil
+	}
+	s, err := h.keys.newSearch(len(at), forWrite)
+	defer s.free()
+	if err == nil && s.filter != nil {
+		at, err = s.prober.filter(s.filter, hashes, at)
+	}
+	for ; err == nil && len(at) > 0; at = at[1:] {
+		var row, count int
+		if row, count, err = s.lookup(keys.At(int(at[0]))); count > 0 {
+			hits = append(hits, Hit{Key: at[0], Row: uint32(row), Count: uint32(count)})
+		}
+	}
+	return hits, h.keys.named(err)
+}
+
+// Lookup returns the rows [row, row+count) that have the encoded key, by ascending insert time.
+// count is 0 if there are none.
+func (h *Handle) Lookup(key []byte) (row, count int, err error) {
+	s, err := h.keys.newSearch(1, forRead)
+	defer s.free()
+	if err == nil && !s.filter.excludes(schema.HashBytes(key)) {
+		row, count, err = s.lookup(key)
+	}
+	return row, count, h.keys.named(err)
+}
+
+// keySearch looks up ascending keys in one file.
+type keySearch struct {
+	blockReader
+	filter  *keyFilter // may be nil
+	prober  prober
+	near    int  // the block in which the previous lookup ended
+	touched byte // keeps the compiler from eliminating loads that only prefetch
+}
+
+var searches = sync.Pool{New: func() any { return new(keySearch) }}
+
+// newSearch prepares for this many keys. The caller frees the search, even after an error.
+func (k *keysFile) newSearch(keys int, a access) (s *keySearch, err error) {
+	s = searches.Get().(*keySearch)
+	s.file, s.access = k, a
+	if s.footer, err = k.loadFooter(a); err == nil && keys > 0 {
+		s.filter, err = k.filterFor(s.footer, keys, a)
+	}
+	return s, err
+}
+
+func (s *keySearch) free() {
+	s.blockReader, s.filter, s.near = blockReader{buf: s.buf}, nil, 0
+	searches.Put(s)
+}
+
+// lookup returns the first row whose key is at least key, and the number of rows that equal it.
+func (s *keySearch) lookup(key []byte) (row, equal int, err error) {
+	if bytes.Compare(key, s.footer.lo) < 0 {
+		return 0, 0, nil
+	}
+	if bytes.Compare(key, s.footer.hi) > 0 {
+		return s.footer.rows, 0, nil
+	}
+	if err := s.loadIndex(); err != nil {
+		return 0, 0, err
+	}
+	x := s.index
+	block := x.find(key, s.near)
+	if row, equal, err = s.searchBlock(block, key); err != nil {
+		return 0, 0, err
+	}
+	s.near = block
+	row += block * keyBlockRows
+	for next := block + 1; next < x.count && row+equal == next*keyBlockRows && bytes.Equal(x.first(next), key); next++ {
+		more := keyBlockRows // a block that has only versions of the key need not be read
+		if next+1 == x.count || !bytes.Equal(x.first(next+1), key) {
+			if _, more, err = s.searchBlock(next, key); err != nil {
+				return 0, 0, err
+			}
+		}
+		equal += more
+	}
+	return row, equal, nil
+}
+
+func (s *keySearch) searchBlock(i int, key []byte) (row, equal int, err error) {
+	b, err := s.at(i)
+	if err == nil {
+		if i != s.near {
+			s.touched += b.touch()
+		}
+		row, equal, err = b.search(key)
+	}
+	return row, equal, inBlock(i, err)
+}

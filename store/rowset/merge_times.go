@@ -1,0 +1,140 @@
+package rowset
+
+// Merges the insert times of several DiskRowSets.
+
+import (
+	"bytes"
+	"context"
+	"math"
+	"math/bits"
+)
+
+// mergedTimes ranks the distinct insert times of all inputs. A merge compares and buffers ranks,
+// and streams the times themselves when it finishes an output. That takes about a byte for each
+// distinct time. Tables of times and a hash set would take 60, and every row may have its own.
+type mergedTimes struct {
+	ctx     context.Context
+	readers []*timeReader // by input
+	ranks   []packedList  // by input, then by id
+	used    []uint64      // a bit for each rank that the current output has
+	before  []uint32      // the number of bits before each word of used; set by seal
+}
+
+func newMergedTimes(ctx context.Context, inputs []Input) (*mergedTimes, error) {
+	m := &mergedTimes{ctx: ctx, ranks: make([]packedList, len(inputs))}
+	for i := range inputs {
+		r, err := inputs[i].keys.readTimes(streaming)
+		if err != nil {
+			return nil, inputs[i].keys.named(err)
+		}
+		m.readers = append(m.readers, r)
+	}
+	last := 0
+	err := m.walk(func(input, rank int, _ int64) {
+		m.ranks[input].add(uint64(rank))
+		last = rank
+	})
+	m.used = make([]uint64, last/64+1)
+	return m, err
+}
+
+func (m *mergedTimes) close() {
+	for _, r := range m.readers {
+		r.free()
+	}
+}
+
+// walk calls take for each time of each input's table, in ascending order.
+func (m *mergedTimes) walk(take func(input, rank int, insertTime int64)) error {
+	ended, left, next := make([]bool, len(m.readers)), len(m.readers), int64(math.MaxInt64)
+	for _, r := range m.readers {
+		r.id, r.mark = 0, r.marks[0]
+		next = min(next, r.mark.time)
+	}
+	for rank := 0; left > 0; rank++ {
+		if rank%scanBatchRows == 0 && m.ctx.Err() != nil {
+			return m.ctx.Err()
+		}
+		t := next
+		next = math.MaxInt64
+		for i, r := range m.readers {
+			if r.mark.time == t {
+				take(i, rank, t)
+				if r.id+1 == r.distinct {
+					ended[i] = true
+					left--
+				} else if err := r.advance(r.id + 1); err != nil {
+					return r.keys.named(err)
+				}
+			}
+			if !ended[i] {
+				next = min(next, r.mark.time)
+			}
+		}
+	}
+	return nil
+}
+
+// ranksOf returns the ranks of an input's rows [first, next), until the next call for that input.
+func (m *mergedTimes) ranksOf(input, first, next int) ([]uint64, error) {
+	ids, err := m.readers[input].idsOf(first, next)
+	for i, id := range ids {
+		ids[i] = m.ranks[input].at(id)
+	}
+	return ids, err
+}
+
+// use records that the current output has a rank.
+func (m *mergedTimes) use(rank uint32) { m.used[rank/64] |= 1 << (rank % 64) }
+
+// seal implements timeNumbering.
+func (m *mergedTimes) seal() (distinct int) {
+	m.before = grow(m.before, len(m.used))
+	for i, word := range m.used {
+		m.before[i] = uint32(distinct)
+		distinct += bits.OnesCount64(word)
+	}
+	return distinct
+}
+
+// each implements timeNumbering.
+func (m *mergedTimes) each(take func(int64)) error {
+	last := -1
+	return m.walk(func(_, rank int, t int64) {
+		if rank != last && m.used[rank/64]>>(rank%64)&1 != 0 {
+			take(t)
+		}
+		last = rank
+	})
+}
+
+// renumber implements timeNumbering.
+func (m *mergedTimes) renumber(numbers []uint64) {
+	for i, rank := range numbers {
+		numbers[i] = uint64(m.before[rank/64]) + uint64(bits.OnesCount64(m.used[rank/64]&(1<<(rank%64)-1)))
+	}
+}
+
+// packedList is a list of nearly evenly ascending numbers, compressed like a key column.
+type packedList struct {
+	parts   []partReader
+	rest    []uint64 // fewer than keyBlockRows
+	scratch []byte
+}
+
+func (l *packedList) add(v uint64) {
+	l.rest = append(l.rest, v)
+	if len(l.rest) == keyBlockRows {
+		l.scratch = append(appendPart(l.scratch[:0], l.rest), make([]byte, packedSlack)...)
+		p := partOf(l.scratch)
+		p.residuals.data = bytes.Clone(l.scratch[partHeader:])
+		l.parts, l.rest = append(l.parts, p), l.rest[:0]
+	}
+}
+
+func (l *packedList) at(i uint64) uint64 {
+	if part := i / keyBlockRows; part < uint64(len(l.parts)) {
+		return l.parts[part].at(int(i % keyBlockRows))
+	}
+	return l.rest[i%keyBlockRows]
+}
