@@ -66,7 +66,8 @@ type Node struct {
 func Start(o Options) (*Node, error) {
 	n, err := node.Start(node.Options{
 		Config: o.Config, Node: o.Node, FS: o.FS, Listen: o.Listen, Dial: o.Dial, Entropy: o.Entropy, Now: o.Now, Logger: o.Logger,
-		Version: o.Version, Timings: o.Timings, Flush: node.FlushOptions(o.Flush), Segment: o.Segment, Freshness: o.Freshness,
+		Version: o.Version, Timings: o.Timings, Segment: o.Segment, Freshness: o.Freshness,
+		Flush:   node.FlushOptions{Bytes: o.Flush.Bytes, Age: o.Flush.Age, Keys: o.Flush.Keys},
 		Machine: o.Machine, ExportFS: o.ExportFS,
 	})
 	if err != nil {

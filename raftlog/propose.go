@@ -30,6 +30,7 @@ type proposal struct {
 	state    atomic.Int32
 	stamped  chan struct{}   // closed when the proposer no longer writes to data
 	gathered <-chan struct{} // if not nil, it is not proposed before this is closed
+	delay    time.Duration   // see Throttler
 	future   raft.ApplyFuture
 	done     func(result []byte, err error) // called once, by Group.finish; must not block
 }
@@ -99,6 +100,9 @@ func (g *Group) proposeHere(ctx context.Context, data []byte) ([]byte, error) {
 
 // enqueue passes a proposal to the proposer, without blocking.
 func (g *Group) enqueue(p *proposal) {
+	if sm, ok := g.sm.(Throttler); ok {
+		p.delay = sm.Delay(p.data)
+	}
 	_, elsewhere := g.election.otherLeader()
 	g.mu.Lock()
 	stopping, full := g.mu.stopping, false
@@ -157,6 +161,7 @@ func (g *Group) proposeOne(p *proposal) {
 	if p.gathered != nil {
 		<-p.gathered
 	}
+	g.throttle(p)
 	if !p.state.CompareAndSwap(proposalWaits, proposalTaken) {
 		return
 	}
@@ -179,6 +184,21 @@ func (g *Group) proposeOne(p *proposal) {
 	close(p.stamped)
 	p.future = r.Apply(p.data, 0)
 	g.futures <- p
+}
+
+// Throttler is a StateMachine that slows its group's proposals while it cannot keep up with them.
+type Throttler interface {
+	// Delay returns how long the leader waits before it proposes an entry.
+	Delay(entry []byte) time.Duration
+}
+
+func (g *Group) throttle(p *proposal) {
+	if p.delay > 0 && p.state.Load() == proposalWaits {
+		select {
+		case <-time.After(p.delay):
+		case <-g.stopping:
+		}
+	}
 }
 
 // complete runs in a goroutine of the group, the completer. It waits for the results of proposals

@@ -19,18 +19,17 @@ import (
 type scratch struct {
 	hashes []uint64 // by key; empty until hash is called
 	older  []storedRow
-	lists  []*deletionList
+	order  []uint32 // positions of the keys in ascending order; empty until within is called
+	wanted []uint32
+	sorter batch.Sorter
 	floors []int64
 	hits   []rowset.Hit
 	found  []bool    // by key: older holds its newest version
 	skip   []bool    // by key: no lookup is needed in the current rowset; filled by mayHave
 	ranges keyRanges // ranges of the entry's keys
-	listed keyRanges // ranges of the DiskRowSets that are in the key directory
-	sum    uint64    // keeps the compiler from eliminating loads that only prefetch
 
 	ignored  []byte // Result.Ignored
 	versions versionCheck
-	resident int64 // bytes that the current Apply has added to DiskRowSets
 }
 
 // storedRow identifies a row outside the active MemRowSet. The zero value means no row.
@@ -61,8 +60,8 @@ func (t *Tablet) Stamp(data []byte) {
 }
 
 // Apply applies committed entries in order and returns an encoded Result for each. The results
-// depend only on the state and the entries. Apply performs no I/O, except to read evicted keys
-// (evict.go), stored versions (versions.go) and the stored values of partial rows (partial.go).
+// depend only on the state and the entries. Apply performs no I/O, except to read the keys,
+// deletions, versions and values of stored rows that are not in the cache.
 func (t *Tablet) Apply(entries []Entry) [][]byte {
 	results := make([][]byte, len(entries))
 	buf := make([]byte, 0, len(entries)*resultBytes)
@@ -77,13 +76,11 @@ func (t *Tablet) Apply(entries []Entry) [][]byte {
 		results[i] = buf[at:len(buf):len(buf)]
 		freezes, commits = freezes || len(t.mu.frozen) != frozen, commits || len(t.mu.waiting) != waiting
 	}
-	t.mu.Lock() // other goroutines copy the state concurrently
-	t.mu.resident += t.scratch.resident
 	if t.readers.Load() > 0 {
+		t.mu.Lock()
 		t.notifyLocked()
+		t.mu.Unlock()
 	}
-	t.mu.Unlock()
-	t.scratch.resident = 0
 	used := t.mu.usage()
 	wake := freezes || commits || t.mu.mem.full()
 	t.unlockTurn()
@@ -441,7 +438,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	x := &t.scratch
 	byCell := t.mu.schema.CellVersionsColumn() >= 0
 	keys, allNew := part(m.keys, int(base), n), !byCell && m.counters.add(&p.Batch, int(base)+n)
-	x.hashes = x.hashes[:0]
+	x.hashes, x.order = x.hashes[:0], x.order[:0]
 	if !allNew {
 		m.buildIndex()
 		x.hash(keys)

@@ -12,9 +12,9 @@ import (
 	"nyala/store/rowset"
 )
 
-// Budget accounts for the memory that a node uses for rows: MemRowSets; the keys, filters and
-// deletion vectors of DiskRowSets; and rows in flight in package ingest. Acquire blocks when the
-// budget is exhausted, which provides the node's backpressure.
+// Budget accounts for the memory that a node uses for rows: MemRowSets and unflushed deletions, the
+// cache, compactions, and rows in flight in package ingest. Acquire blocks when the budget is
+// exhausted, which provides the node's backpressure.
 //
 // The engine never blocks on the budget, or nothing could be flushed. It adds what Apply retains,
 // and subtracts what a flush frees. No holder therefore waits for another: acquired memory turns
@@ -23,25 +23,27 @@ import (
 // Ordered reads hold memory for as long as their clients take (Lend). The caller bounds that
 // memory. It is counted here, and stays out of the quarter that is reserved for work.
 //
-// The page cache borrows what nothing else uses, up to limit/cacheShare, and shrinks as soon as other
-// use grows. It therefore never causes backpressure or a flush, and Used excludes it.
+// Two shares are set aside: one for compactions, so that they never wait for memory, and one for the
+// cache, as far as it is filled. The cache also borrows what nothing else uses, and returns that as
+// soon as other use grows. Used excludes it.
 //
-// A flush cannot free the memory of DiskRowSets. Most of it is keys, which are evicted above a
-// share of the limit (evict.go). If the remainder exceeds three quarters of the limit, the reserved
-// quarter stays available and the limit is exceeded, which is better than stalling the node.
-// Usage.Crowded reports this.
+// An open DiskRowSet takes about a kilobyte that nothing can free, and before data format 8 also its
+// deletions. If that exceeds three quarters of the limit, the reserved quarter stays available and
+// the limit is exceeded, which is better than stalling the node. Usage.Crowded reports this.
 type Budget struct {
-	limit    int64
-	cache    rowset.Cache
-	cacheMax int64
-	pressure chan struct{} // signalled when rows should be flushed
-	mu       struct {
+	limit              int64
+	cache              rowset.Cache
+	cacheMin, cacheMax int64
+	compactionMin      int64
+	pressure           chan struct{} // signalled when rows should be flushed
+	mu                 struct {
 		sync.Mutex
-		rows     int64     // MemRowSets, including frozen ones
-		resident int64     // held by DiskRowSets, and the tablets' past positions
-		acquired int64     // granted by Acquire
-		lent     int64     // lent to reads
-		waiters  []*waiter // in order of arrival
+		rows       int64     // MemRowSets, including frozen ones
+		resident   int64     // held by DiskRowSets, and the tablets' past positions
+		acquired   int64     // granted by Acquire
+		lent       int64     // lent to reads
+		compacting int64     // used by compactions
+		waiters    []*waiter // in order of arrival
 	}
 	released struct { // wakes the callers of Await
 		sync.Mutex
@@ -65,22 +67,38 @@ const (
 	idleShare = 8
 	// limit/workShare is reserved for work, regardless of how much DiskRowSets use.
 	workShare = 4
-	// The page cache uses at most limit/cacheShare.
-	cacheShare = 2
+	// At most limit/compactionShare is set aside for compactions.
+	compactionShare = 8
 )
 
 func newBudget(limit int64) *Budget {
-	b := &Budget{limit: limit, cacheMax: limit / cacheShare, pressure: make(chan struct{}, 1)}
+	b := &Budget{limit: limit, pressure: make(chan struct{}, 1)}
 	b.released.changed = make(chan struct{})
-	b.fitCacheLocked()
 	return b
+}
+
+// setAside sets the shares of the cache and of compactions. The cache may borrow another two thirds
+// of its share.
+func (b *Budget) setAside(cache, compactions int64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	b.cacheMin, b.cacheMax, b.compactionMin = cache, cache+cache/3*2, compactions
+	b.fitCacheLocked()
 }
 
 // Cache returns the statistics of the page cache.
 func (b *Budget) Cache() rowset.CacheStats { return b.cache.Stats() }
 
 // fitCacheLocked must follow every change of the usage.
-func (b *Budget) fitCacheLocked() { b.cache.SetLimit(min(b.cacheMax, b.limit-b.usedLocked())) }
+func (b *Budget) fitCacheLocked() {
+	b.cache.SetLimit(max(b.cacheShareLocked(), min(b.cacheMax, b.limit-b.usedLocked())))
+}
+
+// cacheShareLocked returns the memory that the cache need not return to rows.
+func (b *Budget) cacheShareLocked() int64 {
+	others := b.mu.resident + b.mu.lent + max(b.mu.compacting, b.compactionMin) + b.limit/workShare
+	return max(0, min(b.cacheMin, b.limit-others))
+}
 
 // Limit returns the maximum number of bytes that Acquire grants.
 func (b *Budget) Limit() int64 { return b.limit }
@@ -96,9 +114,9 @@ func (b *Budget) Used() int64 {
 // Usage breaks down the bytes in use.
 type Usage struct {
 	Rows     int64 // in MemRowSets
-	Resident int64 // keys, filters and deletion vectors of DiskRowSets; past positions of sources
+	Resident int64 // open DiskRowSets; past positions of sources
 	Acquired int64 // rows in flight
-	Lent     int64 // held by reads
+	Lent     int64 // held by reads and compactions
 	Waiting  int   // number of blocked requests
 	Crowded  bool  // DiskRowSets leave less than a quarter of the limit
 }
@@ -107,17 +125,20 @@ type Usage struct {
 func (b *Budget) Usage() Usage {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return Usage{b.mu.rows, b.mu.resident, b.mu.acquired, b.mu.lent, len(b.mu.waiters), b.mu.resident+b.limit/workShare > b.limit}
+	crowded := b.mu.resident+b.limit/workShare > b.limit
+	return Usage{b.mu.rows, b.mu.resident, b.mu.acquired, b.mu.lent + b.mu.compacting, len(b.mu.waiters), crowded}
 }
 
-func (b *Budget) usedLocked() int64 { return b.mu.rows + b.mu.resident + b.mu.acquired + b.mu.lent }
+func (b *Budget) usedLocked() int64 {
+	return b.mu.rows + b.mu.resident + b.mu.acquired + b.mu.lent + b.mu.compacting
+}
 
-// fixedLocked returns the memory that no flush can free.
-func (b *Budget) fixedLocked() int64 { return b.mu.resident + b.mu.lent }
-
-// limitLocked returns the effective limit, which is raised if DiskRowSets and reads would leave too
-// little for work.
-func (b *Budget) limitLocked() int64 { return max(b.limit, b.fixedLocked()+b.limit/workShare) }
+// workLocked returns the memory that is available to MemRowSets and rows in flight.
+func (b *Budget) workLocked() int64 {
+	cached := min(b.cache.Shared().Bytes(), b.cacheShareLocked())
+	fixed := b.mu.resident + b.mu.lent + max(b.mu.compacting, b.compactionMin) + cached
+	return max(b.limit-fixed, b.limit/workShare)
+}
 
 // Acquire blocks until n bytes are available, and serves requests in FIFO order. A large request
 // that might never fit is granted on its own, once nothing else is acquired and most rows are
@@ -164,11 +185,13 @@ func (b *Budget) Release(n int64) {
 // blocks.
 func (b *Budget) Lend(n int64) { b.adjust(usage{}, n) }
 
-// canReserve reports whether n more bytes fit without using the share reserved for work.
-func (b *Budget) canReserve(n int64) bool {
+// addCompaction accounts for n bytes of a compaction, or releases them if n is negative.
+func (b *Budget) addCompaction(n int64) {
 	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.usedLocked()+n <= b.limit-b.limit/workShare
+	b.mu.compacting += n
+	b.grantLocked()
+	b.mu.Unlock()
+	b.notifyReleased()
 }
 
 // usage is a tablet's share of the budget.
@@ -198,7 +221,7 @@ func (b *Budget) adjust(u usage, lent int64) {
 }
 
 func (b *Budget) fitsLocked(n int64) bool {
-	if b.usedLocked()+n <= b.limitLocked() {
+	if b.mu.rows+b.mu.acquired+n <= b.workLocked() {
 		return true
 	}
 	return n > b.limit/largeShare && b.mu.acquired == 0 && b.mu.rows <= b.limit/idleShare
@@ -222,7 +245,7 @@ func (b *Budget) Await(ctx context.Context) error {
 		changed := b.released.changed
 		b.released.Unlock()
 		b.mu.Lock()
-		over := b.usedLocked() > b.limitLocked()
+		over := b.mu.rows+b.mu.acquired > b.workLocked()
 		b.mu.Unlock()
 		if !over {
 			return nil
@@ -259,5 +282,5 @@ func (b *Budget) underPressureLocked() bool {
 	if len(b.mu.waiters) > 0 && b.mu.rows > b.limit/idleShare {
 		return true
 	}
-	return float64(b.mu.rows) > pressureShare*float64(b.limitLocked()-b.fixedLocked())
+	return float64(b.mu.rows) > pressureShare*float64(b.workLocked())
 }

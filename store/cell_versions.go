@@ -95,9 +95,10 @@ func (t *Tablet) findMerged(c *cellMerge, keys *batch.Keys, at Timestamp) error 
 	unknown := func(i int, _ *diskRowSet) bool {
 		return c.rows[i].first == i && !c.rows[i].alive && c.rows[i].stored.rows == nil
 	}
-	err := t.eachMarkerOnDisk(keys, batch.NoVersion, unknown, func(i int, d *diskRowSet, row uint32, _ batch.Version) {
-		if p := &onDisk[i]; p.disk == nil || p.disk.deletions.at(p.row) < d.deletions.at(row) {
-			*p = storedRow{disk: d, row: row}
+	newest := make([]Timestamp, len(onDisk))
+	err := t.eachMarkerOnDisk(keys, batch.NoVersion, unknown, func(i int, d *diskRowSet, marker diskMarker) {
+		if newest[i] < marker.at {
+			onDisk[i], newest[i] = storedRow{disk: d, row: marker.row}, marker.at
 		}
 	})
 	if err != nil {

@@ -3,15 +3,19 @@ package store
 // Verifies the files of a stopped node, and prints manifests.
 
 import (
+	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"path"
 	"slices"
 	"strconv"
 
 	"nyala/store/rowset"
+	"nyala/store/schema"
 	"nyala/store/vfs"
 )
 
@@ -49,7 +53,16 @@ func checkTablet(fsys vfs.FS, dir string, id uint64) []error {
 	if m.tablet != id {
 		problems = append(problems, fmt.Errorf("store: the manifest belongs to tablet %d", m.tablet))
 	}
+	files, broken := m.files(), map[string]bool{}
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if err := verifyFileAs(fsys, path.Join(dir, name), name, files[name]); err != nil {
+			problems, broken[name] = append(problems, err), true
+		}
+	}
 	for _, r := range m.rowsets {
+		if slices.ContainsFunc(r.allNames(), func(name string) bool { return broken[name] }) {
+			continue
+		}
 		if err := checkRowSet(fsys, dir, r); err != nil {
 			problems = append(problems, err)
 		}
@@ -57,26 +70,52 @@ func checkTablet(fsys vfs.FS, dir string, id uint64) []error {
 	return problems
 }
 
+// checkCacheBytes is enough for the indexes of one rowset.
+const checkCacheBytes = 64 << 20
+
 func checkRowSet(fsys vfs.FS, dir string, r manifestRowSet) error {
-	for i, name := range r.names() {
-		if err := verifyFileAs(fsys, path.Join(dir, name), name, r.added.files()[i]); err != nil {
-			return err
-		}
-	}
 	base := path.Join(dir, baseName(r.id))
 	if err := rowset.Verify(fsys, base); err != nil {
 		return fmt.Errorf("store: %w", err)
 	}
-	d, err := openDisk(fsys, dir, r)
+	source := &fileSource{fs: fsys, dir: dir, cache: &rowset.Cache{}, owner: newDirectory(),
+		otherCopy: func(string) rowset.OtherCopy { return nil }}
+	source.cache.SetLimit(checkCacheBytes)
+	listed := r.summary
+	r.summary = nil
+	d, err := source.open(r, &schema.Schema{})
 	if err != nil {
 		return err
 	}
 	defer d.release()
-	for _, k := range r.deletions {
-		if insertTime := d.Birth(int(k.row)); k.at < insertTime || k.at == insertTime && d.Schema().VersionColumn() < 0 {
-			return fmt.Errorf("store: rowset %d: row %d was inserted at %d but deleted at %d: %w",
-				r.id, k.row, insertTime, k.at, rowset.ErrCorrupt)
+	if listed != nil && !bytes.Equal(appendSummary(nil, listed), appendSummary(nil, d.summary)) {
+		return fmt.Errorf("store: %s: got %+v, want %+v according to the manifest: %w", base, *d.summary, *listed, rowset.ErrCorrupt)
+	}
+	return d.checkDeletions()
+}
+
+// checkDeletions verifies that each dead row is deleted once, and after its insertion.
+func (d *diskRowSet) checkDeletions() error {
+	file, err := d.Load()
+	if err != nil {
+		return err
+	}
+	var wrong error
+	dead := int64(0)
+	for chunk := range d.chunks() {
+		err := d.eachDeletion(chunk, endOfTime, func(row uint32, inserted, deleted Timestamp) {
+			dead++
+			if deleted < inserted || deleted == inserted && file.Schema().VersionColumn() < 0 {
+				wrong = fmt.Errorf("store: rowset %s: row %d was inserted at %d but deleted at %d: %w",
+					rowSetName(d.id), row, inserted, deleted, rowset.ErrCorrupt)
+			}
+		})
+		if err := cmp.Or(err, wrong); err != nil {
+			return err
 		}
+	}
+	if dead != d.deadRows() {
+		return fmt.Errorf("store: rowset %s: got %d dead rows, want %d: %w", rowSetName(d.id), dead, d.deadRows(), rowset.ErrCorrupt)
 	}
 	return nil
 }

@@ -3,8 +3,10 @@ package store
 // Encoding of most commands, and Validate and DumpEntry.
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
+	"strings"
 
 	"nyala/offsets"
 	"nyala/store/batch"
@@ -26,10 +28,12 @@ type Timestamp = int64
 //	         4 rowsets removed   4 rowsets added
 //	         each removed rowset: 8 id
 //	         each added rowset: 8 id, 8 rows, and for the Parquet and key files: 8 size, 32 hash
+//	         1 version of the deletion file that each replica writes, only from data format 8 on
 //	Compact  8 horizon: rows dead by then are dropped
 //	         4 rowsets removed   4 rowsets added
-//	         the rowsets, as in a Commit; the added one has id 0, and gets the entry's index
-//	         4 lowest schema version of the added rowset, only after a drop or a change of Bloom filters
+//	         the rowsets, as in a Commit; the added ones have id 0, and get theirs from outputID
+//	         4 lowest schema version of the added rowsets, or 0; omitted if it is 0 and last
+//	         4 rows at which the output is split, only from data format 8 on
 //	Advance  8 timestamp that the tablet must reach
 //	         8 timestamp up to which the leader may promise, only in a ReserveEntry
 //	Fence    4 settings version: the connector's entries with an older one are rejected
@@ -52,7 +56,7 @@ type file struct {
 
 // added describes a DiskRowSet in a Commit or a manifest.
 type added struct {
-	id      uint64 // index of the Freeze or Compact that created it
+	id      uint64 // index of the Freeze that created it, or an outputID
 	rows    uint64
 	parquet file
 	keys    file
@@ -67,7 +71,27 @@ func (a added) String() string {
 	return fmt.Sprintf("%d rows %d parquet %d %.8s keys %d %.8s", a.id, a.rows, a.parquet.size, a.parquet.hash, a.keys.size, a.keys.hash)
 }
 
-func baseName(id uint64) string    { return fmt.Sprintf("%016d", id) }
+// A rowset's id has a log index in its lower indexBits, and the number of the output above them.
+const (
+	indexBits  = 48
+	indexMask  = 1<<indexBits - 1
+	outputsMax = 1 << 14
+)
+
+// outputID returns the id of output i of the Compact at index.
+func outputID(index uint64, i int) uint64 { return index | uint64(i)<<indexBits }
+
+func baseName(id uint64) string {
+	name := fmt.Sprintf("%016d", id&indexMask)
+	if output := id >> indexBits; output > 0 {
+		return fmt.Sprintf("%s-%d", name, output)
+	}
+	return name
+}
+
+// rowSetName formats an id for messages.
+func rowSetName(id uint64) string { return cmp.Or(strings.TrimLeft(baseName(id), "0"), "0") }
+
 func parquetName(id uint64) string { return baseName(id) + rowset.ParquetSuffix }
 func keysName(id uint64) string    { return baseName(id) + rowset.KeysSuffix }
 
@@ -77,18 +101,20 @@ type freezeCommand struct {
 }
 
 type commitCommand struct {
-	freeze  uint64
-	sums    sums
-	removed []uint64
-	added   []added
+	freeze        uint64
+	sums          sums
+	removed       []uint64
+	added         []added
+	deletionFiles bool // from this Commit on, the tablet keeps its deletions in files
 }
 
-// compactCommand replaces several DiskRowSets with one.
+// compactCommand replaces some DiskRowSets with others.
 type compactCommand struct {
-	horizon Timestamp // rows that were dead at this time are dropped
-	removed []uint64
-	added   []added // one, or none if no rows remain
-	schema  uint32  // the drops and the changes of Bloom filters up to this version take effect
+	horizon  Timestamp // rows that were dead at this time are dropped
+	removed  []uint64
+	added    []added // in key order; none if no rows remain
+	schema   uint32  // the drops and the changes of Bloom filters up to this version take effect
+	fileRows uint32  // as in rowset.Writer.MergeInto; 0 means one output
 }
 
 func command(kind batch.Kind, body []byte) []byte {
@@ -143,14 +169,21 @@ func (c commitCommand) entry() []byte {
 	for _, s := range []uint64{c.sums.entries, c.sums.deletions, c.sums.before} {
 		b = binary.LittleEndian.AppendUint64(b, s)
 	}
-	return command(batch.KindCommit, appendReplaced(b, c.removed, c.added))
+	b = appendReplaced(b, c.removed, c.added)
+	if c.deletionFiles {
+		b = append(b, deletionsVersion)
+	}
+	return command(batch.KindCommit, b)
 }
 
 func (c compactCommand) entry() []byte {
 	b := binary.LittleEndian.AppendUint64(nil, uint64(c.horizon))
 	b = appendReplaced(b, c.removed, c.added)
-	if c.schema != 0 {
+	if c.schema != 0 || c.fileRows != 0 {
 		b = binary.LittleEndian.AppendUint32(b, c.schema)
+	}
+	if c.fileRows != 0 {
+		b = binary.LittleEndian.AppendUint32(b, c.fileRows)
 	}
 	return command(batch.KindCompact, b)
 }
@@ -262,6 +295,9 @@ func parseCommit(body []byte) (c commitCommand, err error) {
 	c.freeze = r.u64()
 	c.sums = sums{r.u64(), r.u64(), r.u64()}
 	c.removed, c.added = r.replaced()
+	if len(r.b) == 1 && r.b[0] == deletionsVersion {
+		c.deletionFiles, r.b = true, nil
+	}
 	return c, r.end("commit command")
 }
 
@@ -271,6 +307,8 @@ func parseCompact(body []byte) (c compactCommand, err error) {
 	c.removed, c.added = r.replaced()
 	if len(r.b) == 4 && binary.LittleEndian.Uint32(r.b) != 0 {
 		c.schema = r.u32()
+	} else if len(r.b) == 8 && binary.LittleEndian.Uint32(r.b[4:]) != 0 {
+		c.schema, c.fileRows = r.u32(), r.u32()
 	}
 	return c, r.end("compact command")
 }
@@ -398,6 +436,9 @@ func dumpBody(h batch.Header, entry, body []byte) (text string, err error) {
 		c, err := parseCompact(body)
 		if c.schema != 0 {
 			text = fmt.Sprint(" schema ", c.schema)
+		}
+		if c.fileRows != 0 {
+			text += fmt.Sprint(" split at ", c.fileRows)
 		}
 		return fmt.Sprintf(" horizon %d%s%s", c.horizon, text, dumpReplaced(c.removed, c.added)), err
 	case batch.KindAdvance:

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"nyala/offsets/assert"
-	"nyala/store/rowset"
 )
 
 // executeCommit executes the oldest waiting Commit, always in this order: write and sync the files,
@@ -21,6 +20,7 @@ func (t *Tablet) executeCommit(ctx context.Context, w waitingCommit, generation 
 	if s.generation != generation {
 		return nil
 	}
+	defer t.files.dirty.Store(true) // it may leave temporary files
 	if w.compact != nil {
 		return t.executeCompact(ctx, w, generation)
 	}
@@ -47,56 +47,117 @@ func (t *Tablet) executeCommit(ctx context.Context, w waitingCommit, generation 
 	return nil
 }
 
-// tempName returns the name of file i of a rowset (0 Parquet, 1 keys) before it is committed.
-func tempName(id uint64, suffix string, i int) string {
-	return baseName(id) + suffix + [2]string{rowset.ParquetSuffix, rowset.KeysSuffix}[i]
-}
-
 // commitFlush renames the files, and adds them to the manifest and the in-memory state. done is
 // false if a concurrent Restore has replaced the state.
 func (t *Tablet) commitFlush(f *frozenRowSet, w waitingCommit, generation int, files obtained) (done bool, err error) {
 	t.lockDisk()
 	defer t.unlockDisk()
-	t.mu.RLock()
-	same, disks := t.mu.generation == generation, t.mu.disks
-	t.mu.RUnlock()
-	if !same {
+	s := t.stateNow()
+	if s.generation != generation {
 		return false, nil
 	}
 	var fresh *diskRowSet
+	disks := s.disks
 	if len(w.added) > 0 {
 		if fresh, err = t.adopt(f, w.added[0], files); err != nil {
 			return false, err
 		}
+		defer fresh.release()
 		disks = append(slices.Clip(disks), fresh)
 	}
 	t.lockTurn()
-	late := f.late // most deletions; swap handles the rest while Apply is blocked
+	late := f.late // most deletions; the rest are applied while Apply is blocked
 	t.unlockTurn()
 	if err := t.applyLateDeletions(f, fresh, late, files.rowOf); err != nil {
-		fresh.release()
 		return false, err
 	}
 	saved := f.manifest // the state as of the Freeze
-	saved.committed = w.index
-	if err := t.manifest.add(&saved, disks); err != nil {
-		if fresh != nil {
-			fresh.release()
-		}
+	saved.committed, saved.deletionFiles = w.index, s.saved.deletionFiles || w.deletionFiles
+	next, err := t.save(&saved, disks, t.newDeletionJob(w.index, saved.timestamp))
+	if err != nil {
 		return false, err
 	}
-	err = t.swap(f, w, replacement{fresh, disks, &saved}, files.rowOf, len(late))
-	t.manager.reached(Swapped)
+	err = t.swapRowSets(next, f, func() error { return t.applyLateDeletions(f, fresh, f.late[len(late):], files.rowOf) })
 	return true, err
+}
+
+// replacement is a manifest that is durable, but not yet the tablet's state in memory.
+type replacement struct {
+	saved   *manifest
+	disks   []*diskRowSet // held for the tablet
+	changed []*diskRowSet // those of disks that are new versions
+	files   map[string]file
+}
+
+// save finishes the deletion file of a Commit or Compact, and writes the manifest. The caller holds
+// disk.
+func (t *Tablet) save(saved *manifest, disks []*diskRowSet, job *deletionJob) (r replacement, err error) {
+	defer job.close()
+	if saved.deletionFiles {
+		if err := job.store(disks); err != nil {
+			return r, err
+		}
+		if err := job.commit(); err != nil {
+			return r, err
+		}
+	}
+	r = replacement{saved: saved, disks: job.versions(disks)}
+	for i, d := range r.disks {
+		if d != disks[i] {
+			r.changed = append(r.changed, d)
+		}
+	}
+	m := saved.withRowSets(r.disks)
+	r.files = m.files()
+	err = t.manifest.add(m)
+	t.files.list(r.files, err)
+	if err != nil {
+		releaseAll(r.disks)
+	}
+	return r, err
+}
+
+// swapRowSets makes r the state in memory, without the flushed MemRowSet, which may be nil. It first
+// calls carryRest, which carries the last deletions over while Apply is blocked.
+func (t *Tablet) swapRowSets(r replacement, flushed *frozenRowSet, carryRest func() error) error {
+	t.lockTurn()
+	err := carryRest()
+	for _, d := range r.changed {
+		d.recent = d.recent.after(d.rows, r.saved.timestamp)
+	}
+	s, index := &t.mu.state, r.saved.committed
+	before, old := s.usage(), s.disks
+	t.mu.Lock()
+	s.frozen = slices.DeleteFunc(slices.Clone(s.frozen), func(o *frozenRowSet) bool { return o == flushed })
+	s.waiting = slices.DeleteFunc(slices.Clone(s.waiting), func(o waitingCommit) bool { return o.index == index })
+	s.committed, s.durable, s.saved = index, r.saved.durable, r.saved
+	s.setRowSets(r.disks, r.files)
+	if err != nil {
+		s.failed = fmt.Errorf("store: tablet %d: commit at %d: cannot carry deletions over: %w", t.spec.ID, index, err)
+	}
+	t.notifyLocked()
+	t.mu.Unlock()
+	t.manager.budget.add(s.usage().minus(before))
+	if flushed != nil {
+		flushed.release()
+	}
+	t.unlockTurn()
+	releaseAll(old)
+	t.manager.reached(Swapped)
+	if err != nil {
+		t.reportFailure()
+	}
+	return err
 }
 
 // adopt renames the files to their final names, opens them, and applies the deletions up to the
 // Freeze.
 func (t *Tablet) adopt(f *frozenRowSet, a added, files obtained) (*diskRowSet, error) {
-	d, err := t.nameAndOpen(a, [2]string{tempName(a.id, files.suffix, 0), tempName(a.id, files.suffix, 1)})
+	opened, err := t.nameAndOpen([]added{a}, []string{baseName(a.id) + files.suffix})
 	if err != nil {
 		return nil, err
 	}
+	d := opened[0]
 	d.ranges.divide(f.batches)
 	f.deletions.each(f.rows, f.manifest.timestamp, func(row uint32, at Timestamp) {
 		if e := f.markDeleted(d, deletion{row, at}, files.rowOf); e != nil {
@@ -110,19 +171,11 @@ func (t *Tablet) adopt(f *frozenRowSet, a added, files obtained) (*diskRowSet, e
 	return d, nil
 }
 
-// nameAndOpen durably renames the files of a DiskRowSet to their final names, and opens it.
-func (t *Tablet) nameAndOpen(a added, temporary [2]string) (*diskRowSet, error) {
+// nameAndOpen durably renames DiskRowSets from these temporary base names, and opens them.
+func (t *Tablet) nameAndOpen(fresh []added, temporary []string) (disks []*diskRowSet, _ error) {
 	t.manager.reached(Renaming)
-	for i, name := range a.names() {
-		temp := path.Join(t.dir, temporary[i])
-		final := path.Join(t.dir, name)
-		t.manager.obsolete.keep(final)
-		if _, err := t.fs.Stat(temp); err != nil {
-			if size, err := t.fs.Stat(final); err == nil && size == a.files()[i].size {
-				continue // renamed by an earlier attempt
-			}
-		}
-		if err := t.fs.Rename(temp, final); err != nil {
+	for i, a := range fresh {
+		if err := t.rename(a, temporary[i]); err != nil {
 			return nil, fmt.Errorf("store: rename files: %w", err)
 		}
 	}
@@ -131,13 +184,31 @@ func (t *Tablet) nameAndOpen(a added, temporary [2]string) (*diskRowSet, error) 
 		return nil, fmt.Errorf("store: rename files: %w", err)
 	}
 	t.manager.reached(DirectorySynced)
-	d, err := openDisk(t.fs, t.dir, manifestRowSet{added: a})
-	if err != nil {
-		return nil, err
+	for _, a := range fresh {
+		d, err := t.source.open(newManifestRowSet(a), t.Schema())
+		if err != nil {
+			releaseAll(disks)
+			return nil, err
+		}
+		disks = append(disks, d)
 	}
-	t.guard(d)
-	d.UseCache(&t.manager.budget.cache)
-	return d, nil
+	return disks, nil
+}
+
+func (t *Tablet) rename(a added, temporary string) error {
+	for i, name := range a.names() {
+		temp, final := path.Join(t.dir, temporary+path.Ext(name)), path.Join(t.dir, name)
+		if _, err := t.fs.Stat(temp); isMissing(err) { // an earlier attempt may have renamed it
+			if err := verifyFile(t.fs, final, a.files()[i]); err != nil {
+				return err
+			}
+			continue
+		}
+		if err := t.fs.Rename(temp, final); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // markDeleted marks a row of f as deleted in the DiskRowSet d. If this replica has encoded or
@@ -148,7 +219,7 @@ func (t *Tablet) nameAndOpen(a added, temporary [2]string) (*diskRowSet, error) 
 func (f *frozenRowSet) markDeleted(d *diskRowSet, k deletion, rowOf []uint32) error {
 	if rowOf != nil {
 		if row := rowOf[k.row]; row != noRow {
-			d.deletions.set(row, k.at)
+			d.recent.set(row, k.at)
 		}
 		return nil
 	}
@@ -157,8 +228,12 @@ func (f *frozenRowSet) markDeleted(d *diskRowSet, k deletion, rowOf []uint32) er
 		return nil
 	}
 	row, n, err := d.Lookup(f.keys.At(int(k.row)))
-	for i := row; i < row+n; i++ {
-		if d.Birth(i) == insertTime && d.deletions.set(uint32(i), k.at) {
+	if err != nil || n == 0 {
+		return err
+	}
+	inserted, err := d.AppendInsertTimes(nil, row, row+n)
+	for i, at := range inserted {
+		if at == insertTime && d.recent.set(uint32(row+i), k.at) {
 			break
 		}
 	}
@@ -176,38 +251,4 @@ func (t *Tablet) applyLateDeletions(f *frozenRowSet, fresh *diskRowSet, late []d
 		}
 	}
 	return nil
-}
-
-// replacement is the change to the tablet's state when a flush is committed.
-type replacement struct {
-	fresh *diskRowSet // nil if no rows remain
-	disks []*diskRowSet
-	saved *manifest
-}
-
-// swap replaces the frozen MemRowSet with the DiskRowSet. carried is the number of late deletions
-// that are already applied. The rest are applied here, while Apply is blocked.
-func (t *Tablet) swap(f *frozenRowSet, w waitingCommit, r replacement, rowOf []uint32, carried int) error {
-	t.lockTurn()
-	defer t.unlockTurn()
-	err := t.applyLateDeletions(f, r.fresh, f.late[carried:], rowOf)
-	s := &t.mu.state
-	before := s.usage()
-	t.mu.Lock()
-	s.frozen = slices.DeleteFunc(slices.Clone(s.frozen), func(o *frozenRowSet) bool { return o == f })
-	s.waiting = slices.DeleteFunc(slices.Clone(s.waiting), func(o waitingCommit) bool { return o.index == w.index })
-	s.disks, s.committed, s.durable, s.saved = r.disks, w.index, r.saved.durable, r.saved
-	s.resident = residentBytes(r.disks) + s.directory.bytes()
-	if err != nil {
-		s.failed = fmt.Errorf("store: tablet %d: commit at %d: cannot carry deletions over to rowset %d: %w",
-			t.spec.ID, w.index, w.freeze, err)
-	}
-	t.notifyLocked()
-	t.mu.Unlock()
-	t.manager.budget.add(s.usage().minus(before))
-	f.release()
-	if err != nil {
-		t.reportFailure()
-	}
-	return err
 }

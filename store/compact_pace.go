@@ -5,6 +5,7 @@ package store
 import (
 	"context"
 	"io"
+	"math"
 	"time"
 
 	"nyala/internal/wait"
@@ -53,7 +54,7 @@ func (p *compactPacer) step(ctx context.Context) {
 	if worked < compactSlice {
 		return
 	}
-	wait.Sleep(ctx, pauseAfter(worked, p.tablet.smallFiles(), p.busy()))
+	wait.Sleep(ctx, pauseAfter(worked, math.Float64frombits(p.tablet.manager.debt.Load()), p.busy()))
 	p.since = time.Now()
 }
 
@@ -84,14 +85,13 @@ func (r pacedReader) Read(b []byte) (int, error) {
 	return r.ReadCloser.Read(b)
 }
 
-// pauseAfter returns how long a compaction pauses, given the tablet's number of small DiskRowSets.
-// Above half of compactBehind, each further rowset shortens the pause, so that compaction gets the
-// time it needs to keep up.
-func pauseAfter(worked time.Duration, small int, busy bool) time.Duration {
-	full := normalPause * worked
+// pauseAfter returns how long a compaction pauses. Its share of a core grows evenly with the node's
+// debt, so that it gets the time that it needs to keep up.
+func pauseAfter(worked time.Duration, debt float64, busy bool) time.Duration {
+	share := 1.0 / (1 + normalPause)
 	if busy {
-		full = busyPause * worked
+		share = 1.0 / (1 + busyPause)
 	}
-	const half = compactBehind / 2
-	return min(full, pauseLimit) * time.Duration(min(max(compactBehind-small, 0), half)) / half
+	share += (1 - share) * min(max(debt, 0), 1)
+	return min(time.Duration(math.Round(float64(worked)*(1/share-1))), pauseLimit)
 }

@@ -1,7 +1,7 @@
 package store
 
 import (
-	"slices"
+	"math"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -9,7 +9,9 @@ import (
 
 func TestCompactionPacing(t *testing.T) {
 	const ms = time.Millisecond
-	tablet, _ := evictTablet(t, 1, 100)
+	tablet := benchTablet(t, eventSchema())
+	tablet.manager.cancel()
+	<-tablet.manager.done
 	synctest.Test(t, func(t *testing.T) {
 		pace := newCompactPacer(tablet)
 		step := func() { pace.step(t.Context()) }
@@ -38,12 +40,11 @@ func TestCompactionPacing(t *testing.T) {
 		pace.since = time.Now()
 		check("the backlog is over", 2*ms, 6*ms)
 
-		one := tablet.mu.disks
-		tablet.mu.disks = slices.Repeat(one, 48)
+		tablet.manager.debt.Store(math.Float64bits(0.2))
 		check("files pile up", 2*ms, 3*ms)
-		tablet.mu.disks = slices.Repeat(one, 3000)
+		tablet.manager.debt.Store(math.Float64bits(1))
 		check("it is behind", 2*ms, 0)
-		tablet.mu.disks = one
+		tablet.manager.debt.Store(0)
 
 		step = tablet.followerPace(t.Context())
 		tablet.mu.waiting = make([]waitingCommit, 2)

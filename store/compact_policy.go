@@ -1,86 +1,236 @@
 package store
 
-// The compaction policy: which DiskRowSets to compact and when, also to remove dropped columns, and
-// whether compaction keeps up.
+// The compaction policy: which DiskRowSets to compact next.
 
 import (
 	"cmp"
-	"fmt"
-	"math/bits"
+	"math"
 	"slices"
 	"time"
-
-	"nyala/store/schema"
 )
 
-// Without compaction, every flush would add a DiskRowSet, and the space of dead rows would never be
-// reclaimed. Compaction is size-tiered: fanIn rowsets of one level become one of the next. Each row
-// is rewritten once per level, so at most three times if a flush writes 1 MiB. From 128 MiB up,
-// only rowsets with overlapping keys are worth compacting, because a lookup must search all of
-// those.
-const (
-	fanIn        = 8
-	levels       = 3         // below 8, 64 and 512 MiB
-	overlapBytes = 128 << 20 // from this size, compact only for overlapping keys
-	compactedMax = 512 << 20 // from this size, compact only for dead rows
-	deadShare    = 0.35      // share of dead rows at which a rowset is rewritten on its own
-	finalAfter   = time.Hour // after this long without writes, the remaining small rowsets are combined
-)
-
-// candidate is what the policy needs to know about a DiskRowSet.
-type candidate struct {
-	*diskRowSet
-	bytes  int64
-	lo, hi int64 // range of the key column that best separates the rowsets; equal for all if there is none
+// policy selects compactions from the manifest alone, and keeps no state. There are three reasons to
+// compact:
+//
+//   - Many files cover one key. Those of similar density are merged, the sparsest first, as in
+//     Cassandra's unified compaction strategy. A file's density is its size divided by the width of
+//     its keys. Tiers by size would need ever larger files, and levels rewrite a row far more often.
+//   - A file has many rows that were dead at the horizon. It is rewritten alone.
+//   - There are many small files, as when keys arrive in order. Neighbours are combined.
+//
+// All sizes derive from fileBytes.
+type policy struct {
+	fileBytes int64
+	horizon   Timestamp
+	splits    bool // a compaction may have several outputs
 }
 
-// pickCompaction selects the next inputs: neighbouring rowsets of the lowest level that has enough
-// of them, or else one rowset with many dead rows. It returns nil if no compaction is worthwhile.
-// In a final tablet, all small rowsets are combined. Rows that were dead at the horizon are dropped
-// from the output.
-func pickCompaction(disks []*diskRowSet, horizon Timestamp, final bool) []*diskRowSet {
-	all := candidates(disks)
-	for level := range levels {
-		var same []*diskRowSet
-		var last candidate
-		for _, c := range all {
-			if c.level() != level || c.bytes >= compactedMax {
-				continue
-			}
-			if len(same) > 0 && c.bytes >= overlapBytes && !c.overlaps(last) {
-				same = same[:0]
-			}
-			last = c
-			same = append(same, c.diskRowSet)
-			if len(same) == fanIn {
-				if level == 0 {
-					return withoutLargest(same)
-				}
-				return same
-			}
+const (
+	heightDue = 8  // from this height, files of similar density are merged
+	heightMax = 14 // above this height, dissimilar ones are merged too
+
+	mergeAtLeast = 4
+	similar      = 2.5 // the greatest ratio of densities in a merge
+	inputsMax    = 16
+	fanIn        = 8 // small files that are combined; also the most weight in a compaction
+
+	// A file of weight 1 has fileBytes, or one row for each rowBytesMin of them. The memory of writing
+	// it grows with its rows.
+	rowBytesMin = 32
+	smallWeight = 0.25
+	finalWeight = 0.5 // lighter files are combined once the tablet is final
+	splitWeight = 4   // a heavier file, from an earlier release, is split before it is merged
+
+	deadShare  = 0.3       // share of reclaimable space at which a rowset is rewritten
+	finalAfter = time.Hour // a tablet is final after this long without writes
+)
+
+func (t *Tablet) policy(horizon Timestamp) policy {
+	o := &t.manager.options
+	return policy{fileBytes: o.FileBytes, horizon: horizon, splits: o.SplitCompactions()}
+}
+
+// weight returns the size of a rowset relative to a full output.
+func (p policy) weight(d *diskRowSet) float64 {
+	return float64(max(d.fileBytes(), rowBytesMin*int64(d.rows))) / float64(p.fileBytes)
+}
+
+// outputRows returns the number of rows in a full output of these inputs.
+func (p policy) outputRows(disks []*diskRowSet) uint32 {
+	weight := 0.0
+	for _, d := range disks {
+		weight += p.weight(d)
+	}
+	return uint32(min(math.Ceil(float64(rowsOf(disks))/min(weight, outputsMax)), rowsMax))
+}
+
+// pick selects the next inputs, for the reason with the most debt. It returns nil if no compaction is
+// worthwhile.
+func (p policy) pick(disks []*diskRowSet, of *shape) []*diskRowSet {
+	dead := p.pickDead(disks)
+	if dead != nil && (dead[0].allDeadBy(p.horizon) || of.deadDebt() >= of.debt()) {
+		return dead
+	}
+	live, others := splitByLiveRows(disks)
+	space := newKeySpace(live)
+	small := p.pickSmall(append(others, space.inOrder()...))
+	if small != nil && of.smallDebt() >= max(of.debt(), 0) {
+		return small
+	}
+	if overlapping := p.pickOverlapping(space); overlapping != nil {
+		return overlapping
+	}
+	if small != nil {
+		return small
+	}
+	return dead
+}
+
+// splitByLiveRows separates the rowsets that lookups search from those that they skip.
+func splitByLiveRows(disks []*diskRowSet) (live, dead []*diskRowSet) {
+	for _, d := range disks {
+		if d.hasLiveRows() {
+			live = append(live, d)
+		} else {
+			dead = append(dead, d)
 		}
 	}
-	if final {
-		var small []*diskRowSet
-		for _, c := range all {
-			if c.bytes < overlapBytes && len(small) < fanIn {
-				small = append(small, c.diskRowSet)
-			}
+	return live, dead
+}
+
+// pickOverlapping selects rowsets over one key.
+func (p policy) pickOverlapping(space *keySpace) []*diskRowSet {
+	var best, highest []*extent
+	for stack := range space.stacks {
+		if len(stack) < heightDue {
+			continue
 		}
-		if len(small) > 1 {
-			return small
+		stack = slices.SortedStableFunc(slices.Values(stack), func(a, b *extent) int { return cmp.Compare(a.density, b.density) })
+		if group := similarGroup(stack); group != nil && (best == nil || mergeCost(group) < mergeCost(best)) {
+			best = group
+		}
+		if len(stack) > len(highest) {
+			highest = stack
 		}
 	}
-	for _, c := range all {
-		if c.deadAt(horizon) {
-			return []*diskRowSet{c.diskRowSet}
+	if best == nil && len(highest) > heightMax {
+		best = closestGroup(highest)
+	}
+	var disks []*diskRowSet
+	weight := 0.0
+	for _, e := range best {
+		if p.weight(e.diskRowSet) > splitWeight && e.rows > 2*splitWeight {
+			if !p.splits {
+				return nil
+			}
+			return []*diskRowSet{e.diskRowSet}
+		}
+		weight += p.weight(e.diskRowSet)
+		if len(disks) < 2 || weight <= fanIn {
+			disks = append(disks, e.diskRowSet)
+		}
+	}
+	return disks
+}
+
+// similarGroup returns the sparsest extents of a sorted stack that are worth merging, or nil.
+func similarGroup(stack []*extent) []*extent {
+	for i := range stack {
+		end := i
+		for end < min(len(stack), i+inputsMax) && stack[end].density < similar*stack[i].density {
+			end++
+		}
+		if end-i >= mergeAtLeast {
+			return stack[i:end]
 		}
 	}
 	return nil
 }
 
+// closestGroup returns the extents of a sorted stack whose densities differ least.
+func closestGroup(stack []*extent) []*extent {
+	const n = mergeAtLeast - 1
+	spread := func(group []*extent) float64 { return group[n-1].density / group[0].density }
+	best := stack[:n]
+	for ; len(stack) >= n; stack = stack[1:] {
+		if spread(stack) < spread(best) {
+			best = stack[:n]
+		}
+	}
+	return best
+}
+
+// mergeCost returns the bytes that merging a group writes, relative to the overlap that it removes.
+// It is low for sparse files that cover the same keys.
+func mergeCost(group []*extent) float64 {
+	size, widths, from, to := 0.0, 0.0, math.Inf(1), 0.0
+	for _, e := range group {
+		size, widths = size+float64(e.fileBytes()), widths+e.to-e.from
+		from, to = min(from, e.from), max(to, e.to)
+	}
+	return size / (widths - (to - from))
+}
+
+// pickDead selects the rowsets whose rows were all dead at the horizon, or else the one whose rewrite
+// frees the greatest share of its space.
+func (p policy) pickDead(disks []*diskRowSet) (empty []*diskRowSet) {
+	var best []*diskRowSet
+	most := deadShare
+	for _, d := range disks {
+		if d.allDeadBy(p.horizon) {
+			empty = append(empty, d)
+		} else if share := d.reclaimableShare(p.horizon); share > most {
+			best, most = []*diskRowSet{d}, share
+		}
+	}
+	if empty != nil {
+		return empty
+	}
+	return best
+}
+
+// reclaimable estimates the disk space that a rewrite at this horizon frees.
+func (d *diskRowSet) reclaimable(horizon Timestamp) int64 { return d.bytesOfDead(d.deletedBy(horizon)) }
+
+func (d *diskRowSet) reclaimableShare(horizon Timestamp) float64 {
+	return float64(d.reclaimable(horizon)) / float64(d.fileBytes()+d.runBytes())
+}
+
+func (d *diskRowSet) worthRewriting(horizon Timestamp) bool {
+	return d.reclaimableShare(horizon) > deadShare
+}
+
+// pickSmall selects neighbours among sorted rowsets: tiny ones first, and then other small ones.
+func (p policy) pickSmall(sorted []*diskRowSet) []*diskRowSet {
+	if tiny := p.withWeight(sorted, 0, smallWeight/fanIn); len(tiny) >= fanIn {
+		return withoutLargest(tiny)
+	}
+	if small := p.withWeight(sorted, smallWeight/fanIn, smallWeight); len(small) >= fanIn {
+		return small
+	}
+	return nil
+}
+
+// pickFinal selects light rowsets, until only one remains.
+func (p policy) pickFinal(disks []*diskRowSet) []*diskRowSet {
+	if len(p.withWeight(disks, 0, finalWeight)) < 2 {
+		return nil
+	}
+	return p.withWeight(newKeySpace(disks).inOrder(), 0, finalWeight)
+}
+
+// withWeight returns the first inputsMax rowsets whose weights are in [from, to).
+func (p policy) withWeight(disks []*diskRowSet, from, to float64) (out []*diskRowSet) {
+	for _, d := range disks {
+		if w := p.weight(d); from <= w && w < to && len(out) < inputsMax {
+			out = append(out, d)
+		}
+	}
+	return out
+}
+
 // withoutLargest excludes each rowset that is larger than all smaller ones combined, but keeps at
-// least two. Sizes in the lowest level start at a few bytes. Without this rule, a slow stream would
+// least two. Tiny rowsets start at a few bytes. Without this rule, a slow stream would
 // rewrite its entire tablet every seven flushes, 50 times a day.
 func withoutLargest(disks []*diskRowSet) []*diskRowSet {
 	bySize := slices.SortedStableFunc(slices.Values(disks), func(a, b *diskRowSet) int { return cmp.Compare(a.fileBytes(), b.fileBytes()) })
@@ -92,152 +242,4 @@ func withoutLargest(disks []*diskRowSet) []*diskRowSet {
 		sum += d.fileBytes()
 	}
 	return slices.DeleteFunc(disks, func(d *diskRowSet) bool { return d.fileBytes() > most })
-}
-
-// candidates returns the rowsets, sorted by the key column that best separates them.
-func candidates(disks []*diskRowSet) []candidate {
-	all := make([]candidate, len(disks))
-	for i, d := range disks {
-		all[i] = candidate{diskRowSet: d, bytes: d.fileBytes()}
-	}
-	if len(disks) == 0 {
-		return nil
-	}
-	best := 1.0
-	for k := range disks[0].ranges {
-		if share := sharedRange(disks, k); share < best {
-			best = share
-			for i, d := range disks {
-				all[i].lo, all[i].hi = d.ranges[k].lo, d.ranges[k].hi
-			}
-		}
-	}
-	slices.SortStableFunc(all, func(a, b candidate) int { return cmp.Or(cmp.Compare(a.lo, b.lo), cmp.Compare(a.id, b.id)) })
-	return all
-}
-
-// sharedRange returns the average fraction of a key column's range that one rowset covers. It is 1
-// if each covers all of it.
-func sharedRange(disks []*diskRowSet, column int) float64 {
-	lo, hi, sum := disks[0].ranges[column].lo, disks[0].ranges[column].hi, 0.0
-	for _, d := range disks {
-		r := d.ranges[column]
-		lo, hi, sum = min(lo, r.lo), max(hi, r.hi), sum+float64(r.hi)-float64(r.lo)
-	}
-	if hi == lo {
-		return 1
-	}
-	return sum / (float64(hi) - float64(lo)) / float64(len(disks))
-}
-
-func (c candidate) level() int { return (bits.Len64(uint64(c.bytes>>20)) - 1) / 3 }
-
-// overlaps reports whether at least half of the narrower rowset's range lies within the other's.
-func (c candidate) overlaps(o candidate) bool {
-	common := float64(min(c.hi, o.hi)) - float64(max(c.lo, o.lo))
-	return common >= min(float64(c.hi)-float64(c.lo), float64(o.hi)-float64(o.lo))/2
-}
-
-// deadAt reports whether enough rows were dead at the horizon to justify rewriting the rowset.
-func (d *diskRowSet) deadAt(horizon Timestamp) bool {
-	enough := int64(deadShare*float64(d.rows)) + 1
-	return d.deletions.count.Load() >= enough && d.deletedBy(horizon) >= enough
-}
-
-// deletedBy counts the rows that were dead at the horizon.
-func (d *diskRowSet) deletedBy(horizon Timestamp) (n int64) {
-	d.deletions.each(uint32(d.rows), horizon, func(uint32, Timestamp) { n++ })
-	return n
-}
-
-// Purged returns the schema version of the last drop of a column if no DiskRowSet has a dropped
-// column, and otherwise 0.
-func (t *Tablet) Purged() uint32 {
-	s := t.stateNow()
-	if pickDropped(s.disks, s.schema) != nil {
-		return 0
-	}
-	return s.schema.LastDrop()
-}
-
-// durableSchema returns the schema whose dropped columns a compaction may remove. A later drop must
-// wait, because a partial row that is replayed after a restart may still read the column.
-func (s *state) durableSchema() *schema.Schema {
-	if s.schema.LastDrop() <= s.saved.schema {
-		return s.schema
-	}
-	return s.schema.At(s.saved.schema)
-}
-
-// durableBloomChange returns the version whose Bloom filters a compaction writes, or 0.
-func (s *state) durableBloomChange() uint32 { return s.schema.At(s.saved.schema).LastBloomChange() }
-
-// pickOlder selects one rowset that was written before a schema version, or returns nil.
-func pickOlder(disks []*diskRowSet, version uint32) []*diskRowSet {
-	for _, d := range disks {
-		if d.Schema().Version < version {
-			return []*diskRowSet{d}
-		}
-	}
-	return nil
-}
-
-// pickDropped selects one rowset that has a column or a field which s has dropped, or returns nil.
-func pickDropped(disks []*diskRowSet, s *schema.Schema) []*diskRowSet {
-	for c := range s.AllDropped() {
-		for _, d := range disks {
-			if d.Schema().Version < c.Until && d.Schema().ByID(c.ID) != nil {
-				return []*diskRowSet{d}
-			}
-		}
-	}
-	return nil
-}
-
-// Compaction is behind if a tablet has more than compactBehind small DiskRowSets older than
-// behindAfter. When nothing is due, at most 21 remain: seven per level.
-const compactBehind, behindAfter = 64, 10 * time.Minute
-
-// smallFiles counts the DiskRowSets that qualify for compaction by size alone.
-func (t *Tablet) smallFiles() (n int) {
-	for _, d := range t.diskRowSets() {
-		if d.fileBytes() < overlapBytes {
-			n++
-		}
-	}
-	return n
-}
-
-// behind returns the reason why compaction is behind, or "" if it is not.
-func (t *Tablet) behind(s *state) string {
-	small, before := 0, t.manager.options.Now().Add(-behindAfter).UnixMicro()
-	for _, d := range s.disks {
-		if _, inserted := d.Births(); inserted < before && d.fileBytes() < overlapBytes {
-			small++
-		}
-	}
-	if small <= compactBehind || !t.manager.options.Merges() {
-		return ""
-	}
-	why := "rows arrive faster than this node can compact them"
-	if failed := t.compactFault.Load(); failed != nil {
-		why = (*failed).Error()
-	} else if !t.hasCapacityFor(pickCompaction(s.disks, s.saved.horizon, false)) {
-		why = "not enough disk space for new files next to the old ones, or not enough memory to compact"
-	}
-	return fmt.Sprintf("%d small files are older than %d minutes: %s", small, int(behindAfter.Minutes()), why)
-}
-
-// setCompactFault records the error of the tablet's last compaction, or nil if it succeeded.
-func (t *Tablet) setCompactFault(err error) {
-	if err == nil {
-		t.compactFault.Store(nil)
-	} else {
-		t.compactFault.Store(&err)
-	}
-}
-
-// deadBytes estimates the file space that the DiskRowSet's dead rows occupy.
-func (d *diskRowSet) deadBytes() int64 {
-	return int64(float64(d.fileBytes()) * float64(d.deletions.count.Load()) / float64(max(d.rows, 1)))
 }

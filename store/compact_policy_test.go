@@ -1,170 +1,178 @@
 package store
 
 import (
+	"errors"
 	"fmt"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"nyala/store/batch"
+	"nyala/store/rowset"
+	"nyala/store/schema"
 	"nyala/store/vfs"
 )
 
-// tabletHistory simulates a tablet with flushes of one size, which are compacted as soon as they
-// are due.
+// tabletHistory simulates a tablet without files, whose compactions run as soon as they are due.
 type tabletHistory struct {
-	flushMiB int
-	flushes  int
-	keysMiB  int // total size with one row per key; 0 means that all keys are new and increase with time
-	smaller  int // scales all file sizes by 1/2^smaller
-
-	rng     *rand.Rand
-	disks   []*diskRowSet
-	next    uint64
-	written int64 // MiB written by compactions
-	files   int   // maximum
-	height  int
+	rowBytes int64
+	disks    []*diskRowSet
+	keys     map[*diskRowSet][]int64
+	live     map[int64]storedRow
+	written  int // rows, by compactions
+	largest  int64
 }
 
-const rowsPerMiB = 64 // enough rows to compute shares of dead rows
+var testPolicy = policy{fileBytes: 64 << 20, horizon: 2, splits: true}
 
-func (l *tabletHistory) add(mib int, lo, hi int64) {
-	l.next++
-	l.disks = append(l.disks, &diskRowSet{
-		added:  added{id: l.next, rows: uint64(mib * rowsPerMiB), parquet: file{size: int64(mib) << (20 - l.smaller)}},
-		ranges: keyRanges{{lo: lo, hi: hi}},
-	})
+func newTabletHistory(rowBytes int64) *tabletHistory {
+	return &tabletHistory{rowBytes: rowBytes, keys: map[*diskRowSet][]int64{}, live: map[int64]storedRow{}}
 }
 
-func (l *tabletHistory) run() {
-	l.rng = rand.New(rand.NewPCG(1, 2))
-	for i := range l.flushes {
-		lo, hi := int64(i)*1000, int64(i)*1000+1500 // some rows come late
-		if l.keysMiB > 0 {
-			lo, hi = 0, 1_000_000
-			for range l.flushMiB * rowsPerMiB { // each overwritten key deletes a row
-				if at := l.rng.IntN(l.keysMiB * rowsPerMiB); at < l.living() {
-					l.deleteRow(at)
-				}
-			}
+// add adds a file, whose rows replace those with the same keys. The lower half of a key is a column.
+func (l *tabletHistory) add(keys []int64) {
+	slices.Sort(keys)
+	d := &diskRowSet{rowSetFiles: &rowSetFiles{ranges: keyRanges{{lo: math.MaxInt64}}}}
+	d.manifestRowSet = newManifestRowSet(added{rows: uint64(len(keys)), parquet: file{size: int64(len(keys)) * l.rowBytes}})
+	d.summary = &rowset.Summary{Least: schema.AppendKeyInt(nil, keys[0], 8), Greatest: schema.AppendKeyInt(nil, keys[len(keys)-1], 8)}
+	for row, k := range keys {
+		if old, ok := l.live[k]; ok && l.keys[old.disk] != nil {
+			old.disk.recent.set(old.row, 1)
 		}
-		l.add(l.flushMiB, lo, hi)
-		for {
-			picked := pickCompaction(l.disks, 2, false)
-			if picked == nil {
-				break
-			}
-			l.compact(picked)
-		}
-		l.files = max(l.files, len(l.disks))
-		l.height = max(l.height, l.overlap())
+		l.live[k] = storedRow{disk: d, row: uint32(row)}
+		d.ranges[0].lo, d.ranges[0].hi = min(d.ranges[0].lo, k&math.MaxUint32), max(d.ranges[0].hi, k&math.MaxUint32)
 	}
-}
-
-func (l *tabletHistory) living() (n int) {
-	for _, d := range l.disks {
-		n += int(d.rows) - int(d.deletions.count.Load())
-	}
-	return n
-}
-
-// deleteRow deletes the live row with number at.
-func (l *tabletHistory) deleteRow(at int) {
-	for _, d := range l.disks {
-		n := int(d.rows) - int(d.deletions.count.Load())
-		if at >= n {
-			at -= n
-			continue
-		}
-		for row := uint32(l.rng.IntN(int(d.rows))); ; row = (row + 1) % uint32(d.rows) {
-			if d.deletions.set(row, 1) {
-				return
-			}
-		}
-	}
+	l.disks, l.keys[d] = append(l.disks, d), keys
 }
 
 func (l *tabletHistory) compact(picked []*diskRowSet) {
-	rows, lo, hi := 0, picked[0].ranges[0].lo, picked[0].ranges[0].hi
+	var keys []int64
 	for _, d := range picked {
-		rows += int(d.rows) - int(d.deletions.count.Load())
-		lo, hi = min(lo, d.ranges[0].lo), max(hi, d.ranges[0].hi)
-	}
-	l.disks = slices.DeleteFunc(l.disks, func(d *diskRowSet) bool { return slices.Contains(picked, d) })
-	if mib := rows / rowsPerMiB; mib > 0 {
-		l.add(mib, lo, hi)
-		l.written += int64(mib)
-	}
-}
-
-// overlap returns the maximum number of rowsets whose ranges contain the same key.
-func (l *tabletHistory) overlap() (most int) {
-	for _, d := range l.disks {
-		n := 0
-		for _, o := range l.disks {
-			if o.ranges[0].lo <= d.ranges[0].lo && d.ranges[0].lo < o.ranges[0].hi {
-				n++
+		for row, k := range l.keys[d] {
+			if !d.recent.has(uint32(row)) {
+				keys = append(keys, k)
 			}
 		}
-		most = max(most, n)
+		delete(l.keys, d)
 	}
-	return most
+	slices.Sort(keys)
+	l.disks = slices.DeleteFunc(l.disks, func(d *diskRowSet) bool { return slices.Contains(picked, d) })
+	l.written, l.largest = l.written+len(keys), max(l.largest, filesOf(picked).Bytes)
+	rows := int(testPolicy.outputRows(picked))
+	for i, n := 0, (len(keys)+rows-1)/rows; i < n; i++ {
+		l.add(keys[i*len(keys)/n : (i+1)*len(keys)/n])
+	}
 }
 
-// TestCompactionPolicy pins a tablet's file count, height and write amplification.
+// settle runs the due compactions, and returns the height after them.
+func (l *tabletHistory) settle() int {
+	for {
+		sh := testPolicy.shapeOf(l.disks)
+		picked := testPolicy.pick(l.disks, sh)
+		if picked == nil {
+			return sh.height
+		}
+		l.compact(picked)
+	}
+}
+
+// TestCompactionPolicy pins a tablet's file count, height, write amplification and space.
 func TestCompactionPolicy(t *testing.T) {
+	const flushRows = 32
+	var rng *rand.Rand
+	random := func(int64) int64 { return rng.Int64() }
+	timed := func(flush int64) int64 { return flush*100_000 + rng.Int64N(150_000) } // some rows come late
+	tenants := func(flush int64) int64 { return rng.Int64N(1000)<<32 + timed(flush) }
+	among := func(keys int64) func(int64) int64 { return func(int64) int64 { return rng.Int64N(keys) } }
 	for name, c := range map[string]struct {
-		history       tabletHistory
-		files, height int
-		again         float64
-		space         float64 // MiB at the end
+		key               func(flush int64) int64
+		flushKiB, flushes int64
+		files, height     int
+		rewrites          float64
 	}{
-		"times, a large flush":     {tabletHistory{flushMiB: 30, flushes: 700}, 100, 2, 1.1, 21_000},
-		"times, a trickle":         {tabletHistory{flushMiB: 1, flushes: 4000}, 30, 2, 3, 4000},
-		"times, a day of 8 KiB":    {tabletHistory{flushMiB: 1, flushes: 720, smaller: 7}, 10, 2, 5, 720},
-		"few rows, 20 times":       {tabletHistory{flushMiB: 3, flushes: 720, keysMiB: 108, smaller: 9}, 10, 10, 4, 172},
-		"random keys, 2.5 GiB":     {tabletHistory{flushMiB: 30, flushes: 1500, keysMiB: 2500}, 25, 25, 4, 4200},
-		"one day's rows, 20 times": {tabletHistory{flushMiB: 10, flushes: 2000, keysMiB: 1000}, 25, 25, 4, 1700},
+		"times, large flushes":  {timed, 30 << 10, 200, 200, 2, 0},
+		"times, medium flushes": {timed, 4 << 10, 500, 70, 2, 1},
+		"times, a trickle":      {timed, 1 << 10, 2000, 50, 2, 2},
+		"times, a day of 8 KiB": {timed, 8, 720, 10, 2, 5},
+		"tenants and times":     {tenants, 4 << 10, 500, 70, 2, 1},
+		"random keys, 4 GiB":    {random, 4 << 10, 1000, 90, heightMax, 5},
+		"few rows, 20 times":    {among(36 * flushRows), 6, 720, 10, 10, 4},
+		"1 GiB, 10 times":       {among(100 * flushRows), 10 << 10, 1000, 50, heightMax, 5.5},
 	} {
-		l := c.history
-		l.run()
-		space := int64(0)
-		for _, d := range l.disks {
-			space += d.parquet.size >> (20 - l.smaller)
+		rng = rand.New(rand.NewPCG(1, 2))
+		l, files, height := newTabletHistory(c.flushKiB<<10/flushRows), 0, 0
+		for flush := range c.flushes {
+			keys := make([]int64, flushRows)
+			for i := range keys {
+				keys[i] = c.key(flush)
+			}
+			slices.Sort(keys)
+			l.add(slices.Compact(keys))
+			height = max(height, l.settle())
+			files = max(files, len(l.disks))
 		}
-		again := float64(l.written) / float64(l.flushMiB*l.flushes)
-		got := fmt.Sprintf("%d files, height %d, written again %.1f times, %d MiB", l.files, l.height, again, space)
+		rewrites, space := float64(l.written)/float64(flushRows*c.flushes), float64(rowsOf(l.disks))/float64(len(l.live))
+		got := fmt.Sprintf("%d files, height %d, %.1f rewrites, %.2f times the space, %d MiB at once", files, height, rewrites, space,
+			l.largest>>20)
 		t.Log(name, got)
-		if l.files > c.files || l.height > c.height || again > c.again || float64(space) > c.space {
-			t.Errorf("%s: got %s, want at most %d, %d, %.1f, %.0f", name, got, c.files, c.height, c.again, c.space)
+		if files > c.files || height > c.height || rewrites > c.rewrites || space > 1.45 || l.largest > 512<<20 {
+			t.Errorf("%s: got %s, want at most %d, %d, %.1f, 1.45, 512", name, got, c.files, c.height, c.rewrites)
 		}
 	}
 }
 
-// A tablet reports that compaction is behind, and why, as soon as it has too many old small files.
+// addRandom adds a file with random keys.
+func (l *tabletHistory) addRandom(rows int) {
+	rng, keys := rand.New(rand.NewPCG(1, uint64(len(l.live)))), make([]int64, rows)
+	for i := range keys {
+		keys[i] = rng.Int64()
+	}
+	l.add(keys)
+}
+
+func TestLargeFilesAreSplitBeforeTheyAreMerged(t *testing.T) {
+	l := newTabletHistory(1 << 20)
+	for range 24 {
+		l.addRandom(600)
+	}
+	if height := l.settle(); height > heightMax || l.largest > 600<<20 {
+		t.Errorf("got a height of %d, after a compaction of %d MiB", height, l.largest>>20)
+	}
+}
+
+// Growing debt slows writes, and the status says so. It does not if that cannot help.
 func TestCompactionBehind(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := newSingle(t, fsys)
-	want := func(when, text string) {
+	m := s.manager
+	m.cancel()
+	<-m.done
+	m.mu.tablets[s.spec.ID] = s.Tablet
+	want := func(when, text string, slowed bool) {
 		t.Helper()
+		m.options.IsLeader = func(ID) bool { return true }
+		m.reviewDebt()
+		m.options.IsLeader = nil
 		if got := s.Status().Behind; text == "" && got != "" || !strings.Contains(got, text) {
 			t.Errorf("%s: got %q, want %q", when, got, text)
 		}
+		if got := s.Delay(pairs(batch.Upsert, 1, 1)); (got > 0) != slowed || s.Delay(AdvanceEntry(1)) != 0 {
+			t.Errorf("%s: a write is delayed by %s", when, got)
+		}
 	}
-	now := time.Now()
-	s.manager.options.Now = func() time.Time { return now }
-	for k := range int64(compactBehind + 1) {
-		want("with few files", "")
-		s.apply(pairs(batch.Upsert, k, k), now.UnixMicro())
+	for k := range int64(17) {
+		want("with few files", "", false)
+		s.apply(pairs(batch.Upsert, k, k, 100+k, k), 0)
 		s.flush(0)
 	}
-	want("with young files", "")
-	now = now.Add(behindAfter + time.Second)
-	want("later", "65 small files are older than 10 minutes: rows arrive faster")
+	want("with many", "17 files cover one key, 17 are small, and dead rows take 0 MiB: rows arrive faster", true)
 	fsys.SetTotal(1)
-	want("on a full disk", "not enough disk space")
-	s.manager.options.Merges = func() bool { return false } // the status already names the outdated node
-	want("while a node cannot merge", "")
+	want("on a full disk", "not enough disk space", false)
+	fsys.SetTotal(1 << 40)
+	s.setCompactFault(errors.New("broken disk"))
+	want("after an error", "broken disk", false)
+	m.options.Merges = func() bool { return false } // the status already names the outdated node
+	want("while a node cannot compact", "", false)
 }

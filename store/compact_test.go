@@ -102,10 +102,10 @@ func TestCompactionDropsDeadRowSet(t *testing.T) {
 	s.flush(0)
 	s.apply(pairs(batch.Delete, 1, 0, 2, 0), 200)
 	s.flush(300)
-	if due := s.dueCompaction(); len(due) != 1 {
+	if due := s.dueCompaction(&s.mu.state); len(due) != 1 {
 		t.Fatalf("due: %v", due)
 	}
-	c, err := s.compact(t.Context(), s.dueCompaction(), &compactor{})
+	c, err := s.compact(t.Context(), s.dueCompaction(&s.mu.state), &compactor{})
 	if err != nil || len(c.added) != 0 {
 		t.Fatalf("got %v %v", c, err)
 	}
@@ -147,7 +147,7 @@ func TestDeletionsDuringCompaction(t *testing.T) {
 		t.Fatalf("%d rowsets", len(s.mu.disks))
 	}
 	s.want(0, "1=1 2=2 3=3 10=0 12=2 ")
-	if n := s.mu.disks[0].deletions.count.Load(); n != 3 {
+	if n := s.mu.disks[0].deadRows(); n != 3 {
 		t.Errorf("%d rows of the new rowset are dead, want 3", n)
 	}
 }
@@ -181,50 +181,6 @@ func TestCompactIsRebuiltLocally(t *testing.T) {
 			t.Errorf("replicas differ:\n%+v\n%+v", x, y)
 		}
 	})
-}
-
-// Removed rowsets are no longer searched. The others are listed again once half of a table's
-// rowsets are removed.
-func TestDirectoryAfterCompaction(t *testing.T) {
-	s := newSingle(t, vfs.NewMem())
-	s.manager.listAtLeast, s.manager.listAlways = 1, true
-	for k := range int64(8) {
-		s.apply(pairs(batch.Upsert, k, k), 0)
-		s.flush(0)
-	}
-	list := func() {
-		t.Helper()
-		for i := 0; i < 20; i++ {
-			if err := s.work(); err != nil {
-				t.Fatal(err)
-			}
-		}
-		for _, d := range s.mu.disks {
-			if !d.listed {
-				t.Fatalf("rowset %d is not listed", d.id)
-			}
-		}
-	}
-	list()
-	c, err := s.compact(t.Context(), s.mu.disks[:5], &compactor{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	s.apply(c.entry(), 0)
-	if err := s.work(); err != nil {
-		t.Fatal(err)
-	}
-	if s.mu.directory != nil {
-		t.Errorf("a directory of %d keys is left, of 3 rowsets", s.mu.directory.keys())
-	}
-	list()
-	if n := s.mu.directory.keys(); n != 8 {
-		t.Errorf("%d keys are listed, want 8", n)
-	}
-	for k := range int64(8) {
-		s.apply(pairs(batch.Insert, k, 100), 0)
-	}
-	s.want(0, "0=0 1=1 2=2 3=3 4=4 5=5 6=6 7=7 ")
 }
 
 // A lagging replica does not wait for files that the others have already compacted.
@@ -272,7 +228,7 @@ func TestCopyDoesNotWaitForCompactedFiles(t *testing.T) {
 	})
 }
 
-// Nothing is compacted while memory or disk space is short.
+// A compaction waits for disk space, but never for memory.
 func TestCompactionWaitsForCapacity(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := newSingle(t, fsys)
@@ -282,38 +238,19 @@ func TestCompactionWaitsForCapacity(t *testing.T) {
 	}
 	due := func(want int, when string) {
 		t.Helper()
-		if got := len(s.dueCompaction()); got != want {
+		if got := len(s.dueCompaction(&s.mu.state)); got != want {
 			t.Errorf("%s: %d rowsets are due, want %d", when, got, want)
 		}
 	}
 	due(fanIn, "with capacity")
 	most := s.manager.budget.Limit()
 	s.manager.budget.Lend(most)
-	due(0, "while reads take all memory")
+	due(fanIn, "while reads take all memory")
 	s.manager.budget.Lend(-most)
+	s.manager.budget.add(usage{rows: most})
+	due(fanIn, "while rows take all memory")
 	fsys.SetTotal(1)
 	due(0, "on a full disk")
 	fsys.SetTotal(1 << 40)
 	due(fanIn, "with capacity again")
-}
-
-// New rows fill the memory for the duration of a backlog. A compaction yields to them only until
-// its tablet has many files.
-func TestCompactInBacklog(t *testing.T) {
-	s := newSingle(t, vfs.NewMem())
-	budget := s.manager.budget
-	for k := range int64(compactBehind + 1) {
-		s.apply(pairs(batch.Upsert, k, k), 0)
-		s.flush(0)
-		budget.add(usage{rows: budget.limit})
-		if due := len(s.dueCompaction()) > 0; due != (k == compactBehind) {
-			t.Errorf("%d files: got due %t", k+1, due)
-		}
-		budget.add(usage{rows: -budget.limit})
-	}
-	budget.Lend(budget.limit)
-	defer budget.Lend(-budget.limit)
-	if len(s.dueCompaction()) > 0 {
-		t.Error("a merge is due, and no flush can free memory for it")
-	}
 }

@@ -8,7 +8,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path"
+	"slices"
 	"strings"
 
 	"nyala/store/rowset"
@@ -111,27 +113,52 @@ func (t *Tablet) Prepare(ctx context.Context, body []byte, fetch Fetcher) (err e
 	if err != nil {
 		return err
 	}
-	for _, r := range m.rowsets {
-		for i, name := range r.names() {
-			want := r.added.files()[i]
-			t.lockDisk()
-			have := t.prepared[name] == want || t.durableFiles()[name] == want
-			t.unlockDisk()
-			if have {
-				continue
-			}
-			temp := preparedName(name, want)
-			if err := t.manager.refill(ctx, t.spec.ID, fetch, name, want, path.Join(t.dir, temp)); err != nil {
-				return err
-			}
-			t.manager.reached(FileFetched)
-			t.lockDisk()
-			t.prepared[name] = want
-			t.unlockDisk()
+	files := m.files()
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if err := t.prepareFile(ctx, name, files[name], fetch); err != nil {
+			return err
 		}
 	}
 	t.manager.reached(Prepared)
 	return nil
+}
+
+// prepareFile fetches a file, unless this replica has it.
+func (t *Tablet) prepareFile(ctx context.Context, name string, want file, fetch Fetcher) error {
+	temp := preparedName(name, want)
+	t.lockDisk()
+	have := t.prepared[temp] || t.hasIntact(name, want)
+	t.files.use(temp)
+	t.unlockDisk()
+	defer t.files.release(temp)
+	if have {
+		return nil
+	}
+	if err := t.manager.refill(ctx, t.spec.ID, fetch, name, want, path.Join(t.dir, temp)); err != nil {
+		return err
+	}
+	t.manager.reached(FileFetched)
+	t.lockDisk()
+	defer t.unlockDisk()
+	if !t.prepared[temp] && t.closing.Err() == nil {
+		t.prepared[temp] = true
+		t.files.use(temp)
+	}
+	return nil
+}
+
+// hasIntact reports whether the durable manifest lists a file, and no damage is known.
+func (t *Tablet) hasIntact(name string, want file) bool {
+	s := t.stateNow()
+	return s.files[name] == want && !s.isDamaged(name)
+}
+
+// discardPreparedLocked releases the files that Prepare has fetched. The caller holds disk.
+func (t *Tablet) discardPreparedLocked() {
+	for temp := range t.prepared {
+		t.files.release(temp)
+	}
+	clear(t.prepared)
 }
 
 // preparedName includes the content hash, so that the files of two manifests never collide.
@@ -145,17 +172,11 @@ func (t *Tablet) parseOwn(body []byte) (*manifest, error) {
 	return m, err
 }
 
-// durableFiles returns the files that the durable manifest lists.
+// durableFiles returns the files that the durable manifest lists. The caller must not modify them.
 func (t *Tablet) durableFiles() map[string]file {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
-	out := map[string]file{}
-	for _, d := range t.mu.disks {
-		for i, name := range d.added.names() {
-			out[name] = d.added.files()[i]
-		}
-	}
-	return out
+	return t.mu.files
 }
 
 // Restore durably installs another replica's manifest as the tablet's state. It needs the files
@@ -177,21 +198,19 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 		return fmt.Errorf("store: tablet %d: restore: got a manifest of index %d, want at least this replica's index %d",
 			t.spec.ID, m.durable.Index, now)
 	}
-	t.manager.replaced.forget(t.spec.ID)
-	have, need := t.durableFiles(), m.files()
-	for name, want := range need {
-		if have[name] == want {
+	for name, want := range m.files() {
+		if t.hasIntact(name, want) {
 			continue
 		}
-		if t.prepared[name] != want {
+		temp := preparedName(name, want)
+		if !t.prepared[temp] {
 			return fmt.Errorf("store: tablet %d: restore: %s is missing: Prepare must fetch it first", t.spec.ID, name)
 		}
-		t.manager.obsolete.keep(path.Join(t.dir, name))
-		if err := t.fs.Rename(path.Join(t.dir, preparedName(name, want)), path.Join(t.dir, name)); err != nil {
+		if err := t.fs.Rename(path.Join(t.dir, temp), path.Join(t.dir, name)); err != nil {
 			return fmt.Errorf("store: restore: %w", err)
 		}
-		have[name] = want
-		delete(t.prepared, name)
+		delete(t.prepared, temp)
+		t.files.release(temp)
 	}
 	t.manager.reached(RestoreRenamed)
 	if err := t.fs.SyncDir(t.dir); err != nil {
@@ -201,22 +220,21 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 	if err != nil {
 		return err
 	}
-	if err := t.manifest.install(m, body); err != nil {
+	err = t.manifest.install(m, body)
+	t.files.list(fresh.files, err)
+	if err != nil {
 		releaseAll(fresh.disks)
 		return err
 	}
-	t.replace(fresh, need)
+	t.replace(fresh)
 	t.manager.reached(Restored)
 	return nil
 }
 
 // replace swaps the entire state. Files that the new state does not need are deleted once no scan
 // uses them.
-func (t *Tablet) replace(fresh *state, need map[string]file) {
-	for name, f := range t.prepared { // left from a manifest that was never installed
-		t.remove(preparedName(name, f))
-	}
-	clear(t.prepared)
+func (t *Tablet) replace(fresh *state) {
+	t.discardPreparedLocked() // left from a manifest that was never installed
 	t.lockTurn()
 	t.mu.Lock() // also for the read, because errors are recorded without holding turn
 	old := t.mu.state
@@ -227,29 +245,22 @@ func (t *Tablet) replace(fresh *state, need map[string]file) {
 	change := fresh.usage().minus(old.usage()) // before Apply can modify the new state
 	t.unlockTurn()
 	t.manager.budget.add(change)
-	for _, d := range old.disks {
-		if _, kept := need[parquetName(d.id)]; kept {
-			d.release()
-		} else {
-			t.removeWhenUnused(d)
-		}
-	}
+	releaseAll(old.disks)
+	t.files.dirty.Store(true) // cancelled flushes leave temporary files
 	t.log.Info("tablet restored", "index", fresh.durable.Index, "rowsets", len(fresh.disks))
 	t.cancelProposal()
 	t.wake()
 }
 
-// remove deletes a file that no manifest lists. If that fails, the next open deletes it.
-func (t *Tablet) remove(name string) {
-	if err := t.fs.Remove(path.Join(t.dir, name)); err != nil {
-		t.log.Warn("file not removed", "file", name, "error", err)
-	}
-}
-
-// OpenFile opens a file of the durable manifest at offset off, for another replica.
+// OpenFile opens a file at offset off, for another replica. The durable manifest or one that is
+// being copied must list it.
 func (t *Tablet) OpenFile(name string, off int64) (io.ReadCloser, error) {
-	f, ok := t.durableFiles()[name]
-	if id := idOf(name); !ok && id != 0 && id <= t.Durable().Index {
+	s := t.stateNow()
+	f, ok := t.files.renewCopy(name)
+	if !ok {
+		f, ok = s.files[name]
+	}
+	if id := idOf(name); !ok && id != 0 && id <= max(s.durable.Index, s.committed) && s.files != nil {
 		return nil, fmt.Errorf("store: tablet %d: file %s %s", t.spec.ID, name, compactedText)
 	}
 	if !ok {
@@ -258,7 +269,11 @@ func (t *Tablet) OpenFile(name string, off int64) (io.ReadCloser, error) {
 	if off < 0 || off > f.size {
 		return nil, fmt.Errorf("store: tablet %d: file %s: got offset %d, want at most its size, %d", t.spec.ID, name, off, f.size)
 	}
-	return openFrom(t.fs, path.Join(t.dir, name), off, f.size)
+	in, err := openFrom(t.fs, path.Join(t.dir, name), off, f.size)
+	if err != nil {
+		return nil, err
+	}
+	return pacedReader{in, func() { t.files.renewCopy(name) }}, nil
 }
 
 // compactedText is part of the error for a file that a compaction has replaced. Other nodes match
@@ -267,7 +282,7 @@ const compactedText = "was compacted into another one"
 
 func isCompacted(err error) bool { return strings.Contains(err.Error(), compactedText) }
 
-// idOf returns the id of the rowset that a file belongs to, or 0 for any other file.
+// idOf returns the log index after which a file is named, or 0 for any other file.
 func idOf(name string) (id uint64) {
 	fmt.Sscanf(name, "%d.", &id)
 	return id

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"path"
 	"slices"
 	"sync"
@@ -52,48 +53,95 @@ const (
 
 // damagedFile is a damaged file of an open tablet. Reads use another replica until it is recopied.
 type damagedFile struct {
-	disk    *diskRowSet
-	file    int // 0 Parquet, 1 keys
+	name    string
+	gone    bool // the other replicas have replaced it; owned by the tablet's goroutine
 	cause   error
 	retryAt time.Time // time of the next attempt to copy it
 }
 
-// guard makes scans and lookups of d fall back to another replica for the damaged parts of a file.
-func (t *Tablet) guard(d *diskRowSet) {
+// otherCopy returns the fallback for the damaged parts of a file, which reads another replica's.
+func (t *Tablet) otherCopy(name string) rowset.OtherCopy {
 	if t.manager.options.Fetch == nil {
-		return
+		return nil
 	}
-	other := func(file int) rowset.OtherCopy {
-		return func(b []byte, off int64, cause error) error {
-			if !vfs.OutOfFiles(cause) {
-				t.noteDamage(d, file, cause)
-			}
-			ctx, cancel := context.WithTimeout(context.Background(), otherCopyTimeout)
-			defer cancel()
-			f, err := t.manager.options.Fetch(ctx, t.spec.ID, d.names()[file], off)
-			if err != nil {
-				return err
-			}
-			_, err = io.ReadFull(f, b)
-			return errors.Join(err, f.Close())
+	return func(b []byte, off int64, cause error) error {
+		if !vfs.OutOfFiles(cause) {
+			t.noteDamage(name, cause)
 		}
+		ctx, cancel := context.WithTimeout(context.Background(), otherCopyTimeout)
+		defer cancel()
+		f, err := t.manager.options.Fetch(ctx, t.spec.ID, name, off)
+		if err != nil {
+			return err
+		}
+		_, err = io.ReadFull(f, b)
+		return errors.Join(err, f.Close())
 	}
-	d.RowSet.SetOtherCopies(other(0), other(1))
 }
 
-// noteDamage records that a file of d is damaged, and wakes the tablet's goroutine to recopy it.
-func (t *Tablet) noteDamage(d *diskRowSet, file int, cause error) {
+// noteDamage records that a file is damaged, and wakes the tablet's goroutine to recopy it.
+func (t *Tablet) noteDamage(name string, cause error) {
 	t.mu.Lock()
-	known := !slices.Contains(t.mu.disks, d) ||
-		slices.ContainsFunc(t.mu.damagedFiles, func(f *damagedFile) bool { return f.disk == d && f.file == file })
-	if !known {
-		t.mu.damagedFiles = append(t.mu.damagedFiles, &damagedFile{disk: d, file: file, cause: cause})
+	_, listed := t.mu.files[name]
+	isNew := listed && !t.mu.isDamaged(name)
+	if isNew {
+		t.mu.damagedFiles = append(t.mu.damagedFiles, &damagedFile{name: name, cause: cause})
 	}
 	t.mu.Unlock()
-	if !known {
-		t.log.Error("file is damaged, it will be copied from another replica", "file", path.Join(t.dir, d.names()[file]), "error", cause)
+	if isNew {
+		t.log.Error("file is damaged, it will be copied from another replica", "file", path.Join(t.dir, name), "error", cause)
 		t.wake()
 	}
+}
+
+func (s *state) isDamaged(name string) bool {
+	return slices.ContainsFunc(s.damagedFiles, func(f *damagedFile) bool { return f.name == name })
+}
+
+// failIfUnrepairable stops the tablet after the command at index has failed, if a damaged file can
+// no longer be copied. Repair then adopts another replica's manifest.
+func (t *Tablet) failIfUnrepairable(index uint64) {
+	t.lockTurn()
+	defer t.unlockTurn()
+	for _, f := range t.stateNow().damagedFiles {
+		if f.gone {
+			t.fail(Result{Index: index}, damaged(f.cause))
+			return
+		}
+	}
+}
+
+// suspect replaces the files that the next open verifies.
+func (d *directory) suspect(files []*damagedFile) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.mu.suspects = nil
+	for _, f := range files {
+		d.mu.suspects = append(d.mu.suspects, f.name)
+	}
+}
+
+// checkFiles checks that the files of a manifest exist with their sizes. It reads only those that have
+// stopped the tablet before. Other damage is found by reads and by the scrubber.
+func (t *Tablet) checkFiles(files map[string]file) error {
+	t.files.mu.Lock()
+	suspects := t.files.mu.suspects
+	t.files.mu.Unlock()
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		full, want := path.Join(t.dir, name), files[name]
+		switch size, err := t.fs.Stat(full); {
+		case err != nil:
+			return fmt.Errorf("store: %w", err)
+		case size != want.size:
+			return fmt.Errorf("store: %s: got its end at %d, want it at %d: %w", full, size, want.size, rowset.ErrCorrupt)
+		case slices.Contains(suspects, name):
+			if err := verifyFile(t.fs, full, want); err != nil {
+				return err
+			}
+		}
+	}
+	t.files.suspect(nil)
+	return nil
 }
 
 // repairOne copies one damaged file from another replica, if one is due.
@@ -109,40 +157,45 @@ func (t *Tablet) repairOne(ctx context.Context) (done bool) {
 	if f == nil {
 		return false
 	}
-	err := t.recopy(ctx, f.disk, f.file)
+	err := t.recopy(ctx, f.name)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if err != nil {
-		f.retryAt = now.Add(recopyDelay)
-		t.log.Warn("damaged file not copied yet", "file", f.disk.names()[f.file], "error", err, "again", recopyDelay)
+		f.retryAt, f.gone = now.Add(recopyDelay), isCompacted(err)
+		t.log.Warn("damaged file not copied yet", "file", f.name, "error", err, "again", recopyDelay)
 		return false
 	}
 	t.mu.damagedFiles = slices.DeleteFunc(slices.Clone(t.mu.damagedFiles), func(o *damagedFile) bool { return o == f })
-	f.disk.unreadable = false
-	t.log.Info("damaged file copied from another replica", "file", f.disk.names()[f.file])
+	t.log.Info("damaged file copied from another replica", "file", f.name)
 	return true
 }
 
-// recopy replaces a file of d with another replica's copy, verified against the manifest.
-func (t *Tablet) recopy(ctx context.Context, d *diskRowSet, file int) error {
+// recopy replaces a file with another replica's copy, verified against the manifest.
+func (t *Tablet) recopy(ctx context.Context, name string) error {
+	want, listed := t.durableFiles()[name]
+	if !listed {
+		return nil
+	}
 	if t.manager.options.Fetch == nil {
-		return fmt.Errorf("store: tablet %d: file %s is damaged, and there is no other replica to copy it from", t.spec.ID, d.names()[file])
+		return fmt.Errorf("store: tablet %d: file %s is damaged, and there is no other replica to copy it from", t.spec.ID, name)
 	}
 	ctx, cancel := context.WithTimeout(ctx, recopyTimeout)
 	defer cancel()
 	fetch := func(ctx context.Context, name string, off int64) (io.ReadCloser, error) {
 		return t.manager.options.Fetch(ctx, t.spec.ID, name, off)
 	}
-	name, want := d.names()[file], d.files()[file]
 	temp := name + repairSuffix
+	t.lockDisk()
+	t.files.use(temp)
+	t.unlockDisk()
+	defer t.files.release(temp)
 	if err := download(ctx, t.fs, fetch, name, want, path.Join(t.dir, temp)); err != nil {
 		return err
 	}
 	t.lockDisk()
 	defer t.unlockDisk()
 	if t.durableFiles()[name] != want {
-		t.remove(temp) // a Restore has replaced the file
-		return nil
+		return nil // a Restore has replaced the file
 	}
 	if err := t.fs.Rename(path.Join(t.dir, temp), path.Join(t.dir, name)); err != nil {
 		return fmt.Errorf("store: replace a damaged file: %w", err)
@@ -150,10 +203,12 @@ func (t *Tablet) recopy(ctx context.Context, d *diskRowSet, file int) error {
 	if err := t.fs.SyncDir(t.dir); err != nil {
 		return fmt.Errorf("store: replace a damaged file: %w", err)
 	}
-	if file == 1 {
-		return d.RenewKeys(t.fs)
+	for _, d := range t.diskRowSets() {
+		if name == parquetName(d.id) || name == keysName(d.id) {
+			return d.Renew()
+		}
 	}
-	return d.RenewParquet(t.fs)
+	return nil
 }
 
 // damage returns the error of the tablet's first damaged file, or nil.
@@ -215,17 +270,11 @@ func scrubAsleep(ctx context.Context, open func() (*Tablet, error)) error {
 const keepOpenInterval = 10 * time.Second
 
 func (t *Tablet) scrub(ctx context.Context) {
-	for _, d := range t.diskRowSets() {
-		for i := range d.names() {
-			t.scrubOne(ctx, d, i)
+	files := t.durableFiles()
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		if err := verifyFile(pacedFS{t.fs, ctx}, path.Join(t.dir, name), files[name]); err != nil && ctx.Err() == nil {
+			t.noteDamage(name, err)
 		}
-	}
-}
-
-func (t *Tablet) scrubOne(ctx context.Context, d *diskRowSet, i int) {
-	paced := pacedFS{t.fs, ctx}
-	if err := verifyFile(paced, path.Join(t.dir, d.names()[i]), d.files()[i]); err != nil && ctx.Err() == nil {
-		t.noteDamage(d, i, err)
 	}
 }
 

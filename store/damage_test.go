@@ -74,7 +74,7 @@ func newDamageFixture(t *testing.T) *damageFixture {
 	w.good.apply(pairs(batch.Delete, 3, 0), 300)
 	w.good.flush(0)
 	names, err := mem.List(w.good.dir)
-	if err != nil || len(names) != 5 {
+	if err != nil || len(names) != 6 {
 		t.Fatal(names, err)
 	}
 	for _, name := range names {
@@ -199,8 +199,8 @@ func (w *damageFixture) one(t *testing.T, name, kind string, bad []byte, found m
 			if err == nil && sorted(got) != wornRows {
 				t.Fatalf("%s: got %s, want %s", what, got, wornRows)
 			}
-			if err == nil && len(problems) > 0 && !strings.HasSuffix(name, "parquet") && name != "manifest" {
-				t.Fatalf("%s: in order, but Check says %v", what, problems)
+			if len(problems) == 0 && name != "manifest" { // a scan reads only parts of a file
+				t.Fatalf("%s: Check finds nothing", what)
 			}
 			if err != nil {
 				found["scan failed"]++
@@ -292,7 +292,7 @@ func TestManifestLost(t *testing.T) {
 	if _, err := m.OpenAbove(w.good.Spec(), 2); !errors.Is(err, ErrDamaged) {
 		t.Fatalf("opened over a log that begins at 2: %v", err)
 	}
-	if names, err := mem.List(w.good.dir); err != nil || len(names) != 4 {
+	if names, err := mem.List(w.good.dir); err != nil || len(names) != 5 {
 		t.Fatalf("left %v, %v", names, err)
 	}
 	tablet, err := m.OpenAbove(w.good.Spec(), 1)

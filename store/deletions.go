@@ -4,10 +4,10 @@ package store
 
 import (
 	"bytes"
-	"cmp"
 	"math"
 	"math/bits"
 	"sync/atomic"
+	"unsafe"
 )
 
 // deletions is a deletion vector: the delete time of each dead row of a rowset. It has a single
@@ -15,34 +15,41 @@ import (
 // lock: a reader at T ignores deletions after T, and those up to T were recorded before it started.
 //
 // It is a fixed-shape tree over row numbers, whose leaves hold pages of 256 rows. Only branches
-// with a deletion are allocated. A page has one bit per row, but stores times only for dead rows:
-// random updates soon touch every page, and a time for every row would take more memory than its
-// key. A row's delete time never changes once it is set.
+// with a deletion are allocated. A page has one bit per row, the time of its first deletion, and a
+// list of the deletions at other times. A row's delete time never changes once it is set.
 type deletions struct {
-	top   [1 << topBits]atomic.Pointer[deletionMid]
-	count atomic.Int64
-	bytes atomic.Int64 // approximate memory use
+	root      atomic.Pointer[branch[branch[branch[deletionLeaf]]]]
+	count     atomic.Int64 // excludes the rows that only truncated covers
+	bytes     atomic.Int64 // approximate memory use
+	earliest  atomic.Int64 // the earliest delete time, or 0
+	truncated atomic.Int64 // the delete time of all other rows, or 0; only for a DiskRowSet
 }
 
 const (
-	topBits  = 8 // bits of a row number, most significant first
-	midBits  = 8
-	leafBits = 8
-	pageBits = 8
+	branchBits = 7 // bits of a row number, most significant first
+	leafBits   = 3
+	pageBits   = 8
+	pageRows   = 1 << pageBits
+	leafShift  = leafBits + pageBits
 
-	pageRows = 1 << pageBits
-
-	deletionPageBytes = 48 + 64 // a page and its list header
-	deletionListBytes = 1 + 8   // one list element
+	deletionListBytes = 64
+	deletionItemBytes = 1 + 8
 )
 
-type deletionMid [1 << midBits]atomic.Pointer[deletionLeaf]
+type branch[T any] [1 << branchBits]atomic.Pointer[T]
+
+// child returns the pointer that covers row. Level 0 has the leaves.
+func (b *branch[T]) child(row uint32, level int) *atomic.Pointer[T] {
+	return &b[row>>(leafShift+level*branchBits)&(1<<branchBits-1)]
+}
+
 type deletionLeaf [1 << leafBits]deletionPage
 
-// deletionPage covers pageRows rows. A bit of dead is set only after latest and list include the
-// row's time.
+// deletionPage covers pageRows rows. A bit of dead is set only after the other fields include the
+// row's time, so readers load the bits first.
 type deletionPage struct {
 	dead   [pageRows / 64]atomic.Uint64
+	first  atomic.Int64 // the delete time of the dead rows that list lacks; 0 if none is dead
 	latest atomic.Int64
 	list   atomic.Pointer[deletionList]
 }
@@ -59,28 +66,27 @@ func (p *deletionPage) has(row byte) bool { return p.dead[row/64].Load()>>(row%6
 
 // at returns the delete time of a dead row.
 func (p *deletionPage) at(row byte) Timestamp {
-	l := p.list.Load()
-	return l.times[bytes.IndexByte(l.rows[:l.n.Load()], row)]
+	l := p.listed()
+	if i := bytes.IndexByte(l.rows[:l.n.Load()], row); i >= 0 {
+		return l.times[i]
+	}
+	return p.first.Load()
+}
+
+func (p *deletionPage) listed() *deletionList {
+	if l := p.list.Load(); l != nil {
+		return l
+	}
+	return &noDeletions
 }
 
 // add records the deletion of a live row, and returns the number of bytes by which the page grew.
 func (p *deletionPage) add(row byte, t Timestamp) (grown int) {
-	l := p.list.Load()
-	if l == nil {
-		l, grown = &noDeletions, deletionPageBytes
+	if first := p.first.Load(); first == 0 {
+		p.first.Store(t)
+	} else if first != t {
+		grown = p.addToList(row, t)
 	}
-	n := int(l.n.Load())
-	if n == len(l.rows) {
-		size := min((n+n/4+8)&^7, pageRows)
-		longer := &deletionList{rows: make([]byte, size), times: make([]Timestamp, size)}
-		copy(longer.rows, l.rows)
-		copy(longer.times, l.times)
-		longer.n.Store(int32(n))
-		p.list.Store(longer)
-		l, grown = longer, grown+(size-n)*deletionListBytes
-	}
-	l.rows[n], l.times[n] = row, t
-	l.n.Store(int32(n + 1))
 	if t > p.latest.Load() {
 		p.latest.Store(t)
 	}
@@ -88,16 +94,62 @@ func (p *deletionPage) add(row byte, t Timestamp) (grown int) {
 	return grown
 }
 
+func (p *deletionPage) addToList(row byte, t Timestamp) (grown int) {
+	l := p.listed()
+	n := int(l.n.Load())
+	if n == 0 {
+		grown = deletionListBytes
+	}
+	if n == len(l.rows) {
+		size := min((n+n/4+8)&^7, pageRows)
+		longer := &deletionList{rows: make([]byte, size), times: make([]Timestamp, size)}
+		copy(longer.rows, l.rows)
+		copy(longer.times, l.times)
+		longer.n.Store(int32(n))
+		p.list.Store(longer)
+		l, grown = longer, grown+(size-n)*deletionItemBytes
+	}
+	l.rows[n], l.times[n] = row, t
+	l.n.Store(int32(n + 1))
+	return grown
+}
+
+// between returns the rows whose delete times are in (since, upTo].
+func (p *deletionPage) between(since, upTo Timestamp) (rows [pageRows / 64]uint64) {
+	if first := p.first.Load(); since < first && first <= upTo {
+		for i := range rows {
+			rows[i] = p.dead[i].Load()
+		}
+	}
+	l := p.listed()
+	for i, t := range l.times[:l.n.Load()] {
+		if row := l.rows[i]; since < t && t <= upTo {
+			rows[row/64] |= 1 << (row % 64)
+		} else {
+			rows[row/64] &^= 1 << (row % 64)
+		}
+	}
+	return rows
+}
+
 // noDeletions is the initial list of every page. It has no capacity, so it is never modified.
 var noDeletions deletionList
 
 // leaf returns the leaf that covers row, or nil if it has no deletions.
 func (d *deletions) leaf(row uint32) *deletionLeaf {
-	mid := d.top[row>>(32-topBits)].Load()
-	if mid == nil {
+	root := d.root.Load()
+	if root == nil {
 		return nil
 	}
-	return mid[row>>(leafBits+pageBits)&(1<<midBits-1)].Load()
+	upper := root.child(row, 2).Load()
+	if upper == nil {
+		return nil
+	}
+	lower := upper.child(row, 1).Load()
+	if lower == nil {
+		return nil
+	}
+	return lower.child(row, 0).Load()
 }
 
 func (l *deletionLeaf) page(row uint32) *deletionPage { return &l[row>>pageBits&(1<<leafBits-1)] }
@@ -105,32 +157,35 @@ func (l *deletionLeaf) page(row uint32) *deletionPage { return &l[row>>pageBits&
 // has reports whether row is deleted.
 func (d *deletions) has(row uint32) bool {
 	l := d.leaf(row)
-	return l != nil && l.page(row).has(byte(row))
+	return l != nil && l.page(row).has(byte(row)) || d.truncated.Load() != 0
 }
 
 // at returns the delete time of row, or 0 if it is alive.
 func (d *deletions) at(row uint32) Timestamp {
-	if !d.has(row) {
-		return 0
+	truncated := d.truncated.Load() // first, because no row is set after it
+	if l := d.leaf(row); l != nil && l.page(row).has(byte(row)) {
+		return l.page(row).at(byte(row))
 	}
-	return d.leaf(row).page(row).at(byte(row))
+	return truncated
 }
 
-// listOf returns the list to which a deletion of row would be added.
-func (d *deletions) listOf(row uint32) *deletionList {
-	if l := d.leaf(row); l != nil {
-		return cmp.Or(l.page(row).list.Load(), &noDeletions)
-	}
-	return &noDeletions
+// anyBy reports whether a row was deleted at or before t.
+func (d *deletions) anyBy(t Timestamp) bool {
+	earliest := d.earliest.Load()
+	return earliest != 0 && earliest <= t
 }
 
 // set marks row as deleted at t, and reports whether it was alive before. A dead row keeps its
 // delete time.
 func (d *deletions) set(row uint32, t Timestamp) bool {
-	mid := child(&d.top[row>>(32-topBits)])
-	p := child(&mid[row>>(leafBits+pageBits)&(1<<midBits-1)]).page(row)
-	if p.has(byte(row)) {
+	upper := allocate(d, allocate(d, &d.root).child(row, 2))
+	lower := allocate(d, upper.child(row, 1))
+	p := allocate(d, lower.child(row, 0)).page(row)
+	if p.has(byte(row)) || d.truncated.Load() != 0 {
 		return false
+	}
+	if !d.anyBy(t) {
+		d.earliest.Store(t)
 	}
 	if grown := p.add(byte(row), t); grown > 0 {
 		d.bytes.Add(int64(grown))
@@ -139,12 +194,20 @@ func (d *deletions) set(row uint32, t Timestamp) bool {
 	return true
 }
 
-func child[T any](p *atomic.Pointer[T]) *T {
+// truncate marks all live rows as deleted at t, in constant time and memory.
+func (d *deletions) truncate(t Timestamp) {
+	d.earliest.CompareAndSwap(0, t)
+	d.truncated.CompareAndSwap(0, t)
+}
+
+// allocate returns a node of d's tree, and creates it if necessary.
+func allocate[T any](d *deletions, p *atomic.Pointer[T]) *T {
 	if c := p.Load(); c != nil {
 		return c
 	}
 	c := new(T)
 	p.Store(c)
+	d.bytes.Add(int64(unsafe.Sizeof(*c)))
 	return c
 }
 
@@ -155,7 +218,7 @@ func (d *deletions) pages(first, end uint64, f func(base uint64, p *deletionPage
 		l := d.leaf(uint32(base))
 		if l == nil {
 			base |= (1<<leafBits - 1) * pageRows
-		} else if p := l.page(uint32(base)); p.list.Load() != nil {
+		} else if p := l.page(uint32(base)); p.first.Load() != 0 {
 			f(base, p)
 		}
 	}
@@ -164,29 +227,42 @@ func (d *deletions) pages(first, end uint64, f func(base uint64, p *deletionPage
 // between calls f, in row order, for each row in [first, end) whose delete time is in (since,
 // upTo].
 func (d *deletions) between(first, end uint64, since, upTo Timestamp, f func(row uint32, t Timestamp)) {
-	var place [pageRows]byte // by row: its position in the list
+	if !d.anyBy(upTo) {
+		return
+	}
+	if truncated := d.truncated.Load(); truncated != 0 && since < truncated && truncated <= upTo {
+		for row := first; row < end; row++ {
+			if t := d.at(uint32(row)); since < t {
+				f(uint32(row), t)
+			}
+		}
+		return
+	}
 	d.pages(first, end, func(base uint64, p *deletionPage) {
 		if p.latest.Load() <= since {
 			return
 		}
-		var found [pageRows / 64]uint64
-		l := p.list.Load()
-		for i, t := range l.times[:l.n.Load()] {
-			if since < t && t <= upTo {
-				row := l.rows[i]
-				found[row/64] |= 1 << (row % 64)
-				place[row] = byte(i)
-			}
-		}
-		for k, word := range found {
+		for k, word := range p.between(since, upTo) {
 			for ; word != 0; word &= word - 1 {
-				i := 64*k + bits.TrailingZeros64(word)
-				if row := base + uint64(i); first <= row && row < end {
-					f(uint32(row), l.times[place[i]])
+				if row := base + uint64(64*k+bits.TrailingZeros64(word)); first <= row && row < end {
+					f(uint32(row), p.at(byte(row)))
 				}
 			}
 		}
 	})
+}
+
+// after returns a copy with only the deletions after since. The caller must be the writer.
+func (d *deletions) after(rows uint64, since Timestamp) *deletions {
+	out, truncated, upTo := &deletions{}, d.truncated.Load(), Timestamp(math.MaxInt64)
+	if truncated != 0 {
+		upTo = truncated - 1
+	}
+	d.between(0, rows, since, upTo, func(row uint32, t Timestamp) { out.set(row, t) })
+	if truncated > since {
+		out.truncate(truncated)
+	}
+	return out
 }
 
 // span calls f, in row order, for each row in [first, end) that was deleted at or before upTo.
@@ -196,18 +272,31 @@ func (d *deletions) span(first, end uint64, upTo Timestamp, f func(row uint32, t
 
 // mask clears the bits of rows that were dead at t; bit i of selection is row first+i.
 func (d *deletions) mask(first int, selection []uint64, t Timestamp) {
-	if d.count.Load() == 0 {
+	if !d.anyBy(t) {
 		return
 	}
-	rows := uint64(len(selection)) * 64
-	d.pages(uint64(first), min(uint64(first)+rows, 1<<32), func(base uint64, p *deletionPage) {
-		l := p.list.Load()
-		for k, deleted := range l.times[:l.n.Load()] {
-			if i := base + uint64(l.rows[k]) - uint64(first); deleted <= t && i < rows { // a row before first wraps around
-				selection[i/64] &^= 1 << (i % 64)
-			}
-		}
+	if truncated := d.truncated.Load(); truncated != 0 && truncated <= t {
+		clear(selection)
+		return
+	}
+	end := min(uint64(first)+uint64(len(selection))*64, 1<<32)
+	d.pages(uint64(first), end, func(base uint64, p *deletionPage) {
+		dead := p.between(math.MinInt64, t)
+		clearBits(selection, dead[:], int(base)-first)
 	})
+}
+
+// clearBits clears bit offset+i of selection, if it exists, for each bit i of set.
+func clearBits(selection, set []uint64, offset int) {
+	words, shift := offset>>6, offset&63
+	for i := max(0, -words-1); i < len(set) && words+i < len(selection); i++ {
+		if at := words + i; at >= 0 {
+			selection[at] &^= set[i] << shift
+		}
+		if at := words + i + 1; at < len(selection) {
+			selection[at] &^= set[i] >> (64 - shift)
+		}
+	}
 }
 
 // each calls f, in row order, for each row in [0, rows) that was deleted at or before upTo.

@@ -28,8 +28,19 @@
 // therefore independently writes one more manifest, as of the last entry (idle.go). The tablet's
 // log is then empty.
 //
-// A compaction works like a flush whose input is files: it combines several DiskRowSets into one
-// (compact.go). A single log command, Compact, identifies the files.
+// A compaction works like a flush whose input is files: it merges DiskRowSets, and splits the result
+// by key (compact.go). A single log command, Compact, identifies the files. compact_policy.go selects
+// the inputs, and compact_debt.go sets the pace.
+//
+// # Deletions and memory
+//
+// A row of a DiskRowSet is first marked deleted in memory (deletions.go). The next flush moves these
+// marks to a deletion file (deletion_writes.go), from which reads and lookups load one bit per row
+// (deletion_reads.go). Before data format 8, they stay in memory and in the manifest.
+//
+// The manifest has the counts and bounds of each DiskRowSet, so opening a tablet reads no other file.
+// Footers, indexes, filters, key blocks, deletions and pages are read on demand, through one cache
+// within the Budget.
 //
 // # Invariants
 //
@@ -75,8 +86,8 @@
 // # Short scans
 //
 // A scan of certain keys or of a key range reads only their rows (scan_keys.go). If these are few, it
-// uses the node's page cache, which lives in the unused part of the Budget. A page leaves the cache
-// when its file is closed, and a purge waits for that (Sweep).
+// keeps their pages in the cache. A page leaves the cache when its file is closed, and a purge waits
+// for that (Sweep).
 //
 // # Files
 //
@@ -85,26 +96,29 @@
 //	manifest                       manifests and deltas; the last one is current (manifest_file.go)
 //	0000000000000123.parquet       DiskRowSet of the Freeze at index 123 (package rowset)
 //	0000000000000123.keys
+//	0000000000000130-1.*           second output of the Compact at index 130
+//	0000000000000125.deletions     written with the Commit or Compact at 125 (deletion_file.go)
 //	0000000000000123.flush.*       written by a flush that is not committed yet
-//	compacted.*                    written by a compaction that is not committed yet
+//	compacted-*                    written by a compaction that is not committed yet
 //	*.fetch.*, *.fetch             copied from another replica, not yet in use
 //
-// Any file that the manifest does not list is garbage, and is deleted when the tablet is opened.
+// One sweep deletes the files that no manifest, reader or running job names (directory.go).
 // The encodings of the manifest and the commands are documented with their types (manifest.go,
 // command.go).
 //
 // # Goroutines and locks
 //
-// The Manager has three goroutines, and each tablet has one (maintain.go). Close and CloseTablet
-// wait for them. The lock order is:
+// The Manager has two goroutines plus one for each compaction slot, and each tablet has one
+// (maintain.go). Close and CloseTablet wait for them. The lock order is:
 //
-//  1. Manager.mu or Tablet.disk
-//  2. Tablet.turn
-//  3. Tablet.mu
-//  4. Budget.mu, replacedRowSets.mu, obsoleteFiles.mu or memoryPool.mu
-//  5. the lock of the page cache
+//  1. Tablet.compaction, then a compaction slot
+//  2. directory.disk
+//  3. Tablet.turn
+//  4. Tablet.mu or Manager.mu
+//  5. Budget.mu, directory.mu or memoryPool.mu
+//  6. the lock of the cache
 //
-// disk and turn are channels. disk is held across I/O; turn is held across I/O only to read evicted
-// keys. The tablet's goroutine acquires a worker or a slot in Manager.copies before any lock, and
-// never holds both.
+// disk and turn are channels. disk is held across I/O; turn is held across I/O only for what a
+// lookup misses in the cache. The tablet's goroutine acquires a worker or a slot in Manager.copies
+// before any lock, and never holds both.
 package store

@@ -111,7 +111,8 @@ func TestFaultyDisk(t *testing.T) {
 	for _, rule := range []vfs.Rule{
 		{Op: vfs.OpCreate, Path: "*.parquet"}, {Op: vfs.OpWrite, Path: "*.keys", Short: 10}, {Op: vfs.OpSync, Path: "*.parquet"},
 		{Op: vfs.OpSync, Path: "*.keys"}, {Op: vfs.OpRename, Path: "*.parquet"}, {Op: vfs.OpRename, Path: "*.keys"},
-		{Op: vfs.OpSyncDir, Path: "3"},
+		{Op: vfs.OpSyncDir, Path: "3"}, {Op: vfs.OpCreate, Path: "*.deletions"}, {Op: vfs.OpWrite, Path: "*.deletions", Short: 10},
+		{Op: vfs.OpSync, Path: "*.deletions"}, {Op: vfs.OpRename, Path: "*.deletions"},
 		{Op: vfs.OpOpen, Path: "*.keys"}, {Op: vfs.OpRead, Path: "*.keys"}, {Op: vfs.OpWrite, Path: "manifest", Short: 30},
 		{Op: vfs.OpSync, Path: "manifest"},
 	} {
@@ -312,7 +313,7 @@ func TestManifestFileGrows(t *testing.T) {
 	most := int64(0)
 	for i := range 3000 {
 		m.durable.Index, m.freeze = uint64(i), uint64(i)
-		if err := f.add(m, nil); err != nil {
+		if err := f.add(m); err != nil {
 			t.Fatal(err)
 		}
 		most = max(most, f.size)
@@ -324,7 +325,7 @@ func TestManifestFileGrows(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	torn := manifestRecord(manifestMagic, f.seq+1, m.appendTo(nil, nil))
+	torn := manifestRecord(manifestMagic, f.seq+1, m.appendTo(nil))
 	if _, err := h.WriteAt(torn[:len(torn)-20], f.size); err != nil {
 		t.Fatal(err)
 	}
@@ -333,7 +334,7 @@ func TestManifestFileGrows(t *testing.T) {
 		t.Fatal(got, err)
 	}
 	m.durable.Index = 5000
-	if err := g.add(m, nil); err != nil {
+	if err := g.add(m); err != nil {
 		t.Fatal(err)
 	}
 	if _, got, err = openManifest(mem, "d"); err != nil || got.durable.Index != 5000 {

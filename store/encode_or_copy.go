@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"io"
 	"path"
-	"slices"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
@@ -109,7 +108,7 @@ func (t *Tablet) sameRows(f *frozenRowSet, a added) bool {
 }
 
 // copyFiles copies the files of the DiskRowSet that the entry at index adds. It reports whether
-// they are complete and synced, and removes them if not.
+// they are complete and synced.
 //
 // After one timeout, it does not try to copy for the jobs that are already queued. Their leader may
 // have been lost with its files, and all replicas would then wait for each other for copyLimit per
@@ -146,9 +145,8 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 			break
 		}
 		if ctx.Err() != nil || isCompacted(err) {
-			t.log.Warn("files not copied, encoding them locally", "job", a.id, "took", time.Since(begin), "error", err)
+			t.log.Warn("files not copied, encoding them locally", "job", a.id&indexMask, "took", time.Since(begin), "error", err)
 			t.manager.reached(CopyFailed)
-			t.removeTemporary(a.id, fetchSuffix)
 			if ctx.Err() != nil {
 				t.noCopiesTo = t.stateNow().applied
 			}
@@ -156,39 +154,9 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 		}
 		wait.Sleep(ctx, pauses.NextBackOff()) // also back off if the local disk fails
 	}
-	t.log.Info("files copied", "job", a.id, "rows", a.rows, "bytes", a.fileBytes(), "took", time.Since(begin))
+	t.log.Info("files copied", "job", a.id&indexMask, "rows", a.rows, "bytes", a.fileBytes(), "took", time.Since(begin))
 	t.manager.reached(Copied)
 	return true
-}
-
-// removeTemporary deletes the files of a rowset that have temporary names with this suffix.
-func (t *Tablet) removeTemporary(id uint64, suffix string) {
-	for i := range 2 {
-		name := tempName(id, suffix, i)
-		if _, err := t.fs.Stat(path.Join(t.dir, name)); err == nil {
-			t.remove(name)
-		}
-	}
-}
-
-// beginJob notes that a flush or compaction may create temporary files for the rowset with this id.
-func (t *Tablet) beginJob(id uint64) {
-	if !slices.Contains(t.jobs, id) {
-		t.jobs = append(t.jobs, id)
-	}
-}
-
-// cleanUpJobs deletes the temporary files of the jobs that have ended. A job leaves some if a
-// Restore cancels it, or if it writes files and then adopts another replica's.
-func (t *Tablet) cleanUpJobs(s *state) {
-	t.jobs = slices.DeleteFunc(t.jobs, func(id uint64) bool {
-		if s.isWriting(id) {
-			return false
-		}
-		t.removeTemporary(id, flushSuffix)
-		t.removeTemporary(id, fetchSuffix)
-		return true
-	})
 }
 
 type tabletFetcher = func(ctx context.Context, id ID, name string, off int64) (io.ReadCloser, error)
@@ -202,7 +170,7 @@ func (t *Tablet) fetchRowSet(ctx context.Context, from tabletFetcher, a added) e
 		return from(ctx, t.spec.ID, name, off)
 	}
 	for i, name := range a.names() {
-		if err := download(ctx, t.fs, fetch, name, a.files()[i], path.Join(t.dir, tempName(a.id, fetchSuffix, i))); err != nil {
+		if err := download(ctx, t.fs, fetch, name, a.files()[i], path.Join(t.dir, baseName(a.id)+fetchSuffix+path.Ext(name))); err != nil {
 			return err
 		}
 		t.manager.reached(FlushFileCopied)
@@ -271,7 +239,7 @@ const frozenMark = 0x5a46_6e41
 // frozenSum returns a checksum of the ledger, timestamp, horizon, membership and schema as of the
 // Freeze.
 func frozenSum(f *frozenRowSet) uint64 {
-	return frozenMark<<32 | xxhash.Sum64(f.manifest.appendTo(nil, nil))>>32
+	return frozenMark<<32 | xxhash.Sum64(f.manifest.appendTo(nil))>>32
 }
 
 // commitOf returns the Commit for the files that this replica has encoded. f must be the next flush
@@ -279,7 +247,7 @@ func frozenSum(f *frozenRowSet) uint64 {
 func (t *Tablet) commitOf(f *frozenRowSet) commitCommand {
 	s := t.sumsOf(f)
 	s.before = frozenSum(f)
-	return commitCommand{freeze: f.freeze, sums: s, added: f.encoded.added}
+	return commitCommand{freeze: f.freeze, sums: s, added: f.encoded.added, deletionFiles: t.manager.options.DeletionFiles()}
 }
 
 // compare compares the checksums of a Commit with those of this replica.

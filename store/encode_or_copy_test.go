@@ -290,13 +290,13 @@ func TestUnusedTemporaryFilesAreDeleted(t *testing.T) {
 					t.Fatalf("got the files %v, %v, want %v", got, err, names)
 				}
 			}
-			want(tempName(2, flushSuffix, 1), tempName(2, flushSuffix, 0), manifestName)
+			want(baseName(2)+".flush.keys", baseName(2)+".flush.parquet", manifestName)
 			commit := leader.commitOf(leader.mu.frozen[0]).entry()
 			leader.apply(bytes.Clone(commit), 0)
 			work(leader)
 			finish(t, leader, follower, commit)
 			work(follower)
-			want(tempName(2, "", 1), tempName(2, "", 0), manifestName)
+			want(keysName(2), parquetName(2), manifestName)
 			follower.want(0, "1=0 ")
 		})
 	}

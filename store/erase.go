@@ -10,7 +10,6 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"nyala/store/batch"
-	"nyala/store/rowset"
 )
 
 // Erase deletes the rows that a read has selected. A Write of deletes would not do: it would also
@@ -116,21 +115,14 @@ func (m *memRowSet) liveSince(hash uint64, key []byte, asOf Timestamp) (row uint
 	return row1 - 1, row1 != 0 && !m.deletions.has(row1-1) && m.insertTime(row1-1) <= asOf
 }
 
-func (d *diskRowSet) liveSince(key []byte, asOf Timestamp) (_ uint32, ok bool, _ error) {
-	oldest, newest := d.Births()
-	if oldest > asOf {
+func (d *diskRowSet) liveSince(key []byte, asOf Timestamp) (row uint32, ok bool, err error) {
+	if d.summary.FirstInsert > asOf {
 		return 0, false, nil
 	}
-	first, versions, err := d.Lookup(key)
-	for row := first; row < first+versions; row++ {
-		if d.deletions.has(uint32(row)) {
-			continue
-		}
-		if ok = newest <= asOf; !ok { // only a scan can read insert times that are evicted
-			o := rowset.ScanOptions{First: row, Next: row + 1, Rows: 1, At: asOf, Count: true}
-			err = d.eachBatch(o, func(b *rowset.ScanBatch) { ok = b.Rows > 0 })
-		}
-		return uint32(row), ok, err
+	row, ok, err = d.liveRow(key)
+	if err != nil || !ok || d.summary.LastInsert <= asOf {
+		return row, ok, err
 	}
-	return 0, false, err
+	inserted, err := d.AppendInsertTimes(nil, int(row), int(row)+1)
+	return row, err == nil && inserted[0] <= asOf, err
 }

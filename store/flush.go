@@ -87,12 +87,15 @@ func (t *Tablet) encode(ctx context.Context, f *frozenRowSet) error {
 		return fmt.Errorf("store: flush: %w", err)
 	}
 	t.manager.reached(FilesSynced)
-	a := added{id: f.freeze, rows: uint64(written.Rows),
-		parquet: file{written.Parquet.Size, written.Parquet.Hash}, keys: file{written.Keys.Size, written.Keys.Hash}}
+	a := addedOf(f.freeze, written)
 	f.encoded = &encoded{added: []added{a}, rowOf: rowOf}
 	t.log.Info("flush encoded", "job", f.freeze, "rows", written.Rows, "of", f.rows, "bytes", a.fileBytes(),
 		"took", time.Since(begin))
 	return nil
+}
+
+func addedOf(id uint64, w *rowset.Written) added {
+	return added{id: id, rows: uint64(w.Rows), parquet: file{w.Parquet.Size, w.Parquet.Hash}, keys: file{w.Keys.Size, w.Keys.Hash}}
 }
 
 // gather sorts a frozen MemRowSet and selects the rows for its file. It also returns the mapping

@@ -6,6 +6,7 @@ import (
 
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/rowset"
 )
 
 func sampleManifest() *manifest {
@@ -13,28 +14,20 @@ func sampleManifest() *manifest {
 	m.durable = Durable{Index: 12, Term: 3, Members: []byte("members"), MembersIndex: 2}
 	m.freeze, m.timestamp, m.horizon, m.committed = 12, 500, 20, 13
 	m.ledger.Advance(offsets.Segment{Source: offsets.Source{Connector: "c"}, Range: offsets.Range{Next: 7}})
-	m.rowsets = []manifestRowSet{{added: added{id: 4, rows: 10, parquet: file{size: 100}, keys: file{size: 50}},
-		deletions: []deletion{{0, 499}, {3, 500}, {9, 1}}}}
+	m.rowsets = []manifestRowSet{newManifestRowSet(added{id: 4, rows: 10, parquet: file{size: 100}, keys: file{size: 50}})}
+	for _, k := range []deletion{{0, 499}, {3, 500}, {9, 1}} {
+		m.rowsets[0].recent.set(k.row, k.at)
+	}
 	return m
 }
 
 // written re-encodes a parsed manifest.
-func (m *manifest) written() []byte {
-	var disks []*diskRowSet
-	for _, r := range m.rowsets {
-		d := &diskRowSet{added: r.added}
-		for _, k := range r.deletions {
-			d.deletions.set(k.row, k.at)
-		}
-		disks = append(disks, d)
-	}
-	return m.appendTo(nil, disks)
-}
+func (m *manifest) written() []byte { return m.appendTo(nil) }
 
 // The parser never panics, and any accepted input encodes back to the same bytes.
 func FuzzManifest(f *testing.F) {
 	f.Add(sampleManifest().written())
-	f.Add(emptyManifest(Spec{ID: 1, Schema: pairSchema()}).appendTo(nil, nil))
+	f.Add(emptyManifest(Spec{ID: 1, Schema: pairSchema()}).appendTo(nil))
 	changed := sampleManifest()
 	changed.schema, changed.changed = 2, appended(pairSchema(), 0)
 	f.Add(changed.written())
@@ -42,6 +35,10 @@ func FuzzManifest(f *testing.F) {
 	f.Add(changed.written())
 	idle := sampleManifest()
 	idle.freeze = 7
+	f.Add(idle.written())
+	idle.deletionFiles = true
+	idle.rowsets[0].summary = &rowset.Summary{Least: []byte("a"), Greatest: []byte("b"), Ranges: []rowset.ColumnRange{{ID: 1}}}
+	idle.rowsets[0].runs = []deletionRun{{in: deletionFile{6, file{size: 40}}, size: 34, chunks: 1, count: 1}}
 	f.Add(idle.written())
 	f.Fuzz(func(t *testing.T, b []byte) {
 		DumpManifest(b)
@@ -59,8 +56,7 @@ func FuzzManifest(f *testing.F) {
 // Any file is either rejected or yields one of its records.
 func FuzzManifestFile(f *testing.F) {
 	one := manifestRecord(manifestMagic, 1, sampleManifest().written())
-	two := append(bytes.Clone(one), manifestRecord(manifestMagic, 2, emptyManifest(Spec{ID: 1, Schema: pairSchema()}).appendTo(nil,
-		nil))...)
+	two := append(bytes.Clone(one), manifestRecord(manifestMagic, 2, emptyManifest(Spec{ID: 1, Schema: pairSchema()}).appendTo(nil))...)
 	f.Add(one)
 	f.Add(two)
 	f.Add(two[:len(two)-9])
@@ -80,32 +76,29 @@ func FuzzManifestFile(f *testing.F) {
 // sampleChanges returns a delta from sampleManifest that deletes rows and adds a rowset.
 func sampleChanges() []byte {
 	m := sampleManifest()
-	old, fresh := &diskRowSet{added: m.rowsets[0].added}, &diskRowSet{added: m.rowsets[0].added}
+	old, fresh := m.rowsets[0], newManifestRowSet(m.rowsets[0].added)
 	fresh.id = 14
 	before := m.base()
 	m.timestamp = 600
-	old.deletions.set(5, 550)
-	old.deletions.set(7, 600)
-	fresh.deletions.set(1, 40)
-	return m.appendChanges(nil, before, []*diskRowSet{old, fresh})
+	old.recent.set(5, 550)
+	old.recent.set(7, 600)
+	fresh.recent.set(1, 40)
+	m.rowsets = append(m.rowsets, fresh)
+	return m.appendChanges(nil, before)
 }
 
 // A manifest delta is either rejected or refers only to existing rows.
 func FuzzManifestChanges(f *testing.F) {
 	f.Add(sampleChanges())
 	m := sampleManifest()
-	f.Add(m.appendChanges(nil, m.base(), nil))
+	f.Add(m.withoutRowsets().appendChanges(nil, m.base()))
 	f.Fuzz(func(t *testing.T, b []byte) {
 		m, err := sampleManifest().next(b)
 		if err != nil {
 			return
 		}
 		for _, r := range m.rowsets {
-			for _, d := range r.deletions {
-				if uint64(d.row) >= r.rows {
-					t.Fatalf("row %d of %d is deleted", d.row, r.rows)
-				}
-			}
+			r.recent.span(r.rows, r.rows+chunkRows, endOfTime, func(row uint32, _ Timestamp) { t.Fatalf("row %d of %d is deleted", row, r.rows) })
 		}
 	})
 }
@@ -113,6 +106,8 @@ func FuzzManifestChanges(f *testing.F) {
 func FuzzCommand(f *testing.F) {
 	f.Add(freezeCommand{horizon: -5, after: 3}.entry()[batch.HeaderSize:])
 	f.Add(commitCommand{freeze: 7, removed: []uint64{1, 2}, added: sampleManifest().addedOnes()}.entry()[batch.HeaderSize:])
+	f.Add(commitCommand{freeze: 7, deletionFiles: true}.entry()[batch.HeaderSize:])
+	f.Add(compactCommand{removed: []uint64{1}, fileRows: 9}.entry()[batch.HeaderSize:])
 	f.Add(AdvanceEntry(5)[batch.HeaderSize:])
 	f.Add(FenceEntry(offsets.SettingsFloor{Connector: "app", Version: 2})[batch.HeaderSize:])
 	f.Add(ForgetEntry(offsets.SettingsFloor{Connector: "app", Version: 2})[batch.HeaderSize:])
@@ -126,6 +121,9 @@ func FuzzCommand(f *testing.F) {
 		}
 		if c, err := parseCommit(body); err == nil && !bytes.Equal(c.entry()[batch.HeaderSize:], body) {
 			t.Fatal("commit")
+		}
+		if c, err := parseCompact(body); err == nil && !bytes.Equal(c.entry()[batch.HeaderSize:], body) {
+			t.Fatal("compact")
 		}
 		if to, _, err := parseAdvance(body); err == nil && !bytes.HasPrefix(body, AdvanceEntry(to)[batch.HeaderSize:]) {
 			t.Fatal("advance")

@@ -69,7 +69,7 @@ func (t *Tablet) maintainIdle(ctx context.Context, s *state, now time.Time) erro
 // advances the horizon past its deletions.
 func (t *Tablet) hasExpiredDeletions(s *state) bool {
 	horizon := t.horizonNow()
-	return slices.ContainsFunc(s.disks, func(d *diskRowSet) bool { return d.deadAt(horizon) && !d.deadAt(s.saved.horizon) })
+	return slices.ContainsFunc(s.disks, func(d *diskRowSet) bool { return d.worthRewriting(horizon) && !d.worthRewriting(s.saved.horizon) })
 }
 
 // saveIdle makes the tablet durable up to its last entry, including any later entries that tablets
@@ -96,7 +96,8 @@ func (t *Tablet) saveIdle() (saved bool, err error) {
 	m := t.manifestOf(&s, s.last)
 	t.unlockTurn()
 	m.durable.Index, m.durable.Term, m.committed = last, term, s.committed
-	if err := t.manifest.add(&m, s.disks); err != nil {
+	m.deletionFiles = s.saved.deletionFiles
+	if err := t.manifest.add(m.withRowSets(s.disks)); err != nil {
 		return false, err
 	}
 	t.lockTurn()
@@ -111,8 +112,11 @@ func (t *Tablet) saveIdle() (saved bool, err error) {
 	return true, nil
 }
 
-// onDisk reports whether all rows of s are in files and no flush is in progress. s may be a copy,
-// so it checks s.batches rather than the MemRowSet, which Apply keeps modifying.
+// onDisk reports whether a manifest can describe s without a flush, and none is in progress. s may be
+// a copy, so it checks s.batches rather than the MemRowSet, which Apply keeps modifying.
 func (s *state) onDisk() bool {
+	if s.saved.deletionFiles && slices.ContainsFunc(s.disks, func(d *diskRowSet) bool { return d.recent.anyBy(endOfTime) }) {
+		return false
+	}
 	return s.failed == nil && len(s.batches) == 0 && len(s.frozen)+len(s.pending)+len(s.waiting) == 0
 }

@@ -7,8 +7,10 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"math"
 	"path"
+	"slices"
 
 	"nyala/offsets"
 	"nyala/store/rowset"
@@ -25,7 +27,7 @@ func (f file) object() Object { return Object{f.hash.String(), f.size} }
 func objectOf(data []byte) Object { return file{int64(len(data)), rowset.HashOf(data)}.object() }
 
 // Image describes the durable state of a tablet. Its manifest is split in two, because the head
-// changes with every log entry, and the deletion vectors of an unchanged tablet may take megabytes.
+// changes with every log entry, and the list of an unchanged tablet's rowsets may be long.
 type Image struct {
 	Head    Object    `json:"head"`    // a manifest without rowsets
 	RowSets Object    `json:"rowsets"` // a manifest with only the rowsets, as of their last deletion
@@ -40,42 +42,39 @@ type Image struct {
 func (i *Image) Objects() []Object { return append([]Object{i.Head, i.RowSets}, i.Files...) }
 
 // Pin keeps the objects of an Image readable, even if a compaction replaces them or the tablet is
-// closed. It holds files by name: a reference to their DiskRowSets would keep the keys in memory.
+// closed.
 type Pin struct {
 	Image
 	Ledger *offsets.Ledger // read-only
 
-	manager *Manager
-	parts   map[string][]byte // by hash
-	paths   []string          // of Files
+	source *fileSource
+	parts  map[string][]byte // by hash
+	names  []string          // of Files
 }
 
 // Pin pins the tablet's durable state. The caller must call Release once.
 func (t *Tablet) Pin() (*Pin, error) {
-	p := &Pin{manager: t.manager}
 	t.mu.RLock()
-	saved, disks, failed := t.mu.saved, t.mu.disks, t.mu.failed
-	for _, d := range disks {
-		for i, name := range d.names() {
-			p.paths, p.Files = append(p.paths, path.Join(t.dir, name)), append(p.Files, d.files()[i].object())
-			p.Bytes += d.files()[i].size
-		}
-	}
-	t.manager.obsolete.pin(p.paths, 1)
+	s := t.mu.state
+	p := &Pin{source: &t.source, names: slices.Sorted(maps.Keys(s.files))}
+	t.files.use(p.names...)
+	t.files.addPins(1)
 	t.mu.RUnlock()
-	if failed != nil {
+	if s.failed != nil {
 		p.Release()
-		return nil, failed
+		return nil, s.failed
 	}
-	rest := manifest{ledger: &offsets.Ledger{}}
-	for _, d := range disks {
-		p.Rows += int64(d.added.rows)
-		d.deletions.between(0, d.added.rows, math.MinInt64, saved.timestamp, func(_ uint32, at Timestamp) {
-			rest.timestamp = max(rest.timestamp, at)
-			p.Rows--
-		})
+	for _, name := range p.names {
+		p.Files = append(p.Files, s.files[name].object())
+		p.Bytes += s.files[name].size
 	}
-	head, rowsets := saved.appendTo(nil, nil), rest.appendTo(nil, disks)
+	saved := s.saved
+	rest := manifest{ledger: &offsets.Ledger{}, deletionFiles: saved.deletionFiles}
+	for _, d := range s.disks {
+		p.Rows += int64(d.rows) - d.deletedBy(saved.timestamp)
+		d.recent.each(uint32(d.rows), saved.timestamp, func(_ uint32, at Timestamp) { rest.timestamp = max(rest.timestamp, at) })
+	}
+	head, rowsets := saved.appendTo(nil), rest.withRowSets(s.disks).appendTo(nil)
 	p.Head, p.RowSets, p.Last, p.Closed, p.Ledger = objectOf(head), objectOf(rowsets), saved.timestamp, saved.closed, saved.ledger
 	p.parts = map[string][]byte{p.Head.Hash: head, p.RowSets.Hash: rowsets}
 	return p, nil
@@ -88,26 +87,30 @@ func (p *Pin) Open(hash string) (io.ReadCloser, error) {
 	}
 	for i, f := range p.Files {
 		if f.Hash == hash {
-			return openFrom(p.manager.options.FS, p.paths[i], 0, f.Size)
+			return openFrom(p.source.fs, path.Join(p.source.dir, p.names[i]), 0, f.Size)
 		}
 	}
 	return nil, fmt.Errorf("store: object %q is not pinned", hash)
 }
 
-// Release deletes the pinned files that have been replaced.
-func (p *Pin) Release() { p.manager.obsolete.pin(p.paths, -1) }
+// Release allows the pinned files that have been replaced to be deleted.
+func (p *Pin) Release() {
+	p.source.owner.release(p.names...)
+	p.source.owner.addPins(-1)
+}
+
+// addPins changes the number of Pins, and returns it.
+func (d *directory) addPins(n int) int {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.mu.pins += n
+	return d.mu.pins
+}
 
 // Pinned reports whether a Pin has files of a tablet, which Drop would delete.
 func (m *Manager) Pinned(id ID) bool {
-	dir := fmt.Sprint(uint64(id))
-	m.obsolete.mu.Lock()
-	defer m.obsolete.mu.Unlock()
-	for name := range m.obsolete.pins {
-		if path.Base(path.Dir(name)) == dir {
-			return true
-		}
-	}
-	return false
+	d := m.directoryOf(id)
+	return d != nil && d.addPins(0) > 0
 }
 
 // FlushCommitted makes this replica durable beyond every entry that was committed before the call.

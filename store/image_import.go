@@ -40,6 +40,7 @@ func (m *Manager) Import(ctx context.Context, o ImportOptions) error {
 	} else if !isMissing(err) {
 		return err
 	}
+	m.stopSweeps(o.ID)
 	from, err := o.manifest(ctx)
 	if err != nil {
 		return err
@@ -47,14 +48,7 @@ func (m *Manager) Import(ctx context.Context, o ImportOptions) error {
 	if err := o.copyFiles(ctx, fsys, dir, from); err != nil {
 		return err
 	}
-	disks := make([]*diskRowSet, len(from.rowsets))
-	for i, r := range from.rowsets {
-		disks[i] = &diskRowSet{added: r.added}
-		for _, k := range r.deletions {
-			disks[i].deletions.set(k.row, k.at)
-		}
-	}
-	if err := f.install(from, from.appendTo(nil, disks)); err != nil {
+	if err := f.install(from, from.appendTo(nil)); err != nil {
 		return err
 	}
 	return f.close()
@@ -69,6 +63,10 @@ func (o *ImportOptions) manifest(ctx context.Context) (*manifest, error) {
 	rest, err := o.read(ctx, o.Image.RowSets)
 	if err != nil {
 		return nil, err
+	}
+	if m.deletionFiles != rest.deletionFiles {
+		return nil, fmt.Errorf("store: objects %s and %s are from different manifests: %w", o.Image.Head.Hash, o.Image.RowSets.Hash,
+			rowset.ErrCorrupt)
 	}
 	ledger := &offsets.Ledger{}
 	for s, next := range m.ledger.All() {

@@ -78,18 +78,18 @@ func TestInstallRepairsFailedReplica(t *testing.T) {
 func TestInstallRejectsWrongManifest(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
 	m := emptyManifest(Spec{ID: 4, Schema: pairSchema()})
-	if err := s.Restore(Durable{}, m.appendTo(nil, nil)); err == nil {
+	if err := s.Restore(Durable{}, m.appendTo(nil)); err == nil {
 		t.Error("another tablet's manifest")
 	}
 	m = emptyManifest(s.Spec())
 	m.durable = Durable{Index: 9, Term: 1}
-	if err := s.Restore(Durable{Index: 8, Term: 1}, m.appendTo(nil, nil)); err == nil {
+	if err := s.Restore(Durable{Index: 8, Term: 1}, m.appendTo(nil)); err == nil {
 		t.Error("a manifest of another index")
 	}
-	if err := s.Restore(Durable{Index: 9, Term: 1}, m.appendTo(nil, nil)[:20]); err == nil {
+	if err := s.Restore(Durable{Index: 9, Term: 1}, m.appendTo(nil)[:20]); err == nil {
 		t.Error("a cut manifest")
 	}
-	if err := s.Restore(Durable{Index: 9, Term: 1}, m.appendTo(nil, nil)); err != nil || s.Durable().Index != 9 {
+	if err := s.Restore(Durable{Index: 9, Term: 1}, m.appendTo(nil)); err != nil || s.Durable().Index != 9 {
 		t.Error(err)
 	}
 	if _, err := s.OpenFile("manifest", 0); err == nil {

@@ -23,7 +23,10 @@ type keyIndex struct {
 	used  int
 }
 
-const indexSlotsMin = 1 << 10
+const (
+	indexSlotsMin = 1 << 10
+	probeGroup    = 64 // keys whose slots are prefetched together, so that their cache misses overlap
+)
 
 // newKeyIndex returns an index with capacity for rows keys.
 func newKeyIndex(rows int, s *memoryPool) keyIndex {

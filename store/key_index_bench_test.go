@@ -2,6 +2,7 @@ package store
 
 import (
 	"flag"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"testing"
@@ -72,7 +73,7 @@ func BenchmarkUpsertStored(b *testing.B) {
 		t.mu.mem.release()
 		t.mu.mem, t.mu.batches = newMemRowSet(s, len(entries)*per, &t.manager.pool), nil
 		for _, d := range t.mu.disks {
-			d.deletions = deletions{} // undelete the rows
+			d.recent = &deletions{} // undelete the rows
 		}
 		for k := range entries {
 			entries[k].Index = t.mu.applied + 1 + uint64(k)
@@ -80,7 +81,7 @@ func BenchmarkUpsertStored(b *testing.B) {
 		b.StartTimer()
 		t.Apply(entries)
 		n += len(entries) * per
-		if got := t.mu.disks[0].deletions.count.Load(); got == 0 {
+		if got := t.mu.disks[0].recent.count.Load(); got == 0 {
 			b.Fatal("nothing was found")
 		}
 	}
@@ -117,4 +118,20 @@ func pickEntries(tb testing.TB, from []Entry, rows, per int) (entries []Entry) {
 		entries = append(entries, Entry{Term: 1, Data: slices.Clip(e)})
 	}
 	return entries
+}
+
+// BenchmarkFreshKeys measures the cost of a new key by number of DiskRowSets.
+func BenchmarkFreshKeys(b *testing.B) {
+	s := eventSchema()
+	const rows, per = 1 << 16, 4096
+	for _, disks := range []int{4, 16} {
+		t := benchTablet(b, s)
+		all := eventEntries(s, (disks+1)*rows, per, true)
+		for k := range disks {
+			t.Apply(numbered(t, all[k*rows/per:(k+1)*rows/per]))
+			flushNow(b, t)
+		}
+		rest := all[disks*rows/per:]
+		b.Run(fmt.Sprintf("disks=%d", disks), func(b *testing.B) { applyFresh(b, t, rows, rest) })
+	}
 }

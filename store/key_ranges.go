@@ -3,6 +3,8 @@ package store
 // The minimum and maximum key values of a rowset. Keys outside them need no lookup.
 
 import (
+	"bytes"
+	"encoding/binary"
 	"math"
 	"math/bits"
 
@@ -13,7 +15,7 @@ import (
 
 // keyRanges holds a rowset's minimum and maximum for each key column that is a 4- or 8-byte number.
 // Most streams have a time or a counter in their keys, so new rows lie above all stored ones and
-// need no lookup. One comparison of cached values suffices, whereas a Bloom filter, directory or
+// need no lookup. One comparison of cached values suffices, whereas a Bloom filter or an
 // index costs a cache miss per row. The values are Parquet's page bounds, which scans use in the
 // same way (small materialized aggregates, Moerkotte: VLDB 1998).
 type keyRanges []keyRange
@@ -46,12 +48,22 @@ func newKeyRanges(s *schema.Schema) (r keyRanges) {
 }
 
 // rangesOfDisk returns the ranges of a DiskRowSet.
-func rangesOfDisk(d *rowset.RowSet) keyRanges {
-	r := newKeyRanges(d.Schema())
+func rangesOfDisk(s *schema.Schema, of *rowset.Summary) keyRanges {
+	r := newKeyRanges(s)
 	for i := range r {
-		r[i].lo, r[i].hi = d.Range(r[i].column)
+		r[i].lo, r[i].hi = rangeOf(of, r[i].id)
 	}
 	return r
+}
+
+// rangeOf returns bounds of a column's values.
+func rangeOf(s *rowset.Summary, column schema.ColumnID) (lo, hi int64) {
+	for _, r := range s.Ranges {
+		if r.ID == column {
+			return r.Least, r.Greatest
+		}
+	}
+	return math.MinInt64, math.MaxInt64
 }
 
 // divide records which parts of the ranges contain rows. batches must include all rows of the
@@ -156,14 +168,12 @@ func (r keyRanges) join(o keyRanges) {
 // exclude marks in skip the rows of b that cannot be in r, given the ranges of b in of. If that is
 // all rows, it returns false and leaves skip unchanged.
 func (r keyRanges) exclude(b *batch.Batch, of keyRanges, skip []bool) (some bool) {
-	for i := range r {
-		if !r[i].mayOverlap(of[i].lo, of[i].hi) {
-			return false
-		}
+	if !r.overlap(of) {
+		return false
 	}
 	for i := range r {
 		k := &r[i]
-		if k.parts.bits == nil && of[i].lo >= k.lo && of[i].hi <= k.hi {
+		if k.includes(&of[i]) {
 			continue
 		}
 		if c := b.Find(k.column, k.id); c.Type.Layout() == schema.Fixed8 {
@@ -176,15 +186,90 @@ func (r keyRanges) exclude(b *batch.Batch, of keyRanges, skip []bool) (some bool
 }
 
 func skipOutside[T int32 | int64](values []T, k *keyRange, skip []bool) {
-	width, parts := uint64(k.hi)-uint64(k.lo), k.parts
 	for i, v := range values {
-		at := uint64(int64(v)) - uint64(k.lo)
-		if at > width {
-			skip[i] = true
-		} else if part := at >> parts.shift; parts.bits != nil && parts.bits[part/64]>>(part%64)&1 == 0 {
+		if !k.mayContain(int64(v)) {
 			skip[i] = true
 		}
 	}
+}
+
+// filter is like exclude for some rows of b, and returns the others in the same slice.
+func (r keyRanges) filter(b *batch.Batch, of keyRanges, rows []uint32) []uint32 {
+	for i := range r {
+		k := &r[i]
+		if k.includes(&of[i]) {
+			continue
+		}
+		if c := b.Find(k.column, k.id); c.Type.Layout() == schema.Fixed8 {
+			rows = keepInside(c.Int64s(), k, rows)
+		} else {
+			rows = keepInside(c.Int32s(), k, rows)
+		}
+	}
+	return rows
+}
+
+func keepInside[T int32 | int64](values []T, k *keyRange, rows []uint32) []uint32 {
+	kept := rows[:0]
+	for _, row := range rows {
+		if k.mayContain(int64(values[row])) {
+			kept = append(kept, row)
+		}
+	}
+	return kept
+}
+
+// overlap reports whether r may have a key within the ranges of.
+func (r keyRanges) overlap(of keyRanges) bool {
+	for i := range r {
+		if !r[i].mayOverlap(of[i].lo, of[i].hi) {
+			return false
+		}
+	}
+	return true
+}
+
+// includes reports whether k excludes no value of o.
+func (k *keyRange) includes(o *keyRange) bool {
+	return k.parts.bits == nil && o.lo >= k.lo && o.hi <= k.hi
+}
+
+func (k *keyRange) mayContain(v int64) bool {
+	if v < k.lo || v > k.hi {
+		return false
+	}
+	part := (uint64(v) - uint64(k.lo)) >> k.parts.shift
+	return k.parts.bits == nil || k.parts.bits[part/64]>>(part%64)&1 != 0
+}
+
+// mayContain reports whether an encoded key of a table with schema s may be in r.
+func (r keyRanges) mayContain(s *schema.Schema, key []byte) bool {
+	for i := 0; i < len(s.Key) && len(r) > 0; i++ {
+		c := &s.Columns[s.Key[i]]
+		width := c.Type.Width()
+		if c.Type.Layout() == schema.Bytes {
+			width = bytes.Index(key, []byte{0, 1}) + 2 // see schema.AppendKeyBytes
+		}
+		if width == 0 || width > len(key) {
+			return true
+		}
+		if c.ID == r[0].id {
+			if !r[0].mayContain(keyInt(key[:width])) {
+				return false
+			}
+			r = r[1:]
+		}
+		key = key[width:]
+	}
+	return true
+}
+
+// keyInt decodes 4 or 8 bytes from schema.AppendKeyInt.
+func keyInt(b []byte) int64 {
+	if len(b) == 4 {
+		return int64(int32(binary.BigEndian.Uint32(b) ^ 1<<31))
+	}
+	return int64(binary.BigEndian.Uint64(b) ^ 1<<63)
 }
 
 // mayHave marks in scratch.skip the keys of b that are already found or lie outside r. It reports

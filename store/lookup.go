@@ -5,7 +5,7 @@ package store
 import (
 	"bytes"
 	"slices"
-	"sync"
+	"sort"
 
 	"nyala/offsets/assert"
 	"nyala/store/batch"
@@ -17,7 +17,7 @@ func (p *storedRow) alive(t Timestamp) bool {
 	case p.frozen != nil:
 		return p.frozen.alive(p.row, t)
 	case p.disk != nil:
-		d := p.disk.deletions.at(p.row)
+		d := p.disk.recent.at(p.row) // a lookup returns no row that is dead in a run
 		return d == 0 || d > t
 	}
 	return false
@@ -33,12 +33,14 @@ func (t *Tablet) deleteRow(p storedRow, ts Timestamp, key []byte) {
 		}
 		return
 	}
-	before := p.disk.deletions.bytes.Load()
-	p.disk.deletions.set(p.row, ts)
+	before := p.disk.recent.bytes.Load()
+	p.disk.recent.set(p.row, ts)
 	if p.disk.compacting {
 		p.disk.late = append(p.disk.late, lateDeletion{bytes.Clone(key), ts})
 	}
-	t.scratch.resident += p.disk.deletions.bytes.Load() - before
+	if grown := p.disk.recent.bytes.Load() - before; grown > 0 {
+		t.mu.mem.bytes.Add(grown) // its flush frees them
+	}
 }
 
 // findOlder stores in scratch.older the newest version of each key of b outside the active
@@ -48,7 +50,7 @@ func (t *Tablet) deleteRow(p storedRow, ts Timestamp, key []byte) {
 func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys) error {
 	x, s := &t.scratch, &t.mu.state
 	if x.ranges == nil {
-		x.ranges, x.listed = newKeyRanges(s.schema), newKeyRanges(s.schema)
+		x.ranges = newKeyRanges(s.schema)
 	}
 	x.ranges.reset()
 	x.ranges.take(b)
@@ -66,9 +68,7 @@ func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys) error {
 			x.findFrozen(f, b, keys)
 		}
 	}
-	err := t.findOnDisk(b, keys)
-	x.prefetchDeletions()
-	return err
+	return t.findOnDisk(b, keys)
 }
 
 // findFrozen looks up the keys that are not marked in skip.
@@ -98,114 +98,79 @@ func (x *scratch) findFrozen(f *frozenRowSet, b *batch.Batch, keys *batch.Keys) 
 	}
 }
 
-// prefetchDeletions loads the memory that deleting the older rows will write to. The cache misses
-// overlap here, whereas deleteRow would incur them one by one.
-func (x *scratch) prefetchDeletions() {
-	x.lists = x.lists[:0]
-	for _, p := range x.older {
-		if p.disk != nil {
-			x.lists = append(x.lists, p.disk.deletions.listOf(p.row))
-		}
-	}
-	for _, l := range x.lists {
-		x.sum += uint64(len(l.rows))
-	}
-	for _, l := range x.lists {
-		if last := min(int(l.n.Load()), len(l.rows)-1); last >= 0 {
-			x.sum += uint64(l.rows[last]) + uint64(l.times[last])
-		}
-	}
-}
-
 // findOnDisk looks up the keys that no frozen MemRowSet contains, from the newest DiskRowSet to the
 // oldest.
-func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) error {
-	x, s := &t.scratch, &t.mu.state
-	if len(s.disks) == 0 {
-		return nil
-	}
-	n := keys.Len()
-	ascending := sync.OnceValue(func() bool {
-		for i := 1; i < n; i++ {
-			if bytes.Compare(keys.At(i-1), keys.At(i)) > 0 {
-				return false
+func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) (err error) {
+	x := &t.scratch
+	for _, d := range t.mu.newestFirst {
+		x.wanted = x.wanted[:0]
+		if d.hasLiveRows() && d.ranges.overlap(x.ranges) {
+			for _, i := range x.within(d, keys) {
+				if !x.found[i] {
+					x.wanted = append(x.wanted, i)
+				}
 			}
+			x.wanted = d.ranges.filter(b, x.ranges, x.wanted)
 		}
-		return true
-	})
-	if err := t.findListed(b, keys); err != nil {
-		return err
-	}
-	for k := len(s.disks) - 1; k >= 0; k-- {
-		d := s.disks[k]
 		if assert.Invariants {
-			t.checkSkipped(d, b, keys)
+			t.checkSkipped(d, keys)
 		}
-		if d.listed || !t.mayHave(d.ranges, b) {
+		if len(x.wanted) == 0 {
 			continue
-		}
-		left := x.left()
-		if left == 0 {
-			continue
-		}
-		d.lookups.Add(left)
-		if err := t.wantFilter(d); err != nil {
-			return err
 		}
 		x.hash(keys)
-		if !ascending() {
-			if err := t.findEach(d, keys); err != nil {
-				return err
-			}
-			continue
-		}
-		if lo, hi := d.Bounds(); bytes.Compare(keys.At(n-1), lo) < 0 || bytes.Compare(keys.At(0), hi) > 0 {
-			continue
-		}
-		var err error
-		if x.hits, err = d.LookupAll(keys, x.hashes, x.skip, x.hits[:0]); err != nil {
+		if x.hits, err = d.Find(keys, x.hashes, x.wanted, x.hits[:0]); err != nil {
 			return err
 		}
+		dead := d.deadAt(endOfTime)
 		for _, h := range x.hits {
-			x.take(int(h.Key), d, h.Row, h.Count)
+			if row, ok := dead.liveAmong(h.Row, h.Count); ok {
+				x.older[h.Key], x.found[h.Key] = storedRow{disk: d, row: row}, true
+			}
+		}
+		if dead.err != nil {
+			return dead.err
 		}
 	}
 	return nil
 }
 
-// checkSkipped asserts that d has no live row for the keys whose lookup is skipped: those outside
-// its ranges, and those that the directory did not find. It runs under the invariants build tag.
-func (t *Tablet) checkSkipped(d *diskRowSet, b *batch.Batch, keys *batch.Keys) {
-	x := &t.scratch
-	some := t.mayHave(d.ranges, b)
-	for i, found := range x.found {
-		outside := !some || x.skip[i]
-		if found || !d.listed && !outside {
-			continue
-		}
-		row, n, _ := d.Lookup(keys.At(i))
-		assert.That(n == 0 || !outside, "store: tablet %d: rowset %d: the key at row %d is outside the rowset's ranges",
-			t.spec.ID, d.id, row)
-		for k := row; k < row+n; k++ {
-			assert.That(d.deletions.has(uint32(k)), "store: tablet %d: rowset %d: the key at row %d is missing from the directory",
-				t.spec.ID, d.id, k)
-		}
+// within returns the positions of the entry's keys that are within d's bounds, in key order.
+func (x *scratch) within(d *diskRowSet, keys *batch.Keys) []uint32 {
+	if len(x.order) == 0 {
+		x.sort(keys)
 	}
+	at := x.order
+	at = at[sort.Search(len(at), func(i int) bool { return bytes.Compare(keys.At(int(at[i])), d.summary.Least) >= 0 }):]
+	return at[:sort.Search(len(at), func(i int) bool { return bytes.Compare(keys.At(int(at[i])), d.summary.Greatest) > 0 })]
 }
 
-// findEach is findOnDisk for an entry that is not in key order.
-func (t *Tablet) findEach(d *diskRowSet, keys *batch.Keys) error {
+// sort fills order. Most senders have sorted their entries.
+func (x *scratch) sort(keys *batch.Keys) {
 	for i := range keys.Len() {
-		if t.scratch.skip[i] || !d.MayContain(t.scratch.hashes[i]) {
-			continue
+		if i > 0 && bytes.Compare(keys.At(i-1), keys.At(i)) > 0 {
+			x.order = x.sorter.Sort(keys, x.order)
+			return
 		}
-		row, count, err := d.Lookup(keys.At(i))
-		if err != nil {
-			return err
-		}
-		t.scratch.take(i, d, uint32(row), uint32(count))
+		x.order = append(x.order, uint32(i))
 	}
-	return nil
+}
+
+// checkSkipped asserts that d has no live row for the keys whose lookup is skipped. It runs under the
+// invariants build tag.
+func (t *Tablet) checkSkipped(d *diskRowSet, keys *batch.Keys) {
+	x := &t.scratch
+	x.skip = append(x.skip[:0], x.found...)
+	for _, i := range x.wanted {
+		x.skip[i] = true
+	}
+	for i, known := range x.skip {
+		if !known {
+			row, alive, err := d.liveRow(keys.At(i))
+			assert.That(!alive || err != nil, "store: tablet %d: rowset %d: the key at row %d is outside the rowset's ranges",
+				t.spec.ID, d.id, row)
+		}
+	}
 }
 
 // left returns the number of keys that still need a lookup.
@@ -216,13 +181,4 @@ func (x *scratch) left() (n int64) {
 		}
 	}
 	return n
-}
-
-// take records which of the rows [row, row+count) of d is alive. At most one version of a key is.
-func (x *scratch) take(key int, d *diskRowSet, row, count uint32) {
-	for k := row; k < row+count; k++ {
-		if !d.deletions.has(k) {
-			x.older[key], x.found[key] = storedRow{disk: d, row: k}, true
-		}
-	}
 }

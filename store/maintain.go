@@ -4,7 +4,6 @@ package store
 // Commits.
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math/bits"
@@ -68,18 +67,20 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 	if s.failed != nil {
 		return false, nil
 	}
-	t.cleanUpJobs(&s)
+	defer t.sweep()
 	if len(s.damagedFiles) > 0 && t.repairOne(ctx) {
 		return true, nil
 	}
 	if len(s.waiting) > 0 {
-		w := s.waiting[0]
-		t.beginJob(cmp.Or(w.freeze, w.index)) // a Compact has no Freeze
-		return true, t.executeCommit(ctx, w, s.generation)
+		err := t.executeCommit(ctx, s.waiting[0], s.generation)
+		if err != nil {
+			t.failIfUnrepairable(s.waiting[0].index)
+		}
+		return true, err
 	}
+	t.expireCompacted()
 	for _, f := range s.frozen {
 		if f.encoded == nil && t.encodes(f) {
-			t.beginJob(f.freeze)
 			return true, t.encode(ctx, f)
 		}
 		if f.encoded != nil && s.pending[0] == f.freeze && t.leads() {
@@ -87,13 +88,7 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 			return false, t.proposeOwn(ctx, t.commitOf(f).entry())
 		}
 	}
-	if d := t.unlisted(&s); d != nil {
-		return true, t.list(&s, d)
-	}
-	if d, size := t.keysToReload(&s); d != nil {
-		return true, t.loadKeys(d, size)
-	}
-	if s.purgeHorizon() != 0 && len(s.frozen) == 0 && t.leads() {
+	if (s.purgeHorizon() != 0 || t.needsConversion(&s)) && len(s.frozen) == 0 && t.leads() {
 		return false, t.proposeOwn(ctx, t.freezeEntry(&s))
 	}
 	now := time.Now()
@@ -111,6 +106,11 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 		return false, nil
 	}
 	return false, t.proposeOwn(ctx, t.freezeEntry(&s))
+}
+
+// needsConversion reports whether a flush should give the tablet a manifest of data format 8.
+func (t *Tablet) needsConversion(s *state) bool {
+	return !s.saved.deletionFiles && len(s.disks) > 0 && t.manager.options.DeletionFiles()
 }
 
 // full reports whether the MemRowSet is large or old enough to flush.

@@ -32,8 +32,9 @@ type ManagerOptions struct {
 	RefillRate  int64            // total bytes per second that new and damaged replicas may copy; 0 means no limit
 	Replica     string           // the node's name, which determines the flushes that it encodes for comparison
 	MemoryBytes int64            // limit of the Budget; 0 means 1 GiB
-	KeysBytes   int64            // part of MemoryBytes above which unused keys are evicted; 0 means three eighths
-	FlushBytes  int64            // MemRowSet size that triggers a flush; 0 means 64 MiB, at most MemoryBytes/8
+	KeysBytes   int64            // part of MemoryBytes that the cache may always use; 0 means three eighths
+	FileBytes   int64            // size of a compaction's outputs, from which the other sizes derive; 0 means 64 MiB
+	FlushBytes  int64            // MemRowSet size that triggers a flush; 0 means FileBytes, at most MemoryBytes/8
 	FlushAge    time.Duration    // MemRowSet age that triggers a flush, to truncate the log; 0 means 2 minutes
 	Workers     int              // number of flushes encoded concurrently; 0 means half of the CPUs
 	Now         func() time.Time // clock for timestamps, not for ages, so it may jump; nil means time.Now
@@ -61,6 +62,9 @@ type ManagerOptions struct {
 	Logger  *slog.Logger
 	Reached func(Point) // called at each failpoint; only tests set it
 
+	// DeletionFiles and SplitCompactions report whether all nodes support deletion files, and
+	// compactions with several outputs. Nil means true.
+	DeletionFiles, SplitCompactions func() bool
 	// HorizonMax bounds a tablet's horizon, so that its delete markers outlast the writes that are
 	// still waiting. Only the leader's bound has an effect. It may be nil.
 	HorizonMax func(ID) Timestamp
@@ -79,9 +83,13 @@ func (o *ManagerOptions) fill() error {
 		return fmt.Errorf("store: options must not be negative: got MemoryBytes %d, KeysBytes %d, FlushBytes %d, FlushAge %s, Workers %d",
 			o.MemoryBytes, o.KeysBytes, o.FlushBytes, o.FlushAge, o.Workers)
 	}
+	if o.FileBytes < 0 {
+		return fmt.Errorf("store: options must not be negative: got FileBytes %d", o.FileBytes)
+	}
+	o.FileBytes = cmp.Or(o.FileBytes, 64<<20)
 	o.MemoryBytes = cmp.Or(o.MemoryBytes, 1<<30)
 	o.KeysBytes = cmp.Or(o.KeysBytes, o.MemoryBytes/8*3)
-	o.FlushBytes = cmp.Or(o.FlushBytes, min(64<<20, o.MemoryBytes/8))
+	o.FlushBytes = cmp.Or(o.FlushBytes, min(o.FileBytes, o.MemoryBytes/8))
 	o.FlushAge = cmp.Or(o.FlushAge, 2*time.Minute)
 	// Fewer workers lower the write latency, but cost up to 9 % of throughput.
 	o.Workers = cmp.Or(o.Workers, max(1, runtime.GOMAXPROCS(0)/2))
@@ -92,11 +100,10 @@ func (o *ManagerOptions) fill() error {
 	if o.Home == nil {
 		o.Home = func(ID) string { return dir }
 	}
-	if o.Merges == nil {
-		o.Merges = func() bool { return true }
-	}
-	if o.Changes == nil {
-		o.Changes = func() bool { return true }
+	for _, supported := range []*func() bool{&o.Merges, &o.Changes, &o.DeletionFiles, &o.SplitCompactions} {
+		if *supported == nil {
+			*supported = func() bool { return true }
+		}
 	}
 	if o.History == nil {
 		o.History = func(s Spec) time.Duration { return s.History }
@@ -115,30 +122,30 @@ func (o *ManagerOptions) fill() error {
 // chooses what to flush when memory is short. It runs goroutines for ticks, scrubbing and
 // compaction, and each open tablet has one more. Close waits for all of them.
 type Manager struct {
-	options        ManagerOptions
-	budget         *Budget
-	workers        chan *worker  // idle workers; limits concurrent encoding
-	copies         chan struct{} // semaphore for flushes that are being copied
-	compactionSlot chan struct{} // semaphore that allows one compaction at a time
-	compactedBytes atomic.Int64  // bytes of DiskRowSets produced by compactions
-	copied         atomic.Int64  // bytes that refill copied from other nodes
-	reused         atomic.Int64  // bytes that refill took from spare files
-	cancel         context.CancelFunc
-	done           chan struct{}
-	mu             struct {
+	options         ManagerOptions
+	budget          *Budget
+	workers         chan *worker  // idle workers; limits concurrent encoding
+	copies          chan struct{} // semaphore for flushes that are being copied
+	compactionSlots chan struct{} // semaphore for the compactions that this node proposes
+	repeatSlot      chan struct{} // semaphore for repeating another node's compaction, which flushes wait for
+	compactions     atomic.Uint64 // numbers the temporary names of compactions
+	debt            atomic.Uint64 // bits of the highest debt among the tablets that it can compact; set on each tick
+	compactedBytes  atomic.Int64  // bytes of DiskRowSets produced by compactions
+	copied          atomic.Int64  // bytes that refill copied from other nodes
+	reused          atomic.Int64  // bytes that refill took from spare files
+	cancel          context.CancelFunc
+	done            chan struct{}
+	mu              struct {
 		sync.Mutex
 		tablets  map[ID]*Tablet // nil while the tablet is being opened
 		closed   bool
 		spares   map[ID]string // directories of spare files
 		refillAt time.Time     // when the bytes copied by refill will be within the rate limit
-	}
-	pool        memoryPool
-	replaced    replacedRowSets
-	obsolete    obsoleteFiles
-	listAtLeast int   // number of DiskRowSets at which a tablet gets a keyDirectory
-	listAlways  bool  // also list DiskRowSets with few lookups; only tests set it
-	filterAfter int64 // number of lookups after which an evicted Bloom filter is reloaded
 
+		directories map[ID]*directory
+		keepUntil   map[string]time.Time // by table; see KeepFiles
+	}
+	pool         memoryPool
 	largeEntries atomic.Int64 // count of applied entries of at least queuedBytes; compactions yield while it grows
 }
 
@@ -156,9 +163,12 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 	if err := vfs.MakeDir(o.FS, o.Dir); err != nil {
 		return nil, fmt.Errorf("store: %w", err)
 	}
+	slots := compactionSlots(min(runtime.GOMAXPROCS(0), runtime.NumCPU()), o.MemoryBytes)
 	m := &Manager{options: o, budget: newBudget(o.MemoryBytes), workers: make(chan *worker, o.Workers),
-		copies: make(chan struct{}, copiesMax), compactionSlot: make(chan struct{}, 1), done: make(chan struct{}), listAtLeast: listAtLeast,
-		filterAfter: filterAfter}
+		copies: make(chan struct{}, copiesMax), compactionSlots: make(chan struct{}, slots), repeatSlot: make(chan struct{}, 1),
+		done: make(chan struct{})}
+	m.budget.setAside(o.KeysBytes, min(o.MemoryBytes/compactionShare, int64(slots)*compactionBytes))
+	m.mu.directories, m.mu.keepUntil = map[ID]*directory{}, map[string]time.Time{}
 	for range o.Workers {
 		m.workers <- &worker{}
 	}
@@ -213,13 +223,23 @@ func (m *Manager) OpenAbove(spec Spec, first uint64) (*Tablet, error) {
 		return nil, err
 	}
 	m.mu.tablets[spec.ID] = t
-	ctx, cancel := context.WithCancel(context.Background())
-	t.cancel = cancel
-	go t.run(ctx)
+	go t.run(t.closing)
 	return t, nil
 }
 
 func (m *Manager) load(spec Spec, first uint64) (*Tablet, error) {
+	files := m.openDirectory(spec.ID)
+	files.disk <- struct{}{}
+	defer func() { <-files.disk }()
+	t, err := m.loadLocked(spec, first, files)
+	if err != nil {
+		files.list(nil, nil)
+		files.close()
+	}
+	return t, err
+}
+
+func (m *Manager) loadLocked(spec Spec, first uint64, files *directory) (*Tablet, error) {
 	dir, fsys := m.dirOf(spec.ID), m.options.FS
 	f, from, err := openManifest(fsys, dir)
 	switch {
@@ -238,7 +258,7 @@ func (m *Manager) load(spec Spec, first uint64) (*Tablet, error) {
 		from = emptyManifest(spec)
 		f = &manifestFile{fs: fsys, name: path.Join(dir, manifestName), reached: m.reached, changes: m.options.Changes, newDir: true}
 		if !spec.Bulk {
-			if err := f.add(from, nil); err != nil {
+			if err := f.add(from); err != nil {
 				return nil, err
 			}
 		}
@@ -248,11 +268,11 @@ func (m *Manager) load(spec Spec, first uint64) (*Tablet, error) {
 	if err := checkManifest(from, spec.ID, first); err != nil {
 		return nil, damaged(errors.Join(fmt.Errorf("%s at 0: %w", f.name, err), f.close()))
 	}
-	t, err := newTablet(m, spec, dir, f, from)
+	t, err := newTablet(m, spec, files, f, from)
 	if err != nil {
 		return nil, damaged(errors.Join(err, f.close()))
 	}
-	if err := m.removeGarbage(dir, m.replaced.withFiles(spec.ID, from.files())); err != nil {
+	if err := t.sweepOpened(); err != nil {
 		releaseAll(t.mu.disks)
 		return nil, errors.Join(err, f.close())
 	}
@@ -304,19 +324,30 @@ func (m *Manager) CloseTablet(id ID) error {
 func (t *Tablet) close() error {
 	t.cancel()
 	<-t.done
+	t.compaction <- struct{}{} // a running one is cancelled
+	defer func() { <-t.compaction }()
 	t.lockDisk()
 	defer t.unlockDisk()
+	defer t.files.close()
+	t.discardCompactedLocked()
+	t.discardPreparedLocked()
 	t.lockTurn()
 	defer t.unlockTurn()
 	t.mu.Lock()
 	s := t.mu.state
 	t.mu.state.disks, t.mu.state.frozen, t.mu.state.batches = nil, nil, nil
 	t.mu.state.mem = newMemRowSet(s.schema, 0, nil)
-	t.mu.state.directory, t.mu.state.resident = nil, 0
+	t.mu.state.newestFirst, t.mu.state.files, t.mu.state.resident = nil, nil, 0
 	t.mu.state.progress = progress{since: math.MaxInt64} // nothing is known about any time
 	t.mu.state.failed = fmt.Errorf("store: tablet %d is closed", t.spec.ID)
 	t.notifyLocked()
 	t.mu.Unlock()
+	if s.failed != nil {
+		t.files.suspect(s.damagedFiles)
+	}
+	if len(s.frozen)+len(s.waiting) > 0 {
+		t.files.dirty.Store(true)
+	}
 	releaseAll(s.disks)
 	t.manager.budget.add(usage{}.minus(s.usage()))
 	return t.manifest.close()
@@ -327,7 +358,7 @@ func (m *Manager) Drop(id ID) error {
 	if err := m.CloseTablet(id); err != nil {
 		return err
 	}
-	m.replaced.forget(id)
+	m.stopSweeps(id)
 	return RemoveDirectory(m.options.FS, m.dirOf(id))
 }
 
@@ -368,7 +399,7 @@ func (m *Manager) Close() error {
 	for _, t := range m.Tablets() {
 		errs = append(errs, m.CloseTablet(t.spec.ID))
 	}
-	m.replaced.drop(func(replacedRowSet) bool { return true })
+	m.tendDirectories(everyLease)
 	return errors.Join(errs...)
 }
 
@@ -386,7 +417,9 @@ func (m *Manager) run(ctx context.Context) {
 	defer close(m.done)
 	var background sync.WaitGroup
 	background.Go(func() { m.scrub(ctx) })
-	background.Go(func() { m.compactFiles(ctx) })
+	for range cap(m.compactionSlots) {
+		background.Go(func() { m.compactFiles(ctx) })
+	}
 	defer background.Wait()
 	timer := time.NewTicker(tick)
 	defer timer.Stop()
@@ -404,8 +437,8 @@ func (m *Manager) run(ctx context.Context) {
 			for _, t := range m.Tablets() {
 				t.wake()
 			}
-			m.evict()
-			m.expireReplaced()
+			m.reviewDebt()
+			m.tendDirectories((*lease).expired)
 		}
 	}
 }

@@ -5,7 +5,6 @@ package store
 import (
 	"encoding/binary"
 	"fmt"
-	"math"
 	"slices"
 	"strings"
 
@@ -32,8 +31,9 @@ type Durable struct {
 // that index then finds each row in the same state as the first time. Later deletions would hide
 // rows from replayed inserts.
 //
-//	1  version: 6 if a leader has reserved timestamps, else 5 if the tablet had a purge, else 4 if it was
-//	   closed or opened, else 3 if no Freeze is at the durable index, else 2 if there is a schema, else 1
+//	1  version: 7 if deletions are in files, else 6 if a leader has reserved timestamps, else 5 if
+//	   the tablet had a purge, else 4 if it was closed or opened, else 3 if no Freeze is at the
+//	   durable index, else 2 if there is a schema, else 1
 //	3  zero
 //	8  tablet
 //	4  schema version
@@ -41,17 +41,14 @@ type Durable struct {
 //	   from version 3 on: 8  index of the newest Freeze
 //	   from version 4 on: 8  index of the Close in effect, or 0    4  number of the last Open
 //	   from version 5 on: 8  purge time
-//	   in version 6: 8  term of the reservation    8  its last timestamp
+//	   from version 6 on: 8  term of the reservation    8  its last timestamp
 //	8  durable index     8  its term
 //	8  last timestamp as of the durable index
 //	8  history horizon as of the durable index
 //	8  index of the last executed Commit
 //	8  index of the membership entry    4  length, members
 //	4  length, ledger (package offsets) as of the durable index
-//	4  rowsets, each:
-//	     as in a Commit: 8 id, 8 rows, two files of 8 size, 32 hash
-//	     4  deletions, each: uvarint row minus the previous row (initially -1),
-//	        uvarint durable timestamp minus delete time
+//	4  rowsets, each as in manifestRowSet
 type manifest struct {
 	tablet    uint64
 	schema    uint32
@@ -66,11 +63,8 @@ type manifest struct {
 	committed uint64
 	ledger    *offsets.Ledger
 	rowsets   []manifestRowSet
-}
 
-type manifestRowSet struct {
-	added
-	deletions []deletion // in row order, unless read from several manifest records
+	deletionFiles bool // deletions are in files; set by the first Commit of data format 8, and never reset
 }
 
 type deletion struct {
@@ -85,6 +79,7 @@ const (
 	manifestVersionSleep  = 4
 	manifestVersionPurge  = 5
 	manifestVersionReads  = 6
+	manifestVersionFiles  = 7
 )
 
 // manifestOf returns the manifest as of the last entry of s, whose timestamp is at. It omits the
@@ -103,24 +98,25 @@ func (m *manifest) withoutRowsets() *manifest {
 	return &out
 }
 
-// manifestBody encodes the durable manifest. The result is not cached, because the deletions of a
-// large tablet take megabytes.
-func (s *state) manifestBody() []byte { return s.saved.appendTo(nil, s.disks) }
-
-// rowSetsBytes estimates the encoded size of these rowsets in a manifest.
-func rowSetsBytes(disks []*diskRowSet) int {
-	size := 4
-	for _, d := range disks {
-		size += addedBytes + 4 + deletionBytes*int(d.deletions.count.Load())
+// withRowSets returns a copy of m that lists disks.
+func (m *manifest) withRowSets(disks []*diskRowSet) *manifest {
+	out := *m
+	out.rowsets = make([]manifestRowSet, len(disks))
+	for i, d := range disks {
+		out.rowsets[i] = d.manifestRowSet
 	}
-	return size
+	return &out
 }
 
-// appendTo encodes m with the rowsets disks and their deletions up to m's timestamp.
-func (m *manifest) appendTo(b []byte, disks []*diskRowSet) []byte {
-	b = binary.LittleEndian.AppendUint32(slices.Grow(m.appendHead(b), rowSetsBytes(disks)), uint32(len(disks)))
-	for _, d := range disks {
-		b, _ = m.appendDeletions(appendAdded(b, d.added), d, math.MinInt64)
+// manifestBody encodes the durable manifest.
+func (s *state) manifestBody() []byte { return s.saved.withRowSets(s.disks).appendTo(nil) }
+
+// appendTo encodes m, with the deletions up to its timestamp.
+func (m *manifest) appendTo(b []byte) []byte {
+	b = binary.LittleEndian.AppendUint32(slices.Grow(m.appendHead(b), m.rowSetsBytes()), uint32(len(m.rowsets)))
+	for i := range m.rowsets {
+		r := &m.rowsets[i]
+		b, _ = m.appendDetails(appendAdded(b, r.added), r, nil)
 	}
 	return b
 }
@@ -130,6 +126,8 @@ func (m *manifest) appendHead(b []byte) []byte {
 	le := binary.LittleEndian
 	version := byte(manifestVersion)
 	switch {
+	case m.deletionFiles:
+		version = manifestVersionFiles
 	case m.reserved != reserve.Span{}:
 		version = manifestVersionReads
 	case m.purge != 0:
@@ -178,24 +176,6 @@ func (m *manifest) appendHead(b []byte) []byte {
 	return append(b, ledger...)
 }
 
-// deletionBytes is the encoded size of a deletion if rows live for days. There may be millions, so
-// the buffer is sized in advance.
-const deletionBytes = 7
-
-// appendDeletions encodes the deletions of d after since and up to m's timestamp, and returns their
-// count.
-func (m *manifest) appendDeletions(b []byte, d *diskRowSet, since Timestamp) ([]byte, uint32) {
-	at, n, last := len(b), uint32(0), -1
-	b = append(b, 0, 0, 0, 0)
-	d.deletions.between(0, d.added.rows, since, m.timestamp, func(row uint32, deleted Timestamp) {
-		b = binary.AppendUvarint(b, uint64(int(row)-last))
-		b = binary.AppendUvarint(b, uint64(m.timestamp-deleted))
-		n, last = n+1, int(row)
-	})
-	binary.LittleEndian.PutUint32(b[at:], n)
-	return b, n
-}
-
 func parseManifest(b []byte) (*manifest, error) {
 	r := &reader{b: b}
 	m, err := r.head()
@@ -204,8 +184,8 @@ func parseManifest(b []byte) (*manifest, error) {
 	}
 	n := r.count(addedBytes + 4)
 	for i := 0; i < n && r.err == nil; i++ {
-		s := manifestRowSet{added: r.added()}
-		r.deletions(&s, m.timestamp)
+		s := newManifestRowSet(r.added())
+		r.details(m, &s)
 		m.rowsets = append(m.rowsets, s)
 	}
 	return m, r.end("manifest")
@@ -214,14 +194,14 @@ func parseManifest(b []byte) (*manifest, error) {
 // head decodes the output of appendHead.
 func (r *reader) head() (*manifest, error) {
 	head := r.take(4)
-	if r.err == nil && (head[0] < manifestVersion || head[0] > manifestVersionReads) {
+	if r.err == nil && (head[0] < manifestVersion || head[0] > manifestVersionFiles) {
 		why := vfs.ErrNewerFormat // the record's checksum is valid
 		if head[0] < manifestVersion {
 			why = batch.ErrCorrupt
 		}
-		return nil, fmt.Errorf("store: manifest: version %d, want at most %d: %w", head[0], manifestVersionReads, why)
+		return nil, fmt.Errorf("store: manifest: version %d, want at most %d: %w", head[0], manifestVersionFiles, why)
 	}
-	m := &manifest{tablet: r.u64(), schema: r.u32()}
+	m := &manifest{tablet: r.u64(), schema: r.u32(), deletionFiles: head[0] >= manifestVersionFiles}
 	if head[0] != manifestVersion {
 		r.schema(m, head[0] >= manifestVersionIdle)
 	}
@@ -268,28 +248,15 @@ func (r *reader) schema(m *manifest, optional bool) {
 	}
 }
 
-// deletions decodes the output of appendDeletions, and adds it to s.
-func (r *reader) deletions(s *manifestRowSet, until Timestamp) {
-	n := r.count(2)
-	s.deletions = slices.Grow(s.deletions, n)
-	row := int64(-1)
-	for i := 0; i < n && r.err == nil; i++ {
-		step, ago := r.uvarint(), r.uvarint()
-		if step == 0 || step > s.rows || row+int64(step) >= int64(s.rows) {
-			r.err = fmt.Errorf("rowset %d: deletion of row %d + %d of %d", s.id, row, step, s.rows)
-			return
-		}
-		row += int64(step)
-		s.deletions = append(s.deletions, deletion{uint32(row), until - int64(ago)})
-	}
-}
-
 // files returns the files that the manifest lists, with their sizes and hashes.
 func (m *manifest) files() map[string]file {
 	out := map[string]file{}
 	for _, r := range m.rowsets {
 		for i, name := range r.names() {
 			out[name] = r.added.files()[i]
+		}
+		for _, run := range r.runs {
+			out[run.in.name()] = run.in.file
 		}
 	}
 	return out
@@ -336,8 +303,12 @@ func (m *manifest) String() string {
 		fmt.Fprintf(&s, "fence %s settings version %d\n", f.Connector, f.Version)
 	}
 	for _, r := range m.rowsets {
-		fmt.Fprintf(&s, "rowset %d rows %d dead %d parquet %d %s keys %d %s\n",
-			r.id, r.rows, len(r.deletions), r.parquet.size, r.parquet.hash, r.keys.size, r.keys.hash)
+		fmt.Fprintf(&s, "rowset %s rows %d dead %d parquet %d %s keys %d %s\n",
+			rowSetName(r.id), r.rows, countOf(r.runs)+r.recent.count.Load(), r.parquet.size, r.parquet.hash, r.keys.size, r.keys.hash)
+		for _, run := range r.runs {
+			fmt.Fprintf(&s, "  %d deletions from %d to %d in %s, %d bytes at %d\n",
+				run.count, run.earliest, run.latest, run.in.name(), run.size, run.off)
+		}
 	}
 	return s.String()
 }

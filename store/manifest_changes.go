@@ -5,7 +5,6 @@ package store
 import (
 	"encoding/binary"
 	"fmt"
-	"math"
 	"slices"
 
 	"nyala/store/batch"
@@ -18,9 +17,9 @@ import (
 //	1  version: 100    3  zero
 //	   the manifest up to its rowsets (manifest.go)
 //	4  rowsets removed    4  rowsets added    then both as in a Compact, with the ids
-//	4  rowsets with new deletions, in manifest order, each:
+//	4  rowsets with new details, in manifest order, each:
 //	     8  id
-//	     4  deletions since the previous record, as in a manifest
+//	        the details since the previous record (manifest_rowset.go)
 //
 // Deltas occur only in a tablet's own file. Other replicas receive full manifests.
 const manifestVersionChanges = 100
@@ -30,54 +29,47 @@ func isChanges(body []byte) bool { return len(body) > 0 && body[0] == manifestVe
 // manifestBase is the part of a manifest that is needed to encode the next one as a delta. Its
 // rowsets include all deletions up to its timestamp, so the delta needs only later ones.
 type manifestBase struct {
-	timestamp Timestamp
-	rowsets   []uint64 // ids
+	timestamp     Timestamp
+	rowsets       []uint64 // ids
+	committed     uint64   // no deletion file is newer
+	deletionFiles bool
 }
 
 // base returns the manifestBase of a manifest that includes its rowsets.
 func (m *manifest) base() manifestBase {
-	out := manifestBase{timestamp: m.timestamp}
+	out := manifestBase{timestamp: m.timestamp, committed: m.committed, deletionFiles: m.deletionFiles}
 	for _, r := range m.rowsets {
 		out.rowsets = append(out.rowsets, r.id)
 	}
 	return out
 }
 
-// baseOf returns the manifestBase of m with the rowsets disks.
-func baseOf(m *manifest, disks []*diskRowSet) manifestBase {
-	out := manifestBase{timestamp: m.timestamp}
-	for _, d := range disks {
-		out.rowsets = append(out.rowsets, d.id)
-	}
-	return out
-}
-
-// appendChanges encodes the delta from before to m with the rowsets disks.
-func (m *manifest) appendChanges(b []byte, before manifestBase, disks []*diskRowSet) []byte {
+// appendChanges encodes the delta from before to m.
+func (m *manifest) appendChanges(b []byte, before manifestBase) []byte {
 	le := binary.LittleEndian
 	b = m.appendHead(append(b, manifestVersionChanges, 0, 0, 0))
 	kept := 0 // rowsets keep their order, and new ones come last
 	var gone []uint64
 	for _, id := range before.rowsets {
-		if kept < len(disks) && disks[kept].id == id {
+		if kept < len(m.rowsets) && m.rowsets[kept].id == id {
 			kept++
 		} else {
 			gone = append(gone, id)
 		}
 	}
 	var fresh []added
-	for _, d := range disks[kept:] {
+	for _, d := range m.rowsets[kept:] {
 		fresh = append(fresh, d.added)
 	}
 	b = appendReplaced(b, gone, fresh)
 	at, n := len(b), uint32(0)
 	b = le.AppendUint32(b, 0)
-	for i, d := range disks {
-		since := before.timestamp
+	for i := range m.rowsets {
+		r, known := &m.rowsets[i], &before
 		if i >= kept {
-			since = math.MinInt64
+			known = nil
 		}
-		if more, deleted := m.appendDeletions(le.AppendUint64(b, d.id), d, since); deleted > 0 {
+		if more, changed := m.appendDetails(le.AppendUint64(b, r.id), r, known); changed {
 			b = more
 			n++
 		}
@@ -111,7 +103,12 @@ func (m *manifest) next(body []byte) (*manifest, error) {
 			r.err = fmt.Errorf("deletions in rowset %d, which is missing or out of order", id)
 			break
 		}
-		r.deletions(&out.rowsets[i], out.timestamp)
+		r.details(out, &out.rowsets[i])
+	}
+	for _, s := range out.rowsets {
+		if r.err == nil && (s.summary != nil) != out.deletionFiles {
+			r.err = fmt.Errorf("rowset %d lacks the details of this version", s.id)
+		}
 	}
 	return out, r.end("manifest")
 }
@@ -128,7 +125,7 @@ func (r *reader) changedRowSets(rowsets []manifestRowSet) []manifestRowSet {
 		rowsets = slices.Delete(rowsets, i, i+1)
 	}
 	for _, a := range fresh {
-		rowsets = append(rowsets, manifestRowSet{added: a})
+		rowsets = append(rowsets, newManifestRowSet(a))
 	}
 	return rowsets
 }

@@ -30,7 +30,7 @@ func newChangingTablet(rng *rand.Rand) *changingTablet {
 
 func (c *changingTablet) rowset() *diskRowSet {
 	c.ids++
-	d := &diskRowSet{added: added{id: c.ids, rows: 1 + c.rng.Uint64N(9000), parquet: file{size: c.rng.Int64N(1e6)}}}
+	d := &diskRowSet{manifestRowSet: newManifestRowSet(added{id: c.ids, rows: 1 + c.rng.Uint64N(9000), parquet: file{size: c.rng.Int64N(1e6)}})}
 	d.parquet.hash = rowset.HashOf([]byte{byte(c.ids)})
 	return d
 }
@@ -39,7 +39,7 @@ func (c *changingTablet) deleteRows(most int) {
 	for range c.rng.IntN(most) * min(1, len(c.disks)) {
 		c.now += c.rng.Int64N(3)
 		d := c.disks[c.rng.IntN(len(c.disks))]
-		d.deletions.set(uint32(c.rng.Uint64N(d.rows)), c.now)
+		d.recent.set(uint32(c.rng.Uint64N(d.rows)), c.now)
 	}
 }
 
@@ -60,14 +60,14 @@ func (c *changingTablet) change() {
 		c.disks = slices.DeleteFunc(c.disks, func(*diskRowSet) bool { return c.rng.IntN(2) == 0 })
 		merged := c.rowset()
 		for range c.rng.IntN(200) {
-			merged.deletions.set(uint32(c.rng.Uint64N(merged.rows)), 1+c.rng.Int64N(c.m.timestamp))
+			merged.recent.set(uint32(c.rng.Uint64N(merged.rows)), 1+c.rng.Int64N(c.m.timestamp))
 		}
 		c.disks = append(c.disks, merged)
 	}
 	c.deleteRows(100)
 }
 
-func (c *changingTablet) body() []byte { return c.m.appendTo(nil, c.disks) }
+func (c *changingTablet) body() []byte { return c.m.withRowSets(c.disks).appendTo(nil) }
 
 // After any crash, even during a write, a file of deltas yields the same manifest as a file of full
 // manifests would.
@@ -100,7 +100,7 @@ func TestManifestChanges(t *testing.T) {
 				}
 				err = f.install(m, body)
 			} else {
-				err = f.add(&c.m, c.disks)
+				err = f.add(c.m.withRowSets(c.disks))
 			}
 			repairFiles()
 			if err == nil {
@@ -153,7 +153,7 @@ func TestManifestOfAnOlderCluster(t *testing.T) {
 			t.Fatalf("changes known: %v: %d records are needed for %s %v", known, len(last.bodies), m, err)
 		}
 		if _, err := parseManifest(last.bodies[len(last.bodies)-1]); known &&
-			!strings.Contains(fmt.Sprint(err), "version 100, want at most 6") {
+			!strings.Contains(fmt.Sprint(err), "version 100, want at most 7") {
 			t.Errorf("as a full manifest: %v", err)
 		}
 	}
@@ -168,14 +168,14 @@ func TestManifestShrinksAfterCompaction(t *testing.T) {
 		c.disks = append(c.disks, c.rowset())
 		c.deleteRows(20000)
 		c.m.timestamp = c.now
-		if err := f.add(&c.m, c.disks); err != nil {
+		if err := f.add(c.m.withRowSets(c.disks)); err != nil {
 			t.Fatal(err)
 		}
 	}
 	long := f.size
 	c.disks = []*diskRowSet{c.rowset()}
 	for range 2 {
-		if err := f.add(&c.m, c.disks); err != nil {
+		if err := f.add(c.m.withRowSets(c.disks)); err != nil {
 			t.Fatal(err)
 		}
 	}

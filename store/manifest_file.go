@@ -29,8 +29,8 @@ const manifestName = "manifest"
 // any error, nothing more is appended: the next record is written to a new file, which replaces
 // this one.
 //
-// The first record is a full manifest. The others are deltas, because a manifest lists all dead
-// rows, and a large tablet has millions. Startup reads the entire file, so it is rewritten as one
+// The first record is a full manifest. The others are deltas, because a manifest lists all files,
+// and a large tablet has thousands. Startup reads the entire file, so it is rewritten as one
 // full manifest when it grows too long. It is also rewritten when the tablet is closed, as most
 // tablets of an old table are.
 type manifestFile struct {
@@ -198,20 +198,21 @@ func (f *manifestFile) stabilize(m *manifest, first uint64) error {
 	return nil
 }
 
-// add durably writes m as the newest manifest, with these rowsets and their deletions up to m's
-// timestamp.
-func (f *manifestFile) add(m *manifest, disks []*diskRowSet) error {
-	full := min(f.full, int64(rowSetsBytes(disks))) // compactions shrink the lists of dead rows
-	rewrite := f.file == nil || f.size > max(manifestGrowth, manifestTimes*full) || m.closed != 0
+// add durably writes m as the newest manifest.
+func (f *manifestFile) add(m *manifest) error {
+	full := min(f.full, int64(m.rowSetsBytes())) // compactions shrink it
+	long := f.size > max(manifestGrowth, manifestTimes*full)
+	converts := m.deletionFiles != f.before.deletionFiles && len(f.before.rowsets) > 0
+	rewrite := f.file == nil || long || converts || m.closed != 0
 	var body []byte
 	all := rewrite || !f.changes()
 	if all {
-		body = m.appendTo(nil, disks)
+		body = m.appendTo(nil)
 	} else {
-		body = m.appendChanges(nil, f.before, disks)
+		body = m.appendChanges(nil, f.before)
 	}
 	record := manifestRecord(manifestMagic, f.seq+1, body)
-	before := baseOf(m, disks)
+	before := m.base()
 	if rewrite {
 		return f.replace(record, before)
 	}
@@ -240,6 +241,15 @@ func (f *manifestFile) install(m *manifest, body []byte) error {
 	err := f.replace(manifestRecord(installedMagic, f.seq+1, body), m.base())
 	f.installed = f.installed || err == nil
 	return err
+}
+
+// dropOldRecords rewrites the file with only m, its newest manifest. Earlier records have the least and
+// greatest keys of replaced rowsets, which a purge must remove.
+func (f *manifestFile) dropOldRecords(m *manifest) error {
+	if !m.deletionFiles || f.installed || f.file != nil && f.size == f.full {
+		return nil
+	}
+	return f.replace(manifestRecord(manifestMagic, f.seq+1, m.appendTo(nil)), m.base())
 }
 
 // replace writes a new file whose only record is a full manifest.

@@ -3,7 +3,6 @@ package store
 // Manual flushes and compactions.
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,11 +25,11 @@ type FileChange struct {
 	Done          bool // false if there was nothing to do
 }
 
-// ErrNoRoom means that a compaction lacks memory or disk space.
-var ErrNoRoom = errors.New("not enough memory or disk space to compact")
+// ErrNoRoom means that a compaction lacks disk space.
+var ErrNoRoom = errors.New("not enough disk space to compact")
 
 const (
-	manualCapacityTimeout = 30 * time.Second // wait for free memory and disk space
+	manualCapacityTimeout = 30 * time.Second // wait for free disk space
 	manualCommitTimeout   = 2 * time.Minute  // wait for a logged command's files to be committed
 )
 
@@ -51,7 +50,7 @@ func (m *Manager) FlushAll(ctx context.Context, id ID) (c FileChange, err error)
 	return c, err
 }
 
-// CompactAll compacts all small DiskRowSets of a tablet into one, and rewrites the others that
+// CompactAll combines the small DiskRowSets of a tablet, and rewrites the others that
 // contain dead rows or dropped columns, or predate a change of Bloom filters. It flushes first,
 // because compactions read only files, and only a flush advances the horizon past recent deletions.
 // This node must be the tablet's leader.
@@ -78,7 +77,7 @@ func (m *Manager) CompactAll(ctx context.Context, id ID) (c FileChange, err erro
 	}
 	eligible := map[uint64]bool{}
 	for _, d := range t.diskRowSets() {
-		eligible[d.id] = true
+		eligible[d.id&indexMask] = true
 	}
 	pace := newCompactPacer(t)
 	w := compactor{step: func() { pace.step(ctx) }}
@@ -92,13 +91,14 @@ func (m *Manager) CompactAll(ctx context.Context, id ID) (c FileChange, err erro
 	}
 }
 
-// compactNext compacts the next group of the eligible DiskRowSets. It returns the id of the new
-// rowset, or 0 if nothing is left to do.
+// compactNext compacts the next group of the eligible DiskRowSets. It returns the index of the
+// Compact, or 0 if nothing is left to do.
 func (t *Tablet) compactNext(ctx context.Context, eligible map[uint64]bool, w *compactor) (fresh uint64, err error) {
-	if err := t.manager.lockCompactions(ctx); err != nil {
+	ctx, unlock, err := t.lockCompaction(ctx)
+	if err != nil {
 		return 0, err
 	}
-	defer t.manager.unlockCompactions()
+	defer unlock()
 	if err := t.awaitFiles(ctx, 0); err != nil { // wait for an earlier compaction
 		return 0, err
 	}
@@ -106,8 +106,8 @@ func (t *Tablet) compactNext(ctx context.Context, eligible map[uint64]bool, w *c
 	if len(s.damagedFiles) > 0 {
 		return 0, fmt.Errorf("store: tablet %d: a damaged file is being copied from another replica: retry in a minute", t.spec.ID)
 	}
-	there := slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return !eligible[d.id] })
-	disks := pickAll(there, s.saved.horizon)
+	there := slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return !eligible[d.id&indexMask] })
+	disks := t.policy(s.saved.horizon).pickAll(there)
 	if len(disks) == 0 {
 		disks = pickDropped(there, s.durableSchema())
 	}
@@ -130,31 +130,28 @@ func (t *Tablet) compactNext(ctx context.Context, eligible map[uint64]bool, w *c
 	return r.Index, t.awaitFiles(ctx, r.Index)
 }
 
-// pickAll selects the next inputs of a manual compaction: the smallest of the small rowsets until
-// only one remains, then each rowset with rows that were dead at the horizon.
-func pickAll(disks []*diskRowSet, horizon Timestamp) []*diskRowSet {
-	small := slices.DeleteFunc(slices.Clone(disks), func(d *diskRowSet) bool { return d.fileBytes() >= overlapBytes })
-	if len(small) > 1 {
-		slices.SortStableFunc(small, func(a, b *diskRowSet) int { return cmp.Compare(a.fileBytes(), b.fileBytes()) })
-		return small[:min(len(small), fanIn)]
+// pickAll selects the next inputs of a manual compaction: the small rowsets until only one remains,
+// then each rowset with rows that were dead at the horizon.
+func (p policy) pickAll(disks []*diskRowSet) []*diskRowSet {
+	if small := p.pickFinal(disks); small != nil {
+		return small
 	}
 	for _, d := range disks {
-		if d.deletedBy(horizon) > 0 {
+		if d.anyDeadBy(p.horizon) {
 			return []*diskRowSet{d}
 		}
 	}
 	return nil
 }
 
-// awaitCapacity waits for enough memory and disk space to compact disks.
+// awaitCapacity waits for enough disk space to compact disks.
 func (t *Tablet) awaitCapacity(ctx context.Context, disks []*diskRowSet) error {
-	for begin := time.Now(); !t.hasCapacityFor(disks); wait.Sleep(ctx, tick) {
+	for begin := time.Now(); !t.hasSpaceFor(disks, t.stateNow().saved.horizon); wait.Sleep(ctx, tick) {
 		if ctx.Err() != nil {
 			return ctx.Err()
 		}
 		if time.Since(begin) > manualCapacityTimeout {
-			return fmt.Errorf("store: tablet %d: %w: %d files of %d MiB need twice their size in free disk space, "+
-				"and memory beyond that for new rows: retry when both are available",
+			return fmt.Errorf("store: tablet %d: %w: %d files of %d MiB need twice their size in free disk space: retry when it is available",
 				t.spec.ID, ErrNoRoom, len(disks), filesOf(disks).Bytes>>20)
 		}
 	}
@@ -177,8 +174,8 @@ func (t *Tablet) awaitFiles(ctx context.Context, index uint64) error {
 func filesOf(disks []*diskRowSet) (f Files) {
 	f.RowSets = len(disks)
 	for _, d := range disks {
-		f.Bytes += d.fileBytes()
-		f.DeadRows += d.deletions.count.Load()
+		f.Bytes += d.fileBytes() + d.runBytes()
+		f.DeadRows += d.deadRows()
 	}
 	return f
 }

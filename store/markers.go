@@ -12,10 +12,11 @@ package store
 
 import (
 	"fmt"
-	"math"
 	"slices"
+	"sort"
 
 	"nyala/store/batch"
+	"nyala/store/internal/cache"
 )
 
 // memMarkers are the delete markers of a MemRowSet.
@@ -24,14 +25,16 @@ type memMarkers struct {
 	newest keyIndex  // without slots until the first marker; guarded by turn
 }
 
-// diskMarkers are the delete markers of a DiskRowSet. Apply loads them when it first needs them.
-type diskMarkers struct {
-	rows     []uint32 // ascending
-	versions []batch.Version
-	last     Timestamp // the latest of their times
+// diskMarkers are the delete markers in a chunk of a DiskRowSet, in row order.
+type diskMarkers []diskMarker
+
+type diskMarker struct {
+	row     uint32
+	at      Timestamp
+	version batch.Version
 }
 
-const diskMarkerBytes = 4 + 8
+const diskMarkerBytes = 24
 
 func (m *memRowSet) addMarker(row uint32, hash uint64, at Timestamp) {
 	index := &m.markers.newest
@@ -90,88 +93,113 @@ func (t *Tablet) findMarkers(v *versionCheck, b *batch.Batch) error {
 	keys := part(t.mu.mem.keys, int(v.base), b.Rows)
 	t.scratch.hash(keys) // also for admits
 	mayLose := func(i int, d *diskRowSet) bool { return v.given[i] < d.versionMax }
-	return t.eachMarkerOnDisk(keys, slices.Min(v.given), mayLose, func(i int, _ *diskRowSet, _ uint32, version batch.Version) {
-		v.deleted[i] = max(v.deleted[i], version)
+	return t.eachMarkerOnDisk(keys, slices.Min(v.given), mayLose, func(i int, _ *diskRowSet, m diskMarker) {
+		v.deleted[i] = max(v.deleted[i], m.version)
 	})
 }
 
 // eachMarkerOnDisk visits the newest marker that each wanted key has in each file, if it counts. It
 // skips the files without a version above lowest.
 func (t *Tablet) eachMarkerOnDisk(keys *batch.Keys, lowest batch.Version, wants func(key int, d *diskRowSet) bool,
-	visit func(key int, d *diskRowSet, row uint32, version batch.Version)) error {
+	visit func(key int, d *diskRowSet, m diskMarker)) (err error) {
 	x, horizon := &t.scratch, t.mu.horizon
-	var wanted []uint32
 	for _, d := range t.mu.disks {
-		if d.versionMax <= lowest {
+		if d.versionMax <= lowest || !d.mayHaveMarkers(horizon) {
 			continue
 		}
-		markers, err := t.markersOf(d)
-		if err != nil {
-			return err
-		}
-		if markers.last <= horizon {
-			continue
-		}
-		wanted = wanted[:0]
-		for i, hash := range x.hashes {
-			if wants(i, d) && d.MayContain(hash) {
-				wanted = append(wanted, uint32(i))
+		x.wanted = x.wanted[:0]
+		for _, i := range x.within(d, keys) {
+			if wants(int(i), d) {
+				x.wanted = append(x.wanted, i)
 			}
 		}
-		d.lookups.Add(int64(len(wanted)))
-		if x.hits, err = d.LookupSome(keys, x.hashes, wanted, x.hits[:0]); err != nil {
+		if len(x.wanted) == 0 {
+			continue
+		}
+		if x.hits, err = d.Find(keys, x.hashes, x.wanted, x.hits[:0]); err != nil {
 			return err
 		}
+		markers := markerCursor{disk: d}
 		for _, h := range x.hits {
-			next, _ := slices.BinarySearch(markers.rows, h.Row+h.Count)
-			if at := next - 1; at >= 0 && markers.rows[at] >= h.Row && d.deletions.at(markers.rows[at]) > horizon {
-				visit(int(h.Key), d, markers.rows[at], markers.versions[at])
+			var newest diskMarker
+			markers.each(int(h.Row), int(h.Row+h.Count), func(m diskMarker) {
+				if m.at > newest.at || m.version > newest.version {
+					newest = m
+				}
+			})
+			if newest.at != 0 && newest.at > horizon {
+				visit(int(h.Key), d, newest)
 			}
+		}
+		if markers.err != nil {
+			return markers.err
 		}
 	}
 	return nil
 }
 
-// markersOf returns at least those markers of d that still count. The caller holds turn.
-func (t *Tablet) markersOf(d *diskRowSet) (*diskMarkers, error) {
-	if d.markers != nil {
-		return d.markers, nil
-	}
-	m := &diskMarkers{last: math.MinInt64}
-	err := d.eachMarker(t.mu.horizon, func(row uint32, at Timestamp) { m.rows, m.last = append(m.rows, row), max(m.last, at) })
-	if err == nil && len(m.rows) > 0 {
-		m.versions, err = d.readVersions(m.rows)
-	}
-	if err != nil {
-		return nil, err
-	}
-	size := int64(diskMarkerBytes * len(m.rows))
-	d.markers = m
-	d.deletions.bytes.Add(size)
-	t.scratch.resident += size
-	return m, nil
+// mayHaveMarkers reports whether d may have a marker that was written after since.
+func (d *diskRowSet) mayHaveMarkers(since Timestamp) bool {
+	return d.versionMax != batch.NoVersion && d.summary.LastInsert > since && d.anyDeadBy(d.summary.LastInsert)
 }
 
-// eachMarker visits the markers that were written after since, in row order.
-func (d *diskRowSet) eachMarker(since Timestamp, visit func(row uint32, at Timestamp)) error {
-	_, youngest := d.Births()
-	if d.versionMax == batch.NoVersion || youngest <= since || d.deletions.count.Load() == 0 {
-		return nil
+// markerCursor reads the markers of a DiskRowSet, like a deadCursor.
+type markerCursor struct {
+	disk    *diskRowSet
+	chunk   int
+	markers *diskMarkers // nil before the first chunk
+	err     error
+}
+
+// each visits the markers among the rows [first, end), in row order.
+func (c *markerCursor) each(first, end int, visit func(diskMarker)) {
+	end = min(end, int(c.disk.rows))
+	for chunk := first / chunkRows; chunk*chunkRows < end && c.err == nil; chunk++ {
+		if c.markers == nil || c.chunk != chunk {
+			c.chunk = chunk
+			if c.markers, c.err = c.disk.markersOf(uint32(chunk)); c.err != nil {
+				return
+			}
+		}
+		all := *c.markers
+		i := sort.Search(len(all), func(i int) bool { return int(all[i].row) >= first })
+		for ; i < len(all) && int(all[i].row) < end; i++ {
+			visit(all[i])
+		}
 	}
-	insertTime, err := d.InsertTimes()
-	if err != nil {
-		return fmt.Errorf("rowset %d: find delete markers: %w", d.id, err)
+}
+
+// mask clears the bits of the delete markers.
+func (c *markerCursor) mask(first int, selection []uint64) {
+	c.each(first, first+64*len(selection), func(m diskMarker) {
+		i := int(m.row) - first
+		selection[i/64] &^= 1 << (i % 64)
+	})
+}
+
+// markersOf returns the markers of a chunk. They are the same in all versions of d.
+func (d *diskRowSet) markersOf(chunk uint32) (*diskMarkers, error) {
+	slot := &d.chunk(chunk).markers
+	if cached := slot.Get(); cached != nil {
+		return cached, nil
 	}
-	d.deletions.between(0, d.rows, since, youngest, func(row uint32, at Timestamp) {
-		if at == insertTime(int(row)) {
-			visit(row, at)
+	var markers diskMarkers
+	var rows []uint32
+	err := d.eachDeletion(chunk, d.summary.LastInsert, func(row uint32, inserted, deleted Timestamp) {
+		if deleted == inserted {
+			markers, rows = append(markers, diskMarker{row: row, at: deleted}), append(rows, row)
 		}
 	})
-	return nil
-}
-
-// markersSince returns the markers that were written after since.
-func (d *diskRowSet) markersSince(since Timestamp) (*deletions, error) {
-	markers := &deletions{}
-	return markers, d.eachMarker(since, func(row uint32, at Timestamp) { markers.set(row, at) })
+	var versions []batch.Version
+	if err == nil && len(rows) > 0 {
+		versions, err = d.readVersions(rows)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("rowset %s: find delete markers: %w", rowSetName(d.id), err)
+	}
+	for i, version := range versions {
+		markers[i].version = version
+	}
+	slot.Put(d.source.cache.Shared(), &markers, int64(diskMarkerBytes*(1+cap(markers))), cache.Index)
+	return &markers, nil
 }

@@ -88,7 +88,7 @@ func (r *run) load() error {
 }
 
 // order makes s return rows in key order, using at most about o.Memory bytes.
-func (s *Scanner) order(sc *schema.Schema, o *ScanOptions) {
+func (s *Scanner) order(sc *schema.Schema, o *ScanOptions) error {
 	s.fetch = slices.Clone(s.columns)
 	key := &schema.Schema{}
 	for _, k := range sc.Key {
@@ -101,7 +101,10 @@ func (s *Scanner) order(sc *schema.Schema, o *ScanOptions) {
 		key.Key = append(key.Key, i)
 	}
 	key.Columns = s.fetch
-	p := s.plan(o)
+	p, err := s.plan(o)
+	if err != nil {
+		return err
+	}
 	s.merge = &merge{columns: s.columns, rows: p.batchRows, bytes: p.batchBytes, sign: 1}
 	if o.Descending {
 		s.merge.sign = -1
@@ -111,7 +114,7 @@ func (s *Scanner) order(sc *schema.Schema, o *ScanOptions) {
 		s.merge.heads = append(s.merge.heads, &run{feed: f, keys: batch.NewKeys(sc)})
 	}
 	for _, d := range s.disks {
-		head, greatest := d.Bounds()
+		head, greatest := d.summary.Least, d.summary.Greatest
 		f := &diskFeed{s: s, disk: d, limit: o.Limit, bytes: p.diskBytes}
 		if o.Descending {
 			head = greatest
@@ -120,6 +123,7 @@ func (s *Scanner) order(sc *schema.Schema, o *ScanOptions) {
 	}
 	s.mems, s.disks = nil, nil // now owned by the runs
 	heap.Init(s.merge)
+	return nil
 }
 
 // next returns between one and m.rows rows, or io.EOF.

@@ -5,6 +5,7 @@ package store
 import (
 	"bytes"
 	"cmp"
+	"fmt"
 	"io"
 	"slices"
 
@@ -31,28 +32,42 @@ type mergePlan struct {
 //
 // The alternatives are worse. Buffering all rows needs unbounded memory. An external sort would
 // write out an entire table for a reader that wants ten rows.
-func (s *Scanner) plan(o *ScanOptions) mergePlan {
+func (s *Scanner) plan(o *ScanOptions) (mergePlan, error) {
 	memory := cmp.Or(o.Memory, MergeBytes)
 	p := mergePlan{memBytes: memory / 4 / int64(max(1, len(s.mems))), batchRows: mergeRows, batchBytes: memory / 16}
 	if o.Limit > 0 {
 		p.batchRows = int(min(o.Limit, mergeRows))
 	}
-	open := int64(0)
-	for _, d := range s.disks {
-		open = max(open, d.ScanBytes(s.fetch))
-	}
+	open, err := s.openBytes()
 	if depth := int64(overlap(s.disks)); depth*open > memory/2 || o.Descending && depth > 0 { // files are only read forward
 		p.diskBytes = memory / 2 / depth
 	}
-	return p
+	return p, err
 }
 
-// overlap returns the maximum number of rowsets whose key bounds contain the same key, which is the
-// most that a lookup may have to search.
+// openBytes estimates the memory of scanning one file, from the largest one and that with the largest
+// rows. Reading the footers of all would make a short scan of a large tablet slow.
+func (s *Scanner) openBytes() (n int64, _ error) {
+	if len(s.disks) == 0 {
+		return 0, nil
+	}
+	largest := slices.MaxFunc(s.disks, func(a, b *diskRowSet) int { return cmp.Compare(a.parquet.size, b.parquet.size) })
+	widest := slices.MaxFunc(s.disks, func(a, b *diskRowSet) int { return cmp.Compare(a.summary.RowBytes, b.summary.RowBytes) })
+	for _, d := range []*diskRowSet{largest, widest} {
+		file, err := d.Load()
+		if err != nil {
+			return 0, fmt.Errorf("store: rowset %s: %w", rowSetName(d.id), err)
+		}
+		n = max(n, file.ScanBytes(s.fetch))
+	}
+	return n, nil
+}
+
+// overlap returns the maximum number of rowsets whose key bounds contain the same key.
 func overlap(disks []*diskRowSet) (most int) {
 	least, greatest := make([][]byte, len(disks)), make([][]byte, len(disks))
 	for i, d := range disks {
-		least[i], greatest[i] = d.Bounds()
+		least[i], greatest[i] = d.summary.Least, d.summary.Greatest
 	}
 	slices.SortFunc(least, bytes.Compare)
 	slices.SortFunc(greatest, bytes.Compare)
@@ -70,10 +85,10 @@ func overlap(disks []*diskRowSet) (most int) {
 type diskFeed struct {
 	s     *Scanner
 	disk  *diskRowSet
-	scan  *rowset.Scan // nil while the file is closed
-	bytes int64        // rows that the run buffers while the file is closed; 0 keeps it open
-	limit int64        // number of rows that the reader wants; 0 means all
-	next  int          // number of the next row to read; in descending order, counted from the end
+	scan  *diskScan // nil while the file is closed
+	bytes int64     // rows that the run buffers while the file is closed; 0 keeps it open
+	limit int64     // number of rows that the reader wants; 0 means all
+	next  int       // number of the next row to read; in descending order, counted from the end
 }
 
 func (f *diskFeed) load(r *run) error {
@@ -89,7 +104,7 @@ func (f *diskFeed) load(r *run) error {
 }
 
 func (f *diskFeed) read() (*batch.Batch, error) {
-	if f.next == f.disk.Rows() {
+	if f.next == int(f.disk.rows) {
 		return nil, io.EOF
 	}
 	if f.s.merge.sign < 0 {
@@ -118,9 +133,8 @@ const pausedRows = 256
 // partRows returns how many rows to buffer, and the size of a key. It aims for three quarters of
 // the buffer at the mean row size.
 func (f *diskFeed) partRows() (rows, key int64) {
-	least, _ := f.disk.Bounds()
-	key = int64(len(least))
-	rows = max(1, f.bytes*3/4/(f.disk.RowBytes(f.s.fetch)+key))
+	key = int64(len(f.disk.summary.Least))
+	rows = max(1, f.bytes*3/4/(f.disk.rowBytes(f.s.fetch)+key))
 	if f.limit > 0 {
 		rows = min(rows, f.limit)
 	}
@@ -141,7 +155,7 @@ func (f *diskFeed) readPart() (*batch.Batch, error) {
 	for left := f.bytes; left > 0 && int64(len(refs)) < rows; {
 		c, err := scan.Next()
 		if err == io.EOF {
-			f.next = f.disk.Rows()
+			f.next = int(f.disk.rows)
 			break
 		}
 		if err != nil {
@@ -167,7 +181,7 @@ func (f *diskFeed) readPart() (*batch.Batch, error) {
 // readBack is readPart in descending order. It reads the window that ends where the previous one
 // began, and keeps the last rows that fit. The window grows while no row of it is selected.
 func (f *diskFeed) readBack() (*batch.Batch, error) {
-	first, next := 0, f.disk.Rows()-f.next
+	first, next := 0, int(f.disk.rows)-f.next
 	if !f.s.keys.All() {
 		located, err := f.s.locate(f.disk)
 		if err != nil || len(located) == 0 {
@@ -194,7 +208,7 @@ func (f *diskFeed) readBack() (*batch.Batch, error) {
 			for i := c.Rows - 1; i >= 0 && left > 0; i-- {
 				refs = append(refs, batch.Ref{Batch: uint32(len(batches) - 1), Row: uint32(i)})
 				left -= c.RowBytes(i) + key
-				f.next = f.disk.Rows() - int(c.Numbers[i])
+				f.next = int(f.disk.rows) - int(c.Numbers[i])
 			}
 		}
 		if len(refs) > 0 {

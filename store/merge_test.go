@@ -23,7 +23,8 @@ func heldBytes(s *Scanner) (total int64) {
 				total += b.MemoryBytes()
 			}
 			if f.scan != nil {
-				total += f.disk.ScanBytes(s.fetch)
+				file, _ := f.disk.Load()
+				total += file.ScanBytes(s.fetch)
 			}
 		}
 	}

@@ -125,7 +125,7 @@ func (m *model) checkDurable(r *modelReplica) {
 	if d.Term != want.Term || d.MembersIndex != want.MembersIndex || !bytes.Equal(d.Members, want.Members) {
 		m.failf("durable: got %+v, want %+v", d, want)
 	}
-	_, body, _ := r.tablet.Manifest()
+	body := r.tablet.mu.manifestBody()
 	at := [2]uint64{d.Index, r.tablet.mu.committed}
 	if first, ok := m.manifests[at]; ok && !bytes.Equal(first, body) {
 		m.failf("manifests differ:\n%s%s", DumpManifest(first), DumpManifest(body))

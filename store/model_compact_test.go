@@ -37,8 +37,8 @@ func (m *model) proposeCompact() {
 		for _, id := range c.removed {
 			delete(m.rowsets, id)
 		}
-		if len(c.added) > 0 {
-			m.rowsets[uint64(len(m.log)+1)] = true
+		for i := range c.added {
+			m.rowsets[outputID(uint64(len(m.log)+1), i)] = true
 		}
 	}
 	m.append(c.entry(), stamp, h)

@@ -112,7 +112,9 @@ func (m *model) open(r *modelReplica) {
 		r.manager.cancel()
 		<-r.manager.done
 	}
-	r.manager, err = NewManager(ManagerOptions{FS: r.fs, Dir: "tablets", Workers: 1, FlushBytes: 1 << 40})
+	upgraded := func() bool { return len(m.log) >= []int{0, 0, 0, 30, 1000}[m.seed%5] }
+	r.manager, err = NewManager(ManagerOptions{FS: r.fs, Dir: "tablets", Workers: 1, FlushBytes: 1 << 40,
+		FileBytes: []int64{0, 1000, 4000}[m.seed%3], DeletionFiles: upgraded, SplitCompactions: upgraded})
 	if err != nil {
 		m.failf("manager: %w", err)
 		return
@@ -124,9 +126,7 @@ func (m *model) open(r *modelReplica) {
 		}
 		return last, uint64(1 + (last-1)/7)
 	}
-	r.manager.listAtLeast, r.manager.listAlways, r.manager.filterAfter = 1+int(m.seed%3), true, 2
-	r.manager.budget.cacheMax = 1500 << (m.seed % 4 * 2) // from three pages on
-	r.manager.budget.Lend(0)
+	r.manager.budget.setAside(1500<<(m.seed%4*3), 0) // from three pages on
 	r.tablet, err = r.manager.load(Spec{ID: 5, Table: "t", Schema: m.schema}, 0)
 	if err != nil {
 		m.failf("open: %w", err)
@@ -399,6 +399,12 @@ func (m *model) step(r *modelReplica) {
 		return nil, errors.New("no replica has it: it " + compactedText) // so that the replica does not wait for it
 	}
 	m.chooseEncoder(r)
+	r.manager.options.Reached = func(p Point) {
+		if p == ManifestAppending && len(m.log)%2 == 0 { // entries are applied during a flush or compaction
+			m.apply(r, 5)
+		}
+	}
+	defer func() { r.manager.options.Reached = nil }()
 	if _, err := r.tablet.step(context.Background()); err != nil {
 		m.failf("step: %w", err)
 	}
@@ -567,8 +573,11 @@ func (m *model) finish() {
 			m.failf("durable up to %d at the end, want %d", d.Index, len(m.log))
 		}
 		names, err := r.fs.List(path.Join("tablets", "5"))
-		if err != nil || len(names) != 1+2*len(r.tablet.mu.disks) {
+		if err != nil || len(names) != 1+len(r.tablet.durableFiles()) {
 			m.failf("files after a restart: %v %v", names, err)
+		}
+		if problems := Check(r.fs, "tablets"); problems != nil {
+			m.failf("check: %v", problems)
 		}
 	}
 }

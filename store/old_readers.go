@@ -65,7 +65,7 @@ func (s *Scanner) newestVersion() (version uint32) {
 		version = max(version, m.insertedIn(0, s.at).newestVersion())
 	}
 	for _, d := range s.disks {
-		version = max(version, d.Schema().Version)
+		version = max(version, d.summary.SchemaVersion)
 	}
 	return version
 }
@@ -79,12 +79,11 @@ func (m memView) newestVersion() (version uint32) {
 
 // checkReadable returns an error if the part may lack a value that a reader's schema promises.
 func (p *Part) checkReadable(reader *schema.Schema) error {
-	var own *schema.Schema
-	if p.disk != nil {
-		own = p.disk.Schema()
-	} else {
-		own = p.schema.At(p.mem.newestVersion())
+	version := p.mem.newestVersion()
+	for _, d := range p.disks {
+		version = max(version, d.summary.SchemaVersion)
 	}
+	own := p.schema.At(version)
 	if !own.AlteredSince(reader.Version) {
 		return nil
 	}

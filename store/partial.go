@@ -247,7 +247,11 @@ func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, visit func
 
 // eachBatch scans the rowset to its end.
 func (d *diskRowSet) eachBatch(o rowset.ScanOptions, visit func(*rowset.ScanBatch)) error {
-	scan, err := d.Scan(o)
+	file, err := d.Load()
+	if err != nil {
+		return err
+	}
+	scan, err := file.Scan(o)
 	if err != nil {
 		return err
 	}

@@ -91,26 +91,35 @@ func TestKeptTextsOutgrowABatch(t *testing.T) {
 	}
 }
 
-// Rows are deleted after a compaction has carried the deletions over, but before it swaps. A second
-// handle of the file stands in for the compaction's output.
+// Rows are deleted after a compaction has carried the deletions over, but before it swaps.
 func TestTruncationWhileCompacting(t *testing.T) {
 	m, r := numberedModel(t)
 	m.put(r, textEntry(m.schema, 2, 1, nil), 2)
 	m.putInFiles(r)
-	tablet, disks := r.tablet, r.tablet.diskRowSets()
-	fresh, err := openDisk(tablet.fs, tablet.dir, manifestRowSet{added: disks[0].added})
-	if err != nil {
-		t.Fatal(err)
+	var want [2]Timestamp
+	dead := m.compactAround(r, func() {
+		want = [2]Timestamp{m.put(r, textEntry(m.schema, 1, 2, nil), 1), m.put(r, truncation(offsets.Source{Connector: "a"}, 0), 0)}
+		m.put(r, truncation(offsets.Source{Connector: "a"}, 1), 0)
+	})
+	if got := [2]Timestamp{dead.at(0), dead.at(1)}; got != want || m.fault != nil {
+		t.Errorf("got deletions at %v, want %v: %v", got, want, m.fault)
 	}
-	tablet.trackDeletions(disks, true)
-	carried, err := tablet.carryDeletions(context.Background(), disks, fresh, 0)
-	if err != nil {
-		t.Fatal(err)
+}
+
+// compactAround compacts a replica's only rowset, and calls write after the pass over the keys. It
+// returns the deletions of the output.
+func (m *model) compactAround(r *modelReplica, write func()) *deletions {
+	input := r.tablet.mu.disks[0].id
+	m.compact(r)
+	m.proposeCompact()
+	m.apply(r, len(m.log))
+	r.manager.options.Reached = func(p Point) {
+		if p == ManifestAppending {
+			write()
+		}
 	}
-	want := [2]Timestamp{m.put(r, textEntry(m.schema, 1, 2, nil), 1), m.put(r, truncation(offsets.Source{Connector: "a"}, 0), 0)}
-	m.put(r, truncation(offsets.Source{Connector: "a"}, 1), 0)
-	err = tablet.swapCompacted(waitingCommit{compact: &compactCommand{}}, disks, fresh, []*diskRowSet{fresh}, tablet.mu.saved, carried)
-	if got := [2]Timestamp{fresh.deletions.at(0), fresh.deletions.at(1)}; got != want || err != nil || m.fault != nil {
-		t.Errorf("got deletions at %v, want %v: %v %v", got, want, err, m.fault)
+	if _, err := r.tablet.step(context.Background()); err != nil || r.tablet.mu.disks[0].id == input {
+		m.failf("not compacted: %w", err)
 	}
+	return r.tablet.mu.disks[0].recent
 }

@@ -44,9 +44,11 @@ type PartID struct {
 type Part struct {
 	ID      PartID
 	mem     memView        // set for a run in memory
-	schema  *schema.Schema // set with mem; defines the key
-	disk    *diskRowSet    // set otherwise
-	flushed []uint32       // for a run on disk: its row numbers there
+	schema  *schema.Schema // at least as new as its rows
+	disks   []*diskRowSet  // the DiskRowSet, or those that have rows of a run on disk
+	flushed []storedRow    // for a run on disk: its rows, in the order of its file
+	file    *rowset.RowSet // for a DiskRowSet: the result of load, as is err
+	err     error
 }
 
 // Parts returns the parts that together contain all rows as of at.
@@ -57,11 +59,11 @@ func (t *Tablet) Parts(at Timestamp) (parts []*Part, err error) {
 		return nil, err
 	}
 	for _, d := range s.disks {
-		if least, _ := d.Births(); least > s.at {
+		if d.summary.FirstInsert > s.at {
 			d.release()
 			continue
 		}
-		parts = append(parts, &Part{ID: d.partID(), disk: d})
+		parts = append(parts, &Part{ID: d.partID(), schema: columns, disks: []*diskRowSet{d}})
 	}
 	for _, m := range s.mems {
 		for left := m.insertedIn(0, s.at).batches; len(left) > 0; {
@@ -118,9 +120,6 @@ func (m memView) rows(yield func(batch.Ref) bool) {
 // inOrder returns the rows of an in-memory run in file order. Senders sort their entries by key,
 // but a tablet accepts any order.
 func (p *Part) inOrder() []batch.Ref {
-	if p.disk != nil {
-		return nil
-	}
 	batches, keys := p.mem.batches, batch.NewKeys(p.schema)
 	starts := make([]int, len(batches))
 	for i, b := range batches {
@@ -141,12 +140,16 @@ func (t *Tablet) Part(id PartID) (*Part, error) {
 	if err != nil {
 		return nil, err
 	}
-	disks := append(s.disks, t.manager.replaced.hold(t.spec.ID)...)
+	disks := append(s.disks, t.files.holdReplaced()...)
 	defer releaseAll(disks)
 	for _, d := range disks {
 		if d.partID() == id {
-			d.refs.Add(1)
-			return &Part{ID: id, disk: d}, nil
+			p := &Part{ID: id, schema: columns, disks: []*diskRowSet{d.hold()}}
+			if err := p.load(); err != nil {
+				p.Close()
+				return nil, err
+			}
+			return p, nil
 		}
 	}
 	missing := fmt.Errorf("store: tablet %d: %w", t.spec.ID, ErrNoPart)
@@ -159,38 +162,95 @@ func (t *Tablet) Part(id PartID) (*Part, error) {
 			return &Part{ID: id, mem: m, schema: columns}, nil
 		}
 	}
-	for _, d := range disks { // the rows of one MemRowSet stay together
-		rows, err := d.BornIn(id.First, id.Last, true)
+	p := &Part{ID: id, schema: columns}
+	if err := p.findFlushed(disks); err != nil || len(p.flushed) == 0 {
+		p.Close()
+		return nil, cmp.Or(err, missing)
+	}
+	return p, nil
+}
+
+// findFlushed finds the rows of a run, which compactions may have spread over several rowsets. A
+// replaced rowset repeats rows of the current ones, which must come first.
+func (p *Part) findFlushed(disks []*diskRowSet) error {
+	var found []flushedRow
+	for _, d := range disks {
+		if d.summary.FirstInsert > p.ID.Last || d.summary.LastInsert < p.ID.First {
+			continue
+		}
+		rows, err := p.rowsIn(d)
 		if err != nil {
-			return nil, err
+			return err
 		}
-		if len(rows) > 0 {
-			markers, err := d.markersSince(id.First - 1)
-			if err != nil {
-				return nil, err
-			}
-			rows = slices.DeleteFunc(rows, markers.has) // a run in memory lacks them too
-		}
-		if len(rows) > 0 && len(rows) <= runRowsMax {
-			d.refs.Add(1)
-			return &Part{ID: id, disk: d, flushed: rows}, nil
+		found = append(found, rows...)
+		slices.SortStableFunc(found, flushedRow.compare)
+		found = slices.CompactFunc(found, func(a, b flushedRow) bool { return a.compare(b) == 0 })
+		if len(found) > runRowsMax {
+			return nil
 		}
 	}
-	return nil, missing
+	for _, r := range found {
+		p.flushed = append(p.flushed, r.storedRow)
+		if !slices.Contains(p.disks, r.disk) {
+			p.disks = append(p.disks, r.disk.hold())
+		}
+	}
+	return nil
+}
+
+// flushedRow is a row of a run on disk.
+type flushedRow struct {
+	storedRow
+	inserted Timestamp
+	key      []byte
+}
+
+func (a flushedRow) compare(b flushedRow) int {
+	return cmp.Or(cmp.Compare(a.inserted, b.inserted), bytes.Compare(a.key, b.key))
+}
+
+// rowsIn returns the rows of the run in d. It omits delete markers, as a run in memory does, and stops
+// after more than runRowsMax.
+func (p *Part) rowsIn(d *diskRowSet) (rows []flushedRow, failed error) {
+	key := &schema.Schema{}
+	for i, position := range p.schema.Key {
+		key.Columns, key.Key = append(key.Columns, p.schema.Columns[position]), append(key.Key, i)
+	}
+	o, markers := rowset.ScanOptions{Columns: key.Columns, After: p.ID.First - 1, At: p.ID.Last}, markerCursor{disk: d}
+	if d.mayHaveMarkers(o.After) {
+		o.Mask = markers.mask
+	}
+	var inserted []Timestamp
+	err := d.eachBatch(o, func(b *rowset.ScanBatch) {
+		if failed != nil || len(rows) > runRowsMax {
+			return
+		}
+		keys, first := batch.NewKeys(key), b.Numbers[0]
+		keys.Append(&b.Batch, 0, b.Rows)
+		inserted, failed = d.AppendInsertTimes(inserted[:0], int(first), int(b.Numbers[b.Rows-1])+1)
+		for i := 0; i < b.Rows && failed == nil; i++ {
+			rows = append(rows, flushedRow{storedRow{disk: d, row: b.Numbers[i]}, inserted[b.Numbers[i]-first], keys.At(i)})
+		}
+	})
+	return rows, cmp.Or(err, failed, markers.err)
+}
+
+// load reads the footers of a DiskRowSet. An error is permanent.
+func (p *Part) load() error {
+	if p.file == nil && p.err == nil {
+		p.file, p.err = p.disks[0].Load()
+	}
+	return p.err
 }
 
 // Close releases the part's files.
-func (p *Part) Close() {
-	if p.disk != nil {
-		p.disk.release()
-	}
-}
+func (p *Part) Close() { releaseAll(p.disks) }
 
 // Rows returns the number of rows in the part's file. A run of only deletes has no rows and no
 // file.
 func (p *Part) Rows() (n int) {
 	if p.ID.RowSet != 0 {
-		return p.disk.Rows()
+		return int(p.disks[0].rows)
 	}
 	for range p.mem.rows {
 		n++
@@ -198,16 +258,22 @@ func (p *Part) Rows() (n int) {
 	return n + len(p.flushed)
 }
 
-// Stored returns the length of the file's prefix that ReadStored serves.
+// Stored returns the length of the file's prefix that ReadStored serves. If the file is
+// unreadable, it returns 0, and Serve fails.
 func (p *Part) Stored() int64 {
-	if p.ID.RowSet == 0 {
+	if p.ID.RowSet == 0 || p.load() != nil {
 		return 0
 	}
-	return p.disk.PagesEnd()
+	return p.file.PagesEnd()
 }
 
 // ReadStored fills b from the file at off. The range must lie below Stored.
-func (p *Part) ReadStored(b []byte, off int64) error { return p.disk.ReadPages(b, off) }
+func (p *Part) ReadStored(b []byte, off int64) error {
+	if err := p.load(); err != nil {
+		return err
+	}
+	return p.file.ReadPages(b, off)
+}
 
 // Serve generates the rest of the file, for a table with schema s.
 func (p *Part) Serve(e *rowset.Encoder, s *schema.Schema) (rowset.Served, error) {
@@ -215,9 +281,12 @@ func (p *Part) Serve(e *rowset.Encoder, s *schema.Schema) (rowset.Served, error)
 		return rowset.Served{}, err
 	}
 	if p.ID.RowSet != 0 {
-		return e.RowSet(p.disk.RowSet, s)
+		if err := p.load(); err != nil {
+			return rowset.Served{}, err
+		}
+		return e.RowSet(p.file, s)
 	}
-	if p.disk != nil {
+	if p.disks != nil {
 		return p.serveFlushed(e, s)
 	}
 	var batches []*batch.Batch
@@ -232,22 +301,24 @@ func (p *Part) Serve(e *rowset.Encoder, s *schema.Schema) (rowset.Served, error)
 }
 
 func (p *Part) serveFlushed(e *rowset.Encoder, s *schema.Schema) (rowset.Served, error) {
-	places := make(map[uint32]int, len(p.flushed))
+	places := make(map[storedRow]int, len(p.flushed))
 	for i, row := range p.flushed {
 		places[row] = i
 	}
 	var batches []*batch.Batch
 	refs := make([]batch.Ref, len(p.flushed))
-	err := p.disk.eachBatch(rowset.ScanOptions{Columns: s.Columns, After: p.ID.First - 1, At: p.ID.Last}, func(b *rowset.ScanBatch) {
-		for i, row := range b.Numbers {
-			if at, ok := places[row]; ok { // otherwise it is a delete marker
-				refs[at] = batch.Ref{Batch: uint32(len(batches)), Row: uint32(i)}
+	for _, d := range p.disks {
+		err := d.eachBatch(rowset.ScanOptions{Columns: s.Columns, After: p.ID.First - 1, At: p.ID.Last}, func(b *rowset.ScanBatch) {
+			for i, row := range b.Numbers {
+				if at, ok := places[storedRow{disk: d, row: row}]; ok { // otherwise it is a delete marker or a repetition
+					refs[at] = batch.Ref{Batch: uint32(len(batches)), Row: uint32(i)}
+				}
 			}
+			batches = append(batches, &b.Batch)
+		})
+		if err != nil {
+			return rowset.Served{}, err
 		}
-		batches = append(batches, &b.Batch)
-	})
-	if err != nil {
-		return rowset.Served{}, err
 	}
 	return e.Rows(s, batches, refs)
 }
@@ -256,16 +327,22 @@ func (p *Part) serveFlushed(e *rowset.Encoder, s *schema.Schema) (rowset.Served,
 // that time. The part must come from Parts(at).
 func (p *Part) HiddenSince(at Timestamp) (since Timestamp) {
 	note := func(_ uint32, deleted Timestamp) { since = max(since, deleted) }
-	if p.disk == nil {
+	if p.disks == nil {
 		last := p.mem.batches[len(p.mem.batches)-1]
 		p.mem.deletions.span(uint64(p.mem.batches[0].first), uint64(last.first)+uint64(last.rows.Rows), at, note)
 		return since
 	}
-	_, youngest := p.disk.Births()
+	d := p.disks[0]
+	youngest := d.summary.LastInsert
 	if youngest > at {
 		return at
 	}
-	p.disk.deletions.each(uint32(p.disk.rows), at, note)
+	for _, run := range d.runs {
+		if run.earliest <= at {
+			since = min(run.latest, at)
+		}
+	}
+	d.recent.each(uint32(d.rows), at, note)
 	if since == 0 {
 		return 0
 	}
@@ -276,23 +353,40 @@ func (p *Part) HiddenSince(at Timestamp) (since Timestamp) {
 // and, in a DiskRowSet, rows inserted later.
 func (p *Part) Hidden(at Timestamp) (hidden []uint32, err error) {
 	if p.ID.RowSet != 0 {
-		hidden, err = p.disk.BornIn(at+1, math.MaxInt64, false)
-		p.disk.deletions.each(uint32(p.disk.rows), at, func(row uint32, _ Timestamp) { hidden = append(hidden, row) })
-		slices.Sort(hidden)
-		return hidden, err
+		return p.hiddenInRowSet(at)
 	}
-	position := uint32(0)
-	next := func(deleted Timestamp) {
-		if deleted != 0 && deleted <= at {
-			hidden = append(hidden, position)
+	for i, ref := range p.inOrder() {
+		if deleted := p.mem.deletions.at(p.mem.batches[ref.Batch].first + ref.Row); deleted != 0 && deleted <= at {
+			hidden = append(hidden, uint32(i))
 		}
-		position++
 	}
-	for _, ref := range p.inOrder() {
-		next(p.mem.deletions.at(p.mem.batches[ref.Batch].first + ref.Row))
+	for _, d := range p.disks {
+		var positions []uint32 // in the order of d's rows, for the cursor
+		for i, r := range p.flushed {
+			if r.disk == d {
+				positions = append(positions, uint32(i))
+			}
+		}
+		slices.SortFunc(positions, func(a, b uint32) int { return cmp.Compare(p.flushed[a].row, p.flushed[b].row) })
+		dead := d.deadAt(at)
+		hidden = append(hidden, slices.DeleteFunc(positions, func(i uint32) bool { return !dead.has(p.flushed[i].row) })...)
+		err = cmp.Or(err, dead.err)
 	}
-	for _, row := range p.flushed {
-		next(p.disk.deletions.at(row))
+	slices.Sort(hidden)
+	return hidden, err
+}
+
+func (p *Part) hiddenInRowSet(at Timestamp) ([]uint32, error) {
+	if err := p.load(); err != nil {
+		return nil, err
 	}
-	return hidden, nil
+	hidden, err := p.file.BornIn(at+1, math.MaxInt64, false)
+	d := p.disks[0]
+	dead := d.deadAt(at)
+	for chunk := range d.chunks() {
+		dead.stored(chunk).each(chunk*chunkRows, func(row uint32) { hidden = append(hidden, row) })
+	}
+	d.recent.each(uint32(d.rows), at, func(row uint32, _ Timestamp) { hidden = append(hidden, row) })
+	slices.Sort(hidden)
+	return slices.Compact(hidden), cmp.Or(err, dead.err) // a truncation repeats the rows of the runs
 }

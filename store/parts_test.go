@@ -6,6 +6,7 @@ import (
 	"io"
 	"math"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -211,7 +212,9 @@ func TestReplacedFilesStay(t *testing.T) {
 			p.Close()
 		}
 		for _, want := range []int{1 + 2*9, 1 + 2} {
-			if names, err := m.options.FS.List(m.dirOf(3)); len(names) != want {
+			names, err := m.options.FS.List(m.dirOf(3))
+			names = slices.DeleteFunc(names, func(name string) bool { return strings.HasSuffix(name, deletionsSuffix) })
+			if len(names) != want {
 				t.Errorf("got the files %v, want %d: %v", names, want, err)
 			}
 			time.Sleep(time.Minute)

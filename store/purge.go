@@ -6,8 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
-	"slices"
+	"strings"
 	"time"
 )
 
@@ -33,13 +32,9 @@ func (s *state) purgeHorizon() Timestamp {
 func (s *state) pickPurged() []*diskRowSet {
 	at := min(s.purge, s.saved.horizon)
 	for _, d := range s.disks {
-		if d.purged.Load() >= at {
-			continue
-		}
-		if d.deletedBy(at) > 0 {
+		if d.anyDeadBy(at) {
 			return []*diskRowSet{d}
 		}
-		d.purged.Store(at)
 	}
 	return nil
 }
@@ -61,65 +56,51 @@ func (t *Tablet) Sweep(ctx context.Context, index uint64) error {
 	case s.purging():
 		return t.whyPurging(&s)
 	}
-	t.manager.replaced.forget(t.spec.ID)
-	names, err := t.fs.List(t.dir)
-	if err != nil {
-		return err
+	t.files.endLeases(everyLease)
+	if acquire(ctx, t.compaction) != nil {
+		return errors.New("a compaction is running")
 	}
-	if slices.Contains(names, compactedNames[0]) || slices.Contains(names, compactedNames[1]) {
-		if err := t.manager.lockCompactions(ctx); err != nil {
-			return errors.New("a compaction is running")
-		}
-		defer t.manager.unlockCompactions()
-	}
+	defer func() { <-t.compaction }()
 	t.lockDisk()
 	defer t.unlockDisk()
-	return t.removeUnusedLocked(names)
+	return t.removeUnusedLocked()
 }
 
 func (t *Tablet) whyPurging(s *state) error {
-	if disks := s.pickPurged(); disks != nil && !t.hasCapacityFor(disks) {
+	if disks := s.pickPurged(); disks != nil && !t.hasSpaceFor(disks, s.saved.horizon) {
 		return ErrNoRoom
 	}
 	if failed := t.compactFault.Load(); failed != nil && t.leads() {
-		return *failed
+		return failed.error
 	}
 	return errors.Join(errors.New("its files are being rewritten"), s.fault)
 }
 
-// removeUnusedLocked deletes those of the files that neither the manifest nor work in progress
+// removeUnusedLocked deletes the files that neither the manifest nor work in progress
 // needs. The caller holds disk.
-func (t *Tablet) removeUnusedLocked(names []string) error {
-	s, listed := t.stateNow(), t.durableFiles()
+func (t *Tablet) removeUnusedLocked() error {
+	s := t.stateNow()
 	switch {
 	case s.failed != nil:
 		return s.failed
 	case t.preparing.Load() > 0 || len(s.damagedFiles) > 0 || s.purging(): // a Restore may have undone compactions
 		return errors.New("files are being copied from another replica")
+	case t.compacted != nil && s.awaitsCompact():
+		return errors.New("a compaction is running")
 	}
-	clear(t.prepared)
-	for _, name := range names {
-		if _, ok := listed[name]; ok || name == manifestName || s.isWriting(idOf(name)) {
-			continue
-		}
-		if t.manager.obsolete.has(path.Join(t.dir, name)) {
+	t.discardPreparedLocked()
+	t.discardCompactedLocked()
+	if err := t.manifest.dropOldRecords(s.saved.withRowSets(s.disks)); err != nil {
+		return err
+	}
+	used, err := t.files.sweepLocked(t.fs, t.isWriting)
+	if err != nil {
+		return err
+	}
+	for _, name := range used {
+		if !strings.HasSuffix(name, deletionsSuffix) { // which have no values
 			return fmt.Errorf("a read or a backup still uses the replaced file %s", name)
-		}
-		if slices.Contains(compactedNames[:], name) {
-			if len(s.waiting) > 0 {
-				return errors.New("a compaction is running")
-			}
-			t.compacted = nil
-		}
-		if err := t.fs.Remove(path.Join(t.dir, name)); err != nil && !isMissing(err) {
-			return err
 		}
 	}
 	return t.fs.SyncDir(t.dir)
-}
-
-// isWriting reports whether an unfinished flush or compaction creates the rowset with this id.
-func (s *state) isWriting(id uint64) bool {
-	return slices.ContainsFunc(s.frozen, func(f *frozenRowSet) bool { return f.freeze == id }) ||
-		slices.ContainsFunc(s.waiting, func(w waitingCommit) bool { return w.index == id })
 }

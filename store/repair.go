@@ -31,7 +31,10 @@ func isMissing(err error) bool { return errors.Is(err, fs.ErrNotExist) }
 // never accepted, so the tablet never loses acknowledged writes. The log and its votes are not
 // changed. A manifest may be ahead of the log, because everything in it is committed.
 func (m *Manager) Repair(ctx context.Context, spec Spec, first uint64) error {
-	m.replaced.forget(spec.ID)
+	if m.Tablet(spec.ID) != nil {
+		return fmt.Errorf("store: tablet %d cannot be repaired while it is open", spec.ID)
+	}
+	m.stopSweeps(spec.ID)
 	dir := m.dirOf(spec.ID)
 	file, own, err := openManifest(m.options.FS, dir)
 	if err == nil {
@@ -76,7 +79,6 @@ func (m *Manager) repairFiles(ctx context.Context, id ID, dir string, of *manife
 	changed := false
 	files := of.files()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		m.obsolete.keep(path.Join(dir, name))
 		why := verifyFile(m.options.FS, path.Join(dir, name), files[name])
 		if why == nil {
 			continue

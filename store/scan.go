@@ -73,14 +73,14 @@ type Scanner struct {
 	located   map[*diskRowSet]rowset.Spans // see locate
 	mems      []memView
 	disks     []*diskRowSet
-	scan      *rowset.Scan // scan of disks[0]
-	merge     *merge       // set for an ordered scan
-	counts    bool         // the scan only counts all rows
-	dead      bool         // ScanOptions.Dead
-	markers   bool         // ScanOptions.Markers: like dead, with the markers as the deletion vectors
-	older     bool         // a nested column is read with an older schema
-	short     bool         // it reads few rows of each file, whatever keys selects
-	trying    bool         // TryNext is running
+	scan      *diskScan // scan of disks[0]
+	merge     *merge    // set for an ordered scan
+	counts    bool      // the scan only counts all rows
+	dead      bool      // ScanOptions.Dead
+	markers   bool      // ScanOptions.Markers: like dead, but only the markers
+	older     bool      // a nested column is read with an older schema
+	short     bool      // it reads few rows of each file, whatever keys selects
+	trying    bool      // TryNext is running
 	closed    bool
 	steps     atomic.Int64
 
@@ -123,13 +123,16 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 			s.mems[i].deletions = &m.of.markers.rows
 		}
 	}
+	s.dropRowSets(s.seesNothingOf)
 	if !s.narrow(t) { // the next snapshot has the flushed file instead
 		releaseAll(s.disks)
 		return t.Scan(o)
 	}
 	if o.Ordered && len(s.keys.Keys) != 1 { // one key has at most one row
 		s.located = map[*diskRowSet]rowset.Spans{}
-		s.order(table, &o)
+		if err := s.order(table, &o); err != nil {
+			return nil, errors.Join(err, s.Close())
+		}
 	}
 	return s, nil
 }
@@ -169,6 +172,25 @@ func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
 
 // snapshot pins the current rowsets, and returns a schema that is at least as new as all of them.
 func (t *Tablet) snapshot(s *Scanner, at Timestamp) (*schema.Schema, error) {
+	newest, err := t.holdAll(s, at)
+	if err != nil {
+		return nil, err
+	}
+	for _, d := range s.disks {
+		if d.summary.SchemaVersion > newest.Version { // a compacted file, while the log is replayed
+			file, err := d.Load()
+			if err != nil {
+				releaseAll(s.disks)
+				return nil, err
+			}
+			newest = file.Schema()
+		}
+	}
+	return newest, nil
+}
+
+// holdAll is snapshot without I/O, and returns the tablet's schema.
+func (t *Tablet) holdAll(s *Scanner, at Timestamp) (*schema.Schema, error) {
 	t.mu.RLock()
 	defer t.mu.RUnlock()
 	s.at = at
@@ -190,14 +212,10 @@ func (t *Tablet) snapshot(s *Scanner, at Timestamp) (*schema.Schema, error) {
 		s.mems = append(s.mems, memView{f.batches, &f.deletions, f.memRowSet})
 	}
 	s.disks = slices.Clone(t.mu.disks)
-	newest := t.mu.schema
 	for _, d := range s.disks {
-		d.refs.Add(1)
-		if d.Schema().Version > newest.Version { // a compacted file, while the log is replayed
-			newest = d.Schema()
-		}
+		d.hold()
 	}
-	return newest, nil
+	return t.mu.schema, nil
 }
 
 // At returns the timestamp of the scan.
@@ -307,6 +325,10 @@ func (s *Scanner) next() (*batch.Batch, error) {
 func (s *Scanner) nextOnDisk(d *diskRowSet) (*rowset.ScanBatch, error) {
 	if s.scan == nil {
 		s.steps.Add(1)
+		if rows := s.countFromManifest(d); rows > 0 {
+			s.scan = emptyScan()
+			return &rowset.ScanBatch{Batch: batch.Batch{Rows: rows}}, nil
+		}
 		var err error
 		if s.scan, err = s.scanDisk(d, rowset.ScanOptions{Count: len(s.columns) == 0}); err != nil {
 			return nil, err
@@ -335,61 +357,24 @@ func (s *Scanner) Close() error {
 	return nil
 }
 
-// shortScanRows is the number of rows per file up to which a range or a limit uses the page cache.
-const shortScanRows = 1024
-
-// scanDisk scans the part of d that o.First, o.Next and o.Rows select.
-func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (*rowset.Scan, error) {
-	o.Columns, o.Fields, o.Where, o.At, o.After = s.fetch, s.fields, s.filter, s.at, s.after
-	dead := &d.deletions
-	if evicted, _ := d.Evicted(); s.trying && (evicted || s.markers) {
-		return nil, rowset.ErrNotCached
-	}
-	var err error
-	o.Cached = s.short
-	if !s.keys.All() {
-		if o.Only, err = s.locate(d); err != nil {
-			return nil, err
-		}
-		if len(o.Only) == 0 {
-			return new(rowset.Scan), nil
-		}
-		first, next := o.Only.Bounds()
-		o.Cached = s.short || next-first <= shortScanRows
-	}
-	if s.trying && !o.Cached {
-		return nil, rowset.ErrNotCached
-	}
-	if s.markers {
-		if dead, err = d.markersSince(s.after); err != nil {
-			return nil, fmt.Errorf("store: %w", err)
-		}
-	}
-	o.Mask = func(first int, selection []uint64) {
-		s.steps.Add(1)
-		s.mask(dead, first, selection)
-	}
-	scan, err := d.RowSet.Scan(o)
-	if err != nil {
-		return nil, fmt.Errorf("store: rowset %d: %w", d.id, err)
-	}
-	return scan, nil
-}
-
-// mask clears the bits of the rows that their delete times exclude from the scan.
-func (s *Scanner) mask(dead *deletions, first int, selection []uint64) {
+// mask clears the bits of the rows that their delete times exclude from the scan. atStart clears the
+// rows that were dead at s.at, and atEnd those that were dead at s.end().
+func (s *Scanner) mask(first int, selection []uint64, atStart, atEnd func(first int, selection []uint64)) {
 	if !s.dead {
-		dead.mask(first, selection, s.at)
+		atStart(first, selection)
 		if s.deletedBy == 0 {
 			return
 		}
 	}
 	alive := slices.Clone(selection)
-	dead.mask(first, alive, cmp.Or(s.deletedBy, s.at))
+	atEnd(first, alive)
 	for i := range selection {
 		selection[i] &^= alive[i]
 	}
 }
+
+// end returns the time by which the rows of a scan of dead or deleted rows were dead.
+func (s *Scanner) end() Timestamp { return cmp.Or(s.deletedBy, s.at) }
 
 // choose fills s.selection with the visible rows of b that satisfy the predicates, and returns
 // their number.
@@ -405,7 +390,9 @@ func (s *Scanner) choose(b *memBatch, dead *deletions) int {
 			s.selection[(row-b.first)/64] |= 1 << ((row - b.first) % 64)
 		}
 	}
-	s.mask(dead, int(b.first), s.selection)
+	s.mask(int(b.first), s.selection,
+		func(first int, rows []uint64) { dead.mask(first, rows, s.at) },
+		func(first int, rows []uint64) { dead.mask(first, rows, s.end()) })
 	s.filter.Apply(b.rows, s.selection)
 	return batch.CountBits(s.selection)
 }

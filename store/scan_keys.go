@@ -167,12 +167,12 @@ func (s *Scanner) narrow(t *Tablet) (ok bool) {
 			m.batches = append(m.batches, b)
 		}
 	}
-	s.disks = slices.DeleteFunc(s.disks, func(d *diskRowSet) bool {
-		if s.keys.Overlaps(d.Bounds()) {
-			return false
+	s.dropRowSets(func(d *diskRowSet) bool {
+		if s.keys.Keys == nil {
+			return !s.keys.Overlaps(d.summary.Least, d.summary.Greatest)
 		}
-		d.release()
-		return true
+		keys := s.keys.Between(d.summary.Least, d.summary.Greatest)
+		return !slices.ContainsFunc(keys, func(key []byte) bool { return d.ranges.mayContain(t.spec.Schema, key) })
 	})
 	return true
 }
@@ -237,6 +237,9 @@ func (s *Scanner) locate(d *diskRowSet) (rows rowset.Spans, err error) {
 	rows, ok := s.located[d]
 	if ok {
 		return rows, nil
+	}
+	if s.trying {
+		return d.TryLocate(&s.keys)
 	}
 	if rows, err = d.Locate(&s.keys); err != nil {
 		return nil, fmt.Errorf("store: rowset %d: %w", d.id, err)

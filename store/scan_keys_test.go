@@ -122,7 +122,7 @@ func TestPageCacheServesOnlyShortScans(t *testing.T) {
 		wantVisits(t, tablet, ScanOptions{Where: []rowset.Predicate{onID(rowset.GreaterEqual, 15_000)}}, ids(15_000, rows, 1)...)
 		rare := rowset.Predicate{Column: 2, Op: rowset.Equal, Values: []schema.Value{{Int: 7919}}}
 		wantVisits(t, tablet, ScanOptions{Where: []rowset.Predicate{rare}, Ordered: true, Limit: 1}, 1)
-		if budget.Cache() != before {
+		if now := budget.Cache(); now.Hits != before.Hits || now.Misses != before.Misses { // footers are cached, but no pages
 			t.Fatalf("long scans changed the cache from %+v to %+v", before, budget.Cache())
 		}
 	}
@@ -153,6 +153,7 @@ func TestPageCacheServesOnlyShortScans(t *testing.T) {
 		t.Fatalf("got %+v after %+v, want only hits", budget.Cache(), full)
 	}
 
+	budget.cacheMin, budget.compactionMin = 0, 0 // all of the cache is borrowed
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel() // so that a request fails if it has to wait
 	if err := budget.Acquire(ctx, budget.Limit()-budget.Used()-full.Bytes/2); err != nil || budget.Cache().Bytes > full.Bytes/2 {

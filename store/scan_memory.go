@@ -11,8 +11,28 @@ const largeValueCopies = 4 * 4
 // LargeValueBytes estimates the memory of a scan of these columns in which each row fills a page.
 // It uses the file with the largest average row size. The estimate is far too low for small rows.
 func (t *Tablet) LargeValueBytes(columns []schema.Column) (bytes int64) {
-	for _, d := range t.diskRowSets() {
-		bytes = max(bytes, d.RowBytes(columns))
+	var s Scanner
+	if _, err := t.holdAll(&s, 0); err != nil {
+		return 0 // the scan fails too
+	}
+	defer releaseAll(s.disks)
+	for _, d := range s.disks {
+		if size := d.summary.RowBytes; size < largeRowBytes {
+			bytes = max(bytes, size)
+		} else if size > bytes {
+			bytes = max(bytes, d.rowBytes(columns))
+		}
 	}
 	return largeValueCopies * bytes
+}
+
+// largeRowBytes is the row size from which an estimate is worth reading a footer.
+const largeRowBytes = 16 << 10
+
+// rowBytes returns the mean size of a row of these columns, or of all if the footer is unreadable.
+func (d *diskRowSet) rowBytes(columns []schema.Column) int64 {
+	if file, err := d.Load(); err == nil {
+		return file.RowBytes(columns)
+	}
+	return d.summary.RowBytes
 }

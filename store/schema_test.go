@@ -69,7 +69,7 @@ func TestColumnAppended(t *testing.T) {
 	check(s)
 	s.flush(0) // a file of version 2 with rows of both
 	check(s)
-	if got := s.mu.disks[0].Schema().Version*10 + s.mu.disks[1].Schema().Version; got != 12 {
+	if got := s.mu.disks[0].summary.SchemaVersion*10 + s.mu.disks[1].summary.SchemaVersion; got != 12 {
 		t.Errorf("versions of the files: got %d", got)
 	}
 	_, body, _ := s.Manifest()

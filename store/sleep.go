@@ -4,9 +4,6 @@ package store
 
 import (
 	"encoding/binary"
-	"errors"
-	"fmt"
-	"path"
 	"time"
 
 	"nyala/offsets/assert"
@@ -110,24 +107,18 @@ func (t *Tablet) Quiet() (since time.Duration, expects bool) {
 func (t *Tablet) Rested() (at uint64, ok bool) {
 	s := t.stateNow()
 	ok = s.closed != 0 && s.durable.Index >= s.closed && s.onDisk() && len(s.damagedFiles) == 0 && s.fault == nil &&
-		len(s.pick(true)) == 0 && !s.purging()
+		len(t.pick(&s, true)) == 0 && !s.purging()
 	return s.closed, ok
 }
 
 // Rest makes the tablet durable up to its last entry if all rows are in files, so that its log is
-// empty when its Raft group stops. It also deletes leftover compaction files.
+// empty when its Raft group stops. It also releases leftover compaction files.
 func (t *Tablet) Rest() error {
 	t.lockDisk()
-	t.compacted = nil
-	errs := []error{}
-	for _, name := range compactedNames {
-		if err := t.fs.Remove(path.Join(t.dir, name)); err != nil && !isMissing(err) {
-			errs = append(errs, fmt.Errorf("store: %w", err))
-		}
-	}
+	t.discardCompactedLocked()
 	t.unlockDisk()
 	_, err := t.saveIdle()
-	return errors.Join(append(errs, err)...)
+	return err
 }
 
 // closedQuiet is how long a closed tablet waits before it writes its manifest as of the last entry.

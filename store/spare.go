@@ -23,7 +23,7 @@ const spareSuffix = ".spare"
 func (m *Manager) SetAside(id ID) error {
 	dir, fsys := m.dirOf(id), m.options.FS
 	err := errors.Join(m.CloseTablet(id), RemoveDirectory(fsys, dir+spareSuffix))
-	m.replaced.forget(id)
+	m.stopSweeps(id)
 	if err == nil {
 		err = fsys.Rename(dir, dir+spareSuffix)
 	}

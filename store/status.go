@@ -32,7 +32,7 @@ type Status struct {
 	DeadBytes int64       // their approximate size in the files
 	Behind    string      // why compaction is behind, or ""
 	FilesSize int64       // size of the DiskRowSets' files
-	Resident  int64       // memory for the keys, filters and deletion vectors of DiskRowSets
+	Resident  int64       // memory of the DiskRowSets, outside the cache
 }
 
 // Status describes the tablet.
@@ -43,7 +43,7 @@ func (t *Tablet) Status() Status {
 	return out
 }
 
-// Brief is like Status but omits Hash, which costs a pass over all dead rows after each flush.
+// Brief is like Status but omits Hash, which costs encoding the manifest after each flush.
 func (t *Tablet) Brief() Status {
 	s := t.stateNow()
 	return t.statusOf(&s)
@@ -51,7 +51,7 @@ func (t *Tablet) Brief() Status {
 
 func (t *Tablet) statusOf(s *state) Status {
 	out := Status{
-		ID: t.spec.ID, Table: t.spec.Table, MemBytes: s.mem.bytes.Load(), RowSets: len(s.disks), Height: overlap(s.disks),
+		ID: t.spec.ID, Table: t.spec.Table, MemBytes: s.mem.bytes.Load(), RowSets: len(s.disks), Height: t.shapeOf(s).height,
 		Frozen: len(s.frozen), Applied: s.applied, Durable: s.durable.Index, Committed: s.committed, Last: s.last, Horizon: s.horizon,
 		Failed: s.failed, Fault: s.fault, Differs: s.differs, Damage: s.damage(),
 	}
@@ -67,21 +67,22 @@ func (t *Tablet) statusOf(s *state) Status {
 		alive(f.batches, &f.deletions)
 	}
 	for _, d := range s.disks {
-		dead := d.deletions.count.Load()
+		dead := d.deadRows()
 		out.Rows += int64(d.rows) - dead
 		out.Deleted += dead
-		out.DeadBytes += d.deadBytes()
-		out.FilesSize += d.fileBytes()
-		out.Resident += d.residentBytes()
+		out.DeadBytes += d.bytesOfDead(dead)
+	}
+	for _, f := range s.files {
+		out.FilesSize += f.size
 	}
 	out.Behind = t.behind(s)
-	out.Resident += s.directory.bytes()
+	out.Resident = s.resident
 	out.Bytes = out.MemBytes + out.FilesSize
 	return out
 }
 
 // savedHash caches the hash of a tablet's durable manifest. It is computed on demand, because a
-// large tablet's manifest takes megabytes.
+// large tablet's manifest lists thousands of files.
 type savedHash struct {
 	sync.Mutex
 	of   *manifest // the state.saved that was hashed; each manifest has a new pointer

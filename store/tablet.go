@@ -3,11 +3,11 @@ package store
 // The Tablet, which holds the rows and state of one replica.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"io"
 	"log/slog"
-	"path"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -17,7 +17,6 @@ import (
 	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/batch"
-	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
@@ -71,22 +70,25 @@ type Tablet struct {
 	dir     string
 	fs      vfs.FS
 	log     *slog.Logger
+	files   *directory
+	source  fileSource
 
-	turn      chan struct{}
-	disk      chan struct{}
-	stamped   reserve.Floor
-	readers   atomic.Int32 // number of goroutines in AwaitTimestamp
-	preparing atomic.Int32 // number of goroutines in Prepare
-	scratch   scratch      // owned by Apply
-	ahead     int64        // bytes of log entries to replay; set by Expect, reset by the first rows
+	turn       chan struct{}
+	compaction chan struct{} // held while this node writes and proposes a compaction
+	stamped    reserve.Floor
+	readers    atomic.Int32 // number of goroutines in AwaitTimestamp
+	preparing  atomic.Int32 // number of goroutines in Prepare
+	scratch    scratch      // owned by Apply
+	ahead      int64        // bytes of log entries to replay; set by Expect, reset by the first rows
 
 	manifest  *manifestFile   // guarded by disk
-	prepared  map[string]file // files that Prepare has fetched for a Restore; guarded by disk
-	compacted *compactCommand // the command for the files under compactedName, or nil; guarded by disk
+	prepared  map[string]bool // temporary names of the files that Prepare has fetched, and uses; guarded by disk
+	compacted *compaction     // the last one that this node wrote, until it is executed; guarded by disk
 
 	force          atomic.Bool                        // freeze regardless of size; set under memory pressure, reset by step
 	proposalCancel atomic.Pointer[context.CancelFunc] // cancels the proposal that proposeOwn is waiting for
 	kick           chan struct{}                      // wakes the tablet's goroutine
+	closing        context.Context                    // done when the tablet is being closed
 	cancel         context.CancelFunc
 	done           chan struct{}
 
@@ -94,13 +96,14 @@ type Tablet struct {
 		since  time.Time
 		freeze uint64 // the Freeze that started the MemRowSet
 	}
-	idle         idle                  // owned by the tablet's goroutine
-	jobs         []uint64              // ids of the rowsets that may have temporary files; owned by the tablet's goroutine
-	noCopiesTo   uint64                // jobs up to this index encode locally; owned by the tablet's goroutine
-	compactFault atomic.Pointer[error] // error of this replica's last compaction, or nil
-	quiet        time.Time             // time of the last write; guarded by mu
+	idle         idle                         // owned by the tablet's goroutine
+	noCopiesTo   uint64                       // jobs up to this index encode locally; owned by the tablet's goroutine
+	compactFault atomic.Pointer[compactFault] // error of this replica's last compaction, or nil
+	quiet        time.Time                    // time of the last write; guarded by mu
 	hash         savedHash
-	expects      bool // no write has arrived since the last Open; guarded by mu
+	shape        atomic.Pointer[shape] // of the rowsets, as of a recent manifest
+	writeRate    atomic.Int64          // bytes per second that compaction debt allows, or 0; set by the Manager
+	expects      bool                  // no write has arrived since the last Open; guarded by mu
 
 	mu struct {
 		sync.RWMutex
@@ -111,24 +114,25 @@ type Tablet struct {
 
 // state is the part of a tablet that the log determines, plus how much of it is durable.
 type state struct {
-	schema    *schema.Schema
-	mem       *memRowSet
-	batches   []memBatch // mem.batches as of the last applied entry
-	frozen    []*frozenRowSet
-	disks     []*diskRowSet // copy-on-write, because scans keep the slice
-	directory *keyDirectory // indexes disks; nil if there are few; guarded by turn alone
-	resident  int64         // memory used by disks and directory
-	ledger    *offsets.Ledger
-	progress  progress
-	applied   uint64
-	term      uint64
-	last      Timestamp
-	reserved  reserve.Span
-	horizon   Timestamp // reads before this time are rejected
-	purge     Timestamp // rows that were dead at this time must leave the files; raised by an Erase
-	purgeSeen time.Time // when this replica applied that Erase
-	members   []byte
-	membersAt uint64
+	schema      *schema.Schema
+	mem         *memRowSet
+	batches     []memBatch // mem.batches as of the last applied entry
+	frozen      []*frozenRowSet
+	disks       []*diskRowSet   // copy-on-write, because scans keep the slice
+	newestFirst []*diskRowSet   // disks, in the order of lookups
+	files       map[string]file // those that the durable manifest lists; copy-on-write
+	resident    int64           // memory used by disks, outside the cache
+	ledger      *offsets.Ledger
+	progress    progress
+	applied     uint64
+	term        uint64
+	last        Timestamp
+	reserved    reserve.Span
+	horizon     Timestamp // reads before this time are rejected
+	purge       Timestamp // rows that were dead at this time must leave the files; raised by an Erase
+	purgeSeen   time.Time // when this replica applied that Erase
+	members     []byte
+	membersAt   uint64
 
 	openness
 	pending      []uint64 // Freezes without a Commit, oldest first
@@ -167,79 +171,20 @@ type frozenRowSet struct {
 	same       bool // the checksums of the rows match
 }
 
-// diskRowSet is a DiskRowSet of the tablet, with its deletion vector.
-type diskRowSet struct {
-	added
-	*rowset.RowSet
-	ranges    keyRanges
-	deletions deletions
-	lookups   atomic.Int64 // number of key lookups
-	purged    atomic.Int64 // it has no row that was dead at this time; a cache for pickPurged
-	listing   bool         // its keys are in the directory or being added; owned by the tablet's goroutine
-	listed    bool         // all its keys are in the directory; guarded by turn
-	refs      atomic.Int32 // one for the tablet, and one for each scan
-	gone      func()       // removes the files; called when the last reference is released
-
-	versionMax batch.Version // no row has a higher version
-	markers    *diskMarkers  // nil until Apply needs them; guarded by turn
-
-	compacting bool           // a compaction is carrying its deletions over; guarded by turn, as is late
-	late       []lateDeletion // deletions since compacting was set, in order
-	truncated  Timestamp      // time of a truncation since compacting was set, or 0
-
-	heat          float64 // decaying count of lookups; owned by the manager's goroutine (evict.go)
-	lookupsAtTick int64   // lookups at the manager's last tick
-	unfiltered    int64   // lookups when its Bloom filter was evicted; guarded by turn
-	unreadable    bool    // reloading its keys failed, and no file was repaired since; owned by the tablet's goroutine
-}
-
-func (d *diskRowSet) release() {
-	if d.refs.Add(-1) > 0 {
-		return
-	}
-	d.RowSet.Close()
-	if d.gone != nil {
-		d.gone()
-	}
-}
-
-func releaseAll(disks []*diskRowSet) {
-	for _, d := range disks {
-		d.release()
-	}
-}
-
-// openDisk opens a rowset that a manifest lists.
-func openDisk(fsys vfs.FS, dir string, m manifestRowSet) (*diskRowSet, error) {
-	r, err := rowset.OpenKnown(fsys, path.Join(dir, baseName(m.id)), m.keys.size, m.keys.hash)
-	if err != nil {
-		return nil, fmt.Errorf("store: rowset %d: %w", m.id, err)
-	}
-	d := &diskRowSet{added: m.added, RowSet: r, ranges: rangesOfDisk(r), versionMax: versionMaxOf(r)}
-	d.refs.Store(1)
-	if uint64(r.Rows()) != m.rows {
-		r.Close()
-		return nil, fmt.Errorf("store: %s: got %d rows, want %d: %w", path.Join(dir, parquetName(m.id)), r.Rows(), m.rows,
-			rowset.ErrCorrupt)
-	}
-	for _, k := range m.deletions {
-		d.deletions.set(k.row, k.at)
-	}
-	return d, nil
-}
-
 // newTablet builds a tablet from a manifest. It deletes no files.
-func newTablet(m *Manager, spec Spec, dir string, f *manifestFile, from *manifest) (*Tablet, error) {
+func newTablet(m *Manager, spec Spec, files *directory, f *manifestFile, from *manifest) (*Tablet, error) {
 	t := &Tablet{
-		manager: m, spec: spec, dir: dir, fs: m.options.FS,
-		log:      m.options.Logger.With("tablet", uint64(spec.ID)),
-		turn:     make(chan struct{}, 1),
-		disk:     make(chan struct{}, 1),
-		kick:     make(chan struct{}, 1),
-		done:     make(chan struct{}),
-		manifest: f,
-		prepared: map[string]file{},
+		manager: m, spec: spec, dir: m.dirOf(spec.ID), fs: m.options.FS, files: files,
+		log:        m.options.Logger.With("tablet", uint64(spec.ID)),
+		turn:       make(chan struct{}, 1),
+		compaction: make(chan struct{}, 1),
+		kick:       make(chan struct{}, 1),
+		done:       make(chan struct{}),
+		manifest:   f,
+		prepared:   map[string]bool{},
 	}
+	t.source = fileSource{fs: t.fs, dir: t.dir, cache: &m.budget.cache, owner: files, otherCopy: t.otherCopy}
+	t.closing, t.cancel = context.WithCancel(context.Background())
 	t.mu.changed = make(chan struct{})
 	s, err := t.stateOf(from)
 	if err != nil {
@@ -272,20 +217,36 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 		s.progress.since = m.timestamp
 	}
 	s.mem.flushAt = firstFlush(t.spec.ID, t.manager.options.FlushBytes)
-	opened := opening{excess: t.manager.excess()}
+	files := m.files()
+	if err := t.checkFiles(files); err != nil {
+		return nil, err
+	}
+	var disks []*diskRowSet
 	for _, r := range m.rowsets {
-		d, err := openDisk(t.fs, t.dir, r)
+		d, err := t.source.open(r, sc)
 		if err != nil {
-			releaseAll(s.disks)
+			releaseAll(disks)
 			return nil, err
 		}
-		t.guard(d)
-		d.UseCache(&t.manager.budget.cache)
-		s.disks = append(s.disks, d)
-		opened.add(d)
+		disks = append(disks, d)
 	}
-	s.resident = residentBytes(s.disks)
+	s.setRowSets(disks, files)
 	return s, nil
+}
+
+// setRowSets sets the rowsets and files of s.saved.
+func (s *state) setRowSets(disks []*diskRowSet, files map[string]file) {
+	s.disks, s.files, s.resident = disks, files, 0
+	s.newestFirst = slices.SortedStableFunc(slices.Values(disks), func(a, b *diskRowSet) int {
+		return cmp.Compare(b.summary.LastInsert, a.summary.LastInsert)
+	})
+	for _, d := range disks {
+		s.resident += d.residentBytes()
+		if !s.saved.deletionFiles { // otherwise a flush frees them, and they count as rows
+			s.resident += d.recent.bytes.Load()
+		}
+	}
+	s.damagedFiles = slices.DeleteFunc(slices.Clone(s.damagedFiles), func(f *damagedFile) bool { return files[f.name] == file{} })
 }
 
 // emptyManifest returns the manifest of a tablet that has applied nothing.
@@ -297,31 +258,6 @@ func emptyManifest(spec Spec) *manifest {
 	return m
 }
 
-// removeGarbage deletes every file in the tablet's directory except the manifest and those in keep.
-func (m *Manager) removeGarbage(dir string, keep map[string]file) error {
-	fsys := m.options.FS
-	names, err := fsys.List(dir)
-	if err != nil {
-		return fmt.Errorf("store: %w", err)
-	}
-	names = slices.DeleteFunc(names, func(name string) bool {
-		_, ok := keep[name]
-		return ok || name == manifestName || m.obsolete.pinned(path.Join(dir, name))
-	})
-	if len(names) > 0 { // after a power loss, an earlier manifest that lists them must not return
-		if err := fsys.SyncDir(dir); err != nil {
-			return fmt.Errorf("store: remove garbage: %w", err)
-		}
-	}
-	for _, name := range names {
-		m.reached(GarbageFound)
-		if err := fsys.Remove(path.Join(dir, name)); err != nil {
-			return fmt.Errorf("store: remove garbage: %w", err)
-		}
-	}
-	return nil
-}
-
 // stateNow returns a shallow copy of the state. The values that it points to may still change.
 func (t *Tablet) stateNow() state {
 	t.mu.RLock()
@@ -331,8 +267,8 @@ func (t *Tablet) stateNow() state {
 
 func (t *Tablet) lockTurn()   { t.turn <- struct{}{} }
 func (t *Tablet) unlockTurn() { <-t.turn }
-func (t *Tablet) lockDisk()   { t.disk <- struct{}{} }
-func (t *Tablet) unlockDisk() { <-t.disk }
+func (t *Tablet) lockDisk()   { t.files.disk <- struct{}{} }
+func (t *Tablet) unlockDisk() { <-t.files.disk }
 
 // Expect announces how many bytes of log entries will be replayed. Call it before the first Apply.
 func (t *Tablet) Expect(bytes int64) { t.ahead = bytes }
@@ -391,9 +327,16 @@ func (t *Tablet) Durable() Durable {
 	return t.mu.durable
 }
 
-// Manifest returns the durable manifest.
+// Manifest returns the durable manifest, and keeps its files for as long as another replica is
+// copying them.
 func (t *Tablet) Manifest() (Durable, []byte, error) {
-	s := t.stateNow()
+	t.mu.RLock()
+	s := t.mu.state
+	t.files.leaseCopy(s.files)
+	t.mu.RUnlock()
+	if s.files == nil { // the tablet is closed
+		return Durable{}, nil, s.failed
+	}
 	return s.durable, s.manifestBody(), nil
 }
 
@@ -422,16 +365,4 @@ func (s *state) usage() usage {
 		u.rows += f.base + f.bytes.Load()
 	}
 	return u
-}
-
-// residentBytes returns the memory that these DiskRowSets use while they are open.
-func residentBytes(disks []*diskRowSet) (n int64) {
-	for _, d := range disks {
-		n += d.residentBytes()
-	}
-	return n
-}
-
-func (d *diskRowSet) residentBytes() int64 {
-	return d.MemoryBytes() + d.deletions.bytes.Load()
 }

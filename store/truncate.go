@@ -3,6 +3,7 @@ package store
 // Truncation, which deletes all rows of a tablet, or those in the scope of one source table.
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -32,11 +33,8 @@ func (t *Tablet) truncate(p *batch.Parsed, r Result) (Result, error) {
 		}
 	}
 	for _, d := range s.disks {
-		before := d.deletions.bytes.Load()
-		d.deletions.setAll(uint32(d.rows), at)
-		t.scratch.resident += d.deletions.bytes.Load() - before
-		if d.compacting && d.truncated == 0 {
-			d.truncated = at
+		if d.hasLiveRows() {
+			d.recent.truncate(at)
 		}
 	}
 	return r, nil
@@ -96,17 +94,15 @@ func (t *Tablet) truncateDisk(d *diskRowSet, scope *batch.Scope, columns []schem
 			columns = append(slices.Clip(columns), c)
 		}
 	}
-	o := rowset.ScanOptions{
-		Columns: columns, Mask: func(first int, selection []uint64) { d.deletions.mask(first, selection, at) },
-	}
-	return d.eachBatch(o, func(b *rowset.ScanBatch) {
+	dead := d.deadAt(at)
+	err := d.eachBatch(rowset.ScanOptions{Columns: columns, Mask: dead.mask}, func(b *rowset.ScanBatch) {
 		keys := batch.NewKeys(s)
 		if d.compacting {
 			keys.Append(rowset.Fill(&b.Batch, s.Columns), 0, b.Rows)
 		}
 		for i, row := range b.Numbers {
 			switch {
-			case !scope.Covers(&b.Batch, i):
+			case dead.err != nil, !scope.Covers(&b.Batch, i):
 			case d.compacting:
 				t.deleteRow(storedRow{disk: d, row: row}, at, keys.At(i))
 			default:
@@ -114,4 +110,5 @@ func (t *Tablet) truncateDisk(d *diskRowSet, scope *batch.Scope, columns []schem
 			}
 		}
 	})
+	return cmp.Or(err, dead.err)
 }

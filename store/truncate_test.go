@@ -1,7 +1,6 @@
 package store
 
 import (
-	"context"
 	"io"
 	"maps"
 	"slices"
@@ -72,20 +71,9 @@ func TestScopedTruncationWhileCompacting(t *testing.T) {
 	m, r := numberedModel(t)
 	m.put(r, textEntry(m.schema, 3, 1, evenOrOdd), 3)
 	m.putInFiles(r)
-	tablet, disks := r.tablet, r.tablet.diskRowSets()
-	fresh, err := openDisk(tablet.fs, tablet.dir, manifestRowSet{added: disks[0].added})
-	if err != nil {
-		t.Fatal(err)
-	}
-	tablet.trackDeletions(disks, true)
-	carried, err := tablet.carryDeletions(context.Background(), disks, fresh, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	at := m.put(r, truncationOf(m.schema, "even", 0), 0)
-	err = tablet.swapCompacted(waitingCommit{compact: &compactCommand{}}, disks, fresh, []*diskRowSet{fresh}, tablet.mu.saved, carried)
-	got := [3]Timestamp{fresh.deletions.at(0), fresh.deletions.at(1), fresh.deletions.at(2)}
-	if got != [3]Timestamp{at, 0, at} || err != nil || m.fault != nil {
-		t.Errorf("got delete times %v, want %d for the even keys: %v %v", got, at, err, m.fault)
+	var at Timestamp
+	dead := m.compactAround(r, func() { at = m.put(r, truncationOf(m.schema, "even", 0), 0) })
+	if got := [3]Timestamp{dead.at(0), dead.at(1), dead.at(2)}; got != [3]Timestamp{at, 0, at} || m.fault != nil {
+		t.Errorf("got delete times %v, want %d for the even keys: %v", got, at, m.fault)
 	}
 }

@@ -104,19 +104,23 @@ func (v *versionCheck) admits(t *Tablet, i int, op batch.Op, inMem uint32, alive
 }
 
 // versionMaxOf returns an upper bound of the versions in a file.
-func versionMaxOf(r *rowset.RowSet) batch.Version {
-	position := r.Schema().VersionColumn()
+func versionMaxOf(s *schema.Schema, of *rowset.Summary) batch.Version {
+	position := s.VersionColumn()
 	if position < 0 {
 		return batch.NoVersion
 	}
-	_, highest := r.Range(position)
+	_, highest := rangeOf(of, s.Columns[position].ID)
 	return batch.VersionOf(highest)
 }
 
 // readVersions returns the versions of the rows with these strictly ascending numbers.
 func (d *diskRowSet) readVersions(rows []uint32) ([]batch.Version, error) {
-	s, versions := d.Schema(), make([]batch.Version, 0, len(rows))
-	err := d.readRows(rows, []schema.Column{s.Columns[s.VersionColumn()]}, func(b *rowset.ScanBatch) {
+	file, err := d.Load()
+	if err != nil {
+		return nil, err
+	}
+	s, versions := file.Schema(), make([]batch.Version, 0, len(rows))
+	err = d.readRows(rows, []schema.Column{s.Columns[s.VersionColumn()]}, func(b *rowset.ScanBatch) {
 		for i := range b.Rows {
 			versions = append(versions, b.Columns[0].Version(i))
 		}

@@ -61,8 +61,8 @@ func (k *keysFile) loadFooter(a access) (*keyFooter, error) {
 	}
 	err := k.fromAnyCopy(func(read readFunc) (err error) {
 		if f, err = readKeyFooter(read, k.size); err == nil && (f.checksum != k.checksum || f.rows != k.rows) {
-			return corrupt("footer: got crc %08x and %d rows, want %08x and %d according to the manifest",
-				f.checksum, f.rows, k.checksum, k.rows)
+			return corrupt("footer that ends at %d: got crc %08x and %d rows, want %08x and %d according to the manifest",
+				k.size, f.checksum, f.rows, k.checksum, k.rows)
 		}
 		return err
 	})

@@ -94,11 +94,14 @@ const logWriteTimeout = 8 * time.Second
 // openFilesMax is the maximum number of open tablet files. Reopening one takes microseconds.
 const openFilesMax = 16 << 10
 
-// FlushOptions is connector.FlushOptions.
+// FlushOptions is connector.FlushOptions, plus the sizes that only simulations shrink.
 type FlushOptions struct {
 	Bytes int64
 	Age   time.Duration
 	Keys  int64
+
+	File   int64 // store.ManagerOptions.FileBytes
+	Memory int64 // the store's budget; 0 means its share of node.memory
 }
 
 // Node is a running node. Start opens the data on disk and returns. Joining the cluster, opening
@@ -285,7 +288,8 @@ func (n *Node) open() (err error) {
 		LogDamaged: n.data.loseLog, DiskFull: n.disks.Reason, Reached: failpoint.ByName[replicas.Point](o.Reached),
 		Store: store.ManagerOptions{
 			FS: vfs.NewPool(o.FS, cmp.Or(o.OpenFiles, min(vfs.FileLimit()/2, openFilesMax))), Dir: path.Join(n.self.Data, tabletsDir),
-			MemoryBytes: parts.rows, RefillRate: o.Config.Cluster.RepairRate, KeysBytes: o.Flush.Keys, FlushBytes: o.Flush.Bytes,
+			MemoryBytes: cmp.Or(o.Flush.Memory, parts.rows), RefillRate: o.Config.Cluster.RepairRate,
+			KeysBytes: o.Flush.Keys, FlushBytes: o.Flush.Bytes, FileBytes: o.Flush.File,
 			FlushAge: o.Flush.Age, Now: o.Now, Attempted: n.failures.TabletAttempted, Merged: n.Metrics.ObserveCompaction, Logger: n.log,
 			Reached: failpoint.ByName[store.Point](o.Reached),
 		},

@@ -225,7 +225,7 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	budget := n.tablets.Budget()
 	out.Node.MemoryUsed, out.Node.MemoryLimit = budget.Used(), budget.Limit()
 	if u := budget.Usage(); u.Crowded {
-		out.Node.Memory = fmt.Sprintf("filters and indexes of its rows on disk use %d MiB of memory, but node.memory of %d MiB leaves "+
+		out.Node.Memory = fmt.Sprintf("the files of its open tablets use %d MiB of memory, but node.memory of %d MiB leaves "+
 			"only %d MiB for them: raise node.memory, or add nodes",
 			u.Resident/mib, n.Config.Node.MemoryBytes/mib, budget.Limit()*3/4/mib)
 	}

@@ -20,6 +20,8 @@ type tabletMachine struct {
 	applied *atomic.Int64 // counts the bytes of entries
 }
 
+var _ raftlog.Throttler = tabletMachine{}
+
 // Apply implements raftlog.StateMachine.
 func (m tabletMachine) Apply(entries []raftlog.Entry) [][]byte {
 	for _, e := range entries {

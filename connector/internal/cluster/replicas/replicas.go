@@ -126,6 +126,8 @@ func Open(o Options) (r *Set, err error) {
 		}
 		return spec.History
 	}
+	s.DeletionFiles = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureDeletionFiles) }
+	s.SplitCompactions = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureSplitCompactions) }
 	s.HorizonMax = func(id store.ID) store.Timestamp {
 		view := r.catalog.Snapshot()
 		if t, ok := view.Tablet(catalog.TabletID(id)); ok {

@@ -138,7 +138,7 @@ var errorSections = []struct {
 		{"clock_differs", "no", "The time to confirm is over an hour from the cluster's."},
 		{"tablet_not_found", "no", "There is no such tablet."},
 		{"not_leader", "yes", "The tablet's leader has changed, or the tablet is still waking."},
-		{"no_room", "later", "A compaction lacks memory or disk space."},
+		{"no_room", "later", "A compaction lacks disk space."},
 	}},
 	{"Kafka Connect and Iceberg", "These interfaces have their own forms of errors, with the status and the message but no code. " +
 		"Only `no_quorum` starts\ntheir message. The files of tables have the errors of Amazon S3, whose codes are those with capitals.",

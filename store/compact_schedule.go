@@ -1,0 +1,216 @@
+package store
+
+// Decides which tablet a node compacts next.
+
+import (
+	"context"
+	"math"
+	"slices"
+	"time"
+
+	"nyala/internal/wait"
+	"nyala/store/vfs"
+)
+
+const (
+	// compactRetryDelay is how long this node waits before it retries a failed compaction.
+	compactRetryDelay = time.Minute
+	// compactionBytes is the memory that is set aside for one compaction.
+	compactionBytes = 32 << 20
+	coresPerSlot    = 4
+)
+
+// compactionSlots returns the number of compactions that a node writes at a time.
+func compactionSlots(cores int, memory int64) int {
+	return max(1, min(cores/coresPerSlot, int(memory/compactionShare/compactionBytes)))
+}
+
+// compactFault is the failure of a replica's last compaction.
+type compactFault struct {
+	error
+	at time.Time
+}
+
+// compactFiles compacts the tablets that this node leads, one at a time. Manager.run starts one for
+// each slot, and waits for them.
+func (m *Manager) compactFiles(ctx context.Context) {
+	var pace compactPacer
+	w := compactor{step: func() { pace.step(pace.tablet.closing) }}
+	for wait.Sleep(ctx, tick); ctx.Err() == nil; wait.Sleep(ctx, tick) {
+		for t := m.nextCompaction(); t != nil && ctx.Err() == nil; t = m.nextCompaction() {
+			pace = newCompactPacer(t)
+			done, err := t.compactOnce(ctx, &w)
+			if ctx.Err() != nil || t.closing.Err() != nil {
+				break
+			}
+			t.setCompactFault(err)
+			if !done {
+				break
+			}
+		}
+		w.writer = nil // its buffers take several MiB
+	}
+}
+
+// setCompactFault records the error of the tablet's last compaction, or nil if it succeeded.
+func (t *Tablet) setCompactFault(err error) {
+	t.attempted(WorkCompact, err)
+	if err == nil {
+		t.compactFault.Store(nil)
+		return
+	}
+	t.compactFault.Store(&compactFault{err, time.Now()})
+	t.log.Warn("compaction failed", "error", err, "again", compactRetryDelay)
+}
+
+// nextCompaction returns the tablet with the most debt among those that are due for compaction, or
+// nil. A purge has priority.
+func (m *Manager) nextCompaction() (next *Tablet) {
+	most := math.Inf(-1)
+	for _, t := range m.Tablets() {
+		fault := t.compactFault.Load()
+		if !t.leads() {
+			if fault != nil {
+				t.setCompactFault(nil) // the new leader compacts it
+			}
+			continue
+		}
+		if len(t.compaction) > 0 || fault != nil && time.Since(fault.at) < compactRetryDelay {
+			continue
+		}
+		s := t.stateNow()
+		if s.awaitsCompact() || len(t.dueCompaction(&s)) == 0 {
+			continue
+		}
+		if s.purging() {
+			return t
+		}
+		if debt := t.shapeOf(&s).debt(); debt > most {
+			next, most = t, debt
+		}
+	}
+	return next
+}
+
+func (t *Tablet) diskRowSets() []*diskRowSet {
+	t.mu.RLock()
+	defer t.mu.RUnlock()
+	return t.mu.disks
+}
+
+// awaitsCompact reports whether some of the rowsets are about to be replaced.
+func (s *state) awaitsCompact() bool {
+	return slices.ContainsFunc(s.waiting, func(w waitingCommit) bool { return w.compact != nil })
+}
+
+// dueCompaction returns the DiskRowSets to compact now. It returns none while files are damaged, or
+// disk space is short.
+func (t *Tablet) dueCompaction(s *state) []*diskRowSet {
+	if s.failed != nil || len(s.damagedFiles) > 0 || !t.manager.options.Merges() {
+		return nil
+	}
+	disks := t.pick(s, t.isFinal(s))
+	if len(disks) == 0 || t.hasSpaceFor(disks, s.saved.horizon) {
+		return disks
+	}
+	disks = t.policy(s.saved.horizon).pickDead(s.disks) // which frees space
+	if len(disks) == 0 || !t.hasSpaceFor(disks, s.saved.horizon) {
+		return nil
+	}
+	return disks
+}
+
+// pick is policy.pick, and in a final tablet also selects the rowsets with dropped columns. The
+// rowsets of a purge come first.
+func (t *Tablet) pick(s *state, final bool) []*diskRowSet {
+	if disks := s.pickPurged(); disks != nil {
+		return disks
+	}
+	sh := t.shapeOf(s)
+	sh.picked.Do(func() { sh.next = idsOf(sh.policy.pick(s.disks, sh)) })
+	if sh.next != nil || !final {
+		return s.rowSets(sh.next)
+	}
+	if disks := sh.policy.pickFinal(s.disks); disks != nil {
+		return disks
+	}
+	return pickDropped(s.disks, s.durableSchema())
+}
+
+// hasSpaceFor reports whether the disk has twice the size of a compaction's outputs free. The old and
+// new files coexist, and flushes need space too.
+func (t *Tablet) hasSpaceFor(disks []*diskRowSet, horizon Timestamp) bool {
+	size := filesOf(disks).Bytes
+	for _, d := range disks {
+		size -= d.reclaimable(horizon)
+	}
+	space, err := vfs.SpaceOf(t.fs, t.dir)
+	return err != nil || space.Free >= 2*size
+}
+
+// isFinal reports whether the tablet is closed or has had no writes for finalAfter.
+func (t *Tablet) isFinal(s *state) bool {
+	if s.closed != 0 {
+		return true
+	}
+	if len(s.batches) > 0 || len(s.frozen) > 0 || len(s.disks) == 0 {
+		return false
+	}
+	return t.manager.options.Now().UnixMicro()-s.newestFirst[0].summary.LastInsert > finalAfter.Microseconds()
+}
+
+// compactOnce writes the files of one compaction and proposes it. done is false if there was nothing
+// to do.
+func (t *Tablet) compactOnce(ctx context.Context, w *compactor) (done bool, _ error) {
+	ctx, unlock, err := t.lockCompaction(ctx)
+	if err != nil {
+		return false, err
+	}
+	defer unlock()
+	s := t.stateNow()
+	disks := t.dueCompaction(&s)
+	if len(disks) == 0 || s.awaitsCompact() {
+		return false, nil
+	}
+	r, err := t.compactThese(ctx, disks, w)
+	if err != nil || r.Index == 0 {
+		return false, err
+	}
+	// The next compaction depends on this one. Other tablets do not, so the wait is short.
+	ctx, cancel := context.WithTimeout(ctx, tick)
+	defer cancel()
+	return t.awaitState(ctx, func(s *state) bool { return s.applied >= r.Index && !s.awaitsCompact() }) == nil, nil
+}
+
+// lockCompaction waits for a slot, and until no other compaction runs in the tablet. The returned
+// context also ends when the tablet is being closed.
+func (t *Tablet) lockCompaction(ctx context.Context) (_ context.Context, unlock func(), err error) {
+	ctx, cancel := context.WithCancel(ctx)
+	stop := context.AfterFunc(t.closing, cancel)
+	var held []chan struct{}
+	unlock = func() {
+		stop()
+		cancel()
+		for _, lock := range held {
+			<-lock
+		}
+	}
+	for _, lock := range []chan struct{}{t.compaction, t.manager.compactionSlots} {
+		if err := acquire(ctx, lock); err != nil {
+			unlock()
+			return nil, nil, err
+		}
+		held = append(held, lock)
+	}
+	return ctx, unlock, nil
+}
+
+// acquire takes a slot of a semaphore.
+func acquire(ctx context.Context, semaphore chan struct{}) error {
+	select {
+	case semaphore <- struct{}{}:
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

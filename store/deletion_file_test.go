@@ -1,0 +1,315 @@
+package store
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"math"
+	"path"
+	"slices"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"nyala/offsets"
+	"nyala/store/batch"
+	"nyala/store/rowset"
+	"nyala/store/schema"
+	"nyala/store/vfs"
+)
+
+// compactAll compacts all rowsets.
+func (s *single) compactAll() {
+	s.tb.Helper()
+	c, err := s.compact(context.Background(), s.mu.disks, &compactor{})
+	if err != nil {
+		s.tb.Fatal(err)
+	}
+	s.apply(c.entry(), 0)
+	if err := s.work(); err != nil {
+		s.tb.Fatal(err)
+	}
+}
+
+// Deletions in several chunks, as lists and as bitmaps, keep their times through flushes, a split and
+// restarts, with and without a cache.
+func TestDeletionsKeepTheirTimes(t *testing.T) {
+	const rows = 2*chunkRows + 1000
+	mem := vfs.NewMem()
+	s := newSingle(t, mem)
+	s.apply(every(batch.Upsert, 1, rows, 0), 100)
+	s.flush(0)
+	deleted, times := make([]Timestamp, rows), []Timestamp{100}
+	check := func(when string) {
+		t.Helper()
+		for _, at := range times {
+			want := len(slices.DeleteFunc(slices.Clone(deleted[77:]), func(d Timestamp) bool { return d != 0 && d <= at }))
+			if got, err := s.count(ScanOptions{At: at, From: schema.AppendKeyInt(nil, 77, 8)}); got != want || err != nil {
+				t.Fatalf("%s, at %d: got %d rows and %v, want %d", when, at, got, err, want)
+			}
+		}
+		if problems := Check(mem, "d"); problems != nil {
+			t.Fatalf("%s: %v", when, problems)
+		}
+	}
+	for i, step := range []int64{7, 5000, 11, 997, 40_001, 3} {
+		at := s.apply(every(batch.Delete, step, rows, 0), 1000<<(8*i)).Timestamp
+		for k := int64(0); k < rows; k += step {
+			deleted[k] = cmp.Or(deleted[k], at)
+		}
+		times = append(times, at)
+		if step != 3 {
+			s.flush(0)
+		}
+		check(fmt.Sprint("step ", step))
+	}
+	s.manager.options.FileBytes = 40_000 * rowBytesMin
+	s.compactAll()
+	if st := s.Status(); st.RowSets != 2 || st.Height != 1 {
+		t.Fatalf("got %+v, want two files side by side", st)
+	}
+	check("after the split")
+	at := s.apply(truncation(offsets.Source{Connector: "c"}, 0), 0).Timestamp
+	for k := range deleted {
+		deleted[k] = cmp.Or(deleted[k], at)
+	}
+	times = append(times, at)
+	check("after a truncation")
+	s.flush(0)
+	s = newSingle(t, mem)
+	s.manager.budget.setAside(0, 0)
+	check("after a restart")
+}
+
+func TestDeletionFilesStayFew(t *testing.T) {
+	s := newSingle(t, vfs.NewMem())
+	s.apply(every(batch.Upsert, 1, 1000, 0), 0)
+	for k := range int64(200) {
+		s.flush(0)
+		s.apply(pairs(batch.Delete, k, 0), 0)
+		if names, _ := s.fs.List(s.dir); len(names) > 3+8 {
+			t.Fatalf("after %d flushes: got %v", k, names)
+		}
+	}
+}
+
+// A deletion file that one short run would keep is rewritten.
+func TestMostlyUnusedDeletionFileIsReplaced(t *testing.T) {
+	s := newSingle(t, vfs.NewMem())
+	for _, write := range [][]byte{every(batch.Upsert, 1, 1000, 0), pairs(batch.Upsert, 1000, 0, 1001, 0), every(batch.Delete, 1, 1001, 0)} {
+		s.apply(write, 0)
+		s.flush(math.MaxInt64)
+	}
+	c, err := s.compact(t.Context(), s.mu.disks[:1], &compactor{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	s.apply(c.entry(), 0)
+	if err := s.work(); err != nil {
+		t.Fatal(err)
+	}
+	if run := s.mu.disks[0].runs[0]; run.size != run.in.size {
+		t.Errorf("a run of %d bytes keeps a file of %d", run.size, run.in.size)
+	}
+	s.want(0, "1001=0 ")
+}
+
+// withDeadRow returns a tablet with the rows 1=2 and 2=1, and a dead one, in one rowset.
+func withDeadRow(t *testing.T) *single {
+	s := newSingle(t, vfs.NewMem())
+	s.apply(pairs(batch.Upsert, 1, 1, 2, 1), 100)
+	s.apply(pairs(batch.Upsert, 1, 2), 200)
+	s.flush(0)
+	return s
+}
+
+func TestUnreadableDeletionsReviveNoRow(t *testing.T) {
+	for name, use := range map[string]func(*single) error{
+		"scan": func(s *single) error {
+			_, err := s.count(ScanOptions{Columns: []schema.ColumnID{1}})
+			return err
+		},
+		"compaction": func(s *single) error {
+			_, err := s.compact(t.Context(), s.mu.disks, &compactor{})
+			return err
+		},
+		"part": func(s *single) error {
+			parts, _ := s.Parts(0)
+			_, err := parts[0].Hidden(s.LastTimestamp())
+			return err
+		},
+		"write": func(s *single) error {
+			s.apply(pairs(batch.Insert, 1, 3), 0)
+			return s.Err()
+		},
+		"erase": func(s *single) error {
+			s.apply(Erase{Keys: [][]byte{schema.AppendKeyInt(nil, 1, 8)}, AsOf: 300}.Entry(), 0)
+			return s.Err()
+		},
+	} {
+		s := withDeadRow(t)
+		s.flush(200)
+		corrupt(t, s.Tablet, deletionsSuffix)
+		if err := use(s); !errors.Is(err, rowset.ErrCorrupt) {
+			t.Errorf("%s: got %v, want an error for the deletion file", name, err)
+		}
+	}
+}
+
+// A flush that needs a damaged file which no other replica has any more stops the tablet, and the next
+// open reports the damage, so that the replica is repaired.
+func TestUnrepairableFileStopsTheTablet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, ManagerOptions{FlushAge: time.Hour})
+		defer g.close()
+		g.write(1, 1, 2, 1)
+		g.write(1, 2)
+		hurt := g.tablets[1]
+		for i := range 2 {
+			if i == 1 {
+				g.write(2, 2)
+				corrupt(t, hurt, deletionsSuffix)
+				hurt.lockDisk() // until the others have replaced the file
+			}
+			if err := g.managers[0].Flush(t.Context(), 3); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(time.Second)
+		}
+		synctest.Wait()
+		hurt.manager.options.Fetch = func(_ context.Context, id ID, name string, off int64) (io.ReadCloser, error) {
+			return g.managers[0].OpenFile(id, name, off)
+		}
+		hurt.unlockDisk()
+		time.Sleep(time.Minute)
+		if err := hurt.Err(); !errors.Is(err, ErrDamaged) {
+			t.Fatalf("got %v, want ErrDamaged", err)
+		}
+		if err := hurt.manager.CloseTablet(3); err != nil {
+			t.Fatal(err)
+		}
+		if _, err := hurt.manager.Open(hurt.spec); !errors.Is(err, ErrDamaged) {
+			t.Errorf("open: got %v, want ErrDamaged", err)
+		}
+	})
+}
+
+func TestIdleManifestWaitsForDeletions(t *testing.T) {
+	s := withDeadRow(t)
+	s.apply(Erase{Keys: [][]byte{schema.AppendKeyInt(nil, 2, 8)}, AsOf: 300}.Entry(), 0)
+	if saved, err := s.saveIdle(); saved || err != nil {
+		t.Errorf("the manifest passed a deletion that is only in memory: %v", err)
+	}
+}
+
+// A tablet writes what release 0.4.0 reads until all nodes are upgraded, and then converts itself.
+func TestTabletConvertsItself(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var upgraded atomic.Bool
+		g := newGroup(t, ManagerOptions{FlushAge: time.Second, FileBytes: 64, FlushBytes: 1 << 20, DeletionFiles: upgraded.Load,
+			SplitCompactions: upgraded.Load})
+		defer g.close()
+		past := g.write(1, 1, 2, 1).Timestamp
+		g.write(1, 2)
+		for _, converted := range []bool{false, true} {
+			upgraded.Store(converted)
+			time.Sleep(5 * time.Second)
+			g.equal(1)
+			s := &single{g.tablets[2], t}
+			if _, body, _ := s.Manifest(); (body[0] == manifestVersionFiles) != converted || (len(s.durableFiles()) == 3) != converted {
+				t.Errorf("upgraded %t: got version %d with %v", converted, body[0], s.durableFiles())
+			}
+			if c, err := s.compact(t.Context(), s.diskRowSets(), &compactor{}); err != nil || (len(c.added) > 1) != converted {
+				t.Errorf("upgraded %t: got the compaction %v, %v", converted, c, err)
+			}
+			s.want(past, "1=1 2=1 ")
+			s.want(0, "1=2 2=1 ")
+		}
+	})
+}
+
+// A replica is copied although each file of its manifest is replaced meanwhile.
+func TestCopyOutlastsCompactions(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from, to := withDeadRow(t), newSingle(t, vfs.NewMem())
+		d, body, _ := from.Manifest()
+		err := to.Prepare(t.Context(), body, func(_ context.Context, name string, off int64) (io.ReadCloser, error) {
+			time.Sleep(copyLease * 2 / 3)
+			from.compactAll()
+			return from.OpenFile(name, off)
+		})
+		if err := cmp.Or(err, to.Restore(d, body)); err != nil {
+			t.Fatal(err)
+		}
+		to.want(0, "1=2 2=1 ")
+		time.Sleep(2 * copyLease)
+		from.sweep()
+		if names, _ := from.fs.List(from.dir); len(names) != 4 {
+			t.Errorf("after the lease: got %v, want the manifest and three files", names)
+		}
+	})
+}
+
+func TestPurgeRemovesKeysFromTheManifest(t *testing.T) {
+	const secret = 0x1122334455667788
+	s, key := newSingle(t, vfs.NewMem()), schema.AppendKeyInt(nil, secret, 8)
+	s.apply(pairs(batch.Upsert, 1, 1, secret, 1), 100)
+	s.flush(0)
+	s.apply(Erase{Keys: [][]byte{key}, AsOf: 200, Purge: 200}.Entry(), 200)
+	s.flush(200)
+	s.compactAll()
+	if err := s.Sweep(t.Context(), 0); err != nil {
+		t.Fatal(err)
+	}
+	if data, err := vfs.ReadFile(s.fs, path.Join(s.dir, manifestName)); err != nil || bytes.Contains(data, key) {
+		t.Errorf("the manifest still has the purged key: %v", err)
+	}
+}
+
+// A manifest whose write has failed may be durable, so its files stay.
+func TestFilesOfAnUncertainManifestStay(t *testing.T) {
+	from, mem := withDeadRow(t), vfs.NewMem()
+	faulty := vfs.NewFaulty(mem)
+	to := newSingle(t, faulty)
+	d, body, _ := from.Manifest()
+	fetch := func(_ context.Context, name string, off int64) (io.ReadCloser, error) {
+		return from.OpenFile(name, off)
+	}
+	if err := to.Prepare(t.Context(), body, fetch); err != nil {
+		t.Fatal(err)
+	}
+	repair := faulty.Add(vfs.Rule{Op: vfs.OpSyncDir, After: 1, Err: errors.New("broken disk")})
+	if to.Restore(d, body) == nil {
+		t.Fatal("the manifest was synced")
+	}
+	repair()
+	to.sweep()
+	newSingle(t, mem).want(0, "1=2 2=1 ")
+}
+
+// A run is either rejected, or has as many deletions as the manifest says.
+func FuzzDeletionRun(f *testing.F) {
+	for _, step := range []uint32{9, 20_000} {
+		var w deletionWriter
+		for row := uint32(0); row < 50_000; row += step {
+			w.add(row, 1+int64(row%100))
+		}
+		run := w.endRun(nil)[0]
+		f.Add(w.buf, run.chunks, run.count)
+	}
+	f.Fuzz(func(t *testing.T, b []byte, chunks, count uint32) {
+		run := deletionRun{size: int64(len(b)), chunks: chunks, count: count}
+		entries, err := run.parseIndex(b[max(0, run.size-run.indexBytes()):], 50_000)
+		got := uint32(0)
+		for _, e := range entries {
+			err = cmp.Or(err, e.each(b[e.off:][:e.size()], func(uint32, Timestamp) { got++ }))
+		}
+		if err == nil && got != count {
+			t.Fatalf("got %d deletions, want %d", got, count)
+		}
+	})
+}

@@ -1,0 +1,290 @@
+package store
+
+// Reads a DiskRowSet's deletions from its runs, through the cache.
+
+import (
+	"cmp"
+	"fmt"
+	"hash/crc32"
+	"math"
+	"path"
+	"slices"
+
+	"nyala/store/internal/cache"
+	"nyala/store/rowset"
+)
+
+// runIndex is the decoded index of a deletionRun.
+type runIndex struct {
+	entries []chunkEntry
+	data    []byte // all chunks of a small run, or nil
+}
+
+// smallRunBytes is the size up to which a run is read at once. Scattered updates leave a few
+// deletions in each of many chunks.
+const smallRunBytes = 16 << 10
+
+// deadRows are the rows of a chunk that were dead at a time. After a flush, only the newest run has
+// to be added.
+type deadRows struct {
+	rows *chunkBitmap
+	at   Timestamp
+}
+
+// noRows is never modified.
+var noRows chunkBitmap
+
+// readRun returns n bytes of a run, whose checksum from position checked on must be crc. It falls
+// back to another replica.
+func (d *diskRowSet) readRun(run *deletionRun, off int64, n, checked int, crc uint32) ([]byte, error) {
+	b, name := make([]byte, n), run.in.name()
+	check := func(err error) error {
+		if got := crc32.Checksum(b[checked:], castagnoli); err == nil && got != crc {
+			err = fmt.Errorf("got crc %08x, want %08x: %w", got, crc, rowset.ErrCorrupt)
+		}
+		if err != nil {
+			return fmt.Errorf("store: %s at %d: %w", path.Join(d.source.dir, name), run.off+off, err)
+		}
+		return nil
+	}
+	err := check(d.source.readAt(name, b, run.off+off))
+	if other := d.source.otherCopy(name); err != nil && other != nil && check(other(b, run.off+off, err)) == nil {
+		return b, nil
+	}
+	return b, err
+}
+
+// indexOf reads the index of run i, unless it is cached.
+func (d *diskRowSet) indexOf(i int) (*runIndex, error) {
+	if x := d.indexes[i].Get(); x != nil {
+		return x, nil
+	}
+	run := &d.runs[i]
+	n := run.indexBytes()
+	if run.size <= smallRunBytes {
+		n = run.size
+	}
+	start := int(n - run.indexBytes())
+	b, err := d.readRun(run, run.size-n, int(n), start, run.crc)
+	if err != nil {
+		return nil, err
+	}
+	x := &runIndex{}
+	if start > 0 {
+		x.data = b
+	}
+	if x.entries, err = run.parseIndex(b[start:], d.rows); err != nil {
+		return nil, fmt.Errorf("store: %s: run at %d: %w", path.Join(d.source.dir, run.in.name()), run.off, err)
+	}
+	d.indexes[i].Put(d.source.cache.Shared(), x, n+2*run.indexBytes(), cache.Index)
+	return x, nil
+}
+
+// find returns the entry of a chunk, or nil if the run has no deletions there.
+func (x *runIndex) find(chunk uint32) *chunkEntry {
+	i, ok := slices.BinarySearchFunc(x.entries, chunk, func(e chunkEntry, n uint32) int { return cmp.Compare(e.number, n) })
+	if !ok {
+		return nil
+	}
+	return &x.entries[i]
+}
+
+// readChunk returns the first n bytes of a chunk of run i, whose checksum is crc.
+func (d *diskRowSet) readChunk(i int, x *runIndex, e *chunkEntry, n int, crc uint32) ([]byte, error) {
+	if x.data != nil && crc32.Checksum(x.data[e.off:][:n], castagnoli) == crc {
+		return x.data[e.off:][:n], nil
+	}
+	return d.readRun(&d.runs[i], e.off, n, 0, crc)
+}
+
+// eachStored visits the deletions that run i has in a chunk, in row order.
+func (d *diskRowSet) eachStored(i int, chunk uint32, visit func(row uint32, at Timestamp)) error {
+	x, err := d.indexOf(i)
+	if err != nil {
+		return err
+	}
+	e := x.find(chunk)
+	if e == nil {
+		return nil
+	}
+	data, err := d.readChunk(i, x, e, e.size(), e.crc)
+	if err != nil {
+		return err
+	}
+	return e.each(data, visit)
+}
+
+// cachedDead is like storedDead, but returns nil instead of reading a file.
+func (d *diskRowSet) cachedDead(chunk uint32, at Timestamp) *chunkBitmap {
+	if len(d.runs) == 0 || at < d.runs[0].earliest {
+		return &noRows
+	}
+	if known := d.chunk(chunk).dead.Get(); known != nil && known.at == min(at, d.storedUpTo()) {
+		return known.rows
+	}
+	return nil
+}
+
+// storedDead returns the rows of a chunk that were dead at a time according to the runs. The caller
+// must not modify them.
+func (d *diskRowSet) storedDead(chunk uint32, at Timestamp) (*chunkBitmap, error) {
+	if rows := d.cachedDead(chunk, at); rows != nil {
+		return rows, nil
+	}
+	slot := &d.chunk(chunk).dead
+	base, cached := deadRows{rows: &noRows}, slot.Get()
+	at = min(at, d.storedUpTo())
+	superseded := cached != nil && cached.at > at
+	if cached != nil && !superseded {
+		base = *cached
+	}
+	rows := new(*base.rows)
+	for i := range d.runs {
+		if run := &d.runs[i]; run.latest <= base.at || run.earliest > at {
+			continue
+		}
+		if err := d.addDead(i, chunk, at, rows); err != nil {
+			return nil, err
+		}
+	}
+	if at == d.storedUpTo() && !superseded {
+		slot.Put(d.source.cache.Shared(), &deadRows{rows, at}, chunkRows/8, cache.Index)
+	}
+	return rows, nil
+}
+
+// addDead adds the rows of a chunk that run i had deleted by a time.
+func (d *diskRowSet) addDead(i int, chunk uint32, at Timestamp, to *chunkBitmap) error {
+	x, err := d.indexOf(i)
+	if err != nil {
+		return err
+	}
+	e := x.find(chunk)
+	if e == nil || e.earliest > at {
+		return nil
+	}
+	if e.latest > at {
+		return d.eachStored(i, chunk, func(row uint32, deleted Timestamp) {
+			if deleted <= at {
+				to.set(row)
+			}
+		})
+	}
+	data, err := d.readChunk(i, x, e, e.rowsBytes(), e.rowsCRC)
+	if err == nil {
+		e.addRows(data, to)
+	}
+	return err
+}
+
+// deadCursor reports which rows of a DiskRowSet were dead at a time. It holds one chunk, so rows
+// should ascend. Its results are meaningless once err is set, which the caller must check.
+type deadCursor struct {
+	disk  *diskRowSet
+	at    Timestamp
+	chunk uint32
+	rows  *chunkBitmap // nil before the first seek
+	err   error
+}
+
+// endOfTime is after every deletion.
+const endOfTime = Timestamp(math.MaxInt64)
+
+func (d *diskRowSet) deadAt(at Timestamp) *deadCursor { return &deadCursor{disk: d, at: at} }
+
+func (c *deadCursor) seek(chunk uint32) {
+	c.chunk = chunk
+	if c.err == nil {
+		c.rows, c.err = c.disk.storedDead(chunk, c.at)
+	}
+	if c.err != nil {
+		c.rows = &noRows
+	}
+}
+
+// stored returns the rows of a chunk that are dead according to the runs.
+func (c *deadCursor) stored(chunk uint32) *chunkBitmap {
+	if c.rows == nil || c.chunk != chunk {
+		c.seek(chunk)
+	}
+	return c.rows
+}
+
+func (c *deadCursor) has(row uint32) bool {
+	if c.stored(row / chunkRows).has(row) {
+		return true
+	}
+	if !c.disk.recent.anyBy(c.at) {
+		return false
+	}
+	deleted := c.disk.recent.at(row)
+	return deleted != 0 && deleted <= c.at
+}
+
+// mask clears the bits of the dead rows; bit i of selection is row first+i.
+func (c *deadCursor) mask(first int, selection []uint64) {
+	c.disk.recent.mask(first, selection, c.at)
+	end := min(first+64*len(selection), int(c.disk.rows))
+	for chunk := first / chunkRows; chunk*chunkRows < end; chunk++ {
+		if rows := c.stored(uint32(chunk)); rows != &noRows {
+			clearBits(selection, rows[:], chunk*chunkRows-first)
+		}
+	}
+}
+
+// chunkTimes holds the delete times of one chunk.
+type chunkTimes struct {
+	rows  chunkBitmap
+	times []Timestamp // by row of the chunk; valid for those in rows
+}
+
+// load replaces the content with the deletions that d's runs from this one on have in a chunk.
+func (c *chunkTimes) load(d *diskRowSet, from int, chunk uint32) error {
+	clear(c.rows[:])
+	if n := int(min(d.rows, chunkRows)); len(c.times) < n {
+		c.times = make([]Timestamp, n)
+	}
+	for i := from; i < len(d.runs); i++ {
+		if err := d.eachStored(i, chunk, c.add); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// add records a deletion, unless the row has one.
+func (c *chunkTimes) add(row uint32, at Timestamp) {
+	if int(row%chunkRows) < len(c.times) && !c.rows.has(row) {
+		c.rows.set(row)
+		c.times[row%chunkRows] = at
+	}
+}
+
+// at returns the delete time of a row, or 0.
+func (c *chunkTimes) at(row uint32) Timestamp {
+	if !c.rows.has(row) {
+		return 0
+	}
+	return c.times[row%chunkRows]
+}
+
+// eachDeletion visits the deletions of a chunk up to a time with the rows' insert times, in row
+// order.
+func (d *diskRowSet) eachDeletion(chunk uint32, upTo Timestamp, visit func(row uint32, inserted, deleted Timestamp)) error {
+	var dead chunkTimes
+	if err := dead.load(d, 0, chunk); err != nil {
+		return err
+	}
+	first, end := d.chunkBounds(chunk)
+	d.recent.span(first, end, upTo, dead.add)
+	if dead.rows == noRows {
+		return nil
+	}
+	inserted, err := d.AppendInsertTimes(nil, int(first), int(end))
+	for i, at := range inserted {
+		if deleted := dead.at(uint32(i)); err == nil && deleted != 0 && deleted <= upTo {
+			visit(uint32(first)+uint32(i), at, deleted)
+		}
+	}
+	return err
+}

@@ -1,0 +1,148 @@
+package store
+
+// Moves deletions from memory to a deletion file, and keeps the runs of each rowset few.
+
+import (
+	"fmt"
+	"path"
+	"slices"
+)
+
+// deletionJob writes the deletion file of one Commit or Compact. Each replica writes it itself. Its
+// bytes depend only on the previous manifest and the log, so replicas can repair each other's, and
+// a change of the rules below needs a new deletionsVersion.
+//
+// A flush adds one run to each rowset with new deletions. Rewriting a rowset's complete bitmap would
+// be simpler, but scattered updates would then rewrite those of the entire tablet with each flush.
+//
+// Delete times stay until their rows are compacted away, even below the horizon: a Compact may reach
+// the log after later flushes, and every replica must then know which rows were dead at its horizon.
+type deletionJob struct {
+	deletionWriter
+	upTo    Timestamp                     // the timestamp of the new manifest
+	changed map[*diskRowSet][]deletionRun // the new runs of the rowsets that need a new version
+	times   chunkTimes
+}
+
+const (
+	// deletionsVersion is the version of the writer, which a Commit names.
+	deletionsVersion = 1
+	// A new run absorbs the previous one unless that is more than runGrowth times as large. A rowset
+	// therefore has a logarithmic number of runs.
+	runGrowth = 2
+	// Flushes wait for a job, so it stops absorbing runs once it has rewritten rewritesMin deletions,
+	// plus rewritesPerDeletion for each new one.
+	rewritesMin, rewritesPerDeletion = 1 << 22, 16
+)
+
+func (t *Tablet) newDeletionJob(index uint64, upTo Timestamp) *deletionJob {
+	name := path.Join(t.dir, baseName(index)+flushSuffix+deletionsSuffix)
+	return &deletionJob{deletionWriter: deletionWriter{fs: t.fs, name: name, id: index}, upTo: upTo,
+		changed: map[*diskRowSet][]deletionRun{}}
+}
+
+// store writes the recent deletions of disks up to j.upTo, and moves runs out of the files that are
+// mostly unused.
+func (j *deletionJob) store(disks []*diskRowSet) error {
+	used := map[uint64]int64{}
+	for _, d := range disks {
+		for _, run := range d.runs {
+			used[run.in.id] += run.size
+		}
+	}
+	allowance := int64(rewritesMin)
+	for _, d := range slices.SortedStableFunc(slices.Values(disks), func(a, b *diskRowSet) int { return len(b.runs) - len(a.runs) }) {
+		fresh, kept := d.recentBy(j.upTo), len(d.runs)
+		allowance += rewritesPerDeletion * fresh
+		if allowance > 0 {
+			kept = keptRuns(d.runs, fresh, used)
+		}
+		if kept == len(d.runs) && !d.recent.anyBy(j.upTo) {
+			continue
+		}
+		allowance -= countOf(d.runs[kept:])
+		if err := j.writeRun(d, kept); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keptRuns returns how many of a rowset's runs stay when it gets fresh deletions. used has the
+// bytes that are in use in each file.
+func keptRuns(runs []deletionRun, fresh int64, used map[uint64]int64) int {
+	kept := slices.IndexFunc(runs, func(run deletionRun) bool { return 2*used[run.in.id] < run.in.size })
+	if kept < 0 {
+		kept = len(runs)
+	}
+	for kept > 0 && int64(runs[kept-1].count) <= runGrowth*(fresh+countOf(runs[kept:])) {
+		kept--
+	}
+	return kept
+}
+
+func countOf(runs []deletionRun) (n int64) {
+	for i := range runs {
+		n += int64(runs[i].count)
+	}
+	return n
+}
+
+// writeRun writes one run with the recent deletions of d, and those of the runs after the kept ones.
+func (j *deletionJob) writeRun(d *diskRowSet, kept int) (err error) {
+	for chunk := range d.chunks() {
+		if err := j.times.load(d, kept, chunk); err != nil {
+			return err
+		}
+		stored := &noRows
+		if d.recent.truncated.Load() != 0 { // which also covers rows that were dead already
+			if stored, err = d.storedDead(chunk, endOfTime); err != nil {
+				return err
+			}
+		}
+		first, end := d.chunkBounds(chunk)
+		d.recent.span(first, end, j.upTo, func(row uint32, at Timestamp) {
+			if !stored.has(row) {
+				j.times.add(row, at)
+			}
+		})
+		j.times.rows.each(uint32(first), func(row uint32) { j.add(row, j.times.at(row)) })
+	}
+	j.changed[d] = j.endRun(d.runs[:kept])
+	return nil
+}
+
+// commit gives the file its final name, durably.
+func (j *deletionJob) commit() error {
+	written, err := j.finish()
+	if err != nil || written.size == 0 {
+		return err
+	}
+	dir := path.Dir(j.name)
+	if err = j.fs.Rename(j.name, path.Join(dir, written.name())); err == nil {
+		err = j.fs.SyncDir(dir)
+	}
+	if err != nil {
+		return fmt.Errorf("store: rename deletions: %w", err)
+	}
+	for _, runs := range j.changed {
+		if last := len(runs) - 1; last >= 0 && runs[last].in.id == j.id {
+			runs[last].in = written
+		}
+	}
+	return nil
+}
+
+// versions returns the rowsets with their new runs, which the caller must release. They share the
+// recent deletions of disks until swapRowSets.
+func (j *deletionJob) versions(disks []*diskRowSet) []*diskRowSet {
+	out := make([]*diskRowSet, len(disks))
+	for i, d := range disks {
+		if runs, ok := j.changed[d]; ok {
+			out[i] = d.withRuns(runs)
+		} else {
+			out[i] = d.hold()
+		}
+	}
+	return out
+}

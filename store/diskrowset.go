@@ -1,0 +1,272 @@
+package store
+
+// A DiskRowSet of a tablet, with its deletions.
+
+import (
+	"bytes"
+	"fmt"
+	"io"
+	"path"
+	"sync/atomic"
+
+	"nyala/store/batch"
+	"nyala/store/internal/cache"
+	"nyala/store/rowset"
+	"nyala/store/schema"
+	"nyala/store/vfs"
+)
+
+// diskRowSet is one version of a DiskRowSet. Its deletions are those of its runs, plus the recent
+// ones in memory. A flush that moves deletions to a run creates a new version, so a reader keeps a
+// consistent pair without a lock.
+type diskRowSet struct {
+	manifestRowSet
+	*rowSetFiles
+	indexes []cache.Slot[runIndex] // by run
+	stored  int64                  // number of deletions in runs
+	users   atomic.Int32           // the tablet, and each reader
+
+	compacting bool           // a compaction is carrying its deletions over; guarded by turn, as is late
+	late       []lateDeletion // deletions since compacting was set, in order
+}
+
+// rowSetFiles is what the versions of a DiskRowSet share. It holds nothing for each row: all else
+// is read on demand, through the cache.
+type rowSetFiles struct {
+	*rowset.Handle
+	source     *fileSource
+	ranges     keyRanges
+	versionMax batch.Version                // no row has a higher version
+	versions   atomic.Int32                 // number of diskRowSets that have users
+	slots      atomic.Pointer[[]chunkSlots] // nil until a deletion is read
+}
+
+// chunkSlots are the cache entries of a chunk of rows.
+type chunkSlots struct {
+	dead    cache.Slot[deadRows]
+	markers cache.Slot[diskMarkers]
+}
+
+// fileSource opens and reads the files of a tablet.
+type fileSource struct {
+	fs        vfs.FS
+	dir       string
+	cache     *rowset.Cache
+	owner     *directory
+	otherCopy func(name string) rowset.OtherCopy // returns nil without other replicas
+}
+
+// open opens a rowset, which the caller must release. It reads nothing, unless the rowset has no
+// summary yet. s is any version of the table's schema.
+func (f *fileSource) open(m manifestRowSet, s *schema.Schema) (*diskRowSet, error) {
+	base := path.Join(f.dir, baseName(m.id))
+	if m.summary == nil {
+		summary, rows, err := rowset.Summarize(f.fs, base)
+		if err != nil {
+			return nil, fmt.Errorf("store: rowset %s: %w", rowSetName(m.id), err)
+		}
+		if uint64(rows) != m.rows {
+			return nil, fmt.Errorf("store: %s: got %d rows, want %d: %w", base+rowset.ParquetSuffix, rows, m.rows, rowset.ErrCorrupt)
+		}
+		m.summary = &summary
+	}
+	files := &rowSetFiles{source: f, ranges: rangesOfDisk(s, m.summary), versionMax: versionMaxOf(s, m.summary)}
+	files.Handle = rowset.NewHandle(f.fs, base, rowset.HandleOptions{
+		Rows: int(m.rows), ParquetSize: m.parquet.size, KeysSize: m.keys.size, Checksum: m.summary.Checksum, Cache: f.cache,
+		OtherParquet: f.otherCopy(parquetName(m.id)), OtherKeys: f.otherCopy(keysName(m.id)),
+	})
+	return files.newVersion(m), nil
+}
+
+// readAt fills b from a file.
+func (f *fileSource) readAt(name string, b []byte, off int64) error {
+	in, err := f.fs.Open(path.Join(f.dir, name))
+	if err != nil {
+		return err
+	}
+	defer in.Close()
+	switch n, err := in.ReadAt(b, off); {
+	case n == len(b):
+		return nil
+	case err == io.EOF:
+		return fmt.Errorf("got %d bytes, want %d: %w", n, len(b), rowset.ErrCorrupt)
+	default:
+		return err
+	}
+}
+
+func (f *rowSetFiles) newVersion(m manifestRowSet) *diskRowSet {
+	d := &diskRowSet{manifestRowSet: m, rowSetFiles: f, indexes: make([]cache.Slot[runIndex], len(m.runs)), stored: countOf(m.runs)}
+	f.versions.Add(1)
+	f.source.owner.use(d.allNames()...)
+	return d.hold()
+}
+
+// withRuns returns a new version of d, which the caller must release.
+func (d *diskRowSet) withRuns(runs []deletionRun) *diskRowSet {
+	m := d.manifestRowSet
+	m.runs = runs
+	return d.newVersion(m)
+}
+
+// hold adds a user. The caller must be one, or hold Tablet.mu.
+func (d *diskRowSet) hold() *diskRowSet {
+	d.users.Add(1)
+	return d
+}
+
+func (d *diskRowSet) release() {
+	if d.users.Add(-1) > 0 {
+		return
+	}
+	for i := range d.indexes {
+		d.indexes[i].Drop()
+	}
+	if d.versions.Add(-1) == 0 {
+		d.close()
+	}
+	d.source.owner.release(d.allNames()...)
+}
+
+func (f *rowSetFiles) close() {
+	f.Close()
+	if slots := f.slots.Load(); slots != nil {
+		for i := range *slots {
+			(*slots)[i].dead.Drop()
+			(*slots)[i].markers.Drop()
+		}
+	}
+}
+
+func releaseAll(disks []*diskRowSet) {
+	for _, d := range disks {
+		d.release()
+	}
+}
+
+func idsOf(disks []*diskRowSet) (ids []uint64) {
+	for _, d := range disks {
+		ids = append(ids, d.id)
+	}
+	return ids
+}
+
+func (d *diskRowSet) chunks() uint32 { return uint32((d.rows + chunkRows - 1) / chunkRows) }
+
+func (d *diskRowSet) chunkBounds(chunk uint32) (first, end uint64) {
+	first = uint64(chunk) * chunkRows
+	return first, min(first+chunkRows, d.rows)
+}
+
+func (d *diskRowSet) chunk(i uint32) *chunkSlots {
+	if d.slots.Load() == nil {
+		d.slots.CompareAndSwap(nil, new(make([]chunkSlots, d.chunks())))
+	}
+	return &(*d.slots.Load())[i]
+}
+
+// covers reports whether a key is within the rowset's bounds.
+func (d *diskRowSet) covers(key []byte) bool {
+	return bytes.Compare(d.summary.Least, key) <= 0 && bytes.Compare(key, d.summary.Greatest) <= 0
+}
+
+// liveRow returns the live row of a key, if there is one.
+func (d *diskRowSet) liveRow(key []byte) (row uint32, ok bool, err error) {
+	if !d.covers(key) || !d.hasLiveRows() {
+		return 0, false, nil
+	}
+	first, count, err := d.Lookup(key)
+	if err != nil {
+		return 0, false, err
+	}
+	dead := d.deadAt(endOfTime)
+	row, ok = dead.liveAmong(uint32(first), uint32(count))
+	return row, ok, dead.err
+}
+
+// liveAmong returns the live one among the versions of a key, if there is one.
+func (c *deadCursor) liveAmong(first, count uint32) (row uint32, ok bool) {
+	for row := first + count; row > first; row-- {
+		if !c.has(row - 1) {
+			return row - 1, true
+		}
+	}
+	return 0, false
+}
+
+// storedUpTo returns the latest delete time in the runs, or 0.
+func (d *diskRowSet) storedUpTo() Timestamp {
+	if len(d.runs) == 0 {
+		return 0
+	}
+	return d.runs[len(d.runs)-1].latest
+}
+
+// deadRows returns the number of dead rows.
+func (d *diskRowSet) deadRows() int64 {
+	if d.recent.truncated.Load() != 0 {
+		return int64(d.rows)
+	}
+	return d.stored + d.recent.count.Load()
+}
+
+func (d *diskRowSet) hasLiveRows() bool { return d.deadRows() < int64(d.rows) }
+
+// anyDeadBy reports whether a row was dead at a time.
+func (d *diskRowSet) anyDeadBy(at Timestamp) bool {
+	return len(d.runs) > 0 && d.runs[0].earliest <= at || d.recent.anyBy(at)
+}
+
+// allDeadBy reports whether all rows were dead at a time.
+func (d *diskRowSet) allDeadBy(at Timestamp) bool {
+	return !d.hasLiveRows() && d.deletedBy(at) == int64(d.rows)
+}
+
+// recentBy counts the deletions up to a time that are not in runs.
+func (d *diskRowSet) recentBy(at Timestamp) (n int64) {
+	if truncated := d.recent.truncated.Load(); truncated != 0 && truncated <= at {
+		return int64(d.rows) - d.stored
+	}
+	d.recent.each(uint32(d.rows), at, func(uint32, Timestamp) { n++ })
+	return n
+}
+
+// deletedBy estimates how many rows were dead at a time, without I/O. It is exact from storedUpTo on,
+// and returns d.rows only if all were dead.
+func (d *diskRowSet) deletedBy(at Timestamp) int64 {
+	n := d.recentBy(at)
+	for i := range d.runs {
+		if run := &d.runs[i]; run.latest <= at {
+			n += int64(run.count)
+		} else if run.earliest <= at {
+			n += int64(float64(run.count-1) * float64(at-run.earliest) / float64(run.latest-run.earliest))
+		}
+	}
+	return n
+}
+
+// runBytes returns the space that the rowset takes in deletion files.
+func (d *diskRowSet) runBytes() (n int64) {
+	for i := range d.runs {
+		n += d.runs[i].size
+	}
+	return n
+}
+
+// bytesOfDead estimates the disk space of this many dead rows, including their deletions.
+func (d *diskRowSet) bytesOfDead(dead int64) int64 {
+	rows := float64(d.fileBytes()) * float64(dead) / float64(d.rows)
+	return int64(rows + float64(d.runBytes())*float64(min(dead, d.stored))/float64(max(d.stored, 1)))
+}
+
+// The memory of an open rowset with its two files, of each of its runs, and of each chunkSlots.
+const rowSetMemory, runMemory, chunkMemory = 1024, 112, 16
+
+// residentBytes returns the memory of d outside the cache, without its recent deletions.
+func (d *diskRowSet) residentBytes() int64 {
+	n := rowSetMemory + len(d.summary.Least) + len(d.summary.Greatest)
+	if len(d.runs) > 0 {
+		n += runMemory*len(d.runs) + chunkMemory*int(d.chunks())
+	}
+	return int64(n)
+}

@@ -1,0 +1,114 @@
+package store
+
+// Scans one DiskRowSet, without its dead rows.
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"nyala/store/rowset"
+)
+
+// diskScan is a scan of a DiskRowSet that fails if its deletions cannot be read.
+type diskScan struct {
+	*rowset.Scan
+	atStart, atEnd deadCursor // see Scanner.mask
+	markers        markerCursor
+}
+
+func emptyScan() *diskScan { return &diskScan{Scan: new(rowset.Scan)} }
+
+func (s *diskScan) Next() (*rowset.ScanBatch, error)    { return s.checked(s.Scan.Next()) }
+func (s *diskScan) TryNext() (*rowset.ScanBatch, error) { return s.checked(s.Scan.TryNext()) }
+
+func (s *diskScan) checked(b *rowset.ScanBatch, err error) (*rowset.ScanBatch, error) {
+	if failed := cmp.Or(s.atStart.err, s.atEnd.err, s.markers.err); failed != nil {
+		return nil, failed
+	}
+	return b, err
+}
+
+// dropRowSets removes the DiskRowSets that the scan does not need.
+func (s *Scanner) dropRowSets(needless func(*diskRowSet) bool) {
+	s.disks = slices.DeleteFunc(s.disks, func(d *diskRowSet) bool {
+		if !needless(d) {
+			return false
+		}
+		d.release()
+		return true
+	})
+}
+
+// seesNothingOf reports whether the times in the manifest exclude all rows of d.
+func (s *Scanner) seesNothingOf(d *diskRowSet) bool {
+	switch {
+	case d.summary.FirstInsert > s.at || d.summary.LastInsert <= s.after:
+		return true
+	case s.markers:
+		return !d.mayHaveMarkers(s.after)
+	case s.dead || s.deletedBy != 0:
+		return !d.anyDeadBy(s.end())
+	}
+	return d.stored == int64(d.rows) && d.storedUpTo() <= s.at
+}
+
+// countFromManifest returns the result of a counting scan of d, or 0 if that needs its files.
+func (s *Scanner) countFromManifest(d *diskRowSet) int {
+	allLive := s.counts && s.keys.All() && !s.dead && s.deletedBy == 0
+	if !allLive || d.summary.FirstInsert <= s.after || max(d.summary.LastInsert, d.storedUpTo()) > s.at {
+		return 0
+	}
+	return int(int64(d.rows) - d.deletedBy(s.at))
+}
+
+// shortScanRows is the number of rows per file up to which a range or a limit uses the page cache.
+const shortScanRows = 1024
+
+// scanDisk scans the part of d that o.First, o.Next and o.Rows select.
+func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (_ *diskScan, err error) {
+	o.Columns, o.Fields, o.Where, o.At, o.After = s.fetch, s.fields, s.filter, s.at, s.after
+	o.Cached = s.short
+	first, next := 0, int(d.rows)
+	if !s.keys.All() {
+		if o.Only, err = s.locate(d); err != nil {
+			return nil, err
+		}
+		if len(o.Only) == 0 {
+			return emptyScan(), nil
+		}
+		first, next = o.Only.Bounds()
+		o.Cached = s.short || next-first <= shortScanRows
+	}
+	if s.trying && (!o.Cached || !s.isCached(d, first, next)) {
+		return nil, rowset.ErrNotCached
+	}
+	scan := &diskScan{atStart: *d.deadAt(s.at), atEnd: *d.deadAt(s.end()), markers: markerCursor{disk: d}}
+	o.Mask = func(first int, selection []uint64) {
+		s.steps.Add(1)
+		if s.markers {
+			s.mask(first, selection, nil, scan.markers.mask)
+		} else {
+			s.mask(first, selection, scan.atStart.mask, scan.atEnd.mask)
+		}
+	}
+	file, err := d.Load()
+	if err == nil {
+		scan.Scan, err = file.Scan(o)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("store: rowset %s: %w", rowSetName(d.id), err)
+	}
+	return scan, nil
+}
+
+// isCached reports whether the footers of d, and the deletions of the rows [first, next), are in the
+// cache.
+func (s *Scanner) isCached(d *diskRowSet, first, next int) bool {
+	for chunk := first / chunkRows; chunk*chunkRows < next; chunk++ {
+		if d.cachedDead(uint32(chunk), s.at) == nil {
+			return false
+		}
+	}
+	return !s.markers && s.deletedBy == 0 && d.Loaded() != nil
+}
