@@ -13,6 +13,7 @@ type chain struct {
 	newest   *image   // nil when the log has no segment yet
 	live     []link   // the newest segment and those that it lists, by number
 	detached bool     // there are newer segments, which are not part of the log
+	index    *index   // nil if every record is read
 }
 
 // link is one segment of the chain.
@@ -66,13 +67,14 @@ type ending struct {
 // failure may keep that header but lose parts of older segments. The log then ends at the first
 // lost part, and is the chain of the last header before it. Later headers may omit segments because
 // of records that were lost.
-func readLog(images []*image) (*chain, *ending, *replay, error) {
+func readLog(images []*image, x *index) (*chain, *ending, *replay, error) {
 	var first *Problem
 	for upTo := uint64(math.MaxUint64); ; {
 		c, problem := newChain(images, upTo)
 		if problem != nil {
 			return c, nil, nil, *problem
 		}
+		c.index = x
 		r := &replay{groups: map[uint64]*replayed{}}
 		e, err := c.walk(r.drain)
 		if err == nil && first == nil {
@@ -104,7 +106,11 @@ func (c *chain) walk(visit func(l link, d *drainImage) error) (*ending, error) {
 			e.problem, err = c.missing(l.number)
 			return e, err
 		}
-		e.scan, e.last = newScanner(l.img), l.img.header.first-1
+		e.scan = newScanner(l.img)
+		if err := c.index.skip(l, e.scan, visit); err != nil {
+			return nil, err
+		}
+		e.last = e.scan.next - 1
 		for !l.sealed || e.scan.at < l.end {
 			d, problem, err := e.scan.read()
 			if err != nil {
@@ -135,7 +141,7 @@ func (c *chain) missing(number uint64) (*Problem, error) {
 		if img.header != nil {
 			continue
 		}
-		err := img.headersFrom(0, func(_ int64, h drainHeader) {
+		err := img.headersIn(0, img.size, func(_ int64, h drainHeader) {
 			if h.number == number {
 				problem = img.problem(0, "segment %d: %v", number, img.why)
 			}
@@ -156,17 +162,20 @@ func (c *chain) missing(number uint64) (*Problem, error) {
 func (c *chain) checkEnd(e *ending, first *Problem) error {
 	thorough := e.broken || c.detached
 	for _, img := range c.images {
-		from := int64(0)
+		from, to := int64(0), img.size
 		switch {
 		case img == c.newest && !e.broken:
 			from = e.scan.at
+			if !thorough && c.index.closes(e) {
+				to = min(to, from+closedTailBytes)
+			}
 		case img.header != nil && !thorough:
 			continue
 		case img.header != nil && img.header.durable > e.last:
 			return c.damage(first, img, 0)
 		}
 		proof := int64(-1)
-		err := img.headersFrom(from, func(at int64, h drainHeader) {
+		err := img.headersIn(from, to, func(at int64, h drainHeader) {
 			if h.durable > e.last && proof < 0 {
 				proof = at
 			}

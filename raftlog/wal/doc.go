@@ -5,9 +5,9 @@
 // # Goroutines
 //
 // The writer collects pending requests, writes and syncs them, and acknowledges them. The recycler
-// preallocates files and removes surplus ones. Close waits for both. Each write arms a timer that
-// poisons the log if the disk hangs; it runs in a goroutine of the runtime. Callers compute the
-// checksums of their own records, so that the writer mostly just waits for the disk.
+// preallocates files, removes surplus ones and writes the index. Close waits for both. Each write
+// arms a timer that poisons the log if the disk hangs; it runs in a goroutine of the runtime.
+// Callers compute the checksums of their own records, so that the writer mostly waits for the disk.
 //
 // # Locks
 //
@@ -85,6 +85,17 @@
 // a state is the only live record in its segment, it is rewritten at the head of the log, and the
 // segment is freed.
 //
+// The optional file "index" lists the records that were needed as of one synced drain, the anchor.
+// It is replaced when records worth 1/32 of a segment have become unneeded, and by Close:
+//
+//	off size
+//	  0    8  "NYALAIX1"
+//	  8    4  checksum of the rest of the file
+//	 12    4  flags; 1: the log was closed with the anchor, and has not been opened since
+//	 16    8  sequence of the anchor
+//	 24    8  its offset in the last of the segments
+//	 32       for each live segment: number (8), salt (8), n (4), and n times offset (4), size (4)
+//
 // # Recovery
 //
 // The newest segment is the one with the highest number in a valid header. Its header lists the
@@ -92,6 +103,10 @@
 // exactly there. It reads the newest segment up to the first invalid drain. The log ends there,
 // unless a valid header says that a drain at or after that position had been synced. In that case
 // durable data is lost, and Open fails with the position.
+//
+// With an index, Open reads only the listed records before the anchor. If anything is invalid, it
+// starts over without the index. The search for later headers covers the rest of the newest
+// segment, or 1 MiB if the index says that the log was closed there. Check ignores the index.
 //
 // Each drain is written only after the previous one was synced, so this distinguishes corruption
 // from a torn write, with one exception: corruption in the last drain of a log that was not closed.

@@ -7,6 +7,7 @@ import (
 	"maps"
 	"slices"
 
+	"nyala/internal/wait"
 	"nyala/offsets/assert"
 )
 
@@ -23,6 +24,7 @@ type GroupLog struct {
 	entries     []position
 	values      map[string][]byte
 	state       *segment // holds the group's newest state record; nil if there is none
+	stateAt     extent   // of that record
 	dropped     bool
 	dropSegment uint64 // the segment in which it was dropped; older ones may still have its records
 	dirty       bool   // it is listed in WAL.mu.dirty
@@ -93,6 +95,7 @@ func (w *WAL) Drop(id uint64) error {
 
 // CutBelow truncates the entries below index, which may be all of them. The truncation is visible
 // immediately, but becomes durable only with the next write, so entries may reappear after a crash.
+// A large truncation starts that write, so that an idle log does not read them again.
 func (g *GroupLog) CutBelow(index uint64) error {
 	w := g.wal
 	w.mu.Lock()
@@ -108,9 +111,13 @@ func (g *GroupLog) CutBelow(index uint64) error {
 		p := &g.entries[i-g.base]
 		w.mu.cache.remove(p.cached)
 		p.cached = nil
+		w.mu.unrecorded += readCost(int64(p.size))
 	}
 	g.first = index
 	w.markLocked(g)
+	if w.mu.unrecorded >= w.opts.indexBytes {
+		wait.Signal(w.wake)
+	}
 	return nil
 }
 
@@ -270,6 +277,7 @@ func (g *GroupLog) releaseLocked(first uint64) {
 
 func (g *GroupLog) forgetLocked(p *position) {
 	g.wal.mu.cache.remove(p.cached)
+	g.wal.mu.unindexed += readCost(int64(p.size))
 	p.segment.refs--
 	*p = position{}
 }
@@ -297,6 +305,7 @@ func (g *GroupLog) setStateLocked(s groupState, seg *segment, reset bool) {
 // moveStateLocked records seg, which may be nil, as the segment that holds the group's state.
 func (g *GroupLog) moveStateLocked(seg *segment) {
 	if g.state != nil {
+		g.wal.mu.unindexed += readCost(int64(g.stateAt.size))
 		g.state.refs--
 		g.state.states--
 	}

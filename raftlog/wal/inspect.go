@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"math"
+	"path"
 	"slices"
 	"time"
 
@@ -32,6 +33,9 @@ func Dump(fsys vfs.FS, dir string, out io.Writer) error {
 		if err := c.dumpImage(img, buffered); err != nil {
 			return errors.Join(err, buffered.Flush())
 		}
+	}
+	if b, err := vfs.ReadFile(fsys, path.Join(dir, indexName)); err == nil {
+		fmt.Fprintf(buffered, "%s: %v\n", indexName, parseIndex(b))
 	}
 	return buffered.Flush()
 }
@@ -109,7 +113,7 @@ func dumpRecord(r *rawRecord, out io.Writer) {
 }
 
 // Check verifies every record of the log in a directory, without modifying it. It returns no
-// problems if Open would accept the log. The log must not be open elsewhere.
+// problems if Open would accept the log without its index. The log must not be open elsewhere.
 func Check(fsys vfs.FS, dir string) ([]Problem, error) {
 	images, err := openImages(fsys, dir, fsys.Open)
 	if err != nil {
@@ -133,7 +137,7 @@ func Check(fsys vfs.FS, dir string) ([]Problem, error) {
 	}
 	// Add the problem for which Open would reject the log, if it is not listed yet.
 	var first Problem
-	if _, _, _, err := readLog(images); errors.As(err, &first) {
+	if _, _, _, err := readLog(images, nil); errors.As(err, &first) {
 		known := func(p Problem) bool { return p.File == first.File && p.Offset == first.Offset }
 		if !slices.ContainsFunc(problems, known) {
 			problems = append(problems, first)
@@ -179,7 +183,7 @@ func (l *link) check() ([]Problem, error) {
 // the drain at that position had been synced.
 func (l *link) nextDrain(s *scanner) (*drainImage, error) {
 	var next *drainImage
-	err := l.img.headersFrom(s.at+pageSize, func(at int64, h drainHeader) {
+	err := l.img.headersIn(s.at+pageSize, l.img.size, func(at int64, h drainHeader) {
 		if next == nil && h.identity == l.img.header.identity && h.durable >= s.next && h.sequence > s.next {
 			next = &drainImage{drainHeader: h, offset: at}
 		}
@@ -201,7 +205,7 @@ func Spans(fsys vfs.FS, dir string) (map[uint64]Span, error) {
 		return nil, err
 	}
 	defer closeImages(images)
-	_, _, r, err := readLog(images)
+	_, _, r, err := readLog(images, nil)
 	if err != nil {
 		return nil, err
 	}

@@ -220,6 +220,7 @@ var errFault = errors.New("fault")
 func (s *simulation) runOnce(open map[uint64][]*modelGroup, crashed bool) (map[uint64][]*modelGroup, bool) {
 	s.faulty = vfs.NewFaulty(s.mem)
 	s.note("open")
+	s.checkIndex()
 	var fsys vfs.FS = s.faulty
 	if s.rng.IntN(3) == 0 {
 		fsys = plainFS{s.faulty}
@@ -307,6 +308,7 @@ func TestAgainstModel(t *testing.T) {
 		t.Run(fmt.Sprint("seed=", seed), func(t *testing.T) {
 			s := &simulation{t: t, rng: rand.New(rand.NewPCG(seed, 1)), mem: vfs.NewMem(), groups: map[uint64]*modelGroup{}}
 			s.opts = small()
+			s.opts.indexBytes = int64(seed%3) * 4 * pageSize
 			s.opts.SpareSegments = s.rng.IntN(4) - 1
 			s.opts.WriteTimeout, s.opts.fullPause = time.Minute, time.Microsecond
 			for id := range uint64(5) {

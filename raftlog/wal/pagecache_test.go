@@ -19,6 +19,7 @@ func TestPageCache(t *testing.T) {
 		seed := *seed0 + i
 		s := &simulation{t: t, rng: rand.New(rand.NewPCG(seed, 3)), mem: vfs.NewMem(), groups: map[uint64]*modelGroup{}}
 		s.opts = small()
+		s.opts.indexBytes = int64(seed%3) * 4 * pageSize
 		s.opts.DrainBytes = 1 << 20 // so that each operation is one atomic drain
 		s.opts.PageCache, s.opts.SpareSegments, s.opts.WriteTimeout = true, s.rng.IntN(4)-1, time.Minute
 		for id := range uint64(3) {
@@ -27,6 +28,7 @@ func TestPageCache(t *testing.T) {
 		history := []map[uint64]*modelGroup{s.cloned()}
 		for round := range 6 {
 			s.note("seed %d, life %d: open", seed, round)
+			s.checkIndex()
 			var err error
 			if s.wal, err = Open(s.mem, "/wal", s.opts); err != nil {
 				s.fail("open: %v", err)

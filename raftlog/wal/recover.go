@@ -32,7 +32,7 @@ func (w *WAL) load(images []*image) error {
 		n, _ := slotNumber(img.name)
 		w.mu.nextSlot = max(w.mu.nextSlot, n)
 	}
-	c, e, r, err := readLog(images)
+	c, e, r, err := w.readIndexed(images)
 	if err != nil {
 		return err
 	}
@@ -52,16 +52,22 @@ func (w *WAL) load(images []*image) error {
 // adopt fills w with the result of a replay.
 func (w *WAL) adopt(r *replay) {
 	w.mu.segments = r.segments
+	w.mu.unindexed += r.cost
 	for id, from := range r.groups {
 		g := w.groupLocked(id)
 		g.first, g.next, g.values = from.first, from.next, from.values
 		g.dropped, g.dropSegment = from.dropped, from.dropSegment
 		g.moveStateLocked(from.stateSegment)
+		g.stateAt = from.stateAt
+		if g.state != nil {
+			w.mu.unindexed -= readCost(int64(g.stateAt.size))
+		}
 		if len(from.runs) > 0 {
 			g.base, g.entries = from.runs[0].base, from.runs[0].entries
 		}
 		for i := range g.entries {
 			g.entries[i].segment.refs++
+			w.mu.unindexed -= readCost(int64(g.entries[i].size))
 		}
 		g.planned = from.groupState
 	}

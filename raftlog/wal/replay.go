@@ -16,13 +16,15 @@ import (
 type replay struct {
 	segments []*segment
 	groups   map[uint64]*replayed
-	proved   bool // the last drain closes the log
+	proved   bool  // the last drain closes the log
+	cost     int64 // readCost of all records
 }
 
 // replayed is one group during a replay.
 type replayed struct {
 	groupState
 	stateSegment *segment
+	stateAt      extent
 	dropSegment  uint64
 	runs         []run // ascending, with holes between them
 }
@@ -44,6 +46,7 @@ func (r *replay) drain(l link, d *drainImage) error {
 		}
 	}
 	seg.end, seg.last = d.offset+padded(d.length), d.sequence
+	seg.lastOffset = d.offset
 	r.proved = d.flags&flagClose != 0
 	return nil
 }
@@ -59,6 +62,7 @@ func (r *replay) segmentOf(l link) *segment {
 }
 
 func (r *replay) record(seg *segment, raw *rawRecord) error {
+	r.cost += readCost(raw.size)
 	g := r.groups[raw.group]
 	if g == nil {
 		g = &replayed{}
@@ -80,7 +84,7 @@ func (r *replay) record(seg *segment, raw *rawRecord) error {
 		if s.dropped && !g.dropped {
 			g.dropSegment = seg.number
 		}
-		g.groupState, g.stateSegment = s, seg
+		g.groupState, g.stateSegment, g.stateAt = s, seg, extent{uint32(raw.offset), uint32(raw.size)}
 	default:
 		return fmt.Errorf("record of type %d, want %d to %d", raw.typ, entryRecord, dropRecord)
 	}

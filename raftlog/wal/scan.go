@@ -179,11 +179,11 @@ func (s *scanner) records(d *drainImage, body []byte) *Problem {
 	return nil
 }
 
-// headersFrom calls visit for each valid drain header at a page boundary at or after off, including
+// headersIn calls visit for each valid drain header at a page boundary from off to end, including
 // those from earlier uses of the slot.
-func (img *image) headersFrom(off int64, visit func(at int64, h drainHeader)) error {
-	buf := make([]byte, min(1<<20, max(pageSize, padded(img.size-off))))
-	for off < img.size {
+func (img *image) headersIn(off, end int64, visit func(at int64, h drainHeader)) error {
+	buf := make([]byte, min(1<<20, max(pageSize, padded(end-off))))
+	for off < end {
 		n, err := readFull(img.file, buf, off)
 		if err != nil {
 			return fmt.Errorf("wal: read %s at %d: %w", img.name, off, err)

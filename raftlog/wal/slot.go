@@ -192,6 +192,7 @@ func (w *WAL) runRecycler() {
 		select {
 		case <-w.recycleWanted:
 		case <-w.closing:
+			w.writeLastIndex()
 			return
 		}
 	}
@@ -200,7 +201,7 @@ func (w *WAL) runRecycler() {
 // recycleOnce performs one pending task, and reports whether there was one.
 func (w *WAL) recycleOnce() (more bool, err error) {
 	var s *slot
-	var sync, keep, create bool
+	var sync, reindex, keep, create bool
 	w.mu.Lock()
 	spares, most := len(w.mu.spares), w.sparesMaxLocked()
 	switch {
@@ -218,11 +219,18 @@ func (w *WAL) recycleOnce() (more bool, err error) {
 	default:
 		quarantined := len(w.writer.quarantine) // free as soon as the current drain is synced
 		create = spares+quarantined < min(sparesAhead, w.opts.SpareSegments)
+		reindex = w.indexDueLocked()
 	}
 	w.mu.Unlock()
 	switch {
 	case sync:
 		return true, w.syncAll()
+	case reindex:
+		_ = w.writeIndex(false) // without it, the next Open reads more
+		if !create {
+			return true, nil
+		}
+		fallthrough // frequent indexes must not starve the preallocation
 	case create:
 		keep = true
 		if err = w.checkSpace(); err == nil {

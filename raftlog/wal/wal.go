@@ -63,6 +63,7 @@ type Options struct {
 
 	sparesFollow bool          // SpareSegments is a minimum, which grows with demand
 	fullPause    time.Duration // defaults to the constant; tests shorten it
+	indexBytes   int64         // a new index is written once it saves this much; tests lower it
 }
 
 func (o *Options) setDefaults() {
@@ -73,6 +74,7 @@ func (o *Options) setDefaults() {
 	o.DrainBytes = cmp.Or(o.DrainBytes, 8<<20)
 	o.WriteTimeout = cmp.Or(o.WriteTimeout, time.Second)
 	o.fullPause = cmp.Or(o.fullPause, fullPause)
+	o.indexBytes = cmp.Or(o.indexBytes, max(o.SegmentBytes/32, 64*pageSize))
 	if o.Salt == nil {
 		o.Salt = randomSalt
 	}
@@ -143,6 +145,9 @@ type WAL struct {
 		syncFirst bool     // sync before reusing freed: with PageCache, the header that freed it is not durable
 		cache     cache
 		stats     Stats
+
+		unindexed  int64 // readCost of the unneeded records that Open would read; reset by newIndex
+		unrecorded int64 // readCost of the entries that CutBelow has removed since the last drain
 	}
 	hurryOnce sync.Once
 }
@@ -159,6 +164,8 @@ type segment struct {
 	last   uint64 // sequence of its last drain; first-1 when it has none
 	refs   int    // number of live entries and states in it
 	states int    // how many of refs are states, which can be rewritten elsewhere
+
+	lastOffset int64 // offset of the last drain, or 0; only used for the newest segment
 }
 
 // Stats holds counters since Open, and current sizes.

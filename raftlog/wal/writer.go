@@ -153,7 +153,7 @@ func (w *WAL) takeDrain() bool {
 			w.mu.inflight = append(w.mu.inflight, r)
 		}
 	}
-	if len(d.steps) == 0 && len(d.requests) == 0 {
+	if len(d.steps) == 0 && len(d.requests) == 0 && w.mu.unrecorded < w.opts.indexBytes {
 		return false
 	}
 	w.takeDirtyLocked()
@@ -243,7 +243,7 @@ func (w *WAL) takeDirtyLocked() {
 			w.writer.drain.addState(g, false)
 		}
 	}
-	w.mu.dirty = later
+	w.mu.dirty, w.mu.unrecorded = later, 0
 }
 
 // writeDrain writes and syncs the drain and acknowledges its requests, or poisons the log. It
@@ -476,6 +476,7 @@ func (w *WAL) finish(bytes int64) {
 		w.mu.stats.Syncs++
 		w.mu.stats.Bytes += bytes
 		w.mu.stats.Records += int64(len(d.steps))
+		seg.lastOffset = seg.end
 		seg.end += padded(drainHeaderSize + d.size)
 		seg.last = w.writer.sequence
 		if !w.opts.PageCache {
@@ -492,6 +493,9 @@ func (w *WAL) finish(bytes int64) {
 	for i := range d.steps {
 		w.applyLocked(&d.steps[i], seg)
 	}
+	if w.indexDueLocked() {
+		wait.Signal(w.recycleWanted)
+	}
 	for _, r := range d.requests {
 		r.answer(nil)
 	}
@@ -503,6 +507,7 @@ func (w *WAL) applyLocked(s *step, seg *segment) {
 	if s.typ != entryRecord {
 		g.statePlanned = false
 		g.setStateLocked(s.state, seg, s.reset)
+		g.stateAt = extent{uint32(s.offset), uint32(recordSize(&s.record))}
 		return
 	}
 	g.appendLocked(s.record, position{segment: seg, offset: s.offset, size: int32(recordSize(&s.record)), kind: s.record.Kind})

@@ -14,7 +14,7 @@
 //	LOCK                                        locked by the running process; empty
 //	catalog/catalog                             the catalog (package catalog)
 //	catalog/catalog.damaged                     an unreadable catalog, replaced by another node's
-//	wal/00000001.wal ...                        the log of all groups (package wal)
+//	wal/00000001.wal ..., wal/index             the log of all groups (package wal)
 //	tablets/16/manifest                         the list of tablet 16's files (package store)
 //	tablets/16/0000000000000030.parquet, .keys  rows and keys of one flush (package rowset)
 //	tablets/16/*.flush.*, *.fetch.*, *.fetch    files of a flush or a copy that is in progress
