@@ -24,7 +24,7 @@
 //	 2  an append that starts below F is shifted to start at F                              shiftAppend
 //	 3  a manifest at or below the applied index is acknowledged and otherwise ignored      shortCircuit
 //	 4  an append's commit index is capped at its last entry                                shiftAppend
-//	 5  the log is not truncated while a manifest is being sent, or shortly afterwards      pin
+//	 5  the log after a manifest is kept while that is being sent, and shortly afterwards   pin
 //	 6  a missing entry is reported as raft.ErrLogNotFound, unwrapped                       logStore
 //	 7  the manifest alone sets where raft starts; the log may have a gap only after F      logStore
 //	 8  F is an entry that the state machine applied or passed, with the members as of it   machine

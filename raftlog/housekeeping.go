@@ -14,6 +14,7 @@ import (
 // watch is the housekeeper's state for one group.
 type watch struct {
 	held   time.Time // since when a lagging follower has blocked a truncation; zero if none does
+	lag    uint64    // how many entries it lacked at that time
 	behind map[raft.ServerID]behind
 }
 
@@ -57,51 +58,59 @@ func (l *Log) wakeHousekeeper() {
 }
 
 // truncateLog handles a request from Cut. It removes the entries below the durable index, and the
-// entry at that index if it is the last. It does nothing while a manifest is being sent (rule 5).
-// For up to Timings.Retain, it keeps the entries that a live follower lacks, because they are far
-// cheaper to send than a manifest.
+// entry at that index if it is the last. It keeps the entries after a manifest that is being sent
+// (rule 5), and those that a live follower lacks, which are far cheaper to send than a manifest.
 func (g *Group) truncateLog(now time.Time) {
-	if g.snaps.pinned() {
-		return
-	}
 	g.truncate.Store(false)
-	d := g.sm.Durable()
+	d := g.sm.Durable() // before the pins are read: a later pin's manifest is at least this new
 	index := g.retained(now, d.Index)
+	if index == d.Index {
+		g.watch.held = time.Time{}
+	}
+	index, pinned := g.snaps.pinned(index)
 	err := g.store.truncateBelow(index)
-	if err == nil && index == d.Index {
+	if err == nil && index == d.Index && !pinned {
 		err = g.store.empty(d)
 	}
 	if err != nil {
 		g.log.logger.Warn("log truncation failed", "group", g.id, "index", index, "err", err)
 	}
-	if index < d.Index {
+	if index < d.Index || pinned {
 		g.truncate.Store(true)
-	} else {
-		g.watch.held = time.Time{}
 	}
 }
 
-// retained lowers index to the last entry that all live followers have.
+// retained lowers index to the last entry that all live followers have, as long as their lag
+// shrinks in every Timings.Retain. With a fixed limit, a follower could not replay what was written
+// during a long copy, and would need one copy after another.
 func (g *Group) retained(now time.Time, index uint64) uint64 {
 	r := g.running()
 	if r == nil || r.State() != raft.Leader {
 		return index
 	}
-	if !g.watch.held.IsZero() && now.Sub(g.watch.held) > g.log.o.Timings.Retain {
-		return index
-	}
-	low := index
+	low, installed := index, time.Time{}
 	for _, m := range g.Members() {
 		if m.id() == g.log.self {
 			continue
 		}
 		p := g.tr.progressOf(m.id(), r.CurrentTerm())
 		if p.match < low && now.Sub(p.heard()) < 4*g.log.o.Timings.Heartbeat {
-			low = p.match
+			low, installed = p.match, p.installed
 		}
 	}
-	if low < index && g.watch.held.IsZero() {
-		g.watch.held = now
+	if low == index {
+		return index
+	}
+	w, lag := &g.watch, max(r.LastIndex(), low)-low
+	switch expired := now.Sub(w.held) > g.log.o.Timings.Retain; {
+	case w.held.IsZero(), installed.After(w.held), expired && lag < w.lag:
+		w.held, w.lag = now, lag
+	case expired:
+		return index
+	}
+	if full := uint64(g.log.appendMax()); lag >= full {
+		// After endIfIdle, raft sends the requests again whose responses it has not read.
+		low -= min(low, (pipelineDepth+1)*full)
 	}
 	return low
 }

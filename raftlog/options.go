@@ -106,8 +106,8 @@ type Timings struct {
 	Append    time.Duration // timeout of an append, plus 1s per MiB; 0 means 10s
 	Install   time.Duration // timeout for sending a manifest and fetching its files; 0 means 1h
 	Stall     time.Duration // timeout for the next frame of a file; 0 means 30s
-	PinGrace  time.Duration // how long the log is not truncated after a manifest was sent; 0 means 10s
-	Retain    time.Duration // how long a live, lagging follower can block a truncation of the log; 0 means 1m
+	PinGrace  time.Duration // how long the log after a manifest is kept once that was sent; 0 means 10s
+	Retain    time.Duration // how long a live follower whose lag does not shrink can block a truncation; 0 means 1m
 	Transfer  time.Duration // timeout of a leadership transfer or membership change; 0 means 10s
 	Watchdog  time.Duration // a leader resigns after sending a follower no entries for this long; 0 means 15s
 }

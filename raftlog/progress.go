@@ -22,6 +22,7 @@ type progress struct {
 	appended   time.Time     // when one last succeeded
 	contact    *contact      // of the last roster that its replica responded to
 	installing int           // manifests that are being sent to it
+	installed  time.Time     // when it last installed one
 	parked     chan struct{} // capacity 1; nil unless its pipeline is parked
 }
 

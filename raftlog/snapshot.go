@@ -51,9 +51,12 @@ type snapshotStore struct {
 	}
 }
 
-// pin prevents the log from being truncated while a manifest is being sent, and a little longer,
-// because the follower resumes with the entry after it (rule 5).
+// pin keeps the log from a manifest's index on while the manifest is being sent, and a little
+// longer, because the follower resumes with the entry after it (rule 5). It must not keep older
+// entries: raft retries a follower that is down so often that there is nearly always a pin.
 type pin struct {
+	index uint64    // of the manifest, or a lower bound until that is read
+	term  uint64    // of the manifest; 0 until that is read
 	until time.Time // zero while the manifest is open
 }
 
@@ -91,7 +94,7 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 	if id != manifestID {
 		return s.openStaged(id)
 	}
-	p := &pin{}
+	p := &pin{index: s.g.sm.Durable().Index}
 	s.mu.Lock()
 	s.mu.pins[p] = true // pin before reading the manifest, so that its index is not truncated in between
 	s.mu.Unlock()
@@ -108,6 +111,9 @@ func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, erro
 		s.unpin(p)
 		return nil, nil, fmt.Errorf("raftlog: group %d: manifest: %w", s.g.id, err)
 	}
+	s.mu.Lock()
+	p.index, p.term = d.Index, d.Term
+	s.mu.Unlock()
 	s.g.log.counters.sent.Add(1)
 	return m, &manifestReader{Reader: bytes.NewReader(stream), s: s, p: p}, nil
 }
@@ -134,10 +140,11 @@ func (s *snapshotStore) unpin(p *pin) {
 	delete(s.mu.pins, p)
 }
 
-// pinned reports whether the log must not be truncated now, and drops expired pins.
-func (s *snapshotStore) pinned() bool {
+// pinned lowers index to that of the oldest pin, and reports whether there is any. It drops expired
+// pins.
+func (s *snapshotStore) pinned(index uint64) (uint64, bool) {
 	if s.g.log.o.test.without(5) {
-		return false
+		return index, false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -145,9 +152,24 @@ func (s *snapshotStore) pinned() bool {
 	for p := range s.mu.pins {
 		if !p.until.IsZero() && now.After(p.until) {
 			delete(s.mu.pins, p)
+		} else {
+			index = min(index, p.index)
 		}
 	}
-	return len(s.mu.pins) > 0
+	return index, len(s.mu.pins) > 0
+}
+
+// pinnedTerm returns the term of a pinned manifest with this index, or 0. The first append after a
+// copy needs it, and the log lacks that entry if it was empty when the copy began.
+func (s *snapshotStore) pinnedTerm(index uint64) uint64 {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for p := range s.mu.pins {
+		if p.index == index && p.term != 0 {
+			return p.term
+		}
+	}
+	return 0
 }
 
 // Create receives a manifest from a leader. It rejects one below the durable index (rule 3).

@@ -169,6 +169,10 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 		return nil
 	}
 	if err == wal.ErrNotFound {
+		if term := s.g.snaps.pinnedTerm(index); term != 0 && !s.g.log.o.test.without(1) && !s.g.log.o.test.without(5) {
+			*l = raft.Log{Index: index, Term: term, Type: raft.LogNoop, Extensions: sentinelMark}
+			return nil
+		}
 		if s.g.log.o.test.without(6) {
 			return fmt.Errorf("raftlog: group %d: %w", s.g.id, raft.ErrLogNotFound)
 		}

@@ -170,6 +170,7 @@ func (t *transport) InstallSnapshot(id raft.ServerID, _ raft.ServerAddress, q *r
 		p.installing--
 		if err == nil && resp.Success {
 			p.matched(q.LastLogIndex, q.LastLogTerm)
+			p.installed = time.Now()
 		}
 	})
 	return err
