@@ -90,7 +90,8 @@ func (w *WAL) newIndex(closed bool) *index {
 		of[s] = &x.segments[i]
 	}
 	add := func(s *segment, e extent) {
-		if to := of[s]; s != newest || int64(e.offset) < x.offset {
+		if s != newest || int64(e.offset) < x.offset {
+			to := of[s]
 			to.records = append(to.records, e)
 		}
 	}

@@ -90,7 +90,8 @@ func TestIndexHidesNoDamageToNeededEntries(t *testing.T) {
 			data := bytes.Clone(s[name])
 			data[p.offset+at] ^= 1
 			w, err := Open(s.load(t, name, data), "/wal", opts)
-			if problem := (Problem{}); i < 3 {
+			var problem Problem
+			if i < 3 {
 				check(t, err)
 				check(t, w.Close())
 			} else if !errors.As(err, &problem) || problem.File != name || problem.Offset != p.offset {
