@@ -130,7 +130,8 @@ func (f *cachedPages) offer(file *parquetFile, i int, p *page) {
 		return
 	}
 	slots := f.slots.Get()
-	if n := len(file.sums); slots == nil {
+	if slots == nil {
+		n := len(file.sums)
 		slots = keep(f.Cache, file.sharedFile, &f.slots, new(make([]cache.Slot[page], n)), int64(n)*slotBytes)
 	}
 	p = new(*p)

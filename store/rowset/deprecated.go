@@ -14,5 +14,5 @@ type Spare = OtherCopy
 
 // SetSpare is the former name of RowSet.SetOtherCopies.
 //
-// Deprecated: use [RowSet.SetOtherCopies].
+// Deprecated: use [HandleOptions].
 func (r *RowSet) SetSpare(parquet, keys OtherCopy) { r.SetOtherCopies(parquet, keys) }

@@ -10,14 +10,13 @@
 // Both files are deterministic: their bytes depend only on the rows, not on the batching or the
 // processor. Replicas with the same rows therefore write identical files, and can compare hashes.
 //
-// A Writer creates both files from rows in memory, or compacts several DiskRowSets into one. A
-// Stream writes only a Parquet file of the same form, from batches that arrive in order; exports
-// use it. Open returns a RowSet, which provides Scan for columns, Lookup and Locate for keys, Births
-// for insert times, and Verify for a full integrity check. Only scans that set ScanOptions.Cached use
-// the Cache of decoded pages. Everything else reads the file.
+// A Writer creates both files from rows in memory, or compacts several DiskRowSets. A Stream writes
+// only a Parquet file of the same form, from batches that arrive in order; exports use it. A Handle
+// reads a DiskRowSet: Find, Lookup and Locate for keys, AppendInsertTimes, and Load for a RowSet,
+// which scans columns. Verify is a full integrity check.
 //
-// The package has no goroutines. A RowSet and a Cache are safe for concurrent use. A Writer, a Stream
-// and a Scan are not.
+// The package has no goroutines, and holds no lock across I/O. A Handle, a RowSet and a Cache are
+// safe for concurrent use. A Writer, a Stream and a Scan are not.
 //
 // # Usage
 //
@@ -25,16 +24,37 @@
 //	written, err := w.Write(fsys, "dir/7", &Rows{Batches, Refs, Births}) // dir/7.parquet, dir/7.keys
 //	err = written.Sync()                                                 // both files; then the caller syncs the directory
 //
-//	merged, err := w.Merge(ctx, fsys, "dir/9", []Input{{RowSet: a}, {RowSet: b, LeftOut: dead}}) // nil: no row is left
-//	err = Order(ctx, inputs, func(input int, row uint32) error)          // the n-th call is for row n of dir/9
-//
-//	rs, err := Open(fsys, "dir/7")
-//	hits, err := rs.LookupAll(keys, hashes, skip, hits)                  // hashes once: AppendHashes(nil, keys)
+//	summary, rows, err := Summarize(fsys, "dir/7")                       // for the manifest
+//	h := NewHandle(fsys, "dir/7", HandleOptions{...})
+//	hits, err := h.Find(keys, hashes, at, hits)                          // hashes once: AppendHashes(nil, keys)
+//	rs, err := h.Load()
 //	scan, err := rs.Scan(ScanOptions{Columns, Where, At, Mask})
 //	for { some, err := scan.Next() }                                     // some.Batch, some.Numbers (of rows)
 //
+//	err = w.MergeInto(ctx, fsys, []Input{{RowSet: a}, {RowSet: b, LeftOut: dead}}, fileRows, base, done)
+//	err = Order(ctx, inputs, func(input int, row uint32) error)          // one call for each row of the outputs
+//
 //	st, err := NewStream(fsys, "x.parquet", schema, Options{Level: Default, SHA256: true})
 //	err = st.Append(batch, rows)                                         // in order; then info, err := st.Finish()
+//
+// # Memory
+//
+// A Handle reads on demand, and works with a Cache of any size. From the most to the least
+// valuable, the Cache keeps:
+//
+//   - footers, key indexes, and the checksums of pieces;
+//   - segments of key filters, ordered by probes per byte;
+//   - the key blocks and insert times that writes use;
+//   - what point reads use, including the decoded pages of scans that set ScanOptions.Cached. An
+//     eighth of the Cache is always available for these.
+//
+// Every byte is verified when it is read, through a chain of checksums that starts at
+// Summary.Checksum. After any failure, the bytes are read from an OtherCopy. The key filter and the
+// insert times have only one checksum each. They are streamed once to compute a checksum for each
+// piece: the filter after enough lookups to pay for that, and the insert times at their first use.
+//
+// MergeInto, Order and Verify stream, and cache no data. A merge holds the indexes of its inputs, a
+// page of each, and the filter and index of one output. See MergeIntoBytes and SpillSuffix.
 //
 // # N.parquet
 //
@@ -97,8 +117,8 @@
 //	 .        minimum key, maximum key
 //
 //	section 0, bloom: blocks of 32 bytes, split block Bloom filter of Parquet, xxHash64 of the encoded key
-//	section 1, index: the first key and the position of each key block, see keysWriter.appendIndex
+//	section 1, index: the first key and the position of each key block, see keysWriter.putIndex
 //	section 2, blocks: see keyBlock; each block carries its own CRC32C in the index
-//	section 3, insert times: see insertTimes, insertTimeList
+//	section 3, insert times: see insertTimes
 //	section 4, pages: 8 bytes, where the pages of the Parquet file end; CRC32C of every page in its order; CRC32C of the rest
 package rowset

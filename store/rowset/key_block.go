@@ -356,14 +356,33 @@ func (b *keyBlock) decodeParts(keys *keyList) error {
 	if err != nil {
 		return err
 	}
-	data, ends, at := grow(keys.data, b.rows*keyWidthOf(b.widths)+8), grow(keys.ends, b.rows), 0
-	for i := range ends {
-		for k, w := range b.widths {
-			binary.BigEndian.PutUint64(data[at:], parts[k].at(i)<<((64-8*w)&63)) // the next part overwrites the rest
-			at += w
-		}
-		ends[i] = at
+	width, off := keyWidthOf(b.widths), 0
+	keys.data, keys.ends = grow(keys.data, b.rows*width), grow(keys.ends, b.rows)
+	for k, w := range b.widths {
+		parts[k].putAll(keys.data[off:], w, width)
+		off += w
 	}
-	keys.data, keys.ends = data[:at], ends
+	for i := range keys.ends {
+		keys.ends[i] = (i + 1) * width
+	}
 	return nil
+}
+
+// putAll writes the values to dst as big-endian integers of w bytes, one every stride bytes.
+func (p *partReader) putAll(dst []byte, w, stride int) {
+	line, residuals := p.base, p.residuals
+	for i, at := 0, 0; at < len(dst); i, at = i+1, at+stride {
+		v := line + residuals.at(i)
+		switch w {
+		case 8:
+			binary.BigEndian.PutUint64(dst[at:], v)
+		case 4:
+			binary.BigEndian.PutUint32(dst[at:], uint32(v))
+		case 2:
+			binary.BigEndian.PutUint16(dst[at:], uint16(v))
+		default:
+			dst[at] = byte(v)
+		}
+		line += p.step
+	}
 }

@@ -119,30 +119,54 @@ func (f *keyFilter) excludes(hash uint64) bool {
 	if f == nil {
 		return false
 	}
-	block := filterBlock(hash, f.size)
-	segment := f.segments[block/segmentBlocks].Get()
-	return segment != nil && !(*segment)[block%segmentBlocks].Check(uint32(hash))
+	b := f.cachedBlock(hash)
+	return b != nil && !b.Check(uint32(hash))
 }
+
+// cachedBlock returns the block for a hash, or nil.
+func (f *keyFilter) cachedBlock(hash uint64) *bloom.Block {
+	block := filterBlock(hash, f.size)
+	if segment := f.segments[block/segmentBlocks].Get(); segment != nil {
+		return &(*segment)[block%segmentBlocks]
+	}
+	return nil
+}
+
+// probeGroup is the number of blocks that are prefetched together, so that the CPU's cache misses
+// overlap.
+const probeGroup = 64
 
 // prober filters many keys at once, and reuses its buffers.
 type prober struct {
 	passed   []uint32
 	uncached []uint64 // a block of the filter in the high half, and an index of passed in the low
 	buf      bloom.SplitBlockFilter
+	touched  bloom.Word // keeps the compiler from eliminating loads that only prefetch
 }
 
 // filter returns those of the positions whose keys may be present. The result is valid until the
 // next call.
 func (p *prober) filter(f *keyFilter, hashes []uint64, at []uint32) ([]uint32, error) {
 	p.passed, p.uncached = p.passed[:0], p.uncached[:0]
-	for _, i := range at {
-		block := filterBlock(hashes[i], f.size)
-		if segment := f.segments[block/segmentBlocks].Get(); segment == nil {
-			p.uncached = append(p.uncached, block<<32|uint64(len(p.passed)))
-		} else if !(*segment)[block%segmentBlocks].Check(uint32(hashes[i])) {
-			continue
+	var blocks [probeGroup]*bloom.Block
+	for ; len(at) > 0; at = at[min(probeGroup, len(at)):] {
+		group := at[:min(probeGroup, len(at))]
+		for k, i := range group {
+			blocks[k] = f.cachedBlock(hashes[i])
 		}
-		p.passed = append(p.passed, i)
+		for _, b := range blocks[:len(group)] {
+			if b != nil {
+				p.touched += b[0]
+			}
+		}
+		for k, i := range group {
+			if blocks[k] == nil {
+				p.uncached = append(p.uncached, filterBlock(hashes[i], f.size)<<32|uint64(len(p.passed)))
+			} else if !blocks[k].Check(uint32(hashes[i])) {
+				continue
+			}
+			p.passed = append(p.passed, i)
+		}
 	}
 	if len(p.uncached) == 0 {
 		return p.passed, nil
@@ -157,7 +181,7 @@ func (p *prober) filterUncached(f *keyFilter, hashes []uint64) ([]uint32, error)
 	slices.Sort(p.uncached)
 	for rest := p.uncached; len(rest) > 0; {
 		from, n := pieceOf(rest[0]), 1
-		for n < len(rest) && pieceOf(rest[n])-pieceOf(rest[n-1]) <= readCostBytes/2 && pieceOf(rest[n])-from < streamBytes {
+		for n < len(rest) && pieceOf(rest[n])-pieceOf(rest[n-1]) <= readCostBytes && pieceOf(rest[n])-from < streamBytes {
 			n++
 		}
 		p.buf = grow(p.buf, (min(pieceOf(rest[n-1])+filterPiece, f.size)-from)/bloom.BlockSize)

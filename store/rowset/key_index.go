@@ -164,7 +164,8 @@ func (r *blockReader) read(first int) error {
 	r.buf, r.next = grow(r.buf, n+packedSlack)[:n], 0
 	err := r.file.readChecked(r.buf, start+int64(x.place(first)), func(b []byte) error {
 		for i := first; i < next; i++ {
-			s := section{start + int64(x.place(i)), int64(x.place(i+1) - x.place(i)), binary.LittleEndian.Uint32(x.entries[i*indexEntry+12:])}
+			s := section{start + int64(x.place(i)), int64(x.place(i+1) - x.place(i)),
+				binary.LittleEndian.Uint32(x.entries[i*indexEntry+12:])}
 			if err := s.check(b[:s.size]); err != nil {
 				return err
 			}

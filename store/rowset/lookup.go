@@ -39,7 +39,8 @@ func (h *Handle) Find(keys *batch.Keys, hashes []uint64, at []uint32, hits []Hit
 	}
 	for ; err == nil && len(at) > 0; at = at[1:] {
 		var row, count int
-		if row, count, err = s.lookup(keys.At(int(at[0]))); count > 0 {
+		row, count, err = s.lookup(keys.At(int(at[0])))
+		if count > 0 {
 			hits = append(hits, Hit{Key: at[0], Row: uint32(row), Count: uint32(count)})
 		}
 	}

@@ -72,7 +72,7 @@ func (w *Writer) MergeInto(ctx context.Context, fsys vfs.FS, inputs []Input, fil
 	if m.rows == 0 {
 		return nil
 	}
-	if m.order, err = newKeyOrder(ctx, inputs); err != nil {
+	if m.order, err = newKeyOrder(ctx, inputs, true); err != nil {
 		return err
 	}
 	defer m.order.close()
@@ -151,10 +151,11 @@ func (m *merger) writeOutput(out *Written, share int, spill *spillFile) error {
 		m.group.clear()
 		for len(m.group.order) < m.groupRows && m.continues(share) {
 			c := m.order.first()
-			if err := m.keys.add(c.key, int64(c.rank), c.rank); err != nil {
+			rank := c.rank()
+			if err := m.keys.add(c.key, int64(rank), rank); err != nil {
 				return err
 			}
-			m.order.times.use(c.rank)
+			m.order.times.use(rank)
 			m.group.add(c.input, c.row)
 			m.taken++
 			if len(m.group.order)%keyBlockRows == 0 {
@@ -221,20 +222,30 @@ func MergeIntoBytes(inputs []Input, fileRows int) int64 {
 		writerBytes = 4 << 20 // an output block and the compressors
 		// columnBytes limits what grows with a column chunk: pages, a dictionary with its table, a Bloom
 		// filter, and the cursors of Verify.
-		columnBytes = 8 << 20
+		columnBytes    = 6 << 20
+		decoderBuffers = 2 * pageBytes // those of an input for the other types
+		dictRatio      = 16            // a generous compression ratio
 	)
 	var total, rows, decoded, keys, held, largest int64
 	for i := range inputs {
 		r, most := inputs[i].RowSet, int64(0)
 		for _, g := range r.parquet.groups {
 			for _, leaf := range r.parquet.leaves {
-				most = max(most, g.cursorBytes(leaf, mergeReadAhead(len(inputs)), 3)) // a decoder has a buffer for each type
-				largest = max(largest, g.cursorBytes(leaf, 0, 1))
+				c := &g.chunks[leaf.first]
+				page := c.meta.TotalUncompressedSize / int64(len(c.pages))
+				cursor := min(mergeReadAhead(len(inputs)), c.meta.TotalCompressedSize)
+				cursor += min(decoderBuffers, 3*g.decodedBytes(leaf)) + 2*page
+				if off, size := c.dictionaryAt(); off > 0 {
+					cursor += min(dictMax, c.meta.TotalUncompressedSize, dictRatio*size)
+				}
+				most, largest = max(most, cursor), max(largest, page)
 				decoded += g.decodedBytes(leaf)
 			}
 		}
 		s := &r.footer.sections
-		total += most + r.footerBytes() + s[sectionIndex].size + min(3*streamBytes, 3*r.keys.size) + 2*r.footer.distinctMax()
+		total += most + r.footerBytes() + s[sectionIndex].size + min(3*streamBytes, 3*r.keys.size)
+		total += min(4*r.footer.distinctMax(), 4*plainRanks/int64(len(inputs))) + r.footer.distinctMax()*3/2
+		total += 2 * s[sectionIndex].size / int64(r.footer.blockCount()) * int64(min(keyBlockRows, r.Rows())) // a decoded block
 		rows, keys = rows+int64(r.Rows()), keys+r.keys.size
 		held += s[sectionBloom].size + s[sectionIndex].size + r.footerBytes()
 	}

@@ -37,18 +37,12 @@ func eventInputs(t testing.TB, fsys vfs.FS, files, rows int, random bool) (input
 // TestMergeBytes measures the peak memory of a merge.
 func TestMergeBytes(t *testing.T) {
 	inputs, _ := eventInputs(t, vfs.NewMem(), 8, 20_000, true)
-	live := func() int64 {
-		var m runtime.MemStats
-		runtime.GC()
-		runtime.ReadMemStats(&m)
-		return int64(m.HeapAlloc)
-	}
-	before, most := live(), int64(0)
+	before, most := liveBytes(), int64(0)
 	steps := 0
 	w, err := NewWriter(eventSchema(), Options{Step: func() {
 		steps++
 		if steps%64 == 0 {
-			most = max(most, live()-before)
+			most = max(most, liveBytes()-before)
 		}
 	}})
 	if err != nil {
@@ -57,7 +51,7 @@ func TestMergeBytes(t *testing.T) {
 	if _, err := w.Merge(context.Background(), spillingSink{vfs.NewMem()}, "merged", inputs); err != nil {
 		t.Fatal(err)
 	}
-	if want := MergeBytes(inputs); most > want || most < want/20 {
+	if want := MergeBytes(inputs); most > want || most < want/5 {
 		t.Errorf("a merge holds %d bytes, want %d at most", most, want)
 	}
 	t.Logf("%d of %d KiB", most>>10, MergeBytes(inputs)>>10)

@@ -11,7 +11,7 @@ import (
 // Order calls take for each row that Merge would keep, in output order: the n-th call is for row n
 // of the file, or of the concatenated outputs of MergeInto. It streams the key files.
 func Order(ctx context.Context, inputs []Input, take func(input int, row uint32) error) error {
-	o, err := newKeyOrder(ctx, inputs)
+	o, err := newKeyOrder(ctx, inputs, false)
 	if err != nil {
 		return err
 	}
@@ -30,35 +30,52 @@ func Order(ctx context.Context, inputs []Input, take func(input int, row uint32)
 
 // keyOrder merges the keys of inputs.
 type keyOrder struct {
-	ctx   context.Context
-	times *mergedTimes
-	heap  []*keyCursor // min-heap of the cursors that are not exhausted
+	ctx    context.Context
+	inputs []Input
+	heap   []*keyCursor // min-heap of the cursors that are not exhausted
+	times  *mergedTimes // nil before loadTimes
+	err    error        // of loadTimes
 }
 
-func newKeyOrder(ctx context.Context, inputs []Input) (*keyOrder, error) {
-	times, err := newMergedTimes(ctx, inputs)
-	if err != nil {
-		return nil, err
-	}
-	o := &keyOrder{ctx: ctx, times: times}
+// newKeyOrder starts at the smallest row. Without withTimes, it reads the insert times only once
+// two inputs have the same key.
+func newKeyOrder(ctx context.Context, inputs []Input, withTimes bool) (*keyOrder, error) {
+	o := &keyOrder{ctx: ctx, inputs: inputs}
 	for i := range inputs {
-		c := &keyCursor{of: &inputs[i], input: i, rows: inputs[i].Rows(), blocks: inputs[i].blocks(streaming)}
+		c := &keyCursor{order: o, of: &inputs[i], input: i, rows: inputs[i].Rows(), blocks: inputs[i].blocks(streaming)}
 		more, err := o.advance(c)
 		if err != nil {
-			o.close()
 			return nil, err
 		}
 		if more {
 			o.heap = append(o.heap, c)
 		}
 	}
+	if withTimes {
+		o.loadTimes()
+	}
 	for i := len(o.heap)/2 - 1; i >= 0; i-- {
 		o.sink(i)
 	}
-	return o, nil
+	return o, o.err
 }
 
-func (o *keyOrder) close() { o.times.close() }
+// loadTimes provides the cursors with ranks, and reports whether they have them.
+func (o *keyOrder) loadTimes() bool {
+	if o.times == nil && o.err == nil {
+		o.times, o.err = newMergedTimes(o.ctx, o.inputs)
+		for i := 0; i < len(o.heap) && o.err == nil; i++ {
+			o.err = o.loadRanks(o.heap[i])
+		}
+	}
+	return o.err == nil
+}
+
+func (o *keyOrder) close() {
+	if o.times != nil {
+		o.times.close()
+	}
+}
 
 // first returns the cursor at the smallest row. The heap must not be empty.
 func (o *keyOrder) first() *keyCursor { return o.heap[0] }
@@ -75,7 +92,7 @@ func (o *keyOrder) next() error {
 		o.heap = o.heap[:last]
 	}
 	o.sink(0)
-	return nil
+	return o.err
 }
 
 // sink sifts cursor i down the heap.
@@ -98,12 +115,12 @@ func (o *keyOrder) sink(i int) {
 
 // keyCursor iterates over the rows of an input that are kept.
 type keyCursor struct {
+	order  *keyOrder
 	of     *Input
 	input  int
 	row    uint32
 	key    []byte
 	prefix uint64 // the first 8 bytes of key, padded with zeros
-	rank   uint32 // of the insert time; see mergedTimes
 
 	rows   int // number of rows in the input
 	next   int // the next row to examine
@@ -112,6 +129,9 @@ type keyCursor struct {
 	keys   keyList // for one block
 	ranks  []uint64
 }
+
+// rank returns the rank of the row's insert time; see mergedTimes.
+func (c *keyCursor) rank() uint32 { return uint32(c.ranks[int(c.row)-c.from]) }
 
 // before orders by key, insert time and input.
 func (c *keyCursor) before(d *keyCursor) bool {
@@ -122,8 +142,8 @@ func (c *keyCursor) breakTie(d *keyCursor) bool {
 	if k := bytes.Compare(c.key, d.key); k != 0 {
 		return k < 0
 	}
-	if c.rank != d.rank {
-		return c.rank < d.rank
+	if c.order.loadTimes() && c.rank() != d.rank() {
+		return c.rank() < d.rank()
 	}
 	return c.input < d.input
 }
@@ -134,13 +154,12 @@ func (o *keyOrder) advance(c *keyCursor) (bool, error) {
 		if c.of.drops(c.next) {
 			continue
 		}
-		if c.next >= c.from+len(c.ranks) {
+		if c.next >= c.from+len(c.keys.ends) {
 			if err := o.load(c, c.next/keyBlockRows); err != nil {
 				return false, err
 			}
 		}
-		i := c.next - c.from
-		c.row, c.key, c.rank = uint32(c.next), c.keys.at(i), uint32(c.ranks[i])
+		c.row, c.key = uint32(c.next), c.keys.at(c.next-c.from)
 		c.prefix = keyPrefix(c.key)
 		c.next++
 		return true, nil
@@ -163,9 +182,13 @@ func (o *keyOrder) load(c *keyCursor, block int) error {
 		return err
 	}
 	c.from = block * keyBlockRows
-	err := c.blocks.decode(block, &c.keys)
-	if err == nil {
-		c.ranks, err = o.times.ranksOf(c.input, c.from, c.from+len(c.keys.ends))
+	if err := c.blocks.decode(block, &c.keys); err != nil || o.times == nil {
+		return c.of.keys.named(err)
 	}
+	return o.loadRanks(c)
+}
+
+func (o *keyOrder) loadRanks(c *keyCursor) (err error) {
+	c.ranks, err = o.times.ranksOf(c.input, c.from, c.from+len(c.keys.ends))
 	return c.of.keys.named(err)
 }

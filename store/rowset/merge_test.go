@@ -261,6 +261,7 @@ func TestMergeFaults(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+	w.spillAfter = 1
 	for _, op := range []vfs.Op{vfs.OpCreate, vfs.OpOpenFile, vfs.OpWrite, vfs.OpOpen, vfs.OpRead} {
 		calls := 0
 		for ; ; calls++ {

@@ -20,6 +20,9 @@ type mergedTimes struct {
 	before  []uint32      // the number of bits before each word of used; set by seal
 }
 
+// plainRanks is the number of ranks, over all inputs, that are not compressed.
+const plainRanks = 256 << 10
+
 func newMergedTimes(ctx context.Context, inputs []Input) (*mergedTimes, error) {
 	m := &mergedTimes{ctx: ctx, ranks: make([]packedList, len(inputs))}
 	for i := range inputs {
@@ -28,6 +31,9 @@ func newMergedTimes(ctx context.Context, inputs []Input) (*mergedTimes, error) {
 			return nil, inputs[i].keys.named(err)
 		}
 		m.readers = append(m.readers, r)
+		if r.distinct <= plainRanks/len(inputs) {
+			m.ranks[i].plain = make([]uint32, 0, r.distinct)
+		}
 	}
 	last := 0
 	err := m.walk(func(input, rank int, _ int64) {
@@ -78,9 +84,7 @@ func (m *mergedTimes) walk(take func(input, rank int, insertTime int64)) error {
 // ranksOf returns the ranks of an input's rows [first, next), until the next call for that input.
 func (m *mergedTimes) ranksOf(input, first, next int) ([]uint64, error) {
 	ids, err := m.readers[input].idsOf(first, next)
-	for i, id := range ids {
-		ids[i] = m.ranks[input].at(id)
-	}
+	m.ranks[input].translate(ids)
 	return ids, err
 }
 
@@ -117,12 +121,17 @@ func (m *mergedTimes) renumber(numbers []uint64) {
 
 // packedList is a list of nearly evenly ascending numbers, compressed like a key column.
 type packedList struct {
+	plain   []uint32 // replaces the other fields, if not nil
 	parts   []partReader
 	rest    []uint64 // fewer than keyBlockRows
 	scratch []byte
 }
 
 func (l *packedList) add(v uint64) {
+	if l.plain != nil {
+		l.plain = append(l.plain, uint32(v))
+		return
+	}
 	l.rest = append(l.rest, v)
 	if len(l.rest) == keyBlockRows {
 		l.scratch = append(appendPart(l.scratch[:0], l.rest), make([]byte, packedSlack)...)
@@ -132,9 +141,16 @@ func (l *packedList) add(v uint64) {
 	}
 }
 
-func (l *packedList) at(i uint64) uint64 {
-	if part := i / keyBlockRows; part < uint64(len(l.parts)) {
-		return l.parts[part].at(int(i % keyBlockRows))
+// translate replaces positions with the numbers at them.
+func (l *packedList) translate(positions []uint64) {
+	for k, i := range positions {
+		switch part := i / keyBlockRows; {
+		case l.plain != nil:
+			positions[k] = uint64(l.plain[i])
+		case part < uint64(len(l.parts)):
+			positions[k] = l.parts[part].at(int(i % keyBlockRows))
+		default:
+			positions[k] = l.rest[i%keyBlockRows]
+		}
 	}
-	return l.rest[i%keyBlockRows]
 }

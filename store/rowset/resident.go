@@ -53,6 +53,8 @@ func (r *RowSet) allTimes() (*allTimes, error) {
 }
 
 // OpenKnown is like Open, but also checks the key file's size and Hash.
+//
+// Deprecated: use [NewHandle].
 func OpenKnown(fsys vfs.FS, base string, size int64, sum Hash) (*RowSet, error) {
 	r, err := Open(fsys, base)
 	if err != nil {
@@ -70,26 +72,36 @@ func OpenKnown(fsys vfs.FS, base string, size int64, sum Hash) (*RowSet, error) 
 }
 
 // UseCache makes r keep pages in c until it is closed. Call it before the first scan.
+//
+// Deprecated: use [HandleOptions].
 func (r *RowSet) UseCache(c *Cache) { r.handle.pages.Cache = c }
 
 // SetOtherCopies sets the fallback for unreadable bytes of each file.
+//
+// Deprecated: use [HandleOptions].
 func (r *RowSet) SetOtherCopies(parquet, keys OtherCopy) {
 	r.parquet.spare.Store(&parquet)
 	r.keys.spare.Store(&keys)
 }
 
 // RenewParquet reopens the Parquet file by name, after it was replaced with identical content.
+//
+// Deprecated: use [Handle.Renew].
 func (r *RowSet) RenewParquet(fsys vfs.FS) error {
 	defer r.handle.pages.slots.Drop()
 	return cmp.Or(r.parquet.renew(fsys), r.parquet.named(r.parquet.open()))
 }
 
 // RenewKeys is RenewParquet for the keys file.
+//
+// Deprecated: use [Handle.Renew].
 func (r *RowSet) RenewKeys(fsys vfs.FS) error {
 	return cmp.Or(r.keys.renew(fsys), r.keys.named(r.keys.open()))
 }
 
 // Birth returns the insert time of a row. The keys must not be evicted.
+//
+// Deprecated: use [Handle.AppendInsertTimes].
 func (r *RowSet) Birth(row int) int64 {
 	evicted, _ := r.Evicted()
 	assert.That(!evicted, "rowset: %s: insert times are evicted", r.keys.name)
@@ -97,6 +109,8 @@ func (r *RowSet) Birth(row int) int64 {
 }
 
 // InsertTimes returns a function like Birth that also works if the keys are evicted.
+//
+// Deprecated: use [Handle.AppendInsertTimes].
 func (r *RowSet) InsertTimes() (func(row int) int64, error) {
 	t, err := r.allTimes()
 	if err != nil {
@@ -107,10 +121,14 @@ func (r *RowSet) InsertTimes() (func(row int) int64, error) {
 
 // MayContain reports whether the Bloom filter may contain a key with this hash. It returns true if
 // the filter is evicted.
+//
+// Deprecated: use [Handle.Lookup].
 func (r *RowSet) MayContain(hash uint64) bool { return !r.keys.filter.Get().excludes(hash) }
 
 // LookupAll appends a Hit for each key that is present and not marked in skip. The keys must be
 // ascending, and hashes must come from AppendHashes.
+//
+// Deprecated: use [Handle.Find].
 func (r *RowSet) LookupAll(keys *batch.Keys, hashes []uint64, skip []bool, hits []Hit) ([]Hit, error) {
 	assert.That(len(hashes) == keys.Len() && len(skip) == keys.Len(), "rowset: %d hashes and %d marks of %d keys",
 		len(hashes), len(skip), keys.Len())
@@ -124,6 +142,8 @@ func (r *RowSet) LookupAll(keys *batch.Keys, hashes []uint64, skip []bool, hits 
 }
 
 // LookupSome is like LookupAll for the keys at the given positions, in any order.
+//
+// Deprecated: use [Handle.Find].
 func (r *RowSet) LookupSome(keys *batch.Keys, hashes []uint64, at []uint32, hits []Hit) (_ []Hit, err error) {
 	for len(at) > 0 && err == nil {
 		n := 1
@@ -137,10 +157,14 @@ func (r *RowSet) LookupSome(keys *batch.Keys, hashes []uint64, at []uint32, hits
 }
 
 // KeyBlocks returns the number of key blocks.
+//
+// Deprecated: use [Handle.Find].
 func (r *RowSet) KeyBlocks() int { return r.footer.blockCount() }
 
 // AppendBlockHashes appends the hashes of one block's keys, as AppendHashes computes them. block
 // must be in [0, KeyBlocks()).
+//
+// Deprecated: use [Handle.Find].
 func (r *RowSet) AppendBlockHashes(dst []uint64, block int) ([]uint64, error) {
 	blocks, keys := r.blocks(forWrite), keyList{}
 	if err := blocks.decode(block, &keys); err != nil {
@@ -150,6 +174,8 @@ func (r *RowSet) AppendBlockHashes(dst []uint64, block int) ([]uint64, error) {
 }
 
 // MemoryBytes estimates the memory of an open RowSet.
+//
+// Deprecated: use [Cache.Stats].
 func (r *RowSet) MemoryBytes() int64 { return r.keyBytes() + 2*(r.parquet.size-r.parquet.tail) }
 
 // keyBytes returns the memory for the parts of the key file that are not evicted.
@@ -183,6 +209,8 @@ func (r *RowSet) change(apply func(*resident)) int64 {
 // Evict frees the keys, the insert times and, if filter is true, the Bloom filter. It returns the
 // number of bytes freed. Evict, LoadFilter and UseKeys must not run concurrently with each other,
 // but may with all other methods.
+//
+// Deprecated: use [Cache.SetLimit].
 func (r *RowSet) Evict(filter bool) (freed int64) {
 	return -r.change(func(s *resident) {
 		s.times.Store(nil)
@@ -197,11 +225,15 @@ func (r *RowSet) Evict(filter bool) (freed int64) {
 }
 
 // Evicted reports whether the keys and insert times are evicted, and whether the filter is.
+//
+// Deprecated: use [Handle.TryLocate].
 func (r *RowSet) Evicted() (keys, filter bool) {
 	return r.resident == nil || r.resident.times.Load() == nil, r.resident == nil || !r.resident.filter.Load()
 }
 
 // LoadFilter reloads the Bloom filter, and returns the number of bytes allocated.
+//
+// Deprecated: use a [Handle], which loads on demand.
 func (r *RowSet) LoadFilter() (taken int64, err error) {
 	taken = r.change(func(s *resident) {
 		r.keys.cache.SetLimit(math.MaxInt64)
@@ -214,15 +246,21 @@ func (r *RowSet) LoadFilter() (taken int64, err error) {
 
 // KeysMissed reports whether the lookups since eviction have reached the file's number of blocks.
 // size is the memory that a reload needs.
+//
+// Deprecated: use a [Handle], which loads on demand.
 func (r *RowSet) KeysMissed() (size int64, missed bool) {
 	s := r.resident
 	return r.keys.size, s != nil && s.times.Load() == nil && r.keys.cache.probes.Load()-s.evictedAt.Load() >= int64(r.KeyBlocks())
 }
 
 // Keys is a verified key file that is not in use yet.
+//
+// Deprecated: use a [Handle], which loads on demand.
 type Keys struct{ times *allTimes }
 
 // ReadKeys reads and verifies the entire key file. It is slow, and therefore separate from UseKeys.
+//
+// Deprecated: use a [Handle], which loads on demand.
 func (r *RowSet) ReadKeys() (Keys, error) {
 	r.keys.footer.Drop()
 	if err := r.keys.verifySums(nil); err != nil {
@@ -233,6 +271,8 @@ func (r *RowSet) ReadKeys() (Keys, error) {
 }
 
 // UseKeys undoes Evict, and returns the increase in memory use.
+//
+// Deprecated: use a [Handle], which loads on demand.
 func (r *RowSet) UseKeys(k Keys) (taken int64) {
 	return r.change(func(s *resident) {
 		s.times.Store(k.times)

@@ -14,7 +14,7 @@ func (r *RowSet) ScanBytes(columns []schema.Column) int64 {
 	for _, leaf := range r.parquet.leavesOf(columns) {
 		most := int64(0)
 		for g := range r.parquet.groups {
-			most = max(most, r.parquet.groups[g].cursorBytes(leaf, readAhead, cursorPages))
+			most = max(most, r.parquet.groups[g].cursorBytes(leaf))
 		}
 		total += most
 	}
@@ -22,10 +22,10 @@ func (r *RowSet) ScanBytes(columns []schema.Column) int64 {
 }
 
 // cursorBytes estimates the memory of a cursor for a leaf of this group.
-func (g *rowGroup) cursorBytes(leaf *node, ahead, decoded int64) int64 {
+func (g *rowGroup) cursorBytes(leaf *node) int64 {
 	c := &g.chunks[leaf.first]
 	pages := int64(len(c.pages))
-	total := min(ahead, c.meta.TotalCompressedSize) + g.decodedBytes(leaf)*min(decoded, pages)/pages
+	total := min(readAhead, c.meta.TotalCompressedSize) + g.decodedBytes(leaf)*min(cursorPages, pages)/pages
 	if c.dictionaryPages() > 0 {
 		total += min(dictMax, c.meta.TotalUncompressedSize)
 	}

@@ -4,8 +4,10 @@ package rowset
 
 import (
 	"bufio"
+	"encoding/binary"
 	"fmt"
 	"io"
+	"math"
 
 	"github.com/parquet-go/parquet-go/format"
 
@@ -193,13 +195,23 @@ func within(c *batch.Column, lo, hi []byte) func(row int) bool {
 	case schema.Bytes:
 		return func(row int) bool { return between(c.Bytes(row)) }
 	case schema.Fixed16:
-		return func(row int) bool { return between(c.Values[16*row : 16*row+16]) }
+		low, high, unsigned := keyPrefix(lo), keyPrefix(hi), c.Type.Kind == schema.UUID
+		return func(row int) bool {
+			v := c.Values[16*row : 16*row+16]
+			return unsigned && low < keyPrefix(v) && keyPrefix(v) < high || between(v)
+		}
 	}
 	least, most := plainOrdinal(c.Type, lo), plainOrdinal(c.Type, hi)
 	if c.Type.Integral() {
 		return func(row int) bool { v := c.Int(row); return least <= v && v <= most }
 	}
-	return func(row int) bool { v := ordinal(c.Type, c.Value(row)); return least <= v && v <= most }
+	inside := func(row int) bool { v := ordinal(c.Type, c.Value(row)); return least <= v && v <= most }
+	if c.Type.Kind == schema.Float64 {
+		values := view[float64](c.Values)
+		low, high := math.Float64frombits(binary.LittleEndian.Uint64(lo)), math.Float64frombits(binary.LittleEndian.Uint64(hi))
+		return func(row int) bool { return low < values[row] && values[row] < high || inside(row) }
+	}
+	return inside
 }
 
 // Dump prints the layout of both files.
