@@ -34,7 +34,7 @@ BENCHTIME ?= 0.3s
 COUNT     ?= 5
 # Of make race. The tests run with -short, because the detector makes them ten times slower.
 RACED    ?= ./connector/... ./ingest/... ./raftlog/... ./store/...
-TAGS      = invariants,kafka,login,debezium,overload,nemesis,foreign,mistakes
+TAGS      = invariants,kafka,login,debezium,overload,nemesis,foreign,mistakes,scale
 # make lint runs vet once, with all tags.
 GOTEST    = $(GO) test -vet=off
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64
@@ -166,6 +166,10 @@ chaos: ## the long form of test-kafka, with every fault; SEED=17 EVENTS=2000000 
 nemesis: ## five node processes under load and faults; FOR=10m RATE=1000 SEED=17 ARGS="-nemesis.faults ring,clocks"
 	$(GOTEST) -tags nemesis -timeout 0 -count 1 -v -run '^TestNemesis$$' ./test/nemesis \
 		-nemesis.for $(FOR) -nemesis.rate $(RATE) -nemesis.seed $(SEED) $(ARGS)
+
+.PHONY: scale
+scale: ## tables far larger than memory, with plots in bin/scale; needs Linux, a JDK and mvn; PART=1 ARGS=-scale.size=0.1
+	$(GOTEST) -tags scale -timeout 0 -count 1 -parallel 9 -v ./test/scale -scale.part='$(PART)' $(ARGS)
 
 test-nemesis: ## a short nemesis, and the procedures of docs/operate
 	$(GOTEST) -tags nemesis -timeout 20m -count 1 -parallel 3 ./test/nemesis -nemesis.short -nemesis.seed 1

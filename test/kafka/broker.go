@@ -27,8 +27,9 @@ import (
 
 const (
 	host = "127.0.0.1"
-	// startWait is the startup timeout of a broker. A slow machine under load needs about 20 s.
-	startWait = 2 * time.Minute
+	// startWait is the startup timeout of a broker. It needs about 15 s of CPU, which takes minutes
+	// on an overloaded machine.
+	startWait = 8 * time.Minute
 	// stopWait is the timeout for a graceful shutdown of a broker.
 	stopWait = 30 * time.Second
 	// startTries limits the retries when another process takes a port between its selection and its

@@ -1,0 +1,87 @@
+//go:build scale
+
+package scale
+
+import (
+	"flag"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"nyala/test/acceptance"
+)
+
+// oldRelease is the commit of 0.4.0, whose memory grows with its rows.
+const oldRelease = "73880af0"
+
+var (
+	partFlag   = flag.String("scale.part", "", "the parts to run at once, such as 1,6,baseline; the default is all in turn")
+	sizeFlag   = flag.Float64("scale.size", 1, "a factor for all numbers of rows; the limits are meant for 1")
+	binaryFlag = flag.String("scale.binary", "", "the absolute path of the nyala to test; the default is to build the working tree")
+	oldFlag    = flag.String("scale.old", "", "the absolute path of nyala 0.4.0; the default is to build it")
+	outFlag    = flag.String("scale.out", "../../bin/scale", "the folder for results and data directories")
+	keepFlag   = flag.Bool("scale.keep", false, "keep the data directories, and in part 6 their copies from before the upgrade")
+)
+
+// brokerAddr is the Kafka that all parts share. TestScale sets it before they start.
+var brokerAddr string
+
+var parts = map[string]func(*testing.T){
+	"1": testRetention,
+	"2": testRandomKeys,
+	"3": testUpdates,
+	"4": testUpdatesWithShortHistory,
+	"6": testUpgrades,
+
+	"baseline": func(t *testing.T) { baseline(t) },
+}
+
+func TestScale(t *testing.T) {
+	names := slices.Sorted(maps.Keys(parts))
+	if *partFlag != "" {
+		names = strings.Split(*partFlag, ",")
+	}
+	for _, name := range names {
+		if parts[name] == nil {
+			t.Fatalf("got part %q, want 1 to 6, or baseline", name)
+		}
+	}
+	brokerAddr = startBroker(t)
+	for _, name := range names {
+		t.Run(name, func(t *testing.T) {
+			if *partFlag != "" {
+				t.Parallel()
+			}
+			parts[name](t)
+		})
+	}
+}
+
+// scaled applies the size factor to a number of rows. The result is a multiple of partitions.
+func scaled(rows float64) int64 { return max(int64(rows**sizeFlag)/partitions, 1) * partitions }
+
+func currentBinary(t *testing.T) string {
+	if *binaryFlag != "" {
+		return *binaryFlag
+	}
+	binary, err := acceptance.Build(t.TempDir())
+	must(t, err)
+	return binary
+}
+
+func oldBinary(t *testing.T) string {
+	if *oldFlag != "" {
+		return *oldFlag
+	}
+	binary, err := acceptance.BuildRelease(oldRelease)
+	must(t, err)
+	return binary
+}
+
+func must(t *testing.T, err error) {
+	t.Helper()
+	if err != nil {
+		t.Fatal(err)
+	}
+}
