@@ -168,7 +168,8 @@ func (w *deletionWriter) endChunk() {
 	rows := w.buf[start:]
 	for i, k := range w.chunk {
 		e.earliest, e.latest = min(e.earliest, k.at), max(e.latest, k.at)
-		if row := k.row % chunkRows; e.isBitmap() {
+		row := k.row % chunkRows
+		if e.isBitmap() {
 			rows[row/8] |= 1 << (row % 8)
 		} else {
 			le.PutUint16(rows[2*i:], uint16(row))

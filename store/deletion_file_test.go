@@ -100,7 +100,8 @@ func TestDeletionFilesStayFew(t *testing.T) {
 // A deletion file that one short run would keep is rewritten.
 func TestMostlyUnusedDeletionFileIsReplaced(t *testing.T) {
 	s := newSingle(t, vfs.NewMem())
-	for _, write := range [][]byte{every(batch.Upsert, 1, 1000, 0), pairs(batch.Upsert, 1000, 0, 1001, 0), every(batch.Delete, 1, 1001, 0)} {
+	for _, write := range [][]byte{every(batch.Upsert, 1, 1000, 0), pairs(batch.Upsert, 1000, 0, 1001, 0),
+		every(batch.Delete, 1, 1001, 0)} {
 		s.apply(write, 0)
 		s.flush(math.MaxInt64)
 	}

@@ -123,7 +123,8 @@ func (p *deletionPage) between(since, upTo Timestamp) (rows [pageRows / 64]uint6
 	}
 	l := p.listed()
 	for i, t := range l.times[:l.n.Load()] {
-		if row := l.rows[i]; since < t && t <= upTo {
+		row := l.rows[i]
+		if since < t && t <= upTo {
 			rows[row/64] |= 1 << (row % 64)
 		} else {
 			rows[row/64] &^= 1 << (row % 64)

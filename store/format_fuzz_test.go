@@ -98,7 +98,9 @@ func FuzzManifestChanges(f *testing.F) {
 			return
 		}
 		for _, r := range m.rowsets {
-			r.recent.span(r.rows, r.rows+chunkRows, endOfTime, func(row uint32, _ Timestamp) { t.Fatalf("row %d of %d is deleted", row, r.rows) })
+			r.recent.span(r.rows, r.rows+chunkRows, endOfTime, func(row uint32, _ Timestamp) {
+				t.Fatalf("row %d of %d is deleted", row, r.rows)
+			})
 		}
 	})
 }

@@ -30,7 +30,8 @@ func newChangingTablet(rng *rand.Rand) *changingTablet {
 
 func (c *changingTablet) rowset() *diskRowSet {
 	c.ids++
-	d := &diskRowSet{manifestRowSet: newManifestRowSet(added{id: c.ids, rows: 1 + c.rng.Uint64N(9000), parquet: file{size: c.rng.Int64N(1e6)}})}
+	d := &diskRowSet{manifestRowSet: newManifestRowSet(added{id: c.ids, rows: 1 + c.rng.Uint64N(9000),
+		parquet: file{size: c.rng.Int64N(1e6)}})}
 	d.parquet.hash = rowset.HashOf([]byte{byte(c.ids)})
 	return d
 }

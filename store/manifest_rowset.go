@@ -56,7 +56,8 @@ func (m *manifest) rowSetsBytes() int {
 	size := 4
 	for _, r := range m.rowsets {
 		size += addedBytes + 4
-		if s := r.summary; m.deletionFiles {
+		if m.deletionFiles {
+			s := r.summary
 			size += summaryBytes + len(s.Least) + len(s.Greatest) + rangeBytes*len(s.Ranges) + 4 + deletionRunBytes*len(r.runs)
 		} else {
 			size += deletionBytes * int(r.recent.count.Load())

@@ -151,7 +151,7 @@ func (t *Tablet) awaitCapacity(ctx context.Context, disks []*diskRowSet) error {
 			return ctx.Err()
 		}
 		if time.Since(begin) > manualCapacityTimeout {
-			return fmt.Errorf("store: tablet %d: %w: %d files of %d MiB need twice their size in free disk space: retry when it is available",
+			return fmt.Errorf("store: tablet %d: %w: %d files of %d MiB need twice their size in free disk space: retry when it is free",
 				t.spec.ID, ErrNoRoom, len(disks), filesOf(disks).Bytes>>20)
 		}
 	}

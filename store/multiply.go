@@ -16,7 +16,7 @@ import (
 // Multiply links each rowset of a stopped tablet another copies times, and lists the links with bounds
 // above all real keys. Only real keys can be read afterwards. The first key column must be an int64.
 func Multiply(dir string, copies int) error {
-	f, m, err := openManifest(vfs.OS, dir)
+	f, m, err := openManifest(vfs.OS(), dir)
 	if err != nil {
 		return err
 	}

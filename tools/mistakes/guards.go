@@ -24,7 +24,7 @@ type guard struct {
 var guards = slices.Concat(accessGuards(), clockGuards(), definitionGuards(), identityGuards(), ingestGuards(), limitGuards(),
 	backupGuards(), cellGuards(), columnGuards(), envelopeGuards(), eraseGuards(), jobGuards(), keyGuards(),
 	nestedGuards(), putGuards(), readGuards(), rebuildGuards(), seekGuards(), tabletGuards(),
-	telemetryGuards())
+	storageGuards(), telemetryGuards())
 
 // guardRules returns the mutations of the guards.
 func guardRules() (list []rule) {

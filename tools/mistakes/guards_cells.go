@@ -9,7 +9,8 @@ func cellGuards() []guard {
 	return []guard{
 		{rule{"a put wins against a delete of its version", []edit{{"store/batch/cell_versions.go", `version <= upTo`,
 			`($code && !($broken && version == upTo))`}}}, "store", "TestMarkersKeepTheirCellVersions", "want the put to be outdated"},
-		{rule{"the oldest marker has a key's deletes", skip("store/cell_versions.go", `p.disk.deletions.at(p.row) < d.deletions.at(row)`)},
+		{rule{"the oldest marker has a key's deletes", []edit{{"store/cell_versions.go", `newest[i] < marker.at`,
+			`$code && (newest[i] == 0 || !$broken)`}}},
 			"store", "TestMarkersKeepTheirCellVersions", "want the put to be outdated"},
 		{rule{"a rebuild copies markers without their cell versions",
 			always("connector/internal/job/rebuild/markers.go", `!to.Columns[i].IsCellVersions`)}, node, changes,

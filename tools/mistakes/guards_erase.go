@@ -17,11 +17,11 @@ func eraseGuards() []guard {
 	}
 	return []guard{
 		one("a delete takes a newer row in memory", "store/erase.go", `m.insertTime(row1-1) <= asOf`, always, spares, "want 2 rows"),
-		one("a delete takes a newer row in a file", "store/erase.go", `newest <= asOf`, always, spares, "want 2 rows"),
+		one("a delete takes a newer row in a file", "store/erase.go", `inserted[0] <= asOf`, always, spares, "want 2 rows"),
 		one("a delete misses a replaced row", erase+"tablet.go", `a.Rows < len(d.keys)`, never, spares, "want 2 rows"),
 		one("a purge ignores dead rows", erase+"tablet.go", `d.Purge && !d.holds`, never, noBytes, left),
-		one("a purge rewrites no file", "store/purge.go", `d.deletedBy(at) > 0`, never, "TestPurgeOfAnEarlierVersion.*", left),
-		one("a purge keeps temporary files", "store/purge.go", `s.isWriting(idOf(name))`, always, noBytes, left),
+		one("a purge rewrites no file", "store/purge.go", `d.anyDeadBy(at)`, never, "TestPurgeOfAnEarlierVersion.*", left),
+		one("a purge keeps temporary files", "store/directory.go", `writing(idOf(name))`, always, noBytes, left),
 		one("a purge keeps cached pages", "store/rowset/handle.go", `h.pages.slots.Drop()`, omitted,
 			"TestPurgeEmptiesThePageCache", "cache still has"),
 		one("a purge keeps spare files", erase+"cleaner.go", `homes = append(homes, home)`, omitted, noBytes, left),

@@ -11,8 +11,8 @@ func limitGuards() []guard {
 	skip := func(file, statement string) []edit { return []edit{{file, statement, "if !$broken {\n$code\n}"}} }
 	return []guard{
 		{rule{"failing flushes are not reported", skip("store/maintain.go", `t.attempted(WorkFlush, err)`)}, "connector", disk, missing},
-		{rule{"failing compactions are not reported", skip("store/compact.go", `t.attempted(WorkCompact, err)`)}, "connector", disk,
-			missing},
+		{rule{"failing compactions are not reported", skip("store/compact_schedule.go", `t.attempted(WorkCompact, err)`)},
+			"connector", disk, missing},
 		{rule{"a rejected login is not reported", skip("ingest/work.go", `c.attempted(WorkLogin, detail, err)`)},
 			"connector", "TestRejectedLoginIsUnhealthy", missing},
 		{rule{"a failing dead letter topic is not reported", skip("ingest/lettertopic.go", `l.owner.attempted(WorkDeadLetter, err)`)},

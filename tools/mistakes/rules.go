@@ -250,7 +250,7 @@ var ledgerRules = []rule{
 		}
 		$code`}}},
 	{"a tablet is copied without its ledger", []edit{{"store/copy.go",
-		`if err := t.manifest.install(m, body); err != nil {`, `if $broken {
+		`err = t.manifest.install(m, body)`, `if $broken {
 			fresh.ledger = emptyManifest(t.spec).ledger
 		}
 		$code`}}},
@@ -270,11 +270,11 @@ var flushRules = []rule{
 		if $broken {
 			break
 		}`}}},
-	{"a manifest has later deletions", []edit{{"store/manifest.go",
-		`d.deletions.between(0, d.added.rows, since, m.timestamp,`,
-		`d.deletions.between(0, d.added.rows, since, map[bool]Timestamp{false: m.timestamp, true: 1 << 62}[$broken],`}}},
+	{"a manifest has later deletions", []edit{{"store/manifest_rowset.go",
+		`s.recent.between(0, s.rows, since, m.timestamp,`,
+		`s.recent.between(0, s.rows, since, map[bool]Timestamp{false: m.timestamp, true: 1 << 62}[$broken],`}}},
 	{"a manifest has the deletions of the new file only", []edit{{"store/manifest_changes.go",
-		`since := before.timestamp`, `$code
+		`r, known := &m.rowsets[i], &before`, `$code
 		if $broken && i < kept {
 			continue
 		}`}}},
@@ -329,14 +329,17 @@ var flushRules = []rule{
 	}},
 }
 
-const manifestDone = `saved.committed = w.index`
+const manifestDone = `saved := f.manifest // the state as of the Freeze`
 
 // compactionRules: a DiskRowSet that replaces others has their rows, and their deletions.
 var compactionRules = []rule{
 	{"a compaction leaves out rows that readers may see", []edit{{"store/compact.go",
-		`return deleted != 0 && deleted <= horizon`, `return deleted != 0 && (deleted <= horizon || $broken)`}}},
-	{"a compaction forgets the delete times", []edit{{"store/compact_commit.go",
-		`at := disks[input].deletions.at(from); at != 0`, `$code && !$broken`}}},
+		`in := &mergeInputs{}`, `$code
+		if $broken {
+			horizon = endOfTime
+		}`}}},
+	{"a compaction forgets the delete times", []edit{{"store/compact_carry.go",
+		`at := stored[input].at(from); at != 0`, `$code && !$broken`}}},
 	{"rowsets that are gone are compacted", []edit{{"store/compact_commit.go",
 		`!s.haveRowSets(c.removed)`, `$code && !$broken`}}},
 	{"a compaction moves the durable index", []edit{{"store/compact_commit.go",
@@ -354,10 +357,6 @@ var lookupRules = []rule{
 		`f := s.frozen[k]`, `$code
 		if $broken {
 			continue
-		}`}}},
-	{"a DiskRowSet counts as listed, and its keys are not in the directory", []edit{unchecked, {"store/key_directory.go",
-		`table.add(hashes, number)`, `if !$broken {
-			$code
 		}`}}},
 	{"the last key of a rowset is treated as outside its range", []edit{unchecked, {"store/lookup.go",
 		`f.checkAbsent(keys.At(i), f.rows)`, `if !$broken { $code }`}, {"store/key_ranges.go",
@@ -402,6 +401,6 @@ var readRules = []rule{
 }
 
 // unchecked removes an assertion that would detect the mutation before the model does.
-var unchecked = edit{"store/lookup.go", `t.checkSkipped(d, b, keys)`, `if !$broken {
+var unchecked = edit{"store/lookup.go", `t.checkSkipped(d, keys)`, `if !$broken {
 		$code
 	}`}

@@ -46,8 +46,6 @@ var modelled = []mutation{
 	{rules: []string{"a manifest counts before it is synced"}, finding: `durable index fell from`},
 	{rules: []string{"a flush does not sync its files"}, finding: `open: store: rowset \d+: .*corrupt`},
 	{rules: []string{"reads below the horizon are answered"}, finding: `scan below the horizon`},
-	{rules: []string{"a DiskRowSet counts as listed, and its keys are not in the directory"},
-		finding: otherResult + "|" + otherRows + "|" + otherManifest},
 	{rules: []string{"the last key of a rowset is treated as outside its range"},
 		finding: otherResult + "|" + otherRows + "|" + otherManifest},
 	{rules: []string{"a rowset's key ranges cover only its first entry"}, finding: otherResult + "|" + otherRows},

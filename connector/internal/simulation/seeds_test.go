@@ -33,7 +33,7 @@ func ingestionSeeds() seedSet {
 			"versions", "cell versions", "merges", "rescue",
 			"created tables", "direct write", "put", "evolve", "live read", "write after a truncation", "space reclaimed",
 			"online apply", "rebuild", "rename", "exact cut", "rewind", "skip", "backup.uploaded", "restore.copied", "delete", "purge",
-			"recovered", "nested", "added field", "altered fields",
+			"recovered", "nested", "added field", "altered fields", "split compaction",
 		},
 		rare: slices.Concat(seekEvents, eraseEvents, rangePoints, []string{"backup after an early sleep"}),
 		regressions: []uint64{

@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"math/rand/v2"
 	"os"
@@ -99,7 +100,7 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 	s.witness, s.trace = newWitness(), newTrace(t, seed)
 	s.Observers = []clustertest.Observer{s.witness, newFencer(s.Cluster)}
 	s.Log = slog.NewMultiHandler(slog.NewTextHandler(s.witness, &slog.HandlerOptions{Level: slog.LevelError}),
-		slog.NewTextHandler(s.trace, nil))
+		slog.NewTextHandler(io.MultiWriter(s.trace, storageEvents{s}), nil))
 	s.Flush = node.FlushOptions{Bytes: 4 << 10 << (2 * s.Rand.IntN(3)), Age: []time.Duration{time.Second, 3 * time.Second,
 		10 * time.Second}[s.Rand.IntN(3)]}
 	if slices.ContainsFunc(streams, func(st *stream) bool { return st.short }) && s.Rand.IntN(2) == 0 {
@@ -118,6 +119,7 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 	if seed%5 == 4 { // nodes stand by for the connectors with few partitions, and all poll less often
 		s.Crowd = 40
 	}
+	s.shrinkStorage()
 	if seed%3 == 0 { // keys of rows on disk are read on demand
 		s.Flush.Keys = 1
 	}
@@ -298,6 +300,7 @@ func (s *simulation) checkEnd() {
 	s.checkSeen()
 	s.checkMarks()
 	s.checkJobsEnded()
+	s.checkStorageProgress()
 	s.checkRestores()
 	s.renewClients()
 	s.StopAll()

@@ -1,0 +1,31 @@
+package mistakes
+
+// The rules of deletion files, and of the sweep.
+
+func storageGuards() []guard {
+	const (
+		never, omitted    = `$code && !$broken`, "if !$broken {\n$code\n}"
+		unreadable, wrong = "TestUnreadableDeletionsReviveNoRow", "want an error for the deletion file"
+	)
+	one := func(name, file, code, with, test, finding string) guard {
+		return guard{rule{name, []edit{{"store/" + file, code, with}}}, "store", test, finding}
+	}
+	return []guard{
+		one("a deletion file is not synced", "deletion_file.go", `w.err = w.out.Sync()`, omitted, "TestModel", `\.deletions`),
+		one("a compaction forgets unflushed deletions", "compact_carry.go", `to.recent.set(row, at)`, omitted,
+			"TestDeletionsDuringCompaction", `got "0=0`),
+		one("a compaction forgets a truncation", "compact_carry.go", `d.recent.truncate(truncated)`, omitted,
+			"TestTruncationWhileCompacting", "got deletions at"),
+		one("an idle manifest passes unflushed deletions", "idle.go", `d.recent.anyBy(endOfTime)`, never,
+			"TestIdleManifestWaitsForDeletions", "only in memory"),
+		one("a scan ignores unreadable deletions", "scan_disk.go", `failed != nil`, never, unreadable, wrong),
+		one("a lookup ignores unreadable deletions", "lookup.go", `dead.err != nil`, never, unreadable, wrong),
+		one("a compaction ignores unreadable deletions", "compact.go", `c.err != nil`, never, unreadable, wrong),
+		one("the files of an uncertain manifest are deleted", "copy.go", `t.files.list(fresh.files, err)`, omitted,
+			"TestFilesOfAnUncertainManifestStay", "not exist"),
+		one("files are deleted during a copy", "tablet.go", `t.files.leaseCopy(s.files)`, omitted,
+			"TestCopyOutlastsCompactions", "was compacted"),
+		one("a purge keeps keys in the manifest", "manifest_file.go", `f.size == f.full`, `($code || $broken)`,
+			"TestPurgeRemovesKeysFromTheManifest", "still has the purged key"),
+	}
+}
