@@ -32,6 +32,7 @@ var parts = map[string]func(*testing.T){
 	"2": testRandomKeys,
 	"3": testUpdates,
 	"4": testUpdatesWithShortHistory,
+	"5": testStart,
 	"6": testUpgrades,
 
 	"baseline": func(t *testing.T) { baseline(t) },
