@@ -30,7 +30,7 @@ const (
 	OtherCluster Objection = iota + 1 // the data directory belongs to another cluster of the same name
 	OlderCopy                         // it has lost writes that the other node saw it make
 	Duplicate                         // another process is connected with a copy of the same directory
-	OlderRelease                      // the node presents no credentials, as releases up to data format 5 do
+	OlderRelease                      // the node presents no credentials, or a format below Options.FormatMin
 
 	// Deprecated: a node without credentials is always rejected as OlderRelease.
 	Unverified
@@ -64,6 +64,7 @@ type credentials struct {
 	used     bool // the directory has been part of a cluster, even if it does not know which
 	history  history
 	position position
+	format   int // Options.Format; 0 from releases up to data format 7
 
 	// What this side knows about the other one:
 	knows     bool     // it is, or was, a member of this side's cluster
@@ -81,6 +82,7 @@ func (c *credentials) encode() []byte {
 	e.bool(c.knows)
 	e.position(c.seen)
 	e.u64(c.connected)
+	e.u32(uint32(c.format))
 	return e.b
 }
 
@@ -93,6 +95,9 @@ func decodeCredentials(b []byte) (*credentials, error) {
 	d := &decoder{b: b}
 	c := &credentials{cluster: ClusterID{d.string(), int64(d.u64())}, used: d.bool(), history: d.history(), position: d.position(),
 		knows: d.bool(), seen: d.position(), connected: d.u64()}
+	if len(d.b) > 0 {
+		c.format = int(d.u32())
+	}
 	if d.err != nil || len(c.history) == 0 {
 		return nil, fmt.Errorf("raftlog: handshake: invalid credentials of %d bytes", len(b))
 	}
@@ -130,7 +135,7 @@ type admitted struct {
 // credentialsFor returns the credentials that this node presents to a peer.
 func (l *Log) credentialsFor(peer Member) *credentials {
 	c := &credentials{cluster: l.ClusterID(), used: l.o.Used || l.HasEntries(l.o.Watched), history: l.runs.history, position: l.position(),
-		knows: l.knows(peer), seen: l.runs.lastSeen(peer.id())}
+		format: l.o.Format, knows: l.knows(peer), seen: l.runs.lastSeen(peer.id())}
 	for _, open := range l.connections() {
 		if open.Member == peer && open.shown.token() == c.seen.token { // an unannounced run blocks no other
 			c.connected = c.seen.token
@@ -143,7 +148,7 @@ func (l *Log) credentialsFor(peer Member) *credentials {
 func (l *Log) checkCredentials(own *credentials, peer admitted) *RejectedError {
 	other := peer.shown
 	switch {
-	case other == nil:
+	case l.tooOld(other):
 		return &RejectedError{Objection: OlderRelease, Peer: peer.Member}
 	case own.excludes(other) || other.excludes(own):
 		return &RejectedError{Objection: OtherCluster, Peer: peer.Member, Cluster: other.cluster}
@@ -177,6 +182,10 @@ func (l *Log) admit(own *credentials, peer admitted) error {
 		l.logger.Warn("handshake rejected", "peer", peer.Node, "incarnation", peer.Incarnation, "err", rejected)
 	}
 	return rejected
+}
+
+func (l *Log) tooOld(c *credentials) bool {
+	return c == nil || l.o.FormatMin != nil && c.format < l.o.FormatMin()
 }
 
 func (l *Log) knows(m Member) bool { return l.o.Knows != nil && l.o.Knows(m.Node, m.Incarnation) }
@@ -265,11 +274,12 @@ func (l *Log) Bind(c ClusterID) error {
 }
 
 // DisconnectStrangers closes the connections that were admitted while one side had no cluster id,
-// unless the peer is a member. The next handshake checks them again.
+// unless the peer is a member, and those that Options.FormatMin no longer allows. The next handshake
+// checks them again.
 func (l *Log) DisconnectStrangers() {
 	own := l.ClusterID()
 	for conn, peer := range l.connections() {
-		if peer.shown.cluster.ID != own.ID && !l.knows(peer.Member) {
+		if peer.shown.cluster.ID != own.ID && !l.knows(peer.Member) || l.tooOld(peer.shown) {
 			conn.Close()
 		}
 	}

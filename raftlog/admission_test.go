@@ -107,6 +107,28 @@ func TestOlderReleaseListens(t *testing.T) {
 	})
 }
 
+func TestFormatInCredentialsIsOptional(t *testing.T) {
+	b := (&credentials{history: history{{2, 21, 9}}, format: 8}).encode()
+	for want, b := range map[int][]byte{8: b, 0: b[:len(b)-4]} {
+		if c, err := decodeCredentials(b); err != nil || c.format != want {
+			t.Errorf("got %+v and %v, want format %d", c, err, want)
+		}
+	}
+}
+
+func TestRaisedFormatDisconnectsOlderPeer(t *testing.T) {
+	var least int
+	l := &Log{o: Options{FormatMin: func() int { return least }, ClusterID: func() ClusterID { return ClusterID{ID: "a"} }}}
+	conn, _ := net.Pipe()
+	l.mu.connections = map[net.Conn]admitted{conn: {shown: &credentials{cluster: l.ClusterID(), format: 8}}}
+	for _, least = range []int{8, 9} {
+		l.DisconnectStrangers()
+		if closed := conn.SetDeadline(time.Time{}) != nil; closed != (least == 9) {
+			t.Errorf("at format %d, the connection is closed: %t", least, closed)
+		}
+	}
+}
+
 // TestBindDisconnectsOtherCluster: an empty node was admitted by a cluster, and joins another one.
 func TestBindDisconnectsOtherCluster(t *testing.T) {
 	sim(t, func(t *testing.T) {

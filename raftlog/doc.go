@@ -89,7 +89,8 @@
 //	12           payload of the dialler: purpose (1: messages, 2: one file, 3: HTTP), strings cluster, node, incarnation, node wanted
 //	             payload of the answer:  1 if welcome else 0, strings incarnation, reason
 //	             credentials: cluster id string, created i64, used u8, count u8 and as many positions (the ends of its runs),
-//	             its position; of the other side: member u8, last position seen, token of the connected run u64
+//	             its position; of the other side: member u8, last position seen, token of the connected run u64;
+//	             its newest data format u32, which releases up to data format 7 omit and ignore
 //	             position: run, token, sequence of the WAL u64
 //
 // Frames then flow in both directions. A message consists of a first frame, followed by data frames

@@ -30,7 +30,7 @@ const (
 	kindReply      kind = 16
 	kindBeatReply  kind = 17
 
-	// kindGather is a proposal that may wait for others (gather.go). Release 0.3.0 ignores the high byte.
+	// kindGather is a proposal that may wait for others (gather.go).
 	kindGather = 1<<8 | kindPropose
 )
 

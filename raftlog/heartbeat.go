@@ -23,9 +23,7 @@ type leadership struct {
 // that the replicas are unchanged, and any message counts as contact for all the groups. A change on
 // either side causes the roster to be sent again. So does a new connection.
 //
-// On the wire, a roster is a frame of heartbeats whose first one is for group 0. Release 0.3.0
-// rejects that one, so it gets the roster every time, which is what it expects. Its own frames lack
-// that heartbeat, and count only for the groups that they list.
+// On the wire, a roster is a frame of heartbeats whose first one is for group 0.
 type roster struct {
 	next []leadership // collected by the detector's last visit
 	sent *sentRoster
@@ -43,8 +41,7 @@ const (
 	rosterFollows   = 0
 	rosterUnchanged = 1
 
-	// heartbeatIDs is the id of a frame's first heartbeat. It is no request's id, so the separate
-	// responses that release 0.3.0 sends to some heartbeats are ignored.
+	// heartbeatIDs is the id of a frame's first heartbeat. It is no request's id.
 	heartbeatIDs = 1 << 63
 )
 
@@ -63,7 +60,7 @@ func (l *Log) sendHeartbeats(rosters map[raft.ServerID]*roster) time.Duration {
 }
 
 // sendRoster sends a roster, or only that it is unchanged. It does not block. It reports whether the
-// next heartbeat should follow early, because the connection is new or the node is of release 0.3.0.
+// next heartbeat should follow early, because the connection is new.
 func (l *Log) sendRoster(r *sentRoster) (early bool) {
 	node, incarnation := splitServerID(r.to)
 	p, err := l.peer(node)
@@ -113,9 +110,6 @@ func (r *sentRoster) readResponse(m *message, heard *contact) (known bool) {
 		led.group.tr.updateProgress(r.to, led.term, func(p *progress) {
 			if running {
 				p.contact = heard
-			}
-			if !known { // release 0.3.0 reports its last index instead
-				a.LastLog = 0
 			}
 			if a.LastLog < p.commit {
 				p.commit = a.LastLog

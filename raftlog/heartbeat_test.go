@@ -1,7 +1,6 @@
 package raftlog
 
 import (
-	"context"
 	"errors"
 	"net"
 	"sync/atomic"
@@ -160,43 +159,6 @@ func TestFollowerInLaterTerm(t *testing.T) {
 		if s := w.stableLeader().group().Status(); s.Term <= term {
 			t.Errorf("the leader is in term %d, want a later one", s.Term)
 		}
-		w.finish()
-	})
-}
-
-// TestHeartbeatsOfOlderRelease: release 0.3.0 sends each frame for only some of its groups. That
-// must not count for the others, nor against them.
-func TestHeartbeatsOfOlderRelease(t *testing.T) {
-	sim(t, func(t *testing.T) {
-		w := newWorld(t, 1)
-		w.groups = []GroupID{7, 8}
-		n, old := w.add("n1"), w.add("old")
-		n.up(w.members(true, n, old))
-		w.groups = []GroupID{9} // it only lends its connection
-		old.up(nil)
-		beat := func(group GroupID) {
-			var e encoder
-			e.u32(1)
-			e.u64s(77, uint64(group), 5)
-			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
-			defer cancel()
-			_, _ = old.log.request(ctx, n.name, &message{kind: kindHeartbeats, meta: e.b}) // the response has another form
-			time.Sleep(w.timings.beat())
-		}
-		check := func(group GroupID, want string) {
-			t.Helper()
-			if got, _ := n.log.Group(group).Leader(); got != want {
-				t.Errorf("the leader of group %d is %q, want %q", group, got, want)
-			}
-		}
-		beat(7)
-		beat(8)
-		check(7, "old")
-		check(8, "old")
-		beat(8)
-		beat(8)
-		check(7, "")
-		check(8, "old")
 		w.finish()
 	})
 }

@@ -57,6 +57,11 @@ type Options struct {
 	// decides on peers that present no cluster id. nil means that none is.
 	Knows func(node, incarnation string) bool
 
+	// Format is the newest data format that this node supports, which it presents to its peers.
+	// FormatMin returns the one that a peer must present; nil means 0, as does a peer that has none.
+	Format    int
+	FormatMin func() int
+
 	// Deprecated: releases that present no credentials are always rejected, so RejectOlder is never
 	// called.
 	RejectOlder func() bool

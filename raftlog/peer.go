@@ -342,7 +342,7 @@ func (p *peer) ping(l *link) {
 	}
 }
 
-// The conditions that the response to a ping may report. Release 0.3.0 ignores pingStarved.
+// The conditions that the response to a ping may report.
 const (
 	pingSlow    = 1
 	pingStarved = 2

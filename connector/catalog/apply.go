@@ -52,8 +52,8 @@ func (c *change) execute(command Command) Result {
 	if _, first := command.(InitCluster); !first && c.view().Cluster.ID == "" {
 		return reject(NotReady, "the cluster is not initialised yet")
 	}
-	if format := formatOfKind[command.Kind()]; c.view().Format < format {
-		return needsFormat(command.Kind().String(), format)
+	if f, ok := featureOfKind[command.Kind()]; ok && !c.view().Supports(f) {
+		return needsFeature(command.Kind().String(), f)
 	}
 	if why := c.view().blocked(command); why != "" {
 		return reject(Conflict, "%s", why)

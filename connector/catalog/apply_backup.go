@@ -16,7 +16,7 @@ type SavedState struct {
 	Tablets    []SavedTablet     `json:"tablets"`
 	Connectors []SavedConnector  `json:"connectors"`
 	Purged     map[string]Micros `json:"purged,omitempty"` // the last purge, by table
-	// Exports has the records of each table's exports, by the table's name. It needs FormatJobs.
+	// Exports has the records of each table's exports, by the table's name.
 	Exports map[string][]Export `json:"exports,omitempty"`
 }
 
@@ -83,7 +83,7 @@ func (k *SavedConnector) ReplaceSecrets(replace func(secret string) string) {
 }
 
 // HoldWrites makes BeginWrite wait for a time, so that a backup finds a moment without direct
-// writes. A time of 0 ends the hold. It needs FormatGuards.
+// writes. A time of 0 ends the hold.
 type HoldWrites struct {
 	For time.Duration `json:"for"`
 }

@@ -107,11 +107,11 @@ func (cmd ChangeTable) apply(c *change) Result {
 	case cmd.Schema.Version != t.Schema.Version+1:
 		return reject(Stale, "table %s: got schema version %d, want %d", t.Name, cmd.Schema.Version, t.Schema.Version+1)
 	}
-	if s := cmd.Schema; c.view().Format < FormatGuards && (s.HasDecimal128() || s.AlteredSince(0) || s.VersionColumn() >= 0) {
-		return needsFormat("the schema of table "+t.Name, FormatGuards)
+	if s := cmd.Schema; !c.view().Supports(featureAlteredColumns) && (s.HasDecimal128() || s.AlteredSince(0) || s.VersionColumn() >= 0) {
+		return needsFeature("the schema of table "+t.Name, featureAlteredColumns)
 	}
-	if c.view().Format < FormatJobs && NeedsFormatJobs(cmd.Schema) {
-		return needsFormat(columnsOfFormatJobs, FormatJobs)
+	if !c.view().Supports(featureRichColumns) && hasRichColumns(cmd.Schema) {
+		return needsFeature(richColumns, featureRichColumns)
 	}
 	spec := t.TableSpec
 	spec.Schema = cmd.Schema

@@ -53,7 +53,7 @@ func (k *Connector) consumed() Consumed {
 
 // ConsumedUntil returns a wall-clock time such that every record that Kafka had then, for any
 // connector of the table, is below the checkpoints. It is 0 if that is unknown. It returns false if
-// nothing is held: the table has no connector, or the format is below FormatJobs.
+// nothing is held: the table has no connector, or the format is below 7.
 //
 // It advances only for tables that TracksInput, when ConsumedIsDue.
 func (s *Snapshot) ConsumedUntil(table TableID) (Micros, bool) {
@@ -66,7 +66,7 @@ func (s *Snapshot) consumed(table TableID) (least Consumed, fed bool) {
 		table = r.Old // the hidden table inherits its connectors
 	}
 	t, ok := s.TableByID(table)
-	if !ok || s.Format < FormatJobs {
+	if !ok || !s.Supports(featureConsumed) {
 		return least, false
 	}
 	for _, k := range s.Connectors {

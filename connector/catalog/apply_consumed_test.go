@@ -17,7 +17,7 @@ func TestConsumedIsThatOfTheSlowestConnector(t *testing.T) {
 			t.Errorf("%s: got %d, %t, want %d, %t", when, got, ok, at, held)
 		}
 	}
-	r.want(Done, RaiseFormat{FormatJobs})
+	r.want(Done, RaiseFormat{7})
 	want("without connectors", 0, false)
 	for _, name := range []string{"a", "b"} {
 		r.want(Done, SetConnector{Name: name, Table: "events", Settings: "{}", Desired: Paused})

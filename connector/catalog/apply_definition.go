@@ -12,18 +12,17 @@ const (
 )
 
 // Definition is the history of the tables, connectors and exports that operators have requested.
-// The catalog does not interpret it: the leader plans the commands that bring it into force. It
-// needs FormatGuards.
+// The catalog does not interpret it: the leader plans the commands that bring it into force.
 type Definition struct {
 	Revisions []Revision `json:"revisions,omitempty"` // oldest first
 	// Online is set by the first revision that did not come from the nodes' files, and never reset.
-	// Only nodes of FormatGuards read it: they run their own files until then.
+	// Only nodes of format 6 read it: they run their own files until then.
 	Online bool `json:"online,omitempty"`
 	// Files is the digest of the last definition on which the nodes' files and the catalog agreed.
 	Files string `json:"files,omitempty"`
-	// Ahead tells nodes of FormatGuards that Files is not the digest of the newest revision.
+	// Ahead tells nodes of format 6 that Files is not the digest of the newest revision.
 	Ahead bool `json:"ahead,omitempty"`
-	// Format is the data format in which the definition last changed, or 0 before FormatJobs.
+	// Format is the data format in which the definition last changed, or 0 before format 7.
 	Format int `json:"format,omitempty"`
 }
 
@@ -35,7 +34,7 @@ type Revision struct {
 	Origin  string `json:"origin"`         // files, apply or drop
 	Summary string `json:"summary"`        // what changed
 	Text    string `json:"text,omitempty"` // contains secrets; "" if it was too large to keep
-	// Source is a digest of who applied which file, or "" if that is unknown. It needs FormatJobs.
+	// Source is a digest of who applied which file, or "" if that is unknown.
 	Source string `json:"source,omitempty"`
 }
 
@@ -76,8 +75,8 @@ func (cmd Revise) apply(c *change) Result {
 	switch {
 	case next.Text == "":
 		return reject(Malformed, "revision %d has no text", next.Number)
-	case next.Source != "" && c.view().Format < FormatJobs:
-		return needsFormat("the source of a revision", FormatJobs)
+	case next.Source != "" && !c.view().Supports(featureRevisionSource):
+		return needsFeature("the source of a revision", featureRevisionSource)
 	case next == newest:
 		return c.unchanged()
 	case next.Number != newest.Number+1:
@@ -102,7 +101,7 @@ func (cmd Revise) apply(c *change) Result {
 // withDefinition completes a command that changed the definition.
 func (c *change) withDefinition(d Definition) Result {
 	s := c.edit()
-	if s.Format >= FormatJobs {
+	if s.Supports(FeatureDefaultReplicas) {
 		d.Format = s.Format
 	}
 	s.Definition = d
@@ -126,7 +125,7 @@ func (cmd MatchFiles) apply(c *change) Result {
 	if cmd.Revision == 0 || cmd.Revision != d.Newest().Number {
 		return reject(Stale, "revision %d is not the newest", cmd.Revision)
 	}
-	if !d.Ahead && d.Files == cmd.Files && (d.Format != 0 || c.view().Format < FormatJobs) {
+	if !d.Ahead && d.Files == cmd.Files && (d.Format != 0 || !c.view().Supports(FeatureDefaultReplicas)) {
 		return c.unchanged()
 	}
 	d.Files, d.Ahead = cmd.Files, false

@@ -6,7 +6,7 @@ import (
 )
 
 func TestReviseIsACompareAndSwap(t *testing.T) {
-	c := &change{base: &Snapshot{Format: FormatGuards}}
+	c := &change{base: &Snapshot{Format: 6}}
 	first := Revise{Revision: Revision{Number: 1, Text: "a"}, Online: true}
 	for _, step := range []struct {
 		command Command
@@ -28,7 +28,7 @@ func TestReviseIsACompareAndSwap(t *testing.T) {
 }
 
 func TestRevisionsAreBoundedAndNeverDumped(t *testing.T) {
-	c := &change{base: &Snapshot{Format: FormatGuards}}
+	c := &change{base: &Snapshot{Format: 6}}
 	cmd := Revise{Revision: Revision{Text: strings.Repeat("hunter2 ", olderTextsBytes/8/2)}}
 	for range revisionsKept + 5 {
 		cmd.Revision.Number++

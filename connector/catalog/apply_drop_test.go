@@ -14,7 +14,7 @@ import (
 func TestDropTable(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
-	r.want(Done, RaiseFormat{FormatSleep})
+	r.want(Done, RaiseFormat{3})
 	for _, spec := range append(SystemTables(3), events("events", 2, 0), events("other", 2, 0)) {
 		r.want(Done, CreateTable{spec})
 	}

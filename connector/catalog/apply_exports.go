@@ -8,7 +8,7 @@ import (
 )
 
 // Export is what the catalog knows of a table's copy at one location. It outlives the export's
-// definition and the table, because the files do. It needs FormatJobs.
+// definition and the table, because the files do.
 //
 // The destination cannot hold this knowledge: a volume that is not mounted looks like a new one.
 type Export struct {
@@ -36,7 +36,7 @@ func (s *Snapshot) ExportAt(t *Table, location string) (e Export, known bool) {
 		return s.Exports[i], true
 	}
 	e = Export{Table: t.ID, Location: location, Below: math.MinInt64}
-	if s.Format < FormatJobs {
+	if !s.Supports(featureExportRecords) {
 		e.Below = math.MaxInt64
 	}
 	if i := slices.IndexFunc(t.Archives, func(a Archive) bool { return a.Location == location }); i >= 0 {
@@ -71,7 +71,7 @@ func (s *Snapshot) putExport(e Export) {
 func (s *Snapshot) inheritExports(exports []Export, successor TableID) {
 	for _, e := range exports {
 		e.Table, e.Below = successor, math.MinInt64
-		if s.Format >= FormatJobs {
+		if s.Supports(featureExportRecords) {
 			s.putExport(e)
 		}
 	}

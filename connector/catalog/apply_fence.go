@@ -12,7 +12,7 @@ import (
 
 // Fenced applies Command only if what its proposer relied on still holds, and is rejected as Stale
 // otherwise. A proposer cannot check that itself: its view may lag, and its proposal may be applied
-// long after it timed out. A fence that is zero always holds. It needs FormatJobs.
+// long after it timed out. A fence that is zero always holds.
 type Fenced struct {
 	Revision uint64  `json:"revision,omitempty"` // the number of the newest revision
 	Layout   uint64  `json:"layout,omitempty"`   // Snapshot.Layout
@@ -22,14 +22,6 @@ type Fenced struct {
 
 // Kind implements Command.
 func (Fenced) Kind() Kind { return KindFenced }
-
-// Fence returns the command to propose for f. Below FormatJobs, that is the plain command.
-func (s *Snapshot) Fence(f Fenced) Command {
-	if s.Format < FormatJobs {
-		return f.Command
-	}
-	return f
-}
 
 // OfRun returns a command that is also fenced by a run.
 func OfRun(run JobRun, c Command) Fenced {

@@ -12,17 +12,17 @@ func TestFencedCommandsNeedTheStateThatTheyWerePlannedFrom(t *testing.T) {
 	r.initialise(3)
 	create := func(name string) Command { return CreateTable{events(name, 1, 1)} }
 	revise := func(n uint64) Command { return Revise{Revision: Revision{Number: n, Text: "a"}} }
-	r.want(Done, RaiseFormat{FormatGuards})
+	r.want(Done, RaiseFormat{6})
 	r.want(Done, revise(1))
 	r.want(NotReady, Fenced{Revision: 1, Command: create("a")})
-	r.want(Done, r.Snapshot().Fence(Fenced{Revision: 1, Command: create("a")}))
-	r.want(Done, RaiseFormat{FormatJobs})
+	r.want(Done, create("a"))
+	r.want(Done, RaiseFormat{7})
 
 	validated := r.Snapshot().Layout()
 	r.want(Done, Fenced{Revision: 1, Command: create("b")})
 	r.want(Stale, Fenced{Layout: validated, Command: revise(2)})
 	r.want(Done, Fenced{Layout: r.Snapshot().Layout(), Command: revise(2)})
-	r.want(Stale, r.Snapshot().Fence(Fenced{Revision: 1, Command: create("c")}))
+	r.want(Stale, Fenced{Revision: 1, Command: create("c")})
 	r.want(Done, Fenced{Command: create("c")})
 }
 

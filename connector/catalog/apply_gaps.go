@@ -4,7 +4,7 @@ package catalog
 //
 // A command that passes offsets records their gap in the same step, so no crash can separate the
 // two. The leader copies the gaps to nyala.gaps. They also stay here, because a recovery or a
-// restore may lack those rows. The commands of this file need FormatJobs.
+// restore may lack those rows.
 
 import (
 	"bytes"

@@ -9,7 +9,7 @@ import (
 
 func connectorChange() *change {
 	k := &Connector{Name: "app", Versions: []SettingsVersion{{Version: 1}}}
-	return &change{base: &Snapshot{Format: FormatJobs, Connectors: []*Connector{k}}, checkpoints: &offsets.Checkpoints{}}
+	return &change{base: &Snapshot{Format: 7, Connectors: []*Connector{k}}, checkpoints: &offsets.Checkpoints{}}
 }
 
 func TestFirstListingDecidesWhichTopicsExisted(t *testing.T) {

@@ -48,7 +48,7 @@ type Job struct {
 }
 
 // BeginJob records a run, and fences any other run of the job. It is rejected with Conflict if the
-// job must wait for another (conflicts.go). It needs FormatJobs.
+// job must wait for another (conflicts.go).
 type BeginJob struct {
 	Job Job `json:"job"`
 }

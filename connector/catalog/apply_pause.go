@@ -8,7 +8,7 @@ import (
 	"nyala/offsets"
 )
 
-// SetDesired pauses, stops or resumes a connector. It needs FormatGuards.
+// SetDesired pauses, stops or resumes a connector.
 //
 // Stopping the owners is not enough for a pause. After a crash, one tablet may hold offset 100
 // while another lacks 99, and a replaced owner may still send rows. A pause therefore announces a
@@ -82,7 +82,7 @@ func (k *Connector) AtCut(checkpoint func(offsets.Source) (int64, bool)) bool {
 }
 
 // LeaveUnread leaves topics out of a connector's cut, because nobody would read up to it. Their
-// checkpoints stay, so they resume there if they are read again. It needs FormatJobs.
+// checkpoints stay, so they resume there if they are read again.
 type LeaveUnread struct {
 	Connector string            `json:"connector"`
 	Version   uint32            `json:"version"` // the settings version that starts at the cut
@@ -123,7 +123,7 @@ func positionsOf(checkpoints *offsets.Checkpoints, connector string) (list []Pos
 }
 
 // RestartConnector makes every node replace its instance of a connector. It passes through the
-// catalog, so that it also reaches a node that is briefly unreachable. It needs FormatGuards.
+// catalog, so that it also reaches a node that is briefly unreachable.
 type RestartConnector struct {
 	Connector string `json:"connector"`
 }

@@ -12,7 +12,7 @@ func TestReservedTimesOutlastARestart(t *testing.T) {
 	r := newReplica(t, fsys)
 	r.initialise(3)
 	r.want(NotReady, Reserve{until})
-	r.want(Done, RaiseFormat{FormatJobs})
+	r.want(Done, RaiseFormat{7})
 	r.want(Unchanged, Reserve{until})
 	if r.Clock() >= until || !r.Promise(1, until) || r.Promise(1, until+1) || r.Promise(2, 0) {
 		t.Errorf("at %d, want promises only up to the end of the reservation, and only in its term", r.Clock())

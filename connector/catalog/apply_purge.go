@@ -29,7 +29,7 @@ func (t *Table) LineageIn(c Cluster) string { return cmp.Or(t.Lineage, lineageOf
 
 func lineageOf(c Cluster, origin TableID) string { return fmt.Sprintf("%s/%d", c.ID, origin) }
 
-// Copies lists the other tables of a table's lineage. Below FormatJobs, a rebuild recorded none in the
+// Copies lists the other tables of a table's lineage. Below format 7, a rebuild recorded none in the
 // old table, which is then known by its name.
 func (s *Snapshot) Copies(t *Table) []*Table {
 	return slices.DeleteFunc(slices.Clone(s.Tables), func(o *Table) bool {
@@ -103,7 +103,7 @@ func (cmd RecordPurge) apply(c *change) Result {
 	s := c.edit()
 	s.Purges = slices.DeleteFunc(slices.Clone(s.Purges), func(p Purge) bool { return p.Table == t.Name && p.Origin == t.Origin() })
 	s.Purges = append(s.Purges, Purge{t.Name, t.Origin(), c.now, t.Lineage})
-	if s.Format >= FormatJobs {
+	if s.Supports(featurePurgedErrors) {
 		s.RebuildError, _, _ = strings.Cut(s.RebuildError, "\n") // the other lines quote rows
 	}
 	for _, n := range s.Nodes {

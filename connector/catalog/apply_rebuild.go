@@ -14,7 +14,7 @@ import (
 )
 
 // Rebuild copies a table into a hidden one with another layout, and then swaps the two. A cluster
-// runs one at a time. Package rebuild does the work, and explains it. It needs FormatGuards.
+// runs one at a time. Package rebuild does the work, and explains it.
 type Rebuild struct {
 	BeginRebuild
 	Started Micros   `json:"started"`
@@ -145,8 +145,8 @@ func (cmd BeginRebuild) apply(c *change) Result {
 	old, ok := s.Table(cmd.Spec.Name)
 	_, taken := s.Table(cmd.RetiredName())
 	switch busy := s.Conflict(JobRebuild, cmd.Old); {
-	case cmd.Revision.Source != "" && s.Format < FormatJobs:
-		return needsFormat("the source of a revision", FormatJobs)
+	case cmd.Revision.Source != "" && !s.Supports(featureRevisionSource):
+		return needsFeature("the source of a revision", featureRevisionSource)
 	case s.Rebuild != nil && s.Rebuild.New == cmd.New && s.Rebuild.Revision == cmd.Revision:
 		return c.unchanged()
 	case busy != "":
@@ -181,7 +181,7 @@ func (cmd AdvanceRebuild) apply(c *change) Result {
 			again.apply(c) // a rejection leaves the error
 		}
 		return c.done()
-	case cmd.To.Cut && c.view().Format >= FormatJobs && c.view().AwaitedWrite() != "":
+	case cmd.To.Cut && c.view().Supports(featureUnfinishedWrites) && c.view().AwaitedWrite() != "":
 		return reject(Conflict, "%s", c.view().AwaitedWrite())
 	case cmd.To.Final && slices.ContainsFunc(c.view().ConnectorsOf(r.Spec.Name), c.mayWrite):
 		return reject(Conflict, "a connector of table %s has not reached its cut", r.Spec.Name)
@@ -265,7 +265,7 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 		next = *next.withWriter(Writer{Name: vacantMark + ledger, Ledger: ledger, Written: n.Written, Deleted: n.Deleted})
 	}
 	next.Rebuilt = Rebuilt{Origin: old.Origin(), Schema: next.Schema.Version, At: max(last.Checked, last.At, c.now)}
-	if s.Format >= FormatJobs {
+	if s.Supports(featureLineage) {
 		retired.Lineage, next.Lineage = old.LineageIn(s.Cluster), old.Lineage
 	}
 	next.Forgotten = next.Rebuilt.At // an earlier read would find a part of the copy

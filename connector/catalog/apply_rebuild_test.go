@@ -10,7 +10,7 @@ import (
 func TestRebuildCommands(t *testing.T) {
 	r, source := newReplica(t, vfs.NewMem()), offsets.Source{Connector: "app"}
 	r.initialise(3)
-	r.want(Done, RaiseFormat{FormatRecords})
+	r.want(Done, RaiseFormat{5})
 	r.want(Done, CreateTable{events("events", 1, 1)})
 	r.want(Done, SetConnector{"app", "events", "a", Running})
 	r.want(Done, CreateCheckpoints{[]Checkpoint{{source, 0}}})
@@ -19,7 +19,7 @@ func TestRebuildCommands(t *testing.T) {
 		Revision: Revision{Number: 1, Text: "a"}}
 	begin.Spec.Schema.Version = 2
 	r.want(NotReady, begin)
-	r.want(Done, RaiseFormat{FormatGuards})
+	r.want(Done, RaiseFormat{6})
 	r.want(Done, begin)
 	r.want(Unchanged, begin)
 	r.want(Done, Recover{})

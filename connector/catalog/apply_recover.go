@@ -67,7 +67,7 @@ func (cmd Recover) apply(c *change) Result {
 	}
 	s := c.edit()
 	s.NextTablet = max(s.NextTablet, cmd.NextTablet)
-	if s.Format >= FormatJobs {
+	if s.Supports(featureLostTableIDs) {
 		s.NextTable += lostTablesMax
 	}
 	for _, m := range cmd.Lost {
@@ -85,7 +85,7 @@ func (cmd Recover) apply(c *change) Result {
 		next.Bootstrap, next.MembersIndex = nil, 0
 		next.Recovered = &Recovered{r.Member, c.index}
 		s.Tablets = put(s.Tablets, &next, tabletID)
-		if t, ok := s.TableByID(old.Table); ok && old.Asleep == nil && s.Format >= FormatGuards {
+		if t, ok := s.TableByID(old.Table); ok && old.Asleep == nil && s.Supports(featureRecoveredWrites) {
 			s.Tables = put(s.Tables, t.withoutWrites(), tableID)
 		}
 	}

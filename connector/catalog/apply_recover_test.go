@@ -31,9 +31,9 @@ func TestRecover(t *testing.T) {
 		Lost: []Member{n2, n3}, Tablets: []Survivor{{id, n1}}, NextTablet: 99,
 		Connectors: []Fallen{{"app", []Position{{Partition: 0, Next: 20}, {Partition: 2, Next: 999}}}, {Connector: "dropped"}},
 	}
-	if r.Snapshot().Format < FormatMembers {
+	if r.Snapshot().Format < 4 {
 		r.want(NotReady, cmd)
-		r.want(Done, RaiseFormat{FormatMembers})
+		r.want(Done, RaiseFormat{4})
 	}
 	wrong := cmd
 	wrong.Tablets = []Survivor{{id, n2}}

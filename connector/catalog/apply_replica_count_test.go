@@ -23,7 +23,7 @@ func (r *replica) has(id TabletID, replicas, leader string) {
 func flat(t *testing.T) *replica {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
-	r.want(Done, RaiseFormat{FormatMembers})
+	r.want(Done, RaiseFormat{4})
 	r.want(Done, CreateTable{events("flat", 1, 0)})
 	r.want(Done, register(4, 4))
 	r.want(Done, register(5, 5))
@@ -89,7 +89,7 @@ func TestJoinIsAbandoned(t *testing.T) {
 func TestOlderNodesSkipCommands(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(4)
-	r.want(Done, RaiseFormat{FormatSleep})
+	r.want(Done, RaiseFormat{3})
 	r.want(Done, CreateTable{events("flat", 1, 0)})
 	before := r.Snapshot()
 	for _, c := range []Command{AddReplica{2, member(4)}, RemoveReplica{2, member(1)}, SetReplicas{"flat", 1}, SetLeader{2, "n2"},

@@ -87,7 +87,7 @@ func (cmd UpdateReplicas) apply(c *change) Result {
 // membership does not change in that case, so the same membership is reported again to remove the
 // replica from the catalog.
 func (s *Snapshot) Forgets(t *Tablet, group []Replica) bool {
-	return s.Format >= FormatMembers && slices.ContainsFunc(t.Replicas, func(r Replica) bool {
+	return s.Supports(featureMembers) && slices.ContainsFunc(t.Replicas, func(r Replica) bool {
 		return r.Leaving && !slices.ContainsFunc(group, func(g Replica) bool { return g.Member == r.Member })
 	})
 }

@@ -11,7 +11,7 @@ import (
 )
 
 // Restore is the running restore. Its tables and tablets have ids and replicas, but exist only once
-// all their nodes have staged them. Package restore does the work. It needs FormatGuards.
+// all their nodes have staged them. Package restore does the work.
 type Restore struct {
 	BeginRestore
 	Waiting []Member `json:"waiting"` // the nodes that have not staged all their replicas
@@ -82,8 +82,8 @@ func (cmd *BeginRestore) Conflict(s *Snapshot) error {
 		}
 	}
 	for _, k := range cmd.Connectors {
-		if s.Format < FormatJobs && (k.Selectors != nil || k.Gaps != nil || k.Original != Original{}) {
-			return fmt.Errorf("the backup needs data format %d: finish the upgrade of all nodes", FormatJobs)
+		if !s.Supports(featureAccounts) && (k.Selectors != nil || k.Gaps != nil || k.Original != Original{}) {
+			return fmt.Errorf("the backup needs data format %d: finish the upgrade of all nodes", featureAccounts.Format())
 		}
 		if other, exists := s.Connector(k.Name); exists {
 			return fmt.Errorf("connector %s exists, and writes table %s: restore with --table and --as", k.Name, other.Table)
@@ -101,10 +101,10 @@ func (cmd BeginRestore) apply(c *change) Result {
 		return reject(Conflict, "%v", err)
 	case cmd.ID != s.NextTable || cmd.Revise.Revision.Number != s.Definition.Newest().Number+1:
 		return reject(Stale, "the definition has changed in the meantime: run the command again")
-	case len(cmd.Exports) > 0 && s.Format < FormatJobs:
-		return needsFormat("a backup with exports", FormatJobs)
-	case s.Format < FormatJobs && slices.ContainsFunc(cmd.Tables, func(t Table) bool { return t.Lineage != "" }):
-		return needsFormat("the lineage of a table", FormatJobs)
+	case len(cmd.Exports) > 0 && !s.Supports(featureExportRecords):
+		return needsFeature("a backup with exports", featureExportRecords)
+	case !s.Supports(featureLineage) && slices.ContainsFunc(cmd.Tables, func(t Table) bool { return t.Lineage != "" }):
+		return needsFeature("the lineage of a table", featureLineage)
 	case !cmd.wellFormed():
 		return reject(Malformed, "backup %s: invalid tables, connectors or revision", cmd.Backup)
 	}
@@ -230,7 +230,7 @@ func (cmd StageRestore) apply(c *change) Result {
 	}
 	s := c.install(r)
 	_, cluster, _ := strings.Cut(r.Backup, "-") // as in vault.ID
-	if s.Format >= FormatJobs && !slices.Contains(s.RestoredFrom, cluster) {
+	if s.Supports(featureLineage) && !slices.Contains(s.RestoredFrom, cluster) {
 		s.RestoredFrom = append(slices.Clip(s.RestoredFrom), cluster)
 	}
 	return done

@@ -9,7 +9,7 @@ import (
 	"nyala/offsets"
 )
 
-// Seek moves the checkpoints of a paused connector, all at once. It needs FormatGuards.
+// Seek moves the checkpoints of a paused connector, all at once.
 //
 // Moving them is not enough: ledgers would drop the records of a rewind, and a skip would leave no
 // trace. So it also starts a new run:
@@ -24,7 +24,7 @@ type Seek struct {
 	To        []Move `json:"to"`      // other sources keep their checkpoints
 	// Force accepts an incomplete cut, whose records Kafka may never deliver again.
 	Force bool `json:"force,omitempty"`
-	// Gaps are the offsets below To in the sources without a checkpoint. They need FormatJobs.
+	// Gaps are the offsets below To in the sources without a checkpoint.
 	Gaps []Gap `json:"gaps,omitempty"`
 }
 
@@ -75,8 +75,8 @@ func (cmd Seek) apply(c *change) Result {
 	switch {
 	case old == nil:
 		return rejected
-	case cmd.Gaps != nil && c.view().Format < FormatJobs:
-		return needsFormat("the gap of a new source", FormatJobs)
+	case cmd.Gaps != nil && !c.view().Supports(featureAccounts):
+		return needsFeature("the gap of a new source", featureAccounts)
 	case slices.ContainsFunc(cmd.To, func(m Move) bool { return m.Next < 0 || m.Partition < 0 }):
 		return reject(Malformed, "connector %s: a partition or offset is negative", old.Name)
 	case old.Run == cmd.Version+1 && cmd.started(c.checkpoints):

@@ -17,7 +17,7 @@ func TestSeekNeedsACompleteCut(t *testing.T) {
 	r.want(Done, SetConnector{"app", "events", "a", Running})
 	r.want(Done, CreateCheckpoints{[]Checkpoint{{source, 0}}})
 	r.want(NotReady, SetDesired{"app", Paused})
-	r.want(Done, RaiseFormat{FormatGuards})
+	r.want(Done, RaiseFormat{6})
 	r.want(Conflict, seek(1, 3, true))
 	r.want(Done, SetDesired{"app", Paused})
 	r.want(Stale, seek(1, 3, true))

@@ -68,7 +68,7 @@ func (s *Snapshot) Floors(table string) []offsets.SettingsFloor {
 			list = append(list, f)
 		}
 	}
-	if t, ok := s.Table(table); ok && s.Format >= FormatJobs && (t.Retired || s.Rebuilding(table)) {
+	if t, ok := s.Table(table); ok && s.Supports(featurePuts) && (t.Retired || s.Rebuilding(table)) {
 		list = append(list, s.PutFloor())
 	}
 	return append(list, s.floorsOfDropped(table)...)
@@ -153,7 +153,7 @@ func (c *change) activated(old *Connector, held []Position) *Connector {
 		Version: old.Coming.Version, Settings: old.Coming.Settings, Schema: old.Coming.Schema, Since: c.now,
 		From: c.beginnings(old, held), Replaced: old.InForce().Settings,
 	})
-	if c.view().Format >= FormatGuards {
+	if c.view().Supports(featureDistinctSettings) {
 		next.Versions = withoutRepeat(next.Versions)
 	}
 	next.Coming, next.Cutting, next.Unread = nil, false, nil

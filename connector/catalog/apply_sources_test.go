@@ -7,7 +7,7 @@ import (
 )
 
 func TestTruncationKeepsItsTablets(t *testing.T) {
-	c := &change{base: &Snapshot{Format: FormatGuards, Connectors: []*Connector{{Name: "app"}}}, checkpoints: &offsets.Checkpoints{}}
+	c := &change{base: &Snapshot{Format: 6, Connectors: []*Connector{{Name: "app"}}}, checkpoints: &offsets.Checkpoints{}}
 	for _, step := range []struct {
 		checkpoint, next, tablets, want int64
 		partition                       int32

@@ -24,7 +24,7 @@ func TestRetainChanges(t *testing.T) {
 		r.want(Done, EnsureRange{Table: "events", Value: day(d)})
 	}
 	r.putToSleep("events")
-	r.want(Done, RaiseFormat{FormatSleep})
+	r.want(Done, RaiseFormat{3})
 	for _, step := range []struct {
 		retain, today int64
 		changes       bool

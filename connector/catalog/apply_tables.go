@@ -18,11 +18,11 @@ func (cmd CreateTable) apply(c *change) Result {
 	if err := cmd.Spec.Validate(); err != nil {
 		return reject(Malformed, "%v", err)
 	}
-	if s := cmd.Spec.Schema; c.view().Format < FormatGuards && (s.HasDecimal128() || len(s.Rules) > 0 || s.VersionColumn() >= 0) {
-		return needsFormat("the schema of table "+cmd.Spec.Name, FormatGuards)
+	if s := cmd.Spec.Schema; !c.view().Supports(featureAlteredColumns) && (s.HasDecimal128() || len(s.Rules) > 0 || s.VersionColumn() >= 0) {
+		return needsFeature("the schema of table "+cmd.Spec.Name, featureAlteredColumns)
 	}
-	if c.view().Format < FormatJobs && NeedsFormatJobs(cmd.Spec.Schema) {
-		return needsFormat(columnsOfFormatJobs, FormatJobs)
+	if !c.view().Supports(featureRichColumns) && hasRichColumns(cmd.Spec.Schema) {
+		return needsFeature(richColumns, featureRichColumns)
 	}
 	if old, ok := c.view().Table(cmd.Spec.Name); ok {
 		d := texts(differences(cmd.Spec, old.TableSpec))

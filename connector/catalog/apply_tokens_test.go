@@ -10,7 +10,7 @@ import (
 func TestNoSecretOfATokenIsRevived(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
-	r.want(Done, RaiseFormat{FormatJobs})
+	r.want(Done, RaiseFormat{7})
 	r.want(Malformed, ReplaceToken{ID: "a", Overlap: time.Hour})
 	r.want(Conflict, ReplaceToken{ID: "a", Next: "a"})
 	r.want(Done, ReplaceToken{ID: "a", Next: "b", Overlap: time.Hour})

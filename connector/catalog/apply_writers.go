@@ -131,18 +131,18 @@ type FinishWrite struct {
 	Sequence  int64   `json:"sequence"`
 	Timestamp Micros  `json:"timestamp"`
 	Ignored   int64   `json:"ignored,omitempty"`
-	// First tells the write from one with the same number after a ForgetWriter. It needs FormatJobs.
+	// First tells the write from one with the same number after a ForgetWriter.
 	First int64 `json:"first,omitempty"`
 }
 
-// ForgetWriter deletes a writer, and ends its unfinished write. It needs FormatJobs.
+// ForgetWriter deletes a writer, and ends its unfinished write.
 type ForgetWriter struct {
 	Table  TableID `json:"table"`
 	Writer string  `json:"writer"`
 	First  int64   `json:"first"` // of its last write, so that a late duplicate has no effect
 }
 
-// CancelWrite ends an unfinished write, whose retries are rejected from then on. It needs FormatJobs.
+// CancelWrite ends an unfinished write, whose retries are rejected from then on.
 type CancelWrite struct {
 	Table    TableID `json:"table"`
 	Writer   string  `json:"writer"`

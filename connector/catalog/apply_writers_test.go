@@ -7,7 +7,7 @@ import (
 
 // TestWritersAreBounded: requests begin in order and one at a time, and old ones are forgotten.
 func TestWritersAreBounded(t *testing.T) {
-	c := &change{base: &Snapshot{Format: FormatRecords, Tables: []*Table{{ID: 1}}}, now: 1000}
+	c := &change{base: &Snapshot{Format: 5, Tables: []*Table{{ID: 1}}}, now: 1000}
 	begin := func(name string, sequence int64, want Code) {
 		t.Helper()
 		if got := (BeginWrite{Table: 1, Writer: name, Sequence: sequence, Rows: 10}).apply(c); got.Code != want {

@@ -8,7 +8,7 @@ import (
 	"slices"
 )
 
-// Archive is the progress of an export with keep_dropped below FormatJobs. Export supersedes it.
+// Archive is the progress of an export with keep_dropped below format 7. Export supersedes it.
 type Archive struct {
 	Location string `json:"location"`
 	At       Micros `json:"at"` // it has the table as of this time
@@ -101,7 +101,7 @@ func (s *Snapshot) AwaitedArchives(t *Table, except ...string) (locations []stri
 // that is what a move, a rename, a rebuild or a restore looks like.
 func (s *Snapshot) planArchives(t *Table, wanted []string) []Command {
 	for _, location := range wanted {
-		if e, _ := s.ExportAt(t, location); !e.Awaited && s.Format >= FormatJobs {
+		if e, _ := s.ExportAt(t, location); !e.Awaited {
 			return []Command{AwaitArchive{t.ID, location, cmp.Or(s.AwaitedArchives(t, wanted...)...)}}
 		}
 	}

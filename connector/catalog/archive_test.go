@@ -12,7 +12,7 @@ func TestNewTableWithAnArchiveGetsNoFloor(t *testing.T) {
 	for _, archives := range []map[string][]string{nil, {"events": {"/lake/events"}}} {
 		r := newReplica(t, vfs.NewMem())
 		r.initialise(3)
-		r.want(Done, RaiseFormat{FormatJobs})
+		r.want(Done, RaiseFormat{7})
 		spec := events("events", 1, 1)
 		spec.Retain = 3 * spec.Schema.Range.Every
 		w := Wanted{Tables: []TableSpec{spec}, Archives: archives}
@@ -31,10 +31,10 @@ func TestNewTableWithAnArchiveGetsNoFloor(t *testing.T) {
 func TestArchiveOfFormat6IsKnownAfterAnUpgrade(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
-	r.want(Done, RaiseFormat{FormatGuards})
+	r.want(Done, RaiseFormat{6})
 	id := r.want(Done, CreateTable{events("events", 1, 1)}).Table
 	r.want(Done, NoteArchive{id, Archive{"/lake/events", 5}})
-	r.want(Done, RaiseFormat{FormatJobs})
+	r.want(Done, RaiseFormat{7})
 	table, _ := r.Snapshot().TableByID(id)
 	want := Export{Table: id, Location: "/lake/events", At: 5, Below: math.MinInt64, Archive: true}
 	if got := r.Snapshot().ExportsOf(table); len(got) != 1 || got[0] != want {

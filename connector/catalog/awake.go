@@ -152,7 +152,7 @@ func (t *Tablet) hasReplicaOn(node string) bool {
 
 // Bounded returns the value of EnsureRange.Bounded and Wake.Bounded for a write at the time of day.
 func (s *Snapshot) Bounded(now Micros) Micros {
-	if s.Format < FormatJobs {
+	if !s.Supports(featureTabletLimit) {
 		return 0
 	}
 	return now

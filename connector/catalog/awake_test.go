@@ -12,7 +12,7 @@ import (
 func limitedCatalog(t *testing.T) *replica {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
-	r.want(Done, RaiseFormat{FormatJobs})
+	r.want(Done, RaiseFormat{7})
 	r.want(Done, CreateTable{events("events", 1, 1)})
 	r.want(Done, CreateTable{events("other", 1, 1)})
 	r.want(Done, SetTabletLimit{"n2", 4})

@@ -171,7 +171,7 @@ func TestTableLifecycle(t *testing.T) {
 	r.want(Unchanged, EnsureRange{Table: "events", Value: day(20_000)})
 	r.want(Done, SetConnector{Name: "app", Table: "events", Settings: "x", Desired: Running})
 	r.want(NotReady, DropTable{Table: "events"})
-	r.want(Done, RaiseFormat{FormatSleep})
+	r.want(Done, RaiseFormat{3})
 	r.want(Done, DropTable{Table: "events"})
 	r.want(TableNotFound, EnsureRange{Table: "events", Value: day(20_000)})
 	r.want(Conflict, CreateTable{events("events", 4, 1)})
@@ -288,7 +288,7 @@ func TestNodesRejoinAsNewIncarnations(t *testing.T) {
 	if !slices.Equal(fates.Tablets, []TabletID{2}) {
 		t.Errorf("fates: got %v", fates.Tablets)
 	}
-	r.want(Done, RaiseFormat{FormatSleep})
+	r.want(Done, RaiseFormat{3})
 	r.want(Done, DropTable{Table: "flat"})
 	fates = r.want(Unchanged, AskFates{old.Member, []TabletID{1, 2, 3, 4}})
 	if !slices.Equal(fates.Tablets, []TabletID{2, 3}) {

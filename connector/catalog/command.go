@@ -215,7 +215,7 @@ type RegisterNode struct {
 	HTTP        string `json:"http"`
 	Rack        string `json:"rack,omitempty"`
 	// KeepQuorum rejects a new incarnation while a tablet needs the old one for its quorum, because
-	// its volume may merely be unmounted. It needs FormatGuards.
+	// its volume may merely be unmounted.
 	KeepQuorum bool `json:"keepQuorum,omitempty"`
 }
 
@@ -224,7 +224,7 @@ type SetNodeState struct {
 	Name        string    `json:"name"`
 	Incarnation string    `json:"incarnation"`
 	State       NodeState `json:"state"`
-	From        NodeState `json:"from,omitempty"` // the required current state, or "" for any; needs FormatMembers
+	From        NodeState `json:"from,omitempty"` // the required current state, or "" for any; needs format 4
 }
 
 // CreateTable creates a table and, unless it has ranges, its tablets.

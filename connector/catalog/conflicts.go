@@ -131,7 +131,7 @@ func (s *Snapshot) RejectsWrites(table TableID) string {
 // RejectsRetries returns why a direct write that has begun cannot be finished, or "". A rebuild waits
 // for such writes, because the new table's ledgers would not deduplicate them.
 func (s *Snapshot) RejectsRetries(table TableID) string {
-	if t, ok := s.TableByID(table); s.Format < FormatJobs || ok && t.Retired {
+	if t, ok := s.TableByID(table); !s.Supports(featureUnfinishedWrites) || ok && t.Retired {
 		return s.RejectsWrites(table)
 	}
 	return s.Conflict(finishing, table)

@@ -1,8 +1,11 @@
 package catalog
 
-// Names of release 0.1.0 that were renamed or moved. See docs/internals/compatibility.md.
+// Names of earlier releases that were renamed or moved. See docs/internals/compatibility.md.
 
-import "nyala/offsets"
+import (
+	"nyala/offsets"
+	"nyala/store/schema"
+)
 
 // Decision is the former name of SettingsVersion.
 //
@@ -30,3 +33,30 @@ func (c *Connector) Settled(checkpoint func(offsets.Source) (int64, bool)) uint3
 //
 // Deprecated: use [Snapshot.TabletsHolding].
 func (s *Snapshot) Decides(table string) []TabletID { return s.TabletsHolding(table) }
+
+// The former names of data formats.
+//
+// Deprecated: use [Snapshot.Supports].
+const (
+	FormatMerges  = 2
+	FormatSleep   = 3
+	FormatMembers = 4
+	FormatRecords = 5
+	FormatGuards  = 6
+	FormatJobs    = 7
+)
+
+// NeedsFormatJobs reports whether a column needs data format 7.
+//
+// Deprecated: a node is not ready below that format.
+func NeedsFormatJobs(s *schema.Schema) bool { return hasRichColumns(s) }
+
+// Fence returns f, or its plain command below data format 7.
+//
+// Deprecated: propose f itself.
+func (s *Snapshot) Fence(f Fenced) Command {
+	if !s.Supports(featureFences) {
+		return f.Command
+	}
+	return f
+}

@@ -18,7 +18,7 @@ type DropRanges struct {
 	Table string `json:"table"`
 	Below int64  `json:"below"` // a partition boundary
 	// Archives are the locations of the exports that must have the ranges, besides those that the
-	// table awaits. It needs FormatGuards.
+	// table awaits.
 	Archives []string `json:"archives,omitempty"`
 }
 
@@ -71,7 +71,7 @@ func (cmd DropRanges) apply(c *change) Result {
 	s := c.edit()
 	for _, d := range t.Dropped[:old] {
 		s.dropTablets(d.Tablets)
-		if s.Format >= FormatRecords {
+		if s.Supports(featureForgottenRanges) {
 			next.Forgotten = d.Dropped
 		}
 	}

@@ -12,7 +12,7 @@ import (
 func TestRetention(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
-	r.want(Done, RaiseFormat{FormatSleep})
+	r.want(Done, RaiseFormat{3})
 	spec := events("events", 2, 1)
 	spec.Ahead, spec.Retain, spec.History = 1, 3*microsPerDay, time.Hour
 	wanted := Wanted{Tables: []TableSpec{spec}}

@@ -3,11 +3,53 @@ package catalog
 // Features: what each data format allows nodes to write and send.
 
 // Feature is something that nodes may write or send only when all of them can read it. Code checks
-// for a feature with Snapshot.Supports, and never compares data formats. The value of a feature is
-// its name in messages, and is not stored.
+// for a feature with Snapshot.Supports, instead of comparing formats. The value of a feature is
+// only a description, and is not stored.
 type Feature string
 
-// The features of data format 8.
+// The features up to RollingFormat. Only Apply checks them, and what can run before a node is ready.
+const (
+	FeatureCompactions      Feature = "compactions"
+	FeatureManifestChanges  Feature = "manifest deltas"
+	featureDropTable        Feature = "dropped tables"
+	featureMembers          Feature = "changes of replicas and nodes"
+	featureHeldHistory      Feature = "held history"
+	FeatureRecovery         Feature = "recovery from quorum loss"
+	featureDirectWrites     Feature = "direct writes"
+	featureForgottenRanges  Feature = "the time of forgotten ranges"
+	featureTopicNotes       Feature = "topic names and truncations"
+	featureClockGuards      Feature = "guards against wrong clocks"
+	featureDefinition       Feature = "the stored definition"
+	featureConnectorControl Feature = "pauses, seeks and restarts"
+	featureRebuilds         Feature = "rebuilds"
+	featureErasure          Feature = "deletes by condition, and purges"
+	featureArchives         Feature = "archives"
+	featureBackups          Feature = "backups"
+	featureAlteredColumns   Feature = "altered columns, long decimals and version columns"
+	featureRecoveredWrites  Feature = "forgetting direct writes in a recovery"
+	featureDistinctSettings Feature = "settings versions without repeats"
+	featureAccounts         Feature = "accounts of topics and gaps"
+	featureConsumed         Feature = "consumed input"
+	featureExportRecords    Feature = "records of exports"
+	featureTokens           Feature = "tokens in the catalog"
+	featureFences           Feature = "fenced commands and jobs"
+	featureUnfinishedWrites Feature = "awaited and cancelled writes"
+	featureRemovals         Feature = "removed connectors"
+	FeatureReadIndex        Feature = "reads without a log entry"
+	featureTabletLimit      Feature = "limits of awake tablets"
+	featureRichColumns      Feature = "nested columns, cell versions, Bloom filters and Unicode names"
+	featureRevisionSource   Feature = "sources of revisions"
+	FeatureDefaultReplicas  Feature = "tables that follow cluster.replicas"
+	featureLineage          Feature = "lineage of tables and clusters"
+	featurePurgedErrors     Feature = "purges of the errors of rebuilds"
+	featureLostTableIDs     Feature = "skipping table ids in a recovery"
+	featurePuts             Feature = "writes without a source"
+)
+
+// FeatureHandshakeFormat: the handshake rejects a node that does not support the catalog's format.
+const FeatureHandshakeFormat Feature = "data formats in the handshake"
+
+// The other features of data format 8.
 const (
 	FeatureDeletionFiles    Feature = "deletion files" // and manifests with file summaries
 	FeatureSplitCompactions Feature = "compactions with several outputs"
@@ -15,6 +57,43 @@ const (
 
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
+	FeatureCompactions:      2,
+	FeatureManifestChanges:  3,
+	featureDropTable:        3,
+	featureMembers:          4,
+	featureHeldHistory:      4,
+	FeatureRecovery:         4,
+	featureDirectWrites:     5,
+	featureForgottenRanges:  5,
+	featureTopicNotes:       6,
+	featureClockGuards:      6,
+	featureDefinition:       6,
+	featureConnectorControl: 6,
+	featureRebuilds:         6,
+	featureErasure:          6,
+	featureArchives:         6,
+	featureBackups:          6,
+	featureAlteredColumns:   6,
+	featureRecoveredWrites:  6,
+	featureDistinctSettings: 6,
+	featureAccounts:         7,
+	featureConsumed:         7,
+	featureExportRecords:    7,
+	featureTokens:           7,
+	featureFences:           7,
+	featureUnfinishedWrites: 7,
+	featureRemovals:         7,
+	FeatureReadIndex:        7,
+	featureTabletLimit:      7,
+	featureRichColumns:      7,
+	featureRevisionSource:   7,
+	FeatureDefaultReplicas:  7,
+	featureLineage:          7,
+	featurePurgedErrors:     7,
+	featureLostTableIDs:     7,
+	featurePuts:             7,
+	FeatureHandshakeFormat:  8,
+
 	FeatureDeletionFiles:    8,
 	FeatureSplitCompactions: 8,
 }

@@ -19,21 +19,26 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 	named.Schema.Columns[4].Name = "温度"
 	renamed := *named.Schema
 	renamed.Version = 2
+	nested := events("nested", 1, 1)
+	nested.Schema.Columns[4].Type, nested.Schema.Columns[4].Default = schema.Type{Kind: schema.List}, nil
+	if !hasRichColumns(nested.Schema) {
+		t.Error("a nested column does not need its feature")
+	}
 	for format, commands := range map[int][]Command{
-		FormatSleep: {DropTable{Table: "none"}},
-		FormatMembers: {
+		3: {DropTable{Table: "none"}},
+		4: {
 			AddReplica{}, RemoveReplica{}, SetReplicas{}, SetLeader{}, RemoveNode{}, ReplaceNode{}, HoldHistory{}, Recover{},
 		},
-		FormatRecords: {BeginWrite{}},
-		FormatGuards: {
+		5: {BeginWrite{}},
+		6: {
 			NoteTopic{}, BeginTruncation{}, SetRetentionClock{}, LowerFloor{}, Revise{}, SetDesired{}, Seek{}, SetBuckets{},
 			RestartConnector{}, BeginRebuild{Spec: wide}, SetHistory{}, RecordPurge{}, NoteDeletes{}, NoteArchive{}, HoldWrites{},
 			BeginRestore{}, CreateTable{wide}, ChangeTable{Table: "events", Schema: altered},
 		},
-		FormatJobs: {
+		7: {
 			ListTopics{}, StartSources{}, NoteDeleted{},
 			ReplaceToken{}, NoteExport{}, AwaitArchive{}, ReleaseArchive{}, NoteConsumed{},
-			ForgetWriter{},
+			ForgetWriter{}, SetRemoved{}, Reserve{}, SetTabletLimit{},
 			BeginJob{}, CancelWrite{}, LeaveUnread{}, CreateTable{named}, ChangeTable{Table: "events", Schema: &renamed},
 		},
 	} {

@@ -11,7 +11,7 @@ import (
 func BenchmarkHeal(b *testing.B) {
 	r := newReplica(b, vfs.NewMem())
 	r.initialise(3)
-	r.want(Done, RaiseFormat{FormatMembers})
+	r.want(Done, RaiseFormat{4})
 	spec := events("ranged", 100, 1)
 	spec.RangesMax = 1000
 	r.want(Done, CreateTable{spec})

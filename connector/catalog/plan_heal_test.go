@@ -29,7 +29,7 @@ func newHealed(t *testing.T, nodes, racks, buckets, replicas int) *healed {
 	for n := range nodes {
 		h.join(n+1, racks)
 	}
-	h.want(Done, RaiseFormat{FormatMembers})
+	h.want(Done, RaiseFormat{4})
 	for _, name := range []string{"flat", "ranged"} {
 		spec := events(name, buckets, len(name)-4)
 		spec.Replicas = replicas

@@ -46,7 +46,7 @@ func (r *replica) lows(table string) string {
 func TestPlanFollowsTime(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
-	r.want(Done, RaiseFormat{FormatSleep})
+	r.want(Done, RaiseFormat{3})
 	spec := events("events", 2, 1)
 	spec.Retain, spec.RangesMax = 3*microsPerDay, 0
 	wanted := Wanted{
@@ -159,7 +159,7 @@ func TestPlanReplicas(t *testing.T) {
 	r.initialise(3)
 	spec := events("events", 2, 0)
 	w := Wanted{Tables: []TableSpec{spec}}
-	r.want(Done, RaiseFormat{FormatRecords})
+	r.want(Done, RaiseFormat{5})
 	r.reconcile(w, 0)
 	for _, step := range []struct {
 		replicas int

@@ -3,7 +3,7 @@ package catalog
 // Connectors that the definition no longer has.
 
 // SetRemoved sets Connector.Removed. The proposer must have seen that no node still runs a connector
-// that it marks. It needs FormatJobs.
+// that it marks.
 type SetRemoved struct {
 	Connector string `json:"connector"`
 	Removed   bool   `json:"removed"`
@@ -33,7 +33,7 @@ func (cmd SetRemoved) apply(c *change) Result {
 // PlanRemovals lists the commands that mark exactly the connectors that w lacks as removed. It lists
 // none without a revision, or for the empty w of a node that cannot read it.
 func (s *Snapshot) PlanRemovals(w Wanted) (commands []Command) {
-	if s.Format < FormatJobs || len(s.Definition.Revisions) == 0 || len(w.Tables) == 0 {
+	if len(s.Definition.Revisions) == 0 || len(w.Tables) == 0 {
 		return nil
 	}
 	wanted := map[string]bool{}

@@ -21,13 +21,13 @@ func TestRetentionClockFollowsMonotonicTime(t *testing.T) {
 func TestRetentionClockCommands(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
-	r.want(Done, RaiseFormat{FormatRecords})
+	r.want(Done, RaiseFormat{5})
 	r.want(Done, CreateTable{events("events", 1, 1)})
 	r.want(Done, DropRanges{Table: "events", Below: 9 * microsPerDay})
 	lower := LowerFloor{Table: "events", From: 9 * microsPerDay, Floor: math.MinInt64}
 	r.want(NotReady, SetRetentionClock{To: 5})
 	r.want(NotReady, lower)
-	r.want(Done, RaiseFormat{FormatGuards})
+	r.want(Done, RaiseFormat{6})
 	r.want(Done, SetRetentionClock{To: 5})
 	r.want(Unchanged, SetRetentionClock{To: 6}) // from a leader that has not seen the last one
 	r.want(Done, SetRetentionClock{To: 3, Confirmed: true})

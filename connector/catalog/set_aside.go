@@ -14,7 +14,7 @@ import (
 const DamagedSuffix = ".damaged"
 
 // reinstate renames the set-aside file back if it is intact and no better one has replaced it.
-// Releases before FormatGuards treat a newer format as corruption. They may also have rebuilt a
+// Releases before format 6 treat a newer format as corruption. They may also have rebuilt a
 // catalog from the log without the commands that they do not know; such a catalog has an older
 // format.
 func (c *Catalog) reinstate() error {

@@ -30,7 +30,7 @@ func TestSetAsideFileIsUsedIfBetter(t *testing.T) {
 		"missing":                     {nil, aside, 100},
 		"damaged":                     {aside[:60], aside, 100},
 		"behind":                      {file(90, NewestFormat), aside, 100},
-		"rebuilt by an older release": {file(110, FormatRecords), aside, 100},
+		"rebuilt by an older release": {file(110, 5), aside, 100},
 		"ahead":                       {file(110, NewestFormat), aside, 110},
 		"the set-aside one damaged":   {nil, aside[:60], 0},
 	} {

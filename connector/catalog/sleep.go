@@ -32,7 +32,7 @@ type Sleep struct {
 	Tablet  TabletID `json:"tablet"`
 	Wakes   uint32   `json:"wakes"` // the wake count according to the tablet's log
 	Content Content  `json:"content"`
-	// Ahead has the sources in which its ledger is ahead of the checkpoint. It needs FormatJobs.
+	// Ahead has the sources in which its ledger is ahead of the checkpoint.
 	Ahead []Checkpoint `json:"ahead,omitempty"`
 }
 
@@ -41,7 +41,7 @@ type Wake struct {
 	Tablet TabletID `json:"tablet"`
 	Wakes  uint32   `json:"wakes"` // the wake count known to the proposer; if it is stale, nothing happens
 	// Bounded is the proposer's time of day if the limit on awake tablets applies, and otherwise 0. The
-	// limit rejects the command with Conflict. It needs FormatJobs.
+	// limit rejects the command with Conflict.
 	Bounded Micros `json:"bounded,omitempty"`
 }
 

@@ -110,7 +110,7 @@ func TestDroppedRangesDoNotBlockRepair(t *testing.T) {
 func TestDeadRowsAreCleaned(t *testing.T) {
 	r := newReplica(t, vfs.NewMem())
 	r.initialise(3)
-	r.want(Done, RaiseFormat{FormatSleep})
+	r.want(Done, RaiseFormat{3})
 	spec := events("events", 1, 1)
 	spec.Ahead, spec.History = 0, time.Hour
 	r.want(Done, CreateTable{spec})

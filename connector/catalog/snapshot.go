@@ -122,11 +122,11 @@ type Table struct {
 	// Dropped are the ranges below Floor that historical reads may still need, oldest first.
 	Dropped []DroppedRange `json:"dropped,omitempty"`
 	// Forgotten is the drop time of the most recently deleted range. A read at or before that time
-	// would lack its rows. It is recorded from FormatRecords on.
+	// would lack its rows. It is recorded from format 5 on.
 	Forgotten Micros `json:"forgotten,omitempty"`
 	// Writers are the sources of direct writes to the table, the most recent last.
 	Writers []Writer `json:"writers,omitempty"`
-	// Archives has the progress of the exports with keep_dropped below FormatJobs. NoteArchive writes it.
+	// Archives has the progress of the exports with keep_dropped below format 7. NoteArchive writes it.
 	Archives []Archive `json:"archives,omitempty"`
 	// LaterBuckets replaces Schema.Buckets for new ranges, unless it is 0. SetBuckets writes it.
 	LaterBuckets int `json:"laterBuckets,omitempty"`
@@ -136,10 +136,10 @@ type Table struct {
 	// resets Retired.
 	Rebuilt Rebuilt `json:"rebuilt,omitzero"`
 	Retired bool    `json:"retired,omitempty"`
-	// Lineage is set in the old table of a rebuild and in a restored one, from FormatJobs on. Read it
+	// Lineage is set in the old table of a rebuild and in a restored one, from format 7 on. Read it
 	// with LineageIn.
 	Lineage string `json:"lineage,omitempty"`
-	// SleepLedger is set by Sleep from FormatJobs on, and reset when the checkpoints have passed it.
+	// SleepLedger is set by Sleep from format 7 on, and reset when the checkpoints have passed it.
 	SleepLedger *SleepLedger `json:"early,omitempty"`
 	// Change is the pending schema version, or nil.
 	Change *TableChange `json:"change,omitempty"`
@@ -281,15 +281,15 @@ type Connector struct {
 	// already processed once, and are being read again.
 	Reread []Position `json:"reread,omitempty"`
 	// Topics are the sorted names of the topics that it has read. Truncations has each source's
-	// recent truncations, oldest first. Both are recorded from FormatGuards on.
+	// recent truncations, oldest first. Both are recorded from format 6 on.
 	Topics      []string     `json:"topics,omitempty"`
 	Truncations []Truncation `json:"truncations,omitempty"`
 	// Selectors are the sorted topic names and patterns that it has ever listed, and Known their
-	// topics, sorted by id. Gaps only grows. All are recorded from FormatJobs on (apply_gaps.go).
+	// topics, sorted by id. Gaps only grows. All are recorded from format 7 on (apply_gaps.go).
 	Selectors []string     `json:"selectors,omitempty"`
 	Known     []KnownTopic `json:"known,omitempty"`
 	Gaps      []Gap        `json:"gaps,omitempty"`
-	// Original is set by a restore from FormatJobs on, if the connector has a dead letter topic.
+	// Original is set by a restore from format 7 on, if the connector has a dead letter topic.
 	Original Original `json:"original,omitzero"`
 	// DeletedLetters has, for each source, an offset above its deleted and expired dead letters.
 	DeletedLetters []Position `json:"deletedLetters,omitempty"`
@@ -336,7 +336,7 @@ type Snapshot struct {
 	// Restore is the running restore, or nil.
 	Restore *Restore `json:"restore,omitempty"`
 	// RestoredFrom has the starts of the ids of the clusters whose backups were restored here. It is
-	// recorded from FormatJobs on.
+	// recorded from format 7 on.
 	RestoredFrom []string `json:"restoredFrom,omitempty"`
 	// Jobs are the runs that nodes are working on, oldest first (apply_jobs.go).
 	Jobs []Job `json:"jobs,omitempty"`

@@ -138,9 +138,6 @@ func (p *program) submit(ctx context.Context, client *api.Client, req api.ApplyR
 	if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Code == api.DefinitionRejected {
 		fmt.Fprintf(p.stderr, "%s\n\nNothing was changed.\n", remote.Message)
 		return plan, configs.Faults{}
-	} else if ok && req.Source != "" && strings.Contains(remote.Message, `unknown field "source"`) { // a node of data format 6
-		req.Source = ""
-		return p.submit(ctx, client, req)
 	} else if ok && remote.Status == http.StatusNotFound {
 		return plan, fmt.Errorf("the nyala at %s is too old for online changes: upgrade all nodes", client.Server)
 	} else if err != nil {

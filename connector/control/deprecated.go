@@ -2,7 +2,12 @@ package control
 
 // Names of earlier releases. See docs/internals/compatibility.md.
 
-import "nyala/connector/catalog"
+import (
+	"encoding/json"
+
+	"nyala/connector/catalog"
+	"nyala/ingest/decode"
+)
 
 // FilesBehind returns "".
 //
@@ -18,3 +23,11 @@ func (Nodes) HistoryWait(*catalog.Table) string { return "" }
 //
 // Deprecated: nodes run the catalog's revision, so a new retention waits for none of them.
 func (Nodes) RetainWait(*catalog.Table) string { return "" }
+
+// NeedsFormatJobs reports whether settings need data format 7.
+//
+// Deprecated: a node is not ready below that format.
+func NeedsFormatJobs(text string) bool {
+	var s settings
+	return json.Unmarshal([]byte(text), &s) == nil && s.oldestRules() >= decode.FourthRules
+}

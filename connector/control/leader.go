@@ -93,7 +93,7 @@ func (l *Leader) proposePlanned(ctx context.Context, view *catalog.Snapshot, c c
 	if c.Kind() == catalog.KindRevise {
 		fence.Layout = view.Layout()
 	}
-	l.propose(ctx, view.Fence(fence))
+	l.propose(ctx, fence)
 }
 
 // initCluster assigns a random id to a new cluster.
@@ -115,11 +115,11 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 	if view == l.converged && time.Since(l.planned) < min(replanPerTable*time.Duration(len(view.Tables)), replanMax) {
 		return
 	}
-	l.Faults.Clear(commandFault) // a command that is no longer planned no longer counts as failing
-	if view.Format < catalog.RollingFormat {
-		// A new cluster, or the data of an older release. A node that is down does not delay this,
-		// because the handshake rejects it if it comes back without this format.
-		l.propose(ctx, catalog.RaiseFormat{Format: l.Node.Nodes(ctx).format(catalog.RollingFormat, catalog.NewestFormat)})
+	l.Faults.Clear(commandFault)             // a command that is no longer planned no longer counts as failing
+	if view.Format < catalog.RollingFormat { // a new cluster, or the data of an older release
+		if known := l.Node.Nodes(ctx).format(view.Format, catalog.NewestFormat); known >= catalog.RollingFormat {
+			l.propose(ctx, catalog.RaiseFormat{Format: known})
+		}
 		return
 	}
 	wanted, query := l.Wanted(view), sync.OnceValue(func() Nodes { return l.Node.Nodes(ctx) })

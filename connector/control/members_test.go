@@ -92,7 +92,7 @@ func TestReportMembers(t *testing.T) {
 		{"d leaves before the group had it", 7, "a+ b+ c+ d-", "a+ b+ c+", 10, "a+ b+ c+"},
 		{"an earlier leader", 7, "a+ b+ c+ d-", "a+ b+ c+", 9, ""},
 	} {
-		view := &catalog.Snapshot{Format: catalog.FormatMembers}
+		view := &catalog.Snapshot{Format: 4}
 		tablet := &catalog.Tablet{ID: c.id, MembersIndex: 10, Replicas: replicas(c.catalog)}
 		got, changed := reportMembers(view, tablet, members(c.group), c.index)
 		want := catalog.UpdateReplicas{Tablet: c.id, Index: c.index, Group: replicas(c.want)}

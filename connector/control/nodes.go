@@ -102,8 +102,12 @@ func (n Nodes) rules() (all, any decode.Rules) {
 
 // format returns the format to which the catalog may be raised: the newest that this binary and all
 // nodes support. A node that is down may run the previous release, so a rolling upgrade waits for
-// it.
+// it. A catalog below catalog.RollingFormat cannot work, so it does not wait if it can go straight to
+// the newest format: the handshake then rejects a node that comes back with an older release.
 func (n Nodes) format(current, newest int) int {
+	if current < catalog.RollingFormat && !slices.ContainsFunc(n.up(), func(name string) bool { return n.Said[name].Format < newest }) {
+		return newest
+	}
 	for _, name := range n.Names {
 		newest = min(newest, n.Said[name].Format) // 0 if it is down
 	}
@@ -127,7 +131,7 @@ func (n Nodes) byRules(rules decode.Rules) (older, newer []string) {
 }
 
 // DefinitionOf returns a fingerprint of a table as a configuration file defines it, without the
-// changes that records caused. Nodes of FormatGuards compare it before they change columns.
+// changes that records caused.
 func DefinitionOf(s *schema.Schema) string {
 	d := *s
 	d.Version = 1

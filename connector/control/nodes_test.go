@@ -119,6 +119,10 @@ func TestFormatOfAll(t *testing.T) {
 		"one is newer":                   {nodesOf(nodeReport{format: newest + 1}), previous, newest, ""},
 		"rolling upgrade":                {nodesOf(fresh, fresh, older), previous, previous, waiting},
 		"rolling upgrade, one is down":   {nodesOf(fresh, fresh, down), previous, previous, waiting},
+		"old data, one is down":          {nodesOf(fresh, fresh, down), previous - 1, newest, ""},
+		"old data, one is too old":       {nodesOf(fresh, fresh, nodeReport{format: previous - 1}), previous - 1, previous - 1, ""},
+		"old data, mixed":                {nodesOf(fresh, fresh, older), previous - 1, previous, ""},
+		"old data, mixed, one is down":   {nodesOf(fresh, older, down), previous - 1, previous - 1, ""},
 		"after the upgrade, one is down": {nodesOf(fresh, fresh, down), newest, newest, ""},
 	} {
 		if got := c.nodes.format(c.current, newest); got != c.want {
@@ -127,9 +131,6 @@ func TestFormatOfAll(t *testing.T) {
 		if got := c.nodes.formatWait(c.current, newest); got != c.status {
 			t.Errorf("%s: the status says %q, want %q", name, got, c.status)
 		}
-	}
-	if got := nodesOf(fresh, fresh, down).formatWait(previous-1, newest); got != "" {
-		t.Errorf("the status says %q, but the raise to format %d waits for no node", got, previous)
 	}
 }
 

@@ -47,7 +47,7 @@ type settings struct {
 	Rules decode.Rules `json:"rules,omitempty"` // version of the decoder's rules; 0 means the first
 	recordSettings
 	format6Settings
-	Rescue     string                `json:"rescue,omitempty"`     // needs catalog.FormatJobs and decode.FourthRules
+	Rescue     string                `json:"rescue,omitempty"`     // needs format 7 and decode.FourthRules
 	Nested     configs.Nested        `json:"nested,omitempty"`     // likewise; empty for json
 	Envelope   decode.ChangeEnvelope `json:"envelope,omitzero"`    // needs Translated
 	HBase      decode.HBase          `json:"hbase,omitzero"`       // likewise
@@ -56,7 +56,7 @@ type settings struct {
 	LengthPrefixed bool `json:"length_prefixed,omitempty"` // needs the same as Rescue
 }
 
-// format6Settings need catalog.FormatGuards and decode.ThirdRules. Each is omitted from the text
+// format6Settings need format 6 and decode.ThirdRules. Each is omitted from the text
 // while it has its default.
 type format6Settings struct {
 	Edition   int               `json:"edition,omitempty"`
@@ -67,7 +67,7 @@ type format6Settings struct {
 	DroppedColumns []string `json:"dropped_columns,omitempty"`
 }
 
-// recordSettings need catalog.FormatRecords. Each is omitted from the text while it has its
+// recordSettings need format 5. Each is omitted from the text while it has its
 // default.
 type recordSettings struct {
 	CSV         decode.CSV        `json:"csv,omitzero"`
@@ -96,7 +96,7 @@ type timeForm struct {
 var errNewerSettings = errors.New(
 	"a newer nyala wrote them: restart this node with the nyala that the others run; until then its partitions wait")
 
-// needsRecords reports whether a node without catalog.FormatRecords would reject the settings, or
+// needsRecords reports whether a node without format 5 would reject the settings, or
 // misread them by treating every format as JSON.
 func (s *settings) needsRecords() bool {
 	added, err := json.Marshal(s.recordSettings)
@@ -104,7 +104,7 @@ func (s *settings) needsRecords() bool {
 		!slices.Contains([]configs.OnUnknownField{"", configs.UnknownFieldIgnore, configs.UnknownFieldDeadLetter}, s.OnUnknownField)
 }
 
-// needsFormat6 reports whether a node without catalog.FormatGuards would reject the settings.
+// needsFormat6 reports whether a node without format 6 would reject the settings.
 func (s *settings) needsFormat6() bool {
 	if protobundle.Is(s.Schema+s.KeySchema) || slices.Contains(slices.Collect(maps.Values(s.Add)), string(configs.AddType)) {
 		return true
@@ -130,13 +130,6 @@ func (s *settings) oldestRules() decode.Rules {
 		return decode.SecondRules
 	}
 	return decode.FirstRules
-}
-
-// NeedsFormatJobs reports whether a node without catalog.FormatJobs would reject settings that this
-// node has written.
-func NeedsFormatJobs(text string) bool {
-	var s settings
-	return json.Unmarshal([]byte(text), &s) == nil && s.oldestRules() >= decode.FourthRules
 }
 
 // text returns the settings as the catalog stores them, with the given decoding rules. Data format

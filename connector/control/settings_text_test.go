@@ -149,11 +149,12 @@ func TestEverySettingIsVersionedOrDeclaredUnversioned(t *testing.T) {
 	})
 }
 
-// releasedSettings is what release 0.3.0 can read of the versioned text. Only a release extends
+// releasedSettings is what release 0.4.0 can read of the versioned text. Only a release extends
 // it.
 type releasedSettings struct {
 	Format, Write, Late, Where, Schema, Message, Rows string
 	Fields, Add, Constants, Past, Future, CloudEvents any
+	Rescue, Nested, Envelope, HBase, Translated       any
 	Edition, Decimals                                 any
 
 	Rules int
@@ -174,14 +175,15 @@ type releasedSettings struct {
 	KeySchema      any `json:"key_schema"`
 	KeyFormat      any `json:"key_format"`
 	DroppedColumns any `json:"dropped_columns"`
+	LengthPrefixed any `json:"length_prefixed"`
 }
 
-// A node of 0.3.0 rejects a key that it does not know, and takes an unknown write for upsert.
+// A node of 0.4.0 rejects a key that it does not know, and takes an unknown write for upsert.
 func TestSettingsThatTheLastReleaseCannotReadNeedNewerRules(t *testing.T) {
 	var all struct{ Connector configs.Connector }
 	check := func(what string) {
 		s := settingsOf(all.Connector)
-		text, err := s.text(decode.ThirdRules)
+		text, err := s.text(decode.FourthRules)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -189,8 +191,8 @@ func TestSettingsThatTheLastReleaseCannotReadNeedNewerRules(t *testing.T) {
 		d := json.NewDecoder(strings.NewReader(text))
 		d.DisallowUnknownFields()
 		known := d.Decode(&old) == nil && slices.Contains([]string{"upsert", "insert", "changes", "merge"}, old.Write)
-		if newer := s.oldestRules() > decode.ThirdRules; newer == known {
-			t.Errorf("%s: 0.3.0 can read it: %v; it needs newer rules: %v. See oldestRules", what, known, newer)
+		if newer := s.oldestRules() > decode.FourthRules; newer == known {
+			t.Errorf("%s: 0.4.0 can read it: %v; it needs newer rules: %v. See oldestRules", what, known, newer)
 		}
 	}
 	_, err := configs.Parse("n.yaml", []byte(goldenFile+"write: '?'"), nil, nil)

@@ -79,7 +79,7 @@ func (l led) awaitsFirstRow() bool { return l.Wakes == 0 && l.tablet.Brief().Row
 func (s *Sleepers) round(ctx context.Context, view *catalog.Snapshot) {
 	ctx, cancel := context.WithTimeout(ctx, s.Node.LogTimeout())
 	defer cancel()
-	if n, ok := view.Node(s.Name); ok && n.TabletLimit != s.Limit && view.Format >= catalog.FormatJobs {
+	if n, ok := view.Node(s.Name); ok && n.TabletLimit != s.Limit {
 		if err := s.Node.ProposeCommand(ctx, catalog.SetTabletLimit{Node: s.Name, Limit: s.Limit}); err != nil {
 			s.Logger.Debug("tablet limit not recorded yet", "error", err)
 		}
@@ -191,7 +191,7 @@ func (s *Sleepers) idleTimeout(view *catalog.Snapshot, l led, at catalog.Times, 
 // sources whose checkpoints keep it awake to late.
 func (s *Sleepers) isRested(l *led, late map[offsets.Source]time.Time) (rested bool) {
 	_, rested = l.tablet.Rested()
-	maySleepAhead := l.evictable && s.Node.Catalog().Format >= catalog.FormatJobs && !strings.HasPrefix(l.table.Name, "nyala.")
+	maySleepAhead := l.evictable && !strings.HasPrefix(l.table.Name, "nyala.")
 	for source, next := range l.tablet.Ledger().All() {
 		if !source.OfKafka() {
 			continue // replays and direct writers track their own progress

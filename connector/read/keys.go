@@ -13,7 +13,7 @@ import (
 	"nyala/connector/web"
 )
 
-// keysHeader confirms that a node has applied keys=. An older one ignores it and returns all rows.
+// keysHeader confirms that a node has applied keys=. Release 0.4.0 requires it of its peers.
 const keysHeader = "Nyala-Keys"
 
 // tabletOf returns the tablet for a key, or false if the table has no range for it.

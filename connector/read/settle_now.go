@@ -78,7 +78,7 @@ func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose c
 			s.promises = asked
 			return s, nil
 		}
-		answers, err := r.finalize(ctx, ask, tell, at, promised && s.View.Format >= catalog.FormatJobs)
+		answers, err := r.finalize(ctx, ask, tell, at, promised && s.View.Supports(catalog.FeatureReadIndex))
 		if err != nil {
 			return nil, err
 		}

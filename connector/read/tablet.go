@@ -39,7 +39,7 @@ type tabletScan struct {
 	descending bool                          // the order of an ordered scan
 	keysOf     map[catalog.TabletID][][]byte // plan.Keys by tablet
 	keys       [][]byte                      // only rows with these keys, which are sorted and distinct; nil means all
-	get        bool                          // the conditions do not imply keys, so another node must apply them
+	get        bool                          // the request has listed the keys
 
 	promises map[catalog.TabletID]promise // from Settled
 	view     *catalog.Snapshot            // likewise, or nil
@@ -220,7 +220,7 @@ func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.
 		values.Add("field", strconv.FormatUint(uint64(id), 10))
 	}
 	setKeys(values, "keys", scan.keys...)
-	if scan.plan.From != nil || scan.plan.To != nil { // an older node ignores it, and plan.Rest then drops the further rows
+	if scan.plan.From != nil || scan.plan.To != nil {
 		setKeys(values, "range", scan.plan.From, scan.plan.To)
 	}
 	if scan.closed != 0 {
@@ -245,17 +245,8 @@ func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.
 		scan.aggregation.addParameters(values, scan.plan)
 	}
 	res, err := r.Node.Ask(ctx, node, fmt.Sprintf("/internal/v1/tablets/%d/rows", id), values)
-	if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Code == "bad_request" && scan.descending {
-		return nil, fmt.Errorf("if it runs a release without order=key_desc, upgrade it: %w", err)
-	} else if err != nil {
+	if err != nil {
 		return nil, err
-	}
-	if scan.since > 0 && res.Header.Get(api.SinceHeader) == "" {
-		return nil, errors.Join(errors.New("it runs a release that does not support since= and would return all rows: upgrade it"),
-			res.Body.Close())
-	}
-	if scan.get && res.Header.Get(keysHeader) == "" {
-		return nil, errors.Join(errors.New("it runs a release that cannot read by key: upgrade it"), res.Body.Close())
 	}
 	s := &remoteStream{query.NewStreamReader(res.Body), res.Body}
 	if res.Header.Get(aggregatedHeader) != "" {

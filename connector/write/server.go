@@ -136,15 +136,13 @@ func (s *Server) ServeForget(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), catalogLimit)
 	defer cancel()
-	view, t, err := s.table(ctx, r.PathValue("table"))
+	_, t, err := s.table(ctx, r.PathValue("table"))
 	if err != nil {
 		return err
 	}
-	if view.Format < catalog.FormatJobs {
-		return needsUpgrade("deleting a source")
-	}
 	last, _ := t.Writer(name).Last()
-	if view, err = s.commit(ctx, catalog.ForgetWriter{Table: t.ID, Writer: name, First: last.First}); err != nil {
+	view, err := s.commit(ctx, catalog.ForgetWriter{Table: t.ID, Writer: name, First: last.First})
+	if err != nil {
 		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "the source may still exist, try again: %v", err)
 	}
 	now, ok := view.Table(t.Name)
@@ -155,11 +153,6 @@ func (s *Server) ServeForget(w http.ResponseWriter, r *http.Request) error {
 		return web.Errorf(http.StatusServiceUnavailable, "busy", "source %s or its table changed meanwhile: try again", name)
 	}
 	return web.WriteJSON(w, api.WriteSource{Writes: []api.Written{}})
-}
-
-func needsUpgrade(what string) error {
-	return web.Errorf(http.StatusServiceUnavailable, "not_ready", "%s needs data format %d: finish the upgrade of all nodes",
-		what, catalog.FormatJobs)
 }
 
 func answerOf(table, source string, k catalog.Write) api.Written {
@@ -193,9 +186,6 @@ func (s *Server) table(ctx context.Context, name string) (*catalog.Snapshot, *ca
 // write executes the steps of a request. It calls budgeted when the rows are in the node's budget.
 func (s *Server) write(ctx context.Context, q *request, p *progress, view *catalog.Snapshot, t *catalog.Table,
 	budgeted func()) (k catalog.Write, repeated bool, err error) {
-	if q.source == "" && !q.dry && view.Format < catalog.FormatJobs {
-		return k, false, needsUpgrade("a write without source and sequence")
-	}
 	k, begun, err := q.lookUpWrite(t)
 	if err != nil || k.Timestamp != 0 {
 		return k, true, err
@@ -259,10 +249,7 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, view *catal
 		return k, false, err
 	}
 	finish := catalog.FinishWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Timestamp: catalog.Micros(a.Timestamp),
-		Ignored: k.Rows - int64(a.Rows+a.Seen)}
-	if view.Format >= catalog.FormatJobs {
-		finish.First = k.First
-	}
+		Ignored: k.Rows - int64(a.Rows+a.Seen), First: k.First}
 	_, k, err = s.note(ctx, q, t.ID, finish)
 	return k, false, err
 }

@@ -8,8 +8,6 @@ func keyGuards() []guard {
 		return guard{rule{name, []edit{{file, code, with}}}, "connector", test, want}
 	}
 	return []guard{
-		one("a get scans an older node's tablet", "connector/read/tablet.go", `res.Header.Get(keysHeader) == ""`, never,
-			"TestGetOfManyKeysAndLargeRows", "reject a get from an older node"),
 		one("a cursor continues another read", page, `c.Read != read`, never, "TestCursors", "belongs to another"),
 		one("a page has its own times", page, `q.At, q.Since, q.Now = c.At, c.Since, c.Now`, `if !$broken { $code }`, "TestCursors",
 			`want "id.n2.n"`),

@@ -12,7 +12,7 @@ func nestedGuards() []guard {
 	}
 	return []guard{
 		one("a nested column is created in an older format", "connector/catalog/format.go", `c.Type.Nested()`, never,
-			"connector", "TestNestedColumnsNeedDataFormatSeven", "need data format 7"),
+			"connector/catalog", "TestCommandsNeedTheirFormat", "does not need its feature"),
 		one("a plan drops a struct's last original field", "connector/catalog/plan_alter_fields.go", `o.Since == 0`, `($code || $broken)`,
 			"connector", "TestImpossibleFieldChangesAreRejected", "must keep one of its original fields"),
 		one("verify compares dropped fields", "connector/verify/digest.go", `nested != nil`, never,

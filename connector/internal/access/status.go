@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"nyala/connector/api"
-	"nyala/connector/catalog"
 )
 
 // Certificates returns the certificates in use, by the key that names their file.
@@ -58,8 +57,7 @@ func (g *Guard) Report(out *api.Local) {
 		}
 	}
 	if view := g.view(); slices.ContainsFunc(g.Revoked(), func(id string) bool { return !view.TokenRevoked(id) }) {
-		note("a revocation in its tokens file has not reached the catalog, which needs a quorum and data format %d: "+
-			"until then, copy the file to all nodes", catalog.FormatJobs)
+		note("a revocation in its tokens file has not reached the catalog, which needs a quorum: until then, copy the file to all nodes")
 	}
 	if !g.Enforces() {
 		note("access is not enforced: remove enforce: false once all nodes and clients use TLS and tokens")

@@ -20,7 +20,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/configs"
-	"nyala/connector/catalog"
 	"nyala/connector/internal/job/replay"
 	"nyala/connector/internal/node"
 	"nyala/ingest/decode"
@@ -36,6 +35,7 @@ type Cluster struct {
 	Config       *configs.Config
 	Configs      map[string]*configs.Config // per-node configuration overrides
 	Rules        map[string]decode.Rules    // the newest rules of nodes that run an older nyala
+	Formats      map[string]int             // the newest data formats that such nodes report
 	Net          *simnet.Network
 	KafkaNetwork kfake.VirtualNetwork
 	Broker       *kfake.Cluster
@@ -85,7 +85,7 @@ func New(t *testing.T, nodes, replicas int, seed uint64) *Cluster {
 func NewOf(t *testing.T, nodes, replicas int, seed uint64, config string, kafka ...kfake.Opt) *Cluster {
 	c := &Cluster{
 		T: t, Seed: seed, Rand: rand.New(rand.NewPCG(seed, 1)), Net: simnet.New(seed), Log: slog.DiscardHandler,
-		Nodes: map[string]*node.Node{}, Configs: map[string]*configs.Config{}, Rules: map[string]decode.Rules{},
+		Nodes: map[string]*node.Node{}, Configs: map[string]*configs.Config{}, Rules: map[string]decode.Rules{}, Formats: map[string]int{},
 		Disks: map[string]*Disk{}, Wires: map[string]*Wire{}, Clocks: map[string]*clock{},
 		Flush: node.FlushOptions{Bytes: 64 << 10, Age: 10 * time.Second},
 	}
@@ -120,15 +120,6 @@ func (c *Cluster) Start(id string) {
 	}
 }
 
-// formatOf returns the newest data format that a node knows, 0 for that of this release. A node
-// with older rules stands for the previous release.
-func (c *Cluster) formatOf(id string) int {
-	if c.Rules[id] == 0 {
-		return 0
-	}
-	return catalog.RollingFormat
-}
-
 // TryStart is Start for a node that may fail to start.
 func (c *Cluster) TryStart(id string) error {
 	c.Starts++
@@ -140,7 +131,7 @@ func (c *Cluster) TryStart(id string) error {
 		Config: config, Node: id, FS: c.Files(id), Dial: c.Dial(id), Entropy: c.Entropy(), Now: c.Clocks[id].Now,
 		Logger: c.Logger(), Listen: func(addr string) (net.Listener, error) { return c.Net.Host(addr).Listen(), nil },
 		Flush: c.Flush, Segment: c.Segment, Timings: c.Timings, Yield: c.Yield,
-		Rules: c.Rules[id], Format: c.formatOf(id), Reached: c.reachedOn(id), EntryRows: c.EntryRows, OpenFiles: c.OpenFiles,
+		Rules: c.Rules[id], Format: c.Formats[id], Reached: c.reachedOn(id), EntryRows: c.EntryRows, OpenFiles: c.OpenFiles,
 		Replays: c.Replays, SleepAfter: c.SleepAfter, Heartbeat: c.Heartbeat, Crowd: c.Crowd, TabletLimit: c.TabletLimit,
 	})
 	if err == nil {

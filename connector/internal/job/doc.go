@@ -15,8 +15,7 @@
 //   - Progress and cancellation, for nyala job.
 //
 // Cancelling on the loss of leadership would not do as a fence, because a node that is cut off or
-// suspended notices that too late. Until the cluster has catalog.FormatJobs, an attempt starts with a
-// barrier instead, and is not fenced.
+// suspended notices that too late.
 //
 // The node runs Runner.Run, which waits for the goroutine of each attempt. A request runs in its
 // caller's goroutine. Runner.mu is never held across I/O, or a call into a feature.

@@ -144,8 +144,6 @@ func (s *Server) ServeCancel(w http.ResponseWriter, r *http.Request) error {
 	case command != nil:
 	case runs:
 		command = catalog.CancelJob{Run: recorded.JobRun}
-	case view.Format < catalog.FormatJobs:
-		return web.Errorf(http.StatusConflict, "not_ready", "job %s cannot be cancelled until all nodes are upgraded", id)
 	case wanted:
 		return web.Errorf(http.StatusConflict, "job_not_running",
 			"job %s is not running now: to end its schedule, remove it from the definition", id)

@@ -100,11 +100,11 @@ func (r *Runner) execute(ctx context.Context, s Spec, p *Progress, work func(con
 func (r *Runner) begin(ctx context.Context, u *run) (*catalog.Snapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, 4*r.System.Timeout())
 	defer cancel()
-	view, err := r.System.Latest(ctx) // it retries during an election
-	if err != nil || view.Format < catalog.FormatJobs {
-		return view, err
+	if _, err := r.System.Latest(ctx); err != nil { // it retries during an election
+		return nil, err
 	}
-	if view, err = r.System.Commit(ctx, catalog.BeginJob{Job: u.Job}); err != nil {
+	view, err := r.System.Commit(ctx, catalog.BeginJob{Job: u.Job})
+	if err != nil {
 		return nil, err
 	}
 	r.mu.Lock()

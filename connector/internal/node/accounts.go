@@ -25,7 +25,7 @@ type accounts struct {
 func (a accounts) Topics() map[offsets.TopicID]ingest.KnownTopic {
 	view := a.system.Catalog.Snapshot()
 	k, ok := view.Connector(a.connector.Name)
-	if !ok || view.Format < catalog.FormatJobs {
+	if !ok {
 		return nil
 	}
 	known := map[offsets.TopicID]ingest.KnownTopic{}

@@ -14,7 +14,6 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
-	"nyala/ingest/decode"
 	"nyala/store/schema"
 )
 
@@ -102,29 +101,19 @@ func TestRestoreReadsTopicsCreatedAfterTheBackup(t *testing.T) {
 	})
 }
 
+// Data format 6 kept no account of topics and gaps.
 func TestUpgradeRecordsTheStartAndReadsNewTopics(t *testing.T) {
-	withLatest(t, 1, func(c *clustertest.Cluster) { c.Rules["n1"] = decode.FirstRules }, func(c *clustertest.Cluster) {
-		c.WantColumn(schema.GapsTable, "reason")
+	withLatest(t, 1, nil, func(c *clustertest.Cluster) {
 		c.Stop("n1")
+		c.EditCatalog("n1", func(s *catalog.Snapshot) {
+			k := s.Connectors[0]
+			s.Format, k.Selectors, k.Known, k.Gaps = 6, nil, nil, nil
+		})
 		createTopic(c, "app2", 0, 10)
-		delete(c.Rules, "n1")
 		c.Start("n1")
 		c.AwaitRestored("events", "id", 10)
+		c.AwaitThat("the start is a gap", func() bool { return len(c.Nodes["n1"].Catalog.Snapshot().Connectors[0].Gaps) == 1 })
 		awaitGaps(c)
-	})
-}
-
-// The connector may find the topic before the data format is raised, as it does while another node
-// still has to be upgraded.
-func TestTopicCreatedDuringARestartIsReadUnderAnOlderFormat(t *testing.T) {
-	withLatest(t, 1, func(c *clustertest.Cluster) { c.Rules["n1"] = decode.FirstRules }, func(c *clustertest.Cluster) {
-		c.Stop("n1")
-		createTopic(c, "app2", 0, 10)
-		c.Start("n1")
-		c.AwaitRestored("events", "id", 10)
-		if format := c.Nodes["n1"].Catalog.Snapshot().Format; format >= catalog.FormatJobs {
-			t.Errorf("got data format %d, want an older one", format)
-		}
 	})
 }
 

@@ -90,7 +90,7 @@ func (a *admission) handshakePeers(ctx context.Context) error {
 	if 2*len(strangers) > len(a.nodes) {
 		return a.handshakes.Explain(strangers[0])
 	}
-	if err := a.checkReleases(failed); err != nil {
+	if err := a.checkReleases(ctx); err != nil {
 		return err
 	}
 	if len(met) == 0 && a.held.Load() == nil { // an objection stands until a peer lifts it
@@ -99,42 +99,40 @@ func (a *admission) handshakePeers(ctx context.Context) error {
 	return a.unreachable(ctx, met)
 }
 
-// checkReleases returns an error if a handshake failed because the peer's release has no rolling
-// upgrade to this one. New nodes must not form a quorum then: it would raise the format, which
-// rules out a rollback. Once the format is raised, it is the old node that stays out.
-func (a *admission) checkReleases(handshakes map[string]error) error {
-	var old []string
-	for _, node := range a.others {
-		if isOlderRelease(handshakes[node]) {
-			old = append(old, node)
-		}
+// checkReleases returns an error if a peer's release has no rolling upgrade to this one. New nodes
+// must not form a quorum then: it would raise the format, which rules out a rollback. Once the format
+// is raised, it is the old node that stays out.
+func (a *admission) checkReleases(ctx context.Context) error {
+	raised := func() bool { return a.catalog.Snapshot().Format >= catalog.RollingFormat }
+	if raised() {
+		return nil
 	}
-	if len(old) == 0 || a.catalog.Snapshot().Format >= catalog.RollingFormat {
+	tooOld, _ := peer.QueryEach(ctx, a.others, probeLimit, a.isTooOld)
+	old := slices.DeleteFunc(slices.Clone(a.others), func(node string) bool { return !tooOld[node] })
+	if len(old) == 0 || raised() {
 		return nil
 	}
 	return peer.TooOld(old...)
 }
 
-func isOlderRelease(err error) bool {
-	r, ok := errors.AsType[*raftlog.RejectedError](err)
-	return ok && r.Objection == raftlog.OlderRelease
+// isTooOld queries a node for its format, because the handshake cannot tell format 6 from 7.
+func (a *admission) isTooOld(ctx context.Context, node string) (bool, error) {
+	_, err := a.raft.Probe(ctx, node)
+	if r, ok := errors.AsType[*raftlog.RejectedError](err); ok {
+		return r.Objection == raftlog.OlderRelease, nil
+	} else if err != nil {
+		return false, err
+	}
+	h, err := peer.Call[hello](ctx, a.raft, node, peer.MethodHello, nil)
+	return h.Format < catalog.RollingFormat, err
 }
 
-// watchReleases stops this node if a release that is too old starts after it. It repeats a rejected
-// handshake, because the old process may have stopped since.
+// watchReleases stops this node if a release that is too old starts after it.
 func (a *admission) watchReleases(ctx context.Context) {
-	for ctx.Err() == nil && a.catalog.Snapshot().Format < catalog.RollingFormat {
-		var suspects []string
-		for _, r := range a.raft.Rejections() {
-			if isOlderRelease(r) {
-				suspects = append(suspects, r.Peer.Node)
-			}
-		}
-		_, failed := peer.QueryEach(ctx, suspects, probeLimit, a.raft.Probe)
-		if err := a.checkReleases(failed); err != nil {
+	for wait.Sleep(ctx, probeLimit) && a.catalog.Snapshot().Format < catalog.RollingFormat {
+		if err := a.checkReleases(ctx); err != nil {
 			a.mixed.Store(&err)
 		}
-		wait.Sleep(ctx, probeLimit)
 	}
 }
 

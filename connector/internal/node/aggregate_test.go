@@ -111,18 +111,6 @@ func TestAggregatesAcrossNodes(t *testing.T) {
 	})
 }
 
-// releasedPeers makes other nodes act as those of data format 6, which know only version 1 of
-// partial groups, and ignore time_zone.
-type releasedPeers struct{ read.Node }
-
-func (p releasedPeers) Ask(ctx context.Context, node *catalog.Node, path string, query url.Values) (*http.Response, error) {
-	query.Del("time_zone")
-	if query.Get("partial") != "1" {
-		query.Del("partial")
-	}
-	return p.Node.Ask(ctx, node, path, query)
-}
-
 func TestAllNodesUseTheZoneOfAnAggregate(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.Replace(aggregateLimitsConfig, "float64", "timestamp", 1)
@@ -133,7 +121,7 @@ func TestAllNodesUseTheZoneOfAnAggregate(t *testing.T) {
 		aggregated := int64(0)
 		for id, n := range c.Nodes {
 			spy := &peerSpy{Node: n.Reader.Node}
-			for _, n.Reader.Node = range []read.Node{spy, releasedPeers{spy.Node}} {
+			for _, n.Reader.Node = range []read.Node{spy, &peerSpy{Node: spy.Node, old: true}} {
 				for query, want := range map[string]string{
 					"group_by=bucket(x,1mo)&time_zone=Europe/Berlin": "\n2026-02-28T23:00:00Z\n2026-03-31T22:00:00Z\n",
 					"group_by=bucket(x,1d)&time_zone=+02:00":         "\n2026-03-30T22:00:00Z\n2026-03-31T22:00:00Z\n",

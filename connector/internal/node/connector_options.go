@@ -79,7 +79,6 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 	}
 	o.Run, o.EarlierRuns, o.DeadLetters = notes.run, notes.reached, n.systemTables.deadLetters
 	o.Accounts, o.OriginalGroup = accounts{n.System, c, incarnation}, originalGroup
-	o.Resumed = view.Format < catalog.FormatJobs && notes.hasCheckpoints()
 	o.Lookout, o.Reaches = &n.groupWatcher, n.Raft.Connected
 	o.Idle, o.CountsIdle = notes.atCut, n.System.Leads
 	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation

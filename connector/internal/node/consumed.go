@@ -40,7 +40,7 @@ func (n *Node) watchConsumption(ctx context.Context) {
 	c := &consumption{Node: n, samples: map[string]sample{}}
 	for wait.Sleep(ctx, time.Second+time.Duration(len(c.samples))*50*time.Millisecond) {
 		view := n.Catalog.Snapshot()
-		if !n.System.Leads() || view.Format < catalog.FormatJobs {
+		if !n.System.Leads() {
 			clear(c.samples)
 		} else if err := c.round(ctx, view); err != nil {
 			n.log.Debug("consumed input not recorded", "error", err) // the connectors report the cause

@@ -1,11 +1,9 @@
 package node_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/url"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -13,10 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/connector/api"
-	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/node"
-	"nyala/connector/read"
 )
 
 // keyedCluster starts nodes that have one replica of each tablet of the table events.
@@ -87,23 +83,6 @@ func TestGetReturnsRowsOrNamesTheError(t *testing.T) {
 	})
 }
 
-// keylessPeers makes the other nodes ignore the parameters for keys, as release 0.3.0 does.
-type keylessPeers struct{ read.Node }
-
-func (p keylessPeers) Ask(ctx context.Context, node *catalog.Node, path string, query url.Values) (*http.Response, error) {
-	for _, name := range []string{"keys", "range", "limit"} { // its limit is only a hint
-		query.Del(name)
-	}
-	if query.Get("order") == "key_desc" {
-		query.Set("order", "unknown")
-	}
-	res, err := p.Node.Ask(ctx, node, path, query)
-	if err == nil {
-		res.Header.Del("Nyala-Keys")
-	}
-	return res, err
-}
-
 // The keys need several requests to the node with the tablet, and the rows more memory than a get
 // reserves at first.
 func TestGetOfManyKeysAndLargeRows(t *testing.T) {
@@ -118,8 +97,7 @@ func TestGetOfManyKeysAndLargeRows(t *testing.T) {
 			}
 		}
 		c.PostUntilAnswered("n1", "source=test&sequence=1", strings.Join(rows, "\n"))
-		rejected := 0
-		for id, n := range c.Nodes {
+		for id := range c.Nodes {
 			var got struct{ Rows []json.RawMessage }
 			_, text := getKeys(c, id, "", `{"keys":[`+strings.Join(keys, ",")+"]}")
 			if err := json.Unmarshal([]byte(text), &got); err != nil || len(got.Rows) != len(keys) {
@@ -134,13 +112,6 @@ func TestGetOfManyKeysAndLargeRows(t *testing.T) {
 			if _, text := getKeys(c, id, "", one); text != `{"rows":[`+rows[0]+"]}\n" {
 				t.Errorf("%s: one large row: got %.200s", id, text)
 			}
-			n.Reader.Node = keylessPeers{n.Reader.Node}
-			if status, text := getKeys(c, id, "", one); status == 503 && strings.Contains(text, "cannot read by key: upgrade it") {
-				rejected++
-			}
-		}
-		if rejected != 1 {
-			t.Errorf("%d nodes reject a get from an older node, want the one without the tablet", rejected)
 		}
 	})
 }

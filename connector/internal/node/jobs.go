@@ -155,7 +155,7 @@ func (n *Node) knownExport(ctx context.Context, table, location string) (catalog
 		return catalog.Export{}, web.NoTable(table)
 	}
 	e, known := view.ExportAt(t, location)
-	if !known && view.Format >= catalog.FormatJobs {
+	if !known {
 		_, err = n.System.Commit(ctx, catalog.NoteExport{Table: t.ID, Location: location})
 	}
 	return e, err
@@ -171,10 +171,6 @@ func (n *Node) noteExport(ctx context.Context, s *export.Snapshot, note catalog.
 	ctx, cancel := context.WithTimeout(ctx, n.System.Timeout())
 	defer cancel()
 	note.Below = view.Due(t, n.Clocks.Times())
-	if view.Format >= catalog.FormatJobs {
-		_, err = n.System.Commit(ctx, note)
-	} else if note.Archive {
-		_, err = n.System.Commit(ctx, catalog.NoteArchive{Table: t.ID, Archive: catalog.Archive{Location: note.Location, At: note.At}})
-	}
+	_, err = n.System.Commit(ctx, note)
 	return err
 }

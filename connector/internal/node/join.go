@@ -226,6 +226,7 @@ func (j *joiner) register(ctx context.Context) error {
 func (j *joiner) awaitFormat(ctx context.Context) error {
 	if j.catalog.Snapshot().Format < catalog.RollingFormat {
 		j.phase.set(fmt.Sprintf("waiting for the system group's leader to raise the data format to %d", catalog.RollingFormat))
+		defer j.raft.DisconnectStrangers() // an older release may have connected just before the raise
 	}
 	return j.catalog.AwaitFormat(ctx, catalog.RollingFormat)
 }

@@ -263,7 +263,7 @@ func (n *Node) open() (err error) {
 	parts := divideMemory(o.Config.Node.MemoryBytes)
 	n.Raft, err = raftlog.Open(raftlog.Options{
 		Node: o.Node, Incarnation: n.Identity.Incarnation, Cluster: o.Config.Cluster.Name,
-		ClusterID: n.System.ClusterID, Knows: n.System.Knows,
+		ClusterID: n.System.ClusterID, Knows: n.System.Knows, Format: catalog.NewestFormat, FormatMin: n.formatMin,
 		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
 		Listener: n.guard.ListenPeers(peers), Dial: n.guard.DialPeers(o.Dial), Authorize: n.guard.AuthorizePeer,
 		Address:   func(node string) string { return peer.Address(o.Config.Cluster.Nodes, node) },

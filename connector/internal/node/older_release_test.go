@@ -1,7 +1,7 @@
 package node_test
 
 import (
-	"bytes"
+	"context"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -15,13 +15,15 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/node"
+	"nyala/raftlog"
+	"nyala/store/vfs"
 )
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// listenAsOlder answers handshakes at a node's peer address as a release below data format 6 does:
+// listenAsFormat5 answers handshakes at a node's peer address as a release below data format 6 does:
 // with a welcome that has no credentials.
-func listenAsOlder(c *clustertest.Cluster, id string) (stop func()) {
+func listenAsFormat5(c *clustertest.Cluster, id string) (stop func()) {
 	le, payload := binary.LittleEndian, []byte("\x01\x01\x00\x00\x001\x00\x00\x00\x00") // welcome, incarnation "1", no text
 	block := le.AppendUint32(le.AppendUint16([]byte("NYLA\x01\x00"), uint16(len(payload))), crc32.Checksum(payload, castagnoli))
 	block = append(block, payload...)
@@ -38,9 +40,21 @@ func listenAsOlder(c *clustertest.Cluster, id string) (stop func()) {
 	return func() { listener.Close() }
 }
 
-// stoppedAtFormat5 returns a stopped cluster of three nodes with 100 rows, whose catalogs have the
-// format of release 0.2.0.
-func stoppedAtFormat5(t *testing.T) *clustertest.Cluster {
+// listenAsFormat6 has credentials without a format, and reports its format only when it is queried.
+func listenAsFormat6(c *clustertest.Cluster, id string) (stop func()) {
+	host := c.Net.Host(id + ":7401")
+	log, err := raftlog.Open(raftlog.Options{
+		Node: id, Incarnation: "1", Cluster: "test", FS: vfs.NewMem(), Dir: "wal", SegmentBytes: 64 << 10, Logger: c.Logger(),
+		Listener: host.Listen(), Dial: host.Dial, Address: func(node string) string { return node + ":7401" },
+		Requests: func(context.Context, string, uint8, []byte) ([]byte, error) { return []byte(`{"format":6}`), nil },
+	})
+	c.Must(err)
+	return func() { log.Close() }
+}
+
+// stoppedAtFormat returns a stopped cluster of three nodes with 100 rows, whose catalogs have the
+// format of an older release.
+func stoppedAtFormat(t *testing.T, format int) *clustertest.Cluster {
 	c := clustertest.New(t, 3, 3, 1)
 	c.StartAll()
 	c.Produce(0, 100)
@@ -48,26 +62,27 @@ func stoppedAtFormat5(t *testing.T) *clustertest.Cluster {
 	c.AwaitHealthy("n1")
 	for _, id := range []string{"n1", "n2", "n3"} {
 		c.Stop(id)
-		name := "data/" + id + "/catalog/catalog"
-		b := tree(t, c.Disks[id].Mem, "data/"+id)[name]
-		b = bytes.Replace(b, fmt.Appendf(nil, `{"format":%d`, catalog.NewestFormat), []byte(`{"format":5`), 1)
-		binary.LittleEndian.PutUint32(b[12:], crc32.Checksum(b[16:], castagnoli))
-		put(t, c.Disks[id].Mem, name, b)
+		c.EditCatalog(id, func(s *catalog.Snapshot) { s.Format = format })
 	}
 	return c
 }
 
-// TestTooOldReleaseRejected: a node does not run together with one below data format 6, whichever
+// TestTooOldReleaseRejected: a node does not run together with one below data format 7, whichever
 // of them starts first, and says what to do. Once the format is raised, it is the old node that
 // stays out.
 func TestTooOldReleaseRejected(t *testing.T) {
-	const want = "the nyala on n3 is too old for a rolling upgrade, which needs data format 6: stop all nodes, then start"
+	t.Run("0.2.0", func(t *testing.T) { testTooOldRelease(t, 5, listenAsFormat5) })
+	t.Run("0.3.0", func(t *testing.T) { testTooOldRelease(t, 6, listenAsFormat6) })
+}
+
+func testTooOldRelease(t *testing.T, format int, listen func(*clustertest.Cluster, string) (stop func())) {
+	const want = "the nyala on n3 is too old for a rolling upgrade, which needs data format 7: stop all nodes, then start"
 	synctest.Test(t, func(t *testing.T) {
-		c := stoppedAtFormat5(t)
+		c := stoppedAtFormat(t, format)
 		defer c.StopAll()
 		c.Start("n1")
 		c.AwaitThat("n1 is admitted while it is alone", c.Nodes["n1"].Admitted)
-		stop := listenAsOlder(c, "n3")
+		stop := listen(c, "n3")
 		c.AwaitThat("n1 ends", func() bool { return strings.Contains(fmt.Sprint(c.Nodes["n1"].Broken()), want) })
 		c.Stop("n1")
 
@@ -75,7 +90,7 @@ func TestTooOldReleaseRejected(t *testing.T) {
 		c.Start("n2")
 		time.Sleep(time.Minute)
 		for id, n := range c.Nodes {
-			if got := n.Local.NotReady(); !strings.Contains(got, want) || n.Catalog.Snapshot().Format != 5 {
+			if got := n.Local.NotReady(); !strings.Contains(got, want) || n.Catalog.Snapshot().Format != format {
 				t.Fatalf("%s has format %d, and says %q", id, n.Catalog.Snapshot().Format, got)
 			}
 		}
@@ -83,7 +98,7 @@ func TestTooOldReleaseRejected(t *testing.T) {
 		c.Produce(100, 200)
 		c.Await("n1", 200)
 
-		defer listenAsOlder(c, "n3")()
+		defer listen(c, "n3")()
 		c.Stop("n1")
 		c.Start("n1")
 		c.AwaitStatusText(false, "an older nyala runs on n3, and the cluster has been upgraded")
@@ -97,7 +112,7 @@ func TestTooOldReleaseRejected(t *testing.T) {
 	})
 }
 
-// formatWatcher fails the test if a node starts its work before its catalog has format 6.
+// formatWatcher fails the test if a node starts its work before its catalog has format 7.
 type formatWatcher struct{ t *testing.T }
 
 func (w formatWatcher) Reached(string, string) {}
@@ -118,7 +133,7 @@ func (w formatWatcher) Started(id string, n *node.Node) {
 // needs only a quorum.
 func TestNodeWaitsForTheFormat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := stoppedAtFormat5(t)
+		c := stoppedAtFormat(t, 5)
 		defer c.StopAll()
 		c.Observers = append(c.Observers, formatWatcher{t})
 		c.Start("n1")
@@ -143,7 +158,7 @@ func TestNodeWaitsForTheFormat(t *testing.T) {
 // A recovery is the only way to a quorum here, so it cannot wait for the format.
 func TestRecoveryOfAnOlderFormat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := stoppedAtFormat5(t)
+		c := stoppedAtFormat(t, 5)
 		defer c.StopAll()
 		c.Start("n1")
 		time.Sleep(time.Minute)

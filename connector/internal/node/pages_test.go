@@ -213,20 +213,6 @@ func TestCursors(t *testing.T) {
 			with("cursor", cursor[1:]): "is damaged", with("cursor", cursor[:len(cursor)-4]): "is damaged",
 			with("cursor", "!"): "is damaged",
 		})
-		// An older node sends rows before the cursor, and cannot send them in descending order.
-		got := ""
-		for id, n := range c.Nodes {
-			current := n.Reader.Node
-			n.Reader.Node = keylessPeers{current}
-			if _, page := getRows(c, id, with("format", "csv")); page != "id\n2\n" {
-				t.Errorf("%s with an older peer: got %q", id, page)
-			}
-			_, text := getRows(c, id, "order=key_desc&columns=id&limit=1")
-			got, n.Reader.Node = got+text, current
-		}
-		if !strings.Contains(got, `{"id":2}`) || !strings.Contains(got, "without order=key_desc, upgrade it") {
-			t.Errorf("key_desc with an older peer: got %s", got)
-		}
 		c.Must(c.CheckKeyedReads("n1", "events", 0))
 		for i := range 10 {
 			time.Sleep(time.Minute)

@@ -20,7 +20,7 @@ type hello struct {
 	Initialised bool     `json:"initialised"`       // it has, or had, part of the system group's log
 	Removed     bool     `json:"removed,omitempty"` // the caller's incarnation was removed
 
-	Format  int             `json:"format,omitempty"`  // the newest data format that it knows; 0.3.0 requires it
+	Format  int             `json:"format,omitempty"`  // the newest data format that it knows
 	Cluster string          `json:"cluster,omitempty"` // the cluster's id
 	Created int64           `json:"created,omitempty"`
 	Leader  string          `json:"leader,omitempty"`  // of the system group
@@ -80,3 +80,11 @@ func (n *Node) openFile(group raftlog.GroupID, name string, off int64) (io.ReadC
 
 // awaitMemory is raftlog.Options.AwaitMemory. Only running groups call it, so the store is open.
 func (n *Node) awaitMemory(ctx context.Context) error { return n.Tablets.Budget().Await(ctx) }
+
+// formatMin is raftlog.Options.FormatMin. An older node would skip the entries that it cannot read.
+func (n *Node) formatMin() int {
+	if view := n.Catalog.Snapshot(); view.Supports(catalog.FeatureHandshakeFormat) {
+		return view.Format
+	}
+	return 0
+}

@@ -17,7 +17,6 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/ingest"
-	"nyala/ingest/decode"
 	"nyala/store"
 	"nyala/store/batch"
 )
@@ -307,21 +306,6 @@ func TestPutSeesColumnsThatItsNodeMissed(t *testing.T) {
 			t.Fatalf("got %+v from a node with an old catalog", got)
 		}
 		c.WantEvents("n1", []string{"1|new"}, "id", "extra")
-	})
-}
-
-func TestPutsNeedFormatSeven(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.New(t, 1, 1, 1)
-		c.Rules["n1"] = decode.ThirdRules
-		c.StartAll()
-		defer c.StopAll()
-		c.PostUntilAnswered("n1", "source=s&sequence=1", directRow(1, "a"))
-		if got := c.Post("n1", "", directRow(2, "b")).Error; !strings.Contains(got.Message, "needs data format 7") {
-			t.Errorf("got %+v, want a rejection", got)
-		}
-		err := c.CallNode("n1", http.MethodDelete, "/api/v1/tables/events/sources/s", nil, &struct{}{})
-		clustertest.WantRemote(t, err, "not_ready", "needs data format 7")
 	})
 }
 

@@ -59,8 +59,8 @@ func (r *router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout,
 		c = &layouts{view, map[string]tableLayout{}}
 		for _, t := range view.Tables {
 			c.tables[t.Name] = before.tables[t.Name]
-			if before.tables[t.Name].table != t || before.view.Format != view.Format {
-				c.tables[t.Name] = tableLayout{t, layoutOf(t, view.Format)}
+			if before.tables[t.Name].table != t {
+				c.tables[t.Name] = tableLayout{t, layoutOf(t)}
 			}
 		}
 		r.cache.Store(c)
@@ -72,8 +72,8 @@ func (r *router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout,
 	return r.gated(view, l.table, l.layout), nil
 }
 
-func layoutOf(t *catalog.Table, format int) *ingest.Layout {
-	l := &ingest.Layout{Schema: t.Schema, Floor: t.Floor, Sparse: true, Packs: format >= catalog.FormatJobs}
+func layoutOf(t *catalog.Table) *ingest.Layout {
+	l := &ingest.Layout{Schema: t.Schema, Floor: t.Floor, Sparse: true, Packs: true}
 	for _, p := range t.Partitions {
 		r := ingest.RangeTablets{Low: p.Low, High: p.High}
 		if t.Schema.Range == nil {

@@ -36,11 +36,6 @@ func (s sourceNotes) hasRead(ctx context.Context, topic string, id offsets.Topic
 	}), nil
 }
 
-// hasCheckpoints reports whether the connector has ever read a topic.
-func (s sourceNotes) hasCheckpoints() bool {
-	return slices.ContainsFunc(s.catalog.Checkpoints(), func(c catalog.Checkpoint) bool { return c.Source.Connector == s.connector })
-}
-
 // noteTopic implements ingest.Options.NoteTopic.
 func (s sourceNotes) noteTopic(ctx context.Context, topic string) error {
 	view := s.catalog.Snapshot()

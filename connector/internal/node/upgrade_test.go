@@ -2,6 +2,7 @@ package node_test
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"nyala/connector/control"
 	"nyala/connector/internal/clustertest"
 	"nyala/ingest/decode"
+	"nyala/store/vfs"
 )
 
 // upgrade is a cluster whose nodes start with an older release: the previous release's format, and
@@ -26,7 +28,7 @@ type upgrade struct {
 func newUpgrade(t *testing.T, nodes int) *upgrade {
 	u := &upgrade{Cluster: clustertest.New(t, nodes, nodes, 1)}
 	for _, n := range u.Config.Cluster.Nodes {
-		u.Rules[n.ID] = decode.FirstRules
+		u.Rules[n.ID], u.Formats[n.ID] = decode.FirstRules, catalog.RollingFormat
 	}
 	u.StartAll()
 	u.more()
@@ -52,6 +54,9 @@ func (u *upgrade) restart(id string, knows decode.Rules, file *configs.Config) {
 	u.Net.Host(id + ":7401").Crash()
 	u.Net.Host(id + ":7481").Crash()
 	u.Rules[id], u.Configs[id] = knows, file
+	if knows == 0 {
+		delete(u.Formats, id)
+	}
 	u.Start(id)
 	u.more()
 }
@@ -200,5 +205,26 @@ func TestUpgradeWithColumns(t *testing.T) {
 		u.Await("n1", u.produced)
 		u.AwaitHealthy("n1")
 		u.StopAll()
+	})
+}
+
+// A replica may need the new format to catch up, so the raise must not wait for it.
+func TestFormatIsRaisedWhileAReplicaIsStuck(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u := newUpgrade(t, 3)
+		defer u.StopAll()
+		u.Must(u.Nodes["n1"].Checkpoint(t.Context()))
+		u.restart("n1", 0, nil)
+		u.restart("n2", 0, nil)
+		u.Await("n1", u.produced)
+		u.Stop("n3")
+		u.Disks["n3"], u.Rules["n3"], u.Formats["n3"] = clustertest.NewDisk(vfs.NewMem()), 0, 0
+		u.Disks["n3"].Add(vfs.Rule{Op: vfs.OpCreate, Path: "*.parquet*", Err: errors.New("no copy")})
+		u.Start("n3")
+		u.AwaitFormat("n3")
+		time.Sleep(time.Minute)
+		if s := u.Nodes["n1"].Cluster.Status(t.Context()); s.Healthy {
+			t.Error("the replica has caught up, so the test shows nothing")
+		}
 	})
 }

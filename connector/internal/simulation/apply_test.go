@@ -8,13 +8,12 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
-	"nyala/connector/catalog"
 )
 
 // In a quarter of the seeds, settings and columns change through online applies, and the nodes keep
 // their first file. The oracles are the same.
 
-// prepareApplies selects half of the seeds that do not start with an older release.
+// prepareApplies selects half of the seeds that do not start with older rules.
 func (s *simulation) prepareApplies() { s.online = !s.old() && s.Seed/2%2 == 0 }
 
 // applyOnline submits the newest definition, and may cut a node's power while it activates. The
@@ -47,10 +46,9 @@ func (s *simulation) submitNewest(id string, patterns bool) bool {
 			next.Connectors[i].TopicsRegex = configs.WholePattern(regexp.QuoteMeta(k.Topics[0]))
 		}
 	}
-	tooEarly := s.Nodes[id].Catalog.Snapshot().Format < catalog.NewestFormat // a node has been down since the first start
 	plan, err := s.Submit(id, s.withOrdersLayout(id, next))
 	s.note("apply on %s: revision %d, applied %v, %v", id, plan.Revision, plan.Applied, err)
-	if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Code == api.DefinitionRejected && !tooEarly {
+	if remote, ok := errors.AsType[*api.RemoteError](err); ok && remote.Code == api.DefinitionRejected {
 		s.T.Fatal(err)
 	}
 	if plan.Applied {

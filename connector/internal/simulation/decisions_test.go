@@ -87,15 +87,16 @@ func (s *simulation) renew(id string, orderly bool) {
 
 // finishSettings restarts the nodes that still have an older file, or an older nyala.
 func (s *simulation) finishSettings() {
-	if s.online {
-		s.finishApplies()
-		return
-	}
 	for _, id := range s.IDs() {
-		if s.newest != nil && s.Configs[id] != s.newest || s.Rules[id] != 0 {
-			s.Rules[id] = 0
+		if s.Formats[id] != 0 {
+			s.install(id, false)
+			s.renew(id, true)
+		} else if !s.online && s.newest != nil && s.Configs[id] != s.newest {
 			s.renew(id, true)
 		}
+	}
+	if s.online {
+		s.finishApplies()
 	}
 }
 

@@ -35,7 +35,7 @@ tables:
           #more
 `
 
-// prepareNested selects a third of the seeds whose nodes do not start with an older release.
+// prepareNested selects a third of the seeds whose nodes do not start with older rules.
 func (s *simulation) prepareNested() {
 	if s.old() || s.Seed%3 != (s.Seed/3+1)%3 {
 		return

@@ -534,7 +534,7 @@ func (s *simulation) readGaps(id string) (map[flow][]lostRange, error) {
 	return gaps, err
 }
 
-// checkStartGaps expects one gap below each start. An older release recorded none.
+// checkStartGaps expects one gap below each start.
 func (s *simulation) checkStartGaps(st *stream, gaps []lostRange) error {
 	begun, known := s.begun(st)
 	for _, g := range gaps {
@@ -544,7 +544,7 @@ func (s *simulation) checkStartGaps(st *stream, gaps []lostRange) error {
 		delete(begun, g.partition)
 	}
 	for p, first := range begun {
-		if first > 0 && !s.old() {
+		if first > 0 {
 			return fmt.Errorf("%s: partition %d began at %d without a gap", st.name, p, first)
 		}
 	}

@@ -53,7 +53,7 @@ connectors: [{name: moved, topics: [moved], table: moved, add: {kafka_offset: of
 
 var seekEvents = []string{"exact cut", "rewind", "skip", "seek past a sleeping tablet"}
 
-// prepareSeeks adds the table to half of the seeds whose nodes do not start with an older release.
+// prepareSeeks adds the table to half of the seeds whose nodes do not start with older rules.
 func (s *simulation) prepareSeeks() {
 	if s.old() || rand.New(rand.NewPCG(s.Seed, 11)).IntN(2) == 0 {
 		return

@@ -230,7 +230,7 @@ func (s *simulation) play() {
 		if (s.replaying != nil || s.online) && step == simSteps/2 {
 			s.changeSettings("")
 		}
-		if s.old() && step == simSteps/3 {
+		if s.upgrades() && step == simSteps/3 {
 			s.upgrade("")
 		}
 		s.phase(step, 4)

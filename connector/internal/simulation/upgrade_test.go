@@ -10,9 +10,10 @@ import (
 	"nyala/ingest/decode"
 )
 
-// One seed in eight starts with nodes of an older release, which are upgraded one at a time, some
-// with rollbacks in between. Some odd records are written in a form that only one of the two
-// releases accepts.
+// One seed in four starts with nodes of the previous data format, which are upgraded one at a time,
+// some with rollbacks in between. In half of these seeds they also have older decoding rules, and some
+// odd records are written in a form that only one of the two releases accepts. The other half has all
+// kinds of tables, so that files with updated and deleted rows meet the upgrade.
 
 // The forms of an odd record.
 const (
@@ -54,22 +55,37 @@ func rulesTake(d catalog.SettingsVersion, key int64) bool {
 	return true
 }
 
-// prepareUpgrade starts all nodes with an older release in one seed of eight. That release has
-// no range bounds, so wild times would become rows.
+// prepareUpgrade may start all nodes with an older release. The first rules have no range bounds, so
+// wild times would become rows.
 func (s *simulation) prepareUpgrade() {
-	if rand.New(rand.NewPCG(s.Seed, 5)).IntN(8) != 1 {
+	kind := rand.New(rand.NewPCG(s.Seed, 5)).IntN(8)
+	if kind != 1 && kind != 2 {
 		return
 	}
 	s.note("all nodes run an older release")
-	for _, id := range s.IDs() {
-		s.Rules[id] = decode.FirstRules
-	}
 	for _, st := range s.streams {
-		st.tame = true
+		st.tame = kind == 1
+	}
+	for _, id := range s.IDs() {
+		s.install(id, true)
 	}
 }
 
-// old reports whether the nodes started with an older release.
+// install selects the release of a node's next start.
+func (s *simulation) install(id string, older bool) {
+	s.Formats[id], s.Rules[id] = 0, 0
+	if older {
+		s.Formats[id] = catalog.RollingFormat
+	}
+	if older && s.old() {
+		s.Rules[id] = decode.FirstRules
+	}
+}
+
+// upgrades reports whether the nodes started with the previous data format.
+func (s *simulation) upgrades() bool { return len(s.Formats) > 0 }
+
+// old reports whether they also started with older rules.
 func (s *simulation) old() bool { return s.streams[0].tame }
 
 // upgrade restarts nodes one at a time, most with this binary, and some with the older release
@@ -78,14 +94,11 @@ func (s *simulation) upgrade(string) {
 	ids := s.IDs()
 	s.Rand.Shuffle(len(ids), func(i, j int) { ids[i], ids[j] = ids[j], ids[i] })
 	for _, id := range ids {
-		if !s.old() || s.Rand.IntN(8) == 0 {
+		if !s.upgrades() || s.Rand.IntN(8) == 0 {
 			continue
 		}
-		s.Rules[id] = 0
-		if s.Rand.IntN(6) == 0 {
-			s.Rules[id] = decode.FirstRules
-		}
-		s.note("upgrade %s: it knows rules %d", id, s.Rules[id])
+		s.install(id, s.Rand.IntN(6) == 0)
+		s.note("upgrade %s: it knows format %d and rules %d", id, s.Formats[id], s.Rules[id])
 		s.produceSome()
 		s.renew(id, s.Rand.IntN(3) > 0)
 		for range s.Rand.IntN(5) { // it reads again after some seconds

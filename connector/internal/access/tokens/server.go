@@ -125,9 +125,6 @@ func (s *Server) ServeRotate(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Server) commit(ctx context.Context, c catalog.ReplaceToken) error {
-	if s.System.Catalog.Snapshot().Format < catalog.FormatJobs {
-		return web.Errorf(http.StatusConflict, "not_ready", "this needs data format %d: upgrade all nodes", catalog.FormatJobs)
-	}
 	ctx, cancel := context.WithTimeout(ctx, s.System.Timeout())
 	defer cancel()
 	_, err := s.System.Latest(ctx) // waits for a leader

@@ -103,9 +103,7 @@ func (s *Server) afterStale(ctx context.Context, err error) *catalog.Snapshot {
 // nextRevision returns the revision that a request stores.
 func nextRevision(ctx context.Context, view *catalog.Snapshot, text, origin string, in configs.Submission) catalog.Revision {
 	r := following(view.Definition.Newest(), text, origin, access.Name(ctx))
-	if view.Format >= catalog.FormatJobs {
-		r.Source = cmp.Or(sourceOf(ctx, in.Source), pipedSource(ctx, in.Text, view.Definition.Revisions))
-	}
+	r.Source = cmp.Or(sourceOf(ctx, in.Source), pipedSource(ctx, in.Text, view.Definition.Revisions))
 	return r
 }
 
@@ -147,11 +145,8 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 	_, err := in.Resolve(base.Config, func(next *configs.Config) []configs.Rejection {
 		next = keepSkipped(in.Text, base.Config, next, view)
 		text = next.StoredDefinition()
-		if view.Format < catalog.FormatJobs {
-			text = withReplicas(next, next.Cluster.Replicas).StoredDefinition()
-		}
 		undone := undoRejections(in.Text, sourceOf(ctx, in.Source), text, view.Definition.Revisions)
-		undone = append(undone, creationRejections(base.Config, next, view)...)
+		undone = append(undone, creationRejections(base.Config, next)...)
 		wanted, err := control.Wanted(next, s.rules)
 		if err != nil {
 			return []configs.Rejection{{Message: err.Error()}}
@@ -215,7 +210,7 @@ func (s *Server) revise(ctx context.Context, view *catalog.Snapshot, base *Defin
 	fence.Command = c
 	ctx, cancel := context.WithTimeout(ctx, s.System.Timeout())
 	defer cancel()
-	done, err := s.System.Propose(ctx, view.Fence(fence))
+	done, err := s.System.Propose(ctx, fence)
 	if err == nil {
 		s.Logger.Info("definition changed", "revision", c.Revision.Number, "author", c.Revision.Author, "changes", c.Revision.Summary)
 	} else if done.Err() == nil {

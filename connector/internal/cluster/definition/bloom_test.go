@@ -63,8 +63,3 @@ func TestBloomIsSwitchedOnARunningTable(t *testing.T) {
 		}
 	})
 }
-
-func TestBloomNeedsDataFormatSeven(t *testing.T) {
-	wantRejectedInFormatSix(t, `tables: [{name: t, columns: [{name: id, type: int64, bloom: true}], primary_key: [id]}]`,
-		"bloom, nested columns and names outside ASCII need data format 7")
-}

@@ -12,7 +12,6 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
-	"nyala/connector/control"
 	"nyala/store/schema"
 )
 
@@ -24,11 +23,6 @@ func reject(path []string, hint, format string, args ...any) configs.Rejection {
 func rejections(w catalog.Wanted, view *catalog.Snapshot, fit fitting) (list []configs.Rejection) {
 	for _, spec := range w.Tables {
 		list = append(list, mappingRejections(spec, w, view)...)
-		if view.Format < catalog.FormatJobs && catalog.NeedsFormatJobs(spec.Schema) {
-			list = append(list, reject([]string{"tables", spec.Name, "columns"}, "start all nodes with this release, or do without",
-				"table %s: cell_versions, bloom, nested columns and names outside ASCII need data format %d", spec.Name,
-				catalog.FormatJobs))
-		}
 		if t, exists := view.Table(spec.Name); exists {
 			list = slices.Concat(list, fit.check(spec, t), originRejections(spec, t, view))
 		} else if _, renames := view.ToRename(spec); renames {
@@ -39,12 +33,6 @@ func rejections(w catalog.Wanted, view *catalog.Snapshot, fit fitting) (list []c
 		}
 	}
 	for _, spec := range w.Connectors {
-		if view.Format < catalog.FormatJobs && control.NeedsFormatJobs(spec.Settings) {
-			list = append(list, reject([]string{"connectors", spec.Name}, "start all nodes with this release, or remove it",
-				"connector %s: each of the formats hbase, influx and otlp, envelope, length_prefixed, nested, [] in rows, "+
-					"time.COLUMN in add and rescue needs data format %d",
-				spec.Name, catalog.FormatJobs))
-		}
 		if k, exists := view.Connector(spec.Name); exists && k.Table != spec.Table {
 			list = append(list, reject([]string{"connectors", k.Name, "table"},
 				"use a new name and consumer group for the new table, or set renamed_from in the table to rename it",

@@ -23,8 +23,8 @@ func (s *Server) Create(ctx context.Context, decided *catalog.Snapshot, connecto
 		return nil
 	case view.Definition.Newest().Number != last.Number:
 		return errors.New("the definition has changed")
-	case view.Format < catalog.FormatJobs || view.Rebuild != nil || view.Restore != nil || running.Proposes:
-		return errors.New("it waits for an upgrade, a rebuild, a restore, or an edit of the nodes' files")
+	case view.Rebuild != nil || view.Restore != nil || running.Proposes:
+		return errors.New("it waits for a rebuild, a restore, or an edit of the nodes' files")
 	}
 	_, text, err := s.plan(ctx, configs.Submission{Text: "tables:\n" + tables, Add: true}, running.Definition, view, nil)
 	if err == nil && !dryRun {
@@ -61,13 +61,8 @@ func keepSkipped(file string, current, next *configs.Config, view *catalog.Snaps
 	return next.Skipping(tables...)
 }
 
-// creationRejections rejects a definition that would stop created tables, or that the nodes cannot read.
-func creationRejections(current, next *configs.Config, view *catalog.Snapshot) (list []configs.Rejection) {
-	if view.Format < catalog.FormatJobs &&
-		(len(next.Creators) > 0 || slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return t.CreatedFrom != "" })) {
-		list = append(list, reject([]string{"connectors"}, "start all nodes with this release, or remove them",
-			"create_tables and created_from need data format %d", catalog.FormatJobs))
-	}
+// creationRejections rejects a definition that would stop created tables.
+func creationRejections(current, next *configs.Config) (list []configs.Rejection) {
 	if tables := current.CreatedNotIn(next); len(tables) > 0 {
 		list = append(list, reject(nil, "start from nyala config pull, use nyala apply --add, or first run nyala connector remove NAME",
 			"it would stop %d tables that create_tables added, such as %s", len(tables), tables[0]))

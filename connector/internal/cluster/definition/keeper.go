@@ -133,7 +133,7 @@ func (k *Keeper) chooseLocked(view *catalog.Snapshot) *Running {
 		r.Proposes = true
 	default:
 		if no := slices.Concat(rejections(file.Wanted, view, k.mu.fitting), outdatedDrops(file, view),
-			creationRejections(r.Config, file.Config, view), outdatedSkips(r.Config, file.Config)); len(no) > 0 {
+			creationRejections(r.Config, file.Config), outdatedSkips(r.Config, file.Config)); len(no) > 0 {
 			r.Errors = append([]string{fmt.Sprintf("the definition in its configuration file is rejected: %s; %s "+
 				"(nyala config check FILE --server HOST:PORT shows the lines)", no[0].Message, no[0].Hint)}, r.Errors...)
 			break

@@ -67,8 +67,3 @@ func TestImpossibleFieldChangesAreRejected(t *testing.T) {
 		}
 	}, "#column", itemsColumn)
 }
-
-func TestNestedColumnsNeedDataFormatSeven(t *testing.T) {
-	wantRejectedInFormatSix(t, `tables: [{name: t, columns: [{name: id, type: int64}, {name: x, type: list<bool>}], primary_key: [id]}]`,
-		"nested columns and names outside ASCII need data format 7")
-}

@@ -14,9 +14,9 @@ import (
 )
 
 // isPinned reports whether the definition has the replica count of every table, whether or not the
-// user set it. Data format 6 stores it so, and its nodes compute their files' digests from that text.
+// user set it. Data format 6 stores it so, and computed the digest of the files from that text.
 func isPinned(view *catalog.Snapshot) bool {
-	return view.Format < catalog.FormatJobs || view.Definition.Format == 0 && len(view.Definition.Revisions) > 0
+	return view.Definition.Format == 0 && len(view.Definition.Revisions) > 0
 }
 
 // withReplicas returns a copy of c in which the tables without a replica count have this one.

@@ -134,7 +134,7 @@ func (t *leftTablet) holds(k *catalog.Connector) bool {
 // nodes.
 func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, error) {
 	view := r.catalog.Snapshot()
-	if view.Format < catalog.FormatMembers { // without a quorum, the format of an old directory cannot be raised
+	if !view.Supports(catalog.FeatureRecovery) { // without a quorum, the format of an old directory cannot be raised
 		return nil, web.Errorf(http.StatusConflict, "not_ready",
 			"recovery is unavailable: the cluster has not recorded that every node was upgraded to data format 4")
 	}

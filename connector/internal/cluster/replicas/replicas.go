@@ -115,8 +115,8 @@ func Open(o Options) (r *Set, err error) {
 	s.Propose, s.IsLeader, s.Durable, s.Passed = r.proposeEntry, r.IsLeader, r.truncateLog, r.passedInLog
 	s.Fetch, s.Manifest = r.fetchFile, r.fetchManifest
 	// StartSaved runs replicas before the format of an old directory is raised.
-	s.Merges = func() bool { return r.catalog.Snapshot().Format >= catalog.FormatMerges }
-	s.Changes = func() bool { return r.catalog.Snapshot().Format >= catalog.FormatSleep }
+	s.Merges = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureCompactions) }
+	s.Changes = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureManifestChanges) }
 	s.History = func(spec store.Spec) time.Duration {
 		view := r.catalog.Snapshot()
 		if t, ok := view.Tablet(catalog.TabletID(spec.ID)); ok {

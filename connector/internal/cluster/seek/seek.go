@@ -60,9 +60,6 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 	if err != nil {
 		return plan, err
 	}
-	if s.System.Catalog.Snapshot().Format < catalog.FormatJobs {
-		gaps = nil
-	}
 	plan = s.plan(k, moves, gaps, o)
 	isNew := func(m catalog.Move) bool {
 		return !slices.ContainsFunc(k.InForce().From, func(p catalog.Position) bool { return p.Topic == m.Topic })

@@ -20,9 +20,6 @@ const (
 // Jobs implements job.Source. After a crash, tablets have records above the checkpoints. If their
 // topic is then removed from the connector or from Kafka, nobody reads up to the cut.
 func (s *Server) Jobs(view *catalog.Snapshot) (jobs []job.Spec) {
-	if view.Format < catalog.FormatJobs {
-		return nil
-	}
 	for _, k := range view.Connectors {
 		if k.Desired == catalog.Running || k.Cutting || k.Restored || k.AtCut(s.System.Catalog.Checkpoint) {
 			continue

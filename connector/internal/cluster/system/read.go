@@ -14,7 +14,7 @@ import (
 // timestamp. The catalog has reached its position when ReadIndex returns.
 func (s *Group) ReadIndex(ctx context.Context, at int64, tablets []catalog.TabletID) []int64 {
 	view, log, positions := s.Catalog.Snapshot(), s.log.Load(), make([]int64, len(tablets))
-	if log == nil || view.Format < catalog.FormatJobs {
+	if log == nil || !view.Supports(catalog.FeatureReadIndex) { // a read does not wait until the node is ready
 		return positions
 	}
 	reads := make([]raftlog.Read, len(tablets))

@@ -85,10 +85,7 @@ func (s *Routes) postReleaseArchive(w http.ResponseWriter, r *http.Request) erro
 	values := r.URL.Query()
 	ctx, cancel := context.WithTimeout(r.Context(), s.System.Timeout())
 	defer cancel()
-	view, err := s.System.Latest(ctx)
-	if err == nil && view.Format < catalog.FormatJobs {
-		return web.Errorf(http.StatusConflict, catalog.NotReady.String(), "finish the upgrade of all nodes first")
-	}
+	_, err := s.System.Latest(ctx)
 	if err == nil {
 		_, err = s.System.Commit(ctx, catalog.ReleaseArchive{Table: r.PathValue("table"), Location: values.Get("location")})
 	}

@@ -17,7 +17,6 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
-	"nyala/ingest/decode"
 )
 
 const head = "cluster:\n  name: test\n  replicas: %d\n  nodes:\n%s\nkafka: {brokers: [%s]}\n"
@@ -292,16 +291,5 @@ func TestCreationRacesWithApplyAndFailover(t *testing.T) {
 			t.Errorf("got the history\n%s", history)
 		}
 		w.wantNo("db_gone", "a change of leader")
-	})
-}
-
-func TestCreateTablesNeedsFormat7(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.New(t, 1, 1, 1)
-		c.Rules["n1"] = decode.ThirdRules
-		c.StartAll()
-		defer c.StopAll()
-		c.AwaitRevision(1)
-		c.WantRejection(clustertest.Adding(original), "create_tables and created_from need data format 7")
 	})
 }

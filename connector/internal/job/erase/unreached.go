@@ -50,7 +50,7 @@ func (r *run) copyMayStore(ctx context.Context, view *catalog.Snapshot, t *catal
 	return err != nil || r.mayStore(ctx, of, slices.Concat(s.Tablets, droppedTablets(t)), s.Timestamp)
 }
 
-// listRebuildError lists the examples of an error. From FormatJobs on, RecordPurge removes them.
+// listRebuildError lists the examples of an error that RecordPurge has not removed.
 func (r *run) listRebuildError(context.Context) error {
 	if what, _, quotes := strings.Cut(r.System.Catalog.Snapshot().RebuildError, "\n"); quotes {
 		r.remains("the error of the last rebuild may quote a row: run nyala table cancel-rebuild, and repeat the command (%s)", what)

@@ -24,7 +24,7 @@ type Planner struct {
 // Check is Plan.Check for a command and the definition that it stores.
 func (o Planner) Check(ctx context.Context, c *catalog.BeginRebuild, next *configs.Config,
 	view *catalog.Snapshot) (notes []string, no []configs.Rejection) {
-	p := Plan{Command: c, Format: view.Format, Before: map[string]string{}, Topics: map[string][]string{}}
+	p := Plan{Command: c, Before: map[string]string{}, Topics: map[string][]string{}}
 	p.Table, _ = view.TableByID(c.Old)
 	for _, k := range next.Connectors {
 		known, ok := view.Connector(k.Name)
@@ -47,7 +47,6 @@ func (o Planner) Check(ctx context.Context, c *catalog.BeginRebuild, next *confi
 type Plan struct {
 	Table   *catalog.Table
 	Command *catalog.BeginRebuild // Check completes its schema, and sets its sources
-	Format  int                   // the cluster's data format
 	Before  map[string]string     // by connector: its settings so far; a new connector has none
 	Topics  map[string][]string   // by connector: the topics that it has read
 	Sample  Sampler

@@ -20,7 +20,7 @@ import (
 
 // planOf plans a rebuild between two definitions of one table. Kafka has the records.
 func planOf(before, after string, records []decode.Record) (*Plan, error) {
-	p := &Plan{Format: catalog.NewestFormat, Before: map[string]string{}, Topics: map[string][]string{}}
+	p := &Plan{Before: map[string]string{}, Topics: map[string][]string{}}
 	p.Table, p.Command = &catalog.Table{}, &catalog.BeginRebuild{Settings: map[string]string{}}
 	p.Sample = func(context.Context, string) ([]decode.Record, *registry.Client, error) { return records, nil, nil }
 	load := func(text string, spec *catalog.TableSpec, settings map[string]string) error {
@@ -101,20 +101,13 @@ func TestPlanSaysWhyItRejects(t *testing.T) {
 	}
 }
 
-func TestPlanNeedsKafkaAndTheFormatForSomeTypes(t *testing.T) {
-	for want, change := range map[string]func(*Plan){
-		"needs data format 7": func(p *Plan) { p.Format = catalog.FormatGuards },
-		"no broker": func(p *Plan) {
-			p.Sample = func(context.Context, string) ([]decode.Record, *registry.Client, error) {
-				return nil, nil, errors.New("no broker")
-			}
-		},
-	} {
-		p, _ := planOf(planDefinition, strings.Replace(planDefinition, "int64", "string", 1), nil)
-		change(p)
-		if _, no := p.Check(t.Context()); !strings.Contains(fmt.Sprint(no), want) {
-			t.Errorf("got %v, want %q", no, want)
-		}
+func TestPlanNeedsKafkaForSomeTypes(t *testing.T) {
+	p, _ := planOf(planDefinition, strings.Replace(planDefinition, "int64", "string", 1), nil)
+	p.Sample = func(context.Context, string) ([]decode.Record, *registry.Client, error) {
+		return nil, nil, errors.New("no broker")
+	}
+	if _, no := p.Check(t.Context()); !strings.Contains(fmt.Sprint(no), "no broker") {
+		t.Errorf("got %v, want the error of the sample", no)
 	}
 }
 

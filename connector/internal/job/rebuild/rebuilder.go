@@ -197,7 +197,7 @@ func (s *step) beginPass(ctx context.Context) error {
 	if catalog.Micros(now.Timestamp) < p.At { // all tablets sleep, so none corrects this node's clock
 		return errors.New("this node's clock is behind the last pass")
 	}
-	for i := 0; p.Number == 0 && now.View.Format >= catalog.FormatJobs && i < len(now.Tablets); i++ {
+	for i := 0; p.Number == 0 && i < len(now.Tablets); i++ {
 		if err := s.Reader.CountPuts(ctx, now, now.Tablets[i], &p.Puts); err != nil {
 			return err
 		}

@@ -77,7 +77,8 @@ func (p *plan) noteOriginals() {
 func (p *plan) adapt(cluster configs.Cluster, view *catalog.Snapshot) {
 	as, d := p.request.As, p.definition
 	implied := 0 // older formats store the cluster's count for a table that has none of its own
-	if i := slices.IndexFunc(p.Tables, func(t catalog.Table) bool { return t.IsSystem() }); i >= 0 && p.Format < catalog.FormatJobs {
+	if i := slices.IndexFunc(p.Tables, func(t catalog.Table) bool { return t.IsSystem() }); i >= 0 &&
+		p.Format < catalog.FeatureDefaultReplicas.Format() {
 		implied = p.Tables[i].Replicas
 	}
 	name := cmp.Or(as, p.request.Table) // "" keeps the names
@@ -248,7 +249,7 @@ func (s *Service) command(ctx context.Context, p *plan) (c catalog.BeginRestore,
 	c = catalog.BeginRestore{
 		ID: view.NextTable, From: p.request.From, Backup: string(p.ID), Node: s.System.Self.Node, SavedState: p.SavedState, Names: p.names,
 	}
-	for i := 0; i < len(c.Tables) && view.Format >= catalog.FormatJobs; i++ {
+	for i := range c.Tables {
 		c.Tables[i].Lineage = c.Tables[i].LineageIn(p.Cluster)
 	}
 	c.Tablets = slices.Clone(c.Tablets)

@@ -95,9 +95,7 @@ func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest
 	if err := p.narrow(view); err != nil {
 		return nil, err
 	}
-	if view.Format >= catalog.FormatJobs {
-		p.noteOriginals()
-	}
+	p.noteOriginals()
 	p.findRemoved()
 	if q.WithoutDefinition {
 		p.definition = &configs.Config{}
