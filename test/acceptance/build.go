@@ -16,7 +16,8 @@ import (
 const (
 	FirstRelease  = "9e26a73"
 	SecondRelease = "bf2ae78"
-	NewestRelease = "0fa6045f"
+	ThirdRelease  = "0fa6045f"
+	NewestRelease = "73880af0"
 )
 
 // Build builds the current nyala in a directory.

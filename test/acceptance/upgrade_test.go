@@ -72,8 +72,15 @@ func compacted(s api.Status) bool {
 // record is one row. Then a new cluster restores a backup that the previous release wrote, and a
 // single node is upgraded.
 func TestUpgradeFromLastRelease(t *testing.T) {
-	r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, release(NewestRelease), func(r *trial) { r.allowBackups(r.cluster) })
+	r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, release(NewestRelease), func(r *trial) {
+		r.allowBackups(r.cluster)
+		r.must(r.cluster.Replace("\nconnectors:\n", revisedTable+"\nconnectors:\n"))
+	})
 	old, today, upgraded := r.cluster.Binary, build(t, r.dir), r.upgradedFromRunning()
+	revised := &revisions{trial: r, rounds: map[int]int{}}
+	revised.revise()
+	r.nyala("backup", "create", "--to", r.vault()) // it flushes, so the next round leaves dead rows in files
+	revised.revise()
 	r.run([]step{{name: "the old release alone", do: calm}}, 20_000)
 	r.compareOffsets()
 	saved := r.rows(0)
@@ -86,11 +93,14 @@ func TestUpgradeFromLastRelease(t *testing.T) {
 			r.cluster.Binary = today // for nodes started from now on, and for commands
 			r.must(p.Start())
 			r.awaitAllIngest()
+			revised.revise()
 			r.compareNodes()
 		}})
 	}
 	r.run(steps, 45_000)
 	r.await("upgraded", upgraded)
+	r.restartWith(today) // opens what the new format has stored
+	revised.revise()
 	r.awaitAndCompare()
 	r.finish()
 	for _, p := range r.cluster.Nodes {
@@ -100,6 +110,46 @@ func TestUpgradeFromLastRelease(t *testing.T) {
 	}
 	r.restore(saved)
 	r.upgradeOne(old, today, upgraded)
+}
+
+const revisedTable = `
+  - {name: revised, columns: [{name: id, type: int64}, {name: round, type: int64}], primary_key: [id], hash: {buckets: 2}}`
+
+// revisions is the model of the table revised.
+type revisions struct {
+	*trial
+	round  int
+	rounds map[int]int // by id
+}
+
+// revise upserts and deletes some rows, and compares the table on every node with the model.
+func (r *revisions) revise() {
+	const rows = 2000
+	r.round++
+	upserts, want := []byte("id,round\n"), []byte("id,round\n")
+	low, high := 100*r.round, 100*r.round+50
+	for id := range rows {
+		if id%r.round == 0 {
+			upserts, r.rounds[id] = fmt.Appendf(upserts, "%d,%d\n", id, r.round), r.round
+		}
+		if id >= low && id < high {
+			delete(r.rounds, id)
+		}
+		if round, ok := r.rounds[id]; ok {
+			want = fmt.Appendf(want, "%d,%d\n", id, round)
+		}
+	}
+	file := filepath.Join(r.dir, fmt.Sprintf("round-%d.csv", r.round))
+	r.must(os.WriteFile(file, upserts, 0o644))
+	r.nyala("load", "revised", file, "--op", "upsert")
+	r.nyala("delete", "revised", "--where", fmt.Sprintf("id >= %d and id < %d", low, high), "--yes")
+	for i, p := range r.cluster.Nodes {
+		got, err := r.cluster.Run(r.ctx, i, "scan", "revised", "--order", "key", "--format", "csv")
+		r.must(err)
+		if !slices.Equal(got, want) {
+			r.Fatalf("after round %d, the table revised on %s differs from its model:\n%s", r.round, p.ID, got)
+		}
+	}
 }
 
 // awaitAllIngest waits until the cluster is healthy, and each node has advanced the checkpoint of a
@@ -141,9 +191,9 @@ func (r *trial) compareNodes() {
 	r.logf("all nodes have the same %d rows", len(want))
 }
 
-// rows returns the rows of both tables in key order, as a node reads them.
+// rows returns the rows of all tables in key order, as a node reads them.
 func (r *trial) rows(node int, flags ...string) (lines []string) {
-	for _, table := range []string{"events", "latest"} {
+	for _, table := range []string{"events", "latest", "revised"} {
 		out, err := r.cluster.Run(r.ctx, node, append([]string{"scan", table, "--order", "key", "--format", "ndjson"}, flags...)...)
 		r.must(err)
 		if len(out) == 0 {
@@ -190,7 +240,7 @@ func (r *trial) restore(saved []string) {
 // Every mix with the new binary is rejected, and loses nothing. All nodes stop, one by SIGKILL, and
 // start with the new binary. Then it upgrades a single node.
 func TestUpgradeFromOlderReleases(t *testing.T) {
-	for _, commit := range []string{FirstRelease, SecondRelease} {
+	for _, commit := range []string{FirstRelease, SecondRelease, ThirdRelease} {
 		t.Run(commit, func(t *testing.T) {
 			r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, release(commit))
 			old, today, upgraded := r.cluster.Binary, build(t, r.dir), r.upgradedFromRunning()
@@ -213,7 +263,7 @@ func TestUpgradeFromOlderReleases(t *testing.T) {
 	}
 }
 
-const wayOut = " is too old for a rolling upgrade, which needs data format 6: stop all nodes, then start them all with the new binary"
+const wayOut = " is too old for a rolling upgrade, which needs data format 7: stop all nodes, then start them all with the new binary"
 
 // startWith starts a node with a binary. Commands keep theirs.
 func (r *trial) startWith(p *Process, binary string) {
