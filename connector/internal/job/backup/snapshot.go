@@ -136,6 +136,9 @@ func phases(view *catalog.Snapshot) (parts [3][]*part) {
 // explains returns an error if, by a later reading of the catalog, tablets may have records that
 // this one would decide differently, or writes that it has not numbered.
 func (c *snapshot) explains(later *snapshot) (written error) {
+	if later.view.Format != c.view.Format { // an older cluster would accept the backup, and fail on its tablets
+		return errors.New("the data format is being raised")
+	}
 	if !slices.EqualFunc(c.connectors, later.connectors, sameVerdicts) {
 		return errors.New("the settings or partitions of a connector are being changed")
 	}
@@ -174,7 +177,7 @@ func (c *snapshot) manifest() (*vault.Manifest, error) {
 			if p, ok := c.view.LastPurge(t.Name); ok {
 				m.Purged[t.Name] = p.At
 			}
-			if exports := c.view.ExportsOf(t); exports != nil && c.view.Format >= catalog.FormatJobs {
+			if exports := c.view.ExportsOf(t); exports != nil {
 				m.Exports[t.Name] = exports
 			}
 			m.Tables = append(m.Tables, saved)

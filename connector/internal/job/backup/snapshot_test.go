@@ -40,4 +40,9 @@ func TestSnapshotExplainsOnlyWhatKeepsItsVerdicts(t *testing.T) {
 			t.Errorf("%s: got %s, want %s", name, got, c.want)
 		}
 	}
+	upgraded := newSnapshot()
+	upgraded.view.Format++
+	if got := fmt.Sprint(newSnapshot().explains(upgraded)); !strings.Contains(got, "data format") {
+		t.Errorf("a raised format: got %s", got)
+	}
 }

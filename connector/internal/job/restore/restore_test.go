@@ -7,8 +7,10 @@ import (
 	"net/http"
 	"os"
 	"path"
+	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"nyala/configs"
@@ -153,12 +155,7 @@ func TestRestoreFollowsARenamedTable(t *testing.T) {
 // never be regenerated.
 func TestGoldenBackup(t *testing.T) {
 	clustertest.WithBackups(t, 1, nil, func(c *clustertest.Cluster) {
-		var golden map[string][]byte
-		data, err := os.ReadFile("testdata/backup-1.json")
-		c.Must(errors.Join(err, json.Unmarshal(data, &golden)))
-		for name, data := range golden {
-			c.Must(errors.Join(c.Shared.MkdirAll(path.Dir(name)), vfs.ReplaceFile(c.Shared, name, data)))
-		}
+		golden := fillVault(c, "testdata/backup-1.json")
 		c.ReplaceCluster(1)
 		c.WantNoRestore(api.RestoreRequest{}, "--hash-secret-file")
 		q := api.RestoreRequest{HashSecrets: []string{clustertest.Secret}}
@@ -171,6 +168,56 @@ func TestGoldenBackup(t *testing.T) {
 			c.T.Errorf("got the warnings %q", got)
 		}
 		c.Await("n1", 100)
+	})
+}
+
+// fillVault writes the files of a golden backup, and returns them by name.
+func fillVault(c *clustertest.Cluster, file string) map[string][]byte {
+	var golden map[string][]byte
+	data, err := os.ReadFile(file)
+	c.Must(errors.Join(err, json.Unmarshal(data, &golden)))
+	for name, data := range golden {
+		c.Must(errors.Join(c.Shared.MkdirAll(path.Dir(name)), vfs.ReplaceFile(c.Shared, name, data)))
+	}
+	return golden
+}
+
+// Release 0.4.0 wrote the ids 0 to 9 and flushed them. It then updated 2 to 4 and deleted 4 to 6, so
+// both files have dead rows. The backup must never be regenerated.
+func TestGoldenBackupWithDeadRows(t *testing.T) {
+	for _, format := range []int{catalog.RollingFormat, catalog.NewestFormat} {
+		synctest.Test(t, func(t *testing.T) {
+			time.Sleep(time.Until(time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC))) // after the backup
+			c := clustertest.New(t, 1, 1, 1)
+			defer c.StopAll()
+			c.AllowVault()
+			fillVault(c, "testdata/backup-0.4.0.json")
+			c.Formats["n1"] = format
+			c.ReplaceCluster(1)
+			c.Restore(api.RestoreRequest{})
+			check := func() {
+				c.AwaitHealthy("n1")
+				got, err := c.Table("n1", "revised", "id", "round")
+				slices.Sort(got)
+				if want := "0|1 1|1 2|2 3|2 7|1 8|1 9|1"; err != nil || strings.Join(got, " ") != want {
+					t.Fatalf("format %d: got %q and %v, want %s", format, got, err, want)
+				}
+			}
+			check()
+			c.Stop("n1")
+			delete(c.Formats, "n1")
+			c.Start("n1")
+			check()
+		})
+	}
+}
+
+func TestBackupOfANewerFormatIsRejected(t *testing.T) {
+	clustertest.WithBackups(t, 1, nil, func(c *clustertest.Cluster) {
+		c.BackUp(clustertest.Vault)
+		c.Formats["n1"] = catalog.RollingFormat
+		c.ReplaceCluster(1)
+		c.WantNoRestore(api.RestoreRequest{}, "and the cluster 7: finish the upgrade of all nodes")
 	})
 }
 
