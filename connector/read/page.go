@@ -70,10 +70,8 @@ func (r *Reader) page(ctx context.Context, table string, q query.Request, format
 	q.Limit = int64(rows) + 1 // the further row shows that the page is not the last
 	for held := heldBytes(rows, pageBytes); ; held = min(held*heldGrowth, pageBytes) {
 		out, err = r.rows(ctx, table, q, response{format: format, held: held})
-		if old, ok := errors.AsType[*web.Error](err); ok && old.Code == "history_too_old" && q.After != nil {
-			return nil, "", web.Errorf(old.Status, old.Code, "the cursor has expired, so start again: %v", old)
-		} else if err != nil {
-			return nil, "", err
+		if err != nil {
+			return nil, "", explainExpiry(err, q)
 		}
 		page, more, err := collect(out, rows, held)
 		if err == nil && (!more || page.Rows == rows || held == pageBytes) {
@@ -86,9 +84,18 @@ func (r *Reader) page(ctx context.Context, table string, q query.Request, format
 			return out, next, nil
 		}
 		if err := errors.Join(err, out.Stream.Close()); err != nil {
-			return nil, "", err
+			return nil, "", explainExpiry(err, q)
 		}
 	}
+}
+
+// explainExpiry blames the cursor for history that is gone. A remote tablet reports that only when
+// it is read.
+func explainExpiry(err error, q query.Request) error {
+	if old, ok := errors.AsType[*web.Error](err); ok && old.Code == "history_too_old" && q.After != nil {
+		return web.Errorf(old.Status, old.Code, "the cursor has expired, so start again: %v", old)
+	}
+	return err
 }
 
 // collect copies rows until it has this many rows or bytes, and reports whether more follow.
