@@ -132,7 +132,8 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 		l.proposePlanned(ctx, view, c)
 	}
 	commands, errs := catalog.PlanAt(wanted, view, times)
-	others := append(planLeftOut(wanted, view), view.PlanRemovals(wanted)...)
+	leftOut := planLeftOut(wanted, view)
+	others := slices.Concat(leftOut, view.PlanRemovals(wanted))
 	drops := slices.ContainsFunc(commands, isDrop)
 	if view.Format < catalog.NewestFormat || drops || others != nil || slices.ContainsFunc(commands, needsAgreement) {
 		nodes := query()
@@ -142,7 +143,7 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 		} else if drops {
 			commands = slices.DeleteFunc(commands, isDrop)
 		}
-		agreed, faults := nodes.agreed(append(others, commands...), Fingerprint(view.Definition.Newest().Text))
+		agreed, faults := nodes.agreed(append(others, afterLeftOut(leftOut, commands)...), Fingerprint(view.Definition.Newest().Text))
 		commands, errs = agreed, append(errs, faults...)
 		if known := nodes.format(view.Format, catalog.NewestFormat); known > view.Format {
 			commands = []catalog.Command{catalog.RaiseFormat{Format: known}} // the new format may allow further commands

@@ -34,7 +34,7 @@ func (n Nodes) mayCreate(c catalog.CreateTable) bool {
 }
 
 // planLeftOut lets the tables that the definition lacks, such as the one from before a rebuild, grow
-// with the system tables. Its commands must be proposed before those for the system tables.
+// with the system tables.
 func planLeftOut(w catalog.Wanted, view *catalog.Snapshot) (commands []catalog.Command) {
 	index := func(table string) int {
 		return slices.IndexFunc(w.Tables, func(spec catalog.TableSpec) bool { return spec.Name == table })
@@ -50,6 +50,15 @@ func planLeftOut(w catalog.Wanted, view *catalog.Snapshot) (commands []catalog.C
 		}
 	}
 	return commands
+}
+
+// afterLeftOut holds back the new count of the system table by which planLeftOut finds its tables,
+// until it finds none. Proposing its commands first is not enough, because they may fail.
+func afterLeftOut(leftOut, commands []catalog.Command) []catalog.Command {
+	return slices.DeleteFunc(commands, func(c catalog.Command) bool {
+		set, ok := c.(catalog.SetReplicas)
+		return ok && set.Table == schema.DeadLettersTable && len(leftOut) > 0
+	})
 }
 
 // ReplicasWait explains why a table does not have its configured replica count. It returns "" if it

@@ -46,3 +46,12 @@ func TestReplicasAgreed(t *testing.T) {
 		}
 	}
 }
+
+func TestSystemTableGrowsAfterTheTablesThatFollowIt(t *testing.T) {
+	own, system := catalog.SetReplicas{Table: "events"}, catalog.SetReplicas{Table: "nyala.dead_letters"}
+	for want, leftOut := range map[int][]catalog.Command{2: nil, 1: {catalog.SetReplicas{Table: "old"}}} {
+		if got := afterLeftOut(leftOut, []catalog.Command{own, system}); len(got) != want || got[0] != own {
+			t.Errorf("after %v: got %v, want the first %d", leftOut, got, want)
+		}
+	}
+}
