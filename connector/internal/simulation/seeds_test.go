@@ -27,7 +27,7 @@ const seedsForAll = 250
 
 func ingestionSeeds() seedSet {
 	set := seedSet{
-		gate: []uint64{4, 5, 6, 14, 17, 19, 24, 26, 33, 34, 35, 41, 44, 47}, // 6 and 35 start with older rules
+		gate: []uint64{4, 5, 6, 14, 17, 19, 24, 26, 33, 34, 35, 41, 44, 47}, // 6, 14 and 35 are upgraded
 		features: []string{
 			"older release", "access", "five nodes", "standby nodes", "one-minute ranges", "historical reads", "replays", "batches",
 			"versions", "cell versions", "merges", "rescue", "upgrade with updates",

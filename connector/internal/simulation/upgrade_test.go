@@ -59,7 +59,7 @@ func rulesTake(d catalog.SettingsVersion, key int64) bool {
 // wild times would become rows.
 func (s *simulation) prepareUpgrade() {
 	kind := rand.New(rand.NewPCG(s.Seed, 5)).IntN(8)
-	if kind != 1 && kind != 2 {
+	if kind != 1 && kind != 5 {
 		return
 	}
 	s.note("all nodes run an older release")
