@@ -18,7 +18,8 @@ func (cmd CreateTable) apply(c *change) Result {
 	if err := cmd.Spec.Validate(); err != nil {
 		return reject(Malformed, "%v", err)
 	}
-	if s := cmd.Spec.Schema; !c.view().Supports(featureAlteredColumns) && (s.HasDecimal128() || len(s.Rules) > 0 || s.VersionColumn() >= 0) {
+	if s := cmd.Spec.Schema; !c.view().Supports(featureAlteredColumns) &&
+		(s.HasDecimal128() || len(s.Rules) > 0 || s.VersionColumn() >= 0) {
 		return needsFeature("the schema of table "+cmd.Spec.Name, featureAlteredColumns)
 	}
 	if !c.view().Supports(featureRichColumns) && hasRichColumns(cmd.Spec.Schema) {
