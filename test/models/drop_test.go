@@ -6,7 +6,8 @@ import (
 )
 
 // dropState models a range that is dropped when it expires. One source has records for it and for a
-// newer range, whose rows always reach their tablet. Sleep and wake are single steps here.
+// newer range, whose rows always reach their tablet. Sleep and wake are single steps here. The
+// ledger is that of a quorum: a replica that missed the Close cannot commit a write without one.
 //
 // Owners have no state except their start offset. Their number is unbounded, and they never stop.
 // An owner sends any segment at any time, repeatedly, and may or may not get the response. Its

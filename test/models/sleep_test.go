@@ -4,8 +4,8 @@ import "testing"
 
 // sleepState models a tablet that sleeps and wakes. Its log is what a quorum has committed. Its
 // leader may use any past view of the catalog, and its clock may be slow or fast. Close, Sleep,
-// Wake and Open may be delayed, lost or duplicated. One replica lags arbitrarily. Reads occur at
-// any time, on any node.
+// Wake and Open may be delayed, lost or duplicated. One replica lags arbitrarily, may miss a
+// sleep, and cannot catch up during one. Reads occur at any time, on any node.
 type sleepState struct {
 	// The tablet, according to its log.
 	rows   [2]int8 // the timestamps of the acknowledged rows, ascending; 0: not written yet
@@ -36,6 +36,7 @@ const (
 type content struct {
 	closed int8 // by which Close
 	last   int8 // timestamp of the last entry then
+	behind bool // the replica that lags did not have the Close
 }
 
 type sleepCommand struct {
@@ -71,7 +72,9 @@ type sleepRules struct {
 	closedTwice     bool // a closed tablet can be closed again
 	sleepOld        bool // a Sleep counts although the tablet was woken since
 	sleepOfCatalog  bool // a Sleep has the catalog's number, and not that of the tablet's last Open
-	sleepOnQuorum   bool // a tablet sleeps before all replicas have the Close
+	sleepOnAll      bool // a tablet sleeps only when all replicas have the Close
+	behindUnnoted   bool // the catalog does not record that a replica missed the sleep
+	behindStays     bool // no tablet is woken for a replica that missed its sleep
 	wakeOld         bool // a Wake counts although the tablet was woken since
 	wakeAsleepOnly  bool // a closed tablet can only be woken when it sleeps
 	openOld         bool // an Open counts although the tablet was closed again since
@@ -93,7 +96,7 @@ func (r sleepRules) next(s sleepState, each func(sleepState, step)) {
 	}
 	r.catalog(s, visit)
 	r.reads(s, visit)
-	if now := (replica{s.written(), s.last, s.closed}); s.replica != now {
+	if now := (replica{s.written(), s.last, s.closed}); s.replica != now && s.asleep == (content{}) {
 		s.replica = now
 		visit(s, step{format: "the last replica catches up"})
 	}
@@ -187,10 +190,11 @@ func (r sleepRules) catalog(s sleepState, visit func(sleepState, step)) {
 
 // send creates the Sleep that the leader would send now.
 func (r sleepRules) send(s *sleepState) bool {
-	if s.closed == 0 || s.replica.closed != s.closed && !r.sleepOnQuorum {
+	behind := s.replica.closed != s.closed
+	if s.closed == 0 || behind && r.sleepOnAll {
 		return false
 	}
-	s.sent = sleepCommand{s.opened, content{s.closed, s.last}}
+	s.sent = sleepCommand{s.opened, content{s.closed, s.last, behind && !r.behindUnnoted}}
 	if r.sleepOfCatalog {
 		s.sent.wakes = s.wakes
 	}
@@ -309,12 +313,14 @@ func (r sleepRules) fault(s sleepState) string {
 		}
 	}
 	switch {
-	case s.asleep.closed != 0 && s.closed != 0 && s.asleep.closed != s.replica.closed:
-		return "the tablet sleeps, and a replica cannot answer alone"
+	case s.asleep.closed != 0 && s.closed != 0 && s.asleep.closed != s.replica.closed && !s.asleep.behind:
+		return "the tablet sleeps, and a replica that counts as complete cannot answer alone"
 	case s.drop == 0 && !r.takesRow(s):
 		return "a late row is rejected forever"
 	case !r.fallsAsleep(s):
 		return "the tablet is idle, but does not fall asleep"
+	case s.drop == 0 && s.asleep.behind && !r.catchesUp(s):
+		return "a replica stays behind"
 	}
 	return ""
 }
@@ -328,7 +334,7 @@ func (r sleepRules) takesRow(s sleepState) bool {
 	return s.closed == 0 || r.open(&s, s.wakes)
 }
 
-// fallsAsleep reports whether an idle tablet sleeps after the next Close.
+// fallsAsleep reports whether an idle tablet sleeps after the next Close, even if a replica is down.
 func (r sleepRules) fallsAsleep(s sleepState) bool {
 	if s.asleep != (content{}) {
 		return true
@@ -337,8 +343,18 @@ func (r sleepRules) fallsAsleep(s sleepState) bool {
 		r.open(&s, s.wakes)
 	}
 	r.close(&s)
-	s.replica.closed = s.closed
 	return r.send(&s) && r.sleep(&s)
+}
+
+// catchesUp reports whether a replica that missed the sleep is complete after the next one.
+func (r sleepRules) catchesUp(s sleepState) bool {
+	if r.behindStays || !r.wake(&s) {
+		return false
+	}
+	r.open(&s, s.wakes)
+	r.close(&s)
+	s.replica.closed = s.closed
+	return r.send(&s) && r.sleep(&s) && !s.asleep.behind
 }
 
 func TestSleep(t *testing.T) { mustHold(t, sleepRules{}) }
@@ -352,7 +368,9 @@ func TestSleepNeedsEveryRule(t *testing.T) {
 		{"a closed tablet is not closed again", "cannot answer", sleepRules{closedTwice: true}},
 		{"a Sleep from before a Wake is rejected", "misses", sleepRules{sleepOld: true}},
 		{"a Sleep has the number that the tablet's log knows", "misses", sleepRules{sleepOfCatalog: true}},
-		{"all replicas have the Close", "cannot answer", sleepRules{sleepOnQuorum: true}},
+		{"a quorum is enough", "fall asleep", sleepRules{sleepOnAll: true}},
+		{"the catalog lists the replicas without the Close", "cannot answer", sleepRules{behindUnnoted: true}},
+		{"a tablet is woken for a replica that is behind", "stays behind", sleepRules{behindStays: true}},
 		{"a Wake from before another is rejected", "fall asleep", sleepRules{wakeOld: true}},
 		{"a closed tablet can be woken", "rejected forever", sleepRules{wakeAsleepOnly: true}},
 		{"an Open from before a Close is rejected", "misses", sleepRules{openOld: true}},
