@@ -101,14 +101,20 @@ func (t *Tablet) Quiet() (since time.Duration, expects bool) {
 	return time.Since(t.quiet), t.expects
 }
 
-// Rested reports whether this replica of a closed tablet is ready to sleep: all rows are in files,
-// and no compaction is due. at is the index of the Close. Dead rows that are still within the
-// history do not keep it awake, because the catalog wakes it later to drop them.
+// Rested reports whether this replica of a closed tablet may sleep: all rows are in intact files,
+// and no purge is unfinished. at is the index of the Close. Compactions do not matter, so replicas
+// may sleep with different files.
 func (t *Tablet) Rested() (at uint64, ok bool) {
 	s := t.stateNow()
-	ok = s.closed != 0 && s.durable.Index >= s.closed && s.onDisk() && len(s.damagedFiles) == 0 && s.fault == nil &&
-		len(t.pick(&s, true)) == 0 && !s.purging()
-	return s.closed, ok
+	return s.closed, s.closed != 0 && s.durable.Index >= s.closed && s.failed == nil && len(s.damagedFiles) == 0 && !s.purging()
+}
+
+// CompactionDue reports whether the files of this replica of a closed tablet would still change if
+// it stayed awake. That includes what its log has ordered, and it has not executed yet. Dead rows
+// within the history do not count, because the catalog wakes the tablet later to drop them.
+func (t *Tablet) CompactionDue() bool {
+	s := t.stateNow()
+	return !s.onDisk() || len(t.pick(&s, true)) > 0
 }
 
 // Rest makes the tablet durable up to its last entry if all rows are in files, so that its log is

@@ -48,6 +48,7 @@ const (
 
 	ReplicaRunning = "running"
 	ReplicaAsleep  = "asleep" // the tablet sleeps; its files are opened for reads
+	ReplicaBehind  = "behind" // the tablet went to sleep without it, and it has not caught up yet
 	ReplicaFailed  = "failed"
 	ReplicaDamaged = "damaged" // being repaired from another replica
 	ReplicaMissing = "missing"
@@ -134,6 +135,8 @@ type Table struct {
 	Unreplicated bool `json:"unreplicated,omitempty"`
 	// LostConnector is set if it had connectors, and the definition has none of them.
 	LostConnector bool `json:"lost_connector,omitempty"`
+	// RetentionOverdueSeconds is for how long the responding node has seen its oldest range expired.
+	RetentionOverdueSeconds int64 `json:"retention_overdue_seconds,omitempty"`
 	// IgnoredWrites had a lower version than their rows. Each running node counts from its start.
 	IgnoredWrites int64 `json:"ignored_writes,omitempty"`
 	// SizeUnknown is set if no replica of some tablet responds. Rows and Bytes are then lower bounds.

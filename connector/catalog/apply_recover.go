@@ -84,8 +84,13 @@ func (cmd Recover) apply(c *change) Result {
 		next.Replicas, next.Leader = []Replica{{Member: r.Member, Voter: true}}, r.Member.Node
 		next.Bootstrap, next.MembersIndex = nil, 0
 		next.Recovered = &Recovered{r.Member, c.index}
+		if old.IsBehind(r.Member) && !s.IsDropped(old) { // it has to receive its records again
+			next.Asleep, next.Missed, next.Wakes, next.Woken = nil, nil, old.Wakes+1, c.now
+		} else if old.Asleep == nil {
+			next.Missed = nil // its index is of the lost log
+		}
 		s.Tablets = put(s.Tablets, &next, tabletID)
-		if t, ok := s.TableByID(old.Table); ok && old.Asleep == nil && s.Supports(featureRecoveredWrites) {
+		if t, ok := s.TableByID(old.Table); ok && next.Asleep == nil && s.Supports(featureRecoveredWrites) {
 			s.Tables = put(s.Tables, t.withoutWrites(), tableID)
 		}
 	}

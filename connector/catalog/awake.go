@@ -96,6 +96,21 @@ func (s *Snapshot) Awake(now Micros) (nodes map[string]*AwakeCount, tables map[T
 	return nodes, tables
 }
 
+// reserveSpare counts an old tablet as awake, unless that would bring a node near its limit.
+func reserveSpare(nodes map[string]*AwakeCount, t *Tablet) bool {
+	for _, r := range t.Replicas {
+		if n := nodes[r.Node]; n != nil && (AwakeCount{n.All + 1, n.Old + 1, n.Limit}).NearLimit() {
+			return false
+		}
+	}
+	for _, r := range t.Replicas {
+		if n := nodes[r.Node]; n != nil {
+			n.All, n.Old = n.All+1, n.Old+1
+		}
+	}
+	return true
+}
+
 func (n *Node) tabletLimit() int { return cmp.Or(n.TabletLimit, defaultTabletLimit) }
 
 // CountAwake counts the tablets that are awake.

@@ -97,12 +97,13 @@ func (s *Snapshot) WithoutDropped() *Snapshot {
 	return &rest
 }
 
-// isForgotten reports whether no read can need a dropped range any more.
+// isForgotten reports whether no read can need a dropped range any more, or a purge ends its history.
 func (s *Snapshot) isForgotten(t *Table, d DroppedRange, now Micros) bool {
 	if held := s.Held(now); held != 0 && held <= d.Dropped {
 		return false
 	}
-	return now-d.Dropped > max(Micros(t.History.Microseconds()), droppedAtLeast)
+	blocks := func(later DroppedRange) bool { return later.Dropped >= d.Dropped && s.blocksPurge(t, later) }
+	return now-d.Dropped > droppedAtLeast && (now-d.Dropped > Micros(t.History.Microseconds()) || slices.ContainsFunc(t.Dropped, blocks))
 }
 
 // planDrops drops the expired ranges up to the first that is awake or not archived, and removes

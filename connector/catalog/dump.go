@@ -215,6 +215,9 @@ func (p *printer) table(t *Table) {
 
 func (t *Tablet) sleepText() string {
 	switch {
+	case t.Asleep != nil && t.Missed != nil:
+		return fmt.Sprintf("asleep without %v, closed at %d, %d rows, woken %d times", t.Missed.Members, t.Asleep.Closed, t.Asleep.Rows,
+			t.Wakes)
 	case t.Asleep != nil:
 		return fmt.Sprintf("asleep, closed at %d, %d rows, woken %d times", t.Asleep.Closed, t.Asleep.Rows, t.Wakes)
 	case t.Wakes > 0:

@@ -53,6 +53,7 @@ const FeatureHandshakeFormat Feature = "data formats in the handshake"
 const (
 	FeatureDeletionFiles    Feature = "deletion files" // and manifests with file summaries
 	FeatureSplitCompactions Feature = "compactions with several outputs"
+	FeatureQuorumSleep      Feature = "sleep without a replica or a compaction"
 )
 
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
@@ -96,6 +97,7 @@ var formatOfFeature = map[Feature]int{
 
 	FeatureDeletionFiles:    8,
 	FeatureSplitCompactions: 8,
+	FeatureQuorumSleep:      8,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

@@ -336,7 +336,7 @@ func drawCommand(t *rapid.T) Command {
 	case KindRaiseFormat:
 		return RaiseFormat{rapid.IntRange(0, NewestFormat+1).Draw(t, "format")}
 	case KindSleep, KindReplaceNode + 8, KindReplaceNode + 9:
-		return Sleep{tablet, uint32(rapid.IntRange(0, 2).Draw(t, "wakes")), Content{Closed: 7, Rows: 3}, drawCheckpoints(t)}
+		return Sleep{tablet, uint32(rapid.IntRange(0, 2).Draw(t, "wakes")), Content{Closed: 7, Rows: 3}, drawCheckpoints(t), nil}
 	case KindWake:
 		return Wake{Tablet: tablet, Wakes: uint32(rapid.IntRange(0, 2).Draw(t, "wakes"))}
 	case KindSetRetain:

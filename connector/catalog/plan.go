@@ -104,7 +104,7 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 			ranges = append(ranges, more...)
 		}
 		commands = append(append(commands, s.planDrops(t.keepingFor(spec.Retain), at, w.Archives[t.Name]...)...), ranges...)
-		commands = append(commands, s.planCleaning(t, at.Timestamp)...)
+		commands = append(commands, s.planCleaning(t, at)...)
 		if err != nil {
 			errs = append(errs, err)
 		}

@@ -17,6 +17,7 @@ type Presence struct {
 	RepairAfter time.Duration // the replicas of a node that is silent for this long are re-replicated
 	Storage     Storage
 	Load        Load
+	Times       Times
 }
 
 // Healing is the result of Heal: the commands to propose now, and what is blocked.
@@ -33,8 +34,8 @@ const (
 )
 
 // Heal plans the next steps: first for the replicas of lost nodes, then for those of drained nodes,
-// and then for tables whose replica count differs from their setting. Only when none of that is
-// pending does it balance disk space, load, replicas and leaders.
+// for tables whose replica count differs from their setting, and for replicas that missed a sleep.
+// Only when none of that is pending does it balance disk space, load, replicas and leaders.
 //
 // Each step depends only on the current catalog and heartbeats. So a new leader continues where the
 // old one stopped, and a node that returns keeps the replicas that have not been moved yet.
@@ -45,6 +46,7 @@ func Heal(s *Snapshot, p Presence) Healing {
 	h.repair()
 	h.drain()
 	h.fitCounts()
+	h.catchUp()
 	if len(h.out.Waits) == 0 && !h.repairing {
 		h.relieve()
 		h.relieveBusy()

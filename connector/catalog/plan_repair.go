@@ -132,6 +132,7 @@ func (s *Snapshot) ReplicaTotals() (under, joining int) {
 			switch {
 			case r.isJoining():
 				joining++
+			case t.IsBehind(r.Member) && !s.IsDropped(t):
 			case !r.Leaving && ok && n.Incarnation == r.Incarnation && n.State != NodeDown:
 				have++
 			}

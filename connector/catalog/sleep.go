@@ -8,8 +8,8 @@ import (
 )
 
 // An idle tablet sleeps: its Raft group does not run, and costs neither memory nor heartbeats. Its
-// leader has first closed the tablet's log to new rows (store/sleep.go), and all replicas have the
-// same rows in files, so any of them can serve a read.
+// leader has first closed the tablet's log to new rows (store/sleep.go), and the replicas have the
+// same rows in files, so any of them can serve a read. sleep_behind.go has the exception.
 //
 // Late rows wake it. The leader then reopens the log with the catalog's clock as of the Wake,
 // because readers of the sleeping tablet rely on no row being added up to that time. Each Sleep and
@@ -24,6 +24,9 @@ type Content struct {
 	Bytes  int64  `json:"bytes"`          // size of one replica's files
 	// Purged is the schema version up to which dropped columns have been removed from its files.
 	Purged uint32 `json:"purged,omitempty"`
+	// Uncompacted is set if it did not wait for its compactions. Its replicas may then have different
+	// files, and more dead rows than Dead. It needs FeatureQuorumSleep.
+	Uncompacted bool `json:"uncompacted,omitempty"`
 }
 
 // Sleep records that a tablet sleeps. It raises the catalog's clock to Content.Last, so that
@@ -34,6 +37,9 @@ type Sleep struct {
 	Content Content  `json:"content"`
 	// Ahead has the sources in which its ledger is ahead of the checkpoint.
 	Ahead []Checkpoint `json:"ahead,omitempty"`
+	// Rested lists the replicas that have all rows in files, which must be a quorum. It is empty if
+	// all have. It needs FeatureQuorumSleep.
+	Rested []Member `json:"rested,omitempty"`
 }
 
 // Wake wakes a tablet so that it can accept rows.
@@ -62,9 +68,13 @@ func (cmd Sleep) apply(c *change) Result {
 		return c.unchanged()
 	case t.replicasChange():
 		return reject(Conflict, "tablet %d: its replicas are being changed", t.ID)
+	case (len(cmd.Rested) > 0 || cmd.Content.Uncompacted) && !c.view().Supports(FeatureQuorumSleep):
+		return needsFeature(string(FeatureQuorumSleep), FeatureQuorumSleep)
+	case !t.HasQuorum(cmd.includes):
+		return reject(Conflict, "tablet %d: %v are not a quorum of its replicas", t.ID, cmd.Rested)
 	}
 	next := *t
-	next.Asleep = &cmd.Content
+	next.Asleep, next.Missed = &cmd.Content, cmd.missedBy(t)
 	c.now = max(c.now, cmd.Content.Last)
 	c.noteSleepLedger(t, cmd.Ahead)
 	return c.withTablet(&next)
@@ -101,21 +111,30 @@ func (t *Table) IsPresent(low, high int64, now Micros, after time.Duration) (pre
 	return value >= low-int64(t.Ahead+1)*every && min(before, value-every) < high, true
 }
 
-// planCleaning wakes tablets with many dead rows once those have left the history, so that their
-// files are compacted. Each plan wakes only a few, and none while the table has many ranges awake.
-func (s *Snapshot) planCleaning(t *Table, now Micros) (commands []Command) {
+// planCleaning wakes tablets so that their files are compacted: those that slept too early for that,
+// and those with many dead rows that have left the history. Each plan wakes only a few. It wakes none
+// that is about to be dropped, or while the table or a node has many tablets awake.
+func (s *Snapshot) planCleaning(t *Table, at Times) (commands []Command) {
 	if t.Schema.Range == nil {
 		return nil
 	}
+	now, due := at.Timestamp, s.Due(t, at)
 	horizon := min(now-Micros(t.History.Microseconds()), s.HorizonMax(t, now))
+	var nodes map[string]*AwakeCount // counted for the first candidate
 	for _, p := range t.Partitions {
 		for _, id := range p.Tablets {
 			tablet, ok := s.Tablet(id)
-			if !ok || tablet.Asleep == nil || !tablet.Asleep.isStale(horizon) {
+			if !ok || tablet.Asleep == nil || p.High <= due || !tablet.Asleep.needsCompaction(now, horizon) {
 				continue
 			}
-			if len(commands) == 0 && s.Crowded(t) {
-				return nil
+			if nodes == nil {
+				if s.Crowded(t) {
+					return nil
+				}
+				nodes, _ = s.Awake(at.Now)
+			}
+			if !reserveSpare(nodes, tablet) {
+				continue
 			}
 			commands = append(commands, Wake{Tablet: id, Wakes: tablet.Wakes})
 			if len(commands) == cleanedAtOnce {
@@ -131,6 +150,12 @@ const (
 	staleShare    = 0.35                                      // fraction of dead rows, as in package store
 	staleAfter    = 10 * Micros(time.Minute/time.Microsecond) // after the end of their history
 )
+
+// needsCompaction reports whether to wake the tablet for a compaction. The delay keeps one whose
+// compactions fail, or that a backfill keeps evicting, from being woken continually.
+func (c *Content) needsCompaction(now, horizon Micros) bool {
+	return c.Uncompacted && c.Last+staleAfter < now || c.isStale(horizon)
+}
 
 // isStale reports whether enough rows are dead to warrant a compaction, and all of them were dead
 // at the horizon.

@@ -207,6 +207,8 @@ type Tablet struct {
 	// Asleep summarizes the tablet while its group is stopped (sleep.go). It is nil if the tablet
 	// is awake.
 	Asleep *Content `json:"asleep,omitempty"`
+	// Missed is set if its last sleep began without some replicas (sleep_behind.go). A Wake keeps it.
+	Missed *MissedSleep `json:"missed,omitempty"`
 	// Wakes counts how often it was woken, and Woken is the catalog's clock at the last wake.
 	Wakes uint32 `json:"wakes,omitempty"`
 	Woken Micros `json:"woken,omitempty"`

@@ -15,7 +15,7 @@ const (
 	TabletsPrepared              // all tablets are ready for the version, but the catalog has not activated it
 	VersionInForce               // the catalog has activated it
 	TabletClosed                 // a tablet accepts no more rows, but the catalog does not know that
-	TabletRested                 // all its replicas have flushed all rows, but the catalog does not know that
+	TabletRested                 // enough replicas have flushed all rows, but the catalog does not know that
 	TabletAsleep                 // the catalog lists it as asleep
 	TabletOpening                // a tablet was woken, but does not accept rows yet
 	TabletOpened                 // it accepts rows, and has the current columns

@@ -27,6 +27,7 @@ type Healer struct {
 	RepairAfter time.Duration // a node that is down for this long is replaced
 	DiskPercent int64         // disk usage at which a node stops reading from Kafka
 	Logger      *slog.Logger
+	Times       func() catalog.Times // if nil, the system clock is used
 
 	silent  map[string]time.Duration // how long each node has been silent; owned by the Run goroutine
 	last    time.Time                // when silent was updated; zero while another node leads
@@ -75,7 +76,9 @@ func (h *Healer) round(ctx context.Context, view *catalog.Snapshot) {
 	if !h.queryStorage(ctx, view) && !h.load.Fresh && len(h.silent) == 0 && h.healthy == view && h.Status() != nil {
 		return
 	}
-	healing := catalog.Heal(view, catalog.Presence{Silent: h.silent, RepairAfter: h.RepairAfter, Storage: h.storage, Load: h.load.Load})
+	healing := catalog.Heal(view, catalog.Presence{
+		Silent: h.silent, RepairAfter: h.RepairAfter, Storage: h.storage, Load: h.load.Load, Times: timesOf(h.Times, time.Now),
+	})
 	h.status.Store(&healing)
 	h.healthy = nil
 	if len(h.silent)+len(healing.Commands)+healing.Changing+len(healing.Waits) == 0 {

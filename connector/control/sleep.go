@@ -32,7 +32,7 @@ const (
 )
 
 // Sleepers puts the idle tablets that a node leads to sleep. It first closes the tablet's log. Once
-// all replicas have flushed all rows, it tells the catalog, and every node stops its replica. A
+// the replicas are ready (sleep_ready.go), it tells the catalog, and every node stops its replica. A
 // woken tablet gets the current columns and settings floors, and then its log is reopened.
 //
 // Settings changes, exports and drops do not read the ledger of a sleeping tablet, so it waits until
@@ -49,6 +49,12 @@ type Sleepers struct {
 	Quiet  time.Duration        // overrides sleepAfter and catalog.RangeOver unless 0; only tests set it
 
 	Reached func(Point) // called at each failpoint; nil outside of tests
+
+	// Readiness queries a node's replicas of closed tablets. If nil, Node.Rested is used.
+	Readiness func(ctx context.Context, node string, ids []catalog.TabletID) (Readiness, error)
+
+	closedAt map[closeID]time.Time // when this leader first saw each Close; owned by the Run goroutine
+	silentAt map[string]time.Time  // since when each node has failed all queries; owned by the Run goroutine
 
 	mu struct {
 		sync.Mutex
@@ -70,13 +76,28 @@ type led struct {
 	wakes     uint32               // wake count of its last Open
 	quiet     time.Duration        // since its last write; set by toClose
 	evictable bool                 // it is old, and a node of it is near its limit
+	due       bool                 // its range is to be dropped; set if it is closed
+	closedFor time.Duration        // likewise
 	ahead     []catalog.Checkpoint // where its ledger is ahead of the checkpoints
 }
 
 // awaitsFirstRow reports whether the tablet is new and empty, as while a backfill creates its other ranges.
 func (l led) awaitsFirstRow() bool { return l.Wakes == 0 && l.tablet.Brief().Rows == 0 }
 
+// wokenToCatchUp reports whether no row followed the wake, and a node that missed the sleep is back.
+// A closed tablet replicates too, and other tablets wait for their turn.
+func (l led) wokenToCatchUp(view *catalog.Snapshot) bool {
+	since, expects := l.tablet.Quiet()
+	return expects && since >= sleepClosing &&
+		slices.ContainsFunc(l.Replicas, func(r catalog.Replica) bool { return l.Missed.By(r.Member) && !isDown(view, r.Node) })
+}
+
 func (s *Sleepers) round(ctx context.Context, view *catalog.Snapshot) {
+	s.sleep(ctx, view, s.closeAndOpen(ctx, view))
+}
+
+// closeAndOpen closes idle tablets and opens woken ones. It returns those that this node could let sleep.
+func (s *Sleepers) closeAndOpen(ctx context.Context, view *catalog.Snapshot) (rested []led) {
 	ctx, cancel := context.WithTimeout(ctx, s.Node.LogTimeout())
 	defer cancel()
 	if n, ok := view.Node(s.Name); ok && n.TabletLimit != s.Limit {
@@ -91,8 +112,8 @@ func (s *Sleepers) round(ctx context.Context, view *catalog.Snapshot) {
 	}
 	nearLimit := func(r catalog.Replica) bool { return nodes[r.Node] != nil && nodes[r.Node].NearLimit() }
 	var awake, evictable, leaving int
-	var open, woken, rested []led
-	late := map[offsets.Source]time.Time{}
+	var open, woken []led
+	late, closedAt := map[offsets.Source]time.Time{}, map[closeID]time.Time{}
 	for _, t := range view.Tablets {
 		if t.Asleep != nil {
 			continue
@@ -121,15 +142,19 @@ func (s *Sleepers) round(ctx context.Context, view *catalog.Snapshot) {
 			if l.evictable {
 				leaving++
 			}
+			id := closeID{t.ID, l.closed}
+			closedAt[id] = cmp.Or(s.closedAt[id], time.Now())
+			l.due, l.closedFor = t.High <= view.Due(table, now), time.Since(closedAt[id])
 			if s.isRested(&l, late) {
 				rested = append(rested, l)
 			}
 		}
 	}
+	s.closedAt = closedAt
 	s.noteLate(view, late, nodes != nil)
 	each(woken, func(l led) { s.open(ctx, view, l) })
 	each(s.toClose(view, open, now, awake, min((evictable+1)/2, evictedMost)-leaving), func(l led) { s.close(ctx, l) })
-	s.sleep(ctx, rested)
+	return rested
 }
 
 func (s *Sleepers) close(ctx context.Context, l led) {
@@ -157,6 +182,7 @@ func (s *Sleepers) toClose(view *catalog.Snapshot, open []led, now catalog.Times
 		switch {
 		case l.evictable && evict > 0 && l.quiet > 0:
 			evict--
+		case l.wokenToCatchUp(view):
 		case len(list) >= closedAtOnce || l.quiet < s.idleTimeout(view, l, now, soon):
 			continue
 		}
@@ -251,49 +277,6 @@ func (s *Sleepers) Awake() string {
 	return fmt.Sprintf(
 		"old ranges cannot sleep or be dropped until %s has reread some records: add it back to the configuration file for a while",
 		strings.Join(names, ", "))
-}
-
-// sleep marks tablets as asleep in the catalog once all their replicas have flushed everything.
-func (s *Sleepers) sleep(ctx context.Context, rested []led) {
-	ready := map[catalog.TabletID]int{} // number of ready replicas
-	byNode := map[string][]led{}
-	for _, l := range rested {
-		for _, r := range l.Replicas {
-			byNode[r.Node] = append(byNode[r.Node], l)
-		}
-	}
-	for node, tablets := range byNode {
-		ids := make([]catalog.TabletID, len(tablets))
-		for i, l := range tablets {
-			ids[i] = l.ID
-		}
-		closed, err := s.Node.Rested(ctx, node, ids)
-		if err != nil {
-			s.Logger.Debug("tablets stay awake", "node", node, "error", err)
-			continue
-		}
-		for i, l := range tablets {
-			if closed[i] == l.closed {
-				ready[l.ID]++
-			}
-		}
-	}
-	each(rested, func(l led) {
-		if ready[l.ID] < len(l.Replicas) {
-			return
-		}
-		s.reached(TabletRested)
-		status := l.tablet.Brief()
-		err := s.Node.ProposeCommand(ctx, catalog.Sleep{Tablet: l.ID, Wakes: l.wakes, Ahead: l.ahead, Content: catalog.Content{
-			Closed: l.closed, Last: catalog.Micros(status.Last), Rows: status.Rows, Dead: status.Deleted, Bytes: status.Bytes,
-			Purged: l.tablet.Purged(),
-		}})
-		if err != nil {
-			s.Logger.Debug("tablet not asleep yet", "tablet", l.ID, "error", err)
-			return
-		}
-		s.reached(TabletAsleep)
-	})
 }
 
 // open lets a woken tablet accept rows. It first sends the columns and settings floors, because

@@ -9,6 +9,7 @@ import (
 	"math"
 	"net/http"
 	"net/url"
+	"time"
 
 	"nyala/connector/catalog"
 	"nyala/connector/iceberg"
@@ -61,6 +62,9 @@ func (s *Server) list(ctx context.Context, view *catalog.Snapshot, q listingRequ
 	}
 	key := q
 	key.At, key.Settled = int64(t.Asleep.Last), 0
+	if t.Asleep.Uncompacted { // only one replica may have the listed files, so the listing expires
+		key.Settled = q.At / time.Minute.Microseconds()
+	}
 	return obtain(ctx, s.facts, key, func() (*listing, int, error) {
 		l, err := s.listAnywhere(ctx, q)
 		if err != nil {

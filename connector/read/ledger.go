@@ -3,6 +3,7 @@ package read
 // Determines which Kafka records a table holds, from its tablets' ledgers and the checkpoints.
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -80,11 +81,11 @@ func (r *Reader) SettleTable(ctx context.Context, table string, at int64) (*Sett
 
 // CountPuts adds the rows that puts have sent to a tablet, at least up to the timestamp, to sum.
 func (r *Reader) CountPuts(ctx context.Context, s *Settled, id catalog.TabletID, sum *catalog.PutRows) error {
-	at := s.Timestamp
-	if contentOf(r.Node.Catalog(), id) != nil || contentOf(s.View, id) != nil {
-		at = 0
+	at, closed := s.Timestamp, uint64(0)
+	if content := cmp.Or(contentOf(r.Node.Catalog(), id), contentOf(s.View, id)); content != nil {
+		at, closed = int64(content.Last), content.Closed
 	}
-	ledger, err := r.Ledger(ctx, id, at)
+	ledger, err := r.ledgerAt(ctx, id, at, closed)
 	for _, l := range ledger {
 		if l.Source.OfPuts() && batch.Op(l.Source.Partition) == batch.Delete {
 			sum.Deleted += l.Next % offsets.PutEpoch
@@ -104,12 +105,21 @@ type LedgerEntry struct {
 
 // Ledger reads a tablet's ledger from a replica that has applied all entries up to at.
 func (r *Reader) Ledger(ctx context.Context, id catalog.TabletID, at int64) ([]LedgerEntry, error) {
-	if local, ok := r.replicaAt(ctx, id, at, 0, time.Now().Add(localTimeout)); ok {
+	return r.ledgerAt(ctx, id, at, 0)
+}
+
+// ledgerAt also accepts a replica that has the Close with the index closed.
+func (r *Reader) ledgerAt(ctx context.Context, id catalog.TabletID, at int64, closed uint64) ([]LedgerEntry, error) {
+	if local, ok := r.replicaAt(ctx, id, at, closed, time.Now().Add(localTimeout)); ok {
 		return ledgerOf(local), nil
+	}
+	values := query.Request{At: at}.Values()
+	if closed != 0 {
+		values.Set("closed", strconv.FormatUint(closed, 10))
 	}
 	var answer []ledgerJSON
 	err := r.AskReplicas(id, func(node *catalog.Node) error {
-		res, err := r.Node.Ask(ctx, node, fmt.Sprintf("/internal/v1/tablets/%d/ledger", id), query.Request{At: at}.Values())
+		res, err := r.Node.Ask(ctx, node, fmt.Sprintf("/internal/v1/tablets/%d/ledger", id), values)
 		if err != nil {
 			return err
 		}

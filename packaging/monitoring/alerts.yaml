@@ -104,6 +104,15 @@ groups:
           description: An operator or a restore paused it. Records are lost if Kafka deletes them before it resumes.
           remedy: Run nyala connector resume {{ $labels.connector }}, or increase the retention of its topics.
 
+      - alert: NyalaRetentionOverdue
+        expr: max by (job, table) (nyala_cluster_table_retention_overdue_seconds) > 300
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Table {{ $labels.table }} keeps a range that has expired.
+          description: Its rows outlive the table's retention, and the disks keep filling.
+          remedy: Run nyala status for the cause, and see "Overdue retention" in docs/operate/troubleshooting.md.
+
       - alert: NyalaTableLostConnector
         expr: max by (job, table) (nyala_cluster_table_lost_connector) == 1
         for: 15m

@@ -42,7 +42,7 @@ func ingestGuards() []guard {
 			$code`}}},
 			"connector", "TestReplayedRowsReturnAfterRecovery", `got \d+ rows`},
 		{rule{"direct writes are deduplicated across a recovery",
-			[]edit{{"connector/catalog/apply_recover.go", `ok && old.Asleep == nil`, `$code && !$broken`}}},
+			[]edit{{"connector/catalog/apply_recover.go", `ok && next.Asleep == nil`, `$code && !$broken`}}},
 			"connector", "TestDirectWriteIsRepeatedAfterRecovery", `want 120`},
 	}
 }

@@ -5,6 +5,7 @@ package mistakes
 func tabletGuards() []guard {
 	const (
 		awake, sleepLedger = "connector/catalog/awake.go", "connector/catalog/sleep_ledger.go"
+		behind, quorum     = "connector/catalog/sleep_behind.go", "TestSleepOnAQuorum"
 		never, omitted     = `$code && !$broken`, "if !$broken {\n$code\n}"
 		beyond, holds      = "TestBackfillBeyondTabletLimit", "TestTabletLimitHoldsBackOldRanges"
 		counts, offsets    = "TestEarlySleepCountsUntilTheCheckpointPasses", "TestOffsetsCoverEarlySleep"
@@ -33,6 +34,18 @@ func tabletGuards() []guard {
 			"connector", offsets, "a backup does not cover"),
 		one("a restored copy forgets an early sleep", "connector/internal/job/restore/plan.go", `t.SleepLedger != nil`, never,
 			"connector/internal/job/restore", "TestRestoreKeepsEarlySleep", "has forgotten the tablets"),
+		one("a minority puts a tablet to sleep", "connector/catalog/sleep.go", `!t.HasQuorum(cmd.includes)`, never,
+			"connector/catalog", quorum, "want conflict"),
+		one("a replica that missed a sleep counts as complete", behind, `!cmd.includes(r.Member)`, never,
+			"connector/catalog", quorum, "is not behind"),
+		one("a replica that missed a sleep stays behind", "connector/catalog/plan_heal.go", `h.catchUp()`, omitted,
+			"connector/catalog", quorum, "want a wake"),
+		one("a replica that missed a sleep is served", "connector/internal/cluster/replicas/asleep.go", `t.IsBehind(r.self) != behind`,
+			never, "connector", "TestReplicaThatMissedASleep", "offers its stale files"),
+		one("a recovery trusts a replica that missed a sleep", "connector/internal/cluster/recovery/recovery.go", `t.Missed == nil`,
+			`($code || $broken)`, "connector", "TestRecoveryFromAReplicaThatMissedASleep", "counts as complete"),
+		one("a purge spares a replica that missed a sleep", behind, `t.IsBehind(m) ||`, `t.IsBehind(m) && !$broken ||`,
+			"connector", "TestReplicaThatMissedASleep", "finishes the purge"),
 		one("a read takes its first view for current", "connector/read/settle_now.go", `told != 0`, `($code || $broken)`,
 			"connector/read", "TestReadCoversTabletWokenBeforeIt", "misses an entry"),
 		one("a dropped range is deleted under a backup", "connector/internal/cluster/replicas/replicas.go", `r.Tablets.Pinned(store.ID(id))`, never,

@@ -113,10 +113,11 @@ func (n *Node) assembleControl() {
 	n.groups = &control.Groups{Node: node, Name: o.Node, Faults: n.Faults, Logger: n.log}
 	n.sleepers = &control.Sleepers{
 		Node: node, Name: o.Node, Limit: cmp.Or(o.TabletLimit, divideMemory(config.Node.MemoryBytes).tablets), Logger: n.log, Now: o.Now,
-		Times: n.Clocks.Times, Quiet: o.SleepAfter, Reached: reached,
+		Times: n.Clocks.Times, Quiet: o.SleepAfter, Readiness: n.Replicas.Readiness, Reached: reached,
 	}
 	n.Healer = &control.Healer{
 		Node: node, Name: o.Node, RepairAfter: config.Cluster.RepairAfter, DiskPercent: config.Node.DiskPercent, Logger: n.log,
+		Times: n.Clocks.Times,
 	}
 	n.recoverer = recovery.New(recovery.Options{
 		Config: config, OptionsOf: n.ConnectorOptions, System: n.System, Log: n.Raft, Replicas: n.Replicas, Logger: n.log,

@@ -379,23 +379,31 @@ func TestStuckProducerDoesNotStopRetention(t *testing.T) {
 	})
 }
 
-// A tablet cannot sleep while a replica is down, so waiting for its drop would be useless.
-func TestDueRangeTakesRowsWhileANodeIsDown(t *testing.T) {
+func TestDueRangeIsDroppedWhileANodeIsDown(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClockCluster(t, 3, clustertest.RetainConfig("every: 1m, ahead: 1, retain: 1m"))
 		defer c.StopAll()
 		c.AwaitHealthy("n1")
 		stuck := time.Now()
-		c.Kill("n3", 1)
-		time.Sleep(time.Until(stuck.Truncate(time.Minute).Add(2*time.Minute + time.Second)))
 		c.ProduceAt(stuck.UnixMilli())
-		time.Sleep(10 * time.Second)
-		if rows, _ := c.Count("n1", 0); rows != 1 {
-			t.Errorf("got %d rows, want the one of the range that is due", rows)
+		c.Await("n3", 1)
+		id := c.EventsTable().Partitions[0].Tablets[0]
+		c.Kill("n3", 1)
+		for end := stuck.Truncate(time.Minute).Add(3 * time.Minute); time.Now().Before(end); time.Sleep(3 * time.Second) {
+			c.ProduceAt(stuck.UnixMilli())
 		}
-		time.Sleep(clocks.OverdueNoted)
-		c.WantWarning("n1", "table events: its oldest range is due and cannot be dropped")
+		if rows, _ := c.Count("n1", 0); rows != 0 {
+			t.Errorf("got %d rows a minute after their range expired", rows)
+		}
+		// A purge needs the log of n3, which has entries of that range.
+		_, err := c.Nodes["n1"].System.Commit(t.Context(), catalog.RecordPurge{Table: c.EventsTable().ID})
+		c.Must(err)
 		c.Start("n3")
-		c.Await("n1", 0)
+		c.AwaitThat("n3 finishes the purge", c.Nodes["n3"].Ready)
+		c.AwaitHealthy("n1")
+		c.Await("n3", 0)
+		if names, _ := c.Disks["n3"].Mem.List(fmt.Sprintf("data/n3/tablets/%d", id)); len(names) > 0 {
+			t.Errorf("n3 still has %q", names)
+		}
 	})
 }

@@ -6,6 +6,7 @@ package node
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"nyala/connector/catalog"
@@ -30,20 +31,20 @@ func (r *router) gated(view *catalog.Snapshot, t *catalog.Table, l *ingest.Layou
 }
 
 // closing reports whether records wait for a table's due ranges to be dropped. They do not wait if
-// a replica is unreachable, because a tablet sleeps only when all its replicas respond.
+// too few replicas are reachable for a tablet to sleep.
 func (r *router) closing(view *catalog.Snapshot, t *catalog.Table, at catalog.Times) bool {
 	if !t.Closing(at) || t.Partitions[0].High > view.Due(t, at) || view.Rebuilding(t.Name) {
 		return false
 	}
+	reachable := func(m catalog.Member) bool { return m.Node == r.system.Self.Node || r.raft.Connected(m.Node) }
 	for _, id := range t.Partitions[0].Tablets {
 		tablet, ok := view.Tablet(id)
 		if !ok || tablet.Asleep != nil {
 			continue
 		}
-		for _, replica := range tablet.Replicas {
-			if replica.Node != r.system.Self.Node && !r.raft.Connected(replica.Node) {
-				return false
-			}
+		missing := slices.ContainsFunc(tablet.Replicas, func(r catalog.Replica) bool { return !reachable(r.Member) })
+		if !tablet.HasQuorum(reachable) || missing && !view.Supports(catalog.FeatureQuorumSleep) {
+			return false
 		}
 	}
 	return true

@@ -204,13 +204,16 @@ func (s *simulation) tablets(id, table string) []catalog.TabletID {
 }
 
 // holder returns the node itself if it has a replica of the tablet, or else the first node that has
-// one. A wiped node gets no new replica of a dropped range.
+// one. A wiped node gets no new replica of a dropped range, and one that is behind stays so.
 func (s *simulation) holder(id string, tablet catalog.TabletID) *node.Node {
 	t, ok := s.Nodes[id].Catalog.Snapshot().Tablet(tablet)
 	if !ok {
 		return s.Nodes[id]
 	}
-	has := func(id string) bool { r, has := t.Replica(s.Nodes[id].Member()); return has && !r.Leaving }
+	has := func(id string) bool {
+		r, has := t.Replica(s.Nodes[id].Member())
+		return has && !r.Leaving && !(t.IsBehind(r.Member) && s.Nodes[id].Catalog.Snapshot().IsDropped(t))
+	}
 	if !has(id) {
 		if i := slices.IndexFunc(s.IDs(), has); i >= 0 {
 			id = s.IDs()[i]

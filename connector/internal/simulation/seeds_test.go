@@ -35,7 +35,7 @@ func ingestionSeeds() seedSet {
 			"online apply", "rebuild", "rename", "exact cut", "rewind", "skip", "backup.uploaded", "restore.copied", "delete", "purge",
 			"recovered", "nested", "added field", "altered fields", "split compaction",
 		},
-		rare: slices.Concat(seekEvents, eraseEvents, rangePoints, []string{"backup after an early sleep"}),
+		rare: slices.Concat(seekEvents, eraseEvents, rangePoints, []string{"backup after an early sleep", missedSleep, missedDrop}),
 		regressions: []uint64{
 			8, 10, 29, 36, 43, 60, 114, 166, 192, 201, 255, 277, 286, 760, 954, 1107, 1112, 1179, 1344, 2003, 2308, 4209, 4406, 4735, 5112,
 			10142, 10339, 10375, 10513, 10730, 107968, 470009, 470038, 700007, 700297, 910052, 1228142, 52866608, 117444258,

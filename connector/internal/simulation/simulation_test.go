@@ -226,6 +226,7 @@ func (s *simulation) play() {
 		s.disturb()
 		s.phase(step, 2)
 		s.crashAtRange(step)
+		s.expireWithoutANode(step)
 		s.phase(step, 3)
 		if (s.replaying != nil || s.online) && step == simSteps/2 {
 			s.changeSettings("")
@@ -287,6 +288,7 @@ func (s *simulation) checkEnd() {
 	s.checkMirror()
 	s.replayAll()
 	s.awaitSleep()
+	s.awaitRetention()
 	s.compareReplicas()
 	s.checkSeen()
 	s.checkOnce()

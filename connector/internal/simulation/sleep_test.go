@@ -67,3 +67,48 @@ func (s *simulation) findTooOld(now time.Time) error {
 	}
 	return nil
 }
+
+// The events of expireWithoutANode.
+const missedSleep, missedDrop = "sleep without a replica", "drop without a replica"
+
+// expireWithoutANode keeps a node down until a one-minute range has been dropped without it. The
+// following faults then meet replicas that are behind.
+func (s *simulation) expireWithoutANode(step int) {
+	if minutes, short := hasMinutes(s.Seed); !minutes || short || step != simSteps/2 || !s.healthyAgain() {
+		return
+	}
+	s.crash(s.IDs()[1+s.Rand.IntN(len(s.IDs())-1)])
+	for i, dropped := 0, false; i < 6 && !dropped; i++ {
+		s.produceSome()
+		time.Sleep(20 * time.Second)
+		view := s.Nodes["n1"].Catalog.Snapshot()
+		for _, t := range view.Tablets {
+			if t.Missed != nil {
+				s.Happened(missedSleep)
+			}
+			if t.Missed != nil && view.IsDropped(t) {
+				s.Happened(missedDrop)
+				dropped = true
+			}
+		}
+	}
+}
+
+// awaitRetention waits until every range that has expired by now is dropped, and no replica of the
+// others is behind.
+func (s *simulation) awaitRetention() {
+	s.T.Helper()
+	now := catalog.Micros(s.readClocks()[0].UnixMicro())
+	s.await(time.Now().Add(endLimit), func() error {
+		view := s.Nodes["n1"].Catalog.Snapshot()
+		for _, t := range view.WithoutDropped().Tablets {
+			if of, ok := view.TableByID(t.Table); ok && of.Retain > 0 && t.High <= of.FloorAt(now) {
+				return fmt.Errorf("tablet %d of %s has expired, and is not dropped: %+v", t.ID, of.Name, t)
+			}
+			if slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return t.IsBehind(r.Member) }) {
+				return fmt.Errorf("tablet %d still sleeps without %v", t.ID, t.Missed.Members)
+			}
+		}
+		return nil
+	})
+}

@@ -108,6 +108,7 @@ func (n *Cluster) status(ctx context.Context, brief bool) api.Status {
 	s.Version, s.times = n.Version, n.Clocks.Times()
 	s.merge()
 	s.mergeClocks(n.Clocks)
+	s.mergeRetention(n.Clocks.OverdueFor)
 	s.conclude()
 	return s.Status
 }
@@ -121,7 +122,7 @@ func (s *clusterStatus) mergeClocks(keeper *clocks.Keeper) {
 		if i >= len(of.Reasons) {
 			f.severity = api.SeverityOK
 		}
-		if !strings.Contains(text, "clock") { // a range that waits for its replicas
+		if !strings.Contains(text, "clock") { // a range that waits for a connector
 			f.cause = cause{causeOther, text}
 		}
 		if text != "" {

@@ -101,8 +101,8 @@ func (s *clusterStatus) noteTabletLimits() {
 	awake, _ := s.view.Awake(s.times.Now)
 	for _, node := range s.view.Nodes {
 		if n := awake[node.Name]; n.NearLimit() && n.Old > 0 {
-			s.warn("node %s has %d tablets awake and a limit of %d, so writes to old ranges wait while others go to sleep, which "+
-				"needs all their replicas: raise node.memory, add CPUs or nodes, or sort the input by the range column",
+			s.warn("node %s has %d tablets awake and a limit of %d, so writes to old ranges wait while others go to sleep: "+
+				"raise node.memory, add CPUs or nodes, or sort the input by the range column",
 				node.Name, n.All, n.Limit)
 		}
 	}
@@ -174,13 +174,17 @@ func (s *clusterStatus) mergeTables() {
 // size is known.
 func (s *clusterStatus) reportTablet(table *catalog.Table, t *catalog.Tablet, out *api.Tablet) (measured bool) {
 	healthy, lost, because := 0, map[catalog.Member]bool{}, anyOf(causeNoQuorum)
+	remedy := "wait for the missing one, and do not stop a node"
 	for i, r := range out.Replicas {
 		if r.State == api.ReplicaRunning || r.State == api.ReplicaAsleep {
 			healthy++
 			continue
 		}
 		node := s.nodes.Said[r.Node].Node
-		opening := r.State == api.ReplicaMissing && isOpening(node)
+		if r.State == api.ReplicaBehind {
+			remedy = "one on " + r.Node + " missed a sleep and catches up by itself: wait, and do not stop a node"
+		}
+		opening := r.State == api.ReplicaMissing && isOpening(node) || r.State == api.ReplicaBehind
 		lost[t.Replicas[i].Member] = !opening && (r.State != api.ReplicaLeaving || node.State != api.StateUp)
 		because = append(because, cause{causeNodeDown, r.Node}, cause{causeDisk, r.Node}, cause{causeNodeStarting, r.Node})
 	}
@@ -190,7 +194,7 @@ func (s *clusterStatus) reportTablet(table *catalog.Table, t *catalog.Tablet, ou
 	}
 	if healthy < table.Replicas {
 		s.UnderReplicated++
-		report(fmt.Sprintf("has %d of %d replicas", healthy, table.Replicas), "wait for the missing one, and do not stop a node")
+		report(fmt.Sprintf("has %d of %d replicas", healthy, table.Replicas), remedy)
 	}
 	if out.Leader == "" && !out.Asleep {
 		report("has no leader", "an election takes 2 s; if this persists, check the network between the nodes' `peer` addresses")
@@ -228,6 +232,9 @@ func mergeTablet(table *catalog.Table, p catalog.Partition, bucket int, t *catal
 			have = api.Replica{Node: r.Node, State: api.ReplicaJoining, Reason: "receiving the files and the log"}
 		case !known || l.Node.State == api.StateDown:
 			have = api.Replica{Node: r.Node, State: api.ReplicaUnknown, Reason: l.Node.Reason}
+		case t.IsBehind(r.Member),
+			t.Missed.By(r.Member) && (!runs || have.State == api.ReplicaRunning && have.AppliedIndex < t.Missed.Closed):
+			have.Node, have.State, have.Reason = r.Node, api.ReplicaBehind, "the tablet went to sleep without it"
 		case out.Asleep && have.State != api.ReplicaDamaged:
 			have = api.Replica{Node: r.Node, State: api.ReplicaAsleep}
 		case !runs:

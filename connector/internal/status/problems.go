@@ -32,13 +32,14 @@ const (
 	causeExport       = "export"
 	causeBackup       = "backup"
 	causeClock        = "clock"
+	causeRetention    = "retention"
 	causeOther        = "other"
 )
 
 var runbooks = map[string]string{
 	causeNoQuorum: "docs/operate/runbooks.md#a-lost-quorum", causeNodeDown: "docs/operate/runbooks.md#a-lost-node",
 	causeDiskFull: "docs/operate/troubleshooting.md#full-disks", causeBadRecord: "docs/ingest/bad-records.md#stop-instead",
-	causeClock: "docs/operate/runbooks.md#a-wrong-clock",
+	causeClock: "docs/operate/runbooks.md#a-wrong-clock", causeRetention: "docs/operate/troubleshooting.md#overdue-retention",
 }
 
 // effectsMax bounds the effects of a problem: a connector may have thousands of partitions.

@@ -62,7 +62,7 @@ func (n *Local) reachesQuorum(t *catalog.Tablet) bool {
 // hasQuorum reports whether enough of a tablet's voters work. A sleeping tablet needs only one.
 func hasQuorum(t *catalog.Tablet, works func(catalog.Member) bool) bool {
 	if t.Asleep != nil {
-		return slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return r.Voter && works(r.Member) })
+		return slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return r.Voter && !t.IsBehind(r.Member) && works(r.Member) })
 	}
 	return t.HasQuorum(works)
 }

@@ -55,7 +55,7 @@ type Keeper struct {
 		queried   map[string]bool                // peers queried since startup, whether or not they responded
 		retention catalog.Micros                 // the stored retention clock
 		seen      time.Time                      // when this node first saw that value
-		overdue   map[catalog.TabletID]time.Time // when each table's oldest range became due, keyed by its first tablet
+		overdue   map[catalog.TabletID]time.Time // when each table's oldest range expired, keyed by its first tablet
 	}
 }
 
@@ -163,7 +163,7 @@ func (c *Keeper) noteOverdue(at catalog.Times) {
 	defer c.mu.Unlock()
 	view, overdue := c.catalog.Snapshot(), map[catalog.TabletID]time.Time{}
 	for _, t := range view.Tables {
-		if t.Retain > 0 && len(t.Partitions) > 0 && t.Partitions[0].High <= view.Due(t, at) {
+		if t.Retain > 0 && len(t.Partitions) > 0 && t.Partitions[0].High <= t.Retained(at.Now) {
 			id := t.Partitions[0].Tablets[0]
 			overdue[id] = cmp.Or(c.mu.overdue[id], time.Now())
 		}
@@ -171,8 +171,8 @@ func (c *Keeper) noteOverdue(at catalog.Times) {
 	c.mu.overdue = overdue
 }
 
-// overdueFor returns how long the oldest range of a table has been due.
-func (c *Keeper) overdueFor(t *catalog.Table) time.Duration {
+// OverdueFor returns how long the oldest range of a table has been expired by the time of day.
+func (c *Keeper) OverdueFor(t *catalog.Table) time.Duration {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if len(t.Partitions) > 0 {

@@ -5,7 +5,6 @@ package clocks
 import (
 	"fmt"
 	"net/http"
-	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -19,7 +18,6 @@ import (
 
 const (
 	clocksNoted   = time.Minute      // allowed skew of timestamps and retention from the wall clock, without a note
-	OverdueNoted  = 5 * time.Minute  // how long a range may be overdue without a note
 	heldNoted     = 20 * time.Second // how long waiting input may keep an expired range without a note
 	confirmWithin = time.Hour        // allowed difference from the time that the operator checked
 )
@@ -53,18 +51,12 @@ func (c *Keeper) AddToStatus(s *api.Status, view *catalog.Snapshot) {
 			warn("table %s: retention is held, because connector %s has not read what Kafka had when a range expired: resume or repair "+
 				"it, and let it catch up; to give up those records, seek it to latest and resume it", t.Name, strings.Join(names, ", "))
 		}
-		lacksRange := func(location string) bool { return view.AwaitsArchive(t.Name, location, at) }
 		switch lag := span(at.Now - t.RetentionTime(at)); {
 		case t.FloorAhead(at):
 			s.Healthy = false
 			s.Reasons = append(s.Reasons,
 				fmt.Sprintf("table %s keeps rows from %s on, but the clocks show %s, so new records are blocked: %s",
 					t.Name, t.KeptFrom(), now, remedy))
-		case c.overdueFor(t) > OverdueNoted && slices.ContainsFunc(view.AwaitedArchives(t), lacksRange):
-			warn("table %s: its oldest range is due, and waits for an archive: see the notes about its exports", t.Name)
-		case c.overdueFor(t) > OverdueNoted:
-			warn("table %s: its oldest range is due and cannot be dropped, and records for it wait up to 30 s at a time: its tablets "+
-				"need all their replicas, and checkpoints past their rows", t.Name)
 		case lag > clocksNoted:
 			warn("table %s: retention is %s behind the clocks (%s), because they jumped or the cluster was down: %s",
 				t.Name, lag, now, remedy)

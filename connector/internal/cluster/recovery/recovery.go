@@ -28,6 +28,7 @@ import (
 	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/raftlog"
+	"nyala/store"
 	"nyala/store/schema"
 )
 
@@ -76,7 +77,7 @@ type replicaState struct {
 type nodeState struct {
 	Member  catalog.Member                    `json:"member"` // the responding node
 	System  replicaState                      `json:"system"`
-	Tablets map[catalog.TabletID]replicaState `json:"tablets"` // those running on the node
+	Tablets map[catalog.TabletID]replicaState `json:"tablets"` // those that run on the node, or missed a sleep
 	Next    catalog.TabletID                  `json:"next"`    // higher than every tablet that the node has data of
 }
 
@@ -92,13 +93,11 @@ func (r *Recoverer) ServeReplicaState(_ context.Context, ids []catalog.TabletID)
 		out.Next = max(out.Next, catalog.TabletID(id)+1)
 	}
 	for _, id := range ids {
-		running := r.Replicas.Get(id)
-		if running == nil || running.Tablet.Err() != nil {
+		tablet, has := r.openReplica(id)
+		if tablet == nil || tablet.Err() != nil {
 			continue
 		}
-		var has replicaState
-		has.Index, has.Term = running.Group.Last()
-		ledger := running.Tablet.Ledger()
+		ledger := tablet.Ledger()
 		has.Floors = ledger.Floors()
 		for s, next := range ledger.All() {
 			has.Ledger = append(has.Ledger, catalog.Checkpoint{Source: s, Next: next})
@@ -108,6 +107,20 @@ func (r *Recoverer) ServeReplicaState(_ context.Context, ids []catalog.TabletID)
 		}
 	}
 	return out, nil
+}
+
+// openReplica returns a replica that runs or missed a sleep, and the end of its log, or else nil. The
+// term and the ledger of a stopped one are those of its files, which are lower bounds.
+func (r *Recoverer) openReplica(id catalog.TabletID) (_ *store.Tablet, has replicaState) {
+	if running := r.Replicas.Get(id); running != nil {
+		has.Index, has.Term = running.Group.Last()
+		return running.Tablet, has
+	}
+	tablet, err := r.Replicas.Behind(id)
+	if tablet == nil || err != nil {
+		return nil, has
+	}
+	return tablet, replicaState{Index: max(r.Log.Next(raftlog.GroupID(id)), 1) - 1, Term: tablet.Durable().Term}
 }
 
 // recoveryPlan describes what a recovery will do.
@@ -235,16 +248,20 @@ func checkLost(view *catalog.Snapshot, reports map[string]nodeState, silent map[
 // runs reports whether a member responded. A node that lost its data is a different member.
 func runs(reports map[string]nodeState, m catalog.Member) bool { return reports[m.Node].Member == m }
 
-// add plans the recovery of a tablet that lost its quorum. A sleeping tablet lacks nothing, because
-// all its replicas had the same rows.
+// add plans the recovery of a tablet that lost its quorum. A sleeping tablet lacks nothing, unless
+// all surviving replicas missed the sleep. That does not matter if its range was dropped.
 func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, reports map[string]nodeState) {
 	table, _ := view.TableByID(t.Table)
 	partition, _ := table.PartitionOf(t)
+	complete := slices.ContainsFunc(t.Replicas, func(m catalog.Replica) bool { return runs(reports, m.Member) && !t.IsBehind(m.Member) })
 	out := api.LostTablet{ID: status.TabletID(t.ID), Table: table.Name, Range: status.RangeText(table.Schema, partition), Bucket: t.Bucket,
-		Whole: t.Asleep != nil}
+		Whole: t.Asleep != nil && (complete || t.Missed == nil || view.IsDropped(t))}
 	var best replicaState
 	var from catalog.Member
 	for _, m := range t.Replicas {
+		if complete && t.IsBehind(m.Member) {
+			continue
+		}
 		has, open := reports[m.Node].Tablets[t.ID]
 		if runs(reports, m.Member) && (open || out.Whole && m.Voter) && (out.Node == "" || has.newer(best)) {
 			out.Node, best, from = m.Node, has, m.Member

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/control"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/ingest"
 	"nyala/internal/failpoint"
@@ -74,12 +75,17 @@ func (r *Set) markAsleep(id catalog.TabletID) {
 	}
 }
 
-// Asleep opens the files of a sleeping tablet. It returns nil if the tablet is awake or has no
-// replica on this node.
-func (r *Set) Asleep(id catalog.TabletID) (*store.Tablet, error) {
+// Asleep opens the files of a sleeping tablet. It returns nil if the tablet is awake, or if this
+// node has no replica or missed the sleep.
+func (r *Set) Asleep(id catalog.TabletID) (*store.Tablet, error) { return r.openAsleep(id, false) }
+
+// Behind is Asleep for a replica that missed the sleep. Only a recovery may use it.
+func (r *Set) Behind(id catalog.TabletID) (*store.Tablet, error) { return r.openAsleep(id, true) }
+
+func (r *Set) openAsleep(id catalog.TabletID, behind bool) (*store.Tablet, error) {
 	view := r.catalog.Snapshot()
 	t, ok := view.Tablet(id)
-	if !ok || t.Asleep == nil {
+	if !ok || t.Asleep == nil || t.IsBehind(r.self) != behind {
 		return nil, nil
 	}
 	if _, here := t.Replica(r.self); !here {
@@ -187,39 +193,57 @@ type restedRequest struct {
 	Tablets []catalog.TabletID `json:"tablets"`
 }
 
-// restedAnswer holds, for each tablet, the index of the Close entry after which all rows are on
-// disk and nothing is left to compact, or 0 if the tablet is not ready.
+// restedAnswer is the wire format of control.Readiness.
 type restedAnswer struct {
-	Closed []uint64 `json:"closed"`
+	Rested    []uint64 `json:"rested,omitempty"` // needs catalog.FeatureQuorumSleep
+	Compacted []uint64 `json:"closed"`
 }
 
 // ServeRested handles a restedRequest.
 func (r *Set) ServeRested(_ context.Context, q restedRequest) (restedAnswer, error) {
-	closed := make([]uint64, len(q.Tablets))
+	a := restedAnswer{make([]uint64, len(q.Tablets)), make([]uint64, len(q.Tablets))}
 	for i, id := range q.Tablets {
-		if running := r.Get(id); running != nil {
-			if at, ok := running.Tablet.Rested(); ok {
-				closed[i] = at
+		running := r.Get(id)
+		if running == nil {
+			continue
+		}
+		if at, ok := running.Tablet.Rested(); ok {
+			a.Rested[i] = at
+			if !running.Tablet.CompactionDue() {
+				a.Compacted[i] = at
 			}
 		}
 	}
-	return restedAnswer{closed}, nil
+	if !r.catalog.Snapshot().Supports(catalog.FeatureQuorumSleep) {
+		a.Rested = nil
+	}
+	return a, nil
 }
 
-// Rested queries a node for the tablets that are ready to sleep there.
-func (r *Set) Rested(ctx context.Context, node string, ids []catalog.TabletID) ([]uint64, error) {
+// Readiness queries a node for the tablets that are ready to sleep there.
+func (r *Set) Readiness(ctx context.Context, node string, ids []catalog.TabletID) (_ control.Readiness, err error) {
+	var a restedAnswer
 	if node == r.self.Node {
-		a, err := r.ServeRested(ctx, restedRequest{ids})
-		return a.Closed, err
+		a, err = r.ServeRested(ctx, restedRequest{ids})
+	} else {
+		a, err = peer.Call[restedAnswer](ctx, r.Log, node, peer.MethodRested, restedRequest{ids})
 	}
-	a, err := peer.Call[restedAnswer](ctx, r.Log, node, peer.MethodRested, restedRequest{ids})
-	if err == nil && len(a.Closed) != len(ids) {
+	if a.Rested == nil {
+		a.Rested = a.Compacted
+	}
+	if err == nil && (len(a.Compacted) != len(ids) || len(a.Rested) != len(ids)) {
 		err = errors.New("response has the wrong length")
 	}
 	if err != nil {
-		return nil, fmt.Errorf("connector: node %s: tablets ready to sleep: %w", node, err)
+		return control.Readiness{}, fmt.Errorf("connector: node %s: tablets ready to sleep: %w", node, err)
 	}
-	return a.Closed, nil
+	return control.Readiness(a), nil
+}
+
+// Rested implements control.Node.
+func (r *Set) Rested(ctx context.Context, node string, ids []catalog.TabletID) ([]uint64, error) {
+	ready, err := r.Readiness(ctx, node, ids)
+	return ready.Compacted, err
 }
 
 // Wake proposes to wake a tablet that has to accept rows.

@@ -134,7 +134,7 @@ func (r *Set) otherReplicas(id store.ID) ([]string, error) {
 	}
 	var nodes []string
 	for _, other := range t.Replicas {
-		if other.Member != r.self {
+		if other.Member != r.self && !t.IsBehind(other.Member) {
 			nodes = append(nodes, other.Node)
 		}
 	}

@@ -247,10 +247,12 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 		r.held[t.ID] = true
 		if running := r.Get(t.ID); running != nil {
 			logErr, tabletErr := running.Group.Err(), running.Tablet.Err()
-			if logErr == nil && tabletErr == nil && r.recoveryOf(t) == nil {
+			if logErr == nil && tabletErr == nil && r.recoveryOf(t) == nil && !t.IsBehind(r.self) {
 				r.forgetRepair(running)
 				if t.Asleep != nil {
 					sleepy = append(sleepy, running)
+				} else {
+					running.sleepy, running.notified = time.Time{}, time.Time{}
 				}
 				continue
 			}
@@ -267,8 +269,8 @@ func (r *Set) startPlaced(ctx context.Context, view *catalog.Snapshot) {
 			}
 		}
 		// After a crash, the log may still hold truncated entries. The replica then runs once more
-		// to truncate them.
-		if t.Asleep != nil && r.Log.Bytes(raftlog.GroupID(t.ID), 0) == 0 {
+		// to truncate them. One that is behind would need a leader for that.
+		if t.Asleep != nil && r.Log.Bytes(raftlog.GroupID(t.ID), 0) == 0 || t.IsBehind(r.self) {
 			r.markAsleep(t.ID)
 			r.Faults.Set(Fault(t.ID), nil) // no further start is attempted
 			continue

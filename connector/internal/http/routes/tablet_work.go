@@ -57,7 +57,7 @@ func noTablet(id string) error {
 // RunOnLeader does the work locally if this node leads the tablet. Otherwise it tries each node
 // with a replica in turn.
 func (s *Routes) RunOnLeader(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, w Work) (done api.TabletWork, err error) {
-	if w == Compact && t.Asleep != nil && t.Asleep.Purged < lastDrop(view, t) && !view.IsDropped(t) {
+	if w == Compact && t.Asleep != nil && (t.Asleep.Uncompacted || t.Asleep.Purged < lastDrop(view, t)) && !view.IsDropped(t) {
 		return s.wakeAndCompact(ctx, t)
 	}
 	if t.Asleep != nil { // it was compacted before it slept, and receives no writes

@@ -186,8 +186,9 @@ func (s *Server) finds(ctx context.Context, of *selection, id catalog.TabletID, 
 }
 
 // storesDead reports whether a replica of a tablet may keep a selected row that is dead. One replica
-// speaks for the others, because a Cleaner lets them catch up. A sleeping one cannot, and may have
-// missed a compaction that began as the tablet fell asleep, which the number of dead rows reveals.
+// speaks for the others, because a Cleaner lets them catch up. It wakes only those that are known to
+// lag. Others may have missed a compaction that began as the tablet fell asleep, which the number of
+// dead rows reveals.
 func (s *Server) storesDead(ctx context.Context, of *selection, id catalog.TabletID, at int64) (bool, error) {
 	if t, ok := s.System.Catalog.Snapshot().Tablet(id); ok && t.Asleep != nil {
 		if t.Asleep.Dead == 0 {

@@ -1,0 +1,142 @@
+package node_test
+
+import (
+	"errors"
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/status"
+	"nyala/store"
+	"nyala/store/vfs"
+)
+
+func oldestTablet(c *clustertest.Cluster, node string) *catalog.Tablet {
+	view := c.Nodes[node].Catalog.Snapshot()
+	table, _ := view.Table("events")
+	tablet, _ := view.Tablet(table.Partitions[0].Tablets[0])
+	return tablet
+}
+
+func TestTabletLimitWhileANodeIsDown(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const days = 12
+		c := clustertest.NewOf(t, 3, 3, 1, clustertest.RangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.TabletLimit = 12
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitHealthy("n1")
+		c.Kill("n3", 1)
+		c.ProduceOldDays(days)
+		c.ProduceAt(time.Now().UnixMilli())
+		c.AwaitRestored("events", "id", days+1)
+		c.Start("n3")
+		c.Await("n3", days+1)
+		c.AwaitHealthy("n1")
+		c.AwaitThat("n3 has all rows itself", func() bool {
+			rows := int64(0)
+			for _, p := range c.EventsTable().Partitions {
+				if tablet, err := c.Nodes["n3"].Replicas.OpenTablet(p.Tablets[0]); err == nil {
+					rows += tablet.Brief().Rows
+				}
+			}
+			return rows == days+1
+		})
+	})
+}
+
+// withMissedSleep runs a test in which n3 is up, and has one of the two rows of a sleeping tablet.
+// That lasts, because the range has expired and waits for a broken archive.
+func withMissedSleep(t *testing.T, test func(c *clustertest.Cluster, repairArchive func())) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClockCluster(t, 3, clustertest.RetainConfig("every: 1d, ahead: 0, retain: 30d")+
+			"exports: [{table: events, to: /lake, keep_dropped: true}]\n")
+		defer c.StopAll()
+		old := time.Now().AddDate(0, 0, -5).UnixMilli()
+		c.ProduceAt(old)
+		c.Await("n3", 1)
+		repair := c.Shared.Add(vfs.Rule{Op: vfs.OpCreate, Err: errors.New("broken")})
+		c.Apply(clustertest.Adding(c.EditedTable("retain: 30d", "retain: 2d")))
+		c.AwaitThat("the range sleeps", func() bool { return oldestTablet(c, "n3").Asleep != nil })
+		c.Kill("n3", 1)
+		c.ProduceAt(old + 1)
+		c.AwaitThat("it sleeps without n3", func() bool { return oldestTablet(c, "n1").Missed != nil })
+		c.Start("n3")
+		c.AwaitThat("n3 is ready", c.Nodes["n3"].Ready)
+		c.AwaitStatusText(false, "one on n3 missed a sleep")
+		test(c, repair)
+	})
+}
+
+func TestReplicaThatMissedASleep(t *testing.T) {
+	withMissedSleep(t, func(c *clustertest.Cluster, repairArchive func()) {
+		c.Await("n3", 2)
+		if _, err := c.Nodes["n3"].Replicas.OpenTablet(oldestTablet(c, "n3").ID); err == nil {
+			c.T.Fatal("n3 offers its stale files to backups and repairs")
+		}
+		_, err := c.Nodes["n1"].System.Commit(c.T.Context(), catalog.RecordPurge{Table: c.EventsTable().ID})
+		c.Must(err)
+		c.AwaitThat("n3 catches up, and finishes the purge", func() bool {
+			n, _ := c.Nodes["n1"].Catalog.Snapshot().Node("n3")
+			return n.PurgeDue == 0 && oldestTablet(c, "n1").Missed == nil
+		})
+		time.Sleep(status.OverdueLimit)
+		c.AwaitStatusText(false, "ago, but the archive in /lake/events does not have it")
+		const metric = `nyala_cluster_table_retention_overdue_seconds{table="events"} `
+		body := c.Request("n1", http.MethodGet, "/metrics").Body.String()
+		if !strings.Contains(body, metric) || strings.Contains(body, metric+"0") {
+			c.T.Errorf("%sis missing or 0", metric)
+		}
+		repairArchive()
+		c.AwaitThat("the range is dropped", func() bool { return len(c.EventsTable().Dropped) > 0 })
+		c.AwaitHealthy("n1")
+	})
+}
+
+func TestRecoveryFromAReplicaThatMissedASleep(t *testing.T) {
+	withMissedSleep(t, func(c *clustertest.Cluster, _ func()) {
+		id := fmt.Sprint(oldestTablet(c, "n3").ID)
+		c.Kill("n1", 1)
+		c.Kill("n2", 1)
+		time.Sleep(10 * time.Second)
+		done, err := c.Recovery("n3", http.MethodPost, "n1", "n2")
+		c.Must(err)
+		if !slices.ContainsFunc(done.Tablets, func(l api.LostTablet) bool { return l.ID == id && l.Node == "n3" && !l.Whole }) {
+			c.T.Fatalf("tablet %s is lost, or counts as complete: %+v", id, done.Tablets)
+		}
+		c.AwaitThat("the missing row is read again", func() bool { rows, _ := c.Rows("n3"); return len(rows) == 2 })
+	})
+}
+
+func TestDropDoesNotWaitForACompaction(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClockCluster(t, 1, clustertest.RetainConfig("every: 1d, ahead: 0, retain: 30d"))
+		defer c.StopAll()
+		held := &clustertest.Trap{Point: store.CompactWritten.String(), Hold: make(chan struct{})}
+		c.ArmTrap(held)
+		defer close(held.Hold)
+		for i := range 2 {
+			c.ProduceAt(time.Now().AddDate(0, 0, -5).UnixMilli() + int64(i))
+			c.Await("n1", i+1)
+			c.Must(c.Nodes["n1"].Checkpoint(t.Context()))
+		}
+		if !held.Await(15 * time.Minute) {
+			t.Fatal("the closed tablet is not compacted")
+		}
+		time.Sleep(10 * time.Second)
+		if oldestTablet(c, "n1").Asleep != nil {
+			t.Fatal("the compaction got no time, although nothing waits")
+		}
+		c.Apply(clustertest.Adding(c.EditedTable("retain: 30d", "retain: 2d")))
+		c.Await("n1", 0)
+	})
+}

@@ -1,0 +1,96 @@
+package status
+
+// Overdue retention: why an expired range has not been dropped.
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+)
+
+// OverdueLimit is how long a range may be expired before the cluster is unhealthy. It covers two
+// attempts to close a range that still receives records.
+const OverdueLimit = 5 * time.Minute
+
+// mergeRetention reports the tables whose oldest range is overdue. That depends only on the time, so
+// a cause that whyOverdue does not know cannot hide it.
+func (s *clusterStatus) mergeRetention(overdueFor func(*catalog.Table) time.Duration) {
+	for i := range s.Tables {
+		t, _ := s.view.Table(s.Tables[i].Name)
+		overdue := overdueFor(t).Truncate(time.Second)
+		s.Tables[i].RetentionOverdueSeconds = int64(overdue.Seconds())
+		if overdue > OverdueLimit {
+			why, remedy := s.whyOverdue(t)
+			s.report(finding{cause: cause{causeRetention, t.Name}, remedy: remedy, because: anyOf(causeNoQuorum),
+				text: fmt.Sprintf("table %s: retention is overdue: its oldest range expired at least %s ago, but %s", t.Name, overdue, why)})
+		}
+		held, kept := s.view.Held(s.times.Timestamp), catalog.Micros((t.History + OverdueLimit).Microseconds())
+		if len(t.Dropped) > 0 && held != 0 && held <= t.Dropped[0].Dropped && s.times.Timestamp-t.Dropped[0].Dropped > kept {
+			s.warn("table %s: dropped ranges stay on disk until an earlier read, export or rebuild ends: wait, or cancel it", t.Name)
+		}
+	}
+}
+
+// whyOverdue returns what a table's oldest range waits for.
+func (s *clusterStatus) whyOverdue(t *catalog.Table) (why, remedy string) {
+	p := t.Partitions[0]
+	switch {
+	case !slices.ContainsFunc(s.wanted.Tables, func(spec catalog.TableSpec) bool { return spec.Name == t.Name }):
+		return "the table is not in the definition", "add it again, or drop it"
+	case s.view.Rebuilding(t.Name):
+		return "the table is being rebuilt", "wait, or run nyala table cancel-rebuild " + t.Name
+	case p.High > t.Due(s.times):
+		return "the clocks jumped, or the cluster was down", "if the clocks are right, run nyala clock confirm"
+	case p.High > s.view.Due(t, s.times):
+		return "connector " + strings.Join(s.view.HoldingRetention(t, s.times, 0), ", ") + " has not read what Kafka had by then",
+			"resume or repair it, and let it catch up, or seek it to latest"
+	}
+	for _, id := range p.Tablets {
+		if tablet, ok := s.view.Tablet(id); ok && tablet.Asleep == nil {
+			why, remedy = s.whyAwake(mergeTablet(t, p, tablet.Bucket, tablet, s.nodes.Said))
+			return fmt.Sprintf("tablet %d %s", id, why), remedy
+		}
+	}
+	if t.SleepLedger != nil && t.SleepLedger.Low <= p.Low {
+		return "it may have rows beyond the checkpoints", letConnectorsRun
+	}
+	for _, location := range s.view.AwaitedArchives(t) {
+		if s.view.AwaitsArchive(t.Name, location, s.times) {
+			return "the archive in " + location + " does not have it",
+				fmt.Sprintf("repair that export, or remove it and run nyala table release-archive %s %s", t.Name, location)
+		}
+	}
+	return "the catalog's leader has not dropped it", "start most of the nodes, and synchronize their clocks: a drop follows the slowest"
+}
+
+const letConnectorsRun = "let the table's connectors catch up, and add back any that was removed"
+
+// whyAwake returns why a tablet of an expired range does not sleep.
+func (s *clusterStatus) whyAwake(t api.Tablet) (why, remedy string) {
+	if t.Leader == "" {
+		return "has no leader", "start or reconnect the nodes of its replicas"
+	}
+	for _, r := range t.Replicas {
+		switch {
+		case r.State == api.ReplicaJoining || r.State == api.ReplicaLeaving:
+			return "is changing its replica on " + r.Node, "wait, and start that node if it is down"
+		case r.Leader && (r.State != api.ReplicaRunning || r.Reason != ""):
+			return fmt.Sprintf("has a fault on %s: %s", r.Node, cmp.Or(r.Reason, r.State)), "repair that node's disk, or free space on it"
+		}
+	}
+	switch leader, known := s.view.Node(t.Leader); {
+	case s.nodes.Said[t.Leader].Awake != "":
+		return "may have rows beyond the checkpoints", letConnectorsRun
+	case known && leader.PurgeDue != 0:
+		return "may have to finish a purge", "see what the purge on " + t.Leader + " waits for"
+	case !s.view.Supports(catalog.FeatureQuorumSleep):
+		return "needs all its replicas and compactions in this data format", "start all nodes, and finish their upgrade"
+	}
+	return "still receives rows, or has some that are unflushed or beyond the checkpoints",
+		"stop the writes to that range, check the disks, and " + letConnectorsRun
+}
