@@ -22,6 +22,8 @@ type scratch struct {
 	order  []uint32 // positions of the keys in ascending order; empty until within is called
 	wanted []uint32
 	sorter batch.Sorter
+	lists  []*deletionList
+	sum    uint64 // keeps the compiler from eliminating loads that only prefetch
 	floors []int64
 	hits   []rowset.Hit
 	found  []bool    // by key: older holds its newest version
@@ -469,6 +471,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	}
 	r.Ignored, x.ignored = string(x.ignored), x.ignored[:0]
 	x.versions.end()
+	clear(x.older) // it would keep flushed rows and deletions in memory
 	m.bytes.Add(m.footprint() - at + completed)
 	return r, err
 }
@@ -481,6 +484,9 @@ func (t *Tablet) resolve(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bo
 	m.lookups.Lock()
 	for i := range n {
 		row := base + uint32(i)
+		if i%probeGroup == 0 && len(x.older) > 0 {
+			x.prefetchDeletions(i)
+		}
 		var slot uint64
 		var old uint32
 		if !allNew {

@@ -85,11 +85,19 @@ func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *compactor)
 	t.mu.RLock()
 	disks = t.mu.holdRowSets(c.removed)
 	c.horizon, c.schema = t.mu.saved.horizon, max(t.mu.durableSchema().LastDrop(), t.mu.durableBloomChange())
+	deletionFiles := t.mu.saved.deletionFiles
 	t.mu.RUnlock()
 	if disks == nil {
 		return nil, nil
 	}
 	defer releaseAll(disks)
+	for i, d := range disks {
+		if deletionFiles { // recent deletions are above the horizon, and flushes must be able to free them
+			disks[i] = d.withRuns(d.runs)
+			disks[i].recent = &deletions{}
+			d.release()
+		}
+	}
 	if p := t.policy(c.horizon); p.splits {
 		c.fileRows = p.outputRows(disks)
 	}

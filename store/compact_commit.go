@@ -42,14 +42,12 @@ func (s *state) haveRowSets(ids []uint64) bool {
 		there[d.id] = true
 	}
 	for _, w := range s.waiting {
-		fresh := w.added
 		if w.compact != nil {
-			fresh = w.compact.added
 			for _, id := range w.compact.removed {
 				delete(there, id)
 			}
 		}
-		for _, a := range fresh {
+		for _, a := range w.outputs() {
 			there[a.id] = true
 		}
 	}

@@ -254,3 +254,22 @@ func TestCompactionWaitsForCapacity(t *testing.T) {
 	fsys.SetTotal(1 << 40)
 	due(fanIn, "with capacity again")
 }
+
+// A follower can copy outputs before the leader has executed their Compact, and inputs after it.
+func TestLeaderServesFilesAroundACompaction(t *testing.T) {
+	s := withDeadRow(t)
+	serves := func(id uint64) {
+		t.Helper()
+		if _, err := s.OpenFile(parquetName(id), 0); err != nil {
+			t.Error(err)
+		}
+	}
+	input := s.mu.disks[0].id
+	s.manager.options.Reached = func(p Point) {
+		if p == Renamed {
+			serves(s.mu.applied)
+		}
+	}
+	s.compactAll()
+	serves(input)
+}

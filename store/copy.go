@@ -12,6 +12,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"nyala/store/rowset"
 	"nyala/store/vfs"
@@ -252,13 +253,16 @@ func (t *Tablet) replace(fresh *state) {
 	t.wake()
 }
 
-// OpenFile opens a file at offset off, for another replica. The durable manifest or one that is
-// being copied must list it.
+// OpenFile opens a file at offset off, for another replica. The durable manifest, a lease or a
+// waiting command must list it.
 func (t *Tablet) OpenFile(name string, off int64) (io.ReadCloser, error) {
 	s := t.stateNow()
 	f, ok := t.files.renewCopy(name)
 	if !ok {
 		f, ok = s.files[name]
+	}
+	if !ok {
+		f, ok = s.waitingFile(name)
 	}
 	if id := idOf(name); !ok && id != 0 && id <= max(s.durable.Index, s.committed) && s.files != nil {
 		return nil, fmt.Errorf("store: tablet %d: file %s %s", t.spec.ID, name, compactedText)
@@ -273,7 +277,21 @@ func (t *Tablet) OpenFile(name string, off int64) (io.ReadCloser, error) {
 	if err != nil {
 		return nil, err
 	}
+	t.served.Store(new(time.Now()))
 	return pacedReader{in, func() { t.files.renewCopy(name) }}, nil
+}
+
+// waitingFile finds a file of a command that is not executed yet. The file is complete once it has
+// this name, so other replicas need not wait until its deletions are carried over.
+func (s *state) waitingFile(name string) (file, bool) {
+	for _, w := range s.waiting {
+		for _, a := range w.outputs() {
+			if names := a.names(); slices.Contains(names[:], name) {
+				return a.files()[slices.Index(names[:], name)], true
+			}
+		}
+	}
+	return file{}, false
 }
 
 // compactedText is part of the error for a file that a compaction has replaced. Other nodes match

@@ -214,11 +214,11 @@ func (c *deadCursor) has(row uint32) bool {
 	if c.stored(row / chunkRows).has(row) {
 		return true
 	}
-	if !c.disk.recent.anyBy(c.at) {
+	recent := c.disk.recent
+	if !recent.anyBy(c.at) || !recent.has(row) {
 		return false
 	}
-	deleted := c.disk.recent.at(row)
-	return deleted != 0 && deleted <= c.at
+	return c.at == endOfTime || recent.at(row) <= c.at
 }
 
 // mask clears the bits of the dead rows; bit i of selection is row first+i.

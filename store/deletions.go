@@ -32,7 +32,6 @@ const (
 	pageRows   = 1 << pageBits
 	leafShift  = leafBits + pageBits
 
-	deletionListBytes = 64
 	deletionItemBytes = 1 + 8
 )
 
@@ -56,28 +55,42 @@ type deletionPage struct {
 
 // deletionList holds a page's deletions in the order in which they were recorded. The first n are
 // valid. A full list is replaced by a longer copy.
+//
+// It is the header of one allocation without pointers, in which size rows and size times follow.
+// Random updates create a list for every page, and with slices, each would be three objects for the
+// garbage collector and three cache misses.
 type deletionList struct {
-	n     atomic.Int32
-	rows  []byte
-	times []Timestamp
+	n    atomic.Int32
+	size int32 // a multiple of 8
+}
+
+func newDeletionList(size int) *deletionList {
+	words := make([]uint64, 1+size/8+size)
+	l := (*deletionList)(unsafe.Pointer(&words[0]))
+	l.size = int32(size)
+	return l
+}
+
+// items returns the valid items, with the list's capacity. l may be nil.
+func (l *deletionList) items() (rows []byte, times []Timestamp) {
+	if l == nil {
+		return nil, nil
+	}
+	n := l.n.Load()
+	rows = unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(l), 8)), l.size)
+	times = unsafe.Slice((*Timestamp)(unsafe.Add(unsafe.Pointer(l), 8+l.size)), l.size)
+	return rows[:n], times[:n]
 }
 
 func (p *deletionPage) has(row byte) bool { return p.dead[row/64].Load()>>(row%64)&1 != 0 }
 
 // at returns the delete time of a dead row.
 func (p *deletionPage) at(row byte) Timestamp {
-	l := p.listed()
-	if i := bytes.IndexByte(l.rows[:l.n.Load()], row); i >= 0 {
-		return l.times[i]
+	rows, times := p.list.Load().items()
+	if i := bytes.IndexByte(rows, row); i >= 0 {
+		return times[i]
 	}
 	return p.first.Load()
-}
-
-func (p *deletionPage) listed() *deletionList {
-	if l := p.list.Load(); l != nil {
-		return l
-	}
-	return &noDeletions
 }
 
 // add records the deletion of a live row, and returns the number of bytes by which the page grew.
@@ -95,21 +108,18 @@ func (p *deletionPage) add(row byte, t Timestamp) (grown int) {
 }
 
 func (p *deletionPage) addToList(row byte, t Timestamp) (grown int) {
-	l := p.listed()
-	n := int(l.n.Load())
-	if n == 0 {
-		grown = deletionListBytes
+	l := p.list.Load()
+	rows, times := l.items()
+	n := len(rows)
+	if n == cap(rows) {
+		l = newDeletionList(min((n+n/3+8)&^7, pageRows))
+		moreRows, moreTimes := l.items()
+		rows, times = append(moreRows, rows...), append(moreTimes, times...)
+		l.n.Store(int32(n))
+		p.list.Store(l)
+		grown = (cap(rows)-n)*deletionItemBytes + 8
 	}
-	if n == len(l.rows) {
-		size := min((n+n/4+8)&^7, pageRows)
-		longer := &deletionList{rows: make([]byte, size), times: make([]Timestamp, size)}
-		copy(longer.rows, l.rows)
-		copy(longer.times, l.times)
-		longer.n.Store(int32(n))
-		p.list.Store(longer)
-		l, grown = longer, grown+(size-n)*deletionItemBytes
-	}
-	l.rows[n], l.times[n] = row, t
+	rows[:n+1][n], times[:n+1][n] = row, t
 	l.n.Store(int32(n + 1))
 	return grown
 }
@@ -121,9 +131,9 @@ func (p *deletionPage) between(since, upTo Timestamp) (rows [pageRows / 64]uint6
 			rows[i] = p.dead[i].Load()
 		}
 	}
-	l := p.listed()
-	for i, t := range l.times[:l.n.Load()] {
-		row := l.rows[i]
+	listed, times := p.list.Load().items()
+	for i, t := range times {
+		row := listed[i]
 		if since < t && t <= upTo {
 			rows[row/64] |= 1 << (row % 64)
 		} else {
@@ -132,9 +142,6 @@ func (p *deletionPage) between(since, upTo Timestamp) (rows [pageRows / 64]uint6
 	}
 	return rows
 }
-
-// noDeletions is the initial list of every page. It has no capacity, so it is never modified.
-var noDeletions deletionList
 
 // leaf returns the leaf that covers row, or nil if it has no deletions.
 func (d *deletions) leaf(row uint32) *deletionLeaf {
@@ -168,6 +175,14 @@ func (d *deletions) at(row uint32) Timestamp {
 		return l.page(row).at(byte(row))
 	}
 	return truncated
+}
+
+// listOf returns the list to which a deletion of row would be added, or nil.
+func (d *deletions) listOf(row uint32) *deletionList {
+	if l := d.leaf(row); l != nil {
+		return l.page(row).list.Load()
+	}
+	return nil
 }
 
 // anyBy reports whether a row was deleted at or before t.

@@ -15,7 +15,7 @@ import (
 type lease struct {
 	until   time.Time       // guarded by directory.mu
 	disk    *diskRowSet     // a replaced rowset that an engine may read, or nil
-	files   map[string]file // those of a manifest that another replica may copy, or nil
+	files   map[string]file // those that another replica may copy, or nil
 	release func()
 }
 
@@ -43,8 +43,13 @@ func (m *Manager) KeepFiles(table string, d time.Duration) {
 	m.mu.keepUntil[table] = now.Add(d)
 }
 
-// leaseReplaced keeps rowsets that are being replaced, if KeepFiles was called for their table.
+// leaseReplaced keeps rowsets that are being replaced, if KeepFiles was called for their table. It also
+// keeps their files if followers have just copied from this replica. One that lags would otherwise
+// have to write them itself, and would fall further behind.
 func (t *Tablet) leaseReplaced(disks []*diskRowSet) {
+	if served := t.served.Load(); served != nil && time.Since(*served) < copyLease {
+		t.files.leaseCopy(new(manifest).withRowSets(disks).files())
+	}
 	t.manager.mu.Lock()
 	until := t.manager.mu.keepUntil[t.spec.Table]
 	t.manager.mu.Unlock()
@@ -61,7 +66,7 @@ func (t *Tablet) leaseReplaced(disks []*diskRowSet) {
 	}
 }
 
-// leaseCopy keeps the files of the durable manifest for another replica. The caller holds Tablet.mu.
+// leaseCopy keeps files for other replicas. They must have a user during the call.
 func (d *directory) leaseCopy(files map[string]file) {
 	names := slices.Collect(maps.Keys(files))
 	d.use(names...)

@@ -23,13 +23,18 @@ func (p *storedRow) alive(t Timestamp) bool {
 	return false
 }
 
+// lateDeletionBytes is the size of an element of frozenRowSet.late.
+const lateDeletionBytes = 16
+
 // deleteRow marks a row as deleted. If its rowset is about to be replaced, it also records a late
 // deletion. That always applies to a frozen MemRowSet, and to a DiskRowSet while it is being
 // compacted.
 func (t *Tablet) deleteRow(p storedRow, ts Timestamp, key []byte) {
 	if p.frozen != nil {
+		before := p.frozen.deletions.bytes.Load()
 		if p.frozen.deletions.set(p.row, ts) {
 			p.frozen.late = append(p.frozen.late, deletion{p.row, ts})
+			p.frozen.bytes.Add(p.frozen.deletions.bytes.Load() - before + lateDeletionBytes)
 		}
 		return
 	}
@@ -94,6 +99,22 @@ func (x *scratch) findFrozen(f *frozenRowSet, b *batch.Batch, keys *batch.Keys) 
 		}
 		if row1 := f.find(h, keys.At(i)); row1 != 0 {
 			x.older[i], x.found[i] = storedRow{frozen: f, row: row1 - 1}, true
+		}
+	}
+}
+
+// prefetchDeletions loads the memory that deleting the older rows of a group of keys will write to.
+// The cache misses overlap here, whereas deleteRow would incur them one by one.
+func (x *scratch) prefetchDeletions(first int) {
+	x.lists = x.lists[:0]
+	for _, p := range x.older[first:min(first+probeGroup, len(x.older))] {
+		if p.disk != nil {
+			x.lists = append(x.lists, p.disk.recent.listOf(p.row))
+		}
+	}
+	for _, l := range x.lists {
+		if _, times := l.items(); len(times) > 0 {
+			x.sum += uint64(times[len(times)-1])
 		}
 	}
 }

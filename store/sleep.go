@@ -114,7 +114,7 @@ func (t *Tablet) Rested() (at uint64, ok bool) {
 // within the history do not count, because the catalog wakes the tablet later to drop them.
 func (t *Tablet) CompactionDue() bool {
 	s := t.stateNow()
-	return !s.onDisk() || len(t.pick(&s, true)) > 0
+	return !s.onDisk() || t.needsConversion(&s) || len(t.pick(&s, true)) > 0
 }
 
 // Rest makes the tablet durable up to its last entry if all rows are in files, so that its log is

@@ -101,9 +101,10 @@ type Tablet struct {
 	compactFault atomic.Pointer[compactFault] // error of this replica's last compaction, or nil
 	quiet        time.Time                    // time of the last write; guarded by mu
 	hash         savedHash
-	shape        atomic.Pointer[shape] // of the rowsets, as of a recent manifest
-	writeRate    atomic.Int64          // bytes per second that compaction debt allows, or 0; set by the Manager
-	expects      bool                  // no write has arrived since the last Open; guarded by mu
+	served       atomic.Pointer[time.Time] // when another replica last opened a file, or nil
+	shape        atomic.Pointer[shape]     // of the rowsets, as of a recent manifest
+	writeRate    atomic.Int64              // bytes per second that compaction debt allows, or 0; set by the Manager
+	expects      bool                      // no write has arrived since the last Open; guarded by mu
 
 	mu struct {
 		sync.RWMutex
@@ -153,6 +154,14 @@ type waitingCommit struct {
 	index uint64
 	commitCommand
 	compact *compactCommand // nil for a Commit
+}
+
+// outputs returns the rowsets that the command adds.
+func (w *waitingCommit) outputs() []added {
+	if w.compact != nil {
+		return w.compact.added
+	}
+	return w.added
 }
 
 // frozenRowSet is a frozen MemRowSet with the tablet's state as of its Freeze. That state is

@@ -5,6 +5,8 @@ package rowset
 import (
 	"bytes"
 	"encoding/binary"
+	"math"
+	"math/bits"
 
 	"nyala/store/schema"
 )
@@ -153,6 +155,16 @@ type partReader struct {
 
 func (p *partReader) at(i int) uint64 { return p.base + uint64(i)*p.step + p.residuals.at(i) }
 
+// lowerBound returns the first of the ascending rows [lo, hi) whose value is at least v, or hi. It has
+// no branch on the values, which random keys would mispredict.
+func (p *partReader) lowerBound(v uint64, lo, hi int) int {
+	for n := hi - lo; n > 0; n /= 2 {
+		_, below := bits.Sub64(p.at(lo+n/2), v, 0)
+		lo += (n - n/2) & -int(below)
+	}
+	return lo
+}
+
 const partHeader = 17
 
 // partOf decodes the header of a column.
@@ -208,44 +220,26 @@ func (b *keyBlock) search(key []byte) (row, equal int, err error) {
 	if b.widths == nil {
 		return b.searchPrefixed(key)
 	}
-	var buf [keyPartsMax]partReader
+	var buf [4]partReader // enough for most keys, and quick to clear
 	parts, err := b.parts(buf[:0])
 	if err != nil {
 		return 0, 0, err
 	}
-	var want [keyPartsMax]uint64
-	wants := want[:0]
-	off := 0
-	for _, w := range b.widths {
-		wants = append(wants, keyPart(key[off:], w))
-		off += w
-	}
 	lo, hi := 0, b.rows
-	for lo < hi {
-		m := int(uint(lo+hi) >> 1)
-		if compareParts(parts, wants, m) < 0 {
-			lo = m + 1
-		} else {
-			hi = m
+	for k := 0; k < len(parts) && lo < hi; k++ { // rows with equal earlier parts are sorted by the next
+		part, want := &parts[k], keyPart(key, b.widths[k])
+		key = key[b.widths[k]:]
+		lo = part.lowerBound(want, lo, hi)
+		switch {
+		case lo == hi || part.at(lo) != want:
+			hi = lo
+		case lo+1 == hi || part.at(lo+1) != want:
+			hi = lo + 1
+		case want < math.MaxUint64:
+			hi = part.lowerBound(want+1, lo+2, hi)
 		}
-	}
-	for hi < b.rows && compareParts(parts, wants, hi) == 0 {
-		hi++
 	}
 	return lo, hi - lo, nil
-}
-
-// compareParts compares key i with wants.
-func compareParts(parts []partReader, wants []uint64, i int) int {
-	for k := range parts {
-		if v := parts[k].at(i); v != wants[k] {
-			if v < wants[k] {
-				return -1
-			}
-			return 1
-		}
-	}
-	return 0
 }
 
 // prefixed splits a variable-width block into its keys and its restart offsets.
