@@ -86,7 +86,7 @@ func (b *Budget) setAside(cache, compactions int64) {
 	b.fitCacheLocked()
 }
 
-// Cache returns the statistics of the page cache.
+// Cache returns the statistics of the cache.
 func (b *Budget) Cache() rowset.CacheStats { return b.cache.Stats() }
 
 // fitCacheLocked must follow every change of the usage.
@@ -116,9 +116,11 @@ type Usage struct {
 	Rows     int64 // in MemRowSets
 	Resident int64 // open DiskRowSets; past positions of sources
 	Acquired int64 // rows in flight
-	Lent     int64 // held by reads and compactions
+	Lent     int64 // held by reads
 	Waiting  int   // number of blocked requests
 	Crowded  bool  // DiskRowSets leave less than a quarter of the limit
+
+	Compacting int64 // used by compactions
 }
 
 // Usage returns the current memory usage.
@@ -126,7 +128,7 @@ func (b *Budget) Usage() Usage {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	crowded := b.mu.resident+b.limit/workShare > b.limit
-	return Usage{b.mu.rows, b.mu.resident, b.mu.acquired, b.mu.lent + b.mu.compacting, len(b.mu.waiters), crowded}
+	return Usage{b.mu.rows, b.mu.resident, b.mu.acquired, b.mu.lent, len(b.mu.waiters), crowded, b.mu.compacting}
 }
 
 func (b *Budget) usedLocked() int64 {

@@ -51,7 +51,7 @@ func (p *compactPacer) busy() bool {
 // step pauses if the current slice is used up.
 func (p *compactPacer) step(ctx context.Context) {
 	worked := time.Since(p.since)
-	if worked < compactSlice {
+	if worked < compactSlice || p.tablet.closing.Err() != nil {
 		return
 	}
 	wait.Sleep(ctx, pauseAfter(worked, math.Float64frombits(p.tablet.manager.debt.Load()), p.busy()))

@@ -35,7 +35,7 @@ type compactFault struct {
 // each slot, and waits for them.
 func (m *Manager) compactFiles(ctx context.Context) {
 	var pace compactPacer
-	w := compactor{step: func() { pace.step(pace.tablet.closing) }}
+	w := compactor{step: func() { pace.step(ctx) }}
 	for wait.Sleep(ctx, tick); ctx.Err() == nil; wait.Sleep(ctx, tick) {
 		for t := m.nextCompaction(); t != nil && ctx.Err() == nil; t = m.nextCompaction() {
 			pace = newCompactPacer(t)

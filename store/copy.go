@@ -61,7 +61,8 @@ func fetchInto(ctx context.Context, f vfs.File, fetch Fetcher, name string, want
 		if got == want {
 			return nil
 		}
-		errs = append(errs, fmt.Errorf("got %d bytes of hash %s, want %d of %s", got.size, got.hash, want.size, want.hash))
+		errs = append(errs, fmt.Errorf("got %d bytes of hash %s, want %d of %s: %w", got.size, got.hash, want.size, want.hash,
+			rowset.ErrCorrupt))
 		off = 0
 		hasher.Reset()
 	}
@@ -105,7 +106,8 @@ func fetchFrom(ctx context.Context, f vfs.File, fetch Fetcher, name string, off,
 }
 
 // Prepare fetches the files of a manifest that this replica lacks, for a later Restore. It has no
-// effect on readers. The files are kept until a Restore succeeds or the tablet is closed.
+// effect on readers. The files are kept until a Restore succeeds, the tablet is closed, or a
+// manifest without them is prepared.
 func (t *Tablet) Prepare(ctx context.Context, body []byte, fetch Fetcher) (err error) {
 	defer func() { t.attempted(WorkCopy, err) }()
 	t.preparing.Add(1)
@@ -115,6 +117,9 @@ func (t *Tablet) Prepare(ctx context.Context, body []byte, fetch Fetcher) (err e
 		return err
 	}
 	files := m.files()
+	t.lockDisk()
+	t.discardPreparedLocked(files)
+	t.unlockDisk()
 	for _, name := range slices.Sorted(maps.Keys(files)) {
 		if err := t.prepareFile(ctx, name, files[name], fetch); err != nil {
 			return err
@@ -135,7 +140,11 @@ func (t *Tablet) prepareFile(ctx context.Context, name string, want file, fetch 
 	if have {
 		return nil
 	}
-	if err := t.manager.refill(ctx, t.spec.ID, fetch, name, want, path.Join(t.dir, temp)); err != nil {
+	err := t.manager.refill(ctx, t.spec.ID, fetch, name, want, path.Join(t.dir, temp))
+	if errors.Is(err, rowset.ErrCorrupt) && t.manager.options.Fetch != nil { // the sender may not know of its damage
+		err = t.manager.refill(ctx, t.spec.ID, t.manager.fetcher(t.spec.ID), name, want, path.Join(t.dir, temp))
+	}
+	if err != nil {
 		return err
 	}
 	t.manager.reached(FileFetched)
@@ -148,18 +157,30 @@ func (t *Tablet) prepareFile(ctx context.Context, name string, want file, fetch 
 	return nil
 }
 
+// fetcher reads a tablet's files from any other replica.
+func (m *Manager) fetcher(id ID) Fetcher {
+	return func(ctx context.Context, name string, off int64) (io.ReadCloser, error) {
+		return m.options.Fetch(ctx, id, name, off)
+	}
+}
+
 // hasIntact reports whether the durable manifest lists a file, and no damage is known.
 func (t *Tablet) hasIntact(name string, want file) bool {
 	s := t.stateNow()
 	return s.files[name] == want && !s.isDamaged(name)
 }
 
-// discardPreparedLocked releases the files that Prepare has fetched. The caller holds disk.
-func (t *Tablet) discardPreparedLocked() {
-	for temp := range t.prepared {
+// discardPreparedLocked releases the files that Prepare has fetched, except those in keep. The caller
+// holds disk.
+func (t *Tablet) discardPreparedLocked(keep map[string]file) {
+	unwanted := maps.Clone(t.prepared)
+	for name, f := range keep {
+		delete(unwanted, preparedName(name, f))
+	}
+	for temp := range unwanted {
+		delete(t.prepared, temp)
 		t.files.release(temp)
 	}
-	clear(t.prepared)
 }
 
 // preparedName includes the content hash, so that the files of two manifests never collide.
@@ -235,7 +256,7 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 // replace swaps the entire state. Files that the new state does not need are deleted once no scan
 // uses them.
 func (t *Tablet) replace(fresh *state) {
-	t.discardPreparedLocked() // left from a manifest that was never installed
+	t.discardPreparedLocked(nil) // left from a manifest that was never installed
 	t.lockTurn()
 	t.mu.Lock() // also for the read, because errors are recorded without holding turn
 	old := t.mu.state
@@ -257,7 +278,7 @@ func (t *Tablet) replace(fresh *state) {
 // waiting command must list it.
 func (t *Tablet) OpenFile(name string, off int64) (io.ReadCloser, error) {
 	s := t.stateNow()
-	f, ok := t.files.renewCopy(name)
+	f, ok, extendLeases := t.files.openLeased(name, off > 0)
 	if !ok {
 		f, ok = s.files[name]
 	}
@@ -278,7 +299,7 @@ func (t *Tablet) OpenFile(name string, off int64) (io.ReadCloser, error) {
 		return nil, err
 	}
 	t.served.Store(new(time.Now()))
-	return pacedReader{in, func() { t.files.renewCopy(name) }}, nil
+	return pacedReader{in, extendLeases}, nil
 }
 
 // waitingFile finds a file of a command that is not executed yet. The file is complete once it has

@@ -181,15 +181,12 @@ func (t *Tablet) recopy(ctx context.Context, name string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, recopyTimeout)
 	defer cancel()
-	fetch := func(ctx context.Context, name string, off int64) (io.ReadCloser, error) {
-		return t.manager.options.Fetch(ctx, t.spec.ID, name, off)
-	}
 	temp := name + repairSuffix
 	t.lockDisk()
 	t.files.use(temp)
 	t.unlockDisk()
 	defer t.files.release(temp)
-	if err := download(ctx, t.fs, fetch, name, want, path.Join(t.dir, temp)); err != nil {
+	if err := download(ctx, t.fs, t.manager.fetcher(t.spec.ID), name, want, path.Join(t.dir, temp)); err != nil {
 		return err
 	}
 	t.lockDisk()

@@ -3,8 +3,10 @@ package store
 import (
 	"bytes"
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"hash/crc32"
 	"io"
 	"math/rand/v2"
 	"path"
@@ -379,4 +381,20 @@ func TestScrub(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestNewerKeyFileIsNotDamage(t *testing.T) {
+	w, le := newDamageFixture(t), binary.LittleEndian
+	b := bytes.Clone(w.files[keysName(2)])
+	end := uint32(len(b) - 16)
+	footer := end - le.Uint32(b[end:])
+	b[footer]++
+	le.PutUint32(b[end+4:], crc32.Checksum(b[footer:end+4], castagnoli))
+	tablet, err := w.manager(t, w.disk(t, keysName(2), b), false).load(w.good.Spec(), w.first)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := tabletRows(tablet, false); !errors.Is(err, vfs.ErrNewerFormat) || tablet.Status().Damage != nil {
+		t.Errorf("got %v, and the damage %v, want only ErrNewerFormat", err, tablet.Status().Damage)
+	}
 }

@@ -207,7 +207,7 @@ func (m *Manager) tendDirectories(over func(*lease) bool) {
 	m.mu.Unlock()
 	for id, d := range all {
 		if d.endLeases(over) > 0 && m.isNearlyFull(id) {
-			d.endLeases(everyLease)
+			d.endLeases((*lease).unopened)
 		}
 		if err := d.sweepClosed(m.options.FS); err != nil {
 			m.options.Logger.Warn("file not removed", "tablet", uint64(id), "error", err)

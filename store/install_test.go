@@ -1,10 +1,13 @@
 package store
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"io"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"nyala/store/batch"
 	"nyala/store/vfs"
@@ -149,4 +152,51 @@ func TestInstallUndoesCompaction(t *testing.T) {
 		t.Fatalf("got %v, want the manifest and the files of one rowset", names)
 	}
 	newSingle(t, mem).want(0, "0=0 1=1 ")
+}
+
+func TestCopyPassesTheSendersDamagedFile(t *testing.T) {
+	sender, other, to := withDeadRow(t), withDeadRow(t), newSingle(t, vfs.NewMem())
+	corrupt(t, sender.Tablet, deletionsSuffix)
+	to.manager.options.Fetch = func(_ context.Context, _ ID, name string, off int64) (io.ReadCloser, error) {
+		return other.OpenFile(name, off)
+	}
+	d, body, _ := sender.Manifest()
+	fetch := func(_ context.Context, name string, off int64) (io.ReadCloser, error) {
+		return sender.OpenFile(name, off)
+	}
+	if err := cmp.Or(to.Prepare(t.Context(), body, fetch), to.Restore(d, body)); err != nil {
+		t.Fatal(err)
+	}
+	to.want(0, "1=2 2=1 ")
+}
+
+// Neither replica accumulates files while a copy keeps starting over.
+func TestAbandonedCopiesKeepFewFiles(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from, to := withDeadRow(t), newSingle(t, vfs.NewMem())
+		lasting := parquetName(from.mu.disks[0].id)
+		fetch := func(_ context.Context, name string, off int64) (io.ReadCloser, error) {
+			return from.OpenFile(name, off)
+		}
+		from.apply(pairs(batch.Upsert, 9, 9), 0)
+		from.flush(0)
+		for range 20 {
+			_, body, _ := from.Manifest()
+			retried := download(t.Context(), vfs.NewMem(), fetch, lasting, from.durableFiles()[lasting], "retried")
+			c, err := from.compact(t.Context(), from.mu.disks[1:], &compactor{})
+			if err := cmp.Or(retried, err, to.Prepare(t.Context(), body, fetch)); err != nil {
+				t.Fatal(err)
+			}
+			from.apply(c.entry(), 0)
+			if err := cmp.Or(from.work(), to.work()); err != nil {
+				t.Fatal(err)
+			}
+			time.Sleep(copyLease * 2 / 3)
+		}
+		for _, s := range []*single{from, to} {
+			if names, _ := s.fs.List(s.dir); len(names) > 10 {
+				t.Errorf("got the files %v", names)
+			}
+		}
+	})
 }

@@ -10,12 +10,12 @@ import (
 	"nyala/store/vfs"
 )
 
-// lease is a user of files until a deadline. A restart ends it, and so do a purge and a disk that is
-// nearly full.
+// lease is a user of files until a deadline. A restart ends it, and so does a purge.
 type lease struct {
 	until   time.Time       // guarded by directory.mu
 	disk    *diskRowSet     // a replaced rowset that an engine may read, or nil
 	files   map[string]file // those that another replica may copy, or nil
+	opened  map[string]bool // those of files that have been requested; guarded by directory.mu
 	release func()
 }
 
@@ -23,13 +23,15 @@ const (
 	// copyLease is how long a manifest's files stay after another replica has last read one. Without
 	// it, a copy that takes longer than a flush would never find all of them.
 	copyLease = 30 * time.Second
-	// Leases end if less than 1/leaseFreeShare of the disk is free.
+	// Leases that no copy uses end if less than 1/leaseFreeShare of the disk is free.
 	leaseFreeShare = 10
 )
 
 func everyLease(*lease) bool { return true }
 
 func (l *lease) expired() bool { return time.Now().After(l.until) }
+
+func (l *lease) unopened() bool { return len(l.opened) == 0 }
 
 // KeepFiles keeps a table's DiskRowSets readable as Parts for the duration d, even if they are
 // replaced.
@@ -70,7 +72,8 @@ func (t *Tablet) leaseReplaced(disks []*diskRowSet) {
 func (d *directory) leaseCopy(files map[string]file) {
 	names := slices.Collect(maps.Keys(files))
 	d.use(names...)
-	d.addLease(&lease{until: time.Now().Add(copyLease), files: files, release: func() { d.release(names...) }})
+	d.addLease(&lease{until: time.Now().Add(copyLease), files: files, opened: map[string]bool{},
+		release: func() { d.release(names...) }})
 }
 
 func (d *directory) addLease(l *lease) {
@@ -79,16 +82,30 @@ func (d *directory) addLease(l *lease) {
 	d.mu.leases = append(d.mu.leases, l)
 }
 
-// renewCopy extends the leases of the manifests that list a file, and returns it if there is one.
-func (d *directory) renewCopy(name string) (f file, ok bool) {
+// openLeased returns a file if a lease has it, and a function that extends the leases whose copy this
+// request advances. A copy that fails at one file starts over with a new manifest, so a repeated
+// request must not extend the old ones, unless it resumes.
+func (d *directory) openLeased(name string, resumes bool) (f file, ok bool, extend func()) {
+	var advanced []*lease
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, l := range d.mu.leases {
-		if leased, has := l.files[name]; has {
-			f, ok, l.until = leased, true, time.Now().Add(copyLease)
+		leased, has := l.files[name]
+		if !has {
+			continue
+		}
+		if resumes || !l.opened[name] {
+			advanced = append(advanced, l)
+		}
+		f, ok, l.opened[name] = leased, true, true
+	}
+	return f, ok, func() {
+		d.mu.Lock()
+		defer d.mu.Unlock()
+		for _, l := range advanced {
+			l.until = time.Now().Add(copyLease)
 		}
 	}
-	return f, ok
 }
 
 // holdReplaced returns the replaced rowsets that have a lease. The caller must release them.

@@ -101,7 +101,7 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 	if s.writes == 0 {
 		return false, nil
 	}
-	forced := t.force.Swap(false)
+	forced := t.force.Swap(0) == s.lastFreeze+1 // an older request would flush a nearly empty successor
 	if len(s.frozen) > 0 || !forced && !(t.leads() && t.full(&s, now.Sub(t.age.since))) {
 		return false, nil
 	}

@@ -33,7 +33,7 @@ type ManagerOptions struct {
 	Replica     string           // the node's name, which determines the flushes that it encodes for comparison
 	MemoryBytes int64            // limit of the Budget; 0 means 1 GiB
 	KeysBytes   int64            // part of MemoryBytes that the cache may always use; 0 means three eighths
-	FileBytes   int64            // size of a compaction's outputs, from which the other sizes derive; 0 means 64 MiB
+	FileBytes   int64            // size of compaction outputs, the scale of all sizes; 0 means 64 MiB, or MemoryBytes/2
 	FlushBytes  int64            // MemRowSet size that triggers a flush; 0 means FileBytes, at most MemoryBytes/8
 	FlushAge    time.Duration    // MemRowSet age that triggers a flush, to truncate the log; 0 means 2 minutes
 	Workers     int              // number of flushes encoded concurrently; 0 means half of the CPUs
@@ -86,8 +86,8 @@ func (o *ManagerOptions) fill() error {
 	if o.FileBytes < 0 {
 		return fmt.Errorf("store: options must not be negative: got FileBytes %d", o.FileBytes)
 	}
-	o.FileBytes = cmp.Or(o.FileBytes, 64<<20)
 	o.MemoryBytes = cmp.Or(o.MemoryBytes, 1<<30)
+	o.FileBytes = cmp.Or(o.FileBytes, min(64<<20, max(o.MemoryBytes/2, 1<<20)))
 	o.KeysBytes = cmp.Or(o.KeysBytes, o.MemoryBytes/8*3)
 	o.FlushBytes = cmp.Or(o.FlushBytes, min(o.FileBytes, o.MemoryBytes/8))
 	o.FlushAge = cmp.Or(o.FlushAge, 2*time.Minute)
@@ -330,7 +330,7 @@ func (t *Tablet) close() error {
 	defer t.unlockDisk()
 	defer t.files.close()
 	t.discardCompactedLocked()
-	t.discardPreparedLocked()
+	t.discardPreparedLocked(nil)
 	t.lockTurn()
 	defer t.unlockTurn()
 	t.mu.Lock()
@@ -448,23 +448,25 @@ func (m *Manager) run(ctx context.Context) {
 func (m *Manager) relievePressure() {
 	var largest *Tablet
 	var most int64
+	var after uint64
 	busy := 0
 	for _, t := range m.openTablets() {
 		t.mu.RLock()
 		size, frozen, writes, fault := t.mu.mem.bytes.Load(), len(t.mu.frozen), t.mu.writes, t.mu.fault
+		lastFreeze := t.mu.lastFreeze
 		t.mu.RUnlock()
 		switch {
 		case fault != nil: // its goroutine is backing off, and cannot flush now
 		case frozen > 0:
 			busy++
 		case writes > 0 && (size > most || size == most && size > 0 && t.spec.ID < largest.spec.ID):
-			largest, most = t, size
+			largest, most, after = t, size, lastFreeze
 		}
 	}
 	if largest == nil || busy >= m.options.Workers {
 		return
 	}
-	largest.force.Store(true)
+	largest.force.Store(after + 1)
 	largest.wake()
 }
 

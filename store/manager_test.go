@@ -502,3 +502,23 @@ func TestOneNodeHangs(t *testing.T) {
 		}
 	})
 }
+
+// Memory pressure lasts while a Freeze is proposed. That must not flush the next MemRowSet too.
+func TestPressureFlushesAMemRowSetOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		g := newGroup(t, ManagerOptions{FlushAge: time.Hour})
+		defer g.close()
+		g.write(1, 1)
+		hang := make(chan struct{})
+		g.hang = hang
+		for range 2 {
+			g.managers[0].relievePressure()
+			synctest.Wait()
+		}
+		close(hang)
+		g.equal(1)
+		g.write(2, 2)
+		time.Sleep(time.Minute)
+		g.equal(1)
+	})
+}

@@ -88,7 +88,7 @@ func (t *Tablet) removeUnusedLocked() error {
 	case t.compacted != nil && s.awaitsCompact():
 		return errors.New("a compaction is running")
 	}
-	t.discardPreparedLocked()
+	t.discardPreparedLocked(nil)
 	t.discardCompactedLocked()
 	if err := t.manifest.dropOldRecords(s.saved.withRowSets(s.disks)); err != nil {
 		return err

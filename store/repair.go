@@ -6,7 +6,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"maps"
 	"path"
@@ -87,11 +86,8 @@ func (m *Manager) repairFiles(ctx context.Context, id ID, dir string, of *manife
 			return why
 		}
 		m.options.Logger.Warn("copying a file from another replica", "tablet", uint64(id), "file", path.Join(dir, name), "reason", why)
-		fetch := func(ctx context.Context, name string, off int64) (io.ReadCloser, error) {
-			return m.options.Fetch(ctx, id, name, off)
-		}
 		temp := path.Join(dir, name+repairSuffix)
-		if err := m.refill(ctx, id, fetch, name, files[name], temp); err != nil {
+		if err := m.refill(ctx, id, m.fetcher(id), name, files[name], temp); err != nil {
 			return errors.Join(why, err)
 		}
 		if err := m.options.FS.Rename(temp, path.Join(dir, name)); err != nil {

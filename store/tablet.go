@@ -85,7 +85,7 @@ type Tablet struct {
 	prepared  map[string]bool // temporary names of the files that Prepare has fetched, and uses; guarded by disk
 	compacted *compaction     // the last one that this node wrote, until it is executed; guarded by disk
 
-	force          atomic.Bool                        // freeze regardless of size; set under memory pressure, reset by step
+	force          atomic.Uint64                      // lastFreeze + 1 of a MemRowSet to freeze regardless of size; reset by step
 	proposalCancel atomic.Pointer[context.CancelFunc] // cancels the proposal that proposeOwn is waiting for
 	kick           chan struct{}                      // wakes the tablet's goroutine
 	closing        context.Context                    // done when the tablet is being closed

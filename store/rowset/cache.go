@@ -25,12 +25,12 @@ type Cache struct {
 }
 
 // CacheStats describes a Cache. Hits and Misses count pages and dictionaries. Bytes covers all
-// entries.
-type CacheStats struct{ Hits, Misses, Bytes int64 }
+// entries, and PageBytes those that short scans have added.
+type CacheStats struct{ Hits, Misses, Bytes, PageBytes int64 }
 
 // Stats returns the current counts.
 func (c *Cache) Stats() CacheStats {
-	return CacheStats{c.hits.Load(), c.misses.Load(), c.shared.Bytes()}
+	return CacheStats{c.hits.Load(), c.misses.Load(), c.shared.Bytes(), c.shared.PageBytes()}
 }
 
 // SetLimit sets the capacity in bytes, and evicts what exceeds it.

@@ -19,7 +19,8 @@ import (
 )
 
 // TestNewerFormatIsNotDamage rewrites each kind of file with a later release's version and valid
-// checksums. The node reports the cause, and neither repairs nor renames the file.
+// checksums. The node reports the cause, and neither repairs nor renames the file. A start reads no
+// key file, so package store tests those.
 func TestNewerFormatIsNotDamage(t *testing.T) {
 	le := binary.LittleEndian
 	sum := func(parts ...[]byte) uint32 {
@@ -60,13 +61,6 @@ func TestNewerFormatIsNotDamage(t *testing.T) {
 				b[24] = 50
 				le.PutUint32(b[20:], sum(b[:20], b[24:end]))
 				return b[:(end+7)&^7]
-			}},
-			{`\.keys`, func(b []byte) []byte {
-				end := uint32(len(b) - 16)
-				footer := end - le.Uint32(b[end:])
-				b[footer]++
-				le.PutUint32(b[end+4:], sum(b[footer:end+4]))
-				return b
 			}},
 		} {
 			match := regexp.MustCompile(kind.file + "$")

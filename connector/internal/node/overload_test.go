@@ -105,9 +105,12 @@ func (w *overloaded) watch(interval time.Duration) {
 			// Records that other nodes read also become rows here, and data in flight briefly
 			// counts twice.
 			others := int64(len(w.c.Nodes)) * node.RecordsMemory(w.c.Config.Node.MemoryBytes)
-			w.most = max(w.most, 100*b.Used()/b.Limit())
-			if b.Used() > b.Limit()+b.Limit()/10+others {
-				w.t.Fatalf("%s: %d of %d bytes in use", id, b.Used(), b.Limit())
+			u := b.Usage()
+			used := u.Rows + u.Resident + u.Acquired + u.Lent
+			w.most = max(w.most, 100*used/b.Limit())
+			// The buffers of a compaction do not shrink with a node this far below the minimum.
+			if used > b.Limit()+b.Limit()/10+others || u.Compacting > 48<<20 {
+				w.t.Fatalf("%s: of %d bytes, %+v are in use", id, b.Limit(), u)
 			}
 			for _, f := range n.Local.ConnectorStatus() {
 				if strings.HasPrefix(f.Reason, api.PausedMemory) {

@@ -120,7 +120,7 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 		s.Crowd = 40
 	}
 	s.shrinkStorage()
-	if seed%3 == 0 { // keys of rows on disk are read on demand
+	if seed%12 == 0 { // nothing is cached
 		s.Flush.Keys = 1
 	}
 	// Idle groups account for most of a seed's cost.

@@ -16,7 +16,7 @@ import (
 // shrinkStorage gives most seeds files of a few hundred rows, and a cache and a budget to match.
 func (s *simulation) shrinkStorage() {
 	scale := []int64{0, 8 << 10, 16 << 10, 64 << 10}[rand.New(rand.NewPCG(s.Seed, 60)).IntN(4)]
-	s.Flush.File, s.Flush.Keys, s.Flush.Memory = scale, 8*scale, 512*scale
+	s.Flush.File, s.Flush.Keys, s.Flush.Memory = scale, 16*scale, 512*scale
 }
 
 // storageEvents finds events in the lines of the nodes' logs.
@@ -47,8 +47,9 @@ func (s *simulation) checkStorageProgress() {
 // key, or many dead rows despite the shortest history.
 func storageDebt(n *node.Node) error {
 	budget, view := n.Tablets.Budget(), n.System.Catalog.Snapshot()
-	if used := budget.Used() + budget.Cache().Bytes; used > budget.Limit() {
-		return fmt.Errorf("it uses %d of %d bytes: %+v", used, budget.Limit(), budget.Usage())
+	u := budget.Usage() // without Lent, whose limit follows node.memory and is not shrunk
+	if used := u.Rows + u.Resident + u.Acquired + u.Compacting + budget.Cache().Bytes; used > budget.Limit() {
+		return fmt.Errorf("it uses %d of %d bytes: %+v", used, budget.Limit(), u)
 	}
 	for _, r := range n.Replicas.All() {
 		st := r.Tablet.Brief()

@@ -127,7 +127,8 @@ var (
 	descLeaders     = describe("raft_leaders", "Raft groups that this node leads.")
 	descMemoryUsed  = describe("memory_used_bytes", "Memory in use for rows, without the page cache.")
 	descMemoryLimit = describe("memory_limit_bytes", "The part of node.memory that is available for rows.")
-	descCacheBytes  = describe("page_cache_bytes", "Memory of decoded pages, which is released when rows need it.")
+	descCacheBytes  = describe("page_cache_bytes", "Memory of the decoded pages and key blocks that short reads have cached.")
+	descCacheTotal  = describe("cache_bytes", "Memory of the cache of filters, indexes, keys, deletions and pages.")
 	descCacheHits   = describe("page_cache_hits_total", "Pages that short reads found in the page cache.")
 	descCacheMisses = describe("page_cache_misses_total", "Pages that short reads had to read from a file.")
 	descDiskFree    = describe("disk_free_bytes", "Free bytes on the disk of tablets, wal or one of disks, which may be shared.",
@@ -201,7 +202,8 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descMemoryUsed, float64(l.Node.MemoryUsed))
 	gauge(descMemoryLimit, float64(l.Node.MemoryLimit))
 	cache := n.tablets.Budget().Cache()
-	gauge(descCacheBytes, float64(cache.Bytes))
+	gauge(descCacheBytes, float64(cache.PageBytes))
+	gauge(descCacheTotal, float64(cache.Bytes))
 	ch <- prometheus.MustNewConstMetric(descCacheHits, prometheus.CounterValue, float64(cache.Hits))
 	ch <- prometheus.MustNewConstMetric(descCacheMisses, prometheus.CounterValue, float64(cache.Misses))
 	for _, d := range n.Space.Disks() {

@@ -62,6 +62,9 @@ type Cache struct {
 // Bytes returns the memory of all entries.
 func (c *Cache) Bytes() int64 { return c.bytes.Load() }
 
+// PageBytes returns the memory of the entries of class Page.
+func (c *Cache) PageBytes() int64 { return c.classBytes[Page].Load() }
+
 // SetLimit sets the capacity in bytes, and evicts what exceeds it.
 func (c *Cache) SetLimit(limit int64) {
 	c.limit.Store(max(limit, 0))
