@@ -38,7 +38,7 @@ func testStuckDay(t *testing.T, s setup, current string) {
 // testStuckReplica has a stopped replica, and more dead rows than fit in a manifest that can be sent.
 func testStuckReplica(t *testing.T, s setup, current string) {
 	rows := scaled(1e6)
-	s.name, s.table, s.replicas, s.memoryMiB = "6-replica", accountsTable, 3, 2048
+	s.name, s.table, s.replicas, s.memoryMiB = "6-replica", accountsTable, 3, 6144 // with 2 GiB, 0.4.0 stalls too early
 	s.workload = newAccounts(rows, func(i int64) (int64, bool) { return i % rows, false })
 	r := begin(t, s)
 	r.ingest(partitions)
