@@ -153,7 +153,9 @@ func TestPageCacheServesOnlyShortScans(t *testing.T) {
 		t.Fatalf("got %+v after %+v, want only hits", budget.Cache(), full)
 	}
 
+	budget.mu.Lock()
 	budget.cacheMin, budget.compactionMin = 0, 0 // all of the cache is borrowed
+	budget.mu.Unlock()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel() // so that a request fails if it has to wait
 	if err := budget.Acquire(ctx, budget.Limit()-budget.Used()-full.Bytes/2); err != nil || budget.Cache().Bytes > full.Bytes/2 {
