@@ -187,6 +187,7 @@ func (c *Cluster) Kill(id string, survive float64) { c.KillApart(id, survive, su
 // KillApart is Kill with separate fractions for file blocks and directory entries.
 func (c *Cluster) KillApart(id string, blocks, entries float64) {
 	old := c.Disks[id]
+	old.killed.Store(true)
 	left := c.sprung(id)
 	if left == nil {
 		left = old.CrashApart(rand.New(rand.NewPCG(c.Seed, c.Starts)), blocks, entries)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"io"
 	"strings"
+	"sync/atomic"
 
 	"nyala/store/vfs"
 )
@@ -17,6 +18,7 @@ type Disk struct {
 	Faulty *vfs.Faulty
 	Hang   chan struct{} // blocks the hung calls; nil if there are none
 	Rules  []func()      // each removes a rule
+	killed atomic.Bool   // its node is being killed, so traps must not fire there
 }
 
 // NewDisk returns a disk with the contents of m, and no faults.

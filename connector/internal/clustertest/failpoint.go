@@ -89,7 +89,7 @@ func (c *Cluster) reachedOn(id string) func(point string) {
 		c.traps.Lock()
 		c.traps.happenedLocked(point)
 		t := c.traps.armed
-		hit := t != nil && t.Point == point && (t.Node == "" || t.Node == id) && c.traps.dead[id] == nil
+		hit := t != nil && t.Point == point && (t.Node == "" || t.Node == id) && c.traps.dead[id] == nil && !d.killed.Load()
 		if hit {
 			t.mu.passed++
 			hit = t.mu.passed > t.After
