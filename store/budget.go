@@ -60,8 +60,6 @@ const (
 	// The largest MemRowSets are flushed when rows exceed this share of the non-resident memory,
 	// before any caller has to wait. Three quarters produced larger files, but was no faster.
 	pressureShare = 0.6
-	// A request of more than limit/largeShare is large, and may have to be granted on its own.
-	largeShare = 4
 	// Waiting requests do not trigger a flush while rows use less than limit/idleShare, because the
 	// files would be tiny.
 	idleShare = 8
@@ -142,9 +140,9 @@ func (b *Budget) workLocked() int64 {
 	return max(b.limit-fixed, b.limit/workShare)
 }
 
-// Acquire blocks until n bytes are available, and serves requests in FIFO order. A large request
-// that might never fit is granted on its own, once nothing else is acquired and most rows are
-// flushed.
+// Acquire blocks until n bytes are available, and serves requests in FIFO order. A request that does
+// not fit is granted on its own, once nothing else is acquired and most rows are flushed. So a caller
+// must not wait for more while it holds some.
 func (b *Budget) Acquire(ctx context.Context, n int64) error {
 	b.mu.Lock()
 	if len(b.mu.waiters) == 0 && b.fitsLocked(n) {
@@ -226,7 +224,7 @@ func (b *Budget) fitsLocked(n int64) bool {
 	if b.mu.rows+b.mu.acquired+n <= b.workLocked() {
 		return true
 	}
-	return n > b.limit/largeShare && b.mu.acquired == 0 && b.mu.rows <= b.limit/idleShare
+	return b.mu.acquired == 0 && b.mu.rows <= b.limit/idleShare
 }
 
 func (b *Budget) grantLocked() {

@@ -383,6 +383,19 @@ func TestBudgetBesideDiskRowSets(t *testing.T) {
 	})
 }
 
+// Rows that are too few for a flush must not block a request.
+func TestBudgetBesideFewRows(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBudget(100)
+		b.add(usage{resident: 75, rows: 10})
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if err := b.Acquire(ctx, 20); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 // Await blocks until memory is available again.
 func TestBudgetAwait(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -16,9 +16,7 @@ import (
 // shrinkStorage gives most seeds files of a few hundred rows, and a cache and a budget to match.
 func (s *simulation) shrinkStorage() {
 	scale := []int64{0, 8 << 10, 16 << 10, 64 << 10}[rand.New(rand.NewPCG(s.Seed, 60)).IntN(4)]
-	if scale > 0 { // a replay's step holds over 1 MiB, which must fit in a quarter of the budget
-		s.Flush.File, s.Flush.Keys, s.Flush.Memory = scale, 16*scale, max(512*scale, 8<<20)
-	}
+	s.Flush.File, s.Flush.Keys, s.Flush.Memory = scale, 16*scale, 512*scale
 }
 
 // storageEvents finds events in the lines of the nodes' logs.

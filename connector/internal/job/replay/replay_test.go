@@ -65,6 +65,21 @@ func TestReplay(t *testing.T) {
 	})
 }
 
+// A step must not wait for memory that only its own end can free.
+func TestReplayWithLittleMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 1, 1, 1)
+		c.Flush.Memory = 1 << 20
+		c.StartAll()
+		c.AwaitTables("n1")
+		c.WriteDeadLetters("n1", 0, 30, func(at int) string { return clustertest.GoodEvent(at) + strings.Repeat(" ", 50<<10) })
+		if got, err := c.ReplayOn("n1", replay.Request{}); err != nil || got.Replayed != 30 {
+			t.Errorf("got %+v, %v", got, err)
+		}
+		c.StopAll()
+	})
+}
+
 // replaySeeds is small, since each seed has four power cuts; -replay.seeds runs more.
 var (
 	replaySeeds = flag.Int("replay.seeds", 10, "seeds of TestReplayInterrupted")
