@@ -121,13 +121,11 @@ func (t *Tablet) copyFiles(ctx context.Context, index uint64, a added, step func
 	t.manager.reached(Copying)
 	ctx, cancel := context.WithTimeout(ctx, copyLimit+time.Duration(a.fileBytes())*time.Second/copyBytesMin)
 	defer cancel()
-	select {
-	case t.manager.copies <- struct{}{}:
-		defer func() { <-t.manager.copies }()
-	case <-ctx.Done():
+	if acquire(ctx, t.manager.copies) != nil {
 		t.manager.reached(CopyFailed)
 		return false
 	}
+	defer func() { <-t.manager.copies }()
 	pauses := wait.Doubling(copyPauseMin, copyPauseMax)
 	fetch := func(ctx context.Context, id ID, name string, off int64) (io.ReadCloser, error) {
 		in, err := t.manager.options.Fetch(ctx, id, name, off)

@@ -194,8 +194,26 @@ func TestAbandonedCopiesKeepFewFiles(t *testing.T) {
 			time.Sleep(copyLease * 2 / 3)
 		}
 		for _, s := range []*single{from, to} {
-			if names, _ := s.fs.List(s.dir); len(names) > 10 {
+			if names, _ := s.fs.List(s.dir); len(names) > 8+2*copiesAtOnce {
 				t.Errorf("got the files %v", names)
+			}
+		}
+	})
+}
+
+func TestSlowerOfTwoCopiesKeepsItsLease(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		from := withDeadRow(t)
+		_, body, _ := from.Manifest()
+		from.compactAll()
+		for _, pause := range []time.Duration{0, copyLease * 2 / 3} {
+			err := newSingle(t, vfs.NewMem()).Prepare(t.Context(), body, func(_ context.Context, name string, off int64) (io.ReadCloser, error) {
+				time.Sleep(pause)
+				from.sweep()
+				return from.OpenFile(name, off)
+			})
+			if err != nil {
+				t.Fatalf("with pauses of %s: %v", pause, err)
 			}
 		}
 	})

@@ -15,7 +15,7 @@ type lease struct {
 	until   time.Time       // guarded by directory.mu
 	disk    *diskRowSet     // a replaced rowset that an engine may read, or nil
 	files   map[string]file // those that another replica may copy, or nil
-	opened  map[string]bool // those of files that have been requested; guarded by directory.mu
+	opened  map[string]int  // the number of requests for each of files; guarded by directory.mu
 	release func()
 }
 
@@ -23,6 +23,9 @@ const (
 	// copyLease is how long a manifest's files stay after another replica has last read one. Without
 	// it, a copy that takes longer than a flush would never find all of them.
 	copyLease = 30 * time.Second
+	// copiesAtOnce is the number of copies of a tablet that keep its leases alive: a minority of five
+	// replicas. A further copy may have to start over, and then keeps the files that it has.
+	copiesAtOnce = 2
 	// Leases that no copy uses end if less than 1/leaseFreeShare of the disk is free.
 	leaseFreeShare = 10
 )
@@ -72,7 +75,7 @@ func (t *Tablet) leaseReplaced(disks []*diskRowSet) {
 func (d *directory) leaseCopy(files map[string]file) {
 	names := slices.Collect(maps.Keys(files))
 	d.use(names...)
-	d.addLease(&lease{until: time.Now().Add(copyLease), files: files, opened: map[string]bool{},
+	d.addLease(&lease{until: time.Now().Add(copyLease), files: files, opened: map[string]int{},
 		release: func() { d.release(names...) }})
 }
 
@@ -83,8 +86,8 @@ func (d *directory) addLease(l *lease) {
 }
 
 // openLeased returns a file if a lease has it, and a function that extends the leases whose copy this
-// request advances. A copy that fails at one file starts over with a new manifest, so a repeated
-// request must not extend the old ones, unless it resumes.
+// request advances. A copy that fails at one file starts over with a new manifest, so repeated
+// requests must not extend the old ones forever, unless they resume.
 func (d *directory) openLeased(name string, resumes bool) (f file, ok bool, extend func()) {
 	var advanced []*lease
 	d.mu.Lock()
@@ -94,10 +97,11 @@ func (d *directory) openLeased(name string, resumes bool) (f file, ok bool, exte
 		if !has {
 			continue
 		}
-		if resumes || !l.opened[name] {
+		if resumes || l.opened[name] < copiesAtOnce {
 			advanced = append(advanced, l)
 		}
-		f, ok, l.opened[name] = leased, true, true
+		l.opened[name]++
+		f, ok = leased, true
 	}
 	return f, ok, func() {
 		d.mu.Lock()
