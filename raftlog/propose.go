@@ -101,7 +101,12 @@ func (g *Group) proposeHere(ctx context.Context, data []byte) ([]byte, error) {
 // enqueue passes a proposal to the proposer, without blocking.
 func (g *Group) enqueue(p *proposal) {
 	if sm, ok := g.sm.(Throttler); ok {
-		p.delay = sm.Delay(p.data)
+		delay, err := sm.Throttle(p.data)
+		if err != nil {
+			p.done(nil, fmt.Errorf("raftlog: group %d: %w: %w", g.id, err, ErrUnavailable))
+			return
+		}
+		p.delay = delay
 	}
 	_, elsewhere := g.election.otherLeader()
 	g.mu.Lock()
@@ -188,8 +193,9 @@ func (g *Group) proposeOne(p *proposal) {
 
 // Throttler is a StateMachine that slows its group's proposals while it cannot keep up with them.
 type Throttler interface {
-	// Delay returns how long the leader waits before it proposes an entry.
-	Delay(entry []byte) time.Duration
+	// Throttle returns how long the leader waits before it proposes an entry. With an error, the proposal
+	// fails with ErrUnavailable, so that it does not block those after it.
+	Throttle(entry []byte) (time.Duration, error)
 }
 
 func (g *Group) throttle(p *proposal) {

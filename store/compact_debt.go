@@ -1,20 +1,17 @@
 package store
 
-// Compaction debt, which speeds compactions up and finally slows writes down.
+// Compaction debt, which speeds compactions up.
 
 import (
 	"fmt"
 	"math"
 	"sync"
-	"time"
-
-	"nyala/store/batch"
 )
 
 // shape summarizes a tablet's rowsets. It is computed once for each manifest.
 //
 // Its debt is at most 0 while compaction can take its time. From 1 on, the node's compactions do not
-// pause. If it still grows to debtSlow, the leader slows the tablet's writes.
+// pause. If it still grows, the leader throttles the tablet's writes.
 type shape struct {
 	of                *manifest
 	policy            policy
@@ -28,13 +25,6 @@ type shape struct {
 const (
 	heightCalm = 9  // the height with a debt of 0; heightMax has 1
 	smallCalm  = 32 // the number of small files with a debt of 0; twice as many have 1
-	debtSlow   = 1.5
-
-	// Slowed writes get slowRateMax bytes per second, and half as many for each further debtHalving.
-	slowRateMax, slowRateMin = 8 << 20, 512 << 10
-	debtHalving              = 0.1
-	// writeDelayMax is well below the timeouts of proposals.
-	writeDelayMax = time.Second
 )
 
 func (t *Tablet) shapeOf(s *state) *shape {
@@ -60,9 +50,9 @@ func (p policy) shapeOf(disks []*diskRowSet) *shape {
 	return sh
 }
 
-func (s *shape) debt() float64 { return max(s.heightDebt(), s.smallDebt(), s.deadDebt()) }
+func (s *shape) debt() float64 { return max(heightDebt(s.height), s.smallDebt(), s.deadDebt()) }
 
-func (s *shape) heightDebt() float64 { return float64(s.height-heightCalm) / (heightMax - heightCalm) }
+func heightDebt(height int) float64 { return float64(height-heightCalm) / (heightMax - heightCalm) }
 
 func (s *shape) smallDebt() float64 { return tapered(float64(s.small-smallCalm) / smallCalm) }
 
@@ -79,32 +69,21 @@ func (s *shape) deadDebt() float64 {
 // tapered slows the growth above 1, for the kinds of debt that do not slow lookups.
 func tapered(debt float64) float64 { return min(debt, 1+(debt-1)/8) }
 
-// reviewDebt sets the pace of the node's compactions and of each tablet's writes. Writes are slowed
+// reviewDebt sets the pace of the node's compactions and of each tablet's writes. Writes are throttled
 // only while that helps, so not while the tablet cannot be compacted.
 func (m *Manager) reviewDebt() {
 	most := 0.0
 	for _, t := range m.openTablets() {
-		debt, rate := 0.0, 0.0
-		if s := t.stateNow(); len(s.disks) > 0 && t.leads() && t.compactFault.Load() == nil && len(t.dueCompaction(&s)) > 0 {
-			debt = t.shapeOf(&s).debt()
+		s := t.stateNow()
+		if len(s.disks) == 0 || !t.leads() || t.compactFault.Load() != nil || len(t.dueCompaction(&s)) == 0 {
+			t.throttle.Store(nil)
+			continue
 		}
-		if debt >= debtSlow {
-			rate = max(slowRateMin, slowRateMax/math.Exp2((debt-debtSlow)/debtHalving))
-		}
-		t.writeRate.Store(int64(rate))
+		debt := t.shapeOf(&s).debt()
+		t.throttle.Store(t.throttle.Load().next(debt))
 		most = max(most, debt)
 	}
 	m.debt.Store(math.Float64bits(most))
-}
-
-// Delay returns how long the leader should wait before it proposes an entry, so that compaction can
-// keep up.
-func (t *Tablet) Delay(entry []byte) time.Duration {
-	rate := t.writeRate.Load()
-	if rate == 0 || !batch.IsWrite(entry) {
-		return 0
-	}
-	return min(time.Duration(len(entry))*time.Second/time.Duration(rate), writeDelayMax)
 }
 
 // behind returns the reason why compaction is behind, or "" if it is not.
@@ -117,9 +96,12 @@ func (t *Tablet) behind(s *state) string {
 	if fault := t.compactFault.Load(); fault != nil {
 		return fmt.Sprintf("%s: %v", what, fault.error)
 	}
-	if rate := t.writeRate.Load(); rate > 0 {
-		return fmt.Sprintf("%s: rows arrive faster than this node can compact them, so writes are slowed to %.1f MiB/s: add cores or nodes",
-			what, float64(rate)/(1<<20))
+	const overloaded = "%s: rows arrive faster than this node can compact them, so writes are %s: add cores or nodes"
+	if t.isStalled(s) {
+		return fmt.Sprintf(overloaded, what, "stalled")
+	}
+	if rate := t.throttle.Load().rate(); rate > 0 {
+		return fmt.Sprintf(overloaded, what, fmt.Sprintf("slowed to %.1f MiB/s", rate/(1<<20)))
 	}
 	if disks := t.pick(s, false); disks != nil && !t.hasSpaceFor(disks, s.saved.horizon) {
 		return what + ": not enough disk space for new files next to the old ones: free some, or add disks"

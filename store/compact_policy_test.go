@@ -1,18 +1,14 @@
 package store
 
 import (
-	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"testing"
 
-	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
-	"nyala/store/vfs"
 )
 
 // tabletHistory simulates a tablet without files, whose compactions run as soon as they are due.
@@ -140,39 +136,4 @@ func TestLargeFilesAreSplitBeforeTheyAreMerged(t *testing.T) {
 	if height := l.settle(); height > heightMax || l.largest > 600<<20 {
 		t.Errorf("got a height of %d, after a compaction of %d MiB", height, l.largest>>20)
 	}
-}
-
-// Growing debt slows writes, and the status says so. It does not if that cannot help.
-func TestCompactionBehind(t *testing.T) {
-	fsys := vfs.NewMem()
-	s := newSingle(t, fsys)
-	m := s.manager
-	m.cancel()
-	<-m.done
-	m.mu.tablets[s.spec.ID] = s.Tablet
-	want := func(when, text string, slowed bool) {
-		t.Helper()
-		m.options.IsLeader = func(ID) bool { return true }
-		m.reviewDebt()
-		m.options.IsLeader = nil
-		if got := s.Status().Behind; text == "" && got != "" || !strings.Contains(got, text) {
-			t.Errorf("%s: got %q, want %q", when, got, text)
-		}
-		if got := s.Delay(pairs(batch.Upsert, 1, 1)); (got > 0) != slowed || s.Delay(AdvanceEntry(1)) != 0 {
-			t.Errorf("%s: a write is delayed by %s", when, got)
-		}
-	}
-	for k := range int64(17) {
-		want("with few files", "", false)
-		s.apply(pairs(batch.Upsert, k, k, 100+k, k), 0)
-		s.flush(0)
-	}
-	want("with many", "17 files cover one key, 17 are small, and dead rows take 0 MiB: rows arrive faster", true)
-	fsys.SetTotal(1)
-	want("on a full disk", "not enough disk space", false)
-	fsys.SetTotal(1 << 40)
-	s.setCompactFault(errors.New("broken disk"))
-	want("after an error", "broken disk", false)
-	m.options.Merges = func() bool { return false } // the status already names the outdated node
-	want("while a node cannot compact", "", false)
 }

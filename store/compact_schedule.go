@@ -63,8 +63,7 @@ func (t *Tablet) setCompactFault(err error) {
 	t.log.Warn("compaction failed", "error", err, "again", compactRetryDelay)
 }
 
-// nextCompaction returns the tablet with the most debt among those that are due for compaction, or
-// nil. A purge has priority.
+// nextCompaction returns the most urgent of the tablets that are due for compaction, or nil.
 func (m *Manager) nextCompaction() (next *Tablet) {
 	most := math.Inf(-1)
 	for _, t := range m.Tablets() {
@@ -82,14 +81,27 @@ func (m *Manager) nextCompaction() (next *Tablet) {
 		if s.awaitsCompact() || len(t.dueCompaction(&s)) == 0 {
 			continue
 		}
-		if s.purging() {
-			return t
-		}
-		if debt := t.shapeOf(&s).debt(); debt > most {
-			next, most = t, debt
+		if urgency := t.urgency(&s); urgency > most {
+			next, most = t, urgency
 		}
 	}
 	return next
+}
+
+// urgency orders compactions: stalled writes come first, then purges, and then the most debt. Inherited
+// debt counts as 1, or it would take every turn while other tablets' writes are slowed.
+func (t *Tablet) urgency(s *state) float64 {
+	switch {
+	case t.isStalled(s):
+		return math.Inf(1)
+	case s.purging():
+		return math.MaxFloat64
+	}
+	debt := t.shapeOf(s).debt()
+	if th := t.throttle.Load(); th != nil && th.inherited > 0 {
+		return max(1, debt-th.inherited)
+	}
+	return debt
 }
 
 func (t *Tablet) diskRowSets() []*diskRowSet {
@@ -121,9 +133,9 @@ func (t *Tablet) dueCompaction(s *state) []*diskRowSet {
 }
 
 // pick is policy.pick, and in a final tablet also selects the rowsets with dropped columns. The
-// rowsets of a purge come first.
+// rowsets of a purge come first, unless writes are stalled.
 func (t *Tablet) pick(s *state, final bool) []*diskRowSet {
-	if disks := s.pickPurged(); disks != nil {
+	if disks := s.pickPurged(); disks != nil && !t.isStalled(s) {
 		return disks
 	}
 	sh := t.shapeOf(s)

@@ -103,7 +103,7 @@ type Tablet struct {
 	hash         savedHash
 	served       atomic.Pointer[time.Time] // when another replica last opened a file, or nil
 	shape        atomic.Pointer[shape]     // of the rowsets, as of a recent manifest
-	writeRate    atomic.Int64              // bytes per second that compaction debt allows, or 0; set by the Manager
+	throttle     atomic.Pointer[throttle]  // set by the Manager
 	expects      bool                      // no write has arrived since the last Open; guarded by mu
 
 	mu struct {

@@ -1,6 +1,6 @@
 package mistakes
 
-// The rules of deletion files, and of the sweep.
+// The rules of deletion files, the sweep and the throttle.
 
 func storageGuards() []guard {
 	const (
@@ -27,5 +27,6 @@ func storageGuards() []guard {
 			"TestCopyOutlastsCompactions", "was compacted"),
 		one("a purge keeps keys in the manifest", "manifest_file.go", `f.size == f.full`, `($code || $broken)`,
 			"TestPurgeRemovesKeysFromTheManifest", "still has the purged key"),
+		one("writes never stall", "throttle.go", `t.isStalled(&s)`, never, "TestCompactionBehind", "want stalled"),
 	}
 }
