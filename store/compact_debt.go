@@ -106,5 +106,8 @@ func (t *Tablet) behind(s *state) string {
 	if disks := t.pick(s, false); disks != nil && !t.hasSpaceFor(disks, s.saved.horizon) {
 		return what + ": not enough disk space for new files next to the old ones: free some, or add disks"
 	}
+	if sh.height > heightLimit {
+		return what + ": they built up before an upgrade or during a fault, and slow reads and writes until they are compacted"
+	}
 	return ""
 }

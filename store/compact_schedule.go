@@ -88,17 +88,17 @@ func (m *Manager) nextCompaction() (next *Tablet) {
 	return next
 }
 
-// urgency orders compactions: stalled writes come first, then purges, and then the most debt. Inherited
-// debt counts as 1, or it would take every turn while other tablets' writes are slowed.
+// urgency orders compactions: stalled tablets come first, in turns, then purges, and then the most
+// debt. Inherited debt counts as 1, or it would take every turn while other tablets' writes are slowed.
 func (t *Tablet) urgency(s *state) float64 {
+	const purge, stalled = 1e9, 2e9
+	debt, th := t.shapeOf(s).debt(), t.throttle.Load()
 	switch {
-	case t.isStalled(s):
-		return math.Inf(1)
+	case th != nil && t.isStalled(s):
+		return stalled + float64(th.waited)
 	case s.purging():
-		return math.MaxFloat64
-	}
-	debt := t.shapeOf(s).debt()
-	if th := t.throttle.Load(); th != nil && th.inherited > 0 {
+		return purge
+	case th != nil && th.inherited > 0:
 		return max(1, debt-th.inherited)
 	}
 	return debt

@@ -88,7 +88,21 @@ func (m *Manager) CompactAll(ctx context.Context, id ID) (c FileChange, err erro
 			return c, err
 		}
 		eligible[fresh], c.Done = true, true
+		if err := t.yieldToWrites(ctx, &w); err != nil {
+			return c, err
+		}
 	}
+}
+
+// yieldToWrites runs the compactions that throttled writes wait for. The background ones pass over a
+// tablet that is being compacted.
+func (t *Tablet) yieldToWrites(ctx context.Context, w *compactor) error {
+	for due := t.throttle.Load().rate() > 0; due; due = t.isStalled(new(t.stateNow())) {
+		if done, err := t.compactOnce(ctx, w); !done {
+			return err
+		}
+	}
+	return nil
 }
 
 // compactNext compacts the next group of the eligible DiskRowSets. It returns the index of the

@@ -31,6 +31,7 @@ type throttle struct {
 	// inherited is the part that built up without a throttle: in an older release, or while the disk was
 	// full. It can take hours to compact, so writes do not wait for it.
 	inherited float64
+	waited    int // reviews since the debt last fell
 }
 
 // next returns the throttle that follows th at a new debt.
@@ -41,6 +42,9 @@ func (th *throttle) next(debt float64) *throttle {
 		next.inherited = debt
 	case th != nil && debt > 1:
 		next.inherited = min(th.inherited, debt)
+	}
+	if th != nil && debt >= th.debt {
+		next.waited = th.waited + 1
 	}
 	return next
 }

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"context"
 	"errors"
 	"strings"
 	"testing"
@@ -79,7 +80,7 @@ func TestCompactionBehind(t *testing.T) {
 func TestInheritedDebtThrottlesOnlyItsGrowth(t *testing.T) {
 	u := newUncompacted(t, vfs.NewMem())
 	u.grow(40)
-	u.wantWrites("free", "")
+	u.wantWrites("free", "built up before an upgrade")
 	if got := u.urgency(new(u.stateNow())); got >= debtSlow {
 		t.Errorf("an urgency of %.1f would come before slowed tablets", got)
 	}
@@ -107,4 +108,43 @@ func TestPurgeYieldsToStalledWrites(t *testing.T) {
 	if len(purge) != 1 || len(merge) < mergeAtLeast || after <= before {
 		t.Errorf("got %d inputs at an urgency of %g, and in the stall %d at %g", len(purge), before, len(merge), after)
 	}
+}
+
+func TestLongestStallIsCompactedFirst(t *testing.T) {
+	var urgencies []float64
+	for reviews := range 2 {
+		u := newUncompacted(t, vfs.NewMem())
+		u.grow(19)
+		for range reviews + 1 {
+			u.wantWrites("stalled", "writes are stalled")
+		}
+		urgencies = append(urgencies, u.urgency(new(u.stateNow())))
+	}
+	if urgencies[1] <= urgencies[0] {
+		t.Errorf("got the urgencies %v, want the second to be greater", urgencies)
+	}
+}
+
+func TestManualCompactionYieldsToStalledWrites(t *testing.T) {
+	u := newUncompacted(t, vfs.NewMem())
+	u.grow(2)
+	u.manager.options.Propose = func(_ context.Context, _ ID, entry []byte) ([]byte, error) {
+		r := u.apply(entry, 0)
+		if err := u.work(); err != nil {
+			return nil, err
+		}
+		if len(u.mu.frozen) > 0 {
+			u.apply(u.commitOf(u.mu.frozen[0]).entry(), 0)
+			return r.Append(nil), u.work()
+		}
+		if u.keys == 2 { // flushes during the first step
+			u.grow(18)
+			u.wantWrites("stalled", "writes are stalled")
+		}
+		return r.Append(nil), nil
+	}
+	if _, err := u.manager.CompactAll(t.Context(), u.spec.ID); err != nil || u.keys == 2 {
+		t.Fatalf("got %v after %d flushes", err, u.keys)
+	}
+	u.wantWrites("free", "")
 }
