@@ -61,10 +61,10 @@ wakes when rows arrive.`,
 	return c
 }
 
-// leaderOf returns the replica that leads a tablet, or any replica if there is no leader.
+// leaderOf returns the replica that leads a tablet, or one that sleeps, or else any.
 func leaderOf(t api.Tablet) (r api.Replica) {
 	for _, r = range t.Replicas {
-		if r.Leader {
+		if r.Leader || r.State == api.ReplicaAsleep {
 			break
 		}
 	}

@@ -36,7 +36,7 @@ func (p *program) tabletCompactCommand() *cobra.Command {
 		Short: "Compact files now, and reclaim the space of dead rows",
 		Long: `Compacts all small files of a tablet, or of each tablet of a table, into one, and waits for that to
 finish. Larger files are rewritten if they contain replaced or deleted rows, or a dropped column. For
-the latter, sleeping tablets are woken. Tablets compact automatically when it is worthwhile. This
+either, sleeping tablets are woken. Tablets compact automatically when it is worthwhile. This
 command is more thorough, and writes more. A replaced row is removed only once it is older than the
 table's history.`,
 		Example: "  nyala tablet compact events\n  nyala tablet compact 16",

@@ -72,7 +72,7 @@ func withMissedSleep(t *testing.T, test func(c *clustertest.Cluster, repairArchi
 		c.AwaitThat("it sleeps without n3", func() bool { return oldestTablet(c, "n1").Missed != nil })
 		c.Start("n3")
 		c.AwaitThat("n3 is ready", c.Nodes["n3"].Ready)
-		c.AwaitStatusText(false, "one on n3 missed a sleep")
+		c.AwaitStatusText(false, "one on n3 missed a sleep, and the range has expired")
 		test(c, repair)
 	})
 }

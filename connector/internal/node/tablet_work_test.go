@@ -2,6 +2,8 @@ package node_test
 
 import (
 	"context"
+	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -68,6 +70,38 @@ func TestFlushAndCompactFromAnyNode(t *testing.T) {
 					t.Errorf("tablet %s has %d files on %s", tablet.ID, r.DiskRowSets, r.Node)
 				}
 			}
+		}
+	})
+}
+
+// A range often sleeps before its dead rows have left the history.
+func TestDeadRowsOfASleepingTablet(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClockCluster(t, 1, strings.Replace(clustertest.RangedConfig, "    range:", "    history: 12m\n    range:", 1))
+		defer c.StopAll()
+		few, many := time.Now().AddDate(0, 0, -5).UnixMilli(), time.Now().AddDate(0, 0, -4).UnixMilli()
+		c.ProduceAt(many, few, few, few, few)
+		c.Await("n1", 5)
+		c.ProduceAt(many, few)
+		awaitDead := func(what string, want ...int64) {
+			c.AwaitThat(what, func() bool {
+				var got []int64
+				for _, tablet := range c.Nodes["n1"].Cluster.Status(t.Context()).Tablets {
+					if tablet.Asleep && tablet.Rows > 0 {
+						got = append(got, tablet.Replicas[0].DeadRows)
+					}
+				}
+				return slices.Equal(got, want)
+			})
+		}
+		time.Sleep(11 * time.Minute)
+		awaitDead("the status has the dead rows", 1, 1)
+		time.Sleep(30 * time.Minute)
+		awaitDead("the range with many is compacted", 1, 0)
+		n := c.Nodes["n1"]
+		done, err := n.Routes.RunOnLeader(t.Context(), n.Catalog.Snapshot(), oldestTablet(c, "n1"), routes.Compact)
+		if err != nil || done.Before.DeadRows != 1 || done.After.DeadRows != 0 {
+			t.Errorf("a manual compaction of the other: got %+v, %v", done, err)
 		}
 	})
 }

@@ -181,7 +181,9 @@ func (s *clusterStatus) reportTablet(table *catalog.Table, t *catalog.Tablet, ou
 			continue
 		}
 		node := s.nodes.Said[r.Node].Node
-		if r.State == api.ReplicaBehind {
+		if r.State == api.ReplicaBehind && out.Asleep && t.High <= s.view.Due(table, s.times) {
+			remedy = "one on " + r.Node + " missed a sleep, and the range has expired: do not stop a node until it is dropped"
+		} else if r.State == api.ReplicaBehind {
 			remedy = "one on " + r.Node + " missed a sleep and catches up by itself: wait, and do not stop a node"
 		}
 		opening := r.State == api.ReplicaMissing && isOpening(node) || r.State == api.ReplicaBehind
@@ -236,7 +238,7 @@ func mergeTablet(table *catalog.Table, p catalog.Partition, bucket int, t *catal
 			t.Missed.By(r.Member) && (!runs || have.State == api.ReplicaRunning && have.AppliedIndex < t.Missed.Closed):
 			have.Node, have.State, have.Reason = r.Node, api.ReplicaBehind, "the tablet went to sleep without it"
 		case out.Asleep && have.State != api.ReplicaDamaged:
-			have = api.Replica{Node: r.Node, State: api.ReplicaAsleep}
+			have = api.Replica{Node: r.Node, State: api.ReplicaAsleep, DeadRows: t.Asleep.Dead}
 		case !runs:
 			have = api.Replica{Node: r.Node, State: api.ReplicaMissing, Reason: "not open yet"}
 		}

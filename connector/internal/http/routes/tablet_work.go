@@ -1,7 +1,7 @@
 package routes
 
 // Flushes and compactions of a tablet on a user's request, including a sleeping one whose files may
-// have a dropped column.
+// have dead rows or a dropped column.
 
 import (
 	"context"
@@ -57,12 +57,13 @@ func noTablet(id string) error {
 // RunOnLeader does the work locally if this node leads the tablet. Otherwise it tries each node
 // with a replica in turn.
 func (s *Routes) RunOnLeader(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, w Work) (done api.TabletWork, err error) {
-	if w == Compact && t.Asleep != nil && (t.Asleep.Uncompacted || t.Asleep.Purged < lastDrop(view, t)) && !view.IsDropped(t) {
+	if w == Compact && t.Asleep != nil && mayShrink(view, t) && !view.IsDropped(t) {
 		return s.wakeAndCompact(ctx, t)
 	}
 	if t.Asleep != nil { // it was compacted before it slept, and receives no writes
 		done = workOf(view, t)
 		done.Before.Bytes, done.After.Bytes = t.Asleep.Bytes, t.Asleep.Bytes
+		done.Before.DeadRows, done.After.DeadRows = t.Asleep.Dead, t.Asleep.Dead
 		return done, nil
 	}
 	if s.Replicas.IsLeader(store.ID(t.ID)) {
@@ -144,6 +145,11 @@ const (
 	wakeTimeout = time.Minute // for a woken tablet to get a leader and the table's columns
 	wakePoll    = 200 * time.Millisecond
 )
+
+// mayShrink reports whether a compaction could change the files of a sleeping tablet.
+func mayShrink(view *catalog.Snapshot, t *catalog.Tablet) bool {
+	return t.Asleep.Uncompacted || t.Asleep.Dead > 0 || t.Asleep.Purged < lastDrop(view, t)
+}
 
 // lastDrop returns the schema version in which a tablet's table last dropped a column, or 0.
 func lastDrop(view *catalog.Snapshot, t *catalog.Tablet) uint32 {
