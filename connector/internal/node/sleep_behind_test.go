@@ -102,6 +102,25 @@ func TestReplicaThatMissedASleep(t *testing.T) {
 	})
 }
 
+// A dropped range cannot be woken to clean the replica that is behind, so it is removed.
+func TestPurgeEndsTheHistoryOfAMissedDrop(t *testing.T) {
+	withMissedSleep(t, func(c *clustertest.Cluster, repairArchive func()) {
+		_, before := c.Count("n1", 0)
+		repairArchive()
+		c.AwaitThat("the range is dropped", func() bool { return len(c.EventsTable().Dropped) > 0 })
+		time.Sleep(2 * time.Minute)
+		if rows, _ := c.Count("n3", before); rows != 2 {
+			c.T.Errorf("without a purge, the history has %d rows, want 2", rows)
+		}
+		_, err := c.Nodes["n1"].System.Commit(c.T.Context(), catalog.RecordPurge{Table: c.EventsTable().ID})
+		c.Must(err)
+		c.AwaitThat("the range is removed, and n3 finishes the purge", func() bool {
+			n, _ := c.Nodes["n1"].Catalog.Snapshot().Node("n3")
+			return n.PurgeDue == 0 && int64(c.EventsTable().Forgotten) >= before
+		})
+	})
+}
+
 func TestRecoveryFromAReplicaThatMissedASleep(t *testing.T) {
 	withMissedSleep(t, func(c *clustertest.Cluster, _ func()) {
 		id := fmt.Sprint(oldestTablet(c, "n3").ID)

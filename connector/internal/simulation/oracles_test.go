@@ -258,7 +258,7 @@ func (s *simulation) repeatSnapshots() {
 	for _, old := range s.snapshots {
 		id := s.anyNode()
 		rows, err := s.readAgain(id, old)
-		if err != nil && s.tooOld(old.table, err) {
+		if err != nil && s.tooOld(old.table, old.at, err) {
 			continue
 		}
 		if err != nil {
@@ -267,12 +267,12 @@ func (s *simulation) repeatSnapshots() {
 		if err := s.checkColumns(id, old.table, old.at, 20*time.Second); err != nil {
 			s.T.Fatalf("snapshot of %s at %d on %s: %v", old.table, old.at, id, err)
 		}
-		if err := s.checkParts(id, old.table, old.at); err != nil && !s.tooOld(old.table, err) {
+		if err := s.checkParts(id, old.table, old.at); err != nil && !s.tooOld(old.table, old.at, err) {
 			s.T.Fatalf("snapshot of %s at %d on %s: %v", old.table, old.at, id, err)
 		}
 		if maps.Equal(rows, old.rows) {
 			err := cmp.Or(s.checkAggregates(id, old, 20*time.Second), s.CheckKeyedReads(id, old.table, old.at))
-			if err != nil && !s.tooOld(old.table, err) && !strings.Contains(err.Error(), "finishing a purge") {
+			if err != nil && !s.tooOld(old.table, old.at, err) && !strings.Contains(err.Error(), "finishing a purge") {
 				s.T.Fatalf("snapshot of %s at %d on %s: %v", old.table, old.at, id, err)
 			}
 			continue
@@ -287,10 +287,24 @@ func (s *simulation) repeatSnapshots() {
 	}
 }
 
-// tooOld reports whether a read was rejected because a short history does not reach back that far.
-func (s *simulation) tooOld(table string, err error) bool {
+// tooOld reports whether a read was rejected because the history does not reach back that far.
+func (s *simulation) tooOld(table string, at int64, err error) bool {
 	short := slices.ContainsFunc(s.streams, func(st *stream) bool { return st.table == table && st.short })
-	return short && (errors.Is(err, store.ErrTooOld) || strings.Contains(err.Error(), "history"))
+	return (short || s.endedByPurge(table, at)) && (errors.Is(err, store.ErrTooOld) || strings.Contains(err.Error(), "history"))
+}
+
+// endedByPurge reports whether a purge has removed a dropped range that a read needs. That is allowed
+// only if a replica has missed a drop.
+func (s *simulation) endedByPurge(table string, at int64) bool {
+	if events := s.Events(); !slices.Contains(events, "job.purge.record_purge") || !slices.Contains(events, "drop without a replica") {
+		return false
+	}
+	for _, n := range s.Nodes {
+		if t, ok := n.Catalog.Snapshot().Table(table); ok && at <= int64(t.Forgotten) {
+			return true
+		}
+	}
+	return false
 }
 
 func (s *simulation) readAgain(id string, old snapshot) (map[int64]row, error) {

@@ -227,7 +227,7 @@ func (s *simulation) readHistory() {
 			if at > settled.Timestamp {
 				break // from another table, whose clock is ahead
 			}
-			if err := s.readAt(st, at, reached); err != nil && !s.tooOld(st.table, err) {
+			if err := s.readAt(st, at, reached); err != nil && !s.tooOld(st.table, at, err) {
 				s.T.Fatalf("%s at %d: %v", st.table, at, err)
 			}
 		}
