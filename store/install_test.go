@@ -207,7 +207,8 @@ func TestSlowerOfTwoCopiesKeepsItsLease(t *testing.T) {
 		_, body, _ := from.Manifest()
 		from.compactAll()
 		for _, pause := range []time.Duration{0, copyLease * 2 / 3} {
-			err := newSingle(t, vfs.NewMem()).Prepare(t.Context(), body, func(_ context.Context, name string, off int64) (io.ReadCloser, error) {
+			to := newSingle(t, vfs.NewMem())
+			err := to.Prepare(t.Context(), body, func(_ context.Context, name string, off int64) (io.ReadCloser, error) {
 				time.Sleep(pause)
 				from.sweep()
 				return from.OpenFile(name, off)

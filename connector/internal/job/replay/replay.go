@@ -153,10 +153,7 @@ func (r *Replay) all(ctx context.Context) error {
 	defer letters.Close()
 	for {
 		first := r.sequence
-		if err := r.Acquire(ctx, replayBytes); err != nil { // at once: waiting for more could deadlock
-			return err
-		}
-		claims, err := r.step(ctx, letters)
+		claims, held, err := r.step(ctx, letters)
 		more := err == nil
 		if err == io.EOF {
 			err = nil
@@ -166,7 +163,7 @@ func (r *Replay) all(ctx context.Context) error {
 				err = r.apply(ctx, textIs("run", r.progress.Run), fmt.Sprint("sequence >= ", first))
 			}
 		}
-		r.Release(replayBytes)
+		r.Release(held)
 		if !r.request.Dry {
 			r.progress.Elsewhere = r.sequence - r.progress.Replayed
 		}
@@ -180,23 +177,30 @@ func (r *Replay) all(ctx context.Context) error {
 	}
 }
 
-// step judges the next dead letters. It returns claims for those that decode to rows. The error
-// is io.EOF after the last dead letter.
-func (r *Replay) step(ctx context.Context, letters *unclaimedLetters) (*batch.Builder, error) {
-	claims, size := ingest.SystemRows(schema.Replays()), int64(0)
+// step judges the next dead letters. It returns claims for those that decode to rows, and the
+// memory reserved for them. The error is io.EOF after the last dead letter.
+func (r *Replay) step(ctx context.Context, letters *unclaimedLetters) (claims *batch.Builder, held int64, err error) {
+	claims = ingest.SystemRows(schema.Replays())
+	size := int64(0)
 	for seen := 0; seen < cmp.Or(r.Breaks.Letters, replayLetters) && max(size, int64(claims.Bytes())) < replayBytes; seen++ {
 		if r.request.Limit > 0 && r.progress.Letters >= r.request.Limit {
-			return claims, io.EOF
+			return claims, held, io.EOF
 		}
 		if err := letters.next(); err != nil {
-			return claims, err
+			return claims, held, err
 		}
 		size += letters.bytes()
+		if held == 0 { // for the entire step, because waiting for more could deadlock
+			if err := r.Acquire(ctx, max(size, replayBytes)); err != nil {
+				return claims, held, err
+			}
+			held = max(size, replayBytes)
+		}
 		r.progress.Letters++
 		l := letters.letter()
 		verdict, table, err := r.judge(ctx, letters.connector(), l)
 		if err != nil {
-			return claims, err
+			return claims, held, err
 		}
 		switch {
 		case verdict.Row == nil:
@@ -211,7 +215,7 @@ func (r *Replay) step(ctx context.Context, letters *unclaimedLetters) (*batch.Bu
 			r.sample = append(r.sample, sampleOf(letters, table, &verdict))
 		}
 	}
-	return claims, nil
+	return claims, held, nil
 }
 
 // judge decodes a dead letter, if this node has its connector.
