@@ -86,7 +86,11 @@ func (r *Reader) openReplica(ctx context.Context, id catalog.TabletID, scan tabl
 	if !ok {
 		s, slow, err := r.openElsewhere(ctx, id, scan)
 		if err != nil && slow != nil {
-			return r.openRemote(ctx, slow, id, scan, true)
+			s, err = r.openRemote(ctx, slow, id, scan, true)
+			if err != nil && r.hasMovedFrom(id, slow) {
+				scan.localUntil = time.Now().Add(localTimeout)
+				return r.openReplica(ctx, id, scan)
+			}
 		}
 		return s, err
 	}
@@ -106,6 +110,12 @@ func (r *Reader) openReplica(ctx context.Context, id catalog.TabletID, scan tabl
 		}
 	}
 	return s, nil
+}
+
+// hasMovedFrom reports whether a tablet still exists, but has no replica on a node.
+func (r *Reader) hasMovedFrom(id catalog.TabletID, node *catalog.Node) bool {
+	t, ok := r.Node.Catalog().Tablet(id)
+	return ok && !slices.ContainsFunc(t.Replicas, func(replica catalog.Replica) bool { return replica.Node == node.Member().Node })
 }
 
 // openElsewhere reads the first remote replica that responds. If none does, slow is a node whose
