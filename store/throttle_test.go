@@ -15,7 +15,6 @@ import (
 // uncompacted is a leader whose debt is reviewed, and whose files are compacted, only by the test.
 type uncompacted struct {
 	*single
-	t    *testing.T
 	keys int64
 }
 
@@ -24,7 +23,7 @@ func newUncompacted(t *testing.T, fsys vfs.FS) *uncompacted {
 	s.manager.cancel()
 	<-s.manager.done
 	s.manager.mu.tablets[s.spec.ID] = s.Tablet
-	return &uncompacted{single: s, t: t}
+	return &uncompacted{single: s}
 }
 
 // grow adds files that overlap all others.
@@ -38,7 +37,7 @@ func (u *uncompacted) grow(files int) {
 
 // wantWrites checks that writes are "free", "slowed" or "stalled", and that the status has a text.
 func (u *uncompacted) wantWrites(want, text string) {
-	u.t.Helper()
+	u.tb.Helper()
 	u.manager.options.IsLeader = func(ID) bool { return true }
 	u.manager.reviewDebt()
 	u.manager.options.IsLeader = nil
@@ -49,10 +48,10 @@ func (u *uncompacted) wantWrites(want, text string) {
 		got = "slowed"
 	}
 	if st := u.Status(); got != want || text == "" && st.Behind != "" || !strings.Contains(st.Behind, text) {
-		u.t.Errorf("at height %d: writes are %s with the status %q, want %s with %q", st.Height, got, st.Behind, want, text)
+		u.tb.Errorf("at height %d: writes are %s with the status %q, want %s with %q", st.Height, got, st.Behind, want, text)
 	}
 	if delay, err := u.Throttle(AdvanceEntry(1)); delay != 0 || err != nil {
-		u.t.Errorf("an entry without rows got a delay of %s, and %v", delay, err)
+		u.tb.Errorf("an entry without rows got a delay of %s, and %v", delay, err)
 	}
 }
 
