@@ -56,7 +56,7 @@ func (r *Reader) Tablet(ctx context.Context, id catalog.TabletID, plan *query.Pl
 	return r.openTablet(ctx, id, tabletScan{plan: plan, at: at, localUntil: time.Now().Add(localTimeout)})
 }
 
-// openTablet reads a tablet that is asleep, awake, or in transition.
+// openTablet reads a tablet that is asleep, awake, in transition, or moving to another node.
 func (r *Reader) openTablet(ctx context.Context, id catalog.TabletID, scan tabletScan) (query.Stream, error) {
 	if scan.view != nil { // it may be waking by now, but only for later rows
 		if s, ok := countAsleep(contentOf(scan.view, id), &scan); ok {
@@ -64,12 +64,22 @@ func (r *Reader) openTablet(ctx context.Context, id catalog.TabletID, scan table
 		}
 	}
 	scan.at = scan.promises[id].readAt(scan.at)
+	placed := r.replicasOf(id)
 	s, err := r.openReplica(ctx, id, scan)
-	if r.settledAgain(ctx, id, scan.at, err) {
+	moved := err != nil && ctx.Err() == nil && !slices.Equal(placed, r.replicasOf(id))
+	if r.settledAgain(ctx, id, scan.at, err) || moved {
 		scan.localUntil = time.Now().Add(localTimeout)
 		return r.openReplica(ctx, id, scan)
 	}
 	return s, err
+}
+
+// replicasOf returns a tablet's replicas, or nil if it was dropped.
+func (r *Reader) replicasOf(id catalog.TabletID) []catalog.Replica {
+	if t, ok := r.Node.Catalog().Tablet(id); ok {
+		return t.Replicas
+	}
+	return nil
 }
 
 // openReplica reads the local replica if it is up to date and its disk responds, and otherwise
@@ -86,11 +96,7 @@ func (r *Reader) openReplica(ctx context.Context, id catalog.TabletID, scan tabl
 	if !ok {
 		s, slow, err := r.openElsewhere(ctx, id, scan)
 		if err != nil && slow != nil {
-			s, err = r.openRemote(ctx, slow, id, scan, true)
-			if err != nil && r.hasMovedFrom(id, slow) {
-				scan.localUntil = time.Now().Add(localTimeout)
-				return r.openReplica(ctx, id, scan)
-			}
+			return r.openRemote(ctx, slow, id, scan, true)
 		}
 		return s, err
 	}
@@ -110,12 +116,6 @@ func (r *Reader) openReplica(ctx context.Context, id catalog.TabletID, scan tabl
 		}
 	}
 	return s, nil
-}
-
-// hasMovedFrom reports whether a tablet still exists, but has no replica on a node.
-func (r *Reader) hasMovedFrom(id catalog.TabletID, node *catalog.Node) bool {
-	t, ok := r.Node.Catalog().Tablet(id)
-	return ok && !slices.ContainsFunc(t.Replicas, func(replica catalog.Replica) bool { return replica.Node == node.Member().Node })
 }
 
 // openElsewhere reads the first remote replica that responds. If none does, slow is a node whose
