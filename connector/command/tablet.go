@@ -26,7 +26,7 @@ the background. HEIGHT is the number of files that a lookup of one key may have 
 counts the replaced or deleted rows in the files. Compaction reclaims their space.
 
 A tablet that receives no writes sleeps. It needs no leader and no memory, can still be read, and
-wakes when rows arrive.`,
+wakes when rows arrive. Its files are not counted. A figure that is not known is shown as "-".`,
 		Example: "  nyala tablet list events",
 		Args:    cobra.MaximumNArgs(1),
 	}
@@ -49,24 +49,40 @@ wakes when rows arrive.`,
 		}
 		g := newGrid("TABLET", "TABLE", "RANGE", ">BUCKET", "LEADER", ">ROWS", ">DEAD", ">SIZE", ">FILES", ">HEIGHT")
 		for _, t := range tablets {
-			r, leader := leaderOf(t), dash(t.Leader)
+			leader := dash(t.Leader)
 			if t.Asleep {
 				leader = "(asleep)"
 			}
-			g.add(t.ID, t.Table, dash(shortRange(t.Range)), t.Bucket, leader,
-				count(t.Rows), count(r.DeadRows), size(t.Bytes), r.DiskRowSets, r.Height)
+			g.add(append([]any{t.ID, t.Table, dash(shortRange(t.Range)), t.Bucket, leader}, tabletFigures(t)...)...)
 		}
 		return g.write(p.stdout)
 	})
 	return c
 }
 
-// leaderOf returns the replica that leads a tablet, or one that sleeps, or else any.
-func leaderOf(t api.Tablet) (r api.Replica) {
-	for _, r = range t.Replicas {
+// tabletFigures returns the cells ROWS, DEAD, SIZE, FILES and HEIGHT.
+func tabletFigures(t api.Tablet) []any {
+	r, ok := reportingReplica(t)
+	switch {
+	case t.Asleep && ok:
+		return []any{count(t.Rows), count(r.DeadRows), size(t.Bytes), "-", "-"}
+	case t.Asleep:
+		return []any{count(t.Rows), "-", size(t.Bytes), "-", "-"}
+	case ok:
+		return []any{count(t.Rows), count(r.DeadRows), size(t.Bytes), r.DiskRowSets, r.Height}
+	}
+	return []any{"-", "-", "-", "-", "-"}
+}
+
+// reportingReplica returns the leader, a sleeping replica, or else the one that has applied the most.
+func reportingReplica(t api.Tablet) (best api.Replica, ok bool) {
+	for _, r := range t.Replicas {
 		if r.Leader || r.State == api.ReplicaAsleep {
-			break
+			return r, true
+		}
+		if r.AppliedIndex > best.AppliedIndex {
+			best, ok = r, true
 		}
 	}
-	return r
+	return best, ok
 }
