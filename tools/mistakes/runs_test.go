@@ -44,7 +44,7 @@ var modelled = []mutation{
 		finding: otherResult + "|" + otherRows + "|the replica does not have these rows"},
 	{rules: []string{"a tablet counts as idle during a flush"}, finding: otherResult + "|" + otherRows + "|" + otherManifest},
 	{rules: []string{"a manifest counts before it is synced"}, finding: `durable index fell from`},
-	{rules: []string{"a flush does not sync its files"}, finding: `open: store: rowset \d+: .*corrupt`},
+	{rules: []string{"a flush does not sync its files"}, finding: `open: store: \S+\.(keys|parquet): .*corrupt`},
 	{rules: []string{"reads below the horizon are answered"}, finding: `scan below the horizon`},
 	{rules: []string{"the last key of a rowset is treated as outside its range"},
 		finding: otherResult + "|" + otherRows + "|" + otherManifest},

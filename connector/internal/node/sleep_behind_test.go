@@ -54,9 +54,9 @@ func TestTabletLimitWhileANodeIsDown(t *testing.T) {
 	})
 }
 
-// withMissedSleep runs a test in which n3 is up, and has one of the two rows of a sleeping tablet.
-// That lasts, because the range has expired and waits for a broken archive.
-func withMissedSleep(t *testing.T, test func(c *clustertest.Cluster, repairArchive func())) {
+// withExpiredRange runs a test in which a tablet sleeps with one row, whose time is old. That lasts,
+// because the range has expired and waits for a broken archive.
+func withExpiredRange(t *testing.T, test func(c *clustertest.Cluster, old int64, repairArchive func())) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newClockCluster(t, 3, clustertest.RetainConfig("every: 1d, ahead: 0, retain: 30d")+
 			"exports: [{table: events, to: /lake, keep_dropped: true}]\n")
@@ -67,6 +67,13 @@ func withMissedSleep(t *testing.T, test func(c *clustertest.Cluster, repairArchi
 		repair := c.Shared.Add(vfs.Rule{Op: vfs.OpCreate, Err: errors.New("broken")})
 		c.Apply(clustertest.Adding(c.EditedTable("retain: 30d", "retain: 2d")))
 		c.AwaitThat("the range sleeps", func() bool { return oldestTablet(c, "n3").Asleep != nil })
+		test(c, old, repair)
+	})
+}
+
+// withMissedSleep runs a test in which n3 is up, and has one of the two rows of a sleeping tablet.
+func withMissedSleep(t *testing.T, test func(c *clustertest.Cluster, repairArchive func())) {
+	withExpiredRange(t, func(c *clustertest.Cluster, old int64, repair func()) {
 		c.Kill("n3", 1)
 		c.ProduceAt(old + 1)
 		c.AwaitThat("it sleeps without n3", func() bool { return oldestTablet(c, "n1").Missed != nil })
@@ -99,6 +106,54 @@ func TestReplicaThatMissedASleep(t *testing.T) {
 		repairArchive()
 		c.AwaitThat("the range is dropped", func() bool { return len(c.EventsTable().Dropped) > 0 })
 		c.AwaitHealthy("n1")
+	})
+}
+
+// wantPurgeWakes expects a purge to wake the oldest tablet, and to finish on all nodes.
+func wantPurgeWakes(c *clustertest.Cluster) {
+	id := oldestTablet(c, "n1").ID
+	for name, n := range c.Nodes { // or the purge would wake the tablet to truncate its log
+		c.AwaitThat(name+" stops the replica", func() bool { return n.Replicas.Get(id) == nil })
+	}
+	wakes := oldestTablet(c, "n1").Wakes
+	_, err := c.Nodes["n1"].System.Commit(c.T.Context(), catalog.RecordPurge{Table: c.EventsTable().ID})
+	c.Must(err)
+	c.AwaitThat("each node finishes the purge", func() bool {
+		return !slices.ContainsFunc(c.Nodes["n1"].Catalog.Snapshot().Nodes, func(n *catalog.Node) bool { return n.PurgeDue != 0 })
+	})
+	if oldestTablet(c, "n1").Wakes == wakes {
+		c.T.Error("the purge did not wake the tablet")
+	}
+}
+
+// The missed write is a delete, so no compaction is due, and only n3 has the row.
+func TestPurgeWakesAReplicaThatMissedASleep(t *testing.T) {
+	withExpiredRange(t, func(c *clustertest.Cluster, _ int64, _ func()) {
+		c.AwaitThat("n3 stops the replica", func() bool { return c.Nodes["n3"].Replicas.Get(oldestTablet(c, "n3").ID) == nil })
+		c.Stop("n3")
+		_, err := clustertest.RequestDelete(c.T.Context(), c.AsAdmin("n1", true), "events", api.DeleteRequest{Where: []string{"id >= 0"}})
+		c.Must(err)
+		c.AwaitThat("it sleeps without n3", func() bool { return oldestTablet(c, "n1").Missed != nil })
+		if got := oldestTablet(c, "n1").Asleep; got.Uncompacted || got.Rows != 0 {
+			c.T.Fatalf("got %+v, want a compacted tablet without rows", got)
+		}
+		c.Start("n3")
+		wantPurgeWakes(c)
+	})
+}
+
+// A follower may still have the inputs of a compaction that the leader has finished.
+func TestPurgeWakesAnUncompactedTablet(t *testing.T) {
+	withExpiredRange(t, func(c *clustertest.Cluster, old int64, _ func()) {
+		for _, d := range c.Disks {
+			d.Add(vfs.Rule{Op: vfs.OpCreate, Path: "compacted-*", Err: errors.New("no compaction")})
+		}
+		c.ProduceAt(old + 1)
+		c.AwaitThat("it sleeps uncompacted", func() bool {
+			content := oldestTablet(c, "n1").Asleep
+			return content != nil && content.Uncompacted
+		})
+		wantPurgeWakes(c)
 	})
 }
 
