@@ -64,7 +64,7 @@ export function lastBackup(schedules) {
 export const isBlocked = (p) => !!p.held || p.state === "failed" || p.state === "topic_recreated";
 
 /**
- * Returns the problem of a cluster without a quorum, in which a connector's state stays running. It omits single tablets.
+ * Returns the problem of a cluster without a quorum, in which a connector's state is starting. It omits single tablets.
  * @param {Problem[]} problems
  */
 export const lostQuorum = (problems) => problems.find((p) => p.cause === "no_quorum" && p.text.startsWith("the cluster"));

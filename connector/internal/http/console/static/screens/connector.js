@@ -63,7 +63,7 @@ export function chartPeriod(c) {
 }
 
 /** @param {Context} c @param {Connector} k */
-export const connectorState = (c, k) => state(k.state === "running" && lostQuorum(c.overview.problems ?? []) ? "no_quorum" : k.state);
+export const connectorState = (c, k) => state(k.state === "starting" && lostQuorum(c.overview.problems ?? []) ? "no_quorum" : k.state);
 
 /** @param {Lag} l */
 const lagCells = (l) => (l.lag_unknown ? [soft("unknown"), soft("unknown")] : [count(l.lag_records), duration(l.lag_seconds)]);
