@@ -13,20 +13,23 @@ import (
 	"nyala/store/vfs"
 )
 
-// Multiply links each rowset of a stopped tablet another copies times, and lists the links with bounds
-// above all real keys. Only real keys can be read afterwards. The first key column must be an int64.
-func Multiply(dir string, copies int) error {
+// Multiply adds size bytes of links to the largest rowset of a stopped tablet. Links to a small one would
+// be compacted. It lists them with bounds above all real keys, so only real keys can be read
+// afterwards. The first key column must be an int64.
+func Multiply(dir string, size int64) error {
 	f, m, err := openManifest(vfs.OS(), dir)
 	if err != nil {
 		return err
 	}
 	defer f.close()
-	originals, next := m.rowsets, int64(0)
-	for _, r := range originals {
+	from, next := m.rowsets[0], int64(0)
+	for _, r := range m.rowsets {
+		if r.rows > from.rows {
+			from = r
+		}
 		next = max(next, r.summary.Ranges[0].Greatest+1)
 	}
-	for i := range copies * len(originals) {
-		from := originals[i%len(originals)]
+	for i := range int(size/(from.parquet.size+from.keys.size)) + 1 {
 		link, s := from, *from.summary
 		link.id, link.summary = outputID(uint64(1+i/outputsMax), outputsMax+i%outputsMax), &s
 		s.Ranges = slices.Clone(s.Ranges)

@@ -4,7 +4,6 @@ package scale
 
 import (
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"testing"
@@ -16,7 +15,9 @@ import (
 const readingsTable = `columns: [{name: id, type: int64}, {name: user, type: int64}, {name: a, type: int64}, {name: b, type: int64},
   {name: c, type: int64}], primary_key: [id], hash: {buckets: 4}`
 
-// testStart starts a node with 2 TB. Each tablet gets about one full-sized file of real rows, which
+const readingsBuckets = 4
+
+// testStart starts a node with 2 TB. Each tablet gets some 50 MB of real rows. Its largest file
 // is then hard-linked under other keys. Only the real keys can be read.
 func testStart(t *testing.T) {
 	r := begin(t, setup{name: "5-start", binary: currentBinary(t), replicas: 1, memoryMiB: 1024,
@@ -30,10 +31,9 @@ func testStart(t *testing.T) {
 	must(t, err)
 	node, want := r.nodes[0], 2e12**sizeFlag
 	must(t, r.stop(node))
-	copies := int(math.Ceil(want / tableBytes(status)))
 	for _, tablet := range status.Tablets {
 		if tablet.Table == "t" {
-			must(t, store.Multiply(filepath.Join(node.Data, "tablets", tablet.ID), copies))
+			must(t, store.Multiply(filepath.Join(node.Data, "tablets", tablet.ID), int64(want/readingsBuckets)))
 		}
 	}
 
