@@ -467,7 +467,7 @@ func TestFailedReplica(t *testing.T) {
 	})
 }
 
-// TestSingleNodeRejectsDamage: a single node reports its damage and does not start. It never
+// TestSingleNodeRejectsDamage: a single node reports its damage, or does not start. It never
 // recovers by discarding data.
 func TestSingleNodeRejectsDamage(t *testing.T) {
 	for _, kind := range fileKinds {
@@ -497,10 +497,13 @@ func TestSingleNodeRejectsDamage(t *testing.T) {
 					}
 					time.Sleep(time.Second)
 				}
-				if s := d.Nodes["n1"].Cluster.Status(context.Background()); s.Healthy && kind.name != "log" {
-					t.Errorf("%s: healthy", kind.name)
-				} else {
-					t.Log(kind.name, s.Reasons)
+				if kind.name == "keys" {
+					time.Sleep(11 * time.Minute) // neither a start nor a scan reads keys, but the scrubber does
+				}
+				s := d.Nodes["n1"].Cluster.Status(context.Background())
+				damaged := slices.ContainsFunc(s.Tablets, func(t api.Tablet) bool { return t.Replicas[0].State == api.ReplicaDamaged })
+				if kind.name != "log" && (s.Healthy || !damaged) {
+					t.Errorf("%s: the status does not report the damage: %q", kind.name, s.Reasons)
 				}
 				return
 			}
