@@ -21,7 +21,10 @@ const (
 	// FourthRules comes with data format 7. It has batches in nested arrays and rescue, evolves more
 	// fields, and corrects how 8-byte keys and whole floats are read.
 	FourthRules Rules = 4
-	NewestRules Rules = FourthRules
+	// FifthRules comes with data format 8. It rescues the values that a conversion would change, and
+	// checks change events against their source table.
+	FifthRules  Rules = 5
+	NewestRules Rules = FifthRules
 )
 
 // Since reports whether the rules are r or newer.
