@@ -83,7 +83,7 @@ func (t *tableSettings) readCellVersions() {
 
 // checkCells must run after the fields and the added and constant columns are read.
 func (c *connectorSettings) checkCells() {
-	if c.Format == FormatHBase && c.Node("write") == nil { // also without a table, as with create_tables
+	if c.format().Cells && c.Node("write") == nil { // also without a table, as with create_tables
 		c.Write = WriteChanges
 	}
 	t := c.table
@@ -95,7 +95,7 @@ func (c *connectorSettings) checkCells() {
 			yamldoc.Problem{Message: "rescued values have no versions, but table " + t.Name + " has cell_versions",
 				Hint: "remove it; a value that fits no column is then a dead letter"})
 	}
-	if c.Format != FormatHBase {
+	if !c.format().Cells {
 		return
 	}
 	at, object := c.Node("format").At, c.Object("format")

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"nyala/configs/internal/yamldoc"
+	"nyala/internal/recordformat"
 	"nyala/store/schema"
 )
 
@@ -101,12 +102,12 @@ func (c *connectorSettings) read(known tables) {
 
 // readKeys reads the format, and then each key that depends on no other.
 func (c *connectorSettings) readKeys() {
-	format := yamldoc.Optional(c.Section, "format", defaultFormat, choice(formats...))
+	format := yamldoc.Optional(c.Section, "format", defaultFormat, choice(recordformat.Names[Format]()...))
 	c.Format = format.Value
 	for _, k := range c.keySpecs() {
 		switch {
-		case k.formats != nil && !format.OK:
-		case k.formats != nil && !slices.Contains(k.formats, c.Format):
+		case k.byFormat && !format.OK:
+		case k.rejected:
 			c.notOfFormat(k.name)
 		case k.read != nil:
 			k.read(c.section)
@@ -284,7 +285,7 @@ func (c *connectorSettings) readAdd() {
 	for _, p := range c.Pairs("add") {
 		add, ok := yamldoc.ParseValue(c.Reader, p.Value, p.Object, parseAdd)
 		add.Column = p.Name
-		if add.From == AddType && c.Format != FormatAvro && c.Format != FormatProtobuf {
+		if add.From == AddType && !c.format().TypeNames {
 			c.Report(p.At, c.Object("add"), yamldoc.Problemf("the format %s has no type names, want avro or protobuf", c.Format).
 				WithHint("fill the column from a field or a header"))
 		}

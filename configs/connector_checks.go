@@ -60,10 +60,10 @@ func (c *connectorSettings) checkMerge() {
 	at, object := c.Node("write").At, c.Object("write")
 	const formats = "merge works with json, json-schema, avro, and csv with names"
 	switch {
-	case c.Format == FormatProtobuf:
+	case c.format().ImplicitZeros:
 		c.Report(at, object, yamldoc.Problem{Message: "got merge, but protobuf cannot distinguish an absent field from null or zero",
 			Hint: formats})
-	case c.Format == FormatRaw:
+	case c.format().Opaque:
 		c.Report(at, object, yamldoc.Problem{Message: "got merge, but a raw value has no fields that could be absent", Hint: formats})
 	case c.positional():
 		c.Report(at, object, yamldoc.Problem{Message: "got merge, but a line without names cannot leave a field out",
@@ -92,7 +92,7 @@ func (c *connectorSettings) checkRescue() {
 	at, object := c.Node("rescue").At, c.Object("rescue")
 	definition := fmt.Sprintf("define it as {name: %s, type: json, nullable: true}", c.Rescue)
 	switch column := c.column(c.Rescue, at, "rescue"); {
-	case c.Format == FormatRaw:
+	case c.format().Opaque:
 		c.Report(at, object, yamldoc.Problem{Message: "a raw value has no fields to rescue", Hint: "remove it, or set another format"})
 	case column == nil:
 	case column.Type.kind() != schema.JSON:

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"nyala/configs/internal/yamldoc"
+	"nyala/internal/recordformat"
 )
 
 // Connector ingests topics into one table.
@@ -49,6 +50,7 @@ type Connector struct {
 // keySpecs lists a connector's keys in the order in which they are printed. To add a setting, see
 // docs/internals/architecture.md.
 func (k *Connector) keySpecs() []keySpec {
+	format := k.format()
 	var fields, add, constants []string
 	for _, f := range k.Fields {
 		fields = append(fields, scalarText(f.Column), formatField(f))
@@ -80,17 +82,17 @@ func (k *Connector) keySpecs() []keySpec {
 		optionalKey("rescue", &k.Rescue, parseText),
 		defaultKey("dead_letter_topic", &k.DeadLetterTopic, "", parseOptionalTopic),
 		defaultKey("empty_as_null", &k.EmptyAsNull, false, parseBool),
-		sectionKey("csv", k.CSV.keySpecs(), k.CSV.Separator == "").only(FormatCSV),
-		k.Envelope.keySpec(),
-		sectionKey("hbase", k.HBase.keySpecs(), k.Format != FormatHBase).only(FormatHBase),
-		optionalKey("decimals", &k.Decimals, choice(DecimalsText, DecimalsBase64)).only(FormatDebeziumJSON),
+		sectionKey("csv", k.CSV.keySpecs(), k.CSV.Separator == "").only(format.Delimited),
+		k.Envelope.keySpec().only(format.Envelopes),
+		sectionKey("hbase", k.HBase.keySpecs(), !format.Cells).only(format.Cells),
+		optionalKey("decimals", &k.Decimals, choice(DecimalsText, DecimalsBase64)).only(format.InlineSchemas),
 		optionalKey("on_truncate", &k.OnTruncate, choice(TruncateApply, TruncateSkip)).
-			only(FormatJSON, FormatDebeziumJSON, FormatDebeziumAvro),
-	}, k.Schema.keySpecs("schema"), k.KeySchema.keySpecs("key_schema"), []keySpec{
+			only(format.Envelopes || format.Debezium),
+	}, k.Schema.keySpecs("schema", format), k.KeySchema.keySpecs("key_schema", format), []keySpec{
 		optionalKey("key_format", &k.KeyFormat, choice(KeyBinary, KeyText, KeyAvro, KeyProtobuf)),
-		optionalKey("message", &k.Message, parseText).only(FormatProtobuf),
-		optionalKey("length_prefixed", &k.LengthPrefixed, parseBool).only(FormatProtobuf),
-		optionalKey("rows", &k.Rows, parseRows).only(FormatJSON, FormatJSONSchema, FormatAvro, FormatProtobuf, FormatCSV),
+		optionalKey("message", &k.Message, parseText).only(format.Encoding == recordformat.Protobuf),
+		optionalKey("length_prefixed", &k.LengthPrefixed, parseBool).only(format.Encoding == recordformat.Protobuf),
+		optionalKey("rows", &k.Rows, parseRows).only(format.Batches),
 		{name: "fields", yaml: flowMapping(fields...), want: "column: path pairs such as {user_id: user.id}"},
 		{name: "add", yaml: flowMapping(add...), want: "column: source pairs such as {kafka_offset: offset}"},
 		optionalKey("cloudevents", &k.CloudEvents, parseBool),

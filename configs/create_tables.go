@@ -48,7 +48,7 @@ func (c *connectorSettings) checkCreation() {
 		c.Report(c.Node("create_tables").At, c.Object("create_tables"),
 			yamldoc.Problem{Message: "has no effect without topics_regex and table: " + yamldoc.Quote(byTopic),
 				Hint: "set both, or remove it"})
-	} else if c.Format == FormatCSV { // its lines have neither types nor a key
+	} else if c.format().Delimited { // its lines have neither types nor a key
 		c.notOfFormat("create_tables")
 	}
 	c.MaxTables, c.SkipTables = cmp.Or(c.MaxTables, defaultMaxTables), slices.Compact(slices.Sorted(slices.Values(c.SkipTables)))

@@ -48,7 +48,7 @@ func (e *Envelope) keySpec() keySpec {
 		values("table", &e.Table, parsePath, "a list of paths such as [database, table]"), optionalKey("only", &e.Only, parseText),
 		values("upsert", &e.Upsert, anyText, ops), values("merge", &e.Merge, anyText, ops), values("delete", &e.Delete, anyText, ops),
 		values("truncate", &e.Truncate, anyText, ops), values("skip", &e.Skip, anyText, ops),
-	}, !e.isSet()).only(FormatJSON)
+	}, !e.isSet())
 	readKeys := k.read
 	k.want, k.read = "a name such as canal, or a mapping", func(outer *section) {
 		if n := outer.Node(k.name); n == nil || n.Kind != yamldoc.KindMapping {
@@ -63,10 +63,10 @@ func (e *Envelope) keySpec() keySpec {
 // checkEnvelope must run after the added columns are read.
 func (c *connectorSettings) checkEnvelope() {
 	n, e := c.Node("envelope"), &c.Envelope
-	if n == nil && c.Format == FormatJSON {
+	if n == nil && c.format().Envelopes {
 		c.notOfFormat("on_truncate")
 	}
-	if n == nil || c.Format != FormatJSON {
+	if n == nil || !c.format().Envelopes {
 		return
 	}
 	reject := func(wrong bool, message, hint string) {

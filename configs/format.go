@@ -10,6 +10,7 @@ import (
 
 	"nyala/configs/internal/yamldoc"
 	"nyala/internal/protobundle"
+	"nyala/internal/recordformat"
 )
 
 // The formats other than FormatJSON.
@@ -26,20 +27,13 @@ const (
 	FormatInflux      Format = "influx" // InfluxDB's line protocol
 )
 
-var (
-	formats = append([]Format{
-		FormatJSON, FormatJSONSchema, FormatAvro, FormatProtobuf, FormatCSV, FormatRaw, FormatDebeziumJSON, FormatDebeziumAvro,
-	}, translatedFormats...)
-	// translatedFormats are read by package translate.
-	translatedFormats = []Format{FormatHBase, FormatOTLPLogs, FormatOTLPTraces, FormatOTLPMetrics, FormatInflux}
-	// schemaFormats need a schema, from the registry or from the file.
-	schemaFormats = []Format{FormatAvro, FormatProtobuf, FormatDebeziumAvro}
-)
+// format returns the properties of the connector's format.
+func (k *Connector) format() *recordformat.Format { return recordformat.Of(k.Format) }
 
 // Translated reports whether the connector's records are rewritten as any number of JSON rows. Such
 // a connector needs data format 7, and always has edition 2.
 func (k *Connector) Translated() bool {
-	return slices.Contains(translatedFormats, k.Format) || k.Envelope.isSet()
+	return k.format().Translated || k.Envelope.isSet()
 }
 
 // checkTranslated must run after the keys are read.
@@ -55,7 +49,7 @@ func (c *connectorSettings) checkTranslated() {
 }
 
 func (f Format) defaultUnit() TimestampUnit {
-	if f == FormatInflux {
+	if recordformat.Of(f).Nanoseconds {
 		return Nanoseconds
 	}
 	return defaultTimestampUnit
@@ -72,25 +66,25 @@ type GivenSchema struct {
 const schemaBytesMax = 256 << 10
 
 // keySpecs lists the key with a schema's text and the key with its file.
-func (g *GivenSchema) keySpecs(name string) []keySpec {
+func (g *GivenSchema) keySpecs(name string, format *recordformat.Format) []keySpec {
 	read := func(s *section) { *g = s.readSchema(name) }
 	return []keySpec{
-		{name: name, yaml: scalarText(g.Text), omit: g.Text == "" || g.File != "", formats: schemaFormats, read: read},
-		{name: name + "_file", yaml: scalarText(g.File), omit: g.File == "", formats: schemaFormats},
+		keySpec{name: name, yaml: scalarText(g.Text), omit: g.Text == "" || g.File != "", read: read}.only(format.NeedsSchema()),
+		keySpec{name: name + "_file", yaml: scalarText(g.File), omit: g.File == ""}.only(format.NeedsSchema()),
 	}
 }
 
 // checkSchemas checks that a format which needs schemas has a source for them.
 func (c *connectorSettings) checkSchemas() {
 	switch {
-	case !slices.Contains(schemaFormats, c.Format), c.Node("schema") != nil, c.Node("schema_file") != nil:
+	case !c.format().NeedsSchema(), c.Node("schema") != nil, c.Node("schema_file") != nil:
 	case c.LengthPrefixed:
 		c.Report(c.Node("length_prefixed").At, c.Object("length_prefixed"),
 			yamldoc.Problem{Message: "records that use a schema registry have no length", Hint: "remove it, or set schema_file"})
 	case !c.hasRegistry:
 		c.Report(c.Node("format").At, c.Object("format"), yamldoc.Problemf("%s cannot be read without its schemas", c.Format).
 			WithHint("add schema_registry: {url: ...} to kafka, or a schema_file for records without a schema id"))
-	case c.Format == FormatProtobuf && c.Node("message") != nil:
+	case c.format().Encoding == recordformat.Protobuf && c.Node("message") != nil:
 		c.Report(c.Node("message").At, c.Object("message"),
 			yamldoc.Problem{Message: "records that use a schema registry identify their own message",
 				Hint: "remove it, or set schema_file"})
@@ -191,11 +185,11 @@ func (c *connectorSettings) checkKeyFormat() {
 	}
 	bare := c.KeyFormat == KeyBinary || c.KeyFormat == KeyText
 	switch {
-	case c.Format == FormatDebeziumJSON:
+	case c.format().InlineSchemas:
 		c.notOfFormat("key_format")
 	case c.KeySchema.Text != "":
 		fault("got both key_format and a key_schema, want one of them", "")
-	case !bare && !strings.HasSuffix(string(c.Format), string(c.KeyFormat)):
+	case !bare && c.format().Encoding != recordformat.Encoding(c.KeyFormat):
 		fault(fmt.Sprintf("%s keys need values in the same format, but the values are %s", c.KeyFormat, c.Format), "")
 	case !bare && c.Schema.Text != "":
 		fault("the registry is not used when the schema is configured", "set key_schema instead")

@@ -10,12 +10,13 @@ import (
 
 // keySpec describes a key of a connector, and is bound to the field that holds its value.
 type keySpec struct {
-	name    string
-	yaml    string   // the field's value, as Print writes it
-	omit    bool     // Print leaves the key out
-	want    string   // what the key takes, for errors; "" means a single value
-	formats []Format // the formats that take the key; nil means all
-	inner   []keySpec
+	name     string
+	yaml     string // the field's value, as Print writes it
+	omit     bool   // Print leaves the key out
+	want     string // what the key takes, for errors; "" means a single value
+	byFormat bool   // only some formats accept the key
+	rejected bool   // the connector's format does not
+	inner    []keySpec
 	// read sets the field. It is nil if connectorSettings.read does that, together with other keys.
 	read func(*section)
 }
@@ -78,8 +79,8 @@ func sectionKey(name string, inner []keySpec, omit bool) keySpec {
 	}}
 }
 
-// only restricts a key to some formats. With any other format, it is an error.
-func (k keySpec) only(formats ...Format) keySpec {
-	k.formats = formats
+// only restricts a key to some formats. It is an error unless the connector's format accepts it.
+func (k keySpec) only(accepted bool) keySpec {
+	k.byFormat, k.rejected = true, !accepted
 	return k
 }

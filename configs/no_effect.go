@@ -136,7 +136,7 @@ func (c *connectorSettings) adds(column string, from AddFrom) bool {
 // valuePath returns a column's path in a record's value. The path is empty for an entire raw value.
 func (c *connectorSettings) valuePath(column string) (path []string, ok bool) {
 	_, path = c.filledBy(column)
-	if c.Format != FormatRaw || path == nil {
+	if !c.format().Opaque || path == nil {
 		return path, path != nil
 	}
 	named := slices.ContainsFunc(c.table.names, func(name string) bool {
@@ -151,14 +151,14 @@ const rawPath = "value"
 
 // positional reports whether CSV fields map to columns by position, because they have no names.
 func (c *connectorSettings) positional() bool {
-	return c.Format == FormatCSV && !c.CSV.Header && len(c.CSV.Names) == 0
+	return c.format().Delimited && !c.CSV.Header && len(c.CSV.Names) == 0
 }
 
 // ineffectiveForFormat lists the settings that need something that the connector's records lack.
 func (c *connectorSettings) ineffectiveForFormat() (list []ineffectiveSetting) {
 	switch {
 	case c.OnUnknownField == UnknownFieldIgnore:
-	case c.Format == FormatRaw:
+	case c.format().Opaque:
 		list = append(list, c.ineffective("on_unknown_field", "a raw value has no fields", "remove it"))
 	case c.positional():
 		list = append(list, c.ineffective("on_unknown_field", "the fields of a line have no names",
@@ -179,7 +179,7 @@ func (c *connectorSettings) ineffectiveForFormat() (list []ineffectiveSetting) {
 }
 
 func (c *connectorSettings) isDebezium() bool {
-	return c.Format == FormatDebeziumJSON || c.Format == FormatDebeziumAvro
+	return c.format().Debezium
 }
 
 // ineffectiveKeyZones lists the zones set for primary key columns. Edition 1 applies them only to
@@ -215,11 +215,11 @@ func (c *connectorSettings) ineffectiveFields() (list []ineffectiveSetting) {
 		switch {
 		case f.Path == f.Column:
 			continue
-		case c.Format == FormatRaw && f.Path != rawPath:
+		case c.format().Opaque && f.Path != rawPath:
 			why, hint = "a raw value has no fields", "write value for the entire value, or set another format"
 		case c.positional() && !shared:
 			why, hint = "the fields of a line map to the columns by position", "set csv.header or csv.names"
-		case c.Format == FormatCSV && !c.CSV.Header && len(c.CSV.Names) > 0 &&
+		case c.format().Delimited && !c.CSV.Header && len(c.CSV.Names) > 0 &&
 			!slices.ContainsFunc(c.CSV.Names, func(n string) bool { return strings.EqualFold(n, name) }):
 			why, hint = "csv.names has no "+yamldoc.Quote(name), yamldoc.SuggestOrList(name, "the names", c.CSV.Names)
 		default:

@@ -55,21 +55,21 @@ func (c *connectorSettings) checkDrop(drop string) ineffectiveSetting {
 	switch {
 	case wrapped && !works && !entered:
 		return idle("paths are relative to the row", "write "+yamldoc.Quote(inRow))
-	case works || (c.OnUnknownField != UnknownFieldIgnore || c.Rescue != "") && c.Format != FormatRaw && !c.positional():
+	case works || (c.OnUnknownField != UnknownFieldIgnore || c.Rescue != "") && !c.format().Opaque && !c.positional():
 		missed.harmless = true
 		return missed
 	case missed.why.Message != "":
 		return missed
 	}
 	s := idle("no column reads this field", yamldoc.Suggest(drop, c.table.names))
-	s.unneeded, s.harmless = true, c.Format != FormatRaw
+	s.unneeded, s.harmless = true, !c.format().Opaque
 	return s
 }
 
 // startsWith reports whether path has the prefix, comparing names as the connector's format does.
 func (c *connectorSettings) startsWith(path, prefix []string) bool {
 	return len(path) >= len(prefix) && slices.EqualFunc(path[:len(prefix)], prefix, func(a, b string) bool {
-		return a == b || c.Format == FormatCSV && len(prefix) == len(path) && strings.EqualFold(a, b)
+		return a == b || c.format().Delimited && len(prefix) == len(path) && strings.EqualFold(a, b)
 	})
 }
 

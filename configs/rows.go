@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"nyala/configs/internal/yamldoc"
+	"nyala/internal/recordformat"
 )
 
 const (
@@ -100,9 +101,9 @@ func (c *connectorSettings) checkRows() {
 	switch {
 	case c.Rows == "":
 		return
-	case c.Format == FormatCSV && c.Rows != wholeValue:
+	case c.format().Delimited && c.Rows != wholeValue:
 		c.Report(n.At, c.Object("rows"), yamldoc.Problem{Message: "CSV has no arrays", Hint: `write "." to read each line as a row`})
-	case c.Format == FormatProtobuf && c.Rows == wholeValue && !c.LengthPrefixed:
+	case c.format().Encoding == recordformat.Protobuf && c.Rows == wholeValue && !c.LengthPrefixed:
 		c.Report(n.At, c.Object("rows"),
 			yamldoc.Problem{Message: "a Protobuf value is never an array", Hint: "name a repeated field, or set length_prefixed"})
 	case c.table != nil && c.table.complete && !slices.ContainsFunc(c.table.PrimaryKey, c.differsByElement):

@@ -65,7 +65,7 @@ func (c *connectorSettings) filledBy(column string) (key string, path []string) 
 	if column == c.Rescue {
 		return "rescue", nil
 	}
-	if t := c.table; c.Format == FormatHBase && t != nil && t.columns[column] != nil && t.columns[column].Cell != "" {
+	if t := c.table; c.format().Cells && t != nil && t.columns[column] != nil && t.columns[column].Cell != "" {
 		return "", []string{t.columns[column].Cell}
 	}
 	return "", pathNames(escapeName(column))
@@ -97,7 +97,7 @@ func parseConstant(v yamldoc.Value, t Type) (any, error) {
 func (c *connectorSettings) readDropFields() {
 	found, _ := yamldoc.List(c.Section, "drop_fields", c.parseFieldPath)
 	c.DropFields = yamldoc.Values(found)
-	if c.table == nil || c.Format == FormatRaw {
+	if c.table == nil || c.format().Opaque {
 		return
 	}
 	for _, drop := range found {

@@ -95,7 +95,7 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 	options := o.Options
 	options.Schema = s
 	options.IgnoreDroppedColumns()
-	schemas := &schemaSource{optional: o.Format == "debezium-json" && !o.Edition2() || o.Format == "json-schema"}
+	schemas := newSchemaSource(&options, nil)
 	options.Schemas = schemas
 	t, err := transform.New(o.Transforms, options, newFormat)
 	if err != nil {

@@ -12,6 +12,7 @@ import (
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
 	"nyala/ingest/evolve"
+	"nyala/internal/recordformat"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -107,7 +108,7 @@ func (f *follower) widened(column string, reason decode.Reason) *schema.Schema {
 // declareTypes corrects what the values of a record suggest for new columns and fields by its JSON
 // Schema. No record is decided here, so it does not matter if a node cannot find the schema.
 func (d *converter) declareTypes(why *rejection, r *kgo.Record) *rejection {
-	if why == nil || why.needs == nil || d.row.Options.Format != "json-schema" {
+	if why == nil || why.needs == nil || !recordformat.Of(d.row.Options.Format).JSONSchemas {
 		return why
 	}
 	frame, framed := decode.FrameOf(d.load(r))

@@ -73,7 +73,7 @@ func (p *Probe) decoder(version int) *probeDecoder {
 	p.decoders[version] = nil
 	v := &p.Versions.Each[version]
 	o := v.Settings.Options
-	schemas := &schemaSource{registry: p.Registry, optional: o.Format == "debezium-json" && !o.Edition2()}
+	schemas := newSchemaSource(&o, p.Registry)
 	d := &probeDecoder{table: v.Schema, schemas: schemas}
 	for _, id := range p.Condition.Columns() {
 		d.columns = append(d.columns, v.Schema.PositionOf(id))

@@ -10,6 +10,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/registry"
+	"nyala/internal/recordformat"
 	"nyala/internal/wait"
 )
 
@@ -25,6 +26,11 @@ type schemaSource struct {
 	// record is converted again.
 	answers map[decode.SchemaID]*decode.WriterSchema
 	missing decode.SchemaID // the last schema that was requested and is not fetched yet
+}
+
+func newSchemaSource(o *decode.Options, client *registry.Client) *schemaSource {
+	format := recordformat.Of(o.Format)
+	return &schemaSource{registry: client, optional: format.JSONSchemas || format.InlineSchemas && !o.Edition2()}
 }
 
 // answersMax bounds the answers that a converter keeps.

@@ -19,6 +19,7 @@ import (
 	"nyala/ingest/decode"
 	"nyala/ingest/transform"
 	"nyala/internal/protobundle"
+	"nyala/internal/recordformat"
 	"nyala/offsets"
 	"nyala/store/batch"
 )
@@ -179,7 +180,7 @@ func settingsOf(k configs.Connector) settings {
 		s.Fields[f.Column] = f.Path
 		form := timeForm{f.Unit, f.Zone}
 		// Debezium JSON has no default unit, so a column's explicit unit must be kept.
-		if form.Unit == k.TimestampUnit && k.Format != configs.FormatDebeziumJSON {
+		if form.Unit == k.TimestampUnit && !recordformat.Of(k.Format).InlineSchemas {
 			form.Unit = ""
 		}
 		if form.Zone == k.TimeZone {

@@ -11,14 +11,15 @@ import (
 	"nyala/configs"
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/debezium"
+	"nyala/internal/recordformat"
 	"nyala/store/schema"
 )
 
 // hasEvents reports whether the records are Debezium events, as opposed to other Kafka Connect
 // JSON.
 func (in *inference) hasEvents(d *draft) bool {
-	return d.format == configs.FormatDebeziumAvro || d.format == configs.FormatDebeziumJSON &&
-		slices.ContainsFunc(in.Records, isChangeEvent)
+	format := recordformat.Of(d.format)
+	return format.Debezium && (format.NeedsSchema() || slices.ContainsFunc(in.Records, isChangeEvent))
 }
 
 // isRouted reports whether Debezium has added the source table to a key.
@@ -90,7 +91,7 @@ const noSchemasWarning = "these events have no schemas, so decimals are base64 t
 
 // lacksSchemas reports whether the values of Debezium's events come without their logical types.
 func lacksSchemas(format configs.Format, records []decode.Record) bool {
-	return format == configs.FormatDebeziumJSON && slices.ContainsFunc(records, func(r decode.Record) bool {
+	return recordformat.Of(format).InlineSchemas && slices.ContainsFunc(records, func(r decode.Record) bool {
 		_, framed := decode.FrameOf(&r)
 		return !framed && hasChange(membersOf(r.Value))
 	})

@@ -11,6 +11,7 @@ import (
 	"nyala/configs"
 	"nyala/ingest/decode"
 	"nyala/internal/csvline"
+	"nyala/internal/recordformat"
 	"nyala/store/schema"
 )
 
@@ -28,7 +29,7 @@ var (
 // delimited returns the shape of raw values if nine in ten are a line with the same number of values,
 // and otherwise nil.
 func (in *inference) delimited(s *shape) *shape {
-	if s.format != configs.FormatRaw || in.given != nil || textOrBinary(in.Records) == schema.Binary {
+	if !recordformat.Of(s.format).Opaque || in.given != nil || textOrBinary(in.Records) == schema.Binary {
 		return nil
 	}
 	for _, separator := range []byte("\t,;|") {

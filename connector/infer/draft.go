@@ -12,6 +12,7 @@ import (
 	"nyala/configs"
 	"nyala/ingest/decode"
 	"nyala/ingest/evolve"
+	"nyala/internal/recordformat"
 	"nyala/store/schema"
 )
 
@@ -77,7 +78,7 @@ func (d *draft) newColumn(t schema.Type, name ...string) *column {
 // addPosition makes the position in Kafka the primary key, so that each record is a row.
 func (d *draft) addPosition() {
 	d.key = []*column{d.added(configs.AddPartition, schema.Int32), d.added(configs.AddOffset, schema.Int64)}
-	if d.rows != "" || d.envelope != "" || telemetryTimes[d.format] != "" {
+	if d.rows != "" || d.envelope != "" || recordformat.Of(d.format).Telemetry() {
 		d.key = append(d.key, d.added(configs.AddIndex, schema.Int32))
 	}
 }
@@ -226,7 +227,7 @@ func (d *draft) connector(p *page, name string) {
 	if d.history {
 		p.line("    write: insert", "each event is a row")
 	}
-	if d.format != configs.FormatRaw {
+	if !recordformat.Of(d.format).Opaque {
 		p.line("    on_unknown_field: evolve", "new fields become columns")
 	}
 	if d.rescue != nil {

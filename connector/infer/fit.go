@@ -14,6 +14,7 @@ import (
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/ingest/registry"
+	"nyala/internal/recordformat"
 	"nyala/store/schema"
 )
 
@@ -28,7 +29,7 @@ func TableFor(ctx context.Context, s *ingest.Sample, schemas *registry.Client, k
 	}
 	in := &inference{Sample: s, registry: schemas, given: &k}
 	d, err := in.draft(ctx)
-	if errors.Is(err, errUnreadable) || (in.hbaseDraft() != nil) != (k.Format == configs.FormatHBase) {
+	if errors.Is(err, errUnreadable) || (in.hbaseDraft() != nil) != (recordformat.Of(k.Format).Cells) {
 		return "", fmt.Errorf("%w as %s", errUnreadable, k.Format)
 	} else if err != nil {
 		return "", err

@@ -13,6 +13,7 @@ import (
 	"nyala/configs"
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/avro"
+	"nyala/internal/recordformat"
 )
 
 // signs describe the evidence for each format.
@@ -31,10 +32,10 @@ var signs = map[configs.Format]string{
 }
 
 func isDebezium(f configs.Format) bool {
-	return f == configs.FormatDebeziumJSON || f == configs.FormatDebeziumAvro
+	return recordformat.Of(f).Debezium
 }
 
-func isJSON(f configs.Format) bool { return f == configs.FormatJSON || f == configs.FormatJSONSchema }
+func isJSON(f configs.Format) bool { return f != "" && recordformat.Of(f).PlainJSON() }
 
 // needsRegistry is the format of a record that has a schema id when no registry is configured.
 const needsRegistry configs.Format = "?"

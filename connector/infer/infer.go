@@ -12,6 +12,7 @@ import (
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/ingest/registry"
+	"nyala/internal/recordformat"
 )
 
 // Records is the desired number of records in a sample.
@@ -56,7 +57,7 @@ func (in *inference) draft(ctx context.Context) (*draft, error) {
 	}
 	if lines := in.delimited(s); lines != nil {
 		s = lines
-	} else if telemetryTimes[s.format] == "" { // values must not change the types of a protocol
+	} else if !recordformat.Of(s.format).Telemetry() { // values must not change the types of a protocol
 		if err := in.readValues(ctx, s); err != nil {
 			return nil, err
 		}
@@ -88,7 +89,7 @@ func (in *inference) finish(ctx context.Context, d *draft) error {
 	}
 	d.buckets = max(1, min(in.Partitions, bucketsMax))
 	d.bucketsWhy = fmt.Sprintf("the topic's number of partitions (%d), but at most %d", in.Partitions, bucketsMax)
-	if d.format != configs.FormatRaw && d.cellVersions == nil {
+	if !recordformat.Of(d.format).Opaque && d.cellVersions == nil {
 		d.rescue = d.newColumn(jsonType, "rescued")
 		d.rescue.why = "the values that no other column takes"
 	}

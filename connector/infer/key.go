@@ -17,6 +17,7 @@ import (
 	"nyala/configs"
 	"nyala/ingest/decode"
 	"nyala/ingest/evolve"
+	"nyala/internal/recordformat"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -39,7 +40,7 @@ func (in *inference) guessKey(ctx context.Context, d *draft) error {
 	}
 	keyless := slices.ContainsFunc(in.plain.Records, func(i int) bool { return len(in.Records[i].Key) == 0 })
 	// A record key, such as a trace id, is not the key of a batch's rows.
-	if keyless || telemetryTimes[d.format] != "" || !in.Compacted && (!d.events || len(keys)+len(keyShape.fields) == 0) {
+	if keyless || recordformat.Of(d.format).Telemetry() || !in.Compacted && (!d.events || len(keys)+len(keyShape.fields) == 0) {
 		if d.events {
 			return in.keepHistory(ctx, d)
 		}
@@ -101,7 +102,7 @@ func keysOf(records []decode.Record) (keys []decode.Record) {
 
 // keyShape returns the shape of the keys, which is empty if it is unknown.
 func (in *inference) keyShape(ctx context.Context, d *draft, keys []decode.Record) (*shape, error) {
-	if len(keys) == 0 && len(in.Records) > 0 || d.format == configs.FormatRaw || !d.events && !in.Compacted {
+	if len(keys) == 0 && len(in.Records) > 0 || recordformat.Of(d.format).Opaque || !d.events && !in.Compacted {
 		return &shape{}, nil
 	}
 	s, err := in.shapeOf(ctx, keys, "-key", "")

@@ -11,6 +11,7 @@ import (
 	"nyala/configs"
 	"nyala/ingest/decode"
 	"nyala/ingest/evolve"
+	"nyala/internal/recordformat"
 	"nyala/store/schema"
 )
 
@@ -60,7 +61,7 @@ func (d *draft) flatten(f, except *field, at place) {
 
 // knowsType reports whether a field's type can be told. The JSON of Avro and Protobuf has lost it.
 func (d *draft) knowsType(f *field) bool {
-	return f.origin != observed || isJSON(d.format) || isDebezium(d.format) || d.format == configs.FormatCSV
+	return f.origin != observed || isJSON(d.format) || isDebezium(d.format) || recordformat.Of(d.format).Delimited
 }
 
 // flattens reports whether a column's objects become columns. If they are JSON in a string, it

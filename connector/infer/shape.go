@@ -17,6 +17,7 @@ import (
 	"nyala/ingest/decode/json"
 	"nyala/ingest/decode/protobuf"
 	"nyala/ingest/evolve"
+	"nyala/internal/recordformat"
 	"nyala/store/schema"
 )
 
@@ -57,8 +58,8 @@ func (in *inference) shapeOf(ctx context.Context, records []decode.Record, suffi
 		format, why = configs.FormatJSON, "the records are lists of JSON objects"
 	}
 	s := &shape{format: format, why: why, rows: rows, typed: !isJSON(format) && !lacksSchemas(format, records)}
-	s.time = telemetryTimes[format]
-	if format == configs.FormatInflux {
+	s.time = recordformat.Of(format).TimeField
+	if recordformat.Of(format).Nanoseconds {
 		s.settings = in.influxPrecision()
 	}
 	switch format {

@@ -8,11 +8,6 @@ import (
 	"nyala/internal/translate/otlp"
 )
 
-// telemetryTimes has the column with the time of each format's rows.
-var telemetryTimes = map[configs.Format]string{
-	configs.FormatOTLPLogs: "time", configs.FormatOTLPTraces: "start_time", configs.FormatOTLPMetrics: "time", configs.FormatInflux: "time",
-}
-
 // telemetryOf returns the format of a value, or "" if it is not telemetry.
 func telemetryOf(value []byte) configs.Format {
 	if _, ok := influx.Recognize(value); ok {

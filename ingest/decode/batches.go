@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"nyala/internal/recordformat"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -109,7 +110,7 @@ func NewBatches(o Options, newFormat func(Options) (Format, error)) (*Batches, e
 // their own. That row must be valid without an element, and must not replace another.
 func (o *Options) padsBatches() bool {
 	columns := o.Schema.Columns
-	return o.Rescue != "" && o.Rows != WholeValue && (o.Format == "" || strings.HasPrefix(o.Format, "json")) &&
+	return o.Rescue != "" && o.Rows != WholeValue && recordformat.Of(o.Format).PlainJSON() &&
 		slices.ContainsFunc(o.Schema.Key, func(i int) bool { return o.Add[columns[i].Name] == "index" }) &&
 		!slices.ContainsFunc(columns, func(c schema.Column) bool { return !c.Nullable && o.Add[c.Name] == "" })
 }

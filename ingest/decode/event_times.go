@@ -5,8 +5,8 @@ package decode
 
 import (
 	"slices"
-	"strings"
 
+	"nyala/internal/recordformat"
 	"nyala/store/schema"
 )
 
@@ -37,7 +37,7 @@ func (row *Row) isWallClock(column int, l Logical) bool {
 	}
 	o := &row.Options
 	zone := o.Times[o.Schema.Columns[column].Name].Zone
-	own, ofDebezium := zone != "" && zone != o.TimeZone, strings.HasPrefix(o.Format, "debezium-")
+	own, ofDebezium := zone != "" && zone != o.TimeZone, recordformat.Of(o.Format).Debezium
 	return own && ofDebezium || l.WallClock && (own || ofDebezium || o.Edition2())
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"math"
 
+	"nyala/internal/recordformat"
 	"nyala/store/schema"
 )
 
@@ -65,7 +66,7 @@ func (row *Row) KeyColumnBy(f Format, column int, key []byte) Reason {
 // binary number.
 func (row *Row) adviseKeyFormat(key []byte) {
 	number := (len(key) == 4 || len(key) == LongKeyBytes) && (key[0] < ' ' || key[0] == 0xff)
-	if number && row.Options.Corrected() && row.Options.KeyFormat == "" && row.Options.Format != "debezium-json" {
+	if number && row.Options.Corrected() && row.Options.KeyFormat == "" && !recordformat.Of(row.Options.Format).InlineSchemas {
 		row.Fault.advice = "; if keys are written by Kafka's LongSerializer or IntegerSerializer, set key_format: binary"
 	}
 }

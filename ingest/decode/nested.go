@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"nyala/internal/recordformat"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -70,7 +71,7 @@ func newNesting(owner *Row) *nesting {
 		return nil
 	}
 	n := &nesting{owner: owner, options: &owner.Options, plans: map[int]*cellPlan{}, sources: map[sourceKey]sourceTypes{}}
-	n.debezium = strings.HasPrefix(owner.Options.Format, "debezium")
+	n.debezium = recordformat.Of(owner.Options.Format).Debezium
 	n.leaves.Options.Rules = max(owner.Options.Rules, ThirdRules)
 	return n
 }

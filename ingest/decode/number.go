@@ -8,9 +8,9 @@ import (
 	"math/bits"
 	"slices"
 	"strconv"
-	"strings"
 	"unsafe"
 
+	"nyala/internal/recordformat"
 	"nyala/store/schema"
 )
 
@@ -290,7 +290,7 @@ func NeedsAllDigits(column schema.Kind, v float64) bool {
 func (o *Options) MayHaveFloatTwin(column int) bool {
 	c := &o.Schema.Columns[column]
 	return isInteger(c.Type.Kind) && c.Nullable && !c.IsVersion && !o.Probe && !slices.Contains(o.Tested, column) &&
-		strings.HasSuffix(o.Format, "avro") && o.Since(FourthRules)
+		recordformat.Of(o.Format).Encoding == recordformat.Avro && o.Since(FourthRules)
 }
 
 // hasFloatTwin reports whether schema evolution has added such a column.

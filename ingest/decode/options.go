@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"nyala/internal/recordformat"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -112,7 +113,7 @@ func (o *Options) DropsInside(column int) (inside Drops) {
 	above := o.Path(column)
 	if above == nil {
 		return nil
-	} else if o.Format == "raw" {
+	} else if recordformat.Of(o.Format).Opaque {
 		above = nil // the column has the entire value
 	}
 	for _, drop := range o.Drop {
@@ -144,7 +145,7 @@ func (o *Options) Path(column int) []string {
 	if path, ok := o.Fields[name]; ok {
 		return SplitPath(path)
 	}
-	if cell := o.Schema.Columns[column].Cell; cell != "" && o.Format == FormatHBase {
+	if cell := o.Schema.Columns[column].Cell; cell != "" && recordformat.Of(o.Format).Cells {
 		return []string{cell}
 	}
 	if path := o.Schema.Columns[column].Field; path != "" {

@@ -4,9 +4,9 @@ package decode
 
 import (
 	"slices"
-	"strings"
 	"time"
 
+	"nyala/internal/recordformat"
 	"nyala/store/schema"
 )
 
@@ -32,7 +32,7 @@ func (row *Row) dropBlankVersion() {
 	most := int64(0)
 	if row.Columns[column].Type.Kind == schema.Timestamp {
 		most = (24 * time.Hour).Microseconds()
-	} else if strings.HasPrefix(row.Options.Format, "debezium") {
+	} else if recordformat.Of(row.Options.Format).Debezium {
 		most = 1
 	}
 	if v := row.Last(column).Int; -most <= v && v <= most {

@@ -4,6 +4,7 @@ package transform
 
 import (
 	"nyala/ingest/decode"
+	"nyala/internal/recordformat"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -12,7 +13,7 @@ import (
 func droppedColumns(o *decode.Options) map[int]bool {
 	columns := map[int]bool{}
 	for i := range o.Schema.Columns {
-		if o.Format != "raw" && o.Dropped(o.Path(i)) { // a raw value is not a field
+		if !recordformat.Of(o.Format).Opaque && o.Dropped(o.Path(i)) { // a raw value is not a field
 			columns[i] = true
 		}
 	}

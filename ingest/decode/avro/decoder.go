@@ -9,6 +9,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
+	"nyala/internal/recordformat"
 	"nyala/store/batch"
 )
 
@@ -84,7 +85,7 @@ func (d *Decoder) compileValue(s *decode.WriterSchema) (*valuePlan, error) {
 	if d.Options.Rows != "" {
 		return &valuePlan{t: t, elements: map[arrayAt]*valuePlan{}}, nil
 	}
-	if len(rowTypes(t)) == 0 && d.Options.Format != "debezium-avro" { // that format has its own plans
+	if len(rowTypes(t)) == 0 && !recordformat.Of(d.Options.Format).Debezium { // that format has its own plans
 		return nil, errors.New("its type is " + kinds[t.Kind].name + ", and a row needs a record")
 	}
 	return &valuePlan{t: t, records: d.planRows(t)}, nil

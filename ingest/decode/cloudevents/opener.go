@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"nyala/ingest/decode"
+	"nyala/internal/recordformat"
 )
 
 // Opener unwraps events. It is not safe for concurrent use.
@@ -35,11 +36,12 @@ const scratchMax = 64 << 10
 
 // New creates an Opener for a format's options.
 func New(o *decode.Options) *Opener {
+	format := recordformat.Of(o.Format)
 	p := &Opener{
-		json:     o.Format == "" || strings.Contains(o.Format, "json"),
-		binary:   o.Format == "protobuf" || strings.Contains(o.Format, "avro"),
+		json:     format.Encoding == recordformat.JSON,
+		binary:   format.NeedsSchema(),
 		wanted:   map[string]int{},
-		debezium: strings.HasPrefix(o.Format, "debezium-"),
+		debezium: format.Debezium,
 	}
 	for _, source := range o.Add {
 		name, ok := strings.CutPrefix(source, "headers.ce_")

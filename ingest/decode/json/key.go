@@ -8,6 +8,7 @@ import (
 	"fmt"
 
 	"nyala/ingest/decode"
+	"nyala/internal/recordformat"
 	"nyala/store/schema"
 )
 
@@ -77,7 +78,7 @@ func (d *Decoder) unframedKey(key []byte, kind schema.Kind) []byte {
 	}
 	value := text[at:end]
 	// Digits after a header, also in quotes, could also be the end of a binary number.
-	mayBeLong := len(key) == decode.LongKeyBytes && d.Options.Format != "json-schema"
+	mayBeLong := len(key) == decode.LongKeyBytes && !recordformat.Of(d.Options.Format).JSONSchemas
 	if value[0] != '{' && value[0] != '"' && (!framed || mayBeLong) {
 		return nil
 	}

@@ -4,7 +4,6 @@ package definition
 
 import (
 	"fmt"
-	"strings"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
@@ -12,6 +11,7 @@ import (
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/debezium"
+	"nyala/internal/recordformat"
 	"nyala/internal/translate/envelope"
 	"nyala/store/schema"
 )
@@ -64,7 +64,7 @@ func (m *mapping) checkRenamed() {
 		case m.next.Add[c.Name] == "key" && m.has.Position(c.Name) < 0:
 			m.reject(at, "keep the name, or read the column from the value with fields",
 				"looks up column %s in the record's key by its name", from)
-		case m.next.Format == decode.FormatHBase: // it reads cells, whose names do not change
+		case recordformat.Of(m.next.Format).Cells: // it reads cells, whose names do not change
 		case m.next.Fields[c.Name] == "" && m.next.Add[c.Name] == "" && c.Field == "":
 			path := from
 			if m.now.Fields[from] != "" {
@@ -78,7 +78,7 @@ func (m *mapping) checkRenamed() {
 
 func (m *mapping) checkDropped() {
 	dropped, at := m.spec.Former().Dropped, []string{"dropped_columns"}
-	if len(dropped) > 0 && m.next.Format == string(configs.FormatCSV) && !m.next.CSV.Header && len(m.next.CSV.Names) == 0 {
+	if len(dropped) > 0 && recordformat.Of(m.next.Format).Delimited && !m.next.CSV.Header && len(m.next.CSV.Names) == 0 {
 		m.reject(at, "list the values of a line in csv.names, including the dropped ones",
 			"matches values to columns by position, which a dropped column shifts")
 	}
@@ -114,7 +114,7 @@ func truncatesBy(k *catalog.Connector, t *catalog.Table, column schema.ColumnID)
 		o, then := v.Settings.Options, v.Schema.PositionOf(column)
 		o.Schema = v.Schema
 		truncates := o.Changes && v.Settings.Truncations != ingest.TruncateNever
-		if truncates && then >= 0 && (strings.HasPrefix(o.Format, "debezium") && debezium.NamesTable(&o, then) ||
+		if truncates && then >= 0 && (recordformat.Of(o.Format).Debezium && debezium.NamesTable(&o, then) ||
 			o.Envelope != nil && envelope.NamesTable(&o, then)) {
 			return true
 		}

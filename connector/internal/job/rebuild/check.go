@@ -14,6 +14,7 @@ import (
 	"nyala/connector/control"
 	"nyala/ingest"
 	"nyala/ingest/decode"
+	"nyala/internal/recordformat"
 	"nyala/internal/translate/envelope"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -159,7 +160,7 @@ func (f *feed) checkColumn(i, at int, first *feed) {
 		slices.Contains(f.before.Schema.Key, at) != slices.Contains(f.after.Schema.Key, i):
 		f.doubt(i, false, newTable, "joins or leaves the primary key, where edition 1 ignores the zone")
 	}
-	emptyIsNull := f.after.EmptyAsNull || f.after.Format == "csv"
+	emptyIsNull := f.after.EmptyAsNull || recordformat.Of(f.after.Format).Delimited
 	if defaultText(was) != defaultText(c) && merges(&f.after) { // no single record shows which rows got it
 		f.reject(path, separately, "column %s gets another default, which the rows that connector %s merged cannot follow", c.Name, f.name)
 	} else if defaultText(was) != defaultText(c) || was.Nullable != c.Nullable && (c.Default != nil || emptyIsNull) {
@@ -178,7 +179,7 @@ func (f *feed) checkType(i, at int, first *feed) {
 	oldUnit := timeForm(&first.before.Options, was.Name).Unit
 	f.Command.Sources[i].Nanos = unitNanos[oldUnit]
 	switch {
-	case f.after.Format == decode.FormatHBase && !to.Holds(from):
+	case recordformat.Of(f.after.Format).Cells && !to.Holds(from):
 		f.reject(path, "drop the column, add one with the same cell, and seek back; the row key needs a new table",
 			"connector %s reads the bytes of column %s by its type, so the copied values would differ", f.name, c.Name)
 	case f.sameNumber(from, to):
@@ -207,12 +208,12 @@ func (f *feed) sameNumber(from, to schema.Type) bool {
 
 // readsText reports whether the format has no types of its own.
 func (f *feed) readsText() bool {
-	return slices.Contains([]string{"", "json-schema", "csv"}, f.after.Format)
+	return recordformat.Of(f.after.Format).Untyped
 }
 
 // merges reports whether a connector writes partial updates.
 func merges(s *ingest.Settings) bool {
-	return s.Op == batch.Merge || s.Format == decode.FormatHBase || s.Changes && s.Envelope != nil && envelope.Merges(s.Envelope)
+	return s.Op == batch.Merge || recordformat.Of(s.Format).Cells || s.Changes && s.Envelope != nil && envelope.Merges(s.Envelope)
 }
 
 // checkKey rejects a primary key under which deletes or partial updates would reach other rows.
@@ -237,7 +238,7 @@ func (f *feed) checkKey() {
 	case merges(&f.after) && gained != "":
 		f.reject(path, newTable, "connector %s has merged records that may differ in the new key column %s", f.name, gained)
 	case !f.after.Changes, f.after.Envelope != nil: // an envelope skips tombstones
-	case len(is) == 1 && !slices.Contains(was, is[0]), f.after.Format == "csv" && len(is) > 0 && !slices.Equal(was, is):
+	case len(is) == 1 && !slices.Contains(was, is[0]), recordformat.Of(f.after.Format).Delimited && len(is) > 0 && !slices.Equal(was, is):
 		f.reject(path, newTable, "connector %s would read the old key in a tombstone as the new one, and delete another row", f.name)
 	case gained != "":
 		f.note("a tombstone without %s cannot delete its row, so connector %s makes it a dead letter", gained, f.name)
@@ -246,7 +247,7 @@ func (f *feed) checkKey() {
 
 // checkCSV rejects a change in how a line's values are matched to columns.
 func (f *feed) checkCSV() {
-	if f.after.Format != "csv" {
+	if !recordformat.Of(f.after.Format).Delimited {
 		return
 	}
 	f.keepOptional()

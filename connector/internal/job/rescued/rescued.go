@@ -15,6 +15,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
+	"nyala/internal/recordformat"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -48,7 +49,7 @@ func Fields(cell schema.Value) (fields []Field) {
 // Path returns the path under which a connector rescues the field of a column, or nil.
 func Path(o *decode.Options, column int) []string {
 	path := o.Path(column)
-	if o.Format == "csv" && path != nil {
+	if recordformat.Of(o.Format).Delimited && path != nil {
 		return []string{strings.Join(path, ".")} // a line is flat
 	}
 	return path
@@ -56,7 +57,8 @@ func Path(o *decode.Options, column int) []string {
 
 // IgnoresCase reports whether a format can match a field to a column whose name differs in case.
 func IgnoresCase(o *decode.Options) bool {
-	return o.Format == "csv" || o.Edition2() && (o.Format == "avro" || strings.HasPrefix(o.Format, "debezium"))
+	format := recordformat.Of(o.Format)
+	return format.Delimited || o.Edition2() && format.FoldsCase
 }
 
 // Object returns the object or array that a valid value is, or the object that it has in a string.
