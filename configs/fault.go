@@ -17,6 +17,7 @@ type Fault struct {
 	Message string // the setting, what was found and what was expected
 	Hint    string // a suggestion such as `did you mean "events"?`, or ""
 	Excerpt string // the source line and a line with a caret; "" without a position
+	Missing string // the required key that is absent, if that is the error
 }
 
 // Error formats the error as one or three lines, without a trailing newline.

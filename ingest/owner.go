@@ -11,6 +11,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/internal/codes"
 	"nyala/internal/wait"
 	"nyala/offsets"
 )
@@ -55,8 +56,9 @@ type owner struct {
 		speed    queueSpeed
 		// when a chunk was last decided, or the queue became non-empty
 		progressAt      time.Time
-		memoryWaitSince time.Time // when the worker started waiting for memory, or zero
-		rangeWait       string    // why the worker is waiting for a range, or empty
+		memoryWaitSince time.Time    // when the worker started waiting for memory, or zero
+		failure         failure      // why it has stopped; set with state
+		rangeWait       codes.Reason // why the worker is waiting for a range, or empty
 		rangeWaitSince  time.Time
 		outstanding     int // undecided chunks
 		draining        bool
@@ -299,18 +301,28 @@ func (o *owner) requestRestart() bool {
 	return true
 }
 
+// failure is why a partition must stop. Its text is empty if it need not.
+type failure struct {
+	codes.Reason
+	offset int64 // for codes.BadRecord
+}
+
 // fail stops the partition until the connector is restarted or the partition moves. In-flight
 // entries may still be acknowledged.
 func (o *owner) fail(state State, reason string) {
+	o.failWith(state, failure{Reason: codes.Reason{Text: reason}})
+}
+
+func (o *owner) failWith(state State, f failure) {
 	o.mu.Lock()
 	first := o.mu.state == Running
 	if first {
-		o.mu.state, o.mu.reason = state, reason
+		o.mu.state, o.mu.reason, o.mu.failure = state, f.Text, f
 	}
 	o.mu.Unlock()
 	o.stop()
 	if first {
-		o.logStopped(state, reason)
+		o.logStopped(state, f.Text)
 		o.session.command(command{kind: pausePartition, owner: o})
 	}
 }
@@ -320,7 +332,7 @@ func (o *owner) replaceFailure(state State, reason string) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.mu.state == Failed {
-		o.mu.state, o.mu.reason = state, reason
+		o.mu.state, o.mu.reason, o.mu.failure = state, reason, failure{}
 		o.logStopped(state, reason)
 	}
 }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/internal/codes"
 	"nyala/store/batch"
 )
 
@@ -21,16 +22,16 @@ import (
 // waiting for.
 func (w *worker) await(why *rejection, offset int64) error {
 	w.mu.Lock()
-	w.mu.rangeWait, w.mu.rangeWaitSince = why.message, time.Now()
+	w.mu.rangeWait, w.mu.rangeWaitSince = codes.Reason{Text: why.message}, time.Now()
 	w.mu.Unlock()
-	defer w.setRangeWait("")
+	defer w.setRangeWait(codes.Reason{})
 	logged := why.message == "" // in that case setRangeWait logs
 	return retry(w.ctx, func() error {
 		err := why.await(w.ctx)
 		if err == nil || w.ctx.Err() != nil {
 			return err
 		}
-		w.setRangeWait(err.Error())
+		w.setRangeWait(codes.Reason{Code: codes.Of(err), Text: err.Error()})
 		if !logged {
 			logged = true
 			w.session.options.Logger.Warn("partition is waiting", "topic", w.topic, "partition", w.source.Partition, "offset", offset,
@@ -96,10 +97,10 @@ type waitReportingRouter struct {
 func (r *waitReportingRouter) EnsureRange(ctx context.Context, table string, value int64) error {
 	err := r.Router.EnsureRange(ctx, table, value)
 	if err == nil || errors.Is(err, ErrRangeRefused) || ctx.Err() != nil {
-		r.worker.setRangeWait("")
+		r.worker.setRangeWait(codes.Reason{})
 		return err
 	}
-	r.worker.setRangeWait(fmt.Sprintf("waits for a range of table %s: %v", table, err))
+	r.worker.setRangeWait(codes.Reasonf("", "waits for a range of table %s: %v", table, err))
 	// Under newer settings, the blocking record may become a dead letter.
 	if now, failed := r.worker.session.options.settingsVersions(); failed == nil && now.Version != r.worker.versions.Version {
 		r.worker.rejected(fmt.Sprintf("got settings version %d, but the owner started with %d", now.Version, r.worker.versions.Version))
@@ -115,22 +116,22 @@ func (r *waitReportingRouter) EnsureRanges(ctx context.Context, table string, va
 }
 
 // setRangeWait records why the worker is waiting for a range. An empty reason clears it.
-func (o *owner) setRangeWait(reason string) {
+func (o *owner) setRangeWait(reason codes.Reason) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if reason != "" && o.mu.rangeWait == "" {
+	if reason.Text != "" && o.mu.rangeWait.Text == "" {
 		o.mu.rangeWaitSince = time.Now()
 		o.session.options.Logger.Warn("partition is waiting", "topic", o.topic, "partition", o.source.Partition, "offset", o.mu.position,
-			"reason", reason)
+			"reason", reason.Text)
 	}
 	o.mu.rangeWait = reason
 }
 
 // rangeWaitLocked returns why the partition is waiting for a range, once it has waited for
 // throttledAfter.
-func (o *owner) rangeWaitLocked(now time.Time) string {
+func (o *owner) rangeWaitLocked(now time.Time) codes.Reason {
 	if o.mu.state != Running || now.Sub(o.mu.rangeWaitSince) < throttledAfter {
-		return ""
+		return codes.Reason{}
 	}
 	return o.mu.rangeWait
 }

@@ -10,6 +10,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/registry"
+	"nyala/internal/codes"
 	"nyala/internal/recordformat"
 	"nyala/internal/wait"
 )
@@ -85,7 +86,7 @@ func (s *schemaSource) fetch(ctx context.Context, id decode.SchemaID, written ti
 		found, err = s.registry.Fetch(ctx, id)
 	}
 	if err != nil && !errors.Is(err, decode.ErrUnknownSchema) {
-		return err
+		return codes.Errorf(codes.SchemaRegistry, "%w", err)
 	}
 	if s.answers == nil || len(s.answers) >= answersMax {
 		s.answers = map[decode.SchemaID]*decode.WriterSchema{}

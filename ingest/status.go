@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/ingest/decode"
+	"nyala/internal/codes"
 	"nyala/offsets"
 )
 
@@ -40,15 +41,6 @@ const (
 // SilentAfter is how long Kafka may be unresponsive before that needs an operator. Broker restarts
 // are shorter.
 const SilentAfter = time.Minute
-
-// badRecordForm starts the reason of a partition that has stopped at a bad record.
-const badRecordForm = "bad record at offset %d:"
-
-// BadRecordOffset returns the offset in such a reason, and reports whether it is one.
-func BadRecordOffset(reason string) (offset int64, ok bool) {
-	_, err := fmt.Sscanf(reason, badRecordForm, &offset)
-	return offset, err == nil
-}
 
 // throttledAfter is how long a wait must last before the status reports it. Shorter waits are
 // normal on a busy node.
@@ -98,6 +90,9 @@ type PartitionStatus struct {
 	QueuedBytes int64 // size of the undecided records
 	Held        bool  // blocked until an operator acts on Reason
 	Throttled   bool  // waiting for memory or disk space; Reason starts with PausedMemory or PausedDisk
+	// Code classifies Reason: bad_record, schema_registry, paused_disk, paused_memory, paused_log or "".
+	Code      string
+	BadOffset int64 // for bad_record
 }
 
 // Counters are cumulative since the connector started.
@@ -192,7 +187,7 @@ func (c *Connector) Status() ConnectorStatus {
 	for i := range st.Partitions {
 		p := &st.Partitions[i]
 		if diskFull != "" && p.State == Running && !p.Held {
-			p.Throttled, p.Reason = true, PausedDisk+": "+diskFull
+			p.Throttled, p.Code, p.Reason = true, codes.PausedDisk, PausedDisk+": "+diskFull
 		}
 		st.LagRecords += p.LagRecords
 		st.LagSeconds = max(st.LagSeconds, p.LagSeconds)
@@ -254,12 +249,15 @@ func (o *owner) status(now time.Time) PartitionStatus {
 		Topic: o.topic, TopicID: o.source.Topic, Partition: o.source.Partition,
 		State: o.mu.state, Reason: o.mu.reason, Start: o.start, Position: o.mu.position,
 		Watermark: o.mu.tracker.Low(), Checkpoint: o.mu.checkpoint, Committed: o.mu.committed,
-		HighWatermark: o.mu.high, QueuedBytes: o.mu.queued,
+		HighWatermark: o.mu.high, QueuedBytes: o.mu.queued, Code: o.mu.failure.Code, BadOffset: o.mu.failure.offset,
 	}
-	if why := o.rangeWaitLocked(now); why != "" {
-		p.Held, p.Reason = true, why
-	} else if why := o.throttledLocked(now); why != "" {
-		p.Throttled, p.Reason = true, cmp.Or(p.Reason, PausedMemory+": "+why)
+	if why := o.rangeWaitLocked(now); why.Text != "" {
+		p.Held, p.Code, p.Reason = true, why.Code, why.Text
+	} else if why := o.throttledLocked(now); why.Text != "" {
+		p.Throttled = true
+		if p.Reason == "" {
+			p.Code, p.Reason = why.Code, PausedMemory+": "+why.Text
+		}
 	}
 	switch {
 	case p.HighWatermark < 0:
@@ -272,20 +270,20 @@ func (o *owner) status(now time.Time) PartitionStatus {
 	return p
 }
 
-// throttledLocked returns what the partition is waiting for while memory is short, or "".
-func (o *owner) throttledLocked(now time.Time) string {
+// throttledLocked returns what the partition is waiting for while memory is short, if anything.
+func (o *owner) throttledLocked(now time.Time) codes.Reason {
 	full := o.session.fullSince.Load()
 	switch {
 	case o.mu.state != Running:
-		return ""
+		return codes.Reason{}
 	case !o.mu.memoryWaitSince.IsZero() && now.Sub(o.mu.memoryWaitSince) >= throttledAfter:
-		return "node.memory is in use, rows are being flushed"
+		return codes.Reasonf(codes.PausedMemory, "node.memory is in use, rows are being flushed")
 	case o.mu.paused:
-		return fmt.Sprintf("%d bytes of its records are waiting for their tablets", o.mu.queued)
+		return codes.Reasonf(codes.PausedLog, "%d bytes of its records are waiting for their tablets", o.mu.queued)
 	case full > 0 && now.Sub(time.UnixMicro(full)) >= throttledAfter:
-		return "records of all partitions are waiting for their tablets"
+		return codes.Reasonf(codes.PausedLog, "records of all partitions are waiting for their tablets")
 	}
-	return ""
+	return codes.Reason{}
 }
 
 // Rescued counts the values of one column that were rescued for one reason.

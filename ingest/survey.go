@@ -26,10 +26,11 @@ const surveyEvery = 10 * time.Second
 // Survey is Kafka's view of a connector's topics and group. It covers what has no owner on any
 // node: a topic that does not exist, or a partition that is assigned to another consumer.
 type Survey struct {
-	At     time.Time // when Kafka last listed the topics; zero: not yet
-	Failed string    // why a request failed; the other fields are then from the previous survey
-	Absent []AbsentTopic
-	Unread []UnreadPartition // sorted by topic and number
+	At      time.Time // when Kafka last listed the topics; zero: not yet
+	Failed  string    // why a request failed; the other fields are then from the previous survey
+	Absent  []AbsentTopic
+	Missing []string          // those of Absent that do not exist
+	Unread  []UnreadPartition // sorted by topic and number
 
 	Partitions int // of all its existing topics
 }
@@ -129,7 +130,8 @@ func (v *surveyor) ask(ctx context.Context) *Survey {
 		err = v.listLeftOut(ctx, out)
 	}
 	if err != nil {
-		return &Survey{At: last.At, Absent: last.Absent, Unread: last.Unread, Partitions: last.Partitions, Failed: err.Error()}
+		return &Survey{At: last.At, Absent: last.Absent, Missing: last.Missing, Unread: last.Unread,
+			Partitions: last.Partitions, Failed: err.Error()}
 	}
 	defer v.account(ctx, out, topics)
 	out.Partitions = countPartitions(topics)
@@ -210,6 +212,7 @@ func (v *surveyor) topics(ctx context.Context, out *Survey) (kadm.TopicDetails, 
 			}
 			out.Absent = append(out.Absent,
 				AbsentTopic{name, "Kafka has no topic of this name: create it, or correct the connector's `topics`"})
+			out.Missing = append(out.Missing, name)
 		case errors.Is(t.Err, kerr.TopicAuthorizationFailed):
 			out.Absent = append(out.Absent, AbsentTopic{name, "this cluster's Kafka user is not authorized: allow Read and Describe on it"})
 		case t.Err != nil:

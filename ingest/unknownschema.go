@@ -6,9 +6,9 @@ import (
 	"context"
 	"fmt"
 	"math"
-	"strings"
 
 	"nyala/ingest/decode"
+	"nyala/internal/codes"
 	"nyala/offsets"
 )
 
@@ -25,29 +25,21 @@ import (
 // UnknownSchemaPrefix is the prefix of such a dead letter's reason.
 const UnknownSchemaPrefix = string(decode.UnknownSchema) + ":"
 
-// runForm follows UnknownSchemaPrefix after a seek. The outcome is final only within a run.
-const runForm = " in run %d:"
-
-// inRun returns the rejection as a run stores it.
+// inRun returns the rejection as a run stores it after a seek. The outcome is final only within a run.
 func (r *rejection) inRun(run uint32) *rejection {
-	rest, unknown := strings.CutPrefix(r.message, UnknownSchemaPrefix)
-	if !unknown {
+	if r.code != string(decode.UnknownSchema) {
 		return r
 	}
 	named := *r
-	named.message = UnknownSchemaPrefix + fmt.Sprintf(runForm, run) + rest
+	named.message = codes.InRun(r.message, run)
 	return &named
 }
 
 // LackedSchema reports whether a dead letter's reason says that a run, or a later one, did not find
 // the record's schema.
 func LackedSchema(reason string, run uint32) bool {
-	rest, unknown := strings.CutPrefix(reason, UnknownSchemaPrefix)
-	var by uint32
-	if unknown && run > 0 {
-		_, _ = fmt.Sscanf(rest, runForm, &by) // the first run does not name itself
-	}
-	return unknown && by >= run
+	code, by := codes.OfDeadLetter(reason)
+	return code == string(decode.UnknownSchema) && by >= run
 }
 
 // wasUnknown is the rejection of such a record when it is read again.

@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/internal/codes"
 	"nyala/offsets"
 	"nyala/store/schema"
 )
@@ -199,12 +200,12 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	c.first = records[0].Offset
 	c.pending.Store(1)
 	w.counters.recentCounts.countRecords(len(records)) // before any of them is rejected
-	var failure string
+	var failed failure
 	for i, r := range records {
 		full := w.converter.outgrew(bytes) || c.endsAfter(i) || w.converter.fullOfBatches(c.rows, w.session.options.ChunkRows)
-		failure = w.check(r)
-		if failure == "" && !full && !r.Attrs.IsControl() {
-			failure, waits = w.row(c, r, int32(i))
+		failed.Text = w.check(r)
+		if failed.Text == "" && !full && !r.Attrs.IsControl() {
+			failed, waits = w.row(c, r, int32(i))
 		}
 		if waits == &outgrown {
 			waits, full = nil, true
@@ -213,7 +214,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 			done = i
 			w.unaccount(c, records[i:])
 		}
-		if failure != "" || waits != nil || full {
+		if failed.Text != "" || waits != nil || full {
 			c.span.Next = max(r.Offset, c.span.First)
 			records = records[:i] // the earlier records are valid
 			break
@@ -241,7 +242,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 		c.abandoned.Store(true)
 		w.stop() // the next segment would cover this chunk
 	} else {
-		failure = w.rejectRows(c, records, left.rejected, failure)
+		failed = w.rejectRows(c, records, left.rejected, failed)
 		if !c.abandoned.Load() {
 			w.decideLate(c, records, left.late)
 			w.session.options.reached(Routed)
@@ -255,8 +256,8 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	w.letters.reset()
 	w.advance(c, records)
 	c.release(true)
-	if failure != "" {
-		w.fail(Failed, failure)
+	if failed.Text != "" {
+		w.failWith(Failed, failed)
 	}
 	return done, waits
 }
@@ -296,9 +297,9 @@ func (w *worker) seenLocked() {
 	}
 }
 
-// row decodes one record into c, or turns it into a dead letter. failure is why the partition must
+// row decodes one record into c, or turns it into a dead letter. failed is why the partition must
 // stop, and waits is why the record cannot be decided yet.
-func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *rejection) {
+func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failed failure, waits *rejection) {
 	at := r.Timestamp.UnixMilli()
 	c.newest = max(c.newest, at)
 	if c.oldest == 0 || at < c.oldest {
@@ -328,36 +329,36 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failure string, waits *r
 		w.counters.skipped.Add(1)
 		w.letters.skip(r)
 	default:
-		failure = w.rejectRecord(r, why)
+		failed = w.rejectRecord(r, why)
 	}
 	if w.converter.convertFormer(r, why, c.rows) {
 		c.addFormer(r.Offset, i)
 	}
-	return failure, waits
+	return failed, waits
 }
 
 // rejectRecord applies the bad record policy.
-func (w *worker) rejectRecord(r *kgo.Record, why *rejection) string {
+func (w *worker) rejectRecord(r *kgo.Record, why *rejection) failure {
 	if w.session.options.BadRecords == BadRecordFail {
-		return fmt.Sprintf(badRecordForm+" %s", r.Offset, why.message)
+		return failure{codes.Reasonf(codes.BadRecord, "bad record at offset %d: %s", r.Offset, why.message), r.Offset}
 	}
 	w.counters.letter(why)
 	w.letters.add(r, why)
-	return ""
+	return failure{}
 }
 
 // rejectRows turns rows whose range the table rejects into dead letters.
-func (w *worker) rejectRows(c *chunk, records []*kgo.Record, rejected []uint32, failure string) string {
+func (w *worker) rejectRows(c *chunk, records []*kgo.Record, rejected []uint32, failed failure) failure {
 	for _, row := range rejected {
 		r := records[c.records[row]]
-		if f := w.rejectRecord(r, &rangeRejected); f != "" {
+		if f := w.rejectRecord(r, &rangeRejected); f.Text != "" {
 			// The chunk may hold later rows, which must not be sent. They are read again after a
 			// restart.
 			c.abandoned.Store(true)
 			return f
 		}
 	}
-	return failure
+	return failed
 }
 
 // send queues the rows of c for their tablets.

@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"nyala/internal/codes"
 )
 
 var errShort = errors.New("raftlog: message: truncated")
@@ -80,7 +82,7 @@ type status uint8
 
 const (
 	statusOK          status = 0
-	statusError       status = 1 // followed by a message
+	statusError       status = 1 // like those below, followed by a message and a code
 	statusUnavailable status = 2 // not executed: not the leader, too busy, or no such group
 	statusUnknown     status = 3 // possibly executed
 )
@@ -88,18 +90,37 @@ const (
 // remoteError is a response other than statusOK.
 type remoteError struct {
 	status status
-	text   string
+	cause  error // with its text and its code
 }
 
-func (e *remoteError) Error() string { return "raftlog: peer responded: " + e.text }
+func (e *remoteError) Error() string { return "raftlog: peer responded: " + e.cause.Error() }
+func (e *remoteError) Unwrap() error { return e.cause }
 
 func encodeStatus(s status, text string) []byte {
+	if s == statusOK {
+		return []byte{byte(s)}
+	}
+	return encodeError(s, errors.New(text))
+}
+
+// encodeError needs no data format, because release 0.4.0 ignores what follows the text.
+func encodeError(s status, err error) []byte {
 	var e encoder
 	e.u8(uint8(s))
-	if s != statusOK {
-		e.string(text)
-	}
+	e.string(err.Error())
+	e.string(codes.Of(err))
 	return e.b
+}
+
+func decodeError(d *decoder) error {
+	text, code := d.string(), d.string()
+	if d.err != nil {
+		code = codes.OfReleasedError(text)
+	}
+	if code == "" {
+		return errors.New(text)
+	}
+	return codes.Errorf(code, "%s", text)
 }
 
 // decodeStatus returns a decoder for the fields after statusOK, or the error that the peer sent.
@@ -110,7 +131,7 @@ func decodeStatus(meta []byte) (*decoder, error) {
 		return nil, d.err
 	}
 	if s != statusOK {
-		return nil, &remoteError{s, d.string()}
+		return nil, &remoteError{s, decodeError(d)}
 	}
 	return d, nil
 }

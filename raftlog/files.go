@@ -154,15 +154,15 @@ func (l *Log) sendFile(conn net.Conn, h hello) error {
 	case l.sending <- struct{}{}:
 		defer func() { <-l.sending }()
 	default:
-		return l.rejectFile(conn, m.id, statusUnavailable, fmt.Sprintf("node %s is already sending %d files; try again later",
+		return l.rejectFile(conn, m.id, statusUnavailable, fmt.Errorf("node %s is already sending %d files; try again later",
 			l.o.Node, filesMax))
 	}
 	if l.o.Files == nil {
-		return l.rejectFile(conn, m.id, statusError, "node "+l.o.Node+" serves no files")
+		return l.rejectFile(conn, m.id, statusError, fmt.Errorf("node %s serves no files", l.o.Node))
 	}
 	f, err := l.o.Files(group, name, off)
 	if err != nil {
-		return l.rejectFile(conn, m.id, statusError, err.Error())
+		return l.rejectFile(conn, m.id, statusError, err)
 	}
 	defer f.Close()
 	if _, err := conn.Write((&message{kind: kindReply, id: m.id, meta: encodeStatus(statusOK, "")}).startFrame()); err != nil {
@@ -171,9 +171,9 @@ func (l *Log) sendFile(conn net.Conn, h hello) error {
 	return l.streamFile(conn, f)
 }
 
-func (l *Log) rejectFile(conn net.Conn, id uint64, s status, text string) error {
-	_, err := conn.Write((&message{kind: kindReply, id: id, meta: encodeStatus(s, text)}).startFrame())
-	return errors.Join(errors.New(text), err)
+func (l *Log) rejectFile(conn net.Conn, id uint64, s status, cause error) error {
+	_, err := conn.Write((&message{kind: kindReply, id: id, meta: encodeError(s, cause)}).startFrame())
+	return errors.Join(cause, err)
 }
 
 // fileFrame is the buffer for one data frame of a file. The buffers are pooled, because most files

@@ -301,7 +301,8 @@ func parseAnswer(o outcome) (*answer, error) {
 }
 
 // Call sends a small request to another node's Options.Requests, and returns the response. A remote
-// error keeps only its text. ErrUnavailable means that the call was not served.
+// error keeps its text, and the result of its method ErrorCode() string if it has one. ErrUnavailable
+// means that the call was not served.
 func (l *Log) Call(ctx context.Context, node string, method uint8, body []byte) ([]byte, error) {
 	if l.ctx.Err() != nil {
 		return nil, ErrStopped

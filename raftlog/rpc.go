@@ -144,7 +144,7 @@ func setSender(q any, from raft.ServerID) {
 // encodeAnswer encodes raft's response to a request, or its error.
 func encodeAnswer(resp any, err error) []byte {
 	if err != nil {
-		return encodeStatus(statusError, err.Error())
+		return encodeError(statusError, err)
 	}
 	var e encoder
 	e.u8(uint8(statusOK))

@@ -241,9 +241,9 @@ func (c *inbound) propose(m *message) error {
 			}
 			c.reply(m.id, append(encodeStatus(statusOK, ""), result...))
 		case errors.Is(err, ErrUnknown):
-			c.reply(m.id, encodeStatus(statusUnknown, err.Error()))
+			c.reply(m.id, encodeError(statusUnknown, err))
 		default:
-			c.reply(m.id, encodeStatus(statusUnavailable, err.Error()))
+			c.reply(m.id, encodeError(statusUnavailable, err))
 		}
 	}
 	if l := c.log; l.hasMemory(len(p.data)) {
@@ -286,7 +286,7 @@ func (c *inbound) call(m *message) error {
 		defer cancel()
 		answer, err := l.o.Requests(ctx, c.from.node, method, body)
 		if err != nil {
-			c.reply(m.id, encodeStatus(statusError, err.Error()))
+			c.reply(m.id, encodeError(statusError, err))
 			return
 		}
 		c.reply(m.id, encodeStatus(statusOK, ""), answer)

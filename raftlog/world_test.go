@@ -179,6 +179,9 @@ func (n *node) tryUp(bootstrap []Member) error {
 		Timings: n.w.timings,
 		Logger:  slog.New(slog.NewTextHandler(&traceWriter{n.w}, &slog.HandlerOptions{Level: level})).With("node", n.name),
 		Files: func(group GroupID, name string, off int64) (io.ReadCloser, error) {
+			if name == failing {
+				return nil, errWithCode
+			}
 			b, err := vfs.ReadFile(faults, fmt.Sprintf("data/group-%d/%s", group, name))
 			if err != nil {
 				return nil, err
@@ -186,6 +189,9 @@ func (n *node) tryUp(bootstrap []Member) error {
 			return io.NopCloser(&slowReader{b: b[off:]}), nil
 		},
 		Requests: func(ctx context.Context, from string, method uint8, body []byte) ([]byte, error) {
+			if string(body) == failing {
+				return nil, errWithCode
+			}
 			return []byte(fmt.Sprintf("%s %d %s", from, method, body)), nil
 		},
 		Preferred: n.w.preferred, AwaitMemory: n.awaitMemory, Room: n.room, AppendMax: n.appendMax, Gone: n.ignores, VotesFrom: n.votesFrom,

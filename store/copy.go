@@ -11,9 +11,9 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"strings"
 	"time"
 
+	"nyala/internal/codes"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
@@ -286,7 +286,7 @@ func (t *Tablet) OpenFile(name string, off int64) (io.ReadCloser, error) {
 		f, ok = s.waitingFile(name)
 	}
 	if id := idOf(name); !ok && id != 0 && id <= max(s.durable.Index, s.committed) && s.files != nil {
-		return nil, fmt.Errorf("store: tablet %d: file %s %s", t.spec.ID, name, compactedText)
+		return nil, codes.Errorf(codes.FileCompacted, "store: tablet %d: file %s was compacted into another one", t.spec.ID, name)
 	}
 	if !ok {
 		return nil, fmt.Errorf("store: tablet %d: file %q is not in the manifest", t.spec.ID, name)
@@ -315,11 +315,7 @@ func (s *state) waitingFile(name string) (file, bool) {
 	return file{}, false
 }
 
-// compactedText is part of the error for a file that a compaction has replaced. Other nodes match
-// this text, so it must not change.
-const compactedText = "was compacted into another one"
-
-func isCompacted(err error) bool { return strings.Contains(err.Error(), compactedText) }
+func isCompacted(err error) bool { return codes.Find(err, codes.FileCompacted) != nil }
 
 // idOf returns the log index after which a file is named, or 0 for any other file.
 func idOf(name string) (id uint64) {

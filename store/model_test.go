@@ -2,7 +2,6 @@ package store
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -12,6 +11,7 @@ import (
 	"slices"
 	"testing"
 
+	"nyala/internal/codes"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/rowset"
@@ -274,7 +274,7 @@ func (m *model) step(r *modelReplica) {
 				return f, nil
 			}
 		}
-		return nil, errors.New("no replica has it: it " + compactedText) // so that the replica does not wait for it
+		return nil, codes.Errorf(codes.FileCompacted, "no replica has it") // so that the replica does not wait for it
 	}
 	m.chooseEncoder(r)
 	r.manager.options.Reached = func(p Point) {

@@ -21,6 +21,14 @@ type Problem struct {
 	Remedy   string   `json:"remedy,omitempty"`  // absent if Text includes it
 	Runbook  string   `json:"runbook,omitempty"` // a section of the manual, such as docs/operate/runbooks.md#a-lost-quorum
 	Effects  []string `json:"effects,omitempty"` // what follows from it, and the same problem elsewhere
+	Code     string   `json:"code,omitempty"`    // distinguishes some problems of one cause
+	Subject  Subject  `json:"subject,omitzero"`
+}
+
+// Subject is what a problem is about.
+type Subject struct {
+	Kind string `json:"kind"` // node, connector, table or tablet
+	Name string `json:"name"`
 }
 
 // String returns the problem's sentence.

@@ -93,6 +93,7 @@ type Node struct {
 	ID          string `json:"id"`
 	State       string `json:"state"` // up, down, starting
 	Reason      string `json:"reason,omitempty"`
+	Code        string `json:"code,omitempty"` // of Reason: no_leader, replica or none
 	HTTP        string `json:"http"`
 	Peer        string `json:"peer"`
 	Rack        string `json:"rack,omitempty"`
@@ -192,6 +193,8 @@ type Connector struct {
 	Rowless    int64       `json:"rowless_elements,omitempty"` // enclosing elements of batches that had no rows, since then
 	Rescued    []Rescued   `json:"rescued,omitempty"`          // since the reading nodes started
 	Partitions []Partition `json:"partitions,omitempty"`
+	// Problems has its first problem of each code, even if the cluster's list has it only as an effect.
+	Problems []Problem `json:"problems,omitempty"`
 }
 
 // Rescued counts the values that a connector has stored in its rescue column for one cause.
@@ -231,6 +234,9 @@ type Partition struct {
 	LagSeconds float64 `json:"lag_seconds"`
 	LagUnknown bool    `json:"lag_unknown,omitempty"` // see Connector
 	Reader     string  `json:"reader,omitempty"`      // a consumer outside this cluster to which the partition is assigned
+	// Code classifies Reason: bad_record, schema_registry, paused_disk, paused_memory, paused_log or none.
+	Code      string `json:"code,omitempty"`
+	BadOffset int64  `json:"bad_offset,omitempty"` // for bad_record
 }
 
 // Offset is the position of a source: GET /api/v1/offsets, `nyala offsets`.
@@ -261,6 +267,7 @@ type NodeConnector struct {
 	Partitions []Partition       `json:"partitions"`
 	Unread     []Partition       `json:"unread,omitempty"`           // partitions that are not assigned to any node of this cluster
 	Absent     map[string]string `json:"absent,omitempty"`           // topics that cannot be read, and why
+	Missing    []string          `json:"missing,omitempty"`          // those of Absent that do not exist
 	Silent     string            `json:"silent,omitempty"`           // how long Kafka has not responded, and the last error
 	LagSeconds float64           `json:"lag_seconds,omitempty"`      // a lower bound, while no partition is known
 	Late       int64             `json:"late_records,omitempty"`     // see Connector
@@ -332,6 +339,17 @@ type Local struct {
 
 	IgnoredWrites map[string]int64 `json:"ignored_writes,omitempty"` // by table
 	Tableless     []Tableless      `json:"tableless,omitempty"`      // set by the node that leads the catalog
+
+	HasCodes    bool              `json:"has_codes,omitempty"`    // false from release 0.4.0, which sends only sentences
+	FailingWork map[string]string `json:"failing_work,omitempty"` // by element of Failing: its kind of work, if it has one
+	Blocked     []BlockedRepair   `json:"blocked,omitempty"`      // Healing.Waits with their causes
+}
+
+// BlockedRepair is a re-replication that waits.
+type BlockedRepair struct {
+	Text     string   `json:"text"`
+	Nodes    []string `json:"nodes,omitempty"` // whose replicas it would replace
+	NoQuorum bool     `json:"no_quorum,omitempty"`
 }
 
 // TableDetail is a table's definition and its partitions: GET /api/v1/tables/{t}.
@@ -379,4 +397,7 @@ type Error struct {
 type ErrorBody struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
+	// For bad_row: the line or row of the request's body, and the column for which it has no value.
+	Position      int64  `json:"position,omitempty"`
+	MissingColumn string `json:"missing_column,omitempty"`
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"nyala/internal/codes"
 	"nyala/offsets"
 	"nyala/store/schema"
 )
@@ -118,11 +119,7 @@ func (r *Rebuild) held() Micros {
 
 // RebuildFailed reports whether RebuildError is about a table.
 func (s *Snapshot) RebuildFailed(table string) bool {
-	return strings.HasPrefix(s.RebuildError, failedPrefix(table))
-}
-
-func failedPrefix(table string) string {
-	return "the rebuild of table " + table + " stopped, and changed nothing: "
+	return codes.IsRebuildErrorOf(s.RebuildError, table)
 }
 
 // Origin returns the id that identifies a table across rebuilds.
@@ -235,7 +232,7 @@ func (c *change) abandonRebuild(why string) Result {
 	}
 	s.Tables = slices.Delete(s.Tables, i, i+1)
 	if why != "" {
-		s.RebuildError = failedPrefix(s.Rebuild.Spec.Name) + why
+		s.RebuildError = codes.RebuildError(s.Rebuild.Spec.Name, why)
 	}
 	return c.endRebuild()
 }

@@ -177,7 +177,7 @@ func (h *healer) fitCounts() {
 		}
 	}
 	if short > 0 {
-		h.wait("%s should have more replicas, and no other node can take one", english.Plural(short, "tablet", ""))
+		h.wait(BlockedRepair{}, "%s should have more replicas, and no other node can take one", english.Plural(short, "tablet", ""))
 	}
 }
 

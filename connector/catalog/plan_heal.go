@@ -23,8 +23,16 @@ type Presence struct {
 // Healing is the result of Heal: the commands to propose now, and what is blocked.
 type Healing struct {
 	Commands []Command
-	Changing int      // number of tablets whose replicas are changing
-	Waits    []string // one sentence for each thing that is blocked, with the reason
+	Changing int             // number of tablets whose replicas are changing
+	Waits    []string        // one sentence for each thing that is blocked, with the reason
+	Blocked  []BlockedRepair // the same with their causes
+}
+
+// BlockedRepair is a re-replication that waits.
+type BlockedRepair struct {
+	Text     string
+	Nodes    []string // whose replicas it would replace
+	NoQuorum bool
 }
 
 const (
@@ -272,8 +280,9 @@ func (h *healer) do(t *Tablet, c Command) {
 	}
 }
 
-func (h *healer) wait(format string, args ...any) {
-	h.out.Waits = append(h.out.Waits, fmt.Sprintf(format, args...))
+func (h *healer) wait(b BlockedRepair, format string, args ...any) {
+	b.Text = fmt.Sprintf(format, args...)
+	h.out.Waits, h.out.Blocked = append(h.out.Waits, b.Text), append(h.out.Blocked, b)
 }
 
 func namesOf(nodes []*nodeLoad) string {

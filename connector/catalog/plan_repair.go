@@ -28,7 +28,7 @@ func (h *healer) repair() {
 	h.repairing = h.repairing || len(silent) > 0
 	for _, c := range silent {
 		if c.silent >= downAfter && !slices.Contains(gone, c) {
-			h.wait("%s is not responding: if it stays down for %g minutes, other nodes get its %s",
+			h.wait(repairOf(c), "%s is not responding: if it stays down for %g minutes, other nodes get its %s",
 				c.Name, h.RepairAfter.Minutes(), english.Plural(c.replicas, "replica", ""))
 		}
 	}
@@ -36,7 +36,7 @@ func (h *healer) repair() {
 		return
 	}
 	if why := h.whyWait(silent); why != "" {
-		h.wait("the replicas of %s are not being re-replicated: %s", namesOf(gone), why)
+		h.wait(repairOf(gone...), "the replicas of %s are not being re-replicated: %s", namesOf(gone), why)
 		return
 	}
 	h.empty(gone, "%s is still down, and no other node can take %s: restart it, or add a node")
@@ -98,11 +98,12 @@ func (h *healer) empty(nodes []*nodeLoad, stuck string) {
 		}
 	}
 	if lost > 0 {
-		h.wait("%s cannot be re-replicated, because no quorum of their replicas responds", english.Plural(lost, "tablet", ""))
+		h.wait(BlockedRepair{NoQuorum: true},
+			"%s cannot be re-replicated, because no quorum of their replicas responds", english.Plural(lost, "tablet", ""))
 	}
 	for _, c := range nodes {
 		if n := unplaced[c.Name]; n > 0 {
-			h.wait(stuck, c.Name, english.Plural(n, "replica", ""))
+			h.wait(repairOf(c), stuck, c.Name, english.Plural(n, "replica", ""))
 		}
 	}
 }
@@ -142,4 +143,11 @@ func (s *Snapshot) ReplicaTotals() (under, joining int) {
 		}
 	}
 	return under, joining
+}
+
+func repairOf(nodes ...*nodeLoad) (b BlockedRepair) {
+	for _, c := range nodes {
+		b.Nodes = append(b.Nodes, c.Name)
+	}
+	return b
 }

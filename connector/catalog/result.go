@@ -5,6 +5,8 @@ package catalog
 import (
 	"encoding/binary"
 	"fmt"
+
+	"nyala/internal/codes"
 )
 
 // Code is the outcome of a command. The values are sent between nodes: never renumber them.
@@ -37,7 +39,7 @@ const (
 
 var codeNames = [...]string{
 	Done: "done", Unchanged: "unchanged", Malformed: "malformed", NotReady: "not_ready",
-	WrongCluster: "wrong_cluster", NodeNotFound: "node_not_found", NodeReplaced: "node_replaced",
+	WrongCluster: "wrong_cluster", NodeNotFound: "node_not_found", NodeReplaced: codes.NodeReplaced,
 	TooFewNodes: "too_few_nodes", TableNotFound: "table_not_found", TableExists: "table_exists",
 	TableInUse: "table_in_use", TabletNotFound: "tablet_not_found", TooManyRanges: "too_many_ranges",
 	RangesFull: "ranges_full", OutOfBounds: "out_of_bounds", BelowFloor: "below_floor",
@@ -75,6 +77,9 @@ type RefusedError struct {
 }
 
 func (e *RefusedError) Error() string { return fmt.Sprintf("catalog: %s: %s", e.Code, e.Reason) }
+
+// ErrorCode returns the name of Code, which the error keeps when it is sent to another node.
+func (e *RefusedError) ErrorCode() string { return e.Code.String() }
 
 // Err returns a *RefusedError, or nil if the command succeeded.
 func (r Result) Err() error {

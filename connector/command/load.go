@@ -169,13 +169,14 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 		name = "standard input"
 	}
 	text := plural(r.Rows, "row")
+	row, _ := errors.AsType[*load.RowError](err)
 	switch {
 	case err != nil && r.Begun:
 		fmt.Fprintf(p.stderr, "%s may be partially loaded. Run the same command again to resume.\n", name)
 		return fmt.Errorf("%s: %w", name, err)
 	case err != nil && ctx.Err() != nil:
 		return err
-	case err != nil && l.Versioned && strings.Contains(err.Error(), "column "+l.Detail.VersionColumn+": got no value"):
+	case l.Versioned && row != nil && row.MissingColumn != "" && row.MissingColumn == l.Detail.VersionColumn:
 		return fmt.Errorf("%s was not loaded: %v; --set %s=0 lets its rows lose against newer ones", name, err, l.Detail.VersionColumn)
 	case err != nil:
 		return fmt.Errorf("%s was not loaded: %s", name, asFlags.Replace(err.Error()))

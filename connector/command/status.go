@@ -16,6 +16,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"nyala/connector/api"
+	"nyala/internal/codes"
 	"nyala/internal/inert"
 )
 
@@ -208,7 +209,10 @@ func (p *page) stuck(connectors []api.Connector) {
 	var list []string
 	for _, c := range connectors {
 		for _, k := range c.Partitions {
-			paused := strings.HasPrefix(k.Reason, api.PausedMemory) || strings.HasPrefix(k.Reason, api.PausedDisk)
+			if k.Code == "" {
+				k.Code, _ = codes.OfReleasedPartition(k.Reason)
+			}
+			paused := k.Code == codes.PausedMemory || k.Code == codes.PausedLog || k.Code == codes.PausedDisk
 			if k.Reason == "" || k.State == api.ConnectorUnassigned || paused { // already shown on the connector's line
 				continue
 			}

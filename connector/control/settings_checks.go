@@ -46,10 +46,8 @@ func checkFormat(k configs.Connector, t configs.Table) (key string, err error) {
 		return "", nil
 	}
 	message := strings.TrimPrefix(err.Error(), "decode: ")
-	for _, key := range []string{"schema", "key_schema", "constants", "where"} { // a decoder's error starts with the setting's name
-		if rest, ok := strings.CutPrefix(message, key+": "); ok {
-			return key, errors.New(rest)
-		}
+	if e, ok := errors.AsType[*decode.SettingError](err); ok {
+		return e.Setting, errors.New(strings.TrimPrefix(message, e.Setting+": "))
 	}
 	return "format", errors.New(message)
 }

@@ -13,6 +13,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/arrowio"
 	"nyala/connector/rowfile"
+	"nyala/internal/codes"
 	"nyala/store/schema"
 )
 
@@ -127,19 +128,31 @@ func (p *parts) body() (contentType string, body []byte, err error) {
 	return "text/csv", p.text, nil
 }
 
+// RowError is a row of a file that the table rejects.
+type RowError struct {
+	Text          string // with the row's position in the file
+	MissingColumn string // the column for which it has no value, if that is the cause
+}
+
+func (e *RowError) Error() string { return e.Text }
+
 // locate rewrites an error that names a line of the part to name the position in the file.
 func (p *parts) locate(err error) error {
 	var remote *api.RemoteError
 	if !errors.As(err, &remote) || remote.Code != "bad_row" {
 		return err
 	}
-	var line int64
-	place, cause, _ := strings.Cut(remote.Message, ": ")
-	if _, no := fmt.Sscanf(place, "line %d", &line); no == nil && slices.Contains(p.lines, line) {
-		return fmt.Errorf("%s %d: %s", p.in.Unit(), p.places[slices.Index(p.lines, line)], cause)
+	position, missing := remote.Position, remote.MissingColumn
+	if position == 0 {
+		position, missing = codes.OfReleasedBadRow(remote.Message)
 	}
-	if _, no := fmt.Sscanf(place, "row %d", &line); no == nil && line >= 1 && line <= int64(len(p.places)) {
-		return fmt.Errorf("row %d: %s", p.places[line-1], cause)
+	row := int(position - 1)
+	if p.typed == nil {
+		row = slices.Index(p.lines, position)
 	}
-	return err
+	if row < 0 || row >= len(p.places) {
+		return err
+	}
+	_, cause, _ := strings.Cut(remote.Message, ": ")
+	return &RowError{Text: fmt.Sprintf("%s %d: %s", p.in.Unit(), p.places[row], cause), MissingColumn: missing}
 }

@@ -3,10 +3,10 @@ package verify
 // Batches: records with many rows, which are rejected together.
 
 import (
-	"bytes"
 	"slices"
 
 	"nyala/ingest"
+	"nyala/internal/codes"
 	"nyala/offsets"
 )
 
@@ -35,7 +35,8 @@ type recordID struct {
 // noteRejection remembers a dead letter that may be a batch with a row in a rejected range. The
 // catalog forgets such a range once retention has passed it.
 func (r *Run) noteRejection(s offsets.Source, offset int64, reason []byte) {
-	if at, known := r.index[s]; known && bytes.HasPrefix(reason, []byte("range_refused")) && r.rowsPerRecord() > 1 {
+	code, _ := codes.OfDeadLetter(string(reason))
+	if at, known := r.index[s]; known && code == "range_refused" && r.rowsPerRecord() > 1 {
 		r.rejections[recordID{at, offset}] = true
 	}
 }

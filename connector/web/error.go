@@ -24,6 +24,16 @@ type Error struct {
 
 func (e *Error) Error() string { return e.Text }
 
+// RowError is an Error about one row of a request. Its fields are those of api.ErrorBody.
+type RowError struct {
+	Err           error
+	Position      int64
+	MissingColumn string
+}
+
+func (e *RowError) Error() string { return e.Err.Error() }
+func (e *RowError) Unwrap() error { return e.Err }
+
 // Errorf creates an Error.
 func Errorf(status int, code, format string, args ...any) error {
 	return &Error{status, code, fmt.Sprintf(format, args...)}
@@ -54,9 +64,13 @@ func WriteError(w http.ResponseWriter, r *http.Request, log *slog.Logger, err er
 	if status == http.StatusInternalServerError {
 		log.Error("request failed", "path", r.URL.Path, "error", err)
 	}
+	body := api.ErrorBody{Code: code, Message: err.Error()}
+	if row, ok := errors.AsType[*RowError](err); ok {
+		body.Position, body.MissingColumn = row.Position, row.MissingColumn
+	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(api.Error{Error: api.ErrorBody{Code: code, Message: err.Error()}}) // fails only if the client has left
+	_ = json.NewEncoder(w).Encode(api.Error{Error: body}) // fails only if the client has left
 }
 
 // WriteJSON responds with a value as indented JSON.

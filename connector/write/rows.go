@@ -34,8 +34,9 @@ type body struct {
 }
 
 // reject returns the error for a request with a bad row.
-func (b *body) reject(row int, format string, args ...any) error {
-	return web.Errorf(http.StatusBadRequest, "bad_row", "%s %d: %s", b.unit, b.places[row], fmt.Sprintf(format, args...))
+func (b *body) reject(row int, format string, args ...any) *web.RowError {
+	err := web.Errorf(http.StatusBadRequest, "bad_row", "%s %d: %s", b.unit, b.places[row], fmt.Sprintf(format, args...))
+	return &web.RowError{Err: err, Position: b.places[row]}
 }
 
 // decoderKey is all that a request's decoder depends on.
@@ -109,7 +110,11 @@ func (q *request) decode(s *schema.Schema, decoders *decoders) (*body, error) {
 		}
 		b.places = append(b.places, f.row.Place)
 		if _, err := decode.Decode(f, record, b.rows); err != nil {
-			return nil, b.reject(len(b.places)-1, "%s", f.explain(err))
+			rejected := b.reject(len(b.places)-1, "%s", f.explain(err))
+			if bad, ok := errors.AsType[*decode.BadRecord](err); ok && bad.Got == decode.GotNothing {
+				rejected.MissingColumn = bad.Column
+			}
+			return nil, rejected
 		}
 		if len(b.places) > api.WriteRowsMax || b.rows.Bytes() > rowsBytesMax {
 			return nil, tooLarge("%s %d: want at most %d rows, which take at most %d bytes in the table's columns",
@@ -145,7 +150,7 @@ func (f *format) Value([]byte) (op batch.Op, reason decode.Reason) {
 		switch {
 		case f.Columns[i].Rows() > f.Above:
 		case slices.Contains(f.Options.Schema.Key, i): // its default would identify another row
-			f.Fault.Got = "no value"
+			f.Fault.Got = decode.GotNothing
 			reason = f.Stop(decode.BadKey, i, 0, "all of the primary key")
 		default:
 			f.Keep(i)
@@ -237,7 +242,7 @@ func (f *format) explain(err error) string {
 			}
 		}
 	}
-	if o := f.Options; o.Op == batch.Merge && bad.Reason == decode.MissingValue && bad.Got == "no value" &&
+	if o := f.Options; o.Op == batch.Merge && bad.Reason == decode.MissingValue && bad.Got == decode.GotNothing &&
 		!slices.Contains(o.Schema.Key, o.Schema.Position(bad.Column)) && f.cellVersions < 0 {
 		return fmt.Sprintf("column %s: got no value, which a new row needs: if the row exists, use op=update", bad.Column)
 	}

@@ -76,7 +76,7 @@ func compileAdded(o Options) (out []addedColumn, err error) {
 		if text, constant := strings.CutPrefix(source, ConstantPrefix); constant {
 			a.part = fromSettings
 			if a.value, err = schema.ParseValue(c.Type, text); err != nil {
-				errs = append(errs, fmt.Errorf("decode: constants: column %s: %w", c.Name, err))
+				errs = append(errs, fmt.Errorf("decode: %w", &SettingError{"constants", fmt.Errorf("column %s: %w", c.Name, err)}))
 			}
 		} else if name, copies := strings.CutPrefix(source, TimePrefix); copies {
 			a.part, a.source = fromTime, o.Schema.Position(name)

@@ -292,7 +292,7 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 		case deletion && !slices.Contains(row.Options.Schema.Key, i):
 			k.AppendValue(EmptyValue(c))
 		case deletion && row.Options.Rules != FirstRules && row.Options.Add[c.Name] == "":
-			row.Fault.Got = "no value" // its default would identify another row
+			row.Fault.Got = GotNothing // its default would identify another row
 			return row.Stop(BadKey, i, 0, "")
 		case row.Options.Op == batch.Merge && row.keepsAbsent(i):
 			row.Keep(i)
@@ -304,7 +304,7 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 		case c.Nullable:
 			k.AppendNull()
 		default:
-			row.Fault.Got = "no value"
+			row.Fault.Got = GotNothing
 			row.adviseMerge(i)
 			return row.Stop(MissingValue, i, 0, "")
 		}

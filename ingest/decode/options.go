@@ -231,3 +231,12 @@ func (t *PathTree) Add(path []string, column int) {
 func (t *PathTree) Below() []int {
 	return slices.DeleteFunc(slices.Clone(t.All), func(column int) bool { return slices.Contains(t.Columns, column) })
 }
+
+// SettingError is an error in one of a connector's settings.
+type SettingError struct {
+	Setting string // its key in the configuration
+	Err     error
+}
+
+func (e *SettingError) Error() string { return e.Setting + ": " + e.Err.Error() }
+func (e *SettingError) Unwrap() error { return e.Err }

@@ -105,7 +105,7 @@ func NewPlans[T any](row *Row, part Part, schemaType string, compile func(*Write
 	if text != "" {
 		plan, err := compile(&WriterSchema{Type: schemaType, Text: text})
 		if err != nil {
-			return nil, fmt.Errorf("decode: %s: %w", parts[part].setting, err)
+			return nil, fmt.Errorf("decode: %w", &SettingError{parts[part].setting, err})
 		}
 		p.given = &compiled[T]{plan: plan}
 	}

@@ -64,6 +64,9 @@ var Reasons = []Reason{
 	UnknownSchema, BadSchema, TooLarge,
 }
 
+// GotNothing is BadRecord.Got for an absent value.
+const GotNothing = "no value"
+
 // BadRecord explains why a record cannot be converted to a row.
 type BadRecord struct {
 	Reason Reason
@@ -122,5 +125,5 @@ func DescribeJSON(s []byte, i int) string {
 	case n == 4:
 		return "null"
 	}
-	return "no value"
+	return GotNothing
 }

@@ -17,7 +17,7 @@ func (o *Options) ReadsInDelete(column int) bool {
 
 // noVersion rejects a row without a version, which could neither win nor lose against another.
 func (row *Row) noVersion(column int) Reason {
-	row.Fault.Got = "no value"
+	row.Fault.Got = GotNothing
 	return row.Stop(MissingValue, column, 0, "a value, because it is the table's version_column")
 }
 

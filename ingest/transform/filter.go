@@ -33,7 +33,8 @@ func newFilter(text string, o decode.Options, newFormat func(decode.Options) (de
 	for _, id := range condition.Columns() {
 		column := f.table.PositionOf(id)
 		if f.table.Columns[column].Name == o.Rescue {
-			return nil, fmt.Errorf("where: column %s has the rescued values, which a condition cannot test", o.Rescue)
+			return nil, &decode.SettingError{Setting: "where",
+				Err: fmt.Errorf("column %s has the rescued values, which a condition cannot test", o.Rescue)}
 		}
 		f.columns, f.byKey = append(f.columns, column), f.byKey && slices.Contains(f.table.Key, column)
 	}

@@ -131,7 +131,7 @@ test("a problem has a title, and a screen with its details", () => {
   assert.deepEqual(split("node n1: the disk is full: free up space"), { text: "Node n1: the disk is full", detail: "free up space" });
   assert.deepEqual(split("node n2 is down: x: y"), { text: "Node n2 is down", detail: "x: y" });
   assert.deepEqual(subject({ cause: "no_quorum", text: "the cluster has no quorum" }), ["Nodes", "nodes"]);
-  assert.deepEqual(subject({ cause: "topic", text: "connector app: topic a cannot be read" }), ["Connector", "connectors", "app"]);
+  assert.deepEqual(subject({ cause: "topic", subject: { kind: "connector", name: "app" } }), ["Connector", "connectors", "app"]);
 });
 
 test("a connector's headline names what it waits for", () => {
@@ -144,17 +144,19 @@ test("a connector's headline names what it waits for", () => {
   };
   assert.match(say({}), /^warn .* for Kafka or decoding .* catches up in 50 s/);
   assert.match(say({ position: "9007199254741993" }), /for the log/);
-  assert.match(say({ reason: "paused: memory: node.memory is in use, rows are being flushed" }), /for memory/);
-  assert.match(say({ reason: "paused: memory: 9 bytes of its records are waiting for their tablets" }), /for the log/);
-  assert.match(say({ reason: "paused: disk: it is full" }), /for disk space/);
+  assert.match(say({ code: "paused_memory", reason: "tablets" }), /for memory/);
+  assert.match(say({ code: "paused_log" }), /for the log/);
+  assert.match(say({ code: "paused_disk" }), /for disk space/);
   assert.match(say({ held: true, reason: "waits for schema 7" }), /blocked .* schema 7/);
   assert.match(say({ state: "unassigned" }), /No node reads 1 of 1/);
+  assert.match(say({}, { problems: [{ code: "unreadable_topic", text: "no access" }] }), /for Kafka \| No access/);
+  assert.match(say({ state: "failed" }, { problems: [{ code: "stopped_partition", remedy: "skip it" }] }), /stopped .* Skip it/);
   const outage = { cause: "kafka", text: "node n1: Kafka has not responded for 1m0s: EOF" };
   assert.match(say({}, { lag_unknown: true }, [outage]), /^bad \| It is waiting for Kafka \|/);
   assert.match(say({}, { lag_unknown: true, lag_records: 1, lag_seconds: 1 }), /^warn .* not known/);
-  const lost = (text) => say({}, { lag_records: 0 }, [{ cause: "no_quorum", text, remedy: "start n1" }]);
-  assert.match(lost("the cluster has no quorum: node n1 is down"), /^bad .* no quorum \| Start n1/);
-  assert.match(lost("1 tablet of orders has no quorum"), /up to date/);
+  const lost = (code) => say({}, { lag_records: 0 }, [{ cause: "no_quorum", code, remedy: "start n1" }]);
+  assert.match(lost("catalog_quorum"), /^bad .* no quorum \| Start n1/);
+  assert.match(lost(undefined), /up to date/);
   assert.match(say({}, { lag_seconds: 1 }), /^good .* keeping up/);
 });
 

@@ -15,7 +15,7 @@ func telemetryGuards() []guard {
 		one("an unknown field without a row is lost", otlp+"/rows.go", `w.rows == before`, never, otlp, "TestRecords", "an unknown field"),
 		one("a field overwrites its line's time", "internal/translate/influx/influx.go", `reserved.Match(key)`, never,
 			"internal/translate/influx", "TestLines", "field_time"),
-		one("a compacted topic's key replaces telemetry", "connector/infer/key.go", `telemetryTimes[d.format] != ""`, never,
+		one("a compacted topic's key replaces telemetry", "connector/infer/key.go", `recordformat.Of(d.format).Telemetry()`, never,
 			"connector/infer", "TestRecordKeysDoNotReplaceTelemetry", "ends with the index"),
 		one("a length is read as a tag", prefix, `r.message.looksPrefixed(body)`, never,
 			"ingest/decode/protobuf", "TestLengthPrefix", "set length_prefixed"),

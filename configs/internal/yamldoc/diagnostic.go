@@ -12,6 +12,7 @@ type Diagnostic struct {
 	Message string // the setting, what was found and what was expected
 	Hint    string // a suggestion such as `did you mean "events"?`, or ""
 	Excerpt string // the source line and a line with a caret; "" without a position
+	Missing string // the required key that is absent, if that is the error
 }
 
 // Problem is an error in a value that has no position yet. The functions that parse values return

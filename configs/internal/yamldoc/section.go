@@ -163,6 +163,9 @@ func Required[T any](s *Section, key, why string, parse func(Value) (T, error)) 
 func (s *Section) ReportMissing(key, why string) {
 	if s.Present && s.complete && !s.misspelled[key] {
 		s.reader.Report(s.At, s.Label, Problem{key + " is missing", why})
+		if all := s.reader.Errors; len(all) <= maxErrors {
+			all[len(all)-1].Missing = key
+		}
 	}
 }
 

@@ -344,6 +344,7 @@ func (s *Scheduler) status(j *job, now jobState) api.Export {
 	e.LagSeconds = max(0, s.Now().Sub(now.since).Seconds())
 	if now.err != nil {
 		e.State, e.ArchiveMissing = api.ExportFailed, errors.Is(now.err, errMissing)
+		e.Unregistered = errors.Is(now.err, errUnregistered)
 		e.Reason, _, _ = strings.Cut(now.err.Error(), "\n") // follow-on errors are in the log
 	} else if now.running || !now.known {
 		e.State = api.ExportRunning

@@ -12,7 +12,7 @@ func (n *Node) Admitted() bool { return n.admission.passed.Load() }
 
 func (n *Node) Others() []string { return n.data.others }
 
-func (n *Node) Phase() string { return *n.phase.Load() }
+func (n *Node) Phase() string { return n.phase.Load().Text }
 
 func (n *Node) Registered() <-chan struct{} { return n.ready }
 

@@ -11,7 +11,6 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/cluster/system"
+	"nyala/internal/codes"
 	"nyala/internal/wait"
 	"nyala/raftlog"
 )
@@ -50,29 +50,29 @@ type joiner struct {
 
 // phase describes what a node is doing while it is not ready; initially nil. GET /ready shows it.
 type phase struct {
-	atomic.Pointer[string]
+	atomic.Pointer[codes.Reason]
 	ready <-chan struct{}
 	log   *slog.Logger
 }
 
-func (p *phase) set(s string) {
-	p.Store(&s)
-	p.log.Info("node phase", "phase", s)
-}
+func (p *phase) set(text string) { p.enter(codes.Reason{Text: text}) }
 
-// current returns the phase, or "" once ready is closed.
-func (p *phase) current() string {
-	select {
-	case <-p.ready:
-		return ""
-	default:
-		return *cmp.Or(p.Load(), new("starting"))
+// awaitLeader sets a phase that lasts only because the catalog has no leader.
+func (p *phase) awaitLeader(text string) { p.enter(codes.Reason{Code: codes.NoLeader, Text: text}) }
+
+func (p *phase) enter(next codes.Reason) {
+	if before := p.Swap(&next); before == nil || *before != next {
+		p.log.Info("node phase", "phase", next.Text)
 	}
 }
 
-func (p *phase) setIfNew(s string) {
-	if now := p.Load(); now == nil || *now != s {
-		p.set(s)
+// current returns the phase, which is empty once ready is closed.
+func (p *phase) current() codes.Reason {
+	select {
+	case <-p.ready:
+		return codes.Reason{}
+	default:
+		return *cmp.Or(p.Load(), &codes.Reason{Text: "starting"})
 	}
 }
 
@@ -89,12 +89,12 @@ func (j *joiner) startSystemGroup(ctx context.Context) error {
 	err = wait.Retry(ctx, 50*time.Millisecond, time.Second, func() error {
 		err := j.system.Start(j.raft, members)
 		if err != nil { // a permanently broken disk stops the node by itself
-			j.phase.setIfNew("system group not started: " + err.Error())
+			j.phase.set("system group not started: " + err.Error())
 		}
 		return err
 	})
 	if err == nil {
-		j.phase.set("waiting for the system group")
+		j.phase.awaitLeader("waiting for the system group")
 	}
 	return err
 }
@@ -120,7 +120,7 @@ func (j *joiner) initialMembers(ctx context.Context) ([]raftlog.Member, error) {
 			h, err := j.ask(ctx, node.ID)
 			switch {
 			case err != nil && silent == nil:
-				j.phase.setIfNew(fmt.Sprintf("waiting for node %s at %s to create the cluster: start it, or check its `peer` address",
+				j.phase.set(fmt.Sprintf("waiting for node %s at %s to create the cluster: start it, or check its `peer` address",
 					node.ID, node.Peer))
 				silent = err
 			case err != nil:
@@ -178,7 +178,7 @@ func (j *joiner) chooseCluster(ctx context.Context) error {
 		case by == "":
 			chosen, by = cluster, node
 		case cluster != chosen:
-			return fmt.Errorf("%s%w", notAdmitted, peer.OtherCluster(by, chosen, node, cluster))
+			return notAdmitted("%w", peer.OtherCluster(by, chosen, node, cluster))
 		}
 	}
 	if by == "" {
@@ -198,14 +198,14 @@ func (j *joiner) register(ctx context.Context) error {
 			})
 		}
 		if err != nil {
-			if replaced(err) {
-				j.phase.setIfNew("the cluster rejects this data directory, because a newer one replaced it or the node was removed: to " +
+			if codes.Find(err, codes.NodeReplaced) != nil {
+				j.phase.set("the cluster rejects this data directory, because a newer one replaced it or the node was removed: to " +
 					"rejoin, start with an empty directory")
 				j.replicas.StopAll()
-			} else if why := whyNotAdmitted(err); why != "" {
-				j.phase.setIfNew(why)
+			} else if why := codes.Find(err, codes.NotAdmitted); why != nil {
+				j.phase.set(why.Error())
 			} else {
-				j.phase.setIfNew("waiting for the system group's leader")
+				j.phase.awaitLeader("waiting for the system group's leader")
 			}
 			j.log.Debug("not registered yet", "error", err)
 			if rejected, ok := errors.AsType[*catalog.RefusedError](err); ok && rejected.Code != catalog.NotReady {
@@ -225,15 +225,11 @@ func (j *joiner) register(ctx context.Context) error {
 // starts afterwards may write anything of that format. It fails only when ctx is done.
 func (j *joiner) awaitFormat(ctx context.Context) error {
 	if j.catalog.Snapshot().Format < catalog.RollingFormat {
-		j.phase.set(fmt.Sprintf("waiting for the system group's leader to raise the data format to %d", catalog.RollingFormat))
+		j.phase.awaitLeader(fmt.Sprintf("waiting for the system group's leader to raise the data format to %d", catalog.RollingFormat))
 		defer j.raft.DisconnectStrangers() // an older release may have connected just before the raise
 	}
 	return j.catalog.AwaitFormat(ctx, catalog.RollingFormat)
 }
-
-// replaced reports whether a node was rejected because a newer incarnation of it has registered. An
-// error from another node is only text.
-func replaced(err error) bool { return strings.Contains(err.Error(), catalog.NodeReplaced.String()) }
 
 // registerWith proposes the registration locally if this node follows the system group. Otherwise
 // it sends it to the other nodes, which all do.

@@ -7,23 +7,14 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 
 	"nyala/connector/catalog"
+	"nyala/internal/codes"
 )
 
-// notAdmitted is the prefix of the reason for a rejected registration. RPC errors are only text, so
-// nodes match on it.
-const notAdmitted = "the cluster does not admit this data directory: "
-
-// whyNotAdmitted extracts the rejection reason from a registration's errors, or returns "".
-func whyNotAdmitted(err error) string {
-	_, why, found := strings.Cut(err.Error(), notAdmitted)
-	if !found {
-		return ""
-	}
-	why, _, _ = strings.Cut(why, "\n")
-	return notAdmitted + why
+// notAdmitted returns the error for a rejected registration.
+func notAdmitted(format string, args ...any) error {
+	return codes.Errorf(codes.NotAdmitted, "the cluster does not admit this data directory: %w", fmt.Errorf(format, args...))
 }
 
 // admit handles peer.MethodRegister.
@@ -45,7 +36,7 @@ func (j *joiner) admit(ctx context.Context, from string, body []byte) error {
 	_, err := j.system.Propose(ctx, command)
 	if rejected := (*catalog.RefusedError)(nil); errors.As(err, &rejected) && (rejected.Code == catalog.Conflict ||
 		rejected.Code == catalog.WrongCluster) {
-		return errors.New(notAdmitted + rejected.Reason)
+		return notAdmitted("%s", rejected.Reason)
 	}
 	return err
 }
@@ -60,17 +51,17 @@ func (j *joiner) checkNewDirectory(ctx context.Context, view *catalog.Snapshot, 
 		return nil
 	}
 	if replaces && !view.IsGone(old.Member()) && j.raft.Hears(name, old.Incarnation) {
-		return fmt.Errorf("%sanother process runs as %s with the cluster's data, and still answers: stop this one, or give it its own id",
-			notAdmitted, name)
+		return notAdmitted("another process runs as %s with the cluster's data, and still answers: stop this one, or give it its own id",
+			name)
 	}
 	h, err := j.ask(ctx, name)
 	switch {
 	case err != nil:
 		return fmt.Errorf("connector: node %s cannot reach %s, which is trying to join: %w", j.self.ID, name, err)
 	case h.Identity.Incarnation != command.Incarnation:
-		return fmt.Errorf("%sanother process answers at the address of %s: stop this one, or give it its own id", notAdmitted, name)
+		return notAdmitted("another process answers at the address of %s: stop this one, or give it its own id", name)
 	case h.Initialised && command.Cluster == "" && !j.system.Knows(name, command.Incarnation):
-		return fmt.Errorf("%sit belongs to another cluster of the same name: check that the right volumes are mounted", notAdmitted)
+		return notAdmitted("it belongs to another cluster of the same name: check that the right volumes are mounted")
 	}
 	return nil
 }

@@ -88,6 +88,8 @@ func (n *Cluster) nodes(ctx context.Context, brief bool) control.Nodes {
 		}
 		if err != nil {
 			l.Node = api.Node{ID: name, State: api.StateDown, Reason: err.Error(), HTTP: c.HTTP, Peer: c.Peer, Rack: c.Rack}
+		} else if !l.HasCodes {
+			addCodes(&l)
 		}
 		return l, nil
 	})
@@ -115,18 +117,19 @@ func (n *Cluster) status(ctx context.Context, brief bool) api.Status {
 
 // mergeClocks adds the problems with the cluster's time. Wrong clocks show in every table.
 func (s *clusterStatus) mergeClocks(keeper *clocks.Keeper) {
-	var of api.Status
-	keeper.AddToStatus(&of, s.view)
-	for i, text := range slices.Concat(of.Reasons, of.Warnings, []string{s.nodes.ClocksApart()}) {
-		f := finding{cause: cause{kind: causeClock}, text: text}
-		if i >= len(of.Reasons) {
-			f.severity = api.SeverityOK
-		}
-		if !strings.Contains(text, "clock") { // a range that waits for a connector
-			f.cause = cause{causeOther, text}
-		}
-		if text != "" {
-			s.report(f)
+	problems := keeper.Problems(s.view)
+	slices.SortStableFunc(problems, worstFirst)
+	for _, p := range problems {
+		s.report(finding{cause: cause{kind: causeClock}, severity: p.Severity, of: p.Subject, text: p.Text})
+	}
+	if text := s.nodes.ClocksApart(); text != "" {
+		s.report(finding{cause: cause{kind: causeClock}, severity: api.SeverityOK, text: text})
+	}
+	for _, t := range s.view.Tables {
+		if names := keeper.HoldingRetention(s.view, t); names != nil {
+			s.warnOf(ofTable(t.Name), "table %s: retention is held, because connector %s has not read what Kafka had when a range "+
+				"expired: resume or repair it, and let it catch up; to give up those records, seek it to latest and resume it",
+				t.Name, strings.Join(names, ", "))
 		}
 	}
 }

@@ -129,7 +129,7 @@ func (s *clusterStatus) noteDefinition() {
 	}
 	s.noteProposal()
 	if r := definition.RebuildOf(s.view); r != nil {
-		s.warn("table %s is being rebuilt: %s, %d of %d rows", r.Table, r.Step, r.Copied, r.Rows)
+		s.warnOf(ofTable(r.Table), "table %s is being rebuilt: %s, %d of %d rows", r.Table, r.Step, r.Copied, r.Rows)
 	} else if s.view.RebuildError != "" { // the rest shows values, which the status must not
 		what, _, _ := strings.Cut(s.view.RebuildError, "\n")
 		s.warn("%s (nyala table cancel-rebuild TABLE dismisses this)", what)
@@ -172,13 +172,14 @@ func (s *clusterStatus) noteUnreadTables() {
 			for _, k := range s.view.ConnectorsOf(t.Name) {
 				names = append(names, k.Name)
 			}
-			s.warn("table %s gets no rows from Kafka: its connector %s is not in the definition. "+
+			s.warnOf(ofTable(t.Name), "table %s gets no rows from Kafka: its connector %s is not in the definition. "+
 				"Put it back before Kafka deletes the records, or run nyala table drop %[1]s", t.Name, shorten(names))
 		case defined[t.Name] || t.IsSystem() || catalog.IsHidden(t.Name):
 		case t.Retired:
-			s.warn("table %s has the rows from before a rebuild: nyala table drop %[1]s frees their space", t.Name)
+			s.warnOf(ofTable(t.Name), "table %s has the rows from before a rebuild: nyala table drop %[1]s frees their space", t.Name)
 		default:
-			s.warn("table %s is not in the definition, and keeps its rows: put it back, or run nyala table drop %[1]s", t.Name)
+			s.warnOf(ofTable(t.Name),
+				"table %s is not in the definition, and keeps its rows: put it back, or run nyala table drop %[1]s", t.Name)
 		}
 	}
 }
@@ -207,7 +208,7 @@ func (s *clusterStatus) reportTableless() {
 		} else if !t.Note {
 			f.because = anyOf(causeKafka, causeKafkaLogin)
 		}
-		f.subject = f.text
+		f.subject, f.of = f.text, ofConnector(t.Connector)
 		if t.Note {
 			f.severity = api.SeverityOK
 		}

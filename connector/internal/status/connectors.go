@@ -43,6 +43,7 @@ func (n *Local) describeConnector(name string, s ingest.ConnectorStatus) api.Nod
 			Topic: p.Topic, TopicID: read.TopicID(p.TopicID), Partition: p.Partition, Node: n.Self.ID,
 			State: strings.ToLower(string(p.State)), Reason: p.Reason, Held: p.Held, Position: p.Position, Watermark: p.Watermark,
 			Checkpoint: checkpoint, End: p.HighWatermark, LagRecords: p.LagRecords, LagSeconds: p.LagSeconds, LagUnknown: p.LagUnknown,
+			Code: p.Code, BadOffset: p.BadOffset,
 		})
 	}
 	now := time.Now()
@@ -59,6 +60,7 @@ func (n *Local) describeConnector(name string, s ingest.ConnectorStatus) api.Nod
 		}
 		feed.Unread = append(feed.Unread, out)
 	}
+	feed.Missing = s.Survey.Missing
 	for _, t := range s.Survey.Absent {
 		if feed.Absent == nil {
 			feed.Absent = map[string]string{}
@@ -118,26 +120,37 @@ func (s *clusterStatus) mergeConnectors() {
 		if (m.State == api.ConnectorRunning || m.State == api.ConnectorPaused) && s.lacksQuorum(c.Table) {
 			m.State, m.Reason = api.ConnectorStarting, "it waits for a quorum"
 		}
-		s.findings = append(s.findings, m.findings()...)
-		for _, hint := range append(m.hints(), m.matchedInPart(c.TopicsRegex)...) {
-			if hint == m.rejected() {
-				s.report(m.rejectedFinding(api.SeverityOK))
-			} else {
-				s.warn("connector %s: %s", c.Name, hint)
-			}
-		}
+		s.reportConnector(&m, c.TopicsRegex)
 		if known, ok := s.view.Connector(c.Name); ok {
 			if outdated := s.nodes.Outdated(known); outdated != "" {
-				s.unhealthy("connector %s: %s", c.Name, outdated)
+				s.unhealthyOf(ofConnector(c.Name), "connector %s: %s", c.Name, outdated)
 			}
 			s.reportLosses(known)
 			m.Decision = known.InForce().Version
 			if wait := s.nodes.SettingsWait(known); wait != "" {
-				s.warn("connector %s: %s", c.Name, wait)
+				s.warnOf(ofConnector(c.Name), "connector %s: %s", c.Name, wait)
 				m.Reason = cmp.Or(m.Reason, wait)
 			}
 		}
 		s.Connectors = append(s.Connectors, m.Connector)
+	}
+}
+
+// reportConnector adds a connector's findings to the status, and to the connector itself.
+func (s *clusterStatus) reportConnector(m *mergedConnector, pattern string) {
+	findings := m.findings()
+	if m.recent.Refused > 0 && !m.rejectsMany() {
+		findings = append(findings, m.rejectedFinding(api.SeverityOK))
+	}
+	for _, f := range findings {
+		f.of = ofConnector(m.Name)
+		s.report(f)
+		if f.code != "" && !slices.ContainsFunc(m.Problems, func(p api.Problem) bool { return p.Code == f.code }) {
+			m.Problems = append(m.Problems, f.problem())
+		}
+	}
+	for _, hint := range append(m.hints(), m.matchedInPart(pattern)...) {
+		s.warnOf(ofConnector(m.Name), "connector %s: %s", m.Name, hint)
 	}
 }
 
@@ -158,6 +171,7 @@ type mergedConnector struct {
 	group  string
 	unread []api.Partition // as reported by the surveys
 	absent map[string]string
+	hidden bool // an absent topic may exist, and have records
 	silent []string
 	count  int     // the partitions that Kafka has listed
 	least  float64 // lower bound of the lag in seconds while no partition is known
@@ -169,6 +183,7 @@ func (m *mergedConnector) add(node string, f api.NodeConnector) {
 	m.Partitions = append(m.Partitions, f.Partitions...)
 	m.unread = append(m.unread, f.Unread...)
 	maps.Copy(m.absent, f.Absent)
+	m.hidden = m.hidden || len(f.Absent) > len(f.Missing)
 	m.count = max(m.count, f.PartitionCount)
 	if f.Silent != "" {
 		m.silent = append(m.silent, fmt.Sprintf("node %s: %s", node, f.Silent))
@@ -248,10 +263,7 @@ func (m *mergedConnector) sum() {
 		m.State, m.Reason = api.ConnectorStarting, m.silent[0]
 	}
 	m.LagUnknown = m.State == api.ConnectorStarting || m.State == api.ConnectorUnassigned || len(m.silent) > 0 ||
-		len(m.Partitions) < max(m.count, 1)
-	for _, why := range m.absent {
-		m.LagUnknown = m.LagUnknown || !strings.HasPrefix(why, "Kafka has no topic") // it may have records
-	}
+		len(m.Partitions) < max(m.count, 1) || m.hidden
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
 		m.LagRecords += p.LagRecords

@@ -5,7 +5,6 @@ package status
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"nyala/configs"
@@ -73,8 +72,9 @@ func (s *clusterStatus) mergeExports() {
 			continue
 		}
 		for _, location := range s.view.AwaitedArchives(t, s.wanted.Archives[t.Name]...) {
-			s.warn("table %s: retention is held for the archive in %s, which is not in the definition: add an export with "+
-				"keep_dropped, or run nyala table release-archive %[1]s %[2]s", t.Name, location)
+			s.warnOf(ofTable(t.Name),
+				"table %s: retention is held for the archive in %s, which is not in the definition: add an export with "+
+					"keep_dropped, or run nyala table release-archive %[1]s %[2]s", t.Name, location)
 		}
 	}
 	for _, wanted := range s.config.Exports {
@@ -85,7 +85,7 @@ func (s *clusterStatus) mergeExports() {
 			continue
 		}
 		f := finding{cause: cause{causeExport, wanted.To}, because: anyOf(causeNoQuorum), remedy: checkDestination}
-		if strings.Contains(e.Reason, "not registered") {
+		if e.Unregistered {
 			f.subject, f.remedy = wanted.Catalog.URL, "check the REST catalog and its credentials"
 		}
 		overdue := max(exportOverdue(e, wanted.Every), s.failingFor(e))

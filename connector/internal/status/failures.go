@@ -21,11 +21,13 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/ingest"
+	"nyala/internal/codes"
 	"nyala/offsets/assert"
 	"nyala/store"
 )
 
-// Background work of the node. Packages store, ingest and replicas name theirs.
+// Background work of the node. Packages store, ingest and replicas name theirs. The names are sent
+// to other nodes as codes.
 const (
 	WorkSaveCatalog  = "save catalog"
 	WorkWriteRows    = "write rows"
@@ -131,8 +133,9 @@ func (f *Failures) TabletAttempted(kind string, id store.ID, err error) {
 	}
 }
 
-// reasons returns one sentence for each kind of work that keeps failing, about its oldest streak.
-func (f *Failures) reasons() (list []string) {
+// reasons returns one sentence for each kind of work that keeps failing, about its oldest streak. The
+// kind is its code.
+func (f *Failures) reasons() (list []codes.Reason) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	byKind := map[string][]workItem{}
@@ -153,26 +156,15 @@ func (f *Failures) reasons() (list []string) {
 			what += fmt.Sprintf(" (and %d more)", len(items)-1)
 		}
 		cause, _, _ := strings.Cut(s.err.Error(), "\n")
-		list = append(list, fmt.Sprintf("%s has been failing for %s: %s; %s",
+		list = append(list, codes.Reasonf(kind, "%s has been failing for %s: %s; %s",
 			what, time.Since(s.first).Round(time.Second), strings.TrimSuffix(cause, "."), cmp.Or(remedyOf(s.err), k.remedy)))
 	}
 	return list
 }
 
-// kindOfWork returns the kind of work that a node's reason is about, or "". Reasons are sent as text,
-// which nodes of all releases word alike.
-func kindOfWork(reason string) (kind string) {
-	for name, k := range workKinds {
-		if strings.HasPrefix(reason, k.what+" ") && (kind == "" || len(k.what) > len(workKinds[kind].what)) {
-			kind = name
-		}
-	}
-	return kind
-}
-
 // causeOfWork returns the cause of an element of api.Local.Failing, and the causes that explain it.
-func causeOfWork(node, reason string) (_ cause, because []cause) {
-	switch kind := kindOfWork(reason); kind {
+func causeOfWork(node, kind, reason string) (_ cause, because []cause) {
+	switch kind {
 	case "":
 		return cause{causeOther, reason}, nil
 	case store.WorkFlush, store.WorkCompact, store.WorkCopy: // these also wait for other nodes
@@ -223,7 +215,7 @@ func (n *Local) ActiveFailures() (all []string) {
 	add(n.Space.Reason() != "", "a disk is full")
 	add(n.Replicas.Disks.Fault() != "", "a disk has failed")
 	for _, reason := range n.Failures.reasons() {
-		add(true, "the work %q keeps failing", kindOfWork(reason))
+		add(true, "the work %q keeps failing", reason.Code)
 	}
 	for name, c := range n.Connectors() {
 		add(c.Unresponsive, "Kafka does not respond")

@@ -33,12 +33,15 @@ func (s *clusterStatus) reportLosses(k *catalog.Connector) {
 	names := shorten(slices.Compact(topics))
 	switch {
 	case lostInPause > 0:
-		s.unhealthy("connector %s has lost unread records during its pause, because topic %s was deleted or recreated: "+
-			"see nyala gaps, and run nyala connector resume %[1]s", k.Name, names)
+		s.unhealthyOf(ofConnector(k.Name),
+			"connector %s has lost unread records during its pause, because topic %s was deleted or recreated: "+
+				"see nyala gaps, and run nyala connector resume %[1]s", k.Name, names)
 	case lost > 0:
-		s.warn("connector %s has lost records of topic %s, which Kafka deleted before they were read: see nyala gaps", k.Name, names)
+		s.warnOf(ofConnector(k.Name),
+			"connector %s has lost records of topic %s, which Kafka deleted before they were read: see nyala gaps", k.Name, names)
 	case len(topics) > 0:
-		s.warn("connector %s may have lost records, because topic %s was deleted or recreated while it was not being read: "+
-			"see nyala gaps", k.Name, names)
+		s.warnOf(ofConnector(k.Name),
+			"connector %s may have lost records, because topic %s was deleted or recreated while it was not being read: "+
+				"see nyala gaps", k.Name, names)
 	}
 }

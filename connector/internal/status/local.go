@@ -26,6 +26,7 @@ import (
 	"nyala/connector/read"
 	"nyala/ingest"
 	"nyala/ingest/decode"
+	"nyala/internal/codes"
 	"nyala/raftlog"
 	"nyala/store"
 )
@@ -40,7 +41,7 @@ type LocalOptions struct {
 	Format     int          // the newest data format that it knows
 	Machine    fs.FS        // the machine's root directory; may be nil
 
-	Phase      func() string                      // what the node is doing before it is registered; "" afterwards
+	Phase      func() codes.Reason                // what the node is doing before it is registered; empty afterwards
 	Purging    func() (waits string, missed bool) // as erase.Cleaner.Purging
 	Connectors func() map[string]ingest.ConnectorStatus
 	System     *system.Group
@@ -90,31 +91,36 @@ func NewLocal(o LocalOptions) *Local {
 
 // NotReady returns why this node is not ready to serve, or "" if it is. Tables and tablets count only
 // until the node is first ready. Otherwise a new one would make all nodes unready at once.
-func (n *Local) NotReady() string {
-	if phase := n.Phase(); phase != "" {
+func (n *Local) NotReady() string { return n.notReady().Text }
+
+func (n *Local) notReady() codes.Reason {
+	if phase := n.Phase(); phase.Text != "" {
 		return phase
 	}
 	if !n.knowsCatalogLeader() {
-		return noCatalogLeader + "'s leader"
+		return codes.Reasonf(codes.NoLeader, "waiting for the system group's leader")
 	}
+	view := n.catalog.Snapshot()
 	if !n.wasReady.Load() {
-		view := n.catalog.Snapshot()
-		if reason := cmp.Or(n.missingTable(view), n.laggingTablet(view)); reason != "" {
+		if reason := cmp.Or(codes.Reason{Text: n.missingTable(view)}, n.laggingTablet(view)); reason.Text != "" {
 			return reason
 		}
 	}
 	for what, reason := range n.Faults.All() {
+		if slices.ContainsFunc(view.Tablets, func(t *catalog.Tablet) bool { return replicas.Fault(t.ID) == what }) {
+			return codes.Reasonf(codes.Replica, "%s: %s", what, reason)
+		}
 		if what != control.ConfigurationFault && !strings.HasPrefix(what, ConnectorFault) { // the node still serves
-			return what + ": " + reason
+			return codes.Reason{Text: what + ": " + reason}
 		}
 	}
 	if waits, missed := n.Purging(); missed && waits == "" {
-		return "its catalog is catching up"
+		return codes.Reason{Text: "its catalog is catching up"}
 	} else if missed {
-		return "it is finishing a purge that it missed: " + waits
+		return codes.Reason{Text: "it is finishing a purge that it missed: " + waits}
 	}
 	n.wasReady.Store(true)
-	return ""
+	return codes.Reason{}
 }
 
 func (n *Local) missingTable(view *catalog.Snapshot) string {
@@ -134,8 +140,6 @@ func (n *Local) missingTable(view *catalog.Snapshot) string {
 	return ""
 }
 
-const noTabletLeader = " has no leader yet"
-
 // applyQueue is the number of batches that raft queues for a state machine.
 const applyQueue = 128
 
@@ -145,8 +149,8 @@ func applyLags(s raftlog.GroupStatus, ready bool) bool {
 	return s.Handled < s.Commit && (!ready || s.Applied+applyQueue <= s.Commit)
 }
 
-// laggingTablet describes a replica on this node that could not take over, or returns "".
-func (n *Local) laggingTablet(view *catalog.Snapshot) string {
+// laggingTablet describes a replica on this node that could not take over, if there is one.
+func (n *Local) laggingTablet(view *catalog.Snapshot) codes.Reason {
 	starting := view.InStartupGrace(n.Clocks.Times())
 	for _, t := range view.ReplicasOn(n.System.Self) {
 		if t.Asleep != nil || starting(t) {
@@ -156,22 +160,22 @@ func (n *Local) laggingTablet(view *catalog.Snapshot) string {
 		if g == nil {
 			what := replicas.Fault(t.ID)
 			if reason := n.Faults.Get(what); reason != "" {
-				return what + ": " + reason
+				return codes.Reasonf(codes.Replica, "%s: %s", what, reason)
 			}
-			return what + " is not open yet"
+			return codes.Reasonf(codes.Replica, "%s is not open yet", what)
 		}
 		if s := g.Status(); s.Leader == "" {
-			return replicas.Fault(t.ID) + noTabletLeader
+			return codes.Reasonf(codes.NoLeader, "%s has no leader yet", replicas.Fault(t.ID))
 		} else if applyLags(s, n.wasReady.Load()) {
-			return fmt.Sprintf("tablet %d has applied %d of %d entries", t.ID, s.Handled, s.Commit)
+			return codes.Reasonf(codes.Replica, "tablet %d has applied %d of %d entries", t.ID, s.Handled, s.Commit)
 		} else if g.Replaying() { // it may not know yet that they are committed
-			return fmt.Sprintf("tablet %d has applied %d of %d entries", t.ID, s.Applied, s.Last)
+			return codes.Reasonf(codes.Replica, "tablet %d has applied %d of %d entries", t.ID, s.Applied, s.Last)
 		}
 		if !g.Arrived() && slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return r.Voter && r.Member == n.System.Self }) {
-			return fmt.Sprintf("tablet %d is catching up on writes that it missed", t.ID)
+			return codes.Reasonf(codes.Replica, "tablet %d is catching up on writes that it missed", t.ID)
 		}
 	}
-	return ""
+	return codes.Reason{}
 }
 
 // Report returns this node's own status. describe is a tablet's Status or Brief method.
@@ -180,26 +184,19 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 		Replicas: map[string]api.Replica{}, Connectors: n.ConnectorStatus(), Failures: n.Faults.All(),
 		Settings: map[string]string{}, Tables: map[string]string{}, Retain: map[string]int64{}, Copies: map[string]int{},
 		Rules: int(n.Rules), Format: n.Format, Clock: n.Clocks.Own().UnixMicro(), Awake: n.Sleepers.Awake(),
+		HasCodes: true, FailingWork: map[string]string{},
 	}
 	if h := n.Healer.Status(); h != nil {
 		out.Healing = &api.Healing{Changing: h.Changing, Waits: h.Waits}
-	}
-	out.Node = api.Node{ID: n.Self.ID, State: api.StateUp, HTTP: n.Self.HTTP, Peer: n.Self.Peer, Rack: n.Self.Rack, Version: n.Version}
-	if reason := n.NotReady(); reason != "" {
-		out.Node.State, out.Node.Reason = api.StateStarting, reason
-	}
-	out.Node.Disk = n.Space.Reason()
-	if n.Log.Slow() && out.Node.Reason == "" && out.Node.Disk == "" { // a log that is out of disk space is slow too
-		out.Node.Reason = "the disk of its log is slow, so it leads no tablets until writes take less than a second again: check the " +
-			"disk's load and health"
-		if n.Log.Starved() {
-			out.Node.Reason = "it is short of CPU, and log writes take over a second: give it more CPU, or pause a connector with a backlog"
+		for _, b := range h.Blocked {
+			out.Blocked = append(out.Blocked, api.BlockedRepair(b))
 		}
 	}
-	if out.Node.Reason == "" {
-		out.Node.Reason = n.laggingTablet(n.catalog.Snapshot())
+	out.Node = n.describeNode()
+	for _, reason := range n.Failures.reasons() {
+		out.Failing, out.FailingWork[reason.Text] = append(out.Failing, reason.Text), reason.Code
 	}
-	out.Exports, out.Failing = n.Scheduler.Status(), n.Failures.reasons()
+	out.Exports = n.Scheduler.Status()
 	out.Backups, out.Restore, out.Jobs, out.Tableless = n.Backups(), n.Restore(), n.Jobs(), n.Tableless()
 	out.IgnoredWrites = n.Outdated.byName(n.catalog.Snapshot())
 	n.reportDefinition(&out)
@@ -246,6 +243,27 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 		}
 	}
 	return out
+}
+
+// describeNode returns the node's state and its reason.
+func (n *Local) describeNode() api.Node {
+	node := api.Node{ID: n.Self.ID, State: api.StateUp, HTTP: n.Self.HTTP, Peer: n.Self.Peer, Rack: n.Self.Rack, Version: n.Version}
+	if reason := n.notReady(); reason.Text != "" {
+		node.State, node.Code, node.Reason = api.StateStarting, reason.Code, reason.Text
+	}
+	node.Disk = n.Space.Reason()
+	if n.Log.Slow() && node.Reason == "" && node.Disk == "" { // a log that is out of disk space is slow too
+		node.Reason = "the disk of its log is slow, so it leads no tablets until writes take less than a second again: check the " +
+			"disk's load and health"
+		if n.Log.Starved() {
+			node.Reason = "it is short of CPU, and log writes take over a second: give it more CPU, or pause a connector with a backlog"
+		}
+	}
+	if node.Reason == "" {
+		lag := n.laggingTablet(n.catalog.Snapshot())
+		node.Code, node.Reason = lag.Code, lag.Text
+	}
+	return node
 }
 
 // reportDefinition adds what the node runs, and what in its file is not active.

@@ -23,19 +23,30 @@ type clusterStatus struct {
 	checkpoints []catalog.Checkpoint
 	times       catalog.Times
 
-	findings []finding
-	lost     []string // the table of each tablet without a quorum
+	findings      []finding
+	notes, others []finding // of warn and unhealthy; each is its own cause
+	lost          []string  // the table of each tablet without a quorum
 }
 
 // unhealthy adds a reason why the cluster is not healthy. Use report if it may have the same cause as
 // another one.
 func (s *clusterStatus) unhealthy(format string, args ...any) {
-	s.Reasons = append(s.Reasons, fmt.Sprintf(format, args...))
+	s.unhealthyOf(api.Subject{}, format, args...)
 }
 
 // warn adds a note, which does not make the cluster unhealthy.
-func (s *clusterStatus) warn(format string, args ...any) {
-	s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...))
+func (s *clusterStatus) warn(format string, args ...any) { s.warnOf(api.Subject{}, format, args...) }
+
+// unhealthyOf is unhealthy with a subject, to which the console links.
+func (s *clusterStatus) unhealthyOf(of api.Subject, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	s.others = append(s.others, finding{cause: cause{causeOther, text}, of: of, text: text})
+}
+
+// warnOf is warn with a subject.
+func (s *clusterStatus) warnOf(of api.Subject, format string, args ...any) {
+	text := fmt.Sprintf(format, args...)
+	s.notes = append(s.notes, finding{cause: cause{causeOther, text}, of: of, severity: api.SeverityOK, text: text})
 }
 
 // merge fills in the status, except for what conclude derives.
@@ -52,7 +63,8 @@ func (s *clusterStatus) merge() {
 		s.reportNode(&node)
 		s.Nodes = append(s.Nodes, node)
 		if node.Draining {
-			s.warn("node %s was drained at %s: it leads nothing and gets no replicas until you run nyala node undrain %s",
+			s.warnOf(ofNode(node.ID),
+				"node %s was drained at %s: it leads nothing and gets no replicas until you run nyala node undrain %s",
 				node.ID, node.Since.Format(time.RFC3339), node.ID)
 		}
 	}
@@ -62,8 +74,9 @@ func (s *clusterStatus) merge() {
 				Peer: known.Peer, Rack: known.Rack}
 			placed.describe(s.view, &node)
 			s.Nodes = append(s.Nodes, node)
-			s.unhealthy("node %s has joined the cluster and is not in the configuration file: add it to the file, or remove it from the "+
-				"cluster with nyala node remove %s", node.ID, node.ID)
+			s.unhealthyOf(ofNode(node.ID),
+				"node %s has joined the cluster and is not in the configuration file: add it to the file, or remove it from the "+
+					"cluster with nyala node remove %s", node.ID, node.ID)
 		}
 	}
 	s.noteMixedReleases()
@@ -76,9 +89,9 @@ func (s *clusterStatus) merge() {
 	for _, name := range s.nodes.Names {
 		if h := s.nodes.Said[name].Healing; h != nil {
 			s.Healing = *h
-			s.reportWaits(h.Waits)
+			s.reportBlocked(s.nodes.Said[name].Blocked)
 		}
-		if what := s.nodes.Said[name].Awake; what != "" && !slices.Contains(s.Warnings, what) {
+		if what := s.nodes.Said[name].Awake; what != "" {
 			s.warn("%s", what)
 		}
 	}
@@ -101,8 +114,9 @@ func (s *clusterStatus) noteTabletLimits() {
 	awake, _ := s.view.Awake(s.times.Now)
 	for _, node := range s.view.Nodes {
 		if n := awake[node.Name]; n.NearLimit() && n.Old > 0 {
-			s.warn("node %s has %d tablets awake and a limit of %d, so writes to old ranges wait while others go to sleep: "+
-				"raise node.memory, add CPUs or nodes, or sort the input by the range column",
+			s.warnOf(ofNode(node.Name),
+				"node %s has %d tablets awake and a limit of %d, so writes to old ranges wait while others go to sleep: "+
+					"raise node.memory, add CPUs or nodes, or sort the input by the range column",
 				node.Name, n.All, n.Limit)
 		}
 	}
@@ -124,7 +138,7 @@ func (s *clusterStatus) mergeTables() {
 		sum := api.Table{Name: table.Name, Unreplicated: s.unreplicated(table), LostConnector: s.lostConnector(table)}
 		for _, what := range []string{s.nodes.ColumnsWait(s.wanted.Tables, table), s.nodes.ReplicasWait(s.view, table)} {
 			if what != "" {
-				s.warn("table %s: %s", table.Name, what)
+				s.warnOf(ofTable(table.Name), "table %s: %s", table.Name, what)
 			}
 		}
 		var behind compactionBacklog
@@ -135,7 +149,7 @@ func (s *clusterStatus) mergeTables() {
 					continue
 				}
 				out := mergeTablet(table, p, bucket, t, s.nodes.Said)
-				s.reportReplacements(fmt.Sprintf("tablet %s of %s", out.ID, table.Name), t)
+				s.reportReplacements(ofTablet(out.ID), fmt.Sprintf("tablet %s of %s", out.ID, table.Name), t)
 				faulty := slices.ContainsFunc(out.Replicas, func(r api.Replica) bool { return !s.mayBeStarting(r) })
 				if !faulty && starting(t) { // a new tablet is empty, but a woken one is not
 					sum.SizeUnknown = sum.SizeUnknown || t.Wakes > 0 && out.Leader == ""
@@ -150,7 +164,7 @@ func (s *clusterStatus) mergeTables() {
 			}
 		}
 		if what := behind.text(); what != "" {
-			s.warn("table %s: %s", table.Name, what)
+			s.warnOf(ofTable(table.Name), "table %s: %s", table.Name, what)
 		}
 		for _, l := range s.nodes.Said {
 			sum.IgnoredWrites += l.IgnoredWrites[table.Name]
@@ -160,12 +174,12 @@ func (s *clusterStatus) mergeTables() {
 		}
 	}
 	if t, ok := s.view.Tablet(catalog.SystemTablet); ok {
-		s.reportReplacements("system group", t)
+		s.reportReplacements(api.Subject{}, "system group", t)
 	}
 	for _, spec := range s.wanted.Tables {
 		if _, ok := s.view.Table(spec.Name); !ok {
 			s.report(finding{cause: cause{causeOther, spec.Name}, text: fmt.Sprintf("table %s has not been created yet", spec.Name),
-				because: anyOf(causeNotCreated, causeNoQuorum)})
+				of: ofTable(spec.Name), because: anyOf(causeNotCreated, causeNoQuorum)})
 		}
 	}
 }
@@ -192,7 +206,7 @@ func (s *clusterStatus) reportTablet(table *catalog.Table, t *catalog.Tablet, ou
 	}
 	report := func(what, remedy string) {
 		s.report(finding{cause: cause{causeReplicas, fmt.Sprint(because)}, text: fmt.Sprintf("tablet %s of %s %s", out.ID, out.Table, what),
-			remedy: remedy, because: because})
+			of: ofTablet(out.ID), remedy: remedy, because: because})
 	}
 	if healthy < table.Replicas {
 		s.UnderReplicated++
@@ -210,11 +224,11 @@ func (s *clusterStatus) reportTablet(table *catalog.Table, t *catalog.Tablet, ou
 // reportReplacements reports the replicas of a group that are being replaced. A permanently lost replica
 // keeps its vote until it is removed, but never casts it. With its successor there are four votes,
 // and two are not a quorum.
-func (s *clusterStatus) reportReplacements(what string, t *catalog.Tablet) {
+func (s *clusterStatus) reportReplacements(of api.Subject, what string, t *catalog.Tablet) {
 	for _, r := range t.Replicas {
 		if r.Leaving {
 			s.report(finding{cause: cause{causeReplicas, r.Node}, because: []cause{{kind: causeNoQuorum}, {causeNodeDown, r.Node}},
-				text: fmt.Sprintf("%s is replacing its replica on %s: until that is done no other node may fail", what, r.Node)})
+				of: of, text: fmt.Sprintf("%s is replacing its replica on %s: until that is done no other node may fail", what, r.Node)})
 		}
 	}
 }

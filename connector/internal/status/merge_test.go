@@ -137,8 +137,10 @@ func TestRejectedRecordsInTheStatus(t *testing.T) {
 		{[]api.NodeConnector{feed(100, 2), feed(100, 8)}, false,
 			"10 of 200 records of the last 5 minutes were rejected for bad_type: column a."},
 	} {
-		m := merged(c.feeds...)
-		reasons, hints := m.reasons(), m.hints()
+		var s clusterStatus
+		s.reportConnector(merged(c.feeds...), "")
+		s.conclude()
+		reasons, hints := s.Reasons, s.Warnings
 		if c.unhealthy {
 			reasons, hints = hints, reasons
 		}
@@ -251,6 +253,7 @@ func TestVersionOfEachNode(t *testing.T) {
 			s.Nodes = append(s.Nodes, api.Node{ID: []string{"n1", "n2", "n3"}[i], Version: versionOf(l)})
 		}
 		s.noteMixedReleases()
+		s.conclude()
 		if s.Nodes[1].Version != c.want || strings.Join(s.Warnings, "") != c.warning {
 			t.Errorf("%+v: got %q and the warnings %q", c.other.Node, s.Nodes[1].Version, s.Warnings)
 		}

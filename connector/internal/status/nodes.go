@@ -11,6 +11,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/internal/codes"
 	"nyala/internal/release"
 )
 
@@ -19,39 +20,39 @@ func (s *clusterStatus) reportNode(node *api.Node) {
 	id, disk := node.ID, []cause{{causeDiskFull, node.ID}, {causeDisk, node.ID}}
 	report := func(c cause, what string, because ...cause) {
 		if what != "" {
-			s.report(finding{cause: c, text: fmt.Sprintf("node %s: %s", id, what), because: because})
+			s.report(finding{cause: c, of: ofNode(id), text: fmt.Sprintf("node %s: %s", id, what), because: because})
 		}
 	}
 	var because []cause
-	if awaitsLeader(node.Reason) {
+	if node.Code == codes.NoLeader {
 		because = anyOf(causeNoQuorum, causeNotCreated, causeReplicas)
-	} else if strings.HasPrefix(node.Reason, "tablet ") {
+	} else if node.Code == codes.Replica {
 		because = append([]cause{{causeDisk, id}}, anyOf(causeNoQuorum)...)
 	}
 	text := fmt.Sprintf("node %s is %s: %s", id, node.State, node.Reason)
 	switch _, joined := s.view.Node(id); {
 	case node.State == api.StateDown && !joined && s.view.Cluster.ID != "":
-		s.warn("node %s is in the configuration file and has not joined the cluster yet: start it (%s)", id, node.Reason)
+		s.warnOf(ofNode(id), "node %s is in the configuration file and has not joined the cluster yet: start it (%s)", id, node.Reason)
 	case node.State == api.StateDown:
-		s.report(finding{cause: cause{causeNodeDown, id}, text: text, because: anyOf(causeNoQuorum),
+		s.report(finding{cause: cause{causeNodeDown, id}, of: ofNode(id), text: text, because: anyOf(causeNoQuorum),
 			remedy: "read its log, and start it if it has stopped; do not stop another node"})
 	case node.State == api.StateUp:
 		report(cause{causeNode, id}, node.Reason, because...)
-	case joined && awaitsLeader(node.Reason) && !s.catalogIsLed():
+	case joined && node.Code == codes.NoLeader && !s.catalogIsLed():
 		node.State, node.Reason = api.StateUp, "it waits for a quorum"
 	default:
-		s.report(finding{cause: cause{causeNodeStarting, id}, text: text, because: because,
+		s.report(finding{cause: cause{causeNodeStarting, id}, of: ofNode(id), text: text, because: because,
 			remedy: "if this persists, read the node's log"})
 	}
 	report(cause{causeNode, id + " memory"}, node.Memory)
 	report(disk[0], node.Disk)
 	report(disk[1], node.DiskFault)
 	if node.Missing > 0 {
-		s.report(finding{cause: disk[1],
+		s.report(finding{cause: disk[1], of: ofNode(id),
 			text: fmt.Sprintf("node %s lacks the files of %d of its replicas, and is copying them from other nodes", id, node.Missing)})
 	}
 	for _, what := range s.nodes.Said[id].Failing {
-		c, because := causeOfWork(id, what)
+		c, because := causeOfWork(id, s.nodes.Said[id].FailingWork[what], what)
 		report(c, what, because...)
 	}
 }
@@ -81,14 +82,14 @@ func (s *clusterStatus) noteMixedReleases() {
 	}
 }
 
-// reportWaits adds a note for each repair that waits. One that names a node follows from its loss.
-func (s *clusterStatus) reportWaits(waits []string) {
-	for _, what := range waits {
-		f := finding{cause: cause{causeOther, what}, severity: api.SeverityOK, text: what}
-		for word := range strings.FieldsSeq(what) {
-			f.because = append(f.because, cause{causeNodeDown, strings.TrimRight(word, ",:")})
+// reportBlocked adds a note for each repair that waits. That of a node follows from its loss.
+func (s *clusterStatus) reportBlocked(repairs []api.BlockedRepair) {
+	for _, r := range repairs {
+		f := finding{cause: cause{causeOther, r.Text}, severity: api.SeverityOK, text: r.Text}
+		for _, node := range r.Nodes {
+			f.because = append(f.because, cause{causeNodeDown, node})
 		}
-		if strings.Contains(what, "no quorum") {
+		if r.NoQuorum {
 			f.because = anyOf(causeNoQuorum)
 		}
 		s.report(f)

@@ -54,12 +54,12 @@ func (s *clusterStatus) mergePause(m *mergedConnector) {
 	if k.Restored {
 		m.Reason = "restored from a backup"
 	}
-	s.warn("connector %s was %s: it reads nothing until you run nyala connector resume %s", m.Name, m.Reason, m.Name)
+	s.warnOf(ofConnector(m.Name), "connector %s was %s: it reads nothing until you run nyala connector resume %s", m.Name, m.Reason, m.Name)
 	var expiring []string
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
 		if p.State != api.ConnectorSuspended {
-			p.Reason, p.Held = "", false
+			p.Reason, p.Code, p.BadOffset, p.Held = "", "", 0, false
 		} else if p.Held {
 			p.Reason += fmt.Sprintf(": to record the gap, run nyala connector seek %s --to %s:%d:earliest", m.Name, p.Topic, p.Partition)
 		} else if p.Reason != "" {
@@ -68,7 +68,8 @@ func (s *clusterStatus) mergePause(m *mergedConnector) {
 		p.State = state
 	}
 	if len(expiring) > 0 {
-		s.warn("connector %s may lose records in %d of %d partitions unless you resume it or raise Kafka's retention: %s",
+		s.warnOf(ofConnector(m.Name),
+			"connector %s may lose records in %d of %d partitions unless you resume it or raise Kafka's retention: %s",
 			m.Name, len(expiring), len(m.Partitions), expiring[0])
 	}
 }

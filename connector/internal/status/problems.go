@@ -65,21 +65,25 @@ type finding struct {
 	severity     string // "" means degraded
 	text, remedy string
 	because      []cause // a cause without a subject matches any
+	code         string  // as api.Problem.Code
+	of           api.Subject
 }
+
+func (f finding) problem() api.Problem {
+	return api.Problem{Cause: f.kind, Code: f.code, Subject: f.of, Severity: api.Severities[rank(f.severity)], Text: f.text,
+		Remedy: f.remedy, Runbook: runbooks[f.kind]}
+}
+
+func ofNode(name string) api.Subject      { return api.Subject{Kind: "node", Name: name} }
+func ofConnector(name string) api.Subject { return api.Subject{Kind: "connector", Name: name} }
+func ofTable(name string) api.Subject     { return api.Subject{Kind: "table", Name: name} }
+func ofTablet(name string) api.Subject    { return api.Subject{Kind: "tablet", Name: name} }
 
 func (s *clusterStatus) report(f finding) { s.findings = append(s.findings, f) }
 
-// conclude turns the findings into problems, and derives the rest of the verdict from those. A
-// sentence that was added to Reasons or Warnings directly is its own cause.
+// conclude turns the findings into problems, and derives the rest of the verdict from those.
 func (s *clusterStatus) conclude() {
-	for _, text := range s.Reasons {
-		s.report(finding{cause: cause{causeOther, text}, text: text})
-	}
-	var notes []finding
-	for _, text := range s.Warnings {
-		notes = append(notes, finding{cause: cause{causeOther, text}, severity: api.SeverityOK, text: text})
-	}
-	s.Problems, s.Reasons, s.Warnings = fold(append(notes, s.findings...)), nil, nil
+	s.Problems = fold(slices.Concat(s.notes, s.findings, s.others))
 	for _, p := range s.Problems {
 		if p.Severity == api.SeverityOK {
 			s.Warnings = append(s.Warnings, p.String())
@@ -100,6 +104,12 @@ func (s *clusterStatus) conclude() {
 // firstStatement matches the start of any text, with its subjects: "node n1: the disk is full".
 var firstStatement = regexp.MustCompile(`(?s)^((?:\w+ [^\s:]+: ){0,2}.*?)(?:[:;] |$)`)
 
+func rank(severity string) int {
+	return slices.Index(api.Severities, cmp.Or(severity, api.SeverityDegraded))
+}
+
+func worstFirst(a, b api.Problem) int { return rank(b.Severity) - rank(a.Severity) }
+
 // fold returns the problems, worst first.
 func fold(findings []finding) (problems []api.Problem) {
 	parents, effects := parentsOf(findings), map[int][]finding{}
@@ -108,12 +118,11 @@ func fold(findings []finding) (problems []api.Problem) {
 			effects[root] = append(effects[root], f)
 		}
 	}
-	rank := func(severity string) int { return slices.Index(api.Severities, cmp.Or(severity, api.SeverityDegraded)) }
 	for i, f := range findings {
 		if parents[i] != i {
 			continue
 		}
-		p, worst := api.Problem{Cause: f.kind, Text: f.text, Remedy: f.remedy, Runbook: runbooks[f.kind]}, rank(f.severity)
+		p, worst := f.problem(), rank(f.severity)
 		for _, e := range effects[i] {
 			worst = max(worst, rank(e.severity))
 			if !strings.Contains(p.Text, e.text) {
@@ -126,7 +135,7 @@ func fold(findings []finding) (problems []api.Problem) {
 		p.Severity = api.Severities[worst]
 		problems = append(problems, p)
 	}
-	slices.SortStableFunc(problems, func(a, b api.Problem) int { return rank(b.Severity) - rank(a.Severity) })
+	slices.SortStableFunc(problems, worstFirst)
 	return problems
 }
 

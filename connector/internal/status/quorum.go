@@ -13,15 +13,8 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/web"
+	"nyala/internal/codes"
 )
-
-// noCatalogLeader is why a node is not ready without a quorum. The phases of a start begin alike.
-const noCatalogLeader = "waiting for the system group"
-
-// awaitsLeader reports whether a node's reason is only that a group has no leader.
-func awaitsLeader(reason string) bool {
-	return strings.HasPrefix(reason, noCatalogLeader) || strings.HasSuffix(reason, noTabletLeader)
-}
 
 // NoQuorum returns the error no_quorum if this node can reach no leader of the catalog, or of a
 // tablet that needed selects. It sends no request, and cannot tell a lost quorum from an election.
@@ -91,13 +84,15 @@ func (s *clusterStatus) reportQuorum() {
 	case s.catalogIsLed():
 		f.text = fmt.Sprintf("%s of %s %s no quorum", english.Plural(len(s.lost), "tablet", ""), shorten(slices.Compact(s.lost)),
 			english.PluralWord(len(s.lost), "has", "have"))
+	default:
+		f.code = codes.CatalogQuorum
 	}
 	var down, why []string
 	for _, n := range s.Nodes {
 		f.because = append(f.because, cause{causeDisk, n.ID})
 		if _, joined := s.view.Node(n.ID); joined && n.State == api.StateDown {
 			down, why = append(down, n.ID), append(why, fmt.Sprintf("node %s is down: %s", n.ID, n.Reason))
-		} else if n.State == api.StateStarting && !awaitsLeader(n.Reason) {
+		} else if n.State == api.StateStarting && n.Code != codes.NoLeader {
 			f.because = append(f.because, cause{causeNodeStarting, n.ID})
 		}
 	}

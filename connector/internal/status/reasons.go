@@ -13,6 +13,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/ingest"
+	"nyala/internal/codes"
 )
 
 // Thresholds for a connector's reasons and notes. Each message says what is wrong, where, and what
@@ -38,7 +39,8 @@ func (m *mergedConnector) findings() (list []finding) {
 			remedy: "ingestion is stalled, or its lag is unknown: check the brokers and the network"})
 	}
 	for _, topic := range slices.Sorted(maps.Keys(m.absent)) {
-		add(cause{causeTopic, topic}, nil, "", ": topic %s cannot be read: %s", topic, m.absent[topic])
+		list = append(list, finding{cause: cause{causeTopic, topic}, code: codes.UnreadableTopic,
+			text: fmt.Sprintf("connector %s: topic %s cannot be read: %s", m.Name, topic, m.absent[topic])})
 	}
 	if m.State == api.ConnectorStarting && m.Reason == "" {
 		m.Reason = "the consumer group has not assigned it any partitions yet"
@@ -73,17 +75,20 @@ func (m *mergedConnector) stoppedFindings() (list []finding) {
 		f := finding{cause: cause{causeConnector, m.Name + " " + p.State}, because: []cause{{causeTopic, p.Topic}},
 			text:   fmt.Sprintf("connector %s is failed: %s/%d: %s", m.Name, p.Topic, p.Partition, p.Reason),
 			remedy: "fix the cause, then run nyala connector restart " + m.Name}
-		switch offset, bad := ingest.BadRecordOffset(p.Reason); {
+		switch {
 		case p.Held:
 			f.text, f.remedy = fmt.Sprintf("connector %s: partition %d of %s %s", m.Name, p.Partition, p.Topic, p.Reason), ""
 			f.because = append(f.because, anyOf(causeNoQuorum)...)
-			if strings.Contains(p.Reason, ": schema registry ") {
+			if p.Code == codes.SchemaRegistry {
 				f.cause, f.because, f.remedy = cause{kind: causeRegistry}, nil, "check the registry and kafka.schema_registry"
 			}
 		case !hasStopped(p):
 			continue
-		case bad:
-			f.cause, f.remedy = cause{causeBadRecord, m.Name}, skipRemedy(m.Name, p, offset)
+		case p.Code == codes.BadRecord:
+			f.cause, f.remedy = cause{causeBadRecord, m.Name}, skipRemedy(m.Name, p, p.BadOffset)
+		}
+		if !p.Held {
+			f.code = codes.StoppedPartition
 		}
 		list = append(list, f)
 	}
@@ -128,7 +133,7 @@ func (m *mergedConnector) unreadFindings(because []cause) (list []finding) {
 			what, verb = "partitions ", "are"
 		}
 		what = fmt.Sprintf("connector %s: %s%s of %s %s", m.Name, what, shorten(shares[k]), k.topic, verb)
-		f := finding{cause: cause{causeConnector, "read by " + k.reader}, because: because,
+		f := finding{cause: cause{causeConnector, "read by " + k.reader}, code: codes.UnreadPartition, because: because,
 			text: what + " currently read by no node: the consumer group should assign one within a minute"}
 		if k.reader != "" {
 			f.because, f.text = nil, fmt.Sprintf("%s read by another consumer of its group %s, %s, so those rows do not reach the table: "+
@@ -141,9 +146,6 @@ func (m *mergedConnector) unreadFindings(because []cause) (list []finding) {
 
 // hints returns notes that do not affect the connector's health.
 func (m *mergedConnector) hints() (list []string) {
-	if m.recent.Refused > 0 && !m.rejectsMany() {
-		list = append(list, m.rejected())
-	}
 	for _, r := range m.Rescued {
 		if r.IsWarning() {
 			list = append(list, r.String())
@@ -190,7 +192,7 @@ func (m *mergedConnector) rejectsMany() bool {
 // rejectedFinding reports the recent dead letters. They are not stored while their topic fails.
 func (m *mergedConnector) rejectedFinding(severity string) finding {
 	return finding{cause: cause{causeBadRecord, m.Name}, severity: severity, because: []cause{{causeWork, ingest.WorkDeadLetter}},
-		text:   fmt.Sprintf("connector %s: %s", m.Name, m.rejected()),
+		code: codes.DeadLetters, text: fmt.Sprintf("connector %s: %s", m.Name, m.rejected()),
 		remedy: "fix the producer or the connector's settings, then replay the dead letters"}
 }
 

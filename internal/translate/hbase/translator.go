@@ -31,7 +31,8 @@ func New(o decode.Options) (decode.Format, error) {
 		return nil, errors.New("decode: the format hbase needs a table with cell_versions, and a column for the row key")
 	}
 	if slices.ContainsFunc(o.Tested, func(i int) bool { return !slices.Contains(s.Key, i) }) {
-		return nil, errors.New("where: a record of HBase has only one cell, so a condition can test only the primary key")
+		return nil, &decode.SettingError{Setting: "where",
+			Err: errors.New("a record of HBase has only one cell, so a condition can test only the primary key")}
 	}
 	t.key, t.version, t.cellVersions = &s.Columns[s.Key[key]], &s.Columns[s.VersionColumn()], &s.Columns[s.CellVersionsColumn()]
 	for _, path := range o.DroppedPaths() {

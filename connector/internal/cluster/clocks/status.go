@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"nyala/connector/api"
@@ -28,14 +27,17 @@ func span(m catalog.Micros) time.Duration {
 
 func timeOfDay(m catalog.Micros) time.Time { return time.UnixMicro(int64(m)).UTC() }
 
-// AddToStatus adds problems with the cluster's time to the status.
-func (c *Keeper) AddToStatus(s *api.Status, view *catalog.Snapshot) {
+// Problems returns what is wrong with the cluster's time. The caller sets their cause.
+func (c *Keeper) Problems(view *catalog.Snapshot) (all []api.Problem) {
 	if !c.Agreed() {
-		return
+		return nil
 	}
 	at := c.Times()
 	now := timeOfDay(at.Now).Format(time.RFC3339)
-	warn := func(format string, args ...any) { s.Warnings = append(s.Warnings, fmt.Sprintf(format, args...)) }
+	add := func(severity string, of api.Subject, format string, args ...any) {
+		all = append(all, api.Problem{Severity: severity, Subject: of, Text: fmt.Sprintf(format, args...)})
+	}
+	warn := func(format string, args ...any) { add(api.SeverityOK, api.Subject{}, format, args...) }
 	const remedy = "if the clocks are wrong, correct them; if they are right, run nyala clock confirm"
 	switch lead := span(at.Timestamp - at.Now); {
 	case lead > clocksNoted:
@@ -47,24 +49,28 @@ func (c *Keeper) AddToStatus(s *api.Status, view *catalog.Snapshot) {
 	retains := false
 	for _, t := range view.Tables {
 		retains = retains || t.Retain > 0
-		if names := view.HoldingRetention(t, at, heldNoted); names != nil {
-			warn("table %s: retention is held, because connector %s has not read what Kafka had when a range expired: resume or repair "+
-				"it, and let it catch up; to give up those records, seek it to latest and resume it", t.Name, strings.Join(names, ", "))
-		}
+		table := api.Subject{Kind: "table", Name: t.Name}
 		switch lag := span(at.Now - t.RetentionTime(at)); {
 		case t.FloorAhead(at):
-			s.Healthy = false
-			s.Reasons = append(s.Reasons,
-				fmt.Sprintf("table %s keeps rows from %s on, but the clocks show %s, so new records are blocked: %s",
-					t.Name, t.KeptFrom(), now, remedy))
+			add(api.SeverityDegraded, table, "table %s keeps rows from %s on, but the clocks show %s, so new records are blocked: %s",
+				t.Name, t.KeptFrom(), now, remedy)
 		case lag > clocksNoted:
-			warn("table %s: retention is %s behind the clocks (%s), because they jumped or the cluster was down: %s",
+			add(api.SeverityOK, table, "table %s: retention is %s behind the clocks (%s), because they jumped or the cluster was down: %s",
 				t.Name, lag, now, remedy)
 		}
 	}
 	if ahead := at.Retention - at.Now; retains && ahead > catalog.RetentionGrace {
 		warn("the clocks (%s) are %s behind the retention clock: %s", now, span(ahead), remedy)
 	}
+	return all
+}
+
+// HoldingRetention returns the connectors for which an expired range has waited noticeably.
+func (c *Keeper) HoldingRetention(view *catalog.Snapshot, t *catalog.Table) []string {
+	if !c.Agreed() {
+		return nil
+	}
+	return view.HoldingRetention(t, c.Times(), heldNoted)
 }
 
 // describe reports what confirming the time would do.

@@ -4,12 +4,12 @@ package definition
 
 import (
 	"slices"
-	"strings"
 
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/internal/codes"
 	"nyala/store/schema"
 )
 
@@ -43,7 +43,7 @@ func (k *Keeper) planUpgrade(view *catalog.Snapshot, r *Running) catalog.Command
 		current = t.Replicas
 	}
 	chosen := slices.ContainsFunc(d.Revisions, func(r catalog.Revision) bool {
-		return r.Origin != api.OriginFiles && strings.Contains(r.Summary, "~ replicas")
+		return r.Origin != api.OriginFiles && codes.ChangedReplicas(r.Summary)
 	})
 	next := *r.Config
 	next.Tables = slices.Clone(next.Tables)

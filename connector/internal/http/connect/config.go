@@ -101,11 +101,7 @@ func (s *Server) submit(ctx context.Context, name string, dryRun bool, edit func
 	if faults, ok := errors.AsType[configs.Faults](err); ok {
 		byKey := invalid{}
 		for _, f := range faults {
-			key := keyOfLine[f.Line]
-			if before, missing := strings.CutSuffix(f.Message, " is missing"); missing {
-				key = before[strings.LastIndex(before, " ")+1:]
-			}
-			key = strings.Replace(cmp.Or(key, "name"), "topics_regex", "topics.regex", 1)
+			key := strings.Replace(cmp.Or(f.Missing, keyOfLine[f.Line], "name"), "topics_regex", "topics.regex", 1)
 			byKey[key] = append(byKey[key], strings.TrimSuffix(f.Message+"; "+f.Hint, "; "))
 		}
 		return nil, byKey

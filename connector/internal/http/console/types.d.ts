@@ -74,6 +74,8 @@ interface Problem {
   remedy?: string;
   runbook?: string;
   effects?: string[];
+  code?: string;
+  subject?: { kind: string; name: string };
 }
 
 interface ClusterNode {
@@ -199,6 +201,7 @@ interface Connector extends Lag {
   reason?: string;
   decision: number;
   partitions?: Partition[];
+  problems?: Problem[];
 }
 
 interface Partition extends Lag {
@@ -207,6 +210,7 @@ interface Partition extends Lag {
   node: string;
   state: string;
   held?: boolean;
+  code?: string;
   reason?: string;
   position: Int;
   watermark: Int;

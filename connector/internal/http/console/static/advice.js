@@ -17,8 +17,8 @@ export function split(reason) {
  * @returns {[label: string, screen: string, name?: string] | undefined}
  */
 export function subject(p) {
-  const [, kind, name] = /^(node|connector|tablet|table) ([^\s:]+)/.exec(p.text) ?? [];
-  if (p.text.includes("nyala dead-letters list")) return ["Dead letters", "dead-letters"];
+  const { kind, name } = p.subject ?? {};
+  if (p.code === "dead_letters") return ["Dead letters", "dead-letters"];
   if (p.cause === "kafka") return ["Connectors", "connectors"];
   if (kind === "node" || p.cause === "no_quorum") return ["Nodes", "nodes"];
   return kind ? [capital(kind), `${kind}s`, name] : undefined;
@@ -67,7 +67,7 @@ export const isBlocked = (p) => !!p.held || p.state === "failed" || p.state === 
  * Returns the problem of a cluster without a quorum, in which a connector's state is starting. It omits single tablets.
  * @param {Problem[]} problems
  */
-export const lostQuorum = (problems) => problems.find((p) => p.cause === "no_quorum" && p.text.startsWith("the cluster"));
+export const lostQuorum = (problems) => problems.find((p) => p.code === "catalog_quorum");
 
 /** A connector within this many seconds of Kafka counts as keeping up. */
 const keepingUp = 5;
@@ -81,18 +81,17 @@ const keepingUp = 5;
 export function diagnose(k, problems, rates) {
   const partitions = k.partitions ?? [];
   const share = (/** @type {Partition[]} */ some) => `${count(some.length)} of ${plural(partitions.length, "partition")}`;
-  const waiting = (/** @type {string} */ prefix) => partitions.filter((p) => p.reason?.startsWith(prefix));
-  const reasons = problems.flatMap((p) => [p.text, ...(p.effects ?? [])]);
-  const own = reasons.filter((r) => r.startsWith(`connector ${k.name}: `)).map((r) => r.slice(`connector ${k.name}: `.length));
+  const waiting = (/** @type {string[]} */ ...codes) => partitions.filter((p) => codes.includes(p.code ?? ""));
+  const own = (/** @type {string} */ code) => k.problems?.find((p) => p.code === code);
   const outage = k.lag_unknown && problems.find((p) => p.cause === "kafka" || p.cause === "kafka_login");
-  const kafka = outage ? outage.text : own.find((r) => /^topic \S+ cannot be read/.test(r));
+  const kafka = outage ? outage.text : own("unreadable_topic")?.text;
   const [blocked, unassigned] = [partitions.filter(isBlocked), partitions.filter((p) => p.state === "unassigned")];
-  const [disk, memory] = [waiting("paused: disk"), waiting("paused: memory")];
+  const [disk, memory] = [waiting("paused_disk"), waiting("paused_memory", "paused_log")];
   const [why, quorum] = [capital(k.reason ?? ""), lostQuorum(problems)];
 
   if (blocked.length) {
     const [p] = blocked;
-    const advice = problems.find(({ text }) => text.startsWith(`connector ${k.name} is failed`))?.remedy;
+    const advice = own("stopped_partition")?.remedy;
     const remedy = p.held ? "" : ` ${capital(advice ?? "fix the cause, then restart the connector")}`;
     return ["bad", `${share(blocked)} ${p.held ? "blocked" : "stopped"}`, `Partition ${p.partition} of ${p.topic}: ${p.reason}.${remedy}`];
   }
@@ -104,12 +103,12 @@ export function diagnose(k, problems, rates) {
   if (k.state === "starting" || k.state === "unassigned") return ["warn", "It is not reading yet", why];
   if (disk.length) return ["bad", "It is waiting for disk space", `Node ${disk[0].node}, ${disk[0].reason}`];
   if (unassigned.length) {
-    const reason = own.find((r) => /^partitions? .* read by /.test(r)) ?? unassigned[0].reason ?? "";
+    const reason = own("unread_partition")?.text ?? unassigned[0].reason ?? "";
     return ["bad", `No node reads ${share(unassigned)}`, capital(reason)];
   }
   if (k.lag_unknown) return ["warn", "Its lag is not known yet", "Kafka has not reported the end of every partition."];
   if (memory.length) {
-    const what = memory[0].reason?.includes("tablets") ? "the log" : "memory";
+    const what = memory[0].code === "paused_log" ? "the log" : "memory";
     return ["warn", `It is waiting for ${what}`, `Backpressure in ${share(memory)}. Node ${memory[0].node}, ${memory[0].reason}.`];
   }
   if (BigInt(k.lag_records) === 0n) return ["good", "It is up to date", why || "It has processed every record that Kafka has reported."];

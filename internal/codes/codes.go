@@ -1,0 +1,95 @@
+// Package codes names the causes on which code in another package, or on another node, decides. A
+// sentence is for people: it may be reworded, and it contains names that users choose.
+//
+// Codes are sent between nodes and appear in the status, so their values never change. A receiver
+// treats an unknown code as none.
+package codes
+
+import (
+	"errors"
+	"fmt"
+)
+
+// The codes of errors. A command that the catalog rejects has the name of its catalog.Code.
+const (
+	FileCompacted = "file_compacted" // a compaction has replaced the requested file
+	NotAdmitted   = "not_admitted"   // the cluster rejects a node's registration
+	NodeReplaced  = "node_replaced"  // catalog.NodeReplaced
+)
+
+// The codes of a node's reason.
+const (
+	NoLeader = "no_leader" // it waits only for the leader of the catalog or of a tablet
+	Replica  = "replica"   // one of its replicas is not open, or lags
+)
+
+// The codes of a partition's reason.
+const (
+	BadRecord      = "bad_record"
+	SchemaRegistry = "schema_registry"
+	PausedDisk     = "paused_disk"
+	PausedMemory   = "paused_memory"
+	PausedLog      = "paused_log" // its memory holds records that wait for their tablets
+)
+
+// The codes of problems in the status.
+const (
+	CatalogQuorum    = "catalog_quorum"
+	DeadLetters      = "dead_letters"
+	UnreadableTopic  = "unreadable_topic"
+	StoppedPartition = "stopped_partition"
+	UnreadPartition  = "unread_partition"
+)
+
+// Reason is a sentence with its code, which is empty if nothing decides on it.
+type Reason struct{ Code, Text string }
+
+// Reasonf formats a Reason.
+func Reasonf(code, format string, args ...any) Reason {
+	return Reason{code, fmt.Sprintf(format, args...)}
+}
+
+// coded is an error with a code.
+type coded interface {
+	error
+	ErrorCode() string
+}
+
+type wrapper struct {
+	error
+	code string
+}
+
+func (w wrapper) ErrorCode() string { return w.code }
+func (w wrapper) Unwrap() error     { return w.error }
+
+// Errorf is fmt.Errorf for an error with a code.
+func Errorf(code, format string, args ...any) error {
+	return wrapper{fmt.Errorf(format, args...), code}
+}
+
+// Of returns the first code in an error's tree, or "".
+func Of(err error) string {
+	if c, ok := errors.AsType[coded](err); ok {
+		return c.ErrorCode()
+	}
+	return ""
+}
+
+// Find returns the first error with a code in an error's tree, or nil.
+func Find(err error, code string) error {
+	if c, ok := err.(coded); ok && c.ErrorCode() == code {
+		return err
+	}
+	switch err := err.(type) {
+	case interface{ Unwrap() error }:
+		return Find(err.Unwrap(), code)
+	case interface{ Unwrap() []error }:
+		for _, inner := range err.Unwrap() {
+			if found := Find(inner, code); found != nil {
+				return found
+			}
+		}
+	}
+	return nil
+}
