@@ -29,7 +29,7 @@ type Recovery struct {
 	Catalog string          `json:"catalog,omitempty"` // the node whose catalog is kept; "" if the catalog has a quorum
 	Tablets []LostTablet    `json:"tablets"`           // tablets that lost their quorum
 	Records []MissingRecord `json:"records"`           // records that they may lack
-	// Losses describe what rereading Kafka does not recover in rebuilt tables, and what to do.
+	// Losses describe what rereading Kafka does not recover, such as direct writes, and what to do.
 	Losses []string `json:"losses,omitempty"`
 }
 

@@ -40,6 +40,11 @@ type Replay struct {
 	Sample    []ReplayLetter  `json:"sample,omitempty"`    // in a dry run, the outcome for each
 	Done      bool            `json:"done,omitempty"`
 	Error     string          `json:"error,omitempty"`
+
+	// MayUndoDeletes counts the accepted dead letters that are older than deletes which their table may
+	// have forgotten. Warnings has the reasons. Each is reported before its first row is written.
+	MayUndoDeletes int64    `json:"may_undo_deletes,omitempty"`
+	Warnings       []string `json:"warnings,omitempty"`
 }
 
 // ReplayRefusal counts the dead letters that are still rejected, by stage and code. Reason is an

@@ -371,6 +371,11 @@ type TableDetail struct {
 	// DeletesExpired is set if the table has a version column and is older than its history, so that it
 	// may have forgotten deletes.
 	DeletesExpired bool `json:"deletes_expired,omitempty"`
+	// DeletesForgotten is the timestamp up to which deletes no longer keep older rows out, for any
+	// reason. InputWarnings has the reasons.
+	DeletesForgotten int64    `json:"deletes_forgotten,omitempty"`
+	InputWarnings    []string `json:"input_warnings,omitempty"`
+	DirectWrites     string   `json:"direct_writes,omitempty"` // whether it has had any: yes, no or unknown
 }
 
 // HashRule is one of a table's hash rules after the first.

@@ -53,6 +53,8 @@ type Written struct {
 	// Ignored counts rows that had no effect: inserts of an existing key, and updates and deletes
 	// of a missing one. It excludes rows sent by an interrupted attempt.
 	Ignored int64 `json:"ignored"`
+	// Warning is set in a dry run, if old rows could undo deletes that the table has forgotten.
+	Warning string `json:"warning,omitempty"`
 }
 
 // RepeatedHeader is "true" in the response to a write that had already completed.

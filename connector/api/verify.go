@@ -63,7 +63,7 @@ type Verification struct {
 	Cluster   string `json:"cluster"`
 	Timestamp int64  `json:"timestamp"`         // of the table's snapshot, in microseconds since 1970
 	Rebuilt   bool   `json:"rebuilt,omitempty"` // records from before the rebuild are not compared
-	Exact     bool   `json:"exact"`             // no difference
+	Exact     bool   `json:"exact"`             // no difference, apart from ByHand
 	Complete  bool   `json:"complete"`          // and everything could be checked
 	// DeletesExpired means that versioned deletes may have left the history. The older rows that they
 	// would have kept out count as not checkable.

@@ -41,7 +41,10 @@ func (cmd NoteDeletes) apply(c *change) Result {
 	}
 	w := t.Writer(deleteWriter)
 	w.Deleted, w.Written = w.Deleted+cmd.Rows+cmd.Others, w.Written+cmd.Others
-	return c.withTable(t.withWriter(w))
+	next, p := t.withWriter(w), t.Provenance
+	p.Deleted = max(p.Deleted, c.now)
+	c.setProvenance(next, p)
+	return c.withTable(next)
 }
 
 // deletable returns a table whose rows may be deleted now, or nil and the rejection.

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 )
 
 // Purge is the last purge of a table. It has no values, and outlives the table, because backups and
@@ -21,7 +20,7 @@ type Purge struct {
 }
 
 // Time formats At for messages.
-func (p Purge) Time() string { return time.UnixMicro(int64(p.At)).UTC().Format(time.RFC3339) }
+func (p Purge) Time() string { return timeText(p.At) }
 
 // LineageIn returns an id that a table of a cluster shares with the tables that rebuilds and restores
 // have copied from it, or it from them.
@@ -62,12 +61,8 @@ func (s *Snapshot) lastPurge(t *Table, of Cluster, since Micros) (Purge, bool) {
 // PurgeWarnings is for whoever brings back the rows that a table of a cluster had at a time. It is
 // empty unless this cluster has purged the table since.
 func (s *Snapshot) PurgeWarnings(t *Table, of Cluster, at Micros) []string {
-	p, purged := s.lastPurge(t, of, at)
-	if !purged {
-		return nil
-	}
-	const text = "purged rows of table %s can return: %[1]s was purged at %s, so repeat its purges after the connectors have caught up"
-	return []string{fmt.Sprintf(text, t.Name, p.Time())}
+	p, _ := s.lastPurge(t, of, at)
+	return Unrecoverable{Table: t.Name, Purged: p.At}.PurgeWarnings(at)
 }
 
 // RereadWarnings is PurgeWarnings for whoever has the records of these tables read again.

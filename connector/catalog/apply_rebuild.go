@@ -265,6 +265,7 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 	if s.Supports(featureLineage) {
 		retired.Lineage, next.Lineage = old.LineageIn(s.Cluster), old.Lineage
 	}
+	c.setProvenance(&next, c.afterRebuild(r, old))
 	next.Forgotten = next.Rebuilt.At // an earlier read would find a part of the copy
 	if old.Floor != math.MinInt64 && rangeText(old.Schema) == rangeText(next.Schema) &&
 		(len(next.Partitions) == 0 || next.Partitions[0].Low >= old.Floor) {

@@ -90,6 +90,9 @@ func (cmd Recover) apply(c *change) Result {
 			next.Missed = nil // its index is of the lost log
 		}
 		s.Tablets = put(s.Tablets, &next, tabletID)
+		if r.Tablet == SystemTablet {
+			c.setEachProvenance(afterLostEntries)
+		}
 		if t, ok := s.TableByID(old.Table); ok && next.Asleep == nil && s.Supports(featureRecoveredWrites) {
 			s.Tables = put(s.Tables, t.withoutWrites(), tableID)
 		}

@@ -41,6 +41,7 @@ func (cmd CreateTable) apply(c *change) Result {
 		return reject(Conflict, "table %s: a dropped table of this name is still being cleaned up", cmd.Spec.Name)
 	}
 	t := &Table{ID: c.view().NextTable, Created: c.now, TableSpec: cmd.Spec, Partitions: []Partition{}, Floor: math.MinInt64}
+	c.setProvenance(t, Provenance{Puts: NeverWritten})
 	if cmd.Spec.Schema.Range == nil {
 		if r, ok := c.createPartition(t, 0, 0); !ok {
 			return r

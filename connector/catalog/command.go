@@ -102,6 +102,7 @@ const (
 	KindReserve
 	KindForgetWriter
 	KindSetTabletLimit
+	KindNotePuts
 )
 
 // kinds has the name of each kind and the parser of its body.
@@ -134,6 +135,7 @@ var kinds = map[Kind]struct {
 	KindSetHistory:        {"set_history", parseJSON[SetHistory]},
 	KindRecordPurge:       {"record_purge", parseJSON[RecordPurge]},
 	KindFinishPurge:       {"finish_purge", parseJSON[FinishPurge]},
+	KindNotePuts:          {"note_puts", parseJSON[NotePuts]},
 	KindNoteDeletes:       {"note_deletes", parseJSON[NoteDeletes]},
 	KindListTopics:        {"list_topics", parseJSON[ListTopics]},
 	KindStartSources:      {"start_sources", parseJSON[StartSources]},

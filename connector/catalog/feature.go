@@ -53,6 +53,7 @@ const FeatureHandshakeFormat Feature = "data formats in the handshake"
 const (
 	FeatureDeletionFiles    Feature = "deletion files" // and manifests with file summaries
 	FeatureSplitCompactions Feature = "compactions with several outputs"
+	FeatureProvenance       Feature = "records of puts and of forgotten deletes"
 	FeatureQuorumSleep      Feature = "sleep without a replica or a compaction"
 )
 
@@ -97,6 +98,7 @@ var formatOfFeature = map[Feature]int{
 
 	FeatureDeletionFiles:    8,
 	FeatureSplitCompactions: 8,
+	FeatureProvenance:       8,
 	FeatureQuorumSleep:      8,
 }
 

@@ -41,13 +41,15 @@ func (c *Catalog) AwaitFormat(ctx context.Context, format int) error {
 }
 
 func (cmd RaiseFormat) apply(c *change) Result {
-	switch old := c.view().Format; {
+	old := c.view().Format
+	switch {
 	case cmd.Format > NewestFormat:
 		return reject(Malformed, "format %d, want at most %d", cmd.Format, NewestFormat)
 	case cmd.Format <= old:
 		return c.unchanged()
 	}
 	c.edit().Format = cmd.Format
+	c.setEachProvenance(func(t *Table) Provenance { return t.ProvenanceAt(old, c.now) })
 	return c.done()
 }
 
@@ -76,6 +78,7 @@ var featureOfKind = map[Kind]Feature{
 	KindReplaceToken: featureTokens,
 	KindFenced:       featureFences, KindBeginJob: featureFences,
 	KindCancelWrite: featureUnfinishedWrites, KindForgetWriter: featureUnfinishedWrites,
+	KindNotePuts:       FeatureProvenance,
 	KindSetRemoved:     featureRemovals,
 	KindReserve:        FeatureReadIndex,
 	KindSetTabletLimit: featureTabletLimit,

@@ -41,6 +41,7 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 			ForgetWriter{}, SetRemoved{}, Reserve{}, SetTabletLimit{},
 			BeginJob{}, CancelWrite{}, LeaveUnread{}, CreateTable{named}, ChangeTable{Table: "events", Schema: &renamed},
 		},
+		8: {NotePuts{}},
 	} {
 		r := newReplica(t, vfs.NewMem())
 		r.initialise(3)

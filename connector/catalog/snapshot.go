@@ -20,6 +20,10 @@ type TabletID uint64
 // SystemTablet is the group that replicates the catalog itself.
 const SystemTablet TabletID = 1
 
+// CurrentView is not a tablet. Among those of a read, it requests that the node's view be confirmed as
+// current. SystemTablet does that too, but also makes the read's timestamp final in the catalog.
+const CurrentView TabletID = 0
+
 // TableID identifies a table. Ids are never reused, so a table that is dropped and recreated gets a
 // new one.
 type TableID uint64
@@ -126,6 +130,8 @@ type Table struct {
 	Forgotten Micros `json:"forgotten,omitempty"`
 	// Writers are the sources of direct writes to the table, the most recent last.
 	Writers []Writer `json:"writers,omitempty"`
+	// Provenance is read through Snapshot.Unrecoverable.
+	Provenance Provenance `json:"provenance,omitzero"`
 	// Archives has the progress of the exports with keep_dropped below format 7. NoteArchive writes it.
 	Archives []Archive `json:"archives,omitempty"`
 	// LaterBuckets replaces Schema.Buckets for new ranges, unless it is 0. SetBuckets writes it.

@@ -80,8 +80,8 @@ verified. LZO, Hadoop's LZ4, and the types INTERVAL and VARIANT are rejected.`,
 		}
 		o.Table, o.Progress, o.File.RejectThousands = args[0], p.showLoad, !*decimalPoint
 		l, err := load.New(c.Context(), o)
-		if err == nil && !yes {
-			err = p.confirmOldRows(c.Context(), l)
+		if err == nil {
+			err = p.confirmOldRows(c.Context(), l, yes)
 		}
 		for i := 0; i < len(files) && err == nil; i++ {
 			err = p.loadFile(c.Context(), l, files[i])
@@ -92,18 +92,25 @@ verified. LZO, Hadoop's LZ4, and the types INTERVAL and VARIANT are rejected.`,
 }
 
 // confirmOldRows warns if a load can bring deleted rows back. It asks only for a version from --set,
-// so that scripts that load files with their own versions keep working.
-func (p *program) confirmOldRows(ctx context.Context, l *load.Loader) error {
+// so that scripts that load files with their own versions keep working. For the same reason, a script
+// needs --yes only if the table is older than its history.
+func (p *program) confirmOldRows(ctx context.Context, l *load.Loader, yes bool) error {
 	// An update adds no row, but it can bring the deleted cells of a recreated row back.
-	if !l.Detail.DeletesExpired || l.Op == "delete" || l.Op == "update" && l.Detail.CellVersions == "" {
+	if l.Op == "delete" || l.Op == "update" && l.Detail.CellVersions == "" {
 		return nil
 	}
-	fmt.Fprintf(p.stderr, "Table %s remembers a deleted row only for its history of %s, and is older than that. If a row was deleted "+
-		"after the files were written and before that history, it comes back.\n", l.Table, l.Detail.History)
-	if l.Dry || !l.File.Sets(l.Detail.VersionColumn) {
+	for _, warning := range l.Detail.InputWarnings {
+		fmt.Fprintf(p.stderr, "Warning: if the files are older than a delete, %s.\n", warning)
+	}
+	if l.Detail.DeletesExpired && !yes {
+		fmt.Fprintf(p.stderr, "Table %s remembers a deleted row only for its history of %s, and is older than that. If a row was deleted "+
+			"after the files were written and before that history, it comes back.\n", l.Table, l.Detail.History)
+	}
+	asks := l.Detail.DeletesExpired || l.Detail.DeletesForgotten != 0 && p.isInteractive()
+	if !asks || yes || l.Dry || !l.File.Sets(l.Detail.VersionColumn) {
 		return nil
 	}
-	return p.confirm(ctx, "Are the files newer than the history?")
+	return p.confirm(ctx, "Are the files newer than the forgotten deletes?")
 }
 
 // filesToLoad checks that the files exist, and expands an export's directory to its files.

@@ -34,6 +34,7 @@ The command first lists the offsets of the records that may be missing, and prom
 confirmation. Each tablet then continues from its replica with the newest log, and the connectors
 reread those records. Records that Kafka has deleted in the meantime are lost. Without a NODE, the
 command only shows what would be missing without the nodes that are currently unreachable.
+Kafka does not have direct writes, so the command prints the time after which they may be lost.
 
 Never start a lost node again with its old data directory. With an empty one, it can rejoin.`,
 		Example: "  nyala unsafe recover\n  nyala unsafe recover n2 n3",
@@ -70,8 +71,14 @@ Never start a lost node again with its old data directory. With an empty one, it
 				return err
 			}
 		}
-		if _, err := call(c.Context(), client, http.MethodPost, "/api/v1/recovery", q, new(api.Recovery)); err != nil {
+		var done api.Recovery
+		if _, err := call(c.Context(), client, http.MethodPost, "/api/v1/recovery", q, &done); err != nil {
 			return err
+		}
+		for _, loss := range done.Losses {
+			if !slices.Contains(r.Losses, loss) { // another node's catalog was newer
+				fmt.Fprintf(p.stderr, "Warning: %s.\n", loss)
+			}
 		}
 		_, err = fmt.Fprintf(p.stderr, "The cluster is recovering without %s. nyala status shows the progress.\n",
 			strings.Join(r.Lost, ", "))
@@ -100,7 +107,7 @@ func writeRecovery(w io.Writer, r *api.Recovery) error {
 		fmt.Fprintf(w, "\nWarning: %s.\n", loss)
 	}
 	if len(r.Records) == 0 {
-		_, err := fmt.Fprint(w, "\nNo records are missing from them.\n")
+		_, err := fmt.Fprint(w, "\nNo checkpoint of a connector has to be rewound.\n")
 		return err
 	}
 	fmt.Fprint(w, "\nSome of these records may be missing, from FIRST up to but not including NEXT. They will be read again. GONE counts "+

@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
@@ -24,6 +26,7 @@ type replayFlags struct {
 	offset, from, to int64
 	limit            int64
 	dry, asJSON      bool
+	yes, keepDeleted bool
 }
 
 func (p *program) replayCommand() *cobra.Command {
@@ -40,7 +43,10 @@ replay finishes an interrupted one.
 
 A replayed record counts as the newest version of its key. With write: upsert, it replaces any row
 that was written since. With write: insert, an existing row is kept. In a table with a
-version_column, the higher version wins.`,
+version_column, the higher version wins.
+
+A dead letter that is older than a delete which its table has forgotten can bring the row back. The
+command warns of such dead letters, and on a terminal asks first. --keep-deleted leaves them out.`,
 		Example: `  nyala dead-letters replay --dry-run
   nyala dead-letters replay --connector app-events --topic app-events
   nyala dead-letters replay --topic app-events --partition 3 --from 1000 --to 2000`,
@@ -56,6 +62,8 @@ version_column, the higher version wins.`,
 	s.Int64Var(&f.to, "to", 0, "replay only dead letters before this `offset` of --partition")
 	s.Int64Var(&f.limit, "limit", 0, "read at most this `number` of dead letters; 0 means all")
 	s.BoolVar(&f.dry, "dry-run", false, "print the outcome for each dead letter without writing")
+	s.BoolVar(&f.keepDeleted, "keep-deleted", false, "leave out the dead letters that could bring a deleted row back")
+	s.BoolVar(&f.yes, "yes", false, "skip the confirmation on a terminal")
 	s.BoolVar(&f.asJSON, "json", false, "print the result as JSON")
 	c.MarkFlagsMutuallyExclusive("offset", "from")
 	c.MarkFlagsMutuallyExclusive("offset", "to")
@@ -104,6 +112,9 @@ func (f *replayFlags) query(given func(string) bool) (url.Values, error) {
 			q.Set(key, v)
 		}
 	}
+	if f.keepDeleted {
+		q.Set("keep_deleted", "true")
+	}
 	if f.dry {
 		q.Set("dry_run", "true")
 	}
@@ -111,13 +122,14 @@ func (f *replayFlags) query(given func(string) bool) (url.Values, error) {
 }
 
 func (p *program) replay(ctx context.Context, client *api.Client, q url.Values, f replayFlags) error {
-	res, err := client.Do(ctx, http.MethodPost, "/api/v1/dead-letters/replay", q, nil)
+	if p.isInteractive() && !f.dry && !f.yes && !f.keepDeleted {
+		if err := p.confirmReplay(ctx, client, maps.Clone(q)); err != nil {
+			return err
+		}
+	}
+	last, err := p.requestReplay(ctx, client, q)
 	if err != nil {
 		return err
-	}
-	last, err := p.followReplay(res.Body)
-	if err = errors.Join(err, res.Body.Close()); err != nil {
-		return fmt.Errorf("replay on %s: %w: run the command again to resume", client.Server, err)
 	}
 	if f.asJSON {
 		return p.printJSON(last)
@@ -125,14 +137,43 @@ func (p *program) replay(ctx context.Context, client *api.Client, q url.Values, 
 	return p.printReplay(last)
 }
 
+// confirmReplay asks if a dry run finds dead letters that can bring deleted rows back.
+func (p *program) confirmReplay(ctx context.Context, client *api.Client, q url.Values) error {
+	q.Set("dry_run", "true")
+	dry, err := p.requestReplay(ctx, client, q)
+	if err != nil || dry.MayUndoDeletes == 0 {
+		return err
+	}
+	return p.confirm(ctx, "This concerns "+letterCount(dry.MayUndoDeletes)+", which --keep-deleted leaves out. Replay all?")
+}
+
+func (p *program) requestReplay(ctx context.Context, client *api.Client, q url.Values) (api.Replay, error) {
+	res, err := client.Do(ctx, http.MethodPost, "/api/v1/dead-letters/replay", q, nil)
+	if err != nil {
+		return api.Replay{}, err
+	}
+	last, err := p.followReplay(res.Body)
+	if err = errors.Join(err, res.Body.Close()); err != nil {
+		return last, fmt.Errorf("replay on %s: %w: run the command again to resume", client.Server, err)
+	}
+	return last, nil
+}
+
 // followReplay reads the response until the replay is done. It shows the progress on a terminal.
 func (p *program) followReplay(in io.Reader) (last api.Replay, err error) {
 	for lines := json.NewDecoder(in); !last.Done; {
+		shown := last.Warnings
 		last = api.Replay{}
 		if err := lines.Decode(&last); err == io.EOF {
 			return last, errors.New("the response was truncated")
 		} else if err != nil {
 			return last, err
+		}
+		for _, warning := range last.Warnings {
+			if !slices.Contains(shown, warning) {
+				p.showProgress("")
+				fmt.Fprintf(p.stderr, "Warning: %s.\n", warning)
+			}
 		}
 		if last.Error != "" {
 			return last, errors.New(last.Error)
@@ -156,6 +197,9 @@ func (p *program) printReplay(r api.Replay) error {
 			count(rejected))
 	} else {
 		fmt.Fprintf(p.stdout, "Replayed %s.\n", letterCount(r.Replayed))
+	}
+	if r.Dry && r.MayUndoDeletes > 0 {
+		fmt.Fprintf(p.stdout, "--keep-deleted would leave out %s that can bring deleted rows back.\n", letterCount(r.MayUndoDeletes))
 	}
 	if r.Finished > 0 {
 		fmt.Fprintf(p.stdout, "Finished %s from interrupted replays.\n", letterCount(r.Finished))

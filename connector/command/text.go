@@ -28,6 +28,9 @@ func isTerminal(w any) bool {
 	return ok && (isatty.IsTerminal(f.Fd()) || isatty.IsCygwinTerminal(f.Fd()))
 }
 
+// isInteractive reports whether someone watches the command, and can answer a question.
+func (p *program) isInteractive() bool { return isTerminal(p.stdin) && isTerminal(p.stdout) }
+
 // widthOf returns the width of the terminal w, or 0 if w is not a terminal.
 func widthOf(w io.Writer) int {
 	if f, ok := unescaped(w).(*os.File); ok && isTerminal(w) {

@@ -27,6 +27,7 @@ import (
 type verifyOptions struct {
 	limit        int
 	values, json bool
+	strict       bool
 }
 
 func (p *program) verifyCommand() *cobra.Command {
@@ -39,6 +40,9 @@ a row, be replaced by a later record, or be a dead letter, and each row must hav
 Differences are listed with their partition, offset, key and columns. Rows whose records Kafka has
 deleted are counted as not checkable.
 
+The keys of direct writes are not recorded. If there were enough of them to explain all differing
+rows, the verdict is "inconclusive", with exit status 0. --strict lists those rows as differences.
+
 The queried node does the work, and ingestion can continue meanwhile. The exit status is 0 if the
 table is exact, 3 if it differs, 1 if it could not be verified, and 2 for a usage error.`,
 		Example: `  nyala verify events
@@ -49,6 +53,7 @@ table is exact, 3 if it differs, 1 if it could not be verified, and 2 for a usag
 	t := p.target(c)
 	c.Flags().IntVar(&o.limit, "limit", 20, "list at most this many `differences`, up to 1000; all are still counted")
 	c.Flags().BoolVar(&o.values, "values", false, "also print both sides of each difference")
+	c.Flags().BoolVar(&o.strict, "strict", false, "also count and list the differences that direct writes may explain")
 	c.Flags().BoolVar(&o.json, "json", false, "print the result as JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if o.limit < 0 || o.limit > 1000 {
@@ -71,6 +76,9 @@ type verified struct {
 
 func (p *program) verify(ctx context.Context, client *api.Client, table string, o verifyOptions) error {
 	query := url.Values{"limit": {strconv.Itoa(o.limit)}, "values": {strconv.FormatBool(o.values)}}
+	if o.strict { // older nodes reject the parameter
+		query.Set("strict", "true")
+	}
 	res, err := client.Do(ctx, http.MethodGet, "/api/v1/tables/"+table+"/verify", query, nil)
 	if err != nil {
 		return err
@@ -196,7 +204,7 @@ func (p *program) printVerified(v verified) error {
 			cmp.Or(v.ifRebuilt("the rebuild"), "the kept runs")},
 		{v.Open, "records were still in flight and were not compared"},
 		{v.Dropped, "records belong to ranges that the table no longer retains"},
-		{v.ByHand, "rows differ from the topics; at least as many were written or deleted by direct writes or nyala delete"},
+		{v.ByHand, "rows differ from the topics; direct writes or nyala delete changed at least as many, but maybe others: see --strict"},
 		{v.DeletedLetters, "dead letters are absent at offsets up to which some were deleted or have expired"},
 		{v.NotCheckable, "rows or dead letters could not be checked: Kafka has deleted their records" +
 			v.ifRebuilt(", or they predate the rebuild") + v.ifDeletesExpired(", or a newer delete may have left the history")},
@@ -231,7 +239,7 @@ func (v verified) words() string {
 	case v.Differences > 0:
 		return plural(v.Differences, "difference")
 	case v.ByHand > 0:
-		return "exact, except for direct writes"
+		return "inconclusive: direct writes may explain " + plural(v.ByHand, "difference")
 	case v.DeletedLetters > 0:
 		return "exact, except for deleted dead letters"
 	case v.NotCheckable > 0:

@@ -210,7 +210,7 @@ func (r *Run) judgePart(list []digest) bool {
 		return len(rows) > 0 || r.byCell
 	case v == unchecked:
 		r.result.NotCheckable++
-	case r.explainedByWrite(v, first.part > 0):
+	case !r.o.strict && r.explainedByWrite(v, first.part > 0):
 		r.result.ByHand++
 	case culprit != nil:
 		r.differ(found{kind: rowKinds[v], key: first.key, part: first.part, source: int(culprit.source), offset: culprit.offset})

@@ -51,7 +51,8 @@ type Options struct {
 	// lettersDeleted returns catalog.Snapshot.LettersDeletedBelow as of now. It may be nil.
 	lettersDeleted func(context.Context) (func(offsets.Source) int64, error)
 
-	purged bool                  // a purge has shortened the table's history
+	forgot bool                  // the table has lost delete markers, whatever its age
+	strict bool                  // direct writes explain no difference
 	scoped []scopedTruncation    // found by an earlier run
 	ended  map[string][]endedRun // by connector, oldest first
 	paused map[string]bool       // by connector

@@ -70,6 +70,11 @@ func (s *Server) ServeVerification(w http.ResponseWriter, req *http.Request) (er
 			return web.BadRequest("limit %q: want a number of differences from 0 to %d", text, listedMost)
 		}
 	}
+	if values.Has("strict") {
+		if o.strict, err = strconv.ParseBool(values.Get("strict")); err != nil {
+			return web.BadRequest("strict %q: want true or false", values.Get("strict"))
+		}
+	}
 	if text := values.Get("values"); text != "" {
 		if o.Values, err = strconv.ParseBool(text); err != nil {
 			return web.BadRequest("values %q: want true or false", text)
@@ -273,7 +278,8 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 		now, err := s.Reader.Node.Barrier(ctx, 0)
 		return now.LettersDeletedBelow, err
 	}
-	_, o.purged = view.LastPurge(o.Table.Name)
+	u := view.Unrecoverable(o.Table, view.Cluster, catalog.Micros(o.Timestamp))
+	o.forgot = u.Expired != 0 || u.Purged != 0
 	o.ended = s.endedRuns(view, o.Connectors)
 	if t, ok := view.TableByID(o.Table.ID); ok {
 		o.Writers = t.Writers

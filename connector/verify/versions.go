@@ -28,7 +28,7 @@ type rules struct {
 
 func (r *Run) rules() rules {
 	versioned := r.versionColumn >= 0
-	return rules{r.evidence, versioned, versioned && (r.o.Table.OlderThanHistory(r.o.Timestamp) || r.o.purged)}
+	return rules{r.evidence, versioned, versioned && (r.o.Table.OlderThanHistory(r.o.Timestamp) || r.o.forgot)}
 }
 
 // judge compares one part of a key's rows with its records. kept is true for a column of

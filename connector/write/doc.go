@@ -7,7 +7,8 @@
 // # Puts
 //
 // A request without a source then passes its rows to the node's ingest.Putter, which shares entries
-// among requests. The catalog knows nothing of it, so the tablets provide what other features need:
+// among requests. The catalog records only that the table takes puts (catalog.NotePuts), so the
+// tablets provide what other features need:
 //
 //   - A rebuild fences the old table's tablets before it reads them (catalog.Snapshot.PutFloor). A
 //     put that was admitted before the rebuild is therefore either copied or rejected.

@@ -111,7 +111,12 @@ func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set(api.TimestampHeader, strconv.FormatInt(int64(done.Timestamp), 10))
 		w.Header().Set(api.RepeatedHeader, strconv.FormatBool(repeated))
 	}
-	return web.WriteJSON(w, answerOf(q.table, q.source, done))
+	answer := answerOf(q.table, q.source, done)
+	if q.dry && q.op != batch.Delete && (q.op != batch.Update || t.Schema.CellVersionsColumn() >= 0) {
+		u := view.Unrecoverable(t, view.Cluster, catalog.Micros(s.Now().UnixMicro()))
+		answer.Warning = strings.Join(u.InputWarnings(0), "; ")
+	}
+	return web.WriteJSON(w, answer)
 }
 
 // ServeSource responds with a source's most recent writes.
@@ -215,6 +220,11 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, view *catal
 	if q.source == "" && s.DiskFull != nil && s.DiskFull() != "" {
 		return k, false, errors.New(s.DiskFull())
 	}
+	if q.source == "" && t.Provenance.Puts != catalog.Written && view.Supports(catalog.FeatureProvenance) {
+		if err := s.notePuts(ctx, t); err != nil {
+			return k, false, err
+		}
+	}
 	q.body = nil
 	held := int64(b.rows.Capacity()) + requestBytes
 	if err := s.Acquire(ctx, held); err != nil {
@@ -252,6 +262,15 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, view *catal
 		Ignored: k.Rows - int64(a.Rows+a.Seen), First: k.First}
 	_, k, err = s.note(ctx, q, t.ID, finish)
 	return k, false, err
+}
+
+// notePuts precedes a table's first put. If the table was dropped or replaced meanwhile, its tablets
+// reject the put.
+func (s *Server) notePuts(ctx context.Context, t *catalog.Table) error {
+	ctx, cancel := context.WithTimeout(ctx, catalogLimit)
+	defer cancel()
+	_, err := s.commit(ctx, catalog.NotePuts{Table: t.ID})
+	return err
 }
 
 // commit proposes a command until it gets a result. A rejection may apply to a duplicate proposal,

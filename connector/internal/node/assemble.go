@@ -121,7 +121,7 @@ func (n *Node) assembleControl() {
 	}
 	n.recoverer = recovery.New(recovery.Options{
 		Config: config, OptionsOf: n.ConnectorOptions, System: n.System, Log: n.Raft, Replicas: n.Replicas, Logger: n.log,
-		Connectors: n.Definition.Connectors,
+		Connectors: n.Definition.Connectors, TimeOf: n.clock.TimeOf,
 	})
 
 	n.Backups, n.restorer = n.newBackups()

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"net/http"
 	"slices"
 	"strconv"
 	"strings"
@@ -227,6 +228,10 @@ func TestDirectWritesWithSleepExportAndVerify(t *testing.T) {
 		awaitTexts(c, "n1", "1|a", "2|b")
 		if v, err := c.Verify("n1", "events"); err != nil || !v.Result.Exact || v.Result.ByHand != 1 {
 			t.Fatalf("verify: %+v %v, want one directly written row", v, err)
+		}
+		strict := c.Request("n1", http.MethodGet, "/api/v1/tables/events/verify?strict=true").Body.String()
+		if !strings.Contains(strict, `"exact":false`) || !strings.Contains(strict, "id=1") {
+			t.Errorf("got %s, want the directly written row as a difference", strict)
 		}
 		c.WriteRow("n1", "events", batch.Delete, schema.Value{Int: now.UnixMilli() * 1000}, schema.Value{Int: 2}, schema.Null, schema.Null,
 			schema.Null)

@@ -41,6 +41,7 @@ type Options struct {
 	Log        *raftlog.Log
 	Replicas   *replicas.Set
 	Logger     *slog.Logger
+	TimeOf     func(timestamp int64) int64 // converts to wall-clock time
 }
 
 // Recoverer determines what was lost with permanently failed machines, and lets the remaining nodes
@@ -71,6 +72,7 @@ type replicaState struct {
 	Term   uint64                  `json:"term"`
 	Ledger []catalog.Checkpoint    `json:"ledger,omitempty"` // of a tablet, which has all its records below these offsets
 	Floors []offsets.SettingsFloor `json:"floors,omitempty"`
+	Last   catalog.Micros          `json:"last,omitempty"` // a tablet has all rows up to this timestamp; 0 from release 0.4.0
 }
 
 // nodeState is a node's response to peer.MethodReplicaState.
@@ -98,7 +100,7 @@ func (r *Recoverer) ServeReplicaState(_ context.Context, ids []catalog.TabletID)
 			continue
 		}
 		ledger := tablet.Ledger()
-		has.Floors = ledger.Floors()
+		has.Floors, has.Last = ledger.Floors(), catalog.Micros(tablet.LastTimestamp())
 		for s, next := range ledger.All() {
 			has.Ledger = append(has.Ledger, catalog.Checkpoint{Source: s, Next: next})
 		}
@@ -128,6 +130,8 @@ type recoveryPlan struct {
 	api.Recovery
 	command catalog.Recover
 	left    []leftTablet
+
+	completeUntil map[catalog.TableID]catalog.Micros // only of the tables that may lack writes
 }
 
 // leftTablet is a surviving replica of a tablet that may lack records.
@@ -146,6 +150,7 @@ func (t *leftTablet) holds(k *catalog.Connector) bool {
 // plan determines what was lost with the given nodes. If none is given, it assumes the unresponsive
 // nodes.
 func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, error) {
+	clock := r.catalog.Clock()
 	view := r.catalog.Snapshot()
 	if !view.Supports(catalog.FeatureRecovery) { // without a quorum, the format of an old directory cannot be raised
 		return nil, web.Errorf(http.StatusConflict, "not_ready",
@@ -157,6 +162,7 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 		return nil, err
 	}
 	p := &recoveryPlan{Recovery: api.Recovery{Lost: lost, Tablets: []api.LostTablet{}, Records: []api.MissingRecord{}}}
+	p.completeUntil = map[catalog.TableID]catalog.Micros{}
 	for _, node := range view.Nodes {
 		if !runs(reports, node.Member()) && !view.IsGone(node.Member()) {
 			p.command.Lost = append(p.command.Lost, node.Member())
@@ -183,6 +189,7 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 			p.add(view, t, reports)
 		}
 	}
+	r.warnOfWrites(p, view, clock)
 	checkpoints := r.catalog.Checkpoints()
 	for _, k := range view.Connectors {
 		table, _ := view.Table(k.Table)
@@ -268,7 +275,13 @@ func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, reports ma
 		}
 	}
 	p.Tablets = append(p.Tablets, out)
+	if !view.IsDropped(t) && (!out.Whole || out.Node == "") {
+		p.noteIncomplete(table.ID, max(best.Last, partition.Created))
+	}
 	if out.Node == "" {
+		if !view.IsDropped(t) && !catalog.IsHidden(table.Name) {
+			p.Losses = union(p.Losses, fmt.Sprintf("table %s loses all rows of its tablets that have no replica left", table.Name))
+		}
 		return
 	}
 	p.command.Tablets = append(p.command.Tablets, catalog.Survivor{Tablet: t.ID, Member: from})
@@ -429,6 +442,7 @@ func (r *Recoverer) ServeRecover(w http.ResponseWriter, req *http.Request) error
 		if plan, err = r.planFor(req); err != nil { // plan again with the newest catalog
 			return err
 		}
+		addUnforeseen(&out, plan)
 	}
 	if len(plan.Tablets) > 0 { // even if none has a replica left: empty directories cannot join until then
 		if err := r.apply(req.Context(), plan); err != nil {

@@ -134,7 +134,8 @@ func (s *Server) addWarnings(p *api.SeekPlan, k *catalog.Connector, o ingest.Opt
 	back := p.Reread > 0
 	warn(p.State == api.ConnectorRunning, "the connector is running, so these numbers change: pause it before the seek")
 	warn(p.State == api.ConnectorPausing, "the pause is incomplete: the table has only some of the records that were in flight")
-	t, ok := s.System.Catalog.Snapshot().Table(k.Table)
+	view := s.System.Catalog.Snapshot()
+	t, ok := view.Table(k.Table)
 	versioned := ok && t.Schema.VersionColumn() >= 0
 	warn(back && versioned, "table %s ignores the records whose version is lower than their row's", k.Table)
 	warn(back && versioned && settings.Changes, "a delete without a version, such as a tombstone, deletes its row again, "+
@@ -147,8 +148,11 @@ func (s *Server) addWarnings(p *api.SeekPlan, k *catalog.Connector, o ingest.Opt
 		"and records overwrite what other partitions, connectors and direct writes stored later", k.Table)
 	warn(back && settings.Op == batch.Insert, "with write: insert, existing rows of table %s are not corrected", k.Table)
 	warn(back, "deleted rows can return, and stay unless their deletes are read again too")
-	if back || slices.ContainsFunc(p.Moves, func(m api.SeekMove) bool { return m.From < 0 }) {
-		p.Warnings = append(p.Warnings, s.System.Catalog.Snapshot().RereadWarnings(k.Table, schema.DeadLettersTable)...)
+	if ok && (back || slices.ContainsFunc(p.Moves, func(m api.SeekMove) bool { return m.From < 0 })) {
+		u := view.Unrecoverable(t, view.Cluster, catalog.Micros(s.System.Now().UnixMicro()))
+		warn(u.DirectWrites == catalog.Written, "table %s has had direct writes, which old records can undo: repeat them later", t.Name)
+		warn(u.DirectWrites == catalog.WritesUnknown, "if table %s has had direct writes, old records can undo them", t.Name)
+		p.Warnings = slices.Concat(p.Warnings, u.InputWarnings(0), view.RereadWarnings(schema.DeadLettersTable))
 	}
 	warn(back && settings.Changes && settings.Truncations != ingest.TruncateNever,
 		"a truncation that is read again empties the table again")

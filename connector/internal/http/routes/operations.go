@@ -132,7 +132,8 @@ var operations = map[string]openapi.Operation{
 	"GET /api/v1/tables/{table}/snapshot": {ID: "getSnapshot", Summary: "What an export needs of a table", Out: export.Snapshot{},
 		Query: list{at}},
 	"GET /api/v1/tables/{table}/verify": {ID: "verifyTable", Summary: "Compare a table with its topics", Headers: list{readAt},
-		Query:   list{optional("limit", count, "The maximum number of differences."), optional("values", false, "Include their values.")},
+		Query: list{optional("limit", count, "The maximum number of differences."), optional("values", false, "Include their values."),
+			optional("strict", false, "Also count and list the differences that direct writes may explain.")},
 		Out:     content{ndjson: []api.VerifyEvent{}},
 		Details: "There is one line per step and per difference, and the last is the result."},
 	"POST /api/v1/tables/{table}/release-archive": {ID: "releaseArchive", Summary: "Stop relying on an archive", Out: empty,
@@ -164,6 +165,7 @@ var operations = map[string]openapi.Operation{
 		optional("connector", "", "Only those of this connector."), optional("topic", "", "Only those of this topic."),
 		optional("partition", count, "Only those of this partition."), optional("from", count, "The first offset."),
 		optional("to", count, "The offset after the last."), optional("limit", count, "The maximum number of them."), dryRun,
+		optional("keep_deleted", false, "Leave out those that could bring a deleted row back."),
 	}, Out: content{ndjson: []api.Replay{}},
 		Details: "There is one line per step, and the last has `done` or `error`."},
 

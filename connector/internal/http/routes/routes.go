@@ -3,6 +3,7 @@ package routes
 // The HTTP routes of a node.
 
 import (
+	"cmp"
 	"io"
 	"log/slog"
 	"net/http"
@@ -345,12 +346,16 @@ func (s *Routes) getTables(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Routes) getTable(w http.ResponseWriter, r *http.Request) error {
-	t, ok := s.catalog.Snapshot().Table(r.PathValue("table"))
+	view := s.catalog.Snapshot()
+	t, ok := view.Table(r.PathValue("table"))
 	if !ok {
 		return web.NoTable(r.PathValue("table"))
 	}
 	d := status.TableDetail(t)
 	d.DeletesExpired = d.VersionColumn != "" && t.OlderThanHistory(s.Writer.Now().UnixMicro())
+	u := view.Unrecoverable(t, view.Cluster, catalog.Micros(s.Writer.Now().UnixMicro()))
+	d.DeletesForgotten, d.InputWarnings = int64(u.ForgottenUntil()), u.InputWarnings(0)
+	d.DirectWrites = cmp.Or(string(u.DirectWrites), "unknown")
 	return web.WriteJSON(w, d)
 }
 

@@ -149,7 +149,7 @@ func (c *snapshot) explains(later *snapshot) (written error) {
 			return fmt.Errorf("the ranges of table %s are being changed", t.Name)
 		case now.Newest().Version != t.Schema.Version:
 			return fmt.Errorf("the columns of table %s are being changed", t.Name)
-		case !slices.EqualFunc(t.Writers, now.Writers, sameWrites):
+		case !slices.EqualFunc(t.Writers, now.Writers, sameWrites), t.Provenance.Puts != now.Provenance.Puts:
 			written = errWritten
 		}
 	}

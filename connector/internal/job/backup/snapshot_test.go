@@ -32,6 +32,7 @@ func TestSnapshotExplainsOnlyWhatKeepsItsVerdicts(t *testing.T) {
 		"a dropped range":  {func(t *catalog.Table, _ *catalog.SavedConnector) { t.Floor++ }, "ranges"},
 		"a rejected range": {func(t *catalog.Table, _ *catalog.SavedConnector) { t.Refused = []int64{0} }, "ranges"},
 		"new columns":      {func(t *catalog.Table, _ *catalog.SavedConnector) { t.Schema.Version++ }, "columns"},
+		"a first put":      {func(t *catalog.Table, _ *catalog.SavedConnector) { t.Provenance.Puts = catalog.Written }, "direct writes"},
 		"a direct write":   {func(t *catalog.Table, _ *catalog.SavedConnector) { t.Writers = make([]catalog.Writer, 1) }, "direct writes"},
 	} {
 		later := newSnapshot()

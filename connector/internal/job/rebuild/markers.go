@@ -6,6 +6,7 @@ import (
 	"context"
 	"slices"
 
+	"nyala/connector/catalog"
 	"nyala/connector/read"
 	"nyala/ingest/decode"
 	"nyala/store/batch"
@@ -79,12 +80,6 @@ func lower(k *batch.ColumnBuilder) bool {
 	return true
 }
 
-// keepsMarkers reports whether both tables have the same version column, and the new key has only
-// columns of the old one. A delete has no other values.
 func (c *converter) keepsMarkers(from, to *schema.Schema) bool {
-	if from.CellVersionsColumn() >= 0 && to.CellVersionsColumn() < 0 {
-		return false // its version would keep out the cells that it does not delete
-	}
-	return from.VersionColumn() >= 0 && to.VersionColumn() >= 0 && c.positions[to.VersionColumn()] == from.VersionColumn() &&
-		!slices.ContainsFunc(to.Key, func(k int) bool { return !slices.Contains(from.Key, c.positions[k]) })
+	return catalog.KeepsMarkers(from, to, c.positions)
 }

@@ -117,5 +117,10 @@ func parseReplay(q url.Values) (r Request, err error) {
 			err = fmt.Errorf("dry_run %q: want true or false", text)
 		}
 	}
+	if q.Has("keep_deleted") && err == nil {
+		if r.KeepDeleted, err = strconv.ParseBool(q.Get("keep_deleted")); err != nil {
+			err = fmt.Errorf("keep_deleted %q: want true or false", q.Get("keep_deleted"))
+		}
+	}
 	return r, err
 }

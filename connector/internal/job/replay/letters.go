@@ -45,9 +45,10 @@ const (
 	letterKey
 	letterValue
 	letterHeaders
+	letterTime
 )
 
-var letterColumns = []string{"topic_id", "partition", "offset", "connector", "topic", "timestamp", "key", "value", "headers"}
+var letterColumns = []string{"topic_id", "partition", "offset", "connector", "topic", "timestamp", "key", "value", "headers", "time"}
 
 var operations = map[batch.Op]string{batch.Upsert: "upsert", batch.Insert: "insert", batch.Delete: "delete", batch.Merge: "merge"}
 

@@ -68,6 +68,8 @@ type Replay struct {
 	sample   []api.ReplayLetter
 	report   func(api.Replay) error
 	shown    job.Progress
+
+	forgotten map[string]forgottenDeletes // by connector
 }
 
 // Options are the dependencies of a Replayer.
@@ -110,6 +112,8 @@ type Request struct {
 	ours  []string // conditions on nyala.replays that select the earlier claims to apply
 	Limit int64    // maximum number of dead letters to examine; 0 means all
 	Dry   bool
+
+	KeepDeleted bool // reject the dead letters that could undo a forgotten delete
 }
 
 const (
@@ -131,6 +135,7 @@ func (s *Replayer) Begin(request Request, report func(api.Replay) error) (*Repla
 
 func (s *Replayer) newReplay(request Request) *Replay {
 	r := &Replay{Replayer: s, request: request, judges: map[string]*ingest.Judge{}, why: map[string]string{}}
+	r.forgotten = map[string]forgottenDeletes{}
 	r.writer = &ingest.ClaimWriter{Ledger: s.ledger}
 	r.writer.TableWriter = ingest.TableWriter{Router: s.Router(), Write: r.write, EntryRows: s.Breaks.EntryRows}
 	return r
@@ -152,11 +157,14 @@ func (r *Replay) all(ctx context.Context) error {
 	}
 	defer letters.Close()
 	for {
-		first := r.sequence
+		first, warned := r.sequence, len(r.progress.Warnings)
 		claims, held, err := r.step(ctx, letters)
 		more := err == nil
 		if err == io.EOF {
 			err = nil
+		}
+		if err == nil && len(r.progress.Warnings) > warned {
+			err = r.report(r.progress)
 		}
 		if err == nil && claims.Rows() > 0 {
 			if err = r.claim(ctx, claims); err == nil {
@@ -202,6 +210,7 @@ func (r *Replay) step(ctx context.Context, letters *unclaimedLetters) (claims *b
 		if err != nil {
 			return claims, held, err
 		}
+		r.checkForgotten(letters, table, &verdict)
 		switch {
 		case verdict.Row == nil:
 			r.reject(letters.connector(), &verdict)

@@ -101,6 +101,7 @@ func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest
 		p.definition = &configs.Config{}
 	}
 	p.warnOfPurges(view)
+	p.warnOfWrites(view)
 	p.adapt(s.Definition.At(view).Config.Cluster, view)
 	if q.RetainAll {
 		p.retainAll()

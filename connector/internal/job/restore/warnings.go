@@ -3,6 +3,7 @@ package restore
 // What an operator must know before a restore.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"slices"
@@ -51,15 +52,33 @@ func (p *plan) warnOfPurges(view *catalog.Snapshot) {
 	}
 }
 
+// warnOfWrites needs the tables under their old names. A backup may predate a table's first direct
+// write, so only the table that continued it can rule one out.
+func (p *plan) warnOfWrites(view *catalog.Snapshot) {
+	var unknown []string
+	for _, saved := range p.Tables {
+		u := view.Unrecoverable(&saved, p.Cluster, p.At)
+		i := slices.IndexFunc(view.Tables, func(t *catalog.Table) bool { return succeeds(t, &saved) && t.Retired == saved.Retired })
+		if i >= 0 && view.Cluster.ID == p.Cluster.ID {
+			u.DirectWrites = view.Unrecoverable(view.Tables[i], view.Cluster, p.At).DirectWrites
+		} else if u.DirectWrites == catalog.NeverWritten && !saved.IsSystem() {
+			unknown = append(unknown, saved.Name)
+		}
+		u.Table = cmp.Or(p.request.As, p.request.Table, u.Table)
+		p.warnings = append(p.warnings, u.WriteWarnings(p.Taken())...)
+	}
+	if unknown != nil {
+		p.warn("direct writes after %s are not restored, so repeat any that these tables have had since: %s",
+			time.UnixMicro(int64(p.Taken())).UTC().Format(time.RFC3339), someOf(unknown))
+	}
+}
+
 // warnOfLosses lists what the restore does not bring back, or does not keep.
 func (p *plan) warnOfLosses(now time.Time, current *configs.Config) {
 	for _, t := range p.Tables {
 		if floor := t.FloorAt(catalog.Micros(now.UnixMicro())); len(t.Partitions) > 0 && t.Partitions[0].Low < floor {
 			p.warn("table %s keeps rows %s, so its oldest ranges are dropped again once it has caught up: pass --retain-all to keep them",
 				t.Name, t.RetainText(t.Retain))
-		}
-		if slices.ContainsFunc(t.Writers, func(w catalog.Writer) bool { return len(w.Writes) > 0 }) {
-			p.warn("table %s lacks the direct writes since the backup: send them again with their sequence numbers", t.Name)
 		}
 	}
 	for _, e := range p.definition.Exports {

@@ -1,0 +1,57 @@
+package recovery
+
+// The direct writes and purges that a recovery may lose, and Kafka cannot give back.
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+)
+
+// noteIncomplete records that a table may lack what was written after a timestamp.
+func (p *recoveryPlan) noteIncomplete(table catalog.TableID, after catalog.Micros) {
+	if earlier, ok := p.completeUntil[table]; !ok || after < earlier {
+		p.completeUntil[table] = after
+	}
+}
+
+// warnOfWrites adds the losses of each table. view has all commands up to the timestamp clock.
+func (r *Recoverer) warnOfWrites(p *recoveryPlan, view *catalog.Snapshot, clock catalog.Micros) {
+	for _, t := range view.Tables {
+		if p.Catalog != "" && t.Schema.Range != nil { // the lost entries may have created or woken tablets
+			p.noteIncomplete(t.ID, clock)
+		}
+		if until, incomplete := p.completeUntil[t.ID]; incomplete {
+			u := view.Unrecoverable(t, view.Cluster, clock)
+			p.Losses = append(p.Losses, u.WriteWarnings(catalog.Micros(r.TimeOf(int64(until))))...)
+			p.Losses = append(p.Losses, u.PurgeWarnings(until)...)
+		}
+	}
+	if p.Catalog != "" {
+		p.Losses = append(p.Losses, fmt.Sprintf("the catalog may lack what happened after %s, including a table's first put: repeat the "+
+			"changes of the definition, direct writes, deletes and purges since then, for every table",
+			time.UnixMicro(r.TimeOf(int64(clock))).UTC().Format(time.RFC3339)))
+	}
+}
+
+// addUnforeseen adds to a report the tablets that only the recovered catalog knows, with their losses.
+func addUnforeseen(report *api.Recovery, p *recoveryPlan) {
+	for _, t := range p.Tablets {
+		if !slices.ContainsFunc(report.Tablets, func(o api.LostTablet) bool { return o.ID == t.ID }) {
+			report.Tablets, report.Losses = append(report.Tablets, t), union(report.Losses, p.Losses...)
+		}
+	}
+}
+
+// union appends the texts that list does not have.
+func union(list []string, texts ...string) []string {
+	for _, text := range texts {
+		if !slices.Contains(list, text) {
+			list = append(list, text)
+		}
+	}
+	return list
+}
