@@ -34,6 +34,7 @@ type listingRequest struct {
 type listing struct {
 	RowSets, Runs, Deletes []iceberg.File
 	Positions              []store.Position
+	Horizon                int64 // earlier instants cannot be listed; 0 from release 0.4.0
 }
 
 // bytes returns the approximate memory size of l.
@@ -123,7 +124,7 @@ func (s *Server) listHere(ctx context.Context, q listingRequest) (*listing, erro
 		return nil, s.behind()
 	}
 	at := min(q.At, tablet.LastTimestamp()) // a sleeping tablet's timestamp does not advance
-	l := &listing{Positions: tablet.Positions(at)}
+	l := &listing{Positions: tablet.Positions(at), Horizon: tablet.Horizon()}
 	if q.NoFiles {
 		return l, nil
 	}

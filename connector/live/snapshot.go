@@ -74,6 +74,21 @@ func (p *present) instants() []int64 {
 	return all
 }
 
+// readable returns the instants that all tablets still have, given their listings for the last one. A
+// purge ends their history early, and a longer history brings none back.
+func (p *present) readable(instants []int64, listings []*listing) []int64 {
+	var horizon int64
+	for _, l := range listings {
+		horizon = max(horizon, l.Horizon)
+	}
+	if dropped := p.Table.Dropped; len(dropped) > 0 { // their tablets are only in earlier listings
+		purge, _ := p.View.LastPurge(p.Table.Name)
+		horizon = max(horizon, int64(min(purge.At, dropped[len(dropped)-1].Dropped+1)))
+	}
+	first, _ := slices.BinarySearch(instants[:len(instants)-1], horizon)
+	return instants[first:]
+}
+
 // listAll lists all tablets that the table had at the instant q.At, using q as the template.
 func (s *Server) listAll(ctx context.Context, p *present, q listingRequest) ([]*listing, error) {
 	if forgotten := int64(p.Table.Forgotten); forgotten > 0 && q.At <= forgotten {
@@ -171,6 +186,7 @@ func (s *Server) load(ctx context.Context, p *present, instants []int64) (loaded
 		if err != nil {
 			return loaded{}, 0, err
 		}
+		instants := p.readable(instants, made.listings)
 		current := p.snapshotOf(made.list)
 		if len(instants) == 1 { // DuckDB's transaction may have begun before the offsets were reached
 			current.TimeMillis -= time.Minute.Milliseconds()

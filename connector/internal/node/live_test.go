@@ -148,3 +148,19 @@ func TestLiveRangesThatWereDropped(t *testing.T) {
 		}
 	})
 }
+
+func TestLiveTableListsOnlyReadableSnapshots(t *testing.T) {
+	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		c.PostUntilAnswered("n1", "", directRow(1, "purged")+directRow(2, "kept"))
+		time.Sleep(10 * time.Second)
+		deleteEvents(c, "id = 1", true)
+		var answer struct{ Metadata iceberg.Table }
+		c.Must(c.CallNode("n1", http.MethodGet, "/iceberg/v1/namespaces/main/tables/events", nil, &answer))
+		if n := len(answer.Metadata.Snapshots); n < 2 {
+			t.Errorf("got %d snapshots, want those since the delete", n)
+		}
+		for _, s := range answer.Metadata.Snapshots {
+			liveFiles(c, "n1", s.List, map[string][]byte{})
+		}
+	})
+}
