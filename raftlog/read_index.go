@@ -28,6 +28,8 @@ type Readable interface {
 type Read struct {
 	Group  GroupID
 	Leader string // the node to query if this one has no replica
+	// Untimed means that the leader need not promise the timestamp, which may take a log entry.
+	Untimed bool
 	// Position is the result, or 0 if no leader has confirmed the read. A replica at this position
 	// has all entries that were acknowledged before the call, and all that have a timestamp up to at.
 	Position int64
@@ -70,6 +72,9 @@ func (l *Log) ReadIndex(ctx context.Context, at int64, reads []Read) {
 
 // startRead passes a read to its leader. done is called once, and must not block.
 func (l *Log) startRead(read Read, at int64, done func(position int64)) {
+	if read.Untimed {
+		at = 0
+	}
 	var term, applied uint64
 	if g := l.group(read.Group); g != nil {
 		if g.IsLeader() {

@@ -13,6 +13,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/internal/reserve"
 	"nyala/raftlog"
 	"nyala/store"
 )
@@ -61,7 +62,7 @@ type Replica struct {
 // Options configure a Reader.
 type Options struct {
 	Node    Node
-	Index   Index          // nil means that every read writes to the logs
+	Index   Index          // nil means that every read writes to the logs, and trusts the view of a table without ranges
 	Member  catalog.Member // this node, as the catalog names it
 	Budget  *store.Budget  // counts the memory of reads
 	Now     func() time.Time
@@ -81,6 +82,7 @@ type Reader struct {
 	Options
 	admission *admission
 	rounds    *rounds
+	confirmed reserve.Floor // the latest timestamp of a round that confirmed the view
 	mu        struct {
 		sync.Mutex
 		reached map[catalog.TabletID]int64 // the latest timestamp that each tablet has reported

@@ -49,6 +49,7 @@ func parseCursor(text string) (c cursor, key []byte, ok bool) {
 
 // page reads the page that q.Cursor names. next is "" if no rows follow it.
 func (r *Reader) page(ctx context.Context, table string, q query.Request, format string) (out *Rows, next string, err error) {
+	requested := q
 	t, ok := r.Node.Catalog().Table(table)
 	if !ok {
 		return nil, "", web.NoTable(table)
@@ -72,6 +73,10 @@ func (r *Reader) page(ctx context.Context, table string, q query.Request, format
 		out, err = r.rows(ctx, table, q, response{format: format, held: held})
 		if err != nil {
 			return nil, "", explainExpiry(err, q)
+		}
+		if out.table != t.ID { // the cursor is of the table that it replaced
+			out.Stream.Close()
+			return r.page(ctx, table, requested, format)
 		}
 		page, more, err := collect(out, rows, held)
 		if err == nil && (!more || page.Rows == rows || held == pageBytes) {

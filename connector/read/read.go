@@ -23,6 +23,7 @@ type Rows struct {
 	Timestamp int64  // of the snapshot, in microseconds since 1970
 	Stream    query.Stream
 	plan      *query.Plan
+	table     catalog.TableID
 }
 
 // response describes what a user's read does with its rows. It is zero for the node's own reads.
@@ -48,6 +49,12 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 	if err == nil && contentTypes[to.format] != "" {
 		err = plan.Repeated()
 	}
+	if err != nil && to.format != "" {
+		r.CatchUp(ctx)
+		if now, ok := r.Node.Catalog().Table(table); !ok || !sameColumns(now, t) {
+			return r.rows(ctx, table, q, to)
+		}
+	}
 	if errors.Is(err, query.ErrTooManyKeys) {
 		return nil, web.Errorf(http.StatusRequestEntityTooLarge, "too_large", "%v", err)
 	} else if err != nil {
@@ -58,13 +65,16 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 		if now == t { // as it usually is, in each of several calls
 			return tablets
 		}
+		if !sameColumns(now, t) {
+			return nil
+		}
 		return pruneTablets(now, plan, q.Tablet)
 	}
 	s, err := r.settleVisible(ctx, table, q.At, choose, to.format != "")
 	if err != nil {
 		return nil, err
 	}
-	if s.Table.ID != t.ID { // the plan has the columns of the table that it replaced
+	if !sameColumns(s.Table, t) {
 		return r.rows(ctx, table, q, to)
 	}
 	if err := checkTablet(s, catalog.TabletID(q.Tablet)); err != nil {
@@ -110,7 +120,13 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 	if q.Limit > 0 && !q.Count {
 		stream = &limited{stream, q.Limit}
 	}
-	return &Rows{Columns: columns, Version: t.Schema.Version, Timestamp: s.Timestamp, Stream: &releasing{stream, release}, plan: plan}, nil
+	return &Rows{Columns: columns, Version: t.Schema.Version, Timestamp: s.Timestamp, Stream: &releasing{stream, release}, plan: plan,
+		table: t.ID}, nil
+}
+
+// sameColumns reports whether a plan for one view of a table is valid for another.
+func sameColumns(a, b *catalog.Table) bool {
+	return a.ID == b.ID && a.Schema.Version == b.Schema.Version
 }
 
 // bind resolves a request against a table. The aggregation is nil for a read of plain rows.

@@ -74,11 +74,14 @@ func (r *Reader) settleVisible(ctx context.Context, table string, at int64, choo
 // get no log entry. The caller must then read them through tabletScan.promises.
 func (r *Reader) settle(ctx context.Context, table string, at int64, choose choice, promised bool) (*Settled, error) {
 	clock := r.Node.Clock() // before look, which then finds all ranges created up to this time
+	confirmed := r.confirmed.Load()
 	s, err := r.look(table, at, choose)
 	if err != nil {
 		return nil, err
 	}
-	if at <= 0 || !r.isFinal(s, clock) {
+	// The table may have been replaced before at, without this node's knowledge.
+	unconfirmed := promised && max(clock, confirmed) < at
+	if at <= 0 || unconfirmed || !r.isFinal(s, clock) {
 		now := r.Now().UnixMicro()
 		least := at
 		if at > now+futureLimit.Microseconds() { // valid only if a leader's clock is ahead
@@ -86,6 +89,9 @@ func (r *Reader) settle(ctx context.Context, table string, at int64, choose choi
 		}
 		if s, err = r.rounds.join(ctx, s, least, choose, promised && r.Index != nil); err != nil {
 			return nil, err
+		}
+		if promised && !s.Table.IsSystem() {
+			r.confirmed.Raise(s.Timestamp)
 		}
 		if at > s.Timestamp {
 			return nil, web.Errorf(http.StatusBadRequest, "in_the_future", "the time %s is in the future: it is %s here",
@@ -106,12 +112,14 @@ func (r *Reader) settle(ctx context.Context, table string, at int64, choose choi
 // catchUpLimit bounds CatchUp, so that a misspelled name is also reported without a quorum.
 const catchUpLimit = 2 * time.Second
 
-// CatchUp brings this node's catalog up to date. Call it before a table is reported as missing,
-// because the table may just have been created through another node.
+// CatchUp brings this node's catalog up to date. Call it before a table or column is reported as
+// missing, because it may just have been created through another node.
 func (r *Reader) CatchUp(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpLimit)
 	defer cancel()
-	_, _ = r.Node.Barrier(ctx, r.Now().UnixMicro())
+	if r.Index == nil || r.Index.ReadIndex(ctx, 0, []catalog.TabletID{catalog.CurrentView})[0] == 0 {
+		_, _ = r.Node.Barrier(ctx, r.Now().UnixMicro())
+	}
 }
 
 // look returns this node's view of a table, with the ranges visible at at, or now if at is 0.

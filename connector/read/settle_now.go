@@ -29,13 +29,18 @@ import (
 // same applies to a sleeping tablet that is woken later. The catalog's state after that decides
 // whether a tablet still sleeps.
 //
+// Every round confirms this node's view, in the same round trip as the tablets. The name may by now
+// mean another table, or other columns. The tablets cannot report that: they know no names, and a drop
+// does not wait for them.
+//
 // A backfill creates and wakes tablets all the time. Those that follow the first current view cannot
 // have acknowledged rows before the call. They do not raise the timestamp, or the round would not end.
 func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose choice, promised bool) (*Settled, error) {
 	at = max(at, r.Now().UnixMicro())
-	told := int64(0) // the timestamp that is final in the catalog
+	told := int64(0) // the timestamp of the last request to the catalog
 	asked := map[catalog.TabletID]promise{}
-	var current *Settled // the first view of a table with ranges after the catalog was told
+	var current *Settled     // the first view of a table with ranges after the catalog was told
+	var last catalog.TableID // of the previous iteration
 	raises := func(id catalog.TabletID) bool {
 		if current != nil {
 			if t, ok := current.View.Tablet(id); !ok || t.Asleep != nil {
@@ -55,8 +60,8 @@ func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose c
 		if dropped := s.Table.Dropped; promised && len(dropped) > 0 { // a user must not see rows after their drop
 			at = max(at, int64(dropped[len(dropped)-1].Dropped)+1)
 		}
-		if current != nil && current.Table.ID != s.Table.ID {
-			current = nil
+		if s.Table.ID != last { // unlike its predecessor, it may have ranges
+			last, current, told = s.Table.ID, nil, 0
 		}
 		for _, id := range s.Tablets {
 			if content := contentOf(s.View, id); content != nil && raises(id) {
@@ -72,13 +77,19 @@ func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose c
 				ask = append(ask, id)
 			}
 		}
-		// Another node may already have acknowledged rows of the table that replaced this one.
+		// The swap of a rebuild must be later than the read, like a new range.
 		tell := (s.Table.Schema.Range != nil || s.View.Rebuilding(table)) && told < at
-		if len(ask) == 0 && !tell {
+		var ofCatalog []catalog.TabletID
+		if tell {
+			ofCatalog = []catalog.TabletID{catalog.SystemTablet}
+		} else if told == 0 && r.Index != nil && !s.Table.IsSystem() {
+			ofCatalog = []catalog.TabletID{catalog.CurrentView}
+		}
+		if len(ask)+len(ofCatalog) == 0 {
 			s.promises = asked
 			return s, nil
 		}
-		answers, err := r.finalize(ctx, ask, tell, at, promised && s.View.Supports(catalog.FeatureReadIndex))
+		answers, err := r.finalize(ctx, ask, ofCatalog, at, promised && s.View.Supports(catalog.FeatureReadIndex))
 		if err != nil {
 			return nil, err
 		}
@@ -97,14 +108,11 @@ func (r *Reader) settleNow(ctx context.Context, table string, at int64, choose c
 	}
 }
 
-// finalize makes a timestamp final in tablets, and with tell also in the catalog. It returns the
-// tablets' last timestamps. With promised, it uses the log only where no leader promises the
-// timestamp, and then reserves a span for later reads.
-func (r *Reader) finalize(ctx context.Context, tablets []catalog.TabletID, tell bool, at int64, promised bool) ([]int64, error) {
-	groups := tablets
-	if tell {
-		groups = append(groups, catalog.SystemTablet)
-	}
+// finalize makes a timestamp final in tablets, and makes any request of the catalog. It returns their
+// last timestamps. With promised, it uses the log only where no leader promises the timestamp, and
+// then reserves a span for later reads.
+func (r *Reader) finalize(ctx context.Context, tablets, ofCatalog []catalog.TabletID, at int64, promised bool) ([]int64, error) {
+	groups := append(tablets, ofCatalog...)
 	var answers []int64
 	var until int64
 	if !promised {
@@ -121,6 +129,8 @@ func (r *Reader) finalize(ctx context.Context, tablets []catalog.TabletID, tell 
 	for i, id := range groups {
 		switch {
 		case answers[i] != 0:
+		case id == catalog.CurrentView && !promised: // an export can still save a table whose catalog is lost
+			g.Go(func() error { r.CatchUp(ctx); return nil })
 		case i < len(tablets):
 			g.Go(func() (err error) { answers[i], err = r.advance(ctx, id, at, until); return err })
 		case promised:

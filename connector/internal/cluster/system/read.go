@@ -19,7 +19,11 @@ func (s *Group) ReadIndex(ctx context.Context, at int64, tablets []catalog.Table
 	}
 	reads := make([]raftlog.Read, len(tablets))
 	for i, id := range tablets {
-		reads[i] = raftlog.Read{Group: raftlog.GroupID(id), Leader: s.PreferredLeader(raftlog.GroupID(id))}
+		group := raftlog.GroupID(id)
+		if id == catalog.CurrentView {
+			group = ID
+		}
+		reads[i] = raftlog.Read{Group: group, Leader: s.PreferredLeader(group), Untimed: id == catalog.CurrentView}
 	}
 	log.ReadIndex(ctx, at, reads)
 	for i, read := range reads {
