@@ -50,7 +50,7 @@ ARCHS    ?= amd64 arm64
 
 .PHONY: help build install package test-package demo test test-benchmarks release-check test-kafka test-debezium test-overload chaos
 .PHONY: nemesis test-nemesis test-foreign kafka soak soak-healing failpoints test-mistakes mistakes race race-cluster bench bench-store lint
-.PHONY: lint-python api cross clean gate compile test-long test-seeds test-full test-race test-real test-changed soak-regressions
+.PHONY: lint-python api cross clean gate compile test-long test-seeds test-full test-race test-real test-changed
 .PHONY: race-seed race-long pairs
 
 help: ## these lines
@@ -261,9 +261,6 @@ soak: ## simulated clusters under faults; SEEDS=1000 FROM=1; prints how to run a
 
 soak-healing: ## the same with five and seven nodes that come and go; SEEDS=1000 FROM=1
 	$(SOAK) -test.run '^TestHealingSimulation$$' -sim.seed $(FROM) -sim.seeds $(SEEDS) $(ARGS)
-
-soak-regressions: ## both simulations, with the seeds that have ever failed
-	$(SOAK) -test.run '^Test(Healing)?Simulation$$' -sim.regressions $(ARGS)
 
 failpoints: ## cuts the power of a node at each step on the way of a record, three times
 	.ci/go-test TestFailpoints invariants ./connector/... -vet=off -timeout 20m -count 1 -failpoints.all

@@ -3,6 +3,7 @@ package clustertest
 // Configurations, and variants of them.
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"testing"
@@ -120,8 +121,8 @@ func Widened(c *configs.Config, n int) *configs.Config {
 	out := *c
 	out.Tables, out.Connectors = slices.Clone(c.Tables), slices.Clone(c.Connectors)
 	for i := range out.Tables {
-		if out.Tables[i].Name != EvolvingTable && out.Tables[i].CellVersions == "" { // a cell has no default
-			out.Tables[i].Columns = append(slices.Clip(out.Tables[i].Columns), AppendedColumns[:n]...)
+		if out.Tables[i].Name != EvolvingTable {
+			out.Tables[i].Columns = append(slices.Clip(out.Tables[i].Columns), ColumnsFor(out.Tables[i], AppendedColumns[:n]...)...)
 		}
 	}
 	for i := range out.Connectors {
@@ -130,6 +131,18 @@ func Widened(c *configs.Config, n int) *configs.Config {
 		}
 	}
 	return &out
+}
+
+// ColumnsFor adapts new columns to a table. With cell versions, each is a nullable cell without a
+// default.
+func ColumnsFor(t configs.Table, columns ...configs.Column) (adapted []configs.Column) {
+	for _, c := range columns {
+		if t.CellVersions != "" {
+			c.Nullable, c.Default, c.Cell = true, nil, "a:"+cmp.Or(c.RenamedFrom, c.Name)
+		}
+		adapted = append(adapted, c)
+	}
+	return adapted
 }
 
 // Rejecting returns a configuration with on_unknown_field: dead_letter, or ignore, for all

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/web"
 )
 
 // CheckKeyedReads compares the last rows of a table at a timestamp, or now for 0, with two pages and
@@ -25,7 +26,9 @@ func (c *Cluster) CheckKeyedReads(id, table string, at int64) (err error) {
 		}
 		w := c.Serve(ctx, id, method, "/api/v1/tables/"+table+"/"+route, body)
 		if w.Code != http.StatusOK && err == nil {
-			err = fmt.Errorf("%s: got %d %s", route, w.Code, w.Body)
+			var failure api.Error
+			_ = json.Unmarshal(w.Body.Bytes(), &failure) // any other body has no code
+			err = web.Errorf(w.Code, failure.Error.Code, "%s: got %d %s", route, w.Code, w.Body)
 		}
 		return w.Body.String(), w.Header()
 	}

@@ -8,6 +8,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/clustertest"
 	"nyala/store/schema"
 )
 
@@ -21,13 +22,13 @@ const spareColumns = 3
 
 func (s *simulation) prepareAlters() {
 	for i, t := range s.Config.Tables {
-		if s.online && t.Name != ordersTable && t.CellVersions == "" { // a cell has no default
+		if s.online && t.Name != ordersTable {
 			columns := []configs.Column{{Name: "level0", Type: configs.Type{Kind: "int8"}, Default: int64(0)}}
 			for k := range spareColumns {
 				columns = append(columns, configs.Column{Name: fmt.Sprint("spare", k), Type: configs.Type{Kind: "decimal", Precision: 18},
 					Default: int64(k)})
 			}
-			s.Config.Tables[i].Columns = append(columns, t.Columns...)
+			s.Config.Tables[i].Columns = append(clustertest.ColumnsFor(t, columns...), t.Columns...)
 		}
 	}
 }
@@ -37,7 +38,7 @@ func (s *simulation) alterNewest() {
 	s.alters++
 	n := min(s.alters, spareColumns)
 	for i, t := range s.newest.Tables {
-		if t.Name == ordersTable || t.CellVersions != "" {
+		if t.Name == ordersTable {
 			continue
 		}
 		for _, c := range t.Columns[1 : 1+n] {
@@ -45,7 +46,7 @@ func (s *simulation) alterNewest() {
 		}
 		level := configs.Column{Name: "level", RenamedFrom: "level0", Type: configs.Type{Kind: fmt.Sprint("int", 8<<n)}, Nullable: n > 1,
 			Default: int64(s.alters), Bloom: s.alters%2 == 1}
-		t.Columns, t.History = append([]configs.Column{level}, t.Columns[1+n:]...), t.History+time.Duration(n)*time.Second
+		t.Columns, t.History = append(clustertest.ColumnsFor(t, level), t.Columns[1+n:]...), t.History+time.Duration(n)*time.Second
 		for k := range spareColumns - n {
 			t.Columns[1+k].Type.Precision = 38
 		}

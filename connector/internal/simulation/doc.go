@@ -7,6 +7,6 @@
 // upgraded from an older release during the faults, and two in five use TLS and tokens.
 //
 // The gate's seeds must reach every feature, and a run of 250 seeds must reach every fault and step.
-// seeds_test.go has the lists. Admit a new seed to the gate after 20 clean runs. The regression seeds
-// once failed, but pin nothing, so only the release check plays them.
+// seeds_test.go has the lists. Admit a new seed to the gate after 20 clean runs. A seed that failed
+// pins nothing, so its fix gets a named test. coverage_test.go has how much the oracles must compare.
 package simulation

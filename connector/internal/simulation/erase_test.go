@@ -122,6 +122,7 @@ func (s *simulation) finishErasure() error {
 		if found != nil {
 			s.T.Fatalf("%s still has the purged %s in %q", id, emailOf(e.next), found)
 		}
+		s.compared["purged disks"]++
 	}
 	maps.DeleteFunc(e.rows, func(_, person int) bool { return person == e.next })
 	s.Happened(eraseEvents[e.next/2%2])
@@ -145,6 +146,7 @@ func (s *simulation) checkErasures() {
 		} else if err != nil && tries >= 4 {
 			s.T.Fatalf("the delete is not complete: %v", err)
 		} else if err != nil && strings.Contains(err.Error(), "its range was dropped") {
+			s.repeatSnapshots()   // the callers have read the moments
 			time.Sleep(time.Hour) // the table's history, as docs/operate/delete.md says
 			s.snapshots = nil     // their history has passed too
 			s.moments.forget()

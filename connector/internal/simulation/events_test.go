@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"nyala/connector/internal/clustertest"
 )
 
 // Counts the events of each seed. Otherwise a feature or a fault that no longer occurs in any seed
@@ -19,7 +21,7 @@ func (s *simulation) noteFeatures() {
 	minutes, _ := hasMinutes(s.Seed)
 	for feature, has := range map[string]bool{
 		"older release": s.old(), "access": s.Security != nil, "replays": s.replaying != nil, "batches": s.batches != nil,
-		"one-minute ranges": minutes, "standby nodes": s.Crowd > 0, "historical reads": s.moments != nil, "five nodes": len(s.IDs()) == 5,
+		"one-minute ranges": minutes, "standby nodes": s.Crowd > 0, "five nodes": len(s.IDs()) == 5,
 		"upgrade with updates": s.upgrades() && s.orders != nil,
 	} {
 		if has {
@@ -32,6 +34,7 @@ func (s *simulation) noteFeatures() {
 func (s *simulation) printEvents() {
 	if *simInside {
 		fmt.Println("events:", strings.Join(s.Events(), ", "))
+		fmt.Println("compared:", clustertest.JSON(s.compared))
 	}
 }
 

@@ -15,7 +15,6 @@ import (
 	"nyala/connector/read/query"
 	"nyala/ingest"
 	"nyala/offsets"
-	"nyala/store"
 	"nyala/store/batch"
 )
 
@@ -85,6 +84,7 @@ func (s *simulation) checkTable(table string, rows map[int64]row, of func(*strea
 			return err
 		}
 	}
+	s.compared["rows"] += len(rows)
 	if owned != len(rows) {
 		return &wrongRows{fmt.Sprintf("%s: %d rows have keys that were never produced", table, len(rows)-owned)}
 	}
@@ -231,6 +231,7 @@ func (s *simulation) takeSnapshot() {
 	if err != nil {
 		s.T.Fatalf("read of %s at %s, at %d: %v", table, id, at, err)
 	}
+	s.compared["reads during faults"]++
 	s.snapshots = append(s.snapshots, snapshot{table, at, rows, id})
 }
 
@@ -271,8 +272,11 @@ func (s *simulation) repeatSnapshots() {
 			s.T.Fatalf("snapshot of %s at %d on %s: %v", old.table, old.at, id, err)
 		}
 		if maps.Equal(rows, old.rows) {
+			s.compared["repeated reads"]++
 			err := cmp.Or(s.checkAggregates(id, old, 20*time.Second), s.CheckKeyedReads(id, old.table, old.at))
-			if err != nil && !s.tooOld(old.table, old.at, err) && !strings.Contains(err.Error(), "finishing a purge") {
+			if err == nil {
+				s.compared["aggregates, gets and pages"]++
+			} else if !s.tooOld(old.table, old.at, err) && !strings.Contains(err.Error(), "finishing a purge") {
 				s.T.Fatalf("snapshot of %s at %d on %s: %v", old.table, old.at, id, err)
 			}
 			continue
@@ -285,26 +289,6 @@ func (s *simulation) repeatSnapshots() {
 		}
 		s.T.Fatalf("snapshot of %s at %d: %d rows on %s, were %d on %s", old.table, old.at, len(rows), id, len(old.rows), old.from)
 	}
-}
-
-// tooOld reports whether a read was rejected because the history does not reach back that far.
-func (s *simulation) tooOld(table string, at int64, err error) bool {
-	short := slices.ContainsFunc(s.streams, func(st *stream) bool { return st.table == table && st.short })
-	return (short || s.endedByPurge(table, at)) && (errors.Is(err, store.ErrTooOld) || strings.Contains(err.Error(), "history"))
-}
-
-// endedByPurge reports whether a purge has removed a dropped range that a read needs. That is allowed
-// only if a replica has missed a drop.
-func (s *simulation) endedByPurge(table string, at int64) bool {
-	if events := s.Events(); !slices.Contains(events, "job.purge.record_purge") || !slices.Contains(events, "drop without a replica") {
-		return false
-	}
-	for _, n := range s.Nodes {
-		if t, ok := n.Catalog.Snapshot().Table(table); ok && at <= int64(t.Forgotten) {
-			return true
-		}
-	}
-	return false
 }
 
 func (s *simulation) readAgain(id string, old snapshot) (map[int64]row, error) {
@@ -348,6 +332,7 @@ func (s *simulation) checkMarks() {
 			if old := s.marks[c.Source]; r.Values[i] < old {
 				s.T.Fatalf("checkpoint of %s went back from %d to %d", c.Source, old, r.Values[i])
 			}
+			s.compared["checkpoints"]++
 			s.marks[c.Source] = r.Values[i]
 		}
 		return
@@ -472,6 +457,7 @@ func (s *simulation) compareLetters(id string, gaps map[flow][]lostRange, rows m
 	if err != nil {
 		return err
 	}
+	s.compared["dead letters"] += len(seen)
 	claims, err := s.readClaims(id)
 	if err != nil {
 		return err

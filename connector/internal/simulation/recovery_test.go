@@ -2,12 +2,19 @@ package simulation
 
 import (
 	"context"
+	"fmt"
+	"math/rand/v2"
 	"net/http"
 	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
 	"time"
 
+	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/status"
 	"nyala/store/vfs"
 )
 
@@ -26,6 +33,7 @@ func (s *simulation) loseQuorum(left string) {
 	if s.orders != nil {
 		s.awaitOrders()
 	}
+	s.readHistory()   // the moments are forgotten below
 	s.checkErasures() // a recovery may lose a delete
 	if s.seeks != nil {
 		s.awaitSeekCaughtUp()
@@ -34,7 +42,7 @@ func (s *simulation) loseQuorum(left string) {
 		return
 	}
 	others := slices.DeleteFunc(s.IDs(), func(id string) bool { return id == left })
-	s.Rand.Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
+	rand.New(rand.NewPCG(s.Seed, 61)).Shuffle(len(others), func(i, j int) { others[i], others[j] = others[j], others[i] })
 	lost := others[:s.Config.Cluster.Replicas/2+1]
 	s.note("%s is cut off, and then %v are lost", left, lost)
 	s.wiped = true
@@ -55,23 +63,10 @@ func (s *simulation) loseQuorum(left string) {
 		s.replaying.wg.Wait()
 	}
 	time.Sleep(3 * time.Second)
-	if s.wouldLoseTablet(left, lost) {
-		s.note("the nodes stay, because no replica of a new tablet would be left")
-		s.Isolate(left, false)
+	s.recoverWithout(lost, left)
+	if s.lostRows {
 		return
 	}
-	for _, id := range lost {
-		s.Kill(id, 0)
-		s.Disks[id] = clustertest.NewDisk(vfs.NewMem())
-	}
-	s.witness.forgetHistory(lost)
-	s.Isolate(left, false)
-	time.Sleep(5 * time.Second)
-	s.await(time.Now().Add(endLimit), func() error {
-		_, err := s.Recovery(left, http.MethodPost, lost...)
-		return err
-	})
-	s.Happened("recovered")
 	clear(s.marks)
 	clear(s.ledgers)
 	s.moments.forget() // the history at those moments is lost
@@ -88,13 +83,84 @@ func (s *simulation) loseQuorum(left string) {
 	s.awaitTruth()
 }
 
-// wouldLoseTablet reports whether a tablet was created while left was cut off, on that node and the
-// lost ones. If another node still knows it, a recovery can only report it as lost.
-func (s *simulation) wouldLoseTablet(left string, lost []string) bool {
+// recoverWithout destroys the lost nodes, and recovers through left, which is cut off until then.
+func (s *simulation) recoverWithout(lost []string, left string) {
 	known := s.Nodes[left].Catalog.Snapshot().NextTablet
+	for _, id := range lost {
+		s.Kill(id, 0)
+		s.Disks[id] = clustertest.NewDisk(vfs.NewMem())
+	}
+	s.witness.forgetHistory(lost)
+	s.Isolate(left, false)
+	time.Sleep(5 * time.Second)
+	var report api.Recovery
+	s.await(time.Now().Add(endLimit), func() (err error) {
+		report, err = s.Recovery(left, http.MethodPost, lost...)
+		return err
+	})
+	s.Happened("recovered")
+	s.checkLosses(report, left, lost, known)
+}
+
+// checkLosses checks the tablets that a recovery reports without a replica. Each must have been created
+// while left was cut off, and its table must not read as if it were complete. The other oracles find a
+// loss that is not reported.
+func (s *simulation) checkLosses(report api.Recovery, left string, lost []string, known catalog.TabletID) {
+	view := s.Nodes[left].Catalog.Snapshot()
+	incomplete := slices.ContainsFunc(report.Tablets, func(t api.LostTablet) bool { return t.Table == ordersTable && !t.Whole })
+	if incomplete && slices.Contains(s.Events(), "put") && !strings.Contains(fmt.Sprint(report.Losses), "direct writes") {
+		s.T.Fatalf("got the losses %q, want the puts of table %s", report.Losses, ordersTable)
+	}
 	survives := func(r catalog.Replica) bool { return r.Node != left && !slices.Contains(lost, r.Node) }
-	return len(s.IDs()) > len(lost)+1 && slices.ContainsFunc(s.Nodes[lost[0]].Catalog.Snapshot().Tablets, func(t *catalog.Tablet) bool {
-		return t.ID >= known && !slices.ContainsFunc(t.Replicas, survives)
+	for _, t := range view.WithoutDropped().Tablets {
+		i := slices.IndexFunc(report.Tablets, func(o api.LostTablet) bool { return o.ID == status.TabletID(t.ID) })
+		if i < 0 || report.Tablets[i].Node != "" {
+			continue
+		}
+		table := report.Tablets[i].Table
+		if t.ID < known || slices.ContainsFunc(t.Replicas, survives) {
+			s.T.Fatalf("tablet %+v is reported as lost, but has a replica", t)
+		}
+		if !strings.Contains(fmt.Sprint(report.Losses), "table "+table+" loses all rows") {
+			s.T.Fatalf("got the losses %q, want table %s", report.Losses, table)
+		}
+		if rows, err := s.Table(left, table, "id"); err == nil {
+			s.T.Fatalf("table %s has lost tablet %d, but reads as %d rows", table, t.ID, len(rows))
+		}
+		s.Happened("lost tablet")
+		s.lostRows = true
+	}
+}
+
+// TestLostTabletIsReported forces what few seeds reach: a tablet is created while the only surviving
+// node of its replicas is cut off.
+func TestLostTabletIsReported(t *testing.T) {
+	if testing.Short() {
+		t.Skip("runs five nodes; make test-long runs it")
+	}
+	synctest.Test(t, func(t *testing.T) {
+		s := newSimulationOf(t, 4, 5, 3)
+		defer s.end()
+		s.StartAll()
+		s.AwaitHealthy("n1")
+		s.Isolate("n5", true)
+		like, _ := s.Nodes["n1"].Catalog.Snapshot().Table(s.streams[0].table)
+		spec := catalog.TableSpec{Name: "late", Schema: new(*like.Schema), Replicas: 3}
+		spec.Schema.Range, spec.Schema.Buckets = nil, 5
+		view, err := s.Nodes["n1"].System.Commit(t.Context(), catalog.CreateTable{Spec: spec.WithDefaults()})
+		s.Must(err)
+		own := view.ReplicasOn(s.Nodes["n5"].Member())
+		var lost []string
+		for _, r := range own[len(own)-1].Replicas {
+			if r.Node != "n5" {
+				lost = append(lost, r.Node)
+			}
+		}
+		time.Sleep(8 * time.Second)
+		s.recoverWithout(lost, "n5")
+		if !s.lostRows {
+			t.Fatal("no tablet was lost")
+		}
 	})
 }
 

@@ -79,6 +79,7 @@ func (s *simulation) compareReplicas() {
 	s.checkSums()
 	for try := 0; ; try++ { // some may be in the middle of a compaction
 		compared := s.compareFiles(status)
+		s.compared["pairs of replicas"] += compared
 		if compared >= len(status.Tablets) {
 			return
 		}
@@ -323,6 +324,7 @@ func (s *simulation) raiseLedger(tablet catalog.TabletID, now map[offsets.Source
 		s.ledgers[tablet] = map[offsets.Source]int64{}
 	}
 	for source, was := range s.ledgers[tablet] {
+		s.compared["ledger offsets"]++
 		if now[source] < was {
 			return fmt.Errorf("the ledger of tablet %d went back from %d to %d of %v", tablet, was, now[source], source)
 		}

@@ -171,7 +171,7 @@ type moments struct {
 const (
 	momentsFor  = 3 * time.Second
 	momentsMax  = 20_000
-	momentsRead = 60
+	momentsRead = 30
 )
 
 func (m *moments) Started(id string, n *node.Node) {
@@ -193,11 +193,8 @@ func (m *moments) Reached(id, point string) {
 	}
 }
 
-// forget drops the moments so far, if the seed collects any.
+// forget drops the moments so far.
 func (m *moments) forget() {
-	if m == nil {
-		return
-	}
 	m.Lock()
 	defer m.Unlock()
 	m.list, m.until = nil, time.Time{}
@@ -227,7 +224,10 @@ func (s *simulation) readHistory() {
 			if at > settled.Timestamp {
 				break // from another table, whose clock is ahead
 			}
-			if err := s.readAt(st, at, reached); err != nil && !s.tooOld(st.table, at, err) {
+			if err := s.readAt(st, at, reached); err == nil {
+				s.compared["moments"]++
+				s.Happened("historical reads")
+			} else if !s.tooOld(st.table, at, err) {
 				s.T.Fatalf("%s at %d: %v", st.table, at, err)
 			}
 		}
@@ -279,6 +279,7 @@ func (s *simulation) checkOnce() {
 		for _, id := range s.IDs() {
 			for _, tablet := range s.tablets(id, table) {
 				if r := s.Nodes[id].Replicas.Get(tablet); r != nil {
+					s.compared["replicas without dead rows"]++
 					if dead := r.Tablet.Status().Deleted; dead > 0 {
 						s.T.Fatalf("%s: %d rows of tablet %d on %s were applied twice", table, dead, tablet, id)
 					}

@@ -35,6 +35,7 @@ type runner struct {
 		done, failed int
 		cpu          time.Duration
 		events       map[string]int // number of seeds with each event
+		compared     comparisons
 	}
 }
 
@@ -48,7 +49,7 @@ func runSeeds(t *testing.T, set seedSet, simulate func(*testing.T, uint64)) {
 		return
 	}
 	r := &runner{t: t}
-	r.mu.events = map[string]int{}
+	r.mu.events, r.mu.compared = map[string]int{}, comparisons{}
 	var workers errgroup.Group
 	workers.SetLimit(*simWorkers)
 	for _, seed := range seeds {
@@ -56,6 +57,10 @@ func runSeeds(t *testing.T, set seedSet, simulate func(*testing.T, uint64)) {
 	}
 	_ = workers.Wait()
 	r.checkEvents(wanted)
+	if wanted == nil { // a few arbitrary seeds may lack any feature
+		set.compared = nil
+	}
+	r.checkComparisons(set.compared)
 }
 
 // run plays one of total seeds, unless too many have failed.
@@ -86,6 +91,7 @@ func (r *runner) run(seed uint64, total int) {
 	if p := cmd.ProcessState; p != nil {
 		r.mu.cpu += p.UserTime() + p.SystemTime()
 	}
+	r.mu.compared.addFrom(string(output))
 	for _, e := range eventsIn(string(output)) {
 		r.mu.events[e]++
 	}

@@ -8,7 +8,6 @@ import (
 var (
 	simSeed  = flag.Uint64("sim.seed", 0, "play this seed, or the seeds from it on, instead of the gate's")
 	simSeeds = flag.Uint64("sim.seeds", 0, "how many seeds to play from -sim.seed on")
-	simKnown = flag.Bool("sim.regressions", false, "play the seeds that once failed, instead of the gate's")
 )
 
 // seedSet is the seeds of a simulation, and what they must cover.
@@ -16,10 +15,10 @@ var (
 // The gate must not fail by chance. So a feature is an event that the seed alone decides, or that
 // several of the gate's seeds reach in every run. Admit a seed to the gate after 20 clean runs.
 type seedSet struct {
-	gate        []uint64
-	features    []string // the gate's seeds must reach these events
-	rare        []string // a run of seedsForAll must reach these too
-	regressions []uint64 // they once failed, but pin nothing: a fix gets a named test instead
+	gate     []uint64
+	features []string    // the gate's seeds must reach these events
+	rare     []string    // a run of seedsForAll must reach these too
+	compared comparisons // what both must compare, for each ten seeds
 }
 
 // seedsForAll is the number of seeds that reach every event.
@@ -33,14 +32,10 @@ func ingestionSeeds() seedSet {
 			"versions", "cell versions", "merges", "rescue", "upgrade with updates",
 			"created tables", "direct write", "put", "evolve", "live read", "write after a truncation", "space reclaimed",
 			"online apply", "rebuild", "rename", "exact cut", "rewind", "skip", "backup.uploaded", "restore.copied", "delete", "purge",
-			"recovered", "nested", "added field", "altered fields", "split compaction",
+			"recovered", "nested", "added field", "altered fields", "split compaction", "altered cells",
 		},
-		rare: slices.Concat(seekEvents, eraseEvents, rangePoints, []string{"backup after an early sleep", missedSleep, missedDrop}),
-		regressions: []uint64{
-			8, 10, 29, 36, 43, 60, 114, 166, 192, 201, 255, 277, 286, 760, 954, 1107, 1112, 1179, 1344, 2003, 2308, 4209, 4406, 4735, 5112,
-			10142, 10339, 10375, 10513, 10730, 107968, 470009, 470038, 660007, 660012, 660016, 670036, 670078, 700007, 700297, 910052,
-			1228142, 52866608, 117444258, 117444261, 119775360, 980902296, 980902355,
-		},
+		rare:     slices.Concat(seekEvents, eraseEvents, rangePoints, []string{"backup after an early sleep", missedSleep, missedDrop}),
+		compared: comparisonsMin,
 	}
 	for _, f := range faults {
 		set.rare = append(set.rare, f.name)
@@ -49,29 +44,23 @@ func ingestionSeeds() seedSet {
 }
 
 var healingSeeds = seedSet{
-	gate:        []uint64{2, 5},
-	features:    []string{"away", "repaired", "drained", "undrained", "added", "replaced", "removed"},
-	regressions: []uint64{294, 544},
+	gate:     []uint64{2, 5},
+	features: []string{"away", "repaired", "drained", "undrained", "added", "replaced", "removed"},
 }
 
 // seedsGiven reports whether the flags select other seeds than the gate's.
-func seedsGiven() bool { return *simSeed != 0 || *simSeeds != 0 || *simKnown }
+func seedsGiven() bool { return *simSeed != 0 || *simSeeds != 0 }
 
 // selected returns the seeds that the flags select, and the events that they must reach.
 func (set seedSet) selected() (seeds []uint64, wanted []string) {
 	if !seedsGiven() {
 		return set.gate, set.features
 	}
-	if *simSeed != 0 || *simSeeds != 0 {
-		for i := range max(*simSeeds, 1) {
-			seeds = append(seeds, max(*simSeed, 1)+i)
-		}
+	for i := range max(*simSeeds, 1) {
+		seeds = append(seeds, max(*simSeed, 1)+i)
 	}
 	if len(seeds) >= seedsForAll {
 		wanted = slices.Concat(set.features, set.rare)
-	}
-	if *simKnown {
-		seeds = append(seeds, set.regressions...)
 	}
 	return seeds, wanted
 }

@@ -35,7 +35,7 @@ func TestSimulation(t *testing.T) {
 type simulation struct {
 	*clustertest.Cluster
 	witness    *witness
-	moments    *moments // nil if historical reads are not checked
+	moments    *moments
 	began      time.Time
 	streams    []*stream
 	client     *kgo.Client // nil until it is created
@@ -61,6 +61,8 @@ type simulation struct {
 	misclocked string               // the node whose clock is far off, or ""
 	injected   []string             // the faults, each with its node
 	rejections []*kfake.FaultHandle // the errors injected into Kafka
+	compared   comparisons          // only the goroutine of the test counts
+	lostRows   bool                 // a tablet has lost all its replicas, which ends the seed
 	steps      []string             // what note recorded
 	trace      *os.File             // the steps and the logs of the nodes
 }
@@ -97,8 +99,9 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 		Cluster: clustertest.NewOf(t, nodes, replicas, seed, streamsConfig(streams), kafka...),
 		began:   time.Now(), streams: streams, marks: map[offsets.Source]int64{}, ledgers: map[catalog.TabletID]map[offsets.Source]int64{},
 	}
-	s.witness, s.trace = newWitness(), newTrace(t, seed)
-	s.Observers = []clustertest.Observer{s.witness, newFencer(s.Cluster)}
+	s.witness, s.trace, s.compared = newWitness(), newTrace(t, seed), comparisons{}
+	s.moments = &moments{nodes: map[string]*node.Node{}}
+	s.Observers = []clustertest.Observer{s.witness, newFencer(s.Cluster), s.moments}
 	s.Log = slog.NewMultiHandler(slog.NewTextHandler(s.witness, &slog.HandlerOptions{Level: slog.LevelError}),
 		slog.NewTextHandler(io.MultiWriter(s.trace, storageEvents{s}), nil))
 	s.Flush = node.FlushOptions{Bytes: 4 << 10 << (2 * s.Rand.IntN(3)), Age: []time.Duration{time.Second, 3 * time.Second,
@@ -142,8 +145,6 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 	}
 	if s.Rand.IntN(4) == 0 { // many small entries, each a moment to look back at
 		s.EntryRows = 16
-		s.moments = &moments{nodes: map[string]*node.Node{}}
-		s.Observers = append(s.Observers, s.moments)
 	}
 	s.Net.SetLatency(0, 2*time.Millisecond)
 	s.makeTopics()
@@ -224,6 +225,9 @@ func (s *simulation) play() {
 		s.backUpSome(step)
 		s.phase(step, 1)
 		s.disturb()
+		if s.lostRows {
+			return
+		}
 		s.phase(step, 2)
 		s.crashAtRange(step)
 		s.expireWithoutANode(step)
@@ -282,6 +286,7 @@ func (s *simulation) endFaults() {
 func (s *simulation) checkEnd() {
 	s.produceSome()
 	s.awaitTruth()
+	s.readHistory() // before the waits below let a short history expire
 	s.checkSeeks()
 	s.checkErasures()
 	s.checkVersioned()
@@ -295,9 +300,7 @@ func (s *simulation) checkEnd() {
 	s.repeatSnapshots()
 	s.verifyAll("n1")
 	s.checkBatches()
-	if s.moments != nil {
-		s.readHistory()
-	}
+	s.readHistory() // and again from the flushed files
 	s.checkOrders()
 	s.checkSeen()
 	s.checkMarks()
@@ -308,14 +311,15 @@ func (s *simulation) checkEnd() {
 	s.StopAll()
 }
 
-// end cleans up after a failure, which the end of the bubble would otherwise hide.
+// end cleans up after lost rows or a failure, which the end of the bubble would otherwise hide.
 func (s *simulation) end() {
 	s.note("end")
 	s.printEvents()
-	if !s.T.Failed() {
+	if s.T.Failed() {
+		s.traceFailure()
+	} else if !s.lostRows {
 		return
 	}
-	s.traceFailure()
 	s.renewClients()
 	s.Net.SetLoss(0)
 	for _, id := range s.IDs() {

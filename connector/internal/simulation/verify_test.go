@@ -20,6 +20,7 @@ func (s *simulation) verifySome(step int) {
 		return
 	}
 	s.note("verify %s on %s: %s", st.name, id, clustertest.JSON(v.Result))
+	s.compared["verifications during faults"]++
 	if !v.Result.Exact {
 		s.T.Fatalf("verify %s on %s: %s, differences %s", st.name, id, clustertest.JSON(v.Result), clustertest.JSON(v.Differences))
 	}

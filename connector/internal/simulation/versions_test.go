@@ -164,6 +164,13 @@ func (s *simulation) checkVersioned() {
 		if !slices.Equal(rows, s.versioned.rows) {
 			return &wrongRows{fmt.Sprintf("%s: got %q, want %q", versionedTable, rows, s.versioned.rows)}
 		}
+		s.compared["versioned rows"] += len(rows)
+		if t, _ := s.Nodes["n1"].Catalog.Snapshot().Table(versionedTable); t.Schema.CellVersionsColumn() >= 0 && s.alters > 0 {
+			if t.Schema.Position("level") < 0 {
+				return fmt.Errorf("%s: its columns were not altered", versionedTable)
+			}
+			s.Happened("altered cells")
+		}
 		v, err := s.Verify("n1", versionedTable)
 		if err == nil && !v.Result.Complete {
 			return &wrongRows{fmt.Sprintf("verify %s: %s, differences %s", versionedTable, clustertest.JSON(v.Result),
