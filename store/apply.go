@@ -51,6 +51,9 @@ func (t *Tablet) Stamp(data []byte) {
 	if batch.Kind(data[4]) == batch.KindAdvance {
 		now = 0 // advance only to the requested time, so all tablets of a read reach the same one
 	}
+	if batch.Kind(data[4]) == batch.KindWrite && t.manager.options.SecondSemantics() {
+		batch.SetSemantics(data, batch.SecondSemantics)
+	}
 	now = max(now, t.LastTimestamp()+1)
 	for {
 		last := t.stamped.Load()

@@ -4,6 +4,7 @@ package store
 
 import (
 	"maps"
+	"slices"
 	"strings"
 
 	"nyala/store/batch"
@@ -16,6 +17,10 @@ import (
 // A row without cells becomes a delete marker. It keeps its cell versions, because a single version
 // could not say which of the cells that arrive later are deleted. So the stored row of a key is its
 // live row, or else its newest marker.
+//
+// A cell's version belongs to the column that has its value. Once that column is dropped, the version
+// neither keeps the row alive nor holds back a later column with the same cell. The stored row shows
+// this without any column id in its JSON: the cell is listed, but no current column has a value for it.
 type cellMerge struct {
 	entry   *batch.Parsed
 	schema  *schema.Schema
@@ -31,6 +36,7 @@ type mergedRow struct {
 	last     int    // the last one that had an effect, or -1
 	inMem    uint32 // the live row's number in the MemRowSet plus one, or 0
 	alive    bool   // the key had a live row before the entry
+	exists   bool   // it has one after the rows so far
 	stored   cell   // that row or the marker; zero if there is neither
 	versions batch.CellVersions
 	written  map[int]int // by column: the row of the entry that has its value, unless stored has
@@ -56,10 +62,10 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes
 		switch op := p.Op(i); {
 		case p.Segment != nil && p.Offset(i) < x.floors[p.Segment[i]]:
 			r.Dropped++
-		case op.Ignores(len(row.versions.Cells) > 0):
+		case op.Ignores(row.exists):
 			x.ignore(p, i)
 		case c.apply(row, i, op):
-			row.last = i
+			row.last, row.exists = i, len(row.versions.Cells) > 0
 			r.Rows++
 		default:
 			x.ignore(p, i)
@@ -67,7 +73,7 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes
 		}
 	}
 	t.indexMerged(c, keys, r.Timestamp)
-	return m.rewriteLast(s, c.appendRow)
+	return m.rewriteLast(s, p.Header.Semantics, c.appendRow)
 }
 
 // findMerged fills c.rows with the stored rows.
@@ -110,10 +116,27 @@ func (t *Tablet) findMerged(c *cellMerge, keys *batch.Keys, at Timestamp) error 
 			row.stored = read[onDisk[i]]
 		}
 		if row.first == i {
-			row.versions, _ = batch.ParseCellVersions(c.value(row.stored, c.cellVersions))
+			c.readVersions(row)
 		}
 	}
 	return err
+}
+
+// readVersions parses the cell versions of the stored row, without those of dropped columns.
+func (c *cellMerge) readVersions(row *mergedRow) {
+	row.versions, _ = batch.ParseCellVersions(c.value(row.stored, c.cellVersions))
+	cells := row.versions.Cells
+	row.exists = len(cells) > 0
+	if c.entry.Header.Semantics < batch.SecondSemantics {
+		return
+	}
+	row.versions.Cells = make(map[string]int64, len(cells))
+	for i := range c.schema.Columns {
+		name := c.schema.Columns[i].Cell
+		if version, listed := cells[name]; listed && name != "" && !c.value(row.stored, i).Null {
+			row.versions.Cells[name] = version
+		}
+	}
 }
 
 func (c *cellMerge) value(at cell, column int) schema.Value {
@@ -133,12 +156,11 @@ func (c *cellMerge) apply(row *mergedRow, i int, op batch.Op) bool {
 		version = schema.Value{Int: versions.Next()}
 	}
 	if version.Null && op == batch.Delete {
-		existed := len(versions.Cells) > 0
-		if existed {
+		if row.exists {
 			clear(versions.Cells)
 			clear(versions.Deleted)
 		}
-		return existed
+		return row.exists
 	}
 	changed := versions.Apply(batch.CellWrite(c.schema, b, i, op, version.Int), func(cell string) bool {
 		column, ok := c.columns[cell]
@@ -148,14 +170,19 @@ func (c *cellMerge) apply(row *mergedRow, i int, op batch.Op) bool {
 		return !ok || !c.value(own, column).Null // a row that is copied without a column still exists
 	})
 	if len(versions.Cells)+len(versions.Deleted) > cellVersionsMax {
-		foreign := func(name string, _ int64) bool {
-			_, ok := c.columns[name]
-			return !ok && !strings.HasSuffix(name, batch.AllCells)
-		}
-		maps.DeleteFunc(versions.Cells, foreign)
-		maps.DeleteFunc(versions.Deleted, foreign)
+		c.forgetForeign(versions.Cells)
+		c.forgetForeign(versions.Deleted)
 	}
 	return changed || op == batch.Remember // which renews the marker
+}
+
+// forgetForeign removes the cells that have no column.
+func (c *cellMerge) forgetForeign(versions map[string]int64) {
+	for _, name := range slices.Sorted(maps.Keys(versions)) {
+		if _, ok := c.columns[name]; !ok && !strings.HasSuffix(name, batch.AllCells) {
+			delete(versions, name)
+		}
+	}
 }
 
 // indexMerged replaces the stored rows in the index and the deletion vectors.

@@ -68,3 +68,52 @@ func TestCellVersionsAreBounded(t *testing.T) {
 		t.Errorf("got the cell versions %.100s", got)
 	}
 }
+
+// A family's name among the cells interacts with its cells, so the order of the two decides.
+func TestCellsAreAppliedInOneOrder(t *testing.T) {
+	results := map[string]bool{}
+	for range 100 {
+		stored := batch.CellVersions{Cells: map[string]int64{}, Deleted: map[string]int64{"a:*": 10}}
+		stored.Apply(batch.CellVersions{Cells: map[string]int64{"a:*": 20, "a:x": 5}}, func(string) bool { return true })
+		results[string(stored.Value().Bytes)] = true
+	}
+	if len(results) != 1 {
+		t.Errorf("got the results %v, want one", results)
+	}
+}
+
+// The version of a cell without a column keeps its row alive only in a log from before data format 8.
+func TestLeaderStampsTheSemanticsThatAllNodesHave(t *testing.T) {
+	for supported, want := range map[bool]int{false: 1, true: 0} {
+		s := newSingleOf(t, vfs.NewMem(), cellSchema())
+		s.manager.options.SecondSemantics = func() bool { return supported }
+		s.apply(cellEntry(`{"cells":{"a:x":5,"a:dropped":5}}`), 100)
+		entry := cellEntry(`{"deleted":{"a:x":5}}`)
+		s.Stamp(entry)
+		s.apply(entry, 200)
+		if got := int(s.mu.mem.rows) - int(s.mu.mem.deletions.count.Load()); got != want {
+			t.Errorf("supported %t: got %d rows, want %d", supported, got, want)
+		}
+	}
+}
+
+func TestFlushReportsDifferentMergedValues(t *testing.T) {
+	for _, differs := range []bool{false, true} {
+		s, entry := newSingleOf(t, vfs.NewMem(), cellSchema()), cellEntry(`{"cells":{"a:x":5}}`)
+		s.Stamp(entry)
+		s.apply(entry, 100)
+		s.apply(freezeCommand{}.entry(), 0)
+		if err := s.work(); err != nil {
+			t.Fatal(err)
+		}
+		f := s.mu.frozen[0]
+		commit := s.commitOf(f)
+		if differs {
+			f.batches[0].rows.Columns[1].Values[0]++
+		}
+		s.apply(commit.entry(), 0)
+		if err := s.work(); err != nil || (s.Status().Differs != nil) != differs {
+			t.Errorf("differs %t: got %v, and the status %v", differs, err, s.Status().Differs)
+		}
+	}
+}

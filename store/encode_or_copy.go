@@ -14,7 +14,9 @@ import (
 	"github.com/cespare/xxhash/v2"
 
 	"nyala/internal/wait"
+	"nyala/store/batch"
 	"nyala/store/rowset"
+	"nyala/store/schema"
 )
 
 // The files of a flush are identical on every replica, and sorting, encoding and compressing rows
@@ -202,7 +204,7 @@ func (t *Tablet) rowsOf(ctx context.Context, f *frozenRowSet, a added) ([]uint32
 // sums are checksums of the inputs of a flush. They are equal on replicas that have applied the
 // same log.
 type sums struct {
-	entries   uint64 // covers the checksums, positions and insert times of the MemRowSet's batches
+	entries   uint64 // covers the checksums, positions and insert times of the MemRowSet's batches, and merged values
 	deletions uint64 // covers its rows' delete times, up to the Freeze
 	before    uint64 // of the tablet as of the Freeze, without its rows
 }
@@ -218,6 +220,9 @@ func (t *Tablet) sumsOf(f *frozenRowSet) sums {
 		le.PutUint64(buf[8:], uint64(b.insertTime))
 		le.PutUint64(buf[16:], uint64(b.rows.Rows))
 		h.Write(buf[:])
+		if b.merged {
+			sumValues(h, f.schema, b.rows)
+		}
 	}
 	s := sums{entries: h.Sum64()}
 	h.Reset()
@@ -228,6 +233,33 @@ func (t *Tablet) sumsOf(f *frozenRowSet) sums {
 	})
 	s.deletions = h.Sum64()
 	return s
+}
+
+// sumValues adds the values of rows to a checksum. It omits dropped columns and fields, because a
+// replica that read the stored row from memory has more of those than one that read it from a file.
+func sumValues(h *xxhash.Digest, s *schema.Schema, rows *batch.Batch) {
+	var items, value []byte
+	for i := range s.Columns {
+		column := &s.Columns[i]
+		values := rows.Find(i, column.ID)
+		if values == nil {
+			continue
+		}
+		items = items[:0]
+		for row := range rows.Rows {
+			switch v := values.Value(row); {
+			case v.Null:
+				items = schema.AppendNullItem(items)
+				continue
+			case column.Type.Nested():
+				value = column.AppendCell(value[:0], v.Bytes, nil)
+			default:
+				value = schema.AppendLeaf(value[:0], values.Type, v)
+			}
+			items = schema.AppendItem(items, value)
+		}
+		h.Write(items)
+	}
 }
 
 // frozenMark in the upper half of sums.before means that the lower half is a checksum of the tablet

@@ -65,6 +65,8 @@ type ManagerOptions struct {
 	// DeletionFiles and SplitCompactions report whether all nodes support deletion files, and
 	// compactions with several outputs. Nil means true.
 	DeletionFiles, SplitCompactions func() bool
+	// SecondSemantics is the same for batch.SecondSemantics.
+	SecondSemantics func() bool
 	// HorizonMax bounds a tablet's horizon, so that its delete markers outlast the writes that are
 	// still waiting. Only the leader's bound has an effect. It may be nil.
 	HorizonMax func(ID) Timestamp
@@ -100,7 +102,7 @@ func (o *ManagerOptions) fill() error {
 	if o.Home == nil {
 		o.Home = func(ID) string { return dir }
 	}
-	for _, supported := range []*func() bool{&o.Merges, &o.Changes, &o.DeletionFiles, &o.SplitCompactions} {
+	for _, supported := range []*func() bool{&o.Merges, &o.Changes, &o.DeletionFiles, &o.SplitCompactions, &o.SecondSemantics} {
 		if *supported == nil {
 			*supported = func() bool { return true }
 		}

@@ -26,6 +26,7 @@ type memBatch struct {
 	insertTime Timestamp
 	sum        uint32   // the entry's checksum
 	version    uint32   // schema version of rows
+	merged     bool     // Apply has computed rows, so sum does not cover them; set only under batch.SecondSemantics
 	only       []uint32 // in a scan's copy, the rows of the MemRowSet that have the scan's keys; nil means all
 }
 

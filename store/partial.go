@@ -84,14 +84,16 @@ func (c *completion) finish() (bytes int64, err error) {
 		return 0, err
 	}
 	c.locate(read)
-	return c.mem.rewriteLast(c.schema, c.appendRow)
+	return c.mem.rewriteLast(c.schema, c.entry.Header.Semantics, c.appendRow)
 }
 
 // rewriteLast replaces the rows of the last batch, which no reader has seen yet. It returns the memory
 // of the new ones.
-func (m *memRowSet) rewriteLast(s *schema.Schema, appendRow func(rows *batch.Builder, row int)) (bytes int64, err error) {
+func (m *memRowSet) rewriteLast(s *schema.Schema, semantics batch.Semantics,
+	appendRow func(rows *batch.Builder, row int)) (bytes int64, err error) {
 	var full []memBatch
 	next := m.batches[len(m.batches)-1]
+	next.merged = semantics >= batch.SecondSemantics
 	n := next.rows.Rows
 	rows := batch.NewBuilder(s.Columns, n)
 	for row := range n {
@@ -147,7 +149,7 @@ func (c *completion) appendRow(rows *batch.Builder, row int) {
 				stored = k.Value(from.row)
 			}
 			slices.Reverse(patches)
-			rows.Columns[i].AppendValue(batch.Patched(stored, patches))
+			rows.Columns[i].AppendValue(batch.ApplyPatches(stored, patches, c.entry.Header.Semantics))
 		} else if k != nil {
 			rows.Columns[i].AppendCell(k, from.row)
 		} else { // the column was added after the row was written
@@ -206,12 +208,18 @@ func (c *completion) readDisks() (map[storedRow]cell, error) {
 // readStored reads some columns of those rows that are in files.
 func readStored(stored []storedRow, columns []schema.Column) (map[storedRow]cell, error) {
 	wanted, read := map[*diskRowSet][]uint32{}, map[storedRow]cell{}
+	var disks []*diskRowSet
 	for _, p := range stored {
-		if p.disk != nil {
-			wanted[p.disk] = append(wanted[p.disk], p.row)
+		if p.disk == nil {
+			continue
 		}
+		if wanted[p.disk] == nil {
+			disks = append(disks, p.disk)
+		}
+		wanted[p.disk] = append(wanted[p.disk], p.row)
 	}
-	for d, rows := range wanted {
+	for _, d := range disks {
+		rows := wanted[d]
 		slices.Sort(rows)
 		err := d.readRows(rows, columns, func(b *rowset.ScanBatch) {
 			for i, row := range b.Numbers {

@@ -51,6 +51,8 @@ const FeatureHandshakeFormat Feature = "data formats in the handshake"
 
 // The other features of data format 8.
 const (
+	FeatureSecondSemantics  Feature = "the second semantics of writes"
+	FeatureRescuedMoves     Feature = "rebuilds that name the rescued values to move"
 	FeatureDeletionFiles    Feature = "deletion files" // and manifests with file summaries
 	FeatureSplitCompactions Feature = "compactions with several outputs"
 	FeatureProvenance       Feature = "records of puts and of forgotten deletes"
@@ -96,6 +98,8 @@ var formatOfFeature = map[Feature]int{
 	featurePuts:             7,
 	FeatureHandshakeFormat:  8,
 
+	FeatureSecondSemantics:  8,
+	FeatureRescuedMoves:     8,
 	FeatureDeletionFiles:    8,
 	FeatureSplitCompactions: 8,
 	FeatureProvenance:       8,

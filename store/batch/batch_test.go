@@ -125,7 +125,7 @@ func TestWriteRoundTrip(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if p.Header != (Header{KindWrite, 99, 3}) || len(p.Segments) != 1 || p.Segments[0] != w.Segments[0] {
+		if p.Header != (Header{KindWrite, 99, 3, FirstSemantics}) || len(p.Segments) != 1 || p.Segments[0] != w.Segments[0] {
 			t.Fatalf("got header %+v segments %+v", p.Header, p.Segments)
 		}
 		again := NewKeys(s)

@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"maps"
 	"math"
+	"slices"
 	"strings"
 
 	"nyala/store/schema"
@@ -113,10 +114,11 @@ func (c CellVersions) Apply(w CellVersions, put func(cell string) bool) (changed
 			c.Deleted[name], deletes = version, true
 		}
 	}
-	for name, version := range w.Deleted {
-		remove(name, version)
+	for _, name := range slices.Sorted(maps.Keys(w.Deleted)) {
+		remove(name, w.Deleted[name])
 	}
-	for cell, version := range w.Cells {
+	for _, cell := range slices.Sorted(maps.Keys(w.Cells)) {
+		version := w.Cells[cell]
 		if c.Outdates(cell, version) {
 			continue
 		}
@@ -129,8 +131,13 @@ func (c CellVersions) Apply(w CellVersions, put func(cell string) bool) (changed
 		}
 	}
 	if deletes {
-		maps.DeleteFunc(c.Cells, c.Deletes)
-		for name, version := range maps.Clone(c.Deleted) { // a wider delete makes it redundant
+		for _, cell := range slices.Sorted(maps.Keys(c.Cells)) {
+			if c.Deletes(cell, c.Cells[cell]) {
+				delete(c.Cells, cell)
+			}
+		}
+		for _, name := range slices.Sorted(maps.Keys(c.Deleted)) { // a wider delete makes it redundant
+			version := c.Deleted[name]
 			delete(c.Deleted, name)
 			if !c.Deletes(name, version) {
 				c.Deleted[name] = version
@@ -154,11 +161,7 @@ func (c CellVersions) Next() int64 {
 }
 
 func highest(versions map[string]int64) int64 {
-	most := int64(math.MinInt64 + 1) // the lowest would be NoVersion
-	for _, v := range versions {
-		most = max(most, v)
-	}
-	return most
+	return slices.Max(append(slices.Sorted(maps.Values(versions)), math.MinInt64+1)) // the lowest would be NoVersion
 }
 
 // Version is a value of a version column, offset so that its zero value is the lowest.

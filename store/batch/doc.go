@@ -9,14 +9,15 @@
 // # Entry
 //
 // All integers are little-endian, and offsets are relative to the start of the body. The leader
-// sets the timestamp and the header CRC. The body is immutable.
+// sets the timestamp, the semantics and the header CRC. The body is immutable.
 //
 //	header, 40 bytes
 //	 0  4  magic "NYE1"
 //	 4  1  kind: 1 Write, 2 Rows (between nodes, never in a log), 3 Freeze, 4 Commit,
 //	       5 Advance, 6 Fence, 7 Schema, 8 Compact, 9 Close, 10 Open
 //	 5  1  format version, 1
-//	 6  2  zero
+//	 6  1  of a Write: its Semantics, 0 before data format 8
+//	 7  1  zero
 //	 8  8  timestamp, microseconds since 1970
 //	16  4  schema version
 //	20  4  zero

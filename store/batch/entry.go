@@ -45,6 +45,7 @@ type Header struct {
 	Kind          Kind
 	Timestamp     int64 // as stamped by the leader; the effective timestamp may be later
 	SchemaVersion uint32
+	Semantics     Semantics
 }
 
 // Begin appends space for a header. The caller appends the body, and then calls Seal.
@@ -57,7 +58,7 @@ func Begin(dst []byte) []byte {
 func Seal(entry []byte, h Header) {
 	body := entry[HeaderSize:]
 	binary.LittleEndian.PutUint32(entry, magic)
-	entry[4], entry[5], entry[6], entry[7] = byte(h.Kind), formatVersion, 0, 0
+	entry[4], entry[5], entry[6], entry[7] = byte(h.Kind), formatVersion, byte(h.Semantics), 0
 	binary.LittleEndian.PutUint32(entry[16:], h.SchemaVersion)
 	binary.LittleEndian.PutUint32(entry[20:], 0)
 	binary.LittleEndian.PutUint32(entry[24:], uint32(len(body)))
@@ -71,6 +72,21 @@ func Stamp(entry []byte, timestamp int64) {
 	binary.LittleEndian.PutUint32(entry[32:], crc32.Checksum(entry[:32], castagnoli))
 	binary.LittleEndian.PutUint32(entry[36:], 0)
 }
+
+// Semantics is a version of what Apply makes of a write. The leader stamps it on the entry, so that all
+// replicas agree during an upgrade, and an old log leads to the same rows.
+type Semantics uint8
+
+// The values are stored in logs, and must never change.
+const (
+	FirstSemantics Semantics = iota
+	// SecondSemantics needs data format 8. A patch reaches into objects (ApplyPatches), a cell's version
+	// ends with its column, and the checksums of a flush cover the merged rows.
+	SecondSemantics
+)
+
+// SetSemantics changes a sealed entry in place. Stamp must follow.
+func SetSemantics(entry []byte, s Semantics) { entry[6] = byte(s) }
 
 // Open checks an entry's two checksums and returns its header and body; the body aliases entry.
 func Open(entry []byte) (Header, []byte, error) {
@@ -95,6 +111,7 @@ func Open(entry []byte) (Header, []byte, error) {
 		Kind:          Kind(entry[4]),
 		Timestamp:     int64(binary.LittleEndian.Uint64(entry[8:])),
 		SchemaVersion: binary.LittleEndian.Uint32(entry[16:]),
+		Semantics:     Semantics(entry[6]),
 	}, body, nil
 }
 

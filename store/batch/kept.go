@@ -35,6 +35,12 @@ func (c *ColumnBuilder) KeepLast() {
 	c.kept[row>>3] |= 1 << (row & 7)
 }
 
+// KeepsLast reports whether the cell that was appended last is kept.
+func (c *ColumnBuilder) KeepsLast() bool {
+	row := c.rows - 1
+	return row>>3 < len(c.kept) && c.kept[row>>3]&(1<<(row&7)) != 0
+}
+
 // truncateKept drops the marks from row n on.
 func (c *ColumnBuilder) truncateKept(n int) {
 	if n < 8*len(c.kept) {

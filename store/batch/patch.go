@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 
 	"nyala/store/schema"
 )
@@ -26,41 +27,143 @@ func (c *Column) IsPatch(i int) bool {
 	return c.IsKept(i) && c.Type.Kind == schema.JSON && bytes.HasPrefix(c.Value(i).Bytes, []byte(PatchPrefix))
 }
 
-// Patched returns a stored value after some patches, oldest first. A member of a patch replaces those
-// at its path, below it, and above it unless they are objects. A null only removes them. The result
-// is null if no member remains. A stored value that is not an object is kept under the empty path.
+// AnyCasePrefix starts the path of a null that removes names in any case. The rest is in lower case.
+// No other path has this escape.
+const AnyCasePrefix = `\i`
+
+// Patched is ApplyPatches with FirstSemantics.
 func Patched(stored schema.Value, patches [][]byte) schema.Value {
+	return ApplyPatches(stored, patches, FirstSemantics)
+}
+
+// ApplyPatches returns a stored value after some patches, oldest first. A member of a patch replaces
+// those at its path, below it, and above it unless they are objects. A null only removes them. The
+// result is null if no member remains. A stored value that is not an object is kept under the empty path.
+//
+// Under SecondSemantics, a member also replaces the duplicates of its field, and its field within the
+// objects above it. A value that no patch changes keeps its bytes.
+func ApplyPatches(stored schema.Value, patches [][]byte, semantics Semantics) schema.Value {
 	adds := func(patch []byte) bool { return !bytes.HasSuffix(patch, []byte(":null}")) }
-	if stored.Null && !slices.ContainsFunc(patches, adds) {
+	changed := slices.ContainsFunc(patches, adds)
+	if stored.Null && !changed {
 		return stored
 	}
 	members := Members(stored)
 	for _, text := range patches {
 		patch := Members(schema.Value{Bytes: text})
-		for path := range members {
-			for above := range PathsAbove(path) {
-				if patch[above] != nil {
-					delete(members, path)
-				}
+		paths := slices.Sorted(maps.Keys(patch))
+		if semantics == FirstSemantics {
+			removeWholeMembers(members, patch)
+			changed = true
+		} else if newPathSet(paths).removeFrom(members, "") {
+			changed = true
+		}
+		for _, path := range paths {
+			if string(patch[path]) != "null" {
+				members[path] = patch[path]
 			}
 		}
-		for path, value := range patch {
-			for above := range PathsAbove(path) {
-				if old := members[above]; old != nil && old[0] != '{' && patch[above] == nil {
-					delete(members, above)
-				}
-			}
-			members[path] = value
-			if string(value) == "null" {
+	}
+	if !changed {
+		return stored
+	}
+	v := ObjectOf(members)
+	if len(v.Bytes) > patchedBytesMax && !stored.Null {
+		return ApplyPatches(schema.Null, append([][]byte{[]byte(`{"` + OverflowKey + `":true}`)}, patches...), semantics)
+	}
+	return v
+}
+
+// removeWholeMembers removes what a patch replaces under FirstSemantics.
+func removeWholeMembers(members, patch map[string]json.RawMessage) {
+	for _, path := range slices.Sorted(maps.Keys(members)) {
+		for above := range PathsAbove(path) {
+			if patch[above] != nil {
 				delete(members, path)
 			}
 		}
 	}
-	v := ObjectOf(members)
-	if len(v.Bytes) > patchedBytesMax && !stored.Null {
-		return Patched(schema.Null, append([][]byte{[]byte(`{"` + OverflowKey + `":true}`)}, patches...))
+	for _, path := range slices.Sorted(maps.Keys(patch)) {
+		delete(members, path)
+		for above := range PathsAbove(path) {
+			if old := members[above]; old != nil && old[0] != '{' {
+				delete(members, above)
+			}
+		}
 	}
-	return v
+}
+
+// pathSet has true for the paths of a patch, and false for those that only lead to one.
+type pathSet map[string]bool
+
+func newPathSet(paths []string) pathSet {
+	set := make(pathSet, len(paths))
+	for _, path := range paths {
+		set[path] = true
+		for above := range PathsAbove(path) {
+			if !set[above] {
+				set[above] = false
+			}
+		}
+	}
+	return set
+}
+
+// find reports whether the patch replaces the entire value at a path, or else a part of it.
+func (s pathSet) find(path string) (entire, part bool) {
+	field := path
+	if rest := strings.TrimRight(path, "0123456789"); rest != path && strings.HasSuffix(rest, "#") { // a duplicate, such as age#1
+		field = rest[:len(rest)-1]
+	}
+	for _, path := range [...]string{path, field, AnyCasePrefix + strings.ToLower(field)} {
+		replaced, listed := s[path]
+		entire, part = entire || replaced, part || listed
+		for above := range PathsAbove(path) {
+			entire = entire || s[above]
+		}
+	}
+	return entire, part
+}
+
+var nameEscapes = strings.NewReplacer(`\`, `\\`, ".", `\.`)
+
+// removeFrom removes what the patch replaces, and reports whether there was any. members are those of
+// the object at a path, or of the cell if that is empty.
+func (s pathSet) removeFrom(members map[string]json.RawMessage, above string) (removed bool) {
+	for _, name := range slices.Sorted(maps.Keys(members)) {
+		path := name
+		if above != "" {
+			path = above + "." + nameEscapes.Replace(name)
+		}
+		entire, part := s.find(path)
+		if !entire && !part {
+			continue
+		}
+		var rest map[string]json.RawMessage
+		if !entire {
+			rest = objectIn(members[name])
+		}
+		if rest != nil && !s.removeFrom(rest, path) {
+			continue
+		}
+		members[name], removed = ObjectOf(rest).Bytes, true
+		if len(rest) == 0 {
+			delete(members, name)
+		}
+	}
+	return removed
+}
+
+// objectIn returns the members of the object that a value is or has in a string, or nil.
+func objectIn(value []byte) (members map[string]json.RawMessage) {
+	var text string
+	if value[0] == '"' && json.Unmarshal(value, &text) == nil {
+		value = []byte(text)
+	}
+	if json.Unmarshal(value, &members) != nil {
+		return nil
+	}
+	return members
 }
 
 // Members parses a cell whose keys are paths.

@@ -29,3 +29,22 @@ func TestPatched(t *testing.T) {
 		}
 	}
 }
+
+func TestPatchesReachIntoObjectsUnderTheSecondSemantics(t *testing.T) {
+	for _, c := range []struct{ stored, patch, first, second string }{
+		{`{"a":{"b":1,"c":2}}`, `"a.b":null}`, `{"a":{"b":1,"c":2}}`, `{"a":{"c":2}}`},
+		{`{"a":{"b":{"c":1}}}`, `"a.b.c":2}`, `{"a":{"b":{"c":1}},"a.b.c":2}`, `{"a.b.c":2}`},
+		{`{"a":{"b.c":1}}`, `"a.b.c":null}`, `{"a":{"b.c":1}}`, `{"a":{"b.c":1}}`},
+		{`{"a":"{\"b\":1,\"c\":2}"}`, `"a.b":null}`, ``, `{"a":{"c":2}}`},
+		{`{"n":1,"n#1":2,"n1":3}`, `"n":null}`, `{"n#1":2,"n1":3}`, `{"n1":3}`},
+		{`{"A":{"B":1},"N":1,"P":1}`, `"\\ia.b":null,"\\in":null,"p":null}`, `{"A":{"B":1},"N":1,"P":1}`, `{"P":1}`},
+		{`[1]`, `"a":null}`, `{"":[1]}`, `[1]`},
+	} {
+		for semantics, want := range []string{FirstSemantics: c.first, SecondSemantics: c.second} {
+			got := ApplyPatches(schema.Value{Bytes: []byte(c.stored)}, [][]byte{[]byte(PatchPrefix + c.patch)}, Semantics(semantics))
+			if string(got.Bytes) != want {
+				t.Errorf("%s with {%s under semantics %d: got %s, want %s", c.stored, c.patch, semantics, got.Bytes, want)
+			}
+		}
+	}
+}

@@ -56,6 +56,9 @@ func (t *translator) Translate(record *decode.Record, out *translate.Rows) error
 	cell := r.Cell()
 	column, known := t.columns[cell]
 	unwanted := column == nil && (known || !t.Evolve && !t.RefuseUnknownFields) && !strings.HasSuffix(cell, batch.AllCells)
+	if unwanted && r.Delete && t.Since(decode.FifthRules) { // it may be the last cell of a row from before the drop
+		unwanted = !slices.ContainsFunc(t.Schema.Dropped, func(d schema.Former) bool { return d.Cell == cell })
+	}
 	if unwanted && !t.Probe || t.HBase.Table != "" && t.HBase.Table != string(r.Table) {
 		return nil
 	}

@@ -126,6 +126,7 @@ func Open(o Options) (r *Set, err error) {
 		}
 		return spec.History
 	}
+	s.SecondSemantics = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureSecondSemantics) }
 	s.DeletionFiles = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureDeletionFiles) }
 	s.SplitCompactions = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureSplitCompactions) }
 	s.HorizonMax = func(id store.ID) store.Timestamp {
