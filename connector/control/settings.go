@@ -55,6 +55,8 @@ type settings struct {
 	Translated bool                  `json:"translated,omitempty"` // likewise; see configs.Connector.Translated
 
 	LengthPrefixed bool `json:"length_prefixed,omitempty"` // needs the same as Rescue
+
+	OtherRescues []decode.RescueLayout `json:"other_rescues,omitempty"` // omitted below decode.FifthRules
 }
 
 // format6Settings need format 6 and decode.ThirdRules. Each is omitted from the text
@@ -137,6 +139,9 @@ func (s *settings) oldestRules() decode.Rules {
 // 1 has neither rules nor bounds, so the text for the first rules omits them.
 func (s settings) text(rules decode.Rules) (string, error) {
 	s.Rules = rules
+	if rules < decode.FifthRules {
+		s.OtherRescues = nil
+	}
 	if rules == decode.FirstRules {
 		s.Rules, s.Past, s.Future = 0, 0, 0
 	}
@@ -222,6 +227,7 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 			RefuseUnknownFields: s.OnUnknownField == configs.UnknownFieldDeadLetter,
 			Given:               decode.Given{Value: s.Schema, Key: s.KeySchema, Message: s.Message, LengthPrefixed: s.LengthPrefixed},
 			DroppedColumns:      s.DroppedColumns,
+			OtherRescues:        s.OtherRescues,
 		},
 	}
 	if s.Envelope.Like+s.Envelope.Op != "" {

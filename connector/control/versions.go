@@ -18,7 +18,7 @@ import (
 
 const (
 	tabletsAtOnce = 16 // tablets prepared concurrently
-	versionsKept  = 16 // settings versions per connector; `nyala verify` needs them to decode older records
+	VersionsKept  = 16 // settings versions per connector; `nyala verify` needs them to decode older records
 )
 
 // pendingVersion is a pending version of a connector's settings or of a table's columns. New
@@ -79,7 +79,7 @@ func (v pendingVersion) activation(held map[offsets.Source]int64) catalog.Comman
 // planForget lists the commands that drop the settings versions in excess of kept. Versions that
 // may still apply to a record stay.
 func planForget(view *catalog.Snapshot, checkpoint func(offsets.Source) (int64, bool), kept int) (commands []catalog.Command) {
-	kept = cmp.Or(kept, versionsKept)
+	kept = cmp.Or(kept, VersionsKept)
 	for _, c := range view.Connectors {
 		over := len(c.Versions) - kept - evolvedVersions(view, c)
 		if c.Coming != nil || over <= 0 {

@@ -5,6 +5,7 @@ package control
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"nyala/configs"
@@ -119,6 +120,7 @@ func wantedConnectors(c *configs.Config, rules decode.Rules) ([]catalog.Connecto
 			k.Rescue != "") {
 			s.DroppedColumns = c.Tables[i].DroppedColumns
 		}
+		s.OtherRescues = otherRescues(c, k)
 		text, err := s.text(rules)
 		if err != nil {
 			return nil, err
@@ -126,4 +128,27 @@ func wantedConnectors(c *configs.Config, rules decode.Rules) ([]catalog.Connecto
 		specs = append(specs, catalog.ConnectorSpec{Name: k.Name, Table: k.Table, Settings: text})
 	}
 	return specs, nil
+}
+
+// otherRescues returns the distinct layouts in which the other connectors of k's table rescue values.
+func otherRescues(c *configs.Config, k configs.Connector) (layouts []decode.RescueLayout) {
+	byText := map[string]decode.RescueLayout{}
+	for i := range c.Connectors {
+		if other := &c.Connectors[i]; other.Table == k.Table && other.Rescue != "" {
+			layout := rescueLayout(*other)
+			byText[fmt.Sprint(layout)] = layout
+		}
+	}
+	delete(byText, fmt.Sprint(rescueLayout(k)))
+	for _, text := range slices.Sorted(maps.Keys(byText)) {
+		layouts = append(layouts, byText[text])
+	}
+	return layouts
+}
+
+func rescueLayout(k configs.Connector) decode.RescueLayout {
+	s := settingsOf(k)
+	maps.Copy(s.Add, s.Constants)
+	o := decode.Options{Rescue: s.Rescue, Format: string(s.Format), Edition: s.Edition, Fields: s.Fields, Add: s.Add}
+	return o.RescueLayout()
 }

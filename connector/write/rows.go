@@ -14,6 +14,7 @@ import (
 	"unicode/utf8"
 
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/rowfile"
 	"nyala/connector/web"
 	"nyala/ingest/decode"
@@ -46,6 +47,7 @@ type decoderKey struct {
 	unit          decode.Unit
 	zone          string
 	ignoreUnknown bool
+	connectors    string // see rescuingSettings
 }
 
 // decodersMax bounds the idle decoders of a node. Creating one costs more than decoding a row.
@@ -72,7 +74,11 @@ func (all *decoders) take(k decoderKey) (*json.Decoder, error) {
 		}
 	}
 	all.Unlock()
-	return json.New(decode.Options{Schema: k.schema, Op: k.op, TimestampUnit: k.unit, TimeZone: k.zone,
+	rescues, err := rescueLayouts(k.connectors)
+	if err != nil {
+		return nil, err
+	}
+	return json.New(decode.Options{OtherRescues: rescues, Schema: k.schema, Op: k.op, TimestampUnit: k.unit, TimeZone: k.zone,
 		CurrentNames: true, QuoteNames: true, RefuseUnknownFields: !k.ignoreUnknown})
 }
 
@@ -84,8 +90,8 @@ func (all *decoders) release(k decoderKey, d *json.Decoder) {
 }
 
 // decode reads all rows.
-func (q *request) decode(s *schema.Schema, decoders *decoders) (*body, error) {
-	key := decoderKey{s, q.op, q.unit, q.file.TimeZone, q.file.IgnoreUnknown}
+func (q *request) decode(view *catalog.Snapshot, s *schema.Schema, decoders *decoders) (*body, error) {
+	key := decoderKey{s, q.op, q.unit, q.file.TimeZone, q.file.IgnoreUnknown, rescuingSettings(view, q.table, s, q.op)}
 	d, err := decoders.take(key)
 	if err != nil {
 		return nil, web.BadRequest("%s", strings.TrimPrefix(err.Error(), "decode: "))

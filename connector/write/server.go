@@ -203,7 +203,7 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, view *catal
 	if err != nil {
 		return k, false, web.NoTable(q.table)
 	}
-	b, err := q.decode(layout.Schema, &s.decoders)
+	b, err := q.decode(view, layout.Schema, &s.decoders)
 	// A started write must be finished, even if its ranges have been dropped since.
 	needsRanges := !begun && (q.op == batch.Insert || q.op == batch.Upsert || q.op == batch.Merge)
 	if err == nil && needsRanges {

@@ -63,7 +63,8 @@ type Row struct {
 
 	elementType any // Element.Type of the value that SplitOneArray split last
 
-	rescue *rescuer // nil: nothing is rescued
+	rescue  *rescuer // nil: nothing is rescued
+	derived *derived // nil: the table has no such column
 
 	nulls   []int // columns whose explicit null differs from an absent field; Decode resets it
 	nesting *nesting
@@ -102,7 +103,7 @@ func (row *Row) Init(o Options) error {
 		}
 	}
 	row.Options, row.plain = o, nil
-	row.nesting = newNesting(row)
+	row.nesting, row.derived = newNesting(row), newDerived(&o)
 	for _, c := range o.Schema.Columns {
 		row.plain = append(row.plain, c.Nullable && c.Default == nil && !c.IsVersion && o.Op != batch.Merge)
 	}
@@ -158,6 +159,9 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 		rows.Truncate(row.Above)
 	} else if reason == "" {
 		reason = row.complete(r, op == batch.Delete)
+		if reason == "" && row.derived != nil && op != batch.Delete {
+			row.derived.apply(row.Columns)
+		}
 	}
 	row.Record = nil
 	row.Columns = nil // an idle decoder must not pin a chunk

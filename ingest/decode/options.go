@@ -34,6 +34,8 @@ type Options struct {
 	Changes bool
 	// Rescue is the json column for the values that no other column takes. Empty: there is none.
 	Rescue string
+	// OtherRescues are those of the table's other connectors. A write of a column clears its values there too.
+	OtherRescues []RescueLayout
 	// Package transform sets the columns that it hashes or tests. Their values are never rescued.
 	Hashed []string
 	Tested []int

@@ -215,8 +215,8 @@ func (row *Row) rescueMapped(value []byte, at scope) Reason {
 	if rescued {
 		return row.save(value, at.hidden)
 	}
-	if len(t.Columns) > 0 && !slices.Contains(row.Options.Schema.Key, t.Columns[0]) {
-		r.remove()
+	if len(t.Columns) > 0 && !slices.Contains(row.Options.Schema.Key, t.Columns[0]) && !row.Options.Since(FifthRules) {
+		r.remove() // clearRescued does this under later rules
 	}
 	return ""
 }

@@ -1,0 +1,41 @@
+package write
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/ingest/decode"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// Where the table's connectors have rescued the values that a partial write replaces.
+
+// rescuingSettings returns the settings of the table's connectors, one on each line, unless the write
+// cannot keep a rescued value. They are parsed only for a new decoder.
+func rescuingSettings(view *catalog.Snapshot, table string, s *schema.Schema, op batch.Op) string {
+	if !op.KeepsUnknown() || !slices.ContainsFunc(s.Columns, func(c schema.Column) bool { return c.Type.Kind == schema.JSON }) {
+		return ""
+	}
+	var lines []string
+	for _, k := range view.ConnectorsOf(table) {
+		lines = append(lines, k.InForce().Settings)
+	}
+	return strings.Join(lines, "\n")
+}
+
+func rescueLayouts(settings string) (layouts []decode.RescueLayout, _ error) {
+	for text := range strings.Lines(settings) {
+		s, err := control.ParseSettings(text)
+		if err != nil {
+			return nil, fmt.Errorf("the settings of the table's connectors are unreadable: %w", err)
+		}
+		if s.Rescue != "" {
+			layouts = append(layouts, s.RescueLayout())
+		}
+	}
+	return layouts, nil
+}
