@@ -109,6 +109,9 @@ type Deletion struct {
 
 	// Letters are the first 1,000 dead letters that a dry run or the purge of a table has selected.
 	Letters []SelectedLetter `json:"letters,omitempty"`
+	// TextMatches are the keys of up to 1,000 rows that stay, although their rescued values contain those of
+	// the condition. Each is a condition itself.
+	TextMatches []string `json:"text_matches,omitempty"`
 
 	Nodes      []string `json:"nodes,omitempty"`        // that have cleaned their disks
 	Exports    []string `json:"exports,omitempty"`      // that were purged

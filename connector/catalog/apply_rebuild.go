@@ -57,6 +57,8 @@ type BeginRebuild struct {
 	Sources  []ColumnSource    `json:"sources"`  // by position in Spec
 	Settings map[string]string `json:"settings"` // by connector, from the swap on; one that is missing keeps its own
 	Revision Revision          `json:"revision"`
+	// Rescued is nil if no connector rescues values. Before data format 8 it always is, and all values move.
+	Rescued *RescuedMoves `json:"rescued,omitempty"`
 }
 
 // ColumnSource says where a rebuilt column's values come from.
@@ -144,6 +146,8 @@ func (cmd BeginRebuild) apply(c *change) Result {
 	switch busy := s.Conflict(JobRebuild, cmd.Old); {
 	case cmd.Revision.Source != "" && !s.Supports(featureRevisionSource):
 		return needsFeature("the source of a revision", featureRevisionSource)
+	case cmd.Rescued != nil && !s.Supports(FeatureRescuedMoves):
+		return needsFeature("the rebuild of a table with rescued values", FeatureRescuedMoves)
 	case s.Rebuild != nil && s.Rebuild.New == cmd.New && s.Rebuild.Revision == cmd.Revision:
 		return c.unchanged()
 	case busy != "":
@@ -266,6 +270,9 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 		retired.Lineage, next.Lineage = old.LineageIn(s.Cluster), old.Lineage
 	}
 	c.setProvenance(&next, c.afterRebuild(r, old))
+	if r.Rescued != nil {
+		next.Unmoved = r.Rescued.Unmoved
+	}
 	next.Forgotten = next.Rebuilt.At // an earlier read would find a part of the copy
 	if old.Floor != math.MinInt64 && rangeText(old.Schema) == rangeText(next.Schema) &&
 		(len(next.Partitions) == 0 || next.Partitions[0].Low >= old.Floor) {

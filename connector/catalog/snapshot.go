@@ -142,6 +142,8 @@ type Table struct {
 	// resets Retired.
 	Rebuilt Rebuilt `json:"rebuilt,omitzero"`
 	Retired bool    `json:"retired,omitempty"`
+	// Unmoved is RescuedMoves.Unmoved of the rebuild that created the table.
+	Unmoved []RescuedMove `json:"unmoved,omitempty"`
 	// Lineage is set in the old table of a rebuild and in a restored one, from format 7 on. Read it
 	// with LineageIn.
 	Lineage string `json:"lineage,omitempty"`

@@ -52,6 +52,9 @@ condition. The affected tablets lose their history, and the exports their earlie
 It lists the copies that it cannot reach, such as Kafka and backups. The exit status is 3 if Nyala
 itself still stores something, for example on a node that is down.
 
+A dead letter or rescued value that merely contains the condition's values is listed, and stays.
+To purge it too, pass --contains.
+
 --contains finds a text in the same case, also with JSON's escapes. A number, or a text below 8 bytes,
 must be a word: 42 is not in 142, 1.42 or 10:42:00.
 
@@ -186,6 +189,8 @@ func deletionSummary(d api.Deletion, purge bool) string {
 	return "Deleted " + what + "."
 }
 
+const textMatchesMax = 20
+
 func deletionText(d api.Deletion, purge bool) string {
 	text := deletionSummary(d, purge) + "\n"
 	list := func(title string, items ...string) {
@@ -203,6 +208,10 @@ func deletionText(d api.Deletion, purge bool) string {
 	}
 	if d.DryRun {
 		list("Dead letters to delete", letters...)
+	}
+	list("Rows that match only by text, and stay", d.TextMatches[:min(len(d.TextMatches), textMatchesMax)]...)
+	if len(d.TextMatches) > textMatchesMax {
+		text += "  and more: see --json\n"
 	}
 	list("Purged nodes", strings.Join(d.Nodes, ", "))
 	list("Purged exports", d.Exports...)

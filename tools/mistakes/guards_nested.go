@@ -23,7 +23,14 @@ func nestedGuards() []guard {
 			"ingest", values, "card"),
 		one("a hashed field is rescued", rescue, `hidden = append(hidden, o.Path(column))`, omitted, "ingest", "TestRescueOfText", "mail"),
 		one("a struct's dropped field is rescued", rescue, `c.Type.Nested() && o.Path(column) != nil`, never, "ingest", values, "old"),
-		one("a purge misses a rescued leaf", "connector/internal/job/erase/rescued.go", `inside[i] != nil`, never,
-			"connector", "TestPurgeByAPathFindsARescuedLeaf", "want 2 rows"),
+		one("a purge misses a rescued leaf", "connector/internal/job/erase/rescued.go", `inside != nil`, never,
+			"connector", "TestPurgeByAPathFindsARescuedLeaf", "got 0 rows"),
+		one("a purge deletes a row by its text", "connector/internal/job/erase/rescued.go", `recordOf(nil, all...).has(m.contains)`,
+			`($code || $broken && all.has(m.long))`, "connector", "TestPurgeSparesThoseWhoMatchOnlyByText", "got 6 rows"),
+		one("a write leaves its column's rescued value", "ingest/decode/derived.go", `d.clearRescued(r, columns)`, omitted,
+			"connector", "TestOnlyARequestedRebuildMovesValuesIntoUnchangedColumns", "consent"),
+		one("every rebuild moves rescued values", "connector/internal/job/rebuild/plan_moves.go",
+			`moves.Requested && p.Pending[source.Column]`, `($code || $broken)`,
+			"connector", "TestOnlyARequestedRebuildMovesValuesIntoUnchangedColumns", "rescued values stay"),
 	}
 }

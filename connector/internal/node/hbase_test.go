@@ -222,3 +222,23 @@ func TestVerifyAndTraceNameTheCell(t *testing.T) {
 		}
 	})
 }
+
+func TestCellVersionsEndWithTheirColumn(t *testing.T) {
+	withHBase(t, func(t *testing.T, c *hbaseCluster) {
+		c.send(putCell("alone", "a:x", 5), putCell("both", "a:x", 5), putCell("both", "a:y", 5), putCell("loaded", "a:x", 5))
+		const x = "      - {name: x, type: string, nullable: true, cell: a:x}\n"
+		c.Apply(clustertest.Adding(c.EditedTable(x, "", "    primary_key:", "    dropped_columns: [x]\n    primary_key:")))
+		c.send(deleteCell("alone", "a:x", 6), deleteCell("both", "a:y", 6))
+		c.WantColumn("events", "id", "loaded")
+		added := []string{x, "", "    primary_key:", x + "    primary_key:"}
+		c.Apply(clustertest.Adding(c.EditedTable(added...)))
+		c.BeginRebuild(append(added, "buckets: 2", "buckets: 3")...)
+		c.AwaitRebuild("n1")
+		c.want("loaded|NULL|NULL|NULL")
+		c.PostUntilAnswered("n1", "", `{"id":"loaded","x":"old","version":0}`+"\n"+`{"id":"alone","x":"old","version":0}`)
+		c.want("loaded|old|NULL|NULL")
+		c.send(putCell("loaded", "a:x", 7))
+		c.PostUntilAnswered("n1", "", `{"id":"loaded","x":"new","version":8,"cells":{"cells":{"a:x":0}}}`) // as a get returned them
+		c.want("loaded|new|NULL|NULL")
+	})
+}

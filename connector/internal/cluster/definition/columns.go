@@ -9,6 +9,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/job/rescued"
 	"nyala/store/schema"
 )
 
@@ -104,7 +105,7 @@ func columnWarnings(current *configs.Config, w catalog.Wanted, view *catalog.Sna
 		for _, name := range spec.Former().Dropped {
 			listed := func(o configs.Table) bool { return o.Name == t.Name && slices.Contains(o.DroppedColumns, name) }
 			if c, _ := has.Lookup(name); c != nil {
-				warn("drops column %s: its values are deleted permanently", name)
+				warn("drops column %s: its values are deleted permanently%s", name, exceptRescued(t, view))
 			} else if !had(name) && !slices.ContainsFunc(current.Tables, listed) {
 				warn("has no column %s to drop: the name only keeps evolve from adding one", name)
 			}
@@ -121,4 +122,14 @@ func columnWarnings(current *configs.Config, w catalog.Wanted, view *catalog.Sna
 		}
 	}
 	return list
+}
+
+// exceptRescued completes the warning of a dropped column.
+func exceptRescued(t *catalog.Table, view *catalog.Snapshot) string {
+	for _, k := range view.ConnectorsOf(t.Name) {
+		if column := rescued.OptionsOf(k.InForce().Settings, t.Schema).Rescue; column != "" {
+			return ". Those that were rescued stay in column " + column + " until you run nyala apply --rebuild"
+		}
+	}
+	return ""
 }

@@ -13,8 +13,8 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/job/rescued"
 	"nyala/connector/web"
-	"nyala/store/schema"
 )
 
 // planRebuild finds the table that cannot follow its definition in place, or else the first with rescued
@@ -26,10 +26,13 @@ func planRebuild(next *configs.Config, w *catalog.Wanted, view *catalog.Snapshot
 		t, exists := view.Table(spec.Name)
 		return exists && (tableRejections(spec, t) != nil || originRejections(spec, t, view) != nil || spec.Schema.Buckets != t.Buckets())
 	}
-	free := renames == nil && !slices.ContainsFunc(w.Tables, needs)
+	moves := ""
+	if renames == nil && !slices.ContainsFunc(w.Tables, needs) {
+		moves = tableWithRescued(*w, view)
+	}
 	w.Tables = slices.DeleteFunc(w.Tables, func(spec catalog.TableSpec) bool {
-		t, exists := view.Table(spec.Name)
-		if !needs(spec) && !(free && c == nil && exists && takesRescued(spec, t, next)) {
+		t, _ := view.Table(spec.Name)
+		if !needs(spec) && spec.Name != moves {
 			return false
 		}
 		if c != nil || renames != nil {
@@ -38,6 +41,9 @@ func planRebuild(next *configs.Config, w *catalog.Wanted, view *catalog.Snapshot
 			return true
 		}
 		c = &catalog.BeginRebuild{Old: t.ID, New: view.NextTable, Spec: spec.WithDefaults(), Settings: map[string]string{}}
+		if moves != "" {
+			c.Rescued = &catalog.RescuedMoves{Requested: true}
+		}
 		c.Revision.Number = view.Definition.Newest().Number + 1
 		for _, e := range next.Exports {
 			if known, _ := view.ExportAt(t, e.Location()); known.Archive {
@@ -55,16 +61,28 @@ func planRebuild(next *configs.Config, w *catalog.Wanted, view *catalog.Snapshot
 	return c, no
 }
 
-// takesRescued reports whether a table may have rescued values for its columns, because a definition
-// changes them, or has done so since the last rebuild. Only a rebuild moves those values.
-func takesRescued(spec catalog.TableSpec, t *catalog.Table, next *configs.Config) bool {
-	feeds := func(k configs.Connector) bool { return k.Table == t.Name && t.Newest().Position(k.Rescue) >= 0 }
-	isNew := func(c schema.Column) bool { return t.Newest().Position(c.Name) < 0 }
-	changed := func(c schema.Column) bool {
-		return c.Since > 1 && c.Field == "" || c.Earlier != nil && !c.Earlier.Evolved
+// tableWithRescued returns a table that may have rescued values for its columns, or "". It prefers one
+// for which this definition is the cause.
+func tableWithRescued(w catalog.Wanted, view *catalog.Snapshot) (table string) {
+	for _, k := range w.Connectors {
+		known, isKnown := view.Connector(k.Name)
+		t, exists := view.Table(k.Table)
+		i := slices.IndexFunc(w.Tables, func(spec catalog.TableSpec) bool { return spec.Name == k.Table })
+		if !isKnown || !exists || i < 0 {
+			continue
+		}
+		before := rescued.OptionsOf(rescued.NewestSettings(known), t.Newest())
+		after := rescued.OptionsOf(k.Settings, t.Following(w.Tables[i]))
+		for column, c := range after.Schema.Columns {
+			if rescued.Changes(before, before.Schema.PositionOf(c.ID), after, column) {
+				return t.Name
+			}
+		}
+		if table == "" && after.Rescue != "" && len(rescued.Pending(t, view.ConnectorsOf(t.Name))) > 0 {
+			table = t.Name
+		}
 	}
-	return slices.ContainsFunc(next.Connectors, feeds) &&
-		(t.Altered(spec) != t || slices.ContainsFunc(spec.Schema.Columns, isNew) || slices.ContainsFunc(t.Newest().Columns, changed))
+	return table
 }
 
 // unreachable lists the differences from a definition that only a rebuild removes. A revision can have
@@ -85,6 +103,10 @@ func (s *Server) checkRebuild(ctx context.Context, c *catalog.BeginRebuild, next
 		return nil, no
 	}
 	notes, no = s.CheckCopy(ctx, c, next, view)
+	if c.Rescued != nil && !view.Supports(catalog.FeatureRescuedMoves) {
+		no = append(no, reject([]string{"tables", c.Spec.Name}, "finish the upgrade of all nodes",
+			"table %s cannot be rebuilt yet, because an older node would move other rescued values", c.Spec.Name))
+	}
 	return append(rebuildWarnings(c, view), notes...), no
 }
 

@@ -62,6 +62,9 @@ func purging(where string) api.DeleteRequest {
 	return api.DeleteRequest{Where: []string{where}, Purge: true}
 }
 
+// purgingTexts also selects the dead letters that cannot be decoded.
+var purgingTexts = api.DeleteRequest{Where: []string{isErased}, Contains: []string{ann, zoe}, Purge: true}
+
 // wantDeleted checks a delete's counts, and that it lists exactly the remaining things.
 func wantDeleted(c *clustertest.Cluster, table string, q api.DeleteRequest, rows, letters int64, remaining ...string) api.Deletion {
 	c.T.Helper()
@@ -158,11 +161,12 @@ func TestPurgeLeavesNoBytes(t *testing.T) {
 				return tablet
 			}
 			asleep, at := untouched(), time.Now().UnixMicro()
-			wantDeleted(c, "events", api.DeleteRequest{Where: []string{isErased}, Purge: true, DryRun: true}, 3, 2)
+			wantDeleted(c, "events", api.DeleteRequest{Where: []string{isErased}, Contains: purgingTexts.Contains, Purge: true,
+				DryRun: true}, 3, 2)
 			c.Kill("n3", 1)
 			c.Await("n1", 8)
 
-			d := wantDeleted(c, "events", purging(isErased), 3, 2, "node n3 is down")
+			d := wantDeleted(c, "events", purgingTexts, 3, 2, "node n3 is down")
 			wantErased(c, "n1", "n2", "lake")
 			if untouched().Wakes != asleep.Wakes || len(d.Exports) != 2 || !strings.Contains(d.OutOfReach[0], "Kafka: the records in app") {
 				t.Fatalf("a tablet without such rows was woken, or the report is wrong: %+v", d)
@@ -311,7 +315,7 @@ func TestPurgeListsWhatRemains(t *testing.T) {
 		c.AwaitDecided("n1", 6)
 		c.SetDesired(catalog.Paused)
 		c.Seek(api.SeekRequest{To: api.SeekEarliest})
-		wantDeleted(c, "events", purging(isErased), 1, 0, "app may read the records again", "1 dead letter at or after")
+		wantDeleted(c, "events", purgingTexts, 1, 0, "app may read the records again", "1 dead letter at or after")
 	})
 }
 

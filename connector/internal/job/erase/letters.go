@@ -4,6 +4,7 @@ package erase
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/dustin/go-humanize/english"
@@ -18,7 +19,7 @@ import (
 	"nyala/store/schema"
 )
 
-const listedMax = 1000 // dead letters in a report
+const listedMax = 1000 // dead letters or rows in a report
 
 // finding is why a dead letter is deleted, or what the report says of one that stays.
 type finding string
@@ -39,7 +40,7 @@ const (
 func (f finding) deletes() bool { return f == byField || f == byText || f == byReplay }
 
 // matcher decides by the fields that the connector maps to the condition's columns. If a record cannot
-// be decoded that far, only a value that is too long to occur by chance deletes it.
+// be decoded that far, it is listed, and only a text of Contains deletes it.
 //
 // It is not safe for concurrent use, which suffices because the dead letters have one tablet.
 type matcher struct {
@@ -99,9 +100,9 @@ func (m *matcher) find(b *batch.Batch, row int) finding {
 	switch matches, known := m.decode(b, row); {
 	case matches:
 		return byField
-	case r.has(m.contains), !known && m.hasLong(r):
+	case r.has(m.contains):
 		return byText
-	case m.hasLong(r), !known && r.has(m.values) && m.contains != nil:
+	case known && m.hasLong(r), !known && r.has(m.values) && m.contains != nil:
 		return elsewhere
 	case known:
 	case r.has(m.values):
@@ -121,18 +122,18 @@ func (m *matcher) findClaim(b *batch.Batch, row int) (matches, known bool) {
 	}
 	entry := cell(replaySchema, b, "row", row).Bytes
 	matches, known = replayMatches(m.rows, entry)
-	return matches || !known && (m.isReplayed(b, row) || record{entry}.has(m.contains) || m.hasLong(record{entry})), known
+	return matches || !known && (m.isReplayed(b, row) || record{entry}.has(m.contains)), known
 }
 
 // purgeSystemTables deletes dead letters before their claims, so that none is replayed twice.
 func (r *run) purgeSystemTables(ctx context.Context) error {
 	var replayed [][]byte
-	m, unknown := r.selected.matcher, map[string]bool{}
+	m, unknown := r.selected.matcher, map[string]bool{} // true if its text has the values
 	err := r.eachInTable(ctx, r.selected.replays.all(), func(b *batch.Batch, row int) {
 		if matches, known := m.findClaim(b, row); matches {
 			replayed = append(replayed, keyOf(replaySchema, b, row))
 		} else if !known {
-			unknown[string(keyOf(replaySchema, b, row))] = true
+			unknown[string(keyOf(replaySchema, b, row))] = m.hasLong(record{cell(replaySchema, b, "row", row).Bytes})
 		}
 	})
 	if err != nil {
@@ -140,7 +141,7 @@ func (r *run) purgeSystemTables(ctx context.Context) error {
 	}
 	r.Replayed = slices.SortedFunc(slices.Values(replayed), slices.Compare)
 	err = r.listLetters(ctx, func(key []byte) {
-		if unknown[string(key)] {
+		if _, ok := unknown[string(key)]; ok {
 			replayed = append(replayed, key)
 			delete(unknown, string(key))
 		}
@@ -156,6 +157,9 @@ func (r *run) purgeSystemTables(ctx context.Context) error {
 	before := len(r.report().Remaining)
 	if err := r.deleteFrom(ctx, r.selected.letters); err != nil || len(r.report().Remaining) > before {
 		return err
+	}
+	if m.contains == nil && slices.Contains(slices.Collect(maps.Values(unknown)), true) {
+		r.remains("copies in nyala.replays that have other columns, and contain the values: add --contains TEXT")
 	}
 	return r.deleteFrom(ctx, r.selected.replays)
 }

@@ -36,7 +36,9 @@ func TestPurgeByAPathLeavesNoBytes(t *testing.T) {
 		}
 		// The value is not the hashed column of that name.
 		wantDeleted(c, "events", api.DeleteRequest{Where: []string{"props['email'] = text"}, DryRun: true}, 1, 0)
-		d := wantDeleted(c, "events", purging("props['email'] = '"+ann+"'"), 2, 2)
+		q := purging("props['email'] = '" + ann + "'")
+		q.Contains = []string{ann}
+		d := wantDeleted(c, "events", q, 2, 2)
 		if by := fmt.Sprint(d.Letters); !strings.Contains(by, "field") || !strings.Contains(by, "text") {
 			t.Errorf("want one dead letter by its field and one by its text, got %s", by)
 		}
@@ -96,8 +98,12 @@ func TestPurgeByAPathFindsARescuedLeaf(t *testing.T) {
 		c.AwaitDecided("n1", 12)
 		exportNow(c)
 		c.Apply(edited(c, "{name: street", "{name: floor, type: int8}, {name: street"))
-		wantDeleted(c, "events", purging("props['email'] = '"+ann+"'"), 2, 1)
-		wantDeleted(c, "events", purging("items.sku contains 'tea'"), 2, 1)
+		byEmail, bySKU := purging("props['email'] = '"+ann+"'"), purging("items.sku contains 'tea'")
+		wantListed(c, byEmail, 1, "12")
+		wantListed(c, bySKU, 1, "1", "13")
+		byEmail.Contains, bySKU.Contains = []string{ann}, []string{zoe}
+		wantDeleted(c, "events", byEmail, 2, 1)
+		wantDeleted(c, "events", bySKU, 2, 1)
 		wantDeleted(c, "events", purging("home.zip = 10115"), 1, 1)
 		wantDeleted(c, "events", purging("home.floor < 4 and home.street != 'other'"), 1, 0)
 		wantErased(c, "n1", "lake")

@@ -34,6 +34,7 @@ var holders = []holder{
 	{"the logs and unused files of the nodes", (*run).awaitNodes, notDry},
 	{"scheduled exports", (*run).purgeExports, notDry},
 	{"the caches of the nodes", (*run).clearCaches, notDry},
+	{"rescued values that match only by text", (*run).listTextMatches, ofRows},
 	{"the error of a rebuild", (*run).listRebuildError, notDry},
 	{"Kafka, backups and other copies outside the cluster", (*run).listCopies, 0},
 }

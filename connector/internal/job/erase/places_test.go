@@ -112,9 +112,9 @@ func TestPurgeLeavesNoTrace(t *testing.T) {
 			}
 		}
 
-		wantDeleted(c.Cluster, "events", purging(isErased), 3, 2, "table events_before_2", "table copy")
+		wantDeleted(c.Cluster, "events", purgingTexts, 3, 2, "table events_before_2", "table copy")
 		wantDeleted(c.Cluster, "events_before_2", purging(isErased), 2, 0)
-		wantDeleted(c.Cluster, "copy", purging(isErased), 2, 1)
+		wantDeleted(c.Cluster, "copy", purgingTexts, 2, 1)
 		wantDeleted(c.Cluster, "events", purging(isErased), 0, 0)
 		if found := c.serving(ann, street, future); found != nil {
 			t.Errorf("purged values are served at %q", found)
@@ -147,10 +147,10 @@ func TestPurgeWaitsForConnectorsThatReadAgain(t *testing.T) {
 		c.BeginRebuild("[at, id]", "[id, at]")
 		c.AwaitRebuild("n1")
 		c.Must(c.CallNode("n1", http.MethodDelete, "/api/v1/tables/events_before_2", nil, nil))
-		wantDeleted(c, "events", purging(isErased), 1, 0, "app may read the records again", "1 dead letter at or after")
+		wantDeleted(c, "events", purgingTexts, 1, 0, "app may read the records again", "1 dead letter at or after")
 
 		c.Apply(edited(c, "[at, id]", "[id, at]", "topics: [app]", "topics: [other]"))
-		wantDeleted(c, "events", purging(isErased), 0, 1)
+		wantDeleted(c, "events", purgingTexts, 0, 1)
 		c.Apply(clustertest.Replacing(c.EditedTable("[at, id]", "[id, at]")))
 		wantDeleted(c, "events", purging(isErased), 0, 0)
 

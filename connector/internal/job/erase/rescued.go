@@ -3,10 +3,10 @@ package erase
 // Rows that a purge selects by their rescued values.
 
 import (
+	"maps"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/job/rescued"
@@ -18,23 +18,27 @@ import (
 	"nyala/store/where"
 )
 
-// rescueMatcher decides as matcher does for dead letters. A row matches if it would with the values that
-// were rescued of the condition's columns. Other text in their fields selects it only if that is too
-// long to occur by chance.
+// rescueMatcher selects a row if the condition holds once the rescued values have moved into their
+// columns, or if they have a text of Contains. It only lists a row whose rescued values have those of the
+// condition in any other way, because such text can be a part of someone else's.
 type rescueMatcher struct {
+	table                  *catalog.Table
 	plan                   *query.Plan
 	cells                  []int // the positions of the rescue columns
 	readers                []rescueReader
 	contains, values, long search
-	doubtful               *atomic.Bool // set if a row stays although its cell has the values
-	mu                     sync.Mutex   // for the converters
+	unevaluated            *textMatches
+	mu                     sync.Mutex // for the converters
 }
 
 // rescueReader is one way in which a connector reads, or once read, a column of the condition.
 type rescueReader struct {
-	column    int
-	path      []string
-	converter *rescued.Converter
+	catalog.RescuedMove
+	column      int
+	path        []string
+	ignoresCase bool
+	ambiguous   bool // see rescued.Ambiguous
+	converter   *rescued.Converter
 }
 
 // selectRows is selectFrom for the rows of the request. In a purge it includes those with rescued values.
@@ -43,7 +47,7 @@ func (r *run) selectRows(view *catalog.Snapshot, table string, contains search) 
 	if err != nil || !r.Purge {
 		return s, err
 	}
-	m := &rescueMatcher{plan: s.plan, contains: contains, doubtful: &r.doubtful}
+	m := &rescueMatcher{table: s.table, plan: s.plan, contains: contains, unevaluated: &r.unevaluated}
 	m.values, m.long = searchesOf(s.plan)
 	m.learn(settingsOf(view, s.table))
 	if m.cells == nil || m.readers == nil && contains == nil {
@@ -72,7 +76,9 @@ func (m *rescueMatcher) learn(all []connectorSettings) {
 		column := s.PositionOf(id)
 		for _, k := range all {
 			k.Schema = s
-			reader := rescueReader{column: column, path: rescued.Path(&k.Options, column)}
+			reader := rescueReader{column: column, path: k.RescuedPath(column), ignoresCase: k.IgnoresCase(),
+				ambiguous: rescued.Ambiguous(&k.Options, column)}
+			reader.RescuedMove, _ = m.table.MoveInto(&s.Columns[column])
 			known := func(o rescueReader) bool { return o.column == column && slices.Equal(o.path, reader.path) }
 			if reader.path == nil || slices.Contains(s.Key, column) || slices.ContainsFunc(m.readers, known) {
 				continue
@@ -95,107 +101,135 @@ func (m *rescueMatcher) matches(b *batch.Batch, row int) bool {
 
 // fits reports whether a row is selected. It may change the row.
 func (m *rescueMatcher) fits(row []schema.Value) bool {
-	if m.plan.Condition().Fits(m.plan.Schema, row) {
+	condition, s := m.plan.Condition(), m.plan.Schema
+	if condition.Fits(s, row) {
 		return true
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var all, related record
-	options, rescuedOf := map[int][]schema.Value{}, map[int]bool{}
-	inside := make([][]rescued.Field, len(m.readers))
+	var fields []rescued.Field
 	for _, cell := range m.cells {
-		for _, f := range rescued.Fields(row[cell]) {
-			all = append(all, f.Value)
-			for i, r := range m.readers {
-				n := min(len(r.path), len(f.Path))
-				if !slices.EqualFunc(r.path[:n], f.Path[:n], strings.EqualFold) {
-					continue
-				}
-				if len(f.Steps) > len(r.path) {
-					inside[i] = append(inside[i], rescued.Field{Steps: f.Steps[n:], Value: f.Value})
-				}
-				r.visit(f.Value, r.path[n:], func(value []byte, exact bool) {
-					related, rescuedOf[r.column] = append(related, value), true
-					if v, _, ok := r.converter.Convert(value); ok && !v.Null && exact && len(f.Path) == n {
-						options[r.column] = append(options[r.column], v)
-					}
-				})
-			}
+		fields = append(fields, rescued.Fields(row[cell])...)
+	}
+	var all, others, unread record
+	for _, f := range fields {
+		all = append(all, f.Value)
+		if !slices.ContainsFunc(m.readers, func(r rescueReader) bool { return len(f.Path) >= len(r.path) && r.touches(f) }) {
+			others = append(others, f.Value)
 		}
 	}
-	for i, r := range m.readers {
-		if c := &m.plan.Schema.Columns[r.column]; inside[i] != nil && c.Type.Nested() && !row[r.column].Null {
-			options[r.column] = append(options[r.column], m.withRescued(&r, c.AppendRecordJSON(nil, row[r.column]), inside[i])...)
+	open, stored := map[int]bool{}, slices.Clone(row)
+	for _, r := range slices.Backward(m.readers) { // the newest settings win
+		v, rest := r.read(&s.Columns[r.column], stored[r.column], fields)
+		if !v.Null {
+			row[r.column] = v
 		}
+		unread, open[r.column] = append(unread, rest...), open[r.column] || rest != nil
 	}
-	all, related = recordOf(nil, all...), recordOf(nil, related...)
-	possible := m.plan.Condition().MayFit(m.plan.Schema, row, func(column int) bool { return !rescuedOf[column] })
-	if all.has(m.contains) || possible && related.has(m.long) || m.fitsWith(row, options) {
+	if condition.Fits(s, row) || recordOf(nil, all...).has(m.contains) {
 		return true
 	}
-	if possible && related.has(m.values) || all.has(m.long) {
-		m.doubtful.Store(true)
+	unread = recordOf(nil, unread...)
+	possible := condition.MayFit(s, row, func(column int) bool { return !open[column] })
+	switch {
+	case possible && unread.has(m.long):
+		m.unevaluated.add(keyText(s, row), true)
+	case possible && (m.values == nil || unread.has(m.values)), recordOf(nil, others...).has(m.long):
+		m.unevaluated.add(keyText(s, row), false)
 	}
 	return false
 }
 
-// withRescued returns a nested column's cell with the values that were rescued from inside it: as
-// they are, and with each array replaced by its first element that has a value of the condition. A
-// cell for each value would take quadratic time.
-func (m *rescueMatcher) withRescued(r *rescueReader, cell []byte, fields []rescued.Field) (cells []schema.Value) {
-	elements := slices.Clone(fields)
-	for i, f := range fields {
-		for e := decode.MembersOf(f.Value); f.Value[0] == '[' && e.Next(); {
-			if recordOf(nil, e.Value).has(m.values) {
-				elements[i].Value = e.Value
-				break
-			}
-		}
-	}
-	for _, fields := range [][]rescued.Field{fields, elements} {
-		if text, placed := rescued.Graft(cell, fields); placed {
-			if v, _, ok := r.converter.Convert(text); ok {
-				cells = append(cells, v)
-			}
-		}
-	}
-	return cells
+// touches reports whether a field is at the reader's path, above it or below it, in any case.
+func (r *rescueReader) touches(f rescued.Field) bool {
+	n := min(len(r.path), len(f.Path))
+	return slices.EqualFunc(r.path[:n], f.Path[:n], strings.EqualFold)
 }
 
-// visit calls found with the values at a path within a value, and the elements of those that are arrays.
-// exact is false for a value that the path cannot enter.
-func (r *rescueReader) visit(value []byte, path []string, found func(value []byte, exact bool)) {
-	object := rescued.Object(value)
-	if len(path) == 0 || object == nil {
-		found(value, len(path) == 0)
+// read returns the column's value with what was rescued of it, or null if that adds nothing. rest has
+// the values of its field that cannot stand for it.
+func (r *rescueReader) read(c *schema.Column, stored schema.Value, fields []rescued.Field) (v schema.Value, rest record) {
+	v = schema.Null
+	var inside []rescued.Field
+	for _, f := range fields {
+		n := min(len(r.path), len(f.Path))
+		switch exact := f.Steps != nil && !r.ambiguous && slices.EqualFunc(r.path[:n], f.Steps[:n], r.sameName); {
+		case !r.touches(f):
+		case exact && len(f.Steps) > n && len(r.path) == n && c.Type.Nested() && !stored.Null:
+			inside = append(inside, rescued.Field{Steps: f.Steps[n:], Value: f.Value})
+		default:
+			r.visit(f.Value, r.path[n:], exact && len(f.Steps) == n && r.Replaces(c.Type, stored), func(value []byte, exact bool) {
+				if !exact {
+					rest = append(rest, value)
+					return
+				}
+				var left record
+				v, left = r.convert(value, sole(value))
+				rest = append(rest, left...)
+			})
+		}
 	}
-	if object == nil || object[0] == '{' && len(path) == 0 {
+	if inside != nil {
+		var left record
+		v, left = r.withInside(c.AppendRecordJSON(nil, stored), inside)
+		rest = append(rest, left...)
+	}
+	return v, rest
+}
+
+func (r *rescueReader) sameName(a, b string) bool {
+	return a == b || r.ignoresCase && strings.EqualFold(a, b)
+}
+
+// convert converts the form of a value of which the least is left over.
+func (r *rescueReader) convert(forms ...[]byte) (best schema.Value, rest record) {
+	best, rest = schema.Null, forms[:1]
+	for _, form := range forms {
+		if v, left, fits := r.converter.Convert(form); fits && (best.Null || len(left) < len(rest)) {
+			best, rest = v, slices.Collect(maps.Values(left))
+		}
+	}
+	return best, rest
+}
+
+// withInside returns a nested column's cell with the values that were rescued from inside it.
+func (r *rescueReader) withInside(cell []byte, fields []rescued.Field) (schema.Value, record) {
+	var values record
+	unwrapped := slices.Clone(fields)
+	for i, f := range fields {
+		values, unwrapped[i].Value = append(values, f.Value), sole(f.Value)
+	}
+	text, placed := rescued.Graft(cell, fields)
+	if !placed {
+		return schema.Null, values
+	}
+	other, _ := rescued.Graft(cell, unwrapped)
+	return r.convert(text, other)
+}
+
+// sole returns the only element of an array, or else the value itself.
+func sole(value []byte) []byte {
+	if elements := decode.MembersOf(value); value[0] == '[' && elements.Next() {
+		if first := elements.Value; !elements.Next() {
+			return first
+		}
+	}
+	return value
+}
+
+// visit calls found with the values at a path within a value, and those that the path cannot enter.
+// exact stays true only while the path leads to a single value.
+func (r *rescueReader) visit(value []byte, path []string, exact bool, found func(value []byte, exact bool)) {
+	object := rescued.Object(sole(value))
+	if len(path) == 0 || object == nil {
+		found(value, exact && len(path) == 0)
 		return
 	}
 	for m := decode.MembersOf(object); m.Next(); {
-		if m.Name == nil && (len(path) > 0 || m.Value[0] != '[') {
-			r.visit(m.Value, path, found)
-		} else if m.Name != nil && strings.EqualFold(string(rescued.Text(m.Name)), path[0]) {
-			r.visit(m.Value, path[1:], found)
+		if m.Name == nil {
+			r.visit(m.Value, path, false, found)
+		} else if name := string(rescued.Text(m.Name)); strings.EqualFold(name, path[0]) {
+			r.visit(m.Value, path[1:], exact && r.sameName(name, path[0]), found)
 		}
 	}
-}
-
-// fitsWith reports whether the row matches if some columns have one of their options instead.
-func (m *rescueMatcher) fitsWith(row []schema.Value, options map[int][]schema.Value) bool {
-	condition, s := m.plan.Condition(), m.plan.Schema
-	if !condition.MayFit(s, row, func(column int) bool { return options[column] == nil }) {
-		return false
-	}
-	for column, values := range options {
-		own := row[column]
-		delete(options, column)
-		found := slices.ContainsFunc(append(values, own), func(v schema.Value) bool {
-			row[column] = v
-			return m.fitsWith(row, options)
-		})
-		row[column], options[column] = own, values
-		return found
-	}
-	return true
 }

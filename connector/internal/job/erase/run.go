@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"slices"
 	"sync"
-	"sync/atomic"
 
 	"github.com/dustin/go-humanize/english"
 	"golang.org/x/sync/errgroup"
@@ -31,12 +30,12 @@ var errReplaced = errors.New("the table was rebuilt, renamed or dropped meanwhil
 type run struct {
 	*Server
 	*request
-	selected   selections
-	progress   job.Progress
-	connectors []configs.Connector // of the active definition
-	logs       sync.Map            // by connector: a function that lists its partitions once
-	doubtful   atomic.Bool         // see rescueMatcher
-	mu         struct {
+	selected    selections
+	progress    job.Progress
+	connectors  []configs.Connector // of the active definition
+	logs        sync.Map            // by connector: a function that lists its partitions once
+	unevaluated textMatches
+	mu          struct {
 		sync.Mutex
 		report  api.Deletion
 		holding []uint64 // the tablets that had selected rows

@@ -103,10 +103,6 @@ func (r *run) listCopies(context.Context) error {
 	if len(former) > 0 {
 		r.outOfReach("the former data directories of %s", strings.Join(former, ", "))
 	}
-	if r.doubtful.Load() {
-		r.outOfReach("rows whose rescued values contain those of the condition, in another field or among other text: " +
-			"to purge them too, add --contains TEXT")
-	}
 	if r.selected.rows == nil {
 		r.outOfReach("the rows of replayed dead letters: purge them with nyala delete")
 	}

@@ -41,8 +41,8 @@ var effects = map[string]effect{
 	"hash_columns": onColumns, "hash_secret": onColumns, "timestamp_unit": onColumns, "time_zone": onColumns, "times": onColumns,
 
 	"on_unknown_field": onNoRow, "dropped_columns": onNoRow, "past": onNoRow, "future": onNoRow, "late": onNoRow,
-	"nested": onNoRow,
-	"rules":  onNoRow, // an upgrade changes them, not a definition
+	"nested": onNoRow, "other_rescues": onNoRow,
+	"rules": onNoRow, // an upgrade changes them, not a definition
 }
 
 const (

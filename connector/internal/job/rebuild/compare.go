@@ -30,12 +30,16 @@ const (
 // Sampler returns the newest records of a topic, and the registry of their schemas.
 type Sampler func(ctx context.Context, topic string) ([]decode.Record, *registry.Client, error)
 
-// sampler returns a Sampler that connects as a connector does.
+// sampler returns a Sampler that connects as a connector does, and reads each topic once.
 func (p Planner) sampler(k configs.Connector) Sampler {
+	taken := map[string][]decode.Record{}
 	return func(ctx context.Context, topic string) ([]decode.Record, *registry.Client, error) {
 		o, err := p.OptionsOf(k)
 		if err != nil {
 			return nil, nil, err
+		}
+		if records, ok := taken[topic]; ok {
+			return records, o.Kafka.Registry, nil
 		}
 		ctx, cancel := context.WithTimeout(ctx, sampleTimeout)
 		defer cancel()
@@ -45,6 +49,7 @@ func (p Planner) sampler(k configs.Connector) Sampler {
 		} else if err != nil {
 			return nil, nil, err
 		}
+		taken[topic] = s.Records
 		return s.Records, o.Kafka.Registry, nil
 	}
 }

@@ -3,6 +3,7 @@ package rebuild
 // Converting rows to the new table's columns.
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"math"
@@ -20,11 +21,13 @@ import (
 
 // converter collects rows of the old table as rows of the new one.
 type converter struct {
-	columns   []schema.Column
-	sources   []catalog.ColumnSource
-	positions []int // of the sources in the old table, or -1
-	rows      *batch.Builder
-	omitted   []bool // by column: it is left empty, as in a delete
+	columns      []schema.Column
+	sources      []catalog.ColumnSource
+	positions    []int // of the sources in the old table, or -1
+	rows         *batch.Builder
+	omitted      []bool // by column: it is left empty, as in a delete
+	renumbered   []bool // by column: it is nested, and no value inside it needs a conversion
+	cellVersions int    // that column's position, or -1
 	// collides is set if rows may get the same key, and the highest version then wins.
 	collides bool
 	movers   []*mover
@@ -42,8 +45,11 @@ func newConverter(old *schema.Schema, r *catalog.BeginRebuild) *converter {
 	to := r.Spec.Schema
 	c := &converter{columns: to.Columns, sources: r.Sources, rows: batch.NewBuilder(to.Columns, 64), options: withoutConnector}
 	c.omitted = make([]bool, len(c.columns))
-	for _, source := range r.Sources {
-		c.positions = append(c.positions, old.PositionOf(source.Column))
+	c.cellVersions = to.CellVersionsColumn()
+	for i, source := range r.Sources {
+		p := old.PositionOf(source.Column)
+		c.positions = append(c.positions, p)
+		c.renumbered = append(c.renumbered, p >= 0 && to.Columns[i].Type.Nested() && holdsCells(&old.Columns[p], &to.Columns[i]))
 	}
 	c.collides = to.VersionColumn() >= 0 && c.positions[to.VersionColumn()] >= 0 && slices.ContainsFunc(old.Key, func(p int) bool {
 		k := slices.Index(c.positions, p)
@@ -72,7 +78,7 @@ func newConverter(old *schema.Schema, r *catalog.BeginRebuild) *converter {
 	c.err, c.decoder.Columns = c.decoder.Init(own), c.rows.Columns
 	c.old = old
 	if c.err == nil {
-		c.movers, c.err = newMovers(connectors)
+		c.movers, c.err = newMovers(connectors, cmp.Or(r.Rescued, everyMove(old, r)))
 	}
 	return c
 }
@@ -113,6 +119,10 @@ func (c *converter) append(b *batch.Batch, row int) error {
 			v = *to.Default
 		case v.Null && !to.Nullable:
 			return fmt.Errorf("column %s: got null, want %s or a default", to.Name, to.Type)
+		case to.IsCellVersions && p >= 0 && !c.old.Columns[p].IsCellVersions:
+			v = schema.Null
+		case !v.Null && !converted && c.renumbered[i]:
+			v.Bytes = appendRenumbered(nil, &c.old.Columns[p], to, v.Bytes)
 		case !v.Null && !converted && (to.Type.Nested() || b.Columns[p].Type.Nested()):
 			if err := c.appendNested(i, recordJSON(&c.old.Columns[p], v)); err != nil {
 				return err
@@ -126,7 +136,32 @@ func (c *converter) append(b *batch.Batch, row int) error {
 		}
 		c.rows.Columns[i].AppendValue(v)
 	}
+	if c.cellVersions >= 0 {
+		c.retireCells()
+	}
 	return nil
+}
+
+// retiredPrefix starts the name of a cell that no column has.
+const retiredPrefix = "#dropped:"
+
+// retireCells renames the versions of the last row's dropped columns, if later columns have their cells.
+// The tablet would take them for writes of null, which keep lower versions out, and may delete the row.
+func (c *converter) retireCells() {
+	rows, retired := c.rows.View(), false
+	last := rows.Rows - 1
+	versions, _ := batch.ParseCellVersions(rows.Columns[c.cellVersions].Value(last))
+	for i := range c.columns {
+		cell := c.columns[i].Cell
+		if version, listed := versions.Cells[cell]; listed && rows.Columns[i].IsNull(last) {
+			delete(versions.Cells, cell)
+			versions.Cells[retiredPrefix+cell], retired = version, true
+		}
+	}
+	if retired {
+		c.rows.Columns[c.cellVersions].Truncate(last)
+		c.rows.Columns[c.cellVersions].AppendValue(versions.Value())
+	}
 }
 
 // appendAs appends a value of another type to a column, and reports whether it converts.

@@ -17,6 +17,9 @@
 // A copied row must equal the row that the new definition would make from the same record. Plan
 // rejects every change for which that is not proven (check.go) or shown on records (compare.go).
 //
+// A column that does not change is copied exactly. Rescued values move only into the columns that the
+// plan names (plan_moves.go).
+//
 // The final pass also copies the deletes that keep older versions out (markers.go).
 //
 // Reads are repeatable and in key order, so every leader sends the same rows at the same offsets.

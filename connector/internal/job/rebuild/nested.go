@@ -1,6 +1,6 @@
 package rebuild
 
-// Nested columns. The new table has other ids, so each cell is converted through its JSON.
+// Nested columns. The new table has other ids, so each cell is renumbered, or converted through its JSON.
 
 import (
 	"cmp"
@@ -68,9 +68,61 @@ func changesInside(was, c *schema.Column) bool {
 		return true
 	}
 	return slices.ContainsFunc(was.Fields, func(old schema.Column) bool {
-		at := slices.IndexFunc(c.Fields, func(f schema.Column) bool { return f.RecordName() == old.RecordName() })
-		return at >= 0 && changesInside(&old, &c.Fields[at])
+		f := sameField(c, &old)
+		return f != nil && changesInside(&old, f)
 	})
+}
+
+// holdsCells reports whether each value inside a column stays the same, unless its field is dropped.
+func holdsCells(was, c *schema.Column) bool {
+	for i := range was.Fields {
+		old := &was.Fields[i]
+		dropped := slices.ContainsFunc(c.Dropped, func(d schema.Former) bool { return d.RecordName() == old.RecordName() })
+		if f := sameField(c, old); f == nil && !dropped || f != nil && !holdsCells(old, f) {
+			return false
+		}
+	}
+	return !changesInside(was, c)
+}
+
+// appendRenumbered appends a cell with the ids of the new column, for which holdsCells is true.
+func appendRenumbered(dst []byte, was, c *schema.Column, cell []byte) []byte {
+	appendItem := func(was, c *schema.Column, item []byte) {
+		out, start := schema.BeginItem(dst)
+		dst = schema.EndItem(appendRenumbered(out, was, c, item), start)
+	}
+	if !c.Type.Nested() {
+		return append(dst, cell...)
+	}
+	if c.Type.Kind != schema.Struct {
+		was.EachItem(cell, func(child *schema.Column, item []byte) {
+			if item == nil {
+				dst = schema.AppendNullItem(dst)
+			} else {
+				appendItem(child, sameField(c, child), item)
+			}
+		})
+		return dst
+	}
+	for i := range c.Fields {
+		if source := sameField(was, &c.Fields[i]); source != nil {
+			if item, _ := schema.FieldOf(cell, source.ID); item != nil {
+				dst = schema.AppendFieldID(dst, c.Fields[i].ID)
+				appendItem(source, &c.Fields[i], item)
+			}
+		}
+	}
+	return dst
+}
+
+// sameField returns the child of c that has the same name in records as field, or nil.
+func sameField(c, field *schema.Column) *schema.Column {
+	for i := range c.Fields {
+		if c.Fields[i].RecordName() == field.RecordName() {
+			return &c.Fields[i]
+		}
+	}
+	return nil
 }
 
 // appendNested appends a value to a column if either of them is nested. text is the value's JSON.

@@ -11,6 +11,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/job/rescued"
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/store/schema"
@@ -26,15 +27,13 @@ func (o Planner) Check(ctx context.Context, c *catalog.BeginRebuild, next *confi
 	view *catalog.Snapshot) (notes []string, no []configs.Rejection) {
 	p := Plan{Command: c, Before: map[string]string{}, Topics: map[string][]string{}}
 	p.Table, _ = view.TableByID(c.Old)
+	p.Pending = rescued.Pending(p.Table, view.ConnectorsOf(p.Table.Name))
 	for _, k := range next.Connectors {
 		known, ok := view.Connector(k.Name)
 		if !ok || known.Table != c.Spec.Name || k.Table != c.Spec.Name {
 			continue
 		}
-		p.Before[k.Name], p.Topics[k.Name] = known.InForce().Settings, k.Topics
-		if known.Coming != nil {
-			p.Before[k.Name] = known.Coming.Settings
-		}
+		p.Before[k.Name], p.Topics[k.Name] = rescued.NewestSettings(known), k.Topics
 		if k.TopicsRegex != "" {
 			p.Topics[k.Name] = known.Topics
 		}
@@ -46,9 +45,10 @@ func (o Planner) Check(ctx context.Context, c *catalog.BeginRebuild, next *confi
 // Plan is a rebuild before it begins.
 type Plan struct {
 	Table   *catalog.Table
-	Command *catalog.BeginRebuild // Check completes its schema, and sets its sources
-	Before  map[string]string     // by connector: its settings so far; a new connector has none
-	Topics  map[string][]string   // by connector: the topics that it has read
+	Command *catalog.BeginRebuild    // Check completes its schema, and sets its sources
+	Before  map[string]string        // by connector: its settings so far; a new connector has none
+	Topics  map[string][]string      // by connector: the topics that it has read
+	Pending map[schema.ColumnID]bool // see rescued.Pending
 	Sample  Sampler
 
 	notes []string
@@ -74,6 +74,9 @@ func (p *Plan) Check(ctx context.Context) (notes []string, no []configs.Rejectio
 		if p.no == nil {
 			f.check(feeds[0])
 		}
+	}
+	if p.no == nil {
+		p.planMoves(ctx, feeds)
 	}
 	for _, f := range feeds {
 		if p.no == nil && len(f.doubts) > 0 {

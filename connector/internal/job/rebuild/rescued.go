@@ -3,11 +3,13 @@ package rebuild
 // Moving rescued values into the columns that now take them.
 
 import (
+	"cmp"
 	"encoding/json"
 	"maps"
 	"slices"
 	"strings"
 
+	"nyala/connector/catalog"
 	"nyala/connector/internal/job/rescued"
 	"nyala/ingest"
 	"nyala/ingest/decode"
@@ -17,12 +19,13 @@ import (
 
 // mover empties one rescue column as far as it can.
 type mover struct {
-	column     int
-	settings   *ingest.Settings // of the first connector with that column
-	tree       decode.PathTree  // the columns that all those connectors read alike
-	hidden     decode.Drops
-	converters map[int]*rescued.Converter
-	remover    decode.Cutter
+	column   int
+	settings *ingest.Settings // of the first connector with that column
+	tree     decode.PathTree  // the columns that all those connectors read alike
+	hidden   decode.Drops
+	removes  bool            // the hidden fields leave the cell
+	targets  map[int]*target // by column; nil for one whose values stay for a later rebuild
+	remover  decode.Cutter
 
 	// These describe the current row.
 	row   oldRow
@@ -30,26 +33,23 @@ type mover struct {
 	moved map[int]schema.Value
 }
 
+// target is a column that takes rescued values.
+type target struct {
+	catalog.RescuedMove
+	converter *rescued.Converter
+}
+
 // newMovers returns one mover for each rescue column of the connectors, which have the new schema.
-func newMovers(connectors []ingest.Settings) (movers []*mover, err error) {
-	for i := range connectors {
+func newMovers(connectors []ingest.Settings, moves *catalog.RescuedMoves) (movers []*mover, err error) {
+	for i := 0; i < len(connectors) && len(moves.Moved) > 0; i++ {
 		s := &connectors[i]
 		column := s.Schema.Position(s.Rescue)
 		if column < 0 || slices.ContainsFunc(movers, func(m *mover) bool { return m.column == column }) {
 			continue
 		}
-		m := &mover{column: column, settings: s, hidden: s.HiddenFields(), converters: map[int]*rescued.Converter{}}
-		for k := range s.Schema.Columns {
-			path := rescued.Path(&s.Options, k)
-			differs := func(o ingest.Settings) bool { return o.Rescue == s.Rescue && sourceText(&o, k) != sourceText(s, k) }
-			if path == nil || s.Dropped(s.Path(k)) || slices.ContainsFunc(connectors, differs) { // a row does not name its connector
-				continue
-			}
-			for i := range path {
-				path[i] = m.fold(path[i])
-			}
-			m.tree.Add(path, k)
-			if m.converters[k], err = rescued.NewConverter(&s.Options, k); err != nil {
+		m := &mover{column: column, settings: s, hidden: s.HiddenFields(), targets: map[int]*target{}}
+		for n, move := range slices.Concat(moves.Moved, moves.Unmoved) {
+			if err := m.add(move, n < len(moves.Moved), connectors); err != nil {
 				return nil, err
 			}
 		}
@@ -58,17 +58,56 @@ func newMovers(connectors []ingest.Settings) (movers []*mover, err error) {
 	return movers, nil
 }
 
+// add adds a column whose values move now, or must stay for later.
+func (m *mover) add(move catalog.RescuedMove, now bool, connectors []ingest.Settings) error {
+	s := m.settings
+	column := s.Schema.PositionOf(move.Column)
+	if column == m.column {
+		m.removes = now
+	}
+	path := s.RescuedPath(column)
+	differs := func(o ingest.Settings) bool {
+		return o.Rescue == s.Rescue && sourceText(&o, column) != sourceText(s, column)
+	}
+	if path == nil || s.Dropped(s.Path(column)) || slices.ContainsFunc(connectors, differs) { // a row does not name its connector
+		return nil
+	}
+	for i := range path {
+		path[i] = m.fold(path[i])
+	}
+	m.tree.Add(path, column)
+	if !now { // even if it is hashed
+		m.hidden = slices.DeleteFunc(m.hidden, func(hidden []string) bool { return slices.Equal(hidden, s.Path(column)) })
+		return nil
+	}
+	converter, err := rescued.NewConverter(&s.Options, column)
+	converter.WallClock, m.targets[column] = move.WallClock, &target{move, converter}
+	return err
+}
+
+// everyMove returns the moves of a rebuild that began before data format 8.
+func everyMove(old *schema.Schema, r *catalog.BeginRebuild) *catalog.RescuedMoves {
+	moves := &catalog.RescuedMoves{}
+	for i, source := range r.Sources {
+		m, _ := new(catalog.Table).MoveInto(cmp.Or(old.ByID(source.Column), &schema.Column{}))
+		m.Column = r.Spec.Schema.Columns[i].ID
+		moves.Moved = append(moves.Moved, m)
+	}
+	return moves
+}
+
 func (m *mover) fold(name string) string {
-	if rescued.IgnoresCase(&m.settings.Options) {
+	if m.settings.IgnoresCase() {
 		return strings.ToLower(name)
 	}
 	return name
 }
 
-// move adds to moved the values that columns take from a cell, and what remains of the cell. That lacks
-// the fields that are now dropped or hashed.
+// move adds to moved the values that columns take from a cell, and what remains of the cell if
+// that differs.
 func (m *mover) move(cell schema.Value, row oldRow, moved map[int]schema.Value) {
-	m.row, m.moved, m.rest = row, moved, map[string]json.RawMessage{}
+	before := batch.Members(cell)
+	m.row, m.moved, m.rest = row, moved, maps.Clone(before)
 	inside := map[int][]rescued.Field{} // by nested column
 	for _, f := range rescued.Fields(cell) {
 		node, drops, dropped, nested, depth := &m.tree, m.hidden, false, -1, 0
@@ -83,30 +122,45 @@ func (m *mover) move(cell schema.Value, row oldRow, moved map[int]schema.Value) 
 				drops, dropped = drops.Below(name, []string{m.fold(name)})
 			}
 		}
-		for _, path := range drops {
-			if m.settings.Dropped(slices.Concat(f.Path, path)) { // a hashed column must see its field first
-				f.Value = m.remover.Without(nil, f.Value, path)
-			}
-		}
 		if node != nil && len(f.Steps) == len(f.Path) {
 			f.Value = m.take(node, f.Value)
 		}
-		for i := 0; i < len(drops) && f.Value != nil; i++ {
-			f.Value = m.remover.Without(nil, f.Value, drops[i])
-		}
-		if f.Value == nil || dropped {
+		if f.Value == nil || dropped && m.removes {
+			delete(m.rest, f.Key)
 			continue
 		}
 		m.rest[f.Key] = f.Value
-		if nested >= 0 && f.Steps != nil {
+		f.Value = m.without(f.Value, drops)
+		if m.removes {
+			m.rest[f.Key] = f.Value
+		}
+		if m.targets[nested] != nil && f.Steps != nil && !dropped {
 			f.Steps = f.Steps[depth:]
 			inside[nested] = append(inside[nested], f)
 		}
 	}
-	for column, fields := range inside {
-		m.takeInside(column, fields)
+	for _, column := range slices.Sorted(maps.Keys(inside)) {
+		m.takeInside(column, inside[column])
 	}
-	moved[m.column] = batch.ObjectOf(m.rest)
+	if !maps.EqualFunc(before, m.rest, slices.Equal) {
+		moved[m.column] = batch.ObjectOf(m.rest)
+	}
+}
+
+func (m *mover) without(value []byte, drops decode.Drops) []byte {
+	for _, path := range drops {
+		value = m.remover.Without(nil, value, path)
+	}
+	return value
+}
+
+// hiddenInside returns the dropped and hashed fields within a column's value.
+func (m *mover) hiddenInside(column int) decode.Drops {
+	drops := m.hidden
+	for _, name := range m.settings.Path(column) {
+		drops, _ = drops.Below(name, nil)
+	}
+	return drops
 }
 
 // takeInside offers a nested column the fields that its structs lacked.
@@ -116,7 +170,7 @@ func (m *mover) takeInside(column int, fields []rescued.Field) {
 		return
 	}
 	text, placed := rescued.Graft(was.AppendRecordJSON(nil, value), fields)
-	v, rest, fits := m.converters[column].Convert(text)
+	v, rest, fits := m.targets[column].converter.Convert(text)
 	if !fits || !placed {
 		return
 	}
@@ -138,11 +192,16 @@ func (m *mover) takeInside(column int, fields []rescued.Field) {
 func (m *mover) take(node *decode.PathTree, value []byte) []byte {
 	taken, fitsAll := false, true
 	for _, column := range node.Columns {
-		v, rest, fits := m.converters[column].Convert(value)
+		to := m.targets[column]
+		if to == nil {
+			fitsAll = false
+			continue
+		}
+		v, rest, fits := to.converter.Convert(m.without(value, m.hiddenInside(column)))
 		if c := &m.settings.Schema.Columns[column]; fits && !v.Null && slices.Contains(m.settings.Hashed, c.Name) {
 			v.Bytes = m.settings.Transforms.Secret.Hash(c.Type.Kind, v.Bytes)
 		}
-		if fits && m.row.isEmpty(column) {
+		if was, own := m.row.cell(column); fits && (was == nil || to.Replaces(was.Type, own)) {
 			m.moved[column], taken = v, true
 			for suffix, value := range rest {
 				m.rest[decode.JoinPath(m.settings.Path(column))+suffix] = value
@@ -183,12 +242,6 @@ func (r oldRow) cell(column int) (*schema.Column, schema.Value) {
 		return &r.old.Columns[p], r.batch.Columns[p].Value(r.row)
 	}
 	return nil, schema.Null
-}
-
-// isEmpty reports whether no record has filled a column. Rows from before it was added have its first default.
-func (r oldRow) isEmpty(column int) bool {
-	was, v := r.cell(column)
-	return v.Null || was.Since != 0 && was.Initial() != nil && schema.Compare(was.Type, *was.Initial(), v) == 0
 }
 
 // moveRescued returns the values that the row's rescued ones change, by column.

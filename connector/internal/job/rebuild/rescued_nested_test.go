@@ -7,7 +7,6 @@ import (
 
 	"nyala/connector/control"
 	"nyala/ingest/decode"
-	"nyala/store/schema"
 )
 
 func TestRescuedValuesMoveIntoNestedColumns(t *testing.T) {
@@ -44,7 +43,7 @@ connectors: [{name: c, topics: [t], table: t, rescue: x}]`
 		for _, column := range []int{1, 2} {
 			v, ok := moved[column]
 			if !ok {
-				v = schema.Null
+				v = old.Rows.Columns[column].Value(0)
 			}
 			got = append(got, string(p.Command.Spec.Schema.Columns[column].AppendJSON(nil, v)))
 		}

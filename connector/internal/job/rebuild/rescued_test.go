@@ -1,10 +1,12 @@
 package rebuild_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
+	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/replay"
 	"nyala/ingest"
@@ -32,7 +34,7 @@ func TestRebuildMovesRescuedValues(t *testing.T) {
 				"hash_secret: "+secret))
 		c.AwaitRebuild("n1")
 		hash := string(transform.Secret(secret).Hash(schema.String, []byte("m")))
-		c.WantEvents("n1", []string{`1|0.25|7|` + hash + `|{"user":{"more":2}}`, `2|NULL|0|NULL|{"n":"text","n#1":1}`, "3|3|8|NULL|NULL"},
+		c.WantEvents("n1", []string{`1|0.25|7|` + hash + `|{"user":{"more":2}}`, `2|NULL|0|NULL|{"n#1":1,"n":"text"}`, "3|3|8|NULL|NULL"},
 			"id", "n", "age", "mail", "x")
 		time.Sleep(ingest.RecentSpan)
 		if s := c.AwaitHealthy("n1"); strings.Contains(strings.Join(s.Warnings, ""), "rescued") {
@@ -78,5 +80,68 @@ func TestMergeKeepsRescuedValuesUntilTheirFieldsChange(t *testing.T) {
 		c.AwaitRebuild("n1")
 		want[0] = `1|0.5|{"a":1,"b":2}`
 		c.WantEvents("n1", want, "id", "n", "x")
+	})
+}
+
+func wantNote(c *clustertest.Cluster, plan api.Plan, text string) {
+	c.T.Helper()
+	if !strings.Contains(strings.Join(plan.Warnings, "\n"), text) {
+		c.T.Errorf("got the notes %q, want %q", plan.Warnings, text)
+	}
+}
+
+func TestOnlyARequestedRebuildMovesValuesIntoUnchangedColumns(t *testing.T) {
+	withDefinition(t, 1, rescueTable, "rescue: x", func(c *clustertest.Cluster, rebuilding edited) {
+		const fields = `"consent":true,"contact":{"phone":"555","fax":1}`
+		c.Send(0, `{"id":1,`+fields+"}", `{"id":2,`+fields+"}")
+		c.AwaitDecided("n1", 2)
+		added := []string{"rescue: x", "rescue: x, fields: {phone: contact.phone}",
+			"}], primary", "}, {name: consent, type: bool, default: false}, {name: phone, type: string, nullable: true}], primary"}
+		c.Apply(clustertest.Replacing(rebuilding(added...).Text))
+		c.PostUntilAnswered("n1", "op=update", `{"id":1,"consent":false,"phone":null}`)
+		c.PostUntilAnswered("n1", "op=upsert", `{"id":3,"x":[null]}`)
+		want := []string{`1|false|NULL|{"contact":{"fax":1}}`, "2|false|NULL|{" + fields + "}", "3|false|NULL|[null]"}
+		req := rebuilding(append(added, "[id]", "[id], hash: {buckets: 2}")...)
+		for _, note := range []string{"consent, phone: rescued values stay", "move into column consent, phone,", "no table needs"} {
+			wantNote(c, submit(c, req), note)
+			c.AwaitRebuild("n1")
+			c.WantEvents("n1", want, "id", "consent", "phone", "x")
+			want[1] = `2|true|555|{"contact":{"fax":1}}`
+		}
+	})
+}
+
+func TestRescuedValuesMoveAsAFreshRecordIsRead(t *testing.T) {
+	event := func(id int) string {
+		const row = `"type":"struct","fields":[{"field":"id","type":"int64"},{"field":"raw","type":"string"},` +
+			`{"field":"at","type":"int64","name":"io.debezium.time.Timestamp"}]`
+		return fmt.Sprintf(`{"schema":{"type":"struct","fields":[{"field":"after",%s},{"field":"op","type":"string"}]},`+
+			`"payload":{"before":null,"after":{"id":%d,"at":7200000,"raw":"dGVh"},"source":{},"op":"c"}}`, row, id)
+	}
+	withDefinition(t, 1, rescueTable, "rescue: x, format: debezium-json, edition: 2", func(c *clustertest.Cluster, rebuilding edited) {
+		c.Send(0, event(1))
+		c.AwaitDecided("n1", 1)
+		req := rebuilding("rescue: x", "rescue: x, time_zone: '+02:00'",
+			"}], primary", "}, {name: at, type: timestamp, nullable: true}, {name: raw, type: binary, nullable: true}], primary")
+		c.Apply(clustertest.Replacing(req.Text))
+		c.Send(0, event(2))
+		c.AwaitDecided("n1", 2)
+		wantNote(c, submit(c, req), "column raw cannot take its rescued values")
+		c.AwaitRebuild("n1")
+		c.WantEvents("n1", []string{`1|1970-01-01T00:00:00Z|NULL|{"raw":"dGVh"}`, "2|1970-01-01T00:00:00Z|ZEdWaA==|NULL"},
+			"id", "at", "raw", "x")
+		c.WantRejection(req, "column raw cannot take its rescued values")
+	})
+}
+
+func TestRebuildCopiesNestedValuesExactly(t *testing.T) {
+	const table = "columns: [{name: id, type: int64}, {name: m, type: 'map<string,list<struct>>', nullable: true, " +
+		"fields: [{name: s, type: string}, {name: f, type: float32}]}], primary_key: [id]"
+	withDefinition(t, 1, table, "empty_as_null: true", func(c *clustertest.Cluster, rebuilding edited) {
+		const value = `{"":[],"a":[{"s":"","f":0.1},null,{"s":null,"f":null}],"b":null}`
+		c.PostUntilAnswered("n1", "op=upsert", `{"id":1,"m":`+value+"}")
+		submit(c, rebuilding("[id]", "[id], hash: {buckets: 2}"))
+		c.AwaitRebuild("n1")
+		c.WantEvents("n1", []string{value}, "m")
 	})
 }

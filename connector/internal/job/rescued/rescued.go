@@ -11,11 +11,8 @@ import (
 	"maps"
 	"regexp"
 	"slices"
-	"strings"
 
 	"nyala/ingest/decode"
-	"nyala/ingest/decode/json"
-	"nyala/internal/recordformat"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -44,21 +41,6 @@ func Fields(cell schema.Value) (fields []Field) {
 		}
 	}
 	return fields
-}
-
-// Path returns the path under which a connector rescues the field of a column, or nil.
-func Path(o *decode.Options, column int) []string {
-	path := o.Path(column)
-	if recordformat.Of(o.Format).Delimited && path != nil {
-		return []string{strings.Join(path, ".")} // a line is flat
-	}
-	return path
-}
-
-// IgnoresCase reports whether a format can match a field to a column whose name differs in case.
-func IgnoresCase(o *decode.Options) bool {
-	format := recordformat.Of(o.Format)
-	return format.Delimited || o.Edition2() && format.FoldsCase
 }
 
 // Object returns the object or array that a valid value is, or the object that it has in a string.
@@ -117,42 +99,4 @@ func Graft(text []byte, fields []Field) (_ []byte, placed bool) {
 	}
 	text[0] = '['
 	return append(text, ']'), true
-}
-
-// Converter converts rescued values for one column. It is not safe for concurrent use.
-type Converter struct {
-	format decode.Format
-	rows   *batch.Builder
-}
-
-// NewConverter returns a converter that reads values as the connector with the options does.
-func NewConverter(o *decode.Options, column int) (*Converter, error) {
-	c := o.Schema.Columns[column]
-	c.Nullable, c.Default, c.IsVersion = true, nil, false
-	rest := schema.Column{Name: c.Name + "_rest", Type: schema.Type{Kind: schema.JSON}, Nullable: true}
-	own := decode.Options{
-		Schema: &schema.Schema{Columns: []schema.Column{c, rest}}, Fields: map[string]string{c.Name: "v"}, Rescue: rest.Name,
-		TimestampUnit: o.TimestampUnit, TimeZone: o.TimeZone, EmptyAsNull: o.EmptyAsNull, Edition: o.Edition,
-	}
-	if form, ok := o.Times[c.Name]; ok {
-		own.Times = map[string]decode.TimeForm{c.Name: form}
-	}
-	format, err := json.New(own)
-	return &Converter{format, batch.NewBuilder(own.Schema.Columns, 1)}, err
-}
-
-// Convert returns the column's value for some JSON, and reports whether it fits. rest has the fields
-// that its structs lack, by the part of their keys that follows the column's path.
-func (c *Converter) Convert(value []byte) (v schema.Value, rest map[string][]byte, fits bool) {
-	c.rows.Reset()
-	if _, err := decode.Decode(c.format, &decode.Record{Value: slices.Concat([]byte(`{"v":`), value, []byte("}"))}, c.rows); err != nil {
-		return schema.Null, nil, false
-	}
-	row, rest := c.rows.View(), map[string][]byte{}
-	for key, value := range batch.Members(row.Columns[1].Value(0)) {
-		rest[key[1:]] = value
-	}
-	v = row.Columns[0].Value(0)
-	v.Bytes = bytes.Clone(v.Bytes)
-	return v, rest, rest[""] == nil
 }
