@@ -268,6 +268,12 @@ failpoints: ## cuts the power of a node at each step on the way of a record, thr
 pairs: ## each pair of features in both orders; make test-long runs one
 	GOGC=300 .ci/go-test TestFeaturePairs invariants ./connector/internal/job -vet=off -cpu 1 -timeout 20m -count 1 -pairs.all
 
+.PHONY: sequences
+SEQUENCES ?= 1000
+sequences: ## random settings and operations against a model; prints a shrunk failure; SEQUENCES=1000 FROM=1
+	GOGC=300 $(GOTEST) -tags invariants -cpu 1 -count 1 -timeout 0 -v -run '^TestSequences$$' ./connector/internal/sequences \
+		-sequences $(SEQUENCES) -rapid.seed $(FROM) -rapid.shrinktime 3m -rapid.nofailfile $(ARGS)
+
 test-mistakes: ## the mutations that are detected quickly
 	$(GOTEST) -tags mistakes -timeout 30m -count 1 ./tools/mistakes
 

@@ -4,13 +4,16 @@ package clustertest
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/node"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
+	"nyala/store"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -174,4 +177,22 @@ type canceled struct {
 func (c *canceled) Close() error {
 	defer c.cancel()
 	return c.Stream.Close()
+}
+
+// UpToDate waits until a node's replica has all rows up to a settled timestamp. A sleeping tablet
+// always has.
+func UpToDate(n *node.Node, id catalog.TabletID, at int64) (*store.Tablet, error) {
+	for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
+		t, ok := n.Catalog.Snapshot().Tablet(id)
+		replica, err := n.Replicas.OpenTablet(id)
+		if ok && err == nil {
+			closed, _ := replica.Closed()
+			if t.Asleep != nil && t.Asleep.Closed == closed || replica.LastTimestamp() >= at {
+				return replica, nil
+			}
+		}
+		if time.Now().After(end) {
+			return nil, fmt.Errorf("tablet %d of %s is behind %d: %+v, %v", id, n.Identity.Node, at, t, err)
+		}
+	}
 }

@@ -126,3 +126,20 @@ func (c *Cluster) PostUntilAnswered(id, query, body string) Posted {
 		time.Sleep(time.Second)
 	}
 }
+
+// InterruptWrite sends a write with a source, which fails after its rows are applied.
+func (c *Cluster) InterruptWrite(ctx context.Context, id, target, body string) {
+	ctx, leave := context.WithCancelCause(ctx)
+	defer leave(nil)
+	writer := c.Nodes[id].Routes.Writer
+	propose := writer.Propose
+	defer func() { writer.Propose = propose }()
+	writer.Propose = func(ctx context.Context, command catalog.Command) (*catalog.Snapshot, error) {
+		if command.Kind() == catalog.KindFinishWrite {
+			leave(errors.New("no quorum")) // a client that merely leaves would not interrupt it
+			return nil, errors.New("no quorum")
+		}
+		return propose(ctx, command)
+	}
+	c.Serve(ctx, id, http.MethodPost, target, body)
+}

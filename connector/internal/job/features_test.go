@@ -455,21 +455,11 @@ const writeQuery = "source=s&sequence=1"
 
 var writeBody = record(updatedKey, 1) + "\n" + record(writtenKey, 1)
 
-// post sends the direct write. If interrupted is set, the client leaves after its rows are applied.
-func (w *world) post(ctx context.Context, body string, interrupted bool) error {
-	ctx, leave := context.WithCancelCause(ctx)
-	defer leave(nil)
-	writer := w.Nodes[w.node()].Routes.Writer
-	propose := writer.Propose
-	defer func() { writer.Propose = propose }()
-	writer.Propose = func(ctx context.Context, c catalog.Command) (*catalog.Snapshot, error) {
-		if interrupted && c.Kind() == catalog.KindFinishWrite {
-			leave(errors.New("no quorum")) // a client that merely leaves would not interrupt it
-			return nil, errors.New("no quorum")
-		}
-		return propose(ctx, c)
-	}
-	if res := w.Serve(ctx, w.node(), http.MethodPost, "/api/v1/tables/"+w.table()+"/rows?"+writeQuery, body); res.Code != http.StatusOK {
+func (w *world) writeTarget() string { return "/api/v1/tables/" + w.table() + "/rows?" + writeQuery }
+
+// post sends the direct write.
+func (w *world) post(ctx context.Context, body string) error {
+	if res := w.Serve(ctx, w.node(), http.MethodPost, w.writeTarget(), body); res.Code != http.StatusOK {
 		return errors.New(res.Body.String())
 	}
 	return nil
@@ -479,7 +469,7 @@ func (w *world) post(ctx context.Context, body string, interrupted bool) error {
 // undo that.
 func interruptWrite(w *world, meanwhile func()) {
 	body := w.withFieldsOf(w.table(), writeBody)
-	_ = w.post(w.T.Context(), body, true)
+	w.InterruptWrite(w.T.Context(), w.node(), w.writeTarget(), body)
 	t, _ := w.view().Table(w.table())
 	if _, begun := t.Writer("s").Unfinished(); begun {
 		w.upsert(target{"app", 0}, updatedKey, 2)
@@ -492,7 +482,7 @@ func interruptWrite(w *world, meanwhile func()) {
 	}
 	meanwhile()
 	w.edits[writtenKey] = row(writtenKey, 1)
-	w.repeatLater(errors.New("the write"), func(ctx context.Context, w *world) error { return w.post(ctx, body, false) })
+	w.repeatLater(errors.New("the write"), func(ctx context.Context, w *world) error { return w.post(ctx, body) })
 }
 
 // keepPutting puts ever higher versions of a row without a source. Each put that is acknowledged

@@ -216,7 +216,7 @@ func TestRebuildWaitsForAnUnfinishedWrite(t *testing.T) {
 	for _, remedy := range []string{"sent again", "cancelled"} {
 		t.Run(remedy, func(t *testing.T) {
 			withWorld(t, 1, func(w *world) {
-				_ = w.post(w.T.Context(), writeBody, true)
+				w.InterruptWrite(w.T.Context(), w.node(), w.writeTarget(), writeBody)
 				w.upsert(target{"app", 0}, updatedKey, 2)
 				w.edits[writtenKey] = row(writtenKey, 1)
 				err := w.try(rebuild)
@@ -228,10 +228,10 @@ func TestRebuildWaitsForAnUnfinishedWrite(t *testing.T) {
 				if remedy == "cancelled" {
 					w.Must(w.cancel(id))
 				} else {
-					w.Must(w.post(w.T.Context(), writeBody, false))
+					w.Must(w.post(w.T.Context(), writeBody))
 				}
 				w.Must(<-result)
-				err = w.post(w.T.Context(), writeBody, false)
+				err = w.post(w.T.Context(), writeBody)
 				if remedy == "cancelled" {
 					w.wantError(err, "sequence_cancelled")
 				} else {

@@ -244,7 +244,7 @@ func (s *simulation) localRows(id, table string, at int64) (map[int64]row, error
 	rows := map[int64]row{}
 	for _, tablet := range read.AllTablets(t.AsOf(at)) {
 		n := s.holder(id, tablet)
-		r, err := upToDate(n, tablet, at)
+		r, err := clustertest.UpToDate(n, tablet, at)
 		if err != nil {
 			return nil, err
 		}
@@ -266,24 +266,6 @@ func (s *simulation) localRows(id, table string, at int64) (map[int64]row, error
 		}
 	}
 	return rows, nil
-}
-
-// upToDate waits until a node's replica has all rows up to a settled timestamp. A sleeping tablet
-// always has.
-func upToDate(n *node.Node, id catalog.TabletID, at int64) (*store.Tablet, error) {
-	for end := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		t, ok := n.Catalog.Snapshot().Tablet(id)
-		replica, err := n.Replicas.OpenTablet(id)
-		if ok && err == nil {
-			closed, _ := replica.Closed()
-			if t.Asleep != nil && t.Asleep.Closed == closed || replica.LastTimestamp() >= at {
-				return replica, nil
-			}
-		}
-		if time.Now().After(end) {
-			return nil, fmt.Errorf("tablet %d of %s is behind %d: %+v, %v", id, n.Identity.Node, at, t, err)
-		}
-	}
 }
 
 // takeLedger reads a random tablet's ledger through its log, if it can, and checks that it never
@@ -340,7 +322,7 @@ func (s *simulation) raiseLedger(tablet catalog.TabletID, now map[offsets.Source
 // the next one must reach first.
 func (s *simulation) compareLedgers(id string, settled *read.Settled, seen map[catalog.TabletID]int64) error {
 	for _, tablet := range settled.Tablets {
-		r, err := upToDate(s.holder(id, tablet), tablet, max(settled.Timestamp, seen[tablet]))
+		r, err := clustertest.UpToDate(s.holder(id, tablet), tablet, max(settled.Timestamp, seen[tablet]))
 		if err != nil {
 			return err
 		}

@@ -1,0 +1,11 @@
+// Package sequences has the stateful property test, and no code of the product.
+//
+// The test draws a definition, and then a sequence of records, direct writes, changes and jobs. After
+// each step, every row on every replica must equal a model. Drawing needs only the model, so a sequence
+// is a plain list that rapid can shrink, and that a cluster then runs in virtual time.
+//
+// Steps do not overlap, which keeps the model free of alternatives. Package simulation and the pairs of
+// package job cover faults and concurrency.
+//
+// A new setting or kind of job fails TestEverySettingAndJobIsDrawn until it is drawn here.
+package sequences

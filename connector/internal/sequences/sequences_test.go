@@ -1,0 +1,136 @@
+package sequences_test
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+
+	"pgregory.net/rapid"
+
+	"nyala/connector/catalog"
+)
+
+var (
+	count      = flag.Int("sequences", 0, "the number of sequences that TestSequences draws")
+	fixedSeeds = flag.String("sequences.fixed", "1-4", "the seeds of TestFixedSequences, such as 3,7-9")
+)
+
+var sequences = rapid.Custom(drawSequence)
+
+// After each step of any sequence, every row on every replica equals the model.
+func TestSequences(t *testing.T) {
+	if *count == 0 {
+		t.Skip("runs for minutes; make sequences runs it")
+	}
+	if err := flag.Set("rapid.checks", fmt.Sprint(*count)); err != nil {
+		t.Fatal(err)
+	}
+	var jobs sync.Map
+	rapid.Check(t, func(draws *rapid.T) {
+		var err error
+		s := sequences.Draw(draws, "sequence")
+		synctest.Test(t, func(t *testing.T) { err = play(t, s, &jobs) })
+		if err != nil {
+			draws.Logf("%s%v", s, err) // shrinking needs the same message each time
+			draws.Fatal("the sequence fails")
+		}
+	})
+	for _, kind := range catalog.JobKinds() {
+		if _, ran := jobs.Load(kind); !ran && *count >= 200 {
+			t.Errorf("no job of kind %s ran", kind)
+		}
+	}
+}
+
+func TestFixedSequences(t *testing.T) {
+	for seeds := range strings.SplitSeq(*fixedSeeds, ",") {
+		var first, last int
+		if n, err := fmt.Sscanf(seeds, "%d-%d", &first, &last); n == 0 {
+			t.Fatal(err)
+		}
+		for seed := first; seed <= max(first, last); seed++ {
+			s := sequences.Example(seed)
+			t.Run(fmt.Sprint(seed), func(t *testing.T) {
+				synctest.Test(t, func(t *testing.T) {
+					if err := play(t, s, new(sync.Map)); err != nil {
+						t.Errorf("%s%v", s, err)
+					}
+				})
+			})
+		}
+	}
+}
+
+// notSubmitted are the keys that no request of a user has.
+var notSubmitted = []string{
+	"connectors.schema_file", "connectors.key_schema_file", // the command replaces them with the files' texts
+	"tables.created_from", // create_tables sets it
+}
+
+func TestEverySettingAndJobIsDrawn(t *testing.T) {
+	drawn, jobs := map[string]bool{}, map[catalog.JobKind]bool{}
+	for seed := range 300 {
+		s := sequences.Example(seed)
+		for _, step := range s.steps {
+			for _, kind := range step.jobs {
+				jobs[kind] = true
+			}
+		}
+		addKeys(drawn, "", s.sections())
+	}
+	for _, key := range documentedKeys(t) {
+		if drawn[key] == slices.Contains(notSubmitted, key) {
+			t.Errorf("%s: got drawn %t, want the opposite", key, drawn[key])
+		}
+	}
+	for _, kind := range catalog.JobKinds() {
+		if !jobs[kind] {
+			t.Errorf("no step runs a job of kind %s", kind)
+		}
+	}
+}
+
+func addKeys(to map[string]bool, prefix string, section any) {
+	switch section := section.(type) {
+	case []any:
+		for _, element := range section {
+			addKeys(to, prefix, element)
+		}
+	case object:
+		for key, value := range section {
+			if prefix == "connectors.fields." {
+				key = "COLUMN"
+			}
+			to[prefix+key] = true
+			addKeys(to, prefix+key+".", value)
+		}
+	}
+}
+
+// documentedKeys lists the keys of tables and connectors. Package configs tests that the page has all.
+func documentedKeys(t *testing.T) (keys []string) {
+	page, err := os.ReadFile("../../../docs/reference/configuration.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	section := ""
+	for line := range strings.Lines(string(page)) {
+		if strings.HasPrefix(line, "#") {
+			section = strings.ReplaceAll(strings.Trim(line, "# \n"), "[]", "")
+		}
+		if strings.HasPrefix(line, "| `") && (top(section) == "tables" || top(section) == "connectors") {
+			for name := range strings.SplitSeq(strings.Split(line, "|")[1], ",") {
+				keys = append(keys, section+"."+strings.Trim(name, " `"))
+			}
+		}
+	}
+	if len(keys) < 80 {
+		t.Fatalf("the page has only the keys %q", keys)
+	}
+	return keys
+}
