@@ -88,6 +88,11 @@ func (f *replayFlags) query(given func(string) bool) (url.Values, error) {
 			return nil, usageError("--%s needs a partition: also pass --topic and --partition", name)
 		}
 	}
+	for name, value := range map[string]string{"connector": f.connector, "topic": f.topic} {
+		if given(name) && value == "" {
+			return nil, usageError("--%s is empty: pass a name, or omit the flag to select all", name)
+		}
+	}
 	if given("partition") && f.topic == "" {
 		return nil, usageError("--partition needs a topic: also pass --topic")
 	}

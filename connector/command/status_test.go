@@ -243,6 +243,7 @@ func TestReplay(t *testing.T) {
 	c.run("dead-letters", "replay").want(t, exitFailed, "", "tablet 7 is away: run the command again")
 	c.run("dead-letters", "replay", "--offset", "4").want(t, exitUsage, "", "also pass --topic and --partition")
 	c.run("dead-letters", "replay", "--partition", "4").want(t, exitUsage, "", "also pass --topic")
+	c.run("dead-letters", "replay", "--connector", "").want(t, exitUsage, "", "--connector is empty")
 	c.run("dead-letters", "replay", "--limit", "-4").want(t, exitUsage, "", "--limit -4: want 0 or more")
 }
 

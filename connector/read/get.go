@@ -15,6 +15,7 @@ import (
 	"strconv"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/http/params"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
 	"nyala/ingest/decode"
@@ -66,7 +67,7 @@ func (r *Reader) ServeGet(w http.ResponseWriter, req *http.Request) error {
 	if err != nil {
 		return web.BadRequest("%v", err)
 	}
-	if err := r.awaitRecord(req.Context(), values.Get("after"), values.Get("timeout")); err != nil {
+	if err := r.awaitRecord(req.Context(), params.Of(values)); err != nil {
 		return err
 	}
 	for held := heldBytes(bytes.Count(q.Keys, []byte("{")), getResponseBytes); ; held = min(held*heldGrowth, getResponseBytes) {

@@ -14,6 +14,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/aggregate"
+	"nyala/connector/internal/http/params"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
 	"nyala/internal/wait"
@@ -45,7 +46,7 @@ func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 	if err != nil {
 		return web.BadRequest("%v", err)
 	}
-	if err := r.awaitRecord(req.Context(), values.Get("after"), values.Get("timeout")); err != nil {
+	if err := r.awaitRecord(req.Context(), params.Of(values)); err != nil {
 		return err
 	}
 	format := csvFor(w, req, formatOf(values.Get("format")))
@@ -137,17 +138,18 @@ func repeatSince(w http.ResponseWriter, q query.Request) {
 
 // awaitRecord waits until the record named by after=topic:partition:offset is readable. after= may
 // also be the timestamp of an earlier response, which every read reaches anyway.
-func (r *Reader) awaitRecord(ctx context.Context, after, timeout string) error {
+func (r *Reader) awaitRecord(ctx context.Context, q *params.Query) error {
+	after := q.Get("after")
 	parts := strings.Split(after, ":")
 	if after == "" || len(parts) == 1 {
 		return nil
 	}
 	limit := afterLimit
-	if timeout != "" {
-		var err error
-		if limit, err = time.ParseDuration(timeout); err != nil {
-			return web.BadRequest("timeout %q: want a duration, such as 10s", timeout)
-		}
+	if q.Has("timeout") {
+		limit = q.Duration("timeout")
+	}
+	if q.Err != nil {
+		return web.BadRequest("%v", q.Err)
 	}
 	last := len(parts) - 1
 	partition, err1 := strconv.ParseInt(parts[max(0, last-1)], 10, 32)

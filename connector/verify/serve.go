@@ -18,6 +18,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/http/params"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
@@ -63,22 +64,16 @@ type Server struct {
 // ServeVerification compares a table with its topics. The response is a stream of api.VerifyEvent,
 // one per line. The last one has the result.
 func (s *Server) ServeVerification(w http.ResponseWriter, req *http.Request) (err error) {
-	o := Options{Limit: listed}
-	values := req.URL.Query()
-	if text := values.Get("limit"); text != "" {
-		if o.Limit, err = strconv.Atoi(text); err != nil || o.Limit < 0 || o.Limit > listedMost {
-			return web.BadRequest("limit %q: want a number of differences from 0 to %d", text, listedMost)
-		}
+	q := params.Of(req.URL.Query())
+	o := Options{Limit: listed, Values: q.Bool("values"), strict: q.Bool("strict")}
+	if q.Has("limit") {
+		o.Limit = int(q.Count("limit"))
 	}
-	if values.Has("strict") {
-		if o.strict, err = strconv.ParseBool(values.Get("strict")); err != nil {
-			return web.BadRequest("strict %q: want true or false", values.Get("strict"))
-		}
+	if q.Err != nil {
+		return web.BadRequest("%v", q.Err)
 	}
-	if text := values.Get("values"); text != "" {
-		if o.Values, err = strconv.ParseBool(text); err != nil {
-			return web.BadRequest("values %q: want true or false", text)
-		}
+	if o.Limit > listedMost {
+		return web.BadRequest("limit %q: want a number of differences from 0 to %d", q.Get("limit"), listedMost)
 	}
 	if !s.Running.CompareAndSwap(false, true) {
 		return web.Errorf(http.StatusConflict, "verify_running",

@@ -12,10 +12,10 @@ import (
 	"mime"
 	"net/http"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/http/params"
 	"nyala/connector/rowfile"
 	"nyala/connector/web"
 	"nyala/ingest/decode"
@@ -50,7 +50,7 @@ func parseRequest(r *http.Request) (*request, error) {
 		return nil, web.Errorf(http.StatusForbidden, "from_browser",
 			"a page in a browser may not write rows: send them from a program, without the header Origin")
 	}
-	v := r.URL.Query()
+	v := params.Of(r.URL.Query())
 	q := &request{table: r.PathValue("table"), source: v.Get("source"), file: rowfile.Options{TimeZone: v.Get("time_zone"),
 		Null: v.Get("null")}}
 	var ok bool
@@ -61,10 +61,9 @@ func parseRequest(r *http.Request) (*request, error) {
 	if q.unit, err = decode.ParseUnit(cmp.Or(v.Get("timestamp_unit"), "ms")); err != nil {
 		return nil, web.BadRequest("timestamp_unit %q: want s, ms, us or ns", v.Get("timestamp_unit"))
 	}
-	for name, to := range map[string]*bool{"dry_run": &q.dry, "ignore_unknown": &q.file.IgnoreUnknown} {
-		if *to, err = strconv.ParseBool(v.Get(name)); err != nil && v.Has(name) {
-			return nil, web.BadRequest("%s %q: want true or false", name, v.Get(name))
-		}
+	q.dry, q.file.IgnoreUnknown, q.sequence = v.Bool("dry_run"), v.Bool("ignore_unknown"), v.Count("sequence")
+	if v.Err != nil {
+		return nil, web.BadRequest("%v", v.Err)
 	}
 	if q.dry || !v.Has("source") && !v.Has("sequence") {
 		return q, nil
@@ -72,7 +71,7 @@ func parseRequest(r *http.Request) (*request, error) {
 	if err := checkSource(q.source); err != nil {
 		return nil, err
 	}
-	if q.sequence, err = strconv.ParseInt(v.Get("sequence"), 10, 64); err != nil || q.sequence < 0 {
+	if !v.Has("sequence") {
 		return nil, web.BadRequest("sequence %q: want an integer of 0 or more, higher for each new request of the source",
 			v.Get("sequence"))
 	}

@@ -99,6 +99,9 @@ func TestEventsAreMergedAndFollowRights(t *testing.T) {
 		request(c, admin, "POST /api/v1/connectors/app/pause", atN2).want(200, "")
 		request(c, admin, "POST /api/v1/connectors/other/restart").want(404, "")
 		request(c, admin, "POST /api/v1/dead-letters/replay?dry_run=true").want(200, "")
+		for _, query := range []string{"dry_run", "limit=", "connector="} {
+			request(c, admin, "POST /api/v1/dead-letters/replay?"+query).want(400, "bad_request")
+		}
 		time.Sleep(30 * time.Second)
 		request(c, admin, `POST /api/v1/connectors/app/seek {"to": "earliest", "dry_run": true}`).want(200, "")
 		c.Apply(clustertest.Adding("tables: [{name: more, columns: [{name: id, type: int64}], primary_key: [id]}]"))

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"nyala/connector/internal/http/params"
 	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -162,11 +163,6 @@ func ParseRequest(v url.Values) (r Request, err error) {
 	if r.Since, err = ParseTime(v.Get("since")); err != nil {
 		return r, err
 	}
-	if text := v.Get("limit"); text != "" {
-		if r.Limit, err = strconv.ParseInt(text, 10, 64); err != nil || r.Limit < 0 {
-			return r, fmt.Errorf("query: limit %q: want a number of rows", text)
-		}
-	}
 	r.Order = strings.ToLower(v.Get("order"))
 	if r.Order != "" && r.Order != OrderKey && r.Order != OrderKeyDesc {
 		return r, fmt.Errorf("query: order %q: want %q or %q", r.Order, OrderKey, OrderKeyDesc)
@@ -175,15 +171,10 @@ func ParseRequest(v url.Values) (r Request, err error) {
 	if r.Cursor == "" && v.Has("cursor") { // it would return the first rows again
 		return r, errors.New("query: cursor is empty: want start, or the previous page's; a page without one is the last")
 	}
-	if text := v.Get("tablet"); text != "" {
-		if r.Tablet, err = strconv.ParseUint(text, 10, 64); err != nil {
-			return r, fmt.Errorf("query: tablet %q: want a number", text)
-		}
-	}
-	if text := v.Get("count"); text != "" {
-		if r.Count, err = strconv.ParseBool(text); err != nil {
-			return r, fmt.Errorf("query: count %q: want true or false", text)
-		}
+	q := params.Of(v)
+	r.Limit, r.Tablet, r.Count = q.Count("limit"), uint64(q.Count("tablet")), q.Bool("count")
+	if q.Err != nil {
+		return r, fmt.Errorf("query: %w", q.Err)
 	}
 	return r, nil
 }

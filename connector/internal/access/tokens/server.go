@@ -19,6 +19,7 @@ import (
 	"nyala/connector/internal/access"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/http/params"
 	"nyala/connector/web"
 	"nyala/internal/wait"
 )
@@ -100,16 +101,10 @@ func (s *Server) ServeRevoke(w http.ResponseWriter, r *http.Request) error {
 
 // ServeRotate adds a secret to a token, and ends its earlier ones.
 func (s *Server) ServeRotate(w http.ResponseWriter, r *http.Request) error {
-	q := r.URL.Query()
-	var overlap time.Duration
-	var err error
-	if q.Has("overlap") {
-		overlap, err = time.ParseDuration(q.Get("overlap"))
-	}
+	q := params.Of(r.URL.Query())
+	overlap := q.Duration("overlap")
 	t, known := s.named(r)
 	switch {
-	case err != nil || overlap < 0:
-		return web.BadRequest("overlap: want a duration such as 10m or 24h")
 	case !hashPattern.MatchString(q.Get("sha256")):
 		return errHash
 	case !known:

@@ -5,12 +5,12 @@ package clocks
 import (
 	"fmt"
 	"net/http"
-	"strconv"
 	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/access"
+	"nyala/connector/internal/http/params"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
 )
@@ -113,11 +113,7 @@ func (c *Keeper) ServeClock(w http.ResponseWriter, r *http.Request) error {
 // ServeConfirm handles POST /api/v1/clock/confirm. The request names the time that the operator
 // checked, so a clock jump in the meantime is not confirmed by accident.
 func (c *Keeper) ServeConfirm(w http.ResponseWriter, r *http.Request) error {
-	values := r.URL.Query()
-	checked, err := time.Parse(time.RFC3339, values.Get("time"))
-	if err != nil {
-		return web.BadRequest("invalid time %s: want the current time, such as 2026-11-20T10:00:00Z", strconv.Quote(values.Get("time")))
-	}
+	checked := params.Of(r.URL.Query()).Time("time")
 	if !c.Agreed() {
 		return web.Errorf(http.StatusServiceUnavailable, "not_ready",
 			"this node has not compared its clock with a quorum of the nodes: start those that are down")

@@ -15,6 +15,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/access"
+	"nyala/connector/internal/http/params"
 	"nyala/connector/web"
 )
 
@@ -68,11 +69,7 @@ func (s *Server) Extend(ctx context.Context, view *catalog.Snapshot, more *confi
 
 // ServeRemove removes a connector from the definition, and responds with the plan.
 func (s *Server) ServeRemove(w http.ResponseWriter, r *http.Request) error {
-	query := r.URL.Query()
-	if value := query.Get("dry_run"); query.Has("dry_run") && value != "true" && value != "false" {
-		return web.BadRequest("dry_run: got %q, want true or false", value)
-	}
-	plan, err := s.Remove(r.Context(), r.PathValue("connector"), query.Get("dry_run") == "true")
+	plan, err := s.Remove(r.Context(), r.PathValue("connector"), params.Of(r.URL.Query()).Bool("dry_run"))
 	if faults, ok := errors.AsType[configs.Faults](err); ok {
 		return web.Errorf(http.StatusBadRequest, api.DefinitionRejected, "%v", faults[:min(len(faults), faultsMax)])
 	} else if err != nil {

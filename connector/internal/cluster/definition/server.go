@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
-	"strconv"
 	"time"
 
 	"nyala/configs"
@@ -15,6 +14,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/http/params"
 	"nyala/connector/web"
 )
 
@@ -43,8 +43,8 @@ func (s *Server) ServeDefinition(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	all, chosen := view.Definition.Revisions, view.Definition.Newest()
-	if query := r.URL.Query(); query.Has("revision") {
-		i := slices.IndexFunc(all, func(r catalog.Revision) bool { return strconv.FormatUint(r.Number, 10) == query.Get("revision") })
+	if query := params.Of(r.URL.Query()); query.Has("revision") {
+		i := slices.IndexFunc(all, func(r catalog.Revision) bool { return int64(r.Number) == query.Count("revision") })
 		if i < 0 || all[i].Text == "" {
 			return web.Errorf(http.StatusNotFound, "revision_not_found",
 				"the cluster does not have the text of revision %q: nyala config history lists the revisions", query.Get("revision"))

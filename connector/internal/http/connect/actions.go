@@ -5,10 +5,10 @@ package connect
 import (
 	"context"
 	"net/http"
-	"strings"
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/http/params"
 )
 
 const awaitPoll = 50 * time.Millisecond // checkpoints do not signal their changes
@@ -51,7 +51,7 @@ func (s *Server) await(ctx context.Context, k *Connector, accept func(state stri
 
 // ServeRestart restarts a connector on all nodes. With onlyFailed, it does so only if a task has failed.
 func (s *Server) ServeRestart(w http.ResponseWriter, r *http.Request, k *Connector) error {
-	set := func(name string) bool { return strings.EqualFold(r.URL.Query().Get(name), "true") }
+	set := params.Of(r.URL.Query()).Bool
 	out, due := s.status(k, s.Cluster.Nodes(r.Context())), !set("onlyFailed")
 	for _, task := range out.Tasks {
 		due = due || task.State == failed

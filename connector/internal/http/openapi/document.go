@@ -26,6 +26,10 @@ type Parameter struct {
 	Type        any // a value of its type, or an Enum. A slice means that it may be repeated
 	Description string
 	Required    bool
+	// MayBeEmpty lets an empty value mean the default. It is wrong for a parameter that selects
+	// something: a script's unset variable would select everything.
+	MayBeEmpty bool
+	Unlisted   []string // other values of an Enum, which the document omits
 }
 
 // Content maps a body's media types to values of their types, or to nil for plain bytes.

@@ -18,6 +18,9 @@ type object = map[string]any
 // Enum stands for a string that has one of these values.
 type Enum []string
 
+// Duration stands for a string such as 1h30m.
+type Duration string
+
 // schemas holds the named struct types of a document.
 type schemas object
 

@@ -4,6 +4,8 @@ package routes
 
 import (
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"sync"
 
@@ -11,6 +13,7 @@ import (
 	"nyala/connector/internal/access"
 	"nyala/connector/internal/http/connect"
 	"nyala/connector/internal/http/openapi"
+	"nyala/connector/internal/http/params"
 	"nyala/connector/web"
 )
 
@@ -55,20 +58,33 @@ func (e entry) describe(o openapi.Operation) openapi.Route {
 
 func (e entry) isConnect() bool { return strings.Contains(e.pattern, " "+connect.Path) }
 
-// withParameters rejects the query parameters that a route's description lacks, so handlers need not.
-// Probes, browsers and Kafka Connect's clients add their own.
+// withParameters rejects a query that violates the route's description, so handlers need not.
 func (e entry) withParameters() route {
-	o, ok := operations[e.pattern]
-	if !ok || o.Lenient || e.need <= access.Public || e.isConnect() {
+	pattern := e.pattern
+	if e.isConnect() {
+		pattern = strings.TrimSuffix(pattern, "/{$}")
+	}
+	o, ok := operations[pattern]
+	if !ok {
 		return e.serve
 	}
 	var names []string
 	for _, p := range o.Query {
 		names = append(names, p.Name)
 	}
-	return func(w http.ResponseWriter, r *http.Request) error {
-		if _, err := web.Parameters(r, names...); err != nil {
+	lenient := o.Lenient || e.need <= access.Public || e.isConnect() // probes, browsers and Kafka Connect's clients add their own
+	return func(w http.ResponseWriter, r *http.Request) (err error) {
+		var values url.Values
+		if lenient {
+			values = r.URL.Query()
+		} else if values, err = web.Parameters(r, names...); err != nil {
 			return err
+		}
+		if values.Has(dryRun.Name) && e.changes() && !slices.Contains(names, dryRun.Name) {
+			return web.Errorf(http.StatusBadRequest, "unknown_parameter", "%s has no dry run: nothing was changed", r.URL.Path)
+		}
+		if err := params.Check(values, o.Query); err != nil {
+			return web.BadRequest("%v", err)
 		}
 		return e.serve(w, r)
 	}

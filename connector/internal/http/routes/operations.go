@@ -22,22 +22,27 @@ func optional(name string, kind any, description string) openapi.Parameter {
 	return openapi.Parameter{Name: name, Type: kind, Description: description}
 }
 
+func orEmpty(name string, kind any, description string) openapi.Parameter {
+	return openapi.Parameter{Name: name, Type: kind, Description: description, MayBeEmpty: true}
+}
+
 func required(name string, kind any, description string) openapi.Parameter {
 	return openapi.Parameter{Name: name, Type: kind, Description: description, Required: true}
 }
 
 const (
-	ndjson       = "application/x-ndjson"
-	count   uint = 0
-	oneSink      = connect.Path + "/connectors/{connector}"
+	ndjson        = "application/x-ndjson"
+	count    uint = 0
+	duration      = openapi.Duration("")
+	oneSink       = connect.Path + "/connectors/{connector}"
 )
 
 var (
 	html, text, empty = content{"text/html": nil}, content{"text/plain": nil}, struct{}{}
 
 	at      = optional("at", "", "Read as of this time: RFC 3339, microseconds since 1970, or such as `5m ago`. The default is now.")
-	after   = optional("after", "", "Wait until this Nyala-Timestamp, or the record at topic:partition:offset, is readable.")
-	timeout = optional("timeout", "", "How long `after` waits before the request fails with 504. The default is 10s.")
+	after   = orEmpty("after", "", "Wait until this Nyala-Timestamp, or the record at topic:partition:offset, is readable.")
+	timeout = optional("timeout", duration, "How long `after` waits before the request fails with 504. The default is 10s.")
 	dryRun  = optional("dry_run", false, "Change nothing.")
 	lost    = optional("lost", "", "The lost nodes, separated by commas. A plan's default is the unreachable nodes.")
 
@@ -97,14 +102,15 @@ var operations = map[string]openapi.Operation{
 		optional("columns", []string{}, "Column names or paths, separated by commas. The default is all columns."),
 		optional("where", []string{}, "A filter, such as `tenant = 7`. Rows must match all filters."),
 		at, optional("since", "", "Only the rows that were written after this time."),
-		optional("limit", count, "The maximum number of rows."),
-		optional("order", openapi.Enum{"key", "key_desc"}, "Sort by primary key."),
+		optional("limit", count, "The maximum number of rows. 0 means all."),
+		orEmpty("order", openapi.Enum{"key", "key_desc"}, "Sort by primary key."),
 		optional("cursor", "", "`start` for the first page of `limit` rows in `order`, then the last response's Nyala-Cursor."),
 		optional("tablet", count, "Only the rows of this tablet."), optional("count", false, "Return only the number of rows, as text."),
-		optional("group_by", []string{}, "Return groups, such as `bucket(event_time,1m),country`."),
-		optional("aggregate", []string{}, "The values of each group, such as `count,sum(x)`."),
-		optional("time_zone", "", "The zone of the buckets in `group_by`. The default is UTC."),
-		optional("format", openapi.Enum{"ndjson", "json", "csv", "csv-safe", "csv-raw", "parquet", "arrow"}, "The default is ndjson."),
+		orEmpty("group_by", []string{}, "Return groups, such as `bucket(event_time,1m),country`."),
+		orEmpty("aggregate", []string{}, "The values of each group, such as `count,sum(x)`."),
+		orEmpty("time_zone", "", "The zone of the buckets in `group_by`. The default is UTC."),
+		{Name: "format", Type: openapi.Enum{"ndjson", "json", "csv", "csv-safe", "csv-raw", "parquet", "arrow"},
+			Unlisted: []string{"jsonl", "jsonlines", "batches"}, MayBeEmpty: true, Description: "The default is ndjson."},
 		after, timeout,
 	}, Out: content{ndjson: []object{}, "application/json": []object{}, "text/csv": nil, "text/plain": nil, arrowio.ContentType: nil,
 		"application/vnd.apache.parquet": nil,
@@ -112,12 +118,12 @@ var operations = map[string]openapi.Operation{
 	"POST /api/v1/tables/{table}/get": {ID: "getRows", Summary: "Read up to 10,000 rows by primary key", Query: list{at, after, timeout},
 		In: api.GetRequest{}, Out: api.GetResponse{}, Headers: list{readAt, readSchema}},
 	"POST /api/v1/tables/{table}/rows": {ID: "writeRows", Summary: "Write rows", Query: list{
-		optional("op", openapi.Enum{"upsert", "insert", "update", "delete", "merge"}, "The default is upsert."),
+		orEmpty("op", openapi.Enum{"upsert", "insert", "update", "delete", "merge"}, "The default is upsert."),
 		optional("source", "", "A name for the writer. With `sequence`, it makes the request idempotent."),
 		optional("sequence", count, "Higher for each new request of the source."), dryRun,
-		optional("timestamp_unit", openapi.Enum{"s", "ms", "us", "ns"}, "Of timestamps that are numbers. The default is ms."),
-		optional("time_zone", "", "Of timestamps without a zone."), optional("ignore_unknown", false, "Skip fields without a column."),
-		optional("null", "", "The text that means null in CSV."),
+		orEmpty("timestamp_unit", openapi.Enum{"s", "ms", "us", "ns"}, "Of timestamps that are numbers. The default is ms."),
+		orEmpty("time_zone", "", "Of timestamps without a zone."), optional("ignore_unknown", false, "Skip fields without a column."),
+		orEmpty("null", "", "The text that means null in CSV."),
 	}, In: content{"application/json": []object{}, ndjson: nil, "text/csv": nil, arrowio.ContentType: nil}, Out: api.Written{},
 		Headers: list{optional(api.TimestampHeader, int64(0), "Reads at or after this timestamp see the rows."),
 			optional(api.RepeatedHeader, false, "Whether an earlier request has written them.")}},
@@ -201,11 +207,11 @@ var operations = map[string]openapi.Operation{
 		Query: list{optional("sha256", "", "The hash of a secret that this node's file lacks.")}},
 	"POST /api/v1/tokens/{name}/rotate": {ID: "rotateToken", Summary: "Replace a token's secret", Out: api.TokenChange{},
 		Query: list{required("sha256", "", "The new secret's hash."),
-			optional("overlap", "", "How long the old secret still works, such as 1h. By default, it ends at once.")}},
+			optional("overlap", duration, "How long the old secret still works, such as 1h. By default, it ends at once.")}},
 
 	"GET /connect": {ID: "connectGetServer", Summary: "The versions of Nyala and of Kafka Connect's API", Out: object{}},
 	"GET /connect/connectors": {ID: "connectList", Summary: "The connectors' names, or an object with their details",
-		Query: list{optional("expand", []string{}, "status or info.")}, Out: new(any)},
+		Query: list{orEmpty("expand", []string{}, "status or info.")}, Out: new(any)},
 	"POST /connect/connectors": {ID: "connectCreate", Summary: "Create a connector", In: connect.Creation{}, Out: connect.Info{},
 		Status: []int{201}},
 	"GET " + oneSink:             {ID: "connectGet", Summary: "A connector's configuration and tasks", Out: connect.Info{}},

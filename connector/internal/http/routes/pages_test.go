@@ -172,6 +172,9 @@ func parameterTable(title string, parameters list) string {
 		if values, ok := p.Type.(openapi.Enum); ok {
 			kind = "`" + strings.Join(values, "`, `") + "`"
 		}
+		if p.MayBeEmpty {
+			kind += ", may be empty"
+		}
 		if p.Required && title == "parameter" {
 			kind += ", required"
 		}

@@ -7,13 +7,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/url"
-	"strconv"
 	"strings"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/http/params"
 	"nyala/connector/internal/job"
 	"nyala/connector/web"
 	"nyala/store/schema"
@@ -22,11 +21,7 @@ import (
 // ServeReplay replays dead letters and streams the progress. An error after the first line is
 // reported in the last line.
 func (s *Replayer) ServeReplay(w http.ResponseWriter, req *http.Request) error {
-	q := req.URL.Query()
-	request, err := parseReplay(q)
-	if err != nil {
-		return web.BadRequest("%v", err)
-	}
+	request := requestOf(params.Of(req.URL.Query()))
 	out := json.NewEncoder(w)
 	r, err := s.Begin(request, func(p api.Replay) error {
 		if err := out.Encode(p); err != nil {
@@ -78,49 +73,24 @@ func textIs(column, text string) string {
 	return column + " = '" + strings.ReplaceAll(text, "'", "''") + "'"
 }
 
-// parseReplay parses the selection from a URL's query.
-func parseReplay(q url.Values) (r Request, err error) {
-	number := func(key string, bits int) (int64, bool) {
-		text := q.Get(key)
-		if text == "" || err != nil {
-			return 0, false
-		}
-		v, e := strconv.ParseInt(text, 10, bits)
-		if e != nil || v < 0 {
-			err = fmt.Errorf("%s %q: want a number of 0 or more", key, text)
-		}
-		return v, err == nil
-	}
-	where := func(column, op string, v int64) {
-		r.Where = append(r.Where, fmt.Sprintf("%s %s %d", column, op, v))
-	}
+// requestOf returns the selection in a URL's query.
+func requestOf(q *params.Query) Request {
+	r := Request{Limit: q.Count("limit"), Dry: q.Bool("dry_run"), KeepDeleted: q.Bool("keep_deleted")}
 	for _, column := range []string{"connector", "topic"} {
-		if text := q.Get(column); text != "" {
-			r.Where = append(r.Where, textIs(column, text))
+		if q.Has(column) {
+			r.Where = append(r.Where, textIs(column, q.Get(column)))
 		}
 	}
-	if q.Get("connector") != "" {
+	if q.Has("connector") {
 		r.ours = r.Where[:1:1]
 	}
-	if v, ok := number("partition", 32); ok {
-		where("partition", "=", v)
-	}
-	if v, ok := number("from", 64); ok {
-		where("offset", ">=", v)
-	}
-	if v, ok := number("to", 64); ok {
-		where("offset", "<", v)
-	}
-	r.Limit, _ = number("limit", 64)
-	if text := q.Get("dry_run"); text != "" && err == nil {
-		if r.Dry, err = strconv.ParseBool(text); err != nil {
-			err = fmt.Errorf("dry_run %q: want true or false", text)
+	where := func(name, test string) {
+		if q.Has(name) {
+			r.Where = append(r.Where, fmt.Sprintf("%s %d", test, q.Count(name)))
 		}
 	}
-	if q.Has("keep_deleted") && err == nil {
-		if r.KeepDeleted, err = strconv.ParseBool(q.Get("keep_deleted")); err != nil {
-			err = fmt.Errorf("keep_deleted %q: want true or false", q.Get("keep_deleted"))
-		}
-	}
-	return r, err
+	where("partition", "partition =")
+	where("from", "offset >=")
+	where("to", "offset <")
+	return r
 }

@@ -12,7 +12,6 @@ import (
 	"net/http"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
@@ -20,6 +19,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/access"
+	"nyala/connector/internal/http/params"
 	"nyala/connector/internal/status"
 )
 
@@ -215,6 +215,5 @@ func isDryRun(r *http.Request, body []byte) bool {
 		DryRun bool `json:"dry_run"`
 	}
 	_ = json.Unmarshal(body, &fields) // most requests have no body
-	dry, _ := strconv.ParseBool(r.URL.Query().Get("dry_run"))
-	return dry || fields.DryRun
+	return params.Of(r.URL.Query()).Bool("dry_run") || fields.DryRun
 }

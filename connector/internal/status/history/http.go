@@ -3,7 +3,6 @@ package history
 // GET /api/v1/history and /api/v1/events, which merge the responses of all nodes.
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -15,6 +14,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/internal/access"
 	"nyala/connector/internal/cluster/peer"
+	"nyala/connector/internal/http/params"
 	"nyala/connector/internal/status"
 	"nyala/connector/web"
 )
@@ -30,13 +30,8 @@ const sampleDelay = time.Second
 
 // ServeHistory responds with api.History.
 func (r *Recorder) ServeHistory(w http.ResponseWriter, req *http.Request) error {
-	q := req.URL.Query()
-	since, err := parseSince(cmp.Or(q.Get("since"), "0"))
-	if err != nil {
-		return err
-	}
 	now := r.Now()
-	since = max(since, now.Add(-span).Unix())
+	since := max(params.Of(req.URL.Query()).Count("since"), now.Add(-span).Unix())
 	parts, _ := gather(req.Context(), r, SamplesPath+strconv.FormatInt(since, 10), r.own(since))
 	return web.WriteCompactJSON(w, merge(parts, now.Add(-sampleDelay).Unix()))
 }
