@@ -14,6 +14,8 @@ import (
 	exportplace "nyala/connector/export/place"
 	"nyala/connector/iceberg"
 	"nyala/connector/read/query"
+	"nyala/store/rowset"
+	"nyala/store/schema"
 	"nyala/tools/exported"
 )
 
@@ -141,8 +143,9 @@ func (c *Cluster) WantExported(id string, records int) {
 	if err != nil {
 		c.T.Fatal(err)
 	}
-	want, err1 := exported.Texts(rows.Stream, rows.Columns...)
-	got, err2 := exported.Rows(ctx, p, last, rows.Columns)
+	columns := rowset.JSONAsString(&schema.Schema{Columns: rows.Columns}).Columns // as Iceberg has them
+	want, err1 := exported.Texts(rows.Stream, columns...)
+	got, err2 := exported.Rows(ctx, p, last, columns)
 	slices.Sort(want)
 	if err1 != nil || err2 != nil || len(want) == 0 || !slices.Equal(got, want) {
 		c.T.Fatalf("export %d has %d rows that are not the table's %d: %v, %v", last.Sequence, len(got), len(want), err1, err2)
