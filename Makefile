@@ -320,7 +320,7 @@ bench: ## benchmarks, compared with docs/internals/bench.txt; BENCH=Scan COUNT=5
 bench-store: bench ## the same, and writes docs/internals/bench.txt anew
 	cp $(BIN)/bench.txt docs/internals/bench.txt
 
-lint: ## gofmt, vet, staticcheck, and the words and line lengths of docs/internals/style.md
+lint: ## gofmt, vet, staticcheck, and the rules of docs/internals/style.md
 	@unformatted="$$(gofmt -s -l .)"; \
 	if [ -n "$$unformatted" ]; then echo "gofmt -s -w is needed for:"; echo "$$unformatted"; exit 1; fi
 	$(GO) vet -tags $(TAGS) ./...
@@ -328,6 +328,7 @@ lint: ## gofmt, vet, staticcheck, and the words and line lengths of docs/interna
 	$(BIN)/staticcheck -tags $(TAGS) ./...
 	$(BIN)/staticcheck ./offsets/assert # the only package with code that the tags exclude
 	for module in clients/go test/clients/checks; do (cd $$module && $(GO) vet . && $(BIN)/staticcheck .) || exit 1; done
+	$(GO) run ./tools/internal/lint
 	$(GOTEST) -tags invariants -count 1 -run Style ./test/repo
 
 lint-python: ## ruff and mypy on the Python client, and ruff on the scripts of the tests; needs python3 with venv

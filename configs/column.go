@@ -182,6 +182,8 @@ func parseDefault(v yamldoc.Value, t Type) (any, error) {
 		return parseFloatDefault(v, t.parsed(), want)
 	case schema.Decimal:
 		return parseDecimalDefault(v, t.parsed(), want)
+	case schema.String, schema.Binary, schema.UUID, schema.Date, schema.Timestamp, schema.JSON, schema.List, schema.Map,
+		schema.Struct:
 	}
 	text := v
 	text.Kind = yamldoc.KindText

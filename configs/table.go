@@ -219,6 +219,7 @@ func (t *tableSettings) readRange() {
 // parseEvery parses the width of a range in its column's unit. kind is 0 if the column's type is
 // unknown.
 func parseEvery(v yamldoc.Value, kind schema.Kind) (int64, error) {
+	//nyala:allow kinds any other range column is an integer
 	switch kind {
 	case 0:
 		return 0, nil
@@ -248,6 +249,7 @@ func parseEvery(v yamldoc.Value, kind schema.Kind) (int64, error) {
 
 // formatEvery is the inverse of parseEvery.
 func formatEvery(every int64, kind schema.Kind) string {
+	//nyala:allow kinds any other range column is an integer
 	switch kind {
 	case schema.Timestamp:
 		return formatDuration(time.Duration(every) * time.Microsecond)

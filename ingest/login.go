@@ -124,10 +124,11 @@ func (k Kafka) loginRemedy(err error) string {
 		return "add the broker's CA to ca_file or truststore_file in kafka.tls"
 	case errors.As(err, new(x509.CertificateInvalidError)):
 		return "check the broker's certificate and this machine's clock"
-	case network != nil && network.Op == "remote error": // a TLS alert
+	case network != nil && network.Op == "remote error": //nyala:allow prose crypto/tls marks an alert only so
 		return "check that kafka.tls has a current client certificate that the broker trusts"
 	case errors.As(err, new(tls.RecordHeaderError)), errors.As(err, new(*kgo.ErrFirstReadEOF)),
-		err != nil && strings.Contains(err.Error(), "speaking to a tls endpoint"): // franz-go has no type for it
+		//nyala:allow prose franz-go has no type for it
+		err != nil && strings.Contains(err.Error(), "speaking to a tls endpoint"):
 		return "check that kafka.tls and kafka.sasl match the broker's listener on this port"
 	}
 	return ""

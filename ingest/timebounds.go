@@ -64,7 +64,8 @@ func newTimeBounds(o *Settings, s *schema.Schema) *timeBounds {
 		p.scale, p.copied = 1, strings.HasPrefix(o.Add[c.Name], decode.TimePrefix)
 	case schema.Date:
 		p.scale = microsPerDay
-	default:
+	case schema.Bool, schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Float32, schema.Float64, schema.Decimal,
+		schema.String, schema.Binary, schema.UUID, schema.JSON, schema.List, schema.Map, schema.Struct:
 		return nil
 	}
 	if p.past <= 0 {

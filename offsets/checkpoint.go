@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"iter"
 	"maps"
+	"slices"
 
 	"nyala/offsets/assert"
 )
@@ -118,7 +119,8 @@ func ParseCheckpoints(b []byte) (*Checkpoints, error) {
 	if err != nil {
 		return nil, err
 	}
-	for s, first := range begun {
+	for _, s := range slices.SortedFunc(maps.Keys(begun), Source.Compare) {
+		first := begun[s]
 		if at, ok := next[s]; !ok || first > at {
 			return nil, fmt.Errorf("offsets: source %s: start offset %d does not match checkpoint %d: %w", s, first, at, ErrMalformed)
 		}

@@ -174,10 +174,10 @@ func (t *Tablet) hasIntact(name string, want file) bool {
 // holds disk.
 func (t *Tablet) discardPreparedLocked(keep map[string]file) {
 	unwanted := maps.Clone(t.prepared)
-	for name, f := range keep {
-		delete(unwanted, preparedName(name, f))
+	for _, name := range slices.Sorted(maps.Keys(keep)) {
+		delete(unwanted, preparedName(name, keep[name]))
 	}
-	for temp := range unwanted {
+	for _, temp := range slices.Sorted(maps.Keys(unwanted)) {
 		delete(t.prepared, temp)
 		t.files.release(temp)
 	}
@@ -220,7 +220,9 @@ func (t *Tablet) Restore(d Durable, body []byte) error {
 		return fmt.Errorf("store: tablet %d: restore: got a manifest of index %d, want at least this replica's index %d",
 			t.spec.ID, m.durable.Index, now)
 	}
-	for name, want := range m.files() {
+	files := m.files()
+	for _, name := range slices.Sorted(maps.Keys(files)) {
+		want := files[name]
 		if t.hasIntact(name, want) {
 			continue
 		}

@@ -205,6 +205,7 @@ func (m *Manager) tendDirectories(over func(*lease) bool) {
 	m.mu.Lock()
 	all := maps.Clone(m.mu.directories)
 	m.mu.Unlock()
+	//nyala:allow order the directories of different tablets are independent
 	for id, d := range all {
 		if d.endLeases(over) > 0 && m.isNearlyFull(id) {
 			d.endLeases((*lease).unopened)

@@ -301,6 +301,7 @@ func (m *Manager) openTablets() []*Tablet {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	out := make([]*Tablet, 0, len(m.mu.tablets))
+	//nyala:allow order tablets are independent state machines
 	for _, t := range m.mu.tablets {
 		if t != nil {
 			out = append(out, t)

@@ -62,6 +62,7 @@ func (v *versionCheck) readLive(older []storedRow) error {
 			wanted[p.disk] = append(wanted[p.disk], p.row)
 		}
 	}
+	//nyala:allow order each rowset fills only the versions of its own rows
 	for d, rows := range wanted {
 		slices.Sort(rows)
 		rows = slices.Compact(rows)

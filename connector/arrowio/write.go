@@ -106,6 +106,8 @@ func fieldsOf(columns []schema.Column) []arrow.Field {
 			f.Type = arrow.MapOfFields(children[0], children[1])
 		case schema.Struct:
 			f.Type = arrow.StructOf(children...)
+		case schema.Bool, schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Float32, schema.Float64, schema.String,
+			schema.Binary, schema.Date, schema.Timestamp, schema.JSON:
 		}
 	}
 	return fields

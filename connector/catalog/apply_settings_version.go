@@ -4,6 +4,7 @@ package catalog
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"nyala/offsets"
@@ -186,10 +187,9 @@ func (c *change) beginnings(old *Connector, held []Position) []Position {
 		raise(s, next)
 	}
 	list := make([]Position, 0, len(from))
-	for s, next := range from {
-		list = append(list, Position{s.Topic, s.Partition, next})
+	for _, s := range slices.SortedFunc(maps.Keys(from), offsets.Source.Compare) {
+		list = append(list, Position{s.Topic, s.Partition, from[s]})
 	}
-	slices.SortFunc(list, func(a, b Position) int { return a.source("").Compare(b.source("")) })
 	return list
 }
 

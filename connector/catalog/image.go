@@ -111,7 +111,8 @@ func parseState(b []byte) (*Snapshot, error) {
 	switch err := d.Decode(s); {
 	case s.Format > NewestFormat: // it is the first field
 		return nil, fmt.Errorf("format %d, want at most %d: %w", s.Format, NewestFormat, vfs.ErrNewerFormat)
-	case err != nil && strings.HasPrefix(err.Error(), "json: unknown field"): // the library has no error type for it
+	//nyala:allow prose the library has no error type for it
+	case err != nil && strings.HasPrefix(err.Error(), "json: unknown field"):
 		return nil, fmt.Errorf("%w: %w", err, vfs.ErrNewerFormat)
 	case err != nil:
 		return nil, err

@@ -3,6 +3,7 @@ package catalog
 // Tablets that sleep before the checkpoints have passed their records.
 
 import (
+	"maps"
 	"slices"
 
 	"nyala/offsets"
@@ -45,10 +46,9 @@ func (c *change) noteSleepLedger(tablet *Tablet, ledger []Checkpoint) {
 	for _, p := range ledger {
 		held[p.Source] = max(held[p.Source], p.Next)
 	}
-	for source, at := range held {
-		next.SleepLedger.Offsets = append(next.SleepLedger.Offsets, Checkpoint{source, at})
+	for _, source := range slices.SortedFunc(maps.Keys(held), offsets.Source.Compare) {
+		next.SleepLedger.Offsets = append(next.SleepLedger.Offsets, Checkpoint{source, held[source]})
 	}
-	slices.SortFunc(next.SleepLedger.Offsets, func(a, b Checkpoint) int { return a.Source.Compare(b.Source) })
 	c.withTable(&next)
 }
 

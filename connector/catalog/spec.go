@@ -98,6 +98,8 @@ func (s TableSpec) timeOf(t Micros) (int64, bool) {
 	case schema.Date:
 		day := schema.Range{Every: microsPerDay}
 		return day.RangeOf(int64(t)) / microsPerDay, true
+	case schema.Bool, schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Float32, schema.Float64, schema.Decimal,
+		schema.String, schema.Binary, schema.UUID, schema.JSON, schema.List, schema.Map, schema.Struct:
 	}
 	return 0, false
 }

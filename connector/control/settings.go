@@ -103,6 +103,7 @@ var errNewerSettings = errors.New(
 // misread them by treating every format as JSON.
 func (s *settings) needsRecords() bool {
 	added, err := json.Marshal(s.recordSettings)
+	//nyala:allow formats release 0.1.0 had only json
 	return err != nil || string(added) != "{}" || s.Format != "" && s.Format != configs.FormatJSON ||
 		!slices.Contains([]configs.OnUnknownField{"", configs.UnknownFieldIgnore, configs.UnknownFieldDeadLetter}, s.OnUnknownField)
 }
@@ -233,6 +234,7 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 	if s.Envelope.Like+s.Envelope.Op != "" {
 		out.Envelope = &s.Envelope
 	}
+	//nyala:allow formats the default is passed as the empty name
 	if s.Format != configs.FormatJSON {
 		out.Format = string(s.Format)
 	}

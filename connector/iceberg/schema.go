@@ -112,6 +112,7 @@ func typeName(c *schema.Column) string {
 		return "timestamptz"
 	case schema.JSON:
 		return "string"
+	case schema.String, schema.Binary, schema.UUID, schema.Date:
 	}
 	return t.Kind.String() // string, binary, uuid and date have the same names
 }

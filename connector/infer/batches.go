@@ -33,7 +33,7 @@ func (in *inference) wholeBatches() string {
 		case fault != "":
 		case objects.Match(v), v[0] == '{' && bytes.HasPrefix(v[decode.Space(v, end):], []byte("{")):
 			batches++
-		case formatOfText(v) == configs.FormatJSON:
+		case isJSON(formatOfText(v)):
 			single++
 		}
 	}

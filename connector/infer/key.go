@@ -117,7 +117,7 @@ func (in *inference) keyShape(ctx context.Context, d *draft, keys []decode.Recor
 // addedKey returns columns for the fields of keys that have a schema, or nil. add finds a key's
 // field by the column's name, so a column for the value's field of that name gets another.
 func (in *inference) addedKey(ctx context.Context, d *draft, s *shape) ([]*column, error) {
-	if s.format != d.format || s.format == configs.FormatJSON || isDebezium(s.format) {
+	if f := recordformat.Of(s.format); s.format != d.format || f.PlainJSON() && !f.JSONSchemas || f.Debezium {
 		return nil, nil
 	}
 	next := d.clone()

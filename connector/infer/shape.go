@@ -62,12 +62,12 @@ func (in *inference) shapeOf(ctx context.Context, records []decode.Record, suffi
 	if recordformat.Of(format).Nanoseconds {
 		s.settings = in.influxPrecision()
 	}
-	switch format {
-	case "":
+	switch f := recordformat.Of(format); {
+	case format == "":
 		err = in.shapeOfSubject(ctx, s, in.Topic+suffix)
-	case configs.FormatRaw:
+	case f.Opaque:
 		s.merge([]decode.Field{{Name: "value", Type: schema.Type{Kind: textOrBinary(records)}}}, declared)
-	case configs.FormatJSONSchema:
+	case f.JSONSchemas:
 		err = in.declaredByRecords(ctx, s, records)
 		fallthrough
 	default:

@@ -135,6 +135,7 @@ func (t *typedRows) withLeaves(value any, c *schema.Column) (_ any, err error) {
 		}
 		return v
 	}
+	//nyala:allow kinds leaf handles the other kinds
 	switch c.Type.Kind {
 	case schema.List:
 		for i, v := range list {

@@ -191,6 +191,7 @@ func (row *Row) addKey(column int, key []byte) Reason {
 // unchanged, and a json column takes JSON text. Other columns convert it like a string.
 func (row *Row) BareText(column int, text []byte) Reason {
 	k := &row.Columns[column]
+	//nyala:allow kinds the other kinds take the general path
 	switch k.Type.Kind {
 	case schema.Binary:
 		k.AppendBytes(text)

@@ -57,6 +57,8 @@ func (row *Row) firstText(column int, text []byte) Reason {
 		}
 	case schema.Bool:
 		return BadType
+	case schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Decimal, schema.JSON, schema.List, schema.Map,
+		schema.Struct:
 	}
 	if !IsNumber(text) {
 		return BadType

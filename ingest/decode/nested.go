@@ -404,6 +404,7 @@ func (n *nesting) rescues() bool { return n.owner.rescue != nil && n.options.Pat
 func (n *nesting) rescue(value []byte, cause Rescued, below ...string) Reason {
 	var path []string
 	for _, s := range n.path {
+		//nyala:allow kinds only a list, a map or a struct contains values
 		switch s.in.Type.Kind {
 		case schema.List:
 			path = append(path, "["+strconv.Itoa(s.index)+"]")

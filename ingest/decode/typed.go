@@ -47,6 +47,7 @@ func (row *Row) asText(column int, text []byte) Reason {
 
 // Int appends an integer.
 func (row *Row) Int(column int, v int64) Reason {
+	//nyala:allow kinds the other kinds take the general path
 	switch k := &row.Columns[column]; k.Type.Kind {
 	case schema.Int8, schema.Int16, schema.Int32, schema.Int64:
 		if !Fits(k.Type.Kind, v) {
@@ -97,6 +98,7 @@ func (row *Row) Float(column int, v float64, bits int) Reason {
 
 // Bool appends true or false.
 func (row *Row) Bool(column int, v bool) Reason {
+	//nyala:allow kinds the other kinds are rejected
 	switch k := &row.Columns[column]; k.Type.Kind {
 	case schema.Bool:
 		k.AppendBool(v)

@@ -21,6 +21,7 @@ func (row *Row) Text(column int, text []byte) Reason {
 	if row.Options.Rules == FirstRules {
 		return row.firstText(column, text)
 	}
+	//nyala:allow kinds the next switch has the other kinds
 	switch k.Type.Kind {
 	case schema.String:
 		k.AppendBytes(text)
@@ -53,6 +54,8 @@ func (row *Row) Text(column int, text []byte) Reason {
 			k.AppendFloat(v)
 			return ""
 		}
+	case schema.Bool, schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Decimal, schema.String, schema.Binary,
+		schema.JSON, schema.List, schema.Map, schema.Struct:
 	}
 	if !isWrittenNumber(text) {
 		if bytes.ContainsAny(text, "0123456789") {
@@ -97,6 +100,8 @@ func (row *Row) Number(column int, text []byte) Reason {
 	case schema.String:
 		k.AppendBytes(text)
 		return ""
+	case schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Float32, schema.Float64, schema.Decimal, schema.Binary,
+		schema.UUID, schema.JSON, schema.List, schema.Map, schema.Struct:
 	}
 	return appendNumber(k, text)
 }
@@ -104,6 +109,7 @@ func (row *Row) Number(column int, text []byte) Reason {
 // appendNumber appends a number to a numeric column. All rules read these alike, so a change here
 // also changes FirstRules.
 func appendNumber(k *batch.ColumnBuilder, text []byte) Reason {
+	//nyala:allow kinds the other kinds are rejected
 	switch kind := k.Type.Kind; kind {
 	case schema.Int8, schema.Int16, schema.Int32, schema.Int64:
 		v, reason := exact(text, 0)
@@ -309,6 +315,7 @@ func appendInt(k *batch.ColumnBuilder, v int64, reason Reason) Reason {
 
 // Fits reports whether v is in the range of an integer kind.
 func Fits(kind schema.Kind, v int64) bool {
+	//nyala:allow kinds the kind is an integer
 	switch kind {
 	case schema.Int8:
 		return v == int64(int8(v))

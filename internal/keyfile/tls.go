@@ -54,6 +54,7 @@ func Decrypt(text, password string) (key string, err error) {
 	switch {
 	case err == nil:
 		return encodeKey(private)
+	//nyala:allow prose the library has no error type for it
 	case password == "" || strings.Contains(err.Error(), "incorrect password"):
 		return "", ErrPassword
 	}
@@ -95,6 +96,7 @@ func storeError(err error, want string) error {
 	if errors.Is(err, pkcs12.ErrIncorrectPassword) || errors.Is(err, pkcs12.ErrDecryption) {
 		return ErrPassword
 	}
+	//nyala:allow prose it shortens a library's message
 	cause, _, _ := strings.Cut(strings.TrimPrefix(err.Error(), "pkcs12: "), ": asn1")
 	return fmt.Errorf("is not a PKCS #12 %s (%s)", want, cause)
 }

@@ -119,6 +119,7 @@ func (c *Column) Value(i int) schema.Value {
 		return schema.Value{Bytes: c.Values[i*16 : i*16+16 : i*16+16]}
 	case schema.String, schema.Binary, schema.JSON, schema.List, schema.Map, schema.Struct:
 		return schema.Value{Bytes: c.Bytes(i)}
+	case schema.Bool, schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Date, schema.Timestamp:
 	}
 	return schema.Value{Int: c.Int(i)}
 }

@@ -43,6 +43,8 @@ func (c *Column) As(t schema.Type) *Column {
 		out.Values = converted[float64](c.Float32s())
 	case schema.Float32:
 		out.Values = converted[float32](c.Float64s())
+	case schema.Bool, schema.String, schema.Binary, schema.UUID, schema.Date, schema.Timestamp, schema.JSON, schema.List,
+		schema.Map, schema.Struct:
 	}
 	return &out
 }
@@ -65,6 +67,7 @@ func (c *Column) Fits(t schema.Type) bool {
 type integer interface{ int8 | int16 | int32 | int64 }
 
 func integers[To integer](c *Column) []byte {
+	//nyala:allow kinds the kind is an integer
 	switch c.Type.Kind {
 	case schema.Int8:
 		return converted[To](c.Int8s())

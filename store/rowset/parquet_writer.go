@@ -362,6 +362,7 @@ func schemaElement(c *schema.Column) format.SchemaElement {
 		e.NumChildren = thrift.New(int32(1))
 	case schema.Struct:
 		e.NumChildren = thrift.New(int32(len(c.Fields)))
+	case schema.Bool, schema.Int32, schema.Int64, schema.Float32, schema.Float64, schema.Binary:
 	}
 	if c.Type.Layout() == schema.Fixed16 {
 		e.TypeLength = thrift.New(int32(16))

@@ -48,6 +48,7 @@ func physicalOf(t schema.Type) physical {
 		return physDouble
 	case schema.UUID:
 		return physFixed16
+	case schema.String, schema.Binary, schema.JSON, schema.List, schema.Map, schema.Struct:
 	}
 	return physBytes
 }

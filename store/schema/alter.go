@@ -23,6 +23,7 @@ func (t Type) Widest() Type {
 		t.Kind = Int64
 	case Decimal:
 		t.Precision = DecimalDigitsMax
+	case Bool, Int32, Int64, Float32, Float64, String, Binary, UUID, Date, Timestamp, JSON, List, Map, Struct:
 	}
 	return t.Wide()
 }

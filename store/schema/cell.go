@@ -148,6 +148,7 @@ func (t Type) Fits(v Value) bool {
 		return float64(float32(v.Float)) == v.Float || math.IsNaN(v.Float)
 	case Decimal:
 		return v.Null || t.FitsDecimal(v)
+	case Bool, Int64, Float64, String, Binary, UUID, Timestamp, JSON, List, Map, Struct:
 	}
 	return true
 }

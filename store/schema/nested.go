@@ -67,6 +67,7 @@ func (c *Column) TypeText() string {
 		return "list<" + c.Element().TypeText() + ">"
 	case Map:
 		return "map<string," + c.Element().TypeText() + ">"
+	case Bool, Int8, Int16, Int32, Int64, Float32, Float64, Decimal, String, Binary, UUID, Date, Timestamp, JSON, Struct:
 	}
 	return c.Type.String()
 }

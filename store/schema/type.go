@@ -93,10 +93,11 @@ func (t Type) Valid() bool {
 // may not.
 func (t Type) Keyable() bool {
 	switch t.Kind {
+	case Int8, Int16, Int32, Int64, Decimal, String, Binary, UUID, Date, Timestamp:
+		return true
 	case Bool, Float32, Float64, JSON, List, Map, Struct:
-		return false
 	}
-	return true
+	return false
 }
 
 // Integral reports whether values of t are stored as integers (Value.Int).
@@ -104,6 +105,7 @@ func (t Type) Integral() bool {
 	switch t.Kind {
 	case Bool, Int8, Int16, Int32, Int64, Decimal, Date, Timestamp:
 		return !t.IsDecimal128()
+	case Float32, Float64, String, Binary, UUID, JSON, List, Map, Struct:
 	}
 	return false
 }

@@ -111,6 +111,7 @@ func parseValue(t Type, text string) (v Value, err error) {
 		if !json.Valid([]byte(text)) {
 			err = fmt.Errorf("not valid JSON")
 		}
+	case String:
 	}
 	if !utf8.ValidString(text) {
 		err = fmt.Errorf("not valid UTF-8")
@@ -156,6 +157,7 @@ func AppendText(dst []byte, t Type, v Value) []byte {
 	case List, Map, Struct:
 		assert.That(len(v.Bytes) == 0, "schema: formatting a nested value needs its column")
 		return append(dst, t.brackets()...)
+	case String, JSON:
 	}
 	return append(dst, v.Bytes...)
 }

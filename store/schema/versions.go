@@ -22,6 +22,7 @@ func (t Type) Wide() Type {
 		t.Kind = Int64
 	case Float32:
 		t.Kind = Float64
+	case Bool, Int8, Int16, Int64, Float64, Decimal, String, Binary, UUID, Date, Timestamp, JSON, List, Map, Struct:
 	}
 	return t
 }

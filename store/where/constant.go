@@ -62,6 +62,8 @@ func constantOf(t schema.Type, text string, now time.Time) (constant, error) {
 			err = fmt.Errorf("want valid JSON, as '{\"a\":1}'")
 		}
 		return exactly(v), err
+	case schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Float32, schema.Float64, schema.Decimal, schema.String,
+		schema.List, schema.Map, schema.Struct:
 	}
 	return numberOf(t, text)
 }

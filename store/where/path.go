@@ -121,6 +121,7 @@ func (p *Path) descend(c *schema.Column, text string) (*schema.Column, error) {
 		return nil, fmt.Errorf("a list has no index: use contains in a condition, or each in group_by")
 	}
 	c = p.crossLists(c)
+	//nyala:allow kinds the other kinds are rejected
 	switch c.Type.Kind {
 	case schema.Map:
 		return p.add(step{from: schema.Map, key: name}, c.Element()), nil

@@ -94,6 +94,7 @@ func (s *clusterStatus) conclude() {
 	s.Healthy, s.Severity, s.Headline = true, api.SeverityOK, s.Cluster+" is healthy"
 	if len(s.Reasons) > 0 {
 		s.Healthy, s.Severity = false, s.Problems[0].Severity
+		//nyala:allow prose it shortens the text
 		s.Headline = fmt.Sprintf("%s is %s: %s", s.Cluster, s.Severity, firstStatement.FindStringSubmatch(s.Problems[0].Text)[1])
 	}
 	if len(s.Reasons) > 1 {
@@ -125,6 +126,7 @@ func fold(findings []finding) (problems []api.Problem) {
 		p, worst := f.problem(), rank(f.severity)
 		for _, e := range effects[i] {
 			worst = max(worst, rank(e.severity))
+			//nyala:allow prose it avoids printing a text twice
 			if !strings.Contains(p.Text, e.text) {
 				p.Effects = append(p.Effects, e.text)
 			}

@@ -64,6 +64,7 @@ func (d *JSON) textCell(column int, text []byte, t *connectType) decode.Reason {
 
 // untypedText assumes that the source has the column's type.
 func (d *JSON) untypedText(column int, text []byte) decode.Reason {
+	//nyala:allow kinds the other kinds take the general path
 	switch d.Columns[column].Type.Kind {
 	case schema.JSON:
 		if d.BareText(column, text) != "" {

@@ -10,6 +10,7 @@ import (
 // cell appends the value at i, which is not null, to one column.
 func (d *Decoder) cell(s []byte, i, column, depth int) (next int, reason decode.Reason) {
 	k := &d.Columns[column]
+	//nyala:allow kinds the other kinds take the general path
 	switch k.Type.Kind {
 	case schema.Int64:
 		if v, next, ok := decode.FastInt(s, i); ok {

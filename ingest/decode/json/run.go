@@ -99,6 +99,7 @@ func (p *pattern) endsAt(s []byte, i int) bool {
 // plain appends the value at i to p's column if it has the usual form, and returns the position
 // after it. Otherwise it returns 0 and changes nothing.
 func (d *Decoder) plain(s []byte, i int, k *batch.ColumnBuilder, p *pattern) (next int) {
+	//nyala:allow kinds the other kinds take the general path
 	switch p.kind {
 	case schema.String:
 		if d.Options.EmptyAsNull && i+1 < len(s) && s[i+1] == '"' {

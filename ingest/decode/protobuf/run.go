@@ -98,6 +98,7 @@ func (d *Decoder) straightCell(s *step, data []byte) int {
 			return 0
 		}
 	}
+	//nyala:allow kinds a step has only these kinds, or bool
 	switch s.kind {
 	case schema.String:
 		data = data[size:]

@@ -75,6 +75,7 @@ func (s *Server) ServeRemove(w http.ResponseWriter, r *http.Request) error {
 	} else if err != nil {
 		return err
 	}
+	//nyala:allow prose this is the file name in a position
 	plan.Warnings = slices.DeleteFunc(plan.Warnings, func(w string) bool { return strings.HasPrefix(w, "text:") }) // about other lines
 	return web.WriteJSON(w, plan)
 }

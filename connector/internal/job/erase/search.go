@@ -84,6 +84,8 @@ func searchValue(t schema.Type, v schema.Value) search {
 		hex := bytes.ReplaceAll(text, []byte("-"), nil)
 		return anyOf(searchText(v.Bytes), searchText(text), searchText(bytes.ToUpper(text)),
 			searchText(hex), searchText(bytes.ToUpper(hex)))
+	case schema.Bool, schema.Float32, schema.Float64, schema.Decimal, schema.Date, schema.Timestamp, schema.List, schema.Map,
+		schema.Struct:
 	}
 	return nil
 }

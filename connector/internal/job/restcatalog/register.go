@@ -221,6 +221,7 @@ func (c *client) do(ctx context.Context, method, route string, body map[string]a
 	in := json.NewDecoder(io.LimitReader(res.Body, responseBytesMax))
 	if res.StatusCode/100 != 2 {
 		var e struct{ Error struct{ Message string } }
+		//nyala:allow prose another server's message may quote the token
 		if in.Decode(&e) != nil || c.token != "" && strings.Contains(e.Error.Message, c.token) {
 			e.Error.Message = "check the url and the credentials"
 		}
