@@ -133,6 +133,8 @@ func (d *converter) declareTypes(why *rejection, r *kgo.Record) *rejection {
 			case c.Since != next.Version:
 			case (kind == schema.Int64 || kind == schema.Decimal) && json.AllowsFractions(f):
 				c.Type = schema.Type{Kind: schema.Float64}
+			case (kind == schema.UUID || kind == schema.Date) && f.Type.Kind == schema.String:
+				c.Type = f.Type
 			case kind == schema.JSON && o.TypedNested && f.Inner != nil:
 				evolve.Retype(next, c, f)
 			}

@@ -55,7 +55,8 @@ type draft struct {
 	keyCertain      bool // the source names the key; create_tables creates no other table
 	keyFormat       configs.KeyFormat
 	envelope, where string // the envelope is the content of a YAML mapping
-	localTimes      bool   // the source declares times without a zone
+	localTimes      bool   // the source has times without a zone
+	typing          decode.Typing
 	changes         bool
 	history         bool // each change event is a row
 	buckets         int

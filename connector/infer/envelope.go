@@ -100,6 +100,7 @@ func (in *inference) draftOfChanges(ctx context.Context, stream *changeStream) (
 	}
 	d := newDraft(in.Topic, s)
 	d.events = true
+	in.setTyping(d, &stream.ChangeEnvelope)
 	d.flatten(&s.field, nil, place{})
 	if len(d.columns) == 0 {
 		return nil, fmt.Errorf("its last %d records are events of %s, but none has a row: retry when there are more records",

@@ -3,7 +3,6 @@ package infer
 // The tree of the sample's fields, with their values.
 
 import (
-	"bytes"
 	"slices"
 
 	"nyala/ingest/decode"
@@ -156,16 +155,11 @@ func formOf(v []byte) form {
 	case '[':
 		return array
 	case '{':
-		if !isExtended(v, "$number") {
+		if !decode.IsNumberValue(v) {
 			return object
 		}
 	}
 	return number
-}
-
-// isExtended reports whether a value is an object whose first name has a prefix.
-func isExtended(v []byte, prefix string) bool {
-	return v[0] == '{' && bytes.HasPrefix(v[decode.Space(v, 1)+1:], []byte(prefix))
 }
 
 // form returns the form that all values have.

@@ -124,9 +124,8 @@ func (in *inference) fitColumns(ctx context.Context, d *draft) error {
 		if !isKey && !in.keeps(&c.Column, cmp.Or(decode.JoinPath([]string{c.Cell}), path)) {
 			continue
 		}
-		// A schema's type takes all future values, and the connector has only one unit.
-		if f := c.from; f != nil && c.Type.Kind == schema.Timestamp && f.kind.Valid() &&
-			(f.origin == declared || c.unit != "" && (d.events || c.unit != k.TimestampUnit)) {
+		// A schema's type takes all future values.
+		if f := c.from; f != nil && c.Type.Kind == schema.Timestamp && f.origin == declared {
 			c.Type = f.kind
 		}
 		if d.localTimes && k.TimeZone == "" && c.from != nil && c.Type.Kind == schema.Timestamp {
@@ -212,10 +211,10 @@ func (in *inference) namedColumns(ctx context.Context, d *draft) (named []*colum
 				c.from.add(v.Bytes)
 			}
 		}
-		c.guess(f.Column, false)
-		if c.unit != "" && c.unit != k.TimestampUnit {
-			c.Type = schema.Type{Kind: schema.Int64}
+		if unit, err := decode.ParseUnit(string(k.TimestampUnit)); err == nil { // also for the time of a change event
+			probe.typing.Units = []decode.Unit{unit}
 		}
+		probe.guess(c, f.Column)
 		own := add(f.Column, cmp.Or(c.Type, stringType))
 		own.Field = f.Path
 		if f.Unit != "" || f.Zone != "" {

@@ -65,6 +65,7 @@ func (in *inference) draft(ctx context.Context) (*draft, error) {
 	d := newDraft(in.Topic, s)
 	d.events = in.hasEvents(d)
 	d.unflattened = in.given != nil
+	in.setTyping(d, nil)
 	if err := in.addColumns(ctx, d, s); err != nil {
 		return nil, err
 	}

@@ -93,7 +93,7 @@ func TestTypesFromValues(t *testing.T) {
 func TestFormsThatTheDecoderAccepts(t *testing.T) {
 	for want, values := range map[string][]string{
 		"timestamp": {`"Mon, 21 Sep 2026 10:00:00 GMT"`, `"21/Sep/2026:10:00:00 +0200"`, `"/Date(1790000001000)/"`, `"20260921T100000Z"`,
-			`{"$date":{"$numberLong":"1"}}`, `{"seconds":1790000001,"nanos":5}`},
+			`{"$date":{"$numberLong":"1"}}`, `{"seconds":1790000001,"nanos":5000}`},
 		"date":          {`"2026/9/21"`, `[2026,9,21]`},
 		"uuid":          {`"6F1C2D3E-0000-4000-8000-0123456789AB"`, `{"$uuid":"6f1c2d3e-0000-4000-8000-0123456789ab"}`},
 		"int64":         {`{"$numberLong":"1790000001"}`},
@@ -111,9 +111,9 @@ func TestFormsThatTheDecoderAccepts(t *testing.T) {
 	wantWords(t, sampleOf(`{"timeUnixNano":"1790000001000000000"}`), nil, "type: timestamp, nullable", "unit: ns")
 }
 
-func TestWholeNumbersBesideFractionsAreFloats(t *testing.T) {
+func TestEachFieldIsJudgedAlone(t *testing.T) {
 	wantWords(t, sampleOf(`{"n":1,"cpu":{"idle":99.5,"iowait":0,"core_id":1,"count":2,"cycles":12345678901}}`), nil,
-		"cpu_iowait, type: float64", `"n", type: int64`, "core_id, type: int64", "count, type: int64", "cycles, type: int64")
+		"cpu_iowait, type: int64", `"n", type: int64`, "core_id, type: int64", "count, type: int64", "cycles, type: int64")
 }
 
 func TestWideRecordsNeedFewTrials(t *testing.T) {

@@ -181,8 +181,6 @@ func (d *draft) keyAt(rows *batch.Batch, row int) string {
 	return string(key)
 }
 
-var idName = regexp.MustCompile(`(?i:(^|_)(id|uuid|key))$|[a-z](Id|ID)$`)
-
 // keepAll stores each record as a row, and suggests a key by which records could replace each
 // other.
 func (in *inference) keepAll(d *draft, keys []decode.Record) {
@@ -190,7 +188,7 @@ func (in *inference) keepAll(d *draft, keys []decode.Record) {
 	d.changes = false
 	d.keyWhy = "Partition and offset make each record a row, because the topic shows no key by which records replace each other."
 	for _, c := range d.columns {
-		if !idName.MatchString(c.Name) || !c.Type.Keyable() {
+		if !decode.NamesID(c.Name) || !c.Type.Keyable() {
 			continue
 		}
 		values := map[string]bool{}

@@ -34,7 +34,6 @@ type place struct {
 
 // flatten adds the columns for the fields of an object, except for one.
 func (d *draft) flatten(f, except *field, at place) {
-	fractions := d.hasFractions(f)
 	for i, inner := range f.fields {
 		if inner == except {
 			continue
@@ -42,7 +41,7 @@ func (d *draft) flatten(f, except *field, at place) {
 		within := place{at.prefix, append(slices.Clip(at.names), inner.name), at.pending + len(f.fields) - i - 1}
 		path, err := evolve.Path(within.names...)
 		c := &column{from: inner}
-		c.guess(strings.Join(within.names, "_"), fractions)
+		d.guess(c, strings.Join(within.names, "."))
 		switch {
 		case err != nil:
 			d.leftOut = append(d.leftOut, "A field has no column: "+err.Error())
@@ -113,7 +112,7 @@ func (d *draft) nest(c *column) {
 	}
 	if f.origin == observed {
 		typed = d.typeOf(f, 0)
-	} else if _, fits := f.convert(typed, decode.TimeForm{}); f.origin == unchecked && (!fits || typed.Type == jsonType) {
+	} else if f.origin == unchecked && (!f.fitsNested(typed) || typed.Type == jsonType) {
 		typed = d.typeOf(f, 0)
 	}
 	if n := schema.Leaves(typed); n <= flatColumnsMax && d.leaves+n <= leavesMax {
@@ -124,9 +123,9 @@ func (d *draft) nest(c *column) {
 // typeOf returns the type of a field's arrays or objects. It is json from the level on at which they
 // disagree or are empty. depth counts the types around it.
 func (d *draft) typeOf(f *field, depth int) schema.Column {
-	inside := func(inner *field, fractions bool) schema.Column {
+	inside := func(inner *field) schema.Column {
 		c := &column{from: inner}
-		c.guess("", fractions)
+		d.guess(c, "")
 		if c.Type == jsonType || inner.form() == mixed {
 			return d.typeOf(inner, depth+1)
 		}
@@ -135,7 +134,7 @@ func (d *draft) typeOf(f *field, depth int) schema.Column {
 	switch form := f.form(); {
 	case depth == schema.DepthMax || form != array && form != object:
 	case form == array:
-		if element := inside(f.open().each(), false); element.Type.Valid() {
+		if element := inside(f.open().each()); element.Type.Valid() {
 			return schema.ListOf(element)
 		}
 	case f.open().isMap():
@@ -143,13 +142,13 @@ func (d *draft) typeOf(f *field, depth int) schema.Column {
 		for _, entry := range f.fields {
 			all.values = append(all.values, entry.values...)
 		}
-		if value := inside(all, false); value.Type.Valid() {
+		if value := inside(all); value.Type.Valid() {
 			return schema.MapOf(value)
 		}
 	default:
-		c, names, fractions := schema.StructOf(), evolve.FieldNames(nil), d.hasFractions(f)
+		c, names := schema.StructOf(), evolve.FieldNames(nil)
 		for _, inner := range f.fields {
-			if field := inside(inner, fractions); field.Type.Valid() {
+			if field := inside(inner); field.Type.Valid() {
 				c.Fields = append(c.Fields, names.Field(inner.name, field))
 			}
 		}
@@ -158,9 +157,4 @@ func (d *draft) typeOf(f *field, depth int) schema.Column {
 		}
 	}
 	return schema.Column{Type: jsonType}
-}
-
-// hasFractions reports whether an object has a float, in a format that does not tell them from integers.
-func (d *draft) hasFractions(f *field) bool {
-	return isJSON(d.format) && slices.ContainsFunc(f.fields, (*field).isFloat)
 }

@@ -22,7 +22,7 @@ func (row *Row) dateText(text []byte) (int64, Reason) {
 	if ms, ok := dotNetDate(text); ok {
 		return row.dateMillis(ms)
 	}
-	if m, ok := parseMoment(text); ok && m.second == 0 && m.micros == 0 {
+	if m, ok := row.readMoment(text); ok && m.second == 0 && m.micros == 0 {
 		return m.days, ""
 	}
 	return 0, row.Refuse(BadType, wantDate)

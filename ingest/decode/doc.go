@@ -47,7 +47,8 @@
 // The builder is left unchanged.
 //
 // With [Options.Rescue], a value that no column takes is stored in a json column instead, under its
-// path. rescue.go has the design, and a format's rescue.go writes its rows as JSON for it.
+// path. rescue.go has the design, and a format's rescue.go writes its rows as JSON for it. A column
+// then takes only the values that convert back (lossless.go).
 //
 // # Rules
 //

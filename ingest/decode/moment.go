@@ -2,7 +2,10 @@ package decode
 
 // Parsing times in non-standard text formats.
 
-import "bytes"
+import (
+	"bytes"
+	"slices"
+)
 
 // moment is a parsed date and time of day.
 type moment struct {
@@ -15,6 +18,16 @@ type moment struct {
 
 // endOfDay is the second of 24:00:00, which is a time under FourthRules.
 const endOfDay = 86400
+
+// readMoment is parseMoment with the forms that depend on the rules. GoldenGate writes
+// 2006-01-02:15:04:05.
+func (row *Row) readMoment(s []byte) (m moment, ok bool) {
+	const day = len("2006-01-02")
+	if len(s) <= day || s[4] != '-' || s[day] != ':' || !row.Options.Since(FifthRules) {
+		return parseMoment(s)
+	}
+	return parseMoment(slices.Concat(s[:day], []byte(" "), s[day+1:]))
+}
 
 // local returns the moment in microseconds since 1970, as if its zone were UTC.
 func (m *moment) local() int64 { return (m.days*86400+m.second)*1e6 + m.micros }

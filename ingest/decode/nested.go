@@ -73,6 +73,7 @@ func newNesting(owner *Row) *nesting {
 	n := &nesting{owner: owner, options: &owner.Options, plans: map[int]*cellPlan{}, sources: map[sourceKey]sourceTypes{}}
 	n.debezium = recordformat.Of(owner.Options.Format).Debezium
 	n.leaves.Options.Rules = max(owner.Options.Rules, ThirdRules)
+	n.leaves.Options.partOfRescued = owner.Options.Lossless()
 	return n
 }
 
@@ -357,15 +358,9 @@ func (n *nesting) leaf(dst []byte, i int, p *cellPlan) (_ []byte, next int, reas
 	}
 	row := &n.leaves
 	row.Columns, row.Fault = p.builder, (Fault{})
-	if s[i] == '"' {
-		text, _, _ := StringAt(s, i, &n.name)
-		reason = row.Text(0, text)
-	} else {
-		reason = row.Unquoted(0, s[i:next])
-	}
-	if reason != "" {
-		if reason == OutOfRange {
-			n.widen(p, WideFor(p.Type, s[i:next]))
+	if reason = row.jsonValue(0, s[i:next], &n.name); reason != "" {
+		if reason == OutOfRange || (reason == Inexact && kind == schema.Float32) {
+			n.widen(p, n.options.WideFor(p.Type, s[i:next]))
 		}
 		return nil, 0, n.reject(reason, i, cmp.Or(row.Fault.hint, p.Type.String()))
 	}

@@ -150,7 +150,8 @@ func (n *nesting) add(p *cellPlan, name string, value []byte) {
 	if !n.options.Evolve {
 		return
 	}
-	f := FieldFor(name, value, n.options.EmptyAsNull)
+	f := n.options.NewField("", value)
+	f.Name = name
 	if !f.Type.Valid() || !n.wants(growthKey{p.ID, name}) {
 		return
 	}

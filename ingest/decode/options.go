@@ -82,6 +82,8 @@ type Options struct {
 	DroppedColumns []string
 	// like Drop, but they never hide a value from a column; set by IgnoreDroppedColumns
 	Ignored []string
+
+	partOfRescued bool // the format reads a part of a row that has a rescue column; see Lossless
 }
 
 // CSV describes the layout of CSV records.
@@ -159,6 +161,7 @@ func (o *Options) Path(column int) []string {
 // Part returns the options for a format that fills only some columns, from these paths, and ignores
 // all other fields.
 func (o Options) Part(paths map[int][]string) Options {
+	o.partOfRescued = o.Lossless()
 	o.Enclosing, o.Rescue = Enclosing{}, ""
 	o.Paths, o.Rows, o.Drop, o.Ignored, o.Changes, o.Evolve, o.RefuseUnknownFields = paths, "", nil, nil, false, false, false
 	return o

@@ -296,6 +296,8 @@ func remedyFor(t schema.Type, m *misfit, value []byte) string {
 		to = "json"
 	case t.Kind == schema.Decimal && m.reason != BadType:
 		to = "a decimal with more digits"
+	case t.Kind == schema.Float64 && m.reason == Inexact:
+		to = "a decimal"
 	case isInteger(t.Kind) && m.reason == OutOfRange && t.Kind != schema.Int64:
 		to = "int64"
 	case t.Kind == schema.Int64 && m.reason == OutOfRange:

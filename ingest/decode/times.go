@@ -163,7 +163,7 @@ func (row *Row) timeText(t *times, text []byte) (int64, Reason) {
 		if ms, ok := dotNetDate(text); ok {
 			return row.timeNumber(Milliseconds, ms)
 		}
-		m, ok := parseMoment(text)
+		m, ok := row.readMoment(text)
 		if !ok || m.second == endOfDay && !row.Options.Since(FourthRules) {
 			return 0, row.Refuse(BadType, WantTime)
 		}

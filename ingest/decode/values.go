@@ -31,6 +31,9 @@ func (row *Row) Text(column int, text []byte) Reason {
 	case schema.Binary:
 		return row.base64Text(k, text)
 	}
+	if row.Options.Lossless() && k.Type.Kind != schema.UUID && k.Type.Kind != schema.Date && row.losesCharacters(column, text) {
+		return row.Refuse(BadType, k.Type.String()+wantPlainNumber)
+	}
 	text = bytes.Trim(text, " \t\r\n")
 	if len(text) == 0 {
 		return BadType
@@ -100,8 +103,12 @@ func (row *Row) Number(column int, text []byte) Reason {
 	case schema.String:
 		k.AppendBytes(text)
 		return ""
-	case schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Float32, schema.Float64, schema.Decimal, schema.Binary,
-		schema.UUID, schema.JSON, schema.List, schema.Map, schema.Struct:
+	case schema.Float32, schema.Float64:
+		if row.Options.Lossless() {
+			return row.losslessFloat(column, text)
+		}
+	case schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Decimal, schema.Binary, schema.UUID, schema.JSON, schema.List,
+		schema.Map, schema.Struct:
 	}
 	return appendNumber(k, text)
 }

@@ -74,7 +74,11 @@ func (e *events) readRow(value []byte, deletion bool) (found bool, reason decode
 		return true, e.documents.deletion.read(e.row, text)
 	default:
 		reason = e.documents.row.read(e.row, text)
-		e.encoding.list(withExtendedTypes(e.documents.row.decoder.Fields(), text))
+		fields := e.documents.row.decoder.Fields()
+		if !e.row.Options.GuessesTypes() {
+			fields = withExtendedTypes(fields, text)
+		}
+		e.encoding.list(fields)
 		return true, reason
 	}
 }

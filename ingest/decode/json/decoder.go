@@ -166,7 +166,8 @@ func (d *Decoder) document(s []byte, i int) (batch.Op, decode.Reason) {
 // documentAs is document for the fields of n.
 func (d *Decoder) documentAs(s []byte, i int, n *fieldTree, op batch.Op) (batch.Op, decode.Reason) {
 	next, reason := d.object(s, i, n, 1)
-	if n.notes && (d.unknown || reason == decode.OutOfRange || d.Rescuing()) {
+	tooNarrow := reason == decode.OutOfRange || (reason == decode.Inexact && d.Options.Lossless())
+	if n.notes && (d.unknown || tooNarrow || d.Rescuing()) {
 		d.unknown, d.listed = false, append(d.list(s, i, n), d.listed...)
 	}
 	if d.Filled == 0 && d.wanted > 0 && d.Options.Rules != decode.FirstRules && (reason == "" || reason == decode.UnknownField) {

@@ -46,7 +46,7 @@ func (d *Decoder) list(s []byte, i int, n *fieldTree) (fields []decode.Field) {
 		} else if !n.notes || d.deleted != nil && string(name) == deletedField {
 			continue
 		} else {
-			f = decode.FieldFor("", valueAt(s, at), d.Options.EmptyAsNull)
+			f = d.Options.NewField(string(name), valueAt(s, at))
 			if !f.Type.Valid() && len(fields) >= listedMax/2 {
 				continue
 			}
@@ -66,7 +66,7 @@ func (d *Decoder) list(s []byte, i int, n *fieldTree) (fields []decode.Field) {
 func (d *Decoder) listKnown(s []byte, i int, f *field) (t schema.Type, below []decode.Field) {
 	if f.child == nil {
 		if at := slices.IndexFunc(f.columns, d.Rejected); at >= 0 {
-			t = decode.WideFor(d.table[f.columns[at]].Type, valueAt(s, i))
+			t = d.Options.WideFor(d.table[f.columns[at]].Type, valueAt(s, i))
 		}
 		return t, nil
 	}
