@@ -82,7 +82,8 @@ func (t *tableSettings) ineffectiveSettings() (list []ineffectiveSetting) {
 }
 
 func (c *connectorSettings) ineffectiveSettings() []ineffectiveSetting {
-	return slices.Concat(c.ineffectiveForColumns(), c.ineffectiveForFormat(), c.ineffectiveFields(), c.ineffectiveDrops())
+	return slices.Concat(c.ineffectiveForColumns(), c.ineffectiveForFormat(), c.ineffectiveFields(), c.ineffectiveDrops(),
+		c.ineffectiveHashes())
 }
 
 // ineffectiveForColumns lists the settings that need a column that the table lacks.

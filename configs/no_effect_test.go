@@ -49,6 +49,7 @@ func TestIdleSettingsAreWarningsUnlessTheFileIsNew(t *testing.T) {
 		{"", "table: a, cloudevents: true, drop_fields: [data.card]", `write "card"`, false},
 		{"", "table: a, drop_fields: [Card]", "differs in case", false},
 		{"", "table: a, drop_fields: [card], fields: {card: pan}", "column card keeps the value from fields", false},
+		{"", "table: a, fields: {card: id}, hash_columns: [card], hash_secret: 0123456789abcdef", "id keeps the field of card", true},
 		{"", "table: a, drop_fields: [cvv]", "no column reads this field", true},
 	} {
 		for _, edition := range []string{"", "edition: 2, "} {

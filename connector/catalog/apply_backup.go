@@ -56,15 +56,15 @@ func (c *Catalog) Saved() (view *Snapshot, connectors []SavedConnector) {
 // and the earlier ones of its run are forgotten.
 func (k *SavedConnector) ReplaceSecrets(replace func(secret string) string) {
 	in := func(settings string) string {
-		at := secretSetting.FindStringSubmatchIndex(settings)
-		if at == nil {
-			return settings
+		for _, at := range slices.Backward(secretSetting.FindAllStringSubmatchIndex(settings, -1)) {
+			secret, _ := base64.StdEncoding.DecodeString(settings[at[3]:at[1]]) // encoding/json wrote it
+			next := replace(string(secret))
+			if next == "" {
+				return ""
+			}
+			settings = settings[:at[3]] + base64.StdEncoding.EncodeToString([]byte(next)) + settings[at[1]:]
 		}
-		secret, _ := base64.StdEncoding.DecodeString(settings[at[3]:at[1]]) // encoding/json wrote it
-		if next := replace(string(secret)); next != "" {
-			return settings[:at[3]] + base64.StdEncoding.EncodeToString([]byte(next)) + settings[at[1]:]
-		}
-		return ""
+		return settings
 	}
 	all := func(versions []SettingsVersion) (kept []SettingsVersion) {
 		for _, v := range versions {

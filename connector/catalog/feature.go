@@ -54,6 +54,7 @@ const (
 	FeatureSecondSemantics  Feature = "the second semantics of writes"
 	FeatureRescuedMoves     Feature = "rebuilds that name the rescued values to move"
 	FeatureDeletionFiles    Feature = "deletion files" // and manifests with file summaries
+	FeatureHashedWrites     Feature = "direct writes that hash like connectors"
 	FeatureSplitCompactions Feature = "compactions with several outputs"
 	FeatureProvenance       Feature = "records of puts and of forgotten deletes"
 	FeatureQuorumSleep      Feature = "sleep without a replica or a compaction"
@@ -100,6 +101,7 @@ var formatOfFeature = map[Feature]int{
 
 	FeatureSecondSemantics:  8,
 	FeatureRescuedMoves:     8,
+	FeatureHashedWrites:     8,
 	FeatureDeletionFiles:    8,
 	FeatureSplitCompactions: 8,
 	FeatureProvenance:       8,

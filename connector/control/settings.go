@@ -57,6 +57,7 @@ type settings struct {
 	LengthPrefixed bool `json:"length_prefixed,omitempty"` // needs the same as Rescue
 
 	OtherRescues []decode.RescueLayout `json:"other_rescues,omitempty"` // omitted below decode.FifthRules
+	TableHashes  []tableHash           `json:"table_hashes,omitempty"`  // omitted before decode.FifthRules
 }
 
 // format6Settings need format 6 and decode.ThirdRules. Each is omitted from the text
@@ -142,6 +143,7 @@ func (s settings) text(rules decode.Rules) (string, error) {
 	s.Rules = rules
 	if rules < decode.FifthRules {
 		s.OtherRescues = nil
+		s.TableHashes = nil
 	}
 	if rules == decode.FirstRules {
 		s.Rules, s.Past, s.Future = 0, 0, 0
@@ -237,6 +239,10 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 	//nyala:allow formats the default is passed as the empty name
 	if s.Format != configs.FormatJSON {
 		out.Format = string(s.Format)
+	}
+	for _, h := range s.TableHashes {
+		out.Transforms.TableHashes = append(out.Transforms.TableHashes,
+			transform.TableHash{Column: h.Column, Field: h.Field, Secret: transform.Secret(h.Secret)})
 	}
 	for column, text := range s.Constants {
 		if out.Add == nil {

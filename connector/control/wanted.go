@@ -111,6 +111,7 @@ func wantedConnectors(c *configs.Config, rules decode.Rules) ([]catalog.Connecto
 	var specs []catalog.ConnectorSpec
 	for _, k := range c.Connectors {
 		s := settingsOf(k)
+		s.TableHashes = tableHashes(k, c.Connectors)
 		i := slices.IndexFunc(c.Tables, func(t configs.Table) bool { return t.Name == k.Table })
 		if i >= 0 && c.Tables[i].Range != nil {
 			r := c.Tables[i].Range

@@ -144,7 +144,7 @@ func (in *inference) fitColumns(ctx context.Context, d *draft) error {
 		case c.add == "" && path == c.Name && !taken:
 		case isKey && c.add != "":
 			return fmt.Errorf("its key needs add: {%s: %s}", c.Name, c.add)
-		case isKey, ignores && c.add+c.path == "":
+		case isKey, ignores && c.add+c.path == "", !taken && slices.Contains(k.HashColumns, c.Name):
 			return fmt.Errorf("it needs fields: {%s: %s}", c.Name, path)
 		default: // evolve or rescue takes it
 			continue
@@ -165,7 +165,8 @@ func (in *inference) fitColumns(ctx context.Context, d *draft) error {
 	return nil
 }
 
-// keeps reports whether drop_fields leaves anything of a column, and removes what it drops inside.
+// keeps reports whether drop_fields leaves anything of a column, and removes the dropped and hashed
+// fields inside.
 func (in *inference) keeps(c *schema.Column, path string) bool {
 	if slices.ContainsFunc(in.given.DropFields, func(drop string) bool { return strings.HasPrefix(path+".", drop+".") }) {
 		return false
@@ -176,7 +177,8 @@ func (in *inference) keeps(c *schema.Column, path string) bool {
 		if c.Type.Kind == schema.Struct {
 			inner += "." + decode.JoinPath([]string{cmp.Or(f.Source, f.Name)})
 		}
-		if in.keeps(&f, inner) {
+		isHashed := func(k configs.Field) bool { return k.Path == inner && slices.Contains(in.given.HashColumns, k.Column) }
+		if in.keeps(&f, inner) && !slices.ContainsFunc(in.given.Fields, isHashed) {
 			kept = append(kept, f)
 		}
 	}

@@ -49,6 +49,8 @@ func TestTableFitsTheGivenConnector(t *testing.T) {
 		{order, debezium + ", fields: {made: {path: made_at, unit: ms}, years: user.age, none: a.b}, constants: {site: eu}",
 			[]string{"made, type: timestamp", "years, type: int64", "none, type: string", "site, type: string", "!made_at"}},
 		{order, hashed + "[id, later]", []string{"{name: id, type: string}", "later, type: string"}},
+		{order, hashed + "[who], fields: {who: user.mail}", []string{"who, type: string", "name: age", "!mail"}},
+		{change(`{"id":1,"e-mail":"a"}`), hashed + "[e_mail]" + evolve, []string{"it needs fields: {e_mail: e-mail}"}},
 		{order, debezium + `, where: "kind = 1"`, []string{"error: ", "kind"}},
 		{order, debezium + ", write: insert", []string{"a guess"}},
 		{order, debezium + ", write: insert, fields: {op: op}, " + position, []string{"primary_key: [p, o]", "op, type: string"}},

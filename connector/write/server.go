@@ -204,6 +204,9 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, view *catal
 		return k, false, web.NoTable(q.table)
 	}
 	b, err := q.decode(view, layout.Schema, &s.decoders)
+	if err == nil {
+		err = b.hash(view, t.Name, layout.Schema, q.op)
+	}
 	// A started write must be finished, even if its ranges have been dropped since.
 	needsRanges := !begun && (q.op == batch.Insert || q.op == batch.Upsert || q.op == batch.Merge)
 	if err == nil && needsRanges {

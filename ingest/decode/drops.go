@@ -27,6 +27,14 @@ func (d Drops) Below(name string, aliases []string) (within Drops, dropped bool)
 	return within, false
 }
 
+// Inside returns the drops within the field at a path.
+func (d Drops) Inside(path []string) Drops {
+	for _, name := range path {
+		d, _ = d.Below(name, nil)
+	}
+	return d
+}
+
 // Cutter removes fields from JSON. The zero value is ready to use.
 type Cutter struct{ name []byte }
 

@@ -82,6 +82,11 @@ func (b *Batches) addFormat(n int, o Options, newFormat func(Options) (Format, e
 	l := &b.levels[n]
 	part := o.Part(l.paths)
 	part.Drop = b.pathsAt(n, o.Drop)
+	for _, path := range o.HashedFields {
+		if at, within := b.levelOf(path); at == n {
+			part.HashedFields = append(part.HashedFields, within)
+		}
+	}
 	if (o.Evolve && o.Since(FourthRules) || o.Rescue != "" && !o.Probe) && o.Rows != WholeValue {
 		part.Evolve, part.Rescue = o.Evolve, o.Rescue
 		hidden := o.HiddenFields()

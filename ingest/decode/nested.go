@@ -133,6 +133,9 @@ func (o *Options) cellPlan(column int) *cellPlan {
 		listed = append(listed, strings.Split(path, "."))
 	}
 	listed, _ = listed.Below(c.Name, nil)
+	if path := o.Path(column); path != nil { // a struct that lacks a hashed field must not get it
+		listed = append(listed, o.HashedFields.Inside(path)...)
+	}
 	return new(newCellPlan(c, listed, o.CurrentNames))
 }
 

@@ -39,6 +39,8 @@ type Options struct {
 	// Package transform sets the columns that it hashes or tests. Their values are never rescued.
 	Hashed []string
 	Tested []int
+	// HashedFields are the paths that package transform hides in every column, since FifthRules.
+	HashedFields Drops
 
 	CSV    CSV
 	Drop   []string     // paths of fields that are neither stored nor unknown
@@ -161,7 +163,7 @@ func (o *Options) Path(column int) []string {
 // Part returns the options for a format that fills only some columns, from these paths, and ignores
 // all other fields.
 func (o Options) Part(paths map[int][]string) Options {
-	o.partOfRescued = o.Lossless()
+	o.partOfRescued, o.HashedFields = o.Lossless(), nil
 	o.Enclosing, o.Rescue = Enclosing{}, ""
 	o.Paths, o.Rows, o.Drop, o.Ignored, o.Changes, o.Evolve, o.RefuseUnknownFields = paths, "", nil, nil, false, false, false
 	return o

@@ -89,6 +89,7 @@ func newRescuer(o *Options) (*rescuer, error) {
 // HiddenFields returns the paths of the dropped and hashed fields, also of structs. It needs Hashed.
 func (o *Options) HiddenFields() Drops {
 	hidden := o.DroppedPaths()
+	hidden = append(hidden, o.HashedFields...)
 	for _, name := range o.Hashed {
 		if column := o.Schema.Position(name); column >= 0 && o.Path(column) != nil {
 			hidden = append(hidden, o.Path(column))

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"fmt"
 	"iter"
-	"slices"
 
 	"nyala/ingest/decode"
 	"nyala/store/batch"
@@ -54,7 +53,7 @@ type common struct {
 
 type commonValue struct {
 	tested []byte // as the filter sees it
-	stored []byte
+	stored schema.Value
 }
 
 // commonBytesMin is the length from which that saves time.
@@ -64,7 +63,7 @@ const commonBytesMin = 128
 func (d *Decoder) noteCommon(rows *batch.Builder) {
 	for _, column := range d.common.columns {
 		v, kept := last(&rows.Columns[column])
-		if kept || len(v.Bytes) < commonBytesMin || d.common.values[column].stored != nil {
+		if kept || len(v.Bytes) < commonBytesMin || d.common.has(column) {
 			continue
 		}
 		text := bytes.Clone(v.Bytes)
@@ -73,18 +72,18 @@ func (d *Decoder) noteCommon(rows *batch.Builder) {
 				text = d.remover.without(nil, text, removal.path)
 			}
 		}
-		value := commonValue{text, text}
-		if d.hasher != nil && slices.Contains(d.hasher.columns, column) {
-			value.stored = bytes.Clone(d.hasher.hash(rows.Columns[column].Type.Kind, text))
-		}
-		d.common.values[column] = value
+		stored := d.hasher.hide(d.hasher.hidingOf(column), batch.Upsert, schema.Value{Bytes: text})
+		stored.Bytes = bytes.Clone(stored.Bytes)
+		d.common.values[column] = commonValue{text, stored}
 		d.Format.(*decode.Batches).Defer(column)
 	}
 }
 
+func (c *common) has(column int) bool { return c != nil && c.values[column].tested != nil }
+
 // tested returns what the filter sees in place of a column's value.
 func (c *common) tested(column int, v schema.Value) schema.Value {
-	if c != nil && len(v.Bytes) > 0 && c.values[column].tested != nil {
+	if len(v.Bytes) > 0 && c.has(column) {
 		v.Bytes = c.values[column].tested
 	}
 	return v
@@ -94,7 +93,7 @@ func (c *common) tested(column int, v schema.Value) schema.Value {
 func (c *common) fill(rows *batch.Builder) {
 	for column, value := range c.values {
 		if v, _ := last(&rows.Columns[column]); len(v.Bytes) > 0 {
-			replace(&rows.Columns[column], schema.Value{Bytes: value.stored})
+			replace(&rows.Columns[column], value.stored)
 		}
 	}
 }

@@ -5,6 +5,7 @@ package transform
 import (
 	"fmt"
 	"maps"
+	"slices"
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/cloudevents"
@@ -19,6 +20,7 @@ type Options struct {
 	Where       string   // a condition in the syntax of package where; empty matches all rows
 	Hash        []string // columns
 	Secret      Secret   // the HMAC key
+	TableHashes []TableHash
 }
 
 // Secret is a string that is never printed.
@@ -42,7 +44,10 @@ type Decoder struct {
 func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.Format, error)) (d *Decoder, err error) {
 	d = &Decoder{}
 	o.Unread = droppedColumns(&o)
-	o.CloudEvents, o.Hashed = t.CloudEvents, t.Hash
+	o.CloudEvents = t.CloudEvents
+	if d.hasher, err = newHasher(t, &o); err != nil {
+		return nil, err
+	}
 	if t.Where != "" {
 		if d.filter, err = newFilter(t.Where, o, newFormat); err != nil {
 			return nil, err
@@ -61,11 +66,6 @@ func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.For
 			return nil, err
 		}
 	}
-	if len(t.Hash) > 0 {
-		if d.hasher, err = newHasher(t, o.Schema); err != nil {
-			return nil, err
-		}
-	}
 	if batches, ok := d.Format.(*decode.Batches); ok && (d.remover != nil || d.filter != nil || d.hasher != nil) {
 		d.common = &common{batches.Common(), map[int]commonValue{}}
 	}
@@ -81,7 +81,10 @@ func NewProbe(t Options, o decode.Options, reads func(column int) bool,
 		d.events = cloudevents.New(&o)
 	}
 	if d.Format, err = probeOf(o, reads, newFormat); err == nil {
-		d.hasher, err = newHasher(t, o.Schema)
+		d.hasher, err = newHasher(t, &o)
+	}
+	if d.hasher != nil { // a condition must still find what only the record has
+		d.hasher.columns = slices.DeleteFunc(d.hasher.columns, func(how hiding) bool { return how.mac == nil })
 	}
 	return d, err
 }
@@ -119,7 +122,7 @@ func (d *Decoder) decodeOpened(r *decode.Record, rows *batch.Builder) (op batch.
 		op, err = d.filterBadRecord(r, rows, err)
 	}
 	if err == nil && d.hasher != nil {
-		d.hasher.apply(op, rows)
+		d.hasher.apply(op, rows, d.common)
 	}
 	if err == nil && d.common != nil {
 		d.common.fill(rows)

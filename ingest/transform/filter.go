@@ -53,7 +53,7 @@ func probeOf(o decode.Options, reads func(column int) bool, newFormat func(decod
 			o.Unread[i], loose.Columns[i].Nullable = true, true
 		}
 	}
-	o.Probe = true
+	o.Probe, o.HashedFields = true, nil
 	for i := range loose.Columns {
 		if add := o.Add[loose.Columns[i].Name]; o.Path(i) != nil || !o.Unread[i] && (add == "key" || add == "type" || add == "index") {
 			return newFormat(o)

@@ -102,8 +102,8 @@ func (d *Decoder) Scope() batch.Scope {
 		if v.Null || row.Options.Add[c.Name] == "topic" && !slices.Contains(row.Options.Schema.Key, column) {
 			continue
 		}
-		if d.hasher != nil && slices.Contains(d.hasher.columns, column) {
-			v.Bytes = slices.Clone(d.hasher.hash(c.Type.Kind, v.Bytes))
+		if how := d.hasher.hidingOf(column); how != nil && how.mac != nil {
+			v.Bytes = slices.Clone(d.hasher.hide(how, batch.Truncate, v).Bytes)
 		}
 		columns, values = append(columns, c), append(values, v)
 	}

@@ -4,6 +4,7 @@ package avro
 
 import (
 	"fmt"
+	"slices"
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
@@ -109,6 +110,9 @@ func (b *binder) bind(t *Type, to *decode.PathTree, at position) *Plan {
 	}
 	p := &Plan{t: t, PathTree: to, label: at.label, drops: at.drops}
 	b.made[key] = p
+	if to != nil {
+		p.drops = slices.Concat(p.drops, b.d.hashedInside(to))
+	}
 	switch {
 	case to != nil && t.Kind == Null && b.d.Options.SeesNulls():
 		p.step = takeNull
@@ -158,6 +162,19 @@ func (b *binder) bindMember(t *Type, in *decode.PathTree, at position, name stri
 		to = nil
 	}
 	return b.bind(t, to, position{drops: within, renamed: renamed}), to != nil || dropped
+}
+
+// hashedInside returns the hashed fields in the value of a field's columns, for the reason of bindPaths.
+// It leaves them to package transform if the filter must see them first.
+func (d *Decoder) hashedInside(field *decode.PathTree) (inside decode.Drops) {
+	for _, column := range field.Columns {
+		if slices.Contains(d.Options.Tested, column) {
+			return nil
+		} else if path := d.Options.Path(column); path != nil {
+			inside = append(inside, d.Options.HashedFields.Inside(path)...)
+		}
+	}
+	return inside
 }
 
 // isUnknown reports whether the settings do not mention a field.

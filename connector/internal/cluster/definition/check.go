@@ -169,6 +169,13 @@ func warnings(current, next *configs.Config, w catalog.Wanted, view *catalog.Sna
 		if !slices.ContainsFunc(next.Connectors, func(o configs.Connector) bool { return o.Name == k.Name }) {
 			warn("connector %s stops. Its rows, dead letters and checkpoints stay until table %s is dropped: if you add it again, it "+
 				"continues at those checkpoints, provided that Kafka still has the records", k.Name, k.Table)
+			for _, column := range k.HashColumns {
+				others := slices.DeleteFunc(slices.Clone(next.Connectors), func(o configs.Connector) bool { return o.Table != k.Table })
+				hashes := func(o configs.Connector) bool { return slices.Contains(o.HashColumns, column) }
+				if len(others) > 0 && !slices.ContainsFunc(others, hashes) {
+					warn("column %s of table %s is no longer hashed: list it in the hash_columns of another connector", column, k.Table)
+				}
+			}
 		}
 	}
 	for _, k := range next.Connectors {

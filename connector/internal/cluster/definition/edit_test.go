@@ -64,8 +64,15 @@ func TestRemovedConnectorBlocksNoRestore(t *testing.T) {
 	clustertest.WithBackups(t, 1, nil, func(c *clustertest.Cluster) {
 		c.Apply(clustertest.Adding("connectors: [{name: old, topics: [app], table: events, hash_columns: [text], hash_secret: " +
 			strings.Repeat("s", 32) + ", add: {kafka_offset: offset, kafka_partition: partition}}]"))
-		_, err := remove(c, "old")
+		removal, err := remove(c, "old")
 		c.Must(err)
+		// The table's other connector has hashed with that secret too, and needs it until its next checkpoint.
+		c.AwaitRevision(removal.Revision)
+		c.AwaitThat("app no longer needs the secret", func() bool {
+			catalog := c.Nodes["n1"].Catalog
+			k, _ := catalog.Snapshot().Connector("app")
+			return k.OldestNeeded(catalog.Checkpoint) == k.InForce().Version
+		})
 		c.BackUp(clustertest.Vault)
 		c.ReplaceCluster(1)
 		c.Apply(clustertest.Adding(strings.Replace(clustertest.SecondTable, "second, topics", "app, topics", 1)))

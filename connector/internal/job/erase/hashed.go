@@ -30,9 +30,10 @@ type hashing struct {
 func hashingOf(view *catalog.Snapshot, t *catalog.Table) *hashing {
 	h := &hashing{table: t}
 	for _, s := range settingsOf(view, t) {
-		h.add(s.Transforms.Hash, s.Transforms.Secret)
+		columns := s.Transforms.HashedColumns(s.Options, t.Schema)
+		h.add(columns, s.Transforms.Secret)
 		if s.active {
-			h.active = append(h.active, s.Transforms.Hash...)
+			h.active = append(h.active, columns...)
 		}
 	}
 	return h
@@ -84,7 +85,7 @@ func settingsOf(view *catalog.Snapshot, t *catalog.Table) (all []connectorSettin
 
 func (h *hashing) add(columns []string, secret transform.Secret) {
 	h.ever = append(h.ever, columns...)
-	if len(columns) > 0 && !slices.Contains(h.secrets, secret) {
+	if secret != "" && !slices.Contains(h.secrets, secret) {
 		h.secrets = append(h.secrets, secret)
 	}
 }

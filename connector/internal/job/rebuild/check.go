@@ -39,6 +39,7 @@ var effects = map[string]effect{
 
 	"fields": onColumns, "add": onColumns, "constants": onColumns, "drop_fields": onColumns, "csv": onColumns,
 	"hash_columns": onColumns, "hash_secret": onColumns, "timestamp_unit": onColumns, "time_zone": onColumns, "times": onColumns,
+	"table_hashes": onColumns, // they follow from the hash_columns of the other connectors
 
 	"on_unknown_field": onNoRow, "dropped_columns": onNoRow, "past": onNoRow, "future": onNoRow, "late": onNoRow,
 	"nested": onNoRow, "other_rescues": onNoRow,
