@@ -23,6 +23,7 @@ import (
 func (d *converter) convertBatch(r *kgo.Record, rows *batch.Builder) (why *rejection) {
 	defer d.unload()
 	above, before, recorded := rows.Rows(), rows.Bytes(), r.Timestamp.UnixMilli()
+	limit := d.batchRowsLimit(r)
 	d.ops = d.ops[:0]
 	for op, err := range d.transforms.Elements(d.load(r), rows) {
 		d.rowless = d.transforms.Rowless()
@@ -35,9 +36,9 @@ func (d *converter) convertBatch(r *kgo.Record, rows *batch.Builder) (why *rejec
 			why = d.rejectionOf(err, r)
 		case op == batch.Truncate: // the only element of its record
 			why = d.truncationOutcome()
-		case size > recordBytesMax:
-			why = &batchTooLarge
-		case d.exceeds(size+n*rowBytes, min((size/n+rowBytes)*int64(d.transforms.Len()), recordBytesMax)):
+		case size > limit:
+			why = batchTooLarge(limit)
+		case d.exceeds(size+n*rowBytes, min((size/n+rowBytes)*int64(d.transforms.Len()), limit)):
 			why = &outgrown
 		case op == batch.Merge && len(d.ops) >= mergedRowsMax:
 			why = &mergeTooLarge
@@ -57,8 +58,22 @@ func (d *converter) convertBatch(r *kgo.Record, rows *batch.Builder) (why *rejec
 	return nil
 }
 
-var batchTooLarge = rejection{stage: "decode", code: string(decode.TooLarge),
-	message: fmt.Sprintf("too_large: got a batch whose rows have more than %d bytes, want smaller batches", recordBytesMax)}
+// expandedBatchBytesMax bounds a batch together with its rows, because a replay stores both in one
+// dead letter. A log entry has 64 MiB, and also holds up to 8 MiB of the chunk's earlier rows.
+const expandedBatchBytesMax = 52 << 20
+
+// batchRowsLimit returns the bytes that the rows of a batch may have.
+func (d *converter) batchRowsLimit(r *kgo.Record) int64 {
+	if !d.row.Options.Since(decode.FifthRules) {
+		return recordBytesMax
+	}
+	return int64(max(recordBytesMax, expandedBatchBytesMax-kafkaBytes(r)))
+}
+
+func batchTooLarge(limit int64) *rejection {
+	return &rejection{stage: "decode", code: string(decode.TooLarge),
+		message: fmt.Sprintf("too_large: got a batch whose rows have more than %d bytes, want smaller batches", limit)}
+}
 
 // mergedRowsMax bounds a batch of merges, for the reason of keepingRowsMax: its entry cannot be split.
 const mergedRowsMax = 4096

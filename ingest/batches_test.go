@@ -212,7 +212,7 @@ func TestBatchIsAllRowsOrOneRejection(t *testing.T) {
 		{".", strings.Repeat("{}", decode.ElementsMax+1), "!too_large elements"},
 		{"nested", groups(slices.Repeat([]string{"{}"}, decode.ElementsMax+2)...), "!too_large elements"},
 		{". merge", strings.Repeat(`{"id":1}`, mergedRowsMax+1), "!too_large write: merge"},
-		{"", `{"db":"` + strings.Repeat("x", 4<<20) + `","in":{"data":[{"id":1}` + strings.Repeat(`,{"id":1}`, 8) + "]}}", "!too_large bytes"},
+		{"", `{"db":"` + strings.Repeat("x", 6<<20) + `","in":{"data":[{"id":1}` + strings.Repeat(`,{"id":1}`, 8) + "]}}", "!too_large bytes"},
 	}...) {
 		got := convertedRows(t, batchTable, batchSettings(c.settings), &kgo.Record{Value: []byte(c.value)})
 		if !decodetest.Matches(got, c.want) {
@@ -318,4 +318,19 @@ func TestElementsWithoutRowsAreCounted(t *testing.T) {
 func TestBatchWithoutRowsNamesTheSetting(t *testing.T) {
 	const want = `!bad_syntax rows: "."`
 	expectChanges(t, "id int64 key", Settings{}, changeCase{"", `[{"id":1}]`, want}, changeCase{"", "{\"id\":1}\n{\"id\":2}", want})
+}
+
+// OpenTelemetry's Collector sends 8,192 rows by default, each of which repeats the resource.
+func TestBatchMayRepeatALargeEnclosingValue(t *testing.T) {
+	value := `{"db":"` + strings.Repeat("x", 6000) + `","in":{"data":[` + strings.Repeat(`{"id":1},`, 8191) + `{"id":1}]}}`
+	for rules, want := range map[decode.Rules]int{decode.FourthRules: 0, decode.FifthRules: 8192} {
+		v := &SettingsVersion{Settings: batchSettings(""), Schema: decodetest.Table(batchTable)}
+		v.Settings.Rules = rules
+		trial, err := Try(t.Context(), v, nil, []decode.Record{{Value: []byte(value)}}, nil)
+		if err != nil {
+			t.Fatal(err)
+		} else if trial.Rows.Rows != want {
+			t.Errorf("rules %d: got %d rows, want %d: %v", rules, trial.Rows.Rows, want, trial.Refused)
+		}
+	}
 }

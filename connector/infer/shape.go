@@ -73,6 +73,7 @@ func (in *inference) shapeOf(ctx context.Context, records []decode.Record, suffi
 	default:
 		err = errors.Join(err, in.listRoot(ctx, s, records))
 	}
+	s.addLogTime()
 	if len(s.fields) > fieldsMax {
 		return nil, fmt.Errorf("its records have more than %d distinct fields: use format: raw with one column of type json", fieldsMax)
 	}

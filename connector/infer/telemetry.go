@@ -4,8 +4,11 @@ package infer
 
 import (
 	"nyala/configs"
+	"nyala/ingest/decode"
+	"nyala/internal/translate"
 	"nyala/internal/translate/influx"
 	"nyala/internal/translate/otlp"
+	"nyala/store/schema"
 )
 
 // telemetryOf returns the format of a value, or "" if it is not telemetry.
@@ -28,4 +31,11 @@ func (in *inference) influxPrecision() []string {
 		}
 	}
 	return nil
+}
+
+// addLogTime files the log records that have no time of their own under their observed time.
+func (s *shape) addLogTime() {
+	if s.time == otlp.LogTime && len(s.fields) > 0 {
+		s.merge([]decode.Field{translate.Field(s.time, schema.Timestamp)}, declared)
+	}
 }

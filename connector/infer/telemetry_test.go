@@ -10,7 +10,7 @@ func TestOpenTelemetryGetsAFixedTable(t *testing.T) {
 	const key = "primary_key: [event_time, kafka_partition, kafka_offset, kafka_index]"
 	for _, c := range []struct{ json, wire, format, time, column string }{
 		{`{"resourceLogs":[{"scopeLogs":[{"logRecords":[{"body":{"intValue":"7"}}]}]}]}`,
-			"\x0a\x0d\x12\x0b\x12\x09\x09" + at, "logs", "time", "body, type: string"},
+			"\x0a\x0d\x12\x0b\x12\x09\x09" + at, "logs", "time_or_observed", "body, type: string"},
 		{`{"resourceSpans":[{"scopeSpans":[{"spans":[{"name":"2026-01-01T00:00:00Z"}]}]}]}`,
 			"\x0a\x0d\x12\x0b\x12\x09\x39" + at, "traces", "start_time", "events, type: list<struct>"},
 		{`{"resourceMetrics":[{"scopeMetrics":[{"metrics":[{"name":"m","gauge":{"dataPoints":[{}]}}]}]}]}`,
@@ -21,6 +21,7 @@ func TestOpenTelemetryGetsAFixedTable(t *testing.T) {
 				c.column, "name, type: string", "resource_attributes, type: map<string,string>", "!warning", "!will get")
 		}
 	}
+	wantWords(t, sampleOf("\x0a\x09\x12\x07\x12\x05\x2a\x03\x0a\x01\xe9"), nil, "accepts 1 of", "format: otlp-logs")
 	wantWords(t, sampleOf(`{"resourceLogs":[{"id":1}]}`), nil, "format: json")
 }
 

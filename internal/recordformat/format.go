@@ -57,7 +57,7 @@ var formats = []*Format{
 	{Name: "debezium-json", Encoding: JSON, Debezium: true, FoldsCase: true, InlineSchemas: true},
 	{Name: "debezium-avro", Encoding: Avro, Debezium: true, FoldsCase: true},
 	{Name: "hbase", Translated: true, Cells: true},
-	{Name: "otlp-logs", Translated: true, TimeField: "time"},
+	{Name: "otlp-logs", Translated: true, TimeField: "time_or_observed"},
 	{Name: "otlp-traces", Translated: true, TimeField: "start_time"},
 	{Name: "otlp-metrics", Translated: true, TimeField: "time"},
 	{Name: "influx", Translated: true, TimeField: "time", Nanoseconds: true},

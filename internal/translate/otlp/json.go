@@ -23,7 +23,8 @@ const memberNumber = protowire.MaxValidNumber
 // rewriter reads JSON that decode.SkipValue has validated, in one pass.
 type rewriter struct {
 	*walk
-	json          []byte
+	json          []byte // only its structure counts; see withValidStrings
+	original      []byte
 	at            int
 	wire, scratch []byte
 }
@@ -34,9 +35,13 @@ func (w *walk) wireOf(value []byte) []byte {
 	if at == len(value) || value[at] != '{' {
 		return value
 	}
-	switch end, fault := decode.SkipValue(value, at, 0); {
+	json := value
+	if w.accepts.text {
+		json = withValidStrings(value)
+	}
+	switch end, fault := decode.SkipValue(json, at, 0); {
 	case fault == "" && decode.Space(value, end) == len(value):
-		r := rewriter{walk: w, json: value, at: at, wire: make([]byte, 0, len(value)/2)}
+		r := rewriter{walk: w, json: json, original: value, at: at, wire: make([]byte, 0, len(value)/2)}
 		w.isJSON = true
 		r.message(w.root)
 		return r.wire
@@ -64,14 +69,17 @@ func (r *rewriter) more() bool {
 
 // token consumes a value. It returns the content of a string.
 func (r *rewriter) token() (text []byte) {
-	from, fault := r.at, decode.Reason("")
-	if r.json[from] != '"' {
-		r.at, _ = decode.SkipValue(r.json, from, 0)
-		return r.json[from:r.at]
-	} else if text, r.at, fault = decode.StringAt(r.json, from, &r.scratch); fault != "" {
-		r.fail(fault, "an invalid string")
+	from := r.at
+	r.at, _ = decode.SkipValue(r.json, from, 0)
+	text = r.original[from:r.at]
+	if text[0] != '"' {
+		return text
 	}
-	return text
+	var ok bool
+	if r.scratch, ok = decode.AppendUnescaped(r.scratch[:0], text[1:len(text)-1]); !ok {
+		r.fail(decode.BadUTF8, "an invalid string")
+	}
+	return r.scratch
 }
 
 func (r *rewriter) message(m *message) {
@@ -87,7 +95,10 @@ func (r *rewriter) message(m *message) {
 			r.token()
 		case f == nil:
 			r.token()
-			r.wire = protowire.AppendBytes(protowire.AppendTag(r.wire, memberNumber, protowire.BytesType), r.json[from:r.at])
+			r.wire = protowire.AppendBytes(protowire.AppendTag(r.wire, memberNumber, protowire.BytesType), r.original[from:r.at])
+			if _, fault := decode.SkipValue(fmt.Appendf(nil, "{%s}", r.original[from:r.at]), 0, 0); fault != "" {
+				r.fail(fault, "an invalid string")
+			}
 		case f.list != (r.json[r.at] == '['):
 			r.fail(decode.BadSyntax, "the wrong type for "+f.name)
 		case f.list:
@@ -105,9 +116,13 @@ func (r *rewriter) value(f *field) {
 	r.wire = protowire.AppendTag(r.wire, f.number, f.wire)
 	switch {
 	case f.message != nil && first == '{':
-		at := len(r.wire)
+		at, from := len(r.wire), r.at
 		r.wire = append(r.wire, 0, 0, 0, 0, 0) // a varint may have more bytes than it needs
 		r.message(f.message)
+		if r.skipsError(f) { // { is not a valid tag, so the walk finds this element unreadable too
+			r.at, _ = decode.SkipValue(r.json, from, 0)
+			r.wire = append(r.wire[:at+5], r.original[from:r.at]...)
+		}
 		n := len(r.wire) - at - 5
 		copy(r.wire[at:], []byte{byte(n) | 0x80, byte(n>>7) | 0x80, byte(n>>14) | 0x80, byte(n>>21) | 0x80, byte(n >> 28)})
 		return

@@ -36,6 +36,7 @@ func must[T any](v T, err error) T {
 }
 
 // decoderOf reads into a table, or else into all columns of the format. It then rejects other fields.
+// A column x has the rescued values.
 func decoderOf(format, table string) *decode.Batches {
 	s := decodetest.Table(strings.TrimSuffix("i int32 key;"+table, ";"))
 	if table == "" {
@@ -47,7 +48,11 @@ func decoderOf(format, table string) *decode.Batches {
 		s.Columns[0].ID = 0
 		s.Columns, _ = schema.Numbered(s.Columns, 0)
 	}
-	return must(decode.NewBatches(decode.Options{Schema: s, Format: format, Rows: decode.WholeValue, Edition: 2,
+	rescue := ""
+	if s.Position("x") >= 0 {
+		rescue = "x"
+	}
+	return must(decode.NewBatches(decode.Options{Schema: s, Rescue: rescue, Format: format, Rows: decode.WholeValue, Edition: 2,
 		RefuseUnknownFields: table == "", Add: map[string]string{"i": "index"}}, New))
 }
 
@@ -222,6 +227,8 @@ const mixed = `"attributes":[{"key":"a","value":{"arrayValue":{"values":[{"intVa
 var cases = [][4]string{
 	{Logs, "service_name string; severity_number int32; time timestamp null; trace_id string null",
 		log(`"severityNumber":"SEVERITY_NUMBER_WARN","traceId":"","timeUnixNano":"0"`), "service_name=cart severity_number=13"},
+	{Logs, LogTime + " string", log(`"observedTimeUnixNano":2000000000},{"timeUnixNano":1000000000,"observedTimeUnixNano":5`),
+		"time_or_observed=1970-01-01T00:00:02Z; time_or_observed=1970-01-01T00:00:01Z"},
 	{Logs, "time string", log(`"timeUnixNano":1790000001000000999`), "time=2026-09-21T14:13:21.000000999Z"},
 	{Logs, "attributes map<string,string>", log(mixed), `attributes={"a":"[1,\"\",null]","b":"NaN","c":"false"}`},
 	{Logs, "attributes map<string,json>", log(mixed), `attributes={"a":[1,"",null],"b":"NaN","c":false}`},
@@ -265,6 +272,45 @@ func TestRecords(t *testing.T) {
 	}
 }
 
+// invalid has a format, a record with a good element and an invalid one, and what is kept of the second.
+var invalid = [][3]string{
+	{Logs, in(in("good", 2, 5, 1)+in("caf\xe9", 2, 5, 1), 1, 2), `"body":{"text":"caf` + "\ufffd" + `","base64":"Y2Fm6Q=="}`},
+	{Logs, in(in("good", 2, 5, 1)+in(in("k", 1)+in("\xe9", 2, 1), 2, 6), 1, 2), `"attributes.k":{"text"`},
+	{Logs, in(in("good", 2, 5, 1)+in(in("k\xe9", 1)+in("v", 2, 1), 2, 6), 1, 2), `attributes={"k\\xe9":"v"}`},
+	{Logs, in(in("\x10\x01\x18\x01", 2, 5)+in("good", 2, 5, 1), 1, 2), `{"LogRecord":"KgQQARgB","error":"a value of several types"}`},
+	{Logs, log(goodLog + `"body":{"stringValue":"caf` + "\xe9" + `"}`), `"base64":"Y2Fm6Q=="`},
+	{Logs, log(goodLog + `"body":{"stringValue":"\ud83d"}`), invalidField},
+	{Logs, log(goodLog + `"mood":"` + "\xe9" + `"`), invalidField},
+	{Logs, log(goodLog + nested(depthMax+1)), "a deeper value"},
+	{Traces, span(`"traceId":"zé"},{"name":"good"`), `"invalid_element":{"Span":{"traceId":"zé"}}`},
+	{Metrics, metric(`"sketch":{}},{"name":"good","gauge":{"dataPoints":[{}]}`), "Metric with an unknown field"},
+}
+
+const goodLog = `"body":{"stringValue":"good"}},{`
+const rescuing = "body string null; name string null; attributes map<string,string> null; x json null"
+
+func TestInvalidElementDoesNotCostItsBatch(t *testing.T) {
+	for _, c := range invalid {
+		f := decoderOf(c[0], rescuing)
+		if got := outcome(f, []byte(c[1])); !strings.Contains(got, "=good") || !strings.Contains(got, c[2]) || strings.Contains(got, "!") {
+			t.Errorf("%.300q: got %.600s, want the good row and %s", c[1], got, c[2])
+		}
+		old, dropping := f.AsRow().Options, f.AsRow().Options
+		old.Rules, dropping.Drop = decode.FourthRules, []string{"attributes.card"}
+		if got := outcome(must(decode.NewBatches(old, New)), []byte(c[1])); got[0] != '!' {
+			t.Errorf("%.300q: older rules have changed their outcome to %s", c[1], got)
+		}
+		if got := outcome(must(decode.NewBatches(dropping, New)), []byte(c[1])); strings.Contains(got, invalidField) {
+			t.Errorf("%.300q: a dropped field could be in %s", c[1], got)
+		}
+	}
+	for value, want := range map[string]string{log(`"flags":-1`): "!bad_syntax LogRecord.flags", span(""): "!bad_syntax otlp-traces"} {
+		if got := outcome(decoderOf(Logs, rescuing), []byte(value)); !decodetest.Matches(got, want) {
+			t.Errorf("%s has no readable log record: got %s, want %s", value, got, want)
+		}
+	}
+}
+
 func TestExpansionIsBounded(t *testing.T) {
 	resource := in(in("k", 1)+in(strings.Repeat("x", 1<<18), 2, 1), 1, 1)
 	for _, c := range [][3]string{
@@ -282,6 +328,10 @@ func TestExpansionIsBounded(t *testing.T) {
 // The JSON decoder must accept every row. Only a number can be out of its column's range.
 func FuzzRecords(f *testing.F) {
 	g, decoders := newGenerator(), []*decode.Batches{decoderOf(Logs, ""), decoderOf(Traces, ""), decoderOf(Metrics, "")}
+	for _, c := range invalid {
+		f.Add([]byte(c[1]))
+	}
+	decoders = append(decoders, decoderOf(Logs, rescuing), decoderOf(Metrics, rescuing))
 	for _, c := range cases {
 		f.Add([]byte(c[2]))
 	}

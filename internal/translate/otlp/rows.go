@@ -13,7 +13,6 @@ import (
 	"strconv"
 	"strings"
 	"time"
-	"unicode/utf8"
 
 	"google.golang.org/protobuf/encoding/protowire"
 	"google.golang.org/protobuf/reflect/protoreflect"
@@ -30,12 +29,15 @@ const depthMax = 64
 type translator struct {
 	format string
 	// typed has the fields whose columns hold JSON. In the others, arrays and maps are JSON in a string.
-	typed map[string]bool
+	typed        map[string]bool
+	tolerates    tolerance
+	readsLogTime bool // a column reads LogTime
 }
 
 // New creates the decoder for Logs, Traces or Metrics.
 func New(o decode.Options) (decode.Format, error) {
-	t := &translator{format: o.Format, typed: map[string]bool{}}
+	t := &translator{format: o.Format, typed: map[string]bool{}, tolerates: toleranceOf(&o)}
+	t.readsLogTime = o.Since(decode.FifthRules) && o.RescueTree().Inside[LogTime] != nil
 	for i := range o.Schema.Columns {
 		if path := o.Path(i); len(path) == 1 && o.Schema.Columns[i].Holds(schema.JSON) {
 			t.typed[path[0]] = true
@@ -46,22 +48,37 @@ func New(o decode.Options) (decode.Format, error) {
 
 // FormatOf returns the format that finds rows in a value, or "".
 func FormatOf(value []byte) string {
+	if format := formatOf(value, tolerance{}); format != "" {
+		return format
+	}
+	return formatOf(value, tolerance{text: true})
+}
+
+func formatOf(value []byte, accepts tolerance) string {
 	for _, format := range []string{Logs, Traces, Metrics} {
-		if w := (&translator{format: format}).walk(value, nil); w.err == nil && w.rows > 0 && w.known {
+		if w := (&translator{format: format}).walk(value, nil, accepts); w.err == nil && w.rows > 0 && w.known {
 			return format
 		}
 	}
 	return ""
 }
 
-// Translate implements translate.Translator.
+// Translate implements translate.Translator. It tolerates nothing at first, because a record of another
+// signal consists of invalid elements.
 func (t *translator) Translate(r *decode.Record, out *translate.Rows) error {
-	w := t.walk(r.Value, out)
+	w := t.walk(r.Value, out, tolerance{})
 	if w.err == nil {
 		return nil
-	} else if w.err.Reason != decode.TooLarge {
-		if other := FormatOf(r.Value); other != "" {
-			return &decode.BadRecord{Reason: decode.BadSyntax, Got: "a record of " + other, Want: t.format + ": use one topic per signal"}
+	} else if w.err.Reason == decode.TooLarge {
+		return w.err
+	}
+	if other := formatOf(r.Value, tolerance{}); other != "" {
+		return &decode.BadRecord{Reason: decode.BadSyntax, Got: "a record of " + other, Want: t.format + ": use one topic per signal"}
+	}
+	if t.tolerates != (tolerance{}) {
+		*out = translate.Rows{}
+		if again := t.walk(r.Value, out, t.tolerates); again.err == nil && again.readable {
+			return nil
 		}
 	}
 	return w.err
@@ -71,12 +88,14 @@ func (t *translator) Translate(r *decode.Record, out *translate.Rows) error {
 type walk struct {
 	*translator
 	*signal
-	out    *translate.Rows // nil: the rows are only counted
-	err    *decode.BadRecord
-	isJSON bool
+	out     *translate.Rows // nil: the rows are only counted
+	err     *decode.BadRecord
+	isJSON  bool
+	accepts tolerance
 	// The record has a message that should have signal.mark, and one that has it.
 	needsMark, marked bool
 	known             bool // a row has no unknown fields
+	readable          bool // a row is a valid element
 	rows              int
 
 	row     []byte // the members of the open levels, each followed by a comma
@@ -84,8 +103,8 @@ type walk struct {
 	asJSON  bool   // the current column is in translator.typed
 }
 
-func (t *translator) walk(value []byte, out *translate.Rows) *walk {
-	w := &walk{translator: t, signal: signals()[t.format], out: out, row: append(make([]byte, 0, 2048), '{')}
+func (t *translator) walk(value []byte, out *translate.Rows, accepts tolerance) *walk {
+	w := &walk{translator: t, signal: signals()[t.format], out: out, accepts: accepts, row: append(make([]byte, 0, 2048), '{')}
 	w.level(w.root, w.wireOf(value))
 	if w.needsMark && !w.marked && !w.isJSON {
 		w.fail(decode.BadSyntax, "a record without "+w.mark)
@@ -116,13 +135,15 @@ func (w *walk) level(m *message, data []byte) {
 	w.needsMark = w.needsMark || m.name == "Span" || m.name == "Metric"
 	w.members(m, data, &s, true)
 	if !m.encloses {
+		w.logTime(m, &s)
 		w.addRow()
+		w.readable = w.readable || w.err == nil
 	}
 	for _, f := range m.fields {
 		own := len(w.row)
 		if f.form == rows && f.list {
 			for v := range w.each(f, s.of[f.number].b) {
-				w.level(f.message, v.b)
+				w.element(f, v.b)
 			}
 		} else if f.form == rows && s.has(f) {
 			w.key(typeColumn)
@@ -135,6 +156,19 @@ func (w *walk) level(m *message, data []byte) {
 		w.fail(decode.BadSyntax, m.name+" with an unknown field and no rows")
 	}
 	w.row, w.unknown = w.row[:row], w.unknown[:unknown]
+}
+
+// LogTime is a field with the time of a log record, or else its observed time, which the protocol
+// recommends as its single time. Rows have it only if a column reads it.
+const LogTime = "time_or_observed"
+
+func (w *walk) logTime(m *message, s *slots) {
+	if w.readsLogTime && m.name == "LogRecord" {
+		own, observed := m.byName["time_unix_nano"], m.byName["observed_time_unix_nano"]
+		w.key(LogTime)
+		w.single(own, value{n: cmp.Or(s.of[own.number].n, s.of[observed.number].n)}, 0)
+		w.row = append(w.row, ',')
+	}
 }
 
 func (w *walk) addRow() {
@@ -252,13 +286,6 @@ func (w *walk) single(f *field, v value, depth int) {
 	default:
 		w.row = f.appendNumber(w.row, v.n)
 	}
-}
-
-func (w *walk) text(f *field, text []byte) {
-	if !utf8.Valid(text) {
-		w.fail(decode.BadUTF8, "other bytes in "+f.name)
-	}
-	w.row = decode.AppendQuoted(w.row, text)
 }
 
 func (f *field) appendNumber(to []byte, n uint64) []byte {
