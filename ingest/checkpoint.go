@@ -45,6 +45,19 @@ func (s *session) checkpointer() {
 	}
 }
 
+// checkpointNow raises one owner's checkpoint, unless its partition was revoked.
+func (s *session) checkpointNow(o *owner) {
+	ctx, cancel := context.WithTimeout(s.pollCtx, requestTimeout)
+	defer cancel()
+	if !s.lock(ctx) {
+		return
+	}
+	defer s.unlock()
+	if s.owner(topicPartition{o.topic, o.source.Partition}) == o {
+		s.publish(ctx, []*owner{o}, false)
+	}
+}
+
 func (s *session) all() []*owner {
 	s.mu.Lock()
 	defer s.mu.Unlock()

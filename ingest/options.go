@@ -204,7 +204,7 @@ type Options struct {
 	// Members learn of a rebalance through heartbeats, so a moving partition waits for up to two of
 	// them. 0 means a twentieth of SessionTimeout.
 	Heartbeat time.Duration
-	// before a rejected owner or a failed client is restarted; 0 means 1 s
+	// before a rejected owner or a failed client is restarted, except for new settings; 0 means 1 s
 	RestartDelay time.Duration
 }
 

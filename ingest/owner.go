@@ -42,6 +42,7 @@ type owner struct {
 	// Owned by the worker goroutine.
 	position int64 // next offset to decode
 	lanes    map[uint64]*lane
+	versions *SettingsVersions // pinned for its first record
 
 	counters  *counters
 	stoppedBy atomic.Pointer[SettingsVersions] // those at whose cut the worker stopped, or nil

@@ -335,8 +335,8 @@ func (s *session) execute(c command) {
 		next := newOwner(s, o.source, o.topic, c.start, o.committedOffset())
 		next.readingSince = o.readingSince
 		s.adopt(at, next)
+		s.resume(o) // first, or the fetch that the seek starts would wait for the idle partitions
 		s.seek(at, c.start)
-		s.resume(o)
 	case skipGap:
 		first := o.nextFromKafka()
 		o.push(workItem{gap: offsets.Range{First: first, Next: c.start}, why: c.why}, -1)
@@ -370,7 +370,9 @@ func (s *session) adopt(at topicPartition, o *owner) {
 // restart replaces a rejected owner with one that starts at the checkpoint.
 func (s *session) restart(o *owner) {
 	<-o.workerDone
-	if !wait.Sleep(s.ctx, s.options.RestartDelay) {
+	if o.hasOldSettings() {
+		s.checkpointNow(o) // or the next owner would read and count its records again
+	} else if !wait.Sleep(s.ctx, s.options.RestartDelay) {
 		return
 	}
 	low, _ := o.watermark()

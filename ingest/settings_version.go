@@ -140,3 +140,17 @@ func (w *worker) useSettingsAt(l *Layout, offset int64) error {
 	w.converter, w.version, w.schema, w.pool = d, i, s, w.session.connector.chunks(s)
 	return nil
 }
+
+// hasOldSettings reports whether newer settings explain why an owner has ended, so that its successor
+// needs no delay. That cannot loop, because the successor pins the newer ones. The worker must have
+// returned.
+func (o *owner) hasOldSettings() bool {
+	if o.versions == nil {
+		return false
+	}
+	now, err := o.session.options.settingsVersions()
+	if err != nil {
+		return errors.Is(err, ErrSettingsChanging)
+	}
+	return now.Version != o.versions.Version
+}

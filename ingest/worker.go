@@ -18,10 +18,9 @@ import (
 type worker struct {
 	*owner
 	layout        *Layout
-	versions      *SettingsVersions // pinned when the owner started
-	version       int               // index in versions of the converter's version
-	versionEnd    int64             // offset where the next version starts
-	paused        bool              // SettingsVersions.Paused as of useSettingsAt
+	version       int   // index in versions of the converter's version
+	versionEnd    int64 // offset where the next version starts
+	paused        bool  // SettingsVersions.Paused as of useSettingsAt
 	converter     *converter
 	schema        *schema.Schema // the schema of the converter's rows
 	pool          *decodedPool

@@ -263,3 +263,23 @@ func names(s *schema.Schema) (out []string) {
 	}
 	return out
 }
+
+// In the bubble only waits take time.
+func TestNewColumnBarelyPausesItsPartition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const columns = 10
+		c := newEvolving(t, 1, 1, 1)
+		c.StartAll()
+		c.Send(0, `{"tenant":0,"id":-1}`)
+		c.AwaitRowCount("n1", "events", 1)
+		began := time.Now()
+		for id := range columns {
+			c.Send(0, fmt.Sprintf(`{"tenant":1,"id":%d,"f%[1]d":1}`, id))
+		}
+		c.AwaitRowCount("n1", "events", 1+columns)
+		if each := time.Since(began) / columns; each > 150*time.Millisecond {
+			t.Errorf("each new column took %s", each)
+		}
+		c.StopAll()
+	})
+}
