@@ -160,6 +160,17 @@ func (t Options) HashedColumns(o decode.Options, table *schema.Schema) []string 
 	return o.Hashed
 }
 
+// Hider returns the function that gives a record's value the form in which its column stores it. It
+// sets Hashed and HashedFields in o. The function is not safe for concurrent use.
+func (t Options) Hider(o *decode.Options) (func(column int, v schema.Value) schema.Value, error) {
+	h, err := newHasher(t, o)
+	return func(column int, v schema.Value) schema.Value {
+		v = h.hide(h.hidingOf(column), batch.Upsert, v)
+		v.Bytes = bytes.Clone(v.Bytes)
+		return v
+	}, err
+}
+
 // HashRows applies a connector's hashing to rows of o.Schema that it has not decoded. It is idempotent,
 // because a value that has the form of a hash is kept.
 func (t Options) HashRows(o decode.Options, op batch.Op, rows *batch.Builder) error {

@@ -26,6 +26,7 @@ type mover struct {
 	removes  bool            // the hidden fields leave the cell
 	targets  map[int]*target // by column; nil for one whose values stay for a later rebuild
 	remover  decode.Cutter
+	hide     func(column int, v schema.Value) schema.Value // hashes as the connector does
 
 	// These describe the current row.
 	row   oldRow
@@ -47,7 +48,11 @@ func newMovers(connectors []ingest.Settings, moves *catalog.RescuedMoves) (mover
 		if column < 0 || slices.ContainsFunc(movers, func(m *mover) bool { return m.column == column }) {
 			continue
 		}
-		m := &mover{column: column, settings: s, hidden: s.HiddenFields(), targets: map[int]*target{}}
+		hide, err := s.Transforms.Hider(&s.Options)
+		if err != nil {
+			return nil, err
+		}
+		m := &mover{column: column, settings: s, hide: hide, hidden: s.HiddenFields(), targets: map[int]*target{}}
 		for n, move := range slices.Concat(moves.Moved, moves.Unmoved) {
 			if err := m.add(move, n < len(moves.Moved), connectors); err != nil {
 				return nil, err
@@ -198,9 +203,7 @@ func (m *mover) take(node *decode.PathTree, value []byte) []byte {
 			continue
 		}
 		v, rest, fits := to.converter.Convert(m.without(value, m.hiddenInside(column)))
-		if c := &m.settings.Schema.Columns[column]; fits && !v.Null && slices.Contains(m.settings.Hashed, c.Name) {
-			v.Bytes = m.settings.Transforms.Secret.Hash(c.Type.Kind, v.Bytes)
-		}
+		v = m.hide(column, v)
 		if was, own := m.row.cell(column); fits && (was == nil || to.Replaces(was.Type, own)) {
 			m.moved[column], taken = v, true
 			for suffix, value := range rest {

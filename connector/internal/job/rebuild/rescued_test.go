@@ -43,6 +43,19 @@ func TestRebuildMovesRescuedValues(t *testing.T) {
 	})
 }
 
+func TestRebuildMovesNoHashedFieldInTheClear(t *testing.T) {
+	withDefinition(t, 1, rescueTable, "rescue: x", func(c *clustertest.Cluster, rebuilding edited) {
+		c.Send(0, `{"id":1,"mail":"m"}`)
+		c.AwaitDecided("n1", 1)
+		submit(c, rebuilding(
+			"}], primary", "}, {name: mail, type: string, nullable: true}, {name: copy, type: string, nullable: true}], primary",
+			"rescue: x", "rescue: x, fields: {copy: mail}, hash_columns: [mail], hash_secret: "+clustertest.Secret))
+		c.AwaitRebuild("n1")
+		hash := string(transform.Secret(clustertest.Secret).Hash(schema.String, []byte("m")))
+		c.WantEvents("n1", []string{hash + "|" + hash + "|NULL"}, "mail", "copy", "x")
+	})
+}
+
 func TestRebuildMovesRescuedValuesAfterAChangeInPlace(t *testing.T) {
 	withDefinition(t, 1, rescueTable, "rescue: x, format: csv, csv: {header: true}", func(c *clustertest.Cluster, rebuilding edited) {
 		c.Send(0, "id,n,Price\n1,3000000000,5")

@@ -72,7 +72,7 @@ func NewestSettings(k *catalog.Connector) string {
 // OptionsOf returns the decoder's options for stored settings. Those of a newer release rescue nothing.
 func OptionsOf(settings string, s *schema.Schema) *decode.Options {
 	parsed, _ := control.ParseSettings(settings)
-	parsed.Schema, parsed.Hashed = s, parsed.Transforms.Hash
+	parsed.Schema, parsed.Hashed = s, parsed.Transforms.HashedColumns(parsed.Options, s)
 	parsed.IgnoreDroppedColumns()
 	return &parsed.Options
 }
