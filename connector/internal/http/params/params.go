@@ -84,7 +84,7 @@ func Check(values url.Values, declared []openapi.Parameter) error {
 			q.checkType(p)
 		}
 		if q.Err != nil {
-			return fmt.Errorf("%w. %s", q.Err, p.Description)
+			return fmt.Errorf("%w. What it means: %s", q.Err, p.Description)
 		}
 	}
 	return nil
