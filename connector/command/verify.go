@@ -41,7 +41,7 @@ Differences are listed with their partition, offset, key and columns. Rows whose
 deleted are counted as not checkable.
 
 The keys of direct writes are not recorded. If there were enough of them to explain all differing
-rows, the verdict is "inconclusive", with exit status 0. --strict lists those rows as differences.
+rows, the verdict says so, with exit status 0. --strict lists those rows as differences.
 
 The queried node does the work, and ingestion can continue meanwhile. The exit status is 0 if the
 table is exact, 3 if it differs, 1 if it could not be verified, and 2 for a usage error.`,
@@ -239,7 +239,7 @@ func (v verified) words() string {
 	case v.Differences > 0:
 		return plural(v.Differences, "difference")
 	case v.ByHand > 0:
-		return "inconclusive: direct writes may explain " + plural(v.ByHand, "difference")
+		return "exact, except for direct writes, which may explain " + plural(v.ByHand, "difference")
 	case v.DeletedLetters > 0:
 		return "exact, except for deleted dead letters"
 	case v.NotCheckable > 0:
