@@ -74,7 +74,12 @@ func newConverter(old *schema.Schema, r *catalog.BeginRebuild) *converter {
 			times[column.Name] = timeForm(&c.options, column.Name)
 		}
 	}
-	own := decode.Options{Schema: to, Times: times, EmptyAsNull: c.options.EmptyAsNull, RefuseUnknownFields: true, QuoteNames: true}
+	own := decode.Options{Schema: to, Times: times, EmptyAsNull: c.options.EmptyAsNull, QuoteNames: true}
+	if i := slices.IndexFunc(connectors, func(s ingest.Settings) bool { return s.Lossless() }); i >= 0 {
+		own.Rescue = connectors[i].Rescue
+		own = own.Part(nil) // which rejects what that connector would rescue
+	}
+	own.RefuseUnknownFields = true
 	c.err, c.decoder.Columns = c.decoder.Init(own), c.rows.Columns
 	c.old = old
 	if c.err == nil {

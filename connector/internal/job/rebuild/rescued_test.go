@@ -158,3 +158,13 @@ func TestRebuildCopiesNestedValuesExactly(t *testing.T) {
 		c.WantEvents("n1", []string{value}, "m")
 	})
 }
+
+func TestRebuildConvertsNoValueThatTheConnectorWouldRescue(t *testing.T) {
+	withDefinition(t, 1, strings.Replace(rescueTable, "int32", "string", 1), "rescue: x", func(c *clustertest.Cluster, rebuilding edited) {
+		c.Send(0, `{"id":1,"n":"01234"}`)
+		c.AwaitDecided("n1", 1)
+		submit(c, rebuilding("string", "int32"))
+		c.AwaitRebuild("n1", "01234")
+		c.WantColumn("events", "n", "01234")
+	})
+}
