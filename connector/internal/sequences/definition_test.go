@@ -164,7 +164,7 @@ func (d *definition) sections() object {
 		}
 		second["fields"] = fields
 		if d.on["hash_columns"] {
-			second["hash_columns"], second["hash_secret"] = []any{"email"}, secret
+			fields["email"] = "other.email" // the hashing belongs to the column
 		}
 		connectors = append(connectors, second)
 	}

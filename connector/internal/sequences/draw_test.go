@@ -64,6 +64,7 @@ func (s *sequence) String() string {
 
 const (
 	notANumber = "many"
+	padded     = "007" // it does not convert back
 	localTime  = "2000-01-01 12:00:00"
 )
 
@@ -141,6 +142,9 @@ func (s *sequence) valuesOf(path string) []any {
 		if misfits && !s.format.typed {
 			values = append(values, 0.5, notANumber)
 		}
+		if s.on["rescue"] && !s.format.typed {
+			values = append(values, padded)
+		}
 	case "at":
 		values = append(values, map[bool]int{true: 946684800, false: 946684800_000}[s.on["seconds"]])
 		if misfits {
@@ -166,6 +170,9 @@ func (s *sequence) sendRecords(t *rapid.T) {
 // drawRow draws a write whose values fit the declared columns.
 func (s *sequence) drawRow(t *rapid.T, op string) write {
 	w := s.drawWrite(t, op)
+	if s.on["hash_columns"] && op != "delete" && chance(t, 2, "sets email") {
+		w.fields["email"] = pick(t, "email", fitting["email"]...)
+	}
 	for _, c := range s.declared() {
 		switch {
 		case op == "delete", !chance(t, 2, "sets "+c.name):
@@ -201,7 +208,7 @@ func (s *sequence) sendSecond(t *rapid.T) {
 
 func (m *model) consumeSecond(w write) {
 	w.fields = maps.Clone(w.fields)
-	maps.DeleteFunc(w.fields, func(path string, _ any) bool { return m.columnOf(path) == nil })
+	maps.DeleteFunc(w.fields, func(path string, _ any) bool { return path != "email" && m.columnOf(path) == nil })
 	m.apply(w)
 }
 

@@ -103,7 +103,7 @@ func (m *model) convert(c *column, v any) (_ any, fits bool) {
 	case c.kind == "int64":
 		return v, isInteger
 	case c.kind == "float64":
-		return v, v != notANumber
+		return v, v != notANumber && v != padded
 	case c.kind == "timestamp" && isInteger:
 		return today, true
 	case v == localTime:
