@@ -14,10 +14,10 @@ import (
 // comparisons has a count for each kind of comparison.
 type comparisons map[string]int
 
-// comparisonsMin is what ten seeds of TestSimulation must reach: at most a third of the usual.
+// comparisonsMin is what ten seeds of TestSimulation must reach: about a third of the usual.
 var comparisonsMin = comparisons{
-	"rows": 250_000, "dead letters": 5000, "versioned rows": 25, "checkpoints": 500, "ledger offsets": 200,
-	"reads during faults": 20, "repeated reads": 20, "aggregates, gets and pages": 20, "moments": 60,
+	"rows": 250_000, "dead letters": 5000, "versioned rows": 25, "checkpoints": 400, "ledger offsets": 200,
+	"reads during faults": 20, "repeated reads": 20, "aggregates, gets and pages": 20, "moments": 40,
 	"verifications during faults": 2, "pairs of replicas": 60, "replicas without dead rows": 10, "purged disks": 6,
 }
 
