@@ -11,6 +11,8 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"reflect"
+	"slices"
 	"strings"
 	"time"
 
@@ -18,6 +20,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/internal/wait"
 )
@@ -47,7 +50,8 @@ that it leaves out keeps its rows.
 
 The exit status is 2 if the file is rejected. It is 1 if another revision was stored meanwhile, or if
 the file names another cluster. Nothing is changed in these cases. Once the revision is stored, the
-cluster applies it even if the command is interrupted or times out.`,
+cluster applies it even if the command is interrupted or times out. With --add, another revision
+matters only if it affects the changes that were shown.`,
 		Example: `  nyala apply nyala.yaml --dry-run
   nyala apply nyala.yaml
   nyala config infer --topic shop.orders --brokers kafka:9092 | nyala apply - --add --yes`,
@@ -92,7 +96,7 @@ func (p *program) apply(ctx context.Context, client *api.Client, file string, o 
 				return err
 			}
 		}
-		if plan, err = p.submit(ctx, client, api.ApplyRequest{Submission: in, IfRevision: &plan.Revision, Rebuild: o.rebuild}); err != nil {
+		if plan, err = p.storePlan(ctx, client, api.ApplyRequest{Submission: in, Rebuild: o.rebuild}, plan); err != nil {
 			return err
 		}
 	}
@@ -109,6 +113,32 @@ func (p *program) apply(ctx context.Context, client *api.Client, file string, o 
 		}
 	}
 	return p.awaitRevision(ctx, client, plan.Revision, o.timeout)
+}
+
+// storePlan applies the plan that the user has seen. With --add, other revisions do not outdate it as
+// long as the request still has the same effects. Each retry follows another's revision.
+func (p *program) storePlan(ctx context.Context, client *api.Client, req api.ApplyRequest, seen api.Plan) (api.Plan, error) {
+	dry := req
+	dry.DryRun = true
+	for {
+		req.IfRevision = &seen.Revision
+		stored, failed := p.submit(ctx, client, req)
+		if remote, ok := errors.AsType[*api.RemoteError](failed); !ok || remote.Code != catalog.Stale.String() || !req.Add {
+			return stored, failed
+		}
+		now, err := p.submit(ctx, client, dry)
+		if err != nil || len(now.Changes) == 0 {
+			return now, err
+		} else if now.Revision == seen.Revision || now.Rebuild != seen.Rebuild || !reflect.DeepEqual(now.Changes, seen.Changes) {
+			return stored, failed
+		}
+		for _, text := range now.Warnings {
+			if !slices.Contains(seen.Warnings, text) {
+				fmt.Fprintf(p.stderr, "note: %s\n", text)
+			}
+		}
+		seen = now
+	}
 }
 
 func (p *program) readSubmission(file string) (_ configs.Submission, omitted []string, _ error) {

@@ -2,11 +2,14 @@ package command
 
 import (
 	"encoding/json"
+	"log/slog"
 	"net/http"
 	"testing"
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/web"
 )
 
 func TestApplyStoresOnlyTheConfirmedPlan(t *testing.T) {
@@ -30,4 +33,25 @@ func TestApplyStoresOnlyTheConfirmedPlan(t *testing.T) {
 		t.Fatal("applied without a yes")
 	}
 	c.run("apply", file, "--yes", "--timeout", "200ms").want(t, exitFailed, "remove table events", "revision 8 is stored")
+}
+
+func TestApplyAddOutlastsUnrelatedRevisions(t *testing.T) {
+	for later, code := range map[string]int{"add": exitDone, "change": exitFailed} {
+		c, file := newCluster(t), writeConfig(t, "tables: []")
+		plan := api.Plan{Revision: 7, Changes: []configs.Change{{Kind: "table", Name: "events", Action: "add"}}}
+		c.mux.HandleFunc("POST "+definitionPath, func(w http.ResponseWriter, r *http.Request) {
+			var req api.ApplyRequest
+			if err := json.NewDecoder(r.Body).Decode(&req); err == nil && !req.DryRun && *req.IfRevision < 9 {
+				plan.Revision, plan.Changes[0].Action = plan.Revision+1, later
+				web.WriteError(w, r, slog.Default(), web.Errorf(http.StatusConflict, catalog.Stale.String(), "changed"))
+				return
+			}
+			c.json(w, plan)
+		})
+		c.mux.HandleFunc("GET "+definitionPath+"/progress", func(w http.ResponseWriter, _ *http.Request) {
+			c.json(w, api.RevisionProgress{Revision: 10, InForce: true})
+		})
+		c.run("apply", file, "--add", "--yes").want(t, code, "add table events",
+			map[int]string{exitDone: "in force", exitFailed: "changed"}[code])
+	}
 }
