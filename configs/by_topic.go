@@ -69,7 +69,7 @@ func (r *reader) readShares(s *section, known tables, all []*yamldoc.Node) (list
 		}
 		suffix := "." + h.table
 		if h.created { // so a renamed table keeps its checkpoints
-			suffix, c.StartFrom = "."+TableOfTopic(h.topics[0]), StartFrom{At: StartEarliest}
+			suffix, c.StartFrom = "."+c.table.createdName(), StartFrom{At: StartEarliest}
 		}
 		c.Name, c.ConsumerGroup = c.Name+suffix, c.ConsumerGroup+suffix
 		c.Topics, c.TopicsRegex, c.Creation = h.topics, h.pattern, Creation{}

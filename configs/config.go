@@ -114,6 +114,9 @@ type Table struct {
 	RenamedFrom string
 	// CreatedFrom is the topic for which create_tables added the table, or "".
 	CreatedFrom string
+	// CreatedAs is the name under which it did so, if that is not the topic's.
+	CreatedAs string
+	Source    TableSource
 
 	Name       string
 	Columns    []Column // in file order

@@ -11,6 +11,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"nyala/configs/internal/yamldoc"
 )
@@ -74,9 +75,9 @@ func (c *Config) Skipping(tables ...string) *Config {
 	out := *c
 	out.Creators = slices.Clone(c.Creators)
 	for i, k := range out.Creators {
-		pattern, skipped := regexp.MustCompile(k.TopicsRegex), slices.Clone(k.SkipTables)
+		skipped := slices.Clone(k.SkipTables)
 		for _, table := range tables {
-			if topics, listed := matchingTopics(pattern, table); len(topics) > 0 || !listed {
+			if k.MayCreate(table) {
 				skipped = append(skipped, table)
 			}
 		}
@@ -84,6 +85,23 @@ func (c *Config) Skipping(tables ...string) *Config {
 		out.Creators[i].SkipTables = slices.DeleteFunc(slices.Compact(skipped), c.hasTable)
 	}
 	return &out
+}
+
+// MayCreate reports whether the connector would create a table of this name: for a matching topic, or
+// for a source table in one.
+func (k *Connector) MayCreate(table string) bool {
+	if !k.CreateTables || slices.Contains(k.SkipTables, table) {
+		return false
+	}
+	pattern := regexp.MustCompile(k.TopicsRegex)
+	for end := len(table); end > 0; end = strings.LastIndex(table[:end], "_") {
+		if topics, listed := matchingTopics(pattern, table[:end]); len(topics) > 0 || !listed {
+			return true
+		} else if !k.Envelope.isSet() {
+			break
+		}
+	}
+	return false
 }
 
 // Skipped returns the skip_tables of all connectors.
@@ -101,14 +119,19 @@ func (c *Config) hasTable(name string) bool {
 // namesOf returns the names under which a connector could recreate a table.
 func (c *Config) namesOf(table string) []string {
 	names := []string{table}
-	for _, t := range c.Tables {
-		if t.Name == table && t.CreatedFrom != "" {
-			names = append(names, TableOfTopic(t.CreatedFrom))
-		}
+	t := c.TableOf(Connector{Table: table})
+	if t.CreatedFrom != "" {
+		names = append(names, t.createdName())
 	}
 	for _, k := range c.Connectors {
 		for i := 0; k.Table == table && i < len(k.Topics); i++ {
-			names = append(names, TableOfTopic(k.Topics[i]))
+			topic := k.Topics[i]
+			shares := func(o Connector) bool { return o.Table != table && slices.Contains(o.Topics, topic) }
+			if t.Source.Table != "" && slices.ContainsFunc(c.Connectors, shares) {
+				names = append(names, TableOfSource(topic, t.Source.Table))
+			} else if t.CreatedAs == "" {
+				names = append(names, TableOfTopic(topic))
+			}
 		}
 	}
 	return names

@@ -21,6 +21,8 @@ type Envelope struct {
 	Only                        string   // that name, joined by dots; "" accepts all tables
 	// These are values of Op.
 	Upsert, Merge, Delete, Truncate, Skip []string
+
+	BeforePrefix string // marks the fields of the row that have former values
 }
 
 var envelopeNames = []string{"canal", "maxwell", "dms", "goldengate", "mongodb"}
@@ -48,6 +50,7 @@ func (e *Envelope) keySpec() keySpec {
 		values("table", &e.Table, parsePath, "a list of paths such as [database, table]"), optionalKey("only", &e.Only, parseText),
 		values("upsert", &e.Upsert, anyText, ops), values("merge", &e.Merge, anyText, ops), values("delete", &e.Delete, anyText, ops),
 		values("truncate", &e.Truncate, anyText, ops), values("skip", &e.Skip, anyText, ops),
+		optionalKey("before_prefix", &e.BeforePrefix, parseText),
 	}, !e.isSet())
 	readKeys := k.read
 	k.want, k.read = "a name such as canal, or a mapping", func(outer *section) {

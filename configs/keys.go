@@ -62,6 +62,7 @@ var sectionNames = map[string]string{
 	"backups[]":          "a backup",
 	"tables[].hash":      "a table's hash",
 	"tables[].range":     "a table's range",
+	"tables[].source":    "a table's source",
 	"connectors[]":       "a connector",
 	"access":             "access",
 	"access.oidc":        "access.oidc",
@@ -137,8 +138,8 @@ func owner(key string) string {
 		if section == "node.destinations[]" || section == "backups[]" { // their keys are those of an export
 			continue
 		}
-		if section == "dead_letters" || section == "exports[].catalog" { // their keys are more common elsewhere
-			continue
+		if section == "dead_letters" || section == "exports[].catalog" || section == "tables[].source" {
+			continue // their keys are more common elsewhere
 		}
 		if name != "" {
 			return ""
@@ -150,7 +151,7 @@ func owner(key string) string {
 
 var tableKeys = []string{
 	"name", "renamed_from", "created_from", "columns", "dropped_columns", "primary_key", "version_column", "cell_versions", "hash",
-	"range", "replicas", "history",
+	"range", "replicas", "history", "source", "created_as",
 }
 
 // isSecretFile reports whether a key names a file that holds a secret.

@@ -37,6 +37,7 @@ func (r *reader) reportIneffective(known tables, connectors []*connectorSettings
 	var found []ineffectiveSetting
 	for _, name := range known.names {
 		found = append(found, known.byName[name].ineffectiveSettings()...)
+		found = append(found, known.byName[name].ineffectiveSource(connectors)...)
 	}
 	strict := false
 	ofTables := map[*section][][]ineffectiveSetting{} // one element of connectors may expand to several

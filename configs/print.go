@@ -109,6 +109,12 @@ func (p *printer) table(t Table) {
 	if t.CreatedFrom != "" {
 		p.line(2, "created_from: "+scalarText(t.CreatedFrom))
 	}
+	if t.CreatedAs != "" {
+		p.line(2, "created_as: "+scalarText(t.CreatedAs))
+	}
+	if !t.Source.IsZero() {
+		p.line(2, "source: "+t.Source.String())
+	}
 	p.line(2, "columns:")
 	kinds := map[string]schema.Kind{}
 	for _, c := range t.Columns {

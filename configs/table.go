@@ -69,7 +69,7 @@ func (r *reader) readTable(n *yamldoc.Node, number int, at yamldoc.Position, clu
 	name := yamldoc.Required(t.Section, "name", "every table needs one", parseTableName)
 	t.Name = name.Value
 	t.readRenamedFrom()
-	t.CreatedFrom = yamldoc.Optional(t.Section, "created_from", "", parseTopic).Value
+	t.readSource()
 	t.readColumns()
 	t.readDroppedColumns()
 	t.checkRenamedColumns()

@@ -63,6 +63,13 @@ func (o *Options) knownTopics() map[offsets.TopicID]KnownTopic {
 	return o.Accounts.Topics()
 }
 
+func (o *Options) awaited(s offsets.Source) (from int64, ok bool) {
+	if o.Awaited == nil {
+		return 0, false
+	}
+	return o.Awaited(s)
+}
+
 // selects reports whether the connector reads topics of this name.
 func (o *Options) selects(topic string) bool {
 	if o.TopicsRegex == "" {
@@ -120,6 +127,8 @@ func (o *Options) startGaps(candidates []candidate) (gaps []Gap) {
 		g := Gap{c.source, c.topic, offsets.Range{First: c.first, Next: c.start}, GapStartFrom}
 		if c.commit.Offset >= 0 {
 			g.Reason = GapGroupCommit
+		} else if from, ok := o.awaited(c.source); ok && g.Empty() {
+			g.First, g.Reason = min(from, g.Next), GapExpired
 		} else if g.Empty() && c.partition >= known[c.source.Topic].Existing {
 			g.First, g.Reason = 0, GapExpired
 		}
@@ -143,7 +152,7 @@ func (s *session) createCheckpoints(ctx context.Context, candidates []candidate)
 		}
 		for _, g := range gaps {
 			if g.Reason == GapExpired {
-				s.connector.counters.lostOffsets.Add(g.Next)
+				s.connector.counters.lostOffsets.Add(g.Next - g.First)
 			}
 		}
 	}

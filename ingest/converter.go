@@ -32,6 +32,7 @@ type converter struct {
 	expansion // the caller resets it for each chunk
 
 	truncations Truncations
+	source      *sourceCheck
 
 	batches bool       // a record has any number of rows
 	ops     []batch.Op // of the rows of the last converted record; read with rowOps
@@ -97,20 +98,31 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 	options.IgnoreDroppedColumns()
 	schemas := newSchemaSource(&options, nil)
 	options.Schemas = schemas
+	source := &sourceCheck{}
+	options.Check = source
 	t, err := transform.New(o.Transforms, options, newFormat)
 	if err != nil {
 		return nil, err
 	}
 	f := t.Format
+	source.init(f.AsRow(), &options)
 	return &converter{
 		format: f, transforms: t, plain: t.Plain(), row: f.AsRow(), follower: newFollower(f), schemas: schemas,
-		timeBounds: newTimeBounds(o, s), truncations: o.Truncations, batches: o.Rows != "",
+		timeBounds: newTimeBounds(o, s), truncations: o.Truncations, batches: o.Rows != "", source: source,
 	}, nil
 }
 
 // convert appends r to rows, or returns why it cannot. In that case rows is unchanged. A batch appends
 // any number of rows, so callers pass the operation to rowOps.
 func (d *converter) convert(r *kgo.Record, rows *batch.Builder) (batch.Op, *rejection) {
+	op, why := d.convertRecord(r, rows)
+	if d.source.event != nil {
+		why = d.source.finish(r, why, d.row.Options.Schema)
+	}
+	return op, why
+}
+
+func (d *converter) convertRecord(r *kgo.Record, rows *batch.Builder) (batch.Op, *rejection) {
 	d.rescued = d.rescued[:0]
 	if d.unknown.has(r.Offset) {
 		return 0, &wasUnknown

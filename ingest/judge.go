@@ -134,7 +134,7 @@ func (j *Judge) prepare() error {
 
 // use creates the converter for a schema.
 func (j *Judge) use(s *schema.Schema) error {
-	c, err := j.settings.converter(s, j.options.Kafka.Registry)
+	c, err := j.options.converter(j.settings, s)
 	if err == nil {
 		j.converter, j.schema, j.rows = c, s, batch.NewBuilder(s.Columns, 1)
 	}

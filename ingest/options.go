@@ -157,6 +157,12 @@ type Options struct {
 	// Accounts records the topics and gaps. nil means that only this process knows which topics are
 	// new, and that only owners record gaps.
 	Accounts Accounts
+	// Mirrors records the source tables of change events. nil means that each worker knows only those
+	// that it has met, and reports no changes.
+	Mirrors Mirrors
+	// Awaited returns the offset from which a source's records were waiting for the connector to be
+	// created, if they were. It may be nil.
+	Awaited func(offsets.Source) (from int64, ok bool)
 	// Resumed means that the connector has checkpoints from before this instance. While Accounts keeps
 	// no record, each topic that it has not read then counts as newer than Start.Latest.
 	Resumed bool

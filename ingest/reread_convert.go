@@ -9,6 +9,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/internal/mirror"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/rowset"
@@ -80,9 +81,13 @@ func (c *rereadConverter) init(o *RereadOptions) error {
 	if c.versions, err = o.Connector.settingsVersions(); err != nil {
 		return err
 	}
+	audited := &mirror.History{}
 	for i := range c.versions.Each {
 		s := c.versions.Each[i].schema(&Layout{Schema: o.Schema})
-		d, err := c.versions.Each[i].converter(s, o.Connector.Kafka.Registry)
+		d, err := o.Connector.converter(&c.versions.Each[i], s)
+		if err == nil && o.Audit {
+			d.source.audit(audited)
+		}
 		// Unusable settings matter only if a record needs them. A connector that was out of the
 		// definition while its columns changed has a version that names the old ones.
 		c.converters, c.unusable = append(c.converters, d), append(c.unusable, err)

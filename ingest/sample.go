@@ -36,11 +36,12 @@ type Sample struct {
 // TakeSample reads the records at the last n offsets of a topic, spread evenly over its partitions.
 func TakeSample(ctx context.Context, k Kafka, topic string, n int) (*Sample, error) {
 	last := func(spans []offsets.Range) map[int32]offsets.Range { return lastOffsets(spans, int64(n)) }
-	return takeSample(ctx, k, topic, sampleBytesMax, last)
+	return takeSample(ctx, k, topic, sampleBytesMax, nil, last)
 }
 
-// takeSample reads the offsets that choose selects from each partition's range, up to most bytes.
-func takeSample(ctx context.Context, k Kafka, topic string, most int,
+// takeSample reads the offsets that choose selects from each partition's range, up to most bytes. keep
+// filters the records, and may be nil.
+func takeSample(ctx context.Context, k Kafka, topic string, most int, keep func(key, value []byte) bool,
 	choose func([]offsets.Range) map[int32]offsets.Range) (*Sample, error) {
 	client, err := kgo.NewClient(append(k.clientOptions(),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(fetchWait),
@@ -52,7 +53,7 @@ func takeSample(ctx context.Context, k Kafka, topic string, most int,
 	s := &Sample{Topic: topic}
 	spans, err := s.describe(ctx, kadm.NewClient(client))
 	if err == nil {
-		err = s.read(ctx, client, choose(spans), most)
+		err = s.read(ctx, client, choose(spans), most, keep)
 	}
 	if errors.Is(err, kerr.UnknownTopicOrPartition) {
 		return nil, fmt.Errorf("ingest: Kafka at %s has %w %q", strings.Join(k.Brokers, ","), ErrNoTopic, topic)
@@ -106,7 +107,8 @@ func lastOffsets(spans []offsets.Range, n int64) map[int32]offsets.Range {
 
 // read reads each partition to its end. If ctx expires first, it succeeds as long as it has some
 // records.
-func (s *Sample) read(ctx context.Context, client *kgo.Client, left map[int32]offsets.Range, most int) error {
+func (s *Sample) read(ctx context.Context, client *kgo.Client, left map[int32]offsets.Range, most int,
+	keep func(key, value []byte) bool) error {
 	for p, span := range left {
 		client.AddConsumePartitions(map[string]map[int32]kgo.Offset{s.Topic: {p: kgo.NewOffset().At(span.First)}})
 	}
@@ -119,7 +121,8 @@ func (s *Sample) read(ctx context.Context, client *kgo.Client, left map[int32]of
 		}
 		for r := range fetches.RecordsAll() {
 			span, wanted := left[r.Partition]
-			if wanted && r.Offset < span.Next && !r.Attrs.IsControl() && size < most {
+			taken := wanted && r.Offset < span.Next && !r.Attrs.IsControl() && size < most
+			if taken && (keep == nil || keep(r.Key, r.Value)) {
 				s.Records, size = append(s.Records, copyOf(r)), size+kafkaBytes(r)
 			}
 			if wanted && r.Offset >= span.Next-1 {

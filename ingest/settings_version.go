@@ -133,10 +133,12 @@ func (w *worker) useSettingsAt(l *Layout, offset int64) error {
 	if w.converter != nil && i == w.version && sameSchema(w.schema, s) {
 		return nil
 	}
-	d, err := w.versions.Each[i].converter(s, w.session.options.Kafka.Registry)
+	d, err := w.session.options.converter(&w.versions.Each[i], s)
 	if err != nil {
 		return err
 	}
+	d.source.watch(w.source.Topic)
+	d.source.prepare = w.recordEarlierSources
 	w.converter, w.version, w.schema, w.pool = d, i, s, w.session.connector.chunks(s)
 	return nil
 }

@@ -8,6 +8,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/registry"
+	"nyala/internal/mirror"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -21,6 +22,8 @@ type Trial struct {
 	// Needs is the table's next schema, if the settings have rescue and a record evolves the table.
 	// Such a record is neither a row nor a dead letter.
 	Needs *schema.Schema
+	// Sources are the source tables and keys that change events have named, unless each event is a row.
+	Sources []mirror.Identity
 }
 
 // Try converts records as a connector would under a settings version, without changing the table.
@@ -55,6 +58,6 @@ func Try(ctx context.Context, v *SettingsVersion, schemas *registry.Client, reco
 			}
 		}
 	}
-	t.Rows = rows.View()
+	t.Rows, t.Sources = rows.View(), c.source.local.Identities
 	return t, nil
 }

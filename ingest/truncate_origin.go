@@ -27,7 +27,7 @@ const (
 // the check may depend on more than the record.
 func (w *worker) checkOrigin(ctx context.Context, r *kgo.Record, scope batch.Scope) error {
 	version, o := &w.versions.Each[w.version], w.session.options
-	if !version.Settings.Corrected() {
+	if !version.Settings.Corrected() || version.Settings.Source.Table != "" {
 		return nil
 	}
 	probe, err := newOriginProbe(version, o)
@@ -41,11 +41,11 @@ func (w *worker) checkOrigin(ctx context.Context, r *kgo.Record, scope batch.Sco
 	if table.All() {
 		return nil // the event does not name its table
 	}
-	own, err := version.converter(w.schema, o.Kafka.Registry)
+	own, err := o.converter(version, w.schema)
 	if err != nil {
 		return err
 	}
-	before, err := takeSample(ctx, o.Kafka, w.topic, originSampleBytes, func(spans []offsets.Range) map[int32]offsets.Range {
+	before, err := takeSample(ctx, o.Kafka, w.topic, originSampleBytes, nil, func(spans []offsets.Range) map[int32]offsets.Range {
 		if p := w.source.Partition; int(p) < len(spans) && spans[p].First < r.Offset {
 			return map[int32]offsets.Range{p: {First: max(spans[p].First, r.Offset-originSampleRecords), Next: r.Offset}}
 		}

@@ -42,6 +42,11 @@ type Tableless struct {
 	Note      bool   `json:"note,omitempty"`  // it is not unhealthy
 }
 
+// Acknowledged is the response of POST /api/v1/connectors/{connector}/acknowledge.
+type Acknowledged struct {
+	Changes []string `json:"changes"` // what the status no longer reports
+}
+
 // ApplyRequest is the body of POST /api/v1/definition.
 type ApplyRequest struct {
 	configs.Submission

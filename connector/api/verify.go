@@ -40,6 +40,8 @@ const (
 	DoubledLetter = "doubled dead letter"
 	MissingGap    = "missing gap"
 	GapOfARecord  = "gap of a record"
+	// UnfollowedChange is a change of the source table that the status reports.
+	UnfollowedChange = "source change"
 )
 
 // Difference is one mismatch between the table and its topics.

@@ -85,6 +85,9 @@ func (cmd *BeginRestore) Conflict(s *Snapshot) error {
 		if !s.Supports(featureAccounts) && (k.Selectors != nil || k.Gaps != nil || k.Original != Original{}) {
 			return fmt.Errorf("the backup needs data format %d: finish the upgrade of all nodes", featureAccounts.Format())
 		}
+		if !s.Supports(FeatureSourceTables) && len(k.Mirror.Identities)+len(k.Mirror.Changes) > 0 {
+			return fmt.Errorf("the backup needs data format %d: finish the upgrade of all nodes", FeatureSourceTables.Format())
+		}
 		if other, exists := s.Connector(k.Name); exists {
 			return fmt.Errorf("connector %s exists, and writes table %s: restore with --table and --as", k.Name, other.Table)
 		}

@@ -6,6 +6,7 @@ import (
 	"io"
 	"testing"
 
+	"nyala/internal/mirror"
 	"nyala/offsets"
 	"nyala/store/vfs"
 )
@@ -29,6 +30,8 @@ func commands() []Command {
 		RecordPurge{1, true}, FinishPurge{Due: 1}, NoteDeletes{1, 2, []Checkpoint{{Next: 1}}, 3}, NoteArchive{1, Archive{"lake", 1}},
 		NoteExport{Table: 1, Location: "lake", UUID: "a", At: 1}, AwaitArchive{1, "lake", "old"}, ReleaseArchive{"events", "lake"},
 		ListTopics{Connector: "app", Selectors: []string{"/a"}, Topics: []KnownTopic{{Name: "a"}}}, NoteDeleted{Connector: "app"},
+		NoteSource{Connector: "app", Note: mirror.Note{Identity: mirror.Identity{Topic: "a", Key: "id"}}},
+		AcknowledgeSource{Connector: "app"}, WatchTopics{Connector: "all", Pattern: "a"},
 		StartSources{Connector: "app", At: []Position{{Next: 9}}, Gaps: []Gap{{Reason: "start_from"}}},
 		SetHistory{"events", 1}, SetRetentionClock{1, 2, true}, LowerFloor{"events", microsPerDay, 0},
 		RaiseFormat{2}, Sleep{Tablet: 2, Wakes: 1, Content: Content{Closed: 7, Rows: 3}}, Wake{Tablet: 2, Wakes: 1},

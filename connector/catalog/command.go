@@ -103,6 +103,9 @@ const (
 	KindForgetWriter
 	KindSetTabletLimit
 	KindNotePuts
+	KindNoteSource
+	KindAcknowledgeSource
+	KindWatchTopics
 )
 
 // kinds has the name of each kind and the parser of its body.
@@ -140,6 +143,9 @@ var kinds = map[Kind]struct {
 	KindListTopics:        {"list_topics", parseJSON[ListTopics]},
 	KindStartSources:      {"start_sources", parseJSON[StartSources]},
 	KindNoteDeleted:       {"note_deleted", parseJSON[NoteDeleted]},
+	KindNoteSource:        {"note_source", parseJSON[NoteSource]},
+	KindAcknowledgeSource: {"acknowledge_source", parseJSON[AcknowledgeSource]},
+	KindWatchTopics:       {"watch_topics", parseJSON[WatchTopics]},
 	KindNoteArchive:       {"note_archive", parseJSON[NoteArchive]},
 	KindNoteExport:        {"note_export", parseJSON[NoteExport]},
 	KindAwaitArchive:      {"await_archive", parseJSON[AwaitArchive]},

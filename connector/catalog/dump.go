@@ -154,6 +154,7 @@ func (p *printer) snapshot(s *Snapshot) {
 				withoutSecrets(c.Coming.Settings))
 		}
 	}
+	p.mirrors(s)
 	if r := s.Restore; r != nil {
 		p.line("restore of backup %s, waiting for %v", r.Backup, r.Waiting)
 	}

@@ -49,6 +49,9 @@ const (
 // FeatureHandshakeFormat: the handshake rejects a node that does not support the catalog's format.
 const FeatureHandshakeFormat Feature = "data formats in the handshake"
 
+// FeatureSourceTables: the definition and the catalog know the source tables of change events.
+const FeatureSourceTables Feature = "source tables"
+
 // The other features of data format 8.
 const (
 	FeatureSecondSemantics  Feature = "the second semantics of writes"
@@ -97,6 +100,7 @@ var formatOfFeature = map[Feature]int{
 	featurePurgedErrors:     7,
 	featureLostTableIDs:     7,
 	featurePuts:             7,
+	FeatureSourceTables:     8,
 	FeatureHandshakeFormat:  8,
 
 	FeatureSecondSemantics:  8,

@@ -71,6 +71,7 @@ var featureOfKind = map[Kind]Feature{
 	KindRecordPurge:  featureErasure, KindNoteDeletes: featureErasure,
 	KindNoteArchive: featureArchives,
 	KindHoldWrites:  featureBackups, KindBeginRestore: featureBackups,
+	KindNoteSource: FeatureSourceTables, KindAcknowledgeSource: FeatureSourceTables, KindWatchTopics: FeatureSourceTables,
 	KindListTopics: featureAccounts, KindStartSources: featureAccounts, KindNoteDeleted: featureAccounts,
 	KindLeaveUnread:  featureAccounts,
 	KindNoteConsumed: featureConsumed,

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"nyala/internal/mirror"
 	"nyala/internal/reserve"
 	"nyala/internal/wait"
 	"nyala/offsets"
@@ -303,6 +304,8 @@ type Connector struct {
 	Original Original `json:"original,omitzero"`
 	// DeletedLetters has, for each source, an offset above its deleted and expired dead letters.
 	DeletedLetters []Position `json:"deletedLetters,omitempty"`
+	// Mirror is what its change events have said of their source (apply_mirror.go).
+	Mirror mirror.History `json:"mirror,omitzero"`
 	// Restarts counts the RestartConnector commands.
 	Restarts uint32 `json:"restarts,omitempty"`
 	// Consumed is its watermark (apply_consumed.go). NoteConsumed writes it.
@@ -325,6 +328,10 @@ type Snapshot struct {
 	Connectors []*Connector `json:"connectors"`
 	// DroppedConnectors were dropped with their tables. They are sorted by name and table.
 	DroppedConnectors []DroppedConnector `json:"droppedConnectors,omitempty"`
+	// FirstEvents are the source tables of shared topics, sorted by topic, table and partition. Watches
+	// are those of the connectors with create_tables, oldest first (apply_mirror.go).
+	FirstEvents []mirror.FirstEvent `json:"firstEvents,omitempty"`
+	Watches     []WatchTopics       `json:"watches,omitempty"`
 	// Holds are the history holds of long reads, one per node.
 	Holds []HoldHistory `json:"holds,omitempty"`
 	// Purges has the last purge of each table, oldest first.

@@ -33,7 +33,30 @@ so no record is lost or duplicated. A stopped partition stops again unless its c
 	})
 	return onlyCommands(&cobra.Command{Use: "connector", Short: "List, pause, resume, restart, rewind or remove connectors"},
 		showing(p, list, "/api/v1/connectors", "print the connectors and their partitions as JSON", p.showConnectors), restart,
-		p.pauseCommand(), p.resumeCommand(), p.seekCommand(), p.connectorRemoveCommand())
+		p.pauseCommand(), p.resumeCommand(), p.seekCommand(), p.acknowledgeCommand(), p.connectorRemoveCommand())
+}
+
+func (p *program) acknowledgeCommand() *cobra.Command {
+	c := &cobra.Command{
+		Use:   "acknowledge CONNECTOR",
+		Short: "Confirm that you have dealt with the changes of a source table",
+		Long: `nyala status and nyala verify report each change of a source table that its mirror could not follow,
+such as a new key or a table swap. This command ends those reports, and changes no row. If events
+are still being rejected, the next one is reported again.`,
+		Args: arguments("CONNECTOR"),
+	}
+	c.RunE = p.target(c).withClient(func(ctx context.Context, client *api.Client, args []string) error {
+		var done api.Acknowledged
+		if _, err := call(ctx, client, http.MethodPost, "/api/v1/connectors/"+args[0]+"/acknowledge", nil, &done); err != nil {
+			return err
+		}
+		for _, change := range done.Changes {
+			fmt.Fprintln(p.stdout, change)
+		}
+		fmt.Fprintf(p.stderr, "Acknowledged %s.\n", plural(int64(len(done.Changes)), "change"))
+		return nil
+	})
+	return c
 }
 
 func (p *program) connectorRemoveCommand() *cobra.Command {

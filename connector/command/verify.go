@@ -292,6 +292,9 @@ func (p *program) printDifferences(v verified) error {
 	}
 	slices.Sort(kinds)
 	fmt.Fprintf(p.stdout, "\nDifferences: %s\n", strings.Join(kinds, ", "))
+	if v.Kinds[api.UnfollowedChange] > 0 {
+		fmt.Fprintln(p.stderr, "The table could not follow a change of its source: nyala status has the remedy.")
+	}
 	if len(v.Listed) == 0 {
 		return nil
 	}

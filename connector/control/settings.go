@@ -18,6 +18,7 @@ import (
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/ingest/transform"
+	"nyala/internal/mirror"
 	"nyala/internal/protobundle"
 	"nyala/internal/recordformat"
 	"nyala/offsets"
@@ -58,6 +59,7 @@ type settings struct {
 
 	OtherRescues []decode.RescueLayout `json:"other_rescues,omitempty"` // omitted below decode.FifthRules
 	TableHashes  []tableHash           `json:"table_hashes,omitempty"`  // omitted before decode.FifthRules
+	Source       mirror.Source         `json:"source,omitzero"`         // the table's; needs format 8 and decode.FifthRules
 }
 
 // format6Settings need format 6 and decode.ThirdRules. Each is omitted from the text
@@ -120,6 +122,9 @@ func (s *settings) needsFormat6() bool {
 
 // oldestRules returns the oldest decoding rules that support everything that the settings use.
 func (s *settings) oldestRules() decode.Rules {
+	if !s.Source.IsZero() || s.Envelope.BeforePrefix != "" {
+		return decode.FifthRules
+	}
 	for _, source := range s.Add {
 		if strings.HasPrefix(source, decode.TimePrefix) {
 			return decode.FourthRules
@@ -231,6 +236,7 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 			Given:               decode.Given{Value: s.Schema, Key: s.KeySchema, Message: s.Message, LengthPrefixed: s.LengthPrefixed},
 			DroppedColumns:      s.DroppedColumns,
 			OtherRescues:        s.OtherRescues,
+			Source:              s.Source,
 		},
 	}
 	if s.Envelope.Like+s.Envelope.Op != "" {

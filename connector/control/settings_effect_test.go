@@ -171,7 +171,7 @@ var notOfRecords = []string{
 	"nested", // TestEvolveAddsNestedColumns in package ingest has it in every format with schemas
 	// TestOutcomesOfEvents in package envelope has these.
 	"envelope.like", "envelope.op", "envelope.row", "envelope.before", "envelope.key", "envelope.types", "envelope.table", "envelope.only",
-	"envelope.upsert", "envelope.merge", "envelope.delete", "envelope.truncate", "envelope.skip",
+	"envelope.upsert", "envelope.merge", "envelope.delete", "envelope.truncate", "envelope.skip", "envelope.before_prefix",
 	"format", "csv", "hbase", // the rows and columns of this test
 }
 

@@ -154,12 +154,13 @@ func TestEverySettingIsVersionedOrDeclaredUnversioned(t *testing.T) {
 type releasedSettings struct {
 	Format, Write, Late, Where, Schema, Message, Rows string
 	Fields, Add, Constants, Past, Future, CloudEvents any
-	Rescue, Nested, Envelope, HBase, Translated       any
+	Rescue, Nested, HBase, Translated                 any
 	Edition, Decimals                                 any
 
-	Rules int
-	Times map[string]struct{ Unit, Zone string }
-	CSV   struct {
+	Rules    int
+	Envelope struct{ Like, Op, Row, Before, Key, Types, Table, Only, Upsert, Merge, Delete, Truncate, Skip any }
+	Times    map[string]struct{ Unit, Zone string }
+	CSV      struct {
 		Separator, Header, Names any
 		NullText                 any `json:"null_text"`
 		NoQuotes                 any `json:"no_quotes"`

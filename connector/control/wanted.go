@@ -11,6 +11,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/ingest/decode"
+	"nyala/internal/mirror"
 	"nyala/store/schema"
 )
 
@@ -122,6 +123,9 @@ func wantedConnectors(c *configs.Config, rules decode.Rules) ([]catalog.Connecto
 			s.DroppedColumns = c.Tables[i].DroppedColumns
 		}
 		s.OtherRescues = otherRescues(c, k)
+		if i >= 0 && k.ReadsChangeEvents() {
+			s.Source = mirror.Source(c.Tables[i].Source)
+		}
 		text, err := s.text(rules)
 		if err != nil {
 			return nil, err

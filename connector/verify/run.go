@@ -53,6 +53,7 @@ type Options struct {
 
 	forgot bool                  // the table has lost delete markers, whatever its age
 	strict bool                  // direct writes explain no difference
+	audits bool                  // as in ingest.RereadOptions
 	scoped []scopedTruncation    // found by an earlier run
 	ended  map[string][]endedRun // by connector, oldest first
 	paused map[string]bool       // by connector
@@ -195,7 +196,7 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 func (r *Run) open(ctx context.Context, c ingest.Options) error {
 	reader, err := ingest.OpenReread(ctx, ingest.RereadOptions{
 		Connector: c, Schema: r.o.Table.Schema, Sources: r.wanted(c.Name), FetchBytes: int(r.o.MemoryBytes / 5),
-		Since: r.o.Created[c.Name],
+		Since: r.o.Created[c.Name], Audit: r.o.audits,
 	})
 	if err != nil {
 		return err
@@ -263,6 +264,9 @@ func (r *Run) Do(ctx context.Context, difference func(*api.Difference) error) (*
 		}
 	}
 	if err := r.locate(ctx, difference); err != nil {
+		return nil, err
+	}
+	if err := r.listSourceChanges(difference); err != nil {
 		return nil, err
 	}
 	return r.finish(), nil

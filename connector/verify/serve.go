@@ -134,6 +134,7 @@ func (s *Server) prepare(ctx context.Context, table string, o Options) (*Run, er
 // run responds with a verification. It restarts if records keep columns that o does not list.
 func (s *Server) run(ctx context.Context, w *web.Answer, table string, o Options) error {
 	out := &eventStream{w: w, encoder: json.NewEncoder(w)}
+	o.audits = s.Reader.Node.Catalog().Supports(catalog.FeatureSourceTables)
 	o.Progress = out.progress
 	o.FS, o.Dir = s.FS, s.Dir
 	run, err := s.prepare(ctx, table, o)

@@ -7,6 +7,7 @@ import (
 	"bytes"
 	"slices"
 
+	"nyala/internal/mirror"
 	"nyala/store/schema"
 )
 
@@ -27,6 +28,18 @@ type Event struct {
 	Moved     bool           // it is an update that may have changed the primary key
 	Truncated []schema.Value // for a truncation: its values in Origin, null where absent
 }
+
+// SourceCheck compares change events with the source that their table mirrors.
+type SourceCheck interface {
+	// Active reports whether Admits must be called.
+	Active() bool
+	// Admits reports whether a record is to be decoded. If not, the format returns NoRow, and the
+	// check's owner knows the outcome.
+	Admits(*mirror.Event, *Record) bool
+}
+
+// ChecksSource reports whether a format must pass its events to Options.Check.
+func (o *Options) ChecksSource() bool { return o.Check != nil && !o.Probe && o.Check.Active() }
 
 // Last returns a column's value from the current record, or null. It is valid until the column
 // changes.
@@ -70,6 +83,8 @@ type ChangeEnvelope struct {
 	Delete   []string `json:"delete,omitempty"`
 	Truncate []string `json:"truncate,omitempty"`
 	Skip     []string `json:"skip,omitempty"`
+
+	BeforePrefix string `json:"before_prefix,omitempty"` // needs FifthRules
 }
 
 // EnvelopeLike returns the built-in envelope whose fields the JSON object at i has, or "".

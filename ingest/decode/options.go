@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"nyala/internal/mirror"
 	"nyala/internal/recordformat"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -62,6 +63,10 @@ type Options struct {
 	Envelope *ChangeEnvelope
 	// OriginOnly is set for a probe that needs the source table of an event, but none of its rows.
 	OriginOnly bool
+	// Source is what the table declares of the source of its change events. It needs FifthRules.
+	Source mirror.Source
+	// Check sees each change event before its rows are decoded. It may be nil.
+	Check SourceCheck
 	// CloudEvents is set by package transform if the records are the data of CloudEvents.
 	CloudEvents bool
 	// Decimals is how debezium-json reads a decimal that has no schema: text or base64. Empty: text

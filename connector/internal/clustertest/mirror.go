@@ -41,3 +41,9 @@ func (c *Cluster) AwaitRowCount(id, table string, want int) {
 		return err == nil && len(rows) == want
 	})
 }
+
+// MaxwellInsert returns an event of a table in the database shop. Its row has the columns id and n.
+func MaxwellInsert(table string, id, n int, key ...string) *kgo.Record {
+	return kgo.StringRecord(fmt.Sprintf(`{"database":"shop","table":%q,"type":"insert","ts":1,"primary_key_columns":%s,`+
+		`"data":{"id":%d,"n":%d}}`, table, JSON(key), id, n))
+}

@@ -79,6 +79,8 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 	}
 	o.Run, o.EarlierRuns, o.DeadLetters = notes.run, notes.reached, n.systemTables.deadLetters
 	o.Accounts, o.OriginalGroup = accounts{n.System, c, incarnation}, originalGroup
+	sources := mirrors{accounts{n.System, c, incarnation}, n.Definition.Now().Config}
+	o.Mirrors, o.Awaited = sources, sources.awaited
 	o.Lookout, o.Reaches = &n.groupWatcher, n.Raft.Connected
 	o.Idle, o.CountsIdle = notes.atCut, n.System.Leads
 	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation

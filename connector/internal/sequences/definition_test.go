@@ -232,6 +232,9 @@ func (d *definition) tableSection() object {
 	if d.renamedFrom != "" {
 		t["renamed_from"] = d.renamedFrom
 	}
+	if d.format.source != nil {
+		t["source"] = d.format.source
+	}
 	if d.on["replicas"] {
 		t["replicas"] = 1
 	}

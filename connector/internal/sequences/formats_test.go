@@ -22,6 +22,7 @@ type format struct {
 	typed           bool     // n is always an integer
 	byCell          bool     // a record has one field
 	tombstones      bool     // a delete has no value, and so no version
+	source          object   // of the table; nil: the cluster learns it
 	settings        func(*rapid.T, *definition) object
 	encode          func(*definition, write) (key, value []byte)
 }
@@ -42,7 +43,8 @@ var formats = map[string]*format{
 	"envelope": {writes: changes, unknown: anyUnknown, changes: []string{"upsert", "merge", "delete", "truncate"},
 		settings: fixed(object{"on_truncate": "apply", "envelope": object{"op": "op", "row": "new", "before": "old", "table": []any{"of"},
 			"upsert": []any{"upsert"}, "merge": []any{"merge"}, "delete": []any{"delete"}, "truncate": []any{"truncate"},
-			"skip": []any{"ping"}, "key": "key", "types": "types"}}),
+			"skip": []any{"ping"}, "key": "key", "types": "types", "before_prefix": "BI_"}}),
+		source: object{"table": "t", "key": []any{"id"}, "shared": true, "labels": true},
 		encode: func(d *definition, w write) (key, value []byte) {
 			return nil, []byte(jsonOf(object{"op": w.op, "of": "t", "new": d.objectOf(w)}))
 		}},

@@ -69,7 +69,7 @@ func TestFixedSequences(t *testing.T) {
 // notSubmitted are the keys that no request of a user has.
 var notSubmitted = []string{
 	"connectors.schema_file", "connectors.key_schema_file", // the command replaces them with the files' texts
-	"tables.created_from", // create_tables sets it
+	"tables.created_from", "tables.created_as", // create_tables sets them
 }
 
 func TestEverySettingAndJobIsDrawn(t *testing.T) {

@@ -105,6 +105,7 @@ func (s *clusterStatus) merge() {
 	s.noteAccess()
 	s.noteUnreadTables()
 	s.reportTableless()
+	s.reportSources()
 	s.noteUnreplicated()
 	s.noteDefinition()
 }

@@ -25,6 +25,7 @@ const (
 	causeKafka        = "kafka"
 	causeKafkaLogin   = "kafka_login"
 	causeTopic        = "topic"
+	causeSource       = "source"
 	causeRegistry     = "schema_registry"
 	causeBadRecord    = "bad_record"
 	causeConnector    = "connector"
@@ -40,6 +41,7 @@ var runbooks = map[string]string{
 	causeNoQuorum: "docs/operate/runbooks.md#a-lost-quorum", causeNodeDown: "docs/operate/runbooks.md#a-lost-node",
 	causeDiskFull: "docs/operate/troubleshooting.md#full-disks", causeBadRecord: "docs/ingest/bad-records.md#stop-instead",
 	causeClock: "docs/operate/runbooks.md#a-wrong-clock", causeRetention: "docs/operate/troubleshooting.md#overdue-retention",
+	causeSource: "docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow",
 }
 
 // effectsMax bounds the effects of a problem: a connector may have thousands of partitions.

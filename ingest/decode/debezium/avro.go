@@ -40,6 +40,7 @@ type avroPlan struct {
 	parts            []part     // by field of record
 	upsert, deletion avroSide
 	fields           []decode.Field
+	names            []string // of fields
 }
 
 // avroSide describes how to read an upsert or a delete.
@@ -104,6 +105,9 @@ func (d *Avro) compile(s *decode.WriterSchema) (*avroPlan, error) {
 	if p.upsert.t != nil {
 		p.fields = withoutAdded(p.upsert.t.Columns())
 	}
+	for _, f := range p.fields {
+		p.names = append(p.names, f.Name)
+	}
 	return p, nil
 }
 
@@ -142,7 +146,7 @@ func (d *Avro) Value(value []byte) (batch.Op, decode.Reason) {
 	}
 	switch {
 	case d.plan.isNotice():
-		return 0, decode.NoRow
+		return 0, d.events.notice(value)
 	case d.plan.isEnvelope():
 		return d.events.change(value, d.events.envelopeOp(d.word(value, operation)))
 	case d.plan.has[attributeOperation] && d.Options.Edition2():

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"nyala/ingest/decode"
+	"nyala/internal/mirror"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -32,6 +33,13 @@ type encoding interface {
 	eachOfBefore(value []byte, visit visitor) decode.Reason
 	// eachOfKey visits the fields of a key, if it is a record.
 	eachOfKey(key []byte, visit visitor) decode.Reason
+
+	// word returns the text of a part that is a string.
+	word(value []byte, p part) []byte
+	// These read what an envelope and its key say of the source table (identity.go).
+	tableName(value []byte) tableName
+	describeColumns(value []byte, to *mirror.Event)
+	describeKey(key []byte, to *mirror.Event) decode.Reason
 }
 
 // visitor receives a field's name and its value as JSON, and may retain both. preset is true if the
@@ -55,6 +63,9 @@ type events struct {
 
 	withheld []int  // columns for which the current record has the placeholder
 	former   []byte // the encoded key of an update's before
+
+	about      mirror.Event // of the current record
+	keyWrapper []byte       // a recent key up to its payload, which the next one usually repeats
 }
 
 func newEvents(row *decode.Row, e encoding) events {
@@ -90,6 +101,9 @@ const oldKeyHeader = "__debezium.oldkey"
 // change fills the row of an event with the given op.
 func (e *events) change(value, op []byte) (batch.Op, decode.Reason) {
 	e.withheld = e.withheld[:0]
+	if reason := e.admit(value, op); reason != "" {
+		return 0, reason
+	}
 	switch kind := string(op); {
 	case e.row.Event.Former:
 		return batch.Delete, e.readDeletion(value)
@@ -231,6 +245,9 @@ func (e *events) lacks(column int) bool { return e.row.Columns[column].Rows() ==
 func (e *events) tombstone(key []byte) decode.Reason {
 	if e.history {
 		return decode.NoRow
+	}
+	if reason := e.admit(nil, opDelete); reason != "" {
+		return reason
 	}
 	if key == nil {
 		e.row.Fault.Got = "a tombstone without a key"

@@ -99,7 +99,7 @@ func (d *JSON) value(value []byte) (batch.Op, decode.Reason) {
 	case value[e.at] != '{' && d.events.document(value, false) == nil:
 		return 0, d.Stop(decode.Envelope, -1, e.at, "an object as the payload")
 	case e.isNotice():
-		return 0, decode.NoRow
+		return 0, d.events.notice(value)
 	case e.isEnvelope():
 		return d.events.change(value, d.events.envelopeOp(word(e.parts[operation].of(value))))
 	case e.has[attributeOperation] && d.Options.Edition2():

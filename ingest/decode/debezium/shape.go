@@ -15,6 +15,7 @@ const (
 	eventCount
 	dataCollections
 	definition        // a table's definition
+	statement         // the DDL that led to it
 	updateDescription // only MongoDB has it
 	attributeOperation
 	flatDeleted
@@ -29,7 +30,7 @@ const flatPrefix = "__"
 
 var partsByName = map[string]part{
 	"before": before, "after": after, "source": source, "op": operation, "ts_ms": millis,
-	"event_count": eventCount, "data_collections": dataCollections, "ddl": definition, "tableChanges": definition,
+	"event_count": eventCount, "data_collections": dataCollections, "ddl": statement, "tableChanges": definition,
 	"__deleted": flatDeleted, "__op": flatOperation, "schema": wrappedSchema, "payload": wrappedPayload,
 	"updateDescription": updateDescription, "iodebeziumop": attributeOperation,
 }
@@ -64,5 +65,5 @@ func (s *shape) isEventData() bool {
 func (s *shape) isNotice() bool {
 	heartbeat := s.fields == 1 && s.has[millis]
 	transaction := s.has[eventCount] && s.has[dataCollections]
-	return !s.isEnvelope() && (heartbeat || transaction || s.nested[source] && s.has[definition])
+	return !s.isEnvelope() && (heartbeat || transaction || s.nested[source] && (s.has[definition] || s.has[statement]))
 }

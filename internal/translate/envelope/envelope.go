@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"nyala/ingest/decode"
+	"nyala/internal/mirror"
 	"nyala/internal/translate"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -30,26 +31,30 @@ type translator struct {
 
 	tree         decode.PathTree // the fields of a row that lead to columns
 	columns      []int           // those columns
+	fields       []string        // by column: the result of RowField
 	key          []int           // those of them in the primary key
 	outer        []string        // the paths of the columns that take a field of the event itself
 	keepsUnknown bool            // a field without a column is not simply ignored
 	tested       bool            // the condition tests a value that an update can change
 
-	types types // of the last event
+	types types        // of the last event
+	about mirror.Event // likewise
 }
 
 // New creates the format for Options.Envelope.
 func New(o decode.Options) (decode.Format, error) {
-	s, err := Resolve(o.Envelope)
+	s, err := resolve(o.Envelope, o.Since(decode.FifthRules))
 	if err != nil {
 		return nil, err
 	}
 	t := &translator{Source: s, options: o, history: o.Op == batch.Insert,
 		keepsUnknown: o.Evolve || o.RefuseUnknownFields || o.Rescue != ""}
 	t.options.Unread, o.Fields, o.Changes = nil, maps.Clone(o.Fields), true
+	t.types.pads, t.types.labels = o.Since(decode.FifthRules), o.Source.Labels
 	var origin []int
 	for i, c := range o.Schema.Columns {
 		inKey, path := slices.Contains(o.Schema.Key, i), t.options.Path(i)
+		t.fields = append(t.fields, RowField(&t.options, i))
 		constant := inKey && strings.HasPrefix(o.Add[c.Name], decode.ConstantPrefix)
 		if !o.Unread[i] && (NamesTable(&t.options, i) || o.Add[c.Name] == "topic" || constant) {
 			origin = append(origin, i)
@@ -84,7 +89,7 @@ func reject(reason decode.Reason, got, want string) *decode.BadRecord {
 
 // Translate implements translate.Translator.
 func (t *translator) Translate(r *decode.Record, out *translate.Rows) error {
-	event, text := Open(r.Value)
+	event, text := open(r.Value, t.validated)
 	if event == nil {
 		return reject(decode.BadSyntax, decode.DescribeJSON(r.Value, 0), "a change event as one object of standard JSON")
 	}
@@ -93,7 +98,7 @@ func (t *translator) Translate(r *decode.Record, out *translate.Rows) error {
 	switch {
 	case op == nil:
 		return reject(decode.Envelope, "a record without an operation", fmt.Sprintf("one at %q, as the connector's envelope says", t.Op))
-	case a == skip:
+	case !t.admits(a, event, r), a == skip:
 	case t.options.OriginOnly: // as in a truncation, a name that another operation lacks may be any
 		out.Add([...]batch.Op{upsert: batch.Upsert, merge: batch.Upsert, remove: batch.Delete,
 			0: batch.Truncate, truncate: batch.Truncate, drop: batch.Truncate}[a], appendObject(nil, outer), nil)
@@ -141,6 +146,19 @@ type change struct {
 	row, before Object
 }
 
+// splitPrefixed moves the fields with a prefix from the row to the former row.
+func (c *change) splitPrefixed(prefix string) {
+	row := c.row[:0]
+	for _, m := range c.row {
+		if name, ok := bytes.CutPrefix(m.Name, []byte(prefix)); ok {
+			c.before = append(c.before, Member{name, m.Value})
+		} else {
+			row = append(row, m)
+		}
+	}
+	c.row = row
+}
+
 // rows adds the rows of an insert, an update or a delete. The deletes of former keys come first,
 // because one statement may move a row to the key that another row leaves.
 func (t *translator) rows(a action, event Object, text []byte, outer Object, out *translate.Rows) error {
@@ -149,18 +167,33 @@ func (t *translator) rows(a action, event Object, text []byte, outer Object, out
 		return err
 	}
 	var object []byte
-	add := func(op batch.Op, row Object) {
+	emit := func(op batch.Op, row Object) {
 		if out.Err() == nil {
 			object = appendObject(object[:0], row, outer)
 			out.Add(op, object, t.types.fields)
 		}
 	}
+	add := func(op batch.Op, row Object) {
+		padded, fields := t.types.pad(row)
+		if !t.history && slices.ContainsFunc(t.key, func(column int) bool { return slices.Contains(fields, t.fields[column]) }) {
+			emit(batch.Delete, row) // earlier rules stored the row under its short key
+		}
+		emit(op, padded)
+	}
+	op := Content(event.At(t.Op))
+	logged, moves := t.Binlog && t.options.Since(decode.FifthRules) && bytes.EqualFold(op, []byte("update")), false
 	for i := 0; i < len(changes) && !t.history; i++ {
 		if former, err := t.check(&changes[i]); err != nil {
 			return err
 		} else if former != nil {
 			add(batch.Delete, former)
+			moves = true
+		} else if logged && a == upsert && !t.listed[string(op)] {
+			t.keepUnlogged(&changes[i])
 		}
+	}
+	if logged && moves {
+		changes = t.withoutSuperseded(changes)
 	}
 	for _, c := range changes {
 		if t.history {
@@ -185,9 +218,11 @@ func (t *translator) changes(a action, event Object, text []byte) (all []change,
 		return nil, reject(decode.Envelope, "different numbers of rows, former rows and keys", "one of each for every row")
 	}
 	incomplete := slices.ContainsFunc(t.Incomplete, func(path string) bool { v := event.At(path); return v != nil && v[0] != 'f' })
-	t.types.read(event.At(t.Types), func(name string) bool {
-		at := t.tree.Inside[name]
-		return at != nil && at.Columns != nil && t.options.Schema.Columns[at.Columns[0]].Type.Kind == schema.String
+	t.types.read(event.At(t.Types), func(name string) schema.Kind {
+		if at := t.tree.Inside[name]; at != nil && at.Columns != nil {
+			return t.options.Schema.Columns[at.Columns[0]].Type.Kind
+		}
+		return 0
 	})
 	update := parse(event.At(t.Patch))
 	for i := range n {
@@ -195,12 +230,17 @@ func (t *translator) changes(a action, event Object, text []byte) (all []change,
 			if of == nil {
 				return nil
 			}
-			return t.types.convert(parse(of[i]))
+			return t.types.convert(parse(objectIn(of[i], t.validated)))
 		}
 		c, key := change{a, part(rows), part(befores)}, part(keys)
+		if t.BeforePrefix != "" {
+			c.splitPrefixed(t.BeforePrefix)
+		}
 		if rows == nil && update != nil && n == 1 {
 			var ok bool
-			if c.row, ok = t.patch(update); !ok {
+			if c.row, ok = t.patch(update); !ok && t.lookupFoundNothing(event) {
+				return nil, nil
+			} else if !ok {
 				return nil, reject(decode.MissingValue, "an update of a part of an object or array", "the entire document: "+t.ForRow)
 			}
 			c.action = merge

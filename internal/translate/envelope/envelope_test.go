@@ -122,11 +122,25 @@ func cases() []testCase {
 		plain, nil}
 	filtered, filteredOwn := like("goldengate", plain, where("a = 'x'")), own
 	filteredOwn.edit = filtered.edit
+	released := func(s *ingest.Settings) { s.Rules = decode.FourthRules }
+	short := canal("INSERT", `"mysqlType":{"id":"binary(3)"},"data":[{"id":"a"}]`)
+	enums := canal("INSERT", `"mysqlType":{"a":"enum('','it''s')","b":"set('x','y','z')"},"data":[{"id":"1","a":"2","b":"5"}]`)
+	nan := mongo("insert", `"fullDocument":{"_id":1,"a":"NaN","f":NaN}`)
+	deleted := mongo("update", `"fullDocument":null,"updateDescription":{"updatedFields":{"j.0":1}}`)
 	return []testCase{
 		{c, canal("INSERT", `"data":[{"id":"1","a":"x"},{"id":"2","b":"y"}]`), "upsert 1 x null; upsert 2 null y"},
 		{c, canal("UPDATE", `"data":[{"id":"2","a":"x"},{"id":"3","a":"y"}],"old":[{"id":"1"},{"id":"2"}]`),
 			"delete 1; delete 2; upsert 2 x null; upsert 3 y null"},
-		{c, canal("UPDATE", `"data":[{"id":"2","a":"x"}],"old":[{"id":"2","a":"w"}]`), "upsert 2 x null"},
+		{c, canal("UPDATE", `"data":[{"id":"2","a":"x"}],"old":[{"id":"2","a":"w"}]`), "merge 2 x ~"},
+		{like("canal", plain, released), canal("UPDATE", `"data":[{"id":"2","a":"x"}],"old":[{"id":"2","a":"w"}]`), "upsert 2 x null"},
+		{c, canal("UPDATE", `"data":[{"id":"2","a":"x"},{"id":"3","a":"y"}],"old":[{"id":"1"},{"id":"2","a":"x"}]`),
+			"delete 1; delete 2; upsert 3 y null"},
+		{c, canal("INIT", `"data":[{"id":"1"}]`), "upsert 1 null null"},
+		{like("canal", plain, released), canal("INIT", `"data":[{"id":"1"}]`), "!an unknown operation"},
+		{like("canal", "id:binary", nil), short, "delete YQ==; upsert YQAA"},
+		{like("canal", "id:binary", released), short, "upsert YQ=="},
+		{like("canal", plain, func(s *ingest.Settings) { s.Source.Labels = true }), enums, "upsert 1 it's x,z"},
+		{c, enums, "upsert 1 2 5"},
 		{c, canal("UPDATE", `"data":[{"id":"2"},{"id":"3"}],"old":[{"id":"1"}]`), "!different numbers of rows"},
 		{c, canal("DELETE", `"data":[{"id":"2","a":{}}]`), "delete 2"},
 		{c, canal("DELETE", `"data":[{"a":"x"}]`), "!bad_key: column id: got a change without its key at byte 0, want this column too: give"},
@@ -159,6 +173,9 @@ func cases() []testCase {
 		{maxwell, `{"type":"table-alter","old":{"columns":[]},"def":{}}`, ""},
 		{maxwell, `{"type":"update","reason":"too large","data":{"id":1}}`, "!max.request.size"},
 		{dms, `{"data":{"id":2,"a":"x"},"before-image":{"id":1},"metadata":{"operation":"update"}}`, "delete 1; upsert 2 x null"},
+		{maxwell, `{"type":"update","data":{"id":1},"old":{"a":"x"}}`, "merge 1 null ~"},
+		{connector{decode.ChangeEnvelope{Like: "dms", BeforePrefix: "BI_"}, plain, nil},
+			`{"data":{"id":2,"BI_id":1},"metadata":{"operation":"update"}}`, "delete 1; upsert 2 null null"},
 		{dms, `{"control":{},"metadata":{"operation":"create-table"}}`, ""},
 		{connector{decode.ChangeEnvelope{Like: "dms", Merge: []string{"update"}}, plain, nil},
 			`{"data":{"id":2,"a":"x"},"metadata":{"operation":"update"}}`, "merge 2 x ~"},
@@ -194,6 +211,10 @@ func cases() []testCase {
 		{m, mongo("insert", `"fullDocument":{"_id":"1"}`), "!two documents"},
 		{like("mongodb", "_id:string", nil), mongo("delete", `"x":1`), "!two documents"},
 		{like("mongodb", "_id:string", nil), mongo("insert", `"fullDocument":{"_id":{"$numberLong":"1"}}`), "!two documents"},
+		{like("mongodb", "_id:int64 a:string f:float64", nil), fmt.Sprintf("%q", nan), "upsert 1 NaN NaN"},
+		{like("mongodb", document, released), nan, "!bad_syntax"},
+		{m, deleted, ""},
+		{like("mongodb", document, released), deleted, "!updateLookup"},
 		{m, mongo("invalidate", `"x":1`), "!ends the source table"},
 		{m, fmt.Sprintf(`{"schema":{"type":"string"},"payload":%q}`, mongo("delete", `"x":1`)), "delete 1"},
 		{m, fmt.Sprintf("%q", mongo("delete", `"x":1`)), "delete 1"},

@@ -4,7 +4,9 @@ package envelope
 
 import (
 	"bytes"
+	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -23,7 +25,7 @@ type edit struct {
 // if the update changes only a part of one.
 func (t *translator) patch(update Object) (row Object, ok bool) {
 	var edits []edit
-	set := parse(update.get("updatedFields"))
+	set := parse(objectIn(update.get("updatedFields"), t.validated))
 	for _, name := range Elements(update.get("removedFields")) {
 		set = append(set, Member{Content(name), null})
 	}
@@ -123,4 +125,34 @@ func ordinal(v []byte) []byte {
 		return v
 	}
 	return strconv.AppendInt(nil, seconds*1e9+counter, 10)
+}
+
+// lookupFoundNothing reports whether updateLookup found an update's document deleted, so that its
+// delete follows. An event with a schema has a null document even without a lookup, and its key is text.
+func (t *translator) lookupFoundNothing(event Object) bool {
+	return t.options.Since(decode.FifthRules) && !t.history && event.index(t.Row) >= 0 && bytes.HasPrefix(event.At(t.Key), []byte("{"))
+}
+
+func (t *translator) validated(text []byte) []byte {
+	if t.options.Since(decode.FifthRules) {
+		return standardized(text)
+	}
+	return validated(text)
+}
+
+var stringOrNamedNumber = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|NaN|-?Infinity`)
+
+// standardized is validated, but it rewrites the bare NaN and Infinity of MongoDB's default formatter
+// as extended JSON.
+func standardized(text []byte) []byte {
+	valid := validated(text)
+	if valid != nil || !(bytes.Contains(text, []byte("NaN")) || bytes.Contains(text, []byte("Infinity"))) {
+		return valid
+	}
+	return validated(stringOrNamedNumber.ReplaceAllFunc(text, func(token []byte) []byte {
+		if token[0] == '"' {
+			return token
+		}
+		return fmt.Appendf(nil, `{"$numberDouble":"%s"}`, token)
+	}))
 }

@@ -4,6 +4,7 @@ package envelope
 
 import (
 	"bytes"
+	"maps"
 	"slices"
 	"strings"
 
@@ -19,11 +20,14 @@ type Member struct{ Name, Value []byte }
 
 // Open returns the event in a record's value, which may be in a string or in Kafka Connect's payload.
 // text is its JSON. Both are nil if the value is not a JSON object.
-func Open(value []byte) (event Object, text []byte) {
-	text = objectText(validated(value))
+func Open(value []byte) (event Object, text []byte) { return open(value, standardized) }
+
+// open is Open with the function that validates JSON.
+func open(value []byte, valid func([]byte) []byte) (event Object, text []byte) {
+	text = objectIn(valid(value), valid)
 	event = parse(text)
 	if len(event) == 2 && event.get("schema") != nil && event.get("payload") != nil {
-		text = objectText(event.get("payload"))
+		text = objectIn(event.get("payload"), valid)
 		event = parse(text)
 	}
 	return event, text
@@ -38,9 +42,11 @@ func validated(text []byte) []byte {
 }
 
 // objectText returns the object that a valid value is or has in a string, or nil.
-func objectText(v []byte) []byte {
+func objectText(v []byte) []byte { return objectIn(v, validated) }
+
+func objectIn(v []byte, valid func([]byte) []byte) []byte {
 	if len(v) > 0 && v[0] == '"' {
-		v = validated(Content(v))
+		v = valid(Content(v))
 	}
 	if len(v) == 0 || v[0] != '{' {
 		return nil
@@ -105,6 +111,8 @@ func (o Object) At(path string) []byte {
 		return nil
 	case strings.Contains(path, `\`):
 		return o.get(decode.SplitPath(path)...)
+	case !strings.Contains(path, "."):
+		return o.get(path)
 	}
 	return o.get(strings.Split(path, ".")...) // much faster
 }
@@ -115,6 +123,18 @@ func (o Object) names() map[string]bool {
 		names[string(m.Name)] = true
 	}
 	return names
+}
+
+// equals ignores the order of the members.
+func (o Object) equals(other Object) bool {
+	values := func(o Object) map[string]string {
+		byName := make(map[string]string, len(o))
+		for _, m := range o {
+			byName[string(m.Name)] = string(m.Value)
+		}
+		return byName
+	}
+	return maps.Equal(values(o), values(other))
 }
 
 // or returns o with those members of other that it lacks.

@@ -5,9 +5,11 @@ package envelope
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
 	"nyala/ingest/decode"
+	"nyala/internal/mirror"
 )
 
 // Source describes the events of one producer. Stored settings name the built-in ones, so changing
@@ -18,14 +20,23 @@ type Source struct {
 	Incomplete []string // paths that mark an event whose row is missing its values
 	Patch      string   // path of MongoDB's description of an update, which stands in for the row
 	KeyNames   string   // path of the list of the key's columns
+	FullRow    string   // the operation whose row has all columns, unless DDL always tells of them
+	Binlog     bool     // the events are those of MySQL's binary log, and sql has their DDL
+	// Effects are those of the operations that change rows without an event for each.
+	Effects effects
+	// Added are the operations that are known since decode.FifthRules.
+	Added map[string]action
 
 	// These name the settings at the source with which its events have the key, and the entire row.
 	ForKey, ForRow string
 
 	actions map[string]action // by operation; set by Resolve
+	listed  map[string]bool   // the operations whose action the user has chosen; likewise
 }
 
 type list = []string
+
+type effects = map[string]mirror.Kind
 
 var sources = map[string]Source{
 	"": {ForKey: "send it in row, before or key", ForRow: "send all columns in row or before"},
@@ -35,6 +46,8 @@ var sources = map[string]Source{
 			Skip: list{"CREATE", "ALTER", "RENAME", "CINDEX", "DINDEX", "QUERY", "GTID", "XACOMMIT", "XAROLLBACK", "MHEARTBEAT",
 				"TIDB_WATERMARK"}},
 		Drop: list{"ERASE"}, Incomplete: list{"_tidb.onlyHandleKey", "_tidb.claimCheckLocation"}, KeyNames: "pkNames",
+		Binlog: true, Effects: effects{"ERASE": mirror.DroppedTable, "RENAME": mirror.RenamedTable},
+		Added:  map[string]action{"INIT": upsert, "DDL": skip},
 		ForKey: "give the source table a primary key, and set binlog_row_image=FULL",
 		ForRow: "set binlog_format=ROW and binlog_row_image=FULL; in TiCDC, set large-message-handle-option=none",
 	},
@@ -43,6 +56,7 @@ var sources = map[string]Source{
 			Upsert: list{"insert", "update", "bootstrap-insert"}, Delete: list{"delete"},
 			Skip: list{"bootstrap-start", "bootstrap-complete", "table-create", "table-alter", "database-create", "database-alter"}},
 		Drop: list{"table-drop", "database-drop"}, Incomplete: list{"reason"}, KeyNames: "primary_key_columns",
+		Binlog: true, FullRow: "insert", Effects: effects{"table-drop": mirror.DroppedTable, "database-drop": mirror.DroppedDatabase},
 		ForKey: "give the source table a primary key, and set output_primary_key_columns=true",
 		ForRow: "set binlog_row_image=FULL and encrypt=none, and raise kafka.max.request.size for large rows",
 	},
@@ -52,15 +66,17 @@ var sources = map[string]Source{
 			Upsert: list{"load", "insert", "update"}, Delete: list{"delete"}, Truncate: list{"truncate-table"},
 			Skip: list{"create-table", "rename-table", "add-column", "drop-column", "rename-column", "column-type-change"}},
 		Drop: list{"drop-table"}, KeyNames: "control.table-def.primary-key",
-		ForKey: "give the source table a primary key, and set IncludeControlDetails=true on the endpoint or partition by the key",
-		ForRow: "log all columns at the source, and set ColumnFilter=all in the task's BeforeImageSettings",
+		Effects: effects{"drop-table": mirror.DroppedTable, "rename-table": mirror.RenamedTable, "rename-column": mirror.RenamedColumn},
+		Added:   map[string]action{"change-columns": skip},
+		ForKey:  "give the source table a primary key, and set IncludeControlDetails=true on the endpoint or partition by the key",
+		ForRow:  "log all columns at the source, and set ColumnFilter=all in the task's BeforeImageSettings",
 	},
 	"goldengate": {
 		ChangeEnvelope: decode.ChangeEnvelope{Op: "op_type", Row: "after", Before: "before", Table: list{"table"},
 			Upsert: list{"I"}, Merge: list{"U"}, Delete: list{"D"}, Truncate: list{"T"}},
-		KeyNames: "primary_keys",
-		ForKey:   "log the key with ADD TRANDATA, and set format.includePrimaryKeys=true or add ${primarykeycolumns[primary_keys]}",
-		ForRow:   "log all columns with ADD TRANDATA ALLCOLS, and set LOGALLSUPCOLS or NOCOMPRESSUPDATES in Extract",
+		KeyNames: "primary_keys", FullRow: "I",
+		ForKey: "log the key with ADD TRANDATA, and set format.includePrimaryKeys=true or add ${primarykeycolumns[primary_keys]}",
+		ForRow: "log all columns with ADD TRANDATA ALLCOLS, and set LOGALLSUPCOLS or NOCOMPRESSUPDATES in Extract",
 	},
 	"mongodb": {
 		ChangeEnvelope: decode.ChangeEnvelope{Op: "operationType", Row: "fullDocument", Key: "documentKey", Table: list{"ns.db", "ns.coll"},
@@ -68,8 +84,9 @@ var sources = map[string]Source{
 			Skip: list{"create", "createIndexes", "dropIndexes", "modify", "shardCollection", "reshardCollection",
 				"refineCollectionShardKey"}},
 		Drop: list{"drop", "dropDatabase", "rename", "invalidate"}, Incomplete: list{"splitEvent"}, Patch: "updateDescription",
-		ForKey: "keep documentKey in the connector's pipeline, and use an _id of one type as the primary key",
-		ForRow: "set change.stream.full.document=updateLookup",
+		Effects: effects{"drop": mirror.DroppedTable, "dropDatabase": mirror.DroppedDatabase, "rename": mirror.RenamedTable},
+		ForKey:  "keep documentKey in the connector's pipeline, and use an _id of one type as the primary key",
+		ForRow:  "set change.stream.full.document=updateLookup",
 	},
 }
 
@@ -85,8 +102,13 @@ const (
 	drop
 )
 
+func (a action) changesRows() bool { return a == upsert || a == merge || a == remove }
+
 // Resolve returns the built-in envelope that e is like, with the paths and operations that e sets.
-func Resolve(e *decode.ChangeEnvelope) (*Source, error) {
+func Resolve(e *decode.ChangeEnvelope) (*Source, error) { return resolve(e, true) }
+
+// resolve includes Source.Added if added is set.
+func resolve(e *decode.ChangeEnvelope, added bool) (*Source, error) {
 	s, ok := sources[e.Like]
 	if !ok {
 		return nil, fmt.Errorf("envelope %q needs a newer release: upgrade nyala on this node", e.Like)
@@ -96,7 +118,13 @@ func Resolve(e *decode.ChangeEnvelope) (*Source, error) {
 	if e.Table != nil {
 		s.Table = e.Table
 	}
-	s.actions = map[string]action{}
+	s.BeforePrefix, s.actions, s.listed = e.BeforePrefix, map[string]action{}, map[string]bool{}
+	if added {
+		maps.Copy(s.actions, s.Added)
+	}
+	for _, op := range slices.Concat(e.Upsert, e.Truncate, e.Skip) {
+		s.listed[op] = true
+	}
 	for _, op := range s.Drop {
 		s.actions[op] = drop
 	}
@@ -116,9 +144,7 @@ func (s *Source) actionOf(event Object) action { return s.actions[string(Content
 func (s *Source) Knows(event Object) bool { return s.actionOf(event) != 0 }
 
 // ChangesRows reports whether an event is an insert, an update or a delete.
-func (s *Source) ChangesRows(event Object) bool {
-	return slices.Contains([]action{upsert, merge, remove}, s.actionOf(event))
-}
+func (s *Source) ChangesRows(event Object) bool { return s.actionOf(event).changesRows() }
 
 // Merges reports whether an envelope has partial updates.
 func Merges(e *decode.ChangeEnvelope) bool {

@@ -147,6 +147,7 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		text = next.StoredDefinition()
 		undone := undoRejections(in.Text, sourceOf(ctx, in.Source), text, view.Definition.Revisions)
 		undone = append(undone, creationRejections(base.Config, next)...)
+		undone = append(undone, sourceRejections(next, view)...)
 		wanted, err := control.Wanted(next, s.rules)
 		if err != nil {
 			return []configs.Rejection{{Message: err.Error()}}
@@ -169,6 +170,7 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		}
 		renamed, _ := view.Renamed(wanted)
 		plan.Warnings = append(plan.Warnings, purgeWarnings(base.Config, next, renamed)...)
+		plan.Warnings = append(plan.Warnings, recreationWarnings(base.Config, next, renamed)...)
 		plan.Warnings = slices.Concat(plan.Warnings, warnings(base.Config, next, wanted, renamed), layoutWarnings(next, wanted, view))
 		return slices.Concat(undone, rejections(wanted, renamed, fitting{}), exportRejections(s.At(view).File.Config, base.Config, next),
 			backupRejections(s.At(view).File.Config, base.Config, next))
@@ -230,7 +232,7 @@ func (s *Server) Drop(r *http.Request, table string) (catalog.Result, error) {
 	if err != nil {
 		return catalog.Result{}, err
 	}
-	text := base.Config.WithoutTable(table).StoredDefinition()
+	text := withKnownSource(base.Config, table, view).WithoutTable(table).StoredDefinition()
 	if err := checkStorable(text); err != nil && text != base.text {
 		return catalog.Result{}, web.Errorf(http.StatusConflict, "table_in_file", "first remove table %s from all files: %v", table, err)
 	}

@@ -3,6 +3,7 @@ package definition
 // Revisions by create_tables, and what other revisions must keep of them.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -78,4 +79,61 @@ func outdatedSkips(current, file *configs.Config) []configs.Rejection {
 		return nil
 	}
 	return []configs.Rejection{reject(nil, "update the file from nyala config pull", "skip_tables lacks %s", strings.Join(lacks, ", "))}
+}
+
+// sourceRejections rejects the keys that nodes of the previous release could not read.
+func sourceRejections(next *configs.Config, view *catalog.Snapshot) []configs.Rejection {
+	inTable := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return !t.Source.IsZero() || t.CreatedAs != "" })
+	inConnector := slices.ContainsFunc(slices.Concat(next.Connectors, next.Creators),
+		func(k configs.Connector) bool { return k.Envelope.BeforePrefix != "" })
+	if view.Supports(catalog.FeatureSourceTables) || !(inTable || inConnector) {
+		return nil
+	}
+	return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "source, created_as and before_prefix need data format %d",
+		catalog.FeatureSourceTables.Format())}
+}
+
+// withKnownSource returns a copy of c in which a table names its source table, if only the catalog
+// did. A drop must keep create_tables from adding that again under another name.
+func withKnownSource(c *configs.Config, table string, view *catalog.Snapshot) *configs.Config {
+	out := *c
+	out.Tables = slices.Clone(c.Tables)
+	if i := slices.IndexFunc(c.Tables, func(t configs.Table) bool { return t.Name == table }); i >= 0 {
+		for _, k := range view.ConnectorsOf(table) {
+			out.Tables[i].Source.Table = cmp.Or(out.Tables[i].Source.Table, k.Mirror.FirstTable())
+		}
+	}
+	return &out
+}
+
+// recreationWarnings is purgeWarnings for the tables that create_tables may add because of a change.
+func recreationWarnings(current, next *configs.Config, view *catalog.Snapshot) (list []string) {
+	for _, k := range next.Creators {
+		before := cmp.Or(current.Creator(k.Name), &configs.Connector{})
+		unread, wasUnread := next.Unread(k), current.Unread(*before)
+		tables := slices.DeleteFunc(slices.Clone(before.SkipTables), func(name string) bool { return slices.Contains(k.SkipTables, name) })
+		for _, name := range slices.Clone(tables) {
+			for _, d := range view.DroppedConnectors { // its table may have had another name
+				if strings.HasPrefix(k.Name+"."+name+"_", d.Connector+"_") {
+					tables = append(tables, d.Table)
+				}
+			}
+		}
+		for _, d := range view.DroppedConnectors {
+			if k.MayCreate(d.Table) && !before.MayCreate(d.Table) {
+				tables = append(tables, d.Table)
+			}
+		}
+		added := func(topic string) bool { return unread(topic) != "" && (wasUnread == nil || wasUnread(topic) == "") }
+		for _, o := range view.Connectors {
+			if slices.ContainsFunc(o.Topics, added) {
+				tables = append(tables, o.Table)
+			}
+		}
+		slices.Sort(tables)
+		for _, warning := range view.RereadWarnings(slices.Compact(tables)...) {
+			list = append(list, "connector "+k.Name+" may create a table from old records, so "+warning)
+		}
+	}
+	return list
 }

@@ -162,6 +162,8 @@ var operations = map[string]openapi.Operation{
 	"POST /api/v1/connectors/{connector}/pause": {ID: "pauseConnector", Summary: "Start to pause a connector", Out: api.Checkpoints{},
 		Details: "It does not wait: the connector's offsets show when the pause is complete."},
 	"POST /api/v1/connectors/{connector}/resume": {ID: "resumeConnector", Summary: "Resume a connector", Out: api.Checkpoints{}},
+	"POST /api/v1/connectors/{connector}/acknowledge": {ID: "acknowledgeSourceChanges", Out: api.Acknowledged{},
+		Summary: "Take the changes of a connector's source table out of the status"},
 	"POST /api/v1/connectors/{connector}/seek": {ID: "seekConnector", Summary: "Move the checkpoints of a paused connector",
 		In: api.SeekRequest{}, Out: api.SeekPlan{},
 		Details: "An example of the body is `{\"to\": \"-24h\", \"dry_run\": true}`."},

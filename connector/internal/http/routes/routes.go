@@ -252,6 +252,7 @@ func (s *Routes) table() []entry {
 		{users, access.Admin, "POST /api/v1/connectors/{connector}/pause", s.Seeker.ServeDesired(catalog.Paused)},
 		{users, access.Admin, "POST /api/v1/connectors/{connector}/resume", s.Seeker.ServeDesired(catalog.Running)},
 		{users, access.Admin, "POST /api/v1/connectors/{connector}/seek", s.Seeker.ServeSeek},
+		{users, access.Admin, "POST /api/v1/connectors/{connector}/acknowledge", s.Seeker.ServeAcknowledge},
 		{users, access.User, "GET /api/v1/clock", s.Clocks.ServeClock},
 		{users, access.Admin, "POST /api/v1/clock/confirm", s.Clocks.ServeConfirm},
 		{users, access.Admin, "GET /api/v1/recovery", s.Recoverer.ServePlan},

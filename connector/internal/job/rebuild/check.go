@@ -43,7 +43,8 @@ var effects = map[string]effect{
 
 	"on_unknown_field": onNoRow, "dropped_columns": onNoRow, "past": onNoRow, "future": onNoRow, "late": onNoRow,
 	"nested": onNoRow, "other_rescues": onNoRow,
-	"rules": onNoRow, // an upgrade changes them, not a definition
+	"source": onNoRow, // its key; feed.parse compares the rest
+	"rules":  onNoRow, // an upgrade changes them, not a definition
 }
 
 const (
@@ -93,6 +94,9 @@ func (f *feed) parse(before, after string) error {
 	f.after, errAfter = control.ParseSettings(after)
 	if err := errors.Join(errBefore, errAfter, json.Unmarshal([]byte(before), &was), json.Unmarshal([]byte(after), &is)); err != nil {
 		return err
+	}
+	if a, b := f.before.Source, f.after.Source; a.Table != b.Table || a.Labels != b.Labels {
+		f.reject([]string{"source"}, separately, "the source's table or labels change, which the copied rows cannot follow")
 	}
 	keys := slices.Sorted(slices.Values(slices.AppendSeq(slices.Collect(maps.Keys(was)), maps.Keys(is))))
 	for _, key := range slices.Compact(keys) {

@@ -98,7 +98,7 @@ func (p *plan) adapt(cluster configs.Cluster, view *catalog.Snapshot) {
 			own := d.Tables[j]
 			own.Name, own.RenamedFrom = t.Name, ""
 			if as != "" {
-				own.CreatedFrom = ""
+				own.CreatedFrom, own.CreatedAs = "", ""
 			}
 			if own.Replicas > len(cluster.Nodes) || own.Replicas == implied {
 				own.Replicas = 0

@@ -176,7 +176,10 @@ var requestTexts = map[string]string{
 	"POST /api/v1/definition":                     "apply a definition",
 	"POST /api/v1/exports":                        "export now",
 	"POST /api/v1/tables/{table}/release-archive": "release an archive of table {table}",
-	"POST /api/v1/backups":                        "take a backup",
+
+	"POST /api/v1/connectors/{connector}/acknowledge": "acknowledge the source changes of connector {connector}",
+
+	"POST /api/v1/backups": "take a backup",
 }
 
 var wildcard = regexp.MustCompile(`\{\w+\}`)

@@ -1,0 +1,238 @@
+package ingest
+
+// The check of each change event against its table's source. Package mirror has the rules.
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/ingest/decode"
+	"nyala/ingest/decode/debezium"
+	"nyala/internal/mirror"
+	"nyala/internal/translate/envelope"
+	"nyala/offsets"
+	"nyala/store/schema"
+)
+
+// Mirrors is the cluster's record of what a connector's change events have said of their source. All
+// methods are safe for concurrent use.
+type Mirrors interface {
+	// History returns the connector's history, which may be stale.
+	History() mirror.History
+	// Lacks reports whether Record must be called for a note.
+	Lacks(mirror.Note) bool
+	// Record stores a note, and waits until the other methods see it. It is idempotent.
+	Record(context.Context, mirror.Note) error
+}
+
+// sourceCheck applies a mirror.Guard to the records of one converter.
+type sourceCheck struct {
+	guard   mirror.Guard
+	fields  []string // of the source's rows, that have columns
+	only    string   // the envelope's
+	mirrors Mirrors  // nil: local is the history, and nothing is reported
+	local   *mirror.History
+	// enforces is false under the rules of earlier releases, whose outcomes must not change.
+	enforces bool
+	reports  bool
+	topic    offsets.TopicID             // set for a worker, which records each source table's first event
+	prepare  func(context.Context) error // likewise; it is called before the first note is recorded
+	prepared bool
+
+	// known has the outcomes of the events with rows that need no further note, by cacheKey.
+	known    map[string]mirror.Outcome
+	cacheKey []byte
+
+	// These describe the current record. finish resets them.
+	event   *mirror.Event
+	outcome *rejection // nil: the format's
+}
+
+// knownMax bounds sourceCheck.known.
+const knownMax = 4096
+
+// init derives the guard from the options with which the format was created.
+func (s *sourceCheck) init(row *decode.Row, o *decode.Options) {
+	g := mirror.Guard{Source: o.Source, Appends: !o.Changes, MayShare: o.Envelope != nil}
+	for i, c := range o.Schema.Columns {
+		inKey, field := slices.Contains(o.Schema.Key, i), debezium.RowField(o, i)
+		namesTable := debezium.NamesTable(o, i)
+		if o.Envelope != nil {
+			field, namesTable = envelope.RowField(o, i), envelope.NamesTable(o, i)
+		}
+		switch {
+		case namesTable:
+			g.Combines = true
+			g.Separates = g.Separates || inKey || slices.Contains(row.Options.Tested, i)
+		case inKey && o.Add[c.Name] == "key":
+			g.RecordKey = true
+		case inKey && field != "":
+			g.KeyFields = append(g.KeyFields, strings.ToLower(field))
+		case field != "":
+			s.fields = append(s.fields, strings.ToLower(field))
+		}
+	}
+	g.Stores = func(field string) bool {
+		if o.Evolve || o.Rescue != "" {
+			return !o.Dropped([]string{field})
+		}
+		return slices.Contains(s.fields, field) || slices.Contains(g.KeyFields, field)
+	}
+	if o.Envelope != nil && o.Envelope.Only != "" {
+		s.only, g.Table = o.Envelope.Only, cmp.Or(g.Table, o.Envelope.Only)
+	}
+	s.guard, s.enforces, s.local, s.known = g, o.Since(decode.FifthRules), &mirror.History{}, map[string]mirror.Outcome{}
+}
+
+// Admits implements decode.SourceCheck.
+func (s *sourceCheck) Admits(e *mirror.Event, r *decode.Record) bool {
+	s.event = e
+	if e.Rows && s.only != "" && string(e.Table) != s.only && !s.guard.Shared {
+		return true // the envelope rejects it, as its user has asked
+	}
+	lasts := e.Rows && !e.Tombstone
+	if lasts {
+		s.cacheKey = append(append(s.cacheKey[:0], r.Topic...), 0)
+		s.cacheKey = append(append(s.cacheKey, e.Table...), 0)
+		s.cacheKey = strconv.AppendBool(append(s.cacheKey, e.Key...), e.Keyless)
+		if outcome, ok := s.known[string(s.cacheKey)]; ok {
+			return outcome == mirror.Decode
+		}
+	}
+	at := mirror.Position{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Millis: r.Timestamp}
+	v := s.verdict(e, at)
+	s.outcome = s.awaitNotes(v, at)
+	switch {
+	case s.outcome != nil:
+		return false
+	case v.Outcome == mirror.Reject:
+		s.outcome = sourceRejection(v.Changes[0])
+	case lasts && len(s.known) < knownMax:
+		s.known[string(s.cacheKey)] = v.Outcome
+	}
+	return v.Outcome == mirror.Decode
+}
+
+// Active implements decode.SourceCheck.
+func (s *sourceCheck) Active() bool { return s.enforces || s.reports }
+
+func (s *sourceCheck) verdict(e *mirror.Event, at mirror.Position) mirror.Verdict {
+	if s.enforces && s.mirrors != nil {
+		return s.guard.Check(e, at, s.mirrors.History())
+	}
+	v := s.guard.Check(e, at, *s.local)
+	if next, lacked := s.local.With(mirror.Note{Identity: v.Lacks}); lacked {
+		*s.local = next
+		v = s.guard.Check(e, at, next)
+	}
+	if !s.enforces {
+		if v.Outcome == mirror.Reject { // the earlier release has merged its rows
+			v.Changes[0].Kind = mirror.ChangedKey
+		}
+		v.Outcome = mirror.Decode
+	}
+	return v
+}
+
+// awaitNotes returns the wait for the first note of a verdict that the cluster lacks, or nil.
+func (s *sourceCheck) awaitNotes(v mirror.Verdict, at mirror.Position) *rejection {
+	if v.Lacks != (mirror.Identity{}) {
+		return s.recording(mirror.Note{Identity: v.Lacks})
+	} else if !s.reports {
+		return nil
+	}
+	var notes []mirror.Note
+	for _, c := range v.Changes {
+		c.At = at
+		notes = append(notes, mirror.Note{Change: c})
+	}
+	if v.Shared {
+		notes = append(notes, mirror.Note{Seen: mirror.FirstEvent{
+			Topic: at.Topic, TopicID: s.topic.String(), Table: mirror.Storable(string(s.event.Table)),
+			Partition: at.Partition, Offset: at.Offset}})
+	}
+	if i := slices.IndexFunc(notes, s.mirrors.Lacks); i >= 0 {
+		return s.recording(notes[i])
+	}
+	return nil
+}
+
+func (s *sourceCheck) recording(n mirror.Note) *rejection {
+	const message = "waits for the catalog to record the source of a change event"
+	return &rejection{message: message, await: func(ctx context.Context) error {
+		if err := s.record(ctx, n); err != nil {
+			return fmt.Errorf("%s: %w", message, err)
+		}
+		return nil
+	}}
+}
+
+func (s *sourceCheck) record(ctx context.Context, n mirror.Note) error {
+	if s.prepare != nil && !s.prepared {
+		err := s.prepare(ctx)
+		s.prepared = err == nil
+		return err // the record is converted again, and may no longer need the note
+	}
+	return s.mirrors.Record(ctx, n)
+}
+
+func sourceRejection(c mirror.Change) *rejection {
+	code, got := decode.Envelope, "an event of another source table, "+c.Table
+	if c.Kind == mirror.OtherKey {
+		code, got = decode.BadKey, "an event whose source table has the new key ("+c.Columns+"), which the primary key does not cover"
+	}
+	return &rejection{stage: "decode", code: string(code), message: fmt.Sprintf("%s: got %s: nyala status has the remedy", code, got)}
+}
+
+// finish returns the outcome of a record, given that of its format.
+func (s *sourceCheck) finish(r *kgo.Record, why *rejection, table *schema.Schema) *rejection {
+	if why != nil && why.needs != nil && len(why.needs.Columns) > len(table.Columns) && !s.guard.Appends {
+		at := mirror.Position{Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Millis: r.Timestamp.UnixMilli()}
+		s.outcome = s.awaitNotes(mirror.Verdict{Changes: s.absentColumns()}, at)
+	}
+	why = cmp.Or(s.outcome, why)
+	s.event.Reset() // it would pin the fetch
+	s.event, s.outcome = nil, nil
+	return why
+}
+
+// absentColumns lists the columns that the source table no longer has. Together with a new column,
+// that is the only sign of a rename if the source sends no DDL.
+func (s *sourceCheck) absentColumns() (changes []mirror.Change) {
+	names, table := slices.Clone(s.event.Columns), mirror.Storable(string(s.event.Table))
+	for name := range decode.FieldsOf(s.event.Row, 0) {
+		names = append(names, string(name))
+	}
+	for _, field := range s.fields {
+		if len(names) > 0 && !slices.ContainsFunc(names, func(name string) bool { return strings.EqualFold(name, field) }) {
+			changes = append(changes, mirror.Change{Kind: mirror.AbsentColumn, Table: table, Columns: field})
+		}
+	}
+	return changes
+}
+
+// converter creates the converter for one of the connector's settings versions.
+func (o *Options) converter(v *SettingsVersion, s *schema.Schema) (*converter, error) {
+	c, err := v.converter(s, o.Kafka.Registry)
+	if err == nil {
+		c.source.mirrors = o.Mirrors
+	}
+	return c, err
+}
+
+// watch makes a worker's check record what it finds in a topic.
+func (s *sourceCheck) watch(topic offsets.TopicID) {
+	s.reports, s.topic = s.enforces && s.mirrors != nil, topic
+}
+
+// audit records the changes that an earlier release has passed unnoticed. All settings versions
+// share the history.
+func (s *sourceCheck) audit(h *mirror.History) {
+	s.reports, s.local = !s.enforces && s.mirrors != nil, h
+}
