@@ -37,7 +37,8 @@ func (p *program) inferCommand() *cobra.Command {
 		Short: "Infer a table and a connector from a topic",
 		Long: `Reads the last 1,000 records of a topic and their schemas, and prints the tables and connectors
 sections for it. A comment explains each guess, and warnings go to stderr. Needs no running node,
-and changes nothing in Kafka.
+and changes nothing in Kafka. If source tables share a topic, as with Maxwell and Canal, it prints a
+table and a connector for each.
 
 With --topics-regex, it prints a table for each matching topic, and one connector for those that
 agree in their settings. Each topic that is left out is named on stderr.`,
@@ -85,7 +86,11 @@ func (p *program) infer(ctx context.Context, o inferOptions) error {
 		text, warnings, err = infer.ProposeAll(ctx, kafka, pattern)
 	} else {
 		err = ingest.EachSample(ctx, kafka, []string{o.topic}, infer.Records, func(_ int, s *ingest.Sample) (err error) {
-			text, warnings, err = infer.Propose(ctx, s, kafka.Registry)
+			unsearched, err := infer.FindSources(ctx, kafka, s)
+			if err == nil {
+				text, warnings, err = infer.Propose(ctx, s, kafka.Registry)
+				warnings = append(warnings, unsearched...)
+			}
 			return err
 		})[0]
 	}

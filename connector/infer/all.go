@@ -29,7 +29,7 @@ func ProposeAll(ctx context.Context, kafka ingest.Kafka, pattern *regexp.Regexp)
 		name := strings.ToLower(tableName(t.Name))
 		topics, byTable[name] = append(topics, t.Name), append(byTable[name], t.Name)
 	}
-	drafts := make([]*draft, len(topics))
+	ofTopics, noted := make([][]*draft, len(topics)), make([][]string, len(topics))
 	failed := ingest.EachSample(ctx, kafka, topics, Records, func(i int, s *ingest.Sample) (err error) {
 		if same := byTable[strings.ToLower(tableName(s.Topic))]; len(same) > 1 {
 			return fmt.Errorf("topics %s map to one table name: infer each with --topic, and rename its table and connector",
@@ -37,8 +37,10 @@ func ProposeAll(ctx context.Context, kafka ingest.Kafka, pattern *regexp.Regexp)
 		} else if s.HasDeadLetters() {
 			return errors.New("it holds dead letters")
 		}
-		if drafts[i], err = (&inference{Sample: s, registry: kafka.Registry}).draft(ctx); err != nil {
-			drafts[i] = nil
+		unsearched, err := FindSources(ctx, kafka, s)
+		if err == nil {
+			ofTopics[i], noted[i], err = (&inference{Sample: s, registry: kafka.Registry}).drafts(ctx)
+			noted[i] = append(noted[i], unsearched...)
 		}
 		return err
 	})
@@ -49,11 +51,11 @@ func ProposeAll(ctx context.Context, kafka ingest.Kafka, pattern *regexp.Regexp)
 			p.comment("", "warning: "+warnings[len(warnings)-1])
 			continue
 		}
-		for _, w := range drafts[i].warnings {
+		for _, w := range noted[i] {
 			warnings = append(warnings, fmt.Sprintf("topic %s: %s", topic, w))
 		}
 	}
-	drafts = slices.DeleteFunc(drafts, func(d *draft) bool { return d == nil })
+	drafts := slices.Concat(ofTopics...)
 	if len(drafts) == 0 || ctx.Err() != nil {
 		return "", warnings, errors.Join(ctx.Err(), fmt.Errorf("infer: %d topics match %s, and none has a table", len(topics), pattern))
 	}
@@ -69,6 +71,9 @@ func combine(drafts []*draft, pattern string) string {
 		head, rest, _ := strings.Cut("\n"+d.text(), "\ntables:\n")
 		table, connector, _ := strings.Cut(rest, "\nconnectors:\n")
 		tables, own[d] = tables+strings.ReplaceAll(head, "\n", "\n  ")[1:]+"\n"+table+"\n", connector
+		if d.name != "" { // it is not named after its topic
+			continue
+		}
 		c, err := configs.ParseStoredDefinition("tables:\n" + table + "\nconnectors:\n" + sharedConnector(name, pattern, connector))
 		if err != nil { // its name is too long, or has too many underscores to find its topic
 			continue

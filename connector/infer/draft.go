@@ -3,6 +3,7 @@ package infer
 // The draft of a table and its connector, and its rendering as YAML.
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -34,6 +35,8 @@ type column struct {
 // draft is a table and its connector. Each field whose name ends in Why is printed as a comment.
 type draft struct {
 	head, topic     string
+	name            string // of the table and the connector; "" means the topic's
+	mirrors         configs.TableSource
 	warnings        []string
 	format          configs.Format
 	formatWhy       string
@@ -54,9 +57,9 @@ type draft struct {
 	keyWhy          string
 	keyCertain      bool // the source names the key; create_tables creates no other table
 	keyFormat       configs.KeyFormat
-	envelope, where string // the envelope is the content of a YAML mapping
-	localTimes      bool   // the source has times without a zone
+	localTimes      bool // the source has times without a zone
 	typing          decode.Typing
+	envelope        string // the content of a YAML mapping
 	changes         bool
 	history         bool // each change event is a row
 	buckets         int
@@ -148,7 +151,7 @@ func tableName(topic string) string {
 
 func (d *draft) text() string {
 	var p page
-	name := configs.Written(tableName(d.topic))
+	name := configs.Written(tableName(cmp.Or(d.name, d.topic)))
 	p.comment("", d.head)
 	for _, w := range d.warnings {
 		p.comment("", "warning: "+w)
@@ -160,6 +163,9 @@ func (d *draft) text() string {
 
 func (d *draft) table(p *page, name string) {
 	p.line("tables:\n  - name: "+name, "")
+	if !d.mirrors.IsZero() {
+		p.line("    source: "+d.mirrors.String(), "each event is checked against it")
+	}
 	p.line("    columns:", "nullable, so that producers may drop a field")
 	for _, c := range d.all() {
 		nullable := ", nullable: true"

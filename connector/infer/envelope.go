@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -13,6 +14,7 @@ import (
 
 	"nyala/configs"
 	"nyala/ingest/decode"
+	"nyala/internal/mirror"
 	"nyala/internal/translate/envelope"
 	"nyala/store/schema"
 )
@@ -20,25 +22,28 @@ import (
 // changeStream is a sample of change events.
 type changeStream struct {
 	*envelope.Source
-	table  string          // the source table with the most rows
-	others []string        // the other source tables with rows
+	table  string          // the target's source table, or else that with the most rows
+	tables []string        // all named source tables with rows, sorted
 	events []changeEvent   // those of table
 	own    []decode.Record // the sample without the events of other tables
 }
 
 type changeEvent struct {
 	envelope.Object
-	key []byte // of its record
+	key  []byte // of its record
+	like string // the built-in envelope whose fields it has
 }
 
 // changeStream returns nil unless the given connector has an envelope, or most records have a built-in one.
 func (in *inference) changeStream() *changeStream {
-	events, votes, valued := make([]envelope.Object, len(in.Records)), map[string]int{}, 0
+	votes, valued := map[string]int{}, 0
 	for i, r := range in.Records {
-		var text []byte
-		events[i], text = envelope.Open(r.Value)
+		if i == len(in.events) {
+			event, text := envelope.Open(r.Value)
+			in.events = append(in.events, changeEvent{event, r.Key, decode.EnvelopeLike(text, 0)})
+		}
 		if r.Value != nil {
-			votes[decode.EnvelopeLike(text, 0)]++
+			votes[in.events[i].like]++
 			valued++
 		}
 	}
@@ -52,21 +57,23 @@ func (in *inference) changeStream() *changeStream {
 	if err != nil || source.Op == "" {
 		return nil
 	}
-	tables := map[string]int{}
-	for _, e := range events {
-		if source.ChangesRows(e) {
-			tables[source.TableOf(e)]++
+	tables, tableOf, known := map[string]int{}, make([]string, len(in.events)), false
+	for i, e := range in.events {
+		if name := source.TableOf(e.Object); !strings.HasSuffix(name, ".") {
+			tableOf[i] = name
 		}
+		if source.ChangesRows(e.Object) && tableOf[i] != "" {
+			tables[tableOf[i]]++
+		}
+		known = known || source.Knows(e.Object)
 	}
-	if in.given == nil && !slices.ContainsFunc(events, source.Knows) {
+	if in.given == nil && !known {
 		return nil // another log that has fields of these names
 	}
-	s := &changeStream{Source: source, table: mostFrequent(tables)}
-	delete(tables, s.table)
-	s.others = slices.Sorted(maps.Keys(tables))
-	for i, e := range events {
-		if source.TableOf(e) == s.table {
-			s.events, s.own = append(s.events, changeEvent{e, in.Records[i].Key}), append(s.own, in.Records[i])
+	s := &changeStream{Source: source, table: cmp.Or(in.target.Source, mostFrequent(tables)), tables: slices.Sorted(maps.Keys(tables))}
+	for i, e := range in.events {
+		if tableOf[i] == s.table {
+			s.events, s.own = append(s.events, e), append(s.own, in.Records[i])
 		}
 	}
 	return s
@@ -86,11 +93,17 @@ func mostFrequent(counts map[string]int) (most string) {
 func (in *inference) draftOfChanges(ctx context.Context, stream *changeStream) (*draft, error) {
 	sample := *in.Sample
 	sample.Records = stream.own
-	one, before := &inference{Sample: &sample, given: in.given}, stream.Before
+	one, before := &inference{Sample: &sample, given: in.given}, stream.Before+stream.BeforePrefix
+	if in.target.Name != "" { // the other tables' events say nothing of this draft
+		in.Sample, in.events = &sample, nil
+		if len(sample.Records) == 0 {
+			return nil, errors.New("its events have expired, so the source must send its rows again")
+		}
+	}
 	// A given connector's envelope replaces that of the draft, which may then have any name.
 	s := &shape{format: configs.FormatJSON, why: "the records are change events", typed: stream.Types != "",
-		envelope: "like: " + cmp.Or(stream.Like, "maxwell") + stream.beforeImage()}
-	if in.given != nil && stream.Before != before {
+		envelope: "like: " + cmp.Or(stream.Like, "maxwell") + stream.beforeImage() + stream.beforePrefix()}
+	if in.given != nil && stream.Before+stream.BeforePrefix != before {
 		return nil, fmt.Errorf("it needs envelope: {%s}", s.envelope)
 	}
 	if err := one.listRoot(ctx, s, sample.Records); err != nil {
@@ -106,14 +119,16 @@ func (in *inference) draftOfChanges(ctx context.Context, stream *changeStream) (
 		return nil, fmt.Errorf("its last %d records are events of %s, but none has a row: retry when there are more records",
 			len(in.Records), stream.Like)
 	}
-	stream.selectTable(d)
 	d.key = stream.primaryKey(d)
+	d.keyCertain = d.key != nil
+	if err := in.declareSource(ctx, d, stream); err != nil {
+		return nil, err
+	}
 	if d.key != nil {
-		d.changes, d.history, d.keyCertain = true, false, stream.others == nil
+		d.changes, d.history = true, false
 		d.keyWhy = "The events name these columns as the key of their source table."
-		if stream.Like == "dms" && !slices.ContainsFunc(stream.events, func(e changeEvent) bool { return e.At(stream.Before) != nil }) {
-			d.warnings = append(d.warnings, "these events have no before image, so an update of the key would leave the old row: "+
-				"if keys change, enable the task's BeforeImageSettings with FieldName "+stream.Before)
+		if warning := stream.warning(d); warning != "" {
+			d.warnings = append(d.warnings, warning)
 		}
 		return d, in.finish(ctx, d)
 	}
@@ -134,9 +149,6 @@ func (in *inference) draftOfChanges(ctx context.Context, stream *changeStream) (
 
 func (d *draft) envelopeSettings(p *page) {
 	p.line("    envelope: {"+d.envelope+"}", "")
-	if d.where != "" {
-		p.line("    where: "+configs.Written(d.where), "events of other source tables are skipped")
-	}
 	if d.localTimes {
 		p.line("    time_zone: UTC", "the events do not say in which zone their times are")
 	}
@@ -159,27 +171,62 @@ func (s *changeStream) beforeImage() string {
 	return ""
 }
 
-// selectTable keeps the rows of other source tables out, including those that the sample lacks.
-func (s *changeStream) selectTable(d *draft) {
-	if s.others == nil {
-		if strings.Trim(s.table, ".") != "" {
-			d.envelope += ", only: " + configs.Written(s.table)
+// beforePrefix returns the envelope's setting for DMS's rule add-before-image-columns, or "". A field
+// with the rule's default prefix is a column of its own if an insert gives it another value.
+func (s *changeStream) beforePrefix() string {
+	const prefix = "BI_"
+	found := false
+	for i := 0; i < len(s.events) && s.Like == "dms" && s.BeforePrefix == ""; i++ {
+		op := string(envelope.Content(s.events[i].At(s.Op)))
+		row, _ := envelope.Open(s.events[i].At(s.Row))
+		for _, m := range row {
+			name, prefixed := strings.CutPrefix(string(m.Name), prefix)
+			switch now := row.At(decode.JoinPath([]string{name})); {
+			case !prefixed || string(m.Value) == "null":
+			case op == "update":
+				found = found || now != nil
+			case !bytes.Equal(now, m.Value):
+				return ""
+			}
 		}
-		return
 	}
-	var tests []string
-	for _, path := range s.Table {
-		names := decode.SplitPath(path)
-		c := d.newColumn(stringType, "source", names[len(names)-1])
-		if v := s.events[0].At(path); v != nil {
-			c.path, d.columns = decode.EnclosingPrefix+path, append(d.columns, c)
-			tests = append(tests, fmt.Sprintf("%s = '%s'", c.Name, bytes.ReplaceAll(envelope.Content(v), []byte("'"), []byte("''"))))
-		}
+	if !found {
+		return ""
 	}
-	d.where = strings.Join(tests, " and ")
-	d.warnings = append(d.warnings, fmt.Sprintf("the topic carries %d source tables, and this connector takes only %s: "+
-		"add a table and a connector with its own where for each other one, such as %s, or send each to its own topic",
-		len(s.others)+1, s.table, strings.Join(s.others[:min(len(s.others), 10)], ", ")))
+	s.BeforePrefix = prefix
+	return ", before_prefix: " + prefix
+}
+
+const noDDLWarning = "by default Maxwell sends no DDL, so a table swap or a dropped table would pass unnoticed: set output_ddl=true"
+
+// warning returns how a mirror of these events can come to differ from its source, or "".
+func (s *changeStream) warning(d *draft) string {
+	some := func(path string) bool {
+		return slices.ContainsFunc(s.events, func(e changeEvent) bool { return e.At(path) != nil })
+	}
+	partial := func(e changeEvent) bool { return e.At(s.Patch) != nil && e.At(s.Row) == nil }
+	complete := func(e changeEvent) bool { return e.At(s.Patch) != nil && e.At(s.Row) != nil }
+	switch {
+	case s.Like == "dms" && s.BeforePrefix == "" && !some(s.Before):
+		return "these events have no before image, so an update of the key would leave the old row: " +
+			"if keys change, enable the task's BeforeImageSettings with FieldName " + s.Before
+	case s.Like == "maxwell" && !some("sql"):
+		return noDDLWarning
+	case s.Like == "goldengate" && len(d.key) > 1 && len(d.key) == len(d.columns):
+		return "the key has all columns, as for a source table without one; then equal rows are merged, and a row with a null is " +
+			"a dead letter: give the source table a key, or set KEYCOLS"
+	case slices.ContainsFunc(s.events, partial) && !slices.ContainsFunc(s.events, complete):
+		return "these updates have no document, so one inside an object or array will be a dead letter: " + s.ForRow
+	}
+	return ""
+}
+
+// hasNull reports whether a row has a null in a field, which no real key has.
+func (s *changeStream) hasNull(field string) bool {
+	return slices.ContainsFunc(s.events, func(e changeEvent) bool {
+		row, _ := envelope.Open(e.At(s.Row))
+		return slices.ContainsFunc(row, func(m envelope.Member) bool { return string(m.Name) == field && string(m.Value) == "null" })
+	})
 }
 
 // primaryKey returns the columns of the key that the newest event names, or nil. They get the types
@@ -187,7 +234,9 @@ func (s *changeStream) selectTable(d *draft) {
 func (s *changeStream) primaryKey(d *draft) (key []*column) {
 	var names []string
 	for i := len(s.events) - 1; i >= 0 && names == nil; i-- {
-		names = s.keyNames(s.events[i])
+		var about mirror.Event
+		s.Describe(s.events[i].Object, s.events[i].key, &about)
+		names = about.KeyNames()
 	}
 	if names == nil && s.Like == "dms" {
 		names = s.partitionColumn()
@@ -198,7 +247,7 @@ func (s *changeStream) primaryKey(d *draft) (key []*column) {
 			i = slices.IndexFunc(d.columns, func(c *column) bool { return c.from != nil && strings.EqualFold(c.from.name, name) })
 		}
 		// MongoDB's 7 and "7" are two documents.
-		if i < 0 || d.columns[i].from.form() == mixed || !d.columns[i].Type.Keyable() {
+		if i < 0 || d.columns[i].from.form() == mixed || !d.columns[i].Type.Keyable() || (s.Like == "goldengate" && s.hasNull(name)) {
 			return nil
 		}
 		key = append(key, d.columns[i])
@@ -209,25 +258,6 @@ func (s *changeStream) primaryKey(d *draft) (key []*column) {
 		}
 	}
 	return key
-}
-
-// keyNames returns the key's columns according to one event, or nil.
-func (s *changeStream) keyNames(e changeEvent) (names []string) {
-	for _, name := range envelope.Elements(e.At(s.KeyNames)) {
-		names = append(names, string(envelope.Content(name)))
-	}
-	if s.Like == "mongodb" && e.At(s.Key+"._id") != nil {
-		return []string{"_id"}
-	} else if names != nil || s.Like != "maxwell" {
-		return names
-	}
-	hash, _ := envelope.Open(e.key) // kafka_key_format=hash
-	for _, m := range hash {
-		if name, ok := strings.CutPrefix(string(m.Name), "pk."); ok {
-			names = append(names, name)
-		}
-	}
-	return names
 }
 
 // partitionColumn returns the only field that equals the record key wherever DMS partitions by the

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"math/rand/v2"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -13,6 +14,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/connector/api"
 	"nyala/connector/infer"
 	"nyala/connector/internal/clustertest"
 	"nyala/ingest"
@@ -218,6 +220,8 @@ func TestEveryEnvelopeGivesTheSameTable(t *testing.T) {
 				columns := slices.Clone(sourceColumns)
 				if name == "mongodb" {
 					columns[0] = "_id"
+				} else if name == "maxwell" {
+					name = "maxwell_shop_orders"
 				}
 				var got []string
 				c.AwaitThat(name+" has the last row", func() bool {
@@ -282,6 +286,10 @@ connectors: [{name: app, topics: [app], table: events, envelope: goldengate%s}]
 			}
 			c.AwaitRead("n1", 0, 4)
 			c.WantColumn("events", "id", want...)
+			if !strings.Contains(settings, "$.table") {
+				c.AwaitStatusText(false, "also takes the rows of a second source table B")
+				c.Must(c.CallNode("n1", http.MethodPost, "/api/v1/connectors/app/acknowledge", nil, &api.Acknowledged{}))
+			}
 			c.WantExact("n1", "events", int64(len(want)))
 		})
 	}

@@ -16,7 +16,8 @@ func canalEvent(table, op, key, row string) string {
 func TestEnvelopesNameTheirKeyAndTypes(t *testing.T) {
 	const row = `{"id":"1","price":"12.50","at":"2026-01-02 03:04:05","big":"18446744073709551615","doc":"{\"a\":1}","bin":"ÿ"}`
 	wantWords(t, sampleOf(canalEvent("orders", "INSERT", `["id"]`, row), `{"isDdl":false,"type":"TIDB_WATERMARK","table":""}`, "k => "), nil,
-		"accepts 3 of", "!warning", "envelope: {like: canal, only: shop.orders}", "{name: id, type: int64}", "price, type: decimal(8,2)",
+		"accepts 3 of", "!warning", "envelope: {like: canal}", "source: {table: shop.orders, key: [id], labels: true}",
+		"{name: id, type: int64}", "price, type: decimal(8,2)",
 		"at, type: timestamp", "big, type: decimal(20,0)", "doc, type: json", "bin, type: binary", "time_zone: UTC", "primary_key: [id]")
 	wantWords(t, sampleOf(`{"isDdl":true,"type":"ALTER"}`), nil, "none has a row")
 
@@ -30,6 +31,7 @@ func TestEnvelopesNameTheirKeyAndTypes(t *testing.T) {
 	wantWords(t, sampleOf("1 => "+fmt.Sprintf(dms, `{"id":1,"q":1}`), "s.t.2 => "+fmt.Sprintf(dms, `{"id":2,"q":1}`)), nil,
 		"primary_key: [id]", "no before image")
 	wantWords(t, sampleOf("1 => "+fmt.Sprintf(dms, `{"id":1},"was":{"id":1}`)), nil, "before: was", "!warning")
+	wantWords(t, sampleOf("2 => "+fmt.Sprintf(dms, `{"id":2,"BI_id":1}`)), nil, "before_prefix: BI_", "!BI_id", "!warning")
 	wantWords(t, sampleOf("1 => "+fmt.Sprintf(dms, `{"id":1,"q":1}`)), nil, "write: insert", "IncludeControlDetails")
 }
 
@@ -45,7 +47,11 @@ func TestEnvelopeWithoutACertainKeyIsNotMirrored(t *testing.T) {
 		{[]string{fmt.Sprintf(mongo, "7"), fmt.Sprintf(mongo, `"7"`)}, []string{"write: insert", "_id of one type"}, false},
 		{[]string{`{"table":"S.T","op_type":"D","before":{"ID":1}}`},
 			[]string{"accepts 1 of", "write: insert", "includePrimaryKeys", "op: $.op_type", "kafka_offset, kafka_index]"}, false},
-		{[]string{items, orders, items}, []string{"accepts 3 of", "2 source tables", "such as shop.orders", "it''ems", "where: "}, false},
+		{[]string{items, orders, items}, []string{"_shop_orders", `table: "shop.it'ems", key: [id], shared: true`}, true},
+		{[]string{`{"table":"S.T","op_type":"I","primary_keys":["A"],"after":{"A":1}}`,
+			`{"table":"S.T","op_type":"I","primary_keys":["A"],"after":{"A":null}}`}, []string{"write: insert"}, false},
+		{[]string{fmt.Sprintf(mongo, "7"), `{"_id":1,"ns":{"db":"d","coll":"c"},"operationType":"update","documentKey":{"_id":7},` +
+			`"updateDescription":{"updatedFields":{"a":1}}}`}, []string{"updateLookup"}, true},
 	} {
 		wantWords(t, sampleOf(c.records...), nil, c.words...)
 		if d, err := (&inference{Sample: sampleOf(c.records...)}).draft(t.Context()); err != nil || d.keyCertain != c.certain {

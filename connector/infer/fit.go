@@ -24,10 +24,15 @@ var ErrNoValues = errors.New("it has no records with a value yet")
 // TableFor returns an element of the tables section that fits a topic and k, a connector with
 // create_tables. Its errors quote no values, because the status shows them.
 func TableFor(ctx context.Context, s *ingest.Sample, schemas *registry.Client, k configs.Connector) (string, error) {
+	return TableForTarget(ctx, s, schemas, k, TargetsOf(s, k)[0])
+}
+
+// TableForTarget is TableFor for one of the topic's tables.
+func TableForTarget(ctx context.Context, s *ingest.Sample, schemas *registry.Client, k configs.Connector, target Target) (string, error) {
 	if !slices.ContainsFunc(s.Records, func(r decode.Record) bool { return r.Value != nil }) {
 		return "", ErrNoValues
 	}
-	in := &inference{Sample: s, registry: schemas, given: &k}
+	in := &inference{Sample: s, registry: schemas, given: &k, target: target}
 	d, err := in.draft(ctx)
 	if errors.Is(err, errUnreadable) || (in.hbaseDraft() != nil) != (recordformat.Of(k.Format).Cells) {
 		return "", fmt.Errorf("%w as %s", errUnreadable, k.Format)
@@ -41,8 +46,11 @@ func TableFor(ctx context.Context, s *ingest.Sample, schemas *registry.Client, k
 		return "", err
 	}
 	var p page
-	d.table(&p, configs.Written(configs.TableOfTopic(s.Topic)))
+	d.table(&p, configs.Written(cmp.Or(d.name, configs.TableOfTopic(s.Topic))))
 	p.line("    created_from: "+configs.Written(s.Topic), "")
+	if d.name != "" {
+		p.line("    created_as: "+configs.Written(d.name), "")
+	}
 	_, connectors, _ := strings.Cut((&configs.Config{Creators: []configs.Connector{k}}).StoredDefinition(), "\n") // after tables: []
 	c, err := configs.ParseStoredDefinition(p.String() + connectors)
 	if err != nil {
@@ -53,9 +61,9 @@ func TableFor(ctx context.Context, s *ingest.Sample, schemas *registry.Client, k
 	if err != nil {
 		return "", err
 	}
-	t, err := ingest.Try(ctx, v, schemas, s.Records, nil)
-	if err == nil && 2*len(t.Refused) > len(s.Records) {
-		err = fmt.Errorf("the connector's settings would reject %d of its last %d records", len(t.Refused), len(s.Records))
+	t, err := ingest.Try(ctx, v, schemas, in.Records, nil)
+	if err == nil && 2*len(t.Refused) > len(in.Records) {
+		err = fmt.Errorf("the connector's settings would reject %d of its last %d records", len(t.Refused), len(in.Records))
 	}
 	return strings.TrimPrefix(p.String(), "tables:\n"), err
 }

@@ -24,16 +24,21 @@ type inference struct {
 	registry *registry.Client   // nil if none is configured
 	given    *configs.Connector // that the table must fit; nil if the connector is inferred too
 	plain    *ingest.Trial      // the rows if all records are kept; set by guessKey
+	target   Target
+	events   []changeEvent // by record; set by changeStream
 }
 
 // Propose returns the tables and connectors sections for a topic, and what the user should know
 // even without reading them. schemas may be nil.
 func Propose(ctx context.Context, s *ingest.Sample, schemas *registry.Client) (sections string, warnings []string, err error) {
-	d, err := (&inference{Sample: s, registry: schemas}).draft(ctx)
+	drafts, warnings, err := (&inference{Sample: s, registry: schemas}).drafts(ctx)
 	if err != nil {
 		return "", nil, fmt.Errorf("infer: topic %s: %w", s.Topic, err)
 	}
-	return d.text(), d.warnings, nil
+	if len(drafts) > 1 {
+		return combine(drafts, ""), warnings, nil
+	}
+	return drafts[0].text(), warnings, nil
 }
 
 // Sections is Propose without the warnings.
@@ -79,6 +84,9 @@ func (in *inference) draft(ctx context.Context) (*draft, error) {
 	}
 	if d.events && !s.typed && !s.hasDocuments() {
 		d.warnings = append(d.warnings, noSchemasWarning)
+	}
+	if err := in.declareSource(ctx, d, nil); err != nil {
+		return nil, err
 	}
 	return d, in.finish(ctx, d)
 }

@@ -13,10 +13,12 @@ import (
 
 // In a third of the seeds with online applies, a connector creates the tables of two topics of line
 // protocol that appear during the faults. No definition that is applied later has these tables.
+// Another does so for two source tables that share Maxwell's topic.
 
 const mirrorConnector = `connectors:
   - {name: all, topics_regex: '^db\.[0-9]$', table: "{topic}", create_tables: true, format: influx, on_unknown_field: evolve,
-     add: {part: partition, at: offset, line: index}}`
+     add: {part: partition, at: offset, line: index}}
+  - {name: shop, topics_regex: '^maxwell$', table: "{topic}", create_tables: true, envelope: maxwell}`
 
 func (s *simulation) mirrors() bool { return s.online && s.Seed%3 == 2 }
 
@@ -40,7 +42,10 @@ func (s *simulation) produceMirror(step int) {
 	topic := fmt.Sprint("db.", 2*step/simSteps)
 	_ = s.Broker.CreateTopic(topic, 1, nil) // it may exist, and any other failure fails the record
 	r := &kgo.Record{Topic: topic, Value: fmt.Appendf(nil, "m,t=a step=%di\nm,t=b step=%[1]di", step)}
-	if err := s.producer().ProduceSync(context.Background(), r).FirstErr(); err != nil {
+	_ = s.Broker.CreateTopic("maxwell", 1, nil)
+	change := clustertest.MaxwellInsert(fmt.Sprint("t", 2*step/simSteps), step, step, "id")
+	change.Topic = "maxwell"
+	if err := s.producer().ProduceSync(context.Background(), r, change).FirstErr(); err != nil {
 		s.T.Fatalf("produce to %s: %v", topic, err)
 	}
 }
@@ -49,14 +54,20 @@ func (s *simulation) checkMirror() {
 	if !s.mirrors() {
 		return
 	}
+	s.awaitSteps(2, "step", "db_0", "db_1")
+	s.awaitSteps(1, "n", "maxwell_shop_t0", "maxwell_shop_t1")
+}
+
+// awaitSteps waits until a column of the tables has each step a number of times.
+func (s *simulation) awaitSteps(times int, column string, tables ...string) {
 	var want []string
-	for step := range 2 * simSteps {
-		want = append(want, fmt.Sprint(step/2))
+	for step := range times * simSteps {
+		want = append(want, fmt.Sprint(step/times))
 	}
 	s.await(time.Now().Add(endLimit), func() error {
 		var got []string
-		for _, table := range []string{"db_0", "db_1"} {
-			rows, err := s.Table("n1", table, "step")
+		for _, table := range tables {
+			rows, err := s.Table("n1", table, column)
 			got = append(got, rows...)
 			if err != nil {
 				return err

@@ -22,7 +22,7 @@ import (
 
 const (
 	pollInterval = time.Second      // leadership signals no change
-	listEvery    = 10 * time.Second // and after each revision
+	listEvery    = 10 * time.Second // and after each revision or new source table
 	retryAfter   = time.Minute      // for a topic whose table could not be inferred
 	tablesAtOnce = 50               // per revision
 )
@@ -33,7 +33,7 @@ type Creator struct {
 	Kafka      func() (ingest.Kafka, error)
 
 	report atomic.Pointer[[]api.Tableless] // of the last round
-	failed map[string]failure              // by topic; owned by the Run goroutine
+	failed map[input]failure               // owned by the Run goroutine
 }
 
 // failure is an inference that is not repeated before a time, unless its connector changes.
@@ -55,6 +55,7 @@ func (c *Creator) Report() []api.Tableless {
 func (c *Creator) Run(ctx context.Context) {
 	var due time.Time
 	var revision uint64
+	var firstEvents int
 	for system := c.Definition.System; wait.Sleep(ctx, pollInterval); {
 		view := system.Catalog.Snapshot()
 		config := c.Definition.At(view).Config
@@ -63,19 +64,19 @@ func (c *Creator) Run(ctx context.Context) {
 			c.failed, due = nil, time.Time{}
 			continue
 		}
-		if time.Now().Before(due) && revision == view.Definition.Newest().Number {
+		if time.Now().Before(due) && revision == view.Definition.Newest().Number && firstEvents == len(view.FirstEvents) {
 			continue
 		}
 		var report []api.Tableless
 		before := c.failed
-		c.failed = map[string]failure{}
+		c.failed = map[input]failure{}
 		for _, k := range config.Creators {
 			r := round{Creator: c, view: view, config: config, k: k, before: before}
 			r.run(ctx)
 			report = append(report, r.tableless...)
 		}
 		c.report.Store(&report)
-		due, revision = time.Now().Add(listEvery), view.Definition.Newest().Number
+		due, revision, firstEvents = time.Now().Add(listEvery), view.Definition.Newest().Number, len(view.FirstEvents)
 	}
 }
 
@@ -85,17 +86,17 @@ type round struct {
 	view      *catalog.Snapshot
 	config    *configs.Config // of view
 	k         configs.Connector
-	before    map[string]failure // Creator.failed after the previous round
+	before    map[input]failure // Creator.failed after the previous round
 	tableless []api.Tableless
 }
 
 // note reports a topic that has nothing to read, or that is unread on purpose or only briefly.
-func (r *round) note(topic, why string) {
-	r.tableless = append(r.tableless, api.Tableless{Connector: r.k.Name, Topic: topic, Why: why, Note: true})
+func (r *round) note(in input, why string) {
+	r.tableless = append(r.tableless, api.Tableless{Connector: r.k.Name, Topic: in.String(), Why: why, Note: true})
 }
 
-func (r *round) problem(topic, format string, args ...any) {
-	r.tableless = append(r.tableless, api.Tableless{Connector: r.k.Name, Topic: topic, Why: fmt.Sprintf(format, args...)})
+func (r *round) problem(in input, format string, args ...any) {
+	r.tableless = append(r.tableless, api.Tableless{Connector: r.k.Name, Topic: in.String(), Why: fmt.Sprintf(format, args...)})
 }
 
 const (
@@ -113,91 +114,99 @@ func (r *round) run(ctx context.Context) {
 	}
 	parts := r.config.PartsOf(r.k.Name)
 	if err != nil {
-		r.problem("", "it cannot look for new topics: %v", err)
+		r.problem(input{}, "it cannot look for new topics: %v", err)
 		return
 	} else if len(topics)+len(parts) == 0 {
-		r.note("", "no topic visible to this cluster's Kafka user matches its `topics_regex` yet")
+		r.note(input{}, "no topic visible to this cluster's Kafka user matches its `topics_regex` yet")
 	}
-	var chosen []string
+	if err := r.watch(ctx, kafka); err != nil {
+		r.problem(input{}, "it cannot record where its topics start: %v", err)
+	}
+	var chosen []input
+	var sampled []string // their topics
 	settings := (&configs.Config{Creators: []configs.Connector{r.k}}).StoredDefinition()
 	waiting := r.creatable(topics, parts)
-	slices.SortStableFunc(waiting, func(a, b string) int { return r.before[a].until.Compare(r.before[b].until) }) // new ones first
-	for _, topic := range waiting {
-		switch f, full := r.before[topic], len(chosen) == min(tablesAtOnce, r.k.MaxTables-len(parts)); {
+	slices.SortStableFunc(waiting, func(a, b input) int { return r.before[a].until.Compare(r.before[b].until) }) // new ones first
+	for _, in := range waiting {
+		switch f, full := r.before[in], len(chosen) == min(tablesAtOnce, r.k.MaxTables-len(parts)); {
 		case f.connector == settings && (full || time.Now().Before(f.until)):
-			r.fail(topic, f)
+			r.fail(in, f)
 		case full:
-			r.note(topic, "it waits for the tables of other topics to be created")
+			r.note(in, "it waits for the tables of other topics to be created")
 		default:
-			chosen = append(chosen, topic)
+			chosen, sampled = append(chosen, in), append(sampled, in.topic)
 		}
 	}
 	tables := make([]string, len(chosen))
-	failed := ingest.EachSample(ctx, kafka, chosen, infer.Records, func(i int, s *ingest.Sample) error {
-		table, err := infer.TableFor(ctx, s, kafka.Registry, r.k)
-		if err == nil {
-			tables[i] = table
-		}
+	failed := ingest.EachSample(ctx, kafka, sampled, infer.Records, func(i int, s *ingest.Sample) (err error) {
+		tables[i], err = r.inferTable(ctx, kafka, chosen[i], s)
 		return err
 	})
 	err = r.Definition.Create(ctx, r.view, r.k.Name, strings.Join(tables, ""), false)
-	for i, topic := range chosen {
+	for i, in := range chosen {
 		if _, rejected := errors.AsType[configs.Faults](err); rejected && failed[i] == nil { // one table must not hold up the others
 			failed[i] = r.Definition.Create(ctx, r.view, r.k.Name, tables[i], true)
 		}
 		switch {
 		case failed[i] != nil:
-			r.fail(topic, failure{failed[i], settings, time.Now().Add(retryAfter)})
+			r.fail(in, failure{failed[i], settings, time.Now().Add(retryAfter)})
 		case err == nil, r.Definition.System.Catalog.Snapshot().Definition.Newest().Number != r.view.Definition.Newest().Number:
-			r.note(topic, "its table is being created")
+			r.note(in, "its table is being created")
 		default:
-			r.problem(topic, "its table cannot be stored yet: %v", err)
+			r.problem(in, "its table cannot be stored yet: %v", err)
 		}
 	}
 }
 
-func (r *round) fail(topic string, f failure) {
-	r.failed[topic] = f
+func (r *round) fail(in input, f failure) {
+	r.failed[in] = f
 	if errors.Is(f.err, infer.ErrNoValues) {
-		r.note(topic, noRecords)
+		r.note(in, noRecords)
+	} else if errors.Is(f.err, errAllSkipped) {
+		r.note(in, f.err.Error())
 	} else {
-		r.problem(topic, "%s: %s", strings.Join(strings.Fields(f.err.Error()), " "), manualRemedy)
+		r.problem(in, "%s: %s", strings.Join(strings.Fields(f.err.Error()), " "), manualRemedy)
 	}
 }
 
 // creatable returns the topics that may get a table, and reports the others.
-func (r *round) creatable(topics []ingest.ListedTopic, parts []configs.Connector) (list []string) {
-	byTable := map[string]int{}
+func (r *round) creatable(topics []ingest.ListedTopic, parts []configs.Connector) (list []input) {
+	inputs, empty, byTable := r.skippedSources(parts), map[string]bool{}, map[string]int{}
 	for _, t := range topics {
-		byTable[strings.ToLower(configs.TableOfTopic(t.Name))]++
+		inputs, empty[t.Name] = append(inputs, input{topic: t.Name}), t.Empty
+	}
+	for _, in := range inputs {
+		byTable[strings.ToLower(in.table())]++
 	}
 	// A restored copy is paused, and must not join the consumer groups of its original.
 	paused := len(parts) > 0 && !slices.ContainsFunc(parts, func(part configs.Connector) bool {
 		k, known := r.view.Connector(part.Name)
 		return !known || k.Desired == catalog.Running
 	})
-	for _, t := range topics {
-		table := configs.TableOfTopic(t.Name)
+	for _, in := range inputs {
+		table := in.table()
 		_, exists := r.view.Table(table)
-		switch collision := r.config.Collision(t.Name); {
+		switch collision := r.config.Collision(in.topic); {
 		case slices.Contains(r.k.SkipTables, table):
-			r.note(t.Name, "its table was dropped or renamed, or is unwanted: to create it, remove it from `skip_tables` "+
+			r.note(in, "its table was dropped or renamed, or is unwanted: to create it, remove it from `skip_tables` "+
 				"in the output of nyala config pull, and apply that")
-		case collision != "":
-			r.problem(t.Name, "%s", collision)
+		case in.source != "" && r.taken(table):
+			r.problem(in, "its table name is taken: add a table with that `source.table`, and with its own connector")
+		case in.source == "" && collision != "":
+			r.problem(in, "%s", collision)
 		case byTable[strings.ToLower(table)] > 1:
-			r.problem(t.Name, "its table name collides with that of another topic: add a table with its own connector for one of them")
+			r.problem(in, "its table name collides with that of another topic: add a table with its own connector for one of them")
 		case exists:
-			r.problem(t.Name, "its table exists, but is not in the definition: put it back from nyala config pull --revision N")
-		case t.Empty:
-			r.note(t.Name, noRecords)
+			r.problem(in, "its table exists, but is not in the definition: put it back from nyala config pull --revision N")
+		case empty[in.topic]:
+			r.note(in, noRecords)
 		case paused:
-			r.note(t.Name, "all tables of the connector are paused: resume one to let it create more")
+			r.note(in, "all tables of the connector are paused: resume one to let it create more")
 		case len(parts) >= r.k.MaxTables:
-			r.problem(t.Name, "the connector has reached its limit of %d tables: raise `max_tables`, or narrow `topics_regex`",
+			r.problem(in, "the connector has reached its limit of %d tables: raise `max_tables`, or narrow `topics_regex`",
 				r.k.MaxTables)
 		default:
-			list = append(list, t.Name)
+			list = append(list, in)
 		}
 	}
 	return list

@@ -5,5 +5,8 @@
 // leader or a concurrent apply cannot make it create a table twice, or one that was just dropped. A
 // node remembers only why topics have no table, for the status and to sample them less often.
 //
+// A topic that source tables share first gets one table. Its connector reads every event, and records
+// each source table in the catalog before it skips any of its events. Those then get their tables.
+//
 // The node runs Creator.Run, which waits for the goroutines that sample.
 package create

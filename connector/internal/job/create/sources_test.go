@@ -1,0 +1,186 @@
+package create_test
+
+import (
+	"fmt"
+	"net/http"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/configs"
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/infer"
+	"nyala/connector/internal/clustertest"
+	"nyala/ingest/decode"
+)
+
+const maxwell = `connectors: [{name: all, topics_regex: '^db[0-9]?$', table: "{topic}", create_tables: true, envelope: maxwell}]`
+
+func inserts(table string, n int) (records []*kgo.Record) {
+	for id := range n {
+		records = append(records, clustertest.MaxwellInsert(table, id, 0, "id"))
+	}
+	return records
+}
+
+func (w world) acknowledge(connector string) {
+	w.T.Helper()
+	w.Must(w.CallNode("n1", http.MethodPost, "/api/v1/connectors/"+connector+"/acknowledge", nil, &api.Acknowledged{}))
+}
+
+func (w world) wantUnfollowed(table string) {
+	w.T.Helper()
+	if v, err := w.Verify("n1", table); err != nil || v.Result.Exact || v.Result.Kinds[api.UnfollowedChange] != v.Result.Differences {
+		w.T.Fatalf("got %s, %v, want only changes of the source", clustertest.JSON(v), err)
+	}
+}
+
+func (w world) expire(topic string, below int64) {
+	w.Must(second(w.KafkaAdmin().DeleteRecords(w.T.Context(), kadm.Offsets{topic: {0: {Topic: topic, At: below}}})))
+}
+
+func (w world) unskip() api.Plan {
+	plan, err := w.Submit("n1", clustertest.Replacing(regexp.MustCompile(` *skip_tables:.*\n`).ReplaceAllString(w.pull(), "")))
+	w.Must(err)
+	return plan
+}
+
+func TestSharedTopicGivesAllItsTables(t *testing.T) {
+	play(t, 1, maxwell, func(w world) {
+		w.ProduceTo("db", slices.Concat(inserts("rare", 1), inserts("busy", infer.Records), inserts("größe", 2))...)
+		w.AwaitRowCount("n1", "db_shop_rare", 1)
+		w.AwaitRowCount("n1", configs.TableOfSource("db", "shop.größe"), 2)
+		w.ProduceTo("db", inserts("late", 3)...)
+		w.AwaitRowCount("n1", "db_shop_late", 3)
+		w.WantExact("n1", "db_shop_late", 3)
+		w.drop("db_shop_late")
+		w.wantNo("db_shop_late", "the drop")
+		w.AwaitStatusText(true, "topic db (source table shop.late) has no table: its table was dropped")
+		w.unskip()
+		w.AwaitRowCount("n1", "db_shop_late", 3)
+		w.ProduceTo("db", clustertest.MaxwellInsert("keyless", 1, 1), inserts("Late", 1)[0])
+		w.AwaitStatusText(false, "(source table shop.keyless) has no table: its primary key would be a guess")
+		w.AwaitStatusText(false, "(source table shop.Late) has no table: its table name is taken")
+	})
+}
+
+func TestInferenceFindsQuietSourceTables(t *testing.T) {
+	play(t, 1, original, func(w world) {
+		w.ProduceTo("cdc", slices.Concat(inserts("rare", 1), inserts("busy", infer.Records))...)
+		o, err := w.Nodes["n1"].ConnectorOptions(configs.Connector{})
+		w.Must(err)
+		sections, _, err := infer.ProposeAll(w.T.Context(), o.Kafka, regexp.MustCompile("cdc"))
+		w.Must(err)
+		w.Apply(clustertest.Adding(sections))
+		w.AwaitRowCount("n1", "cdc_shop_rare", 1)
+		w.ProduceTo("cdc", inserts("late", 1)...)
+		w.AwaitStatusText(true, "topic cdc has source tables that no table takes: shop.late")
+	})
+}
+
+func TestRemedyOfANewKey(t *testing.T) {
+	const mirror = "tables: [{name: events, columns: [{name: id, type: int64}, {name: n, type: int64}], primary_key: [%s]}]\n" +
+		"connectors: [{name: app, topics: [db], table: events, envelope: maxwell}]"
+	play(t, 1, original, func(w world) {
+		w.ProduceTo("db", inserts("t", 1)...)
+		w.Apply(clustertest.Adding(fmt.Sprintf(mirror, "id")))
+		for n := range 2 { // an acknowledgement alone lasts until the next event
+			w.acknowledge("app")
+			w.ProduceTo("db", clustertest.MaxwellInsert("t", 0, n+1, "id", "n"))
+			w.AwaitDeadLetters("n1", n+1)
+			w.restart("n1")
+			w.AwaitStatusText(false, "the key of its source table shop.t has changed to (id, n)")
+		}
+		w.WantColumn("events", "n", "0")
+		w.wantUnfollowed("events")
+
+		rebuild := clustertest.Adding(fmt.Sprintf(mirror, "id, n"))
+		rebuild.Rebuild = true
+		w.Must(second(w.Submit("n1", rebuild)))
+		w.AwaitRevision(3)
+		w.SetDesired(catalog.Paused)
+		w.Seek(api.SeekRequest{To: api.SeekEarliest})
+		w.ResumeConnector("app")
+		w.AwaitRowCount("n1", "events", 3)
+		w.acknowledge("app")
+		w.AwaitHealthy("n1")
+		w.WantNoDifferences()
+	})
+}
+
+func TestTablesOfThePreviousReleaseAreGuarded(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := world{clustertest.NewOf(t, 1, 1, 1, head+maxwell, kfake.NumBrokers(1), kfake.Ports(9092))}
+		w.Rules["n1"], w.Formats["n1"] = decode.FourthRules, catalog.RollingFormat
+		w.StartAll()
+		defer w.StopAll()
+		w.ProduceTo("db", inserts("t", 1)...)
+		w.AwaitRowCount("n1", "db", 1)
+		w.ProduceTo("db", clustertest.MaxwellInsert("t", 0, 1, "id", "n"), clustertest.MaxwellInsert("t", 1, 1, "id", "n"))
+		w.AwaitRowCount("n1", "db", 2)
+		declared := strings.Replace(w.pull(), "    columns:", "    source: {table: shop.t}\n    columns:", 1)
+		w.WantRejection(clustertest.Replacing(declared), "finish the upgrade")
+
+		clear(w.Rules)
+		clear(w.Formats)
+		w.restart("n1")
+		time.Sleep(aRound)
+		w.wantUnfollowed("db")
+		w.AwaitStatusText(false, "rows may be merged")
+		w.acknowledge("all.db")
+		w.ProduceTo("db", inserts("u", 5)...)
+		w.AwaitRowCount("n1", "db_shop_u", 5)
+		w.WantExact("n1", "db", 2)
+		w.drop("db")
+		w.wantNo("db_shop_t", "a drop under the topic's name")
+	})
+}
+
+func TestRecordsThatExpireBeforeTheirTableAreAGap(t *testing.T) {
+	play(t, 1, original, func(w world) {
+		w.ProduceTo("db", inserts("t", 5)...)
+		w.expire("db", 2) // before the connector exists
+		w.Must(second(w.Submit("n1", clustertest.Replacing(strings.Replace(maxwell, "}]", ", max_tables: 1}]", 1)))))
+		w.AwaitRowCount("n1", "db", 3)
+		w.ProduceTo("db", slices.Concat(inserts("u", 5), inserts("v", 1))...)
+		w.ProduceTo("db1", inserts("t", 10)...)
+		time.Sleep(aRound)
+		w.expire("db", 7)
+		w.expire("db1", 8)
+		w.Must(second(w.Submit("n1", clustertest.Replacing(maxwell))))
+		for table, rows := range map[string]int{"db1": 2, "db_shop_u": 3, "db_shop_v": 1} {
+			w.AwaitRowCount("n1", table, rows)
+		}
+		var got []string
+		for _, k := range w.view().Connectors {
+			for _, g := range k.Gaps {
+				got = append(got, fmt.Sprintf("%s %d-%d %s", k.Table, g.First, g.Next, g.Reason))
+			}
+		}
+		if want := []string{"db1 0-8 expired", "db_shop_u 5-7 expired"}; !slices.Equal(got, want) {
+			w.T.Errorf("got the gaps %q, want %q", got, want)
+		}
+	})
+}
+
+func TestCreatingAPurgedTableAgainWarns(t *testing.T) {
+	play(t, 1, original, func(w world) {
+		w.mirror("db.people")
+		w.Apply(clustertest.Replacing(strings.Replace(w.pull(), "name: db_people", clustertest.Renaming("db_people", "people"), 1)))
+		table, _ := w.view().Table("people")
+		w.Must(second(w.Nodes["n1"].System.Commit(w.T.Context(), catalog.RecordPurge{Table: table.ID})))
+		w.drop("people")
+		if got := fmt.Sprint(w.unskip().Warnings); !strings.Contains(got, "purged rows of table people can return") {
+			w.T.Errorf("got %s", got)
+		}
+	})
+}
