@@ -155,6 +155,10 @@ test-login: ## logins to Apache Kafka with OAuth, Kerberos and TLS; needs a JDK,
 test-debezium: ## Debezium with three databases; needs postgresql, a JDK, mvn, micromamba, python3 with venv; CHANGES=100000 SEED=17
 	$(GOTEST) -tags invariants,debezium -timeout 40m -count 1 -v -run RealPrograms ./test/debezium -changes $(CHANGES) -seed $(SEED)
 
+.PHONY: test-envelopes
+test-envelopes: ## Maxwell on MariaDB, and MongoDB's connector; needs mariadbd, a JDK, mvn, micromamba, python3 with venv; SEED=17
+	$(GOTEST) -tags invariants,debezium -timeout 20m -count 1 -v -run RealEnvelopes ./test/debezium -seed $(SEED)
+
 test-overload: ## tests of memory, with nodes that have more to do than they can; Linux only
 	$(GOTEST) -tags overload -timeout 20m -count 1 -v ./test/overload
 

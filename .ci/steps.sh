@@ -97,6 +97,7 @@ need() {
 		ip) packages+=(iproute2) ;;
 		javac) packages+=(default-jdk-headless) ;; # 17 or later
 		kadmin.local) packages+=(krb5-kdc krb5-admin-server) ;;
+		mariadbd) packages+=(mariadb-server-core mariadb-client-core) ;;
 		mvn) packages+=(maven) ;;
 		promtool) packages+=(prometheus) ;;
 		python3) packages+=(python3 python3-venv) ;;

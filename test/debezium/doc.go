@@ -6,4 +6,7 @@
 // PostgreSQL server, JDK 17 or later, mvn, micromamba, and python3 with venv. Everything else is
 // downloaded once into the user's cache directory. All servers listen on free loopback ports, and
 // are subprocesses (nyala/tools/child) that exit with the test.
+//
+// `make test-envelopes` does the same with Maxwell and MongoDB's own connector. It requires the
+// MariaDB server instead of PostgreSQL's.
 package debezium

@@ -158,20 +158,30 @@ func startConnect(t *testing.T, broker string, db *postgres, sources map[string]
 	for name, settings := range sources {
 		sources[name] = fmt.Sprintf(connectSource, name, db.port) + settings
 	}
-	return startWorker(t, broker, sources)
+	return startDebezium(t, broker, sources)
 }
 
-// startWorker is startConnect for any database, which the settings must name.
-func startWorker(t *testing.T, broker string, sources map[string]string) *connect {
+// startDebezium is startConnect for any database, which the settings must name.
+func startDebezium(t *testing.T, broker string, sources map[string]string) *connect {
+	t.Helper()
+	for name, settings := range sources {
+		sources[name] = "topic.prefix=" + name + "\npoll.interval.ms=50\n" + settings
+	}
+	return startWorker(t, "connect", broker, sources)
+}
+
+// startWorker runs connectors from the libraries of a Maven project. The folder of that name in
+// testdata has the service manifests that they lack, which saves a scan of all classes.
+func startWorker(t *testing.T, project, broker string, sources map[string]string) *connect {
 	t.Helper()
 	dir := t.TempDir()
 	c := &connect{url: fmt.Sprint("http://127.0.0.1:", freePort(t)), sources: sources}
 	c.args = []string{"-Dlog4j2.configurationFile=" + writeFile(t, dir, "log4j2.properties", connectLogging),
-		"-cp", filepath.Join(fetch(t, "connect"), "*"), "org.apache.kafka.connect.cli.ConnectStandalone",
+		"-cp", filepath.Join(fetch(t, project), "*") + ":" + filepath.Join("testdata", project),
+		"org.apache.kafka.connect.cli.ConnectStandalone",
 		writeFile(t, dir, "worker.properties", fmt.Sprintf(connectWorker, broker, c.url, filepath.Join(dir, "offsets"))+asJSON(true))}
 	for name, settings := range sources {
-		head := fmt.Sprintf("name=%[1]s\ntopic.prefix=%[1]s\npoll.interval.ms=50\n", name)
-		c.args = append(c.args, writeFile(t, dir, name+".properties", head+settings))
+		c.args = append(c.args, writeFile(t, dir, name+".properties", "name="+name+"\n"+settings))
 	}
 	c.start(t)
 	return c

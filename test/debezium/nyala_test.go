@@ -35,7 +35,10 @@ func startCluster(t *testing.T, broker string, registry *registry, settings stri
 	text, err := os.ReadFile(c.Config)
 	check(t, err)
 	head, _, _ := strings.Cut(string(text), "tables:") // it ends within kafka
-	writeFile(t, dir, filepath.Base(c.Config), head+"  schema_registry: {url: '"+registry.confluent+"'}\n"+settings)
+	if registry != nil {
+		head += "  schema_registry: {url: '" + registry.confluent + "'}\n"
+	}
+	writeFile(t, dir, filepath.Base(c.Config), head+settings)
 	c.run(t, "config", "check", c.Config)
 	t.Cleanup(func() {
 		if t.Failed() {

@@ -5,6 +5,8 @@ package debezium
 // A server's process, and waiting for what it does.
 
 import (
+	"fmt"
+	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -57,6 +59,17 @@ func (s *server) await(t *testing.T, ask func() error) {
 		case <-time.After(retryAfter):
 		}
 	}
+}
+
+func (s *server) awaitPort(t *testing.T, port int) {
+	t.Helper()
+	s.await(t, func() error {
+		conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
+		if err != nil {
+			return err
+		}
+		return conn.Close()
+	})
 }
 
 func freePort(t *testing.T) int {

@@ -8,7 +8,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -95,7 +94,7 @@ func testMySQLAndMongoDB(t *testing.T, broker string, registry *registry) {
 		debezium[p.name], tables = p.debezium, tables+p.table()
 		connectors += fmt.Sprintf("  - {name: %[1]s, edition: 2, table: %[1]s, topics: [%s], %s}\n", p.name, p.topic, p.nyala)
 	}
-	connect, nyala := startWorker(t, broker, debezium), startCluster(t, broker, registry, tables+connectors)
+	connect, nyala := startDebezium(t, broker, debezium), startCluster(t, broker, registry, tables+connectors)
 	compare := func(after string) {
 		for _, p := range all {
 			connect.await(t, func() error { return p.compare(t, nyala, db.rows[p.source]) })
@@ -169,15 +168,11 @@ type sources struct {
 }
 
 func startSources(t *testing.T) (s *sources) {
-	s = &sources{mysqlPort: freePort(t), mongoPort: freePort(t)}
+	s = &sources{mysqlPort: freePort(t), mongoPort: startMongoDB(t)}
 	mysqld, err := foreign.Conda("mysql-server", "9.3.0", "mysqld")
-	check(t, err)
-	mongod, err := foreign.Conda("mongodb", "8.0.23", "mongod")
 	check(t, err)
 	s.python, err = foreign.Python("requirements.txt")
 	check(t, err)
-	mongo := startServer(t, "mongod", exec.Command(mongod, "--dbpath", t.TempDir(), "--bind_ip=127.0.0.1", "--nounixsocket",
-		fmt.Sprint("--port=", s.mongoPort), "--replSet=rs", "--wiredTigerCacheSizeGB=0.25", "--quiet"))
 	args := []string{"--no-defaults", "--datadir=" + t.TempDir(), "--innodb-flush-method=nosync", "--sync-binlog=0"}
 	if os.Geteuid() == 0 {
 		args = append(args, "--user=root")
@@ -187,16 +182,18 @@ func startSources(t *testing.T) (s *sources) {
 	}
 	mysql := startServer(t, "mysqld", exec.Command(mysqld, append(args, "--bind-address=127.0.0.1", fmt.Sprint("--port=", s.mysqlPort),
 		"--socket=", "--loose-mysqlx=0", "--default-time-zone=+00:00")...))
-	for port, server := range map[int]*server{s.mysqlPort: mysql, s.mongoPort: mongo} {
-		server.await(t, func() error {
-			conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", port))
-			if err != nil {
-				return err
-			}
-			return conn.Close()
-		})
-	}
+	mysql.awaitPort(t, s.mysqlPort)
 	return s
+}
+
+func startMongoDB(t *testing.T) (port int) {
+	mongod, err := foreign.Conda("mongodb", "8.0.23", "mongod")
+	check(t, err)
+	port = freePort(t)
+	mongo := startServer(t, "mongod", exec.Command(mongod, "--dbpath", t.TempDir(), "--bind_ip=127.0.0.1", "--nounixsocket",
+		fmt.Sprint("--port=", port), "--replSet=rs", "--wiredTigerCacheSizeGB=0.25", "--quiet"))
+	mongo.awaitPort(t, port)
+	return port
 }
 
 // change applies a round of changes to both databases.
