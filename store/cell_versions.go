@@ -37,6 +37,7 @@ type mergedRow struct {
 	inMem    uint32 // the live row's number in the MemRowSet plus one, or 0
 	alive    bool   // the key had a live row before the entry
 	exists   bool   // it has one after the rows so far
+	pruned   bool   // it has lost the versions of dropped columns, so that even an outdated write replaces it
 	stored   cell   // that row or the marker; zero if there is neither
 	versions batch.CellVersions
 	written  map[int]int // by column: the row of the entry that has its value, unless stored has
@@ -64,8 +65,8 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes
 			r.Dropped++
 		case op.Ignores(row.exists):
 			x.ignore(p, i)
-		case c.apply(row, i, op):
-			row.last, row.exists = i, len(row.versions.Cells) > 0
+		case c.apply(row, i, op) || row.pruned:
+			row.last, row.exists, row.pruned = i, len(row.versions.Cells) > 0, false
 			r.Rows++
 		default:
 			x.ignore(p, i)
@@ -137,6 +138,7 @@ func (c *cellMerge) readVersions(row *mergedRow) {
 			row.versions.Cells[name] = version
 		}
 	}
+	row.pruned = len(row.versions.Cells) < len(cells)
 }
 
 func (c *cellMerge) value(at cell, column int) schema.Value {

@@ -225,10 +225,11 @@ func TestVerifyAndTraceNameTheCell(t *testing.T) {
 
 func TestCellVersionsEndWithTheirColumn(t *testing.T) {
 	withHBase(t, func(t *testing.T, c *hbaseCluster) {
-		c.send(putCell("alone", "a:x", 5), putCell("both", "a:x", 5), putCell("both", "a:y", 5), putCell("loaded", "a:x", 5))
+		c.send(putCell("alone", "a:x", 5), putCell("both", "a:x", 5), putCell("both", "a:y", 5), putCell("loaded", "a:x", 5),
+			putCell("outdated", "a:x", 5), deleteCell("outdated", "a:y", 2))
 		const x = "      - {name: x, type: string, nullable: true, cell: a:x}\n"
 		c.Apply(clustertest.Adding(c.EditedTable(x, "", "    primary_key:", "    dropped_columns: [x]\n    primary_key:")))
-		c.send(deleteCell("alone", "a:x", 6), deleteCell("both", "a:y", 6))
+		c.send(deleteCell("alone", "a:x", 6), deleteCell("both", "a:y", 6), deleteCell("outdated", "a:y", 1))
 		c.WantColumn("events", "id", "loaded")
 		added := []string{x, "", "    primary_key:", x + "    primary_key:"}
 		c.Apply(clustertest.Adding(c.EditedTable(added...)))

@@ -108,6 +108,7 @@ func (d *definition) drawColumns(t *rapid.T) {
 			c.evolves = c.name == "customer" && chance(t, 2, "evolves")
 			if c.kind == "struct" {
 				c.fields, c.evolves = []string{"country", "city"}, chance(t, 2, "evolves")
+				c.evolves = c.evolves && !d.on["empty_as_null"] // which does not reach into a json column
 			}
 		case !chance(t, 2, "has "+c.name):
 			continue

@@ -146,6 +146,9 @@ func (m *model) consume(record write) {
 	if m.on["constants"] {
 		w.fields["region"], w.fields["part"] = "eu", 0
 	}
+	if m.format.byCell && w.op != "delete" && len(w.fields) == 0 {
+		return // its cell has no column
+	}
 	if bad {
 		m.letters = append(m.letters, record)
 	} else if m.apply(w) && m.on["rescue"] {
@@ -217,16 +220,12 @@ func (m *model) fillDefaults(e *entry) {
 }
 
 func (m *model) applyCells(e *entry, w write) {
-	changed, paths := false, m.written(w)
-	deleteUpTo := func(version int) {
-		changed, e.deleted = version > e.deleted, max(e.deleted, version)
-	}
+	paths := m.written(w)
 	switch w.op {
 	case "delete":
-		paths = nil
-		deleteUpTo(w.version)
+		paths, e.deleted = nil, max(e.deleted, w.version)
 	case "upsert", "insert":
-		deleteUpTo(w.version - 1)
+		e.deleted = max(e.deleted, w.version-1)
 	case "delete cell":
 		paths = slices.Collect(maps.Keys(w.fields))
 	}
@@ -234,16 +233,13 @@ func (m *model) applyCells(e *entry, w write) {
 		if w.version < e.cells[path] || w.version <= max(e.deleted, e.deletedCells[path]) {
 			continue
 		}
-		changed, e.cells[path], e.deletedCells[path] = true, w.version, 0
+		e.cells[path], e.deletedCells[path] = w.version, 0
 		e.values.replace(path, w.fields)
 		if w.op == "delete cell" {
 			e.deletedCells[path] = w.version
 		} else if len(e.values.below(path)) == 0 {
 			e.cells[path], e.deletedCells[path] = 0, w.version-1
 		}
-	}
-	if !changed {
-		return
 	}
 	e.exists, e.version = false, 0
 	for path, version := range e.cells {
