@@ -70,7 +70,7 @@ type Change struct {
 }
 
 // Suspected reports whether the change may well be harmless, so that it only warrants a note.
-func (c Change) Suspected() bool { return c.Kind == AbsentColumn }
+func (c Change) Suspected() bool { return c.Kind == AbsentColumn || c.Kind == WiderKey }
 
 // isState reports whether every later event shows the change again, without doing new harm. One
 // acknowledgement then lasts.
