@@ -1,5 +1,7 @@
 package simulation
 
+// Counts what the oracles compare. An oracle that skips or excuses everything would otherwise pass.
+
 import (
 	"encoding/json"
 	"fmt"
@@ -8,8 +10,6 @@ import (
 
 	"nyala/connector/internal/clustertest"
 )
-
-// Counts what the oracles compare. An oracle that skips or excuses everything would otherwise pass.
 
 // comparisons has a count for each kind of comparison.
 type comparisons map[string]int

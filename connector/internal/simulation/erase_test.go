@@ -89,6 +89,9 @@ func (e *erasures) purges() bool { return e.next%4 == 2 }
 func (s *simulation) beginErasure(id string) {
 	e, client, done := s.erasures, s.AsAdmin(id, false), make(chan error, 1)
 	q := api.DeleteRequest{Where: []string{"email = '" + emailOf(e.next) + "'"}, Purge: e.purges()}
+	if q.Purge { // for the dead letter that cannot be decoded
+		q.Contains = []string{emailOf(e.next)}
+	}
 	ctx, cancel := context.WithTimeout(s.T.Context(), 3*time.Minute)
 	e.running, e.cancel = done, cancel
 	s.note("delete on %s: %+v", id, q)

@@ -1,5 +1,7 @@
 package simulation
 
+// Which reads of the past may be rejected.
+
 import (
 	"errors"
 	"slices"
@@ -8,8 +10,6 @@ import (
 	"nyala/connector/web"
 	"nyala/store"
 )
-
-// Which reads of the past may be rejected.
 
 // tooOld reports whether a read was rejected for its age, and rightly so.
 func (s *simulation) tooOld(table string, at int64, err error) bool {
