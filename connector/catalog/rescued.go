@@ -1,12 +1,12 @@
 package catalog
 
+// Which rescued values a rebuild moves, and which it leaves for a later one.
+
 import (
 	"slices"
 
 	"nyala/store/schema"
 )
-
-// Which rescued values a rebuild moves, and which it leaves for a later one.
 
 // RescuedMoves lists the new table's columns that may take values which were rescued before. A rescue
 // column is listed if it may have fields that are now dropped or hashed, which a move removes.

@@ -1,5 +1,7 @@
 package write
 
+// Where the table's connectors have rescued the values that a partial write replaces.
+
 import (
 	"fmt"
 	"slices"
@@ -11,8 +13,6 @@ import (
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
-
-// Where the table's connectors have rescued the values that a partial write replaces.
 
 // rescuingSettings returns the settings of the table's connectors, one on each line, unless the write
 // cannot keep a rescued value. They are parsed only for a new decoder.

@@ -1,5 +1,8 @@
 package decode
 
+// The columns that describe the other columns of their row: rescued values and cell versions. Decode
+// keeps them true for every writer, whether or not it rescues or has cells itself.
+
 import (
 	"bytes"
 	"maps"
@@ -10,9 +13,6 @@ import (
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
-
-// The columns that describe the other columns of their row: rescued values and cell versions. Decode
-// keeps them true for every writer, whether or not it rescues or has cells itself.
 
 // RescueLayout says in which column, and under which paths, a connector rescues values.
 type RescueLayout struct {

@@ -163,7 +163,8 @@ func (s *sequence) fence(where condition) {
 		for path, v := range where {
 			matched = matched || slices.ContainsFunc(s.offered[id], func(l leaves) bool { return l[path] == v })
 		}
-		if w := (write{op: "delete", id: id, version: s.newest}); matched && !s.keys[id].exists {
+		if matched && !s.keys[id].exists {
+			w := write{op: "delete", id: id, version: s.newest}
 			s.apply(w)
 			body += jsonOf(s.objectOf(w)) + "\n"
 		}

@@ -9,7 +9,6 @@ import (
 	"slices"
 	"strings"
 
-	"google.golang.org/protobuf/encoding/protowire"
 	"pgregory.net/rapid"
 )
 
@@ -193,8 +192,10 @@ func appendAvro(b []byte, v any) []byte {
 	case object:
 		return appendAvroFields(b, v, "country", "city")
 	}
-	return append(b, byte(protowire.EncodeBool(v.(bool))))
+	return append(b, bits[v.(bool)])
 }
+
+var bits = map[bool]byte{false: 0, true: 1}
 
 func protobufSettings(t *rapid.T, d *definition) object {
 	text := `syntax = "proto3"; message Other {} message Event { int64 id = 1; int64 v = 2;`
@@ -207,18 +208,18 @@ func protobufSettings(t *rapid.T, d *definition) object {
 func encodeProtobuf(d *definition, w write) (key, value []byte) {
 	o := d.objectOf(w)
 	for i, name := range append([]string{"id", "v"}, d.schemaFields()...) {
-		number := protowire.Number(i + 1)
+		tag := byte(i+1) << 3
 		switch v := o[name].(type) {
 		case int:
-			value = protowire.AppendVarint(protowire.AppendTag(value, number, protowire.VarintType), uint64(v))
+			value = binary.AppendUvarint(append(value, tag), uint64(v))
 		case bool:
-			value = protowire.AppendVarint(protowire.AppendTag(value, number, protowire.VarintType), protowire.EncodeBool(v))
+			value = append(value, tag, bits[v])
 		case string:
-			value = protowire.AppendString(protowire.AppendTag(value, number, protowire.BytesType), v)
+			value = append(append(value, tag|2, byte(len(v))), v...)
 		}
 	}
 	if d.formatSettings["length_prefixed"] == true {
-		value = protowire.AppendBytes(nil, value)
+		value = append(binary.AppendUvarint(nil, uint64(len(value))), value...)
 	}
 	return nil, value
 }

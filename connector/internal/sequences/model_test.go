@@ -1,5 +1,7 @@
 package sequences_test
 
+// The model: what records and writes do to rows, as the manual describes it.
+
 import (
 	"crypto/hmac"
 	"crypto/sha256"
@@ -9,8 +11,6 @@ import (
 	"slices"
 	"strings"
 )
-
-// The model: what records and writes do to rows, as the manual describes it.
 
 // leaves are the values of a record or a row, by their paths in records. Only a write has nulls.
 type leaves map[string]any

@@ -1,5 +1,7 @@
 package sequences_test
 
+// What each step does to the cluster. It returns when its effects are complete.
+
 import (
 	"context"
 	"errors"
@@ -23,8 +25,6 @@ import (
 	"nyala/store/schema"
 	"nyala/tools/exported"
 )
-
-// What each step does to the cluster. It returns when its effects are complete.
 
 func (c *cluster) start() {
 	if c.want.on["start_from"] {

@@ -210,7 +210,8 @@ func (r *rescueReader) withInside(cell []byte, fields []rescued.Field) (schema.V
 // sole returns the only element of an array, or else the value itself.
 func sole(value []byte) []byte {
 	if elements := decode.MembersOf(value); value[0] == '[' && elements.Next() {
-		if first := elements.Value; !elements.Next() {
+		first := elements.Value
+		if !elements.Next() {
 			return first
 		}
 	}

@@ -1,5 +1,7 @@
 package erase
 
+// The rows that a purge lists, but does not delete, because they match only by text.
+
 import (
 	"context"
 	"maps"
@@ -12,8 +14,6 @@ import (
 	"nyala/store/schema"
 	"nyala/store/where"
 )
-
-// The rows that a purge lists, but does not delete, because they match only by text.
 
 // textMatches collects the keys of such rows, and of such earlier versions of rows.
 type textMatches struct {

@@ -1,5 +1,7 @@
 package rebuild
 
+// The step of a plan that moves rescued values, and its comparison with the connectors' own decoders.
+
 import (
 	"bytes"
 	"cmp"
@@ -15,8 +17,6 @@ import (
 	"nyala/internal/recordformat"
 	"nyala/store/schema"
 )
-
-// The step of a plan that moves rescued values, and its comparison with the connectors' own decoders.
 
 // planMoves completes Command.Rescued, and describes it.
 func (p *Plan) planMoves(ctx context.Context, feeds []*feed) {

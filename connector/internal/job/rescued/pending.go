@@ -1,5 +1,7 @@
 package rescued
 
+// Which columns may take values that were rescued before the column or its connector changed.
+
 import (
 	"fmt"
 	"slices"
@@ -10,8 +12,6 @@ import (
 	"nyala/ingest/decode"
 	"nyala/store/schema"
 )
-
-// Which columns may take values that were rescued before the column or its connector changed.
 
 // Pending returns the columns of a table that have changed in that way, since the table was created or
 // its rescued values were last moved. connectors are those of the table.
