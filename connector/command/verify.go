@@ -239,7 +239,7 @@ func (v verified) words() string {
 	case v.Differences > 0:
 		return plural(v.Differences, "difference")
 	case v.ByHand > 0:
-		return "exact, except for direct writes, which may explain " + plural(v.ByHand, "difference")
+		return "exact, except for direct writes"
 	case v.DeletedLetters > 0:
 		return "exact, except for deleted dead letters"
 	case v.NotCheckable > 0:
