@@ -145,7 +145,7 @@ func (r *Reader) awaitRecord(ctx context.Context, q *params.Query) error {
 		return nil
 	}
 	limit := afterLimit
-	if q.Has("timeout") {
+	if q.Get("timeout") != "" {
 		limit = q.Duration("timeout")
 	}
 	if q.Err != nil {

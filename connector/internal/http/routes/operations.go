@@ -40,9 +40,9 @@ const (
 var (
 	html, text, empty = content{"text/html": nil}, content{"text/plain": nil}, struct{}{}
 
-	at      = optional("at", "", "Read as of this time: RFC 3339, microseconds since 1970, or such as `5m ago`. The default is now.")
+	at      = orEmpty("at", "", "Read as of this time: RFC 3339, microseconds since 1970, or such as `5m ago`. The default is now.")
 	after   = orEmpty("after", "", "Wait until this Nyala-Timestamp, or the record at topic:partition:offset, is readable.")
-	timeout = optional("timeout", duration, "How long `after` waits before the request fails with 504. The default is 10s.")
+	timeout = orEmpty("timeout", duration, "How long `after` waits before the request fails with 504. The default is 10s.")
 	dryRun  = optional("dry_run", false, "Change nothing.")
 	lost    = optional("lost", "", "The lost nodes, separated by commas. A plan's default is the unreachable nodes.")
 
@@ -81,7 +81,7 @@ var operations = map[string]openapi.Operation{
 	"GET /api/v1/session":  {ID: "getSession", Summary: "The client's name, and the tables that it may read", Out: api.Session{}},
 	"GET /api/v1/events":   {ID: "getEvents", Summary: "Recent events, newest first", Out: api.Events{}},
 	"GET /api/v1/history": {ID: "getHistory", Summary: "The samples of the last hour", Out: api.History{},
-		Query: list{optional("since", count, "Only later samples, in seconds since 1970.")}},
+		Query: list{orEmpty("since", count, "Only later samples, in seconds since 1970.")}},
 	"GET /api/v1/offsets": {ID: "listOffsets", Summary: "The progress of each Kafka partition", Out: []api.Offset{}, Lenient: true},
 
 	"GET /api/v1/nodes": {ID: "listNodes", Summary: "The nodes and their load", Out: []api.Node{}, Lenient: true},
@@ -99,13 +99,13 @@ var operations = map[string]openapi.Operation{
 		Details: "They are also removed from the definition."},
 	"DELETE /api/v1/tables/{table}/rebuild": {ID: "cancelRebuild", Summary: "Cancel a table's rebuild", Out: empty},
 	"GET /api/v1/tables/{table}/rows": {ID: "scanRows", Summary: "Read rows, their number, or groups", Query: list{
-		optional("columns", []string{}, "Column names or paths, separated by commas. The default is all columns."),
+		orEmpty("columns", []string{}, "Column names or paths, separated by commas. The default is all columns."),
 		optional("where", []string{}, "A filter, such as `tenant = 7`. Rows must match all filters."),
-		at, optional("since", "", "Only the rows that were written after this time."),
+		at, orEmpty("since", "", "Only the rows that were written after this time."),
 		optional("limit", count, "The maximum number of rows. 0 means all."),
 		orEmpty("order", openapi.Enum{"key", "key_desc"}, "Sort by primary key."),
 		optional("cursor", "", "`start` for the first page of `limit` rows in `order`, then the last response's Nyala-Cursor."),
-		optional("tablet", count, "Only the rows of this tablet."), optional("count", false, "Return only the number of rows, as text."),
+		orEmpty("tablet", count, "Only the rows of this tablet."), optional("count", false, "Return only the number of rows, as text."),
 		orEmpty("group_by", []string{}, "Return groups, such as `bucket(event_time,1m),country`."),
 		orEmpty("aggregate", []string{}, "The values of each group, such as `count,sum(x)`."),
 		orEmpty("time_zone", "", "The zone of the buckets in `group_by`. The default is UTC."),
@@ -201,7 +201,7 @@ var operations = map[string]openapi.Operation{
 	"GET /api/v1/recovery":   {ID: "planRecovery", Summary: "What a recovery would lose", Query: list{lost}, Out: api.Recovery{}},
 	recoverRoute:             {ID: "recover", Summary: "Recover from permanent quorum loss", Query: list{lost}, Out: api.Recovery{}},
 	"GET /api/v1/clock": {ID: "getClock", Summary: "The cluster's time", Out: api.Clock{},
-		Query:   list{optional("at", "", "Also return the timestamp of this time, such as `5m ago`.")},
+		Query:   list{orEmpty("at", "", "Also return the timestamp of this time, such as `5m ago`.")},
 		Details: "It also lists the ranges that confirming this time would drop."},
 	"POST /api/v1/clock/confirm": {ID: "confirmClock", Summary: "Confirm the cluster's time", Out: api.Clock{},
 		Query: list{required("time", time.Time{}, "The true time, which must be within an hour of the cluster's.")}},

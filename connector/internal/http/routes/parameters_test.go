@@ -46,8 +46,9 @@ func examplesOf(p openapi.Parameter) (valid, invalid []string) {
 }
 
 func TestEveryParameterIsHeldToItsDeclaration(t *testing.T) {
-	// None of these selects rows or objects.
-	mayBeEmpty := strings.Fields("after aggregate expand format group_by null op order time_zone timestamp_unit")
+	// None of these selects what a request changes.
+	mayBeEmpty := strings.Fields(
+		"after aggregate at columns expand format group_by null op order since tablet time_zone timeout timestamp_unit")
 	for pattern, o := range operations {
 		for _, p := range o.Query {
 			valid, invalid := examplesOf(p)
@@ -81,7 +82,7 @@ func TestNoChangeIgnoresDryRun(t *testing.T) {
 func TestRequestsOfReleasedClientsAreAccepted(t *testing.T) {
 	for pattern, query := range map[string]string{
 		"POST /api/v1/tables/{table}/rows": "dry_run=true&ignore_unknown=false&null=&op=&time_zone=&timestamp_unit=",
-		"GET /api/v1/tables/{table}/rows":  "format=JSONL&order=KEY&limit=0&time_zone=+02:00",
+		"GET /api/v1/tables/{table}/rows":  "at=&since=&format=JSONL&order=KEY&limit=0&time_zone=+02:00",
 		"POST " + oneSink + "/restart/{$}": "includeTasks=True&onlyFailed=False&forward=true",
 		"GET /api/v1/status":               "_=1&a=%",
 	} {
