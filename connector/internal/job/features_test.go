@@ -143,7 +143,7 @@ func replay(ctx context.Context, w *world) error {
 	if err := w.stream(ctx, "dead-letters/replay", url.Values{"connector": {"app"}, "to": {"1"}}, nil, &last); err != nil {
 		return err
 	}
-	if last.Error != "" || len(last.Refused) > 0 {
+	if !last.Done || len(last.Refused) > 0 {
 		return fmt.Errorf("replay: %s %v", last.Error, last.Refused)
 	}
 	w.edits[replayedKey] = row(replayedKey, 1)
