@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
@@ -157,3 +158,6 @@ func rescueLayout(k configs.Connector) decode.RescueLayout {
 	o := decode.Options{Rescue: s.Rescue, Format: string(s.Format), Edition: s.Edition, Fields: s.Fields, Add: s.Add}
 	return o.RescueLayout()
 }
+
+// MayRescue reports whether stored settings may have rescue. It is much faster than parsing them.
+func MayRescue(settings string) bool { return strings.Contains(settings, `"rescue":`) }

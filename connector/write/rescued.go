@@ -14,17 +14,36 @@ import (
 	"nyala/store/schema"
 )
 
-// rescuingSettings returns the settings of the table's connectors, one on each line, unless the write
-// cannot keep a rescued value. They are parsed only for a new decoder.
+// rescuingSettings returns the settings with which the table's connectors last rescued values,
+// one on each line, unless the write cannot keep a rescued value. They are parsed only
+// for a new decoder.
 func rescuingSettings(view *catalog.Snapshot, table string, s *schema.Schema, op batch.Op) string {
 	if !op.KeepsUnknown() || !slices.ContainsFunc(s.Columns, func(c schema.Column) bool { return c.Type.Kind == schema.JSON }) {
 		return ""
 	}
 	var lines []string
 	for _, k := range view.ConnectorsOf(table) {
-		lines = append(lines, k.InForce().Settings)
+		if text := lastRescuing(k); text != "" {
+			lines = append(lines, text)
+		}
 	}
 	return strings.Join(lines, "\n")
+}
+
+// lastRescuing looks back, because the values stay when a connector stops rescuing.
+func lastRescuing(k *catalog.Connector) string {
+	versions := k.Versions
+	for run := len(k.Ended); ; run-- {
+		for _, v := range slices.Backward(versions) {
+			if control.MayRescue(v.Settings) {
+				return v.Settings
+			}
+		}
+		if run == 0 {
+			return ""
+		}
+		versions = k.Ended[run-1].Versions
+	}
 }
 
 func rescueLayouts(settings string) (layouts []decode.RescueLayout, _ error) {

@@ -28,6 +28,7 @@ func (o Planner) Check(ctx context.Context, c *catalog.BeginRebuild, next *confi
 	p := Plan{Command: c, Before: map[string]string{}, Topics: map[string][]string{}}
 	p.Table, _ = view.TableByID(c.Old)
 	p.Pending = rescued.Pending(p.Table, view.ConnectorsOf(p.Table.Name))
+	p.Outdated = slices.ContainsFunc(view.ConnectorsOf(p.Table.Name), rescued.MayBeOutdated)
 	for _, k := range next.Connectors {
 		known, ok := view.Connector(k.Name)
 		if !ok || known.Table != c.Spec.Name || k.Table != c.Spec.Name {
@@ -44,12 +45,13 @@ func (o Planner) Check(ctx context.Context, c *catalog.BeginRebuild, next *confi
 
 // Plan is a rebuild before it begins.
 type Plan struct {
-	Table   *catalog.Table
-	Command *catalog.BeginRebuild    // Check completes its schema, and sets its sources
-	Before  map[string]string        // by connector: its settings so far; a new connector has none
-	Topics  map[string][]string      // by connector: the topics that it has read
-	Pending map[schema.ColumnID]bool // see rescued.Pending
-	Sample  Sampler
+	Table    *catalog.Table
+	Command  *catalog.BeginRebuild    // Check completes its schema, and sets its sources
+	Before   map[string]string        // by connector: its settings so far; a new connector has none
+	Topics   map[string][]string      // by connector: the topics that it has read
+	Pending  map[schema.ColumnID]bool // see rescued.Pending
+	Outdated bool                     // see rescued.MayBeOutdated
+	Sample   Sampler
 
 	notes []string
 	no    []configs.Rejection

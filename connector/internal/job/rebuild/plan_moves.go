@@ -95,6 +95,10 @@ func (p *Plan) noteMoves(feeds []*feed) {
 	if into != nil {
 		p.note("rescued values move into column %s, in the rows that have null or the column's first default", p.namesOf(into))
 	}
+	if into != nil && p.Outdated {
+		p.note("that can undo a partial write of null or of the default, if release 0.4.0 or a connector without rescue made it: " +
+			"repeat such writes first")
+	}
 }
 
 func (p *Plan) namesOf(moves []catalog.RescuedMove) string {

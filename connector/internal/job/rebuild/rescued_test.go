@@ -168,3 +168,18 @@ func TestRebuildConvertsNoValueThatTheConnectorWouldRescue(t *testing.T) {
 		c.WantColumn("events", "n", "01234")
 	})
 }
+
+func TestPutClearsWhatAConnectorRescuedEarlier(t *testing.T) {
+	withDefinition(t, 1, rescueTable, "rescue: x", func(c *clustertest.Cluster, rebuilding edited) {
+		c.Send(0, `{"id":1,"n":0.5}`, `{"id":2,"n":0.5}`)
+		c.AwaitDecided("n1", 2)
+		const renamed = "name: m, renamed_from: n,"
+		c.Apply(clustertest.Replacing(rebuilding("name: n,", renamed, "rescue: x", "fields: {m: n}").Text))
+		c.PostUntilAnswered("n1", "op=update", `{"id":1,"m":null}`)
+		edits := []string{"name: n,", renamed, "rescue: x", "rescue: x, fields: {m: n}"}
+		c.Apply(clustertest.Replacing(rebuilding(edits...).Text))
+		wantNote(c, submit(c, rebuilding(append(edits, "int32", "float64")...)), "a connector without rescue")
+		c.AwaitRebuild("n1")
+		c.WantEvents("n1", []string{"1|NULL|NULL", "2|0.5|NULL"}, "id", "m", "x")
+	})
+}

@@ -19,14 +19,10 @@ func Pending(t *catalog.Table, connectors []*catalog.Connector) map[schema.Colum
 	pending, s := map[schema.ColumnID]bool{}, t.Newest()
 	replaced := slices.ContainsFunc(connectors, func(k *catalog.Connector) bool { return k.Removed })
 	for _, k := range connectors {
-		versions := slices.Clone(k.Versions)
-		for _, run := range k.Ended {
-			versions = append(versions, run.Versions...)
-		}
 		// The settings that rescued a value may be forgotten, or those of another connector.
 		unknown := len(k.Versions) >= control.VersionsKept || replaced && k.Versions[0].Since > t.Rebuilt.At
 		now := OptionsOf(NewestSettings(k), s)
-		for _, v := range versions {
+		for _, v := range versionsOf(k) {
 			then := OptionsOf(v.Settings, t.SchemaAt(v.Schema))
 			for i := 0; i < len(s.Columns) && then.Rescue != ""; i++ {
 				c := &s.Columns[i]
@@ -38,6 +34,28 @@ func Pending(t *catalog.Table, connectors []*catalog.Connector) map[schema.Colum
 		}
 	}
 	return pending
+}
+
+// versionsOf returns the known settings of all runs, oldest first.
+func versionsOf(k *catalog.Connector) (versions []catalog.SettingsVersion) {
+	for _, run := range k.Ended {
+		versions = append(versions, run.Versions...)
+	}
+	return append(versions, k.Versions...)
+}
+
+// MayBeOutdated reports whether partial writes may have left the values that a connector rescued before
+// them: under the rules of release 0.4.0, or while it did not rescue.
+func MayBeOutdated(k *catalog.Connector) bool {
+	rescued := false
+	for _, v := range versionsOf(k) {
+		s, _ := control.ParseSettings(v.Settings) // see OptionsOf
+		rescued = rescued || s.Rescue != ""
+		if rescued && (s.Rescue == "" || !s.Since(decode.FifthRules)) {
+			return true
+		}
+	}
+	return false
 }
 
 // changedSince ignores what evolve did, because it acts before a value is rescued.
