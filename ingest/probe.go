@@ -10,6 +10,7 @@ import (
 	"nyala/ingest/decode"
 	"nyala/ingest/registry"
 	"nyala/ingest/transform"
+	"nyala/internal/mirror"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -32,6 +33,23 @@ type probeDecoder struct {
 	columns []int
 	schemas *schemaSource
 	rows    *batch.Builder
+	source  ownSource
+}
+
+// ownSource is the decode.SourceCheck of a probe. The events of another source table have other
+// rows, even if their fields have the same names.
+type ownSource struct {
+	table   string
+	foreign bool // of the last record
+}
+
+// Active implements decode.SourceCheck.
+func (s *ownSource) Active() bool { return s.table != "" }
+
+// Admits implements decode.SourceCheck.
+func (s *ownSource) Admits(e *mirror.Event, _ *decode.Record) bool {
+	s.foreign = len(e.Table) > 0 && string(e.Table) != s.table
+	return !s.foreign
 }
 
 // Match evaluates the condition under the settings that rejected a record, and under those that a
@@ -82,7 +100,7 @@ func (p *Probe) decoder(version int) *probeDecoder {
 	if v.Unknown != nil || slices.Contains(d.columns, -1) || slices.ContainsFunc(p.Condition.Paths(), lacks) {
 		return nil
 	}
-	o.Schema, o.Schemas = v.Schema, d.schemas
+	o.Schema, o.Schemas, o.Check, d.source.table = v.Schema, d.schemas, &d.source, o.Source.Table
 	var err error
 	d.Decoder, err = transform.NewProbe(v.Settings.Transforms, o, func(i int) bool { return slices.Contains(d.columns, i) }, newFormat)
 	if err != nil {
@@ -94,6 +112,7 @@ func (p *Probe) decoder(version int) *probeDecoder {
 
 // match reports whether any row of a record matches. The error says that some row could not be read.
 func (d *probeDecoder) match(c *where.Condition, r decode.Record) (fits bool, unread error) {
+	d.source.foreign = false
 	elements := func(yield func(batch.Op, error) bool) { yield(d.Decode(&r, d.rows)) }
 	if _, ok := d.Format.(*decode.Batches); ok {
 		elements = d.Elements(&r, d.rows)
@@ -113,6 +132,9 @@ func (d *probeDecoder) match(c *where.Condition, r decode.Record) (fits bool, un
 		if err != nil && unread != decode.ErrWait {
 			unread = err
 		}
+	}
+	if d.source.foreign {
+		return false, nil
 	}
 	return fits, unread
 }

@@ -71,7 +71,7 @@ func (cmd NoteSource) apply(c *change) Result {
 		return c.unchanged()
 	}
 	if len(old.Mirror.Identities) == 0 {
-		history.Created = cmd.Created
+		history.Created = cmd.Created && !cmd.Note.Combined
 	}
 	next := *old
 	next.Mirror = history

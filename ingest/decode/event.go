@@ -39,7 +39,7 @@ type SourceCheck interface {
 }
 
 // ChecksSource reports whether a format must pass its events to Options.Check.
-func (o *Options) ChecksSource() bool { return o.Check != nil && !o.Probe && o.Check.Active() }
+func (o *Options) ChecksSource() bool { return o.Check != nil && o.Check.Active() }
 
 // Last returns a column's value from the current record, or null. It is valid until the column
 // changes.

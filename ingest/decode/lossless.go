@@ -21,7 +21,11 @@ import (
 // Lossless reports whether a value fits a column only if it converts back. That also holds for a
 // column whose values cannot be rescued, such as a key: a dead letter can be replayed, but the row
 // of "7" is lost once "007" has replaced it.
-func (o *Options) Lossless() bool { return (o.Rescue != "" || o.partOfRescued) && o.Since(FifthRules) }
+//
+// A table that declares its source must equal that, so it is lossless even without rescue.
+func (o *Options) Lossless() bool {
+	return (o.Rescue != "" || o.partOfRescued || o.Source.Table != "" || o.Source.Key != nil) && o.Since(FifthRules)
+}
 
 const wantPlainNumber = " without leading zeros, a plus sign, spaces or other characters that it would lose"
 

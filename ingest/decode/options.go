@@ -168,7 +168,7 @@ func (o *Options) Path(column int) []string {
 // Part returns the options for a format that fills only some columns, from these paths, and ignores
 // all other fields.
 func (o Options) Part(paths map[int][]string) Options {
-	o.partOfRescued, o.HashedFields = o.Lossless(), nil
+	o.partOfRescued, o.HashedFields = o.partOfRescued || o.Rescue != "", nil
 	o.Enclosing, o.Rescue = Enclosing{}, ""
 	o.Paths, o.Rows, o.Drop, o.Ignored, o.Changes, o.Evolve, o.RefuseUnknownFields = paths, "", nil, nil, false, false, false
 	return o

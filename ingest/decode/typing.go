@@ -47,7 +47,9 @@ func (o *Options) hasDocuments() bool { return o.Envelope != nil && o.Envelope.L
 
 // GuessesTypes reports whether schema evolution chooses all types with Typing. Without rescue, a
 // wrong guess from one value would turn later records into dead letters.
-func (o *Options) GuessesTypes() bool { return o.Lossless() && o.Edition2() }
+func (o *Options) GuessesTypes() bool {
+	return (o.Rescue != "" || o.partOfRescued) && o.Since(FifthRules) && o.Edition2()
+}
 
 // NewField returns the unnamed field that schema evolution adds for a JSON value. name is as in Choose.
 func (o *Options) NewField(name string, v []byte) Field {

@@ -49,7 +49,9 @@ func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.For
 		return nil, err
 	}
 	if t.Where != "" {
-		if d.filter, err = newFilter(t.Where, o, newFormat); err != nil {
+		unchecked := o // the format of the rows has checked each record that the filter's probe reads
+		unchecked.Check = nil
+		if d.filter, err = newFilter(t.Where, unchecked, newFormat); err != nil {
 			return nil, err
 		}
 		o.Tested = d.filter.columns

@@ -13,7 +13,7 @@ import (
 
 // ChangesOfDDL lists the effects of a statement. database is that of its unqualified names.
 func ChangesOfDDL(sql, database string) (changes []Change) {
-	clauses := clausesOf(sql)
+	clauses, database := withoutPrefix(clausesOf(sql), database)
 	first := &clauses[0]
 	add := func(kind Kind, c *clause) { changes = append(changes, Change{Kind: kind, Table: c.table(database)}) }
 	switch {
@@ -48,6 +48,20 @@ func ChangesOfDDL(sql, database string) (changes []Change) {
 	return changes
 }
 
+// withoutPrefix removes "USE database;" and MariaDB's "SET STATEMENT ... FOR" from the start of a statement.
+func withoutPrefix(clauses []clause, database string) ([]clause, string) {
+	if clauses[0].take("USE") {
+		database = clauses[0].name()
+		clauses[0].take(";")
+	}
+	if clauses[0].take("SET STATEMENT") {
+		for !clauses[0].skipPast("FOR") && len(clauses) > 1 {
+			clauses = clauses[1:]
+		}
+	}
+	return clauses, database
+}
+
 // alteration lists the effects of one clause of ALTER TABLE.
 func (c *clause) alteration(table, database string) (changes []Change) {
 	switch {
@@ -71,19 +85,30 @@ func (c *clause) alteration(table, database string) (changes []Change) {
 			columns = (*c)[0].inner
 		}
 		for _, column := range columns {
+			kind := ReaddedColumn
 			if column.fillsColumn() {
-				changes = append(changes, Change{Kind: FilledColumn, Table: table, Columns: column.name()})
+				kind = FilledColumn
 			}
+			if column.isColumn() {
+				changes = append(changes, Change{Kind: kind, Table: table, Columns: column.name()})
+			}
+		}
+	case c.take("DROP COLUMN", "DROP"):
+		if c.isColumn() {
+			return []Change{{Kind: DroppedColumn, Table: table, Columns: c.name()}}
 		}
 	}
 	return changes
 }
 
-// fillsColumn reports whether what follows ADD is a column that is not null in the existing rows.
+// isColumn reports whether what follows ADD or DROP is a column.
+func (c clause) isColumn() bool {
+	return !c.take("INDEX", "KEY", "UNIQUE", "PRIMARY", "FOREIGN", "CONSTRAINT", "CHECK", "FULLTEXT", "SPATIAL", "PARTITION",
+		"SYSTEM VERSIONING", "PERIOD FOR")
+}
+
+// fillsColumn reports whether an added column is not null in the existing rows.
 func (c clause) fillsColumn() bool {
-	if c.take("INDEX", "KEY", "UNIQUE", "PRIMARY", "FOREIGN", "CONSTRAINT", "CHECK", "FULLTEXT", "SPATIAL", "PARTITION") {
-		return false
-	}
 	c.name()
 	return c.has("NOT NULL", "AUTO_INCREMENT", "SERIAL", "AS", "PRIMARY") || (c.has("DEFAULT") && !c.has("DEFAULT NULL"))
 }
@@ -133,7 +158,7 @@ func clausesOf(sql string) []clause {
 	return levels[0]
 }
 
-var ddlWord = regexp.MustCompile(`(?i)^\s*([/#-]|alter|create|drop|rename)`)
+var ddlWord = regexp.MustCompile(`(?i)^\s*([/#-]|alter|create|drop|rename|set|use)`)
 
 // take removes the first of some phrases with which the clause starts, and reports whether there is one.
 func (c *clause) take(phrases ...string) bool {

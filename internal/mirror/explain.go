@@ -17,7 +17,12 @@ func (c Change) Explain() (what, remedy string) {
 	source := strings.TrimSpace("source table " + c.Table)
 	column := strings.TrimSpace("a column " + c.Columns)
 	rewind := "seek the connector back to " + time.UnixMilli(c.At.Millis).UTC().Format(time.RFC3339)
-	rekey := "give the table that primary key with nyala apply --rebuild, and " + rewind
+	rekey := "give the table that primary key with nyala apply --rebuild, and "
+	if c.Kind == OtherKey {
+		rekey += rewind
+	} else { // its events have replaced rows of any age
+		rekey += snapshot
+	}
 	if c.Columns == NoKey {
 		rekey = "give the source table a key again, " + reload
 	}
@@ -52,6 +57,11 @@ func (c Change) Explain() (what, remedy string) {
 	case RenamedColumn:
 		return fmt.Sprintf("%s of its %s was renamed, and older rows have no value under the new name", column, source),
 			"make sure that a column reads the new name, and " + snapshot
+	case DroppedColumn:
+		return fmt.Sprintf("%s of its %s was dropped, and rows keep its former values", column, source),
+			"if they are unwanted, list it in the table's dropped_columns"
+	case ReaddedColumn:
+		return fmt.Sprintf("%s of its %s was dropped and added again, and rows keep its former values", column, source), snapshot
 	case FilledColumn:
 		return fmt.Sprintf("DDL has added column %s to its %s with a default or computed value, which older rows lack", c.Columns, source),
 			snapshot

@@ -54,7 +54,7 @@ func (g *Guard) Check(e *Event, at Position, h History) Verdict {
 	v := Verdict{Shared: shared && e.Rows && id.Table != ""}
 	switch {
 	case !e.Rows && (foreign || id.Key == "" || e.Changes != nil):
-		return g.checkStatement(e, id, own, h)
+		return g.checkStatement(e, id, at, own, h)
 	case foreign && shared, e.Tombstone && (shared || followsOtherTable(at, own, h)):
 		v.Outcome = Skip
 	case foreign:
@@ -82,7 +82,7 @@ func followsOtherTable(at Position, own string, h History) bool {
 }
 
 // checkStatement decides an event without rows, such as DDL or a truncation.
-func (g *Guard) checkStatement(e *Event, id Identity, own string, h History) (v Verdict) {
+func (g *Guard) checkStatement(e *Event, id Identity, at Position, own string, h History) (v Verdict) {
 	if own != "" && id.Table != "" && id.Table != own {
 		v.Outcome = Skip
 	}
@@ -103,11 +103,19 @@ func (g *Guard) checkStatement(e *Event, id Identity, own string, h History) (v 
 				v.Outcome = Skip
 			}
 		case g.Appends, c.Columns != "" && !g.Stores(strings.ToLower(c.Columns)):
+		case c.Kind == ReaddedColumn && !c.followsDrop(at, slices.Concat(v.Changes, h.Changes)):
 		default:
 			v.Changes = append(v.Changes, c)
 		}
 	}
 	return v
+}
+
+// followsDrop reports whether a column of this name was dropped before a record, or in it.
+func (c Change) followsDrop(at Position, earlier []Change) bool {
+	return slices.ContainsFunc(earlier, func(o Change) bool {
+		return o.Kind == DroppedColumn && o.affects(c.Table) && strings.EqualFold(o.Columns, c.Columns) && o.At.Millis <= at.Millis
+	})
 }
 
 // affects ignores case, as a statement may.

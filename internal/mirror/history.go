@@ -56,6 +56,8 @@ const (
 	ReplacedRows    Kind = "replaced_rows"
 	RenamedColumn   Kind = "renamed_column"
 	FilledColumn    Kind = "filled_column"
+	DroppedColumn   Kind = "dropped_column"
+	ReaddedColumn   Kind = "readded_column" // a Guard reports it only after DroppedColumn
 )
 
 // Change is something at the source that a table cannot follow. It has names, but no values.
@@ -70,7 +72,9 @@ type Change struct {
 }
 
 // Suspected reports whether the change may well be harmless, so that it only warrants a note.
-func (c Change) Suspected() bool { return c.Kind == AbsentColumn || c.Kind == WiderKey }
+func (c Change) Suspected() bool {
+	return slices.Contains([]Kind{AbsentColumn, DroppedColumn, WiderKey}, c.Kind)
+}
 
 // isState reports whether every later event shows the change again, without doing new harm. One
 // acknowledgement then lasts.
@@ -91,6 +95,8 @@ type Note struct {
 	Identity Identity   `json:"identity,omitzero"`
 	Change   Change     `json:"change,omitzero"`
 	Seen     FirstEvent `json:"seen,omitzero"`
+	// Combined is set with an identity if an earlier release has filled the table from several source tables.
+	Combined bool `json:"combined,omitempty"`
 }
 
 // FirstEvent is the first event of a source table in a partition of a shared topic.
@@ -146,6 +152,16 @@ func (h History) withChange(c Change) (_ History, lacked bool) {
 // Open lists the changes that nobody has acknowledged.
 func (h History) Open() []Change {
 	return slices.DeleteFunc(slices.Clone(h.Changes), func(c Change) bool { return c.Acknowledged })
+}
+
+// Earliest returns the open change that is like c, and has the oldest record of any partition.
+func (h History) Earliest(c Change) Change {
+	for _, o := range h.Open() {
+		if o.Kind == c.Kind && o.Table == c.Table && o.Columns == c.Columns && o.At.Millis < c.At.Millis {
+			c = o
+		}
+	}
+	return c
 }
 
 // Acknowledging returns the history in which these changes are acknowledged.

@@ -29,7 +29,7 @@ func (s *clusterStatus) reportSources() {
 }
 
 func sourceFinding(k *catalog.Connector, c mirror.Change) finding {
-	what, remedy := c.Explain()
+	what, remedy := k.Mirror.Earliest(c).Explain() // one seek must cover all partitions
 	f := finding{
 		cause: cause{causeSource, fmt.Sprintln(k.Name, c.Kind, c.Table, c.Columns)},
 		text: fmt.Sprintf("table %s may differ from its source: %s (record %s:%d:%d)",

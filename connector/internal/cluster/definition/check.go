@@ -12,6 +12,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/internal/recordformat"
 	"nyala/store/schema"
 )
 
@@ -156,6 +157,11 @@ func warnings(current, next *configs.Config, w catalog.Wanted, view *catalog.Sna
 		added := len(wanted) + len(left) - len(view.AwaitedArchives(t)) // each replaces one
 		for _, location := range left[min(added, len(left)):] {
 			warn("the archive in %s is left out: table %s drops no ranges until nyala table release-archive %[2]s %[1]s", location, t.Name)
+		}
+	}
+	for _, k := range next.Creators {
+		if k.Rescue == "" && current.Creator(k.Name) == nil && recordformat.Of(k.Format).PlainJSON() {
+			warn("connector %s guesses the types of its tables, so a later value may be rounded or rejected: add rescue: rescued", k.Name)
 		}
 	}
 	list = append(list, columnWarnings(current, w, view)...)

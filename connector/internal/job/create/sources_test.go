@@ -20,6 +20,7 @@ import (
 	"nyala/connector/infer"
 	"nyala/connector/internal/clustertest"
 	"nyala/ingest/decode"
+	"nyala/store/schema"
 )
 
 const maxwell = `connectors: [{name: all, topics_regex: '^db[0-9]?$', table: "{topic}", create_tables: true, envelope: maxwell}]`
@@ -142,6 +143,59 @@ func TestTablesOfThePreviousReleaseAreGuarded(t *testing.T) {
 		w.WantExact("n1", "db", 2)
 		w.drop("db")
 		w.wantNo("db_shop_t", "a drop under the topic's name")
+	})
+}
+
+func TestUpgradeTiesNoCombinedTableToOneSource(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		w := world{clustertest.NewOf(t, 1, 1, 1, head+maxwell, kfake.NumBrokers(1), kfake.Ports(9092))}
+		w.Rules["n1"], w.Formats["n1"] = decode.FourthRules, catalog.RollingFormat
+		w.StartAll()
+		defer w.StopAll()
+		w.ProduceTo("db", inserts("t", 1)...)
+		w.AwaitRowCount("n1", "db", 1)
+		w.ProduceTo("db", inserts("u", 2500)...)
+		w.AwaitRowCount("n1", "db", 2500)
+		clear(w.Rules)
+		clear(w.Formats)
+		w.restart("n1")
+		time.Sleep(aRound)
+		w.ProduceTo("db", clustertest.MaxwellInsert("t", -1, 0, "id"))
+		w.AwaitRowCount("n1", "db", 2501)
+		w.AwaitStatusText(false, "a second source table")
+	})
+}
+
+const declaredMirror = "tables: [{name: events, source: {table: shop.t, key: [id]}, columns: [{name: id, type: int64}], " +
+	"primary_key: [id]}]\nconnectors: [{name: app, topics: [db, db2], table: events, envelope: maxwell}]"
+
+func TestRemedyOfANewKeyCoversEveryPartition(t *testing.T) {
+	play(t, 1, original, func(w world) {
+		w.Apply(clustertest.Adding(declaredMirror))
+		var earliest time.Time
+		for i, topic := range []string{"db", "db2"} {
+			r := clustertest.MaxwellInsert("t", 0, 1, "id", "n")
+			earliest = clustertest.ChangeDay(i)
+			r.Timestamp = earliest
+			w.ProduceTo(topic, r)
+			w.AwaitDeadLetters("n1", i+1)
+		}
+		got := regexp.MustCompile(`back to (\S+Z)`).FindAllStringSubmatch(clustertest.JSON(w.Nodes["n1"].Cluster.Status(w.T.Context())), -1)
+		if len(got) == 0 || slices.ContainsFunc(got, func(m []string) bool { return m[1] != earliest.Format(time.RFC3339) }) {
+			w.T.Errorf("got the remedies %q, want only %s", got, earliest)
+		}
+	})
+}
+
+func TestPurgeSparesTheDeadLettersOfAnotherSourceTable(t *testing.T) {
+	play(t, 1, original, func(w world) {
+		w.ProduceTo("db", clustertest.MaxwellInsert("other", 7, 0, "id"), clustertest.MaxwellInsert("t", 7, 0, "id", "n"))
+		w.Apply(clustertest.Adding(declaredMirror))
+		w.AwaitDeadLetters("n1", 2)
+		q := api.DeleteRequest{Where: []string{"id = 7"}, Purge: true}
+		w.Must(second(clustertest.RequestDelete(w.T.Context(), w.AsAdmin("n1", true), "events", q)))
+		w.WantColumn(schema.DeadLettersTable, "offset", "0")
 	})
 }
 

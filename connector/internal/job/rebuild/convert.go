@@ -76,7 +76,7 @@ func newConverter(old *schema.Schema, r *catalog.BeginRebuild) *converter {
 	}
 	own := decode.Options{Schema: to, Times: times, EmptyAsNull: c.options.EmptyAsNull, QuoteNames: true}
 	if i := slices.IndexFunc(connectors, func(s ingest.Settings) bool { return s.Lossless() }); i >= 0 {
-		own.Rescue = connectors[i].Rescue
+		own.Rescue, own.Source = connectors[i].Rescue, connectors[i].Source
 		own = own.Part(nil) // which rejects what that connector would rescue
 	}
 	own.RefuseUnknownFields = true
