@@ -47,7 +47,7 @@ type decoderKey struct {
 	unit          decode.Unit
 	zone          string
 	ignoreUnknown bool
-	connectors    string // see rescuingSettings
+	rescuers      rescuers
 }
 
 // decodersMax bounds the idle decoders of a node. Creating one costs more than decoding a row.
@@ -74,7 +74,7 @@ func (all *decoders) take(k decoderKey) (*json.Decoder, error) {
 		}
 	}
 	all.Unlock()
-	rescues, err := rescueLayouts(k.connectors)
+	rescues, err := k.rescuers.layouts(k.schema)
 	if err != nil {
 		return nil, err
 	}
@@ -91,7 +91,7 @@ func (all *decoders) release(k decoderKey, d *json.Decoder) {
 
 // decode reads all rows.
 func (q *request) decode(view *catalog.Snapshot, s *schema.Schema, decoders *decoders) (*body, error) {
-	key := decoderKey{s, q.op, q.unit, q.file.TimeZone, q.file.IgnoreUnknown, rescuingSettings(view, q.table, s, q.op)}
+	key := decoderKey{s, q.op, q.unit, q.file.TimeZone, q.file.IgnoreUnknown, rescuersOf(view, q.table, s, q.op)}
 	d, err := decoders.take(key)
 	if err != nil {
 		return nil, web.BadRequest("%s", strings.TrimPrefix(err.Error(), "decode: "))

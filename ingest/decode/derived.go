@@ -5,7 +5,6 @@ package decode
 
 import (
 	"bytes"
-	"cmp"
 	"maps"
 	"slices"
 	"strings"
@@ -27,25 +26,6 @@ type RescueLayout struct {
 // RescueLayout returns the layout of a connector that has Rescue.
 func (o *Options) RescueLayout() RescueLayout {
 	return RescueLayout{o.Rescue, o.Format, o.Edition, o.Fields, slices.Sorted(maps.Keys(o.Add))}
-}
-
-// renamed returns the layout with the current names of the columns. That of a connector which no longer
-// rescues does not follow renames. Any other lists each renamed column, unless evolve added it.
-func (l RescueLayout) renamed(s *schema.Schema) RescueLayout {
-	fields := map[string]string{}
-	for i := range s.Columns {
-		c := &s.Columns[i]
-		if s.Position(l.Column) < 0 && c.WasNamed(l.Column) {
-			l.Column = c.Name
-		}
-		was := c
-		for l.Fields[was.Name] == "" && was.Earlier != nil {
-			was = &was.Earlier.Column
-		}
-		fields[c.Name] = cmp.Or(l.Fields[was.Name], c.Field, JoinPath([]string{was.Name}))
-	}
-	l.Fields = fields
-	return l
 }
 
 // RescuedPath returns the path under which the field of a column is rescued, or nil.
@@ -97,7 +77,6 @@ func newDerived(o *Options) *derived {
 }
 
 func (d *derived) addRescue(s *schema.Schema, l RescueLayout) {
-	l = l.renamed(s)
 	position := s.Position(l.Column)
 	if position < 0 || s.Columns[position].Type.Kind != schema.JSON || !s.Columns[position].Nullable || s.CellVersionsColumn() >= 0 {
 		return // the layout is that of a removed connector
