@@ -17,7 +17,7 @@ import (
 
 var (
 	count      = flag.Int("sequences", 0, "the number of sequences that TestSequences draws")
-	fixedSeeds = flag.String("sequences.fixed", "1-4", "the seeds of TestFixedSequences, such as 3,7-9")
+	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66", "the seeds of TestFixedSequences, such as 3,7-9")
 )
 
 var sequences = rapid.Custom(drawSequence)
@@ -47,6 +47,8 @@ func TestSequences(t *testing.T) {
 	}
 }
 
+// The default seeds have a hashed load, a put over a rescued value, a rebuild that must not move one, a
+// purge among similar values, given cell versions, and the rebuild of a cell that was dropped and added.
 func TestFixedSequences(t *testing.T) {
 	for seeds := range strings.SplitSeq(*fixedSeeds, ",") {
 		var first, last int
