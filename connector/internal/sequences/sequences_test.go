@@ -31,11 +31,13 @@ func TestSequences(t *testing.T) {
 		t.Fatal(err)
 	}
 	var jobs sync.Map
+	var first sync.Once // rapid prints nothing of a failure that depends on the scheduler
 	rapid.Check(t, func(draws *rapid.T) {
 		var err error
 		s := sequences.Draw(draws, "sequence")
 		synctest.Test(t, func(t *testing.T) { err = play(t, s, &jobs) })
 		if err != nil {
+			first.Do(func() { t.Logf("before shrinking:\n%s%v", s, err) })
 			draws.Logf("%s%v", s, err) // shrinking needs the same message each time
 			draws.Fatal("the sequence fails")
 		}
