@@ -73,7 +73,8 @@ var stages = []string{
 	`^(createBackup|pauseConnector|connectCreate|writeRows|rotateToken|runExports|flushTablet|compactTablet)$`,
 	`^(seekConnector|connectStop|beginRestore)$`,
 	`^connect(Alter|Reset)Offsets$`,
-	`^connect(Resume|Pause|Patch|Put|Restart|Reset|Validate)|^(resume|restart|replay|cancel|apply|release|confirm|log)|^deleteRows`,
+	`^connect(Resume|Pause|Patch|Put|Restart|Reset|Validate)|` +
+		`^(resume|restart|replay|cancel|apply|release|confirm|acknowledge|log)|^deleteRows`,
 	`Node$|^(connectDelete|removeConnector|revokeToken|recover|deleteSource)$`,
 	`.`,
 }
