@@ -21,7 +21,10 @@ func nestedGuards() []guard {
 			"ingest", values, "card"),
 		one("a dropped field is rescued", rescue, `hidden := o.DroppedPaths()`, "$code\nif $broken {\nhidden = nil\n}",
 			"ingest", values, "card"),
-		one("a hashed field is rescued", rescue, `hidden = append(hidden, o.Path(column))`, omitted, "ingest", "TestRescueOfText", "mail"),
+		{rule{"a hashed field is rescued", []edit{
+			{rescue, `hidden = append(hidden, o.HashedFields...)`, omitted},
+			{rescue, `hidden = append(hidden, o.Path(column))`, omitted},
+		}}, "ingest", "TestRescueOfText", "mail"},
 		one("a struct's dropped field is rescued", rescue, `c.Type.Nested() && o.Path(column) != nil`, never, "ingest", values, "old"),
 		one("a purge misses a rescued leaf", "connector/internal/job/erase/rescued.go", `inside != nil`, never,
 			"connector", "TestPurgeByAPathFindsARescuedLeaf", "got 0 rows"),
@@ -31,6 +34,6 @@ func nestedGuards() []guard {
 			"connector", "TestOnlyARequestedRebuildMovesValuesIntoUnchangedColumns", "consent"),
 		one("every rebuild moves rescued values", "connector/internal/job/rebuild/plan_moves.go",
 			`moves.Requested && p.Pending[source.Column]`, `($code || $broken)`,
-			"connector", "TestOnlyARequestedRebuildMovesValuesIntoUnchangedColumns", "rescued values stay"),
+			"connector", "TestOnlyARequestedRebuildMovesValuesIntoUnchangedColumns", "got the notes"),
 	}
 }

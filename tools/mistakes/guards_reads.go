@@ -12,7 +12,8 @@ func readGuards() []guard {
 		return guard{rule{name, []edit{{file, code, with}}}, pkg, test, want}
 	}
 	return []guard{
-		one("a leader serves reads without confirmation", index, `missing <= 0`, `$code || $broken`, history, "is not linearizable"),
+		one("a leader serves reads without confirmation", index, `missing <= 0`, `$code || $broken`,
+			"TestIsolatedLeaderServesNoGet", "served a get"),
 		one("a read does not wait for stamped entries", index, `g.mu.completed < stamped`, `$code && !$broken`, history, repeatable),
 		one("a tablet's leader breaks its promise", "store/promise.go", `t.stamped.Raise(at)`, skip, promise, repeatable),
 		one("the catalog's leader breaks its promise", "connector/catalog/apply_promise.go", `c.promised.Raise(at)`, skip, promise, repeatable),
