@@ -48,7 +48,7 @@ func (s *Server) Snapshot(ctx context.Context, table string, at int64) (*Snapsho
 	}
 	out := &Snapshot{Table: table, Cluster: t.View.Cluster.Name, Schema: t.Table.Schema, Timestamp: t.Timestamp,
 		KeptFrom: t.Table.KeptFrom()}
-	s.confirm(ctx, out, t.Table.ID)
+	s.confirm(ctx, out, t.Table)
 	for _, p := range t.Table.Partitions {
 		for _, id := range p.Tablets {
 			tablet := Tablet{ID: uint64(id), Low: p.Low}
@@ -69,14 +69,14 @@ const confirmLimit = 5 * time.Second
 // This node's catalog may lack a column that rows already have values for, and an incremental
 // export would never rewrite those rows. If the catalog is unavailable, the snapshot is still
 // usable for a full export.
-func (s *Server) confirm(ctx context.Context, out *Snapshot, table catalog.TableID) {
+func (s *Server) confirm(ctx context.Context, out *Snapshot, settled *catalog.Table) {
 	ctx, cancel := context.WithTimeout(ctx, confirmLimit)
 	defer cancel()
 	if view, err := s.Reader.Node.Barrier(ctx, out.Timestamp); err == nil {
-		if t, ok := view.TableByID(table); ok {
-			out.Schema, out.TableID = t.Schema, fmt.Sprintf("%s/%d", view.Cluster.ID, table)
-			if t.Origin() != table {
-				out.Origin, out.FirstSchema = fmt.Sprintf("%s/%d", view.Cluster.ID, t.Origin()), t.Rebuilt.Schema
+		if t, ok := view.TableByID(settled.ID); ok {
+			out.Schema, out.TableID = t.Schema, fmt.Sprintf("%s/%d", view.Cluster.ID, t.ID)
+			if settled.Origin() != t.ID { // t has no origin if a rebuild has retired it since
+				out.Origin, out.FirstSchema = fmt.Sprintf("%s/%d", view.Cluster.ID, settled.Origin()), settled.Rebuilt.Schema
 			}
 		}
 	}
