@@ -13,7 +13,7 @@ func readGuards() []guard {
 	}
 	return []guard{
 		one("a leader serves reads without confirmation", index, `missing <= 0`, `$code || $broken`,
-			"TestIsolatedLeaderServesNoGet", "served a get"),
+			"TestIsolatedLeaderConfirmsNoRead", "confirmed a read"),
 		one("a read does not wait for stamped entries", index, `g.mu.completed < stamped`, `$code && !$broken`, history, repeatable),
 		one("a tablet's leader breaks its promise", "store/promise.go", `t.stamped.Raise(at)`, skip, promise, repeatable),
 		one("the catalog's leader breaks its promise", "connector/catalog/apply_promise.go", `c.promised.Raise(at)`, skip, promise, repeatable),

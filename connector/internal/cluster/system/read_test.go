@@ -343,24 +343,24 @@ func TestGetsPassASilentFollower(t *testing.T) {
 	})
 }
 
-// A leader that is cut off cannot know whether it has a successor, so it must not answer even before
-// it steps down. It leads the catalog as well, so that no other group's confirmation holds the get up.
-func TestIsolatedLeaderServesNoGet(t *testing.T) {
+// A leader that is cut off cannot know whether it has a successor, so it must not confirm a read even
+// before it steps down. A history rarely shows this, because a get waits for two groups.
+func TestIsolatedLeaderConfirmsNoRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := start(t, 3, 3, 1)
 		defer r.StopAll()
-		r.AwaitThat("n1 leads all groups and serves a get", func() bool {
-			others := append(r.led("n2"), r.led("n3")...)
-			for _, g := range others {
-				_ = g.TransferLeadership(t.Context(), "n1") // the next round repeats a failed one
-			}
-			return len(others) == 0 && r.Nodes["n1"].System.Leads() && r.read("n1", "hashed", false, 0)
-		})
-		r.Net.Isolate("n1:7401")
-		if r.read("n1", "hashed", false, 0) {
-			t.Error("the isolated leader served a get")
+		time.Sleep(30 * time.Second)
+		leader := r.IDs()[slices.IndexFunc(r.IDs(), func(id string) bool { return r.Nodes[id].System.Leads() })]
+		if _, err := r.Nodes[leader].System.Current(t.Context()); err != nil {
+			t.Fatal(err)
 		}
-		r.Net.Rejoin("n1:7401")
+		r.Net.Isolate(leader + ":7401")
+		defer r.Net.Rejoin(leader + ":7401")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second)
+		defer cancel()
+		if _, err := r.Nodes[leader].System.Current(ctx); err == nil {
+			t.Error("the isolated leader confirmed a read")
+		}
 	})
 }
 
