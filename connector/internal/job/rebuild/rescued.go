@@ -159,15 +159,6 @@ func (m *mover) without(value []byte, drops decode.Drops) []byte {
 	return value
 }
 
-// hiddenInside returns the dropped and hashed fields within a column's value.
-func (m *mover) hiddenInside(column int) decode.Drops {
-	drops := m.hidden
-	for _, name := range m.settings.Path(column) {
-		drops, _ = drops.Below(name, nil)
-	}
-	return drops
-}
-
 // takeInside offers a nested column the fields that its structs lacked.
 func (m *mover) takeInside(column int, fields []rescued.Field) {
 	was, value := m.row.cell(column)
@@ -202,7 +193,7 @@ func (m *mover) take(node *decode.PathTree, value []byte) []byte {
 			fitsAll = false
 			continue
 		}
-		v, rest, fits := to.converter.Convert(m.without(value, m.hiddenInside(column)))
+		v, rest, fits := to.converter.Convert(m.without(value, m.hidden.Inside(m.settings.Path(column))))
 		v = m.hide(column, v)
 		if was, own := m.row.cell(column); fits && (was == nil || to.Replaces(was.Type, own)) {
 			m.moved[column], taken = v, true
