@@ -117,12 +117,18 @@ func TestRemedyOfANewKey(t *testing.T) {
 	})
 }
 
+// startPreviousRelease starts a node that reads Maxwell's events without checking their source.
+func startPreviousRelease(t *testing.T) world {
+	w := world{clustertest.NewOf(t, 1, 1, 1, head+maxwell, kfake.NumBrokers(1), kfake.Ports(9092))}
+	w.Rules["n1"], w.Formats["n1"] = decode.FourthRules, catalog.RollingFormat
+	w.StartAll()
+	return w
+}
+
 func TestTablesOfThePreviousReleaseAreGuarded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := world{clustertest.NewOf(t, 1, 1, 1, head+maxwell, kfake.NumBrokers(1), kfake.Ports(9092))}
-		w.Rules["n1"], w.Formats["n1"] = decode.FourthRules, catalog.RollingFormat
-		w.StartAll()
+		w := startPreviousRelease(t)
 		defer w.StopAll()
 		w.ProduceTo("db", inserts("t", 1)...)
 		w.AwaitRowCount("n1", "db", 1)
@@ -149,9 +155,7 @@ func TestTablesOfThePreviousReleaseAreGuarded(t *testing.T) {
 func TestUpgradeTiesNoCombinedTableToOneSource(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := world{clustertest.NewOf(t, 1, 1, 1, head+maxwell, kfake.NumBrokers(1), kfake.Ports(9092))}
-		w.Rules["n1"], w.Formats["n1"] = decode.FourthRules, catalog.RollingFormat
-		w.StartAll()
+		w := startPreviousRelease(t)
 		defer w.StopAll()
 		w.ProduceTo("db", inserts("t", 1)...)
 		w.AwaitRowCount("n1", "db", 1)
