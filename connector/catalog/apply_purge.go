@@ -58,7 +58,7 @@ func (s *Snapshot) lastPurge(t *Table, of Cluster, since Micros) (Purge, bool) {
 	return Purge{}, false
 }
 
-// PurgeWarnings is for whoever brings back the rows that a table of a cluster had at a time. It is
+// PurgeWarnings lists the risks of restoring the rows that a table of a cluster had at a time. It is
 // empty unless this cluster has purged the table since.
 func (s *Snapshot) PurgeWarnings(t *Table, of Cluster, at Micros) []string {
 	p, _ := s.lastPurge(t, of, at)

@@ -77,7 +77,7 @@ func (t *Table) ProvenanceAt(format int, now Micros) Provenance {
 // ForgottenUntil returns the time up to which deletes no longer keep older input out, or 0.
 func (u Unrecoverable) ForgottenUntil() Micros { return max(u.Expired, u.Deleted, u.Purged) }
 
-// InputWarnings is for whoever applies input that dates from a time, or from any time if that is 0.
+// InputWarnings lists the risks of applying input that dates from a time, or from any time if that is 0.
 func (u Unrecoverable) InputWarnings(from Micros) (list []string) {
 	if u.Expired > 0 && u.Expired >= from {
 		list = append(list, fmt.Sprintf("deleted rows of table %s can come back: its history no longer has the deletes up to %s",
@@ -90,7 +90,7 @@ func (u Unrecoverable) InputWarnings(from Micros) (list []string) {
 	return append(list, u.PurgeWarnings(from)...)
 }
 
-// PurgeWarnings is for whoever brings back the rows that the table had at a time.
+// PurgeWarnings lists the risks of restoring the rows that the table had at a time.
 func (u Unrecoverable) PurgeWarnings(at Micros) []string {
 	if u.Purged == 0 || u.Purged < at {
 		return nil
@@ -99,7 +99,7 @@ func (u Unrecoverable) PurgeWarnings(at Micros) []string {
 	return []string{fmt.Sprintf(text, u.Table, timeText(u.Purged))}
 }
 
-// WriteWarnings is for whoever returns the table to its state at a wall-clock time.
+// WriteWarnings lists the risks of returning the table to its state at a wall-clock time.
 func (u Unrecoverable) WriteWarnings(at Micros) []string {
 	const text = "table %s may lose its direct writes after %s%s: Kafka does not have them, so repeat the puts, loads and deletes " +
 		"since then"
