@@ -18,6 +18,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/web"
 	"nyala/internal/wait"
 	"nyala/offsets/assert"
@@ -30,8 +31,7 @@ type Dial = func(ctx context.Context, addr string) (net.Conn, error)
 type Guard struct {
 	config    *configs.Access
 	self      configs.ClusterNode
-	nodes     []configs.ClusterNode
-	hosts     []string // the names that a plain request may have in Host
+	nodes     *directory.Directory
 	log       *slog.Logger
 	files     atomic.Pointer[files]
 	reloading chan struct{} // capacity 1: held while the files are read
@@ -46,19 +46,15 @@ type Guard struct {
 
 // New reads a node's files. It returns nil if the configuration has no access section. dial connects to
 // the OIDC provider.
-func New(c *configs.Config, self configs.ClusterNode, dial Dial, log *slog.Logger) (*Guard, error) {
+func New(c *configs.Config, self configs.ClusterNode, nodes *directory.Directory, dial Dial, log *slog.Logger) (*Guard, error) {
 	if c.Exposed() {
 		log.Warn("access is open", "reason", configs.OpenAccessWarning)
 	}
 	if c.Access == nil {
 		return nil, nil
 	}
-	g := &Guard{config: c.Access, self: self, nodes: c.Cluster.Nodes, log: log, reloading: make(chan struct{}, 1)}
+	g := &Guard{config: c.Access, self: self, nodes: nodes, log: log, reloading: make(chan struct{}, 1)}
 	g.view = func() *catalog.Snapshot { return &catalog.Snapshot{} }
-	g.hosts = append([]string{"localhost"}, c.Access.Hosts...)
-	for _, n := range g.nodes {
-		g.hosts = append(g.hosts, n.Hosts()...)
-	}
 	f := files{}.reread(c.Access, self)
 	if errs := f.errors(); len(errs) > 0 {
 		return nil, fmt.Errorf("access: %w", errs[0])
@@ -174,10 +170,19 @@ func (g *Guard) checkTransport(r *http.Request, need Need) error {
 	case r.TLS != nil:
 	case !g.config.PlainHTTP && need != Probe:
 		return web.Errorf(http.StatusForbidden, "tls_required", "this node requires TLS: use https://")
-	case host != "" && net.ParseIP(host) == nil && !slices.ContainsFunc(g.hosts, func(h string) bool { return strings.EqualFold(h, host) }):
+	case host != "" && net.ParseIP(host) == nil && !g.knowsHost(host):
 		return web.Errorf(http.StatusForbidden, "unknown_host", "the host name %.100q is not in access.hosts", host)
 	}
 	return nil
+}
+
+// knowsHost reports whether a plain request may have a name in Host.
+func (g *Guard) knowsHost(host string) bool {
+	hosts := append([]string{"localhost"}, g.config.Hosts...)
+	for _, n := range g.nodes.All() {
+		hosts = append(hosts, n.Hosts()...)
+	}
+	return slices.ContainsFunc(hosts, func(h string) bool { return strings.EqualFold(h, host) })
 }
 
 // hostOf removes the port of an address, if it has one.

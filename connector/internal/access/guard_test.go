@@ -25,6 +25,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/internal/access"
 	"nyala/connector/internal/access/accessfiles"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/web"
 	"nyala/raftlog/simnet"
 )
@@ -49,7 +50,8 @@ func newNode(t testing.TB, more string) *node {
 	_, n.admin, err = accessfiles.Init(n.config)
 	n.must(err)
 	log := slog.New(slog.NewTextHandler(&n.log, nil))
-	n.Guard, err = access.New(n.config, n.config.Cluster.Nodes[0], n.network.Host("n1").Dial, log)
+	nodes := n.config.Cluster.Nodes
+	n.Guard, err = access.New(n.config, nodes[0], directory.New("n1", nodes), n.network.Host("n1").Dial, log)
 	n.must(err)
 	fail := func(w http.ResponseWriter, r *http.Request, err error) { web.WriteError(w, r, log, err) }
 	serve := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {

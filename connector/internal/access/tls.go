@@ -10,11 +10,9 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"slices"
 	"syscall"
 	"time"
 
-	"nyala/configs"
 	"nyala/connector/internal/http/conns"
 )
 
@@ -87,14 +85,14 @@ func (g *Guard) AuthorizePeer(conn net.Conn, node string) (err error) {
 	if g == nil {
 		return nil
 	}
-	i := slices.IndexFunc(g.nodes, func(n configs.ClusterNode) bool { return n.ID == node })
+	address := g.nodes.Address(node)
 	switch state := conns.TLSState(conn); {
 	case state == nil:
 		err = errors.New("the peer port requires TLS: add the access section to the configuration of each node")
-	case i < 0:
+	case address == "":
 		err = fmt.Errorf("node %.100q is not in the configuration of %s", node, g.self.ID)
-	case state.PeerCertificates[0].VerifyHostname(hostOf(g.nodes[i].Peer)) != nil:
-		err = fmt.Errorf("the certificate is not valid for %s, the peer host of %s", hostOf(g.nodes[i].Peer), node)
+	case state.PeerCertificates[0].VerifyHostname(hostOf(address)) != nil:
+		err = fmt.Errorf("the certificate is not valid for %s, the peer host of %s", hostOf(address), node)
 	}
 	if g.Enforces() {
 		return err

@@ -17,6 +17,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/web"
 	"nyala/internal/wait"
@@ -34,8 +35,7 @@ const probeLimit = time.Second
 // instead of exiting, because the others may be the ones with the wrong directories.
 type admission struct {
 	self       configs.ClusterNode
-	nodes      []configs.ClusterNode // all configured nodes
-	others     []string              // their ids, without this node's
+	nodes      *directory.Directory
 	catalog    *catalog.Catalog
 	raft       *raftlog.Log
 	handshakes *peer.Handshakes
@@ -71,8 +71,9 @@ func (a *admission) await(ctx context.Context) error {
 func (a *admission) handshakePeers(ctx context.Context) error {
 	var strangers []*raftlog.RejectedError
 	var met []string
-	_, failed := peer.QueryEach(ctx, a.others, probeLimit, a.raft.Probe)
-	for _, node := range a.others {
+	others := a.nodes.Others()
+	_, failed := peer.QueryEach(ctx, others, probeLimit, a.raft.Probe)
+	for _, node := range others {
 		var r *raftlog.RejectedError
 		switch err := failed[node]; {
 		case err == nil:
@@ -87,7 +88,7 @@ func (a *admission) handshakePeers(ctx context.Context) error {
 	if err := a.outdated(); err != nil { // the peer that knew may have stopped since
 		return err
 	}
-	if 2*len(strangers) > len(a.nodes) {
+	if 2*len(strangers) > len(others)+1 {
 		return a.handshakes.Explain(strangers[0])
 	}
 	if err := a.checkReleases(ctx); err != nil {
@@ -107,8 +108,8 @@ func (a *admission) checkReleases(ctx context.Context) error {
 	if raised() {
 		return nil
 	}
-	tooOld, _ := peer.QueryEach(ctx, a.others, probeLimit, a.isTooOld)
-	old := slices.DeleteFunc(slices.Clone(a.others), func(node string) bool { return !tooOld[node] })
+	tooOld, _ := peer.QueryEach(ctx, a.nodes.Others(), probeLimit, a.isTooOld)
+	old := slices.DeleteFunc(a.nodes.Others(), func(node string) bool { return !tooOld[node] })
 	if len(old) == 0 || raised() {
 		return nil
 	}
@@ -166,7 +167,7 @@ type dialBack struct {
 
 // answerDialBack connects to the caller at its configured address. process identifies the caller.
 func (a *admission) answerDialBack(ctx context.Context, from string, process []byte) ([]byte, error) {
-	out := dialBack{Address: peer.Address(a.nodes, from)}
+	out := dialBack{Address: a.nodes.Address(from)}
 	if out.Address == "" {
 		return nil, fmt.Errorf("connector: node %s is not in the configuration of %s", from, a.self.ID)
 	}

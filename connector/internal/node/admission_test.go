@@ -14,6 +14,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/node"
@@ -157,7 +158,7 @@ func TestRequestOfOtherClusterRejectedAtHTTPAddress(t *testing.T) {
 		other.StartAll()
 		defer other.StopAll()
 		other.AwaitFormat("n1")
-		client := peer.NewClient(nil, c.Dial("n1"), nil, other.Nodes["n1"].Handshakes())
+		client := peer.NewClient(directory.New("n1", nil), c.Dial("n1"), nil, other.Nodes["n1"].Handshakes())
 		defer client.Close()
 		err := client.Get(t.Context(), "n1", "n1:7481", "/internal/v1/local", new(api.Local))
 		if err == nil || !strings.Contains(err.Error(), "belongs to another cluster") {

@@ -46,7 +46,7 @@ func (n *Node) assemble() {
 }
 
 func (n *Node) assemblePeers() *peer.Handshakes {
-	o, config, nodes := n.options, n.options.Config, n.options.Config.Cluster.Nodes
+	o, nodes := n.options, n.Directory
 	handshakes := &peer.Handshakes{Self: n.self, Log: n.Raft, Catalog: n.Catalog}
 	n.Peers = peer.NewClient(nodes, o.Dial, n.Raft.DialHTTP, handshakes)
 	n.Peers.PeerPortOnly = n.guard != nil
@@ -54,7 +54,7 @@ func (n *Node) assemblePeers() *peer.Handshakes {
 		Nodes: nodes, System: n.System, Log: n.Raft, Replicas: n.Replicas, Logger: n.log,
 	})
 	n.Cluster = status.NewCluster(status.ClusterOptions{
-		Node: o.Node, Version: o.Version, Config: config, Definition: n.Definition, Catalog: n.Catalog, Peers: n.Peers, Clocks: n.Clocks,
+		Node: o.Node, Version: o.Version, Directory: nodes, Definition: n.Definition, Catalog: n.Catalog, Peers: n.Peers, Clocks: n.Clocks,
 		System: n.System, Log: n.Raft,
 		Own: func(describe func(*store.Tablet) store.Status) api.Local { return n.Local.Report(describe) },
 	})
@@ -120,7 +120,7 @@ func (n *Node) assembleControl() {
 		Times: n.Clocks.Times,
 	}
 	n.recoverer = recovery.New(recovery.Options{
-		Config: config, OptionsOf: n.ConnectorOptions, System: n.System, Log: n.Raft, Replicas: n.Replicas, Logger: n.log,
+		Nodes: n.Directory, OptionsOf: n.ConnectorOptions, System: n.System, Log: n.Raft, Replicas: n.Replicas, Logger: n.log,
 		Connectors: n.Definition.Connectors, TimeOf: n.clock.TimeOf,
 	})
 
@@ -128,9 +128,9 @@ func (n *Node) assembleControl() {
 }
 
 func (n *Node) assembleMembership(handshakes *peer.Handshakes) {
-	config, nodes := n.options.Config, n.options.Config.Cluster.Nodes
+	config, nodes := n.options.Config, n.Directory
 	n.admission = &admission{
-		self: n.self, nodes: nodes, others: n.data.others, catalog: n.Catalog, raft: n.Raft, handshakes: handshakes,
+		self: n.self, nodes: nodes, catalog: n.Catalog, raft: n.Raft, handshakes: handshakes,
 		phase: n.phase, log: n.log,
 	}
 	n.joiner = &joiner{
@@ -144,9 +144,9 @@ func (n *Node) assembleMembership(handshakes *peer.Handshakes) {
 }
 
 func (n *Node) assembleStatus() {
-	o, config, nodes := n.options, n.options.Config, n.options.Config.Cluster.Nodes
+	o, config, nodes := n.options, n.options.Config, n.Directory
 	n.Local = status.NewLocal(status.LocalOptions{
-		Outdated: &n.Metrics.Outdated, Version: o.Version,
+		Outdated: &n.Metrics.Outdated, Version: o.Version, Nodes: nodes,
 		Self: n.self, Config: config, Definition: n.Definition, Rules: n.rules(), Format: cmp.Or(o.Format, catalog.NewestFormat),
 		Machine: o.Machine, Phase: n.phase.current, Connectors: n.Connectors.Statuses, System: n.System, Log: n.Raft, Replicas: n.Replicas,
 		Space: n.disks, Clocks: n.Clocks, Reader: n.Reader, Scheduler: n.scheduler, Sleepers: n.sleepers, Healer: n.Healer,
@@ -161,7 +161,7 @@ func (n *Node) assembleStatus() {
 }
 
 func (n *Node) assembleRoutes(engines *live.Server) {
-	o, config, nodes := n.options, n.options.Config, n.options.Config.Cluster.Nodes
+	o, config, nodes := n.options, n.options.Config, n.Directory
 	verifier := &verify.Server{
 		Reader: n.Reader, Begun: n.Catalog.Begun, Connectors: n.Definition.Connectors, Options: n.ConnectorOptions,
 		FS: o.FS, Dir: path.Join(n.self.Data, verifyDir), InRun: n.optionsInRun,

@@ -84,7 +84,7 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 	o.Lookout, o.Reaches = &n.groupWatcher, n.Raft.Connected
 	o.Idle, o.CountsIdle = notes.atCut, n.System.Leads
 	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation
-	for _, node := range n.options.Config.Cluster.Nodes {
+	for _, node := range n.Directory.All() {
 		o.Members = append(o.Members, clientID(node.ID))
 		if node.ID == n.options.Node {
 			o.Kafka.Rack = node.Rack

@@ -76,7 +76,7 @@ func (c *contact) run(ctx context.Context) {
 // Such a node can be a leader, since responses return over its own connections, but no peer can
 // send it an entry.
 func (c *contact) leaveIfUnreachable(ctx context.Context) bool {
-	why := c.admission.unreachable(ctx, c.admission.others)
+	why := c.admission.unreachable(ctx, c.admission.nodes.Others())
 	if why == nil || errors.Is(why, errNoAnswer) {
 		return false
 	}
@@ -100,7 +100,7 @@ func (c *contact) whyIsolated(answers map[string]hello) error {
 	for _, running := range c.connectors.All() {
 		alive := slices.DeleteFunc(running.NodesInGroup(), func(node string) bool {
 			_, answered := answers[node]
-			return answered || !slices.Contains(c.admission.others, node)
+			return answered || !slices.Contains(c.admission.nodes.Others(), node)
 		})
 		if len(alive) > 0 {
 			return fmt.Errorf(
@@ -109,7 +109,7 @@ func (c *contact) whyIsolated(answers map[string]hello) error {
 		}
 	}
 	_, follows := c.system.Member().Leader()
-	for _, node := range c.admission.others {
+	for _, node := range c.admission.nodes.Others() {
 		if !follows && answers[node].Leader == node {
 			return fmt.Errorf("this node reaches the catalog's leader %s, but the leader cannot reach it, so it leaves its partitions to "+
 				"others: check this node's `peer` address in the configuration of %[1]s, and the firewall", node)

@@ -15,6 +15,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/disks"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/internal/wait"
 	"nyala/raftlog"
@@ -38,8 +39,8 @@ type dataDirectory struct {
 	fs        vfs.FS
 	dir       string
 	node      string
-	others    []string // the cluster's other nodes, which hold copies of its data
-	pageCache bool     // durability: page_cache
+	nodes     *directory.Directory // the others hold copies of its data
+	pageCache bool                 // durability: page_cache
 	log       *slog.Logger
 
 	// catalogLost is why the catalog must be fetched from another node, or nil if it is intact.
@@ -49,14 +50,9 @@ type dataDirectory struct {
 	logLost atomic.Pointer[error]
 }
 
-func newDataDirectory(o *Options, self configs.ClusterNode, log *slog.Logger) *dataDirectory {
-	d := &dataDirectory{fs: o.FS, dir: self.Data, node: self.ID, pageCache: o.Config.Node.Durability == configs.PageCache, log: log}
-	for _, node := range o.Config.Cluster.Nodes {
-		if node.ID != self.ID {
-			d.others = append(d.others, node.ID)
-		}
-	}
-	return d
+func newDataDirectory(o *Options, self configs.ClusterNode, nodes *directory.Directory, log *slog.Logger) *dataDirectory {
+	pageCache := o.Config.Node.Durability == configs.PageCache
+	return &dataDirectory{fs: o.FS, dir: self.Data, node: self.ID, nodes: nodes, pageCache: pageCache, log: log}
 }
 
 // withRemedy adds the remedy to an error that makes the data directory unusable.
@@ -66,7 +62,7 @@ func (d *dataDirectory) withRemedy(err error) error {
 	}
 	what := fmt.Sprintf("move %s away and restart the node while the others are running: it rejoins as a new incarnation and copies all "+
 		"its replicas from them", d.dir)
-	if len(d.others) == 0 {
+	if len(d.nodes.Others()) == 0 {
 		what = fmt.Sprintf("there is no other node to copy it from; keep %s, and run `nyala check %s` to see what is damaged", d.dir, d.dir)
 	}
 	return fmt.Errorf("connector: node %s cannot use its data directory: %w; what to do: %s", d.node, err, what)
@@ -141,7 +137,7 @@ func (d *dataDirectory) openCatalog(reached func(catalog.Point)) (*catalog.Catal
 }
 
 func (d *dataDirectory) loseCatalog(why error) error {
-	if len(d.others) == 0 {
+	if len(d.nodes.Others()) == 0 {
 		return fmt.Errorf("connector: node %s cannot use its catalog, and there is no other node to copy it from: %w", d.node, why)
 	}
 	d.log.Error("the catalog is damaged, fetching it from another node", "error", why)
@@ -160,7 +156,7 @@ func (d *dataDirectory) recoverCatalog(ctx context.Context, raft *raftlog.Log, c
 	least := max(raft.Begin(raftlog.GroupID(catalog.SystemTablet)), 1) - 1
 	return wait.Retry(ctx, 100*time.Millisecond, time.Second, func() error {
 		var errs []error
-		for _, node := range d.others {
+		for _, node := range d.nodes.Others() {
 			m, err := replicas.RequestManifest(ctx, raft, node, raftlog.GroupID(catalog.SystemTablet), least)
 			if err == nil {
 				err = checkOwnCatalog(m, self, node)

@@ -10,7 +10,7 @@ func (n *Node) Handshakes() *peer.Handshakes { return n.admission.handshakes }
 
 func (n *Node) Admitted() bool { return n.admission.passed.Load() }
 
-func (n *Node) Others() []string { return n.data.others }
+func (n *Node) Others() []string { return n.Directory.Others() }
 
 func (n *Node) Phase() string { return n.phase.Load().Text }
 

@@ -16,6 +16,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/cluster/system"
@@ -36,9 +37,9 @@ import (
 type joiner struct {
 	self     configs.ClusterNode
 	identity Identity
-	nodes    []configs.ClusterNode // all configured nodes
-	voters   int                   // how many of the first nodes vote in a new system group
-	nextPeer int                   // the next node for register to try, so that an unresponsive one cannot block the rest
+	nodes    *directory.Directory
+	voters   int // how many of the first nodes vote in a new system group
+	nextPeer int // the next node for register to try, so that an unresponsive one cannot block the rest
 	data     *dataDirectory
 	catalog  *catalog.Catalog
 	raft     *raftlog.Log
@@ -108,7 +109,7 @@ func (j *joiner) initialised() bool {
 // initialMembers returns the initial members of the system group, or nil if this node does not
 // create it.
 func (j *joiner) initialMembers(ctx context.Context) ([]raftlog.Member, error) {
-	if j.initialised() || j.nodes[0].ID != j.self.ID {
+	if j.initialised() || j.nodes.All()[0].ID != j.self.ID {
 		return nil, nil
 	}
 	var members []raftlog.Member
@@ -116,7 +117,7 @@ func (j *joiner) initialMembers(ctx context.Context) ([]raftlog.Member, error) {
 		members = nil
 		var found []raftlog.Member
 		var silent error
-		for i, node := range j.nodes {
+		for i, node := range j.nodes.All() {
 			h, err := j.ask(ctx, node.ID)
 			switch {
 			case err != nil && silent == nil:
@@ -158,7 +159,7 @@ func (j *joiner) ask(ctx context.Context, node string) (h hello, err error) {
 
 // queryOthers returns the other nodes' responses to peer.MethodHello.
 func (j *joiner) queryOthers(ctx context.Context, limit time.Duration) map[string]hello {
-	answers, _ := peer.QueryEach(ctx, j.data.others, limit, j.ask)
+	answers, _ := peer.QueryEach(ctx, j.nodes.Others(), limit, j.ask)
 	return answers
 }
 
@@ -245,13 +246,11 @@ func (j *joiner) registerWith(ctx context.Context, c catalog.RegisterNode) error
 		return err
 	}
 	errs := []error{errors.New("connector: no node accepted the registration")}
-	for range j.nodes {
-		node := j.nodes[j.nextPeer%len(j.nodes)]
+	others := j.nodes.Others()
+	for range others {
+		node := others[j.nextPeer%len(others)]
 		j.nextPeer++
-		if node.ID == j.self.ID {
-			continue
-		}
-		if _, err = j.raft.Call(ctx, node.ID, peer.MethodRegister, body); err == nil {
+		if _, err = j.raft.Call(ctx, node, peer.MethodRegister, body); err == nil {
 			return nil
 		}
 		errs = append(errs, err)

@@ -26,6 +26,7 @@ import (
 	"nyala/connector/internal/cluster/clocks"
 	"nyala/connector/internal/cluster/clustertime"
 	"nyala/connector/internal/cluster/definition"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/diskspace"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/recovery"
@@ -122,6 +123,8 @@ type Node struct {
 	data     *dataDirectory
 	peaks    history.Peaks
 
+	Directory *directory.Directory // the nodes. Those of options.Config may be outdated
+
 	// Definition has the tables, connectors and exports. Those of options.Config may be outdated.
 	Definition *definition.Keeper
 
@@ -191,10 +194,11 @@ func Start(o Options) (*Node, error) {
 	clock := clustertime.New(o.Now)
 	o.Now = clock.Timestamp // timestamps never come from the machine's clock
 	log, ready := o.Logger.With("node", o.Node), make(chan struct{})
+	nodes := directory.New(o.Node, o.Config.Cluster.Nodes)
 	n := &Node{
 		options: o, self: self, log: log, clock: clock, phase: &phase{ready: ready, log: log}, Faults: control.NewFaults(log),
-		failures: &status.Failures{}, Metrics: status.NewMetrics(o.Freshness), data: newDataDirectory(&o, self, log),
-		opened: make(chan struct{}), ready: ready, ended: make(chan struct{}),
+		failures: &status.Failures{}, Metrics: status.NewMetrics(o.Freshness), data: newDataDirectory(&o, self, nodes, log),
+		Directory: nodes, opened: make(chan struct{}), ready: ready, ended: make(chan struct{}),
 	}
 	view := func() *catalog.Snapshot { return n.Catalog.Snapshot() }
 	if n.Definition, err = definition.NewKeeper(o.Node, o.Config, n.rules(), view); err != nil {
@@ -227,7 +231,7 @@ func Start(o Options) (*Node, error) {
 // detects operator errors soonest.
 func (n *Node) open() (err error) {
 	o := n.options
-	if n.guard, err = access.New(o.Config, n.self, o.Dial, n.log); err != nil {
+	if n.guard, err = access.New(o.Config, n.self, n.Directory, o.Dial, n.log); err != nil {
 		return err
 	}
 	if n.Identity, n.lock, err = openIdentity(o.FS, n.self.Data, o.Config.Cluster.Name, o.Node, o.Entropy); err != nil {
@@ -257,6 +261,7 @@ func (n *Node) open() (err error) {
 	if err != nil {
 		return errors.Join(err, peers.Close())
 	}
+	n.Directory.Follow(n.Catalog.Snapshot)
 	n.System = system.New(system.Options{
 		Self: n.Member(), Catalog: n.Catalog, Now: o.Now, SlowestWrite: func() time.Duration { return n.Raft.SlowestWrite() },
 	})
@@ -266,7 +271,7 @@ func (n *Node) open() (err error) {
 		ClusterID: n.System.ClusterID, Knows: n.System.Knows, Format: catalog.NewestFormat, FormatMin: n.formatMin,
 		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
 		Listener: n.guard.ListenPeers(peers), Dial: n.guard.DialPeers(o.Dial), Authorize: n.guard.AuthorizePeer,
-		Address:   func(node string) string { return peer.Address(o.Config.Cluster.Nodes, node) },
+		Address:   n.Directory.Address,
 		Preferred: n.System.PreferredLeader, Gone: n.System.IsGone, VotesFrom: n.System.VotesFrom, Watched: system.ID,
 		Files: n.openFile, Requests: n.answerCall, HTTP: n.server.AcceptPeer, AwaitMemory: n.awaitMemory,
 		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, WriteTimeout: logWriteTimeout, Timings: o.Timings,

@@ -19,6 +19,7 @@ import (
 	"nyala/connector/export"
 	"nyala/connector/internal/cluster/clocks"
 	"nyala/connector/internal/cluster/definition"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/read"
@@ -38,7 +39,7 @@ const tabletsPerTimeout = 1500
 type ClusterOptions struct {
 	Node       string
 	Version    string
-	Config     *configs.Config
+	Directory  *directory.Directory
 	Definition *definition.Keeper
 	Catalog    *catalog.Catalog
 	System     *system.Group
@@ -58,8 +59,7 @@ type Cluster struct {
 // NewCluster returns a Cluster.
 func NewCluster(o ClusterOptions) *Cluster { return &Cluster{ClusterOptions: o} }
 
-// Nodes queries the status of every configured node that was not removed from the cluster. A node
-// that does not respond is reported as down.
+// Nodes queries the status of every node. One that does not respond is reported as down.
 func (n *Cluster) Nodes(ctx context.Context) control.Nodes { return n.nodes(ctx, false) }
 
 // nodes omits the replicas' hashes if brief is set.
@@ -71,10 +71,8 @@ func (n *Cluster) nodes(ctx context.Context, brief bool) control.Nodes {
 	view := n.Catalog.Snapshot()
 	var names []string
 	nodes := map[string]configs.ClusterNode{}
-	for _, c := range n.Config.Cluster.Nodes {
-		if !view.WasRemoved(c.ID) {
-			names, nodes[c.ID] = append(names, c.ID), c
-		}
+	for _, c := range n.Directory.All() {
+		names, nodes[c.ID] = append(names, c.ID), c
 	}
 	timeout := Timeout * time.Duration(min(1+view.CountAwake()/tabletsPerTimeout, 3))
 	reports, _ := peer.QueryEach(ctx, names, timeout, func(ctx context.Context, name string) (l api.Local, _ error) {

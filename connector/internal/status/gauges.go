@@ -37,7 +37,7 @@ type recentGauges struct {
 // node queries the others, so that the metrics neither vanish with the leader or the quorum, nor
 // hide a link that fails only here.
 func (n *Cluster) gauges(ctx context.Context) []clusterGauge {
-	if member := n.System.Member(); member != nil && len(n.Config.Cluster.Nodes) > queriedNodesMax {
+	if member := n.System.Member(); member != nil && len(n.Directory.All()) > queriedNodesMax {
 		if leader, known := member.Leader(); known {
 			shared, err := peer.Call[[]clusterGauge](ctx, n.Log, leader, peer.MethodGauges, nil)
 			if err == nil && n.reachesAllUp(shared) {

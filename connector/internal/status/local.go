@@ -20,6 +20,7 @@ import (
 	"nyala/connector/internal/access"
 	"nyala/connector/internal/cluster/clocks"
 	"nyala/connector/internal/cluster/definition"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/diskspace"
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/cluster/system"
@@ -34,6 +35,7 @@ import (
 // LocalOptions are the parts of a node that a Local reports on.
 type LocalOptions struct {
 	Self       configs.ClusterNode
+	Nodes      *directory.Directory
 	Version    string
 	Config     *configs.Config
 	Definition *definition.Keeper
@@ -125,7 +127,7 @@ func (n *Local) notReady() codes.Reason {
 
 func (n *Local) missingTable(view *catalog.Snapshot) string {
 	d, newest := n.Definition.At(view), view.Definition.Newest()
-	if d.Proposes && (newest.Number == 0 || len(n.Config.Cluster.Nodes) == 1) {
+	if d.Proposes && (newest.Number == 0 || len(n.Nodes.All()) == 1) {
 		return "the definition in its file takes effect once all nodes have the same"
 	}
 	needed := d.Wanted.Tables

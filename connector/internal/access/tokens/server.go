@@ -17,6 +17,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/access"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/http/params"
@@ -35,7 +36,7 @@ type Server struct {
 	Guard  *access.Guard // nil without an access section
 	System *system.Group
 	Peers  *peer.Client
-	Nodes  []configs.ClusterNode
+	Nodes  *directory.Directory
 }
 
 // Run catches up with the catalog, and then revokes what the tokens file marks as revoked.
@@ -135,13 +136,7 @@ func (s *Server) commit(ctx context.Context, c catalog.ReplaceToken) error {
 // respond waits until the other nodes have this node's catalog, and names those that do not.
 func (s *Server) respond(w http.ResponseWriter, r *http.Request) error {
 	view := s.System.Catalog.Snapshot()
-	var others []string
-	for _, n := range s.Nodes {
-		if n.ID != s.System.Self.Node && !view.WasRemoved(n.ID) {
-			others = append(others, n.ID)
-		}
-	}
-	_, failed := peer.QueryEach(r.Context(), others, confirmLimit, func(ctx context.Context, node string) (ok bool, _ error) {
+	_, failed := peer.QueryEach(r.Context(), s.Nodes.Others(), confirmLimit, func(ctx context.Context, node string) (ok bool, _ error) {
 		err := s.Peers.Post(ctx, node, fmt.Sprint(AwaitPath, view.Generation), &ok)
 		return ok, err
 	})

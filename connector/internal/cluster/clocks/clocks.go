@@ -12,9 +12,9 @@ import (
 	"sync"
 	"time"
 
-	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/clustertime"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/cluster/system"
@@ -35,7 +35,7 @@ type clockReading struct {
 
 // Options are the dependencies of a Keeper.
 type Options struct {
-	Nodes    []configs.ClusterNode
+	Nodes    *directory.Directory
 	System   *system.Group
 	Log      *raftlog.Log
 	Replicas *replicas.Set
@@ -73,15 +73,19 @@ func (c *Keeper) Run(ctx context.Context) {
 	c.resume(ctx)
 	var peers sync.WaitGroup
 	defer peers.Wait()
-	for _, node := range c.Nodes {
-		if node.ID != c.self {
-			peers.Go(func() { c.compareWith(ctx, node) })
-		}
-	}
+	var polled sync.Map // the ids of the peers that have a goroutine
 	// A timestamp that is ahead counts one round later, since the clocks may pass it meanwhile.
 	// Each round also reads the retention clock, which runs from when this node first sees its
 	// stored value.
 	for stored := int64(0); ctx.Err() == nil; wait.Sleep(ctx, Interval) {
+		for _, node := range c.Nodes.Others() {
+			if _, running := polled.LoadOrStore(node, true); !running {
+				peers.Go(func() {
+					defer polled.Delete(node)
+					c.compareWith(ctx, node)
+				})
+			}
+		}
 		c.count(c.self)
 		c.Observe(stored)
 		at := c.Times()
@@ -105,15 +109,15 @@ func (c *Keeper) resume(ctx context.Context) {
 	c.Resume(int64(c.catalog.Clock()))
 }
 
-// compareWith polls a peer's clock until ctx is done.
-func (c *Keeper) compareWith(ctx context.Context, node configs.ClusterNode) {
-	for retry := wait.Doubling(clocksRetry, Interval); ctx.Err() == nil; {
+// compareWith polls a peer's clock until ctx is done, or the peer has left the cluster.
+func (c *Keeper) compareWith(ctx context.Context, node string) {
+	for retry := wait.Doubling(clocksRetry, Interval); ctx.Err() == nil && slices.Contains(c.Nodes.IDs(), node); {
 		began := time.Now()
-		r, err := peer.Call[clockReading](ctx, c.Log, node.ID, peer.MethodClock, nil)
+		r, err := peer.Call[clockReading](ctx, c.Log, node, peer.MethodClock, nil)
 		if err == nil {
-			c.Vote(node.ID, r.Clock, time.Since(began))
+			c.Vote(node, r.Clock, time.Since(began))
 		}
-		c.count(node.ID)
+		c.count(node)
 		c.Observe(r.Timestamp)
 		switch {
 		case !c.Agreed():
@@ -137,12 +141,13 @@ func (c *Keeper) count(queried string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.mu.queried[queried] = true
-	view, all := c.catalog.Snapshot(), c.Nodes
+	view, all := c.catalog.Snapshot(), c.Nodes.IDs()
+	allQueried := !slices.ContainsFunc(all, func(node string) bool { return !c.mu.queried[node] })
 	known := append(c.Voters(), c.self)
 	system, ok := view.Tablet(catalog.SystemTablet)
 	votersKnown := ok && system.HasQuorum(func(m catalog.Member) bool { return slices.Contains(known, m.Node) })
 	before := c.Agreed()
-	c.SetQuorum(len(known) > len(all)/2 || len(c.mu.queried) == len(all) && votersKnown)
+	c.SetQuorum(len(known) > len(all)/2 || allQueried && votersKnown)
 	if !before && c.Agreed() {
 		close(c.agreed)
 	}

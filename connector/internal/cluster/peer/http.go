@@ -16,6 +16,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/internal/cluster/directory"
 )
 
 const (
@@ -30,7 +31,7 @@ type Client struct {
 	// nodes by their certificates. Set it before the first request.
 	PeerPortOnly bool
 
-	nodes      []configs.ClusterNode
+	nodes      *directory.Directory
 	peers      *http.Client // connects to peer ports
 	Users      *http.Client // connects to http addresses
 	handshakes *Handshakes  // if nil, no node is ever rejected
@@ -46,9 +47,9 @@ type errPeerSilent struct{ cause error }
 
 func (e *errPeerSilent) Error() string { return e.cause.Error() }
 
-// NewClient creates a client for the configured nodes. dial connects to an address, and dialPeer
+// NewClient creates a client for the nodes of a directory. dial connects to an address, and dialPeer
 // opens an HTTP connection to a node's peer port.
-func NewClient(nodes []configs.ClusterNode, dial func(ctx context.Context, addr string) (net.Conn, error),
+func NewClient(nodes *directory.Directory, dial func(ctx context.Context, addr string) (net.Conn, error),
 	dialPeer func(ctx context.Context, node string) (net.Conn, error), handshakes *Handshakes) *Client {
 	c := &Client{nodes: nodes, handshakes: handshakes}
 	client := func(dial func(ctx context.Context, addr string) (net.Conn, error)) *http.Client {
@@ -71,7 +72,7 @@ func NewClient(nodes []configs.ClusterNode, dial func(ctx context.Context, addr 
 		}
 		ctx, cancel := context.WithTimeout(ctx, limit)
 		defer cancel()
-		for _, node := range nodes {
+		for _, node := range nodes.All() {
 			if node.Peer == addr {
 				conn, err := dialPeer(ctx, node.ID)
 				if err != nil {
@@ -89,7 +90,7 @@ func NewClient(nodes []configs.ClusterNode, dial func(ctx context.Context, addr 
 // body.
 func (c *Client) Ask(ctx context.Context, node, address, path string, query url.Values) (*http.Response, error) {
 	// A node whose handshake was rejected is not contacted at its http address either.
-	port := Address(c.nodes, node)
+	port := c.nodes.Address(node)
 	if port == "" && c.PeerPortOnly {
 		return nil, fmt.Errorf("connector: node %s is not in the configuration", node)
 	}
@@ -186,7 +187,7 @@ func (c *Client) Stream(ctx context.Context, node, path string) (io.ReadCloser, 
 }
 
 func (c *Client) atPeerPort(ctx context.Context, node, method, path string, body any) (*http.Response, error) {
-	client := api.Client{Server: Address(c.nodes, node), HTTP: c.peers}
+	client := api.Client{Server: c.nodes.Address(node), HTTP: c.peers}
 	if client.Server == "" {
 		return nil, fmt.Errorf("connector: node %s is not in the configuration", node)
 	}
@@ -199,16 +200,6 @@ func decode(res *http.Response, node, path string, out any) error {
 		return fmt.Errorf("connector: node %s: response to %s: %w", node, path, err)
 	}
 	return nil
-}
-
-// Address returns the peer address of a node, or "" if it is not one of nodes.
-func Address(nodes []configs.ClusterNode, node string) string {
-	for _, n := range nodes {
-		if n.ID == node {
-			return n.Peer
-		}
-	}
-	return ""
 }
 
 // Close closes the idle connections.

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"nyala/configs"
+	"nyala/connector/internal/cluster/directory"
 )
 
 // TestPeerClient queries a node that serves HTTP at its peer port, and one of release 0.1.0,
@@ -25,7 +26,8 @@ func TestPeerClient(t *testing.T) {
 		return new(net.Dialer).DialContext(ctx, "tcp", addr)
 	}
 	rejected := 0
-	c := NewClient([]configs.ClusterNode{{ID: "new", Peer: "10.0.0.1:7401"}, {ID: "old", Peer: "10.0.0.2:7401"}}, dial,
+	nodes := directory.New("n1", []configs.ClusterNode{{ID: "new", Peer: "10.0.0.1:7401"}, {ID: "old", Peer: "10.0.0.2:7401"}})
+	c := NewClient(nodes, dial,
 		func(ctx context.Context, node string) (net.Conn, error) {
 			if node == "old" {
 				rejected++
@@ -50,7 +52,8 @@ func TestPeerClient(t *testing.T) {
 func TestWildcardAddressIsDialledAtThePeerHost(t *testing.T) {
 	var dialled string
 	down := errors.New("down")
-	c := NewClient([]configs.ClusterNode{{ID: "n2", Peer: "n2.test:7401"}},
+	nodes := directory.New("n1", []configs.ClusterNode{{ID: "n2", Peer: "n2.test:7401"}})
+	c := NewClient(nodes,
 		func(_ context.Context, addr string) (net.Conn, error) { dialled = addr; return nil, down },
 		func(context.Context, string) (net.Conn, error) { return nil, down }, nil)
 	defer c.Close()

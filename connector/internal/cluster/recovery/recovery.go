@@ -18,6 +18,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/cluster/system"
@@ -34,7 +35,7 @@ import (
 
 // Options are the dependencies of a Recoverer.
 type Options struct {
-	Config     *configs.Config
+	Nodes      *directory.Directory
 	Connectors func() []configs.Connector
 	OptionsOf  func(configs.Connector) (ingest.Options, error)
 	System     *system.Group
@@ -53,17 +54,12 @@ type Options struct {
 type Recoverer struct {
 	Options
 	catalog    *catalog.Catalog
-	nodes      []string    // all configured nodes
 	recovering atomic.Bool // ForceCatalogLeader is running
 }
 
 // New returns a Recoverer.
 func New(o Options) *Recoverer {
-	r := &Recoverer{Options: o, catalog: o.System.Catalog}
-	for _, c := range o.Config.Cluster.Nodes {
-		r.nodes = append(r.nodes, c.ID)
-	}
-	return r
+	return &Recoverer{Options: o, catalog: o.System.Catalog}
 }
 
 // replicaState is the state of a node's replica of a group.
@@ -178,7 +174,7 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 		group.Replicas = append(group.Replicas, catalog.Replica{Member: member, Voter: m.Voter})
 	}
 	if !group.HasQuorum(running) {
-		for _, name := range r.nodes {
+		for _, name := range r.Nodes.IDs() {
 			if s, ok := reports[name]; ok && (p.Catalog == "" || s.System.newer(reports[p.Catalog].System)) {
 				p.Catalog = name
 			}
@@ -218,7 +214,7 @@ func (r *Recoverer) queryAll(ctx context.Context, view *catalog.Snapshot) (repor
 	for _, t := range view.Tablets {
 		ids = append(ids, t.ID)
 	}
-	return peer.QueryEach(ctx, r.nodes, peer.CallLimit, func(ctx context.Context, node string) (nodeState, error) {
+	return peer.QueryEach(ctx, r.Nodes.IDs(), peer.CallLimit, func(ctx context.Context, node string) (nodeState, error) {
 		return peer.Call[nodeState](ctx, r.Log, node, peer.MethodReplicaState, ids)
 	})
 }

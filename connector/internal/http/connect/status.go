@@ -141,8 +141,8 @@ func (s *Server) info(k *Connector) Info {
 
 func (s *Server) taskIDs(k *Connector) []object {
 	ids := []object{}
-	for _, n := range s.Cluster.Config.Cluster.Nodes {
-		if !k.view.WasRemoved(n.ID) && s.stateOf(k) != stopped {
+	for range s.Cluster.Directory.All() {
+		if s.stateOf(k) != stopped {
 			ids = append(ids, object{"connector": k.name, "task": len(ids)})
 		}
 	}

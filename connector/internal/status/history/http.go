@@ -73,13 +73,7 @@ func parseSince(text string) (int64, error) {
 // gather returns own and the other nodes' responses. A node is missing if it is down, or runs a release
 // without the route.
 func gather[T any](ctx context.Context, r *Recorder, path string, own T) (parts []T, missing []string) {
-	var others []string
-	view := r.View()
-	for _, n := range r.Nodes {
-		if n.ID != r.Node && !view.WasRemoved(n.ID) {
-			others = append(others, n.ID)
-		}
-	}
+	others := r.Nodes.Others()
 	reports, failed := peer.QueryEach(ctx, others, status.Timeout, func(ctx context.Context, node string) (out T, _ error) {
 		body, err := r.Peers.Stream(ctx, node, path)
 		if err != nil {

@@ -8,9 +8,9 @@ import (
 	"sync"
 	"time"
 
-	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/diskspace"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/ingest"
@@ -26,7 +26,7 @@ const (
 // Options are the parts of a node that a Recorder observes.
 type Options struct {
 	Node, Version  string
-	Nodes          []configs.ClusterNode
+	Nodes          *directory.Directory
 	Now            func() time.Time // the cluster's timestamp, so that the steps of all nodes align
 	Wall           func() time.Time // the time of day, for events; valid before the clocks are agreed
 	ActiveFailures func() []string  // as status.Local.Troubles
