@@ -6,9 +6,11 @@ import (
 	"slices"
 
 	"github.com/dustin/go-humanize/english"
+
+	"nyala/store/schema"
 )
 
-// systemReplicas is the target number of voters in the system group, if there are enough nodes.
+// systemReplicas is the minimum number of voters in the system group, if there are enough nodes.
 const systemReplicas = 3
 
 // AddReplica adds New to a tablet that has fewer replicas than its table wants. If New is still
@@ -46,7 +48,17 @@ func (s *Snapshot) replicasOf(t *Tablet) int {
 	if table, ok := s.TableByID(t.Table); ok {
 		return table.Replicas
 	}
-	return systemReplicas
+	voters, _ := s.catalogVoters()
+	return voters
+}
+
+// catalogVoters returns how many voters the system group should have. That follows cluster.replicas,
+// which is known once the system tables exist.
+func (s *Snapshot) catalogVoters() (voters int, known bool) {
+	if table, ok := s.Table(schema.DeadLettersTable); ok && s.Supports(featureCatalogVoters) {
+		return max(systemReplicas, table.Replicas), true
+	}
+	return systemReplicas, false
 }
 
 // staying returns the replicas that are not leaving.
@@ -153,12 +165,13 @@ func (cmd SetReplicas) apply(c *change) Result {
 	return c.withTable(&next)
 }
 
-// fitCounts adds and removes replicas to match each table's replica count.
+// fitCounts adds and removes replicas to match each table's replica count, and the catalog's.
 func (h *healer) fitCounts() {
 	short := 0
+	_, known := h.catalogVoters()
 	for _, t := range h.awakeFirst() {
 		staying, want := t.staying(), h.replicasOf(t)
-		if t.ID == SystemTablet && (len(staying) > want || len(h.Nodes) < want) {
+		if t.ID == SystemTablet && (len(staying) > want && !known || len(h.Nodes) < want) {
 			continue
 		}
 		if h.touched[t.ID] || len(staying) == want {

@@ -42,8 +42,9 @@ const (
 )
 
 // Heal plans the next steps: first for the replicas of lost nodes, then for those of drained nodes,
-// for tables whose replica count differs from their setting, and for replicas that missed a sleep.
-// Only when none of that is pending does it balance disk space, load, replicas and leaders.
+// for tables whose replica count differs from their setting, for replicas that missed a sleep, and for
+// tablets with a quorum in one rack. Only when none of that is pending does it balance disk space,
+// load, replicas and leaders.
 //
 // Each step depends only on the current catalog and heartbeats. So a new leader continues where the
 // old one stopped, and a node that returns keeps the replicas that have not been moved yet.
@@ -55,12 +56,14 @@ func Heal(s *Snapshot, p Presence) Healing {
 	h.drain()
 	h.fitCounts()
 	h.catchUp()
+	noSpace := h.spreadRacks()
 	if len(h.out.Waits) == 0 && !h.repairing {
 		h.relieve()
 		h.relieveBusy()
 		h.balance()
 		h.spreadLeaders()
 	}
+	h.waitForSpace(noSpace) // it must not stop the balancing, which may free that space
 	h.out.Changing = h.changing
 	return h.out
 }
@@ -201,15 +204,22 @@ func (h *healer) awakeFirst() []*Tablet {
 }
 
 // nodeFor chooses the node for a replica of t that replaces old. That is the successor of old's
-// node, if it has one. Otherwise it prefers the rack that the other replicas use least, then the
-// fewest replicas of the partition, and then the fewest in total. It returns nil if no node is
+// node, unless its rack would hold a quorum and there is a better one. It returns nil if no node is
 // eligible.
-func (h *healer) nodeFor(t *Tablet, old Member) (best *nodeLoad) {
+func (h *healer) nodeFor(t *Tablet, old Member) *nodeLoad {
+	best := h.bestNode(t, old, func(*nodeLoad) bool { return true })
 	if from := h.nodeLoad(old.Node); from != nil {
-		if next := h.nodeLoad(from.Successor); next != nil && h.mayJoin(t, old, next) {
+		next := h.nodeLoad(from.Successor)
+		if next != nil && h.mayJoin(t, old, next) && (!h.givesQuorum(t, old, next) || h.rackUse(t, old, next) == h.rackUse(t, old, best)) {
 			return next
 		}
 	}
+	return best
+}
+
+// bestNode chooses among the accepted nodes that can replace old, or returns nil. It prefers the rack
+// that the other replicas use least, then the fewest replicas of the partition, and then in total.
+func (h *healer) bestNode(t *Tablet, old Member, accept func(*nodeLoad) bool) (best *nodeLoad) {
 	compare := func(a, b *nodeLoad) int {
 		return cmp.Or(
 			cmp.Compare(h.rackUse(t, old, a), h.rackUse(t, old, b)),
@@ -218,7 +228,7 @@ func (h *healer) nodeFor(t *Tablet, old Member) (best *nodeLoad) {
 		)
 	}
 	for _, c := range h.nodes {
-		if h.mayJoin(t, old, c) && (best == nil || compare(c, best) < 0) {
+		if h.mayJoin(t, old, c) && accept(c) && (best == nil || compare(c, best) < 0) {
 			best = c
 		}
 	}

@@ -69,11 +69,24 @@ func wrongHealing(s Snapshot, cases []nodeCase) string {
 	takes := func(t *Tablet, node string) bool {
 		return is[node].silent == 0 && is[node].state != NodeDraining && !t.votesOn(node)
 	}
-	moves := func(t *Tablet) bool {
+	movesFirst := func(t *Tablet, silent time.Duration) bool {
 		answer := slices.DeleteFunc(slices.Clone(t.Replicas), func(r Replica) bool { return is[r.Node].silent > 0 })
-		return len(answer) >= 2 && slices.ContainsFunc(t.Replicas, func(r Replica) bool { return leaves(r.Node) }) &&
-			slices.ContainsFunc(s.Nodes, func(n *Node) bool { return takes(t, n.Name) })
+		old := slices.IndexFunc(t.Replicas, func(r Replica) bool { return leaves(r.Node) && is[r.Node].silent == silent })
+		if len(answer) < 2 || old < 0 {
+			return false
+		}
+		var anywhere, spreadNow, spreadSoon bool
+		for _, n := range s.Nodes {
+			spreads := !t.votesOn(n.Name) && !slices.ContainsFunc(t.Replicas, func(r Replica) bool {
+				return r != t.Replicas[old] && n.Rack != "" && s.RackOf(r.Node) == n.Rack
+			})
+			anywhere = anywhere || takes(t, n.Name)
+			spreadNow = spreadNow || spreads && takes(t, n.Name)
+			spreadSoon = spreadSoon || spreads && n.State == NodeUp
+		}
+		return spreadNow || anywhere && !spreadSoon
 	}
+	moves := func(t *Tablet) bool { return movesFirst(t, gone) || movesFirst(t, 0) } // a repair or a drain
 	got, changed := Heal(&s, p), map[TabletID]bool{}
 	for _, command := range got.Commands {
 		right := false

@@ -19,6 +19,7 @@ type healed struct {
 	left    map[string]bool // nodes that replicas left
 	storage func() Storage
 	load    Load
+	moved   func(before, after *Tablet) // called for each replacement; may be nil
 }
 
 // newHealed creates a cluster with a flat table and some ranges.
@@ -65,6 +66,10 @@ func (h *healed) converge() []string {
 			h.want(Done, c)
 			if r, ok := c.(ReplaceReplica); ok {
 				h.left[r.Old.Node] = true
+				before, _ := view.Tablet(r.Tablet)
+				if after, _ := h.Snapshot().Tablet(r.Tablet); h.moved != nil {
+					h.moved(before, after)
+				}
 			}
 		}
 		changing := 0

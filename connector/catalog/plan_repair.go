@@ -70,7 +70,7 @@ func (h *healer) whyWait(silent []*nodeLoad) string {
 // empty moves the replicas of the given nodes to other nodes. stuck is the message format for a
 // node whose replicas cannot be placed.
 func (h *healer) empty(nodes []*nodeLoad, stuck string) {
-	unplaced, lost := map[string]int{}, 0
+	unplaced, awaited, lost := map[string]int{}, map[*nodeLoad]int{}, 0
 	for _, t := range h.awakeFirst() {
 		at := slices.IndexFunc(t.Replicas, func(r Replica) bool {
 			return !r.Leaving && slices.ContainsFunc(nodes, func(c *nodeLoad) bool { return c.Name == r.Node })
@@ -86,13 +86,15 @@ func (h *healer) empty(nodes []*nodeLoad, stuck string) {
 			}
 		}
 		to := h.nodeFor(t, old.Member)
-		switch {
+		switch better := h.awaitedInstead(t, old.Member, to); {
 		case !h.canChange(t):
 			lost++
+		case old.isJoining() && (to == nil || h.givesQuorum(t, old.Member, to)): // the replica that it was to replace may stay
+			h.do(t, RemoveReplica{t.ID, old.Member})
+		case better != nil:
+			awaited[better]++
 		case to != nil:
 			h.change(t, old.Member, to)
-		case old.isJoining():
-			h.do(t, RemoveReplica{t.ID, old.Member})
 		default:
 			unplaced[old.Node]++
 		}
@@ -101,7 +103,11 @@ func (h *healer) empty(nodes []*nodeLoad, stuck string) {
 		h.wait(BlockedRepair{NoQuorum: true},
 			"%s cannot be re-replicated, because no quorum of their replicas responds", english.Plural(lost, "tablet", ""))
 	}
-	for _, c := range nodes {
+	for _, c := range h.nodes {
+		if n := awaited[c]; n > 0 {
+			h.wait(repairOf(c), "%s of %s cannot move until %s responds or has been down for %g minutes: any other node would give "+
+				"its rack a quorum", english.Plural(n, "replica", ""), namesOf(nodes), c.Name, h.RepairAfter.Minutes())
+		}
 		if n := unplaced[c.Name]; n > 0 {
 			h.wait(repairOf(c), stuck, c.Name, english.Plural(n, "replica", ""))
 		}

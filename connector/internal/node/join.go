@@ -31,14 +31,13 @@ import (
 // reported that it knows of none. The others wait for its log. A node that lost its directory
 // learns from its peers that a cluster exists, and joins as a new incarnation.
 //
-// The first nodes in the configuration are the catalog's initial voters. The voters may change
-// later, so it is not enough to query only those nodes for a cluster, or to register only with
-// them.
+// spreadVoters chooses the catalog's initial voters. The voters may change later, so it is not
+// enough to query only those nodes for a cluster, or to register only with them.
 type joiner struct {
 	self     configs.ClusterNode
 	identity Identity
 	nodes    *directory.Directory
-	voters   int // how many of the first nodes vote in a new system group
+	voters   int // how many nodes vote in a new system group
 	nextPeer int // the next node for register to try, so that an unresponsive one cannot block the rest
 	data     *dataDirectory
 	catalog  *catalog.Catalog
@@ -115,9 +114,9 @@ func (j *joiner) initialMembers(ctx context.Context) ([]raftlog.Member, error) {
 	var members []raftlog.Member
 	err := wait.Retry(ctx, 50*time.Millisecond, time.Second, func() error {
 		members = nil
-		var found []raftlog.Member
+		var found []founder
 		var silent error
-		for i, node := range j.nodes.All() {
+		for _, node := range j.nodes.All() {
 			h, err := j.ask(ctx, node.ID)
 			switch {
 			case err != nil && silent == nil:
@@ -127,12 +126,12 @@ func (j *joiner) initialMembers(ctx context.Context) ([]raftlog.Member, error) {
 			case err != nil:
 			case h.Initialised:
 				return nil
-			case i < j.voters:
-				found = append(found, raftlog.Member{Node: node.ID, Incarnation: h.Identity.Incarnation, Voter: true})
+			default:
+				found = append(found, founder{node.ID, h.Identity.Incarnation, cmp.Or(h.Rack, node.Rack)})
 			}
 		}
 		if silent == nil {
-			members = found
+			members = spreadVoters(found, j.voters)
 		}
 		return silent
 	})
@@ -143,7 +142,7 @@ func (j *joiner) initialMembers(ctx context.Context) ([]raftlog.Member, error) {
 func (j *joiner) hello() hello {
 	cluster := j.raft.ClusterID()
 	h := hello{Identity: j.identity, Initialised: j.initialised(), Format: catalog.NewestFormat, Cluster: cluster.ID,
-		Created: cluster.Created}
+		Created: cluster.Created, Rack: j.self.Rack}
 	if g := j.system.Member(); g != nil {
 		h.Leader, _ = g.Leader()
 	}
@@ -256,16 +255,4 @@ func (j *joiner) registerWith(ctx context.Context, c catalog.RegisterNode) error
 		errs = append(errs, err)
 	}
 	return errors.Join(errs...)
-}
-
-// systemNodesMax is the number of voters in the system group; the other nodes only follow it.
-const systemNodesMax = 3
-
-// systemVoters returns the number of voters in a new cluster's system group, which is odd.
-func systemVoters(c *configs.Config) int {
-	n := min(systemNodesMax, len(c.Cluster.Nodes))
-	if n == 2 {
-		n = 1
-	}
-	return n
 }

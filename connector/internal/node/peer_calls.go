@@ -26,6 +26,7 @@ type hello struct {
 	Leader  string          `json:"leader,omitempty"`  // of the system group
 	Silence control.Silence `json:"silence,omitempty"` // as returned by control.Healer.Silence
 	Counted bool            `json:"counted,omitempty"`
+	Rack    string          `json:"rack,omitempty"`
 }
 
 // answerCall handles an RPC from another node. The log listens before all of this node's components

@@ -171,9 +171,6 @@ func (s *simulation) compareMembers() error {
 			}
 		}
 		number := s.Config.Cluster.Replicas
-		if t.ID == catalog.SystemTablet {
-			number = min(3, len(s.IDs()))
-		}
 		for _, m := range want {
 			if t.Asleep != nil {
 				continue

@@ -32,7 +32,7 @@ func ingestionSeeds() seedSet {
 			"versions", "cell versions", "merges", "rescue", "upgrade with updates",
 			"created tables", "direct write", "put", "evolve", "live read", "write after a truncation", "space reclaimed",
 			"online apply", "rebuild", "rename", "exact cut", "rewind", "skip", "backup.uploaded", "restore.copied", "delete", "purge",
-			"recovered", "nested", "added field", "altered fields", "split compaction", "altered cells",
+			"recovered", "nested", "added field", "altered fields", "split compaction", "altered cells", "racks",
 		},
 		rare:     slices.Concat(seekEvents, eraseEvents, rangePoints, []string{"backup after an early sleep", missedSleep, missedDrop}),
 		compared: comparisonsMin,
@@ -45,7 +45,7 @@ func ingestionSeeds() seedSet {
 
 var healingSeeds = seedSet{
 	gate:     []uint64{2, 5},
-	features: []string{"away", "repaired", "drained", "undrained", "added", "replaced", "removed"},
+	features: []string{"away", "repaired", "drained", "undrained", "added", "replaced", "removed", "racks"},
 }
 
 // seedsGiven reports whether the flags select other seeds than the gate's.

@@ -147,6 +147,7 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 		s.EntryRows = 16
 	}
 	s.Net.SetLatency(0, 2*time.Millisecond)
+	s.drawRacks()
 	s.makeTopics()
 	return s
 }
@@ -292,6 +293,7 @@ func (s *simulation) checkEnd() {
 	s.checkVersioned()
 	s.checkMirror()
 	s.replayAll()
+	s.awaitRacks()
 	s.awaitSleep()
 	s.awaitRetention()
 	s.compareReplicas()
