@@ -205,7 +205,7 @@ func (s *session) begin(c candidate, start int64, ends kadm.ListedOffsets) kgo.O
 		o.readingSince = time.Now()
 	}
 	if end, ok := ends.Lookup(c.topic, c.partition); ok && end.Err == nil {
-		o.mu.high = end.Offset
+		o.setEnd(end.Offset, o.began.Add(-listEndsTimeout)) // the request is not older
 	}
 	s.adopt(c.topicPartition, o)
 	if s.connector.isPaused() {

@@ -28,6 +28,7 @@ const (
 	// followerAge is how long a follower is read before the leader chooses again. A follower that
 	// is out of sync returns neither records nor an error.
 	followerAge = time.Minute
+	dialTimeout = 10 * time.Second // also of a TLS handshake, which a hung broker never completes
 )
 
 // clientOptions returns the connection options that all clients share.
@@ -52,7 +53,7 @@ func (k Kafka) clientOptions() []kgo.Opt {
 func (k Kafka) dialer() func(context.Context, string, string) (net.Conn, error) {
 	dial := k.Dial
 	if dial == nil {
-		dial = (&net.Dialer{Timeout: 10 * time.Second}).DialContext
+		dial = (&net.Dialer{Timeout: dialTimeout}).DialContext
 	}
 	if k.TLS == nil && k.CurrentTLS == nil {
 		return dial
@@ -75,6 +76,8 @@ func (k Kafka) dialer() func(context.Context, string, string) (net.Conn, error) 
 				return nil, fmt.Errorf("ingest: broker address %s: %w", address, err)
 			}
 		}
+		ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+		defer cancel()
 		secure := tls.Client(conn, config)
 		if err := secure.HandshakeContext(ctx); err != nil {
 			_ = conn.Close()

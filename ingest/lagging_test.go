@@ -71,7 +71,8 @@ func TestMissedDeletes(t *testing.T) {
 func TestFirstLoad(t *testing.T) {
 	now := time.Now()
 	o := newOwner(&session{connector: &Connector{}, options: &Options{}, ctx: t.Context()}, offsets.Source{}, "app", 0, 0)
-	o.mu.high, o.mu.newest = 10, now.AddDate(0, 0, -100).UnixMilli()
+	o.setEnd(10, now)
+	o.setOldest(now.AddDate(0, 0, -100))
 	if o.missesDeletes(24*time.Hour, now) == "" {
 		t.Error("no warning for an owner that is 100 days behind")
 	}

@@ -48,6 +48,12 @@ var rejectionRemedies = map[string]string{
 	"GSSAPI":      "check service_name in kafka.sasl, the broker's keytab and this machine's clock",
 }
 
+// credentialsError is a failure to get credentials, such as a timeout of the identity provider.
+type credentialsError struct{ error }
+
+// Unwrap returns the cause.
+func (e credentialsError) Unwrap() error { return e.error }
+
 // saslLogin is a sasl.Mechanism that gets the current credentials for each login.
 type saslLogin struct{ kafka Kafka }
 
@@ -59,7 +65,7 @@ func (l saslLogin) Authenticate(ctx context.Context, broker string) (session sas
 	c := Credentials{Username: l.kafka.SASL.Username, Password: l.kafka.SASL.Password}
 	if l.kafka.Credentials != nil {
 		if c, err = l.kafka.Credentials(ctx); err != nil {
-			return nil, nil, err
+			return nil, nil, credentialsError{err}
 		}
 	}
 	switch l.Name() {

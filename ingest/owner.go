@@ -44,6 +44,8 @@ type owner struct {
 	lanes    map[uint64]*lane
 	versions *SettingsVersions // pinned for its first record
 
+	dateAfter time.Time // when its backlog may be dated again; owned by the survey
+
 	counters  *counters
 	stoppedBy atomic.Pointer[SettingsVersions] // those at whose cut the worker stopped, or nil
 
@@ -71,9 +73,10 @@ type owner struct {
 		offsetLookup    bool  // a goroutine is investigating an out-of-range offset
 		// the pauses after a valid offset was reported as out of range; a record resets it to nil
 		rejections wait.Backoff
-		position   int64         // copy of owner.position for Status
-		high       int64         // end of the log according to the last fetch; -1: unknown
-		newest     int64         // latest timestamp of the decided records, in milliseconds
+		position   int64     // copy of owner.position for Status
+		high       int64     // end of the log according to the last fetch or survey; -1: unknown
+		highAt     time.Time // when Kafka last confirmed high, or zero
+		ages       recordAges
 		checkpoint int64         // as last stored in the system group
 		late       []lateRecords // decided but not counted yet
 		state      State
@@ -117,8 +120,9 @@ func (o *owner) ledgerSource() offsets.Source { return o.source.InRun(o.inRun) }
 func (o *owner) push(it workItem, high int64) (pause bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
+	now := time.Now()
 	if high >= 0 {
-		o.mu.high = high
+		o.mu.high, o.mu.highAt = high, now
 	}
 	if o.mu.draining {
 		recycle(it.records)
@@ -127,7 +131,6 @@ func (o *owner) push(it workItem, high int64) (pause bool) {
 	if len(it.records) == 0 && it.gap.Empty() {
 		return false
 	}
-	now := time.Now()
 	if o.mu.queued == 0 {
 		o.mu.progressAt = now
 		o.mu.speed.begin(now)
@@ -142,10 +145,7 @@ func (o *owner) push(it workItem, high int64) (pause bool) {
 			o.attempted(WorkFetch, nil)
 		}
 		o.mu.reason, o.mu.rejections = "", nil // the partition has recovered
-		if o.mu.newest == 0 {
-			// Until a record is decided, the lag in seconds counts from this one.
-			o.mu.newest = it.records[0].Timestamp.UnixMilli()
-		}
+		o.mu.ages.fetched(it.records, high, now)
 		o.mu.nextFromKafka = it.records[n-1].Offset + 1
 	}
 	wait.Signal(o.wake)
@@ -220,7 +220,9 @@ func (o *owner) finish(c *chunk, decided bool) {
 	}
 	if decided && !o.dead.Load() {
 		o.mu.tracker.Done(c.span)
-		o.mu.newest = max(o.mu.newest, c.newest)
+		if low := o.mu.tracker.Low(); low >= c.span.Next {
+			o.mu.ages.advanced(low, usableTime(time.UnixMilli(c.newest), o.mu.progressAt))
+		}
 		if c.late > 0 {
 			o.mu.late = append(o.mu.late, lateRecords{c.span.Next, c.late})
 		}

@@ -334,6 +334,7 @@ func (s *session) execute(c command) {
 	case replaceOwner:
 		next := newOwner(s, o.source, o.topic, c.start, o.committedOffset())
 		next.readingSince = o.readingSince
+		next.setOldest(o.oldest())
 		s.adopt(at, next)
 		s.resume(o) // first, or the fetch that the seek starts would wait for the idle partitions
 		s.seek(at, c.start)

@@ -85,7 +85,7 @@ type PartitionStatus struct {
 	HighWatermark int64
 	LagRecords    int64
 	LagSeconds    float64
-	// the end of the log is unknown; LagRecords is then 1, and LagSeconds the age of this owner
+	// the end of the log or the age of its records is unknown; LagRecords is then at least 1
 	LagUnknown  bool
 	QueuedBytes int64 // size of the undecided records
 	Held        bool  // blocked until an operator acts on Reason
@@ -164,7 +164,7 @@ func (c *Connector) Status() ConnectorStatus {
 	if started {
 		starting = now.Add(-st.Silence)
 	}
-	if st.Unresponsive {
+	if st.Unresponsive || now.Sub(st.Survey.unreadAt) > c.options.surveyOverdue() {
 		st.Survey.Unread = slices.Clone(st.Survey.Unread)
 		for i := range st.Survey.Unread {
 			st.Survey.Unread[i].End = -1
@@ -239,7 +239,7 @@ func (c *Connector) Status() ConnectorStatus {
 
 func (c *Connector) unresponsive(st *ConnectorStatus) bool {
 	failed := c.unreachable.Load()
-	return failed != nil && failed.After(st.Survey.At) || st.Silence > c.options.stretched(surveyEvery, surveyEveryMax)+2*requestTimeout
+	return failed != nil && failed.After(st.Survey.At) || st.Silence > c.options.surveyOverdue()
 }
 
 func (o *owner) status(now time.Time) PartitionStatus {
@@ -259,14 +259,7 @@ func (o *owner) status(now time.Time) PartitionStatus {
 			p.Code, p.Reason = why.Code, PausedMemory+": "+why.Text
 		}
 	}
-	switch {
-	case p.HighWatermark < 0:
-		p.LagUnknown, p.LagRecords, p.LagSeconds = true, 1, now.Sub(o.began).Seconds()
-	case p.HighWatermark > p.Watermark && o.mu.newest > 0:
-		p.LagRecords, p.LagSeconds = p.HighWatermark-p.Watermark, max(now.Sub(time.UnixMilli(o.mu.newest)).Seconds(), 0)
-	case p.HighWatermark > p.Watermark: // none of its records has arrived yet
-		p.LagRecords, p.LagSeconds = p.HighWatermark-p.Watermark, now.Sub(o.began).Seconds()
-	}
+	p.LagRecords, p.LagSeconds, p.LagUnknown = o.lagLocked(now)
 	return p
 }
 

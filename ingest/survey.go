@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -20,7 +21,7 @@ import (
 )
 
 // surveyEvery is the interval between surveys. Each costs two small requests per node and
-// connector.
+// connector, and one for each broker that the node reads from.
 const surveyEvery = 10 * time.Second
 
 // Survey is Kafka's view of a connector's topics and group. It covers what has no owner on any
@@ -33,6 +34,8 @@ type Survey struct {
 	Unread  []UnreadPartition // sorted by topic and number
 
 	Partitions int // of all its existing topics
+
+	unreadAt time.Time // when Unread was listed; earlier than At during a rebalance
 }
 
 // AbsentTopic is a topic that cannot be read, or a pattern that no topic matches.
@@ -52,6 +55,7 @@ type UnreadPartition struct {
 	End       int64
 	// time of the record at Next or, if unknown, when the partition was first seen unread
 	Oldest  time.Time
+	Undated bool // records are waiting, and Oldest is not their time
 	Counted bool // this node counts it in its lag; exactly one node does
 	// Expiry warns that Kafka's retention is about to reach Next, or has if Expired is set. Only
 	// idle connectors check it.
@@ -123,7 +127,7 @@ func (s *session) awaitTopics() {
 
 func (v *surveyor) ask(ctx context.Context) *Survey {
 	last := v.connector.survey.Load()
-	out := &Survey{At: time.Now(), Unread: last.Unread}
+	out := &Survey{At: time.Now(), Unread: last.Unread, unreadAt: last.unreadAt}
 	topics, err := v.topics(ctx, out)
 	v.connector.noteMissingSASL(err)
 	if err == nil && v.options.Unread != nil {
@@ -131,9 +135,12 @@ func (v *surveyor) ask(ctx context.Context) *Survey {
 	}
 	if err != nil {
 		return &Survey{At: last.At, Absent: last.Absent, Missing: last.Missing, Unread: last.Unread,
-			Partitions: last.Partitions, Failed: err.Error()}
+			Partitions: last.Partitions, Failed: err.Error(), unreadAt: last.unreadAt}
 	}
 	defer v.account(ctx, out, topics)
+	var owned sync.WaitGroup // concurrently, so that a hung broker does not use up the time of the others
+	owned.Go(func() { v.measureOwned(ctx, topics) })
+	defer owned.Wait()
 	out.Partitions = countPartitions(topics)
 	given, err := v.assignments(ctx)
 	// During a rebalance given is nil, and the previous survey stands.
@@ -157,7 +164,7 @@ func countPartitions(topics kadm.TopicDetails) (n int) {
 
 // listUnread finds the partitions that no node of this cluster reads.
 func (v *surveyor) listUnread(out *Survey, topics kadm.TopicDetails, given *assignments) {
-	out.Unread = nil
+	out.Unread, out.unreadAt = nil, out.At
 	still := map[topicPartition]*unreadHistory{}
 	topics.EachPartition(func(p kadm.PartitionDetail) {
 		at := topicPartition{p.Topic, p.Partition}
@@ -344,19 +351,11 @@ func (v *surveyor) assignIdle(found *Survey) {
 	}
 }
 
-// measureLag requests the end offsets of partitions that are not being fetched, whether unread or
-// owned. Fetches return those of the others.
+// measureLag measures the lag of the unread partitions.
 func (v *surveyor) measureLag(ctx context.Context, out *Survey, topics kadm.TopicDetails) error {
 	var names []string
 	for _, p := range out.Unread {
 		names = including(names, p.Topic)
-	}
-	var still []*owner
-	paused := v.connector.isPaused() || v.connector.options.DiskFull() != ""
-	for _, o := range v.all() {
-		if offsets.TopicID(topics[o.topic].ID) == o.source.Topic && !o.endIsFetched(paused) {
-			still, names = append(still, o), including(names, o.topic)
-		}
 	}
 	if len(names) == 0 {
 		return nil
@@ -364,11 +363,6 @@ func (v *surveyor) measureLag(ctx context.Context, out *Survey, topics kadm.Topi
 	ends, err := v.admin.ListEndOffsets(ctx, names...)
 	if err != nil {
 		return fmt.Errorf("ingest: end offsets of unread partitions: %w", err)
-	}
-	for _, o := range still {
-		if end, ok := ends.Lookup(o.topic, o.source.Partition); ok && end.Err == nil {
-			o.setEnd(end.Offset)
-		}
 	}
 	if err := v.findNext(ctx, out.Unread); err != nil {
 		return err
@@ -414,18 +408,4 @@ func (v *surveyor) findNext(ctx context.Context, list []UnreadPartition) error {
 		}
 	}
 	return nil
-}
-
-// endIsFetched reports whether fetches keep the partition's end offset current.
-func (o *owner) endIsFetched(paused bool) bool {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return !paused && o.mu.state == Running && o.mu.high >= 0
-}
-
-// setEnd records the end offset of a partition that is not being fetched.
-func (o *owner) setEnd(high int64) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	o.mu.high = max(o.mu.high, high)
 }

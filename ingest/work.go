@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
@@ -47,15 +48,21 @@ func (o *owner) attempted(work string, err error) {
 // TLS failed. An unreachable seed broker is harmless while another one responds.
 func (c *Connector) connectAttempted(broker kgo.BrokerMetadata, conn net.Conn, err error) {
 	detail := fmt.Sprintf("broker %s:%d", broker.Host, broker.Port)
-	if conn != nil || c.options.Kafka.loginRemedy(err) != "" {
+	if conn != nil && !unanswered(err) || c.options.Kafka.loginRemedy(err) != "" {
 		c.attempted(WorkConnect, detail, nil)
 		c.attempted(WorkLogin, detail, err)
 	} else if broker.NodeID >= 0 {
-		if !errors.Is(err, context.Canceled) {
+		if !errors.Is(err, context.Canceled) && !errors.Is(err, kgo.ErrClientClosed) {
 			c.unreachable.Store(new(time.Now()))
 		}
 		c.attempted(WorkConnect, detail, err)
 	}
+}
+
+// unanswered reports whether a handshake ended without a response from the broker. The kernel still
+// accepts the connections of a broker that hangs.
+func unanswered(err error) bool {
+	return !errors.As(err, new(credentialsError)) && (errors.Is(err, os.ErrDeadlineExceeded) || errors.Is(err, kgo.ErrClientClosed))
 }
 
 // retry calls f until it succeeds, returns one of the final errors, or ctx is done. Its pauses begin

@@ -92,7 +92,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Connector {{ $labels.connector }} is {{ $value | humanizeDuration }} behind.
-          description: Records arrive faster than they are ingested, or the connector waits for Kafka, memory or disk space.
+          description: Records arrive faster than they are ingested, or the connector waits for Kafka, a tablet, memory or disk space.
           remedy: Run nyala offsets to see what each partition waits for. If none waits, add nodes or CPU; see docs/operate/sizing.md.
 
       - alert: NyalaConnectorPaused

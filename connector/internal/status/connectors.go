@@ -57,6 +57,7 @@ func (n *Local) describeConnector(name string, s ingest.ConnectorStatus) api.Nod
 		}
 		if !out.LagUnknown {
 			out.LagRecords, out.LagSeconds = p.Lag(now)
+			out.LagUnknown = p.Undated
 		}
 		feed.Unread = append(feed.Unread, out)
 	}
@@ -237,7 +238,7 @@ func (m *mergedConnector) addUnread(checkpointed []api.Partition) {
 		case !known:
 			have[key(&p)] = len(m.Partitions)
 			m.Partitions = append(m.Partitions, p)
-		case i >= read && p.End > m.Partitions[i].End: // prefer the later survey
+		case i >= read && knowsMore(&p, &m.Partitions[i]):
 			m.Partitions[i] = p
 		}
 	}
@@ -251,6 +252,11 @@ func (m *mergedConnector) addUnread(checkpointed []api.Partition) {
 	slices.SortFunc(m.Partitions, func(a, b api.Partition) int {
 		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
 	})
+}
+
+// knowsMore reports whether a is from a later survey than b, or has dated the same records.
+func knowsMore(a, b *api.Partition) bool {
+	return a.End > b.End || a.End == b.End && b.LagUnknown && !a.LagUnknown
 }
 
 // sum adds up the lags. An unknown lag is never 0, because scripts wait for 0 to know that
