@@ -40,6 +40,9 @@ type Options struct {
 	Machine fs.FS
 	// ExportFS is the file system of scheduled exports, which other users read; nil means FS.
 	ExportFS vfs.FS
+	// DroppedLines, if not nil, returns how many lines Logger has dropped, and when it last did. Logger
+	// should drop lines rather than block, because the node waits for it.
+	DroppedLines func() (lines int64, last time.Time)
 }
 
 // FlushOptions control when a tablet's MemRowSet is flushed, and how much of the files stays in
@@ -68,7 +71,7 @@ func Start(o Options) (*Node, error) {
 		Config: o.Config, Node: o.Node, FS: o.FS, Listen: o.Listen, Dial: o.Dial, Entropy: o.Entropy, Now: o.Now, Logger: o.Logger,
 		Version: o.Version, Timings: o.Timings, Segment: o.Segment, Freshness: o.Freshness,
 		Flush:   node.FlushOptions{Bytes: o.Flush.Bytes, Age: o.Flush.Age, Keys: o.Flush.Keys},
-		Machine: o.Machine, ExportFS: o.ExportFS,
+		Machine: o.Machine, ExportFS: o.ExportFS, DroppedLines: o.DroppedLines,
 	})
 	if err != nil {
 		return nil, err

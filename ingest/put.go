@@ -10,7 +10,6 @@ import (
 	"runtime"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"nyala/offsets"
@@ -74,31 +73,64 @@ type putPart struct {
 // Put writes the rows, and sums the answers. A tablet rejects them with ErrFenced if its floor of
 // offsets.PutConnector is above epoch. Nothing was written unless the error wraps ErrMayBePut.
 func (p *Putter) Put(ctx context.Context, w *TableWriter, d *Direct, epoch uint32) (sum Answer, err error) {
-	var mu sync.Mutex
-	var sent atomic.Bool
-	err = w.each(ctx, d.chunk, func(ctx context.Context, s *slot) error {
-		lane := p.lane(s.tablet, d.chunk.op)
-		for rows := s.rows; len(rows) > 0; {
-			n := w.entryRows(d.chunk, rows)
-			part := &putPart{chunk: d.chunk, rows: rows[:n], epoch: epoch, done: make(chan struct{})}
-			p.await(ctx, w, lane, part)
-			if part.sent {
-				sent.Store(true)
-			}
-			if part.err != nil {
-				return part.err
-			}
-			mu.Lock()
-			sum.Timestamp, sum.Rows = max(sum.Timestamp, part.timestamp), sum.Rows+n-part.ignored
-			mu.Unlock()
-			rows = rows[n:]
+	return p.PutAcrossFences(ctx, w, d, epoch, func(bool) (uint32, error) { return 0, ErrFenced })
+}
+
+// PutAcrossFences is Put, but resends the rows that were fenced if readmit returns a higher epoch for
+// them. accepted says whether a tablet has applied any of the other rows.
+func (p *Putter) PutAcrossFences(ctx context.Context, w *TableWriter, d *Direct, epoch uint32,
+	readmit func(accepted bool) (uint32, error)) (_ Answer, err error) {
+	var total putTotal
+	for slots := d.chunk.slots; err == nil; slots, total.fenced = total.fenced, nil {
+		err = eachSlot(ctx, slots, func(ctx context.Context, s *slot) error { return p.putSlot(ctx, w, d.chunk, *s, epoch, &total) })
+		if err != nil || total.fenced == nil {
+			break
 		}
-		return nil
-	})
-	if err != nil && sent.Load() {
+		fenced := epoch
+		if epoch, err = readmit(total.sent); err == nil && epoch <= fenced {
+			err = ErrFenced
+		}
+	}
+	if err != nil && total.sent {
 		err = fmt.Errorf("%w: %w", ErrMayBePut, err)
 	}
-	return sum, err
+	return total.sum, err
+}
+
+// putTotal is the outcome of a put's parts so far.
+type putTotal struct {
+	sync.Mutex
+	sum    Answer
+	sent   bool   // some rows were or may be applied
+	fenced []slot // the rows that remain for the tablets that rejected the epoch
+}
+
+// putSlot writes the rows of one tablet, up to the first part that fails or is fenced.
+func (p *Putter) putSlot(ctx context.Context, w *TableWriter, c *chunk, s slot, epoch uint32, total *putTotal) error {
+	lane := p.lane(s.tablet, c.op)
+	for len(s.rows) > 0 {
+		n := w.entryRows(c, s.rows)
+		part := &putPart{chunk: c, rows: s.rows[:n], epoch: epoch, done: make(chan struct{})}
+		p.await(ctx, w, lane, part)
+		fenced := errors.Is(part.err, ErrFenced)
+		total.Lock()
+		total.sent = total.sent || part.sent
+		if fenced {
+			total.fenced = append(total.fenced, s)
+		} else if part.err == nil {
+			total.sum.Timestamp = max(total.sum.Timestamp, part.timestamp)
+			total.sum.Rows += n - part.ignored
+		}
+		total.Unlock()
+		if fenced {
+			return nil
+		}
+		if part.err != nil {
+			return part.err
+		}
+		s.rows = s.rows[n:]
+	}
+	return nil
 }
 
 func (p *Putter) lane(tablet uint64, op batch.Op) *putLane {

@@ -67,17 +67,21 @@ func (w *TableWriter) withFreshLayout(ctx context.Context, table string, do func
 
 // each calls do for the slots of c, a few at a time, and returns the first error.
 func (w *TableWriter) each(ctx context.Context, c *chunk, do func(ctx context.Context, s *slot) error) error {
-	if len(c.slots) == 1 {
-		return do(ctx, &c.slots[0])
+	return eachSlot(ctx, c.slots, do)
+}
+
+func eachSlot(ctx context.Context, slots []slot, do func(ctx context.Context, s *slot) error) error {
+	if len(slots) == 1 {
+		return do(ctx, &slots[0])
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	tokens := make(chan struct{}, min(max(len(c.slots)/replayTablets, replayTablets), scatteredTablets))
+	tokens := make(chan struct{}, min(max(len(slots)/replayTablets, replayTablets), scatteredTablets))
 	var wg sync.WaitGroup
-	for i := range c.slots {
+	for i := range slots {
 		tokens <- struct{}{}
 		wg.Go(func() {
-			if err := do(ctx, &c.slots[i]); err != nil {
+			if err := do(ctx, &slots[i]); err != nil {
 				cancel(err)
 			}
 			<-tokens

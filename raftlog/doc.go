@@ -86,7 +86,7 @@
 //	4      2     protocol version, 1
 //	6      2     length of the payload
 //	8      4     CRC-32C of the payload
-//	12           payload of the dialler: purpose (1: messages, 2: one file, 3: HTTP), strings cluster, node, incarnation, node wanted
+//	12           payload of the dialler: purpose (1: messages, 2: files, 3: HTTP), strings cluster, node, incarnation, node wanted
 //	             payload of the answer:  1 if welcome else 0, strings incarnation, reason
 //	             credentials: cluster id string, created i64, used u8, count u8 and as many positions (the ends of its runs),
 //	             its position; of the other side: member u8, last position seen, token of the connected run u64;
@@ -121,6 +121,7 @@
 //	10    fetch (file connections): group u64, offset u64, name string                          -
 //	11    end of the file; a payload is the text of an error                                    -
 //	12    read: group, timestamp, the reader's term and applied index u64; answer: position u64 -
+//	      As kind 268, also a digest u64 of the voters that the reader queries itself
 //	13    term: group u64; answer: term u64                                                     -
 //	16    answer: status u8 (0 ok, 1 error, 2 nothing was done, 3 unknown), a text unless 0,
 //	      else the fields of the answer                                                         the answer to a call

@@ -14,9 +14,10 @@ import (
 	"time"
 )
 
-// Each file uses its own connection, so that it never blocks the groups. The reader requests a
+// A file has a connection to itself, so that it never blocks the groups. The reader requests a
 // group, name and offset. It receives checksummed data frames, and a final frame that marks the
-// file as complete. An interrupted stream is therefore an error, never a short file.
+// file as complete. An interrupted stream is therefore an error, never a short file. After a
+// complete file, the reader may request another. Releases before data format 8 close the connection.
 
 // fileBuffer only needs to hold frame headers. Payloads bypass it.
 const fileBuffer = 4 << 10
@@ -27,24 +28,32 @@ func (l *Log) Fetch(ctx context.Context, node string, group GroupID, name string
 	if l.ending.Load() {
 		return nil, ErrStopped
 	}
+	var e encoder
+	e.u64(uint64(group))
+	e.u64(uint64(off))
+	e.string(name)
+	open := func(conn net.Conn, limit time.Duration) (io.ReadCloser, error) {
+		s := &fileStream{log: l, conn: conn, r: bufio.NewReaderSize(conn, fileBuffer), node: node, name: name}
+		s.stopCaller = context.AfterFunc(ctx, func() { conn.Close() })
+		s.stopLog = context.AfterFunc(l.ctx, func() { conn.Close() })
+		if err := s.open(&message{kind: kindFetch, id: 1, meta: e.b}, limit); err != nil {
+			s.Close()
+			return nil, fmt.Errorf("raftlog: fetch %s of group %d from %s: %w", name, group, node, err)
+		}
+		return s, nil
+	}
+	if conn := l.idleFiles.take(node); conn != nil { // the sender may have closed it
+		if s, err := open(conn, dialLimit); err == nil || errors.As(err, new(*remoteError)) {
+			return s, err
+		}
+	}
 	dialCtx, cancel := context.WithTimeout(ctx, dialLimit)
 	defer cancel()
 	conn, _, err := l.dial(dialCtx, node, purposeFile)
 	if err != nil {
 		return nil, fmt.Errorf("raftlog: fetch %s of group %d: %w: %w", name, group, ErrUnavailable, err)
 	}
-	s := &fileStream{log: l, conn: conn, r: bufio.NewReaderSize(conn, fileBuffer), name: name}
-	s.stopCaller = context.AfterFunc(ctx, func() { conn.Close() })
-	s.stopLog = context.AfterFunc(l.ctx, func() { conn.Close() })
-	var e encoder
-	e.u64(uint64(group))
-	e.u64(uint64(off))
-	e.string(name)
-	if err := s.open(&message{kind: kindFetch, id: 1, meta: e.b}); err != nil {
-		s.Close()
-		return nil, fmt.Errorf("raftlog: fetch %s of group %d from %s: %w", name, group, node, err)
-	}
-	return s, nil
+	return open(conn, l.o.Timings.Stall)
 }
 
 // fileStream is the receiving side of a file.
@@ -52,15 +61,15 @@ type fileStream struct {
 	log                 *Log
 	conn                net.Conn
 	r                   *bufio.Reader
-	name                string
+	node, name          string
 	buf                 [frameHeaderBytes]byte
 	chunk, rest         []byte
 	err                 error
 	stopCaller, stopLog func() bool
 }
 
-func (s *fileStream) open(m *message) error {
-	if err := s.conn.SetDeadline(time.Now().Add(s.log.o.Timings.Stall)); err != nil {
+func (s *fileStream) open(m *message, limit time.Duration) error {
+	if err := s.conn.SetDeadline(time.Now().Add(limit)); err != nil {
 		return err
 	}
 	if _, err := s.conn.Write(m.startFrame()); err != nil {
@@ -127,8 +136,15 @@ func (s *fileStream) next() error {
 }
 
 func (s *fileStream) Close() error {
-	s.stopCaller()
-	s.stopLog()
+	if s.conn == nil {
+		return nil
+	}
+	conn, callerWaits, logRuns := s.conn, s.stopCaller(), s.stopLog()
+	if s.err == io.EOF && callerWaits && logRuns {
+		s.conn = nil
+		s.log.idleFiles.put(s.log.ctx, s.node, conn)
+		return nil
+	}
 	if s.err == nil {
 		s.err = net.ErrClosed
 	}
@@ -136,15 +152,27 @@ func (s *fileStream) Close() error {
 	return s.conn.Close()
 }
 
-// sendFile serves one file connection.
-func (l *Log) sendFile(conn net.Conn, h hello) error {
-	if err := conn.SetDeadline(time.Now().Add(l.o.Timings.Stall)); err != nil {
-		return err
+// sendFiles serves one file connection.
+func (l *Log) sendFiles(conn net.Conn) error {
+	for began, used := time.Now(), false; time.Since(began) < fileAgeMax; used = true {
+		var m *message
+		err := conn.SetDeadline(time.Now().Add(l.o.Timings.Stall))
+		if err == nil {
+			m, err = (&frameReader{r: conn}).next()
+		}
+		if err == nil {
+			err = l.sendFile(conn, m)
+		} else if used { // the reader needs no other file
+			return nil
+		}
+		if err != nil {
+			return err
+		}
 	}
-	m, err := (&frameReader{r: conn}).next()
-	if err != nil {
-		return err
-	}
+	return nil
+}
+
+func (l *Log) sendFile(conn net.Conn, m *message) error {
 	d := &decoder{b: m.meta}
 	group, off, name := GroupID(d.u64()), int64(d.u64()), d.string()
 	if err := d.finish(); err != nil || m.kind != kindFetch {

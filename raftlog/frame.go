@@ -32,6 +32,8 @@ const (
 
 	// kindGather is a proposal that may wait for others (gather.go).
 	kindGather = 1<<8 | kindPropose
+	// kindParallelRead is a read whose sender queries the voters itself (read_index.go).
+	kindParallelRead = 1<<8 | kindRead
 )
 
 const (

@@ -71,6 +71,8 @@ type Log struct {
 	detector       detector
 	runQueue       runQueue
 	warnings       repeatedWarnings // raft's warnings, shared by all groups
+	leaders        sync.Map         // by GroupID: the node that last accepted a forwarded proposal
+	idleFiles      filePool
 	uncertain      uncertain
 	gathering      gathering
 	runs           runs

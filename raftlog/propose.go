@@ -246,7 +246,18 @@ func (l *Log) ProposeAt(ctx context.Context, node string, id GroupID, data []byt
 		}
 		return nil, fmt.Errorf("raftlog: group %d: forward to %s: %w", id, node, err)
 	}
+	if l.LastLeader(id) != node {
+		l.leaders.Store(id, node)
+	}
 	return m.rest, nil
+}
+
+// LastLeader returns the node that last accepted a proposal from this one, or "". It is the best guess
+// of a node without a replica.
+func (l *Log) LastLeader(id GroupID) string {
+	last, _ := l.leaders.Load(id)
+	node, _ := last.(string)
+	return node
 }
 
 // HasEntries reports whether this node's log holds any entry of a group. A term or a vote does not

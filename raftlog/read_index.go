@@ -5,7 +5,9 @@ package raftlog
 import (
 	"context"
 	"errors"
+	"hash/fnv"
 	"slices"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -30,6 +32,8 @@ type Read struct {
 	Leader string // the node to query if this one has no replica
 	// Untimed means that the leader need not promise the timestamp, which may take a log entry.
 	Untimed bool
+	// Parallel lets this node query the voters while it waits for the leader. It needs data format 8.
+	Parallel bool
 	// Position is the result, or 0 if no leader has confirmed the read. A replica at this position
 	// has all entries that were acknowledged before the call, and all that have a timestamp up to at.
 	Position int64
@@ -44,7 +48,8 @@ const readsMax = 4096
 //
 // The confirmation is that a quorum of the voters, after the call began, was in no later term. The
 // caller's own replica is one of them, so a group of three needs one round trip wherever the read
-// starts. raft's VerifyLeader would need two, and would queue behind its writes to the disk.
+// starts. So does a nonvoter or a larger group, with Read.Parallel. raft's VerifyLeader would need
+// two, and would queue behind its writes to the disk.
 //
 // Releases before data format 7 close the connection on these requests.
 func (l *Log) ReadIndex(ctx context.Context, at int64, reads []Read) {
@@ -76,9 +81,10 @@ func (l *Log) startRead(read Read, at int64, done func(position int64)) {
 		at = 0
 	}
 	var term, applied uint64
-	if g := l.group(read.Group); g != nil {
+	g := l.group(read.Group)
+	if g != nil {
 		if g.IsLeader() {
-			g.serveRead(at, l.self, 0, done)
+			g.serveRead(at, reader{id: l.self}, done)
 			return
 		}
 		read.Leader, _ = g.Leader()
@@ -88,7 +94,53 @@ func (l *Log) startRead(read Read, at int64, done func(position int64)) {
 		done(0)
 		return
 	}
+	if read.Parallel && term != 0 {
+		if voters := g.voterIDs(); len(voters) > 3 || len(voters) > 1 && !slices.Contains(voters, l.self) {
+			g.readInParallel(read.Leader, at, term, voters, done)
+			return
+		}
+	}
 	l.query(read.Leader, &message{kind: kindRead}, func(v uint64) { done(int64(v)) }, uint64(read.Group), uint64(at), term, applied)
+}
+
+// readInParallel confirms a term with the voters, while the leader finds the position. A leader with
+// another term or other voters also confirms its own.
+func (g *Group) readInParallel(leader string, at int64, term uint64, voters []raft.ServerID, done func(position int64)) {
+	var position atomic.Int64
+	var succeeded atomic.Int32
+	no := sync.OnceFunc(func() { done(0) })
+	yes := func() {
+		if succeeded.Add(1) == 2 {
+			done(position.Load())
+		}
+	}
+	g.log.query(leader, &message{kind: kindParallelRead}, func(v uint64) {
+		if v == 0 {
+			no()
+			return
+		}
+		position.Store(int64(v))
+		yes()
+	}, uint64(g.id), uint64(at), term, g.Applied(), digestOf(voters))
+	g.confirm(term, voters, g.log.self, yes, no)
+}
+
+// voterIDs returns the voters of the latest membership that this replica has.
+func (g *Group) voterIDs() (ids []raft.ServerID) {
+	for _, s := range g.servers() {
+		if s.Suffrage == raft.Voter {
+			ids = append(ids, s.ID)
+		}
+	}
+	return ids
+}
+
+func digestOf(voters []raft.ServerID) uint64 {
+	h := fnv.New64a()
+	for _, id := range voters {
+		h.Write([]byte(id + "\n"))
+	}
+	return h.Sum64()
 }
 
 // query sends a request that consists of numbers. done gets the number in the response, or 0.
@@ -119,9 +171,12 @@ func (c *inbound) read(m *message) error {
 	}
 	d := &decoder{b: m.meta}
 	g := c.group(GroupID(d.u64()))
-	var at, term, applied uint64
-	if m.kind == kindRead {
+	var at, term, applied, voters uint64
+	if m.kind != kindTerm {
 		at, term, applied = d.u64(), d.u64(), d.u64()
+	}
+	if m.kind == kindParallelRead {
+		voters = d.u64()
 	}
 	switch err := d.finish(); {
 	case err != nil:
@@ -132,7 +187,7 @@ func (c *inbound) read(m *message) error {
 		reply(g.votingTerm())
 	default:
 		from := serverID(c.from.node, c.from.incarnation)
-		g.serveRead(int64(at), from, term, func(position int64) {
+		g.serveRead(int64(at), reader{from, term, voters}, func(position int64) {
 			if index := g.Applied(); position > 0 && applied < index {
 				g.tr.notifyOnceCommitted(from, index)
 			}
@@ -151,16 +206,24 @@ func (g *Group) votingTerm() uint64 {
 	return r.CurrentTerm()
 }
 
-// serveRead serves a read on the leader. The reader's replica was in readerTerm after it began.
-func (g *Group) serveRead(at int64, reader raft.ServerID, readerTerm uint64, done func(position int64)) {
+// reader is the node on which a read began.
+type reader struct {
+	id     raft.ServerID
+	term   uint64 // of its replica after the read began, or 0
+	voters uint64 // the digest of those with which it confirms that term, or 0
+}
+
+// serveRead serves a read on the leader.
+func (g *Group) serveRead(at int64, from reader, done func(position int64)) {
 	sm, ok := g.sm.(Readable)
 	term := g.votingTerm()
 	if !ok || term == 0 || !g.IsLeader() || !sm.Promise(term, at) {
 		done(0)
 		return
 	}
-	if readerTerm == 0 || readerTerm > term {
-		reader = g.log.self
+	witness := from.id
+	if from.term == 0 || from.term > term {
+		witness = g.log.self
 	}
 	g.afterStamped(func(err error) {
 		position := sm.Position()
@@ -169,7 +232,12 @@ func (g *Group) serveRead(at int64, reader raft.ServerID, readerTerm uint64, don
 			done(0)
 			return
 		}
-		g.confirm(term, reader, func() { done(position) }, func() { done(0) })
+		voters := g.voterIDs()
+		if from.voters != 0 && from.term == term && from.voters == digestOf(voters) {
+			done(position)
+			return
+		}
+		g.confirm(term, voters, witness, func() { done(position) }, func() { done(0) })
 	})
 }
 
@@ -179,19 +247,9 @@ const hedgeAfter = 10 * time.Millisecond
 
 // confirm calls yes if a quorum of the voters is in no later term, and otherwise no. This replica
 // and the witness are known to be.
-func (g *Group) confirm(term uint64, witness raft.ServerID, yes, no func()) {
-	var voters int32
-	var others []raft.ServerID
-	for _, s := range g.servers() {
-		if s.Suffrage != raft.Voter {
-			continue
-		}
-		voters++
-		if s.ID != g.log.self && s.ID != witness {
-			others = append(others, s.ID)
-		}
-	}
-	spare := voters - (voters/2 + 1) // voters that may disagree
+func (g *Group) confirm(term uint64, voters []raft.ServerID, witness raft.ServerID, yes, no func()) {
+	others := slices.DeleteFunc(slices.Clone(voters), func(id raft.ServerID) bool { return id == g.log.self || id == witness })
+	spare := int32(len(voters) - (len(voters)/2 + 1)) // voters that may disagree
 	missing := int32(len(others)) - spare
 	if missing <= 0 {
 		yes()

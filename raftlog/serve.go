@@ -95,7 +95,7 @@ func (l *Log) serve(conn net.Conn) {
 		return
 	}
 	if h.purpose == purposeFile {
-		if err := l.sendFile(conn, h); err != nil {
+		if err := l.sendFiles(conn); err != nil {
 			l.logger.Info("file not sent", "peer", h.node, "err", err)
 		}
 		return
@@ -178,7 +178,7 @@ func (c *inbound) dispatch(m *message) error {
 		return c.raft(m)
 	case kindPropose, kindGather:
 		return c.propose(m)
-	case kindRead, kindTerm:
+	case kindRead, kindParallelRead, kindTerm:
 		return c.read(m)
 	case kindCall:
 		return c.call(m)

@@ -238,7 +238,7 @@ func (t *transport) sendAppend(id raft.ServerID, q *raft.AppendEntriesRequest, r
 	}
 	a.mu.left = len(parts)
 	for _, part := range parts {
-		m := encodeAppend(t.group.id, part)
+		m := encodeAppend(t.group.id, t.commitOnArrival(id, part))
 		_, m.to = splitServerID(id)
 		number := p.send(m, false, a.answered)
 		a.mu.Lock()

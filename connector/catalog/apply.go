@@ -7,6 +7,7 @@ import (
 
 	"nyala/internal/reserve"
 	"nyala/offsets"
+	"nyala/offsets/assert"
 )
 
 // change is a batch of commands being applied. It copies on write, so that existing views stay
@@ -57,6 +58,12 @@ func (c *change) execute(command Command) Result {
 	}
 	if why := c.view().blocked(command); why != "" {
 		return reject(Conflict, "%s", why)
+	}
+	if r := c.view().checkLeases(command); r.Leased() {
+		return r
+	}
+	if assert.Invariants {
+		defer c.assertTerms(command)()
 	}
 	result := command.apply(c)
 	c.forgetJobs(func(j Job) bool { return !c.view().runsJobs(j.Node) })

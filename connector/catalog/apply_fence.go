@@ -14,6 +14,7 @@ import (
 // otherwise. A proposer cannot check that itself: its view may lag, and its proposal may be applied
 // long after it timed out. A fence that is zero always holds.
 type Fenced struct {
+	Attempt  string  `json:"attempt,omitempty"`  // from format 8 on; see AttemptOf, for which it comes first
 	Revision uint64  `json:"revision,omitempty"` // the number of the newest revision
 	Layout   uint64  `json:"layout,omitempty"`   // Snapshot.Layout
 	Run      JobRun  `json:"run,omitzero"`       // of the job that proposes it
@@ -22,6 +23,17 @@ type Fenced struct {
 
 // Kind implements Command.
 func (Fenced) Kind() Kind { return KindFenced }
+
+// AttemptOf returns the Attempt of an encoded command, or "". It is not a fence, but a unique text by
+// which the proposer recognizes its entry.
+func AttemptOf(entry []byte) string {
+	rest, ok := bytes.CutPrefix(entry[min(len(entry), commandHeader):], []byte(`{"attempt":"`))
+	if !ok {
+		return ""
+	}
+	attempt, _, _ := bytes.Cut(rest, []byte(`"`))
+	return string(attempt)
+}
 
 // OfRun returns a command that is also fenced by a run.
 func OfRun(run JobRun, c Command) Fenced {

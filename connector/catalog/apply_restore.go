@@ -159,7 +159,7 @@ func (r *Restore) renumber(s *Snapshot, now Micros) {
 	for i := range r.Tables {
 		t, id := &r.Tables[i], s.NextTable+TableID(i)
 		tables[t.ID] = id
-		t.ID = id
+		t.ID, t.Lease = id, PutLease{} // its floor is a table id of another cluster
 		for _, p := range t.Partitions {
 			for j, old := range p.Tablets {
 				p.Tablets[j] = next(old)

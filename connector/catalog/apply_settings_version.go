@@ -71,6 +71,8 @@ func (s *Snapshot) Floors(table string) []offsets.SettingsFloor {
 	}
 	if t, ok := s.Table(table); ok && s.Supports(featurePuts) && (t.Retired || s.Rebuilding(table)) {
 		list = append(list, s.PutFloor())
+	} else if ok && t.Lease.Floor != 0 {
+		list = append(list, offsets.SettingsFloor{Connector: offsets.PutConnector, Version: t.Lease.Floor})
 	}
 	return append(list, s.floorsOfDropped(table)...)
 }

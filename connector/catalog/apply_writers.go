@@ -98,7 +98,8 @@ func (w Writer) Unfinished() (Write, bool) {
 
 // PutFloor returns the epoch of the puts that this snapshot admits, as the floor that fences those
 // of lower epochs. A rebuild takes a table id, so the floor of a snapshot that has the rebuild fences
-// the puts that were admitted before it, and none that is admitted after it was cancelled.
+// the puts that were admitted before it, and none that is admitted after it was cancelled. The
+// revocation of a PutLease takes one too.
 func (s *Snapshot) PutFloor() offsets.SettingsFloor {
 	return offsets.SettingsFloor{Connector: offsets.PutConnector, Version: uint32(s.NextTable)}
 }
@@ -122,6 +123,9 @@ type BeginWrite struct {
 	Sum      string  `json:"sum"`
 	Rows     int64   `json:"rows"`
 	Deletes  bool    `json:"deletes,omitempty"`
+	// Terms is Snapshot.WriteTerms of a view that may be stale, from format 8 on. If they have changed,
+	// the command is rejected as Stale.
+	Terms string `json:"terms,omitempty"`
 }
 
 // FinishWrite records that all rows of a write are applied. Repeats are ignored.
@@ -160,6 +164,8 @@ func (cmd BeginWrite) apply(c *change) Result {
 	switch {
 	case !ok:
 		return reject(TableNotFound, "there is no table with id %d", cmd.Table)
+	case cmd.Terms != "" && cmd.Terms != c.view().WriteTerms(t):
+		return reject(Stale, "table %s has changed in the meantime", t.Name)
 	case c.now < c.view().WritesHeld:
 		return reject(NotReady, "a backup is holding direct writes back")
 	case cmd.Writer == "" || len(cmd.Writer) > nameMax || cmd.Sequence < 0 || cmd.Rows < 0:

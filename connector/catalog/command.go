@@ -106,6 +106,7 @@ const (
 	KindNoteSource
 	KindAcknowledgeSource
 	KindWatchTopics
+	KindSetPutLease
 )
 
 // kinds has the name of each kind and the parser of its body.
@@ -138,6 +139,7 @@ var kinds = map[Kind]struct {
 	KindSetHistory:        {"set_history", parseJSON[SetHistory]},
 	KindRecordPurge:       {"record_purge", parseJSON[RecordPurge]},
 	KindFinishPurge:       {"finish_purge", parseJSON[FinishPurge]},
+	KindSetPutLease:       {"set_put_lease", parseJSON[SetPutLease]},
 	KindNotePuts:          {"note_puts", parseJSON[NotePuts]},
 	KindNoteDeletes:       {"note_deletes", parseJSON[NoteDeletes]},
 	KindListTopics:        {"list_topics", parseJSON[ListTopics]},

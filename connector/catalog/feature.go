@@ -57,6 +57,7 @@ const (
 	FeatureSecondSemantics  Feature = "the second semantics of writes"
 	FeatureRescuedMoves     Feature = "rebuilds that name the rescued values to move"
 	FeatureDeletionFiles    Feature = "deletion files" // and manifests with file summaries
+	FeatureFewerRoundTrips  Feature = "leases of puts, urgent commands, and reads that their readers confirm"
 	FeatureHashedWrites     Feature = "direct writes that hash like connectors"
 	FeatureSplitCompactions Feature = "compactions with several outputs"
 	FeatureProvenance       Feature = "records of puts and of forgotten deletes"
@@ -106,6 +107,7 @@ var formatOfFeature = map[Feature]int{
 
 	FeatureSecondSemantics:  8,
 	FeatureRescuedMoves:     8,
+	FeatureFewerRoundTrips:  8,
 	FeatureHashedWrites:     8,
 	FeatureDeletionFiles:    8,
 	FeatureSplitCompactions: 8,

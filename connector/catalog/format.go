@@ -79,6 +79,7 @@ var featureOfKind = map[Kind]Feature{
 	KindReplaceToken: featureTokens,
 	KindFenced:       featureFences, KindBeginJob: featureFences,
 	KindCancelWrite: featureUnfinishedWrites, KindForgetWriter: featureUnfinishedWrites,
+	KindSetPutLease:    FeatureFewerRoundTrips,
 	KindNotePuts:       FeatureProvenance,
 	KindSetRemoved:     featureRemovals,
 	KindReserve:        FeatureReadIndex,

@@ -76,3 +76,12 @@ func (h *healer) leaderToMove() (*Tablet, pair) {
 	}
 	return nil, pair{}
 }
+
+// ReplicasFrom returns a copy of the tablet's replicas that starts with the one on a node, if it has one.
+func (t *Tablet) ReplicasFrom(node string) []Replica {
+	replicas := slices.Clone(t.Replicas)
+	if i := slices.IndexFunc(replicas, func(r Replica) bool { return r.Node == node }); i > 0 {
+		replicas[0], replicas[i] = replicas[i], replicas[0]
+	}
+	return replicas
+}

@@ -131,6 +131,8 @@ type Table struct {
 	Forgotten Micros `json:"forgotten,omitempty"`
 	// Writers are the sources of direct writes to the table, the most recent last.
 	Writers []Writer `json:"writers,omitempty"`
+	// Lease is written by SetPutLease, from format 8 on.
+	Lease PutLease `json:"lease,omitzero"`
 	// Provenance is read through Snapshot.Unrecoverable.
 	Provenance Provenance `json:"provenance,omitzero"`
 	// Archives has the progress of the exports with keep_dropped below format 7. NoteArchive writes it.

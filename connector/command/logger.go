@@ -8,9 +8,22 @@ import (
 	"log/slog"
 	"slices"
 	"strconv"
+
+	"nyala/connector/internal/logqueue"
 )
 
-// newLogger creates a node's logger.
+// queuedLogger creates a node's logger. From then on, nothing that the program prints waits for stderr.
+func (p *program) queuedLogger(level slog.Leveler, format string) (*slog.Logger, error) {
+	direct, err := newLogger(p.stderr, slog.LevelWarn, format)
+	if err != nil {
+		return nil, err
+	}
+	p.log = logqueue.New(p.stderr, func(lines int64) { direct.Warn("log lines dropped", "lines", lines) })
+	p.stderr = p.log
+	return newLogger(p.stderr, level, format)
+}
+
+// newLogger creates a logger that writes to w.
 func newLogger(w io.Writer, level slog.Leveler, format string) (*slog.Logger, error) {
 	o := slog.HandlerOptions{Level: level}
 	switch format {

@@ -16,6 +16,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/internal/logqueue"
 )
 
 // The exit statuses.
@@ -31,7 +32,8 @@ type program struct {
 	stdin          io.Reader
 	stdout, stderr io.Writer
 	env            func(string) (string, bool)
-	began          bool // set when a command's RunE starts; any earlier error is a usage error
+	log            *logqueue.Queue // stderr, once a node logs to it
+	began          bool            // set when a command's RunE starts; any earlier error is a usage error
 }
 
 // Main runs one command and returns the process's exit status. env looks up an environment
@@ -41,6 +43,9 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer, env func(str
 	root := newRoot(p, tools)
 	root.SetArgs(keepSQLComment(args))
 	c, err := root.ExecuteContextC(context.Background())
+	if p.log != nil {
+		defer p.log.Close()
+	}
 	if err == nil {
 		return exitDone
 	}
@@ -49,7 +54,7 @@ func Main(args []string, stdin io.Reader, stdout, stderr io.Writer, env func(str
 		fmt.Fprintln(p.stderr, text)
 	}
 	if status == exitUsage && !errors.As(err, new(configs.Faults)) {
-		fmt.Fprintf(stderr, "see: %s --help\n", c.CommandPath())
+		fmt.Fprintf(p.stderr, "see: %s --help\n", c.CommandPath())
 	}
 	return status
 }

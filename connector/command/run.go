@@ -78,7 +78,7 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 	if setLevel("") != nil {
 		return usageError("--log-level %q: want debug, info, warn or error", o.logLevel)
 	}
-	logger, err := newLogger(p.stderr, &level, o.logFormat)
+	logger, err := p.queuedLogger(&level, o.logFormat)
 	if err != nil {
 		return err
 	}
@@ -97,7 +97,7 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 	ctx, began := c.Context(), time.Now()
 	node, err := connector.Start(connector.Options{
 		Config: config, Node: self.ID, FS: vfs.PrivateOS(), Logger: logger, Version: Version(), Entropy: rand.Reader,
-		Machine: o.machine, ExportFS: vfs.OS(),
+		Machine: o.machine, ExportFS: vfs.OS(), DroppedLines: p.log.Dropped,
 		Listen: func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) },
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", addr)

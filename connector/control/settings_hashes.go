@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"nyala/configs"
+	"nyala/connector/catalog"
 )
 
 // tableHash is transform.TableHash, as the catalog stores it.
@@ -45,4 +46,4 @@ func fieldOf(k *configs.Connector, column string) string {
 }
 
 // MayHash reports whether stored settings may have hash_columns. It is much faster than parsing them.
-func MayHash(settings string) bool { return strings.Contains(settings, `"hash_columns":`) }
+func MayHash(settings string) bool { return catalog.MayHash(settings) }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
@@ -160,4 +159,4 @@ func rescueLayout(k configs.Connector) decode.RescueLayout {
 }
 
 // MayRescue reports whether stored settings may have rescue. It is much faster than parsing them.
-func MayRescue(settings string) bool { return strings.Contains(settings, `"rescue":`) }
+func MayRescue(settings string) bool { return catalog.MayRescue(settings) }

@@ -70,6 +70,8 @@ type Options struct {
 	Go      func(func(ctx context.Context)) // runs a function in a goroutine; on close, the node cancels ctx and waits for it
 	Scanned func(rows int)                  // called with the number of rows that tablets return
 	Reading func(at int64) (done func())    // called when a read of a local replica starts; done is called at its end
+	// Leader guesses the leader of a tablet without a replica here; nil means the preferred one.
+	Leader func(catalog.TabletID) string
 	// Order, if not nil, moves replicas on unresponsive nodes to the end.
 	Order func([]catalog.Replica) []catalog.Replica
 	// QueueMax is how many user reads may be queued for memory, each holding a connection; 0 means

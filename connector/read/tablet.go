@@ -175,15 +175,15 @@ func (r *Reader) AskReplicas(id catalog.TabletID, ask func(*catalog.Node) error)
 		return web.Errorf(http.StatusGone, "tablet_dropped", "tablet %d was dropped during the read: read again", id)
 	}
 	leader := t.Leader
+	if r.Leader != nil {
+		leader = r.Leader(id)
+	}
 	if local, ok := r.Node.Replica(id); ok {
 		if node, known := local.Group.Leader(); known {
 			leader = node
 		}
 	}
-	replicas := slices.Clone(t.Replicas)
-	if i := slices.IndexFunc(replicas, func(r catalog.Replica) bool { return r.Node == leader }); i > 0 {
-		replicas[0], replicas[i] = replicas[i], replicas[0]
-	}
+	replicas := t.ReplicasFrom(leader)
 	if r.Order != nil {
 		replicas = r.Order(replicas)
 	}

@@ -1,8 +1,13 @@
 // Package write implements direct writes, for rows that do not come from Kafka: POST
 // /api/v1/tables/{table}/rows.
 //
-// Every request first reads the current catalog, decodes all its rows and routes them to their
-// tablets. One bad row fails the request before anything is written.
+// Every request first decodes all its rows and routes them to their tablets. One bad row fails the
+// request before anything is written.
+//
+// That needs the current catalog, and reading it costs a round trip. A small request within one
+// range therefore starts from its node's view (unconfirmed.go). If that is stale, the tablets reject a
+// put (catalog.PutLease), and the catalog rejects the first step of any other write. The request then
+// starts again with the current catalog, as it does after an error in its rows.
 //
 // # Puts
 //
@@ -34,6 +39,6 @@
 // The ledgers alone would not be enough. They cannot distinguish a different body from a retry, and
 // would discard it silently.
 //
-// The package has no goroutines. A request runs in that of its handler, also after its client has
-// left, until it is complete, stalls, or the node stops.
+// A request runs in the goroutine of its handler, also after its client has left, until it is
+// complete, stalls, or the node stops. A put may start one more, to confirm its view, and waits for it.
 package write

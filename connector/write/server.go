@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"nyala/configs"
@@ -31,6 +32,9 @@ type Options struct {
 	Now     func() time.Time
 	// Barrier returns a catalog with everything committed before the call.
 	Barrier func(ctx context.Context, at int64) (*catalog.Snapshot, error)
+	// View returns the node's own catalog, or nil if Barrier is likely to fail. If View is nil, every
+	// request waits for Barrier first.
+	View func() *catalog.Snapshot
 	// Propose runs a command, and returns a catalog that includes its effect.
 	Propose func(context.Context, catalog.Command) (*catalog.Snapshot, error)
 	// Writer returns a writer for the tables of a snapshot, never for later tables with the same
@@ -50,6 +54,7 @@ type Server struct {
 	bodies   *bodies
 	puts     ingest.Putter
 	decoders decoders
+	leasing  atomic.Bool // a put is requesting a lease
 }
 
 const (
@@ -62,8 +67,8 @@ const (
 func New(o Options) *Server {
 	o.Context = cmp.Or(o.Context, context.Background())
 	slots, sender := min(max(o.MemoryBytes/memoryPerSlot, 1), slotsMax), sha256.Sum256([]byte(o.Self.String()))
-	return &Server{o, make(chan struct{}, slots), make(chan struct{}, slots), newBodies(o.MemoryBytes),
-		ingest.Putter{Context: o.Context, Sender: offsets.TopicID(sender[:])}, decoders{}}
+	return &Server{Options: o, slots: make(chan struct{}, slots), small: make(chan struct{}, slots), bodies: newBodies(o.MemoryBytes),
+		puts: ingest.Putter{Context: o.Context, Sender: offsets.TopicID(sender[:])}}
 }
 
 // ServeRows writes the rows of a request.
@@ -79,14 +84,26 @@ func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
 	}
 	ctx, p := watchProgress(s.Context, r.Context())
 	defer p.stop()
+	slots, take := s.slots, sync.OnceValue(func() error { return q.takeBody(r, body) })
+	if len(body.chunks) == 1 { // a larger body is not kept for a second attempt
+		slots = s.small
+		if on := s.localBasis(q); on != nil {
+			if err := s.attempt(ctx, w, q, p, on, slots, take); err == nil || !on.unconfirmed || ctx.Err() != nil {
+				return err
+			}
+		}
+	}
 	view, t, err := s.table(ctx, q.table)
 	if err != nil {
 		return err
 	}
-	slots := s.slots
-	if len(body.chunks) == 1 {
-		slots = s.small
-	}
+	return s.attempt(ctx, w, q, p, &basis{view: view, table: t}, slots, take)
+}
+
+// attempt serves a request with one view. It calls takeBody when it has one of the slots.
+func (s *Server) attempt(ctx context.Context, w http.ResponseWriter, q *request, p *progress, on *basis, slots chan struct{},
+	takeBody func() error) error {
+	view, t := on.view, on.table
 	select {
 	case slots <- struct{}{}:
 	case <-ctx.Done():
@@ -96,10 +113,10 @@ func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
 	p.timer.Reset(stallLimit)
 	leave := sync.OnceFunc(func() { <-slots })
 	defer leave()
-	if err := q.takeBody(r, body); err != nil {
+	if err := takeBody(); err != nil {
 		return err
 	}
-	done, repeated, err := s.write(ctx, q, p, view, t, func() {
+	done, repeated, err := s.write(ctx, q, p, on, func() {
 		if slots == s.small {
 			leave()
 		}
@@ -170,27 +187,38 @@ func answerOf(table, source string, k catalog.Write) api.Written {
 // catalogLimit is how long a request waits for the catalog before it has written anything.
 const catalogLimit = 20 * time.Second
 
-// table returns the current definition of a writable table.
-func (s *Server) table(ctx context.Context, name string) (*catalog.Snapshot, *catalog.Table, error) {
+// current returns a catalog with everything committed before the call.
+func (s *Server) current(ctx context.Context) (*catalog.Snapshot, error) {
 	ctx, cancel := context.WithTimeout(ctx, catalogLimit)
 	defer cancel()
-	view, err := s.Barrier(ctx, s.Now().UnixMicro())
+	return s.Barrier(ctx, s.Now().UnixMicro())
+}
+
+// table returns the current definition of a writable table.
+func (s *Server) table(ctx context.Context, name string) (*catalog.Snapshot, *catalog.Table, error) {
+	view, err := s.current(ctx)
 	if err != nil {
 		return nil, nil, err
 	}
+	t, err := userTable(view, name)
+	return view, t, err
+}
+
+func userTable(view *catalog.Snapshot, name string) (*catalog.Table, error) {
 	t, ok := view.Table(name)
 	if !ok {
-		return nil, nil, web.NoTable(name)
+		return nil, web.NoTable(name)
 	}
 	if strings.HasPrefix(name, "nyala.") {
-		return nil, nil, web.Errorf(http.StatusBadRequest, "system_table", "%s is a system table: only nyala writes to it", name)
+		return nil, web.Errorf(http.StatusBadRequest, "system_table", "%s is a system table: only nyala writes to it", name)
 	}
-	return view, t, nil
+	return t, nil
 }
 
 // write executes the steps of a request. It calls budgeted when the rows are in the node's budget.
-func (s *Server) write(ctx context.Context, q *request, p *progress, view *catalog.Snapshot, t *catalog.Table,
-	budgeted func()) (k catalog.Write, repeated bool, err error) {
+func (s *Server) write(ctx context.Context, q *request, p *progress, on *basis, budgeted func()) (k catalog.Write, repeated bool,
+	err error) {
+	view, t := on.view, on.table
 	k, begun, err := q.lookUpWrite(t)
 	if err != nil || k.Timestamp != 0 {
 		return k, true, err
@@ -223,13 +251,18 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, view *catal
 	if q.source == "" && s.DiskFull != nil && s.DiskFull() != "" {
 		return k, false, errors.New(s.DiskFull())
 	}
+	var only catalog.Partition
+	if !on.unconfirmed {
+		q.body = nil
+	} else if only, err = b.onlyRange(t); err != nil {
+		return k, false, err
+	}
 	if q.source == "" && t.Provenance.Puts != catalog.Written && view.Supports(catalog.FeatureProvenance) {
 		if err := s.notePuts(ctx, t); err != nil {
 			return k, false, err
 		}
 	}
-	q.body = nil
-	held := int64(b.rows.Capacity()) + requestBytes
+	held := int64(b.rows.Capacity()+len(q.body)) + requestBytes
 	if err := s.Acquire(ctx, held); err != nil {
 		return k, false, err
 	}
@@ -246,12 +279,17 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, view *catal
 			t.Schema.Columns[t.Schema.Range.Column].Name)
 	}
 	if err == nil && q.source == "" {
-		a, err := s.puts.Put(ctx, &writer, rows, view.PutFloor().Version)
+		var a ingest.Answer
+		if on.unconfirmed {
+			a, err = s.putLeased(ctx, on, &writer, rows, only)
+		} else if a, err = s.put(ctx, on, &writer, rows); err == nil {
+			s.requestLease(ctx, on)
+		}
 		k.Timestamp, k.Ignored = catalog.Micros(cmp.Or(a.Timestamp, s.Now().UnixMicro())), k.Rows-int64(a.Rows)
 		return k, false, err
 	}
 	if err == nil && !begun {
-		t, k, err = s.note(ctx, q, t.ID, catalog.BeginWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Sum: q.sum, Rows: k.Rows,
+		t, k, err = s.begin(ctx, q, on, catalog.BeginWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Sum: q.sum, Rows: k.Rows,
 			Deletes: q.op == batch.Delete})
 	}
 	if err != nil || k.Timestamp != 0 {
@@ -295,6 +333,11 @@ func (s *Server) note(ctx context.Context, q *request, table catalog.TableID, c 
 	if err != nil {
 		return nil, catalog.Write{}, err
 	}
+	return q.stateAfter(view, table, c)
+}
+
+// stateAfter returns the table and the request's state in a view that includes the effect of c.
+func (q *request) stateAfter(view *catalog.Snapshot, table catalog.TableID, c catalog.Command) (*catalog.Table, catalog.Write, error) {
 	t, ok := view.TableByID(table)
 	if !ok {
 		return nil, catalog.Write{}, web.NoTable(q.table)

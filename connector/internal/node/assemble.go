@@ -70,7 +70,8 @@ func (n *Node) assembleReads() *live.Server {
 		Node: readNode{n.Replicas, n.Peers, n.Cluster}, Member: n.Member(), Budget: n.Tablets.Budget(), Now: o.Now, Logger: n.log,
 		Go: n.background, Scanned: func(rows int) { n.Metrics.Scanned.Add(float64(rows)) }, Reading: n.longReads.begin,
 		Index: n.System, QueueMax: routes.UserConnections(config.Node.MemoryBytes) / 2,
-		Order: func(replicas []catalog.Replica) []catalog.Replica { return peer.ConnectedFirst(n.Raft, replicas) },
+		Leader: n.System.LikelyLeader,
+		Order:  func(replicas []catalog.Replica) []catalog.Replica { return peer.ConnectedFirst(n.Raft, replicas) },
 	})
 	n.scheduler = lake.NewScheduler(lake.SchedulerOptions{
 		Node: o.Node, Source: &export.Server{Reader: n.Reader}, Mine: n.writesExport,
@@ -146,7 +147,7 @@ func (n *Node) assembleMembership(handshakes *peer.Handshakes) {
 func (n *Node) assembleStatus() {
 	o, config, nodes := n.options, n.options.Config, n.Directory
 	n.Local = status.NewLocal(status.LocalOptions{
-		Outdated: &n.Metrics.Outdated, Version: o.Version, Nodes: nodes,
+		DroppedLines: o.DroppedLines, Outdated: &n.Metrics.Outdated, Version: o.Version, Nodes: nodes,
 		Self: n.self, Config: config, Definition: n.Definition, Rules: n.rules(), Format: cmp.Or(o.Format, catalog.NewestFormat),
 		Machine: o.Machine, Phase: n.phase.current, Connectors: n.Connectors.Statuses, System: n.System, Log: n.Raft, Replicas: n.Replicas,
 		Space: n.disks, Clocks: n.Clocks, Reader: n.Reader, Scheduler: n.scheduler, Sleepers: n.sleepers, Healer: n.Healer,

@@ -70,7 +70,10 @@ type Options struct {
 	Segment   int64
 	Freshness func(seconds float64, rows int)
 	Machine   fs.FS
-	ExportFS  vfs.FS
+
+	DroppedLines func() (lines int64, last time.Time)
+
+	ExportFS vfs.FS
 
 	// Only tests set the fields below.
 
@@ -264,6 +267,7 @@ func (n *Node) open() (err error) {
 	n.Directory.Follow(n.Catalog.Snapshot)
 	n.System = system.New(system.Options{
 		Self: n.Member(), Catalog: n.Catalog, Now: o.Now, SlowestWrite: func() time.Duration { return n.Raft.SlowestWrite() },
+		Fence: n.fenceTablet,
 	})
 	parts := divideMemory(o.Config.Node.MemoryBytes)
 	n.Raft, err = raftlog.Open(raftlog.Options{

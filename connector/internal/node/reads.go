@@ -22,6 +22,8 @@ import (
 	"nyala/connector/write"
 	"nyala/ingest"
 	"nyala/internal/wait"
+	"nyala/offsets"
+	"nyala/store"
 )
 
 // readNode adapts the node for package read.
@@ -120,17 +122,22 @@ func (l *longReads) holdHistory(ctx context.Context) {
 	}
 }
 
+func (n *Node) fenceTablet(ctx context.Context, id catalog.TabletID, floor offsets.SettingsFloor) error {
+	_, err := n.Replicas.ProposeEntry(ctx, id, store.FenceEntry(floor))
+	return err
+}
+
 func (n *Node) newWriteServer() *write.Server {
 	return write.New(write.Options{
 		Context: n.Context, Self: n.Member(),
 		Tables: func() []configs.Table { return n.Definition.Now().Config.Tables }, Now: n.Clocks.Now,
 		Barrier: func(ctx context.Context, _ int64) (*catalog.Snapshot, error) { return n.System.Current(ctx) },
 		Acquire: n.acquire, Release: n.Tablets.Budget().Release, MemoryBytes: n.options.Config.Node.MemoryBytes,
-		DiskFull: n.disks.Reason,
+		DiskFull: n.disks.Reason, View: n.System.Followed,
 		Propose: func(ctx context.Context, c catalog.Command) (*catalog.Snapshot, error) {
 			ctx, cancel := context.WithTimeout(ctx, n.System.Timeout())
 			defer cancel()
-			return n.System.Commit(ctx, c)
+			return n.System.CommitUrgent(ctx, c)
 		},
 		Writer: func(view *catalog.Snapshot) ingest.TableWriter {
 			return ingest.TableWriter{Router: &sameTables{n.Router, view}, Write: n.Router.WriteRows, EntryRows: n.options.EntryRows}

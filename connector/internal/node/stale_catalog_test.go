@@ -29,8 +29,8 @@ func (s *catalogStall) Reached(id, point string) {
 	}
 }
 
-// begin stops a follower in an idle cluster, and returns its id. A change of columns needs the tablets
-// that it leads, so with pending it stops only once it has seen one begin.
+// begin stops a follower in an idle cluster, and returns its id. A change of columns or settings needs
+// that node, so with pending it stops only once it has seen one begin.
 func (s *catalogStall) begin(c *clustertest.Cluster, pending bool) string {
 	follower := "n3"
 	if c.Nodes[follower].System.Leads() {
@@ -40,7 +40,8 @@ func (s *catalogStall) begin(c *clustertest.Cluster, pending bool) string {
 	s.due.Store(new(func(id string) bool {
 		view := own.Snapshot()
 		t, _ := view.Table("events")
-		return id == follower && view.WritesHeld != 0 && (!pending || t.Change != nil)
+		k, _ := view.Connector("app")
+		return id == follower && view.WritesHeld != 0 && (!pending || t.Change != nil || k.Coming != nil)
 	}))
 	_, err := c.Nodes["n1"].System.Commit(c.T.Context(), catalog.HoldWrites{})
 	c.Must(err)

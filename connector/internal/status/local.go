@@ -43,6 +43,8 @@ type LocalOptions struct {
 	Format     int          // the newest data format that it knows
 	Machine    fs.FS        // the machine's root directory; may be nil
 
+	DroppedLines func() (lines int64, last time.Time) // of the log; may be nil
+
 	Phase      func() codes.Reason                // what the node is doing before it is registered; empty afterwards
 	Purging    func() (waits string, missed bool) // as erase.Cleaner.Purging
 	Connectors func() map[string]ingest.ConnectorStatus
@@ -202,6 +204,7 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	out.Backups, out.Restore, out.Jobs, out.Tableless = n.Backups(), n.Restore(), n.Jobs(), n.Tableless()
 	out.IgnoredWrites = n.Outdated.byName(n.catalog.Snapshot())
 	n.reportDefinition(&out)
+	out.Notes = append(out.Notes, n.droppedLinesNotes()...)
 	n.Guard.Report(&out)
 	out.Purging, _ = n.Purging()
 	if out.Purging != "" {

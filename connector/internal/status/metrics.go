@@ -210,6 +210,8 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 		gauge(descDiskFree, float64(d.Free), d.Name)
 		gauge(descDiskTotal, float64(d.Total), d.Name)
 	}
+	dropped, _ := n.droppedLines()
+	ch <- prometheus.MustNewConstMetric(descDroppedLines, prometheus.CounterValue, float64(dropped))
 	copied, reused := n.tablets.Refilled()
 	ch <- prometheus.MustNewConstMetric(descRefilled, prometheus.CounterValue, float64(copied), "nodes")
 	ch <- prometheus.MustNewConstMetric(descRefilled, prometheus.CounterValue, float64(reused), "disk")

@@ -49,7 +49,7 @@ func (r *Set) Propose(ctx context.Context, id catalog.TabletID, entry []byte) ([
 		return nil, fmt.Errorf("connector: tablet %d is not in the catalog: %w", id, ingest.ErrTabletGone)
 	}
 	errs := []error{fmt.Errorf("connector: no replica of tablet %d accepted the entry: a quorum of its nodes must be running", id)}
-	for _, other := range peer.ConnectedFirst(r.Log, t.Replicas) {
+	for _, other := range peer.ConnectedFirst(r.Log, t.ReplicasFrom(r.System.LikelyLeader(id))) {
 		if other.Member == r.self {
 			continue // it is being opened
 		}

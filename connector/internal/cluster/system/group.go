@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -24,14 +25,17 @@ type Options struct {
 	Catalog      *catalog.Catalog
 	Now          func() time.Time     // the cluster's timestamp
 	SlowestWrite func() time.Duration // of the node's log, which is opened after the Group is created
+	// Fence gives a tablet a settings floor, wherever its leader is.
+	Fence func(context.Context, catalog.TabletID, offsets.SettingsFloor) error
 }
 
 // Group proposes commands to the catalog, wherever the group's leader is.
 type Group struct {
 	Options
-	member atomic.Pointer[raftlog.Group] // this node's; set by Start, replaced by StartAlone
-	log    atomic.Pointer[raftlog.Log]   // set by Start
-	reads  struct {                      // of Current
+	member   atomic.Pointer[raftlog.Group] // this node's; set by Start, replaced by StartAlone
+	log      atomic.Pointer[raftlog.Log]   // set by Start
+	attempts sync.Map                      // func(result []byte) by catalog.Fenced.Attempt, while CommitUrgent waits
+	reads    struct {                      // of Current
 		turn      chan struct{} // holds an element while a caller reads
 		begun     atomic.Uint64
 		confirmed bool // the result of the last one; guarded by turn
@@ -51,7 +55,7 @@ func New(o Options) *Group {
 // Start starts this node's member. founders are the members of a new group, or nil to join one.
 func (s *Group) Start(log *raftlog.Log, founders []raftlog.Member) error {
 	s.log.Store(log)
-	g, err := log.StartGroup(ID, catalogMachine{s.Catalog}, founders)
+	g, err := log.StartGroup(ID, s.machine(), founders)
 	if err == nil {
 		s.member.Store(g)
 	}
@@ -74,7 +78,7 @@ func (s *Group) StartAlone(ctx context.Context, log *raftlog.Log, first catalog.
 	if err := s.Catalog.Save(ctx); err != nil {
 		return err
 	}
-	g, err := log.StartAlone(ID, catalogMachine{s.Catalog}, raftlog.Recovery{Number: uint64(now), Entries: [][]byte{entry}})
+	g, err := log.StartAlone(ID, s.machine(), raftlog.Recovery{Number: uint64(now), Entries: [][]byte{entry}})
 	if err == nil {
 		s.member.Store(g)
 	}
@@ -114,8 +118,21 @@ func (s *Group) Propose(ctx context.Context, c catalog.Command) (catalog.Result,
 }
 
 // ProposeAt proposes a command with a timestamp in microseconds since 1970. Anything that later
-// commands create gets a later timestamp.
+// commands create gets a later timestamp. It ends the leases that block the command.
 func (s *Group) ProposeAt(ctx context.Context, at int64, c catalog.Command) (catalog.Result, error) {
+	for {
+		r, err := s.proposeOnce(ctx, at, c)
+		if !r.Leased() {
+			return r, err
+		}
+		if err := s.endLease(ctx, r.Table); err != nil {
+			r.Reason += fmt.Sprintf(": start the nodes that are down, and try again: %v", err)
+			return r, r.Err()
+		}
+	}
+}
+
+func (s *Group) proposeOnce(ctx context.Context, at int64, c catalog.Command) (catalog.Result, error) {
 	g := s.Member()
 	if g == nil {
 		return catalog.Result{}, fmt.Errorf("connector: command %s: the system group does not run on this node yet", c.Kind())

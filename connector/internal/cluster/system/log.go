@@ -6,13 +6,19 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"sync"
 
 	"nyala/connector/catalog"
 	"nyala/raftlog"
 )
 
 // catalogMachine is the catalog as raftlog's state machine.
-type catalogMachine struct{ *catalog.Catalog }
+type catalogMachine struct {
+	*catalog.Catalog
+	attempts *sync.Map // Group.attempts
+}
+
+func (s *Group) machine() catalogMachine { return catalogMachine{s.Catalog, &s.attempts} }
 
 // Apply implements raftlog.StateMachine.
 func (m catalogMachine) Apply(entries []raftlog.Entry) [][]byte {
@@ -20,7 +26,11 @@ func (m catalogMachine) Apply(entries []raftlog.Entry) [][]byte {
 	for i, e := range entries {
 		out[i] = catalog.Entry{Index: e.Index, Term: e.Term, Membership: e.Kind == raftlog.Membership, Data: e.Data}
 	}
-	return m.Catalog.Apply(out)
+	results := m.Catalog.Apply(out)
+	for i, e := range entries {
+		m.deliver(e.Data, results[i])
+	}
+	return results
 }
 
 // Durable implements raftlog.StateMachine.
@@ -55,7 +65,7 @@ func (s *Group) Manifest(ctx context.Context, least uint64) (raftlog.Durable, []
 			return raftlog.Durable{}, nil, err
 		}
 	}
-	return catalogMachine{s.Catalog}.Manifest()
+	return s.machine().Manifest()
 }
 
 // ClusterID is raftlog.Options.ClusterID.

@@ -23,7 +23,8 @@ func (s *Group) ReadIndex(ctx context.Context, at int64, tablets []catalog.Table
 		if id == catalog.CurrentView {
 			group = ID
 		}
-		reads[i] = raftlog.Read{Group: group, Leader: s.PreferredLeader(group), Untimed: id == catalog.CurrentView}
+		reads[i] = raftlog.Read{Group: group, Leader: s.LikelyLeader(catalog.TabletID(group)), Untimed: id == catalog.CurrentView,
+			Parallel: view.Supports(catalog.FeatureFewerRoundTrips)}
 	}
 	log.ReadIndex(ctx, at, reads)
 	for i, read := range reads {
@@ -35,6 +36,17 @@ func (s *Group) ReadIndex(ctx context.Context, at int64, tablets []catalog.Table
 		positions[i] = read.Position
 	}
 	return positions
+}
+
+// LikelyLeader returns the node to try first for a tablet that has no replica here. A read that it
+// does not confirm is followed by a proposal, which finds the leader.
+func (s *Group) LikelyLeader(id catalog.TabletID) string {
+	if log := s.log.Load(); log != nil {
+		if node := log.LastLeader(raftlog.GroupID(id)); node != "" {
+			return node
+		}
+	}
+	return s.PreferredLeader(raftlog.GroupID(id))
 }
 
 // Current returns a catalog that contains everything committed before the call. Unlike Barrier, it
@@ -57,6 +69,16 @@ func (s *Group) Current(ctx context.Context) (*catalog.Snapshot, error) {
 		return s.Barrier(ctx, 0)
 	}
 	return s.Catalog.Snapshot(), nil
+}
+
+// Followed returns this node's catalog, which may be stale, or nil if the node hears no leader.
+func (s *Group) Followed() *catalog.Snapshot {
+	if g := s.Member(); g != nil {
+		if _, known := g.Leader(); known {
+			return s.Catalog.Snapshot()
+		}
+	}
+	return nil
 }
 
 // Reserve is a Barrier after which ReadIndex succeeds for timestamps up to until.

@@ -1,0 +1,23 @@
+package mistakes
+
+// Guards of the requests that save a round trip.
+
+func roundTripGuards() []guard {
+	const (
+		writes, early = "connector/write/unconfirmed.go", "raftlog/early_commit.go"
+		stale, quorum = "TestWritesFollowChangesThatTheirNodeMissed", "TestOnlyAQuorumCommitsOnArrival"
+	)
+	never := func(name, file, code, pkg, test, finding string) guard {
+		return guard{rule{name, []edit{{file, code, `$code && !$broken`}}}, pkg, test, finding}
+	}
+	return []guard{
+		never("a lease ends without fences", "connector/internal/cluster/system/lease.go", `tablet.Table == table`, "connector", stale,
+			"stale write"),
+		never("a stale put passes a fence", writes, `!accepted`, "connector", stale, "stale write"),
+		never("a put to a dropped table is acknowledged", writes, `isDropped(now, on.table.ID, in)`, "connector", stale, "stale write"),
+		never("a write begins with stale terms", "connector/catalog/apply_writers.go", `cmd.Terms != ""`, "connector", stale,
+			"stale write"),
+		never("two of four voters commit", early, `len(voters) > 3`, "raftlog", quorum, "applied on arrival"),
+		never("a nonvoter commits", early, `!slices.Contains(voters, to)`, "raftlog", quorum, "applied on arrival"),
+	}
+}
