@@ -111,6 +111,28 @@ func (r *reader) readNodes(items []*yamldoc.Node, cluster *section) (nodes []Clu
 	return nodes, disks
 }
 
+// ParseClusterNode validates a node as an element of cluster.nodes without a directory. rack may be empty.
+func ParseClusterNode(id, peer, http, rack string) (n ClusterNode, err error) {
+	parse := func(key, text string, with func(yamldoc.Value) (string, error)) string {
+		parsed, failed := with(yamldoc.Value{Text: text, Kind: yamldoc.KindText})
+		if failed == nil && len(text) > maxNodeText {
+			failed = fmt.Errorf("got %d bytes, want at most %d", len(text), maxNodeText)
+		}
+		if failed != nil && err == nil {
+			err = fmt.Errorf("%s: %w", key, failed)
+		}
+		return parsed
+	}
+	n.ID, n.Peer, n.HTTP = parse("id", id, parseName), parse("peer", peer, parsePeer), parse("http", http, parseListen)
+	if rack != "" {
+		n.Rack = parse("rack", rack, parseText)
+	}
+	return n, err
+}
+
+// maxNodeText fits the longest host name with a port.
+const maxNodeText = 260
+
 // checkNodes reports ids, addresses and directories that two nodes share.
 //
 // Nodes on different hosts may use the same directory. It is common for three machines to all use

@@ -8,6 +8,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
+	"net/netip"
 	"time"
 
 	"nyala/configs"
@@ -43,6 +44,9 @@ type Options struct {
 	// DroppedLines, if not nil, returns how many lines Logger has dropped, and when it last did. Logger
 	// should drop lines rather than block, because the node waits for it.
 	DroppedLines func() (lines int64, last time.Time)
+	// Lookup resolves the host names of nodes. The node remembers the answers, and uses them while
+	// lookups fail. If it is nil, Dial and Listen receive the names.
+	Lookup func(ctx context.Context, host string) ([]netip.Addr, error)
 }
 
 // FlushOptions control when a tablet's MemRowSet is flushed, and how much of the files stays in
@@ -71,7 +75,7 @@ func Start(o Options) (*Node, error) {
 		Config: o.Config, Node: o.Node, FS: o.FS, Listen: o.Listen, Dial: o.Dial, Entropy: o.Entropy, Now: o.Now, Logger: o.Logger,
 		Version: o.Version, Timings: o.Timings, Segment: o.Segment, Freshness: o.Freshness,
 		Flush:   node.FlushOptions{Bytes: o.Flush.Bytes, Age: o.Flush.Age, Keys: o.Flush.Keys},
-		Machine: o.Machine, ExportFS: o.ExportFS, DroppedLines: o.DroppedLines,
+		Machine: o.Machine, ExportFS: o.ExportFS, DroppedLines: o.DroppedLines, Lookup: o.Lookup,
 	})
 	if err != nil {
 		return nil, err
@@ -86,8 +90,9 @@ func (n *Node) Ready() bool { return n.node.Ready() }
 // durable locally. The flush is replicated through the logs, so the other replicas flush too.
 func (n *Node) Checkpoint(ctx context.Context) error { return n.node.Checkpoint(ctx) }
 
-// Reload replaces the node's file with the one that load returns. The definition, dead_letters and
-// node.destinations take effect as they would after a restart. The log level is the caller's.
+// Reload replaces the node's file with the one that load returns. The definition, dead_letters,
+// node.destinations, cluster.replicas and the other nodes in cluster.nodes take effect as they would
+// after a restart. The log level is the caller's.
 // Certificates and tokens are read again. Other changed settings are reported in the log and the
 // status as needing a restart.
 //

@@ -98,7 +98,9 @@ type Options struct {
 	// Members are the client ids of all nodes of this cluster. A partition that is assigned to any
 	// other member of the group counts as unread.
 	Members []string
-	Table   string
+	// CurrentMembers, if set, replaces Members, for a cluster whose nodes change.
+	CurrentMembers func() []string
+	Table          string
 	// Connectors is how many connectors the node runs. Above 20, the defaults of Heartbeat and
 	// CheckpointEvery grow with it, as do the intervals of fetches and surveys (pace.go).
 	Connectors int

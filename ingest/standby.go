@@ -24,9 +24,17 @@ const (
 	standbyTimeout = 10 * time.Second
 )
 
+func (o *Options) members() []string {
+	if o.CurrentMembers != nil {
+		return o.CurrentMembers()
+	}
+	return o.Members
+}
+
 // rank returns this node's position in the connector's order of nodes.
 func (o *Options) rank() int {
-	at, n := slices.Index(o.Members, o.Kafka.ClientID), len(o.Members)
+	members := o.members()
+	at, n := slices.Index(members, o.Kafka.ClientID), len(members)
 	if at < 0 {
 		return 0
 	}

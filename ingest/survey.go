@@ -169,7 +169,7 @@ func (v *surveyor) listUnread(out *Survey, topics kadm.TopicDetails, given *assi
 	topics.EachPartition(func(p kadm.PartitionDetail) {
 		at := topicPartition{p.Topic, p.Partition}
 		reader, taken := given.readers[at]
-		if v.owner(at) != nil || taken && !reader.self && slices.Contains(v.options.Members, reader.client) {
+		if v.owner(at) != nil || taken && !reader.self && slices.Contains(v.options.members(), reader.client) {
 			return
 		}
 		u := v.unread[at]
@@ -306,7 +306,7 @@ func (v *surveyor) assignments(ctx context.Context) (*assignments, error) {
 	}
 	self, _ := v.client.GroupMetadata()
 	for _, m := range group.Members {
-		if m.ClientID < v.options.Kafka.ClientID && slices.Contains(v.options.Members, m.ClientID) {
+		if m.ClientID < v.options.Kafka.ClientID && slices.Contains(v.options.members(), m.ClientID) {
 			out.counts = false
 		}
 		given, ok := m.Assigned.AsConsumer()

@@ -335,6 +335,7 @@ type Local struct {
 	Proposes  bool     `json:"proposes,omitempty"`   // that becomes the next revision once all nodes have it
 	Running   string   `json:"running,omitempty"`    // digest of the definition that it runs, which the fields above describe
 	Revision  uint64   `json:"revision,omitempty"`   // the newest with which its connectors and exports were reconciled
+	FewSeeds  bool     `json:"few_seeds,omitempty"`  // its file lists fewer than three nodes, and the cluster has at least three
 	FileNotes []string `json:"file_notes,omitempty"` // what in its file is not active
 
 	IgnoredWrites map[string]int64 `json:"ignored_writes,omitempty"` // by table

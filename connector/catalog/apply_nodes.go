@@ -48,6 +48,12 @@ func (cmd RegisterNode) apply(c *change) Result {
 		return reject(NodeReplaced, "node %s: it was removed from the cluster, and cannot rejoin with its data directory %s",
 			cmd.Name, cmd.Incarnation)
 	}
+	added, _ := c.view().Added(cmd.Name)
+	cmd.Rack = cmp.Or(cmd.Rack, added.Rack)
+	if c.view().Awaits(cmd.Name) && (cmd.Peer != added.Peer || added.Rack != "" && cmd.Rack != added.Rack) {
+		return reject(Conflict, "node %s was added with peer %s and rack %q, but has %s and %q: correct its file, or run nyala node add "+
+			"again", cmd.Name, added.Peer, added.Rack, cmd.Peer, cmd.Rack)
+	}
 	next := &Node{
 		Name: cmd.Name, Incarnation: cmd.Incarnation, Peer: cmd.Peer, HTTP: cmd.HTTP, Rack: cmd.Rack,
 		Registered: c.now, State: NodeUp, Since: c.now,
@@ -114,7 +120,8 @@ func (cmd SetNodeState) apply(c *change) Result {
 }
 
 // RemoveNode permanently removes a node from the cluster. No tablet may still need it. A node with
-// the same name may join later, with an empty data directory.
+// the same name may join later, with an empty data directory. Without an incarnation, it withdraws
+// the AddNode of a node that has not joined.
 type RemoveNode struct {
 	Name        string `json:"name"`
 	Incarnation string `json:"incarnation"`
@@ -130,6 +137,10 @@ type RemovedNode struct {
 }
 
 func (cmd RemoveNode) apply(c *change) Result {
+	if cmd.Incarnation == "" && c.view().Awaits(cmd.Name) {
+		c.edit().forgetAdded(cmd.Name)
+		return c.done()
+	}
 	n, ok := c.view().Node(cmd.Name)
 	if !ok || n.Incarnation != cmd.Incarnation {
 		return reject(NodeNotFound, "there is no node %s#%s", cmd.Name, cmd.Incarnation)
@@ -149,6 +160,7 @@ func (cmd RemoveNode) apply(c *change) Result {
 	}
 	s := c.edit()
 	s.Nodes = slices.DeleteFunc(s.Nodes, func(o *Node) bool { return o == n })
+	s.forgetAdded(n.Name)
 	removed := RemovedNode{Name: n.Name, Past: append(slices.Clone(n.Past), n.Incarnation)}
 	at, _ := s.findRemoved(n.Name)
 	s.RemovedNodes = slices.Insert(slices.Clone(s.RemovedNodes), at, removed)

@@ -37,6 +37,7 @@ func commands() []Command {
 		RaiseFormat{2}, Sleep{Tablet: 2, Wakes: 1, Content: Content{Closed: 7, Rows: 3}}, Wake{Tablet: 2, Wakes: 1},
 		SetRetain{"events", microsPerDay}, NotePuts{1}, SetPutLease{Table: 1, State: LeaseGranted},
 		AddReplica{2, m}, RemoveReplica{2, m}, SetReplicas{"events", 5}, SetLeader{2, "n2"}, RemoveNode{"n1", "00000001"},
+		AddNode{"n4", "n4:7401", ":7481", "a"},
 		ReplaceNode{"n1", "00000001", "n2"}, Revise{Revision{Number: 1, Text: "tables: []"}, true, "f00d", "events", nil},
 		MatchFiles{1, "f00d"}, SetBuckets{1, 3}, Revise{Revision: Revision{Number: 1, Text: "a"}, Renames: []Rename{{1, "b"}}},
 		BeginRebuild{Old: 1, New: 2, Spec: events("events", 2, 1)}, AdvanceRebuild{New: 2, To: Pass{Cut: true}}, CancelRebuild{2},

@@ -107,6 +107,7 @@ const (
 	KindAcknowledgeSource
 	KindWatchTopics
 	KindSetPutLease
+	KindAddNode
 )
 
 // kinds has the name of each kind and the parser of its body.
@@ -156,6 +157,7 @@ var kinds = map[Kind]struct {
 	KindRemoveReplica:     {"remove_replica", parseJSON[RemoveReplica]},
 	KindSetReplicas:       {"set_replicas", parseJSON[SetReplicas]},
 	KindSetLeader:         {"set_leader", parseJSON[SetLeader]},
+	KindAddNode:           {"add_node", parseJSON[AddNode]},
 	KindRemoveNode:        {"remove_node", parseJSON[RemoveNode]},
 	KindReplaceNode:       {"replace_node", parseJSON[ReplaceNode]},
 	KindHoldHistory:       {"hold_history", parseJSON[HoldHistory]},

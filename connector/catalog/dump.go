@@ -176,6 +176,9 @@ func (p *printer) snapshot(s *Snapshot) {
 	for _, e := range s.Exports {
 		p.line("export of table %d to %s: at %s, archive %v, awaited %v", e.Table, e.Location, e.At.text(), e.Archive, e.Awaited)
 	}
+	for _, n := range s.AddedNodes {
+		p.line("added node %s: peer %s, http %s, rack %q", n.Name, n.Peer, n.HTTP, n.Rack)
+	}
 	if len(s.RemovedNodes) > 0 {
 		p.line("\nremoved node\tpast")
 	}

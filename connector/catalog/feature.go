@@ -108,6 +108,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureSecondSemantics:  8,
 	FeatureRescuedMoves:     8,
 	FeatureFewerRoundTrips:  8,
+	FeatureAddedNodes:       8,
 	FeatureHashedWrites:     8,
 	FeatureDeletionFiles:    8,
 	FeatureSplitCompactions: 8,

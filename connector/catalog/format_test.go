@@ -41,7 +41,7 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 			ForgetWriter{}, SetRemoved{}, Reserve{}, SetTabletLimit{},
 			BeginJob{}, CancelWrite{}, LeaveUnread{}, CreateTable{named}, ChangeTable{Table: "events", Schema: &renamed},
 		},
-		8: {NotePuts{}, SetPutLease{}, NoteSource{}, AcknowledgeSource{}, WatchTopics{}},
+		8: {NotePuts{}, SetPutLease{}, NoteSource{}, AcknowledgeSource{}, WatchTopics{}, AddNode{}},
 	} {
 		r := newReplica(t, vfs.NewMem())
 		r.initialise(3)

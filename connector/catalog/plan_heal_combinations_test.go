@@ -64,7 +64,7 @@ func wrongHealing(s Snapshot, cases []nodeCase) string {
 		mayRepair = mayRepair && (rack == "" || n == 1 || silentInRack[rack] < n)
 	}
 	leaves := func(node string) bool {
-		return is[node] == nodeCase{NodeDraining, 0} || is[node].silent == gone && mayRepair
+		return is[node].state == NodeDraining || is[node].silent == gone && mayRepair
 	}
 	takes := func(t *Tablet, node string) bool {
 		return is[node].silent == 0 && is[node].state != NodeDraining && !t.votesOn(node)

@@ -14,13 +14,14 @@ import (
 // network outage is more likely.
 const fewNodes = 5
 
-// repair replaces the replicas of nodes that have been silent for too long.
+// repair replaces the replicas of nodes that have been silent for too long. It does not wait for a
+// silent node that is drained, because the operator has decided.
 func (h *healer) repair() {
 	var silent, gone []*nodeLoad
 	for _, c := range h.nodes {
 		if c.silent > 0 && c.replicas > 0 {
 			silent = append(silent, c)
-			if c.silent >= h.RepairAfter {
+			if c.silent >= h.RepairAfter || c.State == NodeDraining {
 				gone = append(gone, c)
 			}
 		}
@@ -35,9 +36,10 @@ func (h *healer) repair() {
 	if len(gone) == 0 {
 		return
 	}
-	if why := h.whyWait(silent); why != "" {
-		h.wait(repairOf(gone...), "the replicas of %s are not being re-replicated: %s", namesOf(gone), why)
-		return
+	held := slices.DeleteFunc(slices.Clone(gone), func(c *nodeLoad) bool { return c.State == NodeDraining })
+	if why := h.whyWait(silent); why != "" && len(held) > 0 {
+		h.wait(repairOf(held...), "the replicas of %s are not being re-replicated: %s", namesOf(held), why)
+		gone = slices.DeleteFunc(gone, func(c *nodeLoad) bool { return c.State != NodeDraining })
 	}
 	h.empty(gone, "%s is still down, and no other node can take %s: restart it, or add a node")
 }

@@ -342,6 +342,8 @@ type Snapshot struct {
 	Exports []Export `json:"exports,omitempty"`
 	// TokenSecrets are sorted by id. ReplaceToken writes them.
 	TokenSecrets []*TokenSecret `json:"tokenSecrets,omitempty"`
+	// AddedNodes has the last AddNode of each node, oldest first.
+	AddedNodes []AddNode `json:"addedNodes,omitempty"`
 	// RemovedNodes were permanently removed from the cluster. They are sorted by name.
 	RemovedNodes []RemovedNode `json:"removedNodes,omitempty"`
 	// RetentionClock is the stored retention clock (retention_clock.go), or 0 if it is not running.

@@ -11,6 +11,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -33,7 +34,8 @@ type target struct {
 	tokenFile      string
 	caFile         string // client fills it in from the environment or the configuration
 
-	nodes []configs.ClusterNode // set by client if it loads a configuration
+	except string                // a node of the configuration that cannot serve the command
+	nodes  []configs.ClusterNode // set by client if it loads a configuration
 }
 
 // target adds the flags that select a cluster to a command.
@@ -74,6 +76,11 @@ func (t *target) client(ctx context.Context) (*api.Client, error) {
 		return nil, err
 	}
 	t.nodes = c.Cluster.Nodes
+	c.Cluster.Nodes = slices.DeleteFunc(slices.Clone(t.nodes), func(n configs.ClusterNode) bool { return n.ID == t.except })
+	if len(c.Cluster.Nodes) == 0 {
+		return nil, usageError("%s lists only %s, which would be a cluster of its own: list the cluster's nodes before it",
+			config, t.except)
+	}
 	a := c.Access
 	if a != nil && a.HTTPCertFile == "" { // another certificate is usually from a public CA
 		t.caFile = cmp.Or(t.caFile, a.Path(a.CAFile, c.Cluster.Nodes[0].ID))

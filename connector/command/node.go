@@ -19,8 +19,9 @@ import (
 )
 
 func (p *program) nodeCommand() *cobra.Command {
-	return onlyCommands(&cobra.Command{Use: "node", Short: "List, drain, replace and remove nodes"},
-		p.nodeListCommand(), p.nodeDrainCommand(), p.nodeUndrainCommand(), p.nodeRemoveCommand(), p.nodeReplaceCommand())
+	return onlyCommands(&cobra.Command{Use: "node", Short: "List, add, drain, replace and remove nodes"},
+		p.nodeListCommand(), p.nodeAddCommand(), p.nodeDrainCommand(), p.nodeUndrainCommand(), p.nodeRemoveCommand(),
+		p.nodeReplaceCommand())
 }
 
 func (p *program) nodeListCommand() *cobra.Command {

@@ -19,9 +19,9 @@ func (p *program) nodeRemoveCommand() *cobra.Command {
 		Use:   "remove NODE",
 		Short: "Remove a node from the cluster permanently",
 		Long: `Moves all replicas of a node to other nodes, waits for that to finish, and removes the node from the
-cluster permanently. Afterwards, also remove it from the configuration file on every node. If the
-node is down, its replicas are re-replicated after cluster.repair_after. The request is rejected if
-too few nodes would remain for a table.
+cluster permanently. If the node is down, its replicas are re-replicated immediately. The request is
+rejected if too few nodes would remain for a table. For a node that has not joined, the command undoes
+nyala node add.
 
 If the command is interrupted, run it again to resume, or cancel with nyala node undrain.`,
 		Example: "  nyala node remove n4",
@@ -37,8 +37,7 @@ func (p *program) nodeReplaceCommand() *cobra.Command {
 		Use:   "replace OLD NEW",
 		Short: "Move all replicas of a node to a new node, and remove the old one",
 		Long: `Moves all replicas of OLD and its catalog vote to NEW, waits for that to finish, and removes OLD
-from the cluster permanently. First add NEW to the configuration file on every node, restart the
-nodes one at a time, and start NEW.
+from the cluster permanently. First run nyala node add NEW, and start NEW.
 
 If the command is interrupted, run it again to resume, or cancel with nyala node undrain OLD.`,
 		Example: "  nyala node replace n2 n5",
@@ -96,6 +95,7 @@ func (p *program) removeNode(ctx context.Context, client *api.Client, name, rout
 		return err
 	}
 	_, err = fmt.Fprintf(p.stdout,
-		"Node %s has left the cluster. Now remove it from the configuration file on every node, and delete its data directory.\n", name)
+		"Node %s has left the cluster. Now remove it from the configuration files that list it, and delete its data directory.\n",
+		name)
 	return err
 }

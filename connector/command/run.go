@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
+	"net/netip"
 	"os"
 	"os/signal"
 	"runtime"
@@ -47,13 +48,15 @@ func (p *program) runCommand() *cobra.Command {
 	c := &cobra.Command{
 		Use:   "run --config FILE [--node ID]",
 		Short: "Run a node until SIGTERM",
-		Long: `Runs one node of a cluster. All nodes use the same configuration file. In a container with a memory
+		Long: `Runs one node of a cluster. All nodes can use the same configuration file. In a container with a memory
 limit, the default of node.memory follows that limit.
 
 On SIGTERM or SIGINT, the node saves its checkpoints, transfers its leadership, and exits within 30
 seconds. A second signal kills it immediately. No acknowledged row is lost either way.
 
-On SIGHUP, it reloads its file. If the file is invalid, the node continues with the previous one.`,
+On SIGHUP, it reloads its file. If the file is invalid, the node continues with the previous one.
+If NYALA_WATCH_NODES is set, it also reloads the file whenever cluster.nodes changes. NYALA_RACK is
+the default of the node's rack.`,
 		Example: `  nyala run --config cluster.yaml --node n1
   NYALA_CONFIG=cluster.yaml NYALA_NODE=n1 nyala run --log-format json`,
 		Args: arguments(),
@@ -98,6 +101,9 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 	node, err := connector.Start(connector.Options{
 		Config: config, Node: self.ID, FS: vfs.PrivateOS(), Logger: logger, Version: Version(), Entropy: rand.Reader,
 		Machine: o.machine, ExportFS: vfs.OS(), DroppedLines: p.log.Dropped,
+		Lookup: func(ctx context.Context, host string) ([]netip.Addr, error) {
+			return net.DefaultResolver.LookupNetIP(ctx, "ip", host)
+		},
 		Listen: func(addr string) (net.Listener, error) { return net.Listen("tcp", addr) },
 		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", addr)
@@ -105,6 +111,24 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 	})
 	if err != nil {
 		return err
+	}
+	load := func() (*configs.Config, error) {
+		file, _, err := p.loadForRun(c, o, logger)
+		return file, err
+	}
+	reload := func() {
+		_ = node.Reload(func() (*configs.Config, error) { // it reports an error in the log and the status
+			file, err := load()
+			if err != nil {
+				return nil, err
+			}
+			return file, setLevel(file.Node.LogLevel)
+		})
+	}
+	watcher := nodesWatcher{path: cmp.Or(o.config, p.getenv("NYALA_CONFIG")), load: load, nodes: config.Cluster.Nodes}
+	var watch <-chan time.Time
+	if p.getenv("NYALA_WATCH_NODES") != "" {
+		watch = time.Tick(watchInterval)
 	}
 	poll := time.NewTicker(readyPoll)
 	defer poll.Stop()
@@ -117,13 +141,13 @@ func (p *program) run(c *cobra.Command, o runOptions) error {
 					"took", time.Since(began).Round(time.Millisecond))
 			}
 		case <-hangup:
-			_ = node.Reload(func() (*configs.Config, error) { // it reports an error in the log and the status
-				file, _, err := p.loadForRun(c, o, logger)
-				if err != nil {
-					return nil, err
-				}
-				return file, setLevel(file.Node.LogLevel)
-			})
+			reload()
+		case <-watch:
+			if changed, err := watcher.changed(); err != nil {
+				logger.Error("configuration not reloaded", "error", err)
+			} else if changed {
+				reload()
+			}
 		case <-node.Done():
 			if errors.Is(node.Err(), connector.ErrRemoved) { // requested by a user, so not a failure
 				logger.Warn("node was removed from the cluster", "node", self.ID, "next", "remove it from the configuration file")
@@ -172,6 +196,7 @@ func (p *program) loadForRun(c *cobra.Command, o runOptions, logger *slog.Logger
 	if self.Data, err = self.DataFolder(p.env); err != nil {
 		return nil, none, err
 	}
+	self.Rack = cmp.Or(self.Rack, p.getenv("NYALA_RACK"))
 	here := *config
 	here.Cluster.Nodes = slices.Clone(config.Cluster.Nodes)
 	here.Cluster.Nodes[i] = self

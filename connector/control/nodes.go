@@ -18,6 +18,8 @@ import (
 type Nodes struct {
 	Names []string             // in the order of the configuration
 	Said  map[string]api.Local // the reports by node; a node that did not respond is down
+	// Awaited counts the nodes that are down and have never joined. They are not part of a quorum.
+	Awaited int
 }
 
 // up lists the nodes that responded.
@@ -33,7 +35,7 @@ func (n Nodes) up() (names []string) {
 // AllHave reports whether a quorum of the nodes is up, and has is true for all that are up.
 func (n Nodes) AllHave(has func(api.Local) bool) bool {
 	up := n.up()
-	return len(up) > len(n.Names)/2 && !slices.ContainsFunc(up, func(name string) bool { return !has(n.Said[name]) })
+	return len(up) > (len(n.Names)-n.Awaited)/2 && !slices.ContainsFunc(up, func(name string) bool { return !has(n.Said[name]) })
 }
 
 // needsAgreement reports whether agreed may hold back or change a command.

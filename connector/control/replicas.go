@@ -22,7 +22,7 @@ func clusterReplicas(l api.Local) (int, bool) {
 // haveReplicas reports whether all nodes want the table's new replica count.
 func (n Nodes) haveReplicas(c catalog.SetReplicas) bool {
 	return n.AllHave(func(l api.Local) bool {
-		return cmp.Or(l.Copies[c.Table], l.Copies[schema.DeadLettersTable]) == c.Replicas
+		return cmp.Or(l.Copies[c.Table], l.Copies[schema.DeadLettersTable]) == c.Replicas && !(l.FewSeeds && c.Replicas == 1)
 	})
 }
 
@@ -71,6 +71,9 @@ func (n Nodes) ReplicasWait(view *catalog.Snapshot, t *catalog.Table) string {
 	case len(values) > 1:
 		return fmt.Sprintf("`replicas` differs between the nodes (%s): it keeps %d until all have the same configuration",
 			which, t.Replicas)
+	case values[0] == 1 && slices.ContainsFunc(n.Names, func(name string) bool { return n.Said[name].FewSeeds }):
+		return fmt.Sprintf("it keeps %d replicas, because a file with fewer than three nodes implies cluster.replicas: 1: "+
+			"list at least three in cluster.nodes", t.Replicas)
 	case values[0] > len(view.Nodes):
 		return fmt.Sprintf("it keeps its number of replicas, %d, until %d nodes have joined; there are %d",
 			t.Replicas, values[0], len(view.Nodes))

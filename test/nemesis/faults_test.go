@@ -216,7 +216,7 @@ func (n *nemesis) add() *node {
 	n.must(err)
 	n.must(n.wiring.place(p))
 	n.logf("%s is added", p.ID)
-	n.restart()
+	n.operate("node", "add", p.ID, "--peer", p.Peer, "--http", p.HTTP)
 	n.repair()
 	n.await(p.ID, func(ctx context.Context) error {
 		answer, err := n.ask(p).Do(ctx, http.MethodGet, "/ready", nil, nil)

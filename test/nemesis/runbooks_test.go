@@ -135,7 +135,7 @@ func (o *operator) lose(id, part string) {
 }
 
 func (o *operator) do(machine, command, comment string) {
-	if machine == "all" && command == "editor /etc/nyala/nyala.yaml" {
+	if command == "editor /etc/nyala/nyala.yaml" {
 		o.edit(comment)
 		return
 	}
@@ -159,6 +159,7 @@ func (o *operator) do(machine, command, comment string) {
 		_, connectors, _ := strings.Cut(o.printed, "\nconnectors:")
 		o.must(os.WriteFile(filepath.Join(o.cluster.Dir, connectorFile), []byte("connectors:"+connectors), 0o600))
 	default:
+		command = strings.ReplaceAll(command, "/etc/nyala/nyala.yaml", o.cluster.Config)
 		o.run(machine, strings.ReplaceAll(command, connectorFile, filepath.Join(o.cluster.Dir, connectorFile)))
 	}
 }

@@ -59,6 +59,7 @@ type trial struct {
 	cluster *acceptance.Cluster
 	broker  *broker.Broker
 	http    *http.Client
+	token   string // of an administrator; "" without TLS
 	began   time.Time
 	tend    func() // called repeatedly while the trial waits
 
@@ -147,7 +148,9 @@ func (r *trial) await(what string, try func(context.Context) error) {
 	}
 }
 
-func (r *trial) ask(p *node) *api.Client { return &api.Client{Server: p.HTTP, HTTP: r.http} }
+func (r *trial) ask(p *node) *api.Client {
+	return &api.Client{Server: p.HTTP, HTTP: r.http, TLS: r.token != "", Token: r.token}
+}
 
 func (r *trial) anyNode() *node { return r.cluster.Nodes[r.cluster.Any()] }
 

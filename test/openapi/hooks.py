@@ -92,6 +92,8 @@ def confine(operation, query, body):
     """Replaces destinations, and bounds waits. It returns the body."""
     if operation == "createBackup":
         query["to"] = BACKUPS if often() else ""
+    elif operation == "addNode":  # the addresses of n1, which only n1 can be added with
+        query["peer"], query["http"] = os.environ["OPENAPI_ADDRESSES"].split() if often() else ("", "")
     elif operation == "releaseArchive":
         query["location"] = EXPORTS
     elif operation == "beginRestore":

@@ -172,7 +172,8 @@ func TestResponsesFollowTheDocument(t *testing.T) {
 	s := start(t, dir)
 	var tablets []api.TabletSummary
 	must(0, json.Unmarshal(s.await("GET", "/api/v1/tablets", "", ""), &tablets))
-	env := append(os.Environ(), "OPENAPI_DIR="+dir, "OPENAPI_SEED="+*seed, "OPENAPI_ROW="+row, "NO_PROXY=*", "OPENAPI_TABLETS=")
+	env := append(os.Environ(), "OPENAPI_DIR="+dir, "OPENAPI_SEED="+*seed, "OPENAPI_ROW="+row, "NO_PROXY=*",
+		"OPENAPI_ADDRESSES="+s.cluster.Nodes[0].Peer+" "+s.cluster.Nodes[0].HTTP, "OPENAPI_TABLETS=")
 	for _, tablet := range tablets {
 		env[len(env)-1] += " " + tablet.ID
 	}

@@ -17,7 +17,7 @@ func accessGuards() []guard {
 			"store", "TestInvalidLiterals", `want (no column|got a value)`},
 		{rule{"an expired token is accepted", never(dir+"users.go", `!time.Now().Before(t.Expires)`)}, "connector", routes,
 			`invalid token 2`},
-		{rule{"a peer may claim another host", never(dir+"tls.go", `VerifyHostname(hostOf(g.nodes[i].Peer)) != nil`)},
+		{rule{"a peer may claim another host", never(dir+"tls.go", `VerifyHostname(hostOf(address)) != nil`)},
 			"connector", peers, `not valid for n2`},
 		{rule{"the peer port accepts plain text", never("raftlog/handshake.go", `l.o.Authorize != nil`)}, "connector", peers,
 			`requires TLS`},

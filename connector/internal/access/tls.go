@@ -13,6 +13,7 @@ import (
 	"syscall"
 	"time"
 
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/http/conns"
 )
 
@@ -90,7 +91,7 @@ func (g *Guard) AuthorizePeer(conn net.Conn, node string) (err error) {
 	case state == nil:
 		err = errors.New("the peer port requires TLS: add the access section to the configuration of each node")
 	case address == "":
-		err = fmt.Errorf("node %.100q is not in the configuration of %s", node, g.self.ID)
+		err = directory.Unknown(node)
 	case state.PeerCertificates[0].VerifyHostname(hostOf(address)) != nil:
 		err = fmt.Errorf("the certificate is not valid for %s, the peer host of %s", hostOf(address), node)
 	}

@@ -53,6 +53,8 @@ type Cluster struct {
 	Yield        func() // of all nodes; simulates the wait for a CPU
 	Observers    []Observer
 	Log          slog.Handler // of all nodes; the default discards
+	DNS          *DNS         // nil: nodes look up no names
+	Seeds        int          // if set, a node starts with a file that lists only so many nodes, and itself
 	Security     *Security    // nil: no node has an access section
 
 	Flush      node.FlushOptions
@@ -127,10 +129,13 @@ func (c *Cluster) TryStart(id string) error {
 	if c.Security != nil {
 		config = c.withAccess(id, *config)
 	}
+	if c.Seeds > 0 {
+		config = c.withSeeds(id, *config)
+	}
 	n, err := node.Start(node.Options{
 		Config: config, Node: id, FS: c.Files(id), Dial: c.Dial(id), Entropy: c.Entropy(), Now: c.Clocks[id].Now,
-		Logger: c.Logger(), Listen: func(addr string) (net.Listener, error) { return c.Net.Host(addr).Listen(), nil },
-		Flush: c.Flush, Segment: c.Segment, Timings: c.Timings, Yield: c.Yield,
+		Logger: c.Logger(), Listen: func(addr string) (net.Listener, error) { return c.Net.Host(c.DNS.byName(addr)).Listen(), nil },
+		Flush: c.Flush, Segment: c.Segment, Timings: c.Timings, Yield: c.Yield, Lookup: c.DNS.lookup(),
 		Rules: c.Rules[id], Format: c.Formats[id], Reached: c.reachedOn(id), EntryRows: c.EntryRows, OpenFiles: c.OpenFiles,
 		Replays: c.Replays, SleepAfter: c.SleepAfter, Heartbeat: c.Heartbeat, Crowd: c.Crowd, TabletLimit: c.TabletLimit,
 	})

@@ -14,6 +14,7 @@ import (
 // Dial returns the function with which a node dials other nodes and Kafka.
 func (c *Cluster) Dial(id string) func(context.Context, string) (net.Conn, error) {
 	return func(ctx context.Context, addr string) (net.Conn, error) {
+		addr = c.DNS.byName(addr)
 		if strings.HasPrefix(addr, "n") {
 			return c.Net.Host(id+addr[2:]).Dial(ctx, addr) // a host for each port
 		}

@@ -127,7 +127,7 @@ func TestPeersAreKnownByCertificate(t *testing.T) {
 		wantPeerRejected(c, "n2", &tls.Config{}, "certificate required")
 		wantPeerRejected(c, "n2", &tls.Config{Certificates: foreign.KeyPair(c, "n2")}, "unknown certificate authority")
 		wantPeerRejected(c, "n2", &tls.Config{Certificates: s.KeyPair(c, "n3")}, "not valid for n2")
-		wantPeerRejected(c, "n9", &tls.Config{Certificates: s.KeyPair(c, "n3")}, "not in the configuration")
+		wantPeerRejected(c, "n9", &tls.Config{Certificates: s.KeyPair(c, "n3")}, "has not been added")
 		wantPeerRejected(c, "n2", &tls.Config{Certificates: s.KeyPair(c, "n2"), MaxVersion: tls.VersionTLS12}, "protocol version")
 		wantPeerRejected(c, "n2", &tls.Config{Certificates: s.KeyPair(c, "n2")}, "")
 

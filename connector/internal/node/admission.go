@@ -169,7 +169,7 @@ type dialBack struct {
 func (a *admission) answerDialBack(ctx context.Context, from string, process []byte) ([]byte, error) {
 	out := dialBack{Address: a.nodes.Address(from)}
 	if out.Address == "" {
-		return nil, fmt.Errorf("connector: node %s is not in the configuration of %s", from, a.self.ID)
+		return nil, directory.Unknown(from)
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeLimit)
 	defer cancel()
@@ -204,7 +204,8 @@ func (a *admission) unreachable(ctx context.Context, nodes []string) error {
 	first := answers[names[0]]
 	return fmt.Errorf(
 		"this node reaches %s, but they cannot reach it, so it leaves its partitions to them: it listens at %s, and %s dials %s (%s). "+
-			"Check its `peer` address in every node's configuration, and the firewall",
+			"Check its `peer` address in every node's configuration, and the firewall. nyala node add changes the address of a node "+
+			"that their files do not list",
 		strings.Join(names, ", "), a.self.Peer, names[0], first.Address, first.Fault)
 }
 

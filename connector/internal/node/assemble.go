@@ -48,7 +48,7 @@ func (n *Node) assemble() {
 func (n *Node) assemblePeers() *peer.Handshakes {
 	o, nodes := n.options, n.Directory
 	handshakes := &peer.Handshakes{Self: n.self, Log: n.Raft, Catalog: n.Catalog}
-	n.Peers = peer.NewClient(nodes, o.Dial, n.Raft.DialHTTP, handshakes)
+	n.Peers = peer.NewClient(nodes, n.resolver.Dial, n.Raft.DialHTTP, handshakes)
 	n.Peers.PeerPortOnly = n.guard != nil
 	n.Clocks = clocks.New(n.clock, clocks.Options{
 		Nodes: nodes, System: n.System, Log: n.Raft, Replicas: n.Replicas, Logger: n.log,
@@ -147,7 +147,7 @@ func (n *Node) assembleMembership(handshakes *peer.Handshakes) {
 func (n *Node) assembleStatus() {
 	o, config, nodes := n.options, n.options.Config, n.Directory
 	n.Local = status.NewLocal(status.LocalOptions{
-		DroppedLines: o.DroppedLines, Outdated: &n.Metrics.Outdated, Version: o.Version, Nodes: nodes,
+		DroppedLines: o.DroppedLines, Outdated: &n.Metrics.Outdated, Version: o.Version, Nodes: nodes, Resolver: n.resolver,
 		Self: n.self, Config: config, Definition: n.Definition, Rules: n.rules(), Format: cmp.Or(o.Format, catalog.NewestFormat),
 		Machine: o.Machine, Phase: n.phase.current, Connectors: n.Connectors.Statuses, System: n.System, Log: n.Raft, Replicas: n.Replicas,
 		Space: n.disks, Clocks: n.Clocks, Reader: n.Reader, Scheduler: n.scheduler, Sleepers: n.sleepers, Healer: n.Healer,

@@ -10,6 +10,7 @@ import (
 	"log/slog"
 	"net"
 	"os"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -84,12 +85,7 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 	o.Lookout, o.Reaches = &n.groupWatcher, n.Raft.Connected
 	o.Idle, o.CountsIdle = notes.atCut, n.System.Leads
 	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation
-	for _, node := range n.Directory.All() {
-		o.Members = append(o.Members, clientID(node.ID))
-		if node.ID == n.options.Node {
-			o.Kafka.Rack = node.Rack
-		}
-	}
+	o.CurrentMembers, o.Kafka.Rack = n.clientIDs, n.Directory.Rack()
 	if c.OnOffsetOutOfRange == configs.OutOfRangeSkip {
 		o.OutOfRange = ingest.OutOfRangeSkip
 	}
@@ -202,4 +198,13 @@ func (s *settingsVersions) get() (*ingest.SettingsVersions, error) {
 	versions := control.SettingsVersions(c, t, s.rules)
 	s.last.Store(&convertedVersions{c, versions})
 	return versions, nil
+}
+
+// clientIDs returns the Kafka client ids of all nodes, in the same order on each node.
+func (n *Node) clientIDs() (ids []string) {
+	for _, node := range n.Directory.IDs() {
+		ids = append(ids, clientID(node))
+	}
+	slices.Sort(ids)
+	return ids
 }

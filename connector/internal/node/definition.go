@@ -89,7 +89,7 @@ func (n *Node) Reload(load func() (*configs.Config, error)) error {
 		return err
 	}
 	var outcome status.Reloaded
-	if keys := strings.Join(n.options.Config.NeedRestart(file), ", "); keys != "" {
+	if keys := strings.Join(n.fixedPart(n.options.Config).NeedRestart(n.fixedPart(file)), ", "); keys != "" {
 		n.log.Warn("changed settings need a restart", "settings", keys)
 		outcome.Notes = []string{"the change of " + keys + " takes effect only after a restart"}
 	}
@@ -105,5 +105,23 @@ func (n *Node) useFile(file *configs.Config) error {
 	}
 	next := n.options.Config.WithDefinition(file)
 	next.Destinations, next.DeadLetters = file.Destinations, file.DeadLetters
-	return n.Definition.SetFile(next)
+	next.Cluster.Replicas, next.Cluster.Nodes = file.Cluster.Replicas, slices.Clone(file.Cluster.Nodes)
+	own := slices.IndexFunc(next.Cluster.Nodes, func(o configs.ClusterNode) bool { return o.ID == n.self.ID })
+	if own < 0 {
+		return fmt.Errorf("cluster.nodes does not list this node, %s", n.self.ID)
+	}
+	next.Cluster.Nodes[own] = n.self
+	if err := n.Definition.SetFile(next); err != nil {
+		return err
+	}
+	n.Directory.SetFile(next.Cluster.Nodes)
+	return nil
+}
+
+// fixedPart returns a file without the parts of the cluster section that useFile applies.
+func (n *Node) fixedPart(file *configs.Config) *configs.Config {
+	out, id := *file, n.self.ID
+	out.Cluster.Nodes = slices.DeleteFunc(slices.Clone(file.Cluster.Nodes), func(o configs.ClusterNode) bool { return o.ID != id })
+	out.Cluster.Replicas, out.Cluster.Disks = 0, map[string][]string{id: file.Cluster.Disks[id]}
+	return &out
 }

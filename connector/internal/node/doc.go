@@ -11,6 +11,7 @@
 // # The data directory
 //
 //	node.json                                   the directory's identity
+//	addresses.json                              the nodes' last IP addresses (package directory)
 //	LOCK                                        locked by the running process; empty
 //	catalog/catalog                             the catalog (package catalog)
 //	catalog/catalog.damaged                     an unreadable catalog, replaced by another node's

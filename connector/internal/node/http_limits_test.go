@@ -255,7 +255,7 @@ func TestOtherSitesChangeNothing(t *testing.T) {
 			for _, route := range []string{
 				"POST " + eventRows, "POST /api/v1/tablets/5/flush", "POST /api/v1/tablets/5/compact", "POST /api/v1/dead-letters/replay",
 				"POST /api/v1/nodes/n1/drain", "POST /api/v1/nodes/n1/undrain", "POST /api/v1/nodes/n1/replace", "POST /api/v1/exports",
-				"POST /api/v1/recovery", "DELETE /api/v1/nodes/n1", "DELETE /api/v1/tables/events",
+				"POST /api/v1/nodes/n1/add", "POST /api/v1/recovery", "DELETE /api/v1/nodes/n1", "DELETE /api/v1/tables/events",
 			} {
 				if status, body := ask(route, header); status != http.StatusForbidden || !strings.Contains(body, "from_browser") {
 					t.Errorf("%s with %s: got %d %s, want 403", route, header, status, body)

@@ -11,6 +11,7 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -108,7 +109,7 @@ func (j *joiner) initialised() bool {
 // initialMembers returns the initial members of the system group, or nil if this node does not
 // create it.
 func (j *joiner) initialMembers(ctx context.Context) ([]raftlog.Member, error) {
-	if j.initialised() || j.nodes.All()[0].ID != j.self.ID {
+	if j.initialised() {
 		return nil, nil
 	}
 	var members []raftlog.Member
@@ -116,7 +117,11 @@ func (j *joiner) initialMembers(ctx context.Context) ([]raftlog.Member, error) {
 		members = nil
 		var found []founder
 		var silent error
-		for _, node := range j.nodes.All() {
+		file := j.nodes.File() // a reload may change it
+		if file[0].ID != j.self.ID {
+			return nil
+		}
+		for _, node := range file {
 			h, err := j.ask(ctx, node.ID)
 			switch {
 			case err != nil && silent == nil:
@@ -124,14 +129,18 @@ func (j *joiner) initialMembers(ctx context.Context) ([]raftlog.Member, error) {
 					node.ID, node.Peer))
 				silent = err
 			case err != nil:
-			case h.Initialised:
+			case h.Initialised || h.Cluster != "":
 				return nil
+			case h.First != "" && j.nodes.Address(h.First) == "":
+				silent = fmt.Errorf("node %s is waiting for %s, which may have a cluster: list that first in cluster.nodes",
+					node.ID, h.First)
+				j.phase.set(silent.Error())
 			default:
 				found = append(found, founder{node.ID, h.Identity.Incarnation, cmp.Or(h.Rack, node.Rack)})
 			}
 		}
 		if silent == nil {
-			members = spreadVoters(found, j.voters)
+			members = spreadVoters(found, min(j.voters, len(found)))
 		}
 		return silent
 	})
@@ -142,7 +151,7 @@ func (j *joiner) initialMembers(ctx context.Context) ([]raftlog.Member, error) {
 func (j *joiner) hello() hello {
 	cluster := j.raft.ClusterID()
 	h := hello{Identity: j.identity, Initialised: j.initialised(), Format: catalog.NewestFormat, Cluster: cluster.ID,
-		Created: cluster.Created, Rack: j.self.Rack}
+		Created: cluster.Created, Rack: j.self.Rack, First: j.nodes.File()[0].ID}
 	if g := j.system.Member(); g != nil {
 		h.Leader, _ = g.Leader()
 	}
@@ -204,6 +213,9 @@ func (j *joiner) register(ctx context.Context) error {
 				j.replicas.StopAll()
 			} else if why := codes.Find(err, codes.NotAdmitted); why != nil {
 				j.phase.set(why.Error())
+			} else if j.isUnknown(ctx) {
+				j.phase.set(directory.Unknown(j.self.ID).Error())
+				wait.Sleep(ctx, probeLimit) // the peers log each attempt
 			} else {
 				j.phase.awaitLeader("waiting for the system group's leader")
 			}
@@ -219,6 +231,22 @@ func (j *joiner) register(ctx context.Context) error {
 		j.raft.DisconnectStrangers()
 		return nil
 	})
+}
+
+// isUnknown reports whether the handshakes fail because the peers do not know this node. A rejected
+// handshake carries only text.
+func (j *joiner) isUnknown(ctx context.Context) bool {
+	others := j.nodes.Others()
+	if slices.ContainsFunc(others, j.raft.Connected) {
+		return false
+	}
+	_, failed := peer.QueryEach(ctx, others, probeLimit, j.raft.Probe)
+	for _, err := range failed {
+		if strings.Contains(err.Error(), directory.Unknown(j.self.ID).Error()) {
+			return true
+		}
+	}
+	return false
 }
 
 // awaitFormat waits until the leader has raised the catalog to catalog.RollingFormat. Whatever

@@ -11,6 +11,7 @@ import (
 	"io/fs"
 	"log/slog"
 	"net"
+	"net/netip"
 	"path"
 	"slices"
 	"sync"
@@ -74,6 +75,7 @@ type Options struct {
 	DroppedLines func() (lines int64, last time.Time)
 
 	ExportFS vfs.FS
+	Lookup   func(ctx context.Context, host string) ([]netip.Addr, error)
 
 	// Only tests set the fields below.
 
@@ -135,6 +137,7 @@ type Node struct {
 	guard    *access.Guard // nil without an access section
 	Identity Identity
 	lock     io.Closer
+	resolver *directory.Resolver
 	server   *routes.Server // HTTP server for users and other nodes
 	Catalog  *catalog.Catalog
 	System   *system.Group
@@ -225,6 +228,8 @@ func Start(o Options) (*Node, error) {
 	n.background(n.disks.Watch)
 	n.background(n.Replicas.Disks.Watch)
 	n.background(n.join)
+	n.background(n.followRoster)
+	n.background(n.resolver.Run)
 	n.background(n.saveCatalog)
 	n.background(n.history.Run)
 	return n, nil
@@ -248,11 +253,15 @@ func (n *Node) open() (err error) {
 	if err != nil {
 		return err
 	}
-	peers, err := o.Listen(n.self.Peer)
+	n.resolver = directory.NewResolver(directory.ResolverOptions{
+		Nodes: n.Directory, Lookup: o.Lookup, Dial: o.Dial, Listen: o.Listen, FS: o.FS, File: path.Join(n.self.Data, addressesFile),
+		Logger: n.log,
+	})
+	peers, err := n.resolver.Listen(n.Context, n.self.Peer)
 	if err != nil {
 		return fmt.Errorf("connector: peer address %s of node %s: %w", n.self.Peer, o.Node, err)
 	}
-	web, err := o.Listen(n.self.HTTP)
+	web, err := n.resolver.Listen(n.Context, n.self.HTTP)
 	if err != nil {
 		return errors.Join(fmt.Errorf("connector: http address %s of node %s: %w", n.self.HTTP, o.Node, err), peers.Close())
 	}
@@ -274,7 +283,7 @@ func (n *Node) open() (err error) {
 		Node: o.Node, Incarnation: n.Identity.Incarnation, Cluster: o.Config.Cluster.Name,
 		ClusterID: n.System.ClusterID, Knows: n.System.Knows, Format: catalog.NewestFormat, FormatMin: n.formatMin,
 		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
-		Listener: n.guard.ListenPeers(peers), Dial: n.guard.DialPeers(o.Dial), Authorize: n.guard.AuthorizePeer,
+		Listener: n.guard.ListenPeers(peers), Dial: n.guard.DialPeers(n.resolver.Dial), Authorize: n.guard.AuthorizePeer,
 		Address:   n.Directory.Address,
 		Preferred: n.System.PreferredLeader, Gone: n.System.IsGone, VotesFrom: n.System.VotesFrom, Watched: system.ID,
 		Files: n.openFile, Requests: n.answerCall, HTTP: n.server.AcceptPeer, AwaitMemory: n.awaitMemory,

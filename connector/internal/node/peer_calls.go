@@ -10,6 +10,7 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/raftlog"
 )
@@ -20,6 +21,7 @@ type hello struct {
 	Initialised bool     `json:"initialised"`       // it has, or had, part of the system group's log
 	Removed     bool     `json:"removed,omitempty"` // the caller's incarnation was removed
 
+	First   string          `json:"first,omitempty"`   // the first node in its file
 	Format  int             `json:"format,omitempty"`  // the newest data format that it knows
 	Cluster string          `json:"cluster,omitempty"` // the cluster's id
 	Created int64           `json:"created,omitempty"`
@@ -43,6 +45,8 @@ func (n *Node) answerCall(ctx context.Context, from string, method uint8, body [
 		return json.Marshal(h)
 	case peer.MethodRegister:
 		return nil, n.joiner.admit(ctx, from, body)
+	case peer.MethodRoster:
+		return json.Marshal(directory.RosterOf(n.Catalog.Snapshot()))
 	case peer.MethodDialBack:
 		return n.admission.answerDialBack(ctx, from, body)
 	case peer.MethodManifest:

@@ -9,6 +9,7 @@ import (
 	"fmt"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/internal/codes"
 )
 
@@ -47,7 +48,10 @@ func (j *joiner) admit(ctx context.Context, from string, body []byte) error {
 func (j *joiner) checkNewDirectory(ctx context.Context, view *catalog.Snapshot, command catalog.RegisterNode) error {
 	name := command.Name
 	old, replaces := view.Node(name)
-	if !replaces && command.Cluster != "" {
+	if _, known := j.nodes.Node(name); !known {
+		return notAdmitted("%w", directory.Unknown(name))
+	}
+	if !replaces && command.Cluster != "" && !view.Awaits(name) {
 		return nil
 	}
 	if replaces && !view.IsGone(old.Member()) && j.raft.Hears(name, old.Incarnation) {

@@ -139,6 +139,9 @@ func (n *Node) closeParts() error {
 	if n.Tablets != nil {
 		errs = append(errs, n.Tablets.Close())
 	}
+	if n.resolver != nil {
+		n.resolver.Close()
+	}
 	if n.lock != nil {
 		errs = append(errs, n.lock.Close())
 	}

@@ -53,7 +53,7 @@ func simulateHealing(t *testing.T, seed uint64) {
 	h := &healing{simulation: newSimulationOf(t, seed, healingNodes, replicas)}
 	cluster := &h.Config.Cluster
 	cluster.RepairAfter, cluster.Nodes, h.spare = simRepairAfter, cluster.Nodes[:nodes], cluster.Nodes[nodes:]
-	h.healing = true
+	h.healing, h.DNS = true, &clustertest.DNS{}
 	h.prepareOrders()
 	h.prepareAccess()
 	defer h.end()
@@ -61,6 +61,10 @@ func simulateHealing(t *testing.T, seed uint64) {
 	defer func() { h.unwatch() }()
 	h.StartAll()
 	h.awaitCalm("n1")
+	h.Seeds = replicas // from their next start, nodes know the rest only from the catalog
+	if seed%3 == 2 {
+		h.DNS.Set(time.Second, nil) // dials then use the last addresses
+	}
 	changes := []func(id string){h.stayAway, h.lose, h.drain, h.undrain, h.add, h.replace, h.remove}
 	for step := range healingSteps {
 		h.phase(step, 0)
@@ -178,19 +182,19 @@ func (h *healing) setNodes(nodes []configs.ClusterNode) {
 	h.unwatch = h.watchNodes()
 }
 
-// add puts a node into the file, restarts the others, and starts it.
+// add does what nyala node add does, and starts the node. No other is restarted, and some may be down.
 func (h *healing) add(string) {
-	if len(h.spare) == 0 {
+	added := func() bool { return h.Nodes["n1"] != nil && h.Add("n1", h.spare[0]) == nil }
+	if len(h.spare) == 0 || !added() && !(h.healthyAgain() && added()) {
 		return
 	}
-	h.note("%s is added", h.spare[0].ID)
+	id := h.spare[0].ID
+	h.note("%s is added", id)
 	h.Happened("added")
 	h.setNodes(slices.Concat(h.Config.Cluster.Nodes, h.spare[:1]))
 	h.spare = h.spare[1:]
-	for _, id := range h.IDs() {
-		h.renew(id, h.Disks[id].Hang == nil)
-		h.pause(2 * time.Second)
-	}
+	h.renew(id, false)
+	time.Sleep(5 * time.Second)
 }
 
 func (h *healing) replace(id string) {

@@ -91,7 +91,13 @@ func (n *Cluster) nodes(ctx context.Context, brief bool) control.Nodes {
 		}
 		return l, nil
 	})
-	return control.Nodes{Names: names, Said: reports}
+	out := control.Nodes{Names: names, Said: reports}
+	for _, name := range names {
+		if _, joined := view.Node(name); !joined && len(view.Nodes) > 0 && reports[name].Node.State == api.StateDown {
+			out.Awaited++
+		}
+	}
+	return out
 }
 
 // Status queries all nodes, and merges their responses into the cluster's status.

@@ -98,6 +98,9 @@ func (s *clusterStatus) noteSplits(fingerprints func(api.Local) map[string]strin
 			maps.Copy(all, parts)
 		}
 	}
+	if s.view.Supports(catalog.FeatureAddedNodes) { // the files need only seeds
+		delete(all, "cluster.nodes")
+	}
 	splits := map[string][]string{}
 	for _, part := range slices.Sorted(maps.Keys(all)) {
 		groups := map[string][]string{}

@@ -36,6 +36,7 @@ import (
 type LocalOptions struct {
 	Self       configs.ClusterNode
 	Nodes      *directory.Directory
+	Resolver   *directory.Resolver
 	Version    string
 	Config     *configs.Config
 	Definition *definition.Keeper
@@ -205,6 +206,7 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	out.IgnoredWrites = n.Outdated.byName(n.catalog.Snapshot())
 	n.reportDefinition(&out)
 	out.Notes = append(out.Notes, n.droppedLinesNotes()...)
+	n.reportDirectory(&out)
 	n.Guard.Report(&out)
 	out.Purging, _ = n.Purging()
 	if out.Purging != "" {
@@ -252,7 +254,7 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 
 // describeNode returns the node's state and its reason.
 func (n *Local) describeNode() api.Node {
-	node := api.Node{ID: n.Self.ID, State: api.StateUp, HTTP: n.Self.HTTP, Peer: n.Self.Peer, Rack: n.Self.Rack, Version: n.Version}
+	node := api.Node{ID: n.Self.ID, State: api.StateUp, HTTP: n.Self.HTTP, Peer: n.Self.Peer, Rack: n.Nodes.Rack(), Version: n.Version}
 	if reason := n.notReady(); reason.Text != "" {
 		node.State, node.Code, node.Reason = api.StateStarting, reason.Code, reason.Text
 	}

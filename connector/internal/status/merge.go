@@ -68,17 +68,6 @@ func (s *clusterStatus) merge() {
 				node.ID, node.Since.Format(time.RFC3339), node.ID)
 		}
 	}
-	for _, known := range s.view.Nodes {
-		if !slices.Contains(s.nodes.Names, known.Name) {
-			node := api.Node{ID: known.Name, State: api.StateDown, Reason: "it is not in the configuration file", HTTP: known.HTTP,
-				Peer: known.Peer, Rack: known.Rack}
-			placed.describe(s.view, &node)
-			s.Nodes = append(s.Nodes, node)
-			s.unhealthyOf(ofNode(node.ID),
-				"node %s has joined the cluster and is not in the configuration file: add it to the file, or remove it from the "+
-					"cluster with nyala node remove %s", node.ID, node.ID)
-		}
-	}
 	s.noteMixedReleases()
 	if s.view.Cluster.ID == "" {
 		s.report(finding{cause: cause{kind: causeNotCreated}, severity: api.SeverityDown,

@@ -31,6 +31,9 @@ func (s *clusterStatus) reportNode(node *api.Node) {
 	}
 	text := fmt.Sprintf("node %s is %s: %s", id, node.State, node.Reason)
 	switch _, joined := s.view.Node(id); {
+	case node.State == api.StateDown && s.view.Awaits(id):
+		s.warnOf(ofNode(id), "node %s was added and has not joined the cluster yet: start it, or run nyala node remove %[1]s (%s)",
+			id, node.Reason)
 	case node.State == api.StateDown && !joined && s.view.Cluster.ID != "":
 		s.warnOf(ofNode(id), "node %s is in the configuration file and has not joined the cluster yet: start it (%s)", id, node.Reason)
 	case node.State == api.StateDown:

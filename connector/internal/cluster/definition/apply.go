@@ -16,6 +16,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/internal/access"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/web"
 )
@@ -142,7 +143,7 @@ func (s *Server) base(ctx context.Context, view *catalog.Snapshot, partial bool)
 func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definition, view *catalog.Snapshot,
 	rebuild *catalog.BeginRebuild) (plan api.Plan, text string, _ error) {
 	in.Name = cmp.Or(in.Name, "text")
-	_, err := in.Resolve(base.Config, func(next *configs.Config) []configs.Rejection {
+	_, err := in.Resolve(directory.Complete(base.Config, view), func(next *configs.Config) []configs.Rejection {
 		next = keepSkipped(in.Text, base.Config, next, view)
 		text = next.StoredDefinition()
 		undone := undoRejections(in.Text, sourceOf(ctx, in.Source), text, view.Definition.Revisions)

@@ -24,6 +24,8 @@ const (
 	MethodClock        = 7 // returns a node's clock
 	MethodDialBack     = 8 // makes a node connect to the caller
 	MethodGauges       = 9 // returns the cluster's metrics
+
+	MethodRoster = 12 // returns the nodes in a node's catalog
 )
 
 const (

@@ -81,7 +81,7 @@ func NewClient(nodes *directory.Directory, dial func(ctx context.Context, addr s
 				return conn, nil
 			}
 		}
-		return nil, fmt.Errorf("connector: no configured node has the peer address %s", addr)
+		return nil, fmt.Errorf("connector: no node has the peer address %s", addr)
 	})
 	return c
 }
@@ -92,7 +92,7 @@ func (c *Client) Ask(ctx context.Context, node, address, path string, query url.
 	// A node whose handshake was rejected is not contacted at its http address either.
 	port := c.nodes.Address(node)
 	if port == "" && c.PeerPortOnly {
-		return nil, fmt.Errorf("connector: node %s is not in the configuration", node)
+		return nil, fmt.Errorf("connector: the peer address of node %s is unknown", node)
 	}
 	if port != "" && (!c.isSilent(node) || c.handshakes.Rejection(node) != nil) {
 		client := api.Client{Server: port, HTTP: c.peers}
@@ -189,7 +189,7 @@ func (c *Client) Stream(ctx context.Context, node, path string) (io.ReadCloser, 
 func (c *Client) atPeerPort(ctx context.Context, node, method, path string, body any) (*http.Response, error) {
 	client := api.Client{Server: c.nodes.Address(node), HTTP: c.peers}
 	if client.Server == "" {
-		return nil, fmt.Errorf("connector: node %s is not in the configuration", node)
+		return nil, fmt.Errorf("connector: the peer address of node %s is unknown", node)
 	}
 	return client.Do(ctx, method, path, nil, body)
 }

@@ -132,6 +132,7 @@ var errorSections = []struct {
 		{"node_replaced", "no", "A node with a new data directory has taken this one's name."},
 		{"node_in_use", "later", "The node still has replicas, or a vote on the catalog. Drain it first."},
 		{"too_few_nodes", "later", "Too few other nodes are up for the replicas."},
+		{"node_exists", "no", "Another node has this id or peer address."},
 		{"bad_successor", "no", "The replacement must be another node that is up and not drained."},
 		{"node_up", "no", "A node that the recovery names as lost responds, and has its data."},
 		{"node_down", "no", "A node does not respond, and the recovery does not name it as lost."},

@@ -67,6 +67,9 @@ func (s *Routes) replaceNode(w http.ResponseWriter, r *http.Request) error {
 // removeNode permanently removes a node that has no replicas from the cluster.
 func (s *Routes) removeNode(w http.ResponseWriter, r *http.Request) error {
 	view := s.catalog.Snapshot()
+	if name := r.PathValue("node"); view.Awaits(name) {
+		return s.withdrawNode(w, r, name)
+	}
 	node, ok := view.Node(r.PathValue("node"))
 	if !ok {
 		return noNode(s.Cluster.Status(r.Context()).Nodes, r.PathValue("node"))
@@ -98,6 +101,11 @@ func (s *Routes) changeNode(w http.ResponseWriter, r *http.Request,
 	if err := do(r.Context(), view, node); err != nil {
 		return err
 	}
+	return s.writeNode(w, r, name)
+}
+
+// writeNode responds with a node's status.
+func (s *Routes) writeNode(w http.ResponseWriter, r *http.Request, name string) error {
 	nodes := s.Cluster.Status(r.Context()).Nodes
 	i := slices.IndexFunc(nodes, func(o api.Node) bool { return o.ID == name })
 	if i < 0 {
@@ -112,7 +120,7 @@ func noNode(nodes []api.Node, name string) error {
 	for _, node := range nodes {
 		if node.ID == name {
 			return web.Errorf(http.StatusNotFound, "node_not_found",
-				"node %s is in the configuration, but has never joined the cluster: %s", name, node.Reason)
+				"node %s is known, but has never joined the cluster: %s", name, node.Reason)
 		}
 		names = append(names, node.ID)
 	}

@@ -85,6 +85,13 @@ var operations = map[string]openapi.Operation{
 	"GET /api/v1/offsets": {ID: "listOffsets", Summary: "The progress of each Kafka partition", Out: []api.Offset{}, Lenient: true},
 
 	"GET /api/v1/nodes": {ID: "listNodes", Summary: "The nodes and their load", Out: []api.Node{}, Lenient: true},
+	"POST /api/v1/nodes/{node}/add": {ID: "addNode", Summary: "Add a node, or move one that is down", Out: api.Node{},
+		Query: list{
+			required("peer", "", "Its address for other nodes, as host:port."),
+			required("http", "", "Its address for clients, as host:port."),
+			optional("rack", "", "Its rack or zone."),
+		},
+		Details: "It fails with `node_exists` if the id or the peer address is in use. The node joins when it is started."},
 	"POST /api/v1/nodes/{node}/drain": {ID: "drainNode", Summary: "Take a node out of service", Out: api.Node{},
 		Details: "It fails with `too_few_nodes` if the other nodes could not continue without it."},
 	"POST /api/v1/nodes/{node}/undrain": {ID: "undrainNode", Summary: "Return a node to service", Out: api.Node{}},

@@ -216,6 +216,7 @@ func (s *Routes) table() []entry {
 		{users, access.Monitor, "GET /api/v1/overview", s.getOverview},
 		{users, access.Monitor, "GET /api/v1/history", atMost(historiesMax, "requests for the history", s.History.ServeHistory)},
 		{users, access.Monitor, "GET /api/v1/events", atMost(historiesMax, "requests for events", s.History.ServeEvents)},
+		{users, access.Admin, "POST /api/v1/nodes/{node}/add", s.addNode},
 		{users, access.Admin, "POST /api/v1/nodes/{node}/drain", s.drainNode},
 		{users, access.Admin, "POST /api/v1/nodes/{node}/undrain", s.undrainNode},
 		{users, access.Admin, "POST /api/v1/nodes/{node}/replace", s.replaceNode},

@@ -15,6 +15,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/definition"
+	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/job/backup"
@@ -102,7 +103,7 @@ func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest
 	}
 	p.warnOfPurges(view)
 	p.warnOfWrites(view)
-	p.adapt(s.Definition.At(view).Config.Cluster, view)
+	p.adapt(directory.Complete(s.Definition.At(view).Config, view).Cluster, view)
 	if q.RetainAll {
 		p.retainAll()
 	}
