@@ -41,6 +41,7 @@ func startKubernetes(t *testing.T) {
 		kubectl config use-context test`, dir)
 	start(`etcd --data-dir DIR/etcd`)
 	start(`kube-apiserver --etcd-servers http://127.0.0.1:2379 --bind-address 127.0.0.1 --advertise-address 127.0.0.1
+		--feature-gates PodTopologyLabelsAdmission=true
 		--endpoint-reconciler-type none --service-cluster-ip-range 10.96.0.0/24 --token-auth-file DIR/tokens.csv
 		--tls-cert-file DIR/server.crt --tls-private-key-file DIR/accounts.key --service-account-issuer test
 		--service-account-key-file DIR/accounts.key --service-account-signing-key-file DIR/accounts.key`)
@@ -52,12 +53,17 @@ func startKubernetes(t *testing.T) {
 }
 
 type pod struct {
-	Spec struct {
-		Hostname, Subdomain string
-		SecurityContext     struct{ FSGroup int }
-		Containers          []struct {
+	Metadata struct{ Labels map[string]string }
+	Spec     struct {
+		Hostname, Subdomain, NodeName string
+		SecurityContext               struct{ FSGroup int }
+		Containers                    []struct {
 			LivenessProbe, ReadinessProbe struct{ HTTPGet struct{ Path, Port string } }
 
+			Env []struct {
+				Name, Value string
+				ValueFrom   struct{ FieldRef struct{ FieldPath string } }
+			}
 			Ports []struct {
 				Name          string
 				ContainerPort int
@@ -84,9 +90,21 @@ func get[T any](kind, name string) (out T) {
 	return out
 }
 
+// schedule binds a pod to a machine in a zone of its own, unless it has one.
+func schedule(name string) pod {
+	if get[pod]("pod", name).Spec.NodeName == "" {
+		sh(`printf 'apiVersion: v1\nkind: Node\nmetadata: {name: %s, labels: {topology.kubernetes.io/zone: zone-of-%s}}' $1 $1 |
+				kubectl create -f -
+			printf '{"apiVersion": "v1", "kind": "Binding", "metadata": {"name": "%s"}, "target": {"name": "%s"}}' $1 $1 |
+				kubectl create --raw /api/v1/namespaces/prod/pods/$1/binding -f -`, name)
+	}
+	return get[pod]("pod", name)
+}
+
 // prepare does a kubelet's work for a pod: it fills the volumes, and describes the container.
 func (s *site) prepare(name string) *container {
-	spec := get[pod]("pod", name).Spec
+	p := schedule(name)
+	spec := p.Spec
 	k := spec.Containers[0]
 	peers := get[struct{ Spec object }]("service", spec.Subdomain).Spec
 	if peers["clusterIP"] != "None" || peers["publishNotReadyAddresses"] != true {
@@ -94,6 +112,12 @@ func (s *site) prepare(name string) *container {
 	}
 	c := &container{hostname: spec.Hostname, dnsName: spec.Hostname + "." + spec.Subdomain + ".prod.svc.cluster.local",
 		memory: int64(must(strconv.Atoi(strings.TrimSuffix(k.Resources.Limits.Memory, "Gi")))) << 30}
+	for _, v := range k.Env {
+		if label, ok := strings.CutPrefix(v.ValueFrom.FieldRef.FieldPath, "metadata.labels"); ok {
+			v.Value = p.Metadata.Labels[strings.Trim(label, "[']")]
+		}
+		c.env = append(c.env, v.Name+"="+v.Value)
+	}
 	c.readOnly = k.SecurityContext.ReadOnlyRootFilesystem
 	dir := filepath.Join(s.dir, name)
 	for _, v := range spec.Volumes {
@@ -178,30 +202,43 @@ func TestChartFormsAClusterAndGrows(t *testing.T) {
 		t.Errorf("the bundle has:\n%s", files)
 	}
 
-	// The steps of docs/operate/containers.md for a fourth node. The rolling restart changes each address.
+	// The steps of docs/operate/containers.md for a fourth node. The others only get new files.
+	const template = `kubectl get statefulset db -o 'jsonpath={.spec.template}'`
+	before := sh(template)
 	_, commands, _ = strings.Cut(string(must(os.ReadFile("../../docs/operate/containers.md"))), "### Add a node\n")
-	steps := strings.Split(strings.Split(commands, "```")[1], "kubectl rollout status statefulset/db\n")
-	sh(`ln -s "$(realpath ../../packaging)" "$1"; cd "$1"`+steps[0], s.dir)
+	sh(`ln -s "$(realpath ../../packaging)" "$1"; cd "$1"`+strings.Split(commands, "```")[1], s.dir)
+	must(0, prints(before, template)())
+	for _, c := range s.all {
+		s.prepare(c.hostname)
+	}
+	awaitPods("db-0 db-1 db-2 db-3")
+	s.all = append(s.all, s.prepare("db-3"))
+	s.start(s.all[3], 54)
+	s.awaitProbes(s.all[3])
+	s.ingest("four nodes are healthy")
+	nodes := must(s.exec(s.all[1], "nyala", "node", "list"))
+	if strings.Count(nodes, "zone-of-db-") != 4 {
+		t.Errorf("want the zones as racks:\n%s", nodes)
+	}
+
+	// A rolling restart changes each address.
 	for i := 2; i >= 0; i-- {
 		s.stop(s.all[i])
 		s.all[i] = s.prepare(s.all[i].hostname)
 		s.start(s.all[i], 51+i)
 		s.awaitProbes(s.all[i])
 	}
-	sh(`cd "$1"; `+steps[1], s.dir)
-	awaitPods("db-0 db-1 db-2 db-3")
-	s.all = append(s.all, s.prepare("db-3"))
-	s.start(s.all[3], 54)
-	s.awaitProbes(s.all[3])
-	s.ingest("four nodes are healthy")
+	s.ingest("the nodes have moved")
 
 	// The other branches of the templates.
 	sh(`helm template open $1 --set image=nyala:test,nodes=1,access.enabled=false,antiAffinity=preferred,storage.className=fast \
+		--set zoneSpread=required,racks.open-0=a \
 		--set 'imagePullSecrets={pull},serviceAccountName=default,podAnnotations.a=b,nodeSelector.a=b,tolerations[0].operator=Exists' \
 		--set 'env[0].name=A,volumes[0].name=a,volumes[0].secret.secretName=a,volumeMounts[0].name=a,volumeMounts[0].mountPath=/a' |
 		kubectl apply --validate=strict -f -`, chart)
 	awaitPods("db-0 db-1 db-2 db-3 open-0")
-	sh(`kubectl get configmap open -o 'jsonpath={.data.nyala\.yaml}' >"$1"; nyala config check "$1"`, s.dir+"/open.yaml")
+	sh(`kubectl get configmap open -o 'jsonpath={.data.nyala\.yaml}' >"$1"; nyala config check "$1"
+		grep 'rack: "a"' "$1"`, s.dir+"/open.yaml")
 }
 
 func TestChartUpgradesKeepTheQuorum(t *testing.T) {
@@ -222,16 +259,17 @@ func TestChartUpgradesKeepTheQuorum(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", values, err, want)
 		}
 	}
-	upgrade("nodes=3", "<nil>") // no pod is ready
+	upgrade("cluster.repair_after=6m", "<nil>") // no pod is ready
 	setReady("db-1", "True")
 	setReady("db-2", "True")
+	upgrade("nodes=4,pods=3", "<nil>") // restarts no pod
 	upgrade("image=nyala:2", "db-0 is not ready")
 	upgrade("image=nyala:2,updateStrategy=OnDelete", "<nil>")
 	upgrade("updateStrategy=RollingUpdate", "db-0 is not ready")
 	setReady("db-0", "True")
 	upgrade("image=nyala:1,updateStrategy=RollingUpdate", "<nil>")
 	setReady("db-2", "False") // as after a wrong configuration
-	upgrade("nodes=3", "<nil>")
+	upgrade("nodes=3,cluster.repair_after=7m", "<nil>")
 
 	upgrade("storage.size=200Gi", "--cascade=orphan")
 	const uids = `kubectl get pods -o 'jsonpath={.items[*].metadata.uid}'`
@@ -249,6 +287,7 @@ func TestChartRejectsWrongValues(t *testing.T) {
 		"replicas=3":           "'replicas' not allowed",
 		"config=nyala.yaml":    "--set-file",
 		"config=cluster: x":    "the chart writes it",
+		"racks.n1=a":           "the name of a pod",
 		"pods=4":               "pods cannot exceed nodes",
 		"cluster.replicas=5":   "cannot exceed nodes",
 		"access.tlsSecret=tls": "no effect",

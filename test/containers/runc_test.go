@@ -23,6 +23,7 @@ type container struct {
 	hostname, dnsName string
 	memory            int64
 	readOnly          bool
+	env               []any // NAME=value
 	mounts            []object
 
 	address string // set by start
@@ -85,6 +86,7 @@ func (s *site) start(c *container, host int) {
 	must(0, json.Unmarshal(must(os.ReadFile(built+"/image/config.json")), &spec))
 	process := spec["process"].(object)
 	process["terminal"], process["noNewPrivileges"], process["capabilities"] = false, true, object{}
+	process["env"] = append(process["env"].([]any), c.env...)
 	spec["hostname"], spec["root"] = c.hostname, object{"path": built + "/image/rootfs", "readonly": c.readOnly}
 	spec["linux"].(object)["resources"].(object)["memory"] = object{"limit": c.memory}
 	own := *c

@@ -4,8 +4,8 @@ image: ""                      # required: the image that `make image` built, in
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []           # names of secrets
 
-nodes: 3                       # listed in the configuration
-pods: null                     # running; by default all nodes. Set it while you add nodes
+nodes: 3                       # listed in the configuration; a change restarts no pod
+pods: null                     # running; by default all nodes. Set it while new nodes lack a certificate
 updateStrategy: RollingUpdate  # or OnDelete: an upgrade restarts no pod, and is allowed while one is down
 clusterDomain: cluster.local
 
@@ -28,6 +28,8 @@ storage:
 
 antiAffinity: required         # required: no two pods in one topologyKey; preferred: only if possible
 topologyKey: kubernetes.io/hostname
+zoneSpread: preferred          # required: a pod waits rather than unbalance the zones; preferred: only if possible
+racks: {}                      # by pod, such as {db-0: a}; by default the pod's label topology.kubernetes.io/zone
 nodeSelector: {}
 tolerations: []
 

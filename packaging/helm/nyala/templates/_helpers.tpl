@@ -38,6 +38,11 @@ app.kubernetes.io/managed-by: {{ .Release.Service }}
 {{- if gt (int (.Values.cluster.replicas | default 1)) (int .Values.nodes) -}}
 {{- fail "cluster.replicas is the number of copies of each tablet, and cannot exceed nodes" -}}
 {{- end -}}
+{{- range keys (.Values.racks | default dict) -}}
+{{- if not (regexMatch (printf "^%s-[0-9]+$" $name) .) -}}
+{{- fail (printf "racks has the key %s, want the name of a pod, such as %s-0" . $name) -}}
+{{- end -}}
+{{- end -}}
 cluster:
   {{- merge (deepCopy .Values.cluster) (dict "name" $name) | toYaml | nindent 2 }}
   nodes:
@@ -46,6 +51,9 @@ cluster:
       peer: {{ $name }}-{{ . }}.{{ $name }}-peers.{{ $.Release.Namespace }}.svc.{{ $.Values.clusterDomain }}:7401
       http: ":7481"
       data: /var/lib/nyala/data
+      {{- with get ($.Values.racks | default dict) (printf "%s-%d" $name .) }}
+      rack: {{ quote . }}
+      {{- end }}
   {{- end }}
 {{- if .Values.access.enabled }}
 {{- $hosts := list $name (printf "%s.%s" $name .Release.Namespace) $service (printf "%s.%s" $service .Values.clusterDomain) }}
@@ -62,6 +70,16 @@ access:
 access: open
 {{- end }}
 {{ regexReplaceAll "(?m)^--- *\r?$" .Values.config "" }}
+{{- end -}}
+
+{{/* Changes if the configuration needs a restart, which the list of nodes does not. */}}
+{{- define "nyala.configChecksum" -}}
+{{- pick .Values "cluster" "clusterDomain" "config" "access" | toJson | sha256sum -}}
+{{- end -}}
+
+{{/* Stays the same in an upgrade that only scales, and so restarts no pod. */}}
+{{- define "nyala.rolloutChecksum" -}}
+{{- list .Chart.Version (omit .Values "nodes" "pods" "racks") | toJson | sha256sum -}}
 {{- end -}}
 
 {{/*

@@ -4,7 +4,9 @@
 {{- if gt $pods (int .Values.nodes) }}
 {{- fail "pods cannot exceed nodes, because a pod that is not in the configuration cannot start" }}
 {{- end }}
-{{- if and .Release.IsUpgrade (not $onDelete) }}{{ include "nyala.checkRollout" . }}{{ end }}
+{{- $rollout := include "nyala.rolloutChecksum" . }}
+{{- $deployed := lookup "apps/v1" "StatefulSet" .Release.Namespace $name | dig "metadata" "annotations" "nyala/rollout" "" }}
+{{- if and .Release.IsUpgrade (not $onDelete) (ne $rollout $deployed) }}{{ include "nyala.checkRollout" . }}{{ end }}
 {{- include "nyala.checkChange" . }}
 {{- $term := dict "topologyKey" .Values.topologyKey "labelSelector" (dict "matchLabels" (include "nyala.selector" . | fromYaml)) -}}
 apiVersion: apps/v1
@@ -12,7 +14,7 @@ kind: StatefulSet
 metadata:
   name: {{ $name }}
   labels: {{- include "nyala.labels" . | nindent 4 }}
-  annotations: {nyala/storage-size: {{ quote .Values.storage.size }}}
+  annotations: {nyala/storage-size: {{ quote .Values.storage.size }}, nyala/rollout: {{ quote $rollout }}}
 spec:
   serviceName: {{ $name }}-peers
   replicas: {{ $pods }}
@@ -25,7 +27,7 @@ spec:
     metadata:
       labels: {{- include "nyala.labels" . | nindent 8 }}
       annotations:
-        checksum/config: {{ include "nyala.config" . | sha256sum | quote }}
+        checksum/config: {{ include "nyala.configChecksum" . | quote }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       terminationGracePeriodSeconds: 40 # a graceful stop takes at most 30 s
@@ -54,13 +56,22 @@ spec:
           {{- else }}
           preferredDuringSchedulingIgnoredDuringExecution: [{weight: 100, podAffinityTerm: {{ toJson $term }}}]
           {{- end }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: {{ eq (.Values.zoneSpread | default "") "required" | ternary "DoNotSchedule" "ScheduleAnyway" }}
+          labelSelector: {{ toJson $term.labelSelector }}
       nodeSelector: {{ toJson .Values.nodeSelector }}
       tolerations: {{ toJson .Values.tolerations }}
       containers:
         - name: nyala
           image: {{ required "image is missing: build it with make image, push it, and pass --set image=NAME:TAG" .Values.image | quote }}
           imagePullPolicy: {{ .Values.imagePullPolicy }}
-          env: {{ toJson .Values.env }}
+          env:
+            - {name: NYALA_WATCH_NODES, value: "1"}
+            - name: NYALA_RACK
+              valueFrom: {fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}}
+            {{- with .Values.env }}{{ toYaml . | nindent 12 }}{{ end }}
           ports:
             - {name: peer, containerPort: 7401}
             - {name: http, containerPort: 7481}
