@@ -163,6 +163,7 @@ func (t *transport) passCampaign(q *raft.TimeoutNowRequest, ev event) (any, erro
 		t.passStepDown(&stepDown{term: r.CurrentTerm() + 1})
 	}
 	e.candidacy.Store(&candidacy{r.CurrentTerm() + 1, time.Now()})
+	t.log.counters.elections.Add(1)
 	return t.pass(q, nil)
 }
 

@@ -117,7 +117,9 @@
 //	 6    install: group, term, index, term u64, members string, members' index u64             the manifest stream
 //	 7    propose: group u64. As kind 263, it may wait for others                               the entry
 //	 8    call: method u8, time limit u64 ns                                                    the body
-//	 9    ping: position; its answer is empty, or a byte: 1 for a slow disk, 2 for a starved CPU  -
+//	 9    ping: position, then the report. Its answer: a byte, 1 for a slow disk or 2 for a     -
+//	      starved CPU, then the report if the ping had one. Up to data format 7, there is no
+//	      report, and a zero byte is omitted
 //	10    fetch (file connections): group u64, offset u64, name string                          -
 //	11    end of the file; a payload is the text of an error                                    -
 //	12    read: group, timestamp, the reader's term and applied index u64; answer: position u64 -

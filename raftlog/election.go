@@ -17,9 +17,9 @@ import (
 // An election never endangers written data, regardless of who starts it or when. It can depose a
 // healthy leader, though, and concurrent candidates split the vote. Hence these rules:
 //
-//   - A broken connection or a failed dial does not trigger an election, except for ECONNREFUSED,
-//     which means that the process has exited. A machine without power does not respond at all;
-//     the failure detector notices that.
+//   - A broken connection or a failed dial does not trigger an election, except for ECONNREFUSED
+//     from a node whose own connection has ended, which means that the process has exited. A machine
+//     without power does not respond at all; the failure detector notices that.
 //   - The voters of a group are ordered. Each waits for the duration of an election (turnTime) per
 //     predecessor. The order differs between groups, which spreads the leaders.
 //   - A replica without a leader runs a pre-vote before it campaigns. A pre-vote changes no state,

@@ -76,7 +76,8 @@ type Log struct {
 	uncertain      uncertain
 	gathering      gathering
 	runs           runs
-	counters       struct{ shifted, installed, sent, transfers, overMemory atomic.Int64 }
+	counters       struct{ shifted, installed, sent, transfers, overMemory, elections atomic.Int64 }
+	report         atomic.Pointer[[]byte] // set by SetReport
 	mu             struct {
 		sync.RWMutex // never held across I/O, a callback, or raft
 		groups       map[GroupID]*Group
@@ -363,6 +364,7 @@ type Stats struct {
 	Installed  int64 // manifests passed to raft
 	Shifted    int64 // appends shifted to start at the durable index
 	Transfers  int64 // leaderships given up by the watchdog
+	Elections  int64 // elections that this node started, including transfers to it
 	OverMemory int64 // times that entries from other nodes were accepted despite memory pressure
 	// Deprecated: use OverMemory, which has the same value.
 	Squeezed int64
@@ -372,7 +374,7 @@ type Stats struct {
 func (l *Log) Stats() Stats {
 	s := Stats{WAL: l.wal.Stats(), Sent: l.counters.sent.Load(), Installed: l.counters.installed.Load(),
 		Shifted: l.counters.shifted.Load(), Transfers: l.counters.transfers.Load(), OverMemory: l.counters.overMemory.Load()}
-	s.Squeezed = s.OverMemory
+	s.Squeezed, s.Elections = s.OverMemory, l.counters.elections.Load()
 	for _, g := range l.Groups() {
 		s.Groups++
 		if g.IsLeader() {

@@ -75,6 +75,9 @@ type Options struct {
 	Files func(group GroupID, name string, off int64) (io.ReadCloser, error)
 	// Requests serves calls from other nodes. If it is nil, calls are rejected.
 	Requests func(ctx context.Context, from string, method uint8, body []byte) ([]byte, error)
+	// OnReport receives what another node has passed to SetReport, with each ping or response. It may
+	// keep the report, and must not block. nil ignores reports.
+	OnReport func(node string, report []byte)
 	// HTTP takes ownership of a connection on which another node will send HTTP requests, and
 	// eventually closes it. It must not block. If it is nil, such connections are not served.
 	HTTP func(net.Conn)

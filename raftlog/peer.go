@@ -46,11 +46,17 @@ type peer struct {
 	starved atomic.Bool             // or long waits for a CPU
 	ended   atomic.Bool             // its process has exited: the last dial got ECONNREFUSED, and it has been silent since
 	contact atomic.Pointer[contact] // of the last roster that it responded to on this connection
-	mu      struct {
+
+	responded *contact     // its last message on any connection that this node dialled
+	roundTrip atomic.Int64 // of the last ping
+
+	mu struct {
 		sync.Mutex
 		link        *link // nil if neither connected nor dialling
 		down        bool  // run is backing off before it redials
 		incarnation string
+		err         error // why the last connection or dial ended
+		losses      int64 // established connections that have ended
 		pending     map[uint64]*request
 		next        uint64
 		queued      int           // bytes of unwritten requests
@@ -66,7 +72,7 @@ type request struct {
 }
 
 func newPeer(l *Log, node string) *peer {
-	p := &peer{log: l, node: node, wake: make(chan struct{}, 1), back: make(chan struct{}, 1)}
+	p := &peer{log: l, node: node, wake: make(chan struct{}, 1), back: make(chan struct{}, 1), responded: newContact()}
 	p.mu.pending = map[uint64]*request{}
 	p.mu.shrunk = make(chan struct{})
 	return p
@@ -210,7 +216,9 @@ func (p *peer) run() {
 		switch {
 		case established:
 			redialUntil = time.Now().Add(2 * p.log.o.Timings.Heartbeat)
-		case errors.Is(err, syscall.ECONNREFUSED): // the machine is up, but no process is listening
+		case errors.Is(err, syscall.ECONNREFUSED) && !p.log.connectedFrom(p.node):
+			// The machine is up, but no process is listening. If the node's own connection is still
+			// open, a firewall has refused this one.
 			redialUntil = time.Time{}
 			p.noteExit()
 		}
@@ -253,9 +261,18 @@ func (l *Log) Connected(node string) bool {
 	return p.mu.incarnation != ""
 }
 
-// redial connects to a node whose inbound connection has ended, unless a connection exists. This
-// detects whether its process has exited, so that its groups can elect new leaders.
-func (l *Log) redial(node string) {
+// connectedFrom reports whether a node has a connection open to this one. Its caller has none to it.
+func (l *Log) connectedFrom(node string) bool {
+	for _, other := range l.connections() {
+		if other.Node == node {
+			return true
+		}
+	}
+	return false
+}
+
+// Connect starts to dial a node, unless it is connected. It does not block.
+func (l *Log) Connect(node string) {
 	if l.o.Address(node) == "" {
 		return
 	}
@@ -273,7 +290,10 @@ func (p *peer) drop(cause error) {
 	p.mu.Lock()
 	pending := p.mu.pending
 	p.mu.pending = map[uint64]*request{}
-	p.mu.link, p.mu.down, p.mu.incarnation = nil, true, ""
+	if p.mu.incarnation != "" {
+		p.mu.losses++
+	}
+	p.mu.link, p.mu.down, p.mu.incarnation, p.mu.err = nil, true, "", cause
 	p.contact.Store(nil)
 	p.mu.queued = 0
 	p.shrinkLocked(0)
@@ -299,6 +319,8 @@ func (p *peer) connect() (established bool, err error) {
 	defer conn.Close()
 	defer p.log.track(conn, other)()
 	p.ended.Store(false)
+	p.responded.renew()
+	p.roundTrip.Store(0)
 	p.mu.Lock()
 	p.mu.incarnation = other.Incarnation
 	l := p.mu.link
@@ -326,35 +348,13 @@ func (p *peer) connect() (established bool, err error) {
 	return true, err
 }
 
-// ping sends pings, so that the read deadlines of both sides do not expire.
-func (p *peer) ping(l *link) {
-	ticker := time.NewTicker(p.log.o.Timings.ping())
-	defer ticker.Stop()
-	for {
-		select {
-		case <-ticker.C:
-			if l.put(p.log.pingMessage(), true) != nil {
-				return
-			}
-		case <-l.broken:
-			return
-		}
-	}
-}
-
-// The conditions that the response to a ping may report.
-const (
-	pingSlow    = 1
-	pingStarved = 2
-)
-
 // dispatch passes a response to its caller.
 func (p *peer) dispatch(m *message) error {
 	p.contact.Load().renew()
+	p.responded.renew()
 	switch m.kind {
 	case kindPing:
-		p.slow.Store(len(m.meta) == 1 && m.meta[0] == pingSlow)
-		p.starved.Store(len(m.meta) == 1 && m.meta[0] == pingStarved)
+		p.pong(m)
 	case kindReply, kindBeatReply:
 		p.answer(m.id, m)
 	default:

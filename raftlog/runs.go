@@ -145,27 +145,6 @@ func (l *Log) position() position {
 	return p
 }
 
-// pingMessage carries this node's position.
-func (l *Log) pingMessage() *message {
-	var e encoder
-	e.position(l.position())
-	return &message{kind: kindPing, meta: e.b}
-}
-
-func (l *Log) pingAll() {
-	l.mu.RLock()
-	peers := slices.Collect(maps.Values(l.mu.peers))
-	l.mu.RUnlock()
-	for _, p := range peers {
-		p.mu.Lock()
-		link := p.mu.link
-		p.mu.Unlock()
-		if link != nil {
-			_ = link.put(l.pingMessage(), true) // if the queue is full, the next ping carries it
-		}
-	}
-}
-
 // note remembers a position that a peer has reported.
 func (r *runs) note(id raft.ServerID, p position) {
 	r.mu.Lock()

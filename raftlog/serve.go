@@ -118,7 +118,7 @@ func (l *Log) serve(conn net.Conn) {
 	c.close()
 	w.Wait()
 	l.logger.Info("peer left", "peer", h.node, "err", err)
-	l.redial(h.node)
+	l.Connect(h.node) // detects whether its process has exited, so that its groups can elect new leaders
 }
 
 func (c *inbound) close() {
@@ -163,14 +163,7 @@ func (c *inbound) dispatch(m *message) error {
 	c.contact.renew()
 	switch m.kind {
 	case kindPing:
-		c.log.runs.note(c.peer.id(), (&decoder{b: m.meta}).position())
-		m.meta = nil
-		if c.log.Slow() {
-			m.meta = []byte{pingSlow}
-		} else if c.log.Starved() {
-			m.meta = []byte{pingStarved}
-		}
-		c.put(m)
+		c.ping(m)
 		return nil
 	case kindHeartbeats:
 		return c.heartbeats(m)

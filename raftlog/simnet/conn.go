@@ -15,6 +15,7 @@ const windowBytes = 256 << 10
 
 // conn is one end of a connection. It shares two pipes with the other end, one per direction.
 type conn struct {
+	dialled       bool // this end opened it
 	n             *Network
 	local, remote string
 	peer          *conn
