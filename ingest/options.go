@@ -190,6 +190,8 @@ type Options struct {
 	DiskFull func() string
 	// receives the result of each attempt at background work (work.go); must be fast; may be nil
 	Attempted func(work, subject string, err error)
+	// receives the address of a broker in the metadata that a connection failed to reach; may be nil
+	BrokerFailed func(address string)
 	// called as rows become readable, with the age of the oldest; may be nil
 	Freshness func(seconds float64, rows int)
 	Logger    *slog.Logger // nil means slog.Default

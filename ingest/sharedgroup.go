@@ -125,19 +125,7 @@ func (c *Connector) findOtherCluster(name string) (why string, err error) {
 // NodesInGroup returns the nodes of this cluster that are members of the consumer group, or nil if
 // Kafka does not respond.
 func (c *Connector) NodesInGroup() (nodes []string) {
-	group, err := c.describeGroup(c.options.Group)
-	if err != nil {
-		return nil
-	}
-	for _, m := range group.Members {
-		if m.InstanceID == nil {
-			continue
-		}
-		if node, of, ok := parseInstance(*m.InstanceID); ok && of.ID == c.options.Cluster.ID {
-			nodes = append(nodes, node)
-		}
-	}
-	slices.Sort(nodes)
+	nodes, _ = c.options.Kafka.NodesInGroups(c.ctx, c.options.Cluster.ID, c.options.Group)
 	return nodes
 }
 

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"net"
 	"os"
+	"strconv"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
@@ -54,6 +55,9 @@ func (c *Connector) connectAttempted(broker kgo.BrokerMetadata, conn net.Conn, e
 	} else if broker.NodeID >= 0 {
 		if !errors.Is(err, context.Canceled) && !errors.Is(err, kgo.ErrClientClosed) {
 			c.unreachable.Store(new(time.Now()))
+			if failed := c.options.BrokerFailed; failed != nil {
+				failed(net.JoinHostPort(broker.Host, strconv.Itoa(int(broker.Port))))
+			}
 		}
 		c.attempted(WorkConnect, detail, err)
 	}

@@ -29,6 +29,22 @@ type Status struct {
 	Backups []BackupSchedule `json:"backups,omitempty"`
 
 	Revision uint64 `json:"revision,omitempty"` // the newest of the definition
+
+	BrokenLinks []Link `json:"broken_links,omitempty"`
+}
+
+// Link is a connection that fails from one running node to another.
+type Link struct {
+	From   string `json:"from"`
+	To     string `json:"to"`
+	Reason string `json:"reason"`
+}
+
+// Withdrawal says why a node leaves its leaderships and Kafka partitions to the others.
+type Withdrawal struct {
+	Code        string `json:"code"` // broken_link, lost_broker, hung_disk or probation
+	Reason      string `json:"reason"`
+	Quarantined bool   `json:"quarantined"` // it is not ready either
 }
 
 // Healing describes the cluster's automatic re-replication and balancing.
@@ -93,7 +109,7 @@ type Node struct {
 	ID          string `json:"id"`
 	State       string `json:"state"` // up, down, starting
 	Reason      string `json:"reason,omitempty"`
-	Code        string `json:"code,omitempty"` // of Reason: no_leader, replica or none
+	Code        string `json:"code,omitempty"` // of Reason: no_leader, replica, quarantined or none
 	HTTP        string `json:"http"`
 	Peer        string `json:"peer"`
 	Rack        string `json:"rack,omitempty"`
@@ -123,6 +139,8 @@ type Node struct {
 
 	DiskFault string `json:"disk_fault,omitempty"`       // which of its disks have failed
 	Missing   int    `json:"missing_replicas,omitempty"` // replicas whose files were lost and are not copied yet
+
+	Withdrawn *Withdrawal `json:"withdrawn,omitempty"`
 }
 
 // Table is a table's size: live rows, and bytes on disk and in memory, counting one replica of each
@@ -303,6 +321,9 @@ type Filled struct {
 
 // Local is one node's own status, which other nodes merge into a Status.
 type Local struct {
+	Unreached  map[string]string `json:"unreached,omitempty"`    // by node: why it has not responded for several pings
+	CutOffFrom []string          `json:"cut_off_from,omitempty"` // the nodes that it cannot reach, but sees in consumer groups
+
 	Purging       string        `json:"purging,omitempty"`        // what its unfinished purge waits for
 	RetainLetters time.Duration `json:"retain_letters,omitempty"` // dead_letters.retain in its file
 

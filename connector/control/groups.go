@@ -5,6 +5,7 @@ package control
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"time"
 
 	"nyala/connector/catalog"
@@ -22,6 +23,8 @@ type Groups struct {
 	Name   string // the node's name
 	Faults *Faults
 	Logger *slog.Logger
+	// MayLead reports whether a node may receive a tablet's leadership now. nil allows all.
+	MayLead func(node string, t *catalog.Tablet) bool
 
 	notes notes // owned by the Run goroutine
 }
@@ -45,10 +48,23 @@ func (g *Groups) Run(ctx context.Context) {
 		}
 		each(reports, func(c catalog.Command) { propose(ctx, g.Node, g.Faults, g.Logger, c) })
 		g.notes.write(ctx, g, view, leads)
-		for _, t := range catalog.Rebalance(view, leaders, transfersAtOnce) {
-			g.transfer(ctx, t.Tablet, t.To)
-		}
+		g.rebalance(ctx, view, leaders)
 	})
+}
+
+// rebalance returns a few tablets to their preferred leaders.
+func (g *Groups) rebalance(ctx context.Context, view *catalog.Snapshot, leaders map[catalog.TabletID]string) {
+	transfers := slices.DeleteFunc(catalog.Rebalance(view, leaders, len(leaders)), func(move catalog.Transfer) bool {
+		t, _ := view.Tablet(move.Tablet)
+		return !g.mayLead(move.To, t)
+	})
+	for _, move := range transfers[:min(len(transfers), transfersAtOnce)] {
+		g.transfer(ctx, move.Tablet, move.To)
+	}
+}
+
+func (g *Groups) mayLead(node string, t *catalog.Tablet) bool {
+	return g.MayLead == nil || g.MayLead(node, t)
 }
 
 // leads returns the group if this node leads it, otherwise nil.
@@ -92,9 +108,19 @@ func (g *Groups) HandOver(ctx context.Context) {
 		if group == nil {
 			continue
 		}
+		var fit, unfit []string
 		for _, m := range group.Members() {
-			if m.Voter && m.Node != g.Name && ctx.Err() == nil && group.IsLeader() {
-				g.transfer(ctx, t.ID, m.Node)
+			switch {
+			case !m.Voter || m.Node == g.Name:
+			case g.mayLead(m.Node, t):
+				fit = append(fit, m.Node)
+			default:
+				unfit = append(unfit, m.Node)
+			}
+		}
+		for _, node := range append(fit, unfit...) {
+			if ctx.Err() == nil && group.IsLeader() {
+				g.transfer(ctx, t.ID, node)
 			}
 		}
 	}

@@ -134,6 +134,18 @@ func (s *Set) Intact() (dirs []string, _ error) {
 	return dirs, nil
 }
 
+// Hung returns the directory of a disk that does not respond, or "".
+func (s *Set) Hung() string {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, d := range s.disks {
+		if d.failed == nil && d.hangs() {
+			return d.dir
+		}
+	}
+	return ""
+}
+
 // Fault describes the failed disks and the remedy. It is empty if all disks work.
 func (s *Set) Fault() string {
 	s.mu.Lock()

@@ -16,7 +16,7 @@ const (
 	probeFile        = "probe"
 	probeEvery       = 5 * time.Second
 	probeFailuresMax = 3                // consecutive failures; a single error may be transient
-	hangsAfter       = 20 * time.Second // a probe that takes this long counts as hung
+	hangsAfter       = 15 * time.Second // a probe that takes this long counts as hung
 )
 
 // Watch probes the disks until ctx is done. It never marks the data directory as failed: the log is

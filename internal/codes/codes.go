@@ -19,8 +19,17 @@ const (
 
 // The codes of a node's reason.
 const (
-	NoLeader = "no_leader" // it waits only for the leader of the catalog or of a tablet
-	Replica  = "replica"   // one of its replicas is not open, or lags
+	NoLeader    = "no_leader"   // it waits only for the leader of the catalog or of a tablet
+	Replica     = "replica"     // one of its replicas is not open, or lags
+	Quarantined = "quarantined" // it is not ready because of one of the codes below
+)
+
+// The codes of why a node leaves its leaderships and partitions to the others.
+const (
+	BrokenLink = "broken_link"
+	LostBroker = "lost_broker"
+	HungDisk   = "hung_disk"
+	Probation  = "probation"
 )
 
 // The codes of a partition's reason.
@@ -35,6 +44,7 @@ const (
 // The codes of problems in the status.
 const (
 	CatalogQuorum    = "catalog_quorum"
+	CutOff           = "cut_off"
 	DeadLetters      = "dead_letters"
 	UnreadableTopic  = "unreadable_topic"
 	StoppedPartition = "stopped_partition"

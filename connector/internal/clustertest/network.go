@@ -72,3 +72,21 @@ func (c *Cluster) Isolate(id string, on bool) {
 		}
 	}
 }
+
+// Cut breaks the link between two nodes, or repairs it.
+func (c *Cluster) Cut(a, b string, on bool) {
+	for _, l := range Links(a, b) {
+		if on {
+			c.Net.Partition(l[0], l[1])
+		} else {
+			c.Net.Heal(l[0], l[1])
+		}
+	}
+}
+
+// Refuse makes a firewall refuse the connections of one node to another, or ends that.
+func (c *Cluster) Refuse(from, to string, on bool) {
+	for _, l := range Links(from, to) {
+		c.Net.Refuse(l[0], l[1], on)
+	}
+}

@@ -294,10 +294,10 @@ func TestUnreachableNodeReadsNoPartition(t *testing.T) {
 }
 
 // TestNodeThatBecomesUnreachableLeaves: the others are restarted with a wrong address for a node that
-// runs. A follower may first notice either that the leader cannot reach it, or that no node can.
+// runs.
 func TestNodeThatBecomesUnreachableLeaves(t *testing.T) {
 	t.Parallel()
-	for role, want := range map[string]string{"leader": "they cannot reach it", "follower": "cannot reach it, so it leaves"} {
+	for _, role := range []string{"leader", "follower"} {
 		t.Run(role, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newReadingCluster(t, 3)
@@ -315,15 +315,15 @@ func TestNodeThatBecomesUnreachableLeaves(t *testing.T) {
 					time.Sleep(3 * time.Second)
 				}
 				c.Produce(100, 200)
-				awaitReasonOf(c, c.Nodes[id], want, "`peer` address")
+				awaitReasonOf(c, c.Nodes[id], "node "+id+" is quarantined", strings.Join(others, ", ")+" cannot reach it", "`peer` address")
 				c.Await(others[0], 200)
 			})
 		})
 	}
 }
 
-// TestNodeThatOnlyTheLeaderCannotReachLeaves: only the catalog's leader has a wrong address for n3.
-func TestNodeThatOnlyTheLeaderCannotReachLeaves(t *testing.T) {
+// TestNodeWithAWrongAddressOfAPeerLeaves: only the catalog's leader has a wrong address for n3.
+func TestNodeWithAWrongAddressOfAPeerLeaves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newReadingCluster(t, 3)
 		defer c.StopAll()
@@ -337,7 +337,10 @@ func TestNodeThatOnlyTheLeaderCannotReachLeaves(t *testing.T) {
 			}
 			return c.Nodes["n1"].System.Member().IsLeader()
 		})
-		awaitReasonOf(c, c.Nodes["n3"], "the leader cannot reach it", "`peer` address in the configuration of n1")
+		awaitReasonOf(c, c.Nodes["n3"], "node n1 is quarantined", "it cannot reach n3", "`peer` address")
+		c.WantWarning("n3", "n9:7401")
+		c.Produce(100, 200)
+		c.Await("n3", 200)
 	})
 }
 

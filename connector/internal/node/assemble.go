@@ -53,9 +53,10 @@ func (n *Node) assemblePeers() *peer.Handshakes {
 	n.Clocks = clocks.New(n.clock, clocks.Options{
 		Nodes: nodes, System: n.System, Log: n.Raft, Replicas: n.Replicas, Logger: n.log,
 	})
+	n.Links = n.newLinks()
 	n.Cluster = status.NewCluster(status.ClusterOptions{
 		Node: o.Node, Version: o.Version, Directory: nodes, Definition: n.Definition, Catalog: n.Catalog, Peers: n.Peers, Clocks: n.Clocks,
-		System: n.System, Log: n.Raft,
+		System: n.System, Log: n.Raft, Links: n.Links,
 		Own: func(describe func(*store.Tablet) store.Status) api.Local { return n.Local.Report(describe) },
 	})
 
@@ -94,7 +95,7 @@ func (n *Node) assembleWrites(engines *live.Server) {
 		Wake: func(ctx context.Context, tablet uint64) { _ = n.Router.awaken(ctx, tablet) }, // Write tries again
 	})
 	n.systemTables = &systemTables{reader: n.Reader, router: n.Router}
-	n.Connectors = newConnectors(n.Faults, n.startConnector)
+	n.Connectors = newConnectors(n.Faults, n.startConnector, n.withdrawn)
 	n.Replayer = replay.New(replay.Options{
 		Node: o.Node, Connectors: n.Definition.Connectors, OptionsOf: n.ConnectorOptions, System: n.System, Reader: n.Reader,
 		Router: n.Router.sameTables, WriteRows: n.Router.WriteRows, Acquire: n.acquire, Release: n.Tablets.Budget().Release,
@@ -111,7 +112,7 @@ func (n *Node) assembleControl() {
 		Logger: n.log, Now: o.Now, Times: n.Clocks.Times, Entropy: o.Entropy, VersionsKept: o.versionsKept, Reached: reached,
 		RecordSkips: n.systemTables.recordSkips,
 	}
-	n.groups = &control.Groups{Node: node, Name: o.Node, Faults: n.Faults, Logger: n.log}
+	n.groups = &control.Groups{Node: node, Name: o.Node, Faults: n.Faults, Logger: n.log, MayLead: n.mayLead}
 	n.sleepers = &control.Sleepers{
 		Node: node, Name: o.Node, Limit: cmp.Or(o.TabletLimit, divideMemory(config.Node.MemoryBytes).tablets), Logger: n.log, Now: o.Now,
 		Times: n.Clocks.Times, Quiet: o.SleepAfter, Readiness: n.Replicas.Readiness, Reached: reached,
@@ -139,8 +140,7 @@ func (n *Node) assembleMembership(handshakes *peer.Handshakes) {
 		raft: n.Raft, system: n.System, replicas: n.Replicas, phase: n.phase, log: n.log,
 	}
 	n.contact = &contact{
-		system: n.System, raft: n.Raft, admission: n.admission, joiner: n.joiner, connectors: n.Connectors, groups: n.groups,
-		healer: n.Healer,
+		system: n.System, admission: n.admission, joiner: n.joiner, connectors: n.Connectors, healer: n.Healer, inGroups: n.nodesInGroups,
 	}
 }
 
@@ -152,7 +152,7 @@ func (n *Node) assembleStatus() {
 		Machine: o.Machine, Phase: n.phase.current, Connectors: n.Connectors.Statuses, System: n.System, Log: n.Raft, Replicas: n.Replicas,
 		Space: n.disks, Clocks: n.Clocks, Reader: n.Reader, Scheduler: n.scheduler, Sleepers: n.sleepers, Healer: n.Healer,
 		Faults: n.Faults, Failures: n.failures, Guard: n.guard, Backups: n.Backups.Status, Restore: n.restorer.Status,
-		Purging: n.cleaner.Purging, Jobs: n.Jobs.Report, Tableless: n.creator.Report,
+		Purging: n.cleaner.Purging, Jobs: n.Jobs.Report, Tableless: n.creator.Report, Links: n.Links, CutOffFrom: n.contact.cutOffFrom,
 	})
 	n.history = history.New(history.Options{
 		Node: o.Node, Version: o.Version, Nodes: nodes, Now: o.Now, Peers: n.Peers, Peaks: &n.peaks, View: n.Catalog.Snapshot,

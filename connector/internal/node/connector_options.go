@@ -83,6 +83,7 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 	sources := mirrors{accounts{n.System, c, incarnation}, n.Definition.Now().Config}
 	o.Mirrors, o.Awaited = sources, sources.awaited
 	o.Lookout, o.Reaches = &n.groupWatcher, n.Raft.Connected
+	o.BrokerFailed = n.Links.BrokerFailed
 	o.Idle, o.CountsIdle = notes.atCut, n.System.Leads
 	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation
 	o.CurrentMembers, o.Kafka.Rack = n.clientIDs, n.Directory.Rack()

@@ -46,9 +46,10 @@ const retireLimit = 5 * time.Second
 
 // connectors starts, pauses and stops this node's instance of each connector.
 type connectors struct {
-	faults   *control.Faults
-	start    func(configs.Connector) (*ingest.Connector, error)
-	isolated atomic.Pointer[error] // why no connector may run; set and reset by contact
+	faults    *control.Faults
+	start     func(configs.Connector) (*ingest.Connector, error)
+	withdrawn func() bool           // the node leaves its partitions to the others
+	isolated  atomic.Pointer[error] // why no connector may run; set and reset by contact
 
 	// Owned by the goroutine that calls reconcile.
 	settingsOf *definition.Definition
@@ -61,8 +62,8 @@ type connectors struct {
 	}
 }
 
-func newConnectors(faults *control.Faults, start func(configs.Connector) (*ingest.Connector, error)) *connectors {
-	s := &connectors{faults: faults, start: start}
+func newConnectors(faults *control.Faults, start func(configs.Connector) (*ingest.Connector, error), withdrawn func() bool) *connectors {
+	s := &connectors{faults: faults, start: start, withdrawn: withdrawn}
 	s.mu.running = map[string]*runningConnector{}
 	return s
 }
@@ -72,6 +73,11 @@ func (s *connectors) reconcile(ctx context.Context, view *catalog.Snapshot, d *d
 	if why := s.isolated.Load(); why != nil {
 		s.abandon(ctx, *why)
 		return false
+	}
+	if s.withdrawn() {
+		s.abandon(ctx, nil)
+		s.faults.Clear(status.ConnectorFault)
+		return true // the other nodes run the definition
 	}
 	if s.settingsOf != d {
 		s.settingsOf, s.settings = d, map[string]string{}
@@ -195,7 +201,7 @@ func (s *connectors) drop(name string) {
 }
 
 // abandon makes the connectors leave their consumer groups without draining, because this node
-// cannot write what they have read.
+// may be unable to write what they have read. Unless why is nil, they count as failed.
 func (s *connectors) abandon(ctx context.Context, why error) {
 	s.mu.Lock()
 	running := s.mu.running

@@ -4,10 +4,7 @@ package node
 
 import (
 	"context"
-	"errors"
-	"fmt"
 	"slices"
-	"strings"
 	"sync/atomic"
 	"time"
 
@@ -22,7 +19,8 @@ const (
 	contactInterval = 2 * time.Second
 	// isolatedAfter exceeds both an election and the time for which Kafka keeps a dead node in a
 	// consumer group.
-	isolatedAfter = 15 * time.Second
+	isolatedAfter    = 15 * time.Second
+	isolationRecheck = 5 * time.Second
 )
 
 // contact monitors whether this node can reach the leader of the system group.
@@ -31,30 +29,26 @@ const (
 // cluster would keep them forever without writing a row, so it leaves its consumer groups until it
 // reconnects. It stays if the unreachable nodes have left the groups too: they are then dead, and
 // only this node can report the lag. Exactly-once delivery depends on none of this.
+//
+// Package links handles a node that still hears of the others. Here, only Kafka can tell.
 type contact struct {
 	system     *system.Group
-	raft       *raftlog.Log
 	admission  *admission
 	joiner     *joiner
 	connectors *connectors
-	groups     *control.Groups
+	inGroups   func(context.Context) ([]string, error) // the nodes that are members of consumer groups
 	healer     *control.Healer
 
 	// removed is set when a peer reports this node's removal. A node that was down at the time
 	// cannot learn of it from the log.
 	removed atomic.Bool
+	cutOff  atomic.Pointer[[]string] // the result of cutOffFrom; reset by contact with the leader
 }
 
 // run polls until ctx is done.
 func (c *contact) run(ctx context.Context) {
-	last, dialled := time.Now(), time.Now()
+	due := time.Now().Add(isolatedAfter)
 	for led := false; ctx.Err() == nil; wait.Sleep(ctx, contactInterval) {
-		if c.raft.Dialled() {
-			dialled = time.Now()
-		}
-		if time.Since(dialled) >= isolatedAfter && c.leaveIfUnreachable(ctx) {
-			continue
-		}
 		leader, known := c.system.Member().Leader()
 		leads := leader == c.system.Self.Node
 		if leads && !led {
@@ -62,27 +56,14 @@ func (c *contact) run(ctx context.Context) {
 		}
 		led = leads
 		if leads || known && c.answers(ctx, leader) {
-			last = time.Now()
+			due = time.Now().Add(isolatedAfter)
 			c.connectors.isolated.Store(nil)
-		} else if time.Since(last) >= isolatedAfter {
-			if why := c.whyIsolated(c.queryPeers(ctx)); why != nil {
-				c.connectors.isolated.Store(&why)
-			}
+			c.cutOff.Store(nil)
+		} else if !time.Now().Before(due) {
+			c.checkIsolation(ctx)
+			due = time.Now().Add(isolationRecheck)
 		}
 	}
-}
-
-// leaveIfUnreachable gives up partitions and leaderships if no other node can connect to this one.
-// Such a node can be a leader, since responses return over its own connections, but no peer can
-// send it an entry.
-func (c *contact) leaveIfUnreachable(ctx context.Context) bool {
-	why := c.admission.unreachable(ctx, c.admission.nodes.Others())
-	if why == nil || errors.Is(why, errNoAnswer) {
-		return false
-	}
-	c.connectors.isolated.Store(&why)
-	c.groups.HandOver(ctx)
-	return true
 }
 
 // queryPeers queries all other nodes, and returns their responses.
@@ -94,31 +75,46 @@ func (c *contact) queryPeers(ctx context.Context) map[string]hello {
 	return answers
 }
 
-// whyIsolated returns why a node without a leader must give up its partitions, or nil if it keeps
-// them.
-func (c *contact) whyIsolated(answers map[string]hello) error {
-	for _, running := range c.connectors.All() {
-		alive := slices.DeleteFunc(running.NodesInGroup(), func(node string) bool {
-			_, answered := answers[node]
-			return answered || !slices.Contains(c.admission.nodes.Others(), node)
-		})
-		if len(alive) > 0 {
-			return fmt.Errorf(
-				"this node is cut off from %s, and leaves its partitions to others: check the network between the `peer` addresses",
-				strings.Join(alive, ", "))
+// checkIsolation decides whether a node without a leader gives up its partitions. If Kafka does not
+// respond, the last decision stands.
+func (c *contact) checkIsolation(ctx context.Context) {
+	answers, others := c.queryPeers(ctx), c.admission.nodes.Others()
+	for _, node := range others {
+		if r := c.admission.handshakes.Rejection(node); r != nil && r.Objection == raftlog.OtherCluster { // it waits for the consumer group
+			c.connectors.isolated.Store(new(c.admission.handshakes.Explain(r)))
+			break
 		}
 	}
-	_, follows := c.system.Member().Leader()
-	for _, node := range c.admission.nodes.Others() {
-		if !follows && answers[node].Leader == node {
-			return fmt.Errorf("this node reaches the catalog's leader %s, but the leader cannot reach it, so it leaves its partitions to "+
-				"others: check this node's `peer` address in the configuration of %[1]s, and the firewall", node)
-		}
-		if r := c.admission.handshakes.Rejection(node); r != nil && r.Objection == raftlog.OtherCluster { // it waits for the consumer group
-			return c.admission.handshakes.Explain(r)
-		}
+	members, err := c.inGroups(ctx)
+	running := slices.DeleteFunc(members, func(node string) bool {
+		_, answered := answers[node]
+		return answered || !slices.Contains(others, node)
+	})
+	if err == nil || len(running) > 0 {
+		c.cutOff.Store(&running)
+	}
+}
+
+// cutOffFrom lists the nodes that this one cannot reach although they read Kafka, while it has no
+// leader.
+func (c *contact) cutOffFrom() []string {
+	if nodes := c.cutOff.Load(); nodes != nil {
+		return *nodes
 	}
 	return nil
+}
+
+// nodesInGroups is contact.inGroups.
+func (n *Node) nodesInGroups(ctx context.Context) ([]string, error) {
+	kafka, err := n.kafka()
+	if err != nil {
+		return nil, err
+	}
+	var groups []string
+	for _, c := range n.Definition.Connectors() {
+		groups = append(groups, c.ConsumerGroup)
+	}
+	return kafka.NodesInGroups(ctx, n.Catalog.Snapshot().Cluster.ID, groups...)
 }
 
 // answers reports whether a node responds, and records its response.

@@ -29,6 +29,7 @@ import (
 	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/diskspace"
+	"nyala/connector/internal/cluster/links"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/recovery"
 	"nyala/connector/internal/cluster/replicas"
@@ -148,6 +149,7 @@ type Node struct {
 
 	// Created by assemble.
 	Peers        *peer.Client // HTTP client for other nodes
+	Links        *links.Monitor
 	Clocks       *clocks.Keeper
 	Cluster      *status.Cluster
 	Router       *router
@@ -286,7 +288,7 @@ func (n *Node) open() (err error) {
 		Listener: n.guard.ListenPeers(peers), Dial: n.guard.DialPeers(n.resolver.Dial), Authorize: n.guard.AuthorizePeer,
 		Address:   n.Directory.Address,
 		Preferred: n.System.PreferredLeader, Gone: n.System.IsGone, VotesFrom: n.System.VotesFrom, Watched: system.ID,
-		Files: n.openFile, Requests: n.answerCall, HTTP: n.server.AcceptPeer, AwaitMemory: n.awaitMemory,
+		Files: n.openFile, Requests: n.answerCall, HTTP: n.server.AcceptPeer, AwaitMemory: n.awaitMemory, OnReport: n.receiveReport,
 		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, WriteTimeout: logWriteTimeout, Timings: o.Timings,
 		OnSync: n.peaks.Sync(n.Metrics.ObserveSync), Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.Reached), Yield: o.Yield,
 	})
@@ -327,6 +329,8 @@ func (n *Node) join(ctx context.Context) {
 		return
 	}
 	n.background(n.admission.watchReleases)
+	n.background(n.Links.Run)
+	n.background(n.shedLeaderships)
 	if n.joiner.startSystemGroup(ctx) != nil {
 		return
 	}

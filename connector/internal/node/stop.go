@@ -91,6 +91,7 @@ const stopLimit = 25 * time.Second
 // briefly delays other nodes but loses no rows.
 func (n *Node) Stop(ctx context.Context) error {
 	n.phase.set("stopping")
+	n.announceStop(ctx)
 	ctx, cancel := context.WithTimeout(ctx, stopLimit)
 	defer cancel()
 	n.Connectors.stop(ctx)

@@ -20,6 +20,7 @@ import (
 	"nyala/connector/internal/cluster/clocks"
 	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/directory"
+	"nyala/connector/internal/cluster/links"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/read"
@@ -44,6 +45,7 @@ type ClusterOptions struct {
 	Catalog    *catalog.Catalog
 	System     *system.Group
 	Log        *raftlog.Log
+	Links      *links.Monitor
 	Peers      *peer.Client
 	Clocks     *clocks.Keeper
 	Own        func(describe func(*store.Tablet) store.Status) api.Local // as Local.Report
@@ -60,44 +62,56 @@ type Cluster struct {
 func NewCluster(o ClusterOptions) *Cluster { return &Cluster{ClusterOptions: o} }
 
 // Nodes queries the status of every node. One that does not respond is reported as down.
-func (n *Cluster) Nodes(ctx context.Context) control.Nodes { return n.nodes(ctx, false) }
+func (n *Cluster) Nodes(ctx context.Context) control.Nodes { return n.nodes(ctx, false, n.query) }
 
 // nodes omits the replicas' hashes if brief is set.
-func (n *Cluster) nodes(ctx context.Context, brief bool) control.Nodes {
-	describe, query := (*store.Tablet).Status, url.Values{}
-	if brief {
-		describe, query = (*store.Tablet).Brief, url.Values{"brief": {""}}
-	}
-	view := n.Catalog.Snapshot()
+func (n *Cluster) nodes(ctx context.Context, brief bool, query func(context.Context, string, bool) (api.Local, error)) control.Nodes {
 	var names []string
 	nodes := map[string]configs.ClusterNode{}
 	for _, c := range n.Directory.All() {
 		names, nodes[c.ID] = append(names, c.ID), c
 	}
+	view := n.Catalog.Snapshot()
 	timeout := Timeout * time.Duration(min(1+view.CountAwake()/tabletsPerTimeout, 3))
-	reports, _ := peer.QueryEach(ctx, names, timeout, func(ctx context.Context, name string) (l api.Local, _ error) {
-		if name == n.Node {
-			return n.Own(describe), nil
-		}
-		c := nodes[name]
-		err := n.Peers.Query(ctx, name, c.HTTP, "/internal/v1/local", query, &l)
-		if err == nil && l.Node.ID != name { // the http address has no handshake, and IP addresses are reused
-			l, err = api.Local{}, fmt.Errorf("node %s answers at its address %s", l.Node.ID, c.ClientAddress())
-		}
-		if err != nil {
-			l.Node = api.Node{ID: name, State: api.StateDown, Reason: err.Error(), HTTP: c.HTTP, Peer: c.Peer, Rack: c.Rack}
-		} else if !l.HasCodes {
-			addCodes(&l)
-		}
-		return l, nil
+	reports, failed := peer.QueryEach(ctx, names, timeout, func(ctx context.Context, name string) (api.Local, error) {
+		return query(ctx, name, brief)
 	})
 	out := control.Nodes{Names: names, Said: reports}
-	for _, name := range names {
-		if _, joined := view.Node(name); !joined && len(view.Nodes) > 0 && reports[name].Node.State == api.StateDown {
+	for name, err := range failed {
+		c := nodes[name]
+		reports[name] = api.Local{
+			Node: api.Node{ID: name, State: api.StateDown, Reason: err.Error(), HTTP: c.HTTP, Peer: c.Peer, Rack: c.Rack},
+		}
+		if _, joined := view.Node(name); !joined && len(view.Nodes) > 0 {
 			out.Awaited++
 		}
 	}
 	return out
+}
+
+// query returns one node's report.
+func (n *Cluster) query(ctx context.Context, name string, brief bool) (l api.Local, _ error) {
+	describe, query := (*store.Tablet).Status, url.Values{}
+	if brief {
+		describe, query = (*store.Tablet).Brief, url.Values{"brief": {""}}
+	}
+	if name == n.Node {
+		return n.Own(describe), nil
+	}
+	c, known := n.Directory.Node(name)
+	if !known {
+		return l, fmt.Errorf("node %s is unknown to %s", name, n.Node)
+	}
+	if err := n.Peers.Query(ctx, name, c.HTTP, "/internal/v1/local", query, &l); err != nil {
+		return l, err
+	}
+	if l.Node.ID != name { // the http address has no handshake, and IP addresses are reused
+		return l, fmt.Errorf("node %s answers at its address %s", l.Node.ID, c.ClientAddress())
+	}
+	if !l.HasCodes {
+		addCodes(&l)
+	}
+	return l, nil
 }
 
 // Status queries all nodes, and merges their responses into the cluster's status.
@@ -110,7 +124,8 @@ func (n *Cluster) status(ctx context.Context, brief bool) api.Status {
 	if len(view.Definition.Revisions) == 0 { // the file says what the cluster still lacks
 		d = running.File
 	}
-	s := clusterStatus{config: d.Config, wanted: d.Wanted, view: view, nodes: n.nodes(ctx, brief), checkpoints: n.Catalog.Checkpoints()}
+	s := clusterStatus{config: d.Config, wanted: d.Wanted, view: view, self: n.Node}
+	s.nodes, s.checkpoints = n.nodes(ctx, brief, n.queryAround), n.Catalog.Checkpoints()
 	s.Version, s.times = n.Version, n.Clocks.Times()
 	s.merge()
 	s.mergeClocks(n.Clocks)

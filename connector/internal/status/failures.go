@@ -19,6 +19,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/links"
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/ingest"
 	"nyala/internal/codes"
@@ -168,7 +169,7 @@ func causeOfWork(node, kind, reason string) (_ cause, because []cause) {
 	case "":
 		return cause{causeOther, reason}, nil
 	case store.WorkFlush, store.WorkCompact, store.WorkCopy: // these also wait for other nodes
-		return cause{causeDisk, node}, []cause{{causeDiskFull, node}, {kind: causeNoQuorum}}
+		return cause{causeDisk, node}, []cause{{causeDiskFull, node}, {kind: causeNoQuorum}, {causeLink, node}}
 	case WorkSaveCatalog, replicas.WorkDelete:
 		return cause{causeDisk, node}, []cause{{causeDiskFull, node}}
 	case ingest.WorkLogin:
@@ -178,7 +179,7 @@ func causeOfWork(node, kind, reason string) (_ cause, because []cause) {
 	case ingest.WorkFetch, ingest.WorkCommit, ingest.WorkDeadLetter:
 		return cause{causeWork, kind}, anyOf(causeKafkaLogin, causeKafka, causeTopic)
 	default:
-		return cause{causeWork, kind}, anyOf(causeNoQuorum, causeDiskFull)
+		return cause{causeWork, kind}, anyOf(causeNoQuorum, causeDiskFull, causeLink)
 	}
 }
 
@@ -212,6 +213,7 @@ func (n *Local) ActiveFailures() (all []string) {
 	for _, other := range n.catalog.Snapshot().Nodes {
 		add(other.Name != n.Self.ID && !n.Log.Connected(other.Name), "node %s does not respond", other.Name)
 	}
+	add(n.Links.View().Own().Level != links.Working, "it leaves its work to the others")
 	add(n.Space.Reason() != "", "a disk is full")
 	add(n.Replicas.Disks.Fault() != "", "a disk has failed")
 	for _, reason := range n.Failures.reasons() {

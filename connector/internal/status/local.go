@@ -22,6 +22,7 @@ import (
 	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/diskspace"
+	"nyala/connector/internal/cluster/links"
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/read"
@@ -48,7 +49,9 @@ type LocalOptions struct {
 
 	Phase      func() codes.Reason                // what the node is doing before it is registered; empty afterwards
 	Purging    func() (waits string, missed bool) // as erase.Cleaner.Purging
+	CutOffFrom func() []string                    // as in api.Local
 	Connectors func() map[string]ingest.ConnectorStatus
+	Links      *links.Monitor
 	System     *system.Group
 	Log        *raftlog.Log
 	Replicas   *replicas.Set
@@ -101,6 +104,9 @@ func (n *Local) NotReady() string { return n.notReady().Text }
 func (n *Local) notReady() codes.Reason {
 	if phase := n.Phase(); phase.Text != "" {
 		return phase
+	}
+	if own := n.Links.View().Own(); own.Quarantined() {
+		return codes.Reasonf(codes.Quarantined, "it is quarantined, because %s", own.Text)
 	}
 	if !n.knowsCatalogLeader() {
 		return codes.Reasonf(codes.NoLeader, "waiting for the system group's leader")
@@ -198,6 +204,7 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 		}
 	}
 	out.Node = n.describeNode()
+	n.reportLinks(&out)
 	for _, reason := range n.Failures.reasons() {
 		out.Failing, out.FailingWork[reason.Text] = append(out.Failing, reason.Text), reason.Code
 	}
@@ -257,6 +264,9 @@ func (n *Local) describeNode() api.Node {
 	node := api.Node{ID: n.Self.ID, State: api.StateUp, HTTP: n.Self.HTTP, Peer: n.Self.Peer, Rack: n.Nodes.Rack(), Version: n.Version}
 	if reason := n.notReady(); reason.Text != "" {
 		node.State, node.Code, node.Reason = api.StateStarting, reason.Code, reason.Text
+	}
+	if node.Code == codes.Quarantined {
+		node.State = api.StateUp
 	}
 	node.Disk = n.Space.Reason()
 	if n.Log.Slow() && node.Reason == "" && node.Disk == "" { // a log that is out of disk space is slow too

@@ -16,6 +16,7 @@ import (
 // clusterStatus builds the cluster's status. The fields after Status are its inputs.
 type clusterStatus struct {
 	api.Status
+	self        string // the node that builds it
 	config      *configs.Config
 	wanted      catalog.Wanted
 	view        *catalog.Snapshot
@@ -68,6 +69,7 @@ func (s *clusterStatus) merge() {
 				node.ID, node.Since.Format(time.RFC3339), node.ID)
 		}
 	}
+	s.mergeLinks()
 	s.noteMixedReleases()
 	if s.view.Cluster.ID == "" {
 		s.report(finding{cause: cause{kind: causeNotCreated}, severity: api.SeverityDown,

@@ -224,6 +224,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	gauge(descWALPinned, float64(pinned(n.Log.Pins())))
 	c.collectFiles(ch, gauge, l)
 	c.collectConnectors(ch, gauge)
+	c.collectLinks(ch, gauge)
 }
 
 func (c *collector) collectConnectors(ch chan<- prometheus.Metric, gauge func(*prometheus.Desc, float64, ...string)) {

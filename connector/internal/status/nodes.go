@@ -25,9 +25,12 @@ func (s *clusterStatus) reportNode(node *api.Node) {
 	}
 	var because []cause
 	if node.Code == codes.NoLeader {
-		because = anyOf(causeNoQuorum, causeNotCreated, causeReplicas)
+		because = anyOf(causeNoQuorum, causeNotCreated, causeReplicas, causeLink)
 	} else if node.Code == codes.Replica {
 		because = append([]cause{{causeDisk, id}}, anyOf(causeNoQuorum)...)
+	}
+	if node.Withdrawn != nil {
+		s.reportWithdrawal(id, node.Withdrawn)
 	}
 	text := fmt.Sprintf("node %s is %s: %s", id, node.State, node.Reason)
 	switch _, joined := s.view.Node(id); {
@@ -39,10 +42,14 @@ func (s *clusterStatus) reportNode(node *api.Node) {
 	case node.State == api.StateDown:
 		s.report(finding{cause: cause{causeNodeDown, id}, of: ofNode(id), text: text, because: anyOf(causeNoQuorum),
 			remedy: "read its log, and start it if it has stopped; do not stop another node"})
+	case node.Code == codes.Quarantined: // reported above
 	case node.State == api.StateUp:
 		report(cause{causeNode, id}, node.Reason, because...)
 	case joined && node.Code == codes.NoLeader && !s.catalogIsLed():
 		node.State, node.Reason = api.StateUp, "it waits for a quorum"
+	case len(s.cutOffFrom(id)) > 0:
+		s.report(finding{cause: cause{causeLink, id}, of: ofNode(id), code: codes.CutOff, remedy: checkNetwork,
+			text: fmt.Sprintf("node %s is cut off from %s", id, shorten(s.cutOffFrom(id)))})
 	default:
 		s.report(finding{cause: cause{causeNodeStarting, id}, of: ofNode(id), text: text, because: because,
 			remedy: "if this persists, read the node's log"})

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"nyala/connector/api"
+	"nyala/internal/codes"
 )
 
 // The values of api.Problem.Cause. They never change.
@@ -19,6 +20,8 @@ const (
 	causeNodeDown     = "node_down"
 	causeNodeStarting = "node_starting"
 	causeNode         = "node"
+	causeLink         = "link"
+	causeProbation    = "probation"
 	causeDiskFull     = "disk_full"
 	causeDisk         = "disk"
 	causeReplicas     = "replicas"
@@ -41,6 +44,7 @@ var runbooks = map[string]string{
 	causeNoQuorum: "docs/operate/runbooks.md#a-lost-quorum", causeNodeDown: "docs/operate/runbooks.md#a-lost-node",
 	causeDiskFull: "docs/operate/troubleshooting.md#full-disks", causeBadRecord: "docs/ingest/bad-records.md#stop-instead",
 	causeClock: "docs/operate/runbooks.md#a-wrong-clock", causeRetention: "docs/operate/troubleshooting.md#overdue-retention",
+	causeLink:   "docs/operate/runbooks.md#a-broken-link",
 	causeSource: "docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow",
 }
 
@@ -98,6 +102,9 @@ func (s *clusterStatus) conclude() {
 		s.Healthy, s.Severity = false, s.Problems[0].Severity
 		//nyala:allow prose it shortens the text
 		s.Headline = fmt.Sprintf("%s is %s: %s", s.Cluster, s.Severity, firstStatement.FindStringSubmatch(s.Problems[0].Text)[1])
+	}
+	if len(s.Reasons) > 0 && s.Problems[0].Cause == causeNoQuorum && s.Problems[0].Code == codes.CutOff {
+		s.Headline = fmt.Sprintf("the state of %s is unknown: node %s is cut off", s.Cluster, s.self)
 	}
 	if len(s.Reasons) > 1 {
 		s.Headline += fmt.Sprintf(", and %d more", len(s.Reasons)-1)

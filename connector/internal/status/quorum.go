@@ -64,7 +64,7 @@ func hasQuorum(t *catalog.Tablet, works func(catalog.Member) bool) bool {
 func (s *clusterStatus) catalogIsLed() bool {
 	return slices.ContainsFunc(s.nodes.Names, func(name string) bool {
 		n := s.nodes.Said[name].Node
-		return n.State == api.StateUp || n.Catalog == api.CatalogLeads
+		return n.State == api.StateUp && n.Code != codes.Quarantined || n.Catalog == api.CatalogLeads
 	})
 }
 
@@ -100,5 +100,22 @@ func (s *clusterStatus) reportQuorum() {
 		f.text += ": " + strings.Join(why[:min(len(why), namedMost)], "; ")
 		f.remedy, f.because = "start or reconnect "+shorten(down)+"; after a permanent loss, run nyala unsafe recover", nil
 	}
+	if 2*len(down) >= len(s.view.Nodes) {
+		s.qualifyOwnView(&f)
+	}
 	s.report(f)
+}
+
+// qualifyOwnView rewords a lost quorum for a node that reaches no majority. It cannot speak for the
+// cluster, and must not propose a recovery while it knows that others run.
+func (s *clusterStatus) qualifyOwnView(f *finding) {
+	running := s.nodes.Said[s.self].CutOffFrom
+	if len(running) == 0 {
+		f.remedy = fmt.Sprintf("this is the view of %s, which may be cut off: first query the other nodes; then %s", s.self, f.remedy)
+		return
+	}
+	f.code, f.of = codes.CutOff, ofNode(s.self)
+	f.text = fmt.Sprintf("node %s is cut off from %s, and has no quorum: they still read Kafka, so the cluster may work without it",
+		s.self, shorten(running))
+	f.remedy = "query one of them for the cluster's status; " + checkNetwork
 }

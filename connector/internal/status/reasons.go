@@ -33,7 +33,7 @@ func (m *mergedConnector) findings() (list []finding) {
 	add := func(c cause, because []cause, remedy, format string, args ...any) {
 		list = append(list, finding{cause: c, because: because, remedy: remedy, text: "connector " + m.Name + fmt.Sprintf(format, args...)})
 	}
-	outside := anyOf(causeNotCreated, causeNoQuorum, causeKafkaLogin, causeKafka, causeNodeDown, causeNodeStarting)
+	outside := anyOf(causeNotCreated, causeNoQuorum, causeKafkaLogin, causeKafka, causeNodeDown, causeNodeStarting, causeLink)
 	for _, silent := range m.silent {
 		list = append(list, finding{cause: cause{causeKafka, unresponsive}, text: silent, because: anyOf(causeKafkaLogin),
 			remedy: "ingestion is stalled, or its lag is unknown: check the brokers and the network"})

@@ -25,7 +25,8 @@ const (
 	MethodDialBack     = 8 // makes a node connect to the caller
 	MethodGauges       = 9 // returns the cluster's metrics
 
-	MethodRoster = 12 // returns the nodes in a node's catalog
+	MethodRoster      = 12 // returns the nodes in a node's catalog
+	MethodRelayStatus = 11 // returns the report of a node that the caller cannot reach
 )
 
 const (

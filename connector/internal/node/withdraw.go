@@ -1,0 +1,82 @@
+package node
+
+// Applies the verdicts of package links to this node's leaderships.
+
+import (
+	"context"
+	"math/rand/v2"
+	"slices"
+
+	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/links"
+	"nyala/connector/internal/cluster/peer"
+	"nyala/internal/wait"
+	"nyala/raftlog"
+)
+
+// withdrawalsAtOnce bounds the concurrent transfers of a node that gives up its work. Each takes
+// seconds if the successor cannot reach this node to confirm it.
+const withdrawalsAtOnce = 256
+
+func (n *Node) newLinks() *links.Monitor {
+	return links.New(links.Options{
+		Node: n.options.Node, Log: n.Raft, Catalog: n.Catalog.Snapshot, HungDisk: n.Replicas.Disks.Hung, Dial: n.options.Dial,
+		Starting: func() bool { return n.phase.current().Text != "" }, Logger: n.log,
+	})
+}
+
+// receiveReport is raftlog.Options.OnReport. The next ping repeats a report that arrives too early.
+func (n *Node) receiveReport(from string, report []byte) {
+	select {
+	case <-n.opened:
+		n.Links.Receive(from, report)
+	default:
+	}
+}
+
+// withdrawn reports whether this node must leave its partitions to others.
+func (n *Node) withdrawn() bool {
+	return n.Links.View().Own().Level != links.Working || len(n.contact.cutOffFrom()) > 0
+}
+
+// mayLead is control.Groups.MayLead.
+func (n *Node) mayLead(node string, t *catalog.Tablet) bool {
+	return n.Links.View().MayLead(node, links.Voters(t))
+}
+
+// shedLeaderships transfers the leaderships of a withdrawn node, until ctx is done. It is separate
+// from control.Groups, whose rounds wait for the catalog. The node still campaigns, since it may be
+// the only voter that can win.
+func (n *Node) shedLeaderships(ctx context.Context) {
+	for wait.Sleep(ctx, n.Raft.PingInterval()) {
+		if n.Links.View().Own().Level != links.Working {
+			led := slices.DeleteFunc(n.Raft.Groups(), func(g *raftlog.Group) bool { return !g.IsLeader() })
+			wait.Each(led, withdrawalsAtOnce, func(g *raftlog.Group) { n.shed(ctx, g) })
+		}
+	}
+}
+
+func (n *Node) shed(ctx context.Context, g *raftlog.Group) {
+	var voters []string
+	for _, m := range g.Members() {
+		if m.Voter {
+			voters = append(voters, m.Node)
+		}
+	}
+	rand.Shuffle(len(voters), func(i, j int) { voters[i], voters[j] = voters[j], voters[i] }) // spreads the groups
+	for _, to := range n.Links.View().Successors(voters) {
+		err := g.TransferLeadership(ctx, to)
+		if err == nil {
+			return
+		}
+		n.log.Debug("leadership not moved yet", "tablet", g.ID(), "to", to, "error", err)
+	}
+}
+
+// announceStop tells the connected nodes that this one is not failing. A call follows the report on
+// each connection, so its response confirms the delivery.
+func (n *Node) announceStop(ctx context.Context) {
+	n.Links.Stopping()
+	responding := slices.DeleteFunc(n.Directory.Others(), func(node string) bool { return !n.Raft.Peer(node).Responds })
+	peer.QueryEach(ctx, responding, probeLimit, n.joiner.ask)
+}

@@ -1,0 +1,141 @@
+package status
+
+// Links between nodes in the status and the metrics, and the nodes that have given up their work.
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/prometheus/client_golang/prometheus"
+
+	"nyala/connector/api"
+	"nyala/connector/internal/cluster/links"
+	"nyala/connector/internal/cluster/peer"
+	"nyala/internal/codes"
+)
+
+const checkNetwork = "check the network, the firewall and DNS between the nodes, and their `peer` addresses"
+
+// reportLinks adds this node's verdict on itself, and the nodes that it has not reached for a while.
+func (n *Local) reportLinks(out *api.Local) {
+	view := n.Links.View()
+	if own := view.Own(); own.Level != links.Working {
+		out.Node.Withdrawn = &api.Withdrawal{Code: own.Code, Reason: own.Text, Quarantined: own.Quarantined()}
+	}
+	out.Unreached = map[string]string{}
+	for _, node := range view.Unreached() {
+		out.Unreached[node] = "no response"
+		if err := n.Log.Peer(node).Err; err != nil {
+			out.Unreached[node] = err.Error()
+		}
+	}
+	out.CutOffFrom = n.CutOffFrom()
+}
+
+// mergeLinks lists the broken links between nodes that are known to run.
+func (s *clusterStatus) mergeLinks() {
+	for _, from := range s.nodes.Names {
+		unreached := s.nodes.Said[from].Unreached
+		for _, to := range slices.Sorted(maps.Keys(unreached)) {
+			if s.responds(to) {
+				s.BrokenLinks = append(s.BrokenLinks, api.Link{From: from, To: to, Reason: unreached[to]})
+				s.report(finding{cause: cause{causeLink, min(from, to) + " " + max(from, to)}, of: ofNode(from), code: codes.BrokenLink,
+					text: fmt.Sprintf("node %s cannot reach %s: %s", from, to, unreached[to]), remedy: checkNetwork,
+					because: []cause{{causeLink, from}, {causeLink, to}, {causeNodeStarting, from}, {causeNodeStarting, to}}})
+			}
+		}
+	}
+}
+
+func (s *clusterStatus) responds(node string) bool {
+	l, queried := s.nodes.Said[node]
+	return queried && l.Node.State != api.StateDown
+}
+
+// reportWithdrawal reports a node that leaves its leaderships and partitions to the others.
+func (s *clusterStatus) reportWithdrawal(id string, w *api.Withdrawal) {
+	f := finding{of: ofNode(id), code: w.Code, text: fmt.Sprintf("node %s leaves its work to the others, because %s", id, w.Reason)}
+	if w.Quarantined {
+		f.text = fmt.Sprintf("node %s is quarantined, because %s: it is not ready, and leaves its work to the others", id, w.Reason)
+	}
+	switch w.Code {
+	case codes.BrokenLink:
+		f.cause, f.remedy = cause{causeLink, id}, checkNetwork+"; do not stop another node"
+	case codes.LostBroker:
+		f.cause, f.remedy = cause{causeKafka, id}, "check the network, the firewall and DNS between that node and the broker"
+	case codes.HungDisk:
+		f.cause, f.remedy = cause{causeDisk, id}, "check the disk; if this persists, remove it from `disks` and restart the node"
+	default:
+		f.cause, f.severity = cause{causeProbation, id}, api.SeverityOK
+		f.text = fmt.Sprintf("node %s is on probation, because %s: it leaves its leaderships and partitions to the others", id, w.Reason)
+		f.remedy = "read its log, and check its network; it gets them back after up to 8 minutes without a failure, or after a restart"
+	}
+	s.report(f)
+}
+
+// cutOffFrom lists the nodes that a node without a leader cannot reach, although they run.
+func (s *clusterStatus) cutOffFrom(id string) []string {
+	l := s.nodes.Said[id]
+	if l.Node.Code != codes.NoLeader {
+		return nil
+	}
+	running := slices.Clone(l.CutOffFrom)
+	for node := range l.Unreached {
+		if s.responds(node) && !slices.Contains(running, node) {
+			running = append(running, node)
+		}
+	}
+	slices.Sort(running)
+	return running
+}
+
+// relayRequest is the request of peer.MethodRelayStatus.
+type relayRequest struct {
+	Node  string `json:"node"`
+	Brief bool   `json:"brief"`
+}
+
+// queryAround is query, but goes through a third node if the link is broken. Only the status does
+// so: what the cluster decides must not wait for a node that its leader cannot reach.
+func (n *Cluster) queryAround(ctx context.Context, node string, brief bool) (api.Local, error) {
+	if relay := n.Links.View().Relay(node); relay != "" && !n.Log.Peer(node).Responds {
+		if l, err := peer.Call[api.Local](ctx, n.Log, relay, peer.MethodRelayStatus, relayRequest{node, brief}); err == nil {
+			return l, nil
+		}
+	}
+	return n.query(ctx, node, brief)
+}
+
+// AnswerRelay handles peer.MethodRelayStatus.
+func (n *Cluster) AnswerRelay(ctx context.Context, body []byte) ([]byte, error) {
+	return peer.Serve(ctx, body, func(ctx context.Context, q relayRequest) (api.Local, error) { return n.query(ctx, q.Node, q.Brief) })
+}
+
+var (
+	descPeerUp        = describe("peer_up", "1 if another node responds on this node's connection to it, otherwise 0.", "peer")
+	descPeerRoundTrip = describe("peer_round_trip_seconds", "Round trip of the last ping. Absent while the peer does not respond.", "peer")
+	descPeerLosses    = describe("peer_connections_lost_total", "Connections to another node that have ended.", "peer")
+	descElections     = describe("raft_elections_total", "Elections that this node started, including leadership transfers to it.")
+	descWithdrawn     = describe("node_withdrawn",
+		"1 while this node leaves its work to the others, otherwise 0. The causes are broken_link, lost_broker, hung_disk and probation.",
+		"cause")
+)
+
+func (c *collector) collectLinks(ch chan<- prometheus.Metric, gauge func(*prometheus.Desc, float64, ...string)) {
+	n := c.node
+	for _, node := range n.Nodes.Others() {
+		p := n.Log.Peer(node)
+		gauge(descPeerUp, oneIf(p.Responds), node)
+		if p.Responds && p.RoundTrip > 0 {
+			gauge(descPeerRoundTrip, p.RoundTrip.Seconds(), node)
+		}
+		ch <- prometheus.MustNewConstMetric(descPeerLosses, prometheus.CounterValue, float64(p.Losses), node)
+	}
+	ch <- prometheus.MustNewConstMetric(descElections, prometheus.CounterValue, float64(n.Log.Stats().Elections))
+	own := n.Links.View().Own()
+	for _, code := range []string{codes.BrokenLink, codes.LostBroker, codes.HungDisk, codes.Probation} {
+		gauge(descWithdrawn, oneIf(own.Code == code), code)
+	}
+}

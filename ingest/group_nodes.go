@@ -1,0 +1,40 @@
+package ingest
+
+// Which nodes of a cluster are members of its consumer groups.
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+// NodesInGroups returns the nodes of the cluster with an id that are members of any of the consumer
+// groups, sorted. With an error, it returns those of the groups that could be described.
+func (k Kafka) NodesInGroups(ctx context.Context, cluster string, groups ...string) (nodes []string, err error) {
+	if len(groups) == 0 {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	client, err := kgo.NewClient(append(k.clientOptions(), kgo.WithContext(ctx))...)
+	if err != nil {
+		return nil, err
+	}
+	defer client.Close()
+	for _, group := range describeGroups(ctx, kadm.NewClient(client), groups...) {
+		err = cmp.Or(err, group.Err)
+		for _, m := range group.Members {
+			if m.InstanceID == nil {
+				continue
+			}
+			if node, of, ok := parseInstance(*m.InstanceID); ok && of.ID == cluster {
+				nodes = append(nodes, node)
+			}
+		}
+	}
+	slices.Sort(nodes)
+	return slices.Compact(nodes), err
+}
