@@ -48,6 +48,11 @@ var healingSeeds = seedSet{
 	features: []string{"away", "repaired", "drained", "undrained", "added", "replaced", "removed", "racks"},
 }
 
+var lastingSeeds = seedSet{
+	gate:     []uint64{1, 3},
+	compared: comparisons{"ready nodes": 100, "lags of missing records": 10},
+}
+
 // seedsGiven reports whether the flags select other seeds than the gate's.
 func seedsGiven() bool { return *simSeed != 0 || *simSeeds != 0 }
 

@@ -13,7 +13,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
-	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
@@ -270,13 +269,7 @@ func (s *simulation) checkStep(step int) {
 
 // endFaults restarts all stopped nodes, with the newest file.
 func (s *simulation) endFaults() {
-	// Unlike Kafka, kfake restarts the rebalance timer at each join. Members that time out and rejoin in
-	// turn can then postpone a rebalance indefinitely, unless the timer is shorter than their intervals.
-	s.Broker.ControlKey(kmsg.JoinGroup.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
-		s.Broker.KeepControl()
-		r.(*kmsg.JoinGroupRequest).RebalanceTimeoutMillis = 5000
-		return nil, nil, false
-	})
+	s.shortenRebalances()
 	s.healAll()
 	time.Sleep(2 * time.Second)
 	s.healAll() // a node checks every second for fatal errors, and no supervisor restarts it from here on
