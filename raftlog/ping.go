@@ -17,7 +17,8 @@ const (
 
 // PeerState describes this node's connection to another one.
 type PeerState struct {
-	Responds  bool          // it is connected, and its last response is not overdue
+	Silent    bool          // its next response is overdue, which a quick reconnection avoids
+	Responds  bool          // it is connected, and not silent
 	RoundTrip time.Duration // of the last ping; 0 if none has returned on this connection
 	Losses    int64         // established connections that have ended
 	Err       error         // why the last connection or dial ended; nil while connected
@@ -27,15 +28,15 @@ type PeerState struct {
 func (l *Log) Peer(node string) PeerState {
 	p := l.knownPeer(node)
 	if p == nil {
-		return PeerState{}
+		return PeerState{Silent: true}
 	}
 	overdue := time.Since(p.responded.last()) >= l.o.Timings.ping()+l.silenceLimit()
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.mu.incarnation == "" {
-		return PeerState{Losses: p.mu.losses, Err: p.mu.err}
+		return PeerState{Silent: overdue, Losses: p.mu.losses, Err: p.mu.err}
 	}
-	return PeerState{Responds: !overdue, RoundTrip: time.Duration(p.roundTrip.Load()), Losses: p.mu.losses}
+	return PeerState{Silent: overdue, Responds: !overdue, RoundTrip: time.Duration(p.roundTrip.Load()), Losses: p.mu.losses}
 }
 
 // PingInterval returns how often each connection is pinged.

@@ -55,13 +55,25 @@ func writeNodes(w io.Writer, nodes []api.Node) error {
 
 // nodeState returns a short description of a node's state.
 func nodeState(n *api.Node) string {
+	state := serviceState(n)
 	switch {
 	case !n.Draining:
-		return n.State
-	case n.State == api.StateUp:
+		return state
+	case state == api.StateUp:
 		return "draining"
 	}
-	return n.State + ", draining"
+	return state + ", draining"
+}
+
+// serviceState is a node's state, unless it leaves its work to the others.
+func serviceState(n *api.Node) string {
+	switch {
+	case n.Withdrawn == nil:
+		return n.State
+	case n.Withdrawn.Quarantined:
+		return "quarantined"
+	}
+	return "withdrawn"
 }
 
 // pendingMoves describes the replicas that are moving to or from a node.

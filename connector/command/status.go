@@ -158,13 +158,13 @@ func (p *page) section(title string, g grid) {
 func (p *page) nodes(nodes []api.Node) {
 	g := newGrid("NODE", "STATE", "RACK", "HTTP", ">LEADERS", ">REPLICAS", ">MEMORY", "VERSION")
 	for _, n := range nodes {
-		up := n.State == api.StateUp
+		state := serviceState(&n)
 		leaders, replicas, memory := count(int64(n.Leaders)), count(int64(n.Replicas)), size(n.MemoryUsed)+"/"+size(n.MemoryLimit)
 		if n.State == api.StateDown {
 			leaders, replicas, memory = "-", "-", "-"
 		}
 		release, _, _ := strings.Cut(n.Version, "+") // the commit would not fit a terminal
-		g.add(n.ID, p.paint(up, n.State), dash(n.Rack), n.HTTP, leaders, replicas, memory, cmp.Or(release, "unknown"))
+		g.add(n.ID, p.paint(state == api.StateUp, state), dash(n.Rack), n.HTTP, leaders, replicas, memory, cmp.Or(release, "unknown"))
 	}
 	p.section("Nodes", g)
 }

@@ -39,6 +39,15 @@ groups:
           description: Every node reports that the catalog or a tablet has no quorum, so rows can be neither written nor read.
           remedy: Start or reconnect the nodes that nyala status lists. If they are permanently lost, see "A lost quorum" in docs/operate/runbooks.md.
 
+      - alert: NyalaNodeWithdrawn
+        expr: max by (job, instance) (nyala_node_withdrawn) == 1
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} leaves its work to the others.
+          description: It is cut off, a link or its path to a broker is broken, a disk hangs, or it keeps failing.
+          remedy: Run nyala status for the cause, and see "A broken link" in docs/operate/runbooks.md. Do not stop another node.
+
       - alert: NyalaLagUnknown
         expr: max by (job, connector) (nyala_cluster_connector_lag_unknown) == 1
         for: 5m
@@ -49,7 +58,7 @@ groups:
           remedy: Run nyala status for the cause.
 
       - alert: NyalaTabletsWithoutLeader
-        expr: max by (job, table) (nyala_cluster_tablets_without_leader) > 0
+        expr: min by (job, table) (nyala_cluster_tablets_without_leader) > 0
         for: 1m
         labels: {severity: critical}
         annotations:

@@ -86,6 +86,11 @@ var cases = []struct {
 	{"NyalaNodeDown NyalaUnreachable", series{`up{`: zero, "b": zero}},
 	{"NyalaUnhealthy", series{`nyala_cluster_healthy{`: zero}},
 	{"NyalaTabletsWithoutLeader", series{`nyala_cluster_tablets_without_leader{table="events",`: one}},
+	{"", series{ // a node that is cut off sees no leaders
+		`nyala_cluster_tablets_without_leader{table="events",`:             zero,
+		`nyala_cluster_tablets_without_leader{table="events",pod="other",`: one,
+	}},
+	{"NyalaNodeWithdrawn", series{`nyala_node_withdrawn{cause="broken_link",`: one}},
 	{"NyalaReplicasLacking", series{`nyala_under_replicated_tablets{`: one}},
 	{"NyalaPartitionStopped", series{`nyala_cluster_partition_stopped{connector="app",topic="app",partition="0",state="failed",`: one}},
 	{"NyalaConnectorNotRunning", series{`nyala_cluster_connector_state{connector="app",state="failed",`: one}},

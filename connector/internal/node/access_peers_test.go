@@ -83,6 +83,7 @@ func TestAccessIsTurnedOnAndTheCAReplacedUnderWrites(t *testing.T) {
 		}
 		step(accessfiles.DropOldCAs(s.Config))
 		wantNote(c, "")
+		c.Net.SetLatency(time.Millisecond, time.Millisecond) // the dialler's hello leaves before the rejection arrives
 		wantPeerRejected(c, "n2", &tls.Config{Certificates: old}, "tls: ")
 		c.Await("n2", stop())
 	})

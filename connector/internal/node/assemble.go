@@ -140,7 +140,8 @@ func (n *Node) assembleMembership(handshakes *peer.Handshakes) {
 		raft: n.Raft, system: n.System, replicas: n.Replicas, phase: n.phase, log: n.log,
 	}
 	n.contact = &contact{
-		system: n.System, admission: n.admission, joiner: n.joiner, connectors: n.Connectors, healer: n.Healer, inGroups: n.nodesInGroups,
+		system: n.System, admission: n.admission, joiner: n.joiner, connectors: n.Connectors, healer: n.Healer,
+		links: n.Links, inGroups: n.nodesInGroups,
 	}
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"nyala/connector/control"
+	"nyala/connector/internal/cluster/links"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/system"
 	"nyala/internal/wait"
@@ -33,6 +34,7 @@ const (
 // Package links handles a node that still hears of the others. Here, only Kafka can tell.
 type contact struct {
 	system     *system.Group
+	links      *links.Monitor
 	admission  *admission
 	joiner     *joiner
 	connectors *connectors
@@ -88,7 +90,7 @@ func (c *contact) checkIsolation(ctx context.Context) {
 	members, err := c.inGroups(ctx)
 	running := slices.DeleteFunc(members, func(node string) bool {
 		_, answered := answers[node]
-		return answered || !slices.Contains(others, node)
+		return answered || c.links.View().Alive(node) || !slices.Contains(others, node)
 	})
 	if err == nil || len(running) > 0 {
 		c.cutOff.Store(&running)

@@ -143,7 +143,7 @@ func TestScrapesShareQueries(t *testing.T) {
 			c.Net.Partition(link[0], link[1])
 		}
 		time.Sleep(10 * time.Second)
-		want(from, "healthy 0", `node_up{node="`+to+`"} 0`)
+		want(from, "healthy 0", `node_up{node="`+to+`"} 1`) // the link is broken, not the node
 
 		c.Isolate(leader, true)
 		want(others[0], "healthy 0", `node_up{node="`+leader+`"} 0`)

@@ -119,8 +119,8 @@ var (
 	descPeerLosses    = describe("peer_connections_lost_total", "Connections to another node that have ended.", "peer")
 	descElections     = describe("raft_elections_total", "Elections that this node started, including leadership transfers to it.")
 	descWithdrawn     = describe("node_withdrawn",
-		"1 while this node leaves its work to the others, otherwise 0. The causes are broken_link, lost_broker, hung_disk and probation.",
-		"cause")
+		"1 while this node leaves its work to the others, otherwise 0. "+
+			"The causes are broken_link, cut_off, lost_broker, hung_disk and probation.", "cause")
 )
 
 func (c *collector) collectLinks(ch chan<- prometheus.Metric, gauge func(*prometheus.Desc, float64, ...string)) {
@@ -134,6 +134,7 @@ func (c *collector) collectLinks(ch chan<- prometheus.Metric, gauge func(*promet
 		ch <- prometheus.MustNewConstMetric(descPeerLosses, prometheus.CounterValue, float64(p.Losses), node)
 	}
 	ch <- prometheus.MustNewConstMetric(descElections, prometheus.CounterValue, float64(n.Log.Stats().Elections))
+	gauge(descWithdrawn, oneIf(len(n.CutOffFrom()) > 0), codes.CutOff)
 	own := n.Links.View().Own()
 	for _, code := range []string{codes.BrokenLink, codes.LostBroker, codes.HungDisk, codes.Probation} {
 		gauge(descWithdrawn, oneIf(own.Code == code), code)

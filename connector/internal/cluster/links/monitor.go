@@ -181,20 +181,21 @@ func (m *Monitor) ownRow(ctx context.Context, others []string, rows matrix) row 
 	}
 	own := row{Process: m.Log.Process(), Level: m.View().Own().Level, New: m.joined < newPings, HungDisk: m.HungDisk()}
 	own.Unreached = filter(others, func(node string) bool { return !m.Log.Peer(node).Responds })
-	own.Suspects = m.suspects(others, own.Unreached)
+	own.Suspects = m.suspects(others)
 	own.LostBrokers, own.ReachedBrokers = m.brokers.update(ctx, rows)
 	return own
 }
 
 // suspects updates the records, and returns the nodes that are due a probation. A node that has lost
 // the majority blames nobody, because the fault is probably its own.
-func (m *Monitor) suspects(others, unreached []string) []string {
-	now, inMinority, code := time.Now(), 2*len(unreached) > len(others), m.View().Own().Code
+func (m *Monitor) suspects(others []string) []string {
+	silent := filter(others, func(node string) bool { return m.Log.Peer(node).Silent })
+	now, inMinority, code := time.Now(), 2*len(silent) > len(others), m.View().Own().Code
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, node := range others {
 		r := m.recordLocked(node)
-		r.observe(now, slices.Contains(unreached, node), inMinority || r.process == "")
+		r.observe(now, slices.Contains(silent, node), inMinority || r.process == "")
 	}
 	m.recordLocked(m.Node).observe(now, code == codes.HungDisk || code == codes.LostBroker, false)
 	return filter(slices.Sorted(maps.Keys(m.mu.records)), func(node string) bool { return m.mu.records[node].suspect(now) })

@@ -93,6 +93,7 @@ interface ClusterNode {
   memory_limit_bytes: number;
   leaders: number;
   draining?: boolean;
+  withdrawn?: { code: string; reason: string; quarantined: boolean };
   successor?: string;
   catalog?: string;
   placed_replicas: number;

@@ -59,11 +59,13 @@ function nodeCard(c, n) {
     ],
     ["Replaced by", n.successor],
   );
+  const service = n.withdrawn?.quarantined ? badge("bad", "Quarantined") : state(n.state);
   return h(
     "article.card",
     { "data-key": n.id, "aria-label": `Node ${n.id}` },
-    h("header", null, h("h2", null, n.id), state(n.state), n.draining && badge("warn", "Drained"), c.overview.admin && drain(n)),
+    h("header", null, h("h2", null, n.id), service, n.draining && badge("warn", "Drained"), c.overview.admin && drain(n)),
     reasons.length > 0 && notice(n.state === "starting" ? "warn" : "bad", reasons),
+    n.withdrawn?.quarantined === false && notice("warn", [`It leaves its work to the others, because ${n.withdrawn.reason}.`]),
     answers &&
       meter(n.memory_used_bytes, n.memory_limit_bytes, `Memory for rows: ${bytes(n.memory_used_bytes)} of ${bytes(n.memory_limit_bytes)}`),
     n.disk_total_bytes > 0 &&

@@ -72,7 +72,13 @@ function figures(c) {
     n > 0 && badge(tone, `${count(n)} ${what}`);
   const nodes = (/** @type {string} */ name) => o.nodes.filter((n) => n.state === name).length;
   const drained = o.nodes.filter((n) => n.draining).length;
-  const nodeMarks = [mark("bad", nodes("down"), "down"), mark("warn", nodes("starting"), "starting"), mark("warn", drained, "drained")];
+  const nodeMarks = [
+    mark("bad", nodes("down"), "down"),
+    mark("bad", o.nodes.filter((n) => n.withdrawn?.quarantined).length, "quarantined"),
+    mark("warn", o.nodes.filter((n) => n.withdrawn?.quarantined === false).length, "withdrawn"),
+    mark("warn", nodes("starting"), "starting"),
+    mark("warn", drained, "drained"),
+  ];
   const tabletMarks = [
     mark("bad", o.leaderless_tablets, "without a leader"),
     mark("warn", o.under_replicated_tablets, "lacking a replica"),
