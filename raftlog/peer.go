@@ -218,7 +218,7 @@ func (p *peer) run() {
 			redialUntil = time.Now().Add(2 * p.log.o.Timings.Heartbeat)
 		case errors.Is(err, syscall.ECONNREFUSED) && !p.log.connectedFrom(p.node):
 			// The machine is up, but no process is listening. If the node's own connection is still
-			// open, a firewall has refused this one.
+			// open, a firewall has rejected this one.
 			redialUntil = time.Time{}
 			p.noteExit()
 		}

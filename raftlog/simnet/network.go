@@ -23,7 +23,7 @@ type Network struct {
 		bytesPerSecond         int64
 		loss                   float64
 		blocked                map[[2]string]bool // [from, to]: bytes of that direction are held
-		refused                map[[2]string]bool // [from, to]: dials of that direction are refused
+		rejected               map[[2]string]bool // [from, to]: dials of that direction are rejected
 		doomed                 map[[2]string]int  // [from, to]: this many writes succeed, and the next is lost
 		far                    map[[2]string]time.Duration
 		hosts                  map[string]*Host
@@ -37,7 +37,7 @@ func New(seed uint64) *Network {
 	n := &Network{}
 	n.mu.rng = rand.New(rand.NewPCG(seed, 0x5157))
 	n.mu.blocked = map[[2]string]bool{}
-	n.mu.refused = map[[2]string]bool{}
+	n.mu.rejected = map[[2]string]bool{}
 	n.mu.doomed = map[[2]string]int{}
 	n.mu.far = map[[2]string]time.Duration{}
 	n.mu.hosts = map[string]*Host{}
@@ -104,11 +104,11 @@ func (n *Network) block(from, to string, on bool) {
 	}
 }
 
-// Refuse resets the connections that one host has dialled to another, and refuses new ones while on
-// is set, as a firewall does. Those of the other host keep working.
-func (n *Network) Refuse(from, to string, on bool) {
+// Firewall resets the connections that one host has dialled to another, and rejects new ones while on
+// is set. Those of the other host keep working.
+func (n *Network) Firewall(from, to string, on bool) {
 	n.mu.Lock()
-	n.mu.refused[[2]string{from, to}] = on
+	n.mu.rejected[[2]string{from, to}] = on
 	n.mu.Unlock()
 	dialled := func(c *conn) bool { return c.dialled && c.local == from && c.remote == to }
 	n.reset(func(c *conn) bool { return on && (dialled(c) || dialled(c.peer)) })
@@ -281,7 +281,7 @@ func (h *Host) Dial(ctx context.Context, addr string) (net.Conn, error) {
 func (h *Host) connectLocked(addr string) (net.Conn, error) {
 	n := h.n
 	to := n.mu.hosts[addr]
-	if to == nil || to.ln == nil || n.mu.refused[[2]string{h.name, addr}] {
+	if to == nil || to.ln == nil || n.mu.rejected[[2]string{h.name, addr}] {
 		return nil, fmt.Errorf("simnet: dial %s from %s: %w", addr, h.name, syscall.ECONNREFUSED)
 	}
 	there, back := newPipe(n), newPipe(n)

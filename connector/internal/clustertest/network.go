@@ -84,9 +84,9 @@ func (c *Cluster) Cut(a, b string, on bool) {
 	}
 }
 
-// Refuse makes a firewall refuse the connections of one node to another, or ends that.
-func (c *Cluster) Refuse(from, to string, on bool) {
+// Firewall rejects the connections of one node to another, or ends that.
+func (c *Cluster) Firewall(from, to string, on bool) {
 	for _, l := range Links(from, to) {
-		c.Net.Refuse(l[0], l[1], on)
+		c.Net.Firewall(l[0], l[1], on)
 	}
 }

@@ -27,20 +27,20 @@ const lastingSteps = 3
 
 // outage is a set of lasting faults.
 type outage struct {
-	cut     [][2]string // the first node's packets do not arrive, which breaks both directions
-	refused [][2]string // only the first node's connections fail
-	dead    []string    // without power
-	hung    []string    // the disk of their tablets
-	noKafka []string    // they lack one broker, or all
+	cut      [][2]string // the first node's packets do not arrive, which breaks both directions
+	rejected [][2]string // only the first node's connections fail
+	dead     []string    // without power
+	hung     []string    // the disk of their tablets
+	noKafka  []string    // they lack one broker, or all
 }
 
 func (o outage) and(more outage) outage {
-	return outage{slices.Concat(o.cut, more.cut), slices.Concat(o.refused, more.refused), slices.Concat(o.dead, more.dead),
+	return outage{slices.Concat(o.cut, more.cut), slices.Concat(o.rejected, more.rejected), slices.Concat(o.dead, more.dead),
 		slices.Concat(o.hung, more.hung), slices.Concat(o.noKafka, more.noKafka)}
 }
 
 func (o outage) linked(a, b string) bool {
-	broken := slices.Concat(o.cut, o.refused)
+	broken := slices.Concat(o.cut, o.rejected)
 	return !slices.Contains(o.dead, a) && !slices.Contains(o.dead, b) &&
 		!slices.Contains(broken, [2]string{a, b}) && !slices.Contains(broken, [2]string{b, a})
 }
@@ -61,8 +61,8 @@ var lastingFaults = []struct {
 }{
 	{"cut link", func(_ *lasting, a, b string) outage { return outage{cut: [][2]string{{a, b}, {b, a}}} }},
 	{"one-way link", func(_ *lasting, a, b string) outage { return outage{cut: [][2]string{{a, b}}} }},
-	{"firewall", func(_ *lasting, a, b string) outage { return outage{refused: [][2]string{{a, b}}} }},
-	{"closed port", func(l *lasting, a, _ string) outage { return outage{refused: pairs(l.IDs(), []string{a})} }},
+	{"firewall", func(_ *lasting, a, b string) outage { return outage{rejected: [][2]string{{a, b}}} }},
+	{"closed port", func(l *lasting, a, _ string) outage { return outage{rejected: pairs(l.IDs(), []string{a})} }},
 	{"cut-off zone", func(l *lasting, a, _ string) outage { return outage{cut: pairs(l.IDs(), l.zoneOf(a))} }},
 	{"cut between zones", func(l *lasting, a, b string) outage { return outage{cut: pairs(l.zoneOf(a), l.zoneOf(b))} }},
 	{"lost node", func(_ *lasting, a, _ string) outage { return outage{dead: []string{a}} }},
@@ -121,8 +121,8 @@ func simulateLasting(t *testing.T, seed uint64) {
 		l.checkSeen()
 		l.checkMarks()
 	}
-	for _, link := range l.outage.refused {
-		l.Refuse(link[0], link[1], false)
+	for _, link := range l.outage.rejected {
+		l.Firewall(link[0], link[1], false)
 	}
 	l.endFaults()
 	l.checkEnd()
@@ -146,8 +146,8 @@ func (l *lasting) inject(o outage) {
 	for _, link := range o.cut {
 		l.block(link[0], link[1])
 	}
-	for _, link := range o.refused {
-		l.Refuse(link[0], link[1], true)
+	for _, link := range o.rejected {
+		l.Firewall(link[0], link[1], true)
 	}
 	for _, id := range o.dead {
 		l.Isolate(id, true)

@@ -140,16 +140,16 @@ func TestCutLinkQuarantinesOneEnd(t *testing.T) {
 	}
 }
 
-func TestRefusedConnectionIsNotAnExit(t *testing.T) {
+func TestRejectedConnectionIsNotAnExit(t *testing.T) {
 	run(t, func(t *testing.T, c *cluster) {
 		before := c.elections()
-		c.Refuse("n1", "n3", true)
-		c.Refuse("n2", "n3", true)
+		c.Firewall("n1", "n3", true)
+		c.Firewall("n2", "n3", true)
 		time.Sleep(5 * time.Second)
 		if more := c.elections() - before; more > 0 {
 			t.Errorf("%v elections deposed a live leader", more)
 		}
-		c.Refuse("n1", "n3", false)
+		c.Firewall("n1", "n3", false)
 		time.Sleep(bound)
 		c.wantQuarantined("n2", codes.BrokenLink, "it cannot reach n3")
 	})
@@ -161,7 +161,7 @@ func TestRestartedNodeDisplacesNoOther(t *testing.T) {
 	run(t, func(t *testing.T, c *cluster) {
 		c.Stop("n2")
 		time.Sleep(2 * time.Second)
-		c.Refuse("n3", "n2", true)
+		c.Firewall("n3", "n2", true)
 		c.Start("n2")
 		for range bound / time.Second {
 			time.Sleep(time.Second)

@@ -38,7 +38,10 @@ func (r *record) observe(now time.Time, failing, excused bool) {
 	r.failing = failing
 }
 
-func (r *record) suspect(now time.Time) bool { return now.Before(r.until) }
+// suspect reports whether the node is due a probation, now or at the end of its current failure.
+func (r *record) suspect(now time.Time) bool {
+	return now.Before(r.until) || r.failing && !r.excused && r.failures > 0
+}
 
 func probationAfter(failures int) time.Duration {
 	if failures < 2 {
