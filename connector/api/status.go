@@ -28,6 +28,8 @@ type Status struct {
 
 	Backups []BackupSchedule `json:"backups,omitempty"`
 
+	CanLose *Tolerance `json:"can_lose,omitempty"` // absent if unknown, as when the catalog has no leader
+
 	Revision uint64 `json:"revision,omitempty"` // the newest of the definition
 
 	BrokenLinks []Link `json:"broken_links,omitempty"`

@@ -62,7 +62,7 @@ const (
 	FeatureSplitCompactions Feature = "compactions with several outputs"
 	FeatureProvenance       Feature = "records of puts and of forgotten deletes"
 	FeatureQuorumSleep      Feature = "sleep without a replica or a compaction"
-	featureCatalogVoters    Feature = "as many catalog voters as replicas"
+	FeatureZones            Feature = "healing of racks, and as many catalog voters as replicas"
 )
 
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
@@ -114,7 +114,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureSplitCompactions: 8,
 	FeatureProvenance:       8,
 	FeatureQuorumSleep:      8,
-	featureCatalogVoters:    8,
+	FeatureZones:            8,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

@@ -84,6 +84,7 @@ func writeStatus(w io.Writer, s *api.Status, colour bool, width int) error {
 	p.verdict(s)
 	p.sentences("note: ", s.Warnings, s.Problems[min(len(s.Reasons), len(s.Problems)):])
 	p.nodes(s.Nodes)
+	p.tolerance(s.CanLose)
 	p.connectors(s.Connectors)
 	p.tables(s.Tables)
 	p.exports(s.Exports)
@@ -167,6 +168,16 @@ func (p *page) nodes(nodes []api.Node) {
 		g.add(n.ID, p.paint(state == api.StateUp, state), dash(n.Rack), n.HTTP, leaders, replicas, memory, cmp.Or(release, "unknown"))
 	}
 	p.section("Nodes", g)
+}
+
+func (p *page) tolerance(t *api.Tolerance) {
+	switch {
+	case t == nil:
+	case t.LimitedBy != "":
+		p.sentence(fmt.Sprintf("  The cluster can lose %s: %s has no replica to spare.", t.Text, t.LimitedBy))
+	default:
+		p.sentence(fmt.Sprintf("  The cluster can lose %s.", t.Text))
+	}
 }
 
 func (p *page) connectors(connectors []api.Connector) {

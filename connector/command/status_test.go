@@ -23,6 +23,7 @@ func healthyStatus() api.Status {
 	}
 	return api.Status{
 		Cluster: "tracking", Healthy: true, Durability: "fsync", Version: "v1.2.3",
+		CanLose: &api.Tolerance{Nodes: 1, Zones: 1, Text: "any one zone"},
 		Nodes: []api.Node{
 			{ID: "n1", State: api.StateUp, HTTP: "10.0.0.1:7481", Rack: "a", MemoryUsed: 120 << 20, MemoryLimit: 4 << 30, Leaders: 2,
 				Replicas: 3, Version: "v1.2.3+1f2e3d4c5b6a"},
@@ -47,6 +48,7 @@ func healthyStatus() api.Status {
 
 func unhealthyStatus() api.Status {
 	s := healthyStatus()
+	s.CanLose = &api.Tolerance{Text: "no node", LimitedBy: "the catalog"}
 	s.Healthy, s.UnderReplicated = false, 2
 	s.Reasons = []string{"node n3 is down: dial tcp 10.0.0.3:7481: connection refused", "tablet 4 of events has 2 of 3 replicas",
 		"tablet 5 of events has 2 of 3 replicas", "tablet 5 of events has no leader", "connector app-events is failed: offset 17 is gone"}

@@ -49,6 +49,9 @@ const (
 	UnreadableTopic  = "unreadable_topic"
 	StoppedPartition = "stopped_partition"
 	UnreadPartition  = "unread_partition"
+	RackQuorum       = "rack_quorum"   // a rack holds a quorum, until replicas have moved
+	TooFewRacks      = "too_few_racks" // a rack holds a quorum, and no move can change that
+	NoRack           = "no_rack"       // only some nodes have a rack
 )
 
 // Reason is a sentence with its code, which is empty if nothing decides on it.

@@ -332,7 +332,7 @@ test("a connector is paused, moved and resumed, by keyboard", async () => {
 
 test("a node is drained, and events say who did it", async () => {
   const n2 = "[aria-label='Node n2']";
-  await w.go("nodes", "No replica is moving", /Slowest sync [\d.]+ m?s/);
+  await w.go("nodes", "No replica is moving", "The cluster can lose", /Slowest sync [\d.]+ m?s/);
   await w.seeIn(n2, /Release \d+\.\d+\.\d+/);
   await w.inspect("nodes");
   await w.act("Drain", "is draining", n2);

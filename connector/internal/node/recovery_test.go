@@ -184,6 +184,8 @@ func TestRecoverWithStaleLeader(t *testing.T) {
 	for i, left := range all {
 		synctest.Test(t, func(t *testing.T) {
 			c := clustertest.New(t, 3, 3, 1)
+			c.StartAll()
+			c.AwaitFormat(left)
 			recoverWithout(c, left, slices.Delete(slices.Clone(all), i, i+1)...)
 		})
 	}
@@ -192,16 +194,14 @@ func TestRecoverWithStaleLeader(t *testing.T) {
 // TestCatalogFromOtherNodes: all of the catalog's voters are lost. It is rebuilt from the other
 // nodes' copies.
 func TestCatalogFromOtherNodes(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) { recoverWithout(clustertest.New(t, 5, 5, 1), "n5", "n1", "n2", "n3") })
+	synctest.Test(t, func(t *testing.T) { recoverWithout(startWithThreeVoters(t), "n5", "n1", "n2", "n3") })
 }
 
 func recoverWithout(c *clustertest.Cluster, asked string, lost ...string) {
-	c.StartAll()
 	defer c.StopAll()
 	c.Produce(0, 100)
 	c.Await(asked, 100)
 	c.AwaitHealthy(asked)
-	c.AwaitFormat(asked)
 	time.Sleep(2 * time.Second)
 	for _, id := range lost {
 		c.Kill(id, 0)

@@ -44,6 +44,7 @@ func TestReplicasChanged(t *testing.T) {
 			if !haveReplicas(c, want) {
 				t.Fatalf("%+v: %s", step, clustertest.JSON(c.Nodes["n1"].Cluster.Status(t.Context())))
 			}
+			c.AwaitThat("the catalog follows", func() bool { return len(catalogVoters(c)) == max(3, step.cluster) })
 			c.Await("n2", rows)
 			c.AwaitHealthy("n3")
 		}

@@ -15,6 +15,8 @@ var (
 	gaugeSeverity   = describeGauge("cluster_severity", "0 if the status is ok, 1 if it is degraded, 2 if it is down.")
 	gaugeLagUnknown = describeGauge("cluster_connector_lag_unknown",
 		"1 if the connector's lag is unknown, otherwise 0. nyala_ingest_lag_records then lacks those partitions.", "connector")
+	gaugeCanLose = describeGauge("cluster_can_lose",
+		"How many of a unit, node or zone, the cluster can lose right now and keep every quorum. Absent while unknown.", "unit")
 	gaugeNodeUp     = describeGauge("cluster_node_up", "1 if a node is up, 0 if it is down or starting.", "node")
 	gaugeLeaderless = describeGauge("cluster_tablets_without_leader", "Tablets that are awake and have no leader.", "table")
 	gaugeTableRows  = describeGauge("cluster_table_rows", "Live rows, counting one replica of each tablet. Absent while unknown.", "table")
@@ -69,6 +71,10 @@ func gaugesOf(s api.Status) (out []clusterGauge) {
 	gauge := func(name string, v float64, labels ...string) { out = append(out, clusterGauge{name, labels, v}) }
 	gauge(gaugeHealthy, oneIf(s.Healthy))
 	gauge(gaugeSeverity, float64(slices.Index(api.Severities, s.Severity)))
+	if s.CanLose != nil {
+		gauge(gaugeCanLose, float64(s.CanLose.Nodes), "node")
+		gauge(gaugeCanLose, float64(s.CanLose.Zones), "zone")
+	}
 	for _, n := range s.Nodes {
 		gauge(gaugeNodeUp, oneIf(n.State == api.StateUp), n.ID)
 	}

@@ -25,6 +25,7 @@ const (
 	causeDiskFull     = "disk_full"
 	causeDisk         = "disk"
 	causeReplicas     = "replicas"
+	causeRacks        = "racks"
 	causeKafka        = "kafka"
 	causeKafkaLogin   = "kafka_login"
 	causeTopic        = "topic"
@@ -46,6 +47,7 @@ var runbooks = map[string]string{
 	causeClock: "docs/operate/runbooks.md#a-wrong-clock", causeRetention: "docs/operate/troubleshooting.md#overdue-retention",
 	causeLink:   "docs/operate/runbooks.md#a-broken-link",
 	causeSource: "docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow",
+	causeRacks:  "docs/operate/cluster.md#survive-a-lost-zone",
 }
 
 // effectsMax bounds the effects of a problem: a connector may have thousands of partitions.

@@ -29,6 +29,7 @@ interface Overview extends Session {
   backups?: BackupSchedule[];
   under_replicated_tablets: number;
   leaderless_tablets: number;
+  can_lose?: { text: string; limited_by?: string };
   healing: { changing_tablets: number; waits?: string[] };
   node: string;
   admin: boolean;

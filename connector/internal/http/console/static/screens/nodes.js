@@ -35,8 +35,19 @@ export function nodes(c) {
   return {
     title: "Nodes",
     command: "nyala node list",
-    body: [cards, section("Moves", aside, card(moves.length ? moves : soft("No replica is moving.")))],
+    body: [
+      cards,
+      section("Fault tolerance", null, card(h("p", null, tolerance(c)))),
+      section("Moves", aside, card(moves.length ? moves : soft("No replica is moving."))),
+    ],
   };
+}
+
+/** @param {Context} c */
+function tolerance(c) {
+  const t = c.overview.can_lose;
+  if (!t || c.stale) return "What the cluster can lose is unknown.";
+  return `The cluster can lose ${t.text}${t.limited_by ? `: ${t.limited_by} has no replica to spare` : ""}.`;
 }
 
 /** @param {Context} c @param {ClusterNode} n */

@@ -79,6 +79,7 @@ function figures(c) {
     mark("warn", nodes("starting"), "starting"),
     mark("warn", drained, "drained"),
   ];
+  const nodeState = o.can_lose && !c.stale ? `Can lose ${o.can_lose.text}` : "None drained or down";
   const tabletMarks = [
     mark("bad", o.leaderless_tablets, "without a leader"),
     mark("warn", o.under_replicated_tablets, "lacking a replica"),
@@ -90,7 +91,7 @@ function figures(c) {
   const size = `${bytes(sum(own.map((t) => t.bytes)))} in ${plural(own.length, "table")}`;
   const backup = lastBackup(o.backups ?? []);
   return stats(
-    ["Nodes", `${nodes("up")} of ${o.nodes.length} up`, nodeMarks.some(Boolean) ? nodeMarks : "None drained or down"],
+    ["Nodes", `${nodes("up")} of ${o.nodes.length} up`, nodeMarks.some(Boolean) ? nodeMarks : nodeState],
     ["Tablets", count(sum(tables.map((t) => t.tablets))), tabletMarks.some(Boolean) ? tabletMarks : tabletState],
     ["Rows", count(rows), o.leaderless_tablets || own.some((t) => t.size_unknown) ? `At least; ${size}` : size],
     ["Least free disk", measured.length ? bytes(Math.min(...measured.map((n) => n.disk_free_bytes))) : "Unknown", forecast(c, measured)],

@@ -1,0 +1,120 @@
+package node_test
+
+import (
+	"net/http"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/clustertest"
+	"nyala/internal/codes"
+)
+
+func catalogVoters(c *clustertest.Cluster) (nodes []string) {
+	if g := c.Nodes["n1"].System.Member(); g != nil {
+		for _, m := range g.Members() {
+			if m.Voter {
+				nodes = append(nodes, m.Node)
+			}
+		}
+	}
+	slices.Sort(nodes)
+	return nodes
+}
+
+func awaitTolerance(c *clustertest.Cluster, id, text string) (s api.Status) {
+	c.T.Helper()
+	c.AwaitThat("the cluster can lose "+text, func() bool {
+		s = c.Nodes[id].Cluster.Status(c.T.Context())
+		return s.CanLose != nil && s.CanLose.Text == text
+	})
+	return s
+}
+
+func TestLostZone(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 6, 3, 1)
+		c.SetRacks("aabbcc")
+		c.StartAll()
+		defer c.StopAll()
+		for catalogVoters(c) == nil {
+			time.Sleep(time.Millisecond)
+		}
+		if got := catalogVoters(c); !slices.Equal(got, []string{"n1", "n3", "n5"}) {
+			t.Errorf("got the first voters %v", got)
+		}
+		c.AwaitHealthy("n3")
+		awaitMetrics(c, "n3", `cluster_can_lose{unit="zone"} 1`, `cluster_can_lose{unit="node"} 1`)
+		c.Kill("n1", 0)
+		c.Kill("n2", 0)
+		c.Produce(0, 100)
+		c.Await("n4", 100)
+		awaitTolerance(c, "n3", "no node")
+	})
+}
+
+// TestRacksSetLater: a running cluster gets two racks, and then a third. The node that gives up its
+// vote on the catalog keeps serving.
+func TestRacksSetLater(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newKeptCluster(t, 4, 3)
+		defer c.StopAll()
+		awaitTolerance(c, "n1", "any one node")
+		c.SetRacks("aabb")
+		for _, id := range []string{"n4", "n3", "n2", "n1"} {
+			c.StartWith(id, c.Disks[id])
+			c.AwaitHealthy(id)
+		}
+		s := awaitTolerance(c, "n1", "any one node, but a lost zone may stop it")
+		if !slices.ContainsFunc(s.Problems, func(p api.Problem) bool { return p.Code == codes.TooFewRacks }) {
+			t.Errorf("got the problems %+v", s.Problems)
+		}
+		c.SetRacks("aabc")
+		c.StartWith("n4", c.Disks["n4"])
+		for range 200 {
+			begin := time.Now()
+			w := c.Serve(t.Context(), "n2", http.MethodPost, "/api/v1/tables/events/get", `{"keys":[{"tenant":1,"id":1}]}`)
+			if w.Code != http.StatusOK || time.Since(begin) > 2*time.Second {
+				t.Fatalf("a get: got %d %s after %s", w.Code, w.Body, time.Since(begin))
+			}
+			time.Sleep(50 * time.Millisecond)
+		}
+		awaitTolerance(c, "n1", "any one zone")
+		if got := catalogVoters(c); !slices.Equal(got, []string{"n1", "n3", "n4"}) {
+			t.Errorf("got the voters %v", got)
+		}
+	})
+}
+
+// startWithThreeVoters starts five nodes with five replicas, and the catalog that release 0.4.0 creates.
+func startWithThreeVoters(t *testing.T) *clustertest.Cluster {
+	c := clustertest.New(t, 5, 5, 1)
+	c.Formats["n5"] = catalog.RollingFormat
+	c.StartAll()
+	c.AwaitHealthy("n1")
+	for _, id := range []string{"n4", "n5"} {
+		_, err := c.Nodes["n1"].System.Commit(t.Context(), catalog.RemoveReplica{Tablet: catalog.SystemTablet, Old: c.Nodes[id].Member()})
+		c.Must(err)
+	}
+	c.AwaitThat("three nodes vote", func() bool { return len(catalogVoters(c)) == 3 })
+	c.AwaitHealthy("n1")
+	return c
+}
+
+func TestUpgradeAddsCatalogVoters(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startWithThreeVoters(t)
+		defer c.StopAll()
+		awaitTolerance(c, "n1", "any one node")
+		clear(c.Formats)
+		c.StartWith("n5", c.Disks["n5"])
+		awaitTolerance(c, "n1", "any 2 nodes")
+		c.Kill("n1", 0)
+		c.Kill("n2", 0)
+		c.Produce(0, 100)
+		c.Await("n5", 100)
+	})
+}

@@ -1,0 +1,103 @@
+package status
+
+// What the cluster can lose right now, and keep all its quorums.
+
+import (
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+)
+
+// mergeTolerance sets CanLose to what the weakest group tolerates. Without a leader it stays unknown,
+// because this node's catalog may be outdated.
+func (s *clusterStatus) mergeTolerance() {
+	if s.view.Cluster.ID == "" || !s.catalogIsLed() {
+		return
+	}
+	out := api.Tolerance{Nodes: math.MaxInt, Zones: math.MaxInt}
+	for _, t := range s.view.WithoutDropped().Tablets {
+		nodes, zones := s.toleranceOf(t)
+		if nodes == 0 && out.Nodes > 0 {
+			out.LimitedBy = s.ownerOf(t)
+		}
+		out.Nodes, out.Zones = min(out.Nodes, nodes), min(out.Zones, zones)
+	}
+	out.Text = toleranceText(out, slices.ContainsFunc(s.view.Nodes, hasRack))
+	s.CanLose = &out
+}
+
+// toleranceOf returns how many nodes, or else racks, a tablet can lose. A sleeping tablet needs its
+// quorum too, for the next write or repair.
+func (s *clusterStatus) toleranceOf(t *catalog.Tablet) (nodes, zones int) {
+	voters, working, inRack := 0, 0, map[string]int{}
+	for _, r := range t.Replicas {
+		if !r.Voter {
+			continue
+		}
+		voters++
+		if s.works(t, r.Member) {
+			working++
+			inRack[s.view.RackOf(r.Node)]++
+		}
+	}
+	nodes = max(working-(voters/2+1), 0)
+	if inRack[""] > 0 { // it may share a zone with any other
+		return nodes, 0
+	}
+	lost := 0
+	for _, n := range slices.Backward(slices.Sorted(maps.Values(inRack))) {
+		lost += n
+		if lost <= nodes {
+			zones++
+		}
+	}
+	return nodes, zones
+}
+
+// works reports whether a member can vote.
+func (s *clusterStatus) works(t *catalog.Tablet, m catalog.Member) bool {
+	report := s.nodes.Said[m.Node]
+	if report.Node.State != api.StateUp || s.view.IsGone(m) || t.IsBehind(m) {
+		return false
+	}
+	if t.ID == catalog.SystemTablet {
+		return true
+	}
+	if r, ok := report.Replicas[TabletID(t.ID)]; ok {
+		return r.State == api.ReplicaRunning || r.State == api.ReplicaAsleep
+	}
+	return t.Asleep != nil && isOpening(report.Node)
+}
+
+// ownerOf names what a tablet stores.
+func (s *clusterStatus) ownerOf(t *catalog.Tablet) string {
+	if table, ok := s.view.TableByID(t.Table); ok {
+		return "table " + table.Name
+	}
+	return "the catalog"
+}
+
+func toleranceText(t api.Tolerance, hasRacks bool) string {
+	switch {
+	case t.Nodes == 0:
+		return "no node"
+	case !hasRacks:
+		return anyCount(t.Nodes, "node")
+	case t.Zones == 0:
+		return anyCount(t.Nodes, "node") + ", but a lost zone may stop it"
+	case t.Zones < t.Nodes:
+		return anyCount(t.Zones, "zone") + " or " + anyCount(t.Nodes, "node")
+	}
+	return anyCount(t.Zones, "zone")
+}
+
+func anyCount(n int, noun string) string {
+	if n == 1 {
+		return "any one " + noun
+	}
+	return fmt.Sprintf("any %d %ss", n, noun)
+}
