@@ -34,6 +34,8 @@ const (
 
 	// Deprecated: a node without credentials is always rejected as OlderRelease.
 	Unverified
+
+	DeclaredLost // a recovery has continued without the data directory (Options.Lost)
 )
 
 // RejectedError is a handshake that failed because of the data directory or release of one side.
@@ -50,6 +52,7 @@ func (e *RejectedError) Error() string {
 		OlderCopy:    "is an older copy of itself",
 		Duplicate:    "is in use by two processes",
 		OlderRelease: "is run by an older nyala",
+		DeclaredLost: "was declared lost in a recovery",
 	}[e.Objection]
 	if e.Self {
 		return fmt.Sprintf("raftlog: %s rejects this node: its data directory %s", e.Peer.Node, what)
@@ -70,6 +73,7 @@ type credentials struct {
 	knows     bool     // it is, or was, a member of this side's cluster
 	seen      position // its last known position
 	connected uint64   // token of the run currently connected under its name, or 0
+	lost      bool     // Options.Lost; false from releases up to data format 7
 }
 
 func (c *credentials) encode() []byte {
@@ -83,6 +87,7 @@ func (c *credentials) encode() []byte {
 	e.position(c.seen)
 	e.u64(c.connected)
 	e.u32(uint32(c.format))
+	e.bool(c.lost)
 	return e.b
 }
 
@@ -97,6 +102,9 @@ func decodeCredentials(b []byte) (*credentials, error) {
 		knows: d.bool(), seen: d.position(), connected: d.u64()}
 	if len(d.b) > 0 {
 		c.format = int(d.u32())
+	}
+	if len(d.b) > 0 {
+		c.lost = d.bool()
 	}
 	if d.err != nil || len(c.history) == 0 {
 		return nil, fmt.Errorf("raftlog: handshake: invalid credentials of %d bytes", len(b))
@@ -118,6 +126,8 @@ func (c *credentials) excludes(other *credentials) bool {
 // objectsTo returns this side's objection to a peer of the same cluster, or 0.
 func (c *credentials) objectsTo(other *credentials) Objection {
 	switch {
+	case c.lost:
+		return DeclaredLost
 	case c.connected != 0 && c.connected != other.token():
 		return Duplicate
 	case other.history.lacks(c.seen):
@@ -136,6 +146,7 @@ type admitted struct {
 func (l *Log) credentialsFor(peer Member) *credentials {
 	c := &credentials{cluster: l.ClusterID(), used: l.o.Used || l.HasEntries(l.o.Watched), history: l.runs.history, position: l.position(),
 		format: l.o.Format, knows: l.knows(peer), seen: l.runs.lastSeen(peer.id())}
+	c.lost = l.o.Lost != nil && l.o.Lost(peer.Node, peer.Incarnation)
 	for _, open := range l.connections() {
 		if open.Member == peer && open.shown.token() == c.seen.token { // an unannounced run blocks no other
 			c.connected = c.seen.token

@@ -48,6 +48,9 @@ type Options struct {
 	// anyway, the local groups ignore it: together with others, it could lead under the membership
 	// from before a recovery. nil means that none is gone.
 	Gone func(node, incarnation string) bool
+	// Lost reports whether a recovery has declared this incarnation lost, and none has replaced it. The
+	// handshake rejects it, because its logs may have other entries with the same terms. It may be nil.
+	Lost func(node, incarnation string) bool
 
 	// ClusterID returns the cluster that this node's state belongs to, or the zero value while it
 	// has none. Peers with another id are rejected. nil means that it never has one.

@@ -31,6 +31,10 @@ type Recovery struct {
 	Records []MissingRecord `json:"records"`           // records that they may lack
 	// Losses describe what rereading Kafka does not recover, such as direct writes, and what to do.
 	Losses []string `json:"losses,omitempty"`
+	// Alive lists the signs that the nodes are only cut off. A request that names them is rejected instead.
+	Alive []string `json:"alive,omitempty"`
+	// Unchecked lists where such signs could not be looked for.
+	Unchecked []string `json:"unchecked,omitempty"`
 }
 
 // LostTablet is a tablet that lost its quorum.

@@ -23,7 +23,7 @@ func (p *program) unsafeCommand() *cobra.Command {
 }
 
 func (p *program) recoverCommand() *cobra.Command {
-	var yes, asJSON bool
+	var yes, dryRun, asJSON bool
 	c := &cobra.Command{
 		Use:   "recover [NODE...]",
 		Short: "Recover from the remaining replicas after nodes are permanently lost",
@@ -36,14 +36,18 @@ reread those records. Records that Kafka has deleted in the meantime are lost. W
 command only shows what would be missing without the nodes that are currently unreachable.
 Kafka does not have direct writes, so the command prints the time after which they may be lost.
 
+The recovery is rejected if the nodes show signs of life: in the consumer groups, at their http
+addresses, or to a remaining node. After a fresh loss, that check can take half a minute.
+
 Never start a lost node again with its old data directory. With an empty one, it can rejoin.`,
 		Example: "  nyala unsafe recover\n  nyala unsafe recover n2 n3",
 	}
 	t := p.target(c)
 	c.Flags().BoolVar(&yes, "yes", false, "skip confirmation")
+	c.Flags().BoolVar(&dryRun, "dry-run", false, "check the nodes and show the possible losses, without recovering")
 	c.Flags().BoolVar(&asJSON, "json", false, "print the possible losses as JSON")
 	c.RunE = func(c *cobra.Command, lost []string) error {
-		if len(lost) > 0 && !yes && !isTerminal(p.stdin) {
+		if len(lost) > 0 && !yes && !dryRun && !isTerminal(p.stdin) {
 			return usageError("recovering without %s needs confirmation: pass --yes to skip it", strings.Join(lost, ", "))
 		}
 		client, err := t.client(c.Context())
@@ -63,7 +67,7 @@ Never start a lost node again with its old data directory. With an empty one, it
 		} else {
 			err = writeRecovery(p.stdout, r)
 		}
-		if err != nil || len(lost) == 0 || !needsRecovery(r) {
+		if err != nil || len(lost) == 0 || dryRun || !needsRecovery(r) {
 			return err
 		}
 		if !yes {
@@ -98,6 +102,14 @@ func writeRecovery(w io.Writer, r *api.Recovery) error {
 		_, err := fmt.Fprintf(w, "Without %s, each tablet still has a quorum: nothing is lost, and no recovery is needed.\n",
 			strings.Join(r.Lost, ", "))
 		return err
+	}
+	if len(r.Alive) > 0 {
+		fmt.Fprintf(w, "Warning: these nodes seem to be alive and only cut off, so a recovery would be rejected: %s.\n"+
+			"Repair the network between the `peer` addresses.\n\n", strings.Join(r.Alive, "; "))
+	}
+	if len(r.Unchecked) > 0 {
+		fmt.Fprintf(w, "Warning: make sure that the nodes are lost, and not only cut off. Not checked for signs of life: %s.\n\n",
+			strings.Join(r.Unchecked, "; "))
 	}
 	fmt.Fprintf(w, "Without %s, %s no quorum:\n\n", strings.Join(r.Lost, ", "), has(len(r.Tablets), "tablet"))
 	if err := writeLostTablets(w, r.Tablets); err != nil {

@@ -33,6 +33,11 @@ func TestRecover(t *testing.T) {
 	})
 	golden(t, "recover", c.run("unsafe", "recover").stdout)
 	c.run("unsafe", "recover", "n2", "n3").want(t, exitUsage, "", "pass --yes")
+	r.Alive = []string{"n4 still hears n2"}
+	c.run("unsafe", "recover").want(t, exitDone, "would be rejected: n4 still hears n2.", "")
+	r.Alive, r.Unchecked = nil, []string{"the consumer groups"}
+	c.run("unsafe", "recover", "n2", "n3", "--dry-run").want(t, exitDone, "Not checked for signs of life: the consumer groups.", "")
+	c.run("unsafe", "recover", "n2", "n3", "--dry-run", "--yes").want(t, exitDone, "GONE", "")
 	if done > 0 {
 		t.Fatal("recovered without a yes")
 	}

@@ -58,7 +58,7 @@ func planFollowers(view *catalog.Snapshot, have []raftlog.Member) (changes []mem
 		return nil
 	}
 	for _, node := range view.Nodes {
-		if _, votes := system.Replica(node.Member()); !votes && indexMember(have, node.Member()) < 0 {
+		if _, votes := system.Replica(node.Member()); !votes && indexMember(have, node.Member()) < 0 && !view.IsGone(node.Member()) {
 			changes = append(changes, memberChange{addFollower, raftMember(node.Member())})
 		}
 	}

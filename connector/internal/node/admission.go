@@ -137,10 +137,11 @@ func (a *admission) watchReleases(ctx context.Context) {
 	}
 }
 
-// outdated returns an error if a peer has shown that this node's directory is an older copy.
+// outdated returns an error if a peer has shown that this node's directory is an older copy, or was
+// declared lost.
 func (a *admission) outdated() error {
 	for _, r := range a.raft.Rejections() {
-		if r.Self && r.Objection == raftlog.OlderCopy {
+		if r.Self && (r.Objection == raftlog.OlderCopy || r.Objection == raftlog.DeclaredLost) {
 			return a.handshakes.Explain(r)
 		}
 	}

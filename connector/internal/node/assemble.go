@@ -123,7 +123,7 @@ func (n *Node) assembleControl() {
 	}
 	n.recoverer = recovery.New(recovery.Options{
 		Nodes: n.Directory, OptionsOf: n.ConnectorOptions, System: n.System, Log: n.Raft, Replicas: n.Replicas, Logger: n.log,
-		Connectors: n.Definition.Connectors, TimeOf: n.clock.TimeOf,
+		Connectors: n.Definition.Connectors, TimeOf: n.clock.TimeOf, Peers: n.Peers,
 	})
 
 	n.Backups, n.restorer = n.newBackups()

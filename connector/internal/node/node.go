@@ -287,6 +287,7 @@ func (n *Node) open() (err error) {
 		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
 		Listener: n.guard.ListenPeers(peers), Dial: n.guard.DialPeers(n.resolver.Dial), Authorize: n.guard.AuthorizePeer,
 		Address:   n.Directory.Address,
+		Lost:      n.System.IsLost,
 		Preferred: n.System.PreferredLeader, Gone: n.System.IsGone, VotesFrom: n.System.VotesFrom, Watched: system.ID,
 		Files: n.openFile, Requests: n.answerCall, HTTP: n.server.AcceptPeer, AwaitMemory: n.awaitMemory, OnReport: n.receiveReport,
 		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, WriteTimeout: logWriteTimeout, Timings: o.Timings,

@@ -63,6 +63,7 @@ func (s *simulation) loseQuorum(left string) {
 		s.replaying.wg.Wait()
 	}
 	time.Sleep(3 * time.Second)
+	s.checkWrongSide(left, others)
 	s.recoverWithout(lost, left)
 	if s.lostRows {
 		return
@@ -81,6 +82,15 @@ func (s *simulation) loseQuorum(left string) {
 		return err
 	})
 	s.awaitTruth()
+}
+
+// checkWrongSide plans a recovery on the node that is only cut off. It must be rejected, or else say
+// that it could not check.
+func (s *simulation) checkWrongSide(left string, others []string) {
+	w := s.Request(left, http.MethodGet, "/api/v1/recovery?lost="+strings.Join(others, ","))
+	if w.Code == http.StatusOK && !strings.Contains(w.Body.String(), `"unchecked"`) {
+		s.T.Fatalf("%s would recover without %v, which are running: %s", left, others, w.Body)
+	}
 }
 
 // recoverWithout destroys the lost nodes, and recovers through left, which is cut off until then.

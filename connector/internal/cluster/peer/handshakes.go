@@ -42,6 +42,10 @@ func (h *Handshakes) Explain(r *raftlog.RejectedError) error {
 		return olderCopy(self, h.Self.Data, peer)
 	case r.Objection == raftlog.OlderCopy:
 		return olderCopy(peer, "it", self)
+	case r.Objection == raftlog.DeclaredLost && r.Self:
+		return declaredLost(self, peer)
+	case r.Objection == raftlog.DeclaredLost:
+		return declaredLost(peer, self)
 	case r.Objection == raftlog.Duplicate && r.Self:
 		return fmt.Errorf("another process already runs as %s with a copy of the data directory %s, and is connected to %s: stop this "+
 			"one. A new node needs its own id and an empty directory", self, h.Self.Data, peer)
@@ -78,6 +82,12 @@ func olderCopy(node, dir, witness string) error {
 			"Put the current directory back, or move %[2]s away and start %[1]s again to re-replicate it. If most nodes were restored, "+
 			"move the directory of %[3]s away instead and restart them, or keep its newer state with nyala unsafe recover",
 		node, dir, witness)
+}
+
+func declaredLost(node, survivor string) error {
+	return fmt.Errorf("%[1]s was declared lost by nyala unsafe recover, and %[2]s has continued without it: move the data directory of "+
+		"%[1]s away, and start it again. If the recovery was a mistake, see docs/operate/runbooks.md#a-mistaken-recovery first",
+		node, survivor)
 }
 
 // explainSilence adds to a request's error a likely reason why the node did not respond.

@@ -10,5 +10,6 @@
 //     after it. So each connector gets a new settings version, and the tablet fences off older ones
 //     before it accepts any write.
 //   - Replayed dead letters are resent from nyala.replays to each tablet whose ledger lacks them.
-//   - Machines that were declared lost but still run are ignored. One alone cannot decide anything.
+//   - Nodes that show signs of life are not declared lost. If any run nevertheless, the handshake
+//     rejects them, so that the two histories never mix, and they stop.
 package recovery

@@ -9,6 +9,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
@@ -40,6 +41,7 @@ type Options struct {
 	OptionsOf  func(configs.Connector) (ingest.Options, error)
 	System     *system.Group
 	Log        *raftlog.Log
+	Peers      *peer.Client
 	Replicas   *replicas.Set
 	Logger     *slog.Logger
 	TimeOf     func(timestamp int64) int64 // converts to wall-clock time
@@ -77,6 +79,7 @@ type nodeState struct {
 	System  replicaState                      `json:"system"`
 	Tablets map[catalog.TabletID]replicaState `json:"tablets"` // those that run on the node, or missed a sleep
 	Next    catalog.TabletID                  `json:"next"`    // higher than every tablet that the node has data of
+	Hears   []catalog.Member                  `json:"hears"`   // nil from release 0.4.0
 }
 
 // ServeReplicaState handles peer.MethodReplicaState.
@@ -85,7 +88,7 @@ func (r *Recoverer) ServeReplicaState(_ context.Context, ids []catalog.TabletID)
 	if system == nil {
 		return nodeState{}, fmt.Errorf("connector: node %s has not opened its catalog yet", r.System.Self.Node)
 	}
-	out := nodeState{Member: r.System.Self, Tablets: map[catalog.TabletID]replicaState{}}
+	out := nodeState{Member: r.System.Self, Tablets: map[catalog.TabletID]replicaState{}, Hears: r.heardMembers()}
 	out.System.Index, out.System.Term = system.Last()
 	for _, id := range r.Log.Stored() {
 		out.Next = max(out.Next, catalog.TabletID(id)+1)
@@ -124,8 +127,9 @@ func (r *Recoverer) openReplica(id catalog.TabletID) (_ *store.Tablet, has repli
 // recoveryPlan describes what a recovery will do.
 type recoveryPlan struct {
 	api.Recovery
-	command catalog.Recover
-	left    []leftTablet
+	command   catalog.Recover
+	left      []leftTablet
+	responded []string // the nodes that did, with or without their data
 
 	completeUntil map[catalog.TableID]catalog.Micros // only of the tables that may lack writes
 }
@@ -158,6 +162,7 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 		return nil, err
 	}
 	p := &recoveryPlan{Recovery: api.Recovery{Lost: lost, Tablets: []api.LostTablet{}, Records: []api.MissingRecord{}}}
+	p.responded = slices.Sorted(maps.Keys(reports))
 	p.completeUntil = map[catalog.TableID]catalog.Micros{}
 	for _, node := range view.Nodes {
 		if !runs(reports, node.Member()) && !view.IsGone(node.Member()) {
@@ -405,7 +410,7 @@ func (r *Recoverer) queryKafka(ctx context.Context, view *catalog.Snapshot, k *c
 
 // ServePlan responds with what a recovery would do.
 func (r *Recoverer) ServePlan(w http.ResponseWriter, req *http.Request) error {
-	plan, err := r.planFor(req)
+	plan, err := r.checkedPlan(req)
 	if err != nil {
 		return err
 	}
@@ -426,7 +431,7 @@ func (r *Recoverer) ServeRecover(w http.ResponseWriter, req *http.Request) error
 	if req.URL.Query().Get("lost") == "" {
 		return web.BadRequest("name the permanently lost nodes: lost=n2,n3")
 	}
-	plan, err := r.planFor(req)
+	plan, err := r.checkedPlan(req)
 	if err != nil {
 		return err
 	}

@@ -85,6 +85,12 @@ func (s *Group) Knows(node, incarnation string) bool {
 		slices.ContainsFunc(g.Members(), func(m raftlog.Member) bool { return m.Node == node && m.Incarnation == incarnation })
 }
 
+// IsLost reports whether this incarnation of a node was declared lost, and has no successor yet.
+func (s *Group) IsLost(node, incarnation string) bool {
+	known, ok := s.Catalog.Snapshot().Node(node)
+	return ok && known.Incarnation == incarnation && s.IsGone(node, incarnation)
+}
+
 // IsGone reports whether this incarnation of a node was replaced or declared lost.
 func (s *Group) IsGone(node, incarnation string) bool {
 	return s.Catalog.Snapshot().IsGone(catalog.Member{Node: node, Incarnation: incarnation})

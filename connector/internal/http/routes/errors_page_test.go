@@ -134,7 +134,7 @@ var errorSections = []struct {
 		{"too_few_nodes", "later", "Too few other nodes are up for the replicas."},
 		{"node_exists", "no", "Another node has this id or peer address."},
 		{"bad_successor", "no", "The replacement must be another node that is up and not drained."},
-		{"node_up", "no", "A node that the recovery names as lost responds, and has its data."},
+		{"node_up", "no", "A node that the recovery names as lost responds with its data, or shows other signs of life."},
 		{"node_down", "no", "A node does not respond, and the recovery does not name it as lost."},
 		{"clock_differs", "no", "The time to confirm is over an hour from the cluster's."},
 		{"tablet_not_found", "no", "There is no such tablet."},

@@ -198,7 +198,7 @@ func (s *Routes) Patterns() (all []string) {
 // table lists every route of the node.
 func (s *Routes) table() []entry {
 	return append([]entry{
-		{users, access.Probe, "GET /health", getHealth},
+		{users, access.Probe, "GET /health", s.getHealth},
 		{users, access.User, "GET /{$}", polled(s.getPage)},
 		{users, access.Public, "GET /console/{file...}", console.ServeFile},
 		{users, access.Probe, "GET /ready", s.getReady},
@@ -306,8 +306,15 @@ func noRoute(_ http.ResponseWriter, r *http.Request) error {
 	return web.Errorf(http.StatusNotFound, "not_found", "no route for %s %s", r.Method, r.URL.Path)
 }
 
-func getHealth(w http.ResponseWriter, _ *http.Request) error {
-	io.WriteString(w, "alive\n")
+func (s *Routes) getHealth(w http.ResponseWriter, r *http.Request) error {
+	if meant := r.Header.Get(peer.MemberHeader); meant != "" && meant != s.System.Self.String() {
+		return web.Errorf(http.StatusNotFound, "node_not_found", "another node or data directory has this address")
+	}
+	return writeAlive(w)
+}
+
+func writeAlive(w http.ResponseWriter) error {
+	io.WriteString(w, peer.AliveBody)
 	return nil
 }
 

@@ -67,7 +67,7 @@ func (s *Server) onceOpened(at port) http.Handler {
 	return withErrors(s.log, func(w http.ResponseWriter, r *http.Request) error {
 		routes := s.routes.Load()
 		if routes == nil && r.URL.Path == "/health" {
-			return getHealth(w, r)
+			return writeAlive(w)
 		}
 		if routes == nil {
 			return web.Errorf(http.StatusServiceUnavailable, "not_ready", "the node is opening its files")

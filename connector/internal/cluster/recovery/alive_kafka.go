@@ -1,0 +1,82 @@
+package recovery
+
+// Signs of life in the consumer groups.
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/dustin/go-humanize/english"
+
+	"nyala/connector/catalog"
+	"nyala/ingest"
+)
+
+// queryGroups updates groups. A group that Kafka does not describe keeps its last members.
+func (s *search) queryGroups(ctx context.Context) {
+	var connectors []ingest.Options
+	var failed []error
+	running := false
+	for _, c := range s.Connectors() {
+		o, err := s.OptionsOf(c)
+		if err != nil {
+			failed = append(failed, err)
+			continue
+		}
+		k, known := s.catalog.Snapshot().Connector(c.Name)
+		connectors, running = append(connectors, o), running || known && k.Desired == catalog.Running
+	}
+	groups, err := ingest.ObserveGroups(ctx, connectors)
+	for _, name := range slices.Sorted(maps.Keys(groups)) {
+		g := groups[name]
+		if g.Err != nil {
+			failed = append(failed, fmt.Errorf("%s: %w", g.Group, g.Err))
+		}
+		if len(s.proofs) == 0 && s.advances(name, g) {
+			s.proofs = append(s.proofs, "the committed offsets of the consumer group "+g.Group+" advance")
+		}
+		if g.Err == nil || len(g.Members) > 0 {
+			s.groups[name] = g
+		}
+	}
+	switch {
+	case err != nil:
+		s.unchecked = append(s.unchecked, fmt.Sprintf("the consumer groups (%v)", err))
+	case len(failed) > 0:
+		s.unchecked = append(s.unchecked, fmt.Sprintf("%s (%v)", english.Plural(len(failed), "consumer group", ""), failed[0]))
+	case !running:
+		s.unchecked = append(s.unchecked, "the consumer groups, because no connector is running")
+	}
+}
+
+// advances reports whether a connector's checkpoints are being raised elsewhere. The surviving nodes
+// cannot raise them without the catalog's quorum, but may still commit those that they have.
+func (s *search) advances(connector string, now ingest.GroupActivity) bool {
+	if s.planned.Catalog == "" {
+		return false
+	}
+	return slices.ContainsFunc(s.catalog.Checkpoints(), func(c catalog.Checkpoint) bool {
+		if c.Source.Connector != connector {
+			return false
+		}
+		p := ingest.CommittedPartition{TopicID: c.Source.Topic.String(), Partition: c.Source.Partition}
+		before, seen := s.groups[connector].Commits[p]
+		return seen && now.Commits[p] > max(before, c.Next)
+	})
+}
+
+// memberships names one group for each member that has not responded. That includes the nodes which
+// joined the cluster after this one was cut off.
+func (s *search) memberships() []string {
+	signs := map[string]string{}
+	for _, name := range slices.Sorted(maps.Keys(s.groups)) {
+		for node, host := range s.groups[name].Members {
+			if slices.Contains(s.planned.Lost, node) || !slices.Contains(s.planned.responded, node) {
+				signs[node] = fmt.Sprintf("%s is a member of the consumer group %s, from %s", node, s.groups[name].Group, host)
+			}
+		}
+	}
+	return slices.Sorted(maps.Values(signs))
+}
