@@ -5,6 +5,7 @@ package ingest
 import (
 	"cmp"
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -26,14 +27,7 @@ func (k Kafka) NodesInGroups(ctx context.Context, cluster string, groups ...stri
 	defer client.Close()
 	for _, group := range describeGroups(ctx, kadm.NewClient(client), groups...) {
 		err = cmp.Or(err, group.Err)
-		for _, m := range group.Members {
-			if m.InstanceID == nil {
-				continue
-			}
-			if node, of, ok := parseInstance(*m.InstanceID); ok && of.ID == cluster {
-				nodes = append(nodes, node)
-			}
-		}
+		nodes = slices.AppendSeq(nodes, maps.Keys(Cluster{ID: cluster}.membersOf(group)))
 	}
 	slices.Sort(nodes)
 	return slices.Compact(nodes), err

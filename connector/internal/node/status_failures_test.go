@@ -219,7 +219,8 @@ func TestFailingClusterWorkIsUnhealthy(t *testing.T) {
 // TestFailingCheckpointIsUnhealthy: the tablets keep their quorum, and the catalog loses its own.
 func TestFailingCheckpointIsUnhealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.NewOf(t, 5, 5, 1, clustertest.Config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(10, "app"))
+		c := clustertest.NewOf(t, 5, 3, 1, clustertest.Config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(10, "app"))
+		c.Config.Tables[0].Replicas = 5
 		c.StartAll()
 		defer c.StopAll()
 		c.Produce(0, 100)

@@ -58,10 +58,11 @@ func (s *clusterStatus) toleranceOf(t *catalog.Tablet) (nodes, zones int) {
 	return nodes, zones
 }
 
-// works reports whether a member can vote.
+// works reports whether a member can vote. A quarantined node may not reach the other voters.
 func (s *clusterStatus) works(t *catalog.Tablet, m catalog.Member) bool {
 	report := s.nodes.Said[m.Node]
-	if report.Node.State != api.StateUp || s.view.IsGone(m) || t.IsBehind(m) {
+	quarantined := report.Node.Withdrawn != nil && report.Node.Withdrawn.Quarantined
+	if report.Node.State != api.StateUp || quarantined || s.view.IsGone(m) || t.IsBehind(m) {
 		return false
 	}
 	if t.ID == catalog.SystemTablet {

@@ -11,7 +11,8 @@ import (
 )
 
 // rackedStatus has one tablet. Each node has a character in racks, - for none, and one in replicas:
-// v for a voter, l if it is leaving, f if it has failed, d if its node is down, j for a joining one.
+// v for a voter, l if it is leaving, f if it has failed, d if its node is down, q if that is
+// quarantined, and j for a joining one.
 func rackedStatus(racks, replicas string, format int) *clusterStatus {
 	table, tablet := &catalog.Table{ID: 1, TableSpec: catalog.TableSpec{Name: "events"}}, &catalog.Tablet{ID: 7, Table: 1}
 	s := &clusterStatus{view: &catalog.Snapshot{Tables: []*catalog.Table{table}, Tablets: []*catalog.Tablet{tablet}}}
@@ -23,6 +24,8 @@ func rackedStatus(racks, replicas string, format int) *clusterStatus {
 		switch kind {
 		case 'd':
 			report.Node.State = api.StateDown
+		case 'q':
+			report.Node.Withdrawn = &api.Withdrawal{Quarantined: true}
 		case 'f':
 			report.Replicas["7"] = api.Replica{State: api.ReplicaFailed}
 		}
@@ -47,6 +50,7 @@ func TestTolerance(t *testing.T) {
 		{"abc", "vvv", "any one zone", ""},
 		{"abc", "vvd", "no node", ""},
 		{"abc", "vvf", "no node", ""},
+		{"abc", "vvq", "no node", ""},
 		{"abc", "vdd", "no node", ""},
 		{"aabc", "vvv-", "any one node" + noZone, codes.RackQuorum},
 		{"aabc", "vlvj", "any one node" + noZone, codes.RackQuorum},
