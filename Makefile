@@ -34,7 +34,7 @@ BENCHTIME ?= 0.3s
 COUNT     ?= 5
 # Of make race. The tests run with -short, because the detector makes them ten times slower.
 RACED    ?= ./connector/... ./ingest/... ./raftlog/... ./store/...
-TAGS      = invariants,kafka,login,debezium,overload,nemesis,foreign,mistakes,scale
+TAGS      = invariants,kafka,login,debezium,overload,nemesis,network,foreign,mistakes,scale
 # make lint runs vet once, with all tags.
 GOTEST    = $(GO) test -vet=off
 PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64
@@ -177,6 +177,10 @@ scale: ## tables far larger than memory, with plots in bin/scale; needs Linux, a
 
 test-nemesis: ## a short nemesis, and the procedures of docs/operate
 	$(GOTEST) -tags nemesis -timeout 20m -count 1 -parallel 3 ./test/nemesis -nemesis.short -nemesis.seed 1
+
+.PHONY: test-network
+test-network: ## faults of networks, zones, disks and brokers; needs root on Linux, ip, mkfs.ext4, a JDK and mvn; ARGS='-run /flapping'
+	$(GOTEST) -tags network -timeout 40m -count 1 -parallel 4 -v ./test/network $(ARGS)
 
 test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of other languages; needs python3 with venv, and minio or micromamba
 	$(GOTEST) -tags foreign -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/foreign

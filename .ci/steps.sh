@@ -98,10 +98,11 @@ need() {
 		javac) packages+=(default-jdk-headless) ;; # 17 or later
 		kadmin.local) packages+=(krb5-kdc krb5-admin-server) ;;
 		mariadbd) packages+=(mariadb-server-core mariadb-client-core) ;;
+		mkfs.ext4) packages+=(e2fsprogs) ;;
 		mvn) packages+=(maven) ;;
 		promtool) packages+=(prometheus) ;;
 		python3) packages+=(python3 python3-venv) ;;
-		setpriv) packages+=(util-linux) ;;
+		fsfreeze | setpriv) packages+=(util-linux) ;;
 		*) packages+=("$program") ;;
 		esac
 	done

@@ -49,6 +49,7 @@ type Options struct {
 	Settings  map[string]string // additions to, or overrides of, server.properties
 	Listeners map[string]string // additional host:port by security protocol, such as SASL_SSL
 	JavaFlags []string
+	ClusterID string // shared by the brokers of one cluster; "" means a random one
 }
 
 // Broker is a running or stopped Apache Kafka. It is not safe for concurrent use.
@@ -104,7 +105,7 @@ func (b *Broker) begin(ctx context.Context) error {
 		return fmt.Errorf("kafka: %w", err)
 	}
 	format := exec.CommandContext(ctx, "java", b.java("kafka.tools.StorageTool", "format", "--ignore-formatted",
-		"--cluster-id="+clusterID(), "--config", b.file("server.properties"))...)
+		"--cluster-id="+cmp.Or(b.options.ClusterID, clusterID()), "--config", b.file("server.properties"))...)
 	if _, err := os.Stat(filepath.Join(b.file("data"), "meta.properties")); err != nil { // a previously used directory keeps its id
 		if out, err := format.CombinedOutput(); err != nil {
 			return fmt.Errorf("kafka: format %s: %w\n%s", b.dir, err, out)

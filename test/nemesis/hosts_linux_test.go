@@ -12,7 +12,6 @@ import (
 	"net/netip"
 	"os"
 	"os/exec"
-	"runtime"
 	"strings"
 	"sync"
 	"testing"
@@ -20,6 +19,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"nyala/test/internal/netns"
 	"nyala/tools/child"
 )
 
@@ -71,8 +71,8 @@ type hosts struct {
 }
 
 type host struct {
-	name   string // the node's name; empty for the test
-	device *os.File
+	name string // the node's name; empty for the test
+	*netns.Host
 }
 
 // newWiring returns hosts inside the test's own namespace, and otherwise a proxy.
@@ -81,7 +81,7 @@ func newWiring(t *testing.T, n *network) wiring {
 		return newProxy(t, n)
 	}
 	h := &hosts{network: n, t: t, last: firstHost}
-	if err := h.plugIn(""); err != nil {
+	if _, err := h.plugIn("", netns.Current); err != nil {
 		t.Fatal(err)
 	}
 	return h
@@ -91,68 +91,28 @@ func (h *hosts) testHost() string { return firstHost.String() }
 
 func (h *hosts) proxyAddress() string { return "" }
 
-// place creates the namespace on a thread that then exits. An open file keeps it alive.
 func (h *hosts) place(p *node) error {
 	h.last = h.last.Next()
-	done := make(chan error)
-	go func() {
-		runtime.LockOSThread()
-		done <- h.placeOnThisThread(p)
-	}()
-	return <-done
-}
-
-func (h *hosts) placeOnThisThread(p *node) error {
-	if err := unix.Unshare(unix.CLONE_NEWNET); err != nil {
-		return err
-	}
-	namespace, err := os.Open("/proc/thread-self/ns/net")
+	added, err := h.plugIn(p.ID, netns.New)
 	if err != nil {
 		return err
 	}
-	h.t.Cleanup(func() { namespace.Close() })
-	if err := h.plugIn(p.ID); err != nil {
-		return err
-	}
-	return p.MoveTo(h.last.String(), "nsenter", fmt.Sprintf("--net=/proc/%d/fd/%d", os.Getpid(), namespace.Fd()))
+	return p.MoveTo(h.last.String(), added.Command().Args...)
 }
 
 const packetMax = 9000
 
-// plugIn gives the namespace of this thread a device with the last address.
-func (h *hosts) plugIn(name string) error {
-	request, err := unix.NewIfreq("nemesis")
+// plugIn connects a namespace with the last address.
+func (h *hosts) plugIn(name string, open func(netip.Prefix, int) (*netns.Host, error)) (*host, error) {
+	namespace, err := open(netip.PrefixFrom(h.last, 16), packetMax)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	request.SetUint16(unix.IFF_TUN | unix.IFF_NO_PI)
-	fd, err := unix.Open("/dev/net/tun", unix.O_RDWR|unix.O_CLOEXEC|unix.O_NONBLOCK, 0)
-	if err != nil {
-		return err
-	}
-	err = unix.IoctlIfreq(fd, unix.TUNSETIFF, request)
-	added := &host{name, os.NewFile(uintptr(fd), "tun")}
-	h.t.Cleanup(func() { added.device.Close() })
-	if err != nil {
-		return err
-	}
-	ip := exec.Command("ip", "-batch", "-")
-	ip.Stdin = strings.NewReader(fmt.Sprintf("link set lo up\naddress add %s/16 dev nemesis\nlink set nemesis mtu %d up\n",
-		h.last, packetMax))
-	if out, err := ip.CombinedOutput(); err != nil {
-		return fmt.Errorf("ip: %w: %s", err, out)
-	}
+	h.t.Cleanup(namespace.Close)
+	added := &host{name, namespace}
 	h.all.Store(h.last, added)
-	go func() {
-		for packet := make([]byte, packetMax); ; {
-			size, err := added.device.Read(packet)
-			if err != nil {
-				return // it is closed
-			}
-			h.route(added, packet[:size])
-		}
-	}()
-	return nil
+	go added.Forward(func(packet []byte) { h.route(added, packet) })
+	return added, nil
 }
 
 // route delivers a TCP/IPv4 packet to its host, subject to the link's faults.
@@ -173,12 +133,12 @@ func (h *hosts) route(from *host, packet []byte) {
 	if called == "" {
 		dialed = way{along.to, along.from}
 	}
-	switch l, _ := h.linkOf(along, dialed); { // a write that fails is one more packet lost
+	switch l, _ := h.linkOf(along, dialed); {
 	case l.blocked || rand.Float64() < l.loss:
 	case l.delay > 0:
 		late := bytes.Clone(packet)
-		time.AfterFunc(l.delay, func() { _, _ = to.device.Write(late) })
+		time.AfterFunc(l.delay, func() { to.Deliver(late) })
 	default:
-		_, _ = to.device.Write(packet)
+		to.Deliver(packet)
 	}
 }
