@@ -28,6 +28,9 @@ func (l *Log) Fetch(ctx context.Context, node string, group GroupID, name string
 	if l.ending.Load() {
 		return nil, ErrStopped
 	}
+	if err := l.Down(node); err != nil {
+		return nil, fmt.Errorf("raftlog: fetch %s of group %d from %s: %w: %w", name, group, node, ErrUnavailable, err)
+	}
 	var e encoder
 	e.u64(uint64(group))
 	e.u64(uint64(off))

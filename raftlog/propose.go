@@ -233,14 +233,26 @@ func (g *Group) forward(ctx context.Context, node string, data []byte) ([]byte, 
 
 // ProposeAt is Propose for a node without a replica of the group. node must be the group's leader.
 func (l *Log) ProposeAt(ctx context.Context, node string, id GroupID, data []byte) ([]byte, error) {
+	if err := l.lostLeader(id, node); err != nil {
+		return nil, fmt.Errorf("raftlog: group %d: forward to %s: %w: %w", id, node, ErrUnavailable, err)
+	}
+	watched, cancel := wait.Unless(ctx, l.o.Timings.recheck(), func() error { return l.lostLeader(id, node) })
+	defer cancel()
 	var e encoder
 	e.u64(uint64(id))
 	q := &message{kind: kindPropose, meta: e.b, parts: [][]byte{data}}
 	if wait.MayDelay(ctx) {
 		q.kind = kindGather
 	}
-	m, err := l.request(ctx, node, q)
+	m, err := l.request(watched, node, q)
 	if err != nil {
+		if ctx.Err() == nil && errors.Is(err, context.Canceled) { // the caller must not take it for its own cancellation
+			outcome := ErrUnavailable
+			if errors.Is(err, ErrUnknown) {
+				outcome = ErrUnknown
+			}
+			err = fmt.Errorf("%w: %w", outcome, context.Cause(watched))
+		}
 		if errors.Is(err, ErrUnknown) {
 			l.uncertain.add(data)
 		}

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"hash/fnv"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -58,17 +59,23 @@ func (l *Log) ReadIndex(ctx context.Context, at int64, reads []Read) {
 		position int64
 	}
 	results := make(chan result, len(reads))
+	waiting := make(map[int]string, len(reads)) // the node of each read without a result
 	for i, read := range reads {
+		if g := l.group(read.Group); g != nil {
+			read.Leader, _ = g.Leader()
+		}
+		waiting[i] = read.Leader
 		l.startRead(read, at, func(position int64) { results <- result{i, position} })
 	}
-	timer := time.NewTimer(2 * l.o.Timings.Heartbeat)
-	defer timer.Stop()
-	for range reads {
+	ticker := time.NewTicker(l.o.Timings.recheck())
+	defer ticker.Stop()
+	for began := time.Now(); len(waiting) > 0 && time.Since(began) < 2*l.o.Timings.Heartbeat; {
 		select {
 		case r := <-results:
 			reads[r.read].Position = r.position
-		case <-timer.C:
-			return
+			delete(waiting, r.read)
+		case <-ticker.C:
+			maps.DeleteFunc(waiting, func(i int, node string) bool { return l.lostLeader(reads[i].Group, node) != nil })
 		case <-ctx.Done():
 			return
 		}
@@ -87,10 +94,9 @@ func (l *Log) startRead(read Read, at int64, done func(position int64)) {
 			g.serveRead(at, reader{id: l.self}, done)
 			return
 		}
-		read.Leader, _ = g.Leader()
 		term, applied = g.votingTerm(), g.Applied()
 	}
-	if read.Leader == "" || read.Leader == l.o.Node {
+	if read.Leader == "" || read.Leader == l.o.Node || l.lostLeader(read.Group, read.Leader) != nil {
 		done(0)
 		return
 	}

@@ -89,12 +89,12 @@ func QueryEach[T any](ctx context.Context, nodes []string, limit time.Duration,
 	return answers, failed
 }
 
-// ConnectedFirst moves the replicas on connected nodes to the front, and otherwise preserves the
-// order.
+// ConnectedFirst moves the replicas on nodes that are connected and respond to the front, and
+// otherwise preserves the order.
 func ConnectedFirst(log *raftlog.Log, replicas []catalog.Replica) []catalog.Replica {
 	var first, last []catalog.Replica
 	for _, r := range replicas {
-		if log.Connected(r.Node) {
+		if log.Peer(r.Node).Responds {
 			first = append(first, r)
 		} else {
 			last = append(last, r)

@@ -96,7 +96,7 @@ func (c *Client) Ask(ctx context.Context, node, address, path string, query url.
 	}
 	if port != "" && (!c.isSilent(node) || c.handshakes.Rejection(node) != nil) {
 		client := api.Client{Server: port, HTTP: c.peers}
-		res, err := client.Do(ctx, http.MethodGet, path, query, nil)
+		res, err := c.do(ctx, node, &client, http.MethodGet, path, query, nil)
 		var silent *errPeerSilent
 		if !errors.As(err, &silent) || ctx.Err() != nil {
 			return res, err
@@ -115,7 +115,7 @@ func (c *Client) Ask(ctx context.Context, node, address, path string, query url.
 	}
 	// A wildcard address would reach this node itself.
 	client := api.Client{Server: configs.ClusterNode{Peer: port, HTTP: address}.ClientAddress(), HTTP: c.Users}
-	res, err := client.Do(ctx, http.MethodGet, path, query, nil)
+	res, err := c.do(ctx, node, &client, http.MethodGet, path, query, nil)
 	if err != nil && c.handshakes != nil {
 		err = c.handshakes.explainSilence(node, port, err)
 	}
@@ -191,7 +191,7 @@ func (c *Client) atPeerPort(ctx context.Context, node, method, path string, body
 	if client.Server == "" {
 		return nil, fmt.Errorf("connector: the peer address of node %s is unknown", node)
 	}
-	return client.Do(ctx, method, path, nil, body)
+	return c.do(ctx, node, &client, method, path, nil, body)
 }
 
 func decode(res *http.Response, node, path string, out any) error {
