@@ -41,6 +41,7 @@ func TestChaos(t *testing.T) {
 		t.Run(fmt.Sprintf("seed=%d", seed), func(t *testing.T) {
 			sim(t, func(t *testing.T) {
 				w := newWorld(t, uint64(seed))
+				w.truth.urgent = true
 				if *chaosLess != 0 {
 					w.test = without(*chaosLess)
 					w.timings.Watchdog = time.Hour // the watchdog would mask some bugs

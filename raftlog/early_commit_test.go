@@ -6,8 +6,7 @@ import (
 	"time"
 )
 
-// Urgent makes half of the entries of all tests urgent.
-func (*chainMachine) Urgent(entry []byte) bool { return entry[len(entry)-1]%2 == 0 }
+func (m *chainMachine) Urgent(entry []byte) bool { return m.truth.urgent && entry[len(entry)-1]%2 == 0 }
 
 func TestOnlyAQuorumCommitsOnArrival(t *testing.T) {
 	for name, test := range map[string]struct {
@@ -21,6 +20,7 @@ func TestOnlyAQuorumCommitsOnArrival(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			sim(t, func(t *testing.T) {
 				w := newWorld(t, 1)
+				w.truth.urgent = true
 				w.boot(test.voters...)
 				defer w.closeAll()
 				leader := w.stableLeader()

@@ -244,6 +244,8 @@ func (m *chainMachine) kill() {
 
 // truth is what all replicas must agree on, and what was acknowledged to writers.
 type truth struct {
+	urgent bool // half of the entries are; set before the nodes start
+
 	mu struct {
 		sync.Mutex
 		at       map[uint64]image
