@@ -12,7 +12,7 @@ import (
 )
 
 // Down returns why a node is known to be down, or nil: its last connection or dial timed out, and it
-// has not connected to this one. Other failures, such as a refused dial, cost no time to repeat.
+// has not connected to this one. Other failures, such as ECONNREFUSED, cost no time to repeat.
 func (l *Log) Down(node string) error {
 	err := l.Peer(node).Err
 	timeout, ok := errors.AsType[net.Error](err)
