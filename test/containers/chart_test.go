@@ -90,12 +90,12 @@ func get[T any](kind, name string) (out T) {
 	return out
 }
 
-// schedule binds a pod to a machine in a zone of its own, unless it has one.
+// schedule binds a pod to a machine in a zone of its own, unless it has one. It labels the binding,
+// which Kubernetes does by itself only since 1.35.
 func schedule(name string) pod {
 	if get[pod]("pod", name).Spec.NodeName == "" {
-		sh(`printf 'apiVersion: v1\nkind: Node\nmetadata: {name: %s, labels: {topology.kubernetes.io/zone: zone-of-%s}}' $1 $1 |
-				kubectl create -f -
-			printf '{"apiVersion": "v1", "kind": "Binding", "metadata": {"name": "%s"}, "target": {"name": "%s"}}' $1 $1 |
+		sh(`printf '{"apiVersion": "v1", "kind": "Binding", "target": {"name": "%s"},
+			"metadata": {"name": "%s", "labels": {"topology.kubernetes.io/zone": "zone-of-%s"}}}' $1 $1 $1 |
 				kubectl create --raw /api/v1/namespaces/prod/pods/$1/binding -f -`, name)
 	}
 	return get[pod]("pod", name)
