@@ -233,6 +233,9 @@ func TestNodeWaitsUntilItIsAdded(t *testing.T) {
 		withSite(t, tls, func(c site) {
 			c.Start("n4")
 			c.wantHeld("n4", "run nyala node add")
+			if w := c.Request("n4", http.MethodGet, "/api/v1/tables/events/rows"); w.Code != http.StatusServiceUnavailable {
+				c.T.Errorf("a read before the node has a catalog: got %d %s", w.Code, w.Body)
+			}
 			n4 := machine("n4")
 			n4.Rack = "b"
 			c.Must(c.Add("n2", n4))
@@ -316,6 +319,9 @@ func TestJoiningNodesCreateNoCluster(t *testing.T) {
 			c.Start(id)
 		}
 		c.wantHeld("n4", "waiting for node n1")
+		if w := c.Request("n4", http.MethodGet, "/api/v1/tables/events/rows"); w.Code != http.StatusServiceUnavailable {
+			c.T.Errorf("a read before the node has a system group: got %d %s", w.Code, w.Body)
+		}
 		c.wantHeld("n5", "n6 is waiting for n1")
 		for _, id := range c.IDs()[:3] {
 			c.Start(id)
@@ -348,5 +354,23 @@ func TestShortListOfSeedsDropsNoReplicas(t *testing.T) {
 		file.Cluster.Replicas = 1
 		c.Reload(file, "n1", "n2", "n3")
 		c.AwaitThat("a complete list lowers the count", func() bool { return c.EventsTable().Replicas == 1 })
+	})
+}
+
+func TestSuccessorAtTheSameAddressGetsNoRequestsOfTheLostNode(t *testing.T) {
+	withSite(t, plain, func(c site) {
+		c.Kill("n3", 0)
+		c.Configs["n4"] = c.file("n1", "n2", "n4")
+		c.Configs["n4"].Cluster.Nodes[2].Peer = "n3:7401"
+		c.Reload(c.Configs["n4"], "n1", "n2")
+		c.Start("n4")
+		c.awaitReady("n4")
+		if body, err := c.Nodes["n1"].Peers.Stream(c.T.Context(), "n3", "/internal/v1/local"); err == nil {
+			body.Close()
+			c.T.Error("n4 has answered for n3")
+		}
+		c.drain("n1", "n3")
+		c.remove("n1", "n3")
+		c.wantQuiet("n1", 3)
 	})
 }

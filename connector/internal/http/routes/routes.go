@@ -127,7 +127,9 @@ func New(o Options) *Routes {
 		}
 		checked := func(w http.ResponseWriter, r *http.Request) error {
 			if e.at&users != 0 && e.need > access.Public {
-				s.catchUpWithTable(r)
+				if err := s.catchUpWithTable(r); err != nil {
+					return err
+				}
 			}
 			if e.need == access.Read || e.need == access.Keys {
 				if err := s.Cleaner.CheckRead(r.PathValue("table")); err != nil {
@@ -167,13 +169,18 @@ func tableOf(r *http.Request) string {
 	return r.URL.Query().Get("table")
 }
 
-// catchUpWithTable updates the catalog if it lacks the table that a request names.
-func (s *Routes) catchUpWithTable(r *http.Request) {
-	if name := tableOf(r); name != "" {
-		if _, ok := s.catalog.Snapshot().Table(name); !ok {
-			s.Reader.CatchUp(r.Context())
-		}
+// catchUpWithTable updates the catalog if it lacks the table that a request names. A node that has not
+// joined does not know whether the table exists.
+func (s *Routes) catchUpWithTable(r *http.Request) error {
+	name := tableOf(r)
+	if _, ok := s.catalog.Snapshot().Table(name); ok || name == "" {
+		return nil
 	}
+	s.Reader.CatchUp(r.Context())
+	if own, ok := s.catalog.Snapshot().Node(s.self.Node); !ok || own.Member() != s.self {
+		return web.Errorf(http.StatusServiceUnavailable, "not_ready", "node %s has not joined its cluster yet", s.self.Node)
+	}
+	return nil
 }
 
 // Users returns the routes of the http address, without the checks of a Server.
