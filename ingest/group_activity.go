@@ -18,6 +18,8 @@ type GroupActivity struct {
 	Members map[string]string            // the hosts of its nodes that are members, by node
 	Commits map[CommittedPartition]int64 // the offsets that it has committed
 	Err     error                        // why Members or Commits are unknown
+
+	Rebalancing bool
 }
 
 // CommittedPartition identifies the partition of a commit.
@@ -47,10 +49,10 @@ func ObserveGroups(ctx context.Context, connectors []Options) (map[string]GroupA
 	groups, commits := describeGroups(ctx, admin, names...), admin.FetchManyOffsets(ctx, names...)
 	out := map[string]GroupActivity{}
 	for i, o := range connectors {
-		name := names[i]
-		a := GroupActivity{name, o.Cluster.membersOf(groups[name]), map[CommittedPartition]int64{}, groups[name].Err}
+		name, g := names[i], groups[names[i]]
+		a := GroupActivity{Group: name, Members: o.Cluster.membersOf(g), Commits: map[CommittedPartition]int64{}, Err: g.Err}
 		if len(a.Members) > 0 { // otherwise the group may not exist
-			a.Err = cmp.Or(a.Err, commits[name].Err)
+			a.Rebalancing, a.Err = g.State != "Stable", cmp.Or(a.Err, commits[name].Err)
 		}
 		for _, c := range commits[name].Fetched.Sorted() {
 			if origin := parseCommit(c.Metadata); origin.of(o.Cluster) {

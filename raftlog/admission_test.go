@@ -109,7 +109,7 @@ func TestOlderReleaseListens(t *testing.T) {
 
 func TestFormatInCredentialsIsOptional(t *testing.T) {
 	b := (&credentials{history: history{{2, 21, 9}}, format: 8}).encode()
-	for want, b := range map[int][]byte{8: b, 0: b[:len(b)-4]} {
+	for want, b := range map[int][]byte{8: b, 0: b[:len(b)-5]} { // without format and lost
 		if c, err := decodeCredentials(b); err != nil || c.format != want {
 			t.Errorf("got %+v and %v, want format %d", c, err, want)
 		}

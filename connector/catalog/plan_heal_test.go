@@ -67,7 +67,8 @@ func (h *healed) converge() []string {
 			if r, ok := c.(ReplaceReplica); ok {
 				h.left[r.Old.Node] = true
 				before, _ := view.Tablet(r.Tablet)
-				if after, _ := h.Snapshot().Tablet(r.Tablet); h.moved != nil {
+				after, _ := h.Snapshot().Tablet(r.Tablet)
+				if h.moved != nil {
 					h.moved(before, after)
 				}
 			}

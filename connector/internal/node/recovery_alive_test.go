@@ -8,6 +8,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kmsg"
+
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/store/vfs"
@@ -53,6 +55,32 @@ func TestRecoveryFindsNodesInKafka(t *testing.T) {
 			t.Fatalf("before their sessions have expired: got %+v, %v", r, err)
 		}
 		c.Await("n3", 121)
+	})
+}
+
+// TestRecoveryOutwaitsARebalance: Kafka keeps a dead member until a slow rebalance has ended.
+func TestRecoveryOutwaitsARebalance(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newKeptCluster(t, 3, 3)
+		defer c.StopAll()
+		groups, err := c.KafkaAdmin().DescribeGroups(t.Context(), "nyala-app")
+		c.Must(err)
+		stuck := kmsg.DescribeGroupsResponseGroup{Group: "nyala-app", State: "PreparingRebalance"}
+		for _, m := range groups["nyala-app"].Members {
+			stuck.Members = append(stuck.Members, kmsg.DescribeGroupsResponseGroupMember{InstanceID: m.InstanceID})
+		}
+		c.Kill("n1", 0)
+		c.Kill("n2", 0)
+		end := time.Now().Add(45 * time.Second)
+		c.Broker.ControlKey(kmsg.DescribeGroups.Int16(), func(r kmsg.Request) (kmsg.Response, error, bool) {
+			c.Broker.KeepControl()
+			resp := r.ResponseKind().(*kmsg.DescribeGroupsResponse)
+			resp.Groups = append(resp.Groups, stuck)
+			return resp, nil, time.Now().Before(end)
+		})
+		if _, err := c.Recovery("n3", http.MethodPost, "n1", "n2"); err != nil || time.Now().Before(end) {
+			t.Errorf("got %v, %s after the rebalance", err, time.Since(end))
+		}
 	})
 }
 

@@ -21,8 +21,12 @@ import (
 
 const (
 	// lingerMax exceeds the time for which a dead node keeps its connections, and its membership in a
-	// consumer group: a session timeout, and another if it died during a rebalance.
-	lingerMax      = 25 * time.Second
+	// stable consumer group.
+	lingerMax = 25 * time.Second
+	// afterRebalance exceeds a session timeout. A member that died while it was joining stays until the
+	// rebalance ends, and only then does its session start to expire.
+	afterRebalance = 12 * time.Second
+	searchMax      = 2 * time.Minute // a group may never stop rebalancing
 	searchInterval = time.Second
 )
 
@@ -35,10 +39,11 @@ type search struct {
 	*Recoverer
 	planned *recoveryPlan
 
-	proofs    []string
-	unchecked []string
-	heard     map[string][]catalog.Member     // by surviving node, as it last reported
-	groups    map[string]ingest.GroupActivity // by connector, as Kafka last reported
+	proofs     []string
+	unchecked  []string
+	heard      map[string][]catalog.Member     // by surviving node, as it last reported
+	groups     map[string]ingest.GroupActivity // by connector, as Kafka last reported
+	rebalanced time.Time                       // when one of them was last seen rebalancing
 }
 
 // checkedPlan plans a recovery, and rejects it if the named nodes show signs of life. Without names,
@@ -67,12 +72,13 @@ func (r *Recoverer) checkedPlan(req *http.Request) (*recoveryPlan, error) {
 // run returns the signs of life, and whether it has waited for any to end.
 func (s *search) run(ctx context.Context) (signs []string, waited bool) {
 	s.probeHTTP(ctx)
-	for end := time.Now().Add(lingerMax); ; waited = true {
+	for begin := time.Now(); ; waited = true {
 		s.unchecked = nil
 		s.querySurvivors(ctx)
 		s.queryGroups(ctx)
 		signs = slices.Concat(s.proofs, s.connections(), s.memberships())
-		if len(signs) == 0 || len(s.proofs) > 0 || time.Now().After(end) || !wait.Sleep(ctx, searchInterval) {
+		persist := time.Since(begin) > lingerMax && time.Since(s.rebalanced) > afterRebalance || time.Since(begin) > searchMax
+		if len(signs) == 0 || len(s.proofs) > 0 || persist || !wait.Sleep(ctx, searchInterval) {
 			return signs, waited
 		}
 	}
@@ -111,7 +117,8 @@ func (s *search) probeHTTP(ctx context.Context) {
 		return s.Peers.IsAlive(ctx, lost[name], node.ClientAddress())
 	})
 	for _, name := range names {
-		if node, _ := s.Nodes.Node(name); alive[name] {
+		if alive[name] {
+			node, _ := s.Nodes.Node(name)
 			s.proofs = append(s.proofs, fmt.Sprintf("%s responds at its http address %s", name, node.ClientAddress()))
 		}
 	}

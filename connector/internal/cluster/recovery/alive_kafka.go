@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/dustin/go-humanize/english"
 
@@ -36,6 +37,9 @@ func (s *search) queryGroups(ctx context.Context) {
 		}
 		if len(s.proofs) == 0 && s.advances(name, g) {
 			s.proofs = append(s.proofs, "the committed offsets of the consumer group "+g.Group+" advance")
+		}
+		if g.Rebalancing {
+			s.rebalanced = time.Now()
 		}
 		if g.Err == nil || len(g.Members) > 0 {
 			s.groups[name] = g
