@@ -59,6 +59,16 @@ func (s *simulation) alterNewest() {
 	}
 }
 
+// isAltered reports whether a table must have the alterations. A backup may precede them.
+func (s *simulation) isAltered(table string) bool {
+	if !s.isRestored() {
+		return s.alters > 0
+	}
+	return slices.ContainsFunc(s.Nodes["n1"].Definition.Now().Config.Tables, func(t configs.Table) bool {
+		return t.Name == table && t.Columns[0].Name == "level"
+	})
+}
+
 // levelColumn returns the current name of the column level, if the table has it.
 func levelColumn(t *catalog.Table) []string {
 	if name := t.Schema.Columns[0].Name; strings.HasPrefix(name, "level") {

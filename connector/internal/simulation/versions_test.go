@@ -165,7 +165,7 @@ func (s *simulation) checkVersioned() {
 			return &wrongRows{fmt.Sprintf("%s: got %q, want %q", versionedTable, rows, s.versioned.rows)}
 		}
 		s.compared["versioned rows"] += len(rows)
-		if t, _ := s.Nodes["n1"].Catalog.Snapshot().Table(versionedTable); t.Schema.CellVersionsColumn() >= 0 && s.alters > 0 {
+		if t, _ := s.Nodes["n1"].Catalog.Snapshot().Table(versionedTable); t.Schema.CellVersionsColumn() >= 0 && s.isAltered(t.Name) {
 			if t.Schema.Position("level") < 0 {
 				return fmt.Errorf("%s: its columns were not altered", versionedTable)
 			}
