@@ -89,10 +89,10 @@ func noGetFails(w *window) error {
 	return nil
 }
 
-// unready also proves that a fault has taken effect.
+// unready requires that a node fails every probe after some time.
 func unready(after time.Duration, n id) check {
 	return func(w *window) error {
-		if w.isReady(n, after) {
+		if slices.ContainsFunc(w.load.between(w.began.Add(after), w.ended, n, ready), func(r result) bool { return r.err == nil }) {
 			return fmt.Errorf("%s is ready after %s", n, after)
 		}
 		return nil

@@ -49,7 +49,7 @@ var scenarios = []scenario{
 	{name: "packet_loss", fault: dropping(share(3)),
 		lasts: 25 * sec, want: []check{serve(0), ingests}},
 	{name: "wrong_mtu", pad: 2000, fault: dropping(func(p *packet) bool { return peersOf(n2)(p) && len(p.bytes) > mtu-50 }),
-		lasts: 50 * sec, want: []check{serve(20*sec, n1, n3), ingests, names(n1, "n2")}},
+		lasts: 60 * sec, want: []check{serve(20*sec, n1, n3), unready(30*sec, n2), ingests, names(n1, "n2")}},
 	{name: "damaged_packets", fault: damagedPackets},
 	{name: "blackout", fault: func(c *cluster) { c.blackOut(12 * sec) },
 		lasts: 20 * sec, want: []check{serve(5 * sec), ingests}},
