@@ -55,7 +55,7 @@ func TestLongTestsAreThoseThatShortChanges(t *testing.T) {
 			case !usesShort(decl):
 			case name == "" || buildConstraint(f) != nil:
 				t.Errorf("%s: call testing.Short only in the body of a test, in a file without build tags", set.Position(decl.Pos()))
-			case name != "TestSimulation" && name != "TestHealingSimulation" && name != "TestLastingSimulation": // make test-seeds runs them
+			case !slices.Contains([]string{"TestSimulation", "TestHealingSimulation", "TestLastingSimulation"}, name): // make test-seeds
 				want = append(want, path.Join(module, f.dir())+" "+name)
 			}
 		}

@@ -242,6 +242,7 @@ func (j *joiner) isUnknown(ctx context.Context) bool {
 	}
 	_, failed := peer.QueryEach(ctx, others, probeLimit, j.raft.Probe)
 	for _, err := range failed {
+		//nyala:allow prose a rejected handshake has no code, and this only selects the message of a node that waits
 		if strings.Contains(err.Error(), directory.Unknown(j.self.ID).Error()) {
 			return true
 		}

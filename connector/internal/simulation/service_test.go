@@ -26,8 +26,10 @@ const (
 	readBound  = 15 * time.Second
 	// requestBound is the time for a request, and for a record to become a row.
 	requestBound = 2 * time.Second
-	// lagSlack is how long a node takes to notice that a broker is silent.
-	lagSlack = 5 * time.Second
+	// A record need not count before a node can know of it: lagSlack covers a rebalance, and
+	// silentBrokerSlack the time that a node takes to tell a silent broker from an idle topic.
+	lagSlack          = 5 * time.Second
+	silentBrokerSlack = 20 * time.Second
 
 	beatPartitions = 6
 )
@@ -114,8 +116,11 @@ func (l *lasting) checkLag(id string) {
 	}
 	began, status := time.Now(), l.Nodes[id].Cluster.Status(context.Background())
 	k := status.Connectors[slices.IndexFunc(status.Connectors, func(k api.Connector) bool { return k.Name == "beats" })]
-	stored := l.storedBeats()
-	if stored == len(l.beats) || began.Sub(l.beats[stored]) <= lagSlack {
+	stored, slack := l.storedBeats(), lagSlack
+	if len(l.outage.noKafka) > 0 {
+		slack = silentBrokerSlack
+	}
+	if stored == len(l.beats) || began.Sub(l.beats[stored]) <= slack {
 		return
 	}
 	l.compared["lags of missing records"]++

@@ -239,9 +239,14 @@ func TestFlappingNodeGetsNoWorkBack(t *testing.T) {
 						t.Errorf("flap %d caused %v elections", flap, more)
 					}
 				}
+				if name == "one link" && c.Nodes["n3"].Ready() {
+					t.Error("n3 is ready between the flaps")
+				}
+				ended := time.Now()
 				c.AwaitStatusText(true, "node n3 is on probation")
 				c.wantServes("n3")
-				if took := c.awaitWork("n3"); took < 45*time.Second || took > 75*time.Second {
+				c.awaitWork("n3")
+				if took := time.Since(ended); took < 45*time.Second || took > 75*time.Second {
 					t.Errorf("its work returned after %s, want a minute", took)
 				}
 			})

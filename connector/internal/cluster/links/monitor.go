@@ -26,6 +26,9 @@ const (
 	// lastingPings is how long a fault lasts before it counts. It exceeds the time for which a dead
 	// node's row is relayed, and the time that nodes take to redial one that has started.
 	lastingPings = 6
+	// relapsePings is how long a repeated quarantine outlasts its fault. With a wrong MTU, each new
+	// connection works until its first large message.
+	relapsePings = 15
 	newPings     = 20 // a node counts as new for this long after it has joined
 )
 
@@ -49,6 +52,7 @@ type Monitor struct {
 	// Owned by the Run goroutine.
 	joined              int // evaluations since Starting
 	links, lost, silent streaks
+	relapse             int // evaluations for which the quarantine is still held
 
 	mu struct {
 		sync.Mutex
@@ -142,6 +146,7 @@ func (m *Monitor) evaluate(ctx context.Context) {
 	e := m.gather(all, snapshot)
 	v := &View{self: m.Node, matrix: all, unreached: m.longUnreached(all), verdicts: judge(e)}
 	v.upgrading = !snapshot.Supports(catalog.FeatureHandshakeFormat)
+	m.holdQuarantine(v, before)
 	own.Level = v.Own().Level
 	all[m.Node] = own
 	m.view.Store(v)
@@ -155,6 +160,18 @@ func (m *Monitor) evaluate(ctx context.Context) {
 		m.Logger.Info("node takes work again")
 	} else if now != before {
 		m.Logger.Warn("node gives up its work", "reason", now.Text, "ready", !now.Quarantined())
+	}
+}
+
+// holdQuarantine keeps this node unready between the failures of an unreliable link.
+func (m *Monitor) holdQuarantine(v *View, before Verdict) {
+	suspected := slices.ContainsFunc(v.matrix.nodes(), func(node string) bool { return v.matrix.suspect(edge{node, m.Node}) })
+	switch unlinked := v.Own().Level == Unlinked; {
+	case unlinked && suspected && !v.matrix[m.Node].New:
+		m.relapse = relapsePings
+	case !unlinked && m.relapse > 0:
+		m.relapse--
+		v.verdicts[m.Node] = before
 	}
 }
 
