@@ -87,6 +87,7 @@ func TestLagIsTheAgeOfTheOldestMissingRecord(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
+				t.Cleanup(func() { time.Sleep(2 * fetchWait) }) // a withheld fetch may outlast the broker
 				defer hangs.Store(false)
 				w := newWorld(t, map[string]int32{"app": 1})
 				n := w.connector(w.withHungBroker(&hangs))
