@@ -240,7 +240,7 @@ func (s *simulation) localRows(id, table string, at int64) (map[int64]row, error
 	}
 	rows := map[int64]row{}
 	for _, tablet := range read.AllTablets(t.AsOf(at)) {
-		n := s.holder(id, tablet)
+		n := s.unlessDroppedBehind(s.holder(id, tablet), tablet)
 		r, err := clustertest.UpToDate(n, tablet, at)
 		if err != nil {
 			return nil, err

@@ -14,6 +14,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/internal/cluster/definition"
+	"nyala/internal/codes"
 )
 
 // configParts returns a fingerprint of each part of a file that must be equal on all nodes. It
@@ -60,7 +61,13 @@ func configParts(c *configs.Config) map[string]string {
 }
 
 func (s *clusterStatus) noteDifferentFiles() {
-	s.noteSplits(func(l api.Local) map[string]string { return l.Config },
+	compared := func(l api.Local) map[string]string {
+		if len(l.Unreached) > 0 && (l.Node.Code == codes.NoLeader || l.Node.Code == codes.Quarantined) {
+			return nil // its definition may be that of a stale catalog
+		}
+		return l.Config
+	}
+	s.noteSplits(compared,
 		"the configuration files differ (%s) in %s: copy the same file to all nodes, and restart them one at a time")
 }
 

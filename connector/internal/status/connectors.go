@@ -272,6 +272,9 @@ func (m *mergedConnector) sum() {
 		len(m.Partitions) < max(m.count, 1) || m.hidden
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
+		if p.State == api.ConnectorUnassigned && p.Reader == "" && p.LagRecords == 0 { // records may have followed the survey
+			p.LagUnknown, p.LagRecords, p.LagSeconds = true, 1, 1
+		}
 		m.LagRecords += p.LagRecords
 		m.LagSeconds = max(m.LagSeconds, p.LagSeconds)
 		m.LagUnknown = m.LagUnknown || p.LagUnknown || m.absent[p.Topic] != ""

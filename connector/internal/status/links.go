@@ -70,7 +70,7 @@ func (s *clusterStatus) reportWithdrawal(id string, w *api.Withdrawal) {
 	default:
 		f.cause, f.severity = cause{causeProbation, id}, api.SeverityOK
 		f.text = fmt.Sprintf("node %s is on probation, because %s: it leaves its leaderships and partitions to the others", id, w.Reason)
-		f.remedy = "read its log, and check its network; it gets them back after up to 8 minutes without a failure, or after a restart"
+		f.remedy = "read its log, and check its network; this ends after up to 8 minutes without a failure, or a restart by SIGTERM"
 	}
 	s.report(f)
 }
