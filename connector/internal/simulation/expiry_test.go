@@ -7,8 +7,6 @@ import (
 	"slices"
 
 	"nyala/configs"
-	"nyala/connector/catalog"
-	"nyala/connector/internal/node"
 	"nyala/connector/web"
 	"nyala/store"
 )
@@ -52,19 +50,4 @@ func (s *simulation) endedByPurge(table string, at int64) bool {
 		}
 	}
 	return false
-}
-
-// unlessDroppedBehind returns n, or the node of another replica if the tablet was dropped after n had
-// missed its sleep. That replica never catches up, and serves no reads.
-func (s *simulation) unlessDroppedBehind(n *node.Node, id catalog.TabletID) *node.Node {
-	view := n.Catalog.Snapshot()
-	_, live := view.WithoutDropped().Tablet(id)
-	if t, ok := view.Tablet(id); ok && !live && t.IsBehind(n.Member()) {
-		for _, r := range t.Replicas {
-			if r.Voter && !t.IsBehind(r.Member) && s.Nodes[r.Node] != nil {
-				return s.Nodes[r.Node]
-			}
-		}
-	}
-	return n
 }

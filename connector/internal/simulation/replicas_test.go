@@ -240,8 +240,11 @@ func (s *simulation) localRows(id, table string, at int64) (map[int64]row, error
 	}
 	rows := map[int64]row{}
 	for _, tablet := range read.AllTablets(t.AsOf(at)) {
-		n := s.unlessDroppedBehind(s.holder(id, tablet), tablet)
+		n := s.holder(id, tablet)
 		r, err := clustertest.UpToDate(n, tablet, at)
+		if other := s.holder(id, tablet); err != nil && other != n { // the range was dropped before n caught up
+			r, err = clustertest.UpToDate(other, tablet, at)
+		}
 		if err != nil {
 			return nil, err
 		}
