@@ -55,10 +55,10 @@ func (v verdicts) judgeLinks(e evidence) {
 	}
 }
 
-// costs returns the cost of taking each node's work. The number of nodes decides, except that new
-// ones never displace one that serves. Among equal sets, a verdict stays where it is.
+// costs returns the cost of taking each node's work. The number of nodes decides, except that new or
+// faulty ones never displace one that serves. Among equal sets, a verdict stays where it is.
 func (e evidence) costs(blamed func(node string) bool) func(string) int {
-	const serving, faulty, perLevel, blame = 10_000, 16, 4, 1
+	const serving, faulty, perLevel, blame = 10_000, 20, 4, 1
 	costs := map[string]int{}
 	for node, r := range e.matrix {
 		cost := serving
@@ -66,7 +66,7 @@ func (e evidence) costs(blamed func(node string) bool) func(string) int {
 			cost /= 100
 		}
 		if r.HungDisk != "" || len(neighbors(e.brokers, node)) > 0 {
-			cost -= faulty
+			cost = faulty
 		}
 		if blamed(node) {
 			cost -= blame

@@ -116,3 +116,11 @@ func TestProbationGrowsAndIsForgotten(t *testing.T) {
 		}
 	}
 }
+
+func TestQuarantineMovesToTheSideWithAnotherFault(t *testing.T) {
+	e := evidenceOf(6, between([]string{"n2", "n5"}, []string{"n3", "n6"})...)
+	e.matrix["n2"], e.matrix["n3"], e.matrix["n6"] = row{HungDisk: "disk"}, row{Level: Unlinked}, row{Level: Unlinked}
+	if got := judge(e).working(e); !slices.Equal(got, []string{"n1", "n3", "n4", "n6"}) {
+		t.Errorf("%v work, want all but n2 and n5", got)
+	}
+}
