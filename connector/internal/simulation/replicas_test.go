@@ -101,6 +101,9 @@ func (s *simulation) compareFiles(status api.Status) (compared int) {
 			if a.DurableIndex != b.DurableIndex || a.CommittedIndex != b.CommittedIndex {
 				continue
 			}
+			if a.State == api.ReplicaMissing || b.State == api.ReplicaMissing { // a healthy status allows that for a new tablet
+				continue
+			}
 			compared++
 			if a.Hash != b.Hash {
 				s.T.Fatalf("tablet %s at durable index %d: %s has %s, %s has %s", tablet.ID, a.DurableIndex, a.Node, a.Hash, b.Node, b.Hash)
