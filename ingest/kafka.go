@@ -111,7 +111,7 @@ func (s *session) newClient() (*kgo.Client, error) {
 		kgo.WithDecompressor(s.decompressor),
 		kgo.MetadataMaxAge(metadataAge),
 		kgo.WithPools(pool),
-		kgo.WithHooks(brokerHook{s.connector}, s.fetch),
+		kgo.WithHooks(brokerHook{s.connector}, s.fetch, &s.pending),
 		kgo.WithLogger(clientLogger{o.Logger}),
 		kgo.OnOffsetsFetched(s.offsetsFetched),
 		kgo.AdjustFetchOffsetsFn(s.assign),

@@ -38,6 +38,7 @@ type session struct {
 	// when polling blocked on heldBytes, in microseconds since 1970; 0 if it is not blocked
 	fullSince    atomic.Int64
 	fetch        *fetchSize
+	pending      pendingFetches
 	decompressor *boundedDecompressor
 	letters      deadLetterProducer
 

@@ -173,6 +173,9 @@ func (c *Connector) Status() ConnectorStatus {
 	if s != nil {
 		for _, o := range s.all() {
 			p := o.status(now)
+			if silence := s.leaderSilence(o, now); silence > 0 && p.LagRecords == 0 {
+				p.LagUnknown, p.LagRecords, p.LagSeconds = true, 1, silence.Seconds()
+			}
 			if st.Unresponsive {
 				p.LagUnknown, p.LagRecords, p.LagSeconds = true, max(p.LagRecords, 1), max(p.LagSeconds, st.Silence.Seconds())
 			}

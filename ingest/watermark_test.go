@@ -81,7 +81,7 @@ func TestLagIsTheAgeOfTheOldestMissingRecord(t *testing.T) {
 		"stuck tablet":  {fault: func(w *world, _ *node) { w.stickNextTablet() }},
 		"paused":        {fault: func(_ *world, n *node) { n.Pause() }, noticed: surveyEvery},
 		"empty fetches": {fault: func(w *world, _ *node) { w.withholdRecords() }, noticed: surveyEvery},
-		"hung broker":   {fault: func(*world, *node) { hangs.Store(true) }, noticed: 2 * surveyEvery, unknown: true},
+		"hung broker":   {fault: func(*world, *node) { hangs.Store(true) }, noticed: fetchGrace, unknown: true},
 		"rejected owner": {fault: func(w *world, _ *node) { w.setWrite(func(uint64, int) writeFault { return writeHole }) },
 			unknown: true},
 	} {

@@ -26,10 +26,8 @@ const (
 	readBound  = 15 * time.Second
 	// requestBound is the time for a request, and for a record to become a row.
 	requestBound = 2 * time.Second
-	// A record need not count before a node can know of it: lagSlack covers a rebalance, and
-	// silentBrokerSlack the time that a node takes to tell a silent broker from an idle topic.
-	lagSlack          = 5 * time.Second
-	silentBrokerSlack = 20 * time.Second
+	// lagSlack is the time until a node can know of a record: a rebalance, or a fetch that is overdue.
+	lagSlack = 3 * time.Second
 
 	beatPartitions = 6
 )
@@ -116,11 +114,8 @@ func (l *lasting) checkLag(id string) {
 	}
 	began, status := time.Now(), l.Nodes[id].Cluster.Status(context.Background())
 	k := status.Connectors[slices.IndexFunc(status.Connectors, func(k api.Connector) bool { return k.Name == "beats" })]
-	stored, slack := l.storedBeats(), lagSlack
-	if len(l.outage.noKafka) > 0 {
-		slack = silentBrokerSlack
-	}
-	if stored == len(l.beats) || began.Sub(l.beats[stored]) <= slack {
+	stored := l.storedBeats()
+	if stored == len(l.beats) || began.Sub(l.beats[stored]) <= lagSlack {
 		return
 	}
 	l.compared["lags of missing records"]++
