@@ -5,6 +5,7 @@ package read
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
+	"nyala/store"
 	"nyala/store/batch"
 )
 
@@ -33,7 +35,7 @@ func contentOf(view *catalog.Snapshot, id catalog.TabletID) *catalog.Content {
 func (r *Reader) replicaAt(ctx context.Context, id catalog.TabletID, at int64, closed uint64, until time.Time) (Replica, bool) {
 	local, ok := r.Node.Replica(id)
 	if !ok {
-		tablet, err := r.Node.Asleep(id)
+		tablet, err := r.openAsleep(ctx, id)
 		if err != nil {
 			r.Logger.Warn("cannot read the files of a sleeping tablet, trying another replica", "tablet", id, "error", err)
 		}
@@ -48,6 +50,32 @@ func (r *Reader) replicaAt(ctx context.Context, id catalog.TabletID, at int64, c
 		}
 	}
 	return local, caughtUp(ctx, local, at, until)
+}
+
+// openTimeout is how long a read waits for the files of a sleeping replica. It exceeds diskTimeout,
+// because opening them shows no progress.
+const openTimeout = 10 * time.Second
+
+// openAsleep is Node.Asleep, but stops waiting for a hung disk if the tablet has other replicas.
+func (r *Reader) openAsleep(ctx context.Context, id catalog.TabletID) (*store.Tablet, error) {
+	if t, ok := r.Node.Catalog().Tablet(id); !ok || t.Asleep == nil || len(t.Replicas) == 1 {
+		return r.Node.Asleep(id)
+	}
+	var tablet *store.Tablet
+	opened := make(chan error, 1)
+	r.Go(func(context.Context) {
+		var err error
+		tablet, err = r.Node.Asleep(id)
+		opened <- err
+	})
+	select {
+	case err := <-opened:
+		return tablet, err
+	case <-time.After(openTimeout):
+		return nil, fmt.Errorf("read: the disk does not respond within %s", openTimeout)
+	case <-ctx.Done():
+		return nil, nil
+	}
 }
 
 // wakeTimeout is how long a read waits for a woken tablet to elect a leader.

@@ -71,8 +71,7 @@ func (n *Node) assembleReads() *live.Server {
 		Node: readNode{n.Replicas, n.Peers, n.Cluster}, Member: n.Member(), Budget: n.Tablets.Budget(), Now: o.Now, Logger: n.log,
 		Go: n.background, Scanned: func(rows int) { n.Metrics.Scanned.Add(float64(rows)) }, Reading: n.longReads.begin,
 		Index: n.System, QueueMax: routes.UserConnections(config.Node.MemoryBytes) / 2,
-		Leader: n.System.LikelyLeader,
-		Order:  func(replicas []catalog.Replica) []catalog.Replica { return peer.ConnectedFirst(n.Raft, replicas) },
+		Leader: n.System.LikelyLeader, Order: n.fittestFirst,
 	})
 	n.scheduler = lake.NewScheduler(lake.SchedulerOptions{
 		Node: o.Node, Source: &export.Server{Reader: n.Reader}, Mine: n.writesExport,

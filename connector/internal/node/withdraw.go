@@ -3,6 +3,7 @@ package node
 // Applies the verdicts of package links to this node's leaderships.
 
 import (
+	"cmp"
 	"context"
 	"math/rand/v2"
 	"slices"
@@ -42,6 +43,14 @@ func (n *Node) withdrawn() bool {
 // mayLead is control.Groups.MayLead.
 func (n *Node) mayLead(node string, t *catalog.Tablet) bool {
 	return n.Links.View().MayLead(node, links.Voters(t))
+}
+
+// fittestFirst orders the replicas to read from: those on withdrawn nodes follow the others, and those
+// on silent nodes come last.
+func (n *Node) fittestFirst(replicas []catalog.Replica) []catalog.Replica {
+	view := n.Links.View()
+	byLevel := func(a, b catalog.Replica) int { return cmp.Compare(view.Level(a.Node), view.Level(b.Node)) }
+	return peer.ConnectedFirst(n.Raft, slices.SortedStableFunc(slices.Values(replicas), byLevel))
 }
 
 // shedLeaderships transfers the leaderships of a withdrawn node, until ctx is done. It is separate

@@ -43,6 +43,7 @@ type Options struct {
 	Places     place.Options
 	Now        func() time.Time // the wall clock that the nodes agree on
 	Times      func() catalog.Times
+	Order      func([]catalog.Replica) []catalog.Replica // returns a copy, with the best to read from first
 	Logger     *slog.Logger
 	Reached    func(point string) // called at each failpoint; only tests set it
 }
