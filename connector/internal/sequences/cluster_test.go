@@ -18,6 +18,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/node"
@@ -44,6 +45,8 @@ type cluster struct {
 	jobs     *sync.Map        // gets the kinds that run
 	writes   int              // with a source
 	created  bool             // the table db_made must have its rows
+
+	machines []configs.ClusterNode // the last is a spare
 }
 
 type failure struct{ error }
@@ -56,8 +59,10 @@ func check(err error) {
 
 // play runs a sequence in a bubble, and returns its first failure.
 func play(t *testing.T, s *sequence, jobs *sync.Map) (err error) {
-	c := &cluster{ends: map[string]int64{}, jobs: jobs, Cluster: clustertest.NewOf(t, s.nodes, s.nodes, 1, nodeConfig,
+	c := &cluster{ends: map[string]int64{}, jobs: jobs, Cluster: clustertest.NewOf(t, s.nodes+1, s.nodes, 1, nodeConfig,
 		kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app", "old", "second", "letters"))}
+	c.machines = c.Config.Cluster.Nodes
+	c.useMachines(s.nodes)
 	c.AllowVault()
 	c.Observers = append(c.Observers, c)
 	c.producer, err = kgo.NewClient(kgo.SeedBrokers(c.Broker.ListenAddrs()...), kgo.Dialer(c.KafkaNetwork.DialContext),

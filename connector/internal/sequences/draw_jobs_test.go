@@ -212,12 +212,16 @@ func (s *sequence) backUpOrRestore(t *rapid.T) {
 }
 
 func (s *sequence) exerciseStorage(t *rapid.T) {
-	if chance(t, 2, "crashes") {
+	kind := rapid.IntRange(0, 19).Draw(t, "kind")
+	if kind%2 == 1 {
 		node := fmt.Sprint("n", rapid.IntRange(1, s.nodes).Draw(t, "node"))
 		s.step("cut the power of "+node, func(c *cluster) { c.crash(node) })
-	} else {
-		s.step("flush", (*cluster).flush)
+		return
 	}
+	if kind%4 == 2 && s.nodes == 3 {
+		s.step("add or remove a node", (*cluster).swapNode)
+	}
+	s.step("flush", (*cluster).flush)
 }
 
 func (s *sequence) runRareJob(t *rapid.T) {
