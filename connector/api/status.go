@@ -44,7 +44,7 @@ type Link struct {
 
 // Withdrawal says why a node leaves its leaderships and Kafka partitions to the others.
 type Withdrawal struct {
-	Code        string `json:"code"` // broken_link, lost_broker, hung_disk or probation
+	Code        string `json:"code"` // broken_link, cut_off, lost_broker, hung_disk or probation
 	Reason      string `json:"reason"`
 	Quarantined bool   `json:"quarantined"` // it is not ready either
 }

@@ -76,7 +76,7 @@ func Restore(view *catalog.Snapshot, nodes control.Nodes) (out api.RestoreProgre
 		l := nodes.Said[m.Node]
 		out.Copied += l.Restore.Copied
 		if l.Node.State == api.StateDown {
-			l.Restore.Errors = []string{"it is down: start it, or run nyala restore --cancel"}
+			l.Restore.Errors = []string{"it is down: start or reconnect it, or run nyala restore --cancel"}
 		}
 		for _, why := range l.Restore.Errors {
 			out.Errors = append(out.Errors, fmt.Sprintf("node %s: %s", m.Node, why))

@@ -61,11 +61,14 @@ type Cluster struct {
 // NewCluster returns a Cluster.
 func NewCluster(o ClusterOptions) *Cluster { return &Cluster{ClusterOptions: o} }
 
-// Nodes queries the status of every node. One that does not respond is reported as down.
-func (n *Cluster) Nodes(ctx context.Context) control.Nodes { return n.nodes(ctx, false, n.query) }
+// Nodes queries the status of every node. One that does not respond, or cannot follow the catalog, is
+// reported as down.
+func (n *Cluster) Nodes(ctx context.Context) control.Nodes {
+	return withUnlinkedDown(n.nodes(ctx, false))
+}
 
 // nodes omits the replicas' hashes if brief is set.
-func (n *Cluster) nodes(ctx context.Context, brief bool, query func(context.Context, string, bool) (api.Local, error)) control.Nodes {
+func (n *Cluster) nodes(ctx context.Context, brief bool) control.Nodes {
 	var names []string
 	nodes := map[string]configs.ClusterNode{}
 	for _, c := range n.Directory.All() {
@@ -74,7 +77,7 @@ func (n *Cluster) nodes(ctx context.Context, brief bool, query func(context.Cont
 	view := n.Catalog.Snapshot()
 	timeout := Timeout * time.Duration(min(1+view.CountAwake()/tabletsPerTimeout, 3))
 	reports, failed := peer.QueryEach(ctx, names, timeout, func(ctx context.Context, name string) (api.Local, error) {
-		return query(ctx, name, brief)
+		return n.queryAround(ctx, name, brief)
 	})
 	out := control.Nodes{Names: names, Said: reports}
 	for name, err := range failed {
@@ -125,7 +128,7 @@ func (n *Cluster) status(ctx context.Context, brief bool) api.Status {
 		d = running.File
 	}
 	s := clusterStatus{config: d.Config, wanted: d.Wanted, view: view, self: n.Node}
-	s.nodes, s.checkpoints = n.nodes(ctx, brief, n.queryAround), n.Catalog.Checkpoints()
+	s.nodes, s.checkpoints = n.nodes(ctx, brief), n.Catalog.Checkpoints()
 	s.Version, s.times = n.Version, n.Clocks.Times()
 	s.merge()
 	s.mergeClocks(n.Clocks)

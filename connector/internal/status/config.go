@@ -134,7 +134,7 @@ func (s *clusterStatus) noteSplits(fingerprints func(api.Local) map[string]strin
 // noteDefinition adds what the newest revision waits for, and what in the files is not active.
 func (s *clusterStatus) noteDefinition() {
 	s.Revision = s.view.Definition.Newest().Number
-	if waits := definition.Waits(s.wanted, s.view, s.nodes); waits != nil && s.Revision > 0 {
+	if waits := definition.Waits(s.wanted, s.view, withUnlinkedDown(s.nodes)); waits != nil && s.Revision > 0 {
 		s.warn("revision %d is not in force yet: waiting for %s", s.Revision, shorten(waits))
 	}
 	s.noteProposal()
@@ -247,13 +247,17 @@ func (s *clusterStatus) unreplicated(table *catalog.Table) bool {
 // noteUnreplicated names each table that one lost node would take away. A single node has only those.
 func (s *clusterStatus) noteUnreplicated() {
 	var names []string
+	remedy := "Start or add nodes, and wait for the copies"
 	for _, t := range s.Tables {
-		if t.Unreplicated {
-			names = append(names, t.Name)
+		if !t.Unreplicated {
+			continue
+		}
+		names = append(names, t.Name)
+		if table, ok := s.view.Table(t.Name); ok && table.Replicas < 3 {
+			remedy = "Set cluster.replicas to 3, and remove `replicas` from the table with nyala config pull and nyala apply"
 		}
 	}
 	if names != nil && len(s.Nodes) > 1 {
-		s.warn("one lost node would take away %s: a table needs 3 replicas on 3 nodes. Set cluster.replicas to 3, and "+
-			"remove `replicas` from the table with nyala config pull and nyala apply", strings.Join(names, ", "))
+		s.warn("one lost node would take away %s: a table needs 3 replicas on 3 nodes. %s", strings.Join(names, ", "), remedy)
 	}
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"nyala/connector/api"
+	"nyala/connector/control"
 	"nyala/connector/internal/cluster/links"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/internal/codes"
@@ -91,14 +92,33 @@ func (s *clusterStatus) cutOffFrom(id string) []string {
 	return running
 }
 
+// withUnlinkedDown returns the reports, with each node down whose link to the catalog's leader is broken.
+// It may still respond to others or over HTTP, but no change may wait for it.
+func withUnlinkedDown(nodes control.Nodes) control.Nodes {
+	out := nodes
+	out.Said = maps.Clone(nodes.Said)
+	for _, leader := range nodes.Said {
+		if leader.Node.Catalog != api.CatalogLeads {
+			continue
+		}
+		for id, l := range nodes.Said {
+			if n := l.Node; n.State != api.StateDown && (leader.Unreached[id] != "" || l.Unreached[leader.Node.ID] != "") {
+				why := "its link to " + leader.Node.ID + " is broken"
+				out.Said[id] = api.Local{Node: api.Node{ID: id, State: api.StateDown, Reason: why, HTTP: n.HTTP, Peer: n.Peer, Rack: n.Rack,
+					Withdrawn: &api.Withdrawal{Code: codes.BrokenLink, Reason: why, Quarantined: true}}}
+			}
+		}
+	}
+	return out
+}
+
 // relayRequest is the request of peer.MethodRelayStatus.
 type relayRequest struct {
 	Node  string `json:"node"`
 	Brief bool   `json:"brief"`
 }
 
-// queryAround is query, but goes through a third node if the link is broken. Only the status does
-// so: what the cluster decides must not wait for a node that its leader cannot reach.
+// queryAround is query, but goes through a third node if the link is broken.
 func (n *Cluster) queryAround(ctx context.Context, node string, brief bool) (api.Local, error) {
 	if relay := n.Links.View().Relay(node); relay != "" && !n.Log.Peer(node).Responds {
 		if l, err := peer.Call[api.Local](ctx, n.Log, relay, peer.MethodRelayStatus, relayRequest{node, brief}); err == nil {

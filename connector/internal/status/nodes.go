@@ -33,7 +33,10 @@ func (s *clusterStatus) reportNode(node *api.Node) {
 		s.reportWithdrawal(id, node.Withdrawn)
 	}
 	text := fmt.Sprintf("node %s is %s: %s", id, node.State, node.Reason)
-	switch _, joined := s.view.Node(id); {
+	switch known, joined := s.view.Node(id); {
+	case node.State == api.StateDown && joined && s.view.IsGone(known.Member()):
+		s.report(finding{cause: cause{causeNodeDown, id}, of: ofNode(id), text: "node " + id + " is down: it was declared lost",
+			because: anyOf(causeNoQuorum), remedy: "start it with an empty data directory, or run nyala node remove " + id})
 	case node.State == api.StateDown && s.view.Awaits(id):
 		s.warnOf(ofNode(id), "node %s was added and has not joined the cluster yet: start it, or run nyala node remove %[1]s (%s)",
 			id, node.Reason)
@@ -48,6 +51,8 @@ func (s *clusterStatus) reportNode(node *api.Node) {
 	case joined && node.Code == codes.NoLeader && !s.catalogIsLed():
 		node.State, node.Reason = api.StateUp, "it waits for a quorum"
 	case len(s.cutOffFrom(id)) > 0:
+		node.Reason = "it is cut off from " + shorten(s.cutOffFrom(id))
+		node.Withdrawn = &api.Withdrawal{Code: codes.CutOff, Reason: node.Reason, Quarantined: true}
 		s.report(finding{cause: cause{causeLink, id}, of: ofNode(id), code: codes.CutOff, remedy: checkNetwork,
 			text: fmt.Sprintf("node %s is cut off from %s", id, shorten(s.cutOffFrom(id)))})
 	default:

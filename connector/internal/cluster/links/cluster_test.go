@@ -33,6 +33,7 @@ func run(t *testing.T, test func(t *testing.T, c *cluster)) {
 			kfake.NumBrokers(3), kfake.Ports(9092, 9093, 9094), kfake.SeedTopics(3, "app"))}
 		c.Config.Cluster.Disks = map[string][]string{"n2": {"disk"}}
 		c.Net.SetLatency(time.Millisecond, time.Millisecond)
+		c.AllowVault()
 		c.StartAll()
 		defer c.StopAll()
 		c.AwaitHealthy("n1")
@@ -292,10 +293,19 @@ func TestCutOffNodeSpeaksOnlyForItself(t *testing.T) {
 		}
 		c.Net.Isolate("n3:7401") // the others still respond at their http addresses
 		want("node n3 is cut off from n1, n2", false)
+		if w := c.status("n1").Nodes[2].Withdrawn; w == nil || w.Code != codes.CutOff {
+			t.Errorf("got %+v, want n3 cut off", w)
+		}
 		c.Isolate("n3", true)
 		want("the state of test is unknown: node n3 is cut off", false)
 		c.Kill("n1", 1)
 		c.Kill("n2", 1)
 		want("this is the view of n3", true)
+		_, err := c.Recovery("n3", http.MethodPost, "n1", "n2")
+		c.Must(err)
+		want("with an empty data directory", false)
+		if notes := fmt.Sprint(c.status("n3").Warnings); strings.Contains(notes, "Set cluster.replicas") {
+			t.Errorf("got %s, but that is set", notes)
+		}
 	})
 }

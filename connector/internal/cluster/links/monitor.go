@@ -210,6 +210,7 @@ func (m *Monitor) suspects(others []string) []string {
 	now, inMinority, code := time.Now(), 2*len(silent) > len(others), m.View().Own().Code
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	maps.DeleteFunc(m.mu.records, func(node string, _ *record) bool { return node != m.Node && !slices.Contains(others, node) })
 	for _, node := range others {
 		r := m.recordLocked(node)
 		r.observe(now, slices.Contains(silent, node), inMinority || r.process == "")

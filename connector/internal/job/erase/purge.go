@@ -13,6 +13,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
+	"nyala/internal/codes"
 	"nyala/internal/wait"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -99,7 +100,7 @@ func (r *run) record(ctx context.Context) error {
 	return err
 }
 
-// awaitNodes waits until each node has cleaned its disks, or is down.
+// awaitNodes waits until each node has cleaned its disks, or cannot for now.
 func (r *run) awaitNodes(ctx context.Context) error {
 	began, heard := time.Now(), map[string]time.Time{}
 	for wait.Sleep(ctx, time.Second) {
@@ -107,7 +108,7 @@ func (r *run) awaitNodes(ctx context.Context) error {
 		var waits []string
 		for _, n := range view.Nodes {
 			l, configured := reports[n.Name]
-			if configured && l.Node.State != api.StateDown {
+			if configured && l.Node.State != api.StateDown && !isStalled(l.Node) {
 				heard[n.Name] = time.Now()
 			}
 			if n.PurgeDue != 0 && time.Since(cmp.Or(heard[n.Name], began)) < downAfter {
@@ -121,4 +122,9 @@ func (r *run) awaitNodes(ctx context.Context) error {
 		r.step("waiting for %s", waits[0])
 	}
 	return ctx.Err()
+}
+
+// isStalled reports whether a node runs, but has a fault that keeps its replicas from catching up.
+func isStalled(n api.Node) bool {
+	return n.Withdrawn != nil && (n.Withdrawn.Code == codes.BrokenLink || n.Withdrawn.Code == codes.HungDisk)
 }

@@ -15,7 +15,10 @@ import (
 
 func (r *run) listNodes(view *catalog.Snapshot, reports map[string]api.Local) {
 	for _, n := range view.Nodes {
-		switch fault := reports[n.Name].Node.DiskFault; {
+		reported := reports[n.Name].Node
+		switch fault := reported.DiskFault; {
+		case n.PurgeDue != 0 && isStalled(reported):
+			r.remains("node %s cannot purge its disks, because %s: it does once that is repaired", n.Name, reported.Withdrawn.Reason)
 		case n.PurgeDue != 0:
 			r.remains("node %s is down: it purges its disks before it serves again; if it never returns, wipe them", n.Name)
 		case fault != "":
