@@ -41,7 +41,7 @@ func writeNodes(w io.Writer, nodes []api.Node) error {
 	g := newGrid("NODE", "STATE", "SINCE", "RACK", ">REPLICAS", ">LEADERS", ">SIZE", ">FREE", "CATALOG", "IN PROGRESS")
 	for _, n := range nodes {
 		since, leaders, used, free := "-", count(int64(n.Leaders)), size(n.Bytes), size(n.DiskFree)
-		if !n.Since.IsZero() {
+		if !n.Since.IsZero() && (n.Withdrawn == nil || n.Draining) { // the catalog does not date a withdrawal
 			since = n.Since.UTC().Format(time.RFC3339)
 		}
 		if n.State == api.StateDown {

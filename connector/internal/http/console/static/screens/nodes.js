@@ -50,6 +50,12 @@ function tolerance(c) {
   return `The cluster can lose ${t.text}${t.limited_by ? `: ${t.limited_by} has no replica to spare` : ""}.`;
 }
 
+/** @param {ClusterNode} n */
+function service(n) {
+  if (!n.withdrawn) return state(n.state);
+  return n.withdrawn.quarantined ? badge("bad", "Quarantined") : badge("warn", "Withdrawn");
+}
+
 /** @param {Context} c @param {ClusterNode} n */
 function nodeCard(c, n) {
   const answers = n.state !== "down";
@@ -70,11 +76,10 @@ function nodeCard(c, n) {
     ],
     ["Replaced by", n.successor],
   );
-  const service = n.withdrawn?.quarantined ? badge("bad", "Quarantined") : state(n.state);
   return h(
     "article.card",
     { "data-key": n.id, "aria-label": `Node ${n.id}` },
-    h("header", null, h("h2", null, n.id), service, n.draining && badge("warn", "Drained"), c.overview.admin && drain(n)),
+    h("header", null, h("h2", null, n.id), service(n), n.draining && badge("warn", "Drained"), c.overview.admin && drain(n)),
     reasons.length > 0 && notice(n.state === "starting" ? "warn" : "bad", reasons),
     n.withdrawn?.quarantined === false && notice("warn", [`It leaves its work to the others, because ${n.withdrawn.reason}.`]),
     answers &&

@@ -76,7 +76,7 @@ function figures(c) {
     mark("bad", nodes("down"), "down"),
     mark("bad", o.nodes.filter((n) => n.withdrawn?.quarantined).length, "quarantined"),
     mark("warn", o.nodes.filter((n) => n.withdrawn?.quarantined === false).length, "withdrawn"),
-    mark("warn", nodes("starting"), "starting"),
+    mark("warn", o.nodes.filter((n) => n.state === "starting" && !n.withdrawn).length, "starting"),
     mark("warn", drained, "drained"),
   ];
   const nodeState = o.can_lose && !c.stale ? `Can lose ${o.can_lose.text}` : "None drained or down";
