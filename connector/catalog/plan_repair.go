@@ -27,19 +27,24 @@ func (h *healer) repair() {
 		}
 	}
 	h.repairing = h.repairing || len(silent) > 0
+	var held []*nodeLoad
+	why := h.whyWait(silent)
 	for _, c := range silent {
-		if c.silent >= downAfter && !slices.Contains(gone, c) {
+		switch due := slices.Contains(gone, c); {
+		case c.State == NodeDraining, !due && c.silent < downAfter:
+		case why != "":
+			held = append(held, c)
+		case !due:
 			h.wait(repairOf(c), "%s is not responding: if it stays down for %g minutes, other nodes get its %s",
 				c.Name, h.RepairAfter.Minutes(), english.Plural(c.replicas, "replica", ""))
 		}
 	}
+	if len(held) > 0 {
+		h.wait(repairOf(held...), "the replicas of %s are not being re-replicated: %s", namesOf(held), why)
+	}
+	gone = slices.DeleteFunc(gone, func(c *nodeLoad) bool { return slices.Contains(held, c) })
 	if len(gone) == 0 {
 		return
-	}
-	held := slices.DeleteFunc(slices.Clone(gone), func(c *nodeLoad) bool { return c.State == NodeDraining })
-	if why := h.whyWait(silent); why != "" && len(held) > 0 {
-		h.wait(repairOf(held...), "the replicas of %s are not being re-replicated: %s", namesOf(held), why)
-		gone = slices.DeleteFunc(gone, func(c *nodeLoad) bool { return c.State != NodeDraining })
 	}
 	h.empty(gone, "%s is still down, and no other node can take %s: restart it, or add a node")
 }

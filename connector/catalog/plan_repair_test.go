@@ -33,6 +33,7 @@ func TestRepair(t *testing.T) {
 		{"three of five are gone", 5, 0, silent{"n1": long, "n2": long, "n3": long}, false, "only 2 of 5 nodes respond"},
 		{"a rack of two is gone", 6, 3, silent{"n1": long, "n4": long}, false, "all of rack b failed together"},
 		{"a rack of two is gone, one of them just now", 6, 3, silent{"n1": long, "n4": restart}, false, "all of rack b failed together"},
+		{"a rack of two is away for a minute", 6, 3, silent{"n1": soon, "n4": soon}, false, "all of rack b failed together"},
 		{"one of a rack of two is gone", 6, 3, silent{"n1": long}, true, ""},
 		{"a rack of one is gone", 5, 5, silent{"n1": long}, true, ""},
 		{"nodes of two racks are gone", 6, 3, silent{"n1": long, "n2": long}, false, "cannot be re-replicated"},
