@@ -37,7 +37,10 @@ func (g *Groups) Run(ctx context.Context) {
 		var reports []catalog.Command
 		for _, t := range view.Tablets {
 			if group := g.leads(t.ID); group != nil && ctx.Err() == nil {
-				changeMembers(ctx, g.Node, g.Logger, group, planMembers(t, group.Members()))
+				if g.leaveFirst(ctx, view, t, group) {
+					continue
+				}
+				g.reconcileMembers(ctx, t, group)
 				members, index := group.Committed()
 				if report, changed := reportMembers(view, t, members, index); changed {
 					reports = append(reports, report)
@@ -52,14 +55,60 @@ func (g *Groups) Run(ctx context.Context) {
 	})
 }
 
-// rebalance returns a few tablets to their preferred leaders.
+// reconcileMembers takes the next step of a replica's move. The removal of the old replica follows the
+// promotion at once, because in between their zone may have half of the votes. Only joint consensus,
+// which raft lacks, would avoid that.
+func (g *Groups) reconcileMembers(ctx context.Context, t *catalog.Tablet, group *raftlog.Group) {
+	changes := planMembers(t, group.Members())
+	changeMembers(ctx, g.Node, g.Logger, group, changes)
+	if len(changes) > 0 && changes[0].action == promoteToVoter {
+		removals := slices.DeleteFunc(planMembers(t, group.Members()), func(c memberChange) bool {
+			return c.action != removeMember || c.member.Node == g.Name
+		})
+		changeMembers(ctx, g.Node, g.Logger, group, removals)
+	}
+}
+
+// leaveFirst transfers a group before its leader's replica begins to move, because a leader cannot remove
+// itself. It reports whether it did.
+func (g *Groups) leaveFirst(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, group *raftlog.Group) bool {
+	leaves := slices.ContainsFunc(t.Replicas, func(r catalog.Replica) bool { return r.Node == g.Name && r.Leaving })
+	if !leaves || !slices.ContainsFunc(planMembers(t, group.Members()), func(c memberChange) bool { return c.action == addFollower }) {
+		return false
+	}
+	if to := g.successor(view, t); to != "" {
+		g.transfer(ctx, t.ID, to)
+	}
+	return !group.IsLeader()
+}
+
+// successor returns another voter that stays and may lead, or "". The tablet id spreads the choices.
+func (g *Groups) successor(view *catalog.Snapshot, t *catalog.Tablet) string {
+	for i := range t.Replicas {
+		r := t.Replicas[(int(t.ID)+i)%len(t.Replicas)]
+		n, ok := view.Node(r.Node)
+		if ok && n.State == catalog.NodeUp && r.Voter && !r.Leaving && r.Node != g.Name && g.mayLead(r.Node, t) {
+			return r.Node
+		}
+	}
+	return ""
+}
+
+// rebalance returns a few tablets to their preferred leaders. A drained node does not wait for those.
 func (g *Groups) rebalance(ctx context.Context, view *catalog.Snapshot, leaders map[catalog.TabletID]string) {
-	transfers := slices.DeleteFunc(catalog.Rebalance(view, leaders, len(leaders)), func(move catalog.Transfer) bool {
-		t, _ := view.Tablet(move.Tablet)
-		return !g.mayLead(move.To, t)
-	})
-	for _, move := range transfers[:min(len(transfers), transfersAtOnce)] {
-		g.transfer(ctx, move.Tablet, move.To)
+	self, joined := view.Node(g.Name)
+	transfers := 0
+	for _, move := range catalog.Rebalance(view, leaders, len(leaders)) {
+		if t, _ := view.Tablet(move.Tablet); !g.mayLead(move.To, t) {
+			move.To = ""
+			if joined && self.State == catalog.NodeDraining {
+				move.To = g.successor(view, t)
+			}
+		}
+		if move.To != "" && transfers < transfersAtOnce {
+			g.transfer(ctx, move.Tablet, move.To)
+			transfers++
+		}
 	}
 }
 

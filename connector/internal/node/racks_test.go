@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"maps"
 	"net/http"
 	"slices"
 	"testing"
@@ -11,6 +12,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/internal/codes"
+	"nyala/raftlog"
 )
 
 func catalogVoters(c *clustertest.Cluster) (nodes []string) {
@@ -116,5 +118,34 @@ func TestUpgradeAddsCatalogVoters(t *testing.T) {
 		c.Kill("n2", 0)
 		c.Produce(0, 100)
 		c.Await("n5", 100)
+	})
+}
+
+// A move within a zone gives that zone two of four votes, until the old replica is removed.
+func TestMoveHasAnExtraVoterOnlyBriefly(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 4, 3, 1)
+		c.SetRacks("abca")
+		c.Net.SetLatency(5*time.Millisecond, 5*time.Millisecond)
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitHealthy("n2")
+		old := c.Nodes["n1"].Member()
+		c.Must(c.CallNode("n2", http.MethodPost, "/api/v1/nodes/n1/drain", nil, nil))
+		const step = 5 * time.Millisecond
+		exposed := map[raftlog.GroupID]time.Duration{}
+		for began := time.Now(); len(c.Nodes["n2"].Catalog.Snapshot().ReplicasOn(old)) > 0; time.Sleep(step) {
+			for _, g := range c.Nodes["n2"].Raft.Groups() {
+				if voters := slices.DeleteFunc(g.Members(), func(m raftlog.Member) bool { return !m.Voter }); len(voters) > 3 {
+					exposed[g.ID()] += step
+				}
+			}
+			if time.Since(began) > time.Minute {
+				t.Fatal("n1 keeps its replicas")
+			}
+		}
+		if len(exposed) == 0 || slices.Max(slices.Collect(maps.Values(exposed))) > 4*step {
+			t.Errorf("the groups had four voters for %v, want at most two round trips", exposed)
+		}
 	})
 }

@@ -52,6 +52,30 @@ func TestOperationsDoNotWaitForAFaultyNode(t *testing.T) {
 	}
 }
 
+func TestDrainDoesNotRelyOnAQuarantinedNode(t *testing.T) {
+	run(t, func(t *testing.T, c *cluster) {
+		c.Cut("n1", "n3", true)
+		time.Sleep(bound)
+		drain := func() error { return c.CallNode("n1", http.MethodPost, "/api/v1/nodes/n2/drain", nil, nil) }
+		if err := drain(); err == nil || !strings.Contains(err.Error(), "n3 is quarantined") {
+			t.Errorf("got %v, want a rejection", err)
+		}
+		c.Cut("n1", "n3", false)
+		c.awaitWork("n3")
+		for range 2 {
+			c.Kill("n3", 1)
+			c.Start("n3")
+			time.Sleep(8 * time.Second)
+		}
+		c.AwaitStatusText(true, "node n3 is on probation")
+		c.Must(drain())
+		time.Sleep(5 * time.Second)
+		if leaders, _ := c.work("n2"); leaders > 0 {
+			t.Errorf("the drained node leads %d groups", leaders)
+		}
+	})
+}
+
 // Sleeping tablets have no leader that could move away from the disk.
 func TestOldRangesAvoidAHungDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -166,6 +166,8 @@ func cannotSpare(view *catalog.Snapshot, nodes []api.Node, name string) string {
 			gone = append(gone, node.ID+" is drained")
 		case node.State == api.StateDown:
 			gone = append(gone, node.ID+" is down")
+		case node.Withdrawn != nil && node.Withdrawn.Quarantined:
+			gone = append(gone, node.ID+" is quarantined")
 		default:
 			left = append(left, node.ID)
 		}
