@@ -34,13 +34,12 @@ type recentGauges struct {
 }
 
 // gauges returns the metrics for a scrape, from the catalog's leader if possible. Otherwise this
-// node queries the others, so that the metrics neither vanish with the leader or the quorum, nor
-// hide a link that fails only here.
+// node queries the others, so that the metrics do not vanish with the leader or the quorum.
 func (n *Cluster) gauges(ctx context.Context) []clusterGauge {
 	if member := n.System.Member(); member != nil && len(n.Directory.All()) > queriedNodesMax {
 		if leader, known := member.Leader(); known {
 			shared, err := peer.Call[[]clusterGauge](ctx, n.Log, leader, peer.MethodGauges, nil)
-			if err == nil && n.reachesAllUp(shared) {
+			if err == nil {
 				return shared
 			}
 		}
