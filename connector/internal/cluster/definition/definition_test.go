@@ -18,6 +18,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
+	"nyala/store"
 )
 
 func TestApplyStartsAndStopsConnectors(t *testing.T) {
@@ -72,16 +73,21 @@ func TestNodeWithoutDefinitionRunsTheCatalogs(t *testing.T) {
 	})
 }
 
-// A node that is cut off from the catalog delays the new settings.
+// A node that does not run the revision yet delays the new settings.
 func TestNewTopicWaitsForItsSettings(t *testing.T) {
 	clustertest.WithRevisionOne(t, 3, func(t *testing.T, c *clustertest.Cluster) {
 		c.Apply(clustertest.Replacing(c.EditedFile("[app]", "[idle]").ShownDefinition()))
 		c.ProduceValues(`{"customer":1,"id":1}`, `{"customer":1,"id":2}`, `{"customer":1,"id":3}`, `{"customer":1,"id":4}`)
-		c.Net.Isolate("n3:7401")
-		time.Sleep(15 * time.Second)
-		for _, id := range []string{"n1", "n2"} { // n3 counts as down until the idle connections to its peer port have failed
-			for try := 0; try < 20 && c.Nodes[id].Cluster.Nodes(t.Context()).Said["n3"].Node.State == api.StateDown; try++ {
-				time.Sleep(100 * time.Millisecond)
+		synctest.Wait()
+		until := time.Now().Add(25 * time.Second)
+		for _, n := range c.Nodes {
+			own := n.Cluster.Own
+			n.Cluster.Own = func(describe func(*store.Tablet) store.Status) api.Local {
+				l := own(describe)
+				if time.Now().Before(until) {
+					l.Running = "older"
+				}
+				return l
 			}
 		}
 		if _, err := c.Submit("n1", clustertest.Replacing(c.EditedFile("fields: {}",
@@ -89,8 +95,7 @@ func TestNewTopicWaitsForItsSettings(t *testing.T) {
 			t.Fatal(err)
 		}
 		time.Sleep(20 * time.Second)
-		c.AwaitStatusText(false, "revision 3 is not in force yet: waiting for connector app")
-		c.Net.Rejoin("n3:7401")
+		c.WantWarning("n1", "revision 3 is not in force yet: waiting for connector app")
 		c.Await("n1", 4)
 	})
 }
