@@ -4,6 +4,7 @@ import (
 	"maps"
 	"net/http"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -136,7 +137,7 @@ func TestMoveHasAnExtraVoterOnlyBriefly(t *testing.T) {
 		exposed := map[raftlog.GroupID]time.Duration{}
 		for began := time.Now(); len(c.Nodes["n2"].Catalog.Snapshot().ReplicasOn(old)) > 0; time.Sleep(step) {
 			for _, g := range c.Nodes["n2"].Raft.Groups() {
-				if voters := slices.DeleteFunc(g.Members(), func(m raftlog.Member) bool { return !m.Voter }); len(voters) > 3 {
+				if votersOf(g) > 3 {
 					exposed[g.ID()] += step
 				}
 			}
@@ -148,4 +149,43 @@ func TestMoveHasAnExtraVoterOnlyBriefly(t *testing.T) {
 			t.Errorf("the groups had four voters for %v, want at most two round trips", exposed)
 		}
 	})
+}
+
+// The catalog has not heard of the fourth voter, so only the tablet's log shows that its quorum is lost.
+func TestZoneLostAtTheEndOfAMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 4, 3, 1)
+		c.SetRacks("abca")
+		c.Net.SetLatency(5*time.Millisecond, 5*time.Millisecond)
+		c.StartAll()
+		defer c.StopAll()
+		c.Produce(0, 100)
+		c.Await("n2", 100)
+		c.AwaitHealthy("n2")
+		go c.Request("n2", http.MethodPost, "/api/v1/nodes/n1/drain")
+		exposed := func(g *raftlog.Group) bool {
+			return g.IsLeader() && votersOf(g) > 3 && slices.Contains(c.EventsTable().Partitions[0].Tablets, catalog.TabletID(g.ID()))
+		}
+		for began := time.Now(); !slices.ContainsFunc(append(c.Nodes["n2"].Raft.Groups(), c.Nodes["n3"].Raft.Groups()...), exposed); {
+			if time.Sleep(time.Millisecond); time.Since(began) > time.Minute {
+				t.Fatal("no tablet of the table gets a fourth voter")
+			}
+		}
+		c.Isolate("n1", true)
+		c.Isolate("n4", true)
+		c.Kill("n1", 0)
+		c.Kill("n4", 0)
+		time.Sleep(30 * time.Second)
+		if s := c.Nodes["n2"].Cluster.Status(t.Context()); s.Severity != api.SeverityDown || !strings.Contains(s.Reasons[0], "no quorum") {
+			t.Errorf("got %s with %q, want a lost quorum", s.Severity, s.Reasons)
+		}
+		_, err := c.Recovery("n2", http.MethodPost, "n1", "n4")
+		c.Must(err)
+		c.Produce(100, 200)
+		c.Await("n2", 200)
+	})
+}
+
+func votersOf(g *raftlog.Group) int {
+	return len(slices.DeleteFunc(g.Members(), func(m raftlog.Member) bool { return !m.Voter }))
 }

@@ -196,7 +196,8 @@ func (s *clusterStatus) reportTablet(table *catalog.Table, t *catalog.Tablet, ou
 			remedy = "one on " + r.Node + " missed a sleep and catches up by itself: wait, and do not stop a node"
 		}
 		opening := r.State == api.ReplicaMissing && isOpening(node) || r.State == api.ReplicaBehind
-		lost[t.Replicas[i].Member] = !opening && (r.State != api.ReplicaLeaving || node.State != api.StateUp)
+		moving := r.State == api.ReplicaLeaving || r.State == api.ReplicaJoining
+		lost[t.Replicas[i].Member] = !opening && (!moving || node.State != api.StateUp)
 		because = append(because, cause{causeNodeDown, r.Node}, cause{causeDisk, r.Node}, cause{causeNodeStarting, r.Node})
 	}
 	report := func(what, remedy string) {
@@ -210,7 +211,8 @@ func (s *clusterStatus) reportTablet(table *catalog.Table, t *catalog.Tablet, ou
 	if out.Leader == "" && !out.Asleep {
 		report("has no leader", "an election takes 2 s; if this persists, check the network between the nodes' `peer` addresses")
 	}
-	if out.Leader == "" && !hasQuorum(t, func(m catalog.Member) bool { return !lost[m] }) {
+	works := func(m catalog.Member) bool { return !lost[m] }
+	if out.Leader == "" && !(hasQuorum(t, works) && hasQuorum(promoted(t), works)) {
 		s.lost = append(s.lost, table.Name)
 	}
 	return healthy > 0 || out.Asleep
@@ -223,7 +225,7 @@ func (s *clusterStatus) reportReplacements(of api.Subject, what string, t *catal
 	for _, r := range t.Replicas {
 		if r.Leaving {
 			s.report(finding{cause: cause{causeReplicas, r.Node}, because: []cause{{kind: causeNoQuorum}, {causeNodeDown, r.Node}},
-				of: of, text: fmt.Sprintf("%s is replacing its replica on %s: until that is done no other node may fail", what, r.Node)})
+				of: of, text: fmt.Sprintf("%s is replacing its replica on %s: do not stop a node until that is done", what, r.Node)})
 		}
 	}
 }

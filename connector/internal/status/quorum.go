@@ -60,6 +60,17 @@ func hasQuorum(t *catalog.Tablet, works func(catalog.Member) bool) bool {
 	return t.HasQuorum(works)
 }
 
+// promoted returns a tablet in which the joining replicas vote. Without a leader, the catalog does not
+// learn whether they already do.
+func promoted(t *catalog.Tablet) *catalog.Tablet {
+	out := *t
+	out.Replicas = slices.Clone(t.Replicas)
+	for i := range out.Replicas {
+		out.Replicas[i].Voter = true
+	}
+	return &out
+}
+
 // catalogIsLed reports whether any node that responds knows a leader of the catalog.
 func (s *clusterStatus) catalogIsLed() bool {
 	return slices.ContainsFunc(s.nodes.Names, func(name string) bool {

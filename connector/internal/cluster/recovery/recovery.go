@@ -71,6 +71,8 @@ type replicaState struct {
 	Ledger []catalog.Checkpoint    `json:"ledger,omitempty"` // of a tablet, which has all its records below these offsets
 	Floors []offsets.SettingsFloor `json:"floors,omitempty"`
 	Last   catalog.Micros          `json:"last,omitempty"` // a tablet has all rows up to this timestamp; 0 from release 0.4.0
+
+	Members []catalog.Replica `json:"members,omitempty"` // as its log has them; nil from release 0.4.0, or if it is stopped
 }
 
 // nodeState is a node's response to peer.MethodReplicaState.
@@ -115,6 +117,7 @@ func (r *Recoverer) ServeReplicaState(_ context.Context, ids []catalog.TabletID)
 func (r *Recoverer) openReplica(id catalog.TabletID) (_ *store.Tablet, has replicaState) {
 	if running := r.Replicas.Get(id); running != nil {
 		has.Index, has.Term = running.Group.Last()
+		has.Members = membersOf(running.Group)
 		return running.Tablet, has
 	}
 	tablet, err := r.Replicas.Behind(id)
@@ -173,11 +176,7 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 		p.command.NextTablet = max(p.command.NextTablet, s.Next)
 	}
 	running := func(m catalog.Member) bool { return runs(reports, m) }
-	var group catalog.Tablet // the system group as its log has it, which may be newer than the catalog
-	for _, m := range r.System.Member().Members() {
-		member := catalog.Member{Node: m.Node, Incarnation: m.Incarnation}
-		group.Replicas = append(group.Replicas, catalog.Replica{Member: member, Voter: m.Voter})
-	}
+	group := catalog.Tablet{Replicas: membersOf(r.System.Member())}
 	if !group.HasQuorum(running) {
 		for _, name := range r.Nodes.IDs() {
 			if s, ok := reports[name]; ok && (p.Catalog == "" || s.System.newer(reports[p.Catalog].System)) {
@@ -186,7 +185,7 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 		}
 	}
 	for _, t := range view.Tablets {
-		if t.ID != catalog.SystemTablet && !t.HasQuorum(running) {
+		if t.ID != catalog.SystemTablet && !(t.HasQuorum(running) && asLogged(t, reports).HasQuorum(running)) {
 			p.add(view, t, reports)
 		}
 	}
@@ -205,6 +204,29 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 		}
 	}
 	return p, nil
+}
+
+// membersOf returns the members in a group's log, which may be newer than the catalog.
+func membersOf(g *raftlog.Group) (members []catalog.Replica) {
+	for _, m := range g.Members() {
+		members = append(members, catalog.Replica{Member: catalog.Member{Node: m.Node, Incarnation: m.Incarnation}, Voter: m.Voter})
+	}
+	return members
+}
+
+// asLogged returns a tablet with the members in the newest log of its replicas. A group that loses its
+// quorum while it promotes a replica has no leader to tell the catalog.
+func asLogged(t *catalog.Tablet, reports map[string]nodeState) *catalog.Tablet {
+	var newest replicaState
+	for _, r := range t.Replicas {
+		if has := reports[r.Node].Tablets[t.ID]; runs(reports, r.Member) && has.newer(newest) {
+			newest = has
+		}
+	}
+	if newest.Members == nil || t.Recovered != nil { // a recovered replica may not have restarted yet
+		return t
+	}
+	return &catalog.Tablet{Replicas: newest.Members}
 }
 
 // newer reports whether a replica's log is more up to date than another's.
