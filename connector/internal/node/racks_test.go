@@ -167,7 +167,8 @@ func TestZoneLostAtTheEndOfAMove(t *testing.T) {
 			return g.IsLeader() && votersOf(g) > 3 && slices.Contains(c.EventsTable().Partitions[0].Tablets, catalog.TabletID(g.ID()))
 		}
 		for began := time.Now(); !slices.ContainsFunc(append(c.Nodes["n2"].Raft.Groups(), c.Nodes["n3"].Raft.Groups()...), exposed); {
-			if time.Sleep(time.Millisecond); time.Since(began) > time.Minute {
+			time.Sleep(time.Millisecond)
+			if time.Since(began) > time.Minute {
 				t.Fatal("no tablet of the table gets a fourth voter")
 			}
 		}
