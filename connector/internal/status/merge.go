@@ -185,6 +185,10 @@ func (s *clusterStatus) reportTablet(table *catalog.Table, t *catalog.Tablet, ou
 	healthy, lost, because := 0, map[catalog.Member]bool{}, anyOf(causeNoQuorum)
 	remedy := "wait for the missing one, and do not stop a node"
 	for i, r := range out.Replicas {
+		if r.State == api.ReplicaRunning && s.nodes.Said[out.Leader].Unreached[r.Node] != "" { // it gets no entries
+			because = append(because, anyOf(causeLink, causeNodeStarting)...)
+			continue
+		}
 		if r.State == api.ReplicaRunning || r.State == api.ReplicaAsleep {
 			healthy++
 			continue

@@ -123,6 +123,9 @@ func TestCutLinkQuarantinesOneEnd(t *testing.T) {
 				if got := c.status("n1").BrokenLinks; len(got) != 2 || got[0].From != link[0] || got[0].To != link[1] {
 					t.Errorf("got the broken links %v", got)
 				}
+				if s := c.status("n1"); s.UnderReplicated == 0 || s.UnderReplicated == len(s.Tablets) {
+					t.Errorf("%d tablets are under-replicated, want those that %s leads", s.UnderReplicated, link[0])
+				}
 				if up, trip := c.Metric("n2", "nyala_peer_up"), c.Metric("n2", "nyala_peer_round_trip_seconds"); up != 1 || trip != 0.002 {
 					t.Errorf("n2 has %v peers up, with a round trip of %v s, want 1 and 0.002", up, trip)
 				}
