@@ -199,6 +199,11 @@ func (l *Log) tooOld(c *credentials) bool {
 	return c == nil || l.o.FormatMin != nil && c.format < l.o.FormatMin()
 }
 
+// wasTooOld reports whether the last handshake with a node was rejected for its release.
+func (l *Log) wasTooOld(node string) bool {
+	return slices.ContainsFunc(l.Rejections(), func(r *RejectedError) bool { return r.Peer.Node == node && r.Objection == OlderRelease })
+}
+
 func (l *Log) knows(m Member) bool { return l.o.Knows != nil && l.o.Knows(m.Node, m.Incarnation) }
 
 func (l *Log) gone(node, incarnation string) bool {

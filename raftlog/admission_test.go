@@ -75,6 +75,14 @@ func TestOlderReleaseDials(t *testing.T) {
 		if got := l.Rejections(); len(got) != 1 || got[0].Objection != OlderRelease {
 			t.Errorf("got the rejections %v", got)
 		}
+		again, err := network.Host("n2").Dial(t.Context(), "n1")
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer again.Close()
+		if _, err := greet(again, hello{purposeHTTP, "test", "n2", "1", "n1"}); !errors.Is(err, errHandshakeRejected) {
+			t.Errorf("the second time: got %v, want a rejection that it understands", err)
+		}
 	})
 }
 

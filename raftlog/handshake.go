@@ -189,6 +189,9 @@ func (l *Log) answerHello(conn net.Conn) (h hello, own *credentials, err error) 
 		text = fmt.Sprintf("%s wants node %q, but this is %q: the addresses of two nodes may be swapped", h.node, h.to, node)
 	case h.purpose < purposeMessages || h.purpose > purposeHTTP:
 		text = fmt.Sprintf("unknown connection purpose %d: the other node may be newer", h.purpose)
+	case h.purpose == purposeHTTP && l.wasTooOld(h.node):
+		// After a welcome, it would see only a reset. Now it gets this node's status from the http address.
+		text = fmt.Sprintf("the nyala on %s is too old for %s", h.node, node)
 	}
 	var e encoder
 	e.bool(text == "")
