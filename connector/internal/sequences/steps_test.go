@@ -214,6 +214,8 @@ func (c *cluster) pauseWithoutTopic(record write) {
 // export runs the scheduled export, and compares it with the table.
 func (c *cluster) export() {
 	c.apply() // a restore brings no export back
+	// A purge also exports, and may take no virtual time. Two exports cannot have one timestamp.
+	time.Sleep(time.Microsecond)
 	var done []api.Export
 	c.call(http.MethodPost, "exports", "", &done)
 	files, err := place.Open(done[0].To, place.Options{FS: c.Shared})
