@@ -33,6 +33,9 @@ var incidents = map[string]func(*operator){
 	upgrade:         func(*operator) {},
 }
 
+// withoutCommands are the runbooks that only explain. If one gets commands, it needs an incident.
+var withoutCommands = []string{"A broken link", "A mistaken recovery"}
+
 // sections returns the sections of a page in docs/operate that start with prefix.
 func sections(t *testing.T, name, prefix string) []string {
 	page, err := os.ReadFile("../../docs/operate/" + name)
@@ -55,6 +58,10 @@ func TestRunbooks(t *testing.T) {
 	for _, text := range slices.Concat(sections(t, "delete.md", erasure), sections(t, "apply.md", lostConnector)) {
 		runbooks = append(runbooks, onThisCluster.Replace(text))
 	}
+	runbooks = slices.DeleteFunc(runbooks, func(text string) bool {
+		heading, _, _ := strings.Cut(text, "\n")
+		return slices.Contains(withoutCommands, heading) && !typed.MatchString(text)
+	})
 	if len(runbooks) != len(incidents) {
 		t.Fatalf("the pages have %d runbooks, and the test knows %d", len(runbooks), len(incidents))
 	}
