@@ -171,20 +171,8 @@ func (c *Connector) Status() ConnectorStatus {
 		}
 	}
 	if s != nil {
-		for _, o := range s.all() {
-			p := o.status(now)
-			if silence := s.leaderSilence(o, now); silence > 0 && p.LagRecords == 0 {
-				p.LagUnknown, p.LagRecords, p.LagSeconds = true, 1, silence.Seconds()
-			}
-			if st.Unresponsive {
-				p.LagUnknown, p.LagRecords, p.LagSeconds = true, max(p.LagRecords, 1), max(p.LagSeconds, st.Silence.Seconds())
-			}
-			st.Partitions = append(st.Partitions, p)
-		}
+		st.Partitions = s.partitionStatuses(&st, now)
 	}
-	slices.SortFunc(st.Partitions, func(a, b PartitionStatus) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
 	var stopped *PartitionStatus // the first one
 	others, throttled, held, diskFull := 0, 0, "", c.options.DiskFull()
 	for i := range st.Partitions {
@@ -238,6 +226,24 @@ func (c *Connector) Status() ConnectorStatus {
 		st.LagRecords, st.LagSeconds = max(st.LagRecords, 1), max(st.LagSeconds, now.Sub(starting).Seconds())
 	}
 	return st
+}
+
+// partitionStatuses returns the session's partitions, sorted. A silent broker makes their lag unknown.
+func (s *session) partitionStatuses(st *ConnectorStatus, now time.Time) (list []PartitionStatus) {
+	for _, o := range s.all() {
+		p := o.status(now)
+		if silence := s.leaderSilence(o, now); silence > 0 && p.LagRecords == 0 {
+			p.LagUnknown, p.LagRecords, p.LagSeconds = true, 1, silence.Seconds()
+		}
+		if st.Unresponsive {
+			p.LagUnknown, p.LagRecords, p.LagSeconds = true, max(p.LagRecords, 1), max(p.LagSeconds, st.Silence.Seconds())
+		}
+		list = append(list, p)
+	}
+	slices.SortFunc(list, func(a, b PartitionStatus) int {
+		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
+	})
+	return list
 }
 
 func (c *Connector) unresponsive(st *ConnectorStatus) bool {
