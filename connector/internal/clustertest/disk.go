@@ -67,3 +67,11 @@ func (d *Disk) Heal() {
 
 // Add injects a fault until Heal.
 func (d *Disk) Add(r vfs.Rule) { d.Rules = append(d.Rules, d.Faulty.Add(r)) }
+
+// HangDirectory blocks the files in one of a node's `disks` until Heal.
+func (d *Disk) HangDirectory(dir string) {
+	d.Hang = make(chan struct{})
+	for _, files := range []string{"/*", "/tablets/*/*"} {
+		d.Add(vfs.Rule{Path: dir + files, Hang: d.Hang})
+	}
+}

@@ -10,7 +10,6 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
-	"nyala/store/vfs"
 )
 
 // TestLastingSimulation adds up faults that nobody repairs, as long as a majority of the nodes stays
@@ -155,10 +154,7 @@ func (l *lasting) inject(o outage) {
 	}
 	for _, id := range o.hung {
 		if d := l.Disks[id]; d.Hang == nil {
-			d.Hang = make(chan struct{})
-			for _, files := range []string{"disk/*", "disk/tablets/*/*"} {
-				d.Add(vfs.Rule{Path: files, Hang: d.Hang})
-			}
+			d.HangDirectory("disk")
 		}
 	}
 	for _, id := range o.noKafka {

@@ -16,7 +16,6 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/internal/wait"
-	"nyala/store/vfs"
 )
 
 // Whatever an operator can do while a node is down also works while it has a lasting fault.
@@ -120,14 +119,10 @@ func (c *cluster) cutPeerPort(id string, on bool) {
 }
 
 func (c *cluster) hangDisk(id string, on bool) {
-	disk := c.Disks[id]
-	if !on {
-		disk.Heal()
-		return
-	}
-	disk.Hang = make(chan struct{})
-	for _, files := range []string{"disk/*", "disk/tablets/*/*"} {
-		disk.Add(vfs.Rule{Path: files, Hang: disk.Hang})
+	if on {
+		c.Disks[id].HangDirectory("disk")
+	} else {
+		c.Disks[id].Heal()
 	}
 }
 
