@@ -130,6 +130,13 @@ func (r *Rereader) Settings() (all []Settings) {
 // Sources returns the sources of the options, with the parts that Kafka has.
 func (r *Rereader) Sources() []RereadSource { return r.sources }
 
+// StartAt skips the records of the i-th source below an offset. It must precede Run.
+func (r *Rereader) StartAt(i int, offset int64) {
+	if found := r.sources[i].Found; !found.Empty() && r.next[i] < min(offset, found.Next) {
+		r.moveTo(i, min(offset, found.Next))
+	}
+}
+
 // find fills in the topics and ranges of the sources.
 func (r *Rereader) find(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)

@@ -25,6 +25,22 @@ type Job struct {
 	Reason  string  `json:"reason,omitempty"` // why it is not running
 	// Cancellation says what nyala job cancel would do. It is empty if the job cannot be cancelled.
 	Cancellation string `json:"cancellation,omitempty"`
+
+	Progress *Progress `json:"progress,omitempty"` // of Step; absent if that is not counted
+}
+
+// Common units of a Progress.
+const (
+	UnitBytes = "bytes"
+	UnitRows  = "rows"
+)
+
+// Progress is how far the current step of a job has got.
+type Progress struct {
+	Done             int64  `json:"done"`
+	Total            int64  `json:"total,omitempty"`             // absent if unknown
+	Unit             string `json:"unit"`                        // a plural noun
+	RemainingSeconds int64  `json:"remaining_seconds,omitempty"` // at the recent rate; absent if unknown
 }
 
 // Replay is the progress of a dead-letter replay. POST /api/v1/dead-letters/replay streams one per

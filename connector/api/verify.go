@@ -15,6 +15,8 @@ const (
 	VerifyTable   = "table"   // reading the table
 	VerifyTopics  = "topics"  // re-reading the topics
 	VerifyCompare = "compare" // comparing records and rows
+	VerifyLookup  = "lookup"  // with a window: looking up the rows that were written before it
+	VerifySearch  = "search"  // with a window: searching the records before it
 	VerifyLocate  = "locate"  // looking up the differences
 )
 
@@ -24,6 +26,8 @@ type VerifyProgress struct {
 	Topic string `json:"topic,omitempty"` // in VerifyTopics, the topic read last
 	Done  int64  `json:"done"`            // rows, offsets, or parts
 	Total int64  `json:"total,omitempty"` // 0 if unknown
+
+	RemainingSeconds int64 `json:"remaining_seconds,omitempty"` // of this step; absent if unknown
 }
 
 // The kinds of differences.
@@ -90,6 +94,17 @@ type Verification struct {
 	Unread int64 `json:"unread"`
 
 	Outcomes Outcomes `json:"outcomes"`
+
+	// Window is set if only a part was compared. The counts are then its own, and Complete is false.
+	Window *VerifiedWindow `json:"window,omitempty"`
+}
+
+// VerifiedWindow describes a verification of the records and rows since a time.
+type VerifiedWindow struct {
+	Since       int64 `json:"since"`        // in microseconds since 1970
+	Earlier     int64 `json:"earlier"`      // ingested offsets before it that Kafka has, which were not compared
+	Searched    int64 `json:"searched"`     // those of them that were read to explain a row
+	OlderValues int64 `json:"older_values"` // rows with unchecked values, which its records left unchanged
 }
 
 // Outcomes count each record once, so they add up to Verification.Records. A batch counts by its

@@ -14,6 +14,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/progress"
 )
 
 const jobsPath = "/api/v1/jobs"
@@ -29,16 +30,25 @@ func (p *program) showJobs(jobs []api.Job) error {
 		fmt.Fprintln(p.stderr, "There are no jobs.")
 		return nil
 	}
-	g := newGrid("JOB", "SUBJECT", "NODE", "STATE", ">FOR", ">COPIED", "STEP OR REASON")
+	g := newGrid("JOB", "SUBJECT", "NODE", "STATE", ">FOR", ">COPIED", "PROGRESS", ">LEFT", "STEP OR REASON")
 	for _, j := range jobs {
-		var took, copied string
+		var took, copied, done, left string
 		if j.Seconds > 0 {
 			took = (time.Duration(j.Seconds) * time.Second).String()
 		}
 		if j.Bytes > 0 {
 			copied = size(j.Bytes)
 		}
-		g.add(j.ID, j.Subject, j.Node, j.State, took, copied, cmp.Or(j.Reason, j.Step))
+		if j.State == api.JobRunning {
+			left = "unknown"
+		}
+		if at := j.Progress; at != nil {
+			done = progress.Amount(at)
+			if at.RemainingSeconds > 0 {
+				left = progress.Time(at.RemainingSeconds)
+			}
+		}
+		g.add(j.ID, j.Subject, j.Node, j.State, took, copied, done, left, cmp.Or(j.Reason, j.Step))
 	}
 	return g.write(p.stdout)
 }

@@ -5,7 +5,6 @@ package command
 import (
 	"io"
 	"os"
-	"strconv"
 	"strings"
 	"time"
 
@@ -16,6 +15,7 @@ import (
 	"github.com/mattn/go-isatty"
 	"golang.org/x/term"
 
+	"nyala/connector/internal/progress"
 	"nyala/internal/inert"
 )
 
@@ -45,18 +45,7 @@ func widthOf(w io.Writer) int {
 func count(n int64) string { return humanize.Comma(n) }
 
 // size prints a number of bytes in a fitting unit, with about three digits.
-func size(n int64) string {
-	units := []string{"B", "KiB", "MiB", "GiB", "TiB", "PiB"}
-	v, u := float64(n), 0
-	for v >= 1000 && u < len(units)-1 {
-		v, u = v/1024, u+1
-	}
-	decimals := 0
-	if u > 0 && v < 100 {
-		decimals = 1
-	}
-	return strconv.FormatFloat(v, 'f', decimals, 64) + " " + units[u]
-}
+func size(n int64) string { return progress.Size(n) }
 
 // instant formats microseconds since 1970 in a form that --at accepts.
 func instant(micros int64) string {

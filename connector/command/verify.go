@@ -1,6 +1,6 @@
 package command
 
-// The nyala verify command, with its progress bar and report.
+// The nyala verify command, with its progress and report.
 
 import (
 	"cmp"
@@ -17,7 +17,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/schollz/progressbar/v3"
 	"github.com/spf13/cobra"
 
 	"nyala/connector/api"
@@ -28,6 +27,7 @@ type verifyOptions struct {
 	limit        int
 	values, json bool
 	strict       bool
+	since        string
 }
 
 func (p *program) verifyCommand() *cobra.Command {
@@ -40,24 +40,32 @@ a row, be replaced by a later record, or be a dead letter, and each row must hav
 Differences are listed with their partition, offset, key and columns. Rows whose records Kafka has
 deleted are counted as not checkable.
 
+--since compares only the records from a Kafka timestamp on, and the rows written since then. Earlier
+records are read only as far as needed to explain those rows. The report says what was left out.
+
 The keys of direct writes are not recorded. If there were enough of them to explain all differing
 rows, the verdict says so, with exit status 0. --strict lists those rows as differences.
 
 The queried node does the work, and ingestion can continue meanwhile. The exit status is 0 if the
 table is exact, 3 if it differs, 1 if it could not be verified, and 2 for a usage error.`,
 		Example: `  nyala verify events
+  nyala verify events --since 1h
   nyala verify events --limit 100 --values
   nyala verify events --json`,
 		Args: arguments("TABLE"),
 	}
 	t := p.target(c)
 	c.Flags().IntVar(&o.limit, "limit", 20, "list at most this many `differences`, up to 1000; all are still counted")
+	c.Flags().StringVar(&o.since, "since", "", "compare only what is newer than this `time`, or than a duration such as 1h")
 	c.Flags().BoolVar(&o.values, "values", false, "also print both sides of each difference")
 	c.Flags().BoolVar(&o.strict, "strict", false, "also count and list the differences that direct writes may explain")
 	c.Flags().BoolVar(&o.json, "json", false, "print the result as JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if o.limit < 0 || o.limit > 1000 {
 			return usageError("--limit %d: want a number from 0 to 1000", o.limit)
+		}
+		if c.Flags().Changed("since") && o.since == "" {
+			return usageError("--since is empty: want a duration such as 1h, or a time")
 		}
 		client, err := t.client(c.Context())
 		if err != nil {
@@ -79,12 +87,15 @@ func (p *program) verify(ctx context.Context, client *api.Client, table string, 
 	if o.strict { // older nodes reject the parameter
 		query.Set("strict", "true")
 	}
+	if o.since != "" {
+		query.Set("since", o.since)
+	}
 	res, err := client.Do(ctx, http.MethodGet, "/api/v1/tables/"+table+"/verify", query, nil)
 	if err != nil {
 		return err
 	}
 	defer res.Body.Close()
-	show := &verifyScreen{p: p, table: table}
+	show := &progressLine{p: p}
 	v := verified{Listed: []api.Difference{}}
 	for in := json.NewDecoder(res.Body); err == nil; {
 		var e api.VerifyEvent
@@ -93,7 +104,7 @@ func (p *program) verify(ctx context.Context, client *api.Client, table string, 
 		}
 		switch {
 		case e.Progress != nil:
-			show.at(e.Progress)
+			showVerifying(show, table, e.Progress)
 		case e.Difference != nil:
 			v.Listed = append(v.Listed, *e.Difference)
 		case e.Result != nil:
@@ -120,53 +131,19 @@ func (p *program) verify(ctx context.Context, client *api.Client, table string, 
 	return err
 }
 
-// verifyScreen shows the progress of a verification: a bar on a terminal, and otherwise one line
-// per step.
-type verifyScreen struct {
-	p     *program
-	table string
-	step  string
-	bar   *progressbar.ProgressBar
-}
-
 var verifySteps = map[string]struct{ words, unit string }{
 	api.VerifyTable:   {"reading table %s", "rows"},
 	api.VerifyTopics:  {"rereading the topics of %s", "offsets"},
 	api.VerifyCompare: {"comparing %s", "parts"},
+	api.VerifyLookup:  {"looking up older rows of %s", "offsets"},
+	api.VerifySearch:  {"searching earlier records of %s", "offsets"},
 	api.VerifyLocate:  {"locating the differences in %s", "differences"},
 }
 
-func (s *verifyScreen) at(e *api.VerifyProgress) {
-	if e.Step != s.step {
-		s.begin(e)
-	}
-	if s.bar != nil {
-		_ = s.bar.Set64(e.Done) // a failure to draw the bar is harmless
-	}
-}
-
-func (s *verifyScreen) begin(e *api.VerifyProgress) {
-	s.end()
-	s.step = e.Step
-	step, known := verifySteps[e.Step]
-	if !known {
-		return // a step added by a newer node
-	}
-	words := fmt.Sprintf(step.words, s.table)
-	if !isTerminal(s.p.stderr) {
-		if e.Total > 0 && e.Step == api.VerifyTopics {
-			words += ": " + plural(e.Total, "offset")
-		}
-		fmt.Fprintln(s.p.stderr, words)
-		return
-	}
-	s.bar = s.p.newBar(cmp.Or(e.Total, -1), words, step.unit)
-}
-
-func (s *verifyScreen) end() {
-	if s.bar != nil {
-		_ = s.bar.Clear()
-		s.bar = nil
+func showVerifying(line *progressLine, table string, e *api.VerifyProgress) {
+	if step, known := verifySteps[e.Step]; known { // a newer node may have more
+		line.show(fmt.Sprintf(step.words, table),
+			&api.Progress{Done: e.Done, Total: e.Total, Unit: step.unit, RemainingSeconds: e.RemainingSeconds})
 	}
 }
 
@@ -179,7 +156,7 @@ func (v verified) ifRebuilt(text string) string {
 
 func (p *program) printVerified(v verified) error {
 	out := p.stdout
-	fmt.Fprintf(out, "%s of cluster %s as of %s: %s\n", v.Table, v.Cluster, instant(v.Timestamp), v.words()+v.lagWords())
+	fmt.Fprintf(out, "%s of cluster %s as of %s: %s\n", v.Table, v.Cluster, instant(v.Timestamp), v.words()+v.windowWords()+v.lagWords())
 	took := time.Duration(v.Seconds * float64(time.Second)).Round(time.Millisecond)
 	rate := ""
 	if v.Seconds > 0 {
@@ -190,6 +167,10 @@ func (p *program) printVerified(v verified) error {
 		fmt.Fprintf(out, "           = %s\n", sum)
 	}
 	fmt.Fprintf(out, "  rows     %s, and %s\n", count(v.Rows), plural(v.DeadLetters, "dead letter"))
+	window := cmp.Or(v.Window, &api.VerifiedWindow{})
+	if v.Window != nil {
+		fmt.Fprintln(out, "  older rows were not checked, unless a record of the window has their key")
+	}
 	var skipped, notCompared int64
 	for _, s := range v.Sources {
 		skipped, notCompared = skipped+s.Skipped, notCompared+s.NotCompared
@@ -198,6 +179,8 @@ func (p *program) printVerified(v verified) error {
 		n    int64
 		what string
 	}{
+		{window.Earlier, "offsets precede the window, and were not compared"},
+		{window.OlderValues, "rows keep values from before the window, and those went unchecked"},
 		{v.Unread, "offsets have not been read by the connectors yet, and were not compared"},
 		{skipped, "offsets precede the start of the connectors, and were not compared"},
 		{notCompared, "offsets are still in Kafka, but were not compared: they predate " +
@@ -223,7 +206,7 @@ func (p *program) printVerified(v verified) error {
 var singular = strings.NewReplacer("offsets have", "offset has", "offsets precede", "offset precedes", "offsets are", "offset is",
 	"records were", "record was", "records belong to ranges", "record belongs to a range", "rows differ", "row differs",
 	"dead letters are", "dead letter is", "rows or dead letters", "row or dead letter", "their records", "its record",
-	"they predate", "it predates", "were not", "was not")
+	"they predate", "it predates", "rows keep", "row keeps", "were not", "was not")
 
 // outcomeSum lists the outcomes that occurred.
 func outcomeSum(o api.Outcomes) string {
@@ -246,6 +229,17 @@ func (v verified) words() string {
 		return "exact for the records that Kafka still has" + v.ifRebuilt(" since the table was rebuilt")
 	}
 	return "exact"
+}
+
+// windowWords limits the verdict to the window.
+func (v verified) windowWords() string {
+	switch {
+	case v.Window == nil:
+		return ""
+	case v.Records+v.Rows == 0:
+		return " in the empty window since " + instant(v.Window.Since)
+	}
+	return " in the window since " + instant(v.Window.Since)
 }
 
 // lagWords limits the verdict to what was read.

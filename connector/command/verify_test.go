@@ -92,7 +92,7 @@ func TestVerify(t *testing.T) {
 	c := newCluster(t)
 	c.verify = verifyEvents(verifyResult())
 	r := c.run("verify", "events")
-	r.want(t, exitDone, "exact", "rereading the topics of events: 2,000,000 offsets\ncomparing events\n")
+	r.want(t, exitDone, "exact", "rereading the topics of events: 1,000 of 2,000,000 offsets (0 %), time left unknown\ncomparing events")
 	page := r.stdout
 	gone := verifyResult()
 	gone.Complete, gone.NotCheckable = false, 12

@@ -26,6 +26,10 @@ type buckets struct {
 	fold   bool // records that later ones supersede may be dropped
 	all    []bucket
 	spills int64 // bytes spilled to files
+	added  int64 // digests
+	round  int   // distinguishes the files from those of other buckets of the run
+
+	checkSpace func(need int64) error
 }
 
 type bucket struct {
@@ -47,7 +51,7 @@ func newBuckets(o *Options, digests int64, fold bool) *buckets {
 	perBucket := max(o.MemoryBytes*loadFifths/5/loadedDigest, 1024)
 	n := int(min(max(digests/perBucket+1, 1), bucketsMax))
 	limit := max(int(min(o.MemoryBytes/5/int64(n), bucketBuffer)), bufferLeast) / digestBytes * digestBytes
-	return &buckets{fs: o.FS, dir: o.Dir, limit: limit, fold: fold, all: make([]bucket, n)}
+	return &buckets{fs: o.FS, dir: o.Dir, limit: limit, fold: fold, checkSpace: o.checkSpace, all: make([]bucket, n)}
 }
 
 // Clean removes what an earlier run left in dir.
@@ -65,12 +69,15 @@ func Clean(fsys vfs.FS, dir string) error {
 	return nil
 }
 
-func (b *buckets) name(i int) string { return path.Join(b.dir, fmt.Sprintf("%04d.digests", i)) }
+func (b *buckets) name(i int) string {
+	return path.Join(b.dir, fmt.Sprintf("%d-%04d.digests", b.round, i))
+}
 
 // add adds one digest.
 func (b *buckets) add(d *digest) error {
 	i, _ := bits.Mul64(d.key[0], uint64(len(b.all)))
 	k := &b.all[i]
+	b.added++
 	k.buffer = d.appendTo(k.buffer)
 	if len(k.buffer) < b.limit {
 		return nil
@@ -80,6 +87,9 @@ func (b *buckets) add(d *digest) error {
 
 func (b *buckets) spill(i int) (err error) {
 	k := &b.all[i]
+	if err := b.checkSpace(int64(len(k.buffer))); err != nil { // the plan was an estimate, and others write too
+		return err
+	}
 	if k.file == nil {
 		if err := b.fs.MkdirAll(b.dir); err != nil {
 			return fmt.Errorf("verify: %s: %w", b.dir, err)
@@ -155,6 +165,9 @@ func fold(list []digest) []digest {
 	sortDigests(list)
 	out := list[:0]
 	for _, d := range list {
+		if n := len(out); n > 0 && d.kind >= olderKind && d == out[n-1] {
+			continue
+		}
 		if n := len(out); n > 0 && d.kind == recordKind && !d.open {
 			last := &out[n-1]
 			if last.key == d.key && last.part == d.part && last.kind == recordKind && last.source == d.source && !last.open &&

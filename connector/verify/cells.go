@@ -48,7 +48,7 @@ func (r *Run) addCells(d digest, b *batch.Batch, row int) error {
 		case always:
 		case writes && !b.Columns[column].IsNull(row):
 			part.op, part.version, d.counted = batch.Upsert, cellVersion(written), false
-		case d.kind == rowKind:
+		case d.kind != recordKind:
 			continue
 		case writes:
 			part.version = cellVersion(written)

@@ -39,6 +39,12 @@ const anyValue = 0
 // add adds the digest of a row of b, and one for each column of Options.Kept. For such a column, a
 // record that keeps it acts as an insert: its own value counts only if no row exists.
 func (r *Run) add(d digest, b *batch.Batch, row int) error {
+	if r.searching() {
+		if !r.window.pending.mayHave(d.key) {
+			return nil
+		}
+		d.counted = false
+	}
 	if r.byCell {
 		return r.addCells(d, b, row)
 	}
@@ -81,7 +87,7 @@ func (r *Run) addTruncation(s *source, at uint32, offset int64, scope batch.Scop
 		return
 	}
 	if !d.open {
-		r.truncations = slices.DeleteFunc(r.truncations, func(o digest) bool { return o.source == at })
+		r.truncations = slices.DeleteFunc(r.truncations, func(o digest) bool { return o.source == at && o.offset <= d.offset })
 	}
 	r.truncations = append(r.truncations, d)
 }
@@ -127,9 +133,17 @@ type scopedTruncation struct {
 // noteScoped records a scoped truncation. Only the last applied one of a source and scope matters.
 func (r *Run) noteScoped(d digest, scope batch.Scope) {
 	if !d.open {
-		r.scoped = slices.DeleteFunc(r.scoped, func(t scopedTruncation) bool { return t.source == d.source && t.scope.Equal(&scope) })
+		r.scoped = slices.DeleteFunc(r.scoped, func(t scopedTruncation) bool {
+			return t.source == d.source && t.offset <= d.offset && t.scope.Equal(&scope)
+		})
 	}
 	r.scoped = append(r.scoped, scopedTruncation{d, scope})
+}
+
+// mustRestart reports whether the run has found what it should have known from the start. A search
+// finds earlier truncations in each round.
+func (r *Run) mustRestart() bool {
+	return len(r.kept) > len(r.o.Kept) || len(r.scoped) > 0 && r.o.scoped == nil || r.window != nil && len(r.scoped) > len(r.o.scoped)
 }
 
 // addRecord adds the digest of a record's row. If a truncation has certainly deleted the row, the

@@ -37,6 +37,11 @@ const (
 	rowKind                // a row of the table
 	badKind                // a bad record
 	letterKind             // a row of nyala.dead_letters
+
+	// These occur only with a window.
+	olderKind    // a row that was looked up by its key
+	lookedUpKind // marks a key that was looked up
+	pendingKind  // marks a key that is undecided
 )
 
 const (

@@ -37,6 +37,8 @@
 // their keys, and their records are fetched from Kafka, so that the report can name the record and
 // the column.
 //
+// A run may be limited to the records and rows since a time (window.go).
+//
 // A trace (trace.go) uses the same snapshot and decoding to explain a single record.
 //
 // The package has no goroutines.

@@ -102,6 +102,9 @@ func (r *Run) beganLater(ctx context.Context, s offsets.Source) bool {
 
 // addLetter adds the digest of a row of nyala.dead_letters.
 func (r *Run) addLetter(ctx context.Context, s offsets.Source, offset int64, hash uint64) error {
+	if r.window.inside(s, offsets.Range{First: offset, Next: offset + 1}).Empty() {
+		return nil
+	}
 	at, known := r.index[s]
 	if !known && r.beganLater(ctx, s) {
 		return nil // the source started after the snapshot, and dead letters are read later
@@ -118,7 +121,7 @@ func (r *Run) addLetter(ctx context.Context, s offsets.Source, offset int64, has
 // addBad adds digests of records that should be dead letters. Its batch holds the rows of
 // nyala.dead_letters that ingest produces for them. If open is set, the dead letters are optional.
 func (r *Run) addBad(s *source, at uint32, letters *batch.Batch, open bool) error {
-	if letters.Rows == 0 {
+	if letters.Rows == 0 || r.searching() {
 		return nil
 	}
 	hashes := r.letters.hash(letters, r.letters.columns)
@@ -139,9 +142,6 @@ func (r *Run) addBad(s *source, at uint32, letters *batch.Batch, open bool) erro
 
 // compare judges all keys, one bucket at a time.
 func (r *Run) compare(ctx context.Context) error {
-	if len(r.kept) > len(r.o.Kept) || len(r.scoped) > 0 && r.o.scoped == nil {
-		return errKept
-	}
 	for i := range r.sources {
 		s := &r.sources[i]
 		slices.SortFunc(s.gaps, func(a, b gap) int { return int(a.First - b.First) })
@@ -151,24 +151,35 @@ func (r *Run) compare(ctx context.Context) error {
 			}
 		}
 	}
+	if r.window != nil {
+		return r.compareWindow(ctx)
+	}
+	return r.eachKey(ctx, r.buckets, func(list []digest) error { r.judgeKey(list); return nil })
+}
+
+// eachKey empties the buckets, and visits the digests of each key.
+func (r *Run) eachKey(ctx context.Context, from *buckets, visit func([]digest) error) (err error) {
+	if r.mustRestart() {
+		return errKept
+	}
 	var list []digest
-	var err error
-	for i := range r.buckets.all {
+	for i := range from.all {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
-		if list, err = r.buckets.load(i, list); err != nil {
+		if list, err = from.load(i, list); err != nil {
 			return err
 		}
 		for rest := list; len(rest) > 0; {
-			n := 1
-			for n < len(rest) && rest[n].key == rest[0].key {
-				n++
+			key := leading(rest, func(d digest) bool { return d.key == rest[0].key })
+			if err := visit(key); err != nil {
+				return err
 			}
-			r.judgeKey(rest[:n])
-			rest = rest[n:]
+			rest = rest[len(key):]
 		}
-		r.o.Progress(api.VerifyProgress{Step: api.VerifyCompare, Done: int64(i + 1), Total: int64(len(r.buckets.all))})
+		if from.round == 0 {
+			r.o.Progress(api.VerifyProgress{Step: api.VerifyCompare, Done: int64(i + 1), Total: int64(len(from.all))})
+		}
 	}
 	return nil
 }

@@ -49,6 +49,17 @@ func (r *Run) locate(ctx context.Context, difference func(*api.Difference) error
 	}
 	for i := range r.found {
 		f := &r.found[i]
+		if r.window != nil && records[i] != nil && rows[f.key] == nil { // its row may be older
+			err := r.lookUp(ctx, new(records[i].batch(r.o.Table.Schema)), []int{0}, func(b *batch.Batch) error {
+				if b.Rows > 0 {
+					rows[f.key] = valuesOf(b, 0)
+				}
+				return nil
+			})
+			if err != nil {
+				return err
+			}
+		}
 		if err := difference(r.describe(f, records[i], rows[f.key])); err != nil {
 			return err
 		}

@@ -182,7 +182,7 @@ func (r *Run) addReplayed(at uint32, sequence int64, ops []batch.Op, row *batch.
 		s.wanted.Next = max(s.wanted.Next, sequence+1)
 		d := digest{key: r.hash.keyOf(r.hash.keys.At(i)), row: hashes[i], offset: sequence, kind: recordKind, op: op, source: at}
 		d.open = sequence >= max(s.CompleteBelow, s.Applied[p.Tablets[r.bucketOf(i, p)]]) || r.isDropped(p)
-		if i == 0 {
+		if i == 0 && r.window == nil {
 			s.records++
 			r.countRecord(&d, place)
 		}

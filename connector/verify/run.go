@@ -51,6 +51,14 @@ type Options struct {
 	// lettersDeleted returns catalog.Snapshot.LettersDeletedBelow as of now. It may be nil.
 	lettersDeleted func(context.Context) (func(offsets.Source) int64, error)
 
+	// since is the start of the window in microseconds since 1970, or 0. Scan and count then return only
+	// the rows written since. count is Scan without columns, and may be nil.
+	since int64
+	count func(context.Context, catalog.TabletID) (query.Stream, error)
+	get   func(ctx context.Context, tablet catalog.TabletID, keys [][]byte) (query.Stream, error)
+
+	diskPercent int64 // the usage up to which Dir may be filled; 0 means all
+
 	forgot bool                  // the table has lost delete markers, whatever its age
 	strict bool                  // direct writes explain no difference
 	audits bool                  // as in ingest.RereadOptions
@@ -84,6 +92,10 @@ type Run struct {
 	later      map[offsets.Source]bool // sources that the snapshot does not have: whether they began after it
 	evidence   []evidence
 	buckets    *buckets
+	mayFold    bool    // as buckets.fold
+	window     *window // nil if everything is compared
+	scratch    []digest
+	rows       int64             // to read; 0 if unknown
 	rejections map[recordID]bool // see noteRejection
 	total      int64             // offsets to read
 	done       int64             // offsets read so far
@@ -183,12 +195,11 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 		e.unknown = r.readers[s.Connector] == nil && s.topic == ""
 		e.lost = s.gone > 0
 		inserts, deletes = inserts || e.inserts, deletes || e.deletes
-		if r.readers[s.Connector] != nil {
-			r.total += s.wanted.Next - s.wanted.First
-		}
 	}
-	r.total += r.countEnded()
-	r.buckets = newBuckets(&o, 2*r.total*r.rowsPerRecord()*int64(1+len(o.Kept)), !inserts || !deletes)
+	r.mayFold = !inserts || !deletes
+	if o.since != 0 {
+		r.window = &window{VerifiedWindow: api.VerifiedWindow{Since: o.since}, starts: map[offsets.Source]int64{}}
+	}
 	return r, nil
 }
 
@@ -257,7 +268,7 @@ func (r *Run) Do(ctx context.Context, difference func(*api.Difference) error) (*
 		return nil, err
 	}
 	for _, step := range []func(context.Context) error{
-		r.listLogs, r.readGaps, r.readTable, r.readLetters, r.readErased, r.readTopics, r.compare,
+		r.listLogs, r.plan, r.readGaps, r.readTable, r.readLetters, r.readErased, r.readTopics, r.compare,
 	} {
 		if err := step(ctx); err != nil {
 			return nil, err
@@ -286,6 +297,8 @@ func (r *Run) finish() *api.Verification {
 			Gaps: lost, Compacted: s.holes, Skipped: s.skipped, Reason: s.unknown, PolicyUnknown: s.guessed,
 		})
 		s.addEnded(&v.Sources[i], lost)
+		all := offsets.Range{First: v.Sources[i].First, Next: v.Sources[i].NothingFrom}
+		v.Sources[i].First = r.window.inside(s.Source.Source, all).First
 		v.Records += v.Sources[i].Records
 	}
 	v.Rebuilt = r.o.Table.Rebuilt.At != 0
@@ -293,6 +306,9 @@ func (r *Run) finish() *api.Verification {
 	v.Exact = v.Differences == 0
 	waiting := r.addUnread(v)
 	v.Complete = v.Exact && !waiting && v.NotCheckable == 0 && v.ByHand == 0 && v.DeletedLetters == 0
+	if r.window != nil {
+		v.Window, v.Complete = &r.window.VerifiedWindow, false
+	}
 	v.Seconds = time.Since(r.began).Seconds()
 	return v
 }
@@ -343,17 +359,25 @@ func (r *Run) readTable(ctx context.Context) error {
 }
 
 func (r *Run) addRows(b *batch.Batch, partition, bucket int) error {
+	if err := r.addStored(b, rowKind); err != nil {
+		return err
+	}
+	r.checkPlacement(b, partition, bucket)
+	r.result.Rows += int64(b.Rows)
+	r.o.Progress(api.VerifyProgress{Step: api.VerifyTable, Done: r.result.Rows, Total: r.rows})
+	return nil
+}
+
+// addStored adds the digests of rows of the table, and leaves their keys in r.hash.
+func (r *Run) addStored(b *batch.Batch, k kind) error {
 	hashes := r.hashParts(b)
 	r.hash.encode(b)
-	r.checkPlacement(b, partition, bucket)
 	for i := range b.Rows {
-		d := digest{key: r.hash.keyOf(r.hash.keys.At(i)), row: hashes[i], kind: rowKind, version: r.versionOf(b, i)}
+		d := digest{key: r.hash.keyOf(r.hash.keys.At(i)), row: hashes[i], kind: k, version: r.versionOf(b, i)}
 		if err := r.add(d, b, i); err != nil {
 			return err
 		}
 	}
-	r.result.Rows += int64(b.Rows)
-	r.o.Progress(api.VerifyProgress{Step: api.VerifyTable, Done: r.result.Rows})
 	return nil
 }
 
@@ -385,7 +409,9 @@ func (r *Run) readTopics(ctx context.Context) error {
 				return err
 			}
 		}
-		if err := r.readRecords(ctx, reader, func(id offsets.Source) *source { return &r.sources[r.index[id]] }); err != nil {
+		of := func(id offsets.Source) *source { return &r.sources[r.index[id]] }
+		r.window.narrow(reader, c, of)
+		if err := r.readRecords(ctx, reader, of); err != nil {
 			return err
 		}
 	}
@@ -402,8 +428,7 @@ func (r *Run) readRecords(ctx context.Context, reader *ingest.Rereader, of func(
 	return reader.Run(ctx, func(in *ingest.Reread) error {
 		i := r.index[sources[in.Source].Source]
 		s := of(sources[in.Source].Source)
-		r.done += in.Span.Next - in.Span.First
-		r.o.Progress(api.VerifyProgress{Step: api.VerifyTopics, Topic: s.topic, Done: r.done, Total: r.total})
+		r.noteRead(s, length(in.Span))
 		if in.Gone {
 			s.gone += in.Span.Next - in.Span.First
 			r.evidence[i].lost = true
@@ -426,6 +451,16 @@ func (r *Run) readRecords(ctx context.Context, reader *ingest.Rereader, of func(
 		}
 		return errors.Join(r.addRecords(s, i, in), r.addBad(s, i, &in.Letters, false))
 	})
+}
+
+func (r *Run) noteRead(s *source, n int64) {
+	if r.searching() { // it may end at any round, so it has no total
+		r.window.Searched += n
+		r.o.Progress(api.VerifyProgress{Step: api.VerifySearch, Done: r.window.Searched})
+		return
+	}
+	r.done += n
+	r.o.Progress(api.VerifyProgress{Step: api.VerifyTopics, Topic: s.topic, Done: r.done, Total: r.total})
 }
 
 // addRecords adds digests for records that write or delete rows.
@@ -495,7 +530,7 @@ func (r *Run) wantGap(s *source, at int, span offsets.Range) {
 			return
 		}
 	}
-	if span.Next <= s.CompleteBelow {
+	if span.Next <= s.CompleteBelow && !r.searching() {
 		r.differ(found{kind: api.MissingGap, source: at, offset: span.Next - 1})
 	}
 }
@@ -507,58 +542,4 @@ func (s *source) contradict(offset int64) {
 			g.contradicted = true
 		}
 	}
-}
-
-// placement is how the table treats a value of its range column.
-type placement uint8
-
-const (
-	existingRange placement = iota
-	missingRange            // its range does not exist yet
-	rejectedRange           // its range will never exist
-	droppedRange            // its range was dropped, or is older than dropped ones
-)
-
-// place fills r.placing with the hashes of the rows of b.
-func (r *Run) place(b *batch.Batch) {
-	r.placing = slices.Grow(r.placing[:0], b.Rows)[:b.Rows]
-	batch.HashRows(r.o.Table.Schema, b, 0, b.Rows, r.placing)
-}
-
-// isDropped reports whether a range that is still in the snapshot has been dropped. A record for it
-// may have arrived later, and then has no row.
-func (r *Run) isDropped(p *catalog.Partition) bool {
-	return r.o.Table.Schema.Range != nil && p.Low < r.o.Table.Floor
-}
-
-// rangeOf finds the range that a row belongs to.
-func (r *Run) rangeOf(b *batch.Batch, row int) (*catalog.Partition, placement) {
-	t := r.o.Table
-	v := int64(0)
-	if t.Schema.Range != nil {
-		v = b.Columns[t.Schema.Range.Column].Int(row)
-	}
-	if p := r.lastRange; p != nil && (t.Schema.Range == nil || p.Low <= v && v < p.High) {
-		return p, existingRange
-	}
-	if p, ok := t.Partition(v); ok {
-		r.lastRange = &p
-		return r.lastRange, existingRange
-	}
-	low := t.Schema.Range.RangeOf(v)
-	_, rejected := slices.BinarySearch(t.Refused, low)
-	switch high := low + t.Schema.Range.Every; {
-	case low > v || high <= low: // the range's bounds overflow, so it cannot be created
-		return nil, rejectedRange
-	case low < t.Floor:
-		return nil, droppedRange
-	case rejected:
-		return nil, rejectedRange
-	}
-	return nil, missingRange
-}
-
-// bucketOf returns the index in p of the tablet for a row of the current batch.
-func (r *Run) bucketOf(row int, p *catalog.Partition) int {
-	return r.o.Table.Schema.TabletOf(r.placing[row], len(p.Tablets))
 }

@@ -41,7 +41,7 @@ func (r *Run) countEnded() (total int64) {
 	for _, runs := range r.o.ended {
 		for _, run := range runs {
 			for _, span := range run.Read {
-				total += span.Limit - span.First
+				total += length(r.window.inside(span.Source(run.options.Name), offsets.Range{First: span.First, Next: span.Limit}))
 			}
 		}
 	}
@@ -78,7 +78,9 @@ func (r *Run) readEnded(ctx context.Context, run endedRun, n int) error {
 			part.gone = f.Wanted.Next - f.Wanted.First - (f.Found.Next - f.Found.First)
 			r.evidence[r.index[f.Source]].merge(evidenceOf(reader))
 		}
-		if err := r.readRecords(ctx, reader, func(id offsets.Source) *source { return parts[id] }); err != nil {
+		of := func(id offsets.Source) *source { return parts[id] }
+		r.window.narrow(reader, run.options, of)
+		if err := r.readRecords(ctx, reader, of); err != nil {
 			return err
 		}
 	}

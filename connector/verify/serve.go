@@ -4,7 +4,6 @@ package verify
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -19,6 +18,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/http/params"
+	"nyala/connector/internal/progress"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
@@ -36,10 +36,9 @@ const (
 	listed     = 20   // differences that are looked up and listed, unless limit= is set
 	listedMost = 1000 // each of them is looked up in Kafka
 
-	settleTries  = 3 // to find a moment with no records in flight
-	settlePause  = 1200 * time.Millisecond
-	settleLimit  = 2 * time.Minute        // for all tries: a tablet without a quorum never responds
-	progressTick = 200 * time.Millisecond // between lines of progress
+	settleTries = 3 // to find a moment with no records in flight
+	settlePause = 1200 * time.Millisecond
+	settleLimit = 2 * time.Minute // for all tries: a tablet without a quorum never responds
 
 	beginTimeout = 10 * time.Second // for this node's catalog to learn of a source that another node knows
 	beginPause   = 10 * time.Millisecond
@@ -59,6 +58,10 @@ type Server struct {
 	FS      vfs.FS
 	Dir     string      // for what does not fit in memory
 	Running atomic.Bool // a verification runs; ServeVerification sets it
+
+	DiskPercent int64 // the usage up to which Dir may be filled; 0 means all
+	// Watch lists a verification among the node's jobs. It may be nil.
+	Watch func(kind, subject string, m *progress.Meter) (done func())
 }
 
 // ServeVerification compares a table with its topics. The response is a stream of api.VerifyEvent,
@@ -74,6 +77,11 @@ func (s *Server) ServeVerification(w http.ResponseWriter, req *http.Request) (er
 	}
 	if o.Limit > listedMost {
 		return web.BadRequest("limit %q: want a number of differences from 0 to %d", q.Get("limit"), listedMost)
+	}
+	if q.Has("since") {
+		if o.since, err = parseSince(q.Get("since")); err != nil {
+			return err
+		}
 	}
 	if !s.Running.CompareAndSwap(false, true) {
 		return web.Errorf(http.StatusConflict, "verify_running",
@@ -96,7 +104,12 @@ func (s *Server) verify(ctx context.Context, w *web.Answer, table string, o Opti
 		return err
 	}
 	defer s.Reader.Budget.Release(o.MemoryBytes)
-	return s.run(ctx, w, table, o)
+	out := &eventStream{w: w}
+	out.meter.Step("taking a snapshot")
+	if s.Watch != nil {
+		defer s.Watch("verify", table, &out.meter)()
+	}
+	return s.run(ctx, out, table, o)
 }
 
 // admit takes the memory for a Run from the node's budget. The caller releases it.
@@ -132,15 +145,16 @@ func (s *Server) prepare(ctx context.Context, table string, o Options) (*Run, er
 }
 
 // run responds with a verification. It restarts if records keep columns that o does not list.
-func (s *Server) run(ctx context.Context, w *web.Answer, table string, o Options) error {
-	out := &eventStream{w: w, encoder: json.NewEncoder(w)}
+func (s *Server) run(ctx context.Context, out *eventStream, table string, o Options) error {
+	w := out.w
 	o.audits = s.Reader.Node.Catalog().Supports(catalog.FeatureSourceTables)
 	o.Progress = out.progress
-	o.FS, o.Dir = s.FS, s.Dir
+	o.FS, o.Dir, o.diskPercent = s.FS, s.Dir, s.DiskPercent
 	run, err := s.prepare(ctx, table, o)
 	if err != nil {
 		return w.Fail(err)
 	}
+	defer s.Reader.Reading(run.o.Timestamp)() // the table is read again after the topics, which may take hours
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.Header().Set(api.TimestampHeader, strconv.FormatInt(run.o.Timestamp, 10))
 	result, err := run.Do(ctx, func(d *api.Difference) error { return out.send(api.VerifyEvent{Difference: d}) })
@@ -150,7 +164,7 @@ func (s *Server) run(ctx context.Context, w *web.Answer, table string, o Options
 	}
 	if errors.Is(err, errKept) {
 		o.Kept, o.scoped = run.kept, run.scoped
-		return s.run(ctx, w, table, o)
+		return s.run(ctx, out, table, o)
 	}
 	if err == nil && !result.Exact { // a later run replaces dead letters
 		err = checkRuns(s.Reader.Node.Catalog(), o.Connectors)
@@ -165,31 +179,6 @@ func (s *Server) run(ctx context.Context, w *web.Answer, table string, o Options
 	s.Reader.Logger.Info("verification done", "table", table, "exact", result.Exact, "rows", result.Rows, "records", result.Records,
 		"differences", result.Differences, "not_checkable", result.NotCheckable, "seconds", result.Seconds)
 	return nil
-}
-
-// eventStream writes events as they come.
-type eventStream struct {
-	w       http.ResponseWriter
-	encoder *json.Encoder
-	last    time.Time // time of the last progress line
-	step    string    // the step in that line
-}
-
-func (s *eventStream) send(e api.VerifyEvent) error {
-	if err := s.encoder.Encode(e); err != nil {
-		return err
-	}
-	return http.NewResponseController(s.w).Flush()
-}
-
-// progress sends a line periodically, and at the start of each step. It ignores errors, because a
-// disconnect cancels the request's context.
-func (s *eventStream) progress(p api.VerifyProgress) {
-	if p.Step == s.step && time.Since(s.last) < progressTick {
-		return
-	}
-	s.step, s.last = p.Step, time.Now()
-	_ = s.send(api.VerifyEvent{Progress: &p})
 }
 
 // connectorsOf returns the ingest options of the connectors that write to a table.
@@ -229,6 +218,7 @@ func (s *Server) connectorsOf(table string) ([]ingest.Options, error) {
 // times to find a moment with no records in flight, because those may or may not be in the table,
 // and cannot be checked.
 func (s *Server) settle(ctx context.Context, table string, o *Options) error {
+	var settled *read.Settled
 	for try := range settleTries {
 		if try > 0 {
 			wait.Sleep(ctx, settlePause)
@@ -245,6 +235,7 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 		if err != nil {
 			return err
 		}
+		settled = t.Settled
 		o.Table, o.Cluster, o.Timestamp = t.Table, t.View.Cluster.Name, t.Timestamp
 		o.Sources, o.Puts = s.sources(t, applied, replayed, o.Connectors), catalog.PutRows{}
 		seen := slices.AppendSeq(slices.Collect(maps.Keys(applied)), maps.Keys(t.Nothing))
@@ -288,12 +279,31 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 			o.Created[c.Name] = time.UnixMicro(int64(c.Versions[0].Since))
 		}
 	}
-	plan, err := query.Bind(table, o.Table.Schema, query.Request{})
+	return s.bindReads(settled, o)
+}
+
+// bindReads sets the functions with which a run reads its snapshot.
+func (s *Server) bindReads(t *read.Settled, o *Options) error {
+	all, err := query.Bind(t.Table.Name, t.Table.Schema, query.Request{})
 	if err != nil {
 		return err
 	}
+	none, err := query.Bind(t.Table.Name, t.Table.Schema, query.Request{Count: true})
+	if err != nil {
+		return err
+	}
+	since := o.since
+	if since != 0 {
+		since = max(since, int64(t.Table.Rebuilt.At)) // a rebuild has written all rows
+	}
 	o.Scan = func(ctx context.Context, id catalog.TabletID) (query.Stream, error) {
-		return s.Reader.Tablet(ctx, id, plan, o.Timestamp)
+		return s.Reader.WrittenSince(ctx, t, id, all, since)
+	}
+	o.count = func(ctx context.Context, id catalog.TabletID) (query.Stream, error) {
+		return s.Reader.WrittenSince(ctx, t, id, none, since)
+	}
+	o.get = func(ctx context.Context, id catalog.TabletID, keys [][]byte) (query.Stream, error) {
+		return s.Reader.WithKeys(ctx, t, id, all, keys)
 	}
 	o.Began = s.began
 	o.System = func(ctx context.Context, table string) (query.Stream, error) {

@@ -20,11 +20,16 @@ func (r *Run) listLogs(ctx context.Context) error {
 	for _, c := range r.o.Connectors {
 		ctx, cancel := context.WithTimeout(ctx, logsTimeout)
 		logs, err := ingest.OpenLogs(ctx, c)
+		if err == nil {
+			if r.window != nil {
+				err = r.window.findStarts(ctx, logs)
+			}
+			logs.Close()
+		}
 		cancel()
 		if err != nil {
 			return fmt.Errorf("verify: partitions of connector %s: %w", c.Name, err)
 		}
-		logs.Close()
 		r.logs = append(r.logs, logs.Partitions...)
 	}
 	return nil

@@ -40,8 +40,16 @@ func (c *Cluster) Verify(id, table string) (*Verification, error) {
 
 // VerifyWithin is Verify with a context.
 func (c *Cluster) VerifyWithin(ctx context.Context, id, table string) (*Verification, error) {
-	client := c.AsAdmin(id, true)
-	res, err := client.Do(ctx, http.MethodGet, "/api/v1/tables/"+table+"/verify", url.Values{"values": {"true"}}, nil)
+	return c.VerifySince(ctx, id, table, "")
+}
+
+// VerifySince is VerifyWithin for a window, unless since is empty.
+func (c *Cluster) VerifySince(ctx context.Context, id, table, since string) (*Verification, error) {
+	client, values := c.AsAdmin(id, true), url.Values{"values": {"true"}}
+	if since != "" {
+		values.Set("since", since)
+	}
+	res, err := client.Do(ctx, http.MethodGet, "/api/v1/tables/"+table+"/verify", values, nil)
 	if err != nil {
 		return nil, err
 	}

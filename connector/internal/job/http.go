@@ -51,9 +51,13 @@ func (r *Runner) Report() (list []api.Job) {
 				out = describeRun(u.Job)
 			}
 			out.State, out.Seconds, out.Reason = api.JobRunning, time.Since(u.began).Seconds(), ""
-			out.Step, out.Bytes = cmp.Or(u.progress.Current(), out.Step), u.progress.Bytes.Load()
+			step, counted := u.progress.Report()
+			out.Step, out.Progress, out.Bytes = cmp.Or(step, out.Step), counted, u.progress.Bytes.Load()
 			jobs[u.ID] = out
 		}
+	}
+	for id, w := range r.mu.watched {
+		jobs[id] = w.describe()
 	}
 	for _, j := range jobs {
 		j.Node = r.System.Self.Node
@@ -110,7 +114,7 @@ func (s *Server) List(ctx context.Context) []api.Job {
 		if recorded, _ := view.Job(id); recorded.Cancelled {
 			j.State = api.JobCancelling
 		}
-		if specs[id].Required == "" {
+		if specs[id].Required == "" && slices.Contains(catalog.JobKinds(), catalog.JobKind(j.Kind)) {
 			j.Cancellation = cmp.Or(cancellations[catalog.JobKind(j.Kind)], "It stops, and runs again at its next turn.")
 		}
 		if idle := j.State == api.JobScheduled || j.Node == ""; !specs[id].Quiet || !idle {
@@ -147,6 +151,8 @@ func (s *Server) ServeCancel(w http.ResponseWriter, r *http.Request) error {
 	case wanted:
 		return web.Errorf(http.StatusConflict, "job_not_running",
 			"job %s is not running now: to end its schedule, remove it from the definition", id)
+	case slices.ContainsFunc(s.List(ctx), func(j api.Job) bool { return j.ID == id && j.Cancellation == "" }):
+		return web.Errorf(http.StatusConflict, "job_required", "job %s cannot be cancelled here: interrupt the command that started it", id)
 	default:
 		return web.Errorf(http.StatusNotFound, "job_not_found", "there is no job %q, or it has ended: nyala job list shows the jobs", id)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/progress"
 )
 
 // Source lists the jobs that a view calls for, whichever node runs them. It must be quick.
@@ -53,20 +54,9 @@ func KeyOf(text string) string { return fmt.Sprintf("%08x", crc32.ChecksumIEEE([
 
 // Progress is how far an attempt has got. It is safe for concurrent use.
 type Progress struct {
-	Bytes atomic.Int64
-	step  atomic.Pointer[string]
-	alive func() // postpones the restart of a stalled attempt; may be nil
-}
-
-// Step names the current step. The text must not quote rows.
-func (p *Progress) Step(name string) { p.step.Store(&name) }
-
-// Current returns the name of the current step, or "".
-func (p *Progress) Current() string {
-	if name := p.step.Load(); name != nil {
-		return *name
-	}
-	return ""
+	progress.Meter
+	Bytes atomic.Int64 // copied in all steps
+	alive func()       // postpones the restart of a stalled attempt; may be nil
 }
 
 // Alive reports that the attempt has not stalled.

@@ -38,7 +38,7 @@ type run struct {
 // Do runs a user's request as a job. Of s, it uses Kind, Subject and Table. A conflict is a
 // *catalog.RefusedError. The request is not retried, because only its client knows all of it.
 func (r *Runner) Do(ctx context.Context, s Spec, p *Progress, work func(context.Context) error) error {
-	s.Key = r.System.Self.Node + "-" + strconv.FormatInt(int64(r.nextAt()), 36)
+	s.Key = r.requestKey()
 	for began := time.Now(); ; {
 		started := false
 		err := r.execute(ctx, s, p, func(ctx context.Context, _ *catalog.Snapshot) error {
@@ -52,6 +52,10 @@ func (r *Runner) Do(ctx context.Context, s Spec, p *Progress, work func(context.
 			return err
 		}
 	}
+}
+
+func (r *Runner) requestKey() string {
+	return r.System.Self.Node + "-" + strconv.FormatInt(int64(r.nextAt()), 36)
 }
 
 // nextAt returns a timestamp that this process has not used.

@@ -43,9 +43,10 @@ type Runner struct {
 	wake chan struct{}
 	mu   struct {
 		sync.Mutex
-		jobs map[string]*state // those of the catalog that this node runs, by id
-		runs map[catalog.JobRun]*run
-		last catalog.Micros // the latest JobRun.At
+		jobs    map[string]*state // those of the catalog that this node runs, by id
+		runs    map[catalog.JobRun]*run
+		watched map[string]watched // by id
+		last    catalog.Micros     // the latest JobRun.At
 	}
 }
 
@@ -79,6 +80,7 @@ type State struct {
 func New(o Options) *Runner {
 	r := &Runner{Options: o, wake: make(chan struct{}, 1)}
 	r.mu.jobs, r.mu.runs = map[string]*state{}, map[catalog.JobRun]*run{}
+	r.mu.watched = map[string]watched{}
 	return r
 }
 

@@ -2,7 +2,9 @@ package simulation
 
 import (
 	"context"
+	"fmt"
 
+	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
 )
 
@@ -47,5 +49,20 @@ func (s *simulation) verifyAll(id string) {
 		if r := v.Result; !r.Exact || r.Open > 0 || r.NotCheckable > s.replaying.replayedRows() && gone == 0 {
 			s.T.Fatalf("verify %s: %s, differences %s", st.name, clustertest.JSON(r), clustertest.JSON(v.Differences))
 		}
+		s.verifyWindow(id, st.table, v.Result)
+	}
+}
+
+// verifyWindow expects no difference in a part of an exact table. Its length varies with the rows.
+func (s *simulation) verifyWindow(id, table string, full *api.Verification) {
+	s.T.Helper()
+	since := fmt.Sprint(10<<(full.Rows%6), "s")
+	v, err := s.VerifySince(context.Background(), id, table, since)
+	if err != nil { // a message loss may still be pending
+		s.note("verify %s since %s: %v", table, since, err)
+		return
+	}
+	if !v.Result.Exact {
+		s.T.Fatalf("verify %s since %s: %s, differences %s", table, since, clustertest.JSON(v.Result), clustertest.JSON(v.Differences))
 	}
 }

@@ -1,2 +1,3 @@
-// Package diskspace monitors the free space on a node's disks. The node runs [Monitor.Watch].
+// Package diskspace monitors the free space on a node's disks, and checks it before a job. The node
+// runs [Monitor.Watch].
 package diskspace

@@ -117,6 +117,7 @@ var errorSections = []struct {
 		{"job_not_found", "no", "There is no such job, or it has ended."},
 		{"job_not_running", "no", "The scheduled job is not running now."},
 		{"job_required", "no", "The job cannot be cancelled."},
+		{"no_space", "later", "The job needs more disk space than is free. The message says where, and how much."},
 		{"verify_running", "later", "The node is already verifying a table. Another node can start at once."},
 		{"claim_does_not_fit", "no", "A dead letter that an earlier replay claimed no longer fits its table."},
 		{"claim_unknown", "no", "The node cannot read a replay's claim, which a newer release may have written."},

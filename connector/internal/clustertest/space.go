@@ -1,0 +1,20 @@
+package clustertest
+
+import (
+	"time"
+
+	"nyala/connector/internal/cluster/diskspace"
+)
+
+// Disks with little free space.
+
+// LeaveFree shrinks a node's disk, so that about that many bytes are free below node.disk.
+func (c *Cluster) LeaveFree(id string, bytes int64) {
+	c.T.Helper()
+	disk := c.Disks[id].Mem
+	disk.SetTotal(1 << 40)
+	space, err := disk.Space("/")
+	c.Must(err)
+	disk.SetTotal((space.Total - space.Free + bytes) * 100 / c.Config.Node.DiskPercent)
+	time.Sleep(2 * diskspace.Interval)
+}

@@ -1,0 +1,25 @@
+package read
+
+import (
+	"context"
+	"time"
+
+	"nyala/connector/catalog"
+	"nyala/connector/read/query"
+)
+
+// Reads for a verification of recent records.
+
+// WrittenSince is Tablet for the rows that were written after since. s must be settled through the log.
+func (r *Reader) WrittenSince(ctx context.Context, s *Settled, id catalog.TabletID, plan *query.Plan, since int64) (query.Stream, error) {
+	if content := contentOf(s.View, id); content != nil && int64(content.Last) <= since {
+		return &rowCount{}, nil
+	}
+	return r.openTablet(ctx, id, tabletScan{plan: plan, at: s.Timestamp, since: since, localUntil: time.Now().Add(localTimeout)})
+}
+
+// WithKeys is Tablet for the rows with some encoded keys, which must be sorted and distinct, and
+// within query.KeyBytesMax.
+func (r *Reader) WithKeys(ctx context.Context, s *Settled, id catalog.TabletID, plan *query.Plan, keys [][]byte) (query.Stream, error) {
+	return r.openTablet(ctx, id, tabletScan{plan: plan, at: s.Timestamp, keys: keys, localUntil: time.Now().Add(localTimeout)})
+}
