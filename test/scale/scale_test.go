@@ -36,6 +36,7 @@ var parts = map[string]func(*testing.T){
 	"6": testUpgrades,
 
 	"baseline": func(t *testing.T) { baseline(t) },
+	"reads":    testReads,
 }
 
 func TestScale(t *testing.T) {
@@ -45,7 +46,7 @@ func TestScale(t *testing.T) {
 	}
 	for _, name := range names {
 		if parts[name] == nil {
-			t.Fatalf("got part %q, want 1 to 6, or baseline", name)
+			t.Fatalf("got part %q, want one of %v", name, slices.Sorted(maps.Keys(parts)))
 		}
 	}
 	brokerAddr = startBroker(t)
