@@ -252,7 +252,7 @@ bench-live: ## ingestion at half of its highest rate while ten DuckDB sessions q
 	$(GOTEST) -tags foreign -run '^$$' -bench IngestBesideQueries -benchtime 1x -timeout 0 ./test/engines -live.events $(EVENTS)
 
 .PHONY: compare
-compare: build ## gets, puts and one topic beside Kudu and ClickHouse; needs a JDK, mvn and python3 with venv; ARGS="-runs 1 -only random"
+compare: build ## benchmarks beside HBase, Kudu and ClickHouse; needs a JDK, mvn and python3 with venv; ARGS="-runs 1 -only ycsb"
 	@mkdir -p $(BIN)
 	$(GO) build -o $(BIN)/compare ./test/compare
 	@$(BIN)/compare $(ARGS)
@@ -350,6 +350,16 @@ lint-python: ## ruff and mypy on the Python client, and ruff on the scripts of t
 	$(BIN)/ruff/bin/ruff check --no-cache clients/python
 	$(BIN)/ruff/bin/ruff format --no-cache --check clients/python
 	cd clients/python && $(BIN)/ruff/bin/mypy --cache-dir /dev/null src
+
+.PHONY: lint-java
+QUICK_JAVA = -XX:TieredStopAtLevel=1 -XX:+UseSerialGC
+$(BIN)/checkstyle: tools/lint/pom.xml
+	rm -rf $@ $@.partial
+	MAVEN_OPTS="$$MAVEN_OPTS $(QUICK_JAVA)" mvn --batch-mode --quiet --file $< dependency:copy-dependencies -DoutputDirectory=$@.partial
+	mv $@.partial $@
+
+lint-java: $(BIN)/checkstyle ## Checkstyle on the Java programs of the tests; needs a JDK and mvn
+	java $(QUICK_JAVA) -cp '$</*' com.puppycrawl.tools.checkstyle.Main -c tools/lint/checkstyle.xml $$(git ls-files '*.java')
 
 api: ## compares the Go API with the releases; needs the repository's full history
 	GOBIN=$(BIN) $(GO) install -C tools/lint golang.org/x/exp/cmd/apidiff

@@ -3,7 +3,8 @@
 // root. It requires Linux on amd64, JDK 17 or later, mvn, and python3 with venv. Everything else is
 // installed into the user's cache directory, at the versions in pom.xml and requirements.txt.
 //
-// Before that, it compares gets, short scans and puts with Kudu's (random.go).
+// Before that, it runs YCSB against Nyala and HBase (ycsb.go), and compares gets, short scans and
+// puts with Kudu's (random.go). The directory ycsb has YCSB's bindings for both systems.
 //
 // The systems run one at a time, each with new data directories and a new consumer group. A peer's
 // clock starts when its servers run and its table exists. Nyala's starts with its processes, so it

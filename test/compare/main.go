@@ -1,11 +1,10 @@
 package main
 
-// The flags, the topic, and the order of the runs.
+// The topic, and the order of the runs.
 
 import (
 	"context"
 	"errors"
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -47,27 +46,32 @@ type system struct {
 }
 
 func main() {
-	binary := flag.String("binary", "./nyala", "the nyala program")
-	events := flag.Int64("events", 4_000_000, "number of events in the topic")
-	runs := flag.Int("runs", 3, "runs of each system, in turn; the table has the medians")
-	only := flag.String("only", "", "run only one part: ingest or random")
-	flag.Parse()
-	if *events < 1 || *runs < 1 || flag.NArg() > 0 || *only != "" && *only != "ingest" && *only != "random" {
-		fmt.Fprintln(os.Stderr, "compare: want only flags, -events and -runs of at least 1, and -only ingest or random")
+	o, err := parseOptions(os.Args[1:])
+	if err != nil {
+		fmt.Fprintln(os.Stderr, "compare:", err)
 		os.Exit(2)
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if err := compare(ctx, *binary, *only, *events, *runs); err != nil {
+	if err := compare(ctx, o); err != nil {
 		fmt.Fprintln(os.Stderr, "compare:", err)
 		os.Exit(1)
 	}
 }
 
-func compare(ctx context.Context, binary, only string, events int64, runs int) (err error) {
+func compare(ctx context.Context, o options) error {
 	if runtime.GOOS != "linux" || runtime.GOARCH != "amd64" {
 		return fmt.Errorf("got %s/%s, want linux/amd64, for which Kudu's servers are published", runtime.GOOS, runtime.GOARCH)
 	}
+	if o.only == "" || o.only == "ycsb" {
+		if err := compareYCSB(ctx, o); err != nil || o.only == "ycsb" {
+			return err
+		}
+	}
+	return compareColumnStores(ctx, o.binaries[0], o.only, o.events, o.runs)
+}
+
+func compareColumnStores(ctx context.Context, binary, only string, events int64, runs int) (err error) {
 	fmt.Fprintln(os.Stderr, "installing Kudu and ClickHouse, and starting Kafka; the first run downloads them")
 	version, err := exec.CommandContext(ctx, binary, "version").Output()
 	if err != nil {
