@@ -60,6 +60,7 @@ func (l *Log) wakeHousekeeper() {
 // truncateLog handles a request from Cut. It removes the entries below the durable index, and the
 // entry at that index if it is the last. It keeps the entries after a manifest that is being sent
 // (rule 5), and those that a live follower lacks, which are far cheaper to send than a manifest.
+// hold.go limits both.
 func (g *Group) truncateLog(now time.Time) {
 	g.truncate.Store(false)
 	d := g.sm.Durable() // before the pins are read: a later pin's manifest is at least this new
@@ -67,6 +68,7 @@ func (g *Group) truncateLog(now time.Time) {
 	if index == d.Index {
 		g.watch.held = time.Time{}
 	}
+	g.dropCostlyPins(d.Index)
 	index, pinned := g.snaps.pinned(index)
 	err := g.store.truncateBelow(index)
 	if err == nil && index == d.Index && !pinned {
@@ -94,7 +96,7 @@ func (g *Group) retained(now time.Time, index uint64) uint64 {
 			continue
 		}
 		p := g.tr.progressOf(m.id(), r.CurrentTerm())
-		if p.match < low && now.Sub(p.heard()) < 4*g.log.o.Timings.Heartbeat {
+		if p.match < low && now.Sub(p.heard()) < 4*g.log.o.Timings.Heartbeat && g.mayHold(p.match, index) {
 			low, installed = p.match, p.installed
 		}
 	}
@@ -149,6 +151,9 @@ func (g *Group) watchFollowers(now time.Time) {
 // Retire marks the log's files for removal. Later entries are written to new files. The caller then
 // truncates the logs that RetiredEntries lists, and calls RemoveRetired until it succeeds.
 func (l *Log) Retire() error { return l.wal.Retire(identityGroup) }
+
+// RetireBytes returns the free space that Retire needs.
+func (l *Log) RetireBytes() int64 { return l.wal.RetireBytes() }
 
 // RetiredEntries returns, by group, the index of the last entry that keeps a retired file in use.
 func (l *Log) RetiredEntries() map[uint64]uint64 { return l.wal.RetiredEntries() }

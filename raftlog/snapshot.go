@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"sync"
 	"time"
 
@@ -138,6 +139,12 @@ func (s *snapshotStore) unpin(p *pin) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.mu.pins, p)
+}
+
+func (s *snapshotStore) unpinUpTo(index uint64) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	maps.DeleteFunc(s.mu.pins, func(p *pin, _ bool) bool { return p.index <= index })
 }
 
 // pinned lowers index to that of the oldest pin, and reports whether there is any. It drops expired

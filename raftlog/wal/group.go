@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"sort"
 
 	"nyala/internal/wait"
 	"nyala/offsets/assert"
@@ -190,6 +191,20 @@ func (g *GroupLog) Bytes(index uint64) (n int64) {
 		n += int64(g.entries[i-g.base].size)
 	}
 	return n
+}
+
+// Occupied returns the number and size of the segments that have the entries in [first, end).
+func (g *GroupLog) Occupied(first, end uint64) (segments int, bytes int64) {
+	g.wal.mu.Lock()
+	defer g.wal.mu.Unlock()
+	first, end = max(first, g.first), min(end, g.next)
+	for first < end {
+		rest := g.entries[first-g.base : end-g.base]
+		in := rest[0].segment
+		segments, bytes = segments+1, bytes+in.end
+		first += uint64(sort.Search(len(rest), func(i int) bool { return rest[i].segment != in }))
+	}
+	return segments, bytes
 }
 
 // Reach returns the last index such that the entries from index up to it fit in the given bytes.

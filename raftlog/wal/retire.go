@@ -27,6 +27,9 @@ func (w *WAL) Retire(group uint64) error {
 	return w.do(&request{group: w.Group(group), kind: retireRequest})
 }
 
+// RetireBytes returns the free space that Retire needs.
+func (w *WAL) RetireBytes() int64 { return w.opts.SegmentBytes }
+
 // RetiredEntries returns, by group, the index of the last entry that is in a retired file.
 func (w *WAL) RetiredEntries() map[uint64]uint64 {
 	w.mu.Lock()
