@@ -98,6 +98,15 @@ func (in *inference) finish(ctx context.Context, d *draft) error {
 	}
 	d.buckets = max(1, min(in.Partitions, bucketsMax))
 	d.bucketsWhy = fmt.Sprintf("the topic's number of partitions (%d), but at most %d", in.Partitions, bucketsMax)
+	if d.every == "" {
+		d.bucketsWhy = fmt.Sprintf("enough for %d GB: without a range, choose one bucket for each %d GB of the final size",
+			d.buckets*tabletGigabytes, tabletGigabytes)
+	}
+	if d.every == "" && in.Partitions > d.buckets {
+		d.warnings = append(d.warnings, fmt.Sprintf("the topic has %d partitions, but the table has only %d buckets and no range: "+
+			"if it will exceed %d GB, raise hash.buckets now, because a later change copies the table",
+			in.Partitions, d.buckets, d.buckets*tabletGigabytes))
+	}
 	if !recordformat.Of(d.format).Opaque && d.cellVersions == nil {
 		d.rescue = d.newColumn(jsonType, "rescued")
 		d.rescue.why = "the values that no other column takes"
@@ -138,6 +147,9 @@ func (in *inference) report(ctx context.Context, d *draft) error {
 // bucketsMax is enough to keep a three-node cluster busy. Each bucket adds one tablet to each
 // range.
 const bucketsMax = 4
+
+// tabletGigabytes is the size of a tablet from which the status recommends a rebuild.
+const tabletGigabytes = 50
 
 // restOfFile completes a draft to a valid configuration. Its addresses are never dialed.
 const restOfFile = `

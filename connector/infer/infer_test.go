@@ -270,3 +270,11 @@ func TestOnlyNumbersNamedLikeTimesBecomeTimes(t *testing.T) {
 		}
 	}
 }
+
+func TestBucketsWithoutARangeNameTheirCapacity(t *testing.T) {
+	s := compacted(`p1 => {"id":"p1"}`)
+	s.Partitions = 2
+	wantWords(t, s, nil, "enough for 100 GB", "!raise hash.buckets")
+	s.Partitions = 48
+	wantWords(t, s, nil, "buckets: 4}", "warning: the topic has 48 partitions")
+}
