@@ -49,6 +49,7 @@ const (
 	UnreadableTopic  = "unreadable_topic"
 	StoppedPartition = "stopped_partition"
 	UnreadPartition  = "unread_partition"
+	LargeTablet      = "large_tablet"
 	RackQuorum       = "rack_quorum"   // a rack holds a quorum, until replicas have moved
 	TooFewRacks      = "too_few_racks" // a rack holds a quorum, and no move can change that
 	NoRack           = "no_rack"       // only some nodes have a rack

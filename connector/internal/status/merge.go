@@ -137,6 +137,7 @@ func (s *clusterStatus) mergeTables() {
 			}
 		}
 		var behind compactionBacklog
+		var largest int64
 		for _, p := range table.Partitions {
 			for bucket, id := range p.Tablets {
 				t, ok := s.view.Tablet(id)
@@ -155,9 +156,11 @@ func (s *clusterStatus) mergeTables() {
 				sum.Rows += out.Rows
 				sum.Bytes += out.Bytes
 				sum.Tablets++
+				largest = max(largest, out.Bytes)
 				s.Tablets = append(s.Tablets, out)
 			}
 		}
+		s.noteLargeTablets(table, sum, largest)
 		if what := behind.text(); what != "" {
 			s.warnOf(ofTable(table.Name), "table %s: %s", table.Name, what)
 		}
