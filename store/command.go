@@ -45,6 +45,7 @@ type Timestamp = int64
 //	         8 timestamp that the tablet must reach
 //	Erase    8 time of the read that selected the keys   8 purge time, or 0 (erase.go)
 //	         4 keys, each: 4 length, encoded primary key
+//	         if it exempts rowsets: 8 basis   4 rowsets, each: 8 fingerprint (purge_scope.go)
 //
 // The body of a Write is described in package batch.
 

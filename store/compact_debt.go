@@ -82,6 +82,9 @@ func (m *Manager) reviewDebt() {
 		debt := t.shapeOf(&s).debt()
 		t.throttle.Store(t.throttle.Load().next(debt))
 		most = max(most, debt)
+		if s.purging() {
+			most = max(most, purgeDebt)
+		}
 	}
 	m.debt.Store(math.Float64bits(most))
 }

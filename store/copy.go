@@ -106,8 +106,8 @@ func fetchFrom(ctx context.Context, f vfs.File, fetch Fetcher, name string, off,
 }
 
 // Prepare fetches the files of a manifest that this replica lacks, for a later Restore. It has no
-// effect on readers. The files are kept until a Restore succeeds, the tablet is closed, or a
-// manifest without them is prepared.
+// effect on readers. The files are kept, also over a restart, until a Restore succeeds, a manifest
+// without them is prepared, or the copy is abandoned (copy_resume.go).
 func (t *Tablet) Prepare(ctx context.Context, body []byte, fetch Fetcher) (err error) {
 	defer func() { t.attempted(WorkCopy, err) }()
 	t.preparing.Add(1)
@@ -133,26 +133,45 @@ func (t *Tablet) Prepare(ctx context.Context, body []byte, fetch Fetcher) (err e
 func (t *Tablet) prepareFile(ctx context.Context, name string, want file, fetch Fetcher) error {
 	temp := preparedName(name, want)
 	t.lockDisk()
-	have := t.prepared[temp] || t.hasIntact(name, want)
+	verified, adopted := t.prepared[temp]
+	have := verified || t.hasIntact(name, want)
+	t.preparedAt = time.Now()
 	t.files.use(temp)
 	t.unlockDisk()
 	defer t.files.release(temp)
 	if have {
 		return nil
 	}
-	err := t.manager.refill(ctx, t.spec.ID, fetch, name, want, path.Join(t.dir, temp))
-	if errors.Is(err, rowset.ErrCorrupt) && t.manager.options.Fetch != nil { // the sender may not know of its damage
-		err = t.manager.refill(ctx, t.spec.ID, t.manager.fetcher(t.spec.ID), name, want, path.Join(t.dir, temp))
-	}
-	if err != nil {
+	if adopted && t.isComplete(temp, want) {
+		t.manager.reused.Add(want.size)
+	} else if err := t.fetchPrepared(ctx, name, want, fetch); err != nil {
 		return err
 	}
 	t.manager.reached(FileFetched)
 	t.lockDisk()
 	defer t.unlockDisk()
-	if !t.prepared[temp] && t.closing.Err() == nil {
-		t.prepared[temp] = true
+	if t.closing.Err() != nil {
+		return nil
+	}
+	if _, used := t.prepared[temp]; !used {
 		t.files.use(temp)
+	}
+	t.prepared[temp], t.preparedAt = true, time.Now()
+	return ctx.Err()
+}
+
+// fetchPrepared downloads a file, and makes its temporary name durable.
+func (t *Tablet) fetchPrepared(ctx context.Context, name string, want file, fetch Fetcher) error {
+	temp := path.Join(t.dir, preparedName(name, want))
+	err := t.manager.refill(ctx, t.spec.ID, fetch, name, want, temp)
+	if errors.Is(err, rowset.ErrCorrupt) && t.manager.options.Fetch != nil { // the sender may not know of its damage
+		err = t.manager.refill(ctx, t.spec.ID, t.manager.fetcher(t.spec.ID), name, want, temp)
+	}
+	if err != nil {
+		return err
+	}
+	if err := t.fs.SyncDir(t.dir); err != nil {
+		return fmt.Errorf("store: fetch %s: %w", name, err)
 	}
 	return nil
 }

@@ -1,7 +1,6 @@
 package store
 
-// Handles damaged files of an open tablet. Reads use another replica until the file is recopied. A
-// scrubber reads all files once a day.
+// Handles damaged files of an open tablet. Reads use another replica until the file is recopied.
 
 import (
 	"context"
@@ -11,10 +10,8 @@ import (
 	"maps"
 	"path"
 	"slices"
-	"sync"
 	"time"
 
-	"nyala/internal/wait"
 	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
@@ -43,12 +40,6 @@ const (
 	otherCopyTimeout = 5 * time.Second  // for a scan's or lookup's read from another replica
 	recopyDelay      = 5 * time.Second  // before a failed copy is retried
 	recopyTimeout    = 10 * time.Minute // for copying one file
-
-	scrubFirst    = 10 * time.Minute // delay after startup, when the node is busy
-	scrubInterval = 24 * time.Hour   // each file is read once per interval
-	scrubRest     = 20               // pause after each 1 MiB read, as a multiple of its duration
-	scrubRestMin  = 50 * time.Millisecond
-	repairLimit   = 10 * time.Minute // how long a sleeping tablet stays open to repair its files
 )
 
 // damagedFile is a damaged file of an open tablet. Reads use another replica until it is recopied.
@@ -219,88 +210,3 @@ func (s *state) damage() error {
 // unusable reports whether err means that a file is missing or damaged, so that a retry would also
 // fail.
 func unusable(err error) bool { return errors.Is(err, rowset.ErrCorrupt) || isMissing(err) }
-
-// scrub reads every file of every tablet, including sleeping ones, once per interval, and triggers
-// the repair of damaged files. It reads one file at a time, with pauses. Manager.run waits for it.
-func (m *Manager) scrub(ctx context.Context) {
-	wait.Sleep(ctx, scrubFirst)
-	for ctx.Err() == nil {
-		begin := time.Now()
-		for _, t := range m.Tablets() {
-			t.scrub(ctx)
-		}
-		for id, open := range m.options.Asleep() {
-			if err := scrubAsleep(ctx, open); err != nil {
-				m.options.Logger.Warn("files of a sleeping tablet not checked", "tablet", uint64(id), "error", err)
-			}
-		}
-		wait.Sleep(ctx, max(scrubInterval-time.Since(begin), time.Minute))
-	}
-}
-
-// scrubAsleep scrubs a sleeping tablet. Such a tablet is closed when it is unused for a while, so
-// scrubAsleep keeps opening it until all files are read and repaired.
-func scrubAsleep(ctx context.Context, open func() (*Tablet, error)) error {
-	t, err := open()
-	if err != nil || t == nil {
-		return err
-	}
-	keepOpen, done := context.WithCancel(ctx)
-	var keeper sync.WaitGroup
-	keeper.Go(func() {
-		for wait.Sleep(keepOpen, keepOpenInterval); keepOpen.Err() == nil; wait.Sleep(keepOpen, keepOpenInterval) {
-			if _, err := open(); err != nil {
-				return // the next open reports the error
-			}
-		}
-	})
-	t.scrub(ctx)
-	for end := time.Now().Add(repairLimit); ctx.Err() == nil && t.Status().Damage != nil && time.Now().Before(end); {
-		wait.Sleep(ctx, tick)
-	}
-	done()
-	keeper.Wait()
-	return nil
-}
-
-// keepOpenInterval is how often a sleeping tablet is touched while it is scrubbed.
-const keepOpenInterval = 10 * time.Second
-
-func (t *Tablet) scrub(ctx context.Context) {
-	files := t.durableFiles()
-	for _, name := range slices.Sorted(maps.Keys(files)) {
-		if err := verifyFile(pacedFS{t.fs, ctx}, path.Join(t.dir, name), files[name]); err != nil && ctx.Err() == nil {
-			t.noteDamage(name, err)
-		}
-	}
-}
-
-// pacedFS opens files whose reads are throttled.
-type pacedFS struct {
-	vfs.FS
-	ctx context.Context
-}
-
-func (p pacedFS) Open(name string) (vfs.File, error) {
-	f, err := p.FS.Open(name)
-	if err != nil {
-		return nil, err
-	}
-	return &pacedFile{f, p.ctx}, nil
-}
-
-// pacedFile pauses after each read for scrubRest times its duration.
-type pacedFile struct {
-	vfs.File
-	ctx context.Context
-}
-
-func (f *pacedFile) ReadAt(p []byte, off int64) (int, error) {
-	if err := f.ctx.Err(); err != nil {
-		return 0, err
-	}
-	begin := time.Now()
-	n, err := f.File.ReadAt(p, off)
-	wait.Sleep(f.ctx, max(scrubRest*time.Since(begin), scrubRestMin))
-	return n, err
-}

@@ -95,7 +95,7 @@ func (d *directory) unlisted(fsys vfs.FS, writing func(index uint64) bool) (unus
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for _, name := range names {
-		if d.mu.users[name] > 0 {
+		if d.mu.users[name] > 0 || !d.mu.open && preparedPattern.MatchString(name) { // the next open adopts it
 			used = append(used, name)
 		} else {
 			unused = append(unused, path.Join(dir, name))
@@ -151,6 +151,7 @@ func (t *Tablet) sweepOpened() error {
 	if err := t.fs.SyncDir(t.dir); err != nil { // after a power loss, an earlier manifest must not return
 		return fmt.Errorf("store: delete unused files: %w", err)
 	}
+	t.adoptPreparedLocked(unused)
 	t.manager.reached(GarbageFound)
 	_, err = t.files.sweepLocked(t.fs, nil)
 	return err

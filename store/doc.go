@@ -100,7 +100,7 @@
 //	0000000000000125.deletions     written with the Commit or Compact at 125 (deletion_file.go)
 //	0000000000000123.flush.*       written by a flush that is not committed yet
 //	compacted-*                    written by a compaction that is not committed yet
-//	*.fetch.*, *.fetch             copied from another replica, not yet in use
+//	*.fetch.*, *.fetch             copied from another replica, not yet in use (copy_resume.go)
 //
 // One sweep deletes the files that no manifest, reader or running job names (directory.go).
 // The encodings of the manifest and the commands are documented with their types (manifest.go,

@@ -18,6 +18,8 @@ type Erase struct {
 	Keys  [][]byte  // encoded primary keys
 	AsOf  Timestamp // rows that were inserted after this time stay
 	Purge Timestamp // unless 0, rows that were dead at this time must leave the files (purge.go)
+
+	Exempt Exemption // from that purge; needs data format 8
 }
 
 // Entry returns the command, which is idempotent. Result.Rows counts the deleted rows.
@@ -27,6 +29,9 @@ func (c Erase) Entry() []byte {
 	for _, key := range c.Keys {
 		b = append(le.AppendUint32(b, uint32(len(key))), key...)
 	}
+	if len(c.Exempt.RowSets) > 0 {
+		b = appendFingerprints(le.AppendUint64(b, c.Exempt.Basis), c.Exempt.RowSets)
+	}
 	return command(batch.KindErase, b)
 }
 
@@ -35,6 +40,9 @@ func parseErase(body []byte) (c Erase, err error) {
 	c.AsOf, c.Purge = int64(r.u64()), int64(r.u64())
 	for range r.count(4) {
 		c.Keys = append(c.Keys, r.bytes())
+	}
+	if len(r.b) > 0 {
+		c.Exempt = Exemption{Basis: r.u64(), RowSets: r.fingerprints()}
 	}
 	return c, r.end("erase command")
 }
@@ -65,8 +73,8 @@ func (t *Tablet) applyErase(e Entry, h batch.Header, body []byte, r Result) Resu
 	if r.Outcome == Applied {
 		s.writes++
 		t.quiet, t.expects = time.Now(), false
-		if purge := min(c.Purge, r.Timestamp); purge > s.purge {
-			s.purge, s.purgeSeen = purge, time.Now()
+		if at := min(c.Purge, r.Timestamp); at > 0 {
+			s.purge, s.purgeSeen = s.purge.with(at, c.Exempt), time.Now()
 		}
 	}
 	s.last, s.applied, s.term = r.Timestamp, e.Index, e.Term

@@ -79,6 +79,7 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 		return true, err
 	}
 	t.expireCompacted()
+	t.expirePrepared()
 	for _, f := range s.frozen {
 		if f.encoded == nil && t.encodes(f) {
 			return true, t.encode(ctx, f)

@@ -39,6 +39,9 @@ type ManagerOptions struct {
 	Workers     int              // number of flushes encoded concurrently; 0 means half of the CPUs
 	Now         func() time.Time // clock for timestamps, not for ages, so it may jump; nil means time.Now
 
+	// ScrubFile keeps the scrubber's position. If it is "", the scrubber starts over at a restart.
+	ScrubFile string
+
 	// Propose proposes an entry to the tablet's log, and returns the result of Apply.
 	Propose  func(ctx context.Context, id ID, entry []byte) ([]byte, error)
 	IsLeader func(id ID) bool
@@ -147,6 +150,8 @@ type Manager struct {
 		directories map[ID]*directory
 		keepUntil   map[string]time.Time // by table; see KeepFiles
 	}
+	scrubbed atomic.Pointer[time.Time] // set by the scrubber
+
 	pool         memoryPool
 	largeEntries atomic.Int64 // count of applied entries of at least queuedBytes; compactions yield while it grows
 }
@@ -178,7 +183,7 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 	m.mu.tablets, m.mu.spares = map[ID]*Tablet{}, map[ID]string{}
 	ctx, cancel := context.WithCancel(context.Background())
 	m.cancel = cancel
-	go m.run(ctx)
+	go m.run(ctx, newScrubber(m))
 	o.Logger.Info("store opened", "dir", o.Dir, "memoryBytes", o.MemoryBytes, "flushBytes", o.FlushBytes, "flushAge", o.FlushAge,
 		"workers", o.Workers)
 	return m, nil
@@ -275,6 +280,7 @@ func (m *Manager) loadLocked(spec Spec, first uint64, files *directory) (*Tablet
 		return nil, damaged(errors.Join(err, f.close()))
 	}
 	if err := t.sweepOpened(); err != nil {
+		t.discardPreparedLocked(nil)
 		releaseAll(t.mu.disks)
 		return nil, errors.Join(err, f.close())
 	}
@@ -416,10 +422,10 @@ func (m *Manager) OpenFile(id ID, name string, off int64) (io.ReadCloser, error)
 }
 
 // run wakes the tablets on every tick so that they check their age, and frees memory.
-func (m *Manager) run(ctx context.Context) {
+func (m *Manager) run(ctx context.Context, s *scrubber) {
 	defer close(m.done)
 	var background sync.WaitGroup
-	background.Go(func() { m.scrub(ctx) })
+	background.Go(func() { s.run(ctx) })
 	for range cap(m.compactionSlots) {
 		background.Go(func() { m.compactFiles(ctx) })
 	}

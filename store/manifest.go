@@ -34,13 +34,15 @@ type Durable struct {
 //	1  version: 7 if deletions are in files, else 6 if a leader has reserved timestamps, else 5 if
 //	   the tablet had a purge, else 4 if it was closed or opened, else 3 if no Freeze is at the
 //	   durable index, else 2 if there is a schema, else 1
-//	3  zero
+//	1  1 if a purge exempts rowsets, else 0
+//	2  zero
 //	8  tablet
 //	4  schema version
 //	   from version 2 on: 4  length, schema; from version 3 on, the length is 0 for the initial schema
 //	   from version 3 on: 8  index of the newest Freeze
 //	   from version 4 on: 8  index of the Close in effect, or 0    4  number of the last Open
 //	   from version 5 on: 8  purge time
+//	   if it exempts rowsets: 4  their number, each: 8  fingerprint
 //	   from version 6 on: 8  term of the reservation    8  its last timestamp
 //	8  durable index     8  its term
 //	8  last timestamp as of the durable index
@@ -57,7 +59,7 @@ type manifest struct {
 	freeze    uint64 // index of the newest Freeze: the durable index, unless the tablet was idle (idle.go)
 	timestamp Timestamp
 	horizon   Timestamp
-	purge     Timestamp
+	purge     purgeOrder
 	reserved  reserve.Span
 	openness
 	committed uint64
@@ -130,7 +132,7 @@ func (m *manifest) appendHead(b []byte) []byte {
 		version = manifestVersionFiles
 	case m.reserved != reserve.Span{}:
 		version = manifestVersionReads
-	case m.purge != 0:
+	case m.purge.at != 0:
 		version = manifestVersionPurge
 	case m.openness != openness{}:
 		version = manifestVersionSleep
@@ -139,7 +141,8 @@ func (m *manifest) appendHead(b []byte) []byte {
 	case m.changed != nil:
 		version = manifestVersionSchema
 	}
-	b = append(b, version, 0, 0, 0)
+	exempts := byte(min(len(m.purge.exempt), 1))
+	b = append(b, version, exempts, 0, 0)
 	b = le.AppendUint64(b, m.tablet)
 	b = le.AppendUint32(b, m.schema)
 	if version != manifestVersion {
@@ -158,7 +161,10 @@ func (m *manifest) appendHead(b []byte) []byte {
 		b = le.AppendUint32(b, m.wakes)
 	}
 	if version >= manifestVersionPurge {
-		b = le.AppendUint64(b, uint64(m.purge))
+		b = le.AppendUint64(b, uint64(m.purge.at))
+	}
+	if exempts != 0 {
+		b = appendFingerprints(b, m.purge.exempt)
 	}
 	if version >= manifestVersionReads {
 		b = le.AppendUint64(le.AppendUint64(b, m.reserved.Term), uint64(m.reserved.Until))
@@ -212,7 +218,10 @@ func (r *reader) head() (*manifest, error) {
 		m.closed, m.wakes = r.u64(), r.u32()
 	}
 	if head[0] >= manifestVersionPurge {
-		m.purge = int64(r.u64())
+		m.purge.at = int64(r.u64())
+	}
+	if head[1] != 0 {
+		m.purge.exempt = r.fingerprints()
 	}
 	if head[0] >= manifestVersionReads {
 		m.reserved = reserve.Span{Term: r.u64(), Until: int64(r.u64())}
@@ -293,8 +302,11 @@ func (m *manifest) String() string {
 	if m.reserved.Until != 0 {
 		fmt.Fprintf(&s, "reserved until %d in term %d\n", m.reserved.Until, m.reserved.Term)
 	}
-	if m.purge != 0 {
-		fmt.Fprintf(&s, "purge %d\n", m.purge)
+	if m.purge.at != 0 {
+		fmt.Fprintf(&s, "purge %d\n", m.purge.at)
+	}
+	if len(m.purge.exempt) > 0 {
+		fmt.Fprintf(&s, "%d rowsets exempt from the purge\n", len(m.purge.exempt))
 	}
 	for source, next := range m.ledger.All() {
 		fmt.Fprintf(&s, "ledger %s %d\n", source, next)

@@ -12,27 +12,26 @@ import (
 
 // An Erase sets the tablet's purge time, which is a part of its manifest. Whoever leads the tablet
 // then advances the horizon to that time with a Freeze, and rewrites each DiskRowSet with a row that
-// was dead by then. The tablet does not sleep before that.
-//
-// Rewriting only the files with matching rows would be cheaper, but the tablet would have to store
-// the condition, and would keep those earlier versions of a row that do not match it.
+// was dead by then, unless the Erase exempts it (purge_scope.go). The tablet does not sleep before that.
+
+// purgeDebt gives the compactions of a purge about half of a core, because a user waits for them.
+const purgeDebt = 0.5
 
 // purgeGrace is how long reads that chose their timestamp before a purge can still start a scan.
 const purgeGrace = 3 * time.Second
 
 // purgeHorizon returns the horizon that a purge needs now, or 0.
 func (s *state) purgeHorizon() Timestamp {
-	if s.purge <= s.horizon || time.Since(s.purgeSeen) < purgeGrace {
+	if s.purge.at <= s.horizon || time.Since(s.purgeSeen) < purgeGrace {
 		return 0
 	}
-	return s.purge
+	return s.purge.at
 }
 
 // pickPurged selects one rowset that a purge can rewrite now, or returns nil.
 func (s *state) pickPurged() []*diskRowSet {
-	at := min(s.purge, s.saved.horizon)
 	for _, d := range s.disks {
-		if d.anyDeadBy(at) {
+		if s.purge.rewrites(d, s.saved.horizon) {
 			return []*diskRowSet{d}
 		}
 	}
@@ -41,7 +40,18 @@ func (s *state) pickPurged() []*diskRowSet {
 
 // purging reports whether the tablet's rowsets may have rows that a purge must remove.
 func (s *state) purging() bool {
-	return s.purge > 0 && (s.purge > s.saved.horizon || s.pickPurged() != nil)
+	return s.purge.at > 0 && (s.purge.at > s.saved.horizon || s.pickPurged() != nil)
+}
+
+// PurgeBytes returns the size of the files that purges have yet to rewrite.
+func (t *Tablet) PurgeBytes() (n int64) {
+	s := t.stateNow()
+	for _, d := range s.disks {
+		if s.purge.rewrites(d, endOfTime) {
+			n += d.fileBytes()
+		}
+	}
+	return n
 }
 
 // Sweep deletes the files that the tablet does not use, including those that are kept for engines.

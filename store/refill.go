@@ -11,7 +11,7 @@ import (
 )
 
 // Refilled returns the bytes that this node's new, lagging and damaged replicas have copied from
-// other nodes and reused from spare files since it started.
+// other nodes and reused from spare files or an interrupted copy since it started.
 func (m *Manager) Refilled() (copied, reused int64) { return m.copied.Load(), m.reused.Load() }
 
 // refill is a rate-limited download, for a replica that lacks many files. Copies of flushes and

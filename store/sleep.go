@@ -118,11 +118,15 @@ func (t *Tablet) CompactionDue() bool {
 }
 
 // Rest makes the tablet durable up to its last entry if all rows are in files, so that its log is
-// empty when its Raft group stops. It also releases leftover compaction files.
+// empty when its Raft group stops. It also releases the leftover files of compactions and copies.
 func (t *Tablet) Rest() error {
 	t.lockDisk()
 	t.discardCompactedLocked()
+	if t.preparing.Load() == 0 {
+		t.discardPreparedLocked(nil)
+	}
 	t.unlockDisk()
+	t.sweep()
 	_, err := t.saveIdle()
 	return err
 }

@@ -81,9 +81,10 @@ type Tablet struct {
 	scratch    scratch      // owned by Apply
 	ahead      int64        // bytes of log entries to replay; set by Expect, reset by the first rows
 
-	manifest  *manifestFile   // guarded by disk
-	prepared  map[string]bool // temporary names of the files that Prepare has fetched, and uses; guarded by disk
-	compacted *compaction     // the last one that this node wrote, until it is executed; guarded by disk
+	manifest   *manifestFile   // guarded by disk
+	prepared   map[string]bool // the temporary files of Prepare, which it uses, and whether each is verified; guarded by disk
+	preparedAt time.Time       // when Prepare last needed one of them; guarded by disk
+	compacted  *compaction     // the last one that this node wrote, until it is executed; guarded by disk
 
 	force          atomic.Uint64                      // lastFreeze + 1 of a MemRowSet to freeze regardless of size; reset by step
 	proposalCancel atomic.Pointer[context.CancelFunc] // cancels the proposal that proposeOwn is waiting for
@@ -129,9 +130,9 @@ type state struct {
 	term        uint64
 	last        Timestamp
 	reserved    reserve.Span
-	horizon     Timestamp // reads before this time are rejected
-	purge       Timestamp // rows that were dead at this time must leave the files; raised by an Erase
-	purgeSeen   time.Time // when this replica applied that Erase
+	horizon     Timestamp  // reads before this time are rejected
+	purge       purgeOrder // changed by an Erase
+	purgeSeen   time.Time  // when this replica applied that Erase
 	members     []byte
 	membersAt   uint64
 

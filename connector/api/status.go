@@ -143,6 +143,10 @@ type Node struct {
 	Missing   int    `json:"missing_replicas,omitempty"` // replicas whose files were lost and are not copied yet
 
 	Withdrawn *Withdrawal `json:"withdrawn,omitempty"`
+
+	// ScrubAgeSeconds is the time since the node last finished verifying all its files, rounded up. It is
+	// absent before the first time, and if it is unknown.
+	ScrubAgeSeconds int64 `json:"scrub_age_seconds,omitempty"`
 }
 
 // Table is a table's size: live rows, and bytes on disk and in memory, counting one replica of each
@@ -327,6 +331,7 @@ type Local struct {
 	CutOffFrom []string          `json:"cut_off_from,omitempty"` // the nodes that it cannot reach, but sees in consumer groups
 
 	Purging       string        `json:"purging,omitempty"`        // what its unfinished purge waits for
+	PurgeBytes    int64         `json:"purge_bytes,omitempty"`    // of the files that it has yet to rewrite
 	RetainLetters time.Duration `json:"retain_letters,omitempty"` // dead_letters.retain in its file
 
 	Node       Node                     `json:"node"`

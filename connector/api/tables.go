@@ -107,6 +107,8 @@ type Deletion struct {
 	Tablets     int    `json:"tablets"`      // that had such rows; in a purge, also earlier versions
 	Step        string `json:"step,omitempty"`
 
+	Progress *Progress `json:"progress,omitempty"` // of Step; absent if that is not counted
+
 	// Letters are the first 1,000 dead letters that a dry run or the purge of a table has selected.
 	Letters []SelectedLetter `json:"letters,omitempty"`
 	// TextMatches are the keys of up to 1,000 rows that stay, although their rescued values contain those of

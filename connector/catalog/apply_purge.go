@@ -78,6 +78,8 @@ func (s *Snapshot) RereadWarnings(tables ...string) (list []string) {
 type RecordPurge struct {
 	Table  TableID `json:"table"`
 	Forget bool    `json:"forget,omitempty"` // delete the dropped ranges now, because they cannot be rewritten
+
+	Scope *PurgeScope `json:"scope,omitempty"` // needs FeatureNarrowPurges
 }
 
 // FinishPurge records that a node has cleaned its disks.
@@ -101,6 +103,7 @@ func (cmd RecordPurge) apply(c *change) Result {
 	if s.Supports(featurePurgedErrors) {
 		s.RebuildError, _, _ = strings.Cut(s.RebuildError, "\n") // the other lines quote rows
 	}
+	s.PurgeScope = s.purgeScopeWith(cmd.Scope)
 	for _, n := range s.Nodes {
 		c.setPurgeDue(n, c.index)
 	}
@@ -120,7 +123,11 @@ func (cmd FinishPurge) apply(c *change) Result {
 	if !ok || n.Member() != cmd.Member || n.PurgeDue != cmd.Due || cmd.Due == 0 {
 		return c.unchanged()
 	}
-	return c.setPurgeDue(n, 0)
+	result := c.setPurgeDue(n, 0)
+	if s := c.edit(); !s.anyPurgeDue() {
+		s.PurgeScope = nil
+	}
+	return result
 }
 
 func (c *change) setPurgeDue(n *Node, due uint64) Result {

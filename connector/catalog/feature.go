@@ -60,6 +60,7 @@ const (
 	FeatureFewerRoundTrips  Feature = "leases of puts, urgent commands, and reads that their readers confirm"
 	FeatureHashedWrites     Feature = "direct writes that hash like connectors"
 	FeatureSplitCompactions Feature = "compactions with several outputs"
+	FeatureNarrowPurges     Feature = "purges that exempt tablets and files"
 	FeatureProvenance       Feature = "records of puts and of forgotten deletes"
 	FeatureQuorumSleep      Feature = "sleep without a replica or a compaction"
 	FeatureZones            Feature = "healing of racks, and as many catalog voters as replicas"
@@ -112,6 +113,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureHashedWrites:     8,
 	FeatureDeletionFiles:    8,
 	FeatureSplitCompactions: 8,
+	FeatureNarrowPurges:     8,
 	FeatureProvenance:       8,
 	FeatureQuorumSleep:      8,
 	FeatureZones:            8,

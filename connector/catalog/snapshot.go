@@ -338,6 +338,8 @@ type Snapshot struct {
 	Holds []HoldHistory `json:"holds,omitempty"`
 	// Purges has the last purge of each table, oldest first.
 	Purges []Purge `json:"purges,omitempty"`
+	// PurgeScope is that of the purges that some node has yet to finish.
+	PurgeScope *PurgeScope `json:"purgeScope,omitempty"`
 	// Exports has every location to which a table was exported (apply_exports.go).
 	Exports []Export `json:"exports,omitempty"`
 	// TokenSecrets are sorted by id. ReplaceToken writes them.

@@ -11,7 +11,6 @@ import (
 	"io"
 	"net/http"
 	"strings"
-	"time"
 
 	"github.com/spf13/cobra"
 
@@ -143,25 +142,21 @@ func (p *program) delete(ctx context.Context, t *target, table string, f deleteF
 	return err
 }
 
-// stepEvery is how often the progress is printed if stderr is not a terminal.
-const stepEvery = 30 * time.Second
-
 func (p *program) requestDelete(ctx context.Context, client *api.Client, table string, q api.DeleteRequest) (d api.Deletion, _ error) {
 	res, err := client.Do(ctx, http.MethodPost, "/api/v1/tables/"+table+"/delete", nil, q)
 	if err != nil {
 		return d, err
 	}
 	defer res.Body.Close()
-	defer p.showProgress("")
-	for lines, printed := json.NewDecoder(res.Body), time.Now(); !d.Done; {
+	line := progressLine{p: p}
+	defer line.end()
+	for lines := json.NewDecoder(res.Body); !d.Done; {
 		d = api.Deletion{}
 		if err := lines.Decode(&d); err != nil || d.Error != "" {
 			return d, fmt.Errorf("the delete is not complete: %v: run the command again", cmp.Or(err, errors.New(d.Error)))
 		}
-		p.showProgress("%.*s ", max(widthOf(p.stderr)-2, 78), d.Step)
-		if !isTerminal(p.stderr) && time.Since(printed) > stepEvery {
-			fmt.Fprintln(p.stderr, d.Step)
-			printed = time.Now()
+		if d.Step != "" {
+			line.show(d.Step, d.Progress)
 		}
 	}
 	return d, nil

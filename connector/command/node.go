@@ -30,7 +30,8 @@ func (p *program) nodeListCommand() *cobra.Command {
 		Short: "List the nodes with their replicas and pending moves",
 		Long: `Lists all nodes. REPLICAS counts tablet replicas, including sleeping ones. SIZE is their disk usage,
 and FREE is the free disk space. CATALOG shows which nodes are voters for the catalog. A quorum of
-them must be up. The other nodes keep a copy of the catalog.`,
+them must be up. The other nodes keep a copy of the catalog. SCRUBBED is when the node last finished
+verifying all its files.`,
 		Example: "  nyala node list",
 		Args:    arguments(),
 	}
@@ -38,7 +39,7 @@ them must be up. The other nodes keep a copy of the catalog.`,
 }
 
 func writeNodes(w io.Writer, nodes []api.Node) error {
-	g := newGrid("NODE", "STATE", "SINCE", "RACK", ">REPLICAS", ">LEADERS", ">SIZE", ">FREE", "CATALOG", "IN PROGRESS")
+	g := newGrid("NODE", "STATE", "SINCE", "RACK", ">REPLICAS", ">LEADERS", ">SIZE", ">FREE", ">SCRUBBED", "CATALOG", "IN PROGRESS")
 	for _, n := range nodes {
 		since, leaders, used, free := "-", count(int64(n.Leaders)), size(n.Bytes), size(n.DiskFree)
 		if !n.Since.IsZero() && (n.Withdrawn == nil || n.Draining) { // the catalog does not date a withdrawal
@@ -47,8 +48,12 @@ func writeNodes(w io.Writer, nodes []api.Node) error {
 		if n.State == api.StateDown {
 			leaders, used, free = "-", "-", "-"
 		}
-		g.add(n.ID, nodeState(&n), since, dash(n.Rack), count(int64(n.Placed)), leaders, used, free, dash(n.Catalog),
-			dash(pendingMoves(&n)))
+		scrubbed := "-"
+		if n.ScrubAgeSeconds > 0 {
+			scrubbed = fmt.Sprintf("%.1fh ago", float64(n.ScrubAgeSeconds)/time.Hour.Seconds())
+		}
+		g.add(n.ID, nodeState(&n), since, dash(n.Rack), count(int64(n.Placed)), leaders, used, free, scrubbed,
+			dash(n.Catalog), dash(pendingMoves(&n)))
 	}
 	return g.write(w)
 }

@@ -14,7 +14,7 @@ func nodesOfCluster() []api.Node {
 	since := time.Date(2026, 11, 20, 10, 0, 0, 123, time.UTC)
 	return []api.Node{
 		{ID: "n1", State: api.StateUp, Rack: "a", Since: since, Placed: 1_200, Joining: 1, Leaders: 9, Bytes: 41 << 30, DiskFree: 100 << 30,
-			Catalog: api.CatalogLeads},
+			Catalog: api.CatalogLeads, ScrubAgeSeconds: 9000},
 		{ID: "n2", State: api.StateUp, Draining: true, Since: since, Placed: 17, Leaving: 2, ToMove: 5, Leaders: 4, Bytes: 5_000,
 			DiskFree: 1 << 30, Catalog: api.CatalogVotes, Successor: "n4"},
 		{ID: "n3", State: api.StateDown, Draining: true, Placed: 18},

@@ -312,7 +312,7 @@ func (n *Node) open() (err error) {
 			MemoryBytes: cmp.Or(o.Flush.Memory, parts.rows), RefillRate: o.Config.Cluster.RepairRate,
 			KeysBytes: o.Flush.Keys, FlushBytes: o.Flush.Bytes, FileBytes: o.Flush.File,
 			FlushAge: o.Flush.Age, Now: o.Now, Attempted: n.failures.TabletAttempted, Merged: n.Metrics.ObserveCompaction, Logger: n.log,
-			Reached: failpoint.ByName[store.Point](o.Reached),
+			Reached: failpoint.ByName[store.Point](o.Reached), ScrubFile: path.Join(n.self.Data, "scrub.json"),
 		},
 	})
 	if err != nil {

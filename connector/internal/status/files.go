@@ -3,7 +3,9 @@ package status
 // Status and metrics of tablet files.
 
 import (
+	"cmp"
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -16,6 +18,7 @@ var (
 	descHeight       = describe("rowset_height", "Maximum number of a tablet's files that a lookup of one key may have to search.", "table")
 	descDeadBytes    = describe("reclaimable_bytes", "Estimated bytes of dead rows in files, which compaction reclaims.", "table")
 	descWrittenAgain = describe("compaction_written_bytes_total", "Bytes of files written by compaction.")
+	descScrubAge     = describe("scrub_age_seconds", "Time since this node last finished verifying all its files. NaN before that.")
 )
 
 // ObserveCompaction records a compaction.
@@ -48,6 +51,7 @@ func (c *collector) collectFiles(ch chan<- prometheus.Metric, gauge func(*promet
 		gauge(descHeight, float64(s.height), table)
 		gauge(descDeadBytes, float64(s.dead), table)
 	}
+	gauge(descScrubAge, cmp.Or(float64(l.Node.ScrubAgeSeconds), math.NaN()))
 	ch <- prometheus.MustNewConstMetric(descWrittenAgain, prometheus.CounterValue, float64(c.node.tablets.WrittenAgain()))
 }
 

@@ -249,6 +249,9 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	out.Applied = map[uint64]int64{}
 	for _, r := range n.Replicas.All() {
 		out.Applied[uint64(r.ID)] = r.Applied.Load()
+		if out.Purging != "" {
+			out.PurgeBytes += r.Tablet.PurgeBytes()
+		}
 		s := replicaStatus(r, n.Self.ID, describe(r.Tablet))
 		out.Replicas[TabletID(r.ID)] = s
 		out.Node.Replicas++
@@ -267,6 +270,9 @@ func (n *Local) describeNode() api.Node {
 	}
 	if node.Code == codes.Quarantined {
 		node.State = api.StateUp
+	}
+	if at := n.tablets.Scrubbed(); !at.IsZero() {
+		node.ScrubAgeSeconds = int64(max(time.Since(at), 0)/time.Second) + 1
 	}
 	node.Disk = n.Space.Reason()
 	if n.Log.Slow() && node.Reason == "" && node.Disk == "" { // a log that is out of disk space is slow too

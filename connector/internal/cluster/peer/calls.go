@@ -27,6 +27,7 @@ const (
 
 	MethodRoster      = 12 // returns the nodes in a node's catalog
 	MethodRelayStatus = 11 // returns the report of a node that the caller cannot reach
+	MethodExempt      = 14 // returns the files of a tablet that lack some keys
 )
 
 const (

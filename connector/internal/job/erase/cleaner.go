@@ -96,13 +96,21 @@ func (c *Cleaner) CheckRead(table string) error {
 
 func wasPurged(view *catalog.Snapshot, table string) bool {
 	_, purged := view.LastPurge(table)
-	return purged || table == schema.DeadLettersTable || table == schema.ReplaysTable
+	return purged || inEveryPurge(table)
+}
+
+func inEveryPurge(table string) bool {
+	return table == schema.DeadLettersTable || table == schema.ReplaysTable
+}
+
+func mayHavePurged(view *catalog.Snapshot, table string, id catalog.TabletID) bool {
+	return inEveryPurge(table) || view.PurgeScope.Includes(id) && wasPurged(view, table)
 }
 
 func (c *Cleaner) clean(ctx context.Context, view *catalog.Snapshot, due uint64) {
 	began := time.Now()
 	for _, t := range view.ReplicasOn(c.System.Self) {
-		if table, ok := view.TableByID(t.Table); ok && wasPurged(view, table.Name) {
+		if table, ok := view.TableByID(t.Table); ok && mayHavePurged(view, table.Name, t.ID) {
 			var index uint64
 			c.until(ctx, fmt.Sprint("tablet ", t.ID), func(ctx context.Context) error { return c.sweep(ctx, t.ID, &index) })
 		}

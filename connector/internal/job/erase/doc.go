@@ -7,7 +7,8 @@
 // request can be repeated. These depend on their order:
 //
 //  1. Each tablet that stores a matching row, live or dead, gets a purge time. It then rewrites its
-//     files on its own (store/purge.go). Sleeping tablets are searched without waking them.
+//     files on its own (store/purge.go), except those that lack the keys of these rows (exempt.go).
+//     Sleeping tablets are searched without waking them.
 //  2. The checkpoints pass the deleted rows. Otherwise a connector could send them again, and they
 //     would be deduplicated only after they were written to the log.
 //  3. Dead letters and their replayed rows are purged like rows.

@@ -95,7 +95,7 @@ func (r *run) record(ctx context.Context) error {
 	if err == nil {
 		of := r.selected.of(r.Table)
 		forget := len(droppedWithSameName(of.requested)) > 0 || r.mayStore(ctx, of, droppedTablets(s.Table), s.Timestamp)
-		_, err = r.commit(ctx, catalog.RecordPurge{Table: s.Table.ID, Forget: forget})
+		_, err = r.commit(ctx, catalog.RecordPurge{Table: s.Table.ID, Forget: forget, Scope: r.scope(s.Table, of)})
 	}
 	return err
 }
@@ -103,9 +103,11 @@ func (r *run) record(ctx context.Context) error {
 // awaitNodes waits until each node has cleaned its disks, or cannot for now.
 func (r *run) awaitNodes(ctx context.Context) error {
 	began, heard := time.Now(), map[string]time.Time{}
+	var files rewrites
 	for wait.Sleep(ctx, time.Second) {
 		reports, view := r.Nodes(ctx).Said, r.System.Catalog.Snapshot()
 		var waits []string
+		var left int64
 		for _, n := range view.Nodes {
 			l, configured := reports[n.Name]
 			if configured && l.Node.State != api.StateDown && !isStalled(l.Node) {
@@ -113,13 +115,16 @@ func (r *run) awaitNodes(ctx context.Context) error {
 			}
 			if n.PurgeDue != 0 && time.Since(cmp.Or(heard[n.Name], began)) < downAfter {
 				waits = append(waits, "node "+n.Name+": "+cmp.Or(l.Purging, l.Node.State))
+				left += l.PurgeBytes
 			}
 		}
 		if len(waits) == 0 {
 			r.listNodes(view, reports)
 			return nil
 		}
-		r.step("waiting for %s", waits[0])
+		if !files.report(&r.progress, left) {
+			r.step("waiting for %s", waits[0])
+		}
 	}
 	return ctx.Err()
 }

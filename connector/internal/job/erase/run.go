@@ -31,6 +31,7 @@ type run struct {
 	*Server
 	*request
 	selected    selections
+	narrow      bool // it is a purge, and the cluster lets it exempt tablets and files
 	progress    job.Progress
 	connectors  []configs.Connector // of the active definition
 	logs        sync.Map            // by connector: a function that lists its partitions once
@@ -60,7 +61,7 @@ func (r *run) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.connectors = defined.Connectors
+	r.connectors, r.narrow = defined.Connectors, r.Purge && view.Supports(catalog.FeatureNarrowPurges)
 	r.update(func(d *api.Deletion) {
 		*d = api.Deletion{Table: r.Table, DryRun: r.DryRun, Rows: d.Rows, DeadLetters: d.DeadLetters, Tablets: d.Tablets}
 	})
@@ -142,8 +143,8 @@ func (r *run) deleteFrom(ctx context.Context, of *selection) error {
 	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(tabletsAtOnce)
-	for i, id := range s.Tablets {
-		r.step("table %s: tablet %d of %d", of.table.Name, i+1, len(s.Tablets))
+	r.progress.Begin("searching table "+of.table.Name, int64(len(s.Tablets)), "tablets")
+	for _, id := range s.Tablets {
 		g.Go(func() error {
 			d := &tabletDelete{run: r, selection: of, id: id, at: s.Timestamp}
 			if err := ctx.Err(); err != nil {
@@ -160,6 +161,7 @@ func (r *run) deleteFrom(ctx context.Context, of *selection) error {
 }
 
 func (r *run) finished(d *tabletDelete) {
+	r.progress.Add(1)
 	if d.kept > 0 {
 		r.remains("%s at or after the connector's checkpoint: let the connector continue, and repeat the command",
 			english.Plural(int(d.kept), "dead letter", ""))
@@ -191,7 +193,11 @@ func (r *run) update(change func(*api.Deletion)) api.Deletion {
 	return r.mu.report
 }
 
-func (r *run) report() api.Deletion { return r.update(func(*api.Deletion) {}) }
+func (r *run) report() api.Deletion {
+	d := r.update(func(*api.Deletion) {})
+	d.Step, d.Progress = r.progress.Report()
+	return d
+}
 
 func (r *run) count(t *catalog.Table, rows int64) {
 	r.update(func(d *api.Deletion) {
@@ -204,7 +210,7 @@ func (r *run) count(t *catalog.Table, rows int64) {
 }
 
 func (r *run) step(format string, args ...any) {
-	r.progress.Step(r.update(func(d *api.Deletion) { d.Step = fmt.Sprintf(format, args...) }).Step)
+	r.progress.Step(fmt.Sprintf(format, args...))
 }
 
 func (r *run) remains(format string, args ...any) {

@@ -71,6 +71,9 @@ func (s *Server) ServeDelete(w http.ResponseWriter, req *http.Request) error {
 	if err != nil {
 		return system.AsConflict(err)
 	}
+	if err := r.checkSpace(req.Context()); err != nil {
+		return err
+	}
 	log := s.Logger.With("who", cmp.Or(access.Name(req.Context()), "anonymous"), "table", q.Table, "purge", q.Purge)
 	if q.DryRun {
 		log = slog.New(slog.DiscardHandler)
@@ -100,7 +103,7 @@ func (r *run) stream(ctx context.Context, w http.ResponseWriter) api.Deletion {
 			send(r.report())
 		case err := <-ended:
 			d := r.report()
-			d.Step, d.Done = "", err == nil
+			d.Step, d.Progress, d.Done = "", nil, err == nil
 			if err != nil {
 				d.Error = err.Error()
 				web.NoteFailure(w)

@@ -48,6 +48,7 @@ type tabletDelete struct {
 	bytes   int
 	others  int64                    // catalog.NoteDeletes.Others of keys
 	letters map[offsets.Source]int64 // an offset above the dead letters in keys
+	exempt  *store.Exemption         // for the keys of all passes; nil before the first key
 }
 
 // do repeats the pass until it has deleted all that it found.
@@ -95,13 +96,16 @@ func (d *tabletDelete) pass(ctx context.Context) error {
 }
 
 func (d *tabletDelete) beginPurge(ctx context.Context) (err error) {
+	if err := d.searchFilesOfDead(ctx); err != nil {
+		return err
+	}
 	at := max(d.at, d.last)
 	if d.table.Schema.VersionColumn() >= 0 {
 		if at, err = d.renewMarkers(ctx); err != nil {
 			return err
 		}
 	}
-	_, err = d.send(ctx, store.Erase{Purge: at}.Entry())
+	_, err = d.send(ctx, store.Erase{Purge: at, Exempt: *cmp.Or(d.exempt, &store.Exemption{})}.Entry())
 	return err
 }
 
@@ -138,6 +142,7 @@ func (d *tabletDelete) flush(ctx context.Context) error {
 	if len(d.keys) == 0 {
 		return nil
 	}
+	d.searchFiles(ctx, d.keys)
 	note := catalog.NoteDeletes{Table: d.target().ID, Rows: int64(len(d.keys)), Others: d.others}
 	for source, next := range d.letters {
 		note.Rows, note.Letters = 0, append(note.Letters, catalog.Checkpoint{Source: source, Next: next})

@@ -1,0 +1,48 @@
+package store
+
+// Keeps the files of an unfinished copy over a restart.
+
+import (
+	"cmp"
+	"path"
+	"regexp"
+	"time"
+)
+
+// copyAbandoned is how long an open tablet keeps the files of a copy that does not continue.
+const copyAbandoned = time.Hour
+
+// preparedPattern matches the results of preparedName.
+var preparedPattern = regexp.MustCompile(`\.[0-9a-f]{16}\.fetch$`)
+
+// adoptPreparedLocked keeps those of the unused files that an earlier Prepare has left, unless the tablet
+// has since passed them. The caller holds disk.
+func (t *Tablet) adoptPreparedLocked(unused []string) {
+	t.preparedAt = time.Now()
+	for _, full := range unused {
+		if name := path.Base(full); preparedPattern.MatchString(name) && idOf(name) > t.mu.durable.Index {
+			t.prepared[name] = false
+			t.files.use(name)
+		}
+	}
+}
+
+// isComplete reports whether an adopted file has the wanted content, durably. A crash may have
+// interrupted its download or its sync.
+func (t *Tablet) isComplete(temp string, want file) bool {
+	full := path.Join(t.dir, temp)
+	if verifyFile(t.fs, full, want) != nil {
+		return false
+	}
+	f, err := t.fs.OpenFile(full)
+	return err == nil && cmp.Or(f.Sync(), f.Close()) == nil
+}
+
+// expirePrepared discards the files of an abandoned copy.
+func (t *Tablet) expirePrepared() {
+	t.lockDisk()
+	defer t.unlockDisk()
+	if len(t.prepared) > 0 && t.preparing.Load() == 0 && time.Since(t.preparedAt) > copyAbandoned {
+		t.discardPreparedLocked(nil)
+	}
+}

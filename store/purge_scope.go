@@ -1,0 +1,119 @@
+package store
+
+// Narrows a purge to the files that have its keys.
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"github.com/cespare/xxhash/v2"
+)
+
+// purgeOrder is what all purges so far demand of a tablet. The log determines it.
+//
+// It lists the rowsets to leave alone, not those to rewrite: a flush or a compaction may move a row to
+// a file that nobody has searched. It cannot list the keys, because they must leave the disk too.
+type purgeOrder struct {
+	at     Timestamp // rows that were dead at this time must leave the files
+	exempt []uint64  // except for the rowsets with these fingerprints; sorted, and copy-on-write
+}
+
+// Exemption lists the rowsets that a purge need not rewrite. The zero value exempts none.
+type Exemption struct {
+	RowSets []uint64 `json:"rowsets"` // sorted fingerprints
+	Basis   uint64   `json:"basis"`   // digest of the earlier purges, which need none of them rewritten either
+}
+
+// And returns the exemption for the keys of both e and o.
+func (e Exemption) And(o Exemption) Exemption {
+	return Exemption{RowSets: intersection(e.RowSets, o.RowSets), Basis: o.Basis}
+}
+
+// Exempt returns the rowsets without any version of these encoded keys. Files are immutable, so the
+// result of any replica is valid for all, however far it lags.
+func (t *Tablet) Exempt(ctx context.Context, keys [][]byte) (Exemption, error) {
+	t.mu.RLock()
+	order, disks, failed := t.mu.purge, t.mu.disks, t.mu.failed
+	for _, d := range disks {
+		d.hold()
+	}
+	t.mu.RUnlock()
+	defer releaseAll(disks)
+	if failed != nil {
+		return Exemption{}, failed
+	}
+	e := Exemption{Basis: order.digest()}
+	for _, d := range disks {
+		found, err := d.hasAnyOf(ctx, keys)
+		if err != nil {
+			return Exemption{}, fmt.Errorf("store: tablet %d: rowset %s: %w", t.spec.ID, rowSetName(d.id), err)
+		}
+		if !found && !order.rewrites(d, endOfTime) {
+			e.RowSets = append(e.RowSets, d.fingerprint())
+		}
+	}
+	slices.Sort(e.RowSets)
+	return e, nil
+}
+
+// hasAnyOf reports whether d has a row of one of the keys, live or dead.
+func (d *diskRowSet) hasAnyOf(ctx context.Context, keys [][]byte) (bool, error) {
+	for _, key := range keys {
+		if !d.covers(key) {
+			continue
+		}
+		if _, count, err := d.Lookup(key); err != nil || count > 0 {
+			return true, err
+		}
+	}
+	return false, ctx.Err()
+}
+
+// fingerprint identifies a rowset, even if a recovery from quorum loss has reused its id.
+func (d *diskRowSet) fingerprint() uint64 {
+	return d.id ^ binary.LittleEndian.Uint64(d.parquet.hash[:])
+}
+
+// rewrites reports whether d must be rewritten for a row that was dead at the horizon.
+func (p purgeOrder) rewrites(d *diskRowSet, horizon Timestamp) bool {
+	_, exempt := slices.BinarySearch(p.exempt, d.fingerprint())
+	return !exempt && d.anyDeadBy(min(p.at, horizon))
+}
+
+// with adds a purge. If another one began since its search, only what both exempt stays exempt.
+func (p purgeOrder) with(at Timestamp, e Exemption) purgeOrder {
+	if e.Basis != p.digest() {
+		e.RowSets = intersection(e.RowSets, p.exempt)
+	}
+	return purgeOrder{at: max(p.at, at), exempt: e.RowSets}
+}
+
+func (p purgeOrder) digest() uint64 {
+	return xxhash.Sum64(appendFingerprints(binary.LittleEndian.AppendUint64(nil, uint64(p.at)), p.exempt))
+}
+
+func intersection(a, b []uint64) (both []uint64) {
+	for _, n := range a {
+		if _, found := slices.BinarySearch(b, n); found {
+			both = append(both, n)
+		}
+	}
+	return both
+}
+
+func appendFingerprints(b []byte, list []uint64) []byte {
+	b = binary.LittleEndian.AppendUint32(b, uint32(len(list)))
+	for _, n := range list {
+		b = binary.LittleEndian.AppendUint64(b, n)
+	}
+	return b
+}
+
+func (r *reader) fingerprints() (list []uint64) {
+	for range r.count(8) {
+		list = append(list, r.u64())
+	}
+	return list
+}

@@ -1,0 +1,91 @@
+package store
+
+import (
+	"math/rand/v2"
+	"testing"
+
+	"nyala/store/batch"
+	"nyala/store/schema"
+	"nyala/store/vfs"
+)
+
+func pairKeys(key int64) [][]byte { return [][]byte{schema.AppendKeyInt(nil, key, 8)} }
+
+// search returns the purge of a key, with the exemption as of now.
+func (s *single) search(key int64) Erase {
+	e, err := s.Exempt(s.tb.Context(), pairKeys(key))
+	if err != nil {
+		s.tb.Fatal(err)
+	}
+	return Erase{Keys: pairKeys(key), AsOf: endOfTime, Purge: endOfTime, Exempt: e}
+}
+
+func (s *single) rewrite(disks []*diskRowSet) {
+	c, err := s.compact(s.tb.Context(), disks, &compactor{})
+	if err == nil {
+		s.apply(c.entry(), 0)
+		err = s.work()
+	}
+	if err != nil {
+		s.tb.Fatal(err)
+	}
+}
+
+func (s *single) finishPurge() (rewritten int) {
+	for s.flush(s.mu.purge.at); s.mu.purging(); rewritten++ {
+		s.rewrite(s.mu.pickPurged())
+	}
+	return rewritten
+}
+
+func TestPurgeRewritesOnlyFilesWithItsKeys(t *testing.T) {
+	mem := vfs.NewMem()
+	s := newSingle(t, mem)
+	for _, key := range []int64{1, 2, 1, 3, 4} {
+		s.apply(pairs(batch.Upsert, 0, 0, key, key, 9, 9), 0)
+		s.flush(0)
+	}
+	for _, c := range []struct{ key, files int }{{1, 2}, {3, 1}} {
+		s.apply(s.search(int64(c.key)).Entry(), 0)
+		s.flush(0)
+		s = newSingle(t, mem)
+		if before, got := s.PurgeBytes(), s.finishPurge(); got != c.files || before == 0 || s.PurgeBytes() != 0 {
+			t.Errorf("key %d: rewrote %d files of %d bytes, want %d", c.key, got, before, c.files)
+		}
+	}
+	s.want(0, "0=0 2=2 4=4 9=9 ")
+}
+
+// Searches, purges, flushes and compactions overlap in any order, and purges are sent twice.
+func TestOverlappingPurgesLeaveNoKey(t *testing.T) {
+	const keys = 6
+	for seed := range uint64(40) {
+		random, s := rand.New(rand.NewPCG(seed, 0)), newSingle(t, vfs.NewMem())
+		for range keys {
+			s.apply(pairs(batch.Upsert, random.Int64N(keys), 1, keys, 1), 0)
+			s.flush(0)
+		}
+		var purged [][]byte
+		searched := []Erase{s.search(0)}
+		for range 10 {
+			switch random.IntN(6) {
+			case 0, 1:
+				searched = append(searched, s.search(random.Int64N(keys)))
+			case 2, 3:
+				e := searched[random.IntN(len(searched))]
+				s.apply(e.Entry(), 0)
+				purged = append(purged, e.Keys...)
+			case 4:
+				s.flush(s.mu.purge.at)
+			case 5:
+				s.rewrite(s.mu.disks[random.IntN(len(s.mu.disks)):][:1])
+			}
+		}
+		s.finishPurge()
+		for _, d := range s.mu.disks {
+			if found, err := d.hasAnyOf(t.Context(), purged); found || err != nil {
+				t.Fatalf("seed %d: rowset %d still has a purged key: %v", seed, d.id, err)
+			}
+		}
+	}
+}
