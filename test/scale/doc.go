@@ -11,5 +11,6 @@
 // so parts can share a machine.
 //
 // The test's goroutine produces the records and controls the nodes. One more goroutine takes the
-// samples and trims the topic; the test's cleanup waits for it.
+// samples and trims the topic; the test's cleanup waits for it. While a long job runs, a third one
+// produces the records.
 package scale

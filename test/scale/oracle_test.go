@@ -95,20 +95,34 @@ func (r *run) checkRows() {
 	r.checkGets(200)
 }
 
-func (r *run) scan() (d digest, err error) {
-	response, err := r.client().Do(r.t.Context(), http.MethodGet, "/api/v1/tables/t/rows", url.Values{"format": {"arrow"}}, nil)
+// eachBatch visits the rows of a table.
+func (r *run) eachBatch(table string, visit func(arrow.RecordBatch) error) error {
+	response, err := r.client().Do(r.t.Context(), http.MethodGet, "/api/v1/tables/"+table+"/rows", url.Values{"format": {"arrow"}}, nil)
 	if err != nil {
-		return d, err
+		return err
 	}
 	defer response.Body.Close()
 	reader, err := ipc.NewReader(response.Body)
 	if err != nil {
-		return d, err
+		return err
 	}
+	return drain(reader, visit)
+}
+
+func drain(reader array.RecordReader, visit func(arrow.RecordBatch) error) error {
 	defer reader.Release()
 	for reader.Next() {
-		hashes := make([]uint64, reader.RecordBatch().NumRows())
-		for _, column := range reader.RecordBatch().Columns() {
+		if err := visit(reader.RecordBatch()); err != nil {
+			return err
+		}
+	}
+	return reader.Err()
+}
+
+func (r *run) scan() (d digest, err error) {
+	err = r.eachBatch("t", func(b arrow.RecordBatch) error {
+		hashes := make([]uint64, b.NumRows())
+		for _, column := range b.Columns() {
 			cell := cells(column)
 			if cell == nil || column.NullN() > 0 {
 				r.t.Fatalf("unexpected column of type %s with %d nulls", column.DataType(), column.NullN())
@@ -120,8 +134,9 @@ func (r *run) scan() (d digest, err error) {
 		for _, hash := range hashes {
 			d.add(hash)
 		}
-	}
-	return d, reader.Err()
+		return nil
+	})
+	return d, err
 }
 
 // cells returns a column's values as record hashes them, or nil for a type that it does not write.

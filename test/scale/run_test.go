@@ -26,10 +26,10 @@ const (
 )
 
 const configText = `%s
-node: {memory: %dMiB}
+node: {memory: %dMiB, destinations: ['%s']}
 kafka: {brokers: ['%s']}
 tables: [{name: t, %s}]
-connectors: [{name: c, edition: 2, consumer_group: %[5]s, topics: [%[5]s], table: t, write: %s, on_bad_record: fail}]
+connectors: [{name: c, edition: 2, consumer_group: %[6]s, topics: [%[6]s], table: t, write: %s, on_bad_record: fail}]
 `
 
 // setup describes a cluster with one table, t, that has a replica on each node.
@@ -71,7 +71,7 @@ func begin(t *testing.T, s setup) *run {
 	if s.deletes {
 		write = "changes"
 	}
-	config := fmt.Appendf(nil, configText, r.nodes.Section("scale", s.replicas), s.memoryMiB, brokerAddr, s.table, s.name, write)
+	config := fmt.Appendf(nil, configText, r.nodes.Section("scale", s.replicas), s.memoryMiB, dir, brokerAddr, s.table, s.name, write)
 	must(t, os.WriteFile(r.file("nyala.yaml"), config, 0o644))
 	r.logf("%s at size %g, in %s", s.binary, *sizeFlag, dir)
 	r.start(r.nodes...)

@@ -18,6 +18,7 @@ const oldRelease = "73880af0"
 var (
 	partFlag   = flag.String("scale.part", "", "the parts to run at once, such as 1,6,baseline; the default is all in turn")
 	sizeFlag   = flag.Float64("scale.size", 1, "a factor for all numbers of rows; the limits are meant for 1")
+	rowsFlag   = flag.Float64("scale.rows", 100e6, "the number of rows in the part jobs")
 	binaryFlag = flag.String("scale.binary", "", "the absolute path of the nyala to test; the default is to build the working tree")
 	oldFlag    = flag.String("scale.old", "", "the absolute path of nyala 0.4.0; the default is to build it")
 	outFlag    = flag.String("scale.out", "../../bin/scale", "the folder for results and data directories")
@@ -36,6 +37,7 @@ var parts = map[string]func(*testing.T){
 	"6": testUpgrades,
 
 	"baseline": func(t *testing.T) { baseline(t) },
+	"jobs":     testJobs,
 	"reads":    testReads,
 }
 

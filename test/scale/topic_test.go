@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -32,7 +33,8 @@ type topic struct {
 	name   string
 	id     [16]byte
 	client *kgo.Client
-	sent   int64 // number of records
+	sent   int64       // number of records
+	keep   atomic.Bool // set by a test to suspend trim
 
 	record         record // buffers, reused
 	records, batch []byte
@@ -124,6 +126,9 @@ func (p *topic) produce(ctx context.Context, partition int32) error {
 
 // trim deletes the records below the checkpoints.
 func (p *topic) trim(ctx context.Context, offsets []api.Offset) error {
+	if p.keep.Load() {
+		return nil
+	}
 	below := kadm.Offsets{}
 	for _, o := range offsets {
 		if o.Checkpoint > 0 {
