@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"nyala/connector/internal/cluster/diskspace"
+	"nyala/store/vfs"
 )
 
 // Disks with little free space.
@@ -18,3 +19,6 @@ func (c *Cluster) LeaveFree(id string, bytes int64) {
 	disk.SetTotal((space.Total - space.Free + bytes) * 100 / c.Config.Node.DiskPercent)
 	time.Sleep(2 * diskspace.Interval)
 }
+
+// Space implements vfs.SpaceFS.
+func (m mount) Space(name string) (vfs.Space, error) { return vfs.SpaceOf(m.of(name), name) }
