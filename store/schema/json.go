@@ -4,7 +4,9 @@ package schema
 
 import (
 	"bytes"
+	"encoding/binary"
 	"math"
+	"math/bits"
 )
 
 // AppendText is the function AppendText for a column of any type. A nested value is written as JSON.
@@ -91,7 +93,14 @@ func (t Type) brackets() string {
 func AppendJSONString(dst, text []byte) []byte {
 	const hexDigits = "0123456789abcdef"
 	dst = append(dst, '"')
-	for _, c := range text {
+	for {
+		n := unescaped(text)
+		dst = append(dst, text[:n]...)
+		if n == len(text) {
+			return append(dst, '"')
+		}
+		c := text[n]
+		text = text[n+1:]
 		switch {
 		case c == '"' || c == '\\':
 			dst = append(dst, '\\', c)
@@ -101,11 +110,25 @@ func AppendJSONString(dst, text []byte) []byte {
 			dst = append(dst, '\\', 'r')
 		case c == '\t':
 			dst = append(dst, '\\', 't')
-		case c < 0x20:
-			dst = append(dst, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&15])
 		default:
-			dst = append(dst, c)
+			dst = append(dst, '\\', 'u', '0', '0', hexDigits[c>>4], hexDigits[c&15])
 		}
 	}
-	return append(dst, '"')
+}
+
+// unescaped returns the number of bytes at the start of text that JSON does not escape. It tests
+// eight at a time: the subtractions set the high bit of the first byte that is below their operand.
+func unescaped(text []byte) (n int) {
+	const ones = 0x0101010101010101
+	for ; n+8 <= len(text); n += 8 {
+		w := binary.LittleEndian.Uint64(text[n:])
+		control, quote, backslash := w-ones*0x20, (w^ones*'"')-ones, (w^ones*'\\')-ones
+		if found := (control | quote | backslash) &^ w & (ones * 0x80); found != 0 {
+			return n + bits.TrailingZeros64(found)/8
+		}
+	}
+	for n < len(text) && text[n] >= 0x20 && text[n] != '"' && text[n] != '\\' {
+		n++
+	}
+	return n
 }

@@ -85,7 +85,15 @@ func (s *Schema) Position(name string) int {
 
 // PositionOf returns the index of the column with this id, or -1.
 func (s *Schema) PositionOf(id ColumnID) int {
-	return slices.IndexFunc(s.Columns, func(c Column) bool { return c.ID == id })
+	if i := int(id) - 1; i >= 0 && i < len(s.Columns) && s.Columns[i].ID == id { // until a column is dropped or nested
+		return i
+	}
+	for i := range s.Columns {
+		if s.Columns[i].ID == id {
+			return i
+		}
+	}
+	return -1
 }
 
 // KeyWidth returns the length in bytes of every encoded primary key, or 0 for variable-width keys.
