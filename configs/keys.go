@@ -151,7 +151,7 @@ func owner(key string) string {
 
 var tableKeys = []string{
 	"name", "renamed_from", "created_from", "columns", "dropped_columns", "primary_key", "version_column", "cell_versions", "hash",
-	"range", "replicas", "history", "source", "created_as",
+	"range", "replicas", "history", "page_size", "source", "created_as",
 }
 
 // isSecretFile reports whether a key names a file that holds a secret.

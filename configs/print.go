@@ -145,6 +145,9 @@ func (p *printer) table(t Table) {
 		p.line(2, "replicas: "+strconv.Itoa(t.Replicas))
 	}
 	p.line(2, "history: "+formatDuration(t.History))
+	if t.PageSize != "" {
+		p.line(2, "page_size: "+t.PageSize)
+	}
 }
 
 func (p *printer) connector(k Connector) {

@@ -161,6 +161,7 @@ func drawTable(t *rapid.T, number, nodes int) Table {
 	table := Table{
 		Replicas: rapid.IntRange(0, (nodes-1)/2).Draw(t, "table replicas")*2 + 1,
 		Name:     fmt.Sprintf("%s_%d", names.Draw(t, "table"), number),
+		PageSize: rapid.SampledFrom([]string{"", "small", "large"}).Draw(t, "page size"),
 		History:  time.Duration(rapid.Int64Range(minHistory.Microseconds(), 1<<50).Draw(t, "history")) * time.Microsecond,
 	}
 	for i := range rapid.IntRange(1, 8).Draw(t, "columns") {

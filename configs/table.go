@@ -80,6 +80,7 @@ func (r *reader) readTable(n *yamldoc.Node, number int, at yamldoc.Position, clu
 	t.readRange()
 	t.Replicas = t.replicas(0, true, len(cluster.Nodes))
 	t.History = yamldoc.Optional(t.Section, "history", defaultHistory, parseDurationFrom(minHistory)).Value
+	t.PageSize = yamldoc.Optional(t.Section, "page_size", "", choice("small", "large")).Value
 	return t, name.OK
 }
 

@@ -250,7 +250,7 @@ func (t *Tablet) freezeLocked(body []byte, fresh *memRowSet, r Result) Result {
 	}
 	s.horizon = max(s.horizon, min(c.horizon, r.Timestamp))
 	s.lastFreeze, s.writes = r.Index, 0
-	s.frozen = append(slices.Clip(s.frozen), &frozenRowSet{memRowSet: s.mem, schema: s.schema, freeze: r.Index,
+	s.frozen = append(slices.Clip(s.frozen), &frozenRowSet{memRowSet: s.mem, schema: s.schema, freeze: r.Index, format: c.format,
 		manifest: t.manifestOf(s, r.Timestamp)})
 	s.mem, s.batches = fresh, nil
 	s.pending = append(slices.Clip(s.pending), r.Index)

@@ -23,6 +23,7 @@ type Timestamp = int64
 //
 //	Freeze   8 horizon: rows dead by then may be dropped, and earlier reads are rejected
 //	         8 index of the proposer's newest Freeze; if that is outdated, this one is superseded
+//	         1 rowset.Format of its files, only from data format 8 on
 //	Commit   8 index of the Freeze
 //	         8, 8, 8 checksums of the entries, deletions and tablet state (encode_or_copy.go)
 //	         4 rowsets removed   4 rowsets added
@@ -34,6 +35,7 @@ type Timestamp = int64
 //	         the rowsets, as in a Commit; the added ones have id 0, and get theirs from outputID
 //	         4 lowest schema version of the added rowsets, or 0; omitted if it is 0 and last
 //	         4 rows at which the output is split, only from data format 8 on
+//	         1 rowset.Format of the output, likewise
 //	Advance  8 timestamp that the tablet must reach
 //	         8 timestamp up to which the leader may promise, only in a ReserveEntry
 //	Fence    4 settings version: the connector's entries with an older one are rejected
@@ -99,6 +101,7 @@ func keysName(id uint64) string    { return baseName(id) + rowset.KeysSuffix }
 type freezeCommand struct {
 	horizon Timestamp
 	after   uint64
+	format  rowset.Format
 }
 
 type commitCommand struct {
@@ -116,6 +119,7 @@ type compactCommand struct {
 	added    []added // in key order; none if no rows remain
 	schema   uint32  // the drops and the changes of Bloom filters up to this version take effect
 	fileRows uint32  // as in rowset.Writer.MergeInto; 0 means one output
+	format   rowset.Format
 }
 
 func command(kind batch.Kind, body []byte) []byte {
@@ -162,7 +166,7 @@ func SchemaEntry(s *schema.Schema) []byte { return command(batch.KindSchema, s.T
 
 func (c freezeCommand) entry() []byte {
 	b := binary.LittleEndian.AppendUint64(nil, uint64(c.horizon))
-	return command(batch.KindFreeze, binary.LittleEndian.AppendUint64(b, c.after))
+	return command(batch.KindFreeze, appendFormat(binary.LittleEndian.AppendUint64(b, c.after), c.format))
 }
 
 func (c commitCommand) entry() []byte {
@@ -186,7 +190,7 @@ func (c compactCommand) entry() []byte {
 	if c.fileRows != 0 {
 		b = binary.LittleEndian.AppendUint32(b, c.fileRows)
 	}
-	return command(batch.KindCompact, b)
+	return command(batch.KindCompact, appendFormat(b, c.format))
 }
 
 // appendReplaced encodes the removed and added rowsets.
@@ -288,6 +292,7 @@ func (r *reader) end(what string) error {
 func parseFreeze(body []byte) (c freezeCommand, err error) {
 	r := &reader{b: body}
 	c.horizon, c.after = int64(r.u64()), r.u64()
+	c.format = r.lastFormat()
 	return c, r.end("freeze command")
 }
 
@@ -306,6 +311,7 @@ func parseCompact(body []byte) (c compactCommand, err error) {
 	r := &reader{b: body}
 	c.horizon = int64(r.u64())
 	c.removed, c.added = r.replaced()
+	c.format = r.lastFormat()
 	if len(r.b) == 4 && binary.LittleEndian.Uint32(r.b) != 0 {
 		c.schema = r.u32()
 	} else if len(r.b) == 8 && binary.LittleEndian.Uint32(r.b[4:]) != 0 {
@@ -428,7 +434,7 @@ func dumpBody(h batch.Header, entry, body []byte) (text string, err error) {
 		}
 	case batch.KindFreeze:
 		c, err := parseFreeze(body)
-		return fmt.Sprintf(" horizon %d after %d", c.horizon, c.after), err
+		return fmt.Sprintf(" horizon %d after %d%s", c.horizon, c.after, dumpFormat(c.format)), err
 	case batch.KindCommit:
 		c, err := parseCommit(body)
 		return fmt.Sprintf(" of freeze %d entries %016x deletions %016x before %016x%s",
@@ -441,7 +447,7 @@ func dumpBody(h batch.Header, entry, body []byte) (text string, err error) {
 		if c.fileRows != 0 {
 			text += fmt.Sprint(" split at ", c.fileRows)
 		}
-		return fmt.Sprintf(" horizon %d%s%s", c.horizon, text, dumpReplaced(c.removed, c.added)), err
+		return fmt.Sprintf(" horizon %d%s%s", c.horizon, text+dumpFormat(c.format), dumpReplaced(c.removed, c.added)), err
 	case batch.KindAdvance:
 		to, until, err := parseAdvance(body)
 		if until != 0 {

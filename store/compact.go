@@ -81,7 +81,7 @@ func (t *Tablet) compactThese(ctx context.Context, disks []*diskRowSet, w *compa
 // compact writes the outputs for any versions of these rowsets, under temporary names. It returns
 // nil if the tablet no longer has all of them.
 func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *compactor) (_ *compactCommand, err error) {
-	c := &compaction{compactCommand: compactCommand{removed: idsOf(disks)}}
+	c := &compaction{compactCommand: compactCommand{removed: idsOf(disks), format: t.format()}}
 	t.mu.RLock()
 	disks = t.mu.holdRowSets(c.removed)
 	c.horizon, c.schema = t.mu.saved.horizon, max(t.mu.durableSchema().LastDrop(), t.mu.durableBloomChange())
@@ -148,11 +148,12 @@ func (t *Tablet) mergeFiles(ctx context.Context, disks []*diskRowSet, c *compact
 	if err != nil {
 		return nil, err
 	}
+	writer.SetFormat(c.format)
 	taken := rowset.MergeIntoBytes(in.inputs, int(c.fileRows))
 	t.manager.budget.addCompaction(taken)
 	defer t.manager.budget.addCompaction(-taken)
 	base := func(i int) string { return path.Join(t.dir, name(i)) }
-	err = writer.MergeInto(ctx, t.fs, in.inputs, int(c.fileRows), base, func(i int, written *rowset.Written) error {
+	err = writer.MergeInto(ctx, t.outputFS(), in.inputs, int(c.fileRows), base, func(i int, written *rowset.Written) error {
 		if err := cmp.Or(written.Sync(), in.err()); err != nil {
 			return err
 		}

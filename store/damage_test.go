@@ -388,7 +388,7 @@ func TestNewerKeyFileIsNotDamage(t *testing.T) {
 	b := bytes.Clone(w.files[keysName(2)])
 	end := uint32(len(b) - 16)
 	footer := end - le.Uint32(b[end:])
-	b[footer]++
+	b[footer] = 3
 	le.PutUint32(b[end+4:], crc32.Checksum(b[footer:end+4], castagnoli))
 	tablet, err := w.manager(t, w.disk(t, keysName(2), b), false).load(w.good.Spec(), w.first)
 	if err != nil {

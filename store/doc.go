@@ -85,7 +85,8 @@
 //
 // # Short scans
 //
-// A scan of certain keys or of a key range reads only their rows (scan_keys.go). If these are few, it
+// A scan of certain keys or of a key range reads only their rows (scan_keys.go, mem_ranges.go).
+// FirstKeys turns a limit into such a range. If the rows are few, the scan
 // keeps their pages in the cache. A page leaves the cache when its file is closed, and a purge waits
 // for that (Sweep).
 //
@@ -109,7 +110,8 @@
 // # Goroutines and locks
 //
 // The Manager has two goroutines plus one for each compaction slot, and each tablet has one
-// (maintain.go). Close and CloseTablet wait for them. The lock order is:
+// (maintain.go). Close and CloseTablet wait for them. Apply starts and awaits more for lookups that
+// need the disk (lookup_cold.go). The lock order is:
 //
 //  1. Tablet.compaction, then a compaction slot
 //  2. directory.disk

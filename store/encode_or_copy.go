@@ -170,7 +170,8 @@ func (t *Tablet) fetchRowSet(ctx context.Context, from tabletFetcher, a added) e
 		return from(ctx, t.spec.ID, name, off)
 	}
 	for i, name := range a.names() {
-		if err := download(ctx, t.fs, fetch, name, a.files()[i], path.Join(t.dir, baseName(a.id)+fetchSuffix+path.Ext(name))); err != nil {
+		temp := path.Join(t.dir, baseName(a.id)+fetchSuffix+path.Ext(name))
+		if err := download(ctx, t.outputFS(), fetch, name, a.files()[i], temp); err != nil {
 			return err
 		}
 		t.manager.reached(FlushFileCopied)

@@ -91,7 +91,7 @@ func (s *single) work() error {
 // flush freezes, encodes and commits.
 func (s *single) flush(horizon Timestamp) {
 	s.tb.Helper()
-	s.apply(freezeCommand{horizon: horizon, after: s.mu.lastFreeze}.entry(), 0)
+	s.apply(freezeCommand{horizon: horizon, after: s.mu.lastFreeze, format: s.format()}.entry(), 0)
 	if err := s.work(); err != nil {
 		s.tb.Fatal(err)
 	}

@@ -79,7 +79,8 @@ func (t *Tablet) encode(ctx context.Context, f *frozenRowSet) error {
 	if err != nil {
 		return err
 	}
-	written, err := writer.Write(t.fs, path.Join(t.dir, baseName(f.freeze)+flushSuffix), rows)
+	writer.SetFormat(f.format)
+	written, err := writer.Write(t.outputFS(), path.Join(t.dir, baseName(f.freeze)+flushSuffix), rows)
 	if err != nil {
 		return fmt.Errorf("store: flush: %w", err)
 	}

@@ -106,7 +106,7 @@ func FuzzManifestChanges(f *testing.F) {
 }
 
 func FuzzCommand(f *testing.F) {
-	f.Add(freezeCommand{horizon: -5, after: 3}.entry()[batch.HeaderSize:])
+	f.Add(freezeCommand{horizon: -5, after: 3, format: rowset.SmallPages}.entry()[batch.HeaderSize:])
 	f.Add(commitCommand{freeze: 7, removed: []uint64{1, 2}, added: sampleManifest().addedOnes()}.entry()[batch.HeaderSize:])
 	f.Add(commitCommand{freeze: 7, deletionFiles: true}.entry()[batch.HeaderSize:])
 	f.Add(compactCommand{removed: []uint64{1}, fileRows: 9}.entry()[batch.HeaderSize:])

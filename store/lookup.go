@@ -9,6 +9,7 @@ import (
 
 	"nyala/offsets/assert"
 	"nyala/store/batch"
+	"nyala/store/rowset"
 )
 
 // alive reports whether the row exists and is not deleted as of t.
@@ -123,6 +124,7 @@ func (x *scratch) prefetchDeletions(first int) {
 // oldest.
 func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) (err error) {
 	x := &t.scratch
+	var cold []coldLookup
 	for _, d := range t.mu.newestFirst {
 		x.wanted = x.wanted[:0]
 		if d.hasLiveRows() && d.ranges.overlap(x.ranges) {
@@ -140,20 +142,32 @@ func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) (err error) {
 			continue
 		}
 		x.hash(keys)
-		if x.hits, err = d.Find(keys, x.hashes, x.wanted, x.hits[:0]); err != nil {
+		var left []uint32
+		if x.hits, left, err = d.FindInMemory(keys, x.hashes, x.wanted, x.hits[:0]); err != nil {
 			return err
 		}
-		dead := d.deadAt(endOfTime)
-		for _, h := range x.hits {
-			if row, ok := dead.liveAmong(h.Row, h.Count); ok {
-				x.older[h.Key], x.found[h.Key] = storedRow{disk: d, row: row}, true
-			}
+		if len(left) > 0 {
+			cold = append(cold, coldLookup{disk: d, keys: left})
 		}
-		if dead.err != nil {
-			return dead.err
+		if err := x.takeLive(d, x.hits); err != nil {
+			return err
 		}
 	}
-	return nil
+	if cold == nil {
+		return nil
+	}
+	return x.findCold(cold, keys)
+}
+
+// takeLive records the live rows among the hits in d.
+func (x *scratch) takeLive(d *diskRowSet, hits []rowset.Hit) error {
+	dead := d.deadAt(endOfTime)
+	for _, h := range hits {
+		if row, ok := dead.liveAmong(h.Row, h.Count); ok {
+			x.older[h.Key], x.found[h.Key] = storedRow{disk: d, row: row}, true
+		}
+	}
+	return dead.err
 }
 
 // within returns the positions of the entry's keys that are within d's bounds, in key order.

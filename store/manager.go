@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"nyala/internal/wait"
+	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
@@ -70,6 +71,9 @@ type ManagerOptions struct {
 	DeletionFiles, SplitCompactions func() bool
 	// SecondSemantics is the same for batch.SecondSemantics.
 	SecondSemantics func() bool
+	// Format returns the format of a tablet's new files, which all nodes must support. Nil means
+	// DefaultFormat.
+	Format func(Spec) rowset.Format
 	// HorizonMax bounds a tablet's horizon, so that its delete markers outlast the writes that are
 	// still waiting. Only the leader's bound has an effect. It may be nil.
 	HorizonMax func(ID) Timestamp
@@ -112,6 +116,9 @@ func (o *ManagerOptions) fill() error {
 	}
 	if o.History == nil {
 		o.History = func(s Spec) time.Duration { return s.History }
+	}
+	if o.Format == nil {
+		o.Format = func(s Spec) rowset.Format { return DefaultFormat(s.Schema) }
 	}
 	if o.Held == nil {
 		o.Held = func() Timestamp { return 0 }

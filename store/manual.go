@@ -51,7 +51,7 @@ func (m *Manager) FlushAll(ctx context.Context, id ID) (c FileChange, err error)
 }
 
 // CompactAll combines the small DiskRowSets of a tablet, and rewrites the others that
-// contain dead rows or dropped columns, or predate a change of Bloom filters. It flushes first,
+// contain dead rows or dropped columns, or predate a change of Bloom filters or format. It flushes first,
 // because compactions read only files, and only a flush advances the horizon past recent deletions.
 // This node must be the tablet's leader.
 //
@@ -69,7 +69,7 @@ func (m *Manager) CompactAll(ctx context.Context, id ID) (c FileChange, err erro
 	c.Before = filesOf(s.disks)
 	c.After = c.Before
 	if s.onDisk() && len(s.disks) < 2 && c.Before.DeadRows == 0 && pickDropped(s.disks, s.schema) == nil &&
-		pickOlder(s.disks, s.schema.LastBloomChange()) == nil {
+		pickOlder(s.disks, s.schema.LastBloomChange()) == nil && t.pickOtherFormat(s.disks) == nil {
 		return c, nil
 	}
 	if err := m.Flush(ctx, id); err != nil {
@@ -127,6 +127,9 @@ func (t *Tablet) compactNext(ctx context.Context, eligible map[uint64]bool, w *c
 	}
 	if len(disks) == 0 {
 		disks = pickOlder(there, s.durableBloomChange())
+	}
+	if len(disks) == 0 {
+		disks = t.pickOtherFormat(there)
 	}
 	if len(disks) == 0 {
 		return 0, nil

@@ -51,6 +51,7 @@ type memRowSet struct {
 	released bool
 	read     atomic.Bool // a scan has used the index, so the next MemRowSet starts with one
 
+	sorted    sortedRuns
 	batches   []memBatch
 	keys      *batch.Keys // keys of all rows, by row number
 	piece     []uint64    // backing memory of fixed-width keys

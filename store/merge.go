@@ -89,7 +89,7 @@ func (r *run) load() error {
 
 // order makes s return rows in key order, using at most about o.Memory bytes.
 func (s *Scanner) order(sc *schema.Schema, o *ScanOptions) error {
-	s.fetch = slices.Clone(s.columns)
+	s.fetch = slices.Clip(s.columns)
 	key := &schema.Schema{}
 	for _, k := range sc.Key {
 		c := sc.Columns[k]

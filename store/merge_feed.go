@@ -175,6 +175,9 @@ func (f *diskFeed) readPart() (*batch.Batch, error) {
 	if len(refs) == 0 {
 		return nil, io.EOF
 	}
+	if len(batches) == 1 && len(refs) == batches[0].Rows {
+		return batches[0], nil
+	}
 	return gather(f.s.fetch, batches, refs), nil
 }
 

@@ -104,6 +104,9 @@ func (m *model) failf(format string, args ...any) {
 	}
 }
 
+// format changes all the time, so a replica must follow the log instead of its own setting.
+func (m *model) format(Spec) rowset.Format { return rowset.Format(len(m.log) % 3) }
+
 // open starts a replica from its disk. The test drives it instead of its goroutine.
 func (m *model) open(r *modelReplica) {
 	var err error
@@ -113,7 +116,7 @@ func (m *model) open(r *modelReplica) {
 	}
 	upgraded := func() bool { return len(m.log) >= []int{0, 0, 0, 30, 1000}[m.seed%5] }
 	r.manager, err = NewManager(ManagerOptions{FS: r.fs, Dir: "tablets", Workers: 1, FlushBytes: 1 << 40,
-		FileBytes: []int64{0, 1000, 4000}[m.seed%3], DeletionFiles: upgraded, SplitCompactions: upgraded})
+		FileBytes: []int64{0, 1000, 4000}[m.seed%3], DeletionFiles: upgraded, SplitCompactions: upgraded, Format: m.format})
 	if err != nil {
 		m.failf("manager: %w", err)
 		return
@@ -193,7 +196,7 @@ func (m *model) freeze() {
 		index := uint64(len(m.log) + 1)
 		m.freezes, m.pending = append(m.freezes, index), append(m.pending, index)
 	}
-	m.append(freezeCommand{horizon: horizon, after: after}.entry(), stamp, h)
+	m.append(freezeCommand{horizon: horizon, after: after, format: m.format(Spec{})}.entry(), stamp, h)
 }
 
 // propose appends a Commit for a replica's encoded flush, as a leader would. Sometimes the flush is

@@ -4,12 +4,9 @@ package store
 
 import (
 	"cmp"
-	"fmt"
-	"io"
 	"slices"
 
 	"nyala/store/batch"
-	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -203,75 +200,4 @@ func (c *completion) readDisks() (map[storedRow]cell, error) {
 		}
 	}
 	return readStored(wanted, columns)
-}
-
-// readStored reads some columns of those rows that are in files.
-func readStored(stored []storedRow, columns []schema.Column) (map[storedRow]cell, error) {
-	wanted, read := map[*diskRowSet][]uint32{}, map[storedRow]cell{}
-	var disks []*diskRowSet
-	for _, p := range stored {
-		if p.disk == nil {
-			continue
-		}
-		if wanted[p.disk] == nil {
-			disks = append(disks, p.disk)
-		}
-		wanted[p.disk] = append(wanted[p.disk], p.row)
-	}
-	for _, d := range disks {
-		rows := wanted[d]
-		slices.Sort(rows)
-		err := d.readRows(rows, columns, func(b *rowset.ScanBatch) {
-			for i, row := range b.Numbers {
-				read[storedRow{disk: d, row: row}] = cell{&b.Batch, i}
-			}
-		})
-		if err != nil {
-			return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", d.id, err)
-		}
-	}
-	return read, nil
-}
-
-// cachedRowsMax is the number of rows up to which readRows uses the page cache. That covers direct
-// writes of a few rows, but not the entries of a connector, which would touch most pages.
-const cachedRowsMax = 32
-
-// readRows reads the rows with these ascending numbers, including dead ones.
-func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, visit func(*rowset.ScanBatch)) error {
-	o := rowset.ScanOptions{
-		Columns: columns, First: int(rows[0]), Next: int(rows[len(rows)-1]) + 1, Cached: len(rows) <= cachedRowsMax,
-		Mask: func(first int, selection []uint64) {
-			clear(selection)
-			at, _ := slices.BinarySearch(rows, uint32(first))
-			for ; at < len(rows) && int(rows[at])-first < 64*len(selection); at++ {
-				i := int(rows[at]) - first
-				selection[i>>6] |= 1 << (i & 63)
-			}
-		},
-	}
-	return d.eachBatch(o, visit)
-}
-
-// eachBatch scans the rowset to its end.
-func (d *diskRowSet) eachBatch(o rowset.ScanOptions, visit func(*rowset.ScanBatch)) error {
-	file, err := d.Load()
-	if err != nil {
-		return err
-	}
-	scan, err := file.Scan(o)
-	if err != nil {
-		return err
-	}
-	defer scan.Close()
-	for {
-		b, err := scan.Next()
-		if err == io.EOF {
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		visit(b)
-	}
 }

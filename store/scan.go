@@ -10,6 +10,7 @@ import (
 	"math"
 	"math/bits"
 	"slices"
+	"sort"
 	"sync/atomic"
 
 	"nyala/store/batch"
@@ -95,9 +96,18 @@ type memView struct {
 	of        *memRowSet
 }
 
+// endAt returns the number of rows that were inserted by a time.
+func (m *memView) endAt(at Timestamp) uint32 {
+	if n := sort.Search(len(m.batches), func(i int) bool { return m.batches[i].insertTime > at }); n > 0 {
+		return m.batches[n-1].end()
+	}
+	return 0
+}
+
 // Scan starts a scan, which the caller must close.
 func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	s := &Scanner{after: cmp.Or(o.After, math.MinInt64), dead: o.Dead}
+	s.keys = rowset.KeySet{Keys: o.Keys, From: o.From, To: o.To}
 	at := o.At
 	if o.Deleted {
 		last := t.LastTimestamp()
@@ -142,6 +152,25 @@ func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
 	if table, err = s.withDropped(table, o); err != nil {
 		return err
 	}
+	isColumn := func(id schema.ColumnID, c schema.Column) bool { return id == c.ID }
+	if (o.Schema == nil || o.Schema.Version == table.Version) && slices.EqualFunc(o.Columns, table.Columns, isColumn) {
+		s.columns = slices.Clip(table.Columns)
+		s.requested = s.columns
+	} else if err := s.bindColumns(table, o); err != nil {
+		return err
+	}
+	s.fetch, s.fields = s.columns, o.Fields
+	s.counts = len(o.Columns) == 0 && len(o.Where) == 0 && !o.Ordered
+	where, err := s.bindKeys(table, o)
+	s.short = s.keys.Keys != nil || hasSmallLimit(table, o, where)
+	if err == nil {
+		s.filter, err = rowset.NewFilter(where, table.Columns)
+	}
+	return err
+}
+
+// bindColumns copies the columns of a scan that lacks some of the table's, or has an older schema.
+func (s *Scanner) bindColumns(table *schema.Schema, o *ScanOptions) error {
 	s.columns, s.requested = make([]schema.Column, 0, len(o.Columns)), make([]schema.Column, 0, len(o.Columns))
 	for _, id := range o.Columns {
 		i := table.PositionOf(id)
@@ -160,14 +189,7 @@ func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
 		}
 		s.requested = append(s.requested, c)
 	}
-	s.fetch, s.fields = s.columns, o.Fields
-	s.counts = len(o.Columns) == 0 && len(o.Where) == 0 && !o.Ordered
-	where, err := s.bindKeys(table, o)
-	s.short = s.keys.Keys != nil || o.Ordered && o.Limit > 0 && o.Limit <= shortScanRows && onlyBounds(table, where)
-	if err == nil {
-		s.filter, err = rowset.NewFilter(where, table.Columns)
-	}
-	return err
+	return nil
 }
 
 // snapshot pins the current rowsets, and returns a schema that is at least as new as all of them.
@@ -211,9 +233,10 @@ func (t *Tablet) holdAll(s *Scanner, at Timestamp) (*schema.Schema, error) {
 	for _, f := range t.mu.frozen {
 		s.mems = append(s.mems, memView{f.batches, &f.deletions, f.memRowSet})
 	}
-	s.disks = slices.Clone(t.mu.disks)
-	for _, d := range s.disks {
-		d.hold()
+	for _, d := range t.mu.disks {
+		if s.keys.Overlaps(d.summary.Least, d.summary.Greatest) {
+			s.disks = append(s.disks, d.hold())
+		}
 	}
 	return t.mu.schema, nil
 }
@@ -225,7 +248,7 @@ func (s *Scanner) At() Timestamp { return s.at }
 // use.
 func (s *Scanner) Steps() int64 { return s.steps.Load() }
 
-// Columns returns the columns of the batches that Next returns.
+// Columns returns the columns of the batches that Next returns. The caller must not modify them.
 func (s *Scanner) Columns() []schema.Column { return s.requested }
 
 // Next returns at least one row, or io.EOF. The caller may keep the batch but must not modify it,

@@ -5,6 +5,7 @@ package store
 import (
 	"cmp"
 	"fmt"
+	"io"
 	"slices"
 
 	"nyala/store/rowset"
@@ -111,4 +112,27 @@ func (s *Scanner) isCached(d *diskRowSet, first, next int) bool {
 		}
 	}
 	return !s.markers && s.deletedBy == 0 && d.Loaded() != nil
+}
+
+// eachBatch scans the rowset to its end.
+func (d *diskRowSet) eachBatch(o rowset.ScanOptions, visit func(*rowset.ScanBatch)) error {
+	file, err := d.Load()
+	if err != nil {
+		return err
+	}
+	scan, err := file.Scan(o)
+	if err != nil {
+		return err
+	}
+	defer scan.Close()
+	for {
+		b, err := scan.Next()
+		if err == io.EOF {
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		visit(b)
+	}
 }

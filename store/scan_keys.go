@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"fmt"
 	"slices"
-	"sort"
 
 	"github.com/cespare/xxhash/v2"
 
@@ -50,6 +49,11 @@ func (s *Scanner) bindKeys(table *schema.Schema, o *ScanOptions) ([]rowset.Predi
 	}
 	s.keys.Keys = prefixes
 	return rest, nil
+}
+
+// hasSmallLimit reports whether an ordered scan ends after a few rows of each file.
+func hasSmallLimit(table *schema.Schema, o *ScanOptions, where []rowset.Predicate) bool {
+	return o.Ordered && o.Limit > 0 && o.Limit <= shortScanRows && onlyBounds(table, where)
 }
 
 // onlyBounds reports whether the predicates only bound a prefix of the key. Any other may reject most rows, so
@@ -143,12 +147,8 @@ func (s *Scanner) narrow(t *Tablet) (ok bool) {
 	}
 	for i := range s.mems {
 		m := &s.mems[i]
-		visible := m.batches[:sort.Search(len(m.batches), func(i int) bool { return m.batches[i].insertTime > s.at })]
-		end := uint32(0)
-		if len(visible) > 0 {
-			end = visible[len(visible)-1].end()
-		}
-		if s.implied && int(end) > smallBatchRows*len(visible) {
+		visible, end := m.batches, m.endAt(s.at)
+		if s.implied && !s.short && int(end) > smallBatchRows*len(visible) {
 			continue
 		}
 		indexed := s.keys.Keys != nil && !s.dead && end > 0
@@ -202,6 +202,14 @@ const keysPerLock = 4096
 // is set, it uses the index, and may omit those that a reader of these rows cannot see. It fails if
 // the keys have been released. It is safe for concurrent use.
 func (m *memRowSet) rowsWith(set *rowset.KeySet, end uint32, indexed bool) (rows []uint32, ok bool) {
+	if set.Keys == nil {
+		ok = m.eachInRange(set, end, false, func(row uint32, _ []byte) bool {
+			rows = append(rows, row)
+			return true
+		})
+		slices.Sort(rows)
+		return rows, ok
+	}
 	keys, count := set.Between(nil, nil), int(end)
 	if indexed {
 		count = len(keys)

@@ -17,6 +17,7 @@ import (
 	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
@@ -170,10 +171,11 @@ func (w *waitingCommit) outputs() []added {
 type frozenRowSet struct {
 	*memRowSet
 	schema   *schema.Schema
-	freeze   uint64     // index of the Freeze
-	manifest manifest   // without rowsets
-	late     []deletion // deletions after the Freeze, in order; guarded by turn
-	encoded  *encoded   // this and the following fields are owned by the tablet's goroutine
+	freeze   uint64        // index of the Freeze
+	format   rowset.Format // from the Freeze
+	manifest manifest      // without rowsets
+	late     []deletion    // deletions after the Freeze, in order; guarded by turn
+	encoded  *encoded      // this and the following fields are owned by the tablet's goroutine
 
 	copied     bool // the Commit's files have been copied from another replica
 	copyFailed bool // the files could not be copied in time

@@ -121,7 +121,7 @@ func (d *diskRowSet) readVersions(rows []uint32) ([]batch.Version, error) {
 		return nil, err
 	}
 	s, versions := file.Schema(), make([]batch.Version, 0, len(rows))
-	err = d.readRows(rows, []schema.Column{s.Columns[s.VersionColumn()]}, func(b *rowset.ScanBatch) {
+	err = d.readRows(rows, []schema.Column{s.Columns[s.VersionColumn()]}, true, func(b *rowset.ScanBatch) {
 		for i := range b.Rows {
 			versions = append(versions, b.Columns[0].Version(i))
 		}

@@ -25,6 +25,9 @@ func (cmd CreateTable) apply(c *change) Result {
 	if !c.view().Supports(featureRichColumns) && hasRichColumns(cmd.Spec.Schema) {
 		return needsFeature(richColumns, featureRichColumns)
 	}
+	if !c.view().Supports(FeaturePageSizes) && cmd.Spec.PageSize != "" {
+		return needsFeature("a page size", FeaturePageSizes)
+	}
 	if old, ok := c.view().Table(cmd.Spec.Name); ok {
 		d := texts(differences(cmd.Spec, old.TableSpec))
 		for _, n := range appended(cmd.Spec, old.TableSpec) {

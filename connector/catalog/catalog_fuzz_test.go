@@ -34,7 +34,7 @@ func commands() []Command {
 		NoteSource{Connector: "app", Note: mirror.Note{Identity: mirror.Identity{Topic: "a", Key: "id"}}},
 		AcknowledgeSource{Connector: "app"}, WatchTopics{Connector: "all", Pattern: "a"},
 		StartSources{Connector: "app", At: []Position{{Next: 9}}, Gaps: []Gap{{Reason: "start_from"}}},
-		SetHistory{"events", 1}, SetRetentionClock{1, 2, true}, LowerFloor{"events", microsPerDay, 0},
+		SetHistory{"events", 1}, SetPageSize{1, SmallPages}, SetRetentionClock{1, 2, true}, LowerFloor{"events", microsPerDay, 0},
 		RaiseFormat{2}, Sleep{Tablet: 2, Wakes: 1, Content: Content{Closed: 7, Rows: 3}}, Wake{Tablet: 2, Wakes: 1},
 		SetRetain{"events", microsPerDay}, NotePuts{1}, SetPutLease{Table: 1, State: LeaseGranted},
 		AddReplica{2, m}, RemoveReplica{2, m}, SetReplicas{"events", 5}, SetLeader{2, "n2"}, RemoveNode{"n1", "00000001"},

@@ -108,6 +108,7 @@ const (
 	KindWatchTopics
 	KindSetPutLease
 	KindAddNode
+	KindSetPageSize
 )
 
 // kinds has the name of each kind and the parser of its body.
@@ -137,6 +138,7 @@ var kinds = map[Kind]struct {
 	KindSleep:             {"sleep", parseJSON[Sleep]},
 	KindWake:              {"wake", parseJSON[Wake]},
 	KindSetRetain:         {"set_retain", parseJSON[SetRetain]},
+	KindSetPageSize:       {"set_page_size", parseJSON[SetPageSize]},
 	KindSetHistory:        {"set_history", parseJSON[SetHistory]},
 	KindRecordPurge:       {"record_purge", parseJSON[RecordPurge]},
 	KindFinishPurge:       {"finish_purge", parseJSON[FinishPurge]},

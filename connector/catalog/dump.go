@@ -191,6 +191,9 @@ func (p *printer) table(t *Table) {
 	p.line("\ntable %d %s: schema version %d, replicas %d, buckets %d over %v, key %v", t.ID, t.Name, t.Schema.Version, t.Replicas,
 		t.rangeTablets(), names(t.Schema, t.Schema.Hash), names(t.Schema, t.Schema.Key))
 	p.line("  created %s, history %s, range %s", t.Created.text(), t.History, rangeText(t.Schema))
+	if t.PageSize != "" {
+		p.line("  page size %s", t.PageSize)
+	}
 	if t.Schema.Range != nil {
 		floor := "none"
 		if t.Floor != math.MinInt64 {

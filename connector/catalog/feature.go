@@ -63,6 +63,7 @@ const (
 	FeatureNarrowPurges     Feature = "purges that exempt tablets and files"
 	FeatureProvenance       Feature = "records of puts and of forgotten deletes"
 	FeatureQuorumSleep      Feature = "sleep without a replica or a compaction"
+	FeaturePageSizes        Feature = "small pages, and uuids that key files share with Parquet"
 	FeatureZones            Feature = "healing of racks, and as many catalog voters as replicas"
 )
 
@@ -116,6 +117,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureNarrowPurges:     8,
 	FeatureProvenance:       8,
 	FeatureQuorumSleep:      8,
+	FeaturePageSizes:        8,
 	FeatureZones:            8,
 }
 

@@ -80,6 +80,7 @@ var featureOfKind = map[Kind]Feature{
 	KindFenced:       featureFences, KindBeginJob: featureFences,
 	KindCancelWrite: featureUnfinishedWrites, KindForgetWriter: featureUnfinishedWrites,
 	KindSetPutLease:    FeatureFewerRoundTrips,
+	KindSetPageSize:    FeaturePageSizes,
 	KindAddNode:        FeatureAddedNodes,
 	KindNotePuts:       FeatureProvenance,
 	KindSetRemoved:     featureRemovals,

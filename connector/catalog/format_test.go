@@ -24,6 +24,8 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 	if !hasRichColumns(nested.Schema) {
 		t.Error("a nested column does not need its feature")
 	}
+	paged := events("paged", 1, 1)
+	paged.PageSize = SmallPages
 	for format, commands := range map[int][]Command{
 		3: {DropTable{Table: "none"}},
 		4: {
@@ -41,7 +43,7 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 			ForgetWriter{}, SetRemoved{}, Reserve{}, SetTabletLimit{},
 			BeginJob{}, CancelWrite{}, LeaveUnread{}, CreateTable{named}, ChangeTable{Table: "events", Schema: &renamed},
 		},
-		8: {NotePuts{}, SetPutLease{}, NoteSource{}, AcknowledgeSource{}, WatchTopics{}, AddNode{}},
+		8: {NotePuts{}, SetPutLease{}, NoteSource{}, AcknowledgeSource{}, WatchTopics{}, AddNode{}, SetPageSize{}, CreateTable{paged}},
 	} {
 		r := newReplica(t, vfs.NewMem())
 		r.initialise(3)

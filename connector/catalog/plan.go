@@ -89,6 +89,9 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 		if !t.HasHistory(spec.History) {
 			commands = append(commands, SetHistory{t.Name, spec.History})
 		}
+		if spec.PageSize != t.PageSize {
+			commands = append(commands, SetPageSize{t.ID, spec.PageSize})
+		}
 		if spec.Replicas != t.Replicas {
 			commands = append(commands, SetReplicas{t.Name, spec.Replicas})
 		}

@@ -106,6 +106,7 @@ type TableSpec struct {
 	Ahead     int            `json:"ahead,omitempty"`     // number of range partitions to create ahead of time
 	Retain    int64          `json:"retain,omitempty"`    // in the range column's unit; 0 means forever
 	RangesMax int            `json:"rangesMax,omitempty"` // maximum number of partitions; 0 means the value from WithDefaults
+	PageSize  PageSize       `json:"pageSize,omitempty"`
 	// RenamedFrom is the previous name that a definition states. It is never stored.
 	RenamedFrom string `json:"-"`
 }

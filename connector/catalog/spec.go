@@ -51,6 +51,8 @@ func (s TableSpec) Validate() error {
 		return fmt.Errorf("catalog: table %s: got %d replicas, want an odd number from 1 to %d", s.Name, s.Replicas, replicasMax)
 	case s.Schema.Buckets > bucketsMax/max(s.Schema.Splits(), 1):
 		return fmt.Errorf("catalog: table %s: got %d buckets, want at most %d", s.Name, s.Schema.Buckets, bucketsMax)
+	case !s.PageSize.valid():
+		return fmt.Errorf("catalog: table %s: got page size %q, want %s or %s", s.Name, s.PageSize, SmallPages, LargePages)
 	case s.History < 0 || s.Retain < 0 || s.Ahead < 0 || s.Ahead > aheadMax:
 		return fmt.Errorf("catalog: table %s: history %s, retain %d or ahead %d (at most %d) is out of bounds",
 			s.Name, s.History, s.Retain, s.Ahead, aheadMax)

@@ -45,7 +45,7 @@ func wantedTables(c *configs.Config) ([]catalog.TableSpec, error) {
 		if t.Range != nil {
 			spec.Ahead, spec.Retain = t.Range.Ahead, t.Range.Retain
 		}
-		spec.RenamedFrom = t.RenamedFrom
+		spec.RenamedFrom, spec.PageSize = t.RenamedFrom, catalog.PageSize(t.PageSize)
 		specs = append(specs, spec)
 	}
 	return specs, nil

@@ -3,6 +3,7 @@ package rowset
 // The cache, and the decoded pages and dictionaries in it.
 
 import (
+	"encoding/binary"
 	"errors"
 	"slices"
 	"sync/atomic"
@@ -12,7 +13,7 @@ import (
 	"nyala/store/internal/cache"
 )
 
-// ErrNotCached is returned by TryNext and TryLocate if they would have to read a file.
+// ErrNotCached is returned by TryNext and TryLocate if they would have to wait for the disk.
 var ErrNotCached = errors.New("rowset: the rows are not in the cache")
 
 // Cache keeps the footers, indexes, filters, key blocks and insert times of many Handles, and the
@@ -60,23 +61,23 @@ func keep[T any](c *Cache, f *sharedFile, slot *cache.Slot[T], v *T, bytes int64
 	return v
 }
 
-// bytesSlot caches bytes whose length the user knows. A slice header would cost each hit another
-// miss of the CPU cache.
-type bytesSlot struct{ cache.Slot[byte] }
+// bytesSlot caches bytes, preceded by their length. A slice header would cost each hit another miss of
+// the CPU cache.
+type bytesSlot struct{ cache.Slot[uint32] }
 
-// get returns the n bytes that were offered, with packedSlack spare capacity, or nil.
-func (s *bytesSlot) get(n int) []byte {
-	if p := s.Get(); p != nil {
-		return unsafe.Slice(p, n+packedSlack)[:n]
+// get returns the bytes that were offered, with packedSlack spare capacity, or nil.
+func (s *bytesSlot) get() []byte {
+	if n := s.Get(); n != nil {
+		return unsafe.Slice((*byte)(unsafe.Add(unsafe.Pointer(n), 4)), *n+packedSlack)[:*n]
 	}
 	return nil
 }
 
 // offer may keep a copy of b.
 func (s *bytesSlot) offer(p cache.Parent, b []byte, class cache.Class) {
-	if n := len(b) + packedSlack; p.Admits(int64(n+n/4), class) { // the allocator rounds up
-		b = append(slices.Grow([]byte(nil), n), b...)
-		s.PutUnder(p, unsafe.SliceData(b), int64(cap(b)), class)
+	if n := 4 + len(b) + packedSlack; p.Admits(int64(n+n/4), class) { // the allocator rounds up
+		b = append(binary.NativeEndian.AppendUint32(slices.Grow([]byte(nil), n), uint32(len(b))), b...)
+		s.PutUnder(p, (*uint32)(unsafe.Pointer(unsafe.SliceData(b))), int64(cap(b)), class)
 	}
 }
 
@@ -87,7 +88,7 @@ const (
 	forWrite   access = iota // it caches what it reads as cache.Block
 	forRead                  // as cache.Page
 	streaming                // it caches no data, and reads ahead
-	cachedOnly               // it fails with ErrNotCached instead of reading
+	cachedOnly               // like forRead, but it fails with ErrNotCached instead of waiting for the disk
 )
 
 func (a access) class() cache.Class {
@@ -105,28 +106,34 @@ type cachedPages struct {
 
 // get returns the page in slot i, or nil. f may be nil.
 func (f *cachedPages) get(i int) *page {
-	if f == nil {
-		return nil
-	}
-	slots := f.slots.Get()
-	if slots == nil {
-		return nil
-	}
-	p := (*slots)[i].Get()
+	p := f.peek(i)
 	if p != nil {
 		f.hits.Add(1)
 	}
 	return p
 }
 
-// offer counts a miss, and may keep a copy of p in slot i. f may be nil.
+// peek is get, but counts no hit.
+func (f *cachedPages) peek(i int) *page {
+	if f == nil {
+		return nil
+	}
+	if slots := f.slots.Get(); slots != nil {
+		return (*slots)[i].Get()
+	}
+	return nil
+}
+
+// offer counts a miss, and may keep a copy of p in slot i. A dictionary serves many pages, so it
+// displaces others at once. f may be nil.
 func (f *cachedPages) offer(file *parquetFile, i int, p *page) {
 	if f == nil || f.Cache == nil {
 		return
 	}
 	f.misses.Add(1)
 	c, size := &p.col, int64(unsafe.Sizeof(*p))
-	if !f.shared.Admits(size+int64(len(c.Values)+len(c.Valid)+4*len(c.Offsets)+4*len(p.ids)+len(p.rep)+len(p.def)), cache.Page) {
+	values := len(c.Values) + len(c.Valid) + 4*len(c.Offsets) + 4*len(p.ids) + len(p.rep) + len(p.def)
+	if isDictionary := p.rows == 0; !isDictionary && !f.shared.Admits(size+int64(values), cache.Page) {
 		return
 	}
 	slots := f.slots.Get()

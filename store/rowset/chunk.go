@@ -37,13 +37,16 @@ type columnPlan struct {
 	text      bool            // bounds must be valid UTF-8
 	pageBytes int
 
+	shared  bool // it is a uuid in a fixed-width key
+	keyPart int  // the first of that uuid's parts
+
 	dictAlways bool // keep the dictionary even if it does not pay off
 }
 
 // planColumns chooses the encodings: DELTA_BINARY_PACKED for integers, DELTA_LENGTH_BYTE_ARRAY for
 // text, and PLAIN otherwise. It tries a dictionary for everything except bools and integer key
 // columns, whose deltas are smaller.
-func planColumns(l *layout, key []int) []columnPlan {
+func planColumns(l *layout, s *schema.Schema) []columnPlan {
 	plans := make([]columnPlan, len(l.leaves))
 	for i, c := range l.leaves {
 		p := columnPlan{leaf: c, kind: physicalOf(c.Type), dict: true, pageBytes: pageBytes}
@@ -58,8 +61,11 @@ func planColumns(l *layout, key []int) []columnPlan {
 		}
 		plans[i] = p
 	}
-	for _, k := range key {
+	part := 0
+	for _, k := range s.Key {
 		k = l.columns[k].first
+		plans[k].shared, plans[k].keyPart = plans[k].kind == physFixed16 && s.KeyWidth() > 0, part
+		part += (plans[k].kind.width() + 7) / 8
 		plans[k].pageBytes = keyPageBytes
 		if plans[k].encoding == format.DeltaBinaryPacked {
 			plans[k].dict = false
@@ -81,6 +87,8 @@ type writtenChunk struct {
 	literal bool // entropy-code literals, see hexText
 	probed  bool // literal has been decided
 	noIndex bool // a non-null page has no bounds, so the chunk has no bounds or column index
+	untried int  // bytes to store before compression is tried again
+	ratio   int  // of the last page's values to its stored size
 	lo, hi  []byte
 	counts  [format.ByteStreamSplit + 1]int32 // pages by encoding
 
@@ -102,12 +110,13 @@ func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
 			w.bloom.add(p.kind, &span{rows: w.dict.n, data: w.dict.data, off: w.dict.off})
 		}
 	}
-	c.hold = false
+	c.hold, c.untried = false, 0
 	if at == 0 {
 		c.meta.DataPageOffset = w.out.size()
 	}
 	for at < n {
-		s := w.take(at, min(p.pageRows(), n-at), p.pageBytes)
+		rows, bytes := w.nextPage(c, at)
+		s := w.take(at, min(rows, n-at), bytes)
 		w.bloom.add(p.kind, &s)
 		w.plainPage(c, &s)
 		at += s.rows
@@ -115,17 +124,6 @@ func (w *parquetWriter) writeChunk(p *columnPlan, n int) *writtenChunk {
 	w.putBloom(c)
 	c.finish()
 	return c
-}
-
-// pageRows returns the maximum number of rows in a page that is not dictionary-encoded.
-func (p *columnPlan) pageRows() int {
-	switch p.kind {
-	case physBool:
-		return bitPageRows
-	case physBytes:
-		return p.pageBytes / 4
-	}
-	return p.pageBytes / p.kind.width()
 }
 
 // plainPage encodes a span without a dictionary. parquet-go's Encode functions overwrite their
@@ -156,7 +154,11 @@ func (w *parquetWriter) plainPage(c *writtenChunk, s *span) {
 		w.body = append(body, text...)
 		body = w.body
 	}
-	w.putPage(c, c.plan.encoding, s, body)
+	size, compressed := w.putPage(c, c.plan.encoding, s, body)
+	c.ratio = max(len(s.data), s.rows*c.plan.kind.width()) / size
+	if !compressed && w.sharesKeys(c) {
+		w.noteShared(c, body)
+	}
 	c.index(s.levels(), s.nulls, lo, hi, ok)
 }
 
@@ -177,12 +179,17 @@ func hexText(data []byte) bool {
 func (w *parquetWriter) dictPages(c *writtenChunk, n int) int {
 	w.dict.reset()
 	w.held, c.hold = w.held[:0], true
-	t := dictTally{}
+	t, empty := dictTally{}, *c
 	for at := 0; at < n; {
 		page := uint32(len(c.oix.PageLocations) + 1)
 		s := w.takeIDs(c, &t, at, n, page)
-		if at == 0 && (s.rows == 0 || !c.plan.dictAlways && !t.isWorthwhile(w.dict.size(c.plan.kind), w.dict.n)) {
-			return 0
+		// Small pages are judged by as many rows as the first large one.
+		if end := at + s.rows; !t.judged && (w.format != SmallPages || end >= min(dictRows, n) || t.full) {
+			if end == 0 || !c.plan.dictAlways && !t.isWorthwhile(w.dict.size(c.plan.kind), w.dict.n) {
+				*c = empty
+				return 0
+			}
+			t.judged = true
 		}
 		if s.rows > 0 {
 			w.body = appendIDRuns(w.body[:0], w.ids)
@@ -208,6 +215,7 @@ type dictTally struct {
 	plain  int  // their size without a dictionary
 	full   bool // the dictionary accepts no more
 	futile bool // nearly all are distinct
+	judged bool // the dictionary is kept
 }
 
 // isWorthwhile reports whether a dictionary of this size and number of values saves at least a
@@ -221,11 +229,15 @@ func (t *dictTally) isWorthwhile(size, n int) bool {
 func (w *parquetWriter) takeIDs(c *writtenChunk, t *dictTally, at, n int, page uint32) *span {
 	p, nested, plainBefore := &w.idSpan, c.plan.leaf.parent != nil, t.plain
 	w.ids, *p = w.ids[:0], span{valid: p.valid[:0], rep: p.rep[:0], def: p.def[:0]}
-	for p.rows < dictRows && at+p.rows < n && !t.full {
-		if nested && (p.levels() >= pageLevels || t.plain-plainBefore >= dictStepMax) { // only pages bound a batch of lists
+	rows, levels := dictRows, pageLevels
+	if w.format == SmallPages {
+		rows, levels = smallDictRows, smallDictRows
+	}
+	for p.rows < rows && at+p.rows < n && !t.full {
+		if nested && (p.levels() >= levels || t.plain-plainBefore >= dictStepMax) { // only pages bound a batch of lists
 			break
 		}
-		s := w.take(at+p.rows, min(dictStep, dictRows-p.rows, n-at-p.rows), dictStepMax)
+		s := w.take(at+p.rows, min(dictStep, rows-p.rows, n-at-p.rows), dictStepMax)
 		t.full = s.values() > dictRows || c.plan.kind == physBytes && s.longest() > dictValueMax
 		if t.full {
 			break
@@ -243,7 +255,7 @@ func (w *parquetWriter) takeIDs(c *writtenChunk, t *dictTally, at, n int, page u
 		t.plain += len(s.data)
 		p.rows, p.nulls, t.values = p.rows+s.rows, p.nulls+s.nulls, t.values+s.values()
 		t.full = w.dict.size(c.plan.kind) > dictMax
-		if early && at == 0 && t.values >= dictSample && w.dict.n > t.values*15/16 {
+		if early && !t.judged && t.values >= dictSample && w.dict.n > t.values*15/16 {
 			t.futile, t.full = true, true
 		}
 	}
@@ -279,8 +291,8 @@ func (w *parquetWriter) putDictionary(c *writtenChunk) {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// putPage writes a data page: header, the levels of s (never compressed), body.
-func (w *parquetWriter) putPage(c *writtenChunk, enc format.Encoding, s *span, body []byte) {
+// putPage writes a data page: header, the levels of s (never compressed), body. It returns its size.
+func (w *parquetWriter) putPage(c *writtenChunk, enc format.Encoding, s *span, body []byte) (total int, compressed bool) {
 	leaf, rows, nulls := c.plan.leaf, s.rows, s.nulls
 	w.levels = appendRuns(w.levels[:0], s.rep, levelWidth(leaf.rep))
 	repBytes := len(w.levels)
@@ -289,12 +301,8 @@ func (w *parquetWriter) putPage(c *writtenChunk, enc format.Encoding, s *span, b
 	} else if leaf.Nullable {
 		w.levels = appendLevels(w.levels, rows, nulls, s.valid)
 	}
-	size, compressed := len(w.levels)+len(body), false
-	if w.level != levelNone && len(body) > 0 {
-		if z := w.compress(body, c.literal); len(z) < len(body) {
-			body, compressed = z, true
-		}
-	}
+	size := len(w.levels) + len(body)
+	body, compressed = w.compressPage(c, body)
 	h := format.PageHeader{Type: format.DataPageV2, UncompressedPageSize: int32(size), CompressedPageSize: int32(len(w.levels) + len(body)),
 		CRC: int32(crc32.Update(crc32.ChecksumIEEE(w.levels), crc32.IEEETable, body)),
 		DataPageHeaderV2: thrift.New(format.DataPageHeaderV2{NumValues: int32(s.levels()), NumNulls: int32(nulls), NumRows: int32(rows),
@@ -302,7 +310,7 @@ func (w *parquetWriter) putPage(c *writtenChunk, enc format.Encoding, s *span, b
 			DefinitionLevelsByteLength: int32(len(w.levels) - repBytes), IsCompressed: thrift.New(compressed),
 			Statistics: format.Statistics{NullCount: int64(nulls)}})}
 	header := w.marshal(&h)
-	total := len(header) + len(w.levels) + len(body)
+	total = len(header) + len(w.levels) + len(body)
 	place := format.PageLocation{Offset: w.out.size(), CompressedPageSize: int32(total), FirstRowIndex: c.rows}
 	if c.hold {
 		place.Offset = int64(len(w.held))
@@ -320,6 +328,7 @@ func (w *parquetWriter) putPage(c *writtenChunk, enc format.Encoding, s *span, b
 	c.meta.TotalUncompressedSize += int64(len(header) + size)
 	c.meta.TotalCompressedSize += int64(total)
 	c.meta.Statistics.NullCount += int64(nulls)
+	return total, compressed
 }
 
 // index adds a page's bounds to the column index and the chunk's statistics. An empty bound must be

@@ -4,14 +4,15 @@ package rowset
 
 import (
 	"fmt"
+	"slices"
 	"sort"
 
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
-// cursorPages is the number of decoded pages that a scan's cursor caches. A scan sizes its batches
-// so that no column spans more.
+// cursorPages is the number of large pages of a column that a batch of a scan may span. A cursor
+// whose user returns to pages keeps as many decoded.
 const cursorPages = 4
 
 // readAhead is the maximum number of bytes of consecutive pages to read at once.
@@ -29,6 +30,8 @@ type cursor struct {
 	buf      []byte        // read-ahead buffer
 	bufOff   int64
 	ahead    int64 // the most to read at once
+	returns  bool  // its user may return to earlier pages of a batch
+	span     int   // the most pages in a batch
 }
 
 type cursorSlot struct {
@@ -39,12 +42,32 @@ type cursorSlot struct {
 
 // newCursor returns a cursor that caches this many decoded pages.
 func newCursor(f *parquetFile, position int, tools *pageTools, pages int) *cursor {
-	c := &cursor{file: f, tools: tools, ahead: readAhead, slots: make([]cursorSlot, pages)}
-	for i := range c.slots {
-		c.slots[i].decoder = &pageDecoder{pageTools: tools}
-	}
+	c := &cursor{file: f, tools: tools, ahead: readAhead}
 	c.retarget(position)
+	c.keep(pages)
 	return c
+}
+
+// keep sets the number of decoded pages that c caches, and forgets them.
+func (c *cursor) keep(pages int) {
+	c.slots = slices.Grow(c.slots[:0], pages)[:pages]
+	for i := range c.slots {
+		s := &c.slots[i]
+		if s.decoder == nil {
+			s.decoder = &pageDecoder{pageTools: c.tools}
+		}
+		s.decoder.retarget(c.leaf())
+		s.index, s.decoder.borrows = -1, pages == 1 // the read of another page then ends this one
+	}
+}
+
+// batchPages returns how many pages of the current chunk hold about as much as cursorPages large ones.
+func (c *cursor) batchPages() int {
+	if c.file.format != SmallPages {
+		return cursorPages
+	}
+	size := c.file.groups[c.group].decodedBytes(c.leaf()) / int64(len(c.chunk.pages))
+	return max(cursorPages, int(cursorPages*pageBytes/max(size, smallPageBytes)))
 }
 
 // retarget switches the cursor to another column, reusing its buffers.
@@ -106,13 +129,12 @@ func (c *cursor) page(i, until int) (*page, error) {
 		if p.ids != nil {
 			_, err = c.dictionary()
 		}
-	} else if c.tools.onlyCached {
-		err = ErrNotCached
 	} else if err = c.decode(i, until, s.decoder, &s.page); err == nil {
 		c.tools.cache.offer(c.file, slot, &s.page)
 	}
-	if err == ErrNotCached {
-		return nil, err
+	if err != nil && c.tools.onlyCached { // a read that may wait repairs or reports any damage
+		c.buf = c.buf[:0]
+		return nil, ErrNotCached
 	} else if err != nil {
 		return nil, fmt.Errorf("%s: %w", c.pageName(i), err)
 	}
@@ -129,7 +151,9 @@ func (c *cursor) decode(i, until int, d *pageDecoder, p *page) error {
 		err = use(b)
 	}
 	l := &c.chunk.pages[i]
-	if err != nil {
+	if err != nil && c.tools.onlyCached {
+		return err
+	} else if err != nil {
 		if err = c.file.readOtherCopy(l.Offset, int(l.CompressedPageSize), err, use); err != nil {
 			return err
 		}
@@ -175,11 +199,18 @@ func (c *cursor) bytes(i, until int) ([]byte, error) {
 		end += int64(n.CompressedPageSize)
 	}
 	c.buf, c.bufOff = grow(c.buf, int(end-from)), from
-	if err := c.file.read(c.buf, from); err != nil {
+	if err := c.read(c.buf, from); err != nil {
 		c.buf = c.buf[:0]
 		return nil, err
 	}
 	return c.buf[: to-from : to-from], nil
+}
+
+func (c *cursor) read(b []byte, off int64) error {
+	if c.tools.onlyCached {
+		return c.file.tryRead(b, off)
+	}
+	return c.file.read(b, off)
 }
 
 // dictionary reads the chunk's dictionary.
@@ -195,9 +226,6 @@ func (c *cursor) dictionary() (*batch.Column, error) {
 		c.dict = &p.col
 		return c.dict, nil
 	}
-	if c.tools.onlyCached {
-		return nil, ErrNotCached
-	}
 	if size < 1 || size > pageSizeMax || off < int64(len(parquetMagic)) {
 		return nil, corrupt("got %d bytes at %d, want 1 to %d before the column's pages", size, off, pageSizeMax)
 	}
@@ -206,11 +234,14 @@ func (c *cursor) dictionary() (*batch.Column, error) {
 		return err
 	}
 	b := make([]byte, size)
-	err := c.file.read(b, off)
+	err := c.read(b, off)
 	if err == nil {
 		err = use(b)
 	}
-	if err != nil {
+	if err != nil && c.tools.onlyCached {
+		c.dict = nil
+		return nil, err
+	} else if err != nil {
 		if err = c.file.readOtherCopy(off, int(size), err, use); err != nil {
 			return nil, fmt.Errorf("at %d: %w", off, err)
 		}
@@ -221,7 +252,7 @@ func (c *cursor) dictionary() (*batch.Column, error) {
 
 // columnOut builds one column of a scan's result.
 type columnOut struct {
-	column  schema.Column
+	column  *schema.Column
 	rows    int
 	nulls   int
 	valid   []byte
@@ -229,8 +260,8 @@ type columnOut struct {
 	offsets []int32
 }
 
-func newColumnOut(c schema.Column, rows int) *columnOut {
-	o := &columnOut{column: c}
+func newColumnOut(c *schema.Column, rows int) columnOut {
+	o := columnOut{column: c}
 	w := c.Type.Width()
 	switch c.Type.Layout() {
 	case schema.Bits:

@@ -7,8 +7,8 @@
 //   - N.keys contains what Parquet cannot: a Bloom filter, the encoded primary keys for point
 //     lookups, each row's insert time, and the checksums of the Parquet file.
 //
-// Both files are deterministic: their bytes depend only on the rows, not on the batching or the
-// processor. Replicas with the same rows therefore write identical files, and can compare hashes.
+// Both files are deterministic: their bytes depend only on the rows and the Format, not on the
+// batching or the processor. Replicas with the same rows therefore write identical files.
 //
 // A Writer creates both files from rows in memory, or compacts several DiskRowSets. A Stream writes
 // only a Parquet file of the same form, from batches that arrive in order; exports use it. A Handle
@@ -44,7 +44,7 @@
 //
 //   - footers, key indexes, and the checksums of pieces;
 //   - segments of key filters, ordered by probes per byte;
-//   - the key blocks and insert times that writes use;
+//   - the key blocks and insert times that writes use, and the column indexes of small pages;
 //   - what point reads use, including the decoded pages of scans that set ScanOptions.Cached. An
 //     eighth of the Cache is always available for these.
 //
@@ -106,19 +106,19 @@
 //	 .     8  magic "NYKEYS1\n"
 //
 //	footer, 168 bytes and the bounds
-//	 0     4  version, 1
+//	 0     4  version: 1 for FirstFormat, otherwise 2
 //	 4     4  rows
 //	 8     8  minimum insert time
 //	16     8  maximum insert time
 //	24     8  size of the Parquet file
 //	32     4  length of the minimum key   36     4  length of the maximum key
-//	40     4  number of sections, 5       44     4  zero
+//	40     4  number of sections, 5       44     4  Format
 //	48        sections: 8 offset, 8 length, 4 CRC32C of the section and its padding, 4 zero
 //	 .        minimum key, maximum key
 //
 //	section 0, bloom: blocks of 32 bytes, split block Bloom filter of Parquet, xxHash64 of the encoded key
 //	section 1, index: the first key and the position of each key block, see keysWriter.putIndex
-//	section 2, blocks: see keyBlock; each block carries its own CRC32C in the index
+//	section 2, blocks: see keyBlock and sharedMark; each block carries its own CRC32C in the index
 //	section 3, insert times: see insertTimes
 //	section 4, pages: 8 bytes, where the pages of the Parquet file end; CRC32C of every page in its order; CRC32C of the rest
 package rowset

@@ -30,8 +30,11 @@ func TestForeignReaders(t *testing.T) {
 	s := everyType()
 	for name, n := range map[string]int{"one": 1, "few": 9, "some": 700, "many": 25_000} {
 		rows := modelRows(t, seeded(uint64(n)), s, n)
-		write(t, vfs.OS(), filepath.Join(dir, name), s, rows, Options{GroupRows: 9000})
-		model(t, filepath.Join(dir, name+".json"), s, rows)
+		for i, f := range formats {
+			base := filepath.Join(dir, fmt.Sprint(name, i))
+			write(t, vfs.OS(), base, s, rows, Options{GroupRows: 9000, Format: f})
+			model(t, base+".json", s, rows)
+		}
 	}
 	events := eventRows(t, 60_000, 2000)
 	write(t, vfs.OS(), filepath.Join(dir, "events"), eventSchema(), events, Options{})
@@ -71,7 +74,7 @@ func nestedFiles(t *testing.T, dir string) {
 		}
 		s := tableOf(columns...)
 		rows := modelRows(t, r, s, n)
-		write(t, vfs.OS(), base, s, rows, Options{GroupRows: 15_000})
+		write(t, vfs.OS(), base, s, rows, Options{GroupRows: 15_000, Format: formats[seed]})
 		model(t, base+".json", s, rows)
 		stream(t, base+"_export", s, rows)
 

@@ -32,10 +32,10 @@ type HandleOptions struct {
 
 // NewHandle returns a Handle for base.parquet and base.keys. It performs no I/O.
 func NewHandle(fsys vfs.FS, base string, o HandleOptions) *Handle {
-	return &Handle{fsys: fsys, parquet: newShared(fsys, base+ParquetSuffix, o.ParquetSize, o.OtherParquet),
-		pages: cachedPages{Cache: o.Cache},
+	parquet := newShared(fsys, base+ParquetSuffix, o.ParquetSize, o.OtherParquet)
+	return &Handle{fsys: fsys, parquet: parquet, pages: cachedPages{Cache: o.Cache},
 		keys: keysFile{sharedFile: newShared(fsys, base+KeysSuffix, o.KeysSize, o.OtherKeys), cache: o.Cache, rows: o.Rows,
-			checksum: o.Checksum}}
+			checksum: o.Checksum, parquet: parquet}}
 }
 
 // openFooters opens files that no manifest describes. The caller closes the RowSet.
@@ -52,6 +52,7 @@ func openFooters(fsys vfs.FS, base string) (*RowSet, error) {
 	if h.parquet, err = openShared(fsys, base+ParquetSuffix); err != nil {
 		return nil, errors.Join(err, f.close())
 	}
+	h.keys.parquet = h.parquet
 	r, err := h.load(footer)
 	if err != nil {
 		return nil, errors.Join(err, h.Close())
@@ -72,6 +73,15 @@ func (h *Handle) Close() error {
 // the new file. The other file may still be damaged.
 func (h *Handle) Renew() error {
 	return errors.Join(h.parquet.renew(h.fsys), h.keys.renew(h.fsys))
+}
+
+// Format returns the format of the files. It reads only the footer of the key file.
+func (h *Handle) Format() (Format, error) {
+	footer, err := h.keys.loadFooter(forRead)
+	if err != nil {
+		return 0, h.keys.named(err)
+	}
+	return footer.format, nil
 }
 
 // Loaded returns the result of Load if it is cached, and otherwise nil.
@@ -101,7 +111,8 @@ func (h *Handle) load(footer *keyFooter) (*RowSet, error) {
 	}
 	r := &RowSet{handle: h, keys: &h.keys, footer: footer}
 	err = h.parquet.fromAnyCopy(func(read readFunc) error {
-		r.parquet = &parquetFile{sharedFile: h.parquet, tail: tail, sums: sums, cache: &h.pages}
+		r.parquet = &parquetFile{sharedFile: h.parquet, tail: tail, sums: sums, cache: &h.pages, format: footer.format,
+			entry: func() cache.Parent { return h.loaded.Parent(r) }}
 		return r.parquet.load(read)
 	})
 	if p := r.parquet; err == nil && (p.rows != footer.rows || p.size != footer.parquet) {

@@ -153,7 +153,7 @@ func (r *timeReader) fill(w *timeWindow, first, next int) error {
 	w.buf = grow(w.buf, size+packedSlack)
 	rest := w.buf[:size]
 	for ; i < next; i++ {
-		piece := r.slots[i].get(min(timesPiece, len(rest)))
+		piece := r.slots[i].get()
 		if piece == nil {
 			break
 		}

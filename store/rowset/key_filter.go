@@ -66,6 +66,9 @@ func (k *keysFile) filterFor(footer *keyFooter, n int, a access) (*keyFilter, er
 	}
 	size := footer.sections[sectionBloom].size
 	clock, probes, due := k.cache.probes.Add(int64(n)), k.probes.recent.Add(int64(n)), reviewProbesMin+size/readCostBytes
+	if f := k.filter.Get(); probes >= due && a == cachedOnly && (f == nil || f.segments[len(f.segments)-1].Get() == nil) {
+		return nil, ErrNotCached // otherwise gets that the operating system's cache serves would never load it
+	}
 	if probes < due || a == cachedOnly || !k.probes.recent.CompareAndSwap(probes, 0) {
 		return k.filter.Get(), nil
 	}
@@ -146,7 +149,7 @@ type prober struct {
 
 // filter returns those of the positions whose keys may be present. The result is valid until the
 // next call.
-func (p *prober) filter(f *keyFilter, hashes []uint64, at []uint32) ([]uint32, error) {
+func (p *prober) filter(f *keyFilter, hashes []uint64, at []uint32, noWait bool) ([]uint32, error) {
 	p.passed, p.uncached = p.passed[:0], p.uncached[:0]
 	var blocks [probeGroup]*bloom.Block
 	for ; len(at) > 0; at = at[min(probeGroup, len(at)):] {
@@ -171,11 +174,11 @@ func (p *prober) filter(f *keyFilter, hashes []uint64, at []uint32) ([]uint32, e
 	if len(p.uncached) == 0 {
 		return p.passed, nil
 	}
-	return p.filterUncached(f, hashes)
+	return p.filterUncached(f, hashes, noWait)
 }
 
 // filterUncached reads the pieces in file order, and those that are close to each other at once.
-func (p *prober) filterUncached(f *keyFilter, hashes []uint64) ([]uint32, error) {
+func (p *prober) filterUncached(f *keyFilter, hashes []uint64, noWait bool) ([]uint32, error) {
 	const absent = math.MaxUint32
 	pieceOf := func(probe uint64) int { return int(probe>>32) * bloom.BlockSize &^ (filterPiece - 1) }
 	slices.Sort(p.uncached)
@@ -185,7 +188,9 @@ func (p *prober) filterUncached(f *keyFilter, hashes []uint64) ([]uint32, error)
 			n++
 		}
 		p.buf = grow(p.buf, (min(pieceOf(rest[n-1])+filterPiece, f.size)-from)/bloom.BlockSize)
-		if err := f.read(p.buf.Bytes(), from); err != nil {
+		if err := f.readUnless(noWait, p.buf.Bytes(), from); err == ErrNotCached {
+			return nil, err
+		} else if err != nil {
 			return nil, fmt.Errorf("section %d: %w", sectionBloom, err)
 		}
 		for _, probe := range rest[:n] {

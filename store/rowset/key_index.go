@@ -121,9 +121,15 @@ type blockReader struct {
 	footer      *keyFooter
 	access      access
 	index       *keyIndex // nil until it is needed
-	buf         []byte
-	first, next int // the blocks in buf
+	noWait      bool      // a block that is not in memory fails with ErrNotCached
+	first, next int       // the blocks in buf
+	last        []byte    // the block that was read last, or nil
+	lastIndex   int
+	blockBuffers
 }
+
+// blockBuffers are the buffers of a blockReader.
+type blockBuffers struct{ buf, uuids, resolved []byte }
 
 func (r *blockReader) loadIndex() (err error) {
 	if r.index == nil {
@@ -133,36 +139,43 @@ func (r *blockReader) loadIndex() (err error) {
 }
 
 // at returns block i, which is valid until the next call. The index must be loaded.
-func (r *blockReader) at(i int) (keyBlock, error) {
+func (r *blockReader) at(i int) (b keyBlock, err error) {
 	x := r.index
-	b, n := keyBlock{rows: x.rowsOf(i), widths: x.widths}, int(x.place(i+1)-x.place(i))
+	b = keyBlock{rows: x.rowsOf(i), widths: x.widths}
+	if r.last != nil && r.lastIndex == i {
+		b.data = r.last
+	} else if r.access != streaming {
+		b.data = x.blocks[i].get()
+	}
+	if b.data != nil {
+		return b, nil
+	}
+	r.last = nil
 	if i < r.first || i >= r.next {
-		if r.access != streaming {
-			b.data = x.blocks[i].get(n)
-		}
-		if b.data != nil {
-			return b, nil
-		}
 		if err := r.read(i); err != nil {
 			return b, err
 		}
 	}
-	b.data = r.buf[x.place(i)-x.place(r.first):][:n]
+	b.data = r.buf[x.place(i)-x.place(r.first) : x.place(i+1)-x.place(r.first)]
+	if b.data, err = r.resolve(b); err != nil {
+		return b, err
+	}
+	r.last, r.lastIndex = b.data, i
+	if r.access != streaming {
+		x.blocks[i].offer(r.file.index.Parent(x), b.data, r.access.class())
+	}
 	return b, nil
 }
 
 // read fills the buffer, starting with block first.
 func (r *blockReader) read(first int) error {
-	if r.access == cachedOnly {
-		return ErrNotCached
-	}
 	x, next := r.index, first+1
 	for r.access == streaming && next < x.count && x.place(next+1)-x.place(first) <= streamBytes {
 		next++
 	}
 	start, n := x.sections[sectionBlocks].off, int(x.place(next)-x.place(first))
 	r.buf, r.next = grow(r.buf, n+packedSlack)[:n], 0
-	err := r.file.readChecked(r.buf, start+int64(x.place(first)), func(b []byte) error {
+	err := r.file.readUnless(r.noWait, r.buf, start+int64(x.place(first)), func(b []byte) error {
 		for i := first; i < next; i++ {
 			s := section{start + int64(x.place(i)), int64(x.place(i+1) - x.place(i)),
 				binary.LittleEndian.Uint32(x.entries[i*indexEntry+12:])}
@@ -177,9 +190,6 @@ func (r *blockReader) read(first int) error {
 		return err
 	}
 	r.first, r.next = first, next
-	if r.access != streaming {
-		x.blocks[first].offer(r.file.index.Parent(x), r.buf, r.access.class())
-	}
 	return nil
 }
 

@@ -20,7 +20,8 @@ import (
 // file's name.
 type keysFile struct {
 	*sharedFile
-	cache    *Cache // may be nil
+	parquet  *sharedFile // for the references in key blocks
+	cache    *Cache      // may be nil
 	rows     int
 	checksum uint32
 
@@ -42,6 +43,7 @@ func (k *keysFile) drop() {
 // keyFooter is the decoded footer of a key file.
 type keyFooter struct {
 	checksum                uint32
+	format                  Format
 	rows                    int
 	firstInsert, lastInsert int64
 	parquet                 int64 // size of the Parquet file
@@ -122,8 +124,9 @@ func readKeyFooter(read readFunc, size int64) (*keyFooter, error) {
 
 // parse decodes a footer that is at offset start.
 func (f *keyFooter) parse(d []byte, start int64) error {
-	if v := binary.LittleEndian.Uint32(d); v != keysVersion {
-		return fmt.Errorf("footer at %d: got version %d, want %d: %w", start, v, keysVersion, vfs.ErrNewerFormat)
+	f.format = Format(d[44])
+	if v := binary.LittleEndian.Uint32(d); v < 1 || v > keysVersion || !f.format.Valid() {
+		return fmt.Errorf("footer at %d: got version %d (%s), want 1 to %d: %w", start, v, f.format, keysVersion, vfs.ErrNewerFormat)
 	}
 	f.rows = int(binary.LittleEndian.Uint32(d[4:]))
 	f.firstInsert, f.lastInsert = int64(binary.LittleEndian.Uint64(d[8:])), int64(binary.LittleEndian.Uint64(d[16:]))

@@ -19,7 +19,7 @@ import (
 
 const (
 	keysMagic   = "NYKEYS1\n"
-	keysVersion = 1
+	keysVersion = 2  // 1 for FirstFormat
 	bloomBits   = 10 // per key, for about 1.2 % false positives
 
 	sectionBloom       = 0
@@ -147,20 +147,24 @@ func (w *keysWriter) appendEntry(start int, sum uint32) {
 }
 
 // finish writes the key file for the added rows. Their Parquet file must already be written.
-func (w *keysWriter) finish(f vfs.File, times timeNumbering, parquet FileInfo, tail int64, sums []uint32) (FileInfo, error) {
+func (w *keysWriter) finish(f vfs.File, times timeNumbering, parquet FileInfo, tail int64, of *parquetWriter) (FileInfo, error) {
 	if len(w.block.ends) > 0 {
 		w.endBlock()
 	}
 	w.appendEntry(w.blocks.size+len(w.blocks.data), 0)
+	entries, err := w.indexStoredBlocks(of.shared)
+	if err != nil {
+		return FileInfo{}, err
+	}
 	w.out.reset(f, false)
 	w.out.put([]byte(keysMagic))
 	footer := make([]byte, keysFooter)
 	w.section = section{off: w.out.size()}
 	w.put(w.filter.Bytes())
 	w.endSection(footer, sectionBloom)
-	w.putIndex()
+	w.putIndex(entries)
 	w.endSection(footer, sectionIndex)
-	if err := w.blocks.each(w.put); err != nil {
+	if err := w.eachBlock(of.shared, func(_ int, block []byte) { w.put(block) }); err != nil {
 		return FileInfo{}, err
 	}
 	w.endSection(footer, sectionBlocks)
@@ -169,11 +173,11 @@ func (w *keysWriter) finish(f vfs.File, times timeNumbering, parquet FileInfo, t
 		return FileInfo{}, err
 	}
 	w.endSection(footer, sectionInsertTimes)
-	w.put(appendSums(w.scratch[:0], tail, sums))
+	w.put(appendSums(w.scratch[:0], tail, of.sums))
 	w.endSection(footer, sectionPages)
 
 	lo, hi := w.firsts[:w.firstLength()], w.last
-	binary.LittleEndian.PutUint32(footer, keysVersion)
+	binary.LittleEndian.PutUint32(footer, keysVersion-uint32(oneIf(of.format == FirstFormat)))
 	binary.LittleEndian.PutUint32(footer[4:], uint32(w.rows))
 	binary.LittleEndian.PutUint64(footer[8:], uint64(least))
 	binary.LittleEndian.PutUint64(footer[16:], uint64(greatest))
@@ -181,6 +185,7 @@ func (w *keysWriter) finish(f vfs.File, times timeNumbering, parquet FileInfo, t
 	binary.LittleEndian.PutUint32(footer[32:], uint32(len(lo)))
 	binary.LittleEndian.PutUint32(footer[36:], uint32(len(hi)))
 	binary.LittleEndian.PutUint32(footer[40:], sectionCount)
+	footer[44] = byte(of.format)
 	footer = append(append(footer, lo...), hi...)
 	footer = binary.LittleEndian.AppendUint32(footer, uint32(len(footer)))
 	footer = binary.LittleEndian.AppendUint32(footer, crc32.Checksum(footer, castagnoli))
@@ -216,7 +221,7 @@ func (w *keysWriter) firstLength() uint32 {
 //	4 blocks, 4 rows of a block, 1 number of key parts (0: lengths differ), their widths, zeros to 8 bytes
 //	per block, and once more at the end: 8 offset in the blocks section, 4 offset of its first key, 4 CRC32C of the block
 //	first keys, concatenated
-func (w *keysWriter) putIndex() {
+func (w *keysWriter) putIndex(entries []byte) {
 	d := binary.LittleEndian.AppendUint32(w.scratch[:0], uint32(len(w.entries)/indexEntry-1))
 	d = binary.LittleEndian.AppendUint32(d, keyBlockRows)
 	d = append(d, byte(len(w.widths)))
@@ -225,7 +230,7 @@ func (w *keysWriter) putIndex() {
 	}
 	d = append(d, make([]byte, -len(d)&7)...)
 	w.put(d)
-	w.put(w.entries)
+	w.put(entries)
 	w.put(w.firsts)
 }
 

@@ -76,7 +76,7 @@ func (s Spans) Bounds() (first, next int) { return s[0].first, s[len(s)-1].next 
 // Locate returns the rows whose keys are in s, dead or alive.
 func (h *Handle) Locate(s *KeySet) (Spans, error) { return h.keys.locate(s, forRead) }
 
-// TryLocate is like Locate, but returns ErrNotCached instead of reading the file.
+// TryLocate is like Locate, but returns ErrNotCached instead of waiting for the disk.
 func (h *Handle) TryLocate(s *KeySet) (Spans, error) { return h.keys.locate(s, cachedOnly) }
 
 // Locate is Handle.Locate.
@@ -98,12 +98,14 @@ func (k *keysFile) locate(set *KeySet, a access) (rows Spans, err error) {
 	return rows, nil
 }
 
-// locateKeys uses only the cached part of the filter. Otherwise it reads the key's block, which
-// unlike a piece of the filter is cached for the next get.
 func (s *keySearch) locateKeys(keys [][]byte) (rows Spans, err error) {
 	s.filter, err = s.file.filterFor(s.footer, len(keys), s.access)
 	for i := 0; i < len(keys) && err == nil; i++ {
-		if !s.filter.excludes(schema.HashBytes(keys[i])) {
+		passed := []uint32{0}
+		if s.filter != nil {
+			passed, err = s.prober.filter(s.filter, []uint64{schema.HashBytes(keys[i])}, passed, s.noWait)
+		}
+		if len(passed) > 0 {
 			var first, versions int
 			first, versions, err = s.lookup(keys[i])
 			rows = rows.Add(first, first+versions)
@@ -138,4 +140,37 @@ func (s *keySearch) seek(bound []byte) (int, error) {
 		row += equal
 	}
 	return row, err
+}
+
+// EachKey visits the keys in [from, to) in order, until visit returns false. It passes over the rows
+// that skip accepts, without reading their keys. A key is valid only during the call.
+func (h *Handle) EachKey(from, to []byte, descending bool, skip func(row uint32) bool, visit func(key []byte) bool) error {
+	s, err := h.keys.newSearch(0, forRead)
+	defer s.free()
+	if err != nil {
+		return h.keys.named(err)
+	}
+	rows, err := s.locateRange(from, to)
+	if err != nil || len(rows) == 0 {
+		return h.keys.named(err)
+	}
+	row, end, step := rows[0].first, rows[0].next, 1
+	if descending {
+		row, end, step = end-1, row-1, -1
+	}
+	for block := -1; row != end; row += step {
+		if skip(uint32(row)) {
+			continue
+		}
+		if block != row/keyBlockRows {
+			block = row / keyBlockRows
+			if err := s.decode(block, &s.keys); err != nil {
+				return h.keys.named(err)
+			}
+		}
+		if !visit(s.keys.at(row % keyBlockRows)) {
+			break
+		}
+	}
+	return nil
 }

@@ -4,6 +4,7 @@ package rowset
 
 import (
 	"bytes"
+	"slices"
 	"sync"
 
 	"nyala/store/batch"
@@ -27,24 +28,40 @@ func AppendHashes(dst []uint64, keys *batch.Keys) []uint64 {
 }
 
 // Find appends a Hit for each key at the given positions that is present. Those keys must be
-// ascending, and may repeat. hashes must come from AppendHashes. It reads only the key file.
+// ascending, and may repeat. hashes must come from AppendHashes.
 func (h *Handle) Find(keys *batch.Keys, hashes []uint64, at []uint32, hits []Hit) ([]Hit, error) {
+	hits, _, err := h.find(keys, hashes, at, hits, false)
+	return hits, err
+}
+
+// FindInMemory is like Find, but stops at the first key block or piece of the filter that it would have
+// to wait for. It returns the positions that are left. It does wait for the footer and the indexes.
+func (h *Handle) FindInMemory(keys *batch.Keys, hashes []uint64, at []uint32, hits []Hit) (_ []Hit, left []uint32, _ error) {
+	return h.find(keys, hashes, at, hits, true)
+}
+
+func (h *Handle) find(keys *batch.Keys, hashes []uint64, at []uint32, hits []Hit, noWait bool) (_ []Hit, left []uint32, _ error) {
 	if len(at) == 0 {
-		return hits, nil
+		return hits, nil, nil
 	}
 	s, err := h.keys.newSearch(len(at), forWrite)
 	defer s.free()
+	s.noWait, left = noWait, at
 	if err == nil && s.filter != nil {
-		at, err = s.prober.filter(s.filter, hashes, at)
+		at, err = s.prober.filter(s.filter, hashes, at, noWait)
 	}
 	for ; err == nil && len(at) > 0; at = at[1:] {
 		var row, count int
+		left = at
 		row, count, err = s.lookup(keys.At(int(at[0])))
 		if count > 0 {
 			hits = append(hits, Hit{Key: at[0], Row: uint32(row), Count: uint32(count)})
 		}
 	}
-	return hits, h.keys.named(err)
+	if err == ErrNotCached {
+		return hits, slices.Clone(left), nil
+	}
+	return hits, nil, h.keys.named(err)
 }
 
 // Lookup returns the rows [row, row+count) that have the encoded key, by ascending insert time.
@@ -63,8 +80,9 @@ type keySearch struct {
 	blockReader
 	filter  *keyFilter // may be nil
 	prober  prober
-	near    int  // the block in which the previous lookup ended
-	touched byte // keeps the compiler from eliminating loads that only prefetch
+	keys    keyList // scratch for a decoded block
+	near    int     // the block in which the previous lookup ended
+	touched byte    // keeps the compiler from eliminating loads that only prefetch
 }
 
 var searches = sync.Pool{New: func() any { return new(keySearch) }}
@@ -72,7 +90,7 @@ var searches = sync.Pool{New: func() any { return new(keySearch) }}
 // newSearch prepares for this many keys. The caller frees the search, even after an error.
 func (k *keysFile) newSearch(keys int, a access) (s *keySearch, err error) {
 	s = searches.Get().(*keySearch)
-	s.file, s.access = k, a
+	s.file, s.access, s.noWait = k, a, a == cachedOnly
 	if s.footer, err = k.loadFooter(a); err == nil && keys > 0 {
 		s.filter, err = k.filterFor(s.footer, keys, a)
 	}
@@ -80,7 +98,7 @@ func (k *keysFile) newSearch(keys int, a access) (s *keySearch, err error) {
 }
 
 func (s *keySearch) free() {
-	s.blockReader, s.filter, s.near = blockReader{buf: s.buf}, nil, 0
+	s.blockReader, s.filter, s.near = blockReader{blockBuffers: s.blockBuffers}, nil, 0
 	searches.Put(s)
 }
 

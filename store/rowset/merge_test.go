@@ -34,7 +34,7 @@ func newMergeCase(t testing.TB, r *rand.Rand, fsys vfs.FS, schemas []*schema.Sch
 	for i, s := range schemas {
 		rows := modelRows(t, r, s, sizes[i])
 		base := fmt.Sprint("input", i)
-		write(t, fsys, base, s, rows, Options{GroupRows: 1 + r.IntN(2*sizes[i])})
+		write(t, fsys, base, s, rows, Options{GroupRows: 1 + r.IntN(2*sizes[i]), Format: formats[(i+2)%len(formats)]})
 		out := make([]bool, len(rows.Refs))
 		for row, ref := range rows.Refs {
 			out[row] = r.IntN(100) < leftOut
@@ -161,7 +161,7 @@ func TestMerge(t *testing.T) {
 			}
 		}
 		c.check(t, fsys, Options{GroupRows: rapid.SampledFrom([]int{0, 1, 1000}).Draw(rt, "group") << r.IntN(3),
-			GroupBytes: int64(rapid.SampledFrom([]int{0, 100_000}).Draw(rt, "bytes"))})
+			GroupBytes: int64(rapid.SampledFrom([]int{0, 100_000}).Draw(rt, "bytes")), Format: formats[r.IntN(len(formats))]})
 	})
 }
 
@@ -171,7 +171,7 @@ func TestMergePages(t *testing.T) {
 	s := everyType()
 	c := newMergeCase(t, seeded(2), fsys, []*schema.Schema{s, s, s}, []int{18_000, 1, 9000}, 20)
 	defer c.close()
-	options := []Options{{}, {GroupBytes: 3 << 20}}
+	options := []Options{{}, {GroupBytes: 3 << 20, Format: SmallPages}}
 	if testing.Short() {
 		options = options[1:]
 	}

@@ -98,7 +98,7 @@ func TestNestedColumnsKeepTheirCells(t *testing.T) {
 		if seed%20 == 0 {
 			n = 12_000 // several pages
 		}
-		rows, o := modelRows(t, r, s, n), Options{GroupRows: []int{0, 100}[seed%2]}
+		rows, o := modelRows(t, r, s, n), Options{GroupRows: []int{0, 100}[seed%2], Format: formats[seed/2%3]}
 		if a, b := write(t, fsys, "a", s, rows, o), write(t, fsys, "b", s, rebatch(t, s, rows, 7), o); a.Parquet != b.Parquet {
 			t.Fatalf("seed %d: the bytes depend on the batches", seed)
 		}

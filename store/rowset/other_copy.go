@@ -193,3 +193,30 @@ func (s *sharedFile) readChecked(b []byte, off int64, check func([]byte) error) 
 		return check(other)
 	})
 }
+
+// tryRead is a readFunc that returns ErrNotCached unless the operating system has the bytes in memory.
+func (s *sharedFile) tryRead(b []byte, off int64) error {
+	if f := s.current.Load(); f == nil || !vfs.TryReadAt(*f, b, off) {
+		return ErrNotCached
+	}
+	return nil
+}
+
+// readUnless is readChecked. With noWait, it returns ErrNotCached instead of waiting for the disk or
+// another copy.
+func (s *sharedFile) readUnless(noWait bool, b []byte, off int64, check func([]byte) error) error {
+	if !noWait {
+		return s.readChecked(b, off, check)
+	}
+	if s.tryRead(b, off) != nil || check(b) != nil {
+		return ErrNotCached
+	}
+	return nil
+}
+
+// prefetch starts reading bytes that are needed soon.
+func (s *sharedFile) prefetch(off, n int64) {
+	if f := s.current.Load(); f != nil {
+		vfs.Prefetch(*f, off, n)
+	}
+}

@@ -12,7 +12,6 @@ import (
 	"github.com/klauspost/compress/zstd"
 	"github.com/parquet-go/parquet-go/encoding/delta"
 	"github.com/parquet-go/parquet-go/encoding/rle"
-	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
 
 	"nyala/store/batch"
@@ -50,13 +49,11 @@ func (p *page) nulls() int { return p.levels - p.col.Rows + p.col.Nulls }
 
 // pageTools are shared by the decoders of one goroutine. They keep no state between pages.
 type pageTools struct {
-	reader thrift.BytesReader
-	header *thrift.Decoder
-	zstd   *zstd.Decoder
-	body   []byte // decompressed
+	zstd *zstd.Decoder
+	body []byte // decompressed
 
 	cache      *cachedPages // that of the file being scanned; nil bypasses it
-	onlyCached bool         // a page that is not in cache fails with ErrNotCached
+	onlyCached bool         // a page that is not in memory fails with ErrNotCached
 }
 
 func newPageTools() (*pageTools, error) {
@@ -64,12 +61,7 @@ func newPageTools() (*pageTools, error) {
 	if err != nil {
 		return nil, fmt.Errorf("rowset: zstd: %w", err)
 	}
-	return pageToolsWith(z), nil
-}
-
-func pageToolsWith(z *zstd.Decoder) *pageTools {
-	r := new(thrift.CompactProtocol).NewReaderFromBytes(nil)
-	return &pageTools{reader: r, header: thrift.NewDecoder(r), zstd: z}
+	return &pageTools{zstd: z}, nil
 }
 
 func (t *pageTools) close() { t.zstd.Close() }
@@ -78,6 +70,7 @@ func (t *pageTools) close() { t.zstd.Close() }
 type pageDecoder struct {
 	*pageTools
 	column  *node
+	borrows bool // a page may alias the bytes that it was decoded from
 	levels  []byte
 	kind    physical
 	valid   []byte
@@ -86,9 +79,8 @@ type pageDecoder struct {
 	offsets []uint32
 	values  []byte
 
-	deltaInts  delta.BinaryPackedEncoding
-	deltaBytes delta.LengthByteArrayEncoding
-	idCodes    rle.DictionaryEncoding
+	deltaInts delta.BinaryPackedEncoding
+	idCodes   rle.DictionaryEncoding
 }
 
 // pageSizeMax limits the size that a page header may claim. No entry can hold a value of 1 GiB.
@@ -97,43 +89,40 @@ const pageSizeMax = 1 << 30
 // retarget switches the decoder to another column, reusing its buffers.
 func (d *pageDecoder) retarget(c *node) { d.column, d.kind = c, physicalOf(c.Type) }
 
-// split decodes a page's header, and verifies the body against it. sum, if known, covers the entire
+// splitPage decodes a page's header, and verifies the body against it. sum, if known, covers the entire
 // page.
-func (t *pageTools) split(b []byte, sum *uint32) (h format.PageHeader, body []byte, err error) {
-	defer func() { // parquet-go may panic on malformed input
-		if p := recover(); p != nil {
-			err = corrupt("page header: cannot be decoded: %v", p)
-		}
-	}()
+func splitPage(b []byte, sum *uint32) (h pageHeader, body []byte, err error) {
 	if sum != nil {
 		if got := crc32.Checksum(b, castagnoli); got != *sum {
 			return h, nil, corrupt("%d bytes: got crc %08x, want %08x", len(b), got, *sum)
 		}
 	}
-	t.reader.ResetBytes(b)
-	if err := t.header.Decode(&h); err != nil {
-		return h, nil, corrupt("page header: cannot be decoded: %v", err)
+	h, body, ok := parsePageHeader(b)
+	if !ok {
+		return h, nil, corrupt("page header: cannot be decoded")
 	}
-	body = b[t.reader.BytesRead():]
-	if len(body) != int(h.CompressedPageSize) || h.UncompressedPageSize < 0 || h.UncompressedPageSize > pageSizeMax {
+	if len(body) != h.stored || h.size < 0 || h.size > pageSizeMax {
 		return h, nil, corrupt("page header: got sizes of %d and uncompressed %d, want %d and at most %d",
-			h.CompressedPageSize, h.UncompressedPageSize, len(body), pageSizeMax)
+			h.stored, h.size, len(body), pageSizeMax)
 	}
-	if got := crc32.ChecksumIEEE(body); sum == nil && got != uint32(h.CRC) {
-		return h, nil, corrupt("%d bytes: got crc %08x, want %08x", len(body), got, uint32(h.CRC))
+	if sum != nil {
+		return h, body, nil
+	}
+	if got := crc32.ChecksumIEEE(body); got != h.crc {
+		return h, nil, corrupt("%d bytes: got crc %08x, want %08x", len(body), got, h.crc)
 	}
 	return h, body, nil
 }
 
-func (t *pageTools) decompress(b []byte, size int, compressed bool) ([]byte, error) {
+func (t *pageTools) decompress(buf *[]byte, b []byte, size int, compressed bool) ([]byte, error) {
 	if !compressed {
 		if len(b) != size {
 			return nil, corrupt("got %d bytes, want %d", len(b), size)
 		}
 		return b, nil
 	}
-	t.body = grow(t.body, size+slack)
-	out, err := t.zstd.DecodeAll(b, t.body[:0])
+	*buf = grow(*buf, size+slack)
+	out, err := t.zstd.DecodeAll(b, (*buf)[:0])
 	if err != nil || len(out) != size {
 		return nil, miscounted("uncompressed bytes", len(out), size, err)
 	}
@@ -142,27 +131,35 @@ func (t *pageTools) decompress(b []byte, size int, compressed bool) ([]byte, err
 
 // data decodes a data page into p.
 func (d *pageDecoder) data(b []byte, sum *uint32, codec format.CompressionCodec, p *page) (err error) {
-	h, body, err := d.split(b, sum)
+	h, body, err := splitPage(b, sum)
 	if err != nil {
 		return err
 	}
-	v, ok := h.DataPageHeaderV2.Get()
-	repBytes, defBytes, repeated := int(v.RepetitionLevelsByteLength), int(v.DefinitionLevelsByteLength), d.column.rep > 0
-	if h.Type != format.DataPageV2 || !ok || v.NumRows < 0 || v.NumRows > bitPageRows || v.NumValues < v.NumRows ||
-		!repeated && (v.NumValues != v.NumRows || repBytes != 0) || v.NumNulls < 0 || v.NumNulls > v.NumValues ||
+	repBytes, defBytes, repeated := h.repBytes, h.defBytes, d.column.rep > 0
+	if h.kind != format.DataPageV2 || h.rows < 0 || h.rows > bitPageRows || h.values < h.rows ||
+		!repeated && (h.values != h.rows || repBytes != 0) || h.nulls < 0 || h.nulls > h.values ||
 		min(repBytes, defBytes) < 0 || repBytes+defBytes > len(body) {
 		return corrupt("page header: got %s of %d rows with %d values, %d of them null, and levels of %d and %d bytes, want %s of at "+
 			"most %d rows, which repeat only in lists and maps, and levels of at most %d bytes",
-			h.Type, v.NumRows, v.NumValues, v.NumNulls, repBytes, defBytes, format.DataPageV2, bitPageRows, len(body))
+			h.kind, h.rows, h.values, h.nulls, repBytes, defBytes, format.DataPageV2, bitPageRows, len(body))
 	}
 	levels := body[:repBytes+defBytes]
-	compressed, set := v.IsCompressed.Get()
-	body, err = d.decompress(body[len(levels):], int(h.UncompressedPageSize)-len(levels), codec == format.Zstd && (compressed || !set))
+	compressed := codec == format.Zstd && h.isCompressed
+	body = body[len(levels):]
+	buf := &d.body
+	if h.encoding == format.DeltaLengthByteArray { // its values stay where they are
+		buf = &d.values
+		if !compressed && !d.borrows {
+			d.values = append(d.values[:0], body...)
+			body = d.values
+		}
+	}
+	body, err = d.decompress(buf, body, h.size-len(levels), compressed)
 	if err != nil {
 		return err
 	}
-	p.rows, p.levels, p.ids = int(v.NumRows), int(v.NumValues), nil
-	p.col = batch.Column{ID: d.column.ID, Type: d.column.Type, Rows: p.rows, Nulls: int(v.NumNulls)}
+	p.rows, p.levels, p.ids = h.rows, h.values, nil
+	p.col = batch.Column{ID: d.column.ID, Type: d.column.Type, Rows: p.rows, Nulls: h.nulls}
 	if d.column.parent != nil {
 		d.levels = append(d.levels[:0], levels...)
 		p.rep, p.def, p.col.Rows, p.col.Nulls = d.levels[:repBytes], d.levels[repBytes:], p.levels-p.col.Nulls, 0
@@ -174,10 +171,10 @@ func (d *pageDecoder) data(b []byte, sum *uint32, codec format.CompressionCodec,
 	}
 	defer func() {
 		if r := recover(); r != nil {
-			err = corrupt("values in encoding %s: cannot be decoded: %v", v.Encoding, r)
+			err = corrupt("values in encoding %s: cannot be decoded: %v", h.encoding, r)
 		}
 	}()
-	return d.decodeValues(v.Encoding, body, p)
+	return d.decodeValues(h.encoding, body, p)
 }
 
 // decodeLevels turns definition levels of one bit into a validity bitmap.
@@ -262,17 +259,30 @@ func (d *pageDecoder) decodeValues(e format.Encoding, body []byte, p *page) (err
 		p.col.Values = batch.BytesOf(d.ints64)
 		return nil
 	case e == format.DeltaLengthByteArray && d.kind == physBytes:
-		d.values, d.offsets, err = d.deltaBytes.DecodeByteArray(d.values[:0], body, d.offsets[:0])
-		if err != nil || len(d.offsets) != n+1 {
-			return miscounted("texts", len(d.offsets)-1, n, err)
-		}
-		p.col.Values = d.values
-		p.col.Offsets = d.spreadOffsets(p)
-		return nil
+		return d.texts(body, n, p)
 	case e == format.Plain && d.kind != physBytes:
 		return d.plain(body, n, p)
 	}
 	return corrupt("got encoding %s, want one that nyala writes for type %s", e, d.column.Type)
+}
+
+// texts decodes DELTA_LENGTH_BYTE_ARRAY. Unlike parquet-go's decoder, it does not copy the values.
+func (d *pageDecoder) texts(body []byte, n int, p *page) (err error) {
+	if d.ints32, err = d.deltaInts.DecodeInt32(d.ints32[:0], body); err != nil || len(d.ints32) != n {
+		return miscounted("texts", len(d.ints32), n, err)
+	}
+	d.offsets = grow(d.offsets, n+1)
+	ends, total := d.offsets[1:], uint64(0)
+	for i, length := range d.ints32 {
+		total += uint64(uint32(length))
+		ends[i] = uint32(total)
+	}
+	if total >= uint64(len(body)) {
+		return corrupt("got texts of %d bytes, want less than %d", total, len(body))
+	}
+	d.offsets[0] = 0
+	p.col.Values, p.col.Offsets = body[len(body)-int(total):], d.spreadOffsets(p)
+	return nil
 }
 
 // plain decodes PLAIN values of a fixed width.
@@ -384,19 +394,18 @@ func resize[T int32 | int64](v []T, n int) []T {
 // dictionary decodes a dictionary page into a column with one row per id. The caller owns the
 // column.
 func (d *pageDecoder) dictionary(b []byte, sum *uint32, codec format.CompressionCodec) (col *batch.Column, err error) {
-	h, body, err := d.split(b, sum)
+	h, body, err := splitPage(b, sum)
 	if err != nil {
 		return nil, err
 	}
-	v, ok := h.DictionaryPageHeader.Get()
-	if h.Type != format.DictionaryPage || !ok || v.Encoding != format.Plain || v.NumValues < 0 {
+	if h.kind != format.DictionaryPage || h.encoding != format.Plain || h.values < 0 {
 		return nil, corrupt("page header: got type %s in encoding %s with %d values, want %s in %s",
-			h.Type, v.Encoding, v.NumValues, format.DictionaryPage, format.Plain)
+			h.kind, h.encoding, h.values, format.DictionaryPage, format.Plain)
 	}
-	if body, err = d.decompress(body, int(h.UncompressedPageSize), codec == format.Zstd); err != nil {
+	if body, err = d.decompress(&d.body, body, h.size, codec == format.Zstd); err != nil {
 		return nil, err
 	}
-	n := int(v.NumValues)
+	n := h.values
 	col = &batch.Column{ID: d.column.ID, Type: d.column.Type, Rows: n}
 	if d.kind == physBytes {
 		return col, dictionaryBytes(col, body)

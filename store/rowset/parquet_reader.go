@@ -14,6 +14,7 @@ import (
 	"github.com/parquet-go/parquet-go/encoding/thrift"
 	"github.com/parquet-go/parquet-go/format"
 
+	"nyala/store/internal/cache"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
@@ -27,10 +28,12 @@ type parquetFile struct {
 	footer    []Pair
 	rows      int
 	groups    []rowGroup
-	tail      int64        // end of the pages; without sums, the start of the footer
-	tailBytes []byte       // all bytes from tail on; set only during load
-	sums      []uint32     // CRC32C of each page in file order, then of the tail; nil if unknown
-	cache     *cachedPages // nil for a File
+	tail      int64               // end of the pages; without sums, the start of the footer
+	tailBytes []byte              // all bytes from tail on; set only during load
+	sums      []uint32            // CRC32C of each page in file order, then of the tail; nil if unknown
+	cache     *cachedPages        // nil for a File
+	format    Format              // FirstFormat for a File
+	entry     func() cache.Parent // returns its entry in the cache; nil for a File
 }
 
 type rowGroup struct {
@@ -39,10 +42,11 @@ type rowGroup struct {
 }
 
 type columnChunk struct {
-	meta  *format.ColumnMetaData
-	pages []format.PageLocation
-	index *format.ColumnIndex // nil if there is none
-	sum   int                 // index in sums of the chunk's first page, including a dictionary page
+	meta     *format.ColumnMetaData
+	pages    []format.PageLocation
+	index    *format.ColumnIndex // nil if there is none, or it is deferred
+	deferred *deferredIndex
+	sum      int // index in sums of the chunk's first page, including a dictionary page
 }
 
 // dictionaryPages returns 1 if the chunk has a dictionary page, and 0 otherwise.
@@ -208,7 +212,11 @@ func (p *parquetFile) bindChunk(c *columnChunk, m *format.ColumnChunk, rows int,
 		return corrupt("got a Bloom filter of %d bytes, want one within the %d of the file", c.meta.BloomFilterLength, p.size)
 	}
 	var oix format.OffsetIndex
-	if err := p.unmarshal(m.OffsetIndexOffset, m.OffsetIndexLength, &oix); err != nil {
+	b, err := p.indexBytes(m.OffsetIndexOffset, m.OffsetIndexLength)
+	if err == nil {
+		err = unmarshal(b, &oix)
+	}
+	if err != nil {
 		return fmt.Errorf("offset index: %w", err)
 	}
 	c.pages = oix.PageLocations
@@ -228,50 +236,22 @@ func (p *parquetFile) bindChunk(c *columnChunk, m *format.ColumnChunk, rows int,
 	if m.ColumnIndexOffset == 0 {
 		return nil
 	}
-	c.index = new(format.ColumnIndex)
-	if err := p.unmarshal(m.ColumnIndexOffset, m.ColumnIndexLength, c.index); err != nil {
+	if err := p.bindIndex(c, m, column); err != nil {
 		return fmt.Errorf("column index: %w", err)
 	}
-	return c.checkIndex(physicalOf(column.Type).width())
-}
-
-// checkIndex verifies that each list of the index has an entry of the right width for every page.
-func (c *columnChunk) checkIndex(width int) error {
-	n := len(c.pages)
-	if len(c.index.MinValues) != n || len(c.index.MaxValues) != n || len(c.index.NullPages) != n || len(c.index.NullCounts) != n {
-		return corrupt("column index: got %d, %d, %d and %d entries, want %d of each kind",
-			len(c.index.MinValues), len(c.index.MaxValues), len(c.index.NullPages), len(c.index.NullCounts), n)
-	}
-	if c.meta.Type == format.Boolean {
-		width = 1
-	}
-	for i := range n {
-		if c.meta.Type != format.ByteArray && !c.index.NullPages[i] && (len(c.index.MinValues[i]) != width ||
-			len(c.index.MaxValues[i]) != width) {
-			return corrupt("column index: page %d: got bounds of %d and %d bytes, want %d",
-				i, len(c.index.MinValues[i]), len(c.index.MaxValues[i]), width)
-		}
-	}
 	return nil
 }
 
-func (p *parquetFile) unmarshal(off int64, length int32, v any) error {
+// indexBytes returns an encoded index, during load.
+func (p *parquetFile) indexBytes(off int64, length int32) ([]byte, error) {
 	if off < int64(len(parquetMagic)) || length < 1 || off+int64(length) > p.size {
-		return corrupt("got %d bytes at %d, want 1 or more within the %d of the file", length, off, p.size)
+		return nil, corrupt("got %d bytes at %d, want 1 or more within the %d of the file", length, off, p.size)
 	}
-	var b []byte
 	if off >= p.tail {
-		b = p.tailBytes[off-p.tail:][:length]
-	} else { // without a key file, the start of the indexes is unknown
-		b = make([]byte, length)
-		if err := p.read(b, off); err != nil {
-			return err
-		}
+		return p.tailBytes[off-p.tail:][:length], nil
 	}
-	if err := thrift.Unmarshal(new(thrift.CompactProtocol), b, v); err != nil {
-		return corrupt("cannot be decoded: %v", err)
-	}
-	return nil
+	b := make([]byte, length) // without a key file, the start of the indexes is unknown
+	return b, p.read(b, off)
 }
 
 // pageSum returns the checksum of page i of a chunk, counting the dictionary page, or nil if it is

@@ -36,10 +36,10 @@ const (
 // Pair is an entry of a Parquet footer.
 type Pair struct{ Key, Value string }
 
-// Options configures a writer. DiskRowSets use the zero value. All replicas must use the same
-// options.
+// Options configures a writer. All replicas must use the same options.
 type Options struct {
 	Level      Level
+	Format     Format              // of a Writer
 	GroupRows  int                 // maximum rows per row group; 0 means 500,000
 	GroupBytes int64               // unencoded size of a row group of a Stream, or roughly of a merge; 0 means 128 MiB
 	SHA256     bool                // compute FileInfo.SHA256 too
@@ -78,6 +78,7 @@ type parquetWriter struct {
 	nested  []node       // the nested columns
 	plans   []columnPlan // by leaf
 	level   Level
+	format  Format
 	footer  []Pair
 	version int32 // the footer's version
 	// declared has the columns as other readers see them, if Options.Int32Decimals is set.
@@ -87,6 +88,7 @@ type parquetWriter struct {
 	groups []format.RowGroup
 	chunks []*writtenChunk // all chunks, by row group
 	sums   []uint32
+	shared map[sharedPart]section // the values that key blocks can refer to
 	rows   int64
 	err    error
 
@@ -156,7 +158,7 @@ func (w *parquetWriter) setSchema(s *schema.Schema, footer []Pair) error {
 		return fmt.Errorf("rowset: schema: %w", err)
 	}
 	w.schema, w.layout = s, layoutOf(s.Columns)
-	w.nested, w.plans = w.layout.nested(), planColumns(&w.layout, s.Key)
+	w.nested, w.plans = w.layout.nested(), planColumns(&w.layout, s)
 	w.footer = append([]Pair{{"nyala.format", formatVersion}, {"nyala.schema", string(text)}}, footer...)
 	return nil
 }
@@ -164,6 +166,7 @@ func (w *parquetWriter) setSchema(s *schema.Schema, footer []Pair) error {
 func (w *parquetWriter) begin(f io.WriterAt, withSHA bool) {
 	w.out.reset(f, withSHA)
 	w.groups, w.chunks, w.sums, w.rows, w.err = nil, nil, w.sums[:0], 0, nil
+	w.shared = map[sharedPart]section{}
 	w.out.put([]byte(parquetMagic))
 }
 

@@ -53,7 +53,7 @@ func TestRandomSchemas(t *testing.T) {
 		n := rapid.SampledFrom([]int{1, 2, 130, 1000, 5000}).Draw(rt, "rows")
 		r := seeded(rapid.Uint64().Draw(rt, "seed"))
 		rows := modelRows(t, r, s, n)
-		o := Options{GroupRows: rapid.SampledFrom([]int{0, 1000}).Draw(rt, "group")}
+		o := Options{GroupRows: rapid.SampledFrom([]int{0, 1000}).Draw(rt, "group"), Format: formats[r.IntN(len(formats))]}
 		fsys := vfs.NewMem()
 		a := write(t, fsys, "a", s, rows, o)
 		b := write(t, fsys, "b", s, rebatch(t, s, rows, rapid.SampledFrom([]int{1, 77, 4096}).Draw(rt, "size")), o)

@@ -68,18 +68,13 @@ func (r *RowSet) Bounds() (least, greatest []byte) { return r.footer.lo, r.foote
 // if they are unknown.
 func (r *RowSet) Range(column int) (least, greatest int64) {
 	least, greatest = math.MaxInt64, math.MinInt64
-	t := r.parquet.schema.Columns[column].Type
-	for i := range r.parquet.groups {
-		x := r.parquet.groups[i].chunks[r.parquet.columns[column].first].index
-		if x == nil {
+	own := &r.parquet.columns[column]
+	for _, g := range r.parquet.groups {
+		lo, hi, ok := g.chunks[own.first].chunkBounds(own)
+		if !ok {
 			return math.MinInt64, math.MaxInt64
 		}
-		for p := range x.MinValues {
-			if x.NullPages[p] {
-				return math.MinInt64, math.MaxInt64
-			}
-			least, greatest = min(least, plainOrdinal(t, x.MinValues[p])), max(greatest, plainOrdinal(t, x.MaxValues[p]))
-		}
+		least, greatest = min(least, plainOrdinal(own.Type, lo)), max(greatest, plainOrdinal(own.Type, hi))
 	}
 	return least, greatest
 }

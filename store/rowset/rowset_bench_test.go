@@ -83,7 +83,7 @@ func BenchmarkWrite(b *testing.B) {
 			if err := w.keys.addAll(rows); err != nil {
 				b.Fatal(err)
 			}
-			if _, err := w.keys.finish(sinkFile{}, &w.keys.times, FileInfo{}, 0, []uint32{0}); err != nil {
+			if _, err := w.keys.finish(sinkFile{}, &w.keys.times, FileInfo{}, 0, w.parquet); err != nil {
 				b.Fatal(err)
 			}
 		}

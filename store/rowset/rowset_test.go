@@ -147,7 +147,7 @@ func TestEveryType(t *testing.T) {
 			fsys := vfs.NewMem()
 			s := everyType()
 			rows := modelRows(t, seeded(uint64(n)), s, n)
-			write(t, fsys, "1", s, rows, Options{GroupRows: 7000})
+			write(t, fsys, "1", s, rows, Options{GroupRows: 7000, Format: formats[n/2%3]})
 			r := open(t, fsys, "1")
 			defer r.Close()
 			scan, err := r.Scan(ScanOptions{Columns: s.Columns})
@@ -327,6 +327,10 @@ func TestGolden(t *testing.T) {
 	out := write(t, vfs.NewMem(), "a", s, modelRows(t, seeded(4), s, 6000), Options{})
 	events := write(t, vfs.NewMem(), "a", eventSchema(), eventRows(t, 30_000, 1000), Options{})
 	got := fmt.Sprintf("%s\n%s\n%s\n%s\n", out.Parquet.Hash, out.Keys.Hash, events.Parquet.Hash, events.Keys.Hash)
+	for _, f := range formats[1:] {
+		out := write(t, vfs.NewMem(), "a", uuidSchema(6), uuidRows(seeded(4), uuidSchema(6), 40_000, 9), Options{Format: f})
+		got += fmt.Sprintf("%s\n%s\n", out.Parquet.Hash, out.Keys.Hash)
+	}
 	want, err := os.ReadFile("testdata/golden.txt")
 	if err != nil || got != string(want) {
 		t.Fatalf("got\n%s, want\n%s (%v): a change of format needs a new format version; one of klauspost/compress does not",

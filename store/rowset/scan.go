@@ -63,6 +63,7 @@ type Scan struct {
 	group       int
 	ids         []predicateTable // by matcher
 	selection   []uint64
+	prefetched  bool
 	nested      bool // it has assemblers
 	combine     int  // rows up to which a batch takes in further intervals
 }
@@ -102,7 +103,10 @@ func newScan(f *parquetFile, o ScanOptions) (*Scan, error) {
 				g++
 				continue
 			}
-			s.todo = append(s.todo, s.prune(r, interval{first, min(end, r.first+r.rows)})...)
+			if err := s.add(r, interval{first, min(end, r.first+r.rows)}); err != nil {
+				s.Close()
+				return nil, err
+			}
 			first = r.first + r.rows
 		}
 	}
@@ -124,71 +128,46 @@ func (s *Scan) Close() {
 	}
 }
 
-// prune skips the pages that the column indexes or the Bloom filters rule out.
-func (s *Scan) prune(g *rowGroup, rows interval) []interval {
-	left := []interval{rows}
-	if s.options.Where == nil {
-		return left
-	}
-	for i := range s.options.Where.matchers {
-		m := s.options.Where.matchers[i]
-		own := s.file.column(m.column)
-		if own == nil {
-			if !s.constantMatches(i) {
-				return nil
-			}
-			continue
-		}
-		c := &g.chunks[own.first]
-		// A filter is read from the file, which costs more than the few rows of a cached scan.
-		if len(left) == 0 || !s.options.Cached && s.file.bloomExcludes(c, physicalOf(own.Type), m.wanted) {
-			return nil
-		}
-		if c.index == nil || own.children != nil {
-			continue
-		}
-		m.typ = own.Type // the type of the bounds; the column may have been widened since
-		var may []interval
-		for p, last := c.find(rows.first-g.first), c.find(rows.next-1-g.first); p <= last; p++ {
-			first, next := c.rowsOf(p, g.rows)
-			if !m.mayMatch(c.index.MinValues[p], c.index.MaxValues[p], !c.index.NullPages[p], int64(next-first), c.index.NullCounts[p]) {
-				continue
-			}
-			if n := len(may); n > 0 && may[n-1].next == g.first+first {
-				may[n-1].next = g.first + next
-			} else {
-				may = append(may, interval{g.first + first, g.first + next})
-			}
-		}
-		left = intersect(left, may)
-	}
-	return left
-}
-
-// constantMatches evaluates predicate i on a column that the file does not have.
-func (s *Scan) constantMatches(i int) bool {
-	c := constantColumn(&s.options.Where.columns[i], 1)
-	selection := []uint64{1}
-	s.options.Where.matchers[i].apply(&c, 0, 1, selection, 0)
-	return selection[0] != 0
-}
-
-func intersect(a, b []interval) (out []interval) {
-	for len(a) > 0 && len(b) > 0 {
-		if first, next := max(a[0].first, b[0].first), min(a[0].next, b[0].next); first < next {
-			out = append(out, interval{first, next})
-		}
-		if a[0].next < b[0].next {
-			a = a[1:]
-		} else {
-			b = b[1:]
-		}
-	}
-	return out
-}
-
 // Next returns at least one matching row, or io.EOF.
 func (s *Scan) Next() (*ScanBatch, error) {
+	if s.options.Cached && !s.prefetched {
+		if b, err := s.TryNext(); err != ErrNotCached {
+			return b, err
+		}
+		s.Prefetch()
+	}
+	return s.next()
+}
+
+// Prefetch starts reading the uncached pages for the next rows, so that the disk serves them together.
+func (s *Scan) Prefetch() {
+	s.prefetched = true
+	if len(s.todo) == 0 {
+		return
+	}
+	s.enter(s.at)
+	for _, c := range s.buffers.cursors {
+		left, group, last := cmp.Or(s.options.Rows, scanBatchRows), s.group, -1
+		for i := 0; i < len(s.todo) && left > 0; i++ {
+			first := max(s.todo[i].first, s.at)
+			next := min(s.todo[i].next, first+left)
+			left -= next - first
+			for first < next && first >= s.file.groups[group].first+s.file.groups[group].rows {
+				group, last = group+1, -1
+			}
+			g := &s.file.groups[group]
+			chunk := &g.chunks[c.position]
+			for p, end := max(last+1, chunk.find(first-g.first)), chunk.find(next-1-g.first); p <= end; p++ {
+				if s.buffers.cache.peek(chunk.sum+chunk.dictionaryPages()+p) == nil {
+					s.file.prefetch(chunk.pages[p].Offset, int64(chunk.pages[p].CompressedPageSize))
+				}
+				last = p
+			}
+		}
+	}
+}
+
+func (s *Scan) next() (*ScanBatch, error) {
 	var numbers []uint32
 	end, until := 0, 0 // once it has rows, the batch takes none from end on
 	for len(s.todo) > 0 && (numbers == nil || len(numbers) < s.combine && s.at < end) {
@@ -237,15 +216,15 @@ func (s *Scan) Next() (*ScanBatch, error) {
 	return s.read(numbers, until)
 }
 
-// TryNext is like Next, but returns ErrNotCached instead of reading the file. The scan can then
-// continue with either method.
+// TryNext is like Next, but returns ErrNotCached instead of waiting for the disk. The scan can
+// then continue with either method.
 func (s *Scan) TryNext() (*ScanBatch, error) {
 	if len(s.todo) == 0 {
 		return nil, io.EOF
 	}
 	todo, at := s.todo, s.at
 	s.buffers.onlyCached = true
-	b, err := s.Next()
+	b, err := s.next()
 	s.buffers.onlyCached = false
 	if err == ErrNotCached {
 		s.todo, s.at = todo, at
@@ -276,6 +255,16 @@ func (s *Scan) enter(row int) {
 		s.group = g
 		for _, c := range s.buffers.cursors {
 			c.enter(g)
+			c.span = c.batchPages()
+			switch {
+			case !c.returns:
+				c.keep(1)
+			case s.options.Cached:
+				c.span = cursorPages
+				fallthrough
+			default:
+				c.keep(c.span)
+			}
 		}
 	}
 }
@@ -299,16 +288,18 @@ func (s *Scan) open() {
 	}
 }
 
-// pagesEnd lowers next, so that no column spans more than cursorPages pages from s.at to it.
+// pagesEnd lowers next, so that no column spans more than its cursor's span from s.at to it.
 func (s *Scan) pagesEnd(next int) int {
 	if next-s.at <= cursorPages {
 		return next
 	}
 	g := &s.file.groups[s.group]
 	for _, c := range s.buffers.cursors {
-		if last := c.chunk.find(s.at-g.first) + cursorPages - 1; last < len(c.chunk.pages) {
-			_, end := c.chunk.rowsOf(last, g.rows)
-			next = min(next, g.first+end)
+		pages := c.chunk.pages[c.chunk.find(s.at-g.first):]
+		for n := cursorPages; n < len(pages) && g.first+int(pages[n].FirstRowIndex) < next; n++ {
+			if n == c.span || pages[n].Offset-pages[0].Offset > cursorPages*pageBytes {
+				next = g.first + int(pages[n].FirstRowIndex)
+			}
 		}
 	}
 	return next
@@ -448,7 +439,7 @@ func (s *Scan) read(numbers []uint32, until int) (*ScanBatch, error) {
 // readColumn reads the rows with the given numbers from their pages. rows is scratch space.
 func (s *Scan) readColumn(c *cursor, col *batch.Column, numbers, rows []uint32, until int) error {
 	base := s.file.groups[s.group].first
-	o := newColumnOut(*c.leaf().Column, len(numbers))
+	o := newColumnOut(c.leaf().Column, len(numbers))
 	for i := 0; i < len(numbers); {
 		p, err := c.page(c.chunk.find(int(numbers[i])-base), until-base)
 		if err != nil {

@@ -33,21 +33,22 @@ func takeScanBuffers() (*scanBuffers, error) {
 	if errScanZstd != nil {
 		return nil, fmt.Errorf("rowset: zstd: %w", errScanZstd)
 	}
-	return &scanBuffers{pageTools: pageToolsWith(scanZstd)}, nil
+	return &scanBuffers{pageTools: &pageTools{zstd: scanZstd}}, nil
 }
 
 // cursor returns the cursor of a leaf, and creates it if there is none.
 func (b *scanBuffers) cursor(f *parquetFile, leaf int) *cursor {
 	b.byLeaf = append(b.byLeaf, make([]*cursor, max(0, leaf+1-len(b.byLeaf)))...)
 	if c := b.byLeaf[leaf]; c != nil {
+		c.returns = true
 		return c
 	}
 	var c *cursor
 	if last := len(b.spare) - 1; last < 0 {
-		c = newCursor(f, leaf, b.pageTools, cursorPages)
+		c = newCursor(f, leaf, b.pageTools, 1)
 	} else {
 		c, b.spare = b.spare[last], b.spare[:last]
-		c.file = f
+		c.file, c.returns = f, false
 		c.retarget(leaf)
 	}
 	b.byLeaf[leaf], b.cursors = c, append(b.cursors, c)

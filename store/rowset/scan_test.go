@@ -55,7 +55,7 @@ func TestScanWhere(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := everyType()
 	rows := modelRows(t, seeded(5), s, 30_000)
-	write(t, fsys, "1", s, rows, Options{GroupRows: 11_000})
+	write(t, fsys, "1", s, rows, Options{GroupRows: 11_000, Format: SmallPages})
 	r := open(t, fsys, "1")
 	defer r.Close()
 	rng := seeded(6)

@@ -68,8 +68,11 @@ func (k *keysFile) sumPieces(f *keyFooter, i, piece int) (pieces, error) {
 }
 
 // read fills b with complete pieces, from offset at of the section.
-func (p *pieces) read(b []byte, at int) error {
-	return p.file.readChecked(b, p.off+int64(at), func(b []byte) error {
+func (p *pieces) read(b []byte, at int) error { return p.readUnless(false, b, at) }
+
+// readUnless is read, with the noWait of sharedFile.readUnless.
+func (p *pieces) readUnless(noWait bool, b []byte, at int) error {
+	return p.file.readUnless(noWait, b, p.off+int64(at), func(b []byte) error {
 		for from := 0; from < len(b); from += p.piece {
 			n := min(p.piece, len(b)-from)
 			s := section{p.off + int64(at+from), int64(n), p.sums[(at+from)/p.piece]}

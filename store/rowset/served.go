@@ -230,6 +230,8 @@ func (p *parquetFile) readPages(b []byte, off int64) error {
 	if off < 0 || end > p.tail {
 		return fmt.Errorf("rowset: %s: got a read of bytes %d to %d, want a part of 0 to %d", p.name, off, end, p.tail)
 	}
+	// The pages that are inside b are read together. A damaged one is then read again, from any copy.
+	failed := p.read(b, off)
 	copy(b, parquetMagic[min(off, int64(len(parquetMagic))):])
 	for page := range p.allPages {
 		var err error
@@ -238,7 +240,9 @@ func (p *parquetFile) readPages(b []byte, off int64) error {
 		case page.off >= end:
 			return nil
 		case page.off >= off && page.off+page.size <= end:
-			err = p.readSummed(b[page.off-off:][:page.size], page.off, page.sum)
+			if in := b[page.off-off:][:page.size]; failed != nil || crc32.Checksum(in, castagnoli) != page.sum {
+				err = p.readSummed(in, page.off, page.sum)
+			}
 		default:
 			full := make([]byte, page.size)
 			err = p.readSummed(full, page.off, page.sum)

@@ -47,6 +47,7 @@ func (g *rowGroup) decodedBytes(leaf *node) int64 {
 
 // leavesOf returns the file's leaves of these columns.
 func (p *parquetFile) leavesOf(columns []schema.Column) (leaves []*node) {
+	leaves = make([]*node, 0, len(columns))
 	for i := range columns {
 		if n := p.column(columns[i].ID); n != nil {
 			leaves = append(leaves, p.leaves[n.first:n.next]...)
@@ -70,7 +71,15 @@ func (p *parquetFile) rowBytes(columns []schema.Column) int64 {
 
 // footerBytes estimates the memory of r, which is mostly the decoded Parquet footer and indexes.
 func (r *RowSet) footerBytes() int64 {
-	const fixed, perLeaf, perChunk, perPage = 1024, 512, 900, 100
+	const fixed, perLeaf, perChunk, perPage, perDeferredPage = 1024, 512, 900, 100, 10
 	p := r.parquet
-	return r.footer.bytes() + 2*(p.size-p.tail) + int64(fixed+len(p.leaves)*(perLeaf+perChunk*len(p.groups))+perPage*len(p.sums))
+	n := r.footer.bytes() + 2*(p.size-p.tail) + int64(fixed+len(p.leaves)*(perLeaf+perChunk*len(p.groups))+perPage*len(p.sums))
+	for _, g := range p.groups {
+		for _, c := range g.chunks {
+			if c.deferred != nil {
+				n -= 2*c.deferred.size + int64((perPage-perDeferredPage)*len(c.pages))
+			}
+		}
+	}
+	return n
 }

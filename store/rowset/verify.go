@@ -114,6 +114,10 @@ func (c *cursor) verify(step Step) error {
 	if err != nil {
 		return fmt.Errorf("%s: Bloom filter: %w", c.chunkName(), err)
 	}
+	index, err := c.file.columnIndex(c.chunk, c.leaf())
+	if err != nil {
+		return err
+	}
 	for i := range c.chunk.pages {
 		step.take()
 		if err := c.verifyCRC(i); err != nil {
@@ -129,10 +133,10 @@ func (c *cursor) verify(step Step) error {
 				return corrupt("%s: row %d: got a Bloom filter without its value, want all values in it", c.pageName(i), row)
 			}
 		}
-		if c.chunk.index == nil {
+		if index == nil {
 			continue
 		}
-		if err := c.verifyBounds(i, p); err != nil {
+		if err := c.verifyBounds(index, i, p); err != nil {
 			return fmt.Errorf("%s: %w", c.pageName(i), err)
 		}
 	}
@@ -147,7 +151,7 @@ func (c *cursor) verify(step Step) error {
 func (c *cursor) verifyCRC(i int) error {
 	b, err := c.bytes(i, c.file.groups[c.group].rows)
 	if err == nil {
-		_, _, err = c.tools.split(b, nil)
+		_, _, err = splitPage(b, nil)
 	}
 	if err != nil {
 		return fmt.Errorf("%s: %w", c.pageName(i), err)
@@ -155,8 +159,7 @@ func (c *cursor) verifyCRC(i int) error {
 	return nil
 }
 
-func (c *cursor) verifyBounds(i int, p *page) error {
-	x := c.chunk.index
+func (c *cursor) verifyBounds(x *format.ColumnIndex, i int, p *page) error {
 	if x.NullCounts[i] != int64(p.nulls()) || x.NullPages[i] != (p.nulls() == p.levels) {
 		return corrupt("column index: got %d nulls, want %d of %d rows", x.NullCounts[i], p.nulls(), p.levels)
 	}
@@ -228,6 +231,9 @@ func (r *RowSet) Dump(w io.Writer) error {
 		r.base(), r.Rows(), least, greatest, times.distinct)
 	fmt.Fprintf(out, "keys %s: %d bytes, %d blocks, %d bytes of filter, %d of keys, key %x to %x\n",
 		r.keys.name, r.keys.size, k.blockCount(), k.sections[sectionBloom].size, k.sections[sectionBlocks].size, k.lo, k.hi)
+	if k.format != FirstFormat {
+		fmt.Fprintf(out, "format: %s\n", k.format)
+	}
 	return r.parquet.dump(out)
 }
 

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"strings"
 
+	"nyala/offsets/assert"
 	"nyala/store/batch"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -82,6 +83,7 @@ func NewWriter(s *schema.Schema, o Options) (*Writer, error) {
 		return nil, err
 	}
 	w := &Writer{parquet: p, keys: &keysWriter{out: p.out}, options: o, spillAfter: spillBytes}
+	w.SetFormat(o.Format)
 	if err := w.SetSchema(s); err != nil {
 		return nil, err
 	}
@@ -95,6 +97,12 @@ func (w *Writer) SetSchema(s *schema.Schema) error {
 	}
 	w.keys.schema, w.keys.widths, w.keys.encoded = s, keyWidths(s), nil
 	return w.parquet.setSchema(s, w.options.Footer)
+}
+
+// SetFormat sets the format of subsequent files.
+func (w *Writer) SetFormat(f Format) {
+	assert.That(f.Valid(), "rowset: cannot write %s", f)
+	w.parquet.format = f
 }
 
 // Create creates the file temp, which will later be renamed to final. Parquet files bypass the page
@@ -182,7 +190,7 @@ func (w *Writer) finish(out *Written, times timeNumbering) (err error) {
 		return err
 	}
 	w.options.written(ParquetSuffix)
-	out.Keys, err = w.keys.finish(out.files[1], times, out.Parquet, tail, w.parquet.sums)
+	out.Keys, err = w.keys.finish(out.files[1], times, out.Parquet, tail, w.parquet)
 	if err == nil {
 		w.options.written(KeysSuffix)
 	}

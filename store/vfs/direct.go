@@ -38,8 +38,8 @@ func OpenDirect(fsys FS, name string) (File, error) {
 // of the file, does not.
 func CreateDirect(fsys FS, name string) (File, error) {
 	f, err := fsys.Create(name)
-	if err != nil {
-		return nil, err
+	if _, ok := fsys.(DirectFS); !ok || err != nil {
+		return f, err
 	}
 	direct, err := OpenDirect(fsys, name)
 	if err != nil {

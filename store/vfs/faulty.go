@@ -324,3 +324,19 @@ func (f *faultyFile) Close() error {
 	fault := f.fs.disturb(OpClose, f.name)
 	return cmp.Or(f.File.Close(), fault)
 }
+
+// TryReadAt implements PageCached. It models a page cache with two thirds of the file, and an empty one
+// while there are rules, so that reads meet them.
+func (f *faultyFile) TryReadAt(p []byte, off int64) bool {
+	f.fs.mu.Lock()
+	rules := len(f.fs.mu.rules)
+	f.fs.mu.Unlock()
+	if rules > 0 || off%3 == 0 {
+		return false
+	}
+	n, _ := f.File.ReadAt(p, off)
+	return n == len(p)
+}
+
+// Prefetch implements PageCached.
+func (f *faultyFile) Prefetch(_, _ int64) {}

@@ -113,3 +113,15 @@ func (f *osFile) control(call func(fd int) error) (err error) {
 	closed := f.raw.Control(func(fd uintptr) { err = retryInterrupted(func() error { return call(int(fd)) }) })
 	return cmp.Or(err, closed)
 }
+
+// TryReadAt implements PageCached. It always fails on a file system without RWF_NOWAIT.
+func (f *osFile) TryReadAt(b []byte, off int64) bool {
+	n := 0
+	err := f.raw.Control(func(fd uintptr) { n, _ = unix.Preadv2(int(fd), [][]byte{b}, off, unix.RWF_NOWAIT) })
+	return err == nil && n == len(b)
+}
+
+// Prefetch implements PageCached. The read that follows reports any error.
+func (f *osFile) Prefetch(off, n int64) {
+	_ = f.control(func(fd int) error { return unix.Fadvise(fd, off, n, unix.FADV_WILLNEED) })
+}

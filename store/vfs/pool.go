@@ -201,6 +201,27 @@ func (f *pooledFile) ReadAt(b []byte, off int64) (n int, err error) {
 	return n, err
 }
 
+// TryReadAt implements PageCached. It neither opens the file nor keeps it open, because opening and
+// closing may block. If the file is closed meanwhile, the read fails.
+func (f *pooledFile) TryReadAt(b []byte, off int64) bool {
+	p := f.pool
+	p.mu.Lock()
+	file := f.file
+	if f.idle != nil {
+		p.mu.idle.MoveToFront(f.idle)
+	}
+	p.mu.Unlock()
+	return TryReadAt(file, b, off)
+}
+
+// Prefetch implements PageCached. The read that follows reports any error.
+func (f *pooledFile) Prefetch(off, n int64) {
+	_ = f.use(func(file File) error {
+		Prefetch(file, off, n)
+		return nil
+	})
+}
+
 // Size implements File.
 func (f *pooledFile) Size() (size int64, err error) {
 	err = f.use(func(file File) error {

@@ -82,7 +82,7 @@ func drawDefinition(t *rapid.T) definition {
 		d.ranges = "day"
 	}
 	optional := []string{"bloom", "replicas", "where", "topics_regex", "start_from", "dead_letter_topic", "second connector", "export",
-		"create_tables"}
+		"page_size", "create_tables"}
 	if !f.byCell {
 		optional = append(optional, "hash_columns", "drop_fields", "empty_as_null", "constants", "seconds", "form of the column")
 	}
@@ -193,6 +193,9 @@ func (d *definition) tableSection() object {
 	columns := []any{object{"name": "id", "type": "int64", "bloom": d.on["bloom"]}}
 	nullable := func(name, kind string) {
 		columns = append(columns, object{"name": name, "type": kind, "nullable": true})
+	}
+	if d.on["page_size"] { // the opposite of the default
+		t["page_size"] = map[bool]string{true: "small", false: "large"}[d.ranges == "day"]
 	}
 	switch d.ranges {
 	case "id":

@@ -148,7 +148,7 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		text = next.StoredDefinition()
 		undone := undoRejections(in.Text, sourceOf(ctx, in.Source), text, view.Definition.Revisions)
 		undone = append(undone, creationRejections(base.Config, next)...)
-		undone = append(undone, sourceRejections(next, view)...)
+		undone = append(undone, formatRejections(next, view)...)
 		wanted, err := control.Wanted(next, s.rules)
 		if err != nil {
 			return []configs.Rejection{{Message: err.Error()}}

@@ -81,8 +81,13 @@ func outdatedSkips(current, file *configs.Config) []configs.Rejection {
 	return []configs.Rejection{reject(nil, "update the file from nyala config pull", "skip_tables lacks %s", strings.Join(lacks, ", "))}
 }
 
-// sourceRejections rejects the keys that nodes of the previous release could not read.
-func sourceRejections(next *configs.Config, view *catalog.Snapshot) []configs.Rejection {
+// formatRejections rejects the keys that nodes of the previous release could not read.
+func formatRejections(next *configs.Config, view *catalog.Snapshot) []configs.Rejection {
+	paged := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return t.PageSize != "" })
+	if paged && !view.Supports(catalog.FeaturePageSizes) {
+		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "page_size needs data format %d",
+			catalog.FeaturePageSizes.Format())}
+	}
 	inTable := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return !t.Source.IsZero() || t.CreatedAs != "" })
 	inConnector := slices.ContainsFunc(slices.Concat(next.Connectors, next.Creators),
 		func(k configs.Connector) bool { return k.Envelope.BeforePrefix != "" })

@@ -27,6 +27,8 @@ func Waits(w catalog.Wanted, view *catalog.Snapshot, nodes control.Nodes) (waits
 			wait("table %s to get the new number of buckets", spec.Name)
 		case !t.HasHistory(spec.History):
 			wait("table %s to get the new history", spec.Name)
+		case t.PageSize != spec.PageSize:
+			wait("table %s to get the new page size", spec.Name)
 		case t.Retain != spec.Retain:
 			wait("table %s to get the new retention", spec.Name)
 		case t.Replicas != spec.Replicas:

@@ -21,6 +21,7 @@ import (
 	"nyala/internal/wait"
 	"nyala/raftlog"
 	"nyala/store"
+	"nyala/store/rowset"
 	"nyala/store/vfs"
 )
 
@@ -126,6 +127,7 @@ func Open(o Options) (r *Set, err error) {
 		}
 		return spec.History
 	}
+	s.Format = func(spec store.Spec) rowset.Format { return formatOf(r.catalog.Snapshot(), spec) }
 	s.SecondSemantics = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureSecondSemantics) }
 	s.DeletionFiles = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureDeletionFiles) }
 	s.SplitCompactions = func() bool { return r.catalog.Snapshot().Supports(catalog.FeatureSplitCompactions) }

@@ -136,6 +136,8 @@ func TestTablesOfThePreviousReleaseAreGuarded(t *testing.T) {
 		w.AwaitRowCount("n1", "db", 2)
 		declared := strings.Replace(w.pull(), "    columns:", "    source: {table: shop.t}\n    columns:", 1)
 		w.WantRejection(clustertest.Replacing(declared), "finish the upgrade")
+		paged := strings.Replace(w.pull(), "    columns:", "    page_size: large\n    columns:", 1)
+		w.WantRejection(clustertest.Replacing(paged), "page_size needs data format 8")
 
 		clear(w.Rules)
 		clear(w.Formats)

@@ -1,0 +1,108 @@
+package store
+
+// Finds where an ordered scan will reach its limit, from the keys alone.
+
+import (
+	"bytes"
+	"slices"
+
+	"nyala/store/rowset"
+)
+
+// FirstKeys collects the first keys of an ordered scan with a limit, over several tablets. Without
+// their Bound, the scan would read that many rows of every file, and discard most of them.
+//
+// The bound is an estimate. A reader continues beyond it if it gets too few rows, so no result
+// depends on it. The zero value is ready to use.
+type FirstKeys struct {
+	limit      int
+	descending bool
+	keys       [][]byte      // in the order of the scan
+	set        rowset.KeySet // the keys that can still be among them
+	spare      []byte
+}
+
+// deadRowsMax is the number of dead rows after which a file is left to the scan, which skips them faster.
+const deadRowsMax = 1 << 14
+
+// Add adds the keys of a tablet. All calls must have the same options, except for the time. It adds
+// nothing unless keys alone select the rows, and few of them.
+func (f *FirstKeys) Add(t *Tablet, o ScanOptions) error {
+	s := &Scanner{}
+	table, err := t.holdAll(s, o.At)
+	if err != nil {
+		return err
+	}
+	defer releaseAll(s.disks)
+	where, err := s.bindKeys(table, &o)
+	if err != nil || s.keys.Keys != nil || !hasSmallLimit(table, &o, where) || o.After != 0 || o.Deleted || o.Dead || o.Markers {
+		return err
+	}
+	if f.limit == 0 {
+		f.limit, f.descending, f.set = int(o.Limit), o.Descending, s.keys
+	}
+	for _, m := range s.mems { // one that was just flushed is left out
+		m.of.eachInRange(&f.set, m.endAt(s.at), f.descending, func(row uint32, key []byte) bool {
+			return !m.of.alive(row, s.at) || f.offer(key)
+		})
+	}
+	slices.SortFunc(s.disks, func(a, b *diskRowSet) int {
+		if f.descending {
+			return bytes.Compare(b.summary.Greatest, a.summary.Greatest)
+		}
+		return bytes.Compare(a.summary.Least, b.summary.Least)
+	})
+	for _, d := range s.disks {
+		if s.seesNothingOf(d) || !f.set.Overlaps(d.summary.Least, d.summary.Greatest) {
+			continue
+		}
+		if err := f.addFile(d, s.at); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (f *FirstKeys) addFile(d *diskRowSet, at Timestamp) error {
+	dead, rows := d.deadAt(at), 0
+	skip := func(row uint32) bool {
+		rows++
+		return rows < deadRowsMax && dead.has(row)
+	}
+	return d.EachKey(f.set.From, f.set.To, f.descending, skip, func(key []byte) bool { return rows < deadRowsMax && f.offer(key) })
+}
+
+// offer adds a key, and reports whether it is among the first.
+func (f *FirstKeys) offer(key []byte) bool {
+	i, found := slices.BinarySearchFunc(f.keys, key, func(a, b []byte) int {
+		if f.descending {
+			return bytes.Compare(b, a)
+		}
+		return bytes.Compare(a, b)
+	})
+	if found || i == f.limit {
+		return found
+	}
+	f.keys, f.spare = slices.Insert(f.keys, i, append(f.spare[:0], key...)), nil
+	if len(f.keys) > f.limit {
+		f.keys, f.spare = f.keys[:f.limit], f.keys[f.limit]
+	}
+	if len(f.keys) == f.limit && f.descending {
+		f.set.From = f.keys[f.limit-1]
+	} else if len(f.keys) == f.limit {
+		f.set.To = f.keys[f.limit-1]
+	}
+	return true
+}
+
+// Bound returns the ScanOptions.To, or in descending order the From, that leaves as many keys as the
+// limit. It returns nil if there are fewer.
+func (f *FirstKeys) Bound() []byte {
+	if f.limit == 0 || len(f.keys) < f.limit {
+		return nil
+	}
+	if f.descending {
+		return f.set.From
+	}
+	return append(slices.Clip(f.set.To), 0)
+}

@@ -1,0 +1,125 @@
+package store
+
+// Finds the rows of a MemRowSet whose keys are in a range.
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+	"slices"
+	"sort"
+	"sync"
+
+	"nyala/store/rowset"
+)
+
+// sortedRuns has the key order within consecutive runs of a MemRowSet's rows. Short scans build it, so
+// ingestion pays nothing for it. Sorting a run costs as much as sortShare passes over it. Each scan
+// therefore sorts only that share of what it passes over, and a single scan is never slow.
+type sortedRuns struct {
+	sync.Mutex // ordered after memRowSet.lookups
+	runs       []*[sortedRows]uint16
+}
+
+const (
+	sortedRows = 1024
+	sortShare  = 32
+)
+
+// eachInRange visits the rows below end whose keys are in [set.From, set.To). visit may narrow set.
+// Once it returns false, some of the keys that follow in the given order are skipped. eachInRange fails if
+// the keys have been released. It is safe for concurrent use.
+func (m *memRowSet) eachInRange(set *rowset.KeySet, end uint32, descending bool, visit func(row uint32, key []byte) bool) (ok bool) {
+	m.sorted.Lock()
+	runs := m.sorted.runs
+	m.sorted.Unlock()
+	full := int(end) / sortedRows
+	sortUntil := min(full, len(runs)+1+(full-len(runs))/sortShare)
+	for i := len(runs); i < sortUntil; i++ {
+		if !m.withKeys(func() { runs = m.sortRun(i) }) {
+			return false
+		}
+	}
+	for n := range full + 1 {
+		i := n
+		if descending { // keys usually grow with time
+			i = full - n
+		}
+		ok = m.withKeys(func() {
+			if i < min(len(runs), full) {
+				m.searchRun(i*sortedRows, runs[i][:], set, descending, visit)
+			} else {
+				m.filterRows(i*sortedRows, min((i+1)*sortedRows, int(end)), set, visit)
+			}
+		})
+		if !ok {
+			break
+		}
+	}
+	return ok
+}
+
+// withKeys calls use, unless the keys have been released.
+func (m *memRowSet) withKeys(use func()) (ok bool) {
+	m.lookups.RLock()
+	defer m.lookups.RUnlock()
+	if !m.released {
+		use()
+	}
+	return !m.released
+}
+
+// sortRun sorts run i, unless another scan has, and returns all sorted runs.
+func (m *memRowSet) sortRun(i int) []*[sortedRows]uint16 {
+	m.sorted.Lock()
+	defer m.sorted.Unlock()
+	if i == len(m.sorted.runs) {
+		order, keys := new([sortedRows]uint16), part(m.keys, i*sortedRows, sortedRows)
+		for row := range order {
+			order[row] = uint16(row)
+		}
+		slices.SortFunc(order[:], func(a, b uint16) int { return bytes.Compare(keys.At(int(a)), keys.At(int(b))) })
+		m.sorted.runs = append(m.sorted.runs, order)
+	}
+	return m.sorted.runs
+}
+
+func (m *memRowSet) searchRun(first int, order []uint16, set *rowset.KeySet, descending bool, visit func(uint32, []byte) bool) {
+	below := func(bound []byte) int {
+		return sort.Search(len(order), func(i int) bool { return bytes.Compare(m.keys.At(first+int(order[i])), bound) >= 0 })
+	}
+	order = order[below(set.From):]
+	if set.To != nil {
+		order = order[:below(set.To)]
+	}
+	for i := range order {
+		if descending {
+			i = len(order) - 1 - i
+		}
+		if row := first + int(order[i]); !visit(uint32(row), m.keys.At(row)) {
+			return
+		}
+	}
+}
+
+func (m *memRowSet) filterRows(first, next int, set *rowset.KeySet, visit func(uint32, []byte) bool) {
+	low, high := firstWord(set.From), uint64(math.MaxUint64)
+	if set.To != nil {
+		high = firstWord(set.To)
+	}
+	for row := first; row < next; row++ {
+		if key := m.keys.At(row); firstWord(key)-low <= high-low && set.Contains(key) {
+			visit(uint32(row), key)
+		}
+	}
+}
+
+// firstWord returns the first 8 bytes of a key, padded with zeros.
+func firstWord(key []byte) uint64 {
+	var padded [8]byte
+	if len(key) < len(padded) {
+		copy(padded[:], key)
+		key = padded[:]
+	}
+	return binary.BigEndian.Uint64(key)
+}

@@ -1,0 +1,85 @@
+package rowset
+
+// Decodes the header of a page. parquet-go's decoder uses reflection, and takes as long as all else
+// for a small page.
+
+import (
+	"encoding/binary"
+
+	"github.com/parquet-go/parquet-go/format"
+)
+
+// pageHeader has the fields of Parquet's PageHeader that a reader needs.
+type pageHeader struct {
+	kind         format.PageType
+	size, stored int // of the body: uncompressed, and in the file
+	crc          uint32
+	encoding     format.Encoding
+	values       int
+	nulls, rows  int // this and the rest only in a data page
+	defBytes     int
+	repBytes     int
+	isCompressed bool
+}
+
+// The types of Thrift's compact protocol that page headers have.
+const (
+	thriftTrue   = 1
+	thriftFalse  = 2
+	thriftInt32  = 5
+	thriftInt64  = 6
+	thriftBinary = 8
+	thriftStruct = 12
+)
+
+// thriftFields has a struct's integers by field id. A bool is thriftTrue or thriftFalse.
+type thriftFields [10]int
+
+// parsePageHeader returns the header that starts b, and the bytes after it.
+func parsePageHeader(b []byte) (h pageHeader, rest []byte, ok bool) {
+	var levels [3]thriftFields // the header, its data or dictionary header, and their statistics
+	rest, ok = parseStruct(b, levels[:])
+	outer, inner := &levels[0], &levels[1]
+	h = pageHeader{kind: format.PageType(outer[1]), size: outer[2], stored: outer[3], crc: uint32(outer[4]), values: inner[1]}
+	if h.kind == format.DictionaryPage {
+		h.encoding = format.Encoding(inner[2])
+		return h, rest, ok && outer[7] == thriftStruct
+	}
+	h.nulls, h.rows, h.encoding = inner[2], inner[3], format.Encoding(inner[4])
+	h.defBytes, h.repBytes, h.isCompressed = inner[5], inner[6], inner[7] != thriftFalse
+	return h, rest, ok && outer[8] == thriftStruct
+}
+
+// parseStruct decodes a struct into levels[0], and those inside it into the following levels.
+func parseStruct(b []byte, levels []thriftFields) (rest []byte, ok bool) {
+	for id := 0; len(b) > 0 && len(levels) > 0; {
+		step, kind := int(b[0]>>4), int(b[0]&15)
+		id, b = id+step, b[1:]
+		if step == 0 || id >= len(levels[0]) {
+			return b, step == 0 && kind == 0
+		}
+		levels[0][id] = kind
+		switch kind {
+		case thriftTrue, thriftFalse:
+		case thriftInt32, thriftInt64:
+			v, n := binary.Varint(b)
+			if n <= 0 || v != int64(int32(v)) {
+				return nil, false
+			}
+			levels[0][id], b = int(v), b[n:]
+		case thriftBinary:
+			size, n := binary.Uvarint(b)
+			if n <= 0 || size > uint64(len(b)-n) {
+				return nil, false
+			}
+			b = b[n+int(size):]
+		case thriftStruct:
+			if b, ok = parseStruct(b, levels[1:]); !ok {
+				return nil, false
+			}
+		default:
+			return nil, false
+		}
+	}
+	return nil, false
+}

@@ -1,0 +1,90 @@
+package store
+
+// Reads the rows that an entry replaces from their files.
+
+import (
+	"fmt"
+	"io"
+	"slices"
+
+	"nyala/store/rowset"
+	"nyala/store/schema"
+)
+
+// readStored reads some columns of those rows that are in files.
+func readStored(stored []storedRow, columns []schema.Column) (map[storedRow]cell, error) {
+	wanted, read := map[*diskRowSet][]uint32{}, map[storedRow]cell{}
+	var disks []*diskRowSet
+	for _, p := range stored {
+		if p.disk == nil {
+			continue
+		}
+		if wanted[p.disk] == nil {
+			disks = append(disks, p.disk)
+		}
+		wanted[p.disk] = append(wanted[p.disk], p.row)
+	}
+	for _, rows := range wanted {
+		slices.Sort(rows)
+	}
+	// The first pass starts the reads of all files, so that the disk serves them together.
+	for _, wait := range []bool{false, true} {
+		for _, d := range disks {
+			err := d.readRows(wanted[d], columns, wait, func(b *rowset.ScanBatch) {
+				for i, row := range b.Numbers {
+					read[storedRow{disk: d, row: row}] = cell{&b.Batch, i}
+				}
+				done, _ := slices.BinarySearch(wanted[d], b.Numbers[b.Rows-1]+1)
+				wanted[d] = wanted[d][done:]
+			})
+			if err != nil {
+				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", d.id, err)
+			}
+		}
+	}
+	return read, nil
+}
+
+// cachedRowsMax is the number of rows up to which readRows uses the page cache. That covers direct
+// writes of a few rows, but not the entries of a connector, which would touch most pages.
+const cachedRowsMax = 32
+
+// readRows reads the rows with these ascending numbers, including dead ones. Without wait, it stops
+// at the first page that is not in memory, and prefetches the rest.
+func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, wait bool, visit func(*rowset.ScanBatch)) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	o := rowset.ScanOptions{Columns: columns, Cached: len(rows) <= cachedRowsMax}
+	for i, row := range rows {
+		if i == 0 || row != rows[i-1] {
+			o.Only = o.Only.Add(int(row), int(row)+1)
+		}
+	}
+	file, err := d.Load()
+	if err != nil {
+		return err
+	}
+	scan, err := file.Scan(o)
+	if err != nil {
+		return err
+	}
+	defer scan.Close()
+	next := scan.TryNext
+	if wait {
+		next = scan.Next
+	}
+	for {
+		switch b, err := next(); err {
+		case nil:
+			visit(b)
+		case rowset.ErrNotCached:
+			scan.Prefetch()
+			return nil
+		case io.EOF:
+			return nil
+		default:
+			return err
+		}
+	}
+}
