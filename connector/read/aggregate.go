@@ -9,8 +9,6 @@ import (
 	"sync"
 	"time"
 
-	"golang.org/x/sync/errgroup"
-
 	"nyala/connector/catalog"
 	"nyala/connector/internal/aggregate"
 	"nyala/connector/read/query"
@@ -19,7 +17,8 @@ import (
 	"nyala/store/schema"
 )
 
-// aggregateTablets is how many tablets an aggregation reads at a time.
+// aggregateTablets is how many tablets an aggregation reads at a time without idle cores. Other
+// nodes may do the work.
 const aggregateTablets = 4
 
 // aggregation is the part of a tabletScan that groups its rows.
@@ -55,18 +54,10 @@ func bindAggregation(table string, s *schema.Schema, q query.Request) (*query.Pl
 // because a state for each would multiply the memory.
 func (r *Reader) aggregate(ctx context.Context, tablets []catalog.TabletID, scan tabletScan) (query.Stream, error) {
 	state := &sharedGroups{groups: scan.aggregation.NewGroups(scan.memory)}
-	workers, running := errgroup.WithContext(ctx)
-	workers.SetLimit(aggregateTablets)
-	for _, id := range tablets {
-		workers.Go(func() error {
-			if running.Err() != nil {
-				return context.Cause(running)
-			}
-			return r.aggregateTablet(running, id, scan, state)
-		})
-	}
 	var out *aggregate.Output
-	err := workers.Wait()
+	err := eachTablet(ctx, tablets, scan.parallel, func(ctx context.Context, id catalog.TabletID) error {
+		return r.aggregateTablet(ctx, id, scan, state)
+	})
 	if err == nil {
 		out, err = state.groups.Result()
 	}

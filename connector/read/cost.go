@@ -56,10 +56,7 @@ func (r *Reader) cost(q query.Request, scan tabletScan, tablets []catalog.Tablet
 	if scan.ordered && len(tablets) > 1 && lane == &r.admission.scans {
 		bytes += mergedBatchBytes
 	}
-	if scan.aggregation != nil {
-		bytes *= int64(min(len(tablets), aggregateTablets))
-	}
-	return lane, own + bytes + scan.memory
+	return lane, own + bytes*int64(max(1, scan.parallel)) + scan.memory
 }
 
 // isSmall reports whether a limit is small. A page reads one row more than it returns.
@@ -67,7 +64,7 @@ func isSmall(limit int64) bool { return limit > 0 && limit <= smallLimit+1 }
 
 // scannedColumns returns the columns that tablets return or filter by.
 func scannedColumns(p *query.Plan) []schema.Column {
-	columns := slices.Clone(p.Fetch)
+	columns := slices.Clip(p.Fetch)
 	for _, w := range p.Where {
 		if !slices.ContainsFunc(columns, func(c schema.Column) bool { return c.ID == w.Column }) {
 			columns = append(columns, p.Schema.Columns[p.Schema.PositionOf(w.Column)])

@@ -12,9 +12,10 @@
 //     reads share this step, and a timestamp that is already final skips it.
 //  3. Reader.openTablet reads each tablet from the local replica. If there is none, or it is
 //     lagging, or its disk hangs, the read falls back to the other replicas.
-//  4. For key order, the tablets' streams are merged (query.Merge). Otherwise rows are returned one
-//     tablet after another. For group_by and aggregate, up to four goroutines, which the read waits
-//     for, add tablets to one set of groups. Other nodes aggregate their own tablets first.
+//  4. For key order, the tablets' streams are merged (query.Merge), with a small limit first up to the
+//     key where it is reached (keys_first.go). Otherwise goroutines, which the read waits for, scan
+//     tablets on the idle cores (parallel.go). For group_by and aggregate, they add them to one set of
+//     groups. Other nodes aggregate their own tablets first.
 //
 // Between steps 2 and 3, a user's read passes admission control, which reserves its memory from the
 // budget (admission.go).

@@ -112,6 +112,7 @@ func (r *Reader) get(ctx context.Context, w http.ResponseWriter, table string, q
 	in := query.NewCursor(out.plan.Schema, out.plan.Merged, out.Stream)
 	for err = in.Next(); err == nil; err = in.Next() {
 		start := len(text)
+		text = slices.Grow(text, int(in.Rows.RowBytes(in.At))+20*len(out.Columns))
 		text = objects.Append(text, in.Rows, in.At)
 		if int64(len(text)) > held {
 			return errResponseFull

@@ -214,12 +214,17 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 		return err
 	}
 	defer release()
-	s, err := r.openLocal(req.Context(), local, scan)
+	parts := r.keysFirst(req.Context(), []catalog.TabletID{id}, scan)
+	first, err := r.openLocal(req.Context(), local, parts[0])
 	if err != nil {
 		return err
 	}
+	s := &sequence{now: first}
+	for _, part := range parts[1:] {
+		s.left = append(s.left, func() (query.Stream, error) { return r.openLocal(req.Context(), local, part) })
+	}
 	defer s.Close()
-	if !values.Has("wait") && !s.answers(diskTimeout) {
+	if !values.Has("wait") && !first.answers(diskTimeout) {
 		return web.Errorf(http.StatusServiceUnavailable, codeDiskHangs, "the disk of node %s does not answer within %s",
 			r.Member.Node, diskTimeout)
 	}

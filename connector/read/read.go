@@ -99,6 +99,7 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 			scan.memory = min(scan.memory, mergeDefault)
 		}
 	}
+	scan.parallel = r.parallelism(q, scan, s.Tablets, to)
 	release, err := r.reserve(ctx, q, scan, s.Tablets, to)
 	if err != nil {
 		return nil, err
@@ -110,6 +111,8 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 		stream, err = r.aggregate(ctx, s.Tablets, scan)
 	case scan.ordered:
 		stream, err = r.ordered(ctx, s.Table, s.Tablets, scan)
+	case scan.parallel > 1:
+		stream = r.inParallel(ctx, s.Tablets, scan)
 	default:
 		stream = r.inTurn(ctx, s.Tablets, scan)
 	}
@@ -223,7 +226,13 @@ func (r *Reader) ordered(ctx context.Context, t *catalog.Table, tablets []catalo
 	scan.memory /= int64(widest)
 	all := &sequence{}
 	for _, g := range groups {
-		all.left = append(all.left, func() (query.Stream, error) { return r.merge(ctx, t.Schema, g, scan) })
+		all.left = append(all.left, func() (query.Stream, error) {
+			parts := &sequence{}
+			for _, part := range r.keysFirst(ctx, g, scan) {
+				parts.left = append(parts.left, func() (query.Stream, error) { return r.merge(ctx, t.Schema, g, part) })
+			}
+			return parts, parts.open()
+		})
 	}
 	if len(all.left) > 0 { // so that an error in the first group still sets the HTTP status
 		if err := all.open(); err != nil {

@@ -17,6 +17,7 @@ import (
 	"nyala/connector/read/query"
 	"nyala/connector/web"
 	"nyala/store"
+	"nyala/store/schema"
 )
 
 // localTimeout is how long a read waits for the local replicas to catch up with their leaders,
@@ -25,16 +26,17 @@ const localTimeout = 200 * time.Millisecond
 
 // tabletScan describes what is read from each tablet.
 type tabletScan struct {
-	plan    *query.Plan
-	at      int64  // the settled timestamp
-	since   int64  // only rows written after it; 0 means all
-	deleted bool   // instead, the rows that existed at since and no longer do
-	dead    bool   // instead, the dead rows that are still stored
-	markers bool   // instead, the versioned deletes after since
-	ordered bool   // by primary key
-	limit   int64  // row limit of an ordered scan; 0 means none
-	memory  int64  // bytes that an ordered scan of one tablet, or the groups of an aggregation, may hold
-	closed  uint64 // index of a sleeping tablet's Close entry; 0 if it is awake
+	plan     *query.Plan
+	at       int64  // the settled timestamp
+	since    int64  // only rows written after it; 0 means all
+	deleted  bool   // instead, the rows that existed at since and no longer do
+	dead     bool   // instead, the dead rows that are still stored
+	markers  bool   // instead, the versioned deletes after since
+	ordered  bool   // by primary key
+	limit    int64  // row limit of an ordered scan; 0 means none
+	memory   int64  // bytes that an ordered scan of one tablet, or the groups of an aggregation, may hold
+	parallel int    // tablets that are read at a time
+	closed   uint64 // index of a sleeping tablet's Close entry; 0 if it is awake
 
 	descending bool                          // the order of an ordered scan
 	keysOf     map[catalog.TabletID][][]byte // plan.Keys by tablet
@@ -145,18 +147,24 @@ func caughtUp(ctx context.Context, local Replica, at int64, until time.Time) boo
 	return local.Tablet.AwaitTimestamp(ctx, at) == nil
 }
 
-// openLocal reads this node's replica.
-func (r *Reader) openLocal(ctx context.Context, local Replica, scan tabletScan) (*diskStream, error) {
+// options returns the options for a replica.
+func (scan *tabletScan) options(t *store.Tablet) store.ScanOptions {
 	o := store.ScanOptions{
-		At: min(scan.at, local.Tablet.LastTimestamp()), After: scan.since, // a sleeping tablet's timestamp does not advance
+		At: min(scan.at, t.LastTimestamp()), After: scan.since, // a sleeping tablet's timestamp does not advance
 		Where: scan.plan.Where, Schema: scan.plan.Schema, Fields: scan.plan.Fields, Keys: scan.keys,
 		From: scan.plan.From, To: scan.plan.To, Descending: scan.descending,
 		Ordered: scan.ordered, Limit: scan.limit, Memory: scan.memory, Deleted: scan.deleted, Dead: scan.dead, Markers: scan.markers,
 	}
+	o.Columns = make([]schema.ColumnID, 0, len(scan.plan.Fetch))
 	for _, c := range scan.plan.Fetch {
 		o.Columns = append(o.Columns, c.ID)
 	}
-	s, err := local.Tablet.Scan(o)
+	return o
+}
+
+// openLocal reads this node's replica.
+func (r *Reader) openLocal(ctx context.Context, local Replica, scan tabletScan) (*diskStream, error) {
+	s, err := local.Tablet.Scan(scan.options(local.Tablet))
 	if errors.Is(err, store.ErrTooOld) {
 		return nil, tooOld(local.Tablet.Spec().Table, scan.at, local.Tablet.Horizon(), "its history begins there")
 	}

@@ -189,7 +189,7 @@ func NewJSONArrayWriter(columns []schema.Column, w io.Writer) RowWriter {
 }
 
 func (w *jsonWriter) Write(b *batch.Batch) error {
-	w.text = slices.Grow(w.text, min(b.Rows*len(b.Columns)*32, 64<<10-len(w.text)))
+	w.text = slices.Grow(w.text, min(b.Rows*len(b.Columns)*20+int(b.MemoryBytes()), 72<<10-len(w.text)))
 	for r := range b.Rows {
 		w.text = w.objects.Append(append(w.text, w.before...), b, r)
 		if w.end != "" {

@@ -285,6 +285,9 @@ func (p *Plan) bindWhere(table string, r Request) error {
 
 // Derived returns those of Columns that are paths.
 func (p *Plan) Derived() []schema.Column {
+	if len(p.derived) == 0 {
+		return nil
+	}
 	return slices.DeleteFunc(slices.Clone(p.Columns), func(c schema.Column) bool { return p.derived[c.ID] == nil })
 }
 
