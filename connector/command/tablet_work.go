@@ -35,8 +35,9 @@ func (p *program) tabletCompactCommand() *cobra.Command {
 		Use:   "compact TABLET|TABLE",
 		Short: "Compact files now, and reclaim the space of dead rows",
 		Long: `Compacts all small files of a tablet, or of each tablet of a table, into one, and waits for that to
-finish. Larger files are rewritten if they contain replaced or deleted rows, or a dropped column. For
-either, sleeping tablets are woken. Tablets compact automatically when it is worthwhile. This
+finish. Larger files are rewritten if they contain replaced or deleted rows or a dropped column, or
+have another page size. Sleeping tablets are woken for that, and all of them if the table sets
+page_size. Tablets compact automatically when it is worthwhile. This
 command is more thorough, and writes more. A replaced row is removed only once it is older than the
 table's history.`,
 		Example: "  nyala tablet compact events\n  nyala tablet compact 16",

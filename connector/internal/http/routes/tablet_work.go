@@ -57,7 +57,7 @@ func noTablet(id string) error {
 // RunOnLeader does the work locally if this node leads the tablet. Otherwise it tries each node
 // with a replica in turn.
 func (s *Routes) RunOnLeader(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet, w Work) (done api.TabletWork, err error) {
-	if w == Compact && t.Asleep != nil && mayShrink(view, t) && !view.IsDropped(t) {
+	if w == Compact && t.Asleep != nil && mayChange(view, t) && !view.IsDropped(t) {
 		return s.wakeAndCompact(ctx, t)
 	}
 	if t.Asleep != nil { // it was compacted before it slept, and receives no writes
@@ -146,8 +146,11 @@ const (
 	wakePoll    = 200 * time.Millisecond
 )
 
-// mayShrink reports whether a compaction could change the files of a sleeping tablet.
-func mayShrink(view *catalog.Snapshot, t *catalog.Tablet) bool {
+// mayChange reports whether a compaction could change the files of a sleeping tablet.
+func mayChange(view *catalog.Snapshot, t *catalog.Tablet) bool {
+	if table, ok := view.TableByID(t.Table); ok && table.PageSize != "" { // only its files know their page size
+		return true
+	}
 	return t.Asleep.Uncompacted || t.Asleep.Dead > 0 || t.Asleep.Purged < lastDrop(view, t)
 }
 
