@@ -186,10 +186,10 @@ test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of othe
 	$(GOTEST) -tags foreign -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/foreign
 	$(GOTEST) -tags foreign -count 1 ./test/serializers
 	$(GOTEST) -tags foreign -run ForeignClocks -count 1 -v ./ingest/decode/json
-	$(GOTEST) -tags foreign -run 'EnginesRead|LoadEquals' -count 1 -timeout 20m ./test/engines
+	$(GOTEST) -tags foreign -run 'EnginesRead|LoadEquals' -count 1 -timeout 25m ./test/engines
 	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/lake
 
-.PHONY: test-online test-spark test-trino tpch bench-live
+.PHONY: test-online test-spark test-trino tpch bench-live bench-engines
 test-online: ## changes a running cluster, with Apache Kafka, kills and DuckDB; needs python3 with venv, a JDK and mvn
 	$(GOTEST) -tags foreign -count 1 -timeout 20m ./test/online $(ARGS)
 
@@ -250,6 +250,9 @@ tpch: ## TPC-H through Kafka: DuckDB over live tables and over the raw files; SC
 
 bench-live: ## ingestion at half of its highest rate while ten DuckDB sessions query; EVENTS=2000000
 	$(GOTEST) -tags foreign -run '^$$' -bench IngestBesideQueries -benchtime 1x -timeout 0 ./test/engines -live.events $(EVENTS)
+
+bench-engines: ## DuckDB's queries of 7 and 730 daily ranges, and of an updated table; 20 minutes; ARGS="-ranges.other BINARY"
+	$(GOTEST) -tags foreign -run '^$$' -bench 'Ranges|Updates' -benchtime 1x -timeout 0 ./test/engines $(ARGS)
 
 .PHONY: compare
 compare: build ## benchmarks beside HBase, Kudu and ClickHouse; needs a JDK, mvn and python3 with venv; ARGS="-runs 1 -only ycsb"

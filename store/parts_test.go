@@ -92,6 +92,7 @@ func (m *model) checkParts(r *modelReplica, h history) {
 			hidden, err = p.Hidden(since)
 			errs = append(errs, err)
 		}
+		m.checkCuts(p, at, hidden)
 		some, err := readFile(file, hidden, s, append([]schema.ColumnID{9, 1, 7}, extraIDs(h.schema)...))
 		batches, errs = append(batches, some...), append(errs, err)
 		m.checkNestedFile(file, hidden, s)
@@ -106,6 +107,26 @@ func (m *model) checkParts(r *modelReplica, h history) {
 	}, false)
 	if want, err := m.visible(at, h.schema, nil), errors.Join(errs...); got != want || err != nil {
 		m.failf("replica at %d, parts at %d: got %s %v, want %s", r.applied, at, got, err, want)
+	}
+}
+
+// checkCuts checks that each hidden row is in exactly one of the sets between the cuts.
+func (m *model) checkCuts(p *Part, at Timestamp, want []uint32) {
+	var got []uint32
+	cuts := p.HiddenCuts(at, 1)
+	for i, cut := range cuts {
+		rows, err := p.Hidden(cut)
+		if i > 0 {
+			rows, err = p.DeletedIn(cuts[i-1], cut)
+		}
+		if err != nil || !slices.IsSorted(rows) {
+			m.failf("part %+v, cut %d: got %v: %v", p.ID, cut, rows, err)
+		}
+		got = append(got, rows...)
+	}
+	slices.Sort(got)
+	if !slices.Equal(got, want) {
+		m.failf("part %+v at %d: the cuts %v hide %v, want %v", p.ID, at, cuts, got, want)
 	}
 }
 

@@ -61,6 +61,7 @@ const (
 	FeatureHashedWrites     Feature = "direct writes that hash like connectors"
 	FeatureSplitCompactions Feature = "compactions with several outputs"
 	FeatureNarrowPurges     Feature = "purges that exempt tablets and files"
+	FeatureStableManifests  Feature = "stable Iceberg manifests, and several delete files for a data file"
 	FeatureProvenance       Feature = "records of puts and of forgotten deletes"
 	FeatureQuorumSleep      Feature = "sleep without a replica or a compaction"
 	FeaturePageSizes        Feature = "small pages, and uuids that key files share with Parquet"
@@ -115,6 +116,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureDeletionFiles:    8,
 	FeatureSplitCompactions: 8,
 	FeatureNarrowPurges:     8,
+	FeatureStableManifests:  8,
 	FeatureProvenance:       8,
 	FeatureQuorumSleep:      8,
 	FeaturePageSizes:        8,

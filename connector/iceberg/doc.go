@@ -9,9 +9,9 @@
 // The package is pure: it has no clock, files or goroutines. Equal arguments produce identical
 // bytes, so any node can recreate any object.
 //
-// Tables are unpartitioned, because engines prune files by their bounds and Nyala's hash function
-// differs from Iceberg's. Each delete file refers to a single data file, because Polars rejects any
-// other kind.
+// The default spec is unpartitioned, because engines prune files by their bounds and Nyala's hash
+// function differs from Iceberg's. A StableManifest may be partitioned by Days, so that engines need
+// not read it. Each delete file refers to a single data file, because Polars rejects any other kind.
 //
 // Engines cache objects by name, so a caller must never reuse a name for different content.
 package iceberg

@@ -5,6 +5,7 @@ package iceberg
 
 import (
 	"bytes"
+	"cmp"
 	_ "embed"
 	"encoding/json"
 	"fmt"
@@ -28,6 +29,8 @@ type File struct {
 	// Removed means that Snapshot removed the file from the table. Engines that read changes use
 	// this.
 	Removed bool
+	// Day is the day of all its rows, or of those that it deletes. Only StableManifest uses it.
+	Day int32 `json:"-"`
 }
 
 // ManifestFile is a manifest and its entry in a manifest list.
@@ -59,7 +62,7 @@ type dataFile struct {
 	Content   int32              `avro:"content"`
 	Path      string             `avro:"file_path"`
 	Format    string             `avro:"file_format"`
-	Partition struct{}           `avro:"partition"`
+	Partition partition          `avro:"partition"`
 	Rows      int64              `avro:"record_count"`
 	Size      int64              `avro:"file_size_in_bytes"`
 	Sizes     *[]byField[int64]  `avro:"column_sizes"` // always empty: PyIceberg's inspect.entries fails on null
@@ -78,7 +81,31 @@ type byField[T any] struct {
 // Manifest builds the manifest that will be stored at path. The files must be all data files or all
 // delete files.
 func Manifest(path string, s Schema, files []File) (ManifestFile, error) {
-	m, content := ManifestFile{Path: path}, "data"
+	return manifest(path, s, Days{}, files, &entries{})
+}
+
+// StableManifest is Manifest for files that stay the same in many snapshots. The caller sets its Path.
+// A data file and its delete files must both be in stable manifests with the same Days.
+//
+// Its sequence number is always 1. An engine may cache a manifest with the number that it inherited,
+// and would ignore a delete file that it had cached before the data file.
+//
+// With brief, it omits the value counts of columns without nulls. They prune nothing, but Spark answers
+// count(COLUMN) from them.
+func StableManifest(s Schema, days Days, brief bool, files []File) (ManifestFile, error) {
+	m, err := manifest("", s, days, files, &entries{brief: brief})
+	m.listed.Sequence = 1
+	return m, err
+}
+
+func manifest(path string, s Schema, days Days, files []File, scratch *entries) (ManifestFile, error) {
+	m, content, format := ManifestFile{Path: path}, "data", entrySchema()
+	if !days.IsZero() {
+		m.listed.Spec, format = daySpec, dayEntrySchema()
+		if len(files) > 0 {
+			m.listed.Partitions = &[]fieldSummary{summarizeDays(files)}
+		}
+	}
 	if len(files) > 0 && files[0].Of != "" {
 		m.listed.Content, content = contentDeletes, "deletes"
 	}
@@ -93,15 +120,16 @@ func Manifest(path string, s Schema, files []File) (ManifestFile, error) {
 		return m, err
 	}
 	header := []string{"format-version", "2", "content", content, "schema", string(columns), "schema-id", strconv.Itoa(s.ID),
-		"partition-spec", "[]", "partition-spec-id", "0"}
-	scratch := entries{sizes: []byField[int64]{}}
-	m.Body, err = container(entrySchema(), header, len(files), func(i int) any { return scratch.of(&files[i]) })
+		"partition-spec", days.fields(), "partition-spec-id", strconv.Itoa(int(m.listed.Spec))}
+	scratch.sizes = []byField[int64]{}
+	m.Body, err = container(format, header, len(files), func(i int) any { return scratch.of(&files[i]) })
 	m.listed.Size = int64(len(m.Body))
 	return m, err
 }
 
 // entries builds successive entries in reused memory.
 type entries struct {
+	brief                bool // omit the value counts of columns without nulls
 	entry                entry
 	sizes, values, nulls []byField[int64]
 	lower, upper         []byField[[]byte]
@@ -111,7 +139,7 @@ func (s *entries) of(f *File) *entry {
 	s.values, s.nulls, s.lower, s.upper = s.values[:0], s.nulls[:0], s.lower[:0], s.upper[:0]
 	e := &s.entry
 	*e = entry{Status: statusAdded, File: dataFile{Content: contentData, Path: f.Path, Format: "PARQUET", Rows: f.Rows, Size: f.Size,
-		Sizes: &s.sizes, Values: &s.values, Nulls: &s.nulls, Lower: &s.lower, Upper: &s.upper}}
+		Partition: partition{&f.Day}, Sizes: &s.sizes, Values: &s.values, Nulls: &s.nulls, Lower: &s.lower, Upper: &s.upper}}
 	if f.Snapshot != 0 {
 		e.Status, e.Snapshot, e.Sequence, e.FileSequence = statusExisting, &f.Snapshot, &f.Sequence, &f.Sequence
 	}
@@ -125,7 +153,10 @@ func (s *entries) of(f *File) *entry {
 	}
 	for _, c := range columns {
 		id := int32(c.ID)
-		s.values, s.nulls = append(s.values, byField[int64]{id, f.Rows}), append(s.nulls, byField[int64]{id, c.Nulls})
+		s.nulls = append(s.nulls, byField[int64]{id, c.Nulls})
+		if c.Nulls > 0 || !s.brief {
+			s.values = append(s.values, byField[int64]{id, f.Rows})
+		}
 		if len(c.Upper) > 0 {
 			s.lower, s.upper = append(s.lower, byField[[]byte]{id, c.Lower}), append(s.upper, byField[[]byte]{id, c.Upper})
 		}
@@ -135,20 +166,20 @@ func (s *entries) of(f *File) *entry {
 
 // listEntry is a record of manifest_file.avsc.
 type listEntry struct {
-	Path          string            `avro:"manifest_path"`
-	Size          int64             `avro:"manifest_length"`
-	Spec          int32             `avro:"partition_spec_id"`
-	Content       int32             `avro:"content"`
-	Sequence      int64             `avro:"sequence_number"`
-	SequenceMin   int64             `avro:"min_sequence_number"`
-	Snapshot      int64             `avro:"added_snapshot_id"`
-	AddedFiles    int32             `avro:"added_files_count"`
-	ExistingFiles int32             `avro:"existing_files_count"`
-	DeletedFiles  int32             `avro:"deleted_files_count"`
-	AddedRows     int64             `avro:"added_rows_count"`
-	ExistingRows  int64             `avro:"existing_rows_count"`
-	DeletedRows   int64             `avro:"deleted_rows_count"`
-	Partitions    *[]map[string]any `avro:"partitions"` // always empty
+	Path          string          `avro:"manifest_path"`
+	Size          int64           `avro:"manifest_length"`
+	Spec          int32           `avro:"partition_spec_id"`
+	Content       int32           `avro:"content"`
+	Sequence      int64           `avro:"sequence_number"`
+	SequenceMin   int64           `avro:"min_sequence_number"`
+	Snapshot      int64           `avro:"added_snapshot_id"`
+	AddedFiles    int32           `avro:"added_files_count"`
+	ExistingFiles int32           `avro:"existing_files_count"`
+	DeletedFiles  int32           `avro:"deleted_files_count"`
+	AddedRows     int64           `avro:"added_rows_count"`
+	ExistingRows  int64           `avro:"existing_rows_count"`
+	DeletedRows   int64           `avro:"deleted_rows_count"`
+	Partitions    *[]fieldSummary `avro:"partitions"`
 }
 
 func (e *listEntry) count(f *File) {
@@ -174,9 +205,9 @@ func ManifestList(s Snapshot, manifests ...ManifestFile) ([]byte, error) {
 	var list []listEntry
 	for _, m := range manifests {
 		e := m.listed
-		e.Path, e.Snapshot, e.Sequence, e.Partitions = m.Path, s.ID, s.Sequence, &[]map[string]any{}
+		e.Path, e.Snapshot, e.Sequence, e.Partitions = m.Path, s.ID, cmp.Or(e.Sequence, s.Sequence), cmp.Or(e.Partitions, &[]fieldSummary{})
 		if e.ExistingFiles == 0 {
-			e.SequenceMin = s.Sequence
+			e.SequenceMin = e.Sequence
 		}
 		if e.AddedFiles+e.ExistingFiles+e.DeletedFiles > 0 {
 			list = append(list, e)

@@ -23,6 +23,7 @@ type Table struct {
 	Schemas    []Schema          `json:"schemas"`   // at least one; the last is the current one
 	Snapshots  []Snapshot        `json:"snapshots"` // at least one, in ascending Sequence and time; the last is the current one
 	Properties map[string]string `json:"properties"`
+	Days       Days              `json:"-"` // a second partition spec, unless it is zero
 }
 
 // Snapshot is a table at one instant.
@@ -74,6 +75,10 @@ func (t Table) Metadata() ([]byte, error) {
 		Specs:         []byte(`[{"spec-id":0,"fields":[]}]`),
 		Orders:        []byte(`[{"order-id":0,"fields":[]}]`),
 		LastPartition: 999, // partition field ids start at 1000
+	}
+	if !t.Days.IsZero() {
+		m.Specs = fmt.Appendf(nil, `[{"spec-id":0,"fields":[]},{"spec-id":%d,"fields":%s}]`, daySpec, t.Days.fields())
+		m.LastPartition = dayFieldID
 	}
 	if m.Properties == nil {
 		m.Properties = map[string]string{}

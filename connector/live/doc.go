@@ -8,12 +8,24 @@
 //     rounds it down to a second. That instant is the snapshot's id, on all nodes and for all
 //     tables.
 //  2. A replica of each tablet lists its files as of that instant (listing.go). These are
-//     DiskRowSets and runs of in-memory rows, each with a position delete file if it has rows to
-//     hide.
+//     DiskRowSets and runs of in-memory rows, each with position delete files if it has rows to
+//     hide. Many old deletions keep their files, and only the file of the newest is generated again.
 //  3. The node builds the manifests, the manifest list and the metadata from these listings
 //     (snapshot.go).
 //  4. The engine reads these objects with range requests (s3.go). The node serves them from its
 //     cache, its replicas or other nodes (objects.go).
+//
+// # Sleeping tablets
+//
+// Sleeping tablets skip steps 2 and 3. They are divided into groups of consecutive ranges (groups.go),
+// whose manifests keep their names until one of the tablets wakes (stable.go). Each load derives the
+// groups from the settled catalog, so nothing has to be invalidated.
+//
+// A node saves the listings that it has obtained (saved.go), in files named TABLE_VERSION_FROM.listings:
+//
+//	a line    "nyala listings 1", the release, the data format, the cluster's id, the schema version
+//	gob       a []savedListing
+//	4 bytes   CRC-32C of the above
 //
 // # Object names
 //
@@ -29,6 +41,6 @@
 //
 // Three caches together use at most a tenth of the store's memory budget, and are charged to it. A
 // purge empties them. A request holds one piece of an object at a time. No goroutine outlives its
-// request, except for short-lived ones that tell other nodes to retain files. The package's locks are
-// never nested.
+// request, except for short-lived ones that tell other nodes to retain files. The node owns Run. The
+// package's locks are never nested.
 package live

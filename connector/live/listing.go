@@ -19,6 +19,10 @@ import (
 	"nyala/store/schema"
 )
 
+// deletesMin is the number of deletions from which a delete file is kept, and later ones go to another
+// file. Each file costs an engine as much as several thousand deletions.
+const deletesMin = 16 << 10
+
 // listingRequest requests a listing from a replica. Nodes exchange both as JSON.
 type listingRequest struct {
 	Table   catalog.TableID
@@ -129,31 +133,43 @@ func (s *Server) listHere(ctx context.Context, q listingRequest) (*listing, erro
 		return l, nil
 	}
 	s.tablets.KeepFiles(table.Name, keptFor+keepEvery)
+	least := deletesMin
+	if q.Closed != 0 || !s.reader.Node.Catalog().Supports(catalog.FeatureStableManifests) {
+		least = math.MaxInt
+	}
 	parts, err := tablet.Parts(at)
 	for _, p := range parts {
 		if err == nil {
-			err = s.addPart(ctx, l, of.withPart(p.ID, digest{}), columns, p, at)
+			err = s.addPart(ctx, l, of.withPart(p.ID, digest{}), columns, p, p.HiddenCuts(at, least))
 		}
 		p.Close()
 	}
 	return l, err
 }
 
-// addPart adds the files of a part to a listing, unless all of its rows are hidden.
-func (s *Server) addPart(ctx context.Context, l *listing, n name, columns *schema.Schema, p *store.Part, at int64) error {
+// addPart adds the files of a part to a listing, unless all of its rows are hidden. It gets a delete
+// file for each of the cuts.
+func (s *Server) addPart(ctx context.Context, l *listing, n name, columns *schema.Schema, p *store.Part, cuts []int64) error {
 	data, err := s.describe(ctx, n, columns, p)
 	if err != nil || data.Rows == 0 {
 		return err
 	}
-	if since := p.HiddenSince(at); since != 0 {
-		deletes, err := s.describe(ctx, data.name.deletes(since), columns, p)
-		if err != nil || deletes.Rows == data.Rows {
+	var deletes []iceberg.File
+	var after, hidden int64
+	for _, at := range cuts {
+		f, err := s.describe(ctx, data.name.deletes(after, at), columns, p)
+		if err != nil {
 			return err
 		}
-		if deletes.Rows > 0 {
-			l.Deletes = append(l.Deletes, deletes.File)
+		if f.Rows > 0 {
+			deletes = append(deletes, f.File)
 		}
+		after, hidden = at, hidden+f.Rows
 	}
+	if hidden == data.Rows {
+		return nil
+	}
+	l.Deletes = append(l.Deletes, deletes...)
 	if n.kind == kindRun {
 		l.Runs = append(l.Runs, data.File)
 	} else {
@@ -180,6 +196,14 @@ func (s *Server) describe(ctx context.Context, n name, columns *schema.Schema, p
 	})
 }
 
+// hiddenBy returns the positions that a delete file lists.
+func hiddenBy(n name, p *store.Part) ([]uint32, error) {
+	if n.kind == kindLaterDeletes {
+		return p.DeletedIn(n.after, n.at)
+	}
+	return p.Hidden(n.at)
+}
+
 // makeFile generates the bytes of a file that are not stored on disk.
 func (s *Server) makeFile(ctx context.Context, n name, columns *schema.Schema, p *store.Part) (f *file, made []byte, err error) {
 	var encoder *rowset.Encoder
@@ -192,7 +216,7 @@ func (s *Server) makeFile(ctx context.Context, n name, columns *schema.Schema, p
 	f = &file{}
 	bucket := bucketOf(s.reader.Node.Catalog().Cluster)
 	if n.isDeletes() {
-		hidden, err := p.Hidden(n.at)
+		hidden, err := hiddenBy(n, p)
 		if err != nil || len(hidden) == 0 {
 			return f, nil, err
 		}

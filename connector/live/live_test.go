@@ -35,20 +35,27 @@ type node struct {
 	tablets *store.Manager
 	server  *Server
 	clock   atomic.Int64
-	index   chan uint64 // of the last entry; the goroutine that holds it applies
+	index   chan uint64  // of the last entry; the goroutine that holds it applies
+	opens   atomic.Int64 // counts the uses of tablets
+	opening func()       // if not nil, runs before each use
+	client  string       // the X-Client-Version of requests
 }
 
-func newNode(tb testing.TB, tablets int) *node {
+func newNode(tb testing.TB, tablets int, edits ...func(*schema.Schema)) *node {
 	columns := &schema.Schema{Version: 1, Buckets: 1, Key: []int{0}}
 	for i := range 10 {
 		columns.Columns = append(columns.Columns, schema.Column{ID: schema.ColumnID(i + 1), Name: fmt.Sprint("c", i),
 			Type: schema.Type{Kind: schema.Int64}})
+	}
+	for _, edit := range edits {
+		edit(columns)
 	}
 	table := &catalog.Table{ID: 1, TableSpec: catalog.TableSpec{Name: "events", Schema: columns, History: time.Hour},
 		Partitions: []catalog.Partition{{}}}
 	n := &node{tb: tb, fs: vfs.NewMem(), view: &catalog.Snapshot{NextTable: 2, Tables: []*catalog.Table{table}},
 		index: make(chan uint64, 1)}
 	n.index <- 0
+	n.view.Format = catalog.NewestFormat
 	n.clock.Store(time.Date(2026, 11, 20, 10, 0, 30, 5e8, time.UTC).UnixMicro())
 	now := func() time.Time { return time.UnixMicro(n.clock.Load()) }
 	var err error
@@ -81,6 +88,10 @@ func (n *node) Replica(catalog.TabletID) (read.Replica, bool) { return read.Repl
 func (n *node) Barrier(context.Context, int64) (*catalog.Snapshot, error) { return n.view, nil }
 
 func (n *node) Asleep(id catalog.TabletID) (*store.Tablet, error) {
+	n.opens.Add(1)
+	if n.opening != nil {
+		n.opening()
+	}
 	return n.tablets.Tablet(store.ID(id)), nil
 }
 
@@ -125,6 +136,7 @@ func (n *node) forgetAll() {
 func (n *node) do(method, uri, part string) *httptest.ResponseRecorder {
 	w, r := httptest.NewRecorder(), httptest.NewRequest(method, strings.TrimPrefix(uri, "s3:/"), nil)
 	r.Header.Set("Range", part)
+	r.Header.Set("X-Client-Version", n.client)
 	if IsObject(r) {
 		n.server.ServeObject(w, r)
 	} else {

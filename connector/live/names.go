@@ -54,13 +54,14 @@ const (
 	kindRowSet        kind = "%d/data/v%d-%d-rowset-%d-%x-%d-%x.parquet"
 	kindRun           kind = "%d/data/v%d-%d-run-%d-%d-%d-%x.parquet"
 	kindRowSetDeletes kind = "%d/deletes/v%d-%d-rowset-%d-%x-%d-%x-at-%d-%d-%x.parquet"
+	kindLaterDeletes  kind = "%d/deletes/v%d-%d-rowset-%d-%x-%d-%x-at-%d-after-%d-%d-%x.parquet"
 	kindRunDeletes    kind = "%d/deletes/v%d-%d-run-%d-%d-%d-%x-at-%d-%d-%x.parquet"
 	kindAvro          kind = "%d/metadata/%d-%d-%d-%x.avro" // a manifest or a manifest list
 	kindMetadata      kind = "%d/metadata/%d-%d-%d-%x.metadata.json"
 	kindTicket        kind = "%d/metadata/%d-%d-ticket-%x-%d.avro"
 )
 
-var kinds = []kind{kindRowSet, kindRun, kindRowSetDeletes, kindRunDeletes, kindAvro, kindMetadata, kindTicket}
+var kinds = []kind{kindRowSet, kindRun, kindRowSetDeletes, kindLaterDeletes, kindRunDeletes, kindAvro, kindMetadata, kindTicket}
 
 // name is the key of an object in the bucket.
 type name struct {
@@ -70,7 +71,9 @@ type name struct {
 	tablet  catalog.TabletID // 0 for an object of the entire table
 	part    store.PartID
 	of      digest // for a delete file, the digest of its data file
-	at      int64  // the instant of a delete file or a snapshot
+	at      int64  // the instant of a delete file or a snapshot; 0 for a stable manifest
+	after   int64  // for kindLaterDeletes, the instant of the previous delete file
+	byDay   bool   // for an object of the entire table: as in present
 	ticket  ticket
 	digest
 }
@@ -81,7 +84,7 @@ func (n *name) fields() []any {
 	switch n.kind {
 	case kindTicket:
 		return append(all, &n.at, &n.ticket.process, &n.ticket.number)
-	case kindRowSet, kindRowSetDeletes:
+	case kindRowSet, kindRowSetDeletes, kindLaterDeletes:
 		all = append(all, (*uint64)(&n.tablet), &n.part.RowSet, &n.part.Hash)
 	case kindRun, kindRunDeletes:
 		all = append(all, (*uint64)(&n.tablet), &n.part.First, &n.part.Last)
@@ -90,6 +93,9 @@ func (n *name) fields() []any {
 	}
 	if n.isDeletes() {
 		all = append(all, &n.of.size, &n.of.hash, &n.at)
+	}
+	if n.kind == kindLaterDeletes {
+		all = append(all, &n.after)
 	}
 	return append(all, &n.size, &n.hash)
 }
@@ -106,14 +112,23 @@ func (n name) String() string {
 			values[i] = *p
 		}
 	}
-	return fmt.Sprintf(string(n.kind), values...)
+	return fmt.Sprintf(n.format(), values...)
+}
+
+const byDayFolder = "/metadata/by-day/"
+
+func (n name) format() string {
+	if n.byDay {
+		return strings.Replace(string(n.kind), "/metadata/", byDayFolder, 1)
+	}
+	return string(n.kind)
 }
 
 // parseName is the inverse of String.
 func parseName(key string) (name, bool) {
 	for _, k := range kinds {
-		n := name{kind: k}
-		if _, err := fmt.Sscanf(key, string(k), n.fields()...); err == nil && n.String() == key {
+		n := name{kind: k, byDay: strings.Contains(key, byDayFolder)}
+		if _, err := fmt.Sscanf(key, n.format(), n.fields()...); err == nil && n.String() == key {
 			return n, n.size > 0 || k == kindTicket
 		}
 	}
@@ -122,7 +137,9 @@ func parseName(key string) (name, bool) {
 
 func (n name) uri(bucket string) string { return "s3://" + bucket + "/" + n.String() }
 
-func (n name) isDeletes() bool { return n.kind == kindRowSetDeletes || n.kind == kindRunDeletes }
+func (n name) isDeletes() bool {
+	return n.kind == kindRowSetDeletes || n.kind == kindLaterDeletes || n.kind == kindRunDeletes
+}
 
 // withPart returns the name of a data file of n's tablet.
 func (n name) withPart(part store.PartID, d digest) name {
@@ -133,12 +150,16 @@ func (n name) withPart(part store.PartID, d digest) name {
 	return out
 }
 
-// deletes returns the name of a data file's delete file, without its digest.
-func (n name) deletes(at int64) name {
-	n.kind = kindRunDeletes
-	if n.part.RowSet != 0 {
+// deletes returns the name of a data file's delete file, without its digest. after is 0 for the first.
+func (n name) deletes(after, at int64) name {
+	switch {
+	case n.part.RowSet == 0:
+		n.kind = kindRunDeletes
+	case after == 0:
 		n.kind = kindRowSetDeletes
+	default:
+		n.kind = kindLaterDeletes
 	}
-	n.of, n.at, n.digest = n.digest, at, digest{}
+	n.of, n.after, n.at, n.digest = n.digest, after, at, digest{}
 	return n
 }

@@ -60,6 +60,9 @@ func (s *Server) read(ctx context.Context, n name, b []byte, off int64) (size in
 		}
 		return here
 	})
+	if errors.Is(err, errGone) {
+		err = errors.Join(err, s.discardListing(n))
+	}
 	return size, err
 }
 
@@ -192,12 +195,15 @@ func (s *Server) tableObject(ctx context.Context, n name) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	p, err := s.settle(ctx, table.Name)
+	p, err := s.settle(ctx, table.Name, n.byDay)
 	if err != nil {
 		return nil, err
 	}
 	if p.Table.ID != n.table {
 		return nil, errGone
+	}
+	if n.kind == kindAvro && n.at == 0 {
+		return s.stableManifest(ctx, p, n)
 	}
 	if err := p.checkReadable(n.at); err != nil {
 		return nil, err

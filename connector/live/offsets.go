@@ -21,32 +21,43 @@ import (
 	"nyala/offsets"
 )
 
-// summary returns the snapshot summary for the listings.
-func (s *Server) summary(ctx context.Context, p *present, listings []*listing) (map[string]string, error) {
-	sources, err := json.Marshal(s.sources(ctx, p, listings))
+// totals counts files and their rows.
+type totals struct{ dataFiles, records, deleteFiles, deletes, bytes int64 }
+
+func (t *totals) add(o totals) {
+	*t = totals{t.dataFiles + o.dataFiles, t.records + o.records, t.deleteFiles + o.deleteFiles, t.deletes + o.deletes, t.bytes + o.bytes}
+}
+
+func (t *totals) addFiles(l *listing) {
+	for _, files := range [][]iceberg.File{l.RowSets, l.Runs} {
+		for _, f := range files {
+			t.add(totals{dataFiles: 1, records: f.Rows, bytes: f.Size})
+		}
+	}
+	for _, f := range l.Deletes {
+		t.add(totals{deleteFiles: 1, deletes: f.Rows, bytes: f.Size})
+	}
+}
+
+// summary returns the summary of a snapshot.
+func (s *Server) summary(ctx context.Context, p *present, c contents) (map[string]string, error) {
+	sources, err := json.Marshal(s.sources(ctx, p, c.listings))
 	if err != nil {
 		return nil, err
 	}
-	totals := map[string]int64{}
-	add := func(files []iceberg.File, count, rows string) {
-		var n, bytes int64
-		for i := range files {
-			n, bytes = n+files[i].Rows, bytes+files[i].Size
-		}
-		totals[count] += int64(len(files))
-		totals[rows] += n
-		totals["total-files-size"] += bytes
+	var t totals
+	for _, l := range c.listings {
+		t.addFiles(l)
 	}
-	for _, l := range listings {
-		add(l.RowSets, "total-data-files", "total-records")
-		add(l.Runs, "total-data-files", "total-records")
-		add(l.Deletes, "total-delete-files", "total-position-deletes")
+	for _, st := range c.groups {
+		t.add(st.totals)
 	}
-	out := map[string]string{iceberg.OffsetsKey: string(sources), "total-equality-deletes": "0"}
-	for key, n := range totals {
-		out[key] = strconv.FormatInt(n, 10)
-	}
-	return out, nil
+	text := func(n int64) string { return strconv.FormatInt(n, 10) }
+	return map[string]string{
+		iceberg.OffsetsKey: string(sources), "total-files-size": text(t.bytes),
+		"total-data-files": text(t.dataFiles), "total-records": text(t.records),
+		"total-delete-files": text(t.deleteFiles), "total-position-deletes": text(t.deletes), "total-equality-deletes": "0",
+	}, nil
 }
 
 // sources reports which records the listings contain. A record below the checkpoint is in the
@@ -162,12 +173,12 @@ func lacking(table string, sources []api.ExportSource, wanted []wantedOffset) er
 func (s *Server) instantOf(ctx context.Context, p *present, wanted []wantedOffset) (int64, error) {
 	var failed error
 	lacks := func(at int64) error {
-		listings, err := s.listAll(ctx, p, listingRequest{Version: p.Table.Schema.Version, At: at, NoFiles: true})
+		c, err := s.listAll(ctx, p, listingRequest{Version: p.Table.Schema.Version, At: at, NoFiles: true})
 		if err != nil {
 			failed = err
 			return err
 		}
-		return lacking(p.Table.Name, s.sources(ctx, p, listings), wanted)
+		return lacking(p.Table.Name, s.sources(ctx, p, c.listings), wanted)
 	}
 	if err := lacks(p.newest()); err != nil {
 		return 0, err

@@ -51,6 +51,7 @@ type Server struct {
 	metadata *cache               // manifests, manifest lists and table metadata, by contentKey
 	facts    *cache               // manifest entries of files and sleeping tablets, and the latest snapshots
 	encoders chan *rowset.Encoder // idle encoders; there are few, because ingestion needs the other cores
+	saved    pageFiles
 	tickets  *tickets
 	topics   topics
 	mu       struct {
@@ -76,6 +77,7 @@ func New(reader *read.Reader, tablets *store.Manager) *Server {
 	for range cap(s.encoders) {
 		s.encoders <- &rowset.Encoder{}
 	}
+	s.saved.writing = make(chan struct{}, 1)
 	s.mu.notified = map[string]time.Time{}
 	return s
 }

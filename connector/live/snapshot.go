@@ -30,16 +30,26 @@ type present struct {
 	checkpoints []catalog.Checkpoint // read before settling, so all that they cover is settled
 	bucket      string
 	ahead       int64 // how far Timestamp is ahead of the wall clock
+	byDay       bool  // the engine gets partitioned manifests, if the ranges allow that
+}
+
+// days returns the partition spec of the stable manifests.
+func (p *present) days() iceberg.Days {
+	if !p.byDay {
+		return iceberg.Days{}
+	}
+	return iceberg.DaysOf(p.Table.Schema)
 }
 
 // settle settles a table. The timestamp is never earlier than that of a previous call on any node,
 // because each tablet responds with its last timestamp, which that call advanced.
-func (s *Server) settle(ctx context.Context, table string) (p *present, err error) {
+func (s *Server) settle(ctx context.Context, table string, byDay bool) (p *present, err error) {
 	p = &present{checkpoints: s.reader.Node.Checkpoints()}
 	if p.Settled, err = s.reader.Settle(ctx, table, 0, read.AllTablets); err != nil {
 		return nil, err
 	}
 	p.Table, _ = p.View.Table(table) // includes dropped ranges, whose visibility depends on the instant
+	p.byDay = byDay && p.Table.Schema.Range != nil && p.View.Supports(catalog.FeatureStableManifests)
 	p.bucket = bucketOf(p.View.Cluster)
 	if s.Clock != nil {
 		p.ahead = p.Timestamp - s.Clock.TimeOf(p.Timestamp)
@@ -89,26 +99,40 @@ func (p *present) readable(instants []int64, listings []*listing) []int64 {
 	return instants[first:]
 }
 
+// contents is a table as of an instant.
+type contents struct {
+	listings []*listing // of each tablet outside the groups, and the merged one of each group
+	groups   []*stable
+}
+
 // listAll lists all tablets that the table had at the instant q.At, using q as the template.
-func (s *Server) listAll(ctx context.Context, p *present, q listingRequest) ([]*listing, error) {
+func (s *Server) listAll(ctx context.Context, p *present, q listingRequest) (contents, error) {
 	if forgotten := int64(p.Table.Forgotten); forgotten > 0 && q.At <= forgotten {
-		return nil, store.ErrTooOld
+		return contents{}, store.ErrTooOld
 	}
-	tablets := read.AllTablets(p.Table.AsOf(q.At))
-	out := make([]*listing, len(tablets))
+	q.Table, q.Settled = p.Table.ID, p.Timestamp
+	groups, tablets := p.divide(q.At)
+	out := contents{listings: make([]*listing, len(tablets))}
+	for _, g := range groups { // one at a time, because all its files are in memory
+		st, err := s.stableOf(ctx, p, g, q)
+		if err != nil {
+			return contents{}, err
+		}
+		out.listings, out.groups = append(out.listings, &st.merged), append(out.groups, st)
+	}
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(listedAtOnce)
 	for i, id := range tablets {
 		q := q
-		q.Table, q.Tablet, q.Settled = p.Table.ID, id, p.Timestamp
-		g.Go(func() (err error) { out[i], err = s.list(ctx, p.View, q); return err })
+		q.Tablet = id
+		g.Go(func() (err error) { out.listings[i], err = s.list(ctx, p.View, q); return err })
 	}
 	return out, g.Wait()
 }
 
 // nameAt returns a partial name for an object of the table as of an instant.
 func (p *present) nameAt(k kind, at int64) name {
-	return name{kind: k, table: p.Table.ID, version: p.Table.Schema.Version, at: at}
+	return name{kind: k, table: p.Table.ID, version: p.Table.Schema.Version, at: at, byDay: p.byDay}
 }
 
 // snapshotOf returns the snapshot for a manifest list, with its true time. DuckDB 1.5 uses the last
@@ -128,9 +152,9 @@ func (s *Server) publish(n name, body []byte) name {
 
 // builtList is a manifest list and its inputs.
 type builtList struct {
-	list     name
-	bodies   map[digest][]byte // of the list and its manifests
-	listings []*listing
+	list   name
+	bodies map[digest][]byte // of the list and its manifests, except for the stable ones
+	contents
 }
 
 // makeList builds the manifests and the manifest list for n's instant and schema. DiskRowSets have
@@ -138,7 +162,7 @@ type builtList struct {
 func (s *Server) makeList(ctx context.Context, p *present, n name) (made builtList, err error) {
 	defer s.filling()()
 	s.keep(p.Table.Name)
-	if made.listings, err = s.listAll(ctx, p, listingRequest{Version: n.version, At: n.at}); err != nil {
+	if made.contents, err = s.listAll(ctx, p, listingRequest{Version: n.version, At: n.at}); err != nil {
 		return builtList{}, err
 	}
 	var all listing
@@ -149,6 +173,9 @@ func (s *Server) makeList(ctx context.Context, p *present, n name) (made builtLi
 	n.kind, n.ticket = kindAvro, ticket{}
 	made.bodies = map[digest][]byte{}
 	var manifests []iceberg.ManifestFile
+	for _, st := range made.groups {
+		manifests = append(manifests, st.manifests...)
+	}
 	for _, files := range [][]iceberg.File{all.RowSets, all.Runs, all.Deletes} {
 		m, err := iceberg.Manifest("", iceberg.SchemaOf(p.Table.Schema.At(n.version)), files)
 		if err != nil {
@@ -191,13 +218,14 @@ func (s *Server) load(ctx context.Context, p *present, instants []int64) (loaded
 		if len(instants) == 1 { // DuckDB's transaction may have begun before the offsets were reached
 			current.TimeMillis -= time.Minute.Milliseconds()
 		}
-		if current.Summary, err = s.summary(ctx, p, made.listings); err != nil {
+		if current.Summary, err = s.summary(ctx, p, made.contents); err != nil {
 			return loaded{}, 0, err
 		}
 		t := iceberg.Table{
 			UUID:     iceberg.UUID("live", p.View.Cluster.ID, strconv.FormatUint(uint64(p.Table.Origin()), 10)),
 			Location: fmt.Sprintf("s3://%s/%d", p.bucket, p.Table.ID),
 			Schemas:  []iceberg.Schema{iceberg.SchemaOf(p.Table.Schema)},
+			Days:     p.days(),
 		}
 		earlier := p.nameAt(kindTicket, 0)
 		earlier.ticket = s.tickets.issue()

@@ -185,6 +185,7 @@ func (c *cluster) tablets(work, table string) {
 type snapshot struct {
 	id      int64
 	columns int
+	summary map[string]string
 	sources []api.ExportSource // by partition
 }
 
@@ -196,7 +197,7 @@ func (c *cluster) load(table string) (s snapshot, err error) {
 	}
 	t := answer.Metadata
 	current := t.Snapshots[len(t.Snapshots)-1]
-	s.id, s.columns = current.ID, len(t.Schemas[len(t.Schemas)-1].Fields)
+	s.id, s.summary, s.columns = current.ID, current.Summary, len(t.Schemas[len(t.Schemas)-1].Fields)
 	return s, json.Unmarshal([]byte(current.Summary[iceberg.OffsetsKey]), &s.sources)
 }
 

@@ -20,6 +20,7 @@ type engine struct {
 	name, log string
 	requests  *json.Encoder
 	answers   *json.Decoder
+	pid       int
 }
 
 type request struct {
@@ -58,7 +59,7 @@ func startEngine(t testing.TB, requirements, name, server string) *engine {
 	p, err := child.Start(cmd)
 	check(t, err)
 	t.Cleanup(p.Kill)
-	return &engine{name, log.Name(), json.NewEncoder(in), json.NewDecoder(out)}
+	return &engine{name, log.Name(), json.NewEncoder(in), json.NewDecoder(out), p.PID()}
 }
 
 // query returns the sorted rows of a request.

@@ -80,6 +80,7 @@ func (n *Node) assembleReads() *live.Server {
 	})
 	engines := live.New(n.Reader, n.Tablets)
 	engines.Clock = n.clock
+	engines.SaveIn(n.data.fs, path.Join(n.data.dir, "engines"), o.Version)
 	return engines
 }
 

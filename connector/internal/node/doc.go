@@ -21,6 +21,7 @@
 //	tablets/16/*.flush.*, *.fetch.*, *.fetch    files of a flush or a copy that is in progress
 //	tablets/16/*.mend                           another replica's copy of a corrupt file
 //	tablets/16.spare/                           files of a replica that was reassigned while the node was down
+//	engines/*.listings                          a cache of the files of sleeping tablets (package live)
 //	disks.json                                  other disks with tablets (package disks)
 //
 // When a tablet is opened, any of its files that its manifest does not list is deleted.

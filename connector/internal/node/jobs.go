@@ -98,7 +98,7 @@ func (n *Node) newBackups() (*backup.Service, *restore.Service) {
 
 func (n *Node) newEraser(engines *live.Server) (*erase.Server, *erase.Cleaner) {
 	caches := erase.Caches{
-		{Name: "the files and manifests for engines", Clear: func() error { engines.Forget(); return nil }},
+		{Name: "the files and manifests for engines", Clear: engines.Purge},
 		{Name: "the examples of rejected records", Clear: n.Connectors.forgetExamples},
 		{Name: "the damaged catalog", Clear: n.data.removeDamagedCatalog},
 	}

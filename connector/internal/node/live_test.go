@@ -18,6 +18,8 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/iceberg"
 	"nyala/connector/internal/clustertest"
+	"nyala/store"
+	"nyala/tools/exported"
 )
 
 // fetchLive fetches an object by its URI, or a catalog resource by its path.
@@ -162,5 +164,52 @@ func TestLiveTableListsOnlyReadableSnapshots(t *testing.T) {
 		for _, s := range answer.Metadata.Snapshots {
 			liveFiles(c, "n1", s.List, map[string][]byte{})
 		}
+	})
+}
+
+// TestLiveListingsOfSleepingTablets follows a node's saved listings through a restart, a new column and
+// a purge. The other nodes serve its manifests.
+func TestLiveListingsOfSleepingTablets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewOf(t, 3, 3, 1, clustertest.RangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.SleepAfter = 3 * time.Second
+		c.StartAll()
+		defer c.StopAll()
+		c.ProduceOldDays(3)
+		c.ProduceValues(fmt.Sprintf(`{"id":7,"at":%d,"text":"secret"}`, time.Now().AddDate(0, 0, -2).UnixMilli()))
+		c.AwaitDecided("n1", 4)
+		c.AwaitThat("the old ranges sleep", func() bool { asleep, _ := c.Asleep("n1"); return asleep >= 3 })
+		time.Sleep(5 * time.Second)
+		liveFiles(c, "n2", loadLive(c, "n1", "events", 4).List, map[string][]byte{})
+		c.Stop("n1")
+		c.Start("n1")
+		c.AwaitHealthy("n1")
+		time.Sleep(5 * time.Second) // a replica runs once more if the log still has its entries
+		loadLive(c, "n1", "events", 4)
+		for _, tablet := range c.Nodes["n1"].Catalog.Snapshot().Tablets {
+			if tablet.Asleep != nil && c.Nodes["n1"].Tablets.Tablet(store.ID(tablet.ID)) != nil {
+				t.Errorf("the sleeping tablet %d was opened", tablet.ID)
+			}
+		}
+		const last = "{name: kafka_offset, type: int64}"
+		c.Apply(clustertest.Adding(c.EditedTable(last, last+"\n      - {name: tier, type: int32, default: 1}")))
+		c.AwaitThat("the column is added", func() bool { return c.EventsSchema("n1").Version == 2 })
+		for uri, file := range liveFiles(c, "n3", loadLive(c, "n1", "events", 4).List, map[string][]byte{}) {
+			if !bytes.Contains(file, []byte("tier")) {
+				t.Errorf("%s lacks the new column", uri)
+			}
+		}
+		saved := func() bool {
+			names, err := exported.Holding(c.Disks["n1"].Mem, "data/n1/engines", "secret")
+			c.Must(err)
+			return len(names) > 0
+		}
+		before := saved()
+		deleteEvents(c, "id = 7", true)
+		if !before || saved() {
+			t.Errorf("the listings have the value before the purge: %v; after it: %v", before, saved())
+		}
+		time.Sleep(2 * time.Second)
+		liveFiles(c, "n2", loadLive(c, "n1", "events", 3).List, map[string][]byte{})
 	})
 }

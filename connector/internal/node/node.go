@@ -349,6 +349,7 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.Replicas.Run)
 	n.background(n.groups.Run)
 	n.background(n.sleepers.Run)
+	n.background(n.Routes.Engines.Run)
 	n.background(n.runDefinition)
 	n.background(n.contact.run)
 	n.background(n.Backups.ExpirePins)

@@ -1,0 +1,77 @@
+package store
+
+// Divides the hidden rows of a Part by their delete times, so that a reader can keep the old ones.
+
+import (
+	"cmp"
+	"slices"
+	"time"
+)
+
+// recentGrain is how often the deletions since the last flush get a new cut.
+const recentGrain = Timestamp(16 * time.Second / time.Microsecond)
+
+// HiddenCuts returns ascending times that divide Hidden(at) into disjoint sets: Hidden of the first
+// time, and DeletedIn of each two neighbours. It is empty if no row is hidden. The part must come from
+// Parts(at).
+//
+// A cut follows about least deletions or more. The cuts are the ends of the rowset's runs, so they are
+// few, replicas agree on them, and a set changes the more rarely the larger it is.
+func (p *Part) HiddenCuts(at Timestamp, least int) (cuts []Timestamp) {
+	last := p.HiddenSince(at)
+	if last == 0 {
+		return nil
+	}
+	if p.ID.RowSet == 0 {
+		return []Timestamp{last}
+	}
+	d, pending := p.disks[0], 0
+	cut := func(t Timestamp) {
+		t = max(t, d.summary.LastInsert) // before that, Hidden also has the rows that were not inserted yet
+		if pending >= least && t < last && (cuts == nil || t > cuts[len(cuts)-1]) {
+			cuts, pending = append(cuts, t), 0
+		}
+	}
+	for _, run := range d.runs {
+		pending += int(run.count)
+		cut(run.latest)
+	}
+	if pending+int(d.recent.count.Load()) >= least {
+		var latest Timestamp
+		d.recent.each(uint32(d.rows), at-at%recentGrain, func(_ uint32, t Timestamp) { pending, latest = pending+1, max(latest, t) })
+		if latest != 0 {
+			cut(latest)
+		}
+	}
+	return append(cuts, last)
+}
+
+// DeletedIn returns the ascending positions of the rows of a DiskRowSet that were deleted in (after,
+// upTo]. It does not read the runs of other times.
+func (p *Part) DeletedIn(after, upTo Timestamp) (rows []uint32, err error) {
+	if p.ID.RowSet == 0 {
+		return nil, ErrNoPart
+	}
+	d := p.disks[0]
+	add := func(row uint32, t Timestamp) {
+		if after < t && t <= upTo {
+			rows = append(rows, row)
+		}
+	}
+	for i, run := range d.runs {
+		if run.latest <= after || run.earliest > upTo {
+			continue
+		}
+		for chunk := range d.chunks() {
+			err = cmp.Or(err, d.eachStored(i, chunk, add))
+		}
+	}
+	d.recent.between(0, uint64(d.rows), after, upTo, add)
+	slices.Sort(rows)
+	if d.recent.truncated.Load() != 0 { // which also covers rows that were dead already
+		dead := d.deadAt(after)
+		rows = slices.DeleteFunc(rows, dead.has)
+		err = cmp.Or(err, dead.err)
+	}
+	return slices.Compact(rows), err
+}
