@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+
+	"nyala/internal/coldcrc"
 )
 
 // kind is the type of a frame. The values are part of the wire format.
@@ -116,7 +118,7 @@ func (c *chunker) next(bufs [][]byte) ([][]byte, int) {
 		if len(b) == 0 {
 			continue
 		}
-		crc = crc32.Update(crc, castagnoli, b)
+		crc = coldcrc.Update(crc, castagnoli, b)
 		size += len(b)
 		bufs = append(bufs, b)
 	}

@@ -8,6 +8,8 @@ import (
 	"hash/crc32"
 	"maps"
 	"slices"
+
+	"nyala/internal/coldcrc"
 )
 
 // Sizes of the file format, see doc.go. Everything is little endian.
@@ -206,7 +208,7 @@ func recordSize(r *Record) int64 {
 
 // payloadCRC is not salted, so that it can be computed before the record is assigned to a segment.
 func payloadCRC(r *Record) uint32 {
-	return crc32.Update(crc32.Checksum(r.Data, castagnoli), castagnoli, r.Extensions)
+	return crc32.Update(coldcrc.Update(0, castagnoli, r.Data), castagnoli, r.Extensions)
 }
 
 // encodeRecordHeader writes a record's header to b and returns its checksum.

@@ -7,6 +7,8 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+
+	"nyala/internal/coldcrc"
 )
 
 // Kind is the type of a log entry. The values are stored in logs, and must never change.
@@ -104,7 +106,7 @@ func Open(entry []byte) (Header, []byte, error) {
 	if want := binary.LittleEndian.Uint32(entry[24:]); uint32(len(body)) != want {
 		return Header{}, nil, fmt.Errorf("batch: entry body of %d bytes, want %d: %w", len(body), want, ErrCorrupt)
 	}
-	if got, want := crc32.Checksum(body, castagnoli), binary.LittleEndian.Uint32(entry[28:]); got != want {
+	if got, want := coldcrc.Update(0, castagnoli, body), binary.LittleEndian.Uint32(entry[28:]); got != want {
 		return Header{}, nil, fmt.Errorf("batch: entry body: crc %08x, want %08x: %w", got, want, ErrCorrupt)
 	}
 	return Header{
