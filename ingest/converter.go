@@ -199,10 +199,9 @@ func (d *converter) decode(r *kgo.Record, rows *batch.Builder) (op batch.Op, err
 // load sets d.record.
 func (d *converter) load(r *kgo.Record) *decode.Record {
 	in := &d.record
-	*in = decode.Record{
-		Topic: r.Topic, Partition: r.Partition, Offset: r.Offset, Timestamp: r.Timestamp.UnixMilli(),
-		Key: r.Key, Value: r.Value, Headers: in.Headers[:0],
-	}
+	// Assigning a literal would build it on the stack first, and copy it.
+	in.Topic, in.Partition, in.Offset, in.Timestamp = r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli()
+	in.Key, in.Value, in.Headers, in.Element = r.Key, r.Value, in.Headers[:0], 0
 	for _, h := range r.Headers {
 		in.Headers = append(in.Headers, decode.Header{Key: h.Key, Value: h.Value})
 	}

@@ -77,12 +77,16 @@ func (r keyRanges) divide(batches []memBatch) {
 		width := uint64(k.hi) - uint64(k.lo)
 		k.parts.shift = uint(max(0, bits.Len64(width)-partsLog))
 		k.parts.bits = make([]uint64, width>>k.parts.shift/64+1)
+		var used usedParts
 		for _, b := range batches {
 			if c := b.rows.Find(k.column, k.id); c.Type.Layout() == schema.Fixed8 {
-				takeParts(k, c.Int64s())
+				takeParts(k, &used, c.Int64s())
 			} else {
-				takeParts(k, c.Int32s())
+				takeParts(k, &used, c.Int32s())
 			}
+		}
+		for part, bit := range used[:width>>k.parts.shift+1] {
+			k.parts.bits[part/64] |= uint64(bit) << (part % 64)
 		}
 		if k.parts.full(width) {
 			k.parts = keyParts{}
@@ -95,12 +99,15 @@ func (p *keyParts) full(width uint64) bool {
 	return uint64(batch.CountBits(p.bits)) > width>>p.shift
 }
 
-func takeParts[T int32 | int64](k *keyRange, values []T) {
-	width := uint64(k.hi) - uint64(k.lo)
+// usedParts has a 1 for each part that contains keys. With bits, each row would wait for the
+// previous row's write to the same word.
+type usedParts [1 << partsLog]byte
+
+func takeParts[T int32 | int64](k *keyRange, used *usedParts, values []T) {
+	lo, width, shift := uint64(k.lo), uint64(k.hi)-uint64(k.lo), k.parts.shift%64
 	for _, v := range values {
-		if at := uint64(int64(v)) - uint64(k.lo); at <= width { // skip rows that were dropped from the file
-			part := at >> k.parts.shift
-			k.parts.bits[part/64] |= 1 << (part % 64)
+		if at := uint64(int64(v)) - lo; at <= width { // skip rows that were dropped from the file
+			used[at>>shift] = 1
 		}
 	}
 }

@@ -21,6 +21,8 @@ type Sorter struct{ a, b []uint64 }
 const (
 	radixBits = 11
 	quickBits = 3 * radixBits
+	// sortBlock keys take all steps together, because the keys of a flush exceed the CPU's caches.
+	sortBlock = 256
 )
 
 // Sort returns the positions of k's keys in ascending order. The sort is stable. It reuses out if
@@ -63,25 +65,18 @@ func (s *Sorter) attempt(k *Keys, parts *[squeezeWords]part, use, rowBits int) {
 		parts[w].use = min(parts[w].size, left)
 		left -= parts[w].use
 	}
-	for i := range s.a {
-		s.a[i] = uint64(i)
-	}
-	shift := rowBits + use
-	for w := range parts {
-		p := parts[w]
-		if p.use == 0 {
-			continue
+	var buffer [sortBlock]uint64
+	for from := 0; from < len(s.a); from += sortBlock {
+		block := s.a[from:min(from+sortBlock, len(s.a))]
+		for i := range block {
+			block[i] = uint64(from + i)
 		}
-		shift -= p.use
-		down, mask := p.low+p.size-p.use, uint64(1)<<p.use-1
-		if words, step, left := k.words(w); words != nil {
-			for i := range s.a {
-				s.a[i] |= binary.BigEndian.Uint64(words[i*step:]) << left >> down & mask << shift
+		shift := rowBits + use
+		for w, p := range parts {
+			if p.use > 0 {
+				shift -= p.use
+				p.pack(block, k.words(w, from, buffer[:len(block)]), shift)
 			}
-			continue
-		}
-		for i := range s.a {
-			s.a[i] |= k.word(i, w) >> down & mask << shift
 		}
 	}
 	for shift := rowBits; shift < rowBits+use; shift += radixBits {
@@ -110,6 +105,14 @@ type part struct {
 	use       int // number of its upper bits that are used
 }
 
+// pack adds the used bits of each word to its prefix, shifted left.
+func (p part) pack(prefixes, words []uint64, shift int) {
+	turn, mask := shift-(p.low+p.size-p.use), (uint64(1)<<p.use-1)<<shift
+	for i, v := range words[:len(prefixes)] {
+		prefixes[i] |= bits.RotateLeft64(v, turn) & mask
+	}
+}
+
 // squeeze returns the part of each word, and their total number of bits. Bits that are equal in all
 // keys do not affect the order, so a prefix of the remaining bits sorts like the keys, apart from
 // ties.
@@ -118,22 +121,19 @@ func squeeze(k *Keys, n int) (parts [squeezeWords]part, total int) {
 	if k.Width > 0 {
 		words = min(words, (k.Width+7)/8)
 	}
-	for w := range words {
-		and, or := ^uint64(0), uint64(0)
-		if words, step, left := k.words(w); words != nil {
-			for i := range n {
-				v := binary.BigEndian.Uint64(words[i*step:]) << left
-				and &= v
-				or |= v
+	var buffer [sortBlock]uint64
+	var differing [squeezeWords]uint64
+	for from := 0; from < n; from += sortBlock {
+		for w := range words {
+			first, differ := k.word(0, w), differing[w]
+			for _, v := range k.words(w, from, buffer[:min(sortBlock, n-from)]) {
+				differ |= v ^ first
 			}
-		} else {
-			for i := range n {
-				v := k.word(i, w)
-				and &= v
-				or |= v
-			}
+			differing[w] = differ
 		}
-		if differ := and ^ or; differ != 0 {
+	}
+	for w, differ := range differing {
+		if differ != 0 {
 			low := bits.TrailingZeros64(differ)
 			parts[w] = part{low: low, size: bits.Len64(differ) - low}
 			total += parts[w].size
@@ -142,14 +142,22 @@ func squeeze(k *Keys, n int) (parts [squeezeWords]part, total int) {
 	return parts, total
 }
 
-// words locates word w of all keys for branch-free loops: that of key i is the big-endian number at
-// words[i*step], shifted left. If it returns nil, use word instead.
-func (k *Keys) words(w int) (words []byte, step int, left uint) {
-	if k.Width < 8 || len(k.Data) == 0 {
-		return nil, 0, 0
+// words fills out with word w of consecutive keys, and returns it.
+func (k *Keys) words(w, from int, out []uint64) []uint64 {
+	if k.Width < 8 {
+		for i := range out {
+			out[i] = k.word(from+i, w)
+		}
+		return out
 	}
 	at := min(8*w, k.Width-8) // a partial last word is read together with the preceding bytes
-	return k.Data[at:], k.Width, 8 * uint(8*w-at)
+	data, step, left := k.Data, k.Width, 8*uint(8*w-at)%64
+	at += from * step
+	for i := range out {
+		out[i] = binary.BigEndian.Uint64(data[at:at+8:at+8]) << left
+		at += step
+	}
+	return out
 }
 
 // word returns bytes [8w, 8w+8) of key i as a zero-padded big-endian number.
@@ -166,6 +174,7 @@ func (k *Keys) word(i, w int) uint64 {
 }
 
 func radix(a, b []uint64, shift int) {
+	shift &= 63 // spares the loops a check
 	var count [1 << radixBits]uint32
 	for _, v := range a {
 		count[v>>shift&(1<<radixBits-1)]++
@@ -176,7 +185,7 @@ func radix(a, b []uint64, shift int) {
 	}
 	for _, v := range a {
 		d := v >> shift & (1<<radixBits - 1)
-		b[count[d]] = v
-		count[d]++
+		at := count[d]
+		b[at], count[d] = v, at+1
 	}
 }
