@@ -45,7 +45,8 @@ type BackupTable struct {
 // line has Backup or Restore.
 type BackupEvent struct {
 	Step     string       `json:"step,omitempty"`
-	Bytes    int64        `json:"bytes"` // uploaded or verified so far
+	Bytes    int64        `json:"bytes"`              // uploaded or verified so far
+	Progress *Progress    `json:"progress,omitempty"` // of Step
 	Backup   *Backup      `json:"backup,omitempty"`
 	Restore  *RestorePlan `json:"restore,omitempty"`
 	Warnings []string     `json:"warnings,omitempty"`
@@ -69,8 +70,9 @@ type RestoreRequest struct {
 // RestorePlan is what a restore creates, under the new names.
 type RestorePlan struct {
 	Backup
-	Revision uint64 `json:"revision"` // that it stores when it is complete
-	Begun    bool   `json:"begun"`    // by this request, or an equal one
+	Revision uint64 `json:"revision"`        // that it stores when it is complete
+	Begun    bool   `json:"begun"`           // by this request, or an equal one
+	Space    string `json:"space,omitempty"` // for people: the disk space that it needs, and what is free
 }
 
 // RestoreProgress is the response to GET /api/v1/restore. In Local, it has one node's Copied and
@@ -81,4 +83,6 @@ type RestoreProgress struct {
 	Copied   int64    `json:"copied"`
 	Bytes    int64    `json:"bytes"` // of all replicas
 	Errors   []string `json:"errors,omitempty"`
+
+	RemainingSeconds int64 `json:"remaining_seconds,omitempty"` // absent if unknown
 }

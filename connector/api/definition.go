@@ -85,4 +85,6 @@ type Rebuild struct {
 	Step     string `json:"step"`     // for people
 	Copied   int64  `json:"copied"`
 	Rows     int64  `json:"rows"`
+
+	RemainingSeconds int64 `json:"remaining_seconds,omitempty"` // of the copying; absent if unknown
 }

@@ -28,6 +28,8 @@ type Status struct {
 
 	Backups []BackupSchedule `json:"backups,omitempty"`
 
+	Jobs []Job `json:"jobs,omitempty"` // those that are running a counted step
+
 	CanLose *Tolerance `json:"can_lose,omitempty"` // absent if unknown, as when the catalog has no leader
 
 	Revision uint64 `json:"revision,omitempty"` // the newest of the definition
@@ -138,6 +140,8 @@ type Node struct {
 	Bytes    int64 `json:"bytes"`           // of its tablets, on disk and in memory
 	DiskFree int64 `json:"disk_free_bytes"` // on the disks that hold its tablets
 	DiskSize int64 `json:"disk_total_bytes"`
+
+	DiskPercent int64 `json:"disk_limit_percent,omitempty"` // its node.disk; absent if unknown
 
 	DiskFault string `json:"disk_fault,omitempty"`       // which of its disks have failed
 	Missing   int    `json:"missing_replicas,omitempty"` // replicas whose files were lost and are not copied yet

@@ -28,9 +28,19 @@ func (cmd HoldHistory) apply(c *change) Result {
 	return c.done()
 }
 
-// Held returns the earliest time that a long read or a rebuild still needs, or 0.
+// Held returns the earliest time that a long read or a rebuild still needs in any table, or 0.
 func (s *Snapshot) Held(now Micros) (at Micros) {
-	at = s.Rebuild.held()
+	if s.Rebuild == nil {
+		return s.HeldIn(0, now)
+	}
+	return s.HeldIn(s.Rebuild.Old, now)
+}
+
+// HeldIn is Held for one table. A long read holds all tables, and a rebuild only its own.
+func (s *Snapshot) HeldIn(table TableID, now Micros) (at Micros) {
+	if s.Rebuild != nil && (s.Rebuild.Old == table || !s.Supports(FeatureRebuildShares)) { // Apply depends on it
+		at = s.Rebuild.held()
+	}
 	for _, h := range s.Holds {
 		if h.Until > now && (at == 0 || h.At < at) {
 			at = h.At

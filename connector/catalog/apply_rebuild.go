@@ -21,6 +21,7 @@ type Rebuild struct {
 	Started Micros   `json:"started"`
 	Pass    Pass     `json:"pass"`
 	Paused  []string `json:"paused,omitempty"` // the connectors that it paused for the cut, and resumes when it ends
+	Shares  Shares   `json:"shares,omitempty"` // of the current pass, or nil if the leader copies alone
 }
 
 // Pass is the progress in copying the changes of the interval (Since, At]. A pass first deletes the
@@ -76,6 +77,9 @@ type AdvanceRebuild struct {
 	To    Pass    `json:"to"`
 	Error string  `json:"error,omitempty"`
 	Again bool    `json:"again,omitempty"` // with Error: begin again with a new hidden table, if possible
+
+	Divide *Shares       `json:"divide,omitempty"` // the shares of the pass that To begins
+	Share  *ShareAdvance `json:"share,omitempty"`  // advances only this share, and ignores To
 }
 
 // CancelRebuild ends a rebuild without a swap. With New 0, it dismisses the last one's error.
@@ -111,11 +115,8 @@ func (r *Rebuild) Busy() string {
 	return fmt.Sprintf("table %s is being rebuilt: try again afterwards, or run nyala table cancel-rebuild %[1]s", r.Spec.Name)
 }
 
-// held returns the earliest time as of which a rebuild still reads, or 0 if there is no rebuild.
+// held returns the earliest time as of which a rebuild still reads.
 func (r *Rebuild) held() Micros {
-	if r == nil {
-		return 0
-	}
 	return cmp.Or(r.Pass.Since, r.Pass.At, r.Started)
 }
 
@@ -182,6 +183,10 @@ func (cmd AdvanceRebuild) apply(c *change) Result {
 			again.apply(c) // a rejection leaves the error
 		}
 		return c.done()
+	case (cmd.Divide != nil || cmd.Share != nil) && !c.view().Supports(FeatureRebuildShares):
+		return needsFeature("a share of a rebuild", FeatureRebuildShares)
+	case cmd.Share != nil:
+		return c.advanceShare(*r, *cmd.Share)
 	case cmd.To.Cut && c.view().Supports(featureUnfinishedWrites) && c.view().AwaitedWrite() != "":
 		return reject(Conflict, "%s", c.view().AwaitedWrite())
 	case cmd.To.Final && slices.ContainsFunc(c.view().ConnectorsOf(r.Spec.Name), c.mayWrite):
@@ -191,6 +196,11 @@ func (cmd AdvanceRebuild) apply(c *change) Result {
 	}
 	next := *r
 	next.Pass = cmd.To
+	if cmd.Divide != nil && len(*cmd.Divide) > 0 {
+		next.Shares = *cmd.Divide
+	} else if cmd.To.Number != r.Pass.Number {
+		next.Shares = nil
+	}
 	for _, k := range c.view().ConnectorsOf(r.Spec.Name) {
 		if cmd.To.Cut && k.Desired == Running {
 			SetDesired{Connector: k.Name, Desired: Paused}.apply(c)

@@ -99,7 +99,7 @@ func (s *Snapshot) WithoutDropped() *Snapshot {
 
 // isForgotten reports whether no read can need a dropped range any more, or a purge ends its history.
 func (s *Snapshot) isForgotten(t *Table, d DroppedRange, now Micros) bool {
-	if held := s.Held(now); held != 0 && held <= d.Dropped {
+	if held := s.HeldIn(t.ID, now); held != 0 && held <= d.Dropped {
 		return false
 	}
 	blocks := func(later DroppedRange) bool { return later.Dropped >= d.Dropped && s.blocksPurge(t, later) }

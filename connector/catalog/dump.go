@@ -160,6 +160,9 @@ func (p *printer) snapshot(s *Snapshot) {
 	}
 	if r := s.Rebuild; r != nil {
 		p.line("rebuild of table %d as %d: %+v", r.Old, r.New, r.Pass)
+		for _, share := range r.Shares {
+			p.line("  share %+v", share)
+		}
 	}
 	for _, r := range s.Definition.Revisions {
 		p.revision(r)

@@ -55,6 +55,7 @@ const FeatureSourceTables Feature = "source tables"
 // The other features of data format 8.
 const (
 	FeatureSecondSemantics  Feature = "the second semantics of writes"
+	FeatureRebuildShares    Feature = "rebuilds in which all nodes copy" // and that hold only their table
 	FeatureRescuedMoves     Feature = "rebuilds that name the rescued values to move"
 	FeatureDeletionFiles    Feature = "deletion files" // and manifests with file summaries
 	FeatureFewerRoundTrips  Feature = "leases of puts, urgent commands, and reads that their readers confirm"
@@ -109,6 +110,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureHandshakeFormat:  8,
 
 	FeatureSecondSemantics:  8,
+	FeatureRebuildShares:    8,
 	FeatureRescuedMoves:     8,
 	FeatureFewerRoundTrips:  8,
 	FeatureAddedNodes:       8,

@@ -13,7 +13,6 @@ import (
 	"net/url"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -72,7 +71,8 @@ func (p *program) followEvents(res *http.Response, err error) (api.BackupEvent, 
 		return api.BackupEvent{}, err
 	}
 	defer res.Body.Close()
-	defer p.showProgress("")
+	line := &progressLine{p: p}
+	defer line.end()
 	for in := json.NewDecoder(res.Body); ; {
 		var e api.BackupEvent
 		if err := in.Decode(&e); errors.Is(err, io.ErrUnexpectedEOF) || err == io.EOF {
@@ -80,7 +80,7 @@ func (p *program) followEvents(res *http.Response, err error) (api.BackupEvent, 
 		} else if err != nil || e.Step == "" {
 			return e, err
 		}
-		p.showProgress("%s: %s", e.Step, size(e.Bytes))
+		line.show(e.Step, e.Progress)
 	}
 }
 
@@ -178,9 +178,7 @@ Backups share objects. Delete a damaged one, so that the next backup uploads it 
 		var all []verifiedBackup
 		checked := map[store.Object]error{}
 		for _, id := range ids {
-			p.showProgress("verifying %s", id)
-			damage, err := verifyBackup(ctx, v, id, checked)
-			p.showProgress("")
+			damage, err := p.verifyBackup(ctx, v, id, checked)
 			if err != nil {
 				return err
 			}
@@ -202,7 +200,7 @@ Backups share objects. Delete a damaged one, so that the next backup uploads it 
 }
 
 // verifyBackup describes a backup's damage. It adds to checked, and does not read those objects again.
-func verifyBackup(ctx context.Context, v *vault.Vault, id vault.ID, checked map[store.Object]error) ([]string, error) {
+func (p *program) verifyBackup(ctx context.Context, v *vault.Vault, id vault.ID, checked map[store.Object]error) ([]string, error) {
 	m, err := v.Read(ctx, id)
 	if errors.Is(err, vault.ErrDamaged) {
 		return []string{err.Error()}, nil
@@ -210,7 +208,13 @@ func verifyBackup(ctx context.Context, v *vault.Vault, id vault.ID, checked map[
 		return nil, err
 	}
 	fresh := slices.DeleteFunc(m.Objects(), func(o store.Object) bool { _, done := checked[o]; return done })
-	bad, err := v.Verify(ctx, fresh, new(atomic.Int64))
+	line := &progressLine{p: p}
+	defer line.end()
+	line.count("verifying "+string(id), 0, vault.Size(fresh), api.UnitBytes)
+	bad, err := v.Verify(ctx, fresh, func(bytes int64) {
+		line.meter.Add(bytes)
+		line.show(line.meter.Report())
+	})
 	for _, o := range fresh {
 		checked[o] = bad[o]
 	}

@@ -487,7 +487,7 @@ func TestExport(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, r.stdout)
 		}
 	}
-	if want := []string{"at=1795168800123456",
+	if want := []string{"at=1795168800123456", "at=1795168800123456&count=true&format=ndjson",
 		"at=1795168800123456&columns=tenant%2Cevent_id%2Curl&format=batches&order=key&tablet=7",
 		"at=1795168800123456&columns=tenant%2Cevent_id%2Curl&format=batches&order=key&tablet=8"}; strings.Join(c.requests,
 		" ") != strings.Join(want, " ") {

@@ -149,10 +149,13 @@ func (p *program) export(ctx context.Context, client *api.Client, table string, 
 		}
 		run.Manifest = path.Join(beside, filepath.Base(o.manifest))
 	}
-	var finish func()
-	run.Progress, finish = p.progress(ctx, client, table)
+	if run.Rows, _, err = countRows(ctx, client, table, query.Request{At: s.Timestamp, Since: run.Since.Since(s)}); err != nil {
+		return err
+	}
+	line := &progressLine{p: p}
+	run.Progress = func(rows int64) { line.count("exporting "+table, rows, run.Rows, api.UnitRows) }
 	m, err := export.Run(ctx, s, run)
-	finish()
+	line.end()
 	if err != nil {
 		return err
 	}
@@ -191,30 +194,6 @@ func realDirectory(dir string) (string, error) {
 		return "", fmt.Errorf("export: %w", err)
 	}
 	return filepath.ToSlash(dir), nil
-}
-
-// progress shows a progress bar on a terminal. The total is the row count in the table's status, if
-// available.
-func (p *program) progress(ctx context.Context, client *api.Client, table string) (add func(int64), finish func()) {
-	if !isTerminal(p.stderr) {
-		return nil, func() {}
-	}
-	total := int64(-1)
-	var tables []api.Table
-	if client.Get(ctx, "/api/v1/tables", nil, &tables) == nil {
-		for _, t := range tables {
-			if t.Name == table {
-				total = t.Rows
-			}
-		}
-	}
-	bar := p.newBar(total, table, "rows")
-	return func(rows int64) {
-		if total >= 0 && rows > total {
-			bar.ChangeMax64(rows) // rows were added after the status was read
-		}
-		bar.Set64(rows)
-	}, func() { bar.Finish() }
 }
 
 func (p *program) printExport(m *api.ExportManifest, where string, took time.Duration) error {

@@ -30,6 +30,10 @@ func (p *program) showJobs(jobs []api.Job) error {
 		fmt.Fprintln(p.stderr, "There are no jobs.")
 		return nil
 	}
+	return jobGrid(jobs).write(p.stdout)
+}
+
+func jobGrid(jobs []api.Job) grid {
 	g := newGrid("JOB", "SUBJECT", "NODE", "STATE", ">FOR", ">COPIED", "PROGRESS", ">LEFT", "STEP OR REASON")
 	for _, j := range jobs {
 		var took, copied, done, left string
@@ -50,7 +54,7 @@ func (p *program) showJobs(jobs []api.Job) error {
 		}
 		g.add(j.ID, j.Subject, j.Node, j.State, took, copied, done, left, cmp.Or(j.Reason, j.Step))
 	}
-	return g.write(p.stdout)
+	return g
 }
 
 func (p *program) cancelJobCommand() *cobra.Command {

@@ -78,7 +78,7 @@ verified. LZO, Hadoop's LZ4, and the types INTERVAL and VARIANT are rejected.`,
 		if err != nil {
 			return usageError("%v", err)
 		}
-		o.Table, o.Progress, o.File.RejectThousands = args[0], p.showLoad, !*decimalPoint
+		o.Table, o.File.RejectThousands = args[0], !*decimalPoint
 		l, err := load.New(c.Context(), o)
 		if err == nil {
 			err = p.confirmOldRows(c.Context(), l, yes)
@@ -170,8 +170,16 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 			return err
 		}
 	}
+	line := &progressLine{p: p}
+	l.Progress = func(rows, of int64) {
+		if of == 0 {
+			line.count("checking", rows, 0, api.UnitRows)
+		} else {
+			line.count("writing", rows, of, api.UnitRows)
+		}
+	}
 	r, err := l.Load(ctx, io.NewSectionReader(file, 0, size))
-	p.showProgress("")
+	line.end()
 	if name == "-" {
 		name = "standard input"
 	}
@@ -235,15 +243,6 @@ func (p *program) openToLoad(name string) (*os.File, int64, error) {
 		return nil, 0, errors.Join(err, f.Close())
 	}
 	return f, size, nil
-}
-
-// showLoad shows the progress of a file on a terminal.
-func (p *program) showLoad(rows, of int64) {
-	if of == 0 {
-		p.showProgress("%s checked", plural(rows, "row"))
-	} else {
-		p.showProgress("%s of %s written", count(rows), plural(of, "row"))
-	}
 }
 
 func whyIgnored(l *load.Loader) string {

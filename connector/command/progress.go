@@ -18,9 +18,11 @@ const (
 )
 
 // progressLine shows a job's progress. A terminal has one line that changes. Anything else gets a
-// line for each step, and another every logInterval. It is safe for concurrent use.
+// line every logInterval. It is safe for concurrent use.
 type progressLine struct {
-	p *program
+	p     *program
+	steps bool           // also log the start of each step
+	meter progress.Meter // for work that the command does itself
 
 	mu    sync.Mutex
 	step  string
@@ -30,8 +32,11 @@ type progressLine struct {
 func (l *progressLine) show(step string, at *api.Progress) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if l.shown.IsZero() {
+		l.shown = time.Now()
+	}
 	terminal, age := isTerminal(l.p.stderr), time.Since(l.shown)
-	if step == l.step && (age < drawInterval || !terminal && age < logInterval) {
+	if starts := step != l.step && (terminal || l.steps); !starts && (age < drawInterval || !terminal && age < logInterval) {
 		return
 	}
 	l.step, l.shown = step, time.Now()
@@ -40,6 +45,15 @@ func (l *progressLine) show(step string, at *api.Progress) {
 	} else {
 		fmt.Fprintln(l.p.stderr, text)
 	}
+}
+
+// count shows how far the command itself has got in a step.
+func (l *progressLine) count(step string, done, total int64, unit string) {
+	if l.meter.Current() != step {
+		l.meter.Resume(step, done, total, unit)
+	}
+	l.meter.Set(done)
+	l.show(l.meter.Report())
 }
 
 func (l *progressLine) end() { l.p.showProgress("") }

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,12 +15,11 @@ import (
 	"nyala/internal/wait"
 )
 
-const rebuildBarWidth = 20
-
 // awaitRebuild shows a rebuild's progress until it has stored the plan's revision. timeout limits
 // only the time without a response.
 func (p *program) awaitRebuild(ctx context.Context, client *api.Client, plan api.Plan, timeout time.Duration) error {
-	began, printed := time.Now(), ""
+	began, line := time.Now(), &progressLine{p: p, steps: true}
+	defer line.end()
 	for answered := began; ctx.Err() == nil && time.Since(answered) < timeout; wait.Sleep(ctx, 5*progressPoll) {
 		var progress api.RevisionProgress
 		if client.Get(ctx, definitionPath+"/progress", nil, &progress) != nil {
@@ -30,12 +28,13 @@ func (p *program) awaitRebuild(ctx context.Context, client *api.Client, plan api
 		answered = time.Now()
 		r := progress.Rebuild
 		if r == nil || r.Revision != plan.Revision || r.Table != plan.Rebuild {
+			line.end()
 			return p.reportRebuild(ctx, client, plan, progress.RebuildError)
 		}
-		bar := strings.Repeat("#", int(rebuildBarWidth*r.Copied/max(r.Rows, 1)))
-		if printed != bar+r.Step && (r.Rows > 0 || time.Since(began) > time.Second) { // the rows are counted first
-			printed = bar + r.Step
-			fmt.Fprintf(p.stderr, "[%-*s] %s of %s: %s\n", rebuildBarWidth, bar, count(r.Copied), plural(r.Rows, "row"), r.Step)
+		if r.Copied < r.Rows {
+			line.show(r.Step, &api.Progress{Done: r.Copied, Total: r.Rows, Unit: api.UnitRows, RemainingSeconds: r.RemainingSeconds})
+		} else if r.Rows > 0 || time.Since(began) > time.Second { // the rows are counted first
+			line.show(r.Step, nil)
 		}
 	}
 	return fmt.Errorf("the cluster continues the rebuild: see nyala status, or run nyala table cancel-rebuild %s", plan.Rebuild)

@@ -126,29 +126,38 @@ func (p *program) showRestore(e api.BackupEvent, asJSON bool) error {
 	for _, t := range e.Restore.Tables {
 		g.add(t.Name, count(t.Rows), size(t.Bytes), t.Replicas, strings.Join(t.Connectors, ", "))
 	}
-	return g.write(p.stdout)
+	err := g.write(p.stdout)
+	if e.Restore.Space != "" {
+		fmt.Fprintln(p.stderr, "note:", e.Restore.Space)
+	}
+	return err
 }
 
 // awaitRestore shows the progress of a restore until it has ended.
 func (p *program) awaitRestore(ctx context.Context, client *api.Client, plan *api.RestorePlan) error {
 	printed, pauses := "", wait.Jittered(20*time.Millisecond, 300*time.Millisecond)
+	line := &progressLine{p: p}
+	defer line.end()
 	for well := time.Now(); time.Since(well) < restoreStuckLimit && wait.Sleep(ctx, pauses.NextBackOff()); {
 		var r api.RestoreProgress
 		err := client.Get(ctx, restorePath, nil, &r)
-		p.showProgress("")
 		switch {
 		case err != nil:
 			r.Errors = []string{err.Error()}
 		case r.Backup != plan.ID || r.Revision != plan.Revision:
+			line.end()
 			return p.reportRestore(ctx, client, plan)
 		case r.Errors == nil:
 			well = time.Now()
 		}
 		if why := strings.Join(r.Errors, "; "); why != "" && why != printed {
 			printed = why
+			line.end()
 			fmt.Fprintln(p.stderr, "waiting:", why)
 		}
-		p.showProgress("copying: %s of %s", size(r.Copied), size(r.Bytes))
+		if err == nil {
+			line.show("copying", &api.Progress{Done: r.Copied, Total: r.Bytes, Unit: api.UnitBytes, RemainingSeconds: r.RemainingSeconds})
+		}
 	}
 	return errors.New("the cluster continues the restore: run the command again to wait for it, or run nyala restore --cancel")
 }

@@ -204,19 +204,23 @@ func (t *remoteTable) count(ctx context.Context, r query.Request) (rows, at int6
 	if _, err := t.bind(r); err != nil {
 		return 0, 0, err
 	}
+	return countRows(ctx, t.client, t.name, r)
+}
+
+func countRows(ctx context.Context, client *api.Client, table string, r query.Request) (rows, at int64, err error) {
 	r.Count = true
-	res, at, err := requestRows(ctx, t.client, t.name, r, "ndjson")
+	res, at, err := requestRows(ctx, client, table, r, "ndjson")
 	if err != nil {
 		return 0, 0, err
 	}
 	defer res.Body.Close()
 	text, err := io.ReadAll(io.LimitReader(res.Body, 64))
 	if err != nil {
-		return 0, 0, fmt.Errorf("response from %s: %w", t.client.Server, err)
+		return 0, 0, fmt.Errorf("response from %s: %w", client.Server, err)
 	}
 	number := strings.TrimSpace(string(text))
 	if rows, err = strconv.ParseInt(number, 10, 64); err != nil {
-		return 0, 0, fmt.Errorf("response from %s: got %q, want a number", t.client.Server, number)
+		return 0, 0, fmt.Errorf("response from %s: got %q, want a number", client.Server, number)
 	}
 	return rows, at, nil
 }

@@ -7,9 +7,6 @@ package command
 import (
 	"fmt"
 	"io"
-	"time"
-
-	"github.com/schollz/progressbar/v3"
 
 	"nyala/internal/inert"
 )
@@ -36,11 +33,4 @@ func (p *program) showProgress(format string, args ...any) {
 		fmt.Fprint(unescaped(p.stderr), "\r\x1b[K")
 		fmt.Fprintf(p.stderr, format, args...)
 	}
-}
-
-// newBar creates a progress bar on stderr. A total of -1 is unknown.
-func (p *program) newBar(total int64, what, unit string) *progressbar.ProgressBar {
-	return progressbar.NewOptions64(total, progressbar.OptionSetWriter(unescaped(p.stderr)), progressbar.OptionSetDescription(what),
-		progressbar.OptionShowCount(), progressbar.OptionShowIts(), progressbar.OptionSetItsString(unit),
-		progressbar.OptionThrottle(100*time.Millisecond), progressbar.OptionClearOnFinish())
 }

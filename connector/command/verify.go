@@ -95,7 +95,7 @@ func (p *program) verify(ctx context.Context, client *api.Client, table string, 
 		return err
 	}
 	defer res.Body.Close()
-	show := &progressLine{p: p}
+	show := &progressLine{p: p, steps: true}
 	v := verified{Listed: []api.Difference{}}
 	for in := json.NewDecoder(res.Body); err == nil; {
 		var e api.VerifyEvent

@@ -73,6 +73,8 @@ type Options struct {
 	Remote place.Place
 	// Progress, if not nil, is called with the number of rows written so far.
 	Progress func(rows int64)
+	// Rows is how many rows Open returns in all. If it is set, the free space in Dir is checked first.
+	Rows int64
 }
 
 // Run writes the snapshot to Dir/TABLE, which must be absent or empty. An export is therefore never
@@ -97,6 +99,9 @@ func Run(ctx context.Context, s *Snapshot, o Options) (*api.ExportManifest, erro
 	err := r.checkEmpty(ctx, r.root)
 	if err == nil && o.Since != nil {
 		err = cmp.Or(o.Since.check(s, r.schema), r.checkEmpty(ctx, r.root+deletedSuffix))
+	}
+	if err == nil {
+		err = r.checkSpace(ctx)
 	}
 	if err == nil {
 		err = r.writeFiles(ctx)

@@ -428,3 +428,14 @@ func TestTextUUID(t *testing.T) {
 		t.Errorf("got %q", got)
 	}
 }
+
+func TestExportChecksSpaceFirst(t *testing.T) {
+	fsys := vfs.NewMem()
+	fsys.SetTotal(1 << 20)
+	w := newWorld(fsys)
+	w.options.Rows = 10_000_000
+	_, err := Run(t.Context(), w.snapshot, w.options)
+	if err == nil || !strings.Contains(err.Error(), "the export needs about") || w.progress != nil || w.opened != w.closed {
+		t.Errorf("got %v after the rows %v", err, w.progress)
+	}
+}

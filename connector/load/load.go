@@ -143,7 +143,10 @@ func (l *Loader) Load(ctx context.Context, file *io.SectionReader) (r Result, er
 			return Result{Rows: at.rows, Before: at.rows, Timestamp: last.Timestamp}, nil
 		}
 	}
-	if r.Rows, err = l.check(ctx, file, at.rows); err != nil || l.Dry {
+	if r.Rows, err = l.check(ctx, file, at.rows); err != nil {
+		return r, err
+	}
+	if err := l.checkSpace(ctx, file, r.Before, r.Rows); err != nil || l.Dry {
 		return r, err
 	}
 	p, err := openParts(file, l.File, r.Before)

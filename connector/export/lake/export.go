@@ -18,6 +18,7 @@ import (
 	"nyala/connector/export"
 	"nyala/connector/export/place"
 	"nyala/connector/iceberg"
+	"nyala/connector/internal/progress"
 	"nyala/connector/read/query"
 )
 
@@ -66,6 +67,7 @@ type attempt struct {
 	archived   []uint64        // the tablets that only the export has
 	purged     map[uint64]bool // the tablets that are rewritten, because of a purge or a lost file
 	pending    []version       // written but not yet committed
+	meter      *progress.Meter
 	watchdog   *time.Timer
 	done       api.ExportRun // statistics of what it has written
 }
@@ -77,6 +79,7 @@ func Export(ctx context.Context, o Options) (*api.ExportRun, error) {
 	defer cancel(nil)
 	a := &attempt{Options: o, watchdog: time.AfterFunc(stallLimit, func() { cancel(fmt.Errorf("no progress for %s", stallLimit)) })}
 	defer a.watchdog.Stop()
+	a.meter = progress.From(ctx)
 	done, err := a.run(ctx)
 	if err != nil && ctx.Err() != nil {
 		err = fmt.Errorf("%v: %w", context.Cause(ctx), err)
@@ -88,9 +91,13 @@ func (a *attempt) run(ctx context.Context) (*api.ExportRun, error) {
 	if err := a.begin(ctx); err != nil {
 		return nil, err
 	}
+	if err := a.measure(ctx); err != nil {
+		return nil, err
+	}
 	if err := a.write(ctx); err != nil { // clean up now, or each failure would leave files until an export succeeds
 		return nil, errors.Join(err, a.sweep(ctx, func(_, name string) bool { return strings.Contains(name, a.tag) }))
 	}
+	a.meter.Step("committing")
 	if err := a.commit(ctx); err != nil {
 		return nil, err
 	}

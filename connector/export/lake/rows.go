@@ -77,6 +77,7 @@ func (a *attempt) fill(f *file, w io.Writer, b *batch.Batch, in query.Stream) (*
 			return nil, errors.New("a column was widened or replaced during the export")
 		}
 		if err = out.Append(query.JSONAsStrings(b), nil); err == nil {
+			a.meter.Add(int64(b.Rows))
 			b, err = nextRows(in)
 		}
 	}

@@ -10,6 +10,8 @@ import (
 	"path"
 	"strings"
 
+	"nyala/store/vfs"
+
 	"github.com/minio/minio-go/v7"
 )
 
@@ -61,4 +63,14 @@ func Encryption(ctx context.Context, p Place, name string) (string, error) {
 	defer body.Close()
 	_, _ = io.CopyN(io.Discard, body, 2) // so that the connection is reused
 	return header.Get("X-Amz-Server-Side-Encryption") + " " + header.Get("X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id"), nil
+}
+
+// Space returns the space on the disk of an existing directory. It is zero if unknown, as for a bucket.
+func Space(p Place) vfs.Space {
+	if f, ok := p.(*folder); ok {
+		if space, err := vfs.SpaceOf(f.fs, f.root); err == nil {
+			return space
+		}
+	}
+	return vfs.Space{}
 }

@@ -62,11 +62,16 @@ func (c *Cluster) lastEvent(route string, query url.Values, body any) (api.Backu
 
 // BackUp takes a backup, and returns its last event.
 func (c *Cluster) BackUp(to string) api.BackupEvent {
-	e, err := c.lastEvent("backups", url.Values{"to": {to}}, nil)
+	e, err := c.TryBackUp(to)
 	if err != nil {
 		c.T.Errorf("the backup failed: %v", err)
 	}
 	return e
+}
+
+// TryBackUp is BackUp for a backup that may fail.
+func (c *Cluster) TryBackUp(to string) (api.BackupEvent, error) {
+	return c.lastEvent("backups", url.Values{"to": {to}}, nil)
 }
 
 // BackUpAround takes a backup, and calls meanwhile when it first reaches a failpoint.

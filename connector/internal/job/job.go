@@ -59,6 +59,12 @@ type Progress struct {
 	alive func()       // postpones the restart of a stalled attempt; may be nil
 }
 
+// Copied counts bytes for both the attempt and its current step.
+func (p *Progress) Copied(bytes int64) {
+	p.Bytes.Add(bytes)
+	p.Add(bytes)
+}
+
 // Alive reports that the attempt has not stalled.
 func (p *Progress) Alive() {
 	if p.alive != nil {

@@ -24,6 +24,7 @@ import (
 	"nyala/connector/internal/job/erase"
 	"nyala/connector/internal/job/rebuild"
 	"nyala/connector/internal/job/restore"
+	"nyala/connector/internal/progress"
 	"nyala/connector/live"
 	"nyala/connector/web"
 	"nyala/ingest"
@@ -51,7 +52,9 @@ func (n *Node) exportJobs(view *catalog.Snapshot) (jobs []job.Spec) {
 		jobs = append(jobs, job.Spec{
 			Kind: catalog.JobExport, Key: job.KeyOf(e.Location()), Subject: e.Location(), Table: t.ID, Node: e.Node, Config: e,
 			Every: e.Every, RetryMax: min(exportRetryMax, e.Every), Due: func() bool { return n.scheduler.Due(e) },
-			Step: func(ctx context.Context, _ *job.Attempt) error { return n.scheduler.Step(ctx, e) },
+			Step: func(ctx context.Context, a *job.Attempt) error {
+				return n.scheduler.Step(progress.With(ctx, &a.Meter), e)
+			},
 		})
 	}
 	return jobs

@@ -95,10 +95,14 @@ func (l *longReads) begin(at int64) (done func()) {
 }
 
 // oldest returns the earliest timestamp of a long read that is still held, or 0 if there is none.
-func (l *longReads) oldest(now time.Time) (at int64) {
+// It omits the reads of a rebuild, which holds the history of its own table.
+func (l *longReads) oldest(now time.Time, rebuild *catalog.Rebuild) (at int64) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for t := range l.times {
+		if rebuild != nil && t == int64(rebuild.Pass.At) {
+			continue
+		}
 		if age := now.Sub(time.UnixMicro(t)); age >= heldAfter && age < heldAtMost && (at == 0 || t < at) {
 			at = t
 		}
@@ -111,7 +115,7 @@ func (l *longReads) oldest(now time.Time) (at int64) {
 func (l *longReads) holdHistory(ctx context.Context) {
 	for wait.Sleep(ctx, heldAfter/3); ctx.Err() == nil; wait.Sleep(ctx, heldAfter/3) {
 		now, view := l.system.Now(), l.system.Catalog.Snapshot()
-		at := catalog.Micros(l.oldest(now))
+		at := catalog.Micros(l.oldest(now, view.Rebuild))
 		until := catalog.Micros(now.Add(heldFor).UnixMicro())
 		if at == 0 || view.HeldBy(l.system.Self.Node, at) > until-catalog.Micros((heldFor/2).Microseconds()) {
 			continue

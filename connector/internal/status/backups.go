@@ -72,6 +72,7 @@ func Restore(view *catalog.Snapshot, nodes control.Nodes) (out api.RestoreProgre
 		out.Errors = []string{err.Error()}
 		return out
 	}
+	out.RemainingSeconds = nodes.RemainingSeconds(view, catalog.JobRestore, len(r.Waiting))
 	for _, m := range r.Waiting {
 		l := nodes.Said[m.Node]
 		out.Copied += l.Restore.Copied

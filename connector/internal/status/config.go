@@ -138,7 +138,7 @@ func (s *clusterStatus) noteDefinition() {
 		s.warn("revision %d is not in force yet: waiting for %s", s.Revision, shorten(waits))
 	}
 	s.noteProposal()
-	if r := definition.RebuildOf(s.view); r != nil {
+	if r := definition.RebuildOf(s.view, s.nodes); r != nil {
 		s.warnOf(ofTable(r.Table), "table %s is being rebuilt: %s, %d of %d rows", r.Table, r.Step, r.Copied, r.Rows)
 	} else if s.view.RebuildError != "" { // the rest shows values, which the status must not
 		what, _, _ := strings.Cut(s.view.RebuildError, "\n")

@@ -229,6 +229,7 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 			out.Node.DiskSize += d.Total
 		}
 	}
+	out.Node.DiskPercent = n.Space.Limit
 	out.Node.DiskFault, out.Node.Missing = n.Replicas.Disks.Fault(), n.Replicas.Missing()
 	for _, id := range n.tablets.Spares() {
 		out.Spare = append(out.Spare, uint64(id))

@@ -95,6 +95,7 @@ func (s *clusterStatus) merge() {
 	s.mergeConnectors()
 	s.mergeExports()
 	s.mergeBackups()
+	s.Jobs = s.nodes.RunningJobs(s.view)
 	s.noteDifferentFiles()
 	s.noteAccess()
 	s.noteUnreadTables()

@@ -30,7 +30,7 @@ func (s *clusterStatus) mergeRetention(overdueFor func(*catalog.Table) time.Dura
 				text: fmt.Sprintf("table %s: retention is overdue: its oldest range expired at least %s ago, but %s",
 					t.Name, overdue, why)})
 		}
-		held, kept := s.view.Held(s.times.Timestamp), catalog.Micros((t.History + OverdueLimit).Microseconds())
+		held, kept := s.view.HeldIn(t.ID, s.times.Timestamp), catalog.Micros((t.History + OverdueLimit).Microseconds())
 		if len(t.Dropped) > 0 && held != 0 && held <= t.Dropped[0].Dropped && s.times.Timestamp-t.Dropped[0].Dropped > kept {
 			s.warnOf(ofTable(t.Name),
 				"table %s: dropped ranges stay on disk until an earlier read, export or rebuild ends: wait, or cancel it", t.Name)

@@ -64,6 +64,13 @@ func (s *Server) apply(ctx context.Context, req api.ApplyRequest, base *Definiti
 	if err != nil {
 		return plan, err
 	}
+	if plan.Rebuild != "" && view.Rebuild == nil {
+		cost, err := rebuildCost(rebuild, view, s.Nodes(ctx))
+		if err != nil {
+			return plan, err
+		}
+		plan.Warnings = append(plan.Warnings, cost...)
+	}
 	switch {
 	case len(plan.Changes) == 0:
 	case view.Rebuild != nil && (plan.Rebuild == "" || view.Rebuild.Revision.Text != text):

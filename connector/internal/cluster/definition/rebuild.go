@@ -12,6 +12,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/control"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/job/rescued"
 	"nyala/connector/web"
@@ -164,7 +165,7 @@ func (s *Server) ServeCancelRebuild(w http.ResponseWriter, r *http.Request) erro
 }
 
 // RebuildOf describes the running rebuild, or returns nil.
-func RebuildOf(view *catalog.Snapshot) *api.Rebuild {
+func RebuildOf(view *catalog.Snapshot, nodes control.Nodes) *api.Rebuild {
 	r := view.Rebuild
 	if r == nil {
 		return nil
@@ -180,7 +181,8 @@ func RebuildOf(view *catalog.Snapshot) *api.Rebuild {
 	case r.Pass.Number > 1:
 		out.Step = "catching up"
 	default:
-		out.Step, out.Copied = "copying", r.Pass.Next
+		out.Step, out.Copied = "copying", r.Copied()
+		out.RemainingSeconds = nodes.RemainingSeconds(view, catalog.JobRebuild, 1+r.Shares.Unfinished())
 	}
 	return out
 }

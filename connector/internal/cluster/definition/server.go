@@ -94,9 +94,10 @@ func (s *Server) ServeProgress(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	waits := Waits(s.Wanted(view), view, s.Nodes(r.Context()))
+	nodes := s.Nodes(r.Context())
+	waits := Waits(s.Wanted(view), view, nodes)
 	return web.WriteJSON(w, api.RevisionProgress{Revision: view.Definition.Newest().Number, InForce: waits == nil, Waits: waits,
-		Rebuild: RebuildOf(view), RebuildError: view.RebuildError})
+		Rebuild: RebuildOf(view, nodes), RebuildError: view.RebuildError})
 }
 
 // ServeRestart responds once the catalog has the request. Each node then restarts its instance.

@@ -3,11 +3,13 @@ package replicas
 // Starts, stops and deletes this node's tablet replicas to match the catalog.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"maps"
+	"math"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -135,12 +137,15 @@ func Open(o Options) (r *Set, err error) {
 		view := r.catalog.Snapshot()
 		if t, ok := view.Tablet(catalog.TabletID(id)); ok {
 			if table, ok := view.TableByID(t.Table); ok {
-				return int64(view.HorizonMax(table, catalog.Micros(s.Now().UnixMicro())))
+				now := catalog.Micros(s.Now().UnixMicro())
+				return int64(min(view.HorizonMax(table, now), cmp.Or(view.HeldIn(table.ID, now), math.MaxInt64)))
 			}
 		}
 		return 0
 	}
-	s.Held = func() store.Timestamp { return int64(r.catalog.Snapshot().Held(catalog.Micros(s.Now().UnixMicro()))) }
+	s.Held = func() store.Timestamp {
+		return int64(r.catalog.Snapshot().HeldIn(0, catalog.Micros(s.Now().UnixMicro())))
+	}
 	r.Tablets, err = store.NewManager(s)
 	return r, err
 }

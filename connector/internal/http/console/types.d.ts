@@ -66,6 +66,14 @@ interface Job {
   bytes?: number;
   reason?: string;
   cancellation?: string;
+  progress?: JobProgress;
+}
+
+interface JobProgress {
+  done: number;
+  total?: number;
+  unit: string;
+  remaining_seconds?: number;
 }
 
 interface Problem {

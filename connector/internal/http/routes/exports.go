@@ -14,6 +14,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/job"
+	"nyala/connector/internal/progress"
 	"nyala/connector/internal/status"
 	"nyala/connector/web"
 )
@@ -60,8 +61,9 @@ func (s *Routes) exportNow(ctx context.Context, e configs.Export) (done api.Expo
 }
 
 func (s *Routes) exportHere(ctx context.Context, location string) (done api.Export, err error) {
-	err = s.Jobs.Do(ctx, job.Spec{Kind: catalog.JobExport, Subject: location}, &job.Progress{}, func(ctx context.Context) (err error) {
-		done, err = s.Scheduler.ExportNow(ctx, location)
+	var shown job.Progress
+	err = s.Jobs.Do(ctx, job.Spec{Kind: catalog.JobExport, Subject: location}, &shown, func(ctx context.Context) (err error) {
+		done, err = s.Scheduler.ExportNow(progress.With(ctx, &shown.Meter), location)
 		return err
 	})
 	return done, err

@@ -69,8 +69,8 @@ func Report(w http.ResponseWriter, r *http.Request, work func(*job.Progress) (ap
 	var reporter sync.WaitGroup
 	reporter.Go(func() {
 		for wait.SleepUnless(done, time.Second) {
-			if step := p.Current(); step != "" {
-				send(api.BackupEvent{Step: step, Bytes: p.Bytes.Load()})
+			if step, counted := p.Report(); step != "" {
+				send(api.BackupEvent{Step: step, Progress: counted, Bytes: p.Bytes.Load()})
 			}
 		}
 	})

@@ -19,6 +19,7 @@ import (
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/job/vault"
 	"nyala/internal/wait"
+	"nyala/store"
 )
 
 const probesAtOnce = 32 // objects that are checked before they are reused
@@ -77,7 +78,7 @@ func (b *run) write(ctx context.Context) (*vault.Manifest, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	renewer.Go(func() { b.renewPins(ctx) })
-	b.Step("uploading sleeping tablets")
+	b.Step("reading the last backup")
 	if err := b.uploadAsleep(ctx, b.System.Catalog.Snapshot()); err != nil {
 		return nil, err
 	}
@@ -95,7 +96,15 @@ func (b *run) write(ctx context.Context) (*vault.Manifest, error) {
 		return nil, err
 	}
 	m.Definition = d.WithSecrets(m.Fingerprint).StoredDefinition()
-	b.Step("uploading")
+	var objects []store.Object
+	for _, p := range c.tablets {
+		objects = append(objects, p.Image.Objects()...)
+	}
+	lacks := b.lease.Lacks(objects)
+	if err := b.lease.CheckSpace(lacks); err != nil {
+		return nil, err
+	}
+	b.Begin("uploading", lacks, api.UnitBytes)
 	b.reached("backup.cut")
 	if err := each(ctx, c.tablets, vault.AtOnce, b.upload); err != nil {
 		return nil, err
@@ -111,10 +120,23 @@ func (b *run) uploadAsleep(ctx context.Context, view *catalog.Snapshot) error {
 		return err
 	}
 	parts := slices.DeleteFunc(phases(view)[0], func(p *part) bool { return p.Asleep == nil || b.reuse(p) })
+	var total int64
+	for _, p := range parts {
+		total += p.Asleep.Bytes
+	}
+	if err := b.lease.CheckSpace(total - b.lease.Listed()); err != nil { // only a pin tells which objects it has
+		return err
+	}
+	b.Begin("uploading sleeping tablets", total, api.UnitBytes)
 	err := each(ctx, parts, vault.AtOnce, func(ctx context.Context, p *part) (err error) {
 		if p.pinned, err = b.pin(ctx, view, p.Tablet); err != nil {
 			return ctx.Err() // it may have been woken or dropped, and the snapshot tries again
 		}
+		lacks := b.lease.Lacks(p.Image.Objects())
+		if err := b.lease.CheckSpace(lacks); err != nil {
+			return err
+		}
+		b.Skip(p.Asleep.Bytes - lacks)
 		return b.upload(ctx, p)
 	})
 	for _, p := range parts {
@@ -179,7 +201,7 @@ func (b *run) upload(ctx context.Context, p *part) error {
 		if err != nil {
 			return fmt.Errorf("tablet %d on %s: %w", p.ID, p.Node, err)
 		}
-		b.Bytes.Add(n)
+		b.Copied(n)
 	}
 	return nil
 }

@@ -1,7 +1,7 @@
 // Package rebuild copies a table into a hidden one with another key, partitioning or types, while
 // the table is read and fed. The catalog holds all state (catalog.Rebuild), and its leader works.
 //
-//  1. The first pass copies the table as of one timestamp.
+//  1. The first pass copies the table as of one timestamp. Each node copies a share of the tablets.
 //  2. Each further pass copies what changed since the previous one. It deletes the rows that were
 //     replaced or deleted, and then inserts the new ones.
 //  3. Once a pass is short, the connectors pause at an exact cut.

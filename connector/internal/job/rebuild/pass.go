@@ -33,11 +33,20 @@ var source = offsets.Source{Connector: offsets.WriterPrefix}
 var endOfCopy = offsets.Segment{Source: offsets.Source{Connector: offsets.WriterPrefix, Partition: 1}, Start: 1,
 	Range: offsets.Range{First: 1, Next: 1}}
 
+// shareSource replaces source for a share, because the offsets of one source must arrive in order.
+func shareSource(i int) offsets.Source {
+	return offsets.Source{Connector: source.Connector, Partition: endOfCopy.Source.Partition + 1 + int32(i)}
+}
+
 // HasCopy reports whether a replica with this ledger has received all copied rows. Any other source
 // follows them in the log.
 func HasCopy(ledger map[offsets.Source]int64) bool {
-	_, copying := ledger[source]
-	return len(ledger) > 1 || len(ledger) == 1 && !copying
+	for s := range ledger {
+		if s.Connector != source.Connector || s == endOfCopy.Source {
+			return true
+		}
+	}
+	return false
 }
 
 var errNotConverted = errors.New("a row does not convert")
@@ -48,22 +57,15 @@ func (s *step) finishPass(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	for _, id := range slices.Sorted(slices.Values(old.Tablets)) {
-		if id < s.Pass.Tablet {
-			continue
-		}
-		if err := s.copyTablet(ctx, old, id); errors.Is(err, errNotConverted) {
-			return s.explainConversion(ctx, old)
-		} else if err != nil {
-			return err
-		}
+	if err := s.copyPass(ctx, old); err != nil {
+		return err
 	}
 	p := s.Pass
 	if !p.Inserting {
 		p.Inserting, p.Tablet, p.First = true, 0, p.Next
 		return s.advance(ctx, p)
 	}
-	hidden, rows, err := s.count(ctx, s.hidden)
+	hidden, rows, _, err := s.count(ctx, s.hidden)
 	if err != nil {
 		return err
 	}
@@ -127,30 +129,70 @@ func (s *step) writeAll(ctx context.Context, tablets []catalog.TabletID, entry f
 	return nil
 }
 
-// copyTablet sends the changes of one old tablet that are not applied yet.
-func (s *step) copyTablet(ctx context.Context, old *read.Settled, id catalog.TabletID) error {
+// copier is the state of the leader or a share while it copies tablets.
+type copier struct {
+	source offsets.Source
+	at     catalog.CopyPosition // as in the catalog
+	record func(to catalog.CopyPosition) error
+}
+
+// copyPass copies the deletes or the inserts of the pass.
+func (s *step) copyPass(ctx context.Context, old *read.Settled) error {
+	if s.Shares != nil {
+		return s.awaitShares(ctx)
+	}
 	p := s.Pass
+	c := &copier{source: source, at: catalog.CopyPosition{Tablet: p.Tablet, First: p.First, Next: p.Next}}
+	c.record = func(to catalog.CopyPosition) error {
+		p.Tablet, p.First, p.Next = to.Tablet, to.First, to.Next
+		return s.advance(ctx, p)
+	}
+	return s.copyTablets(ctx, old, slices.Sorted(slices.Values(old.Tablets)), c)
+}
+
+func (s *step) copyTablets(ctx context.Context, old *read.Settled, ascending []catalog.TabletID, by *copier) error {
+	for _, id := range ascending {
+		if id < by.at.Tablet {
+			continue
+		}
+		if err := s.copyTablet(ctx, old, id, by); errors.Is(err, errNotConverted) {
+			return s.explainConversion(ctx, old)
+		} else if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// copyTablet sends the changes of one old tablet that are not applied yet.
+func (s *step) copyTablet(ctx context.Context, old *read.Settled, id catalog.TabletID, by *copier) error {
+	p := by.at
 	if p.Tablet != id {
 		p.Tablet, p.First = id, p.Next
 	}
-	changes, err := s.Reader.Changes(ctx, old, id, int64(p.Since), !p.Inserting)
+	changes, err := s.Reader.Changes(ctx, old, id, int64(s.Pass.Since), !s.Pass.Inserting)
 	if err != nil {
 		return err
 	}
 	c, applied := s.newConverter(), p.Next-p.First
 	if version := s.hidden.Schema.VersionColumn(); version >= 0 {
-		c.omitted[version] = !p.Inserting // the row that follows may have a lower one
+		c.omitted[version] = !s.Pass.Inserting // the row that follows may have a lower one
 	}
 	flush := func() error {
 		if c.rows.Rows() == 0 {
 			return nil
 		}
-		if err := s.write(ctx, c.rows, p); err != nil {
+		if err := s.write(ctx, c.rows, by.source, p.Next); err != nil {
 			return err
 		}
 		p.Next += int64(c.rows.Rows())
+		if err := by.record(p); err != nil {
+			return err
+		}
+		by.at = p
+		s.meter.Add(int64(c.rows.Rows()))
 		c.rows.Reset()
-		return s.advance(ctx, p)
+		return nil
 	}
 	err = s.each(changes, func(b *batch.Batch) error {
 		first := min(applied, int64(b.Rows))
@@ -173,8 +215,8 @@ func (s *step) copyTablet(ctx context.Context, old *read.Settled, id catalog.Tab
 	return flush()
 }
 
-// write applies rows to the hidden table, from the offset p.Next on.
-func (s *step) write(ctx context.Context, rows *batch.Builder, p catalog.Pass) error {
+// write applies rows to the hidden table, as the offsets of a source from first on.
+func (s *step) write(ctx context.Context, rows *batch.Builder, from offsets.Source, first int64) error {
 	held := int64(rows.Capacity())
 	if err := s.Acquire(ctx, held); err != nil {
 		return err
@@ -185,7 +227,7 @@ func (s *step) write(ctx context.Context, rows *batch.Builder, p catalog.Pass) e
 		return err
 	}
 	op := batch.Delete
-	if p.Inserting {
+	if s.Pass.Inserting {
 		op = batch.Upsert
 	}
 	placed, err := s.Writer.Place(ctx, s.hidden.Name, layout, rows, op)
@@ -196,6 +238,6 @@ func (s *step) write(ctx context.Context, rows *batch.Builder, p catalog.Pass) e
 		return failure("the rows need more ranges than a table may have: choose wider ranges")
 	}
 	s.reached("rebuild.write")
-	_, err = s.Writer.Apply(ctx, placed, source, p.Next)
+	_, err = s.Writer.Apply(ctx, placed, from, first)
 	return err
 }

@@ -9,10 +9,13 @@ import (
 	"log/slog"
 	"time"
 
+	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/control"
 	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/job"
+	"nyala/connector/internal/progress"
 	"nyala/connector/internal/status"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
@@ -56,6 +59,7 @@ type step struct {
 	catalog.Rebuild // advance updates Pass
 	old, hidden     *catalog.Table
 	connectors      []*catalog.Connector
+	meter           *progress.Meter
 	progress        func() // postpones the restart of a stalled step
 	advanced        func() // ends a streak of failures
 }
@@ -71,10 +75,10 @@ func (r *Rebuilder) Jobs(view *catalog.Snapshot) []job.Spec {
 	if b == nil {
 		return nil
 	}
-	progress := definition.RebuildOf(view)
+	at := definition.RebuildOf(view, control.Nodes{})
 	spec := job.Spec{
 		Kind: catalog.JobRebuild, Key: fmt.Sprint(b.New), Subject: b.Spec.Name, Table: b.Old, Step: r.run, Stall: stallLimit,
-		Detail: fmt.Sprintf("%d of %d rows: %s", progress.Copied, progress.Rows, progress.Step),
+		Detail: fmt.Sprintf("%d of %d rows: %s", at.Copied, at.Rows, at.Step),
 		Cancel: catalog.CancelRebuild{New: b.New}, Work: status.WorkRebuild, RetryMax: time.Second,
 		GiveUp: func(err error) catalog.Command {
 			return catalog.AdvanceRebuild{New: b.New, From: b.Pass, Error: "it held up other writes for too long: " + err.Error()}
@@ -85,32 +89,53 @@ func (r *Rebuilder) Jobs(view *catalog.Snapshot) []job.Spec {
 	} else if b.Pass.Cut {
 		spec.Deadline = cutDeadline
 	}
-	return []job.Spec{spec}
+	return append(r.shareJobs(view, spec), spec)
 }
 
 // run takes steps until the rebuild has ended.
 func (r *Rebuilder) run(ctx context.Context, a *job.Attempt) error {
 	for view := a.View; view.Rebuild != nil && view.Rebuild.New == a.View.Rebuild.New; view = r.System.Catalog.Snapshot() {
-		if err := r.takeStep(ctx, view, a); err != nil {
+		s := r.newStep(view, a)
+		s.show(view)
+		if err := s.conclude(ctx, s.run(ctx)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (r *Rebuilder) takeStep(ctx context.Context, view *catalog.Snapshot, a *job.Attempt) error {
-	s := &step{Rebuilder: r, Rebuild: *view.Rebuild, progress: a.Alive, advanced: a.Advanced}
+func (r *Rebuilder) newStep(view *catalog.Snapshot, a *job.Attempt) *step {
+	s := &step{Rebuilder: r, Rebuild: *view.Rebuild, meter: &a.Meter, progress: a.Alive, advanced: a.Advanced}
 	s.old, _ = view.TableByID(s.Old)
 	s.hidden, _ = view.TableByID(s.New)
 	s.connectors = view.ConnectorsOf(s.old.Name)
-	err := s.run(ctx)
+	return s
+}
+
+// show names the step in the job's progress. Only the first pass knows its number of rows.
+func (s *step) show(view *catalog.Snapshot) {
+	switch at := definition.RebuildOf(view, control.Nodes{}); {
+	case s.Pass.Number == 1 && !s.Pass.Cut:
+		s.meter.Resume(at.Step, at.Copied, at.Rows, api.UnitRows)
+	case s.Pass.Number > 1 && s.Pass.Checked == 0:
+		s.meter.Begin(at.Step, 0, api.UnitRows)
+	default:
+		s.meter.Step(at.Step)
+	}
+}
+
+// conclude stops or restarts the rebuild after an error that a retry cannot overcome.
+func (s *step) conclude(ctx context.Context, err error) error {
+	if errors.Is(err, errSuperseded) {
+		return nil
+	}
 	if known, ok := errors.AsType[*web.Error](err); ok && known.Code == "history_too_old" {
 		// The leader of a tablet had a catalog without the rebuild, and did not hold the history.
-		r.Logger.Warn("rebuild starts again", "table", s.old.Name, "error", err)
-		_, err = r.System.Commit(ctx, catalog.AdvanceRebuild{New: s.New, From: s.Pass, Error: err.Error(), Again: true})
+		s.Logger.Warn("rebuild starts again", "table", s.old.Name, "error", err)
+		_, err = s.System.Commit(ctx, catalog.AdvanceRebuild{New: s.New, From: s.Pass, Error: err.Error(), Again: true})
 	}
 	if why, ok := errors.AsType[failure](err); ok {
-		_, err = r.System.Commit(ctx, catalog.AdvanceRebuild{New: s.New, From: s.Pass, Error: string(why)})
+		_, err = s.System.Commit(ctx, catalog.AdvanceRebuild{New: s.New, From: s.Pass, Error: string(why)})
 	}
 	return err
 }
@@ -189,7 +214,7 @@ func (s *step) beginPass(ctx context.Context) error {
 			return err
 		}
 	}
-	now, rows, err := s.count(ctx, s.old)
+	now, rows, byTablet, err := s.count(ctx, s.old)
 	if err != nil {
 		return err
 	}
@@ -203,8 +228,13 @@ func (s *step) beginPass(ctx context.Context) error {
 		}
 		s.progress()
 	}
-	return s.advance(ctx, catalog.Pass{Number: p.Number + 1, Since: p.At, At: catalog.Micros(now.Timestamp), Inserting: p.Number == 0,
-		First: p.Next, Next: p.Next, Rows: rows, Cut: p.Cut, Final: p.Cut, Puts: p.Puts})
+	var next catalog.AdvanceRebuild
+	next.To = catalog.Pass{Number: p.Number + 1, Since: p.At, At: catalog.Micros(now.Timestamp), Inserting: p.Number == 0,
+		First: p.Next, Next: p.Next, Rows: rows, Cut: p.Cut, Final: p.Cut, Puts: p.Puts}
+	if p.Number == 0 {
+		next.Divide = divide(now.View, byTablet)
+	}
+	return s.commit(ctx, next)
 }
 
 // fencePuts makes the old table reject the puts that were admitted before the rebuild and are still
@@ -222,11 +252,17 @@ func (s *step) fencePuts(ctx context.Context) error {
 
 // advance records the progress in the catalog.
 func (s *step) advance(ctx context.Context, to catalog.Pass) error {
+	return s.commit(ctx, catalog.AdvanceRebuild{To: to})
+}
+
+// commit completes a command with the state that this step knows, and proposes it.
+func (s *step) commit(ctx context.Context, c catalog.AdvanceRebuild) error {
 	s.reached("rebuild.advance")
-	if _, err := s.System.Commit(ctx, catalog.AdvanceRebuild{New: s.New, From: s.Pass, To: to}); err != nil {
+	c.New, c.From = s.New, s.Pass
+	if _, err := s.System.Commit(ctx, c); err != nil {
 		return err
 	}
-	s.Pass = to
+	s.Pass = c.To
 	s.progress()
 	s.advanced()
 	return nil
@@ -238,12 +274,19 @@ func (s *step) reached(name string) {
 	}
 }
 
-// count settles a table now, and counts its rows.
-func (s *step) count(ctx context.Context, t *catalog.Table) (now *read.Settled, rows int64, err error) {
-	if now, err = s.Reader.SettleAll(ctx, t, 0); err == nil {
-		err = s.scan(ctx, now, query.Request{Count: true}, func(b *batch.Batch) error { rows += int64(b.Rows); return nil })
+// count settles a table now, and counts its rows. rowsOf omits the empty tablets.
+func (s *step) count(ctx context.Context, t *catalog.Table) (now *read.Settled, rows int64, rowsOf map[catalog.TabletID]int64, err error) {
+	now, err = s.Reader.SettleAll(ctx, t, 0)
+	rowsOf = map[catalog.TabletID]int64{}
+	for i := 0; err == nil && i < len(now.Tablets); i++ {
+		one := &read.Settled{Table: now.Table, Timestamp: now.Timestamp, Tablets: now.Tablets[i : i+1]}
+		err = s.scan(ctx, one, query.Request{Count: true}, func(b *batch.Batch) error {
+			rowsOf[now.Tablets[i]] += int64(b.Rows)
+			rows += int64(b.Rows)
+			return nil
+		})
 	}
-	return now, rows, err
+	return now, rows, rowsOf, err
 }
 
 // scan visits a table's rows in any order.

@@ -11,6 +11,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/progress"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
@@ -68,9 +69,20 @@ type unclaimedLetters struct {
 	claims  *query.Cursor
 	ended   bool // claims is exhausted
 	streams []query.Stream
+	meter   *progress.Meter
+	limited bool // the total of meter is a limit on the unclaimed ones
 }
 
 func (r *Replay) letters(ctx context.Context) (*unclaimedLetters, error) {
+	total, err := r.countLetters(ctx)
+	if err != nil {
+		return nil, err
+	}
+	limited := 0 < r.request.Limit && r.request.Limit < total
+	if limited {
+		total = r.request.Limit
+	}
+	r.shown.Begin("replaying", total, "dead letters")
 	letters, err := r.Reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: letterColumns, Where: r.request.Where,
 		Order: query.OrderKey})
 	if err != nil {
@@ -84,7 +96,20 @@ func (r *Replay) letters(ctx context.Context) (*unclaimedLetters, error) {
 		letters: query.NewCursor(schema.DeadLetters(), letters.Columns, letters.Stream),
 		claims:  query.NewCursor(schema.Replays(), claims.Columns, claims.Stream),
 		streams: []query.Stream{letters.Stream, claims.Stream},
+		meter:   &r.shown.Meter,
+		limited: limited,
 	}, nil
+}
+
+// countLetters counts the selected dead letters, including the claimed ones.
+func (r *Replay) countLetters(ctx context.Context) (n int64, _ error) {
+	rows, err := r.Reader.Rows(ctx, schema.DeadLettersTable, query.Request{Count: true, Where: r.request.Where})
+	if err != nil {
+		return 0, err
+	}
+	defer rows.Stream.Close()
+	err = read.Each(rows.Stream, func(b *batch.Batch) error { n += int64(b.Rows); return nil })
+	return n, err
 }
 
 // next advances to the next unclaimed dead letter, or returns io.EOF.
@@ -95,7 +120,11 @@ func (f *unclaimedLetters) next() error {
 		}
 		taken, err := f.taken()
 		if err != nil || !taken {
+			f.meter.Add(1)
 			return err
+		}
+		if !f.limited {
+			f.meter.Skip(1)
 		}
 	}
 }

@@ -178,7 +178,6 @@ func (r *Replay) all(ctx context.Context) error {
 		if err != nil || !more {
 			return err
 		}
-		r.shown.Step(fmt.Sprintf("%d dead letters read, %d replayed", r.progress.Letters, r.progress.Replayed))
 		if err := r.report(r.progress); err != nil {
 			return err
 		}

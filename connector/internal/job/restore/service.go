@@ -16,6 +16,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/directory"
+	"nyala/connector/internal/cluster/diskspace"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/job/backup"
@@ -124,14 +125,21 @@ func (s *Service) begin(ctx context.Context, v *vault.Vault, p *plan, progress *
 	if err != nil {
 		return out, err
 	}
+	var need diskspace.Replicated
+	for _, t := range out.Tables {
+		need.Once, need.All = need.Once+t.Bytes, need.All+t.Bytes*int64(t.Replicas)
+	}
+	if out.Space, err = need.Check("the restore", s.Changes.Nodes(ctx).List()); err != nil {
+		return out, err
+	}
 	p.warnOfLosses(s.Now(), running.Config)
 	s.warnOfKafka(ctx, p)
 	out.Revision = c.Revise.Revision.Number
 	if p.request.DryRun {
 		return out, nil
 	}
-	progress.Step("verifying")
-	if bad, err := v.Verify(ctx, p.Objects(), &progress.Bytes); err != nil {
+	progress.Begin("verifying", vault.Size(p.Objects()), api.UnitBytes)
+	if bad, err := v.Verify(ctx, p.Objects(), progress.Copied); err != nil {
 		return out, err
 	} else if len(bad) > 0 {
 		return out, rejected("backup %s: %s", p.ID, someOf(p.Damage(bad)))

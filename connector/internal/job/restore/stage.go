@@ -85,6 +85,13 @@ func (s *Service) stage(ctx context.Context, a *job.Attempt) error {
 	if st.unopened == nil {
 		defer st.vault.Close()
 	}
+	var total int64
+	for _, t := range r.Tablets {
+		if _, here := t.Replica(s.System.Self); here {
+			total += t.Image.Bytes
+		}
+	}
+	a.Begin("copying", total, api.UnitBytes)
 	g, copying := errgroup.WithContext(ctx)
 	g.SetLimit(vault.AtOnce)
 	for i, table := range r.Tables {
@@ -104,6 +111,9 @@ func (s *staging) tablet(ctx context.Context, table *catalog.Table, t *catalog.S
 	copied := func(bytes int64) {
 		if s.current.Bytes.Add(bytes) > s.before {
 			s.current.Advanced()
+			s.current.Add(bytes)
+		} else {
+			s.current.Skip(bytes)
 		}
 		if s.Reached != nil {
 			s.Reached("restore.copied")

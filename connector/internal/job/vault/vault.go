@@ -10,7 +10,6 @@ import (
 	"io/fs"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"golang.org/x/sync/errgroup"
@@ -88,9 +87,9 @@ func (v *Vault) objectError(hash string, what error) error {
 	return fmt.Errorf("%s %w", v.URI(objectsDir+"/"+hash), what)
 }
 
-// Verify reads objects, and returns those that are damaged or missing. It adds their sizes to read.
+// Verify reads objects, and returns those that are damaged or missing. It passes their sizes to read.
 // An error means that it could not check all of them.
-func (v *Vault) Verify(ctx context.Context, objects []store.Object, read *atomic.Int64) (map[store.Object]error, error) {
+func (v *Vault) Verify(ctx context.Context, objects []store.Object, read func(bytes int64)) (map[store.Object]error, error) {
 	found := make([]error, len(objects))
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(AtOnce)
@@ -99,7 +98,7 @@ func (v *Vault) Verify(ctx context.Context, objects []store.Object, read *atomic
 			for range readAttempts {
 				if err = v.verify(ctx, o); err == nil || errors.Is(err, ErrDamaged) || errors.Is(err, ErrMissing) {
 					found[i] = err
-					read.Add(o.Size)
+					read(o.Size)
 					return nil
 				}
 			}

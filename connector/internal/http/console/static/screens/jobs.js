@@ -2,7 +2,7 @@
 
 import { actionButton } from "../action.js";
 import { get, post } from "../api.js";
-import { bytes, capital, duration, nyala } from "../format.js";
+import { bytes, capital, count, duration, nyala } from "../format.js";
 import { badge, empty, paged, soft, table } from "../ui.js";
 
 /** @type {Record<string, Tone>} */
@@ -22,10 +22,12 @@ export async function jobs(c) {
     j.node,
     badge(tones[j.state] ?? "bad", capital(j.state)),
     j.seconds ? duration(j.seconds) : "",
+    j.progress ? amount(j.progress) : "",
+    j.state === "running" ? left(j.progress) : "",
     [capital(j.reason ?? j.step ?? ""), !!j.bytes && soft(` ${bytes(j.bytes)} copied`)],
     c.overview.admin && j.cancellation && j.state !== "scheduled" && cancel(j),
   ];
-  const heads = ["Job", "*Subject", "Node", "State", "#For", "*Step or reason", "Action"];
+  const heads = ["Job", "*Subject", "Node", "State", "#For", "Progress", "#Left", "*Step or reason", "Action"];
   const list = paged(c, all, 50, (some) => table(heads, some.map(row)));
   return {
     title: "Jobs",
@@ -33,6 +35,16 @@ export async function jobs(c) {
     body: all.length ? list : empty("No jobs", "Rebuilds, restores, purges, replays, backups and exports appear here."),
   };
 }
+
+/** @param {JobProgress} p */
+function amount(p) {
+  const number = p.unit === "bytes" ? bytes : count;
+  const unit = p.unit === "bytes" ? "" : ` ${p.unit}`;
+  return p.total ? `${Math.floor((100 * p.done) / p.total)} % of ${number(p.total)}${unit}` : number(p.done) + unit;
+}
+
+/** @param {JobProgress} [p] */
+const left = (p) => (p?.remaining_seconds ? duration(p.remaining_seconds) : soft("unknown"));
 
 /** @param {Job} j */
 function cancel(j) {

@@ -1,0 +1,37 @@
+package load
+
+import (
+	"context"
+	"io"
+
+	"github.com/klauspost/compress/zstd"
+
+	"nyala/connector/api"
+	"nyala/connector/internal/cluster/diskspace"
+)
+
+// The check of free space before a file is written.
+
+// checkedBytesLeast is the estimated size from which a file is worth a query of all nodes.
+const checkedBytesLeast = 1 << 20
+
+// checkSpace estimates the size of the rows after the first skip, by compressing one part.
+func (l *Loader) checkSpace(ctx context.Context, file *io.SectionReader, skip, rows int64) error {
+	if l.Op == "delete" || skip == rows {
+		return nil
+	}
+	p, err := openParts(file, l.File, 0)
+	if err == nil {
+		err = p.buildNext(0)
+	}
+	if err != nil {
+		return err
+	}
+	bytes := int64(float64(rows-skip) / float64(max(p.rows, 1)) * float64(len(zstd.EncodeTo(nil, p.text))))
+	var nodes []api.Node
+	if bytes < checkedBytesLeast || l.client.Get(ctx, "/api/v1/nodes", nil, &nodes) != nil {
+		return nil // a writer may lack the right to that, and nodes reject writes to a full disk anyway
+	}
+	_, err = diskspace.Replicated{Once: bytes, All: bytes * int64(l.Detail.Replicas)}.Check("it", nodes)
+	return err
+}
