@@ -4,8 +4,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/http"
+	"net/url"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -128,5 +131,28 @@ func TestVerifyChecksSpaceFirst(t *testing.T) {
 		}
 		since(c, "n1", "5s")
 		c.StopAll()
+	})
+}
+
+func TestVerificationIsListedAsAJob(t *testing.T) {
+	clustertest.WithRevisionOne(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		c.Produce(0, 10)
+		c.AwaitHealthy("n1")
+		c.Await("n1", 10)
+		c.Wires["n1"].Set(true) // so that it waits for Kafka
+		var running sync.WaitGroup
+		running.Go(func() { _, _ = c.Verify("n1", "events") })
+		time.Sleep(100 * time.Millisecond)
+		var jobs []api.Job
+		c.Must(c.CallNode("n1", http.MethodGet, "/api/v1/jobs", nil, &jobs))
+		if len(jobs) != 1 || jobs[0].Kind != "verify" || jobs[0].Cancellation != "" {
+			t.Fatalf("got %+v", jobs)
+		}
+		_, err := c.AsAdmin("n1", true).Do(t.Context(), http.MethodPost, "/api/v1/jobs/cancel", url.Values{"job": {jobs[0].ID}}, nil)
+		clustertest.WantRemote(t, err, "job_required", "interrupt the command")
+		running.Wait()
+		if left := c.Nodes["n1"].Jobs.Report(); slices.ContainsFunc(left, func(j api.Job) bool { return j.Kind == "verify" }) {
+			t.Errorf("got %+v afterwards", left)
+		}
 	})
 }

@@ -14,7 +14,8 @@ import (
 
 // The disk space and the time that a rebuild needs.
 
-// The rates at which one core copied into one replica, with narrow rows and with wide ones.
+// One core copied 625,000 narrow rows a second into one replica, or 42 MiB of wide ones. Less than half
+// of that allows for syncs, and for the compactions of a larger table.
 const (
 	copyRowsPerSecond  = 250_000
 	copyBytesPerSecond = 20 << 20
