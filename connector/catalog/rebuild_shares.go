@@ -1,8 +1,8 @@
 package catalog
 
-import "slices"
-
 // The shares into which the first pass of a rebuild is divided, so that all nodes copy.
+
+import "slices"
 
 // Shares have each old tablet with rows once. They need FeatureRebuildShares.
 type Shares []Share

@@ -1,5 +1,7 @@
 package command
 
+// The progress of a job on stderr.
+
 import (
 	"cmp"
 	"fmt"
@@ -9,8 +11,6 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/internal/progress"
 )
-
-// The progress of a job on stderr.
 
 const (
 	drawInterval = 100 * time.Millisecond
@@ -36,11 +36,13 @@ func (l *progressLine) show(step string, at *api.Progress) {
 		l.shown = time.Now()
 	}
 	terminal, age := isTerminal(l.p.stderr), time.Since(l.shown)
-	if starts := step != l.step && (terminal || l.steps); !starts && (age < drawInterval || !terminal && age < logInterval) {
+	starts := step != l.step && (terminal || l.steps)
+	if !starts && (age < drawInterval || !terminal && age < logInterval) {
 		return
 	}
 	l.step, l.shown = step, time.Now()
-	if text := progress.Line(step, at); terminal {
+	text := progress.Line(step, at)
+	if terminal {
 		l.p.showProgress("%.*s", cmp.Or(widthOf(l.p.stderr), 80)-1, text) // a wrapped line could not be replaced
 	} else {
 		fmt.Fprintln(l.p.stderr, text)

@@ -1,11 +1,11 @@
 package control
 
+// What the nodes report for jobs.
+
 import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 )
-
-// What the nodes report for jobs.
 
 // List returns each node's report of itself, in the order of Names.
 func (n Nodes) List() (list []api.Node) {

@@ -1,5 +1,7 @@
 package export
 
+// The check of free space before an export.
+
 import (
 	"context"
 	"fmt"
@@ -9,8 +11,6 @@ import (
 	"nyala/connector/internal/cluster/diskspace"
 	"nyala/connector/read/query"
 )
-
-// The check of free space before an export.
 
 func (r *run) checkSpace(ctx context.Context) error {
 	if r.o.Rows < sample.RowsLeast {

@@ -1,5 +1,7 @@
 package load
 
+// The check of free space before a file is written.
+
 import (
 	"context"
 	"io"
@@ -9,8 +11,6 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/internal/cluster/diskspace"
 )
-
-// The check of free space before a file is written.
 
 // checkedBytesLeast is the estimated size from which a file is worth a query of all nodes.
 const checkedBytesLeast = 1 << 20

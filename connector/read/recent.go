@@ -1,5 +1,7 @@
 package read
 
+// Reads for a verification of recent records.
+
 import (
 	"context"
 	"time"
@@ -7,8 +9,6 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/read/query"
 )
-
-// Reads for a verification of recent records.
 
 // WrittenSince is Tablet for the rows that were written after since. s must be settled through the log.
 func (r *Reader) WrittenSince(ctx context.Context, s *Settled, id catalog.TabletID, plan *query.Plan, since int64) (query.Stream, error) {

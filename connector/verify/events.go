@@ -1,5 +1,7 @@
 package verify
 
+// The lines of a verification's response, and its progress as a job.
+
 import (
 	"encoding/json"
 	"net/http"
@@ -9,8 +11,6 @@ import (
 	"nyala/connector/internal/progress"
 	"nyala/connector/web"
 )
-
-// The lines of a verification's response, and its progress as a job.
 
 const progressTick = 200 * time.Millisecond // between lines of progress
 

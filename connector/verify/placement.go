@@ -1,13 +1,13 @@
 package verify
 
+// The range and the tablet that a row belongs to.
+
 import (
 	"slices"
 
 	"nyala/connector/catalog"
 	"nyala/store/batch"
 )
-
-// The range and the tablet that a row belongs to.
 
 // placement is how the table treats a value of its range column.
 type placement uint8

@@ -78,7 +78,7 @@ func (s *Server) ServeVerification(w http.ResponseWriter, req *http.Request) (er
 	if o.Limit > listedMost {
 		return web.BadRequest("limit %q: want a number of differences from 0 to %d", q.Get("limit"), listedMost)
 	}
-	if q.Has("since") {
+	if q.Get("since") != "" {
 		if o.since, err = parseSince(q.Get("since")); err != nil {
 			return err
 		}

@@ -1,5 +1,7 @@
 package verify
 
+// The size of a run, and the disk space for its digests.
+
 import (
 	"context"
 	"fmt"
@@ -8,8 +10,6 @@ import (
 	"nyala/connector/read"
 	"nyala/store/batch"
 )
-
-// The size of a run, and the disk space for its digests.
 
 const spaceRemedy = "free up space, use another node, or verify less with --since"
 

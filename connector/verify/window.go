@@ -1,5 +1,7 @@
 package verify
 
+// A verification of only the records and rows since some time: what it reads.
+
 import (
 	"bytes"
 	"context"
@@ -16,8 +18,6 @@ import (
 	"nyala/offsets"
 	"nyala/store/batch"
 )
-
-// A verification of only the records and rows since some time: what it reads.
 
 const (
 	searchFirst  = 1024 // offsets of a partition in the first round of a search, at least

@@ -1,5 +1,7 @@
 package verify
 
+// A verification of only the records and rows since some time: when a key is decided.
+
 import (
 	"context"
 	"errors"
@@ -7,8 +9,6 @@ import (
 
 	"nyala/store/batch"
 )
-
-// A verification of only the records and rows since some time: when a key is decided.
 
 // pendingWords is the size of the filter of pending keys, 1 MiB. A false positive costs only a digest.
 const pendingWords = 1 << 17
@@ -91,7 +91,8 @@ func (r *Run) decide(all []digest, first, earlier bool) error {
 	list, exists := r.scratch, hasKind(r.scratch, rowKind)
 	if earlier {
 		var decided bool
-		if list, decided = r.decidedParts(list, recent); !decided && exists {
+		list, decided = r.decidedParts(list, recent)
+		if !decided && exists {
 			return r.postpone(all, &w.pending.present)
 		} else if !decided {
 			return r.postpone(all, &w.pending.absent)

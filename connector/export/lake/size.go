@@ -1,5 +1,7 @@
 package lake
 
+// The size of an export, for its progress and the check of free space.
+
 import (
 	"context"
 	"fmt"
@@ -12,8 +14,6 @@ import (
 	"nyala/connector/internal/cluster/diskspace"
 	"nyala/connector/read/query"
 )
-
-// The size of an export, for its progress and the check of free space.
 
 // measure counts the rows that the export must write, and checks that they fit. It omits those of
 // generations that turn out to be worth a rewrite.

@@ -1,13 +1,13 @@
 package clustertest
 
+// Disks with little free space.
+
 import (
 	"time"
 
 	"nyala/connector/internal/cluster/diskspace"
 	"nyala/store/vfs"
 )
-
-// Disks with little free space.
 
 // LeaveFree shrinks a node's disk, so that about that many bytes are free below node.disk.
 func (c *Cluster) LeaveFree(id string, bytes int64) {

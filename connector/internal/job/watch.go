@@ -1,5 +1,7 @@
 package job
 
+// Requests that are listed as jobs, but are not recorded in the catalog.
+
 import (
 	"time"
 
@@ -7,8 +9,6 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/internal/progress"
 )
-
-// Requests that are listed as jobs, but are not recorded in the catalog.
 
 type watched struct {
 	spec  Spec

@@ -1,5 +1,7 @@
 package definition
 
+// The disk space and the time that a rebuild needs.
+
 import (
 	"fmt"
 
@@ -11,8 +13,6 @@ import (
 	"nyala/connector/internal/cluster/diskspace"
 	"nyala/connector/internal/progress"
 )
-
-// The disk space and the time that a rebuild needs.
 
 // One core copied 625,000 narrow rows a second into one replica, or 42 MiB of wide ones. Less than half
 // of that allows for syncs, and for the compactions of a larger table.

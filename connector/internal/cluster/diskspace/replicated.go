@@ -1,5 +1,7 @@
 package diskspace
 
+// The check of free space for data whose replicas are not placed yet.
+
 import (
 	"fmt"
 	"net/http"
@@ -9,8 +11,6 @@ import (
 	"nyala/connector/internal/progress"
 	"nyala/connector/web"
 )
-
-// The check of free space for data whose replicas are not placed yet.
 
 // Replicated is the size of the data that a job adds to a cluster.
 type Replicated struct {

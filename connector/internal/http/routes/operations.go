@@ -146,7 +146,7 @@ var operations = map[string]openapi.Operation{
 		Query: list{at}},
 	"GET /api/v1/tables/{table}/verify": {ID: "verifyTable", Summary: "Compare a table with its topics", Headers: list{readAt},
 		Query: list{optional("limit", count, "The maximum number of differences."), optional("values", false, "Include their values."),
-			optional("since", "", "Compare only the records and rows since this time, or of this last period, such as 1h."),
+			orEmpty("since", "", "Compare only the records and rows since this time, or of this last period, such as 1h."),
 			optional("strict", false, "Also count and list the differences that direct writes may explain.")},
 		Out:     content{ndjson: []api.VerifyEvent{}},
 		Details: "There is one line per step and per difference, and the last is the result."},

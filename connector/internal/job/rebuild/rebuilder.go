@@ -114,7 +114,8 @@ func (r *Rebuilder) newStep(view *catalog.Snapshot, a *job.Attempt) *step {
 
 // show names the step in the job's progress. Only the first pass knows its number of rows.
 func (s *step) show(view *catalog.Snapshot) {
-	switch at := definition.RebuildOf(view, control.Nodes{}); {
+	at := definition.RebuildOf(view, control.Nodes{})
+	switch {
 	case s.Pass.Number == 1 && !s.Pass.Cut:
 		s.meter.Resume(at.Step, at.Copied, at.Rows, api.UnitRows)
 	case s.Pass.Number > 1 && s.Pass.Checked == 0:

@@ -1,5 +1,7 @@
 package rebuild
 
+// The first pass, divided among the nodes.
+
 import (
 	"cmp"
 	"context"
@@ -12,8 +14,6 @@ import (
 	"nyala/connector/internal/job"
 	"nyala/internal/wait"
 )
-
-// The first pass, divided among the nodes.
 
 // divide assigns each tablet to the node with the fewest rows so far, and prefers one with a
 // replica. It returns nil if the leader may as well copy alone.

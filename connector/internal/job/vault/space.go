@@ -1,12 +1,12 @@
 package vault
 
+// The free space of a destination.
+
 import (
 	"nyala/connector/export/place"
 	"nyala/connector/internal/cluster/diskspace"
 	"nyala/store"
 )
-
-// The free space of a destination.
 
 // Size returns the sum of the sizes of objects.
 func Size(objects []store.Object) (bytes int64) {
