@@ -180,7 +180,7 @@ func (s *Scan) next() (*ScanBatch, error) {
 			continue
 		}
 		s.enter(s.at)
-		if s.nested && s.buffers.onlyCached { // an assembler cannot undo its progress
+		if s.buffers.onlyCached && !s.mayTry() {
 			return nil, ErrNotCached
 		}
 		first, next := s.at, r.next
@@ -230,6 +230,12 @@ func (s *Scan) TryNext() (*ScanBatch, error) {
 		s.todo, s.at = todo, at
 	}
 	return b, err
+}
+
+// mayTry reports whether a batch may be abandoned at a page that is not in memory. An assembler cannot
+// undo its progress, and a sequential scan of a cold file would decode most pages twice.
+func (s *Scan) mayTry() bool {
+	return !s.nested && (s.options.Cached || len(s.options.Only) > 1 || len(s.buffers.cursors) == 0)
 }
 
 // batchEnd returns the row up to which a batch from s.at may combine intervals. Predicates and
