@@ -38,9 +38,14 @@ func (s *Scanner) plan(o *ScanOptions) (mergePlan, error) {
 	if o.Limit > 0 {
 		p.batchRows = int(min(o.Limit, mergeRows))
 	}
+	depth := int64(max(1, overlap(s.disks)))
+	p.diskBytes = max(1, memory/2/depth)
+	if s.short || o.Descending { // files are read only once, or only forward
+		return p, nil
+	}
 	open, err := s.openBytes()
-	if depth := int64(overlap(s.disks)); depth*open > memory/2 || o.Descending && depth > 0 { // files are only read forward
-		p.diskBytes = memory / 2 / depth
+	if depth*open <= memory/2 {
+		p.diskBytes = 0
 	}
 	return p, err
 }

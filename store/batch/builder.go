@@ -274,6 +274,9 @@ func (c *ColumnBuilder) AppendBytes(v []byte) {
 	c.next()
 }
 
+// Grow reserves memory for n more bytes of values.
+func (c *ColumnBuilder) Grow(n int) { c.values = slices.Grow(c.values, n) }
+
 // Scratch lends the value buffer to a decoder that unescapes in place. Append to it and pass the
 // result to AppendScratch, or discard it to leave the column unchanged.
 func (c *ColumnBuilder) Scratch() []byte { return c.values }

@@ -101,6 +101,13 @@ func (c *cursor) enter(g int) {
 // find returns the page that contains row, which is relative to the row group.
 func (c *columnChunk) find(row int) int {
 	later := c.pages[1:]
+	// Most chunks have equal pages. A search among thousands would miss the CPU's cache at each step.
+	if len(later) > 0 {
+		i := int(int64(row) * int64(len(later)) / later[len(later)-1].FirstRowIndex)
+		if i >= 0 && i < len(later) && int(c.pages[i].FirstRowIndex) <= row && row < int(later[i].FirstRowIndex) {
+			return i
+		}
+	}
 	return sort.Search(len(later), func(i int) bool { return int(later[i].FirstRowIndex) > row })
 }
 

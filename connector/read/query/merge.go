@@ -58,6 +58,7 @@ func NewMerge(s *schema.Schema, fetch, columns []schema.Column, streams []Stream
 // Next returns the next rows in key order. They are valid until the next call.
 func (m *Merge) Next() (*batch.Batch, error) {
 	m.builder.Reset()
+	m.reserve()
 	rows, heads := 0, (*mergeHeap)(m)
 	for heap.Init(heads); rows < cmp.Or(m.Rows, mergeRows) && len(m.heads) > 0 && m.builder.Bytes() < mergeBytes; rows++ {
 		h := m.heads[0]
@@ -78,6 +79,22 @@ func (m *Merge) Next() (*batch.Batch, error) {
 	}
 	out := m.builder.View()
 	return &out, nil
+}
+
+// reserve sizes the builder if all that the streams have returned fits into one batch, as in a short
+// scan.
+func (m *Merge) reserve() {
+	rows := 0
+	for _, h := range m.heads {
+		rows += h.Rows.Rows
+	}
+	for i := 0; i < len(m.take) && rows <= m.Rows; i++ {
+		size := 0
+		for _, h := range m.heads {
+			size += len(h.Rows.Columns[m.take[i]].Values)
+		}
+		m.builder.Columns[i].Grow(min(size, mergeBytes/len(m.take)))
+	}
 }
 
 // Close closes the streams.
