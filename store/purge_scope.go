@@ -31,28 +31,35 @@ func (e Exemption) And(o Exemption) Exemption {
 	return Exemption{RowSets: intersection(e.RowSets, o.RowSets), Basis: o.Basis}
 }
 
-// Exempt returns the rowsets without any version of these encoded keys. Files are immutable, so the
-// result of any replica is valid for all, however far it lags.
+// Exempt returns the rowsets without any version of these encoded keys, except as versionSearch
+// requires. Files are immutable, so they lack the keys on every replica, however far this one lags.
 func (t *Tablet) Exempt(ctx context.Context, keys [][]byte) (Exemption, error) {
 	t.mu.RLock()
-	order, disks, failed := t.mu.purge, t.mu.disks, t.mu.failed
-	for _, d := range disks {
-		d.hold()
-	}
+	order := t.mu.purge
 	t.mu.RUnlock()
-	defer releaseAll(disks)
-	if failed != nil {
-		return Exemption{}, failed
+	var held Scanner
+	if _, err := t.holdAll(&held, 0); err != nil {
+		return Exemption{}, err
 	}
-	e := Exemption{Basis: order.digest()}
-	for _, d := range disks {
+	defer releaseAll(held.disks)
+	search := versionSearch{tablet: t}
+	for _, d := range held.disks {
 		found, err := d.hasAnyOf(ctx, keys)
 		if err != nil {
 			return Exemption{}, fmt.Errorf("store: tablet %d: rowset %s: %w", t.spec.ID, rowSetName(d.id), err)
 		}
-		if !found && !order.rewrites(d, endOfTime) {
-			e.RowSets = append(e.RowSets, d.fingerprint())
+		if found || order.rewrites(d, endOfTime) {
+			search.rewritten = append(search.rewritten, d)
+		} else {
+			search.exempt = append(search.exempt, d)
 		}
+	}
+	if err := search.widen(ctx, held.mems); err != nil {
+		return Exemption{}, fmt.Errorf("store: tablet %d: %w", t.spec.ID, err)
+	}
+	e := Exemption{Basis: order.digest()}
+	for _, d := range search.exempt {
+		e.RowSets = append(e.RowSets, d.fingerprint())
 	}
 	slices.Sort(e.RowSets)
 	return e, nil
@@ -61,14 +68,19 @@ func (t *Tablet) Exempt(ctx context.Context, keys [][]byte) (Exemption, error) {
 // hasAnyOf reports whether d has a row of one of the keys, live or dead.
 func (d *diskRowSet) hasAnyOf(ctx context.Context, keys [][]byte) (bool, error) {
 	for _, key := range keys {
-		if !d.covers(key) {
-			continue
-		}
-		if _, count, err := d.Lookup(key); err != nil || count > 0 {
+		if found, err := d.hasKey(key); err != nil || found {
 			return true, err
 		}
 	}
 	return false, ctx.Err()
+}
+
+func (d *diskRowSet) hasKey(key []byte) (bool, error) {
+	if !d.covers(key) {
+		return false, nil
+	}
+	_, count, err := d.Lookup(key)
+	return count > 0, err
 }
 
 // fingerprint identifies a rowset, even if a recovery from quorum loss has reused its id.

@@ -89,3 +89,23 @@ func TestOverlappingPurgesLeaveNoKey(t *testing.T) {
 		}
 	}
 }
+
+// Rows 1 and 5 are deleted. The purge of row 2 drops the newer version of 1, whose older one is beside
+// the newer one of 5.
+func TestPurgeLeavesNoOlderVersionOfADeletedRow(t *testing.T) {
+	for _, flushes := range []int{3, 4} {
+		s := newSingle(t, vfs.NewMem())
+		for i, rows := range [][]int64{{7, 0, 8, 0}, {5, 0, 6, 0}, {1, 0, 5, 1, 3, 0}, {1, 1, 2, 0}} {
+			s.apply(pairs(batch.Upsert, rows...), 0)
+			if i < flushes {
+				s.flush(0)
+			}
+		}
+		s.apply(pairs(batch.Delete, 1, 0, 5, 0, 7, 0), 0)
+		s.apply(s.search(2).Entry(), 0)
+		s.finishPurge()
+		if got := s.rows(ScanOptions{Dead: true}); got != "7=0 " {
+			t.Errorf("%d flushes: got the dead rows %q, want only that of the unrelated file", flushes, got)
+		}
+	}
+}
