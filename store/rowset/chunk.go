@@ -37,6 +37,7 @@ type columnPlan struct {
 	text      bool            // bounds must be valid UTF-8
 	pageBytes int
 
+	inKey   bool
 	shared  bool // it is a uuid in a fixed-width key
 	keyPart int  // the first of that uuid's parts
 
@@ -66,7 +67,7 @@ func planColumns(l *layout, s *schema.Schema) []columnPlan {
 		k = l.columns[k].first
 		plans[k].shared, plans[k].keyPart = plans[k].kind == physFixed16 && s.KeyWidth() > 0, part
 		part += (plans[k].kind.width() + 7) / 8
-		plans[k].pageBytes = keyPageBytes
+		plans[k].inKey, plans[k].pageBytes = true, keyPageBytes
 		if plans[k].encoding == format.DeltaBinaryPacked {
 			plans[k].dict = false
 		}
@@ -254,7 +255,7 @@ func (w *parquetWriter) takeIDs(c *writtenChunk, t *dictTally, at, n int, page u
 		early := t.values < dictSample
 		t.plain += len(s.data)
 		p.rows, p.nulls, t.values = p.rows+s.rows, p.nulls+s.nulls, t.values+s.values()
-		t.full = w.dict.size(c.plan.kind) > dictMax
+		t.full = w.dict.size(c.plan.kind) > w.dictLimit(c.plan)
 		if early && !t.judged && t.values >= dictSample && w.dict.n > t.values*15/16 {
 			t.futile, t.full = true, true
 		}

@@ -157,3 +157,17 @@ func BenchmarkFormats(b *testing.B) {
 		}
 	}
 }
+
+// Many versions of the first keys make a dictionary look worthwhile. A get would have to read all of it.
+func TestHotKeysCauseNoLargeDictionary(t *testing.T) {
+	for _, key := range [][]int{{0}, {0, 1}} {
+		s, fsys := uuidSchema(6), vfs.NewMem()
+		s.Key = key
+		rows := uuidRows(seeded(1), s, 20_000, 1)
+		rows.Refs = append(make([]Ref, 30_000), rows.Refs...)
+		write(t, fsys, "1", s, rows, Options{Format: SmallPages})
+		if off, size := must(handleOf(t, fsys, "1", nil).Load()).parquet.groups[0].chunks[0].dictionaryAt(); off > 0 && size > 48<<10 {
+			t.Errorf("key %v: got a dictionary of %d bytes", key, size)
+		}
+	}
+}
