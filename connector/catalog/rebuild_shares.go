@@ -9,9 +9,10 @@ type Shares []Share
 
 // Share is the old tablets that one node copies, under a source of its own in the new ledgers.
 type Share struct {
-	Node    string     `json:"node"`    // while that is not up, the catalog's leader copies them
-	Tablets []TabletID `json:"tablets"` // ascending
-	Rows    int64      `json:"rows"`
+	Node      string     `json:"node"`    // while that is not up, the catalog's leader copies them
+	Tablets   []TabletID `json:"tablets"` // ascending
+	Rows      int64      `json:"rows"`
+	Abandoned bool       `json:"abandoned,omitempty"` // its node made no progress, so the catalog's leader copies them
 	CopyPosition
 }
 
@@ -25,9 +26,10 @@ type CopyPosition struct {
 
 // ShareAdvance replaces the position of a share if it is still From.
 type ShareAdvance struct {
-	Index int          `json:"index"`
-	From  CopyPosition `json:"from"`
-	To    CopyPosition `json:"to"`
+	Index   int          `json:"index"`
+	From    CopyPosition `json:"from"`
+	To      CopyPosition `json:"to"`
+	Abandon bool         `json:"abandon,omitempty"`
 }
 
 // Unfinished counts the shares that are not copied yet.
@@ -55,6 +57,9 @@ func (c *change) advanceShare(r Rebuild, a ShareAdvance) Result {
 	}
 	r.Shares = slices.Clone(r.Shares)
 	r.Shares[a.Index].CopyPosition = a.To
+	if a.Abandon {
+		r.Shares[a.Index].Abandoned = true
+	}
 	c.edit().Rebuild = &r
 	return c.done()
 }

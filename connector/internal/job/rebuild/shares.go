@@ -8,6 +8,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
@@ -55,7 +56,7 @@ func (r *Rebuilder) shareJobs(view *catalog.Snapshot, whole job.Spec) (jobs []jo
 		}
 		spec := whole
 		spec.Key, spec.Detail = whole.Key+"-"+share.Node, "copying the share of "+share.Node
-		if n, ok := view.Node(share.Node); ok && n.State == catalog.NodeUp {
+		if n, ok := view.Node(share.Node); ok && n.State == catalog.NodeUp && !share.Abandoned {
 			spec.Node = share.Node
 		}
 		spec.Step = func(ctx context.Context, a *job.Attempt) error {
@@ -86,9 +87,14 @@ func (s *step) copyShare(ctx context.Context, i int, name string) error {
 	return c.record(last)
 }
 
+// abandonAfter is how long a share may stand still before the leader takes it over. A node can be up,
+// but have a broken link or a hung disk.
+const abandonAfter = 20 * time.Second
+
 // awaitShares follows the shares until all are done. Their own jobs report failures and stalls.
 func (s *step) awaitShares(ctx context.Context) error {
 	s.advanced()
+	seen, moved := slices.Clone(s.Shares), slices.Repeat([]time.Time{time.Now()}, len(s.Shares))
 	for {
 		r := s.System.Catalog.Snapshot().Rebuild
 		if r == nil || r.New != s.New || r.Pass != s.Pass {
@@ -98,6 +104,19 @@ func (s *step) awaitShares(ctx context.Context) error {
 		s.progress()
 		if r.Shares.Unfinished() == 0 {
 			return nil
+		}
+		for i, share := range r.Shares {
+			if share.CopyPosition != seen[i].CopyPosition {
+				seen[i], moved[i] = share, time.Now()
+			}
+			if share.Done || share.Abandoned || time.Since(moved[i]) < abandonAfter {
+				continue
+			}
+			s.Logger.Warn("share of a rebuild makes no progress, the catalog's leader copies it", "table", s.old.Name, "of", share.Node)
+			abandon := &catalog.ShareAdvance{Index: i, From: share.CopyPosition, To: share.CopyPosition, Abandon: true}
+			if err := s.commit(ctx, catalog.AdvanceRebuild{To: s.Pass, Share: abandon}); err != nil {
+				return err
+			}
 		}
 		if !wait.Sleep(ctx, awaitPoll) {
 			return context.Cause(ctx)
