@@ -98,8 +98,11 @@ func (m *Meter) Report() (step string, _ *api.Progress) {
 		p.Total = 0
 	}
 	took, done := time.Since(m.mu.older.at), p.Done-m.mu.older.done
-	if p.Done < p.Total && done > 0 && took >= rateLeast && time.Since(m.mu.moved) < rateWindow {
-		p.RemainingSeconds = max(1, int64(took.Seconds()*float64(p.Total-p.Done)/float64(done)))
+	if p.Done < p.Total && done > 0 && took >= rateLeast {
+		left := max(1, took.Seconds()*float64(p.Total-p.Done)/float64(done))
+		if still := time.Since(m.mu.moved); still < rateWindow && still.Seconds() <= left { // otherwise it is overdue
+			p.RemainingSeconds = int64(left)
+		}
 	}
 	return m.mu.step, &p
 }

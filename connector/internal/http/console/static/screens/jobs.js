@@ -22,12 +22,11 @@ export async function jobs(c) {
     j.node,
     badge(tones[j.state] ?? "bad", capital(j.state)),
     j.seconds ? duration(j.seconds) : "",
-    j.progress ? amount(j.progress) : "",
     j.state === "running" ? left(j.progress) : "",
-    [capital(j.reason ?? j.step ?? ""), !!j.bytes && soft(` ${bytes(j.bytes)} copied`)],
+    [capital(j.reason ?? j.step ?? ""), j.progress ? soft(` ${amount(j.progress)}`) : !!j.bytes && soft(` ${bytes(j.bytes)} copied`)],
     c.overview.admin && j.cancellation && j.state !== "scheduled" && cancel(j),
   ];
-  const heads = ["Job", "*Subject", "Node", "State", "#For", "Progress", "#Left", "*Step or reason", "Action"];
+  const heads = ["Job", "*Subject", "Node", "State", "#For", "#Left", "*Step or reason", "Action"];
   const list = paged(c, all, 50, (some) => table(heads, some.map(row)));
   return {
     title: "Jobs",
