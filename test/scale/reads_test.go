@@ -26,6 +26,9 @@ func testReads(t *testing.T) {
 	r.awaitCompactions() // their reads would count too
 	r.atMost("bytes on disk for a row", r.tabletMiB()*mib/float64(rows), 0.8*oldRowBytes)
 
+	must(t, r.stop(r.nodes[0])) // the scrubber reads too, but rests for 10 minutes after a start
+	r.start(r.nodes[0])
+	r.await("the node is healthy", r.healthy)
 	drawn := int64(0)
 	for _, request := range []struct {
 		name    string
