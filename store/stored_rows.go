@@ -24,8 +24,8 @@ func readStored(stored []storedRow, columns []schema.Column) (map[storedRow]cell
 		}
 		wanted[p.disk] = append(wanted[p.disk], p.row)
 	}
-	for _, rows := range wanted {
-		slices.Sort(rows)
+	for _, d := range disks {
+		slices.Sort(wanted[d])
 	}
 	// The first pass starts the reads of all files, so that the disk serves them together.
 	for _, wait := range []bool{false, true} {
