@@ -82,6 +82,7 @@ type Scanner struct {
 	older     bool      // a nested column is read with an older schema
 	short     bool      // it reads few rows of each file, whatever keys selects
 	trying    bool      // TryNext is running
+	found     int       // rows that Next has returned
 	closed    bool
 	steps     atomic.Int64
 
@@ -233,6 +234,7 @@ func (t *Tablet) holdAll(s *Scanner, at Timestamp) (*schema.Schema, error) {
 	for _, f := range t.mu.frozen {
 		s.mems = append(s.mems, memView{f.batches, &f.deletions, f.memRowSet})
 	}
+	s.disks = make([]*diskRowSet, 0, min(len(t.mu.disks), heightMax))
 	for _, d := range t.mu.disks {
 		if s.keys.Overlaps(d.summary.Least, d.summary.Greatest) {
 			s.disks = append(s.disks, d.hold())
@@ -258,6 +260,7 @@ func (s *Scanner) Next() (*batch.Batch, error) {
 	if err != nil {
 		return nil, err
 	}
+	s.found += b.Rows
 	if s.counts {
 		return s.countOn(b)
 	}
@@ -311,6 +314,9 @@ func (s *Scanner) next() (*batch.Batch, error) {
 	if s.closed {
 		return nil, errors.New("store: scan is closed")
 	}
+	if s.keys.Keys != nil && !s.dead && s.found == len(s.keys.Keys) { // a key has one row at a time
+		return nil, io.EOF
+	}
 	if s.merge != nil {
 		return s.merge.next()
 	}
@@ -349,7 +355,7 @@ func (s *Scanner) nextOnDisk(d *diskRowSet) (*rowset.ScanBatch, error) {
 	if s.scan == nil {
 		s.steps.Add(1)
 		if rows := s.countFromManifest(d); rows > 0 {
-			s.scan = emptyScan()
+			s.scan = emptyScan
 			return &rowset.ScanBatch{Batch: batch.Batch{Rows: rows}}, nil
 		}
 		var err error

@@ -18,7 +18,8 @@ type diskScan struct {
 	markers        markerCursor
 }
 
-func emptyScan() *diskScan { return &diskScan{Scan: new(rowset.Scan)} }
+// emptyScan has no rows, so no use of it changes it.
+var emptyScan = &diskScan{Scan: new(rowset.Scan)}
 
 func (s *diskScan) Next() (*rowset.ScanBatch, error)    { return s.checked(s.Scan.Next()) }
 func (s *diskScan) TryNext() (*rowset.ScanBatch, error) { return s.checked(s.Scan.TryNext()) }
@@ -76,7 +77,7 @@ func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (_ *diskScan, er
 			return nil, err
 		}
 		if len(o.Only) == 0 {
-			return emptyScan(), nil
+			return emptyScan, nil
 		}
 		first, next = o.Only.Bounds()
 		o.Cached = s.short || next-first <= shortScanRows

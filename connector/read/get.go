@@ -13,6 +13,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"sync"
 
 	"nyala/connector/api"
 	"nyala/connector/internal/http/params"
@@ -99,6 +100,8 @@ func parseGet(body []byte) (q query.Request, _ error) {
 	return q, nil
 }
 
+var getWriters = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 64*kib) }}
+
 // get responds with the rows of q.Keys, or returns errResponseFull if they need more than held bytes.
 func (r *Reader) get(ctx context.Context, w http.ResponseWriter, table string, q query.Request, held int64) error {
 	out, err := r.rows(ctx, table, q, response{format: formatJSON, held: held})
@@ -134,7 +137,8 @@ func (r *Reader) get(ctx context.Context, w http.ResponseWriter, table string, q
 	out.setHeaders(w)
 	w.Header().Set("Content-Type", contentTypes[formatJSON])
 	w.Header().Set("Content-Length", strconv.Itoa(size))
-	to := bufio.NewWriterSize(w, min(size, 64*kib)) // it fails only if the client has left
+	to := getWriters.Get().(*bufio.Writer) // it fails only if the client has left
+	to.Reset(w)
 	to.WriteString(head)
 	for i, at := range rows {
 		if i > 0 {
@@ -144,5 +148,7 @@ func (r *Reader) get(ctx context.Context, w http.ResponseWriter, table string, q
 	}
 	to.WriteString(tail)
 	_ = to.Flush()
+	to.Reset(nil)
+	getWriters.Put(to)
 	return nil
 }

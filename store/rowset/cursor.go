@@ -101,14 +101,16 @@ func (c *cursor) enter(g int) {
 // find returns the page that contains row, which is relative to the row group.
 func (c *columnChunk) find(row int) int {
 	later := c.pages[1:]
-	// Most chunks have equal pages. A search among thousands would miss the CPU's cache at each step.
-	if len(later) > 0 {
-		i := int(int64(row) * int64(len(later)) / later[len(later)-1].FirstRowIndex)
-		if i >= 0 && i < len(later) && int(c.pages[i].FirstRowIndex) <= row && row < int(later[i].FirstRowIndex) {
-			return i
-		}
+	if i := c.guess(row); i < len(later) && int(c.pages[i].FirstRowIndex) <= row && row < int(later[i].FirstRowIndex) {
+		return i
 	}
 	return sort.Search(len(later), func(i int) bool { return int(later[i].FirstRowIndex) > row })
+}
+
+// guess returns the page that has a row if all but the last are equal, as they are in most chunks. A
+// search among thousands would miss the CPU's cache at each step.
+func (c *columnChunk) guess(row int) int {
+	return int(int64(min(max(row, 0), c.lastPageRow)) * int64(len(c.pages)-1) / int64(max(c.lastPageRow, 1)))
 }
 
 // chunkName returns the prefix of errors about the current column chunk.

@@ -42,15 +42,17 @@ type rowGroup struct {
 }
 
 type columnChunk struct {
-	meta     *format.ColumnMetaData
-	pages    []format.PageLocation
-	index    *format.ColumnIndex // nil if there is none, or it is deferred
-	deferred *deferredIndex
-	sum      int // index in sums of the chunk's first page, including a dictionary page
+	meta          *format.ColumnMetaData
+	pages         []format.PageLocation
+	index         *format.ColumnIndex // nil if there is none, or it is deferred
+	deferred      *deferredIndex
+	lastPageRow   int // the first row of the last page
+	hasDictionary bool
+	sum           int // index in sums of the chunk's first page, including a dictionary page
 }
 
 // dictionaryPages returns 1 if the chunk has a dictionary page, and 0 otherwise.
-func (c *columnChunk) dictionaryPages() int { return int(oneIf(c.meta.DictionaryPageOffset > 0)) }
+func (c *columnChunk) dictionaryPages() int { return int(oneIf(c.hasDictionary)) }
 
 // rowsOf returns the rows [first, next) of page i, relative to a row group of n rows.
 func (c *columnChunk) rowsOf(i, n int) (first, next int) {
@@ -230,6 +232,7 @@ func (p *parquetFile) bindChunk(c *columnChunk, m *format.ColumnChunk, rows int,
 		}
 		last = l.FirstRowIndex
 	}
+	c.lastPageRow, c.hasDictionary = int(last), c.meta.DictionaryPageOffset > 0
 	if len(c.pages) == 0 {
 		return corrupt("offset index: got no pages, want at least one")
 	}

@@ -261,16 +261,18 @@ func (s *Scan) enter(row int) {
 		s.group = g
 		for _, c := range s.buffers.cursors {
 			c.enter(g)
-			c.span = c.batchPages()
-			switch {
-			case !c.returns:
-				c.keep(1)
-			case s.options.Cached:
-				c.span = cursorPages
-				fallthrough
-			default:
-				c.keep(c.span)
+			c.span = cursorPages
+			if !s.options.Cached {
+				c.span = c.batchPages()
 			}
+			if c.returns {
+				c.keep(c.span)
+			} else {
+				c.keep(1)
+			}
+		}
+		if s.options.Cached {
+			s.buffers.touch(s.file, row-r.first)
 		}
 	}
 }

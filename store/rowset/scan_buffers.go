@@ -17,6 +17,7 @@ type scanBuffers struct {
 	cursors []*cursor // those in use
 	spare   []*cursor
 	byLeaf  []*cursor // nil for a leaf without a cursor
+	touched int       // keeps the compiler from eliminating the loads of touch
 }
 
 var scanBuffersPool sync.Pool // of *scanBuffers
@@ -53,6 +54,23 @@ func (b *scanBuffers) cursor(f *parquetFile, leaf int) *cursor {
 	}
 	b.byLeaf[leaf], b.cursors = c, append(b.cursors, c)
 	return c
+}
+
+// touch loads what each cursor needs to find the page of a row. The misses of the CPU's cache overlap
+// here, whereas a get would wait for four in each column.
+func (b *scanBuffers) touch(f *parquetFile, row int) {
+	if b.cache == nil {
+		return
+	}
+	for _, c := range b.cursors {
+		i := c.chunk.guess(row)
+		b.touched += int(c.chunk.pages[i].FirstRowIndex) + int(f.sums[c.chunk.sum+i])
+	}
+	for _, c := range b.cursors {
+		if p := b.cache.peek(c.chunk.sum + c.chunk.dictionaryPages() + c.chunk.guess(row)); p != nil {
+			b.touched += p.rows + len(p.ids)
+		}
+	}
 }
 
 // release returns the cursors and buffers to the pool, without their references to the cache.

@@ -208,7 +208,10 @@ func Bind(table string, s *schema.Schema, r Request) (*Plan, error) {
 	for i := 0; (r.Order != "" || r.Keys != nil) && !r.Count && i < len(s.Key); i++ {
 		p.Merged = with(p.Merged, s.Columns[s.Key[i]].ID)
 	}
-	p.Fetch = slices.DeleteFunc(slices.Clone(p.Merged), func(c schema.Column) bool { return p.derived[c.ID] != nil })
+	p.Fetch = slices.Clip(p.Merged)
+	if len(p.derived) > 0 {
+		p.Fetch = slices.DeleteFunc(slices.Clone(p.Merged), func(c schema.Column) bool { return p.derived[c.ID] != nil })
+	}
 	for _, id := range p.Rest.Columns() {
 		p.Fetch = with(p.Fetch, id)
 	}
