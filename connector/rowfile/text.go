@@ -101,7 +101,7 @@ func asUTF8(in *bufio.Reader, name string) (io.Reader, error) {
 
 // splitLines splits after LF, CRLF and CR, and keeps the line endings.
 func splitLines(data []byte, atEOF bool) (int, []byte, error) {
-	end := bytes.IndexAny(data, "\r\n") + 1
+	end := indexLineBreak(data) + 1
 	switch {
 	case len(data) == 0, !atEOF && (end == 0 || end == len(data) && data[end-1] == '\r'):
 		return 0, nil, nil
@@ -145,4 +145,20 @@ func (l *lines) nextFilled() ([]byte, error) {
 			return line, err
 		}
 	}
+}
+
+// indexLineBreak is bytes.IndexAny for CR and LF, but vectorized. It searches in pieces, so that a file
+// with only one of them takes linear time.
+func indexLineBreak(data []byte) int {
+	const piece = 2 << 10
+	for at := 0; at < len(data); at += piece {
+		some := data[at:min(at+piece, len(data))]
+		line, _, found := bytes.Cut(some, []byte("\n"))
+		if i := bytes.IndexByte(line, '\r'); i >= 0 {
+			return at + i
+		} else if found {
+			return at + len(line)
+		}
+	}
+	return -1
 }

@@ -126,6 +126,18 @@ func (q *request) decode(view *catalog.Snapshot, s *schema.Schema, decoders *dec
 			return nil, tooLarge("%s %d: want at most %d rows, which take at most %d bytes in the table's columns",
 				b.unit, f.row.Place, api.WriteRowsMax, rowsBytesMax)
 		}
+		b.reserve()
+	}
+}
+
+// reserve doubles the columns of a small body whenever its rows have doubled. append grows by only a
+// quarter, and would copy each value four times.
+func (b *body) reserve() {
+	if n := len(b.places); n >= 8 && n&(n-1) == 0 && b.rows.Bytes() < 1<<20 {
+		for i := range b.rows.Columns {
+			c := &b.rows.Columns[i]
+			c.Grow(len(c.Scratch()))
+		}
 	}
 }
 
