@@ -10,8 +10,9 @@ import (
 )
 
 const (
-	rateWindow = time.Minute     // the rate is that of the last one to two windows
-	rateLeast  = 2 * time.Second // a shorter measurement gives no estimate
+	rateWindow = time.Minute      // the rate is that of the last one to two windows
+	rateLeast  = 2 * time.Second  // a shorter measurement gives no estimate
+	stallLeast = 10 * time.Second // a pause is a stall if it exceeds both this and the time left
 )
 
 // Meter is the progress of a job's current step. The zero value has no step. It is safe for
@@ -100,7 +101,7 @@ func (m *Meter) Report() (step string, _ *api.Progress) {
 	took, done := time.Since(m.mu.older.at), p.Done-m.mu.older.done
 	if p.Done < p.Total && done > 0 && took >= rateLeast {
 		left := max(1, took.Seconds()*float64(p.Total-p.Done)/float64(done))
-		if still := time.Since(m.mu.moved); still < rateWindow && still.Seconds() <= left { // otherwise it is overdue
+		if still := time.Since(m.mu.moved); still < rateWindow && still.Seconds() <= max(left, stallLeast.Seconds()) {
 			p.RemainingSeconds = int64(left)
 		}
 	}

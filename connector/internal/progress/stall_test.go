@@ -16,7 +16,7 @@ func TestOverdueStepHasNoEstimate(t *testing.T) {
 			if _, p := m.Report(); p.RemainingSeconds != want {
 				t.Errorf("got %d s left, want %d", p.RemainingSeconds, want)
 			}
-			time.Sleep(5 * time.Second)
+			time.Sleep(11 * time.Second)
 		}
 	})
 }
