@@ -26,7 +26,7 @@ func TestAllNodesCopy(t *testing.T) {
 		c.AwaitHealthy("n1")
 		trap := &clustertest.Trap{Point: "rebuild.write", Node: "n3", After: 2, Hold: make(chan struct{})}
 		c.ArmTrap(trap)
-		c.BeginRebuild("[tenant, id]", "[id]")
+		c.BeginRebuild("[tenant, id]", "[id]", "buckets: 6", "buckets: 1") // so that all shares write to one tablet
 		if !trap.Await(time.Minute) {
 			t.Fatal("n3 copies nothing")
 		}
