@@ -2,6 +2,7 @@ package rebuild_test
 
 import (
 	"net/http"
+	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -26,6 +27,8 @@ func TestAllNodesCopy(t *testing.T) {
 		c.AwaitHealthy("n1")
 		trap := &clustertest.Trap{Point: "rebuild.write", Node: "n3", After: 2, Hold: make(chan struct{})}
 		c.ArmTrap(trap)
+		release := sync.OnceFunc(func() { close(trap.Hold) })
+		defer release()                                                    // otherwise n3 could not stop after a failure
 		c.BeginRebuild("[tenant, id]", "[id]", "buckets: 6", "buckets: 1") // so that all shares write to one tablet
 		if !trap.Await(time.Minute) {
 			t.Fatal("n3 copies nothing")
@@ -44,7 +47,7 @@ func TestAllNodesCopy(t *testing.T) {
 		c.Produce(0, 320)
 		c.AwaitRebuild("n1")
 		c.Isolate("n3", false)
-		close(trap.Hold)
+		release()
 		c.Await("n3", 320)
 	})
 }
