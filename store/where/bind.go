@@ -151,7 +151,7 @@ var mirrored = map[Op]Op{Equal: Equal, NotEqual: NotEqual, Less: Greater, Greate
 func (b *binder) leaf(n *Node, negated bool) (*Condition, error) {
 	op, left, values := n.Op, n.Left, n.Values
 	if i := slices.IndexFunc(values, func(o Operand) bool { return o.Literal }); i >= 0 && b.lasting { // older nodes could not parse it
-		return nil, b.fail(values[i], fmt.Errorf("want a value without %s in a stored condition", literalSuffix))
+		return nil, b.fail(values[i], fmt.Errorf("want a value without %s in a stored condition", values[i].suffix))
 	}
 	column, err := b.column(left)
 	if err != nil && mirrored[op] != "" && !IsPath(b.table, b.s, left.Text) { // 1 = tenant

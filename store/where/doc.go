@@ -24,7 +24,7 @@
 // semicolon. Strings use single or double quotes, including typographic ones, and a quote inside a
 // string is doubled. A simple string needs no quotes. A quoted operand is a column or a value,
 // depending on the table's columns. A percent-encoded string with a suffix, as in 'it%27s'::value,
-// is always a value.
+// is always a value (literal.go).
 //
 // A Path is evaluated on cells, and is therefore always part of the remainder. Reads use paths as
 // derived columns, too.

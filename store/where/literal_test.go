@@ -1,6 +1,7 @@
 package where
 
 import (
+	"fmt"
 	"net/url"
 	"strings"
 	"testing"
@@ -46,5 +47,30 @@ func TestInvalidLiterals(t *testing.T) {
 	}
 	if _, err := BindLasting("'x'::value = a", "t", twoStrings); err == nil || !strings.Contains(err.Error(), "in a stored condition") {
 		t.Errorf("a stored condition: got %v", err)
+	}
+}
+
+func TestLiteralFitsItsColumn(t *testing.T) {
+	s := &schema.Schema{Columns: []schema.Column{
+		{ID: 1, Name: "s", Type: schema.Type{Kind: schema.String}}, {ID: 2, Name: "b", Type: schema.Type{Kind: schema.Binary}},
+		{ID: 3, Name: "n", Type: schema.Type{Kind: schema.Int64}},
+	}}
+	row := []schema.Value{{Bytes: []byte("user")}, {Bytes: []byte(" \xff")}, {Int: 7}}
+	for text, want := range map[string]string{
+		"s = 'user'::bytes and s like 'u%25'::bytes and s = 'user'::utf8": "",
+		"(b, n) = ('%20%ff'::bytes, '7'::utf8) and b > ''::bytes":         "",
+
+		"b = 'user'::utf8":    "want bytes, not text",
+		"n = '7'::bytes":      "not bytes",
+		"s = '%ff'::bytes":    "valid UTF-8",
+		"s like '%ff'::bytes": "valid UTF-8",
+		"n = '7'::int":        "or no suffix",
+	} {
+		c, err := Bind(text, "t", s, time.Time{})
+		if want == "" && (err != nil || !c.Fits(s, row)) {
+			t.Errorf("%s: got %v, want a match", text, err)
+		} else if !strings.Contains(fmt.Sprint(err), want) {
+			t.Errorf("%s: got %v, want %s", text, err, want)
+		}
 	}
 }

@@ -3,14 +3,9 @@ package where
 // Parses quoted and unquoted columns and values.
 
 import (
-	"net/url"
 	"strings"
 	"unicode/utf8"
 )
-
-// literalSuffix follows a quoted, percent-encoded value. Programs write their arguments so: the
-// text needs no quote or backslash, so it cannot change how the rest of a condition is parsed.
-const literalSuffix = "::value"
 
 // quotes maps an opening quote to the characters that may close it. Word processors produce
 // typographic quotes in any combination.
@@ -193,12 +188,8 @@ func (p *parser) quoted() (Operand, error) {
 			p.at += nextSize
 		case typographic && !p.boundary():
 			out.WriteRune(r) // ‘it’s’
-		case p.word(literalSuffix):
-			text, err := url.PathUnescape(out.String())
-			if err != nil || !utf8.ValidString(text) {
-				return o, p.fail(o.At, "want percent-encoded UTF-8 before %s", literalSuffix)
-			}
-			return Operand{Text: text, Literal: true, At: o.At}, nil
+		case strings.HasPrefix(p.rest(), "::"):
+			return p.literal(out.String(), o.At)
 		case !p.boundary():
 			return o, p.fail(o.At, "a quote within a text is doubled: 'it''s'")
 		default:

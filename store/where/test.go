@@ -44,11 +44,13 @@ func (t *test) bool(v bool) *Condition {
 
 func (t *test) constant(o Operand) (constant, error) {
 	var c constant
-	var err error
-	if t.exact {
-		c.Value, err = schema.ParseValue(t.column.Type, o.Text)
-	} else {
-		c, err = constantOf(t.column.Type, o.Text, t.now)
+	text, err := o.textFor(t.column.Type.Kind)
+	switch {
+	case err != nil:
+	case t.exact:
+		c.Value, err = schema.ParseValue(t.column.Type, text)
+	default:
+		c, err = constantOf(t.column.Type, text, t.now)
 	}
 	if kind := t.column.Type.Kind; t.lasting && (kind == schema.Timestamp || kind == schema.Date) {
 		if _, moves := relative(strings.ToLower(strings.TrimFunc(o.Text, isSpace)), t.now); moves || err != nil {
@@ -180,7 +182,11 @@ func (t *test) like(anyCase, negated bool) (*Condition, error) {
 	if o.Null {
 		return never, nil
 	}
-	p := patternOf(o.Text)
+	text, err := o.textFor(schema.String)
+	if err != nil {
+		return nil, t.fail(o, err)
+	}
+	p := patternOf(text)
 	low, next := schema.Value{Bytes: []byte(p.literal)}, rowset.AfterPrefix([]byte(p.literal))
 	switch {
 	case anyCase || p.other || p.open && next == nil:

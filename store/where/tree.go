@@ -3,6 +3,7 @@ package where
 // The syntax tree, and its formatting.
 
 import (
+	"cmp"
 	"net/url"
 	"strings"
 	"unicode"
@@ -46,9 +47,10 @@ type Node struct {
 // Operand is a column's name or a value, as text.
 type Operand struct {
 	Text    string
-	Null    bool // the word null
-	Literal bool // it has literalSuffix, and is never a column
-	At      int  // byte offset in the condition, for messages
+	Null    bool   // the word null
+	Literal bool   // it has a suffix such as ::value, and is never a column
+	At      int    // byte offset in the condition, for messages
+	suffix  string // of a Literal; empty means valueSuffix
 }
 
 // String prints a tree so that Parse reads the same tree again.
@@ -86,7 +88,7 @@ func (o Operand) format(left bool) string {
 	case o.Null:
 		return "null"
 	case o.Literal:
-		return "'" + url.PathEscape(o.Text) + "'" + literalSuffix
+		return "'" + url.PathEscape(o.Text) + "'" + cmp.Or(o.suffix, valueSuffix)
 	case left && plainName(o.Text):
 		return o.Text
 	case left:

@@ -130,7 +130,7 @@ func same(a, b *Node) bool {
 }
 
 func sameOperand(a, b Operand) bool {
-	return a.Text == b.Text && a.Null == b.Null && a.Literal == b.Literal
+	return a.Text == b.Text && a.Null == b.Null && a.Literal == b.Literal && a.suffix == b.suffix
 }
 
 var table = &schema.Schema{Columns: []schema.Column{
