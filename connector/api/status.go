@@ -438,4 +438,6 @@ type ErrorBody struct {
 	// For bad_row: the line or row of the request's body, and the column for which it has no value.
 	Position      int64  `json:"position,omitempty"`
 	MissingColumn string `json:"missing_column,omitempty"`
+	// Rows lists that row and further bad ones, if the request has the parameter schema.
+	Rows *[]BadRow `json:"rows,omitempty"`
 }

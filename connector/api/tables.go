@@ -57,6 +57,19 @@ type Written struct {
 	Warning string `json:"warning,omitempty"`
 }
 
+// BadRow is a row that does not fit its table.
+type BadRow struct {
+	Position int64  `json:"position"` // its line or row in the request's body, from 1
+	Message  string `json:"message"`
+}
+
+// TableSchema is what a client needs to encode and decode a table's rows.
+type TableSchema struct {
+	Tag        string         `json:"tag"` // for the parameter schema of gets and writes
+	Columns    []ExportColumn `json:"columns"`
+	PrimaryKey []string       `json:"primary_key"`
+}
+
 // RepeatedHeader is "true" in the response to a write that had already completed.
 const RepeatedHeader = "Nyala-Repeated"
 
@@ -80,6 +93,8 @@ type GetRequest struct {
 // GetResponse is the response to a GetRequest.
 type GetResponse struct {
 	Rows []map[string]any `json:"rows"` // one for each key, in the keys' order; null if the table has no such row
+	// Columns describes the columns that the request has named, if it has the parameter schema.
+	Columns []ExportColumn `json:"columns,omitempty"`
 }
 
 // CursorStart is the cursor= of the first page of a read in key order.

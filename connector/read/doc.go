@@ -21,7 +21,8 @@
 // budget (admission.go).
 //
 // A get (get.go) is such a read with a list of keys, and a page (page.go) one of the keys after its
-// cursor. Both collect their rows before they respond.
+// cursor. Both collect their rows before they respond. The clients' scans (scan.go) send their
+// rows in messages, after each of which another node can continue (resume.go).
 //
 // Reads are repeatable: the same timestamp returns the same rows on any node, as long as it is
 // within the table's history.

@@ -23,8 +23,6 @@ import (
 )
 
 const (
-	// A body longer than longBodyBytes is admitted before the rest of it is read.
-	longBodyBytes    = 16 * kib
 	parsedBodyFactor = 8
 
 	// A get holds its response, because tablets return rows in their own order.
@@ -42,25 +40,11 @@ var errResponseFull = web.Errorf(http.StatusRequestEntityTooLarge, "too_large",
 
 // ServeGet serves the rows with the keys of an api.GetRequest.
 func (r *Reader) ServeGet(w http.ResponseWriter, req *http.Request) error {
+	return r.withBody(req, api.GetBytesMax, parsedBodyFactor, func(body []byte) error { return r.serveGet(w, req, body) })
+}
+
+func (r *Reader) serveGet(w http.ResponseWriter, req *http.Request, body []byte) error {
 	values := req.URL.Query()
-	body, err := io.ReadAll(io.LimitReader(req.Body, longBodyBytes))
-	if err == nil && len(body) == longBodyBytes {
-		size := req.ContentLength
-		if size < 0 || size > api.GetBytesMax {
-			size = api.GetBytesMax
-		}
-		release, failed := r.Admit(req.Context(), size*parsedBodyFactor)
-		if failed != nil {
-			return failed
-		}
-		defer release()
-		body, err = io.ReadAll(io.MultiReader(bytes.NewReader(body), io.LimitReader(req.Body, api.GetBytesMax+1-longBodyBytes)))
-	}
-	if len(body) > api.GetBytesMax {
-		return web.Errorf(http.StatusRequestEntityTooLarge, "too_large", "the body exceeds %d MiB: send fewer keys", api.GetBytesMax/mib)
-	} else if err != nil {
-		return web.BadRequest("the body is incomplete: %v", err)
-	}
 	q, err := parseGet(body)
 	if err == nil {
 		q.At, err = query.ParseTime(values.Get("at"))
@@ -68,11 +52,12 @@ func (r *Reader) ServeGet(w http.ResponseWriter, req *http.Request) error {
 	if err != nil {
 		return web.BadRequest("%v", err)
 	}
-	if err := r.awaitRecord(req.Context(), params.Of(values)); err != nil {
+	if err := r.awaitRecord(req.Context(), req.PathValue("table"), params.Of(values)); err != nil {
 		return err
 	}
 	for held := heldBytes(bytes.Count(q.Keys, []byte("{")), getResponseBytes); ; held = min(held*heldGrowth, getResponseBytes) {
-		if err := r.get(req.Context(), w, req.PathValue("table"), q, held); !errors.Is(err, errResponseFull) || held == getResponseBytes {
+		to := response{format: formatJSON, held: held, schema: values.Get("schema")}
+		if err := r.get(req.Context(), w, req.PathValue("table"), q, to); !errors.Is(err, errResponseFull) || held == getResponseBytes {
 			return err
 		}
 	}
@@ -81,7 +66,6 @@ func (r *Reader) ServeGet(w http.ResponseWriter, req *http.Request) error {
 // parseGet parses an api.GetRequest. The keys remain text, because their values need the schema.
 func parseGet(body []byte) (q query.Request, _ error) {
 	const want = `want {"keys": [{"id": 42}], "columns": ["name"]}, in which columns is optional`
-	body = bytes.TrimSpace(bytes.TrimPrefix(body, []byte("\ufeff")))
 	if end, reason := decode.SkipValue(body, 0, 0); reason != "" || end != len(body) || body[0] != '{' {
 		return q, errors.New("the body is not one JSON object: " + want)
 	}
@@ -102,9 +86,9 @@ func parseGet(body []byte) (q query.Request, _ error) {
 
 var getWriters = sync.Pool{New: func() any { return bufio.NewWriterSize(nil, 64*kib) }}
 
-// get responds with the rows of q.Keys, or returns errResponseFull if they need more than held bytes.
-func (r *Reader) get(ctx context.Context, w http.ResponseWriter, table string, q query.Request, held int64) error {
-	out, err := r.rows(ctx, table, q, response{format: formatJSON, held: held})
+// get responds with the rows of q.Keys, or returns errResponseFull if they need more than to.held.
+func (r *Reader) get(ctx context.Context, w http.ResponseWriter, table string, q query.Request, to response) error {
+	out, err := r.rows(ctx, table, q, to)
 	if err != nil {
 		return err
 	}
@@ -117,7 +101,7 @@ func (r *Reader) get(ctx context.Context, w http.ResponseWriter, table string, q
 		start := len(text)
 		text = slices.Grow(text, int(in.Rows.RowBytes(in.At))+20*len(out.Columns))
 		text = objects.Append(text, in.Rows, in.At)
-		if int64(len(text)) > held {
+		if int64(len(text)) > to.held {
 			return errResponseFull
 		}
 		i, _ := slices.BinarySearchFunc(keys, in.Key(), func(k query.Key, key []byte) int { return bytes.Compare(k.Encoded, key) })
@@ -128,13 +112,24 @@ func (r *Reader) get(ctx context.Context, w http.ResponseWriter, table string, q
 	if err != io.EOF {
 		return err
 	}
-	const head, tail = `{"rows":[`, "]}\n"
+	head := `{"rows":[`
+	if to.schema != "" && len(q.Columns) > 0 {
+		columns, _ := json.Marshal(api.ExportColumns(out.Columns)) // it cannot fail
+		head = `{"columns":` + string(columns) + `,"rows":[`
+	}
+	out.setHeaders(w)
+	writeFound(w, head, text, rows)
+	return nil
+}
+
+// writeFound responds with head and the rows, each of which is a part of text. That starts with null.
+func writeFound(w http.ResponseWriter, head string, text []byte, rows [][2]int) {
+	const tail = "]}\n"
 	size := len(head) + max(len(rows)-1, 0) + len(tail)
 	for i := range rows {
 		rows[i][1] = max(rows[i][1], len("null"))
 		size += rows[i][1] - rows[i][0]
 	}
-	out.setHeaders(w)
 	w.Header().Set("Content-Type", contentTypes[formatJSON])
 	w.Header().Set("Content-Length", strconv.Itoa(size))
 	to := getWriters.Get().(*bufio.Writer) // it fails only if the client has left
@@ -150,5 +145,4 @@ func (r *Reader) get(ctx context.Context, w http.ResponseWriter, table string, q
 	_ = to.Flush()
 	to.Reset(nil)
 	getWriters.Put(to)
-	return nil
 }

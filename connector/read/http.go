@@ -8,7 +8,6 @@ import (
 	"net/http"
 	"net/url"
 	"strconv"
-	"strings"
 	"time"
 
 	"nyala/connector/api"
@@ -17,14 +16,11 @@ import (
 	"nyala/connector/internal/http/params"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
-	"nyala/internal/wait"
-	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
 const (
-	afterLimit    = 10 * time.Second // how long after= waits, unless timeout= is set
-	schemaTimeout = time.Second      // how long to wait for columns that another node's catalog already has
+	schemaTimeout = time.Second // how long to wait for columns that another node's catalog already has
 
 	// A query longer than longQueryBytes is admitted before it is parsed, because parsing
 	// multiplies its size.
@@ -46,7 +42,7 @@ func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 	if err != nil {
 		return web.BadRequest("%v", err)
 	}
-	if err := r.awaitRecord(req.Context(), params.Of(values)); err != nil {
+	if err := r.awaitRecord(req.Context(), req.PathValue("table"), params.Of(values)); err != nil {
 		return err
 	}
 	format := csvFor(w, req, formatOf(values.Get("format")))
@@ -61,7 +57,7 @@ func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 	if q.Cursor == "" {
 		out, err = r.rows(req.Context(), req.PathValue("table"), q, response{format: format})
 	} else {
-		out, next, err = r.page(req.Context(), req.PathValue("table"), q, format)
+		out, next, err = r.page(req.Context(), req.PathValue("table"), q, response{format: format})
 		if next != "" {
 			w.Header().Set(api.CursorHeader, next)
 		}
@@ -106,8 +102,8 @@ func (r *Reader) writeRows(w http.ResponseWriter, req *http.Request, out *Rows, 
 }
 
 func writeCount(w http.ResponseWriter, s query.Stream) error {
-	total := int64(0)
-	if err := Each(s, func(b *batch.Batch) error { total += int64(b.Rows); return nil }); err != nil {
+	total, err := countRows(s)
+	if err != nil {
 		return err
 	}
 	fmt.Fprintln(w, total)
@@ -133,44 +129,6 @@ func (r *Reader) writeBatches(w http.ResponseWriter, s query.Stream) error {
 func repeatSince(w http.ResponseWriter, q query.Request) {
 	if q.Since > 0 {
 		w.Header().Set(api.SinceHeader, strconv.FormatInt(q.Since, 10))
-	}
-}
-
-// awaitRecord waits until the record named by after=topic:partition:offset is readable. after= may
-// also be the timestamp of an earlier response, which every read reaches anyway.
-func (r *Reader) awaitRecord(ctx context.Context, q *params.Query) error {
-	after := q.Get("after")
-	parts := strings.Split(after, ":")
-	if after == "" || len(parts) == 1 {
-		return nil
-	}
-	limit := afterLimit
-	if q.Get("timeout") != "" {
-		limit = q.Duration("timeout")
-	}
-	if q.Err != nil {
-		return web.BadRequest("%v", q.Err)
-	}
-	last := len(parts) - 1
-	partition, err1 := strconv.ParseInt(parts[max(0, last-1)], 10, 32)
-	offset, err2 := strconv.ParseInt(parts[last], 10, 64)
-	if last < 2 || err1 != nil || err2 != nil {
-		return web.BadRequest("after %q: want a timestamp or topic:partition:offset", after)
-	}
-	topic := strings.Join(parts[:last-1], ":")
-	ctx, cancel := context.WithTimeout(ctx, limit)
-	defer cancel()
-	for {
-		for _, o := range r.Node.Offsets(ctx) {
-			if o.Topic == topic && int64(o.Partition) == partition && max(o.Checkpoint, o.Watermark) > offset {
-				return nil
-			}
-		}
-		if ctx.Err() != nil {
-			return web.Errorf(http.StatusGatewayTimeout, "not_in_yet",
-				"the record %s is not readable after %s: `nyala status` shows how far its partition has been read", after, limit)
-		}
-		wait.Sleep(ctx, 20*time.Millisecond)
 	}
 }
 

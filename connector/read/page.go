@@ -6,8 +6,6 @@ package read
 import (
 	"cmp"
 	"context"
-	"encoding/base64"
-	"encoding/binary"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -24,31 +22,14 @@ import (
 // precedes its rows.
 const pageBytes = 16 * mib
 
-// cursor is followed by the last key as a JSON object, and by a CRC-32 of both. It need not be
-// signed, because a request's parameters can express all that it contains.
+// cursor is the fixed part of a page's token.
 type cursor struct {
 	At, Since, Now int64  // of the first page, so that relative times stay fixed
 	Read           uint32 // a checksum of the table, the order and the conditions
 }
 
-func (c cursor) encode(key []byte) string {
-	all, _ := binary.Append(nil, binary.BigEndian, c) // its size is fixed
-	all = append(all, key...)
-	return base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(all, crc32.ChecksumIEEE(all)))
-}
-
-func parseCursor(text string) (c cursor, key []byte, ok bool) {
-	all, err := base64.RawURLEncoding.Strict().DecodeString(text)
-	end := len(all) - 4
-	if err != nil || end <= binary.Size(c) || binary.BigEndian.Uint32(all[end:]) != crc32.ChecksumIEEE(all[:end]) {
-		return c, nil, false
-	}
-	n, err := binary.Decode(all, binary.BigEndian, &c)
-	return c, all[n:end], err == nil
-}
-
 // page reads the page that q.Cursor names. next is "" if no rows follow it.
-func (r *Reader) page(ctx context.Context, table string, q query.Request, format string) (out *Rows, next string, err error) {
+func (r *Reader) page(ctx context.Context, table string, q query.Request, to response) (out *Rows, next string, err error) {
 	requested := q
 	t, ok := r.Node.Catalog().Table(table)
 	if !ok {
@@ -59,7 +40,7 @@ func (r *Reader) page(ctx context.Context, table string, q query.Request, format
 	read := crc32.ChecksumIEEE(fmt.Appendf(nil, "%d %s %d %q", t.ID, q.Order, q.Tablet, q.Where))
 	c := cursor{At: q.At, Since: q.Since, Now: time.Now().UnixMicro(), Read: read}
 	if q.Cursor != api.CursorStart {
-		if c, q.After, ok = parseCursor(q.Cursor); !ok {
+		if c, q.After, ok = parseToken[cursor](q.Cursor); !ok || q.After == nil {
 			return nil, "", web.BadRequest("the cursor is damaged: want %s, or the header %s of the previous page", api.CursorStart,
 				api.CursorHeader)
 		} else if c.Read != read {
@@ -70,34 +51,35 @@ func (r *Reader) page(ctx context.Context, table string, q query.Request, format
 	rows := int(min(cmp.Or(q.Limit, pageBytes), pageBytes))
 	q.Limit = int64(rows) + 1 // the further row shows that the page is not the last
 	for held := heldBytes(rows, pageBytes); ; held = min(held*heldGrowth, pageBytes) {
-		out, err = r.rows(ctx, table, q, response{format: format, held: held})
+		to.held = held
+		out, err = r.rows(ctx, table, q, to)
 		if err != nil {
-			return nil, "", explainExpiry(err, q)
+			return nil, "", explainExpiry(err, q.Cursor)
 		}
 		if out.table != t.ID { // the cursor is of the table that it replaced
 			out.Stream.Close()
-			return r.page(ctx, table, requested, format)
+			return r.page(ctx, table, requested, to)
 		}
 		page, more, err := collect(out, rows, held)
 		if err == nil && (!more || page.Rows == rows || held == pageBytes) {
 			c.At = out.Timestamp
 			if more {
-				next = c.encode(out.plan.KeyOf(page, page.Rows-1))
+				next = encodeToken(c, out.plan.KeyOf(page, page.Rows-1))
 			}
 			page.Columns = page.Columns[:len(out.Columns)]
 			out.Stream = &collected{out.Stream, page}
 			return out, next, nil
 		}
 		if err := errors.Join(err, out.Stream.Close()); err != nil {
-			return nil, "", explainExpiry(err, q)
+			return nil, "", explainExpiry(err, q.Cursor)
 		}
 	}
 }
 
 // explainExpiry blames the cursor for history that is gone. A remote tablet reports that only when
 // it is read.
-func explainExpiry(err error, q query.Request) error {
-	if old, ok := errors.AsType[*web.Error](err); ok && old.Code == "history_too_old" && q.After != nil {
+func explainExpiry(err error, token string) error {
+	if old, ok := errors.AsType[*web.Error](err); ok && old.Code == "history_too_old" && token != api.CursorStart {
 		return web.Errorf(old.Status, old.Code, "the cursor has expired, so start again: %v", old)
 	}
 	return err

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/schematag"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
 	"nyala/store/schema"
@@ -32,6 +33,10 @@ type response struct {
 	// held is the size of the rows that a get or a page collects before it responds. Its stream has
 	// the columns plan.Merged, which start with Rows.Columns and include the key.
 	held int64
+	// position is that of a resumable scan, or nil. Its stream has the columns plan.Merged too.
+	position *position
+	schema   string // the tag of the schema that the client expects, or ""
+	admitted func() // called once the read has its timestamp and its memory; may be nil
 }
 
 // Rows starts an internal read, which bypasses admission control. The caller closes the stream.
@@ -45,20 +50,15 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 	if !ok {
 		return nil, web.NoTable(table)
 	}
-	plan, groups, err := bind(table, t.Schema, q)
-	if err == nil && contentTypes[to.format] != "" {
-		err = plan.Repeated()
-	}
+	plan, groups, err := to.bind(t, q)
 	if err != nil && to.format != "" {
 		r.CatchUp(ctx)
 		if now, ok := r.Node.Catalog().Table(table); !ok || !sameColumns(now, t) {
 			return r.rows(ctx, table, q, to)
 		}
 	}
-	if errors.Is(err, query.ErrTooManyKeys) {
-		return nil, web.Errorf(http.StatusRequestEntityTooLarge, "too_large", "%v", err)
-	} else if err != nil {
-		return nil, web.BadRequest("%v", err)
+	if err != nil {
+		return nil, err
 	}
 	tablets := pruneTablets(t, plan, q.Tablet)
 	choose := func(now *catalog.Table) []catalog.TabletID {
@@ -80,11 +80,16 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 	if err := checkTablet(s, catalog.TabletID(q.Tablet)); err != nil {
 		return nil, err
 	}
+	return r.open(ctx, s, q, plan, groups, to)
+}
+
+// open starts to read a settled table.
+func (r *Reader) open(ctx context.Context, s *Settled, q query.Request, plan *query.Plan, groups *aggregation, to response) (*Rows, error) {
 	scan := tabletScan{plan: plan, at: s.Timestamp, since: q.Since, ordered: q.Order != "" && !q.Count, aggregation: groups}
 	scan.keysOf, scan.get = keysByTablet(s.Table, plan), q.Keys != nil
 	scan.promises, scan.view = s.promises, s.View
 	columns := plan.Columns
-	if to.held > 0 {
+	if to.held > 0 || to.position != nil {
 		plan.Columns = plan.Merged
 	}
 	if groups != nil {
@@ -104,11 +109,16 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 	if err != nil {
 		return nil, err
 	}
+	if to.admitted != nil {
+		to.admitted()
+	}
 	scan.localUntil = time.Now().Add(localTimeout)
 	var stream query.Stream
 	switch {
 	case groups != nil:
 		stream, err = r.aggregate(ctx, s.Tablets, scan)
+	case to.position != nil && to.position.byTablet:
+		stream = r.fromPosition(ctx, s, q, scan, to.position)
 	case scan.ordered:
 		stream, err = r.ordered(ctx, s.Table, s.Tablets, scan)
 	case scan.parallel > 1:
@@ -123,8 +133,25 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 	if q.Limit > 0 && !q.Count {
 		stream = &limited{stream, q.Limit}
 	}
-	return &Rows{Columns: columns, Version: t.Schema.Version, Timestamp: s.Timestamp, Stream: &releasing{stream, release}, plan: plan,
-		table: t.ID}, nil
+	return &Rows{Columns: columns, Version: plan.Schema.Version, Timestamp: s.Timestamp, Stream: &releasing{stream, release}, plan: plan,
+		table: s.Table.ID}, nil
+}
+
+// bind resolves a request against a table, and returns its errors as responses.
+func (to response) bind(t *catalog.Table, q query.Request) (*query.Plan, *aggregation, error) {
+	if err := schematag.Check(to.schema, t.Name, t.Schema); err != nil {
+		return nil, nil, err
+	}
+	plan, groups, err := bind(t.Name, t.Schema, q)
+	if err == nil && contentTypes[to.format] != "" {
+		err = plan.Repeated()
+	}
+	if errors.Is(err, query.ErrTooManyKeys) {
+		return nil, nil, web.Errorf(http.StatusRequestEntityTooLarge, "too_large", "%v", err)
+	} else if err != nil {
+		return nil, nil, web.BadRequest("%v", err)
+	}
+	return plan, groups, nil
 }
 
 // sameColumns reports whether a plan for one view of a table is valid for another.

@@ -25,6 +25,14 @@ func Each(s query.Stream, visit func(*batch.Batch) error) error {
 	}
 }
 
+func countRows(s query.Stream) (total int64, err error) {
+	err = Each(s, func(b *batch.Batch) error {
+		total += int64(b.Rows)
+		return nil
+	})
+	return total, err
+}
+
 // sequence concatenates streams. Each is opened when the previous one has ended.
 type sequence struct {
 	left []func() (query.Stream, error) // not opened yet

@@ -29,6 +29,7 @@ type RowError struct {
 	Err           error
 	Position      int64
 	MissingColumn string
+	Rows          *[]api.BadRow
 }
 
 func (e *RowError) Error() string { return e.Err.Error() }
@@ -49,8 +50,8 @@ func NoTable(name string) error {
 	return Errorf(http.StatusNotFound, "table_not_found", "there is no table %q; `nyala status` lists the tables", name)
 }
 
-// WriteError responds with an error. Internal errors are also logged.
-func WriteError(w http.ResponseWriter, r *http.Request, log *slog.Logger, err error) {
+// Describe returns the status and the body of an error's response.
+func Describe(err error) (int, api.ErrorBody) {
 	status, code := http.StatusInternalServerError, "internal"
 	var known *Error
 	switch {
@@ -61,12 +62,18 @@ func WriteError(w http.ResponseWriter, r *http.Request, log *slog.Logger, err er
 	case errors.Is(err, context.Canceled):
 		status, code = http.StatusServiceUnavailable, "stopping"
 	}
-	if status == http.StatusInternalServerError {
-		log.Error("request failed", "path", r.URL.Path, "error", err)
-	}
 	body := api.ErrorBody{Code: code, Message: err.Error()}
 	if row, ok := errors.AsType[*RowError](err); ok {
-		body.Position, body.MissingColumn = row.Position, row.MissingColumn
+		body.Position, body.MissingColumn, body.Rows = row.Position, row.MissingColumn, row.Rows
+	}
+	return status, body
+}
+
+// WriteError responds with an error. Internal errors are also logged.
+func WriteError(w http.ResponseWriter, r *http.Request, log *slog.Logger, err error) {
+	status, body := Describe(err)
+	if status == http.StatusInternalServerError {
+		log.Error("request failed", "path", r.URL.Path, "error", err)
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)

@@ -32,18 +32,28 @@ func (s *Server) checkRanges(t *catalog.Table, b *body) error {
 	kept := max(t.Floor, t.Retained(catalog.Micros(now)))
 	text := func(v int64) []byte { return schema.AppendText(nil, c.Type, schema.Value{Int: v}) }
 	const advice = "if it is a number in another unit, set timestamp_unit; if it is right, raise %s in the range of the table"
-	for row := range values.Rows {
+	for row, more := 0, true; more && row < values.Rows; row++ {
 		switch v := values.Int(row); {
 		case v < low:
-			return b.reject(row, "column %s: got %s, want %s or later: "+advice, c.Name, text(v), text(low), "past")
+			more = b.reject(b.places[row], "column %s: got %s, want %s or later: "+advice, c.Name, text(v), text(low), "past")
 		case v > high:
-			return b.reject(row, "column %s: got %s, want %s or earlier: "+advice, c.Name, text(v), text(high), "future")
+			more = b.reject(b.places[row], "column %s: got %s, want %s or earlier: "+advice, c.Name, text(v), text(high), "future")
 		case v < kept && r.RangeOf(v)+r.Every <= kept:
-			return b.reject(row, "column %s: got %s, want %s or later: the table keeps no older rows (retain)",
+			more = b.reject(b.places[row], "column %s: got %s, want %s or later: the table keeps no older rows (retain)",
 				c.Name, text(v), text(r.RangeOf(kept)))
 		}
 	}
-	return nil
+	return b.rejection()
+}
+
+// rejectUnplaced rejects the rows for which the table accepts no range partition.
+func (b *body) rejectUnplaced(s *schema.Schema, rows *ingest.Direct) error {
+	for _, row := range rows.Unplaced {
+		if !b.reject(b.places[row], "column %s: the table has no range partition for this row", s.Columns[s.Range.Column].Name) {
+			break
+		}
+	}
+	return b.rejection()
 }
 
 // bounds returns the earliest and latest allowed time of a table's rows, in microseconds since

@@ -29,6 +29,8 @@ type request struct {
 	op            batch.Op
 	unit          decode.Unit
 	dry           bool
+	keepNulls     bool            // an explicit null stays null in a nullable column
+	schema        string          // the tag of the schema by which the client has encoded the rows, or ""
 	file          rowfile.Options // without Columns
 	body          []byte
 	sum           string
@@ -62,6 +64,7 @@ func parseRequest(r *http.Request) (*request, error) {
 		return nil, web.BadRequest("timestamp_unit %q: want s, ms, us or ns", v.Get("timestamp_unit"))
 	}
 	q.dry, q.file.IgnoreUnknown, q.sequence = v.Bool("dry_run"), v.Bool("ignore_unknown"), v.Count("sequence")
+	q.keepNulls, q.schema = v.Bool("keep_nulls"), v.Get("schema")
 	if v.Err != nil {
 		return nil, web.BadRequest("%v", v.Err)
 	}
@@ -79,7 +82,7 @@ func parseRequest(r *http.Request) (*request, error) {
 }
 
 func checkSource(name string) error {
-	if sourceName.MatchString(name) && len(name) <= sourceBytesMax {
+	if sourceName.MatchString(strings.TrimPrefix(name, temporaryMark)) && len(name) <= sourceBytesMax {
 		return nil
 	}
 	return web.BadRequest("source %.200q: want a name for the writer, of up to %d letters, digits and _.:/@+-, as in "+
@@ -124,6 +127,7 @@ func (q *request) takeBody(r *http.Request, u *upload) error {
 	if q.source == "" {
 		return nil
 	}
+	// The sum omits keepNulls, so that an upgraded client can complete an interrupted request.
 	h := sha256.New()
 	fmt.Fprintf(h, "%d %d %q %q %q\n", q.op, q.unit, q.file.Format, q.file.TimeZone, q.file.Null)
 	h.Write(q.body)

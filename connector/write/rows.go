@@ -4,6 +4,7 @@ package write
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -32,12 +33,34 @@ type body struct {
 	rows   *batch.Builder
 	unit   string  // the unit of places: line or row
 	places []int64 // each row's position in the body
+
+	listsBad bool          // the client wants all bad rows, so that it can drop them in one step
+	bad      *web.RowError // about the rows that were rejected so far, or nil
 }
 
-// reject returns the error for a request with a bad row.
-func (b *body) reject(row int, format string, args ...any) *web.RowError {
-	err := web.Errorf(http.StatusBadRequest, "bad_row", "%s %d: %s", b.unit, b.places[row], fmt.Sprintf(format, args...))
-	return &web.RowError{Err: err, Position: b.places[row]}
+// badRowsMax bounds the rows that an error lists.
+const badRowsMax = 1000
+
+// reject records the bad row at a position, and reports whether to look for more.
+func (b *body) reject(place int64, format string, args ...any) (more bool) {
+	message := fmt.Sprintf(format, args...)
+	if b.bad == nil {
+		b.bad = &web.RowError{Err: web.Errorf(http.StatusBadRequest, "bad_row", "%s %d: %s", b.unit, place, message), Position: place}
+	}
+	if !b.listsBad {
+		return false
+	}
+	b.bad.Rows = cmp.Or(b.bad.Rows, new([]api.BadRow))
+	*b.bad.Rows = append(*b.bad.Rows, api.BadRow{Position: place, Message: fmt.Sprintf("%.500s", message)})
+	return len(*b.bad.Rows) < badRowsMax
+}
+
+// rejection returns the error about the rejected rows, or nil if there are none.
+func (b *body) rejection() error {
+	if b.bad == nil {
+		return nil
+	}
+	return b.bad
 }
 
 // decoderKey is all that a request's decoder depends on.
@@ -106,22 +129,30 @@ func (q *request) decode(view *catalog.Snapshot, s *schema.Schema, decoders *dec
 		return nil, web.Errorf(http.StatusBadRequest, "bad_row", "%v", err)
 	}
 	f := &format{Decoder: d, in: in, cellVersions: s.CellVersionsColumn()}
-	b := &body{rows: batch.NewBuilder(s.Columns, min(len(q.body)/256+1, 64)), unit: in.Unit()}
+	replaces := q.op == batch.Upsert || q.op == batch.Insert
+	f.seesNulls = q.op == batch.Update || q.keepNulls && replaces && slices.ContainsFunc(s.Columns, func(c schema.Column) bool {
+		return c.Nullable && c.Default != nil
+	})
+	b := &body{rows: batch.NewBuilder(s.Columns, min(len(q.body)/256+1, 64)), unit: in.Unit(), listsBad: q.schema != ""}
 	record := &decode.Record{Value: []byte{}} // the format reads f.row
 	for {
 		if f.row, err = in.Next(); err == io.EOF {
-			return b, nil
+			return b, b.rejection()
 		} else if err != nil {
 			return nil, web.Errorf(http.StatusBadRequest, "bad_row", "%v", err)
 		}
-		b.places = append(b.places, f.row.Place)
 		if _, err := decode.Decode(f, record, b.rows); err != nil {
-			rejected := b.reject(len(b.places)-1, "%s", f.explain(err))
-			if bad, ok := errors.AsType[*decode.BadRecord](err); ok && bad.Got == decode.GotNothing {
-				rejected.MissingColumn = bad.Column
+			first := b.bad == nil
+			more := b.reject(f.row.Place, "%s", f.explain(err))
+			if bad, ok := errors.AsType[*decode.BadRecord](err); first && ok && bad.Got == decode.GotNothing {
+				b.bad.MissingColumn = bad.Column
 			}
-			return nil, rejected
+			if !more {
+				return nil, b.rejection()
+			}
+			continue
 		}
+		b.places = append(b.places, f.row.Place)
 		if len(b.places) > api.WriteRowsMax || b.rows.Bytes() > rowsBytesMax {
 			return nil, tooLarge("%s %d: want at most %d rows, which take at most %d bytes in the table's columns",
 				b.unit, f.row.Place, api.WriteRowsMax, rowsBytesMax)
@@ -148,7 +179,8 @@ type format struct {
 	in  *rowfile.Reader
 	row rowfile.Row
 
-	cellVersions int // that column's position, or -1
+	cellVersions int  // that column's position, or -1
+	seesNulls    bool // null in JSON differs from an absent field; the decoder itself handles that for a merge
 }
 
 // Value implements decode.Format.
@@ -177,10 +209,10 @@ func (f *format) Value([]byte) (op batch.Op, reason decode.Reason) {
 	return op, reason
 }
 
-// object reads a line of NDJSON. Only an update distinguishes null from absent.
+// object reads a line of NDJSON.
 func (f *format) object() decode.Reason {
 	text := f.row.Object
-	if _, reason := f.Decoder.Value(text); reason != "" || f.Options.Op != batch.Update {
+	if _, reason := f.Decoder.Value(text); reason != "" || !f.seesNulls {
 		return reason
 	}
 	for name, at := range json.Members(text) {

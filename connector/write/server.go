@@ -17,6 +17,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/schematag"
 	"nyala/connector/web"
 	"nyala/ingest"
 	"nyala/internal/wait"
@@ -30,6 +31,8 @@ type Options struct {
 	Self    catalog.Member
 	Tables  func() []configs.Table
 	Now     func() time.Time
+	// Timestamp is the clock of writes, which follows a jump of Now only later; nil means Now.
+	Timestamp func() time.Time
 	// Barrier returns a catalog with everything committed before the call.
 	Barrier func(ctx context.Context, at int64) (*catalog.Snapshot, error)
 	// View returns the node's own catalog, or nil if Barrier is likely to fail. If View is nil, every
@@ -66,6 +69,9 @@ const (
 // New creates a Server.
 func New(o Options) *Server {
 	o.Context = cmp.Or(o.Context, context.Background())
+	if o.Timestamp == nil {
+		o.Timestamp = o.Now
+	}
 	slots, sender := min(max(o.MemoryBytes/memoryPerSlot, 1), slotsMax), sha256.Sum256([]byte(o.Self.String()))
 	return &Server{Options: o, slots: make(chan struct{}, slots), small: make(chan struct{}, slots), bodies: newBodies(o.MemoryBytes),
 		puts: ingest.Putter{Context: o.Context, Sender: offsets.TopicID(sender[:])}}
@@ -94,6 +100,9 @@ func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	view, t, err := s.table(ctx, q.table)
+	if err == nil && q.source != "" && !q.dry && s.freeAbandoned(ctx, t, q.source) {
+		view, t, err = s.table(ctx, q.table)
+	}
 	if err != nil {
 		return err
 	}
@@ -134,47 +143,6 @@ func (s *Server) attempt(ctx context.Context, w http.ResponseWriter, q *request,
 		answer.Warning = strings.Join(u.InputWarnings(0), "; ")
 	}
 	return web.WriteJSON(w, answer)
-}
-
-// ServeSource responds with a source's most recent writes.
-func (s *Server) ServeSource(w http.ResponseWriter, r *http.Request) error {
-	_, t, err := s.table(r.Context(), r.PathValue("table"))
-	if err != nil {
-		return err
-	}
-	writer := t.Writer(r.PathValue("source"))
-	out := api.WriteSource{Writes: []api.Written{}}
-	for _, k := range writer.Writes {
-		out.Writes = append(out.Writes, answerOf(t.Name, writer.Name, k))
-	}
-	return web.WriteJSON(w, out)
-}
-
-// ServeForget deletes a source. One that does not exist is not an error, so that a retry succeeds.
-func (s *Server) ServeForget(w http.ResponseWriter, r *http.Request) error {
-	name := r.PathValue("source")
-	if err := checkSource(name); err != nil {
-		return err
-	}
-	ctx, cancel := context.WithTimeout(r.Context(), catalogLimit)
-	defer cancel()
-	_, t, err := s.table(ctx, r.PathValue("table"))
-	if err != nil {
-		return err
-	}
-	last, _ := t.Writer(name).Last()
-	view, err := s.commit(ctx, catalog.ForgetWriter{Table: t.ID, Writer: name, First: last.First})
-	if err != nil {
-		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "the source may still exist, try again: %v", err)
-	}
-	now, ok := view.Table(t.Name)
-	if !ok {
-		return web.NoTable(t.Name)
-	}
-	if _, wrote := now.Writer(name).Last(); wrote {
-		return web.Errorf(http.StatusServiceUnavailable, "busy", "source %s or its table changed meanwhile: try again", name)
-	}
-	return web.WriteJSON(w, api.WriteSource{Writes: []api.Written{}})
 }
 
 func answerOf(table, source string, k catalog.Write) api.Written {
@@ -231,6 +199,9 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, on *basis, 
 	if err != nil {
 		return k, false, web.NoTable(q.table)
 	}
+	if err := schematag.Check(q.schema, q.table, layout.Schema); err != nil && !begun {
+		return k, false, err
+	}
 	b, err := q.decode(view, layout.Schema, &s.decoders)
 	if err == nil {
 		err = b.hash(view, t.Name, layout.Schema, q.op)
@@ -274,9 +245,8 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, on *basis, 
 		}
 	}
 	rows, err := writer.Place(ctx, q.table, layout, b.rows, q.op)
-	if err == nil && needsRanges && len(rows.Unplaced) > 0 {
-		err = b.reject(int(rows.Unplaced[0]), "column %s: the table has no range partition for this row",
-			t.Schema.Columns[t.Schema.Range.Column].Name)
+	if err == nil && needsRanges {
+		err = b.rejectUnplaced(t.Schema, rows)
 	}
 	if err == nil && q.source == "" {
 		var a ingest.Answer

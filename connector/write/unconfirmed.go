@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"nyala/connector/catalog"
 	"nyala/ingest"
@@ -37,6 +38,9 @@ func (s *Server) localBasis(q *request) *basis {
 		return nil
 	}
 	if _, repeated := t.Writer(q.source).Find(q.sequence); repeated {
+		return nil
+	}
+	if _, wrote := t.Writer(q.source).Last(); !wrote && strings.HasPrefix(q.source, temporaryMark) { // see freeAbandoned
 		return nil
 	}
 	return &basis{view, t, true}

@@ -62,6 +62,7 @@ QUERY = {
 }
 BODY = {
     "getRows": [{"keys": [{"tenant": 1, "id": 1}, {"tenant": 9, "id": 9}]}, {"keys": [], "columns": ["geo.zip"]}],
+    "scanMessages": [{"resume": "start", "limit": 3}, {"count": True}, {"order": "key", "limit": 1, "cursor": "start"}],
     "deleteRows": [{"where": ["id = 7"]}, {"where": ["id = 8"], "purge": True}, {"contains": ["x"], "dry_run": True}],
     "seekConnector": [{"to": "earliest", "dry_run": True}, {"to": "-24h"}],
     "connectAlterOffsets": [{"offsets": [{"partition": {"kafka_topic": "orders", "kafka_partition": 0}, "offset": None}]}],

@@ -16,7 +16,7 @@ import (
 )
 
 // CheckKeyedReads compares the last rows of a table at a timestamp, or now for 0, with two pages and
-// with a get of their keys. It draws no random numbers.
+// with a get of their keys. It also resumes a scan. It draws no random numbers.
 func (c *Cluster) CheckKeyedReads(id, table string, at int64) (err error) {
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
@@ -52,6 +52,9 @@ func (c *Cluster) CheckKeyedReads(id, table string, at int64) (err error) {
 	got, _ := call(http.MethodPost, "get?", `{"columns":`+JSON(key)+`,"keys":[`+keys+"]}")
 	if err == nil && (pages != want || got != `{"rows":[`+keys+"]}\n") {
 		err = fmt.Errorf("the last keys are %s, but the pages have %s, and a get has %s", want, pages, got)
+	}
+	if err == nil {
+		_, err = c.ScanAndResume(id, table, api.ScanRequest{Columns: key, At: uint64(at), Limit: 100})
 	}
 	return err
 }

@@ -106,9 +106,11 @@ var routeRights = map[string]string{
 	"GET /api/v1/jobs":     "monitor",
 	"GET /api/v1/overview": "monitor", "GET /api/v1/history": "monitor", "GET /api/v1/events": "monitor", "GET /api/v1/tablets": "monitor",
 
-	"GET /api/v1/tables/{table}":      "read write",
-	"GET /api/v1/tables/{table}/rows": "read", "GET /api/v1/tables/{table}/snapshot": "read",
+	"GET /api/v1/tables/{table}":        "read write",
+	"GET /api/v1/tables/{table}/schema": "read write",
+	"GET /api/v1/tables/{table}/rows":   "read", "GET /api/v1/tables/{table}/snapshot": "read",
 	"POST /api/v1/tables/{table}/get":  "read",
+	"POST /api/v1/tables/{table}/scan": "read",
 	"POST /api/v1/tables/{table}/rows": "write", "GET /api/v1/tables/{table}/sources/{source...}": "write",
 	"DELETE /api/v1/tables/{table}/sources/{source...}": "write",
 

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"math/rand/v2"
@@ -41,7 +42,7 @@ var keyValues = map[string][]string{
 		`"80000000-0000-0000-0000-000000000000"`, `"ffffffff-ffff-ffff-ffff-ffffffffffff"`},
 }
 
-// Gets, both orders, row comparisons and pages agree with a model, on any node and while rows change.
+// Gets, orders, row comparisons, pages and resumed scans match a model, on any node, while rows change.
 // A key is the digits a, b and c of a number in base 5, so the keys' order is the numbers' order.
 func TestKeyedReadsMatchAModel(t *testing.T) {
 	for seed, table := range [][4]string{
@@ -153,6 +154,8 @@ func (m *keyedModel) checkPages() {
 			q.Set("order", "key_desc")
 			slices.Reverse(want)
 		}
+		resume := m.scan(api.ScanRequest{Where: q["where"], Columns: q["columns"], Order: q.Get("order"), Limit: uint64(limit)}, want)
+		resumeUnordered := m.scan(api.ScanRequest{Where: q["where"], Columns: q["columns"], Limit: uint64(limit % 2 * limit)}, want)
 		if first, _ := readPage(m.c, m.node(), q); !slices.Equal(first, want[:min(limit, len(want))]) {
 			m.c.T.Fatalf("%v: got %v, want the first of %v", q, first, want)
 		}
@@ -170,6 +173,28 @@ func (m *keyedModel) checkPages() {
 		}
 		if !slices.Equal(got, want) {
 			m.c.T.Fatalf("%v: the pages have %v, want %v", q, got, want)
+		}
+		resume()
+		resumeUnordered()
+	}
+}
+
+// scan checks a resumable scan of n1. The result resumes it on n2, at a random token and at the last.
+func (m *keyedModel) scan(q api.ScanRequest, matching []string) (resume func()) {
+	q.Resume = api.CursorStart
+	all, err := m.c.Scan("n1", "events", q)
+	m.c.Must(err)
+	if want := min(len(matching), cmp.Or(int(q.Limit), len(matching))); len(all.Rows) != want {
+		m.c.T.Fatalf("%+v: got %v, want %d of %v", q, all.Rows, want, matching)
+	}
+	for i, row := range all.Rows {
+		if at := slices.Index(matching, row+"\n"); at < 0 || q.Order != "" && at != i || slices.Index(all.Rows, row) != i {
+			m.c.T.Fatalf("%+v: got %v of %v", q, all.Rows, matching)
+		}
+	}
+	return func() {
+		for _, i := range []int{m.rng.IntN(len(all.Tokens)), len(all.Tokens) - 1} {
+			m.c.Must(m.c.CheckResumes("n2", "events", q, all, all.Tokens[i]))
 		}
 	}
 }

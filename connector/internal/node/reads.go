@@ -134,7 +134,7 @@ func (n *Node) fenceTablet(ctx context.Context, id catalog.TabletID, floor offse
 func (n *Node) newWriteServer() *write.Server {
 	return write.New(write.Options{
 		Context: n.Context, Self: n.Member(),
-		Tables: func() []configs.Table { return n.Definition.Now().Config.Tables }, Now: n.Clocks.Now,
+		Tables: func() []configs.Table { return n.Definition.Now().Config.Tables }, Now: n.Clocks.Now, Timestamp: n.Clocks.Timestamp,
 		Barrier: func(ctx context.Context, _ int64) (*catalog.Snapshot, error) { return n.System.Current(ctx) },
 		Acquire: n.acquire, Release: n.Tablets.Budget().Release, MemoryBytes: n.options.Config.Node.MemoryBytes,
 		DiskFull: n.disks.Reason, View: n.System.Followed,

@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/configs"
+	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/node"
@@ -154,12 +155,24 @@ func (c *cluster) rows() (rows []string) {
 				check(fmt.Errorf("the replicas of tablet %d differ:\n  %s\n  %s", id, first, other))
 			}
 		}
-		for _, text := range first {
-			var row object
-			check(json.Unmarshal([]byte(text), &row))
-			delete(row, "cells") // later writes show whether they are right
-			rows = append(rows, rowText(flatten(leaves{}, "", row)))
-		}
+		rows = append(rows, first...)
+	}
+	scanned, err := c.ScanAndResume("n1", c.want.table, api.ScanRequest{})
+	check(err)
+	rows, scanned = modelRows(rows), modelRows(scanned)
+	if !slices.Equal(scanned, rows) {
+		check(fmt.Errorf("a scan differs from the replicas:\n  %s\n  %s", scanned, rows))
+	}
+	return rows
+}
+
+// modelRows converts JSON objects to the model's form.
+func modelRows(objects []string) (rows []string) {
+	for _, text := range objects {
+		var row object
+		check(json.Unmarshal([]byte(text), &row))
+		delete(row, "cells") // later writes show whether they are right
+		rows = append(rows, rowText(flatten(leaves{}, "", row)))
 	}
 	slices.Sort(rows)
 	return rows

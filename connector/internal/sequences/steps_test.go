@@ -104,7 +104,7 @@ func (c *cluster) drain(name string) {
 }
 
 func (c *cluster) put(op, body string) {
-	c.call(http.MethodPost, "tables/"+c.want.table+"/rows?op="+op, body, nil)
+	c.call(http.MethodPost, "tables/"+c.want.table+"/rows?op="+op+"&schema="+c.SchemaTag("n1", c.want.table), body, nil)
 }
 
 func (c *cluster) load(op, body string) {
@@ -120,7 +120,7 @@ func (c *cluster) load(op, body string) {
 // writeTwice sends a write again whose rows were applied, but whose end was not recorded.
 func (c *cluster) writeTwice(op, body string) {
 	c.writes++
-	path := fmt.Sprintf("tables/%s/rows?op=%s&source=s&sequence=%d", c.want.table, op, c.writes)
+	path := fmt.Sprintf("tables/%s/rows?op=%s&source=%s&sequence=%d", c.want.table, op, []string{"s", "~s"}[c.writes%2], c.writes)
 	c.InterruptWrite(c.T.Context(), "n1", "/api/v1/"+path, body)
 	c.await("the write is listed as unfinished", func() bool {
 		var jobs []api.Job

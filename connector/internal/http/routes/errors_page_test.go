@@ -77,6 +77,7 @@ var errorSections = []struct {
 		{"overflow", "no", "A sum does not fit its type."},
 	}},
 	{"Writes", "", []errorRow{
+		{"schema_changed", "no", "The `schema` of a get or a write is outdated, and nothing was written. Fetch it, and encode again."},
 		{"bad_row", "no", "A row does not fit the table. The message says which one. Nothing was written."},
 		{"unsupported_format", "no", "The body is Parquet, Feather or gzip, which only `nyala load` reads."},
 		{"not_written", "yes", "A write without a source has failed, and nothing of it was written."},

@@ -43,6 +43,7 @@ var (
 	at      = orEmpty("at", "", "Read as of this time: RFC 3339, microseconds since 1970, or such as `5m ago`. The default is now.")
 	after   = orEmpty("after", "", "Wait until this Nyala-Timestamp, or the record at topic:partition:offset, is readable.")
 	timeout = orEmpty("timeout", duration, "How long `after` waits before the request fails with 504. The default is 10s.")
+	tagged  = optional("schema", "", "The `tag` of the schema that the client has. If that is outdated, the error is `schema_changed`.")
 	dryRun  = optional("dry_run", false, "Change nothing.")
 	lost    = optional("lost", "", "The lost nodes, separated by commas. A plan's default is the unreachable nodes.")
 
@@ -122,15 +123,21 @@ var operations = map[string]openapi.Operation{
 	}, Out: content{ndjson: []object{}, "application/json": []object{}, "text/csv": nil, "text/plain": nil, arrowio.ContentType: nil,
 		"application/vnd.apache.parquet": nil,
 	}, Headers: list{readAt, readSchema, optional(api.CursorHeader, "", "The `cursor` of the next page, unless this is the last.")}},
-	"POST /api/v1/tables/{table}/get": {ID: "getRows", Summary: "Read up to 10,000 rows by primary key", Query: list{at, after, timeout},
-		In: api.GetRequest{}, Out: api.GetResponse{}, Headers: list{readAt, readSchema}},
+	"POST /api/v1/tables/{table}/get": {ID: "getRows", Summary: "Read up to 10,000 rows by primary key",
+		Query: list{at, after, timeout, tagged}, In: api.GetRequest{}, Out: api.GetResponse{}, Headers: list{readAt, readSchema}},
+	"POST /api/v1/tables/{table}/scan": {ID: "scanMessages", Summary: "Read rows in messages, with a proof of completeness",
+		In: api.ScanRequest{}, Out: content{ndjson: []api.ScanMessage{}, "application/octet-stream": nil},
+		Details: "The body has the parameters of a scan, as in `{\"where\": [\"id > 7\"], \"limit\": 10}`. " +
+			"The response is complete only if its last line has `end`."},
+	"GET /api/v1/tables/{table}/schema": {ID: "getSchema", Summary: "A table's current columns, and their tag", Out: api.TableSchema{}},
 	"POST /api/v1/tables/{table}/rows": {ID: "writeRows", Summary: "Write rows", Query: list{
 		orEmpty("op", openapi.Enum{"upsert", "insert", "update", "delete", "merge"}, "The default is upsert."),
 		optional("source", "", "A name for the writer. With `sequence`, it makes the request idempotent."),
 		optional("sequence", count, "Higher for each new request of the source."), dryRun,
 		orEmpty("timestamp_unit", openapi.Enum{"s", "ms", "us", "ns"}, "Of timestamps that are numbers. The default is ms."),
 		orEmpty("time_zone", "", "Of timestamps without a zone."), optional("ignore_unknown", false, "Skip fields without a column."),
-		orEmpty("null", "", "The text that means null in CSV."),
+		orEmpty("null", "", "The text that means null in CSV."), tagged,
+		optional("keep_nulls", false, "In JSON, null stays null in a nullable column, instead of taking its default."),
 	}, In: content{"application/json": []object{}, ndjson: nil, "text/csv": nil, arrowio.ContentType: nil}, Out: api.Written{},
 		Headers: list{optional(api.TimestampHeader, int64(0), "Reads at or after this timestamp see the rows."),
 			optional(api.RepeatedHeader, false, "Whether an earlier request has written them.")}},

@@ -32,6 +32,7 @@ import (
 	"nyala/connector/internal/job/erase"
 	"nyala/connector/internal/job/replay"
 	"nyala/connector/internal/job/restore"
+	"nyala/connector/internal/schematag"
 	"nyala/connector/internal/status"
 	"nyala/connector/internal/status/history"
 	"nyala/connector/live"
@@ -204,7 +205,11 @@ func (s *Routes) Patterns() (all []string) {
 
 // table lists every route of the node.
 func (s *Routes) table() []entry {
-	return append([]entry{
+	return slices.Concat(s.userTable(), s.peerTable(), s.connectTable())
+}
+
+func (s *Routes) userTable() []entry {
+	return []entry{
 		{users, access.Probe, "GET /health", s.getHealth},
 		{users, access.User, "GET /{$}", polled(s.getPage)},
 		{users, access.Public, "GET /console/{file...}", console.ServeFile},
@@ -234,6 +239,8 @@ func (s *Routes) table() []entry {
 		{users, access.Admin, "DELETE /api/v1/tables/{table}", s.deleteTable},
 		{users, access.Read, "GET /api/v1/tables/{table}/rows", s.Clocks.WithTimestamps(s.Reader.ServeRows)},
 		{users, access.Read, "POST /api/v1/tables/{table}/get", s.Clocks.WithTimestamps(s.Reader.ServeGet)},
+		{users, access.Read, "POST /api/v1/tables/{table}/scan", s.Reader.ServeScan},
+		{users, access.ReadOrWrite, "GET /api/v1/tables/{table}/schema", polled(s.getSchema)},
 		{users, access.Read, "GET /api/v1/tables/{table}/snapshot", s.admitted(s.Clocks.WithTimestamps(s.Snapshots.ServeSnapshot))},
 		{users, access.Admin, "GET /api/v1/tables/{table}/verify", s.Verifier.ServeVerification},
 		{users, access.Admin, "GET /api/v1/trace", atMost(tracesMax, "traces", s.Verifier.ServeTrace)},
@@ -275,7 +282,11 @@ func (s *Routes) table() []entry {
 		{users, access.Admin, "POST /api/v1/tokens/{name}/rotate", s.Tokens.ServeRotate},
 		{users, access.User, live.CatalogPath + "/", plain(s.Engines.Admitted(s.Engines.Catalog()))},
 		{users, access.Keys, objects, plain(s.Engines.Admitted(http.HandlerFunc(s.Engines.ServeObject)))},
+	}
+}
 
+func (s *Routes) peerTable() []entry {
+	return []entry{
 		{peers, access.Node, "GET " + history.SamplesPath + "{since}", s.History.ServeOwnSamples},
 		{peers, access.Node, "GET " + history.EventsPath, s.History.ServeOwnEvents},
 		{peers, access.Node, "POST /internal/v1/exports/{location}", s.postExportHere},
@@ -298,7 +309,7 @@ func (s *Routes) table() []entry {
 		{peers | fallback, access.Node, "GET " + live.KeepPath, s.Engines.ServeKeep},
 
 		{users | peers, access.Public, "/", noRoute},
-	}, s.connectTable()...)
+	}
 }
 
 // plain adapts a handler that reports its own errors.
@@ -373,6 +384,20 @@ func (s *Routes) getTable(w http.ResponseWriter, r *http.Request) error {
 	d.DeletesForgotten, d.InputWarnings = int64(u.ForgottenUntil()), u.InputWarnings(0)
 	d.DirectWrites = cmp.Or(string(u.DirectWrites), "unknown")
 	return web.WriteJSON(w, d)
+}
+
+// getSchema reads the current catalog, because a client rejects values by the result.
+func (s *Routes) getSchema(w http.ResponseWriter, r *http.Request) error {
+	view, err := s.System.Current(r.Context())
+	if err != nil {
+		return err
+	}
+	t, ok := view.Table(r.PathValue("table"))
+	if !ok || catalog.IsHidden(t.Name) {
+		return web.NoTable(r.PathValue("table"))
+	}
+	out := export.Schema(t.Schema)
+	return web.WriteCompactJSON(w, api.TableSchema{Tag: schematag.Of(t.Schema), Columns: out.Columns, PrimaryKey: out.PrimaryKey})
 }
 
 func (s *Routes) getTablet(w http.ResponseWriter, r *http.Request) error {

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"nyala/connector/api"
 	"nyala/connector/internal/access"
 	"nyala/connector/internal/http/connect"
 	"nyala/connector/internal/http/conns"
@@ -44,7 +45,9 @@ func Listen(ctx context.Context, work *sync.WaitGroup, l net.Listener, connectio
 	serve(server, guard.ListenUsers(conns.Limit(server, l, connections)))
 	// Peers get no stall timeout, because a merging read leaves one tablet's rows unread while
 	// other tablets' rows sort first.
-	serve(s.newServer(ctx, peers), s.fromPeers)
+	forPeers := s.newServer(ctx, peers)
+	forPeers.MaxHeaderBytes = 8 * api.ScanBytesMax // a scan's conditions arrive in the URL
+	serve(forPeers, s.fromPeers)
 	return s
 }
 

@@ -1,0 +1,90 @@
+package node_test
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+func TestKeepNulls(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := keyedCluster(t, 1, `columns: [{name: id, type: int64}, {name: v, type: string, nullable: true, default: free},
+      {name: n, type: int32, default: 7}], primary_key: [id]`)
+		defer c.StopAll()
+		for id, k := range []struct{ query, fields, want string }{
+			{"", `,"v":null,"n":null`, `"v":"free","n":7`},
+			{"keep_nulls=true", ``, `"v":"free","n":7`},
+			{"keep_nulls=true", `,"v":null,"n":null`, `"v":null,"n":7`},
+			{"keep_nulls=true&op=insert", `,"\u0076" : null`, `"v":null,"n":7`},
+			{"keep_nulls=true&op=merge", `,"v":null`, `"v":null,"n":7`},
+		} {
+			c.PostUntilAnswered("n1", k.query, fmt.Sprintf(`{"id":%d%s}`, id, k.fields))
+			if _, got := getKeys(c, "n1", "", fmt.Sprintf(`{"keys":[{"id":%d}]}`, id)); !strings.Contains(got, k.want) {
+				t.Errorf("%+v: got %s", k, got)
+			}
+		}
+	})
+}
+
+func TestBadRowsAreListed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := keyedCluster(t, 1, `columns: [{name: at, type: date}], primary_key: [at], range: {column: at, every: 1d, past: 9d}`)
+		defer c.StopAll()
+		const good, invalid, old = `{"at":"2000-01-01"}` + "\n", `{"at":"x"}` + "\n", `{"at":"1990-01-01"}` + "\n"
+		tagged := "schema=" + c.SchemaTag("n1", "events")
+		for _, bad := range []string{invalid, old} {
+			body := strings.Repeat(good+bad, 1001)
+			plain, listed := c.Post("n1", "", body).Error, c.Post("n1", tagged, body).Error
+			if plain.Position != 2 || plain.Rows != nil || listed.Message != plain.Message || listed.Rows == nil {
+				t.Fatalf("got %+v, and with a schema %+v", plain, listed)
+			}
+			if rows := *listed.Rows; len(rows) != 1000 || rows[999].Position != 2000 || !strings.HasPrefix(rows[999].Message, "column at") {
+				t.Errorf("got %d rows, and the last is %+v", len(rows), rows[len(rows)-1])
+			}
+			if got := c.Post("n1", tagged, bad+good).Error; got.Code != "bad_row" {
+				t.Errorf("one bad row: got %+v", got)
+			}
+		}
+		if rows, _ := c.Count("n1", 0); rows != 0 {
+			t.Errorf("%d rows were written", rows)
+		}
+	})
+}
+
+func TestNewSourceReplacesAnAbandonedOne(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := keyedCluster(t, 1, `columns: [{name: id, type: int64}], primary_key: [id]`)
+		defer c.StopAll()
+		rows := 0
+		write := func(source string, want ...string) {
+			t.Helper()
+			rows++
+			c.PostUntilAnswered("n1", fmt.Sprintf("source=%s&sequence=%d", source, rows), fmt.Sprintf(`{"id":%d}`, rows))
+			var got []string
+			for _, w := range c.EventsTable().Writers {
+				got = append(got, w.Name)
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("after %s: got the sources %v, want %v", source, got, want)
+			}
+		}
+		c.InterruptWrite(t.Context(), "n1", "/api/v1/tables/events/rows?source=~interrupted&sequence=0", `{"id":0}`)
+		write("named", "~interrupted", "named")
+		write("~a", "~interrupted", "named", "~a")
+		c.SetClocks(3 * time.Hour) // a jump does not count
+		write("~b", "~interrupted", "named", "~a", "~b")
+		c.Stop("n1")
+		c.SetClocks(0)
+		time.Sleep(3 * time.Hour)
+		c.Start("n1")
+		write("~b", "~interrupted", "named", "~a", "~b")
+		write("~c", "~interrupted", "named", "~b", "~c")
+		write("~a", "~interrupted", "named", "~b", "~c", "~a") // it was merely idle
+		if got, _ := c.Count("n1", 0); got != int64(1+rows) {
+			t.Errorf("got %d rows, want %d", got, 1+rows)
+		}
+	})
+}

@@ -1,0 +1,88 @@
+package read
+
+// Waits for the Kafka record that a read must see.
+
+import (
+	"context"
+	"net/http"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/http/params"
+	"nyala/connector/web"
+	"nyala/internal/wait"
+)
+
+// afterLimit is how long after= waits, unless timeout= is set.
+const afterLimit = 10 * time.Second
+
+// awaitRecord waits until the record named by after=topic:partition:offset is readable. after= may
+// also be the timestamp of an earlier response, which every read reaches anyway.
+func (r *Reader) awaitRecord(ctx context.Context, table string, q *params.Query) error {
+	after := q.Get("after")
+	parts := strings.Split(after, ":")
+	if after == "" || len(parts) == 1 {
+		return nil
+	}
+	limit := afterLimit
+	if q.Get("timeout") != "" {
+		limit = q.Duration("timeout")
+	}
+	if q.Err != nil {
+		return web.BadRequest("%v", q.Err)
+	}
+	last := len(parts) - 1
+	partition, err1 := strconv.ParseInt(parts[max(0, last-1)], 10, 32)
+	offset, err2 := strconv.ParseInt(parts[last], 10, 64)
+	if last < 2 || err1 != nil || err2 != nil {
+		return web.BadRequest("after %q: want a timestamp or topic:partition:offset", after)
+	}
+	topic := strings.Join(parts[:last-1], ":")
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	for {
+		offsets := r.Node.Offsets(ctx)
+		if (record{topic, int32(partition), offset}).isIn(r.Node.Catalog().ConnectorsOf(table), offsets) {
+			return nil
+		}
+		if ctx.Err() != nil {
+			return web.Errorf(http.StatusGatewayTimeout, "not_in_yet",
+				"the record %s is not readable after %s: `nyala status` shows how far its partition has been read", after, limit)
+		}
+		wait.Sleep(ctx, 20*time.Millisecond)
+	}
+}
+
+type record struct {
+	topic     string
+	partition int32
+	offset    int64
+}
+
+// isIn reports whether a table's connectors have processed the record: at least one, and all that
+// are running. Those of other tables count only if none of them reads the topic, as for dead letters.
+func (r record) isIn(connectors []*catalog.Connector, offsets []api.Offset) (processed bool) {
+	own := map[string]*catalog.Connector{}
+	for _, k := range connectors {
+		listed := slices.ContainsFunc(k.Known, func(t catalog.KnownTopic) bool { return t.Name == r.topic })
+		if !k.Removed && (listed || len(k.Known) == 0) { // a new one has not listed its topics yet
+			own[k.Name] = k
+		}
+	}
+	for _, o := range offsets {
+		k := own[o.Connector]
+		switch {
+		case o.Topic != r.topic || o.Partition != r.partition:
+		case k == nil && len(own) > 0:
+		case max(o.Checkpoint, o.Watermark) > r.offset:
+			processed = true
+		case k != nil && k.Desired == catalog.Running:
+			return false
+		}
+	}
+	return processed
+}
