@@ -346,12 +346,13 @@ lint: ## gofmt, vet, staticcheck, and the rules of docs/internals/style.md
 	$(GO) run ./tools/internal/lint
 	$(GOTEST) -tags invariants -count 1 -run Style ./test/repo
 
+PYTHON_CLIENT = --config clients/python/pyproject.toml clients/python test/clients/python test/clients/drivers/python
 lint-python: ## ruff and mypy on the Python client, and ruff on the scripts of the tests; needs python3 with venv
 	@[ -x $(BIN)/ruff/bin/pip ] || python3 -m venv $(BIN)/ruff
-	$(BIN)/ruff/bin/pip install --quiet --disable-pip-version-check ruff==0.17.8 mypy==2.5.0
+	$(BIN)/ruff/bin/pip install --quiet --disable-pip-version-check ruff==0.17.8 mypy==2.5.0 urllib3==2.8.1 aiohttp==3.14.5
 	$(BIN)/ruff/bin/ruff check --no-cache --isolated --select E4,E7,E9,F $$(git ls-files '*.py')
-	$(BIN)/ruff/bin/ruff check --no-cache clients/python
-	$(BIN)/ruff/bin/ruff format --no-cache --check clients/python
+	$(BIN)/ruff/bin/ruff check --no-cache $(PYTHON_CLIENT)
+	$(BIN)/ruff/bin/ruff format --no-cache --check $(PYTHON_CLIENT)
 	cd clients/python && $(BIN)/ruff/bin/mypy --cache-dir /dev/null src
 
 .PHONY: lint-java

@@ -1,31 +1,34 @@
-"""A client for Nyala's tables. docs/query/clients.md in Nyala's repository is its manual.
+"""A client for Nyala's tables. docs/query/python.md in Nyala's repository is its manual.
 
 With a token or a certificate, a client uses only https. It follows no redirect, uses no proxy from the environment, and keeps the token
 out of its errors.
-
-    column                          value
-    integers, floats, bool, string  int, float, bool, str
-    decimal                         Decimal
-    timestamp                       datetime with a zone
-    date, uuid, binary              date, UUID, bytes
-    json                            what json.loads returns, but a Decimal where a float would lose digits
-    list, map, struct               list, dict, dict
-    nullable                        None for null
 """
 
-from ._client import Client
-from ._errors import Error, Interrupted, ServerError, Unavailable, UnknownOutcome
-from ._table import Page, Table, Written
-from ._values import Column, Condition, Row, where
-from ._writer import Writer
+from ._client import AsyncClient, Client
+from ._decode import Row
+from ._errors import Error, Interrupted, Rejected, ServerError, Unavailable, UnknownOutcome
+from ._query import Lookup, Query, Record
+from ._routes import Written
+from ._scan import Page
+from ._table import Table
+from ._table_asyncio import AsyncTable
+from ._where import Column, Condition, where
+from ._writer import AsyncWriter, Writer
 
 __all__ = [
+    "AsyncClient",
+    "AsyncTable",
+    "AsyncWriter",
     "Client",
     "Column",
     "Condition",
     "Error",
     "Interrupted",
+    "Lookup",
     "Page",
+    "Query",
+    "Record",
+    "Rejected",
     "Row",
     "ServerError",
     "Table",

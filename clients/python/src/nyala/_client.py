@@ -1,21 +1,25 @@
-"""The client, and its connections for DuckDB."""
+"""The clients, and connections for DuckDB."""
 
-import ssl
 from collections.abc import Callable, Sequence
 from typing import TYPE_CHECKING, Any, Self
 
-from ._http import Cluster, Response
+from ._cluster import Cluster
+from ._request import Request
+from ._routes import Routes
 from ._table import Table
+from ._table_asyncio import AsyncTable
+from ._transport import run
 
 if TYPE_CHECKING:
     from duckdb import DuckDBPyConnection
 
 
 class Client:
-    """A cluster's tables. Threads may share it, but a forked process needs its own.
+    """A cluster's tables. Threads and forked processes may share it.
 
     A node is host:port or a URL. With a token or a certificate, host:port means https. A function as the token is called for each
-    request. A node may make no progress for timeout seconds, and a request is sent at most attempts times, to all nodes together.
+    request. A node may make no progress for timeout seconds. A request is sent at most attempts times, by default 10, to all nodes
+    together, and within deadline seconds. That is by default at least 30, and grows with timeout, attempts and the request's size.
     """
 
     def __init__(
@@ -27,19 +31,15 @@ class Client:
         cert_file: str | None = None,
         key_file: str | None = None,
         timeout: float = 15,
-        attempts: int = 10,
+        attempts: int | None = None,
+        deadline: float | None = None,
     ) -> None:
-        tls = ssl.create_default_context(cafile=ca_file) if token or ca_file or cert_file else None
-        if tls and cert_file:
-            tls.load_cert_chain(cert_file, key_file)
-        elif key_file:
-            raise ValueError("key_file needs cert_file")
-        self._cluster = Cluster(nodes.split(",") if isinstance(nodes, str) else nodes, token, tls, timeout, attempts)
+        self._cluster = Cluster(nodes, token, ca_file, cert_file, key_file, timeout, attempts, deadline)
         self._ca_file, self._cert_file = ca_file, cert_file
 
     def table(self, name: str) -> Table:
         """Returns a handle for a table. Keep it, because it caches the types of the columns."""
-        return Table(self._cluster, name)
+        return Table(Routes(self._cluster, name), self._cluster.blocking)
 
     def duckdb(self) -> "DuckDBPyConnection":
         """Returns a DuckDB connection in which the live tables are attached. It stays with one node."""
@@ -53,13 +53,10 @@ class Client:
         def literal(text: str) -> str:
             return "'" + text.replace("'", "''") + "'"
 
-        def node_of(response: Response) -> str:
-            response.read()
-            return response.node.name
-
         if self._cert_file:
             raise ValueError("DuckDB cannot present a client certificate")
-        endpoint, login = self._cluster.request("GET", "/api/v1/tables", node_of) + "/iceberg", "AUTHORIZATION_TYPE 'none'"
+        request = Request(self._cluster.call(self._cluster.blocking), "GET", "/api/v1/tables")
+        endpoint, login = run(request.json(lambda _, response: response.attempt.node)) + "/iceberg", "AUTHORIZATION_TYPE 'none'"
         if self._ca_file:
             db.execute(f"SET ca_cert_file = {literal(self._ca_file)}")
         if token := self._cluster.token():
@@ -70,10 +67,46 @@ class Client:
 
     def close(self) -> None:
         """Closes the idle connections."""
-        self._cluster.close()
+        self._cluster.blocking.close()
 
     def __enter__(self) -> Self:
         return self
 
     def __exit__(self, *_: object) -> None:
         self.close()
+
+
+class AsyncClient:
+    """A Client for asyncio, which needs the extra of that name. Tasks, event loops and forked processes may share it."""
+
+    def __init__(
+        self,
+        nodes: str | Sequence[str],
+        *,
+        token: str | Callable[[], str] | None = None,
+        ca_file: str | None = None,
+        cert_file: str | None = None,
+        key_file: str | None = None,
+        timeout: float = 15,
+        attempts: int | None = None,
+        deadline: float | None = None,
+    ) -> None:
+        from ._transport_asyncio import AsyncioTransport
+
+        self._cluster = Cluster(nodes, token, ca_file, cert_file, key_file, timeout, attempts, deadline)
+        self._transport = AsyncioTransport(self._cluster.tls)
+
+    def table(self, name: str) -> AsyncTable:
+        """Returns a handle for a table. Keep it, because it caches the types of the columns."""
+        return AsyncTable(Routes(self._cluster, name), self._transport)
+
+    async def close(self) -> None:
+        """Closes the connections of the running event loop, including those in use."""
+        self._cluster.blocking.close()
+        await self._transport.close()
+
+    async def __aenter__(self) -> Self:
+        return self
+
+    async def __aexit__(self, *_: object) -> None:
+        await self.close()
