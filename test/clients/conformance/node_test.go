@@ -1,0 +1,122 @@
+//go:build foreign
+
+package conformance
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"net/url"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/connector/api"
+	"nyala/internal/launch"
+	"nyala/test/clients/internal/install"
+	"nyala/tools/broker"
+)
+
+// node is the real node, which the runner reaches without a client or the proxy.
+type node struct {
+	binary, address string
+	transport       *http.Transport
+	tables          chan string // the standard tables that no case is using
+	changing        sync.Mutex  // held while the definition is changed
+}
+
+// table returns the definition of the standard table, with some settings replaced.
+func table(name string, settings object) object {
+	definition := object{"name": name, "primary_key": []string{"id"}, "hash": object{"buckets": 1},
+		"columns": []object{{"name": "id", "type": "int64"}, {"name": "name", "type": "string", "default": ""}}}
+	maps.Copy(definition, settings)
+	return definition
+}
+
+// startNode adds a standard table for each worker, and the table fed with one record from Kafka.
+func startNode(t *testing.T, tables []object) *node {
+	dir := t.TempDir()
+	nodes, err := launch.NewNodes(1, 1, dir)
+	check(t, err)
+	n := &node{binary: install.Binary(t), address: nodes[0].HTTP, tables: make(chan string, *workers),
+		transport: &http.Transport{MaxIdleConnsPerHost: 2 * *workers, IdleConnTimeout: 5 * time.Second, DisableCompression: true}}
+	for i := range *workers {
+		name := fmt.Sprint("standard_", i)
+		tables = append(tables, table(name, nil))
+		n.tables <- name
+	}
+	config := filepath.Join(dir, "nyala.yaml")
+	install.Save(t, config, nodes.Section("conformance", 1)+fmt.Sprintf(`kafka: {brokers: %s}
+tables: %s
+connectors: [{name: fed, edition: 2, topics: [fed], table: fed}]
+`, encode(startBroker(t)), encode(append(tables, table("fed", nil)))))
+	check(t, nodes[0].Start(n.binary, config))
+	t.Cleanup(nodes.Kill)
+	check(t, nodes.Await(t.Context(), 2*time.Minute, 50*time.Millisecond, func(ctx context.Context) error {
+		return nodes.Ready(ctx, api.Client{HTTP: &http.Client{Transport: n.transport}})
+	}))
+	return n
+}
+
+func startBroker(t *testing.T) []string {
+	b, err := broker.Start(broker.Options{Topics: []string{"fed"}, Partitions: 1})
+	check(t, err)
+	t.Cleanup(func() { b.Close() })
+	producer, err := kgo.NewClient(kgo.SeedBrokers(b.Addresses()...), kgo.DisableClientMetrics())
+	check(t, err)
+	defer producer.Close()
+	check(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "fed", Value: []byte(`{"id": 1, "name": "a"}`)}).FirstErr())
+	return b.Addresses()
+}
+
+// borrow returns an empty standard table until the end of the test. Creating one would take longer.
+func (n *node) borrow(t *testing.T) string {
+	name := <-n.tables
+	t.Cleanup(func() { n.tables <- name })
+	if keys := n.send(t, "GET", name+"/rows?columns=id", nil); len(keys) > 0 {
+		n.send(t, "POST", name+"/rows?op=delete", keys)
+	}
+	return name
+}
+
+func (n *node) apply(t *testing.T, definition object) {
+	file := filepath.Join(t.TempDir(), "table.yaml")
+	install.Save(t, file, fmt.Sprintf("tables: [%s]\n", encode(definition)))
+	n.change(t, "apply", file, "--add")
+}
+
+func (n *node) change(t *testing.T, args ...string) {
+	n.changing.Lock()
+	defer n.changing.Unlock()
+	install.Run(t, "", append(append([]string{n.binary}, args...), "--yes", "--server", n.address)...)
+}
+
+// send returns the response to a request that must succeed. The path starts with a table's name.
+func (n *node) send(t *testing.T, method, path string, body []byte) []byte {
+	t.Helper()
+	request, err := http.NewRequest(method, "http://"+n.address+"/api/v1/tables/"+path, bytes.NewReader(body))
+	check(t, err)
+	response, err := n.transport.RoundTrip(request)
+	check(t, err)
+	defer response.Body.Close()
+	text, err := io.ReadAll(response.Body)
+	if err != nil || response.StatusCode != http.StatusOK {
+		t.Fatalf("%s %s: %s, %v: %.500s", method, path, response.Status, err, text)
+	}
+	return text
+}
+
+// rows returns a table's rows in key order.
+func (n *node) rows(t *testing.T, name string, where ...string) []any {
+	return decodeLines(t, n.send(t, "GET", name+"/rows?"+url.Values{"order": {"key"}, "where": where}.Encode(), nil))
+}
+
+func decodeLines(t *testing.T, text []byte) []any {
+	return decode[[]any](t, fmt.Appendf(nil, "[%s]", bytes.ReplaceAll(bytes.TrimSpace(text), []byte("\n"), []byte(","))))
+}
