@@ -2,7 +2,6 @@
 # ../../drivers/README.md has the tags, and the type sample in ../values_test.go has the fields.
 
 - type: bool
-  key: true
   values:
     - {json: "true", native: true, also: [$int 1, "true", T, "1"]}
     - {json: "false", native: false, also: [$int 0, "FALSE", f]}
