@@ -39,6 +39,14 @@ func table(name string, settings object) object {
 	return definition
 }
 
+func tablesSection(tables []object) string {
+	text := "tables:\n"
+	for _, definition := range tables {
+		text += fmt.Sprintf("  - %s\n", encode(definition))
+	}
+	return text
+}
+
 // startNode adds a standard table for each worker, and the table fed with one record from Kafka.
 func startNode(t *testing.T, tables []object) *node {
 	dir := t.TempDir()
@@ -52,12 +60,17 @@ func startNode(t *testing.T, tables []object) *node {
 		n.tables <- name
 	}
 	config := filepath.Join(dir, "nyala.yaml")
-	install.Save(t, config, nodes.Section("conformance", 1)+fmt.Sprintf(`kafka: {brokers: %s}
-tables: %s
+	text := nodes.Section("conformance", 1) + fmt.Sprintf(`kafka: {brokers: %s}
 connectors: [{name: fed, edition: 2, topics: [fed], table: fed}]
-`, encode(startBroker(t)), encode(append(tables, table("fed", nil)))))
+`, encode(startBroker(t)))
+	install.Save(t, config, text+tablesSection(append(tables, table("fed", nil))))
 	check(t, nodes[0].Start(n.binary, config))
-	t.Cleanup(nodes.Kill)
+	t.Cleanup(func() {
+		if nodes.Failed() != nil {
+			t.Errorf("the node has exited:\n%s", nodes[0].Tail(30))
+		}
+		nodes.Kill()
+	})
 	check(t, nodes.Await(t.Context(), 2*time.Minute, 50*time.Millisecond, func(ctx context.Context) error {
 		return nodes.Ready(ctx, api.Client{HTTP: &http.Client{Transport: n.transport}})
 	}))
@@ -85,9 +98,9 @@ func (n *node) borrow(t *testing.T) string {
 	return name
 }
 
-func (n *node) apply(t *testing.T, definition object) {
+func (n *node) apply(t *testing.T, tables ...object) {
 	file := filepath.Join(t.TempDir(), "table.yaml")
-	install.Save(t, file, fmt.Sprintf("tables: [%s]\n", encode(definition)))
+	install.Save(t, file, tablesSection(tables))
 	n.change(t, "apply", file, "--add")
 }
 

@@ -79,6 +79,7 @@ type route struct {
 	node       *node
 	ended      <-chan struct{}
 	interludes chan interlude // the case receives them while it waits for a call
+	paused     sync.RWMutex   // held during an interlude, so that a repeated slow read cannot overtake it
 	forwarding sync.RWMutex   // shared by the requests that the node is working on
 
 	mu struct {
@@ -124,7 +125,9 @@ func (r *route) whileIdle(f func()) {
 }
 
 func (r *route) serve(w http.ResponseWriter, e *exchange) {
+	r.paused.RLock()
 	f := r.choose(e)
+	r.paused.RUnlock()
 	var upload io.Reader = e.request.Body
 	if f.Point == "upload" {
 		upload = io.LimitReader(upload, e.request.ContentLength/2)
@@ -144,11 +147,13 @@ func (r *route) serve(w http.ResponseWriter, e *exchange) {
 	}
 	if f.Meanwhile != nil {
 		i := interlude{f.Meanwhile, make(chan struct{})}
+		r.paused.Lock()
 		select {
 		case r.interludes <- i:
 			<-i.done
 		case <-r.ended:
 		}
+		r.paused.Unlock()
 	}
 	f.respond(w, response, body, r.ended)
 }

@@ -22,50 +22,68 @@ type scenario struct {
 	Steps  []any
 }
 
+// variant is a scenario with one combination of its variables.
+type variant struct {
+	scenario
+	variables object
+	ownTable  string
+}
+
 func (s *suite) checkScenarios(t *testing.T) {
-	files, err := filepath.Glob("testdata/scenarios/*.yaml")
-	check(t, err)
+	variants := s.readVariants(t)
+	var tables []object
+	for i, v := range variants {
+		if v.Table != nil {
+			variants[i].ownTable = fmt.Sprint(s.language, "_", i)
+			tables = append(tables, table(variants[i].ownTable, v.Table))
+		}
+	}
+	s.node.apply(t, tables...)
 	g := newGroup(t)
-	for _, large := range []bool{false, true} {
-		for _, file := range files {
-			for _, one := range readData[[]scenario](t, file) {
-				if one.Large == large && s.selected(one.Only) {
-					s.startScenario(g, strings.TrimSuffix(filepath.Base(file), ".yaml")+"/"+one.Name, one)
-				}
-			}
+	for _, v := range variants {
+		if !v.Large {
+			g.run(v.Name, func(t *testing.T) { s.checkVariant(t, v) })
 		}
 	}
 	g.Wait()
+	for _, v := range variants {
+		if v.Large {
+			t.Run(v.Name, func(t *testing.T) { s.checkVariant(t, v) })
+		}
+	}
 }
 
-func (s *suite) startScenario(g *group, name string, one scenario) {
-	for _, variables := range combinations(one.Each) {
-		suffix := ""
-		for _, variable := range slices.Sorted(maps.Keys(variables)) {
-			suffix += fmt.Sprintf("/%.40s", fmt.Sprint(variables[variable]))
-		}
-		if one.Large {
-			g.Wait()
-		}
-		g.run(name+suffix, func(t *testing.T) {
-			borrowed := ""
-			if one.Table == nil {
-				borrowed = s.node.borrow(t)
-			}
-			c := s.newSession(t, borrowed)
-			defer c.close()
-			for variable, value := range variables {
-				if alias, ok := c.variables[fmt.Sprint(value)]; ok {
-					value = alias
+func (s *suite) readVariants(t *testing.T) (all []variant) {
+	files, err := filepath.Glob("testdata/scenarios/*.yaml")
+	check(t, err)
+	for _, file := range files {
+		for _, one := range readData[[]scenario](t, file) {
+			for _, variables := range combinations(one.Each) {
+				v := variant{scenario: one, variables: variables}
+				v.Name = strings.TrimSuffix(filepath.Base(file), ".yaml") + "/" + v.Name
+				for _, name := range slices.Sorted(maps.Keys(variables)) {
+					v.Name += fmt.Sprint("/", variables[name])
 				}
-				c.variables[variable] = value
+				all = append(all, v)
 			}
-			c.act(step{Define: one.Table})
-			c.open(c.parse(one.Client).Request)
-			c.run(one.Steps)
-			c.checkFaultsOccurred()
-		})
+		}
 	}
+	return slices.DeleteFunc(all, func(v variant) bool { return !s.selected(v.Only) })
+}
+
+func (s *suite) checkVariant(t *testing.T, v variant) {
+	tableName := v.ownTable
+	if tableName == "" {
+		tableName = s.node.borrow(t)
+	}
+	c := s.newSession(t, tableName)
+	defer c.close()
+	for name, value := range v.variables {
+		c.variables[name] = c.resolve(value)
+	}
+	c.open(c.parse(v.Client).Request)
+	c.run(v.Steps)
+	c.checkFaultsOccurred()
 }
 
 func combinations(each map[string][]any) []object {

@@ -23,7 +23,7 @@ const token = "nyala_secret_of_the_conformance_suite"
 type step struct {
 	driver.Request // the default client is opened before the first step
 	Want           result
-	Error          string            // its class, and optionally its status or code; | separates alternatives
+	Error          string            // its class or none, its status, its code; | separates alternatives
 	Mentions       []string          // parts of the error's message
 	Save           map[string]string // sets variables to the timestamp or the cursor
 
@@ -64,8 +64,8 @@ var lastID atomic.Int64
 
 func (s *suite) newSession(t *testing.T, table string) *session {
 	name := fmt.Sprintf("case%06d", lastID.Add(1))
-	c := &session{suite: s, t: t, name: name, table: cmp.Or(table, name), route: s.proxy.newRoute(t, name), clients: map[string]bool{}}
-	c.variables = object{"SOURCE": name + "/ä ?&", "CASE": name, "TOKEN": token, "CA": s.proxy.caFile, "TLS": s.proxy.urls[2] + "/" + name}
+	c := &session{suite: s, t: t, name: name, table: table, route: s.proxy.newRoute(t, name), clients: map[string]bool{}}
+	c.variables = object{"SOURCE": name + "/a+b@c:d", "CASE": name, "TOKEN": token, "CA": s.proxy.caFile, "TLS": s.proxy.urls[2] + "/" + name}
 	return c
 }
 
@@ -86,14 +86,14 @@ func (c *session) close() {
 	c.route.whileIdle(func() {})
 }
 
-func (c *session) parse(data any) step {
-	return decode[step](c.t, encode(mapLeaves(data, func(leaf any) any {
-		if name, ok := leaf.(string); ok && c.variables[name] != nil {
-			return c.variables[name]
-		}
-		return leaf
-	})))
+func (c *session) resolve(leaf any) any {
+	if name, ok := leaf.(string); ok && c.variables[name] != nil {
+		return c.variables[name]
+	}
+	return leaf
 }
+
+func (c *session) parse(data any) step { return decode[step](c.t, encode(mapLeaves(data, c.resolve))) }
 
 // run runs steps, and ends the test at the first that fails.
 func (c *session) run(steps []any) {
@@ -199,9 +199,7 @@ func (c *session) call(r driver.Request) driver.Response {
 
 // is reports whether an error fits a description as in step.Error.
 func is(e *driver.Error, want string) bool {
-	if e == nil || want == "" {
-		return e == nil && want == ""
-	}
+	e, want = cmp.Or(e, &driver.Error{Class: "none"}), cmp.Or(want, "none")
 	lacks := func(word string) bool { return word != e.Class && word != e.Code && word != fmt.Sprint(e.Status) }
 	return slices.ContainsFunc(strings.Split(want, "|"), func(one string) bool { return !slices.ContainsFunc(strings.Fields(one), lacks) })
 }

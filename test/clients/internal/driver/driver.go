@@ -32,7 +32,7 @@ func Languages() []string { return strings.Split(*languages, ",") }
 // Build builds the selected drivers, and returns their commands by name.
 func Build(t *testing.T) map[string][]string {
 	dir, commands := filepath.Join(install.Clone(t), "test", "clients", "drivers"), map[string][]string{}
-	python := sync.OnceValue(func() string { return install.Python(t, "") })
+	python := sync.OnceValue(func() string { return install.Python(t, "[asyncio]") })
 	for _, language := range Languages() {
 		switch language {
 		case "go":

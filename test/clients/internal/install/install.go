@@ -86,6 +86,6 @@ func Python(t *testing.T, extras string) string {
 // Java returns a class path with the client and its dependencies.
 func Java(t *testing.T) string {
 	dir := filepath.Join(Clone(t), "clients", "java")
-	Run(t, dir, "mvn", "--batch-mode", "--quiet", "-Dmaven.test.skip", "package", "dependency:copy-dependencies", "-DincludeScope=runtime")
-	return dir + "/target/*:" + dir + "/target/dependency/*"
+	Run(t, dir, "mvn", "--batch-mode", "--quiet", "-Dmaven.test.skip", "package")
+	return dir + "/target/*:" + dir + "/target/lib/*"
 }

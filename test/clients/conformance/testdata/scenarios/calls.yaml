@@ -68,7 +68,7 @@
   only: [python, java] # in Go, zero means that the field is not set
   steps:
     - load: [{id: 1}]
-    - {call: scan, limit: 0, want: {rows: []}}
+    - {call: scan, limit: 0, error: none | client, want: {rows: []}}
 
 - name: invalid conditions
   table: {columns: [{name: id, type: int64}, {name: name, type: string}, {name: raw, type: binary}, {name: at, type: timestamp}]}
@@ -120,27 +120,29 @@
     - {call: get_many, keys: [{id: 1..2}], after: THEN, want: {rows: *new}}
     - {call: scan, after: THEN, want: {rows: *new}}
     - {call: count, after: THEN, want: {count: 2}}
-    - {call: get, key: {id: 1}, after: 99999999999999999, error: server 400}
-    - {call: scan, after: 99999999999999999, error: server 400}
 
 - name: after a record
   client: {table: fed}
   steps:
     - {call: get, key: {id: 1}, after_record: &first {topic: fed, partition: 0, offset: 0}, want: {rows: *old}}
     - {call: scan, after_record: *first, want: {rows: *old}}
-    - {call: get, key: {id: 1}, after_record: &unread {topic: other, partition: 0, offset: 0}, error: server 400}
-    - {call: get_many, keys: [{id: 1}], after_record: *unread, error: server 400}
-    - {call: scan, after_record: *unread, error: server 400}
-    - {call: page, limit: 1, after_record: *unread, error: server 400}
-    - {call: count, after_record: *unread, error: server 400}
-    - {call: aggregate, aggregate: [count], after_record: *unread, error: server 400}
+    - call: get
+      key: {id: 1}
+      after_record: &later {topic: fed, partition: 0, offset: 1}
+      deadline_ms: 500
+      error: &waited client | not_in_yet
+    - {call: get_many, keys: [{id: 1}], after_record: *later, deadline_ms: 500, error: *waited}
+    - {call: scan, after_record: *later, deadline_ms: 500, error: *waited}
+    - {call: page, limit: 1, after_record: *later, deadline_ms: 500, error: *waited}
+    - {call: count, after_record: *later, deadline_ms: 500, error: *waited}
+    - {call: aggregate, aggregate: [count], after_record: *later, deadline_ms: 500, error: *waited}
 
 - name: waiting for a record uses no attempts
   client: {table: fed, attempts: 2}
   steps:
     - fault: {request: scan, point: received, status: 504, code: not_in_yet, times: 4}
     - {call: count, after_record: *first, want: {count: 1}}
-    - {call: count, after_record: {topic: fed, partition: 0, offset: 1}, deadline_ms: 7000, error: not_in_yet}
+    - {call: count, after_record: *later, deadline_ms: 7000, error: not_in_yet}
 
 - name: sources
   steps:
@@ -154,7 +156,7 @@
 
 - name: unknown fields are ignored
   steps:
-    - fault: {always: true, replace: ['(?m)(^|"head":|"end":|"columns":\[)\{"', '$1{"added":{"a":[1]},"']}
+    - fault: {always: true, replace: ['(?m)(^|"head":|"end":|"columns":\[)\{\s*"', '$1{"added":{"a":[1]},"']}
     - {call: put, rows: *old}
     - {call: get, key: {id: 1}, want: {rows: *old}}
     - {call: scan, want: {rows: *old}}

@@ -178,7 +178,7 @@
   client: {attempts: 2}
   steps:
     - {call: put, source: SOURCE, sequence: 5, rows: *two}
-    - fault: {request: source, replace: ['"timestamp":\d+', '"timestamp":0'], always: true}
+    - fault: {request: source, replace: ['"timestamp": ?\d+', '"timestamp":0'], always: true}
     - {call: writer, source: SOURCE, error: interrupted}
     - {call: writer, source: SOURCE, replay: true, flush_rows: 1, want: {position: 5}}
     - {call: write, rows: *one}
