@@ -238,8 +238,8 @@ lint-console: $(CONSOLE)/.package-lock.json ## Biome and tsc on the console, and
 		cmp $(CONSOLE)/uplot/$$file connector/internal/http/console/static/uplot/$${file#dist/} || exit 1; \
 	done
 
-test-spark: ## Spark reads live tables while nodes are killed, and nested columns; needs python3 with venv, a JDK and mvn
-	$(GOTEST) -tags foreign -run SparkReads -count 1 -timeout 20m ./test/engines
+test-spark: ## Spark reads live tables while nodes are killed, and writes a DataFrame; needs python3 with venv, a JDK and mvn
+	$(GOTEST) -tags foreign -run 'SparkReads|SparkWrites' -count 1 -timeout 20m ./test/engines
 
 test-trino: ## the same with Trino; needs python3 with venv, mvn and micromamba
 	$(GOTEST) -tags foreign -run TrinoReads -count 1 -timeout 20m ./test/engines
@@ -362,7 +362,7 @@ $(BIN)/checkstyle: tools/lint/pom.xml
 	MAVEN_OPTS="$$MAVEN_OPTS $(QUICK_JAVA)" mvn --batch-mode --quiet --file $< dependency:copy-dependencies -DoutputDirectory=$@.partial
 	mv $@.partial $@
 
-lint-java: $(BIN)/checkstyle ## Checkstyle on the Java programs of the tests; needs a JDK and mvn
+lint-java: $(BIN)/checkstyle ## Checkstyle on the Java client, and on the Java programs of the tests; needs a JDK and mvn
 	java $(QUICK_JAVA) -cp '$</*' com.puppycrawl.tools.checkstyle.Main -c tools/lint/checkstyle.xml $$(git ls-files '*.java')
 
 api: ## compares the Go API with the releases; needs the repository's full history

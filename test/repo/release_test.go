@@ -13,6 +13,8 @@ func TestCopiesOfTheReleaseNumberAgree(t *testing.T) {
 	for file, want := range map[string]string{
 		"packaging/helm/nyala/Chart.yaml": "\nversion: " + release.Number + "\nappVersion: " + release.Number + "\n",
 		"clients/python/pyproject.toml":   "\nversion = \"" + release.Number + "\"\n",
+		"clients/java/pom.xml":            "\n  <version>" + release.Number + "</version>\n",
+		"docs/query/java.md":              "nyala:nyala-client:" + release.Number + "`",
 	} {
 		if text, err := os.ReadFile(file); err != nil || !strings.Contains(string(text), want) {
 			t.Errorf("%s lacks %q (%v)", file, want, err)
