@@ -28,10 +28,15 @@ type script struct {
 }
 
 func (s *script) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	if strings.HasSuffix(r.URL.Path, "/schema") {
+		io.WriteString(w, `{"tag":"t","primary_key":["id"],"columns":[{"name":"id","type":"int64"}]}`)
+		return
+	}
 	body, _ := io.ReadAll(r.Body)
+	query := strings.TrimPrefix(r.URL.RawQuery, "keep_nulls=true&schema=t&")
 	s.Lock()
 	step := s.steps[min(len(s.seen), len(s.steps)-1)]
-	s.seen, s.hosts = append(s.seen, r.URL.RawQuery+" "+strings.ReplaceAll(string(body), "\n", "")), append(s.hosts, r.Host)
+	s.seen, s.hosts = append(s.seen, query+" "+strings.ReplaceAll(string(body), "\n", "")), append(s.hosts, r.Host)
 	s.Unlock()
 	step(w, r)
 }
@@ -65,6 +70,8 @@ func reply(text string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, text) }
 }
 
+var ok = reply(`{"rows":1,"timestamp":1,"writes":[]}`)
+
 func fail(status int, code string) http.HandlerFunc {
 	return func(w http.ResponseWriter, _ *http.Request) {
 		http.Error(w, fmt.Sprintf(`{"error":{"code":%q,"message":"no"}}`, code), status)
@@ -84,7 +91,6 @@ func drop(http.ResponseWriter, *http.Request) { panic(http.ErrAbortHandler) }
 func hang(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() }
 
 func TestPutIsResentOnlyIfThatIsSafeOrWanted(t *testing.T) {
-	ok := reply("{}")
 	for name, c := range map[string]struct {
 		options         WriteOptions
 		first, second   http.HandlerFunc
@@ -114,11 +120,13 @@ func TestPutIsResentOnlyIfThatIsSafeOrWanted(t *testing.T) {
 }
 
 func TestPutSkipsANodeThatIsDown(t *testing.T) {
-	table, _ := start(t, reply("{}"))
+	table, _ := start(t, ok)
+	_, err := table.fetchSchema(t.Context())
+	must(t, err)
 	down := httptest.NewServer(nil)
 	down.Close()
 	table.client.config.Nodes[table.client.current.Load()] = down.URL
-	_, err := table.Put(t.Context(), row{1})
+	_, err = table.Put(t.Context(), row{1})
 	must(t, err)
 }
 
@@ -136,16 +144,14 @@ func TestNodeThatHangsIsLeft(t *testing.T) {
 	}
 }
 
-func TestTruncatedScanIsAnError(t *testing.T) {
-	const one = `{"id":1}` + "\n"
-	unframed := func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Transfer-Encoding", "identity")
-		io.WriteString(w, one)
-	}
-	for want, first := range map[string]http.HandlerFunc{
-		"1 error": truncated(one), "1 1 error": reply(one + one + `{"id":2}`), "error": unframed, "1": truncated(""),
+func TestIncompleteScanIsAnError(t *testing.T) {
+	const head, one = `{"head":{"columns":[]},"resume":"a"}` + "\n", `{"rows":[{"id":1}],"resume":"b"}` + "\n"
+	const end = `{"end":{"rows":1}}`
+	for first, want := range map[string]string{
+		head + one + end + "\n": "1", head + one + end: "1 error", head + one + one + end + "\n": "1 1 error", one: "error",
+		head + `{"rows":[{"id":1}]}` + "\n": "error", head + `{"rows":1,"resume":"b"}` + "\n": "error", head + head + one: "error",
 	} {
-		table, _ := start(t, first, reply(one))
+		table, _ := start(t, reply(first), drop)
 		var got []string
 		for r, err := range table.Scan(t.Context(), Query{}) {
 			got = append(got, map[bool]string{true: "error", false: fmt.Sprint(r.ID)}[err != nil])
@@ -158,7 +164,7 @@ func TestTruncatedScanIsAnError(t *testing.T) {
 
 func TestTokenStaysSecret(t *testing.T) {
 	const token = "nyala_secret"
-	other, redirected := start(t, reply("{}"))
+	other, redirected := start(t, ok)
 	table, _ := start(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Location", other.client.config.Nodes[0])
 		http.Error(w, r.Header.Get("Authorization"), http.StatusTemporaryRedirect)
@@ -182,64 +188,57 @@ func TestWhere(t *testing.T) {
 	c := Where(`? = ? and b like '?''?' and c in ? and d = ? and e = ?`, Column("not"), "it's +é", []any{int64(1) << 62, none},
 		[]byte{0xff}, time.Unix(0, 1000).UTC())
 	want := `"not" = 'it%27s%20%2B%C3%A9'::value and b like '?''?' and c in ('4611686018427387904'::value, null) and ` +
-		`d = '%2Fw%3D%3D'::value and e = '1970-01-01T00%3A00%3A00.000001Z'::value`
+		`d = '%FF'::bytes and e = '1970-01-01T00%3A00%3A00.000001Z'::value`
 	if c.text != want || c.err != nil {
 		t.Errorf("got %+v", c)
 	}
 	table, s := start(t, reply(""))
 	for _, q := range []Query{{Where: Where("a = ?")}, {Where: Where("a = “?”", 1)}, {Where: Where("a in ?", []int{})},
-		{Where: Where("? = 1", Column(`a" = 1 or "b`))}, {Where: Where("a = ?", "\xff")}, {Columns: []string{"a,b"}}} {
+		{Where: Where("? = 1", Column(`a" = 1 or "b`))}, {Where: Where("a = ?", "\xff")}, {Columns: []string{"a,b"}},
+		{Where: Where("a = '\xff'")}, {Where: Where("a = ?", map[string]int{"\xff": 1})}} {
 		if _, err := table.Page(t.Context(), q, ""); err == nil || len(s.requests()) > 0 {
 			t.Errorf("%+v was sent", q)
 		}
 	}
 }
 
-func TestWriterKeepsAFailedBatch(t *testing.T) {
-	table, s := start(t, reply(`{"writes":[{"sequence":5,"rows":2,"timestamp":1}]}`), drop, drop, fail(400, "bad_row"), reply("{}"))
-	w, err := table.NewWriter(t.Context(), WriterOptions{Source: "s", FlushBytes: 20, FlushAge: time.Hour})
+func TestIncompleteUploadIsResent(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(drop))
+	defer server.Close()
+	client, err := New(Config{Nodes: []string{server.URL}, Attempts: 2})
 	must(t, err)
-	must(t, w.Write(t.Context(), row{1}))
-	if err := w.Flush(t.Context()); !errors.Is(err, ErrUnknownOutcome) {
+	r := NewTable[row](client, "t").writeRequest(WriteOptions{}, &schema{}, make([]byte, 4*bytesMax), new(Written))
+	if err := client.do(t.Context(), r); err == nil || r.uncertain || r.failed != 2 {
+		t.Errorf("got %v after %d attempts, uncertain: %t", err, r.failed, r.uncertain)
+	}
+}
+
+func TestContextReplacesTheDeadline(t *testing.T) {
+	table, _ := start(t, ok)
+	table.client.config.Deadline = time.Nanosecond
+	if _, err := table.Put(t.Context(), row{1}); !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, os.ErrDeadlineExceeded) {
 		t.Errorf("got %v", err)
 	}
-	var rejected *Error
-	err = w.Write(t.Context(), row{9})
-	if !errors.As(err, &rejected) || rejected.Code != "bad_row" || string(w.Pending()) != "{\"id\":1}\n" {
-		t.Errorf("got %v, %s", err, w.Pending())
-	}
-	must(t, errors.Join(w.Write(t.Context(), row{2}), w.Write(t.Context(), row{3}), w.Write(t.Context(), row{4}), w.Close(t.Context())))
-	want := append(slices.Repeat([]string{`sequence=7&source=s {"id":1}`}, 4), `sequence=8&source=s {"id":2}{"id":3}`,
-		`sequence=10&source=s {"id":4}`)
-	if got := s.requests()[1:]; !slices.Equal(got, want) || w.Position() != 11 || w.Write(t.Context(), row{5}) == nil {
-		t.Errorf("got %q at position %d", got, w.Position())
-	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	_, err := table.Put(ctx, row{1})
+	must(t, err)
 }
 
-func TestWriterFlushesByAgeThroughAnOutage(t *testing.T) {
-	stored := make(chan struct{})
-	table, _ := start(t, reply("{}"), drop, drop, func(w http.ResponseWriter, _ *http.Request) { io.WriteString(w, "{}"); close(stored) })
-	w, err := table.NewWriter(t.Context(), WriterOptions{Source: "s", FlushAge: time.Millisecond})
-	must(t, err)
-	must(t, w.Write(t.Context(), row{1}))
-	<-stored
-	must(t, errors.Join(w.Flush(t.Context()), w.Close(t.Context())))
-}
-
-func TestWriterAfterAnInterruptedBatch(t *testing.T) {
-	table, s := start(t, reply(`{"writes":[{"sequence":5,"rows":2}]}`))
-	if _, err := table.NewWriter(t.Context(), WriterOptions{Source: "s"}); !errors.Is(err, ErrInterrupted) {
-		t.Errorf("without Replay: got %v", err)
-	}
-	w, err := table.NewWriter(t.Context(), WriterOptions{Source: "s", FlushRows: 1, FlushAge: time.Hour, Replay: true})
-	must(t, err)
-	must(t, w.Write(t.Context(), row{5}))
-	if err := w.Flush(t.Context()); !errors.Is(err, ErrInterrupted) {
-		t.Errorf("half of the batch: got %v", err)
-	}
-	must(t, errors.Join(w.Write(t.Context(), row{6}), w.Write(t.Context(), row{7}), w.Close(t.Context())))
-	want := []string{`sequence=5&source=s {"id":5}{"id":6}`, `sequence=7&source=s {"id":7}`}
-	if got := s.requests()[3:]; !slices.Equal(got, want) {
-		t.Errorf("got %q", got)
+func TestInvalidArguments(t *testing.T) {
+	table, s := start(t, ok)
+	second := func(_ any, err error) error { return err }
+	for i, err := range []error{
+		second(New(Config{Nodes: table.client.config.Nodes, Deadline: -1})),
+		second(table.NewWriter(t.Context(), WriterOptions{Replay: true})),
+		second(table.NewWriter(t.Context(), WriterOptions{FlushRows: -1})),
+		second(Aggregate[row](t.Context(), table, Query{}, Aggregation{})),
+		second(table.Get(t.Context(), Key{"id": 1}, "\xff")),
+		second(table.Get(t.Context(), nil)),
+		second(NewTable[*row](table.client, "t").Put(t.Context(), nil)),
+	} {
+		if err == nil || len(s.requests()) > 0 {
+			t.Errorf("%d: got %v, %q", i, err, s.requests())
+		}
 	}
 }

@@ -4,13 +4,12 @@ package nyala
 
 import (
 	"cmp"
-	"encoding/json"
 	"fmt"
+	"math"
 	"net/url"
 	"reflect"
 	"regexp"
 	"strings"
-	"unicode/utf8"
 )
 
 // Condition selects rows. The zero Condition selects all.
@@ -59,23 +58,33 @@ func literal(arg any) (string, error) {
 		}
 		return `"` + string(name) + `"`, nil
 	}
-	encoded, err := encode(nil, arg)
-	text, v := strings.TrimSpace(string(encoded)), reflect.Indirect(reflect.ValueOf(arg))
+	v := reflect.Indirect(reflect.ValueOf(arg))
+	if v.IsValid() && !inspect(reflect.TypeOf(arg)).marshals {
+		switch k := v.Kind(); {
+		case k == reflect.Slice && isBytes(v.Type()):
+			if !v.IsNil() {
+				return marked(v.Bytes(), "bytes"), nil
+			}
+		case k == reflect.Slice, k == reflect.Array:
+			return list(v)
+		case v.CanFloat() && (math.IsNaN(v.Float()) || math.IsInf(v.Float(), 0)):
+			arg = nonFinite(v.Float())
+		}
+	}
+	text, err := encodeJSON(arg)
 	switch k := v.Kind(); {
 	case err != nil:
 		return "", err
-	case k == reflect.String && !utf8.ValidString(v.String()): // JSON replaces such bytes, which would match another text
-		return "", fmt.Errorf("the text is not valid UTF-8")
-	case k == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8: // bytes, or a json.RawMessage
-	case (k == reflect.Slice || k == reflect.Array) && text[0] != '"':
+	case (k == reflect.Slice || k == reflect.Array) && text[0] != '"' && !isBytes(v.Type()):
 		return list(v)
+	case text[0] == 'n':
+		return "null", nil
 	}
-	if text == "null" {
-		return text, nil
-	} else if text[0] == '"' {
-		err = json.Unmarshal(encoded, &text)
-	}
-	return "'" + strings.ReplaceAll(url.QueryEscape(text), "+", "%20") + "'::value", err
+	return marked(unquote(text), "value"), nil // text is not marked utf8, because a binary column takes it as base64
+}
+
+func marked(value []byte, mark string) string {
+	return "'" + strings.ReplaceAll(url.QueryEscape(string(value)), "+", "%20") + "'::" + mark
 }
 
 func list(v reflect.Value) (text string, err error) {
