@@ -104,6 +104,7 @@ func TestPutIsResentOnlyIfThatIsSafeOrWanted(t *testing.T) {
 		"always busy":          {WriteOptions{}, fail(503, "busy"), fail(503, "busy"), 2, true, false},
 		"busy with a source":   {WriteOptions{Source: "s"}, fail(503, "busy"), fail(503, "busy"), 2, true, true},
 		"bad row":              {WriteOptions{Resend: true}, fail(400, "bad_row"), ok, 1, true, false},
+		"node of 0.4.0":        {WriteOptions{}, fail(400, "unknown_parameter"), ok, 2, false, false},
 		"resend":               {WriteOptions{Resend: true}, drop, ok, 2, false, false},
 		"source":               {WriteOptions{Source: "s"}, drop, ok, 2, false, false},
 		"rejected after a try": {WriteOptions{Source: "s"}, drop, fail(401, "unauthorized"), 2, true, true},

@@ -60,7 +60,7 @@ func (r *response) failure(status int, text []byte) *Error {
 	}
 	if json.Unmarshal(text, &out) != nil || out.Error.Code == "" {
 		return &Error{r.node, status, "", fmt.Sprintf("%s: %.200q", http.StatusText(status), r.redact(string(text)))}
-	} else if out.Error.Code == "not_found" {
+	} else if isOutdated(out.Error.Code) {
 		out.Error.Message += "; this client needs nodes of 0.5.0 or later"
 	}
 	r.badRows = out.Error.Rows

@@ -39,7 +39,7 @@ type request struct {
 	limit        time.Duration // 0 if the context has the deadline
 	deadline     time.Time
 	failed, slow int      // attempts since the last progress
-	outdated     []string // the nodes that lack the route
+	outdated     []string // the nodes of an earlier release
 
 	uncertain bool     // a failed attempt may have been applied, even if a later one succeeded
 	badRows   []badRow // of the last attempt
@@ -92,7 +92,7 @@ func (c *Client) next(a *attempt, err error) (pause time.Duration, again bool) {
 		return 0, true
 	case code == "not_in_yet" && a.after.timeout != "":
 		return max(backoff(1), a.retryAfter), true
-	case code == "not_found" && !slices.Contains(a.outdated, a.node):
+	case isOutdated(code) && !slices.Contains(a.outdated, a.node):
 		a.outdated = append(a.outdated, a.node)
 		return 0, len(a.outdated) < len(c.config.Nodes)
 	}
@@ -103,8 +103,11 @@ func (c *Client) next(a *attempt, err error) (pause time.Duration, again bool) {
 // isTransient reports whether another attempt may succeed. e is zero without an error response.
 func isTransient(e Error) bool {
 	return e.Status == 0 || e.Status >= 500 || e.Status == http.StatusRequestTimeout || e.Status == http.StatusTooManyRequests ||
-		e.Code == "not_found"
+		isOutdated(e.Code)
 }
+
+// isOutdated reports whether a node lacks a route or a parameter, as one may during an upgrade.
+func isOutdated(code string) bool { return code == "not_found" || code == "unknown_parameter" }
 
 func (a *attempt) wroteNothing(e Error) bool {
 	switch {
