@@ -53,7 +53,7 @@ class Forks(Case):
             for number, (fork, source) in enumerate(itertools.product(FORKS, [None, "forked"])):
                 writer = table.writer(source, flush_age=600)
                 writer.write({"id": 3 * number})
-                time.sleep(0.2)  # without the hooks, Python itself hangs if another thread is waiting to run
+                time.sleep(0.2)  # without the hooks, Python itself can hang if another thread is waiting to run
                 in_children(fork, lambda child: writer.write({"id": 3 * number + 1 + child}), 2)
                 assert table.get({"id": 3 * number}) is None
                 writer.close()

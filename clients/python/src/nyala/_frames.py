@@ -36,11 +36,24 @@ def to_pandas(table: pyarrow.Table) -> Any:
 def to_polars(table: pyarrow.Table) -> Any:
     import polars
 
-    return polars.from_arrow(_uuids_as_text(table))
+    table = _uuids_as_text(table)
+    return polars.from_arrow(table.cast(pyarrow.schema(map(_without_extensions, table.schema))))
+
+
+def _without_extensions(field: pyarrow.Field) -> pyarrow.Field:
+    """Turns nested UUIDs into their bytes, because Polars 1 panics on them."""
+    have = field.type
+    if types.is_map(have):
+        return field.with_type(pyarrow.map_(have.key_field, _without_extensions(have.item_field)))
+    if types.is_list(have):
+        return field.with_type(pyarrow.list_(_without_extensions(have.value_field)))
+    if types.is_struct(have):
+        return field.with_type(pyarrow.struct(map(_without_extensions, have)))
+    return field.with_type(getattr(have, "storage_type", have))
 
 
 def _uuids_as_text(table: pyarrow.Table) -> pyarrow.Table:
-    """Neither library can compare or group Arrow's UUIDs."""
+    """Neither library has a type for UUIDs."""
     for index, field in enumerate(table.schema):
         if field.type == pyarrow.uuid():
             texts = [None if value is None else str(value) for value in table.column(index).to_pylist()]

@@ -21,6 +21,7 @@ MALFORMED = (ValueError, LookupError, TypeError, AttributeError, ArithmeticError
 
 _SLOW_SECONDS = (1, 2, 4)
 _ERROR_BYTES_MAX = 4 << 20
+_OLD_NODE_CODES = {"not_found", "unknown_parameter"}
 _UNWRITTEN_CODES = {"not_ready", "busy", "provider_down", "not_written", "catalog_unavailable"}
 _UNWRITTEN_PROXY_STATUSES = {*range(300, 400), 400, 401, 403, 404, 405, 411, 413, 414, 431}
 
@@ -125,7 +126,7 @@ class Request:
         seconds = 0.0
         if code_of(error) == "not_in_yet" and self._node_waits:
             seconds = pause(1)
-        elif isinstance(error, ServerError) and error.code == "not_found":
+        elif isinstance(error, ServerError) and error.code in _OLD_NODE_CODES:
             self._old_nodes.add(self._node)
             error = ServerError(error.node, error.status, error.code, f"{error.message}; this client needs nodes of 0.5.0 or later")
             if len(self._old_nodes) == len(self._call.cluster.nodes):

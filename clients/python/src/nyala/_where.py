@@ -3,7 +3,7 @@
 import re
 from collections.abc import Mapping
 from dataclasses import dataclass
-from datetime import datetime
+from datetime import datetime, time, timedelta
 from typing import Any
 from urllib.parse import quote
 
@@ -59,9 +59,17 @@ def _literal(value: Any) -> str:
     if isinstance(value, BYTES):
         return f"'{quote(bytes(value), safe='')}'::bytes"
     if isinstance(value, datetime):
-        value = in_microseconds(value)
+        return f"'{quote(_time_text(value), safe='')}'::value"
     text = document(value) if isinstance(value, Mapping) else text_of(value, "a value of a column")
     return f"'{quote(text, safe='')}'::{'utf8' if isinstance(value, str) else 'value'}"
+
+
+def _time_text(value: datetime) -> str:
+    """Only a midnight keeps its zone, because it may stand for a date. RFC 3339 has no offsets with seconds."""
+    offset = value.utcoffset()
+    if offset and not offset % timedelta(minutes=1) and value.time() == time():
+        return value.isoformat(timespec="seconds")
+    return in_microseconds(value).isoformat()
 
 
 def _is_series(value: object) -> bool:
