@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"errors"
 	"net/url"
+	"time"
 	"unicode/utf8"
 
 	"nyala/store/schema"
@@ -40,6 +41,8 @@ func (o Operand) textFor(kind schema.Kind) (string, error) {
 	switch {
 	case o.suffix == textSuffix && kind == schema.Binary:
 		return "", errors.New("want bytes, not text")
+	case o.Literal && o.suffix != bytesSuffix && kind == schema.Date:
+		return dayIfMidnight(o.Text), nil
 	case o.suffix != bytesSuffix:
 	case kind == schema.Binary:
 		return base64.StdEncoding.EncodeToString([]byte(o.Text)), nil
@@ -49,4 +52,14 @@ func (o Operand) textFor(kind schema.Kind) (string, error) {
 		return "", errors.New("want bytes that are valid UTF-8")
 	}
 	return o.Text, nil
+}
+
+// dayIfMidnight returns the date of a time that is midnight in its own zone, as a write does. Go has
+// no other type for a date.
+func dayIfMidnight(text string) string {
+	t, err := time.Parse(time.RFC3339Nano, text)
+	if err != nil || t.Format("15:04:05.999999999") != "00:00:00" {
+		return text
+	}
+	return t.Format(time.DateOnly)
 }

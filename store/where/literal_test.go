@@ -53,12 +53,14 @@ func TestInvalidLiterals(t *testing.T) {
 func TestLiteralFitsItsColumn(t *testing.T) {
 	s := &schema.Schema{Columns: []schema.Column{
 		{ID: 1, Name: "s", Type: schema.Type{Kind: schema.String}}, {ID: 2, Name: "b", Type: schema.Type{Kind: schema.Binary}},
-		{ID: 3, Name: "n", Type: schema.Type{Kind: schema.Int64}},
+		{ID: 3, Name: "n", Type: schema.Type{Kind: schema.Int64}}, {ID: 4, Name: "d", Type: schema.Type{Kind: schema.Date}},
 	}}
-	row := []schema.Value{{Bytes: []byte("user")}, {Bytes: []byte(" \xff")}, {Int: 7}}
+	row := []schema.Value{{Bytes: []byte("user")}, {Bytes: []byte(" \xff")}, {Int: 7}, {Int: 1}}
 	for text, want := range map[string]string{
 		"s = 'user'::bytes and s like 'u%25'::bytes and s = 'user'::utf8": "",
 		"(b, n) = ('%20%ff'::bytes, '7'::utf8) and b > ''::bytes":         "",
+		"d = '1970-01-02T00:00:00%2B14:00'::value":                        "",
+		"d < '1970-01-02T00:00:01Z'::value":                               "",
 
 		"b = 'user'::utf8":    "want bytes, not text",
 		"n = '7'::bytes":      "not bytes",
