@@ -60,6 +60,16 @@ func (l *lane) init(name string, bytes int64) {
 	l.name, l.bytes, l.free = name, bytes, semaphore.NewWeighted(bytes)
 }
 
+// isHalfFree reports whether a reservation would leave half of the lane to others.
+func (l *lane) isHalfFree(reservation int64) bool {
+	bytes := l.bytes/2 + reservation
+	if !l.free.TryAcquire(bytes) {
+		return false
+	}
+	l.free.Release(bytes)
+	return true
+}
+
 // admit reserves memory in a lane. A read that needs more than the lane's size runs alone in it.
 func (a *admission) admit(ctx context.Context, l *lane, bytes int64) (release func(), err error) {
 	share := min(bytes, l.bytes)

@@ -53,7 +53,7 @@ func (r *Reader) cost(q query.Request, scan tabletScan, tablets []catalog.Tablet
 		return lane, own + bytes
 	}
 	bytes = max(bytes, r.localScanBytes(columns, tablets))
-	if scan.ordered && len(tablets) > 1 && lane == &r.admission.scans {
+	if scan.ordered && len(tablets) > 1 && !to.byTablet() && lane == &r.admission.scans {
 		bytes += mergedBatchBytes
 	}
 	return lane, own + bytes*int64(max(1, scan.parallel)) + scan.memory

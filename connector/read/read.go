@@ -39,6 +39,9 @@ type response struct {
 	admitted func() // called once the read has its timestamp and its memory; may be nil
 }
 
+// byTablet reports whether the read is in key order only so that it can be resumed.
+func (to response) byTablet() bool { return to.position != nil && to.position.byTablet }
+
 // Rows starts an internal read, which bypasses admission control. The caller closes the stream.
 func (r *Reader) Rows(ctx context.Context, table string, q query.Request) (*Rows, error) {
 	return r.rows(ctx, table, q, response{})
@@ -100,7 +103,8 @@ func (r *Reader) open(ctx context.Context, s *Settled, q query.Request, plan *qu
 		if plan.Complete { // otherwise some of the tablets' rows are filtered out later
 			scan.limit = q.Limit
 		}
-		if isSmall(scan.limit) { // so that many such reads fit into their lane
+		// Many small reads must fit into their lane, and so must many scans with slow consumers.
+		if isSmall(scan.limit) || to.byTablet() && !r.admission.scans.isHalfFree(scan.memory) {
 			scan.memory = min(scan.memory, mergeDefault)
 		}
 	}
@@ -117,7 +121,7 @@ func (r *Reader) open(ctx context.Context, s *Settled, q query.Request, plan *qu
 	switch {
 	case groups != nil:
 		stream, err = r.aggregate(ctx, s.Tablets, scan)
-	case to.position != nil && to.position.byTablet:
+	case to.byTablet():
 		stream = r.fromPosition(ctx, s, q, scan, to.position)
 	case scan.ordered:
 		stream, err = r.ordered(ctx, s.Table, s.Tablets, scan)
