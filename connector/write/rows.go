@@ -70,6 +70,7 @@ type decoderKey struct {
 	unit          decode.Unit
 	zone          string
 	ignoreUnknown bool
+	typed         bool // a client has encoded the values by their columns
 	rescuers      rescuers
 }
 
@@ -102,7 +103,7 @@ func (all *decoders) take(k decoderKey) (*json.Decoder, error) {
 		return nil, err
 	}
 	return json.New(decode.Options{OtherRescues: rescues, Schema: k.schema, Op: k.op, TimestampUnit: k.unit, TimeZone: k.zone,
-		CurrentNames: true, QuoteNames: true, RefuseUnknownFields: !k.ignoreUnknown})
+		CurrentNames: true, QuoteNames: true, RefuseUnknownFields: !k.ignoreUnknown, TrustBase64: k.typed})
 }
 
 func (all *decoders) release(k decoderKey, d *json.Decoder) {
@@ -114,7 +115,7 @@ func (all *decoders) release(k decoderKey, d *json.Decoder) {
 
 // decode reads all rows.
 func (q *request) decode(view *catalog.Snapshot, s *schema.Schema, decoders *decoders) (*body, error) {
-	key := decoderKey{s, q.op, q.unit, q.file.TimeZone, q.file.IgnoreUnknown, rescuersOf(view, q.table, s, q.op)}
+	key := decoderKey{s, q.op, q.unit, q.file.TimeZone, q.file.IgnoreUnknown, q.schema != "", rescuersOf(view, q.table, s, q.op)}
 	d, err := decoders.take(key)
 	if err != nil {
 		return nil, web.BadRequest("%s", strings.TrimPrefix(err.Error(), "decode: "))

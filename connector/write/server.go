@@ -23,6 +23,7 @@ import (
 	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 // Options are a Server's dependencies on its node.
@@ -199,13 +200,7 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, on *basis, 
 	if err != nil {
 		return k, false, web.NoTable(q.table)
 	}
-	if err := schematag.Check(q.schema, q.table, layout.Schema); err != nil && !begun {
-		return k, false, err
-	}
-	b, err := q.decode(view, layout.Schema, &s.decoders)
-	if err == nil {
-		err = b.hash(view, t.Name, layout.Schema, q.op)
-	}
+	b, err := s.rowsOf(q, view, layout.Schema, begun)
 	// A started write must be finished, even if its ranges have been dropped since.
 	needsRanges := !begun && (q.op == batch.Insert || q.op == batch.Upsert || q.op == batch.Merge)
 	if err == nil && needsRanges {
@@ -273,6 +268,22 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, on *basis, 
 		Ignored: k.Rows - int64(a.Rows+a.Seen), First: k.First}
 	_, k, err = s.note(ctx, q, t.ID, finish)
 	return k, false, err
+}
+
+// rowsOf decodes and hashes the rows of a request. One that has begun must be finished, even if the
+// columns have changed since.
+func (s *Server) rowsOf(q *request, view *catalog.Snapshot, columns *schema.Schema, begun bool) (*body, error) {
+	if err := schematag.Check(q.schema, q.table, columns); err != nil && !begun {
+		return nil, err
+	}
+	b, err := q.decode(view, columns, &s.decoders)
+	if err != nil && begun && q.schema != "" { // a client takes bad_row to mean that nothing was written
+		return nil, web.Errorf(http.StatusConflict, "sequence_cancelled", "source %s, sequence %d: the request may be partly written, "+
+			"and no longer fits the table's columns. End it with nyala job cancel: %v", q.source, q.sequence, err)
+	} else if err != nil {
+		return nil, err
+	}
+	return b, b.hash(view, q.table, columns, q.op)
 }
 
 // notePuts precedes a table's first put. If the table was dropped or replaced meanwhile, its tablets

@@ -74,6 +74,7 @@ func newNesting(owner *Row) *nesting {
 	n.debezium = recordformat.Of(owner.Options.Format).Debezium
 	n.leaves.Options.Rules = max(owner.Options.Rules, ThirdRules)
 	n.leaves.Options.partOfRescued = owner.Options.Lossless()
+	n.leaves.Options.TrustBase64 = owner.Options.TrustBase64
 	return n
 }
 

@@ -81,6 +81,8 @@ type Options struct {
 	CurrentNames bool
 	// QuoteNames lets an error name a field that a struct lacks. A dead letter must not: it may be sensitive.
 	QuoteNames bool
+	// TrustBase64 accepts base64 that looks like a hexadecimal digest, because it was encoded from bytes.
+	TrustBase64 bool
 	// TypedNested lets schema evolution add lists, maps and structs, instead of json columns.
 	TypedNested bool
 	// schema evolution: the format ignores unknown fields, and lists them

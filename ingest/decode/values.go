@@ -188,7 +188,7 @@ var (
 // base64Text appends the bytes of base64 text, with or without padding, in the standard or the URL
 // alphabet. Package base64 skips line breaks.
 func (row *Row) base64Text(k *batch.ColumnBuilder, text []byte) Reason {
-	if isHash(text) {
+	if !row.Options.TrustBase64 && isHash(text) {
 		return row.Refuse(BadType, "binary as base64: these are hexadecimal digits")
 	}
 	encodings, padded := &base64Standard, 0

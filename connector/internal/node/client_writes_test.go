@@ -29,6 +29,19 @@ func TestKeepNulls(t *testing.T) {
 	})
 }
 
+func TestBytesMayLookLikeADigest(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := keyedCluster(t, 1, `columns: [{name: id, type: binary}, {name: more, type: list<binary>}], primary_key: [id]`)
+		defer c.StopAll()
+		row := fmt.Sprintf(`{"id":"%032d","more":["%032d"]}`, 0, 0)
+		for query, want := range map[string]string{"": "bad_row", "schema=" + c.SchemaTag("n1", "events"): ""} {
+			if got := c.Post("n1", query, row).Error; got.Code != want {
+				t.Errorf("%q: got %+v, want %q", query, got, want)
+			}
+		}
+	})
+}
+
 func TestBadRowsAreListed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := keyedCluster(t, 1, `columns: [{name: at, type: date}], primary_key: [at], range: {column: at, every: 1d, past: 9d}`)

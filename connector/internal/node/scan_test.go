@@ -97,6 +97,33 @@ func TestSlowScanSendsHeartbeatsAndThenItsError(t *testing.T) {
 	})
 }
 
+func TestManySlowScansRunAtOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := keyedCluster(t, 1, `columns: [{name: id, type: int64}], primary_key: [id], hash: {buckets: 2}`)
+		defer c.StopAll()
+		c.Stop("n1")
+		c.Config.Node.MemoryBytes = 1 << 30
+		c.Start("n1")
+		c.PostUntilAnswered("n1", "", `{"id":1}`)
+		reader, proceed := c.Nodes["n1"].Reader, make(chan struct{})
+		reader.Scanned = func(int) { <-proceed }
+		var scans sync.WaitGroup
+		for range 16 {
+			scans.Go(func() {
+				if _, err := c.Scan("n1", "events", api.ScanRequest{Resume: api.CursorStart}); err != nil {
+					t.Error(err)
+				}
+			})
+			time.Sleep(100 * time.Millisecond)
+		}
+		if why := reader.Waiting(); why != "" {
+			t.Error(why)
+		}
+		close(proceed)
+		scans.Wait()
+	})
+}
+
 // Another node gets the condition in a URL, which is three times as long.
 func TestLongestConditionReachesOtherNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -147,7 +174,9 @@ func TestClientsNoticeChangedColumns(t *testing.T) {
 		want("get?schema="+c.SchemaTag("n1", "t"), key, `{"rows":[{"id":1,"v":1,"w":null}]}`)
 		c.Must(errors.Join(plain(), filtered()))
 
+		c.InterruptWrite(t.Context(), "n1", "/api/v1/tables/t/rows?source=s&sequence=2", `{"id":3,"v":3}`)
 		define(w, ", dropped_columns: [v]")
+		want("rows?source=s&sequence=2&"+old, `{"id":3,"v":3}`, "may be partly written")
 		wantError(t, plain(), "stale")
 		define(w+", "+v, "")
 		wantError(t, filtered(), "stale")

@@ -87,7 +87,7 @@ var errorSections = []struct {
 		{"sequence_out_of_order", "no", "The number is below the source's last one, and is not remembered. Nothing was written."},
 		{"sequence_unfinished", "later", "Nothing was written, because the source's previous request is incomplete. " +
 			"Send that one again, or cancel its job."},
-		{"sequence_cancelled", "no", "The request was cancelled, or its source was deleted. It may be partly written. " +
+		{"sequence_cancelled", "no", "It was cancelled, or its source or column was deleted. It may be partly written. " +
 			"Use a higher number."},
 		{"too_many_sources", "no", "The table has its limit of sources. Delete one. Nothing was written."},
 	}},
