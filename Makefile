@@ -206,8 +206,8 @@ test-telemetry: ## OpenTelemetry's SDK, with Apache Kafka and kills; needs pytho
 	$(GOTEST) -tags foreign -count 1 -timeout 15m -v ./test/telemetry
 
 .PHONY: test-clients
-test-clients: ## both clients and the examples of docs/query/clients.md, with a secured cluster and kills; needs curl, and python3 with venv
-	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/clients $(ARGS)
+test-clients: ## the conformance suite, and the clients' pages through restarts; needs curl, nginx, python3 with venv, a JDK and mvn; ARGS=-languages=go
+	$(GOTEST) -tags foreign -count 1 -p 1 -timeout 20m ./test/clients ./test/clients/conformance $(ARGS)
 
 .PHONY: test-openapi
 test-openapi: ## schemathesis against the OpenAPI document; needs python3 with venv; ARGS="-openapi.seed=2 -openapi.examples=200"
@@ -342,7 +342,7 @@ lint: ## gofmt, vet, staticcheck, and the rules of docs/internals/style.md
 	GOBIN=$(BIN) $(GO) install -C tools/lint honnef.co/go/tools/cmd/staticcheck
 	$(BIN)/staticcheck -tags $(TAGS) ./...
 	$(BIN)/staticcheck ./offsets/assert # the only package with code that the tags exclude
-	for module in clients/go test/clients/drivers/go test/clients/checks; do (cd $$module && $(GO) vet . && $(BIN)/staticcheck .) || exit 1; done
+	for module in clients/go test/clients/drivers/go; do (cd $$module && $(GO) vet . && $(BIN)/staticcheck .) || exit 1; done
 	$(GO) run ./tools/internal/lint
 	$(GOTEST) -tags invariants -count 1 -run Style ./test/repo
 

@@ -1,5 +1,7 @@
-// Package clients installs the Go and the Python client outside the checkout, and runs them against a
-// secured cluster whose nodes are killed. Its tests have the build tag foreign: make test-clients.
+// Package clients installs the clients outside the checkout, as their pages describe. It runs them
+// against a secured cluster whose nodes are restarted and killed, also behind nginx, and runs the
+// programs of release 0.4.0. Package conformance checks each call and value.
 //
-// The folder checks has one program in each language. Its first argument selects a check.
+// The tests have the build tag foreign: make test-clients. The flag -nyala names a binary to use,
+// and -languages selects drivers.
 package clients

@@ -5,63 +5,75 @@ package clients
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"net/http"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
 
 	"nyala/connector/api"
 	"nyala/internal/launch"
+	"nyala/test/clients/internal/driver"
+	"nyala/test/clients/internal/install"
 )
 
-// block is a code block of the manual.
-type block struct{ language, text string }
+// block is a code block of the manual. It has a file if the reader is told to save it.
+type block struct{ language, text, file string }
 
-func manual(t *testing.T) (page string, all []block) {
-	text, err := os.ReadFile("../../docs/query/clients.md")
-	check(t, err)
-	for _, m := range regexp.MustCompile("(?s)```(\\w*)\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
-		all = append(all, block{m[1], m[2]})
-	}
-	return string(text), all
-}
+type page []block
 
-// find returns the first submatch of a pattern in the manual.
-func find(t *testing.T, pattern string) string {
-	page, _ := manual(t)
-	m := regexp.MustCompile(pattern).FindStringSubmatch(page)
-	if m == nil {
-		t.Fatalf("the manual has no %s", pattern)
-	}
-	return m[1]
-}
-
-// secured reports whether a block replaces the line that creates a program's client.
-func (b block) secured() bool { return strings.Contains(b.text, "NYALA_TOKEN") }
-
-// pythonExtras uses the extras, which the manual names without an example.
-const pythonExtras = `
-print(users.arrow(columns=["id"]).num_rows)  # prints 1002
-print(client.duckdb().sql("select name from users where id = 2").fetchone())  # prints ("O'Neil",)
-`
-
-// securedProgram returns the manual's program in a language, with its client for production.
-func securedProgram(t *testing.T, language string) (program string) {
-	_, all := manual(t)
-	for _, b := range all {
-		if b.language == language && b.secured() {
-			program = regexp.MustCompile(`(?m)^.*127\.0\.0\.1.*\n`).ReplaceAllLiteralString(program, b.text)
-		} else if b.language == language {
-			program = b.text
+func readPage(t *testing.T, name string) (p page) {
+	saved := regexp.MustCompile("(?i)save\\s+this\\s+as\\s+`(.*?)`")
+	for _, m := range regexp.MustCompile("(?s)(.*?)```(\\w*)\n(.*?)```").FindAllStringSubmatch(readFile(t, name), -1) {
+		b := block{language: m[2], text: m[3]}
+		if file := saved.FindStringSubmatch(m[1]); file != nil {
+			b.file = file[1]
 		}
+		p = append(p, b)
 	}
-	if language == "python" {
-		return "import os\n" + program + pythonExtras
+	return p
+}
+
+// find returns the first block in a language that contains a text.
+func (p page) find(t *testing.T, language, text string) block {
+	i := slices.IndexFunc(p, func(b block) bool { return b.language == language && strings.Contains(b.text, text) })
+	if i < 0 {
+		t.Fatalf("the page has no %s block with %q", language, text)
+	}
+	return p[i]
+}
+
+// secured returns a program of the page with its client for production.
+func (p page) secured(t *testing.T, b block, nodes []string) string {
+	language := b.language
+	client := withNodes(p.find(t, language, "NYALA_TOKEN").text, nodes)
+	program := regexp.MustCompile(`(?m)^.*127\.0\.0\.1.*\n`).ReplaceAllLiteralString(b.text, client)
+	switch {
+	case language == "python":
+		return "import os\n" + program
+	case strings.Contains(program, `"os"`):
+		return program
 	}
 	return strings.Replace(program, "import (", "import (\n\t\"os\"", 1)
+}
+
+func withNodes(text string, nodes []string) string {
+	return strings.NewReplacer("n1:7481", nodes[0], "n2:7481", nodes[1], "n3:7481", nodes[2]).Replace(text)
+}
+
+func pageLanguages() []string {
+	return slices.DeleteFunc(driver.Languages(), func(name string) bool { return name == "asyncio" })
+}
+
+func usersTable(t *testing.T) string {
+	_, text, _ := strings.Cut(readPage(t, "../../docs/query/clients.md").find(t, "sh", "nyala apply").text, "<<'EOF'\n")
+	text, _, _ = strings.Cut(text, "EOF")
+	return text
 }
 
 // printed returns the lines that a program's comments promise.
@@ -72,63 +84,118 @@ func printed(program string) (lines []string) {
 	return lines
 }
 
+// output runs a command, and returns its standard output.
+func output(cmd *exec.Cmd) (string, error) {
+	var stderr strings.Builder
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		return "", fmt.Errorf("%s: %w\n%s%s", cmd, err, out, &stderr)
+	}
+	return string(out), nil
+}
+
+func prints(cmd *exec.Cmd, program string) error {
+	out, err := output(cmd)
+	return cmp.Or(err, endsWith(out, strings.Join(printed(program), "\n")+"\n"))
+}
+
+func endsWith(out, want string) error {
+	if want == "\n" || !strings.HasSuffix(out, want) {
+		return fmt.Errorf("got\n%s\nwant it to end with\n%s", out, want)
+	}
+	return nil
+}
+
+// terminal is a reader's shell, in a new folder beside a clone.
+type terminal struct {
+	t   *testing.T
+	dir string
+	env []string
+}
+
+func (s *site) newTerminal(t *testing.T, node string) terminal {
+	dir := filepath.Join(filepath.Dir(install.Clone(t)), "service")
+	s.save(filepath.Join(dir, ".curlrc"), "fail-with-body\nsilent\nshow-error\n")
+	return terminal{t, dir, append(os.Environ(), "PATH="+filepath.Dir(s.binary)+":"+os.Getenv("PATH"), "NYALA_SERVER="+node,
+		"CURL_HOME="+dir, "JAVA_TOOL_OPTIONS="+os.Getenv("JAVA_TOOL_OPTIONS")+" "+install.QuickJava)}
+}
+
+func (r terminal) command(script string) *exec.Cmd {
+	cmd := exec.CommandContext(r.t.Context(), "sh", "-ec", script)
+	cmd.Dir, cmd.Env = r.dir, r.env
+	return cmd
+}
+
+func (r terminal) run(script string) string {
+	out, err := output(r.command(script))
+	check(r.t, err)
+	return out
+}
+
+// example is the installed example of a language's page.
+type example struct {
+	terminal
+	page    page
+	program block
+	start   string // the last of its commands
+}
+
 // followManual does what a reader does after the tutorial: it saves each program and types each
-// command, beside a clone and against one open node.
-func (s *site) followManual(t *testing.T) {
+// command, against one open node.
+func (s *site) followManual(t *testing.T) (examples []example) {
 	nodes, err := launch.NewNodes(1, 1, t.TempDir())
 	check(t, err)
-	config, dir := s.path("reader", "nyala.yaml"), s.path("reader", "service")
-	s.save(config, nodes.Section("tutorial", 1)+"tables:"+tables)
-	s.save(s.path("reader", "service", ".curlrc"), "fail-with-body\nsilent\nshow-error\n")
-	check(t, os.CopyFS(s.path("reader", "nyala", "clients"), os.DirFS("../../clients")))
-	check(t, nodes[0].Start(s.binary, config))
+	s.save(s.path("tutorial.yaml"), nodes.Section("tutorial", 1)+"tables:"+tables)
+	check(t, nodes[0].Start(s.binary, s.path("tutorial.yaml")))
 	defer nodes.Kill()
 	check(t, nodes.Await(t.Context(), time.Minute, 50*time.Millisecond, func(ctx context.Context) error {
 		return nodes.Ready(ctx, api.Client{HTTP: http.DefaultClient})
 	}))
-	shell := func(script string) string {
-		cmd := exec.CommandContext(t.Context(), "sh", "-ec", script)
-		var words strings.Builder
-		cmd.Dir, cmd.Stderr = dir, &words
-		cmd.Env = append(os.Environ(), "PATH="+s.dir+":"+os.Getenv("PATH"), "NYALA_SERVER="+nodes[0].HTTP, "CURL_HOME="+dir)
-		out, err := cmd.Output()
-		if err != nil {
-			t.Fatalf("%s%v\n%s%s", script, err, out, words.String())
-		}
-		return string(out)
+	s.followCommonPage(t, nodes[0].HTTP)
+	for _, language := range pageLanguages() {
+		examples = append(examples, s.followPage(t, language, nodes[0].HTTP))
 	}
-	expect := func(out, want string) {
-		if want == "\n" || !strings.HasSuffix(out, want) {
-			t.Errorf("got\n%s\nwant it to end with\n%s", out, want)
-		}
-	}
+	return examples
+}
 
-	local := strings.NewReplacer("127.0.0.1:7481", nodes[0].HTTP)
-	files := map[string]string{"go": find(t, "`(\\w+\\.go)`"), "python": find(t, "`(\\w+\\.py)`")}
-	var out, program, last string
-	_, all := manual(t)
-	for _, b := range all {
-		text := local.Replace(b.text)
-		switch {
-		case b.secured(): // checkManual runs it
-		case files[b.language] != "":
-			program = text
-			s.save(s.path("reader", "service", files[b.language]), program)
-		case b.language == "sh":
-			out, last = shell(text), text
-			if program != "" {
-				expect(out, strings.Join(printed(program), "\n")+"\n")
-				program = ""
-			}
-		case b.language == "text":
-			expect(out, text)
+func (s *site) followCommonPage(t *testing.T, node string) {
+	r := s.newTerminal(t, node)
+	var out, last string
+	for _, b := range readPage(t, "../../docs/query/clients.md") {
+		switch text := strings.ReplaceAll(b.text, "127.0.0.1:7481", node); b.language {
+		case "sh":
+			out, last = r.run(text), text
+		case "text":
+			check(t, endsWith(out, text))
 		default:
-			t.Errorf("no test runs the block in %s:\n%s", cmp.Or(b.language, "no language"), text)
+			t.Fatalf("no test runs the block in %s:\n%s", cmp.Or(b.language, "no language"), text)
 		}
 	}
-
 	// The last command has a source, so repeating it must not undo a later write.
-	shell(`echo '{"id": 1, "visits": 9}' | nyala load users - --op update`)
-	expect(shell(last), out)
-	expect(shell("nyala get users 1 --columns visits --json; nyala scan users --count"), "{\"visits\":9}\n1002\n")
+	r.run(`echo '{"id": 1, "visits": 9}' | nyala load users - --op update`)
+	check(t, endsWith(r.run(last), out))
+	check(t, endsWith(r.run("nyala get users 1 --columns visits --json"), "{\"visits\":9}\n"))
+}
+
+// followPage follows a page up to its example. Each language's own test runs the remaining blocks.
+func (s *site) followPage(t *testing.T, language, node string) example {
+	e := example{terminal: s.newTerminal(t, node), page: readPage(t, "../../docs/query/"+language+".md")}
+	for _, b := range e.page {
+		switch text := strings.ReplaceAll(b.text, "127.0.0.1:7481", node); {
+		case b.file != "":
+			s.save(filepath.Join(e.dir, b.file), text)
+			if b.language == language {
+				e.program = b
+			}
+		case b.language == "sh" && e.program.file == "":
+			e.run(text)
+		case b.language == "sh":
+			check(t, prints(e.command(text), e.program.text))
+			e.start = text[strings.LastIndex(strings.TrimSpace(text), "\n")+1:]
+			return e
+		}
+	}
+	t.Fatalf("the page of %s has no example", language)
+	return e
 }

@@ -3,209 +3,119 @@
 package clients
 
 import (
-	"bytes"
-	"context"
 	"crypto/tls"
-	"encoding/json"
-	"io"
-	"log"
 	"net/http"
 	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
-	"os/exec"
-	"strconv"
-	"strings"
-	"sync"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
 	"nyala/connector/api"
-	"nyala/internal/launch"
+	"nyala/test/clients/internal/driver"
 )
 
-type event struct {
-	Writer string
-	ID     int
+// eventWriter writes numbered events through proxies that lose every third response.
+type eventWriter struct {
+	name, source string // with a source, it replays
+	command      []string
+	open         driver.Request
+	process      atomic.Pointer[driver.Driver] // nil after a crash
+	starts, next int                           // owned by its loop
+	repeated     atomic.Int64
+	unfinished   atomic.Bool // its source's last batch appears so
 }
 
-// consumer counts the events and deletes them. An upsert that is applied twice is invisible in a
-// table, but here its row comes back and is counted again.
-type consumer struct {
-	*site
-	sync.Mutex
-	counts   map[event]int
-	sequence int
-	hanging  atomic.Int64 // the number of a frozen node, or 0
-}
-
-func (c *consumer) send(method string, query url.Values, body []byte) (text []byte, err error) {
-	turn := 0
-	err = c.nodes.Await(c.t.Context(), time.Minute, 20*time.Millisecond, func(ctx context.Context) error {
-		turn++
-		if turn%3+1 == int(c.hanging.Load()) {
-			turn++
-		}
-		client := api.Client{Server: c.addresses[turn%3], TLS: true, Token: c.tokens["consumer"],
-			HTTP: &http.Client{Transport: c.transport, Timeout: 5 * time.Second}}
-		res, err := client.Send(ctx, method, "/api/v1/tables/events/rows", query, "", bytes.NewReader(body))
-		if err == nil {
-			defer res.Body.Close()
-			text, err = io.ReadAll(res.Body)
-		}
-		return err
-	})
-	return text, err
-}
-
-func (c *consumer) consume(t *testing.T) {
-	c.Lock()
-	defer c.Unlock()
-	rows, err := c.send(http.MethodGet, nil, nil)
-	for line := range bytes.Lines(rows) {
-		var e event
-		if err == nil {
-			err = json.Unmarshal(line, &e)
-		}
-		c.counts[e]++
-	}
-	c.sequence++
-	if err == nil && len(rows) > 0 {
-		_, err = c.send(http.MethodPost, url.Values{"op": {"delete"}, "source": {"consumer"}, "sequence": {strconv.Itoa(c.sequence)}}, rows)
-	}
-	if err != nil {
-		t.Error(err)
-	}
-}
-
-// proxies returns a proxy for each node, which requires a client certificate. If after returns false,
-// the response is lost.
-func (s *site) proxies(t *testing.T, after func(*http.Request, *httptest.ResponseRecorder) bool) (addresses []string) {
-	for _, address := range s.addresses {
-		proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "https", Host: address})
-		proxy.Transport, proxy.ErrorLog = s.transport, log.New(io.Discard, "", 0)
-		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			got := httptest.NewRecorder()
-			proxy.ServeHTTP(got, r)
-			if !after(r, got) {
-				panic(http.ErrAbortHandler)
-			}
-			w.WriteHeader(got.Code)
-			got.Body.WriteTo(w)
-		}))
-		server.TLS = &tls.Config{Certificates: s.tls.Certificates, ClientCAs: s.tls.RootCAs, ClientAuth: tls.RequireAndVerifyClientCert}
-		server.Config.ErrorLog = proxy.ErrorLog
-		server.StartTLS()
-		t.Cleanup(server.Close)
-		addresses = append(addresses, server.URL)
-	}
-	return addresses
-}
-
-func (s *site) checkWriters(t *testing.T) {
-	c := &consumer{site: s, counts: map[event]int{}}
-	for _, language := range languages {
-		t.Run(language+" put", func(t *testing.T) { c.checkPuts(t, language) })
-		t.Run(language+" writer", func(t *testing.T) { c.checkWriter(t, language) })
-	}
-}
-
-// checkPuts loses the response to a put. That a resent put is counted twice shows that the count works.
-func (c *consumer) checkPuts(t *testing.T, language string) {
-	for mode, want := range map[string]int{"plain": 1, "resend": 2} {
-		var requests atomic.Int64
-		nodes := c.proxies(t, func(*http.Request, *httptest.ResponseRecorder) bool {
-			c.consume(t)
-			return requests.Add(1) > 1
-		})
-		succeeds(t, c.program(language, "checks", "writer", nodes, "put", mode))
-		if got := c.counts[event{language, -1}]; got != want {
-			t.Errorf("%s: the row was applied %d times, want %d", mode, got, want)
-		}
-		delete(c.counts, event{language, -1})
-	}
-}
-
-// checkWriter loses every third response, kills one node, freezes another, and kills the writer twice.
-func (c *consumer) checkWriter(t *testing.T, language string) {
-	const total = 6000
-	var stored, repeated atomic.Int64
-	var interrupt atomic.Bool
-	nodes := c.proxies(t, func(r *http.Request, got *httptest.ResponseRecorder) bool {
-		if r.Method == http.MethodGet {
-			var source api.WriteSource
-			json.Unmarshal(got.Body.Bytes(), &source)
-			if len(source.Writes) > 0 && interrupt.CompareAndSwap(true, false) {
-				// The last batch appears unfinished. The node still checks that its replay has the same bytes.
-				source.Writes[len(source.Writes)-1].Timestamp = 0
-				got.Body.Reset()
-				json.NewEncoder(got.Body).Encode(source)
-			}
-			return true
+func (c *consumer) newWriter(t *testing.T, name, source string, command []string) *eventWriter {
+	w := &eventWriter{name: name, source: source, command: command}
+	var stored atomic.Int64
+	w.open = c.open("writer", "events", c.proxies(t, tls.NoClientCert, func(r *http.Request, got *httptest.ResponseRecorder) bool {
+		if w.unfinished.Load() {
+			markUnfinished(got)
 		}
 		if got.Header().Get(api.RepeatedHeader) == "true" {
-			repeated.Add(1)
+			w.repeated.Add(1)
 		}
-		lost := got.Code == http.StatusOK && stored.Add(1)%3 == 0
+		lost := r.Method == http.MethodPost && got.Code == http.StatusOK && stored.Add(1)%3 == 0
 		if lost || got.Code != http.StatusOK {
 			c.consume(t)
 		}
 		return !lost
-	})
+	})...)
+	w.open.TimeoutMs, w.open.Attempts = 3000, 25
+	return w
+}
 
-	var writer *exec.Cmd
-	var out strings.Builder
-	var ended chan error
-	start := func(batch int) {
-		writer = c.program(language, "checks", "writer", nodes, "write", strconv.Itoa(batch), strconv.Itoa(total))
-		writer.Stdout, writer.Stderr, ended = &out, &out, make(chan error, 1)
-		check(t, writer.Start())
-		go func() { ended <- writer.Wait() }()
-	}
-	// progress waits for some more responses, and so for a use of every node.
-	progress := func() {
-		until := stored.Load() + 10
-		launch.Poll(t.Context(), time.Millisecond, func() bool { return stored.Load() >= until || len(ended) > 0 })
-		if len(ended) > 0 {
-			t.Fatalf("the writer has ended early: %v\n%s", <-ended, out.String())
-		}
-	}
-	crash := func() {
-		progress()
-		writer.Process.Kill()
-		<-ended
+// write adds at least one batch. After a crash, it continues at the position with larger batches.
+func (w *eventWriter) write(t *testing.T) error {
+	d := w.process.Load()
+	if d == nil {
 		time.Sleep(time.Second) // a request that is still under way would collide with the next writer's first
+		d = driver.Start(t, w.command)
+		w.starts++
+		got, err := callAll(d, w.open, driver.Request{Call: "writer", Source: w.source, Replay: w.source != "", FlushRows: 20 + 3*w.starts})
+		if err != nil {
+			return err
+		}
+		w.next = int(got.Position)
+		w.process.Store(d)
 	}
-	start(20)
-	progress()
-	c.nodes[0].Kill()
-	crash()
-	check(t, c.start(c.nodes[0]))
-	start(30)
-	progress()
-	c.hanging.Store(2)
-	c.nodes[1].Signal(syscall.SIGSTOP)
-	defer c.nodes[1].Signal(syscall.SIGCONT)
-	progress()
-	c.nodes[1].Signal(syscall.SIGCONT)
-	c.hanging.Store(0)
-	crash()
-	interrupt.Store(true)
-	start(700)
-	if err := <-ended; err != nil {
-		t.Fatalf("%v\n%s", err, out.String())
+	rows := make([]any, 30)
+	for i := range rows {
+		rows[i] = map[string]any{"writer": w.name, "id": driver.Int(w.next)}
+		w.next++
 	}
+	_, err := callAll(d, driver.Request{Call: "write", Rows: rows})
+	if w.process.Load() == nil {
+		return nil
+	}
+	return err
+}
 
-	c.consume(t)
-	for id := range total {
-		if got := c.counts[event{language, id}]; got != 1 {
-			t.Fatalf("row %d was applied %d times", id, got)
+// checkWriters kills one node, freezes another, and kills the writers with a source twice.
+func (s *site) checkWriters(t *testing.T, drivers map[string][]string) {
+	c, l := s.newConsumer(), newLoops(t)
+	defer l.stop()
+	var writers []*eventWriter
+	for language, command := range drivers {
+		for name, source := range map[string]string{language + " with a source": language, language + " without": ""} {
+			w := c.newWriter(t, name, source, command)
+			writers = append(writers, w)
+			l.start(name, func(int) error { return w.write(t) })
 		}
 	}
-	t.Logf("%d batches were repeated", repeated.Load())
-	if repeated.Load() < 10 || interrupt.Load() {
-		t.Errorf("the faults did not occur")
+	const rounds = 8 // enough lost responses to use every node
+	crash := func(unfinished bool) {
+		l.await(rounds)
+		for _, w := range writers {
+			if w.source != "" && !t.Failed() {
+				w.unfinished.Store(unfinished)
+				w.process.Swap(nil).Kill()
+			}
+		}
+	}
+	l.await(rounds)
+	s.nodes[0].Kill()
+	crash(false)
+	check(t, s.start(s.nodes[0]))
+	l.await(rounds)
+	c.hanging.Store(2)
+	s.nodes[1].Signal(syscall.SIGSTOP)
+	l.await(rounds)
+	s.nodes[1].Signal(syscall.SIGCONT)
+	c.hanging.Store(0)
+	crash(true)
+	l.await(rounds)
+	l.stop()
+	if t.Failed() {
+		return
+	}
+	for _, w := range writers {
+		mustCall(t, w.process.Load(), driver.Request{Call: "close_writer"})
+		c.checkOnce(t, w.name, w.next)
+		t.Logf("%s: %d rows, %d repeated batches", w.name, w.next, w.repeated.Load())
+		if w.repeated.Load() < 10 {
+			t.Errorf("%s: the faults did not occur", w.name)
+		}
 	}
 }
