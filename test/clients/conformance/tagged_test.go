@@ -46,11 +46,11 @@ func tagged(value any) any {
 	})
 }
 
-// expand replaces a row whose id is a range, such as 1..9 or 9..1, with one row for each id. A
-// value such as "$repeat 100" becomes a text of that length.
+// expand replaces a row whose id is a range, such as 1..9 or 9..1, with one row for each id.
+// It also generates values.
 func expand(rows []any) []any {
 	all := rows[:0:0]
-	for _, row := range mapLeaves(rows, repeat).([]any) {
+	for _, row := range mapLeaves(rows, generate).([]any) {
 		fields, _ := row.(object)
 		var first, last int
 		if n, _ := fmt.Sscanf(fmt.Sprint(fields["id"]), "%d..%d", &first, &last); n < 2 {
@@ -69,10 +69,23 @@ func expand(rows []any) []any {
 	return all
 }
 
-func repeat(leaf any) any {
-	if tag, text := split(leaf); tag == "repeat" {
-		n, _ := strconv.Atoi(text)
+// generate replaces the tags that only the data has. $repeat N is a text of that length, $digits N
+// such an integer, $nested N a list of that depth, and $number a JSON number that YAML would change.
+func generate(leaf any) any {
+	tag, text := split(leaf)
+	n, _ := strconv.Atoi(text)
+	switch tag {
+	case "repeat":
 		return strings.Repeat("x", n)
+	case "digits":
+		return json.Number(strings.Repeat("7", n))
+	case "number":
+		return json.Number(text)
+	case "nested":
+		leaf = nil
+		for range n {
+			leaf = []any{leaf}
+		}
 	}
 	return leaf
 }

@@ -124,6 +124,7 @@
     - {json: '"++8="', native: $bytes fbef}
     - {json: '"dXNlcjc="', native: $bytes 7573657237}
     - {json: '"1234"', native: $bytes d76df8}
+    - {json: '"00000000000000000000000000000000"', native: $bytes d34d34d34d34d34d34d34d34d34d34d34d34d34d34d34d34} # like a hex digest
     - {json: '"user"', native: $bytes bac7ab, also: [user], only: [go]}
     - {rejected: [user, ""], only: [python, java]}
     - rejected: [user7, $int 1234, true, [$int 1]]

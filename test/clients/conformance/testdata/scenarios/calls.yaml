@@ -40,6 +40,7 @@
 - name: unknown names
   steps:
     - {call: put, rows: [{id: 1, nmae: a}], error: server 400 bad_row, mentions: [nmae], sent: {write: 0}}
+    - {call: put, rows: [{id: 1, Name: a}], error: server 400 bad_row, mentions: [Name], sent: {write: 0}}
     - {call: get, key: {di: 1}, error: server bad_request}
     - {call: get, key: {id: null}, error: server bad_request}
     - {call: get, key: {id: 1}, columns: [typo], error: server bad_request}
@@ -171,3 +172,10 @@
     - {call: open, client: plain, token: TOKEN, error: client}
     - {call: open, client: untrusting, nodes: [TLS], token: TOKEN, attempts: 2}
     - {call: put, client: untrusting, rows: *new, error: client, stored: *old}
+
+- name: JSON beyond the default limits of parsers is put back
+  each: {DOC: [$digits 5000, $nested 500, $number -0.0, $number 1e999999]}
+  table: {columns: [{name: id, type: int64}, {name: doc, type: json}]}
+  steps:
+    - load: &document [{id: 1, doc: [DOC]}]
+    - {call: put_back, key: {id: 1}, stored: *document}

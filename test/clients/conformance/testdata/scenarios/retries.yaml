@@ -113,3 +113,20 @@
     - {call: scan, error: *failed, mentions: [0.5.0]}
     - {heal: true, fault: {point: received, status: 404, code: not_found}}
     - {call: put, rows: *row, stored: *row}
+    - fault: {request: write, point: received, status: 400, code: unknown_parameter} # the client has the schema from a newer node
+    - fault: {request: get, point: received, status: 400, code: unknown_parameter}
+    - {call: put_back, key: {id: 1}}
+
+- name: a stopping node dismisses a connection
+  steps:
+    - fault: {request: write, point: received, status: 408, code: not_ready, headers: {Connection: close}}
+    - {call: put, rows: *row, stored: *row}
+
+- name: an upload stalls with full buffers
+  large: true
+  steps:
+    - fault: {request: write, point: upload, action: stall, always: true}
+    - {call: open, client: patient, timeout_ms: 600000, attempts: 10}
+    - {call: put, client: patient, rows: &large [{id: 1..16, name: $repeat 1000000}], deadline_ms: 1000, error: client | unknown}
+    - {call: open, client: hasty, timeout_ms: 1000, attempts: 1}
+    - {call: put, client: hasty, rows: *large, deadline_ms: 600000, error: client | unknown, stored: []}

@@ -70,3 +70,11 @@
     - fault: {request: scan, point: message, action: end}
     - fault: {request: scan, point: received, action: end, meanwhile: [{define: {columns: [*id, {name: name, type: string}, *raw]}}]}
     - {call: scan, columns: [id, name], want: {rows: *rows}}
+
+- name: the columns change between the parts of a put
+  table: {}
+  client: {timeout_ms: 80000}
+  steps:
+    - fault: {request: write, over: 2500, point: received, status: 413, always: true}
+    - fault: {request: write, meanwhile: [{define: {columns: [*id], dropped_columns: [name]}}]}
+    - {call: put, rows: [{id: 1..4, name: $repeat 1000}], error: unknown, stored: [{id: 1..2}]}

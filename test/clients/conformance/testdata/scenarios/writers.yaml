@@ -185,3 +185,22 @@
     - {call: flush, error: interrupted}
     - {call: write, rows: [{id: 2..3, name: a}]}
     - {call: close_writer, writes: [2 named 5, 2 named 5, 1 named 7], sent: {applied: 2}}
+
+- name: no half of an applied batch is applied again
+  each: {NAME: ["", SOURCE]}
+  steps:
+    - {call: writer, source: NAME, callback: true}
+    - {call: write, rows: *one}
+    - {call: flush}
+    - fault: {request: write, point: answered, action: reset}
+    - fault: {request: write, point: received, status: 413}
+    - {call: write, rows: [{id: 2..5, name: a}]}
+    - {call: close_writer, error: none | unknown, stored: [{id: 1..5, name: a}], sent: {applied: 2}}
+
+- name: a row that may be stored is not reported as rejected
+  steps:
+    - fault: {request: write, point: answered, action: reset}
+    - fault: {request: write, point: received, status: 413}
+    - {call: writer}
+    - {call: write, rows: *one}
+    - {call: close_writer, error: none | unknown, stored: *one}
