@@ -176,8 +176,7 @@ func (e *encoder) convert(text string, isString bool, c *column) (string, bool) 
 		}
 		return text, ok
 	case binaryKind:
-		_, err := strictBase64.DecodeString(text)
-		return text, isString && err == nil
+		return text, isString && isBase64(text)
 	case uuidKind:
 		u, ok := parseUUID(trimmed)
 		return hex.EncodeToString(u), isString && ok
@@ -197,6 +196,13 @@ func (e *encoder) convert(text string, isString bool, c *column) (string, bool) 
 		return text, n == number{} || math.Abs(ms) >= millisecondsMin && inYears
 	}
 	return text, true
+}
+
+// isBase64 excludes a hexadecimal digest, which is also the base64 of other bytes.
+func isBase64(text string) bool {
+	_, err := strictBase64.DecodeString(text)
+	digest := slices.Contains([]int{32, 40, 56, 64, 96, 128}, len(text)) && strings.Trim(text, "0123456789abcdefABCDEF") == ""
+	return err == nil && !(digest && strings.ContainsAny(text, "0123456789"))
 }
 
 func isOneOf(text string, words ...string) bool { return slices.Contains(words, strings.ToLower(text)) }

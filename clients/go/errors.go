@@ -111,7 +111,7 @@ const wantUnicode = "text in valid UTF-8"
 
 var hints = map[kind]string{
 	jsonKind:      ": a value that JSON can represent, or its text as a json.RawMessage",
-	binaryKind:    ": bytes, or their standard base64",
+	binaryKind:    ": bytes, or their standard base64, but not hexadecimal digits",
 	dateKind:      " in the years 1 to 9999: a midnight, text such as 2006-01-02, or days since 1970",
 	timestampKind: " in the years 1 to 9999: a time, its text, or milliseconds since 1970 (0, or at least 1e11 in magnitude)",
 }

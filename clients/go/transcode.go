@@ -43,7 +43,7 @@ func (t *transcoder) raw(value []byte, from, c *column) error {
 	switch first := value[0]; {
 	case first == 'n':
 		return t.null()
-	case from.kind == binaryKind && c.kind != binaryKind:
+	case from.kind == binaryKind:
 		b, _ := strictBase64.AppendDecode(nil, unquote(value)) // it was checked for from
 		return t.bytes(b, c)
 	case from != anyJSON && from.kind != c.kind && (c.kind == binaryKind || isNumber(value) && from.isTime()):

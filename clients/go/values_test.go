@@ -55,6 +55,7 @@ func TestValuesThatOnlyGoHas(t *testing.T) {
 		value  any
 		want   string // the JSON, or a part of the error
 	}{
+		{"binary", "d41d8cd98f00b204e9800998ecf8427e", "not hexadecimal"},
 		{"list<int8>", []int(nil), `null`},
 		{"list<int8>", [2]byte{1, 2}, `[1,2]`},
 		{"list<int8>", json.RawMessage(`[1, 300]`), "row 1: column v[1]: got 300, want int8"},
