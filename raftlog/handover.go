@@ -267,6 +267,7 @@ func (g *Group) transfer(ctx context.Context, r *raft.Raft, target Member) error
 		return fmt.Errorf("another transfer is in progress: %w", ErrUnavailable)
 	}
 	defer g.transferring.Store(false)
+	g.awaitProposals(ctx)
 	err := g.waitUntil(ctx, func() bool { return over(r.LastIndex()) })
 	if err == nil && r.State() == raft.Leader && !unfit() {
 		err = g.tr.TimeoutNow(target.id(), raft.ServerAddress(target.id()), nil, &raft.TimeoutNowResponse{})
@@ -285,6 +286,21 @@ func (g *Group) transfer(ctx context.Context, r *raft.Raft, target Member) error
 		err = fmt.Errorf("its disk is slow, or it is unreachable: %w", ErrLagging)
 	}
 	return err
+}
+
+// awaitProposals lets the proposals in flight complete, since a leader that steps down loses their
+// results. It waits only briefly, because a stuck state machine may be the reason for the transfer.
+func (g *Group) awaitProposals(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, g.log.o.Timings.Heartbeat)
+	defer cancel()
+	g.mu.Lock()
+	open := slices.Collect(maps.Keys(g.mu.open))
+	g.mu.Unlock()
+	_ = g.waitUntil(ctx, func() bool { // the transfer continues either way
+		g.mu.Lock()
+		defer g.mu.Unlock()
+		return !slices.ContainsFunc(open, func(p *proposal) bool { return g.mu.open[p] })
+	})
 }
 
 // waitUntil waits until done returns true, ctx is done, or the group stops.

@@ -222,3 +222,26 @@ func TestOtherCluster(t *testing.T) {
 		w.finish()
 	})
 }
+
+// The target has each entry long before a quorum does.
+func TestTransferCompletesProposals(t *testing.T) {
+	sim(t, func(t *testing.T) {
+		w := newWorld(t, 1)
+		w.boot("n1", "n2", "n3", "n4", "n5")
+		l := w.waitLeader()
+		w.writes(5)
+		to := w.follower(l)
+		for _, n := range w.all() {
+			if n != l && n != to {
+				w.net.SetDistance(n.name, l.name, w.timings.Heartbeat/4)
+			}
+		}
+		written := make(chan error)
+		go func() { written <- w.write(l, time.Second) }()
+		time.Sleep(ms)
+		if err := errors.Join(l.group().TransferLeadership(t.Context(), to.name), <-written); err != nil {
+			t.Errorf("a proposal during a transfer: %v", err)
+		}
+		w.finish()
+	})
+}
