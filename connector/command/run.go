@@ -51,8 +51,9 @@ func (p *program) runCommand() *cobra.Command {
 		Long: `Runs one node of a cluster. All nodes can use the same configuration file. In a container with a memory
 limit, the default of node.memory follows that limit.
 
-On SIGTERM or SIGINT, the node saves its checkpoints, transfers its leadership, and exits within 30
-seconds. A second signal kills it immediately. No acknowledged row is lost either way.
+On SIGTERM or SIGINT, the node finishes its requests, saves its checkpoints, transfers its leadership,
+and exits within 30 seconds. A second signal kills it immediately. No acknowledged row is lost either
+way.
 
 On SIGHUP, it reloads its file. If the file is invalid, the node continues with the previous one.
 If NYALA_WATCH_NODES is set, it also reloads the file whenever cluster.nodes changes. NYALA_RACK is

@@ -179,7 +179,8 @@ func (n *Node) assembleRoutes(engines *live.Server) {
 	n.Routes = routes.New(routes.Options{
 		Seeker: seeker, Registry: n.Metrics.Registry,
 		Connect: &connect.Server{Definition: changes, Cluster: shared, System: n.System, Seeker: seeker, KafkaID: n.kafkaID},
-		Config:  config, Check: n.admission.checkRequest, WritesExport: n.writesExport, System: n.System, Replicas: n.Replicas,
+		Config:  config, Check: n.admission.checkRequest, Joined: n.ready,
+		WritesExport: n.writesExport, System: n.System, Replicas: n.Replicas,
 		Peers: n.Peers, Clocks: n.Clocks, Local: n.Local, Cluster: shared, Metrics: n.Metrics.Handler(n.Local, n.Cluster),
 		Reader: n.Reader, Writer: n.newWriteServer(), Engines: engines, Snapshots: &export.Server{Reader: n.Reader},
 		Scheduler: n.scheduler, Verifier: verifier,

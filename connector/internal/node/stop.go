@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 )
 
@@ -86,16 +87,22 @@ func (n *Node) broken() error {
 // stopLimit is how long a graceful shutdown may take before the node simply closes.
 const stopLimit = 25 * time.Second
 
-// Stop shuts the node down gracefully: its connectors checkpoint and leave their groups, its
-// leaderships are transferred, and then it closes. Work that exceeds stopLimit is aborted, which
-// briefly delays other nodes but loses no rows.
+// Stop shuts the node down gracefully: it finishes its requests, its connectors checkpoint and leave
+// their groups, its leaderships are transferred, and then it closes. Work that exceeds stopLimit is
+// aborted, which briefly delays other nodes but loses no rows.
 func (n *Node) Stop(ctx context.Context) error {
 	n.phase.set("stopping")
-	n.announceStop(ctx)
+	n.Local.Stopping.Store(true)
 	ctx, cancel := context.WithTimeout(ctx, stopLimit)
 	defer cancel()
+	var requests sync.WaitGroup
+	requests.Go(func() { n.server.ShutdownUsers(ctx) })
+	n.announceStop(ctx)
 	n.Connectors.stop(ctx)
 	n.groups.HandOver(ctx)
+	requests.Wait()
+	n.server.ShutdownPeers(ctx)
+	n.groups.HandOver(ctx) // it may have been elected meanwhile
 	if err := n.Catalog.Save(ctx); err != nil {
 		n.log.Warn("catalog not saved at shutdown, the log has its changes", "error", err)
 	}

@@ -42,7 +42,7 @@ func (n *Node) withdrawn() bool {
 
 // mayLead is control.Groups.MayLead.
 func (n *Node) mayLead(node string, t *catalog.Tablet) bool {
-	return n.Links.View().MayLead(node, links.Voters(t))
+	return !n.Links.IsStopping(node) && n.Links.View().MayLead(node, links.Voters(t))
 }
 
 // fittestFirst orders the replicas to read from: those on withdrawn nodes follow the others, and those

@@ -110,6 +110,7 @@ func simulateLasting(t *testing.T, seed uint64) {
 	l.StartAll()
 	l.awaitCalm("n1")
 	l.awaitRacks()
+	l.restartUnderPuts()
 	for step := range lastingSteps {
 		l.phase(step, 0)
 		l.produceSome()

@@ -50,7 +50,7 @@ var healingSeeds = seedSet{
 
 var lastingSeeds = seedSet{
 	gate:     []uint64{1, 3},
-	compared: comparisons{"ready nodes": 100, "lags of missing records": 3},
+	compared: comparisons{"ready nodes": 100, "puts during a restart": 100, "lags of missing records": 3},
 }
 
 // seedsGiven reports whether the flags select other seeds than the gate's.

@@ -5,6 +5,8 @@ package simulation
 import (
 	"context"
 	"fmt"
+	"math"
+	"math/rand/v2"
 	"net/http"
 	"slices"
 	"strings"
@@ -42,6 +44,24 @@ func (l *lasting) prepareService() {
 	l.Must(err)
 	l.Must(l.Broker.CreateTopic("beats", beatPartitions, nil))
 	l.Config.Tables, l.Config.Connectors = append(l.Config.Tables, more.Tables...), append(l.Config.Connectors, more.Connectors...)
+}
+
+// restartUnderPuts restarts a node gracefully. Each put must be stored, unless it could not connect.
+func (l *lasting) restartUnderPuts() {
+	rng := rand.New(rand.NewPCG(l.Seed, 64))
+	id := l.IDs()[rng.IntN(len(l.IDs()))]
+	time.Sleep(time.Duration(rng.Int64N(int64(time.Second))))
+	stored := l.InsertDuring("beats", func(n int64) string { return fmt.Sprintf(`{"id":%d}`, math.MinInt64+n) }, func() {
+		time.Sleep(100 * time.Millisecond)
+		l.stopGracefully(id)
+		l.boot(id)
+		time.Sleep(100 * time.Millisecond)
+	})
+	l.awaitCalm("n1")
+	if rows, err := l.Table(id, "beats", "id"); err != nil || len(rows) != int(stored) {
+		l.T.Fatalf("got %d rows after the restart of %s, %v, but %d puts were acknowledged", len(rows), id, err, stored)
+	}
+	l.compared["puts during a restart"] += int(stored)
 }
 
 // checkService follows the cluster from a new fault until it must have recovered.

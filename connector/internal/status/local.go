@@ -80,6 +80,7 @@ type Local struct {
 
 	wasReady atomic.Bool // set once, by NotReady
 
+	Stopping atomic.Bool              // set by the node
 	Revision atomic.Uint64            // as in api.Local; set by the node
 	Reloaded atomic.Pointer[Reloaded] // set by the node; nil before the first reload
 }
@@ -102,6 +103,9 @@ func NewLocal(o LocalOptions) *Local {
 func (n *Local) NotReady() string { return n.notReady().Text }
 
 func (n *Local) notReady() codes.Reason {
+	if n.Stopping.Load() {
+		return codes.Reason{Text: "it is stopping"}
+	}
 	if phase := n.Phase(); phase.Text != "" {
 		return phase
 	}

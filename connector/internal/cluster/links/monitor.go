@@ -122,6 +122,13 @@ func (m *Monitor) Stopping() {
 	m.publish(nil)
 }
 
+// IsStopping reports whether a node has announced its shutdown. View shows that only a ping later.
+func (m *Monitor) IsStopping(node string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.mu.reports[node].rows[node].Stopping
+}
+
 // Run evaluates the matrix until ctx is done.
 func (m *Monitor) Run(ctx context.Context) {
 	defer m.brokers.running.Wait()

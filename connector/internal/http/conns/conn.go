@@ -26,7 +26,16 @@ type conn struct {
 	inBody    atomic.Bool // reads are of a request's body
 	writing   atomic.Bool
 	idle      atomic.Bool // no request is in progress
+
+	// For Listener.Shutdown.
+	use     atomic.Int32 // a request and the shutdown compete for an unused connection
+	active  atomic.Int64 // the time after opened at which the last read or request ended
+	tooLate atomic.Bool  // the rest of the body is not read
 }
+
+func (c *conn) noteActivity() { c.active.Store(int64(time.Since(c.opened))) }
+
+func (c *conn) silence() time.Duration { return time.Since(c.opened) - time.Duration(c.active.Load()) }
 
 func (c *conn) evictableAfter(grace time.Duration) {
 	c.evictable.Store(int64(time.Since(c.opened) + grace))
@@ -44,8 +53,12 @@ func (c *conn) setIdle(idle bool) {
 // Read implements net.Conn. The timeout is here and not around Request.Body, because net/http
 // itself reads a body that the handler ignores.
 func (c *conn) Read(b []byte) (int, error) {
+	defer c.noteActivity()
 	if !c.inBody.Load() {
 		return c.Conn.Read(b)
+	}
+	if c.tooLate.Load() {
+		return 0, errStopping
 	}
 	if err := c.Conn.SetReadDeadline(time.Now().Add(StallTimeout)); err != nil {
 		return 0, err
@@ -55,6 +68,9 @@ func (c *conn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if err != nil {
 		c.inBody.Store(false) // an expired deadline stays, so further reads do not wait again
+		if c.tooLate.Load() {
+			err = errStopping
+		}
 	}
 	return n, err
 }
@@ -94,8 +110,15 @@ func (c *conn) Write(b []byte) (written int, _ error) {
 // would treat a normal close as the end of the body.
 func (c *conn) evict() {
 	if c.writing.Load() {
-		_ = c.SetLinger(0) // fails only if the connection is already broken
+		c.reset()
+	} else {
+		c.Close()
 	}
+}
+
+// reset closes the connection so that its response cannot look complete.
+func (c *conn) reset() {
+	_ = c.SetLinger(0) // fails only if the connection is already broken
 	c.Close()
 }
 

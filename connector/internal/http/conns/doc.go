@@ -9,5 +9,5 @@
 // The package also adds TLS to the connections of both ports, in tls.go. TLS is above the stall
 // detection, because a TLS connection does not survive a write timeout.
 //
-// The package has no goroutines. Listener.mu is never held across I/O.
+// Only Listener.Shutdown has goroutines, and waits for them. Listener.mu is never held across I/O.
 package conns

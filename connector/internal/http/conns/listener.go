@@ -4,9 +4,12 @@ package conns
 
 import (
 	"context"
+	"errors"
+	"maps"
 	"net"
 	"net/http"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -32,12 +35,17 @@ const (
 // including health checks.
 type Listener struct {
 	net.Listener
-	slots   chan struct{} // one element for each open connection
-	closed  chan struct{}
-	closing sync.Once
-	mu      struct {
+	// IsWrite selects the requests that Shutdown waits for longest. Set it before the first Accept.
+	IsWrite func(*http.Request) bool
+
+	stopping    atomic.Bool   // Shutdown has begun
+	acceptedAll atomic.Bool   // Accept has found the inner listener closed
+	slots       chan struct{} // one element for each open connection
+	closed      chan struct{}
+	closing     sync.Once
+	mu          struct {
 		sync.Mutex
-		open map[*conn]struct{}
+		open map[*conn]net.Conn // each as the server sees it, which may be with TLS; nil until it does
 	}
 }
 
@@ -45,10 +53,8 @@ type Listener struct {
 // them, also through DetectTLS. The server's Handler must be set.
 func Limit(server *http.Server, l net.Listener, n int) *Listener {
 	out := &Listener{Listener: l, slots: make(chan struct{}, n), closed: make(chan struct{})}
-	out.mu.open = map[*conn]struct{}{}
-	server.ConnState = func(c net.Conn, state http.ConnState) {
-		limited(c).setIdle(state == http.StateNew || state == http.StateIdle)
-	}
+	out.mu.open = map[*conn]net.Conn{}
+	server.ConnState = out.noteState
 	server.ConnContext = func(ctx context.Context, c net.Conn) context.Context { return context.WithValue(ctx, connKey{}, c) }
 	next := server.Handler
 	server.Handler = http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -56,10 +62,34 @@ func Limit(server *http.Server, l net.Listener, n int) *Listener {
 		if r.Body != http.NoBody {
 			limited(c).inBody.Store(true)
 		}
+		out.admit(limited(c), w, r)
 		r.TLS = TLSState(c)
 		next.ServeHTTP(w, r)
 	})
 	return out
+}
+
+// noteState is http.Server.ConnState.
+func (l *Listener) noteState(outer net.Conn, state http.ConnState) {
+	c := limited(outer)
+	c.setIdle(state == http.StateNew || state == http.StateIdle)
+	if use := c.use.Load(); state == http.StateIdle && use != dismissed {
+		c.noteActivity()
+		c.use.CompareAndSwap(use, unused)
+	}
+	if state == http.StateNew {
+		l.mu.Lock()
+		defer l.mu.Unlock()
+		if _, open := l.mu.open[c]; open {
+			l.mu.open[c] = outer
+		}
+	}
+}
+
+func (l *Listener) connections() map[*conn]net.Conn {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return maps.Clone(l.mu.open)
 }
 
 type connKey struct{}
@@ -76,6 +106,7 @@ func limited(c net.Conn) *conn {
 func (l *Listener) Accept() (net.Conn, error) {
 	inner, err := l.Listener.Accept()
 	if err != nil {
+		l.acceptedAll.Store(errors.Is(err, net.ErrClosed))
 		return nil, err
 	}
 	if !l.takeSlot() {
@@ -85,7 +116,7 @@ func (l *Listener) Accept() (net.Conn, error) {
 	c := &conn{Conn: inner, listener: l, opened: time.Now()}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.mu.open[c] = struct{}{}
+	l.mu.open[c] = nil
 	return c, nil
 }
 

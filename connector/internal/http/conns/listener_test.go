@@ -19,15 +19,23 @@ import (
 // serve starts a server with n connections in a bubble, and returns a function that sends text on a
 // new connection.
 func serve(t *testing.T, n int, h http.HandlerFunc) (send func(text string) net.Conn) {
+	_, send = listen(t, n, h)
+	return send
+}
+
+// listen is serve, and also returns the listener.
+func listen(t *testing.T, n int, h http.HandlerFunc) (_ *Listener, send func(text string) net.Conn) {
 	network := simnet.New(1)
 	server := &http.Server{Handler: h}
-	var l net.Listener = Limit(server, network.Host("server").Listen(), n)
+	limiter := Limit(server, network.Host("server").Listen(), n)
+	limiter.IsWrite = func(r *http.Request) bool { return r.Method == http.MethodPost }
+	var l net.Listener = limiter
 	if useTLS {
 		l = DetectTLS(l, serverTLS)
 	}
 	go server.Serve(l)
 	t.Cleanup(func() { server.Close() })
-	return func(text string) net.Conn {
+	return limiter, func(text string) net.Conn {
 		c, err := network.Host("client").Dial(context.Background(), "server")
 		if err != nil {
 			t.Fatal(err)

@@ -34,6 +34,8 @@ func TestLimitsHoldWithTLS(t *testing.T) {
 	t.Run("stalled", TestStalledClientsAreClosed)
 	t.Run("slow", TestSlowRequestsFinish)
 	t.Run("idle", TestIdleConnectionsAreEvicted)
+	t.Run("shutdown", TestShutdownRespondsToEveryWrite)
+	t.Run("bounded shutdown", TestShutdownIsBounded)
 }
 
 func TestTruncatedResponseNeverLooksCompleteWithTLS(t *testing.T) {

@@ -51,7 +51,7 @@ var errorSections = []struct {
 		{"system_table", "no", "A system table cannot be written, dropped or verified."},
 		{"too_large", "no", "The request or its response exceeds a limit. Nothing was written. Split the request."},
 		{"busy", "yes", "The node is at a [limit](http.md#limits), or another request of the same source was in progress."},
-		{"not_ready", "yes", "The node is starting or finishing a purge, or the cluster is still being created or upgraded."},
+		{"not_ready", "yes", "The node is starting, stopping or finishing a purge, or the cluster is still being created or upgraded."},
 		{"stopping", "yes", "The node is stopping."},
 		{"no_quorum", "yes", "The node reaches no quorum of the catalog, or of a tablet that the request needs."},
 		{"catalog_unavailable", "yes", "The catalog did not respond."},

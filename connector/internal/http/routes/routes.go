@@ -47,6 +47,7 @@ import (
 type Options struct {
 	Config       *configs.Config
 	Check        func(*http.Request) error // may reject any request before its route
+	Joined       <-chan struct{}           // closed when the node has joined its cluster
 	Guard        *access.Guard
 	Tokens       *tokens.Server
 	WritesExport func(configs.Export) bool // reports whether this node writes an export
@@ -145,6 +146,11 @@ func New(o Options) *Routes {
 		serve := withErrors(s.Logger, func(w http.ResponseWriter, r *http.Request) error {
 			if err := s.Check(r); err != nil && e.need > access.Public { // its errors are not for strangers
 				return err
+			}
+			if e.need == access.Write {
+				if err := s.awaitJoin(r); err != nil {
+					return err
+				}
 			}
 			return checked(w, r)
 		})

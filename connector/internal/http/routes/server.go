@@ -24,6 +24,9 @@ type Server struct {
 	log       *slog.Logger
 	routes    atomic.Pointer[Routes] // nil until Serve
 	fromPeers *handedConns           // receives the connections that the log has accepted
+	fromUsers *conns.Listener
+	busyPeers sync.Map    // the connections of peers that have a request in progress
+	closing   atomic.Bool // requests of peers are rejected
 }
 
 // Listen starts listening. Until the node has opened its files, it reports that the node is alive
@@ -32,7 +35,7 @@ func Listen(ctx context.Context, work *sync.WaitGroup, l net.Listener, connectio
 	s := &Server{log: log, fromPeers: newHandedConns(l.Addr())}
 	serve := func(server *http.Server, l net.Listener) {
 		work.Go(func() {
-			if err := server.Serve(l); !errors.Is(err, http.ErrServerClosed) && ctx.Err() == nil {
+			if err := server.Serve(l); !errors.Is(err, net.ErrClosed) && ctx.Err() == nil {
 				log.Error("http server stopped", "error", err)
 			}
 		})
@@ -42,11 +45,14 @@ func Listen(ctx context.Context, work *sync.WaitGroup, l net.Listener, connectio
 		})
 	}
 	server := s.newServer(ctx, users)
-	serve(server, guard.ListenUsers(conns.Limit(server, l, connections)))
+	s.fromUsers = conns.Limit(server, l, connections)
+	s.fromUsers.IsWrite = isPut
+	serve(server, guard.ListenUsers(s.fromUsers))
 	// Peers get no stall timeout, because a merging read leaves one tablet's rows unread while
 	// other tablets' rows sort first.
 	forPeers := s.newServer(ctx, peers)
 	forPeers.MaxHeaderBytes = 8 * api.ScanBytesMax // a scan's conditions arrive in the URL
+	forPeers.ConnState = s.notePeerState
 	serve(forPeers, s.fromPeers)
 	return s
 }
@@ -75,6 +81,9 @@ func (s *Server) onceOpened(at port) http.Handler {
 		if routes == nil {
 			return web.Errorf(http.StatusServiceUnavailable, "not_ready", "the node is opening its files")
 		}
+		if at == peers && s.closing.Load() {
+			return web.Errorf(http.StatusServiceUnavailable, "stopping", "the node is stopping")
+		}
 		if at == peers {
 			routes.peers.ServeHTTP(w, r)
 		} else {
@@ -90,6 +99,7 @@ func withErrors(log *slog.Logger, next route) http.Handler {
 		if err := next(w, r); err != nil && isConnect(r) {
 			connect.WriteError(w, err)
 		} else if err != nil {
+			discardRejectedPut(r, err)
 			web.WriteError(w, r, log, err)
 		}
 	})

@@ -1,0 +1,12 @@
+//go:build !linux
+
+package conns
+
+// Other systems cannot refuse new connections and keep their backlog.
+
+import (
+	"context"
+	"net"
+)
+
+func emptyBacklog(context.Context, net.Listener) {}
