@@ -65,6 +65,18 @@ type Sample struct {
 type NodeSample struct {
 	DiskFree    int64   `json:"disk_free_bytes"`
 	SyncSeconds float64 `json:"sync_seconds,omitempty"` // the slowest fsync of the log; 0 if there was none
+
+	Gets *RequestSample `json:"gets,omitempty"` // absent before 0.5.0
+	Puts *RequestSample `json:"puts,omitempty"`
+}
+
+// RequestSample counts the requests of one kind that have ended on a node during a step.
+type RequestSample struct {
+	Requests int64 `json:"requests,omitempty"`
+	Failed   int64 `json:"failed,omitempty"`   // with 5xx except not_in_yet, unless the client had left
+	Rejected int64 `json:"rejected,omitempty"` // with 4xx
+	// Latency is a histogram. Its first bucket ends at 125 µs, and each further one at twice the last.
+	Latency []int64 `json:"latency,omitempty"`
 }
 
 // ConnectorSample is a connector's part of a Sample.

@@ -185,13 +185,13 @@ groups:
 
       - alert: NyalaRequestsFail
         expr: >-
-          sum by (job, instance, route) (rate(nyala_http_errors_total{status=~"5..|aborted", route!="GET /ready"}[5m]))
+          sum by (job, instance, route) (rate(nyala_http_errors_total{status=~"5..|aborted", status!="504", route!="GET /ready"}[5m]))
           > 0.05 * sum by (job, instance, route) (rate(nyala_http_requests_total[5m]))
         for: 10m
         labels: {severity: warning}
         annotations:
           summary: Over 5 % of the requests for {{ $labels.route }} fail on {{ $labels.instance }}.
-          description: The node is busy, a tablet has no quorum, or reads time out. Errors of clients, such as 400 and 404, do not count.
+          description: The node is busy, or a tablet has no quorum. Errors of clients (4xx) and waits for a record (504) do not count.
           remedy: Run nyala status. The clients have the error codes, and the node's log has the internal errors.
 
       - alert: NyalaCertificateExpires

@@ -169,6 +169,20 @@ test("a healthy cluster", async () => {
   });
 });
 
+test("gets and puts are charted", async () => {
+  const send = (node, route, data) =>
+    page.request.post(`https://${node}/api/v1/tables/orders/${route}`, { data, headers: { Authorization: `Bearer ${tokens.ops}` } });
+  const shown = async (kind) => (await page.locator(`.requests[data-key=${kind}]`).innerText()).replace(/\s+/g, " ");
+  await w.go("", /Gets On all nodes Requests 0\/s Errors 4xx ?0\/s 5xx ?0\/s Latency p50 ?– p99 ?–/);
+  await eventually(async () => {
+    await send(nodes.n2, "get", { keys: [{ id: 1 }] });
+    await send(nodes.n3, "rows", { id: "not a number" });
+    assert.match(await shown("gets"), /Requests (?!0\/)[\d.]+\/s Errors 4xx ?0\/s 5xx ?0\/s Latency p50 ?[\d.]+ m?s p99 ?[\d.]+ m?s/);
+    assert.match(await shown("puts"), /4xx ?(?!0\/)[\d.]+\/s 5xx ?0\/s/);
+  });
+  await w.inspect("overview-requests");
+});
+
 test("the charts follow the time picker, and a drag", async () => {
   const spans = () => page.locator("nyala-chart").evaluateAll((all) => all.map(({ spec }) => [spec.times[0], spec.times.at(-1)].join()));
   const text = (seconds) => new Date(seconds * 1000).toISOString().slice(0, 19);
@@ -177,7 +191,7 @@ test("the charts follow the time picker, and a drag", async () => {
   await w.seeIn(".picker summary", "Last 15 minutes");
   const last = Number((await spans())[0].split(",")[1]);
   await w.pick(text(last - 30), text(last - 5));
-  await eventually(async () => assert.deepEqual(await spans(), Array(6).fill(`${last - 30},${last - 10}`)));
+  await eventually(async () => assert.deepEqual(await spans(), Array(12).fill(`${last - 30},${last - 10}`)));
   assert.deepEqual(await page.locator("nyala-chart .value").allInnerTexts(), [], "an old value is not shown as the current one");
   await w.follow("app-events");
   await w.see("Recent history");
@@ -439,6 +453,7 @@ test("a node is down, and then the console's own", async () => {
     "2 of 3 up",
     "16 lacking a replica",
   );
+  await w.see(/Gets No samples from n3 Requests – Errors 4xx ?– 5xx ?–/);
   await w.inspect("overview-down");
   await w.go("tables/events", "Lacks a replica 12");
   await w.inspect("table-down");
@@ -450,7 +465,7 @@ test("a node is down, and then the console's own", async () => {
   await w.go("", "is degraded");
   await control({ Kill: "n1" });
   await w.seeIn(".banner", "Node n1 is not responding", "Open n2");
-  await w.see("The health of tracking is unknown");
+  await w.see("The health of tracking is unknown", "Puts Unknown Requests Errors Latency");
   await w.seeIn(".bar", "Unknown", /Updated \d.* ago/);
   await w.inspect("overview-stale");
 });

@@ -5,8 +5,8 @@ import { execFileSync } from "node:child_process";
 import { test } from "node:test";
 import { diagnose, lastBackup, split, subject } from "../../connector/internal/http/console/static/advice.js";
 import { micros, nyala, timestamp } from "../../connector/internal/http/console/static/format.js";
-import { diskLasts, extend, recentRates, timeline } from "../../connector/internal/http/console/static/history.js";
-import { members, parse } from "../../connector/internal/http/console/static/json.js";
+import { diskLasts, extend, recentRates, requestTimeline, timeline } from "../../connector/internal/http/console/static/history.js";
+import { elements, members, parse } from "../../connector/internal/http/console/static/json.js";
 import { parseTime, periodOf, rowPresets } from "../../connector/internal/http/console/static/period.js";
 import { agreement } from "../../connector/internal/http/console/static/screens/tablet.js";
 
@@ -166,4 +166,23 @@ test("hashes are compared only at equal indexes", () => {
   assert.equal(verdict(replica("a", 5), replica("a", 5)), "good");
   assert.equal(verdict(replica("a", 5), replica("b", 4)), "plain");
   assert.equal(verdict(replica("a", 5), replica("b", 4), replica("c", 5)), "bad");
+});
+
+test("truncated rows are an error", () => {
+  const rows = [`{"a":"}]","b":[{"c":1.10}]}`, "{}"];
+  const text = `[${rows.join(",\n")}]`;
+  assert.deepEqual(elements(text), rows);
+  for (let end = 0; end < text.length; end++) assert.throws(() => elements(text.slice(0, end)), /early/);
+});
+
+test("requests are summed over the nodes, and unknown is not zero", () => {
+  const [fast, slow] = [{ gets: { requests: 90, latency: [0, 90] } }, { gets: { requests: 10, failed: 5, latency: [0, 0, 0, 10] } }];
+  const [idle, older] = [{ gets: {} }, {}];
+  const steps = [{ a: fast, b: slow }, { a: idle, b: idle }, { a: fast, b: older }, {}, { a: idle }];
+  const history = { step_seconds: 5, samples: steps.map((nodes, i) => ({ time: 5 * i, nodes })) };
+  const t = requestTimeline(history, "gets", ["a", "b"], 20, { from: 0, to: 25 });
+  assert.deepEqual(t.requests, [20, 0, 18, null, null]);
+  assert.deepEqual(t.failed, [1, 0, null, null, null]);
+  assert.deepEqual(t.axis.approximate, [false, false, true, true, true]);
+  assert.deepEqual([Math.round(t.median[0] * 1e6), Math.round(t.p99[0] * 1e6), t.p99[1], t.missing], [194, 950, null, ["b"]]);
 });

@@ -102,6 +102,7 @@ var cases = []struct {
 	{"NyalaRecordsLost", series{`nyala_gap_records_total{connector="app",`: "0+0x175 1+0x4"}},
 	{"NyalaDiskFull", series{`nyala_disk_free_bytes{directory="wal",`: "14+0x180"}},
 	{"NyalaDiskSlow", series{`nyala_wal_fsync_seconds_bucket{le="0.01",`: "0+50x180"}},
+	{"", series{requests: rising, requestErrors + `status="504",`: "0+20x180", requestErrors + `status="cancelled",`: "0+20x180"}},
 	{"NyalaFlushesStuck", series{`nyala_tablets{state="failed",`: one}},
 	{"NyalaFlushesStuck", series{`nyala_wal_pinned_bytes{`: "9000000000+0x180"}},
 	{"NyalaMemoryFull", series{`nyala_memory_used_bytes{`: "96+0x180"}},

@@ -256,8 +256,15 @@ interface Samples {
 
 interface Sample {
   time: number;
-  nodes: Record<string, { disk_free_bytes: number; sync_seconds?: number }>;
+  nodes: Record<string, { disk_free_bytes: number; sync_seconds?: number; gets?: RequestSample; puts?: RequestSample }>;
   connectors?: Record<string, ConnectorSample>;
+}
+
+interface RequestSample {
+  requests?: number;
+  failed?: number;
+  rejected?: number;
+  latency?: number[];
 }
 
 interface ConnectorSample {

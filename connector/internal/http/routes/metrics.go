@@ -10,23 +10,26 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"nyala/connector/internal/status/history"
 )
 
 // requestMetrics are labelled with patterns of the route table, so clients cannot add series.
 type requestMetrics struct {
 	requests, errors *prometheus.CounterVec
 	seconds          *prometheus.HistogramVec
+	charted          map[string]*history.Requests // by pattern: the routes that the console shows
 }
 
 func newRequestMetrics(registry prometheus.Registerer) *requestMetrics {
 	m := &requestMetrics{
-		prometheus.NewCounterVec(prometheus.CounterOpts{
+		requests: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "nyala_http_requests_total", Help: "Requests at the http address that have ended. " +
 				"The label route is the route's pattern, or / if none matches, and appears with its first request."}, []string{"route"}),
-		prometheus.NewCounterVec(prometheus.CounterOpts{
+		errors: prometheus.NewCounterVec(prometheus.CounterOpts{
 			Name: "nyala_http_errors_total", Help: "Requests that have failed, by HTTP status. The status aborted is an error after the " +
 				"response began, and cancelled means that the client left or the node is stopping."}, []string{"route", "status"}),
-		prometheus.NewHistogramVec(prometheus.HistogramOpts{
+		seconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "nyala_http_request_seconds", Help: "From a request's headers to the end of its response.",
 			Buckets: prometheus.ExponentialBuckets(125e-6, 2, 19)}, []string{"route"}),
 	}
@@ -36,7 +39,7 @@ func newRequestMetrics(registry prometheus.Registerer) *requestMetrics {
 
 // measure counts and times the requests of a route. Its series appear with its first request.
 func (m *requestMetrics) measure(pattern string, next http.Handler) http.Handler {
-	route := strings.TrimSuffix(pattern, "{$}")
+	route, charted := strings.TrimSuffix(pattern, "{$}"), m.charted[pattern]
 	series := sync.OnceValues(func() (prometheus.Counter, prometheus.Observer) {
 		return m.requests.WithLabelValues(route), m.seconds.WithLabelValues(route)
 	})
@@ -45,8 +48,12 @@ func (m *requestMetrics) measure(pattern string, next http.Handler) http.Handler
 		defer func() { // also if a panic aborts the response
 			requests, seconds := series()
 			requests.Inc()
-			seconds.Observe(time.Since(began).Seconds())
-			if status := out.errorStatus(r, returned); status != "" {
+			took, status := time.Since(began), out.errorStatus(r, returned)
+			seconds.Observe(took.Seconds())
+			if charted != nil {
+				charted.Observe(took, status)
+			}
+			if status != "" {
 				m.errors.WithLabelValues(route, status).Inc()
 			}
 		}()

@@ -116,6 +116,9 @@ const recoverRoute = "POST /api/v1/recovery"
 func New(o Options) *Routes {
 	s := &Routes{Options: o, self: o.System.Self, catalog: o.System.Catalog}
 	metrics := newRequestMetrics(o.Registry)
+	metrics.charted = map[string]*history.Requests{
+		"POST /api/v1/tables/{table}/get": &o.History.Gets, "POST /api/v1/tables/{table}/rows": &o.History.Puts,
+	}
 	for _, e := range s.table() {
 		e.serve = e.withParameters()
 		if e.changes() {

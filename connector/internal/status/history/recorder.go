@@ -41,6 +41,8 @@ type Options struct {
 // Recorder keeps the samples and events of one node.
 type Recorder struct {
 	Options
+	Gets, Puts Requests // the routes report to them
+
 	started  time.Time
 	failures map[string]*failure // by text; owned by the Run goroutine
 	events   eventLog
@@ -80,7 +82,7 @@ func (r *Recorder) Run(ctx context.Context) {
 
 func (r *Recorder) sample(before map[string]meter) (api.Sample, map[string]meter) {
 	slowest, freshness := r.Peaks.take()
-	node := api.NodeSample{SyncSeconds: slowest.Seconds()}
+	node := api.NodeSample{SyncSeconds: slowest.Seconds(), Gets: r.Gets.take(), Puts: r.Puts.take()}
 	for _, d := range r.Space.Disks() {
 		if d.Name != r.Space.WAL {
 			node.DiskFree += d.Free

@@ -1,6 +1,6 @@
 // Requests to the node that served the page.
 
-import { members, parse } from "./json.js";
+import { elements, members, parse } from "./json.js";
 
 /** An error response. Its status is 0 if there was no complete response. */
 export class RequestError extends Error {
@@ -69,8 +69,8 @@ export const rowsPath = (table) => path`/api/v1/tables/${table}/rows`;
  * @param {string} table @param {AbortSignal} signal @param {Params} params
  */
 export async function readRows(table, signal, params) {
-  const { text, headers } = await request(rowsPath(table) + search(params), { signal });
-  return { rows: text.split("\n").filter(Boolean).map(members), at: headers.get("Nyala-Timestamp") ?? "" };
+  const { text, headers } = await request(rowsPath(table) + search({ ...params, format: "json" }), { signal });
+  return { rows: elements(text).map(members), at: headers.get("Nyala-Timestamp") ?? "" };
 }
 
 /**

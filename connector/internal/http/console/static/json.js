@@ -36,6 +36,25 @@ export function members(text) {
 }
 
 /**
+ * Splits a JSON array of objects into their texts. It throws if the array is truncated, which a proxy may hide.
+ * @param {string} text
+ */
+export function elements(text) {
+  const out = [];
+  let [depth, start] = [0, 0];
+  for (const { 0: token, index } of text.matchAll(stringOrMark)) {
+    if (token === "{" && depth++ === 0) start = index;
+    if (token === "}" && --depth === 0) out.push(text.slice(start, index + 1));
+  }
+  try {
+    JSON.parse(text);
+  } catch {
+    throw new Error("the node ended its response early");
+  }
+  return out;
+}
+
+/**
  * Returns a row's value as text, or null.
  * @param {Row} row @param {string} column
  * @returns {string | null}

@@ -4,7 +4,7 @@ import { lastBackup, split, subject } from "../advice.js";
 import { chart } from "../chart.js";
 import { h } from "../dom.js";
 import { bytes, capital, clock, compact, count, duration, plural, rate } from "../format.js";
-import { diskLasts, timeline } from "../history.js";
+import { diskLasts, requestTimeline, timeline } from "../history.js";
 import { periodParams, zoom } from "../period.js";
 import { badge, href, link, section, severityTone, soft, stats } from "../ui.js";
 import { byUrgency, chartPeriod, connectorState, noConnectors } from "./connector.js";
@@ -26,6 +26,7 @@ export function overview(c) {
   const more = all.length > connectorsShown && link(href("connectors"), `All ${count(all.length)} connectors`);
   const { picker, period, problem } = chartPeriod(c);
   const cards = all.slice(0, connectorsShown).map((k) => connectorCard(c, k, problem ? undefined : period));
+  const requests = !problem && [requestCard(c, "gets", period), requestCard(c, "puts", period)];
   return {
     title: c.stale ? "Unknown" : o.healthy ? "Healthy" : "Not healthy",
     heading: [h(`span.verdict.${tone}`, { "aria-hidden": "true" }), verdict],
@@ -34,7 +35,9 @@ export function overview(c) {
     body: [
       found.length > 0 && section("What to do", null, problemList(found, "bad")),
       figures(c),
-      all.length ? section("Connectors", [more, picker], problem, cards) : section("Connectors", null, noConnectors()),
+      all.length > 0 && section("Connectors", [more, picker], problem, cards),
+      all.length ? requests && section("Gets and puts", null, requests) : section("Gets and puts", picker, problem, requests),
+      all.length === 0 && section("Connectors", null, noConnectors()),
       notes.length > 0 && section("Notes", "These do not affect health", problemList(notes, "plain")),
     ],
   };
@@ -123,5 +126,31 @@ function connectorCard(c, k, period) {
       chart({ ...small, title: "Lag", series: [{ values: t.lag }], format: compact, least: 10 }),
       chart({ ...small, title: "Freshness", series: [{ values: t.freshness }], format: duration, least: 0.1 }),
     ],
+  );
+}
+
+/** @param {Context} c @param {"gets" | "puts"} kind @param {Period} [period] */
+function requestCard(c, kind, period) {
+  const nodes = c.overview.nodes.map((n) => n.id);
+  const t = requestTimeline(c.history, kind, nodes, Date.parse(c.overview.time) / 1000, period);
+  const small = { ...t.axis, past: t.axis.past || c.stale, small: true, zoom: zoom(c) };
+  const partial = t.missing.length ? `No samples from ${t.missing.join(", ")}` : "On all nodes";
+  const scope = c.stale || t.missing.length === nodes.length ? "Unknown" : partial;
+  const failing = !small.past && !!t.failed.at(-1) && badge("bad", "Failing");
+  const errors = [
+    { label: "4xx", values: t.rejected, color: "second" },
+    { label: "5xx", values: t.failed, color: "bad" },
+  ];
+  const latencies = [
+    { label: "p50", values: t.median, color: "second" },
+    { label: "p99", values: t.p99, color: "accent" },
+  ];
+  return h(
+    "div.card.requests",
+    { "data-key": kind },
+    h("div.about", null, h("h3", null, capital(kind)), h("p.soft", null, scope), failing),
+    chart({ ...small, title: "Requests", series: [{ values: t.requests }], format: rate }),
+    chart({ ...small, title: "Errors", series: errors, format: rate }),
+    chart({ ...small, title: "Latency", series: latencies, format: duration, least: 0.001 }),
   );
 }
