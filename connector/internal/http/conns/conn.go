@@ -30,6 +30,7 @@ type conn struct {
 	// For Listener.Shutdown.
 	use     atomic.Int32 // a request and the shutdown compete for an unused connection
 	active  atomic.Int64 // the time after opened at which the last read or request ended
+	served  atomic.Bool  // it has had a request
 	tooLate atomic.Bool  // the rest of the body is not read
 }
 

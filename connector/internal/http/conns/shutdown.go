@@ -28,6 +28,7 @@ const (
 const ShutdownPoll = 5 * time.Millisecond
 
 const (
+	busyGrace  = 2 * time.Second        // replaces reuseGrace if a request is likely, since its sender may be overloaded
 	reuseGrace = 250 * time.Millisecond // a connection that was used this recently is likely to be used again
 	roundTrip  = 20 * time.Millisecond  // the wait for packets that a client has already sent
 )
@@ -70,7 +71,7 @@ func (l *Listener) Shutdown(ctx context.Context) {
 		}
 		for c, outer := range l.connections() {
 			switch use := c.use.Load(); {
-			case use == unused && outer != nil && c.silence() >= reuseGrace && c.use.CompareAndSwap(unused, dismissed):
+			case use == unused && outer != nil && c.silence() >= l.grace(c) && c.use.CompareAndSwap(unused, dismissed):
 				work.Go(func() { c.dismiss(ctx, outer) })
 			case use == servesRead && time.Since(began) >= ReadGrace && c.use.CompareAndSwap(servesRead, dismissed):
 				c.reset()
@@ -84,6 +85,15 @@ func (l *Listener) Shutdown(ctx context.Context) {
 	for c := range l.connections() {
 		c.reset()
 	}
+}
+
+// grace returns how long an unused connection must be silent before it is dismissed. It is best to
+// serve its next request, because not all clients retry a 408.
+func (l *Listener) grace(c *conn) time.Duration {
+	if l.stillUsed.Load() || !c.served.Load() {
+		return busyGrace
+	}
+	return reuseGrace
 }
 
 // dismiss closes an unused connection, with a response to the request that may be on its way. outer
@@ -114,7 +124,9 @@ func (l *Listener) admit(c *conn, w http.ResponseWriter, r *http.Request) {
 		<-r.Context().Done()
 		panic(http.ErrAbortHandler)
 	}
+	c.served.Store(true)
 	if l.stopping.Load() {
+		l.stillUsed.Store(true)
 		w.Header().Set("Connection", "close")
 	}
 }

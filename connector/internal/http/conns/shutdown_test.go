@@ -44,8 +44,10 @@ func TestShutdownRespondsToEveryWrite(t *testing.T) {
 		})
 		idle, slow, stalled := send(get), send(halfPost), send(halfPost)
 		answeredWithin(idle, time.Hour)
+		fresh := send("")
 		time.Sleep(time.Second)
-		fresh, reused := send(""), send(get)
+		reused, late := send(get), send(get)
+		answeredWithin(late, time.Hour)
 		answeredWithin(reused, time.Hour)
 		var work sync.WaitGroup
 		defer work.Wait()
@@ -62,14 +64,17 @@ func TestShutdownRespondsToEveryWrite(t *testing.T) {
 		wantResponse(t, idle, http.StatusRequestTimeout, `"not_ready"`)
 		wantResponse(t, fresh, http.StatusOK, "abcd")
 		wantResponse(t, reused, http.StatusOK, "abcd")
+		time.Sleep(time.Second)
+		io.WriteString(late, get)
+		wantResponse(t, late, http.StatusOK, "")
 		time.Sleep(2 * ReadGrace)
 		io.WriteString(slow, "cd")
 		if !answeredWithin(slow, time.Second) {
 			t.Error("a slow upload is lost")
 		}
 		wantResponse(t, stalled, http.StatusServiceUnavailable, `"not_ready"`)
-		if served.Load() != 6 {
-			t.Errorf("%d requests were served, want 6, without the one that got 408", served.Load())
+		if served.Load() != 8 {
+			t.Errorf("%d requests were served, want 8, without the one that got 408", served.Load())
 		}
 	})
 }
@@ -84,7 +89,7 @@ func TestShutdownIsBounded(t *testing.T) {
 				answer(w, r)
 			})
 			c := send(request)
-			time.Sleep(time.Second)
+			time.Sleep(busyGrace)
 			began := time.Now()
 			l.Shutdown(t.Context())
 			if took := time.Since(began); took < want || took > want+2*roundTrip || !closedWithin(c, time.Second) {
