@@ -178,6 +178,26 @@ class Scalars(Case):
         for row in {"at": numpy.datetime64(10**12, "ns")}, {"big": numpy.timedelta64(1, "ns")}, {"big": 10**5000}:
             self.assertRaises(nyala.Rejected, self.table.put, key | row)
 
+    def test_retry_of_a_source_has_the_bytes_of_0_4_0(self) -> None:
+        row = {"id": 1.0, "big": "5", "flag": 1, "ratio": 1e22, "single": math.nan, "price": Decimal("5E+3"), "text": 7, "at": NOON}
+        row |= {"day": FIRST, "doc": {1: ["é", Decimal("1.50")]}, "blobs": [("a", b"a")], "numbers": "[1]"}
+        body = (
+            '{"id":1.0,"big":"5","flag":1,"ratio":1e+22,"single":"NaN","price":5000,"text":7,"at":"2026-01-02T12:00:00+00:00",'
+            '"day":"0001-01-01T00:00:00+00:00","doc":{"1":["é",1.50]},"blobs":[["a","YQ=="]],"numbers":"[1]"}\n'
+        )
+        urlopen(f"http://{ADDRESS}/api/v1/tables/kinds/rows?source=upgraded&sequence=0", body.encode()).close()
+        self.assertEqual(self.table.put(row, source="upgraded", sequence=0).rows, 1)
+
+    def test_deep_and_circular_json(self) -> None:
+        for wrap in lambda inner: [inner], lambda inner: {"a": inner}:
+            doc = 0.5
+            for _ in range(500):
+                doc = wrap(doc)
+            self.table.put(iter([{"id": 1, "doc": doc}]))
+            self.assertTrue(self.values("doc") == [doc])
+        doc["b"] = doc
+        self.assertRaisesRegex(nyala.Rejected, "itself", self.table.put, {"id": 1, "doc": doc})
+
     def test_decimal_context_is_ignored(self) -> None:
         with localcontext(prec=2):
             self.table.put(ROWS)

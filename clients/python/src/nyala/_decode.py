@@ -64,11 +64,11 @@ def parse(text: bytes | bytearray) -> Any:
 
 
 def _plain(value: Any) -> Any:
-    """Converts the numbers in a json column to floats, except those that would lose digits."""
+    """Converts the numbers in a json column to floats, except those that would lose digits. It uses one stack frame for each level."""
     if isinstance(value, dict):
-        return {key: _plain(item) for key, item in value.items()}
+        return dict(zip(value, map(_plain, value.values()), strict=True))
     if isinstance(value, list):
-        return [_plain(item) for item in value]
+        return list(map(_plain, value))
     return float(value) if isinstance(value, Decimal) and Decimal(repr(float(value))) == value else value
 
 

@@ -186,12 +186,17 @@ def document(value: object) -> str:
 
 
 def _json(value: object) -> str:
+    """Uses one stack frame for each level, unlike _list and _map, because a node takes 512 levels."""
+    value = native(value)
+    if value is None:
+        return "null"
     if isinstance(value, str):
         return json_of(value, "json")
     if isinstance(value, list | tuple):
-        return _list(_json, value)
+        return "[" + ",".join([*map(_json, value)]) + "]"
     if isinstance(value, Mapping):
-        return _map(_json, value)
+        members = [*zip(_distinct(map(_name, value)), map(_json, value.values()), strict=True)]
+        return "{" + ",".join([f"{encode_basestring(name)}:{text}" for name, text in members]) + "}"
     if isinstance(value, BYTES) or (isinstance(value, float | Decimal) and not _is_finite(value)):
         raise Mismatch(value, "json, which has no bytes, NaN or infinity")
     return json_of(value, "json")

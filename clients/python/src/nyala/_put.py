@@ -116,9 +116,9 @@ def _copy(value: Any) -> object:
     if type(value) in (int, str, float):
         return value
     if isinstance(value, Mapping):
-        return {key: _copy(item) for key, item in value.items()}
+        return dict(zip(value, map(_copy, value.values()), strict=True))
     if isinstance(value, list | tuple):
-        return [_copy(item) for item in value]
+        return list(map(_copy, value))
     if isinstance(value, memoryview):
         return bytes(value)
     return value.copy() if hasattr(value, "copy") else value

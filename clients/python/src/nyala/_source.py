@@ -87,7 +87,7 @@ class Source:
         if self._temporary:
             remaining = self._certain_at + _TEMPORARY_SECONDS - time.time()
             if remaining <= 0:
-                return self._abandon(batch, Unavailable("no node has confirmed the batch for an hour"))
+                return self._abandon(Unavailable("no node has confirmed the batch for an hour"))
             if call.expiry() > time.monotonic() + remaining:
                 call = replace(call, expires=time.monotonic() + remaining)
         try:
@@ -108,6 +108,7 @@ class Source:
     def _begin(self, name: str | None) -> None:
         self.name, self._temporary = name or "~" + secrets.token_hex(16), name is None
         self._write = Write(has_source=True)  # of the current sequence number
+        self._doubtful = 0  # that many of the first lines may have been applied under it: more than the batch, after a 413
         self._has_stored = self._ever_uncertain = False
         self._certain_at = 0.0
 
@@ -125,7 +126,8 @@ class Source:
         finally:
             self._ever_uncertain |= self._write.uncertain
         self.state, self.redo = _State(position + len(batch), lines[len(batch) :]), 0
-        self._write, self._has_stored, self._changes = Write(has_source=True), True, 0
+        self._write, self._has_stored = Write(has_source=True), True
+        self._changes = self._doubtful = 0
         return []
 
     async def _recover(self, call: Call, batch: list[Line], error: ServerError) -> Dropped:
@@ -134,6 +136,8 @@ class Source:
             return self._encode_again(batch, await self._routes.fetch_schema(call))
         self._changes = 0
         if error.status == 413 and len(batch) > 1 and not self.redo:
+            if self._write.uncertain:
+                self._doubtful = max(self._doubtful, len(batch))
             self._rows_max = (len(batch) + 1) // 2
             self.state = self.state._replace(batch=self._rows_max)
             return []
@@ -146,7 +150,7 @@ class Source:
             dropped: Dropped = [(batch[index], ServerError(error.node, error.status, error.code, bad[index])) for index in sorted(bad)]
             return self._keep([line for index, line in enumerate(batch) if index not in bad], dropped)
         if error.code.startswith("sequence_") and self._temporary:
-            return self._abandon(batch, error)
+            return self._abandon(error)
         if error.code.startswith("sequence_") and self._has_stored and not self._write.uncertain:
             log.warning("table %s: another writer uses the source %s; continuing with a temporary source", self._routes.name, self.name)
             self._begin(None)
@@ -165,9 +169,11 @@ class Source:
                 dropped.append((line, Rejected(*error.args)))  # without the traceback, which holds the batch
         return self._keep(kept, dropped)
 
-    def _abandon(self, batch: list[Line], cause: Error) -> Dropped:
+    def _abandon(self, cause: Error) -> Dropped:
+        """Gives up the rows of each form of the batch that may have been applied, and takes a new source."""
         error = unknown_outcome(cause)
-        dropped = self._keep([], [(line, error) for line in batch])
+        self.state = self.state._replace(batch=max(self.state.batch, self._doubtful))
+        dropped = self._keep([], [(line, error) for line in self.state.lines[: self.state.batch]])
         self._begin(None)
         return dropped
 
@@ -175,4 +181,5 @@ class Source:
         """Replaces the batch. It keeps its number, so that at most one form of it is applied."""
         position, lines, size = self.state
         self.state = _State(position, kept + lines[size:], len(kept))
+        self._doubtful = max(self._doubtful - len(dropped), 0)
         return dropped

@@ -45,9 +45,9 @@ Message = dict[str, Any]
 
 def untag(value: Any) -> Any:
     if isinstance(value, dict):
-        return {untag(key): untag(item) for key, item in value.items()}
+        return dict(zip(map(untag, value), map(untag, value.values()), strict=True))
     if isinstance(value, list):
-        return [untag(item) for item in value]
+        return list(map(untag, value))
     if isinstance(value, str) and value.startswith("$"):
         name, _, text = value.partition(" ")
         return PARSERS[name](text)
@@ -59,9 +59,9 @@ def tag(value: Any) -> Any:
         case None | bool():
             return value
         case dict():
-            return {tag(key): tag(item) for key, item in value.items()}
+            return dict(zip(map(tag, value), map(tag, value.values()), strict=True))
         case list():
-            return [tag(item) for item in value]
+            return list(map(tag, value))
         case str():
             return "$string " + value if value.startswith("$") else value
         case bytes():
