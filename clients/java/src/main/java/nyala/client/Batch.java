@@ -8,6 +8,7 @@ import java.util.Collections;
 import java.util.List;
 import java.util.Map;
 import java.util.function.IntFunction;
+import java.util.function.Supplier;
 import java.util.stream.Collectors;
 
 /**
@@ -28,6 +29,7 @@ final class Batch {
   private final boolean replay;
   private final int flushRows;
   private final int flushBytes;
+  private final Supplier<Instant> clock;
   private volatile List<Line> lines = Collections.synchronizedList(new ArrayList<>());
   private long bytes;
   private int sealed; // the leading lines that were sent, and must be resent unchanged
@@ -42,6 +44,7 @@ final class Batch {
     replay = options.replay;
     flushRows = options.flushRows;
     flushBytes = options.flushBytes;
+    clock = options.clock;
   }
 
   int size() {
@@ -86,7 +89,7 @@ final class Batch {
         sealed = Math.min(size(), requestRowsMax);
         continue;
       }
-      if (source.temporary && uncertainSince != null && Instant.now().isAfter(uncertainSince.plus(SOURCE_LIFETIME))) {
+      if (source.temporary && uncertainSince != null && clock.get().isAfter(uncertainSince.plus(SOURCE_LIFETIME))) {
         abandon(new UnavailableException("no node has confirmed the batch within an hour", null));
         continue;
       }
@@ -110,7 +113,7 @@ final class Batch {
   private void send(Deadline deadline) {
     List<byte[]> body = lines.subList(0, sealed).stream().map(line -> line.bytes).collect(Collectors.toList());
     Call call = routes.write(lines.get(0).schema, body, new WriteOptions().op(op).source(source.name, source.position), deadline);
-    Instant start = Instant.now();
+    Instant start = clock.get();
     try {
       call.run(Routes::readWritten);
     } finally {

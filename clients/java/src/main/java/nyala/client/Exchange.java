@@ -135,7 +135,7 @@ final class Exchange implements AutoCloseable {
   ServerException error(int status, Row message) {
     Row body = Json.field(message, "error", Row.class);
     String text = redact(Json.field(body, "message", String.class));
-    var error = new ServerException(status, redact(Json.field(body, "code", String.class)), node + ": " + text);
+    var error = new ServerException(status, Json.field(body, "code", String.class), node + ": " + text);
     if (body.get("rows") != null) {
       for (Row row : Json.objects(body, "rows")) {
         error.badRows.put((int) Json.integer(row, "position") - 1, redact(Json.field(row, "message", String.class)));

@@ -52,7 +52,7 @@ final class Json {
   }
 
   static Object parse(String text) {
-    try (JsonParser parser = FACTORY.createParser(text)) {
+    try (JsonParser parser = FACTORY.createParser(text.toCharArray())) {
       if (parser.nextToken() != null) {
         Object value = read(parser);
         if (parser.nextToken() == null) {

@@ -147,7 +147,11 @@ public final class RowWriter implements AutoCloseable {
 
   /** Sends the batch if that is still due once the lock is acquired, and then runs the callback. */
   private void send(Deadline deadline, Supplier<Boolean> due) {
-    routes.cluster.deadline(deadline, 0).acquire(lock);
+    try {
+      routes.cluster.deadline(deadline, 0).acquire(lock);
+    } catch (UnavailableException e) { // another thread may be sending the rows
+      throw UnknownOutcomeException.of(e);
+    }
     try {
       if (due.get()) {
         batch.flush(deadline);

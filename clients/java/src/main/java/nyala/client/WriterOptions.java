@@ -1,8 +1,10 @@
 package nyala.client;
 
 import java.time.Duration;
+import java.time.Instant;
 import java.util.Objects;
 import java.util.function.BiConsumer;
+import java.util.function.Supplier;
 
 /** The options of a {@link RowWriter}. Each method changes these options and returns them. */
 public final class WriterOptions {
@@ -13,6 +15,7 @@ public final class WriterOptions {
   int flushBytes = 1 << 20;
   Duration flushAge = Duration.ofSeconds(1);
   BiConsumer<Row, NyalaException> onRejected;
+  Supplier<Instant> clock = Instant::now; // tests replace it
 
   /** Creates the default options. */
   public WriterOptions() {

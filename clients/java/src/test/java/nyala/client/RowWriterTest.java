@@ -11,8 +11,11 @@ import java.io.ObjectOutputStream;
 import java.io.OutputStream;
 import java.lang.ref.WeakReference;
 import java.time.Duration;
+import java.time.Instant;
+import java.util.Collections;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.atomic.AtomicReference;
 import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
@@ -88,6 +91,47 @@ class RowWriterTest {
     writer.get().write(KEY);
     writer.get().close();
     assertEquals(List.of("{\"id\":1}\n", "{\"id\":1,\"v\":\"fixed\"}\n"), List.copyOf(node.bodies));
+  }
+
+  @Test
+  void flushThatWaitsForAnotherHasAnUnknownOutcome() throws InterruptedException {
+    var released = new CountDownLatch(1);
+    node.handler = (socket, bytes) -> {
+      node.record(socket, bytes);
+      released.await();
+      FakeNode.respond(socket, 200, FakeNode.WRITTEN);
+    };
+    try (RowWriter writer = node.table().writer(new WriterOptions().flushAge(Duration.ofMillis(1)))) {
+      writer.write(KEY);
+      node.bodies.take();
+      NyalaException error = assertThrows(NyalaException.class, () -> writer.flush(Duration.ofMillis(50)));
+      released.countDown();
+      assertEquals(UnknownOutcomeException.class, error.getClass());
+    }
+  }
+
+  @Test
+  void batchIsNotResentOnceItsSourceMayBeDeleted() {
+    var now = new AtomicReference<>(Instant.EPOCH);
+    var options = new WriterOptions().flushAge(Duration.ofHours(1));
+    options.clock = now::get;
+    node.handler = node.responding(502, "");
+    RowWriter writer = node.builder().attempts(1).build().table("t").writer(options);
+    writer.write(KEY);
+    assertThrows(UnknownOutcomeException.class, writer::flush);
+    now.set(Instant.ofEpochSecond(3601));
+    assertEquals(1, assertThrows(UnknownOutcomeException.class, writer::close).rejectedRows().size());
+    assertEquals(1, node.bodies.size());
+  }
+
+  @Test
+  void skippedRowsAreBounded() {
+    node.handler = node.responding(400, BAD_ROW);
+    RowWriter writer = node.table().writer();
+    Collections.nCopies(3, Map.of("id", 1, "v", "x".repeat(8 << 20))).forEach(writer::write);
+    ServerException error = assertThrows(ServerException.class, writer::close);
+    assertEquals(2, error.rejectedRows().size());
+    assertTrue(error.getMessage().contains("skipped 3"));
   }
 
   @Test

@@ -70,6 +70,14 @@ class TlsTest {
   }
 
   @Test
+  void tokenDoesNotChangeACode() throws IOException {
+    try (FakeNode node = start()) {
+      node.handler = node.responding(403, "{\"error\":{\"code\":\"forbidden\",\"message\":\"m\"}}");
+      assertEquals("forbidden", assertThrows(ServerException.class, () -> put(node.builder().sslContext(context).token("for"))).code());
+    }
+  }
+
+  @Test
   void jdkDoesNotQuoteTheToken() throws IOException {
     try (FakeNode node = start()) {
       node.handler = (socket, bytes) -> FakeNode.send(socket, "Bearer hunter2\r\n\r\n");
