@@ -21,6 +21,7 @@ import (
 const (
 	ycsbVersion = "0.17.0" // as in ycsb/pom.xml
 	ycsbSources = sources + "ycsb"
+	javaClient  = "clients/java/src/main/java"
 )
 
 //go:embed ycsb/pom.xml
@@ -50,7 +51,7 @@ func installYCSB(ctx context.Context) (*ycsbClient, error) {
 		return nil, err
 	}
 	c := &ycsbClient{dir, dir + ":" + ycsbSources + ":" + filepath.Join(jars, "*")}
-	javac := exec.CommandContext(ctx, "javac", "-proc:none", "-cp", c.classpath, "-d", dir,
+	javac := exec.CommandContext(ctx, "javac", "-proc:none", "-cp", c.classpath, "-d", dir, "-encoding", "UTF-8", "-sourcepath", javaClient,
 		ycsbSources+"/NyalaBinding.java", ycsbSources+"/HBaseBinding.java", ycsbSources+"/HBaseTable.java")
 	if out, err := javac.CombinedOutput(); err != nil {
 		return nil, errors.Join(fmt.Errorf("javac: %w\n%s", err, out), os.RemoveAll(dir))

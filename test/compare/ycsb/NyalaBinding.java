@@ -1,15 +1,19 @@
-import com.fasterxml.jackson.core.JsonFactory;
-import com.fasterxml.jackson.core.JsonGenerator;
-import com.fasterxml.jackson.core.JsonParser;
-import com.fasterxml.jackson.core.JsonToken;
-import java.io.ByteArrayOutputStream;
-import java.io.IOException;
-import java.net.URLEncoder;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashMap;
+import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.Vector;
+import nyala.client.NyalaClient;
+import nyala.client.NyalaException;
+import nyala.client.Op;
+import nyala.client.Query;
+import nyala.client.Row;
+import nyala.client.Scan;
+import nyala.client.Table;
+import nyala.client.WriteOptions;
 import site.ycsb.ByteIterator;
 import site.ycsb.DB;
 import site.ycsb.DBException;
@@ -17,138 +21,110 @@ import site.ycsb.Status;
 import site.ycsb.StringByteIterator;
 
 /**
- * YCSB's binding for Nyala. YCSB creates one for each thread. Reads return all fields, as the core
- * workloads request. The property nyala.server is a node's address, and inserts are held back until
- * there are batchrows of them.
+ * YCSB's binding for Nyala. YCSB creates one for each thread, and they share a client. Reads return all
+ * fields, as the core workloads request. The property nyala.server is a node's address, and inserts are
+ * held back until there are batchrows of them.
  */
 public class NyalaBinding extends DB {
-  private static final JsonFactory JSON = new JsonFactory();
   private static final String KEY = "id";
   private static final int COLUMNS = 11;
+  private static NyalaClient client;
 
-  private final ByteArrayOutputStream inserts = new ByteArrayOutputStream();
-  private TableConnection connection;
-  private int insertedRows;
+  private final List<Row> inserts = new ArrayList<>();
+  private Table table;
   private int batchRows;
 
   @Override
-  public void init() throws DBException {
+  public void init() {
     batchRows = Integer.parseInt(getProperties().getProperty("batchrows", "1"));
-    try {
-      connection = new TableConnection(getProperties().getProperty("nyala.server"), getProperties().getProperty("table"));
-    } catch (IOException e) {
-      throw new DBException(e);
-    }
+    table = client(getProperties().getProperty("nyala.server")).table(getProperties().getProperty("table"));
   }
 
   @Override
   public void cleanup() throws DBException {
+    if (!inserts.isEmpty() && !sendInserts().isOk()) {
+      throw new DBException("the last inserts have failed");
+    }
+  }
+
+  @Override
+  public Status read(String name, String key, Set<String> fields, Map<String, ByteIterator> result) {
     try {
-      sendInserts();
-      connection.close();
-    } catch (IOException e) {
-      throw new DBException(e);
+      Row row = table.get(Map.of(KEY, key));
+      return row != null && key.equals(row.get(KEY)) ? copy(row, result) : Status.NOT_FOUND;
+    } catch (NyalaException e) {
+      return failed(e);
     }
   }
 
   @Override
-  public Status read(String table, String key, Set<String> fields, Map<String, ByteIterator> row) {
-    String request = "{\"keys\":[{\"" + KEY + "\":\"" + key + "\"}]}"; // keys are letters and digits
-    try (JsonParser response = JSON.createParser(connection.post("get", request.getBytes(StandardCharsets.UTF_8)))) {
-      response.nextToken();
-      while (response.nextValue() != null && !"rows".equals(response.currentName())) {
-        response.skipChildren();
+  public Status scan(String name, String first, int limit, Set<String> fields, Vector<HashMap<String, ByteIterator>> results) {
+    try (Scan scan = table.scan(new Query().where(KEY + " >= ?", first).order(Query.Order.KEY).limit(limit))) {
+      for (Row row : scan) {
+        results.add(new HashMap<>());
+        if (!copy(row, results.lastElement()).isOk()) {
+          return Status.UNEXPECTED_STATE;
+        }
       }
-      return readRow(response, row) ? checkKey(row, key) : Status.NOT_FOUND;
-    } catch (IOException e) {
+      boolean found = !results.isEmpty() && results.get(0).get(KEY).toString().equals(first); // scans start at stored keys
+      return found ? Status.OK : Status.NOT_FOUND;
+    } catch (NyalaException e) {
       return failed(e);
     }
   }
 
   @Override
-  public Status scan(String table, String first, int limit, Set<String> fields, Vector<HashMap<String, ByteIterator>> rows) {
-    String where = URLEncoder.encode(KEY + " >= '" + first + "'", StandardCharsets.UTF_8);
-    try (JsonParser response = JSON.createParser(connection.get("rows?order=key&limit=" + limit + "&where=" + where))) {
-      for (var row = new HashMap<String, ByteIterator>(); readRow(response, row); row = new HashMap<>()) {
-        rows.add(row);
-      }
-      return rows.isEmpty() ? Status.NOT_FOUND : checkKey(rows.get(0), first); // scans start at stored keys
-    } catch (IOException e) {
-      return failed(e);
-    }
+  public Status update(String name, String key, Map<String, ByteIterator> values) {
+    return put(List.of(row(key, values)), Op.MERGE);
   }
 
   @Override
-  public Status update(String table, String key, Map<String, ByteIterator> values) {
-    try {
-      var body = new ByteArrayOutputStream();
-      writeRow(body, key, values);
-      connection.post("rows?op=merge", body.toByteArray());
-      return Status.OK;
-    } catch (IOException e) {
-      return failed(e);
-    }
+  public Status insert(String name, String key, Map<String, ByteIterator> values) {
+    inserts.add(row(key, values));
+    return inserts.size() < batchRows ? Status.OK : sendInserts();
   }
 
   @Override
-  public Status insert(String table, String key, Map<String, ByteIterator> values) {
-    try {
-      writeRow(inserts, key, values);
-      insertedRows++;
-      if (insertedRows % batchRows == 0) {
-        sendInserts();
-      }
-      return Status.OK;
-    } catch (IOException e) {
-      return failed(e);
-    }
-  }
-
-  @Override
-  public Status delete(String table, String key) {
+  public Status delete(String name, String key) {
     return Status.NOT_IMPLEMENTED; // no core workload deletes
   }
 
-  private void sendInserts() throws IOException {
-    if (inserts.size() > 0) {
-      connection.post("rows", inserts.toByteArray());
-      inserts.reset();
+  /** Returns a client with one long attempt, because retries would hide failures. */
+  private static synchronized NyalaClient client(String server) {
+    if (client == null) {
+      client = NyalaClient.builder(server).attempts(1).timeout(Duration.ofMinutes(2)).build();
+    }
+    return client;
+  }
+
+  private Status sendInserts() {
+    Status status = put(inserts, Op.UPSERT);
+    inserts.clear();
+    return status;
+  }
+
+  private Status put(List<Row> rows, Op op) {
+    try {
+      table.put(rows, new WriteOptions().op(op));
+      return Status.OK;
+    } catch (NyalaException e) {
+      return failed(e);
     }
   }
 
-  private static void writeRow(ByteArrayOutputStream out, String key, Map<String, ByteIterator> values) throws IOException {
-    try (JsonGenerator row = JSON.createGenerator(out)) {
-      row.writeStartObject();
-      row.writeStringField(KEY, key);
-      for (var field : values.entrySet()) {
-        byte[] text = field.getValue().toArray();
-        row.writeFieldName(field.getKey());
-        row.writeUTF8String(text, 0, text.length);
-      }
-      row.writeEndObject();
-    }
-    out.write('\n');
+  private static Row row(String key, Map<String, ByteIterator> values) {
+    Row row = new Row().with(KEY, key);
+    values.forEach((column, value) -> row.put(column, new String(value.toArray(), StandardCharsets.UTF_8)));
+    return row;
   }
 
-  /** Reads the next value, and reports whether it is a row. An incomplete row is an error. */
-  private static boolean readRow(JsonParser in, Map<String, ByteIterator> row) throws IOException {
-    if (in.nextToken() != JsonToken.START_OBJECT) {
-      return false;
-    }
-    while (in.nextValue() == JsonToken.VALUE_STRING) {
-      row.put(in.currentName(), new StringByteIterator(in.getText()));
-    }
-    if (row.size() != COLUMNS) {
-      throw new IOException("got the row " + row + ", want " + COLUMNS + " strings");
-    }
-    return true;
+  /** Copies a row. An incomplete one is an error. */
+  private static Status copy(Row row, Map<String, ByteIterator> result) {
+    row.forEach((column, value) -> result.put(column, new StringByteIterator((String) value)));
+    return row.size() == COLUMNS && !row.containsValue(null) ? Status.OK : Status.UNEXPECTED_STATE;
   }
 
-  private static Status checkKey(Map<String, ByteIterator> row, String want) {
-    return row.get(KEY).toString().equals(want) ? Status.OK : Status.NOT_FOUND;
-  }
-
-  private static Status failed(IOException e) {
+  private static Status failed(NyalaException e) {
     System.err.println(e);
     return Status.ERROR;
   }

@@ -1,4 +1,4 @@
-<!-- YCSB, HBase, and the libraries of NyalaBinding.java. -->
+<!-- YCSB, HBase, and the library of Nyala's Java client. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>nyala.test</groupId>
@@ -15,11 +15,6 @@
       <groupId>org.apache.hbase</groupId>
       <artifactId>hbase-server</artifactId>
       <version>2.4.17</version>
-    </dependency>
-    <dependency>
-      <groupId>org.apache.httpcomponents</groupId>
-      <artifactId>httpcore</artifactId>
-      <version>4.4.16</version>
     </dependency>
     <dependency>
       <groupId>com.fasterxml.jackson.core</groupId>
