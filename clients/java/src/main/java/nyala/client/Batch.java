@@ -173,7 +173,8 @@ final class Batch {
 
   private void abandon(NyalaException cause) {
     NyalaException error = UnknownOutcomeException.of(cause);
-    drop(index -> error);
+    lines().forEach(line -> rejections.add(line, error)); // an earlier attempt may have had more than the sealed ones
+    keep(List.of());
     source.replace();
     uncertainSince = null;
   }
