@@ -342,7 +342,7 @@ lint: ## gofmt, vet, staticcheck, and the rules of docs/internals/style.md
 	GOBIN=$(BIN) $(GO) install -C tools/lint honnef.co/go/tools/cmd/staticcheck
 	$(BIN)/staticcheck -tags $(TAGS) ./...
 	$(BIN)/staticcheck ./offsets/assert # the only package with code that the tags exclude
-	for module in clients/go test/clients/drivers/go; do (cd $$module && $(GO) vet . && $(BIN)/staticcheck .) || exit 1; done
+	for module in clients/go test/clients/drivers/go test/clients/testdata; do (cd $$module && $(GO) vet . && $(BIN)/staticcheck .) || exit 1; done
 	$(GO) run ./tools/internal/lint
 	$(GOTEST) -tags invariants -count 1 -run Style ./test/repo
 

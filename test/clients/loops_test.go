@@ -47,6 +47,16 @@ func (l *loops) await(more int64) {
 	}
 }
 
+// completed reports whether each loop has completed that many rounds.
+func (l *loops) completed(least int64) bool {
+	for _, rounds := range l.rounds {
+		if rounds.Load() < least {
+			return false
+		}
+	}
+	return true
+}
+
 func (l *loops) stop() {
 	l.stopped.Store(true)
 	l.running.Wait()

@@ -163,7 +163,8 @@ func (s *site) followCommonPage(t *testing.T, node string) {
 	r := s.newTerminal(t, node)
 	var out, last string
 	for _, b := range readPage(t, "../../docs/query/clients.md") {
-		switch text := strings.ReplaceAll(b.text, "127.0.0.1:7481", node); b.language {
+		text := strings.ReplaceAll(b.text, "127.0.0.1:7481", node)
+		switch b.language {
 		case "sh":
 			out, last = r.run(text), text
 		case "text":
@@ -182,7 +183,8 @@ func (s *site) followCommonPage(t *testing.T, node string) {
 func (s *site) followPage(t *testing.T, language, node string) example {
 	e := example{terminal: s.newTerminal(t, node), page: readPage(t, "../../docs/query/"+language+".md")}
 	for _, b := range e.page {
-		switch text := strings.ReplaceAll(b.text, "127.0.0.1:7481", node); {
+		text := strings.ReplaceAll(b.text, "127.0.0.1:7481", node)
+		switch {
 		case b.file != "":
 			s.save(filepath.Join(e.dir, b.file), text)
 			if b.language == language {

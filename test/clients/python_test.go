@@ -30,7 +30,9 @@ func TestPython(t *testing.T) {
 		command := []string{"env", "PYTHONPATH=" + packages, "PYTHONPYCACHEPREFIX=" + t.TempDir(), "NYALA_SERVER=" + address, interpreter}
 		return install.Run(t, "python", append(command, args...)...)
 	}
-	t.Run("unittest", func(t *testing.T) { python(t, "pip install './clients/python[asyncio,pandas,polars]'", "-m", "unittest") })
+	t.Run("unittest", func(t *testing.T) {
+		python(t, "pip install './clients/python[asyncio,pandas,polars]'", "-m", "unittest")
+	})
 
 	page, err := os.ReadFile("../../docs/query/python.md")
 	check(t, err)

@@ -4,6 +4,7 @@ package clients
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"io"
 	"net/http"
@@ -20,8 +21,11 @@ import (
 // SIGTERM. An example spends most of its time starting, so the drivers keep requests in flight.
 func (s *site) checkRollingRestart(t *testing.T, examples []example, drivers map[string][]string) {
 	proxy, accessLog := s.startNginx(t, readPage(t, "../../docs/operate/proxy.md").find(t, "nginx", "upstream").text)
-	l := newLoops(t)
+	l, runs := newLoops(t), newLoops(t)
+	defer runs.stop()
 	defer l.stop()
+	loaded, begin := context.WithCancel(t.Context())
+	defer begin()
 	for _, e := range examples {
 		language := e.program.language
 		s.save(filepath.Join(e.dir, e.program.file), e.page.secured(t, e.program, []string{proxy, proxy, proxy}))
@@ -30,7 +34,10 @@ func (s *site) checkRollingRestart(t *testing.T, examples []example, drivers map
 		if language == "python" {
 			s.loadGunicorn(l, e, proxy)
 		}
-		l.start(language+" example", func(int) error { return prints(e.command(e.start), e.program.text) })
+		runs.start(language, func(int) error {
+			<-loaded.Done()
+			return prints(e.command(e.start), e.program.text)
+		})
 	}
 	for language, command := range drivers {
 		for name, nodes := range map[string][]string{" through nginx": {proxy}, " directly": s.addresses} {
@@ -40,17 +47,19 @@ func (s *site) checkRollingRestart(t *testing.T, examples []example, drivers map
 		}
 	}
 	l.await(1)
-	for _, n := range s.nodes {
+	begin()
+	restarts := 0
+	for ; !t.Failed() && (restarts < len(s.nodes) || !runs.completed(2)); restarts++ {
+		n := s.nodes[restarts%len(s.nodes)]
 		check(t, n.Stop(time.Minute))
-		l.await(1)
+		l.await(3)
 		check(t, s.start(n))
+		l.await(3)
 	}
-	l.await(1)
-	l.stop()
-	for name, rounds := range l.rounds {
-		t.Logf("%s: %d rounds", name, rounds.Load())
+	for name, rounds := range runs.rounds {
+		t.Logf("the example in %s has run %d times", name, rounds.Load())
 	}
-	t.Logf("nginx: %d requests", strings.Count(readFile(t, accessLog), "\n"))
+	t.Logf("%d restarts, %d requests through nginx", restarts, strings.Count(readFile(t, accessLog), "\n"))
 }
 
 // writeAndRead changes a row, mostly by a plain put, which a client must not repeat after a failure.

@@ -49,7 +49,8 @@ func (f *fault) String() string {
 }
 
 func (f *fault) matches(e *exchange) bool {
-	return (f.Request == "" || f.Request == e.kind) && (f.Node == 0 || f.Node == e.node) && (f.Over == 0 || e.request.ContentLength > f.Over)
+	return (f.Request == "" || f.Request == e.kind) && (f.Node == 0 || f.Node == e.node) &&
+		(f.Over == 0 || e.request.ContentLength > f.Over)
 }
 
 // begun reports whether the client receives the node's headers.

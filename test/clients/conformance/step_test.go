@@ -65,14 +65,16 @@ var lastID atomic.Int64
 func (s *suite) newSession(t *testing.T, table string) *session {
 	name := fmt.Sprintf("case%06d", lastID.Add(1))
 	c := &session{suite: s, t: t, name: name, table: table, route: s.proxy.newRoute(t, name), clients: map[string]bool{}}
-	c.variables = object{"SOURCE": name + "/a+b@c:d", "CASE": name, "TOKEN": token, "CA": s.proxy.caFile, "TLS": s.proxy.urls[2] + "/" + name}
+	c.variables = object{"SOURCE": name + "/a+b@c:d", "CASE": name, "TOKEN": token, "CA": s.proxy.caFile,
+		"TLS": s.proxy.urls[2] + "/" + name}
 	return c
 }
 
 // close must run before the test's context ends, because the proxy forwards nothing afterwards.
 func (c *session) close() {
 	c.route.locked(func() {
-		if trace := c.route.mu.trace; c.t.Failed() {
+		if c.t.Failed() {
+			trace := c.route.mu.trace
 			c.t.Logf("the last of %d requests:\n%s", len(trace), strings.Join(trace[max(len(trace)-6, 0):], "\n"))
 		}
 		c.route.mu.faults, c.route.mu.trace = nil, nil

@@ -48,7 +48,8 @@ func valueTables(types []columnType) (tables []object) {
 			column("in_list", "list<%s>"), column("in_map", "map<string,%s>"),
 			{"name": "in_struct", "type": "struct", "nullable": true, "fields": []object{leaf}}}}))
 		if ct.Key {
-			tables = append(tables, table(fmt.Sprint("keys_", i), object{"columns": []object{id, leaf}, "primary_key": []string{"id", "leaf"}}))
+			tables = append(tables, table(fmt.Sprint("keys_", i), object{"columns": []object{id, leaf},
+				"primary_key": []string{"id", "leaf"}}))
 		}
 	}
 	return tables
@@ -130,11 +131,13 @@ func (v valueCase) checkAccepted() {
 	if v.RowsOnly || v.column.Composite {
 		return
 	}
-	if key := (object{"id": v.id, "leaf": v.value}); v.column.Key {
+	if v.column.Key {
+		key := object{"id": v.id, "leaf": v.value}
 		v.stores(driver.Request{Call: "put", Client: "keys", Rows: []any{key}})
 		v.returns(driver.Request{Call: "get", Client: "keys", Key: key}, object{"id": v.id, "leaf": v.Native})
 		v.stores(driver.Request{Call: "put_back", Client: "keys", Key: key})
-		v.must(step{Request: driver.Request{Call: "put", Client: "keys", Op: "delete", Rows: []any{key}}, Want: result{Ignored: new(int64)}})
+		v.must(step{Request: driver.Request{Call: "put", Client: "keys", Op: "delete", Rows: []any{key}},
+			Want: result{Ignored: new(int64)}})
 	}
 	for where, want := range map[string]int64{"plain = ?": 1, "plain != ?": 0, "in_struct.leaf in (?)": 1, "in_list contains ?": 1} {
 		got := v.call(driver.Request{Call: "count", Where: "id = ? and " + where, Args: []any{v.id, v.value}})
@@ -162,7 +165,8 @@ func (v valueCase) checkRejected(sent map[string]int) {
 	for column, value := range everywhere(v.id, v.value) {
 		if column != "id" {
 			rows := []any{object{"id": v.id}, object{"id": v.id, column: value}}
-			v.must(step{Request: driver.Request{Call: "put", Rows: rows}, Error: "server 400 bad_row", Mentions: []string{column, " 2"}, Sent: sent})
+			v.must(step{Request: driver.Request{Call: "put", Rows: rows}, Error: "server 400 bad_row",
+				Mentions: []string{column, " 2"}, Sent: sent})
 		}
 	}
 	if v.column.Key && !v.RowsOnly {
