@@ -39,7 +39,7 @@ type Listener struct {
 	IsWrite func(*http.Request) bool
 
 	stopping    atomic.Bool   // Shutdown has begun
-	stillUsed   atomic.Bool   // a request has arrived since then
+	lastWrite   atomic.Int64  // when it arrived, in nanoseconds since 1970
 	acceptedAll atomic.Bool   // Accept has found the inner listener closed
 	slots       chan struct{} // one element for each open connection
 	closed      chan struct{}

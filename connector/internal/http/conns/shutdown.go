@@ -71,7 +71,7 @@ func (l *Listener) Shutdown(ctx context.Context) {
 		}
 		for c, outer := range l.connections() {
 			switch use := c.use.Load(); {
-			case use == unused && outer != nil && c.silence() >= l.grace(c) && c.use.CompareAndSwap(unused, dismissed):
+			case use == unused && outer != nil && !l.expectsRequest(c, began) && c.use.CompareAndSwap(unused, dismissed):
 				work.Go(func() { c.dismiss(ctx, outer) })
 			case use == servesRead && time.Since(began) >= ReadGrace && c.use.CompareAndSwap(servesRead, dismissed):
 				c.reset()
@@ -87,13 +87,15 @@ func (l *Listener) Shutdown(ctx context.Context) {
 	}
 }
 
-// grace returns how long an unused connection must be silent before it is dismissed. It is best to
-// serve its next request, because not all clients retry a 408.
-func (l *Listener) grace(c *conn) time.Duration {
-	if l.stillUsed.Load() || !c.served.Load() {
-		return busyGrace
+// expectsRequest reports whether an unused connection may be about to get a request. It is best to
+// serve that, because not all clients retry a 408. On a busy node this holds for any connection, since
+// a pool turns to its older ones as the others close.
+func (l *Listener) expectsRequest(c *conn, shutdown time.Time) bool {
+	busy := l.lastWrite.Load() > shutdown.Add(-busyGrace).UnixNano()
+	if busy || !c.served.Load() {
+		return c.silence() < busyGrace || busy && time.Since(shutdown) < busyGrace
 	}
-	return reuseGrace
+	return c.silence() < reuseGrace
 }
 
 // dismiss closes an unused connection, with a response to the request that may be on its way. outer
@@ -118,6 +120,7 @@ func (l *Listener) admit(c *conn, w http.ResponseWriter, r *http.Request) {
 	use := servesRead
 	if l.IsWrite != nil && l.IsWrite(r) {
 		use = servesWrite
+		l.lastWrite.Store(time.Now().UnixNano())
 	}
 	if !c.use.CompareAndSwap(unused, use) {
 		_, _ = io.Copy(io.Discard, r.Body) // an error also ends the context
@@ -126,7 +129,6 @@ func (l *Listener) admit(c *conn, w http.ResponseWriter, r *http.Request) {
 	}
 	c.served.Store(true)
 	if l.stopping.Load() {
-		l.stillUsed.Store(true)
 		w.Header().Set("Connection", "close")
 	}
 }

@@ -44,6 +44,7 @@ func TestShutdownRespondsToEveryWrite(t *testing.T) {
 		})
 		idle, slow, stalled := send(get), send(halfPost), send(halfPost)
 		answeredWithin(idle, time.Hour)
+		time.Sleep(busyGrace)
 		fresh := send("")
 		time.Sleep(time.Second)
 		reused, late := send(get), send(get)
@@ -97,4 +98,17 @@ func TestShutdownIsBounded(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestShutdownOfBusyNodeServesOldConnections(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l, send := listen(t, 2, echo)
+		pooled := send(get)
+		answeredWithin(pooled, time.Hour)
+		time.Sleep(time.Minute)
+		answeredWithin(send(halfPost+"cd"), time.Hour)
+		time.AfterFunc(time.Second, func() { io.WriteString(pooled, halfPost+"cd") })
+		l.Shutdown(t.Context())
+		wantResponse(t, pooled, http.StatusOK, "abcd")
+	})
 }
