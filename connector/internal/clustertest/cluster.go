@@ -182,8 +182,7 @@ func (c *Cluster) Stop(id string) {
 		c.T.Errorf("stop %s: %v", id, err)
 	}
 	delete(c.Nodes, id)
-	c.Net.Host(id + ":7401").Crash()
-	c.Net.Host(id + ":7481").Crash()
+	c.Net.Host(id + ":7401").Crash() // not the http address, whose last responses are still on their way
 }
 
 // Kill cuts a node's power. survive is the fraction of unsynced bytes that reach its disk.

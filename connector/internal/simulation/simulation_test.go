@@ -440,6 +440,5 @@ func (s *simulation) stopGracefully(id string) {
 	}
 	delete(s.Nodes, id)
 	s.Disks[id].Heal()
-	s.Net.Host(id + ":7401").Crash()
-	s.Net.Host(id + ":7481").Crash()
+	s.Net.Host(id + ":7401").Crash() // not the http address, whose last responses are still on their way
 }

@@ -50,9 +50,9 @@ func isPut(r *http.Request) bool {
 	return r.Method == http.MethodPost && strings.HasSuffix(r.URL.Path, "/rows")
 }
 
-// awaitJoin holds back a put while the node is starting.
+// awaitJoin holds back a put while the node is starting. One with a source is safe to resend anyway.
 func (s *Routes) awaitJoin(r *http.Request) error {
-	if s.Local.Phase().Text == "" || !isPut(r) {
+	if s.Local.Phase().Text == "" || !isPut(r) || r.URL.Query().Get("source") != "" {
 		return nil
 	}
 	select {
