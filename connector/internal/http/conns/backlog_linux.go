@@ -13,7 +13,7 @@ import (
 	"nyala/internal/wait"
 )
 
-// emptyBacklog makes the kernel refuse new connections, and waits until the others are accepted.
+// emptyBacklog makes the kernel reject new connections, and waits until the others are accepted.
 //
 // No system call does the former, so it binds the socket to an interface that does not exist. Before
 // Linux 5.7 that fails, and a connection can still arrive between the last check and the close.

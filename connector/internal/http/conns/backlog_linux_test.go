@@ -34,7 +34,7 @@ func TestShutdownServesTheBacklog(t *testing.T) {
 		runtime.Gosched()
 	}
 	if len(waiting) == 500 {
-		t.Error("new connections are not refused")
+		t.Error("new connections are not rejected")
 	}
 	go server.Serve(l)
 	for _, c := range waiting {

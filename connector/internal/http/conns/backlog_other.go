@@ -2,7 +2,7 @@
 
 package conns
 
-// Other systems cannot refuse new connections and keep their backlog.
+// Other systems cannot reject new connections and keep their backlog.
 
 import (
 	"context"
