@@ -124,10 +124,11 @@
     - {json: '"++8="', native: $bytes fbef}
     - {json: '"dXNlcjc="', native: $bytes 7573657237}
     - {json: '"1234"', native: $bytes d76df8}
-    - {json: '"00000000000000000000000000000000"', native: $bytes d34d34d34d34d34d34d34d34d34d34d34d34d34d34d34d34} # like a hex digest
+    # This base64 looks like a hexadecimal digest. For Go, see the scenario in calls.yaml.
+    - {json: '"00000000000000000000000000000000"', native: $bytes d34d34d34d34d34d34d34d34d34d34d34d34d34d34d34d34, only: [python, java]}
     - {json: '"user"', native: $bytes bac7ab, also: [user], only: [go]}
     - {rejected: [user, ""], only: [python, java]}
-    - rejected: [user7, $int 1234, true, [$int 1]]
+    - rejected: [user7, d41d8cd98f00b204e9800998ecf8427e, $int 1234, true, [$int 1]]
 
 - type: uuid
   key: true

@@ -179,3 +179,11 @@
   steps:
     - load: &document [{id: 1, doc: [DOC]}]
     - {call: put_back, key: {id: 1}, stored: *document}
+
+- name: a map cannot put back base64 that looks like a digest # accepting it would store real digests as other bytes
+  only: [go]
+  table: {columns: [{name: id, type: int64}, {name: raw, type: binary}]}
+  steps:
+    - {call: put, rows: &ambiguous [{id: 1, raw: $bytes d34d34d34d34d34d34d34d34d34d34d34d34d34d34d34d34}]}
+    - {call: get, key: {id: 1}, want: {rows: *ambiguous}}
+    - {call: put_back, key: {id: 1}, error: server bad_row, stored: [{id: 1, raw: "00000000000000000000000000000000"}]}
