@@ -31,6 +31,24 @@ class Threads(Case):
             writer.flush()
         self.assertEqual((self.values(), writer.position), (list(range(7)), 7))
 
+    def test_signal_handler_cannot_reenter_a_request(self) -> None:
+        def handler() -> None:
+            interruption.stop()
+            writer.write({"id": 2})
+            self.assertRaisesRegex(RuntimeError, "signal handler", writer.flush)
+
+        def read(response, size):
+            handler()
+            return response.read1(size)
+
+        interruption = mock.patch("urllib3.HTTPResponse.read1", read)
+        with self.table.writer(flush_age=60) as writer:
+            writer.write({"id": 1})
+            interruption.start()
+            writer.flush()
+            writer.write({"id": 3})
+        self.assertEqual(self.values(), [1, 2, 3])
+
     def test_failed_callback_loses_no_row(self) -> None:
         writer, row = self.table.writer(on_error=lambda *_: 1 / 0), {"id": 1, "day": "never", "blob": b"a"}
         with self.assertLogs("nyala"), self.assertRaises(nyala.ServerError) as caught, writer:

@@ -4,8 +4,9 @@ import inspect
 import sys
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import Future
+from contextlib import contextmanager
 from dataclasses import dataclass, replace
 from typing import get_args
 
@@ -61,7 +62,8 @@ class Batcher:
         self._accepted = 0  # rows so far
         self._settled = 0  # that many of the first are stored or reported
         self._turn: Future[None] | None = None  # done when its holder returns it
-        self._sender: int | None = None  # the holder's thread, whose callback may use the writer
+        self._sender: int | None = None  # the holder's thread
+        self._in_callback = False  # the holder is between two requests, so its callback may use the writer
         self._failures = 0  # of consecutive turns
         self._has_thread = False
         self._closed = False
@@ -155,7 +157,10 @@ class Batcher:
         """Does work with the turn, or returns the turn if another thread has it."""
         blocking = replace(call, transport=call.cluster.blocking)
         if self._sender == threading.get_ident():
-            work(blocking)
+            if not self._in_callback:
+                raise RuntimeError("a signal handler cannot use a writer that it has interrupted: call sys.exit, or set a flag")
+            with self._marking_callback(False):
+                work(blocking)
             return None
         turn: Future[None] = Future()
         turn.set_running_or_notify_cancel()
@@ -191,7 +196,9 @@ class Batcher:
                 dropped = run(source.send(call))
                 with self._lock:
                     self._failures = 0
-                self._dropped.add(dropped)
+                if dropped:
+                    with self._marking_callback(True):
+                        self._dropped.add(dropped)
         except Exception:
             with self._lock:
                 self._failures += 1
@@ -199,6 +206,14 @@ class Batcher:
             raise
         with self._lock:
             self._settled, self._failures = self._accepted - len(self._open), 0
+
+    @contextmanager
+    def _marking_callback(self, running: bool) -> Iterator[None]:
+        self._in_callback = running
+        try:
+            yield
+        finally:
+            self._in_callback = not running
 
     def _blocking_call(self) -> Call:
         return self._routes.cluster.call(self._routes.cluster.blocking)
