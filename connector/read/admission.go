@@ -71,10 +71,10 @@ func (l *lane) isHalfFree(reservation int64) bool {
 }
 
 // admit reserves memory in a lane. A read that needs more than the lane's size runs alone in it.
-func (a *admission) admit(ctx context.Context, l *lane, bytes int64) (release func(), err error) {
+func (a *admission) admit(ctx context.Context, l *lane, bytes int64, timeout time.Duration) (release func(), err error) {
 	share := min(bytes, l.bytes)
 	if !l.free.TryAcquire(share) {
-		if err := a.wait(ctx, l, share); err != nil {
+		if err := a.wait(ctx, l, share, timeout); err != nil {
 			return nil, err
 		}
 	}
@@ -85,12 +85,12 @@ func (a *admission) admit(ctx context.Context, l *lane, bytes int64) (release fu
 	}, nil
 }
 
-func (a *admission) wait(ctx context.Context, l *lane, bytes int64) error {
+func (a *admission) wait(ctx context.Context, l *lane, bytes int64, timeout time.Duration) error {
 	defer a.queued.Add(-1)
 	if a.queued.Add(1) <= a.queueMax {
 		l.waiting.Add(1)
 		defer l.waiting.Add(-1)
-		bounded, cancel := context.WithTimeout(ctx, AdmitTimeout)
+		bounded, cancel := context.WithTimeout(ctx, timeout)
 		defer cancel()
 		if err := l.free.Acquire(bounded, bytes); err == nil || ctx.Err() != nil {
 			return err
@@ -117,5 +117,5 @@ func (a *admission) reason() string {
 // exhaust their share of the budget, and eventually fails with status 503. The caller calls release
 // once.
 func (r *Reader) Admit(ctx context.Context, bytes int64) (release func(), err error) {
-	return r.admission.admit(ctx, &r.admission.objects, bytes)
+	return r.admission.admit(ctx, &r.admission.objects, bytes, AdmitTimeout)
 }

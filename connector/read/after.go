@@ -4,7 +4,9 @@ package read
 
 import (
 	"context"
+	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -19,6 +21,17 @@ import (
 
 // afterLimit is how long after= waits, unless timeout= is set.
 const afterLimit = 10 * time.Second
+
+var afterPattern = regexp.MustCompile(`^(\d*|.+:\d+:\d+)$`)
+
+// checkAfter rejects what awaitRecord would not wait for, such as the negative offset by which a
+// producer says that it does not know one. Requests of earlier releases may have that.
+func checkAfter(after string) error {
+	if after == "" || afterPattern.MatchString(after) {
+		return nil
+	}
+	return fmt.Errorf("after %.300q: want a timestamp or topic:partition:offset, without negative numbers", after)
+}
 
 // awaitRecord waits until the record named by after=topic:partition:offset is readable. after= may
 // also be the timestamp of an earlier response, which every read reaches anyway.

@@ -49,6 +49,9 @@ func (r *Reader) serveGet(w http.ResponseWriter, req *http.Request, body []byte)
 	if err == nil {
 		q.At, err = query.ParseTime(values.Get("at"))
 	}
+	if err == nil && values.Has("schema") {
+		err = checkAfter(values.Get("after"))
+	}
 	if err != nil {
 		return web.BadRequest("%v", err)
 	}

@@ -4,6 +4,7 @@ package read
 // by condition.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -37,6 +38,8 @@ type response struct {
 	position *position
 	schema   string // the tag of the schema that the client expects, or ""
 	admitted func() // called once the read has its timestamp and its memory; may be nil
+
+	admitTimeout time.Duration // 0 means AdmitTimeout
 }
 
 // byTablet reports whether the read is in key order only so that it can be resumed.
@@ -104,7 +107,7 @@ func (r *Reader) open(ctx context.Context, s *Settled, q query.Request, plan *qu
 			scan.limit = q.Limit
 		}
 		// Many small reads must fit into their lane, and so must many scans with slow consumers.
-		if isSmall(scan.limit) || to.byTablet() && !r.admission.scans.isHalfFree(scan.memory) {
+		if isSmall(scan.limit) || to.position != nil && !r.admission.scans.isHalfFree(scan.memory) {
 			scan.memory = min(scan.memory, mergeDefault)
 		}
 	}
@@ -187,7 +190,7 @@ func (r *Reader) reserve(ctx context.Context, q query.Request, scan tabletScan, 
 		return func() { r.Budget.Lend(-bytes) }, nil
 	}
 	defer r.Reading(scan.at)() // the history must outlast the wait
-	return r.admission.admit(ctx, lane, bytes)
+	return r.admission.admit(ctx, lane, bytes, cmp.Or(to.admitTimeout, AdmitTimeout))
 }
 
 // pruneTablets lists the tablets that may have rows for a plan, using its keys, or the range column

@@ -13,6 +13,7 @@ import (
 	"net/url"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"nyala/connector/api"
@@ -24,6 +25,9 @@ import (
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
+
+// scanAdmitTimeout is below the clients' timeout, so that they learn why a scan does not start.
+const scanAdmitTimeout = 10 * time.Second
 
 // ServeScan serves an api.ScanRequest.
 func (r *Reader) ServeScan(w http.ResponseWriter, req *http.Request) error {
@@ -79,12 +83,10 @@ func parseScan(body []byte) (in api.ScanRequest, q query.Request, err error) {
 		err = errors.New("where has an empty condition")
 	case q.Count && q.Limit > 0:
 		err = errors.New("count cannot be combined with limit")
-	case in.After != "" && !strings.Contains(in.After, ":") && query.IsTimeOfDay(in.After):
-		err = fmt.Errorf("after %.80q: want a timestamp or topic:partition:offset", in.After)
 	case in.Resume != "" && (q.Cursor != "" || q.Count || q.Aggregates() || in.Format != formatJSON):
 		err = errors.New("resume cannot be combined with cursor, count, group_by, aggregate or the format arrow")
 	}
-	return in, q, err
+	return in, q, cmp.Or(err, checkAfter(in.After))
 }
 
 const wantScan = `want a body such as {"columns": ["name"], "where": ["id > 7"], "limit": 10}`
@@ -110,7 +112,7 @@ func checkScanBody(body []byte) error {
 
 // scan sends all messages but the last.
 func (r *Reader) scan(ctx context.Context, table string, in api.ScanRequest, q query.Request, out *messages) (end api.ScanEnd, err error) {
-	to := response{format: in.Format, admitted: out.startHeartbeats}
+	to := response{format: in.Format, admitted: out.startHeartbeats, admitTimeout: scanAdmitTimeout}
 	var rows *Rows
 	switch {
 	case in.Resume != "":

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,6 +51,7 @@ func TestScanReturnsMessagesOrNamesTheError(t *testing.T) {
 			{`{"format":"csv"}`, "want json or arrow"},
 			{`{"limit":9223372036854775808}`, "below 2^63"},
 			{`{"count":true,"limit":1}`, "cannot be combined with limit"},
+			{`{"after":"app:0:-1"}`, "without negative numbers"},
 			{`{"after":"app"}`, "topic:partition:offset"},
 			{`{"order":"key","cursor":null}`, "is empty"},
 			{`{"resume":""}`, "is empty"},
@@ -73,23 +75,24 @@ func TestSlowScanSendsHeartbeatsAndThenItsError(t *testing.T) {
 		c := keyedCluster(t, 3, `columns: [{name: id, type: int64}], primary_key: [id], hash: {buckets: 6}`)
 		defer c.StopAll()
 		c.PostUntilAnswered("n1", "", `{"id":1} {"id":2} {"id":3} {"id":4} {"id":5} {"id":6} {"id":7} {"id":8}`)
-		reader := c.Nodes["n1"].Reader
+		last, _ := c.Nodes["n1"].Catalog.Snapshot().Tablet(slices.Max(c.EventsTable().Partitions[0].Tablets))
+		owner := last.Replicas[0].Node
+		other := slices.DeleteFunc(c.IDs(), func(id string) bool { return id == owner })[0]
+		c.AwaitHealthy(other)
 		delay := sync.OnceFunc(func() {
 			time.Sleep(time.Second)
-			c.Kill("n2", 1)
-			c.Kill("n3", 1)
+			c.Kill(owner, 1)
 		})
-		reader.Scanned = func(int) { delay() }
+		c.Nodes[other].Reader.Scanned = func(int) { delay() }
 		q := api.ScanRequest{Resume: api.CursorStart}
-		first, err := c.Scan("n1", "events", q)
+		first, err := c.Scan(other, "events", q)
 		if failure, ok := errors.AsType[*web.Error](err); !ok || failure.Status < 500 || first.Heartbeats == 0 {
 			t.Fatalf("got %+v and %v, want heartbeats and an error that clients retry", first, err)
 		}
-		c.Start("n2")
-		c.Start("n3")
-		c.AwaitHealthy("n2")
+		c.Start(owner)
+		c.AwaitHealthy(owner)
 		q.Resume = first.Tokens[len(first.Tokens)-1].Text
-		rest, err := c.Scan("n2", "events", q)
+		rest, err := c.Scan(owner, "events", q)
 		c.Must(err)
 		if all := slices.Sorted(slices.Values(append(first.Rows, rest.Rows...))); len(all) != 8 || len(slices.Compact(all)) != 8 {
 			t.Errorf("got %v and then %v, want each of 8 rows once", first.Rows, rest.Rows)
@@ -108,16 +111,20 @@ func TestManySlowScansRunAtOnce(t *testing.T) {
 		reader, proceed := c.Nodes["n1"].Reader, make(chan struct{})
 		reader.Scanned = func(int) { <-proceed }
 		var scans sync.WaitGroup
-		for range 16 {
+		var busy atomic.Int64
+		for i := range 60 {
 			scans.Go(func() {
-				if _, err := c.Scan("n1", "events", api.ScanRequest{Resume: api.CursorStart}); err != nil {
-					t.Error(err)
+				_, err := c.Scan("n1", "events", api.ScanRequest{Resume: api.CursorStart, Order: []string{"", "key"}[i%2]})
+				if err != nil {
+					busy.Add(1)
+					wantError(t, err, "raise node.memory")
 				}
 			})
-			time.Sleep(100 * time.Millisecond)
+			time.Sleep(20 * time.Millisecond)
 		}
-		if why := reader.Waiting(); why != "" {
-			t.Error(why)
+		time.Sleep(12 * time.Second) // less than the clients' timeout
+		if n := busy.Load(); n == 0 || n > 45 {
+			t.Errorf("%d of 60 scans were rejected, want 1 to 45", n)
 		}
 		close(proceed)
 		scans.Wait()
@@ -158,6 +165,7 @@ func TestClientsNoticeChangedColumns(t *testing.T) {
 		old := "schema=" + c.SchemaTag("n1", "t")
 		want("rows?"+old, `{"id":1,"v":1}`, `"rows": 1`)
 		want("get?"+old, `{"keys":[{"id":1}],"columns":["V"]}`, `"name":"v","type":"int32","nullable":true}],"rows":[{"v":1}]}`)
+		want("get?after=app:0:-1&"+old, key, "without negative numbers")
 		c.InterruptWrite(t.Context(), "n1", "/api/v1/tables/t/rows?source=s&sequence=1&"+old, `{"id":2}`)
 		resumer := func(q api.ScanRequest) func() error {
 			q.Resume = api.CursorStart
