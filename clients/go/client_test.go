@@ -33,7 +33,7 @@ func (s *script) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	body, _ := io.ReadAll(r.Body)
-	query := strings.TrimPrefix(r.URL.RawQuery, "keep_nulls=true&schema=t&")
+	query := strings.Replace(r.URL.RawQuery, "keep_nulls=true&schema=t&", "", 1)
 	s.Lock()
 	step := s.steps[min(len(s.seen), len(s.steps)-1)]
 	s.seen, s.hosts = append(s.seen, query+" "+strings.ReplaceAll(string(body), "\n", "")), append(s.hosts, r.Host)

@@ -56,6 +56,9 @@ func (b *batcher) sendPart(ctx context.Context) error {
 	n, now := min(b.part, b.batch.count()), time.Now().Round(0) // the monotonic clock stops while a machine is suspended
 	o := WriteOptions{Op: b.options.Op, Source: b.source.name, Sequence: b.position.Load()}
 	r := b.writeRequest(o, b.schema, b.batch.first(n), new(Written))
+	if b.options.Replay {
+		r.query.Set("contiguous", "true")
+	}
 	if b.source.temporary {
 		r.expires = cmp.Or(b.unknown, now).Add(temporaryAgeMin)
 		if now.After(r.expires) {

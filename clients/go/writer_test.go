@@ -59,7 +59,7 @@ func TestWriterAfterAnInterruptedBatch(t *testing.T) {
 		t.Errorf("half of the batch: got %v", err)
 	}
 	must(t, errors.Join(w.Write(t.Context(), row{6}), w.Write(t.Context(), row{7}), w.Close(t.Context())))
-	want := []string{`sequence=5&source=s {"id":5}{"id":6}`, `sequence=7&source=s {"id":7}`}
+	want := []string{`contiguous=true&sequence=5&source=s {"id":5}{"id":6}`, `contiguous=true&sequence=7&source=s {"id":7}`}
 	if got := s.requests()[3:]; !slices.Equal(got, want) {
 		t.Errorf("got %q", got)
 	}

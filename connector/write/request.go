@@ -29,6 +29,7 @@ type request struct {
 	op            batch.Op
 	unit          decode.Unit
 	dry           bool
+	contiguous    bool            // sequence must not exceed the number of rows that the source has stored
 	keepNulls     bool            // an explicit null stays null in a nullable column
 	schema        string          // the tag of the schema by which the client has encoded the rows, or ""
 	file          rowfile.Options // without Columns
@@ -65,6 +66,10 @@ func parseRequest(r *http.Request) (*request, error) {
 	}
 	q.dry, q.file.IgnoreUnknown, q.sequence = v.Bool("dry_run"), v.Bool("ignore_unknown"), v.Count("sequence")
 	q.keepNulls, q.schema = v.Bool("keep_nulls"), v.Get("schema")
+	q.contiguous = v.Bool("contiguous")
+	if q.contiguous && q.source == "" {
+		return nil, web.BadRequest("contiguous needs a source")
+	}
 	if v.Err != nil {
 		return nil, web.BadRequest("%v", v.Err)
 	}

@@ -372,6 +372,9 @@ func (q *request) lookUpWrite(t *catalog.Table) (k catalog.Write, begun bool, er
 	case !wrote && t.FullOfWriters():
 		err = conflict("too_many_sources", "the table has its limit of %d sources. Delete one, or write without a source",
 			catalog.WritersMax)
+	case q.contiguous && q.sequence > positionOf(w):
+		err = conflict("sequence_out_of_order", "the source's position is %d, because it was deleted, or its table was replaced or "+
+			"recovered. Open a new writer, and replay from there", positionOf(w))
 	case !wrote:
 	case q.sequence < last.Sequence:
 		err = conflict("sequence_out_of_order",

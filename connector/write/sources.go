@@ -81,3 +81,12 @@ func (s *Server) ServeForget(w http.ResponseWriter, r *http.Request) error {
 	}
 	return web.WriteJSON(w, api.WriteSource{Writes: []api.Written{}})
 }
+
+// positionOf returns the next sequence number of a source that numbers each request by its first row.
+func positionOf(w catalog.Writer) int64 {
+	last, wrote := w.Last()
+	if !wrote {
+		return 0
+	}
+	return last.Sequence + max(last.Rows, 1)
+}

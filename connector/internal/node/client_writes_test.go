@@ -67,6 +67,25 @@ func TestBadRowsAreListed(t *testing.T) {
 	})
 }
 
+func TestContiguousSourceHasNoGap(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := keyedCluster(t, 1, `columns: [{name: id, type: int64}], primary_key: [id]`)
+		defer c.StopAll()
+		for _, k := range []struct{ query, want string }{
+			{"", "bad_request"},
+			{"source=s&sequence=1", "sequence_out_of_order"},
+			{"source=s&sequence=0", ""},
+			{"source=s&sequence=3", "sequence_out_of_order"},
+			{"source=s&sequence=2", ""},
+			{"source=s&sequence=2", ""},
+		} {
+			if got := c.Post("n1", "contiguous=true&"+k.query, `{"id":1} {"id":2}`).Error; got.Code != k.want {
+				t.Errorf("%+v: got %+v", k, got)
+			}
+		}
+	})
+}
+
 func TestNewSourceReplacesAnAbandonedOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := keyedCluster(t, 1, `columns: [{name: id, type: int64}], primary_key: [id]`)

@@ -119,8 +119,9 @@ class Source:
     async def _send(self, call: Call, batch: list[Line]) -> Dropped:
         position, lines, _ = self.state
         body = b"".join([line.text for line in batch])
+        parameters = {"op": self._op, "source": self.name, "sequence": position, "contiguous": "true" if self._replay else None}
         try:
-            await self._routes.write(call, batch[0].schema, body, self._write, op=self._op, source=self.name, sequence=position)
+            await self._routes.write(call, batch[0].schema, body, self._write, **parameters)
         except ServerError as error:
             return await self._recover(call, batch, error)
         finally:

@@ -84,7 +84,7 @@ var errorSections = []struct {
 		{"write_unfinished", "yes", "Some or all of the rows may be in the table."},
 		{"table_rebuilding", "later", "A rebuild blocks this write, replay or change. Send it again after the rebuild."},
 		{"sequence_reused", "no", "The sequence number was used with another body or other options. Nothing was written."},
-		{"sequence_out_of_order", "no", "The number is below the source's last one, and is not remembered. Nothing was written."},
+		{"sequence_out_of_order", "no", "The number is too old to be remembered, or is not `contiguous`. Nothing was written."},
 		{"sequence_unfinished", "later", "Nothing was written, because the source's previous request is incomplete. " +
 			"Send that one again, or cancel its job."},
 		{"sequence_cancelled", "no", "It was cancelled, or its source or column was deleted. It may be partly written. " +

@@ -134,6 +134,7 @@ var operations = map[string]openapi.Operation{
 		orEmpty("op", openapi.Enum{"upsert", "insert", "update", "delete", "merge"}, "The default is upsert."),
 		optional("source", "", "A name for the writer. With `sequence`, it makes the request idempotent."),
 		optional("sequence", count, "Higher for each new request of the source."), dryRun,
+		optional("contiguous", false, "Reject a gap: `sequence` may be at most the last one plus its number of rows, and at first 0."),
 		orEmpty("timestamp_unit", openapi.Enum{"s", "ms", "us", "ns"}, "Of timestamps that are numbers. The default is ms."),
 		orEmpty("time_zone", "", "Of timestamps without a zone."), optional("ignore_unknown", false, "Skip fields without a column."),
 		orEmpty("null", "", "The text that means null in CSV."), tagged,

@@ -204,3 +204,12 @@
     - {call: writer}
     - {call: write, rows: *one}
     - {call: close_writer, error: none | unknown, stored: *one}
+
+- name: replay does not continue after rows that the table has lost
+  steps:
+    - {call: writer, source: SOURCE, replay: true}
+    - {call: write, rows: *two}
+    - {call: flush}
+    - {call: delete_source, source: SOURCE} # a restore or a recovery also sets the position back
+    - {call: write, rows: [{id: 3, name: a}]}
+    - {call: flush, error: sequence_out_of_order, stored: *two}

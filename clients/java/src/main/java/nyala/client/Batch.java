@@ -112,7 +112,9 @@ final class Batch {
 
   private void send(Deadline deadline) {
     List<byte[]> body = lines.subList(0, sealed).stream().map(line -> line.bytes).collect(Collectors.toList());
-    Call call = routes.write(lines.get(0).schema, body, new WriteOptions().op(op).source(source.name, source.position), deadline);
+    WriteOptions options = new WriteOptions().op(op).source(source.name, source.position);
+    options.contiguous = replay;
+    Call call = routes.write(lines.get(0).schema, body, options, deadline);
     Instant start = clock.get();
     try {
       call.run(Routes::readWritten);

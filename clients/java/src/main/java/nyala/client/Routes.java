@@ -71,6 +71,9 @@ final class Routes {
     if (options.source != null) {
       request.parameter("source", options.source).parameter("sequence", options.sequence);
     }
+    if (options.contiguous) {
+      request.parameter("contiguous", true);
+    }
     request.body = Parts.join("", lines, "", "");
     request.write = options;
     return new Call(cluster, request, deadline);

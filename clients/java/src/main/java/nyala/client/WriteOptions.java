@@ -8,6 +8,7 @@ public final class WriteOptions {
   String source;
   long sequence;
   boolean resend;
+  boolean contiguous; // set by a writer with replay
 
   /** Creates the options of a plain upsert. */
   public WriteOptions() {
