@@ -103,7 +103,7 @@ public final class Row extends LinkedHashMap<String, Object> {
   private <T> T typed(String column, Class<T> type) {
     Object value = get(column);
     if (value == null && !containsKey(column)) {
-      throw new IllegalArgumentException("there is no column " + column + " among " + keySet());
+      throw new IllegalArgumentException("no column " + column + " among " + keySet());
     }
     if (value != null && !type.isInstance(value)) {
       throw new ClassCastException("column " + column + ": got " + value.getClass().getSimpleName() + ", want " + type.getSimpleName());
