@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -112,7 +113,11 @@ func TestPrometheusScrapesTheDemo(t *testing.T) {
 		})
 	}
 	awaitData(`sum(nyala_cluster_healthy{job="$job"}) == 3 and sum(nyala_cluster_table_rows{job="$job"}) > 0`)
-	must(http.Get("http://" + n[0].HTTP + "/api/v1/tables/events/rows?after=absent:0:0&timeout=1ms")).Body.Close() // a 504
+	var profiles sync.WaitGroup
+	for range 2 { // a node records one at a time, so the other gets a 503
+		profiles.Go(func() { must(http.Get("http://" + n[0].HTTP + "/debug/pprof/profile?seconds=2")).Body.Close() })
+	}
+	profiles.Wait()
 
 	var dashboard struct {
 		Panels []struct {
