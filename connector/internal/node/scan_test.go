@@ -157,7 +157,7 @@ func TestClientsNoticeChangedColumns(t *testing.T) {
 			t.Helper()
 			got := c.Serve(t.Context(), "n1", http.MethodPost, "/api/v1/tables/t/"+route, body).Body.String()
 			if !strings.Contains(got, text) {
-				t.Errorf("%s: got %s, want %s", route, got, text)
+				t.Errorf("%s: got %q, want %s", route, got, text)
 			}
 		}
 		const v, w, key = "{name: v, type: int32, nullable: true}", "{name: w, type: int32, nullable: true}", `{"keys":[{"id":1}]}`
