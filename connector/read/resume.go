@@ -73,7 +73,7 @@ func (r *Reader) resume(ctx context.Context, table string, q query.Request, toke
 		p.At, p.Columns, p.Meaning = out.Timestamp, uint32(len(out.Columns)), meaningOf(out)
 	}
 	out.Columns = out.Columns[:min(len(out.Columns), int(p.Columns))] // without those that were added since
-	if meaningOf(out) != p.Meaning {
+	if token != api.CursorStart && meaningOf(out) != p.Meaning {
 		return nil, errors.Join(web.Errorf(http.StatusConflict, "stale",
 			"table %s was replaced during the scan, or its columns were dropped or renamed: start again", table), out.Stream.Close())
 	}
@@ -108,7 +108,7 @@ func meaningOf(rows *Rows) uint32 {
 		text = fmt.Appendf(text, " %d %q", c.ID, c.Name)
 	}
 	s := rows.plan.Schema
-	for _, id := range slices.Sorted(slices.Values(rows.plan.Condition().Columns())) {
+	for _, id := range rows.plan.Condition().Columns() {
 		if !slices.Contains(s.Key, s.PositionOf(id)) {
 			text = fmt.Appendf(text, " %d", id)
 		}

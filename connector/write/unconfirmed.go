@@ -37,10 +37,11 @@ func (s *Server) localBasis(q *request) *basis {
 	if err != nil || q.source == "" && t.Lease.State != catalog.LeaseGranted {
 		return nil
 	}
-	if _, repeated := t.Writer(q.source).Find(q.sequence); repeated {
+	writer := t.Writer(q.source)
+	if _, repeated := writer.Find(q.sequence); repeated {
 		return nil
 	}
-	if _, wrote := t.Writer(q.source).Last(); !wrote && strings.HasPrefix(q.source, temporaryMark) { // see freeAbandoned
+	if _, wrote := writer.Last(); !wrote && strings.HasPrefix(q.source, temporaryMark) { // see freeAbandoned
 		return nil
 	}
 	return &basis{view, t, true}
