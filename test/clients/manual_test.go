@@ -141,20 +141,28 @@ type example struct {
 	start   string // the last of its commands
 }
 
-// followManual does what a reader does after the tutorial: it saves each program and types each
-// command, against one open node.
-func (s *site) followManual(t *testing.T) (examples []example) {
+// startOpenNode runs one node without TLS or tokens until the test ends.
+func startOpenNode(t *testing.T, binary, definition string) *launch.Node {
 	nodes, err := launch.NewNodes(1, 1, t.TempDir())
 	check(t, err)
-	s.save(s.path("tutorial.yaml"), nodes.Section("tutorial", 1)+"tables:"+tables)
-	check(t, nodes[0].Start(s.binary, s.path("tutorial.yaml")))
-	defer nodes.Kill()
+	config := filepath.Join(t.TempDir(), "nyala.yaml")
+	install.Save(t, config, nodes.Section("tutorial", 1)+definition)
+	check(t, nodes[0].Start(binary, config))
+	t.Cleanup(nodes.Kill)
 	check(t, nodes.Await(t.Context(), time.Minute, 50*time.Millisecond, func(ctx context.Context) error {
 		return nodes.Ready(ctx, api.Client{HTTP: http.DefaultClient})
 	}))
-	s.followCommonPage(t, nodes[0].HTTP)
+	return nodes[0]
+}
+
+// followManual does what a reader does after the tutorial: it saves each program and types each
+// command, against one open node.
+func (s *site) followManual(t *testing.T) (examples []example) {
+	node := startOpenNode(t, s.binary, "tables:"+tables)
+	defer node.Kill()
+	s.followCommonPage(t, node.HTTP)
 	for _, language := range pageLanguages() {
-		examples = append(examples, s.followPage(t, language, nodes[0].HTTP))
+		examples = append(examples, s.followPage(t, language, node.HTTP))
 	}
 	return examples
 }

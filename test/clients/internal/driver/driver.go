@@ -47,7 +47,7 @@ func Build(t *testing.T) map[string][]string {
 			install.Run(t, dir+"/java", "sh", "-c", `javac -encoding UTF-8 -cp "$0" *.java`, path)
 			commands[language] = slices.Concat([]string{"java"}, strings.Fields(install.QuickJava), []string{"-cp", path, "Driver"})
 		default:
-			t.Fatalf("there is no driver %q", language)
+			t.Fatalf("unknown driver %q", language)
 		}
 	}
 	return commands
