@@ -5,6 +5,7 @@ package nyala
 import (
 	"cmp"
 	"context"
+	"crypto/rand"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -57,7 +58,7 @@ func (b *batcher) open(ctx context.Context) (err error) {
 	if b.schema, err = b.fetchSchema(ctx); err != nil {
 		return err
 	}
-	b.source = source{name: b.options.Source}
+	b.source = source{name: b.options.Source, nonce: rand.Text()}
 	if b.source.name == "" {
 		b.source = temporarySource()
 	} else if err := b.resume(ctx); err != nil {

@@ -18,6 +18,7 @@ const temporaryAgeMin = time.Hour
 // source is the name under which a writer numbers its batches.
 type source struct {
 	name      string
+	nonce     string // of a named one: distinguishes this writer's increments from equal ones of another
 	temporary bool
 	stored    bool // this writer has stored a batch with it
 	uncertain bool // an attempt may still arrive, so it must not be deleted
@@ -58,6 +59,8 @@ func (b *batcher) sendPart(ctx context.Context) error {
 	r := b.writeRequest(o, b.schema, b.batch.first(n), new(Written))
 	if b.options.Replay {
 		r.query.Set("contiguous", "true")
+	} else if !b.source.temporary && b.schema.addsWith(o.Op) {
+		r.query.Set("nonce", b.source.nonce)
 	}
 	if b.source.temporary {
 		r.expires = cmp.Or(b.unknown, now).Add(temporaryAgeMin)
@@ -70,8 +73,10 @@ func (b *batcher) sendPart(ctx context.Context) error {
 	if r.uncertain {
 		b.source.uncertain, b.unknown = true, cmp.Or(b.unknown, now)
 	}
-	if err != nil {
-		return b.recover(err, n, r.badRows)
+	if codeOf(err) == "overflow" {
+		b.reportOverflow(err, n, r.details)
+	} else if err != nil {
+		return b.recover(err, n, r.details)
 	}
 	b.position.Add(int64(n))
 	b.batch.drop(n)
@@ -79,14 +84,39 @@ func (b *batcher) sendPart(ctx context.Context) error {
 	return nil
 }
 
-// recover changes the batch or the source after a request of n rows has failed, or returns the error.
-func (b *batcher) recover(err error, n int, listed []badRow) error {
-	e, bad := errorIn(err), map[int]error{}
-	for _, row := range listed {
+// reportOverflow reports the rows that an applied request of n rows has rejected. If its list is
+// incomplete, any later row may be one of them.
+func (b *batcher) reportOverflow(err error, n int, d details) {
+	bad, listEnd := d.errors(errorIn(err), n), 0
+	for i := range bad {
+		listEnd = max(listEnd, i+1)
+	}
+	unlisted := d.Rejected - len(bad)
+	ofLater := unknownIf(unlisted != n-listEnd, err)
+	for i, line := range b.batch.all() {
+		if bad[i] != nil {
+			b.reject(line, bad[i])
+		} else if i >= listEnd && i < n && unlisted > 0 {
+			b.reject(line, ofLater)
+		}
+	}
+}
+
+// errors returns an error for each listed row of a request of n rows, by its index.
+func (d details) errors(e Error, n int) map[int]error {
+	bad := map[int]error{}
+	for _, row := range d.Rows {
 		if row.Position >= 1 && row.Position <= n {
 			bad[row.Position-1] = &Error{e.Node, e.Status, e.Code, row.Message}
 		}
 	}
+	return bad
+}
+
+// recover changes the batch or the source after a request of n rows has failed, or returns the error.
+func (b *batcher) recover(err error, n int, d details) error {
+	e := errorIn(err)
+	bad := d.errors(e, n)
 	switch {
 	case isTooLarge(err) && n > 1 && b.redo == 0:
 		b.part = n / 2

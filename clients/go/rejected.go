@@ -20,7 +20,7 @@ type Rejection struct {
 }
 
 // RejectedError has the rows that a Writer without OnReject has skipped since the last such error. It
-// wraps an Error with the code bad_row, or ErrUnknownOutcome if one of them may be stored.
+// wraps an Error with the code bad_row or overflow, or ErrUnknownOutcome if one of them may be stored.
 type RejectedError struct {
 	Count int
 	Rows  []Rejection // at most 10,000, in 16 MiB
@@ -43,7 +43,7 @@ type rejections struct {
 
 func (all *rejections) add(r Rejection) {
 	all.next.Count++
-	if errors.Is(r.Err, ErrUnknownOutcome) {
+	if errors.Is(r.Err, ErrUnknownOutcome) || all.next.cause == nil && codeOf(r.Err) == "overflow" {
 		all.next.cause = r.Err
 	} else if all.next.cause == nil {
 		e := errorIn(r.Err)

@@ -23,6 +23,13 @@ type response struct {
 	wait    time.Duration // of one read
 }
 
+// details is what an error response has besides its code and message.
+type details struct {
+	Rows     []badRow
+	Rejected int             // the rows that have overflowed, of which Rows has the first
+	Row      json.RawMessage // for which a condition has failed; nil if it is not known
+}
+
 // badRow is a row that an error response lists.
 type badRow struct {
 	Position int // counted from 1
@@ -47,7 +54,11 @@ func (r *response) consume(status int) error {
 	if status/100 == 2 {
 		return r.read(r)
 	}
-	text, _ := io.ReadAll(io.LimitReader(r, errorBytesMax)) // the status is enough
+	body := io.LimitReader(r, errorBytesMax)
+	if status == http.StatusPreconditionFailed { // it has a row of any size
+		body = r
+	}
+	text, _ := io.ReadAll(body) // the status is enough
 	return r.failure(status, text)
 }
 
@@ -55,7 +66,7 @@ func (r *response) failure(status int, text []byte) *Error {
 	var out struct {
 		Error struct {
 			Code, Message string
-			Rows          []badRow
+			details
 		}
 	}
 	if json.Unmarshal(text, &out) != nil || out.Error.Code == "" {
@@ -63,7 +74,7 @@ func (r *response) failure(status int, text []byte) *Error {
 	} else if isOutdated(out.Error.Code) {
 		out.Error.Message += "; this client needs nodes of 0.5.0 or later"
 	}
-	r.badRows = out.Error.Rows
+	r.details = out.Error.details
 	return &Error{r.node, status, out.Error.Code, r.redact(out.Error.Message)}
 }
 

@@ -31,7 +31,8 @@ type request struct {
 	timeout      time.Duration // 0 means the client's
 	work         time.Duration // how much longer a read may take before it counts as slow
 	writes       bool          // it changes the table
-	once         bool          // it is not sent again if it may have had an effect
+	once         bool          // it is not sent again if it may have had an effect, except after a 429
+	strictlyOnce bool          // nor after a 429
 	expires      time.Time     // if set, it is not sent again afterwards
 	// read consumes a successful response. Its error is retried, unless it is a final.
 	read func(*response) error
@@ -41,8 +42,8 @@ type request struct {
 	failed, slow int      // attempts since the last progress
 	outdated     []string // the nodes of an earlier release
 
-	uncertain bool     // a failed attempt may have been applied, even if a later one succeeded
-	badRows   []badRow // of the last attempt
+	uncertain bool    // a failed attempt may have been applied, even if a later one succeeded
+	details   details // of the last attempt
 }
 
 // final is an error that no other attempt can cure.
@@ -72,7 +73,7 @@ func (c *Client) do(ctx context.Context, r *request) error {
 			return fmt.Errorf("%w; %w", cmp.Or(last, err), stopped) // err probably says only that it was interrupted
 		}
 		pause, again := c.next(&a, err)
-		if !again || applied && r.once && errorIn(err).Status != http.StatusTooManyRequests {
+		if !again || applied && r.once && (r.strictlyOnce || errorIn(err).Status != http.StatusTooManyRequests) {
 			return err
 		}
 		if stopped := cmp.Or(sleep(ctx, r.within(pause)), r.stopped(ctx)); stopped != nil {

@@ -38,6 +38,7 @@ var kinds = map[string]kind{"bool": boolKind, "int": intKind, "float": floatKind
 type column struct {
 	Name   string
 	Type   string
+	Merge  string // its rule, or ""
 	Fields []*column
 
 	kind             kind
@@ -125,6 +126,25 @@ func (c *column) element(i int) *column {
 type schema struct {
 	tag      string
 	row, key *column
+}
+
+// addsWith reports whether an operation can add to a sum column.
+func (s *schema) addsWith(op Op) bool {
+	return strings.EqualFold(string(op), string(Merge)) && slices.ContainsFunc(s.row.Fields, (*column).isSum)
+}
+
+func (c *column) isSum() bool { return c != nil && c.Merge == "sum" }
+
+// sumIn returns a sum column that one of the rows has, or "".
+func (s *schema) sumIn(rows lines) string {
+	for _, line := range rows.all() {
+		for name := range members(line[:len(line)-1]) {
+			if c := s.row.byName[string(unquote(name))]; c.isSum() {
+				return c.Name
+			}
+		}
+	}
+	return ""
 }
 
 func (t endpoint) fetchSchema(ctx context.Context) (*schema, error) {

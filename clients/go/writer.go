@@ -22,6 +22,7 @@ type WriterOptions struct {
 	FlushAge   time.Duration // 0 means 1s
 	// Replay promises that the caller resumes the same input at Position. The Writer can then
 	// complete a batch that a crash has interrupted. It needs a Source, and never skips a bad row.
+	// A row that overflows is reported, and Position counts it.
 	Replay bool
 }
 
@@ -102,7 +103,8 @@ func (w *Writer[R]) Close(ctx context.Context) error {
 }
 
 // Pending returns the rows that are not known to be stored, as NDJSON: those of each RejectedError,
-// within its limit, and then the batch.
+// within its limit, and then the batch. After ErrUnknownOutcome, merging them elsewhere may count
+// twice. Another Close does not.
 func (w *Writer[R]) Pending() (text []byte) {
 	w.b.mu.Lock()
 	defer w.b.mu.Unlock()

@@ -48,6 +48,9 @@ type result struct {
 	More                              *bool    // whether a page has a cursor
 	Rejected                          []string // what the callback has received: a row's id, and an error as in step
 	Carried                           []int    // the ids of the rows in the error
+	Applied                           *bool    // whether a condition was true
+	Overflowed                        *int64   // the number of rows that a put's error reports
+	Indexes                           []int    // and those that it lists
 }
 
 // session is one case: its table, its clients, and its part of the proxy.
@@ -222,7 +225,8 @@ func (c *session) judge(s step, got driver.Response) error {
 	want := s.Want
 	err := errors.Join(compare("count", got.Count, want.Count), compare("ignored", got.Ignored, want.Ignored),
 		compare("position", got.Position, want.Position), compare("pending", got.Pending, want.Pending),
-		compare("more", got.Cursor != "", want.More), compareRejected(got, want))
+		compare("more", got.Cursor != "", want.More), compare("applied", got.Applied, want.Applied),
+		compareRejected(got, want), compareOverflow(cmp.Or(got.Error, &driver.Error{}), want))
 	if err != nil || want.Rows == nil {
 		return err
 	}
@@ -240,6 +244,13 @@ func compare[T comparable](name string, got T, want *T) error {
 		return fmt.Errorf("%s: got %v, want %v", name, got, *want)
 	}
 	return nil
+}
+
+func compareOverflow(got *driver.Error, want result) error {
+	if want.Indexes != nil && !slices.Equal(got.Indexes, want.Indexes) {
+		return fmt.Errorf("the error lists the rows %v, want %v", got.Indexes, want.Indexes)
+	}
+	return compare("overflowed", got.Count, want.Overflowed)
 }
 
 func compareRejected(got driver.Response, want result) error {

@@ -6,7 +6,8 @@ out of its errors.
 
 from ._client import AsyncClient, Client
 from ._decode import Row
-from ._errors import Error, Interrupted, Rejected, ServerError, Unavailable, UnknownOutcome
+from ._errors import Error, Interrupted, Overflow, Rejected, ResultLost, ServerError, Unavailable, UnknownOutcome
+from ._put import Outcome, WriteOptions
 from ._query import Lookup, Query, Record
 from ._routes import Written
 from ._scan import Page
@@ -25,15 +26,19 @@ __all__ = [
     "Error",
     "Interrupted",
     "Lookup",
+    "Outcome",
+    "Overflow",
     "Page",
     "Query",
     "Record",
     "Rejected",
+    "ResultLost",
     "Row",
     "ServerError",
     "Table",
     "Unavailable",
     "UnknownOutcome",
+    "WriteOptions",
     "Writer",
     "Written",
     "where",

@@ -54,7 +54,8 @@ class DroppedRows:
         summary = f"the writer has given up {count} rows, and stored the others"
         error: Error
         if isinstance(worst, ServerError):
-            error = ServerError(worst.node, 400, "bad_row", f"{summary}: {worst.message}")
+            status, code = (worst.status, worst.code) if worst.code == "overflow" else (400, "bad_row")
+            error = ServerError(worst.node, status, code, f"{summary}: {worst.message}")
         else:
             error = UnknownOutcome(f"{summary}: {worst}")
         error.rejected = [(line.row(), cause) for line, cause in rows]

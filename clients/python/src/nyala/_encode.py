@@ -27,10 +27,15 @@ class Schema:
         self._response = response
         self.tag: str = response["tag"]
         self.columns = fields_of(response["columns"])
+        self._sums: list[str] = [column["name"] for column in response["columns"] if column.get("merge") == "sum"]
         self.convert = row_converter(self.columns)
         self._row = _object(self.columns, row_leaf, "a column of the table")
         key = [column for column in self.columns if column.name in response["primary_key"]]
         self._key = _object(key, _key_leaf, "a column of the primary key")
+
+    def sums(self, op: str | None) -> list[str]:
+        """Returns the columns to which an operation adds."""
+        return self._sums if str(op).lower() == "merge" else []
 
     def line(self, row: object, number: int) -> bytes:
         """Returns a line of NDJSON. number names the row in an error."""

@@ -5,7 +5,7 @@ from typing import Any
 
 
 class Error(Exception):
-    """A failed request. A failed put has written nothing, unless its error is an UnknownOutcome."""
+    """A failed request. A failed put has written nothing, unless its error is an UnknownOutcome, an Overflow or a ResultLost."""
 
     rejected: Sequence[tuple[dict[str, Any], "Error"]] = ()  # the rows that a writer has given up, each with its error
 
@@ -22,6 +22,8 @@ class ServerError(Error):
         self.node, self.status, self.code, self.message = node, status, code, message
         self._retry_after = 0.0
         self._bad_rows: dict[int, str] = {}  # messages by position in the request, from 1
+        self._overflowed = 0  # rows, of which _bad_rows has the first
+        self._current: list[Any] = []  # the row or None for which a condition has failed, if that is known
 
     def __str__(self) -> str:
         status = f"{self.status} {self.code}".strip()
@@ -40,6 +42,17 @@ class UnknownOutcome(Error):
     """Any rows of a write may have been stored. Its __cause__ is the last error."""
 
     stored = 0  # that many of a put's first rows are certainly stored
+
+
+class Overflow(ServerError):
+    """Some rows of a merge were rejected, because a sum would overflow. All other rows are stored, and a sequence number is used up."""
+
+    count: int  # of the rejected rows
+    reasons: dict[int, str]  # by the rows' indexes in the call. Each request contributes at most 1,000
+
+
+class ResultLost(Error):
+    """A merge was applied, but the resulting rows are not known. Repeating it would count twice."""
 
 
 class Interrupted(Error):

@@ -79,6 +79,9 @@ class Columns:
         if len(frame) and not self._columns:
             raise bad_row(1, Mismatch([], "columns"))
 
+    def names(self) -> list[Any]:
+        return [name for name, _ in self._columns]
+
     def encode(self, schema: Schema, start: int) -> "_Parts":
         """Validates the rows from start on."""
         fields, arrays = {column.name: column for column in schema.columns}, {}

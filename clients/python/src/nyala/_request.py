@@ -1,6 +1,5 @@
 """Requests with failover, by the rules of docs/internals/clients.md."""
 
-import json
 import random
 import time
 from collections.abc import Awaitable, Callable, Mapping
@@ -32,6 +31,7 @@ class Write:
 
     has_source: bool
     resend: bool = False
+    idempotent: bool = True
     uncertain: bool = False  # one of them may have been applied, or may still be
 
     def excludes_effect(self, error: BaseException) -> bool:
@@ -166,7 +166,7 @@ class Request:
         if not (write and self._attempt and self._attempt.sent) or write.excludes_effect(error):
             return True
         write.uncertain = True
-        if write.has_source or write.resend or (isinstance(error, ServerError) and error.status == 429):
+        if write.has_source or write.resend or (write.idempotent and isinstance(error, ServerError) and error.status == 429):
             return True
         if _is_transient(error):
             self._next_node()
@@ -204,7 +204,10 @@ def server_error(attempt: Attempt, status: int, body: Any) -> ServerError:
     """Converts Nyala's JSON of an error, or raises one of MALFORMED."""
     fields = body["error"]
     error = ServerError(attempt.node, status, expect(str, fields["code"]), attempt.redact(expect(str, fields["message"])))
-    error._bad_rows = {expect(int, row["position"]): row["message"] for row in fields.get("rows") or ()}
+    error._bad_rows = {expect(int, row["position"]): attempt.redact(row["message"]) for row in fields.get("rows") or ()}
+    error._overflowed = expect(int, fields.get("rejected", 0))
+    if "row" in fields:
+        error._current = [fields["row"]]
     return error
 
 
@@ -216,12 +219,13 @@ def _is_transient(error: BaseException) -> bool:
 
 async def _read_error(response: Response) -> ServerError:
     body = bytearray()
-    while len(body) < _ERROR_BYTES_MAX and (chunk := await response.read()):
+    has_row = response.status == 412  # of any size
+    while (has_row or len(body) < _ERROR_BYTES_MAX) and (chunk := await response.read()):
         body += chunk
-    text = response.attempt.redact(body.decode(errors="replace"))
     try:
-        error = server_error(response.attempt, response.status, json.loads(text))
+        error = server_error(response.attempt, response.status, parse(body))
     except MALFORMED:
+        text = response.attempt.redact(body.decode(errors="replace"))
         error = ServerError(response.attempt.node, response.status, "", f"the response is not Nyala's: {text[:200]!r}")
     if after := response.headers.get("Retry-After"):
         with suppress(ValueError, OverflowError):

@@ -46,9 +46,11 @@ class Routes:
             current = await self.fetch_schema(call)
         return current, await encode(current)
 
-    async def write(self, call: Call, schema: Schema, body: bytes, write: Write, **parameters: object) -> Written:
-        def written(body: Any, _: object) -> Written:
-            return Written(expect(int, body["rows"]), expect(int, body["ignored"]), expect(int, body["timestamp"]))
+    async def write(self, call: Call, schema: Schema, body: bytes, write: Write, **parameters: object) -> tuple[Written, Any]:
+        """Returns the result of a write, and its field "returned" or None."""
+
+        def written(body: Any, _: object) -> tuple[Written, Any]:
+            return Written(expect(int, body["rows"]), expect(int, body["ignored"]), expect(int, body["timestamp"])), body.get("returned")
 
         query = parameters | {"schema": schema.tag, "keep_nulls": "true"}
         return await Request(call, "POST", self.path + "/rows", query, body, write=write).json(written)

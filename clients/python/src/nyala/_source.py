@@ -54,6 +54,7 @@ class Source:
         self._routes, self._op, self._replay = routes, op, replay
         self._rows_max = ROWS_MAX  # halved by each 413 for the current lines
         self._changes = 0  # of the schema, in a row
+        self._nonce = secrets.token_hex(16)  # distinguishes this writer's increments from equal ones of another
         self._begin(name)
 
     async def resume(self, call: Call) -> None:
@@ -120,16 +121,21 @@ class Source:
         position, lines, _ = self.state
         body = b"".join([line.text for line in batch])
         parameters = {"op": self._op, "source": self.name, "sequence": position, "contiguous": "true" if self._replay else None}
+        if batch[0].schema.sums(self._op) and not self._replay and not self._temporary:
+            parameters["nonce"] = self._nonce
+        dropped: Dropped = []
         try:
             await self._routes.write(call, batch[0].schema, body, self._write, **parameters)
         except ServerError as error:
-            return await self._recover(call, batch, error)
+            if error.code != "overflow":
+                return await self._recover(call, batch, error)
+            dropped = _overflowed(batch, error)
         finally:
             self._ever_uncertain |= self._write.uncertain
         self.state, self.redo = _State(position + len(batch), lines[len(batch) :]), 0
         self._write, self._has_stored = Write(has_source=True), True
         self._changes = self._doubtful = 0
-        return []
+        return dropped
 
     async def _recover(self, call: Call, batch: list[Line], error: ServerError) -> Dropped:
         if error.code == "schema_changed" and self._changes < SCHEMA_CHANGES_MAX:
@@ -184,3 +190,16 @@ class Source:
         self.state = _State(position, kept + lines[size:], len(kept))
         self._doubtful = max(self._doubtful - len(dropped), 0)
         return dropped
+
+
+def _overflowed(batch: list[Line], error: ServerError) -> Dropped:
+    """Returns the rows that an applied request has rejected. If its list is incomplete, any later row may be one of them."""
+    listed = error._bad_rows
+    dropped: Dropped = [
+        (line, ServerError(error.node, error.status, error.code, listed[at])) for at, line in enumerate(batch, 1) if at in listed
+    ]
+    if (unlisted := error._overflowed - len(listed)) > 0:
+        later, cause = batch[max(listed, default=0) :], ServerError(*error.args)  # without the traceback, which holds the batch
+        of_later = cause if unlisted == len(later) else unknown_outcome(cause)
+        dropped += [(line, of_later) for line in later]
+    return dropped

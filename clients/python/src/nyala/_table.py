@@ -2,17 +2,18 @@
 
 from collections.abc import Generator, Iterable, Mapping, Sequence
 from contextlib import closing
-from typing import TYPE_CHECKING, Unpack
+from typing import TYPE_CHECKING, Any, Unpack, overload
 
 from ._batcher import Options
 from ._decode import Row
 from ._dropped import OnError
 from ._get import get_many
-from ._put import Put, Rows
+from ._put import Frame, Outcome, Put, Rows, WriteOptions
 from ._query import Lookup, Query
 from ._routes import Op, Routes, Written
 from ._scan import Page, Scan
 from ._transport import Transport, run
+from ._where import Condition
 from ._writer import Writer
 
 if TYPE_CHECKING:
@@ -84,10 +85,29 @@ class Table:
         """Validates a row, several rows or a frame, and then writes them. Without a source, it sends a large put in parts.
 
         With a source and a sequence, the rows take effect once, however often they are sent. Without them, a write whose outcome is
-        unknown is retried only with resend. It may then take effect twice, and the second time after a later write of its key.
+        unknown is retried only with resend. It may then take effect twice, and the second time after a later write of its key. A
+        conditional write and a merge into a sum column reject resend.
         """
-        call = self._routes.cluster.call(self._transport, deadline)
-        return run(Put(self._routes, call, rows, op, source, sequence, resend).run())
+        options = WriteOptions(source=source, sequence=sequence, resend=resend, deadline=deadline)
+        return run(Put(self._routes, self._transport, rows, op, options).run())
+
+    def put_if(self, row: Mapping[str, object], condition: Condition, *, op: Op = "upsert", **options: Unpack[WriteOptions]) -> Outcome:
+        """Writes a row if a condition is true for the stored one. An absent row has null in each column, also in its key."""
+        return run(Put(self._routes, self._transport, [row], op, options).run_if(condition))
+
+    def delete_if(self, key: Mapping[str, object], condition: Condition, **options: Unpack[WriteOptions]) -> Outcome:
+        """Deletes a row if a condition is true for it."""
+        return run(Put(self._routes, self._transport, [key], "delete", options).run_if(condition))
+
+    @overload
+    def merge_and_get(self, rows: Mapping[str, object], **options: Unpack[WriteOptions]) -> Row: ...
+
+    @overload
+    def merge_and_get(self, rows: Iterable[Mapping[str, object]] | Frame, **options: Unpack[WriteOptions]) -> list[Row]: ...
+
+    def merge_and_get(self, rows: Rows, **options: Unpack[WriteOptions]) -> Any:
+        """Merges up to 512 rows in one request, and returns each as it was just after its merge. It fails like put, or with ResultLost."""
+        return run(Put(self._routes, self._transport, rows, "merge", options).run_returning())
 
     def writer(
         self,
@@ -104,7 +124,7 @@ class Table:
         """Opens a Writer, within the deadline. on_error gets each row that the Writer gives up, and its error, in any thread.
 
         With a source, the Writer continues after that source's last batch. replay promises that the caller resumes the same input at
-        the position. The Writer can then complete a batch that a crash has interrupted, and never gives up a row.
+        the position. The Writer can then complete a batch that a crash has interrupted, and gives up only a row that overflows.
         """
         options = Options(source, op, flush_rows, flush_bytes, flush_age, replay, on_error)
         return run(Writer(self._routes, self._transport, options)._open(deadline))

@@ -2,17 +2,18 @@
 
 from collections.abc import AsyncGenerator, Iterable, Mapping, Sequence
 from contextlib import closing
-from typing import TYPE_CHECKING, Unpack
+from typing import TYPE_CHECKING, Any, Unpack, overload
 
 from ._batcher import Options
 from ._decode import Row
 from ._dropped import OnError
 from ._get import get_many
-from ._put import Put, Rows
+from ._put import Frame, Outcome, Put, Rows, WriteOptions
 from ._query import Lookup, Query
 from ._routes import Op, Routes, Written
 from ._scan import Page, Scan
 from ._transport import Transport
+from ._where import Condition
 from ._writer import AsyncWriter
 
 if TYPE_CHECKING:
@@ -73,8 +74,25 @@ class AsyncTable:
         resend: bool = False,
         deadline: float | None = None,
     ) -> Written:
-        call = self._routes.cluster.call(self._transport, deadline)
-        return await Put(self._routes, call, rows, op, source, sequence, resend).run()
+        options = WriteOptions(source=source, sequence=sequence, resend=resend, deadline=deadline)
+        return await Put(self._routes, self._transport, rows, op, options).run()
+
+    async def put_if(
+        self, row: Mapping[str, object], condition: Condition, *, op: Op = "upsert", **options: Unpack[WriteOptions]
+    ) -> Outcome:
+        return await Put(self._routes, self._transport, [row], op, options).run_if(condition)
+
+    async def delete_if(self, key: Mapping[str, object], condition: Condition, **options: Unpack[WriteOptions]) -> Outcome:
+        return await Put(self._routes, self._transport, [key], "delete", options).run_if(condition)
+
+    @overload
+    async def merge_and_get(self, rows: Mapping[str, object], **options: Unpack[WriteOptions]) -> Row: ...
+
+    @overload
+    async def merge_and_get(self, rows: Iterable[Mapping[str, object]] | Frame, **options: Unpack[WriteOptions]) -> list[Row]: ...
+
+    async def merge_and_get(self, rows: Rows, **options: Unpack[WriteOptions]) -> Any:
+        return await Put(self._routes, self._transport, rows, "merge", options).run_returning()
 
     async def writer(
         self,

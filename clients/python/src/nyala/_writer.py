@@ -26,7 +26,10 @@ class _Writer:
 
     @property
     def pending(self) -> bytes:
-        """The rows that are not known to be stored, as NDJSON. They include the latest rejected ones, unless on_error has got those."""
+        """The rows that are not known to be stored, as NDJSON. They include the latest rejected ones, unless on_error has got those.
+
+        After an UnknownOutcome, merging them elsewhere may count twice. Another close does not.
+        """
         return self._batchers.get().pending()
 
     async def _open(self, deadline: float | None) -> Self:

@@ -62,6 +62,12 @@ func (r *request) call(ctx context.Context, out object) error {
 			return err
 		}
 		return r.put(ctx, h, []object{*row}, out)
+	case "put_if", "delete_if":
+		return r.writeIf(ctx, h, out)
+	case "merge_and_get":
+		rows, err := h.table.MergeAndGet(ctx, r.WriteOptions, each(r.Rows, nativeRow)...)
+		out["rows"] = each(rows, taggedOrNil)
+		return err
 	case "delete_source":
 		return h.table.DeleteSource(ctx, r.Source)
 	}
@@ -98,13 +104,15 @@ func (r *request) query() nyala.Query {
 func (r *request) get(ctx context.Context, h *handle, keys []object, out object) error {
 	o := nyala.GetOptions{Columns: r.Columns, At: r.At, After: r.query().After}
 	rows, err := h.table.GetMany(ctx, each(keys, func(key object) nyala.Key { return nativeRow(key) }), o)
-	out["rows"] = each(rows, func(row *object) object {
-		if row == nil {
-			return nil
-		}
-		return taggedObject(*row)
-	})
+	out["rows"] = each(rows, taggedOrNil)
 	return err
+}
+
+func taggedOrNil(row *object) object {
+	if row == nil {
+		return nil
+	}
+	return taggedObject(*row)
 }
 
 func (r *request) scan(ctx context.Context, h *handle, out object) error {
@@ -127,6 +135,21 @@ func (r *request) scan(ctx context.Context, h *handle, out object) error {
 func (r *request) put(ctx context.Context, h *handle, rows []object, out object) error {
 	written, err := h.table.Write(ctx, r.WriteOptions, rows...)
 	out["count"], out["ignored"], out["timestamp"] = written.Rows, written.Ignored, written.Timestamp
+	return err
+}
+
+func (r *request) writeIf(ctx context.Context, h *handle, out object) (err error) {
+	var outcome nyala.Outcome[object]
+	if r.Call == "put_if" {
+		outcome, err = h.table.PutIf(ctx, r.WriteOptions, nativeRow(r.Rows[0]), r.query().Where)
+	} else {
+		outcome, err = h.table.DeleteIf(ctx, r.WriteOptions, nativeRow(r.Key), r.query().Where)
+	}
+	out["applied"] = outcome.Applied
+	out["count"], out["ignored"], out["timestamp"] = outcome.Written.Rows, outcome.Written.Ignored, outcome.Written.Timestamp
+	if outcome.CurrentKnown {
+		out["rows"] = []object{taggedOrNil(outcome.Current)}
+	}
 	return err
 }
 

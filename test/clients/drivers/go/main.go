@@ -8,8 +8,10 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"maps"
 	"os"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"time"
 
@@ -104,6 +106,10 @@ func describe(err error) object {
 		out["class"] = "unknown"
 	} else if errors.Is(err, nyala.ErrInterrupted) {
 		out["class"] = "interrupted"
+	} else if errors.Is(err, nyala.ErrResultLost) {
+		out["class"] = "lost"
+	} else if e := new(nyala.OverflowError); errors.As(err, &e) {
+		out["class"], out["count"], out["indexes"] = "partial", e.Count, slices.Sorted(maps.Keys(e.Reasons))
 	}
 	if e := new(nyala.RejectedError); errors.As(err, &e) {
 		out["rows"] = each(e.Rows, func(r nyala.Rejection) any { return r.Row })

@@ -13,13 +13,17 @@ import java.util.Locale;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
+import nyala.client.Condition;
 import nyala.client.InterruptedBatchException;
 import nyala.client.NyalaClient;
 import nyala.client.NyalaException;
 import nyala.client.Op;
+import nyala.client.Outcome;
+import nyala.client.OverflowException;
 import nyala.client.Page;
 import nyala.client.Query;
 import nyala.client.RejectedRow;
+import nyala.client.ResultLostException;
 import nyala.client.Row;
 import nyala.client.RowWriter;
 import nyala.client.Scan;
@@ -95,8 +99,11 @@ public final class Driver {
       }
       case "count" -> response.put("count", view.count(query));
       case "aggregate" -> response.put("rows", Tags.format(view.aggregate(query, strings(request, "aggregate"))));
-      case "put" -> put(view, rows, request, response);
-      case "put_back" -> put(view, List.of(view.get(key)), request, response);
+      case "put" -> report(view.put(rows, writeOptions(request)), response);
+      case "put_back" -> report(view.put(view.get(key), writeOptions(request)), response);
+      case "put_if" -> report(view.putIf(rows.get(0), condition(request), writeOptions(request)), response);
+      case "delete_if" -> report(view.deleteIf(key, condition(request), writeOptions(request)), response);
+      case "merge_and_get" -> response.put("rows", Tags.format(view.mergeAndGet(rows, writeOptions(request))));
       case "delete_source" -> view.deleteSource(request.getString("source"));
       case "writer" -> writer = view.writer(writerOptions(request));
       case "write" -> {
@@ -129,19 +136,35 @@ public final class Driver {
     }
   }
 
-  private static void put(Table table, List<Map<String, Object>> rows, Row request, Row response) {
+  private static WriteOptions writeOptions(Row request) {
     var options = new WriteOptions();
     ifSet(request, "op", name -> options.op(Op.valueOf(constant(request, name))));
     ifSet(request, "source", name -> options.source(request.getString(name), request.getLong("sequence")));
     ifSet(request, "resend", name -> options.resend(request.getBoolean(name)));
-    Written written = table.put(rows, options);
+    return options;
+  }
+
+  private static void report(Outcome outcome, Row response) {
+    response.put("applied", outcome.applied());
+    if (outcome.applied()) {
+      report(outcome.written(), response);
+    } else if (outcome.currentKnown()) {
+      response.put("rows", Tags.format(Collections.singletonList(outcome.current())));
+    }
+  }
+
+  private static void report(Written written, Row response) {
     response.with("count", written.rows()).with("ignored", written.ignored()).with("timestamp", written.timestamp());
+  }
+
+  private static Condition condition(Row request) {
+    List<Object> arguments = Tags.parse(list(request, "args"));
+    return Condition.of(request.getString("where"), arguments.toArray());
   }
 
   private static Query query(Row request) {
     var query = new Query().columns(strings(request, "columns")).groupBy(strings(request, "group_by"));
-    List<Object> arguments = Tags.parse(list(request, "args"));
-    ifSet(request, "where", name -> query.where(request.getString(name), arguments.toArray()));
+    ifSet(request, "where", name -> query.where(condition(request)));
     ifSet(request, "order", name -> query.order(Query.Order.valueOf(constant(request, name))));
     ifSet(request, "limit", name -> query.limit(request.getLong(name)));
     ifSet(request, "time_zone", name -> query.timeZone(ZoneId.of(request.getString(name))));
@@ -173,6 +196,9 @@ public final class Driver {
       error.with("status", e.status()).with("code", e.code());
       error.put("rows", Tags.format(e.rejectedRows().stream().map(RejectedRow::row).toList()));
     }
+    if (thrown instanceof OverflowException e) {
+      error.with("count", e.count()).with("indexes", List.copyOf(e.reasons().keySet()));
+    }
     return error;
   }
 
@@ -182,6 +208,12 @@ public final class Driver {
     }
     if (e instanceof InterruptedBatchException) {
       return "interrupted";
+    }
+    if (e instanceof OverflowException) {
+      return "partial";
+    }
+    if (e instanceof ResultLostException) {
+      return "lost";
     }
     if (e instanceof ServerException) {
       return "server";

@@ -33,6 +33,8 @@ PARSERS = {
 }
 TAGS = {int: "$int", float: "$float", Decimal: "$decimal", date: "$date", UUID: "$uuid"}
 CLASSES = {
+    "partial": nyala.Overflow,
+    "lost": nyala.ResultLost,
     "unknown": nyala.UnknownOutcome,
     "interrupted": nyala.Interrupted,
     "server": nyala.ServerError,
@@ -81,6 +83,8 @@ def describe(error: Exception) -> Message:
         described |= {"status": cause.status, "code": cause.code}
     if isinstance(error, nyala.Error) and error.rejected:
         described["rows"] = [tag(row) for row, _ in error.rejected]
+    if isinstance(error, nyala.Overflow):
+        described |= {"count": error.count, "indexes": sorted(error.reasons)}
     return described
 
 
@@ -133,6 +137,11 @@ class Session:
                 rows = untag(request["rows"]) if request["call"] == "put" else await result(table.get(untag(request["key"])))
                 written = await result(table.put(rows, **options(request, "op", "source", "sequence", "resend")))
                 response |= {"count": written.rows, "ignored": written.ignored, "timestamp": written.timestamp}
+            case "put_if" | "delete_if":
+                await self.write_if(request, response)
+            case "merge_and_get":
+                arguments = options(request, "op", "source", "sequence", "resend")
+                response["rows"] = tag(await result(table.merge_and_get(untag(request["rows"]), **arguments)))
             case "delete_source":
                 await result(table.delete_source(request["source"], **options(request)))
             case _:
@@ -141,6 +150,15 @@ class Session:
                 finally:
                     if self.writer:
                         response |= {"position": self.writer.position, "rejected": list(self.rejected)}
+
+    async def write_if(self, request: Message, response: Message) -> None:
+        write, row = (self.table.put_if, request["rows"][0]) if request["call"] == "put_if" else (self.table.delete_if, request["key"])
+        outcome = await result(write(untag(row), query(request)["where"], **options(request, "op", "source", "sequence", "resend")))
+        response["applied"] = bool(outcome)
+        if written := outcome.written:
+            response |= {"count": written.rows, "ignored": written.ignored, "timestamp": written.timestamp}
+        elif outcome.current_known:
+            response["rows"] = [tag(outcome.current)]
 
     async def scan(self, request: Message, rows: list[Message]) -> None:
         pause, scan = request.get("pause_ms", 0) / 1000, self.table.scan(**query(request))

@@ -54,6 +54,7 @@ type Response struct {
 	Rows                                         []any
 	Count, Ignored, Timestamp, Position, Pending int64
 	Cursor                                       string
+	Applied                                      bool
 	Rejected                                     []struct {
 		Row   any
 		Error *Error
@@ -65,6 +66,8 @@ type Error struct {
 	Class, Code, Message string
 	Status               int
 	Rows                 []any
+	Count                int64 // of the rows that have overflowed
+	Indexes              []int // of those that are listed
 }
 
 func (e *Error) String() string {

@@ -89,7 +89,7 @@ final class Batch {
         sealed = Math.min(size(), requestRowsMax);
         continue;
       }
-      if (source.temporary && uncertainSince != null && clock.get().isAfter(uncertainSince.plus(SOURCE_LIFETIME))) {
+      if (uncertainSince != null && expired(uncertainSince)) {
         abandon(new UnavailableException("no node has confirmed the batch within an hour", null));
         continue;
       }
@@ -114,19 +114,47 @@ final class Batch {
     List<byte[]> body = lines.subList(0, sealed).stream().map(line -> line.bytes).collect(Collectors.toList());
     WriteOptions options = new WriteOptions().op(op).source(source.name, source.position);
     options.contiguous = replay;
-    Call call = routes.write(lines.get(0).schema, body, options, deadline);
-    Instant start = clock.get();
+    Schema schema = lines.get(0).schema;
+    if (op == Op.MERGE && !schema.sums.isEmpty() && !replay && !source.temporary) {
+      options.nonce = source.nonce;
+    }
+    Instant start = uncertainSince == null ? clock.get() : uncertainSince;
+    options.expired = () -> expired(start);
+    Call call = routes.write(schema, body, options, deadline);
     try {
-      call.run(Routes::readWritten);
+      call.run(response -> Written.of(response.readObject()));
+    } catch (ServerException e) {
+      if (!e.code().equals("overflow")) {
+        throw e;
+      }
+      reportOverflow(e);
     } finally {
       source.everUncertain |= call.uncertain();
-      if (call.uncertain() && uncertainSince == null) {
+      if (call.uncertain()) {
         uncertainSince = start;
       }
     }
     source.advance(sealed);
     uncertainSince = null;
     keep(lines.subList(sealed, size()));
+  }
+
+  private boolean expired(Instant firstSent) {
+    return source.temporary && clock.get().isAfter(firstSent.plus(SOURCE_LIFETIME));
+  }
+
+  /** Reports the rows that an applied request has rejected. If its list is incomplete, any later row may be one of them. */
+  private void reportOverflow(ServerException error) {
+    int listEnd = error.badRows.isEmpty() ? 0 : error.badRows.lastKey() + 1;
+    long unlisted = error.rejected - error.badRows.size();
+    NyalaException ofLater = unlisted == sealed - listEnd ? error : UnknownOutcomeException.of(error);
+    for (int i = 0; i < sealed; i++) {
+      if (error.badRows.containsKey(i)) {
+        rejections.add(lines.get(i), new ServerException(error.status(), error.code(), error.badRows.get(i)));
+      } else if (i >= listEnd && unlisted > 0) {
+        rejections.add(lines.get(i), ofLater);
+      }
+    }
   }
 
   private void reencode(Schema schema) {

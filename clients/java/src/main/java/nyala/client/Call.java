@@ -64,10 +64,14 @@ final class Call implements AutoCloseable {
         } catch (ServerException | UnavailableException e) {
           pauseOrThrow(e);
         }
+        if (request.write != null && request.write.expired.getAsBoolean()) {
+          throw new UnavailableException("no node has confirmed the batch within an hour", previous);
+        }
       }
     } catch (RuntimeException e) { // also from the token's supplier
       close();
-      throw uncertain ? UnknownOutcomeException.of(e) : e;
+      boolean decided = e instanceof ServerException && ((ServerException) e).decided();
+      throw uncertain && !decided ? UnknownOutcomeException.of(e) : e;
     }
   }
 
@@ -119,7 +123,7 @@ final class Call implements AutoCloseable {
     if (deadline.passed()) {
       throw explainDeadline(error);
     }
-    if (effect && request.write.source == null && !request.write.resend && error.status() != 429) {
+    if (effect && !mayRepeatEffect(error)) {
       throw error;
     }
     if (failed.slow()) {
@@ -135,6 +139,10 @@ final class Call implements AutoCloseable {
       throw error;
     }
     pause(error);
+  }
+
+  private boolean mayRepeatEffect(NyalaException error) {
+    return request.write.source != null || request.write.resend || request.write.idempotent && error.status() == 429;
   }
 
   private void pause(NyalaException error) {

@@ -136,6 +136,8 @@ final class Exchange implements AutoCloseable {
     Row body = Json.field(message, "error", Row.class);
     String text = redact(Json.field(body, "message", String.class));
     var error = new ServerException(status, Json.field(body, "code", String.class), node + ": " + text);
+    error.details = body;
+    error.rejected = body.get("rejected") == null ? 0 : Json.integer(body, "rejected");
     if (body.get("rows") != null) {
       for (Row row : Json.objects(body, "rows")) {
         error.badRows.put((int) Json.integer(row, "position") - 1, redact(Json.field(row, "message", String.class)));
@@ -209,7 +211,7 @@ final class Exchange implements AutoCloseable {
   }
 
   private ServerException readError() {
-    while (!ended && end < ERROR_BYTES_MAX) {
+    while (!ended && (end < ERROR_BYTES_MAX || head.statusCode() == 412)) { // that has a row of any size
       fill();
     }
     ServerException error;

@@ -4,7 +4,10 @@ import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
 
-/** A failed call. A failed put has written nothing, unless this is an {@link UnknownOutcomeException}. */
+/**
+ * A failed call. A failed put has written nothing, unless this is an {@link UnknownOutcomeException}, an {@link OverflowException} or a
+ * {@link ResultLostException}.
+ */
 public class NyalaException extends RuntimeException {
   private final List<RejectedRow> rejectedRows = new ArrayList<>();
 

@@ -8,7 +8,7 @@ public enum Op {
   INSERT,
   /** Changes the given columns, if the key exists. */
   UPDATE,
-  /** Changes the given columns, or inserts the row, like HBase's Put. */
+  /** Changes the given columns, or inserts the row, like HBase's Put. A column with a merge rule combines the two values. */
   MERGE,
   /** Deletes the row. Only its key is needed. */
   DELETE

@@ -77,8 +77,11 @@ final class Rejections {
     }
     String message = "the writer has skipped " + unreported + " of its rows, and stored the others: " + worst.getMessage();
     unreported = 0;
-    boolean unknown = worst instanceof UnknownOutcomeException;
-    throw (unknown ? new UnknownOutcomeException(message, worst) : ServerException.badRow(message)).carrying(kept);
+    if (worst instanceof UnknownOutcomeException) {
+      throw new UnknownOutcomeException(message, worst).carrying(kept);
+    }
+    boolean overflow = worst.code().equals("overflow");
+    throw (overflow ? new ServerException(worst.status(), worst.code(), message) : ServerException.badRow(message)).carrying(kept);
   }
 
   private void keep(Line line, NyalaException error) {

@@ -67,9 +67,13 @@ final class Routes {
     Request request = request("POST", "/rows")
         .parameter("schema", encodedBy.tag)
         .parameter("keep_nulls", true)
-        .parameter("op", options.op.name().toLowerCase(Locale.ROOT));
+        .parameter("op", options.op.name().toLowerCase(Locale.ROOT))
+        .parameter("if", options.condition);
     if (options.source != null) {
-      request.parameter("source", options.source).parameter("sequence", options.sequence);
+      request.parameter("source", options.source).parameter("sequence", options.sequence).parameter("nonce", options.nonce);
+    }
+    if (options.returning) {
+      request.parameter("returning", true);
     }
     if (options.contiguous) {
       request.parameter("contiguous", true);
@@ -77,11 +81,6 @@ final class Routes {
     request.body = Parts.join("", lines, "", "");
     request.write = options;
     return new Call(cluster, request, deadline);
-  }
-
-  static Written readWritten(Exchange response) {
-    Row body = response.readObject();
-    return new Written(Json.integer(body, "rows"), Json.integer(body, "ignored"), Json.integer(body, "timestamp"));
   }
 
   Call source(String method, String source, Deadline deadline) {

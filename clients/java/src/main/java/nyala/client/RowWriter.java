@@ -31,7 +31,7 @@ public final class RowWriter implements AutoCloseable {
 
   RowWriter(Routes routes, WriterOptions options, Deadline deadline) {
     Arguments.require(!options.replay || options.source != null, "replay needs a source");
-    Arguments.require(!options.replay || options.onRejected == null, "a writer with replay skips no row, so it takes no callback");
+    Arguments.require(!options.replay || options.onRejected == null, "a writer with replay skips no bad row, so it takes no callback");
     this.routes = routes;
     routes.schema(deadline);
     flushAge = options.flushAge;
@@ -83,7 +83,10 @@ public final class RowWriter implements AutoCloseable {
     return source.position;
   }
 
-  /** Returns the rows that are not known to be stored: the latest that were skipped without a callback, and then the current batch. */
+  /**
+   * Returns the rows that are not known to be stored: the latest that were skipped without a callback, and then the current batch. After
+   * an unknown outcome, merging them elsewhere may count twice. Another close does not.
+   */
   public List<Row> pending() {
     List<Line> lines = batch.lines();
     List<Row> rows = rejections.rows();

@@ -1,12 +1,15 @@
 package nyala.client;
 
+import java.util.ArrayList;
 import java.util.List;
 import java.util.Map;
+import java.util.Optional;
 
 /** A table's columns at one time. */
 final class Schema {
   final String tag;
   final Column row;
+  final List<String> sums = new ArrayList<>(); // the columns to which a merge adds
 
   private final Column key = new Column("struct", List.of());
 
@@ -16,6 +19,16 @@ final class Schema {
     for (Object name : Json.field(response, "primary_key", List.class)) {
       key.fields.put(String.valueOf(name), row.fields.get(name));
     }
+    for (Row column : Json.objects(response, "columns")) {
+      if ("sum".equals(column.get("merge"))) {
+        sums.add(column.getString("name"));
+      }
+    }
+  }
+
+  /** Returns a sum column that an encoded row has. */
+  Optional<String> sumIn(byte[] line) {
+    return sums.isEmpty() ? Optional.empty() : sums.stream().filter(Json.parse(line, 0, line.length)::containsKey).findFirst();
   }
 
   /** Returns a line of a write. The number names the row in errors. */

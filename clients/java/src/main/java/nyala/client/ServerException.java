@@ -1,8 +1,8 @@
 package nyala.client;
 
 import java.time.Duration;
-import java.util.HashMap;
-import java.util.Map;
+import java.util.NavigableMap;
+import java.util.TreeMap;
 
 /** An error response, or a value that the client rejects as a node would. Match on {@link #code}, because messages may change. */
 public final class ServerException extends NyalaException {
@@ -10,7 +10,9 @@ public final class ServerException extends NyalaException {
   private final String code;
 
   /** The messages of bad rows, by their index in the request. */
-  final Map<Integer, String> badRows = new HashMap<>();
+  final NavigableMap<Integer, String> badRows = new TreeMap<>();
+  long rejected; // the rows that have overflowed, of which badRows has the first
+  transient Row details; // the response's field "error"
   Duration retryAfter = Duration.ZERO;
 
   ServerException(int status, String code, String message) {
@@ -21,6 +23,11 @@ public final class ServerException extends NyalaException {
 
   static ServerException badRow(String message) {
     return new ServerException(400, "bad_row", message);
+  }
+
+  /** Reports whether this is the result of applying a write. Every attempt with its source and sequence number has that result. */
+  boolean decided() {
+    return code.equals("overflow") || code.equals("condition_failed");
   }
 
   @Override

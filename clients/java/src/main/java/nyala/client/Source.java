@@ -7,6 +7,7 @@ import java.util.UUID;
 
 /** A writer's source and position. The writer's lock guards it. */
 final class Source {
+  final String nonce = UUID.randomUUID().toString(); // distinguishes this writer's increments from equal ones of another
   String name;
   boolean temporary;
   volatile long position;

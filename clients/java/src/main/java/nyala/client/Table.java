@@ -84,10 +84,58 @@ public final class Table {
   /**
    * Validates all rows, and writes them in order. A large put without a source takes several requests.
    *
+   * @throws OverflowException if some rows of a merge are rejected, and all others are stored
    * @throws UnknownOutcomeException if any rows may be stored. After every other exception, none is
    */
   public Written put(Collection<? extends Map<String, ?>> rows, WriteOptions options) {
-    return new Put(routes, rows, options, start()).run();
+    return new Put(routes, rows, options, Op.UPSERT, start()).run();
+  }
+
+  /** Inserts or replaces a row if a condition is true for the stored one. An absent row has null in each column, also in its key. */
+  public Outcome putIf(Map<String, ?> row, Condition condition) {
+    return putIf(row, condition, new WriteOptions());
+  }
+
+  /** Like {@link #putIf(Map, Condition)}, with any operation. With {@link Op#MERGE}, it is HBase's checkAndPut. */
+  public Outcome putIf(Map<String, ?> row, Condition condition, WriteOptions options) {
+    return new Put(routes, Collections.singletonList(row), options, Op.UPSERT, start()).runIf(condition);
+  }
+
+  /** Deletes a row if a condition is true for it, like HBase's checkAndDelete. */
+  public Outcome deleteIf(Map<String, ?> key, Condition condition) {
+    return deleteIf(key, condition, new WriteOptions());
+  }
+
+  /** Like {@link #deleteIf(Map, Condition)}. The options may have a source. */
+  public Outcome deleteIf(Map<String, ?> key, Condition condition, WriteOptions options) {
+    Arguments.require(options.op == null || options.op == Op.DELETE, "deleteIf takes no other operation");
+    return putIf(key, condition, options.copy(Op.DELETE));
+  }
+
+  /** Merges a row and returns the result, like HBase's Increment. */
+  public Row mergeAndGet(Map<String, ?> row) {
+    return mergeAndGet(row, new WriteOptions());
+  }
+
+  /** Like {@link #mergeAndGet(Collection, WriteOptions)}, for one row. */
+  public Row mergeAndGet(Map<String, ?> row, WriteOptions options) {
+    return mergeAndGet(Collections.singletonList(row), options).get(0);
+  }
+
+  /** Like {@link #mergeAndGet(Collection, WriteOptions)}, without a source. */
+  public List<Row> mergeAndGet(Collection<? extends Map<String, ?>> rows) {
+    return mergeAndGet(rows, new WriteOptions());
+  }
+
+  /**
+   * Merges up to 512 rows in one request, and returns each as it was just after its merge. The options may have a source. It fails like a
+   * put, and needs the right to read.
+   *
+   * @throws ResultLostException if the rows are merged, but the results are not known
+   */
+  public List<Row> mergeAndGet(Collection<? extends Map<String, ?>> rows, WriteOptions options) {
+    Arguments.require(options.op == null || options.op == Op.MERGE, "mergeAndGet takes no other operation");
+    return new Put(routes, rows, options, Op.MERGE, start()).runReturning();
   }
 
   /** Opens a writer with the default options. */

@@ -1,20 +1,30 @@
 package nyala.client;
 
 import java.util.Objects;
+import java.util.function.BooleanSupplier;
 
 /** The options of a put. Each method changes these options and returns them. */
 public final class WriteOptions {
-  Op op = Op.UPSERT;
+  Op op; // null for the call's default
   String source;
   long sequence;
   boolean resend;
-  boolean contiguous; // set by a writer with replay
 
-  /** Creates the options of a plain upsert. */
+  // A put sets these in its copy.
+  String condition;
+  boolean returning;
+  boolean idempotent = true;
+
+  // A writer sets these.
+  boolean contiguous;
+  String nonce;
+  BooleanSupplier expired = () -> false; // the nodes may have forgotten the source
+
+  /** Creates the default options. */
   public WriteOptions() {
   }
 
-  /** Sets the operation. */
+  /** Sets the operation. That of a put is otherwise an upsert. */
   public WriteOptions op(Op op) {
     this.op = Objects.requireNonNull(op);
     return this;
@@ -27,9 +37,17 @@ public final class WriteOptions {
     return this;
   }
 
-  /** Retries a put without a source after an unknown outcome. It may then take effect twice, and overwrite a newer write of its key. */
+  /**
+   * Retries a put without a source after an unknown outcome. It may then take effect twice, and overwrite a newer write of its key. A
+   * conditional write and a merge into a sum column reject it.
+   */
   public WriteOptions resend(boolean resend) {
     this.resend = resend;
     return this;
+  }
+
+  WriteOptions copy(Op defaultOp) {
+    WriteOptions copy = new WriteOptions().op(op == null ? defaultOp : op).resend(resend);
+    return source == null ? copy : copy.source(source, sequence);
   }
 }

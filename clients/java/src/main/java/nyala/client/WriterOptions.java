@@ -35,7 +35,7 @@ public final class WriterOptions {
 
   /**
    * Promises that the caller resumes the same input at {@link RowWriter#position}. The writer can then complete a batch that a crash has
-   * interrupted. It needs a source, and never skips a row.
+   * interrupted. It needs a source, and skips only a row that overflows, which the position counts and the next flush reports.
    */
   public WriterOptions replay(boolean replay) {
     this.replay = replay;

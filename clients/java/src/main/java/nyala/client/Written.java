@@ -12,6 +12,10 @@ public final class Written {
     this.timestamp = timestamp;
   }
 
+  static Written of(Row response) {
+    return new Written(Json.integer(response, "rows"), Json.integer(response, "ignored"), Json.integer(response, "timestamp"));
+  }
+
   /** Returns the number of rows in the put. */
   public long rows() {
     return rows;

@@ -125,6 +125,17 @@ class RowWriterTest {
   }
 
   @Test
+  void longFlushStopsOnceItsSourceMayBeDeleted() {
+    var options = new WriterOptions().flushAge(Duration.ofHours(1));
+    options.clock = () -> Instant.ofEpochSecond(2000L * node.bodies.size());
+    node.handler = node.responding(502, "");
+    RowWriter writer = node.builder().attempts(4).build().table("t").writer(options);
+    writer.write(KEY);
+    assertThrows(UnknownOutcomeException.class, () -> writer.close(Duration.ofDays(1)));
+    assertEquals(2, node.bodies.size());
+  }
+
+  @Test
   void skippedRowsAreBounded() {
     node.handler = node.responding(400, BAD_ROW);
     RowWriter writer = node.table().writer();
