@@ -18,12 +18,21 @@ const FormatHBase Format = "hbase"
 type HBase struct {
 	Table string   // the records of other tables are skipped; "" means that none is
 	Text  []string // cells whose values are text, whatever their columns' types
+
+	RowKey   []KeyPart // nil means that one column takes the entire row key
+	Encoding string    // of keys and cells: phoenix, or "" for Bytes.toBytes
+	Unsigned []string  // cells that have one of Phoenix's UNSIGNED types
 }
 
 func (h *HBase) keySpecs() []keySpec {
+	unsigned := listKey("unsigned", &h.Unsigned, parseCell, `a list of cells such as ["0:QTY"]`)
+	unsigned.omit = len(h.Unsigned) == 0 // release 0.4.0 does not know the key
 	return []keySpec{
 		optionalKey("table", &h.Table, parseText),
 		listKey("text", &h.Text, parseCell, `a list of cells such as ["cf:price"]`),
+		partsKey("row_key", &h.RowKey),
+		optionalKey("encoding", &h.Encoding, choice("phoenix")),
+		unsigned,
 	}
 }
 
@@ -111,14 +120,20 @@ func (c *connectorSettings) checkCells() {
 			Message: "the records decide the operation and the column, and their timestamps can be any int64",
 			Hint:    "remove write and fields, and use a version_column of type int64"})
 	}
-	keys, cells := 0, map[string]bool{}
+	c.checkCellColumns()
+}
+
+// checkCellColumns checks what fills each column, and the settings that name cells.
+func (c *connectorSettings) checkCellColumns() {
+	t, at, object := c.table, c.Node("format").At, c.Object("format")
+	keys, cells := []string{}, map[string]bool{}
 	for _, name := range t.names {
 		key, _ := c.filledBy(name)
 		added, cell := key == "add" || key == "constants", t.CellOf(t.columns[name].Column)
 		cells[cell] = true
 		switch {
 		case slices.Contains(t.PrimaryKey, name) && !added:
-			keys++
+			keys = append(keys, name)
 		case slices.Contains(t.PrimaryKey, name):
 		case added:
 			c.Report(c.Node(key).At, c.Object(key),
@@ -128,9 +143,9 @@ func (c *connectorSettings) checkCells() {
 				yamldoc.Problem{Message: "no record fills or deletes column " + name, Hint: `set its cell, such as "cf:` + name + `"`})
 		}
 	}
-	if keys != 1 {
-		c.Report(at, object, yamldoc.Problemf("got %d columns for the row key in the primary key of table %s, want 1", keys, t.Name))
-	}
+	c.checkRowKey(keys)
+	c.checkSplitRows()
+	c.checkPhoenix(cells)
 	for _, path := range c.DropFields {
 		if !strings.Contains(path, ":") || len(pathNames(path)) > 1 {
 			c.Report(c.Node("drop_fields").At, c.Object("drop_fields"),

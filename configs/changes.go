@@ -96,6 +96,8 @@ func flatten(n *yamldoc.Node, path string) (leaves []leaf) {
 		for i, rule := range n.Items[1:] {
 			leaves = append(leaves, flatten(rule, "hash["+strconv.Itoa(i+2)+"]")...)
 		}
+	case isListOfMappings(n):
+		return []leaf{{path, mappingsJSON(n)}}
 	case n.Kind == yamldoc.KindList:
 		var texts []string
 		for _, item := range n.Items {

@@ -40,7 +40,7 @@ func defaultKey[T any](name string, field *T, fallback T, parse func(yamldoc.Val
 	k := keySpec{name: name, yaml: fmt.Sprint(*field),
 		read: func(s *section) { *field = yamldoc.Optional(s.Section, name, fallback, parse).Value }}
 	switch any(field).(type) {
-	case *bool, *int:
+	case *bool, *int, *int64:
 	default:
 		k.yaml = scalarText(k.yaml)
 	}

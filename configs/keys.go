@@ -74,6 +74,7 @@ var sectionNames = map[string]string{
 	"connectors[].fields.COLUMN": "a column in fields",
 	"connectors[].envelope":      "a connector's envelope",
 	"connectors[].hbase":         "a connector's hbase",
+	partSection:                  "a part of a row key",
 	"connectors[].csv":           "a connector's csv",
 	"kafka.schema_registry":      "kafka.schema_registry",
 }
@@ -138,7 +139,7 @@ func owner(key string) string {
 		if section == "node.destinations[]" || section == "backups[]" { // their keys are those of an export
 			continue
 		}
-		if section == "dead_letters" || section == "exports[].catalog" || section == "tables[].source" {
+		if section == "dead_letters" || section == "exports[].catalog" || section == "tables[].source" || section == partSection {
 			continue // their keys are more common elsewhere
 		}
 		if name != "" {

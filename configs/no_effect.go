@@ -99,6 +99,11 @@ func (c *connectorSettings) ineffectiveForColumns() (list []ineffectiveSetting) 
 	evolves := c.OnUnknownField == UnknownFieldEvolve
 	unit, zone, nullable := evolves, evolves, evolves
 	for _, column := range c.table.Columns {
+		if i := slices.IndexFunc(c.HBase.RowKey, func(p KeyPart) bool { return p.Column == column.Name }); i >= 0 {
+			part := c.HBase.RowKey[i]
+			unit = unit || isTime(column.Type.kind()) && part.Unit == "" && part.Pattern == ""
+			continue
+		}
 		own := c.fields[column.Name]
 		_, ofValue := c.valuePath(column.Name)
 		if column.holds(schema.Timestamp) && (ofValue || c.adds(column.Name, AddKey) || c.adds(column.Name, AddHeader)) {

@@ -43,7 +43,9 @@ func (p Properties) flatten(key string, n *yamldoc.Node) {
 	for _, item := range n.Items {
 		items = append(items, item.Text)
 	}
-	if items != nil {
+	if isListOfMappings(n) {
+		p[key] = mappingsJSON(n)
+	} else if items != nil {
 		p[key] = strings.Join(items, ",")
 		if !slices.Equal(splitList(p[key]), items) {
 			text, _ := json.Marshal(items) // strings cannot fail
@@ -52,6 +54,27 @@ func (p Properties) flatten(key string, n *yamldoc.Node) {
 	} else if n.Kind <= yamldoc.KindBool && (n.Text != "" || strings.HasPrefix(key, "constants.")) {
 		p[key] = n.Text
 	}
+}
+
+func isListOfMappings(n *yamldoc.Node) bool {
+	return len(n.Items) > 0 && n.Items[0].Kind == yamldoc.KindMapping
+}
+
+// mappingsJSON returns a list of mappings with single values as JSON.
+func mappingsJSON(list *yamldoc.Node) string {
+	var items []string
+	for _, n := range list.Items {
+		var pairs []string
+		for _, e := range n.Entries {
+			value := []byte(e.Value.Text)
+			if e.Value.Kind == yamldoc.KindText {
+				value, _ = json.Marshal(e.Value.Text) // strings cannot fail
+			}
+			pairs = append(pairs, `"`+e.Key.Text+`"`, string(value))
+		}
+		items = append(items, flowMapping(pairs...))
+	}
+	return "[" + strings.Join(items, ", ") + "]"
 }
 
 func splitList(text string) (items []string) {
@@ -131,6 +154,8 @@ func (p Properties) Submission() (_ Submission, keyOfLine map[int]string) {
 
 func propertyText(kind, text string) string {
 	switch word := strings.ToLower(strings.TrimSpace(text)); {
+	case kind == "LIST" && strings.HasPrefix(word, "[") && json.Unmarshal([]byte(text), new([]map[string]any)) == nil:
+		return strings.NewReplacer("\n", " ", "\r", " ", "\t", " ").Replace(text) // JSON is YAML
 	case kind == "LIST":
 		return flowList(splitList(text))
 	case kind == "BOOLEAN" && (word == "true" || word == "false"), kind == "INT" && strings.Trim(word, "0123456789") == "":

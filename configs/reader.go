@@ -20,6 +20,7 @@ type reader struct {
 	templates map[string]template // as in Config
 	creators  []Connector         // likewise
 	submitted bool                // the text is a Submission, and the other sections are in the node's file
+	running   []Connector         // those of the definition that the Submission changes
 	hasKafka  bool                // the file has a kafka section, valid or not
 
 	defaultMemory int64 // set by MemoryLimit; 0 means defaultMemoryBytes

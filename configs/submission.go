@@ -137,6 +137,7 @@ func (s Submission) Resolve(current *Config, check func(*Config) []Rejection, op
 		r.keepCreated(root, base, current.created())
 	}
 	next := *current
+	r.running = current.Connectors
 	r.submitted, r.hasKafka, r.hasRegistry = true, current.Kafka != nil, current.Kafka != nil && current.Kafka.SchemaRegistry != nil
 	r.readDefinition(r.section(root, "", "", root.At), &next)
 	if len(r.Errors) == 0 {

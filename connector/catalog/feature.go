@@ -52,6 +52,9 @@ const FeatureHandshakeFormat Feature = "data formats in the handshake"
 // FeatureSourceTables: the definition and the catalog know the source tables of change events.
 const FeatureSourceTables Feature = "source tables"
 
+// FeatureKeyLayouts: the definition and the settings describe the bytes of HBase's keys.
+const FeatureKeyLayouts Feature = "layouts of HBase's keys"
+
 // The other features of data format 8.
 const (
 	FeatureSecondSemantics  Feature = "the second semantics of writes"
@@ -106,6 +109,7 @@ var formatOfFeature = map[Feature]int{
 	featurePurgedErrors:     7,
 	featureLostTableIDs:     7,
 	featurePuts:             7,
+	FeatureKeyLayouts:       8,
 	FeatureSourceTables:     8,
 	FeatureHandshakeFormat:  8,
 

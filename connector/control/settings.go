@@ -122,7 +122,7 @@ func (s *settings) needsFormat6() bool {
 
 // oldestRules returns the oldest decoding rules that support everything that the settings use.
 func (s *settings) oldestRules() decode.Rules {
-	if !s.Source.IsZero() || s.Envelope.BeforePrefix != "" {
+	if !s.Source.IsZero() || s.Envelope.BeforePrefix != "" || s.HBase.HasLayout() {
 		return decode.FifthRules
 	}
 	for _, source := range s.Add {
@@ -175,7 +175,8 @@ func settingsOf(k configs.Connector) settings {
 		},
 		format6Settings: format6Settings{KeyFormat: k.KeyFormat, Rows: k.Rows, Decimals: k.Decimals},
 	}
-	s.HBase = decode.HBase{Table: k.HBase.Table, Text: slices.Sorted(slices.Values(k.HBase.Text))}
+	s.HBase = decode.HBase{Table: k.HBase.Table, Text: slices.Sorted(slices.Values(k.HBase.Text)),
+		RowKey: keyParts(k.HBase.RowKey), Encoding: k.HBase.Encoding, Unsigned: slices.Sorted(slices.Values(k.HBase.Unsigned))}
 	if k.Nested != configs.NestedJSON {
 		s.Nested = k.Nested
 	}
@@ -207,6 +208,13 @@ func settingsOf(k configs.Connector) settings {
 		s.Add[a.Column] = a.String()
 	}
 	return s
+}
+
+func keyParts(parts []configs.KeyPart) (out []decode.KeyPart) {
+	for _, p := range parts {
+		out = append(out, decode.KeyPart(p))
+	}
+	return out
 }
 
 // parseSettings parses settings as the catalog stores them. newest is the newest decoding rules

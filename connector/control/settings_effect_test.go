@@ -148,8 +148,10 @@ var effectSettings = map[string][]string{
 	"rescue":       {"extra"},
 	"envelope":     {"canal"},
 
-	"hbase.table": {"other"},
-	"hbase.text":  {"['f:note']", "['f:absent']"},
+	"hbase.row_key":  {"[{column: id, reversed: true}]"},
+	"hbase.encoding": {"phoenix"},
+	"hbase.table":    {"other"},
+	"hbase.text":     {"['f:note']", "['f:absent']"},
 
 	"csv.separator": {`";"`},
 	"csv.header":    {"true"},
@@ -172,6 +174,10 @@ var notOfRecords = []string{
 	// TestOutcomesOfEvents in package envelope has these.
 	"envelope.like", "envelope.op", "envelope.row", "envelope.before", "envelope.key", "envelope.types", "envelope.table", "envelope.only",
 	"envelope.upsert", "envelope.merge", "envelope.delete", "envelope.truncate", "envelope.skip", "envelope.before_prefix",
+	// The tests of package hbase have these.
+	"hbase.unsigned", "hbase.row_key[].column", "hbase.row_key[].salt", "hbase.row_key[].buckets", "hbase.row_key[].literal",
+	"hbase.row_key[].length", "hbase.row_key[].until", "hbase.row_key[].encoding", "hbase.row_key[].unit", "hbase.row_key[].pattern",
+	"hbase.row_key[].reversed", "hbase.row_key[].max", "hbase.row_key[].descending",
 	"format", "csv", "hbase", // the rows and columns of this test
 }
 

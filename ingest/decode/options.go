@@ -111,6 +111,29 @@ const FormatHBase = "hbase"
 type HBase struct {
 	Table string   `json:"table,omitempty"` // the records of other tables are skipped; empty: none is
 	Text  []string `json:"text,omitempty"`  // cells whose values are text, whatever their columns' types
+
+	RowKey   []KeyPart `json:"row_key,omitempty"`  // nil: one column takes the entire row key
+	Encoding string    `json:"encoding,omitempty"` // phoenix, or empty for Bytes.toBytes
+	Unsigned []string  `json:"unsigned,omitempty"` // cells that have one of Phoenix's UNSIGNED types
+}
+
+// HasLayout reports whether the settings describe the bytes of keys, which needs FifthRules.
+func (h *HBase) HasLayout() bool { return len(h.RowKey) > 0 || h.Encoding != "" }
+
+// KeyPart is a part of an HBase row key. configs.KeyPart describes its fields.
+type KeyPart struct {
+	Column     string `json:"column,omitempty"`
+	Salt       string `json:"salt,omitempty"`
+	Literal    string `json:"literal,omitempty"`
+	Buckets    int    `json:"buckets,omitempty"`
+	Length     int    `json:"length,omitempty"`
+	Until      string `json:"until,omitempty"`
+	Encoding   string `json:"encoding,omitempty"`
+	Pattern    string `json:"pattern,omitempty"`
+	Unit       string `json:"unit,omitempty"`
+	Reversed   bool   `json:"reversed,omitempty"`
+	Descending bool   `json:"descending,omitempty"`
+	Max        int64  `json:"max,omitempty"`
 }
 
 // DroppedPaths returns the paths of Drop and then of Ignored, in the same form as Path.

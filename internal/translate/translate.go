@@ -139,6 +139,10 @@ func (f *format) Key(key []byte) decode.Reason {
 	if f.Options.Envelope != nil {
 		return decode.NoRow
 	}
+	if f.Options.HBase.HasLayout() { // the key would be read without the layout, and delete another row
+		f.Fault.Got = "a tombstone"
+		return f.Stop(decode.BadSyntax, -1, 0, "a cell or a delete, as HBase's Kafka proxy writes it")
+	}
 	return f.Decoder.Key(key)
 }
 

@@ -3,6 +3,7 @@ package hbase
 // The merge that a record becomes.
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -20,6 +21,7 @@ type translator struct {
 	key, version, cellVersions *schema.Column
 
 	columns map[string]*schema.Column // by cell; nil for one that is dropped
+	rowKey  *Layout                   // nil: key takes the entire row key
 	object  []byte
 }
 
@@ -43,6 +45,9 @@ func New(o decode.Options) (decode.Format, error) {
 			t.columns[c.Cell] = c
 		}
 	}
+	if err := t.setRowKey(); err != nil {
+		return nil, err
+	}
 	return translate.New(o, t)
 }
 
@@ -62,8 +67,7 @@ func (t *translator) Translate(record *decode.Record, out *translate.Rows) error
 	if unwanted && !t.Probe || t.HBase.Table != "" && t.HBase.Table != string(r.Table) {
 		return nil
 	}
-	t.object = append(t.object[:0], '{')
-	if err := t.appendMember(t.key.Name, t.key, r.Row, false); err != nil {
+	if err := t.beginRow(r.Row); err != nil {
 		return err
 	}
 	versions, types := `:{"cells":{`, []decode.Field{}
@@ -71,15 +75,12 @@ func (t *translator) Translate(record *decode.Record, out *translate.Rows) error
 	case r.Delete:
 		versions = `:{"deleted":{`
 	case column != nil:
-		if err := t.appendMember(cell, column, r.Value, slices.Contains(t.HBase.Text, cell)); err != nil {
+		if err := t.appendMember(cell, column, r.Value, t.encodingOf(cell)); err != nil {
 			return err
 		}
 	default:
 		t.object = append(decode.AppendQuoted(t.object, []byte(cell)), ":0,"...)
-		types = []decode.Field{translate.Field(cell, KindOf(r.Value))}
-		if IsZero(r.Value) {
-			types[0].Type.Kind = schema.Binary // a wrong guess would misread all later values
-		}
+		types = []decode.Field{translate.Field(cell, t.kindOfNew(cell, r.Value))}
 	}
 	b := append(decode.AppendQuoted(t.object, []byte(t.version.Name)), ':')
 	b = append(strconv.AppendInt(b, r.Timestamp, 10), ',')
@@ -94,11 +95,56 @@ func (t *translator) Translate(record *decode.Record, out *translate.Rows) error
 	return nil
 }
 
-func (t *translator) appendMember(name string, c *schema.Column, value []byte, isText bool) error {
-	object, want := appendValue(append(decode.AppendQuoted(t.object, []byte(name)), ':'), value, c.Type, isText)
+func (t *translator) appendMember(name string, c *schema.Column, value []byte, encoding string) error {
+	object, want := appendEncoded(append(decode.AppendQuoted(t.object, []byte(name)), ':'), value, c, encoding)
 	if want != "" {
 		return &decode.BadRecord{Reason: decode.BadType, Column: c.Name, Got: fmt.Sprintf("a value of %d bytes", len(value)), Want: want}
 	}
 	t.object = append(object, ',')
 	return nil
+}
+
+func (t *translator) setRowKey() (err error) {
+	parts := t.HBase.RowKey
+	if len(parts) == 0 && t.HBase.Encoding == Phoenix {
+		parts = []decode.KeyPart{{Column: t.key.Name}}
+	}
+	if len(parts) > 0 {
+		t.rowKey, err = NewLayout("row key", parts, &t.Options)
+	}
+	return err
+}
+
+// beginRow starts the object with the columns of the row key.
+func (t *translator) beginRow(key []byte) (err error) {
+	t.object = append(t.object[:0], '{')
+	if t.rowKey == nil {
+		return t.appendMember(t.key.Name, t.key, key, Bytes)
+	}
+	t.object, err = t.rowKey.Append(t.object, key)
+	return err
+}
+
+func (t *translator) encodingOf(cell string) string {
+	switch {
+	case slices.Contains(t.HBase.Text, cell):
+		return Text
+	case slices.Contains(t.HBase.Unsigned, cell):
+		return phoenixUnsigned
+	}
+	return cmp.Or(t.HBase.Encoding, Bytes)
+}
+
+// kindOfNew returns the type of the column that evolve adds for a cell. It is binary if the value
+// shows none, because a wrong guess would misread all later values.
+func (t *translator) kindOfNew(cell string, value []byte) schema.Kind {
+	switch {
+	case t.HBase.Encoding == Phoenix && IsPhoenixEmptyCell(cell):
+		return schema.Bool
+	case t.HBase.Encoding == Phoenix:
+		return PhoenixKindOf(value)
+	case IsZero(value), len(value) == 0 && t.Since(decode.FifthRules):
+		return schema.Binary
+	}
+	return KindOf(value)
 }

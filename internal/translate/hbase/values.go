@@ -20,7 +20,6 @@ import (
 // KindOf guesses the type of a column from one value. A float is told from an integer by its exponent.
 func KindOf(v []byte) schema.Kind {
 	control := func(c rune) bool { return unicode.IsControl(c) && !unicode.IsSpace(c) }
-	usual := func(f float64) bool { return 1e-9 < math.Abs(f) && math.Abs(f) < 1e12 }
 	switch {
 	case utf8.Valid(v) && !bytes.ContainsFunc(v, control):
 		return schema.String
@@ -40,6 +39,8 @@ func KindOf(v []byte) schema.Kind {
 	return schema.Binary
 }
 
+func usual(f float64) bool { return 1e-9 < math.Abs(f) && math.Abs(f) < 1e12 }
+
 // IsZero reports whether v is a zero, which looks the same as an integer and as a float.
 func IsZero(v []byte) bool { return (len(v) == 4 || len(v) == 8) && integerOf(v) == 0 }
 
@@ -56,6 +57,17 @@ func floatOf(v []byte) float64 {
 		return float64(math.Float32frombits(binary.BigEndian.Uint32(v)))
 	}
 	return math.Float64frombits(binary.BigEndian.Uint64(v))
+}
+
+// appendEncoded is appendValue for any encoding.
+func appendEncoded(dst, v []byte, c *schema.Column, encoding string) (_ []byte, want string) {
+	switch {
+	case encoding == Bytes || encoding == Text:
+		return appendValue(dst, v, c.Type, encoding == Text)
+	case c.Type.Kind == schema.Bool && IsPhoenixEmptyCell(c.Cell):
+		return append(dst, "true"...), ""
+	}
+	return appendPhoenix(dst, v, c.Type, encoding == phoenixUnsigned)
 }
 
 // appendValue appends a value as JSON for a column. If it does not fit, want says what would.

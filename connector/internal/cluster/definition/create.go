@@ -88,6 +88,12 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) []configs.Re
 		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "page_size needs data format %d",
 			catalog.FeaturePageSizes.Format())}
 	}
+	hasLayout := slices.ContainsFunc(slices.Concat(next.Connectors, next.Creators),
+		func(k configs.Connector) bool { return k.HBase.RowKey != nil || k.HBase.Encoding != "" })
+	if hasLayout && !view.Supports(catalog.FeatureKeyLayouts) {
+		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "hbase.row_key and hbase.encoding need data format %d",
+			catalog.FeatureKeyLayouts.Format())}
+	}
 	inTable := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return !t.Source.IsZero() || t.CreatedAs != "" })
 	inConnector := slices.ContainsFunc(slices.Concat(next.Connectors, next.Creators),
 		func(k configs.Connector) bool { return k.Envelope.BeforePrefix != "" })

@@ -184,7 +184,7 @@ func (f *feed) checkType(i, at int, first *feed) {
 	oldUnit := timeForm(&first.before.Options, was.Name).Unit
 	f.Command.Sources[i].Nanos = unitNanos[oldUnit]
 	switch {
-	case recordformat.Of(f.after.Format).Cells && !to.Holds(from):
+	case recordformat.Of(f.after.Format).Cells && (!to.Holds(from) || f.after.HBase.HasLayout() && f.typeSetsLength(i)):
 		f.reject(path, "drop the column, add one with the same cell, and seek back; the row key needs a new table",
 			"connector %s reads the bytes of column %s by its type, so the copied values would differ", f.name, c.Name)
 	case f.sameNumber(from, to):
@@ -204,6 +204,15 @@ func (f *feed) checkType(i, at int, first *feed) {
 		usual := !manyForms && !either(schema.Binary) && !either(schema.JSON) || f.name == "" && !slices.Contains(f.after.Schema.Key, i)
 		f.doubt(i, usual, newTable, "changes from %s to %s", from, to)
 	}
+}
+
+// typeSetsLength reports whether a column's type may decide how many bytes of an HBase key it takes.
+func (f *feed) typeSetsLength(column int) bool {
+	name := f.after.Schema.Columns[column].Name
+	return slices.Contains(f.after.Schema.Key, column) && f.after.Add[name] == "" &&
+		!slices.ContainsFunc(f.after.HBase.RowKey, func(p decode.KeyPart) bool {
+			return p.Column == name && (p.Length > 0 || p.Encoding == "text")
+		})
 }
 
 // sameNumber reports whether a column has the exact number of each record, whatever its notation.
