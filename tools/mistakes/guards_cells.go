@@ -6,7 +6,12 @@ func cellGuards() []guard {
 	const node, changes = "connector/internal/node", "TestHBaseCellsSurviveChangesOfTheTable"
 	skip := func(file, condition string) []edit { return []edit{{file, condition, `($code) && !$broken`}} }
 	always := func(file, condition string) []edit { return []edit{{file, condition, `($code || $broken)`}} }
+	const keys, collisions = "internal/translate/hbase", "FuzzDifferentKeysStayDifferent"
 	return []guard{
+		{rule{"a row key may have trailing bytes", skip(keys+"/layout.go", `len(after) > 0`)}, keys, collisions, "both become"},
+		{rule{"a number in a row key may have any padding", always(keys+"/part_values.go", `string(v) == fmt.Sprintf("%0*d", length, n)`)},
+			keys, collisions, "both become"},
+		{rule{"a row key loses its nanoseconds", skip(keys+"/times.go", `at.Nanosecond()%1000 != 0`)}, keys, collisions, "both become"},
 		{rule{"a put wins against a delete of its version", []edit{{"store/batch/cell_versions.go", `version <= upTo`,
 			`($code && !($broken && version == upTo))`}}}, "store", "TestMarkersKeepTheirCellVersions", "want the put to be outdated"},
 		{rule{"the oldest marker has a key's deletes", []edit{{"store/cell_versions.go", `newest[i] < marker.at`,

@@ -6,12 +6,16 @@ import (
 	"encoding/binary"
 	"fmt"
 	"maps"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/twmb/franz-go/pkg/kfake"
+
+	"nyala/internal/translate/hbase"
 )
 
 // HBaseDefinition mirrors the table of HBaseHistory.
@@ -39,8 +43,13 @@ var hbaseCells = []string{"a:x", "a:y", "b:"}
 
 // NewHBaseCluster returns a cluster with HBaseDefinition, and a topic of three partitions.
 func NewHBaseCluster(t *testing.T, nodes int, seed uint64) *Cluster {
+	return NewHBaseClusterOf(t, nodes, seed, HBaseDefinition)
+}
+
+// NewHBaseClusterOf is NewHBaseCluster with another definition.
+func NewHBaseClusterOf(t *testing.T, nodes int, seed uint64, definition string) *Cluster {
 	head, _, _ := strings.Cut(versionsConfig, "tables:")
-	return NewOf(t, nodes, 1, seed, head+HBaseDefinition, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(3, "app"))
+	return NewOf(t, nodes, 1, seed, head+definition, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(3, "app"))
 }
 
 // HBaseCell is a put or a delete. A delete without a qualifier is that of the family.
@@ -98,4 +107,17 @@ func HBaseRows(history []HBaseCell) (rows []string) {
 		rows = append(rows, row)
 	}
 	return rows
+}
+
+// WithPhoenixKeys changes HBaseDefinition to read the row keys of PhoenixKey.
+func WithPhoenixKeys(definition string) string {
+	return strings.NewReplacer("    primary_key: [id]", "      - {name: at, type: timestamp}\n    primary_key: [id, at]",
+		"format: hbase", "format: hbase, hbase: {encoding: phoenix, "+
+			"row_key: [{salt: phoenix, buckets: 4}, {column: id}, {column: at, descending: true}]}").Replace(definition)
+}
+
+// PhoenixKey returns a row key of a salt, a VARCHAR and a descending DATE.
+func PhoenixKey(id string, at time.Time) string {
+	key := binary.BigEndian.AppendUint64([]byte(id+"\x00"), uint64(math.MaxInt64-at.UnixMilli()))
+	return string(append([]byte{hbase.PhoenixSalt(key, 4)}, key...))
 }

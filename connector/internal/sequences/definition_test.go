@@ -52,6 +52,7 @@ type definition struct {
 
 	format         *format
 	formatSettings object
+	keyLayout      *keyLayout // of HBase's row keys
 	write, unknown string
 	edition        int
 	zone           bool // times without one are at +02:00
@@ -94,6 +95,9 @@ func drawDefinition(t *rapid.T) definition {
 	}
 	d.drawColumns(t)
 	d.formatSettings = f.settings(t, &d)
+	if f.byCell {
+		d.chooseKeyLayout()
+	}
 	if f.byCell || d.formatSettings["envelope"] != nil {
 		d.edition = 2
 	}
@@ -299,8 +303,8 @@ func (d *definition) connectorSection() object {
 	}
 	if !d.format.byCell {
 		d.mapFields(k)
-	} else if d.at("n") != nil {
-		k["hbase"] = object{"table": "t", "text": []any{"d:n"}}
+	} else {
+		k["hbase"] = d.hbaseSection()
 	}
 	return k
 }

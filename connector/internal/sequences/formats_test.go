@@ -225,7 +225,7 @@ func encodeProtobuf(d *definition, w write) (key, value []byte) {
 }
 
 // encodeHBase writes the delete of a row as that of its only family.
-func encodeHBase(_ *definition, w write) (key, value []byte) {
+func encodeHBase(d *definition, w write) (key, value []byte) {
 	var qualifier, content string
 	for path, v := range w.fields {
 		qualifier, content = path, fmt.Sprint(v)
@@ -233,7 +233,7 @@ func encodeHBase(_ *definition, w write) (key, value []byte) {
 			content = map[bool]string{false: "\x00", true: "\xff"}[flag]
 		}
 	}
-	row := string(binary.BigEndian.AppendUint64(nil, uint64(w.id)))
+	row := d.keyLayout.encode(w.id)
 	for _, v := range []any{row, w.version, w.op != "merge", content, qualifier, "d", "t"} {
 		value = appendAvro(value, v)
 	}

@@ -61,6 +61,11 @@ func (s *simulation) prepareVersioned() {
 		config = config[:strings.Index(config, "tables:")] + strings.NewReplacer("events", versionedTable, "app", versionedTable,
 			"buckets: 2", "buckets: 1").Replace(clustertest.HBaseDefinition)
 	}
+	splitKeys := byCell && s.Seed%2 == 1
+	if splitKeys {
+		config = clustertest.WithPhoenixKeys(config)
+		s.Happened("row key layout")
+	}
 	more, err := configs.Parse("versioned.yaml", []byte(config), nil, nil)
 	if err = errors.Join(err, s.Broker.CreateTopic(versionedTable, versionedPartitions, nil)); err != nil {
 		s.T.Fatal(err)
@@ -68,7 +73,7 @@ func (s *simulation) prepareVersioned() {
 	s.versioned = &versioned{columns: []string{"id", "v", "text"}}
 	rng := rand.New(rand.NewPCG(s.Seed, 33))
 	if byCell {
-		s.versioned.planCells(rng)
+		s.versioned.planCells(rng, splitKeys)
 		s.Happened("cell versions")
 	} else if rng.IntN(2) == 0 {
 		s.versioned.planVersions(rng)
@@ -100,10 +105,13 @@ func (v *versioned) planVersions(rng *rand.Rand) {
 	}
 }
 
-func (v *versioned) planCells(rng *rand.Rand) {
+func (v *versioned) planCells(rng *rand.Rand, splitKeys bool) {
 	cells := clustertest.HBaseHistory(rng, 20)
 	v.columns, v.rows = clustertest.HBaseColumns, clustertest.HBaseRows(cells)
 	for _, c := range cells {
+		if splitKeys {
+			c.Row = clustertest.PhoenixKey(c.Row, time.Unix(1e9, 0))
+		}
 		v.add(rng.IntN(versionedPartitions), c.String())
 	}
 }

@@ -5,6 +5,7 @@ package hbase
 import (
 	"bytes"
 	"fmt"
+	"slices"
 
 	"nyala/ingest/decode"
 )
@@ -21,13 +22,18 @@ type Layout struct {
 
 // NewLayout checks the parts against their columns in o.Schema. what names the key in errors.
 func NewLayout(what string, parts []decode.KeyPart, o *decode.Options) (*Layout, error) {
-	l := &Layout{what: what}
-	for i, declared := range parts {
-		p, err := newPart(declared, o, i == len(parts)-1)
+	l, following := &Layout{what, make([]part, len(parts))}, 0
+	for i, declared := range slices.Backward(parts) {
+		p, err := newPart(declared, o, following)
 		if err != nil {
 			return nil, &decode.SettingError{Setting: "hbase", Err: fmt.Errorf("part %d of the %s: %w", i+1, what, err)}
 		}
-		l.parts = append(l.parts, p)
+		l.parts[i] = p
+		if p.Length > 0 && following >= 0 {
+			following += p.Length + len(p.delimiter)
+		} else {
+			following = -1
+		}
 	}
 	return l, nil
 }
@@ -74,7 +80,8 @@ func (p *part) cut(key []byte) (value, rest []byte, want string) {
 	case p.terminated():
 		return cutPhoenix(key, p.Descending)
 	default:
-		value = key
+		end := max(0, len(key)-p.following)
+		value, rest = key[:end], key[end:]
 	}
 	if !found {
 		return nil, nil, "the delimiter '" + p.Until + "' after it"

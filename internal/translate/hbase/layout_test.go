@@ -35,6 +35,7 @@ func keyReader(t testing.TB, types, parts string) (func(key []byte) (string, err
 	return func(key []byte) (string, error) {
 		r, rows := putOf("", nil), batch.NewBuilder(s.Columns, 1)
 		r.Row, r.Delete = key, true
+		defer f.Release()
 		if _, err := decode.Decode(f, &decode.Record{Value: encode(r)}, rows); err != nil {
 			return "", err
 		}
@@ -69,6 +70,8 @@ var keyCases = [][4]string{
 	{"int16 int8", digits, "12\x00_0070", "no further bytes"},
 	{"int64 binary", `{literal: "e:"}, {column: "a", length: 2, until: "/"}, {column: "b"}`, "e:\xff\xfe/\x00", "-2 AA=="},
 	{"string", `{literal: "e:"}, {column: "a"}`, "f:x", "the literal 'e:'"},
+	{"string int8", `{column: "a"}, {literal: "_"}, {column: "b", until: ";"}`, "x_y_\x07;", "x_y 7"},
+	{"string int32", `{column: "a"}, {column: "b"}`, "xy", "want 4 bytes"},
 	{"int32", `{column: "a", reversed: true}`, "\x7f\xff\xff\x00", "255"},
 	{"timestamp", `{column: "a", length: 4, unit: "s", descending: true}`, "\xff\xff\xff\xfe", "1970-01-01T00:00:01"},
 	{"timestamp", `{column: "a", encoding: "text", reversed: true, max: 9999}`, "7999", "1970-01-01T00:00:02"},
@@ -93,7 +96,8 @@ var keyCases = [][4]string{
 
 	{"string", `{salt: "phoenix"}, {column: "a"}`, "", "buckets: N"},
 	{"string", `{salt: "computed", column: "a"}`, "", "want {column"},
-	{"string", `{column: "a"}, {salt: "computed"}`, "", "part 1 of the row key: its end is unknown"},
+	{"string", `{column: "a", length: 1}, {salt: "computed"}`, "", "part 2 of the row key: its end is unknown"},
+	{"string string", `{column: "a"}, {column: "b"}`, "", "part 1 of the row key: its end is unknown"},
 	{"string", `{column: "a", until: "\\0"}`, "", "at each backslash"},
 	{"string", `{column: "a", reversed: true}`, "", "reversed subtracts"},
 	{"string", `{column: "a", pattern: "yyyy"}`, "", "pattern needs"},
@@ -179,7 +183,9 @@ func TestPhoenixKeysAndCells(t *testing.T) {
 		if got := decodeInto(t, typ, o, encode(putOf("q", cell))); !strings.HasPrefix(got, want+" ") {
 			t.Errorf("%sgot the cell %s", line, got)
 		}
-		if kind := PhoenixKindOf(cell); kind != c.Type.Kind && kind != schema.Binary && (kind != schema.Int64 || !isTime(c.Type)) {
+		kind := PhoenixKindOf(cell)
+		keepsValue := kind == schema.Binary || kind == schema.String || kind == schema.Int64 && isTime(c.Type)
+		if kind != c.Type.Kind && !keepsValue {
 			t.Errorf("%sgot the guess %s", line, kind)
 		}
 		for i := 0; i < 2 && c.Type.Keyable(); i++ {

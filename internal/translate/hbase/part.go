@@ -31,10 +31,11 @@ type part struct {
 	literal, delimiter []byte
 	unit               decode.Unit
 	pattern            timePattern
+	following          int // the bytes of all later parts; -1 if that varies
 }
 
-func newPart(declared decode.KeyPart, o *decode.Options, last bool) (p part, err error) {
-	p.KeyPart = declared
+func newPart(declared decode.KeyPart, o *decode.Options, following int) (p part, err error) {
+	p.KeyPart, p.following = declared, following
 	if p.delimiter, err = unescape(p.Until); err != nil {
 		return p, err
 	}
@@ -54,7 +55,7 @@ func newPart(declared decode.KeyPart, o *decode.Options, last bool) (p part, err
 		return p, errors.New("want {column: NAME, ...}, {literal: TEXT}, {salt: phoenix, buckets: N}, " +
 			"or {salt: computed} with length or until")
 	}
-	if p.Length == 0 && p.Until == "" && !p.terminated() && (!last || p.Column == "") {
+	if p.Length == 0 && p.Until == "" && !p.terminated() && (following < 0 || p.Column == "") {
 		return p, errors.New("its end is unknown: set length or until")
 	}
 	return p, nil

@@ -145,7 +145,7 @@ func appendPhoenix(dst, v []byte, t schema.Type, unsigned bool) (_ []byte, want 
 func PhoenixKindOf(v []byte) schema.Kind {
 	_, isDecimal := phoenixDecimal(v)
 	switch n := len(v); {
-	case n == 0:
+	case n == 0, isDecimal && ':' <= v[0] && v[0] <= '@': // the usual negative decimals look like text
 	case KindOf(v) == schema.String:
 		return schema.String
 	case n == phoenixTimestampBytes && v[0] == 0x80 && v[1] == 0:

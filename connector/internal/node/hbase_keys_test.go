@@ -1,0 +1,61 @@
+package node_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/connector/catalog"
+	"nyala/connector/internal/clustertest"
+	"nyala/ingest/decode"
+)
+
+func newClusterWithKeys(t *testing.T, definition string) *hbaseCluster {
+	return &hbaseCluster{Cluster: clustertest.NewHBaseClusterOf(t, 1, 1, definition)}
+}
+
+func TestPartsOfRowKeysHaveRangesAndRetention(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterWithKeys(t, strings.Replace(clustertest.WithPhoenixKeys(clustertest.HBaseDefinition), "    history:",
+			"    range: {column: at, every: 1d, retain: 9d}\n    history:", 1))
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitRevision(1)
+		old, recent := clustertest.PhoenixKey("ann", time.Now().AddDate(0, 0, -5)), clustertest.PhoenixKey("ann", time.Now())
+		gone := clustertest.PhoenixKey("bob", time.Now())
+		c.send(putCell(old, "a:x", 1), putCell(recent, "a:x", 2), putCell(gone, "a:x", 1), putCell(recent, "a:y", 3),
+			deleteCell(gone, "a:", 1), putCell("\x09"+recent[1:], "a:x", 9), putCell(recent, "a:_0", 2))
+		c.WantEvents("n1", []string{"ann|a:x1|NULL|NULL", "ann|a:x2|a:y3|true"}, "id", "x", "y", "a__0")
+		c.AwaitRowCount("n1", "nyala.dead_letters", 1)
+		c.WantExact("n1", "events", 2)
+		c.Apply(clustertest.Adding(c.EditedTable("retain: 9d", "retain: 2d")))
+		c.AwaitRowCount("n1", "events", 1)
+	})
+}
+
+func TestRowKeysAreReadInOnlyOneWay(t *testing.T) {
+	plain := strings.Replace(clustertest.HBaseDefinition, "id, type: string", "id, type: int8", 1)
+	split := strings.Replace(plain, "format: hbase", "format: hbase, hbase: {row_key: [{column: id}]}", 1)
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterWithKeys(t, plain)
+		c.Rules["n1"], c.Formats["n1"] = decode.FourthRules, catalog.RollingFormat
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitRevision(1)
+		c.WantRejection(clustertest.Replacing(split), "need data format 8")
+	})
+	synctest.Test(t, func(t *testing.T) {
+		c := newClusterWithKeys(t, split)
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitRevision(1)
+		c.send(putCell("\x07", "a:x", 1))
+		c.ProduceTo("app", &kgo.Record{Key: []byte("7")})
+		c.AwaitRowCount("n1", "nyala.dead_letters", 1)
+		c.want("7|a:x1|NULL|NULL")
+		c.WantRejection(c.Rebuilding("type: int8", "type: int64"), "reads the bytes of column id by its type")
+	})
+}
