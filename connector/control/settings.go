@@ -122,7 +122,7 @@ func (s *settings) needsFormat6() bool {
 
 // oldestRules returns the oldest decoding rules that support everything that the settings use.
 func (s *settings) oldestRules() decode.Rules {
-	if !s.Source.IsZero() || s.Envelope.BeforePrefix != "" || s.HBase.HasLayout() {
+	if !s.Source.IsZero() || s.Envelope.BeforePrefix != "" || s.HBase.HasLayout() || len(s.HBase.Unsigned) > 0 {
 		return decode.FifthRules
 	}
 	for _, source := range s.Add {

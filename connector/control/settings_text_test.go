@@ -92,7 +92,7 @@ var unversioned = []string{
 }
 
 // visitFields calls visit for each single value below v, except those that are unversioned. It
-// gives an empty list one element.
+// gives an empty list one element meanwhile.
 func visitFields(path string, v reflect.Value, visit func(path string, v reflect.Value)) {
 	switch {
 	case slices.Contains(unversioned, path):
@@ -103,6 +103,7 @@ func visitFields(path string, v reflect.Value, visit func(path string, v reflect
 	case v.Kind() == reflect.Slice:
 		if v.Len() == 0 {
 			v.Set(reflect.MakeSlice(v.Type(), 1, 1))
+			defer v.SetZero()
 		}
 		visitFields(path, v.Index(0), visit)
 	default:
@@ -154,10 +155,11 @@ func TestEverySettingIsVersionedOrDeclaredUnversioned(t *testing.T) {
 type releasedSettings struct {
 	Format, Write, Late, Where, Schema, Message, Rows string
 	Fields, Add, Constants, Past, Future, CloudEvents any
-	Rescue, Nested, HBase, Translated                 any
+	Rescue, Nested, Translated                        any
 	Edition, Decimals                                 any
 
 	Rules    int
+	HBase    struct{ Table, Text any }
 	Envelope struct{ Like, Op, Row, Before, Key, Types, Table, Only, Upsert, Merge, Delete, Truncate, Skip any }
 	Times    map[string]struct{ Unit, Zone string }
 	CSV      struct {
