@@ -23,7 +23,7 @@ connectors: [{name: c, topics: [t], table: t, format: hbase, hbase: {table: "ns:
 `
 
 func TestErrorsOfCellsSayWhatWorks(t *testing.T) {
-	for _, c := range [][3]string{
+	checkVariants(t, fromHBase, [][3]string{
 		{"", "", ""},
 		{"table: t,", `table: t, drop_fields: ["cf:url"],`, ""},
 		{"table: t,", "table: t, drop_fields: [url],", "write family:qualifier"},
@@ -43,10 +43,16 @@ func TestErrorsOfCellsSayWhatWorks(t *testing.T) {
 		{"table: t,", "table: t, add: {v: timestamp},", "only HBase's cells can fill it"},
 		{"table: t,", "table: t, add: {id: key},", "got 0 columns for the row key"},
 		{"table: t,", "table: t, rescue: cells,", "rescued values have no versions"},
-	} {
+	})
+}
+
+// checkVariants replaces c[0] with c[1] in a file, and expects the message c[2], or none.
+func checkVariants(t *testing.T, file string, variants [][3]string) {
+	t.Helper()
+	for _, c := range variants {
 		message := ""
 		note := Doubts(func(f Fault) { message += f.Message })
-		config, err := Parse("f", []byte(strings.Replace(fromHBase, c[0], c[1], 1)), nil, nil, note)
+		config, err := Parse("f", []byte(strings.Replace(file, c[0], c[1], 1)), nil, nil, note)
 		if err != nil {
 			message += err.Error()
 		} else if stored, err := ParseStoredDefinition(config.StoredDefinition()); err != nil ||

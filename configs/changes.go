@@ -119,7 +119,7 @@ func flattenColumns(n *yamldoc.Node, prefix string) (leaves []leaf) {
 				text += " " + flag
 			}
 		}
-		for _, setting := range []string{"default", "from"} {
+		for _, setting := range []string{"default", "merge", "from"} {
 			if v := c.Get(setting); v != nil {
 				text += " " + setting + " " + cmp.Or(v.Text,
 					map[yamldoc.Kind]string{yamldoc.KindList: "[]", yamldoc.KindMapping: "{}"}[v.Kind])

@@ -108,7 +108,7 @@ func parseType(v yamldoc.Value) (Type, error) {
 // checks that depend on the type are skipped.
 type columnSettings struct {
 	Column
-	nameAt, typeAt, nullableAt, renamedAt, cellAt yamldoc.Position
+	nameAt, typeAt, nullableAt, renamedAt, cellAt, mergeAt yamldoc.Position
 }
 
 // readColumn reads one element of tables[].columns; ok is false when it has no usable name.
@@ -134,6 +134,7 @@ func (r *reader) readColumn(n *yamldoc.Node, table string, number int, at yamldo
 	if d := s.Node("default"); d != nil {
 		c.Default = s.readDefault(d, c.Column, kind.OK && nullable.OK)
 	}
+	s.readMergeRule(&c)
 	return c, name.OK
 }
 

@@ -139,6 +139,8 @@ type Column struct {
 	Nullable bool
 	Bloom    bool   // its files have a Bloom filter of it
 	Cell     string // its name in Table.CellVersions and in HBase; "" means Name
+	// Merge combines a merged value with the stored one; "" replaces it.
+	Merge schema.MergeRule
 	// RenamedFrom is the name that the column had, or "".
 	RenamedFrom string
 	// Default is the value for a record that lacks the field. If it is nil, the value is null, or

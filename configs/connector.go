@@ -95,6 +95,7 @@ func (c *connectorSettings) read(known tables) {
 	c.checkRows()
 	c.checkEnvelope()
 	c.checkMerge()
+	c.checkMergeRules()
 	c.checkVersions()
 	c.checkCells()
 	c.checkDecoding(len(c.Errors) == faults)

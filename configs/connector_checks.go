@@ -97,7 +97,7 @@ func (c *connectorSettings) checkRescue() {
 	case column == nil:
 	case column.Type.kind() != schema.JSON:
 		c.Report(at, object, yamldoc.Problemf("column %s is of type %s, want json", c.Rescue, column.Type).WithHint(definition))
-	case !column.Nullable || column.Default != nil:
+	case !column.Nullable || column.Default != nil || column.Merge != "":
 		c.Report(at, object, yamldoc.Problemf("column %s must be null in a row without rescued values", c.Rescue).WithHint(definition))
 	default:
 		if key, _ := c.filledBy(c.Rescue); key != "rescue" {

@@ -24,7 +24,7 @@ var keys = map[string][]string{
 	"kafka.tls":          clientTLSKeys,
 	"kafka.sasl":         slices.Concat([]string{"mechanism"}, mechanismKeys),
 	"tables[]":           tableKeys,
-	"tables[].columns[]": {"name", "type", "nullable", "default", "bloom", "cell", "renamed_from", "fields"},
+	"tables[].columns[]": {"name", "type", "nullable", "default", "merge", "bloom", "cell", "renamed_from", "fields"},
 	fieldSection:         {"name", "type", "nullable", "from", "renamed_from", "fields"},
 	"tables[].hash":      {"columns", "buckets"},
 	"tables[].range":     {"column", "every", "ahead", "past", "future", "retain", "late"},

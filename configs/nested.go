@@ -21,6 +21,7 @@ type Fields []Column
 func (c Column) Schema() schema.Column {
 	out, _ := schema.ParseColumnType(c.Type.String())
 	out.Name, out.Nullable, out.Default, out.Bloom = c.Name, c.Nullable, c.DefaultValue(), c.Bloom
+	out.Merge = c.Merge
 	for _, f := range c.fields() {
 		field, in := f.Schema(), out.Innermost()
 		field.Source = cmp.Or(f.From, f.RenamedFrom)
@@ -148,6 +149,9 @@ func (p *printer) column(indent int, c Column, isField bool, before, after strin
 	}
 	if c.Default != nil {
 		pairs = append(pairs, "default", formatDefault(c))
+	}
+	if c.Merge != "" {
+		pairs = append(pairs, "merge", string(c.Merge))
 	}
 	if c.Bloom {
 		pairs = append(pairs, "bloom", "true")

@@ -76,6 +76,7 @@ func (r *reader) readTable(n *yamldoc.Node, number int, at yamldoc.Position, clu
 	t.readPrimaryKey()
 	t.readVersionColumn()
 	t.readCellVersions()
+	t.checkMergeRules()
 	t.readHash()
 	t.readRange()
 	t.Replicas = t.replicas(0, true, len(cluster.Nodes))

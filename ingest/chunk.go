@@ -5,6 +5,8 @@ package ingest
 import (
 	"sync/atomic"
 
+	"github.com/twmb/franz-go/pkg/kgo"
+
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -20,6 +22,7 @@ import (
 type chunk struct {
 	*decoded               // its rows; nil once they are copied into blocks
 	blocks   *tabletBlocks // its rows, grouped by tablet
+	held     []*kgo.Record // its records, if a tablet may still reject one (overflow.go)
 
 	owner           *owner
 	parent          *chunk // for a chunk of dead letters: the chunk that waits for it
@@ -91,6 +94,8 @@ func (c *chunk) release(decided bool) {
 		close(c.released)
 	}
 	c.free()
+	recycle(c.held)
+	c.held = nil
 	if b := c.blocks; b != nil && b.pool != nil {
 		c.blocks = nil
 		b.pool.putBlocks(b)

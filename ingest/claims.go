@@ -9,6 +9,7 @@ import (
 	"nyala/offsets"
 	"nyala/offsets/assert"
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 // ClaimWriter writes the claims of one replay. Across all calls, it must receive every claim of a
@@ -34,6 +35,7 @@ const (
 	ClaimUnplaced ClaimOutcome = iota // the table rejects its range, or has dropped it
 	ClaimSeen                         // the tablet had already applied it
 	ClaimSent
+	ClaimOverflowed // its tablet has rejected it, now or earlier
 )
 
 // Send writes claims to their table, and returns the outcome of each.
@@ -61,7 +63,7 @@ func (w *ClaimWriter) Send(ctx context.Context, table string, claims []Claim) (o
 			}
 		}
 		return w.each(ctx, c, func(ctx context.Context, s *slot) error {
-			next := w.lane(ctx, s.tablet)
+			next := w.lane(ctx, s.tablet, c.schema)
 			var rows []uint32
 			for _, r := range s.rows {
 				i := c.records[r]
@@ -76,13 +78,14 @@ func (w *ClaimWriter) Send(ctx context.Context, table string, claims []Claim) (o
 	return outcomes, err
 }
 
-// lane returns where the next segment of each source starts in a tablet.
-func (w *ClaimWriter) lane(ctx context.Context, tablet uint64) map[offsets.Source]int64 {
+// lane returns where the next segment of each source starts in a tablet. With a sum, all claims are sent
+// again, because only the response says which have overflowed.
+func (w *ClaimWriter) lane(ctx context.Context, tablet uint64, s *schema.Schema) map[offsets.Source]int64 {
 	if next, ok := w.lanes.Load(tablet); ok {
 		return next.(map[offsets.Source]int64)
 	}
 	next := map[offsets.Source]int64{}
-	if w.Ledger != nil {
+	if w.Ledger != nil && s.SumColumn() == nil {
 		if ledger, err := w.Ledger(ctx, tablet); err == nil {
 			next = ledger
 		}
@@ -95,7 +98,7 @@ func (w *ClaimWriter) lane(ctx context.Context, tablet uint64) map[offsets.Sourc
 // ones.
 func (w *ClaimWriter) sendRows(ctx context.Context, tablet uint64, c *chunk, rows []uint32, claims []Claim,
 	note func(row uint32, o ClaimOutcome)) error {
-	next, most := w.lane(ctx, tablet), w.EntryRows
+	next, most := w.lane(ctx, tablet, c.schema), w.EntryRows
 	setDefault(&most, replayEntryRows)
 	claimOf := func(row uint32) *Claim { return &claims[c.records[row]] }
 	for len(rows) > 0 {
@@ -133,6 +136,11 @@ func (w *ClaimWriter) sendRows(ctx context.Context, tablet uint64, c *chunk, row
 		}
 		for _, r := range rows[min(answer.Seen, n):n] {
 			note(r, ClaimSent)
+		}
+		for _, r := range rows[:n] {
+			if _, rejected := answer.Report.Rejection(of[claimOf(r).Source], claimOf(r).Sequence); rejected {
+				note(r, ClaimOverflowed)
+			}
 		}
 		for _, g := range segments {
 			next[g.Source] = g.Next

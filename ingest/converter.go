@@ -64,7 +64,7 @@ func Letters() (list []Letter) {
 	for _, r := range decode.Reasons {
 		list = append(list, Letter{"decode", string(r)})
 	}
-	return append(list, Letter{"route", tooOld}, Letter{"route", tooFarAhead},
+	return append(list, Letter{"route", tooOld}, Letter{"route", tooFarAhead}, Letter{overflowedBefore.stage, overflowedBefore.code},
 		Letter{rangeRejected.stage, rangeRejected.code}, Letter{rangeDropped.stage, rangeDropped.code})
 }
 

@@ -19,7 +19,48 @@ const keepingRowsMax = 512
 // Direct holds the rows of one request, grouped by tablet.
 type Direct struct {
 	Unplaced []uint32 // rows whose range the table does not accept
-	chunk    *chunk
+	// Rejected has, by row, the offsets.Rejection.Column of the rows that their tablets have rejected.
+	Rejected map[uint32]uint32
+	// Reported has, by row, what batch.Report.Rows has.
+	Reported map[uint32]string
+
+	chunk  *chunk
+	clause batch.Clause // of each row, unless it is zero
+	key    string       // the encoded key of the only row, if the clause has a condition
+}
+
+// Qualify gives all rows a clause. With a condition, there must be only one.
+func (d *Direct) Qualify(clause batch.Clause) {
+	d.clause, d.Reported = clause, map[uint32]string{}
+	for _, row := range d.Unplaced {
+		d.Reported[row] = "null"
+	}
+	if clause.If != "" {
+		keys := batch.NewKeys(d.chunk.schema)
+		keys.Append(&d.chunk.view, 0, 1)
+		d.key = string(keys.At(0))
+	}
+}
+
+// addClause adds the clause, if there is one, to a row of an entry.
+func (d *Direct) addClause(e *batch.Write, position int) {
+	if clause := d.clause; clause != (batch.Clause{}) {
+		clause.Row = uint32(position)
+		e.Clauses = append(e.Clauses, clause)
+	}
+}
+
+// note records what a report of an entry with one segment says about the row at an offset.
+func (d *Direct) note(report *batch.Report, row uint32, offset int64) {
+	if text, ok := report.Rows[offset]; ok && d.Reported != nil {
+		d.Reported[row] = text
+	}
+	if r, ok := report.Rejection(0, offset); ok {
+		if d.Rejected == nil {
+			d.Rejected = map[uint32]uint32{}
+		}
+		d.Rejected[row] = r.Column
+	}
 }
 
 // Place routes rows, which have the layout's columns, to their tablets. It creates missing ranges,
@@ -52,9 +93,10 @@ func (w *TableWriter) Apply(ctx context.Context, d *Direct, source offsets.Sourc
 			g.First, g.Next = g.Next, first+int64(rows[n-1])+1
 			segments := []offsets.Segment{g}
 			a, err := w.answerOf(ctx, s.tablet, d.chunk, rows[:n], func(e *batch.Write, r uint32) {
+				d.addClause(e, len(e.Delta))
 				e.Segments, e.Segment, e.Delta = segments, append(e.Segment, 0), append(e.Delta, uint32(first+int64(r)-g.First))
 			})
-			if errors.Is(err, ErrTabletGone) {
+			if errors.Is(err, ErrTabletGone) && d.clause.If == "" {
 				return nil // its range was dropped meanwhile, and would have taken these rows with it
 			}
 			if err != nil {
@@ -62,6 +104,9 @@ func (w *TableWriter) Apply(ctx context.Context, d *Direct, source offsets.Sourc
 			}
 			mu.Lock()
 			sum.Timestamp, sum.Rows, sum.Seen = max(sum.Timestamp, a.Timestamp), sum.Rows+a.Rows, sum.Seen+a.Seen
+			for i := 0; i < n && a.Report != nil; i++ {
+				d.note(a.Report, rows[i], first+int64(rows[i]))
+			}
 			mu.Unlock()
 			rows = rows[n:]
 		}

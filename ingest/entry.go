@@ -97,7 +97,7 @@ func (b *entryBuilder) segment(p *piece) int {
 	}
 	w, o := &b.write, p.chunk.ownerOf()
 	if i := slices.Index(b.owners, o); i >= 0 {
-		w.Segments[i].Next = p.chunk.span.Next
+		w.Segments[i].Next = max(w.Segments[i].Next, p.chunk.span.Next) // the dead letter of an overflow follows later ones
 		return i
 	}
 	b.owners = append(b.owners, o)

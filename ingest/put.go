@@ -59,14 +59,16 @@ type putLane struct {
 
 // putPart is the rows of one put that are applied atomically.
 type putPart struct {
-	chunk *chunk
+	*Direct
 	rows  []uint32
 	epoch uint32
 	done  chan struct{} // closed when the sender has set the following fields
 
 	timestamp int64
 	ignored   int
-	sent      bool // the rows were or may be applied
+	first     int64         // the offset of its first row
+	report    *batch.Report // of the entire entry
+	sent      bool          // the rows were or may be applied
 	err       error
 }
 
@@ -82,7 +84,7 @@ func (p *Putter) PutAcrossFences(ctx context.Context, w *TableWriter, d *Direct,
 	readmit func(accepted bool) (uint32, error)) (_ Answer, err error) {
 	var total putTotal
 	for slots := d.chunk.slots; err == nil; slots, total.fenced = total.fenced, nil {
-		err = eachSlot(ctx, slots, func(ctx context.Context, s *slot) error { return p.putSlot(ctx, w, d.chunk, *s, epoch, &total) })
+		err = eachSlot(ctx, slots, func(ctx context.Context, s *slot) error { return p.putSlot(ctx, w, d, *s, epoch, &total) })
 		if err != nil || total.fenced == nil {
 			break
 		}
@@ -106,11 +108,11 @@ type putTotal struct {
 }
 
 // putSlot writes the rows of one tablet, up to the first part that fails or is fenced.
-func (p *Putter) putSlot(ctx context.Context, w *TableWriter, c *chunk, s slot, epoch uint32, total *putTotal) error {
-	lane := p.lane(s.tablet, c.op)
+func (p *Putter) putSlot(ctx context.Context, w *TableWriter, d *Direct, s slot, epoch uint32, total *putTotal) error {
+	lane := p.lane(s.tablet, d.chunk.op)
 	for len(s.rows) > 0 {
-		n := w.entryRows(c, s.rows)
-		part := &putPart{chunk: c, rows: s.rows[:n], epoch: epoch, done: make(chan struct{})}
+		n := w.entryRows(d.chunk, s.rows)
+		part := &putPart{Direct: d, rows: s.rows[:n], epoch: epoch, done: make(chan struct{})}
 		p.await(ctx, w, lane, part)
 		fenced := errors.Is(part.err, ErrFenced)
 		total.Lock()
@@ -120,6 +122,9 @@ func (p *Putter) putSlot(ctx context.Context, w *TableWriter, c *chunk, s slot, 
 		} else if part.err == nil {
 			total.sum.Timestamp = max(total.sum.Timestamp, part.timestamp)
 			total.sum.Rows += n - part.ignored
+			for i := 0; i < n && part.report != nil; i++ {
+				d.note(part.report, part.rows[i], part.first+int64(i))
+			}
 		}
 		total.Unlock()
 		if fenced {
@@ -173,6 +178,7 @@ func (p *Putter) await(ctx context.Context, w *TableWriter, l *putLane, part *pu
 }
 
 // take removes the parts of the next entry from the queue, unless the caller's own has left it.
+// Those with conditions come first, and have different keys (batch.Clause).
 func (l *putLane) take(w *TableWriter, own *putPart) []*putPart {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -181,17 +187,24 @@ func (l *putLane) take(w *TableWriter, own *putPart) []*putPart {
 		return nil
 	}
 	n, rows, size, first := 0, 0, 0, queue[0]
+	var conditional, plain []*putPart
 	for _, part := range queue {
 		rows, size = rows+len(part.rows), size+part.chunk.rows.Bytes()
 		fits := rows <= w.rowsMax(first.chunk.op) && size <= replayEntryBytes
 		if n > 0 && (!fits || part.epoch != first.epoch || part.chunk.schema.Version != first.chunk.schema.Version) {
 			break
 		}
+		if part.key == "" {
+			plain = append(plain, part)
+		} else if slices.ContainsFunc(conditional, func(o *putPart) bool { return o.key == part.key }) {
+			break
+		} else {
+			conditional = append(conditional, part)
+		}
 		n++
 	}
-	parts := slices.Clone(queue[:n])
 	l.mu.queue = slices.Delete(queue, 0, n)
-	return parts
+	return append(conditional, plain...)
 }
 
 // send writes one entry, and completes its parts.
@@ -219,7 +232,10 @@ func (p *Putter) send(w *TableWriter, l *putLane, parts []*putPart) {
 				part.ignored += int(a.Ignored[row/8] >> (row % 8) & 1)
 			}
 		}
-		part.timestamp, part.sent, part.err = a.Timestamp, sent, err
+		part.timestamp, part.report, part.sent, part.err = a.Timestamp, a.Report, sent, err
+		if _, rejected := a.Report.Rejection(0, part.first); rejected && part.key != "" {
+			part.err = nil // the ledger has kept that answer
+		}
 		close(part.done)
 	}
 }
@@ -251,6 +267,7 @@ func (l *putLane) entry(parts []*putPart) []byte {
 	var views []batch.Batch
 	var refs []batch.Ref
 	for i, part := range parts {
+		part.first = l.next + int64(len(refs))
 		views = append(views, part.chunk.view)
 		for _, r := range part.rows {
 			refs = append(refs, batch.Ref{Batch: uint32(i), Row: r})
@@ -261,5 +278,8 @@ func (l *putLane) entry(parts []*putPart) []byte {
 	c := parts[0].chunk
 	e := &batch.Write{Batches: views, Op: c.op, Segments: []offsets.Segment{g}, Segment: make([]uint16, len(refs))}
 	e.Delta = sortRefs(e, c.schema, refs)
+	for position, ref := range e.Refs {
+		parts[ref.Batch].addClause(e, position)
+	}
 	return batch.AppendWrite(nil, e)
 }

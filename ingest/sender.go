@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/internal/wait"
+	"nyala/store/batch"
 )
 
 // Answer is the result of applying an entry.
@@ -24,8 +25,9 @@ type Answer struct {
 	Seen      int // rows that the tablet deduplicated
 	// MergedBytes is the size of merged rows with the values that they kept, or 0.
 	MergedBytes int64
-	Position    int64  // for a rejected entry: the ledger's position in the segment's source
-	Ignored     string // as in store.Result
+	Position    int64         // for a rejected entry: the ledger's position in the segment's source
+	Ignored     string        // as in store.Result
+	Report      *batch.Report // nil if it is empty
 }
 
 // Status indicates whether an entry was applied.
@@ -276,6 +278,9 @@ func (q *tabletQueue) deliver(pieces []piece) {
 			distant.lane.next, distant.after = distant.chunk.first, distant.chunk.first
 		case answer.Status == Applied:
 			q.merges = mergeRowsAfter(answer)
+			if answer.Report != nil {
+				q.writeOverflows(pieces, owners, answer.Report)
+			}
 			q.applied(pieces, answer)
 			return
 		default:

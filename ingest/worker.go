@@ -34,8 +34,9 @@ type worker struct {
 	reserves      int64  // the expansion that the next chunk reserves memory for
 	lingered      bool   // the pieces of the last chunk were allowed to linger
 	// records that earlier owners rejected for an unknown schema; nil: not read yet
-	unknown offsetSet
-	rewound offsetSet // dead letters of earlier runs; nil: not read yet
+	unknown    offsetSet
+	rewound    offsetSet // dead letters of earlier runs; nil: not read yet
+	overflowed offsetSet // records that tablets rejected before; nil: not read yet
 }
 
 // run is the owner's goroutine. session.close waits for it.
@@ -76,7 +77,7 @@ func (o *owner) follows(first, previous int64) bool {
 func (w *worker) process(records []*kgo.Record) {
 	for len(records) > 0 {
 		at := records[0].Offset
-		if w.prepareFor(at) != nil || w.stopsAtCut(at) || w.recallUnknown(at) != nil || w.recallRewound(at) != nil {
+		if w.prepareFor(at) != nil || w.stopsAtCut(at) || w.recallLetters(at) != nil {
 			break
 		}
 		n, bytes := w.nextChunkSize(records)
@@ -88,7 +89,9 @@ func (w *worker) process(records []*kgo.Record) {
 			break
 		}
 		n, waits := w.processChunk(records[:n], bytes)
-		recycle(records[:n])
+		if !w.mayOverflow() { // otherwise the chunk holds them
+			recycle(records[:n])
+		}
 		records = records[n:]
 		if waits != nil && w.await(waits, records[0].Offset) != nil {
 			break
@@ -101,6 +104,17 @@ func (w *worker) process(records []*kgo.Record) {
 		w.converter.schemas.forget()
 	}
 	recycle(records)
+}
+
+// recallLetters reads the dead letters that decide the outcome of records from an offset on.
+func (w *worker) recallLetters(offset int64) error {
+	if err := w.recallUnknown(offset); err != nil {
+		return err
+	}
+	if err := w.recallRewound(offset); err != nil {
+		return err
+	}
+	return w.recallOverflows(offset)
 }
 
 // acquire waits for the memory of a chunk.
@@ -200,6 +214,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	c.pending.Store(1)
 	w.counters.recentCounts.countRecords(len(records)) // before any of them is rejected
 	var failed failure
+	all := records
 	for i, r := range records {
 		full := w.converter.outgrew(bytes) || c.endsAfter(i) || w.converter.fullOfBatches(c.rows, w.session.options.ChunkRows)
 		failed.Text = w.check(r)
@@ -218,6 +233,9 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 			records = records[:i] // the earlier records are valid
 			break
 		}
+	}
+	if w.mayOverflow() {
+		c.held = all[:done]
 	}
 	w.finalizeExpansion(c)
 	c.packs = w.layout.Packs
@@ -303,6 +321,9 @@ func (w *worker) row(c *chunk, r *kgo.Record, i int32) (failed failure, waits *r
 	c.newest = max(c.newest, at)
 	if c.oldest == 0 || at < c.oldest {
 		c.oldest = at
+	}
+	if w.overflowed.has(r.Offset) {
+		return w.rejectRecord(r, &overflowedBefore), nil
 	}
 	op, why := w.converter.convert(r, c.rows)
 	if w.converter.rowless > 0 && (why == nil || why.skip) {

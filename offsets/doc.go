@@ -63,4 +63,8 @@
 //	settings floors   count times, ascending:
 //	  connector       2 + length
 //	  version         4       uint32: this connector's segments with an older version are rejected
+//	rejections        from data format 8, for each source that has any, ascending:
+//	  source          22 + length
+//	  count           4       uint32
+//	  each            12      int64 offset, uint32 column id
 package offsets

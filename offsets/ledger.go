@@ -24,8 +24,9 @@ import (
 //
 // The zero value is an empty ledger. Not safe for concurrent use.
 type Ledger struct {
-	next   positions
-	floors map[string]uint32 // by connector: the oldest settings version that the tablet accepts
+	next     positions
+	floors   map[string]uint32      // by connector: the oldest settings version that the tablet accepts
+	rejected map[Source][]Rejection // in ascending order; no list is empty
 }
 
 // HoleError reports a segment that would leave a gap, because it starts above everything that the
@@ -74,11 +75,12 @@ func (l *Ledger) Advance(seg Segment) {
 		l.next = positions{}
 	}
 	l.next.raise(seg.Source, seg.Next)
+	l.dropRecorded(seg)
 }
 
 // Clone returns an independent copy.
 func (l *Ledger) Clone() *Ledger {
-	return &Ledger{next: maps.Clone(l.next), floors: maps.Clone(l.floors)}
+	return &Ledger{next: maps.Clone(l.next), floors: maps.Clone(l.floors), rejected: l.cloneRejections()}
 }
 
 // Len returns the number of known sources.
@@ -90,7 +92,7 @@ func (l *Ledger) All() iter.Seq2[Source, int64] { return l.next.all() }
 
 // AppendTo appends the canonical encoding of the ledger to b.
 func (l *Ledger) AppendTo(b []byte) []byte {
-	return appendFloors(appendPositions(b, kindLedger, l.next), l.Floors())
+	return l.appendRejections(appendFloors(appendPositions(b, kindLedger, l.next), l.Floors()))
 }
 
 // ParseLedger decodes the output of AppendTo, which must fill b. Errors wrap ErrMalformed.
@@ -99,11 +101,15 @@ func ParseLedger(b []byte) (*Ledger, error) {
 	if err != nil {
 		return nil, err
 	}
-	floors, err := parseFloors(rest)
+	floors, rest, err := parseFloors(rest)
 	if err != nil {
 		return nil, err
 	}
-	return &Ledger{next: next, floors: floors}, nil
+	l := &Ledger{next: next, floors: floors}
+	if err := l.parseRejections(rest); err != nil {
+		return nil, err
+	}
+	return l, nil
 }
 
 // positions maps each source to its next offset. It is a map rather than a sorted list because

@@ -51,6 +51,7 @@ func (l *Ledger) RaiseFloor(f SettingsFloor) {
 func (l *Ledger) Forget(f SettingsFloor) {
 	if f.Version > l.floors[f.Connector] {
 		maps.DeleteFunc(l.next, func(s Source, _ int64) bool { return s.Plain().Connector == f.Connector })
+		maps.DeleteFunc(l.rejected, func(s Source, _ []Rejection) bool { return s.Plain().Connector == f.Connector })
 	}
 }
 
@@ -77,39 +78,36 @@ func appendFloors(b []byte, list []SettingsFloor) []byte {
 	return b
 }
 
-// parseFloors decodes settings floors, which must fill b.
-func parseFloors(b []byte) (map[string]uint32, error) {
+// parseFloors decodes settings floors from the front of b.
+func parseFloors(b []byte) (_ map[string]uint32, rest []byte, _ error) {
 	if len(b) < 4 {
-		return nil, short("settings floors", len(b), 4)
+		return nil, nil, short("settings floors", len(b), 4)
 	}
 	count := int64(le.Uint32(b))
 	b = b[4:]
 	if int64(len(b)) < count*floorBytes { // a corrupt count must not cause a large allocation
-		return nil, fmt.Errorf("offsets: settings floors: %d in %d bytes, want at least %d: %w",
+		return nil, nil, fmt.Errorf("offsets: settings floors: %d in %d bytes, want at least %d: %w",
 			count, len(b), count*floorBytes, ErrMalformed)
 	}
-	if count == 0 && len(b) == 0 {
-		return nil, nil
+	if count == 0 {
+		return nil, b, nil
 	}
 	floors, last := make(map[string]uint32, count), ""
 	for i := range count {
 		if len(b) < floorBytes {
-			return nil, short("settings floor", len(b), floorBytes)
+			return nil, nil, short("settings floor", len(b), floorBytes)
 		}
 		n := int(le.Uint16(b))
 		if n > MaxConnector || len(b) < floorBytes+n {
-			return nil, fmt.Errorf("offsets: settings floor %d of %d: connector name of %d bytes, want at most %d: %w",
+			return nil, nil, fmt.Errorf("offsets: settings floor %d of %d: connector name of %d bytes, want at most %d: %w",
 				i, count, n, min(MaxConnector, len(b)-floorBytes), ErrMalformed)
 		}
 		name, version := string(b[2:2+n]), le.Uint32(b[2+n:])
 		if i > 0 && name <= last || version == 0 {
-			return nil, fmt.Errorf("offsets: settings floor %d of %d: connector %q after %q, settings version %d, want ascending names "+
-				"and versions above 0: %w", i, count, name, last, version, ErrMalformed)
+			return nil, nil, fmt.Errorf("offsets: settings floor %d of %d: connector %q after %q, settings version %d, want ascending "+
+				"names and versions above 0: %w", i, count, name, last, version, ErrMalformed)
 		}
 		floors[name], last, b = version, name, b[floorBytes+n:]
 	}
-	if len(b) > 0 {
-		return nil, fmt.Errorf("offsets: settings floors: %d bytes after the last one: %w", len(b), ErrMalformed)
-	}
-	return floors, nil
+	return floors, b, nil
 }

@@ -32,6 +32,7 @@ type scratch struct {
 
 	ignored  []byte // Result.Ignored
 	versions versionCheck
+	verdicts verdicts
 }
 
 // storedRow identifies a row outside the active MemRowSet. The zero value means no row.
@@ -315,6 +316,7 @@ func (t *Tablet) applyEntry(e Entry, data []byte, r Result) Result {
 		for _, g := range p.Segments {
 			s.ledger.Advance(g)
 		}
+		r.Report = t.reportLocked(p)
 		if p.Batch.Rows > 0 {
 			s.mem.bytes.Add(entryBytes(data, &p.Batch))
 			s.batches = s.mem.batches
@@ -341,6 +343,9 @@ func (t *Tablet) fits(p *batch.Parsed) bool {
 	if p.Header.SchemaVersion < s.Version {
 		s = s.At(p.Header.SchemaVersion)
 	}
+	if p.Segment == nil && p.Has(batch.Merge) && s.SumColumn() != nil { // a resend would count twice
+		return false
+	}
 	if len(p.Batch.Columns) != len(s.Columns) {
 		return false
 	}
@@ -358,7 +363,7 @@ func (t *Tablet) fits(p *batch.Parsed) bool {
 			}
 		}
 	}
-	return true
+	return hasValidClauses(p, s)
 }
 
 // checkSegments rejects an entry that has an old settings version or would leave a gap. For each
@@ -409,6 +414,11 @@ func (x *scratch) hash(keys *batch.Keys) {
 	}
 }
 
+// isDuplicate reports whether the ledger had passed a row before its entry.
+func (x *scratch) isDuplicate(p *batch.Parsed, row int) bool {
+	return p.Segment != nil && p.Offset(row) < x.floors[p.Segment[row]]
+}
+
 // ignore records that a row changed nothing, if several puts may share its entry.
 func (x *scratch) ignore(p *batch.Parsed, row int) {
 	if p.Segment == nil || !p.Segments[0].Source.OfPuts() {
@@ -442,7 +452,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	m.lookups.Unlock()
 	x := &t.scratch
 	byCell := t.mu.schema.CellVersionsColumn() >= 0
-	keys, allNew := part(m.keys, int(base), n), !byCell && m.counters.add(&p.Batch, int(base)+n)
+	keys, allNew := part(m.keys, int(base), n), !byCell && p.Clauses == nil && m.counters.add(&p.Batch, int(base)+n)
 	x.hashes, x.order = x.hashes[:0], x.order[:0]
 	if !allNew {
 		m.buildIndex()
@@ -455,6 +465,11 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	if err != nil {
 		return r, err
 	}
+	if p.Clauses != nil {
+		if err := t.checkConditions(p, keys, r.Timestamp); err != nil {
+			return r, err
+		}
+	}
 	m.ranges.join(x.ranges)
 	rows := p.Batch // a pointer into p would retain its segments, which can be larger than the rows
 	m.batches = append(m.batches, memBatch{rows: &rows, first: base, insertTime: r.Timestamp, sum: p.Sum, version: p.Header.SchemaVersion})
@@ -463,11 +478,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	if byCell {
 		completed, err = t.mergeCells(p, &r, keys)
 	} else {
-		partial := t.beginCompletion(p)
-		t.resolve(p, &r, keys, allNew, versions, partial)
-		if partial != nil {
-			completed, err = partial.finish()
-		}
+		completed, err = t.mergeRows(p, &r, keys, allNew, versions)
 	}
 	if p.Has(batch.Merge) {
 		r.Next = completed
@@ -477,6 +488,21 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	clear(x.older) // it would keep flushed rows and deletions in memory
 	m.bytes.Add(m.footprint() - at + completed)
 	return r, err
+}
+
+// mergeRows resolves the rows that write has just appended, and completes the partial ones. It returns
+// the memory of the completed rows.
+func (t *Tablet) mergeRows(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bool, versions *versionCheck) (bytes int64, _ error) {
+	partial, err := t.beginCompletion(p)
+	if err != nil {
+		return 0, err
+	}
+	t.resolve(p, r, keys, allNew, versions, partial)
+	if partial == nil {
+		return 0, nil
+	}
+	partial.reportReturned(&t.scratch)
+	return partial.finish()
 }
 
 // resolve decides the effect of each row that write has just appended, and counts it in r. allNew
@@ -498,7 +524,7 @@ func (t *Tablet) resolve(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bo
 		} else if assert.Invariants {
 			m.checkAbsent(keys.At(i), row)
 		}
-		if p.Segment != nil && p.Offset(i) < x.floors[p.Segment[i]] {
+		if x.isDuplicate(p, i) {
 			m.deletions.set(row, ts)
 			r.Dropped++
 			continue
@@ -509,8 +535,11 @@ func (t *Tablet) resolve(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bo
 		} else if len(x.older) > 0 {
 			alive = x.older[i].alive(ts)
 		}
+		if alive && partial != nil {
+			partial.note(i, old, x.older)
+		}
 		op := p.Op(i)
-		if op.Ignores(alive) {
+		if op.Ignores(alive) || x.verdicts.rejects(i) {
 			m.deletions.set(row, ts)
 			x.ignore(p, i)
 			continue
@@ -521,15 +550,17 @@ func (t *Tablet) resolve(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bo
 			r.Outdated++
 			continue
 		}
-		if alive {
-			if partial != nil {
-				partial.note(i, old, x.older)
+		if partial != nil {
+			if sum := partial.combine(i); sum != 0 {
+				m.deletions.set(row, ts)
+				x.verdicts.reject(i, sum)
+				continue
 			}
-			if old != 0 {
-				m.deletions.set(old-1, ts)
-			} else {
-				t.deleteRow(x.older[i], ts, keys.At(i))
-			}
+		}
+		if alive && old != 0 {
+			m.deletions.set(old-1, ts)
+		} else if alive {
+			t.deleteRow(x.older[i], ts, keys.At(i))
 		}
 		if op == batch.Delete || op == batch.Remember {
 			m.deletions.set(row, ts)

@@ -61,9 +61,9 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes
 	}
 	for i, row := range c.rows {
 		switch op := p.Op(i); {
-		case p.Segment != nil && p.Offset(i) < x.floors[p.Segment[i]]:
+		case x.isDuplicate(p, i):
 			r.Dropped++
-		case op.Ignores(row.exists):
+		case op.Ignores(row.exists), x.verdicts.rejects(i):
 			x.ignore(p, i)
 		case c.apply(row, i, op) || row.pruned:
 			row.last, row.exists, row.pruned = i, len(row.versions.Cells) > 0, false

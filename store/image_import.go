@@ -71,6 +71,9 @@ func (o *ImportOptions) manifest(ctx context.Context) (*manifest, error) {
 	ledger := &offsets.Ledger{}
 	for s, next := range m.ledger.All() {
 		ledger.Advance(offsets.Segment{Source: o.Rename(s), Start: next, Range: offsets.Range{First: next, Next: next}})
+		for _, r := range m.ledger.Rejections(s, offsets.Range{Next: next}) {
+			ledger.Reject(o.Rename(s), r)
+		}
 	}
 	for _, f := range o.Fences {
 		ledger.RaiseFloor(f)

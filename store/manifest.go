@@ -310,6 +310,9 @@ func (m *manifest) String() string {
 	}
 	for source, next := range m.ledger.All() {
 		fmt.Fprintf(&s, "ledger %s %d\n", source, next)
+		for _, r := range m.ledger.Rejections(source, offsets.Range{Next: next}) {
+			fmt.Fprintf(&s, "rejected %s %d column %d\n", source, r.Offset, r.Column)
+		}
 	}
 	for _, f := range m.ledger.Floors() {
 		fmt.Fprintf(&s, "fence %s settings version %d\n", f.Connector, f.Version)

@@ -11,6 +11,7 @@ import (
 
 	"github.com/cespare/xxhash/v2"
 
+	"nyala/offsets"
 	"nyala/offsets/assert"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -69,6 +70,7 @@ type memRowSet struct {
 
 	versions []batch.Version // by row number, if the table has a version column; guarded by turn
 	markers  memMarkers
+	reported map[offsets.Source]reportedRows // guarded by turn
 }
 
 // full reports whether m has reached its flush threshold.

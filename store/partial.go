@@ -20,18 +20,23 @@ import (
 type completion struct {
 	entry    *batch.Parsed
 	mem      *memRowSet
-	own      memBatch        // the entry's batch in mem
-	schema   *schema.Schema  // the tablet's
-	given    []*batch.Column // the entry's, by position in schema; nil where it predates one
-	replaced []replacedRow   // indexed by row of the entry
+	own      memBatch           // the entry's batch in mem
+	schema   *schema.Schema     // the tablet's
+	given    []*batch.Column    // the entry's, by position in schema; nil where it predates one
+	replaced []replacedRow      // indexed by row of the entry
+	read     map[storedRow]cell // the rows in files that the entry may replace
+	ruled    []int              // positions of the columns with merge rules
+	combined [][]schema.Value   // by such a position, and row of the entry
 }
 
 // replacedRow is the row that a row of an entry replaced. The zero value means none.
 type replacedRow struct {
-	inMem  uint32 // its number in the MemRowSet plus one, or 0 if it is in an older rowset
-	older  storedRow
-	values cell // set by locate, unless the row is in the entry itself
+	inMem   uint32 // its number in the MemRowSet plus one, or 0 if it is in an older rowset
+	values  cell   // zero if it is in the entry itself
+	applied bool   // the entry's row took effect
 }
+
+func (r *replacedRow) exists() bool { return r.inMem != 0 || r.values.rows != nil }
 
 // cell locates a value.
 type cell struct {
@@ -39,30 +44,59 @@ type cell struct {
 	row  int
 }
 
+// value returns the row's value in a column, which has that position in the tablet's schema.
+func (c cell) value(position int, column *schema.Column) schema.Value {
+	if k := c.rows.Find(position, column.ID); k != nil {
+		return k.Value(c.row)
+	}
+	return *cmp.Or(column.Initial(), &schema.Null) // the column was added after the row was written
+}
+
+// values returns the entire row, or nil if c is zero.
+func (c cell) values(s *schema.Schema) (row []schema.Value) {
+	for i := 0; c.rows != nil && i < len(s.Columns); i++ {
+		row = append(row, c.value(i, &s.Columns[i]))
+	}
+	return row
+}
+
 // completedBytes is the size at which a batch of completed rows is split. A small entry may keep
 // more text than one batch's offsets can address.
 const completedBytes = 4 << 20
 
-// beginCompletion starts completing the entry that was just added to the MemRowSet. It returns nil
-// if the entry has no partial rows.
-func (t *Tablet) beginCompletion(p *batch.Parsed) *completion {
-	if !p.Partial() && !(p.Header.SchemaVersion < t.mu.schema.Version && p.Has(batch.Merge)) {
-		return nil
-	}
+// beginCompletion starts completing the entry that was just added to the MemRowSet, and does all its
+// I/O. It returns nil if no row needs the one that it replaces.
+func (t *Tablet) beginCompletion(p *batch.Parsed) (*completion, error) {
 	m, s := t.mu.mem, t.mu.schema
+	merges := p.Has(batch.Merge) && (p.Header.SchemaVersion < s.Version || s.Combines())
+	returns := slices.ContainsFunc(p.Clauses, func(c batch.Clause) bool { return c.Returning })
+	if !p.Partial() && !merges && !returns {
+		return nil, nil
+	}
 	c := &completion{entry: p, mem: m, own: m.batches[len(m.batches)-1], schema: s,
-		given: make([]*batch.Column, len(s.Columns)), replaced: make([]replacedRow, p.Batch.Rows)}
+		given: make([]*batch.Column, len(s.Columns)), replaced: make([]replacedRow, p.Batch.Rows),
+		combined: make([][]schema.Value, len(s.Columns))}
 	for i := range c.given {
 		c.given[i] = p.Batch.Find(i, s.Columns[i].ID)
+		if s.Columns[i].Merge != "" {
+			c.ruled, c.combined[i] = append(c.ruled, i), make([]schema.Value, p.Batch.Rows)
+		}
 	}
-	return c
+	return c, c.readDisks(&t.scratch, returns)
 }
 
-// note records the row that a row of the entry replaces: inMem if it is set, otherwise older[row].
+// note records the live row of a key before a row of the entry: inMem if it is set, otherwise older[row].
 func (c *completion) note(row int, inMem uint32, older []storedRow) {
-	c.replaced[row].inMem = inMem
-	if inMem == 0 {
-		c.replaced[row].older = older[row]
+	r := &c.replaced[row]
+	r.inMem = inMem
+	switch {
+	case inMem > c.own.first:
+	case inMem != 0:
+		r.values = c.mem.cell(inMem - 1)
+	case older[row].frozen != nil:
+		r.values = older[row].frozen.cell(older[row].row)
+	default:
+		r.values = c.read[older[row]]
 	}
 }
 
@@ -76,11 +110,6 @@ func (c *completion) keeps(row, column int) bool {
 
 // finish puts the completed rows into the MemRowSet, and returns their memory.
 func (c *completion) finish() (bytes int64, err error) {
-	read, err := c.readDisks()
-	if err != nil {
-		return 0, err
-	}
-	c.locate(read)
 	return c.mem.rewriteLast(c.schema, c.entry.Header.Semantics, c.appendRow)
 }
 
@@ -114,21 +143,6 @@ func (m *memRowSet) rewriteLast(s *schema.Schema, semantics batch.Semantics,
 	return bytes, nil
 }
 
-// locate finds the values of the replaced rows.
-func (c *completion) locate(read map[storedRow]cell) {
-	for i := range c.replaced {
-		switch r := &c.replaced[i]; {
-		case r.inMem > c.own.first:
-		case r.inMem != 0:
-			r.values = c.mem.cell(r.inMem - 1)
-		case r.older.frozen != nil:
-			r.values = r.older.frozen.cell(r.older.row)
-		case r.older.disk != nil:
-			r.values = read[r.older]
-		}
-	}
-}
-
 // appendRow appends a completed row. A row that its own entry deletes is never visible, so many
 // updates of one key cost only one copy.
 func (c *completion) appendRow(rows *batch.Builder, row int) {
@@ -136,23 +150,49 @@ func (c *completion) appendRow(rows *batch.Builder, row int) {
 	for i := range c.schema.Columns {
 		from, column := cell{&c.entry.Batch, row}, &c.schema.Columns[i]
 		var patches [][]byte
-		if seen {
+		if seen && column.Merge != "" {
+			rows.Columns[i].AppendValue(c.combined[i][row])
+			continue
+		} else if seen {
 			from, patches = c.find(row, i)
 		}
-		k := from.rows.Find(i, column.ID)
-		if patches != nil {
-			stored := schema.Null
-			if k != nil && !k.IsPatch(from.row) {
-				stored = k.Value(from.row)
-			}
-			slices.Reverse(patches)
-			rows.Columns[i].AppendValue(batch.ApplyPatches(stored, patches, c.entry.Header.Semantics))
-		} else if k != nil {
+		if k := from.rows.Find(i, column.ID); k != nil && patches == nil {
 			rows.Columns[i].AppendCell(k, from.row)
-		} else { // the column was added after the row was written
-			rows.Columns[i].AppendValue(*cmp.Or(column.Initial(), &schema.Null))
+		} else {
+			rows.Columns[i].AppendValue(c.patched(from, i, patches))
 		}
 	}
+}
+
+// value returns a completed value of a row that took effect.
+func (c *completion) value(row, column int) schema.Value {
+	if c.combined[column] != nil {
+		return c.combined[column][row]
+	}
+	from, patches := c.find(row, column)
+	return c.patched(from, column, patches)
+}
+
+// replacedValue returns a value of the row that a row replaces, which must exist.
+func (c *completion) replacedValue(row, column int) schema.Value {
+	r := &c.replaced[row]
+	if r.values.rows == nil {
+		return c.value(int(r.inMem-1-c.own.first), column)
+	}
+	return r.values.value(column, &c.schema.Columns[column])
+}
+
+// patched returns the value for the results of find.
+func (c *completion) patched(from cell, column int, patches [][]byte) schema.Value {
+	if patches == nil {
+		return from.value(column, &c.schema.Columns[column])
+	}
+	stored := schema.Null
+	if k := from.rows.Find(column, c.schema.Columns[column].ID); k != nil && !k.IsPatch(from.row) {
+		stored = k.Value(from.row)
+	}
+	slices.Reverse(patches)
+	return batch.ApplyPatches(stored, patches, c.entry.Header.Semantics)
 }
 
 // find follows a kept cell back to the row that has its value, and returns the patches on the way.
@@ -178,19 +218,23 @@ func (m *memRowSet) cell(row uint32) cell {
 	return cell{b.rows, int(row - b.first)}
 }
 
-// readDisks reads the kept columns of the replaced rows that are in files. It reads each page once.
-func (c *completion) readDisks() (map[storedRow]cell, error) {
+// readDisks reads the live rows of the entry's keys that are in files: all their columns, or those that
+// the entry keeps or combines. It reads each page once.
+func (c *completion) readDisks(x *scratch, all bool) (err error) {
 	var wanted []storedRow
 	kept := make([]bool, len(c.schema.Columns))
-	for row, r := range c.replaced {
+	for row, older := range x.older {
+		if older.disk == nil || x.isDuplicate(c.entry, row) || !older.alive(c.own.insertTime) {
+			continue
+		}
 		some := false
-		for i := 0; i < len(kept) && r.older.disk != nil; i++ {
-			if c.keeps(row, i) {
+		for i := range kept {
+			if all || c.combined[i] != nil || c.keeps(row, i) {
 				kept[i], some = true, true
 			}
 		}
 		if some {
-			wanted = append(wanted, r.older)
+			wanted = append(wanted, older)
 		}
 	}
 	var columns []schema.Column
@@ -199,5 +243,6 @@ func (c *completion) readDisks() (map[storedRow]cell, error) {
 			columns = append(columns, c.schema.Columns[i])
 		}
 	}
-	return readStored(wanted, columns)
+	c.read, err = readStored(wanted, columns)
+	return err
 }

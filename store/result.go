@@ -46,13 +46,18 @@ type Result struct {
 	// Ignored has a bit for each offset of an entry of puts, set if its row changed nothing. It is
 	// empty if none is set.
 	Ignored string
+	Report  string // an encoded batch.Report
 }
 
 const resultBytes = 41
 
+// hasReport is a flag in the byte of the outcome. It needs data format 8.
+const hasReport = 0x80
+
 // Append appends r's encoding: 1 outcome, 8 index, 8 timestamp, 4 rows, 4 dropped, 4 segment, 8
-// next, 4 outdated, and Ignored.
+// next, 4 outdated, with hasReport 4 length and Report, and Ignored.
 func (r Result) Append(b []byte) []byte {
+	first := len(b)
 	b = append(b, byte(r.Outcome))
 	b = binary.LittleEndian.AppendUint64(b, r.Index)
 	b = binary.LittleEndian.AppendUint64(b, uint64(r.Timestamp))
@@ -60,17 +65,29 @@ func (r Result) Append(b []byte) []byte {
 	b = binary.LittleEndian.AppendUint32(b, r.Dropped)
 	b = binary.LittleEndian.AppendUint32(b, r.Segment)
 	b = binary.LittleEndian.AppendUint64(b, uint64(r.Next))
-	return append(binary.LittleEndian.AppendUint32(b, r.Outdated), r.Ignored...)
+	b = binary.LittleEndian.AppendUint32(b, r.Outdated)
+	if r.Report != "" {
+		b[first] |= hasReport
+		b = append(binary.LittleEndian.AppendUint32(b, uint32(len(r.Report))), r.Report...)
+	}
+	return append(b, r.Ignored...)
 }
 
 // ParseResult decodes the output of Append.
 func ParseResult(b []byte) (Result, error) {
-	if len(b) < resultBytes || b[0] < byte(Applied) || b[0] > byte(Closed) {
+	if len(b) < resultBytes || b[0]&^hasReport < byte(Applied) || b[0]&^hasReport > byte(Closed) {
 		return Result{}, fmt.Errorf("store: result of %d bytes, want at least %d", len(b), resultBytes)
 	}
 	r := &reader{b: b[1:]}
-	out := Result{Outcome: Outcome(b[0]), Index: r.u64(), Timestamp: int64(r.u64()), Rows: r.u32(), Dropped: r.u32(), Segment: r.u32()}
+	out := Result{Outcome: Outcome(b[0] &^ hasReport), Index: r.u64(), Timestamp: int64(r.u64())}
+	out.Rows, out.Dropped, out.Segment = r.u32(), r.u32(), r.u32()
 	out.Next, out.Outdated = int64(r.u64()), r.u32()
+	if b[0]&hasReport != 0 {
+		out.Report = string(r.bytes())
+		if r.err != nil || out.Report == "" {
+			return Result{}, fmt.Errorf("store: result of %d bytes lacks its report", len(b))
+		}
+	}
 	out.Ignored = string(r.b)
 	return out, nil
 }

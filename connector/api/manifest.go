@@ -55,6 +55,7 @@ type ExportColumn struct {
 	Type     string `json:"type"`
 	Nullable bool   `json:"nullable"`
 	Bloom    bool   `json:"bloom,omitempty"` // new files have a Bloom filter of the column
+	Merge    string `json:"merge,omitempty"` // sum, min, max or first
 	// Fields are the children of a nested column: the element of a list, the key and the value of a
 	// map, or the fields of a struct.
 	Fields *[]ExportColumn `json:"fields,omitempty"`
@@ -63,7 +64,8 @@ type ExportColumn struct {
 // ExportColumns describes columns.
 func ExportColumns(columns []schema.Column) (list []ExportColumn) {
 	for _, c := range columns {
-		out := ExportColumn{ID: uint32(c.ID), Name: c.Name, Type: c.TypeText(), Nullable: c.Nullable, Bloom: c.Bloom}
+		out := ExportColumn{ID: uint32(c.ID), Name: c.Name, Type: c.TypeText(), Nullable: c.Nullable, Bloom: c.Bloom,
+			Merge: string(c.Merge)}
 		if fields := ExportColumns(c.Fields); fields != nil {
 			out.Fields = &fields
 		}

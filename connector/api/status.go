@@ -3,6 +3,7 @@ package api
 // JSON types for status, offsets, tables and errors.
 
 import (
+	"encoding/json"
 	"fmt"
 	"time"
 )
@@ -440,4 +441,8 @@ type ErrorBody struct {
 	MissingColumn string `json:"missing_column,omitempty"`
 	// Rows lists that row and further bad ones, if the request has the parameter schema.
 	Rows *[]BadRow `json:"rows,omitempty"`
+	// For overflow: the number of rows that were not written. Rows lists the first 1,000.
+	Rejected int64 `json:"rejected,omitempty"`
+	// For condition_failed: the stored row or null, if it is known and the user may read it.
+	Row *json.RawMessage `json:"row,omitempty"`
 }

@@ -1,5 +1,7 @@
 package api
 
+import "encoding/json"
+
 // JSON types for requests to a table: writes, gets, deletes, purges, flushes, compactions and
 // drops.
 
@@ -53,8 +55,12 @@ type Written struct {
 	// Ignored counts rows that had no effect: inserts of an existing key, and updates and deletes
 	// of a missing one. It excludes rows sent by an interrupted attempt.
 	Ignored int64 `json:"ignored"`
-	// Warning is set in a dry run, if old rows could undo deletes that the table has forgotten.
+	// Warning is set in a dry run, if old rows could undo deletes that the table has forgotten. It also
+	// says why Returned is missing.
 	Warning string `json:"warning,omitempty"`
+	// Returned has, with returning=true, the resulting row or null for each row of the request.
+	Returned *[]json.RawMessage `json:"returned,omitempty"`
+	Rejected int64              `json:"rejected,omitempty"` // in the list of a source: rows with an overflow or a failed condition
 }
 
 // BadRow is a row that does not fit its table.

@@ -110,6 +110,9 @@ func (cmd ChangeTable) apply(c *change) Result {
 	if s := cmd.Schema; !c.view().Supports(featureAlteredColumns) && (s.HasDecimal128() || s.AlteredSince(0) || s.VersionColumn() >= 0) {
 		return needsFeature("the schema of table "+t.Name, featureAlteredColumns)
 	}
+	if !c.view().Supports(FeatureMergeRules) && cmd.Schema.Combines() {
+		return needsFeature("a column with merge", FeatureMergeRules)
+	}
 	if !c.view().Supports(featureRichColumns) && hasRichColumns(cmd.Schema) {
 		return needsFeature(richColumns, featureRichColumns)
 	}

@@ -104,6 +104,8 @@ func (cmd BeginRestore) apply(c *change) Result {
 		return reject(Conflict, "%v", err)
 	case cmd.ID != s.NextTable || cmd.Revise.Revision.Number != s.Definition.Newest().Number+1:
 		return reject(Stale, "the definition has changed in the meantime: run the command again")
+	case !s.Supports(FeatureMergeRules) && slices.ContainsFunc(cmd.Tables, func(t Table) bool { return t.Schema.Combines() }):
+		return needsFeature("a column with merge", FeatureMergeRules)
 	case len(cmd.Exports) > 0 && !s.Supports(featureExportRecords):
 		return needsFeature("a backup with exports", featureExportRecords)
 	case !s.Supports(featureLineage) && slices.ContainsFunc(cmd.Tables, func(t Table) bool { return t.Lineage != "" }):

@@ -22,6 +22,9 @@ func (cmd CreateTable) apply(c *change) Result {
 		(s.HasDecimal128() || len(s.Rules) > 0 || s.VersionColumn() >= 0) {
 		return needsFeature("the schema of table "+cmd.Spec.Name, featureAlteredColumns)
 	}
+	if !c.view().Supports(FeatureMergeRules) && cmd.Spec.Schema.Combines() {
+		return needsFeature("a column with merge", FeatureMergeRules)
+	}
 	if !c.view().Supports(featureRichColumns) && hasRichColumns(cmd.Spec.Schema) {
 		return needsFeature(richColumns, featureRichColumns)
 	}

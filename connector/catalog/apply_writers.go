@@ -49,13 +49,23 @@ func (w Writer) withoutWrites() Writer {
 
 // Write is one request of a Writer.
 type Write struct {
-	Sequence  int64  `json:"sequence"`
-	Sum       string `json:"sum"` // checksum of its body and of the options for parsing it
-	Rows      int64  `json:"rows"`
-	First     int64  `json:"first"`               // the offset of its first row in the ledgers
-	Timestamp Micros `json:"timestamp,omitempty"` // the time at which all rows are visible; 0 while it is unfinished
-	Ignored   int64  `json:"ignored,omitempty"`   // rows that are known to have changed nothing
-	Cancelled bool   `json:"cancelled,omitempty"` // CancelWrite ended it, with any part of its rows
+	Sequence  int64         `json:"sequence"`
+	Sum       string        `json:"sum"` // checksum of its body and of the options for parsing it
+	Rows      int64         `json:"rows"`
+	First     int64         `json:"first"`               // the offset of its first row in the ledgers
+	Timestamp Micros        `json:"timestamp,omitempty"` // the time at which all rows are visible; 0 while it is unfinished
+	Ignored   int64         `json:"ignored,omitempty"`   // rows that are known to have changed nothing
+	Cancelled bool          `json:"cancelled,omitempty"` // CancelWrite ended it, with any part of its rows
+	Rejected  *RejectedRows `json:"rejected,omitempty"`
+}
+
+// RejectedRows are the rows of a write that their tablets did not apply. They need FeatureMergeRules.
+type RejectedRows struct {
+	Count       int64 `json:"count"`
+	ByCondition bool  `json:"by_condition,omitempty"` // otherwise, sums would have overflowed
+	// The first rows' positions in the request, and the ids of their sums. Only a writer's last write has them.
+	Positions []int64  `json:"positions,omitempty"`
+	Columns   []uint32 `json:"columns,omitempty"`
 }
 
 // Writer finds a writer by its name. One that never wrote has no writes.
@@ -136,7 +146,8 @@ type FinishWrite struct {
 	Timestamp Micros  `json:"timestamp"`
 	Ignored   int64   `json:"ignored,omitempty"`
 	// First tells the write from one with the same number after a ForgetWriter.
-	First int64 `json:"first,omitempty"`
+	First    int64         `json:"first,omitempty"`
+	Rejected *RejectedRows `json:"rejected,omitempty"`
 }
 
 // ForgetWriter deletes a writer, and ends its unfinished write.
@@ -183,6 +194,9 @@ func (cmd BeginWrite) apply(c *change) Result {
 	// that ledgers have seen, or the rows would be dropped as duplicates.
 	next := Write{Sequence: cmd.Sequence, Sum: cmd.Sum, Rows: cmd.Rows, First: max(last.First+last.Rows, w.Next, int64(c.now))}
 	w.Writes = append(slices.Clone(w.Writes[max(0, len(w.Writes)-WritesKept+1):]), next)
+	if r := last.Rejected; r != nil {
+		w.Writes[len(w.Writes)-2].Rejected = &RejectedRows{Count: r.Count, ByCondition: r.ByCondition}
+	}
 	if cmd.Deletes {
 		w.Deleted += cmd.Rows
 	} else {
@@ -228,7 +242,7 @@ func (cmd FinishWrite) apply(c *change) Result {
 	if !wrote || last.Sequence != cmd.Sequence || last.Timestamp != 0 || cmd.First != 0 && cmd.First != last.First {
 		return c.unchanged()
 	}
-	last.Timestamp, last.Ignored = cmd.Timestamp, cmd.Ignored
+	last.Timestamp, last.Ignored, last.Rejected = cmd.Timestamp, cmd.Ignored, cmd.Rejected
 	if last.Timestamp <= 0 { // no tablet received a row
 		last.Timestamp = c.now
 	}

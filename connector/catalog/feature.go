@@ -58,6 +58,7 @@ const FeatureKeyLayouts Feature = "layouts of HBase's keys"
 // The other features of data format 8.
 const (
 	FeatureSecondSemantics  Feature = "the second semantics of writes"
+	FeatureMergeRules       Feature = "merge rules, conditional writes and returned rows"
 	FeatureRebuildShares    Feature = "rebuilds in which all nodes copy" // and that hold only their table
 	FeatureRescuedMoves     Feature = "rebuilds that name the rescued values to move"
 	FeatureDeletionFiles    Feature = "deletion files" // and manifests with file summaries
@@ -114,6 +115,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureHandshakeFormat:  8,
 
 	FeatureSecondSemantics:  8,
+	FeatureMergeRules:       8,
 	FeatureRebuildShares:    8,
 	FeatureRescuedMoves:     8,
 	FeatureFewerRoundTrips:  8,

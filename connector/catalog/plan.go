@@ -341,6 +341,9 @@ func textWithType(c schema.Column, typeText string) string {
 	if c.Nullable {
 		text += " nullable"
 	}
+	if c.Merge != "" {
+		text += " merge " + string(c.Merge)
+	}
 	if c.Bloom {
 		text += " bloom"
 	}

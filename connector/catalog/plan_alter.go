@@ -47,6 +47,9 @@ func (t *Table) Altered(spec TableSpec) *Table {
 		if !c.Type.Holds(has.Type) || key && c.Type != has.Type {
 			c.Type, c.Default, c.Bloom = has.Type, has.Default, has.Bloom
 		}
+		if c.Merge != has.Merge {
+			c.Merge, c.Default = has.Merge, has.Default
+		}
 		c.Nullable, c.Cell = has.Nullable || c.Nullable && !key, has.Cell
 		if ownText(c) != ownText(has) {
 			next.Alter(p, c)

@@ -158,7 +158,11 @@ func addColumns(g *grid, prefix string, columns []api.ExportColumn) {
 		if c.Bloom {
 			c.Type += ", bloom"
 		}
-		g.add(prefix+c.Name, c.Type, null)
+		shown := c.Type
+		if c.Merge != "" {
+			shown += ", merge " + c.Merge
+		}
+		g.add(prefix+c.Name, shown, null)
 		for c.Fields != nil && len(*c.Fields) > 0 && c.Type != "struct" {
 			c = (*c.Fields)[len(*c.Fields)-1]
 		}

@@ -30,6 +30,8 @@ type RowError struct {
 	Position      int64
 	MissingColumn string
 	Rows          *[]api.BadRow
+	Rejected      int64
+	Row           *json.RawMessage
 }
 
 func (e *RowError) Error() string { return e.Err.Error() }
@@ -65,6 +67,7 @@ func Describe(err error) (int, api.ErrorBody) {
 	body := api.ErrorBody{Code: code, Message: err.Error()}
 	if row, ok := errors.AsType[*RowError](err); ok {
 		body.Position, body.MissingColumn, body.Rows = row.Position, row.MissingColumn, row.Rows
+		body.Rejected, body.Row = row.Rejected, row.Row
 	}
 	return status, body
 }
@@ -77,7 +80,9 @@ func WriteError(w http.ResponseWriter, r *http.Request, log *slog.Logger, err er
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(api.Error{Error: body}) // fails only if the client has left
+	out := json.NewEncoder(w)
+	out.SetEscapeHTML(body.Row == nil)     // that would respell the values of json columns
+	_ = out.Encode(api.Error{Error: body}) // fails only if the client has left
 }
 
 // WriteJSON responds with a value as indented JSON.

@@ -33,6 +33,9 @@ type request struct {
 	keepNulls     bool            // an explicit null stays null in a nullable column
 	schema        string          // the tag of the schema by which the client has encoded the rows, or ""
 	file          rowfile.Options // without Columns
+	nonce         string          // distinguishes equal requests of two writers that share a source
+	clause        batch.Clause    // of each row, or zero
+	mayRead       bool            // the user may see stored rows; set only with a clause
 	body          []byte
 	sum           string
 }
@@ -53,7 +56,8 @@ func parseRequest(r *http.Request) (*request, error) {
 		return nil, web.Errorf(http.StatusForbidden, "from_browser",
 			"a page in a browser may not write rows: send them from a program, without the header Origin")
 	}
-	v := params.Of(r.URL.Query())
+	query := r.URL.Query()
+	v := params.Of(query)
 	q := &request{table: r.PathValue("table"), source: v.Get("source"), file: rowfile.Options{TimeZone: v.Get("time_zone"),
 		Null: v.Get("null")}}
 	var ok bool
@@ -69,6 +73,13 @@ func parseRequest(r *http.Request) (*request, error) {
 	q.contiguous = v.Bool("contiguous")
 	if q.contiguous && q.source == "" {
 		return nil, web.BadRequest("contiguous needs a source")
+	}
+	q.nonce = v.Get("nonce")
+	if q.nonce != "" && q.source == "" {
+		return nil, web.BadRequest("nonce needs a source")
+	}
+	if err := q.parseClause(r, query["if"], v.Bool("returning")); err != nil {
+		return nil, err
 	}
 	if v.Err != nil {
 		return nil, web.BadRequest("%v", v.Err)
@@ -134,6 +145,9 @@ func (q *request) takeBody(r *http.Request, u *upload) error {
 	}
 	// The sum omits keepNulls, so that an upgraded client can complete an interrupted request.
 	h := sha256.New()
+	if q.clause.If != "" || q.nonce != "" {
+		fmt.Fprintf(h, "%q %q ", q.clause.If, q.nonce)
+	}
 	fmt.Fprintf(h, "%d %d %q %q %q\n", q.op, q.unit, q.file.Format, q.file.TimeZone, q.file.Null)
 	h.Write(q.body)
 	q.sum = hex.EncodeToString(h.Sum(nil)[:12])

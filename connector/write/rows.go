@@ -30,9 +30,10 @@ const rowsBytesMax = 32 << 20
 
 // body holds the decoded rows of a request.
 type body struct {
-	rows   *batch.Builder
-	unit   string  // the unit of places: line or row
-	places []int64 // each row's position in the body
+	rows     *batch.Builder
+	unit     string  // the unit of places: line or row
+	places   []int64 // each row's position in the body
+	needsRow bool    // its condition fails if no row is stored
 
 	listsBad bool          // the client wants all bad rows, so that it can drop them in one step
 	bad      *web.RowError // about the rows that were rejected so far, or nil

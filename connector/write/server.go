@@ -126,7 +126,7 @@ func (s *Server) attempt(ctx context.Context, w http.ResponseWriter, q *request,
 	if err := takeBody(); err != nil {
 		return err
 	}
-	done, repeated, err := s.write(ctx, q, p, on, func() {
+	done, err := s.write(ctx, q, p, on, func() {
 		if slots == s.small {
 			leave()
 		}
@@ -136,9 +136,15 @@ func (s *Server) attempt(ctx context.Context, w http.ResponseWriter, q *request,
 	}
 	if !q.dry {
 		w.Header().Set(api.TimestampHeader, strconv.FormatInt(int64(done.Timestamp), 10))
-		w.Header().Set(api.RepeatedHeader, strconv.FormatBool(repeated))
+		w.Header().Set(api.RepeatedHeader, strconv.FormatBool(done.repeated))
 	}
-	answer := answerOf(q.table, q.source, done)
+	if err := done.rejection(q, t.Schema); err != nil {
+		return err
+	}
+	answer := answerOf(q.table, q.source, done.Write)
+	if q.clause.Returning {
+		return done.writeReturned(w, answer)
+	}
 	if q.dry && q.op != batch.Delete && (q.op != batch.Update || t.Schema.CellVersionsColumn() >= 0) {
 		u := view.Unrecoverable(t, view.Cluster, catalog.Micros(s.Now().UnixMicro()))
 		answer.Warning = strings.Join(u.InputWarnings(0), "; ")
@@ -150,7 +156,11 @@ func answerOf(table, source string, k catalog.Write) api.Written {
 	if k.Cancelled {
 		k.Timestamp = 0 // it is incomplete
 	}
-	return api.Written{Table: table, Source: source, Sequence: k.Sequence, Rows: k.Rows, Timestamp: int64(k.Timestamp), Ignored: k.Ignored}
+	out := api.Written{Table: table, Source: source, Sequence: k.Sequence, Rows: k.Rows, Timestamp: int64(k.Timestamp), Ignored: k.Ignored}
+	if k.Rejected != nil {
+		out.Rejected = k.Rejected.Count
+	}
+	return out
 }
 
 // catalogLimit is how long a request waits for the catalog before it has written anything.
@@ -185,20 +195,19 @@ func userTable(view *catalog.Snapshot, name string) (*catalog.Table, error) {
 }
 
 // write executes the steps of a request. It calls budgeted when the rows are in the node's budget.
-func (s *Server) write(ctx context.Context, q *request, p *progress, on *basis, budgeted func()) (k catalog.Write, repeated bool,
-	err error) {
+func (s *Server) write(ctx context.Context, q *request, p *progress, on *basis, budgeted func()) (outcome, error) {
 	view, t := on.view, on.table
 	k, begun, err := q.lookUpWrite(t)
 	if err != nil || k.Timestamp != 0 {
-		return k, true, err
+		return outcome{Write: k, repeated: true}, err
 	}
 	if err := checkWritable(view, t, begun); err != nil {
-		return k, false, err
+		return outcome{}, err
 	}
 	writer := p.watch(s.Writer(view))
 	layout, err := writer.Router.Layout(q.table)
 	if err != nil {
-		return k, false, web.NoTable(q.table)
+		return outcome{}, web.NoTable(q.table)
 	}
 	b, err := s.rowsOf(q, view, layout.Schema, begun)
 	// A started write must be finished, even if its ranges have been dropped since.
@@ -207,67 +216,83 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, on *basis, 
 		err = s.checkRanges(t, b)
 	}
 	if err != nil {
-		return k, false, err
+		return outcome{}, err
 	}
 	k.Rows = int64(b.rows.Rows())
 	if q.dry {
-		return k, false, nil
+		return outcome{Write: k}, nil
 	}
 	// A put that waited would outlast its client, which then could not know that it may send it again.
 	if q.source == "" && s.DiskFull != nil && s.DiskFull() != "" {
-		return k, false, errors.New(s.DiskFull())
+		return outcome{}, errors.New(s.DiskFull())
 	}
 	var only catalog.Partition
 	if !on.unconfirmed {
 		q.body = nil
 	} else if only, err = b.onlyRange(t); err != nil {
-		return k, false, err
+		return outcome{}, err
 	}
 	if q.source == "" && t.Provenance.Puts != catalog.Written && view.Supports(catalog.FeatureProvenance) {
 		if err := s.notePuts(ctx, t); err != nil {
-			return k, false, err
+			return outcome{}, err
 		}
 	}
 	held := int64(b.rows.Capacity()+len(q.body)) + requestBytes
 	if err := s.Acquire(ctx, held); err != nil {
-		return k, false, err
+		return outcome{}, err
 	}
 	defer s.Release(held)
 	budgeted()
 	if q.op == batch.Delete && b.hasVersions(layout.Schema) && s.checkRanges(t, b) == nil {
 		if layout, err = createRanges(ctx, &writer, q.table, layout, b); err != nil {
-			return k, false, err
+			return outcome{}, err
 		}
 	}
 	rows, err := writer.Place(ctx, q.table, layout, b.rows, q.op)
 	if err == nil && needsRanges {
 		err = b.rejectUnplaced(t.Schema, rows)
 	}
-	if err == nil && q.source == "" {
-		var a ingest.Answer
-		if on.unconfirmed {
-			a, err = s.putLeased(ctx, on, &writer, rows, only)
-		} else if a, err = s.put(ctx, on, &writer, rows); err == nil {
-			s.requestLease(ctx, on)
-		}
-		k.Timestamp, k.Ignored = catalog.Micros(cmp.Or(a.Timestamp, s.Now().UnixMicro())), k.Rows-int64(a.Rows)
-		return k, false, err
+	if err != nil {
+		return outcome{}, err
 	}
+	if q.clause != (batch.Clause{}) {
+		rows.Qualify(q.clause)
+	}
+	if q.source != "" {
+		return s.writeOfSource(ctx, q, on, &writer, b, rows)
+	}
+	var a ingest.Answer
+	if on.unconfirmed {
+		a, err = s.putLeased(ctx, on, &writer, rows, only)
+	} else if a, err = s.put(ctx, on, &writer, rows); err == nil {
+		s.requestLease(ctx, on)
+	}
+	k.Timestamp, k.Ignored = catalog.Micros(cmp.Or(a.Timestamp, s.Now().UnixMicro())), k.Rows-int64(a.Rows)
+	k.Rejected = b.rejectedBy(rows)
+	return outcome{Write: k, rows: rows.Reported}, err
+}
+
+// writeOfSource begins a request with a source unless it has begun, applies it, and finishes it.
+func (s *Server) writeOfSource(ctx context.Context, q *request, on *basis, w *ingest.TableWriter, b *body, rows *ingest.Direct) (
+	outcome, error) {
+	t := on.table
+	k, begun, err := q.lookUpWrite(t)
 	if err == nil && !begun {
-		t, k, err = s.begin(ctx, q, on, catalog.BeginWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Sum: q.sum, Rows: k.Rows,
-			Deletes: q.op == batch.Delete})
+		t, k, err = s.begin(ctx, q, on, catalog.BeginWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Sum: q.sum,
+			Rows: int64(b.rows.Rows()), Deletes: q.op == batch.Delete})
 	}
 	if err != nil || k.Timestamp != 0 {
-		return k, true, err
+		return outcome{Write: k, repeated: true}, err
 	}
-	a, err := writer.Apply(ctx, rows, t.Writer(q.source).Source(), k.First)
+	a, err := w.Apply(ctx, rows, t.Writer(q.source).Source(), k.First)
 	if err != nil {
-		return k, false, err
+		return outcome{}, err
 	}
 	finish := catalog.FinishWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Timestamp: catalog.Micros(a.Timestamp),
-		Ignored: k.Rows - int64(a.Rows+a.Seen), First: k.First}
+		First: k.First, Rejected: b.rejectedBy(rows)}
+	finish.Ignored = max(k.Rows-int64(a.Rows+a.Seen+len(rows.Rejected)), 0)
 	_, k, err = s.note(ctx, q, t.ID, finish)
-	return k, false, err
+	return outcome{Write: k, rows: rows.Reported}, err
 }
 
 // rowsOf decodes and hashes the rows of a request. One that has begun must be finished, even if the
@@ -277,6 +302,9 @@ func (s *Server) rowsOf(q *request, view *catalog.Snapshot, columns *schema.Sche
 		return nil, err
 	}
 	b, err := q.decode(view, columns, &s.decoders)
+	if err == nil {
+		err = q.bindClause(view, columns, b, s.Now())
+	}
 	if err != nil && begun && q.schema != "" { // a client takes bad_row to mean that nothing was written
 		return nil, web.Errorf(http.StatusConflict, "sequence_cancelled", "source %s, sequence %d: the request may be partly written, "+
 			"and no longer fits the table's columns. End it with nyala job cancel: %v", q.source, q.sequence, err)

@@ -289,7 +289,7 @@ func NeedsAllDigits(column schema.Kind, v float64) bool {
 // column that a condition tests has no twin: its null would silently drop the row.
 func (o *Options) MayHaveFloatTwin(column int) bool {
 	c := &o.Schema.Columns[column]
-	return isInteger(c.Type.Kind) && c.Nullable && !c.IsVersion && !o.Probe && !slices.Contains(o.Tested, column) &&
+	return isInteger(c.Type.Kind) && c.Nullable && !c.IsVersion && c.Merge == "" && !o.Probe && !slices.Contains(o.Tested, column) &&
 		recordformat.Of(o.Format).Encoding == recordformat.Avro && o.Since(FourthRules)
 }
 

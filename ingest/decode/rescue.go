@@ -75,7 +75,7 @@ func newRescuer(o *Options) (*rescuer, error) {
 	}
 	for i, c := range s.Columns {
 		transformed := slices.Contains(o.Hashed, c.Name) || slices.Contains(o.Tested, i)
-		r.spares = append(r.spares, o.Path(i) != nil && c.Nullable && !c.IsVersion && !transformed)
+		r.spares = append(r.spares, o.Path(i) != nil && c.Nullable && !c.IsVersion && c.Merge == "" && !transformed)
 	}
 	r.former = slices.Clip(r.hidden)
 	for _, path := range o.droppedFields() {

@@ -22,6 +22,7 @@ type Parsed struct {
 	Noted    bool     // rows have no origin, and segments only record their sources' progress
 	Segment  []uint16 // per row, nil without origins
 	Delta    []uint32 // per row, nil without origins
+	Clauses  []Clause
 	op       byte
 	ops      []Op
 }
@@ -134,6 +135,11 @@ func (c *cursor) parse(p *Parsed) error {
 	}
 	if p.ops == nil && Op(p.op) > Remember {
 		return fmt.Errorf("operation %d is unknown", p.op)
+	}
+	if head[14]&hasClauses != 0 {
+		if err := c.clauses(p, rows); err != nil {
+			return err
+		}
 	}
 	if p.Truncates() && rows == 1 {
 		p.Segment, p.Delta = nil, nil

@@ -57,6 +57,7 @@ type Write struct {
 	Ops      []Op              // per row, if the operations differ
 	Packs    bool              // text columns may be packed, which needs data format 7; Batches must not be
 	Key      []int             // positions of the key columns, which are never packed
+	Clauses  []Clause          // in the order of their rows
 
 	gathering gathering // scratch
 }
@@ -90,7 +91,11 @@ func AppendWrite(dst []byte, w *Write) []byte {
 	} else if len(w.Segments) > 0 {
 		origins = rowOrigins
 	}
-	dst = append(dst, op, origins, 0, 0)
+	var flags byte
+	if len(w.Clauses) > 0 {
+		flags = hasClauses
+	}
+	dst = append(dst, op, origins, flags, 0)
 	dst = appendSegments(dst, w.Segments)
 	if origins == rowOrigins {
 		dst = pad(append(dst, BytesOf(w.Segment)...))
@@ -98,6 +103,9 @@ func AppendWrite(dst []byte, w *Write) []byte {
 	}
 	if w.Ops != nil {
 		dst = pad(append(dst, BytesOf(w.Ops)...))
+	}
+	if flags == hasClauses {
+		dst = appendClauses(dst, w.Clauses)
 	}
 	if len(dst) != w.prefix() {
 		panic("batch: the columns do not start at their computed offset")
@@ -132,7 +140,7 @@ func (w *Write) prefix() int {
 	if len(w.Segments) > 0 && !w.Noted {
 		n += (2*len(w.Segment)+7)&^7 + (4*len(w.Delta)+7)&^7
 	}
-	return n + (len(w.Ops)+7)&^7
+	return n + (len(w.Ops)+7)&^7 + clausesBytes(w.Clauses)
 }
 
 func pad(b []byte) []byte {

@@ -209,7 +209,7 @@ func (c *Column) validateNested(ids map[ColumnID]bool, depth int) error {
 			return fmt.Errorf("field name %q is empty, null, or a duplicate if case is ignored", f.Name)
 		case f.ID == 0 || ids[f.ID] || i > 0 && f.ID < c.Fields[i-1].ID: // a cell is sorted by id
 			return fmt.Errorf("field %s: id %d is zero, a duplicate or out of order", f.Name, f.ID)
-		case !f.Type.Valid() || f.Nullable == isKey || f.Default != nil || f.IsVersion || f.Bloom || f.Widened != 0:
+		case !f.Type.Valid() || f.Nullable == isKey || f.Default != nil || f.IsVersion || f.Bloom || f.Merge != "" || f.Widened != 0:
 			return fmt.Errorf("field %s: want a valid type that is nullable and has no default", f.Name)
 		default:
 			names[folded], ids[f.ID] = true, true

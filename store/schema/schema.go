@@ -45,6 +45,8 @@ type Column struct {
 	// Bloom gives the column a Bloom filter in Parquet files. It needs data format 7.
 	Bloom bool `json:"bloom,omitempty"`
 
+	// Merge combines merged values with the stored one. It never changes, and needs data format 8.
+	Merge MergeRule `json:"merge,omitempty"`
 	// Fields are the children of a nested column, sorted by id: a list's element, a map's key and
 	// value, or a struct's fields. Each has its own history, so Earlier has none of them.
 	Fields []Column `json:"fields,omitempty"`
@@ -150,6 +152,9 @@ func (s *Schema) Validate() error {
 		return err
 	}
 	if err := s.validateCells(); err != nil {
+		return err
+	}
+	if err := s.validateMergeRules(); err != nil {
 		return err
 	}
 	return s.validatePartitions()

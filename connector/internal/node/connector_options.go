@@ -71,6 +71,7 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 		},
 		Checkpoint: n.Catalog.Checkpoint, Decided: n.Catalog.Decided, UnknownSchemas: n.systemTables.unknownSchemas(notes.run),
 		ChangeTable: notes.changeTable, Acquire: n.acquire, Release: n.Tablets.Budget().Release, DiskFull: n.disks.Reason,
+		Overflows:    n.systemTables.overflows,
 		Attempted:    n.failures.Attempted,
 		SessionBytes: divideMemory(n.options.Config.Node.MemoryBytes).records / int64(connectors),
 		Freshness:    n.peaks.Freshness(c.Name, n.Metrics.ObserveFreshness(c.Name)),

@@ -19,6 +19,7 @@ import (
 	"nyala/internal/wait"
 	"nyala/raftlog"
 	"nyala/store"
+	"nyala/store/batch"
 )
 
 // router routes rows for ingest, using this node's catalog. It caches the layouts per catalog
@@ -149,6 +150,9 @@ func (r *router) WriteRows(ctx context.Context, tablet uint64, entry []byte) (in
 	switch result.Outcome {
 	case store.Applied:
 		a.MergedBytes, a.Ignored = result.Next, result.Ignored
+		if a.Report, err = batch.ParseReport(result.Report); err != nil {
+			return a, err
+		}
 		r.metrics.Duplicates.Add(float64(result.Dropped))
 		if result.Outdated > 0 {
 			r.metrics.Outdated.Add(r.catalog.Snapshot(), catalog.TabletID(tablet), int64(result.Outdated))

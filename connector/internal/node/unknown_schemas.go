@@ -11,6 +11,8 @@ import (
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/ingest"
+	"nyala/ingest/decode"
+	"nyala/internal/codes"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -25,6 +27,15 @@ func (t *systemTables) unknownSchemas(run uint32) func(context.Context, offsets.
 			}
 		})
 	}
+}
+
+// overflows implements ingest.Options.Overflows.
+func (t *systemTables) overflows(ctx context.Context, s offsets.Source, in offsets.Range, visit func(offset int64)) error {
+	return t.eachLetter(ctx, s, in, func(offset int64, reason []byte) {
+		if code, _ := codes.OfDeadLetter(string(reason)); code == string(decode.Overflow) {
+			visit(offset)
+		}
+	})
 }
 
 // deadLetters implements ingest.Options.DeadLetters.

@@ -13,7 +13,7 @@ import (
 	"nyala/store/schema"
 )
 
-// Of returns the tag of a schema: its primary key, and its columns' names, types and nullability.
+// Of returns the tag of a schema: its primary key, and its columns' names, types, nullability and merge rules.
 func Of(s *schema.Schema) string {
 	text := appendColumns(make([]byte, 0, 512), s.Columns)
 	for _, position := range s.Key {
@@ -39,6 +39,7 @@ func appendColumns(text []byte, columns []schema.Column) []byte {
 		text = append(text, c.Name...)
 		text = append(text, 0, byte(c.Type.Kind), c.Type.Precision, c.Type.Scale)
 		text = strconv.AppendBool(text, c.Nullable)
+		text = append(text, c.Merge...)
 		text = appendColumns(text, c.Fields)
 	}
 	return text

@@ -37,6 +37,8 @@ func columnRejections(spec catalog.TableSpec, has, wants *schema.Schema) (list [
 				c.Name, has.Columns[p].TypeText(), c.TypeText())
 		case c.Cell != has.Columns[p].Cell && c.Cell != "" && has.Columns[p].Cell != "":
 			no(at, "set cell: "+configs.Written(has.Columns[p].Cell), "column %s cannot get another cell", c.Name)
+		case c.Merge != has.Columns[p].Merge:
+			no(at, rebuildHint, "column %s cannot change its merge in place", c.Name)
 		case has.Columns[p].Nullable && !c.Nullable:
 			no(at, rebuildHint, "column %s is nullable, and its rows may have nulls", c.Name)
 		default:

@@ -94,6 +94,12 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) []configs.Re
 		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "hbase.row_key and hbase.encoding need data format %d",
 			catalog.FeatureKeyLayouts.Format())}
 	}
+	merges := func(c configs.Column) bool { return c.Merge != "" }
+	combines := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return slices.ContainsFunc(t.Columns, merges) })
+	if combines && !view.Supports(catalog.FeatureMergeRules) {
+		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "a column's merge needs data format %d",
+			catalog.FeatureMergeRules.Format())}
+	}
 	inTable := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return !t.Source.IsZero() || t.CreatedAs != "" })
 	inConnector := slices.ContainsFunc(slices.Concat(next.Connectors, next.Creators),
 		func(k configs.Connector) bool { return k.Envelope.BeforePrefix != "" })

@@ -83,6 +83,8 @@ var errorSections = []struct {
 		{"not_written", "yes", "A write without a source has failed, and nothing of it was written."},
 		{"write_unfinished", "yes", "Some or all of the rows may be in the table."},
 		{"table_rebuilding", "later", "A rebuild blocks this write, replay or change. Send it again after the rebuild."},
+		{"condition_failed", "no", "The condition `if` does not hold, and nothing was written. `row` has the stored row."},
+		{"overflow", "no", "The `rows` would overflow a sum. **All others were written.** Widen the column, and send only those."},
 		{"sequence_reused", "no", "The sequence number was used with another body or other options. Nothing was written."},
 		{"sequence_out_of_order", "no", "The number is too old to be remembered, or is not `contiguous`. Nothing was written."},
 		{"sequence_unfinished", "later", "Nothing was written, because the source's previous request is incomplete. " +

@@ -209,7 +209,10 @@ func appendClaim(rows *batch.Builder, f *unclaimedLetters, r *Replay, table stri
 }
 
 // openClaims are rows of nyala.replays whose row column is set.
-type openClaims struct{ *batch.Batch }
+type openClaims struct {
+	*batch.Batch
+	asOf int64 // when they were read
+}
 
 // byTable returns the rows of the claims of each table, in order. A claim has the name that its
 // table had then, so its connector decides.

@@ -69,7 +69,8 @@ type Replay struct {
 	report   func(api.Replay) error
 	shown    job.Progress
 
-	forgotten map[string]forgottenDeletes // by connector
+	forgotten  map[string]forgottenDeletes // by connector
+	overflowed int64                       // own claims that were released
 }
 
 // Options are the dependencies of a Replayer.
@@ -173,10 +174,13 @@ func (r *Replay) all(ctx context.Context) error {
 		}
 		r.Release(held)
 		if !r.request.Dry {
-			r.progress.Elsewhere = r.sequence - r.progress.Replayed
+			r.progress.Elsewhere = r.sequence - r.progress.Replayed - r.overflowed
 		}
 		if err != nil || !more {
 			return err
+		}
+		if r.overflowed >= overflowsMax {
+			return errOverflows
 		}
 		if err := r.report(r.progress); err != nil {
 			return err
@@ -294,7 +298,7 @@ func (r *Replay) apply(ctx context.Context, where ...string) error {
 		return err
 	}
 	defer out.Stream.Close()
-	return read.Each(out.Stream, func(b *batch.Batch) error { return r.put(ctx, &openClaims{b}) })
+	return read.Each(out.Stream, func(b *batch.Batch) error { return r.put(ctx, &openClaims{b, out.Timestamp}) })
 }
 
 // put sends a batch of claims, table by table, and marks the unmarked ones.
@@ -309,10 +313,16 @@ func (r *Replay) put(ctx context.Context, open *openClaims) error {
 		if err != nil {
 			return err
 		}
+		if err := r.release(ctx, open, rows, outcomes); err != nil {
+			return err
+		}
 		if err := r.mark(ctx, open, rows, outcomes); err != nil {
 			return err
 		}
 		for i, row := range rows {
+			if outcomes[i] == ingest.ClaimOverflowed {
+				continue
+			}
 			if open.run(row) == r.run {
 				r.progress.Replayed++
 			} else if !open.marked(row) || outcomes[i] == ingest.ClaimSent {
@@ -347,7 +357,7 @@ func (r *Replay) mark(ctx context.Context, open *openClaims, rows []int, outcome
 	marks := ingest.SystemRows(schema.Replays())
 	for i, row := range rows {
 		switch {
-		case open.marked(row):
+		case open.marked(row), outcomes[i] == ingest.ClaimOverflowed:
 		case outcomes[i] == ingest.ClaimUnplaced:
 			open.appendMark(marks, row, r.Now().UnixMicro(), "its range is no longer kept: no row was written")
 		default:

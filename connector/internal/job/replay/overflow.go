@@ -1,0 +1,53 @@
+package replay
+
+// Releases the claims whose rows would overflow a sum, so that their dead letters can be replayed again.
+
+import (
+	"context"
+	"fmt"
+
+	"nyala/ingest"
+	"nyala/ingest/decode"
+	"nyala/store"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// overflowsMax ends a replay, because ledgers permanently keep each rejection of a claim. That is how
+// every sender of the claim learns that it must not mark it.
+const overflowsMax = 1000
+
+var errOverflows = fmt.Errorf("the replay stopped after %d overflows: widen the column, or select other dead letters", overflowsMax)
+
+// release deletes the claims that overflowed. One that another run has written since they were read stays.
+func (r *Replay) release(ctx context.Context, open *openClaims, rows []int, outcomes []ingest.ClaimOutcome) error {
+	keys := batch.NewKeys(schema.Replays())
+	for i, row := range rows {
+		if outcomes[i] != ingest.ClaimOverflowed {
+			continue
+		}
+		keys.Append(open.Batch, row, row+1)
+		if open.run(row) == r.run {
+			r.overflowed++
+			r.reject(string(open.Columns[replayConnector].Bytes(row)), &ingest.Verdict{Stage: "route", Code: string(decode.Overflow),
+				Reason: ingest.OverflowPrefix + " a sum would not fit its column: widen it, and replay again"})
+		}
+	}
+	if keys.Len() == 0 {
+		return nil
+	}
+	erase := store.Erase{AsOf: open.asOf}
+	for i := range keys.Len() {
+		erase.Keys = append(erase.Keys, keys.At(i))
+	}
+	layout, err := r.writer.Router.Layout(schema.ReplaysTable)
+	if err != nil {
+		return err
+	}
+	for _, tablet := range layout.Ranges[0].Tablets {
+		if _, err := r.write(ctx, tablet, erase.Entry()); err != nil {
+			return fmt.Errorf("cannot release the dead letters that overflowed, so replay again: %w", err)
+		}
+	}
+	return nil
+}

@@ -1,0 +1,89 @@
+package store
+
+// Decides the conditions of an entry's rows.
+
+import (
+	"bytes"
+	"time"
+
+	"nyala/store/batch"
+	"nyala/store/schema"
+	"nyala/store/where"
+)
+
+// hasValidClauses reports whether no conditional row follows another row with its key. Each condition
+// can then be decided before the entry, whatever versions and merges make of the rows.
+func hasValidClauses(p *batch.Parsed, s *schema.Schema) bool {
+	if p.Clauses == nil {
+		return true
+	}
+	keys := batch.NewKeys(s)
+	keys.Append(&p.Batch, 0, p.Batch.Rows)
+	for row := 1; row < p.Batch.Rows; row++ {
+		if bytes.Compare(keys.At(row-1), keys.At(row)) > 0 {
+			return false
+		}
+	}
+	for _, c := range p.Clauses {
+		if c.If != "" && c.Row > 0 && bytes.Equal(keys.At(int(c.Row-1)), keys.At(int(c.Row))) {
+			return false
+		}
+	}
+	return true
+}
+
+// checkConditions rejects the rows whose conditions do not hold. It follows findOlder, and needs the
+// index of the MemRowSet.
+func (t *Tablet) checkConditions(p *batch.Parsed, keys *batch.Keys, at Timestamp) error {
+	m, x := t.mu.mem, &t.scratch
+	var clauses []batch.Clause
+	var inMemory []cell
+	var onDisk []storedRow
+	for _, c := range p.Clauses {
+		i := int(c.Row)
+		if c.If == "" || x.isDuplicate(p, i) {
+			continue
+		}
+		var values cell
+		var older storedRow
+		switch old := m.find(x.hashes[i], keys.At(i)); {
+		case old != 0 && m.alive(old-1, at):
+			values = m.cell(old - 1)
+		case old != 0 || len(x.older) == 0 || !x.older[i].alive(at):
+		case x.older[i].frozen != nil:
+			values = x.older[i].frozen.cell(x.older[i].row)
+		default:
+			older = x.older[i]
+		}
+		clauses, inMemory, onDisk = append(clauses, c), append(inMemory, values), append(onDisk, older)
+	}
+	read, err := readStored(onDisk, t.mu.schema.Columns)
+	if err != nil {
+		return err
+	}
+	for k, c := range clauses {
+		stored := inMemory[k]
+		if onDisk[k].disk != nil {
+			stored = read[onDisk[k]]
+		}
+		if row := stored.values(t.mu.schema); !t.holds(c, p.Header.SchemaVersion, row, at) {
+			x.verdicts.reject(int(c.Row), 0)
+			x.verdicts.report(p.Offset(int(c.Row)), t.mu.schema, row)
+		}
+	}
+	return nil
+}
+
+// holds evaluates a condition on a row with the tablet's columns, which is nil if there is none. A
+// column that was dropped since the sender's schema version is null.
+func (t *Tablet) holds(c batch.Clause, version uint32, row []schema.Value, at Timestamp) bool {
+	then := t.mu.schema.At(version)
+	values := where.MissingRow(then)
+	for i, v := range row {
+		if position := then.PositionOf(t.mu.schema.Columns[i].ID); position >= 0 {
+			values[position] = v
+		}
+	}
+	condition, err := where.BindStoredRow(c.If, c.Table, then, time.UnixMicro(at).UTC())
+	return err == nil && condition.Fits(then, values) // the sender has bound the same text
+}

@@ -1,0 +1,110 @@
+package schema
+
+// Merge rules, which combine a merged value with the stored one.
+
+import (
+	"fmt"
+	"math"
+	"math/bits"
+	"slices"
+)
+
+// MergeRule is what a merge makes of a column's stored value and its own. Without a rule, it replaces
+// the stored value. The names are stored in schemas.
+type MergeRule string
+
+// The rules. Like SQL's aggregates, they all ignore null.
+const (
+	MergeSum   MergeRule = "sum"
+	MergeMin   MergeRule = "min"
+	MergeMax   MergeRule = "max"
+	MergeFirst MergeRule = "first"
+)
+
+// Accepts reports whether a column of type t may have the rule. A sum of float32 would stop growing
+// after 16 million events.
+func (r MergeRule) Accepts(t Type) bool {
+	switch r {
+	case MergeSum:
+		return t.Kind >= Int8 && t.Kind <= Int64 || t.Kind == Decimal || t.Kind == Float64
+	case MergeMin, MergeMax:
+		return !t.Nested() && t.Kind != JSON
+	}
+	return r == MergeFirst
+}
+
+// AcceptsDefault reports whether a column with the rule may have a default, which may be nil. A
+// record's null becomes the default, so that must not change the result.
+func (r MergeRule) AcceptsDefault(v *Value) bool {
+	return v == nil || r == MergeSum && v.Int == 0 && v.High == 0 && v.Float == 0
+}
+
+// Combine applies the column's rule. ok is false if a sum does not fit the column's type, or is not
+// finite.
+func (c *Column) Combine(stored, given Value) (_ Value, ok bool) {
+	switch {
+	case given.Null:
+		return stored, true
+	case c.Merge == MergeSum && stored.Null:
+		return c.Type.add(Value{}, given)
+	case c.Merge == MergeSum:
+		return c.Type.add(stored, given)
+	case stored.Null,
+		c.Merge == MergeMin && Compare(c.Type, given, stored) < 0,
+		c.Merge == MergeMax && Compare(c.Type, given, stored) > 0:
+		return given, true
+	}
+	return stored, true
+}
+
+// add adds two numbers of type t.
+func (t Type) add(a, b Value) (sum Value, ok bool) {
+	if t.Kind == Float64 {
+		sum.Float = a.Float + b.Float
+		return sum, !math.IsNaN(sum.Float) && !math.IsInf(sum.Float, 0)
+	}
+	// Two decimals of 38 digits can wrap in 128 bits, but only to a number of 39 digits.
+	low, carry := bits.Add64(uint64(a.Int), uint64(b.Int), 0)
+	sum = decimalOfHalves(uint64(a.High+a.Int>>63)+uint64(b.High+b.Int>>63)+carry, low)
+	if t.Kind == Decimal {
+		return sum, t.FitsDecimal(sum)
+	}
+	unused := 64 - 8*t.Width()
+	return sum, sum.High == 0 && sum.Int<<unused>>unused == sum.Int
+}
+
+// Combines reports whether a column has a merge rule.
+func (s *Schema) Combines() bool {
+	for i := range s.Columns {
+		if s.Columns[i].Merge != "" {
+			return true
+		}
+	}
+	return false
+}
+
+// SumColumn returns the first column whose rule is MergeSum, or nil. With such a column, a merge is
+// not idempotent.
+func (s *Schema) SumColumn() *Column {
+	for i := range s.Columns {
+		if s.Columns[i].Merge == MergeSum {
+			return &s.Columns[i]
+		}
+	}
+	return nil
+}
+
+func (s *Schema) validateMergeRules() error {
+	for i, c := range s.Columns {
+		switch {
+		case c.Earlier != nil && c.Earlier.Merge != c.Merge:
+			return fmt.Errorf("schema: column %s cannot change its merge rule", c.Name)
+		case c.Merge == "":
+		case !c.Merge.Accepts(c.Type) || !c.Merge.AcceptsDefault(c.Default):
+			return fmt.Errorf("schema: column %s: merge rule %q does not fit its type or default", c.Name, c.Merge)
+		case slices.Contains(s.Key, i) || s.VersionColumn() >= 0:
+			return fmt.Errorf("schema: column %s cannot have a merge rule in the primary key, or with a version column", c.Name)
+		}
+	}
+	return nil
+}
