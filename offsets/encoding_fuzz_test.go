@@ -8,6 +8,10 @@ import (
 func FuzzParseTables(f *testing.F) {
 	f.Add([]byte{})
 	f.Add(sample().AppendTo(nil))
+	rejecting := sample()
+	rejecting.Advance(Segment{Range: Range{0, 5}})
+	rejecting.Reject(Source{}, Rejection{3, 2})
+	f.Add(rejecting.AppendTo(nil))
 	c := &Checkpoints{}
 	c.Raise(Source{"app", TopicID{3}, 1}, 99)
 	f.Add(c.AppendTo(nil))

@@ -3,7 +3,10 @@ package command
 import (
 	"context"
 	"crypto/rand"
+	"crypto/tls"
+	"crypto/x509"
 	"fmt"
+	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -135,6 +138,8 @@ func TestCommandsLogIn(t *testing.T) {
 	file := mustWrite(t, filepath.Join(dir, "token"), "\ufeff"+admin+"\r\n")
 	nyala(nil, "status", "--config", path, "--token-file", file).want(t, exitDone, "is healthy", "")
 
+	checkRightsOfReturnedRows(t, writer, admin)
+
 	old := as("brief", "read:events")
 	rotated := nyala(nil, "token", "rotate", "brief", "--config", path) // signed with the secret
 	rotated.want(t, exitDone, "nyala_", "All nodes have")
@@ -155,4 +160,31 @@ func TestCommandsLogIn(t *testing.T) {
 	plain := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { t.Error("got a plain request") }))
 	defer plain.Close()
 	nyala([]string{"NYALA_TOKEN", admin}, "status", "--server", plain.Listener.Addr().String()).want(t, exitFailed, "", "--server http://")
+}
+
+// checkRightsOfReturnedRows needs a row with the id 7, and the environment of a user who may only write.
+func checkRightsOfReturnedRows(t *testing.T, writer []string, admin string) {
+	ca, err := os.ReadFile(writer[3])
+	if err != nil {
+		t.Fatal(err)
+	}
+	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: x509.NewCertPool()}, DisableKeepAlives: true}
+	transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(ca)
+	for _, c := range []struct {
+		token, query string
+		status       int
+	}{{writer[5], "if=id=8", 412}, {admin, "if=id=8", 412}, {writer[5], "returning=true", 403}, {admin, "returning=true", 200}} {
+		target := "https://" + writer[1] + "/api/v1/tables/events/rows?op=merge&" + c.query
+		req, _ := http.NewRequest(http.MethodPost, target, strings.NewReader(`{"id":7}`))
+		req.Header.Set("Authorization", "Bearer "+strings.TrimSpace(c.token))
+		res, err := transport.RoundTrip(req)
+		if err != nil {
+			t.Fatal(err)
+		}
+		body, _ := io.ReadAll(res.Body)
+		res.Body.Close()
+		if res.StatusCode != c.status || strings.Contains(string(body), `{"id":7`) != (c.token == admin) {
+			t.Errorf("%s: got %d %s, want %d, and the row only for the admin", c.query, res.StatusCode, body, c.status)
+		}
+	}
 }

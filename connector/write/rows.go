@@ -296,7 +296,11 @@ func (f *format) explain(err error) string {
 	}
 	if o := f.Options; o.Op == batch.Merge && bad.Reason == decode.MissingValue && bad.Got == decode.GotNothing &&
 		!slices.Contains(o.Schema.Key, o.Schema.Position(bad.Column)) && f.cellVersions < 0 {
-		return fmt.Sprintf("column %s: got no value, which a new row needs: if the row exists, use op=update", bad.Column)
+		advice := "if the row exists, use op=update"
+		if o.Schema.Combines() { // an update would set its counters
+			advice = "give the column a default, or make it nullable"
+		}
+		return fmt.Sprintf("column %s: got no value, which a new row needs: %s", bad.Column, advice)
 	}
 	if bad.Column == "" {
 		return fmt.Sprintf("got %s, want %s", bad.Got, bad.Want)

@@ -241,6 +241,8 @@ func TestFlippedBits(t *testing.T) {
 func FuzzParseWrite(f *testing.F) {
 	f.Add(small(f)[HeaderSize:])
 	f.Add(sparseEntry()[HeaderSize:])
+	f.Add(AppendWrite(nil, &Write{Batches: []Batch{{Rows: 1}}, Refs: []Ref{{}}, Segment: []uint16{0}, Delta: []uint32{0},
+		Segments: []offsets.Segment{{Range: offsets.Range{Next: 1}}}, Clauses: []Clause{{If: "a = 1", Table: "t"}}})[HeaderSize:])
 	f.Add(packedEntry(256, 3)[HeaderSize:])
 	f.Add(packedEntry(256, 256)[HeaderSize:])
 	f.Fuzz(func(t *testing.T, body []byte) {
@@ -255,6 +257,9 @@ func FuzzParseWrite(f *testing.F) {
 			for r := range c.Rows {
 				c.Value(r)
 			}
+		}
+		for _, c := range p.Clauses {
+			p.Offset(int(c.Row))
 		}
 		for r := range p.Batch.Rows {
 			p.Op(r)

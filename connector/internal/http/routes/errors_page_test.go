@@ -74,7 +74,6 @@ var errorSections = []struct {
 		{"not_in_yet", "yes", "The record in `after` was not readable within `timeout`."},
 		{"tablet_dropped", "yes", "Retention, a drop or a rebuild removed a tablet during the read. Start the read again."},
 		{"too_many_groups", "no", "An aggregate has more groups than the limit."},
-		{"overflow", "no", "A sum does not fit its type."},
 	}},
 	{"Writes", "", []errorRow{
 		{"schema_changed", "no", "The `schema` of a get or a write is outdated, and nothing was written. Fetch it, and encode again."},
@@ -84,7 +83,8 @@ var errorSections = []struct {
 		{"write_unfinished", "yes", "Some or all of the rows may be in the table."},
 		{"table_rebuilding", "later", "A rebuild blocks this write, replay or change. Send it again after the rebuild."},
 		{"condition_failed", "no", "The condition `if` does not hold, and nothing was written. `row` has the stored row."},
-		{"overflow", "no", "The `rows` would overflow a sum. **All others were written.** Widen the column, and send only those."},
+		{"overflow", "no", "A sum does not fit its type, in an aggregate or a merge. " +
+			"A merge has written **all but the listed `rows`**: widen the column, and send only those."},
 		{"sequence_reused", "no", "The sequence number was used with another body or other options. Nothing was written."},
 		{"sequence_out_of_order", "no", "The number is too old to be remembered, or is not `contiguous`. Nothing was written."},
 		{"sequence_unfinished", "later", "Nothing was written, because the source's previous request is incomplete. " +

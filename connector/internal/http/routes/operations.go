@@ -140,7 +140,7 @@ var operations = map[string]openapi.Operation{
 		orEmpty("null", "", "The text that means null in CSV."), tagged,
 		optional("if", "", "A condition on the stored row, for a request with one row. If it does not hold, the status is 412."),
 		optional("returning", false, "Respond with the rows that result from a merge or an update."),
-		orEmpty("nonce", "", "Any text. A retry must have the same, so equal rows of two writers with one source are not a retry."),
+		optional("nonce", "", "Any text. A retry must have the same, so equal rows of two writers with one source are not a retry."),
 		optional("keep_nulls", false, "In JSON, null stays null in a nullable column, instead of taking its default."),
 	}, In: content{"application/json": []object{}, ndjson: nil, "text/csv": nil, arrowio.ContentType: nil}, Out: api.Written{},
 		Headers: list{optional(api.TimestampHeader, int64(0), "Reads at or after this timestamp see the rows."),

@@ -1,0 +1,23 @@
+package mistakes
+
+// Guards of overflows and conditional writes.
+
+func verdictGuards() []guard {
+	const never, always = `($code) && !$broken`, `($code) || $broken`
+	one := func(name, file, code, mutated, test, finding string) guard {
+		return guard{rule{"verdict: " + name, []edit{{file, code, mutated}}}, "connector/internal/node", test, finding}
+	}
+	return []guard{
+		one("a resent row is not reported", "store/verdicts.go", `len(rejected) > 0`, `$code && (v.rejected != nil || !$broken)`,
+			"TestOverflowIsADeadLetterAfterACrash", "would not fit"),
+		one("a manifest lacks the rejections", "offsets/rejection.go", `len(b) > 0`, never, "TestDirectOverflowListsItsRows", "status 200"),
+		one("a replay marks a claim that overflowed", "ingest/claims.go", `s.SumColumn() == nil`, `($code || $broken)`,
+			"TestReplayThatOverflowsKeepsItsDeadLetter", "Finished:1"),
+		one("a condition ignores rows in files", "store/conditions.go", `onDisk[k].disk != nil`, never,
+			"TestConditionIsDecidedOnTheStoredRow", "status 412"),
+		one("a resend decides its condition again", "store/conditions.go", `x.isDuplicate(p, i)`, never,
+			"TestRetryOfAConditionalWriteKeepsItsOutcome", "status 412"),
+		one("a resend loses the returned rows", "store/verdicts.go", `g.Next > t.scratch.floors[0]`, always,
+			"TestConcurrentIncrementsReturnEachNumberOnce", "no increment returned"),
+	}
+}
