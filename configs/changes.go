@@ -22,7 +22,9 @@ type Change struct {
 }
 
 // summaryKeys are the settings that describe something new.
-var summaryKeys = []string{"primary_key", "range.retain", "topics", "topics_regex", "table", "format", "start_from", "every"}
+var summaryKeys = []string{
+	"primary_key", "range.retain", "expire.column", "expire.after", "topics", "topics_regex", "table", "format", "start_from", "every",
+}
 
 // Changes compares two results of StoredDefinition. It works on their text, so that it covers every
 // key.

@@ -126,6 +126,7 @@ type Table struct {
 	Replicas   int           // per tablet; 0 means the cluster's setting
 	History    time.Duration // how far in the past a read's timestamp may be
 	PageSize   string        // of its Parquet files: small or large; empty means large only with time ranges
+	Expire     Expire
 
 	DroppedColumns []string // sorted
 	VersionColumn  string   // decides between two writes of a key; "" means that the later one wins

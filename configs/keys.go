@@ -28,6 +28,7 @@ var keys = map[string][]string{
 	fieldSection:         {"name", "type", "nullable", "from", "renamed_from", "fields"},
 	"tables[].hash":      {"columns", "buckets"},
 	"tables[].range":     {"column", "every", "ahead", "past", "future", "retain", "late"},
+	"tables[].expire":    {"column", "after"},
 
 	"exports[]": {"table", "to", "every", "file_size", "keep", "node", "endpoint", "region", "credentials_file", "encryption", "kms_key",
 		"keep_dropped", "catalog"},
@@ -62,6 +63,7 @@ var sectionNames = map[string]string{
 	"backups[]":          "a backup",
 	"tables[].hash":      "a table's hash",
 	"tables[].range":     "a table's range",
+	"tables[].expire":    "a table's expire",
 	"tables[].source":    "a table's source",
 	"connectors[]":       "a connector",
 	"access":             "access",
@@ -152,7 +154,7 @@ func owner(key string) string {
 
 var tableKeys = []string{
 	"name", "renamed_from", "created_from", "columns", "dropped_columns", "primary_key", "version_column", "cell_versions", "hash",
-	"range", "replicas", "history", "page_size", "source", "created_as",
+	"range", "expire", "replicas", "history", "page_size", "source", "created_as",
 }
 
 // isSecretFile reports whether a key names a file that holds a secret.

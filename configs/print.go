@@ -141,6 +141,7 @@ func (p *printer) table(t Table) {
 		}
 		p.line(2, "range: "+flowMapping(pairs...))
 	}
+	p.expire(t.Expire)
 	if t.Replicas != 0 {
 		p.line(2, "replicas: "+strconv.Itoa(t.Replicas))
 	}

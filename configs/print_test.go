@@ -182,6 +182,9 @@ func drawTable(t *rapid.T, number, nodes int) Table {
 		if rapid.Bool().Draw(t, "has default") {
 			c.Default = drawDefault(t, kind)
 		}
+		if isTime(kind.kind()) && rapid.Bool().Draw(t, "expires") {
+			table.Expire = Expire{c.Name, time.Duration(rapid.IntRange(1, 999).Draw(t, "days")) * 24 * time.Hour}
+		}
 		table.Columns = append(table.Columns, c)
 	}
 	if rapid.Bool().Draw(t, "nested") {

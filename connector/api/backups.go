@@ -59,7 +59,7 @@ type RestoreRequest struct {
 	Table       string   `json:"table,omitempty"`  // "" means all
 	As          string   `json:"as,omitempty"`
 	HashSecrets []string `json:"hash_secrets,omitempty"`
-	RetainAll   bool     `json:"retain_all,omitempty"` // remove range.retain from the tables
+	RetainAll   bool     `json:"retain_all,omitempty"` // remove range.retain and expire from the tables
 	DryRun      bool     `json:"dry_run,omitempty"`
 	// WithoutDefinition restores the rows and checkpoints, but adds nothing to the definition.
 	WithoutDefinition bool `json:"without_definition,omitempty"`

@@ -20,6 +20,8 @@ type ClockTable struct {
 	Ranges     int    `json:"ranges"`
 	DueRanges  int    `json:"due_ranges"`            // ranges that confirming drops
 	FloorAhead bool   `json:"floor_ahead,omitempty"` // it rejects current rows until the time is confirmed
+	// ExpiresBefore is the time before which confirming deletes rows, if the table has an expiry.
+	ExpiresBefore string `json:"expires_before,omitempty"`
 }
 
 // Recovery is the response to GET /api/v1/recovery?lost=n2,n3: what was lost with these nodes, and

@@ -167,6 +167,8 @@ type Table struct {
 	LostConnector bool `json:"lost_connector,omitempty"`
 	// RetentionOverdueSeconds is for how long the responding node has seen its oldest range expired.
 	RetentionOverdueSeconds int64 `json:"retention_overdue_seconds,omitempty"`
+	// ExpiryOverdueSeconds is how much longer than usual its expired rows may have been visible.
+	ExpiryOverdueSeconds int64 `json:"expiry_overdue_seconds,omitempty"`
 	// IgnoredWrites had a lower version than their rows. Each running node counts from its start.
 	IgnoredWrites int64 `json:"ignored_writes,omitempty"`
 	// SizeUnknown is set if no replica of some tablet responds. Rows and Bytes are then lower bounds.
@@ -386,6 +388,15 @@ type BlockedRepair struct {
 	NoQuorum bool     `json:"no_quorum,omitempty"`
 }
 
+// Expiry is when a table's rows expire.
+type Expiry struct {
+	Column string `json:"column"`
+	After  string `json:"after"`
+	Text   string `json:"text"` // both, for people
+	// DeletedAsOf is a time in RFC 3339. The last complete pass deleted the rows that had expired by then.
+	DeletedAsOf string `json:"deleted_as_of,omitempty"`
+}
+
 // TableDetail is a table's definition and its partitions: GET /api/v1/tables/{t}.
 type TableDetail struct {
 	Name        string            `json:"name"`
@@ -397,6 +408,7 @@ type TableDetail struct {
 	RangeColumn string            `json:"range_column,omitempty"`
 	Retain      string            `json:"retain,omitempty"`    // how long rows are kept; "" means forever
 	KeptFrom    string            `json:"kept_from,omitempty"` // a value of the range column; older ranges are permanently dropped
+	Expire      *Expiry           `json:"expire,omitempty"`
 	History     string            `json:"history"`
 	Partitions  []PartitionDetail `json:"partitions"`
 

@@ -118,6 +118,9 @@ func (cmd ChangeTable) apply(c *change) Result {
 	}
 	spec := t.TableSpec
 	spec.Schema = cmd.Schema
+	if spec.ExpiryColumn() == nil { // it ends with its column
+		spec.Expire = Expiry{}
+	}
 	if err := spec.Validate(); err != nil {
 		return reject(Malformed, "%v", err)
 	}
@@ -140,7 +143,7 @@ func (cmd ChangeTable) apply(c *change) Result {
 		}
 	}
 	next := *t
-	next.Change = &TableChange{cmd.Schema, c.now}
+	next.Change, next.Expire = &TableChange{cmd.Schema, c.now}, spec.Expire
 	s := c.edit()
 	s.Tables = put(s.Tables, &next, tableID)
 	for i, k := range writers {

@@ -103,7 +103,9 @@ func (s *Snapshot) HorizonMax(t *Table, now Micros) Micros {
 const consumedEveryMin, consumedEveryMax = 10 * time.Second, 5 * time.Minute
 
 // TracksInput reports whether something in the table expires by ConsumedUntil or HorizonMax.
-func (t *Table) TracksInput() bool { return t.Retain > 0 || t.Schema.VersionColumn() >= 0 }
+func (t *Table) TracksInput() bool {
+	return t.Retain > 0 || t.Expire.IsSet() || t.Schema.VersionColumn() >= 0
+}
 
 // ConsumedIsDue reports whether the watermark of one of the table's connectors should advance:
 // because it is old, or because a range has expired since.
@@ -111,6 +113,9 @@ func (t *Table) ConsumedIsDue(k *Connector, at Times) bool {
 	every, last := consumedEveryMax, k.consumed()
 	if t.Schema.VersionColumn() >= 0 {
 		every = min(max(t.History/10, consumedEveryMin), every)
+	}
+	if t.Expire.IsSet() {
+		every = min(every, t.Expire.Interval())
 	}
 	return at.Timestamp-last.Timestamp >= Micros(every.Microseconds()) ||
 		t.FloorAt(last.Time) < t.FloorAt(min(t.RetentionTime(at), k.ConsumedAt(at).Time))

@@ -18,7 +18,7 @@ const (
 	JobBackup  JobKind = "backup"
 	JobExport  JobKind = "export"
 	JobClear   JobKind = "clear"  // deletes the rows of dropped connectors from the system tables
-	JobExpire  JobKind = "expire" // deletes old dead letters
+	JobExpire  JobKind = "expire" // deletes old dead letters, or a table's expired rows
 	JobPause   JobKind = "pause"  // completes a pause that waits for a topic which is no longer read
 	JobGaps    JobKind = "gaps"   // copies the gaps of connectors to nyala.gaps
 	JobWrite   JobKind = "write"  // a direct write that is unfinished; only its client can run it

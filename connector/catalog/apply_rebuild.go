@@ -149,6 +149,8 @@ func (cmd BeginRebuild) apply(c *change) Result {
 		return needsFeature("the source of a revision", featureRevisionSource)
 	case cmd.Rescued != nil && !s.Supports(FeatureRescuedMoves):
 		return needsFeature("the rebuild of a table with rescued values", FeatureRescuedMoves)
+	case cmd.Spec.Expire.IsSet() && !s.Supports(FeatureExpiry):
+		return needsFeature("expire", FeatureExpiry)
 	case s.Rebuild != nil && s.Rebuild.New == cmd.New && s.Rebuild.Revision == cmd.Revision:
 		return c.unchanged()
 	case busy != "":
@@ -161,6 +163,7 @@ func (cmd BeginRebuild) apply(c *change) Result {
 	}
 	hidden := cmd.Spec
 	hidden.Name, hidden.Retain = fmt.Sprint(hiddenPrefix, cmd.New), 0 // it must accept every row
+	hidden.Expire = Expiry{}
 	if r := (CreateTable{hidden}).apply(c); r.Err() != nil {
 		return r
 	}
@@ -271,6 +274,7 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 	retired, next := *old, *hidden
 	retired.Name, retired.Retired, retired.Writers, retired.Rebuilt.Origin = r.RetiredName(), true, nil, 0
 	next.Name, next.FormerName, next.Retain, next.Writers = old.Name, old.FormerName, r.Spec.Retain, old.Writers
+	retired.Expire, next.Expire = Expiry{}, r.Spec.Expire
 	if n := last.Puts; n != (PutRows{}) {
 		ledger := fmt.Sprint(vacantMark, r.New)
 		next = *next.withWriter(Writer{Name: vacantMark + ledger, Ledger: ledger, Written: n.Written, Deleted: n.Deleted})

@@ -31,6 +31,9 @@ func (cmd CreateTable) apply(c *change) Result {
 	if !c.view().Supports(FeaturePageSizes) && cmd.Spec.PageSize != "" {
 		return needsFeature("a page size", FeaturePageSizes)
 	}
+	if !c.view().Supports(FeatureExpiry) && cmd.Spec.Expire.IsSet() {
+		return needsFeature("expire", FeatureExpiry)
+	}
 	if old, ok := c.view().Table(cmd.Spec.Name); ok {
 		d := texts(differences(cmd.Spec, old.TableSpec))
 		for _, n := range appended(cmd.Spec, old.TableSpec) {

@@ -36,6 +36,7 @@ func commands() []Command {
 		StartSources{Connector: "app", At: []Position{{Next: 9}}, Gaps: []Gap{{Reason: "start_from"}}},
 		SetHistory{"events", 1}, SetPageSize{1, SmallPages}, SetRetentionClock{1, 2, true}, LowerFloor{"events", microsPerDay, 0},
 		RaiseFormat{2}, Sleep{Tablet: 2, Wakes: 1, Content: Content{Closed: 7, Rows: 3}}, Wake{Tablet: 2, Wakes: 1},
+		SetExpiry{1, Expiry{1, 1}}, NoteExpiry{1, Expiry{1, 1}, 1, true},
 		SetRetain{"events", microsPerDay}, NotePuts{1}, SetPutLease{Table: 1, State: LeaseGranted},
 		AddReplica{2, m}, RemoveReplica{2, m}, SetReplicas{"events", 5}, SetLeader{2, "n2"}, RemoveNode{"n1", "00000001"},
 		AddNode{"n4", "n4:7401", ":7481", "a"},

@@ -109,6 +109,8 @@ const (
 	KindSetPutLease
 	KindAddNode
 	KindSetPageSize
+	KindSetExpiry
+	KindNoteExpiry
 )
 
 // kinds has the name of each kind and the parser of its body.
@@ -139,6 +141,8 @@ var kinds = map[Kind]struct {
 	KindWake:              {"wake", parseJSON[Wake]},
 	KindSetRetain:         {"set_retain", parseJSON[SetRetain]},
 	KindSetPageSize:       {"set_page_size", parseJSON[SetPageSize]},
+	KindSetExpiry:         {"set_expiry", parseJSON[SetExpiry]},
+	KindNoteExpiry:        {"note_expiry", parseJSON[NoteExpiry]},
 	KindSetHistory:        {"set_history", parseJSON[SetHistory]},
 	KindRecordPurge:       {"record_purge", parseJSON[RecordPurge]},
 	KindFinishPurge:       {"finish_purge", parseJSON[FinishPurge]},

@@ -119,6 +119,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureRebuildShares:    8,
 	FeatureRescuedMoves:     8,
 	FeatureFewerRoundTrips:  8,
+	FeatureExpiry:           8,
 	FeatureAddedNodes:       8,
 	FeatureHashedWrites:     8,
 	FeatureDeletionFiles:    8,

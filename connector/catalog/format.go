@@ -81,6 +81,8 @@ var featureOfKind = map[Kind]Feature{
 	KindCancelWrite: featureUnfinishedWrites, KindForgetWriter: featureUnfinishedWrites,
 	KindSetPutLease:    FeatureFewerRoundTrips,
 	KindSetPageSize:    FeaturePageSizes,
+	KindSetExpiry:      FeatureExpiry,
+	KindNoteExpiry:     FeatureExpiry,
 	KindAddNode:        FeatureAddedNodes,
 	KindNotePuts:       FeatureProvenance,
 	KindSetRemoved:     featureRemovals,

@@ -98,6 +98,9 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 		if t.Schema.Range != nil && spec.Schema.Range != nil && spec.Schema.Buckets != t.Buckets() && !differ[spec.Name] {
 			commands = append(commands, SetBuckets{t.ID, spec.Schema.Buckets})
 		}
+		if e := t.ExpiryOf(spec); e != t.Expire {
+			commands = append(commands, SetExpiry{t.ID, e})
+		}
 		if spec.Retain != t.Retain {
 			commands = append(commands, SetRetain{t.Name, spec.Retain})
 		}

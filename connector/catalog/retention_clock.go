@@ -108,7 +108,7 @@ func (cmd SetRetentionClock) apply(c *change) Result {
 }
 
 // PlanClocks lowers floors that are above both the wall clock and the retention clock. It also
-// starts, stores or stops that clock, which runs only while a table has a retention.
+// starts, stores or stops that clock, which runs only while a table has a retention or an expiry.
 func (s *Snapshot) PlanClocks(at Times) []Command { return s.PlanClocksFor(Wanted{}, at) }
 
 // PlanClocksFor is PlanClocks, but also runs the retention clock while dead letters or backups expire.
@@ -120,6 +120,9 @@ func (s *Snapshot) PlanClocksFor(w Wanted, at Times) (commands []Command) {
 	for _, t := range s.Tables {
 		if t.floorAbove(max(at.Now, at.Retention)) {
 			commands = append(commands, LowerFloor{Table: t.Name, From: t.Floor, Floor: t.FloorAt(t.RetentionTime(at))})
+		}
+		if t.Expire.IsSet() {
+			to, every = at.Retention, min(every, expiryClockSaved)
 		}
 		if t.Retain > 0 {
 			to, every = at.Retention, min(every, max(t.micros(t.Retain)/10, Micros(time.Second.Microseconds())))

@@ -107,6 +107,7 @@ type TableSpec struct {
 	Retain    int64          `json:"retain,omitempty"`    // in the range column's unit; 0 means forever
 	RangesMax int            `json:"rangesMax,omitempty"` // maximum number of partitions; 0 means the value from WithDefaults
 	PageSize  PageSize       `json:"pageSize,omitempty"`
+	Expire    Expiry         `json:"expire,omitzero"`
 	// RenamedFrom is the previous name that a definition states. It is never stored.
 	RenamedFrom string `json:"-"`
 }
@@ -130,6 +131,10 @@ type Table struct {
 	// Forgotten is the drop time of the most recently deleted range. A read at or before that time
 	// would lack its rows. It is recorded from format 5 on.
 	Forgotten Micros `json:"forgotten,omitempty"`
+	// Expired has the latest Cutoff of each column by which rows have ever expired. NoteExpiry writes it
+	// and ExpiryPass. A rebuild resets both.
+	Expired    []Cutoff   `json:"expired,omitempty"`
+	ExpiryPass ExpiryPass `json:"expiryPass,omitzero"`
 	// Writers are the sources of direct writes to the table, the most recent last.
 	Writers []Writer `json:"writers,omitempty"`
 	// Lease is written by SetPutLease, from format 8 on.

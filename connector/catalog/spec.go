@@ -70,7 +70,7 @@ func (s TableSpec) Validate() error {
 			return fmt.Errorf("catalog: table %s: %w", s.Name, err)
 		}
 	}
-	return nil
+	return s.validateExpiry()
 }
 
 // validateDefault rejects a default that would not survive a round trip through the state's JSON,

@@ -101,8 +101,11 @@ func writeClock(w io.Writer, c *api.Clock) error {
 	for _, t := range c.Tables {
 		if t.FloorAhead {
 			fmt.Fprintf(&b, "Table %s will accept rows with the current time again.\n", t.Name)
-		} else {
+		} else if t.Ranges > 0 || t.ExpiresBefore == "" {
 			fmt.Fprintf(&b, "Table %s will drop %d of its %s.\n", t.Name, t.DueRanges, plural(t.Ranges, "range"))
+		}
+		if t.ExpiresBefore != "" {
+			fmt.Fprintf(&b, "Table %s will expire the rows from before %s.\n", t.Name, t.ExpiresBefore)
 		}
 	}
 	_, err := io.WriteString(w, b.String())

@@ -55,7 +55,7 @@ follows cluster.replicas, unless it has its own replicas and there are enough no
 	f.StringVar(&o.Table, "table", "", "restore only this `table`, by its current or former name")
 	f.StringVar(&o.As, "as", "", "restore --table under this `name`")
 	f.StringArrayVar(&o.secretFiles, "hash-secret-file", nil, "`file` with a connector's hash_secret; may be repeated")
-	f.BoolVar(&o.RetainAll, "retain-all", false, "remove range.retain from the restored tables")
+	f.BoolVar(&o.RetainAll, "retain-all", false, "remove range.retain and expire from the restored tables")
 	f.BoolVar(&o.WithoutDefinition, "without-definition", false, "leave the tables and connectors out of the definition")
 	f.BoolVar(&o.AcceptTimestamps, "accept-timestamps", false, "restore even if that moves the cluster's timestamps far ahead")
 	f.BoolVar(&o.DryRun, "dry-run", false, "only show what would be restored")

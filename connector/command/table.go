@@ -111,6 +111,9 @@ func (p *program) describe(d *api.TableDetail, s *api.Status) error {
 		}
 		line("Kept", "%s", kept)
 	}
+	if e := d.Expire; e != nil {
+		line("Expiry", "%s; last pass: %s", e.Text, cmp.Or(e.DeletedAsOf, "none yet"))
+	}
 	if history, err := time.ParseDuration(d.History); err == nil && history > 0 {
 		line("History", "%s", shortDuration(history))
 	}

@@ -28,6 +28,12 @@ func (n Nodes) clocks() (earliest, latest string) {
 	return slices.MinFunc(told, byClock), slices.MaxFunc(told, byClock)
 }
 
+// DeletionTime returns the time by which rows are deleted for their age, given the cluster's time. ok
+// is false without a quorum.
+func (n Nodes) DeletionTime(now catalog.Micros) (at catalog.Micros, ok bool) {
+	return n.withoutLateClocks(now).agreedTime(now)
+}
+
 // agreedTime returns the time by which ranges are dropped: the earliest clock of any responding
 // node, so that one wrong clock cannot delete rows. ok is false without a quorum.
 func (n Nodes) agreedTime(now catalog.Micros) (at catalog.Micros, ok bool) {

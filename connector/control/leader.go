@@ -137,7 +137,7 @@ func (l *Leader) followConfiguration(ctx context.Context, view *catalog.Snapshot
 	drops := slices.ContainsFunc(commands, isDrop)
 	if view.Format < catalog.NewestFormat || drops || others != nil || slices.ContainsFunc(commands, needsAgreement) {
 		nodes := query()
-		if at, ok := nodes.withoutLateClocks(times.Now).agreedTime(times.Now); drops && ok { // a drop is permanent: read the clocks again
+		if at, ok := nodes.DeletionTime(times.Now); drops && ok { // a drop is permanent: read the clocks again
 			times.Now = at
 			commands, errs = catalog.PlanAt(wanted, view, times)
 		} else if drops {

@@ -45,6 +45,9 @@ func wantedTables(c *configs.Config) ([]catalog.TableSpec, error) {
 		if t.Range != nil {
 			spec.Ahead, spec.Retain = t.Range.Ahead, t.Range.Retain
 		}
+		if i := s.Position(t.Expire.Column); i >= 0 {
+			spec.Expire = catalog.Expiry{Column: s.Columns[i].ID, After: t.Expire.After}
+		}
 		spec.RenamedFrom, spec.PageSize = t.RenamedFrom, catalog.PageSize(t.PageSize)
 		specs = append(specs, spec)
 	}

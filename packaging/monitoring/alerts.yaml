@@ -122,6 +122,15 @@ groups:
           description: Its rows outlive the table's retention, and the disks keep filling.
           remedy: Run nyala status for the cause, and see "Overdue retention" in docs/operate/troubleshooting.md.
 
+      - alert: NyalaExpiryOverdue
+        expr: max by (job, table) (nyala_cluster_table_expiry_overdue_seconds) > 3600
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Table {{ $labels.table }} has not deleted its expired rows for an hour.
+          description: Readers still see them, and the disks keep filling.
+          remedy: Run nyala status for the cause, and see docs/operate/expiry.md.
+
       - alert: NyalaTableLostConnector
         expr: max by (job, table) (nyala_cluster_table_lost_connector) == 1
         for: 15m

@@ -97,6 +97,7 @@ var cases = []struct {
 	{"NyalaBehind", series{lag: rising}},
 	{"NyalaConnectorPaused", series{lag: rising, suspended: one}},
 	{"NyalaRetentionOverdue", series{`nyala_cluster_table_retention_overdue_seconds{table="events",`: rising}},
+	{"NyalaExpiryOverdue", series{`nyala_cluster_table_expiry_overdue_seconds{table="events",`: rising}},
 	{"NyalaTableLostConnector", series{`nyala_cluster_table_lost_connector{table="events",`: one}},
 	{"NyalaRecordsRefused", series{`nyala_dead_letters_total{connector="app",reason="type",`: "0+0x175 1+0x4"}},
 	{"NyalaRecordsLost", series{`nyala_gap_records_total{connector="app",`: "0+0x175 1+0x4"}},

@@ -23,7 +23,7 @@ const (
 )
 
 // atOnce limits the concurrent attempts of a kind. Each export buffers a row group and an upload part.
-var atOnce = map[catalog.JobKind]int{catalog.JobExport: 2, catalog.JobClear: 4, catalog.JobPause: 4}
+var atOnce = map[catalog.JobKind]int{catalog.JobExport: 2, catalog.JobClear: 4, catalog.JobPause: 4, catalog.JobExpire: 4}
 
 // Options are the dependencies of a Runner.
 type Options struct {

@@ -109,6 +109,7 @@ func (n *Node) newEraser(engines *live.Server) (*erase.Server, *erase.Cleaner) {
 		System: n.System, Reader: n.Reader, Scheduler: n.scheduler, Peers: n.Peers, Runner: n.Jobs, Nodes: n.Cluster.Nodes,
 		Config: func() *configs.Config { return n.Definition.Now().Config }, Times: n.Clocks.Times, WriteRows: n.Router.WriteRows,
 		Replicas: n.Replicas, Logger: n.log, Active: n.Definition.Active, OptionsOf: n.ConnectorOptions, Caches: caches,
+		Wanted: n.Definition.Wanted,
 		Compact: func(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet) error {
 			_, err := n.Routes.RunOnLeader(ctx, view, t, routes.Compact)
 			return err

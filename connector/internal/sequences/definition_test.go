@@ -48,7 +48,8 @@ type definition struct {
 	buckets            int
 	ranges             string // "", or the range column: id or day
 	versions, cells    bool
-	restoredIn         int // the step; a restored table needs a new destination for its export
+	expireAfter        string // "" means that no row is old enough
+	restoredIn         int    // the step; a restored table needs a new destination for its export
 
 	format         *format
 	formatSettings object
@@ -234,6 +235,7 @@ func (d *definition) tableSection() object {
 		columns = append(columns, d.columnSection(c))
 	}
 	t["columns"] = columns
+	d.addExpiry(t)
 	for _, c := range d.dropped {
 		appendTo(t, "dropped_columns", c.name)
 	}

@@ -36,6 +36,8 @@ func (s *sequence) addColumn(t *rapid.T) {
 // meetOlderRows draws a step that follows a change at once, before records replace the older rows.
 func (s *sequence) meetOlderRows(t *rapid.T) {
 	switch pick(t, "then", "nothing", "purge", "purge", "put", "rebuild", "replay") {
+	case "nothing":
+		s.expireRows()
 	case "purge":
 		s.purge(t)
 	case "put":
@@ -100,6 +102,7 @@ func (s *sequence) rebuild(t *rapid.T) {
 		s.buckets, text = s.buckets%2+1, "rebuild with other buckets"
 	}
 	s.step(text, (*cluster).rebuild, catalog.JobRebuild)
+	s.expireRows()
 }
 
 // condition selects the rows that have all of some values. It may have the key, as id.
@@ -222,6 +225,7 @@ func (s *sequence) exerciseStorage(t *rapid.T) {
 		s.step("add or remove a node", (*cluster).swapNode)
 	}
 	s.step("flush", (*cluster).flush)
+	s.expireRows()
 }
 
 func (s *sequence) runRareJob(t *rapid.T) {

@@ -71,7 +71,7 @@ const (
 // fitting has values that each column takes. Real ids and numbers often contain one another.
 var fitting = map[string][]any{
 	"customer": {"customer-1", "customer-12", "customer-123"}, "n": {7, 77}, "consent": {true, false},
-	"contact.phone": {"555-0100", "555-01001"}, "contact.fax": {"555-0100"}, "at": {"2000-01-02T00:00:00Z"},
+	"contact.phone": {"555-0100", "555-01001"}, "contact.fax": {"555-0100"}, "at": {lastMonth},
 	"geo.country": {"Dominica", "Dominican Republic"}, "geo.city": {"Oslo", ""},
 	"email": {"ann@example.com", "zoe@example.com"}, "card": {"4111"},
 }

@@ -133,6 +133,7 @@ func (n *Cluster) status(ctx context.Context, brief bool) api.Status {
 	s.merge()
 	s.mergeClocks(n.Clocks)
 	s.mergeRetention(n.Clocks.OverdueFor)
+	s.mergeExpiry()
 	s.conclude()
 	return s.Status
 }
@@ -229,6 +230,7 @@ func TableDetail(t *catalog.Table) api.TableDetail {
 	if t.Retain > 0 {
 		out.Retain = t.RetainText(t.Retain)
 	}
+	out.Expire = describeExpiry(t)
 	return out
 }
 

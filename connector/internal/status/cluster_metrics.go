@@ -23,7 +23,9 @@ var (
 	gaugeTableBytes = describeGauge("cluster_table_bytes",
 		"Bytes on disk and in memory, counting one replica of each tablet. Absent while unknown.", "table")
 	gaugeNoSource = describeGauge("cluster_table_lost_connector", "1 if the definition has lost all connectors of the table.", "table")
-	gaugeOverdue  = describeGauge("cluster_table_retention_overdue_seconds",
+	gaugeExpiry   = describeGauge("cluster_table_expiry_overdue_seconds",
+		"How much longer than usual a table's expired rows may have been visible.", "table")
+	gaugeOverdue = describeGauge("cluster_table_retention_overdue_seconds",
 		"How long the table's oldest range has been expired without being dropped, or 0.", "table")
 	gaugeState = describeGauge("cluster_connector_state", "1 for the connector's state, 0 for the others: running, "+
 		"paused (by backpressure), starting, unassigned, failed, and pausing, suspended and stopped (by an operator).",
@@ -90,6 +92,7 @@ func gaugesOf(s api.Status) (out []clusterGauge) {
 			gauge(gaugeTableRows, float64(t.Rows), t.Name)
 			gauge(gaugeTableBytes, float64(t.Bytes), t.Name)
 		}
+		gauge(gaugeExpiry, float64(t.ExpiryOverdueSeconds), t.Name)
 		gauge(gaugeOverdue, float64(t.RetentionOverdueSeconds), t.Name)
 		gauge(gaugeNoSource, oneIf(t.LostConnector), t.Name)
 	}

@@ -39,6 +39,7 @@ const (
 	WorkPurge         = "purge"
 	WorkResend        = "resend replayed"
 	WorkExpireLetters = "expire dead letters"
+	WorkExpireRows    = "expire rows"
 )
 
 // workKind says when failures of one kind of work are reported, and how.
@@ -72,6 +73,7 @@ var workKinds = map[string]workKind{
 
 	WorkPurge:         {"purging", 30 * time.Minute, 5 * time.Minute, "the node keeps trying, and has purged rows until then"},
 	WorkExpireLetters: {"expiring the rows of", 10 * time.Minute, 5 * time.Minute, "check the nodes' files and nyala.dead_letters"},
+	WorkExpireRows:    {"expiring the rows of table", 2 * time.Minute, 10 * time.Minute, "check the table's replicas"},
 
 	WorkResend: {"rewriting the replayed dead letters of", 10 * time.Second, 2 * time.Hour,
 		"rows that a recovery lost are missing until then; check nyala.replays and the table"},

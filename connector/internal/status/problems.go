@@ -38,6 +38,7 @@ const (
 	causeBackup       = "backup"
 	causeClock        = "clock"
 	causeRetention    = "retention"
+	causeExpiry       = "expiry"
 	causeOther        = "other"
 )
 
@@ -45,6 +46,7 @@ var runbooks = map[string]string{
 	causeNoQuorum: "docs/operate/runbooks.md#a-lost-quorum", causeNodeDown: "docs/operate/runbooks.md#a-lost-node",
 	causeDiskFull: "docs/operate/troubleshooting.md#full-disks", causeBadRecord: "docs/ingest/bad-records.md#stop-instead",
 	causeClock: "docs/operate/runbooks.md#a-wrong-clock", causeRetention: "docs/operate/troubleshooting.md#overdue-retention",
+	causeExpiry: "docs/operate/expiry.md#when-expiry-is-overdue",
 	causeLink:   "docs/operate/runbooks.md#a-broken-link",
 	causeSource: "docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow",
 	causeRacks:  "docs/operate/cluster.md#survive-a-lost-zone",

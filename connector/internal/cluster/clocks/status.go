@@ -48,7 +48,7 @@ func (c *Keeper) Problems(view *catalog.Snapshot) (all []api.Problem) {
 	}
 	retains := false
 	for _, t := range view.Tables {
-		retains = retains || t.Retain > 0
+		retains = retains || t.Retain > 0 || t.Expire.IsSet()
 		table := api.Subject{Kind: "table", Name: t.Name}
 		switch lag := span(at.Now - t.RetentionTime(at)); {
 		case t.FloorAhead(at):
@@ -87,6 +87,11 @@ func (c *Keeper) describe(at catalog.Times) api.Clock {
 		}
 		if t.Retain > 0 || effect.FloorAhead {
 			effect.Ranges = len(t.Partitions)
+		}
+		if t.Expire.IsSet() {
+			effect.ExpiresBefore = timeOfDay(t.Expire.CutoffAt(at.Now).Time).Format(time.RFC3339)
+		}
+		if t.Retain > 0 || effect.FloorAhead || t.Expire.IsSet() {
 			out.Tables = append(out.Tables, effect)
 		}
 	}

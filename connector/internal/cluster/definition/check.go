@@ -164,7 +164,7 @@ func warnings(current, next *configs.Config, w catalog.Wanted, view *catalog.Sna
 			warn("connector %s guesses the types of its tables, so a later value may be rounded or rejected: add rescue: rescued", k.Name)
 		}
 	}
-	list = append(list, columnWarnings(current, w, view)...)
+	list = slices.Concat(list, expiryWarnings(w, view), columnWarnings(current, w, view))
 	for _, t := range current.Tables {
 		if !slices.ContainsFunc(next.Tables, func(o configs.Table) bool { return o.Name == t.Name || o.RenamedFrom == t.Name }) {
 			warn("table %s is left out: it keeps its rows until nyala table drop, and gets none from Kafka. --add keeps it as it is",
@@ -191,6 +191,17 @@ func warnings(current, next *configs.Config, w catalog.Wanted, view *catalog.Sna
 		}
 		if i >= 0 && k.HashSecret != "" && current.Connectors[i].HashSecret != "" && current.Connectors[i].HashSecret != k.HashSecret {
 			warn("connector %s gets another hash_secret: new hashes will not match those of existing rows", k.Name)
+		}
+	}
+	return list
+}
+
+// expiryWarnings lists the tables that would lose rows to a new or shorter expiry.
+func expiryWarnings(w catalog.Wanted, view *catalog.Snapshot) (list []string) {
+	for _, spec := range w.Tables {
+		if t, ok := view.Table(spec.Name); ok && t.ExpiresSoonerBy(spec) {
+			list = append(list, fmt.Sprintf("the rows of table %s will expire %s instead of %s: older rows are deleted permanently",
+				t.Name, spec.ExpiryText(), t.ExpiryText()))
 		}
 	}
 	return list

@@ -100,6 +100,11 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) []configs.Re
 		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "a column's merge needs data format %d",
 			catalog.FeatureMergeRules.Format())}
 	}
+	expires := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return t.Expire.After != 0 })
+	if expires && !view.Supports(catalog.FeatureExpiry) {
+		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "expire needs data format %d",
+			catalog.FeatureExpiry.Format())}
+	}
 	inTable := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return !t.Source.IsZero() || t.CreatedAs != "" })
 	inConnector := slices.ContainsFunc(slices.Concat(next.Connectors, next.Creators),
 		func(k configs.Connector) bool { return k.Envelope.BeforePrefix != "" })

@@ -117,7 +117,10 @@ func rebuildWarnings(c *catalog.BeginRebuild, view *catalog.Snapshot) (list []st
 	t, _ := view.TableByID(c.Old)
 	warn("table %s is rebuilt, which needs disk space for a second copy. The old table stays as %s until you drop it",
 		t.Name, c.RetiredName())
-	warn("until the swap, its direct writes and replays, and other revisions, are rejected, and its retention and evolve wait")
+	warn("until the swap, its direct writes and replays, and other revisions, are rejected, and its retention, expiry and evolve wait")
+	if c.Spec.Expire.IsSet() {
+		warn("the rows of the new table expire %s: older ones are deleted after the swap", c.Spec.ExpiryText())
+	}
 	if c.Spec.Retain != 0 {
 		warn("the new table keeps rows %s: older ones are deleted after the swap",
 			(&catalog.Table{TableSpec: c.Spec}).RetainText(c.Spec.Retain))

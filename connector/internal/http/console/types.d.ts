@@ -139,6 +139,7 @@ interface TableDetail {
   range_column?: string;
   version_column?: string;
   retain?: string;
+  expire?: { text: string };
   history: string;
 }
 

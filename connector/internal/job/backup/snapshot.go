@@ -36,6 +36,7 @@ var errWritten = errors.New("direct writes did not pause")
 //     reading does not explain.
 type snapshot struct {
 	view       *catalog.Snapshot
+	later      *catalog.Snapshot // read after the tablets were pinned
 	connectors []catalog.SavedConnector
 	time       time.Time
 	at         catalog.Micros
@@ -109,6 +110,7 @@ func (b *run) trySnapshot(ctx context.Context) (*snapshot, error) {
 	if err != nil {
 		return nil, err
 	}
+	c.later = later.view
 	return c, c.explains(later)
 }
 
@@ -174,6 +176,9 @@ func (c *snapshot) manifest() (*vault.Manifest, error) {
 		saved := *t
 		if !catalog.IsHidden(t.Name) {
 			saved.Dropped, saved.Archives = nil, nil
+			if later, ok := c.later.TableByID(t.ID); ok {
+				saved.Expired = later.Expired // expiry continues during a backup
+			}
 			if p, ok := c.view.LastPurge(t.Name); ok {
 				m.Purged[t.Name] = p.At
 			}

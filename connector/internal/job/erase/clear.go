@@ -5,7 +5,6 @@ package erase
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"nyala/connector/catalog"
@@ -14,7 +13,6 @@ import (
 	"nyala/connector/read"
 	"nyala/offsets"
 	"nyala/store"
-	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
@@ -71,28 +69,12 @@ func (s *Server) clearTable(ctx context.Context, a *job.Attempt, table, connecto
 	if err := a.Check(ctx); err != nil {
 		return err
 	}
+	alive := func(context.Context) error {
+		a.Alive()
+		return nil
+	}
 	for _, id := range settled.Tablets {
-		var keys [][]byte
-		send := func() error {
-			entry := store.Erase{Keys: keys, AsOf: settled.Timestamp}.Entry()
-			keys = slices.Delete(keys, 0, len(keys))
-			a.Alive()
-			return s.retry(ctx, func(ctx context.Context) error {
-				_, err := s.WriteRows(ctx, uint64(id), entry)
-				return err
-			})
-		}
-		err := s.each(ctx, of, id, settled.Timestamp, false, func(b *batch.Batch, row int) error {
-			keys = append(keys, keyOf(of.plan.Schema, b, row))
-			if len(keys) < entryKeys {
-				return nil
-			}
-			return send()
-		})
-		if err == nil && len(keys) > 0 {
-			err = send()
-		}
-		if err != nil {
+		if _, err := s.eraseAsOf(ctx, of, id, settled.Timestamp, alive); err != nil {
 			return err
 		}
 	}

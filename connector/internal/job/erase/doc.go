@@ -1,4 +1,5 @@
-// Package erase deletes rows by condition, purges them from all files, and expires dead letters.
+// Package erase deletes rows by condition, purges them from all files, and expires rows (expire.go)
+// and dead letters.
 //
 // A delete reads the keys of the matching rows, and sends them to their tablets in a store.Erase.
 // That spares a row that was replaced since the read, and the tablet is then read again.

@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"log/slog"
 	"net/http"
+	"sync"
 	"time"
 
 	"nyala/configs"
@@ -46,6 +47,7 @@ type Server struct {
 	Runner    *job.Runner
 	Replicas  *replicas.Set
 	Config    func() *configs.Config // with the current definition
+	Wanted    func(*catalog.Snapshot) catalog.Wanted
 	Nodes     func(context.Context) control.Nodes
 	Times     func() catalog.Times
 	WriteRows func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error)
@@ -54,6 +56,8 @@ type Server struct {
 	Compact   func(context.Context, *catalog.Snapshot, *catalog.Tablet) error
 	Caches    Caches
 	Logger    *slog.Logger
+
+	idle sync.Map // by table id: the idleTablets of its last expiry pass on this node
 }
 
 // ServeDelete takes an api.DeleteRequest, and responds with an api.Deletion every second.
@@ -128,20 +132,20 @@ func (r *run) asJob(ctx context.Context) error {
 
 // Jobs implements job.Source.
 func (s *Server) Jobs(view *catalog.Snapshot) []job.Spec {
-	jobs, retain := s.clearJobs(view), s.Config().DeadLetters.Retain
+	jobs, retain := append(s.clearJobs(view), s.expiryJobs(view)...), s.Config().DeadLetters.Retain
 	if retain <= 0 {
 		return jobs
 	}
 	return append(jobs, job.Spec{
 		Kind: catalog.JobExpire, Key: "dead-letters", Subject: schema.DeadLettersTable, Quiet: true, Work: status.WorkExpireLetters,
 		Delay: expireEvery, Every: expireEvery, RetryMax: expireEvery,
-		Step: func(ctx context.Context, _ *job.Attempt) error { return s.expire(ctx, retain) },
+		Step: func(ctx context.Context, _ *job.Attempt) error { return s.expireLetters(ctx, retain) },
 	})
 }
 
-// expire guards against a wrong clock with the retention clock, and with the insert time of the rows:
-// their time column comes from one node's clock.
-func (s *Server) expire(ctx context.Context, retain time.Duration) error {
+// expireLetters guards against a wrong clock with the retention clock, and with the insert time of the
+// rows: their time column comes from one node's clock.
+func (s *Server) expireLetters(ctx context.Context, retain time.Duration) error {
 	if !s.Nodes(ctx).AllHave(func(l api.Local) bool { return l.RetainLetters == retain }) {
 		return fmt.Errorf("dead_letters.retain is not %s on all nodes", retain)
 	}

@@ -166,6 +166,36 @@ func (d *tabletDelete) send(ctx context.Context, entry []byte) (a ingest.Answer,
 	return a, err
 }
 
+// eraseAsOf deletes the rows of a tablet that are selected at a settled time, except those that were
+// written since. It holds the keys of one entry, and sends that only right after check has succeeded.
+func (s *Server) eraseAsOf(ctx context.Context, of *selection, id catalog.TabletID, at int64,
+	check func(context.Context) error) (deleted int, _ error) {
+	defer s.Reader.Reading(at)() // the tablet must keep the insert times after it
+	erase, bytes := store.Erase{AsOf: at}, 0
+	send := func(ctx context.Context) error {
+		if err := check(ctx); err != nil {
+			return err
+		}
+		a, err := s.WriteRows(ctx, uint64(id), erase.Entry())
+		if err == nil {
+			deleted, erase.Keys, bytes = deleted+a.Rows, nil, 0
+		}
+		return err
+	}
+	err := s.each(ctx, of, id, at, false, func(b *batch.Batch, row int) error {
+		key := keyOf(of.plan.Schema, b, row)
+		erase.Keys, bytes = append(erase.Keys, key), bytes+len(key)
+		if len(erase.Keys) < entryKeys && bytes < entryBytes {
+			return nil
+		}
+		return s.retry(ctx, send)
+	})
+	if err == nil && len(erase.Keys) > 0 {
+		err = s.retry(ctx, send)
+	}
+	return deleted, err
+}
+
 // each visits a tablet's selected rows: the live ones, or the dead ones that it still stores.
 func (s *Server) each(ctx context.Context, of *selection, id catalog.TabletID, at int64, dead bool,
 	visit func(*batch.Batch, int) error) error {
@@ -234,5 +264,5 @@ func (s *Server) commit(ctx context.Context, c catalog.Command) (view *catalog.S
 // isFinal reports whether a retry cannot help.
 func isFinal(err error) bool {
 	_, rejected := errors.AsType[*catalog.RefusedError](err)
-	return rejected || errors.Is(err, ingest.ErrTabletGone) || errors.Is(err, errReplaced)
+	return rejected || errors.Is(err, ingest.ErrTabletGone) || errors.Is(err, errReplaced) || errors.Is(err, errExpiryChanged)
 }

@@ -147,6 +147,9 @@ func (p *Plan) mapColumns() {
 			c.Earlier.ID = c.ID
 		}
 	}
+	if by := c.Spec.ExpiryColumn(); by != nil {
+		c.Spec.Expire.Column = s.Columns[s.Position(by.Name)].ID
+	}
 	c.Spec.Schema = &s
 }
 

@@ -270,12 +270,13 @@ func (s *Service) command(ctx context.Context, p *plan) (c catalog.BeginRestore,
 	return c, nil
 }
 
-// retainAll turns the tables' retention off, with the settings that are invalid without it.
+// retainAll turns the tables' retention and expiry off, with the settings that need them.
 func (p *plan) retainAll() {
 	for i := range p.Tables {
-		p.Tables[i].Retain = 0
+		p.Tables[i].Retain, p.Tables[i].Expire = 0, catalog.Expiry{}
 	}
-	for _, t := range p.definition.Tables {
+	for i, t := range p.definition.Tables {
+		p.definition.Tables[i].Expire = configs.Expire{}
 		if t.Range == nil {
 			continue
 		}
@@ -330,6 +331,9 @@ func lossOf(t *catalog.Table, d configs.Table) string {
 	}
 	if r := d.Range; r != nil && r.Retain != 0 && (t.Retain == 0 || r.Retain < t.Retain) {
 		return "shorten the retention"
+	}
+	if e := d.Expire; e.After != 0 && (!t.Expire.IsSet() || e.Column != t.ExpiryColumn().Name || e.After < t.Expire.After) {
+		return "expire more rows"
 	}
 	return ""
 }

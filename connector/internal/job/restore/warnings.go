@@ -80,6 +80,10 @@ func (p *plan) warnOfLosses(now time.Time, current *configs.Config) {
 			p.warn("table %s keeps rows %s, so its oldest ranges are dropped again once it has caught up: pass --retain-all to keep them",
 				t.Name, t.RetainText(t.Retain))
 		}
+		if t.Expire.IsSet() {
+			p.warn("the rows of table %s expire %s, so older ones are deleted once it has caught up: pass --retain-all to keep them",
+				t.Name, t.ExpiryText())
+		}
 	}
 	for _, e := range p.definition.Exports {
 		if q := p.request; q.As == "" && (q.Table == "" || q.Table == e.Table) {

@@ -182,6 +182,7 @@ function definition(d) {
     ["Range column", d.range_column],
     ["Version column", d.version_column],
     ["Retention", d.retain ?? "forever"],
+    ["Rows expire", d.expire?.text ?? "never"],
     ["History", d.history.replace(/(?<=[hm])0m|(?<=m)0s/g, "")],
     ["Replicas", d.replicas],
   );

@@ -1,0 +1,47 @@
+package sequences_test
+
+// The expiry of rows. Every table with the column at has one, so it takes part in all changes of that
+// column and table. It is too long to delete anything, except in a step of its own.
+
+import (
+	"cmp"
+
+	"nyala/connector/catalog"
+)
+
+// lastMonth is the only time in records that is more than a day old.
+const lastMonth = "1999-12-02T00:00:00Z"
+
+func (d *definition) addExpiry(table object) {
+	if c := d.at("at"); c != nil {
+		table["expire"] = object{"column": c.name, "after": cmp.Or(d.expireAfter, "365d")}
+	}
+}
+
+// expireRows shortens the expiry for one pass, if that deletes a row. A rescued time does not count.
+func (s *sequence) expireRows() {
+	old, found := condition{"at": lastMonth}, false
+	for id, e := range s.keys {
+		if e.exists && old.holds(id, e.values) {
+			s.keys[id], found = newEntry(), true
+		}
+	}
+	if !found {
+		return
+	}
+	s.expireAfter = "1d"
+	s.step("shorten the expiry", (*cluster).expireRows, catalog.JobExpire)
+	s.expireAfter = ""
+	s.step("lengthen the expiry", (*cluster).apply)
+	if s.versions {
+		s.fence(old)
+	}
+}
+
+func (c *cluster) expireRows() {
+	c.apply()
+	c.await("a pass of the expiry ends", func() bool {
+		t, _ := c.view().Table(c.want.table)
+		return t.ExpiryPass.AsOf != 0
+	})
+}
