@@ -193,7 +193,10 @@ func (c *cluster) expireLetters() {
 // pauseWithoutTopic leaves a row above its topic's checkpoint, stops reading that topic, and pauses.
 func (c *cluster) pauseWithoutTopic(record write) {
 	c.produce("old", record)
-	c.await("the record is a row", func() bool { return slices.Equal(c.rows(), c.want.rows()) })
+	c.await("the record is a row", func() bool {
+		ids, _ := c.Table("n1", c.want.table, "id")
+		return slices.Contains(ids, fmt.Sprint(record.id))
+	})
 	for _, id := range c.IDs() {
 		c.Kill(id, 1)
 		c.Wires[id].Set(true)
