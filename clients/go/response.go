@@ -12,8 +12,8 @@ import (
 	"time"
 )
 
-// errorBytesMax is enough for the 1,000 rows of bad_row.
-const errorBytesMax = 4 << 20
+// errorBytesMax is enough for the 1,000 rows of bad_row, and for the row of condition_failed.
+const errorBytesMax = 8 << 20
 
 // response is a body whose timeout runs only during a read, because its consumer may be slow.
 type response struct {
@@ -54,11 +54,7 @@ func (r *response) consume(status int) error {
 	if status/100 == 2 {
 		return r.read(r)
 	}
-	body := io.LimitReader(r, errorBytesMax)
-	if status == http.StatusPreconditionFailed { // it has a row of any size
-		body = r
-	}
-	text, _ := io.ReadAll(body) // the status is enough
+	text, _ := io.ReadAll(io.LimitReader(r, errorBytesMax)) // the status is enough
 	return r.failure(status, text)
 }
 

@@ -1,5 +1,6 @@
 tables:
   - {name: users, columns: [{name: id, type: int64}, {name: name, type: string}, {name: visits, type: int32, default: 0}], primary_key: [id]}
+  - {name: counters, columns: [{name: id, type: int64}, {name: hits, type: int8, merge: sum, default: 0}], primary_key: [id]}
   - name: kinds
     primary_key: [id]
     columns:

@@ -19,7 +19,7 @@ T = TypeVar("T")
 MALFORMED = (ValueError, LookupError, TypeError, AttributeError, ArithmeticError)  # what reading JSON of another shape raises
 
 _SLOW_SECONDS = (1, 2, 4)
-_ERROR_BYTES_MAX = 4 << 20
+_ERROR_BYTES_MAX = 8 << 20  # condition_failed has a row of up to 4 MiB
 _OLD_NODE_CODES = {"not_found", "unknown_parameter"}
 _UNWRITTEN_CODES = {"not_ready", "busy", "provider_down", "not_written", "catalog_unavailable"}
 _UNWRITTEN_PROXY_STATUSES = {*range(300, 400), 400, 401, 403, 404, 405, 411, 413, 414, 431}
@@ -219,8 +219,7 @@ def _is_transient(error: BaseException) -> bool:
 
 async def _read_error(response: Response) -> ServerError:
     body = bytearray()
-    has_row = response.status == 412  # of any size
-    while (has_row or len(body) < _ERROR_BYTES_MAX) and (chunk := await response.read()):
+    while len(body) < _ERROR_BYTES_MAX and (chunk := await response.read()):
         body += chunk
     try:
         error = server_error(response.attempt, response.status, parse(body))

@@ -22,7 +22,7 @@ import java.util.function.Supplier;
  */
 final class Exchange implements AutoCloseable {
   private static final boolean JDK_CANCELS = Runtime.version().feature() >= 16;
-  private static final int ERROR_BYTES_MAX = 4 << 20;
+  private static final int ERROR_BYTES_MAX = 8 << 20; // condition_failed has a row of up to 4 MiB
 
   private final Cluster cluster;
   private final String node;
@@ -211,7 +211,7 @@ final class Exchange implements AutoCloseable {
   }
 
   private ServerException readError() {
-    while (!ended && (end < ERROR_BYTES_MAX || head.statusCode() == 412)) { // that has a row of any size
+    while (!ended && end < ERROR_BYTES_MAX) {
       fill();
     }
     ServerException error;
