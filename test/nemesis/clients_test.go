@@ -19,6 +19,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/connector/api"
+	"nyala/internal/countertest"
 	"nyala/internal/wait"
 )
 
@@ -41,6 +42,7 @@ type clients struct {
 	}
 	snapshots []snapshot // a sample; takeSnapshots writes this field and the next
 	taken     int
+	counters  countertest.History
 }
 
 // snapshot is the events from an offset on, as of a time.
@@ -62,6 +64,7 @@ func (c *clients) start() {
 		})
 	}
 	c.load.Go(c.takeSnapshots)
+	c.startCounters()
 }
 
 // follow tells the clients which nodes there are.

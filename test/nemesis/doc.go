@@ -9,6 +9,6 @@
 // discarded; the simulation covers that.
 //
 // One goroutine injects the faults (faults_test.go) and owns the processes (trial_test.go). Clients
-// write and read concurrently (clients_test.go). oracles_test.go defines the invariants on their
-// results, and end_test.go checks them.
+// write and read concurrently (clients_test.go, counters_test.go). oracles_test.go defines the
+// invariants on their results, and end_test.go checks them.
 package nemesis

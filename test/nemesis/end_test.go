@@ -71,6 +71,7 @@ func (c *clients) checkAnswers() {
 		c.Fatalf("got %d writes and %d snapshots: that shows nothing", c.mu.written, c.taken)
 	}
 	c.must(checkLinearizable(c.mu.history))
+	c.checkCounters()
 	for _, was := range c.snapshots {
 		for _, p := range c.running() {
 			if err := checkSame(was.rows, c.awaitEvents(p, was.first, was.at).rows); err != nil {

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"nyala/internal/countertest"
 	"nyala/raftlog/wal"
 )
 
@@ -96,6 +97,7 @@ func newNemesis(t *testing.T) *nemesis {
 	n := &nemesis{rng: rand.New(rand.NewPCG(seed, 0)), network: newNetwork(), machines: map[*node]condition{}, excused: map[*node]bool{}}
 	n.wiring = newWiring(t, n.network)
 	n.trial = newTrial(t, binary, n.wiring.testHost(), nodesFirst)
+	n.must(n.cluster.Replace("\nconnectors:", countertest.Table+"    history: 1d\nconnectors:"))
 	for _, p := range n.cluster.Nodes {
 		n.must(n.wiring.place(p))
 	}

@@ -36,8 +36,8 @@ var below = map[string][]string{
 // and knows the build tag invariants, and would else stand in each room again.
 const foundation = "offsets/assert"
 
-// harness is the in-memory cluster. It may import what tests may, and only tests may import it.
-const harness = "connector/internal/clustertest"
+// harnesses may import what tests may, and only tests may import them.
+var harnesses = []string{"connector/internal/clustertest", "internal/countertest"}
 
 // leaves are packages that import nothing of ours but the foundation, and that the rooms named may
 // import beyond the order above.
@@ -129,6 +129,9 @@ func topFolder(dir string) string {
 	if dir == "internal/launch" {
 		return "tools" // it starts processes with tools/child, and only tools and tests may import it
 	}
+	if dir == "internal/countertest" {
+		return "connector" // it is a client of the HTTP API, which the tests in test share
+	}
 	if within(dir, "internal/translate") {
 		return "ingest" // it builds on ingest/decode, and connector/infer recognizes its records
 	}
@@ -205,9 +208,9 @@ func importFault(f sourceFile, imported string) string {
 	if imported == module {
 		return "nothing imports main"
 	}
-	f.test = f.test || f.dir() == harness
+	f.test = f.test || slices.Contains(harnesses, f.dir())
 	if dir, ours := strings.CutPrefix(imported, module+"/"); ours {
-		if dir == harness && !f.test {
+		if slices.Contains(harnesses, dir) && !f.test {
 			return "only tests may"
 		}
 		if f.test && (topFolder(dir) == "tools" || dir == "test/nested") {

@@ -28,7 +28,9 @@ import (
 	"nyala/raftlog"
 )
 
-var histories = flag.Int("histories", 3, "seeds of TestGetsAndPutsAreLinearizable")
+var histories = flag.Int("histories", 3, "seeds of the tests of linearizability")
+
+var shapes = [][2]int{{3, 3}, {4, 3}, {5, 5}} // nodes and replicas
 
 const config = `
 cluster:
@@ -224,7 +226,7 @@ func TestGetsAndPutsAreLinearizable(t *testing.T) {
 	for seed := range uint64(*histories) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				shape := [][2]int{{3, 3}, {4, 3}, {5, 5}}[seed%3] // nodes and replicas
+				shape := shapes[seed%3]
 				r := start(t, shape[0], shape[1], seed)
 				defer r.StopAll()
 				ctx, stop := context.WithCancel(t.Context())
