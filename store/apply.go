@@ -452,7 +452,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 	m.lookups.Unlock()
 	x := &t.scratch
 	byCell := t.mu.schema.CellVersionsColumn() >= 0
-	keys, allNew := part(m.keys, int(base), n), !byCell && p.Clauses == nil && m.counters.add(&p.Batch, int(base)+n)
+	keys, allNew := part(m.keys, int(base), n), !byCell && m.counters.add(&p.Batch, int(base)+n)
 	x.hashes, x.order = x.hashes[:0], x.order[:0]
 	if !allNew {
 		m.buildIndex()
@@ -493,7 +493,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 // mergeRows resolves the rows that write has just appended, and completes the partial ones. It returns
 // the memory of the completed rows.
 func (t *Tablet) mergeRows(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bool, versions *versionCheck) (bytes int64, _ error) {
-	partial, err := t.beginCompletion(p)
+	partial, err := t.beginCompletion(p, keys)
 	if err != nil {
 		return 0, err
 	}
@@ -536,7 +536,7 @@ func (t *Tablet) resolve(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bo
 			alive = x.older[i].alive(ts)
 		}
 		if alive && partial != nil {
-			partial.note(i, old, x.older)
+			partial.note(i, old)
 		}
 		op := p.Op(i)
 		if op.Ignores(alive) || x.verdicts.rejects(i) {

@@ -7,32 +7,55 @@ import (
 	"nyala/store/schema"
 )
 
+// combinedColumn is a column with a merge rule. Other columns are completed after all rows of an entry
+// are resolved. These cannot wait, because an overflow decides whether a row replaces the stored one.
+type combinedColumn struct {
+	*schema.Column
+	position int
+	given    vector
+	results  vector // until a row is resolved, the value of its stored row
+}
+
+// newCombinedColumn loads the stored values in one loop, so that their cache misses overlap.
+func (c *completion) newCombinedColumn(position int) *combinedColumn {
+	column, n := &c.schema.Columns[position], len(c.stored)
+	k := &combinedColumn{column, position, newVector(column.Type, n), newVector(column.Type, n)}
+	k.given.load(position, column, func(row int) cell { return cell{&c.entry.Batch, row} })
+	k.results.load(position, column, func(row int) cell { return c.stored[row] })
+	return k
+}
+
 // combine computes a row's values in the columns that have merge rules. It returns the id of a sum
 // that would overflow, or 0 if the row takes effect.
-//
-// Other columns are completed after all rows are resolved. These cannot wait, because an overflow
-// decides whether the row replaces the stored one.
 func (c *completion) combine(row int) (overflow schema.ColumnID) {
-	op, exists := c.entry.Op(row), c.replaced[row].exists()
-	for _, i := range c.ruled {
-		column, stored := &c.schema.Columns[i], schema.Null
-		keeps := c.keeps(row, i)
-		if exists && (keeps || op == batch.Merge) {
-			stored = c.replacedValue(row, i)
+	merges, r := c.entry.Op(row) == batch.Merge, &c.replaced[row]
+	for _, k := range c.ruled {
+		if !r.exists {
+			k.results.set(row, schema.Null)
+		} else if r.inEntry != 0 {
+			k.results.set(row, k.results.at(int(r.inEntry-1)))
 		}
-		v := cell{&c.entry.Batch, row}.value(i, column)
-		if keeps && exists {
-			v = stored
-		} else if op == batch.Merge {
-			var ok bool
-			if v, ok = column.Combine(stored, v); !ok {
-				return column.ID
-			}
+		switch {
+		case r.exists && c.keeps(row, k.position):
+		case !merges:
+			k.results.set(row, k.given.at(row))
+		case !k.merge(row):
+			return k.ID
 		}
-		c.combined[i][row] = v
 	}
-	c.replaced[row].applied = true
+	r.applied = true
 	return 0
+}
+
+// merge combines a row's given value into its result. ok is false for an overflow.
+func (k *combinedColumn) merge(row int) (ok bool) {
+	if k.results.isInteger[row] && k.given.isInteger[row] {
+		k.results.integers[row], ok = k.CombineIntegers(k.results.integers[row], k.given.integers[row])
+		return ok
+	}
+	v, ok := k.Combine(k.results.at(row), k.given.at(row))
+	k.results.set(row, v)
+	return ok
 }
 
 // reportReturned reports the rows that the entry's clauses return. For a row without effect, that is
@@ -47,7 +70,7 @@ func (c *completion) reportReturned(x *scratch) {
 		for i := range c.schema.Columns {
 			if c.replaced[row].applied {
 				values = append(values, c.value(row, i))
-			} else if c.replaced[row].exists() {
+			} else if c.replaced[row].exists {
 				values = append(values, c.replacedValue(row, i))
 			}
 		}

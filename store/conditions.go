@@ -32,41 +32,27 @@ func hasValidClauses(p *batch.Parsed, s *schema.Schema) bool {
 	return true
 }
 
-// checkConditions rejects the rows whose conditions do not hold. It follows findOlder, and needs the
-// index of the MemRowSet.
+// checkConditions rejects the rows whose conditions do not hold. It follows findOlder.
 func (t *Tablet) checkConditions(p *batch.Parsed, keys *batch.Keys, at Timestamp) error {
-	m, x := t.mu.mem, &t.scratch
+	x := &t.scratch
 	var clauses []batch.Clause
-	var inMemory []cell
-	var onDisk []storedRow
+	var older []storedRow
 	for _, c := range p.Clauses {
-		i := int(c.Row)
-		if c.If == "" || x.isDuplicate(p, i) {
+		if c.If == "" || x.isDuplicate(p, int(c.Row)) {
 			continue
 		}
-		var values cell
-		var older storedRow
-		switch old := m.find(x.hashes[i], keys.At(i)); {
-		case old != 0 && m.alive(old-1, at):
-			values = m.cell(old - 1)
-		case old != 0 || len(x.older) == 0 || !x.older[i].alive(at):
-		case x.older[i].frozen != nil:
-			values = x.older[i].frozen.cell(x.older[i].row)
-		default:
-			older = x.older[i]
+		clauses = append(clauses, c)
+		if len(x.older) > 0 {
+			older = append(older, x.older[c.Row])
 		}
-		clauses, inMemory, onDisk = append(clauses, c), append(inMemory, values), append(onDisk, older)
 	}
-	read, err := readStored(onDisk, t.mu.schema.Columns)
-	if err != nil {
+	read, err := readStored(older, t.mu.schema.Columns)
+	if err != nil || clauses == nil {
 		return err
 	}
-	for k, c := range clauses {
-		stored := inMemory[k]
-		if onDisk[k].disk != nil {
-			stored = read[onDisk[k]]
-		}
-		if row := stored.values(t.mu.schema); !t.holds(c, p.Header.SchemaVersion, row, at) {
+	live := t.findLive(keys, at, read)
+	for _, c := range clauses {
+		if row := live[c.Row].values(t.mu.schema); !t.holds(c, p.Header.SchemaVersion, row, at) {
 			x.verdicts.reject(int(c.Row), 0)
 			x.verdicts.report(p.Offset(int(c.Row)), t.mu.schema, row)
 		}

@@ -20,23 +20,21 @@ import (
 type completion struct {
 	entry    *batch.Parsed
 	mem      *memRowSet
-	own      memBatch           // the entry's batch in mem
-	schema   *schema.Schema     // the tablet's
-	given    []*batch.Column    // the entry's, by position in schema; nil where it predates one
-	replaced []replacedRow      // indexed by row of the entry
-	read     map[storedRow]cell // the rows in files that the entry may replace
-	ruled    []int              // positions of the columns with merge rules
-	combined [][]schema.Value   // by such a position, and row of the entry
+	own      memBatch          // the entry's batch in mem
+	schema   *schema.Schema    // the tablet's
+	given    []*batch.Column   // the entry's, by position in schema; nil where it predates one
+	stored   []cell            // by row of the entry: its key's live row before the entry, if that is needed
+	replaced []replacedRow     // by row of the entry
+	combined []*combinedColumn // by position in schema; nil without a merge rule
+	ruled    []*combinedColumn // the same without nils
 }
 
-// replacedRow is the row that a row of an entry replaced. The zero value means none.
+// replacedRow is the live row of a key before a row of an entry. The zero value means none.
 type replacedRow struct {
-	inMem   uint32 // its number in the MemRowSet plus one, or 0 if it is in an older rowset
-	values  cell   // zero if it is in the entry itself
-	applied bool   // the entry's row took effect
+	inEntry int32 // its position in the entry plus one, or 0 if it is the stored row
+	exists  bool
+	applied bool // the entry's row took effect
 }
-
-func (r *replacedRow) exists() bool { return r.inMem != 0 || r.values.rows != nil }
 
 // cell locates a value.
 type cell struct {
@@ -66,7 +64,7 @@ const completedBytes = 4 << 20
 
 // beginCompletion starts completing the entry that was just added to the MemRowSet, and does all its
 // I/O. It returns nil if no row needs the one that it replaces.
-func (t *Tablet) beginCompletion(p *batch.Parsed) (*completion, error) {
+func (t *Tablet) beginCompletion(p *batch.Parsed, keys *batch.Keys) (*completion, error) {
 	m, s := t.mu.mem, t.mu.schema
 	merges := p.Has(batch.Merge) && (p.Header.SchemaVersion < s.Version || s.Combines())
 	returns := slices.ContainsFunc(p.Clauses, func(c batch.Clause) bool { return c.Returning })
@@ -75,29 +73,27 @@ func (t *Tablet) beginCompletion(p *batch.Parsed) (*completion, error) {
 	}
 	c := &completion{entry: p, mem: m, own: m.batches[len(m.batches)-1], schema: s,
 		given: make([]*batch.Column, len(s.Columns)), replaced: make([]replacedRow, p.Batch.Rows),
-		combined: make([][]schema.Value, len(s.Columns))}
+		combined: make([]*combinedColumn, len(s.Columns))}
 	for i := range c.given {
 		c.given[i] = p.Batch.Find(i, s.Columns[i].ID)
+	}
+	read, err := c.readDisks(&t.scratch, returns)
+	if err != nil {
+		return nil, err
+	}
+	c.stored = t.findLive(keys, c.own.insertTime, read)
+	for i := range s.Columns {
 		if s.Columns[i].Merge != "" {
-			c.ruled, c.combined[i] = append(c.ruled, i), make([]schema.Value, p.Batch.Rows)
+			c.combined[i] = c.newCombinedColumn(i)
+			c.ruled = append(c.ruled, c.combined[i])
 		}
 	}
-	return c, c.readDisks(&t.scratch, returns)
+	return c, nil
 }
 
-// note records the live row of a key before a row of the entry: inMem if it is set, otherwise older[row].
-func (c *completion) note(row int, inMem uint32, older []storedRow) {
-	r := &c.replaced[row]
-	r.inMem = inMem
-	switch {
-	case inMem > c.own.first:
-	case inMem != 0:
-		r.values = c.mem.cell(inMem - 1)
-	case older[row].frozen != nil:
-		r.values = older[row].frozen.cell(older[row].row)
-	default:
-		r.values = c.read[older[row]]
-	}
+// note records that the key of a row of the entry has a live row: inMem minus one, or an older one.
+func (c *completion) note(row int, inMem uint32) {
+	c.replaced[row] = replacedRow{inEntry: int32(max(inMem, c.own.first) - c.own.first), exists: true}
 }
 
 // keeps reports whether a row of the entry keeps a column's old value.
@@ -151,7 +147,7 @@ func (c *completion) appendRow(rows *batch.Builder, row int) {
 		from, column := cell{&c.entry.Batch, row}, &c.schema.Columns[i]
 		var patches [][]byte
 		if seen && column.Merge != "" {
-			rows.Columns[i].AppendValue(c.combined[i][row])
+			c.combined[i].results.appendTo(&rows.Columns[i], row)
 			continue
 		} else if seen {
 			from, patches = c.find(row, i)
@@ -167,7 +163,7 @@ func (c *completion) appendRow(rows *batch.Builder, row int) {
 // value returns a completed value of a row that took effect.
 func (c *completion) value(row, column int) schema.Value {
 	if c.combined[column] != nil {
-		return c.combined[column][row]
+		return c.combined[column].results.at(row)
 	}
 	from, patches := c.find(row, column)
 	return c.patched(from, column, patches)
@@ -175,11 +171,10 @@ func (c *completion) value(row, column int) schema.Value {
 
 // replacedValue returns a value of the row that a row replaces, which must exist.
 func (c *completion) replacedValue(row, column int) schema.Value {
-	r := &c.replaced[row]
-	if r.values.rows == nil {
-		return c.value(int(r.inMem-1-c.own.first), column)
+	if r := c.replaced[row]; r.inEntry != 0 {
+		return c.value(int(r.inEntry-1), column)
 	}
-	return r.values.value(column, &c.schema.Columns[column])
+	return c.stored[row].value(column, &c.schema.Columns[column])
 }
 
 // patched returns the value for the results of find.
@@ -201,14 +196,14 @@ func (c *completion) find(row, column int) (_ cell, patches [][]byte) {
 		if k := c.given[column]; k != nil && k.IsPatch(row) {
 			patches = append(patches, k.Value(row).Bytes)
 		}
-		r := &c.replaced[row]
-		if r.values.rows != nil {
-			return r.values, patches
-		}
-		if r.inMem == 0 {
+		r := c.replaced[row]
+		if !r.exists {
 			break
 		}
-		row = int(r.inMem - 1 - c.own.first)
+		if r.inEntry == 0 {
+			return c.stored[row], patches
+		}
+		row = int(r.inEntry - 1)
 	}
 	return cell{&c.entry.Batch, row}, patches
 }
@@ -220,7 +215,7 @@ func (m *memRowSet) cell(row uint32) cell {
 
 // readDisks reads the live rows of the entry's keys that are in files: all their columns, or those that
 // the entry keeps or combines. It reads each page once.
-func (c *completion) readDisks(x *scratch, all bool) (err error) {
+func (c *completion) readDisks(x *scratch, all bool) (map[storedRow]cell, error) {
 	var wanted []storedRow
 	kept := make([]bool, len(c.schema.Columns))
 	for row, older := range x.older {
@@ -229,7 +224,7 @@ func (c *completion) readDisks(x *scratch, all bool) (err error) {
 		}
 		some := false
 		for i := range kept {
-			if all || c.combined[i] != nil || c.keeps(row, i) {
+			if all || c.schema.Columns[i].Merge != "" || c.keeps(row, i) {
 				kept[i], some = true, true
 			}
 		}
@@ -243,6 +238,5 @@ func (c *completion) readDisks(x *scratch, all bool) (err error) {
 			columns = append(columns, c.schema.Columns[i])
 		}
 	}
-	c.read, err = readStored(wanted, columns)
-	return err
+	return readStored(wanted, columns)
 }

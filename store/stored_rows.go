@@ -7,9 +7,35 @@ import (
 	"io"
 	"slices"
 
+	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 )
+
+// findLive returns the live row of each key of an entry that is not resolved yet, or a zero cell. A row
+// in a file is found only if it is in read.
+func (t *Tablet) findLive(keys *batch.Keys, at Timestamp, read map[storedRow]cell) []cell {
+	m, x := t.mu.mem, &t.scratch
+	newest, live := make([]uint32, keys.Len()), make([]cell, keys.Len())
+	if m.indexed() { // otherwise all keys are new
+		for i := range newest {
+			m.index.prefetch(x.hashes, i)
+			newest[i] = m.find(x.hashes[i], keys.At(i))
+		}
+	}
+	for i, old := range newest {
+		switch {
+		case old != 0 && m.alive(old-1, at):
+			live[i] = m.cell(old - 1)
+		case old != 0 || len(x.older) == 0 || !x.older[i].alive(at):
+		case x.older[i].frozen != nil:
+			live[i] = x.older[i].frozen.cell(x.older[i].row)
+		default:
+			live[i] = read[x.older[i]]
+		}
+	}
+	return live
+}
 
 // readStored reads some columns of those rows that are in files.
 func readStored(stored []storedRow, columns []schema.Column) (map[storedRow]cell, error) {

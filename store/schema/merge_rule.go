@@ -45,9 +45,12 @@ func (c *Column) Combine(stored, given Value) (_ Value, ok bool) {
 	switch {
 	case given.Null:
 		return stored, true
-	case c.Merge == MergeSum && stored.Null:
+	case !stored.Null && c.Type.Integral():
+		n, ok := c.CombineIntegers(stored.Int, given.Int)
+		return Value{Int: n}, ok
+	case c.Merge == MergeSum && stored.Null && c.Type.Kind == Float64:
 		return c.Type.add(Value{}, given)
-	case c.Merge == MergeSum:
+	case c.Merge == MergeSum && !stored.Null:
 		return c.Type.add(stored, given)
 	case stored.Null,
 		c.Merge == MergeMin && Compare(c.Type, given, stored) < 0,
@@ -57,7 +60,25 @@ func (c *Column) Combine(stored, given Value) (_ Value, ok bool) {
 	return stored, true
 }
 
-// add adds two numbers of type t.
+// CombineIntegers is Combine for two values of an integral type that are not null.
+func (c *Column) CombineIntegers(stored, given int64) (_ int64, ok bool) {
+	switch c.Merge {
+	case MergeMin:
+		return min(stored, given), true
+	case MergeMax:
+		return max(stored, given), true
+	case MergeFirst:
+		return stored, true
+	}
+	sum := stored + given
+	if c.Type.Kind == Decimal { // too short to wrap
+		return sum, max(sum, -sum) <= decimalLimits[c.Type.Precision][1].Int
+	}
+	wrapped, unused := (sum^stored)&(sum^given) < 0, 64-8*c.Type.Width()
+	return sum, !wrapped && sum<<unused>>unused == sum
+}
+
+// add adds two floats, or two decimals.
 func (t Type) add(a, b Value) (sum Value, ok bool) {
 	if t.Kind == Float64 {
 		sum.Float = a.Float + b.Float
@@ -66,11 +87,7 @@ func (t Type) add(a, b Value) (sum Value, ok bool) {
 	// Two decimals of 38 digits can wrap in 128 bits, but only to a number of 39 digits.
 	low, carry := bits.Add64(uint64(a.Int), uint64(b.Int), 0)
 	sum = decimalOfHalves(uint64(a.High+a.Int>>63)+uint64(b.High+b.Int>>63)+carry, low)
-	if t.Kind == Decimal {
-		return sum, t.FitsDecimal(sum)
-	}
-	unused := 64 - 8*t.Width()
-	return sum, sum.High == 0 && sum.Int<<unused>>unused == sum.Int
+	return sum, t.FitsDecimal(sum)
 }
 
 // Combines reports whether a column has a merge rule.

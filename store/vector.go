@@ -1,0 +1,63 @@
+package store
+
+// A column's values for the rows of one entry, with random access.
+
+import (
+	"encoding/binary"
+
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// vector is a list of values of one type. Those of 64-bit integral types, which most counters have, are
+// not stored as schema.Value, which is seven times as large.
+type vector struct {
+	integers  []int64
+	isInteger []bool         // the value is in integers
+	others    []schema.Value // nil for those types, whose only other value is null
+}
+
+func newVector(t schema.Type, n int) vector {
+	if t.Integral() && t.Width() == 8 {
+		return vector{integers: make([]int64, n), isInteger: make([]bool, n)}
+	}
+	return vector{others: make([]schema.Value, n), isInteger: make([]bool, n)}
+}
+
+func (v *vector) at(i int) schema.Value {
+	if v.others != nil {
+		return v.others[i]
+	}
+	return schema.Value{Null: !v.isInteger[i], Int: v.integers[i]}
+}
+
+func (v *vector) set(i int, value schema.Value) {
+	if v.others != nil {
+		v.others[i] = value
+	} else {
+		v.integers[i], v.isInteger[i] = value.Int, !value.Null
+	}
+}
+
+// load sets each value to what a row has in a column. It skips zero cells.
+func (v *vector) load(position int, column *schema.Column, rowOf func(i int) cell) {
+	for i := range v.isInteger {
+		from := rowOf(i)
+		if from.rows == nil {
+			continue
+		}
+		if k := from.rows.Find(position, column.ID); v.others == nil && k != nil && k.Type == column.Type && k.Sparse == nil {
+			v.integers[i], v.isInteger[i] = int64(binary.LittleEndian.Uint64(k.Values[8*from.row:])), !k.IsNull(from.row)
+		} else {
+			v.set(i, from.value(position, column))
+		}
+	}
+}
+
+func (v *vector) appendTo(k *batch.ColumnBuilder, i int) {
+	if v.isInteger[i] {
+		k.AppendInt64(v.integers[i])
+	} else {
+		k.AppendValue(v.at(i))
+	}
+}
