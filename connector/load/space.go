@@ -27,7 +27,11 @@ func (l *Loader) checkSpace(ctx context.Context, file *io.SectionReader, skip, r
 	if err != nil {
 		return err
 	}
-	bytes := int64(float64(rows-skip) / float64(max(p.rows, 1)) * float64(len(zstd.EncodeTo(nil, p.text))))
+	parts := float64(rows-skip) / float64(max(p.rows, 1))
+	if parts*float64(len(p.text)) < checkedBytesLeast {
+		return nil
+	}
+	bytes := int64(parts * float64(len(zstd.EncodeTo(nil, p.text))))
 	var nodes []api.Node
 	if bytes < checkedBytesLeast || l.client.Get(ctx, "/api/v1/nodes", nil, &nodes) != nil {
 		return nil // a writer may lack the right to that, and nodes reject writes to a full disk anyway
