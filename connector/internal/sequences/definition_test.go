@@ -19,6 +19,7 @@ type object = map[string]any
 type column struct {
 	name, path, kind string
 	renamedFrom      string
+	merge            string
 	fields           []string // of a struct, by their names in records
 	fieldRenamed     bool     // the field country is named land
 	fallback         any      // the default; such a column is not nullable
@@ -49,6 +50,7 @@ type definition struct {
 	ranges             string // "", or the range column: id or day
 	versions, cells    bool
 	expireAfter        string // "" means that no row is old enough
+	counts             bool   // merge rules, conditions and returned rows are drawn
 	restoredIn         int    // the step; a restored table needs a new destination for its export
 
 	format         *format
@@ -149,6 +151,7 @@ func (d *definition) add(t *rapid.T, c column) column {
 	if c.kind == "bool" && !d.cells && chance(t, 2, "default") {
 		c.fallback = false
 	}
+	d.drawRule(t, &c)
 	d.columns = append(d.columns, c)
 	d.dropped = slices.DeleteFunc(d.dropped, func(o column) bool { return o.path == c.path })
 	return c
@@ -255,6 +258,9 @@ func (d *definition) columnSection(c column) object {
 	s := object{"name": c.name, "type": c.kind, "nullable": c.fallback == nil}
 	if c.fallback != nil {
 		s["default"] = c.fallback
+	}
+	if c.merge != "" {
+		s["merge"] = c.merge
 	}
 	if c.renamedFrom != "" {
 		s["renamed_from"] = c.renamedFrom

@@ -34,19 +34,29 @@ type sequence struct {
 	records, seconds []write // of the two connectors, since the backup
 }
 
-func drawSequence(t *rapid.T) *sequence {
+func drawSequence(t *rapid.T, counts bool) *sequence {
 	s := &sequence{model: &model{definition: drawDefinition(t), keys: map[int]*entry{}}, newest: 10, offered: map[int][]leaves{}}
+	if counts {
+		s.drawCounters(t)
+	}
 	if s.on["start_from"] {
 		s.step("start after a record", (*cluster).start, catalog.JobGaps)
 	} else {
 		s.step("start", (*cluster).start)
 	}
 	s.sendRecords(t)
-	t.Repeat(map[string]func(*rapid.T){
+	actions := map[string]func(*rapid.T){
 		"records": s.sendRecords, "more records": s.sendRecords, "a second connector": s.sendSecond, "a put": s.put, "a load": s.load,
 		"a new column": s.addColumn, "a change": s.change, "a drop": s.dropColumn, "a purge": s.purge, "a rebuild": s.rebuild,
 		"replay": s.replay, "restore": s.backUpOrRestore, "storage": s.exerciseStorage, "upkeep": s.runRareJob,
-	})
+	}
+	if counts {
+		maps.Copy(actions, map[string]func(*rapid.T){
+			"a counter": s.increment, "an increment": s.increment, "a conditional write": s.putIf,
+			"other rule": s.changeRule, "verify": s.verify,
+		})
+	}
+	t.Repeat(actions)
 	return s
 }
 
@@ -136,13 +146,16 @@ func (s *sequence) valuesOf(path string) []any {
 	case "geo.country", "contact.fax": // the model does not tell an object of nulls from null
 		return values
 	case "n":
+		if s.sums() {
+			values = append(values, nearLimit, nearLimit)
+		}
 		if misfits {
 			values = append(values, 1<<40)
 		}
 		if misfits && !s.format.typed {
 			values = append(values, 0.5, notANumber)
 		}
-		if s.on["rescue"] && !s.format.typed {
+		if s.on["rescue"] && !s.format.typed && (misfits || !s.counts) { // a column with a rule rescues nothing
 			values = append(values, padded)
 		}
 	case "at":
@@ -224,16 +237,24 @@ func (s *sequence) drawCellVersions(t *rapid.T, row object) {
 func (s *sequence) drawBody(t *rapid.T, op string) (body string) {
 	for range pick(t, "rows", 1, 3) {
 		w := s.drawRow(t, op)
-		s.apply(w)
-		named := leaves{}
-		for path, v := range w.fields {
-			named[s.nameOf(path)] = v
+		if s.overflows(w) { // increment draws those
+			delete(w.fields, "n")
 		}
-		row := s.objectOf(write{op, w.id, w.version, named})
-		s.drawCellVersions(t, row)
-		body += jsonOf(row) + "\n"
+		s.apply(w)
+		body += s.drawLine(t, w)
 	}
 	return body
+}
+
+// drawLine returns a row as a direct write has it.
+func (s *sequence) drawLine(t *rapid.T, w write) string {
+	named := leaves{}
+	for path, v := range w.fields {
+		named[s.nameOf(path)] = v
+	}
+	row := s.objectOf(write{w.op, w.id, w.version, named})
+	s.drawCellVersions(t, row)
+	return jsonOf(row) + "\n"
 }
 
 func drawOp(t *rapid.T) string { return pick(t, "op", "update", "merge", "upsert", "insert", "delete") }

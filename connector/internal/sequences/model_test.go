@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 )
 
@@ -138,7 +139,7 @@ func (m *model) consume(record write) {
 		default:
 			value, fits := m.convert(c, v)
 			if !fits {
-				value, rescued[path], bad = nil, v, bad || !m.on["rescue"]
+				value, rescued[path], bad = nil, v, bad || !m.on["rescue"] || c.merge != ""
 			}
 			w.fields[path] = value
 		}
@@ -149,7 +150,7 @@ func (m *model) consume(record write) {
 	if m.format.byCell && w.op != "delete" && len(w.fields) == 0 {
 		return // its cell has no column
 	}
-	if bad {
+	if bad || m.overflows(w) {
 		m.letters = append(m.letters, record)
 	} else if m.apply(w) && m.on["rescue"] {
 		m.rescue(m.keys[w.id], rescued)
@@ -185,7 +186,7 @@ func (m *model) apply(w write) bool {
 	switch {
 	case w.op == "truncate":
 		clear(m.keys)
-	case w.op == "insert" && e.exists, w.op == "update" && !e.exists:
+	case w.op == "insert" && e.exists, w.op == "update" && !e.exists, m.overflows(w):
 	case m.cells:
 		m.applyCells(e, w)
 	case m.versions && w.version < max(e.version, e.deleted):
@@ -205,7 +206,7 @@ func (m *model) applyRow(e *entry, w write) {
 		clear(e.rescued)
 	}
 	for _, path := range m.written(w) {
-		e.values.replace(path, w.fields)
+		e.values.replace(path, m.combined(e, w, path))
 		e.rescued.replace(path, nil)
 	}
 	m.fillDefaults(e)
@@ -324,7 +325,9 @@ func (m *model) rows() (rows []string) {
 func rowText(row leaves) string {
 	text := fmt.Sprint(row["id"], ":")
 	for _, path := range slices.Sorted(maps.Keys(row)) {
-		if path != "id" {
+		if v, ok := row[path].(float64); ok {
+			text += " " + path + "=" + strconv.FormatFloat(v, 'f', -1, 64)
+		} else if path != "id" {
 			text += fmt.Sprint(" ", path, "=", row[path])
 		}
 	}

@@ -20,7 +20,14 @@ var (
 	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66", "the seeds of TestFixedSequences, such as 3,7-9")
 )
 
-var sequences = rapid.Custom(drawSequence)
+var sequences = rapid.Custom(func(t *rapid.T) *sequence { return drawSequence(t, chance(t, 2, "counts")) })
+
+// countingFrom is the first fixed seed that draws merge rules and conditional writes.
+const countingFrom = 10_000
+
+func example(seed int) *sequence {
+	return rapid.Custom(func(t *rapid.T) *sequence { return drawSequence(t, seed >= countingFrom) }).Example(seed)
+}
 
 // After each step of any sequence, every row on every replica equals the model.
 func TestSequences(t *testing.T) {
@@ -58,7 +65,7 @@ func TestFixedSequences(t *testing.T) {
 			t.Fatal(err)
 		}
 		for seed := first; seed <= max(first, last); seed++ {
-			s := sequences.Example(seed)
+			s := example(seed)
 			t.Run(fmt.Sprint(seed), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					if err := play(t, s, new(sync.Map)); err != nil {
@@ -79,7 +86,7 @@ var notSubmitted = []string{
 func TestEverySettingAndJobIsDrawn(t *testing.T) {
 	drawn, jobs := map[string]bool{}, map[catalog.JobKind]bool{}
 	for seed := range 300 {
-		s := sequences.Example(seed)
+		s := example(seed + seed/250*countingFrom)
 		for _, step := range s.steps {
 			for _, kind := range step.jobs {
 				jobs[kind] = true
