@@ -50,6 +50,7 @@ func (s *simulation) alterNewest() {
 		for k := range spareColumns - n {
 			t.Columns[1+k].Type.Precision = 38
 		}
+		widenAmount(t)
 		s.newest.Tables[i] = t
 	}
 	for i, k := range s.newest.Connectors {

@@ -115,6 +115,7 @@ func (s *simulation) provokeEarlySleep() {
 // ingestSome leaves time for the checkpoints to rise.
 func (s *simulation) ingestSome() {
 	s.produceSome()
+	s.produceCounters()
 	s.produceSome()
 	time.Sleep(5 * time.Second)
 }
@@ -161,6 +162,10 @@ func (s *simulation) checkRestore(id string) {
 	if _, ok := s.Nodes["n1"].Catalog.Snapshot().Connector(versionedTable); ok {
 		s.ResumeConnector(versionedTable)
 		s.checkVersioned()
+	}
+	if _, ok := s.Nodes["n1"].Catalog.Snapshot().Connector(countersTable); ok {
+		s.ResumeConnector(countersTable)
+		s.checkCounters()
 	}
 	for _, st := range s.streams {
 		if _, ok := s.Nodes["n1"].Catalog.Snapshot().Connector(st.connector); !ok {

@@ -25,6 +25,7 @@ func (s *simulation) loseQuorum(left string) {
 	if s.wiped || s.old() || s.healing || !s.healthyAgain() {
 		return
 	}
+	s.finishIncrements() // a recovery cancels their sources
 	s.finishSettings()
 	if s.replaying != nil {
 		s.replaying.wg.Wait()
@@ -50,6 +51,7 @@ func (s *simulation) loseQuorum(left string) {
 	s.Isolate(left, true)
 	time.Sleep(8 * time.Second) // the others elect their leaders
 	s.produceSome()
+	s.produceCounters()
 	if s.seeks != nil {
 		s.produceForSeek()
 	}

@@ -56,6 +56,7 @@ type simulation struct {
 	backups    *backups             // nil if the seed takes none
 	erasures   *erasures            // likewise
 	versioned  *versioned           // likewise
+	counters   *counters            // likewise
 	healing    bool                 // nodes join and leave
 	misclocked string               // the node whose clock is far off, or ""
 	injected   []string             // the faults, each with its node
@@ -203,6 +204,7 @@ func (s *simulation) play() {
 	s.prepareBatches()
 	s.prepareErasures()
 	s.prepareVersioned()
+	s.prepareCounters()
 	s.prepareAlters()
 	s.prepareMirror()
 	s.prepareOrders()
@@ -221,6 +223,7 @@ func (s *simulation) play() {
 		s.produceSome()
 		s.produceBatches()
 		s.produceVersioned(step)
+		s.produceCounters()
 		s.produceMirror(step)
 		s.backUpSome(step)
 		s.phase(step, 1)
@@ -244,6 +247,7 @@ func (s *simulation) play() {
 		s.reshapeOrders(step)
 		s.useSeeks()
 		s.useErasures()
+		s.useCounters(step)
 		s.phase(step, 5)
 		s.checkStep(step)
 	}
@@ -273,6 +277,7 @@ func (s *simulation) endFaults() {
 	s.healAll()
 	time.Sleep(2 * time.Second)
 	s.healAll() // a node checks every second for fatal errors, and no supervisor restarts it from here on
+	s.finishIncrements()
 	s.finishSettings()
 }
 
@@ -295,6 +300,7 @@ func (s *simulation) checkEnd() {
 	s.repeatSnapshots()
 	s.verifyAll("n1")
 	s.checkBatches()
+	s.checkCounters()
 	s.readHistory() // and again from the flushed files
 	s.checkOrders()
 	s.checkSeen()

@@ -10,21 +10,24 @@ import (
 
 // verifySome verifies a table during faults, if possible, and must never find a difference.
 func (s *simulation) verifySome(step int) {
-	st, id := s.streams[step%len(s.streams)], s.IDs()[step%len(s.IDs())]
+	s.verifyDuringFaults(s.IDs()[step%len(s.IDs())], s.streams[step%len(s.streams)].table)
+}
+
+func (s *simulation) verifyDuringFaults(id, table string) {
 	if s.Nodes[id] == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*readLimit)
 	defer cancel()
-	v, err := s.VerifyWithin(ctx, id, st.table)
+	v, err := s.VerifyWithin(ctx, id, table)
 	if err != nil {
-		s.note("verify %s on %s: %v", st.name, id, err)
+		s.note("verify %s on %s: %v", table, id, err)
 		return
 	}
-	s.note("verify %s on %s: %s", st.name, id, clustertest.JSON(v.Result))
+	s.note("verify %s on %s: %s", table, id, clustertest.JSON(v.Result))
 	s.compared["verifications during faults"]++
 	if !v.Result.Exact {
-		s.T.Fatalf("verify %s on %s: %s, differences %s", st.name, id, clustertest.JSON(v.Result), clustertest.JSON(v.Differences))
+		s.T.Fatalf("verify %s on %s: %s, differences %s", table, id, clustertest.JSON(v.Result), clustertest.JSON(v.Differences))
 	}
 }
 

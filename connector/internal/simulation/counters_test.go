@@ -1,0 +1,248 @@
+package simulation
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/configs"
+	"nyala/connector/internal/clustertest"
+	"nyala/connector/read"
+	"nyala/offsets"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// counters is a table with merge rules, whose rows get increments from two partitions and from direct
+// writes. The n-th increment of a key adds 4^n to its column marks. So a row says how often it has
+// counted each one, and its other columns must follow from that, at any moment and in any order.
+type counters struct {
+	rng  *rand.Rand
+	keys [counterKeys][]*increment
+	ends [counterPartitions]int64
+
+	unanswered []*increment      // direct writes with a source
+	events     [sharedKeys]int64 // as last seen
+}
+
+// increment is a record, or the row of a direct write.
+type increment struct {
+	id, number int
+	amount     int64 // 0 is null; the sum of a key often exceeds its int8
+	record     *kgo.Record
+
+	// Of a direct write.
+	query             string
+	ifEvents          int64 // its condition, or 0
+	applied, rejected bool  // neither if the outcome is unknown
+}
+
+// counterRow has 0 for null.
+type counterRow struct{ ID, Marks, Events, Amount, Low, High, Opening int64 }
+
+const (
+	countersTable     = "counters" // also its connector and topic
+	counterPartitions = 2
+	counterKeys       = 12
+	sharedKeys        = 3  // the first keys also get direct writes
+	incrementsMax     = 31 // of a key, so that its marks fit
+)
+
+const countersDefinition = `
+tables:
+  - name: counters
+    columns:
+      - {name: id, type: int64}
+      - {name: marks, type: int64, merge: sum}
+      - {name: events, type: int32, default: 0, merge: sum}
+      - {name: amount, type: int8, nullable: true, merge: sum}
+      - {name: low, type: int32, nullable: true, merge: min}
+      - {name: high, type: int32, nullable: true, merge: max}
+      - {name: opening, type: int32, nullable: true, merge: first}
+    primary_key: [id]
+    hash: {buckets: 2}
+connectors: [{name: counters, topics: [counters], table: counters, write: merge, constants: {events: 1}}]`
+
+// prepareCounters adds the table to two fifths of the seeds that start with the newest data format.
+func (s *simulation) prepareCounters() {
+	if s.upgrades() || s.Seed%5 > 1 {
+		return
+	}
+	more, err := configs.ParseStoredDefinition(countersDefinition)
+	s.Must(errors.Join(err, s.Broker.CreateTopic(countersTable, counterPartitions, nil)))
+	more.Tables[0].Replicas = s.Config.Tables[0].Replicas
+	s.Config.Tables, s.Config.Connectors = append(s.Config.Tables, more.Tables...), append(s.Config.Connectors, more.Connectors...)
+	s.counters = &counters{rng: rand.New(rand.NewPCG(s.Seed, 65))}
+	s.Happened("counters")
+}
+
+// draw returns a new increment for one of the first keys, or nil if that key is full.
+func (c *counters) draw(keys int) *increment {
+	id, amount := c.rng.IntN(keys), max(0, c.rng.Int64N(40)-10)
+	if len(c.keys[id]) == incrementsMax {
+		return nil
+	}
+	m := &increment{id: id, number: len(c.keys[id]), amount: amount}
+	c.keys[id] = append(c.keys[id], m)
+	return m
+}
+
+// fields returns the members of its JSON object, except events.
+func (m *increment) fields() string {
+	amount := "null"
+	if m.amount > 0 {
+		amount = fmt.Sprint(m.amount)
+	}
+	return fmt.Sprintf(`"id":%d,"marks":%d,"amount":%s,"low":%[3]s,"high":%[3]s,"opening":%[3]s`, m.id, int64(1)<<(2*m.number), amount)
+}
+
+func (m *increment) String() string {
+	origin := m.query
+	if m.record != nil {
+		origin = fmt.Sprint(m.record.Partition, "/", m.record.Offset)
+	}
+	return fmt.Sprintf("increment %d of key %d by %d (%s)", m.number, m.id, m.amount, origin)
+}
+
+func (r counterRow) times(m *increment) int64 { return r.Marks >> (2 * m.number) & 3 }
+
+func (s *simulation) produceCounters() {
+	c := s.counters
+	if c == nil {
+		return
+	}
+	var records []*kgo.Record
+	for range 16 {
+		if m := c.draw(counterKeys); m != nil {
+			m.record = &kgo.Record{Topic: countersTable, Partition: c.rng.Int32N(counterPartitions), Value: []byte("{" + m.fields() + "}")}
+			records = append(records, m.record)
+			c.ends[m.record.Partition]++
+		}
+	}
+	s.Must(s.producer().ProduceSync(context.Background(), records...).FirstErr())
+}
+
+// checkCounter compares a row with the increments that it says it has.
+func (s *simulation) checkCounter(got counterRow) {
+	s.T.Helper()
+	want, openings := counterRow{ID: got.ID}, []int64{}
+	opened := map[int32]bool{}
+	for _, m := range s.counters.keys[got.ID] {
+		switch n := got.times(m); {
+		case n > 1, n == 1 && m.rejected:
+			s.T.Fatalf("%s was counted %d times, rejected: %t: %+v", m, n, m.rejected, got)
+		case n == 0:
+			continue
+		}
+		want.Marks, want.Events, want.Amount = want.Marks+1<<(2*m.number), want.Events+1, want.Amount+m.amount
+		if m.amount == 0 {
+			continue
+		}
+		want.Low, want.High = min(cmp.Or(want.Low, m.amount), m.amount), max(want.High, m.amount)
+		if m.record == nil || !opened[m.record.Partition] {
+			openings = append(openings, m.amount)
+		}
+		if m.record != nil {
+			opened[m.record.Partition] = true
+		}
+	}
+	if len(openings) > 0 {
+		want.Opening = openings[max(0, slices.Index(openings, got.Opening))]
+	}
+	if got != want {
+		s.T.Fatalf("got the counters %+v, want %+v, of %v", got, want, s.counters.keys[got.ID])
+	}
+	s.compared["increments"] += int(got.Events)
+}
+
+// readCounters reads and checks the rows, which must have the acknowledged direct writes.
+func (s *simulation) readCounters(id string, limit time.Duration) (rows [counterKeys]counterRow, _ error) {
+	in, _, err := s.ReadAt(id, countersTable, 0, []string{"id", "marks", "events", "amount", "low", "high", "opening"}, limit)
+	if err != nil {
+		return rows, err
+	}
+	defer in.Close()
+	err = read.Each(in, func(b *batch.Batch) error {
+		for i := range b.Rows {
+			at := func(column int) int64 { return b.Columns[column].Value(i).Int }
+			rows[at(0)] = counterRow{at(0), at(1), at(2), at(3), at(4), at(5), at(6)}
+			s.checkCounter(rows[at(0)])
+		}
+		return nil
+	})
+	for key := 0; key < sharedKeys && err == nil && !s.isRestored(); key++ {
+		s.counters.events[key] = rows[key].Events
+		for _, m := range s.counters.keys[key] {
+			if m.applied && rows[key].times(m) == 0 {
+				s.T.Fatalf("%s was acknowledged, but %s reads %+v", m, id, rows[key])
+			}
+		}
+	}
+	return rows, err
+}
+
+// checkCounters runs after all faults and replays.
+func (s *simulation) checkCounters() {
+	if s.counters == nil {
+		return
+	}
+	s.await(time.Now().Add(endLimit), func() error {
+		for p, end := range s.counters.ends {
+			source := offsets.Source{Connector: countersTable, Topic: s.Broker.TopicInfo(countersTable).TopicID, Partition: int32(p)}
+			if next, _ := s.Nodes["n1"].Catalog.Checkpoint(source); next < end {
+				return fmt.Errorf("%s/%d is at %d, want %d", countersTable, p, next, end)
+			}
+		}
+		if err := s.compareCounters(); err != nil {
+			return err
+		}
+		v, err := s.Verify("n1", countersTable)
+		if err == nil && (!v.Result.Exact || v.Result.NotCheckable > 0 || v.Result.ByHand > sharedKeys) {
+			s.T.Fatalf("verify %s: %s, differences %s", countersTable, clustertest.JSON(v.Result), clustertest.JSON(v.Differences))
+		}
+		return err
+	})
+}
+
+// compareCounters checks that each record is counted, or else is a dead letter that has not been replayed.
+// Amounts only grow, so a record that overflowed would still do so.
+func (s *simulation) compareCounters() error {
+	rows, rowsErr := s.readCounters("n1", 20*time.Second)
+	letters, lettersErr := s.Table("n1", schema.DeadLettersTable, "connector", "partition", "offset")
+	claims, claimsErr := s.Table("n1", schema.ReplaysTable, "connector", "partition", "offset")
+	if err := errors.Join(rowsErr, lettersErr, claimsErr); err != nil {
+		return err
+	}
+	replaysAll := s.replaying != nil && s.isAltered(countersTable) && !s.isRestored() // the column is wider
+	for _, m := range slices.Concat(s.counters.keys[:]...) {
+		if m.record == nil {
+			continue
+		}
+		at, row := fmt.Sprint(countersTable, "|", m.record.Partition, "|", m.record.Offset), rows[m.id]
+		counted, rejected, replayed := row.times(m) == 1, slices.Contains(letters, at), slices.Contains(claims, at)
+		if counted != (!rejected || replayed) || !counted && (replaysAll || row.Amount+m.amount <= math.MaxInt8) {
+			return &wrongRows{fmt.Sprintf("%s is counted: %t, a dead letter: %t, replayed: %t; the row is %+v",
+				m, counted, rejected, replayed, row)}
+		}
+		if replayed {
+			s.Happened("replayed overflow")
+		} else if rejected {
+			s.Happened("overflow")
+		}
+	}
+	return nil
+}
+
+// widenAmount lets the replays of overflows succeed.
+func widenAmount(t configs.Table) {
+	if t.Name == countersTable {
+		t.Columns[slices.IndexFunc(t.Columns, func(c configs.Column) bool { return c.Name == "amount" })].Type.Kind = "int16"
+	}
+}
