@@ -34,6 +34,7 @@ type VerifyProgress struct {
 const (
 	MissingRow    = "missing row"
 	OtherRow      = "other row"
+	OtherTotal    = "other total" // Record and Row always have the differing columns
 	ExtraRow      = "extra row"
 	DeletedRow    = "deleted row"
 	DoubledRow    = "doubled row"
@@ -93,11 +94,27 @@ type Verification struct {
 	// paused connector, or to a partition without a checkpoint.
 	Unread int64 `json:"unread"`
 
+	// UncheckedTotals counts the rows whose columns with a merge rule could not be checked, by reason.
+	// NotCheckable includes them.
+	UncheckedTotals map[string]int64 `json:"unchecked_totals,omitempty"`
+
 	Outcomes Outcomes `json:"outcomes"`
 
 	// Window is set if only a part was compared. The counts are then its own, and Complete is false.
 	Window *VerifiedWindow `json:"window,omitempty"`
 }
+
+// The reasons why the totals of a row were not checked.
+const (
+	TotalInFlight       = "in_flight"       // some of its records may or may not be in the snapshot
+	TotalUnordered      = "unordered"       // a record set or deleted it, in an unknown order with those of other partitions
+	TotalRecordsDeleted = "records_deleted" // by Kafka's retention or compaction
+	TotalSourceRemoved  = "source_removed"  // a topic or connector that wrote the table no longer does
+	TotalRebuilt        = "rebuilt"
+	TotalOverflow       = "overflow"  // a record may have overflowed, and its dead letter is in flight or was deleted
+	TotalImprecise      = "imprecise" // long texts have the same start, or floats exceed their range in some order
+	TotalInWindow       = "window"    // only the records since some time were read
+)
 
 // VerifiedWindow describes a verification of the records and rows since a time.
 type VerifiedWindow struct {
@@ -118,6 +135,8 @@ type Outcomes struct {
 	Dropped     int64 `json:"dropped"` // late, or removed by retention
 	InFlight    int64 `json:"in_flight"`
 	Unmatched   int64 `json:"unmatched"` // its row differs, was written directly, or is not checkable
+
+	Combined int64 `json:"combined,omitempty"` // merges into a table that has columns with a merge rule
 }
 
 // VerifiedSource describes what was compared of one connector's topic partition.
@@ -180,6 +199,7 @@ type TracedRow struct {
 // The outcomes of a row.
 const (
 	TraceStored    = "stored"
+	TraceCombined  = "combined" // merged into a row that has columns with a merge rule
 	TraceDeleted   = "deleted"
 	TraceReplaced  = "replaced"
 	TraceIgnored   = "ignored"

@@ -21,6 +21,7 @@ func (p *program) traceCommand() *cobra.Command {
 		Long: `Reads one record again, and shows what each connector of its topic did with it:
 
   stored             the table's row has the record's values
+  combined           it was merged into a row with totals, which nyala verify checks
   replaced, deleted  the table matches the named record instead, or a delete's key has no row
   ignored            the key had a higher version, or it existed and the connector has write: insert
   outdated           the key has a higher version now, so the record was ignored or replaced

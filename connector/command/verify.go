@@ -38,7 +38,7 @@ func (p *program) verifyCommand() *cobra.Command {
 		Long: `Rereads a table's topics, and compares each record with a snapshot of the table. Each record must be
 a row, be replaced by a later record, or be a dead letter, and each row must have a record.
 Differences are listed with their partition, offset, key and columns. Rows whose records Kafka has
-deleted are counted as not checkable.
+deleted are counted as not checkable. Columns with merge are compared with the totals of their records.
 
 --since compares only the records from a Kafka timestamp on, and the rows written since then. Earlier
 records are read only as far as needed to explain those rows. The report says what was left out.
@@ -189,7 +189,7 @@ func (p *program) printVerified(v verified) error {
 		{v.Dropped, "records belong to ranges that the table no longer retains"},
 		{v.ByHand, "rows differ from the topics; direct writes or nyala delete changed at least as many, but maybe others: see --strict"},
 		{v.DeletedLetters, "dead letters are absent at offsets up to which some were deleted or have expired"},
-		{v.NotCheckable, "rows or dead letters could not be checked: Kafka has deleted their records" +
+		{v.NotCheckable - v.uncheckedTotals(), "rows or dead letters could not be checked: Kafka has deleted their records" +
 			v.ifRebuilt(", or they predate the rebuild") + v.ifDeletesExpired(", or a newer delete may have left the history")},
 	} {
 		if line.n == 1 {
@@ -199,7 +199,34 @@ func (p *program) printVerified(v verified) error {
 			fmt.Fprintf(out, "  %s %s\n", count(line.n), line.what)
 		}
 	}
+	p.printUncheckedTotals(v)
 	return errors.Join(p.printVerifiedSources(v), p.printDifferences(v))
+}
+
+// totalReasons explains the keys of api.Verification.UncheckedTotals.
+var totalReasons = map[string]string{
+	api.TotalInFlight:       "records were in flight; pause the connectors to check them",
+	api.TotalUnordered:      "records set or deleted the rows, in an unknown order with those of other partitions",
+	api.TotalRecordsDeleted: "Kafka has deleted or compacted records that they may include",
+	api.TotalSourceRemoved:  "they may include records of a topic or connector that was removed",
+	api.TotalRebuilt:        "they may include records from before the rebuild",
+	api.TotalOverflow:       "a record may have overflowed, and its dead letter is in flight or was deleted",
+	api.TotalImprecise:      "texts differ only after 128 bytes, or floats are too large to add in any order",
+	api.TotalInWindow:       "they need all records; verify without --since",
+}
+
+func (v verified) uncheckedTotals() (rows int64) {
+	for _, n := range v.UncheckedTotals {
+		rows += n
+	}
+	return rows
+}
+
+func (p *program) printUncheckedTotals(v verified) {
+	for _, reason := range slices.Sorted(maps.Keys(v.UncheckedTotals)) {
+		fmt.Fprintf(p.stdout, "  the totals of %s were not checked: %s\n", plural(v.UncheckedTotals[reason], "row"),
+			cmp.Or(totalReasons[reason], reason))
+	}
 }
 
 // singular rewrites the lines above for a count of one.
@@ -210,9 +237,9 @@ var singular = strings.NewReplacer("offsets have", "offset has", "offsets preced
 
 // outcomeSum lists the outcomes that occurred.
 func outcomeSum(o api.Outcomes) string {
-	terms := []string{count(o.Stored) + " stored", count(o.Superseded) + " replaced or ignored", plural(o.Deletes, "delete"),
-		count(o.Filtered) + " filtered", plural(o.DeadLetters, "dead letter"), count(o.Dropped) + " late or expired",
-		count(o.InFlight) + " in flight", count(o.Unmatched) + " unmatched"}
+	terms := []string{count(o.Stored) + " stored", count(o.Combined) + " combined", count(o.Superseded) + " replaced or ignored",
+		plural(o.Deletes, "delete"), count(o.Filtered) + " filtered", plural(o.DeadLetters, "dead letter"),
+		count(o.Dropped) + " late or expired", count(o.InFlight) + " in flight", count(o.Unmatched) + " unmatched"}
 	return strings.Join(slices.DeleteFunc(terms, func(term string) bool { return term[0] == '0' }), " + ")
 }
 
@@ -221,6 +248,10 @@ func (v verified) words() string {
 	switch {
 	case v.Differences > 0:
 		return plural(v.Differences, "difference")
+	case v.uncheckedTotals() > 0 && v.ByHand > 0:
+		return "exact, except for direct writes and unchecked totals"
+	case v.uncheckedTotals() > 0:
+		return "exact, except for unchecked totals"
 	case v.ByHand > 0:
 		return "exact, except for direct writes"
 	case v.DeletedLetters > 0:
@@ -316,7 +347,7 @@ func (p *program) printDifferences(v verified) error {
 	return p.printDifferentValues(v.Listed)
 }
 
-// printDifferentValues prints both sides of each differing row, if --values was passed.
+// printDifferentValues prints both sides of each differing total, and with --values of each row.
 func (p *program) printDifferentValues(list []api.Difference) error {
 	for _, d := range list {
 		if d.Record == nil && d.Row == nil {

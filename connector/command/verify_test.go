@@ -100,6 +100,11 @@ func TestVerify(t *testing.T) {
 	r = c.run("verify", "events")
 	r.want(t, exitDone, "exact for the records that Kafka still has", "comparing")
 	page += "\n" + r.stdout
+	gone.UncheckedTotals = map[string]int64{api.TotalRecordsDeleted: 9, api.TotalInFlight: 1}
+	c.verify = verifyEvents(gone)
+	r = c.run("verify", "events")
+	r.want(t, exitDone, "exact, except for unchecked totals", "comparing")
+	page += "\n" + r.stdout
 	result, differences := unequal()
 	c.verify = verifyEvents(result, differences...)
 	r = c.run("verify", "events", "--values", "--limit", "5")

@@ -3,7 +3,10 @@ package verify
 // Digests, grouped by key into buckets that fit in memory.
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"io"
@@ -29,6 +32,8 @@ type buckets struct {
 	added  int64 // digests
 	round  int   // distinguishes the files from those of other buckets of the run
 
+	scratch    []byte
+	totals     *totals // takes the values that follow digests; nil if none do
 	checkSpace func(need int64) error
 }
 
@@ -40,7 +45,8 @@ type bucket struct {
 
 const (
 	bucketsMax   = 2048
-	bucketBuffer = 1 << 20 // maximum per bucket
+	bucketBuffer = 1 << 20   // maximum per bucket
+	pageBytes    = 256 << 10 // of a read
 	bufferLeast  = 8 << 10
 	loadedDigest = 56 // bytes of a digest in memory
 	loadFifths   = 2  // fifths of the memory for the loaded bucket; one is for buffers, the rest for Kafka and the scan
@@ -74,11 +80,14 @@ func (b *buckets) name(i int) string {
 }
 
 // add adds one digest.
-func (b *buckets) add(d *digest) error {
+func (b *buckets) add(d *digest) error { return b.addWith(d, nil) }
+
+// addWith adds a digest, and the result of totals.encode.
+func (b *buckets) addWith(d *digest, values []byte) error {
 	i, _ := bits.Mul64(d.key[0], uint64(len(b.all)))
 	k := &b.all[i]
 	b.added++
-	k.buffer = d.appendTo(k.buffer)
+	k.buffer = append(d.appendTo(k.buffer), values...)
 	if len(k.buffer) < b.limit {
 		return nil
 	}
@@ -113,29 +122,49 @@ func (b *buckets) load(i int, list []digest) ([]digest, error) {
 	k := &b.all[i]
 	list = list[:0]
 	folded := 0 // digests of list that are sorted and folded
-	page := make([]byte, min(int64(256<<10/digestBytes*digestBytes), max(k.size, 0)))
-	for at := int64(0); at < k.size; at += int64(len(page)) {
-		page = page[:min(int64(len(page)), k.size-at)]
-		if n, err := k.file.ReadAt(page, at); err != nil && !(errors.Is(err, io.EOF) && n == len(page)) {
+	in := bufio.NewReaderSize(io.MultiReader(io.NewSectionReader(k.file, 0, k.size), bytes.NewReader(k.buffer)), min(b.limit, pageBytes))
+	if b.totals != nil {
+		clear(b.totals.tallies)
+	}
+	for at, end := int64(0), k.size+int64(len(k.buffer)); at < end; {
+		d, n, err := b.read(in)
+		if err != nil {
 			return nil, fmt.Errorf("verify: %s at %d: %w", b.name(i), at, err)
 		}
-		list = appendDigests(list, page)
+		list, at = append(list, d), at+int64(n)
 		if b.fold && len(list) > 2*folded+1<<16 { // a key with many records must not fill the memory
 			list = fold(list)
 			folded = len(list)
 		}
 	}
-	list = appendDigests(list, k.buffer)
 	k.buffer = nil
 	sortDigests(list)
 	return list, b.drop(i)
 }
 
-func appendDigests(list []digest, b []byte) []digest {
-	for ; len(b) > 0; b = b[digestBytes:] {
-		list = append(list, parseDigest(b))
+// read reads a digest, and passes its values to the totals. It returns the size of both.
+func (b *buckets) read(in *bufio.Reader) (d digest, size int, err error) {
+	if err := b.fill(in, digestBytes); err != nil {
+		return d, 0, err
 	}
-	return list
+	if d = parseDigest(b.scratch); b.totals == nil || !d.hasValues() {
+		return d, digestBytes, nil
+	}
+	if err := b.fill(in, lengthBytes); err != nil {
+		return d, 0, err
+	}
+	if err := b.fill(in, int(binary.LittleEndian.Uint32(b.scratch))); err != nil {
+		return d, 0, err
+	}
+	b.totals.take(&d, b.scratch)
+	return d, digestBytes + lengthBytes + len(b.scratch), nil
+}
+
+// fill reads n bytes into b.scratch.
+func (b *buckets) fill(in *bufio.Reader, n int) error {
+	b.scratch = slices.Grow(b.scratch[:0], n)[:n]
+	_, err := io.ReadFull(in, b.scratch)
+	return err
 }
 
 // sortDigests is stable, because the rows of a batch have the same offset and may have the same key.
@@ -168,19 +197,24 @@ func fold(list []digest) []digest {
 		if n := len(out); n > 0 && d.kind >= olderKind && d == out[n-1] {
 			continue
 		}
-		if n := len(out); n > 0 && d.kind == recordKind && !d.open {
-			last := &out[n-1]
-			if last.key == d.key && last.part == d.part && last.kind == recordKind && last.source == d.source && !last.open &&
-				(last.op == batch.Insert) == (d.op == batch.Insert) && versionsFold(last, &d) {
-				if d.op != batch.Insert || d.part > 0 { // a truncation may lie between two that keep a column
-					*last = d
-				}
-				continue
+		if n := len(out); n > 0 && d.part > 0 && d.op != batch.Insert && out[n-1].op == batch.Insert && d.follows(&out[n-1]) {
+			out = out[:n-1] // it kept a column that d sets
+		}
+		if n := len(out); n > 0 && d.follows(&out[n-1]) && (out[n-1].op == batch.Insert) == (d.op == batch.Insert) {
+			if d.op != batch.Insert || d.part > 0 { // a truncation may lie between two that keep a column
+				out[n-1] = d
 			}
+			continue
 		}
 		out = append(out, d)
 	}
 	return out
+}
+
+// follows reports whether two sorted digests are applied records of one source that may be folded.
+func (d *digest) follows(last *digest) bool {
+	return d.kind == recordKind && last.kind == recordKind && !d.open && !last.open &&
+		last.key == d.key && last.part == d.part && last.source == d.source && versionsFold(last, d)
 }
 
 func (b *buckets) drop(i int) error {

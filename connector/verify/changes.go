@@ -17,7 +17,7 @@ var errKept = errors.New("verify: records keep further columns")
 // noteKept records which columns the rows of b keep.
 func (r *Run) noteKept(b *batch.Batch) {
 	for i := range b.Columns {
-		if b.Columns[i].Kept != nil && !r.byCell && !slices.Contains(r.kept, i) {
+		if b.Columns[i].Kept != nil && !r.byCell && r.o.Table.Schema.Columns[i].Merge == "" && !slices.Contains(r.kept, i) {
 			r.kept = append(r.kept, i)
 		}
 	}
@@ -48,7 +48,7 @@ func (r *Run) add(d digest, b *batch.Batch, row int) error {
 	if r.byCell {
 		return r.addCells(d, b, row)
 	}
-	err := r.buckets.add(&d)
+	err := r.buckets.addWith(&d, r.totals.encode(b, row))
 	for i := 0; i < len(r.o.Kept) && err == nil; i++ {
 		part := d
 		part.part, part.row = uint16(i+1), r.parts[i][row]
@@ -110,12 +110,18 @@ func (r *Run) withTruncations(records []digest, like digest) []digest {
 // recorded, but each written row explains at most one verdict. After a delete, a later insert or
 // an older version wins, and the columns that the next record keeps are empty.
 func (r *Run) explainedByWrite(v verdict, kept bool) bool {
-	left := &r.written
 	inserts := slices.ContainsFunc(r.evidence, func(e evidence) bool { return e.inserts })
-	if v == missing && !r.byCell || r.written == 0 && (v == differs && inserts || v != extra && (kept || r.versionColumn >= 0)) {
+	left := &r.written
+	switch {
+	case v == doubled, r.written+r.deleted == r.either:
+		return false
+	case v == missing && !r.byCell:
 		left = &r.deleted
+	case v == differs && inserts, v != extra && (kept || r.versionColumn >= 0):
+		r.either++
+		return true
 	}
-	if v == doubled || *left == 0 {
+	if *left == 0 {
 		return false
 	}
 	*left--

@@ -33,6 +33,9 @@
 // is treated as a delete of every key, or of the rows of its source table (changes.go). Each
 // directly written row allows for one difference (changes.go).
 //
+// Columns with a merge rule are not hashed: their totals are computed again (totals.go), without the
+// records that overflowed (overflows.go).
+//
 // Data is read a second time only if there are differences. The table is then scanned again for
 // their keys, and their records are fetched from Kafka, so that the report can name the record and
 // the column.

@@ -186,12 +186,19 @@ func (r *Run) eachKey(ctx context.Context, from *buckets, visit func([]digest) e
 
 // judgeKey judges the digests of one key. They are sorted by part, kind, source and offset.
 func (r *Run) judgeKey(list []digest) {
-	for right := true; right && len(list) > 0; {
+	if len(list) == 0 {
+		return
+	}
+	key, right := list[0].key, true
+	for right && len(list) > 0 {
 		n := 1
 		for n < len(list) && list[n].part == list[0].part {
 			n++
 		}
 		right, list = r.judgePart(list[:n]), list[n:]
+	}
+	if right && r.combines {
+		r.judgeTotals(key)
 	}
 }
 
@@ -221,6 +228,8 @@ func (r *Run) judgePart(list []digest) bool {
 		return len(rows) > 0 || r.byCell
 	case v == unchecked:
 		r.result.NotCheckable++
+	case v == differs && slices.ContainsFunc(records, r.mayLackOverflow) && r.mayOverflow(first.key):
+		r.skipTotals(api.TotalOverflow)
 	case !r.o.strict && r.explainedByWrite(v, first.part > 0):
 		r.result.ByHand++
 	case culprit != nil:

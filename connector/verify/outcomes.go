@@ -21,6 +21,8 @@ func (r *Run) countRecord(d *digest, place placement) {
 		o.InFlight++
 	case d.op == batch.Delete:
 		o.Deletes++
+	case d.op == batch.Merge && r.combines:
+		o.Combined++
 	default:
 		o.Superseded++
 		d.counted = true

@@ -218,6 +218,9 @@ func (r *Run) readLetters(ctx context.Context) error {
 			continue
 		}
 		r.noteRejection(source, offset, c.Value(s.Position("reason")).Bytes)
+		if err = r.noteOverflow(source, offset, c.Value(s.Position("reason")).Bytes); err != nil {
+			break
+		}
 		if err = r.addLetter(ctx, source, offset, hashes[c.At]); err != nil {
 			break
 		}

@@ -101,9 +101,13 @@ type Run struct {
 	done       int64             // offsets read so far
 	result     api.Verification
 	found      []found            // at most Limit
-	columns    []int              // positions of the schema's columns, except Options.Kept
+	columns    []int              // positions of the schema's columns, except Options.Kept and those with a merge rule
 	lastRange  *catalog.Partition // the previous row's range, which usually holds the next row too
 	placing    []uint64           // bucket hashes of the current batch's rows
+
+	combines  bool    // a column has a merge rule
+	totals    *totals // nil without such a column, and with a window
+	overflows overflows
 
 	versionColumn    int                // its position, or -1
 	byCell           bool               // the table has cell versions; Options.Kept are then its cells
@@ -112,6 +116,7 @@ type Run struct {
 	scoped           []scopedTruncation // found by this run
 	truncations      []digest           // without keys
 	written, deleted int64              // directly written rows that have not explained a difference yet
+	either           int64              // differences that have used up one of those, of either kind
 }
 
 // source is a Source with what the run finds out about it.
@@ -127,6 +132,7 @@ type source struct {
 	skipped int64  // offsets before its start that Kafka has
 	holes   int64  // offsets without a record in a compacted topic
 	erased  int64  // dead letters below this offset may have been deleted
+	replay  bool   // its records are replayed dead letters
 	compact bool   // the topic is compacted
 	guessed bool   // compact is set because the policy is not readable
 	unknown string // why none of its records can be read; "" if they can
@@ -148,8 +154,9 @@ type found struct {
 	source int   // -1 if none
 	offset int64 // of the record or dead letter
 	tablet catalog.TabletID
-	part   uint16 // of the digests that differ
-	run    int    // of the record, as in splitOffset
+	part   uint16       // of the digests that differ
+	run    int          // of the record, as in splitOffset
+	totals *wrongTotals // of api.OtherTotal
 }
 
 // Prepare queries Kafka for the records to read. The caller closes the run.
@@ -163,11 +170,11 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 	r.result = api.Verification{Table: o.Table.Name, Cluster: o.Cluster, Timestamp: o.Timestamp, Kinds: map[string]int64{}}
 	r.hash, r.letters = newHasher(o.Table.Schema), newLetterHasher()
 	for i := range o.Table.Schema.Columns {
-		if !slices.Contains(o.Kept, i) {
+		if !slices.Contains(o.Kept, i) && o.Table.Schema.Columns[i].Merge == "" {
 			r.columns = append(r.columns, i)
 		}
 	}
-	r.versionColumn = o.Table.Schema.VersionColumn()
+	r.versionColumn, r.combines, r.overflows = o.Table.Schema.VersionColumn(), o.Table.Schema.Combines(), newOverflows(o.Table.Schema)
 	r.kept, r.parts = slices.Clone(o.Kept), make([][]uint64, len(o.Kept))
 	r.written, r.deleted = o.Puts.Written, o.Puts.Deleted
 	for _, w := range o.Writers {
@@ -188,7 +195,7 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 	for i := range r.sources {
 		s, e := &r.sources[i], &r.evidence[i]
 		if connector, ok := r.replayOf(s.Source.Source); ok {
-			s.unknown, s.topic = "", "dead letters"
+			s.unknown, s.topic, s.replay = "", "dead letters", true
 			*e = evidenceOf(r.readers[connector])
 			s.wanted.Next = s.NothingFrom
 		}
@@ -199,6 +206,8 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 	r.mayFold = !inserts || !deletes
 	if o.since != 0 {
 		r.window = &window{VerifiedWindow: api.VerifiedWindow{Since: o.since}, starts: map[offsets.Source]int64{}}
+	} else {
+		r.totals = newTotals(r)
 	}
 	return r, nil
 }
@@ -478,7 +487,7 @@ func (r *Run) addRecords(s *source, at uint32, in *ingest.Reread) error {
 			open: offset >= s.CompleteBelow, source: at}
 		p, place := r.rangeOf(b, i)
 		switch {
-		case fates[offset].rejected || place == rejectedRange:
+		case fates[offset].rejected || place == rejectedRange || r.overflows.has(&d, b, i):
 			place, rejected = rejectedRange, append(rejected, i)
 		case place == droppedRange || place == existingRange && r.isDropped(p):
 			place, dropped = droppedRange, append(dropped, i)

@@ -32,11 +32,17 @@ func (r *Run) plan(ctx context.Context) error {
 		}
 	}
 	parts, ofRecords := int64(1+len(r.o.Kept)), r.total*r.rowsPerRecord()
-	r.buckets = newBuckets(&r.o, (ofRecords+max(r.rows, ofRecords))*parts, r.mayFold)
+	tallies := r.rows
+	if r.o.count == nil {
+		tallies = ofRecords
+	}
+	ofTally, ofValues := r.totals.sizes()
+	r.buckets = newBuckets(&r.o, (ofRecords+max(r.rows, ofRecords))*parts+tallies*ofTally/loadedDigest, r.mayFold)
+	r.buckets.totals = r.totals
 	if r.byCell {
 		parts = 1 // rows may be sparse, so only the checks of the buckets know more
 	}
-	need := (r.rows + max(r.total, min(r.rows, ofRecords))) * parts * digestBytes
+	need := (r.rows + max(r.total, min(r.rows, ofRecords))) * (parts*digestBytes + ofValues)
 	if need < int64(r.buckets.limit) {
 		return nil
 	}

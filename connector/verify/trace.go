@@ -210,11 +210,29 @@ func (t *tracer) traceRecord(ctx context.Context, options ingest.Options, floor 
 	if err != nil {
 		return err
 	}
-	// A row that has a range outranks a dead letter, which is then from before a rewind.
-	if t.Outcome == api.TraceRows && slices.ContainsFunc(t.Rows, isPlaced) {
+	overflowed, err := t.overflowedIn(ctx, options.Run)
+	switch {
+	case err != nil:
+		return err
+	case overflowed:
+		t.Rows = nil
+	case t.Outcome == api.TraceRows && slices.ContainsFunc(t.Rows, isPlaced): // any other dead letter is from before a rewind
 		return t.findCauses(ctx)
 	}
 	return t.traceLetter(ctx)
+}
+
+// overflowedIn reports whether the record has the dead letter of an overflow in a run.
+func (t *tracer) overflowedIn(ctx context.Context, run uint32) (bool, error) {
+	if !t.overflows.possible {
+		return false, nil
+	}
+	letter, err := t.systemRow(ctx, schema.DeadLettersTable, schema.DeadLetters())
+	if err != nil || letter == nil {
+		return false, err
+	}
+	in, is := overflowRun(letter[schema.DeadLetters().Position("reason")].Bytes)
+	return is && in == run, nil
 }
 
 func isPlaced(row api.TracedRow) bool { return row.Outcome != api.TraceLate }

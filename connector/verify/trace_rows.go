@@ -56,13 +56,17 @@ func (t *tracer) traceRows(ctx context.Context, in *ingest.Reread) error {
 		}
 		row := &tracedRow{TracedRow: &t.Rows[i], key: bytes.Clone(t.hash.keys.At(i)), op: opOf(s, in, i),
 			version: t.versionOf(b, i),
-			record:  record.batch(s), stored: stored, differing: differing(t.o.Table.Schema, b, i, stored)}
+			record:  record.batch(s), stored: stored, differing: differing(s, in, i, stored)}
 		row.Key = t.keyText(record)
 		switch p, place := t.rangeOf(b, i); {
 		case place == droppedRange || place == existingRange && t.isDropped(p) && stored == nil:
 			row.Outcome, row.Reason = api.TraceLate, "retain has dropped its range, before or after the record arrived"
 		case row.op == batch.Delete && stored == nil:
 			row.Outcome = api.TraceDeleted
+		case row.op == batch.Merge && t.combines && t.open:
+			row.Outcome = api.TraceInFlight
+		case row.op == batch.Merge && t.combines && stored != nil:
+			row.combine(s)
 		case row.op != batch.Delete && stored != nil && row.differing == nil:
 			row.Outcome = api.TraceStored
 		case t.byCell && t.traceCells(row, cellWrite(s, b, i, in.Op(i))):
@@ -73,6 +77,18 @@ func (t *tracer) traceRows(ctx context.Context, in *ingest.Reread) error {
 		}
 	}
 	return nil
+}
+
+// combine reports a merge into a row with totals, whose other columns may have been replaced since.
+func (row *tracedRow) combine(s *schema.Schema) {
+	row.Outcome, row.Reason = api.TraceCombined, "a total does not show its records: nyala verify checks the totals"
+	for _, i := range row.differing {
+		row.Columns = append(row.Columns, s.Columns[i].Name)
+		if s.Columns[i].Merge != "" {
+			row.Outcome = api.TraceUnmatched
+			row.Reason = "the totals lack its values, so the row was set or deleted later: nyala verify checks the table"
+		}
+	}
 }
 
 func (v values) batch(s *schema.Schema) batch.Batch {
@@ -103,11 +119,14 @@ func (t *tracer) storedRow(ctx context.Context, record values) (row values, err 
 	return row, err
 }
 
-// differing lists the columns that a row of b sets to other values than the stored row has.
-func differing(s *schema.Schema, b *batch.Batch, row int, stored values) (columns []int) {
+// differing lists the columns that a row sets to other values than the stored row has. Of the values that
+// it combines, only those differ that the stored total cannot include.
+func differing(s *schema.Schema, in *ingest.Reread, row int, stored values) (columns []int) {
 	byCell := s.CellVersionsColumn() >= 0
 	for i := range stored {
-		if c := &b.Columns[i]; (s.Columns[i].Cell != "" || !byCell) && !c.IsKept(row) && !same(&s.Columns[i], c.Value(row), stored[i]) {
+		switch c, k := &s.Columns[i], &in.Rows.Columns[i]; {
+		case byCell && c.Cell == "", k.IsKept(row), same(c, k.Value(row), stored[i]):
+		case c.Merge == "", in.Op(row) != batch.Merge, beats(c, k.Value(row), stored[i]):
 			columns = append(columns, i)
 		}
 	}
@@ -204,7 +223,7 @@ func (row *tracedRow) matchedBy(s *schema.Schema, in *ingest.Reread, i int) bool
 	if deletes := opOf(s, in, i) == batch.Delete; deletes || row.stored == nil {
 		return deletes && row.stored == nil
 	}
-	other := differing(s, &in.Rows, i, row.stored)
+	other := differing(s, in, i, row.stored)
 	if other != nil && in.Op(i) != batch.Merge {
 		return false
 	}

@@ -84,7 +84,7 @@ func (c *Cluster) VerifySince(ctx context.Context, id, table, since string) (*Ve
 		storedMax *= int64(len(t.Schema.Columns) - len(t.Schema.Key) - 2) // one record for each cell
 	}
 	if o := v.Result.Outcomes; o.Superseded < 0 || o.Stored > storedMax ||
-		o.Stored+o.Superseded+o.Deletes+o.Filtered+o.DeadLetters+o.Dropped+o.InFlight+o.Unmatched != v.Result.Records {
+		o.Stored+o.Combined+o.Superseded+o.Deletes+o.Filtered+o.DeadLetters+o.Dropped+o.InFlight+o.Unmatched != v.Result.Records {
 		c.T.Errorf("the outcomes do not add up to the records: %s", JSON(v.Result))
 	}
 	return v, nil

@@ -1,0 +1,15 @@
+package mistakes
+
+// Guards of the verification of totals.
+
+func totalGuards() []guard {
+	never := func(name, file, code, test, finding string) guard {
+		return guard{rule{name, []edit{{"connector/verify/" + file, code, `$code && !$broken`}}}, "connector/verify", test, finding}
+	}
+	return []guard{
+		never("verify ignores totals", "letters.go", `right && r.combines`, "TestVerifyNamesWrongTotals", "other total"),
+		never("verify adds a record that overflowed", "run.go", `r.overflows.has(&d, b, i)`, "TestVerifyOverflows", "extra dead letter"),
+		never("verify orders the upserts and merges of different partitions", "totals.go", `k.unordered && k.sets`,
+			"TestTotalsAgainstEveryOrder", "possible are"),
+	}
+}
