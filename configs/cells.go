@@ -22,6 +22,8 @@ type HBase struct {
 	RowKey   []KeyPart // nil means that one column takes the entire row key
 	Encoding string    // of keys and cells: phoenix, or "" for Bytes.toBytes
 	Unsigned []string  // cells that have one of Phoenix's UNSIGNED types
+
+	Qualifier []KeyPart // fills Table.QualifierColumns
 }
 
 func (h *HBase) keySpecs() []keySpec {
@@ -31,6 +33,7 @@ func (h *HBase) keySpecs() []keySpec {
 		optionalKey("table", &h.Table, parseText),
 		listKey("text", &h.Text, parseCell, `a list of cells such as ["cf:price"]`),
 		partsKey("row_key", &h.RowKey),
+		partsKey("qualifier", &h.Qualifier),
 		optionalKey("encoding", &h.Encoding, choice("phoenix")),
 		unsigned,
 	}
@@ -104,6 +107,7 @@ func (c *connectorSettings) checkCells() {
 			yamldoc.Problem{Message: "rescued values have no versions, but table " + t.Name + " has cell_versions",
 				Hint: "remove it; a value that fits no column is then a dead letter"})
 	}
+	c.checkOneCell()
 	if !c.format().Cells {
 		return
 	}
@@ -143,7 +147,7 @@ func (c *connectorSettings) checkCellColumns() {
 				yamldoc.Problem{Message: "no record fills or deletes column " + name, Hint: `set its cell, such as "cf:` + name + `"`})
 		}
 	}
-	c.checkRowKey(keys)
+	c.checkRowKey(c.checkQualifier(keys))
 	c.checkSplitRows()
 	c.checkPhoenix(cells)
 	for _, path := range c.DropFields {

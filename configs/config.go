@@ -131,6 +131,8 @@ type Table struct {
 	DroppedColumns []string // sorted
 	VersionColumn  string   // decides between two writes of a key; "" means that the later one wins
 	CellVersions   string   // the json column with which VersionColumn decides for each cell; "" means for the row
+
+	QualifierColumns []string // the end of PrimaryKey, if each row is one cell of an HBase family
 }
 
 // Column is one column of a table.

@@ -40,7 +40,7 @@ func (t *tableSettings) readHash() {
 
 func (t *tableSettings) readHashRule(rule *yamldoc.Node) Hash {
 	s := t.section.section(rule, "tables[].hash", t.Object("hash"), t.At)
-	h := Hash{Columns: slices.Clone(t.PrimaryKey), Buckets: defaultBuckets}
+	h := Hash{Columns: slices.Clone(t.rowKey()), Buckets: defaultBuckets}
 	if n := s.Node("columns"); n != nil {
 		found, ok := yamldoc.List(s.Section, "columns", anyText)
 		object := s.Object("columns")

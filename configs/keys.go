@@ -154,7 +154,7 @@ func owner(key string) string {
 
 var tableKeys = []string{
 	"name", "renamed_from", "created_from", "columns", "dropped_columns", "primary_key", "version_column", "cell_versions", "hash",
-	"range", "expire", "replicas", "history", "page_size", "source", "created_as",
+	"range", "expire", "replicas", "history", "page_size", "source", "created_as", "qualifier_columns",
 }
 
 // isSecretFile reports whether a key names a file that holds a secret.

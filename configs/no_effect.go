@@ -98,9 +98,10 @@ func (c *connectorSettings) ineffectiveForColumns() (list []ineffectiveSetting) 
 	}
 	evolves := c.OnUnknownField == UnknownFieldEvolve
 	unit, zone, nullable := evolves, evolves, evolves
+	parts := slices.Concat(c.HBase.RowKey, c.HBase.Qualifier)
 	for _, column := range c.table.Columns {
-		if i := slices.IndexFunc(c.HBase.RowKey, func(p KeyPart) bool { return p.Column == column.Name }); i >= 0 {
-			part := c.HBase.RowKey[i]
+		if i := slices.IndexFunc(parts, func(p KeyPart) bool { return p.Column == column.Name }); i >= 0 {
+			part := parts[i]
 			unit = unit || isTime(column.Type.kind()) && part.Unit == "" && part.Pattern == ""
 			continue
 		}

@@ -131,6 +131,9 @@ func (p *printer) table(t Table) {
 	if t.CellVersions != "" {
 		p.line(2, "cell_versions: "+scalarText(t.CellVersions))
 	}
+	if len(t.QualifierColumns) > 0 {
+		p.line(2, "qualifier_columns: "+flowList(t.QualifierColumns))
+	}
 	p.line(2, "hash: "+t.Hash.yaml())
 	if r := t.Range; r != nil {
 		kind := kinds[r.Column]

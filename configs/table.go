@@ -77,6 +77,7 @@ func (r *reader) readTable(n *yamldoc.Node, number int, at yamldoc.Position, clu
 	t.readVersionColumn()
 	t.readCellVersions()
 	t.checkMergeRules()
+	t.readQualifierColumns()
 	t.readHash()
 	t.readRange()
 	t.readExpire()
@@ -174,8 +175,14 @@ func (t *tableSettings) readPrimaryKey() {
 	t.PrimaryKey = yamldoc.Values(found)
 }
 
-// inKey reports whether a column is in the primary key. An existing column that is not is an error.
+// inKey reports whether a column is in the primary key and not a qualifier. Any other that exists is an
+// error.
 func (t *tableSettings) inKey(c *columnSettings, at yamldoc.Position, object, why string) bool {
+	if c != nil && slices.Contains(t.QualifierColumns, c.Name) {
+		t.Report(at, object, yamldoc.Problemf("column %s is in qualifier_columns, so it cannot partition the table", c.Name).
+			WithHint("the delete of an HBase row must find all its cells in one tablet; use columns of the row key"))
+		return false
+	}
 	if c == nil || t.Node("primary_key") == nil || slices.Contains(t.PrimaryKey, c.Name) {
 		return c != nil
 	}

@@ -41,6 +41,8 @@ type mergedRow struct {
 	stored   cell   // that row or the marker; zero if there is neither
 	versions batch.CellVersions
 	written  map[int]int // by column: the row of the entry that has its value, unless stored has
+
+	familyDeleted batch.Version // up to which a family delete covers it (qualifiers.go)
 }
 
 // cellVersionsMax bounds the cell versions of a row. Beyond it, cells without a column are forgotten.
@@ -56,10 +58,20 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes
 			c.columns[cell] = i
 		}
 	}
-	if err := t.findMerged(c, keys, r.Timestamp); err != nil {
+	var families familyDeletes
+	if s.Qualifiers > 0 {
+		if families, err = t.applyFamilyDeletes(c, keys, r.Timestamp); err != nil {
+			return 0, err
+		}
+	}
+	if c.rows, err = t.findMerged(keys, s.Columns, r.Timestamp); err != nil {
 		return 0, err
 	}
 	for i, row := range c.rows {
+		if row.first == i {
+			c.readVersions(row)
+			row.familyDeleted = families[string(s.RowKey(keys.At(i)))]
+		}
 		switch op := p.Op(i); {
 		case x.isDuplicate(p, i):
 			r.Dropped++
@@ -77,8 +89,8 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes
 	return m.rewriteLast(s, p.Header.Semantics, c.appendRow)
 }
 
-// findMerged fills c.rows with the stored rows.
-func (t *Tablet) findMerged(c *cellMerge, keys *batch.Keys, at Timestamp) error {
+// findMerged returns the stored row of each key, after findOlder. It has at least the given columns.
+func (t *Tablet) findMerged(keys *batch.Keys, columns []schema.Column, at Timestamp) (rows []*mergedRow, _ error) {
 	m, x, byKey := t.mu.mem, &t.scratch, map[string]*mergedRow{}
 	onDisk := make([]storedRow, keys.Len())
 	for i := range onDisk {
@@ -97,10 +109,10 @@ func (t *Tablet) findMerged(c *cellMerge, keys *batch.Keys, at Timestamp) error 
 				row.alive, onDisk[i] = true, x.older[i]
 			}
 		}
-		c.rows = append(c.rows, row)
+		rows = append(rows, row)
 	}
 	unknown := func(i int, _ *diskRowSet) bool {
-		return c.rows[i].first == i && !c.rows[i].alive && c.rows[i].stored.rows == nil
+		return rows[i].first == i && !rows[i].alive && rows[i].stored.rows == nil
 	}
 	newest := make([]Timestamp, len(onDisk))
 	err := t.eachMarkerOnDisk(keys, batch.NoVersion, unknown, func(i int, d *diskRowSet, marker diskMarker) {
@@ -109,18 +121,15 @@ func (t *Tablet) findMerged(c *cellMerge, keys *batch.Keys, at Timestamp) error 
 		}
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	read, err := readStored(onDisk, c.schema.Columns)
-	for i, row := range c.rows {
+	read, err := readStored(onDisk, columns)
+	for i, row := range rows {
 		if onDisk[i].disk != nil {
 			row.stored = read[onDisk[i]]
 		}
-		if row.first == i {
-			c.readVersions(row)
-		}
 	}
-	return err
+	return rows, err
 }
 
 // readVersions parses the cell versions of the stored row, without those of dropped columns.
@@ -160,11 +169,16 @@ func (c *cellMerge) apply(row *mergedRow, i int, op batch.Op) bool {
 	if version.Null && op == batch.Delete {
 		if row.exists {
 			clear(versions.Cells)
-			clear(versions.Deleted)
+			maps.DeleteFunc(versions.Deleted, func(name string, _ int64) bool { return name != batch.AllQualifiers })
 		}
 		return row.exists
 	}
-	changed := versions.Apply(batch.CellWrite(c.schema, b, i, op, version.Int), func(cell string) bool {
+	w := batch.CellWrite(c.schema, b, i, op, version.Int)
+	covered := row.familyDeleted != batch.NoVersion && batch.VersionOf(version.Int) <= row.familyDeleted
+	if _, isFamilyDelete := w.Deleted[batch.AllQualifiers]; covered && !isFamilyDelete && op != batch.Remember {
+		return false
+	}
+	changed := versions.Apply(w, func(cell string) bool {
 		column, ok := c.columns[cell]
 		if ok {
 			row.written[column] = i
@@ -205,6 +219,9 @@ func (t *Tablet) indexMerged(c *cellMerge, keys *batch.Keys, at Timestamp) {
 		if row.last == i && len(row.versions.Cells) > 0 {
 			slot, old := m.index.find(m.keys, x.hashes[i], keys.At(i))
 			m.setNewest(slot, x.hashes[i], number, old)
+			if c.schema.Qualifiers > 0 {
+				m.families.add(c.schema.RowKey(keys.At(i)), versionedRow{number, batch.VersionOf(row.versions.Highest())})
+			}
 			continue
 		}
 		m.deletions.set(number, at)

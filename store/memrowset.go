@@ -71,6 +71,7 @@ type memRowSet struct {
 	versions []batch.Version // by row number, if the table has a version column; guarded by turn
 	markers  memMarkers
 	reported map[offsets.Source]reportedRows // guarded by turn
+	families familyRows                      // if the table has qualifier columns
 }
 
 // full reports whether m has reached its flush threshold.
@@ -194,7 +195,7 @@ func (m *memRowSet) previousOf(row uint32) uint32 {
 // footprint returns the memory of m, excluding the entries and base.
 func (m *memRowSet) footprint() int64 {
 	return int64(cap(m.keys.Data)+4*cap(m.keys.Offsets)+8*len(m.index.slots)+8*cap(m.versions)+4*cap(m.previous)) +
-		m.deletions.bytes.Load() + m.markers.bytes() + m.counters.bytes() - m.base
+		m.deletions.bytes.Load() + m.markers.bytes() + m.families.bytes + m.counters.bytes() - m.base
 }
 
 // entryBytes returns the memory of a retained entry: its bytes plus its parsed metadata, which

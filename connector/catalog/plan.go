@@ -277,6 +277,8 @@ func differences(got, want TableSpec) []Difference {
 		cmp.Or(g.VersionColumnName(), "none"), cmp.Or(w.VersionColumnName(), "none"))
 	note("cell_versions", g.CellVersionsColumnName() == w.CellVersionsColumnName(), "cell versions in %s (it has %s)",
 		cmp.Or(g.CellVersionsColumnName(), "no column"), cmp.Or(w.CellVersionsColumnName(), "none"))
+	note("qualifier_columns", g.Qualifiers == w.Qualifiers, "qualifier columns %v (it has %v)",
+		names(g, g.QualifierColumns()), names(w, w.QualifierColumns()))
 	note("hash", rulesText(g) == rulesText(w), "further hash rules %s (it has %s)", rulesText(g), rulesText(w))
 	note("range", rangeText(g) == rangeText(w), "range %s (it has %s)", rangeText(g), rangeText(w))
 	for i, c := range g.Columns {

@@ -175,7 +175,7 @@ func settingsOf(k configs.Connector) settings {
 		},
 		format6Settings: format6Settings{KeyFormat: k.KeyFormat, Rows: k.Rows, Decimals: k.Decimals},
 	}
-	s.HBase = decode.HBase{Table: k.HBase.Table, Text: slices.Sorted(slices.Values(k.HBase.Text)),
+	s.HBase = decode.HBase{Table: k.HBase.Table, Text: slices.Sorted(slices.Values(k.HBase.Text)), Qualifier: keyParts(k.HBase.Qualifier),
 		RowKey: keyParts(k.HBase.RowKey), Encoding: k.HBase.Encoding, Unsigned: slices.Sorted(slices.Values(k.HBase.Unsigned))}
 	if k.Nested != configs.NestedJSON {
 		s.Nested = k.Nested

@@ -177,7 +177,7 @@ var notOfRecords = []string{
 	// The tests of package hbase have these.
 	"hbase.unsigned", "hbase.row_key[].column", "hbase.row_key[].salt", "hbase.row_key[].buckets", "hbase.row_key[].literal",
 	"hbase.row_key[].length", "hbase.row_key[].until", "hbase.row_key[].encoding", "hbase.row_key[].unit", "hbase.row_key[].pattern",
-	"hbase.row_key[].reversed", "hbase.row_key[].max", "hbase.row_key[].descending",
+	"hbase.row_key[].reversed", "hbase.row_key[].max", "hbase.row_key[].descending", "hbase.qualifier",
 	"format", "csv", "hbase", // the rows and columns of this test
 }
 

@@ -74,7 +74,7 @@ func formerColumns(t configs.Table) *catalog.FormerColumns {
 }
 
 func tableSchema(t configs.Table) (*schema.Schema, error) {
-	s := &schema.Schema{Version: 1, Buckets: t.Hash.Buckets}
+	s := &schema.Schema{Version: 1, Buckets: t.Hash.Buckets, Qualifiers: len(t.QualifierColumns)}
 	for _, c := range t.Columns {
 		column := c.Schema()
 		column.IsVersion, column.IsCellVersions, column.Cell = c.Name == t.VersionColumn, c.Name == t.CellVersions, t.CellOf(c)

@@ -39,6 +39,9 @@ const anyValue = 0
 // add adds the digest of a row of b, and one for each column of Options.Kept. For such a column, a
 // record that keeps it acts as an insert: its own value counts only if no row exists.
 func (r *Run) add(d digest, b *batch.Batch, row int) error {
+	if d.kind == recordKind && deletesFamily(r.o.Table.Schema, b, row) {
+		d.key = familyKey(d.key)
+	}
 	if r.searching() {
 		if !r.window.pending.mayHave(d.key) {
 			return nil

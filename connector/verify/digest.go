@@ -164,7 +164,14 @@ func (x *hasher) values(c *batch.Column) {
 
 // keyOf hashes an encoded key.
 func (x *hasher) keyOf(encoded []byte) [2]uint64 {
-	return [2]uint64{maphash.Bytes(x.seeds[0], encoded), maphash.Bytes(x.seeds[1], encoded)}
+	if x.table.Qualifiers > 0 { // see qualifiers.go
+		return x.hashPair(x.table.RowKey(encoded), encoded)
+	}
+	return x.hashPair(encoded, encoded)
+}
+
+func (x *hasher) hashPair(first, second []byte) [2]uint64 {
+	return [2]uint64{maphash.Bytes(x.seeds[0], first), maphash.Bytes(x.seeds[1], second)}
 }
 
 // letterKey returns the key of a record's dead letter.
@@ -173,7 +180,7 @@ func (x *hasher) letterKey(source uint32, offset int64) [2]uint64 {
 	binary.LittleEndian.PutUint32(b[:], source)
 	binary.LittleEndian.PutUint64(b[4:], uint64(offset))
 	b[12] = 'L'
-	return x.keyOf(b[:])
+	return x.hashPair(b[:], b[:])
 }
 
 // encode fills x.keys with the primary keys of b, whose columns are the schema's.

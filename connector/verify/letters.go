@@ -162,6 +162,9 @@ func (r *Run) eachKey(ctx context.Context, from *buckets, visit func([]digest) e
 	if r.mustRestart() {
 		return errKept
 	}
+	if r.o.Table.Schema.Qualifiers > 0 {
+		visit = withFamilyDeletes(visit)
+	}
 	var list []digest
 	for i := range from.all {
 		if err := ctx.Err(); err != nil {

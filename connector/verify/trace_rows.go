@@ -203,7 +203,7 @@ func (t *tracer) explain(s *source, in *ingest.Reread) {
 	}
 	t.lost = slices.DeleteFunc(t.lost, func(row *tracedRow) bool {
 		for i, offset := range in.Offsets {
-			if bytes.Equal(t.hash.keys.At(i), row.key) && row.matchedBy(t.o.Table.Schema, in, i) &&
+			if t.hash.affects(&in.Rows, i, row.key) && row.matchedBy(t.o.Table.Schema, in, i) &&
 				t.blame(row, s, offset, opOf(t.o.Table.Schema, in, i), t.versionOf(&in.Rows, i)) {
 				return true
 			}

@@ -20,10 +20,14 @@ type pending struct {
 	present, absent int64 // earlier records may explain their rows, or that they have none
 }
 
-func (p *pending) add(key [2]uint64) { p.filter[key[1]/64%pendingWords] |= 1 << (key[1] % 64) }
+func (p *pending) add(key [2]uint64) {
+	bit := key[0] ^ key[1]
+	p.filter[bit/64%pendingWords] |= 1 << (bit % 64)
+}
 
 func (p *pending) mayHave(key [2]uint64) bool {
-	return p.filter[key[1]/64%pendingWords]&(1<<(key[1]%64)) != 0
+	bit := key[0] ^ key[1]
+	return p.filter[bit/64%pendingWords]&(1<<(bit%64)) != 0
 }
 
 // compareWindow judges the keys of the window, and reads more until all are decided.
@@ -111,6 +115,9 @@ func (r *Run) decide(all []digest, first, earlier bool) error {
 func (r *Run) postpone(list []digest, counter *int64) error {
 	*counter++
 	r.window.pending.add(list[0].key)
+	if r.o.Table.Schema.Qualifiers > 0 {
+		r.window.pending.add(familyKey(list[0].key))
+	}
 	err := r.buckets.add(&digest{key: list[0].key, kind: pendingKind})
 	for i := 0; i < len(list) && err == nil; i++ {
 		if list[i].kind != pendingKind {

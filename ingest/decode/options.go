@@ -115,10 +115,12 @@ type HBase struct {
 	RowKey   []KeyPart `json:"row_key,omitempty"`  // nil: one column takes the entire row key
 	Encoding string    `json:"encoding,omitempty"` // phoenix, or empty for Bytes.toBytes
 	Unsigned []string  `json:"unsigned,omitempty"` // cells that have one of Phoenix's UNSIGNED types
+
+	Qualifier []KeyPart `json:"qualifier,omitempty"` // nil: each qualifier has a column
 }
 
 // HasLayout reports whether the settings describe the bytes of keys, which needs FifthRules.
-func (h *HBase) HasLayout() bool { return len(h.RowKey) > 0 || h.Encoding != "" }
+func (h *HBase) HasLayout() bool { return len(h.RowKey)+len(h.Qualifier) > 0 || h.Encoding != "" }
 
 // KeyPart is a part of an HBase row key. configs.KeyPart describes its fields.
 type KeyPart struct {

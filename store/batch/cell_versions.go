@@ -3,6 +3,7 @@ package batch
 // The versions of a row and of its cells, and how a write changes them.
 
 import (
+	"bytes"
 	"encoding/json"
 	"maps"
 	"math"
@@ -27,6 +28,20 @@ type CellVersions struct {
 
 // AllCells ends the names of deletes that cover several cells, and no cell's name.
 const AllCells = "*"
+
+// AllQualifiers names a delete that also covers the other rows with the same schema.Schema.RowKey.
+const AllQualifiers = "qualifiers" + AllCells
+
+// FamilyDelete returns the version of the delete of AllQualifiers in cell versions, or NoVersion.
+func FamilyDelete(v schema.Value) Version {
+	if bytes.Contains(v.Bytes, []byte(AllQualifiers)) {
+		c, _ := ParseCellVersions(v)
+		if version, ok := c.Deleted[AllQualifiers]; ok {
+			return VersionOf(version)
+		}
+	}
+	return NoVersion
+}
 
 // ParseCellVersions reports false for null and for any other JSON. The maps are never nil.
 func ParseCellVersions(v schema.Value) (c CellVersions, ok bool) {
@@ -85,8 +100,8 @@ func below(version int64) int64 { return max(version, math.MinInt64+1) - 1 }
 // DeletedUpTo returns the highest version of a cell that is deleted. ok is false if none is.
 func (c CellVersions) DeletedUpTo(cell string) (version int64, ok bool) {
 	version = math.MinInt64
-	for _, name := range [...]string{AllCells, cell[:strings.IndexByte(cell, ':')+1] + AllCells, cell} {
-		if v, has := c.Deleted[name]; has {
+	for _, name := range [...]string{AllQualifiers, AllCells, cell[:strings.IndexByte(cell, ':')+1] + AllCells, cell} {
+		if v, has := c.Deleted[name]; has && (cell != AllQualifiers || name == cell) {
 			version, ok = max(version, v), true
 		}
 	}

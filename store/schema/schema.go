@@ -73,6 +73,9 @@ type Schema struct {
 	Range   *Range   `json:"range,omitempty"`
 	// Rules are the hash rules after the first, which is Hash with Buckets.
 	Rules []HashRule `json:"rules,omitempty"`
+	// Qualifiers is the number of columns at the end of Key that hold an HBase qualifier. Each row is then
+	// one cell, and one delete can cover all rows with a row key. It needs data format 8.
+	Qualifiers int `json:"qualifiers,omitempty"`
 }
 
 // Position returns the index of the named column, or -1.
@@ -157,7 +160,10 @@ func (s *Schema) Validate() error {
 	if err := s.validateMergeRules(); err != nil {
 		return err
 	}
-	return s.validatePartitions()
+	if err := s.validatePartitions(); err != nil {
+		return err
+	}
+	return s.validateQualifiers()
 }
 
 func (s *Schema) validatePartitions() error {

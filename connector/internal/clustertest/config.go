@@ -134,8 +134,11 @@ func Widened(c *configs.Config, n int) *configs.Config {
 }
 
 // ColumnsFor adapts new columns to a table. With cell versions, each is a nullable cell without a
-// default.
+// default. A table with qualifier columns can have none.
 func ColumnsFor(t configs.Table, columns ...configs.Column) (adapted []configs.Column) {
+	if t.QualifierColumns != nil {
+		return nil
+	}
 	for _, c := range columns {
 		if t.CellVersions != "" {
 			c.Nullable, c.Default, c.Cell = true, nil, "a:"+cmp.Or(c.RenamedFrom, c.Name)

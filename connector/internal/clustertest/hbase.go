@@ -82,8 +82,8 @@ func HBaseHistory(rng *rand.Rand, rows int) (cells []HBaseCell) {
 	return cells
 }
 
-// HBaseRows returns what a scan of HBase shows after a history, in key order.
-func HBaseRows(history []HBaseCell) (rows []string) {
+// newestCells returns the timestamps of the cells that a history leaves, by row and cell.
+func newestCells(history []HBaseCell) map[string]map[string]int64 {
 	newest := map[string]map[string]int64{}
 	for _, put := range history {
 		if !put.Deletes && !slices.ContainsFunc(history, func(d HBaseCell) bool {
@@ -95,6 +95,12 @@ func HBaseRows(history []HBaseCell) (rows []string) {
 			newest[put.Row][put.Cell] = max(newest[put.Row][put.Cell], put.Timestamp)
 		}
 	}
+	return newest
+}
+
+// HBaseRows returns what a scan of HBase shows after a history, in key order.
+func HBaseRows(history []HBaseCell) (rows []string) {
+	newest := newestCells(history)
 	for _, key := range slices.Sorted(maps.Keys(newest)) {
 		row := key
 		for _, cell := range hbaseCells {

@@ -181,7 +181,11 @@ func (d *definition) sections() object {
 		connectors = append(connectors, object{"name": "db", "edition": 2, "topics_regex": `^db\..*$`, "table": "{topic}",
 			"create_tables": true, "max_tables": 5, "skip_tables": []any{"db_skipped"}, "format": "debezium-json"})
 	}
-	all := object{"tables": []any{d.tableSection()}, "connectors": connectors}
+	table := d.tableSection()
+	if d.on["qualifiers"] {
+		d.withQualifiers(table, connectors[0].(object))
+	}
+	all := object{"tables": []any{table}, "connectors": connectors}
 	if d.on["export"] {
 		all["exports"] = []any{object{"table": d.table, "to": fmt.Sprint("/lake/out", d.restoredIn), "every": "1h"}}
 	}

@@ -52,6 +52,9 @@ func (s *sequence) meetOlderRows(t *rapid.T) {
 }
 
 func (s *sequence) dropColumn(t *rapid.T) {
+	if s.on["qualifiers"] {
+		t.Skip("the table needs its only cell")
+	}
 	c := pickColumn(t, s.declared())
 	if s.unknown == "evolve" && c.path != top(c.path) {
 		t.Skip("the object around its field would become a column")

@@ -233,6 +233,9 @@ func encodeHBase(d *definition, w write) (key, value []byte) {
 			content = map[bool]string{false: "\x00", true: "\xff"}[flag]
 		}
 	}
+	if d.on["qualifiers"] && qualifier != "" {
+		qualifier = qualifierOf(w.id)
+	}
 	row := d.keyLayout.encode(w.id)
 	for _, v := range []any{row, w.version, w.op != "merge", content, qualifier, "d", "t"} {
 		value = appendAvro(value, v)

@@ -39,9 +39,11 @@ var (
 	}
 )
 
-// chooseKeyLayout uses the draw of the edition, of which the format has only one.
+// chooseKeyLayout uses the draw of the edition, of which the format has only one, and of a Bloom filter.
 func (d *definition) chooseKeyLayout() {
 	switch {
+	case d.on["bloom"]:
+		d.useQualifiers()
 	case d.edition == 2:
 		d.keyLayout = &plainKeys
 	case d.buckets == 1:

@@ -127,6 +127,10 @@ func (m *model) consume(record write) {
 	if record.id == filteredKey && record.op != "truncate" {
 		return
 	}
+	if m.on["qualifiers"] && record.op == "delete" {
+		m.deleteFamily(record)
+		return
+	}
 	w, rescued, bad := record, leaves{}, false
 	w.fields = leaves{}
 	for path, v := range record.fields {

@@ -38,7 +38,7 @@ func (s *simulation) alterNewest() {
 	s.alters++
 	n := min(s.alters, spareColumns)
 	for i, t := range s.newest.Tables {
-		if t.Name == ordersTable {
+		if t.QualifierColumns != nil || t.Name == ordersTable {
 			continue
 		}
 		for _, c := range t.Columns[1 : 1+n] {

@@ -29,7 +29,7 @@ func ingestionSeeds() seedSet {
 		gate: []uint64{4, 5, 6, 14, 17, 19, 24, 26, 33, 34, 35, 41, 44, 47}, // 6, 14 and 35 are upgraded
 		features: []string{
 			"older release", "access", "five nodes", "standby nodes", "one-minute ranges", "historical reads", "replays", "batches",
-			"versions", "cell versions", "row key layout", "merges", "rescue", "upgrade with updates",
+			"versions", "cell versions", "row key layout", "qualifiers", "merges", "rescue", "upgrade with updates",
 			"created tables", "direct write", "put", "evolve", "live read", "write after a truncation", "space reclaimed",
 			"online apply", "rebuild", "rename", "exact cut", "rewind", "skip", "backup.uploaded", "restore.copied", "delete", "purge",
 			"recovered", "nested", "added field", "altered fields", "split compaction", "altered cells", "racks",

@@ -57,9 +57,13 @@ func (s *simulation) prepareVersioned() {
 		return
 	}
 	config, byCell := versionedConfig, s.Seed/9%3 == 1
+	definition, byQualifier := clustertest.HBaseDefinition, byCell && s.Seed%4 == 0
+	if byQualifier {
+		definition = clustertest.QualifierDefinition
+	}
 	if byCell {
 		config = config[:strings.Index(config, "tables:")] + strings.NewReplacer("events", versionedTable, "app", versionedTable,
-			"buckets: 2", "buckets: 1").Replace(clustertest.HBaseDefinition)
+			"buckets: 2", "buckets: 1").Replace(definition)
 	}
 	splitKeys := byCell && s.Seed%2 == 1
 	if splitKeys {
@@ -72,7 +76,10 @@ func (s *simulation) prepareVersioned() {
 	}
 	s.versioned = &versioned{columns: []string{"id", "v", "text"}}
 	rng := rand.New(rand.NewPCG(s.Seed, 33))
-	if byCell {
+	if byQualifier {
+		s.versioned.planQualifiers(rng)
+		s.Happened("qualifiers")
+	} else if byCell {
 		s.versioned.planCells(rng, splitKeys)
 		s.Happened("cell versions")
 	} else if rng.IntN(2) == 0 {
@@ -112,6 +119,14 @@ func (v *versioned) planCells(rng *rand.Rand, splitKeys bool) {
 		if splitKeys {
 			c.Row = clustertest.PhoenixKey(c.Row, time.Unix(1e9, 0))
 		}
+		v.add(rng.IntN(versionedPartitions), c.String())
+	}
+}
+
+func (v *versioned) planQualifiers(rng *rand.Rand) {
+	cells := clustertest.QualifierHistory(rng, 8)
+	v.columns, v.rows = clustertest.QualifierColumns, clustertest.QualifierRows(cells)
+	for _, c := range cells {
 		v.add(rng.IntN(versionedPartitions), c.String())
 	}
 }
@@ -173,7 +188,8 @@ func (s *simulation) checkVersioned() {
 			return &wrongRows{fmt.Sprintf("%s: got %q, want %q", versionedTable, rows, s.versioned.rows)}
 		}
 		s.compared["versioned rows"] += len(rows)
-		if t, _ := s.Nodes["n1"].Catalog.Snapshot().Table(versionedTable); t.Schema.CellVersionsColumn() >= 0 && s.isAltered(t.Name) {
+		t, _ := s.Nodes["n1"].Catalog.Snapshot().Table(versionedTable)
+		if t.Schema.CellVersionsColumn() >= 0 && t.Schema.Qualifiers == 0 && s.isAltered(t.Name) {
 			if t.Schema.Position("level") < 0 {
 				return fmt.Errorf("%s: its columns were not altered", versionedTable)
 			}

@@ -49,11 +49,13 @@ func Parse(s []byte) (r Record, ok bool) {
 // Cell returns family:qualifier. A delete without a qualifier is that of a family, and HBase deletes
 // a row by deleting each family.
 func (r *Record) Cell() string {
-	if r.Delete && len(r.Qualifier) == 0 {
+	if r.deletesFamily() {
 		return escape(r.Family) + ":" + batch.AllCells
 	}
 	return escape(r.Family) + ":" + escape(r.Qualifier)
 }
+
+func (r *Record) deletesFamily() bool { return r.Delete && len(r.Qualifier) == 0 }
 
 // escape writes bytes as HBase's shell does, but keeps printable UTF-8. Different names stay different.
 func escape(name []byte) string {

@@ -23,6 +23,8 @@ type translator struct {
 	columns map[string]*schema.Column // by cell; nil for one that is dropped
 	rowKey  *Layout                   // nil: key takes the entire row key
 	object  []byte
+
+	qualifiers *qualifiers // nil: each qualifier has a column
 }
 
 // New creates the format.
@@ -45,6 +47,10 @@ func New(o decode.Options) (decode.Format, error) {
 			t.columns[c.Cell] = c
 		}
 	}
+	var err error
+	if t.qualifiers, err = newQualifiers(&t.Options); err != nil {
+		return nil, err
+	}
 	if err := t.setRowKey(); err != nil {
 		return nil, err
 	}
@@ -58,16 +64,21 @@ func (t *translator) Translate(record *decode.Record, out *translate.Rows) error
 		return &decode.BadRecord{Reason: decode.BadSyntax, Got: fmt.Sprintf("another value of %d bytes", len(record.Value)),
 			Want: "an HBaseKafkaEvent in bare Avro, as HBase's Kafka proxy writes it"}
 	}
-	cell := r.Cell()
+	cell, qualified := t.qualifiers.cellOf(&r)
 	column, known := t.columns[cell]
 	unwanted := column == nil && (known || !t.Evolve && !t.RefuseUnknownFields) && !strings.HasSuffix(cell, batch.AllCells)
 	if unwanted && r.Delete && t.Since(decode.FifthRules) { // it may be the last cell of a row from before the drop
 		unwanted = !slices.ContainsFunc(t.Schema.Dropped, func(d schema.Former) bool { return d.Cell == cell })
 	}
+	unwanted = unwanted || r.Delete && t.qualifiers != nil && !qualified // of another family
 	if unwanted && !t.Probe || t.HBase.Table != "" && t.HBase.Table != string(r.Table) {
 		return nil
 	}
-	if err := t.beginRow(r.Row); err != nil {
+	err := t.beginRow(r.Row)
+	if err == nil && qualified {
+		t.object, err = t.qualifiers.append(t.object, &r)
+	}
+	if err != nil {
 		return err
 	}
 	versions, types := `:{"cells":{`, []decode.Field{}

@@ -89,9 +89,11 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) []configs.Re
 			catalog.FeaturePageSizes.Format())}
 	}
 	hasLayout := slices.ContainsFunc(slices.Concat(next.Connectors, next.Creators),
-		func(k configs.Connector) bool { return k.HBase.RowKey != nil || k.HBase.Encoding != "" })
+		func(k configs.Connector) bool {
+			return k.HBase.RowKey != nil || k.HBase.Qualifier != nil || k.HBase.Encoding != ""
+		})
 	if hasLayout && !view.Supports(catalog.FeatureKeyLayouts) {
-		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "hbase.row_key and hbase.encoding need data format %d",
+		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "hbase.row_key, qualifier and encoding need data format %d",
 			catalog.FeatureKeyLayouts.Format())}
 	}
 	merges := func(c configs.Column) bool { return c.Merge != "" }

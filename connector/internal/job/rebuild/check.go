@@ -210,7 +210,7 @@ func (f *feed) checkType(i, at int, first *feed) {
 func (f *feed) typeSetsLength(column int) bool {
 	name := f.after.Schema.Columns[column].Name
 	return slices.Contains(f.after.Schema.Key, column) && f.after.Add[name] == "" &&
-		!slices.ContainsFunc(f.after.HBase.RowKey, func(p decode.KeyPart) bool {
+		!slices.ContainsFunc(slices.Concat(f.after.HBase.RowKey, f.after.HBase.Qualifier), func(p decode.KeyPart) bool {
 			return p.Column == name && (p.Length > 0 || p.Encoding == "text")
 		})
 }

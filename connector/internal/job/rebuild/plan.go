@@ -161,6 +161,11 @@ func (p *Plan) checkCells() {
 	}
 	for i, c := range to.Columns {
 		was := cmp.Or(old.ByID(p.Command.Sources[i].Column), &schema.Column{Cell: c.Cell})
+		isQualifier := slices.Contains(to.QualifierColumns(), i)
+		if isQualifier != slices.Contains(old.QualifierColumns(), old.PositionOf(was.ID)) || isQualifier && !c.Type.Holds(was.Type) {
+			p.reject([]string{"columns", c.Name}, "keep qualifier_columns and their types, or remove cell_versions too",
+				"column %s would no longer match the stored deletes of HBase's rows", c.Name)
+		}
 		if was.Cell != c.Cell || was.IsVersion != c.IsVersion || was.IsCellVersions != c.IsCellVersions ||
 			c.IsVersion && was.Type != c.Type {
 			p.reject([]string{"columns", c.Name}, "keep the cells, the version column and its type, or fill a new table",
