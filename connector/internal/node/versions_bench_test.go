@@ -87,21 +87,8 @@ func (m updateMode) measure(b *testing.B, flushed bool) (cpu, wall time.Duration
 	mustInBenchmark(b, err)
 	defer broker.Close()
 	file := fmt.Sprintf(updatesConfig, b.TempDir(), broker.ListenAddrs()[0], m.table, cmp.Or(m.write, "upsert"))
-	config, err := configs.Parse("bench.yaml", []byte(file), nil, nil)
-	mustInBenchmark(b, err)
-	config.Open = true
 	produceUsers(b, broker, 0, false)
-	network := simnet.New(1)
-	n, err := node.Start(node.Options{Config: config, Node: "n1", FS: vfs.OS(), Logger: slog.New(slog.DiscardHandler),
-		Entropy: rand.NewChaCha8([32]byte{}), Flush: node.FlushOptions{Bytes: 1 << 30},
-		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
-			if addr == broker.ListenAddrs()[0] {
-				return net.Dial("tcp", addr)
-			}
-			return network.Host(addr).Dial(ctx, addr)
-		},
-		Listen: func(addr string) (net.Listener, error) { return network.Host(addr).Listen(), nil }})
-	mustInBenchmark(b, err)
+	n := startBenchmarkNode(b, file, broker, node.FlushOptions{Bytes: 1 << 30})
 	defer n.Close()
 	await := func(rows int) {
 		for n.Connectors.Statuses()["users"].Counters.Rows < int64(rows) {
@@ -113,10 +100,8 @@ func (m updateMode) measure(b *testing.B, flushed bool) (cpu, wall time.Duration
 	for _, cut := n.Catalog.Cut("users"); !cut; _, cut = n.Catalog.Cut("users") {
 		time.Sleep(20 * time.Millisecond)
 	}
-	for _, t := range n.Tablets.Tablets() {
-		if flushed && !strings.HasPrefix(t.Spec().Table, "nyala.") {
-			mustInBenchmark(b, n.Tablets.Flush(b.Context(), t.Spec().ID))
-		}
+	if flushed {
+		flushUserTables(b, n)
 	}
 	produceUsers(b, broker, m.rise, m.write == "merge")
 	runtime.GC()
@@ -126,6 +111,32 @@ func (m updateMode) measure(b *testing.B, flushed bool) (cpu, wall time.Duration
 	began := time.Now()
 	await(2 * *updatedRows)
 	return processTime(b) - before, time.Since(began)
+}
+
+func startBenchmarkNode(b *testing.B, file string, broker *kfake.Cluster, flush node.FlushOptions) *node.Node {
+	config, err := configs.Parse("bench.yaml", []byte(file), nil, nil)
+	mustInBenchmark(b, err)
+	config.Open = true
+	network := simnet.New(1)
+	n, err := node.Start(node.Options{Config: config, Node: "n1", FS: vfs.OS(), Logger: slog.New(slog.DiscardHandler),
+		Entropy: rand.NewChaCha8([32]byte{}), Flush: flush,
+		Dial: func(ctx context.Context, addr string) (net.Conn, error) {
+			if addr == broker.ListenAddrs()[0] {
+				return net.Dial("tcp", addr)
+			}
+			return network.Host(addr).Dial(ctx, addr)
+		},
+		Listen: func(addr string) (net.Listener, error) { return network.Host(addr).Listen(), nil }})
+	mustInBenchmark(b, err)
+	return n
+}
+
+func flushUserTables(b *testing.B, n *node.Node) {
+	for _, t := range n.Tablets.Tablets() {
+		if !strings.HasPrefix(t.Spec().Table, "nyala.") {
+			mustInBenchmark(b, n.Tablets.Flush(b.Context(), t.Spec().ID))
+		}
+	}
 }
 
 func produceUsers(b *testing.B, broker *kfake.Cluster, rise int, partial bool) {
