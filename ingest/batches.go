@@ -22,16 +22,21 @@ import (
 // convertBatch appends the rows of all elements, or none.
 func (d *converter) convertBatch(r *kgo.Record, rows *batch.Builder) (why *rejection) {
 	defer d.unload()
-	above, before, recorded := rows.Rows(), rows.Bytes(), r.Timestamp.UnixMilli()
+	measure := rows.Bytes
+	if d.cells && len(r.Value) <= smallCellBytes {
+		measure = func() int { return 0 }
+	}
+	above, before, recorded := rows.Rows(), measure(), r.Timestamp.UnixMilli()
 	limit := d.batchRowsLimit(r)
 	d.ops = d.ops[:0]
+	var size int64
 	for op, err := range d.transforms.Elements(d.load(r), rows) {
 		d.rowless = d.transforms.Rowless()
 		if err == decode.ErrNoRow {
 			continue
 		}
-		size, n := int64(rows.Bytes()-before), int64(len(d.ops)+1)
-		switch {
+		size = int64(measure() - before)
+		switch n := int64(len(d.ops) + 1); {
 		case err != nil:
 			why = d.rejectionOf(err, r)
 		case op == batch.Truncate: // the only element of its record
@@ -54,9 +59,13 @@ func (d *converter) convertBatch(r *kgo.Record, rows *batch.Builder) (why *rejec
 	if len(d.ops) == 0 {
 		return &noRow
 	}
-	d.expanded += int64(rows.Bytes() - before + len(d.ops)*rowBytes)
+	d.expanded += size + int64(len(d.ops)*rowBytes)
 	return nil
 }
+
+// smallCellBytes is the size up to which the row of one cell is not measured, which takes a step for
+// each column. It is charged as its record, like a row outside a batch.
+const smallCellBytes = 64 << 10
 
 // expandedBatchBytesMax bounds a batch together with its rows, because a replay stores both in one
 // dead letter. A log entry has 64 MiB, and also holds up to 8 MiB of the chunk's earlier rows.

@@ -12,6 +12,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/transform"
+	"nyala/internal/recordformat"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -35,6 +36,7 @@ type converter struct {
 	source      *sourceCheck
 
 	batches bool       // a record has any number of rows
+	cells   bool       // it is a batch of one cell
 	ops     []batch.Op // of the rows of the last converted record; read with rowOps
 	rowless int        // enclosing elements without rows in the last batch that had rows or was skipped
 	// rescued has the values that were rescued from those rows, if the record was not rejected.
@@ -109,6 +111,7 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 	return &converter{
 		format: f, transforms: t, plain: t.Plain(), row: f.AsRow(), follower: newFollower(f), schemas: schemas,
 		timeBounds: newTimeBounds(o, s), truncations: o.Truncations, batches: o.Rows != "", source: source,
+		cells: recordformat.Of(o.Format).Cells,
 	}, nil
 }
 

@@ -29,6 +29,7 @@ type scratch struct {
 	found  []bool    // by key: older holds its newest version
 	skip   []bool    // by key: no lookup is needed in the current rowset; filled by mayHave
 	ranges keyRanges // ranges of the entry's keys
+	cells  *cellColumns
 
 	ignored  []byte // Result.Ignored
 	versions versionCheck
@@ -481,7 +482,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
 		completed, err = t.mergeRows(p, &r, keys, allNew, versions)
 	}
 	if p.Has(batch.Merge) {
-		r.Next = completed
+		r.Next = max(r.Next, completed)
 	}
 	r.Ignored, x.ignored = string(x.ignored), x.ignored[:0]
 	x.versions.end()

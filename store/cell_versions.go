@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"nyala/store/batch"
+	"nyala/store/internal/celltext"
 	"nyala/store/schema"
 )
 
@@ -22,27 +23,53 @@ import (
 // neither keeps the row alive nor holds back a later column with the same cell. The stored row shows
 // this without any column id in its JSON: the cell is listed, but no current column has a value for it.
 type cellMerge struct {
-	entry   *batch.Parsed
-	schema  *schema.Schema
-	columns map[string]int // positions, by cell
-	rows    []*mergedRow   // by row of the entry; shared by those with the same key
+	entry  *batch.Parsed
+	writes *batch.CellWrites
+	schema *schema.Schema
+	*cellColumns
+	rows    []*mergedRow // by row of the entry; shared by those with the same key
+	sources []cell       // by column: scratch of appendCells
 
-	version, cellVersions int // positions of these columns
+	storedBytes int // of the stored cell versions, which are about as long as the new ones
 }
 
-// mergedRow is the row of one key.
-type mergedRow struct {
-	first    int    // the entry's first row with the key
-	last     int    // the last one that had an effect, or -1
-	inMem    uint32 // the live row's number in the MemRowSet plus one, or 0
-	alive    bool   // the key had a live row before the entry
-	exists   bool   // it has one after the rows so far
-	pruned   bool   // it has lost the versions of dropped columns, so that even an outdated write replaces it
-	stored   cell   // that row or the marker; zero if there is neither
-	versions batch.CellVersions
-	written  map[int]int // by column: the row of the entry that has its value, unless stored has
+// cellColumns has the positions of a schema's columns.
+type cellColumns struct {
+	of      *schema.Schema
+	columns map[string]int // by cell
+	cells   []cellColumn   // in the order of their names
+	others  []int          // the key and the two below
 
-	familyDeleted batch.Version // up to which a family delete covers it (qualifiers.go)
+	version, cellVersions int
+}
+
+type cellColumn struct {
+	name     string
+	position int
+	id       schema.ColumnID
+}
+
+func newCellColumns(s *schema.Schema) *cellColumns {
+	c := &cellColumns{of: s, columns: map[string]int{}, version: s.VersionColumn(), cellVersions: s.CellVersionsColumn()}
+	for i := range s.Columns {
+		if name := s.Columns[i].Cell; name != "" {
+			c.columns[name], c.cells = i, append(c.cells, cellColumn{name, i, s.Columns[i].ID})
+		} else {
+			c.others = append(c.others, i)
+		}
+	}
+	slices.SortFunc(c.cells, func(a, b cellColumn) int { return strings.Compare(a.name, b.name) })
+	return c
+}
+
+// in returns the column of a batch if a row has a value in it, and otherwise nil.
+func (c cellColumn) in(at cell) *batch.Column {
+	if at.rows != nil {
+		if k := at.rows.Find(c.position, c.id); k != nil && !k.IsNull(at.row) {
+			return k
+		}
+	}
+	return nil
 }
 
 // cellVersionsMax bounds the cell versions of a row. Beyond it, cells without a column are forgotten.
@@ -52,12 +79,11 @@ const cellVersionsMax = 10_000
 // memory of the merged rows.
 func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes int64, err error) {
 	m, x, s := t.mu.mem, &t.scratch, t.mu.schema
-	c := &cellMerge{entry: p, schema: s, columns: map[string]int{}, version: s.VersionColumn(), cellVersions: s.CellVersionsColumn()}
-	for i := range s.Columns {
-		if cell := s.Columns[i].Cell; cell != "" {
-			c.columns[cell] = i
-		}
+	if x.cells == nil || x.cells.of != s {
+		x.cells = newCellColumns(s)
 	}
+	c := &cellMerge{entry: p, writes: batch.NewCellWrites(s, &p.Batch), schema: s, cellColumns: x.cells,
+		sources: make([]cell, len(s.Columns))}
 	var families familyDeletes
 	if s.Qualifiers > 0 {
 		if families, err = t.applyFamilyDeletes(c, keys, r.Timestamp); err != nil {
@@ -78,7 +104,7 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes
 		case op.Ignores(row.exists), x.verdicts.rejects(i):
 			x.ignore(p, i)
 		case c.apply(row, i, op) || row.pruned:
-			row.last, row.exists, row.pruned = i, len(row.versions.Cells) > 0, false
+			row.last, row.exists, row.pruned = i, row.cells() > 0, false
 			r.Rows++
 		default:
 			x.ignore(p, i)
@@ -86,7 +112,14 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes
 		}
 	}
 	t.indexMerged(c, keys, r.Timestamp)
-	return m.rewriteLast(s, p.Header.Semantics, c.appendRow)
+	own := len(m.batches) - 1
+	bytes, err = m.rewriteRuns(s, p.Header.Semantics, c.appendRun)
+	for _, b := range m.batches[own:] {
+		if p.Has(batch.Merge) { // the sender sizes its next entry by this, whose rows may not be sparse
+			r.Next += b.rows.MemoryBytes()
+		}
+	}
+	return bytes, err
 }
 
 // findMerged returns the stored row of each key, after findOlder. It has at least the given columns.
@@ -96,7 +129,7 @@ func (t *Tablet) findMerged(keys *batch.Keys, columns []schema.Column, at Timest
 	for i := range onDisk {
 		row := byKey[string(keys.At(i))]
 		if row == nil {
-			row = &mergedRow{first: i, last: -1, written: map[int]int{}}
+			row = &mergedRow{first: i, last: -1}
 			byKey[string(keys.At(i))] = row
 			switch old := m.find(x.hashes[i], keys.At(i)); {
 			case old != 0 && m.alive(old-1, at):
@@ -134,20 +167,30 @@ func (t *Tablet) findMerged(keys *batch.Keys, columns []schema.Column, at Timest
 
 // readVersions parses the cell versions of the stored row, without those of dropped columns.
 func (c *cellMerge) readVersions(row *mergedRow) {
-	row.versions, _ = batch.ParseCellVersions(c.value(row.stored, c.cellVersions))
-	cells := row.versions.Cells
-	row.exists = len(cells) > 0
-	if c.entry.Header.Semantics < batch.SecondSemantics {
+	text := c.value(row.stored, c.cellVersions)
+	c.storedBytes += len(text.Bytes)
+	row.parse(text)
+	before := row.cells()
+	row.exists = before > 0
+	if c.entry.Header.Semantics < batch.SecondSemantics || c.countValues(row) == before {
 		return
 	}
-	row.versions.Cells = make(map[string]int64, len(cells))
-	for i := range c.schema.Columns {
-		name := c.schema.Columns[i].Cell
-		if version, listed := cells[name]; listed && name != "" && !c.value(row.stored, i).Null {
-			row.versions.Cells[name] = version
+	row.touchAll()
+	maps.DeleteFunc(row.versions.Cells, func(name string, _ int64) bool {
+		column, ok := c.columns[name]
+		return !ok || c.value(row.stored, column).Null
+	})
+	row.pruned = row.cells() < before
+}
+
+// countValues counts the untouched cells of a row, up to the first that has no value.
+func (c *cellMerge) countValues(row *mergedRow) (n int) {
+	for i := 0; i < len(c.cells) && n < len(row.untouched); i++ {
+		if c.cells[i].name == row.untouched[n].Name && c.cells[i].in(row.stored) != nil {
+			n++
 		}
 	}
-	row.pruned = len(row.versions.Cells) < len(cells)
+	return n
 }
 
 func (c *cellMerge) value(at cell, column int) schema.Value {
@@ -164,28 +207,31 @@ func (c *cellMerge) apply(row *mergedRow, i int, op batch.Op) bool {
 	b, own := &c.entry.Batch, cell{&c.entry.Batch, i}
 	version, versions := c.value(own, c.version), row.versions
 	if b.Find(c.version, c.schema.Columns[c.version].ID).IsKept(i) {
+		row.touchAll()
 		version = schema.Value{Int: versions.Next()}
 	}
 	if version.Null && op == batch.Delete {
 		if row.exists {
-			clear(versions.Cells)
-			maps.DeleteFunc(versions.Deleted, func(name string, _ int64) bool { return name != batch.AllQualifiers })
+			row.forget()
 		}
 		return row.exists
 	}
-	w := batch.CellWrite(c.schema, b, i, op, version.Int)
+	w := c.writes.Of(i, op, version.Int)
 	covered := row.familyDeleted != batch.NoVersion && batch.VersionOf(version.Int) <= row.familyDeleted
 	if _, isFamilyDelete := w.Deleted[batch.AllQualifiers]; covered && !isFamilyDelete && op != batch.Remember {
 		return false
 	}
+	row.touchNamed(w.Cells)
+	row.touchNamed(w.Deleted)
 	changed := versions.Apply(w, func(cell string) bool {
 		column, ok := c.columns[cell]
 		if ok {
-			row.written[column] = i
+			row.changes = append(row.changes, cellChange{cell, own})
 		}
 		return !ok || !c.value(own, column).Null // a row that is copied without a column still exists
 	})
-	if len(versions.Cells)+len(versions.Deleted) > cellVersionsMax {
+	if row.cells()+len(versions.Deleted) > cellVersionsMax {
+		row.touchAll()
 		c.forgetForeign(versions.Cells)
 		c.forgetForeign(versions.Deleted)
 	}
@@ -216,11 +262,11 @@ func (t *Tablet) indexMerged(c *cellMerge, keys *batch.Keys, at Timestamp) {
 		case row.alive:
 			t.deleteRow(x.older[row.first], at, keys.At(i))
 		}
-		if row.last == i && len(row.versions.Cells) > 0 {
+		if row.last == i && row.cells() > 0 {
 			slot, old := m.index.find(m.keys, x.hashes[i], keys.At(i))
 			m.setNewest(slot, x.hashes[i], number, old)
 			if c.schema.Qualifiers > 0 {
-				m.families.add(c.schema.RowKey(keys.At(i)), versionedRow{number, batch.VersionOf(row.versions.Highest())})
+				m.families.add(c.schema.RowKey(keys.At(i)), versionedRow{number, batch.VersionOf(row.highest())})
 			}
 			continue
 		}
@@ -231,26 +277,67 @@ func (t *Tablet) indexMerged(c *cellMerge, keys *batch.Keys, at Timestamp) {
 	}
 }
 
-// appendRow appends what row i of the entry has become.
-func (c *cellMerge) appendRow(rows *batch.Builder, i int) {
-	row := c.rows[i]
-	for p := range c.schema.Columns {
-		column, v := &c.schema.Columns[p], schema.Null
-		_, exists := row.versions.Cells[column.Cell]
-		from, written := row.written[p]
-		switch {
-		case column.IsVersion && row.last == i:
-			v = schema.Value{Int: row.versions.Highest()}
-		case column.IsCellVersions && row.last == i:
-			v = row.versions.Value()
-		case column.Cell == "":
-			v = c.value(cell{&c.entry.Batch, i}, p)
-		case row.last != i || !exists:
-		case written:
-			v = c.value(cell{&c.entry.Batch, from}, p)
-		default:
-			v = c.value(row.stored, p)
+// cellRunMax bounds how far a run takes its batch beyond completedBytes.
+const cellRunMax = 256
+
+// appendRun appends what the entry's rows from first on have become, up to one that has cells. Under
+// the first semantics it appends one row, because the checksum of a flush covers where batches end.
+func (c *cellMerge) appendRun(rows *batch.Builder, first int) (next int) {
+	end := min(first+cellRunMax, len(c.rows))
+	if c.entry.Header.Semantics < batch.SecondSemantics {
+		end = first + 1
+	}
+	if first == 0 {
+		rows.Columns[c.cellVersions].Grow(min(c.storedBytes, completedBytes))
+	}
+	for i := first; ; i++ {
+		c.appendOthers(rows, i)
+		if c.rows[i].last == i || i == end-1 {
+			c.appendCells(rows, i)
+			return i + 1
 		}
-		rows.Columns[p].AppendValue(v)
+	}
+}
+
+// appendOthers appends the key and the versions of row i.
+func (c *cellMerge) appendOthers(rows *batch.Builder, i int) {
+	row := c.rows[i]
+	for _, p := range c.others {
+		switch k := &rows.Columns[p]; {
+		case p == c.version && row.last == i:
+			k.AppendInt(row.highest())
+		case p == c.cellVersions && row.last == i:
+			k.AppendScratch(celltext.Append(k.Scratch(), row.untouched, row.versions.Cells, row.versions.Deleted))
+		default:
+			k.AppendCell(c.entry.Batch.Find(p, k.ID), i)
+		}
+	}
+}
+
+// appendCells appends the cells of row i, after nulls for the other rows of its run.
+func (c *cellMerge) appendCells(rows *batch.Builder, i int) {
+	clear(c.sources)
+	if row := c.rows[i]; row.last == i {
+		for p := range c.sources {
+			c.sources[p] = row.stored
+		}
+		for _, change := range row.changes {
+			if _, exists := row.versions.Cells[change.name]; !exists {
+				change.value = cell{}
+			}
+			if p, ok := c.columns[change.name]; ok {
+				c.sources[p] = change.value
+			}
+		}
+	}
+	end := rows.Columns[c.version].Rows()
+	for _, column := range c.cells {
+		k, from := &rows.Columns[column.position], c.sources[column.position]
+		if values := column.in(from); values != nil {
+			k.Pad(end - 1)
+			k.AppendCell(values, from.row)
+		} else {
+			k.Pad(end)
+		}
 	}
 }

@@ -246,15 +246,16 @@ func sumValues(h *xxhash.Digest, s *schema.Schema, rows *batch.Batch) {
 		if values == nil {
 			continue
 		}
+		h.Write(values.Valid)
+		if values.Type.Layout() == schema.Bytes && !column.Type.Nested() {
+			h.Write(values.Stored().Values) // the same in a sparse column
+			continue
+		}
 		items = items[:0]
-		for row := range rows.Rows {
-			switch v := values.Value(row); {
-			case v.Null:
-				items = schema.AppendNullItem(items)
-				continue
-			case column.Type.Nested():
+		for row := range values.NotNull() {
+			if v := values.Value(row); column.Type.Nested() {
 				value = column.AppendCell(value[:0], v.Bytes, nil)
-			default:
+			} else {
 				value = schema.AppendLeaf(value[:0], values.Type, v)
 			}
 			items = schema.AppendItem(items, value)

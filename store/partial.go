@@ -109,23 +109,48 @@ func (c *completion) finish() (bytes int64, err error) {
 	return c.mem.rewriteLast(c.schema, c.entry.Header.Semantics, c.appendRow)
 }
 
+// Upper bounds of what batch.AppendRows adds to the buffers.
+const (
+	entryOverhead  = 128
+	columnOverhead = 64
+)
+
 // rewriteLast replaces the rows of the last batch, which no reader has seen yet. It returns the memory
 // of the new ones.
 func (m *memRowSet) rewriteLast(s *schema.Schema, semantics batch.Semantics,
 	appendRow func(rows *batch.Builder, row int)) (bytes int64, err error) {
+	return m.rewriteRuns(s, semantics, func(rows *batch.Builder, row int) int {
+		appendRow(rows, row)
+		return row + 1
+	})
+}
+
+// rewriteRuns is rewriteLast with a function that appends one or more rows.
+func (m *memRowSet) rewriteRuns(s *schema.Schema, semantics batch.Semantics,
+	appendRun func(rows *batch.Builder, first int) (next int)) (bytes int64, err error) {
 	var full []memBatch
 	next := m.batches[len(m.batches)-1]
 	next.merged = semantics >= batch.SecondSemantics
 	n := next.rows.Rows
-	rows := batch.NewBuilder(s.Columns, n)
-	for row := range n {
-		appendRow(rows, row)
-		if row < n-1 && rows.Bytes() < completedBytes {
+	seen := 0
+	for row := range uint32(n) {
+		if !m.deletions.has(next.first + row) {
+			seen++
+		}
+	}
+	rows := batch.NewBuilder(s.Columns, seen)
+	for row := 0; row < n; {
+		row = appendRun(rows, row)
+		if row < n && rows.Bytes() < completedBytes {
 			continue
 		}
-		view := rows.View()
-		data := batch.AppendRows(make([]byte, 0, view.MemoryBytes()), &view, batch.Header{})
-		p, err := batch.ParseWrite(data)
+		view := rows.SparseView()
+		size := entryOverhead
+		for i := range view.Columns {
+			size += view.Columns[i].Size() + columnOverhead
+		}
+		data := batch.AppendRows(make([]byte, 0, size), &view, batch.Header{})
+		p, err := batch.ParseSparse(data)
 		if err != nil {
 			return 0, err
 		}

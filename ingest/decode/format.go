@@ -34,7 +34,7 @@ type Row struct {
 	// columns that do not come from the record's value or, for a delete, its key
 	added []addedColumn
 	times []times // per column: its time format
-	plain []bool  // per column: it is null if a record lacks it, except in a delete
+	plain []bool  // per column: it is null if a record lacks it, and kept by a merge
 
 	// Wants has, by reason, what the format expects if Fault does not say. The format sets it once.
 	Wants map[Reason]string
@@ -105,7 +105,7 @@ func (row *Row) Init(o Options) error {
 	row.Options, row.plain = o, nil
 	row.nesting, row.derived = newNesting(row), newDerived(&o)
 	for _, c := range o.Schema.Columns {
-		row.plain = append(row.plain, c.Nullable && c.Default == nil && !c.IsVersion && o.Op != batch.Merge)
+		row.plain = append(row.plain, c.Nullable && c.Default == nil && !c.IsVersion)
 	}
 	if row.added, err = compileAdded(o); err != nil {
 		errs = append(errs, err)
@@ -283,13 +283,18 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 	if row.Filled == len(columns) {
 		return ""
 	}
+	merges := row.Options.Op == batch.Merge
+	usual := !deletion && (!merges || row.rescue == nil && len(row.nulls) == 0)
 	for i := range columns {
 		k := &row.Columns[i]
 		if k.Rows() > row.Above {
 			continue
 		}
-		if row.plain[i] && !deletion { // the schema of a wide table would not fit in the CPU's cache
+		if row.plain[i] && usual { // the schema of a wide table would not fit in the CPU's cache
 			k.AppendNull()
+			if merges {
+				k.KeepLast()
+			}
 			continue
 		}
 		switch c := &columns[i]; {

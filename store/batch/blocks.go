@@ -50,22 +50,15 @@ func (b *Blocks) Capacity() int {
 // Add appends a block of some rows of from.
 func (b *Blocks) Add(from *Batch, rows []uint32) {
 	b.blocks = append(b.blocks, block{len(b.data), len(rows), len(b.texts)})
+	ascending := from.Keeps() && slices.IsSorted(rows)
 	for i := range from.Columns {
 		c, rows := &from.Columns[i], rows
-		if c.Kept != nil {
-			b.addKept(c, rows)
+		if ascending && c.isMostlyKept(len(rows)) {
+			rows = b.addMostlyKept(c, rows)
+		} else {
+			rows = b.addBitmaps(c, rows)
 		}
-		if c.Sparse != nil {
-			c, rows = &c.Sparse.Values, b.addSparse(c.Sparse, rows)
-		} else if b.columns[i].Nulls > 0 {
-			out := b.alloc((len(rows) + 7) / 8)
-			clear(out)
-			for k, r := range rows {
-				if !c.IsNull(int(r)) {
-					out[k>>3] |= 1 << (k & 7)
-				}
-			}
-		}
+		c = c.Stored()
 		switch c.Type.Layout() {
 		case schema.Bytes:
 			b.addText(c, rows)
@@ -89,6 +82,26 @@ func (b *Blocks) Add(from *Batch, rows []uint32) {
 			pick[[16]byte](b, c, rows)
 		}
 	}
+}
+
+// addBitmaps appends a column's bitmaps for the given rows, and returns the positions of their values.
+func (b *Blocks) addBitmaps(c *Column, rows []uint32) []uint32 {
+	if c.Kept != nil {
+		b.addKept(c, rows)
+	}
+	if c.Sparse != nil {
+		return b.addSparse(c.Sparse, rows)
+	}
+	if c.Nulls > 0 {
+		out := b.alloc((len(rows) + 7) / 8)
+		clear(out)
+		for k, r := range rows {
+			if !c.IsNull(int(r)) {
+				out[k>>3] |= 1 << (k & 7)
+			}
+		}
+	}
+	return rows
 }
 
 // alloc appends n uninitialized bytes, padded to a multiple of 8.

@@ -204,6 +204,16 @@ func (c *ColumnBuilder) AppendNull() {
 	c.rows++
 }
 
+// Pad appends nulls until the column has n rows.
+func (c *ColumnBuilder) Pad(n int) {
+	if more := n - c.rows; more > 0 {
+		if c.valid == nil {
+			c.beginNulls()
+		}
+		c.nulls, c.omitted, c.rows = c.nulls+more, c.omitted+more, n
+	}
+}
+
 // beginNulls creates the bitmap of the rows so far.
 func (c *ColumnBuilder) beginNulls() {
 	c.valid = slices.Grow(c.spare[:0], c.rows/8+columnsTail)[:(c.rows+7)/8]

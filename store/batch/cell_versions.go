@@ -5,11 +5,10 @@ package batch
 import (
 	"bytes"
 	"encoding/json"
-	"maps"
 	"math"
-	"slices"
 	"strings"
 
+	"nyala/store/internal/celltext"
 	"nyala/store/schema"
 )
 
@@ -45,6 +44,21 @@ func FamilyDelete(v schema.Value) Version {
 
 // ParseCellVersions reports false for null and for any other JSON. The maps are never nil.
 func ParseCellVersions(v schema.Value) (c CellVersions, ok bool) {
+	if cells, deleted, ok := celltext.Parse(string(v.Bytes)); ok && !v.Null {
+		return CellVersions{versionsOf(cells), versionsOf(deleted)}, len(cells)+len(deleted) > 0
+	}
+	return unmarshalCellVersions(v)
+}
+
+func versionsOf(members []celltext.Member) map[string]int64 {
+	versions := make(map[string]int64, len(members))
+	for _, m := range members {
+		versions[m.Name] = m.Version
+	}
+	return versions
+}
+
+func unmarshalCellVersions(v schema.Value) (c CellVersions, ok bool) {
 	ok = !v.Null && json.Unmarshal(v.Bytes, &c) == nil && len(c.Cells)+len(c.Deleted) > 0
 	if !ok || c.Cells == nil {
 		c.Cells = map[string]int64{}
@@ -57,42 +71,7 @@ func ParseCellVersions(v schema.Value) (c CellVersions, ok bool) {
 
 // Value returns the JSON, in which the keys are sorted.
 func (c CellVersions) Value() schema.Value {
-	text, _ := json.Marshal(c) // maps of integers cannot fail
-	return schema.Value{Bytes: text}
-}
-
-// CellWrite returns what a row of b does to the cells of a table. b may have an older schema version.
-// version is that of the cells which the row's own cell versions do not list. Cells includes those
-// that the row sets to null.
-func CellWrite(s *schema.Schema, b *Batch, row int, op Op, version int64) CellVersions {
-	p, given := s.CellVersionsColumn(), schema.Null
-	if k := b.Find(p, s.Columns[p].ID); op != Delete && !k.IsKept(row) {
-		given = k.Value(row)
-	}
-	w, listed := ParseCellVersions(given)
-	if op == Delete || op == Remember {
-		clear(w.Cells)
-		if !listed {
-			w.Deleted[AllCells] = version
-		}
-		return w
-	}
-	replaces := !op.KeepsUnknown()
-	if replaces && !listed {
-		w.Deleted[AllCells] = below(version)
-	}
-	for i := range s.Columns {
-		c := &s.Columns[i]
-		_, has := w.Cells[c.Cell]
-		switch k := b.Find(i, c.ID); {
-		case c.Cell == "":
-		case k == nil || k.IsKept(row):
-			delete(w.Cells, c.Cell)
-		case !has && !(replaces && listed && k.IsNull(row)): // a copied row says nothing about its empty cells
-			w.Cells[c.Cell] = version
-		}
-	}
-	return w
+	return schema.Value{Bytes: celltext.Append(nil, nil, c.Cells, c.Deleted)}
 }
 
 func below(version int64) int64 { return max(version, math.MinInt64+1) - 1 }
@@ -100,6 +79,9 @@ func below(version int64) int64 { return max(version, math.MinInt64+1) - 1 }
 // DeletedUpTo returns the highest version of a cell that is deleted. ok is false if none is.
 func (c CellVersions) DeletedUpTo(cell string) (version int64, ok bool) {
 	version = math.MinInt64
+	if len(c.Deleted) == 0 {
+		return version, false
+	}
 	for _, name := range [...]string{AllQualifiers, AllCells, cell[:strings.IndexByte(cell, ':')+1] + AllCells, cell} {
 		if v, has := c.Deleted[name]; has && (cell != AllQualifiers || name == cell) {
 			version, ok = max(version, v), true
@@ -129,10 +111,10 @@ func (c CellVersions) Apply(w CellVersions, put func(cell string) bool) (changed
 			c.Deleted[name], deletes = version, true
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(w.Deleted)) {
+	for _, name := range celltext.SortedNames(w.Deleted) {
 		remove(name, w.Deleted[name])
 	}
-	for _, cell := range slices.Sorted(maps.Keys(w.Cells)) {
+	for _, cell := range celltext.SortedNames(w.Cells) {
 		version := w.Cells[cell]
 		if c.Outdates(cell, version) {
 			continue
@@ -146,12 +128,12 @@ func (c CellVersions) Apply(w CellVersions, put func(cell string) bool) (changed
 		}
 	}
 	if deletes {
-		for _, cell := range slices.Sorted(maps.Keys(c.Cells)) {
+		for _, cell := range celltext.SortedNames(c.Cells) {
 			if c.Deletes(cell, c.Cells[cell]) {
 				delete(c.Cells, cell)
 			}
 		}
-		for _, name := range slices.Sorted(maps.Keys(c.Deleted)) { // a wider delete makes it redundant
+		for _, name := range celltext.SortedNames(c.Deleted) { // a wider delete makes it redundant
 			version := c.Deleted[name]
 			delete(c.Deleted, name)
 			if !c.Deletes(name, version) {
@@ -176,7 +158,12 @@ func (c CellVersions) Next() int64 {
 }
 
 func highest(versions map[string]int64) int64 {
-	return slices.Max(append(slices.Sorted(maps.Values(versions)), math.MinInt64+1)) // the lowest would be NoVersion
+	most := int64(math.MinInt64 + 1) // the lowest would be NoVersion
+	//nyala:allow order a maximum does not depend on it
+	for _, version := range versions {
+		most = max(most, version)
+	}
+	return most
 }
 
 // Version is a value of a version column, offset so that its zero value is the lowest.

@@ -4,7 +4,10 @@ package batch
 
 import (
 	"encoding/binary"
+	"math/bits"
 	"slices"
+
+	"nyala/offsets/assert"
 )
 
 // IsKept reports whether row i keeps the stored row's value in this column. The cell's own value is
@@ -85,11 +88,19 @@ func (w *Write) fillKept(dst, d []byte, i int) {
 	at := w.gathering.at[i].kept
 	putKept(d, at)
 	marks := dst[at : at+(len(w.Refs)+63)/64*8]
-	clear(marks)
-	for k, ref := range w.Refs {
-		place := w.gathering.places[k]
-		if w.Batches[ref.Batch].Columns[i].IsKept(int(ref.Row)) {
-			marks[place>>3] |= 1 << (place & 7)
+	fillBits(marks, len(w.Refs))
+	for _, r := range w.gathering.runs {
+		c, places := &w.Batches[r.batch].Columns[i], w.gathering.places[r.from:r.to]
+		if r.contiguous && len(places) == c.Rows {
+			for row := range c.notKept() {
+				marks[places[row]>>3] &^= 1 << (places[row] & 7)
+			}
+			continue
+		}
+		for k, ref := range w.Refs[r.from:r.to] {
+			if !c.IsKept(int(ref.Row)) {
+				marks[places[k]>>3] &^= 1 << (places[k] & 7)
+			}
 		}
 	}
 }
@@ -114,4 +125,41 @@ func (b *Blocks) addKept(c *Column, rows []uint32) {
 			out[k>>3] |= 1 << (k & 7)
 		}
 	}
+}
+
+// searchCost is how many rows addBitmaps handles while addMostlyKept searches for one.
+const searchCost = 8
+
+// isMostlyKept reports whether addMostlyKept is the faster way to pick n rows.
+func (c *Column) isMostlyKept(n int) bool {
+	if c.Sparse == nil || c.Kept == nil || c.Rows/64 > n {
+		return false
+	}
+	searches := c.Sparse.Values.Rows + c.Rows
+	for at := 0; at < len(c.Kept); at += 8 {
+		searches -= bits.OnesCount64(wordAt(c.Kept, at))
+	}
+	return searchCost*searches < n || assert.Invariants && n%2 == 0
+}
+
+// addMostlyKept is addBitmaps for ascending rows. Its time follows the values and the cells that are
+// not kept, so that a merge of one column costs little for the others.
+func (b *Blocks) addMostlyKept(c *Column, rows []uint32) []uint32 {
+	kept := b.alloc((len(rows) + 7) / 8)
+	fillBits(kept, len(rows))
+	for row := range c.notKept() {
+		if k, found := slices.BinarySearch(rows, uint32(row)); found {
+			kept[k>>3] &^= 1 << (k & 7)
+		}
+	}
+	valid := b.alloc((len(rows) + 7) / 8)
+	clear(valid)
+	b.picked = b.picked[:0]
+	for row := range c.NotNull() {
+		if k, found := slices.BinarySearch(rows, uint32(row)); found {
+			valid[k>>3] |= 1 << (k & 7)
+			b.picked = append(b.picked, c.Sparse.Index(uint32(row)))
+		}
+	}
+	return b.picked
 }

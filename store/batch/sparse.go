@@ -3,7 +3,6 @@ package batch
 // Sparse columns, whose nulls take no space except in the bitmap.
 
 import (
-	"encoding/binary"
 	"math/bits"
 	"slices"
 	"sync/atomic"
@@ -41,9 +40,7 @@ func newSparse(c *Column, s *Sparse) *Sparse {
 	n := (c.Rows + 63) / 64
 	s.Values, s.words = Column{ID: c.ID, Type: c.Type}, slices.Grow(s.words[:0], n)[:n]
 	for i := range s.words {
-		var word [8]byte
-		copy(word[:], c.Valid[8*i:])
-		w := binary.LittleEndian.Uint64(word[:])
+		w := wordAt(c.Valid, 8*i)
 		if left := c.Rows - 64*i; left < 64 {
 			w &= 1<<left - 1
 		}
