@@ -76,7 +76,8 @@
 // A row may keep some values of the row that it replaces (partial.go). A Write without rows may
 // delete all rows (truncate.go). In a table with a version column, a row is ignored if its key has
 // a higher version (versions.go), also from a recent delete (markers.go). In a table with cell versions,
-// that is decided for each cell (cell_versions.go).
+// that is decided for each cell (cell_versions.go). One delete may then cover many rows
+// (qualifiers.go).
 //
 // A nested value is one cell of bytes (schema/cell.go), which a row replaces or keeps as a unit. In
 // memory it keeps the fields that were dropped since; a flush or a compaction removes them.

@@ -71,7 +71,7 @@ func (t *Tablet) applyFamilyDeletes(c *cellMerge, keys *batch.Keys, at Timestamp
 	}
 	p, own := c.entry, familyDeletes{}
 	for i := range p.Batch.Rows {
-		if p.Op(i) != batch.Merge || t.scratch.isDuplicate(p, i) {
+		if p.Op(i) != batch.Merge || t.scratch.isDuplicate(p, i) || t.scratch.verdicts.rejects(i) {
 			continue
 		}
 		if version := batch.FamilyDelete(c.value(cell{&p.Batch, i}, c.cellVersions)); version != batch.NoVersion {

@@ -28,8 +28,8 @@ func (cmd CreateTable) apply(c *change) Result {
 	if !c.view().Supports(featureRichColumns) && hasRichColumns(cmd.Spec.Schema) {
 		return needsFeature(richColumns, featureRichColumns)
 	}
-	if !c.view().Supports(featureQualifiers) && cmd.Spec.Schema.Qualifiers > 0 {
-		return needsFeature("a table with qualifier_columns", featureQualifiers)
+	if !c.view().Supports(FeatureQualifiers) && cmd.Spec.Schema.Qualifiers > 0 {
+		return needsFeature("a table with qualifier_columns", FeatureQualifiers)
 	}
 	if !c.view().Supports(FeaturePageSizes) && cmd.Spec.PageSize != "" {
 		return needsFeature("a page size", FeaturePageSizes)

@@ -68,7 +68,7 @@ const (
 	FeatureNarrowPurges     Feature = "purges that exempt tablets and files"
 	FeatureStableManifests  Feature = "stable Iceberg manifests, and several delete files for a data file"
 	FeatureProvenance       Feature = "records of puts and of forgotten deletes"
-	featureQualifiers       Feature = "qualifier columns"
+	FeatureQualifiers       Feature = "qualifier columns"
 	FeatureQuorumSleep      Feature = "sleep without a replica or a compaction"
 	FeaturePageSizes        Feature = "small pages, and uuids that key files share with Parquet"
 	FeatureZones            Feature = "healing of racks, and as many catalog voters as replicas"
@@ -128,7 +128,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureNarrowPurges:     8,
 	FeatureStableManifests:  8,
 	FeatureProvenance:       8,
-	featureQualifiers:       8,
+	FeatureQualifiers:       8,
 	FeatureQuorumSleep:      8,
 	FeaturePageSizes:        8,
 	FeatureZones:            8,

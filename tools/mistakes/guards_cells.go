@@ -24,5 +24,13 @@ func cellGuards() []guard {
 			"store", "TestFlushReportsDifferentMergedValues", "differs true"},
 		{rule{"a rebuild changes a cell", skip("connector/internal/job/rebuild/plan.go", `was.Cell != c.Cell`)},
 			node, "TestRebuildKeepsCellsAndTheirVersions", "would no longer match"},
+		{rule{"a late put ignores its family's delete", skip("store/cell_versions.go", `row.familyDeleted != batch.NoVersion`)},
+			"store", "TestFamilyDeletesInAnyOrder", "want"},
+		{rule{"a family delete misses the rows in files", skip("store/qualifiers.go", `len(rows) > 0`)},
+			"store", "TestFamilyDeletesInAnyOrder", "want"},
+		{rule{"the delete of one row removes its family's", always("store/cell_row.go", `name != batch.AllQualifiers`)},
+			node, "TestFamilyDeletesSurviveChangesOfTheTable", `zero\|8\|old`},
+		{rule{"a delete of several cells misses the untouched", skip("store/cell_row.go", `strings.HasSuffix(name, batch.AllCells)`)},
+			"store", "TestUntouchedCellsChangeNothing", "got version"},
 	}
 }

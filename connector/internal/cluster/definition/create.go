@@ -93,8 +93,13 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) []configs.Re
 			return k.HBase.RowKey != nil || k.HBase.Qualifier != nil || k.HBase.Encoding != ""
 		})
 	if hasLayout && !view.Supports(catalog.FeatureKeyLayouts) {
-		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "hbase.row_key, qualifier and encoding need data format %d",
-			catalog.FeatureKeyLayouts.Format())}
+		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes",
+			"hbase.row_key, hbase.qualifier and hbase.encoding need data format %d", catalog.FeatureKeyLayouts.Format())}
+	}
+	qualified := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return t.QualifierColumns != nil })
+	if qualified && !view.Supports(catalog.FeatureQualifiers) {
+		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "qualifier_columns needs data format %d",
+			catalog.FeatureQualifiers.Format())}
 	}
 	merges := func(c configs.Column) bool { return c.Merge != "" }
 	combines := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return slices.ContainsFunc(t.Columns, merges) })
