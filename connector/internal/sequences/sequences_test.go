@@ -17,7 +17,7 @@ import (
 
 var (
 	count      = flag.Int("sequences", 0, "the number of sequences that TestSequences draws")
-	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66", "the seeds of TestFixedSequences, such as 3,7-9")
+	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66,156", "the seeds of TestFixedSequences, such as 3,7-9")
 )
 
 var sequences = rapid.Custom(func(t *rapid.T) *sequence { return drawSequence(t, chance(t, 2, "counts")) })

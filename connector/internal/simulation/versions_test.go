@@ -127,7 +127,9 @@ func (v *versioned) planQualifiers(rng *rand.Rand) {
 	cells := clustertest.QualifierHistory(rng, 8)
 	v.columns, v.rows = clustertest.QualifierColumns, clustertest.QualifierRows(cells)
 	for _, c := range cells {
-		v.add(rng.IntN(versionedPartitions), c.String())
+		if c.Deletes || strings.HasPrefix(c.Cell, "a:") { // some revisions reject the puts of other families
+			v.add(rng.IntN(versionedPartitions), c.String())
+		}
 	}
 }
 
