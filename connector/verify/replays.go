@@ -105,10 +105,11 @@ func (p *replays) add(ctx context.Context, connector string, letter func() *inge
 		p.r.sources[at].unknown, p.r.evidence[at].unknown = unknownReplay, true
 		return nil
 	}
-	if t := p.r.o.Table; t.Rebuilt.At != 0 && row.Columns[0].ID < t.SchemaAt(t.Rebuilt.Schema).Columns[0].ID {
+	t := p.r.o.Table
+	if t.Rebuilt.At != 0 && row.Columns[0].ID < t.SchemaAt(t.Rebuilt.Schema).Columns[0].ID {
 		return nil // its row was converted by a rebuild, like those of the records around it
 	}
-	return p.r.addReplayed(at, p.claims.Value(p.column["sequence"]).Int, ops, row)
+	return p.r.addReplayed(at, p.claims.Value(p.column["sequence"]).Int, ops, ingest.FillWritten(row, ops, t.Schema.Columns))
 }
 
 // seek advances to the row of nyala.replays with a dead letter's key, and reports whether it
@@ -138,7 +139,8 @@ func (p *replays) seek(ctx context.Context, key []byte) (bool, error) {
 	return false, nil
 }
 
-// content returns the row of a replayed dead letter, or nil if it is no longer known.
+// content returns the row of a replayed dead letter with the columns of its time, or nil if it is no
+// longer known.
 func (p *replays) content(ctx context.Context, connector string, letter func() *ingest.DeadLetter) (*batch.Batch, []batch.Op, error) {
 	var row []byte
 	var op batch.Op
@@ -162,7 +164,7 @@ func (p *replays) content(ctx context.Context, connector string, letter func() *
 	if ops == nil {
 		return nil, nil, nil
 	}
-	return ingest.FillWritten(&w.Batch, ops, p.r.o.Table.Schema.Columns), ops, nil // it may have been decoded with another schema
+	return &w.Batch, ops, nil
 }
 
 var operations = map[string]batch.Op{"upsert": batch.Upsert, "insert": batch.Insert, "delete": batch.Delete, "merge": batch.Merge}

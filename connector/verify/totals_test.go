@@ -150,3 +150,18 @@ func TestVerifyOverflows(t *testing.T) {
 		wantDifferences(c, "n1", "events", "other total id=1 at nowhere events,n")
 	})
 }
+
+// A rebuild renumbers the columns, so the row of an earlier claim has none of them.
+func TestVerifyReplayBeforeRebuild(t *testing.T) {
+	withTotals(t, func(c *clustertest.Cluster) {
+		c.Send(0, `{"id":2,"n":1000}`)
+		c.AwaitRead("n1", 0, 4)
+		c.Apply(clustertest.Adding(c.EditedTable("int8", "int16")))
+		if got, err := c.ReplayOn("n1", replay.Request{}); err != nil || got.Replayed != 1 {
+			c.T.Fatalf("replay: %+v, %v", got, err)
+		}
+		c.BeginRebuild("int8", "int16", "buckets: 1", "buckets: 2")
+		c.AwaitRebuild("n1")
+		c.WantNoDifferences()
+	})
+}
