@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"strings"
 	"time"
 )
 
@@ -21,7 +22,9 @@ func (s *simulation) useCounters(step int) {
 	if s.Nodes[id] == nil {
 		return
 	}
-	_, _ = s.readCounters(id, readLimit) // there may be no quorum
+	if _, err := s.readCounters(id, readLimit); err != nil && step%4 != 0 {
+		return // without a quorum, each write would prolong the seed
+	}
 	s.resendIncrements(id, readLimit)
 	for answered, n := true, 0; answered && n < 3; n++ {
 		answered = s.incrementOnce(id)
@@ -73,7 +76,7 @@ func (s *simulation) sendIncrement(id string, m *increment, limit time.Duration)
 	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	defer cancel()
 	res := s.Serve(ctx, id, http.MethodPost, "/api/v1/tables/"+countersTable+"/rows?"+m.query, `{"events":1,`+m.fields()+"}")
-	s.note("%s on %s: %d %s", m, id, res.Code, res.Body)
+	s.note("%s on %s: %d %s", m, id, res.Code, strings.TrimSpace(res.Body.String()))
 	var out struct {
 		Returned []counterRow
 		Error    struct {
@@ -89,6 +92,9 @@ func (s *simulation) sendIncrement(id string, m *increment, limit time.Duration)
 	case out.Error.Code == "overflow", out.Error.Code == "condition_failed":
 		m.rejected = true
 		s.Happened("direct " + out.Error.Code)
+	case out.Error.Code == "not_written" && !strings.Contains(m.query, "source"):
+		m.rejected = true
+		return false
 	default:
 		return false
 	}
