@@ -40,6 +40,12 @@ type Reread struct {
 // Op returns a row's operation.
 func (r *Reread) Op(row int) batch.Op { return r.chunk.ops[row] }
 
+// Dropped returns what the rows wrote to a column that the table no longer has.
+func (r *Reread) Dropped(c schema.Column) *batch.Column {
+	rows := r.chunk.rows.View()
+	return &FillWritten(&rows, r.chunk.ops, []schema.Column{c}).Columns[0]
+}
+
 // Former reports whether a row deletes the former key of an update. It is never a dead letter.
 func (r *Reread) Former(row int) bool { return r.chunk.formers.has(uint32(row)) }
 

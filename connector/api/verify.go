@@ -84,6 +84,7 @@ type Verification struct {
 	NotCheckable int64            `json:"not_checkable"`     // rows and dead letters whose records Kafka has deleted
 	ByHand       int64            `json:"by_hand,omitempty"` // rows that differ from the topics, possibly because of direct writes
 	Dropped      int64            `json:"dropped"`           // records of ranges that retention has dropped from the table
+	Expired      int64            `json:"expired,omitempty"` // rows that are absent or have started again, as expire allows
 	Open         int64            `json:"open"`              // records in flight, which may or may not be in the table
 	Seconds      float64          `json:"seconds"`
 	Sources      []VerifiedSource `json:"sources"`
@@ -110,6 +111,7 @@ const (
 	TotalUnordered      = "unordered"       // a record set or deleted it, in an unknown order with those of other partitions
 	TotalRecordsDeleted = "records_deleted" // by Kafka's retention or compaction
 	TotalSourceRemoved  = "source_removed"  // a topic or connector that wrote the table no longer does
+	TotalExpired        = "expired"         // the row may have expired, and started again
 	TotalRebuilt        = "rebuilt"
 	TotalOverflow       = "overflow"  // a record may have overflowed, and its dead letter is in flight or was deleted
 	TotalImprecise      = "imprecise" // long texts have the same start, or floats exceed their range in some order
@@ -204,6 +206,7 @@ const (
 	TraceReplaced  = "replaced"
 	TraceIgnored   = "ignored"
 	TraceOutdated  = "outdated" // ignored or replaced for a higher version; the order of arrival is not known
+	TraceExpired   = "expired"
 	TraceLate      = "late"
 	TraceInFlight  = "in flight"
 	TraceUnmatched = "unmatched"

@@ -92,6 +92,7 @@ func (cmd Recover) apply(c *change) Result {
 		s.Tablets = put(s.Tablets, &next, tabletID)
 		if r.Tablet == SystemTablet {
 			c.setEachProvenance(afterLostEntries)
+			c.assumeExpired()
 		}
 		if t, ok := s.TableByID(old.Table); ok && next.Asleep == nil && s.Supports(featureRecoveredWrites) {
 			s.Tables = put(s.Tables, t.withoutWrites(), tableID)

@@ -224,10 +224,18 @@ func (cmd NoteExpiry) apply(c *change) Result {
 	if until, held := c.view().ConsumedUntil(t.ID); !t.Expire.IsSet() || t.Expire != cmd.Expire || held && until < cmd.AsOf {
 		return reject(Stale, "table %s: its expiry or its input has changed", t.Name)
 	}
-	next, cutoff := *t, cmd.Expire.CutoffAt(cmd.AsOf)
+	if !cmd.Done {
+		return c.raiseCutoff(t, cmd.AsOf)
+	}
+	next := *t
+	next.ExpiryPass = ExpiryPass{AsOf: cmd.AsOf, Ended: c.now}
+	return c.withTable(&next)
+}
+
+// raiseCutoff records that a table may lack the rows that had expired at a time.
+func (c *change) raiseCutoff(t *Table, asOf Micros) Result {
+	next, cutoff := *t, t.Expire.CutoffAt(asOf)
 	switch i := slices.IndexFunc(t.Expired, func(o Cutoff) bool { return o.Column == cutoff.Column }); {
-	case cmd.Done:
-		next.ExpiryPass = ExpiryPass{AsOf: cmd.AsOf, Ended: c.now}
 	case i < 0:
 		next.Expired = append(slices.Clip(t.Expired), cutoff)
 	case t.Expired[i].Time >= cutoff.Time:
@@ -237,4 +245,13 @@ func (cmd NoteExpiry) apply(c *change) Result {
 		next.Expired[i] = cutoff
 	}
 	return c.withTable(&next)
+}
+
+// assumeExpired replaces the NoteExpiry commands that a catalog may have lost with its quorum.
+func (c *change) assumeExpired() {
+	for _, t := range slices.Clone(c.view().Tables) {
+		if t.Expire.IsSet() {
+			c.raiseCutoff(t, c.now)
+		}
+	}
 }

@@ -35,4 +35,11 @@ func TestExpiryCommands(t *testing.T) {
 	if table, _ := r.Snapshot().TableByID(id); !slices.Equal(table.Expired, []Cutoff{{e.Column, 19}}) {
 		t.Errorf("got the cutoffs %v, want the latest that was announced", table.Expired)
 	}
+
+	r.want(Done, SetExpiry{id, e})
+	system, _ := r.Snapshot().Tablet(SystemTablet)
+	r.want(Done, Recover{Tablets: []Survivor{{SystemTablet, system.Replicas[0].Member}}})
+	if table, _ := r.Snapshot().TableByID(id); table.Expired[0] != e.CutoffAt(r.Clock()) {
+		t.Errorf("got the cutoffs %v after the catalog has lost entries, want that of now", table.Expired)
+	}
 }

@@ -26,6 +26,7 @@ func (p *program) traceCommand() *cobra.Command {
   ignored            the key had a higher version, or it existed and the connector has write: insert
   outdated           the key has a higher version now, so the record was ignored or replaced
   late               retain has dropped the row's range
+  expired            expire has deleted the row
   filtered, truncation, dead letter, gap
                      the record has no row
   not read           the connector started after it, or has not reached it

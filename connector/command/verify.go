@@ -187,6 +187,7 @@ func (p *program) printVerified(v verified) error {
 			cmp.Or(v.ifRebuilt("the rebuild"), "the kept runs")},
 		{v.Open, "records were still in flight and were not compared"},
 		{v.Dropped, "records belong to ranges that the table no longer retains"},
+		{v.Expired, "rows have expired"},
 		{v.ByHand, "rows differ from the topics; direct writes or nyala delete changed at least as many, but maybe others: see --strict"},
 		{v.DeletedLetters, "dead letters are absent at offsets up to which some were deleted or have expired"},
 		{v.NotCheckable - v.uncheckedTotals(), "rows or dead letters could not be checked: Kafka has deleted their records" +
@@ -209,6 +210,7 @@ var totalReasons = map[string]string{
 	api.TotalUnordered:      "records set or deleted the rows, in an unknown order with those of other partitions",
 	api.TotalRecordsDeleted: "Kafka has deleted or compacted records that they may include",
 	api.TotalSourceRemoved:  "they may include records of a topic or connector that was removed",
+	api.TotalExpired:        "their rows may have expired, and started again",
 	api.TotalRebuilt:        "they may include records from before the rebuild",
 	api.TotalOverflow:       "a record may have overflowed, and its dead letter is in flight or was deleted",
 	api.TotalImprecise:      "texts differ only after 128 bytes, or floats are too large to add in any order",
@@ -233,7 +235,7 @@ func (p *program) printUncheckedTotals(v verified) {
 var singular = strings.NewReplacer("offsets have", "offset has", "offsets precede", "offset precedes", "offsets are", "offset is",
 	"records were", "record was", "records belong to ranges", "record belongs to a range", "rows differ", "row differs",
 	"dead letters are", "dead letter is", "rows or dead letters", "row or dead letter", "their records", "its record",
-	"they predate", "it predates", "rows keep", "row keeps", "were not", "was not")
+	"they predate", "it predates", "rows keep", "row keeps", "rows have", "row has", "were not", "was not")
 
 // outcomeSum lists the outcomes that occurred.
 func outcomeSum(o api.Outcomes) string {

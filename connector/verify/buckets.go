@@ -194,6 +194,10 @@ func fold(list []digest) []digest {
 	sortDigests(list)
 	out := list[:0]
 	for _, d := range list {
+		if foldsTime(out, d) {
+			out[len(out)-1] = d
+			continue
+		}
 		if n := len(out); n > 0 && d.kind >= olderKind && d == out[n-1] {
 			continue
 		}

@@ -48,6 +48,11 @@ func (r *Run) add(d digest, b *batch.Batch, row int) error {
 		}
 		d.counted = false
 	}
+	if d.kind == recordKind {
+		if err := r.addTimes(d, b, row); err != nil {
+			return err
+		}
+	}
 	if r.byCell {
 		return r.addCells(d, b, row)
 	}
@@ -118,6 +123,9 @@ func (r *Run) explainedByWrite(v verdict, kept bool) bool {
 	switch {
 	case v == doubled, r.written+r.deleted == r.either:
 		return false
+	case v == missing && len(r.expiry.columns) > 0: // a written time may have let it expire
+		r.either++
+		return true
 	case v == missing && !r.byCell:
 		left = &r.deleted
 	case v == differs && inserts, v != extra && (kept || r.versionColumn >= 0):

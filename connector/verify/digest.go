@@ -37,6 +37,7 @@ const (
 	rowKind                // a row of the table
 	badKind                // a bad record
 	letterKind             // a row of nyala.dead_letters
+	timeKind               // what a record does to the time by which its row expires
 
 	// These occur only with a window.
 	olderKind    // a row that was looked up by its key

@@ -36,6 +36,9 @@
 // Columns with a merge rule are not hashed: their totals are computed again (totals.go), without the
 // records that overflowed (overflows.go).
 //
+// A row whose time was below a cutoff of the table's expiry may be absent, or lack its earlier records
+// (expiry.go).
+//
 // Data is read a second time only if there are differences. The table is then scanned again for
 // their keys, and their records are fetched from Kafka, so that the report can name the record and
 // the column.

@@ -154,7 +154,7 @@ func (r *Run) compare(ctx context.Context) error {
 	if r.window != nil {
 		return r.compareWindow(ctx)
 	}
-	return r.eachKey(ctx, r.buckets, func(list []digest) error { r.judgeKey(list); return nil })
+	return r.eachKey(ctx, r.buckets, func(list []digest) error { r.judgeKey(r.expiry.split(list)); return nil })
 }
 
 // eachKey empties the buckets, and visits the digests of each key.
@@ -222,7 +222,11 @@ func (r *Run) judgePart(list []digest) bool {
 		return false
 	}
 	records, rows := r.withTruncations(of[recordKind], first), of[rowKind]
-	v, culprit := r.rules().judge(records, rows, first.part > 0 && !r.byCell)
+	v, culprit, expired := r.judge(records, rows, first.part > 0 && !r.byCell)
+	if expired && !r.expiry.used {
+		r.expiry.used = true
+		r.result.Expired++
+	}
 	if first.part == 0 || r.byCell {
 		r.countWinner(v, records, rows)
 	}

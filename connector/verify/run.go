@@ -57,6 +57,8 @@ type Options struct {
 	count func(context.Context, catalog.TabletID) (query.Stream, error)
 	get   func(ctx context.Context, tablet catalog.TabletID, keys [][]byte) (query.Stream, error)
 
+	expired []catalog.Cutoff // catalog.Table.Expired, at least up to the snapshot
+
 	diskPercent int64 // the usage up to which Dir may be filled; 0 means all
 
 	forgot bool                  // the table has lost delete markers, whatever its age
@@ -108,6 +110,7 @@ type Run struct {
 	combines  bool    // a column has a merge rule
 	totals    *totals // nil without such a column, and with a window
 	overflows overflows
+	expiry    expiry
 
 	versionColumn    int                // its position, or -1
 	byCell           bool               // the table has cell versions; Options.Kept are then its cells
@@ -168,7 +171,7 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 	r := &Run{o: o, byCell: o.Table.Schema.CellVersionsColumn() >= 0, began: time.Now(), readers: map[string]*ingest.Rereader{},
 		index: map[offsets.Source]uint32{}, later: map[offsets.Source]bool{}, rejections: map[recordID]bool{}}
 	r.result = api.Verification{Table: o.Table.Name, Cluster: o.Cluster, Timestamp: o.Timestamp, Kinds: map[string]int64{}}
-	r.hash, r.letters = newHasher(o.Table.Schema), newLetterHasher()
+	r.hash, r.letters, r.expiry = newHasher(o.Table.Schema), newLetterHasher(), newExpiry(o.Table.Schema, o.expired)
 	for i := range o.Table.Schema.Columns {
 		if !slices.Contains(o.Kept, i) && o.Table.Schema.Columns[i].Merge == "" {
 			r.columns = append(r.columns, i)
@@ -426,7 +429,8 @@ func (r *Run) readTopics(ctx context.Context) error {
 	}
 	for i := range r.sources {
 		r.noteGone(&r.sources[i])
-		r.buckets.fold = r.buckets.fold && !(r.evidence[i].inserts && r.evidence[i].deletes) // ended runs had other settings
+		deletes := r.evidence[i].deletes || len(r.expiry.columns) > 0
+		r.buckets.fold = r.buckets.fold && !(r.evidence[i].inserts && deletes) // ended runs had other settings
 	}
 	return nil
 }
@@ -458,6 +462,7 @@ func (r *Run) readRecords(ctx context.Context, reader *ingest.Rereader, of func(
 			s.holes += in.Holes
 			r.evidence[i].holes = true
 		}
+		defer r.expiry.read(in)()
 		return errors.Join(r.addRecords(s, i, in), r.addBad(s, i, &in.Letters, false))
 	})
 }

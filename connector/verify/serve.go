@@ -269,7 +269,7 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 	o.forgot = u.Expired != 0 || u.Purged != 0
 	o.ended = s.endedRuns(view, o.Connectors)
 	if t, ok := view.TableByID(o.Table.ID); ok {
-		o.Writers = t.Writers
+		o.Writers, o.expired = t.Writers, t.Expired
 	}
 	o.SettingsSince, o.Created = s.settingsSince(o.Connectors), map[string]time.Time{}
 	o.paused = map[string]bool{}

@@ -31,7 +31,7 @@ func (r *Run) plan(ctx context.Context) error {
 			r.total += length(r.window.inside(s.Source.Source, s.wanted))
 		}
 	}
-	parts, ofRecords := int64(1+len(r.o.Kept)), r.total*r.rowsPerRecord()
+	parts, ofRecords := r.digestsPerRecord(), r.total*r.rowsPerRecord()
 	tallies := r.rows
 	if r.o.count == nil {
 		tallies = ofRecords
@@ -48,6 +48,8 @@ func (r *Run) plan(ctx context.Context) error {
 	}
 	return r.o.checkSpace(need)
 }
+
+func (r *Run) digestsPerRecord() int64 { return int64(1 + len(r.o.Kept) + len(r.expiry.columns)) }
 
 func (o *Options) checkSpace(need int64) error {
 	return diskspace.OfDir(o.FS, o.Dir, o.diskPercent).Check("the verification", need, spaceRemedy)

@@ -197,6 +197,9 @@ func (r *Run) doubt(key [2]uint64) string {
 			return api.TotalRecordsDeleted
 		}
 	}
+	if r.timeline().mayHaveRestarted() && r.totals.withinReach(r.totals.tallies[key]) {
+		return api.TotalExpired
+	}
 	if r.totals.tallies[key].doubtful && r.mayOverflow(key) {
 		return api.TotalOverflow
 	}

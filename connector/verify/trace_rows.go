@@ -34,6 +34,7 @@ type tracedRow struct {
 	record    batch.Batch // a copy of the row
 	stored    values      // nil if the table has no row with its key
 	differing []int
+	old       string // why its key's row may have expired, or ""
 }
 
 // traceRows compares the record's rows with the table.
@@ -57,7 +58,7 @@ func (t *tracer) traceRows(ctx context.Context, in *ingest.Reread) error {
 		row := &tracedRow{TracedRow: &t.Rows[i], key: bytes.Clone(t.hash.keys.At(i)), op: opOf(s, in, i),
 			version: t.versionOf(b, i),
 			record:  record.batch(s), stored: stored, differing: differing(s, in, i, stored)}
-		row.Key = t.keyText(record)
+		row.Key, row.old = t.keyText(record), t.expiry.whyOld(in, i)
 		switch p, place := t.rangeOf(b, i); {
 		case place == droppedRange || place == existingRange && t.isDropped(p) && stored == nil:
 			row.Outcome, row.Reason = api.TraceLate, "retain has dropped its range, before or after the record arrived"
@@ -72,6 +73,8 @@ func (t *tracer) traceRows(ctx context.Context, in *ingest.Reread) error {
 		case t.byCell && t.traceCells(row, cellWrite(s, b, i, in.Op(i))):
 		case t.open:
 			row.Outcome = api.TraceInFlight
+		case stored == nil && row.old != "":
+			row.expire()
 		default:
 			t.lose(row)
 		}
@@ -88,6 +91,11 @@ func (row *tracedRow) combine(s *schema.Schema) {
 			row.Outcome = api.TraceUnmatched
 			row.Reason = "the totals lack its values, so the row was set or deleted later: nyala verify checks the table"
 		}
+	}
+	if row.old != "" && row.Outcome == api.TraceUnmatched {
+		row.expire()
+	} else if row.old != "" {
+		row.Reason = row.old + ", so its row may have expired and started again; " + row.Reason
 	}
 }
 
@@ -168,7 +176,9 @@ func (t *tracer) findCauses(ctx context.Context) error {
 		return err
 	}
 	for _, row := range t.lost {
-		if row.Outcome == api.TraceUnmatched {
+		if row.Outcome == api.TraceUnmatched && row.old != "" {
+			row.expire()
+		} else if row.Outcome == api.TraceUnmatched {
 			row.Reason = reason + ": nyala verify checks the table"
 		}
 	}
@@ -203,6 +213,9 @@ func (t *tracer) explain(s *source, in *ingest.Reread) {
 	}
 	t.lost = slices.DeleteFunc(t.lost, func(row *tracedRow) bool {
 		for i, offset := range in.Offsets {
+			if len(t.expiry.columns) > 0 && bytes.Equal(t.hash.keys.At(i), row.key) {
+				t.noteOld(row, s, in, i)
+			}
 			if t.hash.affects(&in.Rows, i, row.key) && row.matchedBy(t.o.Table.Schema, in, i) &&
 				t.blame(row, s, offset, opOf(t.o.Table.Schema, in, i), t.versionOf(&in.Rows, i)) {
 				return true

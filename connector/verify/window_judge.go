@@ -58,7 +58,7 @@ func (r *Run) compareRound(ctx context.Context, round int) error {
 	w, from := r.window, r.buckets
 	more := w.nextRound()
 	w.pending = pending{filter: make([]uint64, pendingWords)}
-	r.buckets = newBuckets(&r.o, 3*from.added+more*r.rowsPerRecord()*int64(1+len(r.o.Kept)), from.fold)
+	r.buckets = newBuckets(&r.o, 3*from.added+more*r.rowsPerRecord()*r.digestsPerRecord(), from.fold)
 	r.buckets.round = round + 1
 	err := r.eachKey(ctx, from, func(list []digest) error {
 		if round == 0 && !slices.ContainsFunc(list, r.inWindow) || round > 0 && !hasKind(list, pendingKind) {
@@ -71,7 +71,7 @@ func (r *Run) compareRound(ctx context.Context, round int) error {
 
 // inWindow is false for a replayed dead letter, which only serves to explain a row.
 func (r *Run) inWindow(d digest) bool {
-	return d.kind != recordKind || r.ours(r.sources[d.source].Source.Source)
+	return d.kind != recordKind && d.kind != timeKind || r.ours(r.sources[d.source].Source.Source)
 }
 
 func hasKind(list []digest, k kind) bool {
@@ -91,7 +91,7 @@ func (r *Run) decide(all []digest, first, earlier bool) error {
 		r.result.NotCheckable++
 		return nil
 	}
-	r.scratch = appendComparable(r.scratch[:0], all, recent)
+	r.scratch = appendComparable(r.scratch[:0], r.expiry.split(all), recent)
 	list, exists := r.scratch, hasKind(r.scratch, rowKind)
 	if earlier {
 		var decided bool
@@ -148,7 +148,7 @@ func (r *Run) decidedParts(list []digest, recent bool) (out []digest, decided bo
 		part := leading(list, func(d digest) bool { return d.part == list[0].part })
 		records := leading(part, func(d digest) bool { return d.kind == recordKind })
 		rows, column := part[len(records):], part[0].part > 0
-		v, _ := r.rules().judge(r.withTruncations(records, part[0]), rows, column && !r.byCell)
+		v, _, _ := r.judge(r.withTruncations(records, part[0]), rows, column && !r.byCell)
 		switch {
 		case v == doubled, v == fine && len(rows) == 0 && !r.byCell:
 			return append(out, list...), true

@@ -159,6 +159,10 @@ func (s *simulation) checkRestore(id string) {
 	s.ReplaceCluster(len(s.IDs()) - 2)
 	s.Restore(api.RestoreRequest{Backup: id, AcceptTimestamps: true})
 	s.await(time.Now().Add(endLimit), s.compareRestoredWrites)
+	if _, ok := s.Nodes["n1"].Catalog.Snapshot().Connector(sessionsTable); ok {
+		s.ResumeConnector(sessionsTable)
+		s.checkSessions()
+	}
 	if _, ok := s.Nodes["n1"].Catalog.Snapshot().Connector(versionedTable); ok {
 		s.ResumeConnector(versionedTable)
 		s.checkVersioned()

@@ -40,7 +40,9 @@ func (f *fencer) Started(id string, n *node.Node) {
 
 // Reached implements clustertest.Observer.
 func (f *fencer) Reached(id, point string) {
-	repeated := []catalog.JobKind{catalog.JobRebuild, catalog.JobRestore, catalog.JobClear, catalog.JobCleanup, catalog.JobGaps}
+	repeated := []catalog.JobKind{
+		catalog.JobRebuild, catalog.JobRestore, catalog.JobClear, catalog.JobCleanup, catalog.JobGaps, catalog.JobExpire,
+	}
 	i := slices.IndexFunc(repeated, func(k catalog.JobKind) bool { return strings.HasPrefix(point, "job."+string(k)+".") })
 	f.mu.Lock()
 	n, fences := f.mu.nodes[id], i >= 0 && f.mu.rand.IntN(12) == 0

@@ -37,6 +37,7 @@ func ingestionSeeds() seedSet {
 		rare:     slices.Concat(seekEvents, eraseEvents, rangePoints, []string{"backup after an early sleep", missedSleep, missedDrop}),
 		compared: comparisonsMin,
 	}
+	set.rare = append(set.rare, "expired rows")
 	for _, f := range faults {
 		set.rare = append(set.rare, f.name)
 	}

@@ -54,6 +54,7 @@ type simulation struct {
 	orders     *orders              // nil if the seed does not have this table
 	seeks      *seeks               // likewise
 	backups    *backups             // nil if the seed takes none
+	sessions   *sessions            // likewise
 	erasures   *erasures            // likewise
 	versioned  *versioned           // likewise
 	counters   *counters            // likewise
@@ -202,6 +203,7 @@ func (s *simulation) play() {
 	s.prepareNested()
 	s.prepareSeeks()
 	s.prepareBatches()
+	s.prepareSessions()
 	s.prepareErasures()
 	s.prepareVersioned()
 	s.prepareCounters()
@@ -225,12 +227,14 @@ func (s *simulation) play() {
 		s.produceVersioned(step)
 		s.produceCounters()
 		s.produceMirror(step)
+		s.beginSessions(step)
 		s.backUpSome(step)
 		s.phase(step, 1)
 		s.disturb()
 		if s.lostRows {
 			return
 		}
+		s.refreshSession(step)
 		s.phase(step, 2)
 		s.crashAtRange(step)
 		s.expireWithoutANode(step)
@@ -290,6 +294,7 @@ func (s *simulation) checkEnd() {
 	s.checkErasures()
 	s.checkVersioned()
 	s.checkMirror()
+	s.checkSessions()
 	s.replayAll()
 	s.awaitRacks()
 	s.awaitSleep()

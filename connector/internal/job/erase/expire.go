@@ -70,7 +70,8 @@ type sleepingColumn struct {
 func (s *Server) expireRows(ctx context.Context, a *job.Attempt, t *catalog.Table) error {
 	at := s.Times()
 	var agreed bool
-	if at.Now, agreed = s.Nodes(ctx).DeletionTime(at.Now); !agreed {
+	at.Now, agreed = s.Nodes(ctx).DeletionTime(at.Now)
+	if !agreed {
 		return errors.New("the clocks of a quorum of the nodes cannot be read")
 	}
 	p := &expiryPass{Server: s, table: t, found: idleTablets{}}
@@ -82,7 +83,7 @@ func (s *Server) expireRows(ctx context.Context, a *job.Attempt, t *catalog.Tabl
 		p.known = known.(idleTablets)
 	}
 	err := p.run(ctx, a, p.candidates(a.View, at))
-	p.remember(a.View)
+	p.cacheIdle(a.View)
 	if p.deleted > 0 {
 		s.Logger.Debug("rows expired", "table", t.Name, "rows", p.deleted)
 	}
@@ -92,8 +93,8 @@ func (s *Server) expireRows(ctx context.Context, a *job.Attempt, t *catalog.Tabl
 	return err
 }
 
-// remember keeps the idle tablets for the next pass, and forgets those of tables without an expiry.
-func (p *expiryPass) remember(view *catalog.Snapshot) {
+// cacheIdle keeps the idle tablets for the next pass, and forgets those of tables without an expiry.
+func (p *expiryPass) cacheIdle(view *catalog.Snapshot) {
 	p.idle.Store(p.table.ID, p.found)
 	for id := range p.idle.Range {
 		if t, ok := view.TableByID(id.(catalog.TableID)); !ok || !t.Expire.IsSet() {

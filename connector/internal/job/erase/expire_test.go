@@ -212,7 +212,8 @@ func TestExpiryWakesOnlyTabletsWithExpiredRows(t *testing.T) {
 		c.ResumeConnector("app")
 		wantAfterPass(c, "2")
 		wantWakes(1, 2)
-	}, "    primary_key: [id]", "      - {name: day, type: date}\n    primary_key: [day, id]\n    range: {column: day, every: 1d, ahead: 0}")
+	}, "    primary_key: [id]",
+		"      - {name: day, type: date}\n    primary_key: [day, id]\n    range: {column: day, every: 1d, ahead: 0}")
 }
 
 func TestExpiryFollowsItsColumn(t *testing.T) {

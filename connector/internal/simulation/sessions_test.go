@@ -1,0 +1,105 @@
+package simulation
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/configs"
+	"nyala/connector/internal/clustertest"
+)
+
+// sessions is a table of counters whose rows expire. Before each fault, three sessions begin: one that
+// has expired already, one without a time, and one that is about to expire. The last is refreshed after
+// the fault. If that reached Kafka in time, the session must count both records, however late they are read.
+type sessions struct {
+	began time.Time  // of the current step's sessions
+	rows  [][]string // for each session that must stay, the rows that it may have
+}
+
+const (
+	sessionsTable  = "sessions" // also its connector and topic
+	sessionTimeout = 20 * time.Second
+)
+
+const sessionsDefinition = `
+tables:
+  - name: sessions
+    columns:
+      - {name: id, type: int64}
+      - {name: seen, type: timestamp, nullable: true, merge: max}
+      - {name: events, type: int64, merge: sum}
+    primary_key: [id]
+    hash: {buckets: 1}
+    expire: {column: seen, after: %s}
+connectors: [{name: sessions, topics: [sessions], table: sessions, write: merge, constants: {events: 1}}]`
+
+// prepareSessions adds the table to two in eleven of the seeds that start with the newest data format.
+func (s *simulation) prepareSessions() {
+	if s.upgrades() || s.Seed%11 < 9 {
+		return
+	}
+	more, err := configs.ParseStoredDefinition(fmt.Sprintf(sessionsDefinition, sessionTimeout))
+	s.Must(errors.Join(err, s.Broker.CreateTopic(sessionsTable, 1, nil)))
+	more.Tables[0].Replicas = s.Config.Tables[0].Replicas
+	s.Config.Tables, s.Config.Connectors = append(s.Config.Tables, more.Tables...), append(s.Config.Connectors, more.Connectors...)
+	s.sessions = &sessions{}
+}
+
+// latestAgreed returns the latest time that most clocks have ever shown.
+func (s *simulation) latestAgreed() time.Time {
+	s.readClocks()
+	s.witness.mu.Lock()
+	defer s.witness.mu.Unlock()
+	return s.witness.mu.agreed
+}
+
+func (s *simulation) produceSession(id int, seen *time.Time) {
+	value := fmt.Appendf(nil, `{"id":%d,"seen":%s}`, id, clustertest.JSON(seen))
+	s.Must(s.producer().ProduceSync(s.T.Context(), &kgo.Record{Topic: sessionsTable, Value: value}).FirstErr())
+}
+
+func (s *simulation) beginSessions(step int) {
+	if s.sessions == nil {
+		return
+	}
+	s.sessions.began = s.latestAgreed().Truncate(time.Second)
+	s.produceSession(3*step, new(time.Now().Add(-time.Hour).Truncate(time.Second)))
+	s.produceSession(3*step+1, nil)
+	s.produceSession(3*step+2, &s.sessions.began)
+	s.sessions.rows = append(s.sessions.rows, []string{fmt.Sprint(3*step+1, "|1")})
+}
+
+func (s *simulation) refreshSession(step int) {
+	if s.sessions == nil {
+		return
+	}
+	id := 3*step + 2
+	s.produceSession(id, new(s.sessions.began.Add(12*time.Hour))) // which a clock that is a day ahead has passed
+	rows := []string{fmt.Sprint(id, "|2")}
+	if s.latestAgreed().Sub(s.sessions.began) >= sessionTimeout {
+		rows = append(rows, fmt.Sprint(id, "|1"))
+	}
+	s.sessions.rows = append(s.sessions.rows, rows)
+}
+
+func (s *simulation) checkSessions() {
+	if s.sessions == nil {
+		return
+	}
+	s.await(time.Now().Add(endLimit), func() error {
+		rows, err := s.Table("n1", sessionsTable, "id", "events")
+		if err != nil || !slices.EqualFunc(s.sessions.rows, rows, slices.Contains) {
+			return errors.Join(err, fmt.Errorf("%s: got %q, want %q", sessionsTable, rows, s.sessions.rows))
+		}
+		v, err := s.Verify("n1", sessionsTable)
+		if err == nil && (!v.Result.Exact || v.Result.Expired != simSteps) {
+			return &wrongRows{fmt.Sprintf("verify %s: %s, differences %q", sessionsTable, clustertest.JSON(v.Result), v.List())}
+		}
+		return err
+	})
+	s.Happened("expired rows")
+}
