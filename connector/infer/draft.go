@@ -49,8 +49,13 @@ type draft struct {
 	rescue          *column   // nil in most trials, so that a value that does not fit is a dead letter
 	version         *column   // in columns; nil unless the table has cell versions
 	cellVersions    *column   // likewise
-	hbaseTable      string
-	leaves          int // of the nested columns
+	hbase           configs.HBase
+	qualifiers      []*column // the key columns that an HBase qualifier fills
+	qualifierParts  []configs.KeyPart
+	fixedColumns    bool      // evolve would add a column for each qualifier
+	hashed          []*column // nil means the key without the range column
+	rangeBy         *column   // nil means the first key column
+	leaves          int       // of the nested columns
 	leftOut         []string
 	names           evolve.Names
 	key             []*column
@@ -64,7 +69,7 @@ type draft struct {
 	history         bool // each change event is a row
 	buckets         int
 	bucketsWhy      string
-	every, everyWhy string // range width for the first key column; "" means no ranges
+	every, everyWhy string // range width; "" means no ranges
 	source
 }
 
@@ -72,6 +77,10 @@ type draft struct {
 func newDraft(topic string, s *shape) *draft {
 	return &draft{topic: topic, format: s.format, formatWhy: s.why, rows: s.rows, names: evolve.Names{}, buckets: 1, source: s.source,
 		changes: isDebezium(s.format), envelope: s.envelope, history: s.envelope != "", localTimes: s.envelope != "" && s.typed}
+}
+
+func (d *draft) warnf(format string, args ...any) {
+	d.warnings = append(d.warnings, fmt.Sprintf(format, args...))
 }
 
 // newColumn returns a column with an unused name. It is not yet part of the table.
@@ -184,10 +193,16 @@ func (d *draft) table(p *page, name string) {
 		p.line("    version_column: "+d.version.Name, "")
 		p.line("    cell_versions: "+d.cellVersions.Name, "the newest version of each cell wins, in any order")
 	}
+	if d.qualifiers != nil {
+		p.line("    qualifier_columns: "+listOf(d.qualifiers), "a delete of HBase's row deletes all their rows")
+	}
 	hashed := d.key
 	if d.every != "" {
 		hashed = d.key[1:]
-		p.line(fmt.Sprintf("    range: {column: %s, every: %s}", configs.Written(d.key[0].Name), d.every), d.everyWhy)
+		p.line(fmt.Sprintf("    range: {column: %s, every: %s}", configs.Written(cmp.Or(d.rangeBy, d.key[0]).Name), d.every), d.everyWhy)
+	}
+	if d.hashed != nil {
+		hashed = d.hashed
 	}
 	p.line(fmt.Sprintf("    hash: {columns: %s, buckets: %d}", listOf(hashed), d.buckets), d.bucketsWhy)
 }
@@ -223,8 +238,8 @@ func (d *draft) connector(p *page, name string) {
 		p.line("    rows: "+configs.Written(d.rows), "each record is a batch, and each of its elements becomes a row")
 	}
 	p.comment("    ", d.rowsWhy)
-	if d.hbaseTable != "" {
-		p.line("    hbase: {table: "+configs.Written(d.hbaseTable)+"}", "the records of other tables are skipped")
+	if d.hbase.Table != "" {
+		d.hbaseSettings(p)
 	}
 	if d.envelope != "" {
 		d.envelopeSettings(p)
@@ -234,7 +249,7 @@ func (d *draft) connector(p *page, name string) {
 	if d.history {
 		p.line("    write: insert", "each event is a row")
 	}
-	if !recordformat.Of(d.format).Opaque {
+	if !recordformat.Of(d.format).Opaque && !d.fixedColumns {
 		p.line("    on_unknown_field: evolve", "new fields become columns")
 	}
 	if d.rescue != nil {

@@ -39,7 +39,7 @@ func TableForTarget(ctx context.Context, s *ingest.Sample, schemas *registry.Cli
 	} else if err != nil {
 		return "", err
 	}
-	if err = in.fitKey(d); err == nil {
+	if err = cmp.Or(in.fitHBase(d), in.fitKey(d)); err == nil {
 		err = in.fitColumns(ctx, d)
 	}
 	if err != nil {

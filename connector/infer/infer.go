@@ -93,11 +93,11 @@ func (in *inference) draft(ctx context.Context) (*draft, error) {
 
 // finish completes a draft that has its key.
 func (in *inference) finish(ctx context.Context, d *draft) error {
-	if d.version == nil {
+	if d.version == nil { // hbaseDraft chooses both
 		in.guessVersion(d)
+		d.buckets = max(1, min(in.Partitions, bucketsMax))
+		d.bucketsWhy = fmt.Sprintf("the topic's number of partitions (%d), but at most %d", in.Partitions, bucketsMax)
 	}
-	d.buckets = max(1, min(in.Partitions, bucketsMax))
-	d.bucketsWhy = fmt.Sprintf("the topic's number of partitions (%d), but at most %d", in.Partitions, bucketsMax)
 	if d.every == "" {
 		d.bucketsWhy = fmt.Sprintf("enough for %d GB: without a range, choose one bucket for each %d GB of the final size",
 			d.buckets*tabletGigabytes, tabletGigabytes)

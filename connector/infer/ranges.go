@@ -39,7 +39,12 @@ func (in *inference) guessRanges(d *draft, plain *ingest.Trial) {
 			d.everyWhy = own.Name + " is the time of each row"
 		}
 	}
-	d.key, d.every = append([]*column{by}, d.key...), "30d"
+	d.key = append([]*column{by}, d.key...)
+	in.chooseRangeWidth(d)
+}
+
+func (in *inference) chooseRangeWidth(d *draft) {
+	d.every = "30d"
 	if rate := in.recordsADay(); rate >= dailyRecords {
 		d.every = "1d"
 		d.everyWhy += fmt.Sprintf("; records arrived at a rate of %.0f million a day", rate/1e6)

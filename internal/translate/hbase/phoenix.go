@@ -26,12 +26,16 @@ func IsPhoenixEmptyCell(cell string) bool {
 
 // PhoenixSalt returns the byte that precedes a key in a table with SALT_BUCKETS.
 func PhoenixSalt(key []byte, buckets int) byte {
-	hash := int32(1)
-	for _, b := range key {
+	bucket := int(HashCode(1, key)) % buckets
+	return byte(max(bucket, -bucket))
+}
+
+// HashCode continues Java's hashCode over some bytes.
+func HashCode(hash int32, v []byte) int32 {
+	for _, b := range v {
 		hash = 31*hash + int32(int8(b))
 	}
-	bucket := int(hash) % buckets
-	return byte(max(bucket, -bucket))
+	return hash
 }
 
 // cutPhoenix splits off a value of variable length. 0xFF ends a descending value that is not null.
