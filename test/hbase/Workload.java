@@ -5,12 +5,15 @@ import java.io.IOException;
 import java.io.InputStreamReader;
 import java.io.PrintWriter;
 import java.nio.charset.StandardCharsets;
+import java.time.Duration;
+import java.time.Instant;
 import java.util.ArrayList;
-import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Random;
 import java.util.function.Function;
+import java.util.stream.Stream;
+import nyala.client.NyalaClient;
 import org.apache.hadoop.hbase.TableName;
 import org.apache.hadoop.hbase.client.*;
 import org.apache.hadoop.hbase.util.Bytes;
@@ -28,7 +31,8 @@ public class Workload {
   static final byte[] D = toBytes("d"), M = toBytes("m");
   static final String[] CITIES = {"Oslo", "Nairobi", "São Paulo", "東京", "Portland", "Rome"};
   // The last third of the rows is not written once the feed runs, so only the old files have it.
-  static final int ROWS = 1500, ACTIVE_ROWS = 1000;
+  static final int ROWS = 1500, ACTIVE_ROWS = 1000, USERS = 150;
+  static final Instant START = Instant.ofEpochMilli(System.currentTimeMillis());
 
   record Column(byte[] family, String name, Function<Random, byte[]> random, Function<byte[], Object> read) {
     byte[] qualifier() {
@@ -45,6 +49,7 @@ public class Workload {
   static final Column HITS = new Column(M, "hits", null, Bytes::toLong);
   // It never has two live versions, so deleting the newest one uncovers none.
   static final Column TAG = new Column(M, "tag", r -> toBytes("t" + r.nextInt(9)), Bytes::toString);
+  static final List<Column> ALL = Stream.concat(PLAIN.stream(), Stream.of(HITS, TAG)).toList();
 
   final Random random;
   final Admin admin;
@@ -69,8 +74,10 @@ public class Workload {
           case "replicate" -> w.replicate();
           case "await-peer" -> w.awaitPeer();
           case "write" -> w.write(Integer.parseInt(words[1]));
-          case "mark" -> w.table.put(new Put(toBytes("marker")).addColumn(D, toBytes("url"), toBytes("/")));
+          case "mark" -> w.table.put(new Put(HBaseVisits.rowKey(new Visits.Key("marker", START))).addColumn(D, toBytes("url"), toBytes("/")));
           case "scan" -> w.scan(words[1]);
+          case "compare-reads" -> w.compare(words[1], false);
+          case "compare-writes" -> w.compare(words[1], true);
           default -> throw new IllegalArgumentException(line);
         }
       }
@@ -80,7 +87,7 @@ public class Workload {
   void create() throws IOException {
     admin.createTable(TableDescriptorBuilder.newBuilder(VISITS)
         .setColumnFamilies(List.of(ColumnFamilyDescriptorBuilder.of(D), ColumnFamilyDescriptorBuilder.of(M))).build(),
-        new byte[][] {toBytes("2")});
+        new byte[][] {{2}});
   }
 
   /** Does what the guide's alter command does in HBase's shell. */
@@ -102,8 +109,18 @@ public class Workload {
         unusedTimestamps.add(nextMillisecond());
       }
       nextMillisecond();
-      int id = random.nextInt(rows);
-      mutate(toBytes(id % 4 + "-user" + id)); // a salted key
+      mutate(HBaseVisits.rowKey(key(random.nextInt(rows))));
+    }
+  }
+
+  /** Each user's visits are spread over four days. */
+  static Visits.Key key(int id) {
+    return new Visits.Key("user" + id % USERS, START.minus(Duration.ofMillis(230_003L * id)));
+  }
+
+  void compare(String node, boolean writes) throws Exception {
+    try (NyalaClient client = NyalaClient.builder(node).build()) {
+      new Comparison(new HBaseVisits(table), new NyalaVisits(client.table("visits")), random).run(writes);
     }
   }
 
@@ -153,18 +170,11 @@ public class Workload {
 
   /** Writes each row as a line of JSON, without the cells that it lacks. */
   void scan(String file) throws IOException {
-    List<Column> columns = new ArrayList<>(PLAIN);
-    columns.addAll(List.of(HITS, TAG));
     Gson gson = new Gson();
     try (PrintWriter out = new PrintWriter(file, StandardCharsets.UTF_8); ResultScanner results = table.getScanner(new Scan())) {
       for (Result result : results) {
-        Map<String, Object> row = new LinkedHashMap<>(Map.of("row_key", Bytes.toString(result.getRow())));
-        for (Column c : columns) {
-          byte[] value = result.getValue(c.family, c.qualifier());
-          if (value != null) {
-            row.put(Bytes.toString(c.family) + "_" + c.name, c.read.apply(value));
-          }
-        }
+        Map<String, Object> row = HBaseVisits.columns(result);
+        row.put("visited_at", row.get("visited_at").toString());
         out.println(gson.toJson(row));
       }
     }

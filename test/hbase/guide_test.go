@@ -3,6 +3,7 @@
 package hbase
 
 import (
+	"bytes"
 	"context"
 	"encoding/json"
 	"flag"
@@ -53,7 +54,7 @@ func TestGuideMovesATableWithoutAGap(t *testing.T) {
 	m.writeWhileKilling(1500, m.cluster.Nodes[1:2])
 	m.hbase.do(m.ctx, "mark")
 	m.await("the marker row", func() error {
-		_, err := m.shell(`nyala scan visits --where "row_key = 'marker'" | grep marker`)
+		_, err := m.shell(`nyala scan visits --where "user_id = 'marker'" | grep marker`)
 		return err
 	})
 	must(m.cluster.Run(m.ctx, 0, "tablet", "flush", "visits")) // so that the load meets deletes in files
@@ -75,17 +76,25 @@ func TestGuideMovesATableWithoutAGap(t *testing.T) {
 	m.follow("Compare")
 	t.Log(string(must(m.cluster.Run(m.ctx, 0, "verify", "visits"))))
 	m.follow("Move the readers")
+	m.hbase.do(m.ctx, "compare-reads "+m.cluster.Nodes[0].HTTP)
 
-	time.Sleep(time.Second) // the guide's version is in whole seconds, and must be above HBase's
 	m.follow("Move the writers")
-	const changed = "3-user7"
-	if want[changed] == nil {
-		want[changed] = row{"row_key": changed}
-	}
-	want[changed]["d_city"] = "Lima"
 	check(t, difference(m.scanNyala(), want))
+	m.hbase.do(m.ctx, "compare-writes "+m.cluster.Nodes[0].HTTP)
+	want = m.scanHBase()
+	check(t, difference(m.scanNyala(), want))
+	m.checkDailyRanges(want)
 	if len(m.steps) > 0 {
 		t.Errorf("the commands of %q were not run", slices.Sorted(maps.Keys(m.steps)))
+	}
+}
+
+func TestGuideQuotesTheTestedService(t *testing.T) {
+	page, service := must(os.ReadFile("../../docs/ingest/hbase.md")), must(os.ReadFile("NyalaVisits.java"))
+	for _, block := range regexp.MustCompile("(?ms)^```java\n(.*?)^```$").FindAllSubmatch(page, -1) {
+		if !bytes.Contains(service, block[1]) {
+			t.Errorf("NyalaVisits.java lacks\n%s", block[1])
+		}
 	}
 }
 
@@ -137,6 +146,7 @@ func newMigration(t *testing.T) *migration {
 		}
 	}
 	t.Setenv("PATH", dir+":"+filepath.Dir(python)+":"+os.Getenv("PATH"))
+	t.Setenv("TZ", "UTC")
 	t.Setenv("NYALA_SERVER", server)
 	t.Chdir(t.TempDir())
 	return m
@@ -227,6 +237,25 @@ func (m *migration) writeWhileKilling(mutations int, nodes []*acceptance.Process
 	written()
 }
 
+// checkDailyRanges shortens the retention, which must drop exactly the oldest days.
+func (m *migration) checkDailyRanges(rows map[string]row) {
+	const day = 24 * time.Hour
+	output(m.T, exec.CommandContext(m.ctx, "sh", "-ec", "nyala config pull | sed 's/retain: 90d/retain: 2d/' | nyala apply - --yes"))
+	all := len(rows)
+	m.await("the retention", func() error {
+		first := time.Now().Add(-2 * day).Truncate(day)
+		maps.DeleteFunc(rows, func(_ string, r row) bool { return r["visited_at"].(time.Time).Before(first) })
+		out, err := m.cluster.Run(m.ctx, 0, "scan", "visits", "--format", "ndjson")
+		if err != nil { // a range was dropped during the scan
+			return err
+		}
+		return difference(parseRows(out), rows)
+	})
+	if len(rows) == 0 || len(rows) == all {
+		m.Fatalf("the retention has left %d of %d rows", len(rows), all)
+	}
+}
+
 // row has the cells that exist. Its integers are below 2^53, so float64 holds them exactly.
 type row map[string]any
 
@@ -240,8 +269,9 @@ func (m *migration) scanHBase() map[string]row {
 func (m *migration) export(dir string) map[string]row {
 	rows := m.scanHBase()
 	check(m.T, os.MkdirAll(dir, 0o755))
-	for i, region := range []string{"row_key < '2'", "row_key >= '2'"} {
-		query := fmt.Sprintf("copy (from 'scan.ndjson' where %s) to '%s/%d.parquet'", region, dir, i)
+	for i, region := range []string{"user_id < 'user2'", "user_id >= 'user2'"} {
+		query := fmt.Sprintf("copy (select * replace (visited_at::timestamptz as visited_at) from 'scan.ndjson' where %s) "+
+			"to '%s/%d.parquet'", region, dir, i)
 		output(m.T, exec.CommandContext(m.ctx, "duckdb", "-c", query))
 	}
 	return rows
@@ -257,7 +287,8 @@ func parseRows(text []byte) map[string]row {
 		var r row
 		must(0, json.Unmarshal([]byte(line), &r))
 		maps.DeleteFunc(r, func(name string, value any) bool { return value == nil || name == "version" || name == "cell_versions" })
-		key := r["row_key"].(string)
+		r["visited_at"] = must(time.Parse(time.RFC3339, r["visited_at"].(string)))
+		key := fmt.Sprint(r["user_id"], " ", r["visited_at"])
 		if rows[key] != nil {
 			panic("two rows have the key " + key)
 		}

@@ -107,7 +107,8 @@ func (h *hbase) compile() {
 		sources = slices.Concat(sources, must(filepath.Glob(filepath.Join(h.dir, inPackage))),
 			must(filepath.Glob(filepath.Join(*proxySource, "kafka/hbase-kafka-proxy/src/main/java", inPackage))))
 	}
-	flags := []string{"-J" + quickJava, "-encoding", "UTF-8", "-proc:none", "-cp", h.classpath, "-d", h.dir}
+	flags := []string{"-J" + quickJava, "-encoding", "UTF-8", "-proc:none", "-cp", h.classpath, "-d", h.dir,
+		"-sourcepath", ".:../../clients/java/src/main/java"}
 	output(h.t, exec.Command("javac", append(flags, sources...)...))
 }
 

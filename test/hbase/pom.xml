@@ -1,4 +1,4 @@
-<!-- HBase, and the libraries that its Kafka proxy needs. On those of HBase 2.5, the proxy forwards nothing. -->
+<!-- HBase, and the libraries that its Kafka proxy and Nyala's client need. On those of HBase 2.5, the proxy forwards nothing. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>nyala.test</groupId>
@@ -45,6 +45,11 @@
       <groupId>org.slf4j</groupId>
       <artifactId>slf4j-reload4j</artifactId>
       <version>1.7.36</version>
+    </dependency>
+    <dependency>
+      <groupId>com.fasterxml.jackson.core</groupId>
+      <artifactId>jackson-core</artifactId>
+      <version>2.21.2</version>
     </dependency>
   </dependencies>
   <build>
