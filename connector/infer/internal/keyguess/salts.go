@@ -4,6 +4,7 @@ package keyguess
 
 import (
 	"bytes"
+	"maps"
 	"math"
 	"regexp"
 	"slices"
@@ -82,7 +83,7 @@ func leadingNumber(v []byte, delimiter string) (n, length int) {
 // isHashOf reports whether the salts are Java's hashCode of the inputs, modulo some number. That of
 // a String starts at 0, and that of an array at 1.
 func isHashOf(salts []int, inputs [][]byte) bool {
-	if len(slices.CompactFunc(slices.SortedFunc(slices.Values(inputs), bytes.Compare), bytes.Equal)) < hashedMin {
+	if !canShowHash(salts, inputs) {
 		return false
 	}
 	for buckets := slices.Max(salts) + 1; buckets <= 1000; buckets++ {
@@ -100,4 +101,20 @@ func isHashOf(salts []int, inputs [][]byte) bool {
 		}
 	}
 	return false
+}
+
+// canShowHash reports whether a match with a hash would be evidence. The hashes of consecutive ids
+// look like a round-robin salt, so such ids must also repeat.
+func canShowHash(salts []int, inputs [][]byte) bool {
+	saltOf := map[string]int{}
+	for i, v := range inputs {
+		saltOf[string(v)] = salts[i]
+	}
+	sorted, buckets, inTurn := slices.Sorted(maps.Keys(saltOf)), slices.Max(salts)+1, 0
+	for i := 1; i < len(sorted); i++ {
+		if saltOf[sorted[i]] == (saltOf[sorted[i-1]]+1)%buckets {
+			inTurn++
+		}
+	}
+	return len(sorted) >= hashedMin && (3*inTurn < 2*len(sorted) || len(inputs) >= len(sorted)+hashedMin)
 }
