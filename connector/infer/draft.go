@@ -51,7 +51,6 @@ type draft struct {
 	cellVersions    *column   // likewise
 	hbase           configs.HBase
 	qualifiers      []*column // the key columns that an HBase qualifier fills
-	qualifierParts  []configs.KeyPart
 	fixedColumns    bool      // evolve would add a column for each qualifier
 	hashed          []*column // nil means the key without the range column
 	rangeBy         *column   // nil means the first key column

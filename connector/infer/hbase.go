@@ -188,13 +188,13 @@ func (d *draft) hbaseSettings(p *page) {
 		}
 	}
 	list("row_key", d.hbase.RowKey)
-	list("qualifier", d.qualifierParts)
+	list("qualifier", d.hbase.Qualifier)
 }
 
 // fitHBase rejects a table that the given connector would misread.
 func (in *inference) fitHBase(d *draft) error {
 	switch given := in.given.HBase; {
-	case given.RowKey != nil:
+	case given.RowKey != nil || given.Qualifier != nil:
 		return errors.New("the types of its key's parts would be guesses")
 	case given.Encoding != d.hbase.Encoding:
 		return errors.New("it needs hbase.encoding: phoenix")

@@ -153,7 +153,7 @@ func (d *draft) addQualifier(puts []hbase.Record) {
 	if parts == nil {
 		parts = entireKey(qualifiers)
 	}
-	d.qualifierParts = d.addParts("qualifier", parts)
+	d.hbase.Qualifier = d.addParts("qualifier", parts)
 	d.qualifiers = d.key[first:]
 	d.warnf("the %d qualifiers of family %q look like data, so each cell becomes a row", len(qualifiers.Keys), puts[0].Family)
 }
