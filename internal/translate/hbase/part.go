@@ -130,11 +130,13 @@ func (p *part) setLength() error {
 	}
 	switch isUUID := p.typ.Kind == schema.UUID; {
 	case isUUID && p.Encoding == Text:
-		if p.Length = cmp.Or(p.Length, 36); p.Length != 32 && p.Length != 36 {
+		p.Length = cmp.Or(p.Length, 36)
+		if p.Length != 32 && p.Length != 36 {
 			return fmt.Errorf("got length %d, want 36, or 32 without hyphens", p.Length)
 		}
 	case isUUID:
-		if p.Length = cmp.Or(p.Length, 16); p.Length != 16 {
+		p.Length = cmp.Or(p.Length, 16)
+		if p.Length != 16 {
 			return fmt.Errorf("got length %d, want 16, or encoding: text", p.Length)
 		}
 	case !p.isNumber() || p.Encoding == Text:

@@ -49,7 +49,8 @@ func (p *part) appendNumber(dst, v []byte) (_ []byte, want string) {
 	}
 	switch {
 	case p.Encoding == Text:
-		if n, want = parseDigits(v, p.Length); want != "" {
+		n, want = parseDigits(v, p.Length)
+		if want != "" {
 			return nil, want
 		}
 	case len(v) == phoenixTimestampBytes:
