@@ -123,36 +123,45 @@ func TestRowKeysFillColumnsOrNameThePart(t *testing.T) {
 	}
 }
 
-// A key and those that differ from it in one byte all become different rows, or bad records.
+func TestDifferentKeysStayDifferent(t *testing.T) {
+	for i, c := range keyCases {
+		checkSimilarKeys(t, uint8(i), []byte(c[2]), 'A')
+	}
+}
+
 func FuzzDifferentKeysStayDifferent(f *testing.F) {
 	for i, c := range keyCases {
-		f.Add(uint8(i), []byte(c[2]), byte('A'))
+		f.Add(uint8(i), []byte(c[2]), byte('9'))
 	}
-	f.Fuzz(func(t *testing.T, layout uint8, key []byte, other byte) {
-		c := keyCases[int(layout)%len(keyCases)]
-		read, err := keyReader(t, c[0], strings.Replace(c[1], `salt: "computed", length: 1`, `literal: "\\x03"`, 1))
-		if err != nil || len(key) > 64 {
-			return
+	f.Fuzz(checkSimilarKeys)
+}
+
+// checkSimilarKeys requires that a key and those that differ from it in one byte all become different
+// rows, or bad records.
+func checkSimilarKeys(t *testing.T, layout uint8, key []byte, other byte) {
+	c := keyCases[int(layout)%len(keyCases)]
+	read, err := keyReader(t, c[0], strings.Replace(c[1], `salt: "computed", length: 1`, `literal: "\\x03"`, 1))
+	if err != nil || len(key) > 64 {
+		return
+	}
+	keys := [][]byte{key}
+	for i := range len(key) + 1 {
+		after := key[min(i+1, len(key)):]
+		for _, b := range [][]byte{nil, {other}, {0}, {1}, {0xff}, {'0'}, {'1'}, {'+'}, {'-'}, {' '}} {
+			keys = append(keys, slices.Concat(key[:i], b, key[i:]), slices.Concat(key[:i], b, after))
 		}
-		keys := [][]byte{key}
-		for i := range len(key) + 1 {
-			after := key[min(i+1, len(key)):]
-			for _, b := range [][]byte{nil, {other}, {0}, {1}, {0xff}, {'0'}, {'1'}, {'+'}, {'-'}, {' '}} {
-				keys = append(keys, slices.Concat(key[:i], b, key[i:]), slices.Concat(key[:i], b, after))
-			}
+	}
+	seen := map[string][]byte{}
+	for _, key := range keys {
+		row, err := read(key)
+		if err == nil && seen[row] != nil && !bytes.Equal(seen[row], key) {
+			t.Fatalf("%s: the keys %q and %q both become %s", c[1], seen[row], key, row)
+		} else if err == nil {
+			seen[row] = key
+		} else if len(key) > 0 && !strings.Contains(err.Error(), "whose part") {
+			t.Fatalf("%s: %q: got %v, want the part", c[1], key, err)
 		}
-		seen := map[string][]byte{}
-		for _, key := range keys {
-			row, err := read(key)
-			if err == nil && seen[row] != nil && !bytes.Equal(seen[row], key) {
-				t.Fatalf("%s: the keys %q and %q both become %s", c[1], seen[row], key, row)
-			} else if err == nil {
-				seen[row] = key
-			} else if len(key) > 0 && !strings.Contains(err.Error(), "whose part") {
-				t.Fatalf("%s: %q: got %v, want the part", c[1], key, err)
-			}
-		}
-	})
+	}
 }
 
 var phoenixTypes = map[string]string{
