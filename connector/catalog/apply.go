@@ -105,6 +105,15 @@ func (cmd CreateCheckpoints) apply(c *change) Result {
 	if rejected.Err() != nil {
 		return rejected
 	}
+	var starts []Position
+	for _, p := range list {
+		starts = append(starts, Position{p.Source.Topic, p.Source.Partition, p.Next})
+	}
+	if len(list) > 0 { // an instance proposes only the sources of its connector
+		if r := c.checkStartOfSums(list[0].Source.Connector, starts); r.Err() != nil {
+			return r
+		}
+	}
 	r := Result{Code: Unchanged, Values: make([]int64, len(list))}
 	for i, p := range list {
 		v, created := c.checkpoints.CreateIfAbsent(p.Source, p.Next)

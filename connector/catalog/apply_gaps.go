@@ -145,6 +145,9 @@ func (cmd StartSources) apply(c *change) Result {
 	} else if slices.ContainsFunc(cmd.At, func(p Position) bool { return p.Next < 0 || p.Partition < 0 }) {
 		return reject(Malformed, "connector %s: a partition or offset is negative", old.Name)
 	}
+	if r := c.checkStartOfSums(old.Name, cmd.At); r.Err() != nil {
+		return r
+	}
 	next := *old
 	c.addStartGaps(&next, cmd.Gaps)
 	for _, p := range cmd.At {

@@ -161,6 +161,9 @@ func (cmd BeginRebuild) apply(c *change) Result {
 	case taken || len(cmd.RetiredName()) > nameMax:
 		return reject(TableExists, "the old table cannot be kept as %s: that name is taken or too long", cmd.RetiredName())
 	}
+	if why := c.rewoundSums(cmd, old); why != "" {
+		return reject(Conflict, "table %s: %s", old.Name, why)
+	}
 	hidden := cmd.Spec
 	hidden.Name, hidden.Retain = fmt.Sprint(hiddenPrefix, cmd.New), 0 // it must accept every row
 	hidden.Expire = Expiry{}
@@ -195,6 +198,9 @@ func (cmd AdvanceRebuild) apply(c *change) Result {
 	case cmd.To.Final && slices.ContainsFunc(c.view().ConnectorsOf(r.Spec.Name), c.mayWrite):
 		return reject(Conflict, "a connector of table %s has not reached its cut", r.Spec.Name)
 	case cmd.To.Final && cmd.To.Checked != 0:
+		if why := c.unfinishedSums(r); why != "" {
+			return c.abandonRebuild(why)
+		}
 		return c.swap(r, cmd.To)
 	}
 	next := *r
@@ -275,6 +281,10 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 	retired.Name, retired.Retired, retired.Writers, retired.Rebuilt.Origin = r.RetiredName(), true, nil, 0
 	next.Name, next.FormerName, next.Retain, next.Writers = old.Name, old.FormerName, r.Spec.Retain, old.Writers
 	retired.Expire, next.Expire = Expiry{}, r.Spec.Expire
+	next.CountedTopics, next.LettersRecovered = old.CountedTopics, old.LettersRecovered
+	for _, k := range connectors {
+		retired.LoseConnector(k)
+	}
 	if n := last.Puts; n != (PutRows{}) {
 		ledger := fmt.Sprint(vacantMark, r.New)
 		next = *next.withWriter(Writer{Name: vacantMark + ledger, Ledger: ledger, Written: n.Written, Deleted: n.Deleted})

@@ -94,7 +94,8 @@ func (cmd Recover) apply(c *change) Result {
 			c.setEachProvenance(afterLostEntries)
 			c.assumeExpired()
 		}
-		if t, ok := s.TableByID(old.Table); ok && next.Asleep == nil && s.Supports(featureRecoveredWrites) {
+		c.recoverSums(&next)
+		if t, ok := s.TableByID(old.Table); ok && next.Asleep == nil && t.Schema.SumColumn() == nil && s.Supports(featureRecoveredWrites) {
 			s.Tables = put(s.Tables, t.withoutWrites(), tableID)
 		}
 	}
@@ -151,6 +152,9 @@ func (c *change) readAgain(old *Connector, from []Position) *Connector {
 		reread[p.source(old.Name)] = p.Next
 	}
 	for s, at := range c.checkpoints.Clone().All() {
+		if s.Connector == old.Name {
+			to[s] = max(to[s], c.view().RereadMin(old, s))
+		}
 		if s.Connector != old.Name || to[s] >= at {
 			continue
 		}

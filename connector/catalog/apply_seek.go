@@ -26,6 +26,9 @@ type Seek struct {
 	Force bool `json:"force,omitempty"`
 	// Gaps are the offsets below To in the sources without a checkpoint.
 	Gaps []Gap `json:"gaps,omitempty"`
+	// Ends are the ends of the logs, for a forced seek of a table with a sum. A truncated log ends below
+	// the checkpoint, and a move to its end repeats no record.
+	Ends []Position `json:"ends,omitempty"`
 }
 
 // Move is the new checkpoint of a source.
@@ -87,6 +90,9 @@ func (cmd Seek) apply(c *change) Result {
 		return reject(Stale, "connector %s has changed in the meantime: run the command again", old.Name)
 	case !cmd.Force && !old.AtCut(c.checkpoints.Get):
 		return reject(Conflict, "connector %s has not finished pausing", old.Name)
+	}
+	if r := c.checkSeekOfSums(old, cmd); r.Err() != nil {
+		return r
 	}
 	next, today := *old, old.InForce()
 	today.From = nil

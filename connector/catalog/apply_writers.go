@@ -28,6 +28,8 @@ type Writer struct {
 	// Ledger is its name in the ledgers, if that is not Name. Ledgers never lose a name, so a
 	// forgotten writer remains as a vacancy, whose name, offsets and totals the next new one takes.
 	Ledger string `json:"ledger,omitempty"`
+	// Closed is set by the recovery of a table with a sum. No request is accepted until ForgetWriter.
+	Closed bool `json:"closed,omitempty"`
 }
 
 // vacantMark starts the name of a vacancy. Requests cannot have it in their source.
@@ -44,6 +46,7 @@ func (w Writer) Source() offsets.Source {
 func (w Writer) withoutWrites() Writer {
 	last, _ := w.Last()
 	w.Writes, w.Next = nil, max(w.Next, last.First+last.Rows)
+	w.Closed = false
 	return w
 }
 
@@ -184,7 +187,7 @@ func (cmd BeginWrite) apply(c *change) Result {
 	}
 	w := t.Writer(cmd.Writer)
 	last, wrote := w.Last()
-	if wrote && (cmd.Sequence <= last.Sequence || last.Timestamp == 0) || !wrote && t.FullOfWriters() {
+	if w.Closed || wrote && (cmd.Sequence <= last.Sequence || last.Timestamp == 0) || !wrote && t.FullOfWriters() {
 		return reject(Conflict, "write %d of %s cannot begin", cmd.Sequence, cmd.Writer)
 	}
 	if !slices.ContainsFunc(t.Writers, func(o Writer) bool { return o.Name == w.Name }) {

@@ -26,7 +26,7 @@ func commands() []Command {
 		ChangeSettings{"app", 2, "beef"}, SettleSettings{"app", 2, []Position{{offsets.TopicID{7}, 3, 9}}}, ForgetSettings{"app", 2},
 		ChangeTable{"events", wider(events("events", 4, 1).Schema, "extra"), []ChangeSettings{{"app", 2, "beef"}}},
 		SettleTable{"events", 2, []SettleSettings{{"app", 2, []Position{{offsets.TopicID{7}, 3, 9}}}}},
-		SetDesired{"app", Stopped}, Seek{"app", 1, []Move{{Position{offsets.TopicID{7}, 3, 9}, "events"}}, true, nil},
+		SetDesired{"app", Stopped}, Seek{"app", 1, []Move{{Position{offsets.TopicID{7}, 3, 9}, "events"}}, true, nil, nil},
 		RecordPurge{1, true, nil}, RecordPurge{1, false, &PurgeScope{[]TabletID{2}}},
 		FinishPurge{Due: 1}, NoteDeletes{1, 2, []Checkpoint{{Next: 1}}, 3}, NoteArchive{1, Archive{"lake", 1}},
 		NoteExport{Table: 1, Location: "lake", UUID: "a", At: 1}, AwaitArchive{1, "lake", "old"}, ReleaseArchive{"events", "lake"},

@@ -153,6 +153,10 @@ type Table struct {
 	Retired bool    `json:"retired,omitempty"`
 	// Unmoved is RescuedMoves.Unmoved of the rebuild that created the table.
 	Unmoved []RescuedMove `json:"unmoved,omitempty"`
+	// Only a table with a sum gets these (sums.go). CountedTopics are the sorted topics of the connectors
+	// that it has lost. LettersRecovered is the last recovery of the dead letters or their claims.
+	CountedTopics    []string `json:"countedTopics,omitempty"`
+	LettersRecovered Micros   `json:"lettersRecovered,omitempty"`
 	// Lineage is set in the old table of a rebuild and in a restored one, from format 7 on. Read it
 	// with LineageIn.
 	Lineage string `json:"lineage,omitempty"`

@@ -40,6 +40,7 @@ type Unrecoverable struct {
 	Expired      Micros // the markers of versioned deletes up to this time may be gone
 	Deleted      Micros // the last delete by condition
 	Purged       Micros // the last purge of a table with this name or lineage
+	Sums         bool   // it has a sum column
 }
 
 // Unrecoverable describes a table as of now. The table may be from a backup of another cluster.
@@ -47,6 +48,7 @@ func (s *Snapshot) Unrecoverable(t *Table, of Cluster, now Micros) Unrecoverable
 	p := t.ProvenanceAt(s.Format, now)
 	purge, _ := s.lastPurge(t, of, 0)
 	u := Unrecoverable{Table: t.Name, DirectWrites: p.Puts, Expired: p.Expired, Deleted: p.Deleted, Purged: purge.At}
+	u.Sums = t.Schema.SumColumn() != nil
 	if t.IsSystem() {
 		u.DirectWrites = NeverWritten
 	} else if len(t.Writers) > 0 {
@@ -101,8 +103,11 @@ func (u Unrecoverable) PurgeWarnings(at Micros) []string {
 
 // WriteWarnings lists the risks of returning the table to its state at a wall-clock time.
 func (u Unrecoverable) WriteWarnings(at Micros) []string {
-	const text = "table %s may lose its direct writes after %s%s: Kafka does not have them, so repeat the puts, loads and deletes " +
+	text := "table %s may lose its direct writes after %s%s: Kafka does not have them, so repeat the puts, loads and deletes " +
 		"since then"
+	if u.Sums {
+		text += ". It may have kept some of them, and its sums would count a merge without a source twice: check the totals first"
+	}
 	switch u.DirectWrites {
 	case NeverWritten:
 		return nil

@@ -116,7 +116,8 @@ decoded with the current settings. Skipped offsets are listed by nyala gaps. POS
 	c.Flags().StringArrayVar(&o.to, "to", nil, "the new `position`; repeat it for several partitions")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the moves without applying them")
 	c.Flags().BoolVar(&o.yes, "yes", false, "skip confirmation")
-	c.Flags().BoolVar(&o.force, "force", false, "seek although the pause cannot finish, because Kafka has lost records in flight")
+	c.Flags().BoolVar(&o.force, "force", false, "seek although the pause cannot finish, because Kafka has lost records in flight, "+
+		"or a table with sums cannot check the position")
 	c.Flags().BoolVar(&o.asJSON, "json", false, "print the moves as JSON")
 	c.RunE = p.target(c).withClient(func(ctx context.Context, client *api.Client, args []string) error {
 		return p.seek(ctx, client, args[0], o)

@@ -198,7 +198,10 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 	case r.Rows == 0:
 		text = "no rows"
 	case r.Before == r.Rows:
-		text = fmt.Sprintf("already loaded (%s, %s), so nothing was written; pass --again to reload it", text, instant(r.Timestamp))
+		text = fmt.Sprintf("already loaded (%s, %s), so nothing was written", text, instant(r.Timestamp))
+		if !l.Adds() {
+			text += "; pass --again to reload it"
+		}
 	case l.Dry:
 		text += " checked, nothing written"
 	case r.Before > 0:
@@ -206,14 +209,22 @@ func (p *program) loadFile(ctx context.Context, l *load.Loader, name string) err
 	default:
 		text += fmt.Sprintf(" loaded (%s)", l.Op)
 	}
+	_, err = fmt.Fprintf(p.stdout, "%s: %s\n", name, text+loadNotes(l, r))
+	return err
+}
+
+// loadNotes returns the clauses that follow the result of a file.
+func loadNotes(l *load.Loader, r load.Result) (text string) {
 	if r.FromPath != "" {
 		text += "; " + r.FromPath + " from the path"
 	}
 	if r.Ignored > 0 {
 		text += fmt.Sprintf("; %s had no effect: %s", count(r.Ignored), whyIgnored(l))
 	}
-	_, err = fmt.Fprintf(p.stdout, "%s: %s\n", name, text)
-	return err
+	if r.Overflowed > 0 {
+		text += fmt.Sprintf("; an earlier run left out at least %s that would overflow a sum", plural(r.Overflowed, "row"))
+	}
+	return text
 }
 
 // openToLoad opens a file. A load reads the file three times, so a pipe is copied to a temporary

@@ -21,6 +21,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/rowfile"
 	"nyala/internal/wait"
+	"nyala/store/schema"
 )
 
 // Options configure a load.
@@ -43,6 +44,7 @@ type Loader struct {
 	Versioned bool // the table has a version column
 	Detail    api.TableDetail
 	client    *api.Client
+	sum       string // a sum column to which the load adds, or ""
 }
 
 // Result is the outcome of loading a file.
@@ -53,7 +55,8 @@ type Result struct {
 	Timestamp int64 // all rows are visible from this timestamp on
 	Begun     bool  // rows may have been written, by this run or an earlier one
 
-	FromPath string // the columns that were filled from the file's path, separated by commas
+	Overflowed int64  // at least so many rows of Before were rejected, because a sum would overflow
+	FromPath   string // the columns that were filled from the file's path, separated by commas
 }
 
 // position is the progress of a load. The decimal digits of a sequence number encode its three
@@ -101,8 +104,16 @@ func New(ctx context.Context, o Options) (l *Loader, err error) {
 	if l.File.Columns, err = api.ParseColumns(table.Schema.Columns); err != nil {
 		return nil, err
 	}
+	for _, c := range table.Schema.Columns {
+		if o.Op == "merge" && c.Merge == string(schema.MergeSum) {
+			l.sum = cmp.Or(l.sum, c.Name)
+		}
+	}
 	return l, nil
 }
+
+// Adds reports whether the load adds to a sum column, so that a file cannot be loaded again.
+func (l *Loader) Adds() bool { return l.sum != "" }
 
 func (l *Loader) path(below string) string { return "/api/v1/tables/" + l.Table + below }
 
@@ -124,24 +135,9 @@ func (l *Loader) Load(ctx context.Context, file *io.SectionReader) (r Result, er
 	if err != nil {
 		return r, err
 	}
-	var known api.WriteSource
-	if err := l.retry(ctx, func() error { return l.client.Get(ctx, l.path("/sources/"+source), nil, &known) }); err != nil {
+	at, done, err := l.resume(ctx, source, &r)
+	if err != nil || done {
 		return r, err
-	}
-	var at position
-	if n := len(known.Writes); n > 0 {
-		last := known.Writes[n-1]
-		at = positionOf(last.Sequence)
-		switch {
-		case last.Timestamp == 0: // resend this part
-			r.Before, r.Begun = at.rows-last.Rows, true
-		case !at.last:
-			r.Before, r.Begun = at.rows, true
-		case l.Again:
-			at = position{pass: at.pass + 1}
-		default:
-			return Result{Rows: at.rows, Before: at.rows, Timestamp: last.Timestamp}, nil
-		}
 	}
 	if r.Rows, err = l.check(ctx, file, at.rows); err != nil {
 		return r, err
@@ -168,6 +164,34 @@ func (l *Loader) Load(ctx context.Context, file *io.SectionReader) (r Result, er
 		}
 	}
 	return r, err
+}
+
+// resume returns where the load of a source continues, and adds what earlier runs did to r.
+func (l *Loader) resume(ctx context.Context, source string, r *Result) (at position, done bool, _ error) {
+	var known api.WriteSource
+	err := l.retry(ctx, func() error { return l.client.Get(ctx, l.path("/sources/"+source), nil, &known) })
+	if err != nil || len(known.Writes) == 0 {
+		return at, false, err
+	}
+	last := known.Writes[len(known.Writes)-1]
+	at = positionOf(last.Sequence)
+	switch {
+	case last.Timestamp == 0: // resend this part
+		r.Before, r.Begun = at.rows-last.Rows, true
+	case !at.last:
+		r.Before, r.Begun = at.rows, true
+	case l.Again && l.Adds():
+		return at, false, fmt.Errorf("it was merged before, and column %s is a sum, so --again would count its rows twice. If that is "+
+			"intended, first run nyala table delete-source %s %s", l.sum, l.Table, source)
+	case l.Again:
+		return position{pass: at.pass + 1}, false, nil
+	default:
+		*r, done = Result{Rows: at.rows, Before: at.rows, Timestamp: last.Timestamp}, true
+	}
+	for _, w := range known.Writes {
+		r.Overflowed += w.Rejected
+	}
+	return at, done, nil
 }
 
 // sourceOf derives a source name from a file's bytes, and from the options and directories that

@@ -139,20 +139,44 @@ func (e *RowError) Error() string { return e.Text }
 // locate rewrites an error that names a line of the part to name the position in the file.
 func (p *parts) locate(err error) error {
 	var remote *api.RemoteError
-	if !errors.As(err, &remote) || remote.Code != "bad_row" {
+	if errors.As(err, &remote) && remote.Code == "overflow" && remote.Rows != nil {
+		return p.locateOverflows(remote)
+	}
+	if remote == nil || remote.Code != "bad_row" {
 		return err
 	}
 	position, missing := remote.Position, remote.MissingColumn
 	if position == 0 {
 		position, missing = codes.OfReleasedBadRow(remote.Message)
 	}
+	place, ok := p.placeOf(position)
+	if !ok {
+		return err
+	}
+	_, cause, _ := strings.Cut(remote.Message, ": ")
+	return &RowError{Text: fmt.Sprintf("%s %d: %s", p.in.Unit(), place, cause), MissingColumn: missing}
+}
+
+// placeOf converts a position in the part to one in the file.
+func (p *parts) placeOf(position int64) (int64, bool) {
 	row := int(position - 1)
 	if p.typed == nil {
 		row = slices.Index(p.lines, position)
 	}
 	if row < 0 || row >= len(p.places) {
-		return err
+		return 0, false
 	}
-	_, cause, _ := strings.Cut(remote.Message, ": ")
-	return &RowError{Text: fmt.Sprintf("%s %d: %s", p.in.Unit(), p.places[row], cause), MissingColumn: missing}
+	return p.places[row], true
+}
+
+// locateOverflows lists the rows that overflowed. A resumed load continues after their part.
+func (p *parts) locateOverflows(remote *api.RemoteError) error {
+	text := fmt.Appendf(nil, "%d of the first %d rows would overflow a sum, and only the others were written. A resumed load skips "+
+		"them, so widen the column, and load them from another file:", remote.Rejected, p.rows)
+	for _, row := range *remote.Rows {
+		if place, ok := p.placeOf(row.Position); ok {
+			text = fmt.Appendf(text, "\n  %s %d: %s", p.in.Unit(), place, row.Message)
+		}
+	}
+	return &RowError{Text: string(text)}
 }

@@ -79,13 +79,18 @@ func (r *Reader) SettleTable(ctx context.Context, table string, at int64) (*Sett
 	return s, nil
 }
 
-// CountPuts adds the rows that puts have sent to a tablet, at least up to the timestamp, to sum.
-func (r *Reader) CountPuts(ctx context.Context, s *Settled, id catalog.TabletID, sum *catalog.PutRows) error {
+// SettledLedger reads the ledger of a tablet, which may be asleep, as of the timestamp or later.
+func (r *Reader) SettledLedger(ctx context.Context, s *Settled, id catalog.TabletID) ([]LedgerEntry, error) {
 	at, closed := s.Timestamp, uint64(0)
 	if content := cmp.Or(contentOf(r.Node.Catalog(), id), contentOf(s.View, id)); content != nil {
 		at, closed = int64(content.Last), content.Closed
 	}
-	ledger, err := r.ledgerAt(ctx, id, at, closed)
+	return r.ledgerAt(ctx, id, at, closed)
+}
+
+// CountPuts adds the rows that puts have sent to a tablet, at least up to the timestamp, to sum.
+func (r *Reader) CountPuts(ctx context.Context, s *Settled, id catalog.TabletID, sum *catalog.PutRows) error {
+	ledger, err := r.SettledLedger(ctx, s, id)
 	for _, l := range ledger {
 		if l.Source.OfPuts() && batch.Op(l.Source.Partition) == batch.Delete {
 			sum.Deleted += l.Next % offsets.PutEpoch

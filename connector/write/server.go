@@ -390,6 +390,10 @@ func (q *request) lookUpWrite(t *catalog.Table) (k catalog.Write, begun bool, er
 	switch {
 	case q.dry, q.source == "":
 		return catalog.Write{}, false, nil
+	case w.Closed:
+		err = web.Errorf(http.StatusConflict, "sequence_cancelled", "source %s: a recovery may have lost parts of its requests, and the "+
+			"table's sums would count the other parts twice. Check the totals, and send only new rows: under another source, or after "+
+			"nyala table delete-source %s '%[1]s'", q.source, t.Name)
 	case begun && k.Sum != q.sum:
 		err = conflict("sequence_reused", "the number was used with another body, op or option. For new rows, use a number above %d",
 			last.Sequence)

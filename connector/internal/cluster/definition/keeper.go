@@ -132,7 +132,7 @@ func (k *Keeper) chooseLocked(view *catalog.Snapshot) *Running {
 	case newest.Number == 0: // there is nothing else to run, and the leader reports what the tables cannot follow
 		r.Proposes = true
 	default:
-		if no := slices.Concat(rejections(file.Wanted, view, k.mu.fitting), outdatedDrops(file, view),
+		if no := slices.Concat(rejections(file.Wanted, view, k.mu.fitting), outdatedDrops(file, view), sumRejections(file.Config, view),
 			creationRejections(r.Config, file.Config), outdatedSkips(r.Config, file.Config)); len(no) > 0 {
 			r.Errors = append([]string{fmt.Sprintf("the definition in its configuration file is rejected: %s; %s "+
 				"(nyala config check FILE --server HOST:PORT shows the lines)", no[0].Message, no[0].Hint)}, r.Errors...)

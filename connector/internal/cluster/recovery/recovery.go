@@ -190,20 +190,31 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 		}
 	}
 	r.warnOfWrites(p, view, clock)
+	r.planRewinds(ctx, p, view)
+	return p, nil
+}
+
+// planRewinds adds the connectors that must read records again.
+func (r *Recoverer) planRewinds(ctx context.Context, p *recoveryPlan, view *catalog.Snapshot) {
 	checkpoints := r.catalog.Checkpoints()
 	for _, k := range view.Connectors {
 		table, _ := view.Table(k.Table)
 		if rewind := p.rewindOf(k, table, checkpoints); rewind != nil {
+			var needSeek []ingest.RereadSource
+			if table.Schema.SumColumn() != nil {
+				p.limitToSums(view, k, rewind)
+			} else {
+				needSeek = p.beforeSeeks(k)
+			}
 			p.checkReread(k, table, rewind)
 			p.command.Connectors = append(p.command.Connectors, *rewind)
 			p.Records = append(p.Records, r.missing(ctx, view, k, rewind.From)...)
-			for _, m := range r.describe(ctx, view, k, p.beforeSeeks(k)) {
+			for _, m := range r.describe(ctx, view, k, needSeek) {
 				m.NeedsSeek = true
 				p.Records = append(p.Records, m)
 			}
 		}
 	}
-	return p, nil
 }
 
 // membersOf returns the members in a group's log, which may be newer than the catalog.

@@ -29,6 +29,7 @@ func (r *Recoverer) warnOfWrites(p *recoveryPlan, view *catalog.Snapshot, clock 
 			p.Losses = append(p.Losses, u.WriteWarnings(catalog.Micros(r.TimeOf(int64(until))))...)
 			p.Losses = append(p.Losses, u.PurgeWarnings(until)...)
 		}
+		p.warnOfSums(t)
 	}
 	if p.Catalog != "" {
 		p.Losses = append(p.Losses, fmt.Sprintf("the catalog may lack what happened after %s, including a table's first put: repeat the "+

@@ -5,6 +5,7 @@ package seek
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -56,11 +57,12 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 	if err != nil {
 		return plan, err
 	}
-	moves, gaps, err := targets.resolve(ctx, o)
+	command, err := s.command(ctx, k, req, targets, o)
 	if err != nil {
 		return plan, err
 	}
-	plan = s.plan(k, moves, gaps, o)
+	moves := command.To
+	plan = s.plan(k, moves, command.Gaps, o)
 	isNew := func(m catalog.Move) bool {
 		return !slices.ContainsFunc(k.InForce().From, func(p catalog.Position) bool { return p.Topic == m.Topic })
 	}
@@ -72,7 +74,6 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 	if req.DryRun || len(moves) == 0 && (k.Desired == catalog.Running || k.AtCut(o.Checkpoint)) {
 		return plan, nil
 	}
-	command := catalog.Seek{Connector: name, Version: cmp.Or(req.IfVersion, plan.Version), To: moves, Force: req.Force, Gaps: gaps}
 	if err := s.commit(ctx, command); err != nil {
 		return plan, err
 	}
@@ -80,6 +81,23 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 	s.awaitCut(ctx, k, true) // so that the caller usually sees the gaps; the leader finishes in any case
 	plan.Applied = true
 	return plan, nil
+}
+
+// command resolves a request. It checks the table's sums, so that a dry run is rejected too.
+func (s *Server) command(ctx context.Context, k *catalog.Connector, req api.SeekRequest, t targets, o ingest.Options) (catalog.Seek,
+	error) {
+	c, err := t.resolve(ctx, o)
+	if err != nil {
+		return c, err
+	}
+	c.Connector, c.Version, c.Force = k.Name, cmp.Or(req.IfVersion, k.InForce().Version), req.Force
+	if !req.Force || s.System.Catalog.Snapshot().SumOf(k.Table) == nil {
+		c.Ends = nil
+	}
+	if rejected, ok := errors.AsType[*catalog.RefusedError](s.System.Catalog.CheckSums(c)); ok {
+		return c, web.Errorf(http.StatusBadRequest, "may_count_twice", "%s", rejected.Reason)
+	}
+	return c, nil
 }
 
 // awaitCut waits briefly until a paused connector has no pending version and, unless force is set,

@@ -82,41 +82,43 @@ func parsePosition(text string, now time.Time) *position {
 	return nil
 }
 
-// resolve returns the checkpoints that change, and the gaps below those that are new.
-func (t targets) resolve(ctx context.Context, o ingest.Options) (moves []catalog.Move, gaps []catalog.Gap, _ error) {
+// resolve returns a command with the checkpoints that change, the gaps below those that are new, and
+// the ends of the logs.
+func (t targets) resolve(ctx context.Context, o ingest.Options) (c catalog.Seek, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
 	defer cancel()
 	logs, err := ingest.OpenLogs(ctx, o)
 	if err != nil {
-		return nil, nil, kafkaError(o, err)
+		return c, kafkaError(o, err)
 	}
 	defer logs.Close()
 	if err := t.check(logs.Partitions, o); err != nil {
-		return nil, nil, err
+		return c, err
 	}
 	for _, p := range logs.Partitions {
+		c.Ends = append(c.Ends, catalog.Position{Topic: p.Source.Topic, Partition: p.Source.Partition, Next: p.Next})
 		to := cmp.Or(t.each[partition{p.Topic, p.Source.Partition}], t.others)
 		if to == nil {
 			continue
 		}
 		next, err := to.offsetIn(ctx, logs, p, o)
 		if err != nil {
-			return nil, nil, err
+			return c, err
 		}
 		from, started := o.Checkpoint(p.Source)
 		m := catalog.Move{Position: catalog.Position{Topic: p.Source.Topic, Partition: p.Source.Partition, Next: next}, Name: p.Topic}
 		if !started || from != next {
-			moves = append(moves, m)
+			c.To = append(c.To, m)
 		}
 		if !started && p.First < next {
 			g := catalog.Gap{Skip: catalog.Skip{Move: m, First: p.First}, Reason: catalog.SkipReason}
 			if commit, err := logs.Commit(ctx, p); err == nil && commit == next { // as after a move to a mirror
 				g.Reason = ingest.GapGroupCommit
 			}
-			gaps = append(gaps, g)
+			c.Gaps = append(c.Gaps, g)
 		}
 	}
-	return moves, gaps, nil
+	return c, nil
 }
 
 // check rejects partitions that the connector does not read. It also rejects a request for only a

@@ -56,6 +56,7 @@ func newConverter(old *schema.Schema, r *catalog.BeginRebuild) *converter {
 		return !slices.Contains(to.Key, k) || !to.Columns[k].Type.Holds(old.Columns[p].Type)
 	})
 	c.collides = c.collides && to.CellVersionsColumn() < 0 // the rows would be combined
+	c.collides = c.collides && !old.Combines()             // the totals of all but one row would be lost
 	var connectors []ingest.Settings
 	for _, name := range slices.Backward(slices.Sorted(maps.Keys(r.Settings))) {
 		s, err := control.ParseSettings(r.Settings[name])

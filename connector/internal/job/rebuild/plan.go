@@ -62,6 +62,7 @@ type Plan struct {
 func (p *Plan) Check(ctx context.Context) (notes []string, no []configs.Rejection) {
 	p.mapColumns()
 	p.checkCells()
+	p.checkMerges()
 	if p.no != nil {
 		return nil, p.no
 	}

@@ -74,7 +74,7 @@ type unclaimedLetters struct {
 }
 
 func (r *Replay) letters(ctx context.Context) (*unclaimedLetters, error) {
-	total, err := r.countLetters(ctx)
+	total, err := r.count(ctx, schema.DeadLettersTable, r.request.Where...) // including the claimed ones
 	if err != nil {
 		return nil, err
 	}
@@ -101,9 +101,9 @@ func (r *Replay) letters(ctx context.Context) (*unclaimedLetters, error) {
 	}, nil
 }
 
-// countLetters counts the selected dead letters, including the claimed ones.
-func (r *Replay) countLetters(ctx context.Context) (n int64, _ error) {
-	rows, err := r.Reader.Rows(ctx, schema.DeadLettersTable, query.Request{Count: true, Where: r.request.Where})
+// count counts the matching rows of a table.
+func (r *Replay) count(ctx context.Context, table string, where ...string) (n int64, _ error) {
+	rows, err := r.Reader.Rows(ctx, table, query.Request{Count: true, Where: where})
 	if err != nil {
 		return 0, err
 	}

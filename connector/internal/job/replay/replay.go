@@ -69,8 +69,9 @@ type Replay struct {
 	report   func(api.Replay) error
 	shown    job.Progress
 
-	forgotten  map[string]forgottenDeletes // by connector
-	overflowed int64                       // own claims that were released
+	forgotten   map[string]forgottenDeletes // by connector
+	overflowed  int64                       // own claims that were released
+	lacksClaims map[string]bool             // by connector: the result of findLostClaims
 }
 
 // Options are the dependencies of a Replayer.
@@ -136,7 +137,7 @@ func (s *Replayer) Begin(request Request, report func(api.Replay) error) (*Repla
 
 func (s *Replayer) newReplay(request Request) *Replay {
 	r := &Replay{Replayer: s, request: request, judges: map[string]*ingest.Judge{}, why: map[string]string{}}
-	r.forgotten = map[string]forgottenDeletes{}
+	r.forgotten, r.lacksClaims = map[string]forgottenDeletes{}, map[string]bool{}
 	r.writer = &ingest.ClaimWriter{Ledger: s.ledger}
 	r.writer.TableWriter = ingest.TableWriter{Router: s.Router(), Write: r.write, EntryRows: s.Breaks.EntryRows}
 	return r
@@ -211,6 +212,9 @@ func (r *Replay) step(ctx context.Context, letters *unclaimedLetters) (claims *b
 		l := letters.letter()
 		verdict, table, err := r.judge(ctx, letters.connector(), l)
 		if err != nil {
+			return claims, held, err
+		}
+		if err := r.checkSums(ctx, letters, table, &verdict); err != nil {
 			return claims, held, err
 		}
 		r.checkForgotten(letters, table, &verdict)

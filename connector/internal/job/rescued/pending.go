@@ -74,8 +74,12 @@ func Changes(before *decode.Options, at int, after *decode.Options, column int) 
 	return before.Rescue != "" && CanTake(after, column) && (at < 0 || reading(before, at, false) != reading(after, column, false))
 }
 
-// CanTake reports whether a move can change a column: it has a field, or is the rescue column.
+// CanTake reports whether a move can change a column: it has a field, or is the rescue column. A column
+// with a merge rule takes nothing, because a row has only the last of the values that were rescued.
 func CanTake(o *decode.Options, column int) bool {
+	if o.Schema.Columns[column].Merge != "" {
+		return false
+	}
 	return o.Rescue != "" && (o.Path(column) != nil || o.Schema.Columns[column].Name == o.Rescue)
 }
 

@@ -180,6 +180,9 @@ func (p *plan) findSecrets(known []configs.Connector) error {
 		case len(k.Versions) > 0 && k.Versions[0].Version <= needed && !slices.ContainsFunc(p.definition.Connectors, lacks):
 			kept = append(kept, k)
 		case p.wasRemoved(k.Name):
+			if i := slices.IndexFunc(p.Tables, func(t catalog.Table) bool { return t.Name == k.Table }); i >= 0 {
+				p.Tables[i].LoseConnector(&k.Connector)
+			}
 			p.warn("the removed connector %s is restored without checkpoints and dead letters, "+
 				"and direct writes no longer hash its columns, unless you pass its hash_secret", k.Name)
 		default:

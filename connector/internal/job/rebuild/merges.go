@@ -1,0 +1,33 @@
+package rebuild
+
+// Columns with a merge rule. A pass copies their values with upserts, which do not combine.
+
+import "nyala/store/schema"
+
+// checkMerges rejects the conversions after which a copied value is not the result of its rule, and
+// describes the rules that change.
+func (p *Plan) checkMerges() {
+	for i, c := range p.Command.Spec.Schema.Columns {
+		was := p.Table.Newest().ByID(p.Command.Sources[i].Column)
+		switch {
+		case was == nil:
+		case was.Merge != c.Merge && c.Merge == "":
+			p.note("column %s loses merge: %s, so the next merge replaces its value", c.Name, was.Merge)
+		case was.Merge != c.Merge:
+			p.note("column %s gets merge: %s, which starts from the stored values, not from the earlier records", c.Name, c.Merge)
+			if p.Pending[was.ID] {
+				p.reject([]string{"columns", c.Name}, "first move them with a rebuild that lacks the rule, or add a new column",
+					"column %s may have rescued values, which a column with a merge rule cannot take", c.Name)
+			}
+		case (c.Merge == schema.MergeMin || c.Merge == schema.MergeMax) && !keepsOrder(was.Type, c.Type):
+			p.reject([]string{"columns", c.Name}, newTable, "column %s has merge: %s, and %s is ordered differently from %s",
+				c.Name, c.Merge, c.Type, was.Type)
+		}
+	}
+}
+
+// keepsOrder reports whether a conversion keeps the order of all values.
+func keepsOrder(from, to schema.Type) bool {
+	numeric := func(t schema.Type) bool { return isNumber(t) || t.Kind == schema.Timestamp || t.Kind == schema.Date }
+	return from == to || numeric(from) && numeric(to)
+}

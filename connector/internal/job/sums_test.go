@@ -1,0 +1,437 @@
+package job_test
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/clustertest"
+	replays "nyala/connector/internal/job/replay"
+	"nyala/connector/load"
+	"nyala/offsets"
+)
+
+const (
+	sumsHead = "cluster:\n  name: test\n  replicas: %d\n  nodes:\n%s\nkafka: {brokers: [%s]}\n"
+
+	// sumsDefinition adds up n by id. A record with another field is a dead letter.
+	sumsDefinition = `tables:
+  - name: events
+    columns: [{name: id, type: int64}, {name: n, type: int64, nullable: true, merge: sum}]
+    primary_key: [id]
+    hash: {buckets: 1}
+connectors: [{name: app, topics: [app], table: events, write: merge, on_unknown_field: dead_letter}]
+`
+	sumRule, countsTwice    = ", merge: sum", "could count records twice"
+	addOne, addHundredLater = `{"id":1,"n":1}`, `{"id":1,"n":100,"m":100}`
+)
+
+// sums is a cluster with a variant of sumsDefinition.
+type sums struct {
+	*clustertest.Cluster
+	text string // of the definition in force
+	via  string // the node that is queried
+	sent int64  // records in the topic
+}
+
+// withSums runs a test on one node, after it has read three records. edits are pairs of old and new text.
+func withSums(t *testing.T, test func(c *sums), edits ...string) { withSumsOn(t, 1, 1, test, edits...) }
+
+func withSumsOn(t *testing.T, nodes, replicas int, test func(c *sums), edits ...string) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &sums{text: strings.NewReplacer(edits...).Replace(sumsDefinition), via: "n1"}
+		c.Cluster = clustertest.NewOf(t, nodes, replicas, 1, sumsHead+c.text,
+			kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
+		c.AllowVault()
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitRevision(1)
+		c.ingest(addOne, addOne, addOne)
+		test(c)
+	})
+}
+
+func (c *sums) produce(values ...string) {
+	c.Send(0, values...)
+	c.sent += int64(len(values))
+}
+
+func (c *sums) ingest(values ...string) {
+	c.T.Helper()
+	c.produce(values...)
+	c.AwaitRead(c.via, 0, c.sent)
+}
+
+func (c *sums) wantTotal(n int) {
+	c.T.Helper()
+	c.WantEvents(c.via, []string{fmt.Sprint(n)}, "n")
+}
+
+func (c *sums) edited(edits ...string) api.ApplyRequest {
+	return clustertest.Replacing(strings.NewReplacer(edits...).Replace(c.text))
+}
+
+func (c *sums) change(edits ...string) {
+	c.T.Helper()
+	c.text = c.edited(edits...).Text
+	c.Apply(c.edited())
+}
+
+func (c *sums) beginRebuild(edits ...string) (api.Plan, error) {
+	req := c.edited(edits...)
+	req.Rebuild = true
+	return c.Submit(c.via, req)
+}
+
+// rebuild returns the warnings.
+func (c *sums) rebuild(edits ...string) string {
+	c.T.Helper()
+	plan, err := c.beginRebuild(edits...)
+	c.Must(err)
+	c.AwaitRebuild(c.via)
+	c.text = c.edited(edits...).Text
+	return fmt.Sprint(plan.Warnings)
+}
+
+// wantText expects an error or a message with a text.
+func (c *sums) wantText(got any, text string) {
+	c.T.Helper()
+	if !strings.Contains(fmt.Sprint(got), text) {
+		c.T.Fatalf("got %v, want %q", got, text)
+	}
+}
+
+func (c *sums) wantNoSeek(req api.SeekRequest, text string) {
+	c.T.Helper()
+	_, err := c.TrySeek(req)
+	clustertest.WantRemote(c.T, err, "may_count_twice", text)
+}
+
+func (c *sums) replay() api.Replay {
+	c.T.Helper()
+	out, err := c.ReplayOn(c.via, replays.Request{})
+	c.Must(err)
+	return out
+}
+
+func (c *sums) load(op string, again bool, file string) error {
+	l, err := load.New(c.T.Context(), load.Options{Table: "events", Op: op, Again: again, Progress: func(_, _ int64) {},
+		Connect: func(context.Context) (*api.Client, error) { return c.AsAdmin(c.via, true), nil }})
+	c.Must(err)
+	_, err = l.Load(c.T.Context(), io.NewSectionReader(strings.NewReader(file), 0, int64(len(file))))
+	return err
+}
+
+// restoreBetweenCheckpoints leaves the table with a fourth record, above its checkpoint.
+func (c *sums) restoreBetweenCheckpoints() {
+	c.BackUpAround("backup.listed", func() { c.ingest(addOne) })
+	c.ReplaceCluster(1)
+	c.Restore(api.RestoreRequest{})
+}
+
+func TestSumsRejectSeekBack(t *testing.T) {
+	withSums(t, func(c *sums) {
+		const remedy, offsets = "Seek to app:0:3 or later", "/connect/connectors/app/offsets"
+		c.wantNoSeek(api.SeekRequest{To: api.SeekEarliest, DryRun: true}, remedy)
+		c.SetDesired(catalog.Stopped)
+		time.Sleep(5 * time.Second) // until it has left its group
+		c.Must(c.KafkaAdmin().CommitAllOffsets(c.T.Context(), c.Config.Connectors[0].ConsumerGroup,
+			kadm.OffsetsList{{Topic: "app", At: 2, LeaderEpoch: -1}}.Offsets()))
+		for _, to := range []string{api.SeekEarliest, api.SeekGroup, api.SeekStartFrom, "-1h"} {
+			c.wantNoSeek(api.SeekRequest{To: to, Force: true}, remedy)
+		}
+		c.wantText(c.Request("n1", http.MethodDelete, offsets).Body, remedy)
+		c.wantText(c.Serve(c.T.Context(), "n1", http.MethodPatch, offsets,
+			`{"offsets":[{"partition":{"kafka_topic":"app","kafka_partition":0},"offset":{"kafka_offset":2}}]}`).Body, remedy)
+
+		// A node may have planned the seek before the table had a sum.
+		k, _ := c.Nodes["n1"].Catalog.Snapshot().Connector("app")
+		_, err := c.Nodes["n1"].System.Commit(c.T.Context(), catalog.Seek{Connector: "app", Version: k.InForce().Version,
+			To: []catalog.Move{{Position: catalog.Position{Topic: k.Known[0].ID}}}})
+		c.wantText(err, remedy)
+
+		c.produce(addOne, addOne)
+		c.Seek(api.SeekRequest{To: api.SeekLatest})
+		c.wantNoSeek(clustertest.ToOffset(0, 2), remedy)
+		c.Seek(clustertest.ToOffset(0, 4)) // undoes half of the skip
+		c.ResumeTo(5)
+		c.wantTotal(4)
+	})
+}
+
+func TestSumsAreExactAboveRestoredCheckpoint(t *testing.T) {
+	withSums(t, func(c *sums) {
+		c.restoreBetweenCheckpoints()
+		c.wantNoSeek(api.SeekRequest{Force: true}, "app:0:4")
+
+		with := c.text
+		c.text, _, _ = strings.Cut(with, "connectors:")
+		c.change()
+		c.awaitRemoval()
+		_, err := c.beginRebuild("buckets: 1", "buckets: 2")
+		c.Must(err)
+		c.AwaitRebuild("n1", countsTwice, "app:0:4")
+
+		c.text = with
+		c.change()
+		c.ResumeConnector("app")
+		c.ingest(addOne)
+		c.wantTotal(5)
+	})
+}
+
+func (c *sums) awaitRemoval() {
+	c.AwaitThat("the connector is removed", func() bool { return c.Nodes["n1"].Catalog.Snapshot().Connectors[0].Removed })
+}
+
+func TestSumsAddedDuringRewind(t *testing.T) {
+	withSums(t, func(c *sums) {
+		c.ingest(addHundredLater)
+		c.Seek(api.SeekRequest{To: api.SeekEarliest})
+		_, err := c.beginRebuild("nullable: true", "nullable: true"+sumRule)
+		c.wantText(err, "First let it read up to app:0:4")
+
+		c.change("true}]", "true}, {name: m, type: int64, nullable: true, merge: sum}]")
+		c.wantText(c.replay().Refused, "the connector was rewound")
+		c.ResumeTo(4)
+		c.replay()
+		c.WantColumn("events", "m", "100")
+	}, sumRule, "")
+}
+
+func TestSumsHaveOneConnectorForEachTopic(t *testing.T) {
+	withSums(t, func(c *sums) {
+		c.WantRejection(c.edited("name: app", "name: renamed"), "with connector app")
+		c.WantRejection(clustertest.Adding("connectors: [{name: b, topics_regex: 'a.*', table: events, write: merge}]"), countsTwice)
+		c.Reload(c.EditedFile("name: app", "name: renamed"), "n1")
+		c.AwaitStatusText(false, "shares topic app")
+		c.Reload(c.Config, "n1")
+
+		c.Apply(clustertest.Adding(`connectors: [{name: b, topics_regex: 'l.*', table: events, write: merge},
+  {name: c, topics_regex: '.*r', table: events, write: merge}]`))
+		c.ProduceTo("later", kgo.StringRecord(addOne))
+		c.AwaitStatusText(false, "has read topic later")
+		time.Sleep(5 * time.Second)
+		c.wantTotal(4)
+	})
+}
+
+func TestSumsStopConnectorThatWasReplacedEarlier(t *testing.T) {
+	withSums(t, func(c *sums) {
+		c.change("name: app", "name: renamed")
+		c.awaitRemoval()
+		time.Sleep(10 * time.Second)
+		c.wantText(c.rebuild("nullable: true", "nullable: true"+sumRule), "starts from the stored values")
+		c.produce(addOne)
+		time.Sleep(10 * time.Second)
+		_, err := c.Submit("n1", c.edited("name: renamed", "name: app"))
+		c.Must(err)
+		c.AwaitStatusText(false, "seek to app:0:4")
+		c.Seek(clustertest.ToOffset(0, 4))
+		c.produce(addOne)
+		c.ResumeTo(5)
+		c.wantTotal(3)
+	}, sumRule, "")
+}
+
+func TestSumsWaitForPositionInRecreatedTopic(t *testing.T) {
+	withSums(t, func(c *sums) {
+		c.Stop("n1")
+		c.Must(c.Broker.DeleteTopic("app"))
+		c.Must(c.Broker.CreateTopic("app", 1, nil))
+		c.produce(addOne, addOne, addOne, addOne)
+		c.Start("n1")
+		c.AwaitStatusText(false, "may be a copy")
+		c.SetDesired(catalog.Paused)
+		to := clustertest.ToOffset(0, 3)
+		c.wantNoSeek(to, "--force")
+		to.Force = true
+		c.Seek(to)
+		c.ResumeTo(4)
+		c.wantTotal(4)
+	})
+}
+
+func TestSumsContinueAtEndOfTruncatedLog(t *testing.T) {
+	withSums(t, func(c *sums) {
+		c.SetDesired(catalog.Paused)
+		n := c.Nodes["n1"] // the broker cannot truncate a log, so the checkpoint is raised instead
+		c.Must(n.System.RaiseCheckpoints(c.T.Context(), 0, map[offsets.Source]int64{n.Catalog.Checkpoints()[0].Source: 9}))
+		c.wantNoSeek(api.SeekRequest{To: api.SeekEarliest, Force: true}, countsTwice)
+		c.Seek(api.SeekRequest{To: api.SeekLatest, Force: true})
+		c.produce(addOne)
+		c.ResumeTo(4)
+		c.wantTotal(4)
+	})
+}
+
+func TestSumsCountRepeatedInputOnce(t *testing.T) {
+	withSums(t, func(c *sums) {
+		const query, row, file = "op=merge&source=s&sequence=1", `{"id":1,"n":10}`, "id,n\n1,1000\n"
+		c.ingest(addHundredLater)
+		c.change("dead_letter", "ignore")
+		c.InterruptWrite(c.T.Context(), "n1", "/api/v1/tables/events/rows?"+query, row)
+		total := 1113
+		repeat := func() {
+			c.T.Helper()
+			c.ResumeConnector("app")
+			c.ingest(addOne)
+			total++
+			c.replay()
+			c.PostUntilAnswered("n1", query, row)
+			c.Must(c.load("merge", false, file))
+			c.wantText(c.load("merge", true, file), "--again would count its rows twice")
+			c.wantTotal(total)
+		}
+		c.BackUp(clustertest.Vault) // with the unfinished write
+		repeat()
+		c.ReplaceCluster(1)
+		c.wantText(c.Restore(api.RestoreRequest{}), "would count a merge without a source twice")
+		repeat()
+		c.SetDesired(catalog.Paused)
+		c.produce(addOne)
+		c.Seek(api.SeekRequest{To: api.SeekLatest})
+		repeat()
+
+		backup := c.BackUp(clustertest.Vault).Backup.ID
+		repeat()
+		c.Restore(api.RestoreRequest{Table: "events", As: "copy", Backup: backup})
+		c.ResumeConnector("app-copy")
+		time.Sleep(10 * time.Second)
+		c.replay()
+		c.WantColumn("copy", "n", fmt.Sprint(total))
+
+		c.rebuild("buckets: 1", "buckets: 2")
+		repeat()
+		c.Must(c.load("upsert", false, file))
+		c.Must(c.load("upsert", true, file))
+		c.wantTotal(1000)
+	})
+}
+
+func TestSumsResumeLoadAfterOverflow(t *testing.T) {
+	withSums(t, func(c *sums) {
+		const file = "A title\nid,n\n1,10\n1,120\n1,20\n"
+		c.wantText(c.load("merge", false, file), "line 4: column n")
+		c.Must(c.load("merge", false, file))
+		c.wantTotal(33)
+	}, "n, type: int64", "n, type: int8")
+}
+
+func TestSumsRestoreOverflowAsDeadLetter(t *testing.T) {
+	withSums(t, func(c *sums) {
+		c.BackUpAround("backup.listed", func() {
+			c.ingest(`{"id":1,"n":127}`)
+			c.ingest(addOne) // the ledger forgets the overflow
+		})
+		c.ReplaceCluster(1)
+		c.Restore(api.RestoreRequest{})
+		c.ResumeConnector("app")
+		c.change("int8", "int64")
+		c.ingest(addOne)
+		c.replay()
+		c.wantTotal(132)
+	}, "n, type: int64", "n, type: int8")
+}
+
+func TestSumsAreCopiedByRebuild(t *testing.T) {
+	withSums(t, func(c *sums) {
+		_, release := c.HoldRebuild("rebuild.advance", func(p catalog.Pass) bool { return p.Number == 1 }, func() {
+			_, err := c.beginRebuild("buckets: 1", "buckets: 2")
+			c.Must(err)
+		})
+		c.ingest(addOne)
+		release()
+		c.AwaitRebuild("n1")
+		c.ingest(addOne)
+		c.wantTotal(5)
+		old := strings.NewReplacer("events", "events_before_2", "name: app", "name: old").Replace(c.text)
+
+		c.wantText(c.rebuild(sumRule, ", merge: max"), "gets merge: max")
+		c.ingest(addOne)
+		c.wantTotal(5)
+		_, err := c.beginRebuild("n, type: int64", "n, type: string")
+		c.wantText(err, "ordered differently")
+		c.wantText(c.rebuild(", merge: max", ""), "loses merge: max")
+		c.ingest(addOne)
+		c.wantTotal(1)
+
+		_, err = c.Submit("n1", clustertest.Adding(old))
+		c.Must(err)
+		c.AwaitStatusText(false, "has records of topic app, but no checkpoints")
+		c.WantColumn("events_before_2", "n", "4")
+	})
+}
+
+func TestSumsRejectSeekBackDuringRebuild(t *testing.T) {
+	withSums(t, func(c *sums) {
+		c.SetDesired(catalog.Paused)
+		_, release := c.HoldRebuild("rebuild.advance", func(catalog.Pass) bool { return true }, func() {
+			_, err := c.beginRebuild("nullable: true", "nullable: true"+sumRule)
+			c.Must(err)
+		})
+		defer release()
+		c.wantNoSeek(api.SeekRequest{To: api.SeekEarliest}, countsTwice)
+	}, sumRule, "")
+}
+
+func TestSumsDoNotCollideInRebuild(t *testing.T) {
+	withSums(t, func(c *sums) {
+		c.ingest(`{"id":1,"v":1,"n":1}`)
+		c.text, _, _ = strings.Cut(c.text, "connectors:")
+		c.change()
+		for _, edits := range [][]string{{"[id, v]", "[id]"}, {"[id, v]", "[id]\n    version_column: v", sumRule, "", ", default: 0", ""}} {
+			_, err := c.beginRebuild(edits...)
+			c.Must(err)
+			c.AwaitRebuild("n1", "both become")
+		}
+	}, "[id]", "[id, v]", "int64},", "int64}, {name: v, type: int64, default: 0},")
+}
+
+func TestSumsTakeNoRescuedValues(t *testing.T) {
+	withSums(t, func(c *sums) {
+		c.ingest(addHundredLater, addHundredLater, `{"id":1,"k":7}`)
+		c.change("true}]", "true}, {name: m, type: int64, nullable: true, merge: sum}, {name: k, type: int64, nullable: true}]")
+		_, err := c.beginRebuild("true}]", "true, merge: sum}]")
+		c.wantText(err, "column k may have rescued values")
+		c.rebuild()
+		c.WantEvents("n1", []string{"203|NULL|7"}, "n", "m", "k")
+	}, "sum}]", "sum}, {name: r, type: json, nullable: true}]", "on_unknown_field: dead_letter", "rescue: r")
+}
+
+func TestSumsReplaceCountersOfHBase(t *testing.T) {
+	const cells = `tables:
+  - name: events
+    columns: [{name: id, type: string}, {name: n, type: int64, nullable: true, cell: "a:n"},
+      {name: version, type: int64}, {name: cells, type: json, nullable: true}]
+    primary_key: [id]
+    version_column: version
+    cell_versions: cells
+`
+	withSums(t, func(c *sums) {
+		c.ingest(clustertest.HBaseCell{Row: "r", Cell: "a:n", Timestamp: 12345}.String())
+		c.text = cells
+		c.change()
+		c.rebuild(cells, `tables:
+  - name: events
+    columns: [{name: id, type: string}, {name: n, type: int64, default: 0, merge: sum}]
+    primary_key: [id]
+    dropped_columns: [version, cells]
+`)
+		c.PostUntilAnswered("n1", "op=merge", `{"id":"r","n":2}`)
+		c.wantTotal(int(binary.BigEndian.Uint64([]byte("a:n12345"))) + 2)
+		c.AwaitHealthy("n1")
+	}, sumsDefinition, cells+"connectors: [{name: app, topics: [app], table: events, format: hbase}]")
+}
