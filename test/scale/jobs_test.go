@@ -185,11 +185,11 @@ func (j *jobs) feed(ctx context.Context) (err error) {
 }
 
 // nyala runs a command once. Unless out is nil, it decodes the last JSON value of the output.
-func (j *jobs) nyala(out any, args ...string) (usage, error) {
-	ctx, cancel := context.WithTimeout(j.t.Context(), jobTimeout)
+func (r *run) nyala(out any, args ...string) (usage, error) {
+	ctx, cancel := context.WithTimeout(r.t.Context(), jobTimeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, j.binary, args...)
-	cmd.Env, cmd.Stderr = []string{"NYALA_SERVER=" + j.client().Server}, io.MultiWriter(os.Stderr, j.report)
+	cmd := exec.CommandContext(ctx, r.binary, args...)
+	cmd.Env, cmd.Stderr = []string{"NYALA_SERVER=" + r.client().Server}, io.MultiWriter(os.Stderr, r.report)
 	text, used, err := output(cmd)
 	for values := json.NewDecoder(bytes.NewReader(text)); err == nil && out != nil && values.More(); {
 		err = values.Decode(out)

@@ -19,12 +19,16 @@ import (
 
 // workload generates records, and knows the rows that they leave. Each table has the column user.
 type workload interface {
-	// generate writes record i. It is called once for each, in order within a partition.
-	generate(r *record, i int64)
+	generator
 	// expected returns the digest of the live rows.
 	expected() digest
 	// probe returns the key that a random number selects, and its row's user, or absent.
 	probe(random int64) (k key, user int64)
+}
+
+type generator interface {
+	// generate writes record i. It is called once for each, in order within a partition.
+	generate(r *record, i int64)
 }
 
 type key map[string]any

@@ -3,6 +3,7 @@
 package scale
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -28,8 +29,10 @@ const (
 const configText = `%s
 node: {memory: %dMiB, destinations: ['%s']}
 kafka: {brokers: ['%s']}
-tables: [{name: t, %s}]
-connectors: [{name: c, edition: 2, consumer_group: %[6]s, topics: [%[6]s], table: t, write: %s, on_bad_record: fail}]
+`
+
+const definitionText = `tables: [{name: t, %s}]
+connectors: [{name: c, edition: 2, consumer_group: %[2]s, topics: [%[2]s], table: t, %s}]
 `
 
 // setup describes a cluster with one table, t, that has a replica on each node.
@@ -39,7 +42,7 @@ type setup struct {
 	replicas  int
 	memoryMiB int
 	table     string // its keys in YAML, without the name
-	deletes   bool   // whether the workload has any
+	connector string // its keys in YAML that say how it writes; "" means upserts
 	workload  workload
 }
 
@@ -67,11 +70,8 @@ func begin(t *testing.T, s setup) *run {
 	r.nodes, err = launch.NewNodes(1, s.replicas, dir)
 	must(t, err)
 	t.Cleanup(r.close)
-	write := "upsert"
-	if s.deletes {
-		write = "changes"
-	}
-	config := fmt.Appendf(nil, configText, r.nodes.Section("scale", s.replicas), s.memoryMiB, dir, brokerAddr, s.table, s.name, write)
+	config := fmt.Appendf(nil, configText, r.nodes.Section("scale", s.replicas), s.memoryMiB, dir, brokerAddr)
+	config = fmt.Appendf(config, definitionText, s.table, s.name, cmp.Or(s.connector, "write: upsert, on_bad_record: fail"))
 	must(t, os.WriteFile(r.file("nyala.yaml"), config, 0o644))
 	r.logf("%s at size %g, in %s", s.binary, *sizeFlag, dir)
 	r.start(r.nodes...)

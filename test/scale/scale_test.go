@@ -37,6 +37,7 @@ var parts = map[string]func(*testing.T){
 	"6": testUpgrades,
 
 	"baseline": func(t *testing.T) { baseline(t) },
+	"counters": testCounters,
 	"jobs":     testJobs,
 	"reads":    testReads,
 }

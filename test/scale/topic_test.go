@@ -66,7 +66,7 @@ func newTopic(t *testing.T, name string) *topic {
 }
 
 // send produces one batch of count records to each partition.
-func (p *topic) send(ctx context.Context, w workload, count int64) error {
+func (p *topic) send(ctx context.Context, w generator, count int64) error {
 	for partition := range int32(partitions) {
 		p.encode(w, p.sent+int64(partition), count)
 		if err := p.produce(ctx, partition); err != nil {
@@ -78,7 +78,7 @@ func (p *topic) send(ctx context.Context, w workload, count int64) error {
 }
 
 // encode fills p.batch with count records of one partition.
-func (p *topic) encode(w workload, first, count int64) {
+func (p *topic) encode(w generator, first, count int64) {
 	p.records = p.records[:0]
 	for n := range count {
 		p.record = record{text: p.record.text[:0]}

@@ -54,7 +54,7 @@ func testStuckReplica(t *testing.T, s setup, current string) {
 func testStuckDeletes(t *testing.T, s setup, current string) {
 	fifth := scaled(2.5e6)
 	rows := 5 * fifth
-	s.name, s.table, s.deletes = "6-deletes", accountsTable, true
+	s.name, s.table, s.connector = "6-deletes", accountsTable, "write: changes, on_bad_record: fail"
 	s.workload = newAccounts(rows, func(i int64) (int64, bool) {
 		if i < rows {
 			return i, false

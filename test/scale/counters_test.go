@@ -1,0 +1,169 @@
+//go:build scale
+
+package scale
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"regexp"
+	"slices"
+	"testing"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/internal/launch"
+	"nyala/test/foreign"
+)
+
+const (
+	countersTable = "columns: [{name: user, type: int64}, {name: events, type: int64, merge: sum}, " +
+		"{name: revenue, type: 'decimal(18,2)', merge: sum}, {name: first_visit, type: timestamp, merge: min}, " +
+		"{name: last_visit, type: timestamp, merge: max}], primary_key: [user], hash: {buckets: 4}"
+	countersMapping = ", constants: {events: 1}, fields: {first_visit: at, last_visit: at}"
+)
+
+// purchases are events of random users at random times. A user has some in each partition.
+type purchases struct {
+	users int64
+	copy  *bufio.Writer // gets each record, for DuckDB
+}
+
+func (v *purchases) generate(r *record, i int64) {
+	const firstMillis, monthMillis = 1_790_000_000_000, 30 * 86_400_000
+	r.integer("user", noise(i, 0)%v.users)
+	r.hundredths("revenue", noise(i, 1)%100_000)
+	r.timestamp("at", firstMillis+noise(i, 2)%monthMillis)
+	fmt.Fprintf(v.copy, "{%s}\n", r.text[1:]) // Flush returns the error
+}
+
+// counters is a run whose topic keeps all its purchases.
+type counters struct {
+	*run
+	python string
+}
+
+// testCounters checks the totals after kills. Then it reads the same topic with upserts and merges in
+// turn. Their rates are only reported, because they depend on the machine.
+func testCounters(t *testing.T) {
+	python, err := foreign.Python("../engines/requirements-duckdb.txt")
+	must(t, err)
+	c := counters{python: python, run: begin(t, setup{name: "counters", binary: currentBinary(t), replicas: 3, memoryMiB: 1024,
+		table: countersTable, connector: "write: merge" + countersMapping})}
+	c.topic.keep.Store(true)
+	events, err := os.Create(c.file("events.json"))
+	must(t, err)
+	defer os.Remove(events.Name())
+	defer events.Close()
+	v := &purchases{users: scaled(100e3), copy: bufio.NewWriter(events)}
+	c.ingestWithKills(v, scaled(10e6))
+	must(t, v.copy.Flush())
+	c.checkTotals()
+	c.verify()
+	c.flush()
+	c.eventually("all replicas have the same files", c.replicasAgree)
+
+	var upserts, merges time.Duration
+	for range 2 {
+		upserts += c.readAgain("upsert", regexp.MustCompile(`, merge: \w+`).ReplaceAllString(countersTable, ""))
+		merges += c.readAgain("merge", countersTable)
+	}
+	c.logf("merges have %.2f times the rate of upserts", upserts.Seconds()/merges.Seconds())
+	c.checkTotals()
+	c.checkEnd()
+}
+
+// ingestWithKills kills each node, and then all at once, while records are in flight.
+func (c counters) ingestWithKills(v *purchases, total int64) {
+	send := func(eighths int64) {
+		for until := total / partitions * eighths / 8 * partitions; c.topic.sent < until; {
+			must(c.t, c.topic.send(c.t.Context(), v, min(batchRecords, (until-c.topic.sent)/partitions)))
+		}
+	}
+	for i, killed := range []launch.Nodes{c.nodes[:1], c.nodes[1:2], c.nodes[2:], c.nodes} {
+		before := c.topic.sent
+		send(int64(2*i + 1))
+		c.watch(func(stored int64) bool { return stored > before })
+		for _, n := range killed {
+			c.kill(n)
+			c.logf("killed %s at %d of %d records", n.ID, c.history.stored(), c.topic.sent)
+		}
+		send(int64(2*i + 2))
+		if len(killed) == 1 {
+			c.awaitStored(c.topic.sent)
+		}
+		c.start(killed...)
+		c.await("a healthy cluster", c.healthy)
+	}
+	c.await("the last checkpoints", func() error {
+		offsets, err := c.offsets()
+		if len(offsets) < partitions || slices.ContainsFunc(offsets, func(o api.Offset) bool { return o.Checkpoint < total/partitions }) {
+			return fmt.Errorf("got %+v, %v", offsets, err)
+		}
+		return nil
+	})
+}
+
+// watch passes the number of records in the present table to done, until that returns true.
+func (c counters) watch(done func(stored int64) bool) {
+	must(c.t, c.nodes.Await(c.t.Context(), timeout, 20*time.Millisecond, func(context.Context) error {
+		offsets, err := c.offsets()
+		var stored int64
+		for _, o := range offsets {
+			stored += max(o.Watermark, o.Checkpoint, 0)
+		}
+		if err == nil && !done(stored) {
+			return fmt.Errorf("%d of %d records are stored", stored, c.topic.sent)
+		}
+		return err
+	}))
+}
+
+// readAgain replaces the table, and returns the time from its first record to its last.
+func (c counters) readAgain(write, table string) time.Duration {
+	c.command("table", "drop", "t", "--yes")
+	var request api.ApplyRequest // unlike nyala apply, it returns before the connector runs
+	request.Text = fmt.Sprintf(definitionText, table, c.name, "write: "+write+countersMapping)
+	response, err := c.client().Do(c.t.Context(), http.MethodPost, "/api/v1/definition", nil, request)
+	must(c.t, err)
+	must(c.t, response.Body.Close())
+	began, cpu := time.Now(), c.history.account(c.nodes).cpuSeconds
+	c.watch(func(stored int64) bool {
+		if stored == 0 {
+			began, cpu = time.Now(), c.history.account(c.nodes).cpuSeconds
+		}
+		return stored > 0
+	})
+	c.logf("%s: reading at http://%s", write, c.client().Server)
+	c.watch(func(stored int64) bool { return stored == c.topic.sent })
+	took, records := time.Since(began), float64(c.topic.sent)
+	c.logf("%s: %.0f records a second, %.2f us of CPU each", write, records/took.Seconds(),
+		(c.history.account(c.nodes).cpuSeconds-cpu)*1e6/records)
+	return took
+}
+
+func (c counters) checkTotals() {
+	response, err := c.client().Do(c.t.Context(), http.MethodGet, "/api/v1/tables/t/rows", url.Values{"format": {"csv"}}, nil)
+	must(c.t, err)
+	defer response.Body.Close()
+	rows, err := io.ReadAll(response.Body)
+	must(c.t, err)
+	must(c.t, os.WriteFile(c.file("rows.csv"), rows, 0o644))
+	out, err := exec.CommandContext(c.t.Context(), c.python, "counters.py", c.file("events.json"), c.file("rows.csv")).CombinedOutput()
+	c.check(err == nil, "the table equals DuckDB's group by: %s", bytes.TrimSpace(out))
+}
+
+func (c counters) verify() {
+	var v api.Verification
+	if _, err := c.nyala(&v, "verify", "t", "--json"); err != nil {
+		c.check(false, "%v", err)
+	}
+	c.check(v.Exact && v.NotCheckable == 0 && v.Records == c.topic.sent, "nyala verify: %d records, %d rows, %d not checkable",
+		v.Records, v.Rows, v.NotCheckable)
+}
