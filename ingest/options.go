@@ -142,7 +142,7 @@ type Options struct {
 	// UnknownSchemas visits the offsets in a range whose dead letters satisfy LackedSchema for Run.
 	// It sees all dead letters applied before the call. nil means that there are none.
 	UnknownSchemas func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
-	// Overflows is like UnknownSchemas, for the dead letters whose reasons have OverflowPrefix.
+	// Overflows is like UnknownSchemas, for the dead letters with the code Overflow.
 	Overflows func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
 	// EarlierRuns returns the offset from which no earlier run has decided a record of a source.
 	// nil means 0. If it is set, DeadLetters must visit the offsets of all dead letters in a range.

@@ -19,18 +19,17 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"nyala/ingest/decode"
 	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
 
-// OverflowPrefix is the prefix of such a dead letter's reason.
-const OverflowPrefix = string(decode.Overflow) + ":"
+// Overflow is the code of such a dead letter.
+const Overflow = "overflow"
 
 // overflowedBefore is the rejection of such a record when it is read again.
-var overflowedBefore = rejection{stage: "route", code: string(decode.Overflow),
-	message: OverflowPrefix + " a sum did not fit its column when the record was first read"}
+var overflowedBefore = rejection{stage: "route", code: Overflow,
+	message: Overflow + ": a sum did not fit its column when the record was first read"}
 
 // ExplainOverflow describes the overflow of the sum with this id.
 func ExplainOverflow(s *schema.Schema, column uint32) string {
@@ -93,7 +92,7 @@ func (c *chunk) sendOverflows(rejected []offsets.Rejection) *chunk {
 		i, found := slices.BinarySearchFunc(c.held, r.Offset, func(r *kgo.Record, at int64) int { return cmp.Compare(r.Offset, at) })
 		if found {
 			why := overflowedBefore
-			why.message = OverflowPrefix + " " + ExplainOverflow(c.schema, r.Column)
+			why.message = Overflow + ": " + ExplainOverflow(c.schema, r.Column)
 			c.owner.counters.letter(&why)
 			w.add(c.held[i], &why)
 		}

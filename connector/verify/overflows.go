@@ -7,7 +7,7 @@ import (
 	"math"
 	"slices"
 
-	"nyala/ingest/decode"
+	"nyala/ingest"
 	"nyala/internal/codes"
 	"nyala/offsets"
 	"nyala/store/batch"
@@ -46,7 +46,7 @@ func (o *overflows) has(d *digest, b *batch.Batch, row int) bool {
 // overflowRun reports whether the reason of a dead letter is an overflow, and in which run.
 func overflowRun(reason []byte) (run uint32, is bool) {
 	code, run := codes.OfDeadLetter(string(reason))
-	return run, code == string(decode.Overflow)
+	return run, code == ingest.Overflow
 }
 
 // noteOverflow remembers a dead letter if it is an overflow.

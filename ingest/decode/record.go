@@ -58,10 +58,6 @@ const (
 	TooLarge      Reason = "too_large"      // the record, or its decoded form, exceeds a limit
 )
 
-// Overflow is the reason for a record whose row would overflow a sum. Its tablet decides that, so no
-// decoder returns it.
-const Overflow Reason = "overflow"
-
 // Reasons lists all reasons of decoders.
 var Reasons = []Reason{
 	BadSyntax, BadUTF8, TooDeep, BadType, OutOfRange, Inexact, MissingValue, UnknownField, NoValue, BadKey, Envelope,

@@ -11,7 +11,6 @@ import (
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/ingest"
-	"nyala/ingest/decode"
 	"nyala/internal/codes"
 	"nyala/offsets"
 	"nyala/store/batch"
@@ -32,7 +31,7 @@ func (t *systemTables) unknownSchemas(run uint32) func(context.Context, offsets.
 // overflows implements ingest.Options.Overflows.
 func (t *systemTables) overflows(ctx context.Context, s offsets.Source, in offsets.Range, visit func(offset int64)) error {
 	return t.eachLetter(ctx, s, in, func(offset int64, reason []byte) {
-		if code, _ := codes.OfDeadLetter(string(reason)); code == string(decode.Overflow) {
+		if code, _ := codes.OfDeadLetter(string(reason)); code == ingest.Overflow {
 			visit(offset)
 		}
 	})

@@ -7,7 +7,6 @@ import (
 	"fmt"
 
 	"nyala/ingest"
-	"nyala/ingest/decode"
 	"nyala/store"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -29,8 +28,8 @@ func (r *Replay) release(ctx context.Context, open *openClaims, rows []int, outc
 		keys.Append(open.Batch, row, row+1)
 		if open.run(row) == r.run {
 			r.overflowed++
-			r.reject(string(open.Columns[replayConnector].Bytes(row)), &ingest.Verdict{Stage: "route", Code: string(decode.Overflow),
-				Reason: ingest.OverflowPrefix + " a sum would not fit its column: widen it, and replay again"})
+			r.reject(string(open.Columns[replayConnector].Bytes(row)), &ingest.Verdict{Stage: "route", Code: ingest.Overflow,
+				Reason: ingest.Overflow + ": a sum would not fit its column: widen it, and replay again"})
 		}
 	}
 	if keys.Len() == 0 {
