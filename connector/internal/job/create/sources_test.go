@@ -138,6 +138,8 @@ func TestTablesOfThePreviousReleaseAreGuarded(t *testing.T) {
 		w.WantRejection(clustertest.Replacing(declared), "finish the upgrade")
 		paged := strings.Replace(w.pull(), "    columns:", "    page_size: large\n    columns:", 1)
 		w.WantRejection(clustertest.Replacing(paged), "page_size needs data format 8")
+		expiring := "tables: [{name: days, columns: [{name: d, type: date}], primary_key: [d], expire: {column: d, after: 1d}}]"
+		w.WantRejection(clustertest.Adding(expiring), "expire needs data format 8")
 
 		clear(w.Rules)
 		clear(w.Formats)
