@@ -196,12 +196,22 @@ func warnings(current, next *configs.Config, w catalog.Wanted, view *catalog.Sna
 	return list
 }
 
-// expiryWarnings lists the tables that would lose rows to a new or shorter expiry.
+// expiryWarnings lists the tables that would lose rows to a new or shorter expiry, or to one that no
+// longer waits for a connector.
 func expiryWarnings(w catalog.Wanted, view *catalog.Snapshot) (list []string) {
 	for _, spec := range w.Tables {
 		if t, ok := view.Table(spec.Name); ok && t.ExpiresSoonerBy(spec) {
 			list = append(list, fmt.Sprintf("the rows of table %s will expire %s instead of %s: older rows are deleted permanently",
 				t.Name, spec.ExpiryText(), t.ExpiryText()))
+		}
+		if !spec.Expire.IsSet() {
+			continue
+		}
+		for _, k := range view.ConnectorsOf(spec.Name) {
+			if !k.Removed && !slices.ContainsFunc(w.Connectors, func(o catalog.ConnectorSpec) bool { return o.Name == k.Name }) {
+				list = append(list, fmt.Sprintf("the expiry of table %s no longer waits for connector %s, and deletes the rows that its "+
+					"unread records would refresh: to keep them, pause the connector instead, or remove expire too", spec.Name, k.Name))
+			}
 		}
 	}
 	return list

@@ -156,6 +156,7 @@ func TestExpiryWaitsForARefreshInKafka(t *testing.T) {
 		c.ResumeConnector("app")
 		wantAfterPass(c, "1")
 		c.WantColumn("events", "text", "kept")
+		wantText(c.T, c.Apply(clustertest.Replacing(c.EditedTable())).Warnings, "no longer waits for connector app")
 	})
 }
 
