@@ -3,7 +3,9 @@ package store
 import (
 	"fmt"
 	"math/rand/v2"
+	"slices"
 	"testing"
+	"time"
 
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -98,12 +100,12 @@ func TestFamilyDeletesInAnyOrder(t *testing.T) {
 	}
 }
 
-// BenchmarkFamilyDelete deletes 10 row keys from a file, one in each entry.
+// BenchmarkFamilyDelete reports the median time to delete a row key from a file.
 func BenchmarkFamilyDelete(b *testing.B) {
-	for _, size := range []struct{ cells, qualifiers int64 }{{100_000, 10}, {2_000_000, 10}, {2_000_000, 100_000}} {
+	for _, size := range []struct{ cells, qualifiers int64 }{{100_000, 10}, {1_000_000, 10}, {4_000_000, 10}, {1_000_000, 100_000}} {
 		b.Run(fmt.Sprintf("%d of %d", size.qualifiers, size.cells), func(b *testing.B) {
+			var times []time.Duration
 			for b.Loop() {
-				b.StopTimer()
 				s, cells := newSingleOf(b, vfs.NewMem(), qualifierSchema()), make([]qualifiedCell, 1000)
 				for i := range size.cells {
 					cells[i%1000] = qualifiedCell{i / size.qualifiers, 1 + i%size.qualifiers, 1, ""}
@@ -112,11 +114,15 @@ func BenchmarkFamilyDelete(b *testing.B) {
 					}
 				}
 				s.flush(0)
-				b.StartTimer()
-				for i := range int64(10) {
-					s.apply(qualifiedEntry(qualifiedCell{i * size.cells / size.qualifiers / 10, 0, 1, batch.AllQualifiers}), 0)
+				rows := rand.Perm(int(size.cells / size.qualifiers))
+				for _, row := range rows[:min(len(rows), 500)] {
+					began := time.Now()
+					s.apply(qualifiedEntry(qualifiedCell{int64(row), 0, 1, batch.AllQualifiers}), 0)
+					times = append(times, time.Since(began))
 				}
 			}
+			slices.Sort(times)
+			b.ReportMetric(float64(times[len(times)/2]), "ns/op")
 		})
 	}
 }
