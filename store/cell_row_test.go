@@ -24,7 +24,8 @@ func drawCellRow(rng *rand.Rand, s *schema.Schema, b *batch.Builder, version int
 		given.Deleted[cellNames[rng.IntN(len(cellNames))]] = version - rng.Int64N(6)
 	}
 	for i, c := range s.Columns {
-		switch k := &b.Columns[i]; {
+		k := &b.Columns[i]
+		switch {
 		case c.Cell == "":
 			k.AppendValue(map[int]schema.Value{0: {Int: 1}, 2: {Int: version}, 3: given.Value()}[i])
 		case rng.IntN(4) == 0:

@@ -303,7 +303,8 @@ func (c *cellMerge) appendRun(rows *batch.Builder, first int) (next int) {
 func (c *cellMerge) appendOthers(rows *batch.Builder, i int) {
 	row := c.rows[i]
 	for _, p := range c.others {
-		switch k := &rows.Columns[p]; {
+		k := &rows.Columns[p]
+		switch {
 		case p == c.version && row.last == i:
 			k.AppendInt(row.highest())
 		case p == c.cellVersions && row.last == i:

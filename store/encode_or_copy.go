@@ -253,7 +253,8 @@ func sumValues(h *xxhash.Digest, s *schema.Schema, rows *batch.Batch) {
 		}
 		items = items[:0]
 		for row := range values.NotNull() {
-			if v := values.Value(row); column.Type.Nested() {
+			v := values.Value(row)
+			if column.Type.Nested() {
 				value = column.AppendCell(value[:0], v.Bytes, nil)
 			} else {
 				value = schema.AppendLeaf(value[:0], values.Type, v)

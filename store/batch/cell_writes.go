@@ -37,7 +37,8 @@ func NewCellWrites(s *schema.Schema, b *Batch) *CellWrites {
 		if cell == "" {
 			continue
 		}
-		if x.columns[cell] = k; k != nil {
+		x.columns[cell] = k
+		if k != nil {
 			for row := range k.notKept() {
 				x.given[row] = append(x.given[row], cell)
 			}
