@@ -29,8 +29,9 @@ func (c *sums) recoverFromStale(table string, meanwhile func()) api.Recovery {
 	t, _ := view.Table(table)
 	tablet, _ := view.Tablet(t.Partitions[0].Tablets[0])
 	left, lost := tablet.Replicas[0].Node, []string{tablet.Replicas[1].Node, tablet.Replicas[2].Node}
-	time.Sleep(time.Second) // until it has applied everything
-	c.Stop(left)
+	time.Sleep(5 * time.Second) // until it has applied everything
+	c.Must(c.Nodes[left].Checkpoint(c.T.Context()))
+	c.Kill(left, 1)
 	c.via = lost[0]
 	meanwhile()
 	time.Sleep(time.Second)
@@ -80,7 +81,7 @@ func TestSumsAreNotRewoundBelowRebuild(t *testing.T) {
 		})
 		view := c.Nodes["n1"].Catalog.Snapshot()
 		hidden, _ := view.TableByID(view.Rebuild.New)
-		time.AfterFunc(5*time.Second, release)
+		time.AfterFunc(8*time.Second, release)
 		report := c.recoverFromStale(hidden.Name, func() {
 			c.AwaitRebuild(c.via)
 			c.ingest(addOne)

@@ -3,10 +3,12 @@ package job_test
 import (
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,6 +22,7 @@ import (
 	"nyala/connector/internal/clustertest"
 	replays "nyala/connector/internal/job/replay"
 	"nyala/connector/load"
+	"nyala/ingest"
 	"nyala/offsets"
 )
 
@@ -319,6 +322,58 @@ func TestSumsCountRepeatedInputOnce(t *testing.T) {
 		c.Must(c.load("upsert", true, file))
 		c.wantTotal(1000)
 	})
+}
+
+func TestSumsCountPutsOnceAcrossFences(t *testing.T) {
+	withSums(t, func(c *sums) {
+		const rows = `{"id":1,"n":1}` + "\n" + `{"id":2,"n":1}` + "\n" + `{"id":3,"n":1}`
+		server, entries := c.Nodes["n1"].Routes.Writer, atomic.Int32{}
+		c.PostUntilAnswered("n1", "op=merge", rows) // takes the lease, which a change of columns ends
+		writer, changed := server.Writer, make(chan struct{})
+		server.Writer = func(view *catalog.Snapshot) ingest.TableWriter {
+			w := writer(view)
+			write := w.Write
+			w.Write = func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+				if entries.Add(1) > 1 {
+					<-changed
+					return write(ctx, tablet, entry)
+				}
+				_, err := write(ctx, tablet, entry)
+				return ingest.Answer{}, errors.Join(err, errors.New("the response was lost"))
+			}
+			return w
+		}
+		done := make(chan clustertest.Posted)
+		go func() { done <- c.Post("n1", "op=merge", rows) }()
+		time.Sleep(time.Second)
+		c.change("sum}]", "sum}, {name: m, type: int64, nullable: true}]")
+		close(changed)
+		if got := <-done; got.Error.Code != "" || entries.Load() < 4 {
+			c.T.Fatalf("got %+v after %d entries, want a duplicate and a fenced one", got, entries.Load())
+		}
+		c.WantColumn("events", "n", "2", "2", "5")
+	}, "buckets: 1", "buckets: 2")
+}
+
+func TestSumsKeepLedgersThroughSleepAndGap(t *testing.T) {
+	withSums(t, func(c *sums) {
+		const query = "op=merge&source=s&sequence=1"
+		c.ingest(addHundredLater)
+		c.change("dead_letter", "ignore, on_offset_out_of_range: skip")
+		c.replay()
+		c.InterruptWrite(c.T.Context(), "n1", "/api/v1/tables/events/rows?"+query, addOne)
+		c.Stop("n1")
+		c.produce(addOne)
+		_, err := c.KafkaAdmin().DeleteRecords(c.T.Context(), kadm.OffsetsList{{Topic: "app", At: c.sent}}.Offsets())
+		c.Must(err)
+		c.SleepAfter = 5 * time.Second
+		c.Start("n1")
+		c.AwaitThat("the tablet sleeps", func() bool { asleep, _ := c.Asleep("n1"); return asleep > 0 })
+		c.replay()
+		c.PostUntilAnswered("n1", query, addOne)
+		c.ingest(addOne)
+		c.wantTotal(105)
+	}, "[id]", "[id, day]\n    range: {column: day, every: 1d, ahead: 0}", "sum}]", "sum}, {name: day, type: date, default: 1999-12-20}]")
 }
 
 func TestSumsResumeLoadAfterOverflow(t *testing.T) {
