@@ -281,7 +281,8 @@ failpoints: ## cuts the power of a node at each step on the way of a record, thr
 	.ci/go-test TestFailpoints invariants ./connector/... -vet=off -timeout 20m -count 1 -failpoints.all
 
 pairs: ## each pair of features in both orders; make test-long runs one
-	GOGC=300 .ci/go-test TestFeaturePairs invariants ./connector/internal/job -vet=off -cpu 1 -timeout 20m -count 1 -pairs.all
+	GOGC=300 .ci/go-test 'TestFeaturePairs|TestSumsAreNotRewoundBelowSeek|TestSumsAreExactAfterRecoveryOfCatalog' invariants \
+		./connector/internal/job -vet=off -cpu 1 -timeout 20m -count 1 -pairs.all
 
 .PHONY: sequences
 SEQUENCES ?= 1000

@@ -92,6 +92,7 @@ func TestSumsAreNotRewoundBelowRebuild(t *testing.T) {
 }
 
 func TestSumsAreNotRewoundBelowSeek(t *testing.T) {
+	onlyWithAllPairs(t)
 	withFragileSums(t, func(c *sums) {
 		report := c.recoverFromStale("events", func() {
 			seeker, ctx := c.Nodes[c.via].Routes.Seeker, c.T.Context()
@@ -122,6 +123,7 @@ func TestSumsRejectReplayAfterLostClaims(t *testing.T) {
 }
 
 func TestSumsAreExactAfterRecoveryOfCatalog(t *testing.T) {
+	onlyWithAllPairs(t)
 	withSumsOn(t, 3, 3, func(c *sums) {
 		c.ingest(addHundredLater, addHundredLater, addHundredLater)
 		c.change("dead_letter", "ignore")
@@ -135,4 +137,10 @@ func TestSumsAreExactAfterRecoveryOfCatalog(t *testing.T) {
 		c.replay()
 		c.wantTotal(305)
 	})
+}
+
+func onlyWithAllPairs(t *testing.T) {
+	if !*bothOrders {
+		t.Skip("make pairs runs it")
+	}
 }
