@@ -268,7 +268,8 @@ func (s *sequence) put(t *rapid.T) {
 func (s *sequence) load(t *rapid.T) {
 	op := drawOp(t)
 	body := s.drawBody(t, op)
-	if chance(t, 5, "interrupted") {
+	loaded := slices.ContainsFunc(s.steps, func(o step) bool { return strings.HasSuffix(o.text, fmt.Sprint(strings.Fields(body))) })
+	if chance(t, 5, "interrupted") || loaded && s.sums() { // a sum rejects a file that it has counted
 		s.step(fmt.Sprint("repeat an interrupted ", op, " ", strings.Fields(body)), func(c *cluster) { c.writeTwice(op, body) },
 			catalog.JobWrite)
 	} else {

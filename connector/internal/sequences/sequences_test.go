@@ -17,7 +17,7 @@ import (
 
 var (
 	count      = flag.Int("sequences", 0, "the number of sequences that TestSequences draws")
-	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66,156", "the seeds of TestFixedSequences, such as 3,7-9")
+	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66,156,10424,10473", "the seeds of TestFixedSequences, such as 3,7-9")
 )
 
 var sequences = rapid.Custom(func(t *rapid.T) *sequence { return drawSequence(t, chance(t, 2, "counts")) })
@@ -58,6 +58,7 @@ func TestSequences(t *testing.T) {
 
 // The default seeds have a hashed load, a put over a rescued value, a rebuild that must not move one, a
 // purge among similar values, given cell versions, and the rebuild of a cell that was dropped and added.
+// The last two have overflows, their replays, conditional writes and verifications.
 func TestFixedSequences(t *testing.T) {
 	for seeds := range strings.SplitSeq(*fixedSeeds, ",") {
 		var first, last int
@@ -85,8 +86,11 @@ var notSubmitted = []string{
 
 func TestEverySettingAndJobIsDrawn(t *testing.T) {
 	drawn, jobs := map[string]bool{}, map[catalog.JobKind]bool{}
+	all := []*sequence{example(countingFrom), example(countingFrom + 1), example(countingFrom + 2)}
 	for seed := range 300 {
-		s := example(seed + seed/250*countingFrom)
+		all = append(all, example(seed))
+	}
+	for _, s := range all {
 		for _, step := range s.steps {
 			for _, kind := range step.jobs {
 				jobs[kind] = true
