@@ -147,7 +147,8 @@ func (b *buckets) read(in *bufio.Reader) (d digest, size int, err error) {
 	if err := b.fill(in, digestBytes); err != nil {
 		return d, 0, err
 	}
-	if d = parseDigest(b.scratch); b.totals == nil || !d.hasValues() {
+	d = parseDigest(b.scratch)
+	if b.totals == nil || !d.hasValues() {
 		return d, digestBytes, nil
 	}
 	if err := b.fill(in, lengthBytes); err != nil {

@@ -207,7 +207,8 @@ func (c *cluster) post(query url.Values, body string, want answer, repeated bool
 func (s *sequence) changeRule(t *rapid.T) {
 	c := s.at(pickColumn(t, s.declared()).path)
 	before := c.merge
-	if s.drawRule(t, c); c.merge == before {
+	s.drawRule(t, c)
+	if c.merge == before {
 		t.Skip("the rule is the same")
 	}
 	s.step(fmt.Sprintf("rebuild with merge %q for %s", c.merge, c.name), (*cluster).rebuild, catalog.JobRebuild)

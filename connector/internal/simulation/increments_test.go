@@ -43,7 +43,8 @@ func (s *simulation) incrementOnce(id string) bool {
 		return true
 	}
 	m.query = "op=merge&returning=true"
-	if m.ifEvents = c.events[m.id] * c.rng.Int64N(2); m.ifEvents > 0 {
+	m.ifEvents = c.events[m.id] * c.rng.Int64N(2)
+	if m.ifEvents > 0 {
 		m.query += fmt.Sprint("&if=events%3D", m.ifEvents)
 	}
 	if c.rng.IntN(2) == 0 || len(c.unanswered) > 0 {
@@ -64,7 +65,8 @@ func (s *simulation) finishIncrements() {
 		return
 	}
 	s.await(time.Now().Add(endLimit), func() error {
-		if s.resendIncrements("n1", 20*time.Second); len(s.counters.unanswered) > 0 {
+		s.resendIncrements("n1", 20*time.Second)
+		if len(s.counters.unanswered) > 0 {
 			return fmt.Errorf("%v have no answer", s.counters.unanswered)
 		}
 		return nil
@@ -102,13 +104,15 @@ func (s *simulation) sendIncrement(id string, m *increment, limit time.Duration)
 		s.T.Fatalf("%s was both applied and rejected", m)
 	}
 	if row := out.Error.Row; row != nil {
-		if s.checkCounter(*row); row.Events == m.ifEvents {
+		s.checkCounter(*row)
+		if row.Events == m.ifEvents {
 			s.T.Fatalf("%s failed its condition on %+v", m, *row)
 		}
 	}
 	for _, row := range out.Returned {
 		s.Happened("returning")
-		if s.checkCounter(row); row.times(m) != 1 || m.ifEvents > 0 && row.Events != m.ifEvents+1 {
+		s.checkCounter(row)
+		if row.times(m) != 1 || m.ifEvents > 0 && row.Events != m.ifEvents+1 {
 			s.T.Fatalf("%s returned %+v", m, row)
 		}
 	}
