@@ -247,8 +247,8 @@ func sumValues(h *xxhash.Digest, s *schema.Schema, rows *batch.Batch) {
 			continue
 		}
 		h.Write(values.Valid)
-		if values.Type.Layout() == schema.Bytes && !column.Type.Nested() {
-			h.Write(values.Stored().Values) // the same in a sparse column
+		if !column.Type.Nested() && (values.Nulls == 0 || values.Type.Layout() == schema.Bytes) {
+			h.Write(values.Stored().Values) // these do not depend on whether the column is sparse
 			continue
 		}
 		items = items[:0]

@@ -143,4 +143,18 @@ func onlyWithAllPairs(t *testing.T) {
 	if !*bothOrders {
 		t.Skip("make pairs runs it")
 	}
+	})
+}
+
+// The recovered tablet lacks the write that made the record overflow, so it would now count it.
+func TestOverflowStaysADeadLetterAfterRecovery(t *testing.T) {
+	withFragileSums(t, func(c *sums) {
+		c.recoverFromStale("events", func() {
+			c.PostUntilAnswered(c.via, "op=update", `{"id":1,"n":9223372036854775807}`)
+			c.ingest(`{"id":1,"n":100}`)
+		})
+		c.wantTotal(4)
+		c.replay()
+		c.wantTotal(104)
+	})
 }

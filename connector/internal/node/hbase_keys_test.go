@@ -45,7 +45,9 @@ func TestRowKeysAreReadInOnlyOneWay(t *testing.T) {
 		c.StartAll()
 		defer c.StopAll()
 		c.AwaitRevision(1)
-		c.WantRejection(clustertest.Replacing(split), "need data format 8")
+		c.WantRejection(clustertest.Replacing(split), "hbase.row_key needs data format 8")
+		c.WantRejection(clustertest.Replacing(profilesDefinition), "merge needs data format 8")
+		oneNode{c.Cluster}.post("if=id=1", `{"id":1,"version":1}`, "need data format 8")
 	})
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterWithKeys(t, split)

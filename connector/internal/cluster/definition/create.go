@@ -81,47 +81,6 @@ func outdatedSkips(current, file *configs.Config) []configs.Rejection {
 	return []configs.Rejection{reject(nil, "update the file from nyala config pull", "skip_tables lacks %s", strings.Join(lacks, ", "))}
 }
 
-// formatRejections rejects the keys that nodes of the previous release could not read.
-func formatRejections(next *configs.Config, view *catalog.Snapshot) []configs.Rejection {
-	paged := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return t.PageSize != "" })
-	if paged && !view.Supports(catalog.FeaturePageSizes) {
-		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "page_size needs data format %d",
-			catalog.FeaturePageSizes.Format())}
-	}
-	hasLayout := slices.ContainsFunc(slices.Concat(next.Connectors, next.Creators),
-		func(k configs.Connector) bool {
-			return k.HBase.RowKey != nil || k.HBase.Qualifier != nil || k.HBase.Encoding != ""
-		})
-	if hasLayout && !view.Supports(catalog.FeatureKeyLayouts) {
-		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes",
-			"hbase.row_key, hbase.qualifier and hbase.encoding need data format %d", catalog.FeatureKeyLayouts.Format())}
-	}
-	qualified := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return t.QualifierColumns != nil })
-	if qualified && !view.Supports(catalog.FeatureQualifiers) {
-		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "qualifier_columns needs data format %d",
-			catalog.FeatureQualifiers.Format())}
-	}
-	merges := func(c configs.Column) bool { return c.Merge != "" }
-	combines := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return slices.ContainsFunc(t.Columns, merges) })
-	if combines && !view.Supports(catalog.FeatureMergeRules) {
-		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "a column's merge needs data format %d",
-			catalog.FeatureMergeRules.Format())}
-	}
-	expires := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return t.Expire.After != 0 })
-	if expires && !view.Supports(catalog.FeatureExpiry) {
-		return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "expire needs data format %d",
-			catalog.FeatureExpiry.Format())}
-	}
-	inTable := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return !t.Source.IsZero() || t.CreatedAs != "" })
-	inConnector := slices.ContainsFunc(slices.Concat(next.Connectors, next.Creators),
-		func(k configs.Connector) bool { return k.Envelope.BeforePrefix != "" })
-	if view.Supports(catalog.FeatureSourceTables) || !(inTable || inConnector) {
-		return nil
-	}
-	return []configs.Rejection{reject(nil, "finish the upgrade of all nodes", "source, created_as and before_prefix need data format %d",
-		catalog.FeatureSourceTables.Format())}
-}
-
 // withKnownSource returns a copy of c in which a table names its source table, if only the catalog
 // did. A drop must keep create_tables from adding that again under another name.
 func withKnownSource(c *configs.Config, table string, view *catalog.Snapshot) *configs.Config {
