@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"nyala/configs/internal/yamldoc"
+	"nyala/internal/recordformat"
 )
 
 // KeyPart is a part of an HBase row key. The decoder checks it against its column's type.
@@ -126,13 +127,21 @@ func (c *connectorSettings) checkRowKey(columns []string) {
 	}
 }
 
+// SplittingKeys lists the key columns of a connector's table that can differ between the cells of one
+// HBase row.
+func (c *Connector) SplittingKeys(t Table) []Add {
+	if c.Table != t.Name || !recordformat.Of(string(c.Format)).Cells {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(c.Add), func(a Add) bool {
+		return !slices.Contains(t.PrimaryKey, a.Column) || a.From == AddTopic || a.From == AddKey || a.From == AddIndex
+	})
+}
+
 // checkSplitRows rejects a key column whose value differs between the records of one row. Release
 // 0.4.0 accepted it, so it is only a warning in a connector that a cluster may already run.
 func (c *connectorSettings) checkSplitRows() {
-	for _, a := range c.Add {
-		if !slices.Contains(c.table.PrimaryKey, a.Column) || a.From == AddTopic || a.From == AddKey || a.From == AddIndex {
-			continue
-		}
+	for _, a := range c.SplittingKeys(c.table.Table) {
 		p := yamldoc.Problemf("key column %s is filled from %s, which can differ between the cells of a row: "+
 			"the row would be split, and its deletes would miss", a.Column, a).
 			WithHint("fill the primary key from the parts of the row key, with hbase.row_key")

@@ -420,8 +420,11 @@ func (x *scratch) isDuplicate(p *batch.Parsed, row int) bool {
 	return p.Segment != nil && p.Offset(row) < x.floors[p.Segment[row]]
 }
 
-// ignore records that a row changed nothing, if several puts may share its entry.
+// ignore records that a row changed nothing, if it is conditional or several puts may share its entry.
 func (x *scratch) ignore(p *batch.Parsed, row int) {
+	if fail := x.verdicts.ifIgnored[row]; fail != nil {
+		fail()
+	}
 	if p.Segment == nil || !p.Segments[0].Source.OfPuts() {
 		return
 	}

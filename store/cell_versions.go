@@ -101,7 +101,7 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes
 		switch op := p.Op(i); {
 		case x.isDuplicate(p, i):
 			r.Dropped++
-		case op.Ignores(row.exists), x.verdicts.rejects(i):
+		case op.Ignores(row.exists), x.verdicts.rejects(i), x.verdicts.ifIgnored[i] != nil && c.isPartlyOutdated(row, i, op):
 			x.ignore(p, i)
 		case c.apply(row, i, op) || row.pruned:
 			row.last, row.exists, row.pruned = i, row.cells() > 0, false
@@ -236,6 +236,21 @@ func (c *cellMerge) apply(row *mergedRow, i int, op batch.Op) bool {
 		c.forgetForeign(versions.Deleted)
 	}
 	return changed || op == batch.Remember // which renews the marker
+}
+
+// isPartlyOutdated reports whether any cell that row i of the entry writes or deletes has a higher version.
+func (c *cellMerge) isPartlyOutdated(row *mergedRow, i int, op batch.Op) bool {
+	versions := c.entry.Batch.Find(c.version, c.schema.Columns[c.version].ID)
+	if versions.IsKept(i) || versions.IsNull(i) {
+		return false
+	}
+	version := versions.Value(i).Int
+	row.touchAll()
+	if op == batch.Delete {
+		return version < row.highest()
+	}
+	cells := celltext.SortedNames(c.writes.Of(i, op, version).Cells)
+	return slices.ContainsFunc(cells, func(cell string) bool { return row.versions.Outdates(cell, version) })
 }
 
 // forgetForeign removes the cells that have no column.

@@ -51,10 +51,17 @@ func (t *Tablet) checkConditions(p *batch.Parsed, keys *batch.Keys, at Timestamp
 		return err
 	}
 	live := t.findLive(keys, at, read)
+	x.verdicts.ifIgnored = map[int]func(){}
 	for _, c := range clauses {
-		if row := live[c.Row].values(t.mu.schema); !t.holds(c, p.Header.SchemaVersion, row, at) {
-			x.verdicts.reject(int(c.Row), 0)
-			x.verdicts.report(p.Offset(int(c.Row)), t.mu.schema, row)
+		i, row := int(c.Row), live[c.Row].values(t.mu.schema)
+		fail := func() {
+			x.verdicts.reject(i, 0)
+			x.verdicts.report(p.Offset(i), t.mu.schema, row)
+		}
+		if !t.holds(c, p.Header.SchemaVersion, row, at) {
+			fail()
+		} else if row != nil || p.Op(i) != batch.Delete {
+			x.verdicts.ifIgnored[i] = fail
 		}
 	}
 	return nil

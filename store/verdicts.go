@@ -15,6 +15,9 @@ import (
 // verdicts collects what Apply decides about single rows of one entry.
 type verdicts struct {
 	rejected map[int]schema.ColumnID // by row of the entry, as in offsets.Rejection
+	// ifIgnored rejects a row whose condition holds. A success must mean that it was applied, or two
+	// writers with outdated versions would both believe that they have won.
+	ifIgnored map[int]func()
 	reportedRows
 }
 

@@ -91,7 +91,7 @@ func (c *Client) Send(ctx context.Context, method, path string, query url.Values
 		return res, nil
 	}
 	defer res.Body.Close()
-	text, err := io.ReadAll(io.LimitReader(res.Body, 64<<10))
+	text, err := io.ReadAll(io.LimitReader(res.Body, 8<<20)) // an error may list rows
 	if err != nil {
 		return nil, fmt.Errorf("api: %s answered %s: %w", c.Server, res.Status, err)
 	}

@@ -1,9 +1,9 @@
 package api
 
-import "encoding/json"
-
 // JSON types for requests to a table: writes, gets, deletes, purges, flushes, compactions and
 // drops.
+
+import "encoding/json"
 
 // TabletWork is the result of POST /api/v1/tablets/{tablet}/flush or /compact.
 type TabletWork struct {

@@ -72,7 +72,7 @@ func (q *request) bindClause(view *catalog.Snapshot, s *schema.Schema, b *body, 
 	if err != nil {
 		return web.BadRequest("if: %v", err)
 	}
-	b.needsRow = !condition.Fits(s, where.MissingRow(s))
+	b.needsRow = q.op == batch.Update || !condition.Fits(s, where.MissingRow(s))
 	return nil
 }
 
@@ -108,7 +108,7 @@ func (o *outcome) rejection(q *request, s *schema.Schema) error {
 	}
 	if rejected.ByCondition {
 		e := &web.RowError{Err: web.Errorf(http.StatusPreconditionFailed, "condition_failed",
-			"the condition does not hold for the stored row, and nothing was written")}
+			"nothing was written: the condition does not hold for the stored row%s", orIgnored(q.op, s))}
 		if row, known := o.rows[0]; known && q.mayRead {
 			e.Row = new(json.RawMessage(row))
 		}
@@ -126,6 +126,20 @@ func (o *outcome) rejection(q *request, s *schema.Schema) error {
 	}
 	e.Err = web.Errorf(http.StatusUnprocessableEntity, "overflow", "%s", text)
 	return e
+}
+
+// orIgnored lists the other causes for which a conditional write can have failed.
+func orIgnored(op batch.Op, s *schema.Schema) (text string) {
+	switch op {
+	case batch.Insert:
+		text = ", or the row to insert exists"
+	case batch.Update:
+		text = ", or there is no row to update"
+	}
+	if name := s.VersionColumnName(); name != "" {
+		text += ", or the write's " + name + " is outdated"
+	}
+	return text
 }
 
 // writeReturned responds with the resulting rows. The write has succeeded even if they are unknown, and

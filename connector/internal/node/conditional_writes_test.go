@@ -25,6 +25,7 @@ func TestConditionIsDecidedOnTheStoredRow(t *testing.T) {
 		onOneNode(t, accountsDefinition+"    "+setting+"\n", func(t *testing.T, c oneNode) {
 			t.Log(setting)
 			c.post("op=update&if=v = 1", `{"id":1,"v":1}`, "status 412", `"row":null`)
+			c.post("op=update&if=owner is null", `{"id":1,"v":1}`, "status 412", "no row to update")
 			c.post("op=delete&if=id is null", `{"id":1}`, "status 200", `"ignored": 1`)
 			c.post("if=v != 5", `{"id":1,"v":1,"owner":"a"}`, "status 412", `"row":null`)
 			c.post("if=id is null", `{"id":1,"v":1,"owner":"a"}`, "status 200")
@@ -36,6 +37,22 @@ func TestConditionIsDecidedOnTheStoredRow(t *testing.T) {
 			c.post("op=delete&if=owner = b", `{"id":1,"v":3}`, "status 200")
 			c.post("if=id is not null", `{"id":1,"v":4,"owner":"c"}`, "status 412", `"row":null`)
 			c.WantColumn("events", "owner")
+		})
+	}
+}
+
+func TestConditionalWriteWithAnOlderVersionFails(t *testing.T) {
+	withNote := strings.Replace(accountsDefinition, "    primary_key",
+		"      - {name: note, type: string, nullable: true}\n    primary_key", 1)
+	for _, cells := range []string{"", "    cell_versions: doc\n"} {
+		onOneNode(t, withNote+"    version_column: v\n"+cells, func(t *testing.T, c oneNode) {
+			c.post("op=merge", `{"id":1,"v":5,"owner":"a"}`, "status 200")
+			for _, op := range []string{"merge", "upsert", "update", "delete"} {
+				c.post("if=owner=a&op="+op, `{"id":1,"v":4,"owner":"b","note":"x"}`, "status 412", "v is outdated", `"owner":"a"`)
+			}
+			c.WantEvents("n1", []string{"a|NULL"}, "owner", "note")
+			c.post("op=delete", `{"id":1,"v":9}`, "status 200")
+			c.post("if=id is null", `{"id":1,"v":6,"owner":"b"}`, "status 412", `"row":null`)
 		})
 	}
 }

@@ -61,3 +61,11 @@ func TestRowKeysAreReadInOnlyOneWay(t *testing.T) {
 		c.WantRejection(c.Rebuilding("type: int8", "type: int64"), "reads the bytes of column id by its type")
 	})
 }
+
+func TestStatusShowsAKeyThatSplitsRows(t *testing.T) {
+	splitting := strings.NewReplacer("primary_key: [id]", "  - {name: at, type: timestamp}\n    primary_key: [id, at]",
+		"format: hbase", "format: hbase, add: {at: timestamp}")
+	onOneNode(t, splitting.Replace(clustertest.HBaseDefinition), func(t *testing.T, c oneNode) {
+		c.WantWarning("n1", "key column at differs between cells")
+	})
+}

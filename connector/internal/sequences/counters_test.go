@@ -143,7 +143,7 @@ func (s *sequence) putIf(t *rapid.T) {
 	}
 	var want answer
 	switch {
-	case !holds:
+	case !holds, s.ignoresAnyOf(e, w):
 		want = answer{code: "condition_failed", rows: []string{s.rowOf(w.id)}}
 	case s.overflows(w):
 		want = answer{code: "overflow", rejected: []int{1}}
@@ -151,6 +151,21 @@ func (s *sequence) putIf(t *rapid.T) {
 		s.apply(w)
 	}
 	s.post(t, url.Values{"op": {w.op}, "if": {text}}, s.drawLine(t, w), want)
+}
+
+// ignoresAnyOf reports whether a write, or one of its cells, would have no effect although it should.
+func (m *model) ignoresAnyOf(e *entry, w write) bool {
+	switch {
+	case w.op == "insert" && e.exists, w.op == "update" && !e.exists:
+		return true
+	case w.op == "delete":
+		return e.exists && (m.versions || m.cells) && w.version < e.version
+	case m.cells:
+		return len(m.written(w)) == 0 || slices.ContainsFunc(m.written(w), func(path string) bool {
+			return w.version < e.cells[path] || w.version <= max(e.deleted, e.deletedCells[path])
+		})
+	}
+	return m.versions && w.version < max(e.version, e.deleted)
 }
 
 // post adds the step of a direct write. One with a source is sent again, perhaps after a crash.

@@ -81,6 +81,18 @@ func (s *clusterStatus) noteAccess() {
 	s.noteOnce(func(l api.Local) []string { return l.Notes }, "node %s: %s")
 }
 
+// noteSplitRows warns of the keys that a new definition could not have, but a running one may.
+func (s *clusterStatus) noteSplitRows() {
+	for _, k := range s.config.Connectors {
+		for i := 0; k.Add != nil && i < len(s.config.Tables); i++ {
+			for _, a := range k.SplittingKeys(s.config.Tables[i]) {
+				s.warn("connector %s splits HBase's rows, and its deletes miss, because key column %s differs between cells: "+
+					"read the topic into a new table with hbase.row_key", k.Name, a.Column)
+			}
+		}
+	}
+}
+
 // noteOnce adds each of the nodes' notes once, with the nodes that have it.
 func (s *clusterStatus) noteOnce(notes func(api.Local) []string, format string) {
 	nodes := map[string][]string{}

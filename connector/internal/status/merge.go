@@ -98,6 +98,7 @@ func (s *clusterStatus) merge() {
 	s.Jobs = s.nodes.RunningJobs(s.view)
 	s.noteDifferentFiles()
 	s.noteAccess()
+	s.noteSplitRows()
 	s.noteUnreadTables()
 	s.reportTableless()
 	s.reportSources()
