@@ -54,7 +54,8 @@ func (c *connectorSettings) checkMergeRules() {
 		return
 	}
 	columns := c.table.Columns
-	if i := slices.IndexFunc(columns, func(k Column) bool { return k.Merge != "" }); i >= 0 && c.Write == WriteUpsert {
+	upserts := c.Write == WriteUpsert || c.Write == WriteChanges
+	if i := slices.IndexFunc(columns, func(k Column) bool { return k.Merge != "" }); i >= 0 && upserts {
 		c.warn(c.name.At, "warning: "+c.Object("write"),
 			yamldoc.Problemf("an upsert replaces column %s, and does not apply its merge: %s", columns[i].Name, columns[i].Merge).
 				WithHint("set write: merge to combine the records"))

@@ -58,20 +58,15 @@ func (t *Tablet) applyErase(e Entry, h batch.Header, body []byte, r Result) Resu
 	case s.closed != 0:
 		r.Outcome, r.Next = Closed, int64(s.wakes)
 	default:
-		before := s.mem.footprint()
-		for _, key := range c.Keys {
-			if deleted, err := t.eraseKey(key, c.AsOf, r.Timestamp); err != nil {
-				return t.fail(r, err)
-			} else if deleted {
-				r.Rows++
-			}
+		if r.Rows, err = t.eraseKeys(c, r.Timestamp); err != nil {
+			return t.fail(r, err)
 		}
-		s.mem.bytes.Add(s.mem.footprint() - before)
 	}
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if r.Outcome == Applied {
 		s.writes++
+		s.batches = s.mem.batches
 		t.quiet, t.expects = time.Now(), false
 		if at := min(c.Purge, r.Timestamp); at > 0 {
 			s.purge, s.purgeSeen = s.purge.with(at, c.Exempt), time.Now()
@@ -90,27 +85,55 @@ func (c Erase) hasWidth(width int) bool {
 	return true
 }
 
-// eraseKey marks the live row of a key deleted at the time at, unless it was inserted after asOf.
-func (t *Tablet) eraseKey(key []byte, asOf, at Timestamp) (deleted bool, _ error) {
+// eraseKeys marks the live rows of the keys deleted at the time at, unless they were inserted after AsOf.
+func (t *Tablet) eraseKeys(c Erase, at Timestamp) (deleted uint32, _ error) {
+	m, before := t.mu.mem, t.mu.mem.footprint()
+	var zeros []liveRow
+	for _, key := range c.Keys {
+		row, err := t.findErased(key, c.AsOf)
+		switch {
+		case err != nil:
+			return 0, err
+		case row == liveRow{}:
+			continue
+		case t.mu.schema.HasZeroQualifier(key):
+			zeros = append(zeros, row)
+		case row.inMem != 0:
+			m.deletions.set(row.inMem-1, at)
+		default:
+			t.deleteRow(row.older, at, key)
+		}
+		deleted++
+	}
+	m.bytes.Add(m.footprint() - before)
+	return deleted, t.eraseZeroQualifiers(zeros, at)
+}
+
+// liveRow is a row in any rowset. The zero value means none.
+type liveRow struct {
+	inMem uint32 // its number in the active MemRowSet plus one, or 0
+	older storedRow
+}
+
+// findErased returns the live row of a key, if it was inserted at or before asOf.
+func (t *Tablet) findErased(key []byte, asOf Timestamp) (liveRow, error) {
 	s, hash := &t.mu.state, xxhash.Sum64(key)
 	if row, ok := s.mem.liveSince(hash, key, asOf); ok {
-		return s.mem.deletions.set(row, at), nil
+		return liveRow{inMem: row + 1}, nil
 	}
 	for _, f := range s.frozen {
 		if row, ok := f.liveSince(hash, key, asOf); ok {
-			t.deleteRow(storedRow{frozen: f, row: row}, at, key)
-			return true, nil
+			return liveRow{older: storedRow{frozen: f, row: row}}, nil
 		}
 	}
 	for _, d := range s.disks {
 		if row, ok, err := d.liveSince(key, asOf); err != nil {
-			return false, fmt.Errorf("rowset %d: %w", d.id, err)
+			return liveRow{}, fmt.Errorf("rowset %d: %w", d.id, err)
 		} else if ok {
-			t.deleteRow(storedRow{disk: d, row: row}, at, key)
-			return true, nil
+			return liveRow{older: storedRow{disk: d, row: row}}, nil
 		}
 	}
-	return false, nil
+	return liveRow{}, nil
 }
 
 // liveSince returns the live row of a key, if it was inserted at or before asOf.

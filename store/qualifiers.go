@@ -171,3 +171,44 @@ func (t *Tablet) deleteFamiliesOnDisk(d *diskRowSet, rows rowset.Spans, deletes 
 	})
 	return cmp.Or(err, dead.err)
 }
+
+// eraseZeroQualifiers deletes rows that may also hold family deletes. It applies a Write of deletes
+// without a version, which leaves those in markers.
+func (t *Tablet) eraseZeroQualifiers(rows []liveRow, at Timestamp) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	s := t.mu.schema
+	var older []storedRow
+	for _, row := range rows {
+		older = append(older, row.older)
+	}
+	read, err := readStored(older, s.Columns)
+	if err != nil {
+		return err
+	}
+	keys := batch.NewBuilder(s.Columns, len(rows))
+	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: s.Version, Semantics: batch.SecondSemantics}}
+	for i, row := range rows {
+		stored := read[row.older]
+		if row.inMem != 0 {
+			stored = t.mu.mem.cell(row.inMem - 1)
+		} else if row.older.frozen != nil {
+			stored = row.older.frozen.cell(row.older.row)
+		}
+		for position, v := range stored.values(s) {
+			if !slices.Contains(s.Key, position) {
+				v = schema.Null
+			}
+			keys.Columns[position].AppendValue(v)
+		}
+		w.Refs = append(w.Refs, batch.Ref{Row: uint32(i)})
+	}
+	w.Op, w.Batches = batch.Delete, []batch.Batch{keys.View()}
+	entry := batch.AppendWrite(nil, w)
+	p, err := batch.ParseSparse(entry)
+	if err == nil {
+		_, err = t.write(p, Result{Timestamp: at}, len(entry))
+	}
+	return err
+}

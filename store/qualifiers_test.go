@@ -100,6 +100,20 @@ func TestFamilyDeletesInAnyOrder(t *testing.T) {
 	}
 }
 
+func TestEraseOfQualifierZeroKeepsTheFamilyDelete(t *testing.T) {
+	for _, flushed := range []bool{false, true} {
+		s := newSingleOf(t, vfs.NewMem(), qualifierSchema())
+		written := s.apply(qualifiedEntry(qualifiedCell{1, 0, 5, batch.AllQualifiers}, qualifiedCell{1, 0, 6, ""}), 0).Timestamp
+		if flushed {
+			s.flush(0)
+		}
+		key := schema.AppendKeyInt(schema.AppendKeyInt(nil, 1, 8), 0, 8)
+		s.want(s.apply(Erase{Keys: [][]byte{key}, AsOf: written}.Entry(), 0).Timestamp, "")
+		s.flush(0)
+		s.want(s.apply(qualifiedEntry(qualifiedCell{1, 2, 5, ""}, qualifiedCell{1, 3, 6, ""}), 0).Timestamp, "1=3 ")
+	}
+}
+
 // BenchmarkFamilyDelete reports the median time to delete a row key from a file.
 func BenchmarkFamilyDelete(b *testing.B) {
 	for _, size := range []struct{ cells, qualifiers int64 }{{100_000, 10}, {1_000_000, 10}, {4_000_000, 10}, {1_000_000, 100_000}} {

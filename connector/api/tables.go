@@ -63,6 +63,9 @@ type Written struct {
 	Rejected int64              `json:"rejected,omitempty"` // in the list of a source: rows with an overflow or a failed condition
 }
 
+// ListedRowsMax bounds the rows that an error lists.
+const ListedRowsMax = 1000
+
 // BadRow is a row that does not fit its table.
 type BadRow struct {
 	Position int64  `json:"position"` // its line or row in the request's body, from 1

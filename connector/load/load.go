@@ -146,6 +146,9 @@ func (l *Loader) Load(ctx context.Context, file *io.SectionReader) (r Result, er
 		return r, err
 	}
 	p, err := openParts(file, l.File, r.Before)
+	if l.Adds() { // a response must list each row that overflows
+		p.rowsMax = api.ListedRowsMax
+	}
 	for err == nil && !p.ended {
 		if err = p.buildNext(at.rows); err != nil {
 			break

@@ -32,6 +32,7 @@ type parts struct {
 	ahead   rowfile.Row // the first row not yet in a part
 	ended   bool        // there is no such row
 	rows    int64       // rows before ahead
+	rowsMax int         // of a part
 
 	// The current part.
 	text   []byte     // as NDJSON or CSV; its size bounds the parts of all formats
@@ -43,7 +44,7 @@ type parts struct {
 // openParts opens a file, and skips its first skip rows.
 func openParts(file *io.SectionReader, o rowfile.Options, skip int64) (*parts, error) {
 	in, err := rowfile.Open(io.NewSectionReader(file, 0, file.Size()), o)
-	p := &parts{in: in, columns: o.Columns, rows: -1}
+	p := &parts{in: in, columns: o.Columns, rows: -1, rowsMax: partRows}
 	for err == nil && !p.ended && p.rows < skip {
 		err = p.advance()
 	}
@@ -89,7 +90,7 @@ func (p *parts) buildNext(until int64) error {
 		}
 		full = p.rows == until
 		if !fixed {
-			full = len(p.lines) == partRows || len(p.text) >= partBytes || len(p.lines)*len(p.columns)*cellBytes >= 2*partBytes
+			full = len(p.lines) == p.rowsMax || len(p.text) >= partBytes || len(p.lines)*len(p.columns)*cellBytes >= 2*partBytes
 		}
 	}
 	return nil

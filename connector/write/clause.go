@@ -94,7 +94,7 @@ func (b *body) rejectedBy(d *ingest.Direct) *catalog.RejectedRows {
 	}
 	out, rows := &catalog.RejectedRows{Count: int64(len(d.Rejected))}, slices.Sorted(maps.Keys(d.Rejected))
 	out.ByCondition = d.Rejected[rows[0]] == 0
-	for _, row := range rows[:min(len(rows), badRowsMax)] {
+	for _, row := range rows[:min(len(rows), api.ListedRowsMax)] {
 		out.Positions, out.Columns = append(out.Positions, b.places[row]), append(out.Columns, d.Rejected[row])
 	}
 	return out

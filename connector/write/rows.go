@@ -39,9 +39,6 @@ type body struct {
 	bad      *web.RowError // about the rows that were rejected so far, or nil
 }
 
-// badRowsMax bounds the rows that an error lists.
-const badRowsMax = 1000
-
 // reject records the bad row at a position, and reports whether to look for more.
 func (b *body) reject(place int64, format string, args ...any) (more bool) {
 	message := fmt.Sprintf(format, args...)
@@ -53,7 +50,7 @@ func (b *body) reject(place int64, format string, args ...any) (more bool) {
 	}
 	b.bad.Rows = cmp.Or(b.bad.Rows, new([]api.BadRow))
 	*b.bad.Rows = append(*b.bad.Rows, api.BadRow{Position: place, Message: fmt.Sprintf("%.500s", message)})
-	return len(*b.bad.Rows) < badRowsMax
+	return len(*b.bad.Rows) < api.ListedRowsMax
 }
 
 // rejection returns the error about the rejected rows, or nil if there are none.

@@ -45,6 +45,15 @@ func ZeroQualifier(t Type) Value {
 	return Value{}
 }
 
+// HasZeroQualifier reports whether an encoded primary key is that of its row key's family deletes.
+func (s *Schema) HasZeroQualifier(key []byte) bool {
+	var zero []byte
+	for _, position := range s.QualifierColumns() {
+		zero = AppendKeyValue(zero, s.Columns[position].Type, ZeroQualifier(s.Columns[position].Type))
+	}
+	return zero != nil && bytes.HasSuffix(key, zero) && len(s.RowKey(key))+len(zero) == len(key)
+}
+
 // validateQualifiers must run after the partitions are validated.
 func (s *Schema) validateQualifiers() error {
 	if s.Qualifiers == 0 {

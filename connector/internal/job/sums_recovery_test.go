@@ -143,6 +143,7 @@ func onlyWithAllPairs(t *testing.T) {
 	if !*bothOrders {
 		t.Skip("make pairs runs it")
 	}
+}
 
 // The recovered tablet lacks the write that made the record overflow, so it would now count it.
 func TestOverflowStaysADeadLetterAfterRecovery(t *testing.T) {

@@ -382,6 +382,11 @@ func TestSumsResumeLoadAfterOverflow(t *testing.T) {
 		c.wantText(c.load("merge", false, file), "line 4: column n")
 		c.Must(c.load("merge", false, file))
 		c.wantTotal(33)
+		many := "id,n\n" + strings.Repeat("1,120\n", 1500)
+		c.wantText(c.load("merge", false, many), "line 1001: column n")
+		c.wantText(c.load("merge", false, many), "line 1501: column n")
+		c.Must(c.load("merge", false, many))
+		c.wantTotal(33)
 	}, "n, type: int64", "n, type: int8")
 }
 

@@ -193,7 +193,7 @@ func (m *mergedConnector) rejectsMany() bool {
 func (m *mergedConnector) rejectedFinding(severity string) finding {
 	return finding{cause: cause{causeBadRecord, m.Name}, severity: severity, because: []cause{{causeWork, ingest.WorkDeadLetter}},
 		code: codes.DeadLetters, text: fmt.Sprintf("connector %s: %s", m.Name, m.rejected()),
-		remedy: "fix the producer or the connector's settings, then replay the dead letters"}
+		remedy: "fix the producer, the column's type or the connector's settings, then replay the dead letters"}
 }
 
 // rejected describes how many records were rejected, and the most common reason.

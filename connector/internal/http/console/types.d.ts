@@ -126,6 +126,7 @@ interface Column {
   name: string;
   type: string;
   nullable: boolean;
+  merge?: string;
   fields?: Column[];
 }
 

@@ -170,7 +170,7 @@ function definition(d) {
   const key = d.schema.primary_key;
   const columns = withFields(d.schema.columns).map((k) => [
     k.name,
-    h("code", null, k.type),
+    h("code", null, k.merge ? `${k.type}, merge ${k.merge}` : k.type),
     key.includes(k.name) ? badge("plain", "Key") : k.nullable && soft("nullable"),
   ]);
   const hashes = [d, ...(d.more_hashes ?? [])]
@@ -181,7 +181,7 @@ function definition(d) {
     ["Hash", hashes.join("; ")],
     ["Range column", d.range_column],
     ["Version column", d.version_column],
-    ["Retention", d.retain ?? "forever"],
+    ["Retention", d.retain ?? (d.expire ? "until rows expire" : "forever")],
     ["Rows expire", d.expire?.text ?? "never"],
     ["History", d.history.replace(/(?<=[hm])0m|(?<=m)0s/g, "")],
     ["Replicas", d.replicas],
