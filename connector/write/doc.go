@@ -9,6 +9,9 @@
 // put (catalog.PutLease), and the catalog rejects the first step of any other write. The request then
 // starts again with the current catalog, as it does after an error in its rows.
 //
+// Only a tablet can decide whether a condition holds or a sum overflows. It rejects just those rows, and
+// reports them again to a retry (clause.go, offsets.Rejection).
+//
 // # Puts
 //
 // A request without a source then passes its rows to the node's ingest.Putter, which shares entries
