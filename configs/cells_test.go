@@ -64,3 +64,10 @@ func checkVariants(t *testing.T, file string, variants [][3]string) {
 		}
 	}
 }
+
+var withQualifiers = strings.NewReplacer(`, nullable: true, cell: "cf:hits"`, "", "cf:url", "cf:",
+	"[id]", "[id, hits]\n    qualifier_columns: [hits]", `text: ["cf:hits"]`, "qualifier: [{column: hits}]").Replace(fromHBase)
+
+func TestQualifiersArePrintedAsTheyWereRead(t *testing.T) {
+	checkVariants(t, withQualifiers, [][3]string{{"", "", ""}})
+}

@@ -176,6 +176,7 @@ func (c *cellMerge) readVersions(row *mergedRow) {
 		return
 	}
 	row.touchAll()
+	//nyala:allow order each cell is tested by itself
 	maps.DeleteFunc(row.versions.Cells, func(name string, _ int64) bool {
 		column, ok := c.columns[name]
 		return !ok || c.value(row.stored, column).Null

@@ -97,6 +97,7 @@ func sumLimit(c *schema.Column) float64 {
 	for c.Earlier != nil {
 		c = &c.Earlier.Column
 	}
+	//nyala:allow kinds any other sum is an integer
 	switch c.Type.Kind {
 	case schema.Float64:
 		return margin * math.MaxFloat64

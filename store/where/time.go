@@ -4,6 +4,7 @@ package where
 
 import (
 	"fmt"
+	"math"
 	"regexp"
 	"strconv"
 	"strings"
@@ -48,7 +49,8 @@ func relative(text string, now time.Time) (time.Time, bool) {
 	back := m[1] + m[2]
 	if u := span.FindStringSubmatch(back); u != nil {
 		n, err := strconv.ParseFloat(u[1], 64)
-		return now.Add(-time.Duration(n * float64(spanUnits[u[2][0]]))), err == nil && n < 1e5
+		nanos := n * float64(spanUnits[u[2][0]]) // beyond int64, its conversion would depend on the processor
+		return now.Add(-time.Duration(nanos)), err == nil && n < 1e5 && nanos < math.MaxInt64
 	}
 	d, err := time.ParseDuration(strings.Join(strings.Fields(back), ""))
 	return now.Add(-d), err == nil
@@ -71,6 +73,7 @@ func checkUnit(n int64, text string) error {
 		return fmt.Errorf("a number is microseconds since 1970, which is %s here; for %s write %d, or '%s'",
 			at(n).Format("the year 2006"), unit, t.UnixMicro(), t.Format(time.RFC3339Nano))
 	}
+	//nyala:allow order at most one layout has the length of the text
 	for layout, what := range map[string]string{"2006": "the year", "20060102": "this date", "20060102150405": "this time"} {
 		if t, err := time.Parse(layout, text); err == nil && plausible(t) {
 			return wrong(what, t)
