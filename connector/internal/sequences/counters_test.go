@@ -16,6 +16,7 @@ import (
 	"pgregory.net/rapid"
 
 	"nyala/connector/catalog"
+	"nyala/offsets"
 )
 
 // nearLimit leaves space in an int32 for only the smaller of the fitting numbers.
@@ -236,5 +237,14 @@ func (s *sequence) verify(*rapid.T) {
 		if !v.Result.Exact {
 			check(fmt.Errorf("verify finds %s in %s", jsonOf(v.Differences), jsonOf(v.Result)))
 		}
+	})
+}
+
+// finishOldTopic lets the connector read the record of pauseWithoutTopic again.
+func (c *cluster) finishOldTopic() {
+	c.apply()
+	c.await("the checkpoint has passed the record", func() bool {
+		next, _ := c.Nodes["n1"].Catalog.Checkpoint(offsets.Source{Connector: "app", Topic: c.Broker.TopicInfo("old").TopicID})
+		return next > 0
 	})
 }

@@ -90,6 +90,12 @@ func (s *sequence) change(t *rapid.T) {
 }
 
 func (s *sequence) rebuild(t *rapid.T) {
+	if s.lostTopic && s.sums() { // the rebuild would stop, because the topic has a record above its checkpoint
+		s.lostTopic = false
+		s.step("add the removed topic again", (*cluster).finishOldTopic)
+		s.lostTopic = true
+		s.step("remove it", (*cluster).apply)
+	}
 	text, n := "", s.at("n")
 	switch kind := pick(t, "rebuild", "buckets", "rescued values", "type"); {
 	case kind == "rescued values" && s.on["rescue"]:

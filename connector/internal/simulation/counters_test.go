@@ -13,7 +13,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/configs"
+	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/job/replay"
 	"nyala/connector/read"
 	"nyala/offsets"
 	"nyala/store/batch"
@@ -221,6 +223,14 @@ func (s *simulation) compareCounters() error {
 		return err
 	}
 	replaysAll := s.replaying != nil && s.isAltered(countersTable) && !s.isRestored() // the column is wider
+	if t, _ := s.Nodes["n1"].Catalog.Snapshot().Table(countersTable); replaysAll && t.LettersRecovered != 0 {
+		dry, err := s.ReplayOn("n1", replay.Request{Dry: true, Where: []string{"connector = " + countersTable}})
+		if err != nil {
+			return err
+		}
+		replaysAll = !slices.ContainsFunc(dry.Refused, func(r api.ReplayRefusal) bool { return r.Code == "may_count_twice" })
+		s.note("after the recovery, a replay of counters rejects %+v", dry.Refused)
+	}
 	for _, m := range slices.Concat(s.counters.keys[:]...) {
 		if m.record == nil {
 			continue

@@ -95,8 +95,14 @@ func (s *simulation) checkSessions() {
 		if err != nil || !slices.EqualFunc(s.sessions.rows, rows, slices.Contains) {
 			return errors.Join(err, fmt.Errorf("%s: got %q, want %q", sessionsTable, rows, s.sessions.rows))
 		}
+		expired := int64(simSteps)
+		for i, row := range rows {
+			if row != s.sessions.rows[i][0] { // it expired before its refresh
+				expired++
+			}
+		}
 		v, err := s.Verify("n1", sessionsTable)
-		if err == nil && (!v.Result.Exact || v.Result.Expired != simSteps) {
+		if err == nil && (!v.Result.Exact || v.Result.Expired != expired) {
 			return &wrongRows{fmt.Sprintf("verify %s: %s, differences %q", sessionsTable, clustertest.JSON(v.Result), v.List())}
 		}
 		return err
