@@ -66,7 +66,13 @@ func (c *connectorSettings) checkMergeRules() {
 				yamldoc.Problemf("column %s has merge: %s, but hashes do not keep the order of values", k.Name, k.Merge))
 		}
 	}
-	if i := slices.IndexFunc(columns, func(k Column) bool { return k.Merge == schema.MergeSum }); i >= 0 && c.Write == WriteMerge {
+	switch i := slices.IndexFunc(columns, func(k Column) bool { return k.Merge == schema.MergeSum }); {
+	case i < 0:
+	case c.Envelope.isSet():
+		c.Report(c.Node("envelope").At, c.Object("envelope"),
+			yamldoc.Problemf("an update has the new value of column %s, which merge: sum would add to the old one", columns[i].Name).
+				WithHint("remove merge from the column while the table is a mirror"))
+	case c.Write == WriteMerge:
 		c.checkOverflows(columns[i].Name)
 	}
 }
@@ -74,7 +80,7 @@ func (c *connectorSettings) checkMergeRules() {
 // checkOverflows rejects the settings under which the overflow of a sum could not be a dead letter.
 func (c *connectorSettings) checkOverflows(sum string) {
 	at, object := c.Node("write").At, c.Object("write")
-	if c.Rows != "" || c.format().Translated || c.Envelope.isSet() {
+	if c.Rows != "" || c.format().Translated {
 		c.Report(at, object, yamldoc.Problemf("a record may have several rows, and an overflow of sum %s would reject only one", sum).
 			WithHint("send one row in each record, or insert the rows into another table and aggregate them"))
 	}

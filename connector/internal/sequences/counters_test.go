@@ -29,7 +29,7 @@ func (d *definition) drawRule(t *rapid.T, c *column) {
 	case c.kind == "struct":
 		c.merge = pick(t, "merge", "", "first")
 	case c.path == "n" && (d.write != "merge" || !d.on["on_bad_record"] && d.formatSettings["rows"] == nil) &&
-		!slices.Contains(d.format.changes, "merge") && !chance(t, 5, "no sum"):
+		d.formatSettings["envelope"] == nil && !chance(t, 5, "no sum"):
 		c.merge = "sum"
 	default:
 		c.merge = pick(t, "merge", "", "min", "max", "first")
@@ -221,6 +221,7 @@ func (c *cluster) post(query url.Values, body string, want answer, repeated bool
 }
 
 func (s *sequence) changeRule(t *rapid.T) {
+	s.prepareRebuild()
 	c := s.at(pickColumn(t, s.declared()).path)
 	before := c.merge
 	s.drawRule(t, c)
@@ -238,6 +239,16 @@ func (s *sequence) verify(*rapid.T) {
 			check(fmt.Errorf("verify finds %s in %s", jsonOf(v.Differences), jsonOf(v.Result)))
 		}
 	})
+}
+
+// prepareRebuild applies the remedy for a removed topic in a table with a sum.
+func (s *sequence) prepareRebuild() {
+	if s.lostTopic && s.sums() { // the rebuild would stop, because the topic has a record above its checkpoint
+		s.lostTopic = false
+		s.step("add the removed topic again", (*cluster).finishOldTopic)
+		s.lostTopic = true
+		s.step("remove it", (*cluster).apply)
+	}
 }
 
 // finishOldTopic lets the connector read the record of pauseWithoutTopic again.

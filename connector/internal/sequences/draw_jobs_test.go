@@ -90,12 +90,7 @@ func (s *sequence) change(t *rapid.T) {
 }
 
 func (s *sequence) rebuild(t *rapid.T) {
-	if s.lostTopic && s.sums() { // the rebuild would stop, because the topic has a record above its checkpoint
-		s.lostTopic = false
-		s.step("add the removed topic again", (*cluster).finishOldTopic)
-		s.lostTopic = true
-		s.step("remove it", (*cluster).apply)
-	}
+	s.prepareRebuild()
 	text, n := "", s.at("n")
 	switch kind := pick(t, "rebuild", "buckets", "rescued values", "type"); {
 	case kind == "rescued values" && s.on["rescue"]:

@@ -281,7 +281,7 @@ func anyColumn(*column) bool { return true }
 
 func (m *model) moveRescued(into func(*column) bool) {
 	for _, e := range m.keys {
-		values, moved := m.withRescued(e, into)
+		values, moved := m.withRescued(e, func(c *column) bool { return into(c) && c.merge == "" })
 		e.values = values
 		maps.DeleteFunc(e.rescued, func(path string, _ any) bool { return slices.Contains(moved, path) })
 	}
