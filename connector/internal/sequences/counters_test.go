@@ -42,7 +42,7 @@ func (d *definition) drawCounters(t *rapid.T) {
 	if slices.Contains(d.format.writes, "merge") && !(d.format.tombstones && d.write == "changes") && !chance(t, 5, "keeps write") {
 		d.write, d.versions, d.cells = "merge", false, false
 	}
-	if d.at("n") == nil && !chance(t, 4, "no n") {
+	if d.at("n") == nil && !d.on["qualifiers"] && !chance(t, 4, "no n") {
 		d.add(t, allColumns[1])
 	}
 	for i := range d.columns {
@@ -227,6 +227,16 @@ func (s *sequence) changeRule(t *rapid.T) {
 	s.drawRule(t, c)
 	if c.merge == before {
 		t.Skip("the rule is the same")
+	}
+	if rule := c.merge; rule != "" && s.on["rescue"] { // a column cannot get a rule while it may have rescued values
+		c.merge = ""
+		if before != "" {
+			s.step("rebuild without merge for "+c.name, (*cluster).rebuild, catalog.JobRebuild)
+		}
+		s.moveAllRescued()
+		s.step("rebuild to move the rescued values", (*cluster).rebuild, catalog.JobRebuild)
+		s.expireRows()
+		c.merge = rule
 	}
 	s.step(fmt.Sprintf("rebuild with merge %q for %s", c.merge, c.name), (*cluster).rebuild, catalog.JobRebuild)
 }

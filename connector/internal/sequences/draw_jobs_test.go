@@ -95,10 +95,7 @@ func (s *sequence) rebuild(t *rapid.T) {
 	switch kind := pick(t, "rebuild", "buckets", "rescued values", "type"); {
 	case kind == "rescued values" && s.on["rescue"]:
 		text = "rebuild to move the rescued values"
-		s.moveRescued(anyColumn)
-		for _, e := range s.keys {
-			maps.DeleteFunc(e.rescued, func(path string, _ any) bool { return s.hides(path) })
-		}
+		s.moveAllRescued()
 	case kind == "type" && n != nil && n.kind != "float64" && !s.format.byCell:
 		n.kind, text = "float64", "rebuild with a float"
 		s.moveRescued(func(c *column) bool { return c == n })
@@ -107,6 +104,13 @@ func (s *sequence) rebuild(t *rapid.T) {
 	}
 	s.step(text, (*cluster).rebuild, catalog.JobRebuild)
 	s.expireRows()
+}
+
+func (s *sequence) moveAllRescued() {
+	s.moveRescued(anyColumn)
+	for _, e := range s.keys {
+		maps.DeleteFunc(e.rescued, func(path string, _ any) bool { return s.hides(path) })
+	}
 }
 
 // condition selects the rows that have all of some values. It may have the key, as id.
