@@ -74,7 +74,8 @@ public class Workload {
           case "replicate" -> w.replicate();
           case "await-peer" -> w.awaitPeer();
           case "write" -> w.write(Integer.parseInt(words[1]));
-          case "mark" -> w.table.put(new Put(HBaseVisits.rowKey(new Visits.Key("marker", START))).addColumn(D, toBytes("url"), toBytes("/")));
+          case "mark" -> w.table.put(new Put(HBaseVisits.rowKey(new Visits.Key("marker", START))).addColumn(D, toBytes("url"),
+              toBytes("/")));
           case "scan" -> w.scan(words[1]);
           case "compare-reads" -> w.compare(words[1], false);
           case "compare-writes" -> w.compare(words[1], true);
