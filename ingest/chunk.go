@@ -22,7 +22,7 @@ import (
 type chunk struct {
 	*decoded               // its rows; nil once they are copied into blocks
 	blocks   *tabletBlocks // its rows, grouped by tablet
-	held     []*kgo.Record // its records, if a tablet may still reject one (overflow.go)
+	held     []*kgo.Record // its records, if a tablet may still reject one (deadletter_overflow.go)
 
 	owner           *owner
 	parent          *chunk // for a chunk of dead letters: the chunk that waits for it

@@ -62,7 +62,7 @@ func (w *deadLetterWriter) add(r *kgo.Record, why *rejection) {
 		w.chunk.released = make(chan struct{}) // rows wait for it: see sendDeadLetters
 	}
 	if run := o.session.options.Run; run > 0 {
-		w.chunk.op, why = batch.Upsert, why.inRun(run) // see rewound.go
+		w.chunk.op, why = batch.Upsert, why.inRun(run) // see deadletter_rewound.go
 	}
 	appendDeadLetter(w.chunk.rows, o.source, r, why)
 	w.chunk.offsets = append(w.chunk.offsets, r.Offset)

@@ -22,7 +22,7 @@ func columnGuards() []guard {
 		{rule{"a compaction removes a column before its drop is durable", []edit{{"store/compact_columns.go",
 			`s.schema.LastDrop() <= s.saved.schema`, `$code || $broken`}}},
 			"store", "TestCompactionKeepsAColumnUntilItsDropIsDurable", "purged up to version 2"},
-		{rule{"old rows are routed by new positions", []edit{{"ingest/layout.go", `batch.HashRows(s, `, `if $broken {
+		{rule{"old rows are routed by new positions", []edit{{"ingest/route.go", `batch.HashRows(s, `, `if $broken {
 				s = l.Schema
 			}
 			$code`}}}, "ingest", "TestRowsOfAnOlderSchemaKeepTheirTablets", "got the tablets"},

@@ -8,7 +8,7 @@ func ingestGuards() []guard {
 			delete(c.next, s)
 		}
 		$code`}}}, "connector/catalog", "TestCheckpoints", `raised: got \[9 99\]`},
-		{rule{"start_from applies to added partitions", []edit{{"ingest/start.go", `} else if known {`, `} else if known && !$broken {`}}},
+		{rule{"start_from applies to added partitions", []edit{{"ingest/group_start.go", `} else if known {`, `} else if known && !$broken {`}}},
 			"connector", "TestAddedPartitionStartsAtItsFirstOffset", `got \d+ rows`},
 		{rule{"a topic is identified only by its id", []edit{{"connector/internal/node/sources.go", `ok && k.HasRead(topic) ||`,
 			`!$broken && $code`}}},
@@ -17,24 +17,24 @@ func ingestGuards() []guard {
 			`Since: map[bool]time.Time{false: r.o.Created[c.Name]}[$broken],`}}},
 			"connector", "TestVerifyChecksTheStart", `"exact":true`},
 		{rule{"a lane moves up to the start of a chunk, not to its first record",
-			[]edit{{"ingest/worker.go", `c.first = records[0].Offset`, `$code
+			[]edit{{"ingest/owner_worker.go", `c.first = records[0].Offset`, `$code
 			if $broken {
 				c.first = c.span.First
-			}`}, {"ingest/sender.go", `distant.lane.next, distant.after =`, `if $broken {
+			}`}, {"ingest/send.go", `distant.lane.next, distant.after =`, `if $broken {
 				wait.Sleep(q.sender.ctx, time.Second)
 			}
 			$code`}}},
 			"ingest", "TestOffsetJump", `got 10 rows`},
-		{rule{"a rejected batch keeps its other rows", []edit{{"ingest/batches.go", `return rejected[c.records[row]]`,
+		{rule{"a rejected batch keeps its other rows", []edit{{"ingest/convert_batches.go", `return rejected[c.records[row]]`,
 			`$code && !$broken`}}},
 			"ingest", "TestBatchesWithRowsThatHaveNoRange", `got the rows`},
-		{rule{"work items are not checked for holes", []edit{{"ingest/worker.go", `!w.follows(it.from, w.position)`, `!$broken && $code`}}},
+		{rule{"work items are not checked for holes", []edit{{"ingest/owner_worker.go", `!w.follows(it.from, w.position)`, `!$broken && $code`}}},
 			"ingest", "TestLostWorkItemIsReadAgain", `.`},
-		{rule{"pieces are not checked for holes", []edit{{"ingest/sender.go", `checkChains(pieces)`, `if !$broken {
+		{rule{"pieces are not checked for holes", []edit{{"ingest/send.go", `checkChains(pieces)`, `if !$broken {
 				$code
 			}`}}},
 			"ingest", "TestLostPieceIsReadAgain", `got 4 rows`},
-		{rule{"a resent truncation empties newer tablets", []edit{{"ingest/truncate.go", `tablet < w.truncateBelow`, `$code || $broken`}}},
+		{rule{"a resent truncation empties newer tablets", []edit{{"ingest/owner_truncate.go", `tablet < w.truncateBelow`, `$code || $broken`}}},
 			"connector", "TestResentTruncationSparesLaterRows", `want both`},
 		{rule{"marked claims are not sent again", []edit{{"connector/internal/job/replay/replay.go", `out, err := r.Reader.Rows(`, `if $broken {
 				where = append(where, "replayed is null")

@@ -4,7 +4,7 @@ package mistakes
 
 func putGuards() []guard {
 	const (
-		lanes, writers = "ingest/put.go", "connector/catalog/apply_writers.go"
+		lanes, writers = "ingest/direct_put.go", "connector/catalog/apply_writers.go"
 		fences, vacant = "TestRebuildFencesPutsInFlight", "TestDeletedSourceLeavesItsLedgerName"
 		never          = `$code && !$broken`
 	)

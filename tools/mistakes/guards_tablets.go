@@ -54,7 +54,7 @@ func tabletGuards() []guard {
 			"connector/internal/job/backup", "TestBackupKeepsFilesOfDroppedRange", "the backup failed"),
 		one("the directory of a new tablet is not synced", "store/manifest_file.go", `err == nil && f.newDir`, never,
 			"store", "TestBulkTabletSyncsNothingBeforeItsFlush", "after a power loss"),
-		one("scattered entries delay other tables", "ingest/backfill.go", `q.mu.pieces[0].scattered`, never,
+		one("scattered entries delay other tables", "ingest/route_backfill.go", `q.mu.pieces[0].scattered`, never,
 			"ingest", "TestScatteredRowsDelayNoOthers", "another table took"),
 	}
 }

@@ -11,7 +11,7 @@ func verdictGuards() []guard {
 		one("a resent row is not reported", "store/verdicts.go", `len(rejected) > 0`, `$code && (v.rejected != nil || !$broken)`,
 			"TestOverflowIsADeadLetterAfterACrash", "would not fit"),
 		one("a manifest lacks the rejections", "offsets/rejection.go", `len(b) > 0`, never, "TestDirectOverflowListsItsRows", "sequence=1"),
-		one("a replay marks a claim that overflowed", "ingest/claims.go", `s.SumColumn() == nil`, `($code || $broken)`,
+		one("a replay marks a claim that overflowed", "ingest/deadletter_claims.go", `s.SumColumn() == nil`, `($code || $broken)`,
 			"TestReplayThatOverflowsKeepsItsDeadLetter", "Finished:1"),
 		one("a condition ignores rows in files", "store/conditions.go", `len(x.older) > 0`, never,
 			"TestConditionIsDecidedOnTheStoredRow", "status 412"),

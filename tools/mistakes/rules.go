@@ -30,11 +30,11 @@ var senderRules = []rule{
 		`a.Status, a.Segment = ingest.Refused, int(result.Segment)`, `if !$broken {
 			$code
 		}`}}},
-	{"an owner is not told that its entry was abandoned", []edit{{"ingest/sender.go",
+	{"an owner is not told that its entry was abandoned", []edit{{"ingest/send.go",
 		`q.restartOwners(pieces, nil, "its entry was abandoned")`, `if !$broken {
 			$code
 		}`}}},
-	{"an owner continues after an abandoned entry", []edit{{"ingest/sender.go",
+	{"an owner continues after an abandoned entry", []edit{{"ingest/send.go",
 		`		case err != nil:`, `$code
 			for _, p := range pieces {
 				if $broken && p.lane != nil {
@@ -42,12 +42,12 @@ var senderRules = []rule{
 					time.AfterFunc(3*time.Second, func() { p.lane.owner.rejected("an entry was abandoned") })
 				}
 			}`}}},
-	{"the acknowledgement of a differently batched entry is accepted", []edit{{"ingest/sender.go",
+	{"the acknowledgement of a differently batched entry is accepted", []edit{{"ingest/send.go",
 		`entry = slices.Clone(entry)`, `$code
 		if $broken && len(pieces) > 1 && pieces[0].lane != nil {
 			entry, _ = q.sender.build(pieces[:1], nil)
 		}`}}},
-	{"several entries are in flight", []edit{{"ingest/sender.go",
+	{"several entries are in flight", []edit{{"ingest/send.go",
 		`q.deliver(pieces)`, `if $broken {
 			if pieces = dropOfDeadOwners(pieces); len(pieces) == 0 {
 				continue
@@ -69,7 +69,7 @@ var senderRules = []rule{
 			continue
 		}
 		$code`}}},
-	{"a segment begins at its first own row", []edit{{"ingest/entry.go",
+	{"a segment begins at its first own row", []edit{{"ingest/send_entry.go",
 		`g.Start, g.First = o.start, p.lane.next`, `$code
 		if $broken && p.rows > 0 {
 			g.First = p.origin(nil).offsets[0]

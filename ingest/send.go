@@ -61,7 +61,7 @@ type SenderOptions struct {
 // The entry size adapts to the load. An idle tablet gets its rows immediately. While an entry is in
 // flight the queue fills, and the next entry takes all of it, up to a bound. So latency is one
 // round trip under low load, and entries are large under high load. In between, and with hundreds
-// of tablets, entrylimiter.go prevents tiny entries. Those of a trickle share a tick (tick.go).
+// of tablets, send_limiter.go prevents tiny entries. Those of a trickle share a tick (send_tick.go).
 type Sender struct {
 	options SenderOptions
 	limiter entryLimiter
@@ -137,7 +137,7 @@ type tabletQueue struct {
 	sender *Sender
 	tablet uint64
 	filled chan struct{} // holds a token while the pieces are large enough for an entry
-	due    chan struct{} // holds a token while the pieces must not linger (linger.go)
+	due    chan struct{} // holds a token while the pieces must not linger (send_linger.go)
 	merges int           // rows that the next entry of merges may have, or 0; owned by the run goroutine
 	slot   *time.Timer   // runs while it has one of the Sender's slots; owned by the run goroutine
 	mu     struct {

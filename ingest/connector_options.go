@@ -102,10 +102,10 @@ type Options struct {
 	CurrentMembers func() []string
 	Table          string
 	// Connectors is how many connectors the node runs. Above 20, the defaults of Heartbeat and
-	// CheckpointEvery grow with it, as do the intervals of fetches and surveys (pace.go).
+	// CheckpointEvery grow with it, as do the intervals of fetches and surveys (connector_pace.go).
 	Connectors int
 	// Lookout, if set, lets a node with more than 20 connectors stay out of groups that have enough
-	// members (standby.go). Reaches reports whether another node responds to this one; nil means true.
+	// members (group_standby.go). Reaches reports whether another node responds to this one; nil means true.
 	Lookout *Lookout
 	Reaches func(node string) bool
 
@@ -190,7 +190,7 @@ type Options struct {
 	Release func(bytes int64)
 	// why Acquire is waiting for disk space, or empty; nil means that it never does
 	DiskFull func() string
-	// receives the result of each attempt at background work (work.go); must be fast; may be nil
+	// receives the result of each attempt at background work (connector_retries.go); must be fast; may be nil
 	Attempted func(work, subject string, err error)
 	// receives the address of a broker in the metadata that a connection failed to reach; may be nil
 	BrokerFailed func(address string)

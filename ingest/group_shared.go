@@ -99,7 +99,7 @@ func (c *Connector) mayJoinGroup() bool {
 }
 
 // findOtherCluster describes the other cluster that has members in a group, or has renewed its pause
-// mark since the last check (groups.go). It returns "" if there is none.
+// mark since the last check (group_describe.go). It returns "" if there is none.
 func (c *Connector) findOtherCluster(name string) (why string, err error) {
 	var group *describedGroup
 	if c.watch != nil {
