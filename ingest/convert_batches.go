@@ -1,10 +1,14 @@
 package ingest
 
-// Batches: one record with many rows (decode.Options.Rows). // // All rows have the record's offset, so those of one tablet must share an
-entry, as in convert_key_change.go. A // chunk therefore ends only between records, and neither a piece nor a claim is ever split. // // A
-batch is all rows or one dead letter. The exception is a row whose range was dropped, which is // left out as if retention had deleted it at
-once. A range can be dropped between two reads of a // record, so a dead letter could duplicate the rows that other tablets have already
-applied.
+// Batches: one record with many rows (decode.Options.Rows).
+//
+// All rows have the record's offset, so those of one tablet must share an entry, as in
+// convert_key_change.go. A chunk therefore ends only between records, and neither a piece nor a
+// claim is ever split.
+//
+// A batch is all rows or one dead letter. The exception is a row whose range was dropped, which is
+// left out as if retention had deleted it at once. A range can be dropped between two reads of a
+// record, so a dead letter could duplicate the rows that other tablets have already applied.
 
 import (
 	"fmt"

@@ -64,19 +64,52 @@ func (s *session) partitionsAssigned(_ context.Context, _ *kgo.Client, fresh map
 	}
 }
 
-// assign creates an owner for each newly assigned partition, before any of its records is fetched. // The owner starts at the source's
-checkpoint, which is created here if it is missing (group_start.go). // ctx is cancelled when the group revokes the partitions. func (s
-*session) assign(ctx context.Context, committed map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) { <-s.clientSet
-ids, err := s.topicIDs(ctx, slices.Collect(maps.Keys(committed))...) if err != nil { s.connector.setReason(err.Error()) return nil, err }
-var candidates []candidate for topic, partitions := range committed { for partition, at := range partitions { candidates =
-append(candidates, s.candidate(topicPartition{topic, partition}, ids[topic], at.EpochOffset())) } } slices.SortFunc(candidates, func(a, b
-candidate) int { return a.source.Compare(b.source) }) if len(candidates) == 0 { return committed, nil } others, err := s.findStarts(ctx,
-candidates) if err != nil { s.connector.setReason(err.Error()) return nil, err } var found []int64 err = retry(ctx, func() (err error) { if
-found, err = s.createCheckpoints(ctx, slices.Concat(candidates, others)); err != nil { s.connector.setReason(fmt.Sprintf("cannot create
-checkpoints for new partitions, retrying: %v", err)) } return err }) if err != nil { return nil, err } s.noteIgnoredCommits(candidates,
-found) s.options.reached(CheckpointCreated) ends := s.listEnds(ctx, candidates) for i, c := range candidates {
-committed[c.topic][c.partition] = s.begin(c, found[i], ends) } s.spawn(func() { s.noteTopics(s.pollCtx) }) s.connector.assigned() return
-committed, nil }
+// assign creates an owner for each newly assigned partition, before any of its records is fetched.
+// The owner starts at the source's checkpoint, which is created here if it is missing
+// (group_start.go).
+// ctx is cancelled when the group revokes the partitions.
+func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
+	<-s.clientSet
+	ids, err := s.topicIDs(ctx, slices.Collect(maps.Keys(committed))...)
+	if err != nil {
+		s.connector.setReason(err.Error())
+		return nil, err
+	}
+	var candidates []candidate
+	for topic, partitions := range committed {
+		for partition, at := range partitions {
+			candidates = append(candidates, s.candidate(topicPartition{topic, partition}, ids[topic], at.EpochOffset()))
+		}
+	}
+	slices.SortFunc(candidates, func(a, b candidate) int { return a.source.Compare(b.source) })
+	if len(candidates) == 0 {
+		return committed, nil
+	}
+	others, err := s.findStarts(ctx, candidates)
+	if err != nil {
+		s.connector.setReason(err.Error())
+		return nil, err
+	}
+	var found []int64
+	err = retry(ctx, func() (err error) {
+		if found, err = s.createCheckpoints(ctx, slices.Concat(candidates, others)); err != nil {
+			s.connector.setReason(fmt.Sprintf("cannot create checkpoints for new partitions, retrying: %v", err))
+		}
+		return err
+	})
+	if err != nil {
+		return nil, err
+	}
+	s.noteIgnoredCommits(candidates, found)
+	s.options.reached(CheckpointCreated)
+	ends := s.listEnds(ctx, candidates)
+	for i, c := range candidates {
+		committed[c.topic][c.partition] = s.begin(c, found[i], ends)
+	}
+	s.spawn(func() { s.noteTopics(s.pollCtx) })
+	s.connector.assigned()
+	return committed, nil
+}
 
 // candidate decides whether a source without a checkpoint can use the group's commit. A commit is
 // ignored if it is for another topic with the same name, or if another Nyala cluster wrote it,
