@@ -22,10 +22,10 @@ const (
 )
 
 // usageTemplate is cobra's template, without the usage line for a command that only has
-// subcommands.
-const usageTemplate = `Usage:{{if .HasAvailableSubCommands}}
-  {{.CommandPath}} COMMAND{{else}}
-  {{.UseLine}}{{end}}{{if .HasExample}}
+// subcommands. One that also runs by itself has the annotation "standalone".
+const usageTemplate = `Usage:{{if or (not .HasAvailableSubCommands) (index .Annotations "standalone")}}
+  {{.UseLine}}{{end}}{{if .HasAvailableSubCommands}}
+  {{.CommandPath}} COMMAND{{end}}{{if .HasExample}}
 
 Examples:
 {{.Example}}{{end}}{{if .HasAvailableSubCommands}}{{$commands := .Commands}}{{range $group := .Groups}}

@@ -48,7 +48,7 @@ func Start(o Options) (*Broker, error) {
 		opts = append(opts, kfake.Ports(o.Ports...))
 	}
 	if o.Folder != "" {
-		opts = append(opts, kfake.DataDir(o.Folder))
+		opts = append(opts, kfake.DataDir(o.Folder), kfake.SyncWrites())
 	}
 	if o.Listen != nil {
 		opts = append(opts, kfake.ListenFn(o.Listen))

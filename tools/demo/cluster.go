@@ -41,7 +41,7 @@ func prepare(dir string) (c *cluster, err error) {
 	if err := os.MkdirAll(filepath.Join(dir, "logs"), 0o755); err != nil {
 		return nil, fmt.Errorf("demo: %w", err)
 	}
-	ports, err := launch.FreePorts(1, 9092)
+	ports, err := launch.FreePorts(1, kafkaPort)
 	if err != nil {
 		return nil, fmt.Errorf("demo: %w", err)
 	}

@@ -45,9 +45,13 @@ duration of --for.
 
 It then exports the table as Parquet, and looks for every produced record in the table and in the
 export. The exit status is 0 if each is present exactly once, and 3 if not. A second Ctrl-C skips
-this verification.`,
+this verification.
+
+To try your own records and configuration, use the subcommands, as docs/start/tutorial.md does.`,
 		Example: "  nyala demo\n  nyala demo --chaos --for 60s\n  nyala demo --rate 200000 --dir demo-data",
 		Args:    cobra.NoArgs,
+		// For the usage template: it has subcommands, but also runs without one.
+		Annotations: map[string]string{"standalone": "true"},
 		// Validate the flags before RunE, so that an error exits with the usage status 2.
 		PreRunE: func(*cobra.Command, []string) error { return o.validate() },
 		RunE: func(c *cobra.Command, _ []string) error {
@@ -65,6 +69,6 @@ this verification.`,
 	f.IntVar(&o.rate, "rate", 20_000, "produce this many events a second")
 	f.BoolVar(&o.chaos, "chaos", false, "repeatedly kill a node with SIGKILL")
 	f.DurationVar(&o.length, "for", 0, "stop after this long, such as 30s (default: run until Ctrl-C)")
-	c.AddCommand(guardCommand())
+	c.AddCommand(brokerCommand(), produceCommand(), guardCommand())
 	return c
 }

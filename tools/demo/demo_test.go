@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"nyala/configs"
@@ -223,6 +224,15 @@ func TestWords(t *testing.T) {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}
+}
+
+func TestProducingEndsAfterItsDuration(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		d, began := &demo{options: options{length: showEvery / 2}}, time.Now()
+		if err := d.showRates(t.Context(), nil, nil, nil); err != nil || time.Since(began) != d.options.length {
+			t.Errorf("got %v after %s, want nil after %s", err, time.Since(began), d.options.length)
+		}
+	})
 }
 
 // TestFailedStartShowsTheLog runs a shell instead of a node. The shell fails because there is no

@@ -181,10 +181,15 @@ func (d *demo) banner(temporary bool) {
 	if temporary {
 		kept = "deleted on exit if the verification succeeds; --dir DIR keeps it"
 	}
-	s.printf("  data       %s (%s)", c.dir, kept)
-	s.printf("\nin another terminal:")
+	s.printf("  data       %s (%s)\n", c.dir, kept)
+}
+
+// suggest prints commands to try. They work once the cluster is healthy and has rows.
+func (d *demo) suggest() {
+	s, c := d.screen, d.cluster
+	s.printf("in another terminal:")
 	server := ""
-	if c.nodes[0].HTTP != "127.0.0.1:7481" {
+	if c.nodes[0].HTTP != "127.0.0.1:7481" || os.Getenv("NYALA_SERVER") != "" {
 		server = " --server " + c.nodes[0].HTTP
 	}
 	for _, line := range []string{"status%s", "scan events%s --limit 5", "scan events%s --where 'tenant = 7' --count", "offsets%s"} {
@@ -192,6 +197,9 @@ func (d *demo) banner(temporary bool) {
 	}
 	sql := os.Args[0] + " sql" + server + ` "select country, count(*) from events group by 1"`
 	s.printf("  %s    # needs duckdb on the PATH", s.in(bold, sql))
+	if d.options.chaos {
+		s.printf("while %s is down, use --server %s", c.nodes[0].ID, c.nodes[1].HTTP)
+	}
 	s.printf("")
 }
 
@@ -305,8 +313,8 @@ func (d *demo) produce(ctx context.Context, end <-chan struct{}) error {
 	return err
 }
 
-// showRates prints the rates until the demo should stop. If the producer has finished, its result
-// is left in produced.
+// showRates prints the suggested commands, and the rates until the demo should stop. If the
+// producer has finished, its result is left in produced.
 func (d *demo) showRates(ctx context.Context, line *line, end <-chan struct{}, produced chan error) error {
 	var over <-chan time.Time
 	if d.options.length > 0 {
@@ -316,9 +324,13 @@ func (d *demo) showRates(ctx context.Context, line *line, end <-chan struct{}, p
 	}
 	ticker := time.NewTicker(showEvery)
 	defer ticker.Stop()
+	suggest := sync.OnceFunc(d.suggest)
 	for {
 		select {
 		case <-ticker.C:
+			if v, _ := d.watch.now(); v.status.Healthy && v.rows() > 0 {
+				suggest()
+			}
 			d.screen.show(line.next())
 		case err := <-produced:
 			produced <- err
