@@ -209,6 +209,10 @@ test-telemetry: ## OpenTelemetry's SDK, with Apache Kafka and kills; needs pytho
 test-clients: ## the conformance suite, and the clients' pages through restarts; needs curl, nginx, python3 with venv, a JDK and mvn; ARGS=-languages=go
 	$(GOTEST) -tags foreign -count 1 -p 1 -timeout 20m ./test/clients ./test/clients/conformance $(ARGS)
 
+.PHONY: test-application
+test-application: ## the worked application and the tutorial, with DuckDB; needs curl and python3 with venv
+	$(GOTEST) -tags invariants -count 1 -timeout 15m ./test/tutorial -tutorial.install $(ARGS)
+
 .PHONY: test-openapi
 test-openapi: ## schemathesis against the OpenAPI document; needs python3 with venv; ARGS="-openapi.seed=2 -openapi.examples=200"
 	$(GOTEST) -tags foreign -count 1 -timeout 20m -v ./test/openapi $(ARGS)

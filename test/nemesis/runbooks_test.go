@@ -46,8 +46,9 @@ func sections(t *testing.T, name, prefix string) []string {
 }
 
 // onThisCluster rewrites a section that continues the tutorial as a runbook for the test's table.
-var onThisCluster = strings.NewReplacer("\nnyala ", "\nn1$ nyala ", "orders", "events", "email =", "user_id =",
-	"cat >"+connectorFile+" <<'EOF'", "n1$ editor "+connectorFile)
+// The test has its own records, so it does not run nyala demo produce.
+var onThisCluster = strings.NewReplacer("\nnyala demo ", "\n# nyala demo ", "\nnyala ", "\nn1$ nyala ", "orders", "events",
+	"email =", "user_id =", "cat >"+connectorFile+" <<'EOF'", "n1$ editor "+connectorFile)
 
 // TestRunbooks runs the commands of each runbook against a cluster of the real binary, during
 // ingestion. Afterwards the cluster must be healthy and fully replicated, and have each record

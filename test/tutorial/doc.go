@@ -1,13 +1,19 @@
-// Package tutorial follows the manual's step-by-step pages in a shell, against an embedded Kafka
-// broker: docs/start/tutorial.md, and each page that continues it.
+// Package tutorial follows the manual's step-by-step pages in a shell: docs/start/tutorial.md, each
+// page that continues it, and docs/start/application.md.
 //
 // A page's fenced blocks are its steps:
 //
-//	sh    Commands, which must succeed. A line "nyala run ... --node ID" starts a node in the
-//	      background, and the comment "# Stop ID with Ctrl-C." or "# Stop all nodes ..." stops it.
+//	sh    Commands, which must succeed. A node, the broker and the application's service run in
+//	      the background. The comment "# Stop ID with Ctrl-C." or "# Stop all nodes ..." stops
+//	      nodes. $PID is the process id of n1.
 //	text  Lines that the preceding commands must print, in this order. Spacing and comments are
 //	      ignored, and "..." stands for any text.
 //	diff  An edit of the file that its first line names, as "--- FILE". A line "@@" separates hunks.
 //
-// Only the ports differ from the pages.
+// A block of any language after "Save this as `FILE`:" is that file. Only the ports differ from the
+// pages.
+//
+// By default, the test binary acts as nyala, DuckDB is not run, and the application is skipped.
+// make test-application runs everything. To test an installed release, pass -tutorial.nyala,
+// -tutorial.docs and -tutorial.python.
 package tutorial

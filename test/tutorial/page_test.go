@@ -8,21 +8,24 @@ import (
 	"testing"
 )
 
-// step is a diff, or a block of commands with the output that the page shows for it, if any.
-type step struct{ diff, script, want string }
+// step is a file, a diff, or a block of commands with the output that the page shows for it.
+type step struct{ file, content, diff, script, want string }
 
-var fenced = regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```$")
+var fenced = regexp.MustCompile("(?ms)(?:Save this as `([\\w.]+)`:\n\n)?^```(\\w*)\n(.*?)^```$")
 
 func parseSteps(page string) (steps []step, _ error) {
 	for _, m := range fenced.FindAllStringSubmatch(page, -1) {
 		last := len(steps) - 1
+		file, language, body := m[1], m[2], m[3]
 		switch {
-		case m[1] == "sh":
-			steps = append(steps, step{script: m[2]})
-		case m[1] == "diff":
-			steps = append(steps, step{diff: m[2]})
-		case m[1] == "text" && last >= 0 && steps[last].script != "" && steps[last].want == "":
-			steps[last].want = m[2]
+		case file != "":
+			steps = append(steps, step{file: file, content: body})
+		case language == "sh":
+			steps = append(steps, step{script: body})
+		case language == "diff":
+			steps = append(steps, step{diff: body})
+		case language == "text" && last >= 0 && steps[last].script != "" && steps[last].want == "":
+			steps[last].want = body
 		default:
 			return nil, fmt.Errorf("this block would not be checked:\n%s", m[0])
 		}

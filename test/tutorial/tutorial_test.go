@@ -10,12 +10,10 @@ import (
 	"slices"
 	"strings"
 	"sync"
-	"syscall"
 	"testing"
 	"time"
 
 	"github.com/cenkalti/backoff/v4"
-	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/internal/launch"
 	"nyala/store/vfs"
@@ -27,6 +25,9 @@ const (
 	tutorial    = "start/tutorial"
 	pageTimeout = 3 * time.Minute
 	erased      = "ann@example.com" // the person of operate/delete
+
+	brokerAddress  = "127.0.0.1:9092"
+	serviceAddress = "127.0.0.1:8000"
 )
 
 var (
@@ -34,28 +35,29 @@ var (
 	sequels = []string{
 		"start/three-nodes", "operate/apply", "operate/change-table", "operate/seek", "operate/backup", "operate/delete", "operate/verify",
 	}
-	// addresses are those that the pages give to nodes. The first is the default of --server.
-	addresses = []string{"127.0.0.1:7481", "127.0.0.1:7482", "127.0.0.1:7483", "127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403"}
+	// addresses are those that the pages use. The first is the default of --server.
+	addresses = []string{
+		"127.0.0.1:7481", "127.0.0.1:7482", "127.0.0.1:7483", "127.0.0.1:7401", "127.0.0.1:7402", "127.0.0.1:7403",
+		brokerAddress, serviceAddress,
+	}
 
-	startsNode = regexp.MustCompile(`^nyala run .*--node (\w+)\n`)
-	stopsNode  = regexp.MustCompile(`^# Stop (\w+) .*Ctrl-C`)
 	// onlyReads matches a single command that may be repeated until records have reached the table.
-	onlyReads = regexp.MustCompile(`^nyala (scan|verify|trace|(dead-letters|connector|node) list|delete .*--dry-run)\b.*\n$`)
+	onlyReads = regexp.MustCompile(`^nyala (scan|sql|verify|trace|(dead-letters|connector|node) list|delete .*--dry-run)\b.*\n$`)
 	// leavesNoState matches the tutorial's steps that a sequel does not depend on.
 	leavesNoState = regexp.MustCompile(`^nyala (config infer|sql|scan .*created_at).*\n$`)
 )
 
 // Each page gets its own broker and directory, and starts where the tutorial ends. Without
-// -tutorial.duckdb, the SQL step only checks that the query reaches DuckDB.
+// DuckDB, the SQL step only checks that the query would reach it.
 func TestPagesPrintWhatTheyShow(t *testing.T) {
-	t.Setenv("PATH", installPrograms(t)+string(os.PathListSeparator)+os.Getenv("PATH"))
+	installPrograms(t)
 	ports, err := launch.FreePorts((1 + len(sequels)) * len(addresses))
 	check(t, err)
 	var pages sync.WaitGroup // t.Parallel would run only one per core, and they mostly wait
 	for i, page := range append([]string{tutorial}, sequels...) {
 		pages.Go(func() {
 			t.Run(page, func(t *testing.T) {
-				r := newReader(t, ports[i*len(addresses):])
+				r := newReader(t, ports[i*len(addresses):], pageTimeout)
 				if page != tutorial {
 					r.follow(slices.DeleteFunc(r.read(tutorial), func(s step) bool { return leavesNoState.MatchString(s.script) }))
 				}
@@ -69,29 +71,36 @@ func TestPagesPrintWhatTheyShow(t *testing.T) {
 // reader follows pages in one directory.
 type reader struct {
 	*testing.T
-	ctx   context.Context
-	dir   string
-	local *strings.Replacer         // from the addresses of the pages to free ones
-	nodes map[string]*child.Process // the running ones, by id
+	ctx       context.Context
+	dir       string
+	local     *strings.Replacer         // from the addresses of the pages to free ones
+	terminals map[string]*child.Process // the programs in the background: "broker", "service", and nodes by id
 }
 
-func newReader(t *testing.T, ports []int) *reader {
-	broker, err := kfake.NewCluster(kfake.NumBrokers(1))
-	check(t, err)
-	t.Cleanup(broker.Close)
-	pairs := []string{"127.0.0.1:9092", broker.ListenAddrs()[0]}
-	for i, address := range addresses {
-		pairs = append(pairs, address, fmt.Sprint("127.0.0.1:", ports[i]))
-	}
-	ctx, cancel := context.WithTimeout(t.Context(), pageTimeout)
+func newReader(t *testing.T, ports []int, timeout time.Duration) *reader {
+	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	t.Cleanup(cancel)
-	r := &reader{T: t, ctx: ctx, dir: t.TempDir(), local: strings.NewReplacer(pairs...), nodes: map[string]*child.Process{}}
-	t.Cleanup(func() { r.stop("all") })
+	r := &reader{T: t, ctx: ctx, dir: t.TempDir(), local: onPorts(ports), terminals: map[string]*child.Process{}}
+	t.Cleanup(r.stopAll)
 	return r
 }
 
+// onPorts moves each of the addresses to its port, also where a command has it as a default.
+func onPorts(ports []int) *strings.Replacer {
+	broker, service := ports[slices.Index(addresses, brokerAddress)], ports[slices.Index(addresses, serviceAddress)]
+	pairs := []string{
+		"nyala demo broker", fmt.Sprint("nyala demo broker --port ", broker),
+		"nyala demo produce", fmt.Sprint("nyala demo produce --brokers 127.0.0.1:", broker),
+		`"127.0.0.1", 8000`, fmt.Sprint(`"127.0.0.1", `, service),
+	}
+	for i, address := range addresses {
+		pairs = append(pairs, address, fmt.Sprint("127.0.0.1:", ports[i]))
+	}
+	return strings.NewReplacer(pairs...)
+}
+
 func (r *reader) read(page string) []step {
-	text, err := os.ReadFile("../../docs/" + page + ".md")
+	text, err := os.ReadFile(filepath.Join(*docs, page+".md"))
 	check(r.T, err)
 	steps, err := parseSteps(r.local.Replace(string(text)))
 	check(r.T, err)
@@ -103,21 +112,25 @@ func (r *reader) read(page string) []step {
 
 func (r *reader) follow(steps []step) {
 	for _, s := range steps {
+		if s.file != "" {
+			check(r.T, os.WriteFile(filepath.Join(r.dir, s.file), []byte(s.content), 0o600))
+			continue
+		}
 		if s.diff != "" {
 			r.edit(s.diff)
 			continue
 		}
-		if strings.HasPrefix(s.script, "nyala sql ") && *duckdb == "" {
+		if strings.HasPrefix(s.script, "nyala sql ") && !hasDuckDB() {
 			s.want = "-c\n" + strings.Split(s.script, `"`)[1]
 		}
 		purges := strings.Contains(s.script, "--purge --yes")
-		if purges && r.filesWith(erased) == nil {
+		if purges && len(r.filesWith(erased)) == 0 {
 			r.Fatalf("the search does not find %s before the purge", erased)
 		}
 		if out := r.runBlock(s); !hasLines(out, s.want) {
 			r.Fatalf("%sprinted\n%s\nwant the lines\n%s", s.script, out, s.want)
 		}
-		if purges && r.filesWith(erased) != nil {
+		if purges && len(r.filesWith(erased)) > 0 {
 			r.Fatalf("after the purge, %s is in %q", erased, r.filesWith(erased))
 		}
 	}
@@ -147,18 +160,14 @@ func (r *reader) runBlock(s step) (out string) {
 	}
 	pending := ""
 	for line := range strings.Lines(s.script) {
-		start, stop := startsNode.FindStringSubmatch(line), stopsNode.FindStringSubmatch(line)
-		if start == nil && stop == nil {
+		action := r.terminalAction(line)
+		if action == nil {
 			pending += line
 			continue
 		}
 		out += r.run(pending)
 		pending = ""
-		if start != nil {
-			r.start(start[1], line)
-		} else {
-			r.stop(stop[1])
-		}
+		action()
 	}
 	out += r.run(pending)
 	if strings.Contains(s.script, "kill -HUP") {
@@ -185,7 +194,7 @@ func (r *reader) shell(ctx context.Context, script string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "sh", "-ec", script)
 	cmd.Dir, cmd.WaitDelay = r.dir, time.Second
 	cmd.Env = append(os.Environ(), "NYALA_SERVER="+r.local.Replace(addresses[0]))
-	if n1 := r.nodes["n1"]; n1 != nil {
+	if n1 := r.terminals["n1"]; n1 != nil {
 		cmd.Env = append(cmd.Env, fmt.Sprint("PID=", n1.PID()))
 	}
 	return cmd
@@ -203,41 +212,12 @@ func (r *reader) run(script string) string {
 	return string(out)
 }
 
-func (r *reader) log(id string) string { return filepath.Join(r.dir, id+".log") }
-
-func (r *reader) start(id, command string) {
-	if r.nodes[id] != nil {
-		r.Fatalf("%s is already running", id)
-	}
-	node, err := child.StartWithLog(r.shell(context.Background(), "exec "+command), r.log(id))
-	check(r.T, err)
-	r.nodes[id] = node
-}
-
-// stop presses Ctrl-C in the terminal of a node, or of "all".
-func (r *reader) stop(which string) {
-	if which != "all" && r.nodes[which] == nil {
-		r.Fatalf("%s is not running", which)
-	}
-	for id, node := range r.nodes {
-		if which != "all" && which != id {
-			continue
-		}
-		node.Signal(syscall.SIGINT)
-		hung := time.AfterFunc(time.Minute, node.Kill)
-		if err := node.Wait(); err != nil || r.Failed() {
-			r.Errorf("%s stopped with %v; its log:\n%s", id, err, child.Tail(r.log(id), 20))
-		}
-		hung.Stop()
-		delete(r.nodes, id)
-	}
-}
-
-// filesWith searches the directory, including the nodes' logs.
+// filesWith searches the directory, including the nodes' logs. It omits the broker's files, which
+// a purge does not change.
 func (r *reader) filesWith(text string) []string {
 	found, err := exported.Holding(vfs.OS(), r.dir, text)
 	check(r.T, err)
-	return found
+	return slices.DeleteFunc(found, func(name string) bool { return strings.Contains(name, "kafka-data/") })
 }
 
 func check(t *testing.T, err error) {

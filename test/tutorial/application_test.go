@@ -1,0 +1,191 @@
+package tutorial
+
+import (
+	"encoding/json"
+	"fmt"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/internal/launch"
+	"nyala/internal/wait"
+)
+
+const (
+	day         = 24 * time.Hour
+	pageRecords = 5 * 1060 // what the page produces
+	startNode   = "nyala run --config nyala.yaml --node n1\n"
+	startBroker = "nyala demo broker\n"
+)
+
+// TestApplication follows the page. Its traffic is too regular to reveal a wrong query, so the test
+// then sends random events through crashes and restarts. After each, it compares the page's tables,
+// service and funnel with a model of the topic.
+func TestApplication(t *testing.T) {
+	if *python == "" && !*install {
+		t.Skip("needs Python and DuckDB: run make test-application")
+	}
+	if !hasDuckDB() {
+		t.Fatal("-tutorial.python needs -tutorial.duckdb or -tutorial.install")
+	}
+	installPython(t)
+	installPrograms(t)
+	t.Setenv("TZ", "Pacific/Auckland") // where the page's events are on another date
+	ports, err := launch.FreePorts(len(addresses))
+	check(t, err)
+	s := &shop{reader: newReader(t, ports, 3*pageTimeout), today: time.Now().UTC().Truncate(day), random: rand.New(rand.NewPCG(1, 2))}
+	s.follow(s.read("start/application"))
+	s.consume(pageRecords)
+	s.compare()
+	s.expectStatus("/users/999999", "404")
+	s.expectStatus("/users/ann", "404")
+
+	s.killDuringIngestion()
+	s.expectStatus("/users/10", "503")
+	s.enter(startNode)
+	s.compare()
+
+	for _, end := range []func(string){s.stop, s.kill} {
+		end("broker")
+		s.enter(startBroker)
+		s.produce(1000)
+		s.compare()
+	}
+
+	s.stopAll()
+	s.enter(startBroker + startNode + "python3 service.py\n")
+	s.produce(1000)
+	s.compare()
+	s.enter("until nyala status; do sleep 1; done\nnyala verify profiles\n")
+}
+
+// shop is the running application.
+type shop struct {
+	*reader
+	today  time.Time // the last midnight in UTC when the test began
+	random *rand.Rand
+	topic  []event // all records
+}
+
+// enter runs commands as if they were on the page.
+func (s *shop) enter(script string) string { return s.runBlock(step{script: s.local.Replace(script)}) }
+
+// consume reads the first n records into the model.
+func (s *shop) consume(n int) {
+	client, err := kgo.NewClient(kgo.SeedBrokers(s.local.Replace(brokerAddress)), kgo.ConsumeTopics("shop"))
+	check(s.T, err)
+	defer client.Close()
+	for len(s.topic) < n {
+		fetches := client.PollFetches(s.ctx)
+		check(s.T, fetches.Err())
+		for _, record := range fetches.Records() {
+			var e event
+			check(s.T, json.Unmarshal(record.Value, &e))
+			s.topic = append(s.topic, e)
+		}
+	}
+}
+
+// generate adds n records to the model, and returns them as lines. They are out of order, and
+// include events of one instant, events that are sent twice, and late ones.
+func (s *shop) generate(n int) []byte {
+	var lines []byte
+	for range n {
+		e := event{
+			User:   1 + s.random.IntN(1+s.random.IntN(3000)), // low ids are busy
+			Time:   s.today.Add(-time.Duration(s.random.IntN(48)) * time.Hour),
+			ID:     fmt.Sprintf("%08x-0000-4000-8000-%012x", s.random.Uint32(), len(s.topic)),
+			Action: funnelSteps[s.random.IntN(len(funnelSteps))],
+		}
+		if e.Action == "buy" {
+			e.Amount = money(s.random.IntN(10_000))
+		}
+		switch s.random.IntN(50) {
+		case 0:
+			e = s.topic[s.random.IntN(len(s.topic))]
+		case 1:
+			e.Time = e.Time.Add(-20 * day)
+		}
+		value, err := json.Marshal(e)
+		check(s.T, err)
+		s.topic = append(s.topic, e)
+		lines = fmt.Appendf(lines, "%d|%s\n", e.User, value)
+	}
+	return lines
+}
+
+func (s *shop) produce(n int) {
+	check(s.T, os.WriteFile(filepath.Join(s.dir, "more.txt"), s.generate(n), 0o600))
+	s.enter("nyala demo produce shop --key-separator '|' <more.txt\n")
+}
+
+// killDuringIngestion kills the node in the middle of a steady stream of records.
+func (s *shop) killDuringIngestion() {
+	producer := s.shell(s.ctx, s.local.Replace("nyala demo produce shop --key-separator '|'"))
+	producer.Stderr = s.Output()
+	input, err := producer.StdinPipe()
+	check(s.T, err)
+	check(s.T, producer.Start())
+	const batches = 300
+	for i := range batches {
+		_, err := input.Write(s.generate(100))
+		check(s.T, err)
+		if i == batches/2 {
+			s.kill("n1")
+		}
+		wait.Sleep(s.ctx, 10*time.Millisecond)
+	}
+	check(s.T, input.Close())
+	check(s.T, producer.Wait())
+}
+
+func (s *shop) compare() {
+	// No event is three or four days old, so this also holds if the date changes during the test.
+	kept := retained(s.topic, s.today.Add(-3*day))
+	s.expect("nyala scan profiles --order key --format csv", profilesCSV(s.topic))
+	s.expect("nyala scan events --count", fmt.Sprintln(len(kept)))
+	s.expect("nyala sql --format csv <funnel.sql", funnelCSV(kept))
+	for _, user := range []int{1, 10, s.topic[len(s.topic)-1].User} {
+		var response struct {
+			Newest []struct {
+				ID string `json:"event_id"`
+			}
+		}
+		body, err := s.shell(s.ctx, fmt.Sprintf("curl -fsS %s/users/%d", s.local.Replace(serviceAddress), user)).Output()
+		check(s.T, err)
+		check(s.T, json.Unmarshal(body, &response))
+		var got []string
+		for _, e := range response.Newest {
+			got = append(got, e.ID)
+		}
+		if want := newestIDs(kept, user, 20); !slices.Equal(got, want) {
+			s.Fatalf("the newest events of user %d are\n%q, want\n%q", user, got, want)
+		}
+	}
+}
+
+// expect repeats a command until it prints exactly want.
+func (s *shop) expect(command, want string) {
+	var got string
+	s.await(func() bool {
+		out, err := s.shell(s.ctx, command).CombinedOutput()
+		got = strings.ReplaceAll(string(out), "\r\n", "\n")
+		return err == nil && got == want
+	})
+	if got != want {
+		s.Fatalf("%s printed\n%.1000s\nwant\n%.1000s", command, got, want)
+	}
+	s.Logf("%s\n%.200s", command, got)
+}
+
+func (s *shop) expectStatus(path, want string) {
+	if got := s.enter("curl -sS -o /dev/null -w '%{http_code}' " + serviceAddress + path + "\n"); got != want {
+		s.Fatalf("%s: got the status %s, want %s", path, got, want)
+	}
+}
