@@ -177,3 +177,12 @@ func TestStepsEndTheirProcesses(t *testing.T) {
 		`=== hangs: TIMED OUT`, `ok, over budget +first\n.*TIMED OUT +hangs\n.*FAILED +total\n$`)
 	s.expect(start+`step interrupted 60 3600 sh -c "trap '' TERM; kill $$; sleep 3600"`, 143)
 }
+
+func TestAPICheckExcusesNoNewBreak(t *testing.T) {
+	s := sandbox{t, t.TempDir()}
+	s.write("tools/api/check", readFile(t, "tools/api/check"))
+	s.write("tools/api/breaks.txt", "73880af0 ./store/where.Parse: removed\n")
+	if out, status := run(t, s.dir, "bash", "tools/api/check", "true", s.dir); status != 1 || !strings.Contains(out, "cannot excuse") {
+		t.Errorf("got exit status %d, want 1 and the reason:\n%s", status, out)
+	}
+}
