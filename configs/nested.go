@@ -143,7 +143,13 @@ func (s *section) readEmptyDefault(n *yamldoc.Node, c Column) any {
 
 // column prints a column or a field, with a line for each of its own fields.
 func (p *printer) column(indent int, c Column, isField bool, before, after string) {
-	pairs := []string{"name", scalarText(c.Name), "type", c.Type.String()}
+	// Other YAML readers end an unquoted type at its comma. The stored text stays as releases write
+	// it, because nodes compare it.
+	kind := c.Type.String()
+	if !p.stored && strings.Contains(kind, ",") {
+		kind = scalarText(kind)
+	}
+	pairs := []string{"name", scalarText(c.Name), "type", kind}
 	if c.Nullable && !isField {
 		pairs = append(pairs, "nullable", "true")
 	}

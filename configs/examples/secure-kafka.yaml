@@ -20,7 +20,7 @@ tables:
     columns:
       - {name: invoice_id, type: uuid}
       - {name: issued, type: date}
-      - {name: amount, type: decimal(18,2)}
+      - {name: amount, type: "decimal(18,2)"}
       - {name: currency, type: string, default: EUR}
       - {name: trace, type: string, nullable: true}
     primary_key: [invoice_id]

@@ -30,7 +30,7 @@ tables:
       - {name: user_id, type: int64}
       - {name: session, type: uuid}
       - {name: url, type: string, nullable: true}
-      - {name: price, type: decimal(18,2), nullable: true}
+      - {name: price, type: "decimal(18,2)", nullable: true}
       - {name: value, type: float64, nullable: true, default: 0}
       - {name: kafka_partition, type: int32}
       - {name: kafka_offset, type: int64}

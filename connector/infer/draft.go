@@ -211,7 +211,11 @@ func (p *page) column(before string, c *schema.Column, more, after, why string) 
 	if c.Source != "" {
 		more += ", from: " + configs.Written(c.Source)
 	}
-	text, fields := fmt.Sprintf("%s{name: %s, type: %s%s", before, configs.Written(c.Name), c.TypeText(), more), c.Innermost().Fields
+	kind := c.TypeText()
+	if strings.Contains(kind, ",") { // other YAML readers would end it there
+		kind = configs.Written(kind)
+	}
+	text, fields := fmt.Sprintf("%s{name: %s, type: %s%s", before, configs.Written(c.Name), kind, more), c.Innermost().Fields
 	if fields == nil {
 		p.line(text+"}"+after, why)
 		return

@@ -17,8 +17,8 @@ func TestEnvelopesNameTheirKeyAndTypes(t *testing.T) {
 	const row = `{"id":"1","price":"12.50","at":"2026-01-02 03:04:05","big":"18446744073709551615","doc":"{\"a\":1}","bin":"ÿ"}`
 	wantWords(t, sampleOf(canalEvent("orders", "INSERT", `["id"]`, row), `{"isDdl":false,"type":"TIDB_WATERMARK","table":""}`, "k => "), nil,
 		"accepts 3 of", "!warning", "envelope: {like: canal}", "source: {table: shop.orders, key: [id], labels: true}",
-		"{name: id, type: int64}", "price, type: decimal(8,2)",
-		"at, type: timestamp", "big, type: decimal(20,0)", "doc, type: json", "bin, type: binary", "time_zone: UTC", "primary_key: [id]")
+		"{name: id, type: int64}", `price, type: "decimal(8,2)"`,
+		"at, type: timestamp", `big, type: "decimal(20,0)"`, "doc, type: json", "bin, type: binary", "time_zone: UTC", "primary_key: [id]")
 	wantWords(t, sampleOf(`{"isDdl":true,"type":"ALTER"}`), nil, "none has a row")
 
 	const maxwell = `{"database":"d","table":"t","type":"insert","ts":1,"data":{"ID":"6f1c2d3e-0000-4000-8000-0123456789ab","N":1}%s}`

@@ -70,7 +70,7 @@ func TestTableFitsTheGivenConnector(t *testing.T) {
 		{sampleOf("cpu used=1"), "format: influx, add: {p: partition, o: offset, i: index}" + evolve, []string{"name: used", "[p, o, i]"}},
 		{canal, "envelope: canal", []string{"its column at needs the connector's time_zone"}},
 		{canal, "envelope: canal, time_zone: UTC, fields: {origin: $.table}",
-			[]string{"primary_key: [id]", "price, type: decimal(8,2)", "at, type: timestamp", "origin, type: string"}},
+			[]string{"primary_key: [id]", `price, type: "decimal(8,2)"`, "at, type: timestamp", "origin, type: string"}},
 		{canal, "envelope: maxwell", []string{"error: "}},
 		{cells, "format: hbase", []string{"primary_key: [row_key]", `cell: cf:a.b`, "cell_versions: cell_versions"}},
 		{cells, `format: hbase, drop_fields: ['cf:a\.b'], hash_secret: 0123456789abcdefg, hash_columns: [cf_mail]`,

@@ -75,6 +75,14 @@ func wantWords(t *testing.T, s *ingest.Sample, schemas *registry.Client, words .
 	}
 }
 
+// printedType returns a type as a proposal spells it.
+func printedType(kind string) string {
+	if strings.Contains(kind, ",") {
+		return `"` + kind + `"`
+	}
+	return kind
+}
+
 func TestTypesFromValues(t *testing.T) {
 	wantWords(t, sampleOf(
 		`{"id":"6f1c2d3e-0000-4000-8000-0123456789ab","price":1,"born":"1980-01-01T00:00:00Z","createdAt":1790000001,"phone":1790000001,"on":"2026-01-31","local":"2026-01-31 10:00:00","x":1,"never":null}`,
@@ -104,7 +112,7 @@ func TestFormsThatTheDecoderAccepts(t *testing.T) {
 			`"abcd"`, `""`},
 	} {
 		for _, value := range values {
-			wantWords(t, sampleOf(`{"v":`+value+`}`), nil, "{name: v, type: "+want+",", "!warning")
+			wantWords(t, sampleOf(`{"v":`+value+`}`), nil, "{name: v, type: "+printedType(want)+",", "!warning")
 		}
 	}
 	wantWords(t, sampleOf(`{"took":{"seconds":5},"rgb":[1,2,3]}`), nil, "took_seconds, type: int64", "!type: date")
@@ -189,7 +197,7 @@ func TestFromSchemas(t *testing.T) {
 			"/schemas/ids/1": key, "/subjects/shop.orders-key/versions/latest": key, "/schemas/ids/2": value,
 			"/subjects/shop.orders-value/versions/latest": value,
 		})
-		words := []string{"format: " + c.format + " ", "more, type: " + c.column, "primary_key: [id]", "value_id: id", "add: {id: key}"}
+		words := []string{"format: " + c.format + " ", "more, type: " + printedType(c.column), "primary_key: [id]", "value_id: id", "add: {id: key}"}
 		wantWords(t, compacted(), schemas, words...)
 		wantWords(t, compacted(c.record), schemas, append(words, "accepts 1 of")...)
 	}
@@ -266,7 +274,7 @@ func TestOnlyNumbersNamedLikeTimesBecomeTimes(t *testing.T) {
 		"int64":     "created_by updated_by_id date_id time_zone_id lifetime_bytes ts_sequence status format",
 	} {
 		for name := range strings.FieldsSeq(names) {
-			wantWords(t, sampleOf(`{"`+name+`":1790000001}`), nil, "name: "+name+", type: "+want)
+			wantWords(t, sampleOf(`{"`+name+`":1790000001}`), nil, "name: "+name+", type: "+printedType(want))
 		}
 	}
 }

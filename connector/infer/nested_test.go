@@ -22,10 +22,10 @@ func TestNestedObjectsBecomeColumns(t *testing.T) {
 	wantWords(t, sampleOf(`{"context":{"geo":{"country":"NO"},"ts":1790000001},"scores":{"u1234":1},"mixed":{"a":1},"empty":{}}`,
 		`{"context":{"geo":null,"a.b":1.5},"mixed":[],"context_ts":true}`), nil, "accepts 2 of",
 		"context_geo_country, type: string", "context_geo_country: context.geo.country", "context_ts: {path: context.ts, unit: s}",
-		"context_a_b, type: float64", "scores, type: map<string,int64>", "mixed, type: json", "empty, type: json")
+		"context_a_b, type: float64", `scores, type: "map<string,int64>"`, "mixed, type: json", "empty, type: json")
 	const proto = `syntax = "proto3"; message V { In in = 1; map<string, int32> tags = 2; } message In { uint64 hash = 1; In next = 2; }`
 	wantWords(t, sampleOf(firstID+"\x00\x12\x03\x0a\x01a"), registryWith(t, decode.Protobuf, proto), "accepts 1 of",
-		`in_hash, type: decimal(20,0)`, "in_next, type: json", "tags, type: map<string,int32>")
+		`in_hash, type: "decimal(20,0)"`, "in_next, type: json", `tags, type: "map<string,int32>"`)
 	wantWords(t, sampleOf(eventOf("c", "after", "a", `{"point":{"x":1}}`)), nil, "point, type: struct", "schemas.enable")
 	wantWords(t, sampleOf(`{"data":"{\"event\":\"open\"}","note":"{}"}`), nil, "data_event: data.event", "note, type: string")
 }
@@ -42,7 +42,7 @@ func TestNestedTypesFromValues(t *testing.T) {
 		`{"$os":"Linux","$n":1}`:     "map<string,json>",
 		`[[[[[[[[[["a"]]]]]]]]]]`:    "list<list<list<list<list<list<list<list<json>>>>>>>>",
 	} {
-		wantWords(t, sampleOf(`{"id":1,"v":`+value+`}`), nil, "{name: v, type: "+want+",", "nested: typed", "!warning")
+		wantWords(t, sampleOf(`{"id":1,"v":`+value+`}`), nil, "{name: v, type: "+printedType(want)+",", "nested: typed", "!warning")
 	}
 	wantWords(t, sampleOf(`{"id":1,"v":[{"x":1,"X":"a","null":true,"at":1790000001,"in":{"a.b":[1]}},{"x":"1","never":null}]}`), nil,
 		"{name: x, type: json}", "{name: X_2, type: string, from: X}", `{name: null_2, type: bool, from: "null"}`, "{name: at, type: int64}",
@@ -58,7 +58,7 @@ func TestNestedTypesFromSchemas(t *testing.T) {
 	const text = `{"properties":{"a":{"type":"array","items":{"type":"number"}},"b":{"type":"array","items":{"type":"integer"}},
 		"m":{"type":"object","additionalProperties":{"type":"string"}}}}`
 	wantWords(t, sampleOf(firstID+`{"a":[1],"b":["x"],"m":{"plan":"pro"}}`), registryWith(t, decode.JSONSchema, text),
-		"a, type: list<float64>", "b, type: list<string>", "m, type: map<string,string>", "!warning")
+		"a, type: list<float64>", "b, type: list<string>", `m, type: "map<string,string>"`, "!warning")
 }
 
 func TestBatchesBecomeRows(t *testing.T) {
@@ -121,7 +121,7 @@ func TestJSONSchemaReferences(t *testing.T) {
 
 func TestTypesHoldTheSample(t *testing.T) {
 	wantWords(t, sampleOf(`{"hash":5,"big":1e999}`, `{"hash":18446744073709551615}`), nil, "accepts 2 of",
-		`hash, type: decimal(20,0)`, "big, type: string")
+		`hash, type: "decimal(20,0)"`, "big, type: string")
 	const text = `{"properties":{"at":{"type":"string","format":"date-time"},"n":{"type":"integer"}}}`
 	wantWords(t, sampleOf(firstID+`{"n":[],"at":"never"}`), registryWith(t, decode.JSONSchema, text), "accepts 1 of",
 		"at, type: string", `"n", type: json`)
@@ -141,7 +141,7 @@ func TestMongoDBDocuments(t *testing.T) {
 	document := func(id, more string) string {
 		return fmt.Sprintf(`{"id":%q} => {"op":"c","after":%q,"source":{"connector":"mongodb"}}`, id, `{"_id":`+id+more+"}")
 	}
-	wantWords(t, sampleOf(document("7", `,"price":{"$numberDecimal":"12.50"}`)), nil, `price, type: decimal(`, "!warning")
+	wantWords(t, sampleOf(document("7", `,"price":{"$numberDecimal":"12.50"}`)), nil, `price, type: "decimal(`, "!warning")
 	wantWords(t, sampleOf(document(`{"$oid":"5f0c1a2b7d3e4a109c550001"}`, "")), nil, "{name: _id, type: string, nullable")
 
 	sections, _, err := Propose(t.Context(), sampleOf(document("7", "")), nil)

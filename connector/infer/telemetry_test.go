@@ -18,7 +18,7 @@ func TestOpenTelemetryGetsAFixedTable(t *testing.T) {
 	} {
 		for _, value := range []string{c.json, c.wire} {
 			wantWords(t, sampleOf(value), nil, "accepts 1 of", "format: otlp-"+c.format, "event_time: time."+c.time, key,
-				c.column, "name, type: string", "resource_attributes, type: map<string,string>", "!warning", "!will get")
+				c.column, "name, type: string", `resource_attributes, type: "map<string,string>"`, "!warning", "!will get")
 		}
 	}
 	wantWords(t, sampleOf("\x0a\x09\x12\x07\x12\x05\x2a\x03\x0a\x01\xe9"), nil, "accepts 1 of", "format: otlp-logs")
@@ -35,7 +35,7 @@ func TestRecordKeysDoNotReplaceTelemetry(t *testing.T) {
 func TestLineProtocol(t *testing.T) {
 	wantWords(t, sampleOf("cpu,host=a used=1,n=4i,time=2i 1790000000\nmem,host=a used=7i,up=t,s=\"7\",u=1u 1790000000"), nil,
 		"accepts 1 of", "format: influx", "timestamp_unit: s", "used, type: float64", `"n", type: int64`, "up, type: bool", "s, type: string",
-		"u, type: decimal(20,0)", "field_time, type: int64", "tags, type: map<string,string>", "time.time", "kafka_index]", "!warning")
+		`u, type: "decimal(20,0)"`, "field_time, type: int64", `tags, type: "map<string,string>"`, "time.time", "kafka_index]", "!warning")
 	wantWords(t, sampleOf("cpu used=1 1790000000000000000"), nil, "timestamp_unit: ns", "!warning")
 	wantWords(t, sampleOf("cpu,host=a used=1"), nil, "format: influx", "!timestamp_unit", "!warning")
 	wantWords(t, sampleOf("INFO status=200", "WARN took=5 404"), nil, "format: raw")

@@ -60,8 +60,8 @@ func TestInferenceEvolutionAndCreatedTablesAgree(t *testing.T) {
 	} {
 		for value, want := range source.types {
 			record := fmt.Sprintf(source.record, `,"made_at":`+value)
-			wantWords(t, sampleOf(record), nil, "made_at, type: "+want)
-			wantTable(t, sampleOf(record), nil, source.settings+", rescue: rest", "made_at, type: "+want)
+			wantWords(t, sampleOf(record), nil, "made_at, type: "+printedType(want))
+			wantTable(t, sampleOf(record), nil, source.settings+", rescue: rest", "made_at, type: "+printedType(want))
 			if got := evolvedType(t, fmt.Sprintf(source.record, ""), record); got != want {
 				t.Errorf("%s: evolve adds %s, want %s", record, got, want)
 			}
@@ -71,7 +71,7 @@ func TestInferenceEvolutionAndCreatedTablesAgree(t *testing.T) {
 
 func TestConstantScaleOfAChangeStreamMeansDecimal(t *testing.T) {
 	sample := sampleOf(maxwellRow(`,"price":19.99,"ratio":0.25,"at":"2026-01-02 03:04:05"`), maxwellRow(`,"price":5.25,"ratio":0.125`))
-	wantWords(t, sample, nil, "price, type: decimal(38,2)", "ratio, type: float64")
+	wantWords(t, sample, nil, `price, type: "decimal(38,2)"`, "ratio, type: float64")
 	wantTable(t, sample, nil, "envelope: maxwell", "price, type: float64", "at, type: string") // it has no rescue and no zone
 }
 
