@@ -15,15 +15,22 @@ import (
 	"nyala/offsets"
 )
 
-// readRecreated is the remedy for a deleted or recreated topic.
-const readRecreated = "to read a new topic with that name from its first offset, run nyala connector restart, or restart this node"
+// recreatedRemedy returns the remedy for a deleted or recreated topic.
+func (o *owner) recreatedRemedy() string {
+	options := o.session.options
+	if l, err := options.Router.Layout(options.Table); err == nil && l.Schema.SumColumn() != nil {
+		return "a new topic with that name may be a copy, which a sum would count twice: pause the connector, and run nyala connector " +
+			"seek with --force, to the first records that the table has not counted"
+	}
+	return "to read a new topic with that name from its first offset, run nyala connector restart, or restart this node"
+}
 
 func (o *owner) topicGone() string {
-	return fmt.Sprintf("topic %s with the id %s was deleted; %s", o.topic, o.source.Topic, readRecreated)
+	return fmt.Sprintf("topic %s with the id %s was deleted; %s", o.topic, o.source.Topic, o.recreatedRemedy())
 }
 
 func (o *owner) topicRecreated(id offsets.TopicID) string {
-	return fmt.Sprintf("topic %s was recreated: got the id %s, want %s; %s", o.topic, id, o.source.Topic, readRecreated)
+	return fmt.Sprintf("topic %s was recreated: got the id %s, want %s; %s", o.topic, id, o.source.Topic, o.recreatedRemedy())
 }
 
 // A recreated topic's metadata takes a moment to reach all brokers, so it is requested several

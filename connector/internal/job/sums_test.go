@@ -250,21 +250,27 @@ func TestSumsStopConnectorThatWasReplacedEarlier(t *testing.T) {
 }
 
 func TestSumsWaitForPositionInRecreatedTopic(t *testing.T) {
-	withSums(t, func(c *sums) {
-		c.Stop("n1")
-		c.Must(c.Broker.DeleteTopic("app"))
-		c.Must(c.Broker.CreateTopic("app", 1, nil))
-		c.produce(addOne, addOne, addOne, addOne)
-		c.Start("n1")
-		c.AwaitStatusText(false, "may be a copy")
-		c.SetDesired(catalog.Paused)
-		to := clustertest.ToOffset(0, 3)
-		c.wantNoSeek(to, "--force")
-		to.Force = true
-		c.Seek(to)
-		c.ResumeTo(4)
-		c.wantTotal(4)
-	})
+	for _, stopped := range []bool{true, false} {
+		withSums(t, func(c *sums) {
+			if stopped {
+				c.Stop("n1")
+			}
+			c.Must(c.Broker.DeleteTopic("app"))
+			c.Must(c.Broker.CreateTopic("app", 1, nil))
+			c.produce(addOne, addOne, addOne, addOne)
+			if stopped {
+				c.Start("n1")
+			}
+			c.AwaitStatusText(false, "may be a copy")
+			c.SetDesired(catalog.Paused)
+			to := clustertest.ToOffset(0, 3)
+			c.wantNoSeek(to, "--force")
+			to.Force = true
+			c.Seek(to)
+			c.ResumeTo(4)
+			c.wantTotal(4)
+		})
+	}
 }
 
 func TestSumsContinueAtEndOfTruncatedLog(t *testing.T) {
