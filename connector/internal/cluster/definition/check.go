@@ -164,7 +164,7 @@ func warnings(current, next *configs.Config, w catalog.Wanted, view *catalog.Sna
 			warn("connector %s guesses the types of its tables, so a later value may be rounded or rejected: add rescue: rescued", k.Name)
 		}
 	}
-	list = slices.Concat(list, expiryWarnings(w, view), columnWarnings(current, w, view))
+	list = slices.Concat(list, expiryWarnings(w, view), unawaitedTopicWarnings(current, next), columnWarnings(current, w, view))
 	for _, t := range current.Tables {
 		if !slices.ContainsFunc(next.Tables, func(o configs.Table) bool { return o.Name == t.Name || o.RenamedFrom == t.Name }) {
 			warn("table %s is left out: it keeps its rows until nyala table drop, and gets none from Kafka. --add keeps it as it is",
@@ -212,6 +212,25 @@ func expiryWarnings(w catalog.Wanted, view *catalog.Snapshot) (list []string) {
 				list = append(list, fmt.Sprintf("the expiry of table %s no longer waits for connector %s, and deletes the rows that its "+
 					"unread records would refresh: to keep them, pause the connector instead, or remove expire too", spec.Name, k.Name))
 			}
+		}
+	}
+	return list
+}
+
+// unawaitedTopicWarnings lists the connectors that may lose a topic for which an expiry waits.
+func unawaitedTopicWarnings(current, next *configs.Config) (list []string) {
+	for _, k := range next.Connectors {
+		expires := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return t.Name == k.Table && t.Expire.After != 0 })
+		i := slices.IndexFunc(current.Connectors, func(o configs.Connector) bool { return o.Name == k.Name })
+		if !expires || i < 0 {
+			continue
+		}
+		old := current.Connectors[i]
+		unlisted := slices.ContainsFunc(old.Topics, func(topic string) bool { return !slices.Contains(k.Topics, topic) })
+		otherPattern := old.TopicsRegex != "" && old.TopicsRegex != k.TopicsRegex
+		if unlisted || otherPattern {
+			list = append(list, fmt.Sprintf("the expiry of table %s no longer waits for a topic that connector %s stops reading, and "+
+				"deletes the rows that its unread records would refresh: let the connector catch up first", k.Table, k.Name))
 		}
 	}
 	return list

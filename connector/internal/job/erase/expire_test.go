@@ -156,6 +156,10 @@ func TestExpiryWaitsForARefreshInKafka(t *testing.T) {
 		c.ResumeConnector("app")
 		wantAfterPass(c, "1")
 		c.WantColumn("events", "text", "kept")
+		for _, topics := range []string{"topics: [other]", "topics_regex: a.*", "topics_regex: b.*"} {
+			plan := c.Apply(clustertest.Replacing(strings.Replace(sessionsDefinition, "topics: [app]", topics, 1)))
+			wantText(c.T, plan.Warnings, "a topic that connector app stops reading")
+		}
 		wantText(c.T, c.Apply(clustertest.Replacing(c.EditedTable())).Warnings, "no longer waits for connector app")
 	})
 }
