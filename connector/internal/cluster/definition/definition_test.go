@@ -33,6 +33,7 @@ func TestApplyStartsAndStopsConnectors(t *testing.T) {
 		if err := c.Nodes["n3"].Catalog.Save(t.Context()); err != nil {
 			t.Fatal(err)
 		}
+		outdated := c.Nodes["n3"].Catalog.Snapshot().Definition.Newest().Number
 		c.Kill("n3", 1)
 		if plan := c.Apply(clustertest.Replacing(clustertest.SecondTable)); !strings.Contains(fmt.Sprint(plan.Warnings),
 			"table events is left out") {
@@ -45,7 +46,8 @@ func TestApplyStartsAndStopsConnectors(t *testing.T) {
 		c.Start("n3")
 		for range 600 {
 			time.Sleep(50 * time.Millisecond)
-			if c.Nodes["n3"].Connectors.All()["app"] != nil {
+			// The broken link soon withdraws n3, which stops its connectors. Its revision stays.
+			if n3 := c.Nodes["n3"]; n3.Connectors.All()["app"] != nil || n3.Local.Revision.Load() == outdated {
 				t.Error("n3 runs the removed connector")
 				break
 			}
