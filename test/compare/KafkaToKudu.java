@@ -1,21 +1,11 @@
 // Reads a topic of reference events into a Kudu table. doc.go describes the protocol.
-// Usage: java KafkaToKudu.java MASTER BROKER TOPIC GROUP PARTITIONS THREADS REPLICAS VERSION
+// Usage: java KafkaToKudu BROKER TOPIC GROUP PARTITIONS THREADS MASTER REPLICAS VERSION
 
 import com.fasterxml.jackson.core.JsonFactory;
 import com.fasterxml.jackson.core.JsonParser;
 import com.fasterxml.jackson.core.JsonToken;
 import java.io.IOException;
-import java.time.Duration;
-import java.util.ArrayList;
 import java.util.List;
-import java.util.Map;
-import java.util.concurrent.CompletionService;
-import java.util.concurrent.ExecutorCompletionService;
-import java.util.concurrent.Executors;
-import org.apache.kafka.clients.consumer.ConsumerRecord;
-import org.apache.kafka.clients.consumer.KafkaConsumer;
-import org.apache.kafka.common.TopicPartition;
-import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kudu.ColumnSchema;
 import org.apache.kudu.Schema;
 import org.apache.kudu.Type;
@@ -29,8 +19,7 @@ import org.apache.kudu.client.PartialRow;
 import org.apache.kudu.client.SessionConfiguration.FlushMode;
 import org.apache.kudu.client.Upsert;
 
-public class KafkaToKudu {
-  static final int BATCH_ROWS = 20_000;
+public class KafkaToKudu implements KafkaLoop.Sink {
   static final int TABLETS = 6;
   static final JsonFactory JSON = new JsonFactory();
   static final Schema SCHEMA = new Schema(List.of(
@@ -39,18 +28,21 @@ public class KafkaToKudu {
       column("url", Type.STRING, false), column("country", Type.STRING, false), column("duration_ms", Type.INT64, false),
       column("value", Type.DOUBLE, false), column("ok", Type.BOOL, false)));
 
-  public static void main(String[] args) {
-    try {
-      run(args[0], args[1], args[2], args[3], Integer.parseInt(args[4]), Integer.parseInt(args[5]), Integer.parseInt(args[6]), args[7]);
-      System.exit(0);
-    } catch (Exception e) {
-      e.printStackTrace();
-      System.exit(1); // the clients' threads would keep the process alive
-    }
+  private final KuduSession session;
+  private final KuduTable table;
+
+  KafkaToKudu(KuduSession session, KuduTable table) {
+    this.session = session;
+    this.table = table;
+    session.setFlushMode(FlushMode.MANUAL_FLUSH);
+    session.setMutationBufferSpace(2 * KafkaLoop.BATCH_ROWS);
   }
 
-  static void run(String master, String broker, String topic, String group, int partitions, int threads, int replicas, String version)
-      throws Exception {
+  public static void main(String[] args) {
+    KafkaLoop.exitAfter(() -> run(new KafkaLoop(args), args[5], Integer.parseInt(args[6]), args[7]));
+  }
+
+  static long run(KafkaLoop loop, String master, int replicas, String version) throws Exception {
     KuduClient kudu = new KuduClient.KuduClientBuilder(master).defaultOperationTimeoutMs(120_000).build();
     while (kudu.listTabletServers().getTabletServersCount() < replicas) {
       Thread.sleep(100);
@@ -58,51 +50,27 @@ public class KafkaToKudu {
     KuduTable table = kudu.createTable("events", SCHEMA,
         new CreateTableOptions().setNumReplicas(replicas).addHashPartitions(List.of("event_id"), TABLETS));
     count(kudu, table); // waits for the leaders
-    step("ready " + version);
-
-    CompletionService<Void> workers = new ExecutorCompletionService<>(Executors.newFixedThreadPool(threads));
-    for (int i = 0; i < threads; i++) {
-      List<TopicPartition> share = new ArrayList<>();
-      for (int partition = i; partition < partitions; partition += threads) {
-        share.add(new TopicPartition(topic, partition));
-      }
-      workers.submit(() -> copy(broker, group, share, kudu.newSession(), table));
-    }
-    for (int i = 0; i < threads; i++) {
-      workers.take().get();
-    }
-    step("readable");
-
-    System.out.println("rows " + count(kudu, table));
+    KafkaLoop.step("ready " + version);
+    loop.copy(() -> new KafkaToKudu(kudu.newSession(), table));
+    KafkaLoop.step("readable");
+    KafkaLoop.step("flushed"); // by the caller, since the client cannot
+    return count(kudu, table);
   }
 
-  /** Upserts the partitions up to their ends. Offsets are committed only after Kudu has acknowledged their rows. */
-  static Void copy(String broker, String group, List<TopicPartition> share, KuduSession session, KuduTable table) throws IOException {
-    Map<String, Object> settings = Map.of("bootstrap.servers", broker, "group.id", group, "enable.auto.commit", false,
-        "auto.offset.reset", "earliest", "max.poll.records", BATCH_ROWS / 2, "max.partition.fetch.bytes", 4 << 20);
-    KafkaConsumer<byte[], byte[]> consumer = new KafkaConsumer<>(settings, new ByteArrayDeserializer(), new ByteArrayDeserializer());
-    consumer.assign(share);
-    session.setFlushMode(FlushMode.MANUAL_FLUSH);
-    session.setMutationBufferSpace(2 * BATCH_ROWS);
-    long left = consumer.endOffsets(share).values().stream().mapToLong(Long::longValue).sum();
-    while (left > 0) {
-      for (int rows = 0; rows < BATCH_ROWS && left > 0; ) {
-        for (ConsumerRecord<byte[], byte[]> record : consumer.poll(Duration.ofMillis(100))) {
-          Upsert upsert = table.newUpsert();
-          decode(record.value(), upsert.getRow());
-          session.apply(upsert);
-          rows++;
-          left--;
-        }
+  @Override
+  public void add(byte[] event) throws IOException {
+    Upsert upsert = table.newUpsert();
+    decode(event, upsert.getRow());
+    session.apply(upsert);
+  }
+
+  @Override
+  public void flush() throws IOException {
+    for (OperationResponse response : session.flush()) {
+      if (response.hasRowError()) {
+        throw new IOException(response.getRowError().toString());
       }
-      for (OperationResponse response : session.flush()) {
-        if (response.hasRowError()) {
-          throw new IOException(response.getRowError().toString());
-        }
-      }
-      consumer.commitAsync();
     }
-    return null;
   }
 
   static void decode(byte[] value, PartialRow row) throws IOException {
@@ -129,12 +97,6 @@ public class KafkaToKudu {
       rows += scanner.nextRows().getNumRows();
     }
     return rows;
-  }
-
-  /** Reports a step, and waits for permission to continue. */
-  static void step(String line) throws IOException {
-    System.out.println(line);
-    System.in.read();
   }
 
   static ColumnSchema column(String name, Type type, boolean key) {

@@ -56,6 +56,7 @@ def main(directory: str, broker: str, topic: str, group: str, events: str, consu
     while int(query("SELECT count() FROM compare.events")) < int(events):
         time.sleep(POLL_SECONDS)
     step("readable")
+    step("flushed")
 
     print("rows", query("SELECT count() FROM compare.events FINAL"), flush=True)
     os._exit(0)  # closing the session would wait for merges

@@ -17,13 +17,14 @@ func TestReportComparesEqualReplicas(t *testing.T) {
 		s := &system{name: name, replicas: replicas}
 		for _, n := range seconds {
 			s.runs = append(s.runs,
-				perf.Drained{Readable: n * time.Second, Flushed: (n + 2) * time.Second, CPU: n * time.Second, Rows: 1000})
+				perf.Drained{Readable: n * time.Second, Flushed: (n + 2) * time.Second, CPU: n * time.Second, Rows: 1000,
+					Compactions: int(n)})
 		}
 		return s
 	}
 	var out strings.Builder
 	err := report(&out, backlog{events: 1000}, []*system{of("Nyala", 3, 2, 9, 1), of("A", 3, 10), of("Nyala", 1, 1), of("B", 1, 4)})
-	for _, want := range []string{`A .* 100 .* 5.00x .* 3.00x .* 0.20x`, `B .* 250 .* 4.00x .* 2.00x .* 0.25x`} {
+	for _, want := range []string{`A .* 100 .* 5.00x .* 3.00x .* 0.20x`, `B .* 250 .* 4.00x .* 2.00x .* 0.25x`, `2 with 3 replicas`} {
 		if err != nil || !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("got %v and\n%s\nwant %s", err, &out, want)
 		}
@@ -32,8 +33,8 @@ func TestReportComparesEqualReplicas(t *testing.T) {
 
 func TestRunChecksTheDriver(t *testing.T) {
 	for script, want := range map[string]string{
-		"echo ready 1; read x; echo readable; read x; echo rows 9": "got 9 rows, want 10",
-		"echo ready 1; read x; echo out of memory >&2; exit 3":     "exit status 3\n    out of memory",
+		"echo ready 1; read x; echo readable; read x; echo flushed; read x; echo rows 9": "got 9 rows, want 10",
+		"echo ready 1; read x; echo out of memory >&2; exit 3":                           "exit status 3\n    out of memory",
 	} {
 		s := &system{drain: func(ctx context.Context, _ backlog) (string, perf.Drained, error) {
 			return drive(ctx, exec.Command("sh", "-c", script), t.TempDir(), nil, nil)

@@ -1,5 +1,5 @@
-// Command compare reads the same topic of an Apache Kafka with Nyala, with a Kafka-to-Kudu loop, and
-// with ClickHouse's Kafka engine, and prints one table. `make compare` runs it from the repository's
+// Command compare reads the same topic of an Apache Kafka with Nyala, loops into Kudu and HBase,
+// and ClickHouse's Kafka engine, and prints one table. `make compare` runs it from the repository's
 // root. It requires Linux on amd64, JDK 17 or later, mvn, and python3 with venv. Everything else is
 // installed into the user's cache directory, at the versions in pom.xml and requirements.txt.
 //
@@ -10,9 +10,9 @@
 // clock starts when its servers run and its table exists. Nyala's starts with its processes, so it
 // also pays for its startup. A run fails unless the table has one row for each event.
 //
-// A peer is driven by a program (KafkaToKudu.java, clickhouse.py) that prints three lines: "ready"
-// with its version, "readable", and "rows" with a count. After each of the first two it waits for a
-// line on its standard input, so that this program can read the clocks.
+// A peer is driven by a program (KafkaToKudu.java, KafkaToHBase.java, clickhouse.py) that prints four
+// lines: "ready" with its version, "readable", "flushed", and "rows" with a count. After each of the
+// first three it waits for a line on its standard input, so that this program can read the clocks.
 //
 // All processes are managed by nyala/tools/child, listen only on 127.0.0.1, and exit with this one.
 package main

@@ -18,7 +18,7 @@ import (
 )
 
 // drive measures a driver together with its servers. flush, if not nil, moves the readable rows to
-// columnar files. The driver's log is written to dir.
+// files where the driver cannot. The driver's log is written to dir.
 func drive(ctx context.Context, cmd *exec.Cmd, dir string, servers []*child.Process, flush func() error) (string, perf.Drained, error) {
 	var d perf.Drained
 	log, err := os.Create(filepath.Join(dir, "driver.log"))
@@ -78,6 +78,10 @@ func drive(ctx context.Context, cmd *exec.Cmd, dir string, servers []*child.Proc
 			return "", d, err
 		}
 	}
+	proceed()
+	if _, err := await("flushed"); err != nil {
+		return "", d, err
+	}
 	d.Flushed, d.CPU = time.Since(begin), cpu()-before
 	proceed()
 	rows, err := await("rows")
@@ -85,6 +89,15 @@ func drive(ctx context.Context, cmd *exec.Cmd, dir string, servers []*child.Proc
 		d.Rows, err = strconv.ParseInt(rows, 10, 64)
 	}
 	return version, d, err
+}
+
+// compileJava compiles files into dir, with the classes of this repository that they use.
+func compileJava(ctx context.Context, classpath, dir string, files ...string) error {
+	args := []string{"-proc:none", "-cp", classpath, "-d", dir, "-encoding", "UTF-8", "-sourcepath", javaClient + ":" + sources}
+	if out, err := exec.CommandContext(ctx, "javac", append(args, files...)...).CombinedOutput(); err != nil {
+		return fmt.Errorf("javac: %w\n%s", err, out)
+	}
+	return nil
 }
 
 // newGroup returns the name of a consumer group without offsets.

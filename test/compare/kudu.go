@@ -118,8 +118,12 @@ func (k *kudu) start(s kuduServer, program string, args ...string) (*child.Proce
 
 func (k *kudu) drain(ctx context.Context, b backlog) (version string, d perf.Drained, err error) {
 	err = k.withCluster(ctx, nil, func(dir, master string, processes []*child.Process, flush func() error) (err error) {
-		cmd := exec.Command("java", "-Xmx3g", "-XX:+UseParallelGC", "-cp", filepath.Join(k.jars, "*"), sources+"KafkaToKudu.java",
-			master, b.broker, topic, newGroup(), strconv.Itoa(partitions), strconv.Itoa(k.threads), strconv.Itoa(kuduReplicas), kuduVersion)
+		classpath := dir + ":" + filepath.Join(k.jars, "*")
+		if err := compileJava(ctx, classpath, dir, sources+"KafkaToKudu.java"); err != nil {
+			return err
+		}
+		cmd := exec.Command("java", "-Xmx3g", "-XX:+UseParallelGC", "-cp", classpath, "KafkaToKudu",
+			b.broker, topic, newGroup(), strconv.Itoa(partitions), strconv.Itoa(k.threads), master, strconv.Itoa(kuduReplicas), kuduVersion)
 		version, d, err = drive(ctx, cmd, dir, processes, flush)
 		return err
 	})

@@ -100,7 +100,7 @@ func compareColumnStores(ctx context.Context, binary, only string, events int64,
 		return err
 	}
 	short, _, _ := strings.Cut(strings.TrimPrefix(string(version), "nyala "), ",")
-	systems := []*system{nyala(binary, short, 3), kudu.system(), nyala(binary, short, 1), clickHouse}
+	systems := []*system{nyala(binary, short, 3), kudu.system(), nyala(binary, short, 1), clickHouse, hbaseSystem()}
 	for i := range runs {
 		for _, s := range systems {
 			fmt.Fprintf(os.Stderr, "run %d of %d: %s, replicas: %d\n", i+1, runs, s.name, s.replicas)
@@ -151,6 +151,7 @@ func (s *system) run(ctx context.Context, b backlog) error {
 	if d.Rows != b.events {
 		return fmt.Errorf("got %d rows, want %d, one for each event", d.Rows, b.events)
 	}
+	fmt.Fprintf(os.Stderr, "  %.1f s, %.1f s of CPU\n", d.Flushed.Seconds(), d.CPU.Seconds())
 	s.version, s.runs = version, append(s.runs, d)
 	return nil
 }

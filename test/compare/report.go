@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/dustin/go-humanize"
+	"github.com/dustin/go-humanize/english"
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
 
@@ -24,7 +25,7 @@ func report(w io.Writer, b backlog, systems []*system) error {
 	t.Style().Format.Header = text.FormatDefault
 	t.AppendHeader(table.Row{"system", "version", "replicas", "rows", "readable\nevents/s", "in files\nevents/s", "CPU\nus/event",
 		"Nyala's rate,\nreadable", "Nyala's rate,\nin files", "Nyala's\nCPU"})
-	var notes []string
+	var notes, compactions []string
 	for _, s := range systems {
 		m, n := s.medians(), float64(b.events)
 		row := table.Row{s.name, s.version, s.replicas, humanize.Comma(s.runs[0].Rows), humanize.Comma(int64(n / m.readable)),
@@ -34,12 +35,16 @@ func report(w io.Writer, b backlog, systems []*system) error {
 			copy(row[7:], table.Row{times(m.readable / ours.readable), times(m.flushed / ours.flushed), times(ours.cpu / m.cpu)})
 		}
 		t.AppendRow(row)
+		if s.name == "Nyala" {
+			compactions = append(compactions, fmt.Sprintf("%.0f with %s", m.compactions, english.Plural(s.replicas, "replica", "")))
+		}
 		note := strings.TrimRight(fmt.Sprintf("%s: %s. %s", s.name, s.settings, s.limits), ". ") + "."
 		note = text.WrapSoft(note, 120)
 		if !slices.Contains(notes, note) {
 			notes = append(notes, note)
 		}
 	}
+	notes = append(notes, "Compactions that Nyala finished in a run: "+strings.Join(compactions, ", ")+".")
 	load, _ := os.ReadFile("/proc/loadavg") // it is only a note
 	first, _, _ := strings.Cut(string(load), " ")
 	_, err := fmt.Fprintf(w, "%s reference events in %d partitions of Kafka %s, lz4; median of %d\n"+
@@ -70,10 +75,10 @@ func median(all []float64) float64 {
 
 func times(ratio float64) string { return fmt.Sprintf("%.2fx", ratio) }
 
-// seconds are the times of a perf.Drained.
-type seconds struct{ readable, flushed, cpu float64 }
+// figures are those of a perf.Drained, with the times in seconds.
+type figures struct{ readable, flushed, cpu, compactions float64 }
 
-func (s *system) medians() seconds {
+func (s *system) medians() figures {
 	middle := func(of func(perf.Drained) float64) float64 {
 		var all []float64
 		for _, d := range s.runs {
@@ -81,9 +86,10 @@ func (s *system) medians() seconds {
 		}
 		return median(all)
 	}
-	return seconds{
-		readable: middle(func(d perf.Drained) float64 { return d.Readable.Seconds() }),
-		flushed:  middle(func(d perf.Drained) float64 { return d.Flushed.Seconds() }),
-		cpu:      middle(func(d perf.Drained) float64 { return d.CPU.Seconds() }),
+	return figures{
+		readable:    middle(func(d perf.Drained) float64 { return d.Readable.Seconds() }),
+		flushed:     middle(func(d perf.Drained) float64 { return d.Flushed.Seconds() }),
+		cpu:         middle(func(d perf.Drained) float64 { return d.CPU.Seconds() }),
+		compactions: middle(func(d perf.Drained) float64 { return float64(d.Compactions) }),
 	}
 }

@@ -77,7 +77,7 @@ func compareYCSB(ctx context.Context, o options) (err error) {
 		}
 	}
 	if slices.Contains(o.systems, "hbase") {
-		return withHBase(ctx, client, o.warmUp, measure)
+		return withHBaseTable(ctx, client, o.warmUp, measure)
 	}
 	return nil
 }

@@ -27,7 +27,7 @@ const (
 //go:embed ycsb/pom.xml
 var ycsbPOM []byte
 
-// ycsbClient is an installation of YCSB, HBase and the classes of ycsbSources.
+// ycsbClient is an installation of YCSB, HBase, and the classes that use them.
 type ycsbClient struct {
 	dir       string // temporary, and on the class path
 	classpath string
@@ -51,10 +51,10 @@ func installYCSB(ctx context.Context) (*ycsbClient, error) {
 		return nil, err
 	}
 	c := &ycsbClient{dir, dir + ":" + ycsbSources + ":" + filepath.Join(jars, "*")}
-	javac := exec.CommandContext(ctx, "javac", "-proc:none", "-cp", c.classpath, "-d", dir, "-encoding", "UTF-8", "-sourcepath", javaClient,
-		ycsbSources+"/NyalaBinding.java", ycsbSources+"/HBaseBinding.java", ycsbSources+"/HBaseTable.java")
-	if out, err := javac.CombinedOutput(); err != nil {
-		return nil, errors.Join(fmt.Errorf("javac: %w\n%s", err, out), os.RemoveAll(dir))
+	err = compileJava(ctx, c.classpath, dir,
+		ycsbSources+"/NyalaBinding.java", ycsbSources+"/HBaseBinding.java", ycsbSources+"/HBaseTable.java", sources+"KafkaToHBase.java")
+	if err != nil {
+		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
 	return c, nil
 }

@@ -46,6 +46,7 @@
 // may be of another release. Without /proc, CPU and memory are omitted.
 //
 //   - first_row_seconds: until a count returns a row.
+//   - compactions: how many the nodes finished while they read a backlog.
 //   - committed_seconds, committed_per_second, events_per_second and cpu_us_per_event: as above, for
 //     the node processes. A backfill is not flushed, because a request for each of thousands of
 //     tablets would dominate it. It has no events_per_second, and its CPU time ends with the commit.

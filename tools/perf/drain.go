@@ -27,6 +27,8 @@ type Drained struct {
 	Flushed  time.Duration // until every row was in a columnar file on every replica
 	CPU      time.Duration // of all processes except the broker, until Flushed; 0 if unknown
 	Rows     int64         // counted at the end
+
+	Compactions int // that the nodes had finished by Flushed
 }
 
 // Drain reads the backlog with a temporary cluster, as `nyala perf ingest --shape reference` does.
@@ -36,7 +38,7 @@ func (b Backlog) Drain(ctx context.Context) (Drained, error) {
 		tablets: b.Tablets, memory: b.Memory}, &progress{}, b.Binary, b.Topic)
 	duration := func(seconds float64) time.Duration { return time.Duration(seconds * float64(time.Second)) }
 	return Drained{Readable: duration(f["committed_seconds"]), Flushed: duration(f["seconds"]),
-		CPU: duration(f["cpu_us_per_event"] * float64(b.Events) / 1e6), Rows: int64(f["rows"])}, err
+		CPU: duration(f["cpu_us_per_event"] * float64(b.Events) / 1e6), Rows: int64(f["rows"]), Compactions: int(f["compactions"])}, err
 }
 
 // ProcessCPU returns the user and system time of a running process, or 0 if it is unknown.
@@ -110,7 +112,8 @@ func (m *run) readBacklog(ctx context.Context) (figures, error) {
 	if cpu := c.cpu(); cpu > 0 {
 		f["cpu_us_per_event"], f["rss_bytes_max"] = float64(cpu.Microseconds())/n, float64(c.residentMax())
 	}
-	return f, nil
+	f["compactions"], err = c.compactions(ctx)
+	return f, err
 }
 
 // position is the number of committed events at a time since the start of the nodes.

@@ -66,6 +66,7 @@ var figureRows = []struct {
 	{"freshness_mean_ms", "freshness, mean", "ms", 1},
 	{"freshness_p99_ms", "freshness, p99", "ms, at most", 0},
 	{"rss_bytes_max", "peak resident", "bytes, largest node", 0},
+	{"compactions", "compactions", "finished, all nodes", 0},
 	{"rows", "counted", "rows", 0},
 }
 

@@ -3,12 +3,10 @@ package perf
 // The shapes whose records arrive at an even rate: steady, and many small tables with a topic each.
 
 import (
-	"bufio"
 	"context"
 	"fmt"
 	"maps"
 	"math"
-	"net/http"
 	"net/url"
 	"regexp"
 	"slices"
@@ -160,19 +158,8 @@ func (c *cluster) awaitTables(ctx context.Context, names []string, want int64) (
 		return nil, err
 	}
 	h := &histogram{upTo: map[float64]float64{}}
-	for _, m := range c.nodes {
-		response, err := c.client(m).Do(ctx, http.MethodGet, "/metrics", nil, nil)
-		if err != nil {
-			return nil, fmt.Errorf("perf: metrics of %s: %w", m.ID, err)
-		}
-		lines := bufio.NewScanner(response.Body)
-		for lines.Scan() {
-			h.add(lines.Text())
-		}
-		_ = response.Body.Close()
-		if lines.Err() != nil { // the body was only read
-			return nil, fmt.Errorf("perf: metrics of %s: %w", m.ID, lines.Err())
-		}
+	if err := c.eachMetric(ctx, h.add); err != nil {
+		return nil, err
 	}
 	if h.upTo[math.Inf(1)] == 0 {
 		return nil, fmt.Errorf("perf: the nodes have %d rows, but report no freshness", want)

@@ -35,7 +35,7 @@ public class HBaseTable {
     admin.createTable(table.build(), Bytes.toByteArrays(SPLITS));
   }
 
-  private static long count(Connection connection, TableName name) throws IOException {
+  static long count(Connection connection, TableName name) throws IOException {
     long count = 0;
     Scan keys = new Scan().setFilter(new FirstKeyOnlyFilter()).setCacheBlocks(false);
     try (Table table = connection.getTable(name); ResultScanner rows = table.getScanner(keys)) {

@@ -1,4 +1,4 @@
-<!-- YCSB, HBase, and the library of Nyala's Java client. -->
+<!-- YCSB, HBase, Kafka's client, and the library of Nyala's Java client. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
   <groupId>nyala.test</groupId>
@@ -20,6 +20,11 @@
       <groupId>com.fasterxml.jackson.core</groupId>
       <artifactId>jackson-core</artifactId>
       <version>2.21.2</version>
+    </dependency>
+    <dependency>
+      <groupId>org.apache.kafka</groupId>
+      <artifactId>kafka-clients</artifactId>
+      <version>4.3.1</version>
     </dependency>
   </dependencies>
   <build>
