@@ -155,8 +155,9 @@ func (r *reader) parseFileName(v yamldoc.Value) (string, error) {
 // parseIssuer keeps a trailing slash, because the claim must be equal.
 func parseIssuer(v yamldoc.Value) (string, error) {
 	u, err := url.Parse(v.Text)
+	secure := err == nil && (u.Scheme == "https" || u.Scheme == "http" && isLoopback(u.Hostname()))
 	switch {
-	case err != nil || u.User != nil || u.Host == "" || u.Scheme != "https" && (u.Scheme != "http" || !isLoopback(u.Hostname())):
+	case !secure || u.User != nil || u.Host == "":
 		return "", yamldoc.Problem{Message: "want an https URL without a user", Hint: "such as https://login.example.com/realms/data"}
 	case strings.Contains(u.Path, "/.well-known/"):
 		return "", yamldoc.Problem{Message: "got the URL of the discovery document, want the issuer",

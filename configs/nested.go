@@ -132,9 +132,10 @@ func (s *section) readField(n *yamldoc.Node, number, depth int) (f columnSetting
 // readEmptyDefault reads the only default that a nested column can have.
 func (s *section) readEmptyDefault(n *yamldoc.Node, c Column) any {
 	want := string(schema.AppendText(nil, c.Type.parsed(), schema.Value{}))
-	if want == "[]" && n.Kind == yamldoc.KindList && len(n.Items) == 0 || want == "{}" && n.Kind == yamldoc.KindMapping &&
-		len(n.Entries) == 0 ||
-		n.Kind == yamldoc.KindText && n.Text == want {
+	switch {
+	case n.Kind == yamldoc.KindList && len(n.Items) == 0 && want == "[]",
+		n.Kind == yamldoc.KindMapping && len(n.Entries) == 0 && want == "{}",
+		n.Kind == yamldoc.KindText && n.Text == want:
 		return schema.Value{}
 	}
 	s.Report(n.At, s.Object("default"), yamldoc.Problemf("the default of a %s must be %s", c.Type.Kind, want))

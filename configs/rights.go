@@ -18,9 +18,11 @@ type Rights []string
 func (r Rights) Allow(right string) bool {
 	_, table, _ := strings.Cut(right, ":")
 	return slices.ContainsFunc(r, func(held string) bool {
+		if held == "admin" || held == right {
+			return true
+		}
 		prefix, wildcard := strings.CutSuffix(held, "*")
-		return held == "admin" || held == right ||
-			wildcard && table != "" && !strings.HasPrefix(table, "nyala.") && strings.HasPrefix(right, prefix)
+		return wildcard && table != "" && !strings.HasPrefix(table, "nyala.") && strings.HasPrefix(right, prefix)
 	})
 }
 

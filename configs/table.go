@@ -251,7 +251,8 @@ func parseEvery(v yamldoc.Value, kind schema.Kind) (int64, error) {
 	}
 	highest := integerMax(kind)
 	n, err := strconv.ParseInt(v.Text, 10, 64)
-	if err != nil || n < 1 || n > highest || v.Quoted && v.From == "" || v.Text != strconv.FormatInt(n, 10) {
+	isString := v.Quoted && v.From == ""
+	if err != nil || n < 1 || n > highest || isString || v.Text != strconv.FormatInt(n, 10) {
 		return 0, yamldoc.Got(v, fmt.Sprintf("an integer from 1 to %d", highest)).WithHint("the range column is of type " + kind.String())
 	}
 	return n, nil

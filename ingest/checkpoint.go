@@ -36,7 +36,10 @@ func (s *session) unlock() { s.gate <- struct{}{} }
 // checkpointer raises checkpoints as watermarks advance. It exits when pollCtx is done; close waits
 // for it.
 func (s *session) checkpointer() {
-	for wait.Sleep(s.pollCtx, untilMultiple(s.options.CheckpointEvery)) && s.lock(s.pollCtx) {
+	for wait.Sleep(s.pollCtx, untilMultiple(s.options.CheckpointEvery)) {
+		if !s.lock(s.pollCtx) {
+			return
+		}
 		ctx, cancel := context.WithTimeout(s.pollCtx, requestTimeout)
 		s.publish(ctx, s.all(), true)
 		cancel()

@@ -170,7 +170,10 @@ type topicTrace struct {
 // account records the listed topics, and the gaps of those that were deleted. The next survey
 // retries what fails.
 func (v *surveyor) account(ctx context.Context, found *Survey, topics kadm.TopicDetails) {
-	if v.options.knownTopics() == nil || v.recordTopics(ctx, topics) != nil {
+	if v.options.knownTopics() == nil {
+		return
+	}
+	if err := v.recordTopics(ctx, topics); err != nil {
 		return
 	}
 	for _, p := range found.Unread {

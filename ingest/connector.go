@@ -169,7 +169,10 @@ func (c *Connector) runSession() bool {
 	case <-c.restart: // the new session satisfies this request
 	default:
 	}
-	if !c.standBy() || !c.mayJoinGroup() {
+	if !c.standBy() {
+		return true
+	}
+	if !c.mayJoinGroup() {
 		return true
 	}
 	s, err := newSession(c)

@@ -60,7 +60,10 @@ func (c *Connector) fetchWait() time.Duration {
 // wait, so it is replaced, once.
 func (s *session) shortenFetchWait() {
 	c := s.connector
-	if c.fetchWait() > fetchWait && !c.longFetchWait.Load() && s.assigned() > 1 && !c.shortFetchWait.Swap(true) {
+	if c.fetchWait() <= fetchWait || c.longFetchWait.Load() || s.assigned() <= 1 {
+		return
+	}
+	if already := c.shortFetchWait.Swap(true); !already {
 		c.Restart()
 	}
 }

@@ -57,8 +57,10 @@ func (p *deadLetterProducer) produce(l *pendingDeadLetter) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(l.owner.ctx), deadLetterTimeout)
 	p.session.client.Produce(ctx, l.record, func(_ *kgo.Record, err error) {
 		cancel()
-		if slices.ContainsFunc(recordErrors, func(s error) bool { return errors.Is(err, s) }) && p.queue(l) {
-			return
+		if slices.ContainsFunc(recordErrors, func(s error) bool { return errors.Is(err, s) }) {
+			if queued := p.queue(l); queued {
+				return
+			}
 		}
 		l.done(err)
 	})

@@ -121,13 +121,16 @@ func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.Ep
 	s.mu.Lock()
 	made := parseCommit(s.mu.commits[at])
 	s.mu.Unlock()
+	if commit.Offset < 0 || made.topic == "" {
+		return c
+	}
 	switch {
-	case commit.Offset < 0 || made.topic == "":
 	case made.topic != id.String():
 		s.options.Logger.Warn("commit is of a deleted topic with the same name", "topic", at.topic, "partition", at.partition,
 			"commit", commit.Offset)
 		c.commit.Offset, c.renewed = -1, made.cluster.ID == s.options.committer().ID
 	case s.options.Cluster.ID == "":
+		return c
 	case made.cluster.ID == "" && s.options.Life == 0:
 		c.commit.Epoch = -1 // release 0.1.0 also committed epochs from before a gap
 	case made.cluster.ID != s.options.committer().ID:

@@ -284,8 +284,8 @@ func (s *session) fetchError(o *owner, topic string, p *kgo.FetchPartition) {
 	var loss *kgo.ErrDataLoss
 	var tooLarge *kgo.ErrDecompressTooLarge
 	switch err := p.Err; {
-	case errors.Is(err, context.Canceled), errors.Is(err, kgo.ErrClientClosed):
-	case o == nil && errors.Is(err, errFetchFull):
+	case errors.Is(err, context.Canceled), errors.Is(err, kgo.ErrClientClosed), o == nil && errors.Is(err, errFetchFull):
+		return
 	case errors.Is(err, kerr.InvalidSessionTimeout) && int(s.connector.longerSessions.Load()) < len(sessionTimeouts):
 		if s.pollCtx.Err() == nil { // once per session
 			s.connector.longerSessions.Add(1)

@@ -77,7 +77,13 @@ func (o *owner) follows(first, previous int64) bool {
 func (w *worker) process(records []*kgo.Record) {
 	for len(records) > 0 {
 		at := records[0].Offset
-		if w.prepareFor(at) != nil || w.stopsAtCut(at) || w.recallLetters(at) != nil {
+		if err := w.prepareFor(at); err != nil {
+			break
+		}
+		if w.stopsAtCut(at) {
+			break
+		}
+		if err := w.recallLetters(at); err != nil {
 			break
 		}
 		n, bytes := w.nextChunkSize(records)
@@ -93,7 +99,10 @@ func (w *worker) process(records []*kgo.Record) {
 			recycle(records[:n])
 		}
 		records = records[n:]
-		if waits != nil && w.await(waits, records[0].Offset) != nil {
+		if waits == nil {
+			continue
+		}
+		if err := w.await(waits, records[0].Offset); err != nil {
 			break
 		}
 	}
@@ -445,7 +454,16 @@ func (w *worker) advance(c *chunk, records []*kgo.Record) {
 // them.
 func (w *worker) writeGap(it workItem) {
 	lost := offsets.Range{First: w.position, Next: it.gap.Next}
-	if lost.Empty() || w.prepareFor(lost.First) != nil || w.stopsAtCut(lost.First) || !w.begin() {
+	if lost.Empty() {
+		return
+	}
+	if err := w.prepareFor(lost.First); err != nil {
+		return
+	}
+	if w.stopsAtCut(lost.First) {
+		return
+	}
+	if !w.begin() {
 		return
 	}
 	c := &chunk{owner: w.owner, span: lost}

@@ -228,7 +228,8 @@ func (q *tabletQueue) take() []piece {
 		}
 		full := keeping > max(keepingRowsMax, q.merges) || rows > q.sender.options.EntryRows || bytes > q.sender.options.EntryBytes
 		other := p.chunk.schema.Version != first.chunk.schema.Version || (p.lane == nil) != (first.lane == nil)
-		if n > 0 && (full || other || p.distant() || p.chunk.truncates || first.chunk.truncates) {
+		truncates := p.chunk.truncates || first.chunk.truncates
+		if n > 0 && (full || other || p.distant() || truncates) {
 			break
 		}
 		n++
@@ -288,7 +289,10 @@ func (q *tabletQueue) deliver(pieces []piece) {
 			// checkpoint. The other owners' rows are sent in a new entry.
 			if answer.Segment < len(owners) {
 				q.restartOwners(pieces, owners[answer.Segment], rejections[answer.Status])
-			} else if !q.restartOwners(pieces, nil, "a tablet rejected its entry") && !wait.Sleep(q.sender.ctx, time.Second) {
+				continue
+			}
+			restarted := q.restartOwners(pieces, nil, "a tablet rejected its entry")
+			if !restarted && !wait.Sleep(q.sender.ctx, time.Second) {
 				releaseAll(pieces, false)
 				return
 			}

@@ -47,7 +47,9 @@ func (b *entryBuilder) build(pieces []piece) ([]byte, []offsets.Segment) {
 	mixed := false
 	for i := range pieces {
 		o := pieces[i].origin(b.columns[i*columns : i*columns : (i+1)*columns])
-		mixed = b.add(&pieces[i], &o) || mixed
+		if differs := b.add(&pieces[i], &o); differs {
+			mixed = true
+		}
 	}
 	op := batch.Op(0)
 	if len(b.all) > 0 {

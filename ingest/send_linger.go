@@ -28,11 +28,14 @@ func (w *worker) lingers(c *chunk) (lingers, endLinger bool) {
 	w.mu.Unlock()
 	s, before := w.session, w.lingered
 	w.lingered = backlog >= int64(s.options.ChunkRows) && c.released == nil
-	if w.lingered && s.lingering.Add(c.bytes) >= s.options.SessionBytes/lingerShare {
+	if !w.lingered {
+		return false, before
+	}
+	if total := s.lingering.Add(c.bytes); total >= s.options.SessionBytes/lingerShare {
 		s.lingering.Store(0)
 		return true, true
 	}
-	return w.lingered, before && !w.lingered
+	return true, false
 }
 
 // endLinger ends the lingering of all queues.

@@ -87,8 +87,9 @@ func (e *election) findSuccessor(s *situation, r *raft.Raft, ev event) {
 	if offered != nil && offered.term != term {
 		offered = nil
 	}
-	if ev.cause == diskHangs && offered != nil && time.Since(offered.at) < offerPause ||
-		ev.cause == followerStuck && !e.gaveUp.IsZero() && time.Since(e.gaveUp) < 8*t.Watchdog {
+	offeredRecently := ev.cause == diskHangs && offered != nil && time.Since(offered.at) < offerPause
+	gaveUpRecently := ev.cause == followerStuck && !e.gaveUp.IsZero() && time.Since(e.gaveUp) < 8*t.Watchdog
+	if offeredRecently || gaveUpRecently {
 		s.facts |= triedRecently
 	}
 	for _, m := range g.Members() {

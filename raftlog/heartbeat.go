@@ -98,7 +98,8 @@ func (r *sentRoster) readResponse(m *message, heard *contact) (known bool) {
 			return false
 		}
 		var a raft.AppendEntriesResponse
-		running := decodeAnswer(body, r.to, &a) == nil && a.Success
+		err := decodeAnswer(body, r.to, &a)
+		running := err == nil && a.Success
 		if i == 0 {
 			known = running
 			continue

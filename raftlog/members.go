@@ -77,7 +77,10 @@ func (g *Group) awaitEntries(ctx context.Context, m Member) error {
 func (g *Group) Remove(ctx context.Context, m Member) error {
 	if m.id() == g.log.self && !g.log.o.test.without(17) {
 		for _, other := range g.Members() {
-			if other.Voter && other.Node != m.Node && g.TransferLeadership(ctx, other.Node) == nil {
+			if !other.Voter || other.Node == m.Node {
+				continue
+			}
+			if err := g.TransferLeadership(ctx, other.Node); err == nil {
 				break
 			}
 		}

@@ -96,6 +96,7 @@ func (l *Log) startRead(read Read, at int64, done func(position int64)) {
 		}
 		term, applied = g.votingTerm(), g.Applied()
 	}
+	//nyala:allow conditions lostLeader only reports a state
 	if read.Leader == "" || read.Leader == l.o.Node || l.lostLeader(read.Group, read.Leader) != nil {
 		done(0)
 		return
@@ -206,7 +207,10 @@ func (c *inbound) read(m *message) error {
 // votingTerm returns this replica's term, or 0 if it may have forgotten a later one (rule 15).
 func (g *Group) votingTerm() uint64 {
 	r := g.running()
-	if r == nil || g.election.mayVote() != nil {
+	if r == nil {
+		return 0
+	}
+	if err := g.election.mayVote(); err != nil {
 		return 0
 	}
 	return r.CurrentTerm()

@@ -128,7 +128,12 @@ func (g *Group) catchUp() {
 	for g.Replaying() && !g.IsLeader() {
 		next := g.store.wal.Reach(max(g.replay.revealed.Load(), g.Applied())+1, replayStepBytes())
 		g.replay.revealed.Store(next)
-		if !g.reveal(next) && !g.awaitAppend() || !g.awaitApplied(g.lastCommand(next)) {
+		if accepted := g.reveal(next); !accepted {
+			if !g.awaitAppend() {
+				return
+			}
+		}
+		if !g.awaitApplied(g.lastCommand(next)) {
 			return
 		}
 	}

@@ -163,8 +163,9 @@ func (s *logStore) GetLog(index uint64, l *raft.Log) error {
 		return nil
 	}
 	r, err := s.wal.Get(index)
-	if d := s.g.sm.Durable(); index == d.Index && index != 0 && (err == wal.ErrNotFound || err == nil && r.Term != d.Term) &&
-		!s.g.log.o.test.without(1) {
+	d := s.g.sm.Durable()
+	lacksDurable := index == d.Index && index != 0 && (err == wal.ErrNotFound || err == nil && r.Term != d.Term)
+	if lacksDurable && !s.g.log.o.test.without(1) {
 		*l = raft.Log{Index: d.Index, Term: d.Term, Type: raft.LogNoop, Extensions: sentinelMark}
 		return nil
 	}

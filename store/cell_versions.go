@@ -103,12 +103,14 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes
 			r.Dropped++
 		case op.Ignores(row.exists), x.verdicts.rejects(i), x.verdicts.ifIgnored[i] != nil && c.isPartlyOutdated(row, i, op):
 			x.ignore(p, i)
-		case c.apply(row, i, op) || row.pruned:
-			row.last, row.exists, row.pruned = i, row.cells() > 0, false
-			r.Rows++
 		default:
-			x.ignore(p, i)
-			r.Outdated++
+			if changed := c.apply(row, i, op); changed || row.pruned {
+				row.last, row.exists, row.pruned = i, row.cells() > 0, false
+				r.Rows++
+			} else {
+				x.ignore(p, i)
+				r.Outdated++
+			}
 		}
 	}
 	t.indexMerged(c, keys, r.Timestamp)

@@ -233,7 +233,10 @@ func (f *frozenRowSet) markDeleted(d *diskRowSet, k deletion, rowOf []uint32) er
 	}
 	inserted, err := d.AppendInsertTimes(nil, row, row+n)
 	for i, at := range inserted {
-		if at == insertTime && d.recent.set(uint32(row+i), k.at) {
+		if at != insertTime {
+			continue
+		}
+		if marked := d.recent.set(uint32(row+i), k.at); marked {
 			break
 		}
 	}

@@ -186,7 +186,9 @@ func (t *Tablet) obtainCompacted(ctx context.Context, w waitingCommit, inputs []
 	complete := !alone && !t.checks(w.index)
 	for _, a := range want {
 		written, copied = append(written, baseName(a.id)+flushSuffix), append(copied, baseName(a.id)+fetchSuffix)
-		complete = complete && t.copyFiles(ctx, w.index, a, step)
+		if complete {
+			complete = t.copyFiles(ctx, w.index, a, step)
+		}
 	}
 	if complete {
 		return copied, nil

@@ -35,7 +35,10 @@ func (t *Tablet) isComplete(temp string, want file) bool {
 		return false
 	}
 	f, err := t.fs.OpenFile(full)
-	return err == nil && cmp.Or(f.Sync(), f.Close()) == nil
+	if err != nil {
+		return false
+	}
+	return cmp.Or(f.Sync(), f.Close()) == nil
 }
 
 // expirePrepared discards the files of an abandoned copy.

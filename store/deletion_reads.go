@@ -48,8 +48,10 @@ func (d *diskRowSet) readRun(run *deletionRun, off int64, n, checked int, crc ui
 		return nil
 	}
 	err := check(d.source.readAt(name, b, run.off+off))
-	if other := d.source.otherCopy(name); err != nil && other != nil && check(other(b, run.off+off, err)) == nil {
-		return b, nil
+	if other := d.source.otherCopy(name); err != nil && other != nil {
+		if otherErr := check(other(b, run.off+off, err)); otherErr == nil {
+			return b, nil
+		}
 	}
 	return b, err
 }

@@ -208,7 +208,7 @@ func (m *Manager) tendDirectories(over func(*lease) bool) {
 	m.mu.Unlock()
 	//nyala:allow order the directories of different tablets are independent
 	for id, d := range all {
-		if d.endLeases(over) > 0 && m.isNearlyFull(id) {
+		if left := d.endLeases(over); left > 0 && m.isNearlyFull(id) {
 			d.endLeases((*lease).unopened)
 		}
 		if err := d.sweepClosed(m.options.FS); err != nil {

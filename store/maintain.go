@@ -68,8 +68,10 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 		return false, nil
 	}
 	defer t.sweep()
-	if len(s.damagedFiles) > 0 && t.repairOne(ctx) {
-		return true, nil
+	if len(s.damagedFiles) > 0 {
+		if t.repairOne(ctx) {
+			return true, nil
+		}
 	}
 	if len(s.waiting) > 0 {
 		err := t.executeCommit(ctx, s.waiting[0], s.generation)

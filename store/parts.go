@@ -261,7 +261,10 @@ func (p *Part) Rows() (n int) {
 // Stored returns the length of the file's prefix that ReadStored serves. If the file is
 // unreadable, it returns 0, and Serve fails.
 func (p *Part) Stored() int64 {
-	if p.ID.RowSet == 0 || p.load() != nil {
+	if p.ID.RowSet == 0 {
+		return 0
+	}
+	if err := p.load(); err != nil {
 		return 0
 	}
 	return p.file.PagesEnd()

@@ -79,8 +79,8 @@ func isKeyPredicate(c *schema.Column, p *rowset.Predicate) bool {
 	}
 	unused := 64 - 8*c.Type.Width()
 	return !slices.ContainsFunc(p.Values, func(v schema.Value) bool {
-		return v.Null || c.Type.Integral() && (v.High != 0 || v.Int<<unused>>unused != v.Int) ||
-			c.Type.Kind == schema.UUID && len(v.Bytes) != 16
+		overflows := c.Type.Integral() && (v.High != 0 || v.Int<<unused>>unused != v.Int)
+		return v.Null || overflows || c.Type.Kind == schema.UUID && len(v.Bytes) != 16
 	})
 }
 

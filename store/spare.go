@@ -71,8 +71,11 @@ func (m *Manager) takeSpare(ctx context.Context, id ID, name string, want file, 
 	m.mu.Lock()
 	dir, ok := m.mu.spares[id]
 	m.mu.Unlock()
+	if !ok {
+		return false
+	}
 	fsys, spare := m.options.FS, path.Join(dir, name)
-	if !ok || verifyFile(fsys, spare, want) != nil {
+	if err := verifyFile(fsys, spare, want); err != nil {
 		return false
 	}
 	// Copy instead of renaming, because the tablet may be on another disk now.

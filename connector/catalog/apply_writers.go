@@ -187,7 +187,8 @@ func (cmd BeginWrite) apply(c *change) Result {
 	}
 	w := t.Writer(cmd.Writer)
 	last, wrote := w.Last()
-	if w.Closed || wrote && (cmd.Sequence <= last.Sequence || last.Timestamp == 0) || !wrote && t.FullOfWriters() {
+	outOfTurn := wrote && (cmd.Sequence <= last.Sequence || last.Timestamp == 0)
+	if w.Closed || outOfTurn || !wrote && t.FullOfWriters() {
 		return reject(Conflict, "write %d of %s cannot begin", cmd.Sequence, cmd.Writer)
 	}
 	if !slices.ContainsFunc(t.Writers, func(o Writer) bool { return o.Name == w.Name }) {

@@ -120,12 +120,14 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 		_, hasTable := s.Table(spec.Table)
 		planned := slices.ContainsFunc(w.Tables, func(t TableSpec) bool { return t.Name == spec.Table })
 		switch {
-		case !exists && !hasTable && planned:
 		case !exists && !hasTable:
-			errs = append(errs, fmt.Errorf("catalog: connector %s: there is no table %s", spec.Name, spec.Table))
-		case !exists && differ[spec.Table]:
+			if !planned {
+				errs = append(errs, fmt.Errorf("catalog: connector %s: there is no table %s", spec.Name, spec.Table))
+			}
 		case !exists:
-			commands = append(commands, SetConnector{Name: spec.Name, Table: spec.Table, Settings: spec.Settings, Desired: Running})
+			if !differ[spec.Table] {
+				commands = append(commands, SetConnector{Name: spec.Name, Table: spec.Table, Settings: spec.Settings, Desired: Running})
+			}
 		case c.Table != spec.Table:
 			errs = append(errs, fmt.Errorf("catalog: connector %s writes table %s, but the configuration says %s",
 				c.Name, c.Table, spec.Table))

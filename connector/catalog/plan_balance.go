@@ -35,7 +35,10 @@ func unevenPairs(nodes []*nodeLoad, slack int, carries func(*nodeLoad) int) (pai
 func (h *healer) balance() {
 	for !h.Storage.Returning {
 		t, old, to := h.replicaToMove()
-		if t == nil || !h.change(t, old, to) {
+		if t == nil {
+			return
+		}
+		if planned := h.change(t, old, to); !planned {
 			return
 		}
 	}
@@ -191,7 +194,11 @@ func (h *healer) relieve() {
 	}
 	for _, from := range h.nodes {
 		for from.takes() && from.fill(0) >= crowdedFrom {
-			if t, to := h.largestToMove(from); t == nil || !h.change(t, from.Member(), to) {
+			t, to := h.largestToMove(from)
+			if t == nil {
+				break
+			}
+			if planned := h.change(t, from.Member(), to); !planned {
 				break
 			}
 		}

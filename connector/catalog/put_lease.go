@@ -61,18 +61,20 @@ func (cmd SetPutLease) apply(c *change) Result {
 	if !ok {
 		return c.unchanged()
 	}
+	l := t.Lease
+	grants := cmd.State == LeaseGranted && l.MayGrant(c.now)
+	revokes := cmd.State == LeaseRevoked && l.State != LeaseEnded
+	ends := cmd.State == LeaseEnded && l.State == LeaseRevoked && cmd.Floor == l.Floor
+	if !grants && !revokes && !ends {
+		return c.unchanged()
+	}
 	next := *t
-	switch l := t.Lease; {
-	case cmd.State == LeaseGranted && l.MayGrant(c.now):
-	case cmd.State == LeaseRevoked && l.State != LeaseEnded:
+	if revokes {
 		if l.State == LeaseGranted {
 			c.edit().NextTable++
 			next.Lease.Floor = c.view().PutFloor().Version
 		}
 		next.Lease.Revoked = c.now
-	case cmd.State == LeaseEnded && l.State == LeaseRevoked && cmd.Floor == l.Floor:
-	default:
-		return c.unchanged()
 	}
 	next.Lease.State = cmd.State
 	return c.withTable(&next)

@@ -73,7 +73,8 @@ func (h *Healer) round(ctx context.Context, view *catalog.Snapshot) {
 	}
 	h.listen(view, system.Status().Peers, time.Now())
 	h.load.ask(ctx, h.Node)
-	if !h.queryStorage(ctx, view) && !h.load.Fresh && len(h.silent) == 0 && h.healthy == view && h.Status() != nil {
+	queried := h.queryStorage(ctx, view)
+	if !queried && !h.load.Fresh && len(h.silent) == 0 && h.healthy == view && h.Status() != nil {
 		return
 	}
 	healing := catalog.Heal(view, catalog.Presence{

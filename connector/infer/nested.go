@@ -72,8 +72,13 @@ func (d *draft) flattens(c *column, at place) bool {
 	} else if c.Type != jsonType {
 		return false
 	}
-	if d.events || d.unflattened || len(at.names) >= depthMax || f.form() != object && f.form() != noValue || f.open().isMap() ||
-		len(d.columns)+len(f.fields)+at.pending > flatColumnsMax {
+	if d.events || d.unflattened || len(at.names) >= depthMax {
+		return false
+	}
+	if f.form() != object && f.form() != noValue {
+		return false
+	}
+	if opened := f.open(); opened.isMap() || len(d.columns)+len(f.fields)+at.pending > flatColumnsMax {
 		return false
 	}
 	// Without a column below it, a later field would turn the entire object into one column.

@@ -68,8 +68,12 @@ func (d *pageFiles) read(view *catalog.Snapshot, f pageFile) savedListings {
 	if err != nil || end < 0 || crc32.Checksum(b[:end], castagnoli) != binary.LittleEndian.Uint32(b[end:]) {
 		return out
 	}
+	body, ok := bytes.CutPrefix(b[:end], d.header(view, f))
+	if !ok {
+		return out
+	}
 	var all []savedListing
-	if body, ok := bytes.CutPrefix(b[:end], d.header(view, f)); !ok || gob.NewDecoder(bytes.NewReader(body)).Decode(&all) != nil {
+	if err := gob.NewDecoder(bytes.NewReader(body)).Decode(&all); err != nil {
 		return out
 	}
 	for _, l := range all {

@@ -32,8 +32,11 @@ func (l *Loader) checkSpace(ctx context.Context, file *io.SectionReader, skip, r
 		return nil
 	}
 	bytes := int64(parts * float64(len(zstd.EncodeTo(nil, p.text))))
+	if bytes < checkedBytesLeast {
+		return nil
+	}
 	var nodes []api.Node
-	if bytes < checkedBytesLeast || l.client.Get(ctx, "/api/v1/nodes", nil, &nodes) != nil {
+	if err := l.client.Get(ctx, "/api/v1/nodes", nil, &nodes); err != nil {
 		return nil // a writer may lack the right to that, and nodes reject writes to a full disk anyway
 	}
 	_, err = diskspace.Replicated{Once: bytes, All: bytes * int64(l.Detail.Replicas)}.Check("it", nodes)

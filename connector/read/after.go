@@ -88,9 +88,10 @@ func (r record) isIn(connectors []*catalog.Connector, offsets []api.Offset) (pro
 	}
 	for _, o := range offsets {
 		k := own[o.Connector]
+		if o.Topic != r.topic || o.Partition != r.partition || k == nil && len(own) > 0 {
+			continue
+		}
 		switch {
-		case o.Topic != r.topic || o.Partition != r.partition:
-		case k == nil && len(own) > 0:
 		case max(o.Checkpoint, o.Watermark) > r.offset:
 			processed = true
 		case k != nil && k.Desired == catalog.Running:

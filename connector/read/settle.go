@@ -117,9 +117,12 @@ const catchUpLimit = 2 * time.Second
 func (r *Reader) CatchUp(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, catchUpLimit)
 	defer cancel()
-	if r.Index == nil || r.Index.ReadIndex(ctx, 0, []catalog.TabletID{catalog.CurrentView})[0] == 0 {
-		_, _ = r.Node.Barrier(ctx, r.Now().UnixMicro())
+	if r.Index != nil {
+		if positions := r.Index.ReadIndex(ctx, 0, []catalog.TabletID{catalog.CurrentView}); positions[0] != 0 {
+			return
+		}
 	}
+	_, _ = r.Node.Barrier(ctx, r.Now().UnixMicro())
 }
 
 // look returns this node's view of a table, with the ranges visible at at, or now if at is 0.

@@ -69,7 +69,7 @@ func (r *Reader) openTablet(ctx context.Context, id catalog.TabletID, scan table
 	placed := r.replicasOf(id)
 	s, err := r.openReplica(ctx, id, scan)
 	moved := err != nil && ctx.Err() == nil && !slices.Equal(placed, r.replicasOf(id))
-	if r.settledAgain(ctx, id, scan.at, err) || moved {
+	if settled := r.settledAgain(ctx, id, scan.at, err); settled || moved {
 		scan.localUntil = time.Now().Add(localTimeout)
 		return r.openReplica(ctx, id, scan)
 	}

@@ -156,7 +156,9 @@ func (h timeline) explains(u rules, records, rows []digest, kept bool) bool {
 	}
 	tried := -1
 	for i, d := range slices.Backward(records) {
-		if !u.versioned && tried >= 0 && records[tried].source == d.source || d.row != rows[0].row && d.row != anyValue || isDelete(d) {
+		sourceTried := !u.versioned && tried >= 0 && records[tried].source == d.source
+		otherValue := d.row != rows[0].row && d.row != anyValue
+		if sourceTried || otherValue || isDelete(d) {
 			continue
 		}
 		if matchesFrom(i) {

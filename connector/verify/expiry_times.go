@@ -185,8 +185,8 @@ func (t *tracer) noteOld(row *tracedRow, s *source, in *ingest.Reread, i int) {
 	for j := range t.expiry.columns {
 		c := &t.expiry.columns[j]
 		own := row.record.Column(c.ID)
-		if own == nil || own.IsNull(0) || row.op == batch.Insert || c.Merge == schema.MergeMin || c.Merge == schema.MergeFirst ||
-			!earlier && c.Merge != schema.MergeMax {
+		keepsStored := own == nil || own.IsNull(0) || row.op == batch.Insert || c.Merge == schema.MergeMin || c.Merge == schema.MergeFirst
+		if keepsStored || !earlier && c.Merge != schema.MergeMax {
 			row.old = fmt.Sprintf("in %s, %s", position{s.topic, s.Partition, in.Offsets[i]}, why)
 		}
 	}

@@ -106,10 +106,11 @@ func (r *Run) addLetter(ctx context.Context, s offsets.Source, offset int64, has
 		return nil
 	}
 	at, known := r.index[s]
-	if !known && r.beganLater(ctx, s) {
-		return nil // the source started after the snapshot, and dead letters are read later
-	}
-	if !known { // none of its records was ever read
+	if !known {
+		if r.beganLater(ctx, s) {
+			return nil // the source started after the snapshot, and dead letters are read later
+		}
+		// None of its records was ever read.
 		r.differ(found{kind: api.ExtraLetter, source: -1})
 		r.result.DeadLetters++
 		return nil

@@ -216,13 +216,18 @@ func (t *tracer) explain(s *source, in *ingest.Reread) {
 			if len(t.expiry.columns) > 0 && bytes.Equal(t.hash.keys.At(i), row.key) {
 				t.noteOld(row, s, in, i)
 			}
-			if t.hash.affects(&in.Rows, i, row.key) && row.matchedBy(t.o.Table.Schema, in, i) &&
-				t.blame(row, s, offset, opOf(t.o.Table.Schema, in, i), t.versionOf(&in.Rows, i)) {
+			if !t.hash.affects(&in.Rows, i, row.key) || !row.matchedBy(t.o.Table.Schema, in, i) {
+				continue
+			}
+			if t.blame(row, s, offset, opOf(t.o.Table.Schema, in, i), t.versionOf(&in.Rows, i)) {
 				return true
 			}
 		}
 		for i, offset := range in.Truncations {
-			if row.stored == nil && in.Scopes[i].Covers(&row.record, 0) && t.blame(row, s, offset, batch.Delete, batch.NoVersion) {
+			if row.stored != nil || !in.Scopes[i].Covers(&row.record, 0) {
+				continue
+			}
+			if t.blame(row, s, offset, batch.Delete, batch.NoVersion) {
 				return true
 			}
 		}

@@ -45,7 +45,10 @@ func (u rules) judge(records, rows []digest, kept bool) (v verdict, culprit *dig
 	}
 	// Unlike an older offset, a higher version also beats the later records of its own source.
 	lostWins := func(e evidence) bool {
-		return e.lost && (e.deletes && len(rows) == 0 || len(rows) > 0 && culprit != nil && loses(*culprit, rows[0].version))
+		if len(rows) == 0 {
+			return e.lost && e.deletes
+		}
+		return e.lost && culprit != nil && loses(*culprit, rows[0].version)
 	}
 	if slices.ContainsFunc(u.sources, lostWins) {
 		return unchecked, nil

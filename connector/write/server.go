@@ -101,8 +101,10 @@ func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	view, t, err := s.table(ctx, q.table)
-	if err == nil && q.source != "" && !q.dry && s.freeAbandoned(ctx, t, q.source) {
-		view, t, err = s.table(ctx, q.table)
+	if err == nil && q.source != "" && !q.dry {
+		if freed := s.freeAbandoned(ctx, t, q.source); freed {
+			view, t, err = s.table(ctx, q.table)
+		}
 	}
 	if err != nil {
 		return err
@@ -401,6 +403,7 @@ func (q *request) lookUpWrite(t *catalog.Table) (k catalog.Write, begun bool, er
 		err = web.Errorf(http.StatusConflict, "sequence_cancelled", "source %s, sequence %d: the request was cancelled with nyala job "+
 			"cancel, and may be partly written. To write its rows again, use a number above %d", q.source, q.sequence, last.Sequence)
 	case begun:
+		return k, true, nil
 	case !wrote && t.FullOfWriters():
 		err = conflict("too_many_sources", "the table has its limit of %d sources. Delete one, or write without a source",
 			catalog.WritersMax)
@@ -408,6 +411,7 @@ func (q *request) lookUpWrite(t *catalog.Table) (k catalog.Write, begun bool, er
 		err = conflict("sequence_out_of_order", "the source's position is %d, because it was deleted, or its table was replaced or "+
 			"recovered. Open a new writer, and replay from there", positionOf(w))
 	case !wrote:
+		return k, false, nil
 	case q.sequence < last.Sequence:
 		err = conflict("sequence_out_of_order",
 			"the source is at %d, and this number is not among its %d remembered ones. For new rows, use a higher number",

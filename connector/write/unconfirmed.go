@@ -128,7 +128,10 @@ func (s *Server) put(ctx context.Context, on *basis, w *ingest.TableWriter, rows
 // requestLease lets later puts start from their nodes' views. One put at a time waits for it.
 func (s *Server) requestLease(ctx context.Context, on *basis) {
 	if s.View == nil || !on.view.Supports(catalog.FeatureFewerRoundTrips) ||
-		!on.table.Lease.MayGrant(catalog.Micros(s.Now().UnixMicro())) || !s.leasing.CompareAndSwap(false, true) {
+		!on.table.Lease.MayGrant(catalog.Micros(s.Now().UnixMicro())) {
+		return
+	}
+	if !s.leasing.CompareAndSwap(false, true) {
 		return
 	}
 	defer s.leasing.Store(false)

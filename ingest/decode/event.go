@@ -98,10 +98,11 @@ func EnvelopeLike(s []byte, i int) string {
 			}
 		}
 	}
+	namesTable := has["database"] && has["table"]
 	switch {
 	case has["isDdl"] && has["type"]:
 		return "canal"
-	case has["database"] && has["table"] && has["type"] && has["ts"] && (has["data"] || has["sql"]):
+	case namesTable && has["type"] && has["ts"] && (has["data"] || has["sql"]):
 		return "maxwell"
 	case has["metadata.record-type"] && has["metadata.operation"]:
 		return "dms"

@@ -38,7 +38,10 @@ func (row *Row) isWallClock(column int, l Logical) bool {
 	o := &row.Options
 	zone := o.Times[o.Schema.Columns[column].Name].Zone
 	own, ofDebezium := zone != "" && zone != o.TimeZone, recordformat.Of(o.Format).Debezium
-	return own && ofDebezium || l.WallClock && (own || ofDebezium || o.Edition2())
+	if l.WallClock {
+		return own || ofDebezium || o.Edition2()
+	}
+	return own && ofDebezium
 }
 
 // moveToZone reinterprets the column's last value as a local time in its zone.

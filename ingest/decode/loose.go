@@ -47,7 +47,7 @@ func SkipLoose(s []byte, i, depth int) (next int, fault Reason) {
 			i++
 		default:
 			word := i
-			for i < len(s) && (s[i] == '+' || s[i] == '-' || s[i] == '.' || s[i] == '_' || s[i]-'0' <= 9 || s[i]|0x20-'a' < 26) {
+			for i < len(s) && inBareWord(s[i]) {
 				i++
 			}
 			if i == word {
@@ -96,4 +96,9 @@ func FieldsOf(s []byte, i int) iter.Seq2[[]byte, int] {
 			}
 		}
 	}
+}
+
+// inBareWord reports whether a byte may be part of an unquoted value, such as -Infinity.
+func inBareWord(b byte) bool {
+	return b == '+' || b == '-' || b == '.' || b == '_' || b-'0' <= 9 || b|0x20-'a' < 26
 }

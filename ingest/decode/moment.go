@@ -280,7 +280,11 @@ func weekday(s []byte) int {
 // dayFirst reads 02 Jan 2006 15:04:05 -0700 and 02/Jan/2006:15:04:05 -0700.
 func dayFirst(s []byte) (m moment, ok bool) {
 	day, s, ok := oneOrTwo(s)
-	if !ok || len(s) < 10 || s[0] != s[4] || s[0] != ' ' && s[0] != '/' && s[0] != '-' || digits(s, 5) != 9 || s[9] != ' ' && s[9] != ':' {
+	if !ok || len(s) < 10 {
+		return m, false
+	}
+	monthDelimited := s[0] == s[4] && (s[0] == ' ' || s[0] == '/' || s[0] == '-')
+	if !monthDelimited || digits(s, 5) != 9 || s[9] != ' ' && s[9] != ':' {
 		return m, false
 	}
 	month, ok := findName(s[1:], months)

@@ -145,8 +145,9 @@ func (row *Row) rescueField(m *member, replaced int, in scope) Reason {
 	if len(in.array) > 1 && in.array[0] == name {
 		at.array, at.tree = in.array[1:], cmp.Or(at.tree, &PathTree{})
 	}
+	mayStray := row.Options.Enclosing.strays && len(in.array) > 0 && in.array[0] == name
 	switch null := string(m.value) == "null"; {
-	case row.Options.Enclosing.strays && len(in.array) > 0 && in.array[0] == name && !null && (m.value[0] != '{' || len(in.array) == 1):
+	case mayStray && !null && (m.value[0] != '{' || len(in.array) == 1):
 		return row.rescueStrays(m.value, len(in.array) == 1)
 	case isHidden:
 		return ""

@@ -215,7 +215,8 @@ const nearEpoch = 1e13
 // form; the caller accepts those that fall on an exact minute, such as birthdays.
 func isWrittenDate(text []byte) bool {
 	n := digits(text, 0)
-	if n != 8 && n != 12 && n != 14 && n != 17 || n < len(text) && text[n] != '.' {
+	hasDateLength := n == 8 || n == 12 || n == 14 || n == 17
+	if !hasDateLength || n < len(text) && text[n] != '.' {
 		return false
 	}
 	if century, _ := twoDigits(text, 0); century < 19 || century > 20 {

@@ -101,7 +101,11 @@ func (t *Table) FloatTwin(fields []decode.Field, column string) *schema.Schema {
 		}
 		f, fields = fields[at], fields[at].Fields
 	}
-	if to := f.Type.Wide(); to.Kind != schema.Float64 || c.add(path, decode.Field{Type: to}, "float64") != nil || !c.changed {
+	to := f.Type.Wide()
+	if to.Kind != schema.Float64 {
+		return nil
+	}
+	if err := c.add(path, decode.Field{Type: to}, "float64"); err != nil || !c.changed {
 		return nil
 	}
 	return c.next

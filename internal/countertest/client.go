@@ -55,7 +55,10 @@ func (c Client) Run(ctx context.Context, h *History) error {
 		q.sourced = c.Source != "" && q.kind != get
 		call := h.ticks.Add(1)
 		got, err := c.attempt(ctx, id, q, sequence)
-		for q.sourced && got.outcome == unknown && c.pause(ctx) {
+		for q.sourced && got.outcome == unknown {
+			if !c.pause(ctx) {
+				break
+			}
 			got, err = c.attempt(ctx, id, q, sequence)
 		}
 		if err != nil {

@@ -97,14 +97,16 @@ func (g *Guard) checkStatement(e *Event, id Identity, at Position, own string, h
 	}
 	for _, c := range e.Changes {
 		c.Table, c.Columns = Storable(c.Table), Storable(c.Columns)
-		switch {
-		case tables != nil && !slices.ContainsFunc(tables, c.affects):
+		if tables != nil && !slices.ContainsFunc(tables, c.affects) {
 			if c.Kind == DroppedDatabase && own != "" {
 				v.Outcome = Skip
 			}
-		case g.Appends, c.Columns != "" && !g.Stores(strings.ToLower(c.Columns)):
-		case c.Kind == ReaddedColumn && !c.followsDrop(at, slices.Concat(v.Changes, h.Changes)):
-		default:
+			continue
+		}
+		if g.Appends || c.Columns != "" && !g.Stores(strings.ToLower(c.Columns)) {
+			continue
+		}
+		if c.Kind != ReaddedColumn || c.followsDrop(at, slices.Concat(v.Changes, h.Changes)) {
 			v.Changes = append(v.Changes, c)
 		}
 	}

@@ -520,8 +520,10 @@ func (w *WAL) writeLast() {
 	if w.Err() != nil || w.writer.segment == nil || w.writer.proved {
 		return
 	}
-	if w.opts.PageCache && w.syncAll() != nil {
-		return
+	if w.opts.PageCache {
+		if err := w.syncAll(); err != nil {
+			return // the error has poisoned the log
+		}
 	}
 	d := &w.writer.drain
 	d.flags = flagClose

@@ -143,8 +143,10 @@ func (s pathSet) removeFrom(members map[string]json.RawMessage, above string) (r
 		if !entire {
 			rest = objectIn(members[name])
 		}
-		if rest != nil && !s.removeFrom(rest, path) {
-			continue
+		if rest != nil {
+			if changed := s.removeFrom(rest, path); !changed {
+				continue
+			}
 		}
 		members[name], removed = ObjectOf(rest).Bytes, true
 		if len(rest) == 0 {

@@ -46,7 +46,9 @@ func wantedIn(c *schema.Column, fields []schema.ColumnID) func(schema.ColumnID) 
 		all = all || slices.Contains(fields, c.ID)
 		some := all
 		for i := range c.Fields {
-			some = visit(&c.Fields[i], all) || some
+			if visit(&c.Fields[i], all) {
+				some = true
+			}
 		}
 		wanted[c.ID] = some
 		if some && c.Type.Kind == schema.Map {
@@ -75,7 +77,8 @@ func (a *assembler) appendCell(dst []byte, row, until int) (_ []byte, null bool,
 		dst = a.appendValue(dst)
 	}
 	for _, l := range a.leaves {
-		if l.row != row+1 || l.rep != 0 || l.value > l.values || (l.row == l.end) != (l.left < 0) || l.left < 0 && l.value != l.values {
+		atNextRow, exhausted := l.row == row+1 && l.rep == 0, l.left < 0
+		if !atNextRow || l.value > l.values || (l.row == l.end) != exhausted || exhausted && l.value != l.values {
 			return dst, false, corrupt("%s: row %d: got levels that do not match the page or the other leaves", l.cursor.chunkName(), row)
 		}
 	}

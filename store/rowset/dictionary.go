@@ -62,10 +62,11 @@ func (d *dictionary) size(kind physical) int {
 func (d *dictionary) id(head, tail uint64, v []byte, page uint32) int32 {
 	for i := dictHash(head, tail, len(v)) & d.mask; ; i = (i + 1) & d.mask {
 		s := &d.slots[i]
-		if s.head == head && s.tail == tail && s.length == uint32(len(v)) && s.id != 0 &&
-			(len(v) <= 16 || string(d.at(int(s.id-1))) == string(v)) {
-			d.seen[s.id-1] = page
-			return int32(s.id - 1)
+		if s.head == head && s.tail == tail && s.length == uint32(len(v)) && s.id != 0 {
+			if len(v) <= 16 || string(d.at(int(s.id-1))) == string(v) { // head and tail cover 16 bytes
+				d.seen[s.id-1] = page
+				return int32(s.id - 1)
+			}
 		}
 		if s.id == 0 {
 			d.n++

@@ -208,7 +208,11 @@ func (s *sharedFile) readUnless(noWait bool, b []byte, off int64, check func([]b
 	if !noWait {
 		return s.readChecked(b, off, check)
 	}
-	if s.tryRead(b, off) != nil || check(b) != nil {
+	err := s.tryRead(b, off)
+	if err == nil {
+		err = check(b)
+	}
+	if err != nil {
 		return ErrNotCached
 	}
 	return nil

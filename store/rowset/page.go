@@ -136,9 +136,11 @@ func (d *pageDecoder) data(b []byte, sum *uint32, codec format.CompressionCodec,
 		return err
 	}
 	repBytes, defBytes, repeated := h.repBytes, h.defBytes, d.column.rep > 0
-	if h.kind != format.DataPageV2 || h.rows < 0 || h.rows > bitPageRows || h.values < h.rows ||
-		!repeated && (h.values != h.rows || repBytes != 0) || h.nulls < 0 || h.nulls > h.values ||
-		min(repBytes, defBytes) < 0 || repBytes+defBytes > len(body) {
+	rowsValid := 0 <= h.rows && h.rows <= bitPageRows && h.rows <= h.values
+	repeatsValid := repeated || h.values == h.rows && repBytes == 0
+	nullsValid := 0 <= h.nulls && h.nulls <= h.values
+	levelsValid := min(repBytes, defBytes) >= 0 && repBytes+defBytes <= len(body)
+	if h.kind != format.DataPageV2 || !rowsValid || !repeatsValid || !nullsValid || !levelsValid {
 		return corrupt("page header: got %s of %d rows with %d values, %d of them null, and levels of %d and %d bytes, want %s of at "+
 			"most %d rows, which repeat only in lists and maps, and levels of at most %d bytes",
 			h.kind, h.rows, h.values, h.nulls, repBytes, defBytes, format.DataPageV2, bitPageRows, len(body))

@@ -224,8 +224,9 @@ func (p *parquetFile) bindChunk(c *columnChunk, m *format.ColumnChunk, rows int,
 	c.pages = oix.PageLocations
 	last := int64(-1)
 	for i, l := range c.pages {
-		if l.FirstRowIndex <= last || i == 0 && l.FirstRowIndex != 0 || l.FirstRowIndex >= int64(rows) ||
-			l.Offset < int64(len(parquetMagic)) || l.CompressedPageSize < 1 || l.Offset+int64(l.CompressedPageSize) > p.size {
+		ascends := l.FirstRowIndex > last && (i > 0 || l.FirstRowIndex == 0)
+		inFile := l.Offset >= int64(len(parquetMagic)) && l.CompressedPageSize > 0 && l.Offset+int64(l.CompressedPageSize) <= p.size
+		if !ascends || l.FirstRowIndex >= int64(rows) || !inFile {
 			return corrupt("offset index: page %d: got %d bytes at %d from row %d on, want them within %d bytes, and rows that ascend "+
 				"from 0 to less than %d",
 				i, l.CompressedPageSize, l.Offset, l.FirstRowIndex, p.size, rows)

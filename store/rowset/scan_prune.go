@@ -18,8 +18,11 @@ func (s *Scan) add(g *rowGroup, rows interval) error {
 			continue
 		}
 		c := &g.chunks[own.first]
+		if len(left) == 0 {
+			return nil
+		}
 		// Filters and deferred indexes are read from the file, which costs more than a few rows.
-		if len(left) == 0 || !s.options.Cached && s.file.bloomExcludes(c, physicalOf(own.Type), m.wanted) {
+		if !s.options.Cached && s.file.bloomExcludes(c, physicalOf(own.Type), m.wanted) {
 			return nil
 		}
 		if own.children != nil || c.deferred != nil && s.options.Cached && rows.next-rows.first <= scanBatchRows {

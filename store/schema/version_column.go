@@ -63,8 +63,9 @@ func (s *Schema) validateCells() error {
 	for i, c := range s.Columns {
 		isCell := position >= 0 && i != position && i != version && !slices.Contains(s.Key, i)
 		isText := c.Type.Kind == JSON || c.Type.Kind == String // as in the files for other engines
+		isOriginalText := isText && c.Since == 0
 		switch {
-		case c.IsCellVersions && (i != position || !isText || c.Since != 0 || version < 0 || s.Columns[version].Type.Width() != 8):
+		case c.IsCellVersions && (i != position || !isOriginalText || version < 0 || s.Columns[version].Type.Width() != 8):
 			return fmt.Errorf("schema: column %s cannot have the cell versions: want one original json column, and 64-bit versions", c.Name)
 		case isCell != (c.Cell != "") || cells[c.Cell] || strings.HasSuffix(c.Cell, "*"):
 			return fmt.Errorf("schema: column %s: cell %q is missing, a duplicate, or not allowed", c.Name, c.Cell)

@@ -25,8 +25,8 @@ func (c *Condition) appendTuples(dst []schema.Value, columns []schema.Column, al
 	allowed = slices.Clone(allowed)
 	for i := range columns {
 		for _, p := range parts {
-			if p.isPredicate() && p.test.Column == columns[i].ID && (p.test.Op == rowset.Equal || p.test.Op == rowset.In) &&
-				(allowed[i] == nil || len(p.test.Values) < len(allowed[i])) {
+			listsValues := p.isPredicate() && p.test.Column == columns[i].ID && (p.test.Op == rowset.Equal || p.test.Op == rowset.In)
+			if listsValues && (allowed[i] == nil || len(p.test.Values) < len(allowed[i])) {
 				allowed[i] = p.test.Values
 			}
 		}

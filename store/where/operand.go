@@ -137,7 +137,8 @@ func (p *parser) run(listed bool) {
 		next, _ := utf8.DecodeRuneInString(after)
 		last := after == "" || isSpace(next)
 		closing := p.open != "" && r == rune(p.open[len(p.open)-1]) && within == 0
-		if isSpace(r) || closing || r == ',' && (listed || last) || r == ';' && last {
+		separator := r == ',' && (listed || last) || r == ';' && last
+		if isSpace(r) || closing || separator {
 			p.at += i
 			return
 		}

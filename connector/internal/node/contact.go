@@ -57,7 +57,11 @@ func (c *contact) run(ctx context.Context) {
 			c.queryPeers(ctx) // inherit the silence that the previous leader counted
 		}
 		led = leads
-		if leads || known && c.answers(ctx, leader) {
+		inContact := leads
+		if !leads && known {
+			inContact = c.answers(ctx, leader)
+		}
+		if inContact {
 			due = time.Now().Add(isolatedAfter)
 			c.connectors.isolated.Store(nil)
 			c.cutOff.Store(nil)

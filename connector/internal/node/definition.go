@@ -41,8 +41,10 @@ func (n *Node) runDefinition(ctx context.Context) {
 		}
 		logged = reasons
 		n.scheduler.SetExports(running.Exports)
-		if n.Connectors.reconcile(ctx, view, running.Definition) && n.Local.Revision.Swap(revision) != revision {
-			n.log.Info("definition running", "revision", revision, "from_file", running.Definition == running.File)
+		if allRunning := n.Connectors.reconcile(ctx, view, running.Definition); allRunning {
+			if previous := n.Local.Revision.Swap(revision); previous != revision {
+				n.log.Info("definition running", "revision", revision, "from_file", running.Definition == running.File)
+			}
 		}
 		view.Pace(ctx)
 		view.AwaitChange(ctx, replicas.ReconcileInterval)

@@ -341,7 +341,10 @@ func (n *Node) join(ctx context.Context) {
 	})
 	n.background(n.Healer.Run)
 	n.Replicas.StartSaved(ctx)
-	if n.joiner.register(ctx) != nil || n.joiner.awaitFormat(ctx) != nil {
+	if err := n.joiner.register(ctx); err != nil {
+		return
+	}
+	if err := n.joiner.awaitFormat(ctx); err != nil {
 		return
 	}
 	n.Clocks.AwaitAgreedBriefly(ctx)

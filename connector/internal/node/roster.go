@@ -35,7 +35,10 @@ func (n *Node) followRoster(ctx context.Context) {
 			_, listed := n.Directory.InFile(o.ID)
 			return listed
 		})
-		if !slices.Equal(unlisted, saved) && n.Catalog.Save(ctx) == nil { // saveCatalog reports a failing disk
+		if slices.Equal(unlisted, saved) {
+			continue
+		}
+		if err := n.Catalog.Save(ctx); err == nil { // saveCatalog reports a failing disk
 			saved = unlisted
 		}
 	}

@@ -222,13 +222,15 @@ func (d *JSON) writeNested(value []byte, t *connectType, limit int) bool {
 
 // appendScalar appends a value's logical form, or the value itself.
 func (d *JSON) appendScalar(dst, value []byte, t *connectType) []byte {
+	if t == nil {
+		return append(dst, value...)
+	}
 	switch {
-	case t == nil:
 	case t.logical.Kind == decode.AsDecimal:
 		if value[0] == '"' && d.fromBase64(word(value)) {
 			return t.logical.AppendBytes(dst, d.binary)
 		}
-	case !decode.IsNumber(value):
+	case !decode.IsNumber(value): // it is copied unchanged
 	case t.kind == schema.Float32 || t.kind == schema.Float64:
 		if v, err := strconv.ParseFloat(string(value), 64); err == nil {
 			return decode.AppendFloat(dst, v, 64)

@@ -65,5 +65,6 @@ func (s *shape) isEventData() bool {
 func (s *shape) isNotice() bool {
 	heartbeat := s.fields == 1 && s.has[millis]
 	transaction := s.has[eventCount] && s.has[dataCollections]
-	return !s.isEnvelope() && (heartbeat || transaction || s.nested[source] && (s.has[definition] || s.has[statement]))
+	schemaChange := s.nested[source] && (s.has[definition] || s.has[statement])
+	return !s.isEnvelope() && (heartbeat || transaction || schemaChange)
 }

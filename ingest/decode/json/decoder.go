@@ -256,8 +256,10 @@ func (d *Decoder) pair(s []byte, i int, n *fieldTree, last, depth int) (next, fi
 	}
 	if f < 0 {
 		next, fault := decode.SkipValue(s, i, depth)
-		if d.Options.Rules != decode.FirstRules && (fault != "" || next < len(s) && s[next] > ' ' && s[next] != ',' && s[next] != '}') {
-			next, fault = decode.SkipLoose(s, i, depth)
+		if d.Options.Rules != decode.FirstRules {
+			if fault != "" || next < len(s) && s[next] > ' ' && s[next] != ',' && s[next] != '}' {
+				next, fault = decode.SkipLoose(s, i, depth)
+			}
 		}
 		if fault != "" {
 			return 0, 0, d.Stop(fault, -1, i, "")

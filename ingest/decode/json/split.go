@@ -108,9 +108,11 @@ func (d *Decoder) eachMember(s []byte, i int, read func(int) (int, decode.Reason
 
 // splitOff adds the value at i to a level, and returns the position of the next token.
 func (d *Decoder) splitOff(s []byte, i, level int, to *decode.Batches) (next int, reason decode.Reason) {
-	if i < len(s) && s[i] != '{' && (s[i] != 'n' || level == len(to.Arrays)) && to.Stray() {
+	misplaced := i < len(s) && s[i] != '{' && (s[i] != 'n' || level == len(to.Arrays))
+	if misplaced && to.Stray() {
 		return d.skipToken(s, i)
-	} else if level < len(to.Arrays) {
+	}
+	if level < len(to.Arrays) {
 		next, reason = d.splitAt(s, i, to.Arrays[level], level, to)
 	} else {
 		next, reason = d.skipToken(s, i)
@@ -137,7 +139,10 @@ func (d *Decoder) ReadElement(e *decode.Element) (batch.Op, decode.Reason) { ret
 // adviseRows names the setting for a rejected value, starting at i, that looks like a batch.
 func (d *Decoder) adviseRows(s []byte, i int) {
 	end, fault := decode.SkipValue(s, i, 0)
-	if d.Options.Rows == "" && d.Options.Paths == nil && fault == "" && (s[i] == '[' && IsObject(s[i+1:]) || IsObject(s[end:])) {
+	if d.Options.Rows != "" || d.Options.Paths != nil || fault != "" {
+		return
+	}
+	if s[i] == '[' && IsObject(s[i+1:]) || IsObject(s[end:]) {
 		d.Fault.Want += `; a connector with rows: "." reads each object as a row`
 	}
 }

@@ -117,7 +117,13 @@ func otherFormat(s []byte) (got, want string) {
 
 // everyOtherZero reports whether s starts with two ASCII characters in UTF-16.
 func everyOtherZero(s []byte) bool {
-	return len(s) >= 4 && (s[0] == 0 && s[1] != 0 && s[2] == 0 && s[3] != 0 || s[0] != 0 && s[1] == 0 && s[2] != 0 && s[3] == 0)
+	if len(s) < 4 {
+		return false
+	}
+	if s[0] == 0 {
+		return s[1] != 0 && s[2] == 0 && s[3] != 0
+	}
+	return s[1] == 0 && s[2] != 0 && s[3] == 0
 }
 
 // envelope describes the object at i if it is an envelope, which would otherwise become a row of

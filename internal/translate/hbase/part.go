@@ -140,7 +140,9 @@ func (p *part) setLength() error {
 			return fmt.Errorf("got length %d, want 16, or encoding: text", p.Length)
 		}
 	case !p.isNumber() || p.Encoding == Text:
+		return nil
 	case isTime(p.typ) && p.Length == phoenixTimestampBytes && !p.Reversed && p.Unit == "":
+		return nil
 	case p.Length > width:
 		return fmt.Errorf("got length %d, want at most %d, or encoding: text", p.Length, width)
 	default:

@@ -150,11 +150,13 @@ func PhoenixKindOf(v []byte) schema.Kind {
 	_, isDecimal := phoenixDecimal(v)
 	switch n := len(v); {
 	case n == 0, isDecimal && ':' <= v[0] && v[0] <= '@': // the usual negative decimals look like text
+		return schema.Binary
 	case KindOf(v) == schema.String:
 		return schema.String
 	case n == phoenixTimestampBytes && v[0] == 0x80 && v[1] == 0:
 		return schema.Timestamp
 	case n != 2 && n != 4 && n != 8, n > 2 && IsZero(plainFloat(v)): // 0.0 has the bytes of the integer 1
+		return schema.Binary
 	case v[0] == 0x7f || v[0] == 0x80:
 		return map[int]schema.Kind{2: schema.Int16, 4: schema.Int32, 8: schema.Int64}[n]
 	case n > 2 && !isDecimal && v[0] > 0x80 && usual(floatOf(plainFloat(v))): // a negative one may be UNSIGNED

@@ -102,11 +102,17 @@ func appendValue(dst, v []byte, t schema.Type, isText bool) (_ []byte, want stri
 			return nil, "a boolean" + orText
 		}
 		return strconv.AppendBool(dst, v[0] != 0), ""
-	// A column may have been widened, but a short text must not become a number.
-	case len(v) != width && (len(v) > width || len(v) != 4 && (len(v) > 2 || !t.Integral()) || KindOf(v) == schema.String):
+	case len(v) != width && !isNarrowerNumber(v, t, width):
 		return nil, fmt.Sprintf("a number of %d bytes", width) + orText
 	case t.Integral():
 		return strconv.AppendInt(dst, integerOf(v), 10), ""
 	}
 	return decode.AppendFloat(dst, floatOf(v), 8*len(v)), ""
+}
+
+// isNarrowerNumber reports whether a value may date from before its column was widened. A short text
+// must not become a number.
+func isNarrowerNumber(v []byte, t schema.Type, width int) bool {
+	hasNumberLength := len(v) == 4 || len(v) <= 2 && t.Integral()
+	return len(v) < width && hasNumberLength && KindOf(v) != schema.String
 }

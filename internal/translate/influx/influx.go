@@ -53,8 +53,11 @@ func New(o decode.Options) (decode.Format, error) {
 func Recognize(value []byte) (at int64, ok bool) {
 	var l line
 	d := lineprotocol.NewDecoderWithBytes(value)
-	ok = d.Next() && l.read(d, 0) == nil && (l.tags > 0 || l.time >= 1e9)
-	return l.time, ok
+	if !d.Next() {
+		return 0, false
+	}
+	err := l.read(d, 0)
+	return l.time, err == nil && (l.tags > 0 || l.time >= 1e9)
 }
 
 // Translate implements translate.Translator.

@@ -88,7 +88,10 @@ func (c *Cache) Admits(bytes int64, class Class) bool {
 	case bytes <= space || class == Index:
 		return true
 	case class == Page:
-		if pages+bytes <= limit/pageShare || c.pageMisses.Add(1)%admitEvery == 0 {
+		if pages+bytes <= limit/pageShare {
+			return true
+		}
+		if misses := c.pageMisses.Add(1); misses%admitEvery == 0 {
 			return true
 		}
 	default:

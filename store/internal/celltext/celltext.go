@@ -86,7 +86,9 @@ func parseVersion(text string, at int) (version int64, end int) {
 	for end = at; end < len(text) && text[end]-'0' <= 9; end++ {
 		version = 10*version + int64(text[end]-'0')
 	}
-	if digits := end - at; digits == 0 || digits > digitsMax || version < 0 || digits > 1 && text[at] == '0' || end == len(text) {
+	digits := end - at
+	leadingZero := digits > 1 && text[at] == '0'
+	if digits == 0 || digits > digitsMax || version < 0 || leadingZero || end == len(text) {
 		return 0, 0
 	}
 	return sign * version, end

@@ -50,6 +50,20 @@ func f(err error, s struct{ Warnings []string }, name string, pattern *regexp.Re
 	}
 	_ = strings.HasPrefix(name, "nyala.")
 }`,
+	"raftlog/a.go": `package raftlog
+import ("context"; "slices")
+func checkName() error { return nil }
+func checkpoint() error { return nil }
+func f(ctx context.Context, a, b bool, send func(context.Context) bool) {
+	_ = a && checkpoint() != nil // want conditions
+	_ = a || b && !send(ctx) // want conditions
+	_ = a || ctx.Err() != nil || checkName() != nil
+	_ = a && slices.ContainsFunc([]int{}, func(int) bool { return send(ctx) })
+	if err := checkpoint(); err != nil || a {}
+	_ = a && b && a && !(b || a || b) // want conditions
+	_ = a && b && a && !(b || a)
+	_ = a && b && a && b && a && b
+}`,
 	"connector/catalog/a.go": `package catalog
 import ("maps"; "slices")
 type Catalog struct{ command interface{ apply() }; hook func() }

@@ -19,10 +19,11 @@ import (
 type reporter func(at ast.Node, format string, args ...any)
 
 var checks = map[string]func(*program, reporter){
-	"formats": checkFormats,
-	"kinds":   checkKinds,
-	"order":   checkOrder,
-	"prose":   checkProse,
+	"conditions": checkConditions,
+	"formats":    checkFormats,
+	"kinds":      checkKinds,
+	"order":      checkOrder,
+	"prose":      checkProse,
 }
 
 func main() {

@@ -56,7 +56,10 @@ func (s *Server) Run(ctx context.Context) {
 	s.Guard.CaughtUp()
 	for wait.Sleep(ctx, access.ReloadInterval) {
 		for _, id := range s.Guard.Revoked() {
-			if !s.System.Catalog.Snapshot().TokenRevoked(id) && s.commit(ctx, catalog.ReplaceToken{ID: id}) != nil {
+			if s.System.Catalog.Snapshot().TokenRevoked(id) {
+				continue
+			}
+			if err := s.commit(ctx, catalog.ReplaceToken{ID: id}); err != nil {
 				break // Guard.Report has a note, and the next round retries
 			}
 		}

@@ -54,47 +54,68 @@ func (s *Server) ServeApply(w http.ResponseWriter, r *http.Request) error {
 	return web.WriteJSON(w, plan)
 }
 
-// apply plans a request, and stores it unless it is a dry run.
+// apply plans a request, and stores it unless it is a dry run. It plans again if the catalog has
+// changed in the meantime, unless someone else has edited the definition.
 func (s *Server) apply(ctx context.Context, req api.ApplyRequest, base *Definition, view *catalog.Snapshot) (api.Plan, error) {
-	var rebuild *catalog.BeginRebuild
+	for {
+		plan, text, rebuild, err := s.planRequest(ctx, req, base, view)
+		switch {
+		case err != nil:
+			return plan, err
+		case len(plan.Changes) == 0:
+			return plan, nil
+		case view.Rebuild != nil && plan.Rebuild != "" && view.Rebuild.Revision.Text == text:
+			return plan, nil // a repeated request joins its rebuild
+		case view.Rebuild != nil:
+			return plan, web.Errorf(http.StatusConflict, "table_rebuilding", "%s", view.Rebuild.Busy())
+		case req.DryRun:
+			return plan, nil
+		case plan.Rebuild != "":
+			return plan, s.beginRebuild(ctx, view, base, nextRevision(ctx, view, text, api.OriginRebuild, req.Submission), *rebuild)
+		}
+
+		next := nextRevision(ctx, view, text, api.OriginApply, req.Submission)
+		if _, err = s.revise(ctx, view, base, catalog.Revise{Revision: next}); err == nil {
+			return asApplied(plan), nil
+		}
+		switch latest := s.afterStale(ctx, err); {
+		case latest == nil:
+			return plan, err
+		case latest.Definition.Newest().Number == plan.Revision: // a table changed, so validate again
+			view = latest
+		case onlyCreated(latest.Definition.Revisions, plan.Revision):
+			base, view = s.At(latest).Definition, latest
+		case latest.Definition.Newest().Text == text: // the proposal was repeated
+			return asApplied(plan), nil
+		default:
+			return plan, err
+		}
+	}
+}
+
+// planRequest is like plan, and adds the cost of a rebuild that has yet to begin.
+func (s *Server) planRequest(ctx context.Context, req api.ApplyRequest, base *Definition, view *catalog.Snapshot,
+) (plan api.Plan, text string, rebuild *catalog.BeginRebuild, err error) {
 	if req.Rebuild {
 		rebuild = &catalog.BeginRebuild{}
 	}
-	plan, text, err := s.plan(ctx, req.Submission, base, view, rebuild)
+	plan, text, err = s.plan(ctx, req.Submission, base, view, rebuild)
 	if err != nil {
-		return plan, err
+		return plan, "", nil, err
 	}
 	if plan.Rebuild != "" && view.Rebuild == nil {
 		cost, err := rebuildCost(rebuild, view, s.Nodes(ctx))
 		if err != nil {
-			return plan, err
+			return plan, "", nil, err
 		}
 		plan.Warnings = append(plan.Warnings, cost...)
 	}
-	switch {
-	case len(plan.Changes) == 0:
-	case view.Rebuild != nil && (plan.Rebuild == "" || view.Rebuild.Revision.Text != text):
-		return plan, web.Errorf(http.StatusConflict, "table_rebuilding", "%s", view.Rebuild.Busy())
-	case req.DryRun || view.Rebuild != nil: // a repeated request joins its rebuild
-	case plan.Rebuild != "":
-		if err := s.beginRebuild(ctx, view, base, nextRevision(ctx, view, text, api.OriginRebuild, req.Submission), *rebuild); err != nil {
-			return plan, err
-		}
-	default:
-		next := nextRevision(ctx, view, text, api.OriginApply, req.Submission)
-		if _, err := s.revise(ctx, view, base, catalog.Revise{Revision: next}); err != nil {
-			switch latest := s.afterStale(ctx, err); {
-			case latest != nil && latest.Definition.Newest().Number == plan.Revision: // a table changed, so validate again
-				return s.apply(ctx, req, base, latest)
-			case latest != nil && onlyCreated(latest.Definition.Revisions, plan.Revision):
-				return s.apply(ctx, req, s.At(latest).Definition, latest)
-			case latest == nil || latest.Definition.Newest().Text != text: // otherwise the proposal was repeated
-				return plan, err
-			}
-		}
-		plan.Revision, plan.Applied = plan.Revision+1, true
-	}
-	return plan, nil
+	return plan, text, rebuild, nil
+}
+
+func asApplied(plan api.Plan) api.Plan {
+	plan.Revision, plan.Applied = plan.Revision+1, true
+	return plan
 }
 
 // afterStale returns the latest view if err says that a request's was outdated, and otherwise nil.
@@ -132,9 +153,13 @@ func checkTarget(req api.ApplyRequest, view *catalog.Snapshot) error {
 // base returns the definition that a change starts from. A partial change keeps the rest of it, so
 // there must be no doubt about what the rest is.
 func (s *Server) base(ctx context.Context, view *catalog.Snapshot, partial bool) (*Definition, error) {
-	switch own := s.At(view); {
-	case own.Proposes && haveFile(s.Nodes(ctx), own.File): // the leader is about to record it
-		return own.File, nil
+	own := s.At(view)
+	if own.Proposes {
+		if nodes := s.Nodes(ctx); haveFile(nodes, own.File) { // the leader is about to record it
+			return own.File, nil
+		}
+	}
+	switch {
 	case own.Proposes && partial:
 		return nil, web.Errorf(http.StatusConflict, "files_differ", "the nodes' files have different definitions, or most nodes are down: "+
 			"copy the same file to all nodes and reload them, or run nyala apply with a complete file")
@@ -248,8 +273,10 @@ func (s *Server) Drop(r *http.Request, table string) (catalog.Result, error) {
 	next := nextRevision(r.Context(), view, text, api.OriginDrop, configs.Submission{})
 	next.Summary = "drop table " + table
 	c := catalog.Revise{Revision: next, Drop: table}
-	if file := s.At(view).File; file.Digest == "" && view.Definition.Files == base.Digest && haveFile(s.Nodes(r.Context()), file) {
-		c.Files = control.Fingerprint(text) // no file has the table, so a definition that they get later undoes nothing
+	if file := s.At(view).File; file.Digest == "" && view.Definition.Files == base.Digest {
+		if nodes := s.Nodes(r.Context()); haveFile(nodes, file) {
+			c.Files = control.Fingerprint(text) // no file has the table, so a definition that they get later undoes nothing
+		}
 	}
 	return s.revise(r.Context(), view, base, c)
 }

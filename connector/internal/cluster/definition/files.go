@@ -20,7 +20,7 @@ func (k *Keeper) PlanRevision(view *catalog.Snapshot, nodes func() control.Nodes
 	agreed := func() bool { return haveFile(nodes(), file) }
 	switch {
 	case view.Rebuild != nil || view.Restore != nil:
-	case isPinned(view) && r.readable() == nil:
+	case isPinned(view) && r.readable() == nil: //nyala:allow conditions readable only reports a state
 		if agreed() {
 			return k.planUpgrade(view, r)
 		}

@@ -59,8 +59,11 @@ func (m *mapping) reject(path []string, hint, format string, args ...any) {
 
 func (m *mapping) checkRenamed() {
 	for _, c := range m.next.Schema.Columns {
-		switch from, at := m.spec.Former().RenamedFrom[c.Name], []string{"columns", c.Name}; {
-		case from == "":
+		from, at := m.spec.Former().RenamedFrom[c.Name], []string{"columns", c.Name}
+		if from == "" {
+			continue
+		}
+		switch {
 		case m.next.Add[c.Name] == "key" && m.has.Position(c.Name) < 0:
 			m.reject(at, "keep the name, or read the column from the value with fields",
 				"looks up column %s in the record's key by its name", from)
@@ -114,8 +117,10 @@ func truncatesBy(k *catalog.Connector, t *catalog.Table, column schema.ColumnID)
 		o, then := v.Settings.Options, v.Schema.PositionOf(column)
 		o.Schema = v.Schema
 		truncates := o.Changes && v.Settings.Truncations != ingest.TruncateNever
-		if truncates && then >= 0 && (recordformat.Of(o.Format).Debezium && debezium.NamesTable(&o, then) ||
-			o.Envelope != nil && envelope.NamesTable(&o, then)) {
+		if !truncates || then < 0 {
+			continue
+		}
+		if recordformat.Of(o.Format).Debezium && debezium.NamesTable(&o, then) || o.Envelope != nil && envelope.NamesTable(&o, then) {
 			return true
 		}
 	}

@@ -80,8 +80,8 @@ func undoRejections(file, source, next string, revisions []catalog.Revision) []c
 		// value counts.
 		foreign := r.Source != "" && source != "" || r.Origin != api.OriginApply && r.Origin != api.OriginRebuild
 		keys := differing(newest, wanted, func(key string) bool {
-			return lost || before[key] != after[key] && after[key] == newest[key] && after[key] != known[key] &&
-				(foreign || wanted[key] == known[key])
+			stillChanged := before[key] != after[key] && after[key] == newest[key] && after[key] != known[key]
+			return lost || stillChanged && (foreign || wanted[key] == known[key])
 		})
 		before = after
 		if len(keys) > 0 && r.Origin != api.OriginUpgrade {

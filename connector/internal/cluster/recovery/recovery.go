@@ -304,7 +304,8 @@ func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, reports ma
 			continue
 		}
 		has, open := reports[m.Node].Tablets[t.ID]
-		if runs(reports, m.Member) && (open || out.Whole && m.Voter) && (out.Node == "" || has.newer(best)) {
+		eligible := runs(reports, m.Member) && (open || out.Whole && m.Voter)
+		if eligible && (out.Node == "" || has.newer(best)) {
 			out.Node, best, from = m.Node, has, m.Member
 		}
 	}

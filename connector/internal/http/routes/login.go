@@ -60,7 +60,10 @@ func (s *Routes) fail(w http.ResponseWriter, r *http.Request, err error) {
 		connect.WriteError(w, err)
 	case browser && known.Code == "unauthorized":
 		http.Redirect(w, r, "/login", http.StatusSeeOther)
-	case browser && known.Code == "forbidden" && s.showLogin(w, r, err) == nil:
+	case browser && known.Code == "forbidden":
+		if pageErr := s.showLogin(w, r, err); pageErr != nil {
+			web.WriteError(w, r, s.Logger, err)
+		}
 	default:
 		web.WriteError(w, r, s.Logger, err)
 	}

@@ -52,8 +52,11 @@ func (s *Routes) checkAddition(ctx context.Context, node configs.ClusterNode) er
 		return err
 	}
 	old, joined := view.Node(node.ID)
+	if !joined || !differs(old.Peer, old.HTTP, old.Rack) {
+		return nil
+	}
 	runs := func(n api.Node) bool { return n.ID == node.ID && n.State != api.StateDown }
-	if joined && differs(old.Peer, old.HTTP, old.Rack) && slices.ContainsFunc(s.Cluster.Status(ctx).Nodes, runs) {
+	if slices.ContainsFunc(s.Cluster.Status(ctx).Nodes, runs) {
 		return web.Errorf(http.StatusConflict, "node_exists",
 			"node %s is running at %s: choose a new id, or stop it before you change its addresses or rack", node.ID, old.Peer)
 	}

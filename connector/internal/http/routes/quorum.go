@@ -74,7 +74,10 @@ type quorumWatch struct {
 
 // run returns when the request ends. A read that has begun to respond needs no leader any more.
 func (q *quorumWatch) run(changes bool, cancel context.CancelCauseFunc) {
-	for failed := 0; wait.Sleep(q.request.Context(), quorumInterval) && (changes || !q.began.Load()); {
+	for failed := 0; wait.Sleep(q.request.Context(), quorumInterval); {
+		if !changes && q.began.Load() {
+			return
+		}
 		lost := q.noQuorum(!q.began.Load())
 		failed++
 		if lost == nil {

@@ -174,7 +174,8 @@ func (s *Routes) wakeAndCompact(ctx context.Context, t *catalog.Tablet) (api.Tab
 	for {
 		done, err := s.RunOnLeader(ctx, s.catalog.Snapshot(), &awake, Compact)
 		e, known := errors.AsType[*web.Error](err)
-		if !known || e.Code != codeNotLeader && e.Code != "tablet_unavailable" || !wait.Sleep(waking, wakePoll) {
+		transient := known && (e.Code == codeNotLeader || e.Code == "tablet_unavailable")
+		if !transient || !wait.Sleep(waking, wakePoll) {
 			return done, err
 		}
 	}

@@ -119,7 +119,8 @@ func (b *run) uploadAsleep(ctx context.Context, view *catalog.Snapshot) error {
 	if err := b.readLast(ctx, view.Cluster); err != nil {
 		return err
 	}
-	parts := slices.DeleteFunc(phases(view)[0], func(p *part) bool { return p.Asleep == nil || b.reuse(p) })
+	parts := slices.DeleteFunc(phases(view)[0], func(p *part) bool { return p.Asleep == nil })
+	parts = slices.DeleteFunc(parts, b.reuse)
 	var total int64
 	for _, p := range parts {
 		total += p.Asleep.Bytes
@@ -160,7 +161,12 @@ func (b *run) readLast(ctx context.Context, cluster catalog.Cluster) error {
 	g.SetLimit(probesAtOnce)
 	has := make([]bool, len(m.Tablets))
 	for i, t := range m.Tablets {
-		g.Go(func() error { has[i] = t.Asleep != nil && b.lease.Has(ctx, t.Image.Objects()); return nil })
+		g.Go(func() error {
+			if t.Asleep != nil {
+				has[i] = b.lease.Has(ctx, t.Image.Objects())
+			}
+			return nil
+		})
 	}
 	err = g.Wait()
 	for i, t := range m.Tablets {

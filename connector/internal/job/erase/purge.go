@@ -92,11 +92,15 @@ func droppedTablets(t *catalog.Table) (ids []catalog.TabletID) {
 // record starts the work of the nodes.
 func (r *run) record(ctx context.Context) error {
 	s, err := r.settle(ctx, r.target(), func(*catalog.Table) []catalog.TabletID { return nil })
-	if err == nil {
-		of := r.selected.of(r.Table)
-		forget := len(droppedWithSameName(of.requested)) > 0 || r.mayStore(ctx, of, droppedTablets(s.Table), s.Timestamp)
-		_, err = r.commit(ctx, catalog.RecordPurge{Table: s.Table.ID, Forget: forget, Scope: r.scope(s.Table, of)})
+	if err != nil {
+		return err
 	}
+	of := r.selected.of(r.Table)
+	forget := len(droppedWithSameName(of.requested)) > 0
+	if !forget {
+		forget = r.mayStore(ctx, of, droppedTablets(s.Table), s.Timestamp)
+	}
+	_, err = r.commit(ctx, catalog.RecordPurge{Table: s.Table.ID, Forget: forget, Scope: r.scope(s.Table, of)})
 	return err
 }
 

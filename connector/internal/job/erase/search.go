@@ -120,7 +120,10 @@ func hasWord(data, word []byte) bool {
 			return false
 		}
 		b := data[i]
-		return digit(i) || (b|0x20)-'a' < 26 || (b == '.' || b == ':' || b == '-') && digit(i-step) && digit(i+step)
+		if b == '.' || b == ':' || b == '-' {
+			return digit(i-step) && digit(i+step)
+		}
+		return digit(i) || (b|0x20)-'a' < 26
 	}
 	for from := 0; ; from++ {
 		i := bytes.Index(data[from:], word)

@@ -94,7 +94,11 @@ func (r *run) stream(ctx context.Context, w http.ResponseWriter) api.Deletion {
 	defer cancel()
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	send := func(d api.Deletion) api.Deletion {
-		if json.NewEncoder(w).Encode(d) != nil || http.NewResponseController(w).Flush() != nil {
+		err := json.NewEncoder(w).Encode(d)
+		if err == nil {
+			err = http.NewResponseController(w).Flush()
+		}
+		if err != nil { // the client has disconnected
 			cancel()
 		}
 		return d

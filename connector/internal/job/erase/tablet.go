@@ -117,9 +117,11 @@ func (d *tabletDelete) add(ctx context.Context, b *batch.Batch, row int) error {
 	}
 	if d.table.Name == schema.DeadLettersTable {
 		source, offset := sourceOf(b, row), cell(letterSchema, b, "offset", row).Int
-		if next, known := d.System.Catalog.Checkpoint(source); known && offset >= next && d.willRead(ctx, source, offset+1) {
-			d.kept++
-			return nil
+		if next, known := d.System.Catalog.Checkpoint(source); known && offset >= next {
+			if d.willRead(ctx, source, offset+1) {
+				d.kept++
+				return nil
+			}
 		}
 		d.letters[source] = max(d.letters[source], offset+1)
 	}

@@ -33,7 +33,10 @@ func (r *run) listNodes(view *catalog.Snapshot, reports map[string]api.Local) {
 func (r *run) listTables(ctx context.Context) error {
 	view := r.System.Catalog.Snapshot()
 	for _, t := range view.Copies(r.target()) {
-		if !r.target().Retired && r.copyMayStore(ctx, view, t) {
+		if r.target().Retired {
+			continue
+		}
+		if r.copyMayStore(ctx, view, t) {
 			r.remains("table %s, a copy by a rebuild or restore, may have the rows too: purge or drop it, and repeat the command", t.Name)
 		}
 	}
@@ -43,14 +46,27 @@ func (r *run) listTables(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// copyMayStore first compacts a copy that may have the values in a dropped column.
+// copyMayStore reports whether a copy may have the selected rows. A search does not see dropped
+// columns, so it first compacts a copy that may have the values in one. After any error the answer is
+// yes: the copy is then listed, and the purge of the table itself still completes.
 func (r *run) copyMayStore(ctx context.Context, view *catalog.Snapshot, t *catalog.Table) bool {
 	of, err := r.selectRows(view, t.Name, r.selected.search)
-	if err != nil || !r.DryRun && len(droppedWithSameName(of.requested)) > 0 && (len(t.Dropped) > 0 || r.compact(ctx, t) != nil) {
+	if err != nil {
 		return true
 	}
+	if !r.DryRun && len(droppedWithSameName(of.requested)) > 0 {
+		if len(t.Dropped) > 0 { // the compaction does not reach dropped ranges
+			return true
+		}
+		if err := r.compact(ctx, t); err != nil {
+			return true
+		}
+	}
 	s, err := r.settle(ctx, t, func(t *catalog.Table) []catalog.TabletID { return read.Candidates(t, of.plan) })
-	return err != nil || r.mayStore(ctx, of, slices.Concat(s.Tablets, droppedTablets(t)), s.Timestamp)
+	if err != nil {
+		return true
+	}
+	return r.mayStore(ctx, of, slices.Concat(s.Tablets, droppedTablets(t)), s.Timestamp)
 }
 
 // listRebuildError lists the examples of an error that RecordPurge has not removed.

@@ -188,6 +188,7 @@ func (f *feed) checkType(i, at int, first *feed) {
 		f.reject(path, "drop the column, add one with the same cell, and seek back; the row key needs a new table",
 			"connector %s reads the bytes of column %s by its type, so the copied values would differ", f.name, c.Name)
 	case f.sameNumber(from, to):
+		return
 	case c.Holds(schema.Timestamp) && timeForm(&f.after.Options, c.Name) != timeForm(&first.after.Options, c.Name),
 		from.Kind == schema.Timestamp && isNumber(to) && timeForm(&f.before.Options, was.Name).Unit != oldUnit,
 		from.Kind == schema.String && to.Kind == schema.Binary && f.after.Add[c.Name] != first.after.Add[c.Name]:

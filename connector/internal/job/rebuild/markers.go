@@ -47,7 +47,11 @@ func (s *step) sendMarkers(ctx context.Context, old *read.Settled, op batch.Op) 
 	add := func(b *batch.Batch) (err error) {
 		for row := 0; row < b.Rows && err == nil; row++ {
 			above := c.rows.Rows()
-			if c.append(b, row) != nil || op == batch.Delete && !lower(&c.rows.Columns[to.VersionColumn()]) {
+			fits := c.append(b, row) == nil
+			if fits && op == batch.Delete {
+				fits = lower(&c.rows.Columns[to.VersionColumn()])
+			}
+			if !fits {
 				c.rows.Truncate(above) // the new table cannot hold this key or version
 			} else if c.rows.Bytes() >= batchBytes/8 { // each tablet gets one entry
 				err = flush()

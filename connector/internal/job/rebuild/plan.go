@@ -191,8 +191,9 @@ func (p *Plan) keepOptional() {
 	old, s := p.Table.Newest(), p.Command.Spec.Schema
 	for i := range slices.Backward(s.Columns) {
 		c, at := &s.Columns[i], old.PositionOf(p.Command.Sources[i].Column)
-		if at >= 0 && old.Columns[at].Since == 0 || !c.Nullable && c.Default == nil || c.IsVersion || c.IsCellVersions ||
-			slices.Contains(s.Key, i) {
+		original := at >= 0 && old.Columns[at].Since == 0
+		required := !c.Nullable && c.Default == nil
+		if original || required || c.IsVersion || c.IsCellVersions || slices.Contains(s.Key, i) {
 			return
 		}
 		c.Since = 1

@@ -222,12 +222,15 @@ func (c *client) do(ctx context.Context, method, route string, body map[string]a
 	if res.StatusCode/100 != 2 {
 		var e struct{ Error struct{ Message string } }
 		//nyala:allow prose another server's message may quote the token
-		if in.Decode(&e) != nil || c.token != "" && strings.Contains(e.Error.Message, c.token) {
+		if err := in.Decode(&e); err != nil || c.token != "" && strings.Contains(e.Error.Message, c.token) {
 			e.Error.Message = "check the url and the credentials"
 		}
 		return res.StatusCode, fmt.Errorf("%s %s answers %d: %.300s", method, route, res.StatusCode, e.Error.Message)
 	}
-	if out != nil && in.Decode(out) != nil {
+	if out == nil {
+		return res.StatusCode, nil
+	}
+	if err := in.Decode(out); err != nil {
 		return res.StatusCode, fmt.Errorf("%s %s: the response is not that of an Iceberg REST catalog", method, route)
 	}
 	return res.StatusCode, nil

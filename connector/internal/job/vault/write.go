@@ -19,8 +19,10 @@ import (
 // Has reports whether none of the objects needs to be written.
 func (l *Lease) Has(ctx context.Context, objects []store.Object) bool {
 	for _, o := range objects {
-		if _, has := l.stored.Load(o.Hash); !has && !l.isReusable(ctx, o) {
-			return false
+		if _, has := l.stored.Load(o.Hash); !has {
+			if !l.isReusable(ctx, o) {
+				return false
+			}
 		}
 		l.stored.Store(o.Hash, true)
 	}
@@ -52,7 +54,10 @@ func (v *Vault) objectSizes(ctx context.Context) (map[string]int64, error) {
 // Add writes an object unless the vault can reuse it, and returns the bytes written. It rejects
 // damaged content, which all later backups would share.
 func (l *Lease) Add(ctx context.Context, o store.Object, open func(context.Context) (io.ReadCloser, error)) (int64, error) {
-	if _, has := l.stored.LoadOrStore(o.Hash, true); has || l.isReusable(ctx, o) {
+	if _, has := l.stored.LoadOrStore(o.Hash, true); has {
+		return 0, nil
+	}
+	if l.isReusable(ctx, o) {
 		return 0, nil
 	}
 	if err := l.check(); err != nil {
