@@ -19,9 +19,16 @@ const microsPerDay = 24 * 60 * 60 * 1_000_000
 // checkRanges rejects rows that retention would drop, and rows further from now than the range's
 // past and future allow. A number in the wrong unit would otherwise create useless ranges.
 func (s *Server) checkRanges(t *catalog.Table, b *body) error {
+	s.eachOutOfBounds(t, b, func(row int, format string, args ...any) bool { return b.reject(b.places[row], format, args...) })
+	return b.rejection()
+}
+
+// eachOutOfBounds calls visit with each row that checkRanges rejects and the reason, until it returns
+// false.
+func (s *Server) eachOutOfBounds(t *catalog.Table, b *body, visit func(row int, format string, args ...any) (more bool)) {
 	r := t.Schema.Range
 	if r == nil {
-		return nil
+		return
 	}
 	now, c, rows := s.Now().UnixMicro(), t.Schema.Columns[r.Column], b.rows.View()
 	values := rows.Find(r.Column, c.ID)
@@ -35,15 +42,36 @@ func (s *Server) checkRanges(t *catalog.Table, b *body) error {
 	for row, more := 0, true; more && row < values.Rows; row++ {
 		switch v := values.Int(row); {
 		case v < low:
-			more = b.reject(b.places[row], "column %s: got %s, want %s or later: "+advice, c.Name, text(v), text(low), "past")
+			more = visit(row, "column %s: got %s, want %s or later: "+advice, c.Name, text(v), text(low), "past")
 		case v > high:
-			more = b.reject(b.places[row], "column %s: got %s, want %s or earlier: "+advice, c.Name, text(v), text(high), "future")
+			more = visit(row, "column %s: got %s, want %s or earlier: "+advice, c.Name, text(v), text(high), "future")
 		case v < kept && r.RangeOf(v)+r.Every <= kept:
-			more = b.reject(b.places[row], "column %s: got %s, want %s or later: the table keeps no older rows (retain)",
+			more = visit(row, "column %s: got %s, want %s or later: the table keeps no older rows (retain)",
 				c.Name, text(v), text(r.RangeOf(kept)))
 		}
 	}
-	return b.rejection()
+}
+
+// withinBounds returns the rows that checkRanges accepts. columns are those of b.
+func (s *Server) withinBounds(t *catalog.Table, b *body, columns []schema.Column) *batch.Builder {
+	outside := make([]bool, b.rows.Rows())
+	s.eachOutOfBounds(t, b, func(row int, _ string, _ ...any) bool {
+		outside[row] = true
+		return true
+	})
+	if !slices.Contains(outside, true) {
+		return b.rows
+	}
+	all, within := b.rows.View(), batch.NewBuilder(columns, 0)
+	for row, skip := range outside {
+		if skip {
+			continue
+		}
+		for i := range within.Columns {
+			within.Columns[i].AppendCell(&all.Columns[i], row)
+		}
+	}
+	return within
 }
 
 // rejectUnplaced rejects the rows for which the table accepts no range partition.
@@ -83,8 +111,8 @@ func (b *body) hasVersions(s *schema.Schema) bool {
 
 // createRanges creates the ranges of versioned deletes, which must be stored even if they arrive
 // before their rows. It returns l with these ranges.
-func createRanges(ctx context.Context, w *ingest.TableWriter, table string, l *ingest.Layout, b *body) (*ingest.Layout, error) {
-	if _, err := w.Place(ctx, table, l, b.rows, batch.Remember); err != nil {
+func createRanges(ctx context.Context, w *ingest.TableWriter, table string, l *ingest.Layout, rows *batch.Builder) (*ingest.Layout, error) {
+	if _, err := w.Place(ctx, table, l, rows, batch.Remember); err != nil {
 		return nil, err
 	}
 	now, err := w.Router.Layout(table)

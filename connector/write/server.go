@@ -245,8 +245,8 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, on *basis, 
 	}
 	defer s.Release(held)
 	budgeted()
-	if q.op == batch.Delete && b.hasVersions(layout.Schema) && s.checkRanges(t, b) == nil {
-		if layout, err = createRanges(ctx, &writer, q.table, layout, b); err != nil {
+	if q.op == batch.Delete && b.hasVersions(layout.Schema) {
+		if layout, err = createRanges(ctx, &writer, q.table, layout, s.withinBounds(t, b, layout.Schema.Columns)); err != nil {
 			return outcome{}, err
 		}
 	}

@@ -116,6 +116,33 @@ func TestOutdatedWritesAreCountedAndVerified(t *testing.T) {
 	})
 }
 
+// A delete that arrives before its row needs a new range, whatever else is in its request.
+func TestVersionedDeleteIsStoredBesideOneOutOfBounds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.NewVersionsCluster(t, 1, 1, "int64", "timestamp", "every: 20", "every: 1d, past: 10d")
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitHealthy("n1")
+		now := time.Now().UTC()
+		row := func(daysAgo, version int) string {
+			return fmt.Sprintf(`{"id":%q,"v":%d}`+"\n", now.AddDate(0, 0, -daysAgo).Format(time.RFC3339), version)
+		}
+		ranges := func() int {
+			table, _ := c.Nodes["n1"].Catalog.Snapshot().Table("events")
+			return len(table.Partitions)
+		}
+		before := ranges()
+		c.PostUntilAnswered("n1", "source=s&sequence=1&op=delete", row(30, 2))
+		c.PostUntilAnswered("n1", "source=s&sequence=2&op=delete", row(3, 2)+row(20, 2)+row(5, 2))
+		if got := ranges() - before; got != 2 {
+			t.Errorf("got %d new ranges, want 2", got)
+		}
+		if got := c.PostUntilAnswered("n1", "source=s&sequence=3&op=upsert", row(3, 1)+row(5, 1)); got.Ignored != 2 {
+			t.Errorf("got %d ignored rows, want both, which are older than their deletes", got.Ignored)
+		}
+	})
+}
+
 func TestVersionedDeleteExpiresWithTheHistory(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.NewVersionsCluster(t, 1, 1, "range: {column: id, every: 20}", "history: 2m")
