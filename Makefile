@@ -37,7 +37,7 @@ RACED    ?= ./connector/... ./ingest/... ./raftlog/... ./store/...
 TAGS      = invariants,kafka,login,debezium,overload,nemesis,network,foreign,mistakes,scale
 # make lint runs vet once, with all tags.
 GOTEST    = $(GO) test -vet=off
-PLATFORMS ?= linux/amd64 linux/arm64 darwin/arm64
+PLATFORMS ?= linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 BIN       = $(CURDIR)/bin
 
 # Of make kafka.
@@ -73,15 +73,18 @@ install: build ## nyala, its systemd unit, example files and the manual, below P
 	cp -R configs/examples $(DESTDIR)$(PREFIX)/share/doc/nyala/configs/
 	packaging/licenses nyala $(DESTDIR)$(PREFIX)/share/doc/nyala/licenses
 
-package: ## tar.gz, deb and rpm for Linux, in bin/package; VERSION=v1.2.3 ARCHS="amd64 arm64"
-	@echo 'building the packages of $(VERSION)'
+.PHONY: nfpm dist
+nfpm:
 	GOBIN=$(BIN) $(GO) install -C packaging github.com/goreleaser/nfpm/v2/cmd/nfpm
-	@rm -rf $(BIN)/package
-	@packaging/build $(VERSION) $(BIN)/nfpm $(BIN)/package $(ARCHS)
 
-test-package: ## runs the demo from the Debian package
-	$(MAKE) package ARCHS=$$($(GO) env GOARCH)
-	packaging/test $(BIN)/package/*.deb
+package: nfpm ## tar.gz, deb and rpm for Linux, in bin/package; VERSION=v1.2.3 ARCHS="amd64 arm64"
+	packaging/build $(VERSION) $(BIN)/nfpm $(BIN)/package $(addprefix linux/,$(ARCHS))
+
+dist: nfpm ## all files of a release, in bin/dist; needs python3 with venv, a JDK and mvn; PLATFORMS=linux/amd64
+	packaging/build $(VERSION) $(BIN)/nfpm $(BIN)/dist wheel jar chart $(PLATFORMS)
+
+test-package: dist ## installs those files, and runs the manual's examples with them; also needs Linux, curl, file, dpkg-deb and rpm
+	packaging/test $(VERSION) $(BIN)/dist $(PLATFORMS)
 
 .PHONY: image test-containers test-monitoring
 IMAGE  ?= localhost/nyala:dev

@@ -14,6 +14,7 @@ func TestCopiesOfTheReleaseNumberAgree(t *testing.T) {
 		"packaging/helm/nyala/Chart.yaml": "\nversion: " + release.Number + "\nappVersion: " + release.Number + "\n",
 		"clients/python/pyproject.toml":   "\nversion = \"" + release.Number + "\"\n",
 		"clients/java/pom.xml":            "\n  <version>" + release.Number + "</version>\n",
+		"docs/start/install.md":           "<version>" + release.Number + "</version>",
 		"docs/query/java.md":              "nyala:nyala-client:" + release.Number + "`",
 	} {
 		if text, err := os.ReadFile(file); err != nil || !strings.Contains(string(text), want) {
@@ -23,6 +24,15 @@ func TestCopiesOfTheReleaseNumberAgree(t *testing.T) {
 	want := "packaging/build " + release.Number + " "
 	if out := mustRun(t, ".", "env", "-u", "VERSION", "make", "--dry-run", "package"); !strings.Contains(out, want) {
 		t.Errorf("make package does not run %q:\n%s", want, out)
+	}
+}
+
+func TestReleaseRejectsMixedVersions(t *testing.T) {
+	for _, target := range []string{"wheel", "jar", "chart"} {
+		out, status := run(t, ".", "env", "GO=false", "packaging/build", "0.0.1", "nfpm", t.TempDir(), "linux/amd64", target)
+		if status == 0 || !strings.Contains(out, "is not version 0.0.1") {
+			t.Errorf("%s: exit status %d: %s", target, status, out)
+		}
 	}
 }
 
