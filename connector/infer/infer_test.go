@@ -197,7 +197,8 @@ func TestFromSchemas(t *testing.T) {
 			"/schemas/ids/1": key, "/subjects/shop.orders-key/versions/latest": key, "/schemas/ids/2": value,
 			"/subjects/shop.orders-value/versions/latest": value,
 		})
-		words := []string{"format: " + c.format + " ", "more, type: " + printedType(c.column), "primary_key: [id]", "value_id: id", "add: {id: key}"}
+		words := []string{"format: " + c.format + " ", "more, type: " + printedType(c.column),
+			"primary_key: [id]", "value_id: id", "add: {id: key}"}
 		wantWords(t, compacted(), schemas, words...)
 		wantWords(t, compacted(c.record), schemas, append(words, "accepts 1 of")...)
 	}
