@@ -78,9 +78,11 @@ nfpm:
 	GOBIN=$(BIN) $(GO) install -C packaging github.com/goreleaser/nfpm/v2/cmd/nfpm
 
 package: nfpm ## tar.gz, deb and rpm for Linux, in bin/package; VERSION=v1.2.3 ARCHS="amd64 arm64"
+	@rm -rf $(BIN)/package
 	packaging/build $(VERSION) $(BIN)/nfpm $(BIN)/package $(addprefix linux/,$(ARCHS))
 
 dist: nfpm ## all files of a release, in bin/dist; needs python3 with venv, a JDK and mvn; PLATFORMS=linux/amd64
+	@rm -rf $(BIN)/dist
 	packaging/build $(VERSION) $(BIN)/nfpm $(BIN)/dist wheel jar chart $(PLATFORMS)
 
 test-package: dist ## installs those files, and runs the manual's examples with them; also needs Linux, curl, file, dpkg-deb and rpm
