@@ -104,7 +104,8 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes
 		case op.Ignores(row.exists), x.verdicts.rejects(i), x.verdicts.ifIgnored[i] != nil && c.isPartlyOutdated(row, i, op):
 			x.ignore(p, i)
 		default:
-			if changed := c.apply(row, i, op); changed || row.pruned {
+			prunes := row.pruned && x.verdicts.ifIgnored[i] == nil // a conditional write needs an effect of its own
+			if changed := c.apply(row, i, op); changed || prunes {
 				row.last, row.exists, row.pruned = i, row.cells() > 0, false
 				r.Rows++
 			} else {

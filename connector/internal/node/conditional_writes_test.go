@@ -6,6 +6,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"nyala/connector/internal/clustertest"
 )
 
 const accountsDefinition = `tables:
@@ -55,6 +57,18 @@ func TestConditionalWriteWithAnOlderVersionFails(t *testing.T) {
 			c.post("if=id is null", `{"id":1,"v":6,"owner":"b"}`, "status 412", `"row":null`)
 		})
 	}
+}
+
+func TestConditionalWriteWithoutCellsFailsAfterADrop(t *testing.T) {
+	definition := accountsDefinition + "    version_column: v\n    cell_versions: doc\n"
+	onOneNode(t, definition, func(t *testing.T, c oneNode) {
+		c.post("op=merge", `{"id":1,"v":5,"owner":"a"}`, "status 200")
+		c.post("op=merge&if=id = 1", `{"id":1,"v":6}`, "status 412")
+		without := strings.Replace(definition, "      - {name: owner, type: string, nullable: true}\n", "", 1)
+		c.Apply(clustertest.Adding(without + "    dropped_columns: [owner]\n"))
+		c.post("op=merge&if=id = 1", `{"id":1,"v":6}`, "status 412")
+		c.WantColumn("events", "v", "5")
+	})
 }
 
 func TestOneOfConcurrentConditionalWritesWins(t *testing.T) {
