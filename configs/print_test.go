@@ -76,8 +76,10 @@ func TestShownTypesAreStandardYAML(t *testing.T) {
 		if err := yaml.Unmarshal([]byte(c.ShownDefinition()), &read); err != nil || read.Tables[0].Columns[0]["type"] != kind.String() {
 			t.Errorf("got %v and %v, want the type %s", read, err, kind)
 		}
-		if stored := c.StoredDefinition(); !strings.Contains(stored, "type: "+kind.String()) {
-			t.Errorf("the stored text differs from that of earlier releases:\n%s", stored)
+		for _, compared := range []string{c.StoredDefinition(), printed(t, c)} {
+			if !strings.Contains(compared, "type: "+kind.String()) {
+				t.Errorf("a text that nodes compare differs from that of earlier releases:\n%s", compared)
+			}
 		}
 	}
 }

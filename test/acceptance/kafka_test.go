@@ -17,6 +17,7 @@ import (
 // the topic changes. Afterwards, every committed record must be one row with the right values, or
 // be in a gap caused by retention, and there must be no other rows.
 func TestExactlyOnceWithRealKafka(t *testing.T) {
+	t.Parallel() // it mostly waits for processes
 	first := *seed
 	if first == 0 {
 		first = uint64(time.Now().UnixNano())

@@ -72,6 +72,7 @@ func compacted(s api.Status) bool {
 // record is one row. Then a new cluster restores a backup that the previous release wrote, and a
 // single node is upgraded.
 func TestUpgradeFromLastRelease(t *testing.T) {
+	t.Parallel() // it mostly waits for processes
 	r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, release(NewestRelease), func(r *trial) {
 		r.allowBackups(r.cluster)
 		r.must(r.cluster.Replace("\nconnectors:\n", revisedTable+"\nconnectors:\n"))
@@ -93,6 +94,9 @@ func TestUpgradeFromLastRelease(t *testing.T) {
 			r.cluster.Binary = today // for nodes started from now on, and for commands
 			r.must(p.Start())
 			r.awaitAllIngest()
+			r.await("agreed that the nodes' files are equal", func(s api.Status) bool {
+				return s.Healthy && !strings.Contains(fmt.Sprint(s.Warnings), "files differ")
+			})
 			revised.revise()
 			r.compareNodes()
 		}})
@@ -113,7 +117,7 @@ func TestUpgradeFromLastRelease(t *testing.T) {
 }
 
 const revisedTable = `
-  - {name: revised, columns: [{name: id, type: int64}, {name: round, type: int64}], primary_key: [id], hash: {buckets: 2}}`
+  - {name: revised, columns: [{name: id, type: int64}, {name: round, type: "decimal(9,0)"}], primary_key: [id], hash: {buckets: 2}}`
 
 // revisions is the model of the table revised.
 type revisions struct {
