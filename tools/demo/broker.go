@@ -26,6 +26,9 @@ const (
 
 	// brokerLock is the file that a running broker locks. It also marks a directory as a broker's.
 	brokerLock = "demo-broker.lock"
+
+	// brokerRunning is the file that exists from a broker's start until it has saved its state.
+	brokerRunning = "demo-broker.running"
 )
 
 func brokerCommand() *cobra.Command {
@@ -39,6 +42,9 @@ authentication, so it listens only on 127.0.0.1. A later release may not read it
 
 Topics, records and committed offsets stay in --dir when the broker stops, and are served again when
 it restarts. To start over, delete that directory and the data of the nodes that have read from it.
+
+Unlike Kafka, it forgets its producers if it is killed. Their retries can then duplicate records, and
+their transactions can be lost, so test a broker's crash with a real one.
 
 The broker starts without topics. Create them with nyala demo produce --create, or any Kafka client.`,
 		Example: "  nyala demo broker\n  nyala demo broker --port 19092 --dir /tmp/kafka-data",
@@ -86,16 +92,25 @@ func runBroker(ctx context.Context, port int, dir string, messages io.Writer) er
 		return fmt.Errorf("demo: --dir %s: %w", dir, err)
 	}
 	defer lock.Close()
+	running := filepath.Join(absolute, brokerRunning)
+	warning := ""
+	if _, err := os.Stat(running); err == nil {
+		warning = "warning: the last broker did not stop cleanly, so a producer's retries can duplicate records, and " +
+			"transactions can be lost: if you use them, start over\n"
+	}
+	if err := os.WriteFile(running, nil, 0o600); err != nil {
+		return fmt.Errorf("demo: --dir %s: %w", dir, err)
+	}
 	kafka, err := broker.Start(broker.Options{Folder: absolute, Listen: func(_, _ string) (net.Listener, error) { return listener, nil }})
 	if err != nil {
 		return fmt.Errorf("demo: --dir %s: %w: to start without its records, delete the directory", dir, err)
 	}
-	defer kafka.Close()
 	fmt.Fprintf(messages, "a Kafka broker is listening on %s until Ctrl-C\n"+
 		"it is for trials only: it has no replication and no authentication\n"+
-		"its records stay in %s when it stops\n", listener.Addr(), absolute)
+		"its records stay in %s when it stops\n%s", listener.Addr(), absolute, warning)
 	<-ctx.Done()
-	return nil
+	kafka.Close()
+	return os.Remove(running)
 }
 
 // lockBrokerDirectory creates and locks dir. It rejects a directory with other contents, because

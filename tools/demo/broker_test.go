@@ -56,6 +56,21 @@ func TestBrokerKeepsRecordsThroughStopAndCrash(t *testing.T) {
 	}
 }
 
+func TestBrokerWarnsOnceAfterCrash(t *testing.T) {
+	dir, crashed := t.TempDir(), t.TempDir()
+	startBroker(t, dir)
+	check(t, os.CopyFS(crashed, os.DirFS(dir)))
+	ctx, cancel := context.WithCancel(t.Context())
+	cancel()
+	for _, warns := range []bool{true, false} {
+		var printed strings.Builder
+		check(t, runBroker(ctx, 0, crashed, &printed))
+		if strings.Contains(printed.String(), "did not stop cleanly") != warns {
+			t.Errorf("got %q, want a warning: %t", &printed, warns)
+		}
+	}
+}
+
 func TestBrokerExplainsWhyItCannotStart(t *testing.T) {
 	used, foreign, unused := t.TempDir(), t.TempDir(), filepath.Join(t.TempDir(), "new")
 	address, _ := startBroker(t, used)
