@@ -9,6 +9,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/configs"
+	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
 )
 
@@ -95,14 +96,14 @@ func (s *simulation) checkSessions() {
 		if err != nil || !slices.EqualFunc(s.sessions.rows, rows, slices.Contains) {
 			return errors.Join(err, fmt.Errorf("%s: got %q, want %q", sessionsTable, rows, s.sessions.rows))
 		}
-		expired := int64(simSteps)
+		var restarted int64
 		for i, row := range rows {
-			if row != s.sessions.rows[i][0] { // it expired before its refresh
-				expired++
+			if row != s.sessions.rows[i][0] { // it expired before its refresh, so verify can only bound its total
+				restarted++
 			}
 		}
 		v, err := s.Verify("n1", sessionsTable)
-		if err == nil && (!v.Result.Exact || v.Result.Expired != expired) {
+		if err == nil && (!v.Result.Exact || v.Result.Expired != int64(simSteps) || v.Result.UncheckedTotals[api.TotalExpired] != restarted) {
 			return &wrongRows{fmt.Sprintf("verify %s: %s, differences %q", sessionsTable, clustertest.JSON(v.Result), v.List())}
 		}
 		return err
