@@ -144,13 +144,7 @@ func (s *section) readEmptyDefault(n *yamldoc.Node, c Column) any {
 
 // column prints a column or a field, with a line for each of its own fields.
 func (p *printer) column(indent int, c Column, isField bool, before, after string) {
-	// Other YAML readers end an unquoted type at its comma. The other texts stay as releases write
-	// them, because the nodes compare them during an upgrade.
-	kind := c.Type.String()
-	if p.shown && strings.Contains(kind, ",") {
-		kind = scalarText(kind)
-	}
-	pairs := []string{"name", scalarText(c.Name), "type", kind}
+	pairs := []string{"name", scalarText(c.Name), "type", c.Type.String()}
 	if c.Nullable && !isField {
 		pairs = append(pairs, "nullable", "true")
 	}

@@ -62,7 +62,6 @@ func (p *printer) definition(c *Config) {
 type printer struct {
 	strings.Builder
 	stored bool // for Config.StoredDefinition
-	shown  bool // for Config.ShownDefinition
 }
 
 func (p *printer) line(indent int, text string) {

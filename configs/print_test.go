@@ -9,7 +9,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/goccy/go-yaml"
 	"pgregory.net/rapid"
 
 	"nyala/configs/internal/yamldoc"
@@ -65,23 +64,6 @@ func asJSON(t testing.TB, v any) string {
 		t.Fatal(err)
 	}
 	return string(b)
-}
-
-func TestShownTypesAreStandardYAML(t *testing.T) {
-	for _, kind := range []Type{{Kind: "decimal", Precision: 20, Scale: 2}, {Kind: "list", Of: "map<string,int64>"}} {
-		c := &Config{Tables: []Table{{Name: "t", Columns: []Column{{Name: "c", Type: kind}}}}}
-		var read struct {
-			Tables []struct{ Columns []map[string]string }
-		}
-		if err := yaml.Unmarshal([]byte(c.ShownDefinition()), &read); err != nil || read.Tables[0].Columns[0]["type"] != kind.String() {
-			t.Errorf("got %v and %v, want the type %s", read, err, kind)
-		}
-		for _, compared := range []string{c.StoredDefinition(), printed(t, c)} {
-			if !strings.Contains(compared, "type: "+kind.String()) {
-				t.Errorf("a text that nodes compare differs from that of earlier releases:\n%s", compared)
-			}
-		}
-	}
 }
 
 // TestPrintReadsAgain prints random configurations and parses them again.
