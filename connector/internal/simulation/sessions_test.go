@@ -103,10 +103,13 @@ func (s *simulation) checkSessions() {
 			}
 		}
 		v, err := s.Verify("n1", sessionsTable)
-		if err == nil && (!v.Result.Exact || v.Result.Expired != int64(simSteps) || v.Result.UncheckedTotals[api.TotalExpired] != restarted) {
+		if err != nil {
+			return err
+		}
+		if !v.Result.Exact || v.Result.Expired != int64(simSteps) || v.Result.UncheckedTotals[api.TotalExpired] != restarted {
 			return &wrongRows{fmt.Sprintf("verify %s: %s, differences %q", sessionsTable, clustertest.JSON(v.Result), v.List())}
 		}
-		return err
+		return nil
 	})
 	s.Happened("expired rows")
 }
