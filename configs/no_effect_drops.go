@@ -48,7 +48,9 @@ func (c *connectorSettings) checkDrop(drop string) ineffectiveSetting {
 			missed = ineffectiveSetting{why: yamldoc.Problemf("column %s keeps the value from %s", column.Name, key).
 				WithHint("drop_fields takes paths in the record, not columns")}
 		case ofValue && len(path) > 0 && strings.EqualFold(strings.Join(path, "."), strings.Join(dropped, ".")):
-			missed = idle(fmt.Sprintf("column %s reads a field whose name differs in case", column.Name), "")
+			missed = ineffectiveSetting{
+				why: yamldoc.Problemf("column %s keeps its field, whose name differs in case from %s", column.Name, yamldoc.Quote(drop)),
+			}
 		}
 	}
 	inRow, wrapped := c.withoutEnvelope(drop)

@@ -48,6 +48,7 @@ func TestIdleSettingsAreWarningsUnlessTheFileIsNew(t *testing.T) {
 		{"", debezium + "drop_fields: [pan], fields: {card: before.pan}", "keeps the previous value", true},
 		{"", "table: a, cloudevents: true, drop_fields: [data.card]", `write "card"`, false},
 		{"", "table: a, drop_fields: [Card]", "differs in case", false},
+		{"", "table: a, on_unknown_field: evolve, drop_fields: [Card]", "drop_fields: column card keeps its field", true},
 		{"", "table: a, drop_fields: [card], fields: {card: pan}", "column card keeps the value from fields", false},
 		{"", "table: a, fields: {card: id}, hash_columns: [card], hash_secret: 0123456789abcdef", "id keeps the field of card", true},
 		{"", "table: a, drop_fields: [cvv]", "no column reads this field", true},

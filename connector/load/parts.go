@@ -173,7 +173,7 @@ func (p *parts) placeOf(position int64) (int64, bool) {
 // locateOverflows lists the rows that overflowed. A resumed load continues after their part.
 func (p *parts) locateOverflows(remote *api.RemoteError) error {
 	text := fmt.Appendf(nil, "%d of the first %d rows would overflow a sum, and only the others were written. A resumed load skips "+
-		"them, so widen the column, and load them from another file:", remote.Rejected, p.rows)
+		"them, so widen the column, and load them from another file", remote.Rejected, p.rows)
 	for _, row := range *remote.Rows {
 		if place, ok := p.placeOf(row.Position); ok {
 			text = fmt.Appendf(text, "\n  %s %d: %s", p.in.Unit(), place, row.Message)

@@ -80,8 +80,12 @@ type finding struct {
 }
 
 func (f finding) problem() api.Problem {
+	runbook := runbooks[f.kind]
+	if f.code == codes.DeadLetters { // the cause's own runbook is for a partition that has stopped
+		runbook = "docs/ingest/bad-records.md#dead-letters"
+	}
 	return api.Problem{Cause: f.kind, Code: f.code, Subject: f.of, Severity: api.Severities[rank(f.severity)], Text: f.text,
-		Remedy: f.remedy, Runbook: runbooks[f.kind]}
+		Remedy: f.remedy, Runbook: runbook}
 }
 
 func ofNode(name string) api.Subject      { return api.Subject{Kind: "node", Name: name} }
