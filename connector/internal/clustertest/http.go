@@ -72,6 +72,10 @@ func JSON(v any) string {
 func (c *Cluster) Outsider() *http.Client {
 	return &http.Client{Transport: &http.Transport{DisableKeepAlives: true,
 		DialContext: func(ctx context.Context, _, addr string) (net.Conn, error) {
+			// The transport lets a dial outlive its request, and one to an isolated node never ends.
+			ctx, cancel := context.WithCancel(ctx)
+			defer cancel()
+			defer context.AfterFunc(c.T.Context(), cancel)()
 			return c.Net.Host("writer:1").Dial(ctx, addr)
 		}}}
 }
