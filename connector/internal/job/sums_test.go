@@ -477,6 +477,16 @@ func TestSumsTakeNoRescuedValues(t *testing.T) {
 	}, "sum}]", "sum}, {name: r, type: json, nullable: true}]", "on_unknown_field: dead_letter", "rescue: r")
 }
 
+func TestFormerSumTakesRescuedValues(t *testing.T) {
+	withSums(t, func(c *sums) {
+		c.ingest(addHundredLater)
+		c.change("json, nullable: true}", "json, nullable: true}, {name: m, type: int64, merge: sum, nullable: true}")
+		c.wantText(c.rebuild("merge: sum, ", ""), "column m: rescued values stay")
+		c.rebuild()
+		c.WantEvents(c.via, []string{"100|NULL"}, "m", "r")
+	}, "sum}]", "sum}, {name: r, type: json, nullable: true}]", "on_unknown_field: dead_letter", "rescue: r")
+}
+
 func TestSumsReplaceCountersOfHBase(t *testing.T) {
 	const cells = `tables:
   - name: events

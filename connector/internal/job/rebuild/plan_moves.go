@@ -67,7 +67,9 @@ func (p *Plan) listMoves(feeds []*feed) {
 	}
 	for i, source := range p.Command.Sources {
 		var m catalog.RescuedMove
+		losesRule := false // a counter takes no values, so those from before it was added may remain
 		if was := old.ByID(source.Column); was != nil {
+			losesRule = was.Merge != "" && to.Columns[i].Merge == ""
 			m, _ = p.Table.MoveInto(was)
 			if !was.Nullable && m.Initial == nil && !was.Type.Nested() {
 				continue // every row has its own value
@@ -76,7 +78,7 @@ func (p *Plan) listMoves(feeds []*feed) {
 		m.Column, m.WallClock = to.Columns[i].ID, false
 		if changes[i] || moves.Requested && p.Pending[source.Column] {
 			moves.Moved = append(moves.Moved, m)
-		} else if p.Pending[source.Column] {
+		} else if p.Pending[source.Column] || losesRule {
 			moves.Unmoved = append(moves.Unmoved, m)
 		}
 	}
