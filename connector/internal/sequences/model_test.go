@@ -267,7 +267,7 @@ func (e *entry) forget(path string) {
 func (m *model) withRescued(e *entry, into func(*column) bool) (values leaves, moved []string) {
 	values = maps.Clone(e.values)
 	for path, v := range e.rescued {
-		if c := m.columnOf(path); c != nil && into(c) {
+		if c := m.columnOf(path); c != nil && into(c) && !e.lostStructOf(path) {
 			if v, fits := m.convert(c, v); fits {
 				values.replace(path, leaves{path: v})
 				moved = append(moved, path)
@@ -275,6 +275,12 @@ func (m *model) withRescued(e *entry, into func(*column) bool) (values leaves, m
 		}
 	}
 	return values, moved
+}
+
+// lostStructOf reports whether a field was rescued by itself, from a struct that was then dropped. It has
+// no struct to move into. An object that was rescued entirely has its country.
+func (e *entry) lostStructOf(path string) bool {
+	return top(path) == "geo" && len(e.values.below("geo")) == 0 && e.rescued["geo.country"] == nil
 }
 
 func anyColumn(*column) bool { return true }
