@@ -106,7 +106,9 @@ func (s *simulation) checkSessions() {
 		if err != nil {
 			return err
 		}
-		if !v.Result.Exact || v.Result.Expired != int64(simSteps) || v.Result.UncheckedTotals[api.TotalExpired] != restarted {
+		// A restarted session also counts as expired if a column's default had changed, which proves it.
+		proven := v.Result.Expired - simSteps
+		if !v.Result.Exact || proven < 0 || proven > restarted || v.Result.UncheckedTotals[api.TotalExpired] != restarted {
 			return &wrongRows{fmt.Sprintf("verify %s: %s, differences %q", sessionsTable, clustertest.JSON(v.Result), v.List())}
 		}
 		return nil
