@@ -57,7 +57,8 @@ func (s *simulation) prepareVersioned() {
 		return
 	}
 	config, byCell := versionedConfig, s.Seed/9%3 == 1
-	definition, byQualifier := clustertest.HBaseDefinition, byCell && s.Seed%4 == 0
+	hasLayouts := byCell && !s.upgrades() // the previous release cannot read their keys
+	definition, byQualifier := clustertest.HBaseDefinition, hasLayouts && s.Seed%4 == 0
 	if byQualifier {
 		definition = clustertest.QualifierDefinition
 	}
@@ -65,7 +66,7 @@ func (s *simulation) prepareVersioned() {
 		config = config[:strings.Index(config, "tables:")] + strings.NewReplacer("events", versionedTable, "app", versionedTable,
 			"buckets: 2", "buckets: 1").Replace(definition)
 	}
-	splitKeys := byCell && s.Seed%2 == 1
+	splitKeys := hasLayouts && s.Seed%2 == 1
 	if splitKeys {
 		config = clustertest.WithPhoenixKeys(config)
 		s.Happened("row key layout")
