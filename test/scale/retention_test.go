@@ -19,17 +19,24 @@ const day = 24 * time.Hour
 // of the input as in real time.
 func testRetention(t *testing.T) {
 	const days, kept = 20, 10
-	// A dropped range stays on disk for the history, a minute. That must not span many days.
+	// A dropped range stays on disk for the history, a minute. That must not span many days. The first
+	// days have the same pace, so that the tenths whose CPU is compared include as much idle time.
 	const dayAtLeast = 30 * time.Second
 	w := newEvents(days, scaled(20e6))
 	r := begin(t, setup{name: "1-retention", binary: currentBinary(t), replicas: 1, memoryMiB: 512,
 		table: w.table(), workload: w})
+	produceDay := func(number int64) {
+		end := time.Now().Add(dayAtLeast)
+		r.produce((number + 1) * w.perDay)
+		wait.Sleep(t.Context(), time.Until(end))
+	}
+	for number := range int64(kept) {
+		produceDay(number)
+	}
 	r.ingest(kept * w.perDay)
 	level, _ := r.history.highest()
 	for w.expired < days-kept {
-		end := time.Now().Add(dayAtLeast)
-		r.produce((kept + w.expired + 1) * w.perDay)
-		wait.Sleep(t.Context(), time.Until(end))
+		produceDay(kept + w.expired)
 		w.expired++
 		r.alter(w.table())
 	}
