@@ -220,7 +220,7 @@ func expiryWarnings(w catalog.Wanted, view *catalog.Snapshot) (list []string) {
 // unawaitedTopicWarnings lists the connectors that may lose a topic for which an expiry waits.
 func unawaitedTopicWarnings(current, next *configs.Config) (list []string) {
 	for _, k := range next.Connectors {
-		expires := slices.ContainsFunc(next.Tables, func(t configs.Table) bool { return t.Name == k.Table && t.Expire.After != 0 })
+		expires := next.TableOf(k).Expire.After != 0
 		i := slices.IndexFunc(current.Connectors, func(o configs.Connector) bool { return o.Name == k.Name })
 		if !expires || i < 0 {
 			continue

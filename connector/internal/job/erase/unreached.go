@@ -32,10 +32,11 @@ func (r *run) listNodes(view *catalog.Snapshot, reports map[string]api.Local) {
 // listTables lists the tables that rebuilds and restores have left with the rows.
 func (r *run) listTables(ctx context.Context) error {
 	view := r.System.Catalog.Snapshot()
-	for _, t := range view.Copies(r.target()) {
-		if r.target().Retired {
-			continue
-		}
+	var copies []*catalog.Table
+	if !r.target().Retired {
+		copies = view.Copies(r.target())
+	}
+	for _, t := range copies {
 		if r.copyMayStore(ctx, view, t) {
 			r.remains("table %s, a copy by a rebuild or restore, may have the rows too: purge or drop it, and repeat the command", t.Name)
 		}
