@@ -33,6 +33,14 @@ func TestFindingsFoldUnderTheirCause(t *testing.T) {
 	}
 }
 
+func TestDeadLettersHaveTheirOwnRunbook(t *testing.T) {
+	var m mergedConnector
+	m.recent.Records, m.recent.Refused = 10, 5
+	if got, want := m.rejectedFinding("").problem().Runbook, "docs/ingest/bad-records.md#dead-letters"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestPlainSentencesAreProblems(t *testing.T) {
 	s := clusterStatus{Status: api.Status{Cluster: "test"}}
 	s.warn("a note")
