@@ -197,7 +197,7 @@ func TestRebuildFencesNewRanges(t *testing.T) {
 			clustertest.Config), kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app"))
 		c.StartAll()
 		defer c.StopAll()
-		c.AwaitHealthy("n1") // a rebuild is stale if the first revision is stored while it is planned
+		c.AwaitHealthy("n1") // a rebuild is stale if a table or a revision is added while it is planned
 		c.PostUntilAnswered("n1", "", directRow(1, "a"))
 		writer, release := c.Nodes["n1"].Routes.Writer, func() {}
 		acquire := writer.Acquire

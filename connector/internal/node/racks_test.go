@@ -162,10 +162,15 @@ func TestZoneLostAtTheEndOfAMove(t *testing.T) {
 		c.Produce(0, 100)
 		c.Await("n2", 100)
 		c.AwaitHealthy("n2")
-		go c.Request("n2", http.MethodPost, "/api/v1/nodes/n1/drain")
-		exposed := func(g *raftlog.Group) bool {
-			return g.IsLeader() && votersOf(g) > 3 && slices.Contains(c.EventsTable().Partitions[0].Tablets, catalog.TabletID(g.ID()))
+		ofTable := func(g *raftlog.Group) bool {
+			return slices.Contains(c.EventsTable().Partitions[0].Tablets, catalog.TabletID(g.ID()))
 		}
+		drained := "n1"
+		if !slices.ContainsFunc(c.Nodes["n1"].Raft.Groups(), ofTable) {
+			drained = "n4" // it has all of the table's replicas in zone a
+		}
+		go c.Request("n2", http.MethodPost, "/api/v1/nodes/"+drained+"/drain")
+		exposed := func(g *raftlog.Group) bool { return g.IsLeader() && votersOf(g) > 3 && ofTable(g) }
 		for began := time.Now(); !slices.ContainsFunc(append(c.Nodes["n2"].Raft.Groups(), c.Nodes["n3"].Raft.Groups()...), exposed); {
 			time.Sleep(time.Millisecond)
 			if time.Since(began) > time.Minute {
