@@ -9,8 +9,37 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"testing"
+	"testing/synctest"
 	"time"
+
+	"nyala/connector/internal/clustertest"
 )
+
+// TestIncrementBeforeTheFirstDefinition starts a new cluster from files that differ, so that it has
+// no tables. An increment that it has rejected counts once when the files agree.
+func TestIncrementBeforeTheFirstDefinition(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSimulationOf(t, 1, 3, 3)
+		defer s.end()
+		s.prepareCounters()
+		s.newest = clustertest.Rejecting(s.Config, true)
+		s.Configs["n2"] = s.newest
+		s.StartAll()
+		for len(s.counters.unanswered) == 0 {
+			if s.incrementOnce("n1") {
+				t.Fatal("got a final response, want none without a table")
+			}
+		}
+		m := s.counters.unanswered[0]
+		s.endFaults()
+		if !m.applied {
+			t.Errorf("%s was not applied", m)
+		}
+		s.renewClients()
+		s.StopAll()
+	})
+}
 
 // useCounters reads, writes and verifies the table during faults.
 func (s *simulation) useCounters(step int) {

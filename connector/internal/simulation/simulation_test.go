@@ -280,9 +280,9 @@ func (s *simulation) endFaults() {
 	s.shortenRebalances()
 	s.healAll()
 	time.Sleep(2 * time.Second)
-	s.healAll() // a node checks every second for fatal errors, and no supervisor restarts it from here on
+	s.healAll()        // a node checks every second for fatal errors, and no supervisor restarts it from here on
+	s.finishSettings() // first, because a cluster whose files have always differed has no tables
 	s.finishIncrements()
-	s.finishSettings()
 }
 
 // checkEnd runs all oracles, and stops the cluster.
