@@ -1,8 +1,38 @@
 package simulation
 
 import (
+	"testing"
+	"testing/synctest"
 	"time"
 )
+
+// TestRetentionBesideALateClock has one clock a day behind, and stops the node with the median clock.
+// Retention then follows the third node, whose clock is right, and the oracle allows exactly that.
+func TestRetentionBesideALateClock(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := newSimulationOf(t, 3, 3, 3) // a seed with one-minute ranges
+		defer s.end()
+		s.Clocks["n1"].Set(0, 0)
+		s.Clocks["n2"].Set(0, 0)
+		s.Clocks["n3"].Set(-20*time.Second, 0)
+		s.StartAll()
+		s.produceSome()
+		s.awaitTruth()
+		s.crash("n3")
+		s.Clocks["n1"].Set(-24*time.Hour, 0)
+		time.Sleep(time.Until(time.Now().Truncate(time.Minute).Add(70 * time.Second)))
+		s.followFloors()
+		ticks := s.streams[len(s.streams)-1]
+		if want := ticks.keptFrom(time.Now()); ticks.floor != want {
+			t.Errorf("got the floor %s, want %s", micros(ticks.floor), micros(want))
+		}
+		if got := s.latestAgreed(); !got.Equal(time.Now()) {
+			t.Errorf("the oracle allows %v, want %v", got, time.Now())
+		}
+		s.renewClients()
+		s.StopAll()
+	})
+}
 
 // clockJumpMax is well below the tables' history, because a wrong clock can make a read look too
 // far back.

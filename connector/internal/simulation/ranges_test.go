@@ -60,10 +60,21 @@ func (s *simulation) readClocks() (times []time.Time) {
 	slices.SortFunc(times, time.Time.Compare)
 	s.witness.mu.Lock()
 	defer s.witness.mu.Unlock()
-	if agreed := times[len(times)/2]; agreed.After(s.witness.mu.agreed) {
+	if agreed := agreedOf(times); agreed.After(s.witness.mu.agreed) {
 		s.witness.mu.agreed = agreed
 	}
 	return times
+}
+
+// agreedOf returns the median of sorted clocks. Those far behind it have no vote, so that they cannot
+// stop retention. Of two in the middle, the later counts, because the other's node may be down.
+func agreedOf(times []time.Time) time.Time {
+	const grace = 30 * time.Minute
+	median := times[len(times)/2]
+	for median.Sub(times[0]) > grace {
+		times = times[1:]
+	}
+	return times[len(times)/2]
 }
 
 // followFloors learns which ranges the tables have dropped.
@@ -79,15 +90,15 @@ func (s *simulation) followFloors() {
 
 // checkFloors checks that no range is dropped before a quorum of the clocks allows it.
 func (s *simulation) checkFloors() {
-	s.readClocks()
+	clocks := s.readClocks()
 	w := s.witness
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for id, n := range w.mu.nodes {
 		for _, st := range s.streams {
 			if t, ok := n.Catalog.Snapshot().Table(st.table); ok && st.retained && t.Floor > st.keptFrom(w.mu.agreed) {
-				w.failLocked("%s: %s has dropped what is below %s, and the clocks allow %s at most",
-					st.table, id, micros(t.Floor), micros(st.keptFrom(w.mu.agreed)))
+				w.failLocked("%s: %s has dropped what is below %s, and the clocks allow %s at most; they show %v",
+					st.table, id, micros(t.Floor), micros(st.keptFrom(w.mu.agreed)), clocks)
 			}
 		}
 	}
