@@ -146,7 +146,7 @@ test-benchmarks: ## runs each benchmark once, so that none fails unnoticed
 	@mkdir -p $(BIN)
 	$(GOTEST) -tags invariants -run '^$$' -bench . -skip '$(SKIP)' -benchtime 1x ./... >$(BIN)/once.log || { cat $(BIN)/once.log; exit 1; }
 
-release-check: ## every check, or one part of under 30 minutes; PART=3 FROM=17; DRY_RUN=1 lists the parts
+release-check: ## every check, or one part; PART=3 FROM=17; DRY_RUN=1 lists the parts
 	@.ci/suites release $(if $(DRY_RUN),--dry-run) $(if $(filter-out file,$(origin FROM)),--from $(FROM)) $(PART)
 
 test-kafka: ## tests with Apache Kafka, which is downloaded once into a cache folder; needs a JDK and mvn; SEED=17
