@@ -17,6 +17,9 @@ const (
 	rangeRows = 50
 	// oldRowBytes is the disk space of a row of visits in 0.4.0.
 	oldRowBytes = 46
+	// filterGets is enough for each file to load its Bloom filter. A file does that once, after one
+	// probe for each 4 KiB of the filter, and all filters together have about 15,000 such pieces.
+	filterGets = 20_000
 )
 
 // testReads measures what requests by key read from a table of random keys that exceeds the cache.
@@ -29,7 +32,12 @@ func testReads(t *testing.T) {
 	must(t, r.stop(r.nodes[0])) // the scrubber reads too, but rests for 10 minutes after a start
 	r.start(r.nodes[0])
 	r.await("the node is healthy", r.healthy)
-	drawn := int64(0)
+	drawn, before := int64(0), readBytes(t, r.nodes[0].PID())
+	for range filterGets {
+		drawn++
+		r.checkGet(r.workload.probe(noise(drawn, 14)))
+	}
+	r.atMost("KB read for a get while the filters load", (readBytes(t, r.nodes[0].PID())-before)/1000/filterGets, 64)
 	for _, request := range []struct {
 		name    string
 		count   int
