@@ -25,9 +25,11 @@ func testRetention(t *testing.T) {
 	w := newEvents(days, scaled(20e6))
 	r := begin(t, setup{name: "1-retention", binary: currentBinary(t), replicas: 1, memoryMiB: 512,
 		table: w.table(), workload: w})
+	var encoding [days + 1]time.Duration // the generator's CPU time before each day
 	produceDay := func(number int64) {
 		end := time.Now().Add(dayAtLeast)
 		r.produce((number + 1) * w.perDay)
+		encoding[number+1] = r.topic.encoding
 		wait.Sleep(t.Context(), time.Until(end))
 	}
 	for number := range int64(kept) {
@@ -40,10 +42,16 @@ func testRetention(t *testing.T) {
 		w.expired++
 		r.alter(w.table())
 	}
-	total := days * w.perDay
-	r.ingest(total)
-	second, last := r.history.cpuMicros(total/10, total/5), r.history.cpuMicros(total*9/10, total)
-	r.atMost(fmt.Sprintf("CPU us a row in the last tenth, after %.2f in the second", second), last, 1.25*second)
+	r.ingest(days * w.perDay)
+	// The speed of virtual cores varies by more than the limit, so the generator's CPU time is the unit.
+	var tenths [10]float64
+	for i := range int64(10) {
+		from, to := i*days/10, (i+1)*days/10
+		node := r.history.cpuAt(to*w.perDay) - r.history.cpuAt(from*w.perDay)
+		tenths[i] = node / (encoding[to] - encoding[from]).Seconds()
+	}
+	r.logf("CPU of the node relative to the generator, by tenth %.2f", tenths)
+	r.atMost(fmt.Sprintf("relative CPU in the last tenth, after %.2f in the second", tenths[1]), tenths[9], 1.25*tenths[1])
 	peak, _ := r.history.highest()
 	r.atMost(fmt.Sprintf("peak disk MiB, after %.0f in the first ten days", level), peak, 1.5*level)
 	r.eventually("the expired days are dropped", r.hasExpectedCount)

@@ -3,16 +3,20 @@
 package scale
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"math"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"golang.org/x/sys/unix"
 
 	"nyala/connector/api"
 	"nyala/internal/launch"
@@ -242,4 +246,15 @@ func cpuSeconds(pid int) (seconds float64) {
 		seconds += ticks / ticksPerSecond
 	}
 	return seconds
+}
+
+// threadCPU returns the CPU time of a call, without that of other goroutines.
+func threadCPU(call func()) (time.Duration, error) {
+	runtime.LockOSThread()
+	defer runtime.UnlockOSThread()
+	var before, after unix.Timespec
+	err := unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &before)
+	call()
+	err = errors.Join(err, unix.ClockGettime(unix.CLOCK_THREAD_CPUTIME_ID, &after))
+	return time.Duration(after.Nano() - before.Nano()), err
 }

@@ -35,6 +35,9 @@ type topic struct {
 	client *kgo.Client
 	sent   int64       // number of records
 	keep   atomic.Bool // set by a test to suspend trim
+	// encoding is the CPU time spent on generating records. That is the same work throughout a run,
+	// so it shows how fast the cores are at the moment.
+	encoding time.Duration
 
 	record         record // buffers, reused
 	records, batch []byte
@@ -68,7 +71,11 @@ func newTopic(t *testing.T, name string) *topic {
 // send produces one batch of count records to each partition.
 func (p *topic) send(ctx context.Context, w generator, count int64) error {
 	for partition := range int32(partitions) {
-		p.encode(w, p.sent+int64(partition), count)
+		spent, err := threadCPU(func() { p.encode(w, p.sent+int64(partition), count) })
+		if err != nil {
+			return err
+		}
+		p.encoding += spent
 		if err := p.produce(ctx, partition); err != nil {
 			return fmt.Errorf("produce to partition %d of %s: %w", partition, p.name, err)
 		}
