@@ -50,7 +50,8 @@ status.storage.partitions=1
 `
 
 // conversation is what both servers are asked. After a line with "until", the response must contain
-// that text eventually. CONFIG and PLUGIN are each server's own.
+// that text eventually. CONFIG and PLUGIN are each server's own. A restart is asynchronous, so after
+// one, RUNNING may still be the old task's state, and only a line with "until" can expect it.
 const conversation = `GET / until version
 GET /connectors
 GET /connectors/app
@@ -80,11 +81,11 @@ GET /connectors/app/tasks/7/status
 GET /connectors/app/offsets until "kafka_offset":10
 GET /connectors/app/topics until app-events
 PUT /connectors/app/topics/reset
+POST /connectors/app/restart?includeTasks=True&onlyFailed=True
 POST /connectors/app/restart null
 POST /connectors/app/tasks/0/restart
 POST /connectors/app/tasks/7/restart
 GET /connectors/app/tasks/0/status until RUNNING
-POST /connectors/app/restart?includeTasks=True&onlyFailed=True
 POST /connectors/app/restart?includeTasks=True&onlyFailed=False
 GET /connectors/app/tasks/0/status until RUNNING
 PUT /connectors/app/config {CONFIG}
