@@ -43,7 +43,7 @@ func TestSimulationFindsMistakes(t *testing.T) {
 			for _, seed := range played {
 				got, err := run(m, binary, "-test.run=^TestSimulation$", "-sim.inside", fmt.Sprint("-sim.seed=", seed))
 				if err == nil {
-					t.Logf("found: %s", got)
+					t.Logf("found: %.400s", got)
 					return
 				}
 				t.Logf("seed %d: %.600v", seed, err)
@@ -132,7 +132,7 @@ func find(t *testing.T, m mutation, binary string, args ...string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	t.Logf("found: %s", got)
+	t.Logf("found: %.400s", got)
 }
 
 // run returns the failure that the mutation must cause, or an error if the test has another outcome.
@@ -167,5 +167,5 @@ func finding(out string) string {
 	if runs := played.FindAllString(out, -1); len(runs) > 0 {
 		line = runs[len(runs)-1] + ": " + line
 	}
-	return line[:min(len(line), 400)]
+	return line
 }
