@@ -412,6 +412,34 @@ func TestSumsRestoreOverflowAsDeadLetter(t *testing.T) {
 	}, "n, type: int64", "n, type: int8")
 }
 
+// The backup has the dead letter, but not the sum that caused it. The record would now fit, but must not
+// be counted both by the connector and by a replay.
+func TestSumsRestoreDeadLetterAheadOfItsTable(t *testing.T) {
+	withSums(t, func(c *sums) {
+		c.ingest(`{"id":1,"n":127}`)
+		c.replay() // it overflows again, and leaves the claims something to flush
+		claimsFlush := &clustertest.Trap{Point: "store.commit-proposing", After: 1, Hold: make(chan struct{})}
+		c.ArmTrap(claimsFlush)
+		go func() {
+			defer close(claimsFlush.Hold)
+			claimsFlush.Await(time.Minute)
+			c.ingest(`{"id":1,"n":100}`, `{"id":1,"n":50}`)
+		}()
+		c.BackUp(clustertest.Vault)
+		c.ReplaceCluster(1)
+		c.Restore(api.RestoreRequest{})
+		c.wantTotal(3)
+		c.AwaitRestored("nyala.dead_letters", "offset", 2)
+
+		c.change("int8", "int64")
+		c.ResumeConnector("app")
+		c.ingest(addOne)
+		c.wantTotal(104)
+		c.replay()
+		c.wantTotal(281)
+	}, "n, type: int64", "n, type: int8")
+}
+
 func TestSumsAreCopiedByRebuild(t *testing.T) {
 	withSums(t, func(c *sums) {
 		_, release := c.HoldRebuild("rebuild.advance", func(p catalog.Pass) bool { return p.Number == 1 }, func() {

@@ -168,6 +168,7 @@ func (s *simulation) checkRestore(id string) {
 		s.checkVersioned()
 	}
 	if _, ok := s.Nodes["n1"].Catalog.Snapshot().Connector(countersTable); ok {
+		s.await(time.Now().Add(endLimit), s.markRestoredOverflows)
 		s.ResumeConnector(countersTable)
 		s.checkCounters()
 	}

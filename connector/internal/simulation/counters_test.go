@@ -39,6 +39,7 @@ type increment struct {
 	id, number int
 	amount     int64 // 0 is null; the sum of a key often exceeds its int8
 	record     *kgo.Record
+	reread     bool // its tablet may have lost the sum that made it overflow, while its dead letter stayed
 
 	// Of a direct write.
 	query             string
@@ -113,22 +114,46 @@ func (m *increment) String() string {
 	return fmt.Sprintf("increment %d of key %d by %d (%s)", m.number, m.id, m.amount, origin)
 }
 
+// place is the key of its record's dead letter.
+func (m *increment) place() string {
+	return fmt.Sprint(countersTable, "|", m.record.Partition, "|", m.record.Offset)
+}
+
 func (r counterRow) times(m *increment) int64 { return r.Marks >> (2 * m.number) & 3 }
 
-func (s *simulation) produceCounters() {
+func (s *simulation) produceCounters() (produced []*increment) {
 	c := s.counters
 	if c == nil {
-		return
+		return nil
 	}
 	var records []*kgo.Record
 	for range 16 {
 		if m := c.draw(counterKeys); m != nil {
 			m.record = &kgo.Record{Topic: countersTable, Partition: c.rng.Int32N(counterPartitions), Value: []byte("{" + m.fields() + "}")}
-			records = append(records, m.record)
+			records, produced = append(records, m.record), append(produced, m)
 			c.ends[m.record.Partition]++
 		}
 	}
 	s.Must(s.producer().ProduceSync(context.Background(), records...).FirstErr())
+	return produced
+}
+
+func (s *simulation) countersCheckpoint(partition int32) int64 {
+	source := offsets.Source{Connector: countersTable, Topic: s.Broker.TopicInfo(countersTable).TopicID, Partition: partition}
+	next, _ := s.Nodes["n1"].Catalog.Checkpoint(source)
+	return next
+}
+
+// markRestoredOverflows runs before a restored connector resumes. A backup pins the dead letters last,
+// so they can be newer than its sums.
+func (s *simulation) markRestoredOverflows() error {
+	letters, err := s.Table("n1", schema.DeadLettersTable, "connector", "partition", "offset")
+	for _, m := range slices.Concat(s.counters.keys[:]...) {
+		if m.record != nil && m.record.Offset >= s.countersCheckpoint(m.record.Partition) && slices.Contains(letters, m.place()) {
+			m.reread = true
+		}
+	}
+	return err
 }
 
 // checkCounter compares a row with the increments that it says it has.
@@ -197,8 +222,7 @@ func (s *simulation) checkCounters() {
 	}
 	s.await(time.Now().Add(endLimit), func() error {
 		for p, end := range s.counters.ends {
-			source := offsets.Source{Connector: countersTable, Topic: s.Broker.TopicInfo(countersTable).TopicID, Partition: int32(p)}
-			if next, _ := s.Nodes["n1"].Catalog.Checkpoint(source); next < end {
+			if next := s.countersCheckpoint(int32(p)); next < end {
 				return fmt.Errorf("%s/%d is at %d, want %d", countersTable, p, next, end)
 			}
 		}
@@ -214,7 +238,8 @@ func (s *simulation) checkCounters() {
 }
 
 // compareCounters checks that each record is counted, or else is a dead letter that has not been replayed.
-// Amounts only grow, so a record that overflowed would still do so.
+// Amounts only grow, so a record that overflowed would still do so, unless the partitions were read again
+// in another order.
 func (s *simulation) compareCounters() error {
 	rows, rowsErr := s.readCounters("n1", 20*time.Second)
 	letters, lettersErr := s.Table("n1", schema.DeadLettersTable, "connector", "partition", "offset")
@@ -235,9 +260,10 @@ func (s *simulation) compareCounters() error {
 		if m.record == nil {
 			continue
 		}
-		at, row := fmt.Sprint(countersTable, "|", m.record.Partition, "|", m.record.Offset), rows[m.id]
+		at, row := m.place(), rows[m.id]
 		counted, rejected, replayed := row.times(m) == 1, slices.Contains(letters, at), slices.Contains(claims, at)
-		if counted != (!rejected || replayed) || !counted && (replaysAll || row.Amount+m.amount <= math.MaxInt8) {
+		alwaysFitted := !m.reread && row.Amount+m.amount <= math.MaxInt8
+		if counted != (!rejected || replayed) || !counted && (replaysAll || alwaysFitted) {
 			return &wrongRows{fmt.Sprintf("%s is counted: %t, a dead letter: %t, replayed: %t; the row is %+v",
 				m, counted, rejected, replayed, row)}
 		}

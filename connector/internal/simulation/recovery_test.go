@@ -51,7 +51,9 @@ func (s *simulation) loseQuorum(left string) {
 	s.Isolate(left, true)
 	time.Sleep(8 * time.Second) // the others elect their leaders
 	s.produceSome()
-	s.produceCounters()
+	for _, m := range s.produceCounters() {
+		m.reread = len(s.IDs()) > 3 // a node that was not cut off survives, and may have its dead letter
+	}
 	if s.seeks != nil {
 		s.produceForSeek()
 	}
