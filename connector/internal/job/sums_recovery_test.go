@@ -25,11 +25,14 @@ func withFragileSums(t *testing.T, test func(c *sums)) {
 // returns the report.
 func (c *sums) recoverFromStale(table string, meanwhile func()) api.Recovery {
 	c.T.Helper()
+	time.Sleep(5 * time.Second) // until the new cluster is rebalanced, and each replica has applied everything
 	view := c.Nodes[c.via].Catalog.Snapshot()
 	t, _ := view.Table(table)
 	tablet, _ := view.Tablet(t.Partitions[0].Tablets[0])
+	if len(tablet.Replicas) != 3 {
+		c.T.Fatalf("got the replicas %+v, want three, with no move in progress", tablet.Replicas)
+	}
 	left, lost := tablet.Replicas[0].Node, []string{tablet.Replicas[1].Node, tablet.Replicas[2].Node}
-	time.Sleep(5 * time.Second) // until it has applied everything
 	c.Must(c.Nodes[left].Checkpoint(c.T.Context()))
 	c.Kill(left, 1)
 	c.via = lost[0]
