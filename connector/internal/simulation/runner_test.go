@@ -23,8 +23,9 @@ var (
 	simFailures = flag.Int("sim.failures", 5, "no more seeds are begun after so many failed")
 )
 
-// seedTimeout ends a seed that hangs. A seed takes seconds of CPU, but the machine may be busy.
-const seedTimeout = 10 * time.Minute
+// seedTimeout ends a seed that hangs. Most take seconds of CPU, but one whose purge waits for an hour of
+// history takes four minutes, and the machine may be busy.
+const seedTimeout = 20 * time.Minute
 
 // runner plays each seed in a process of its own. One CPU per process is cheaper than sharing all
 // CPUs among a bubble's goroutines, no memory is kept between seeds, and a panic ends only its seed.
