@@ -79,16 +79,28 @@ Never start a lost node again with its old data directory. With an empty one, it
 		if _, err := call(c.Context(), client, http.MethodPost, "/api/v1/recovery", q, &done); err != nil {
 			return err
 		}
-		for _, loss := range done.Losses {
-			if !slices.Contains(r.Losses, loss) { // another node's catalog was newer
-				fmt.Fprintf(p.stderr, "Warning: %s.\n", loss)
-			}
+		if err := writeUnforeseen(p.stderr, r, &done); err != nil {
+			return err
 		}
 		_, err = fmt.Fprintf(p.stderr, "The cluster is recovering without %s. nyala status shows the progress.\n",
 			strings.Join(r.Lost, ", "))
 		return err
 	}
 	return c
+}
+
+// writeUnforeseen prints what a preview did not show, such as when another node's catalog was newer.
+func writeUnforeseen(w io.Writer, preview, done *api.Recovery) error {
+	if !slices.Equal(preview.Tablets, done.Tablets) || !slices.Equal(preview.Records, done.Records) {
+		fmt.Fprint(w, "\nThe recovery differs from the report above. This one replaces it.\n\n")
+		return writeRecovery(w, done)
+	}
+	for _, loss := range done.Losses {
+		if !slices.Contains(preview.Losses, loss) {
+			fmt.Fprintf(w, "Warning: %s.\n", loss)
+		}
+	}
+	return nil
 }
 
 func needsRecovery(r *api.Recovery) bool { return r.Catalog != "" || len(r.Tablets) > 0 }

@@ -61,3 +61,14 @@ func TestRecover(t *testing.T) {
 		t.Errorf("%d recoveries, want 1", done)
 	}
 }
+
+func TestRecoverPrintsAReportThatDiffersFromThePreview(t *testing.T) {
+	c := newCluster(t)
+	r := api.Recovery{Lost: []string{"n2", "n3"}, Catalog: "n4", Tablets: []api.LostTablet{{ID: "7", Table: "events", Node: "n1"}}}
+	c.mux.HandleFunc("GET /api/v1/recovery", func(w http.ResponseWriter, q *http.Request) { c.json(w, r) })
+	c.mux.HandleFunc("POST /api/v1/recovery", func(w http.ResponseWriter, q *http.Request) {
+		r.Records = []api.MissingRecord{{Connector: "app", Topic: "app", First: 5, Next: 9, Kept: 5, NeedsSeek: true}}
+		c.json(w, r)
+	})
+	c.run("unsafe", "recover", "n2", "n3", "--yes").want(t, exitDone, "No checkpoint", "nyala connector seek app --to app:0:5")
+}

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"fmt"
 	"net/http"
 	"slices"
 	"strconv"
@@ -9,6 +10,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 	"nyala/store/vfs"
@@ -195,6 +197,42 @@ func TestRecoverWithStaleLeader(t *testing.T) {
 // nodes' copies.
 func TestCatalogFromOtherNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { recoverWithout(startWithThreeVoters(t), "n5", "n1", "n2", "n3") })
+}
+
+// TestRecoveryReportsFromTheNewestCatalog: the node that is asked was cut off, so its checkpoints are
+// too low to show what may be missing.
+func TestRecoveryReportsFromTheNewestCatalog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := startWithThreeVoters(t)
+		defer c.StopAll()
+		c.AwaitHealthy("n1")
+		c.Isolate("n5", true)
+		c.Produce(0, 100)
+		c.Await("n1", 100)
+		time.Sleep(5 * time.Second)
+		lost := []string{"n1", "n2", "n3"}
+		for _, id := range lost {
+			c.Kill(id, 0)
+		}
+		c.Isolate("n5", false)
+		time.Sleep(5 * time.Second)
+
+		ask := func(node, method string, wantWarning bool) api.Recovery {
+			report, err := c.Recovery(node, method, lost...)
+			c.Must(err)
+			if warns := strings.Contains(fmt.Sprint(report.Losses), "run the command on n4"); warns != wantWarning {
+				t.Errorf("%s on %s: got %q, want a warning of an older catalog: %t", method, node, report.Losses, wantWarning)
+			}
+			return report
+		}
+		stale, want := ask("n5", http.MethodGet, true), ask("n4", http.MethodGet, false)
+		if slices.Equal(stale.Records, want.Records) {
+			t.Fatalf("both nodes list %+v, want n5 to have missed the checkpoints", want.Records)
+		}
+		if got := ask("n5", http.MethodPost, false); !slices.Equal(got.Records, want.Records) || !slices.Equal(got.Tablets, want.Tablets) {
+			t.Errorf("got the report %+v, want %+v", got, want)
+		}
+	})
 }
 
 func recoverWithout(c *clustertest.Cluster, asked string, lost ...string) {

@@ -133,6 +133,7 @@ type recoveryPlan struct {
 	command   catalog.Recover
 	left      []leftTablet
 	responded []string // the nodes that did, with or without their data
+	stale     bool     // the catalog that will be kept is newer than this node's
 
 	completeUntil map[catalog.TableID]catalog.Micros // only of the tables that may lack writes
 }
@@ -183,6 +184,7 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 				p.Catalog = name
 			}
 		}
+		p.stale = reports[p.Catalog].System.newer(reports[r.System.Self.Node].System)
 	}
 	for _, t := range view.Tablets {
 		if t.ID != catalog.SystemTablet && !(t.HasQuorum(running) && asLogged(t, reports).HasQuorum(running)) {
@@ -315,7 +317,7 @@ func (p *recoveryPlan) add(view *catalog.Snapshot, t *catalog.Tablet, reports ma
 	}
 	if out.Node == "" {
 		if !view.IsDropped(t) && !catalog.IsHidden(table.Name) {
-			p.Losses = union(p.Losses, fmt.Sprintf("table %s loses all rows of its tablets that have no replica left", table.Name))
+			p.Losses = union(p.Losses, noReplicaLeft(table.Name))
 		}
 		return
 	}
@@ -448,7 +450,7 @@ func (r *Recoverer) ServePlan(w http.ResponseWriter, req *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return web.WriteJSON(w, plan.Recovery)
+	return web.WriteJSON(w, plan.preview(r.System.Self.Node))
 }
 
 func (r *Recoverer) planFor(req *http.Request) (*recoveryPlan, error) {
@@ -477,7 +479,7 @@ func (r *Recoverer) ServeRecover(w http.ResponseWriter, req *http.Request) error
 		if plan, err = r.planFor(req); err != nil { // plan again with the newest catalog
 			return err
 		}
-		addUnforeseen(&out, plan)
+		correctReport(&out, plan.Recovery)
 	}
 	if len(plan.Tablets) > 0 { // even if none has a replica left: empty directories cannot join until then
 		if err := r.apply(req.Context(), plan); err != nil {

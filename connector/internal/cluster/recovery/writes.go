@@ -4,10 +4,8 @@ package recovery
 
 import (
 	"fmt"
-	"slices"
 	"time"
 
-	"nyala/connector/api"
 	"nyala/connector/catalog"
 )
 
@@ -36,23 +34,4 @@ func (r *Recoverer) warnOfWrites(p *recoveryPlan, view *catalog.Snapshot, clock 
 			"changes of the definition, direct writes, deletes and purges since then, for every table",
 			time.UnixMicro(r.TimeOf(int64(clock))).UTC().Format(time.RFC3339)))
 	}
-}
-
-// addUnforeseen adds to a report the tablets that only the recovered catalog knows, with their losses.
-func addUnforeseen(report *api.Recovery, p *recoveryPlan) {
-	for _, t := range p.Tablets {
-		if !slices.ContainsFunc(report.Tablets, func(o api.LostTablet) bool { return o.ID == t.ID }) {
-			report.Tablets, report.Losses = append(report.Tablets, t), union(report.Losses, p.Losses...)
-		}
-	}
-}
-
-// union appends the texts that list does not have.
-func union(list []string, texts ...string) []string {
-	for _, text := range texts {
-		if !slices.Contains(list, text) {
-			list = append(list, text)
-		}
-	}
-	return list
 }

@@ -1,0 +1,24 @@
+package recovery
+
+import (
+	"reflect"
+	"testing"
+
+	"nyala/connector/api"
+)
+
+// A node that missed a tablet's sleep finds no running replica of it. The runbook would have the
+// operator drop that table.
+func TestReportWithdrawsOnlyDisprovedLosses(t *testing.T) {
+	report := api.Recovery{Catalog: "n5",
+		Tablets: []api.LostTablet{{ID: "7", Table: "asleep"}, {ID: "8", Table: "lost"}},
+		Losses:  []string{noReplicaLeft("asleep"), noReplicaLeft("lost"), "of the catalog"}}
+	executed := api.Recovery{
+		Tablets: []api.LostTablet{{ID: "7", Table: "asleep", Node: "n5", Whole: true}, {ID: "8", Table: "lost"}},
+		Losses:  []string{noReplicaLeft("lost")}}
+	correctReport(&report, executed)
+	want := api.Recovery{Catalog: "n5", Tablets: executed.Tablets, Losses: []string{"of the catalog", noReplicaLeft("lost")}}
+	if !reflect.DeepEqual(report, want) {
+		t.Errorf("got %+v, want %+v", report, want)
+	}
+}
