@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -157,8 +158,11 @@ func (s *simulation) checkRestore(id string) {
 	}
 	s.witness.forgetHistory(s.IDs())
 	s.ReplaceCluster(len(s.IDs()) - 2)
-	s.Restore(api.RestoreRequest{Backup: id, AcceptTimestamps: true})
+	defined := s.restore(id)
 	s.await(time.Now().Add(endLimit), s.compareRestoredWrites)
+	if !defined {
+		return // no connector runs, but the seed's last backup has its definition in force
+	}
 	if _, ok := s.Nodes["n1"].Catalog.Snapshot().Connector(sessionsTable); ok {
 		s.ResumeConnector(sessionsTable)
 		s.checkSessions()
@@ -179,6 +183,30 @@ func (s *simulation) checkRestore(id string) {
 		s.ResumeConnector(st.connector)
 	}
 	s.await(time.Now().Add(endLimit), func() error { return s.compareAll("n1") })
+}
+
+var pendingDrop = regexp.MustCompile(`was not in force, and would drop column (\w+) of table (\w+)`)
+
+// restore restores a backup, and reports whether that includes its definition. One that was taken during
+// the faults may have a definition that had yet to drop a column.
+func (s *simulation) restore(id string) (defined bool) {
+	q := api.RestoreRequest{Backup: id, AcceptTimestamps: true}
+	_, err := s.BeginRestore(q)
+	drop := pendingDrop.FindStringSubmatch(fmt.Sprint(err))
+	if ids := s.backups.mu.ids; drop == nil || id == ids[len(ids)-1] {
+		s.Must(err)
+		s.AwaitThat("the restore ends", func() bool { return s.Nodes["n1"].Catalog.Snapshot().Restore == nil })
+		return true
+	}
+	s.note("%v", err)
+	q.WithoutDefinition = true
+	s.Restore(q)
+	column, table := drop[1], drop[2]
+	s.await(time.Now().Add(endLimit), func() error {
+		_, err := s.Table("n1", table, column)
+		return err
+	})
+	return false
 }
 
 // compareRestoredWrites checks that the rows of direct writes match the restored sequence number.

@@ -17,6 +17,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
+	"nyala/store"
 	"nyala/store/vfs"
 )
 
@@ -148,6 +149,39 @@ func TestRestoreFollowsARenamedTable(t *testing.T) {
 		c.Apply(clustertest.Replacing(c.Config.ShownDefinition()))
 		c.ResumeConnector("app")
 		c.AwaitRestored("events", "id", 200)
+	})
+}
+
+func TestRestoreRejectsAPendingDropOfAColumn(t *testing.T) {
+	addSpare := func(c *clustertest.Cluster) {
+		events := &c.Config.Tables[0]
+		events.Columns = append(events.Columns, configs.Column{Name: "spare", Type: configs.Type{Kind: "int8"}, Nullable: true})
+	}
+	clustertest.WithBackups(t, 1, addSpare, func(c *clustertest.Cluster) {
+		original, next := c.Config.ShownDefinition(), *c.Config
+		next.Tables = slices.Clone(next.Tables)
+		events := &next.Tables[0]
+		events.Columns, events.DroppedColumns = events.Columns[:len(events.Columns)-1], []string{"spare"}
+		synctest.Wait()
+		for _, n := range c.Nodes { // the leader waits until they report the new definition
+			own := n.Cluster.Own
+			n.Cluster.Own = func(describe func(*store.Tablet) store.Status) api.Local {
+				l := own(describe)
+				l.Running = "older"
+				return l
+			}
+		}
+		_, err := c.Submit("n1", clustertest.Replacing(next.ShownDefinition()))
+		c.Must(err)
+		c.BackUp(clustertest.Vault)
+		c.ReplaceCluster(1)
+		c.WantNoRestore(api.RestoreRequest{}, "would drop column spare of table events")
+
+		c.Restore(api.RestoreRequest{WithoutDefinition: true})
+		c.Apply(clustertest.Adding(original))
+		c.ResumeConnector("app")
+		c.Produce(100, 200)
+		c.AwaitRestored("events", "spare", 200)
 	})
 }
 
