@@ -98,13 +98,15 @@ func (c *altering) filesWith(column string) (n int) {
 	return n
 }
 
+// eachFile visits the Parquet files on all disks, except those that a follower is still copying.
 func (c *altering) eachFile(visit func(fsys vfs.FS, name string, f *rowset.File)) {
+	synctest.Wait() // no file is renamed or deleted meanwhile
 	for node, d := range c.Disks {
 		for _, t := range c.Nodes[node].Catalog.Snapshot().Tablets {
 			dir := fmt.Sprintf("data/%s/tablets/%d", node, t.ID)
 			names, _ := d.List(dir) // the system group has no folder
 			for _, name := range names {
-				if strings.HasSuffix(name, rowset.ParquetSuffix) {
+				if strings.HasSuffix(name, rowset.ParquetSuffix) && !strings.Contains(name, ".fetch.") {
 					f, err := rowset.OpenFile(d, dir+"/"+name)
 					c.Must(err)
 					visit(d, dir+"/"+name, f)
