@@ -99,8 +99,14 @@ func (c *Cluster) Restore(q api.RestoreRequest) (warnings string) {
 	c.T.Helper()
 	e, err := c.BeginRestore(q)
 	c.Must(err)
-	c.AwaitThat("the restore ends", func() bool { return c.Nodes["n1"].Catalog.Snapshot().Restore == nil })
+	c.AwaitRestore()
 	return strings.Join(e.Warnings, "\n")
+}
+
+// AwaitRestore waits until no restore is running.
+func (c *Cluster) AwaitRestore() {
+	c.T.Helper()
+	c.AwaitThat("the restore ends", func() bool { return c.Nodes["n1"].Catalog.Snapshot().Restore == nil })
 }
 
 // WantNoRestore expects a restore to be rejected.

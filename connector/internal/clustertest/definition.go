@@ -13,12 +13,30 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/store"
 )
 
 // Submit sends a change of the definition to a node.
 func (c *Cluster) Submit(id string, req api.ApplyRequest) (plan api.Plan, err error) {
 	err = c.CallNode(id, http.MethodPost, "/api/v1/definition", req, &plan)
 	return plan, err
+}
+
+// DelayRevisions makes the running nodes report an older definition for a time. The leader puts no
+// revision in force meanwhile.
+func (c *Cluster) DelayRevisions(d time.Duration) {
+	synctest.Wait()
+	until := time.Now().Add(d)
+	for _, n := range c.Nodes {
+		own := n.Cluster.Own
+		n.Cluster.Own = func(describe func(*store.Tablet) store.Status) api.Local {
+			l := own(describe)
+			if time.Now().Before(until) {
+				l.Running = "older"
+			}
+			return l
+		}
+	}
 }
 
 // Replacing returns a request that replaces the definition.

@@ -195,7 +195,7 @@ func (s *simulation) restore(id string) (defined bool) {
 	drop := pendingDrop.FindStringSubmatch(fmt.Sprint(err))
 	if ids := s.backups.mu.ids; drop == nil || id == ids[len(ids)-1] {
 		s.Must(err)
-		s.AwaitThat("the restore ends", func() bool { return s.Nodes["n1"].Catalog.Snapshot().Restore == nil })
+		s.AwaitRestore()
 		return true
 	}
 	s.note("%v", err)

@@ -18,7 +18,6 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
-	"nyala/store"
 )
 
 func TestApplyStartsAndStopsConnectors(t *testing.T) {
@@ -80,18 +79,7 @@ func TestNewTopicWaitsForItsSettings(t *testing.T) {
 	clustertest.WithRevisionOne(t, 3, func(t *testing.T, c *clustertest.Cluster) {
 		c.Apply(clustertest.Replacing(c.EditedFile("[app]", "[idle]").ShownDefinition()))
 		c.ProduceValues(`{"customer":1,"id":1}`, `{"customer":1,"id":2}`, `{"customer":1,"id":3}`, `{"customer":1,"id":4}`)
-		synctest.Wait()
-		until := time.Now().Add(25 * time.Second)
-		for _, n := range c.Nodes {
-			own := n.Cluster.Own
-			n.Cluster.Own = func(describe func(*store.Tablet) store.Status) api.Local {
-				l := own(describe)
-				if time.Now().Before(until) {
-					l.Running = "older"
-				}
-				return l
-			}
-		}
+		c.DelayRevisions(25 * time.Second)
 		if _, err := c.Submit("n1", clustertest.Replacing(c.EditedFile("fields: {}",
 			"fields: {tenant: customer}").ShownDefinition())); err != nil {
 			t.Fatal(err)

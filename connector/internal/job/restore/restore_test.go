@@ -17,7 +17,6 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
-	"nyala/store"
 	"nyala/store/vfs"
 )
 
@@ -162,15 +161,7 @@ func TestRestoreRejectsAPendingDropOfAColumn(t *testing.T) {
 		next.Tables = slices.Clone(next.Tables)
 		events := &next.Tables[0]
 		events.Columns, events.DroppedColumns = events.Columns[:len(events.Columns)-1], []string{"spare"}
-		synctest.Wait()
-		for _, n := range c.Nodes { // the leader waits until they report the new definition
-			own := n.Cluster.Own
-			n.Cluster.Own = func(describe func(*store.Tablet) store.Status) api.Local {
-				l := own(describe)
-				l.Running = "older"
-				return l
-			}
-		}
+		c.DelayRevisions(time.Hour)
 		_, err := c.Submit("n1", clustertest.Replacing(next.ShownDefinition()))
 		c.Must(err)
 		c.BackUp(clustertest.Vault)
