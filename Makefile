@@ -23,7 +23,7 @@ ROUNDS   ?= 1
 FOR      ?= 10m
 RATE     ?= 1000
 # The slowest packages come first, so that the others run beside them.
-PACKAGES ?= ./connector/internal/node ./...
+PACKAGES ?= ./connector/internal/node ./test/repo ./...
 SIMULATION = ./connector/internal/simulation
 # Of make test-debezium.
 CHANGES  ?= 100000
@@ -310,7 +310,7 @@ mistakes: ## mutation testing: breaks each safety rule, and expects a test to fa
 RACEENV   = CGO_ENABLED=1 GOGC=300
 RACEFLAGS = -vet=off -race -cpu 1 -count 1 -timeout 45m
 race: ## short tests under the race detector; needs a C compiler; RACED=./store/...
-	$(RACEENV) $(GO) test -tags invariants $(RACEFLAGS) -short -skip '$(RACESKIP)' $(RACED)
+	$(RACEENV) $(GO) test -tags invariants $(RACEFLAGS) -short $(RACED)
 
 race-long: ## the tests of make test-long under the race detector; RACED=./ingest
 	$(RACEENV) .ci/go-test long invariants '$(RACED)' $(RACEFLAGS) $(ARGS)
@@ -326,13 +326,10 @@ race-seed:
 # One test for each area whose goroutines share state with the rest of a node.
 GATE_CLUSTER = TestClusterOfThree|TestRemoteReadsAndWrites|TestTransformsChange|TestDropUnderLoad|TestReplaceNode|TestOldRangesSleep|$\
 	TestLiveFilesOutliveTheirNode|TestApplyStartsAndStopsConnectors|TestRebuildWhileFed|TestRestoreContinuesAtTheCheckpoints
-# These take two thirds of the time of ingest and store under the race detector. The release check runs them.
-GATE_SKIP = ^Test(Decompress|ManyBombs|MissedDeletes|LostState|OverwrittenRowsAreReclaimed|CompactionPolicy|BudgetCoversManySources)
 # The build comes first, so that the parallel jobs do not each compile the same packages.
-test-race: ## the gate's tests under the race detector; needs a C compiler
+test-race: ## the gate's cluster tests under the race detector; needs a C compiler
 	$(RACEENV) $(GO) build -race -tags invariants ./connector/internal/clustertest
-	$(MAKE) -j 2 race-seed race-cluster race CLUSTER='$(GATE_CLUSTER)' RACESKIP='$(GATE_SKIP)' \
-		RACED='./ingest ./raftlog ./raftlog/wal ./store'
+	$(MAKE) -j 2 race-seed race-cluster CLUSTER='$(GATE_CLUSTER)'
 
 bench: ## benchmarks, compared with docs/internals/bench.txt; BENCH=Scan COUNT=5 BENCHTIME=0.3s
 	@mkdir -p $(BIN)
@@ -359,7 +356,7 @@ lint: ## gofmt, vet, staticcheck, and the rules of docs/internals/style.md
 PYTHON_CLIENT = --config clients/python/pyproject.toml clients/python test/clients/python test/clients/drivers/python
 lint-python: ## ruff and mypy on the Python client, and ruff on the scripts of the tests; needs python3 with venv
 	@[ -x $(BIN)/ruff/bin/pip ] || python3 -m venv $(BIN)/ruff
-	$(BIN)/ruff/bin/pip install --quiet --disable-pip-version-check ruff==0.17.8 mypy==2.5.0 urllib3==2.8.1 aiohttp==3.14.5
+	$(BIN)/ruff/bin/pip install --quiet --no-compile --disable-pip-version-check ruff==0.17.8 mypy==2.5.0 urllib3==2.8.1 aiohttp==3.14.5
 	$(BIN)/ruff/bin/ruff check --no-cache --isolated --select E4,E7,E9,F $$(git ls-files '*.py')
 	$(BIN)/ruff/bin/ruff check --no-cache $(PYTHON_CLIENT)
 	$(BIN)/ruff/bin/ruff format --no-cache --check $(PYTHON_CLIENT)
