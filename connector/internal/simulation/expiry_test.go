@@ -39,13 +39,13 @@ func (s *simulation) expired(table string, at int64) bool {
 }
 
 // endedByPurge reports whether a purge has removed a dropped range that a read needs. That is allowed
-// only if a replica has missed a drop.
+// only up to the last drop that a replica has missed.
 func (s *simulation) endedByPurge(table string, at int64) bool {
-	if events := s.Events(); !slices.Contains(events, "job.purge.record_purge") || !slices.Contains(events, "drop without a replica") {
+	if !slices.Contains(s.Events(), "job.purge.record_purge") {
 		return false
 	}
 	for _, n := range s.Nodes {
-		if t, ok := n.Catalog.Snapshot().Table(table); ok && at <= int64(t.Forgotten) {
+		if t, ok := n.Catalog.Snapshot().Table(table); ok && at <= int64(min(t.Forgotten, s.drops.lastOf(t.ID))) {
 			return true
 		}
 	}

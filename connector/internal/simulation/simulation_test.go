@@ -35,6 +35,7 @@ type simulation struct {
 	*clustertest.Cluster
 	witness    *witness
 	moments    *moments
+	drops      *missedDrops
 	began      time.Time
 	streams    []*stream
 	client     *kgo.Client // nil until it is created
@@ -102,7 +103,8 @@ func newSimulationOf(t *testing.T, seed uint64, nodes, replicas int) *simulation
 	}
 	s.witness, s.trace, s.compared = newWitness(), newTrace(t, seed), comparisons{}
 	s.moments = &moments{nodes: map[string]*node.Node{}}
-	s.Observers = []clustertest.Observer{s.witness, newFencer(s.Cluster), s.moments}
+	s.drops = newMissedDrops()
+	s.Observers = []clustertest.Observer{s.witness, newFencer(s.Cluster), s.moments, s.drops}
 	s.Log = slog.NewMultiHandler(slog.NewTextHandler(s.witness, &slog.HandlerOptions{Level: slog.LevelError}),
 		slog.NewTextHandler(io.MultiWriter(s.trace, storageEvents{s}), nil))
 	s.Flush = node.FlushOptions{Bytes: 4 << 10 << (2 * s.Rand.IntN(3)), Age: []time.Duration{time.Second, 3 * time.Second,
