@@ -24,7 +24,10 @@ const (
 	partitions = 8
 	sources    = "test/compare/"
 	// runLimit ends a run that is stuck, such as one that lost a row and waits for it.
-	runLimit = 30 * time.Minute
+	runLimit = time.Hour
+	// nodeMemory makes Nyala compact in a long backlog, as its peers do. With 2 GiB, its flushes are
+	// so large that it leaves them as they are.
+	nodeMemory = "512MiB"
 )
 
 // backlog is the topic that all systems read.
@@ -158,10 +161,10 @@ func (s *system) run(ctx context.Context, b backlog) error {
 
 func nyala(binary, version string, replicas int) *system {
 	return &system{name: "Nyala", replicas: replicas,
-		settings: "a process for each replica, 4 tablets, node.memory 2GiB, fsync. Its time includes starting the processes",
+		settings: "a process for each replica, 4 tablets, node.memory " + nodeMemory + ", fsync. Its time includes starting the processes",
 		drain: func(ctx context.Context, b backlog) (string, perf.Drained, error) {
 			d, err := perf.Backlog{Brokers: []string{b.broker}, Topic: topic, Events: b.events, Binary: binary, Replicas: replicas,
-				Tablets: 4, Memory: "2GiB"}.Drain(ctx)
+				Tablets: 4, Memory: nodeMemory}.Drain(ctx)
 			return version, d, err
 		}}
 }
