@@ -25,8 +25,8 @@ const (
 	sources    = "test/compare/"
 	// runLimit ends a run that is stuck, such as one that lost a row and waits for it.
 	runLimit = time.Hour
-	// nodeMemory makes Nyala compact in a long backlog, as its peers do. With 2 GiB, its flushes are
-	// so large that it leaves them as they are.
+	// nodeMemory makes Nyala compact within 50 million events. With 2 GiB, its flushes are so large
+	// that it leaves them as they are.
 	nodeMemory = "512MiB"
 )
 
