@@ -21,7 +21,7 @@ import (
 // same state. A later feature must also be checked by whatever proposes or writes something of it.
 const (
 	FirstFormat  = 1
-	NewestFormat = 8
+	NewestFormat = 9
 
 	// RollingFormat is the oldest format from which a rolling upgrade starts. Nodes of formats 6 and 7
 	// have the same handshake, so a node whose catalog is older also queries its peers for their format.
