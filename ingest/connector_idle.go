@@ -9,7 +9,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/ingest/internal/kafkaclient"
 )
 
 func (c *Connector) mayIdle() bool { return c.options.Idle != nil && c.options.Idle() }
@@ -24,7 +25,7 @@ func (c *Connector) FollowIdle() {
 // watchIdle surveys the topics until Restart or Close. It does not join the group, because Kafka
 // lets tools and mirrors set only the commits of an empty group.
 func (c *Connector) watchIdle() error {
-	client, err := kgo.NewClient(append(c.options.Kafka.clientOptions(), kgo.WithLogger(clientLogger{c.options.Logger}))...)
+	client, err := c.options.Kafka.newClient(kafkaclient.LogTo(c.options.Logger))
 	if err != nil {
 		return err
 	}

@@ -14,6 +14,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/ingest/internal/kafkaclient"
 )
 
 // deadLetterProducer produces dead letters to the dead letter topic.
@@ -102,8 +104,8 @@ func (p *deadLetterProducer) queue(l *pendingDeadLetter) bool {
 // buffers a single record, because the session's client would batch them again.
 func (p *deadLetterProducer) produceAlone() {
 	o := p.session.options
-	client, err := kgo.NewClient(append(o.Kafka.clientOptions(), kgo.WithContext(p.session.ctx), kgo.MaxBufferedRecords(1),
-		kgo.ProducerLinger(0), kgo.WithLogger(clientLogger{o.Logger}))...)
+	client, err := o.Kafka.newClient(kgo.WithContext(p.session.ctx), kgo.MaxBufferedRecords(1), kgo.ProducerLinger(0),
+		kafkaclient.LogTo(o.Logger))
 	if err == nil {
 		defer client.Close()
 		defer context.AfterFunc(p.session.ctx, client.Close)() // fails in-flight requests

@@ -16,7 +16,7 @@
 // A file's name starts with its stage. A record passes through these, in order:
 //
 //	connector    options, supervision and retries
-//	kafka        connections, logins and lookups of offsets
+//	kafka        logins and lookups of offsets; internal/kafkaclient creates every client
 //	group        the session in the consumer group, and the assignment of partitions
 //	fetch        the size, memory and decompression of fetches, and offsets out of range
 //	owner        one partition's queue and worker, and what they wait for

@@ -3,16 +3,14 @@ package ingest
 // Decompression with a bound on the memory of fetched batches.
 
 import (
-	"context"
 	"errors"
 	"fmt"
-	"net"
 	"sync"
 	"sync/atomic"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"nyala/offsets/assert"
+	"nyala/ingest/internal/kafkaclient"
 )
 
 // boundedDecompressor bounds the decompressed size of fetched batches: a hundred kilobytes can
@@ -37,20 +35,10 @@ const batchBytesMax = 64 << 20
 // errFetchFull rejects a batch until the next poll.
 var errFetchFull = errors.New("ingest: this poll has reached its decompression limit")
 
-// newBoundedDecompressor returns a decompressor that allocates from pool. The library bounds only
-// the decompressors of its own clients, so this creates a client that never connects and takes its
-// decompressor.
+// newBoundedDecompressor returns a decompressor that allocates from pool.
 func newBoundedDecompressor(pool *recordPool, limit int64) *boundedDecompressor {
 	return &boundedDecompressor{pool: pool, bytesMax: limit, library: sync.OnceValues(func() (kgo.Decompressor, error) {
-		client, err := kgo.NewClient(kgo.MaxDecompressBatchBytes(batchBytesMax), kgo.WithPools(pool), kgo.DisableClientMetrics(),
-			kgo.Dialer(func(context.Context, string, string) (net.Conn, error) { return nil, net.ErrClosed }))
-		if err != nil {
-			return nil, err
-		}
-		defer client.Close()
-		d, ok := client.OptValue(kgo.WithDecompressor).(kgo.Decompressor)
-		assert.That(ok, "ingest: the client has no decompressor")
-		return d, nil
+		return kafkaclient.NewDecompressor(pool, batchBytesMax)
 	})}
 }
 

@@ -8,6 +8,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"nyala/ingest/internal/kafkaclient"
 )
 
 // TestFollowerWithoutTheRecords directs a client with a rack to a follower that cannot serve it. The
@@ -40,7 +42,7 @@ func TestFollowerWithoutTheRecords(t *testing.T) {
 				n.longFetchWait.Store(true) // otherwise watchLagging would return to the leader, once
 				time.Sleep(10 * time.Second)
 				if code == 0 {
-					time.Sleep(followerAge)
+					time.Sleep(kafkaclient.FollowerAge)
 				}
 				if st := n.Status(); !visited.Load() || st.State != Running || st.Counters.Lost > 0 || st.Counters.Rows != 10 {
 					t.Fatalf("follower visited: %v; status: %+v", visited.Load(), st)

@@ -36,7 +36,7 @@ func ObserveGroups(ctx context.Context, connectors []Options) (map[string]GroupA
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	client, err := kgo.NewClient(append(connectors[0].Kafka.clientOptions(), kgo.WithContext(ctx))...)
+	client, err := connectors[0].Kafka.newClient(kgo.WithContext(ctx))
 	if err != nil {
 		return nil, fmt.Errorf("ingest: consumer groups: %w", err)
 	}

@@ -78,7 +78,7 @@ func (l *Lookout) use(k Kafka) (w *watch, release func()) {
 // run executes rounds until ctx is done. The last release waits for it.
 func (w *watch) run(ctx context.Context, k Kafka) {
 	defer close(w.done)
-	client, noClient := kgo.NewClient(append(k.clientOptions(), kgo.WithContext(ctx))...)
+	client, noClient := k.newClient(kgo.WithContext(ctx))
 	if noClient == nil {
 		defer client.Close()
 	}

@@ -20,7 +20,7 @@ func (k Kafka) NodesInGroups(ctx context.Context, cluster string, groups ...stri
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	client, err := kgo.NewClient(append(k.clientOptions(), kgo.WithContext(ctx))...)
+	client, err := k.newClient(kgo.WithContext(ctx))
 	if err != nil {
 		return nil, err
 	}

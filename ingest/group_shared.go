@@ -11,6 +11,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/ingest/internal/kafkaclient"
 )
 
 // A consumer group assigns each partition to one member. Two Nyala clusters in one group, such as
@@ -132,8 +134,7 @@ func (c *Connector) NodesInGroup() (nodes []string) {
 // describeGroup uses a separate client, because a session's client joins the group immediately.
 // Describing a group needs no more permissions than consuming with it.
 func (c *Connector) describeGroup(name string) (*describedGroup, error) {
-	client, err := kgo.NewClient(append(c.options.Kafka.clientOptions(), kgo.WithHooks(brokerHook{c}),
-		kgo.WithLogger(clientLogger{c.options.Logger}))...)
+	client, err := c.options.Kafka.newClient(kgo.WithHooks(brokerHook{c}), kafkaclient.LogTo(c.options.Logger))
 	if err != nil {
 		return nil, err
 	}

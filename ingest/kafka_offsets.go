@@ -11,7 +11,6 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/offsets"
 )
@@ -36,7 +35,7 @@ type Log struct {
 // OpenLogs lists the partitions of a connector's existing topics. The caller must call Close.
 func OpenLogs(ctx context.Context, o Options) (*Logs, error) {
 	o = o.withDefaults()
-	client, err := kgo.NewClient(o.Kafka.clientOptions()...)
+	client, err := o.Kafka.newClient()
 	if err != nil {
 		return nil, fmt.Errorf("ingest: connector %s: %w", o.Name, err)
 	}
@@ -148,7 +147,7 @@ func (p Log) in(listed kadm.ListedOffsets) (int64, error) {
 
 // ClusterID queries the id of the Kafka cluster.
 func (k Kafka) ClusterID(ctx context.Context) (string, error) {
-	client, err := kgo.NewClient(k.clientOptions()...)
+	client, err := k.newClient()
 	if err != nil {
 		return "", err
 	}

@@ -28,7 +28,7 @@ type Subscription struct {
 // ListLogs lists the partitions of each subscription, by connector. A topic that does not exist has
 // none. A connector is missing from the result if Kafka did not describe all of its partitions.
 func (k Kafka) ListLogs(ctx context.Context, connectors map[string]Subscription) (map[string][]Log, error) {
-	client, err := kgo.NewClient(append(k.clientOptions(), kgo.WithContext(ctx))...)
+	client, err := k.newClient(kgo.WithContext(ctx))
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kerr"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/ingest/internal/kafkaclient"
 	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/schema"
@@ -87,7 +88,7 @@ func OpenReread(ctx context.Context, o RereadOptions) (*Rereader, error) {
 		return nil, err
 	}
 	r.decompressor = newBoundedDecompressor(newRecordPool(2*int64(o.FetchBytes)), math.MaxInt64)
-	if r.client, err = kgo.NewClient(r.clientOptions(fetchWait)...); err != nil {
+	if r.client, err = r.newClient(fetchWait); err != nil {
 		return nil, fmt.Errorf("ingest: connector %s: %w", o.Connector.Name, err)
 	}
 	if err := r.find(ctx); err != nil {
@@ -97,10 +98,10 @@ func OpenReread(ctx context.Context, o RereadOptions) (*Rereader, error) {
 	return r, nil
 }
 
-func (r *Rereader) clientOptions(maxWait time.Duration) []kgo.Opt {
+func (r *Rereader) newClient(maxWait time.Duration) (*kgo.Client, error) {
 	k := r.options.Connector.Kafka
 	k.ClientID += "-verify"
-	return append(k.clientOptions(),
+	return k.newClient(
 		kgo.ConsumeResetOffset(kgo.NoResetOffset()),
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()),
 		// so that a partition whose last record was aborted comes to its end
@@ -112,7 +113,7 @@ func (r *Rereader) clientOptions(maxWait time.Duration) []kgo.Opt {
 		kgo.WithDecompressor(r.decompressor),
 		kgo.WithPools(r.decompressor.pool),
 		kgo.WithHooks(&r.lastError),
-		kgo.WithLogger(clientLogger{r.options.Connector.Logger}),
+		kafkaclient.LogTo(r.options.Connector.Logger),
 	)
 }
 
@@ -330,7 +331,7 @@ func (r *Rereader) Run(ctx context.Context, visit func(*Reread) error) error {
 // waitLonger switches to a client whose fetches wait for remoteWait, for brokers that read from
 // tiered storage.
 func (r *Rereader) waitLonger() error {
-	client, err := kgo.NewClient(r.clientOptions(remoteWait)...)
+	client, err := r.newClient(remoteWait)
 	if err != nil {
 		return fmt.Errorf("ingest: connector %s: %w", r.options.Connector.Name, err)
 	}

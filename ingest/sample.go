@@ -43,9 +43,9 @@ func TakeSample(ctx context.Context, k Kafka, topic string, n int) (*Sample, err
 // filters the records, and may be nil.
 func takeSample(ctx context.Context, k Kafka, topic string, most int, keep func(key, value []byte) bool,
 	choose func([]offsets.Range) map[int32]offsets.Range) (*Sample, error) {
-	client, err := kgo.NewClient(append(k.clientOptions(),
+	client, err := k.newClient(
 		kgo.FetchIsolationLevel(kgo.ReadCommitted()), kgo.KeepControlRecords(), kgo.FetchMaxWait(fetchWait),
-		kgo.FetchMaxBytes(4<<20), kgo.MaxConcurrentFetches(2), kgo.MaxDecompressBatchBytes(sampleBytesMax))...)
+		kgo.FetchMaxBytes(4<<20), kgo.MaxConcurrentFetches(2), kgo.MaxDecompressBatchBytes(sampleBytesMax))
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
 	}

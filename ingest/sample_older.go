@@ -10,7 +10,6 @@ import (
 	"slices"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
 	"nyala/offsets"
@@ -49,7 +48,7 @@ func (s *Sample) Extend(ctx context.Context, k Kafka, from func(partition int32,
 func (k Kafka) Starts(ctx context.Context, selected func(topic string) bool) (map[offsets.Source]int64, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	client, err := kgo.NewClient(k.clientOptions()...)
+	client, err := k.newClient()
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
 	}

@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
-	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
 	"nyala/internal/wait"
@@ -31,7 +30,7 @@ type ListedTopic struct {
 func (k Kafka) Topics(ctx context.Context, selected func(topic string) bool) (list []ListedTopic, _ error) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	client, err := kgo.NewClient(k.clientOptions()...)
+	client, err := k.newClient()
 	if err != nil {
 		return nil, fmt.Errorf("ingest: %w", err)
 	}

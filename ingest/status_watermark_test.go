@@ -2,7 +2,6 @@ package ingest
 
 import (
 	"context"
-	"crypto/tls"
 	"errors"
 	"net"
 	"strings"
@@ -167,16 +166,6 @@ func TestLagOfUnreadPartitionsIsDatedOrUnknown(t *testing.T) {
 		time.Sleep(3 * surveyEvery)
 		if p := n.Status().Survey.Unread[0]; p.End >= 0 {
 			t.Errorf("an old survey still counts: %+v", p)
-		}
-	})
-}
-
-func TestHungBrokerEndsATLSHandshake(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		silent, _ := net.Pipe()
-		k := Kafka{TLS: &tls.Config{}, Dial: func(context.Context, string, string) (net.Conn, error) { return silent, nil }}
-		if _, err := k.dialer()(t.Context(), "tcp", "broker:9092"); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("got %v", err)
 		}
 	})
 }

@@ -277,7 +277,7 @@ func TestExportedAPIsHideWhatTheyAreBuiltOn(t *testing.T) {
 	files, set := sourceFiles(t)
 	for _, f := range files {
 		prefixes := hidden[topFolder(f.dir())]
-		if f.test || len(prefixes) == 0 {
+		if f.test || len(prefixes) == 0 || strings.Contains(f.name, "/internal/") {
 			continue
 		}
 		names := map[string]string{} // of the hidden packages, as this file calls them

@@ -1,0 +1,48 @@
+package kafkaclient
+
+// Dialing a broker, with TLS.
+
+import (
+	"context"
+	"crypto/tls"
+	"fmt"
+	"net"
+	"time"
+)
+
+// dialTimeout also bounds a TLS handshake, which a hung broker never completes.
+const dialTimeout = 10 * time.Second
+
+// dial connects with Dial or the default dialer, and adds TLS.
+func (c Connection) dial(ctx context.Context, network, address string) (net.Conn, error) {
+	dial := c.Dial
+	if dial == nil {
+		dial = (&net.Dialer{Timeout: dialTimeout}).DialContext
+	}
+	if c.TLS == nil {
+		return dial(ctx, network, address)
+	}
+	config, err := c.TLS()
+	if err != nil {
+		return nil, err
+	}
+	conn, err := dial(ctx, network, address)
+	if err != nil {
+		return nil, err
+	}
+	config = config.Clone()
+	if config.ServerName == "" {
+		if config.ServerName, _, err = net.SplitHostPort(address); err != nil {
+			_ = conn.Close()
+			return nil, fmt.Errorf("ingest: broker address %s: %w", address, err)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, dialTimeout)
+	defer cancel()
+	secure := tls.Client(conn, config)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		_ = conn.Close()
+		return nil, fmt.Errorf("ingest: broker %s: tls: %w", address, err)
+	}
+	return secure, nil
+}
