@@ -17,7 +17,8 @@ const (
 	FirstRelease  = "9e26a73"
 	SecondRelease = "bf2ae78"
 	ThirdRelease  = "0fa6045f"
-	NewestRelease = "73880af0"
+	FourthRelease = "73880af0"
+	NewestRelease = "a2db8059"
 )
 
 // Build builds the current nyala in a directory.

@@ -244,7 +244,7 @@ func (r *trial) restore(saved []string) {
 // Every mix with the new binary is rejected, and loses nothing. All nodes stop, one by SIGKILL, and
 // start with the new binary. Then it upgrades a single node.
 func TestUpgradeFromOlderReleases(t *testing.T) {
-	for _, commit := range []string{FirstRelease, SecondRelease, ThirdRelease} {
+	for _, commit := range []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease} {
 		t.Run(commit, func(t *testing.T) {
 			r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, release(commit))
 			old, today, upgraded := r.cluster.Binary, build(t, r.dir), r.upgradedFromRunning()

@@ -13,7 +13,7 @@ import (
 )
 
 // oldRelease is the commit of 0.4.0, whose memory grows with its rows.
-const oldRelease = "73880af0"
+const oldRelease = acceptance.FourthRelease
 
 var (
 	partFlag   = flag.String("scale.part", "", "the parts to run at once, such as 1,6,baseline; the default is all in turn")
