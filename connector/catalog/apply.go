@@ -113,8 +113,12 @@ func (cmd CreateCheckpoints) apply(c *change) Result {
 		if r := c.checkStartOfSums(list[0].Source.Connector, starts); r.Err() != nil {
 			return r
 		}
+		c.beginGenerations(list[0].Source.Connector, unnamed(starts))
 	}
 	r := Result{Code: Unchanged, Values: make([]int64, len(list))}
+	if c.view().Supports(FeatureGenerations) {
+		r.Generation = c.view().Generation // an owner must not convert a record with an older view
+	}
 	for i, p := range list {
 		v, created := c.checkpoints.CreateIfAbsent(p.Source, p.Next)
 		r.Values[i] = v

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"nyala/offsets"
 	"nyala/store"
 )
 
@@ -38,6 +39,10 @@ func (c *Catalog) Saved() (view *Snapshot, connectors []SavedConnector) {
 	c.mu.Lock()
 	view, checkpoints := c.view.Load(), c.mu.checkpoints.Clone()
 	c.mu.Unlock()
+	return view, savedConnectors(view, checkpoints)
+}
+
+func savedConnectors(view *Snapshot, checkpoints *offsets.Checkpoints) (connectors []SavedConnector) {
 	for _, k := range view.Connectors {
 		saved := SavedConnector{Connector: *k}
 		for _, p := range positionsOf(checkpoints, k.Name) {
@@ -49,7 +54,7 @@ func (c *Catalog) Saved() (view *Snapshot, connectors []SavedConnector) {
 		}
 		connectors = append(connectors, saved)
 	}
-	return view, connectors
+	return connectors
 }
 
 // ReplaceSecrets replaces the secrets in all settings versions. If replace returns "", that version

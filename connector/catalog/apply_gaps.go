@@ -150,6 +150,7 @@ func (cmd StartSources) apply(c *change) Result {
 	}
 	next := *old
 	c.addStartGaps(&next, cmd.Gaps)
+	c.beginGenerations(old.Name, unnamed(cmd.At))
 	for _, p := range cmd.At {
 		c.checkpoints.CreateIfAbsent(p.source(old.Name), p.Next)
 	}

@@ -282,6 +282,7 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 	next.Name, next.FormerName, next.Retain, next.Writers = old.Name, old.FormerName, r.Spec.Retain, old.Writers
 	retired.Expire, next.Expire = Expiry{}, r.Spec.Expire
 	next.CountedTopics, next.LettersRecovered = old.CountedTopics, old.LettersRecovered
+	next.Generations = old.Generations
 	for _, k := range connectors {
 		retired.LoseConnector(k)
 	}

@@ -110,6 +110,8 @@ func (cmd BeginRestore) apply(c *change) Result {
 		return needsFeature("a backup with exports", featureExportRecords)
 	case !s.Supports(featureLineage) && slices.ContainsFunc(cmd.Tables, func(t Table) bool { return t.Lineage != "" }):
 		return needsFeature("the lineage of a table", featureLineage)
+	case !s.Supports(FeatureGenerations) && slices.ContainsFunc(cmd.Tables, func(t Table) bool { return len(t.Generations) > 0 }):
+		return needsFeature("a backup with the generations of logs", FeatureGenerations)
 	case !cmd.wellFormed():
 		return reject(Malformed, "backup %s: invalid tables, connectors or revision", cmd.Backup)
 	}
@@ -288,6 +290,7 @@ func (c *change) install(r *Restore) *Snapshot {
 		k.Desired, k.Since, k.Restored = Paused, c.now, true
 		c.withConnector(k)
 	}
+	c.adoptGenerations()
 	s.Restore = nil
 	return s
 }

@@ -102,6 +102,7 @@ func (cmd Seek) apply(c *change) Result {
 	next.Life = cmd.Version + 1
 	next.Ended = withEnded(old.Ended, c.endRun(old, cmd))
 	c.addStartGaps(&next, cmd.Gaps)
+	c.beginGenerations(old.Name, cmd.To)
 	before := positionsOf(c.checkpoints, old.Name)
 	c.checkpoints.Forget(old.Name)
 	for _, m := range cmd.To {

@@ -194,6 +194,7 @@ func (p *printer) table(t *Table) {
 	p.line("\ntable %d %s: schema version %d, replicas %d, buckets %d over %v, key %v", t.ID, t.Name, t.Schema.Version, t.Replicas,
 		t.rangeTablets(), names(t.Schema, t.Schema.Hash), names(t.Schema, t.Schema.Key))
 	p.line("  created %s, history %s, range %s", t.Created.text(), t.History, rangeText(t.Schema))
+	p.generations(t)
 	if t.Expire.IsSet() {
 		p.line("  rows expire %s, last as of %s", t.ExpiryText(), t.ExpiryPass.AsOf.text())
 	}

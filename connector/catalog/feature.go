@@ -74,6 +74,9 @@ const (
 	FeatureZones            Feature = "healing of racks, and as many catalog voters as replicas"
 )
 
+// FeatureGenerations: a key or version of offsets includes the generation of the record's log.
+const FeatureGenerations Feature = "generations of logs"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -132,6 +135,8 @@ var formatOfFeature = map[Feature]int{
 	FeatureQuorumSleep:      8,
 	FeaturePageSizes:        8,
 	FeatureZones:            8,
+
+	FeatureGenerations: 9,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

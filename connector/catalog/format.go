@@ -50,6 +50,7 @@ func (cmd RaiseFormat) apply(c *change) Result {
 	}
 	c.edit().Format = cmd.Format
 	c.setEachProvenance(func(t *Table) Provenance { return t.ProvenanceAt(old, c.now) })
+	c.adoptGenerations()
 	return c.done()
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"nyala/internal/generation"
 	"nyala/internal/mirror"
 	"nyala/internal/reserve"
 	"nyala/internal/wait"
@@ -157,6 +158,8 @@ type Table struct {
 	// that it has lost. LettersRecovered is the last recovery of the dead letters or their claims.
 	CountedTopics    []string `json:"countedTopics,omitempty"`
 	LettersRecovered Micros   `json:"lettersRecovered,omitempty"`
+	// Generations numbers the Kafka logs that have fed it, from format 9 on (generations.go).
+	Generations generation.Logs `json:"generations,omitempty"`
 	// Lineage is set in the old table of a rebuild and in a restored one, from format 7 on. Read it
 	// with LineageIn.
 	Lineage string `json:"lineage,omitempty"`

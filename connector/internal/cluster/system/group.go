@@ -212,6 +212,9 @@ func (s *Group) CreateCheckpoints(ctx context.Context, incarnation uint32, sourc
 	if err == nil && len(r.Values) != len(sources) {
 		err = fmt.Errorf("connector: the catalog returned %d checkpoints, want %d", len(r.Values), len(sources))
 	}
+	if err == nil {
+		_, err = s.Catalog.Await(ctx, r.Generation) // this view numbers the logs of the sources
+	}
 	return r.Values, err
 }
 

@@ -127,6 +127,11 @@ func (p *plan) adapt(cluster configs.Cluster, view *catalog.Snapshot) {
 	if name != "" {
 		d.Creators = nil // they would create the tables that were not requested
 	}
+	if view.Supports(catalog.FeatureGenerations) { // before findSecrets leaves a connector out
+		for i := range p.Tables {
+			p.Tables[i].Generations = p.Tables[i].AdoptedGenerations(p.Connectors)
+		}
+	}
 	for _, t := range p.Tables {
 		if t.SleepLedger != nil { // it stands for the ledgers of sleeping tablets, which are renamed as they are staged
 			for i, at := range t.SleepLedger.Offsets {

@@ -1,0 +1,120 @@
+package catalog
+
+// The generations of the Kafka logs that feed a table. Package generation explains them.
+
+import (
+	"slices"
+
+	"nyala/internal/generation"
+	"nyala/offsets"
+)
+
+// beginGenerations gives the next generation to each topic that is new to a connector's table. Every
+// command that starts a source calls it, so a source never has a checkpoint without a generation.
+func (c *change) beginGenerations(connector string, starts []Move) {
+	k, ok := c.view().Connector(connector)
+	if !ok {
+		return
+	}
+	deleted := func(id generation.TopicID) bool { return c.view().isDeleted(k.Table, id) }
+	c.changeGenerations(k.Table, func(logs generation.Logs) generation.Logs {
+		for _, m := range starts {
+			if logs.Has(m.Topic) {
+				continue
+			}
+			if m.Name == "" {
+				m.Name = k.topicName(m.Topic)
+			}
+			logs = logs.Trimmed(deleted).WithTopic(m.Topic, m.Name)
+		}
+		return logs
+	})
+}
+
+// unnamed returns positions as moves without the names of their topics.
+func unnamed(positions []Position) (moves []Move) {
+	for _, p := range positions {
+		moves = append(moves, Move{Position: p})
+	}
+	return moves
+}
+
+// renewOffsets begins a new generation for a partition's records from at.Next on, because Kafka has
+// truncated the log and reuses those offsets. The caller must restart the connector's owners.
+//
+// Call it before the checkpoints move. They show which connectors of the table have read the lost
+// records, and will share the generation.
+func (c *change) renewOffsets(table string, at Position) {
+	readers := 0
+	for _, k := range c.view().ConnectorsOf(table) {
+		if next, _ := c.checkpoints.Get(at.source(k.Name)); next > at.Next && !k.Removed {
+			readers++
+		}
+	}
+	c.changeGenerations(table, func(logs generation.Logs) generation.Logs {
+		return logs.Renewed(at.Topic, at.Partition, at.Next, readers)
+	})
+}
+
+// changeGenerations replaces the generations of a table, if the data format has them.
+func (c *change) changeGenerations(table string, changed func(generation.Logs) generation.Logs) {
+	t, ok := c.view().Table(table)
+	if !ok || !c.view().Supports(FeatureGenerations) {
+		return
+	}
+	next := *t
+	next.Generations = changed(t.Generations)
+	if !slices.Equal(next.Generations, t.Generations) {
+		c.withTable(&next)
+	}
+}
+
+// adoptGenerations puts the topics that were read under an older data format into generation 0, because
+// their rows have plain offsets. It runs when the format rises, and after a restore.
+func (c *change) adoptGenerations() {
+	if !c.view().Supports(FeatureGenerations) {
+		return
+	}
+	connectors := savedConnectors(c.view(), c.checkpoints)
+	for _, t := range slices.Clone(c.view().Tables) {
+		c.changeGenerations(t.Name, func(generation.Logs) generation.Logs { return t.AdoptedGenerations(connectors) })
+	}
+}
+
+// AdoptedGenerations returns the table's generations. If it has none, it is of an older data format or
+// has read nothing, and every topic that its connectors have read is in generation 0.
+func (t *Table) AdoptedGenerations(connectors []SavedConnector) (logs generation.Logs) {
+	if len(t.Generations) > 0 {
+		return t.Generations
+	}
+	for _, k := range connectors {
+		if k.Table != t.Name {
+			continue
+		}
+		for _, span := range k.Read {
+			logs = logs.WithFirst(span.Topic, k.topicName(span.Topic))
+		}
+	}
+	return logs
+}
+
+// topicName returns the name of a topic, or "" if the connector has not listed it.
+func (k *Connector) topicName(id offsets.TopicID) string {
+	if i, ok := k.findTopic(id); ok {
+		return k.Known[i].Name
+	}
+	return ""
+}
+
+// isDeleted reports whether a connector of a table has noted that Kafka deleted a topic.
+func (s *Snapshot) isDeleted(table string, id offsets.TopicID) bool {
+	return slices.ContainsFunc(s.ConnectorsOf(table), func(k *Connector) bool { return k.topic(id).Deleted })
+}
+
+// generations prints those of a table.
+func (p *printer) generations(t *Table) {
+	for _, l := range t.Generations {
+		p.line("  topic %s (%s) partition %d from offset %d: generation %d, and %d of its name",
+			offsets.TopicID(l.Topic), l.Name, l.Partition, l.From, l.InTable, l.InName)
+	}
+}
