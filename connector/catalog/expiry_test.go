@@ -14,7 +14,7 @@ func TestExpiryCommands(t *testing.T) {
 	spec := events("events", 1, 1)
 	e := Expiry{spec.Schema.Columns[spec.Schema.Range.Column].ID, time.Microsecond}
 	spec.Expire = e
-	r.want(Done, RaiseFormat{RollingFormat})
+	r.want(Done, RaiseFormat{7})
 	for _, c := range []Command{CreateTable{spec}, SetExpiry{}, NoteExpiry{}} {
 		r.want(NotReady, c)
 	}

@@ -7,7 +7,8 @@ package catalog
 // only a description, and is not stored.
 type Feature string
 
-// The features up to RollingFormat. Only Apply checks them, and what can run before a node is ready.
+// The features up to data format 7. Like all features up to RollingFormat, they are checked only by
+// Apply, and by what can write before a node is ready.
 const (
 	FeatureCompactions      Feature = "compactions"
 	FeatureManifestChanges  Feature = "manifest deltas"

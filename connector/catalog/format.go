@@ -23,9 +23,9 @@ const (
 	FirstFormat  = 1
 	NewestFormat = 9
 
-	// RollingFormat is the oldest format from which a rolling upgrade starts. Nodes of formats 6 and 7
-	// have the same handshake, so a node whose catalog is older also queries its peers for their format.
-	RollingFormat = 7
+	// RollingFormat is the oldest format from which a rolling upgrade starts. The handshake rejects a
+	// node that does not support it, so every peer understands the messages of that format.
+	RollingFormat = 8
 )
 
 // AwaitFormat waits until the catalog has at least a format, or until ctx is done.

@@ -198,7 +198,7 @@ func TestSpreadNeedsDiskSpace(t *testing.T) {
 
 func TestCatalogVotersFollowReplicas(t *testing.T) {
 	h := newHealed(t, 1, 0, 1, 1)
-	h.want(Done, RaiseFormat{RollingFormat})
+	h.want(Done, RaiseFormat{7})
 	h.want(Done, CreateTable{SystemTables(1)[0].WithDefaults()})
 	for _, step := range []struct {
 		command Command

@@ -150,19 +150,25 @@ func TestEverySettingIsVersionedOrDeclaredUnversioned(t *testing.T) {
 	})
 }
 
-// releasedSettings is what release 0.4.0 can read of the versioned text. Only a release extends
+// releasedSettings is what release 0.5.0 can read of the versioned text. Only a release extends
 // it.
 type releasedSettings struct {
 	Format, Write, Late, Where, Schema, Message, Rows string
 	Fields, Add, Constants, Past, Future, CloudEvents any
 	Rescue, Nested, Translated                        any
-	Edition, Decimals                                 any
+	Edition, Decimals, Source                         any
 
-	Rules    int
-	HBase    struct{ Table, Text any }
-	Envelope struct{ Like, Op, Row, Before, Key, Types, Table, Only, Upsert, Merge, Delete, Truncate, Skip any }
-	Times    map[string]struct{ Unit, Zone string }
-	CSV      struct {
+	Rules int
+	HBase struct {
+		Table, Text, Encoding, Unsigned, Qualifier any
+		RowKey                                     any `json:"row_key"`
+	}
+	Envelope struct {
+		Like, Op, Row, Before, Key, Types, Table, Only, Upsert, Merge, Delete, Truncate, Skip any
+		BeforePrefix                                                                          any `json:"before_prefix"`
+	}
+	Times map[string]struct{ Unit, Zone string }
+	CSV   struct {
 		Separator, Header, Names any
 		NullText                 any `json:"null_text"`
 		NoQuotes                 any `json:"no_quotes"`
@@ -179,14 +185,16 @@ type releasedSettings struct {
 	KeyFormat      any `json:"key_format"`
 	DroppedColumns any `json:"dropped_columns"`
 	LengthPrefixed any `json:"length_prefixed"`
+	OtherRescues   any `json:"other_rescues"`
+	TableHashes    any `json:"table_hashes"`
 }
 
-// A node of 0.4.0 rejects a key that it does not know, and takes an unknown write for upsert.
+// A node of 0.5.0 rejects a key that it does not know, and takes an unknown write for upsert.
 func TestSettingsThatTheLastReleaseCannotReadNeedNewerRules(t *testing.T) {
 	var all struct{ Connector configs.Connector }
 	check := func(what string) {
 		s := settingsOf(all.Connector)
-		text, err := s.text(decode.FourthRules)
+		text, err := s.text(decode.FifthRules)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -194,8 +202,8 @@ func TestSettingsThatTheLastReleaseCannotReadNeedNewerRules(t *testing.T) {
 		d := json.NewDecoder(strings.NewReader(text))
 		d.DisallowUnknownFields()
 		known := d.Decode(&old) == nil && slices.Contains([]string{"upsert", "insert", "changes", "merge"}, old.Write)
-		if newer := s.oldestRules() > decode.FourthRules; newer == known {
-			t.Errorf("%s: 0.4.0 can read it: %v; it needs newer rules: %v. See oldestRules", what, known, newer)
+		if newer := s.oldestRules() > decode.FifthRules; newer == known {
+			t.Errorf("%s: 0.5.0 can read it: %v; it needs newer rules: %v. See oldestRules", what, known, newer)
 		}
 	}
 	_, err := configs.Parse("n.yaml", []byte(goldenFile+"write: '?'"), nil, nil)

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"testing"
 
-	"nyala/connector/catalog"
 )
 
 func TestDeleteFilesFollowNewDeletions(t *testing.T) {
@@ -37,10 +36,6 @@ func TestDeleteFilesFollowNewDeletions(t *testing.T) {
 	n.clock.Add(20e6)
 	n.write(1, 2*old, 2*old+5)
 	wantNew("after unflushed deletions", 5)
-
-	n.view.Format = catalog.RollingFormat
-	n.clock.Add(1e6)
-	wantNew("during an upgrade", 2*old+5)
 
 	n.flush(1) // merges the runs
 	n.forgetAll()

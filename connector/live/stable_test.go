@@ -154,12 +154,6 @@ func TestSavedListingsThatAreNotUsed(t *testing.T) {
 		if names, _ := n.fs.List("engines"); len(names) > 0 {
 			t.Errorf("a load that began before a purge has saved %v", names)
 		}
-		n.opening = nil
-
-		n.view.Format = catalog.RollingFormat
-		if got := n.query("during an upgrade", 8, 4); len(got) > 0 {
-			t.Errorf("got %v, which the older nodes cannot generate", got)
-		}
 	})
 }
 

@@ -267,7 +267,7 @@ func TestUpgradeFromOlderReleases(t *testing.T) {
 	}
 }
 
-const wayOut = " is too old for a rolling upgrade, which needs data format 7: stop all nodes, then start them all with the new binary"
+const wayOut = " is too old for a rolling upgrade, which needs data format 8: stop all nodes, then start them all with the new binary"
 
 // startWith starts a node with a binary. Commands keep theirs.
 func (r *trial) startWith(p *Process, binary string) {

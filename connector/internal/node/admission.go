@@ -116,16 +116,13 @@ func (a *admission) checkReleases(ctx context.Context) error {
 	return peer.TooOld(old...)
 }
 
-// isTooOld queries a node for its format, because the handshake cannot tell format 6 from 7.
+// isTooOld reports whether the handshake rejects a node's release.
 func (a *admission) isTooOld(ctx context.Context, node string) (bool, error) {
 	_, err := a.raft.Probe(ctx, node)
 	if r, ok := errors.AsType[*raftlog.RejectedError](err); ok {
 		return r.Objection == raftlog.OlderRelease, nil
-	} else if err != nil {
-		return false, err
 	}
-	h, err := peer.Call[hello](ctx, a.raft, node, peer.MethodHello, nil)
-	return h.Format < catalog.RollingFormat, err
+	return false, err
 }
 
 // watchReleases stops this node if a release that is too old starts after it.

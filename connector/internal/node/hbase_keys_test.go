@@ -8,9 +8,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
-	"nyala/ingest/decode"
 )
 
 func newClusterWithKeys(t *testing.T, definition string) *hbaseCluster {
@@ -37,18 +35,8 @@ func TestPartsOfRowKeysHaveRangesAndRetention(t *testing.T) {
 }
 
 func TestRowKeysAreReadInOnlyOneWay(t *testing.T) {
-	plain := strings.Replace(clustertest.HBaseDefinition, "id, type: string", "id, type: int8", 1)
-	split := strings.Replace(plain, "format: hbase", "format: hbase, hbase: {row_key: [{column: id}]}", 1)
-	synctest.Test(t, func(t *testing.T) {
-		c := newClusterWithKeys(t, plain)
-		c.Rules["n1"], c.Formats["n1"] = decode.FourthRules, catalog.RollingFormat
-		c.StartAll()
-		defer c.StopAll()
-		c.AwaitRevision(1)
-		c.WantRejection(clustertest.Replacing(split), "hbase.row_key needs data format 8")
-		c.WantRejection(clustertest.Replacing(profilesDefinition), "merge needs data format 8")
-		oneNode{c.Cluster}.post("if=id=1", `{"id":1,"version":1}`, "need data format 8")
-	})
+	split := strings.NewReplacer("id, type: string", "id, type: int8",
+		"format: hbase", "format: hbase, hbase: {row_key: [{column: id}]}").Replace(clustertest.HBaseDefinition)
 	synctest.Test(t, func(t *testing.T) {
 		c := newClusterWithKeys(t, split)
 		c.StartAll()

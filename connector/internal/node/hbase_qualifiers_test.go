@@ -13,7 +13,6 @@ import (
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/job/replay"
 	"nyala/connector/internal/node"
-	"nyala/ingest/decode"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -171,14 +170,5 @@ func TestSettingsThatWouldMissFamilyDeletes(t *testing.T) {
 			request.Rebuild = true
 			c.WantRejection(request, "would no longer match the stored deletes")
 		}
-	})
-	synctest.Test(t, func(t *testing.T) {
-		c := newClusterWithKeys(t, clustertest.HBaseDefinition)
-		c.Rules["n1"], c.Formats["n1"] = decode.FourthRules, catalog.RollingFormat
-		c.StartAll()
-		defer c.StopAll()
-		c.AwaitRevision(1)
-		table, _, _ := strings.Cut(editedQualifiers("events", "other"), "connectors:")
-		c.WantRejection(clustertest.Adding(table), "data format 8")
 	})
 }

@@ -29,6 +29,7 @@ func TestNewerFormatIsNotDamage(t *testing.T) {
 	inCatalog := func(old, new string) func([]byte) []byte {
 		return func(b []byte) []byte {
 			b = bytes.Replace(b, []byte(old), []byte(new), 1)
+			le.PutUint32(b[44:], le.Uint32(b[44:])+uint32(len(new)-len(old))) // the length of the state
 			le.PutUint32(b[12:], sum(b[16:]))
 			return b
 		}

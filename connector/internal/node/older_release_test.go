@@ -1,7 +1,6 @@
 package node_test
 
 import (
-	"context"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
@@ -40,13 +39,12 @@ func listenAsFormat5(c *clustertest.Cluster, id string) (stop func()) {
 	return func() { listener.Close() }
 }
 
-// listenAsFormat6 has credentials without a format, and reports its format only when it is queried.
-func listenAsFormat6(c *clustertest.Cluster, id string) (stop func()) {
+// listenAsFormat7 has credentials without a format, like releases 0.3.0 and 0.4.0.
+func listenAsFormat7(c *clustertest.Cluster, id string) (stop func()) {
 	host := c.Net.Host(id + ":7401")
 	log, err := raftlog.Open(raftlog.Options{
 		Node: id, Incarnation: "1", Cluster: "test", FS: vfs.NewMem(), Dir: "wal", SegmentBytes: 64 << 10, Logger: c.Logger(),
 		Listener: host.Listen(), Dial: host.Dial, Address: func(node string) string { return node + ":7401" },
-		Requests: func(context.Context, string, uint8, []byte) ([]byte, error) { return []byte(`{"format":6}`), nil },
 	})
 	c.Must(err)
 	return func() { log.Close() }
@@ -67,16 +65,16 @@ func stoppedAtFormat(t *testing.T, format int) *clustertest.Cluster {
 	return c
 }
 
-// TestTooOldReleaseRejected: a node does not run together with one below data format 7, whichever
+// TestTooOldReleaseRejected: a node does not run together with one below data format 8, whichever
 // of them starts first, and says what to do. Once the format is raised, it is the old node that
 // stays out.
 func TestTooOldReleaseRejected(t *testing.T) {
 	t.Run("0.2.0", func(t *testing.T) { testTooOldRelease(t, 5, listenAsFormat5) })
-	t.Run("0.3.0", func(t *testing.T) { testTooOldRelease(t, 6, listenAsFormat6) })
+	t.Run("0.4.0", func(t *testing.T) { testTooOldRelease(t, 7, listenAsFormat7) })
 }
 
 func testTooOldRelease(t *testing.T, format int, listen func(*clustertest.Cluster, string) (stop func())) {
-	const want = "the nyala on n3 is too old for a rolling upgrade, which needs data format 7: stop all nodes, then start"
+	const want = "the nyala on n3 is too old for a rolling upgrade, which needs data format 8: stop all nodes, then start"
 	synctest.Test(t, func(t *testing.T) {
 		c := stoppedAtFormat(t, format)
 		defer c.StopAll()
@@ -112,7 +110,7 @@ func testTooOldRelease(t *testing.T, format int, listen func(*clustertest.Cluste
 	})
 }
 
-// formatWatcher fails the test if a node starts its work before its catalog has format 7.
+// formatWatcher fails the test if a node starts its work before its catalog has format 8.
 type formatWatcher struct{ t *testing.T }
 
 func (w formatWatcher) Reached(string, string) {}

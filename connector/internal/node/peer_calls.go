@@ -91,9 +91,4 @@ func (n *Node) openFile(group raftlog.GroupID, name string, off int64) (io.ReadC
 func (n *Node) awaitMemory(ctx context.Context) error { return n.Tablets.Budget().Await(ctx) }
 
 // formatMin is raftlog.Options.FormatMin. An older node would skip the entries that it cannot read.
-func (n *Node) formatMin() int {
-	if view := n.Catalog.Snapshot(); view.Supports(catalog.FeatureHandshakeFormat) {
-		return view.Format
-	}
-	return 0
-}
+func (n *Node) formatMin() int { return max(n.Catalog.Snapshot().Format, catalog.RollingFormat) }

@@ -92,28 +92,30 @@ func TestRacksSetLater(t *testing.T) {
 	})
 }
 
-// startWithThreeVoters starts five nodes with five replicas, and the catalog that release 0.4.0 creates.
+// startWithThreeVoters starts five nodes, of which three vote on the catalog. The table has five replicas.
 func startWithThreeVoters(t *testing.T) *clustertest.Cluster {
 	c := clustertest.New(t, 5, 5, 1)
-	c.Formats["n5"] = catalog.RollingFormat
+	c.Config.Cluster.Replicas = 3
 	c.StartAll()
 	c.AwaitHealthy("n1")
-	for _, id := range []string{"n4", "n5"} {
-		_, err := c.Nodes["n1"].System.Commit(t.Context(), catalog.RemoveReplica{Tablet: catalog.SystemTablet, Old: c.Nodes[id].Member()})
-		c.Must(err)
+	if got := catalogVoters(c); !slices.Equal(got, []string{"n1", "n2", "n3"}) {
+		t.Fatalf("got the voters %v", got)
 	}
-	c.AwaitThat("three nodes vote", func() bool { return len(catalogVoters(c)) == 3 })
-	c.AwaitHealthy("n1")
 	return c
 }
 
+// Up to data format 7, the catalog has three voters whatever cluster.replicas is.
 func TestUpgradeAddsCatalogVoters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startWithThreeVoters(t)
 		defer c.StopAll()
 		awaitTolerance(c, "n1", "any one node")
-		clear(c.Formats)
-		c.StartWith("n5", c.Disks["n5"])
+		for _, n := range c.Config.Cluster.Nodes {
+			c.Stop(n.ID)
+			c.EditCatalog(n.ID, func(s *catalog.Snapshot) { s.Format = 7 })
+		}
+		c.Config.Cluster.Replicas = 5
+		c.StartAll()
 		awaitTolerance(c, "n1", "any 2 nodes")
 		c.Kill("n1", 0)
 		c.Kill("n2", 0)

@@ -13,11 +13,10 @@ import (
 // rackedStatus has one tablet. Each node has a character in racks, - for none, and one in replicas:
 // v for a voter, l if it is leaving, f if it has failed, d if its node is down, q if that is
 // quarantined, and j for a joining one.
-func rackedStatus(racks, replicas string, format int) *clusterStatus {
+func rackedStatus(racks, replicas string) *clusterStatus {
 	table, tablet := &catalog.Table{ID: 1, TableSpec: catalog.TableSpec{Name: "events"}}, &catalog.Tablet{ID: 7, Table: 1}
 	s := &clusterStatus{view: &catalog.Snapshot{Tables: []*catalog.Table{table}, Tablets: []*catalog.Tablet{tablet}}}
 	s.view.Cluster.ID, s.nodes.Said = "c0ffee", map[string]api.Local{}
-	s.view.Format = format
 	for i, kind := range replicas {
 		n := &catalog.Node{Name: fmt.Sprint("n", i+1), Rack: strings.Trim(racks[i:i+1], "-")}
 		report := api.Local{Node: api.Node{State: api.StateUp}, Replicas: map[string]api.Replica{"7": {State: api.ReplicaRunning}}}
@@ -62,7 +61,7 @@ func TestTolerance(t *testing.T) {
 		{"aabbc", "vvvvd", "any one node" + noZone, ""},
 		{"abcde", "vvvvv", "any 2 zones", ""},
 	} {
-		s, code := rackedStatus(c.racks, c.replicas, catalog.NewestFormat), ""
+		s, code := rackedStatus(c.racks, c.replicas), ""
 		for _, p := range s.Problems {
 			code += p.Code
 		}
@@ -70,10 +69,7 @@ func TestTolerance(t *testing.T) {
 			t.Errorf("%+v: got %+v and %+v", c, s.CanLose, s.Problems)
 		}
 	}
-	if s := rackedStatus("aabc", "vvv-", catalog.RollingFormat); !s.Healthy || len(s.Warnings) != 1 {
-		t.Errorf("during an upgrade: got %+v, want a note", s.Problems)
-	}
-	if s := rackedStatus("abc", "ddd", catalog.NewestFormat); s.CanLose != nil {
+	if s := rackedStatus("abc", "ddd"); s.CanLose != nil {
 		t.Errorf("without a leader: got %+v", s.CanLose)
 	}
 }

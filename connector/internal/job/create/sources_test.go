@@ -117,34 +117,41 @@ func TestRemedyOfANewKey(t *testing.T) {
 	})
 }
 
-// startPreviousRelease starts a node that reads Maxwell's events without checking their source.
-func startPreviousRelease(t *testing.T) world {
-	w := world{clustertest.NewOf(t, 1, 1, 1, head+maxwell, kfake.NumBrokers(1), kfake.Ports(9092))}
-	w.Rules["n1"], w.Formats["n1"] = decode.FourthRules, catalog.RollingFormat
+// createdWithoutSource is the table that release 0.4.0 creates for Maxwell's topic db.
+const createdWithoutSource = `tables: [{name: db, created_from: db, primary_key: [id], hash: {buckets: 1},
+  columns: [{name: id, type: int64}, {name: "n", type: int64, nullable: true}]}]
+`
+
+// startWithFourthRules starts a node that reads Maxwell's events as release 0.4.0 does, without
+// checking their source.
+func startWithFourthRules(t *testing.T) world {
+	w := world{clustertest.NewOf(t, 1, 1, 1, head+createdWithoutSource+maxwell, kfake.NumBrokers(1), kfake.Ports(9092))}
+	w.Rules["n1"] = decode.FourthRules
 	w.StartAll()
 	return w
 }
 
-func TestTablesOfThePreviousReleaseAreGuarded(t *testing.T) {
+// upgradeFromFormat7 restarts that node with the newest rules, and the catalog that 0.4.0 leaves.
+func (w world) upgradeFromFormat7() {
+	w.Stop("n1")
+	w.EditCatalog("n1", func(s *catalog.Snapshot) {
+		s.Format, s.Watches, s.FirstEvents = 7, nil, nil
+	})
+	clear(w.Rules)
+	w.Start("n1")
+	time.Sleep(aRound)
+}
+
+func TestTablesOfAnOlderReleaseAreGuarded(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := startPreviousRelease(t)
+		w := startWithFourthRules(t)
 		defer w.StopAll()
 		w.ProduceTo("db", inserts("t", 1)...)
 		w.AwaitRowCount("n1", "db", 1)
 		w.ProduceTo("db", clustertest.MaxwellInsert("t", 0, 1, "id", "n"), clustertest.MaxwellInsert("t", 1, 1, "id", "n"))
 		w.AwaitRowCount("n1", "db", 2)
-		declared := strings.Replace(w.pull(), "    columns:", "    source: {table: shop.t}\n    columns:", 1)
-		w.WantRejection(clustertest.Replacing(declared), "finish the upgrade")
-		paged := strings.Replace(w.pull(), "    columns:", "    page_size: large\n    columns:", 1)
-		w.WantRejection(clustertest.Replacing(paged), "page_size needs data format 8")
-		expiring := "tables: [{name: days, columns: [{name: d, type: date}], primary_key: [d], expire: {column: d, after: 1d}}]"
-		w.WantRejection(clustertest.Adding(expiring), "expire needs data format 8")
-
-		clear(w.Rules)
-		clear(w.Formats)
-		w.restart("n1")
-		time.Sleep(aRound)
+		w.upgradeFromFormat7()
 		w.wantUnfollowed("db")
 		w.AwaitStatusText(false, "rows may be merged")
 		w.acknowledge("all.db")
@@ -159,16 +166,13 @@ func TestTablesOfThePreviousReleaseAreGuarded(t *testing.T) {
 func TestUpgradeTiesNoCombinedTableToOneSource(t *testing.T) {
 	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
-		w := startPreviousRelease(t)
+		w := startWithFourthRules(t)
 		defer w.StopAll()
 		w.ProduceTo("db", inserts("t", 1)...)
 		w.AwaitRowCount("n1", "db", 1)
 		w.ProduceTo("db", inserts("u", 2500)...)
 		w.AwaitRowCount("n1", "db", 2500)
-		clear(w.Rules)
-		clear(w.Formats)
-		w.restart("n1")
-		time.Sleep(aRound)
+		w.upgradeFromFormat7()
 		w.ProduceTo("db", clustertest.MaxwellInsert("t", -1, 0, "id"))
 		w.AwaitRowCount("n1", "db", 2501)
 		w.AwaitStatusText(false, "a second source table")
