@@ -103,7 +103,6 @@ func encodeStatus(s status, text string) []byte {
 	return encodeError(s, errors.New(text))
 }
 
-// encodeError needs no data format, because release 0.4.0 ignores what follows the text.
 func encodeError(s status, err error) []byte {
 	var e encoder
 	e.u8(uint8(s))
@@ -114,9 +113,6 @@ func encodeError(s status, err error) []byte {
 
 func decodeError(d *decoder) error {
 	text, code := d.string(), d.string()
-	if d.err != nil {
-		code = codes.OfReleasedError(text)
-	}
 	if code == "" {
 		return errors.New(text)
 	}

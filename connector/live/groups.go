@@ -47,7 +47,7 @@ type group []page
 // since then, and all others.
 func (p *present) divide(at int64) (groups []group, others []catalog.TabletID) {
 	then := p.Table.AsOf(at)
-	if p.Table.Schema.Range == nil || !p.View.Supports(catalog.FeatureStableManifests) {
+	if p.Table.Schema.Range == nil {
 		return nil, read.AllTablets(then)
 	}
 	for _, dropped := range then.Partitions[:len(then.Partitions)-len(p.Table.Partitions)] {

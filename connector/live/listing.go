@@ -38,7 +38,7 @@ type listingRequest struct {
 type listing struct {
 	RowSets, Runs, Deletes []iceberg.File
 	Positions              []store.Position
-	Horizon                int64 // earlier instants cannot be listed; 0 from release 0.4.0
+	Horizon                int64 // earlier instants cannot be listed
 }
 
 // bytes returns the approximate memory size of l.
@@ -134,7 +134,7 @@ func (s *Server) listHere(ctx context.Context, q listingRequest) (*listing, erro
 	}
 	s.tablets.KeepFiles(table.Name, keptFor+keepEvery)
 	least := deletesMin
-	if q.Closed != 0 || !s.reader.Node.Catalog().Supports(catalog.FeatureStableManifests) {
+	if q.Closed != 0 {
 		least = math.MaxInt
 	}
 	parts, err := tablet.Parts(at)

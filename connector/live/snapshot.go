@@ -49,7 +49,7 @@ func (s *Server) settle(ctx context.Context, table string, byDay bool) (p *prese
 		return nil, err
 	}
 	p.Table, _ = p.View.Table(table) // includes dropped ranges, whose visibility depends on the instant
-	p.byDay = byDay && p.Table.Schema.Range != nil && p.View.Supports(catalog.FeatureStableManifests)
+	p.byDay = byDay && p.Table.Schema.Range != nil
 	p.bucket = bucketOf(p.View.Cluster)
 	if s.Clock != nil {
 		p.ahead = p.Timestamp - s.Clock.TimeOf(p.Timestamp)

@@ -187,7 +187,6 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 			r.Member.Node, diskTimeout)
 	}
 	repeatSince(w, q)
-	w.Header().Set(keysHeader, "true")
 	if scan.aggregation != nil {
 		return r.writePartial(w, s, scan)
 	} else if scan.limit > 0 { // the other node filters none of these rows

@@ -13,9 +13,6 @@ import (
 	"nyala/connector/web"
 )
 
-// keysHeader confirms that a node has applied keys=. Release 0.4.0 requires it of its peers.
-const keysHeader = "Nyala-Keys"
-
 // tabletOf returns the tablet for a key, or false if the table has no range for it.
 func tabletOf(t *catalog.Table, key *query.Key) (catalog.TabletID, bool) {
 	p, ok := t.Partition(key.Range)

@@ -52,13 +52,10 @@ func (q *request) parseClause(r *http.Request, conditions []string, returning bo
 }
 
 // bindClause checks the request's clause against its table and rows.
-func (q *request) bindClause(view *catalog.Snapshot, s *schema.Schema, b *body, now time.Time) error {
+func (q *request) bindClause(s *schema.Schema, b *body, now time.Time) error {
 	switch rows := b.rows.Rows(); {
 	case q.clause == batch.Clause{}:
 		return nil
-	case !view.Supports(catalog.FeatureMergeRules):
-		return web.Errorf(http.StatusServiceUnavailable, "not_ready",
-			"if and returning need data format %d: finish the upgrade of all nodes", catalog.FeatureMergeRules.Format())
 	case q.clause.Returning && s.CellVersionsColumn() >= 0:
 		return web.BadRequest("returning does not work in a table with cell_versions: get the rows at the write's timestamp")
 	case q.clause.Returning && rows > returnedRowsMax:

@@ -17,9 +17,6 @@ import (
 // hash hashes the rows, which have the schema s. Values that are hashes stay as they are, so a row
 // that was read from the table can be written back.
 func (b *body) hash(view *catalog.Snapshot, table string, s *schema.Schema, op batch.Op) error {
-	if !view.Supports(catalog.FeatureHashedWrites) { // a retry on another node must have the same rows
-		return nil
-	}
 	for _, k := range hashingConnectors(view, table) {
 		settings, err := control.ParseSettings(k.InForce().Settings)
 		if err == nil {

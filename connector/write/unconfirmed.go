@@ -30,7 +30,7 @@ func (s *Server) localBasis(q *request) *basis {
 		return nil
 	}
 	view := s.View()
-	if view == nil || !view.Supports(catalog.FeatureFewerRoundTrips) {
+	if view == nil {
 		return nil
 	}
 	t, err := userTable(view, q.table)
@@ -127,8 +127,7 @@ func (s *Server) put(ctx context.Context, on *basis, w *ingest.TableWriter, rows
 
 // requestLease lets later puts start from their nodes' views. One put at a time waits for it.
 func (s *Server) requestLease(ctx context.Context, on *basis) {
-	if s.View == nil || !on.view.Supports(catalog.FeatureFewerRoundTrips) ||
-		!on.table.Lease.MayGrant(catalog.Micros(s.Now().UnixMicro())) {
+	if s.View == nil || !on.table.Lease.MayGrant(catalog.Micros(s.Now().UnixMicro())) {
 		return
 	}
 	if !s.leasing.CompareAndSwap(false, true) {

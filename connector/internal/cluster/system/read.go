@@ -24,7 +24,7 @@ func (s *Group) ReadIndex(ctx context.Context, at int64, tablets []catalog.Table
 			group = ID
 		}
 		reads[i] = raftlog.Read{Group: group, Leader: s.LikelyLeader(catalog.TabletID(group)), Untimed: id == catalog.CurrentView,
-			Parallel: view.Supports(catalog.FeatureFewerRoundTrips)}
+			Parallel: true}
 	}
 	log.ReadIndex(ctx, at, reads)
 	for i, read := range reads {

@@ -13,7 +13,7 @@ import (
 // CommitUrgent is Commit for a command that a client waits for. One of three voters applies such a
 // command a round trip before the leader's response arrives (raftlog.Expediter), and returns then.
 func (s *Group) CommitUrgent(ctx context.Context, c catalog.Command) (*catalog.Snapshot, error) {
-	if s.Leads() || !s.Catalog.Snapshot().Supports(catalog.FeatureFewerRoundTrips) {
+	if s.Leads() {
 		return s.Commit(ctx, c)
 	}
 	ctx, cancel := context.WithCancel(ctx)
