@@ -55,7 +55,7 @@ func (s *Sleepers) sleep(ctx context.Context, view *catalog.Snapshot, rested []l
 	ctx, cancel := context.WithTimeout(ctx, s.Node.LogTimeout()) // a node that is down may have used up the previous one
 	defer cancel()
 	each(rested, func(l led) {
-		command, ok := l.planSleep(view, phases[l.ID])
+		command, ok := l.planSleep(phases[l.ID])
 		if !ok {
 			return
 		}
@@ -74,7 +74,7 @@ func (s *Sleepers) sleep(ctx context.Context, view *catalog.Snapshot, rested []l
 }
 
 // planSleep returns the command without the tablet's statistics, or false if it stays awake.
-func (l led) planSleep(view *catalog.Snapshot, phases map[string]replicaPhase) (c catalog.Sleep, ok bool) {
+func (l led) planSleep(phases map[string]replicaPhase) (c catalog.Sleep, ok bool) {
 	c = catalog.Sleep{Tablet: l.ID, Wakes: l.wakes, Ahead: l.ahead, Content: catalog.Content{Closed: l.closed}}
 	urgent, caughtUp := l.due || l.evictable, false
 	for _, r := range l.Replicas {
@@ -95,7 +95,7 @@ func (l led) planSleep(view *catalog.Snapshot, phases map[string]replicaPhase) (
 	if len(c.Rested) == len(l.Replicas) {
 		c.Rested = nil
 	}
-	return c, c.Rested == nil && !c.Content.Uncompacted || view.Supports(catalog.FeatureQuorumSleep)
+	return c, true
 }
 
 // queryPhases returns the phase of each replica, by tablet and node.

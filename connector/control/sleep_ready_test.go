@@ -28,15 +28,9 @@ func TestWhatASleepWaitsFor(t *testing.T) {
 		"an endless flush before a drop": {led{due: true, closedFor: flushTimeout}, done, phaseFlushing, true},
 	} {
 		c.Tablet = tablet
-		view, phases := &catalog.Snapshot{}, map[string]replicaPhase{"a": done, "b": c.b, "c": c.c}
-		view.Format = catalog.FeatureQuorumSleep.Format()
-		got, ok := c.planSleep(view, phases)
+		got, ok := c.planSleep(map[string]replicaPhase{"a": done, "b": c.b, "c": c.c})
 		if ok != c.sleeps || ok && (got.Content.Uncompacted != (c.c == phaseRested) || (len(got.Rested) == 2) != (c.c < phaseRested)) {
 			t.Errorf("%s: got %+v, %v", name, got, ok)
-		}
-		view.Format--
-		if _, ok := c.planSleep(view, phases); ok != (c.c == done) {
-			t.Errorf("%s, during an upgrade: got %v", name, ok)
 		}
 	}
 }

@@ -6,7 +6,6 @@ package node
 import (
 	"context"
 	"fmt"
-	"slices"
 	"time"
 
 	"nyala/connector/catalog"
@@ -42,8 +41,7 @@ func (r *router) closing(view *catalog.Snapshot, t *catalog.Table, at catalog.Ti
 		if !ok || tablet.Asleep != nil {
 			continue
 		}
-		missing := slices.ContainsFunc(tablet.Replicas, func(r catalog.Replica) bool { return !reachable(r.Member) })
-		if !tablet.HasQuorum(reachable) || missing && !view.Supports(catalog.FeatureQuorumSleep) {
+		if !tablet.HasQuorum(reachable) {
 			return false
 		}
 	}

@@ -90,8 +90,6 @@ func (s *clusterStatus) whyAwake(t api.Tablet) (why, remedy string) {
 		return "may have rows beyond the checkpoints", letConnectorsRun
 	case known && leader.PurgeDue != 0:
 		return "may have to finish a purge", "see what the purge on " + t.Leader + " waits for"
-	case !s.view.Supports(catalog.FeatureQuorumSleep):
-		return "needs all its replicas and compactions in this data format", "start all nodes, and finish their upgrade"
 	}
 	return "still receives rows, or has some that are unflushed or beyond the checkpoints",
 		"stop the writes to that range, check the disks, and " + letConnectorsRun

@@ -26,7 +26,6 @@ func TestOverdueRetentionNamesItsCause(t *testing.T) {
 		},
 		"on n1: disk full":     func() { s.nodes.Said["n1"].Replicas["2"] = api.Replica{Node: "n1", Leader: true, Reason: "disk full"} },
 		"finish a purge":       func() { s.view.Nodes = []*catalog.Node{{Name: "n1", PurgeDue: 1}} },
-		"finish their upgrade": func() { s.view.Format-- },
 		"still receives rows":  func() {},
 		"may have rows beyond": func() { tablet.Asleep, table.SleepLedger = &catalog.Content{}, &catalog.SleepLedger{} },
 		"has not dropped it":   func() { tablet.Asleep = &catalog.Content{} },
@@ -37,7 +36,7 @@ func TestOverdueRetentionNamesItsCause(t *testing.T) {
 		table.Schema.Range = &schema.Range{Every: day}
 		tablet = &catalog.Tablet{ID: 2, Table: 1, Replicas: []catalog.Replica{{Member: catalog.Member{Node: "n1"}, Voter: true}}}
 		s = &clusterStatus{view: &catalog.Snapshot{}, times: catalog.TimesAt(5 * day)}
-		s.view.Format = catalog.FeatureQuorumSleep.Format()
+		s.view.Format = catalog.NewestFormat
 		s.view.Tables, s.view.Tablets = []*catalog.Table{table}, []*catalog.Tablet{tablet}
 		s.Tables, s.wanted.Tables = []api.Table{{Name: "t"}}, []catalog.TableSpec{{Name: "t"}}
 		s.nodes.Said = map[string]api.Local{"n1": {Replicas: map[string]api.Replica{"2": {State: api.ReplicaRunning, Leader: true}}}}

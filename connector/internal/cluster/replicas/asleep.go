@@ -195,7 +195,7 @@ type restedRequest struct {
 
 // restedAnswer is the wire format of control.Readiness.
 type restedAnswer struct {
-	Rested    []uint64 `json:"rested,omitempty"` // needs catalog.FeatureQuorumSleep
+	Rested    []uint64 `json:"rested"`
 	Compacted []uint64 `json:"closed"`
 }
 
@@ -214,9 +214,6 @@ func (r *Set) ServeRested(_ context.Context, q restedRequest) (restedAnswer, err
 			}
 		}
 	}
-	if !r.catalog.Snapshot().Supports(catalog.FeatureQuorumSleep) {
-		a.Rested = nil
-	}
 	return a, nil
 }
 
@@ -227,9 +224,6 @@ func (r *Set) Readiness(ctx context.Context, node string, ids []catalog.TabletID
 		a, err = r.ServeRested(ctx, restedRequest{ids})
 	} else {
 		a, err = peer.Call[restedAnswer](ctx, r.Log, node, peer.MethodRested, restedRequest{ids})
-	}
-	if a.Rested == nil {
-		a.Rested = a.Compacted
 	}
 	if err == nil && (len(a.Compacted) != len(ids) || len(a.Rested) != len(ids)) {
 		err = errors.New("response has the wrong length")
