@@ -376,7 +376,7 @@ type Local struct {
 	IgnoredWrites map[string]int64 `json:"ignored_writes,omitempty"` // by table
 	Tableless     []Tableless      `json:"tableless,omitempty"`      // set by the node that leads the catalog
 
-	HasCodes    bool              `json:"has_codes,omitempty"`    // false from release 0.4.0, which sends only sentences
+	HasCodes    bool              `json:"has_codes,omitempty"`    // release 0.5.0 ignores the codes of a node without it
 	FailingWork map[string]string `json:"failing_work,omitempty"` // by element of Failing: its kind of work, if it has one
 	Blocked     []BlockedRepair   `json:"blocked,omitempty"`      // Healing.Waits with their causes
 }

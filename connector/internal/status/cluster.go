@@ -111,9 +111,6 @@ func (n *Cluster) query(ctx context.Context, name string, brief bool) (l api.Loc
 	if l.Node.ID != name { // the http address has no handshake, and IP addresses are reused
 		return l, fmt.Errorf("node %s answers at its address %s", l.Node.ID, c.ClientAddress())
 	}
-	if !l.HasCodes {
-		addCodes(&l)
-	}
 	return l, nil
 }
 

@@ -117,9 +117,7 @@ func (s *clusterStatus) noteSplits(fingerprints func(api.Local) map[string]strin
 			maps.Copy(all, parts)
 		}
 	}
-	if s.view.Supports(catalog.FeatureAddedNodes) { // the files need only seeds
-		delete(all, "cluster.nodes")
-	}
+	delete(all, "cluster.nodes") // the files need only seeds
 	splits := map[string][]string{}
 	for _, part := range slices.Sorted(maps.Keys(all)) {
 		groups := map[string][]string{}

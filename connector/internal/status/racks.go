@@ -42,13 +42,9 @@ func (s *clusterStatus) reportRacks() {
 		}
 	}
 	if avoidable.racks != nil {
-		f := finding{cause: cause{causeRacks, codes.RackQuorum}, code: codes.RackQuorum, text: avoidable.String(),
+		s.report(finding{cause: cause{causeRacks, codes.RackQuorum}, code: codes.RackQuorum, text: avoidable.String(),
 			because: anyOf(causeNoQuorum, causeNodeDown),
-			remedy:  "wait: replicas move to the other racks while the nodes there are up and have disk space"}
-		if !s.view.Supports(catalog.FeatureZones) { // an older leader moves nothing, and a rolling upgrade waits for health
-			f.severity, f.remedy = api.SeverityOK, "finish the upgrade: replicas then move to the other racks"
-		}
-		s.report(f)
+			remedy:  "wait: replicas move to the other racks while the nodes there are up and have disk space"})
 	}
 	if forced.racks != nil {
 		s.report(finding{cause: cause{causeRacks, codes.TooFewRacks}, code: codes.TooFewRacks, severity: api.SeverityOK,

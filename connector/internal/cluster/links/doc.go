@@ -20,5 +20,4 @@
 // # Wire format
 //
 // A report is a JSON object that maps the sender, and the nodes that it relays, to their rows.
-// Releases up to data format 7 send none, and are left out of the matrix.
 package links

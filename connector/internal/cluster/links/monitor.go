@@ -152,7 +152,6 @@ func (m *Monitor) evaluate(ctx context.Context) {
 	all[m.Node] = own
 	e := m.gather(all, snapshot)
 	v := &View{self: m.Node, matrix: all, unreached: m.longUnreached(all), verdicts: judge(e)}
-	v.upgrading = !snapshot.Supports(catalog.FeatureHandshakeFormat)
 	m.holdQuarantine(v, before)
 	own.Level = v.Own().Level
 	all[m.Node] = own

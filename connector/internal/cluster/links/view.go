@@ -13,7 +13,6 @@ type View struct {
 	matrix    matrix
 	unreached []string
 	verdicts  verdicts
-	upgrading bool // a node without a row may run an older release
 }
 
 // Own returns the verdict on this node.
@@ -47,7 +46,7 @@ func (v *View) Relay(to string) string {
 // a verdict: a node that has just started gets nothing until the others reach it.
 func (v *View) MayLead(node string, voters []string) bool {
 	if !v.Alive(node) {
-		return v.upgrading
+		return false
 	}
 	for other := range v.matrix {
 		if v.Level(other) < Unlinked && !v.linked(node, other) {

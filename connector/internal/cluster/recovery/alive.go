@@ -143,7 +143,7 @@ func (s *search) querySurvivors(ctx context.Context) {
 		if heard := reports[node].Hears; heard != nil {
 			s.heard[node] = heard
 		} else {
-			s.unchecked = append(s.unchecked, "whom "+node+" hears, because it runs an older release or did not respond")
+			s.unchecked = append(s.unchecked, "whom "+node+" hears, because it did not respond")
 		}
 	}
 }

@@ -70,9 +70,9 @@ type replicaState struct {
 	Term   uint64                  `json:"term"`
 	Ledger []catalog.Checkpoint    `json:"ledger,omitempty"` // of a tablet, which has all its records below these offsets
 	Floors []offsets.SettingsFloor `json:"floors,omitempty"`
-	Last   catalog.Micros          `json:"last,omitempty"` // a tablet has all rows up to this timestamp; 0 from release 0.4.0
+	Last   catalog.Micros          `json:"last,omitempty"` // a tablet has all rows up to this timestamp
 
-	Members []catalog.Replica `json:"members,omitempty"` // as its log has them; nil from release 0.4.0, or if it is stopped
+	Members []catalog.Replica `json:"members,omitempty"` // as its log has them; nil if it is stopped
 }
 
 // nodeState is a node's response to peer.MethodReplicaState.
@@ -81,7 +81,7 @@ type nodeState struct {
 	System  replicaState                      `json:"system"`
 	Tablets map[catalog.TabletID]replicaState `json:"tablets"` // those that run on the node, or missed a sleep
 	Next    catalog.TabletID                  `json:"next"`    // higher than every tablet that the node has data of
-	Hears   []catalog.Member                  `json:"hears"`   // nil from release 0.4.0
+	Hears   []catalog.Member                  `json:"hears"`
 }
 
 // ServeReplicaState handles peer.MethodReplicaState.
