@@ -19,7 +19,7 @@ import (
 type Target struct {
 	Source string // its source table
 	Name   string // "" means that it is named after the topic
-	// Undeclared omits the table's source, which the previous release cannot read.
+	// Undeclared omits the table's source, which releases before 0.5.0 cannot read.
 	Undeclared bool
 }
 

@@ -147,7 +147,7 @@ func (s *Server) prepare(ctx context.Context, table string, o Options) (*Run, er
 // run responds with a verification. It restarts if records keep columns that o does not list.
 func (s *Server) run(ctx context.Context, out *eventStream, table string, o Options) error {
 	w := out.w
-	o.audits = s.Reader.Node.Catalog().Supports(catalog.FeatureSourceTables)
+	o.audits = true
 	o.Progress = out.progress
 	o.FS, o.Dir, o.diskPercent = s.FS, s.Dir, s.DiskPercent
 	run, err := s.prepare(ctx, table, o)

@@ -4,7 +4,6 @@ package node
 
 import (
 	"context"
-	"errors"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
@@ -34,9 +33,6 @@ func (m mirrors) Lacks(n mirror.Note) bool {
 
 // Record implements ingest.Mirrors.
 func (m mirrors) Record(ctx context.Context, n mirror.Note) error {
-	if !m.system.Catalog.Snapshot().Supports(catalog.FeatureSourceTables) {
-		return errors.New("finish the upgrade of all nodes")
-	}
 	_, err := m.commit(ctx, catalog.NoteSource{Connector: m.connector.Name, Incarnation: m.incarnation, Created: m.created(), Note: n})
 	return err
 }

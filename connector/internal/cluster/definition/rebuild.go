@@ -104,10 +104,6 @@ func (s *Server) checkRebuild(ctx context.Context, c *catalog.BeginRebuild, next
 		return nil, no
 	}
 	notes, no = s.CheckCopy(ctx, c, next, view)
-	if c.Rescued != nil && !view.Supports(catalog.FeatureRescuedMoves) {
-		no = append(no, reject([]string{"tables", c.Spec.Name}, "finish the upgrade of all nodes",
-			"table %s cannot be rebuilt yet, because an older node would move other rescued values", c.Spec.Name))
-	}
 	return append(rebuildWarnings(c, view), notes...), no
 }
 

@@ -53,7 +53,7 @@ func rebuildCost(c *catalog.BeginRebuild, view *catalog.Snapshot, nodes control.
 		return []string{"the space and time that it needs are unknown, because no replica reports the size of some tablets"}, err
 	}
 	atOnce := 1 // each replica of a row costs about as much as its copying
-	if view.Supports(catalog.FeatureRebuildShares) && len(t.Partitions) > 0 {
+	if len(t.Partitions) > 0 {
 		atOnce = max(1, min(len(nodes.Names)/c.Spec.Replicas, len(t.Partitions)*len(t.Partitions[0].Tablets)))
 	}
 	seconds := 1 + max(rows/copyRowsPerSecond, bytes/copyBytesPerSecond)/int64(atOnce)

@@ -64,7 +64,6 @@ func (r *round) inferTable(ctx context.Context, kafka ingest.Kafka, in input, s 
 	}
 	err = errAllSkipped
 	for _, target := range targets {
-		target.Undeclared = !r.view.Supports(catalog.FeatureSourceTables)
 		if slices.Contains(r.k.SkipTables, target.Name) || r.taken(target.Name) {
 			continue
 		}
@@ -89,7 +88,7 @@ func (r *round) firstSeen(in input) map[int32]int64 {
 // watch records where the matching topics start, once for each pattern.
 func (r *round) watch(ctx context.Context, kafka ingest.Kafka) error {
 	former := r.view.WatchOf(r.k.Name).Pattern
-	if former == r.k.TopicsRegex || !r.view.Supports(catalog.FeatureSourceTables) {
+	if former == r.k.TopicsRegex {
 		return nil
 	}
 	matches := func(pattern, topic string) bool {

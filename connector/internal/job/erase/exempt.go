@@ -17,7 +17,7 @@ const searchedKeys = 256 // for each call, which must end within peer.CallLimit
 // narrows reports whether the purge may still exempt files of this tablet. The system tables are
 // small, and a dead letter may match in ways that only its live row shows, so they exempt none.
 func (d *tabletDelete) narrows() bool {
-	return d.narrow && d.selection == d.selected.rows && (d.exempt == nil || len(d.exempt.RowSets) > 0)
+	return d.Purge && d.selection == d.selected.rows && (d.exempt == nil || len(d.exempt.RowSets) > 0)
 }
 
 // searchFiles takes the files with any version of these keys out of the exemption. If no replica
@@ -62,7 +62,7 @@ func (d *tabletDelete) searchFilesOfDead(ctx context.Context) error {
 // scope returns the tablets whose range and bucket allow for selected rows, or nil for all. It includes
 // those in which the search found none, because files that they no longer use may have some.
 func (r *run) scope(t *catalog.Table, of *selection) *catalog.PurgeScope {
-	if !r.narrow {
+	if !r.Purge {
 		return nil
 	}
 	return &catalog.PurgeScope{Tablets: append(read.Candidates(t, of.plan), droppedTablets(t)...)}

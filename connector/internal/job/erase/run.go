@@ -31,7 +31,6 @@ type run struct {
 	*Server
 	*request
 	selected    selections
-	narrow      bool // it is a purge, and the cluster lets it exempt tablets and files
 	progress    job.Progress
 	connectors  []configs.Connector // of the active definition
 	logs        sync.Map            // by connector: a function that lists its partitions once
@@ -61,7 +60,7 @@ func (r *run) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	r.connectors, r.narrow = defined.Connectors, r.Purge && view.Supports(catalog.FeatureNarrowPurges)
+	r.connectors = defined.Connectors
 	r.update(func(d *api.Deletion) {
 		*d = api.Deletion{Table: r.Table, DryRun: r.DryRun, Rows: d.Rows, DeadLetters: d.DeadLetters, Tablets: d.Tablets}
 	})

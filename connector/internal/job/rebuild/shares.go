@@ -25,7 +25,7 @@ func divide(view *catalog.Snapshot, rows map[catalog.TabletID]int64) *catalog.Sh
 			nodes = append(nodes, n.Name)
 		}
 	}
-	if len(nodes) < 2 || len(rows) < 2 || !view.Supports(catalog.FeatureRebuildShares) {
+	if len(nodes) < 2 || len(rows) < 2 {
 		return nil
 	}
 	largestFirst := func(a, b catalog.TabletID) int { return cmp.Or(cmp.Compare(rows[b], rows[a]), cmp.Compare(a, b)) }

@@ -260,9 +260,8 @@ func (s *Service) command(ctx context.Context, p *plan) (c catalog.BeginRestore,
 	}
 	for i := range c.Tables {
 		c.Tables[i].Lineage = c.Tables[i].LineageIn(p.Cluster)
-		if view.Supports(catalog.FeatureProvenance) { // the table will count as new, but lacks the markers that had expired
-			c.Tables[i].Provenance = c.Tables[i].ProvenanceAt(p.Format, p.At)
-		}
+		// The table will count as new, but lacks the markers that had expired.
+		c.Tables[i].Provenance = c.Tables[i].ProvenanceAt(p.Format, p.At)
 	}
 	c.Tablets = slices.Clone(c.Tablets)
 	for i := range c.Tablets {
