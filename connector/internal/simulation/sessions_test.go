@@ -40,7 +40,7 @@ connectors: [{name: sessions, topics: [sessions], table: sessions, write: merge,
 
 // prepareSessions adds the table to two in eleven of the seeds that start with the newest data format.
 func (s *simulation) prepareSessions() {
-	if s.upgrades() || s.Seed%11 < 9 {
+	if s.old() || s.Seed%11 < 9 {
 		return
 	}
 	more, err := configs.ParseStoredDefinition(fmt.Sprintf(sessionsDefinition, sessionTimeout))

@@ -57,7 +57,7 @@ func (s *simulation) prepareVersioned() {
 		return
 	}
 	config, byCell := versionedConfig, s.Seed/9%3 == 1
-	hasLayouts := byCell && !s.upgrades() // the previous release cannot read their keys
+	hasLayouts := byCell && !s.old() // the first rules cannot read their keys
 	definition, byQualifier := clustertest.HBaseDefinition, hasLayouts && s.Seed%4 == 0
 	if byQualifier {
 		definition = clustertest.QualifierDefinition
