@@ -14,6 +14,7 @@ import (
 	"strings"
 
 	"nyala/configs/internal/yamldoc"
+	"nyala/internal/kafkaname"
 )
 
 const byTopic = "{topic}"
@@ -97,14 +98,14 @@ func (c *connectorSettings) sharesOfTopics(known tables) (shares []share) {
 			shares = append(shares, share{table: table, topics: []string{topic}})
 		case known.complete:
 			c.Report(c.Node("topics").At, c.Object("topics"), yamldoc.Problemf("there is no table %s for topic %s", table, topic).
-				WithHint(inferHint(topic)))
+				WithHint(inferHint(c.Kafka, topic)))
 		}
 	}
 	return shares
 }
 
-func inferHint(topic string) string {
-	return "`nyala config infer --topic " + topic + "` generates one"
+func inferHint(kafka, topic string) string {
+	return "`" + kafkaname.InferCommand(kafka, topic) + "` generates one"
 }
 
 // sharesOfPattern finds the tables whose topics match the pattern, except those that another
@@ -129,7 +130,7 @@ func (c *connectorSettings) sharesOfPattern(known tables, all []*yamldoc.Node) (
 	}
 	if len(shares) == 0 && known.complete && !c.CreateTables {
 		c.Report(at, c.Object("topics_regex"), yamldoc.Problem{Message: "no table is named after a matching topic",
-			Hint: "the table of topic shop.orders is shop_orders, and " + inferHint("TOPIC")})
+			Hint: "the table of topic shop.orders is shop_orders, and " + inferHint(c.Kafka, "TOPIC")})
 	}
 	return shares
 }
@@ -194,15 +195,15 @@ func (c *Config) Unread(k Connector) func(topic string) string {
 	}
 	watched, listed := regexp.MustCompile(k.Watches), map[string]bool{}
 	var patterns []*regexp.Regexp
-	for _, other := range c.Creators {
-		listed[other.DeadLetterTopic] = true
-	}
-	for _, other := range c.Connectors {
+	for _, other := range slices.Concat(c.Creators, c.Connectors) {
+		if other.Kafka != k.Kafka {
+			continue
+		}
 		listed[other.DeadLetterTopic] = true
 		for _, topic := range other.Topics {
 			listed[topic] = true
 		}
-		if other.TopicsRegex != "" {
+		if other.TopicsRegex != "" && !other.CreateTables {
 			patterns = append(patterns, regexp.MustCompile(other.TopicsRegex))
 		}
 	}
@@ -212,7 +213,8 @@ func (c *Config) Unread(k Connector) func(topic string) string {
 			return ""
 		}
 		return cmp.Or(c.Collision(topic),
-			fmt.Sprintf("there is no table %s for it: add one, or narrow `topics_regex`; %s", TableOfTopic(topic), inferHint(topic)))
+			fmt.Sprintf("there is no table %s for it: add one, or narrow `topics_regex`; %s", TableOfTopic(topic),
+				inferHint(k.Kafka, topic)))
 	}
 }
 

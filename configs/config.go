@@ -14,7 +14,7 @@ import (
 type Config struct {
 	Cluster    Cluster
 	Node       Node
-	Kafka      *Kafka      // nil when the file has no kafka section; never nil when there are Connectors
+	Kafka      *Kafka      // nil when the file has no kafka section
 	Tables     []Table     // in file order
 	Connectors []Connector // in file order
 	// Creators are the connectors with create_tables, as written. Connectors has what they expand to.
@@ -25,6 +25,8 @@ type Config struct {
 	Open     bool     // the file has access: open
 
 	DeadLetters DeadLetters
+
+	KafkaClusters map[string]*Kafka // by name; nil when the file has no kafka_clusters section
 
 	Destinations []Destination       // node.destinations; nil if the file does not have the key
 	templates    map[string]template // by the names of the connectors that they expanded to
@@ -73,7 +75,7 @@ const (
 	PageCache Durability = "page_cache"
 )
 
-// Kafka describes how to connect to the Kafka cluster.
+// Kafka describes how to connect to a Kafka cluster.
 type Kafka struct {
 	Brokers []string // host:port
 	TLS     *TLS     // nil: no TLS
@@ -81,7 +83,9 @@ type Kafka struct {
 
 	SchemaRegistry *SchemaRegistry // nil: none
 
-	origin *kafkaOrigin // set by Load if the section refers to files
+	name            string       // in kafka_clusters; "" for the kafka section
+	invalidRegistry bool         // schema_registry has an error, which connectors must not repeat
+	origin          *kafkaOrigin // set by Load if the section refers to files
 }
 
 // TLS holds the file names as written in the configuration, and the files' content.

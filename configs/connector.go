@@ -19,15 +19,9 @@ const headerPrefix, timePrefix = "headers.", "time."
 // readConnectors reads the connectors section.
 func (r *reader) readConnectors(top *section, known tables) []Connector {
 	items, _ := top.Elements("connectors")
-	if len(items) > 0 && !r.hasKafka {
-		p := yamldoc.Problem{Message: "kafka is missing, but connectors need it", Hint: "add kafka: {brokers: [host:9092]}"}
-		if r.submitted {
-			p.Hint += " to the nodes' files, and restart them"
-		}
-		top.Report(top.Node("connectors").At, "", p)
-	}
+	r.checkDefaultKafka(top, items)
 	var read []Connector
-	names, groups := map[string]int{}, map[string]*Connector{}
+	names, groups := map[string]int{}, map[string][]*Connector{}
 	var all []*connectorSettings
 	for i, n := range items {
 		label := "connector " + yamldoc.Peek(n, "name", fmt.Sprintf("number %d", i+1))
@@ -47,12 +41,13 @@ func (r *reader) readConnectors(top *section, known tables) []Connector {
 			continue
 		}
 		names[c.Name] = c.name.At.Line
-		if first := groups[c.ConsumerGroup]; first != nil && c.group.OK {
+		sharing := groups[c.ConsumerGroup]
+		if i := slices.IndexFunc(sharing, func(k *Connector) bool { return r.sameKafka(k.Kafka, c.Kafka) }); i >= 0 && c.group.OK {
 			r.Report(c.group.At, c.Object("consumer_group"), yamldoc.Problemf(
-				"%q is already the group of connector %s", c.ConsumerGroup, first.Name).WithHint("each connector needs its own group"))
+				"%q is already the group of connector %s", c.ConsumerGroup, sharing[i].Name).WithHint("each connector needs its own group"))
 			continue
 		}
-		groups[c.ConsumerGroup] = &c.Connector
+		groups[c.ConsumerGroup] = append(sharing, &c.Connector)
 	}
 	r.reportIneffective(known, all)
 	return read
@@ -81,6 +76,7 @@ func (c *connectorSettings) read(known tables) {
 	c.ConsumerGroup = c.group.Value
 	c.readTableName(known)
 	c.readKeys()
+	c.checkKafka()
 	c.checkTranslated()
 	c.checkDeadLetterTopic()
 	c.readFields()

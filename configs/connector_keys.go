@@ -14,10 +14,11 @@ import (
 type Connector struct {
 	Name              string
 	Edition           int      // 1 or 2; 0 if not set, which means 1
+	Kafka             string   // a name in Config.KafkaClusters; "" means Config.Kafka
 	Topics            []string // nil when TopicsRegex is set
 	TopicsRegex       string   // "" when Topics is set
 	Watches           string   // the original topics_regex; set on the first connector that table: "{topic}" expands to
-	ConsumerGroup     string   // unique among the connectors
+	ConsumerGroup     string   // unique among the connectors of a Kafka cluster
 	Table             string   // the name of one of Config.Tables
 	Format            Format
 	Schema, KeySchema GivenSchema
@@ -64,6 +65,7 @@ func (k *Connector) keySpecs() []keySpec {
 	return slices.Concat([]keySpec{
 		{name: "name", yaml: scalarText(k.Name)},
 		optionalKey("edition", &k.Edition, parseEdition),
+		optionalKey("kafka", &k.Kafka, parseName).wanting("the name of a cluster in kafka_clusters"),
 		{name: "topics", yaml: flowList(k.Topics), omit: k.TopicsRegex != "", want: "a list of topics such as [app-events]"},
 		{name: "topics_regex", yaml: scalarText(k.TopicsRegex), omit: k.TopicsRegex == ""},
 		{name: "consumer_group", yaml: scalarText(k.ConsumerGroup)},

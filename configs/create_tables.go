@@ -126,7 +126,9 @@ func (c *Config) namesOf(table string) []string {
 	for _, k := range c.Connectors {
 		for i := 0; k.Table == table && i < len(k.Topics); i++ {
 			topic := k.Topics[i]
-			shares := func(o Connector) bool { return o.Table != table && slices.Contains(o.Topics, topic) }
+			shares := func(o Connector) bool {
+				return o.Table != table && o.Kafka == k.Kafka && slices.Contains(o.Topics, topic)
+			}
 			if t.Source.Table != "" && slices.ContainsFunc(c.Connectors, shares) {
 				names = append(names, TableOfSource(topic, t.Source.Table))
 			} else if t.CreatedAs == "" {

@@ -106,7 +106,6 @@ func ParseStoredDefinition(text string) (*Config, error) {
 	r, root := parseStored(text)
 	c := &Config{}
 	if root != nil {
-		r.hasKafka, r.hasRegistry = true, true
 		r.readDefinition(r.section(root, "", "", root.At), c)
 	}
 	return r.result(c)

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"nyala/configs/internal/yamldoc"
+	"nyala/internal/kafkaname"
 	"nyala/internal/protobundle"
 	"nyala/internal/recordformat"
 )
@@ -81,9 +82,9 @@ func (c *connectorSettings) checkSchemas() {
 	case c.LengthPrefixed:
 		c.Report(c.Node("length_prefixed").At, c.Object("length_prefixed"),
 			yamldoc.Problem{Message: "records that use a schema registry have no length", Hint: "remove it, or set schema_file"})
-	case !c.hasRegistry:
+	case c.lacksRegistry():
 		c.Report(c.Node("format").At, c.Object("format"), yamldoc.Problemf("%s cannot be read without its schemas", c.Format).
-			WithHint("add schema_registry: {url: ...} to kafka, or a schema_file for records without a schema id"))
+			WithHint("add schema_registry: {url: ...} to "+kafkaname.Section(c.Kafka)+", or a schema_file for records without a schema id"))
 	case c.format().Encoding == recordformat.Protobuf && c.Node("message") != nil:
 		c.Report(c.Node("message").At, c.Object("message"),
 			yamldoc.Problem{Message: "records that use a schema registry identify their own message",

@@ -8,18 +8,17 @@ import (
 	"strings"
 
 	"nyala/configs/internal/yamldoc"
+	"nyala/internal/kafkaname"
 )
 
-// readKafka reads the kafka section. It returns nil if there is none.
-func (r *reader) readKafka(top *section) *Kafka {
-	n := top.Node("kafka")
-	if n == nil {
-		return nil
-	}
-	s := r.section(n, "kafka", "kafka", top.At)
-	k := &Kafka{Brokers: s.readBrokers(), TLS: r.readTLS(s), SASL: r.readSASL(s), SchemaRegistry: r.readRegistry(s)}
+// readKafka reads the kafka section, or the element of kafka_clusters with a name. Both have the same
+// keys.
+func (r *reader) readKafka(n *yamldoc.Node, name string) *Kafka {
+	s := r.section(n, "kafka", kafkaname.Section(name), n.At)
+	k := &Kafka{name: name, Brokers: s.readBrokers(), TLS: r.readTLS(s), SASL: r.readSASL(s), SchemaRegistry: r.readRegistry(s)}
+	k.invalidRegistry = k.SchemaRegistry == nil && s.Node("schema_registry") != nil
 	if r.onDisk && refersToFiles(n) {
-		k.origin = &kafkaOrigin{r.Source, n}
+		k.origin = &kafkaOrigin{r.Source, n, s.Label}
 	}
 	return k
 }
@@ -116,12 +115,11 @@ func (r *reader) readRegistry(kafka *section) *SchemaRegistry {
 	if n == nil {
 		return nil
 	}
-	r.hasRegistry = true
 	if n.Kind != yamldoc.KindMapping { // do not quote the value, which may be a URL with a password
 		r.Report(n.At, kafka.Object("schema_registry"), yamldoc.Problem{Message: "want a mapping, such as {url: https://registry:8081}"})
 		return nil
 	}
-	s := r.section(n, "kafka.schema_registry", "kafka: schema_registry", kafka.At)
+	s := r.section(n, "kafka.schema_registry", kafka.Object("schema_registry"), kafka.At)
 	address := yamldoc.Required(s.Section, "url", "such as https://registry:8081", parseRegistryURL)
 	out := &SchemaRegistry{URL: address.Value, TLS: *s.readCertificates()}
 	if s.hasAny(passwordKeys) {

@@ -14,8 +14,9 @@ import (
 // kafkaOrigin is the kafka section as it was written. Rereading evaluates it again, so that each
 // file and each reference is decoded and validated exactly as at startup.
 type kafkaOrigin struct {
-	src  *yamldoc.Source
-	node *yamldoc.Node
+	src   *yamldoc.Source
+	node  *yamldoc.Node
+	label string // of the section in messages
 }
 
 // onDisk marks a configuration whose files can be read again. The functions that are passed to
@@ -40,7 +41,7 @@ func (k *Kafka) CurrentTLS() (*TLS, error) { return reread(k.origin, k.TLS, (*re
 func (k *Kafka) CurrentSASL() (*SASL, error) {
 	current, err := reread(k.origin, k.SASL, (*reader).readSASL)
 	if current != nil && current.Mechanism != k.SASL.Mechanism {
-		return nil, errors.New("kafka: sasl: a new mechanism requires a restart")
+		return nil, errors.New(k.origin.label + ": sasl: a new mechanism requires a restart")
 	}
 	return current, err
 }
@@ -49,7 +50,7 @@ func (k *Kafka) CurrentSASL() (*SASL, error) {
 func (k *Kafka) CurrentSchemaRegistry() (*SchemaRegistry, error) {
 	current, err := reread(k.origin, k.SchemaRegistry, (*reader).readRegistry)
 	if current != nil && current.URL != k.SchemaRegistry.URL {
-		return nil, errors.New("kafka: schema_registry: a new url requires a restart")
+		return nil, errors.New(k.origin.label + ": schema_registry: a new url requires a restart")
 	}
 	return current, err
 }
@@ -64,7 +65,7 @@ func reread[T any](origin *kafkaOrigin, loaded *T, read func(*reader, *section) 
 		}
 		return readFile(name)
 	})
-	current := read(r, r.section(origin.node, "kafka", "kafka", origin.node.At))
+	current := read(r, r.section(origin.node, "kafka", origin.label, origin.node.At))
 	if len(r.Errors) > 0 {
 		return nil, errors.New(strings.TrimSuffix(r.Errors[0].Message+"; "+r.Errors[0].Hint, "; "))
 	}

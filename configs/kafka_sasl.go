@@ -46,7 +46,7 @@ func (r *reader) readSASL(kafka *section) *SASL {
 	if n == nil {
 		return nil
 	}
-	s := r.section(n, "kafka.sasl", "kafka: sasl", kafka.At)
+	s := r.section(n, "kafka.sasl", kafka.Object("sasl"), kafka.At)
 	mechanism := yamldoc.Required(s.Section, "mechanism", "want "+yamldoc.Enumerate(saslMechanisms, "or"), choice(saslMechanisms...))
 	for _, key := range mechanismKeys { // first, because it may hide a misplaced secret from later errors
 		if mechanism.OK && !slices.Contains(keysOfMechanism(mechanism.Value), key) {

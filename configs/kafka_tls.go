@@ -26,7 +26,7 @@ func (r *reader) readTLS(kafka *section) *TLS {
 		r.WrongKind(n, kafka.Object("tls"), "a mapping such as {ca_file: ca.pem}, or {} to trust the system's certificates")
 		return nil
 	}
-	return r.section(n, "kafka.tls", "kafka: tls", kafka.At).readCertificates()
+	return r.section(n, "kafka.tls", kafka.Object("tls"), kafka.At).readCertificates()
 }
 
 // readCertificates reads the TLS keys, and converts the files that they name to plain PEM.

@@ -84,3 +84,9 @@ func (k keySpec) only(accepted bool) keySpec {
 	k.byFormat, k.rejected = true, !accepted
 	return k
 }
+
+// wanting sets what the key takes, for errors.
+func (k keySpec) wanting(want string) keySpec {
+	k.want = want
+	return k
+}

@@ -11,12 +11,14 @@ import (
 )
 
 // keys lists the keys of every section of the file. A section is identified by its path, in which
-// [] is any list element and COLUMN is any column name.
+// [] is any list element and COLUMN is any column name. Each element of kafka_clusters has the path
+// kafka.
 //
 // The table is separate from the code that reads the sections, so that an unknown key can be
 // distinguished from a key in the wrong section. registerKeys adds the keys of connectors.
 var keys = map[string][]string{
-	"":                   {"cluster", "node", "access", "kafka", "tables", "connectors", "exports", "backups", "dead_letters"},
+	"": {"cluster", "node", "access", "kafka", "kafka_clusters", "tables", "connectors", "exports", "backups",
+		"dead_letters"},
 	"cluster":            {"name", "replicas", "repair_after", "repair_rate", "nodes"},
 	"cluster.nodes[]":    {"id", "peer", "http", "data", "disks", "rack"},
 	"node":               {"memory", "durability", "disk", "log_level", "destinations"},
@@ -85,6 +87,7 @@ var sectionNames = map[string]string{
 // single value".
 var wants = map[string]string{
 	"kafka.brokers":            "a list such as [kafka-1:9092, kafka-2:9092]",
+	"kafka_clusters":           "a mapping by name such as {west: {brokers: [kafka-west:9092]}}",
 	"cluster.nodes":            "a list of nodes",
 	"tables":                   "a list of tables",
 	"connectors":               "a list of connectors",

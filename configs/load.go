@@ -54,7 +54,7 @@ func MemoryLimit(bytes int64, shared bool) Option {
 	}
 }
 
-// OnlyKafka reads only the kafka section. The other sections may be missing or incomplete.
+// OnlyKafka reads only the sections kafka and kafka_clusters. The others may be missing or incomplete.
 func OnlyKafka() Option { return func(r *reader) { r.onlyKafka = true } }
 
 // Doubts passes warnings to f. A warning is about a setting that is valid but may be unintended,
@@ -127,7 +127,7 @@ func (r *reader) readConfig(root *yamldoc.Node, c *Config) {
 		return
 	}
 	if r.onlyKafka {
-		c.Kafka = r.readKafka(top)
+		r.readKafkas(top, c)
 		return
 	}
 	c.Cluster = r.readCluster(top)
@@ -137,8 +137,7 @@ func (r *reader) readConfig(root *yamldoc.Node, c *Config) {
 	}
 	c.Node, c.Destinations = r.readNode(top)
 	c.DeadLetters = r.readDeadLetters(top)
-	c.Kafka = r.readKafka(top)
-	r.hasKafka = top.Node("kafka") != nil
+	r.readKafkas(top, c)
 	r.readDefinition(top, c)
 }
 

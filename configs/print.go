@@ -31,9 +31,7 @@ func (c *Config) Print(w io.Writer) error {
 	p.destinations(c.Destinations)
 	p.access(c)
 	p.deadLetters(c.DeadLetters)
-	if c.Kafka != nil {
-		p.kafka(c.Kafka)
-	}
+	p.kafkas(c)
 	p.definition(c)
 	_, err := io.WriteString(w, p.String())
 	return err
@@ -86,18 +84,18 @@ func (p *printer) cluster(c Cluster) {
 	}
 }
 
-func (p *printer) kafka(k *Kafka) {
-	p.line(0, "kafka:")
-	p.line(1, "brokers: "+flowList(k.Brokers))
+func (p *printer) kafka(indent int, key string, k *Kafka) {
+	p.line(indent, key+":")
+	p.line(indent+1, "brokers: "+flowList(k.Brokers))
 	if t := k.TLS; t != nil {
-		p.line(1, "tls: "+flowMapping(t.pairs()...))
+		p.line(indent+1, "tls: "+flowMapping(t.pairs()...))
 	}
 	if s := k.SASL; s != nil {
-		p.line(1, "sasl: "+flowMapping(s.pairs()...))
+		p.line(indent+1, "sasl: "+flowMapping(s.pairs()...))
 	}
 	if r := k.SchemaRegistry; r != nil {
 		pairs := slices.Concat(textPairs("url", r.URL), loginPairs(r.Username, r.Password, r.PasswordFile), r.OAuth.pairs(), r.TLS.pairs())
-		p.line(1, "schema_registry: "+flowMapping(pairs...))
+		p.line(indent+1, "schema_registry: "+flowMapping(pairs...))
 	}
 }
 

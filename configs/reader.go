@@ -21,12 +21,11 @@ type reader struct {
 	creators  []Connector         // likewise
 	submitted bool                // the text is a Submission, and the other sections are in the node's file
 	running   []Connector         // those of the definition that the Submission changes
-	hasKafka  bool                // the file has a kafka section, valid or not
+	kafkas    map[string]*Kafka   // those of the file by name, valid or not; nil skips the checks against them
 
 	defaultMemory int64 // set by MemoryLimit; 0 means defaultMemoryBytes
 
-	hasRegistry bool // the file has kafka.schema_registry, valid or not
-	onDisk      bool // set by Load
+	onDisk bool // set by Load
 }
 
 // newReader returns a reader that resolves file names relative to the source's directory.

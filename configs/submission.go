@@ -137,8 +137,8 @@ func (s Submission) Resolve(current *Config, check func(*Config) []Rejection, op
 		r.keepCreated(root, base, current.created())
 	}
 	next := *current
-	r.running = current.Connectors
-	r.submitted, r.hasKafka, r.hasRegistry = true, current.Kafka != nil, current.Kafka != nil && current.Kafka.SchemaRegistry != nil
+	r.running = slices.Concat(current.Connectors, current.Creators)
+	r.submitted, r.kafkas = true, current.allKafkas()
 	r.readDefinition(r.section(root, "", "", root.At), &next)
 	if len(r.Errors) == 0 {
 		for _, no := range check(&next) {

@@ -40,6 +40,10 @@ type Kafka struct {
 	Credentials func(context.Context) (Credentials, error)
 	// RereadError, if not nil, returns why those two functions return outdated values, or nil.
 	RereadError func() error
+
+	// Name tells the cluster apart from the others that a node reads. It is "" for the default one.
+	// Connectors with the same Name must have the same settings here.
+	Name string
 }
 
 // SASL configures authentication. An empty Mechanism disables it.

@@ -78,7 +78,7 @@ func (s *schemaSource) waiting(written time.Time) *rejection {
 // fetch tries once to get the schema from the registry.
 func (s *schemaSource) fetch(ctx context.Context, id decode.SchemaID, written time.Time) error {
 	if s.registry == nil {
-		return errors.New("kafka.schema_registry is not configured on this node")
+		return errors.New("the Kafka cluster has no schema_registry in this node's file")
 	}
 	found, err := s.registry.Fetch(ctx, id)
 	if age := time.Since(written); errors.Is(err, decode.ErrUnknownSchema) && age.Abs() < registryLag {

@@ -21,6 +21,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sasl/plain"
 	"github.com/twmb/franz-go/pkg/sasl/scram"
 
+	"nyala/internal/kafkaname"
 	"nyala/internal/keyfile"
 )
 
@@ -37,15 +38,16 @@ type Credentials struct {
 	Keytab, KerberosConfig string // the content of the files
 }
 
-const checkPassword = "check username and password in kafka.sasl, and that the user exists in Kafka"
+const checkPassword = "check username and password in %s.sasl, and that the user exists in Kafka"
 
 // rejectionRemedies has a remedy for each supported mechanism, for credentials that a broker rejects.
+// Its argument is the cluster's section in the node's file.
 var rejectionRemedies = map[string]string{
 	"PLAIN": checkPassword, "SCRAM-SHA-256": checkPassword, "SCRAM-SHA-512": checkPassword,
 	"OAUTHBEARER": "check that the token has not expired, that the broker trusts its issuer, and scopes, audience and " +
-		"extensions in kafka.sasl",
-	"AWS_MSK_IAM": "check the access keys, this machine's clock, and that the IAM policy allows kafka-cluster:Connect",
-	"GSSAPI":      "check service_name in kafka.sasl, the broker's keytab and this machine's clock",
+		"extensions in %s.sasl",
+	"AWS_MSK_IAM": "check the access keys of %s.sasl, this machine's clock, and that the IAM policy allows kafka-cluster:Connect",
+	"GSSAPI":      "check service_name in %s.sasl, the broker's keytab and this machine's clock",
 }
 
 // credentialsError is a failure to get credentials, such as a timeout of the identity provider.
@@ -84,14 +86,14 @@ func (l saslLogin) Authenticate(ctx context.Context, broker string) (session sas
 		}
 		return session, first, err
 	case "GSSAPI":
-		return c.authenticateKerberos(ctx, broker)
+		return c.authenticateKerberos(ctx, broker, kafkaname.Section(l.kafka.Name))
 	}
 	return nil, nil, fmt.Errorf("sasl mechanism %q is unknown", l.Name())
 }
 
 // authenticateKerberos requests new tickets for each login. Connections are long-lived, and a shared
 // client would need a goroutine to renew its tickets, and would miss a new keytab.
-func (c Credentials) authenticateKerberos(ctx context.Context, broker string) (sasl.Session, []byte, error) {
+func (c Credentials) authenticateKerberos(ctx context.Context, broker, section string) (sasl.Session, []byte, error) {
 	name, realm, _ := strings.Cut(c.Principal, "@")
 	keys, err := keyfile.Keytab(c.Keytab, c.Principal)
 	if err != nil {
@@ -110,8 +112,8 @@ func (c Credentials) authenticateKerberos(ctx context.Context, broker string) (s
 	session, first, err := kerberos.Auth{Client: client, Service: c.ServiceName}.AsMechanism().Authenticate(ctx, broker)
 	if err != nil {
 		host, _, _ := net.SplitHostPort(broker)
-		err = fmt.Errorf("no Kerberos ticket for the service %s/%s: %w; check service_name, and that kafka.brokers has the host names "+
-			"of the brokers' principals", c.ServiceName, host, err)
+		err = fmt.Errorf("no Kerberos ticket for the service %s/%s: %w; check service_name, and that %s.brokers has the host names "+
+			"of the brokers' principals", c.ServiceName, host, err, section)
 	}
 	return session, first, err
 }
@@ -119,23 +121,24 @@ func (c Credentials) authenticateKerberos(ctx context.Context, broker string) (s
 // loginRemedy returns the remedy for an error of TLS or SASL, or "" for any other error.
 func (k Kafka) loginRemedy(err error) string {
 	network, _ := errors.AsType[*net.OpError](err)
+	section := kafkaname.Section(k.Name)
 	switch {
 	case errors.Is(err, kerr.SaslAuthenticationFailed):
-		return rejectionRemedies[k.SASL.Mechanism]
+		return fmt.Sprintf(rejectionRemedies[k.SASL.Mechanism], section)
 	case errors.Is(err, kerr.UnsupportedSaslMechanism), errors.Is(err, kerr.IllegalSaslState):
 		return "check that the broker's listener on this port has " + k.SASL.Mechanism + " enabled"
 	case errors.As(err, new(x509.HostnameError)):
-		return "set server_name in kafka.tls, or verify_name: false if the certificate has only a common name"
+		return "set server_name in " + section + ".tls, or verify_name: false if the certificate has only a common name"
 	case errors.As(err, new(x509.UnknownAuthorityError)):
-		return "add the broker's CA to ca_file or truststore_file in kafka.tls"
+		return "add the broker's CA to ca_file or truststore_file in " + section + ".tls"
 	case errors.As(err, new(x509.CertificateInvalidError)):
 		return "check the broker's certificate and this machine's clock"
 	case network != nil && network.Op == "remote error": //nyala:allow prose crypto/tls marks an alert only so
-		return "check that kafka.tls has a current client certificate that the broker trusts"
+		return "check that " + section + ".tls has a current client certificate that the broker trusts"
 	case errors.As(err, new(tls.RecordHeaderError)), errors.As(err, new(*kgo.ErrFirstReadEOF)),
 		//nyala:allow prose franz-go has no type for it
 		err != nil && strings.Contains(err.Error(), "speaking to a tls endpoint"):
-		return "check that kafka.tls and kafka.sasl match the broker's listener on this port"
+		return "check that " + section + ".tls and " + section + ".sasl match the broker's listener on this port"
 	}
 	return ""
 }

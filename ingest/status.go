@@ -53,6 +53,7 @@ type ConnectorStatus struct {
 	Reason     string
 	Group      string
 	Table      string
+	Kafka      string  // Kafka.Name
 	LagRecords int64   // offsets from the watermarks to the ends of the logs
 	LagSeconds float64 // age of the oldest record that may be undecided
 	LagUnknown bool    // LagRecords is then a lower bound, and never 0
@@ -148,7 +149,7 @@ func (c *counters) snapshot() Counters {
 // Status returns the current status. Partitions are sorted by topic and number.
 func (c *Connector) Status() ConnectorStatus {
 	st := ConnectorStatus{
-		Name: c.options.Name, Group: c.options.Group, Table: c.options.Table,
+		Name: c.options.Name, Group: c.options.Group, Table: c.options.Table, Kafka: c.options.Kafka.Name,
 		State: Running, Counters: c.counters.snapshot(), Survey: *c.survey.Load(),
 		Recent: c.counters.recentCounts.snapshot(), Filled: c.counters.emptyColumns.snapshot(), Rescued: c.counters.rescued.snapshot(),
 	}

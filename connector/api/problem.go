@@ -23,6 +23,7 @@ type Problem struct {
 	Effects  []string `json:"effects,omitempty"` // what follows from it, and the same problem elsewhere
 	Code     string   `json:"code,omitempty"`    // distinguishes some problems of one cause
 	Subject  Subject  `json:"subject,omitzero"`
+	Kafka    string   `json:"kafka,omitempty"` // the name of the Kafka cluster that it concerns, unless that is the default one
 }
 
 // Subject is what a problem is about.

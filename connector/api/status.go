@@ -214,7 +214,8 @@ type Replica struct {
 type Connector struct {
 	Name       string      `json:"name"`
 	Table      string      `json:"table"`
-	State      string      `json:"state"` // running, paused, failed, starting, unassigned, pausing, suspended, stopped
+	Kafka      string      `json:"kafka,omitempty"` // the name of its Kafka cluster, unless that is the default one
+	State      string      `json:"state"`           // running, paused, failed, starting, unassigned, pausing, suspended, stopped
 	Reason     string      `json:"reason,omitempty"`
 	Decision   uint32      `json:"decision"` // the active settings version
 	LagRecords int64       `json:"lag_records"`
@@ -284,6 +285,7 @@ type Offset struct {
 	State      string `json:"state,omitempty"`
 	Reason     string `json:"reason,omitempty"`
 	LagUnknown bool   `json:"lag_unknown,omitempty"` // End is unknown or outdated
+	Kafka      string `json:"kafka,omitempty"`       // see Connector
 }
 
 // Feed is the former name of NodeConnector.
@@ -376,9 +378,10 @@ type Local struct {
 	IgnoredWrites map[string]int64 `json:"ignored_writes,omitempty"` // by table
 	Tableless     []Tableless      `json:"tableless,omitempty"`      // set by the node that leads the catalog
 
-	HasCodes    bool              `json:"has_codes,omitempty"`    // release 0.5.0 ignores the codes of a node without it
-	FailingWork map[string]string `json:"failing_work,omitempty"` // by element of Failing: its kind of work, if it has one
-	Blocked     []BlockedRepair   `json:"blocked,omitempty"`      // Healing.Waits with their causes
+	HasCodes     bool              `json:"has_codes,omitempty"`     // release 0.5.0 ignores the codes of a node without it
+	FailingWork  map[string]string `json:"failing_work,omitempty"`  // by element of Failing: its kind of work, if it has one
+	FailingKafka map[string]string `json:"failing_kafka,omitempty"` // likewise: its Kafka cluster, unless that is the default one
+	Blocked      []BlockedRepair   `json:"blocked,omitempty"`       // Healing.Waits with their causes
 }
 
 // BlockedRepair is a re-replication that waits.

@@ -42,7 +42,8 @@ func (WatchTopics) Kind() Kind       { return KindWatchTopics }
 const FirstEventsMax = 50_000
 
 func compareFirstEvents(a, b mirror.FirstEvent) int {
-	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Table, b.Table), cmp.Compare(a.Partition, b.Partition))
+	return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Table, b.Table), cmp.Compare(a.Partition, b.Partition),
+		cmp.Compare(a.Kafka, b.Kafka))
 }
 
 // LacksFirstEvent reports whether NoteSource would record a first event.
@@ -60,7 +61,9 @@ func (cmd NoteSource) apply(c *change) Result {
 	}
 	if seen := cmd.Note.Seen; c.view().LacksFirstEvent(seen) {
 		s := c.edit()
-		ofDeletedTopic := func(o mirror.FirstEvent) bool { return o.Topic == seen.Topic && o.TopicID != seen.TopicID }
+		ofDeletedTopic := func(o mirror.FirstEvent) bool {
+			return o.Kafka == seen.Kafka && o.Topic == seen.Topic && o.TopicID != seen.TopicID
+		}
 		s.FirstEvents = slices.DeleteFunc(slices.Clone(s.FirstEvents), ofDeletedTopic)
 		i, _ := slices.BinarySearchFunc(s.FirstEvents, seen, compareFirstEvents)
 		s.FirstEvents = slices.Insert(s.FirstEvents, i, seen)

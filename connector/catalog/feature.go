@@ -56,6 +56,9 @@ const FeatureSourceTables Feature = "source tables"
 // FeatureKeyLayouts: the definition and the settings describe the bytes of HBase's keys.
 const FeatureKeyLayouts Feature = "layouts of HBase's keys"
 
+// FeatureKafkaClusters: a connector of the definition names the Kafka cluster that it reads.
+const FeatureKafkaClusters Feature = "several Kafka clusters"
+
 // The other features of data format 8.
 const (
 	FeatureSecondSemantics  Feature = "the second semantics of writes"
@@ -137,7 +140,8 @@ var formatOfFeature = map[Feature]int{
 	FeaturePageSizes:        8,
 	FeatureZones:            8,
 
-	FeatureGenerations: 9,
+	FeatureGenerations:   9,
+	FeatureKafkaClusters: 9,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

@@ -3,10 +3,13 @@ package command
 // The nyala config infer command.
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -15,12 +18,13 @@ import (
 	"nyala/connector"
 	"nyala/connector/infer"
 	"nyala/ingest"
+	"nyala/internal/kafkaname"
 )
 
 type inferOptions struct {
-	topic, pattern, config, registry string
-	brokers                          []string
-	complete                         bool
+	topic, pattern, config, kafka, registry string
+	brokers                                 []string
+	complete                                bool
 }
 
 // oneNode is the cluster section of a complete file.
@@ -44,6 +48,7 @@ With --topics-regex, it prints a table for each matching topic, and one connecto
 agree in their settings. Each topic that is left out is named on stderr.`,
 		Example: `  nyala config infer --topic shop.orders --brokers kafka:9092 --schema-registry http://registry:8081
   nyala config infer --topic shop.orders --config cluster.yaml
+  nyala config infer --topic shop.orders --config cluster.yaml --kafka west
   nyala config infer --topic shop.orders --brokers kafka:9092 --whole > nyala.yaml
   nyala config infer --topics-regex '^pg\.public\.' --config cluster.yaml | nyala apply - --add --yes`,
 		Args: arguments(),
@@ -51,7 +56,8 @@ agree in their settings. Each topic that is left out is named on stderr.`,
 	}
 	c.Flags().StringVar(&o.topic, "topic", "", "`name` of the topic")
 	c.Flags().StringVar(&o.pattern, "topics-regex", "", "all topics whose names contain a match of this `pattern`, instead of --topic")
-	c.Flags().StringVar(&o.config, "config", "", "configuration `file`; only its kafka section is read; also NYALA_CONFIG")
+	c.Flags().StringVar(&o.config, "config", "", "configuration `file`; only its Kafka clusters are read; also NYALA_CONFIG")
+	c.Flags().StringVar(&o.kafka, "kafka", "", "`name` of the cluster in the file's kafka_clusters; by default its kafka section")
 	c.Flags().StringSliceVar(&o.brokers, "brokers", nil, "Kafka brokers as `host:port`, instead of --config")
 	c.Flags().StringVar(&o.registry, "schema-registry", "", "`URL` of the schema registry, used with --brokers")
 	c.Flags().BoolVar(&o.complete, "whole", false, "print a complete configuration file for one node; needs --brokers")
@@ -97,6 +103,9 @@ func (p *program) infer(ctx context.Context, o inferOptions) error {
 	for _, w := range warnings {
 		fmt.Fprintln(p.stderr, "warning: "+w)
 	}
+	if o.kafka != "" {
+		text = infer.WithKafka(text, o.kafka)
+	}
 	if o.complete {
 		text = oneNode + o.kafkaText() + text
 	}
@@ -106,8 +115,8 @@ func (p *program) infer(ctx context.Context, o inferOptions) error {
 	return err
 }
 
-// kafkaSection returns a configuration that has only the kafka section, from the file or from the
-// flags.
+// kafkaSection returns a configuration that has only a kafka section, with the cluster that the
+// flags select or describe.
 func (p *program) kafkaSection(o inferOptions) (*configs.Config, error) {
 	if o.config == "" && len(o.brokers) == 0 {
 		o.config, _ = p.env("NYALA_CONFIG")
@@ -115,16 +124,27 @@ func (p *program) kafkaSection(o inferOptions) (*configs.Config, error) {
 	switch {
 	case o.config == "" && len(o.brokers) == 0:
 		return nil, usageError("Kafka's address is missing: pass --brokers HOST:PORT or --config FILE")
+	case o.config == "" && o.kafka != "":
+		return nil, usageError("--kafka names a cluster in a file: pass --config FILE instead of --brokers")
 	case o.config == "":
 		return kafkaOfFlags(o)
 	case len(o.brokers) > 0 || o.registry != "":
 		return nil, usageError("got addresses both in flags and in %s: pass either --brokers and --schema-registry, or the file", o.config)
 	}
 	config, err := configs.Load(o.config, configs.OnlyKafka())
-	if err == nil && config.Kafka == nil {
-		err = usageError("%s has no kafka section: add kafka: {brokers: [host:9092]}", o.config)
+	if err != nil {
+		return nil, err
 	}
-	return config, err
+	switch names := slices.Sorted(maps.Keys(config.KafkaClusters)); {
+	case config.KafkaNamed(o.kafka) != nil:
+		return &configs.Config{Kafka: config.KafkaNamed(o.kafka)}, nil
+	case len(names) > 0:
+		return nil, usageError("%s has no section %s: pass --kafka %s", o.config, kafkaname.Section(o.kafka),
+			cmp.Or(configs.Nearest(o.kafka, names), strings.Join(names, " or ")))
+	case o.kafka != "":
+		return nil, usageError("%s has no kafka_clusters section: add one, or omit --kafka", o.config)
+	}
+	return nil, usageError("%s has no kafka section: add kafka: {brokers: [host:9092]}", o.config)
 }
 
 // kafkaText returns the flags as a kafka section.

@@ -105,3 +105,30 @@ func TestConfigInferAllTopics(t *testing.T) {
 	nyala(nil, append(infer, "(")...).want(t, 2, "", "--topics-regex")
 	nyala(nil, append(infer, "a", "--topic", "a")...).want(t, 2, "", "want one of them")
 }
+
+func TestConfigInferFromANamedKafka(t *testing.T) {
+	kafka, err := kfake.NewCluster(kfake.NumBrokers(1), kfake.SeedTopics(1, "orders"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer kafka.Close()
+	address := kafka.ListenAddrs()[0]
+	client, err := kgo.NewClient(kgo.SeedBrokers(address))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer client.Close()
+	if err := client.ProduceSync(t.Context(), &kgo.Record{Topic: "orders", Value: []byte(`{"id":1}`)}).FirstErr(); err != nil {
+		t.Fatal(err)
+	}
+	head := "cluster: {name: c, nodes: [{id: n1, peer: 'h:1', http: 'h:2', data: d}]}\n" +
+		"kafka_clusters: {west: {brokers: ['" + address + "']}}\n"
+	file := writeConfig(t, head)
+	for _, flag := range []string{"--topic", "--topics-regex"} {
+		got := nyala(nil, "config", "infer", flag, "orders", "--config", file, "--kafka", "west")
+		nyala(nil, "config", "check", writeConfig(t, head+got.stdout)).want(t, 0, "", "1 table, 1 connector")
+	}
+	nyala(nil, "config", "infer", "--topic", "orders", "--config", file).want(t, 2, "", "has no section kafka: pass --kafka west")
+	nyala(nil, "config", "infer", "--topic", "orders", "--config", file, "--kafka", "wset").want(t, 2, "", "pass --kafka west")
+	nyala(nil, "config", "infer", "--topic", "orders", "--brokers", address, "--kafka", "west").want(t, 2, "", "pass --config FILE")
+}

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -97,13 +98,23 @@ where this one stopped. Its consumer group stays in Kafka.`,
 }
 
 func (p *program) showConnectors(connectors []api.Connector) error {
-	g := newGrid("CONNECTOR", "TABLE", "STATE", ">LAG", ">PARTITIONS", "REASON")
+	heads := []string{"CONNECTOR", "TABLE", "STATE", ">LAG", ">PARTITIONS", "REASON"}
+	const kafkaColumn = 2
+	namesKafka := slices.ContainsFunc(connectors, func(c api.Connector) bool { return c.Kafka != "" })
+	if namesKafka {
+		heads = slices.Insert(heads, kafkaColumn, "KAFKA")
+	}
+	g := newGrid(heads...)
 	for _, c := range connectors {
 		lag := plural(c.LagRecords, "record")
 		if c.LagUnknown {
 			lag = "not known yet"
 		}
-		g.add(c.Name, c.Table, c.State, lag, len(c.Partitions), c.Reason)
+		cells := []any{c.Name, c.Table, c.State, lag, len(c.Partitions), c.Reason}
+		if namesKafka {
+			cells = slices.Insert(cells, kafkaColumn, any(dash(c.Kafka)))
+		}
+		g.add(cells...)
 	}
 	return g.write(p.stdout)
 }

@@ -83,7 +83,7 @@ func TestVersionedTextIsFrozen(t *testing.T) {
 // unversioned are the fields of the configuration that affect no record's verdict.
 var unversioned = []string{
 	"Connector.Name", "Connector.Table", // the catalog stores them next to the text
-	"Connector.Topics", "Connector.TopicsRegex", "Connector.Watches", "Connector.ConsumerGroup", // what is read
+	"Connector.Kafka", "Connector.Topics", "Connector.TopicsRegex", "Connector.Watches", "Connector.ConsumerGroup", // what is read
 	"Connector.Creation",                                  // which tables exist
 	"Connector.StartFrom", "Connector.OnOffsetOutOfRange", // where reading starts
 	"Connector.OnBadRecord", "Connector.DeadLetterTopic", // what follows a verdict

@@ -54,12 +54,16 @@ func (r *Reader) awaitRecord(ctx context.Context, table string, q *params.Query)
 	if last < 2 || err1 != nil || err2 != nil {
 		return web.BadRequest("after %q: want a timestamp or topic:partition:offset", after)
 	}
-	topic := strings.Join(parts[:last-1], ":")
+	wanted := record{strings.Join(parts[:last-1], ":"), int32(partition), offset}
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 	for {
-		offsets := r.Node.Offsets(ctx)
-		if (record{topic, int32(partition), offset}).isIn(r.Node.Catalog().ConnectorsOf(table), offsets) {
+		offsets, connectors := r.Node.Offsets(ctx), r.Node.Catalog().ConnectorsOf(table)
+		if same := wanted.namesakes(connectors, offsets); same != nil {
+			return web.BadRequest("after %q: table %s reads a topic %s in several Kafka clusters, so write its id instead of its name: %s",
+				after, table, wanted.topic, strings.Join(same, ", "))
+		}
+		if wanted.isIn(connectors, offsets) {
 			return nil
 		}
 		if ctx.Err() != nil {
@@ -71,9 +75,32 @@ func (r *Reader) awaitRecord(ctx context.Context, table string, q *params.Query)
 }
 
 type record struct {
-	topic     string
+	topic     string // its name or id
 	partition int32
 	offset    int64
+}
+
+// namesakes describes the topics that the record may be in, if a table's connectors read topics of
+// that name in several Kafka clusters. Their offsets have nothing to do with each other.
+func (r record) namesakes(connectors []*catalog.Connector, offsets []api.Offset) (topics []string) {
+	kafkaOf := map[string]string{}
+	for _, o := range offsets {
+		kafkaOf[o.Connector] = o.Kafka
+	}
+	kafkas, ids := map[string]bool{}, map[string]bool{}
+	for _, k := range connectors {
+		kafka, started := kafkaOf[k.Name]
+		for _, t := range k.Known {
+			if started && !k.Removed && !t.Deleted && t.Name == r.topic {
+				kafkas[kafka], ids[TopicID(t.ID)] = true, true
+				topics = append(topics, TopicID(t.ID)+" for connector "+k.Name)
+			}
+		}
+	}
+	if len(kafkas) < 2 || len(ids) < 2 {
+		return nil
+	}
+	return topics
 }
 
 // isIn reports whether a table's connectors have processed the record: at least one, and all that
@@ -81,14 +108,15 @@ type record struct {
 func (r record) isIn(connectors []*catalog.Connector, offsets []api.Offset) (processed bool) {
 	own := map[string]*catalog.Connector{}
 	for _, k := range connectors {
-		listed := slices.ContainsFunc(k.Known, func(t catalog.KnownTopic) bool { return t.Name == r.topic })
+		listed := slices.ContainsFunc(k.Known, func(t catalog.KnownTopic) bool { return t.Name == r.topic || TopicID(t.ID) == r.topic })
 		if !k.Removed && (listed || len(k.Known) == 0) { // a new one has not listed its topics yet
 			own[k.Name] = k
 		}
 	}
 	for _, o := range offsets {
 		k := own[o.Connector]
-		if o.Topic != r.topic || o.Partition != r.partition || k == nil && len(own) > 0 {
+		isTopic := o.Topic == r.topic || o.TopicID == r.topic
+		if !isTopic || o.Partition != r.partition || k == nil && len(own) > 0 {
 			continue
 		}
 		switch {

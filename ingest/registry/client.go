@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/sr"
 
 	"nyala/ingest/decode"
+	"nyala/internal/kafkaname"
 )
 
 // Options configures the connection to a registry.
@@ -29,12 +30,16 @@ type Options struct {
 	// Login, if not nil, is called for each request. It adds the current credentials to the headers,
 	// and returns the TLS configuration to use instead of TLS.
 	Login func(*http.Request) (*tls.Config, error)
+	// Kafka is the name of the Kafka cluster that the registry belongs to, for errors. It is "" for the
+	// default one.
+	Kafka string
 }
 
 // Client reads from one registry. It is safe for concurrent use.
 type Client struct {
-	url string
-	api *sr.Client
+	url     string
+	section string // of its settings in the node's file
+	api     *sr.Client
 	// turn is held during a fetch, so that partitions that need the same schema send one request.
 	turn chan struct{}
 	mu   struct {
@@ -62,7 +67,7 @@ func New(o Options) (*Client, error) {
 	if err != nil {
 		return nil, fmt.Errorf("schema registry %s: %w", o.URL, err)
 	}
-	c := &Client{url: o.URL, api: api, turn: make(chan struct{}, 1)}
+	c := &Client{url: o.URL, section: kafkaname.Section(o.Kafka) + ".schema_registry", api: api, turn: make(chan struct{}, 1)}
 	c.mu.cache = map[decode.SchemaID]*decode.WriterSchema{}
 	return c, nil
 }

@@ -50,16 +50,16 @@ func (t transport) RoundTrip(r *http.Request) (_ *http.Response, err error) {
 // be an HTML page, or echo the request with its password.
 func (c *Client) explain(err error) error {
 	if e, ok := errors.AsType[*sr.ResponseError](err); ok {
-		return fmt.Errorf("schema registry %s answers %d %s%s", c.url, e.StatusCode, http.StatusText(e.StatusCode), advice(e))
+		return fmt.Errorf("schema registry %s answers %d %s%s", c.url, e.StatusCode, http.StatusText(e.StatusCode), c.advice(e))
 	}
 	if e, ok := errors.AsType[loginError](err); ok {
 		return fmt.Errorf("schema registry %s: %w", c.url, e.error)
 	}
 	if e, ok := errors.AsType[x509.HostnameError](err); ok {
-		return fmt.Errorf("schema registry %s: %w: set server_name or verify_name in kafka.schema_registry", c.url, e)
+		return fmt.Errorf("schema registry %s: %w: set server_name or verify_name in %s", c.url, e, c.section)
 	}
 	if e, ok := errors.AsType[x509.UnknownAuthorityError](err); ok {
-		return fmt.Errorf("schema registry %s: %w: check kafka.schema_registry.ca_file", c.url, e)
+		return fmt.Errorf("schema registry %s: %w: check %s.ca_file", c.url, e, c.section)
 	}
 	if _, ok := errors.AsType[*http.MaxBytesError](err); ok {
 		return fmt.Errorf("schema registry %s: its response exceeds %d MiB", c.url, schemaBytesMax>>20)
@@ -70,14 +70,14 @@ func (c *Client) explain(err error) error {
 	return fmt.Errorf("schema registry %s: %w", c.url, err)
 }
 
-func advice(e *sr.ResponseError) string {
+func (c *Client) advice(e *sr.ResponseError) string {
 	switch {
 	case e.StatusCode == http.StatusUnauthorized || e.StatusCode == http.StatusForbidden:
-		return ": check username and password in kafka.schema_registry, or its token settings, and that the user may read schemas"
+		return ": check username and password in " + c.section + ", or its token settings, and that the user may read schemas"
 	case e.ErrorCode >= 10000: // the registry's own codes have five digits
 		return fmt.Sprintf(" (error %d)", e.ErrorCode)
 	case e.StatusCode <= http.StatusNotFound:
-		return ": check that kafka.schema_registry.url points to its Confluent-compatible API"
+		return ": check that " + c.section + ".url points to its Confluent-compatible API"
 	}
 	return ""
 }

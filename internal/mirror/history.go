@@ -106,6 +106,7 @@ type FirstEvent struct {
 	Table     string `json:"table"`
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"`
+	Kafka     string `json:"kafka,omitempty"` // the name of the topic's cluster; only data format 9 has such names
 }
 
 // Bounds of a History. Further identities are compared with those that it has.

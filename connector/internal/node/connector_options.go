@@ -5,27 +5,18 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
-	"log/slog"
-	"net"
-	"os"
 	"slices"
 	"sync/atomic"
-	"time"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
-	"nyala/connector/internal/access/login"
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/internal/failpoint"
 	"nyala/offsets"
 )
-
-// kafkaDialLimit is how long a broker may take to accept a connection.
-const kafkaDialLimit = 5 * time.Second
 
 func (n *Node) startConnector(c configs.Connector) (*ingest.Connector, error) {
 	o, err := n.ConnectorOptions(c)
@@ -37,7 +28,7 @@ func (n *Node) startConnector(c configs.Connector) (*ingest.Connector, error) {
 
 // ConnectorOptions converts a configured connector to ingest options.
 func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
-	kafka, err := n.kafka()
+	kafka, err := n.kafka(c.Kafka)
 	if err != nil {
 		return ingest.Options{}, err
 	}
@@ -72,7 +63,7 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 		Checkpoint: n.Catalog.Checkpoint, Decided: n.Catalog.Decided, UnknownSchemas: n.systemTables.unknownSchemas(notes.run),
 		ChangeTable: notes.changeTable, Acquire: n.acquire, Release: n.Tablets.Budget().Release, DiskFull: n.disks.Reason,
 		Overflows:    n.systemTables.overflows,
-		Attempted:    n.failures.Attempted,
+		Attempted:    n.failures.ForKafka(c.Kafka),
 		SessionBytes: divideMemory(n.options.Config.Node.MemoryBytes).records / int64(connectors),
 		Freshness:    n.peaks.Freshness(c.Name, n.Metrics.ObserveFreshness(c.Name)),
 		Logger:       n.log, Reached: failpoint.ByName[ingest.Point](n.options.Reached),
@@ -83,7 +74,7 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 	o.Accounts, o.OriginalGroup = accounts{n.System, c, incarnation}, originalGroup
 	sources := mirrors{accounts{n.System, c, incarnation}, n.Definition.Now().Config}
 	o.Mirrors, o.Awaited = sources, sources.awaited
-	o.Lookout, o.Reaches = &n.groupWatcher, n.Raft.Connected
+	o.Lookout, o.Reaches = n.groupWatcher(c.Kafka), n.Raft.Connected
 	o.BrokerFailed = n.Links.BrokerFailed
 	o.Idle, o.CountsIdle = notes.atCut, n.System.Leads
 	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation
@@ -108,47 +99,6 @@ func (n *Node) optionsInRun(o ingest.Options, view *catalog.Snapshot, run catalo
 		return control.SettingsVersions(&then, t, n.rules()), nil
 	}
 	return o
-}
-
-// clientID returns a node's Kafka client id.
-func clientID(node string) string { return "nyala-" + node }
-
-// kafka returns the options with which this node connects to Kafka.
-func (n *Node) kafka() (ingest.Kafka, error) {
-	if n.options.Config.Kafka == nil {
-		return ingest.Kafka{}, errors.New("the node was started without a kafka section: add one to its file, and restart it")
-	}
-	return kafkaOptions(&n.options, n.log)
-}
-
-// kafkaID queries the id of the Kafka cluster.
-func (n *Node) kafkaID(ctx context.Context) (string, error) {
-	kafka, err := n.kafka()
-	if err != nil {
-		return "", err
-	}
-	return kafka.ClusterID(ctx)
-}
-
-// KafkaOf returns the options with which the named command connects to a configuration's Kafka and
-// schema registry.
-func KafkaOf(c *configs.Config, command string) (ingest.Kafka, error) {
-	return kafkaOptions(&Options{Config: c, Node: command, Dial: func(ctx context.Context, addr string) (net.Conn, error) {
-		return new(net.Dialer).DialContext(ctx, "tcp", addr)
-	}}, slog.Default())
-}
-
-func kafkaOptions(o *Options, logger *slog.Logger) (ingest.Kafka, error) {
-	dial := func(ctx context.Context, _, addr string) (net.Conn, error) {
-		// Without a timeout, an unresponsive broker would block all later requests, and a graceful
-		// shutdown too.
-		ctx, cancel := context.WithTimeout(ctx, kafkaDialLimit)
-		defer cancel()
-		return o.Dial(ctx, addr)
-	}
-	out, err := login.Kafka(o.Config.Kafka, login.Options{Dial: dial, Env: os.LookupEnv, Logger: logger})
-	out.ClientID = clientID(o.Node)
-	return out, err
 }
 
 // acquire waits for free disk space and for memory. All data from Kafka passes through it.

@@ -37,7 +37,8 @@ type runningConnector struct {
 // others from the catalog's settings versions.
 func startSettings(c configs.Connector) string {
 	return fmt.Sprintf("%q", []any{
-		c.Table, c.Topics, c.TopicsRegex, c.Watches, c.ConsumerGroup, c.StartFrom, c.DeadLetterTopic, c.OnOffsetOutOfRange, c.OnBadRecord,
+		c.Table, c.Kafka, c.Topics, c.TopicsRegex, c.Watches, c.ConsumerGroup, c.StartFrom, c.DeadLetterTopic, c.OnOffsetOutOfRange,
+		c.OnBadRecord,
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"time"
 
+	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/ingest"
 	"nyala/internal/wait"
@@ -24,8 +25,9 @@ const (
 // measures it for a partition that no node has found yet.
 type consumption struct {
 	*Node
-	samples map[string]sample // by connector; a new leader takes its own
-	listed  time.Time
+	kafkaName string            // it covers the connectors of this Kafka cluster
+	samples   map[string]sample // by connector; a new leader takes its own
+	listed    time.Time
 }
 
 // sample is what Kafka had for a connector at one moment.
@@ -36,8 +38,8 @@ type sample struct {
 }
 
 // watchConsumption loops until ctx is done. Many connectors slow it down, so that they share commands.
-func (n *Node) watchConsumption(ctx context.Context) {
-	c := &consumption{Node: n, samples: map[string]sample{}}
+func (n *Node) watchConsumption(ctx context.Context, kafka string) {
+	c := &consumption{Node: n, kafkaName: kafka, samples: map[string]sample{}}
 	for wait.Sleep(ctx, time.Second+time.Duration(len(c.samples))*50*time.Millisecond) {
 		view := n.Catalog.Snapshot()
 		if !n.System.Leads() {
@@ -48,10 +50,22 @@ func (n *Node) watchConsumption(ctx context.Context) {
 	}
 }
 
-func (c *consumption) round(ctx context.Context, view *catalog.Snapshot) (err error) {
+func (c *consumption) round(ctx context.Context, view *catalog.Snapshot) error {
+	d, err := c.Definition.Active(view)
+	if err != nil {
+		return err
+	}
+	kafkaOf := map[string]string{} // a connector that the definition lacks counts for the default cluster
+	for _, k := range d.Connectors {
+		kafkaOf[k.Name] = k.Kafka
+	}
+	maps.DeleteFunc(c.samples, func(connector string, _ sample) bool { return kafkaOf[connector] != c.kafkaName })
 	var tracked, due []*catalog.Connector
 	now := c.Clocks.Times()
 	for _, k := range view.Connectors {
+		if kafkaOf[k.Name] != c.kafkaName {
+			continue
+		}
 		if t, ok := view.Table(k.Table); ok && t.TracksInput() {
 			tracked = append(tracked, k)
 			if t.ConsumedIsDue(k, now) {
@@ -61,7 +75,7 @@ func (c *consumption) round(ctx context.Context, view *catalog.Snapshot) (err er
 	}
 	unsampled := slices.ContainsFunc(due, func(k *catalog.Connector) bool { return !c.isSampled(k) })
 	if len(due) > 0 && !slices.ContainsFunc(due, c.hasPassed) && (unsampled || time.Since(c.listed) >= listAgain) {
-		err = c.sample(ctx, view, tracked, now)
+		err = c.sample(ctx, d, tracked, now)
 	}
 	if !slices.ContainsFunc(due, c.hasPassed) {
 		return err
@@ -94,8 +108,8 @@ func (c *consumption) hasPassed(k *catalog.Connector) bool {
 
 // sample takes new samples. A connector keeps one that it has not passed, or a steady lag would never
 // pass any. That sample only loses the records that Kafka no longer has.
-func (c *consumption) sample(ctx context.Context, view *catalog.Snapshot, tracked []*catalog.Connector, now catalog.Times) error {
-	found, err := c.listLogs(ctx, view, tracked)
+func (c *consumption) sample(ctx context.Context, d *configs.Config, tracked []*catalog.Connector, now catalog.Times) error {
+	found, err := c.listLogs(ctx, d, tracked)
 	samples := map[string]sample{}
 	for _, k := range tracked {
 		logs, listed := found[k.Name]
@@ -125,11 +139,7 @@ func endingAt(logs, earlier []ingest.Log) []ingest.Log {
 
 // listLogs is ingest.Kafka.ListLogs. A connector that was removed from the definition has no logs,
 // even if Kafka is down.
-func (c *consumption) listLogs(ctx context.Context, view *catalog.Snapshot, of []*catalog.Connector) (map[string][]ingest.Log, error) {
-	d, err := c.Definition.Active(view)
-	if err != nil {
-		return nil, err
-	}
+func (c *consumption) listLogs(ctx context.Context, d *configs.Config, of []*catalog.Connector) (map[string][]ingest.Log, error) {
 	defined := map[string]ingest.Subscription{}
 	for _, k := range d.Connectors {
 		defined[k.Name] = ingest.Subscription{Topics: k.Topics, TopicsRegex: k.TopicsRegex}
@@ -143,10 +153,10 @@ func (c *consumption) listLogs(ctx context.Context, view *catalog.Snapshot, of [
 			found[k.Name] = nil
 		}
 	}
-	if len(wanted) == 0 || c.options.Config.Kafka == nil {
+	if len(wanted) == 0 {
 		return found, nil
 	}
-	kafka, err := kafkaOptions(&c.options, c.log)
+	kafka, err := c.kafka(c.kafkaName)
 	if err != nil {
 		return found, err
 	}

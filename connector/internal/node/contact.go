@@ -110,19 +110,6 @@ func (c *contact) cutOffFrom() []string {
 	return nil
 }
 
-// nodesInGroups is contact.inGroups.
-func (n *Node) nodesInGroups(ctx context.Context) ([]string, error) {
-	kafka, err := n.kafka()
-	if err != nil {
-		return nil, err
-	}
-	var groups []string
-	for _, c := range n.Definition.Connectors() {
-		groups = append(groups, c.ConsumerGroup)
-	}
-	return kafka.NodesInGroups(ctx, n.Catalog.Snapshot().Cluster.ID, groups...)
-}
-
 // answers reports whether a node responds, and records its response.
 func (c *contact) answers(ctx context.Context, node string) bool {
 	h, err := c.joiner.ask(ctx, node)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -28,7 +29,7 @@ func (n *Node) runDefinition(ctx context.Context) {
 	})
 	n.background(n.cleaner.AwaitClean)
 	n.background(n.Jobs.Run)
-	n.background(n.creator.Run)
+	n.forEachKafka(n.creator.Run)
 	var logged []string
 	for ctx.Err() == nil {
 		view := n.Catalog.Snapshot()
@@ -91,7 +92,9 @@ func (n *Node) Reload(load func() (*configs.Config, error)) error {
 		return err
 	}
 	var outcome status.Reloaded
-	if keys := strings.Join(n.fixedPart(n.options.Config).NeedRestart(n.fixedPart(file)), ", "); keys != "" {
+	running := n.fixedPart(n.options.Config)
+	running.KafkaClusters = n.Definition.Now().Config.KafkaClusters
+	if keys := strings.Join(running.NeedRestart(n.fixedPart(file)), ", "); keys != "" {
 		n.log.Warn("changed settings need a restart", "settings", keys)
 		outcome.Notes = []string{"the change of " + keys + " takes effect only after a restart"}
 	}
@@ -107,6 +110,9 @@ func (n *Node) useFile(file *configs.Config) error {
 	}
 	next := n.options.Config.WithDefinition(file)
 	next.Destinations, next.DeadLetters = file.Destinations, file.DeadLetters
+	next.KafkaClusters = map[string]*configs.Kafka{}
+	maps.Copy(next.KafkaClusters, file.KafkaClusters)
+	maps.Copy(next.KafkaClusters, n.Definition.Now().Config.KafkaClusters) // connectors may be using these
 	next.Cluster.Replicas, next.Cluster.Nodes = file.Cluster.Replicas, slices.Clone(file.Cluster.Nodes)
 	own := slices.IndexFunc(next.Cluster.Nodes, func(o configs.ClusterNode) bool { return o.ID == n.self.ID })
 	if own < 0 {

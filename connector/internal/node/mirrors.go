@@ -28,13 +28,22 @@ func (m mirrors) History() mirror.History {
 // Lacks implements ingest.Mirrors.
 func (m mirrors) Lacks(n mirror.Note) bool {
 	_, lacked := m.History().With(n)
-	return lacked || m.system.Catalog.Snapshot().LacksFirstEvent(n.Seen)
+	return lacked || m.system.Catalog.Snapshot().LacksFirstEvent(m.withKafka(n).Seen)
 }
 
 // Record implements ingest.Mirrors.
 func (m mirrors) Record(ctx context.Context, n mirror.Note) error {
-	_, err := m.commit(ctx, catalog.NoteSource{Connector: m.connector.Name, Incarnation: m.incarnation, Created: m.created(), Note: n})
+	_, err := m.commit(ctx, catalog.NoteSource{Connector: m.connector.Name, Incarnation: m.incarnation, Created: m.created(),
+		Note: m.withKafka(n)})
 	return err
+}
+
+// withKafka adds the connector's Kafka cluster to a note of a first event.
+func (m mirrors) withKafka(n mirror.Note) mirror.Note {
+	if n.Seen.Table != "" {
+		n.Seen.Kafka = m.connector.Kafka
+	}
+	return n
 }
 
 func (m mirrors) created() bool {

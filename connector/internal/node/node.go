@@ -148,37 +148,37 @@ type Node struct {
 	Tablets  *store.Manager
 
 	// Created by assemble.
-	Peers        *peer.Client // HTTP client for other nodes
-	Links        *links.Monitor
-	Clocks       *clocks.Keeper
-	Cluster      *status.Cluster
-	Router       *router
-	sender       *ingest.Sender
-	groupWatcher ingest.Lookout
-	longReads    *longReads
-	Reader       *read.Reader
-	Jobs         *job.Runner
-	systemTables *systemTables
-	Connectors   *connectors
-	scheduler    *lake.Scheduler // runs scheduled exports
-	Replayer     *replay.Replayer
-	Eraser       *erase.Server
-	cleaner      *erase.Cleaner
-	recoverer    *recovery.Recoverer
-	Backups      *backup.Service
-	creator      create.Creator
-	restorer     *restore.Service
-	leader       *control.Leader
-	groups       *control.Groups   // manages the groups that this node leads
-	sleepers     *control.Sleepers // puts their idle tablets to sleep
-	Healer       *control.Healer   // moves replicas off lost or drained nodes, and onto new ones
-	admission    *admission
-	joiner       *joiner
-	contact      *contact
-	Local        *status.Local
-	history      *history.Recorder
-	tokens       *tokens.Server
-	Routes       *routes.Routes
+	Peers         *peer.Client // HTTP client for other nodes
+	Links         *links.Monitor
+	Clocks        *clocks.Keeper
+	Cluster       *status.Cluster
+	Router        *router
+	sender        *ingest.Sender
+	groupWatchers sync.Map // of *ingest.Lookout, by the name of its Kafka cluster
+	longReads     *longReads
+	Reader        *read.Reader
+	Jobs          *job.Runner
+	systemTables  *systemTables
+	Connectors    *connectors
+	scheduler     *lake.Scheduler // runs scheduled exports
+	Replayer      *replay.Replayer
+	Eraser        *erase.Server
+	cleaner       *erase.Cleaner
+	recoverer     *recovery.Recoverer
+	Backups       *backup.Service
+	creator       create.Creator
+	restorer      *restore.Service
+	leader        *control.Leader
+	groups        *control.Groups   // manages the groups that this node leads
+	sleepers      *control.Sleepers // puts their idle tablets to sleep
+	Healer        *control.Healer   // moves replicas off lost or drained nodes, and onto new ones
+	admission     *admission
+	joiner        *joiner
+	contact       *contact
+	Local         *status.Local
+	history       *history.Recorder
+	tokens        *tokens.Server
+	Routes        *routes.Routes
 
 	Context context.Context
 	cancel  context.CancelCauseFunc
@@ -357,7 +357,7 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.contact.run)
 	n.background(n.Backups.ExpirePins)
 	n.background(n.longReads.holdHistory)
-	n.background(n.watchConsumption)
+	n.forEachKafka(n.watchConsumption)
 }
 
 // background runs f in a goroutine that Close waits for.

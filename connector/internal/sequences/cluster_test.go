@@ -35,6 +35,7 @@ cluster:
   nodes:
 %s
 kafka: {brokers: [%s]}
+kafka_clusters: {same: {brokers: [%[3]s]}, west: {brokers: ["127.0.0.1:9192"]}}
 `
 
 // cluster runs the steps. It panics with a failure, because one of testing.T would prevent shrinking.
@@ -42,10 +43,11 @@ type cluster struct {
 	*clustertest.Cluster
 	want     *model // after the current step
 	producer *kgo.Client
-	ends     map[string]int64 // by topic
-	jobs     *sync.Map        // gets the kinds that run
-	writes   int              // with a source
-	created  bool             // the table db_made must have its rows
+	west     *clustertest.OtherKafka // has the topic second, if its connector names that cluster
+	ends     map[string]int64        // by topic
+	jobs     *sync.Map               // gets the kinds that run
+	writes   int                     // with a source
+	created  bool                    // the table db_made must have its rows
 
 	machines []configs.ClusterNode // the last is a spare
 }
@@ -62,6 +64,9 @@ func check(err error) {
 func play(t *testing.T, s *sequence, jobs *sync.Map) (err error) {
 	c := &cluster{ends: map[string]int64{}, jobs: jobs, Cluster: clustertest.NewOf(t, s.nodes+1, s.nodes, 1, nodeConfig,
 		kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app", "old", "second", "letters"))}
+	if s.on["kafka"] {
+		c.west = c.StartKafka("west", 9192, kfake.SeedTopics(1, "second"))
+	}
 	c.machines = c.Config.Cluster.Nodes
 	c.useMachines(s.nodes)
 	c.AllowVault()

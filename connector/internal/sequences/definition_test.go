@@ -96,6 +96,7 @@ func drawDefinition(t *rapid.T) definition {
 	for _, name := range optional {
 		d.on[name] = chance(t, 4, name)
 	}
+	d.on["kafka"] = d.buckets == 2 // a draw of its own would change what the fixed seeds cover
 	d.drawColumns(t)
 	d.formatSettings = f.settings(t, &d)
 	if f.byCell {
@@ -172,6 +173,9 @@ func (d *definition) sections() object {
 			fields[c.name] = "other." + c.path
 		}
 		second["fields"] = fields
+		if d.on["kafka"] {
+			second["kafka"] = "west"
+		}
 		if d.on["hash_columns"] {
 			fields["email"] = "other.email" // the hashing belongs to the column
 		}
@@ -299,6 +303,7 @@ func (d *definition) connectorSection() object {
 	}
 	for name, settings := range map[string]object{
 		"rescue":        {"rescue": "rescued"},
+		"kafka":         {"kafka": "same"},
 		"where":         {"where": fmt.Sprint("id != ", filteredKey)},
 		"start_from":    {"start_from": "latest", "on_offset_out_of_range": "skip"},
 		"on_bad_record": {"on_bad_record": "fail"},

@@ -83,9 +83,15 @@ func (c *cluster) drop(table string) {
 }
 
 func (c *cluster) send(topic string, key, value []byte) {
-	check(c.producer.ProduceSync(c.T.Context(), &kgo.Record{Topic: topic, Key: key, Value: value}).FirstErr())
+	producer := c.producer
+	if c.isInWest(topic) {
+		producer = c.west.Client()
+	}
+	check(producer.ProduceSync(c.T.Context(), &kgo.Record{Topic: topic, Key: key, Value: value}).FirstErr())
 	c.ends[topic]++
 }
+
+func (c *cluster) isInWest(topic string) bool { return c.west != nil && topic == "second" }
 
 func (c *cluster) produce(topic string, records ...write) {
 	for _, w := range records {
@@ -96,7 +102,11 @@ func (c *cluster) produce(topic string, records ...write) {
 
 // drain waits until a connector has read the topic of its name.
 func (c *cluster) drain(name string) {
-	source := offsets.Source{Connector: name, Topic: c.Broker.TopicInfo(name).TopicID}
+	broker := c.Broker
+	if c.isInWest(name) {
+		broker = c.west.Cluster
+	}
+	source := offsets.Source{Connector: name, Topic: broker.TopicInfo(name).TopicID}
 	c.await("connector "+name+" has read its topic", func() bool {
 		next, _ := c.Nodes["n1"].Catalog.Checkpoint(source)
 		return next == c.ends[name]

@@ -185,12 +185,16 @@ func (n *Cluster) Offsets(ctx context.Context) []api.Offset {
 			}
 		}
 	}
+	kafkaOf := map[string]string{}
+	for _, k := range n.Definition.Connectors() {
+		kafkaOf[k.Name] = k.Kafka
+	}
 	out := []api.Offset{}
 	for _, c := range n.Catalog.Checkpoints() {
 		id := read.TopicID(c.Source.Topic)
 		o := api.Offset{Connector: c.Source.Connector, TopicID: id, Partition: c.Source.Partition, Checkpoint: c.Next, Watermark: c.Next}
 		p, ok := live[place{o.Connector, id, o.Partition}]
-		o.LagUnknown = !ok || p.LagUnknown
+		o.Kafka, o.LagUnknown = kafkaOf[o.Connector], !ok || p.LagUnknown
 		if ok {
 			o.Topic, o.Node, o.State, o.Reason = p.Topic, p.Node, p.State, p.Reason
 			o.Position, o.End, o.Watermark = p.Position, p.End, max(p.Watermark, c.Next)

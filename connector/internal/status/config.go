@@ -39,8 +39,10 @@ func configParts(c *configs.Config) map[string]string {
 	if c.DeadLetters.Retain > 0 {
 		add("dead_letters", configs.Config{DeadLetters: c.DeadLetters})
 	}
-	if c.Kafka != nil {
-		parts["kafka.brokers"] = control.Fingerprint(fmt.Sprint(slices.Sorted(slices.Values(c.Kafka.Brokers))))
+	for _, name := range slices.AppendSeq([]string{""}, maps.Keys(c.KafkaClusters)) {
+		if k := c.KafkaNamed(name); k != nil {
+			parts[definition.BrokersPart(name)] = control.Fingerprint(fmt.Sprint(slices.Sorted(slices.Values(k.Brokers))))
+		}
 	}
 	for _, t := range c.Tables {
 		add("table "+t.Name, configs.Config{Tables: []configs.Table{t}})
@@ -229,6 +231,9 @@ func (s *clusterStatus) reportTableless() {
 			f.because = anyOf(causeKafka, causeKafkaLogin)
 		}
 		f.subject, f.of = f.text, ofConnector(t.Connector)
+		if k := s.config.Creator(t.Connector); k != nil {
+			f.kafka = k.Kafka
+		}
 		if t.Note {
 			f.severity = api.SeverityOK
 		}

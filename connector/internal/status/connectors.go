@@ -14,6 +14,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/read"
 	"nyala/ingest"
+	"nyala/internal/kafkaname"
 	"nyala/offsets"
 )
 
@@ -69,8 +70,8 @@ func (n *Local) describeConnector(name string, s ingest.ConnectorStatus) api.Nod
 		feed.Absent[t.Topic] = t.Why
 	}
 	if s.Unresponsive {
-		feed.Silent = fmt.Sprintf("Kafka has not responded for %s: %s",
-			s.Silence.Round(time.Second), cmp.Or(s.Survey.Failed, s.Reason, "no connection"))
+		feed.Silent = fmt.Sprintf("%s has not responded for %s: %s",
+			kafkaname.Noun(s.Kafka), s.Silence.Round(time.Second), cmp.Or(s.Survey.Failed, s.Reason, "no connection"))
 	}
 	for _, r := range s.Rescued {
 		feed.Rescued = append(feed.Rescued, api.Rescued{Column: r.Column, Reason: string(r.Reason), Values: r.Values, Remedy: r.Remedy,
@@ -100,7 +101,7 @@ func unreadPartition(topic, id string, partition int32, next, end int64) api.Par
 // mergeConnectors adds the connectors, each with the worst state that any node reports.
 func (s *clusterStatus) mergeConnectors() {
 	for _, c := range s.config.Connectors {
-		m := mergedConnector{Connector: api.Connector{Name: c.Name, Table: c.Table, State: api.ConnectorUnassigned,
+		m := mergedConnector{Connector: api.Connector{Name: c.Name, Table: c.Table, Kafka: c.Kafka, State: api.ConnectorUnassigned,
 			Reason: "no node reads it yet"}, group: c.ConsumerGroup, absent: map[string]string{}}
 		worst := -1
 		for _, node := range s.nodes.Names {
@@ -144,7 +145,7 @@ func (s *clusterStatus) reportConnector(m *mergedConnector, pattern string) {
 		findings = append(findings, m.rejectedFinding(api.SeverityOK))
 	}
 	for _, f := range findings {
-		f.of = ofConnector(m.Name)
+		f.of, f.kafka = ofConnector(m.Name), m.Kafka
 		s.report(f)
 		if f.code != "" && !slices.ContainsFunc(m.Problems, func(p api.Problem) bool { return p.Code == f.code }) {
 			m.Problems = append(m.Problems, f.problem())

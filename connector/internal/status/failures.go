@@ -23,6 +23,7 @@ import (
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/ingest"
 	"nyala/internal/codes"
+	"nyala/internal/kafkaname"
 	"nyala/offsets/assert"
 	"nyala/store"
 )
@@ -52,15 +53,18 @@ type workKind struct {
 
 const checkDisk = "check the node's disk and its log"
 
+// kafkaSection stands in a remedy for the section of the connector's Kafka cluster.
+const kafkaSection = "{kafka}"
+
 var workKinds = map[string]workKind{
 	store.WorkFlush:   {"flushing tablet", 10 * time.Second, 5 * time.Minute, checkDisk},
 	store.WorkCompact: {"compacting tablet", 10 * time.Second, 10 * time.Minute, checkDisk},
 	store.WorkCopy:    {"copying the files of tablet", 30 * time.Second, 45 * time.Second, "check the node's disk and its network"},
 
 	ingest.WorkLogin: {"logging in to Kafka for connector", 5 * time.Second, 20 * time.Second,
-		"replacing a file that kafka.sasl or kafka.tls refers to needs no restart"},
+		"replacing a file that " + kafkaSection + ".sasl or " + kafkaSection + ".tls refers to needs no restart"},
 	ingest.WorkConnect: {"connecting to Kafka for connector", time.Minute, 20 * time.Second,
-		"check that the node can reach the broker's advertised address, and kafka.tls"},
+		"check that the node can reach the broker's advertised address, and " + kafkaSection + ".tls"},
 	ingest.WorkFetch: {"fetching records for connector", 15 * time.Second, 15 * time.Second, "check the topic and its ACLs in Kafka"},
 	ingest.WorkStart: {"starting to read for connector", time.Minute, 15 * time.Second,
 		"the partition stores no rows: check the table's replicas, and the node's log"},
@@ -96,7 +100,19 @@ type Failures struct {
 }
 
 // workItem is a kind of work and its subject, such as a tablet's id.
-type workItem struct{ kind, subject string }
+type workItem struct {
+	work
+	subject string
+}
+
+// work is a kind of work. That of connectors is reported separately for each Kafka cluster.
+type work struct{ kind, kafka string }
+
+// failure is the reason for one kind of work that keeps failing.
+type failure struct {
+	codes.Reason
+	kafka string
+}
 
 type streak struct {
 	first, last time.Time
@@ -105,15 +121,24 @@ type streak struct {
 
 // Attempted records the outcome of an attempt. One that was cancelled ends the streak, too.
 func (f *Failures) Attempted(kind, subject string, err error) {
+	f.attempted(work{kind: kind}, subject, err)
+}
+
+// ForKafka returns Attempted for the connectors of a Kafka cluster.
+func (f *Failures) ForKafka(name string) func(kind, subject string, err error) {
+	return func(kind, subject string, err error) { f.attempted(work{kind, name}, subject, err) }
+}
+
+func (f *Failures) attempted(w work, subject string, err error) {
 	ended := err == nil || errors.Is(err, context.Canceled)
 	if ended && !f.tracked.Load() {
 		return
 	}
-	k, known := workKinds[kind]
-	assert.That(known, "connector: unknown kind of work %q", kind)
+	k, known := workKinds[w.kind]
+	assert.That(known, "connector: unknown kind of work %q", w.kind)
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	item, now := workItem{kind, subject}, time.Now()
+	item, now := workItem{w, subject}, time.Now()
 	if ended {
 		delete(f.mu.streaks, item)
 	} else {
@@ -138,19 +163,20 @@ func (f *Failures) TabletAttempted(kind string, id store.ID, err error) {
 
 // reasons returns one sentence for each kind of work that keeps failing, about its oldest streak. The
 // kind is its code.
-func (f *Failures) reasons() (list []codes.Reason) {
+func (f *Failures) reasons() (list []failure) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	byKind := map[string][]workItem{}
+	byWork := map[work][]workItem{}
 	for item, s := range f.mu.streaks {
 		if k := workKinds[item.kind]; time.Since(s.last) > k.expiry {
 			delete(f.mu.streaks, item)
 		} else if s.last.Sub(s.first) >= k.after {
-			byKind[item.kind] = append(byKind[item.kind], item)
+			byWork[item.work] = append(byWork[item.work], item)
 		}
 	}
-	for _, kind := range slices.Sorted(maps.Keys(byKind)) {
-		items, k := byKind[kind], workKinds[kind]
+	order := func(a, b work) int { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.kafka, b.kafka)) }
+	for _, w := range slices.SortedFunc(maps.Keys(byWork), order) {
+		items, k := byWork[w], workKinds[w.kind]
 		oldest := slices.MinFunc(items, func(a, b workItem) int {
 			return cmp.Or(f.mu.streaks[a].first.Compare(f.mu.streaks[b].first), cmp.Compare(a.subject, b.subject))
 		})
@@ -159,8 +185,9 @@ func (f *Failures) reasons() (list []codes.Reason) {
 			what += fmt.Sprintf(" (and %d more)", len(items)-1)
 		}
 		cause, _, _ := strings.Cut(s.err.Error(), "\n")
-		list = append(list, codes.Reasonf(kind, "%s has been failing for %s: %s; %s",
-			what, time.Since(s.first).Round(time.Second), strings.TrimSuffix(cause, "."), cmp.Or(remedyOf(s.err), k.remedy)))
+		remedy := strings.NewReplacer(kafkaSection, kafkaname.Section(w.kafka)).Replace(k.remedy)
+		list = append(list, failure{codes.Reasonf(w.kind, "%s has been failing for %s: %s; %s",
+			what, time.Since(s.first).Round(time.Second), strings.TrimSuffix(cause, "."), cmp.Or(remedyOf(s.err), remedy)), w.kafka})
 	}
 	return list
 }
@@ -222,7 +249,7 @@ func (n *Local) ActiveFailures() (all []string) {
 		add(true, "the work %q keeps failing", reason.Code)
 	}
 	for name, c := range n.Connectors() {
-		add(c.Unresponsive, "Kafka does not respond")
+		add(c.Unresponsive, "%s does not respond", kafkaname.Noun(c.Kafka))
 		add(c.State == ingest.Failed, "connector %s has failed", name)
 		add(len(c.Survey.Absent) > 0, "connector %s cannot read a topic", name)
 		add(slices.ContainsFunc(c.Partitions, func(p ingest.PartitionStatus) bool { return p.Held }), "connector %s is blocked", name)

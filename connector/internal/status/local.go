@@ -209,8 +209,12 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	}
 	out.Node = n.describeNode()
 	n.reportLinks(&out)
+	out.FailingKafka = map[string]string{}
 	for _, reason := range n.Failures.reasons() {
 		out.Failing, out.FailingWork[reason.Text] = append(out.Failing, reason.Text), reason.Code
+		if reason.kafka != "" {
+			out.FailingKafka[reason.Text] = reason.kafka
+		}
 	}
 	out.Exports = n.Scheduler.Status()
 	out.Backups, out.Restore, out.Jobs, out.Tableless = n.Backups(), n.Restore(), n.Jobs(), n.Tableless()

@@ -68,7 +68,8 @@ func (s *clusterStatus) reportNode(node *api.Node) {
 	}
 	for _, what := range s.nodes.Said[id].Failing {
 		c, because := causeOfWork(id, s.nodes.Said[id].FailingWork[what], what)
-		report(c, what, because...)
+		s.report(finding{cause: c, of: ofNode(id), text: fmt.Sprintf("node %s: %s", id, what), because: because,
+			kafka: s.nodes.Said[id].FailingKafka[what]})
 	}
 }
 

@@ -77,6 +77,25 @@ type finding struct {
 	because      []cause // a cause without a subject matches any
 	code         string  // as api.Problem.Code
 	of           api.Subject
+	kafka        string // the name of the Kafka cluster that it concerns; "" for the default one, or none
+}
+
+// kafkaCauses are the kinds of causes that exist once for each Kafka cluster.
+var kafkaCauses = []string{causeKafka, causeKafkaLogin, causeTopic, causeRegistry, causeConnector, causeWork}
+
+// scopedCause keeps the causes of different Kafka clusters apart, so that an outage of one never
+// explains, and thereby hides, a problem with another.
+type scopedCause struct {
+	cause
+	kafka string
+}
+
+// scoped returns what a cause means for this finding.
+func (f finding) scoped(c cause) scopedCause {
+	if slices.Contains(kafkaCauses, c.kind) {
+		return scopedCause{c, f.kafka}
+	}
+	return scopedCause{cause: c}
 }
 
 func (f finding) problem() api.Problem {
@@ -85,7 +104,7 @@ func (f finding) problem() api.Problem {
 		runbook = "docs/ingest/bad-records.md#dead-letters"
 	}
 	return api.Problem{Cause: f.kind, Code: f.code, Subject: f.of, Severity: api.Severities[rank(f.severity)], Text: f.text,
-		Remedy: f.remedy, Runbook: runbook}
+		Remedy: f.remedy, Runbook: runbook, Kafka: f.kafka}
 }
 
 func ofNode(name string) api.Subject      { return api.Subject{Kind: "node", Name: name} }
@@ -161,18 +180,18 @@ func fold(findings []finding) (problems []api.Problem) {
 // parentsOf returns for each finding the index of the one that explains it, or its own. The result
 // has no cycles.
 func parentsOf(findings []finding) []int {
-	first, ofKind, parents := map[cause]int{}, map[string]int{}, make([]int, len(findings))
+	first, ofKind, parents := map[scopedCause]int{}, map[scopedCause]int{}, make([]int, len(findings))
 	for i, f := range slices.Backward(findings) {
-		first[f.cause], ofKind[f.kind] = i, i
+		first[f.scoped(f.cause)], ofKind[f.scoped(cause{kind: f.kind})] = i, i
 	}
 	for i, f := range findings {
-		parents[i] = first[f.cause]
+		parents[i] = first[f.scoped(f.cause)]
 	}
 	for i, f := range findings {
 		for _, c := range f.because {
-			other, found := first[c]
+			other, found := first[f.scoped(c)]
 			if c.subject == "" {
-				other, found = ofKind[c.kind]
+				other, found = ofKind[f.scoped(c)]
 			}
 			if found && parents[i] == i && rootOf(parents, other) != i {
 				parents[i] = other

@@ -14,6 +14,7 @@ import (
 	"nyala/connector/api"
 	"nyala/ingest"
 	"nyala/internal/codes"
+	"nyala/internal/kafkaname"
 )
 
 // Thresholds for a connector's reasons and notes. Each message says what is wrong, where, and what
@@ -80,7 +81,8 @@ func (m *mergedConnector) stoppedFindings() (list []finding) {
 			f.text, f.remedy = fmt.Sprintf("connector %s: partition %d of %s %s", m.Name, p.Partition, p.Topic, p.Reason), ""
 			f.because = append(f.because, anyOf(causeNoQuorum)...)
 			if p.Code == codes.SchemaRegistry {
-				f.cause, f.because, f.remedy = cause{kind: causeRegistry}, nil, "check the registry and kafka.schema_registry"
+				f.cause, f.because = cause{kind: causeRegistry}, nil
+				f.remedy = "check the registry and " + kafkaname.Section(m.Kafka) + ".schema_registry"
 			}
 		case !hasStopped(p):
 			continue

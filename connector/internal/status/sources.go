@@ -3,6 +3,7 @@ package status
 // Changes that a mirror could not follow, and source tables that have no mirror.
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -10,6 +11,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/internal/kafkaname"
 	"nyala/internal/mirror"
 )
 
@@ -45,18 +47,21 @@ func sourceFinding(k *catalog.Connector, c mirror.Change) finding {
 
 // noteUnmirrored leaves the topics of create_tables to reportTableless.
 func (s *clusterStatus) noteUnmirrored() {
-	byTopic := map[string][]string{}
+	type topic struct{ kafka, name string }
+	byTopic := map[topic][]string{}
 	for _, seen := range control.Unmirrored(s.config, s.view) {
-		byTopic[seen.Topic] = append(byTopic[seen.Topic], seen.Table)
+		t := topic{seen.Kafka, seen.Topic}
+		byTopic[t] = append(byTopic[t], seen.Table)
 	}
 	for _, k := range s.config.Connectors {
 		if len(k.Topics) > 0 && s.config.Creator(s.config.WrittenName(k)) != nil {
-			delete(byTopic, k.Topics[0])
+			delete(byTopic, topic{k.Kafka, k.Topics[0]})
 		}
 	}
-	for _, topic := range slices.Sorted(maps.Keys(byTopic)) {
-		s.report(finding{cause: cause{causeSource, topic}, severity: api.SeverityOK,
-			text:   fmt.Sprintf("topic %s has source tables that no table takes: %s", topic, shorten(slices.Compact(byTopic[topic]))),
-			remedy: "if you want them, add their tables from nyala config infer --topic " + topic})
+	byName := func(a, b topic) int { return cmp.Or(cmp.Compare(a.name, b.name), cmp.Compare(a.kafka, b.kafka)) }
+	for _, t := range slices.SortedFunc(maps.Keys(byTopic), byName) {
+		s.report(finding{cause: cause{causeSource, t.kafka + "/" + t.name}, severity: api.SeverityOK,
+			text:   fmt.Sprintf("topic %s has source tables that no table takes: %s", t.name, shorten(slices.Compact(byTopic[t]))),
+			remedy: "if you want them, add their tables from " + kafkaname.InferCommand(t.kafka, t.name)})
 	}
 }

@@ -1,7 +1,7 @@
 package login
 
-// Converts the kafka section to the options of its clients, including TLS and settings whose files
-// may be replaced at any time.
+// Converts a Kafka cluster's section to the options of its clients, including TLS and settings whose
+// files may be replaced at any time.
 
 import (
 	"cmp"
@@ -18,6 +18,7 @@ import (
 	"nyala/connector/export/place"
 	"nyala/ingest"
 	"nyala/ingest/registry"
+	"nyala/internal/kafkaname"
 )
 
 // Options provides access to the environment. All fields are required.
@@ -32,9 +33,11 @@ type Options struct {
 func Kafka(k *configs.Kafka, o Options) (out ingest.Kafka, err error) {
 	certificates, sasl := newRotating(k.TLS, k.CurrentTLS, o.Logger), newRotating(k.SASL, k.CurrentSASL, o.Logger)
 	out = ingest.Kafka{Brokers: k.Brokers, Dial: o.Dial, RereadError: func() error { return cmp.Or(sasl.err(), certificates.err()) }}
+	out.Name = k.Name()
 	if k.TLS != nil {
-		out.CurrentTLS = func() (*tls.Config, error) { return clientTLS("kafka.tls", certificates.get()) }
-		if out.TLS, err = clientTLS("kafka.tls", k.TLS); err != nil {
+		section := kafkaname.Section(k.Name()) + ".tls"
+		out.CurrentTLS = func() (*tls.Config, error) { return clientTLS(section, certificates.get()) }
+		if out.TLS, err = clientTLS(section, k.TLS); err != nil {
 			return out, err
 		}
 	}
@@ -85,7 +88,7 @@ var extensionHeaders = map[string]string{"logicalCluster": "Target-Sr-Cluster", 
 
 func newRegistry(k *configs.Kafka, o Options) (*registry.Client, error) {
 	settings, tokens := newRotating(k.SchemaRegistry, k.CurrentSchemaRegistry, o.Logger), newTokens(o)
-	return registry.New(registry.Options{URL: k.SchemaRegistry.URL, Dial: o.Dial, Login: func(request *http.Request) (*tls.Config, error) {
+	login := func(request *http.Request) (*tls.Config, error) {
 		r := settings.get()
 		if r.OAuth != nil {
 			token, err := tokens.get(request.Context(), r.OAuth)
@@ -99,8 +102,9 @@ func newRegistry(k *configs.Kafka, o Options) (*registry.Client, error) {
 		} else if r.Username != "" {
 			request.SetBasicAuth(r.Username, r.Password.Reveal())
 		}
-		return clientTLS("kafka.schema_registry", &r.TLS)
-	}})
+		return clientTLS(kafkaname.Section(k.Name())+".schema_registry", &r.TLS)
+	}
+	return registry.New(registry.Options{URL: k.SchemaRegistry.URL, Dial: o.Dial, Login: login, Kafka: k.Name()})
 }
 
 // clientTLS converts the TLS settings of a configuration section.

@@ -181,6 +181,9 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		undone := undoRejections(in.Text, sourceOf(ctx, in.Source), text, view.Definition.Revisions)
 		undone = append(undone, creationRejections(base.Config, next)...)
 		undone = append(undone, formatRejections(next, view)...)
+		unreadable, kafkaNotes := checkNodesHaveKafka(base.Config, next, func() control.Nodes { return s.Nodes(ctx) })
+		undone = append(undone, unreadable...)
+		plan.Warnings = slices.Concat(plan.Warnings, kafkaNotes, moveWarnings(base.Config, next))
 		wanted, err := control.Wanted(next, s.rules)
 		if err != nil {
 			return []configs.Rejection{{Message: err.Error()}}

@@ -29,6 +29,7 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) (list []conf
 		}
 	}
 	for _, k := range slices.Concat(next.Connectors, next.Creators) {
+		check(k.Kafka != "", "a connector's kafka", catalog.FeatureKafkaClusters)
 		check(k.HBase.RowKey != nil, "hbase.row_key", catalog.FeatureKeyLayouts)
 		check(k.HBase.Qualifier != nil, "hbase.qualifier", catalog.FeatureKeyLayouts)
 		check(k.HBase.Encoding != "", "hbase.encoding", catalog.FeatureKeyLayouts)

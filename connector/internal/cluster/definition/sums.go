@@ -33,7 +33,8 @@ func sumRejections(next *configs.Config, view *catalog.Snapshot) (list []configs
 }
 
 // otherReader finds a connector of k's table that will read one of k's topics, or has read one that
-// is new to k. It returns "" if there is none.
+// is new to k. It returns "" if there is none. Topics of different Kafka clusters are different,
+// whatever their names.
 func otherReader(k configs.Connector, defined []configs.Connector, view *catalog.Snapshot) (name, topic string) {
 	var read []string
 	if known, ok := view.Connector(k.Name); ok {
@@ -41,12 +42,15 @@ func otherReader(k configs.Connector, defined []configs.Connector, view *catalog
 	}
 	for _, topic := range slices.Concat(k.Topics, read) {
 		for _, other := range defined {
-			if other.Name != k.Name && readsTopic(k, topic) && readsTopic(other, topic) {
+			if other.Name != k.Name && other.Kafka == k.Kafka && readsTopic(k, topic) && readsTopic(other, topic) {
 				return other.Name, topic
 			}
 		}
 	}
 	for _, other := range view.ConnectorsOf(k.Table) {
+		if slices.ContainsFunc(defined, func(o configs.Connector) bool { return o.Name == other.Name && o.Kafka != k.Kafka }) {
+			continue
+		}
 		for _, topic := range other.Topics {
 			if readsTopic(k, topic) && !slices.Contains(read, topic) {
 				return other.Name, topic

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize/english"
+	"golang.org/x/sync/errgroup"
 
 	"nyala/connector/catalog"
 	"nyala/ingest"
@@ -29,7 +30,7 @@ func (s *search) queryGroups(ctx context.Context) {
 		k, known := s.catalog.Snapshot().Connector(c.Name)
 		connectors, running = append(connectors, o), running || known && k.Desired == catalog.Running
 	}
-	groups, err := ingest.ObserveGroups(ctx, connectors)
+	groups, err := observeGroups(ctx, connectors)
 	for _, name := range slices.Sorted(maps.Keys(groups)) {
 		g := groups[name]
 		if g.Err != nil {
@@ -53,6 +54,29 @@ func (s *search) queryGroups(ctx context.Context) {
 	case !running:
 		s.unchecked = append(s.unchecked, "the consumer groups, because no connector is running")
 	}
+}
+
+// observeGroups is ingest.ObserveGroups for connectors of any Kafka clusters. With an error, it returns
+// the groups of the other clusters.
+func observeGroups(ctx context.Context, connectors []ingest.Options) (map[string]ingest.GroupActivity, error) {
+	byKafka := map[string][]ingest.Options{}
+	for _, o := range connectors {
+		byKafka[o.Kafka.Name] = append(byKafka[o.Kafka.Name], o)
+	}
+	found := make([]map[string]ingest.GroupActivity, len(byKafka))
+	var queries errgroup.Group
+	for i, kafka := range slices.Sorted(maps.Keys(byKafka)) {
+		queries.Go(func() (err error) {
+			found[i], err = ingest.ObserveGroups(ctx, byKafka[kafka])
+			return err
+		})
+	}
+	err := queries.Wait()
+	all := map[string]ingest.GroupActivity{}
+	for _, groups := range found {
+		maps.Copy(all, groups)
+	}
+	return all, err
 }
 
 // advances reports whether a connector's checkpoints are being raised elsewhere. The surviving nodes

@@ -78,6 +78,7 @@ interface JobProgress {
 
 interface Problem {
   cause: string;
+  kafka?: string;
   severity: string;
   text: string;
   remedy?: string;
@@ -209,6 +210,7 @@ interface Lag {
 interface Connector extends Lag {
   name: string;
   table: string;
+  kafka?: string;
   state: string;
   reason?: string;
   decision: number;

@@ -40,8 +40,9 @@ const (
 var (
 	html, text, empty = content{"text/html": nil}, content{"text/plain": nil}, struct{}{}
 
-	at      = orEmpty("at", "", "Read as of this time: RFC 3339, microseconds since 1970, or such as `5m ago`. The default is now.")
-	after   = orEmpty("after", "", "Wait until this Nyala-Timestamp, or the record at topic:partition:offset, is readable.")
+	at    = orEmpty("at", "", "Read as of this time: RFC 3339, microseconds since 1970, or such as `5m ago`. The default is now.")
+	after = orEmpty("after", "", "Wait until this Nyala-Timestamp, or the record at topic:partition:offset, is readable. "+
+		"The topic is a name or an id.")
 	timeout = orEmpty("timeout", duration, "How long `after` waits before the request fails with 504. The default is 10s.")
 	tagged  = optional("schema", "", "The `tag` of the schema that the client has. If that is outdated, the error is `schema_changed`.")
 	dryRun  = optional("dry_run", false, "Change nothing.")

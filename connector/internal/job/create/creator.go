@@ -6,9 +6,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
-	"sync/atomic"
+	"sync"
 	"time"
 
 	"nyala/configs"
@@ -17,6 +18,7 @@ import (
 	"nyala/connector/infer"
 	"nyala/connector/internal/cluster/definition"
 	"nyala/ingest"
+	"nyala/internal/kafkaname"
 	"nyala/internal/wait"
 )
 
@@ -30,10 +32,12 @@ const (
 // Creator creates tables while its node leads the catalog.
 type Creator struct {
 	Definition *definition.Server
-	Kafka      func() (ingest.Kafka, error)
+	Kafka      func(name string) (ingest.Kafka, error)
 
-	report atomic.Pointer[[]api.Tableless] // of the last round
-	failed map[input]failure               // owned by the Run goroutine
+	mu struct {
+		sync.Mutex
+		reports map[string][]api.Tableless // of the last rounds, by Kafka cluster
+	}
 }
 
 // failure is an inference that is not repeated before a time, unless its connector changes.
@@ -44,38 +48,51 @@ type failure struct {
 }
 
 // Report lists the matching topics that have no table. It is empty unless this node leads.
-func (c *Creator) Report() []api.Tableless {
-	if list := c.report.Load(); list != nil {
-		return *list
+func (c *Creator) Report() (all []api.Tableless) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, kafka := range slices.Sorted(maps.Keys(c.mu.reports)) {
+		all = append(all, c.mu.reports[kafka]...)
 	}
-	return nil
+	return all
 }
 
-// Run creates tables until ctx is done.
-func (c *Creator) Run(ctx context.Context) {
+func (c *Creator) setReport(kafka string, report []api.Tableless) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.mu.reports == nil {
+		c.mu.reports = map[string][]api.Tableless{}
+	}
+	c.mu.reports[kafka] = report
+}
+
+// Run creates the tables for the topics of one Kafka cluster until ctx is done.
+func (c *Creator) Run(ctx context.Context, kafka string) {
+	var failed map[input]failure
 	var due time.Time
 	var revision uint64
 	var firstEvents int
 	for system := c.Definition.System; wait.Sleep(ctx, pollInterval); {
 		view := system.Catalog.Snapshot()
 		config := c.Definition.At(view).Config
-		if !system.Leads() || len(config.Creators) == 0 {
-			c.report.Store(nil)
-			c.failed, due = nil, time.Time{}
+		creators := slices.DeleteFunc(slices.Clone(config.Creators), func(k configs.Connector) bool { return k.Kafka != kafka })
+		if !system.Leads() || len(creators) == 0 {
+			c.setReport(kafka, nil)
+			failed, due = nil, time.Time{}
 			continue
 		}
 		if time.Now().Before(due) && revision == view.Definition.Newest().Number && firstEvents == len(view.FirstEvents) {
 			continue
 		}
 		var report []api.Tableless
-		before := c.failed
-		c.failed = map[input]failure{}
-		for _, k := range config.Creators {
-			r := round{Creator: c, view: view, config: config, k: k, before: before}
+		before := failed
+		failed = map[input]failure{}
+		for _, k := range creators {
+			r := round{Creator: c, view: view, config: config, k: k, before: before, failed: failed}
 			r.run(ctx)
 			report = append(report, r.tableless...)
 		}
-		c.report.Store(&report)
+		c.setReport(kafka, report)
 		due, revision, firstEvents = time.Now().Add(listEvery), view.Definition.Newest().Number, len(view.FirstEvents)
 	}
 }
@@ -86,7 +103,8 @@ type round struct {
 	view      *catalog.Snapshot
 	config    *configs.Config // of view
 	k         configs.Connector
-	before    map[input]failure // Creator.failed after the previous round
+	before    map[input]failure // the failures of the previous rounds
+	failed    map[input]failure // gets those of this round
 	tableless []api.Tableless
 }
 
@@ -102,13 +120,13 @@ func (r *round) problem(in input, format string, args ...any) {
 const (
 	noRecords = "it has no records yet, and gets its table with the first"
 	// The remedy names no topic, so that the status can list all topics with one cause together.
-	manualRemedy = "add a table for it (`nyala config infer --topic TOPIC` proposes one), or list that table in `skip_tables`"
+	manualRemedy = "add a table for it (`%s` proposes one), or list that table in `skip_tables`"
 )
 
 func (r *round) run(ctx context.Context) {
 	unread := r.config.Unread(r.k)
 	var topics []ingest.ListedTopic
-	kafka, err := r.Kafka()
+	kafka, err := r.Kafka(r.k.Kafka)
 	if err == nil {
 		topics, err = kafka.Topics(ctx, func(topic string) bool { return unread(topic) != "" })
 	}
@@ -165,7 +183,7 @@ func (r *round) fail(in input, f failure) {
 	} else if errors.Is(f.err, errAllSkipped) {
 		r.note(in, f.err.Error())
 	} else {
-		r.problem(in, "%s: %s", strings.Join(strings.Fields(f.err.Error()), " "), manualRemedy)
+		r.problem(in, "%s: "+manualRemedy, strings.Join(strings.Fields(f.err.Error()), " "), kafkaname.InferCommand(r.k.Kafka, "TOPIC"))
 	}
 }
 

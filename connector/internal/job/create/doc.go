@@ -8,5 +8,5 @@
 // A topic that source tables share first gets one table. Its connector reads every event, and records
 // each source table in the catalog before it skips any of its events. Those then get their tables.
 //
-// The node runs Creator.Run, which waits for the goroutines that sample.
+// The node runs Creator.Run once for each Kafka cluster. It waits for the goroutines that sample.
 package create

@@ -39,7 +39,8 @@ func (in input) table() string {
 // skippedSources lists the source tables that the connector's parts have seen, and that have no table.
 func (r *round) skippedSources(parts []configs.Connector) (list []input) {
 	for _, seen := range control.Unmirrored(r.config, r.view) {
-		if slices.ContainsFunc(parts, func(k configs.Connector) bool { return slices.Contains(k.Topics, seen.Topic) }) {
+		reads := func(k configs.Connector) bool { return k.Kafka == seen.Kafka && slices.Contains(k.Topics, seen.Topic) }
+		if slices.ContainsFunc(parts, reads) {
 			list = append(list, input{seen.Topic, seen.Table})
 		}
 	}
@@ -78,7 +79,7 @@ func (r *round) inferTable(ctx context.Context, kafka ingest.Kafka, in input, s 
 func (r *round) firstSeen(in input) map[int32]int64 {
 	firsts := map[int32]int64{}
 	for _, seen := range r.view.FirstEvents {
-		if (input{seen.Topic, seen.Table}) == in {
+		if seen.Kafka == r.k.Kafka && (input{seen.Topic, seen.Table}) == in {
 			firsts[seen.Partition] = seen.Offset
 		}
 	}

@@ -4,6 +4,7 @@ package erase
 
 import (
 	"context"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/read"
+	"nyala/internal/kafkaname"
 )
 
 func (r *run) listNodes(view *catalog.Snapshot, reports map[string]api.Local) {
@@ -81,20 +83,24 @@ func (r *run) listRebuildError(context.Context) error {
 // listCopies lists the copies outside the cluster.
 func (r *run) listCopies(context.Context) error {
 	view, config := r.System.Catalog.Snapshot(), r.Config()
-	var topics, former []string
+	var former []string
+	topics, kafkaOf := map[string][]string{}, map[string]string{}
+	for _, k := range r.connectors {
+		kafkaOf[k.Name] = k.Kafka
+		if k.Table == r.Table || r.selected.rows == nil {
+			topics[k.Kafka] = slices.Concat(topics[k.Kafka], k.Topics, strings.Fields(k.DeadLetterTopic))
+		}
+	}
 	for _, k := range view.Connectors {
 		if k.Table == r.Table || r.selected.rows == nil {
-			topics = append(topics, k.Topics...)
+			topics[kafkaOf[k.Name]] = append(topics[kafkaOf[k.Name]], k.Topics...)
 		}
 	}
-	for _, k := range r.connectors {
-		if k.Table == r.Table || r.selected.rows == nil {
-			topics = slices.Concat(topics, k.Topics, strings.Fields(k.DeadLetterTopic))
+	for _, kafka := range slices.Sorted(maps.Keys(topics)) {
+		if names := slices.Compact(slices.Sorted(slices.Values(topics[kafka]))); len(names) > 0 {
+			r.outOfReach("%s: the records in %s; a seek or a recovery can read them again",
+				kafkaname.Noun(kafka), strings.Join(names, ", "))
 		}
-	}
-	slices.Sort(topics)
-	if len(topics) > 0 {
-		r.outOfReach("Kafka: the records in %s; a seek or a recovery can read them again", strings.Join(slices.Compact(topics), ", "))
 	}
 	for _, b := range config.Backups {
 		r.outOfReach("the backups in %s: those of this cluster up to now are deleted by about %s, if later ones succeed", b.To,

@@ -83,7 +83,8 @@ export function diagnose(k, problems, rates) {
   const share = (/** @type {Partition[]} */ some) => `${count(some.length)} of ${plural(partitions.length, "partition")}`;
   const waiting = (/** @type {string[]} */ ...codes) => partitions.filter((p) => codes.includes(p.code ?? ""));
   const own = (/** @type {string} */ code) => k.problems?.find((p) => p.code === code);
-  const outage = k.lag_unknown && problems.find((p) => p.cause === "kafka" || p.cause === "kafka_login");
+  const ofItsKafka = problems.filter((p) => p.kafka === k.kafka);
+  const outage = k.lag_unknown && ofItsKafka.find((p) => p.cause === "kafka" || p.cause === "kafka_login");
   const kafka = outage ? outage.text : own("unreadable_topic")?.text;
   const [blocked, unassigned] = [partitions.filter(isBlocked), partitions.filter((p) => p.state === "unassigned")];
   const [disk, memory] = [waiting("paused_disk"), waiting("paused_memory", "paused_log")];

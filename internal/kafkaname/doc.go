@@ -1,0 +1,5 @@
+// Package kafkaname says how messages refer to one of a node's Kafka clusters.
+//
+// Everywhere in the code, a cluster is identified by its name in kafka_clusters, and the name ""
+// stands for the default cluster, which is the kafka section.
+package kafkaname
