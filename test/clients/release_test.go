@@ -23,7 +23,7 @@ import (
 )
 
 // release is 0.4.0. Its programs come from the history, so that no edit can adapt them.
-const release = "73880af0"
+const release = acceptance.FourthRelease
 
 // pythonExtras uses the extras, which the release's manual names without an example.
 const pythonExtras = `

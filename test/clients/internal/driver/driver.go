@@ -30,9 +30,12 @@ const callTimeout = 90 * time.Second
 func Languages() []string { return strings.Split(*languages, ",") }
 
 // Build builds the selected drivers, and returns their commands by name.
-func Build(t *testing.T) map[string][]string {
-	dir, commands := filepath.Join(install.Clone(t), "test", "clients", "drivers"), map[string][]string{}
-	python := sync.OnceValue(func() string { return install.Python(t, "[asyncio]") })
+func Build(t *testing.T) map[string][]string { return BuildIn(t, install.Clone(t)) }
+
+// BuildIn is Build for the clients and drivers in a folder like that of install.Clone.
+func BuildIn(t *testing.T, clone string) map[string][]string {
+	dir, commands := filepath.Join(clone, "test", "clients", "drivers"), map[string][]string{}
+	python := sync.OnceValue(func() string { return install.Python(t, clone, "[asyncio]") })
 	for _, language := range Languages() {
 		switch language {
 		case "go":
@@ -43,7 +46,7 @@ func Build(t *testing.T) map[string][]string {
 		case "asyncio":
 			commands[language] = []string{python(), dir + "/python/driver.py", "asyncio"}
 		case "java":
-			path := install.Java(t) + ":" + dir + "/java"
+			path := install.Java(t, clone) + ":" + dir + "/java"
 			install.Run(t, dir+"/java", "sh", "-c", `javac -encoding UTF-8 -cp "$0" *.java`, path)
 			commands[language] = slices.Concat([]string{"java"}, strings.Fields(install.QuickJava), []string{"-cp", path, "Driver"})
 		default:

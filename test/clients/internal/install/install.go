@@ -75,17 +75,16 @@ func Save(t *testing.T, name, text string) {
 	}
 }
 
-// Python returns the interpreter of a new environment with the client. extras is "", or as in "[arrow]".
-func Python(t *testing.T, extras string) string {
-	clone := Clone(t)
+// Python returns the interpreter of a new environment with a clone's client. extras is "", or as in "[arrow]".
+func Python(t *testing.T, clone, extras string) string {
 	Run(t, clone, "python3", "-m", "venv", "venv")
 	Run(t, clone, "venv/bin/pip", "install", "--quiet", "--no-compile", "./clients/python"+extras)
 	return filepath.Join(clone, "venv", "bin", "python")
 }
 
-// Java returns a class path with the client and its dependencies.
-func Java(t *testing.T) string {
-	dir := filepath.Join(Clone(t), "clients", "java")
+// Java returns a class path with a clone's client and its dependencies.
+func Java(t *testing.T, clone string) string {
+	dir := filepath.Join(clone, "clients", "java")
 	Run(t, dir, "mvn", "--batch-mode", "--quiet", "-Dmaven.test.skip", "package")
 	return dir + "/target/*:" + dir + "/target/lib/*"
 }
