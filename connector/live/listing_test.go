@@ -3,7 +3,6 @@ package live
 import (
 	"bytes"
 	"testing"
-
 )
 
 func TestDeleteFilesFollowNewDeletions(t *testing.T) {
