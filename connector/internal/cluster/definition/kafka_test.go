@@ -336,3 +336,20 @@ func TestSumAcceptsATopicNameOncePerKafka(t *testing.T) {
 		r.Apply(clustertest.Adding(fmt.Sprintf(sums, "")))
 	})
 }
+
+// While the default Kafka is down, a node that is cut off still sees the others in the groups of west.
+func TestIsolatedNodeFindsTheOthersInEachKafka(t *testing.T) {
+	inRegions(t, 3, twoKafkas+bothRegions, func(t *testing.T, r regions) {
+		r.StartAll()
+		r.AwaitHealthy("n1")
+		r.Broker.Close()
+		r.Isolate("n3", true)
+		r.AwaitThat("n3 knows that it is cut off", func() bool {
+			return strings.Contains(fmt.Sprint(r.Nodes["n3"].Cluster.Status(t.Context()).Reasons), "is cut off from n1, n2")
+		})
+		res := r.Request("n3", http.MethodPost, "/api/v1/recovery?lost=n1,n2")
+		if res.Code != http.StatusConflict || !strings.Contains(res.Body.String(), "n2 is a member of the consumer group g") {
+			t.Errorf("got %d %s, want a rejection of the recovery", res.Code, res.Body)
+		}
+	})
+}
