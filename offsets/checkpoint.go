@@ -23,10 +23,14 @@ import (
 // The start offset is stored with the checkpoint. Records below it were never meant to be in a
 // table.
 //
+// A checkpoint may have a Mark. Its tail describes the records right below the checkpoint, so it is
+// dropped when the checkpoint moves without a new one.
+//
 // The zero value is an empty table. Not safe for concurrent use.
 type Checkpoints struct {
 	next  positions
-	begun positions // start offsets of the sources that CreateIfAbsent created
+	begun positions       // start offsets of the sources that CreateIfAbsent created
+	marks map[Source]Mark // never has the zero Mark
 }
 
 // CreateIfAbsent sets the checkpoint of s to next unless s already has one. It returns the current
@@ -57,7 +61,43 @@ func (c *Checkpoints) Raise(s Source, next int64) int64 {
 	if c.next == nil {
 		c.next = positions{}
 	}
+	if next > c.next[s] {
+		c.setTail(s, Tail{})
+	}
 	return c.next.raise(s, next)
+}
+
+// RaiseMarked is Raise for a checkpoint with its mark. The tail is ignored if the checkpoint is
+// already higher, and the epoch if a newer one is known.
+func (c *Checkpoints) RaiseMarked(s Source, next int64, m Mark) int64 {
+	now, kept := c.Raise(s, next), c.marks[s]
+	if now == next && kept.Tail.Empty() {
+		kept.Tail = m.Tail
+	}
+	if m.Epoch.After(kept.Epoch) {
+		kept.Epoch = m.Epoch
+	}
+	c.setMark(s, kept)
+	return now
+}
+
+// ForgetEpoch removes the epoch from a source's mark, because tablets may have records of a newer one.
+func (c *Checkpoints) ForgetEpoch(s Source) { c.setMark(s, Mark{Tail: c.marks[s].Tail}) }
+
+// Mark returns the mark of a source's checkpoint, which is zero if it has none.
+func (c *Checkpoints) Mark(s Source) Mark { return c.marks[s] }
+
+func (c *Checkpoints) setTail(s Source, t Tail) { c.setMark(s, Mark{t, c.marks[s].Epoch}) }
+
+func (c *Checkpoints) setMark(s Source, m Mark) {
+	if m == (Mark{}) {
+		delete(c.marks, s)
+		return
+	}
+	if c.marks == nil {
+		c.marks = map[Source]Mark{}
+	}
+	c.marks[s] = m
 }
 
 // Lower moves the checkpoint of s back to next, but not below its start offset, and returns it. It
@@ -65,6 +105,9 @@ func (c *Checkpoints) Raise(s Source, next int64) int64 {
 func (c *Checkpoints) Lower(s Source, next int64) int64 {
 	next = max(next, c.begun[s])
 	assert.That(next <= c.next[s], "offsets: checkpoint %d of %s lowered to %d", c.next[s], s, next)
+	if next < c.next[s] {
+		c.setTail(s, Tail{})
+	}
 	c.next[s] = next
 	return next
 }
@@ -74,6 +117,7 @@ func (c *Checkpoints) Forget(connector string) {
 	for _, p := range []positions{c.next, c.begun} {
 		maps.DeleteFunc(p, func(s Source, _ int64) bool { return s.Connector == connector })
 	}
+	maps.DeleteFunc(c.marks, func(s Source, _ Mark) bool { return s.Connector == connector })
 }
 
 // Get returns the checkpoint of s, if it has one.
@@ -84,7 +128,7 @@ func (c *Checkpoints) Get(s Source) (next int64, ok bool) {
 
 // Clone returns an independent copy.
 func (c *Checkpoints) Clone() *Checkpoints {
-	return &Checkpoints{maps.Clone(c.next), maps.Clone(c.begun)}
+	return &Checkpoints{maps.Clone(c.next), maps.Clone(c.begun), maps.Clone(c.marks)}
 }
 
 // Len returns the number of sources that have a checkpoint.
@@ -94,9 +138,12 @@ func (c *Checkpoints) Len() int { return len(c.next) }
 // iteration.
 func (c *Checkpoints) All() iter.Seq2[Source, int64] { return c.next.all() }
 
-// AppendTo appends the canonical encoding of the table to b. The start offsets come first, so that
-// a truncated encoding never looks complete.
+// AppendTo appends the canonical encoding of the table to b. The marks and the start offsets come
+// first, so that a truncated encoding never looks complete.
 func (c *Checkpoints) AppendTo(b []byte) []byte {
+	if len(c.marks) > 0 {
+		b = appendMarks(b, c.marks)
+	}
 	if len(c.begun) > 0 {
 		b = appendPositions(b, kindBegun, c.begun)
 	}
@@ -106,7 +153,13 @@ func (c *Checkpoints) AppendTo(b []byte) []byte {
 // ParseCheckpoints decodes the output of AppendTo, which must fill b. Errors wrap ErrMalformed.
 func ParseCheckpoints(b []byte) (*Checkpoints, error) {
 	var begun positions
+	var marks map[Source]Mark
 	var err error
+	if len(b) > 1 && b[1] == kindMarks {
+		if marks, b, err = parseMarks(b); err != nil {
+			return nil, err
+		}
+	}
 	if len(b) > 1 && b[1] == kindBegun {
 		if begun, b, err = parsePositions(b, kindBegun); err != nil {
 			return nil, err
@@ -125,5 +178,10 @@ func ParseCheckpoints(b []byte) (*Checkpoints, error) {
 			return nil, fmt.Errorf("offsets: source %s: start offset %d does not match checkpoint %d: %w", s, first, at, ErrMalformed)
 		}
 	}
-	return &Checkpoints{next, begun}, nil
+	for _, s := range slices.SortedFunc(maps.Keys(marks), Source.Compare) {
+		if _, ok := next[s]; !ok {
+			return nil, fmt.Errorf("offsets: source %s has a mark, but no checkpoint: %w", s, ErrMalformed)
+		}
+	}
+	return &Checkpoints{next, begun, marks}, nil
 }

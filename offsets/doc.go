@@ -14,7 +14,8 @@
 //   - The owner of a source has a Tracker, which maintains the watermark below which every offset
 //     is decided.
 //   - The system group has the Checkpoints, which map each source to the watermark at which its
-//     next owner starts.
+//     next owner starts. Each has a Mark, by which an owner notices that the log is no longer the
+//     one that was read, and a Search finds the same position in a copy of the log.
 //
 // A seek starts a new run of a connector, in which segments and ledgers name new sources (InRun).
 //
@@ -67,4 +68,16 @@
 //	  source          22 + length
 //	  count           4       uint32
 //	  each            12      int64 offset, uint32 column id
+//
+// From data format 9, Checkpoints may start with a table of the kind 'M'. It has the same header, and
+// each of its entries is a source and a mark.
+//
+//	Mark              bytes
+//	older stretch     32      int64 records, int64 time, uint64 hash of the first record, uint64 hash
+//	newer stretch     32
+//	recent            32      4 uint64 hashes, newest first
+//	last              8       int64 offset
+//	latest            8       int64 time
+//	unique            1       0 or 1
+//	epoch             12      int32 number, int64 first offset; -1 and 0 if it is unknown
 package offsets

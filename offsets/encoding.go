@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 
 	"nyala/offsets/assert"
 )
@@ -19,6 +21,7 @@ const (
 	kindLedger      = 'L'
 	kindCheckpoints = 'C'
 	kindBegun       = 'B'
+	kindMarks       = 'M'
 
 	positionsHeader = 8                // version, kind, zero, count
 	sourceBytes     = 2 + 16 + 4       // excluding the connector name
@@ -132,6 +135,45 @@ func parsePositions(b []byte, kind byte) (p positions, rest []byte, err error) {
 		p[s], last, b = next, s, rest[8:]
 	}
 	return p, b, nil
+}
+
+func appendMarks(b []byte, marks map[Source]Mark) []byte {
+	b = append(b, encodingVersion, kindMarks, 0, 0)
+	b = le.AppendUint32(b, uint32(len(marks)))
+	for _, s := range slices.SortedFunc(maps.Keys(marks), Source.Compare) {
+		b = marks[s].AppendTo(s.AppendTo(b))
+	}
+	return b
+}
+
+// parseMarks decodes a table of marks from the front of b and returns the remaining bytes.
+func parseMarks(b []byte) (marks map[Source]Mark, rest []byte, err error) {
+	if len(b) < positionsHeader {
+		return nil, nil, short("marks", len(b), positionsHeader)
+	}
+	count := le.Uint32(b[4:])
+	if b[0] != encodingVersion || b[2] != 0 || b[3] != 0 || count == 0 {
+		return nil, nil, fmt.Errorf("offsets: marks: header % x, want version %d and at least one mark: %w",
+			b[:positionsHeader], encodingVersion, ErrMalformed)
+	}
+	marks, b = map[Source]Mark{}, b[positionsHeader:]
+	var last Source
+	for i := range count {
+		var s Source
+		var m Mark
+		if s, b, err = ParseSource(b); err == nil {
+			m, b, err = ParseMark(b)
+		}
+		if err != nil {
+			return nil, nil, fmt.Errorf("offsets: marks: entry %d of %d: %w", i, count, err)
+		}
+		if i > 0 && last.Compare(s) >= 0 || m == (Mark{}) {
+			return nil, nil, fmt.Errorf("offsets: marks: entry %d of %d is empty, or source %s is not after %s: %w",
+				i, count, s, last, ErrMalformed)
+		}
+		marks[s], last = m, s
+	}
+	return marks, b, nil
 }
 
 // parseAll decodes a table that must fill b.
