@@ -39,6 +39,7 @@ type KnownTopic struct {
 	Name     string
 	Existing int32 // its partitions when the connector first selected its name; 0 if it is newer
 	Deleted  bool
+	Moved    bool // a seek has left it for a copy
 }
 
 // Gap is a range of offsets below the start of a source.
@@ -141,6 +142,9 @@ func (o *Options) startGaps(candidates []candidate) (gaps []Gap) {
 
 // createCheckpoints creates the missing checkpoints with their gaps, and returns all checkpoints.
 func (s *session) createCheckpoints(ctx context.Context, candidates []candidate) ([]int64, error) {
+	if len(candidates) == 0 {
+		return nil, nil
+	}
 	var sources []offsets.Source
 	var starts []int64
 	for _, c := range candidates {

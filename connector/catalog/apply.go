@@ -115,6 +115,7 @@ func (cmd CreateCheckpoints) apply(c *change) Result {
 		}
 		c.beginGenerations(list[0].Source.Connector, unnamed(starts))
 	}
+	c.forgetAhead(list)
 	r := Result{Code: Unchanged, Values: make([]int64, len(list))}
 	if c.view().Supports(FeatureGenerations) {
 		r.Generation = c.view().Generation // an owner must not convert a record with an older view

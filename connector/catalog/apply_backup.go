@@ -31,6 +31,8 @@ type SavedTablet struct {
 type SavedConnector struct {
 	Connector
 	Read []Span `json:"read"` // First is -1 if the source's start is unknown
+	// Marks has the mark of each checkpoint in Read, or is nil if none has one.
+	Marks []offsets.Mark `json:"marks,omitempty"`
 }
 
 // Saved returns the view, and its connectors with the checkpoints of the same moment. Each record
@@ -51,10 +53,22 @@ func savedConnectors(view *Snapshot, checkpoints *offsets.Checkpoints) (connecto
 				first = -1
 			}
 			saved.Read = append(saved.Read, Span{p, first, p.Next})
+			saved.Marks = append(saved.Marks, checkpoints.Mark(p.source(k.Name)))
+		}
+		if !slices.ContainsFunc(saved.Marks, func(m offsets.Mark) bool { return m != offsets.Mark{} }) {
+			saved.Marks = nil
 		}
 		connectors = append(connectors, saved)
 	}
 	return connectors
+}
+
+// Mark returns the mark of the i-th checkpoint in Read.
+func (k *SavedConnector) Mark(i int) offsets.Mark {
+	if i < len(k.Marks) {
+		return k.Marks[i]
+	}
+	return offsets.Mark{}
 }
 
 // ReplaceSecrets replaces the secrets in all settings versions. If replace returns "", that version

@@ -109,5 +109,5 @@ func (cmd *Fenced) UnmarshalJSON(data []byte) (err error) {
 }
 
 func canFence(k Kind) bool {
-	return k != KindFenced && k != KindCreateCheckpoints && k != KindRaiseCheckpoints
+	return k != KindFenced && k != KindCreateCheckpoints && k != KindRaiseCheckpoints && k != KindRaiseMarks
 }

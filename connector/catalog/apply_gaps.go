@@ -23,6 +23,9 @@ type KnownTopic struct {
 	// did not exist then. All records of other partitions are newer than `start_from: latest`.
 	Existing int32 `json:"existing,omitempty"`
 	Deleted  bool  `json:"deleted,omitempty"` // set by NoteDeleted; reset if the topic is listed again
+	// Moved is set by a seek that leaves the topic for a copy, together with Deleted. Its checkpoints then
+	// lack what was read from the copy, so it is not read until another seek returns to it.
+	Moved bool `json:"moved,omitempty"`
 }
 
 // Gap is a row of nyala.gaps. The command that records it sets At.

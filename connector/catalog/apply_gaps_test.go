@@ -27,7 +27,8 @@ func TestFirstListingDecidesWhichTopicsExisted(t *testing.T) {
 		{"/^a", "a1", 1, 2},
 	} {
 		id := offsets.TopicID{step.id}
-		r := ListTopics{Connector: "app", Selectors: []string{step.selector}, Topics: []KnownTopic{{id, step.topic, 2, false}}}.apply(c)
+		r := ListTopics{Connector: "app", Selectors: []string{step.selector},
+			Topics: []KnownTopic{{ID: id, Name: step.topic, Existing: 2}}}.apply(c)
 		k := c.view().Connectors[0]
 		if i, ok := k.findTopic(id); r.Err() != nil || !ok || k.Known[i].Existing != step.want {
 			t.Errorf("%+v: got %+v, %v", step, k.Known, r.Err())

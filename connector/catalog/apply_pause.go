@@ -77,7 +77,7 @@ func withoutRepeat(versions []SettingsVersion) []SettingsVersion {
 func (k *Connector) AtCut(checkpoint func(offsets.Source) (int64, bool)) bool {
 	return k.Desired != Running && !k.Cutting && !slices.ContainsFunc(k.InForce().From, func(p Position) bool {
 		next, _ := checkpoint(p.source(k.Name))
-		return next < p.Next && !k.Removed && !slices.Contains(k.Unread, p.Topic)
+		return next < k.Readable(p) && !k.Removed && !slices.Contains(k.Unread, p.Topic)
 	})
 }
 

@@ -154,6 +154,7 @@ func (c *change) readAgain(old *Connector, from []Position) *Connector {
 	for s, at := range c.checkpoints.Clone().All() {
 		if s.Connector == old.Name {
 			to[s] = max(to[s], c.view().RereadMin(old, s))
+			c.checkpoints.ForgetEpoch(s) // a recovered catalog may be older than the tablets
 		}
 		if s.Connector != old.Name || to[s] >= at {
 			continue

@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"nyala/offsets"
 )
 
 // Restore is the running restore. Its tables and tablets have ids and replicas, but exist only once
@@ -88,6 +90,9 @@ func (cmd *BeginRestore) Conflict(s *Snapshot) error {
 		if !s.Supports(FeatureSourceTables) && len(k.Mirror.Identities)+len(k.Mirror.Changes) > 0 {
 			return fmt.Errorf("the backup needs data format %d: finish the upgrade of all nodes", FeatureSourceTables.Format())
 		}
+		if !s.Supports(FeaturePositions) && (k.Kafka != "" || k.Marks != nil || k.Diverged != nil) {
+			return fmt.Errorf("the backup needs data format %d: finish the upgrade of all nodes", FeaturePositions.Format())
+		}
 		if other, exists := s.Connector(k.Name); exists {
 			return fmt.Errorf("connector %s exists, and writes table %s: restore with --table and --as", k.Name, other.Table)
 		}
@@ -134,7 +139,9 @@ func (cmd *BeginRestore) wellFormed() bool {
 	return len(cmd.Tablets) > 0 && cmd.Revise.Revision.Text != "" &&
 		!slices.ContainsFunc(cmd.Tables, func(t Table) bool { return t.Validate() != nil }) &&
 		!slices.ContainsFunc(cmd.Connectors, func(k SavedConnector) bool {
-			return len(k.Versions) == 0 || slices.ContainsFunc(k.Read, func(s Span) bool { return s.Next < 0 || s.Partition < 0 })
+			invalid := slices.ContainsFunc(k.Marks, func(m offsets.Mark) bool { return !m.Valid() })
+			negative := slices.ContainsFunc(k.Read, func(s Span) bool { return s.Next < 0 || s.Partition < 0 })
+			return len(k.Versions) == 0 || invalid || negative
 		})
 }
 
@@ -155,6 +162,11 @@ func (r *Restore) renumber(s *Snapshot, now Micros) {
 		k := &r.Connectors[i]
 		for j, t := range k.Truncations {
 			k.Truncations[j].Below = next(t.Below)
+		}
+		for _, a := range k.Ahead {
+			for j, old := range a.Tablets {
+				a.Tablets[j] = next(old)
+			}
 		}
 		k.Life = max(k.InForce().Version, s.lastVersion(k.Name)) + 1
 		k.Coming = &ComingSettings{k.Life, k.InForce().Settings, k.InForce().Schema, now}
@@ -279,11 +291,14 @@ func (c *change) install(r *Restore) *Snapshot {
 	}
 	for _, saved := range r.Connectors {
 		var held []Position
-		for _, span := range saved.Read {
+		for i, span := range saved.Read {
 			if span.First >= 0 {
 				c.checkpoints.CreateIfAbsent(span.source(saved.Name), span.First)
 			}
-			c.checkpoints.Raise(span.source(saved.Name), span.Next)
+			c.checkpoints.RaiseMarked(span.source(saved.Name), span.Next, saved.Mark(i))
+			if span.Limit > span.Next {
+				c.checkpoints.ForgetEpoch(span.source(saved.Name))
+			}
 			held = append(held, Position{span.Topic, span.Partition, span.Limit})
 		}
 		k := c.activated(&saved.Connector, held)

@@ -29,6 +29,13 @@ type Seek struct {
 	// Ends are the ends of the logs, for a forced seek of a table with a sum. A truncated log ends below
 	// the checkpoint, and a move to its end repeats no record.
 	Ends []Position `json:"ends,omitempty"`
+
+	// The remaining fields need FeaturePositions, and describe a move (apply_move.go).
+
+	Kafka   string            `json:"kafka,omitempty"`   // the id of the Kafka cluster that To is in
+	Left    []offsets.TopicID `json:"left,omitempty"`    // the topics that the connector no longer reads
+	Copies  []Copy            `json:"copies,omitempty"`  // for the sources of To in which the position is known
+	Carried []Ahead           `json:"carried,omitempty"` // all of Connector.Ahead, with the offsets of the copies
 }
 
 // Move is the new checkpoint of a source.
@@ -45,6 +52,8 @@ type EndedRun struct {
 	Versions []SettingsVersion `json:"versions,omitempty"` // nil if it summarizes several old runs
 	Read     []Span            `json:"read,omitempty"`
 	Skipped  []Skip            `json:"skipped,omitempty"` // by the seek that ended it
+	// Lost are the offsets from First to Limit that it read, and that Kafka then lost and reused.
+	Lost []Span `json:"lost,omitempty"`
 }
 
 // Span is the part of a source that a run read. It decided all records from First to Next, and
@@ -80,6 +89,10 @@ func (cmd Seek) apply(c *change) Result {
 		return rejected
 	case cmd.Gaps != nil && !c.view().Supports(featureAccounts):
 		return needsFeature("the gap of a new source", featureAccounts)
+	case cmd.moves() && !c.view().Supports(FeaturePositions):
+		return needsFeature("a move to a copy of a topic", FeaturePositions)
+	case slices.ContainsFunc(cmd.Copies, func(o Copy) bool { return !(offsets.Mark{Tail: o.Tail}).Valid() }):
+		return reject(Malformed, "connector %s: the fingerprint of a copy is out of bounds", old.Name)
 	case slices.ContainsFunc(cmd.To, func(m Move) bool { return m.Next < 0 || m.Partition < 0 }):
 		return reject(Malformed, "connector %s: a partition or offset is negative", old.Name)
 	case old.Run == cmd.Version+1 && cmd.started(c.checkpoints):
@@ -88,7 +101,7 @@ func (cmd Seek) apply(c *change) Result {
 		return reject(Conflict, "connector %s is running: pause it first", old.Name)
 	case old.Coming != nil || old.InForce().Version != cmd.Version:
 		return reject(Stale, "connector %s has changed in the meantime: run the command again", old.Name)
-	case !cmd.Force && !old.AtCut(c.checkpoints.Get):
+	case !cmd.Force && cmd.Carried == nil && (!old.AtCut(c.checkpoints.Get) || old.Unfinished(cmd.Left, c.checkpoints.Get) != nil):
 		return reject(Conflict, "connector %s has not finished pausing", old.Name)
 	}
 	if r := c.checkSeekOfSums(old, cmd); r.Err() != nil {
@@ -100,18 +113,40 @@ func (cmd Seek) apply(c *change) Result {
 	c.fenceOwners(&next)
 	next.Run = cmd.Version + 1
 	next.Life = cmd.Version + 1
-	next.Ended = withEnded(old.Ended, c.endRun(old, cmd))
-	c.addStartGaps(&next, cmd.Gaps)
+	next.Ended = c.endRuns(old, cmd)
+	next.Kafka, next.Ahead, next.Carried = cmp.Or(cmd.Kafka, old.Kafka), nil, cmd.Carried
 	c.beginGenerations(old.Name, cmd.To)
-	before := positionsOf(c.checkpoints, old.Name)
-	c.checkpoints.Forget(old.Name)
 	for _, m := range cmd.To {
-		c.checkpoints.CreateIfAbsent(m.source(old.Name), m.Next)
+		if d, ok := old.DivergenceOf(m.source(old.Name)); ok {
+			c.renewOffsets(old.Table, d.Position)
+			next.Diverged = withoutDivergence(next.Diverged, m.Position)
+		} else if old.topic(m.Topic).Moved { // its new records must outrank those of the copy
+			c.renewOffsets(old.Table, m.Position)
+		}
 	}
-	for _, p := range before {
-		c.checkpoints.CreateIfAbsent(p.source(old.Name), p.Next)
-	}
+	cmd.leaveTopics(&next)
+	c.addStartGaps(&next, cmd.Gaps)
+	c.moveCheckpoints(old.Name, cmd)
 	return c.withConnector(&next)
+}
+
+// moveCheckpoints sets the start of every source of a connector. One that moves loses its mark, unless
+// it continues where a copy has the same records.
+func (c *change) moveCheckpoints(connector string, cmd Seek) {
+	before := c.checkpoints.Clone()
+	c.checkpoints.Forget(connector)
+	for _, m := range cmd.To {
+		c.checkpoints.CreateIfAbsent(m.source(connector), m.Next)
+		if same, ok := cmd.copyIn(m.Position); ok && same.Next == m.Next {
+			c.checkpoints.RaiseMarked(m.source(connector), m.Next, offsets.Mark{Tail: same.Tail})
+		}
+	}
+	for _, p := range positionsOf(before, connector) {
+		source := p.source(connector)
+		if _, stays := c.checkpoints.CreateIfAbsent(source, p.Next); stays {
+			c.checkpoints.RaiseMarked(source, p.Next, before.Mark(source))
+		}
+	}
 }
 
 // started reports whether the current run started at the command's offsets.
@@ -122,8 +157,8 @@ func (cmd Seek) started(checkpoints *offsets.Checkpoints) bool {
 	})
 }
 
-// endRun summarizes the run that a seek ends.
-func (c *change) endRun(k *Connector, cmd Seek) EndedRun {
+// endRuns returns a connector's ended runs, including the one that a seek ends.
+func (c *change) endRuns(k *Connector, cmd Seek) []EndedRun {
 	run, cut := EndedRun{Run: k.Run, Until: cmd.Version + 1, Ended: c.now, Versions: k.Versions}, k.InForce()
 	for _, p := range positionsOf(c.checkpoints, k.Name) {
 		first, _ := c.checkpoints.Begun(p.source(k.Name))
@@ -131,19 +166,43 @@ func (c *change) endRun(k *Connector, cmd Seek) EndedRun {
 			run.Read = append(run.Read, Span{p, first, limit})
 		}
 	}
+	runs := append(slices.Clone(k.Ended), run)
 	for _, m := range cmd.To {
-		if from, ok := c.checkpoints.Get(m.source(k.Name)); ok {
+		if d, ok := k.DivergenceOf(m.source(k.Name)); ok {
+			runs = forgetLost(runs, d.Position)
+		}
+	}
+	run = runs[len(runs)-1]
+	for _, m := range cmd.To {
+		if from, ok := k.Origin(cmd, m, c.checkpoints.Get); ok {
 			run.Skipped = append(run.Skipped, k.Skips(from, m)...)
 		}
 	}
-	return run
+	if len(k.Ended) == 0 {
+		return withEnded(nil, run)
+	}
+	return withEnded(runs[:len(runs)-1], run)
+}
+
+// Origin returns the offset that a seek moves a source away from, if it is known. That is the position
+// in a copy, or the offset at which the log diverges, or the checkpoint.
+func (k *Connector) Origin(cmd Seek, m Move, checkpoint func(offsets.Source) (int64, bool)) (from int64, known bool) {
+	if same, ok := cmd.copyIn(m.Position); ok {
+		return same.Next, true
+	}
+	m.Next, known = checkpoint(m.source(k.Name))
+	return k.Readable(m.Position), known
 }
 
 // Skips lists the offsets that a move from a checkpoint passes, except those that ended runs have
 // read or skipped.
 func (k *Connector) Skips(from int64, to Move) (list []Skip) {
 	known := []offsets.Range{{First: to.Next, Next: to.Next}}
-	for _, run := range k.Ended {
+	runs := k.Ended
+	if d, ok := k.DivergenceOf(to.source(k.Name)); ok {
+		runs = forgetLost(runs, d.Position)
+	}
+	for _, run := range runs {
 		for _, s := range run.Read {
 			if s.source("") == to.source("") {
 				known = append(known, offsets.Range{First: s.First, Next: s.Next})

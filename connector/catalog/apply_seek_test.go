@@ -10,7 +10,7 @@ import (
 func TestSeekNeedsACompleteCut(t *testing.T) {
 	r, source := newReplica(t, vfs.NewMem()), offsets.Source{Connector: "app"}
 	seek := func(version uint32, to int64, force bool) Seek {
-		return Seek{"app", version, []Move{{Position{Next: to}, "topic"}}, force, nil, nil}
+		return Seek{Connector: "app", Version: version, To: []Move{{Position{Next: to}, "topic"}}, Force: force}
 	}
 	r.initialise(3)
 	r.want(Done, CreateTable{events("events", 1, 1)})

@@ -159,7 +159,7 @@ func (c *change) activated(old *Connector, held []Position) *Connector {
 	if c.view().Supports(featureDistinctSettings) {
 		next.Versions = withoutRepeat(next.Versions)
 	}
-	next.Coming, next.Cutting, next.Unread = nil, false, nil
+	next.Coming, next.Cutting, next.Unread, next.Carried = nil, false, nil, nil
 	return &next
 }
 
@@ -181,6 +181,9 @@ func (c *change) beginnings(old *Connector, held []Position) []Position {
 				raise(s, p.Next)
 			}
 		}
+	}
+	for _, a := range old.Carried {
+		raise(a.source(old.Name), a.Next)
 	}
 	for _, p := range old.InForce().From {
 		raise(p.source(old.Name), p.Next)

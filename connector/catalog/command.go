@@ -113,6 +113,14 @@ const (
 	KindNoteExpiry
 )
 
+// The kinds of the commands that identify positions in Kafka.
+const (
+	KindRaiseMarks Kind = iota + 128
+	KindReportKafka
+	KindAdoptKafka
+	KindNoteDivergence
+)
+
 // kinds has the name of each kind and the parser of its body.
 var kinds = map[Kind]struct {
 	name  string
@@ -198,6 +206,10 @@ var kinds = map[Kind]struct {
 	KindSetRemoved:        {"set_removed", parseJSON[SetRemoved]},
 	KindReserve:           {"reserve", parseJSON[Reserve]},
 	KindForgetWriter:      {"forget_writer", parseJSON[ForgetWriter]},
+	KindRaiseMarks:        {"raise_marks", parseMarks},
+	KindReportKafka:       {"report_kafka", parseJSON[ReportKafka]},
+	KindAdoptKafka:        {"adopt_kafka", parseJSON[AdoptKafka]},
+	KindNoteDivergence:    {"note_divergence", parseJSON[NoteDivergence]},
 	KindSetTabletLimit:    {"set_tablet_limit", parseJSON[SetTabletLimit]},
 }
 
@@ -413,6 +425,8 @@ func Encode(now Micros, c Command) ([]byte, error) {
 		b, err = appendCheckpoints(b, c.Checkpoints)
 	case RaiseCheckpoints:
 		b, err = appendCheckpoints(b, c.Checkpoints)
+	case RaiseMarks:
+		b, err = c.appendTo(b)
 	default:
 		var body []byte
 		body, err = json.Marshal(c)
@@ -469,7 +483,10 @@ func parseList[C interface {
 	CreateCheckpoints | RaiseCheckpoints
 	Command
 }](body []byte) (Command, error) {
-	list, err := parseCheckpoints(body)
+	list, rest, err := parseCheckpoints(body)
+	if err == nil && len(rest) > 0 {
+		err = fmt.Errorf("%d bytes after the last checkpoint", len(rest))
+	}
 	return C{list}, err
 }
 
@@ -487,32 +504,30 @@ func parseJSON[C Command](body []byte) (Command, error) {
 	return c, nil
 }
 
-func parseCheckpoints(b []byte) ([]Checkpoint, error) {
+// parseCheckpoints reads a list from the front of b, and returns the remaining bytes.
+func parseCheckpoints(b []byte) (list []Checkpoint, rest []byte, _ error) {
 	if len(b) < 4 {
-		return nil, fmt.Errorf("body of %d bytes, want at least 4", len(b))
+		return nil, nil, fmt.Errorf("body of %d bytes, want at least 4", len(b))
 	}
 	count := int64(le.Uint32(b))
 	b = b[4:]
 	if int64(len(b)) < count*checkpointMin { // so that a corrupt count cannot cause a large allocation
-		return nil, fmt.Errorf("%d checkpoints in %d bytes", count, len(b))
+		return nil, nil, fmt.Errorf("%d checkpoints in %d bytes", count, len(b))
 	}
-	list := make([]Checkpoint, count)
+	list = make([]Checkpoint, count)
 	for i := range list {
 		s, rest, err := offsets.ParseSource(b)
 		if err != nil {
-			return nil, err
+			return nil, nil, err
 		}
 		if len(rest) < 8 {
-			return nil, fmt.Errorf("checkpoint %d of %d is truncated", i, count)
+			return nil, nil, fmt.Errorf("checkpoint %d of %d is truncated", i, count)
 		}
 		next := int64(le.Uint64(rest))
 		if next < 0 {
-			return nil, fmt.Errorf("source %s: checkpoint %d is negative", s, next)
+			return nil, nil, fmt.Errorf("source %s: checkpoint %d is negative", s, next)
 		}
 		list[i], b = Checkpoint{s, next}, rest[8:]
 	}
-	if len(b) > 0 {
-		return nil, fmt.Errorf("%d bytes after the last checkpoint", len(b))
-	}
-	return list, nil
+	return list, b, nil
 }

@@ -38,7 +38,8 @@
 //	4      8     time of the proposer, microseconds since 1970 UTC
 //	12     4     CRC-32C of all other bytes
 //	16           body: JSON; of CreateCheckpoints and RaiseCheckpoints
-//	             uint32 count, count times (source as offsets.Source.AppendTo, int64 next)
+//	             uint32 count, count times (source as offsets.Source.AppendTo, int64 next);
+//	             of RaiseMarks the same, and then count times offsets.Mark.AppendTo
 //
 // Integers are little-endian. A Result consists of a version byte, a code byte and varints; see
 // result.go.

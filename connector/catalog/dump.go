@@ -68,6 +68,11 @@ func DumpCommand(data []byte, w io.Writer) error {
 		p.list(c.Checkpoints)
 	case RaiseCheckpoints:
 		p.list(c.Checkpoints)
+	case RaiseMarks:
+		p.list(c.Checkpoints)
+		for i, m := range c.Marks {
+			p.mark(c.Checkpoints[i].Source, m)
+		}
 	case Revise:
 		p.revision(c.Revision)
 	case BeginRestore:
@@ -143,6 +148,7 @@ func (p *printer) snapshot(s *Snapshot) {
 	for _, c := range s.Connectors {
 		p.runs(c)
 		p.gaps(c)
+		p.positions(c)
 		for _, d := range c.Versions {
 			p.line("%s\t%d\t%d\t%s\t%s", c.Name, d.Version, d.Schema, d.Since.text(), withoutSecrets(d.Settings))
 			for _, at := range d.From {
@@ -278,6 +284,9 @@ func (p *printer) checkpoints(c *offsets.Checkpoints) {
 			begun = strconv.FormatInt(first, 10)
 		}
 		p.line("%s\t%s\t%d", s, begun, next)
+	}
+	for s := range c.All() {
+		p.mark(s, c.Mark(s))
 	}
 }
 

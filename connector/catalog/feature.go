@@ -81,6 +81,9 @@ const (
 // FeatureGenerations: a key or version of offsets includes the generation of the record's log.
 const FeatureGenerations Feature = "generations of logs"
 
+// FeaturePositions: the catalog identifies the Kafka cluster and the log that a checkpoint belongs to.
+const FeaturePositions Feature = "ids of Kafka clusters, leader epochs and hashes of records"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -142,6 +145,7 @@ var formatOfFeature = map[Feature]int{
 
 	FeatureGenerations:   9,
 	FeatureKafkaClusters: 9,
+	FeaturePositions:     9,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

@@ -89,6 +89,10 @@ var featureOfKind = map[Kind]Feature{
 	KindSetRemoved:     featureRemovals,
 	KindReserve:        FeatureReadIndex,
 	KindSetTabletLimit: featureTabletLimit,
+	KindRaiseMarks:     FeaturePositions,
+	KindReportKafka:    FeaturePositions,
+	KindAdoptKafka:     FeaturePositions,
+	KindNoteDivergence: FeaturePositions,
 }
 
 // needsFeature rejects what the catalog's format does not have.

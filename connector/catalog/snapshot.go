@@ -315,6 +315,17 @@ type Connector struct {
 	Selectors []string     `json:"selectors,omitempty"`
 	Known     []KnownTopic `json:"known,omitempty"`
 	Gaps      []Gap        `json:"gaps,omitempty"`
+	// Kafka is the id of the Kafka cluster that its checkpoints belong to. AdoptKafka sets it once, and
+	// only a seek changes it (apply_kafka.go). It is empty until format 9.
+	Kafka string `json:"kafka,omitempty"`
+	// Diverged are the partitions in which Kafka has lost records that were stored. A seek that moves
+	// such a partition removes it (apply_divergence.go).
+	Diverged []Divergence `json:"diverged,omitempty"`
+	// Ahead are the tablets that have records above the checkpoints (apply_move.go). A restore sets it,
+	// and a seek or the first owner resets it. Carried is the same with the offsets of a mirror. A seek sets
+	// it, and the activation of that seek's settings version resets it.
+	Ahead   []Ahead `json:"ahead,omitempty"`
+	Carried []Ahead `json:"carried,omitempty"`
 	// Original is set by a restore from format 7 on, if the connector has a dead letter topic.
 	Original Original `json:"original,omitzero"`
 	// DeletedLetters has, for each source, an offset above its deleted and expired dead letters.
@@ -347,6 +358,8 @@ type Snapshot struct {
 	// are those of the connectors with create_tables, oldest first (apply_mirror.go).
 	FirstEvents []mirror.FirstEvent `json:"firstEvents,omitempty"`
 	Watches     []WatchTopics       `json:"watches,omitempty"`
+	// KafkaReports are sorted by name and node. ReportKafka writes them (apply_kafka.go).
+	KafkaReports []KafkaReport `json:"kafkaReports,omitempty"`
 	// Holds are the history holds of long reads, one per node.
 	Holds []HoldHistory `json:"holds,omitempty"`
 	// Purges has the last purge of each table, oldest first.

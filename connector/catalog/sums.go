@@ -68,11 +68,28 @@ func (c *change) checkSeekOfSums(k *Connector, cmd Seek) Result {
 	for _, m := range cmd.To {
 		to[m.source(k.Name)] = m.Next
 	}
+	for _, same := range cmd.Copies {
+		if next, moves := to[same.source(k.Name)]; moves && next < same.Next {
+			return c.rejectRecount(k, "it already has the records of partition %d below offset %d, but the seek goes to %d. "+
+				"To continue right after them, run nyala connector seek %s --to mirror", same.Partition, same.Next, next, k.Name)
+		}
+	}
 	for _, at := range positionsOf(c.checkpoints, k.Name) {
+		if _, found := cmd.copyIn(at); found || slices.Contains(cmd.Left, at.Topic) {
+			continue
+		}
 		counted := c.countedBelow(k, at)
-		if next, moves := to[at.source(k.Name)]; moves {
+		next, moves := to[at.source(k.Name)]
+		if d, ok := k.DivergenceOf(at.source(k.Name)); ok && (d.Exact || cmd.Force || !moves) {
+			counted.Next = min(counted.Next, d.Next)
+		}
+		switch topic := k.topic(at.Topic); {
+		case moves && topic.Moved && !cmd.Force:
+			return c.rejectRecount(k, "connector %s has read a copy of topic %s since it left that topic. Seek with --to mirror, or "+
+				"with --force to the first records that the table has not counted", k.Name, topic.Name)
+		case moves:
 			at.Next = next
-		} else if k.topic(at.Topic).Deleted {
+		case topic.Deleted:
 			continue
 		}
 		if at.Next < counted.Next && !slices.Contains(cmd.Ends, at) {
@@ -80,7 +97,7 @@ func (c *change) checkSeekOfSums(k *Connector, cmd Seek) Result {
 				"truncated log. To count from an earlier offset, read the topic into a new table", k.Name, at.Next, k.PositionText(counted))
 		}
 	}
-	return c.checkNewTopics(k, cmd.To, cmd.Force)
+	return c.checkNewTopics(k, cmd)
 }
 
 // countedBelow returns the position from which the sums have no record of a checkpoint's source.
@@ -103,7 +120,7 @@ func (c *change) checkStartOfSums(connector string, starts []Position) Result {
 	for _, p := range starts {
 		moves = append(moves, Move{p, k.topic(p.Topic).Name})
 	}
-	if r := c.checkNewTopics(k, moves, false); r.Err() != nil {
+	if r := c.checkNewTopics(k, Seek{To: moves}); r.Err() != nil {
 		return r
 	}
 	for _, other := range c.view().ConnectorsOf(k.Table) { // both may have read the topic before the table had a sum
@@ -124,22 +141,32 @@ func (c *change) checkStartOfSums(connector string, starts []Position) Result {
 
 // checkNewTopics checks the topics in which a connector has no checkpoint. With force, the operator
 // vouches for the offsets where nothing can be compared with them.
-func (c *change) checkNewTopics(k *Connector, starts []Move, force bool) Result {
+//
+// A topic with the same name in another Kafka cluster may be another region's, or a mirror. Only its
+// records can tell, so an owner searches them before it starts (ingest.Positions.Originals).
+func (c *change) checkNewTopics(k *Connector, cmd Seek) Result {
 	const remedy = "Pause connector %s, and run nyala connector seek with --force, to the first records that the table has not counted"
 	t, _ := c.view().Table(k.Table)
 	checked := c.startedTopics(k)
-	for _, m := range starts {
+	kafka := cmp.Or(cmd.Kafka, k.Kafka)
+	for _, m := range cmd.To {
 		if slices.ContainsFunc(checked, func(o KnownTopic) bool { return o.ID == m.Topic }) {
 			continue
 		}
 		same := func(o KnownTopic) bool { return o.ID == m.Topic || o.Name == m.Name }
 		for _, other := range c.view().ConnectorsOf(k.Table) {
-			if other != k && !k.HasRead(m.Name) && slices.ContainsFunc(c.startedTopics(other), same) {
+			elsewhere := kafka != "" && other.Kafka != "" && other.Kafka != kafka
+			reads := func(o KnownTopic) bool { return o.ID == m.Topic || o.Name == m.Name && !elsewhere }
+			if other != k && !k.HasRead(m.Name) && slices.ContainsFunc(c.startedTopics(other), reads) {
 				return c.rejectRecount(k, "connector %s has read topic %s. Read it with that connector only", other.Name, m.Name)
 			}
 		}
+		unfound := slices.ContainsFunc(cmd.To, func(o Move) bool {
+			_, found := cmd.copyIn(o.Position)
+			return o.Topic == m.Topic && !found
+		})
 		switch {
-		case force:
+		case cmd.Force || !unfound:
 		case slices.ContainsFunc(checked, same):
 			return c.rejectRecount(k, "topic %s has another id now, and may be a copy. "+remedy, m.Name, k.Name)
 		case slices.Contains(t.CountedTopics, m.Name):

@@ -18,7 +18,7 @@ func seekGuards() []guard {
 	}
 	return []guard{
 		one("a pause is not a settings version", pause, `if old.Desired == Running`, never, inFlight, "below stored rows"),
-		one("a pause is complete before its boundary", pause, `next < p.Next`, never, inFlight, "below stored rows"),
+		one("a pause is complete before its boundary", pause, `next < k.Readable(p)`, never, inFlight, "below stored rows"),
 		one("a paused owner passes the cut", "ingest/owner_cut.go", `offset < cut`, always, inFlight, "the cut is at 100"),
 		one("a pause hides Kafka's retention", "ingest/connector_idle.go", `p.End <= p.Next`, always, "TestPauseWarnsOfRetention", "want healthy"),
 		one("a paused owner overwrites a mirrored commit", "ingest/owner_cut.go", `next == o.start`, never, mirrored, "want connector_pausing"),
@@ -30,7 +30,7 @@ func seekGuards() []guard {
 		one("a seek accepts earlier checkpoints", seek, `next.Life = cmd.Version + 1`, omitted, earlier, "raised a checkpoint"),
 		one("a seek accepts earlier truncations", "connector/catalog/apply_sources.go", `cmd.Run != old.Run`, never,
 			earlier, "began a truncation"),
-		one("a seek moves only some checkpoints", seek, `c.checkpoints.CreateIfAbsent(m.source(old.Name), m.Next)`,
+		one("a seek moves only some checkpoints", seek, `c.checkpoints.CreateIfAbsent(m.source(connector), m.Next)`,
 			"$code\nif $broken {\nbreak\n}", earlier, "the checkpoints add up"),
 		one("a seek applies an outdated plan", seek, `old.InForce().Version != cmd.Version`, never,
 			"TestSeekRejectsWrongRequests", "want stale"),
