@@ -14,7 +14,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"nyala/internal/wait"
-	"nyala/offsets"
 )
 
 // requestTimeout bounds one attempt to raise checkpoints or to commit, because revocations wait for
@@ -77,21 +76,16 @@ func (s *session) assigned() int {
 // publish raises the owners' checkpoints to their watermarks and, if commit is set, commits them to
 // Kafka. The caller must hold the gate, and the owners must not have been revoked.
 func (s *session) publish(ctx context.Context, owners []*owner, commit bool) {
-	next := map[offsets.Source]int64{}
+	var raised []Checkpoint
 	var moved []*owner
 	for _, o := range owners {
-		low, _ := o.watermark()
-		o.mu.Lock()
-		checkpoint := o.mu.checkpoint
-		o.mu.Unlock()
-		if low > checkpoint {
-			next[o.source] = low
-			moved = append(moved, o)
+		if at, changed := o.toPublish(); changed {
+			raised, moved = append(raised, at), append(moved, o)
 		}
 	}
-	if len(next) > 0 {
+	if len(raised) > 0 {
 		s.options.reached(CheckpointRaising)
-		err := s.options.RaiseCheckpoints(ctx, next)
+		err := s.options.raise(ctx, raised)
 		s.connector.attempted(WorkCheckpoint, "", err)
 		if err != nil {
 			s.options.Logger.Warn("cannot save checkpoints", "error", err)
@@ -99,8 +93,8 @@ func (s *session) publish(ctx context.Context, owners []*owner, commit bool) {
 		}
 		s.options.reached(CheckpointRaised)
 	}
-	for _, o := range moved {
-		o.checkpointed(next[o.source])
+	for i, o := range moved {
+		o.checkpointed(raised[i])
 	}
 	if commit {
 		s.commit(ctx, owners)

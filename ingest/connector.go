@@ -36,6 +36,7 @@ type Connector struct {
 	// fetches wait for fetchWait, however many connectors there are; set once, by shortenFetchWait
 	shortFetchWait atomic.Bool
 	idle           atomic.Bool // set while watchIdle runs
+	otherKafka     atomic.Bool // set while the brokers belong to another cluster than the checkpoints
 	skipsDrain     atomic.Bool // set once, by SkipDrain
 	// when a connection to a broker in Kafka's metadata last failed; nil: never
 	unreachable atomic.Pointer[time.Time]
@@ -168,6 +169,9 @@ func (c *Connector) runSession() bool {
 	select {
 	case <-c.restart: // the new session satisfies this request
 	default:
+	}
+	if !c.mayReadKafka() {
+		return true
 	}
 	if !c.standBy() {
 		return true

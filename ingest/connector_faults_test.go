@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"sync"
@@ -140,18 +141,23 @@ func TestCheckpointBeyondLogEndFails(t *testing.T) {
 // TestRewritten reads records at offsets that the log previously had under a newer leader epoch.
 func TestRewritten(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		o := &worker{owner: &owner{position: 5}}
-		for _, c := range []struct {
-			offset int64
-			epoch  int32
-			want   string
-		}{
-			{5, 3, ""}, {6, 3, ""}, {9, 4, ""}, {10, -1, ""}, {11, 4, ""}, {12, 3, "leader epoch went back from 4 to 3"},
-			{2, 4, "offset went back from 5 to 2"},
+		for name, last := range map[string]kgo.Record{
+			"rewritten from offset 9 on": {Offset: 12, LeaderEpoch: 3}, "rewritten below offset 12": {Offset: 2, LeaderEpoch: 4},
 		} {
-			got := o.check(&kgo.Record{Offset: c.offset, LeaderEpoch: c.epoch})
-			if (got == "") != (c.want == "") || !strings.HasPrefix(got, c.want) {
-				t.Errorf("offset %d epoch %d: got %q, want %q", c.offset, c.epoch, got, c.want)
+			s := &session{connector: &Connector{}, options: &Options{Logger: slog.New(slog.DiscardHandler)}, ctx: t.Context()}
+			s.mu.closed = true
+			w := &worker{owner: newOwner(s, "app", Checkpoint{Next: 5}, -1)}
+			for _, r := range []kgo.Record{
+				{Offset: 5, LeaderEpoch: 3}, {Offset: 6, LeaderEpoch: 3}, {Offset: 9, LeaderEpoch: 4}, {Offset: 10, LeaderEpoch: -1},
+				{Offset: 11, LeaderEpoch: 4},
+			} {
+				if !w.admits(&r) {
+					t.Fatalf("offset %d of epoch %d is not admitted", r.Offset, r.LeaderEpoch)
+				}
+				w.position = r.Offset + 1
+			}
+			if w.admits(&last) || !strings.Contains(w.status(time.Now()).Reason, name) {
+				t.Errorf("offset %d of epoch %d: got %q, want %q", last.Offset, last.LeaderEpoch, w.status(time.Now()).Reason, name)
 			}
 		}
 	})

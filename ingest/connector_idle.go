@@ -42,7 +42,9 @@ func (c *Connector) watchIdle() error {
 		ctx, cancel := context.WithTimeout(c.ctx, requestTimeout)
 		found, err := v.surveyIdle(ctx)
 		cancel()
-		if err != nil {
+		if isOtherKafka(err) { // Kafka has responded, and the status explains the rest from the catalog
+			found = &Survey{At: found.At}
+		} else if err != nil {
 			*found = *c.survey.Load()
 			found.Failed = err.Error()
 		}
@@ -74,7 +76,7 @@ func (c *Connector) setIdle(idle bool) {
 // surveyIdle is a survey in which all partitions are unread.
 func (v *surveyor) surveyIdle(ctx context.Context) (*Survey, error) {
 	out := &Survey{At: time.Now()}
-	topics, err := v.topics(ctx, out)
+	topics, err := v.confirmedTopics(ctx, out)
 	if err != nil {
 		return out, err
 	}
@@ -99,6 +101,7 @@ func (v *surveyor) surveyIdle(ctx context.Context) (*Survey, error) {
 		p.Expiry, p.Expired = expiry(p, starts[p.Topic][p.Partition].Offset, config, out.At)
 	}
 	v.connector.assigned()
+	v.learnTails(ctx, out.Unread, starts)
 	return out, nil
 }
 

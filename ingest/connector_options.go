@@ -165,6 +165,9 @@ type Options struct {
 	// Accounts records the topics and gaps. nil means that only this process knows which topics are
 	// new, and that only owners record gaps.
 	Accounts Accounts
+	// Positions records which Kafka cluster and which log the checkpoints belong to. nil means that only
+	// the group's commits and a running owner can show that a log was rewritten.
+	Positions Positions
 	// Mirrors records the source tables of change events. nil means that each worker knows only those
 	// that it has met, and reports no changes.
 	Mirrors Mirrors

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"nyala/internal/wait"
+	"nyala/offsets"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -42,6 +43,30 @@ func (w *TableWriter) WriteRows(ctx context.Context, table string, rows *batch.B
 		return w.each(ctx, c, func(ctx context.Context, s *slot) error {
 			_, err := w.answerOf(ctx, s.tablet, c, s.rows, nil)
 			return err
+		})
+	})
+}
+
+// Advance applies segments without rows to some tablets of a table, whose ledgers then discard the
+// records that the segments cover. It skips a tablet that was dropped.
+func (w *TableWriter) Advance(ctx context.Context, table string, segments map[uint64][]offsets.Segment) error {
+	var slots []slot
+	for tablet := range segments {
+		slots = append(slots, slot{tablet: tablet})
+	}
+	if len(slots) == 0 {
+		return nil
+	}
+	return w.withFreshLayout(ctx, table, func(l *Layout) error {
+		return eachSlot(ctx, slots, func(ctx context.Context, s *slot) error {
+			entry := batch.Write{
+				Header:  batch.Header{Kind: batch.KindWrite, SchemaVersion: l.Schema.Version},
+				Batches: []batch.Batch{SystemRows(l.Schema).View()}, Segments: segments[s.tablet],
+			}
+			if _, err := w.send(ctx, s.tablet, batch.AppendWrite(nil, &entry)); !errors.Is(err, ErrTabletGone) {
+				return err
+			}
+			return nil
 		})
 	})
 }

@@ -18,6 +18,7 @@
 //	connector    options, supervision and retries
 //	kafka        logins and lookups of offsets; internal/kafkaclient creates every client
 //	group        the session in the consumer group, and the assignment of partitions
+//	position     the checks that Kafka is still the cluster and the log of the checkpoints
 //	fetch        the size, memory and decompression of fetches, and offsets out of range
 //	owner        one partition's queue and worker, and what they wait for
 //	convert      one record to its rows, with the formats of package decode
@@ -44,6 +45,8 @@
 //   - A chunk of offsets is decided when all its rows and dead letters are applied. The watermark
 //     advances only over contiguous decided chunks. Control records and offset gaps belong to the
 //     enclosing chunk.
+//   - A chunk's records have one leader epoch, which is recorded before they are sent. No record is
+//     sent from the offset at which its log is known to diverge (position_diverged.go).
 //   - The watermark is first stored as the checkpoint, and then committed to Kafka. Neither happens
 //     after the partition is revoked.
 //   - An owner keeps the settings versions that it started with. When there is a newer one, the

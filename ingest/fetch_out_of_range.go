@@ -1,7 +1,6 @@
 package ingest
 
-// Partitions that cannot continue: the offset is out of range, the log was rewritten, or the topic
-// was recreated.
+// Partitions that cannot continue: the offset is out of range, or the topic was recreated.
 
 import (
 	"errors"
@@ -20,7 +19,7 @@ func (o *owner) recreatedRemedy() string {
 	options := o.session.options
 	if l, err := options.Router.Layout(options.Table); err == nil && l.Schema.SumColumn() != nil {
 		return "a new topic with that name may be a copy, which a sum would count twice: pause the connector, and run nyala connector " +
-			"seek with --force, to the first records that the table has not counted"
+			"seek with --to mirror if it is a copy, or with --force to the first records that the table has not counted"
 	}
 	return "to read a new topic with that name from its first offset, run nyala connector restart, or restart this node"
 }
@@ -39,23 +38,6 @@ const (
 	recreatedChecks = 5
 	recreatedPause  = time.Second
 )
-
-// rewritten stops o because the log has lost records. Brokers respond by topic name, so the topic
-// may instead have been deleted and recreated; in that case the reason is corrected.
-func (s *session) rewritten(o *owner, why string) {
-	o.fail(Failed, why)
-	s.spawn(func() {
-		for range recreatedChecks {
-			if why := s.recreated(o); why != "" {
-				o.replaceFailure(TopicRecreated, why)
-				return
-			}
-			if !wait.Sleep(s.ctx, recreatedPause) {
-				return
-			}
-		}
-	})
-}
 
 // recreated returns a reason if o's topic was deleted or has a new id. It returns "" if the topic
 // is unchanged or no broker responds.
@@ -133,7 +115,7 @@ func (s *session) outOfRange(o *owner) {
 	case at > end:
 		// The log will reuse these offsets for other records, which would be dropped as duplicates.
 		// No policy allows that.
-		s.rewritten(o, why+"; records were lost at its end (unclean leader election)")
+		s.rewritten(o, o.watermark().Mark.Before(at), at)
 	case at >= first:
 		s.retryRejectedOffset(o, first, end)
 	case s.options.OutOfRange == OutOfRangeSkip:

@@ -50,6 +50,9 @@ type candidate struct {
 	start  int64
 	// the commit is for a deleted topic with this name, which a connector of this cluster read
 	renewed bool
+	isNew   bool         // it had no checkpoint when it was assigned
+	mark    offsets.Mark // of its checkpoint
+	stop    failure      // why it must not be read; its text is empty if it may
 
 	ignoredCommit int64   // offset of a commit that is ignored because another cluster wrote it
 	committer     Cluster // the cluster that wrote ignoredCommit; an empty ID means none
@@ -71,6 +74,9 @@ func (s *session) partitionsAssigned(_ context.Context, _ *kgo.Client, fresh map
 func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo.Offset) (map[string]map[int32]kgo.Offset, error) {
 	<-s.clientSet
 	ids, err := s.topicIDs(ctx, slices.Collect(maps.Keys(committed))...)
+	if err == nil && len(ids) > 0 {
+		err = s.confirmKafka(ctx, slices.Collect(maps.Values(ids)))
+	}
 	if err != nil {
 		s.connector.setReason(err.Error())
 		return nil, err
@@ -86,10 +92,16 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 		return committed, nil
 	}
 	others, err := s.findStarts(ctx, candidates)
+	if err == nil {
+		err = s.findCopies(ctx, candidates, others)
+	}
 	if err != nil {
 		s.connector.setReason(err.Error())
 		return nil, err
 	}
+	isCopy := func(c candidate) bool { return c.stop.Text != "" }
+	copies := slices.DeleteFunc(slices.Clone(candidates), func(c candidate) bool { return !isCopy(c) })
+	candidates, others = slices.DeleteFunc(candidates, isCopy), slices.DeleteFunc(others, isCopy)
 	var found []int64
 	err = retry(ctx, func() (err error) {
 		if found, err = s.createCheckpoints(ctx, slices.Concat(candidates, others)); err != nil {
@@ -103,8 +115,15 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 	s.noteIgnoredCommits(candidates, found)
 	s.options.reached(CheckpointCreated)
 	ends := s.listEnds(ctx, candidates)
+	if err := s.checkLogs(ctx, candidates, found, ends); err != nil {
+		s.connector.setReason(err.Error())
+		return nil, err
+	}
 	for i, c := range candidates {
 		committed[c.topic][c.partition] = s.begin(c, found[i], ends)
+	}
+	for _, c := range copies {
+		committed[c.topic][c.partition] = s.beginStopped(c)
 	}
 	s.spawn(func() { s.noteTopics(s.pollCtx) })
 	s.connector.assigned()
@@ -118,6 +137,8 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 func (s *session) candidate(at topicPartition, id offsets.TopicID, commit kgo.EpochOffset) candidate {
 	c := candidate{topicPartition: at, source: offsets.Source{Connector: s.options.Name, Topic: id, Partition: at.partition},
 		commit: commit}
+	_, begun := s.options.Checkpoint(c.source)
+	c.isNew = !begun
 	s.mu.Lock()
 	made := parseCommit(s.mu.commits[at])
 	s.mu.Unlock()
@@ -181,6 +202,9 @@ func (s *session) listEnds(ctx context.Context, candidates []candidate) kadm.Lis
 	for _, c := range candidates {
 		topics = including(topics, c.topic)
 	}
+	if len(topics) == 0 {
+		return nil
+	}
 	ctx, cancel := context.WithTimeout(ctx, listEndsTimeout)
 	defer cancel()
 	ends, err := kadm.NewClient(s.client).ListEndOffsets(ctx, topics...)
@@ -192,19 +216,21 @@ func (s *session) listEnds(ctx context.Context, candidates []candidate) kadm.Lis
 
 // begin creates the owner of c and returns the offset to fetch from.
 func (s *session) begin(c candidate, start int64, ends kadm.ListedOffsets) kgo.Offset {
-	at := kgo.NewOffset().At(start)
+	// The previous record's epoch lets the broker detect that the log was truncated. A checkpoint of an
+	// older data format has none, but the group's commit may.
+	at := kgo.NewOffset().At(start).WithEpoch(c.mark.Before(start))
 	switch {
-	case c.commit.Offset == start:
-		// The previous record's epoch lets the broker detect that the log was truncated.
+	case c.commit.Offset == start && !c.mark.Epoch.Known && s.options.Run == 0:
 		at = at.WithEpoch(c.commit.Epoch)
-	case c.commit.Offset >= 0:
+	case c.commit.Offset >= 0 && c.commit.Offset != start:
 		s.options.Logger.Warn("the group's commit differs from the checkpoint, which wins",
 			"topic", c.topic, "partition", c.partition, "commit", c.commit.Offset, "checkpoint", start)
 	}
 	if old := s.owner(c.topicPartition); old != nil {
 		old.kill()
 	}
-	o := newOwner(s, c.source, c.topic, start, c.commit.Offset)
+	o := newOwner(s, c.topic, Checkpoint{c.source, start, c.mark}, c.commit.Offset)
+	o.isFirst = c.isNew && c.start == start
 	if c.commit.Offset < 0 && c.start == start {
 		o.readingSince = time.Now()
 	}
@@ -218,7 +244,24 @@ func (s *session) begin(c candidate, start int64, ends kadm.ListedOffsets) kgo.O
 	s.client.ResumeFetchPartitions(map[string][]int32{c.topic: {c.partition}})
 	s.options.reached(OwnerBegan)
 	s.options.Logger.Info("partition assigned", "topic", c.topic, "partition", c.partition, "start", start)
+	if c.stop.Text != "" {
+		o.failWith(Failed, c.stop)
+	}
+	o.failIfDiverged()
 	return at
+}
+
+// beginStopped creates an owner for a candidate that must not be read, so that the status shows why.
+// It has no checkpoint, and commits nothing.
+func (s *session) beginStopped(c candidate) kgo.Offset {
+	if old := s.owner(c.topicPartition); old != nil {
+		old.kill()
+	}
+	o := newOwner(s, c.topic, Checkpoint{Source: c.source, Next: c.start}, c.start)
+	o.failWith(Failed, c.stop)
+	s.adopt(c.topicPartition, o)
+	s.pause(o)
+	return kgo.NewOffset().At(c.start)
 }
 
 // topicIDs requests the current ids of topics. An owner is bound to the id that it started with.

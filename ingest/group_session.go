@@ -41,6 +41,7 @@ type session struct {
 	pending      pendingFetches
 	decompressor *boundedDecompressor
 	letters      deadLetterProducer
+	stored       storedOffsets
 
 	mu struct {
 		sync.Mutex
@@ -63,7 +64,8 @@ type topicPartition struct {
 type command struct {
 	kind  commandKind
 	owner *owner
-	start int64 // replaceOwner: where the new owner starts; skipGap: where the log starts
+	start int64        // replaceOwner: where the new owner starts; skipGap: where the log starts
+	mark  offsets.Mark // replaceOwner: the mark of start
 	why   string
 }
 
@@ -79,7 +81,7 @@ const (
 func newSession(c *Connector) (*session, error) {
 	s := &session{connector: c, options: &c.options, clientSet: make(chan struct{}), ended: make(chan struct{}),
 		gate: make(chan struct{}, 1), freed: make(chan struct{}, 1)}
-	s.letters.session = s
+	s.letters.session, s.stored.turn = s, make(chan struct{}, 1)
 	s.fetch = newFetchSize(c.options.SessionBytes / fetchShare)
 	s.ctx, s.cancel = context.WithCancel(context.Background())
 	s.pollCtx, s.pollStop = context.WithCancel(s.ctx)
@@ -295,7 +297,7 @@ func (s *session) fetchError(o *owner, topic string, p *kgo.FetchPartition) {
 		s.options.Logger.Warn("fetch failed", "topic", topic, "partition", p.Partition, "error", err)
 		s.connector.setReason(s.options.Kafka.withRemedy(err).Error())
 	case errors.As(err, &loss):
-		s.rewritten(o, fmt.Sprintf("the partition's log was rewritten (unclean leader election): %v", err))
+		s.rewritten(o, loss.ConsumedToEpoch, loss.ConsumedTo)
 	case errors.Is(err, kerr.OffsetOutOfRange):
 		s.pause(o) // otherwise the client would retry immediately
 		if o.beginOffsetLookup() {
@@ -333,12 +335,13 @@ func (s *session) execute(c command) {
 		s.pause(o)
 		s.spawn(func() { s.restart(o) })
 	case replaceOwner:
-		next := newOwner(s, o.source, o.topic, c.start, o.committedOffset())
-		next.readingSince = o.readingSince
+		next := newOwner(s, o.topic, Checkpoint{o.source, c.start, c.mark}, o.committedOffset())
+		next.readingSince, next.isFirst = o.readingSince, o.isFirst
 		next.setOldest(o.oldest())
 		s.adopt(at, next)
 		s.resume(o) // first, or the fetch that the seek starts would wait for the idle partitions
 		s.seek(at, c.start)
+		next.failIfDiverged()
 	case skipGap:
 		first := o.nextFromKafka()
 		o.push(workItem{gap: offsets.Range{First: first, Next: c.start}, why: c.why}, -1)
@@ -377,19 +380,24 @@ func (s *session) restart(o *owner) {
 	} else if !wait.Sleep(s.ctx, s.options.RestartDelay) {
 		return
 	}
-	low, _ := o.watermark()
-	var start int64
+	low := o.watermark()
+	next := command{kind: replaceOwner, owner: o}
 	err := retry(s.ctx, func() error {
-		values, err := s.options.CreateCheckpoint(s.ctx, []offsets.Source{o.source}, []int64{low})
+		values, err := s.options.CreateCheckpoint(s.ctx, []offsets.Source{o.source}, []int64{low.Next})
 		if err == nil {
-			start = values[0]
+			next.start = values[0]
+			next.mark, err = s.options.markAt(s.ctx, o.source, next.start)
 		}
 		return err
 	})
-	if err == nil {
-		s.connector.counters.restarts.Add(1)
-		s.command(command{kind: replaceOwner, owner: o, start: start})
+	if err != nil {
+		return
 	}
+	if next.start == low.Next && next.mark.Tail.Empty() {
+		next.mark.Tail = low.Mark.Tail
+	}
+	s.connector.counters.restarts.Add(1)
+	s.command(next)
 }
 
 // close ends the session. It waits for in-flight entries until ctx is done, then raises and commits

@@ -18,9 +18,11 @@ import (
 // Logs looks up offsets in a connector's topics, without joining its group. It is not safe for
 // concurrent use.
 type Logs struct {
-	Partitions []Log // sorted by topic and number
+	Partitions []Log  // sorted by topic and number
+	Kafka      string // the id of the Kafka cluster; empty if its brokers report none
 
 	*surveyor
+	reader  *logReader
 	listed  map[Start]kadm.ListedOffsets
 	commits kadm.OffsetResponses // nil until they are fetched
 }
@@ -41,6 +43,7 @@ func OpenLogs(ctx context.Context, o Options) (*Logs, error) {
 	}
 	l := &Logs{listed: map[Start]kadm.ListedOffsets{}}
 	l.surveyor = &surveyor{session: &session{options: &o, client: client}, admin: kadm.NewClient(client)}
+	l.reader = newLogReader(client)
 	if err := l.list(ctx); err != nil {
 		l.Close()
 		return nil, err
@@ -110,6 +113,9 @@ func (l *Logs) TombstonesKept(ctx context.Context) (map[string]time.Duration, er
 
 func (l *Logs) list(ctx context.Context) error {
 	topics, err := l.topics(ctx, &Survey{})
+	if err == nil {
+		l.Kafka, err = clusterID(ctx, l.client)
+	}
 	if err != nil || len(topics) == 0 {
 		return err
 	}
@@ -152,6 +158,5 @@ func (k Kafka) ClusterID(ctx context.Context) (string, error) {
 		return "", err
 	}
 	defer client.Close()
-	metadata, err := kadm.NewClient(client).BrokerMetadata(ctx)
-	return metadata.Cluster, err
+	return clusterID(ctx, client)
 }

@@ -32,6 +32,7 @@ type owner struct {
 	began   time.Time
 	// when this cluster started reading the source, if this is its first owner; otherwise zero
 	readingSince time.Time
+	isFirst      bool            // its assignment created the checkpoint, so no tablet has a record of the source
 	ctx          context.Context // cancelled by stop
 	cancel       context.CancelFunc
 	dead         atomic.Bool
@@ -67,10 +68,12 @@ type owner struct {
 		draining        bool
 		idleClosed      bool
 		tracker         *offsets.Tracker
-		epochs          []epochRun
-		nextFromKafka   int64 // next offset expected from Kafka
-		committed       int64 // last committed to Kafka
-		offsetLookup    bool  // a goroutine is investigating an out-of-range offset
+		tails           []chunkTail   // from the watermark on, in offset order; the worker appends them
+		epoch           offsets.Epoch // the newest that was recorded; the worker writes it
+		published       offsets.Mark  // as last stored with the checkpoint
+		nextFromKafka   int64         // next offset expected from Kafka
+		committed       int64         // last committed to Kafka
+		offsetLookup    bool          // a goroutine is investigating an out-of-range offset
 		// the pauses after a valid offset was reported as out of range; a record resets it to nil
 		rejections wait.Backoff
 		position   int64     // copy of owner.position for Status
@@ -84,12 +87,6 @@ type owner struct {
 	}
 }
 
-// epochRun is the first and last offset of a run of records with the same leader epoch.
-type epochRun struct {
-	first, last int64
-	epoch       int32
-}
-
 // workItem is a unit of work for a worker: records to decode, or a gap.
 type workItem struct {
 	records []*kgo.Record
@@ -99,7 +96,8 @@ type workItem struct {
 	why     string
 }
 
-func newOwner(s *session, source offsets.Source, topic string, start, committed int64) *owner {
+func newOwner(s *session, topic string, at Checkpoint, committed int64) *owner {
+	source, start := at.Source, at.Next
 	o := &owner{
 		session: s, source: source, topic: topic, start: start, began: time.Now(), position: start,
 		workerDone: make(chan struct{}), wake: make(chan struct{}, 1), idle: make(chan struct{}),
@@ -109,6 +107,7 @@ func newOwner(s *session, source offsets.Source, topic string, start, committed 
 	o.mu.tracker = offsets.NewTracker(start)
 	o.mu.position, o.mu.nextFromKafka, o.mu.checkpoint = start, start, start
 	o.mu.committed, o.mu.high = committed, -1
+	o.mu.tails, o.mu.epoch = []chunkTail{{start, at.Mark.Tail}}, at.Mark.Epoch
 	o.mu.state = Running
 	return o
 }
@@ -331,37 +330,18 @@ func (o *owner) failWith(state State, f failure) {
 }
 
 // replaceFailure corrects the state and reason of a failed partition.
-func (o *owner) replaceFailure(state State, reason string) {
+func (o *owner) replaceFailure(state State, reason codes.Reason) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	if o.mu.state == Failed {
-		o.mu.state, o.mu.reason, o.mu.failure = state, reason, failure{}
-		o.logStopped(state, reason)
+		o.mu.state, o.mu.reason, o.mu.failure = state, reason.Text, failure{Reason: reason}
+		o.logStopped(state, reason.Text)
 	}
 }
 
 func (o *owner) logStopped(state State, reason string) {
 	o.session.options.Logger.Error("partition stopped", "topic", o.topic, "partition", o.source.Partition, "state", string(state),
 		"reason", reason)
-}
-
-// watermark returns the offset below which everything is decided, and the leader epoch of the
-// preceding record. The epoch is -1 if that record was not seen, as after a gap. An earlier
-// record's epoch would be wrong: if the leader changed in between, the broker would report data
-// loss.
-func (o *owner) watermark() (int64, int32) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	low := o.mu.tracker.Low()
-	n := 0
-	for n+1 < len(o.mu.epochs) && o.mu.epochs[n+1].first < low {
-		n++
-	}
-	o.mu.epochs = o.mu.epochs[n:]
-	if len(o.mu.epochs) == 0 || o.mu.epochs[0].first >= low || o.mu.epochs[0].last < low-1 {
-		return low, -1
-	}
-	return low, o.mu.epochs[0].epoch
 }
 
 // nextFromKafka returns the next offset expected from Kafka.
@@ -400,14 +380,14 @@ func (o *owner) endOffsetLookup() {
 // toCommit returns the checkpoint, and whether it still needs to be committed to Kafka. It does not
 // use the watermark, because a commit must never be ahead of the system group.
 func (o *owner) toCommit() (next int64, epoch int32, ok bool) {
+	low := o.watermark()
 	o.mu.Lock()
-	next = o.mu.checkpoint
-	ok = next != o.mu.committed
-	o.mu.Unlock()
-	if low, e := o.watermark(); low == next {
-		return next, e, ok
+	defer o.mu.Unlock()
+	next, epoch = o.mu.checkpoint, -1
+	if low.Next == next {
+		epoch = low.Mark.Before(next)
 	}
-	return next, -1, ok
+	return next, epoch, next != o.mu.committed
 }
 
 func (o *owner) committed(next int64) {
@@ -440,9 +420,9 @@ func (o *owner) setTransientError(reason string) {
 }
 
 // checkpointed records a raised checkpoint.
-func (o *owner) checkpointed(next int64) {
+func (o *owner) checkpointed(at Checkpoint) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	o.mu.checkpoint = max(o.mu.checkpoint, next)
+	o.mu.checkpoint, o.mu.published = max(o.mu.checkpoint, at.Next), at.Mark
 	o.countLateLocked()
 }

@@ -15,17 +15,22 @@ func (w *worker) stopsAtCut(offset int64) bool {
 	if offset < cut {
 		return false
 	}
-	if w.position < cut && w.begin() { // the offsets before the cut have no records
-		c := &chunk{owner: w.owner, span: offsets.Range{First: w.position, Next: cut}}
+	w.passEmpty(cut)
+	w.stop()
+	w.session.command(command{kind: pausePartition, owner: w.owner})
+	w.stoppedBy.Store(w.versions)
+	return true
+}
+
+// passEmpty decides the offsets from the position up to next, which have no records.
+func (w *worker) passEmpty(next int64) {
+	if w.position < next && w.begin() {
+		c := &chunk{owner: w.owner, span: offsets.Range{First: w.position, Next: next}}
 		c.pending.Store(1)
 		w.markQueued(c)
 		w.advance(c, nil)
 		c.release(true)
 	}
-	w.stop()
-	w.session.command(command{kind: pausePartition, owner: w.owner})
-	w.stoppedBy.Store(w.versions)
-	return true
 }
 
 // restartStopped restarts the owners that stopped at a cut that no longer applies.

@@ -26,13 +26,13 @@ type worker struct {
 	pool          *decodedPool
 	letters       *deadLetterWriter
 	router        *waitReportingRouter
-	epoch         int32  // leader epoch of the previous record, plus one; 0: it had none
-	last          int64  // offset of the last record with that epoch
-	mayTruncate   int64  // offset of the last truncation that was checked, plus one
-	truncateBelow uint64 // that truncation empties the tablets with a lower id
-	handed        int64  // all rows below this offset were queued for their tablets
-	reserves      int64  // the expansion that the next chunk reserves memory for
-	lingered      bool   // the pieces of the last chunk were allowed to linger
+	tail          offsets.Tail // of the records below position
+	chunkEnd      int64        // the next chunk ends before this offset, at which the log must be checked again
+	mayTruncate   int64        // offset of the last truncation that was checked, plus one
+	truncateBelow uint64       // that truncation empties the tablets with a lower id
+	handed        int64        // all rows below this offset were queued for their tablets
+	reserves      int64        // the expansion that the next chunk reserves memory for
+	lingered      bool         // the pieces of the last chunk were allowed to linger
 	// records that earlier owners rejected for an unknown schema; nil: not read yet
 	unknown    offsetSet
 	rewound    offsetSet // dead letters of earlier runs; nil: not read yet
@@ -42,7 +42,7 @@ type worker struct {
 // run is the owner's goroutine. session.close waits for it.
 func (o *owner) run() {
 	defer close(o.workerDone)
-	w := &worker{owner: o, handed: o.start, letters: &deadLetterWriter{owner: o}}
+	w := &worker{owner: o, handed: o.start, letters: &deadLetterWriter{owner: o}, tail: o.watermark().Mark.Tail}
 	w.router = &waitReportingRouter{o.session.options.Router, w}
 	for {
 		it, ok := o.next()
@@ -81,6 +81,9 @@ func (w *worker) process(records []*kgo.Record) {
 			break
 		}
 		if w.stopsAtCut(at) {
+			break
+		}
+		if !w.admits(records[0]) {
 			break
 		}
 		if err := w.recallLetters(at); err != nil {
@@ -152,12 +155,15 @@ func (o *owner) abandon() {
 const spanMax = 1 << 30
 
 // nextChunkSize returns the number of records in the next chunk, at least one, and their size. They
-// all have the same settings version.
+// all have the same settings version and leader epoch.
 func (w *worker) nextChunkSize(records []*kgo.Record) (n int, bytes int64) {
 	for n < len(records) && n < w.session.options.ChunkRows {
 		size := recordBytes(records[n])
 		if n > 0 && (bytes+size > w.session.options.ChunkBytes || records[n].Offset-records[0].Offset > spanMax ||
-			records[n].Offset >= w.versionEnd) {
+			records[n].Offset >= min(w.versionEnd, w.chunkEnd)) {
+			break
+		}
+		if records[n].LeaderEpoch != records[0].LeaderEpoch {
 			break
 		}
 		bytes += size
@@ -226,8 +232,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	all := records
 	for i, r := range records {
 		full := w.converter.outgrew(bytes) || c.endsAfter(i) || w.converter.fullOfBatches(c.rows, w.session.options.ChunkRows)
-		failed.Text = w.check(r)
-		if failed.Text == "" && !full && !r.Attrs.IsControl() {
+		if !full && !r.Attrs.IsControl() {
 			failed, waits = w.row(c, r, int32(i))
 		}
 		if waits == &outgrown {
@@ -286,41 +291,6 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 		w.failWith(Failed, failed)
 	}
 	return done, waits
-}
-
-// check verifies that offsets and leader epochs increase, as Kafka guarantees. If they do not, an
-// unclean leader election rewrote the log. Its offsets then refer to other records, and
-// exactly-once delivery is lost.
-func (w *worker) check(r *kgo.Record) string {
-	if r.Offset < w.position {
-		return fmt.Sprintf("offset went back from %d to %d: the partition's log was rewritten", w.position, r.Offset)
-	}
-	if r.LeaderEpoch >= 0 && r.LeaderEpoch == w.epoch-1 {
-		w.last = r.Offset
-		return "" // the lock-free fast path; advance updates the owner
-	}
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	n := len(w.mu.epochs)
-	if n > 0 && r.LeaderEpoch >= 0 && r.LeaderEpoch < w.mu.epochs[n-1].epoch {
-		return fmt.Sprintf("leader epoch went back from %d to %d at offset %d: the partition's log was rewritten",
-			w.mu.epochs[n-1].epoch, r.LeaderEpoch, r.Offset)
-	}
-	if r.LeaderEpoch >= 0 {
-		w.seenLocked()
-		if n == 0 || w.mu.epochs[n-1].epoch != r.LeaderEpoch {
-			w.mu.epochs = append(w.mu.epochs, epochRun{r.Offset, r.Offset, r.LeaderEpoch})
-		}
-		w.epoch, w.last = r.LeaderEpoch+1, r.Offset
-	}
-	return ""
-}
-
-// seenLocked extends the owner's newest epoch run to the last record seen.
-func (w *worker) seenLocked() {
-	if n := len(w.mu.epochs); n > 0 && w.epoch > 0 {
-		w.mu.epochs[n-1].last = max(w.mu.epochs[n-1].last, w.last)
-	}
 }
 
 // row decodes one record into c, or turns it into a dead letter. failed is why the partition must
@@ -444,9 +414,10 @@ func (w *worker) advance(c *chunk, records []*kgo.Record) {
 	w.position = c.span.Next
 	w.counters.records.Add(int64(len(records)))
 	w.counters.bytes.Add(c.bytes)
+	extendTail(&w.tail, records)
 	w.mu.Lock()
 	w.mu.position = w.position
-	w.seenLocked()
+	w.mu.tails = append(w.mu.tails, chunkTail{w.position, w.tail})
 	w.mu.Unlock()
 }
 
@@ -460,7 +431,7 @@ func (w *worker) writeGap(it workItem) {
 	if err := w.prepareFor(lost.First); err != nil {
 		return
 	}
-	if w.stopsAtCut(lost.First) {
+	if w.stopsAtCut(lost.First) || w.stopsAtDivergence(lost.First, lost.Next-1) {
 		return
 	}
 	if !w.begin() {
@@ -472,6 +443,7 @@ func (w *worker) writeGap(it workItem) {
 		w.letters.gap(c, lost, it.why)
 	}
 	w.counters.lostOffsets.Add(lost.Next - lost.First)
+	w.tail = offsets.Tail{Latest: w.tail.Latest} // the next record does not follow the last one
 	w.advance(c, nil)
 	c.release(true)
 }

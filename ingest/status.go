@@ -91,7 +91,8 @@ type PartitionStatus struct {
 	QueuedBytes int64 // size of the undecided records
 	Held        bool  // blocked until an operator acts on Reason
 	Throttled   bool  // waiting for memory or disk space; Reason starts with PausedMemory or PausedDisk
-	// Code classifies Reason: bad_record, schema_registry, paused_disk, paused_memory, paused_log or "".
+	// Code classifies Reason: bad_record, schema_registry, log_diverged, topic_copied, paused_disk,
+	// paused_memory, paused_log or "".
 	Code      string
 	BadOffset int64 // for bad_record
 }
@@ -270,6 +271,9 @@ func (o *owner) status(now time.Time) PartitionStatus {
 		}
 	}
 	p.LagRecords, p.LagSeconds, p.LagUnknown = o.lagLocked(now)
+	if p.Code == codes.LogDiverged || p.Code == codes.TopicCopied { // its position does not count the records that wait
+		p.LagRecords, p.LagSeconds, p.LagUnknown = max(p.LagRecords, 1), max(p.LagSeconds, 1), true
+	}
 	return p
 }
 

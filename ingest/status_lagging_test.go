@@ -10,8 +10,6 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
-
-	"nyala/offsets"
 )
 
 // TestMissedDeletes lets a consumer of a compacted topic lag by more than half of the tombstone
@@ -70,7 +68,7 @@ func TestMissedDeletes(t *testing.T) {
 // miss a delete.
 func TestFirstLoad(t *testing.T) {
 	now := time.Now()
-	o := newOwner(&session{connector: &Connector{}, options: &Options{}, ctx: t.Context()}, offsets.Source{}, "app", 0, 0)
+	o := newOwner(&session{connector: &Connector{}, options: &Options{}, ctx: t.Context()}, "app", Checkpoint{}, 0)
 	o.setEnd(10, now)
 	o.setOldest(now.AddDate(0, 0, -100))
 	if o.missesDeletes(24*time.Hour, now) == "" {

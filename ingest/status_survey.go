@@ -128,7 +128,7 @@ func (s *session) awaitTopics() {
 func (v *surveyor) ask(ctx context.Context) *Survey {
 	last := v.connector.survey.Load()
 	out := &Survey{At: time.Now(), Unread: last.Unread, unreadAt: last.unreadAt}
-	topics, err := v.topics(ctx, out)
+	topics, err := v.confirmedTopics(ctx, out)
 	v.connector.noteMissingSASL(err)
 	if err == nil && v.options.Unread != nil {
 		err = v.listLeftOut(ctx, out)

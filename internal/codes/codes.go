@@ -36,6 +36,9 @@ const (
 const (
 	BadRecord      = "bad_record"
 	SchemaRegistry = "schema_registry"
+	LogDiverged    = "log_diverged" // Kafka has lost stored records, and the catalog says where
+	TopicCopied    = "topic_copied" // the table already has records of this topic, from its original
+	OtherKafka     = "other_kafka"  // the brokers belong to another cluster than the checkpoints
 	PausedDisk     = "paused_disk"
 	PausedMemory   = "paused_memory"
 	PausedLog      = "paused_log" // its memory holds records that wait for their tablets

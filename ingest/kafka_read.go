@@ -1,0 +1,167 @@
+package ingest
+
+// Reading a range of one partition, without a consumer.
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"nyala/internal/wait"
+	"nyala/offsets"
+)
+
+const (
+	readFetchBytes        = 1 << 20
+	readDecompressedBytes = 8 << 20
+	readAttempts          = 4 // of a fetch that fails, as when the partition's leader has changed
+	readPause             = 100 * time.Millisecond
+	readMetadataAge       = 5 * time.Second
+)
+
+// logReader reads the committed records of partitions with plain fetch requests. A consumer would
+// fetch ahead, and could not say where each range ends. It is safe for concurrent use.
+type logReader struct{ client *kgo.Client }
+
+func newLogReader(client *kgo.Client) *logReader { return &logReader{client} }
+
+// read calls visit with the records in the log's range, a few at a time, until it returns false. They
+// include control records, and are never empty. The range ends early at an open transaction.
+func (r *logReader) read(ctx context.Context, log Log, visit func([]*kgo.Record) (more bool)) error {
+	decompressor := newBoundedDecompressor(newRecordPool(0), readDecompressedBytes)
+	for at, failures := log.First, 0; at < log.Next; {
+		got, next, err := r.fetch(ctx, log, at, decompressor, failures > 0)
+		switch {
+		case next > at:
+			at, failures = next, 0
+		case err == nil && at >= got.LastStableOffset:
+			return nil
+		case err != nil && (failures >= readAttempts || errors.Is(err, kerr.OffsetOutOfRange)):
+			return fmt.Errorf("ingest: offset %d of %s/%d: %w", at, log.Topic, log.Source.Partition, err)
+		default: // without an error, a quota has withheld the records
+			failures++
+			if !wait.Sleep(ctx, readPause) {
+				return fmt.Errorf("ingest: offset %d of %s/%d: %w", at, log.Topic, log.Source.Partition, context.Cause(ctx))
+			}
+		}
+		records := got.Records
+		for len(records) > 0 && records[len(records)-1].Offset >= log.Next {
+			records = records[:len(records)-1]
+		}
+		if len(records) > 0 && !visit(records) {
+			return nil
+		}
+	}
+	return nil
+}
+
+// fetch requests records from the partition's leader, and returns the offset to request next.
+func (r *logReader) fetch(ctx context.Context, log Log, at int64, d *boundedDecompressor, again bool) (kgo.FetchPartition, int64, error) {
+	leader, err := r.leader(ctx, log, again)
+	if err != nil {
+		return kgo.FetchPartition{}, at, err
+	}
+	req := kmsg.NewPtrFetchRequest()
+	req.MinBytes, req.MaxBytes, req.SessionEpoch, req.IsolationLevel = 1, readFetchBytes, -1, 1
+	if again {
+		req.MaxWaitMillis = int32(time.Second.Milliseconds()) // tiered storage needs time
+	}
+	t, p := kmsg.NewFetchRequestTopic(), kmsg.NewFetchRequestTopicPartition()
+	p.Partition, p.FetchOffset, p.PartitionMaxBytes = log.Source.Partition, at, readFetchBytes
+	t.Topic, t.TopicID, t.Partitions = log.Topic, log.Source.Topic, []kmsg.FetchRequestTopicPartition{p}
+	req.Topics = append(req.Topics, t)
+	resp, err := req.RequestWith(ctx, r.client.Broker(int(leader)))
+	if err != nil {
+		return kgo.FetchPartition{}, at, err
+	}
+	if len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return kgo.FetchPartition{LastStableOffset: log.Next}, at, kerr.ErrorForCode(resp.ErrorCode)
+	}
+	d.polled()
+	got, next := kgo.ProcessFetchPartition(kgo.ProcessFetchPartitionOpts{
+		KeepControlRecords: true, Offset: at, IsolationLevel: kgo.ReadCommitted(), Topic: log.Topic, Partition: log.Source.Partition,
+	}, &resp.Topics[0].Partitions[0], d, nil)
+	return got, next, got.Err
+}
+
+// leader returns the broker that leads a partition.
+func (r *logReader) leader(ctx context.Context, log Log, fresh bool) (int32, error) {
+	age := readMetadataAge
+	if fresh {
+		age = time.Nanosecond
+	}
+	resp, err := r.client.RequestCachedMetadata(ctx, metadataRequest([]string{log.Topic}), age)
+	if err != nil {
+		return 0, err
+	}
+	for _, t := range resp.Topics {
+		for _, p := range t.Partitions {
+			if p.Partition == log.Source.Partition && p.Leader >= 0 {
+				return p.Leader, nil
+			}
+		}
+		err = kerr.ErrorForCode(t.ErrorCode)
+	}
+	if err == nil {
+		err = kerr.LeaderNotAvailable
+	}
+	return 0, err
+}
+
+// firstSince returns the offset of the first record whose timestamp is at least a number of
+// milliseconds, or -1 if there is none. The special timestamps of ListOffsets work too.
+func (r *logReader) firstSince(ctx context.Context, topic string, partition int32, millis int64) (int64, error) {
+	req := kmsg.NewPtrListOffsetsRequest()
+	t, p := kmsg.NewListOffsetsRequestTopic(), kmsg.NewListOffsetsRequestTopicPartition()
+	p.Partition, p.Timestamp = partition, millis
+	t.Topic, t.Partitions = topic, []kmsg.ListOffsetsRequestTopicPartition{p}
+	req.Topics = append(req.Topics, t)
+	resp, err := req.RequestWith(ctx, r.client)
+	if err == nil && len(resp.Topics) == 1 && len(resp.Topics[0].Partitions) == 1 {
+		listed := resp.Topics[0].Partitions[0]
+		if err = kerr.ErrorForCode(listed.ErrorCode); err == nil {
+			return listed.Offset, nil
+		}
+	}
+	return 0, fmt.Errorf("ingest: offsets of %s/%d: %w", topic, partition, errorOr(err))
+}
+
+// The special timestamps of ListOffsets.
+const (
+	timeOfEnd   = -1
+	timeOfStart = -2
+)
+
+// bounds returns the offsets that a partition has.
+func (r *logReader) bounds(ctx context.Context, topic string, partition int32) (in offsets.Range, err error) {
+	if in.First, err = r.firstSince(ctx, topic, partition, timeOfStart); err == nil {
+		in.Next, err = r.firstSince(ctx, topic, partition, timeOfEnd)
+	}
+	return in, err
+}
+
+// endOfEpoch returns the offset at which a leader epoch ends in the partition's log, and the newest
+// epoch of that log that is not above it. ok is false if the broker does not say.
+func (r *logReader) endOfEpoch(ctx context.Context, topic string, partition, epoch int32) (end int64, found int32, ok bool) {
+	if epoch < 0 {
+		return 0, 0, false
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	req := kmsg.NewPtrOffsetForLeaderEpochRequest()
+	t, p := kmsg.NewOffsetForLeaderEpochRequestTopic(), kmsg.NewOffsetForLeaderEpochRequestTopicPartition()
+	p.Partition, p.LeaderEpoch = partition, epoch
+	t.Topic, t.Partitions = topic, []kmsg.OffsetForLeaderEpochRequestTopicPartition{p}
+	req.ReplicaID, req.Topics = -1, append(req.Topics, t)
+	resp, err := req.RequestWith(ctx, r.client)
+	if err != nil || len(resp.Topics) != 1 || len(resp.Topics[0].Partitions) != 1 {
+		return 0, 0, false
+	}
+	got := resp.Topics[0].Partitions[0]
+	return got.EndOffset, got.LeaderEpoch, got.ErrorCode == 0 && got.EndOffset >= 0
+}

@@ -1,0 +1,89 @@
+package ingest
+
+// What identifies a position besides its offset, and the cluster's record of it.
+
+import (
+	"context"
+
+	"nyala/offsets"
+)
+
+// Positions is the cluster's record of which Kafka cluster, and which log, a connector's checkpoints
+// belong to. All methods are idempotent and safe for concurrent use.
+type Positions interface {
+	// Kept reports whether the cluster keeps the record. It does not during an upgrade from an older data
+	// format, and the other methods are then not called.
+	Kept() bool
+	// Confirm returns nil if the connector may read the Kafka cluster with an id. It calls topics for
+	// the ids of the connector's topics there, if it needs them. Its error has the code
+	// codes.OtherKafka if the checkpoints belong to another cluster.
+	Confirm(ctx context.Context, kafka string, topics func() ([]offsets.TopicID, error)) error
+	// Mark returns the mark of a checkpoint that has reached next. Its tail is empty if the checkpoint
+	// is higher by now.
+	Mark(ctx context.Context, source offsets.Source, next int64) (offsets.Mark, error)
+	// Raise is Options.RaiseCheckpoints with marks. It returns the epoch that each source then has.
+	Raise(ctx context.Context, to []Checkpoint) ([]offsets.Epoch, error)
+	// Stored returns, for each source, the offset from which no tablet has a record of the current run.
+	// It sees everything that was applied before the call.
+	Stored(ctx context.Context) (map[offsets.Source]int64, error)
+	// Divergence returns where a source's log was found to diverge. It must be cheap, and may be stale.
+	Divergence(source offsets.Source) (at int64, found bool)
+	// NoteDivergence records that a source's log diverges. Divergence then returns it on this node.
+	NoteDivergence(ctx context.Context, d Divergence) error
+	// Originals lists the partitions that the table has records of, and that a new one may be a copy of.
+	Originals(topic string, source offsets.Source) []Original
+}
+
+// Checkpoint is an offset below which all records of a source are decided, with its mark.
+type Checkpoint struct {
+	Source offsets.Source
+	Next   int64
+	Mark   offsets.Mark
+}
+
+// Divergence is the first offset at which a log differs from the one that was read.
+type Divergence struct {
+	Source offsets.Source
+	Topic  string
+	At     int64
+	Exact  bool // leader epochs show it; otherwise it is estimated from timestamps
+}
+
+// Original is a partition that a connector of the table has read.
+type Original struct {
+	Source  offsets.Source
+	Topic   string
+	Tail    offsets.Tail // of its checkpoint; never empty
+	Counted bool         // the table has a sum, so it must not read a copy even beside the original
+}
+
+func (o *Options) keepsPositions() bool { return o.Positions != nil && o.Positions.Kept() }
+
+// raise raises checkpoints, with their marks if the cluster keeps them.
+func (o *Options) raise(ctx context.Context, to []Checkpoint) error {
+	if o.keepsPositions() {
+		_, err := o.Positions.Raise(ctx, to)
+		return err
+	}
+	next := map[offsets.Source]int64{}
+	for _, at := range to {
+		next[at.Source] = at.Next
+	}
+	return o.RaiseCheckpoints(ctx, next)
+}
+
+// markAt returns the stored mark of a checkpoint, which is zero if there is none.
+func (o *Options) markAt(ctx context.Context, source offsets.Source, next int64) (offsets.Mark, error) {
+	if !o.keepsPositions() {
+		return offsets.Mark{}, nil
+	}
+	return o.Positions.Mark(ctx, source, next)
+}
+
+// divergence returns where a source's log is known to diverge.
+func (o *Options) divergence(source offsets.Source) (at int64, found bool) {
+	if !o.keepsPositions() {
+		return 0, false
+	}
+	return o.Positions.Divergence(source)
+}

@@ -1,0 +1,157 @@
+package ingest
+
+// Finding stored records in a copy of their partition, such as a mirror.
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/internal/codes"
+	"nyala/offsets"
+)
+
+// A search continues after a match, because a mirror that restarts copies its last records again.
+// MirrorMaker saves its progress once a minute.
+const (
+	// searchSpan and searchNewer end a search: after this many consecutive records that are this much
+	// newer than all stored ones.
+	searchSpan  = 2 * time.Minute
+	searchNewer = 1000
+	// searchBeyond ends it this many offsets after a match, for a busy partition.
+	searchBeyond = 1 << 20
+)
+
+// Match is what a partition has of some stored records.
+type Match struct {
+	offsets.Found
+	// Since is the offset of the first record that is newer than the last stored one, or the end of the
+	// log. It is an estimate for a copy that lacks the stored records.
+	Since int64
+}
+
+// Find searches a partition for the records of a tail, which must not be empty. Unlike the other
+// methods, it is safe for concurrent use.
+func (l *Logs) Find(ctx context.Context, p Log, tail offsets.Tail) (Match, error) {
+	return l.reader.find(ctx, p, tail)
+}
+
+func (r *logReader) find(ctx context.Context, p Log, tail offsets.Tail) (Match, error) {
+	match, from := Match{Since: p.Next}, p.First
+	if tail.From() > 0 {
+		var err error
+		if from, err = r.firstSince(ctx, p.Topic, p.Source.Partition, tail.From()); err != nil {
+			return match, err
+		} else if from < 0 {
+			from = p.Next
+		}
+	}
+	search, newer := offsets.NewSearch(tail, from <= p.First), 0
+	p.First = max(p.First, from)
+	err := r.read(ctx, p, func(records []*kgo.Record) bool {
+		for _, record := range records {
+			if record.Attrs.IsControl() {
+				continue
+			}
+			found := fingerprint(record)
+			search.Add(found)
+			if found.Time > tail.Newer.Time {
+				match.Since = min(match.Since, found.Offset)
+			}
+			newer++
+			if found.Time <= tail.Latest+searchSpan.Milliseconds() {
+				newer = 0
+			}
+		}
+		ends := search.Found().Ends
+		return newer < searchNewer && (len(ends) == 0 || records[len(records)-1].Offset < ends[0]+searchBeyond)
+	})
+	match.Found = search.Found()
+	return match, err
+}
+
+// Stretches reads the data records of a partition from an offset on. It calls visit with the
+// fingerprint of all records so far, and the offset after them, until visit returns false.
+func (l *Logs) Stretches(ctx context.Context, p Log, from int64, visit func(all offsets.Stretch, next int64) (more bool)) error {
+	var all offsets.Stretch
+	p.First = from
+	return l.reader.read(ctx, p, func(records []*kgo.Record) bool {
+		for _, record := range records {
+			if record.Attrs.IsControl() {
+				continue
+			}
+			all.Add(fingerprint(record))
+			if !visit(all, record.Offset+1) {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// findCopies sets the stop of each candidate whose topic has records that the table got from another
+// topic. Reading it would store them again. It examines only the sources that are about to start.
+func (s *session) findCopies(ctx context.Context, lists ...[]candidate) error {
+	o := s.options
+	if !o.keepsPositions() {
+		return nil
+	}
+	remedy := "run nyala connector seek " + o.Name + " --to mirror"
+	stops := map[offsets.TopicID]codes.Reason{}
+	for id, known := range o.knownTopics() {
+		if known.Moved {
+			stops[id] = codes.Reasonf(codes.TopicCopied, "the connector has left topic %s for a copy, and has read on there: "+
+				"to continue after the stored records, %s", known.Name, remedy)
+		}
+	}
+	for _, c := range slices.Concat(lists...) {
+		if !c.isNew || stops[c.source.Topic].Text != "" {
+			continue
+		}
+		original, found, err := s.originalOf(ctx, c)
+		switch {
+		case err != nil:
+			return fmt.Errorf("ingest: cannot check whether topic %s is a copy of one that was already read: %w", c.topic, err)
+		case found && original.Source.Connector == o.Name:
+			stops[c.source.Topic] = codes.Reasonf(codes.TopicCopied, "topic %s has records that were already read from topic %s with "+
+				"the id %s: to continue right after them, %s", c.topic, original.Topic, original.Source.Topic, remedy)
+		case found:
+			stops[c.source.Topic] = codes.Reasonf(codes.TopicCopied, "topic %s has records that connector %s has already counted from "+
+				"topic %s: remove this connector, point that one at the copy, and run nyala connector seek %[2]s --to mirror",
+				c.topic, original.Source.Connector, original.Topic)
+		}
+	}
+	for _, list := range lists {
+		for i := range list {
+			list[i].stop.Reason = stops[list[i].source.Topic]
+		}
+	}
+	return nil
+}
+
+// originalOf returns the partition whose stored records a candidate would read again.
+func (s *session) originalOf(ctx context.Context, c candidate) (_ Original, found bool, _ error) {
+	reader := newLogReader(s.client)
+	for _, original := range s.options.Positions.Originals(c.topic, c.source) {
+		if !original.Counted && s.options.selects(original.Topic) {
+			if ids, _ := s.topicIDs(ctx, original.Topic); ids[original.Topic] == original.Source.Topic {
+				continue
+			}
+		}
+		in, err := reader.bounds(ctx, c.topic, c.partition)
+		if err != nil {
+			return original, false, err
+		}
+		match, err := reader.find(ctx, Log{c.source, c.topic, in}, original.Tail)
+		if err != nil {
+			return original, false, err
+		}
+		if len(match.Ends) > 0 && c.start <= match.Ends[len(match.Ends)-1] {
+			return original, true, nil
+		}
+	}
+	return Original{}, false, nil
+}

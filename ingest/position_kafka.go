@@ -1,0 +1,127 @@
+package ingest
+
+// The check that the brokers belong to the Kafka cluster of the checkpoints.
+//
+// An address can begin to lead elsewhere at any time. So the check precedes each session, each
+// assignment, and everything that a survey records. A topic of another cluster would otherwise look
+// like a recreated one, and be read from its start.
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
+
+	"nyala/ingest/internal/kafkaclient"
+	"nyala/internal/codes"
+	"nyala/offsets"
+)
+
+const (
+	// identifyTimeout is how long a connector waits for the id before it joins its group anyway.
+	identifyTimeout = 2 * time.Second
+	otherKafkaPoll  = 5 * time.Second
+)
+
+func isOtherKafka(err error) bool { return codes.Of(err) == codes.OtherKafka }
+
+// clusterID requests the id of the Kafka cluster. It bypasses the client's cache.
+func clusterID(ctx context.Context, client *kgo.Client) (string, error) {
+	req := kmsg.NewPtrMetadataRequest()
+	req.Topics = []kmsg.MetadataRequestTopic{} // nil would mean all topics
+	resp, err := req.RequestWith(ctx, client)
+	if err != nil {
+		return "", fmt.Errorf("ingest: the id of the Kafka cluster: %w", err)
+	}
+	if resp.ClusterID == nil {
+		return "", nil
+	}
+	return *resp.ClusterID, nil
+}
+
+// confirmKafka checks the cluster in which the session has found some topics. It ends a session that
+// is in a group of another cluster.
+func (s *session) confirmKafka(ctx context.Context, topics []offsets.TopicID) error {
+	if !s.options.keepsPositions() {
+		return nil
+	}
+	id, err := clusterID(ctx, s.client)
+	if err != nil {
+		return err
+	}
+	err = s.options.Positions.Confirm(ctx, id, func() ([]offsets.TopicID, error) { return topics, nil })
+	if isOtherKafka(err) && !s.connector.idle.Load() {
+		s.connector.otherKafka.Store(true)
+		s.fail(err)
+	}
+	return err
+}
+
+// confirmedTopics is topics, but fails if they are in another Kafka cluster.
+func (v *surveyor) confirmedTopics(ctx context.Context, out *Survey) (kadm.TopicDetails, error) {
+	topics, err := v.topics(ctx, out)
+	if err != nil {
+		return nil, err
+	}
+	return topics, v.confirmKafka(ctx, topicIDsOf(topics))
+}
+
+func topicIDsOf(topics kadm.TopicDetails) (ids []offsets.TopicID) {
+	for _, t := range topics {
+		ids = append(ids, offsets.TopicID(t.ID))
+	}
+	return ids
+}
+
+// mayReadKafka reports whether the connector may start a session. If not, it records the reason and
+// blocks until the next check is due. A node with many connectors saves the connection, unless a
+// session has already found another cluster.
+func (c *Connector) mayReadKafka() bool {
+	wasOther := c.otherKafka.Load()
+	if !c.options.keepsPositions() || c.watch != nil && !wasOther {
+		return true
+	}
+	err := c.checkKafka()
+	if err == nil || !wasOther && !isOtherKafka(err) {
+		if c.otherKafka.Swap(false) {
+			c.exclude("")
+		}
+		return true
+	}
+	if isOtherKafka(err) {
+		c.otherKafka.Store(true)
+		c.survey.Store(&Survey{At: time.Now()})
+		c.exclude(err.Error())
+	}
+	select {
+	case <-time.After(otherKafkaPoll):
+	case <-c.restart:
+	case <-c.ctx.Done():
+	}
+	return false
+}
+
+// checkKafka uses a separate client, because a session's client joins the group immediately.
+func (c *Connector) checkKafka() error {
+	client, err := c.options.Kafka.newClient(kgo.WithContext(c.ctx), kgo.WithHooks(brokerHook{c}), kafkaclient.LogTo(c.options.Logger))
+	if err != nil {
+		return err
+	}
+	defer client.Close()
+	ctx, cancel := context.WithTimeout(c.ctx, identifyTimeout)
+	defer cancel()
+	id, err := clusterID(ctx, client)
+	if err != nil {
+		return err
+	}
+	return c.options.Positions.Confirm(c.ctx, id, func() ([]offsets.TopicID, error) {
+		ctx, cancel := context.WithTimeout(c.ctx, requestTimeout)
+		defer cancel()
+		v := &surveyor{session: &session{options: &c.options, client: client}, admin: kadm.NewClient(client)}
+		topics, err := v.topics(ctx, &Survey{})
+		return topicIDsOf(topics), err
+	})
+}

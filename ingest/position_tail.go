@@ -1,0 +1,145 @@
+package ingest
+
+// The tails of checkpoints: fingerprints of the last records that an owner has decided.
+
+import (
+	"context"
+	"encoding/binary"
+
+	"github.com/cespare/xxhash/v2"
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/offsets"
+)
+
+// fingerprint hashes what every mirror preserves of a data record. Some mirrors add headers, so those
+// are left out. The hash is part of the data format.
+func fingerprint(r *kgo.Record) offsets.Record {
+	at := r.Timestamp.UnixMilli()
+	var parts [24]byte
+	binary.LittleEndian.PutUint64(parts[0:], uint64(at))
+	binary.LittleEndian.PutUint64(parts[8:], xxhash.Sum64(r.Key))
+	binary.LittleEndian.PutUint64(parts[16:], xxhash.Sum64(r.Value))
+	return offsets.Record{Offset: r.Offset, Time: at, Hash: max(xxhash.Sum64(parts[:]), 1)}
+}
+
+// extendTail adds the next records of a log to a tail. It hashes only those that the tail keeps: the
+// records of the last two timestamps, and at least offsets.TailRecent.
+func extendTail(t *offsets.Tail, records []*kgo.Record) {
+	from, kept, timestamps, previous := len(records), 0, 0, int64(0)
+	for ; from > 0; from-- {
+		r := records[from-1]
+		if r.Attrs.IsControl() {
+			continue
+		}
+		if at := r.Timestamp.UnixMilli(); kept == 0 || at != previous {
+			if timestamps >= 2 && kept >= offsets.TailRecent {
+				*t = offsets.Tail{Latest: t.Latest}
+				break
+			}
+			timestamps, previous = timestamps+1, at
+		}
+		kept++
+	}
+	for i, r := range records {
+		if r.Attrs.IsControl() {
+			continue
+		}
+		if i < from {
+			t.Latest = max(t.Latest, r.Timestamp.UnixMilli())
+		} else {
+			t.Add(fingerprint(r))
+		}
+	}
+}
+
+// chunkTail is the tail of the records below the end of a chunk. A watermark is always such an end.
+type chunkTail struct {
+	next int64
+	tail offsets.Tail
+}
+
+// watermark returns the offset below which everything is decided, with its mark.
+func (o *owner) watermark() Checkpoint {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	low := Checkpoint{Source: o.source, Next: o.mu.tracker.Low(), Mark: offsets.Mark{Epoch: o.mu.epoch}}
+	for len(o.mu.tails) > 1 && o.mu.tails[1].next <= low.Next {
+		o.mu.tails = o.mu.tails[1:]
+	}
+	if o.mu.tails[0].next == low.Next {
+		low.Mark.Tail = o.mu.tails[0].tail
+	}
+	return low
+}
+
+// toPublish returns the watermark, and whether the cluster lacks it or its mark. An idle partition
+// gets its mark that way after an upgrade.
+func (o *owner) toPublish() (_ Checkpoint, changed bool) {
+	low := o.watermark()
+	if !o.session.options.keepsPositions() {
+		low.Mark = offsets.Mark{}
+	}
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return low, low.Next > o.mu.checkpoint || low.Mark != o.mu.published && low.Mark != offsets.Mark{}
+}
+
+// learnWindows are the numbers of offsets that learn reads, until it has seen two timestamps. The first
+// is small because records may be large.
+var learnWindows = []int64{16, 1 << 10, 1 << 16}
+
+// learn reads the tail of a checkpoint that has none, because an older data format or a seek has set
+// it. first is where the log starts. It also returns the leader epoch of the offset before next, or -1.
+func (r *logReader) learn(ctx context.Context, topic string, source offsets.Source, first, next int64) (offsets.Tail, int32, error) {
+	var tail offsets.Tail
+	epoch := int32(-1)
+	for _, window := range learnWindows {
+		tail = offsets.Tail{}
+		in := offsets.Range{First: max(first, next-window), Next: next}
+		err := r.read(ctx, Log{source, topic, in}, func(records []*kgo.Record) bool {
+			extendTail(&tail, records)
+			if last := records[len(records)-1]; last.Offset == next-1 {
+				epoch = last.LeaderEpoch
+			}
+			return true
+		})
+		if err != nil {
+			return offsets.Tail{}, -1, err
+		}
+		if tail.Older.Records > 0 || in.First == first {
+			break
+		}
+	}
+	return tail, epoch, nil
+}
+
+// learnTails gives the checkpoints of an idle connector the tails that they lack, so that it can move
+// to a mirror without being resumed first. The next survey retries what fails.
+func (v *surveyor) learnTails(ctx context.Context, partitions []UnreadPartition, starts kadm.ListedOffsets) {
+	o := v.options
+	if !o.keepsPositions() || o.CountsIdle != nil && !o.CountsIdle() {
+		return
+	}
+	var learned []Checkpoint
+	reader := newLogReader(v.client)
+	for _, p := range partitions {
+		source := offsets.Source{Connector: o.Name, Topic: p.TopicID, Partition: p.Partition}
+		next, begun := o.Checkpoint(source)
+		_, diverged := o.divergence(source)
+		first := starts[p.Topic][p.Partition].Offset
+		if !begun || diverged || next <= first || next > p.End {
+			continue
+		}
+		if mark, err := o.markAt(ctx, source, next); err != nil || !mark.Tail.Empty() {
+			continue
+		}
+		if tail, _, err := reader.learn(ctx, p.Topic, source, first, next); err == nil && !tail.Empty() {
+			learned = append(learned, Checkpoint{source, next, offsets.Mark{Tail: tail}})
+		}
+	}
+	if len(learned) > 0 {
+		_, _ = o.Positions.Raise(ctx, learned)
+	}
+}
