@@ -24,6 +24,7 @@ const (
 	SeekLatest    = "latest"
 	SeekGroup     = "group"      // the consumer group's commit
 	SeekStartFrom = "start_from" // where the connector's start_from would begin now
+	SeekMirror    = "mirror"     // right after the stored records, in a copy of the topics
 )
 
 // SeekRequest is the body of POST /api/v1/connectors/{c}/seek.
@@ -33,6 +34,8 @@ type SeekRequest struct {
 	DryRun     bool         `json:"dry_run,omitempty"`
 	Force      bool         `json:"force,omitempty"`      // do not wait for the pause to finish
 	IfVersion  uint32       `json:"if_version,omitempty"` // the Version of an earlier plan, which must still hold
+	// Map has the name of the copy of each topic that a mirror has renamed. It needs SeekMirror.
+	Map map[string]string `json:"map,omitempty"`
 }
 
 // SeekTarget moves one partition.
@@ -52,13 +55,16 @@ type SeekPlan struct {
 	Skipped   int64      `json:"skipped"` // likewise
 	Warnings  []string   `json:"warnings,omitempty"`
 	Applied   bool       `json:"applied"` // false for a dry run, and if nothing moves
+	// Recovers is set if the connector cannot continue without this seek, because its Kafka cluster is
+	// another one or has lost records.
+	Recovers bool `json:"recovers,omitempty"`
 }
 
 // SeekMove is the change of one checkpoint. It counts offsets, some of which may have no record.
 type SeekMove struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
-	From      int64  `json:"from"` // -1 if the partition has no checkpoint
+	From      int64  `json:"from"` // the checkpoint, or its equivalent in a copy; -1 if there is none
 	To        int64  `json:"to"`
 	Reread    int64  `json:"reread"`
 	Skipped   int64  `json:"skipped"` // never read, and added to nyala.gaps

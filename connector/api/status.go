@@ -266,7 +266,8 @@ type Partition struct {
 	LagSeconds float64 `json:"lag_seconds"`
 	LagUnknown bool    `json:"lag_unknown,omitempty"` // see Connector
 	Reader     string  `json:"reader,omitempty"`      // a consumer outside this cluster to which the partition is assigned
-	// Code classifies Reason: bad_record, schema_registry, paused_disk, paused_memory, paused_log or none.
+	// Code classifies Reason: bad_record, schema_registry, log_diverged, topic_copied, paused_disk,
+	// paused_memory, paused_log or none.
 	Code      string `json:"code,omitempty"`
 	BadOffset int64  `json:"bad_offset,omitempty"` // for bad_record
 }

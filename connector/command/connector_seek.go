@@ -12,6 +12,7 @@ import (
 	"regexp"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -92,7 +93,7 @@ func (p *program) resumeCommand() *cobra.Command {
 }
 
 type seekOptions struct {
-	to                         []string
+	to, renamed                []string
 	dryRun, yes, force, asJSON bool
 }
 
@@ -100,20 +101,26 @@ func (p *program) seekCommand() *cobra.Command {
 	var o seekOptions
 	c := &cobra.Command{
 		Use:   "seek CONNECTOR --to POSITION",
-		Short: "Rewind a paused connector, or skip records",
+		Short: "Rewind a connector, skip records, or move to a mirror",
 		Long: `Moves the checkpoints of a paused connector, after a confirmation. Records that are read again are
 decoded with the current settings. Skipped offsets are listed by nyala gaps. POSITION is one of:
 
   -24h, 2026-11-20T10:00:00Z  the first record of that time or later
   earliest, latest            the start or end of the log
   start_from                  where the connector's start_from would begin now
-  group                       the commits of its consumer group, as on a mirrored Kafka cluster
-  TOPIC:PARTITION:OFFSET      one partition; any position above can replace OFFSET`,
+  mirror                      right after the stored records, in a copy of the topics
+  group                       the commits of its consumer group
+  TOPIC:PARTITION:OFFSET      one partition; any position above can replace OFFSET
+
+A connector that has stopped because its Kafka cluster is another one, or has lost records, need not be
+paused first. The command then pauses it, moves it and resumes it.`,
 		Example: `  nyala connector seek app-events --to -24h --dry-run
-  nyala connector seek app-events --to events:0:1500 --to events:3:latest`,
+  nyala connector seek app-events --to events:0:1500 --to events:3:latest
+  nyala connector seek app-events --to mirror --map events=events-copy`,
 		Args: arguments("CONNECTOR"),
 	}
 	c.Flags().StringArrayVar(&o.to, "to", nil, "the new `position`; repeat it for several partitions")
+	c.Flags().StringArrayVar(&o.renamed, "map", nil, "with --to mirror: `OLD=NEW` names the copy of a topic; repeat it for several")
 	c.Flags().BoolVar(&o.dryRun, "dry-run", false, "show the moves without applying them")
 	c.Flags().BoolVar(&o.yes, "yes", false, "skip confirmation")
 	c.Flags().BoolVar(&o.force, "force", false, "seek although the pause cannot finish, because Kafka has lost records in flight, "+
@@ -133,7 +140,7 @@ var (
 
 func parsePositions(positions []string) (req api.SeekRequest, _ error) {
 	if len(positions) == 0 || slices.Contains(positions, "") {
-		return req, usageError("want --to with a time such as -24h, earliest, latest, group, or TOPIC:PARTITION:OFFSET")
+		return req, usageError("want --to with a time such as -24h, earliest, latest, mirror, group, or TOPIC:PARTITION:OFFSET")
 	}
 	for _, text := range positions {
 		if m := partitionPosition.FindStringSubmatch(text); m != nil && !timePosition.MatchString(text) {
@@ -148,9 +155,34 @@ func parsePositions(positions []string) (req api.SeekRequest, _ error) {
 	return req, nil
 }
 
+// parseMap parses the values of --map. Each may have several pairs, because topic names have no commas.
+func parseMap(values []string) (renamed map[string]string, _ error) {
+	for _, value := range values {
+		for pair := range strings.SplitSeq(value, ",") {
+			old, name, _ := strings.Cut(pair, "=")
+			old, name = strings.TrimSpace(old), strings.TrimSpace(name)
+			if old == "" || name == "" {
+				return nil, usageError("--map %q: want OLD=NEW, such as orders=primary.orders", pair)
+			} else if renamed[old] != "" {
+				return nil, usageError("--map names topic %s twice", old)
+			} else if renamed == nil {
+				renamed = map[string]string{}
+			}
+			renamed[old] = name
+		}
+	}
+	return renamed, nil
+}
+
+// recoveryPauseTimeout is how long a seek waits for the pause of a connector that has stopped.
+const recoveryPauseTimeout = 2 * time.Minute
+
 func (p *program) seek(ctx context.Context, client *api.Client, name string, o seekOptions) error {
 	req, err := parsePositions(o.to)
 	if err != nil {
+		return err
+	}
+	if req.Map, err = parseMap(o.renamed); err != nil {
 		return err
 	}
 	var plan api.SeekPlan
@@ -158,7 +190,7 @@ func (p *program) seek(ctx context.Context, client *api.Client, name string, o s
 	if err := postConnector(ctx, client, name, "seek", req, &plan); err != nil {
 		return err
 	}
-	if plan.State == api.ConnectorRunning && !o.dryRun {
+	if plan.State == api.ConnectorRunning && !o.dryRun && !plan.Recovers {
 		return usageError("connector %s is running: pause it first, with nyala connector pause %s", name, name)
 	}
 	out := p.stdout
@@ -174,10 +206,9 @@ func (p *program) seek(ctx context.Context, client *api.Client, name string, o s
 				return err
 			}
 		}
-		if err := postConnector(ctx, client, name, "seek", confirmed(req, plan), &plan); err != nil {
+		if plan, err = p.applySeek(ctx, client, confirmed(req, plan), plan); err != nil {
 			return err
 		}
-		fmt.Fprintf(p.stderr, "The checkpoints were moved. To continue: nyala connector resume %s\n", name)
 	}
 	if o.asJSON {
 		return p.printJSON(plan)
@@ -185,12 +216,47 @@ func (p *program) seek(ctx context.Context, client *api.Client, name string, o s
 	return nil
 }
 
+// applySeek applies a confirmed plan. It pauses a running connector for that, and resumes it afterwards.
+func (p *program) applySeek(ctx context.Context, client *api.Client, req api.SeekRequest, shown api.SeekPlan) (plan api.SeekPlan, _ error) {
+	name := shown.Connector
+	if shown.State != api.ConnectorRunning {
+		if err := postConnector(ctx, client, name, "seek", req, &plan); err != nil {
+			return plan, err
+		}
+		fmt.Fprintf(p.stderr, "The checkpoints were moved. To continue: nyala connector resume %s\n", name)
+		return plan, nil
+	}
+	if _, err := p.pause(ctx, client, name, recoveryPauseTimeout); err != nil {
+		return plan, err
+	}
+	req.IfVersion = 0 // the pause has started a version
+	if err := postConnector(ctx, client, name, "seek", req, &plan); err != nil {
+		return plan, fmt.Errorf("%w. The connector is now paused", err)
+	}
+	if err := postConnector(ctx, client, name, "resume", nil, new(api.Checkpoints)); err != nil {
+		return plan, fmt.Errorf("the checkpoints were moved, but the connector is still paused: run nyala connector resume %s: %w",
+			name, err)
+	}
+	fmt.Fprintf(p.stderr, "The checkpoints were moved, and connector %s is resuming.\n", name)
+	return plan, nil
+}
+
 // confirmed returns the request for exactly the offsets that were shown. Positions such as latest
-// have moved since.
+// have moved since. The position in a mirror has not, and the node must find it again to trust it.
 func confirmed(req api.SeekRequest, plan api.SeekPlan) api.SeekRequest {
-	out := api.SeekRequest{Force: req.Force, IfVersion: plan.Version}
+	out := api.SeekRequest{Force: req.Force, IfVersion: plan.Version, Map: req.Map}
+	if req.To == api.SeekMirror {
+		out.To = req.To
+	}
 	for _, m := range plan.Moves {
-		out.Partitions = append(out.Partitions, api.SeekTarget{Topic: m.Topic, Partition: m.Partition, To: strconv.FormatInt(m.To, 10)})
+		to := api.SeekTarget{Topic: m.Topic, Partition: m.Partition, To: strconv.FormatInt(m.To, 10)}
+		i := slices.IndexFunc(req.Partitions, func(t api.SeekTarget) bool { return t.Topic == m.Topic && t.Partition == m.Partition })
+		if i >= 0 && req.Partitions[i].To == api.SeekMirror {
+			to.To = api.SeekMirror
+		} else if i < 0 && out.To != "" {
+			continue
+		}
+		out.Partitions = append(out.Partitions, to)
 	}
 	return out
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/iceberg"
 	"nyala/connector/read"
 	"nyala/connector/web"
@@ -143,6 +144,25 @@ func parseOffsets(text string) (wanted []wantedOffset, ok bool) {
 	return wanted, true
 }
 
+// withoutFormerNames leaves a topic that was recreated, or left for a mirror, only its id. Its name now
+// stands for the new topic, whose offsets it will never reach.
+func withoutFormerNames(view *catalog.Snapshot, sources []api.ExportSource) []api.ExportSource {
+	isGone := func(s api.ExportSource) bool {
+		k, ok := view.Connector(s.Connector)
+		return ok && slices.ContainsFunc(k.Known, func(t catalog.KnownTopic) bool { return t.Deleted && read.TopicID(t.ID) == s.TopicID })
+	}
+	current := map[string]bool{}
+	for _, s := range sources {
+		current[s.Topic] = current[s.Topic] || !isGone(s)
+	}
+	for i, s := range sources {
+		if s.Topic != "" && current[s.Topic] && isGone(s) {
+			sources[i].Topic = s.TopicID
+		}
+	}
+	return sources
+}
+
 // lacking returns an error for the first wanted offset that a snapshot is not known to contain, or
 // nil.
 func lacking(table string, sources []api.ExportSource, wanted []wantedOffset) error {
@@ -178,7 +198,7 @@ func (s *Server) instantOf(ctx context.Context, p *present, wanted []wantedOffse
 			failed = err
 			return err
 		}
-		return lacking(p.Table.Name, s.sources(ctx, p, c.listings), wanted)
+		return lacking(p.Table.Name, withoutFormerNames(p.View, s.sources(ctx, p, c.listings)), wanted)
 	}
 	if err := lacks(p.newest()); err != nil {
 		return 0, err

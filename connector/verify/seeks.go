@@ -89,6 +89,11 @@ func (r *Run) readEnded(ctx context.Context, run endedRun, n int) error {
 		r.noteGone(part)
 		s.ended = append(s.ended, part)
 	}
+	for _, lost := range run.Lost { // like compaction, a truncation removes records that are not the oldest
+		i := r.index[lost.Source(run.options.Name)]
+		r.sources[i].holes += lost.Limit - lost.First
+		r.evidence[i].holes = true
+	}
 	return nil
 }
 

@@ -110,7 +110,7 @@ func (n *Node) assembleControl() {
 	n.leader = &control.Leader{
 		Node: node, Cluster: config.Cluster.Name, Wanted: n.Definition.Wanted, PlanRevision: n.Definition.PlanRevision, Faults: n.Faults,
 		Logger: n.log, Now: o.Now, Times: n.Clocks.Times, Entropy: o.Entropy, VersionsKept: o.versionsKept, Reached: reached,
-		RecordSkips: n.systemTables.recordSkips,
+		RecordSkips: n.prepareRun,
 	}
 	n.groups = &control.Groups{Node: node, Name: o.Node, Faults: n.Faults, Logger: n.log, MayLead: n.mayLead}
 	n.sleepers = &control.Sleepers{

@@ -12,6 +12,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
+	"nyala/connector/internal/cluster/position"
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/internal/failpoint"
@@ -75,6 +76,8 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 	sources := mirrors{accounts{n.System, c, incarnation}, n.Definition.Now().Config}
 	o.Mirrors, o.Awaited = sources, sources.awaited
 	o.Lookout, o.Reaches = n.groupWatcher(c.Kafka), n.Raft.Connected
+	o.Positions = position.Record{System: n.System, Reader: n.systemTables.reader, Connector: c.Name, Incarnation: incarnation,
+		KafkaName: c.Kafka}
 	o.BrokerFailed = n.Links.BrokerFailed
 	o.Idle, o.CountsIdle = notes.atCut, n.System.Leads
 	o.HasRead, o.NoteTopic, o.BeginTruncation = notes.hasRead, notes.noteTopic, notes.beginTruncation

@@ -100,7 +100,10 @@ func (c *consumption) isSampled(k *catalog.Connector) bool {
 
 func (c *consumption) hasPassed(k *catalog.Connector) bool {
 	s := c.samples[k.Name]
-	return c.isSampled(k) && !s.failed && !slices.ContainsFunc(s.logs, func(p ingest.Log) bool {
+	if !c.isSampled(k) || s.failed || len(k.OpenDivergences()) > 0 { // new records wait below such a checkpoint
+		return false
+	}
+	return !slices.ContainsFunc(s.logs, func(p ingest.Log) bool {
 		next, _ := c.Catalog.Checkpoint(p.Source)
 		return max(next, p.First) < p.Next
 	})

@@ -90,11 +90,11 @@ func (n *Node) newBackups() (*backup.Service, *restore.Service) {
 	o := backup.Options{
 		System: n.System, Runner: n.Jobs, Replicas: n.Replicas, Peers: n.Peers, Definition: n.Definition, Now: n.Clocks.Now, Logger: n.log,
 		Places: exportplace.Options{FS: n.options.FS, Env: os.LookupEnv}, Reached: n.options.Reached, Times: n.Clocks.Times,
-		Order: n.fittestFirst,
+		Order: n.fittestFirst, OptionsOf: n.ConnectorOptions,
 	}
 	return backup.New(o), &restore.Service{
 		Options: o, Changes: &definition.Server{Keeper: n.Definition, System: n.System, Nodes: n.Cluster.Nodes, Logger: n.log},
-		OptionsOf: n.ConnectorOptions, Writer: ingest.TableWriter{Router: n.Router, Write: n.Router.WriteRows},
+		Writer:  ingest.TableWriter{Router: n.Router, Write: n.Router.WriteRows},
 		Acquire: n.acquire, Release: n.Tablets.Budget().Release,
 	}
 }

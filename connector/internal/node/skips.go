@@ -58,7 +58,7 @@ func (t *systemTables) gapJobs(view *catalog.Snapshot) []job.Spec {
 	}}
 }
 
-// recordSkips implements control.Leader.RecordSkips.
+// recordSkips writes all gaps of a connector.
 func (t *systemTables) recordSkips(ctx context.Context, k *catalog.Connector) error {
 	rows := ingest.SystemRows(schema.Gaps())
 	for _, g := range k.AllGaps() {

@@ -122,6 +122,9 @@ func (s *clusterStatus) mergeConnectors() {
 		if (m.State == api.ConnectorRunning || m.State == api.ConnectorPaused) && s.lacksQuorum(c.Table) {
 			m.State, m.Reason = api.ConnectorStarting, "it waits for a quorum"
 		}
+		if known, ok := s.view.Connector(c.Name); ok {
+			s.reportPositions(&m, known, c.Kafka)
+		}
 		s.reportConnector(&m, c.TopicsRegex)
 		if known, ok := s.view.Connector(c.Name); ok {
 			if outdated := s.nodes.Outdated(known); outdated != "" {

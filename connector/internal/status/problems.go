@@ -28,6 +28,8 @@ const (
 	causeRacks        = "racks"
 	causeKafka        = "kafka"
 	causeKafkaLogin   = "kafka_login"
+	causeOtherKafka   = "other_kafka"
+	causeLogDiverged  = "log_diverged"
 	causeTopic        = "topic"
 	causeSource       = "source"
 	causeRegistry     = "schema_registry"
@@ -46,10 +48,12 @@ var runbooks = map[string]string{
 	causeNoQuorum: "docs/operate/runbooks.md#a-lost-quorum", causeNodeDown: "docs/operate/runbooks.md#a-lost-node",
 	causeDiskFull: "docs/operate/troubleshooting.md#full-disks", causeBadRecord: "docs/ingest/bad-records.md#stop-instead",
 	causeClock: "docs/operate/runbooks.md#a-wrong-clock", causeRetention: "docs/operate/troubleshooting.md#overdue-retention",
-	causeExpiry: "docs/operate/expiry.md#when-expiry-is-overdue",
-	causeLink:   "docs/operate/runbooks.md#a-broken-link",
-	causeSource: "docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow",
-	causeRacks:  "docs/operate/cluster.md#survive-a-lost-zone",
+	causeExpiry:      "docs/operate/expiry.md#when-expiry-is-overdue",
+	causeLink:        "docs/operate/runbooks.md#a-broken-link",
+	causeSource:      "docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow",
+	causeOtherKafka:  "docs/operate/kafka-failover.md#move-to-a-mirror",
+	causeLogDiverged: "docs/operate/kafka-failover.md#when-kafka-loses-records",
+	causeRacks:       "docs/operate/cluster.md#survive-a-lost-zone",
 }
 
 // effectsMax bounds the effects of a problem: a connector may have thousands of partitions.

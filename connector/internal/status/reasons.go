@@ -35,6 +35,7 @@ func (m *mergedConnector) findings() (list []finding) {
 		list = append(list, finding{cause: c, because: because, remedy: remedy, text: "connector " + m.Name + fmt.Sprintf(format, args...)})
 	}
 	outside := anyOf(causeNotCreated, causeNoQuorum, causeKafkaLogin, causeKafka, causeNodeDown, causeNodeStarting, causeLink)
+	outside = append(outside, cause{causeOtherKafka, m.Name})
 	for _, silent := range m.silent {
 		list = append(list, finding{cause: cause{causeKafka, unresponsive}, text: silent, because: anyOf(causeKafkaLogin),
 			remedy: "ingestion is stalled, or its lag is unknown: check the brokers and the network"})
@@ -51,7 +52,7 @@ func (m *mergedConnector) findings() (list []finding) {
 	case m.unreadable():
 		m.Reason = "none of its topics can be read"
 	case m.State == api.ConnectorFailed && !stopped:
-		add(cause{causeConnector, m.Reason}, nil, "", " is failed: %s", m.Reason)
+		add(cause{causeConnector, m.Reason}, []cause{{causeOtherKafka, m.Name}}, "", " is failed: %s", m.Reason)
 	case m.State != api.ConnectorFailed && !api.HealthyState(m.State):
 		add(cause{causeConnector, m.Reason}, outside, "if this persists, check the brokers' addresses, credentials, topic names and ACLs",
 			" is %s: %s", m.State, m.Reason)
@@ -86,6 +87,10 @@ func (m *mergedConnector) stoppedFindings() (list []finding) {
 			}
 		case !hasStopped(p):
 			continue
+		case p.Code == codes.LogDiverged:
+			f.cause, f.remedy = cause{causeLogDiverged, m.Name}, ""
+		case p.Code == codes.TopicCopied: // its reason ends with the remedy
+			f.remedy = ""
 		case p.Code == codes.BadRecord:
 			f.cause, f.remedy = cause{causeBadRecord, m.Name}, skipRemedy(m.Name, p, p.BadOffset)
 		}

@@ -19,5 +19,9 @@
 //     the dead letters has passed it. No later version can then reject the record.
 //   - A missing schema is final only within a run, which its dead letter names.
 //
-// The package has no goroutines.
+// A seek that leaves a Kafka cluster or its topics is a move (move.go). It first searches the new topics
+// for the last stored records (mirror.go). The offset after them then stands in for the checkpoint, so
+// the usual rules say what the seek repeats or skips.
+//
+// A search reads several partitions at once, and waits for its goroutines.
 package seek

@@ -44,10 +44,11 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 	case !ready && k.Coming != nil:
 		return plan, web.Errorf(http.StatusConflict, "settings_changing", "connector %s: %s: see nyala status",
 			name, s.waits(k, nil, k.Unread))
+	case targets.toMirror(): // the move checks what is in flight
 	case !ready && k.Restored:
 		return plan, web.Errorf(http.StatusBadRequest, "connector_restored",
-			"connector %s was restored between two checkpoints: resume and pause it first, or pass --force if Kafka has lost the records",
-			name)
+			"connector %s was restored between two checkpoints: resume and pause it first, seek with --to mirror if Kafka is a "+
+				"mirror, or pass --force if Kafka has lost the records", name)
 	case !ready:
 		return plan, web.Errorf(http.StatusConflict, "connector_pausing",
 			"connector %s is still pausing: %s. Wait, or pass --force if Kafka has lost these records",
@@ -57,16 +58,18 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 	if err != nil {
 		return plan, err
 	}
-	command, err := s.command(ctx, k, req, targets, o)
+	command, warnings, err := s.command(ctx, k, req, targets, o)
 	if err != nil {
 		return plan, err
 	}
 	moves := command.To
-	plan = s.plan(k, moves, command.Gaps, o)
+	plan = s.plan(k, command, o)
+	plan.Warnings = append(plan.Warnings, warnings...)
 	isNew := func(m catalog.Move) bool {
 		return !slices.ContainsFunc(k.InForce().From, func(p catalog.Position) bool { return p.Topic == m.Topic })
 	}
-	if k.Unread != nil && !req.Force && slices.ContainsFunc(moves, isNew) { // it may mirror the topic whose cut is incomplete
+	// A new topic may mirror the one whose cut is incomplete. A move has checked that itself.
+	if k.Unread != nil && !req.Force && command.Left == nil && slices.ContainsFunc(moves, isNew) {
 		return plan, web.Errorf(http.StatusConflict, "connector_pausing",
 			"connector %s has not finished a topic that it no longer reads: %s. Pass --force if Kafka has lost these records",
 			name, s.waits(k, nil, nil))
@@ -83,21 +86,45 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 	return plan, nil
 }
 
-// command resolves a request. It checks the table's sums, so that a dry run is rejected too.
-func (s *Server) command(ctx context.Context, k *catalog.Connector, req api.SeekRequest, t targets, o ingest.Options) (catalog.Seek,
-	error) {
-	c, err := t.resolve(ctx, o)
+// command resolves a request, and returns the warnings of a move. It checks the table's sums, so that a
+// dry run is rejected too.
+func (s *Server) command(ctx context.Context, k *catalog.Connector, req api.SeekRequest, t targets, o ingest.Options) (
+	c catalog.Seek, warnings []string, _ error) {
+	opening, cancel := context.WithTimeout(ctx, kafkaTimeout)
+	defer cancel()
+	logs, err := ingest.OpenLogs(opening, o)
 	if err != nil {
-		return c, err
+		return c, nil, kafkaError(o, err)
 	}
+	defer logs.Close()
+	if err := t.check(logs.Partitions, o); err != nil {
+		return c, nil, err
+	}
+	move, err := s.findMove(ctx, k, t, o, logs)
+	if err != nil {
+		return c, nil, err
+	}
+	if c, err = t.resolve(ctx, k, o, logs, move); err != nil {
+		return c, nil, err
+	}
+	view := s.System.Catalog.Snapshot()
 	c.Connector, c.Version, c.Force = k.Name, cmp.Or(req.IfVersion, k.InForce().Version), req.Force
-	if !req.Force || s.System.Catalog.Snapshot().SumOf(k.Table) == nil {
+	if view.Supports(catalog.FeaturePositions) {
+		c.Kafka = logs.Kafka
+	}
+	if move != nil {
+		if err := move.complete(ctx, &c, t); err != nil {
+			return c, nil, err
+		}
+		warnings = move.warnings
+	}
+	if !req.Force || view.SumOf(k.Table) == nil {
 		c.Ends = nil
 	}
 	if rejected, ok := errors.AsType[*catalog.RefusedError](s.System.Catalog.CheckSums(c)); ok {
-		return c, web.Errorf(http.StatusBadRequest, "may_count_twice", "%s", rejected.Reason)
+		return c, nil, web.Errorf(http.StatusBadRequest, "may_count_twice", "%s", rejected.Reason)
 	}
-	return c, nil
+	return c, warnings, nil
 }
 
 // awaitCut waits briefly until a paused connector has no pending version and, unless force is set,
@@ -119,19 +146,24 @@ func (s *Server) awaitCut(ctx context.Context, k *catalog.Connector, force bool)
 }
 
 // plan counts what the moves repeat and skip.
-func (s *Server) plan(k *catalog.Connector, moves []catalog.Move, gaps []catalog.Gap, o ingest.Options) api.SeekPlan {
+func (s *Server) plan(k *catalog.Connector, c catalog.Seek, o ingest.Options) api.SeekPlan {
 	p := api.SeekPlan{Connector: k.Name, State: status.StateOf(k, o.Checkpoint), Version: k.InForce().Version, Moves: []api.SeekMove{}}
-	for _, m := range moves {
+	p.Recovers = c.Left != nil
+	for _, m := range c.To {
 		out := api.SeekMove{Topic: m.Name, Partition: m.Partition, From: -1, To: m.Next}
-		if from, ok := o.Checkpoint(m.Source(k.Name)); ok {
-			out.From, out.Reread = from, max(0, max(from, o.EarlierRuns(m.Source(k.Name)))-m.Next)
+		if from, ok := k.Origin(c, m, o.Checkpoint); ok {
+			read := m.Position
+			read.Next = o.EarlierRuns(m.Source(k.Name))
+			out.From, out.Reread = from, max(0, max(from, k.Readable(read))-m.Next)
 			for _, skip := range k.Skips(from, m) {
 				out.Skipped += skip.Next - skip.First
 			}
 		}
-		if i := slices.IndexFunc(gaps, func(g catalog.Gap) bool { return g.Move == m && g.Reason == catalog.SkipReason }); i >= 0 {
-			out.Skipped = m.Next - gaps[i].First
+		if i := slices.IndexFunc(c.Gaps, func(g catalog.Gap) bool { return g.Move == m && g.Reason == catalog.SkipReason }); i >= 0 {
+			out.Skipped = m.Next - c.Gaps[i].First
 		}
+		_, diverged := k.DivergenceOf(m.Source(k.Name))
+		p.Recovers = p.Recovers || diverged || k.Topic(m.Topic).Moved
 		p.Moves, p.Reread, p.Skipped = append(p.Moves, out), p.Reread+out.Reread, p.Skipped+out.Skipped
 	}
 	s.addWarnings(&p, k, o)
@@ -150,7 +182,7 @@ func (s *Server) addWarnings(p *api.SeekPlan, k *catalog.Connector, o ingest.Opt
 		settings = versions.Each[len(versions.Each)-1].Settings
 	}
 	back := p.Reread > 0
-	warn(p.State == api.ConnectorRunning, "the connector is running, so these numbers change: pause it before the seek")
+	warn(p.State == api.ConnectorRunning && !p.Recovers, "the connector is running, so these numbers change: pause it before the seek")
 	warn(p.State == api.ConnectorPausing, "the pause is incomplete: the table has only some of the records that were in flight")
 	view := s.System.Catalog.Snapshot()
 	t, ok := view.Table(k.Table)
@@ -181,4 +213,7 @@ func (s *Server) addWarnings(p *api.SeekPlan, k *catalog.Connector, o ingest.Opt
 		"records that an earlier seek rewound are not read again, so rows that have gone back in time stay so")
 	warn(slices.ContainsFunc(p.Moves, func(m api.SeekMove) bool { return m.From < 0 }),
 		"some partitions have no checkpoint, as on another Kafka cluster: whether they repeat or skip records cannot be checked")
+	warn(k.Restored && slices.ContainsFunc(p.Moves, func(m api.SeekMove) bool { return m.From < 0 }),
+		"the connector was restored, and its group's commits may be later than the backup, which would skip the records in between: "+
+			"prefer --to mirror, or a time before the backup")
 }

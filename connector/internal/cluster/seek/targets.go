@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strconv"
@@ -24,9 +25,18 @@ const kafkaTimeout = 10 * time.Second
 
 // targets are the parsed positions of a request.
 type targets struct {
-	each   map[partition]*position
-	others *position // nil if they do not move
+	each    map[partition]*target
+	others  *target // nil if they do not move
+	renamed map[string]string
+	force   bool
 }
+
+// toMirror reports whether a partition goes to the position after its stored records.
+func (t targets) toMirror() bool {
+	return t.others.isMirror() || slices.ContainsFunc(slices.Collect(maps.Values(t.each)), (*target).isMirror)
+}
+
+func (to *target) isMirror() bool { return to != nil && to.name == api.SeekMirror }
 
 type partition struct {
 	topic  string
@@ -35,14 +45,14 @@ type partition struct {
 
 func (p partition) String() string { return fmt.Sprintf("%s:%d", p.topic, p.number) }
 
-// position is a named position, a time or, if it has neither, an offset.
-type position struct {
+// target is a named position, a time or, if it has neither, an offset.
+type target struct {
 	name   string
 	time   time.Time
 	offset int64
 }
 
-const positionForms = "earliest, latest, group, start_from, or a past time such as -24h or 2026-11-20T10:00:00Z"
+const positionForms = "earliest, latest, mirror, group, start_from, or a past time such as -24h or 2026-11-20T10:00:00Z"
 
 func parseTargets(req api.SeekRequest, now time.Time) (t targets, err error) {
 	if req.To != "" || len(req.Partitions) == 0 && !req.Force { // force alone only ends an incomplete pause
@@ -51,14 +61,14 @@ func parseTargets(req api.SeekRequest, now time.Time) (t targets, err error) {
 			return t, web.BadRequest("cannot seek to %q: want TOPIC:PARTITION:OFFSET, %s", req.To, positionForms)
 		}
 	}
-	t.each = map[partition]*position{}
+	t.each = map[partition]*target{}
 	for _, p := range req.Partitions {
 		at := partition{p.Topic, p.Partition}
 		if t.each[at] != nil {
 			return t, web.BadRequest("partition %s is listed twice", at)
 		}
 		if offset, err := strconv.ParseInt(p.To, 10, 64); err == nil {
-			t.each[at] = &position{offset: offset}
+			t.each[at] = &target{offset: offset}
 		} else {
 			t.each[at] = parsePosition(p.To, now)
 			if t.each[at] == nil {
@@ -66,51 +76,62 @@ func parseTargets(req api.SeekRequest, now time.Time) (t targets, err error) {
 			}
 		}
 	}
+	t.renamed, t.force = req.Map, req.Force
+	if len(t.renamed) > 0 && !t.toMirror() {
+		return t, web.BadRequest("--map names the copies of topics, so it needs --to mirror")
+	}
 	return t, nil
 }
 
 // parsePosition returns nil for invalid text. That includes a number, which could be meant as an
 // offset or as a time.
-func parsePosition(text string, now time.Time) *position {
-	if slices.Contains([]string{api.SeekEarliest, api.SeekLatest, api.SeekGroup, api.SeekStartFrom}, text) {
-		return &position{name: text}
+func parsePosition(text string, now time.Time) *target {
+	if slices.Contains([]string{api.SeekEarliest, api.SeekLatest, api.SeekGroup, api.SeekStartFrom, api.SeekMirror}, text) {
+		return &target{name: text}
 	}
 	_, notNumber := strconv.ParseInt(strings.TrimSpace(text), 10, 64)
 	if at, err := where.TimeOf(text, now); err == nil && notNumber != nil && at >= 0 && at <= now.UnixMicro() {
-		return &position{time: time.UnixMicro(at)}
+		return &target{time: time.UnixMicro(at)}
 	}
 	return nil
 }
 
 // resolve returns a command with the checkpoints that change, the gaps below those that are new, and
-// the ends of the logs.
-func (t targets) resolve(ctx context.Context, o ingest.Options) (c catalog.Seek, _ error) {
+// the ends of the logs. move is nil unless the seek leaves its topics.
+func (t targets) resolve(ctx context.Context, k *catalog.Connector, o ingest.Options, logs *ingest.Logs, move *mirror) (catalog.Seek,
+	error) {
 	ctx, cancel := context.WithTimeout(ctx, kafkaTimeout)
 	defer cancel()
-	logs, err := ingest.OpenLogs(ctx, o)
-	if err != nil {
-		return c, kafkaError(o, err)
-	}
-	defer logs.Close()
-	if err := t.check(logs.Partitions, o); err != nil {
-		return c, err
-	}
+	var c catalog.Seek
 	for _, p := range logs.Partitions {
-		c.Ends = append(c.Ends, catalog.Position{Topic: p.Source.Topic, Partition: p.Source.Partition, Next: p.Next})
-		to := cmp.Or(t.each[partition{p.Topic, p.Source.Partition}], t.others)
-		if to == nil {
+		c.Ends = append(c.Ends, positionIn(p, p.Next))
+		to := cmp.Or(t.each[partitionOf(p)], t.others)
+		from, started := o.Checkpoint(p.Source)
+		started = started && !k.Topic(p.Source.Topic).Moved
+		var same catalog.Copy
+		isCopy := false
+		if move != nil {
+			same, isCopy = move.found[partitionOf(p)]
+		}
+		if to == nil && move != nil && !started {
+			return c, web.BadRequest("partition %s has no position, and would be read from its start: add one, or a position for all "+
+				"other partitions, such as --to mirror", partitionOf(p))
+		}
+		if to == nil || to.isMirror() && !isCopy { // the latter is not part of a copy
 			continue
 		}
-		next, err := to.offsetIn(ctx, logs, p, o)
-		if err != nil {
-			return c, err
+		next := same.Next
+		if !to.isMirror() {
+			var err error
+			if next, err = to.offsetIn(ctx, logs, p, o); err != nil {
+				return c, err
+			}
 		}
-		from, started := o.Checkpoint(p.Source)
-		m := catalog.Move{Position: catalog.Position{Topic: p.Source.Topic, Partition: p.Source.Partition, Next: next}, Name: p.Topic}
-		if !started || from != next {
+		m := catalog.Move{Position: positionIn(p, next), Name: p.Topic}
+		if _, diverged := k.DivergenceOf(p.Source); !started || from != next || diverged {
 			c.To = append(c.To, m)
 		}
-		if !started && p.First < next {
+		if !started && p.First < next && !isCopy && !t.toMirror() {
 			g := catalog.Gap{Skip: catalog.Skip{Move: m, First: p.First}, Reason: catalog.SkipReason}
 			if commit, err := logs.Commit(ctx, p); err == nil && commit == next { // as after a move to a mirror
 				g.Reason = ingest.GapGroupCommit
@@ -126,7 +147,8 @@ func (t targets) resolve(ctx context.Context, o ingest.Options) (c catalog.Seek,
 func (t targets) check(logs []ingest.Log, o ingest.Options) error {
 	if len(logs) == 0 {
 		return web.Errorf(http.StatusBadRequest, "source_not_found",
-			"none of the topics of connector %s can be read: see nyala status", o.Name)
+			"none of the topics of connector %s can be read: see nyala status. If a mirror has renamed them, first apply the new names",
+			o.Name)
 	}
 	count, listed, begun := map[string]int32{}, map[string]int32{}, map[string]bool{}
 	for _, p := range logs {
@@ -154,7 +176,7 @@ func (t targets) check(logs []ingest.Log, o ingest.Options) error {
 	return nil
 }
 
-func (to *position) offsetIn(ctx context.Context, logs *ingest.Logs, p ingest.Log, o ingest.Options) (next int64, err error) {
+func (to *target) offsetIn(ctx context.Context, logs *ingest.Logs, p ingest.Log, o ingest.Options) (next int64, err error) {
 	at, what := partition{p.Topic, p.Source.Partition}, "offset"
 	next = to.offset
 	switch {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/position"
 	"nyala/connector/internal/job"
 	"nyala/ingest"
 )
@@ -49,6 +50,11 @@ func (s *Server) leaveUnread(ctx context.Context, view *catalog.Snapshot, k *cat
 		return err
 	}
 	defer logs.Close()
+	if record, ok := o.Positions.(position.Record); ok && record.Kept() && logs.Kafka != k.Kafka {
+		if err := checkVotes(ctx, record, logs.Kafka); err != nil { // the other nodes may still read up to the cut
+			return err
+		}
+	}
 	command := catalog.LeaveUnread{Connector: k.Name, Version: k.InForce().Version}
 	for _, p := range k.InForce().From {
 		isRead := slices.ContainsFunc(logs.Partitions, func(l ingest.Log) bool { return l.Source.Topic == p.Topic })

@@ -108,6 +108,8 @@ var errorSections = []struct {
 		{"connector_running", "no", "A seek needs a paused connector."},
 		{"connector_pausing", "later", "The connector has not yet read up to the offsets at which it pauses."},
 		{"may_count_twice", "no", "The seek could add records to a sum again. The message says what works."},
+		{"mirror_not_found", "later", "The copy does not show where the stored records end. A mirror that lags may catch up."},
+		{"other_kafka", "no", "This node's brokers belong to another Kafka cluster than those of most nodes."},
 		{"connector_restored", "no", "The connector was restored between two checkpoints. Resume and pause it before a seek."},
 		{"settings_changing", "later", "The connector's settings are changing, or a seek has just moved it."},
 		{"source_not_found", "no", "The topic or partition is not read. With 503, a topic's name is still unknown, so retry."},

@@ -186,7 +186,8 @@ var operations = map[string]openapi.Operation{
 		Summary: "Take the changes of a connector's source table out of the status"},
 	"POST /api/v1/connectors/{connector}/seek": {ID: "seekConnector", Summary: "Move the checkpoints of a paused connector",
 		In: api.SeekRequest{}, Out: api.SeekPlan{},
-		Details: "An example of the body is `{\"to\": \"-24h\", \"dry_run\": true}`."},
+		Details: "An example of the body is `{\"to\": \"-24h\", \"dry_run\": true}`. " +
+			"With `\"to\": \"mirror\"`, `map` may give the name of each topic's copy."},
 	"GET /api/v1/trace": {ID: "traceRecord", Summary: "What became of a Kafka record", Out: []api.Trace{},
 		Query: list{required("record", "", "topic:partition:offset")}},
 	"POST /api/v1/dead-letters/replay": {ID: "replayDeadLetters", Summary: "Reprocess dead letters", Query: list{

@@ -96,6 +96,7 @@ func (b *run) write(ctx context.Context) (*vault.Manifest, error) {
 		return nil, err
 	}
 	m.Definition = d.WithSecrets(m.Fingerprint).StoredDefinition()
+	b.describeAhead(ctx, c, m, d.Connectors)
 	var objects []store.Object
 	for _, p := range c.tablets {
 		objects = append(objects, p.Image.Objects()...)

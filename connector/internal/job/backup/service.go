@@ -22,6 +22,7 @@ import (
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/job/vault"
 	"nyala/connector/web"
+	"nyala/ingest"
 	"nyala/internal/wait"
 	"nyala/store"
 )
@@ -40,6 +41,7 @@ type Options struct {
 	Replicas   *replicas.Set
 	Peers      *peer.Client
 	Definition *definition.Keeper
+	OptionsOf  func(configs.Connector) (ingest.Options, error)
 	Places     place.Options
 	Now        func() time.Time // the wall clock that the nodes agree on
 	Times      func() catalog.Times

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -47,6 +48,7 @@ type snapshot struct {
 type part struct {
 	*catalog.Tablet
 	pinned
+	held map[offsets.Source]int64 // its ledger; set by manifest
 }
 
 // takeSnapshot takes snapshots until one is valid. It holds direct writes back only after an
@@ -201,7 +203,8 @@ func (c *snapshot) manifest() (*vault.Manifest, error) {
 		if err != nil {
 			return nil, err
 		}
-		for s, next := range ledger.All() {
+		p.held = maps.Collect(ledger.All())
+		for s, next := range p.held {
 			held[s] = max(held[s], next)
 		}
 	}

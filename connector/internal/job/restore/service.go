@@ -34,11 +34,10 @@ const requestBytesMax = 1 << 20
 // Service begins restores, and does a node's part of them.
 type Service struct {
 	backup.Options
-	Changes   *definition.Server
-	OptionsOf func(configs.Connector) (ingest.Options, error)
-	Writer    ingest.TableWriter
-	Acquire   func(ctx context.Context, bytes int64) error // waits for memory and disk space
-	Release   func(bytes int64)
+	Changes *definition.Server
+	Writer  ingest.TableWriter
+	Acquire func(ctx context.Context, bytes int64) error // waits for memory and disk space
+	Release func(bytes int64)
 
 	attempt atomic.Pointer[job.Attempt] // the latest on this node; nil before the first
 }

@@ -5,6 +5,7 @@ package restore
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -107,7 +108,10 @@ func (s *Service) warnOfKafka(ctx context.Context, p *plan) {
 		k := p.Connectors[slices.IndexFunc(p.Connectors, func(k catalog.SavedConnector) bool { return k.Name == c.Name })]
 		all.Go(func() {
 			age := s.Now().Sub(time.UnixMicro(int64(p.Taken())))
-			if lost, err := s.lostOffsets(ctx, c, k.Read, age); err != nil && lost == nil {
+			if lost, err := s.lostOffsets(ctx, c, k, age); errors.Is(err, errOtherKafka) {
+				found[i] = fmt.Sprintf("connector %s was backed up beside another Kafka cluster. If this one is its mirror, run this "+
+					"before you resume it: nyala connector seek %[1]s --to mirror", c.Name)
+			} else if err != nil && lost == nil {
 				found[i] = fmt.Sprintf("connector %s: cannot check whether Kafka still has its offsets: %v", c.Name, err)
 			} else if lost != nil {
 				found[i] = fmt.Sprintf("connector %s cannot continue where the backup ends, so run nyala connector seek before you "+
@@ -119,8 +123,10 @@ func (s *Service) warnOfKafka(ctx context.Context, p *plan) {
 	p.warnings = append(p.warnings, slices.DeleteFunc(found, func(w string) bool { return w == "" })...)
 }
 
+var errOtherKafka = errors.New("the backup is of another Kafka cluster")
+
 // lostOffsets describes what Kafka no longer has for a backup of some age.
-func (s *Service) lostOffsets(ctx context.Context, c configs.Connector, spans []catalog.Span, age time.Duration) ([]string, error) {
+func (s *Service) lostOffsets(ctx context.Context, c configs.Connector, k catalog.SavedConnector, age time.Duration) ([]string, error) {
 	var lost []string
 	o, err := s.OptionsOf(c)
 	if err != nil {
@@ -131,12 +137,18 @@ func (s *Service) lostOffsets(ctx context.Context, c configs.Connector, spans []
 		return nil, err
 	}
 	defer logs.Close()
+	if k.Kafka != "" && k.Kafka != logs.Kafka {
+		return nil, errOtherKafka
+	}
 	var tombstones map[string]time.Duration
 	var unknown error
 	if c.Write == configs.WriteChanges {
 		tombstones, unknown = logs.TombstonesKept(ctx)
 	}
-	for _, span := range spans {
+	for _, span := range k.Read {
+		if k.Topic(span.Topic).Moved {
+			continue
+		}
 		i := slices.IndexFunc(logs.Partitions, func(p ingest.Log) bool { return p.Source == span.Source(c.Name) })
 		if i < 0 {
 			lost = append(lost, "none of its topics in Kafka has the id "+read.TopicID(span.Topic))

@@ -1,0 +1,122 @@
+package position_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/clustertest"
+	"nyala/ingest"
+)
+
+// crashBeforeCheckpoint cuts the power of n1 when the tablets have what produce sends, and the
+// checkpoints do not.
+func (c *counting) crashBeforeCheckpoint(produce func()) {
+	c.T.Helper()
+	trap := c.Arm(ingest.CheckpointRaising.String(), "n1", 0, 1)
+	produce()
+	if !trap.Await(time.Minute) {
+		c.T.Fatal("no checkpoint is raised")
+	}
+	c.Kill("n1", 1)
+}
+
+// wantContinued follows the status's advice for a log that diverges at 50, and has 15 new records.
+func (c *counting) wantContinued(total int, exact bool) {
+	c.T.Helper()
+	c.awaitStop("app/0 from offset 50")
+	c.restart()
+	req := c.advised(c.awaitStop("app/0 from offset 50"))
+	count(c.home.OtherKafka, "app", 1, 1) // other partitions continue
+	c.wantTotal(total + 1)
+	if req.Force == exact {
+		c.T.Errorf("got the request %+v, want force only for an estimate", req)
+	}
+	if plan := c.continueAt(req); plan.Reread+plan.Skipped != 0 || !plan.Recovers {
+		c.T.Errorf("got the plan %+v", plan)
+	}
+	c.wantTotal(total + 1 + 15)
+	c.wantNoLoss()
+}
+
+func TestLogThatLosesStoredRecordsStops(t *testing.T) {
+	for name, test := range map[string]struct{ running, newEpoch bool }{
+		"while the node runs":          {true, true},
+		"while the node is down":       {false, true},
+		"and reuses its leader epochs": {false, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withCounting(t, 1, func(c *counting) {
+				c.countSome()
+				lose := c.home.SaveLog("app", 0)
+				count(c.home.OtherKafka, "app", 0, 10)
+				c.wantTotal(80)
+				if !test.running {
+					c.Kill("n1", 1)
+				}
+				lose(test.newEpoch)
+				count(c.home.OtherKafka, "app", 0, 15)
+				if !test.running {
+					c.Start("n1")
+				}
+				c.wantContinued(80, test.newEpoch)
+			})
+		})
+	}
+}
+
+// The checkpoint fits the new log, but the ledgers would discard its next records.
+func TestLogThatDivergesAboveTheCheckpointStops(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		count(c.home.OtherKafka, "app", 0, 40)
+		c.wantTotal(40)
+		c.Stop("n1")
+		count(c.home.OtherKafka, "app", 0, 10)
+		lose := c.home.SaveLog("app", 0)
+		count(c.home.OtherKafka, "app", 0, 10)
+		c.crashBeforeCheckpoint(func() { c.Start("n1") })
+		lose(true)
+		count(c.home.OtherKafka, "app", 0, 15)
+		c.Start("n1")
+		c.wantContinued(60, true)
+	})
+}
+
+func TestCleanElectionAboveTheCheckpointContinues(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		c.Stop("n1")
+		count(c.home.OtherKafka, "app", 0, 10)
+		c.home.ShufflePartitionLeaders()
+		count(c.home.OtherKafka, "app", 0, 10)
+		c.crashBeforeCheckpoint(func() { c.Start("n1") })
+		c.home.ShufflePartitionLeaders()
+		count(c.home.OtherKafka, "app", 0, 10)
+		c.Start("n1")
+		c.wantTotal(100)
+		c.wantNoLoss()
+	})
+}
+
+func TestSeekPastADivergenceListsAllItSkips(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		lose := c.home.SaveLog("app", 0)
+		count(c.home.OtherKafka, "app", 0, 10)
+		c.wantTotal(80)
+		lose(true)
+		count(c.home.OtherKafka, "app", 0, 15)
+		c.awaitStop("app/0 from offset 50")
+		c.SetDesired(catalog.Paused)
+		c.wantNoSeek(clustertest.ToOffset(0, 49), "may_count_twice", "Seek to app:0:50 or later")
+		if plan := c.continueAt(api.SeekRequest{To: api.SeekLatest}); plan.Skipped != 15 {
+			c.T.Errorf("got the plan %+v, want 15 records skipped", plan)
+		}
+		c.WantColumn("nyala.gaps", "first", "50")
+		if status := c.AwaitHealthy("n1"); strings.Contains(clustertest.JSON(status), "rewritten") {
+			c.T.Errorf("got %+v", status)
+		}
+	})
+}

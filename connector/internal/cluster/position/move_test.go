@@ -1,0 +1,278 @@
+package position_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kadm"
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/clustertest"
+)
+
+// countSome has the table count 70 records of home: 50 in partition 0, and 20 in partition 1.
+func (c *counting) countSome() {
+	c.T.Helper()
+	for _, n := range []int{10, 20, 20} {
+		count(c.home.OtherKafka, "app", 0, n)
+	}
+	count(c.home.OtherKafka, "app", 1, 10)
+	count(c.home.OtherKafka, "app", 1, 10)
+	c.wantTotal(70)
+}
+
+func (c *counting) startAway(topics ...string) *clustertest.OtherKafka {
+	return c.StartKafka("away", 9292, kfake.SeedTopics(2, topics...))
+}
+
+func TestFailoverAndFailbackWithMirrorMakersNames(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		home, away := c.home.OtherKafka, c.startAway("home.app", "app")
+		c.SetDesired(catalog.Paused)
+		count(home, "app", 0, 5)
+		mirror(home, "app", away, "home.app", 7)
+		count(home, "app", 0, 2) // never mirrored
+		count(away, "app", 1, 6)
+		c.switchTo(away)
+		c.SetDesired(catalog.Running)
+		c.awaitStop("another Kafka cluster")
+		c.restart()
+		reason := c.awaitStop("another Kafka cluster")
+		c.wantTotal(70)
+		if plan := c.continueAt(c.advised(reason)); plan.Reread+plan.Skipped != 0 || !plan.Recovers {
+			c.T.Errorf("got the plan %+v", plan)
+		}
+		c.wantTotal(81)
+		c.wantNoLoss()
+
+		c.SetDesired(catalog.Paused)
+		count(away, "app", 1, 3)
+		c.Must(home.CreateTopic("away.app", 2, nil))
+		mirror(away, "app", home, "away.app", 0)
+		c.switchTo(home)
+		c.continueAt(toMirror)
+		c.wantTotal(86)
+		c.wantNoLoss()
+	})
+}
+
+func TestFailbackToTheSameTopic(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		home, away := c.home.OtherKafka, c.startAway("app")
+		mirror(home, "app", away, "app", 0)
+		c.SetDesired(catalog.Paused)
+		count(home, "app", 0, 2) // never mirrored
+		c.switchTo(away)
+		c.continueAt(toMirror)
+		count(away, "app", 0, 4)
+		c.wantTotal(74)
+		home.Append("app", away.Records("app", 0, 50, 54))
+		c.switchTo(home)
+		c.awaitStop("another Kafka cluster")
+		if plan := c.continueAt(toMirror); !strings.Contains(clustertest.JSON(plan.Warnings), "passes 2 more offsets of app:0") {
+			c.T.Errorf("got the warnings %q", plan.Warnings)
+		}
+		count(home, "app", 0, 1)
+		c.wantTotal(75)
+	})
+}
+
+func TestMirrorThatIsInDoubtChangesNothing(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		home, away := c.home.OtherKafka, c.startAway("app")
+		away.Append("app", home.Records("app", 0, 0, 44))
+		away.Append("app", home.Records("app", 1, 0, 20))
+		c.switchTo(away)
+		c.SetDesired(catalog.Paused)
+		c.wantNoSeek(toMirror, "mirror_not_found", "app:0 lacks the last stored records")
+		c.wantNoSeek(api.SeekRequest{To: api.SeekMirror, Force: true}, "mirror_not_found", "app:0 lacks the last stored records")
+		c.wantNoSeek(clustertest.ToOffset(0, 44), "bad_request", "partition app:1 has no position")
+
+		count(away, "app", 0, 1)
+		away.Append("app", home.Records("app", 0, 10, 50))
+		c.wantNoSeek(toMirror, "mirror_not_found", "Producers wrote there before the mirror had finished")
+
+		away.Append("app", home.Records("app", 0, 10, 50))
+		why := c.wantNoSeek(toMirror, "mirror_not_found", "several times, ending at the offsets 84, 124")
+		count(away, "app", 0, 3)
+		c.continueAt(c.advised(why))
+		c.wantTotal(73)
+	})
+}
+
+func TestMirrorThatStartsInsideTheLastRecords(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		home, away := c.home.OtherKafka, c.startAway("app")
+		home.Send("app", 0, `{"id":1,"n":1}`, `{"id":2,"n":1}`, `{"id":3,"n":1}`, `{"id":4,"n":1}`)
+		c.wantTotal(4)
+		away.Append("app", home.Records("app", 0, 2, 4))
+		count(away, "app", 0, 3)
+		c.switchTo(away)
+		c.continueAt(toMirror)
+		c.wantTotal(7)
+	})
+}
+
+func TestMapNamesTheCopy(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		away := c.startAway("app-copy")
+		mirror(c.home.OtherKafka, "app", away, "app-copy", 0)
+		count(away, "app-copy", 1, 3)
+		c.switchTo(away)
+		c.SetDesired(catalog.Paused)
+		c.wantNoSeek(toMirror, "mirror_not_found", "add --map app=app-copy")
+		c.wantNoSeek(api.SeekRequest{To: api.SeekMirror, Map: map[string]string{"app": "typo"}}, "source_not_found", `"typo"`)
+		c.continueAt(api.SeekRequest{To: api.SeekMirror, Map: map[string]string{"app": "app-copy"}})
+		c.wantTotal(73)
+	})
+}
+
+// MirrorMaker translates a commit only to its last synchronization point.
+func TestTranslatedCommitIsComparedWithTheStoredRecords(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		away := c.startAway("app")
+		mirror(c.home.OtherKafka, "app", away, "app", 0)
+		count(away, "app", 0, 9)
+		c.switchTo(away)
+		c.SetDesired(catalog.Paused)
+		commit := func(first int64) {
+			commits := kadm.Offsets{}
+			commits.AddOffset("app", 0, first, -1)
+			commits.AddOffset("app", 1, 20, -1)
+			c.Must(kadm.NewClient(away.Client()).CommitAllOffsets(c.T.Context(), c.Config.Connectors[0].ConsumerGroup, commits))
+		}
+		toGroup := api.SeekRequest{To: api.SeekGroup, Force: true}
+		commit(42)
+		c.wantNoSeek(toGroup, "may_count_twice", "--to mirror")
+		commit(54)
+		if plan := c.continueAt(toGroup); plan.Skipped != 4 {
+			c.T.Errorf("got the plan %+v, want 4 records skipped", plan)
+		}
+		c.wantTotal(75)
+		c.WantColumn("nyala.gaps", "first", "50")
+	})
+}
+
+// Kafka clusters that were set up from one template have the same id.
+func TestCopyInAClusterWithTheSameIDIsNotReadAgain(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		twin := c.StartKafka("home", 9292, kfake.SeedTopics(2, "home.app"))
+		mirror(c.home.OtherKafka, "app", twin, "home.app", 0)
+		count(twin, "home.app", 0, 3)
+		c.switchTo(twin)
+		reason := c.awaitStop("has records that were already read from topic app")
+		c.wantTotal(70)
+		c.continueAt(c.advised(reason))
+		c.wantTotal(73)
+
+		c.switchTo(c.home.OtherKafka)
+		c.awaitStop("has left topic app for a copy")
+	})
+}
+
+func TestRestoreBesideAMirrorSkipsWhatItsTabletsHave(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		home, away := c.home.OtherKafka, c.startAway("app")
+		c.BackUpAround("backup.listed", func() {
+			count(home, "app", 0, 9)
+			c.wantTotal(79)
+			count(home, "app", 0, 1) // reaches only one tablet
+			c.wantTotal(80)
+		})
+		count(home, "app", 0, 6)
+		mirror(home, "app", away, "app", 3)
+		c.Config = clustertest.WithBrokers(c.Config, away)
+		c.ReplaceCluster(1)
+		if warnings := c.Restore(api.RestoreRequest{}); !strings.Contains(warnings, "seek app --to mirror") {
+			c.T.Errorf("got the warnings %q", warnings)
+		}
+		c.SetDesired(catalog.Running) // as the restore's last line suggests
+		c.awaitStop("another Kafka cluster")
+		c.SetDesired(catalog.Paused)
+		if plan, err := c.TrySeek(toMirror); err != nil || !plan.Applied || plan.Moves[0].To != 47 {
+			c.T.Fatalf("got %+v, %v", plan, err)
+		}
+		c.SetDesired(catalog.Running)
+		c.wantTotal(86)
+	})
+}
+
+func TestRecordsInFlightNeedForce(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		away := c.startAway("app")
+		c.crashBeforeCheckpoint(func() { count(c.home.OtherKafka, "app", 0, 6) })
+		mirror(c.home.OtherKafka, "app", away, "app", 0)
+		c.Config = clustertest.WithBrokers(c.Config, away)
+		c.Start("n1")
+		c.AwaitTables("n1")
+		c.SetDesired(catalog.Paused)
+		c.wantNoSeek(toMirror, "connector_pausing", "only some of the 6 records")
+		if plan := c.Seek(api.SeekRequest{To: api.SeekMirror, Force: true}); !strings.Contains(clustertest.JSON(plan), "stored twice") {
+			c.T.Errorf("got the plan %+v", plan)
+		}
+	})
+}
+
+func TestNodeWithAnotherKafkaReadsNothing(t *testing.T) {
+	var staging *clustertest.OtherKafka
+	withCounting(t, 3, func(c *counting) {
+		c.countSome()
+		if reason := c.awaitStop("reads nothing on n1"); strings.Contains(reason, "seek") {
+			c.T.Errorf("got %q", reason)
+		}
+		c.wantTotal(70)
+		c.SetDesired(catalog.Paused)
+		c.wantNoSeek(api.SeekRequest{To: api.SeekLatest, Force: true}, "other_kafka", "the brokers of n1 belong to another")
+	}, func(c *counting) {
+		staging = c.startAway("app")
+		count(staging, "app", 0, 1000)
+		c.Configs["n1"] = clustertest.WithBrokers(c.Config, staging)
+	})
+}
+
+func TestUpgradeAdoptsThePositions(t *testing.T) {
+	for _, desired := range []catalog.Desired{catalog.Running, catalog.Paused} {
+		t.Run(string(desired), func(t *testing.T) {
+			withCounting(t, 1, func(c *counting) {
+				c.countSome()
+				c.SetDesired(desired)
+				if k, _ := c.Nodes["n1"].Catalog.Snapshot().Connector("app"); k.Kafka != "" {
+					c.T.Fatalf("the old format has the Kafka cluster %q", k.Kafka)
+				}
+				clear(c.Formats)
+				c.restart()
+				time.Sleep(25 * time.Second)
+				c.AwaitHealthy("n1")
+				away := c.startAway("app")
+				mirror(c.home.OtherKafka, "app", away, "app", 4)
+				count(away, "app", 0, 3)
+				c.switchTo(away)
+				c.continueAt(c.advised(c.awaitStop("another Kafka cluster")))
+				c.wantTotal(73)
+			}, func(c *counting) { c.Formats["n1"] = catalog.RollingFormat })
+		})
+	}
+}
+
+func TestUpgradeTogetherWithAMoveStops(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		away := c.startAway("home.app")
+		mirror(c.home.OtherKafka, "app", away, "home.app", 0)
+		clear(c.Formats)
+		c.switchTo(away)
+		c.awaitStop("none of the topics that it has read")
+		c.wantTotal(70)
+	}, func(c *counting) { c.Formats["n1"] = catalog.RollingFormat })
+}
