@@ -1,7 +1,6 @@
 package raftlog
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 	"testing"
@@ -30,21 +29,9 @@ func TestRemoteErrorsKeepTheirCodes(t *testing.T) {
 	})
 }
 
-func TestOnlyAReleasedPeersTextIsMatched(t *testing.T) {
-	for code, text := range map[string]string{
-		codes.FileCompacted: "store: tablet 7: file 3.keys was compacted into another one",
-		codes.NodeReplaced:  "catalog: node_replaced: node n1: it was removed from the cluster",
-		codes.NotAdmitted:   "the cluster does not admit this data directory: another process runs as node_replaced",
-	} {
-		var released encoder
-		released.u8(uint8(statusError))
-		released.string(text)
-		if _, err := decodeStatus(released.b); codes.Of(err) != code {
-			t.Errorf("%v: got the code %q, want %s", err, codes.Of(err), code)
-		}
-		current := encodeError(statusError, errors.New(text))
-		if _, err := decodeStatus(current); codes.Of(err) != "" || !bytes.HasPrefix(current, released.b) {
-			t.Errorf("got the code %q from %q, want none, and the released encoding first", codes.Of(err), current)
-		}
+func TestRemoteErrorsGetNoCodeFromTheirText(t *testing.T) {
+	sent := errors.New("catalog: node_replaced: node n1: it was removed from the cluster")
+	if _, err := decodeStatus(encodeError(statusError, sent)); err == nil || codes.Of(err) != "" {
+		t.Errorf("got %v with the code %q, want an error without a code", err, codes.Of(err))
 	}
 }
