@@ -12,6 +12,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/transform"
+	"nyala/internal/generation"
 	"nyala/internal/recordformat"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -31,6 +32,9 @@ type converter struct {
 	row        *decode.Row // the Row embedded in format
 
 	expansion // the caller resets it for each chunk
+
+	offsetUse  generation.Use
+	offsetBase int64 // of the current records; set by useGeneration
 
 	truncations Truncations
 	source      *sourceCheck
@@ -111,7 +115,7 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 	return &converter{
 		format: f, transforms: t, plain: t.Plain(), row: f.AsRow(), follower: newFollower(f), schemas: schemas,
 		timeBounds: newTimeBounds(o, s), truncations: o.Truncations, batches: o.Rows != "", source: source,
-		cells: recordformat.Of(o.Format).Cells,
+		cells: recordformat.Of(o.Format).Cells, offsetUse: o.OffsetUse(s),
 	}, nil
 }
 
@@ -204,7 +208,7 @@ func (d *converter) load(r *kgo.Record) *decode.Record {
 	in := &d.record
 	// Assigning a literal would build it on the stack first, and copy it.
 	in.Topic, in.Partition, in.Offset, in.Timestamp = r.Topic, r.Partition, r.Offset, r.Timestamp.UnixMilli()
-	in.Key, in.Value, in.Headers, in.Element = r.Key, r.Value, in.Headers[:0], 0
+	in.Key, in.Value, in.Headers, in.Element, in.OffsetBase = r.Key, r.Value, in.Headers[:0], 0, d.offsetBase
 	for _, h := range r.Headers {
 		in.Headers = append(in.Headers, decode.Header{Key: h.Key, Value: h.Value})
 	}

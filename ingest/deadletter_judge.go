@@ -25,6 +25,7 @@ type DeadLetter struct {
 	Key       []byte
 	Value     []byte
 	Headers   []byte // the column's JSON; nil: no headers
+	TopicID   offsets.TopicID
 }
 
 // Verdict is the result of re-evaluating a dead letter.
@@ -45,8 +46,9 @@ type Verdict struct {
 type Judge struct {
 	options   Options
 	layout    *Layout
-	version   uint32           // settings version of the converter
-	settings  *SettingsVersion // the settings of that version
+	version   uint32            // settings version of the converter
+	versions  *SettingsVersions // as of prepare
+	settings  *SettingsVersion  // the settings of that version
 	converter *converter
 	schema    *schema.Schema // schema of the rows
 	rows      *batch.Builder
@@ -93,6 +95,9 @@ func (j *Judge) convert(ctx context.Context, l *DeadLetter) (Verdict, error) {
 	if r.Headers, err = parseHeaders(l.Headers); err != nil {
 		return Verdict{}, fmt.Errorf("ingest: dead letter of topic %s partition %d offset %d: %w", l.Topic, l.Partition, l.Offset, err)
 	}
+	if rejected := j.useGenerationOf(l); rejected != nil {
+		return rejected.verdict(), nil
+	}
 	j.rows.Reset()
 	op, rejected, err := j.converter.convertWaiting(ctx, r, j.rows)
 	if err != nil {
@@ -122,7 +127,7 @@ func (j *Judge) prepare() error {
 	if err != nil {
 		return err
 	}
-	j.settings = &d.Each[len(d.Each)-1]
+	j.versions, j.settings = d, &d.Each[len(d.Each)-1]
 	if s := j.settings.schema(l); j.layout == nil || j.version != d.Version || !sameSchema(j.schema, s) {
 		if err := j.use(s); err != nil {
 			return err

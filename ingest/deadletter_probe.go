@@ -10,6 +10,7 @@ import (
 	"nyala/ingest/decode"
 	"nyala/ingest/registry"
 	"nyala/ingest/transform"
+	"nyala/internal/generation"
 	"nyala/internal/mirror"
 	"nyala/offsets"
 	"nyala/store/batch"
@@ -34,6 +35,8 @@ type probeDecoder struct {
 	schemas *schemaSource
 	rows    *batch.Builder
 	source  ownSource
+	// offsetUse is zero unless the condition reads a column that includes the generation.
+	offsetUse generation.Use
 }
 
 // ownSource is the decode.SourceCheck of a probe. The events of another source table have other
@@ -69,6 +72,9 @@ func (p *Probe) Match(ctx context.Context, source offsets.Source, l *DeadLetter)
 		if d == nil {
 			continue
 		}
+		if r.OffsetBase, _, err = p.Versions.offsetBase(d.offsetUse, source, l.Offset); err != nil {
+			continue
+		}
 		fits, err := d.match(p.Condition, r)
 		for err == decode.ErrWait {
 			if err := awaitBriefly(ctx, d.schemas.waiting(time.UnixMicro(l.Timestamp))); err != nil {
@@ -99,6 +105,10 @@ func (p *Probe) decoder(version int) *probeDecoder {
 	lacks := func(path *where.Path) bool { return v.Schema.ByID(path.End()) == nil }
 	if v.Unknown != nil || slices.Contains(d.columns, -1) || slices.ContainsFunc(p.Condition.Paths(), lacks) {
 		return nil
+	}
+	use := v.Settings.OffsetUse(v.Schema)
+	if slices.ContainsFunc(d.columns, func(i int) bool { return use.Includes(v.Schema.Columns[i].Name) }) {
+		d.offsetUse = use
 	}
 	o.Schema, o.Schemas, o.Check, d.source.table = v.Schema, d.schemas, &d.source, o.Source.Table
 	var err error

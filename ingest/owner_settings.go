@@ -10,6 +10,7 @@ import (
 	"nyala/ingest/decode"
 	"nyala/ingest/registry"
 	"nyala/ingest/transform"
+	"nyala/internal/generation"
 	"nyala/offsets"
 	"nyala/store/schema"
 )
@@ -44,6 +45,9 @@ type SettingsVersions struct {
 	Version uint32            // number of the newest version; entries carry it
 	Each    []SettingsVersion // oldest first, at least one
 	Paused  bool              // the records of the newest version must not be decided yet
+	// Generations returns those of the table's logs. If it is nil, or kept is false, all offsets are
+	// stored as they are.
+	Generations func() (logs generation.Logs, kept bool)
 }
 
 // SettingsVersion is one version of the settings.

@@ -19,7 +19,7 @@ type worker struct {
 	*owner
 	layout        *Layout
 	version       int   // index in versions of the converter's version
-	versionEnd    int64 // offset where the next version starts
+	versionEnd    int64 // offset where the next version or generation starts
 	paused        bool  // SettingsVersions.Paused as of useSettingsAt
 	converter     *converter
 	schema        *schema.Schema // the schema of the converter's rows
@@ -200,7 +200,10 @@ func (w *worker) prepareFor(offset int64) error {
 			w.session.connector.setReason(fmt.Sprintf("table %s: %v", o.Table, err))
 			return err
 		}
-		if err := w.useSettingsAt(l, offset); errors.Is(err, errRestartOwner) {
+		if err = w.useSettingsAt(l, offset); err == nil {
+			err = w.useGenerationAt(offset)
+		}
+		if errors.Is(err, errRestartOwner) {
 			w.session.connector.setReason("")
 			return err
 		} else if err != nil {

@@ -138,6 +138,11 @@ func (c *rereadConverter) convert(ctx context.Context, s *RereadSource, next int
 	if err := c.recallUnknown(ctx, s, i); err != nil {
 		return 0, err
 	}
+	generationEnd, err := c.converters[i].useGeneration(c.versions, s.Source, max(records[0].Offset, next))
+	if err != nil {
+		return 0, fmt.Errorf("ingest: %s/%d: %w", s.Topic, s.Source.Partition, err)
+	}
+	until = min(until, generationEnd)
 	c.converters[i].expanded = 0
 	// One builder serves all versions: with schema evolution, there may be hundreds.
 	if of := c.versions.Each[i].schema(&Layout{Schema: c.options.Schema}); c.rows == nil || !sameSchema(of, c.schema) {

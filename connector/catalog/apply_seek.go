@@ -121,7 +121,7 @@ func (cmd Seek) apply(c *change) Result {
 			c.renewOffsets(old.Table, d.Position)
 			next.Diverged = withoutDivergence(next.Diverged, m.Position)
 		} else if old.topic(m.Topic).Moved { // its new records must outrank those of the copy
-			c.renewOffsets(old.Table, m.Position)
+			c.renewOutranked(old.Table, m.Position)
 		}
 	}
 	cmd.leaveTopics(&next)

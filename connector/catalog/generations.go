@@ -45,15 +45,52 @@ func unnamed(positions []Position) (moves []Move) {
 // Call it before the checkpoints move. They show which connectors of the table have read the lost
 // records, and will share the generation.
 func (c *change) renewOffsets(table string, at Position) {
-	readers := 0
+	var beyond []int64
 	for _, k := range c.view().ConnectorsOf(table) {
 		if next, _ := c.checkpoints.Get(at.source(k.Name)); next > at.Next && !k.Removed {
-			readers++
+			beyond = append(beyond, next)
 		}
 	}
 	c.changeGenerations(table, func(logs generation.Logs) generation.Logs {
-		return logs.Renewed(at.Topic, at.Partition, at.Next, readers)
+		return logs.Renewed(at.Topic, at.Partition, at.Next, beyond)
 	})
+}
+
+// renewOutranked is renewOffsets for a return to a topic, as in a failback. A second connector that returns
+// finds the topic in the highest generation, and shares that.
+func (c *change) renewOutranked(table string, at Position) {
+	if t, ok := c.view().Table(table); ok && t.Generations.Outranked(at.Topic, at.Partition) {
+		c.renewOffsets(table, at)
+	}
+}
+
+// GenerationsAfter returns the generations that a connector's table would have after a seek, once the
+// connector has paused.
+func (c *Catalog) GenerationsAfter(cmd Seek) generation.Logs {
+	c.mu.Lock()
+	trial := change{base: c.view.Load(), checkpoints: c.mu.checkpoints.Clone()}
+	c.mu.Unlock()
+	k, ok := trial.base.Connector(cmd.Connector)
+	if !ok {
+		return nil
+	}
+	paused := *k
+	paused.Desired, paused.Coming = Paused, nil
+	trial.withConnector(&paused)
+	cmd.Force, cmd.Version = true, k.InForce().Version
+	cmd.apply(&trial) // a rejection changes nothing
+	t, _ := trial.view().Table(k.Table)
+	return t.Generations
+}
+
+// GenerationsOf returns the generations of a connector's table. kept is false in an older data format.
+func (s *Snapshot) GenerationsOf(connector string) (_ generation.Logs, kept bool) {
+	var logs generation.Logs
+	if k, ok := s.Connector(connector); ok {
+		t, _ := s.Table(k.Table)
+		logs = t.Generations
+	}
+	return logs, s.Supports(FeatureGenerations)
 }
 
 // changeGenerations replaces the generations of a table, if the data format has them.

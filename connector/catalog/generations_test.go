@@ -102,3 +102,22 @@ func TestRenewedOffsetsBeginAGeneration(t *testing.T) {
 	wantGeneration(t, renew(0, 80), 1, 0, 80, 4, 4) // the seek of the second connector
 	wantGeneration(t, renew(0, 80), 1, 0, 80, 5, 5)
 }
+
+func TestConnectorsThatReturnToATopicShareAGeneration(t *testing.T) {
+	r := newGenerationsTest(t, FeatureGenerations.Format())
+	original, mirror := offsets.TopicID{1}, offsets.TopicID{2}
+	seek := func(connector string, version uint32, to Position, left offsets.TopicID) {
+		r.want(Done, SettleSettings{connector, version, nil})
+		r.want(Done, Seek{Connector: connector, Version: version, Force: true, To: []Move{{to, "east"}}, Left: []offsets.TopicID{left}})
+	}
+	for _, connector := range []string{"app", "other"} {
+		r.start(connector, 1, "east", 100)
+		r.want(Done, SetDesired{connector, Paused})
+		seek(connector, 2, Position{Topic: mirror}, original)
+	}
+	for _, connector := range []string{"app", "other"} {
+		seek(connector, 3, Position{Topic: original, Next: 150}, mirror)
+		wantGeneration(t, r.logs(), 1, 0, 99, 0, 0)
+		wantGeneration(t, r.logs(), 1, 0, 150, 2, 2)
+	}
+}

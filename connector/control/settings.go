@@ -18,6 +18,7 @@ import (
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/ingest/transform"
+	"nyala/internal/generation"
 	"nyala/internal/mirror"
 	"nyala/internal/protobundle"
 	"nyala/internal/recordformat"
@@ -290,6 +291,7 @@ func ParseSettings(text string) (ingest.Settings, error) {
 // the records that it applies to.
 func SettingsVersions(c *catalog.Connector, t *catalog.Table, newest decode.Rules) *ingest.SettingsVersions {
 	out := &ingest.SettingsVersions{Version: c.InForce().Version, Paused: c.Desired != catalog.Running}
+	out.Generations = func() (generation.Logs, bool) { return t.Generations, len(t.Generations) > 0 }
 	for _, v := range c.Versions {
 		s, err := parseSettings(v.Settings, newest)
 		if err != nil {

@@ -248,6 +248,6 @@ func letterOf(s *schema.Schema, c *query.Cursor) *ingest.DeadLetter {
 	number := func(name string) int64 { return c.Value(s.Position(name)).Int }
 	return &ingest.DeadLetter{
 		Topic: string(text("topic")), Partition: int32(number("partition")), Offset: number("offset"), Timestamp: number("timestamp"),
-		Key: text("key"), Value: text("value"), Headers: text("headers"),
+		Key: text("key"), Value: text("value"), Headers: text("headers"), TopicID: offsets.TopicID(text("topic_id")),
 	}
 }

@@ -29,6 +29,7 @@ const (
 	fromTopic recordPart = iota
 	fromPartition
 	fromOffset
+	fromIdentity // the offset, in the primary key or the version column
 	fromIndex
 	fromTimestamp
 	fromKey
@@ -96,6 +97,9 @@ func compileAdded(o Options) (out []addedColumn, err error) {
 			errs = append(errs, fmt.Errorf("decode: add: column %s of type %s cannot take the %s, want %s",
 				c.Name, c.Type, source, kinds[0]))
 		}
+		if a.part == fromOffset && (c.IsVersion || slices.Contains(o.Schema.Key, i)) {
+			a.part = fromIdentity
+		}
 		out = append(out, a)
 	}
 	for name := range o.Add {
@@ -131,6 +135,8 @@ func (row *Row) add(a *addedColumn, r *Record) Reason {
 		k.AppendInt(int64(r.Partition))
 	case fromOffset:
 		k.AppendInt(r.Offset)
+	case fromIdentity:
+		k.AppendInt(r.OffsetBase + r.Offset)
 	case fromIndex:
 		if r.Value == nil && slices.Contains(row.Options.Schema.Key, a.column) {
 			row.Fault.Got = "a tombstone"

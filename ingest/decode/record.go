@@ -17,6 +17,9 @@ type Record struct {
 	Value     []byte // nil: a tombstone
 	Headers   []Header
 	Element   int // in a batch: the index of the element to decode
+	// OffsetBase is added to Offset in the primary key and the version column, where the offsets of
+	// different logs must differ.
+	OffsetBase int64
 }
 
 // Header returns the value of the last header with that name, or nil.

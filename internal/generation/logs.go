@@ -23,6 +23,8 @@ type Log struct {
 	Partition int32   `json:"partition"`      // or AllPartitions
 	From      int64   `json:"from,omitempty"`
 	Numbers
+	// Lost is the offset up to which an earlier generation had records that Kafka then lost, or 0.
+	Lost int64 `json:"lost,omitempty"`
 	// Awaited counts the other connectors that had read beyond From, and have yet to seek there. They
 	// share the entry, so that they write a record to the same row.
 	Awaited int `json:"awaited,omitempty"`
@@ -61,6 +63,36 @@ func (logs Logs) Has(topic TopicID) bool {
 	return slices.ContainsFunc(logs, func(l Log) bool { return l.Topic == topic && l.Partition == AllPartitions })
 }
 
+// HasGeneration reports whether an entry's generation has begun.
+func (logs Logs) HasGeneration(entry Log) bool {
+	return slices.ContainsFunc(logs, func(l Log) bool {
+		return l.Topic == entry.Topic && l.Partition == entry.Partition && l.Numbers == entry.Numbers
+	})
+}
+
+// Reused reports whether the records of two generations have had an offset.
+func (logs Logs) Reused(topic TopicID, partition int32, offset int64) bool {
+	return slices.ContainsFunc(logs, func(l Log) bool {
+		return l.Topic == topic && l.Partition == partition && l.From <= offset && offset < l.Lost
+	})
+}
+
+// Outranked reports whether another topic has a higher generation than a partition's next records.
+func (logs Logs) Outranked(topic TopicID, partition int32) bool {
+	own, _, ok := logs.At(topic, partition, math.MaxInt64)
+	return ok && slices.ContainsFunc(logs, func(l Log) bool { return l.Topic != topic && l.overlaps(partition) && l.InTable > own.InTable })
+}
+
+// FirstNames lists the names of the topics in generation 0. Only WithFirst adds more than one.
+func (logs Logs) FirstNames() (names []string) {
+	for _, l := range logs {
+		if l.InTable == 0 && !l.isForgotten() {
+			names = append(names, l.Name)
+		}
+	}
+	return names
+}
+
 // WithFirst adds a topic in generation 0, unless it has an entry. It is for the topics that were read
 // before tables had generations.
 func (logs Logs) WithFirst(topic TopicID, name string) Logs {
@@ -78,10 +110,10 @@ func (logs Logs) WithTopic(topic TopicID, name string) Logs {
 	return logs.with(Log{Topic: topic, Name: name, Partition: AllPartitions})
 }
 
-// Renewed moves a partition's records from an offset on to the next generation. readers is the number
-// of connectors that have read beyond that offset. Each of them will renew it, and only the first
-// begins a generation.
-func (logs Logs) Renewed(topic TopicID, partition int32, from int64, readers int) Logs {
+// Renewed moves a partition's records from an offset on to the next generation. beyond has the
+// checkpoints of the connectors that have read beyond that offset. Each of them will renew it, and only
+// the first begins a generation.
+func (logs Logs) Renewed(topic TopicID, partition int32, from int64, beyond []int64) Logs {
 	for i, l := range slices.Backward(logs) {
 		if l.Topic != topic || !l.overlaps(partition) {
 			continue
@@ -91,7 +123,11 @@ func (logs Logs) Renewed(topic TopicID, partition int32, from int64, readers int
 			logs[i].Awaited--
 			return logs
 		}
-		return logs.with(Log{Topic: topic, Name: l.Name, Partition: partition, From: from, Awaited: max(readers-1, 0)})
+		next := Log{Topic: topic, Name: l.Name, Partition: partition, From: from}
+		if len(beyond) > 0 {
+			next.Lost, next.Awaited = slices.Max(beyond), len(beyond)-1
+		}
+		return logs.with(next)
 	}
 	return logs // the table has no record of the topic
 }

@@ -8,7 +8,7 @@ import (
 
 func TestAGenerationEndsWhereALaterOneBegins(t *testing.T) {
 	topic := TopicID{1}
-	logs := Logs{}.WithTopic(topic, "events").Renewed(topic, 0, 40, 1).Renewed(topic, 0, 60, 1).Renewed(topic, 0, 50, 1)
+	logs := Logs{}.WithTopic(topic, "events").Renewed(topic, 0, 40, nil).Renewed(topic, 0, 60, nil).Renewed(topic, 0, 50, nil)
 	for _, want := range []struct{ offset, generation, until int64 }{
 		{0, 0, 40}, {45, 1, 50}, {50, 3, math.MaxInt64}, {70, 3, math.MaxInt64},
 	} {

@@ -171,7 +171,7 @@ func (n *Node) assembleRoutes(engines *live.Server) {
 	}
 	seeker := &seek.Server{System: n.System, Connectors: n.Definition.Connectors, OptionsOf: n.ConnectorOptions, Now: o.Now, Logger: n.log}
 	changes := &definition.Server{Keeper: n.Definition, System: n.System, Nodes: n.Cluster.Nodes, Logger: n.log,
-		CheckCopy: rebuild.Planner{OptionsOf: n.ConnectorOptions}.Check}
+		OptionsOf: n.ConnectorOptions, CheckCopy: rebuild.Planner{OptionsOf: n.ConnectorOptions}.Check}
 	n.creator.Definition, n.creator.Kafka = changes, n.kafka
 	shared := &status.Shared{Cluster: n.Cluster}
 	n.tokens = &tokens.Server{Guard: n.guard, System: n.System, Peers: n.Peers, Nodes: nodes}

@@ -16,6 +16,7 @@ import (
 	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/internal/failpoint"
+	"nyala/internal/generation"
 	"nyala/offsets"
 )
 
@@ -151,6 +152,8 @@ func (s *settingsVersions) get() (*ingest.SettingsVersions, error) {
 		return nil, fmt.Errorf("connector: connector %s writes table %s, which is not in the catalog", s.connector, c.Table)
 	}
 	versions := control.SettingsVersions(c, t, s.rules)
+	// A new topic changes the table, but not the connector by which the versions are cached.
+	versions.Generations = func() (generation.Logs, bool) { return s.catalog.Snapshot().GenerationsOf(s.connector) }
 	s.last.Store(&convertedVersions{c, versions})
 	return versions, nil
 }

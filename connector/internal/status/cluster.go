@@ -131,6 +131,7 @@ func (n *Cluster) status(ctx context.Context, brief bool) api.Status {
 	s.mergeClocks(n.Clocks)
 	s.mergeRetention(n.Clocks.OverdueFor)
 	s.mergeExpiry()
+	s.mergeOffsetFlaws()
 	s.conclude()
 	return s.Status
 }

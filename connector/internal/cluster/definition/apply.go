@@ -206,6 +206,8 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		}
 		renamed, _ := view.Renamed(wanted)
 		undone = append(undone, sumRejections(next, renamed)...)
+		offsetWarnings, offsetRejections := s.checkOffsets(ctx, base.Config, next, renamed)
+		plan.Warnings, undone = append(plan.Warnings, offsetWarnings...), append(undone, offsetRejections...)
 		plan.Warnings = append(plan.Warnings, purgeWarnings(base.Config, next, renamed)...)
 		plan.Warnings = append(plan.Warnings, recreationWarnings(base.Config, next, renamed)...)
 		plan.Warnings = slices.Concat(plan.Warnings, warnings(base.Config, next, wanted, renamed), layoutWarnings(next, wanted, view))

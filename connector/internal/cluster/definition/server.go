@@ -16,6 +16,7 @@ import (
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/http/params"
 	"nyala/connector/web"
+	"nyala/ingest"
 )
 
 // Server serves the definition over HTTP.
@@ -24,6 +25,8 @@ type Server struct {
 	System *system.Group
 	Nodes  func(context.Context) control.Nodes
 	Logger *slog.Logger
+	// OptionsOf returns the options with which a connector would connect to Kafka.
+	OptionsOf func(configs.Connector) (ingest.Options, error)
 	// CheckCopy is rebuild.Planner.Check.
 	CheckCopy func(context.Context, *catalog.BeginRebuild, *configs.Config, *catalog.Snapshot) (notes []string, no []configs.Rejection)
 }

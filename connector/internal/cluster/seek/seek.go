@@ -64,7 +64,7 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 	}
 	moves := command.To
 	plan = s.plan(k, command, o)
-	plan.Warnings = append(plan.Warnings, warnings...)
+	plan.Warnings = slices.Concat(plan.Warnings, warnings, s.generationWarnings(k, command, o))
 	isNew := func(m catalog.Move) bool {
 		return !slices.ContainsFunc(k.InForce().From, func(p catalog.Position) bool { return p.Topic == m.Topic })
 	}

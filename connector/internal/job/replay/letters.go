@@ -169,7 +169,7 @@ func (f *unclaimedLetters) letter() *ingest.DeadLetter {
 	return &ingest.DeadLetter{
 		Topic: string(v(letterTopic).Bytes), Partition: int32(v(replayPartition).Int), Offset: v(replayOffset).Int,
 		Timestamp: v(letterTimestamp).Int, Key: bytesOrNil(v(letterKey)), Value: bytesOrNil(v(letterValue)),
-		Headers: bytesOrNil(v(letterHeaders)),
+		Headers: bytesOrNil(v(letterHeaders)), TopicID: offsets.TopicID(v(replayTopicID).Bytes),
 	}
 }
 
