@@ -2,7 +2,6 @@ package position_test
 
 import (
 	"fmt"
-	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -112,26 +111,12 @@ func (c *counting) switchTo(kafka *clustertest.OtherKafka) {
 	c.restart()
 }
 
-var printedFlag = regexp.MustCompile(`--(to|map) ([^ ]+)|--force`)
-
 // advised converts the last seek command in a text to a request.
-func (c *counting) advised(text string) (req api.SeekRequest) {
+func (c *counting) advised(text string) api.SeekRequest {
 	c.T.Helper()
-	i := strings.LastIndex(text, "nyala connector seek app ")
-	if i < 0 {
+	req, ok := clustertest.AdvisedSeek("app", text)
+	if !ok {
 		c.T.Fatalf("no seek is advised: %s", text)
-	}
-	for _, flag := range printedFlag.FindAllStringSubmatch(text[i:], -1) {
-		parts := strings.Split(flag[2], ":")
-		switch {
-		case flag[1] == "":
-			req.Force = true
-		case len(parts) == 3:
-			partition, _ := strconv.Atoi(parts[1])
-			req.Partitions = append(req.Partitions, api.SeekTarget{Topic: parts[0], Partition: int32(partition), To: parts[2]})
-		default:
-			req.To = flag[2]
-		}
 	}
 	return req
 }

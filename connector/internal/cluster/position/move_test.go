@@ -207,16 +207,39 @@ func TestRestoreBesideAMirrorSkipsWhatItsTabletsHave(t *testing.T) {
 	})
 }
 
+// moveWithRecordsInFlight leaves the connector paused beside a mirror, with 6 of its 76 records above the
+// checkpoints.
+func (c *counting) moveWithRecordsInFlight() (away *clustertest.OtherKafka) {
+	c.T.Helper()
+	c.countSome()
+	away = c.startAway("app")
+	c.crashBeforeCheckpoint(func() { count(c.home.OtherKafka, "app", 0, 6) })
+	mirror(c.home.OtherKafka, "app", away, "app", 0)
+	c.Config = clustertest.WithBrokers(c.Config, away)
+	c.Start("n1")
+	c.AwaitTables("n1")
+	c.SetDesired(catalog.Paused)
+	return away
+}
+
+// The pause beside the mirror is complete without the original topics, so returning to them is not enough.
+func TestRecordsInFlightAreFinishedInTheOriginal(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		away := c.moveWithRecordsInFlight()
+		c.wantNoSeek(toMirror, "connector_pausing", "point the connector at them again, resume and pause it")
+		c.switchTo(c.home.OtherKafka)
+		c.SetDesired(catalog.Running)
+		c.SetDesired(catalog.Paused)
+		count(away, "app", 0, 3)
+		c.switchTo(away)
+		c.continueAt(toMirror)
+		c.wantTotal(79)
+	})
+}
+
 func TestRecordsInFlightNeedForce(t *testing.T) {
 	withCounting(t, 1, func(c *counting) {
-		c.countSome()
-		away := c.startAway("app")
-		c.crashBeforeCheckpoint(func() { count(c.home.OtherKafka, "app", 0, 6) })
-		mirror(c.home.OtherKafka, "app", away, "app", 0)
-		c.Config = clustertest.WithBrokers(c.Config, away)
-		c.Start("n1")
-		c.AwaitTables("n1")
-		c.SetDesired(catalog.Paused)
+		c.moveWithRecordsInFlight()
 		c.wantNoSeek(toMirror, "connector_pausing", "only some of the 6 records")
 		if plan := c.Seek(api.SeekRequest{To: api.SeekMirror, Force: true}); !strings.Contains(clustertest.JSON(plan), "stored twice") {
 			c.T.Errorf("got the plan %+v", plan)

@@ -193,8 +193,9 @@ func (m *mirror) complete(ctx context.Context, c *catalog.Seek, t targets) error
 	what := fmt.Sprintf("table %s has only some of the %d records that were in flight when connector %s lost its topics, and they "+
 		"cannot be told apart in a copy", m.connector.Table, inFlight, m.connector.Name)
 	if !t.force {
-		return web.Errorf(http.StatusBadRequest, "connector_pausing", "nothing was changed: %s. Let the connector finish them in the "+
-			"original topics, or add --force to read them all again, which adds some of them to a sum twice", what)
+		return web.Errorf(http.StatusBadRequest, "connector_pausing", "nothing was changed: %s. If the original topics still exist, "+
+			"point the connector at them again, resume and pause it, and then repeat the move. Otherwise add --force to read them all "+
+			"again, which adds some of them to a sum twice", what)
 	}
 	m.warnings = append(m.warnings, what+": some of them are stored twice")
 	return nil
