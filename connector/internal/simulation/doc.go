@@ -4,7 +4,8 @@
 // The seed selects the features. One seed in seven has one-minute ranges, and cuts the power while
 // they are compacted, put to sleep, woken and dropped. More than half add a Debezium table with
 // truncations, schema evolution, direct writes, live reads and a scheduled export. One in four is
-// upgraded from an older release during the faults, and two in five use TLS and tokens.
+// upgraded from an older release during the faults, and two in five use TLS and tokens. Two in
+// eleven add a Kafka cluster that loses records, and fails over to a mirror.
 //
 // The gate's seeds must reach every feature, and a run of 250 seeds must reach every fault and step.
 // seeds_test.go has the lists. Admit a new seed to the gate after 20 clean runs. A seed that failed

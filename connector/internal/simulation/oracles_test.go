@@ -312,7 +312,9 @@ func (s *simulation) checkMarks() {
 			continue
 		}
 		list := catalog.CreateCheckpoints{Checkpoints: n.Catalog.Checkpoints()}
-		list.Checkpoints = slices.DeleteFunc(list.Checkpoints, func(c catalog.Checkpoint) bool { return c.Source.Connector == seekTable })
+		list.Checkpoints = slices.DeleteFunc(list.Checkpoints, func(c catalog.Checkpoint) bool {
+			return c.Source.Connector == seekTable || slices.Contains(clickTables, c.Source.Connector) // seeks move them
+		})
 		if len(list.Checkpoints) == 0 {
 			continue
 		}

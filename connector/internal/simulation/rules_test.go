@@ -150,6 +150,7 @@ func (s *simulation) wipeBehind(id string) {
 
 // healthyAgain heals everything, and waits until the cluster reports that it is fully replicated.
 func (s *simulation) healthyAgain() bool {
+	s.endIncident()
 	s.healAll()
 	for end := time.Now().Add(time.Minute); !s.isCalm("n1"); time.Sleep(200 * time.Millisecond) {
 		s.tendStopped()

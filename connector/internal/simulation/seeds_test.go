@@ -39,7 +39,8 @@ func ingestionSeeds() seedSet {
 			[]string{"overflow", "replayed overflow", "direct overflow", "direct condition_failed"}),
 		compared: comparisonsMin,
 	}
-	set.rare = append(set.rare, "expired rows")
+	set.features = append(set.features, failoverFeatures...)
+	set.rare = slices.Concat(set.rare, failoverEvents, []string{"expired rows"})
 	for _, f := range faults {
 		set.rare = append(set.rare, f.name)
 	}

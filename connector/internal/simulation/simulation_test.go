@@ -59,6 +59,7 @@ type simulation struct {
 	erasures   *erasures            // likewise
 	versioned  *versioned           // likewise
 	counters   *counters            // likewise
+	failovers  *failovers           // likewise
 	healing    bool                 // nodes join and leave
 	misclocked string               // the node whose clock is far off, or ""
 	injected   []string             // the faults, each with its node
@@ -209,6 +210,7 @@ func (s *simulation) play() {
 	s.prepareErasures()
 	s.prepareVersioned()
 	s.prepareCounters()
+	s.prepareFailovers()
 	s.prepareAlters()
 	s.prepareMirror()
 	s.prepareOrders()
@@ -254,6 +256,8 @@ func (s *simulation) play() {
 		s.useSeeks()
 		s.useErasures()
 		s.useCounters(step)
+		s.phase(step, 6)
+		s.useFailovers(step)
 		s.phase(step, 5)
 		s.checkStep(step)
 	}
@@ -293,6 +297,7 @@ func (s *simulation) checkEnd() {
 	s.awaitTruth()
 	s.readHistory() // before the waits below let a short history expire
 	s.checkSeeks()
+	s.checkFailovers()
 	s.checkErasures()
 	s.checkVersioned()
 	s.checkMirror()
@@ -433,6 +438,11 @@ func (s *simulation) healAll() {
 		s.Disks[id].Heal()
 	}
 	s.healKafka()
+	s.restartStopped()
+}
+
+// restartStopped starts all nodes that are down, or that report a fatal error.
+func (s *simulation) restartStopped() {
 	s.tendStopped()
 	for _, id := range s.IDs() {
 		if s.Nodes[id] == nil {
