@@ -153,6 +153,10 @@ test-kafka: ## tests with Apache Kafka, which is downloaded once into a cache fo
 	$(GOTEST) -tags invariants,kafka -timeout 10m -count 1 ./test/kafka $(ARGS)
 	$(GOTEST) -tags invariants,kafka -timeout 40m -count 1 ./test/acceptance $(addprefix -chaos.seed=,$(filter-out 0,$(SEED))) $(ARGS)
 
+.PHONY: test-failover
+test-failover: ## a failover and a failback with MirrorMaker 2, and unclean leader elections; needs a JDK and mvn
+	$(GOTEST) -tags kafka -timeout 30m -count 1 ./test/failover $(ARGS)
+
 .PHONY: test-login
 test-login: ## logins to Apache Kafka with OAuth, Kerberos and TLS; needs a JDK, mvn, npm, openssl, krb5-kdc and krb5-admin-server
 	$(GOTEST) -tags invariants,login -timeout 15m -count 1 -run RealKafka ./test/login $(ARGS)
