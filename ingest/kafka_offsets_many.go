@@ -23,10 +23,13 @@ type Subscription struct {
 	// Known are the topics that it has read. Without them, one that the user may no longer describe
 	// would seem not to exist.
 	Known []string
+	// Kafka is the id of the cluster that they are in, or empty. Another cluster says nothing about them.
+	Kafka string
 }
 
 // ListLogs lists the partitions of each subscription, by connector. A topic that does not exist has
-// none. A connector is missing from the result if Kafka did not describe all of its partitions.
+// none. A connector is missing from the result if Kafka did not describe all of its partitions, or
+// is another cluster.
 func (k Kafka) ListLogs(ctx context.Context, connectors map[string]Subscription) (map[string][]Log, error) {
 	client, err := k.newClient(kgo.WithContext(ctx))
 	if err != nil {
@@ -56,6 +59,10 @@ func (k Kafka) ListLogs(ctx context.Context, connectors map[string]Subscription)
 	}
 	out := map[string][]Log{}
 	for connector, topics := range names {
+		wanted := connectors[connector].Kafka
+		if wanted != "" && (described.ClusterID == nil || *described.ClusterID != wanted) {
+			continue
+		}
 		if logs, complete := l.logs(connector, topics); complete {
 			out[connector] = logs
 		}

@@ -150,6 +150,8 @@ test("a connector's headline names what it waits for", () => {
   assert.match(say({ held: true, reason: "waits for schema 7" }), /blocked .* schema 7/);
   assert.match(say({ state: "unassigned" }), /No node reads 1 of 1/);
   assert.match(say({}, { problems: [{ code: "unreadable_topic", text: "no access" }] }), /for Kafka \| No access/);
+  const diverged = { code: "log_diverged", text: "it has stopped", remedy: "run nyala connector seek" };
+  assert.match(say({ state: "failed" }, { problems: [diverged] }), /do not fit Kafka \| It has stopped. Run nyala connector seek/);
   assert.match(say({ state: "failed" }, { problems: [{ code: "stopped_partition", remedy: "skip it" }] }), /stopped .* Skip it/);
   const outage = { cause: "kafka", text: "node n1: Kafka has not responded for 1m0s: EOF" };
   assert.match(say({}, { lag_unknown: true }, [outage]), /^bad \| It is waiting for Kafka \|/);

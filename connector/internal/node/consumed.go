@@ -150,7 +150,7 @@ func (c *consumption) listLogs(ctx context.Context, d *configs.Config, of []*cat
 	found, wanted := map[string][]ingest.Log{}, map[string]ingest.Subscription{}
 	for _, k := range of {
 		if s, ok := defined[k.Name]; ok {
-			s.Known = k.Topics
+			s.Known, s.Kafka = k.Topics, k.Kafka
 			wanted[k.Name] = s
 		} else {
 			found[k.Name] = nil

@@ -90,10 +90,12 @@ export function diagnose(k, problems, rates) {
   const [disk, memory] = [waiting("paused_disk"), waiting("paused_memory", "paused_log")];
   const [why, quorum] = [capital(k.reason ?? ""), lostQuorum(problems)];
 
+  const misfit = own("other_kafka") ?? own("log_diverged");
+  if (misfit) return ["bad", "Its checkpoints do not fit Kafka", `${capital(misfit.text)}. ${capital(misfit.remedy ?? "")}`];
   if (blocked.length) {
     const [p] = blocked;
     const advice = own("stopped_partition")?.remedy;
-    const remedy = p.held ? "" : ` ${capital(advice ?? "fix the cause, then restart the connector")}`;
+    const remedy = p.held || p.code === "topic_copied" ? "" : ` ${capital(advice ?? "fix the cause, then restart the connector")}`;
     return ["bad", `${share(blocked)} ${p.held ? "blocked" : "stopped"}`, `Partition ${p.partition} of ${p.topic}: ${p.reason}.${remedy}`];
   }
   if (k.state === "failed") return ["bad", "It has failed", why];
