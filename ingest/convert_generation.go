@@ -49,7 +49,7 @@ func (d *SettingsVersions) offsetBase(use generation.Use, s offsets.Source, offs
 		return 0, 0, fmt.Errorf("column %s cannot hold the offset with its generation: %w: read the topic into a new table, "+
 			"whose primary key has a column with the topic's name", use.Column(), err)
 	}
-	return base, min(next, until), nil
+	return base + numbers.Shift, min(next, until), nil
 }
 
 // useGeneration prepares the converter for a source's records from an offset on. It returns the offset at

@@ -116,31 +116,39 @@ func (l *Logs) list(ctx context.Context) error {
 	if err == nil {
 		l.Kafka, err = clusterID(ctx, l.client)
 	}
-	if err != nil || len(topics) == 0 {
-		return err
+	if err == nil {
+		l.Partitions, err = l.partitionsOf(ctx, topics)
+	}
+	return err
+}
+
+// partitionsOf lists the offsets of some topics, sorted by topic and number.
+func (l *Logs) partitionsOf(ctx context.Context, topics kadm.TopicDetails) (list []Log, _ error) {
+	if len(topics) == 0 {
+		return nil, nil
 	}
 	starts, err := l.admin.ListStartOffsets(ctx, topics.Names()...)
 	if err != nil {
-		return fmt.Errorf("ingest: start offsets: %w", err)
+		return nil, fmt.Errorf("ingest: start offsets: %w", err)
 	}
 	ends, err := l.admin.ListEndOffsets(ctx, topics.Names()...)
 	if err != nil {
-		return fmt.Errorf("ingest: end offsets: %w", err)
+		return nil, fmt.Errorf("ingest: end offsets: %w", err)
 	}
 	for _, t := range topics.Sorted() {
 		for _, d := range t.Partitions.Sorted() {
 			source := offsets.Source{Connector: l.options.Name, Topic: offsets.TopicID(t.ID), Partition: d.Partition}
 			p := Log{Source: source, Topic: t.Topic}
 			if p.First, err = p.in(starts); err != nil {
-				return err
+				return nil, err
 			}
 			if p.Next, err = p.in(ends); err != nil {
-				return err
+				return nil, err
 			}
-			l.Partitions = append(l.Partitions, p)
+			list = append(list, p)
 		}
 	}
-	return nil
+	return list, nil
 }
 
 func (p Log) in(listed kadm.ListedOffsets) (int64, error) {

@@ -47,8 +47,9 @@ type owner struct {
 
 	dateAfter time.Time // when its backlog may be dated again; owned by the survey
 
-	counters  *counters
-	stoppedBy atomic.Pointer[SettingsVersions] // those at whose cut the worker stopped, or nil
+	counters   *counters
+	stoppedBy  atomic.Pointer[SettingsVersions] // those at whose cut the worker stopped, or nil
+	awaitsCopy atomic.Bool                      // set once, by stopsForCopy
 
 	mu struct {
 		sync.Mutex

@@ -33,7 +33,8 @@ func (w *worker) passEmpty(next int64) {
 	}
 }
 
-// restartStopped restarts the owners that stopped at a cut that no longer applies.
+// restartStopped restarts the owners that stopped at a cut that no longer applies, or for a copy
+// that has been read.
 func (s *session) restartStopped() {
 	now, err := s.options.settingsVersions()
 	if err != nil {
@@ -41,6 +42,9 @@ func (s *session) restartStopped() {
 	}
 	for _, o := range s.all() {
 		if by := o.stoppedBy.Load(); by != nil && (!now.Paused || now.Version != by.Version) {
+			o.requestRestart()
+		}
+		if o.awaitsCopy.Load() && o.precedingTopic() == "" {
 			o.requestRestart()
 		}
 	}

@@ -28,6 +28,7 @@ type worker struct {
 	router        *waitReportingRouter
 	tail          offsets.Tail // of the records below position
 	chunkEnd      int64        // the next chunk ends before this offset, at which the log must be checked again
+	storedUntil   int64        // set by stopsAtLateCopy; math.MinInt64 unless the source lags
 	mayTruncate   int64        // offset of the last truncation that was checked, plus one
 	truncateBelow uint64       // that truncation empties the tablets with a lower id
 	handed        int64        // all rows below this offset were queued for their tablets
@@ -83,7 +84,7 @@ func (w *worker) process(records []*kgo.Record) {
 		if w.stopsAtCut(at) {
 			break
 		}
-		if !w.admits(records[0]) {
+		if w.stopsForCopy() || !w.admits(records[0]) || w.stopsAtLateCopy(records[0]) {
 			break
 		}
 		if err := w.recallLetters(at); err != nil {
@@ -163,7 +164,7 @@ func (w *worker) nextChunkSize(records []*kgo.Record) (n int, bytes int64) {
 			records[n].Offset >= min(w.versionEnd, w.chunkEnd)) {
 			break
 		}
-		if records[n].LeaderEpoch != records[0].LeaderEpoch {
+		if records[n].LeaderEpoch != records[0].LeaderEpoch || w.mayBeStored(records[n]) {
 			break
 		}
 		bytes += size

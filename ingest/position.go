@@ -30,6 +30,11 @@ type Positions interface {
 	Divergence(source offsets.Source) (at int64, found bool)
 	// NoteDivergence records that a source's log diverges. Divergence then returns it on this node.
 	NoteDivergence(ctx context.Context, d Divergence) error
+	// Lagging reports whether the connector has moved to a source that lacked the last stored records.
+	// until is the offsets.Tail.Until of those. It must be cheap.
+	Lagging(source offsets.Source) (until int64, lags bool)
+	// Precedes lists the topics whose older records must be read before those of a source. It must be cheap.
+	Precedes(source offsets.Source) (topics []string)
 	// Originals lists the partitions that the table has records of, and that a new one may be a copy of.
 	Originals(topic string, source offsets.Source) []Original
 }

@@ -5,9 +5,12 @@ package ingest
 import (
 	"context"
 	"fmt"
+	"maps"
+	"math"
 	"slices"
 	"time"
 
+	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/internal/codes"
@@ -28,29 +31,38 @@ const (
 // Match is what a partition has of some stored records.
 type Match struct {
 	offsets.Found
-	// Since is the offset of the first record that is newer than the last stored one, or the end of the
-	// log. It is an estimate for a copy that lacks the stored records.
+	// Since is an estimate for a log that lacks the stored records. It is the offset that best separates
+	// the records that are as old as those from the newer ones, so a stray timestamp does not move it.
 	Since int64
 }
 
-// Find searches a partition for the records of a tail, which must not be empty. Unlike the other
-// methods, it is safe for concurrent use.
+// Find searches a partition for the records of a tail. An empty one has only a time, which gives an
+// estimate. Unlike the other methods, Find is safe for concurrent use.
 func (l *Logs) Find(ctx context.Context, p Log, tail offsets.Tail) (Match, error) {
 	return l.reader.find(ctx, p, tail)
 }
 
 func (r *logReader) find(ctx context.Context, p Log, tail offsets.Tail) (Match, error) {
-	match, from := Match{Since: p.Next}, p.First
-	if tail.From() > 0 {
+	match, from := Match{}, p.First
+	since := tail.From()
+	if tail.Empty() {
+		since = tail.Latest + 1
+	}
+	if since > 0 {
 		var err error
-		if from, err = r.firstSince(ctx, p.Topic, p.Source.Partition, tail.From()); err != nil {
+		if from, err = r.firstSince(ctx, p.Topic, p.Source.Partition, since); err != nil {
 			return match, err
 		} else if from < 0 {
 			from = p.Next
 		}
 	}
-	search, newer := offsets.NewSearch(tail, from <= p.First), 0
+	search, newer := offsets.NewSearch(tail, from <= p.First, time.Now().Add(searchSpan).UnixMilli()), 0
 	p.First = max(p.First, from)
+	match.Since = p.First
+	if tail.Empty() {
+		return match, nil
+	}
+	surplus := 0 // by how many the newer records outnumber the older ones since match.Since
 	err := r.read(ctx, p, func(records []*kgo.Record) bool {
 		for _, record := range records {
 			if record.Attrs.IsControl() {
@@ -58,8 +70,13 @@ func (r *logReader) find(ctx context.Context, p Log, tail offsets.Tail) (Match, 
 			}
 			found := fingerprint(record)
 			search.Add(found)
-			if found.Time > tail.Newer.Time {
-				match.Since = min(match.Since, found.Offset)
+			switch {
+			case found.Time > tail.Until():
+				surplus++
+			case surplus > 0:
+				surplus--
+			default:
+				match.Since = found.Offset + 1
 			}
 			newer++
 			if found.Time <= tail.Latest+searchSpan.Milliseconds() {
@@ -90,6 +107,69 @@ func (l *Logs) Stretches(ctx context.Context, p Log, from int64, visit func(all 
 		}
 		return true
 	})
+}
+
+// Unselected lists the partitions of the topics that the connector does not read, and whose names are
+// wanted.
+func (l *Logs) Unselected(ctx context.Context, wanted func(topic string) bool) ([]Log, error) {
+	topics, err := l.admin.ListTopics(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("ingest: topics: %w", err)
+	}
+	maps.DeleteFunc(topics, func(name string, t kadm.TopicDetail) bool {
+		return t.Err != nil || l.options.selects(name) || !wanted(name)
+	})
+	return l.partitionsOf(ctx, topics)
+}
+
+// precedingTopic returns a copy whose backlog is older than the owner's records, or "".
+func (o *owner) precedingTopic() string {
+	options := o.session.options
+	if !options.keepsPositions() {
+		return ""
+	}
+	for _, topic := range options.Positions.Precedes(o.source) {
+		if options.selects(topic) {
+			return topic
+		}
+	}
+	return ""
+}
+
+// stopsForCopy stops the owner while the older records of a copy are being read. If it waited instead,
+// its queue would hold the memory that those need. restartStopped restarts it.
+func (w *worker) stopsForCopy() bool {
+	topic := w.precedingTopic()
+	if topic == "" {
+		return false
+	}
+	w.stop()
+	w.setTransientError(fmt.Sprintf("waits until the older records of topic %s are read, which were produced before the failover", topic))
+	w.session.command(command{kind: pausePartition, owner: w.owner})
+	w.awaitsCopy.Store(true)
+	return true
+}
+
+// stopsAtLateCopy stops the owner at a record that the table may already have. The connector has moved
+// to a mirror that lacked the last stored records, and the mirror may now be copying them after all.
+func (w *worker) stopsAtLateCopy(r *kgo.Record) bool {
+	w.storedUntil = math.MinInt64
+	if o := w.session.options; o.keepsPositions() {
+		if until, lags := o.Positions.Lagging(w.source); lags {
+			w.storedUntil = until
+		}
+	}
+	if !w.mayBeStored(r) {
+		return false
+	}
+	w.failWith(Failed, failure{Reason: codes.Reasonf(codes.TopicCopied, "the record at offset %d is as old as those that the mirror "+
+		"lacked when the connector moved here, so the table may already have it: to continue after the stored records, run nyala "+
+		"connector seek %s --to mirror", r.Offset, w.source.Connector)})
+	return true
+}
+
+func (w *worker) mayBeStored(r *kgo.Record) bool {
+	return w.storedUntil != math.MinInt64 && !r.Attrs.IsControl() && r.Timestamp.UnixMilli() <= w.storedUntil
 }
 
 // findCopies sets the stop of each candidate whose topic has records that the table got from another

@@ -272,8 +272,7 @@ func (s *session) noteRewritten(o *owner, epoch int32, next int64) {
 }
 
 // locate finds where a log diverges that does not continue at a position. epoch is that of the record
-// before the position, or -1. If epochs do not show it, the estimate is the first record that is newer
-// than the last one read.
+// before the position, or -1. If epochs do not show it, it is estimated from timestamps.
 func (r *logReader) locate(ctx context.Context, topic string, at Checkpoint, epoch int32) (Divergence, error) {
 	d := Divergence{Source: at.Source, Topic: topic}
 	if end, ok := r.divergenceOf(ctx, topic, at.Source.Partition, at.Mark.Epoch, epoch); ok && end < at.Next {
@@ -288,15 +287,14 @@ func (r *logReader) locate(ctx context.Context, topic string, at Checkpoint, epo
 			return d, nil
 		}
 	}
-	end, err := r.firstSince(ctx, topic, at.Source.Partition, timeOfEnd)
-	d.At = min(end, at.Next)
+	in, err := r.bounds(ctx, topic, at.Source.Partition)
+	in.Next = min(in.Next, at.Next)
+	d.At = in.Next
 	if err != nil || at.Mark.Tail.Empty() {
 		return d, err
 	}
-	newer, err := r.firstSince(ctx, topic, at.Source.Partition, max(at.Mark.Tail.Newer.Time+1, 0))
-	if newer >= 0 {
-		d.At = min(d.At, newer)
-	}
+	match, err := r.find(ctx, Log{at.Source, topic, in}, at.Mark.Tail)
+	d.At = min(d.At, match.Since)
 	return d, err
 }
 
@@ -334,45 +332,52 @@ func (s *session) checkLogs(ctx context.Context, candidates []candidate, starts 
 	wait.Each(toRead, checksAtOnce, func(i int) {
 		c := &candidates[i]
 		end, _ := ends.Lookup(c.topic, c.partition)
-		if d, found := s.checkLog(reading, newLogReader(client), c, starts[i], end.Offset); found {
-			errs[i] = s.options.Positions.NoteDivergence(ctx, d)
+		if reader := newLogReader(client); !reader.fits(reading, c, starts[i], end.Offset) {
+			errs[i] = s.noteMisfit(ctx, reader, c, starts[i])
 		}
 	})
 	return errors.Join(errs...)
 }
 
-// checkLog compares the tail of a candidate with its log, which ends at end, or reads a missing tail.
-func (s *session) checkLog(ctx context.Context, r *logReader, c *candidate, start, end int64) (_ Divergence, diverges bool) {
+// fits compares the tail of a candidate with its log, which ends at end, or reads a missing tail. It
+// returns false only if the log has other records.
+func (r *logReader) fits(ctx context.Context, c *candidate, start, end int64) bool {
 	if c.mark.Tail.Empty() {
+		asked := time.Now().Add(-checkLogsTimeout - listEndsTimeout) // end is not older
 		first, err := r.firstSince(ctx, c.topic, c.partition, timeOfStart)
+		if err == nil && start == first && start == end {
+			c.mark.Tail = emptySince(c.mark.Tail, asked)
+		}
 		if err != nil || start <= first || start > end {
-			return Divergence{}, false
+			return true
 		}
 		tail, epoch, _ := r.learn(ctx, c.topic, c.source, first, start)
 		c.mark.Tail = tail
 		if start == end && epoch >= 0 && !c.mark.Epoch.Known { // otherwise tablets may have records of a newer epoch
 			c.mark.Epoch = offsets.Epoch{Known: true, Number: epoch, First: start - 1}
 		}
-		return Divergence{}, false
+		return true
 	}
-	tail := c.mark.Tail
+	tail, same := c.mark.Tail, true
 	_ = r.read(ctx, Log{c.source, c.topic, offsets.Range{First: tail.Last, Next: start}}, func(records []*kgo.Record) bool {
 		for _, record := range records {
 			if !record.Attrs.IsControl() && (record.Offset != tail.Last || fingerprint(record).Hash != tail.Recent[0]) {
-				diverges = true
+				same = false
 			}
 		}
-		return !diverges
+		return same
 	})
-	if !diverges {
-		return Divergence{}, false
-	}
+	return same
+}
+
+// noteMisfit records where the log of a candidate diverges, which does not have its tail.
+func (s *session) noteMisfit(ctx context.Context, r *logReader, c *candidate, start int64) error {
 	d, err := r.locate(ctx, c.topic, Checkpoint{c.source, start, c.mark}, c.mark.Before(start))
-	if err != nil || !d.Exact {
-		d.At = min(d.At, tail.Last)
-	}
 	if err != nil {
-		d.At = tail.Last
+		return fmt.Errorf("ingest: the log of %s/%d was rewritten, and cannot be searched: %w", c.topic, c.partition, err)
 	}
-	return d, true
+	if !d.Exact {
+		d.At = min(d.At, c.mark.Tail.Last)
+	}
+	return s.options.Positions.NoteDivergence(ctx, d)
 }

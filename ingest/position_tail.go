@@ -3,8 +3,10 @@ package ingest
 // The tails of checkpoints: fingerprints of the last records that an owner has decided.
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
+	"time"
 
 	"github.com/cespare/xxhash/v2"
 	"github.com/twmb/franz-go/pkg/kadm"
@@ -115,6 +117,12 @@ func (r *logReader) learn(ctx context.Context, topic string, source offsets.Sour
 	return tail, epoch, nil
 }
 
+// emptySince returns the tail of a partition whose records have all expired, and that had no unread one at
+// some time. A mirror may keep records for longer, and the time then estimates which ones were read.
+func emptySince(known offsets.Tail, at time.Time) offsets.Tail {
+	return offsets.Tail{Latest: cmp.Or(known.Latest, at.UnixMilli())}
+}
+
 // learnTails gives the checkpoints of an idle connector the tails that they lack, so that it can move
 // to a mirror without being resumed first. The next survey retries what fails.
 func (v *surveyor) learnTails(ctx context.Context, partitions []UnreadPartition, starts kadm.ListedOffsets) {
@@ -129,11 +137,15 @@ func (v *surveyor) learnTails(ctx context.Context, partitions []UnreadPartition,
 		next, begun := o.Checkpoint(source)
 		_, diverged := o.divergence(source)
 		first := starts[p.Topic][p.Partition].Offset
-		if !begun || diverged || next <= first || next > p.End {
+		if !begun || diverged || next == 0 || next < first || next > p.End {
 			continue
 		}
-		if mark, err := o.markAt(ctx, source, next); err != nil || !mark.Tail.Empty() {
+		mark, err := o.markAt(ctx, source, next)
+		if err != nil || !mark.Tail.Empty() {
 			continue
+		}
+		if next == first && next == p.End && mark.Tail.Latest == 0 {
+			learned = append(learned, Checkpoint{source, next, offsets.Mark{Tail: emptySince(mark.Tail, time.Now().Add(-requestTimeout))}})
 		}
 		if tail, _, err := reader.learn(ctx, p.Topic, source, first, next); err == nil && !tail.Empty() {
 			learned = append(learned, Checkpoint{source, next, offsets.Mark{Tail: tail}})

@@ -13,6 +13,7 @@ type Search struct {
 	// isHead means that the first record added is the first one of the log. The log may then start in
 	// the middle of the tail, because it was copied after the original had deleted its older records.
 	isHead bool
+	now    int64   // milliseconds since 1970
 	all    Stretch // every record added
 	run    Stretch // the last records that have the same timestamp
 	open   []start // where a match may have started, oldest first
@@ -49,11 +50,23 @@ type Found struct {
 // From returns the timestamp at which a search for the tail starts, in milliseconds.
 func (t Tail) From() int64 { return t.Both().Time }
 
+// skewMax is how much later than the last record an earlier one is believed to be, in milliseconds.
+const skewMax = 10_000
+
+// Until returns the time up to which the records below the tail were produced, in milliseconds. It
+// allows for producers whose clocks differ, but ignores a timestamp that is far in the future.
+func (t Tail) Until() int64 {
+	if t.Latest-t.Newer.Time > skewMax {
+		return t.Newer.Time
+	}
+	return max(t.Latest, t.Newer.Time)
+}
+
 // NewSearch returns a search for a tail that is not empty. isHead reports whether the first record that
-// will be added is the first one of its log.
-func NewSearch(t Tail, isHead bool) *Search {
+// will be added is the first one of its log. A timestamp after now is wrong, so it does not count as newer.
+func NewSearch(t Tail, isHead bool, now int64) *Search {
 	wanted := t.Both()
-	return &Search{tail: t, wanted: wanted, factor: shift(wanted.Records), isHead: isHead, alike: -1, newer: -1}
+	return &Search{tail: t, wanted: wanted, factor: shift(wanted.Records), isHead: isHead, now: now, alike: -1, newer: -1}
 }
 
 // Add examines the next record.
@@ -85,7 +98,7 @@ func (s *Search) Add(r Record) {
 			s.partial = append(s.partial, r.Offset)
 		}
 	}
-	if r.Time > s.tail.Latest && s.newer < 0 {
+	if r.Time > s.tail.Latest && r.Time <= s.now && s.newer < 0 {
 		s.newer = r.Offset
 	}
 }

@@ -25,7 +25,7 @@ func tailOf(log []Record) (tail Tail) {
 // searchIn searches a log as a broker delivers it: from the first record that is recent enough.
 func searchIn(log []Record, tail Tail) Found {
 	from := slices.IndexFunc(log, func(r Record) bool { return r.Time >= tail.From() })
-	s := NewSearch(tail, from == 0)
+	s := NewSearch(tail, from == 0, 100)
 	if from >= 0 {
 		for _, r := range log[from:] {
 			s.Add(r)

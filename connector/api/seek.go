@@ -56,7 +56,7 @@ type SeekPlan struct {
 	Warnings  []string   `json:"warnings,omitempty"`
 	Applied   bool       `json:"applied"` // false for a dry run, and if nothing moves
 	// Recovers is set if the connector cannot continue without this seek, because its Kafka cluster is
-	// another one or has lost records.
+	// another one or has lost records. It is set for every seek to the mirror.
 	Recovers bool `json:"recovers,omitempty"`
 }
 

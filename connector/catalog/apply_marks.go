@@ -105,6 +105,9 @@ func (p *printer) positions(k *Connector) {
 	for _, d := range k.Diverged {
 		p.line("%s\tthe log of %s diverges at %d, exact %t", k.Name, d.source(k.Name), d.Next, d.Exact)
 	}
+	for _, l := range k.Lagging {
+		p.line("%s\t%s lacked the stored records up to the time %d", k.Name, l.source(k.Name), l.Tail.Until())
+	}
 	for _, a := range slices.Concat(k.Ahead, k.Carried) {
 		p.line("%s\ttablets %v have %s below %d", k.Name, a.Tablets, a.source(k.Name), a.Next)
 	}

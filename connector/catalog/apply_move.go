@@ -5,6 +5,7 @@ package catalog
 import (
 	"slices"
 
+	"nyala/internal/generation"
 	"nyala/offsets"
 )
 
@@ -30,9 +31,103 @@ type Ahead struct {
 	Letters bool            `json:"letters,omitempty"` // a tablet of the dead letters is at this position
 }
 
+// Continued is a range of a copy, from First to Next, whose records start at Of in the original.
+type Continued struct {
+	Position
+	First int64    `json:"first"`
+	Of    Position `json:"of"`
+}
+
+// Order keeps a move from applying old records after newer ones. After a failover, the copy has what was
+// produced before it, and the mirror's own topic what was produced since. Both may update the same rows.
+type Order struct {
+	First []Position        `json:"first,omitempty"` // the ends of the copies that had unread records
+	Then  []offsets.TopicID `json:"then,omitempty"`  // the topics that are read once the checkpoints are there
+}
+
+// pending returns the order, or none if no topic has to wait.
+func (o Order) pending() Order {
+	if len(o.First) == 0 || len(o.Then) == 0 {
+		return Order{}
+	}
+	return o
+}
+
+// inOrder returns the moves, with the newer topics last, so that they get the higher generations.
+func (cmd Seek) inOrder() []Move {
+	var first, then []Move
+	for _, m := range cmd.To {
+		if slices.Contains(cmd.Order.Then, m.Topic) {
+			then = append(then, m)
+		} else {
+			first = append(first, m)
+		}
+	}
+	return append(first, then...)
+}
+
+func (c *change) continueGenerations(table string, ranges []Continued) {
+	for _, r := range ranges {
+		c.changeGenerations(table, func(logs generation.Logs) generation.Logs {
+			return logs.Continued(r.Topic, r.Partition, r.First, r.Next, r.Of.Topic, r.Of.Next)
+		})
+	}
+}
+
+// copiedAfter returns Connector.Copied after the seek. In a move, a position that was not found is the
+// operator's word for where the copied records end.
+func (cmd Seek) copiedAfter(k *Connector) (list []Position) {
+	enters := cmd.Left != nil || cmd.Copies != nil
+	for _, p := range k.Copied {
+		i := slices.IndexFunc(cmd.To, func(m Move) bool { return m.sameSource(p) })
+		if i >= 0 {
+			p.Next = k.Readable(p)
+		}
+		if !slices.Contains(cmd.Left, p.Topic) && (i < 0 || !enters) {
+			list = append(list, p)
+		}
+	}
+	for _, m := range cmd.To {
+		if same, found := cmd.copyIn(m.Position); found {
+			m.Next = same.Next
+		}
+		if enters && m.Next > 0 {
+			list = append(list, m.Position)
+		}
+	}
+	return list
+}
+
+// copiedBelow returns the offset below which the table got a source's records from its original.
+func (k *Connector) copiedBelow(in Position) int64 {
+	if i := slices.IndexFunc(k.Copied, in.sameSource); i >= 0 {
+		return k.Copied[i].Next
+	}
+	return 0
+}
+
+// WithLostOriginals returns the connector with a divergence wherever a forced seek returns to a topic below
+// its checkpoint, and no stored record shows the position. The cluster that failed has then lost records,
+// which no owner could notice while the connector read the mirror.
+func (k *Connector) WithLostOriginals(cmd Seek, checkpoint func(offsets.Source) (int64, bool)) *Connector {
+	next := *k
+	for _, m := range cmd.To {
+		_, found := cmd.copyIn(m.Position)
+		at, _ := checkpoint(m.source(k.Name))
+		if cmd.Force && !found && k.topic(m.Topic).Moved && m.Next < at {
+			next.Diverged = append(withoutDivergence(next.Diverged, m.Position), Divergence{Move: m})
+		}
+	}
+	if len(next.Diverged) == 0 {
+		return k
+	}
+	return &next
+}
+
 // moves reports whether a seek uses anything of FeaturePositions.
 func (cmd Seek) moves() bool {
-	return cmd.Kafka != "" || cmd.Copies != nil || cmd.Left != nil || cmd.Carried != nil
+	lists := len(cmd.Left) + len(cmd.Copies) + len(cmd.Lagging) + len(cmd.Carried) + len(cmd.Continued)
+	return cmd.Kafka != "" || lists+len(cmd.Order.First)+len(cmd.Order.Then) > 0
 }
 
 // copyIn returns the Copy in a position's partition.
@@ -55,6 +150,15 @@ func (k *Connector) Unfinished(topics []offsets.TopicID, checkpoint func(offsets
 	return list
 }
 
+// LaggingTail returns the stored records that a source lacked when the connector moved there, if any.
+func (k *Connector) LaggingTail(s offsets.Source) (offsets.Tail, bool) {
+	i := slices.IndexFunc(k.Lagging, func(l Copy) bool { return l.Topic == s.Topic && l.Partition == s.Partition })
+	if i < 0 {
+		return offsets.Tail{}, false
+	}
+	return k.Lagging[i].Tail, true
+}
+
 // forgetAhead resets Connector.Ahead when an owner is about to read one of its sources, and so to move
 // the ledgers. A connector that is resumed beside another Kafka cluster has no owner, and can still move.
 func (c *change) forgetAhead(starting []Checkpoint) {
@@ -70,7 +174,13 @@ func (c *change) forgetAhead(starting []Checkpoint) {
 
 // leaveTopics records in a connector which topics a seek leaves, and which ones it enters.
 func (cmd Seek) leaveTopics(k *Connector) {
-	k.Known = slices.Clone(k.Known)
+	var lagging []Copy
+	for _, l := range k.Lagging {
+		if !slices.Contains(cmd.Left, l.Topic) && !slices.ContainsFunc(cmd.To, func(m Move) bool { return m.sameSource(l.Position) }) {
+			lagging = append(lagging, l)
+		}
+	}
+	k.Lagging, k.Known = append(lagging, cmd.Lagging...), slices.Clone(k.Known)
 	for _, id := range cmd.Left {
 		if i, ok := k.findTopic(id); ok {
 			k.Known[i].Deleted, k.Known[i].Moved = true, true

@@ -35,7 +35,11 @@ type Seek struct {
 	Kafka   string            `json:"kafka,omitempty"`   // the id of the Kafka cluster that To is in
 	Left    []offsets.TopicID `json:"left,omitempty"`    // the topics that the connector no longer reads
 	Copies  []Copy            `json:"copies,omitempty"`  // for the sources of To in which the position is known
-	Carried []Ahead           `json:"carried,omitempty"` // all of Connector.Ahead, with the offsets of the copies
+	Lagging []Copy            `json:"lagging,omitempty"` // for those in which the stored records were not found
+	// Continued are the sources of Carried whose records keep the generation and offsets of the original.
+	Continued []Continued `json:"continued,omitempty"`
+	Order     Order       `json:"order,omitzero"`
+	Carried   []Ahead     `json:"carried,omitempty"` // all of Connector.Ahead, with the offsets of the copies
 }
 
 // Move is the new checkpoint of a source.
@@ -104,6 +108,7 @@ func (cmd Seek) apply(c *change) Result {
 	case !cmd.Force && cmd.Carried == nil && (!old.AtCut(c.checkpoints.Get) || old.Unfinished(cmd.Left, c.checkpoints.Get) != nil):
 		return reject(Conflict, "connector %s has not finished pausing", old.Name)
 	}
+	old = old.WithLostOriginals(cmd, c.checkpoints.Get)
 	if r := c.checkSeekOfSums(old, cmd); r.Err() != nil {
 		return r
 	}
@@ -115,7 +120,8 @@ func (cmd Seek) apply(c *change) Result {
 	next.Life = cmd.Version + 1
 	next.Ended = c.endRuns(old, cmd)
 	next.Kafka, next.Ahead, next.Carried = cmp.Or(cmd.Kafka, old.Kafka), nil, cmd.Carried
-	c.beginGenerations(old.Name, cmd.To)
+	next.Order, next.Copied = cmd.Order.pending(), cmd.copiedAfter(old)
+	c.beginGenerations(old.Name, cmd.inOrder())
 	for _, m := range cmd.To {
 		if d, ok := old.DivergenceOf(m.source(old.Name)); ok {
 			c.renewOffsets(old.Table, d.Position)
@@ -124,6 +130,7 @@ func (cmd Seek) apply(c *change) Result {
 			c.renewOutranked(old.Table, m.Position)
 		}
 	}
+	c.continueGenerations(old.Table, cmd.Continued)
 	cmd.leaveTopics(&next)
 	c.addStartGaps(&next, cmd.Gaps)
 	c.moveCheckpoints(old.Name, cmd)

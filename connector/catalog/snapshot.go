@@ -321,6 +321,13 @@ type Connector struct {
 	// Diverged are the partitions in which Kafka has lost records that were stored. A seek that moves
 	// such a partition removes it (apply_divergence.go).
 	Diverged []Divergence `json:"diverged,omitempty"`
+	// Copied are the positions at which seeks have entered copies. The table got the records below them
+	// from the originals. Order says which topics wait for the copies. Each seek sets both.
+	Copied []Position `json:"copied,omitempty"`
+	Order  Order      `json:"order,omitzero"`
+	// Lagging are the partitions of a mirror that lacked the last stored records when a seek moved there.
+	// Each has the tail of those records. A later seek that moves or leaves the partition removes it.
+	Lagging []Copy `json:"lagging,omitempty"`
 	// Ahead are the tablets that have records above the checkpoints (apply_move.go). A restore sets it,
 	// and a seek or the first owner resets it. Carried is the same with the offsets of a mirror. A seek sets
 	// it, and the activation of that seek's settings version resets it.

@@ -56,7 +56,7 @@ func (c *Catalog) CheckSums(cmd Seek) error {
 	if !ok {
 		return nil
 	}
-	return state.checkSeekOfSums(k, cmd).Err()
+	return state.checkSeekOfSums(k.WithLostOriginals(cmd, state.checkpoints.Get), cmd).Err()
 }
 
 // checkSeekOfSums also checks the sources that do not move, because they too start a new run.
@@ -105,7 +105,7 @@ func (c *change) countedBelow(k *Connector, checkpoint Position) Position {
 	source, cut, p := checkpoint.source(k.Name), k.InForce(), checkpoint
 	p.Next = max(p.Next, cut.beginning(source))
 	if first, _ := c.checkpoints.Begun(source); first == p.Next { // this run has read nothing, so a skip can be undone
-		p.Next = min(p.Next, c.view().Reached(source))
+		p.Next = min(p.Next, max(c.view().Reached(source), k.copiedBelow(p)))
 	}
 	return p
 }
@@ -157,7 +157,7 @@ func (c *change) checkNewTopics(k *Connector, cmd Seek) Result {
 		for _, other := range c.view().ConnectorsOf(k.Table) {
 			elsewhere := kafka != "" && other.Kafka != "" && other.Kafka != kafka
 			reads := func(o KnownTopic) bool { return o.ID == m.Topic || o.Name == m.Name && !elsewhere }
-			if other != k && !k.HasRead(m.Name) && slices.ContainsFunc(c.startedTopics(other), reads) {
+			if other.Name != k.Name && !k.HasRead(m.Name) && slices.ContainsFunc(c.startedTopics(other), reads) {
 				return c.rejectRecount(k, "connector %s has read topic %s. Read it with that connector only", other.Name, m.Name)
 			}
 		}

@@ -37,6 +37,9 @@ const AllPartitions = -1
 type Numbers struct {
 	InTable int64 `json:"inTable,omitempty"` // above those of all earlier logs
 	InName  int64 `json:"inName,omitempty"`  // above those of the earlier logs of the same topic name
+	// Shift is added to the offsets of a copy, so that its records get the values that they have in the
+	// original. Only Continued sets it.
+	Shift int64 `json:"shift,omitempty"`
 }
 
 // logsKept is the number of entries above which those of deleted topics are forgotten.
@@ -86,7 +89,7 @@ func (logs Logs) Outranked(topic TopicID, partition int32) bool {
 // FirstNames lists the names of the topics in generation 0. Only WithFirst adds more than one.
 func (logs Logs) FirstNames() (names []string) {
 	for _, l := range logs {
-		if l.InTable == 0 && !l.isForgotten() {
+		if l.InTable == 0 && l.Partition == AllPartitions && !l.isForgotten() {
 			names = append(names, l.Name)
 		}
 	}
@@ -132,6 +135,21 @@ func (logs Logs) Renewed(topic TopicID, partition int32, from int64, beyond []in
 	return logs // the table has no record of the topic
 }
 
+// Continued gives the offsets [from, next) of a copy the values that the same records have in the original,
+// where they start at the offset first. The table already has some of them, so they must keep their keys.
+// Both logs must have a record at each of these offsets, and the original must have one generation there.
+func (logs Logs) Continued(topic TopicID, partition int32, from, next int64, original TopicID, first int64) Logs {
+	before, _, known := logs.At(original, partition, first)
+	after, _, _ := logs.At(topic, partition, next)
+	i := slices.IndexFunc(logs, func(l Log) bool { return l.Topic == topic })
+	if !known || i < 0 {
+		return logs
+	}
+	before.Shift += first - from
+	return append(slices.Clip(logs), Log{Topic: topic, Name: logs[i].Name, Partition: partition, From: from, Numbers: before},
+		Log{Topic: topic, Name: logs[i].Name, Partition: partition, From: next, Numbers: after})
+}
+
 // with appends an entry, numbered above all others that could yield the same key. The entries of other
 // partitions cannot, so a seek that renews many partitions needs only one generation.
 func (logs Logs) with(next Log) Logs {
@@ -160,7 +178,7 @@ func (logs Logs) Trimmed(deleted func(TopicID) bool) Logs {
 	kept := Logs{{Partition: AllPartitions}}
 	for _, l := range logs {
 		if l.isForgotten() || l.Topic == logs[oldest].Topic {
-			kept[0].Numbers = Numbers{max(kept[0].InTable, l.InTable), max(kept[0].InName, l.InName)}
+			kept[0].Numbers = Numbers{InTable: max(kept[0].InTable, l.InTable), InName: max(kept[0].InName, l.InName)}
 		} else {
 			kept = append(kept, l)
 		}

@@ -16,7 +16,7 @@ func rereadGuards() []guard {
 			"TestSumsAreExactAboveRestoredCheckpoint", "want may_count_twice"),
 		one("a copy of a topic is added again", sums, `slices.ContainsFunc(checked, same)`, never,
 			"TestSumsWaitForPositionInRecreatedTopic", "may be a copy"),
-		one("two connectors add one topic", sums, `other != k`, never, "TestSumsHaveOneConnectorForEachTopic", "has read topic later"),
+		one("two connectors add one topic", sums, `other.Name != k.Name`, never, "TestSumsHaveOneConnectorForEachTopic", "has read topic later"),
 		one("a recovery adds copied records again", sums, `return k.Versions[0].beginning(source)`, "if $broken {\nreturn 0\n}\n$code",
 			"TestSumsAreNotRewoundBelowRebuild", `got \[8\]`),
 		one("a recovery keeps the sources of a sum open", sums, `recovered.Table == t.ID`, never, "TestSumsAreExactAfterRecovery",

@@ -7,6 +7,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kfake"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
@@ -103,6 +104,70 @@ func TestMirrorThatIsInDoubtChangesNothing(t *testing.T) {
 		count(away, "app", 0, 3)
 		c.continueAt(c.advised(why))
 		c.wantTotal(73)
+	})
+}
+
+// moveToLaggingMirror has the table count 80 records of home, of which the mirror lacks the last 16, and
+// then 3 of away. One record has a timestamp in the future.
+func (c *counting) moveToLaggingMirror() (away *clustertest.OtherKafka) {
+	c.T.Helper()
+	home, away := c.home.OtherKafka, c.startAway("home.app", "app")
+	home.Append("app", []*kgo.Record{{Value: []byte(`{"id":1,"n":1}`), Timestamp: time.Now().Add(time.Hour)}})
+	for _, n := range []int{19, 20, 20, 20} {
+		count(home, "app", 0, n)
+	}
+	c.wantTotal(80)
+	away.Append("home.app", home.Records("app", 0, 0, 64))
+	count(away, "app", 0, 3)
+	c.switchTo(away)
+	c.SetDesired(catalog.Paused)
+	c.continueAt(c.advised(c.wantNoSeek(toMirror, "mirror_not_found", "--to home.app:0:64 --force")))
+	c.wantTotal(83)
+	return away
+}
+
+// The first cluster returns after a failover, and the mirror copies what the table already has.
+func TestMirrorThatCatchesUpAfterTheMoveStops(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		away := c.moveToLaggingMirror()
+		count(c.home.OtherKafka, "app", 0, 2)
+		away.Append("home.app", c.home.Records("app", 0, 64, 82))
+		reason := c.awaitStop("the table may already have it")
+		c.wantTotal(83)
+		c.continueAt(c.advised(reason))
+		c.wantTotal(85)
+		c.wantNoLoss()
+	})
+}
+
+func TestFailbackBeforeTheStandbyIsMirrored(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		home, away := c.home.OtherKafka, c.moveToLaggingMirror()
+		c.SetDesired(catalog.Paused)
+		count(home, "app", 0, 2)
+		count(away, "app", 0, 4)
+		c.switchTo(home)
+		c.wantNoSeek(toMirror, "mirror_not_found", "none of the topics of connector app is a copy of app")
+		c.continueAt(api.SeekRequest{To: api.SeekMirror, Force: true})
+		c.wantTotal(85)
+
+		c.SetDesired(catalog.Paused)
+		c.Must(home.CreateTopic("away.app", 2, nil))
+		mirror(away, "app", home, "away.app", 0)
+		c.SetDesired(catalog.Running)
+		c.continueAt(c.advised(c.awaitStop("has records that were already read")))
+		c.wantTotal(89)
+	})
+}
+
+func TestCopyThatTheConnectorDoesNotSelectIsNamed(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		away := c.startAway("app", "eu.home.app")
+		mirror(c.home.OtherKafka, "app", away, "eu.home.app", 0)
+		c.switchTo(away)
+		c.SetDesired(catalog.Paused)
+		c.wantNoSeek(toMirror, "mirror_not_found", "the copy of app is topic eu.home.app, which connector app does not read")
 	})
 }
 

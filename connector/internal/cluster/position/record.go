@@ -5,6 +5,7 @@ package position
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -98,6 +99,31 @@ func (r Record) Divergence(source offsets.Source) (at int64, found bool) {
 	}
 	d, found := k.DivergenceOf(source)
 	return d.Next, found
+}
+
+// Lagging implements ingest.Positions.
+func (r Record) Lagging(source offsets.Source) (until int64, lags bool) {
+	k, ok := r.System.Catalog.Snapshot().Connector(r.Connector)
+	if !ok {
+		return 0, false
+	}
+	tail, lags := k.LaggingTail(source)
+	return tail.Until(), lags
+}
+
+// Precedes implements ingest.Positions.
+func (r Record) Precedes(source offsets.Source) (topics []string) {
+	k, ok := r.System.Catalog.Snapshot().Connector(r.Connector)
+	if !ok || !slices.Contains(k.Order.Then, source.Topic) {
+		return nil
+	}
+	for _, end := range k.Order.First {
+		next, _ := r.System.Catalog.Checkpoint(end.Source(k.Name))
+		if topic := k.Topic(end.Topic); next < end.Next && !topic.Deleted {
+			topics = append(topics, topic.Name)
+		}
+	}
+	return slices.Compact(topics)
 }
 
 // NoteDivergence implements ingest.Positions.

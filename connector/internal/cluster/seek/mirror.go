@@ -1,26 +1,22 @@
 package seek
 
-// Moves to a mirror: which topic is the copy of which, and where each partition continues.
+// Moves to a mirror: which topic is the copy of which.
 
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"maps"
 	"net/http"
 	"slices"
 	"strings"
 
-	"golang.org/x/sync/errgroup"
-
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/position"
 	"nyala/connector/web"
 	"nyala/ingest"
+	"nyala/internal/generation"
 	"nyala/offsets"
 )
-
-const searchesAtOnce = 8
 
 // mirror finds a connector's checkpoints in the topics that it reads now.
 type mirror struct {
@@ -28,6 +24,7 @@ type mirror struct {
 	connector *catalog.Connector
 	logs      *ingest.Logs
 	renamed   map[string]string // the request's map
+	use       generation.Use    // how the table's key and version depend on positions
 
 	// Written by search.
 	left     []offsets.TopicID          // the topics that have a copy, or need none
@@ -42,7 +39,8 @@ type mirror struct {
 // doubt is why the position in a partition is unknown, and the best estimate.
 type doubt struct {
 	why      string
-	estimate int64
+	estimate int64        // -1: there is none
+	lacks    offsets.Tail // the stored records, if the mirror may still copy them
 }
 
 // original is a topic that the connector has read, and no longer finds.
@@ -66,8 +64,11 @@ func (m *mirror) search(ctx context.Context) error {
 	if err := m.checkMap(originals, open); err != nil {
 		return err
 	}
-	for _, o := range originals {
-		if err := m.pair(ctx, o, open); err != nil {
+	if err := m.pairAll(ctx, originals, open); err != nil {
+		return err
+	}
+	for _, p := range m.logs.Partitions {
+		if err := m.findLateCopy(ctx, p); err != nil {
 			return err
 		}
 	}
@@ -85,13 +86,13 @@ func (m *mirror) search(ctx context.Context) error {
 	return nil
 }
 
-// originals lists the topics to leave. Of several with the same name, only the one that was read last
-// can have a copy that matters.
+// originals lists the topics that the connector has read and no longer finds, the last one read first.
+// That includes those that it has left before, because a copy of one may appear later.
 func (m *mirror) originals() (list []original) {
 	at, _ := m.catalog.Cut(m.connector.Name)
 	for _, p := range at {
 		t := m.connector.Topic(p.Topic)
-		if t.Moved || slices.ContainsFunc(m.logs.Partitions, func(l ingest.Log) bool { return l.Source.Topic == t.ID }) {
+		if slices.ContainsFunc(m.logs.Partitions, func(l ingest.Log) bool { return l.Source.Topic == t.ID }) {
 			continue
 		}
 		if len(list) == 0 || list[len(list)-1].ID != t.ID {
@@ -101,13 +102,7 @@ func (m *mirror) originals() (list []original) {
 		next, mark, _ := m.catalog.Mark(source)
 		list[len(list)-1].checkpoints[p.Partition] = ingest.Checkpoint{Source: source, Next: next, Mark: mark}
 	}
-	all := slices.Clone(list)
-	list = slices.DeleteFunc(list, func(o original) bool {
-		return o.Deleted && slices.ContainsFunc(all, func(newer original) bool {
-			return newer.Name == o.Name && (!newer.Deleted || newer.latest() > o.latest())
-		})
-	})
-	slices.SortFunc(list, func(a, b original) int { return cmp.Compare(a.Name, b.Name) })
+	slices.SortStableFunc(list, func(a, b original) int { return cmp.Compare(b.latest(), a.latest()) })
 	return list
 }
 
@@ -165,144 +160,127 @@ func (m *mirror) candidates(o original, open map[string][]ingest.Log) (names []s
 	return names
 }
 
-// pair finds the copy of an original, and the position in each of its partitions. The records decide
-// which topic it is. The names decide only if none has them, so that the doubts concern the right one.
-func (m *mirror) pair(ctx context.Context, o original, open map[string][]ingest.Log) error {
-	if !slices.ContainsFunc(slices.Collect(maps.Values(o.checkpoints)), func(at ingest.Checkpoint) bool { return at.Next > 0 }) {
-		m.left = append(m.left, o.ID)
-		return nil
+// pairAll finds the copy of each original. The records decide which topic it is. The names decide only
+// for an original whose records are in none, so that the doubts concern the right topic. Topics that were
+// already gone come last, because a copy of their successor has their records too.
+func (m *mirror) pairAll(ctx context.Context, originals []original, open map[string][]ingest.Log) error {
+	var unfound, gone []original
+	for _, o := range originals {
+		if o.Deleted {
+			gone = append(gone, o)
+		} else if paired, err := m.pairByRecords(ctx, o, open); err != nil {
+			return err
+		} else if !paired {
+			unfound = append(unfound, o)
+		}
 	}
-	names, matches := m.candidates(o, open), map[string][]ingest.Match{}
-	var having []string
-	for _, name := range names {
-		var err error
-		if matches[name], err = m.findAll(ctx, o, open[name]); err != nil {
+	for _, o := range unfound {
+		if err := m.pairByName(ctx, o, open); err != nil {
 			return err
 		}
-		if slices.ContainsFunc(matches[name], func(match ingest.Match) bool { return len(match.Ends) > 0 }) {
-			having = append(having, name)
+	}
+	for _, o := range gone {
+		paired, err := m.pairByRecords(ctx, o, m.unpaired(open))
+		if err == nil && !paired && m.renamed[o.Name] != "" && m.unpaired(open)[m.renamed[o.Name]] != nil {
+			err = m.pairByName(ctx, o, open)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// unpaired returns the topics that are not known to be a copy.
+func (m *mirror) unpaired(open map[string][]ingest.Log) map[string][]ingest.Log {
+	open = maps.Clone(open)
+	for _, name := range m.copyOf {
+		delete(open, name)
+	}
+	return open
+}
+
+// pairByRecords pairs an original with the topic that has its last stored records. An original from which
+// nothing was read needs no copy.
+func (m *mirror) pairByRecords(ctx context.Context, o original, open map[string][]ingest.Log) (paired bool, _ error) {
+	if !slices.ContainsFunc(slices.Collect(maps.Values(o.checkpoints)), func(at ingest.Checkpoint) bool { return at.Next > 0 }) {
+		if !o.Deleted {
+			m.left = append(m.left, o.ID)
+		}
+		return true, nil
+	}
+	var having []string
+	var matches []ingest.Match
+	for _, name := range m.candidates(o, open) {
+		found, err := m.findAll(ctx, o, open[name])
+		if err != nil {
+			return false, err
+		}
+		if hasAny(found) {
+			having, matches = append(having, name), found
 		}
 	}
 	switch {
+	case len(having) == 0:
+		return false, nil
 	case len(having) > 1:
-		return notMirrored("topics %s all have the last stored records of %s, so connector %s would read the following ones twice: "+
-			"change its topics or topics_regex so that it reads only one", strings.Join(having, " and "), o.Name, m.connector.Name)
-	case len(having) == 0 && o.Deleted && m.renamed[o.Name] == "":
-		return nil
-	case len(names) == 0:
+		return false, notMirrored("topics %s all have the last stored records of %s, so connector %s would read the following ones "+
+			"twice: change its topics or topics_regex so that it reads only one", strings.Join(having, " and "), o.Name, m.connector.Name)
+	case m.unpaired(open)[having[0]] == nil:
+		return false, notMirrored("topic %s has the records of %s and of another topic, so no single offset follows both: seek to the "+
+			"offsets of your choice instead", having[0], o.Name)
+	}
+	return true, m.pair(o, open[having[0]], matches)
+}
+
+func hasAny(matches []ingest.Match) bool {
+	return slices.ContainsFunc(matches, func(match ingest.Match) bool { return len(match.Ends) > 0 })
+}
+
+// pairByName pairs an original whose records none of the connector's topics has.
+func (m *mirror) pairByName(ctx context.Context, o original, open map[string][]ingest.Log) error {
+	if err := m.checkUnselected(ctx, o); err != nil {
+		return err
+	}
+	names := m.candidates(o, m.unpaired(open))
+	if len(names) == 0 {
 		m.uncopied = append(m.uncopied, o.Name)
 		return nil
 	}
-	name := append(having, names...)[0]
-	if slices.Contains(slices.Collect(maps.Values(m.copyOf)), name) {
-		if len(having) > 0 {
-			return notMirrored("topic %s has the records of %s and of another topic, so no single offset follows both", name, o.Name)
+	matches, err := m.findAll(ctx, o, open[names[0]])
+	if err != nil {
+		return err
+	}
+	return m.pair(o, open[names[0]], matches)
+}
+
+// checkUnselected rejects a move if the copy of an original is a topic that the connector does not read.
+func (m *mirror) checkUnselected(ctx context.Context, o original) error {
+	logs, err := m.logs.Unselected(ctx, func(name string) bool { return position.MayBeCopies(name, o.Name) })
+	if err != nil {
+		return err
+	}
+	for _, p := range logs {
+		// This user may not be allowed to read the topic, and need not be if it is unrelated.
+		if matches, _ := m.findAll(ctx, o, []ingest.Log{p}); hasAny(matches) && p.Source.Topic != o.ID {
+			return notMirrored("the copy of %s is topic %s, which connector %s does not read: add it to the connector's topics or "+
+				"topics_regex with nyala apply, and run the command again", o.Name, p.Topic, m.connector.Name)
 		}
-		m.uncopied = append(m.uncopied, o.Name)
-		return nil
 	}
+	return nil
+}
+
+// pair records that some partitions are the copy of an original, and judges the search in each.
+func (m *mirror) pair(o original, partitions []ingest.Log, matches []ingest.Match) error {
+	name := partitions[0].Topic
 	m.left, m.copyOf[o.ID] = append(m.left, o.ID), name
 	for _, number := range slices.Sorted(maps.Keys(o.checkpoints)) {
 		at := o.checkpoints[number]
-		if int(number) < len(open[name]) {
-			m.judge(o, at, open[name][number], matches[name][number])
+		if int(number) < len(partitions) {
+			m.judge(o.Name, at, partitions[number], matches[number])
 		} else if at.Next > 0 {
 			return notMirrored("topic %s has no partition %d, unlike %s: a mirror must keep the partitions", name, number, o.Name)
 		}
 	}
 	return nil
-}
-
-// findAll searches each partition of a topic for the tail of the original's partition with that number.
-func (m *mirror) findAll(ctx context.Context, o original, partitions []ingest.Log) ([]ingest.Match, error) {
-	matches := make([]ingest.Match, len(partitions))
-	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(searchesAtOnce)
-	for i, p := range partitions {
-		if tail := o.checkpoints[p.Source.Partition].Mark.Tail; !tail.Empty() {
-			g.Go(func() (err error) {
-				matches[i], err = m.logs.Find(ctx, p, tail)
-				return err
-			})
-		}
-	}
-	return matches, g.Wait()
-}
-
-// judge turns the search of one partition into a position or a doubt.
-func (m *mirror) judge(o original, at ingest.Checkpoint, p ingest.Log, match ingest.Match) {
-	key, tail := partitionOf(p), at.Mark.Tail
-	switch {
-	case tail.Empty() && (at.Next == 0 || p.Empty()): // completePartition starts it at its first offset
-	case tail.Empty():
-		m.doubts[key] = doubt{fmt.Sprintf("no records of %s:%d are known to look for, because Kafka no longer had any below the "+
-			"checkpoint, or release 0.5.0 or older read them", o.Name, key.number), p.First}
-	case len(match.Ends) == 0:
-		estimate := match.Since
-		if match.Alike >= 0 {
-			estimate = match.Alike + 1
-		}
-		m.doubts[key] = doubt{fmt.Sprintf("%s lacks the last stored records of %s:%d, which end at %s. The mirror may not have copied "+
-			"them yet, or have deleted or changed them", key, o.Name, key.number, timeText(tail.Newer.Time)), estimate}
-	case len(match.Ends) > 1:
-		m.doubts[key] = doubt{fmt.Sprintf("%s has the last stored records several times, ending at the offsets %s. A mirror repeats "+
-			"records when it restarts", key, joinOffsets(match.Ends)), match.Ends[len(match.Ends)-1] + 1}
-	case match.Newer >= 0 && match.Newer < match.Ends[0]:
-		m.doubts[key] = doubt{fmt.Sprintf("%s has a record at offset %d that is newer than all stored ones, but precedes them. Producers "+
-			"wrote there before the mirror had finished, and a seek to after the stored records skips what they wrote", key, match.Newer),
-			match.Ends[0] + 1}
-	default:
-		tail.Last = match.Ends[0]
-		m.found[key] = catalog.Copy{Position: positionIn(p, tail.Last+1), Tail: tail}
-		m.warnOfUnread(at, p)
-	}
-}
-
-// warnOfUnread covers a failback to a topic that has its own records, followed by those of the mirror.
-// Records that were never mirrored lie between the two.
-func (m *mirror) warnOfUnread(at ingest.Checkpoint, p ingest.Log) {
-	own, returns := m.catalog.Checkpoint(p.Source)
-	begun, _ := m.catalog.Begun(at.Source)
-	if extra := m.found[partitionOf(p)].Next - own - (at.Next - begun); returns && extra > 0 {
-		m.warnings = append(m.warnings, fmt.Sprintf("the seek passes %d more offsets of %s than were read from its copy. They follow "+
-			"offset %d, and are either records that the mirror copied back, or records that never reached the mirror and are not in "+
-			"the table", extra, partitionOf(p), own))
-	}
-}
-
-// completePartition covers what the connector has read from the partition itself, and a partition whose
-// records are all new.
-func (m *mirror) completePartition(ctx context.Context, p ingest.Log) error {
-	key := partitionOf(p)
-	if _, doubtful := m.doubts[key]; doubtful {
-		return nil
-	}
-	own, mark, begun := m.catalog.Mark(p.Source)
-	found, isCopy := m.found[key]
-	switch {
-	case isCopy && (!begun || own <= found.Next):
-	case !begun:
-		m.found[key] = catalog.Copy{Position: positionIn(p, p.First)}
-	case mark.Tail.Empty() || own <= p.First:
-		m.found[key] = catalog.Copy{Position: positionIn(p, min(own, p.Next))}
-	default: // the mirror had lagged behind the connector. The topic may since have lost those records.
-		match, err := m.logs.Find(ctx, p, mark.Tail)
-		if err != nil {
-			return err
-		}
-		if slices.Contains(match.Ends, mark.Tail.Last) {
-			m.found[key] = catalog.Copy{Position: positionIn(p, min(own, p.Next)), Tail: mark.Tail}
-			return nil
-		}
-		delete(m.found, key)
-		m.doubts[key] = doubt{fmt.Sprintf("%s has lost the last records that were stored from it, which end at %s", key,
-			timeText(mark.Tail.Newer.Time)), max(match.Since, found.Next)}
-	}
-	return nil
-}
-
-func partitionOf(p ingest.Log) partition { return partition{p.Topic, p.Source.Partition} }
-
-func positionIn(p ingest.Log, next int64) catalog.Position {
-	return catalog.Position{Topic: p.Source.Topic, Partition: p.Source.Partition, Next: next}
 }

@@ -18,7 +18,6 @@ import (
 	"nyala/connector/internal/cluster/position"
 	"nyala/connector/web"
 	"nyala/ingest"
-	"nyala/offsets"
 )
 
 const (
@@ -93,7 +92,13 @@ func (s *Server) findMove(ctx context.Context, k *catalog.Connector, t targets, 
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	m := &mirror{catalog: s.System.Catalog, connector: k, logs: logs, renamed: t.renamed}
-	err := m.search(ctx)
+	table, exists := s.System.Catalog.Snapshot().Table(k.Table)
+	versions, err := o.SettingsVersions()
+	if !exists || err != nil {
+		return nil, web.Errorf(http.StatusConflict, "settings_changing", "connector %s is being changed: run the command again", k.Name)
+	}
+	m.use = versions.Each[len(versions.Each)-1].Settings.OffsetUse(table.Schema)
+	err = m.search(ctx)
 	if _, rejected := errors.AsType[*web.Error](err); !rejected {
 		err = kafkaError(o, err)
 	}
@@ -133,7 +138,7 @@ func (m *mirror) checkComplete(t targets, otherKafka bool) error {
 	switch {
 	case len(m.uncopied) > 0 && !t.force && (otherKafka || len(m.fresh) > 0):
 		return notMirrored("none of the topics of connector %s is a copy of %s. If the copy has another name, make the connector's topics "+
-			"or topics_regex match it, and add --map %s=%s. If that topic is not mirrored, add --force",
+			"or topics_regex match it, and add --map %s=%s. If that topic will never be mirrored, add --force",
 			name, strings.Join(m.uncopied, ", "), m.uncopied[0], append(slices.Clone(m.fresh), "NEW")[0])
 	case len(m.left) == 0 && !otherKafka && len(m.found)+len(m.doubts) == 0:
 		return nil // the seek was already applied, or there is nothing to leave
@@ -161,6 +166,10 @@ func (m *mirror) checkComplete(t targets, otherKafka bool) error {
 		command += fmt.Sprintf(" --map %s=%s", old, m.renamed[old])
 	}
 	for _, p := range doubtful {
+		if m.doubts[p].estimate < 0 {
+			return notMirrored("%s. Pass a time before the last stored record as the position of %s, such as --to %[2]s:-1h, and add "+
+				"--force. The records since then are read again", m.doubts[p].why, p)
+		}
 		command += fmt.Sprintf(" --to %s:%d", p, m.doubts[p].estimate)
 	}
 	return notMirrored("%s. If the mirror is still copying, run the command again later. Otherwise this continues at an estimate, "+
@@ -173,17 +182,18 @@ func (m *mirror) complete(ctx context.Context, c *catalog.Seek, t targets) error
 	for _, to := range c.To {
 		if found, ok := m.found[partition{to.Name, to.Partition}]; ok {
 			c.Copies = append(c.Copies, found)
+		} else if lacks := m.doubts[partition{to.Name, to.Partition}].lacks; !lacks.Empty() && t.toMirror() {
+			c.Lagging = append(c.Lagging, catalog.Copy{Position: to.Position, Tail: lacks})
 		}
 	}
+	c.Order = m.order(c.To)
 	unfinished := m.connector.Unfinished(m.left, m.catalog.Checkpoint)
 	if len(unfinished) == 0 {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, searchTimeout)
 	defer cancel()
-	carried, err := m.carry(ctx, *c, unfinished)
-	if err != nil || carried != nil {
-		c.Carried = carried
+	if carried, err := m.carry(ctx, c, unfinished); err != nil || carried {
 		return err
 	}
 	var inFlight int64
@@ -195,67 +205,28 @@ func (m *mirror) complete(ctx context.Context, c *catalog.Seek, t targets) error
 	if !t.force {
 		return web.Errorf(http.StatusBadRequest, "connector_pausing", "nothing was changed: %s. If the original topics still exist, "+
 			"point the connector at them again, resume and pause it, and then repeat the move. Otherwise add --force to read them all "+
-			"again, which adds some of them to a sum twice", what)
+			"again, which stores some of them twice", what)
 	}
 	m.warnings = append(m.warnings, what+": some of them are stored twice")
 	return nil
 }
 
-// carry translates the positions of the tablets that a backup saved above the checkpoints
-// (catalog.Ahead). It returns nil unless that covers all unfinished sources.
-func (m *mirror) carry(ctx context.Context, c catalog.Seek, unfinished []catalog.Span) (carried []catalog.Ahead, _ error) {
-	if !m.canCarry(unfinished) {
-		return nil, nil
+// order lets the copies go first. The other topics have what was produced after the failover: those that
+// are no copy, and those to which a failback returns.
+func (m *mirror) order(moves []catalog.Move) (order catalog.Order) {
+	ends := map[partition]int64{}
+	for _, p := range m.logs.Partitions {
+		ends[partitionOf(p)] = p.Next
 	}
-	for _, span := range unfinished {
-		key := partition{m.copyOf[span.Topic], span.Partition}
-		start, found := m.found[key]
-		wanted := slices.DeleteFunc(slices.Clone(m.connector.Ahead), func(a catalog.Ahead) bool { return a.Source("") != span.Source("") })
-		goesThere := slices.ContainsFunc(c.To, func(to catalog.Move) bool { return to.Position == start.Position })
-		if !found || !goesThere || len(wanted) == 0 || wanted[len(wanted)-1].Next != span.Limit {
-			return nil, nil
-		}
-		take := func(all offsets.Stretch, next int64) bool {
-			for len(wanted) > 0 && wanted[0].Records == all {
-				wanted[0].Position = catalog.Position{Topic: start.Topic, Partition: start.Partition, Next: next}
-				carried, wanted = append(carried, wanted[0]), wanted[1:]
-			}
-			return len(wanted) > 0 && wanted[0].Records.Records > all.Records
-		}
-		log := m.logs.Partitions[slices.IndexFunc(m.logs.Partitions, func(p ingest.Log) bool { return partitionOf(p) == key })]
-		if take(offsets.Stretch{}, start.Next) {
-			if err := m.logs.Stretches(ctx, log, start.Next, take); err != nil {
-				return nil, web.Errorf(http.StatusServiceUnavailable, "kafka_unavailable", "nothing was changed: %v", err)
-			}
-		}
-		if len(wanted) > 0 {
-			return nil, nil
+	for _, to := range moves {
+		end := to.Position
+		end.Next = ends[partition{to.Name, to.Partition}]
+		if slices.Contains(m.fresh, to.Name) || m.connector.Topic(to.Topic).Moved {
+			order.Then = append(order.Then, to.Topic)
+		} else if to.Next < end.Next {
+			order.First = append(order.First, end)
 		}
 	}
-	if slices.ContainsFunc(carried, func(a catalog.Ahead) bool { return a.Letters }) {
-		m.warnings = append(m.warnings, "bad records that arrived during the backup become dead letters again, with the offsets of the "+
-			"copy: replay only those of the copy")
-	}
-	return carried, nil
-}
-
-// canCarry reports whether the new run would send the records in flight to the same tablets, and whether
-// no other source has any.
-func (m *mirror) canCarry(unfinished []catalog.Span) bool {
-	k, active := m.connector, m.connector.InForce()
-	var all []offsets.TopicID
-	for _, p := range active.From {
-		if !k.Topic(p.Topic).Deleted {
-			all = append(all, p.Topic)
-		}
-	}
-	oldest := k.OldestNeeded(m.catalog.Checkpoint)
-	changed := slices.ContainsFunc(k.Versions, func(v catalog.SettingsVersion) bool {
-		return v.Version >= oldest && (v.Settings != active.Settings || v.Schema != active.Schema)
-	})
-	truncates := slices.ContainsFunc(k.Truncations, func(t catalog.Truncation) bool {
-		next, _ := m.catalog.Checkpoint(t.Source(k.Name))
-		return next < t.Next
-	})
-	return !changed && !truncates && len(k.Unfinished(all, m.catalog.Checkpoint)) <= len(unfinished)
+	order.Then = slices.Compact(order.Then)
+	return order
 }

@@ -65,6 +65,7 @@ func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (pl
 	moves := command.To
 	plan = s.plan(k, command, o)
 	plan.Warnings = slices.Concat(plan.Warnings, warnings, s.generationWarnings(k, command, o))
+	plan.Recovers = plan.Recovers || targets.toMirror()
 	isNew := func(m catalog.Move) bool {
 		return !slices.ContainsFunc(k.InForce().From, func(p catalog.Position) bool { return p.Topic == m.Topic })
 	}
@@ -148,7 +149,7 @@ func (s *Server) awaitCut(ctx context.Context, k *catalog.Connector, force bool)
 // plan counts what the moves repeat and skip.
 func (s *Server) plan(k *catalog.Connector, c catalog.Seek, o ingest.Options) api.SeekPlan {
 	p := api.SeekPlan{Connector: k.Name, State: status.StateOf(k, o.Checkpoint), Version: k.InForce().Version, Moves: []api.SeekMove{}}
-	p.Recovers = c.Left != nil
+	p.Recovers, k = c.Left != nil, k.WithLostOriginals(c, o.Checkpoint)
 	for _, m := range c.To {
 		out := api.SeekMove{Topic: m.Name, Partition: m.Partition, From: -1, To: m.Next}
 		if from, ok := k.Origin(c, m, o.Checkpoint); ok {

@@ -128,7 +128,9 @@ func (t targets) resolve(ctx context.Context, k *catalog.Connector, o ingest.Opt
 			}
 		}
 		m := catalog.Move{Position: positionIn(p, next), Name: p.Topic}
-		if _, diverged := k.DivergenceOf(p.Source); !started || from != next || diverged {
+		_, diverged := k.DivergenceOf(p.Source)
+		_, lags := k.LaggingTail(p.Source)
+		if !started || from != next || diverged || lags { // a move also ends those two states
 			c.To = append(c.To, m)
 		}
 		if !started && p.First < next && !isCopy && !t.toMirror() {
