@@ -168,7 +168,7 @@ var effectSettings = map[string][]string{
 // and where dead letters are written.
 var notOfRecords = []string{
 	"create_tables", "max_tables", "skip_tables",
-	"name", "topics", "topics_regex", "consumer_group", "table", "start_from",
+	"name", "topics", "topics_regex", "consumer_group", "kafka", "table", "start_from",
 	"on_offset_out_of_range", "on_bad_record", "dead_letter_topic",
 	"nested", // TestEvolveAddsNestedColumns in package ingest has it in every format with schemas
 	// TestOutcomesOfEvents in package envelope has these.
