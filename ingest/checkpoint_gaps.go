@@ -213,12 +213,20 @@ func (t *topicTrace) observe(partition int32, next, end int64) {
 	t.unread[partition] = offsets.Range{First: next, Next: max(end, t.unread[partition].Next)}
 }
 
-// accountDeleted reports a topic once two surveys have found it deleted. One may have reached a
-// broker with stale metadata, and the checkpoints advance until the owners have drained. It queries
-// the topic by name, because a listing also omits the topics that this user may not describe.
-func (v *surveyor) accountDeleted(ctx context.Context, t KnownTopic) {
+// isDeleted queries a topic by name, because a listing also omits the topics that this user may not
+// describe.
+func (v *surveyor) isDeleted(ctx context.Context, t KnownTopic) bool {
 	ids, err := v.topicIDs(ctx, t.Name)
-	if err != nil && !errors.Is(err, kerr.UnknownTopicOrPartition) || ids[t.Name] == t.ID {
+	if errors.Is(err, kerr.TopicAuthorizationFailed) {
+		return v.idsAreGone(ctx, t.ID)
+	}
+	return errors.Is(err, kerr.UnknownTopicOrPartition) || err == nil && ids[t.Name] != t.ID
+}
+
+// accountDeleted reports a topic once two surveys have found it deleted. One may have reached a
+// broker with stale metadata, and the checkpoints advance until the owners have drained.
+func (v *surveyor) accountDeleted(ctx context.Context, t KnownTopic) {
+	if !v.isDeleted(ctx, t) {
 		return
 	}
 	trace := v.connector.traceOf(t.ID)

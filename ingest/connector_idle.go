@@ -48,7 +48,7 @@ func (c *Connector) watchIdle() error {
 			*found = *c.survey.Load()
 			found.Failed = err.Error()
 		}
-		c.survey.Store(found)
+		c.publish(found)
 		every := surveyEvery
 		if c.missedTopic { // confirm it soon, because nothing else shows it
 			every, c.missedTopic = recreatedPause, false

@@ -30,7 +30,7 @@
 // The others are beside that path:
 //
 //	deadletter   records that are not rows, and their replay
-//	status       states, reasons and lag
+//	status       states, reasons and lag, and what in Kafka holds records back
 //	direct       rows that do not come from Kafka
 //	reread       reading records again, to verify a table
 //	sample       reading a few records, to infer or try settings

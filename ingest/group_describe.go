@@ -12,6 +12,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -24,38 +25,97 @@ import (
 // pauseMark follows the cluster's name in a commit's metadata, and precedes a number.
 const pauseMark = " paused "
 
-// describedGroup is a group, with its commits if it has no members.
+// describedGroup is a group of either protocol, with its commits if it has no members.
 type describedGroup struct {
 	kadm.DescribedGroup
-	commits kadm.OffsetResponses
+	assigned map[string]kadm.TopicsSet // by member id
+	commits  kadm.OffsetResponses
 }
 
-// describeGroups describes each group, or sets its Err. A group that does not exist is empty.
+// describeGroups is describeMembers, and also fetches the commits of the empty groups.
 func describeGroups(ctx context.Context, admin *kadm.Client, names ...string) map[string]*describedGroup {
-	groups, err := admin.DescribeGroups(ctx, names...)
-	if half := len(names) / 2; half > 0 && errors.Is(err, kerr.GroupAuthorizationFailed) { // one such group fails all
-		out := describeGroups(ctx, admin, names[:half]...)
-		maps.Copy(out, describeGroups(ctx, admin, names[half:]...))
-		return out
-	}
-	out := map[string]*describedGroup{}
-	var empty []string
-	for _, name := range names {
-		g, ok := groups[name]
-		switch {
-		case !ok:
-			g.Err = errorOr(err)
-		case errors.Is(g.Err, kerr.GroupIDNotFound):
-			g.Err = nil
-		case g.State == "Empty":
-			empty = append(empty, name)
-		}
-		out[name] = &describedGroup{DescribedGroup: g}
-	}
+	out := describeMembers(ctx, admin, names...)
+	empty := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return out[name].State != "Empty" })
 	for name, commits := range admin.FetchManyOffsets(ctx, empty...) {
 		if g := out[name]; g != nil {
 			g.commits, g.Err = commits.Fetched, commits.Err
 		}
+	}
+	return out
+}
+
+// describeMembers describes each group, or sets its Err. A group that does not exist is empty.
+//
+// Nodes use the classic group protocol. But one consumer with the protocol of Kafka 4 (KIP-848)
+// converts their group, and DescribeGroups then responds as if it did not exist.
+func describeMembers(ctx context.Context, admin *kadm.Client, names ...string) map[string]*describedGroup {
+	out := describeClassic(ctx, admin, names)
+	var unknown []string
+	for _, name := range names {
+		g := out[name]
+		if errors.Is(g.Err, kerr.GroupIDNotFound) || g.Err == nil && g.State == "Dead" {
+			unknown = append(unknown, name)
+		}
+	}
+	for name, g := range describeConverted(ctx, admin, unknown) {
+		absent := errors.Is(g.Err, kerr.GroupIDNotFound) || errors.Is(g.Err, kerr.UnsupportedVersion)
+		beforeKafka4 := out[name].Err == nil // such a broker reports Dead, and may lack the request
+		if absent || g.Err != nil && beforeKafka4 {
+			out[name].Err = nil
+		} else {
+			out[name] = g
+		}
+	}
+	return out
+}
+
+func describeClassic(ctx context.Context, admin *kadm.Client, names []string) map[string]*describedGroup {
+	groups, err := admin.DescribeGroups(ctx, names...)
+	if half := len(names) / 2; half > 0 && errors.Is(err, kerr.GroupAuthorizationFailed) { // one such group fails all
+		out := describeClassic(ctx, admin, names[:half])
+		maps.Copy(out, describeClassic(ctx, admin, names[half:]))
+		return out
+	}
+	out := map[string]*describedGroup{}
+	for _, name := range names {
+		described, ok := groups[name]
+		g := &describedGroup{DescribedGroup: described, assigned: map[string]kadm.TopicsSet{}}
+		if !ok {
+			g.Err = errorOr(err)
+		}
+		for _, m := range g.Members {
+			g.assigned[m.MemberID] = (&kadm.DescribedGroup{Members: []kadm.DescribedGroupMember{m}}).AssignedPartitions()
+		}
+		out[name] = g
+	}
+	return out
+}
+
+// describeConverted describes groups that have the protocol of Kafka 4.
+func describeConverted(ctx context.Context, admin *kadm.Client, names []string) map[string]*describedGroup {
+	if len(names) == 0 { // it would mean all groups
+		return nil
+	}
+	groups, err := admin.DescribeConsumerGroups(ctx, names...)
+	if half := len(names) / 2; half > 0 && errors.As(err, new(*kadm.AuthError)) { // one such group fails all
+		out := describeConverted(ctx, admin, names[:half])
+		maps.Copy(out, describeConverted(ctx, admin, names[half:]))
+		return out
+	}
+	out := map[string]*describedGroup{}
+	for _, name := range names {
+		described, ok := groups[name]
+		g := &describedGroup{assigned: map[string]kadm.TopicsSet{}}
+		g.Group, g.State, g.AuthorizedOperations, g.Err = name, described.State, described.AuthorizedOperations, described.Err
+		if !ok {
+			g.Err = errorOr(err)
+		}
+		for _, m := range described.Members {
+			g.Members = append(g.Members,
+				kadm.DescribedGroupMember{MemberID: m.MemberID, InstanceID: m.InstanceID, ClientID: m.ClientID, ClientHost: m.ClientHost})
+			g.assigned[m.MemberID] = m.Assignment
+		}
+		out[name] = g
 	}
 	return out
 }

@@ -31,6 +31,7 @@ type watch struct {
 	cancel context.CancelFunc
 	done   chan struct{}
 	wanted chan struct{} // signals that next has a group; capacity 1
+	client *kgo.Client   // set by run; usable once describe has succeeded
 	mu     struct {
 		sync.Mutex
 		next *watchRound
@@ -80,6 +81,7 @@ func (w *watch) run(ctx context.Context, k Kafka) {
 	defer close(w.done)
 	client, noClient := k.newClient(kgo.WithContext(ctx))
 	if noClient == nil {
+		w.client = client
 		defer client.Close()
 	}
 	var topics *kadm.TopicDetails

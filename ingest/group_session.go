@@ -39,6 +39,7 @@ type session struct {
 	fullSince    atomic.Int64
 	fetch        *fetchSize
 	pending      pendingFetches
+	throttles    throttles
 	decompressor *boundedDecompressor
 	letters      deadLetterProducer
 	stored       storedOffsets

@@ -10,6 +10,7 @@ package ingest
 // Exactly-once delivery does not depend on who is a member.
 
 import (
+	"context"
 	"regexp"
 	"slices"
 	"time"
@@ -49,6 +50,7 @@ func (c *Connector) standBy() bool {
 		return true
 	}
 	var counted *kadm.TopicDetails
+	var rights Survey
 	partitions, covered, last := 0, false, time.Now()
 	for {
 		group, topics, err := c.watch.describe(c.ctx, o.Group)
@@ -65,7 +67,8 @@ func (c *Connector) standBy() bool {
 			return true
 		case err == nil && members >= max(partitions, 1):
 			covered, last = true, time.Now()
-			c.survey.Store(&Survey{At: last, Partitions: partitions})
+			rights = c.surveyRights(rights)
+			c.publish(&Survey{At: last, Partitions: partitions, Absent: rights.Absent, Denied: rights.Denied})
 			c.exclude("") // the group has no other cluster now
 			c.assigned()
 		case err == nil && covered, time.Since(last) >= standbyTimeout:
@@ -83,6 +86,23 @@ func (c *Connector) standBy() bool {
 			return false
 		}
 	}
+}
+
+// surveyRights finds the denied topics of a connector on standby, with the client of the Lookout. It
+// returns the last result while that is recent, or if Kafka does not respond.
+func (c *Connector) surveyRights(last Survey) Survey {
+	o := &c.options
+	if time.Since(last.At) < o.stretched(surveyEvery, surveyEveryMax) {
+		return last
+	}
+	ctx, cancel := context.WithTimeout(c.ctx, standbyPoll)
+	defer cancel()
+	found := Survey{At: time.Now()}
+	if _, err := newSurveyor(o, c.watch.client).describeTopics(ctx, &found, o.expectedTopics()); err != nil {
+		return last
+	}
+	found.Absent = slices.DeleteFunc(found.Absent, func(t AbsentTopic) bool { return found.Denied[t.Topic].IsZero() })
+	return found
 }
 
 // membersIn counts the members of a group, which may be nil. usual reports whether all are other

@@ -64,7 +64,7 @@ func (s *session) newClient() (*kgo.Client, error) {
 		kgo.WithDecompressor(s.decompressor),
 		kgo.MetadataMaxAge(metadataAge),
 		kgo.WithPools(pool),
-		kgo.WithHooks(brokerHook{s.connector}, s.fetch, &s.pending),
+		kgo.WithHooks(brokerHook{s.connector}, s.fetch, &s.pending, &s.throttles, throttleWait{s.ctx}),
 		kafkaclient.LogTo(o.Logger),
 		kgo.OnOffsetsFetched(s.offsetsFetched),
 		kgo.AdjustFetchOffsetsFn(s.assign),

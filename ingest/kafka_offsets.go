@@ -42,7 +42,7 @@ func OpenLogs(ctx context.Context, o Options) (*Logs, error) {
 		return nil, fmt.Errorf("ingest: connector %s: %w", o.Name, err)
 	}
 	l := &Logs{listed: map[Start]kadm.ListedOffsets{}}
-	l.surveyor = &surveyor{session: &session{options: &o, client: client}, admin: kadm.NewClient(client)}
+	l.surveyor = newSurveyor(&o, client)
 	l.reader = newLogReader(client)
 	if err := l.list(ctx); err != nil {
 		l.Close()
@@ -112,7 +112,11 @@ func (l *Logs) TombstonesKept(ctx context.Context) (map[string]time.Duration, er
 }
 
 func (l *Logs) list(ctx context.Context) error {
-	topics, err := l.topics(ctx, &Survey{})
+	var found Survey
+	topics, err := l.topics(ctx, &found)
+	if err == nil {
+		err = found.hidden(topics)
+	}
 	if err == nil {
 		l.Kafka, err = clusterID(ctx, l.client)
 	}

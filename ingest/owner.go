@@ -81,6 +81,7 @@ type owner struct {
 		high       int64     // end of the log according to the last fetch or survey; -1: unknown
 		highAt     time.Time // when Kafka last confirmed high, or zero
 		ages       recordAges
+		waiting    waiting
 		checkpoint int64         // as last stored in the system group
 		late       []lateRecords // decided but not counted yet
 		state      State
@@ -145,6 +146,7 @@ func (o *owner) push(it workItem, high int64) (pause bool) {
 			o.attempted(WorkFetch, nil)
 		}
 		o.mu.reason, o.mu.rejections = "", nil // the partition has recovered
+		o.mu.waiting = waiting{}
 		o.mu.ages.fetched(it.records, high, now)
 		o.mu.nextFromKafka = it.records[n-1].Offset + 1
 	}

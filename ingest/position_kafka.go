@@ -120,8 +120,7 @@ func (c *Connector) checkKafka() error {
 	return c.options.Positions.Confirm(c.ctx, id, func() ([]offsets.TopicID, error) {
 		ctx, cancel := context.WithTimeout(c.ctx, requestTimeout)
 		defer cancel()
-		v := &surveyor{session: &session{options: &c.options, client: client}, admin: kadm.NewClient(client)}
-		topics, err := v.topics(ctx, &Survey{})
+		topics, err := newSurveyor(&c.options, client).topics(ctx, &Survey{})
 		return topicIDsOf(topics), err
 	})
 }

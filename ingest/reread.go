@@ -63,6 +63,7 @@ type Rereader struct {
 	client       *kgo.Client
 	decompressor *boundedDecompressor
 	lastError    connectError
+	throttles    throttles
 	converter    rereadConverter
 
 	positions  map[topicPartition]int // index of each partition in sources
@@ -112,7 +113,7 @@ func (r *Rereader) newClient(maxWait time.Duration) (*kgo.Client, error) {
 		kgo.MaxConcurrentFetches(2),
 		kgo.WithDecompressor(r.decompressor),
 		kgo.WithPools(r.decompressor.pool),
-		kgo.WithHooks(&r.lastError),
+		kgo.WithHooks(&r.lastError, &r.throttles),
 		kafkaclient.LogTo(r.options.Connector.Logger),
 	)
 }
@@ -249,7 +250,27 @@ func (r *Rereader) topicNames(ctx context.Context) (map[offsets.TopicID]string, 
 		}
 		names[t.TopicID] = *t.Topic
 	}
-	return names, nil
+	return names, r.checkUnlisted(ctx, names)
+}
+
+// checkUnlisted returns an error if the topic of a source is not among the listed ones only because
+// the user may not describe it. Its records would otherwise count as deleted.
+func (r *Rereader) checkUnlisted(ctx context.Context, listed map[offsets.TopicID]string) error {
+	o := &r.options.Connector
+	known := o.knownTopics()
+	var unlisted []string
+	for _, s := range r.sources {
+		t, ok := known[s.Source.Topic]
+		if ok && listed[t.ID] == "" && !t.Deleted && o.selects(t.Name) {
+			unlisted = append(unlisted, t.Name)
+		}
+	}
+	var found Survey
+	topics, err := newSurveyor(o, r.client).describeTopics(ctx, &found, unlisted)
+	if err != nil {
+		return err
+	}
+	return found.hidden(topics)
 }
 
 // explain adds the brokers to err and, if known, why they are unreachable.
@@ -362,6 +383,9 @@ func (r *Rereader) stuck() error {
 		if r.next[i] < r.sources[i].Wanted.Next {
 			err := fmt.Errorf("kafka returned no records of %s/%d from offset %d for %s, want all below %d",
 				at.topic, at.partition, r.next[i], r.options.Patience, r.sources[i].Wanted.Next)
+			if r.throttles.lasting(time.Now()) {
+				err = fmt.Errorf("%w: a quota throttles the client id %s: %s", err, r.client.OptValue(kgo.ClientID), quotaRemedy)
+			}
 			return r.explain(err)
 		}
 	}

@@ -68,6 +68,7 @@ type ConnectorStatus struct {
 	// Unresponsive is set if a survey is overdue, or a broker could not be reached since the last one.
 	// Records may have arrived meanwhile, so every lag is unknown.
 	Unresponsive bool
+	Stalls       []Stall
 }
 
 // PartitionStatus is the status of a partition that this node owns. Each offset is that of the next
@@ -92,7 +93,7 @@ type PartitionStatus struct {
 	Held        bool  // blocked until an operator acts on Reason
 	Throttled   bool  // waiting for memory or disk space; Reason starts with PausedMemory or PausedDisk
 	// Code classifies Reason: bad_record, schema_registry, log_diverged, topic_copied, paused_disk,
-	// paused_memory, paused_log or "".
+	// paused_memory, paused_log, topic_denied, quota, open_transaction or "".
 	Code      string
 	BadOffset int64 // for bad_record
 }
@@ -166,14 +167,20 @@ func (c *Connector) Status() ConnectorStatus {
 	if started {
 		starting = now.Add(-st.Silence)
 	}
-	if st.Unresponsive || now.Sub(st.Survey.unreadAt) > c.options.surveyOverdue() {
-		st.Survey.Unread = slices.Clone(st.Survey.Unread)
-		for i := range st.Survey.Unread {
-			st.Survey.Unread[i].End = -1
+	outdated := st.Unresponsive || now.Sub(st.Survey.unreadAt) > c.options.surveyOverdue()
+	st.Survey.Unread = slices.Clone(st.Survey.Unread)
+	for i := range st.Survey.Unread {
+		p := &st.Survey.Unread[i]
+		if _, denied := st.Survey.Denied[p.Topic]; denied || outdated {
+			p.End = -1
 		}
 	}
 	if s != nil {
-		st.Partitions = s.partitionStatuses(&st, now)
+		owners := s.sorted()
+		st.Partitions, st.Stalls = s.partitionStatuses(owners, &st, now), s.stalls(owners, now)
+	}
+	if st.Survey.groupDenied {
+		st.Stalls = append(st.Stalls, groupDeniedStall(st.Group))
 	}
 	var stopped *PartitionStatus // the first one
 	others, throttled, held, diskFull := 0, 0, "", c.options.DiskFull()
@@ -227,13 +234,24 @@ func (c *Connector) Status() ConnectorStatus {
 		st.LagUnknown = true
 		st.LagRecords, st.LagSeconds = max(st.LagRecords, 1), max(st.LagSeconds, now.Sub(starting).Seconds())
 	}
+	st.markDenied(now)
 	return st
 }
 
-// partitionStatuses returns the session's partitions, sorted. A silent broker makes their lag unknown.
-func (s *session) partitionStatuses(st *ConnectorStatus, now time.Time) (list []PartitionStatus) {
-	for _, o := range s.all() {
+// sorted returns the owners by topic and number.
+func (s *session) sorted() []*owner {
+	return slices.SortedFunc(slices.Values(s.all()), func(a, b *owner) int {
+		return cmp.Or(cmp.Compare(a.topic, b.topic), cmp.Compare(a.source.Partition, b.source.Partition))
+	})
+}
+
+// partitionStatuses returns the status of each owner. A silent broker makes its lag unknown.
+func (s *session) partitionStatuses(owners []*owner, st *ConnectorStatus, now time.Time) (list []PartitionStatus) {
+	for _, o := range owners {
 		p := o.status(now)
+		if why := s.stallReason(o, now); why.Code != "" && p.Reason == "" {
+			p.Code, p.Reason = why.Code, why.Text
+		}
 		if silence := s.leaderSilence(o, now); silence > 0 && p.LagRecords == 0 {
 			p.LagUnknown, p.LagRecords, p.LagSeconds = true, 1, silence.Seconds()
 		}
@@ -242,9 +260,6 @@ func (s *session) partitionStatuses(st *ConnectorStatus, now time.Time) (list []
 		}
 		list = append(list, p)
 	}
-	slices.SortFunc(list, func(a, b PartitionStatus) int {
-		return cmp.Or(cmp.Compare(a.Topic, b.Topic), cmp.Compare(a.Partition, b.Partition))
-	})
 	return list
 }
 

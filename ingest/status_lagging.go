@@ -1,11 +1,13 @@
 package ingest
 
-// Monitoring of lagging partitions: fetches that return nothing, and tombstones that Kafka removes
+// Monitoring of lagging partitions: why fetches return nothing, and tombstones that Kafka removes
 // before they are read.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strconv"
 	"strings"
@@ -20,11 +22,19 @@ import (
 // partitions, and whether Kafka may delete records that they have not read.
 type laggingPartitions struct {
 	*session
-	admin *kadm.Client
-	// next offset of each owner that was idle at the last check
-	idleAt           map[*owner]int64
-	deletesKept      map[string]keeps // by topic
-	retentionQueried time.Time        // when deletesKept was last requested
+	admin            *kadm.Client
+	starving         map[*owner]starving // at the last check
+	quota            Stall               // at the last check
+	deletesKept      map[string]keeps    // by topic
+	retentionQueried time.Time           // when deletesKept was last requested
+}
+
+// starving is an owner that waits for nothing but a fetch, although its log has more records.
+type starving struct {
+	next, high    int64
+	stable        int64     // the last stable offset
+	stableSince   time.Time // when a check first found stable at this offset and below high, or zero
+	withheldSince time.Time // when a check first found next at this offset and below stable, or zero
 }
 
 // keeps is how long a compacted topic retains a tombstone. It is 0 if the topic is not compacted or
@@ -41,54 +51,103 @@ func (s *session) watchLagging() {
 	w := &laggingPartitions{session: s, admin: kadm.NewClient(s.client)}
 	for wait.Sleep(s.pollCtx, laggingCheckEvery) {
 		ctx, cancel := context.WithTimeout(s.pollCtx, requestTimeout)
-		if w.fetchesAreEmpty(ctx) {
-			s.connector.longFetchWait.Store(true)
-			s.fail(fmt.Errorf("ingest: fetches return no records although some exist, as when a broker reads from tiered storage: "+
-				"raising the fetch wait to %s", remoteWait))
-		}
+		w.explainEmptyFetches(ctx)
 		w.warnOfMissedDeletes(ctx)
 		cancel()
 	}
 }
 
-// fetchesAreEmpty reports whether a partition has records although no fetch returned any
-// between two checks. Before Kafka 3.9, a broker aborts a read from tiered storage when the fetch
-// wait expires, and starts over with the next fetch.
-func (w *laggingPartitions) fetchesAreEmpty(ctx context.Context) bool {
-	before := w.idleAt
-	w.idleAt = map[*owner]int64{}
-	if w.connector.longFetchWait.Load() || w.connector.isPaused() {
-		return false
-	}
-	var still []*owner
-	var topics []string
+// explainEmptyFetches finds out why no fetch has returned the records of a partition between two
+// checks. The causes are an open transaction, a quota, and tiered storage: before Kafka 3.9, a broker
+// aborts a read from there when the fetch wait expires, and starts over with the next fetch.
+func (w *laggingPartitions) explainEmptyFetches(ctx context.Context) {
+	now := time.Now()
+	w.findStarving(ctx, now)
+	transactions := w.findTransactions(ctx, now)
+	unexplained := false
 	for _, o := range w.all() {
-		at, idle := o.idleAt()
-		if !idle {
+		at, ok := w.starving[o]
+		if !ok {
+			o.setWaiting(o.nextFromKafka(), waiting{})
 			continue
 		}
-		w.idleAt[o] = at
-		if last, known := before[o]; known && last == at {
-			still, topics = append(still, o), including(topics, o.topic)
+		var found waiting
+		t := transactions[o]
+		if t != nil && now.Sub(t.since) >= transactionNotedAfter {
+			found.transaction = t
+			if before, _ := o.waiting(); before.transaction == nil {
+				w.connector.logStall(t.stall(now))
+			}
 		}
+		// The client drops aborted records, so an owner may wait for a transaction below its offset.
+		if lasts(at.withheldSince, now) && t == nil {
+			found.withheldSince, unexplained = at.withheldSince, true
+		}
+		o.setWaiting(at.next, found)
 	}
-	if len(still) == 0 {
-		return false
+	quota := w.quotaStall(w.sorted(), now)
+	if quota.Code != "" && (w.quota.Code == "" || quota.Blocks && !w.quota.Blocks) {
+		w.connector.logStall(quota)
 	}
-	ends, err := w.admin.ListCommittedOffsets(ctx, topics...)
-	return err == nil && slices.ContainsFunc(still, func(o *owner) bool {
-		end, ok := ends.Lookup(o.topic, o.source.Partition)
-		return ok && end.Err == nil && end.Offset > w.idleAt[o]
-	})
+	w.quota = quota
+	if unexplained && quota.Code == "" && w.connector.longFetchWait.CompareAndSwap(false, true) {
+		w.fail(fmt.Errorf("ingest: fetches return no records although some exist, as when a broker reads from tiered storage: "+
+			"raising the fetch wait to %s", remoteWait))
+	}
 }
 
-// idleAt returns the next offset expected from Kafka, and whether the owner is waiting for nothing
-// else.
-func (o *owner) idleAt() (int64, bool) {
+// lasts reports whether an earlier check than the current one found a condition.
+func lasts(since, now time.Time) bool { return !since.IsZero() && since.Before(now) }
+
+// findStarving updates w.starving.
+func (w *laggingPartitions) findStarving(ctx context.Context, now time.Time) {
+	before, found, owners := w.starving, map[*owner]starving{}, map[topicPartition]*owner{}
+	paused := w.connector.isPaused()
+	for _, o := range w.all() {
+		if at, ok := o.starving(); ok && !paused {
+			found[o], owners[topicPartition{o.topic, o.source.Partition}] = at, o
+		}
+	}
+	w.starving = map[*owner]starving{}
+	for o, stable := range w.endOffsets(ctx, owners, readCommitted) {
+		at, last := found[o], before[o]
+		at.stable = stable
+		if stable < at.high {
+			at.stableSince = now
+			if stable == last.stable {
+				at.stableSince = cmp.Or(last.stableSince, now)
+			}
+		}
+		if at.next < stable {
+			at.withheldSince = now
+			if at.next == last.next {
+				at.withheldSince = cmp.Or(last.withheldSince, now)
+			}
+		}
+		w.starving[o] = at
+	}
+}
+
+// findTransactions returns the transactions that were already open at the previous check.
+func (w *laggingPartitions) findTransactions(ctx context.Context, now time.Time) map[*owner]*openTransaction {
+	open := map[*owner]*openTransaction{}
+	for o, at := range w.starving {
+		stillReads := at.next < at.stable && !lasts(at.withheldSince, now)
+		if lasts(at.stableSince, now) && !stillReads {
+			open[o] = &openTransaction{topicPartition: topicPartition{o.topic, o.source.Partition}, offset: at.stable,
+				since: at.stableSince, producer: -1}
+		}
+	}
+	identifyTransactions(ctx, w.admin, slices.Collect(maps.Values(open)))
+	return open
+}
+
+// starving returns the owner's offsets, and whether it is starving.
+func (o *owner) starving() (starving, bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.mu.nextFromKafka, o.mu.state == Running && o.mu.queued == 0 && !o.mu.paused && !o.mu.offsetLookup && !o.mu.draining &&
-		o.mu.reason == ""
+	idle := o.mu.state == Running && o.mu.queued == 0 && !o.mu.paused && !o.mu.offsetLookup && !o.mu.draining && o.mu.reason == ""
+	return starving{next: o.mu.nextFromKafka, high: o.mu.high}, idle && o.mu.high > o.mu.nextFromKafka
 }
 
 // warnOfMissedDeletes warns about partitions that may miss a delete. A compacted topic removes a

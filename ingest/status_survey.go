@@ -7,7 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"regexp"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +15,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kerr"
+	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/internal/wait"
 	"nyala/offsets"
@@ -32,10 +33,14 @@ type Survey struct {
 	Absent  []AbsentTopic
 	Missing []string          // those of Absent that do not exist
 	Unread  []UnreadPartition // sorted by topic and number
+	// Denied has those of Absent that this cluster's Kafka user may not read, and when this node first
+	// found that.
+	Denied map[string]time.Time
 
 	Partitions int // of all its existing topics
 
-	unreadAt time.Time // when Unread was listed; earlier than At during a rebalance
+	groupDenied bool      // the user may not read with the consumer group
+	unreadAt    time.Time // when Unread was listed; earlier than At during a rebalance
 }
 
 // AbsentTopic is a topic that cannot be read, or a pattern that no topic matches.
@@ -78,6 +83,11 @@ type surveyor struct {
 	unread map[topicPartition]*unreadHistory
 }
 
+// newSurveyor returns a surveyor without a session, which can only look up topics and offsets.
+func newSurveyor(o *Options, client *kgo.Client) *surveyor {
+	return &surveyor{session: &session{options: o, client: client}, admin: kadm.NewClient(client)}
+}
+
 // unreadHistory tracks a partition while it is unread.
 type unreadHistory struct {
 	firstSeen time.Time // when it was first seen unread
@@ -105,11 +115,28 @@ func (s *session) survey() {
 		if found.Failed != "" {
 			s.options.Logger.Debug("cannot describe topics and group", "error", found.Failed)
 		}
-		s.connector.survey.Store(found)
+		s.connector.publish(found)
 		if !wait.Sleep(s.pollCtx, s.options.stretched(surveyEvery, surveyEveryMax)) {
 			return
 		}
 	}
+}
+
+// publish makes a survey the current one, and logs the denials that are new.
+func (c *Connector) publish(found *Survey) {
+	last, denied := c.survey.Load(), maps.Clone(found.Denied) // a failed survey shares the map with the last one
+	for topic := range denied {
+		if since, known := last.Denied[topic]; known {
+			denied[topic] = since
+		} else {
+			c.options.Logger.Warn("topic cannot be read", "topic", topic, "reason", topicDenied)
+		}
+	}
+	if found.groupDenied && !last.groupDenied {
+		c.logStall(groupDeniedStall(c.options.Group))
+	}
+	found.Denied = denied
+	c.survey.Store(found)
 }
 
 // awaitTopics gives the client of one of many connectors a moment to resolve its pattern. The survey
@@ -134,8 +161,9 @@ func (v *surveyor) ask(ctx context.Context) *Survey {
 		err = v.listLeftOut(ctx, out)
 	}
 	if err != nil {
-		return &Survey{At: last.At, Absent: last.Absent, Missing: last.Missing, Unread: last.Unread,
-			Partitions: last.Partitions, Failed: err.Error(), unreadAt: last.unreadAt}
+		failed := *last
+		failed.Failed = err.Error()
+		return &failed
 	}
 	defer v.account(ctx, out, topics)
 	var owned sync.WaitGroup // concurrently, so that a hung broker does not use up the time of the others
@@ -143,6 +171,7 @@ func (v *surveyor) ask(ctx context.Context) *Survey {
 	defer owned.Wait()
 	out.Partitions = countPartitions(topics)
 	given, err := v.assignments(ctx)
+	out.groupDenied = errors.Is(err, kerr.GroupAuthorizationFailed)
 	// During a rebalance given is nil, and the previous survey stands.
 	if err == nil && given != nil {
 		v.listUnread(out, topics, given)
@@ -195,79 +224,6 @@ func (v *surveyor) listUnread(out *Survey, topics kadm.TopicDetails, given *assi
 	})
 }
 
-// topics lists the connector's existing topics, and records the missing ones in out.
-func (v *surveyor) topics(ctx context.Context, out *Survey) (kadm.TopicDetails, error) {
-	o := v.options
-	names := o.Topics
-	if o.TopicsRegex != "" {
-		// the client has found none yet, or there are none
-		names = v.client.GetConsumeTopics()
-		if len(names) == 0 {
-			return v.matching(ctx, out)
-		}
-	}
-	found, err := v.admin.ListTopics(ctx, names...)
-	if err != nil {
-		return nil, fmt.Errorf("ingest: topics %s: %w", strings.Join(names, ", "), err)
-	}
-	for _, name := range names {
-		t, ok := found[name]
-		switch {
-		case errors.Is(t.Err, kerr.UnknownTopicOrPartition), !ok && o.TopicsRegex == "":
-			if o.TopicsRegex != "" {
-				break // it was deleted, and the client will notice
-			}
-			out.Absent = append(out.Absent,
-				AbsentTopic{name, "Kafka has no topic of this name: create it, or correct the connector's `topics`"})
-			out.Missing = append(out.Missing, name)
-		case errors.Is(t.Err, kerr.TopicAuthorizationFailed):
-			out.Absent = append(out.Absent, AbsentTopic{name, "this cluster's Kafka user is not authorized: allow Read and Describe on it"})
-		case t.Err != nil:
-			out.Absent = append(out.Absent, AbsentTopic{name, "Kafka reports: " + t.Err.Error()})
-		}
-		if t.Err != nil {
-			delete(found, name)
-		}
-	}
-	return found, nil
-}
-
-// listLeftOut records the topics that Options.Unread reports.
-func (v *surveyor) listLeftOut(ctx context.Context, out *Survey) error {
-	all, err := v.admin.ListTopics(ctx)
-	if err != nil {
-		return fmt.Errorf("ingest: topics: %w", err)
-	}
-	for _, name := range all.Names() {
-		if why := v.options.Unread(name); why != "" {
-			out.Absent = append(out.Absent, AbsentTopic{name, why})
-		}
-	}
-	return nil
-}
-
-// matching lists the topics whose names the connector's pattern matches anywhere.
-func (v *surveyor) matching(ctx context.Context, out *Survey) (kadm.TopicDetails, error) {
-	pattern, err := regexp.Compile(v.options.TopicsRegex)
-	if err != nil {
-		return nil, fmt.Errorf("ingest: topics regex: %w", err)
-	}
-	all, err := v.admin.ListTopics(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("ingest: topics: %w", err)
-	}
-	for name, t := range all {
-		if t.Err != nil || t.IsInternal || !pattern.MatchString(name) {
-			delete(all, name)
-		}
-	}
-	if len(all) == 0 {
-		out.Absent = append(out.Absent, AbsentTopic{v.options.TopicsRegex,
-			"no topic visible to this cluster's Kafka user matches this `topics_regex`: correct it, or create a topic"})
-	}
-	return all, nil
-}
-
 // assignments maps a group's partitions to its members.
 type assignments struct {
 	readers map[topicPartition]reader
@@ -288,34 +244,26 @@ func (r reader) String() string {
 // assignments requests the members of the group. It returns nil during a rebalance.
 func (v *surveyor) assignments(ctx context.Context) (*assignments, error) {
 	name := v.options.Group
-	groups, err := v.admin.DescribeGroups(ctx, name)
-	if err == nil {
-		err = groups.Error()
+	group := describeMembers(ctx, v.admin, name)[name]
+	if group.Err == nil && lacksRead(group.AuthorizedOperations) {
+		group.Err = kerr.GroupAuthorizationFailed
 	}
-	out := &assignments{map[topicPartition]reader{}, true}
-	switch {
-	case errors.Is(err, kerr.GroupIDNotFound):
-		return out, nil
-	case err != nil:
-		return nil, fmt.Errorf("ingest: group %s: %w", name, err)
+	if group.Err != nil {
+		return nil, fmt.Errorf("ingest: group %s: %w", name, group.Err)
 	}
-	group := groups[name]
-	v.checkOtherClusters(&group)
+	v.checkOtherClusters(&group.DescribedGroup)
 	if len(group.Members) > 0 && group.State != "Stable" {
 		return nil, nil
 	}
+	out := &assignments{map[topicPartition]reader{}, true}
 	self, _ := v.client.GroupMetadata()
 	for _, m := range group.Members {
 		if m.ClientID < v.options.Kafka.ClientID && slices.Contains(v.options.members(), m.ClientID) {
 			out.counts = false
 		}
-		given, ok := m.Assigned.AsConsumer()
-		if !ok {
-			continue
-		}
-		for _, t := range given.Topics {
-			for _, p := range t.Partitions {
-				out.readers[topicPartition{t.Topic, p}] = reader{m.ClientID, m.ClientHost, m.MemberID == self}
+		for topic, partitions := range group.assigned[m.MemberID] {
+			for p := range partitions {
+				out.readers[topicPartition{topic, p}] = reader{m.ClientID, m.ClientHost, m.MemberID == self}
 			}
 		}
 	}

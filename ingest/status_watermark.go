@@ -126,27 +126,42 @@ func (v *surveyor) measureOwned(ctx context.Context, topics kadm.TopicDetails) {
 			owners[topicPartition{o.topic, o.source.Partition}] = o
 		}
 	}
-	if len(owners) == 0 {
-		return
-	}
 	requested := time.Now()
-	for _, shard := range v.client.RequestSharded(ctx, endOffsetsRequest(owners)) {
+	for o, end := range v.endOffsets(ctx, owners, readUncommitted) {
+		o.setEnd(end, requested)
+	}
+	v.dateOwned(ctx, owners, topics)
+}
+
+// The isolation levels of a request. With readCommitted, a log ends at its last stable offset.
+const (
+	readUncommitted int8 = 0
+	readCommitted   int8 = 1
+)
+
+// endOffsets returns the end offsets of those owners whose leaders report one.
+func (s *session) endOffsets(ctx context.Context, owners map[topicPartition]*owner, isolation int8) map[*owner]int64 {
+	if len(owners) == 0 {
+		return nil
+	}
+	ends := map[*owner]int64{}
+	for _, shard := range s.client.RequestSharded(ctx, endOffsetsRequest(owners, isolation)) {
 		if shard.Err != nil {
-			v.options.Logger.Debug("cannot list end offsets", "broker", shard.Meta.NodeID, "error", shard.Err)
+			s.options.Logger.Debug("cannot list end offsets", "broker", shard.Meta.NodeID, "error", shard.Err)
 			continue
 		}
 		for _, t := range shard.Resp.(*kmsg.ListOffsetsResponse).Topics {
 			for _, p := range t.Partitions {
 				if o := owners[topicPartition{t.Topic, p.Partition}]; o != nil && p.ErrorCode == 0 {
-					o.setEnd(p.Offset, requested)
+					ends[o] = p.Offset
 				}
 			}
 		}
 	}
-	v.dateOwned(ctx, owners, topics)
+	return ends
 }
 
-func endOffsetsRequest(owners map[topicPartition]*owner) *kmsg.ListOffsetsRequest {
+func endOffsetsRequest(owners map[topicPartition]*owner, isolation int8) *kmsg.ListOffsetsRequest {
 	byTopic := map[string][]kmsg.ListOffsetsRequestTopicPartition{}
 	for at := range owners {
 		p := kmsg.NewListOffsetsRequestTopicPartition()
@@ -154,6 +169,7 @@ func endOffsetsRequest(owners map[topicPartition]*owner) *kmsg.ListOffsetsReques
 		byTopic[at.topic] = append(byTopic[at.topic], p)
 	}
 	req := kmsg.NewPtrListOffsetsRequest()
+	req.IsolationLevel = isolation
 	for topic, partitions := range byTopic {
 		req.Topics = append(req.Topics, kmsg.ListOffsetsRequestTopic{Topic: topic, Partitions: partitions})
 	}

@@ -267,7 +267,7 @@ type Partition struct {
 	LagUnknown bool    `json:"lag_unknown,omitempty"` // see Connector
 	Reader     string  `json:"reader,omitempty"`      // a consumer outside this cluster to which the partition is assigned
 	// Code classifies Reason: bad_record, schema_registry, log_diverged, topic_copied, paused_disk,
-	// paused_memory, paused_log or none.
+	// paused_memory, paused_log, topic_denied, quota, open_transaction, other_consumer or none.
 	Code      string `json:"code,omitempty"`
 	BadOffset int64  `json:"bad_offset,omitempty"` // for bad_record
 }
@@ -311,6 +311,17 @@ type NodeConnector struct {
 	Filled     Filled            `json:"filled,omitzero"`
 
 	PartitionCount int `json:"partition_count,omitempty"` // of all its topics, whoever reads them
+
+	Denied []string `json:"denied,omitempty"` // those of Absent that the Kafka user may not read
+	Stalls []Stall  `json:"stalls,omitempty"`
+}
+
+// Stall is a cause in Kafka that holds back the records of a connector.
+type Stall struct {
+	Code   string `json:"code"` // quota, open_transaction or group_denied
+	Text   string `json:"text"`
+	Remedy string `json:"remedy"`
+	Blocks bool   `json:"blocks,omitempty"` // it needs an operator; otherwise it only delays records
 }
 
 // Recent summarizes the records that a node read in the last few minutes.

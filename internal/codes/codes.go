@@ -44,6 +44,15 @@ const (
 	PausedLog      = "paused_log" // its memory holds records that wait for their tablets
 )
 
+// The codes of why Kafka holds records back. Partitions and problems have them, except as noted.
+const (
+	TopicDenied     = "topic_denied"
+	GroupDenied     = "group_denied" // only problems
+	Quota           = "quota"
+	OpenTransaction = "open_transaction"
+	OtherConsumer   = "other_consumer" // only partitions; the problem has UnreadPartition
+)
+
 // The codes of problems in the status.
 const (
 	CatalogQuorum    = "catalog_quorum"

@@ -152,6 +152,9 @@ test("a connector's headline names what it waits for", () => {
   assert.match(say({}, { problems: [{ code: "unreadable_topic", text: "no access" }] }), /for Kafka \| No access/);
   const diverged = { code: "log_diverged", text: "it has stopped", remedy: "run nyala connector seek" };
   assert.match(say({ state: "failed" }, { problems: [diverged] }), /do not fit Kafka \| It has stopped. Run nyala connector seek/);
+  assert.match(say({}, { problems: [{ code: "topic_denied", text: "no access" }] }), /for Kafka \| No access/);
+  const quota = { code: "quota", severity: "ok", text: "a quota", remedy: "raise it" };
+  assert.match(say({}, { problems: [quota] }), /^warn .* holds its records back \| A quota; raise it/);
   assert.match(say({ state: "failed" }, { problems: [{ code: "stopped_partition", remedy: "skip it" }] }), /stopped .* Skip it/);
   const outage = { cause: "kafka", text: "node n1: Kafka has not responded for 1m0s: EOF" };
   assert.match(say({}, { lag_unknown: true }, [outage]), /^bad \| It is waiting for Kafka \|/);

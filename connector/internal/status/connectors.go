@@ -14,6 +14,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/read"
 	"nyala/ingest"
+	"nyala/internal/codes"
 	"nyala/internal/kafkaname"
 	"nyala/offsets"
 )
@@ -51,7 +52,7 @@ func (n *Local) describeConnector(name string, s ingest.ConnectorStatus) api.Nod
 	for _, p := range s.Survey.Unread {
 		out := unreadPartition(p.Topic, read.TopicID(p.TopicID), p.Partition, p.Next, p.End)
 		if p.Reader != "" {
-			out.Reader, out.Reason = p.Reader, "read by "+p.Reader
+			out.Reader, out.Code, out.Reason = p.Reader, codes.OtherConsumer, "read by "+p.Reader
 		}
 		if s.State == ingest.Suspended {
 			out.State, out.Reason, out.Held = api.ConnectorSuspended, p.Expiry, p.Expired
@@ -62,7 +63,10 @@ func (n *Local) describeConnector(name string, s ingest.ConnectorStatus) api.Nod
 		}
 		feed.Unread = append(feed.Unread, out)
 	}
-	feed.Missing = s.Survey.Missing
+	for _, stall := range s.Stalls {
+		feed.Stalls = append(feed.Stalls, api.Stall(stall))
+	}
+	feed.Missing, feed.Denied = s.Survey.Missing, slices.Sorted(maps.Keys(s.Survey.Denied))
 	for _, t := range s.Survey.Absent {
 		if feed.Absent == nil {
 			feed.Absent = map[string]string{}
@@ -147,6 +151,7 @@ func (s *clusterStatus) reportConnector(m *mergedConnector, pattern string) {
 	if m.recent.Refused > 0 && !m.rejectsMany() {
 		findings = append(findings, m.rejectedFinding(api.SeverityOK))
 	}
+	findings = append(findings, m.stallFindings(false)...)
 	for _, f := range findings {
 		f.of, f.kafka = ofConnector(m.Name), m.Kafka
 		s.report(f)
@@ -176,6 +181,8 @@ type mergedConnector struct {
 	group  string
 	unread []api.Partition // as reported by the surveys
 	absent map[string]string
+	denied []string // those of absent that the Kafka user may not read
+	stalls []api.Stall
 	hidden bool // an absent topic may exist, and have records
 	silent []string
 	count  int     // the partitions that Kafka has listed
@@ -188,6 +195,12 @@ func (m *mergedConnector) add(node string, f api.NodeConnector) {
 	m.Partitions = append(m.Partitions, f.Partitions...)
 	m.unread = append(m.unread, f.Unread...)
 	maps.Copy(m.absent, f.Absent)
+	m.denied = append(m.denied, f.Denied...)
+	for _, stall := range f.Stalls {
+		if !slices.Contains(m.stalls, stall) {
+			m.stalls = append(m.stalls, stall)
+		}
+	}
 	m.hidden = m.hidden || len(f.Absent) > len(f.Missing)
 	m.count = max(m.count, f.PartitionCount)
 	if f.Silent != "" {

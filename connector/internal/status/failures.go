@@ -206,7 +206,7 @@ func causeOfWork(node, kind, reason string) (_ cause, because []cause) {
 	case ingest.WorkConnect:
 		return cause{causeKafka, kind}, []cause{{causeKafka, unresponsive}}
 	case ingest.WorkFetch, ingest.WorkCommit, ingest.WorkDeadLetter:
-		return cause{causeWork, kind}, anyOf(causeKafkaLogin, causeKafka, causeTopic)
+		return cause{causeWork, kind}, anyOf(causeKafkaLogin, causeKafka, causeTopic, causeGroup)
 	default:
 		return cause{causeWork, kind}, anyOf(causeNoQuorum, causeDiskFull, causeLink)
 	}
@@ -252,6 +252,7 @@ func (n *Local) ActiveFailures() (all []string) {
 		add(c.Unresponsive, "%s does not respond", kafkaname.Noun(c.Kafka))
 		add(c.State == ingest.Failed, "connector %s has failed", name)
 		add(len(c.Survey.Absent) > 0, "connector %s cannot read a topic", name)
+		add(slices.ContainsFunc(c.Stalls, func(s ingest.Stall) bool { return s.Blocks }), "Kafka holds back connector %s", name)
 		add(slices.ContainsFunc(c.Partitions, func(p ingest.PartitionStatus) bool { return p.Held }), "connector %s is blocked", name)
 	}
 	for _, e := range n.Scheduler.Status() {

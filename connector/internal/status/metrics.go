@@ -271,6 +271,9 @@ func (c *collector) collectConnectors(ch chan<- prometheus.Metric, gauge func(*p
 		if s.LagUnknown && len(s.Partitions)+len(s.Survey.Unread) == 0 { // Kafka may never have responded
 			gauge(descLagSeconds, s.LagSeconds, name, "", "")
 		}
+		for topic, since := range s.Survey.Denied { // Kafka may not even list its partitions
+			gauge(descLagSeconds, max(time.Since(since).Seconds(), 1), name, topic, "")
+		}
 		collectLag(&s, func(topic string, partition int32, records, seconds float64) {
 			if records >= 0 {
 				gauge(descLag, records, name, topic, partitionLabel(partition))

@@ -31,6 +31,9 @@ const (
 	causeOtherKafka   = "other_kafka"
 	causeLogDiverged  = "log_diverged"
 	causeTopic        = "topic"
+	causeGroup        = "group"
+	causeQuota        = "quota"
+	causeTransaction  = "open_transaction"
 	causeSource       = "source"
 	causeRegistry     = "schema_registry"
 	causeBadRecord    = "bad_record"
@@ -53,6 +56,8 @@ var runbooks = map[string]string{
 	causeSource:      "docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow",
 	causeOtherKafka:  "docs/operate/kafka-failover.md#move-to-a-mirror",
 	causeLogDiverged: "docs/operate/kafka-failover.md#when-kafka-loses-records",
+	causeQuota:       "docs/operate/troubleshooting.md#a-quota",
+	causeTransaction: "docs/operate/troubleshooting.md#an-open-transaction",
 	causeRacks:       "docs/operate/cluster.md#survive-a-lost-zone",
 }
 
@@ -85,7 +90,7 @@ type finding struct {
 }
 
 // kafkaCauses are the kinds of causes that exist once for each Kafka cluster.
-var kafkaCauses = []string{causeKafka, causeKafkaLogin, causeTopic, causeRegistry, causeConnector, causeWork}
+var kafkaCauses = []string{causeKafka, causeKafkaLogin, causeTopic, causeGroup, causeRegistry, causeConnector, causeWork}
 
 // scopedCause keeps the causes of different Kafka clusters apart, so that an outage of one never
 // explains, and thereby hides, a problem with another.

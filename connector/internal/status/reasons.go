@@ -3,6 +3,7 @@ package status
 // Status reasons and notes for a connector, one sentence each.
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"regexp"
@@ -35,15 +36,20 @@ func (m *mergedConnector) findings() (list []finding) {
 		list = append(list, finding{cause: c, because: because, remedy: remedy, text: "connector " + m.Name + fmt.Sprintf(format, args...)})
 	}
 	outside := anyOf(causeNotCreated, causeNoQuorum, causeKafkaLogin, causeKafka, causeNodeDown, causeNodeStarting, causeLink)
-	outside = append(outside, cause{causeOtherKafka, m.Name})
+	outside = append(outside, cause{causeOtherKafka, m.Name}, cause{causeGroup, m.Name})
 	for _, silent := range m.silent {
 		list = append(list, finding{cause: cause{causeKafka, unresponsive}, text: silent, because: anyOf(causeKafkaLogin),
 			remedy: "ingestion is stalled, or its lag is unknown: check the brokers and the network"})
 	}
 	for _, topic := range slices.Sorted(maps.Keys(m.absent)) {
-		list = append(list, finding{cause: cause{causeTopic, topic}, code: codes.UnreadableTopic,
-			text: fmt.Sprintf("connector %s: topic %s cannot be read: %s", m.Name, topic, m.absent[topic])})
+		f := finding{cause: cause{causeTopic, topic}, code: codes.UnreadableTopic,
+			text: fmt.Sprintf("connector %s: topic %s cannot be read: %s", m.Name, topic, m.absent[topic])}
+		if slices.Contains(m.denied, topic) {
+			f.code = codes.TopicDenied
+		}
+		list = append(list, f)
 	}
+	list = append(list, m.stallFindings(true)...)
 	if m.State == api.ConnectorStarting && m.Reason == "" {
 		m.Reason = "the consumer group has not assigned it any partitions yet"
 	}
@@ -63,6 +69,25 @@ func (m *mergedConnector) findings() (list []finding) {
 	}
 	if len(list) == 0 && m.LagUnknown && (len(m.Partitions) < m.count || m.LagSeconds >= ingest.SilentAfter.Seconds()) {
 		add(cause{causeConnector, "lag"}, outside, "if this persists, run nyala connector restart "+m.Name, ": its lag is unknown")
+	}
+	return list
+}
+
+// stallCauses has the kind of cause for each code of an api.Stall.
+var stallCauses = map[string]string{codes.Quota: causeQuota, codes.OpenTransaction: causeTransaction, codes.GroupDenied: causeGroup}
+
+// stallFindings returns either the stalls that block records, or those that only delay them, as notes.
+func (m *mergedConnector) stallFindings(blocks bool) (list []finding) {
+	for _, s := range m.stalls {
+		if s.Blocks != blocks {
+			continue
+		}
+		f := finding{cause: cause{cmp.Or(stallCauses[s.Code], causeConnector), m.Name}, code: s.Code, remedy: s.Remedy,
+			text: fmt.Sprintf("connector %s: %s", m.Name, s.Text)}
+		if !blocks {
+			f.severity = api.SeverityOK
+		}
+		list = append(list, f)
 	}
 	return list
 }
@@ -140,8 +165,9 @@ func (m *mergedConnector) unreadFindings(because []cause) (list []finding) {
 			what, verb = "partitions ", "are"
 		}
 		what = fmt.Sprintf("connector %s: %s%s of %s %s", m.Name, what, shorten(shares[k]), k.topic, verb)
-		f := finding{cause: cause{causeConnector, "read by " + k.reader}, code: codes.UnreadPartition, because: because,
-			text: what + " currently read by no node: the consumer group should assign one within a minute"}
+		f := finding{cause: cause{causeConnector, "read by " + k.reader}, code: codes.UnreadPartition,
+			because: append(slices.Clone(because), cause{causeTopic, k.topic}),
+			text:    what + " currently read by no node: the consumer group should assign one within a minute"}
 		if k.reader != "" {
 			f.because, f.text = nil, fmt.Sprintf("%s read by another consumer of its group %s, %s, so those rows do not reach the table: "+
 				"stop that consumer, or move it to its own group", what, m.group, k.reader)

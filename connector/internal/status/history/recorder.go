@@ -152,7 +152,7 @@ func (m meter) next(s *ingest.ConnectorStatus, now time.Time) (api.ConnectorSamp
 	elapsed := now.Sub(m.at).Seconds()
 	out := api.ConnectorSample{
 		Consumed: float64(after.records-m.records) / elapsed, DeadLetters: float64(after.letters-m.letters) / elapsed,
-		Partitions: s.Survey.Partitions, LagUnknown: s.Unresponsive || s.Survey.At.IsZero(),
+		Partitions: s.Survey.Partitions, LagUnknown: s.Unresponsive || s.Survey.At.IsZero() || len(s.Survey.Denied) > 0,
 	}
 	add := func(source offsets.Source, end logEnd, lag int64, unknown bool) {
 		if _, counted := after.ends[source]; counted {

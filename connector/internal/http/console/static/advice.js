@@ -85,7 +85,8 @@ export function diagnose(k, problems, rates) {
   const own = (/** @type {string} */ code) => k.problems?.find((p) => p.code === code);
   const ofItsKafka = problems.filter((p) => p.kafka === k.kafka);
   const outage = k.lag_unknown && ofItsKafka.find((p) => p.cause === "kafka" || p.cause === "kafka_login");
-  const kafka = outage ? outage.text : own("unreadable_topic")?.text;
+  const kafka = outage ? outage.text : (own("unreadable_topic") ?? own("topic_denied"))?.text;
+  const stall = own("group_denied") ?? own("quota") ?? own("open_transaction");
   const [blocked, unassigned] = [partitions.filter(isBlocked), partitions.filter((p) => p.state === "unassigned")];
   const [disk, memory] = [waiting("paused_disk"), waiting("paused_memory", "paused_log")];
   const [why, quorum] = [capital(k.reason ?? ""), lostQuorum(problems)];
@@ -103,6 +104,7 @@ export function diagnose(k, problems, rates) {
   if (k.state === "suspended" || k.state === "stopped") return ["warn", "It is paused", `${why}. It reads nothing until it is resumed.`];
   if (quorum) return ["bad", "The cluster has no quorum", capital(quorum.remedy ?? "")];
   if (kafka) return ["bad", "It is waiting for Kafka", capital(kafka)];
+  if (stall) return [stall.severity === "ok" ? "warn" : "bad", "Kafka holds its records back", `${capital(stall.text)}; ${stall.remedy}.`];
   if (k.state === "starting" || k.state === "unassigned") return ["warn", "It is not reading yet", why];
   if (disk.length) return ["bad", "It is waiting for disk space", `Node ${disk[0].node}, ${disk[0].reason}`];
   if (unassigned.length) {
