@@ -275,6 +275,11 @@ func (s *session) noteRewritten(o *owner, epoch int32, next int64) {
 // before the position, or -1. If epochs do not show it, it is estimated from timestamps.
 func (r *logReader) locate(ctx context.Context, topic string, at Checkpoint, epoch int32) (Divergence, error) {
 	d := Divergence{Source: at.Source, Topic: topic}
+	// The known epoch may have begun above the position. No record of a newer one was read, so the first
+	// of those in the log still shows the divergence.
+	if epoch < 0 && at.Mark.Epoch.Known && !at.Mark.Tail.Empty() {
+		epoch = at.Mark.Epoch.Number
+	}
 	if end, ok := r.divergenceOf(ctx, topic, at.Source.Partition, at.Mark.Epoch, epoch); ok && end < at.Next {
 		// A broker that was restored from a snapshot may have continued the same epoch, and then
 		// reports the end of its log.

@@ -84,6 +84,24 @@ func TestLogThatDivergesAboveTheCheckpointStops(t *testing.T) {
 	})
 }
 
+// The catalog then has only an epoch that began above the checkpoint, not that of the checkpoint.
+func TestDivergenceBelowANewEpochIsExact(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		lose := c.home.SaveLog("app", 0)
+		count(c.home.OtherKafka, "app", 0, 10)
+		c.wantTotal(80)
+		c.Stop("n1")
+		c.home.ShufflePartitionLeaders()
+		count(c.home.OtherKafka, "app", 0, 10)
+		c.crashBeforeCheckpoint(func() { c.Start("n1") })
+		lose(true)
+		count(c.home.OtherKafka, "app", 0, 15)
+		c.Start("n1")
+		c.wantContinued(90, true)
+	})
+}
+
 func TestCleanElectionAboveTheCheckpointContinues(t *testing.T) {
 	withCounting(t, 1, func(c *counting) {
 		c.countSome()
