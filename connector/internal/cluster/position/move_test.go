@@ -83,6 +83,29 @@ func TestFailbackToTheSameTopic(t *testing.T) {
 	})
 }
 
+func TestFailbackToAnEstimateLeavesNoGap(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		home, away := c.home.OtherKafka, c.startAway("app")
+		mirror(home, "app", away, "app", 0)
+		c.switchTo(away)
+		c.continueAt(toMirror)
+		count(away, "app", 0, 4)
+		count(away, "app", 0, 2) // never mirrored
+		c.wantTotal(76)
+		home.Append("app", away.Records("app", 0, 50, 54))
+		count(home, "app", 0, 3)
+		c.switchTo(home)
+		c.SetDesired(catalog.Paused)
+		why := c.wantNoSeek(toMirror, "mirror_not_found", "--to app:0:54")
+		if plan := c.continueAt(c.advised(why)); plan.Skipped != 0 {
+			c.T.Errorf("got the plan %+v, want nothing skipped", plan)
+		}
+		c.wantTotal(79)
+		c.wantNoLoss()
+	})
+}
+
 func TestMirrorThatIsInDoubtChangesNothing(t *testing.T) {
 	withCounting(t, 1, func(c *counting) {
 		c.countSome()

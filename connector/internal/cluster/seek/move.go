@@ -184,6 +184,9 @@ func (m *mirror) complete(ctx context.Context, c *catalog.Seek, t targets) error
 			c.Copies = append(c.Copies, found)
 		} else if lacks := m.doubts[partition{to.Name, to.Partition}].lacks; !lacks.Empty() && t.toMirror() {
 			c.Lagging = append(c.Lagging, catalog.Copy{Position: to.Position, Tail: lacks})
+			if estimated, ok := m.estimateOfFailback(to); ok && t.force {
+				c.Copies = append(c.Copies, estimated)
+			}
 		}
 	}
 	c.Order = m.order(c.To)
@@ -209,6 +212,15 @@ func (m *mirror) complete(ctx context.Context, c *catalog.Seek, t targets) error
 	}
 	m.warnings = append(m.warnings, what+": some of them are stored twice")
 	return nil
+}
+
+// estimateOfFailback returns the position in a topic that the connector returns to, if the mirror back to
+// it lagged. The records between its old checkpoint and the estimate were read from the copy, so a move
+// past them leaves no gap.
+func (m *mirror) estimateOfFailback(to catalog.Move) (_ catalog.Copy, ok bool) {
+	own, returns := m.catalog.Checkpoint(to.Source(m.connector.Name))
+	to.Next = min(to.Next, m.doubts[partition{to.Name, to.Partition}].estimate)
+	return catalog.Copy{Position: to.Position}, returns && m.connector.Topic(to.Topic).Moved && own < to.Next
 }
 
 // order lets the copies go first. The other topics have what was produced after the failover: those that
