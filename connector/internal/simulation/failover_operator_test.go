@@ -121,8 +121,9 @@ func (s *simulation) seekClicks(id, name string, req api.SeekRequest) error {
 	if err != nil || !plan.Recovers { // the status was out of date
 		return err
 	}
+	mayEstimate := slices.Contains(s.Events(), "recovered") // a recovery forgets the leader epochs
 	for _, to := range req.Partitions {
-		if !f.moving && (req.Force || to.To != f.divergences[to.Partition]) {
+		if !f.moving && (req.Force && !mayEstimate || to.To != f.divergences[to.Partition]) {
 			s.T.Fatalf("the status of %s advises %s, but the logs diverge at %v", name, clustertest.JSON(req), f.divergences)
 		}
 	}
