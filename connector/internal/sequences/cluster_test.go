@@ -35,7 +35,11 @@ cluster:
   nodes:
 %s
 kafka: {brokers: [%s]}
-kafka_clusters: {same: {brokers: [%[3]s]}, west: {brokers: ["127.0.0.1:9192"]}}
+kafka_clusters:
+  same: {brokers: [%[3]s]}
+  west: {brokers: ["127.0.0.1:9192"]}
+  home: {brokers: ["127.0.0.1:9292"]}
+  away: {brokers: ["127.0.0.1:9392"]}
 `
 
 // cluster runs the steps. It panics with a failure, because one of testing.T would prevent shrinking.
@@ -50,6 +54,11 @@ type cluster struct {
 	created  bool                    // the table db_made must have its rows
 
 	machines []configs.ClusterNode // the last is a spare
+
+	// Of a sequence with failovers.
+	sites    map[string]*clustertest.DurableKafka
+	site     *clustertest.DurableKafka // that the connector app reads
+	mirrored map[string]int64          // by topic, the offset below which the other site has its records
 }
 
 type failure struct{ error }
@@ -66,6 +75,9 @@ func play(t *testing.T, s *sequence, jobs *sync.Map) (err error) {
 		kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(1, "app", "old", "second", "letters"))}
 	if s.on["kafka"] {
 		c.west = c.StartKafka("west", 9192, kfake.SeedTopics(1, "second"))
+	}
+	if s.site != "" {
+		c.startSites()
 	}
 	c.machines = c.Config.Cluster.Nodes
 	c.useMachines(s.nodes)

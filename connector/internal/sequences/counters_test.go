@@ -265,7 +265,7 @@ func (s *sequence) prepareRebuild() {
 func (c *cluster) finishOldTopic() {
 	c.apply()
 	c.await("the checkpoint has passed the record", func() bool {
-		next, _ := c.Nodes["n1"].Catalog.Checkpoint(offsets.Source{Connector: "app", Topic: c.Broker.TopicInfo("old").TopicID})
+		next, _ := c.Nodes["n1"].Catalog.Checkpoint(offsets.Source{Connector: "app", Topic: c.topicID("old")})
 		return next > 0
 	})
 }

@@ -58,8 +58,9 @@ type definition struct {
 	keyLayout      *keyLayout // of HBase's row keys
 	write, unknown string
 	edition        int
-	zone           bool // times without one are at +02:00
-	lostTopic      bool // the connector no longer reads the topic old
+	zone           bool   // times without one are at +02:00
+	lostTopic      bool   // the connector no longer reads the topic old
+	site           string // the connector's Kafka cluster, if that has failovers
 
 	// on has the settings that are either set or not, and never change.
 	on map[string]bool
@@ -292,7 +293,7 @@ func (d *definition) columnSection(c column) object {
 func (d *definition) connectorSection() object {
 	k := object{"name": "app", "table": d.table, "edition": d.edition, "write": d.write, "on_unknown_field": d.unknown}
 	maps.Copy(k, d.formatSettings)
-	topics := []string{"app", "old"}
+	topics := sourceTopics
 	if d.lostTopic {
 		topics = topics[:1]
 	}
@@ -314,6 +315,9 @@ func (d *definition) connectorSection() object {
 		if d.on[name] {
 			maps.Copy(k, settings)
 		}
+	}
+	if d.site != "" {
+		k["kafka"] = d.site
 	}
 	if d.on["dead_letter_topic"] && !d.on["on_bad_record"] {
 		k["dead_letter_topic"] = "letters"

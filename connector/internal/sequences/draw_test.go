@@ -34,10 +34,13 @@ type sequence struct {
 	records, seconds []write // of the two connectors, since the backup
 }
 
-func drawSequence(t *rapid.T, counts bool) *sequence {
+func drawSequence(t *rapid.T, counts, failsOver bool) *sequence {
 	s := &sequence{model: &model{definition: drawDefinition(t), keys: map[int]*entry{}}, newest: 10, offered: map[int][]leaves{}}
 	if counts {
 		s.drawCounters(t)
+	}
+	if failsOver {
+		s.site = "home"
 	}
 	if s.on["start_from"] {
 		s.step("start after a record", (*cluster).start, catalog.JobGaps)
@@ -55,6 +58,9 @@ func drawSequence(t *rapid.T, counts bool) *sequence {
 			"a counter": s.increment, "an increment": s.increment, "a conditional write": s.putIf,
 			"other rule": s.changeRule, "verify": s.verify,
 		})
+	}
+	if failsOver {
+		maps.Copy(actions, map[string]func(*rapid.T){"a move to a mirror": s.moveToMirror, "a truncated log": s.truncateLog})
 	}
 	t.Repeat(actions)
 	return s
@@ -167,12 +173,17 @@ func (s *sequence) valuesOf(path string) []any {
 	return append(values, nil)
 }
 
-func (s *sequence) sendRecords(t *rapid.T) {
-	var records []write
+// drawRecords draws some records, and applies them to the model.
+func (s *sequence) drawRecords(t *rapid.T) (records []write) {
 	for range pick(t, "records", 1, 8, 4, 12) {
 		records = append(records, s.drawRecord(t))
 		s.consume(records[len(records)-1])
 	}
+	return records
+}
+
+func (s *sequence) sendRecords(t *rapid.T) {
+	records := s.drawRecords(t)
 	s.records = append(s.records, records...)
 	s.step(fmt.Sprint("records ", records), func(c *cluster) {
 		c.produce("app", records...)

@@ -17,16 +17,19 @@ import (
 
 var (
 	count      = flag.Int("sequences", 0, "the number of sequences that TestSequences draws")
-	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66,156,10424,10473", "the seeds of TestFixedSequences, such as 3,7-9")
+	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66,156,10424,10473,20139", "the seeds of TestFixedSequences, such as 3,7-9")
 )
 
-var sequences = rapid.Custom(func(t *rapid.T) *sequence { return drawSequence(t, chance(t, 2, "counts")) })
+var sequences = rapid.Custom(func(t *rapid.T) *sequence {
+	return drawSequence(t, chance(t, 2, "counts"), chance(t, 3, "fails over"))
+})
 
-// countingFrom is the first fixed seed that draws merge rules and conditional writes.
-const countingFrom = 10_000
+// The fixed seeds from countingFrom on draw merge rules and conditional writes. Those from failingFrom on
+// also draw moves to a mirror and truncated logs.
+const countingFrom, failingFrom = 10_000, 20_000
 
 func example(seed int) *sequence {
-	return rapid.Custom(func(t *rapid.T) *sequence { return drawSequence(t, seed >= countingFrom) }).Example(seed)
+	return rapid.Custom(func(t *rapid.T) *sequence { return drawSequence(t, seed >= countingFrom, seed >= failingFrom) }).Example(seed)
 }
 
 // After each step of any sequence, every row on every replica equals the model.
@@ -58,7 +61,8 @@ func TestSequences(t *testing.T) {
 
 // The default seeds have a hashed load, a put over a rescued value, a rebuild that must not move one, a
 // purge among similar values, given cell versions, and the rebuild of a cell that was dropped and added.
-// The last two have overflows, their replays, conditional writes and verifications.
+// The next two have overflows, their replays, conditional writes and verifications. The last has a sum,
+// two truncated logs, a move to a mirror and a failback.
 func TestFixedSequences(t *testing.T) {
 	for seeds := range strings.SplitSeq(*fixedSeeds, ",") {
 		var first, last int

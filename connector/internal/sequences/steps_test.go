@@ -84,14 +84,31 @@ func (c *cluster) drop(table string) {
 
 func (c *cluster) send(topic string, key, value []byte) {
 	producer := c.producer
-	if c.isInWest(topic) {
-		producer = c.west.Client()
+	if other := c.otherKafkaOf(topic); other != nil {
+		producer = other.Client()
+		defer producer.Close()
 	}
 	check(producer.ProduceSync(c.T.Context(), &kgo.Record{Topic: topic, Key: key, Value: value}).FirstErr())
 	c.ends[topic]++
 }
 
-func (c *cluster) isInWest(topic string) bool { return c.west != nil && topic == "second" }
+// otherKafkaOf returns nil for a topic of the default Kafka cluster.
+func (c *cluster) otherKafkaOf(topic string) *clustertest.OtherKafka {
+	switch {
+	case topic == "second":
+		return c.west
+	case c.site != nil:
+		return c.site.OtherKafka
+	}
+	return nil
+}
+
+func (c *cluster) topicID(topic string) offsets.TopicID {
+	if other := c.otherKafkaOf(topic); other != nil {
+		return other.TopicInfo(topic).TopicID
+	}
+	return c.Broker.TopicInfo(topic).TopicID
+}
 
 func (c *cluster) produce(topic string, records ...write) {
 	for _, w := range records {
@@ -102,11 +119,7 @@ func (c *cluster) produce(topic string, records ...write) {
 
 // drain waits until a connector has read the topic of its name.
 func (c *cluster) drain(name string) {
-	broker := c.Broker
-	if c.isInWest(name) {
-		broker = c.west.Cluster
-	}
-	source := offsets.Source{Connector: name, Topic: broker.TopicInfo(name).TopicID}
+	source := offsets.Source{Connector: name, Topic: c.topicID(name)}
 	c.await("connector "+name+" has read its topic", func() bool {
 		next, _ := c.Nodes["n1"].Catalog.Checkpoint(source)
 		return next == c.ends[name]
@@ -219,9 +232,13 @@ func (c *cluster) pauseWithoutTopic(record write) {
 		c.Wires[id].Set(false)
 	}
 	c.awaitDefinition()
+	c.pause()
+	c.resume("app")
+}
+
+func (c *cluster) pause() {
 	c.call(http.MethodPost, "connectors/app/pause", "", nil)
 	c.await("the pause is complete", func() bool { _, complete := c.Nodes["n1"].Catalog.Cut("app"); return complete })
-	c.resume("app")
 }
 
 // export runs the scheduled export, and compares it with the table.
