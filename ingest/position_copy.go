@@ -34,6 +34,8 @@ type Match struct {
 	// Since is an estimate for a log that lacks the stored records. It is the offset that best separates
 	// the records that are as old as those from the newer ones, so a stray timestamp does not move it.
 	Since int64
+	// Surplus is the result of Logs.Surplus for the match. Find leaves it 0.
+	Surplus int64
 }
 
 // Find searches a partition for the records of a tail. An empty one has only a time, which gives an
@@ -88,6 +90,31 @@ func (r *logReader) find(ctx context.Context, p Log, tail offsets.Tail) (Match, 
 	})
 	match.Found = search.Found()
 	return match, err
+}
+
+// Surplus returns by how many records a partition exceeds a tail's window before an offset. It counts equal
+// records once, so that a mirror which has repeated some does not seem to have foreign ones. It is safe for
+// concurrent use.
+func (l *Logs) Surplus(ctx context.Context, p Log, tail offsets.Tail, next int64) (int64, error) {
+	window := tail.Windows[0]
+	if window.Records == 0 {
+		return 0, nil
+	}
+	from, err := l.reader.firstSince(ctx, p.Topic, p.Source.Partition, window.From)
+	if err != nil || from < 0 {
+		return 0, err
+	}
+	p.First, p.Next = from, next
+	distinct := map[uint64]bool{}
+	err = l.reader.read(ctx, p, func(records []*kgo.Record) bool {
+		for _, record := range records {
+			if at := record.Timestamp.UnixMilli(); !record.Attrs.IsControl() && at >= window.From && at <= tail.Latest {
+				distinct[fingerprint(record).Hash] = true
+			}
+		}
+		return int64(len(distinct)) <= window.Records+searchBeyond
+	})
+	return max(int64(len(distinct))-window.Records, 0), err
 }
 
 // Stretches reads the data records of a partition from an offset on. It calls visit with the

@@ -37,7 +37,7 @@ func extendTail(t *offsets.Tail, records []*kgo.Record) {
 		}
 		if at := r.Timestamp.UnixMilli(); kept == 0 || at != previous {
 			if timestamps >= 2 && kept >= offsets.TailRecent {
-				*t = offsets.Tail{Latest: t.Latest}
+				t.Restart()
 				break
 			}
 			timestamps, previous = timestamps+1, at
@@ -49,7 +49,7 @@ func extendTail(t *offsets.Tail, records []*kgo.Record) {
 			continue
 		}
 		if i < from {
-			t.Latest = max(t.Latest, r.Timestamp.UnixMilli())
+			t.Pass(r.Offset, r.Timestamp.UnixMilli())
 		} else {
 			t.Add(fingerprint(r))
 		}

@@ -78,6 +78,7 @@
 //	recent            32      4 uint64 hashes, newest first
 //	last              8       int64 offset
 //	latest            8       int64 time
+//	windows           32      twice int64 time, int64 records
 //	unique            1       0 or 1
 //	epoch             12      int32 number, int64 first offset; -1 and 0 if it is unknown
 package offsets

@@ -46,9 +46,10 @@ type Tail struct {
 	Newer Stretch `json:"newer"`
 	// Recent are the hashes of the last records, newest first; 0 means none. They still identify the
 	// position in a copy that starts in the middle of the stretches.
-	Recent [TailRecent]uint64 `json:"recent"`
-	Last   int64              `json:"last"`   // the offset of the last record
-	Latest int64              `json:"latest"` // the highest timestamp of any record seen, in milliseconds
+	Recent  [TailRecent]uint64 `json:"recent"`
+	Last    int64              `json:"last"`    // the offset of the last record
+	Latest  int64              `json:"latest"`  // the highest timestamp of any record seen, in milliseconds
+	Windows [2]Window          `json:"windows"` // the longer one first
 	// Unique means that Newer starts with the first record of its timestamp, which is higher than all
 	// before. That stretch then identifies the position even if other records precede it in a copy.
 	Unique bool `json:"unique,omitempty"`
@@ -117,7 +118,8 @@ func (t *Tail) Add(r Record) {
 	}
 	t.Newer.Add(r)
 	copy(t.Recent[1:], t.Recent[:])
-	t.Recent[0], t.Last, t.Latest = r.Hash, r.Offset, max(t.Latest, r.Time)
+	t.Recent[0], t.Last = r.Hash, r.Offset
+	t.Pass(r.Offset, r.Time)
 }
 
 // Both returns the fingerprint of both stretches together.
@@ -130,7 +132,7 @@ func (t Tail) Both() Stretch {
 }
 
 // MarkBytes is the size of an encoded Mark.
-const MarkBytes = 2*32 + 8*TailRecent + 17 + 12
+const MarkBytes = 2*32 + 8*TailRecent + 16 + 2*16 + 1 + 12
 
 // AppendTo appends the encoding of m to b.
 func (m Mark) AppendTo(b []byte) []byte {
@@ -145,6 +147,10 @@ func (m Mark) AppendTo(b []byte) []byte {
 	}
 	b = le.AppendUint64(b, uint64(m.Tail.Last))
 	b = le.AppendUint64(b, uint64(m.Tail.Latest))
+	for _, w := range m.Tail.Windows {
+		b = le.AppendUint64(b, uint64(w.From))
+		b = le.AppendUint64(b, uint64(w.Records))
+	}
 	b = append(b, 0)
 	if m.Tail.Unique {
 		b[len(b)-1] = 1
@@ -174,6 +180,9 @@ func ParseMark(b []byte) (m Mark, rest []byte, err error) {
 		m.Tail.Recent[i] = next()
 	}
 	m.Tail.Last, m.Tail.Latest = int64(next()), int64(next())
+	for i := range m.Tail.Windows {
+		m.Tail.Windows[i] = Window{From: int64(next()), Records: int64(next())}
+	}
 	unique, number, first := b[0], int32(le.Uint32(b[1:])), int64(le.Uint64(b[5:]))
 	m.Tail.Unique = unique == 1
 	if number != -1 || first != 0 {

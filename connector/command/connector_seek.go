@@ -201,12 +201,10 @@ func (p *program) seek(ctx context.Context, client *api.Client, name string, o s
 		return err
 	}
 	if !o.dryRun && (len(plan.Moves) > 0 || plan.State == api.ConnectorPausing) {
-		if !o.yes {
-			if err := p.confirm(ctx, "Move the checkpoints?"); err != nil {
-				return err
-			}
+		if err := p.confirmSeek(ctx, o); err != nil {
+			return err
 		}
-		if plan, err = p.applySeek(ctx, client, confirmed(req, plan), plan); err != nil {
+		if plan, err = p.applySeek(ctx, client, confirmed(req, plan), plan, o); err != nil {
 			return err
 		}
 	}
@@ -216,8 +214,38 @@ func (p *program) seek(ctx context.Context, client *api.Client, name string, o s
 	return nil
 }
 
+func (p *program) confirmSeek(ctx context.Context, o seekOptions) error {
+	if o.yes {
+		return nil
+	}
+	return p.confirm(ctx, "Move the checkpoints?")
+}
+
+// seekAfterPause applies a plan that was made while the connector ran. Only the pause shows which records
+// were in flight, so it asks again if there are new warnings.
+func (p *program) seekAfterPause(ctx context.Context, client *api.Client, req api.SeekRequest, shown api.SeekPlan, o seekOptions) (
+	plan api.SeekPlan, _ error) {
+	req.IfVersion, req.DryRun = 0, true // the pause has started a version
+	if err := postConnector(ctx, client, shown.Connector, "seek", req, &plan); err != nil {
+		return plan, err
+	}
+	added := slices.DeleteFunc(plan.Warnings, func(w string) bool { return slices.Contains(shown.Warnings, w) })
+	for _, warning := range added {
+		fmt.Fprintf(p.stderr, "warning: %s\n", warning)
+	}
+	if len(added) > 0 {
+		if err := p.confirmSeek(ctx, o); err != nil {
+			return plan, err
+		}
+	}
+	req.IfVersion, req.DryRun, plan = plan.Version, false, api.SeekPlan{}
+	err := postConnector(ctx, client, shown.Connector, "seek", req, &plan)
+	return plan, err
+}
+
 // applySeek applies a confirmed plan. It pauses a running connector for that, and resumes it afterwards.
-func (p *program) applySeek(ctx context.Context, client *api.Client, req api.SeekRequest, shown api.SeekPlan) (plan api.SeekPlan, _ error) {
+func (p *program) applySeek(ctx context.Context, client *api.Client, req api.SeekRequest, shown api.SeekPlan, o seekOptions) (
+	plan api.SeekPlan, _ error) {
 	name := shown.Connector
 	if shown.State != api.ConnectorRunning {
 		if err := postConnector(ctx, client, name, "seek", req, &plan); err != nil {
@@ -229,8 +257,8 @@ func (p *program) applySeek(ctx context.Context, client *api.Client, req api.See
 	if _, err := p.pause(ctx, client, name, recoveryPauseTimeout); err != nil {
 		return plan, err
 	}
-	req.IfVersion = 0 // the pause has started a version
-	if err := postConnector(ctx, client, name, "seek", req, &plan); err != nil {
+	plan, err := p.seekAfterPause(ctx, client, req, shown, o)
+	if err != nil {
 		return plan, fmt.Errorf("%w. The connector is now paused", err)
 	}
 	if err := postConnector(ctx, client, name, "resume", nil, new(api.Checkpoints)); err != nil {
@@ -276,6 +304,9 @@ func (p *program) showSeek(w io.Writer, plan api.SeekPlan) error {
 		return err
 	} else {
 		fmt.Fprintf(p.stderr, "\nRecords to read again: up to %s. Records to skip: up to %s.\n", count(plan.Reread), count(plan.Skipped))
+		if slices.ContainsFunc(plan.Moves, func(m api.SeekMove) bool { return m.From < 0 }) {
+			fmt.Fprintln(p.stderr, "These numbers may be too low, because some partitions have no position to compare with.")
+		}
 	}
 	for _, warning := range plan.Warnings {
 		fmt.Fprintf(p.stderr, "warning: %s\n", warning)

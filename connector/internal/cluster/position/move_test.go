@@ -1,6 +1,7 @@
 package position_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -191,6 +192,27 @@ func TestCopyThatTheConnectorDoesNotSelectIsNamed(t *testing.T) {
 		c.switchTo(away)
 		c.SetDesired(catalog.Paused)
 		c.wantNoSeek(toMirror, "mirror_not_found", "the copy of app is topic eu.home.app, which connector app does not read")
+	})
+}
+
+// One producer has switched to the new cluster while another still writes to the old one.
+func TestRecordsOfAnEarlyProducerAreNotSkippedUnasked(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		home, away := c.home.OtherKafka, c.startAway("app")
+		send := func(to *clustertest.OtherKafka, id int) {
+			time.Sleep(time.Second)
+			to.Send("app", 0, fmt.Sprintf(`{"id":%d,"n":1}`, id))
+		}
+		send(home, 1)
+		mirror(home, "app", away, "app", 0)
+		send(away, 2)
+		send(home, 3)
+		send(home, 4)
+		c.wantTotal(3)
+		away.Append("app", home.Records("app", 0, 1, 3))
+		c.switchTo(away)
+		c.SetDesired(catalog.Paused)
+		c.wantNoSeek(toMirror, "mirror_not_found", "app:0 has at least 1 more records")
 	})
 }
 

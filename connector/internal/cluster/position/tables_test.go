@@ -15,8 +15,9 @@ import (
 // asTable replaces the sum by a table with other columns, and the connector's way of writing.
 func asTable(table, connector string) func(*counting) {
 	return func(c *counting) {
-		definition := fmt.Sprintf("tables: [{name: events, %s}]\nconnectors: [{name: app, topics_regex: '^(\\w+\\.)?app$', table: events, %s}]",
-			table, connector)
+		definition := fmt.Sprintf(`
+tables: [{name: events, %s}]
+connectors: [{name: app, topics_regex: '^(\w+\.)?app$', table: events, %s}]`, table, connector)
 		parsed, err := configs.ParseStoredDefinition(definition)
 		c.Must(err)
 		c.Config = c.Config.WithDefinition(parsed)
@@ -58,7 +59,8 @@ func TestUpdatesStayInOrderThroughAFailover(t *testing.T) {
 }
 
 func TestRestoreBesideAMirrorKeepsKeysOfOffsets(t *testing.T) {
-	const table = "primary_key: [p, o], hash: {buckets: 4}, columns: [{name: p, type: int32}, {name: o, type: int64}, {name: n, type: int64}]"
+	const table = "primary_key: [p, o], hash: {buckets: 4}, " +
+		"columns: [{name: p, type: int32}, {name: o, type: int64}, {name: n, type: int64}]"
 	withCounting(t, 1, func(c *counting) {
 		c.countSome()
 		home, away := c.home.OtherKafka, c.startAway("app")

@@ -203,7 +203,8 @@ func (m *mirror) unpaired(open map[string][]ingest.Log) map[string][]ingest.Log 
 // pairByRecords pairs an original with the topic that has its last stored records. An original from which
 // nothing was read needs no copy.
 func (m *mirror) pairByRecords(ctx context.Context, o original, open map[string][]ingest.Log) (paired bool, _ error) {
-	if !slices.ContainsFunc(slices.Collect(maps.Values(o.checkpoints)), func(at ingest.Checkpoint) bool { return at.Next > 0 }) {
+	wasRead := slices.ContainsFunc(slices.Collect(maps.Values(o.checkpoints)), func(at ingest.Checkpoint) bool { return at.Next > 0 })
+	if !wasRead && m.connector.Unfinished([]offsets.TopicID{o.ID}, m.catalog.Checkpoint) == nil {
 		if !o.Deleted {
 			m.left = append(m.left, o.ID)
 		}

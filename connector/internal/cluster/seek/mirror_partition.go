@@ -25,6 +25,10 @@ func (m *mirror) findAll(ctx context.Context, o original, partitions []ingest.Lo
 		if tail := o.checkpoints[p.Source.Partition].Mark.Tail; tail.Latest > 0 || !tail.Empty() {
 			g.Go(func() (err error) {
 				matches[i], err = m.logs.Find(ctx, p, tail)
+				// A topic to which the connector returns has records of its own (warnOfUnread).
+				if ends := matches[i].Ends; err == nil && len(ends) == 1 && !m.connector.Topic(p.Source.Topic).Moved {
+					matches[i].Surplus, err = m.logs.Surplus(ctx, p, tail, ends[0]+1)
+				}
 				return err
 			})
 		}
@@ -54,6 +58,10 @@ func (m *mirror) judge(original string, at ingest.Checkpoint, p ingest.Log, matc
 		m.doubts[key] = doubt{estimate: match.Ends[0] + 1, why: fmt.Sprintf("%s has a record at offset %d that is newer than all stored "+
 			"ones, but precedes them. Producers wrote there before the mirror had finished, and a seek to after the stored records skips "+
 			"what they wrote", key, match.Newer)}
+	case match.Surplus > 0:
+		m.doubts[key] = doubt{estimate: match.Ends[0] + 1, why: fmt.Sprintf("%s has at least %d more records before the last stored one "+
+			"than were read. Either producers wrote there before the mirror had finished, and a seek to after the stored records skips "+
+			"what they wrote, or the mirror has copied aborted records", key, match.Surplus)}
 	default:
 		tail.Last = match.Ends[0]
 		m.found[key] = catalog.Copy{Position: positionIn(p, tail.Last+1), Tail: tail}
