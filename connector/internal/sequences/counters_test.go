@@ -221,7 +221,7 @@ func (c *cluster) post(query url.Values, body string, want answer, repeated bool
 }
 
 func (s *sequence) changeRule(t *rapid.T) {
-	s.prepareRebuild()
+	s.finishRemovedTopic()
 	c := s.at(pickColumn(t, s.declared()).path)
 	before := c.merge
 	s.drawRule(t, c)
@@ -251,9 +251,9 @@ func (s *sequence) verify(*rapid.T) {
 	})
 }
 
-// prepareRebuild applies the remedy for a removed topic in a table with a sum.
-func (s *sequence) prepareRebuild() {
-	if s.lostTopic && s.sums() { // the rebuild would stop, because the topic has a record above its checkpoint
+// finishRemovedTopic applies the remedy for a removed topic in a table with a sum.
+func (s *sequence) finishRemovedTopic() {
+	if s.lostTopic && s.sums() { // a rebuild or a seek would stop, because the topic has a record above its checkpoint
 		s.lostTopic = false
 		s.step("add the removed topic again", (*cluster).finishOldTopic)
 		s.lostTopic = true

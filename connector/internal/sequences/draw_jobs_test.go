@@ -90,7 +90,7 @@ func (s *sequence) change(t *rapid.T) {
 }
 
 func (s *sequence) rebuild(t *rapid.T) {
-	s.prepareRebuild()
+	s.finishRemovedTopic()
 	text, n := "", s.at("n")
 	switch kind := pick(t, "rebuild", "buckets", "rescued values", "type"); {
 	case kind == "rescued values" && s.on["rescue"]:

@@ -37,6 +37,7 @@ func (s *sequence) moveToMirror(t *rapid.T) {
 
 // truncateLog draws records that Kafka loses after they were stored, and others for their offsets.
 func (s *sequence) truncateLog(t *rapid.T) {
+	s.finishRemovedTopic()
 	var lost []write
 	for range pick(t, "lost", 1, 4) {
 		record, trial := s.drawRecord(t), s.model.clone()
