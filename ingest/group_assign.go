@@ -119,8 +119,13 @@ func (s *session) assign(ctx context.Context, committed map[string]map[int32]kgo
 		s.connector.setReason(err.Error())
 		return nil, err
 	}
+	validates := s.validatesEpochs(ctx, candidates)
 	for i, c := range candidates {
-		committed[c.topic][c.partition] = s.begin(c, found[i], ends)
+		at := s.begin(c, found[i], ends)
+		if !validates {
+			at = at.WithEpoch(-1)
+		}
+		committed[c.topic][c.partition] = at
 	}
 	for _, c := range copies {
 		committed[c.topic][c.partition] = s.beginStopped(c)

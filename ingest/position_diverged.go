@@ -17,12 +17,15 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+	"github.com/twmb/franz-go/pkg/kmsg"
 
 	"nyala/internal/codes"
+	"nyala/internal/release"
 	"nyala/internal/wait"
 	"nyala/offsets"
 )
@@ -301,6 +304,25 @@ func (r *logReader) locate(ctx context.Context, topic string, at Checkpoint, epo
 	match, err := r.find(ctx, Log{at.Source, topic, in}, at.Mark.Tail)
 	d.At = min(d.At, match.Since)
 	return d, err
+}
+
+// validatesEpochs reports whether the client may validate the candidates' offsets. Some services lack the
+// request for that, and the client would then never fetch.
+func (s *session) validatesEpochs(ctx context.Context, candidates []candidate) bool {
+	if !slices.ContainsFunc(candidates, func(c candidate) bool { return c.mark.Epoch.Known }) {
+		return true // the client has already dropped the epochs of commits if it must
+	}
+	ctx, cancel := context.WithTimeout(ctx, listEndsTimeout)
+	defer cancel()
+	req := kmsg.NewPtrApiVersionsRequest()
+	req.ClientSoftwareName, req.ClientSoftwareVersion = "nyala", release.Number
+	resp, err := req.RequestWith(ctx, s.client)
+	if err != nil || resp.ErrorCode != 0 {
+		return true
+	}
+	return slices.ContainsFunc(resp.ApiKeys, func(k kmsg.ApiVersionsResponseApiKey) bool {
+		return k.ApiKey == kmsg.OffsetForLeaderEpoch.Int16()
+	})
 }
 
 const (

@@ -146,7 +146,10 @@ func (s *site) startMirrorMaker(alias string, from, to *kafka.Broker) *child.Pro
 	s.must(os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o644))
 	cmd := exec.Command("java", "-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", filepath.Join(libs, "*"),
 		"org.apache.kafka.connect.mirror.MirrorMaker", file, "--clusters", "target")
-	cmd.Stdout, cmd.Stderr = s.Output(), s.Output()
+	log, err := os.Create(filepath.Join(s.Dir, alias+".log"))
+	s.must(err)
+	defer log.Close()
+	cmd.Stdout, cmd.Stderr = log, log
 	maker, err := child.Start(cmd)
 	s.must(err)
 	return maker
