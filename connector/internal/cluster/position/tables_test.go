@@ -33,6 +33,19 @@ func (c *counting) awaitValues(want ...string) {
 	c.WantColumn("events", "n", want...)
 }
 
+// No rule for sums applies here, and the records differ, so only the cluster's id can stop the connector.
+func TestOrdinaryTableReadsNothingFromAnotherKafka(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.home.Send("app", 0, `{"id":1,"n":1}`)
+		c.wantTotal(1)
+		staging := c.startAway("app")
+		staging.Send("app", 0, `{"id":1,"n":7}`)
+		c.switchTo(staging)
+		c.awaitStop("another Kafka cluster")
+		c.wantTotal(1)
+	}, asTable("primary_key: [id], columns: [{name: id, type: int64}, {name: n, type: int64}]", "write: upsert"))
+}
+
 // The copy has what was produced before the failover, and the mirror's own topic what followed.
 func TestUpdatesStayInOrderThroughAFailover(t *testing.T) {
 	const columns = "primary_key: [id], columns: [{name: id, type: int64}, {name: n, type: int64}, {name: v, type: int64}]"
