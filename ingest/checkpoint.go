@@ -229,6 +229,9 @@ func (s *session) drainAndForget(ctx context.Context, places []topicPartition, c
 	}
 	s.mu.Unlock()
 	for _, o := range owners {
+		if o.awaitsCopy.Load() {
+			s.connector.notice(awaitingCopy(o.topic), "")
+		}
 		s.resume(o) // otherwise the next owner would find the partition paused
 	}
 }

@@ -45,6 +45,7 @@ func (s *session) restartStopped() {
 			o.requestRestart()
 		}
 		if o.awaitsCopy.Load() && o.precedingTopic() == "" {
+			s.connector.notice(awaitingCopy(o.topic), "")
 			o.requestRestart()
 		}
 	}

@@ -163,6 +163,10 @@ func (o *owner) precedingTopic() string {
 	return ""
 }
 
+func awaitingCopy(topic string) subject {
+	return subject{what: "waiting for the copy of a topic", topicPartition: topicPartition{topic: topic}}
+}
+
 // stopsForCopy stops the owner while the older records of a copy are being read. If it waited instead,
 // its queue would hold the memory that those need. restartStopped restarts it.
 func (w *worker) stopsForCopy() bool {
@@ -171,7 +175,9 @@ func (w *worker) stopsForCopy() bool {
 		return false
 	}
 	w.stop()
-	w.setTransientError(fmt.Sprintf("waits until the older records of topic %s are read, which were produced before the failover", topic))
+	why := fmt.Sprintf("waits until the older records of topic %s are read, which were produced before the failover", topic)
+	w.setTransientError(why)
+	w.session.connector.notice(awaitingCopy(w.topic), "topic "+w.topic+" "+why)
 	w.session.command(command{kind: pausePartition, owner: w.owner})
 	w.awaitsCopy.Store(true)
 	return true

@@ -22,7 +22,8 @@ type Search struct {
 	complete []int64 // the last offset of each occurrence of both stretches
 	anchored []int64 // the same for the newer stretch alone, from the start of its timestamp
 	partial  []int64 // the same for the recent records alone, in a log that starts inside the tail
-	alike    int64   // the last record that equals the tail's last one; -1: none
+	alike    int64   // the last record that equals the tail's last one
+	alikes   int     // how many do
 	newer    int64   // the first record that is newer than all stored ones; -1: none
 }
 
@@ -39,7 +40,7 @@ const occurrencesMax = 8
 type Found struct {
 	// Ends has the offset of the tail's last record in each occurrence, of which it lists a few.
 	Ends []int64
-	// Alike is the offset of the last record that equals the tail's last one, or -1. If nothing matches,
+	// Alike is the offset of the only record that equals the tail's last one, or -1. If nothing matches,
 	// for example because compaction has removed other records, it is the best guess.
 	Alike int64
 	// Newer is the offset of the first record that is newer than all stored ones, or -1. If it precedes
@@ -66,7 +67,7 @@ func (t Tail) Until() int64 {
 // will be added is the first one of its log. A timestamp after now is wrong, so it does not count as newer.
 func NewSearch(t Tail, isHead bool, now int64) *Search {
 	wanted := t.Both()
-	return &Search{tail: t, wanted: wanted, factor: shift(wanted.Records), isHead: isHead, now: now, alike: -1, newer: -1}
+	return &Search{tail: t, wanted: wanted, factor: shift(wanted.Records), isHead: isHead, now: now, newer: -1}
 }
 
 // Add examines the next record.
@@ -93,7 +94,7 @@ func (s *Search) Add(r Record) {
 	copy(s.recent[1:], s.recent[:])
 	s.recent[0] = r.Hash
 	if r.Hash == s.tail.Recent[0] {
-		s.alike = r.Offset
+		s.alike, s.alikes = r.Offset, s.alikes+1
 		if s.endsPartialTail() && len(s.partial) < occurrencesMax {
 			s.partial = append(s.partial, r.Offset)
 		}
@@ -123,7 +124,10 @@ func (s *Search) endsPartialTail() bool {
 
 // Found returns what the records so far contain, by the strongest evidence that they have.
 func (s *Search) Found() Found {
-	found := Found{Alike: s.alike, Newer: s.newer}
+	found := Found{Alike: -1, Newer: s.newer}
+	if s.alikes == 1 {
+		found.Alike = s.alike
+	}
 	switch {
 	case len(s.anchored) > len(s.complete): // a mirror may have repeated only the newer stretch
 		found.Ends = s.anchored

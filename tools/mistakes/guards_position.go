@@ -15,6 +15,8 @@ func positionGuards() []guard {
 	return []guard{
 		one("a new epoch is compared only with the checkpoint", diverged, `max(stored, w.position) <= end`,
 			`($code || $broken && w.position <= end)`, "TestLogThatDivergesAboveTheCheckpointStops", "from offset 50"),
+		one("a connector reads any Kafka cluster", "connector/internal/cluster/position/kafka.go", `k.Kafka != kafka`, never,
+			"TestOrdinaryTableReadsNothingFromAnotherKafka", "another Kafka cluster"),
 		one("a log is trusted if its epochs fit", diverged, `fingerprint(record).Hash != tail.Recent[0]`, never,
 			loses+"/and_reuses_its_leader_epochs", "from offset 50"),
 		one("a seek leaves a diverged partition stopped", "connector/catalog/apply_seek.go",

@@ -2,6 +2,7 @@ package position_test
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -213,6 +214,26 @@ func TestRecordsOfAnEarlyProducerAreNotSkippedUnasked(t *testing.T) {
 		c.switchTo(away)
 		c.SetDesired(catalog.Paused)
 		c.wantNoSeek(toMirror, "mirror_not_found", "app:0 has at least 1 more records")
+	})
+}
+
+// The unread records have the same timestamp as the stored ones, so only the hash shows where they start.
+func TestEstimateInACompactedCopyFollowsTheLastStoredRecord(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		home, away := c.home.OtherKafka, c.startAway("other")
+		c.Must(away.CreateTopic("app", 2, map[string]string{"cleanup.policy": "compact"}))
+		var records []*kgo.Record
+		for id := range 6 {
+			records = append(records, &kgo.Record{Key: fmt.Append(nil, id), Value: fmt.Appendf(nil, `{"id":%d,"n":1}`, id),
+				Timestamp: time.Now()})
+		}
+		home.Append("app", records[:4])
+		c.wantTotal(4)
+		away.Append("app", slices.Delete(records, 2, 3))
+		c.switchTo(away)
+		c.SetDesired(catalog.Paused)
+		c.continueAt(c.advised(c.wantNoSeek(toMirror, "mirror_not_found", "but not those before it")))
+		c.wantTotal(6)
 	})
 }
 

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/position"
@@ -27,13 +28,14 @@ type mirror struct {
 	use       generation.Use    // how the table's key and version depend on positions
 
 	// Written by search.
-	left     []offsets.TopicID          // the topics that have a copy, or need none
-	copyOf   map[offsets.TopicID]string // the name of each original's copy
-	found    map[partition]catalog.Copy
-	doubts   map[partition]doubt // the partitions that are not in found
-	uncopied []string            // the originals for which no copy was found
-	fresh    []string            // the topics that are no copy, and were never read
-	warnings []string
+	compacted map[string]time.Duration   // the compacted topics
+	left      []offsets.TopicID          // the topics that have a copy, or need none
+	copyOf    map[offsets.TopicID]string // the name of each original's copy
+	found     map[partition]catalog.Copy
+	doubts    map[partition]doubt // the partitions that are not in found
+	uncopied  []string            // the originals for which no copy was found
+	fresh     []string            // the topics that are no copy, and were never read
+	warnings  []string
 }
 
 // doubt is why the position in a partition is unknown, and the best estimate.
@@ -60,6 +62,7 @@ func (o original) latest() (millis int64) {
 // search fills in the results. It fails only if Kafka does, or if the topics cannot be paired.
 func (m *mirror) search(ctx context.Context) error {
 	m.copyOf, m.found, m.doubts = map[offsets.TopicID]string{}, map[partition]catalog.Copy{}, map[partition]doubt{}
+	m.compacted, _ = m.logs.TombstonesKept(ctx) // it only improves an estimate, and this user may not be allowed to
 	originals, open := m.originals(), m.openTopics()
 	if err := m.checkMap(originals, open); err != nil {
 		return err

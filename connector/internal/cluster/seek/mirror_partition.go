@@ -39,6 +39,7 @@ func (m *mirror) findAll(ctx context.Context, o original, partitions []ingest.Lo
 // judge turns the search of one partition into a position or a doubt.
 func (m *mirror) judge(original string, at ingest.Checkpoint, p ingest.Log, match ingest.Match) {
 	key, tail := partitionOf(p), at.Mark.Tail
+	_, isCompacted := m.compacted[p.Topic]
 	switch {
 	case tail.Empty() && (at.Next == 0 || p.Empty()): // completePartition starts it at its first offset
 	case tail.Empty() && tail.Latest > 0:
@@ -47,8 +48,11 @@ func (m *mirror) judge(original string, at ingest.Checkpoint, p ingest.Log, matc
 	case tail.Empty():
 		m.doubts[key] = doubt{estimate: -1, why: fmt.Sprintf("no records of %s:%d are known to look for, as in a backup of release "+
 			"0.5.0 or older", original, key.number)}
+	case len(match.Ends) == 0 && match.Alike >= 0 && isCompacted: // elsewhere, a mirror that lags has an equal record
+		m.doubts[key] = doubt{estimate: match.Alike + 1, why: fmt.Sprintf("%s has the last stored record of %s:%d, but not those before "+
+			"it. Compaction may have removed them", key, original, key.number)}
 	case len(match.Ends) == 0:
-		m.doubts[key] = doubt{estimate: max(match.Since, match.Alike+1), lacks: tail, why: fmt.Sprintf("%s lacks the last stored "+
+		m.doubts[key] = doubt{estimate: match.Since, lacks: tail, why: fmt.Sprintf("%s lacks the last stored "+
 			"records of %s:%d, which end at %s. The mirror may not have copied them yet, or have deleted or changed them",
 			key, original, key.number, timeText(tail.Newer.Time))}
 	case len(match.Ends) > 1:
