@@ -120,8 +120,8 @@ export async function connector(c) {
       stats(
         ["Lag", lag, [k.kafka ? `Records of Kafka cluster ${k.kafka} not yet in ` : "Records not yet in ", link(href("tables", k.table), k.table)]],
         ["Behind by", behind, "Age of the oldest of them"],
-        ["Waiting for Kafka or decoding", k.lag_unknown ? lag : count(unread), "Not fetched or decoded yet"],
-        ["Waiting for the log", k.lag_unknown ? lag : count(writing), "Decoded, not replicated yet"],
+        ["Waiting for Kafka or decoding", k.lag_unknown ? soft("unknown") : count(unread), "Not fetched or decoded yet"],
+        ["Waiting for the log", k.lag_unknown ? soft("unknown") : count(writing), "Decoded, not replicated yet"],
       ),
       section("Recent history", chosen.picker, chosen.problem || [h("div.pair", null, charts), dashed && h("p.aside", null, dashed)]),
       section("Partitions", "Worst first", partitions(c, k.partitions ?? [])),
