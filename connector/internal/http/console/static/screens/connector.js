@@ -118,7 +118,11 @@ export async function connector(c) {
     body: [
       notice(tone, h("h2", null, headline), h("p", null, explanation)),
       stats(
-        ["Lag", lag, [k.kafka ? `Records of Kafka cluster ${k.kafka} not yet in ` : "Records not yet in ", link(href("tables", k.table), k.table)]],
+        [
+          "Lag",
+          lag,
+          [k.kafka ? `Records of Kafka cluster ${k.kafka} not yet in ` : "Records not yet in ", link(href("tables", k.table), k.table)],
+        ],
         ["Behind by", behind, "Age of the oldest of them"],
         ["Waiting for Kafka or decoding", k.lag_unknown ? soft("unknown") : count(unread), "Not fetched or decoded yet"],
         ["Waiting for the log", k.lag_unknown ? soft("unknown") : count(writing), "Decoded, not replicated yet"],
