@@ -155,11 +155,12 @@ func (m Mark) AppendTo(b []byte) []byte {
 	if m.Tail.Unique {
 		b[len(b)-1] = 1
 	}
-	if !m.Epoch.Known {
-		m.Epoch = Epoch{Number: -1}
+	epoch := Epoch{Number: -1}
+	if m.Epoch.Known {
+		epoch = m.Epoch
 	}
-	b = le.AppendUint32(b, uint32(m.Epoch.Number))
-	return le.AppendUint64(b, uint64(m.Epoch.First))
+	b = le.AppendUint32(b, uint32(epoch.Number))
+	return le.AppendUint64(b, uint64(epoch.First))
 }
 
 // ParseMark decodes a mark from the front of b, and returns the remaining bytes. Errors wrap
