@@ -71,6 +71,7 @@ func (w *worker) admits(r *kgo.Record) bool {
 	w.mu.Lock()
 	known := w.mu.epoch
 	w.mu.Unlock()
+	var err error
 	switch {
 	case r.Offset < w.position:
 		w.session.rewritten(w.owner, -1, w.position)
@@ -80,12 +81,14 @@ func (w *worker) admits(r *kgo.Record) bool {
 	case !known.Known:
 		return w.enterFirstEpoch(r) == nil
 	case r.LeaderEpoch > known.Number:
-		return w.enterEpoch(r, known) == nil && w.admits(r)
+		err = w.enterEpoch(r, known)
 	case r.Offset < known.First: // an earlier owner had got further
 		w.chunkEnd = min(w.chunkEnd, known.First)
 		return true
+	default:
+		err = w.diverges(known.First)
 	}
-	return w.diverges(known.First) == nil && w.admits(r)
+	return err == nil && w.admits(r) // now with the epoch or the divergence that was recorded
 }
 
 // errOwnerStopped ends the work of an owner that has failed.

@@ -65,6 +65,9 @@ type Cluster struct {
 	Replays    replay.Breaks
 	Shared     *vfs.Faulty // mounted at /lake on all nodes; may be nil
 
+	// EditFile, if set, returns the file with which a node starts. Unlike Config, no goroutine reads it.
+	EditFile func(*configs.Config) *configs.Config
+
 	traps   traps
 	holding rebuildHold
 }
@@ -126,6 +129,9 @@ func (c *Cluster) Start(id string) {
 func (c *Cluster) TryStart(id string) error {
 	c.Starts++
 	config := cmp.Or(c.Configs[id], c.Config)
+	if c.EditFile != nil {
+		config = c.EditFile(config)
+	}
 	if c.Security != nil {
 		config = c.withAccess(id, *config)
 	}

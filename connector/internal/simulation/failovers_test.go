@@ -255,7 +255,7 @@ func (s *simulation) mirrorPartition(topic string, p int32) {
 // pointAt changes the brokers in all files, and restarts the running nodes one at a time.
 func (s *simulation) pointAt(to *site) {
 	s.note("the files get the brokers of %s", to.name)
-	s.Config, s.newest = withSite(s.Config, to), withSite(s.newest, to)
+	s.EditFile = func(file *configs.Config) *configs.Config { return withSite(file, to) }
 	for _, id := range s.IDs() {
 		if s.Nodes[id] != nil {
 			s.renew(id, true)

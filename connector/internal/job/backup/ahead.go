@@ -30,12 +30,15 @@ func (b *run) describeAhead(ctx context.Context, c *snapshot, m *vault.Manifest,
 	}
 	ctx, cancel := context.WithTimeout(ctx, aheadTimeout)
 	defer cancel()
+	saved := map[string]*catalog.SavedConnector{}
+	for i := range m.Connectors {
+		saved[m.Connectors[i].Name] = &m.Connectors[i]
+	}
 	wait.Each(connectors, aheadConnectors, func(connector configs.Connector) {
-		i := slices.IndexFunc(m.Connectors, func(k catalog.SavedConnector) bool { return k.Name == connector.Name })
-		if i < 0 {
+		k := saved[connector.Name]
+		if k == nil {
 			return
 		}
-		k := &m.Connectors[i]
 		ahead := c.tabletsAhead(k)
 		k.Ahead = nil
 		if len(ahead) == 0 {
