@@ -148,3 +148,28 @@ func TestFailbackToATruncatedLog(t *testing.T) {
 		c.wantTotal(95)
 	})
 }
+
+// The connector left its topic before the upgrade had recorded the last records there.
+func TestFailbackWithoutATailIsADoubt(t *testing.T) {
+	withCounting(t, 1, func(c *counting) {
+		c.countSome()
+		away := c.startAway("home.app")
+		mirror(c.home.OtherKafka, "app", away, "home.app", 0)
+		lose := c.home.SaveLog("app", 0)
+		count(c.home.OtherKafka, "app", 0, 10) // never mirrored
+		c.wantTotal(80)
+		c.SetDesired(catalog.Paused)
+		clear(c.Formats)
+		c.switchTo(away)
+		c.AwaitFormat("n1")
+		c.continueAt(c.advised("nyala connector seek app --to mirror --to home.app:0:50 --to home.app:1:20 --force"))
+		c.wantTotal(80)
+		lose(true)
+		count(c.home.OtherKafka, "app", 0, 15)
+		c.switchTo(c.home.OtherKafka)
+		c.SetDesired(catalog.Paused)
+		why := c.wantNoSeek(toMirror, "mirror_not_found", "it is unknown whether app:0 still has the records that were stored from it")
+		c.continueAt(c.advised(why))
+		c.wantTotal(95)
+	}, func(c *counting) { c.Formats["n1"] = catalog.RollingFormat })
+}

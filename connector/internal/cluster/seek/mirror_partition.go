@@ -99,8 +99,10 @@ func (m *mirror) completePartition(ctx context.Context, p ingest.Log) error {
 	case isCopy && (!begun || own <= found.Next):
 	case !begun:
 		m.found[key] = catalog.Copy{Position: positionIn(p, p.First)}
-	case mark.Tail.Empty() || own <= p.First:
+	case own <= p.First || p.Empty(): // it skips no record
 		m.found[key] = catalog.Copy{Position: positionIn(p, min(own, p.Next))}
+	case mark.Tail.Empty():
+		return m.returnWithoutTail(ctx, p, own)
 	default: // the mirror had lagged behind the connector. The topic may since have lost those records.
 		match, err := m.logs.Find(ctx, p, mark.Tail)
 		if err != nil {
@@ -114,6 +116,36 @@ func (m *mirror) completePartition(ctx context.Context, p ingest.Log) error {
 		m.doubts[key] = doubt{estimate: max(match.Since, found.Next),
 			why: fmt.Sprintf("%s has lost the last records that were stored from it, which end at %s", key, timeText(mark.Tail.Newer.Time))}
 	}
+	return nil
+}
+
+// returnWithoutTail covers a failback to a checkpoint whose last records are unknown. If Kafka has lost
+// those, new records have their offsets, and nothing shows it. So the checkpoint is certain only if it
+// skips no record, as when only the markers of transactions precede it.
+func (m *mirror) returnWithoutTail(ctx context.Context, p ingest.Log, own int64) error {
+	key, skips := partitionOf(p), false
+	found, isCopy := m.found[key]
+	err := m.logs.Stretches(ctx, p, max(p.First, found.Next), func(_ offsets.Stretch, next int64) bool {
+		skips = next <= own
+		return false
+	})
+	if err != nil {
+		return err
+	}
+	if !skips {
+		m.found[key] = catalog.Copy{Position: positionIn(p, min(own, p.Next))}
+		return nil
+	}
+	d := doubt{estimate: -1, why: fmt.Sprintf("%s ends before offset %d, so it has lost records that were stored from it", key, own)}
+	if own <= p.Next {
+		d.why = fmt.Sprintf("it is unknown whether %s still has the records that were stored from it, because none are known to look "+
+			"for. If Kafka has lost none, --to %[1]s:%d is exact", key, own)
+	}
+	if isCopy {
+		d.estimate = found.Next
+	}
+	delete(m.found, key)
+	m.doubts[key] = d
 	return nil
 }
 
