@@ -47,7 +47,7 @@ func (c *Config) WithoutTable(name string) *Config {
 func (c *Config) StoredDefinition() string { return c.definitionText(&printer{stored: true}) }
 
 // ShownDefinition is StoredDefinition with *** for secrets, and with the S3 settings.
-func (c *Config) ShownDefinition() string { return c.definitionText(&printer{}) }
+func (c *Config) ShownDefinition() string { return c.definitionText(&printer{portable: true}) }
 
 func (c *Config) definitionText(p *printer) string {
 	d := Config{Tables: append([]Table{}, c.Tables...), Connectors: c.writtenConnectors(), Exports: slices.Clone(c.Exports)}

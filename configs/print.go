@@ -19,7 +19,15 @@ import (
 // Apart from them, Parse returns the same Config for the output, given the same TLS and password
 // files and a name in the same directory.
 func (c *Config) Print(w io.Writer) error {
-	p := &printer{}
+	_, err := io.WriteString(w, c.text(&printer{portable: true}))
+	return err
+}
+
+// ComparedText is like the output of Print, but its form is the same in all releases, so that nodes can
+// compare it during an upgrade. Other YAML readers may misread it.
+func (c *Config) ComparedText() string { return c.text(&printer{}) }
+
+func (c *Config) text(p *printer) string {
 	p.cluster(c.Cluster)
 	p.line(0, "node:")
 	p.line(1, "memory: "+formatSize(c.Node.MemoryBytes))
@@ -33,8 +41,7 @@ func (c *Config) Print(w io.Writer) error {
 	p.deadLetters(c.DeadLetters)
 	p.kafkas(c)
 	p.definition(c)
-	_, err := io.WriteString(w, p.String())
-	return err
+	return p.String()
 }
 
 func (p *printer) definition(c *Config) {
@@ -59,11 +66,30 @@ func (p *printer) definition(c *Config) {
 // printer formats the settings like the examples, with one line per key, node and column.
 type printer struct {
 	strings.Builder
-	stored bool // for Config.StoredDefinition
+	stored   bool // for Config.StoredDefinition
+	portable bool // for people and other YAML readers. Texts that nodes compare must keep their released form.
 }
 
 func (p *printer) line(indent int, text string) {
+	if p.portable {
+		text = scalarToken.ReplaceAllStringFunc(text, portableScalar)
+	}
 	p.WriteString(strings.Repeat("  ", indent) + text + "\n")
+}
+
+// scalarToken matches a quoted or a plain scalar of a printed line, without a comma or colon that follows it.
+var scalarToken = regexp.MustCompile(`"(?:[^"\\]|\\.)*"|[^\s"{}\[\]]*[^\s"{}\[\],:]`)
+
+// portableScalar quotes a scalar that Nyala reads correctly, but other YAML readers do not. They split
+// decimal(12,2) at the comma, and convert a text that looks like a time.
+func portableScalar(scalar string) string {
+	if strings.HasPrefix(scalar, `"`) {
+		return scalar
+	}
+	if strings.Contains(scalar, ",") || timeText.MatchString(scalar) {
+		return `"` + scalar + `"`
+	}
+	return scalar
 }
 
 func (p *printer) cluster(c Cluster) {

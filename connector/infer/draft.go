@@ -189,8 +189,8 @@ func (d *draft) table(p *page, name string) {
 	p.line("    primary_key: "+listOf(d.key), "")
 	p.comment("    ", d.versionWhy)
 	if d.version != nil {
-		p.line("    version_column: "+d.version.Name, "")
-		p.line("    cell_versions: "+d.cellVersions.Name, "the newest version of each cell wins, in any order")
+		p.line("    version_column: "+configs.Written(d.version.Name), "")
+		p.line("    cell_versions: "+configs.Written(d.cellVersions.Name), "the newest version of each cell wins, in any order")
 	}
 	if d.qualifiers != nil {
 		p.line("    qualifier_columns: "+listOf(d.qualifiers), "a delete of HBase's row deletes all their rows")

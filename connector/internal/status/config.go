@@ -21,11 +21,7 @@ import (
 // leaves out what may differ by machine: paths, addresses, credentials and the section node.
 func configParts(c *configs.Config) map[string]string {
 	parts := map[string]string{}
-	add := func(name string, part configs.Config) {
-		var text strings.Builder
-		_ = part.Print(&text) // a Builder cannot fail
-		parts[name] = control.Fingerprint(text.String())
-	}
+	add := func(name string, part configs.Config) { parts[name] = control.Fingerprint(part.ComparedText()) }
 	add("cluster", configs.Config{Cluster: configs.Cluster{Replicas: c.Cluster.Replicas, RepairAfter: c.Cluster.RepairAfter}})
 	var nodes []string
 	for _, n := range c.Cluster.Nodes {
