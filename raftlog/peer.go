@@ -55,8 +55,9 @@ type peer struct {
 		link        *link // nil if neither connected nor dialling
 		down        bool  // run is backing off before it redials
 		incarnation string
-		err         error // why the last connection or dial ended
-		losses      int64 // established connections that have ended
+		conn        net.Conn // nil unless it is established
+		err         error    // why the last connection or dial ended
+		losses      int64    // established connections that have ended
 		pending     map[uint64]*request
 		next        uint64
 		queued      int           // bytes of unwritten requests
@@ -294,6 +295,7 @@ func (p *peer) drop(cause error) {
 		p.mu.losses++
 	}
 	p.mu.link, p.mu.down, p.mu.incarnation, p.mu.err = nil, true, "", cause
+	p.mu.conn = nil
 	p.contact.Store(nil)
 	p.mu.queued = 0
 	p.shrinkLocked(0)
@@ -322,7 +324,7 @@ func (p *peer) connect() (established bool, err error) {
 	p.responded.renew()
 	p.roundTrip.Store(0)
 	p.mu.Lock()
-	p.mu.incarnation = other.Incarnation
+	p.mu.incarnation, p.mu.conn = other.Incarnation, conn
 	l := p.mu.link
 	p.mu.Unlock()
 

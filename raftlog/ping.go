@@ -7,6 +7,8 @@ import (
 	"maps"
 	"slices"
 	"time"
+
+	"nyala/raftlog/internal/tcpinfo"
 )
 
 // The conditions that the response to a ping may report.
@@ -22,6 +24,10 @@ type PeerState struct {
 	RoundTrip time.Duration // of the last ping; 0 if none has returned on this connection
 	Losses    int64         // established connections that have ended
 	Err       error         // why the last connection or dial ended; nil while connected
+
+	// The kernel's statistics of the current connection. They are 0 unless the system is Linux.
+	Sent, Resent int64         // TCP segments with data, and how many of them were retransmissions
+	Jitter       time.Duration // the mean deviation of the network's round trips
 }
 
 // Peer returns the state of the connection to a node.
@@ -36,7 +42,9 @@ func (l *Log) Peer(node string) PeerState {
 	if p.mu.incarnation == "" {
 		return PeerState{Silent: overdue, Losses: p.mu.losses, Err: p.mu.err}
 	}
-	return PeerState{Silent: overdue, Responds: !overdue, RoundTrip: time.Duration(p.roundTrip.Load()), Losses: p.mu.losses}
+	tcp := tcpinfo.Of(p.mu.conn) // it does not block
+	return PeerState{Silent: overdue, Responds: !overdue, RoundTrip: time.Duration(p.roundTrip.Load()), Losses: p.mu.losses,
+		Sent: tcp.Sent, Resent: tcp.Resent, Jitter: tcp.Jitter}
 }
 
 // PingInterval returns how often each connection is pinged.

@@ -8,6 +8,8 @@ import (
 	"os"
 	"sync"
 	"time"
+
+	"nyala/raftlog/internal/tcpinfo"
 )
 
 // windowBytes is how much one direction of a connection buffers before a writer blocks.
@@ -20,7 +22,11 @@ type conn struct {
 	local, remote string
 	peer          *conn
 	in, out       *pipe
-	closed        bool // guarded by Network.mu
+
+	// Guarded by Network.mu.
+	closed  bool
+	tcp     tcpinfo.Info
+	latency time.Duration // of the last write
 }
 
 func (c *conn) Read(p []byte) (int, error)  { return c.in.read(p) }
@@ -199,7 +205,7 @@ func (p *pipe) write(b []byte, c *conn) (int, error) {
 	written := 0
 	for {
 		part := b[written:min(len(b), written+windowBytes/4)]
-		latency, transmission, lost := p.n.delay(c.local, c.remote, len(part))
+		latency, transmission, lost := p.n.delay(c, len(part))
 		if lost {
 			c.fail(errReset)
 		}

@@ -26,6 +26,7 @@ type Network struct {
 		rejected               map[[2]string]bool // [from, to]: dials of that direction are rejected
 		doomed                 map[[2]string]int  // [from, to]: this many writes succeed, and the next is lost
 		far                    map[[2]string]time.Duration
+		packetLoss             map[[2]string]float64
 		hosts                  map[string]*Host
 		conns                  map[*conn]bool
 		changed                chan struct{} // closed and replaced when blocked or a listener changes
@@ -40,6 +41,7 @@ func New(seed uint64) *Network {
 	n.mu.rejected = map[[2]string]bool{}
 	n.mu.doomed = map[[2]string]int{}
 	n.mu.far = map[[2]string]time.Duration{}
+	n.mu.packetLoss = map[[2]string]float64{}
 	n.mu.hosts = map[string]*Host{}
 	n.mu.conns = map[*conn]bool{}
 	n.mu.changed = make(chan struct{})
@@ -169,11 +171,12 @@ func (n *Network) changedLocked() {
 }
 
 // delay returns the random latency of one write, its transmission time, and whether it is lost.
-func (n *Network) delay(from, to string, size int) (latency, transmission time.Duration, lost bool) {
+func (n *Network) delay(c *conn, size int) (latency, transmission time.Duration, lost bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	between := [2]string{from, to}
+	between := [2]string{c.local, c.remote}
 	latency = n.latencyLocked() + n.mu.far[between]
+	latency += c.transmitLocked(latency)
 	if n.mu.bytesPerSecond > 0 {
 		transmission = time.Duration(int64(size) * int64(time.Second) / n.mu.bytesPerSecond)
 	}

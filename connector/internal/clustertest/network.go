@@ -84,6 +84,14 @@ func (c *Cluster) Cut(a, b string, on bool) {
 	}
 }
 
+// LosePackets loses a share of the packets between two nodes, in both directions. 0 repairs the link.
+func (c *Cluster) LosePackets(a, b string, share float64) {
+	for _, l := range Links(a, b) {
+		c.Net.SetPacketLoss(l[0], l[1], share)
+		c.Net.SetPacketLoss(l[1], l[0], share)
+	}
+}
+
 // Firewall rejects the connections of one node to another, or ends that.
 func (c *Cluster) Firewall(from, to string, on bool) {
 	for _, l := range Links(from, to) {

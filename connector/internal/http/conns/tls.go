@@ -155,6 +155,9 @@ func (c *tlsConn) CloseWrite() error {
 	return nil
 }
 
+// NetConn returns the connection below TLS, as that of tls.Conn does.
+func (c *tlsConn) NetConn() net.Conn { return c.Conn }
+
 // SetWriteBuffer forwards to net.TCPConn.
 func (c *tlsConn) SetWriteBuffer(bytes int) error {
 	if tcp, ok := c.Conn.(interface{ SetWriteBuffer(int) error }); ok {
