@@ -158,6 +158,7 @@ type Manager struct {
 		keepUntil   map[string]time.Time // by table; see KeepFiles
 	}
 	scrubbed atomic.Pointer[time.Time] // set by the scrubber
+	scrubNow chan struct{}             // capacity 1; signalled by ScrubNow
 
 	pool         memoryPool
 	largeEntries atomic.Int64 // count of applied entries of at least queuedBytes; compactions yield while it grows
@@ -180,7 +181,7 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 	slots := compactionSlots(min(runtime.GOMAXPROCS(0), runtime.NumCPU()), o.MemoryBytes)
 	m := &Manager{options: o, budget: newBudget(o.MemoryBytes), workers: make(chan *worker, o.Workers),
 		copies: make(chan struct{}, copiesMax), compactionSlots: make(chan struct{}, slots), repeatSlot: make(chan struct{}, 1),
-		done: make(chan struct{})}
+		done: make(chan struct{}), scrubNow: make(chan struct{}, 1)}
 	m.budget.setAside(o.KeysBytes, min(o.MemoryBytes/compactionShare, int64(slots)*compactionBytes))
 	m.mu.directories, m.mu.keepUntil = map[ID]*directory{}, map[string]time.Time{}
 	for range o.Workers {

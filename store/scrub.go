@@ -45,6 +45,10 @@ type scrubState struct {
 // Scrubbed returns when the scrubber last finished reading all files, or the zero time if it has not.
 func (m *Manager) Scrubbed() time.Time { return *m.scrubbed.Load() }
 
+// ScrubNow makes the scrubber continue its round without waiting, or begin one that is not due yet.
+// The node's tablets must be open, or the round would omit them.
+func (m *Manager) ScrubNow() { wait.Signal(m.scrubNow) }
+
 func newScrubber(m *Manager) *scrubber {
 	s := &scrubber{manager: m}
 	if name := m.options.ScrubFile; name != "" {
@@ -68,21 +72,32 @@ func newScrubber(m *Manager) *scrubber {
 
 // run returns when ctx is done. Manager.run waits for it.
 func (s *scrubber) run(ctx context.Context) {
-	wait.Sleep(ctx, scrubFirst)
+	urged := s.pause(ctx, scrubFirst)
 	for _, id := range slices.Sorted(maps.Keys(s.Damaged)) {
 		for _, name := range s.Damaged[id] {
 			s.scrubFile(ctx, id, name)
 		}
 		s.awaitRepair(ctx, id)
 	}
-	for ; ctx.Err() == nil; wait.Sleep(ctx, scrubRetry) {
-		if len(s.Pending) == 0 && time.Since(s.Began) >= scrubInterval {
+	for ; ctx.Err() == nil; urged = s.pause(ctx, scrubRetry) {
+		if len(s.Pending) == 0 && (urged || time.Since(s.Began) >= scrubInterval) {
 			s.beginRound()
 			s.finishRound(ctx)
 		} else if len(s.Pending) > 0 {
 			s.finishRound(ctx)
 		}
 	}
+}
+
+// pause waits for a time, and reports whether ScrubNow has ended it.
+func (s *scrubber) pause(ctx context.Context, d time.Duration) (urged bool) {
+	select {
+	case <-s.manager.scrubNow:
+		return true
+	case <-time.After(d):
+	case <-ctx.Done():
+	}
+	return false
 }
 
 func (s *scrubber) beginRound() {
@@ -109,6 +124,10 @@ func (s *scrubber) finishRound(ctx context.Context) {
 	s.Pending, s.Ended = nil, time.Now()
 	s.save()
 	s.manager.scrubbed.Store(new(s.Ended))
+	select {
+	case <-s.manager.scrubNow: // this round has served it
+	default:
+	}
 	s.manager.options.Logger.Info("all files scrubbed", "took", s.Ended.Sub(s.Began), "damagedTablets", len(s.Damaged))
 }
 

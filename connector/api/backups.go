@@ -15,12 +15,14 @@ type BackupSchedule struct {
 	State        string  `json:"state"`          // as of an Export
 	Reason       string  `json:"reason,omitempty"`
 	Last         string  `json:"last,omitempty"` // the id of this cluster's newest complete backup there
-	// AgeSeconds is the age of Last or, if there is none, how long the node has been trying.
+	// AgeSeconds is the age of the last backup or, if there is none, how long one has been due.
 	AgeSeconds     float64 `json:"age_seconds"`
 	FailingSeconds float64 `json:"failing_seconds,omitempty"`
 	// None means that the node has listed the destination, and found no backup of this cluster. With
 	// neither None nor Last, it is not known whether there is one.
 	None bool `json:"none,omitempty"`
+	// OverdueSeconds is how much older than two intervals and a minute the last backup is.
+	OverdueSeconds int64 `json:"overdue_seconds,omitempty"`
 }
 
 // Backup describes a complete backup.

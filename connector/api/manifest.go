@@ -132,9 +132,11 @@ type Export struct {
 	ArchiveMissing bool `json:"archive_missing,omitempty"`
 	// Unregistered is set if its files are written, and only its REST catalog has failed.
 	Unregistered bool `json:"unregistered,omitempty"`
-	// LagSeconds is the age of Last or, if there is none, how long the node has been trying.
+	// LagSeconds is the age of the last export or, if there is none, how long one has been due.
 	LagSeconds float64    `json:"lag_seconds"`
 	Last       *ExportRun `json:"last,omitempty"`
+	// OverdueSeconds is how much older than two intervals and a minute the last export is.
+	OverdueSeconds int64 `json:"overdue_seconds,omitempty"`
 }
 
 // ExportRun is one finished export. Only the node that wrote it knows the last three fields.

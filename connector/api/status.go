@@ -47,7 +47,7 @@ type Link struct {
 
 // Withdrawal says why a node leaves its leaderships and Kafka partitions to the others.
 type Withdrawal struct {
-	Code        string `json:"code"` // broken_link, cut_off, lost_broker, hung_disk or probation
+	Code        string `json:"code"` // broken_link, lossy_link, cut_off, lost_broker, hung_disk or probation
 	Reason      string `json:"reason"`
 	Quarantined bool   `json:"quarantined"` // it is not ready either
 }
@@ -152,6 +152,8 @@ type Node struct {
 	// ScrubAgeSeconds is the time since the node last finished verifying all its files, rounded up. It is
 	// absent before the first time, and if it is unknown.
 	ScrubAgeSeconds int64 `json:"scrub_age_seconds,omitempty"`
+	// ScrubOverdueSeconds is how much older than allowed that verification is.
+	ScrubOverdueSeconds int64 `json:"scrub_overdue_seconds,omitempty"`
 }
 
 // Table is a table's size: live rows, and bytes on disk and in memory, counting one replica of each
@@ -350,6 +352,7 @@ type Filled struct {
 type Local struct {
 	Unreached  map[string]string `json:"unreached,omitempty"`    // by node: why it has not responded for several pings
 	CutOffFrom []string          `json:"cut_off_from,omitempty"` // the nodes that it cannot reach, but sees in consumer groups
+	Lossy      []string          `json:"lossy,omitempty"`        // the nodes to which its link loses or delays many packets
 
 	Purging       string        `json:"purging,omitempty"`        // what its unfinished purge waits for
 	PurgeBytes    int64         `json:"purge_bytes,omitempty"`    // of the files that it has yet to rewrite

@@ -121,6 +121,12 @@ const (
 	KindNoteDivergence
 )
 
+// The kinds of the commands of duties.
+const (
+	KindSetDuties Kind = iota + 170
+	KindNoteDuties
+)
+
 // kinds has the name of each kind and the parser of its body.
 var kinds = map[Kind]struct {
 	name  string
@@ -206,6 +212,8 @@ var kinds = map[Kind]struct {
 	KindSetRemoved:        {"set_removed", parseJSON[SetRemoved]},
 	KindReserve:           {"reserve", parseJSON[Reserve]},
 	KindForgetWriter:      {"forget_writer", parseJSON[ForgetWriter]},
+	KindSetDuties:         {"set_duties", parseJSON[SetDuties]},
+	KindNoteDuties:        {"note_duties", parseJSON[NoteDuties]},
 	KindRaiseMarks:        {"raise_marks", parseMarks},
 	KindReportKafka:       {"report_kafka", parseJSON[ReportKafka]},
 	KindAdoptKafka:        {"adopt_kafka", parseJSON[AdoptKafka]},

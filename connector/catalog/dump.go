@@ -116,6 +116,9 @@ func (p *printer) snapshot(s *Snapshot) {
 	if s.RetentionClock != 0 {
 		p.line("retention clock %s", s.RetentionClock.text())
 	}
+	for _, d := range s.Duties {
+		p.line("%s of %s every %s since %s, last success %s", d.Kind, d.Subject, d.Every, d.Since.text(), d.Succeeded.text())
+	}
 	for _, k := range s.TokenSecrets {
 		p.line("secret %.12s of token %.12s: ended %t, until %d", k.ID, k.Token, k.Ended, k.Until)
 	}

@@ -78,6 +78,9 @@ const (
 	FeatureZones            Feature = "healing of racks, and as many catalog voters as replicas"
 )
 
+// FeatureLossyLinks: nodes report the links that lose or delay packets, and act on those reports.
+const FeatureLossyLinks Feature = "reports of lossy links"
+
 // FeatureGenerations: a key or version of offsets includes the generation of the record's log.
 const FeatureGenerations Feature = "generations of logs"
 
@@ -143,6 +146,8 @@ var formatOfFeature = map[Feature]int{
 	FeaturePageSizes:        8,
 	FeatureZones:            8,
 
+	FeatureDuties:        9,
+	FeatureLossyLinks:    9,
 	FeatureGenerations:   9,
 	FeatureKafkaClusters: 9,
 	FeaturePositions:     9,

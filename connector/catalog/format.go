@@ -89,6 +89,8 @@ var featureOfKind = map[Kind]Feature{
 	KindSetRemoved:     featureRemovals,
 	KindReserve:        FeatureReadIndex,
 	KindSetTabletLimit: featureTabletLimit,
+	KindSetDuties:      FeatureDuties,
+	KindNoteDuties:     FeatureDuties,
 	KindRaiseMarks:     FeaturePositions,
 	KindReportKafka:    FeaturePositions,
 	KindAdoptKafka:     FeaturePositions,

@@ -375,6 +375,8 @@ type Snapshot struct {
 	PurgeScope *PurgeScope `json:"purgeScope,omitempty"`
 	// Exports has every location to which a table was exported (apply_exports.go).
 	Exports []Export `json:"exports,omitempty"`
+	// Duties are sorted by kind and subject. SetDuties and NoteDuties write them (duties.go).
+	Duties []Duty `json:"duties,omitempty"`
 	// TokenSecrets are sorted by id. ReplaceToken writes them.
 	TokenSecrets []*TokenSecret `json:"tokenSecrets,omitempty"`
 	// AddedNodes has the last AddNode of each node, oldest first.

@@ -225,10 +225,10 @@ func (p *page) backups(backups []api.BackupSchedule) {
 	g := newGrid("TO", "NODE", "STATE", "LAST", ">AGE")
 	for _, b := range backups {
 		age := "-"
-		if b.Last != "" {
+		if b.Last != "" || b.OverdueSeconds > 0 {
 			age = (time.Duration(b.AgeSeconds) * time.Second).String()
 		}
-		g.add(b.To, b.Node, p.paint(b.Reason == "", b.State), cmp.Or(b.Last, "-"), age)
+		g.add(b.To, b.Node, p.paint(b.Reason == "" && b.OverdueSeconds == 0, b.State), cmp.Or(b.Last, "-"), age)
 	}
 	p.section("Backups", g)
 }

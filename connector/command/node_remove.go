@@ -20,8 +20,8 @@ func (p *program) nodeRemoveCommand() *cobra.Command {
 		Short: "Remove a node from the cluster permanently",
 		Long: `Moves all replicas of a node to other nodes, waits for that to finish, and removes the node from the
 cluster permanently. If the node is down, its replicas are re-replicated immediately. The request is
-rejected if too few nodes would remain for a table. For a node that has not joined, the command undoes
-nyala node add.
+rejected if too few nodes would remain for a table, or if a backup or an export names the node. For a
+node that has not joined, the command undoes nyala node add.
 
 If the command is interrupted, run it again to resume, or cancel with nyala node undrain.`,
 		Example: "  nyala node remove n4",
@@ -37,7 +37,8 @@ func (p *program) nodeReplaceCommand() *cobra.Command {
 		Use:   "replace OLD NEW",
 		Short: "Move all replicas of a node to a new node, and remove the old one",
 		Long: `Moves all replicas of OLD and its catalog vote to NEW, waits for that to finish, and removes OLD
-from the cluster permanently. First run nyala node add NEW, and start NEW.
+from the cluster permanently. First run nyala node add NEW, and start NEW. If a backup or an export
+names OLD, change its node in the definition too.
 
 If the command is interrupted, run it again to resume, or cancel with nyala node undrain OLD.`,
 		Example: "  nyala node replace n2 n5",

@@ -305,7 +305,7 @@ func seconds(s float64) string { return strconv.FormatFloat(s, 'f', 1, 64) + " s
 func (p *page) exports(exports []api.Export) {
 	g := newGrid("TABLE", "TO", "NODE", "STATE", ">AGE", ">ROWS", ">FILES", ">SIZE")
 	for _, e := range exports {
-		cells := []any{e.Table, e.To, e.Node, p.paint(e.Reason == "", e.State)}
+		cells := []any{e.Table, e.To, e.Node, p.paint(e.Reason == "" && e.OverdueSeconds == 0, e.State)}
 		if l := e.Last; l != nil {
 			g.add(append(cells, time.Duration(e.LagSeconds)*time.Second, count(l.Rows), count(l.Files), size(l.Bytes))...)
 		} else {

@@ -27,6 +27,7 @@ const (
 // The codes of why a node leaves its leaderships and partitions to the others.
 const (
 	BrokenLink = "broken_link"
+	LossyLink  = "lossy_link"
 	LostBroker = "lost_broker"
 	HungDisk   = "hung_disk"
 	Probation  = "probation"

@@ -45,7 +45,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: Node {{ $labels.instance }} leaves its work to the others.
-          description: It is cut off, a link or its path to a broker is broken, a disk hangs, or it keeps failing.
+          description: It is cut off, a link is broken or loses packets, its path to a broker is broken, a disk hangs, or it keeps failing.
           remedy: Run nyala status for the cause, and see "A broken link" in docs/operate/runbooks.md. Do not stop another node.
 
       - alert: NyalaLagUnknown
@@ -213,7 +213,8 @@ groups:
 
       - alert: NyalaBackupLate
         expr: >-
-          max by (job, to) (nyala_backup_interval_seconds)
+          max by (job, to) (nyala_cluster_backup_overdue_seconds) > 0
+          or max by (job, to) (nyala_backup_interval_seconds)
           unless on (job, to) nyala_backup_age_seconds < 2 * nyala_backup_interval_seconds
         for: 10m
         labels: {severity: warning}
@@ -221,6 +222,24 @@ groups:
           summary: The last backup to {{ $labels.to }} is older than two of its intervals.
           description: The destination is unreachable or full, its credentials are wrong, or the node that writes it is down.
           remedy: Run nyala status for the error. Fix it, then run nyala backup create.
+
+      - alert: NyalaExportLate
+        expr: max by (job, table, to) (nyala_cluster_export_overdue_seconds) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The last export of {{ $labels.table }} to {{ $labels.to }} is older than two of its intervals.
+          description: Its readers see old rows. The destination fails or hangs, the export is slow, or the node that writes it is down.
+          remedy: Run nyala status for the cause, and see "Overdue backups, exports and scrubs" in docs/operate/troubleshooting.md.
+
+      - alert: NyalaScrubLate
+        expr: max by (job, node) (nyala_cluster_node_scrub_overdue_seconds) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.node }} has not verified its files for over three days.
+          description: It was down, keeps restarting, or has a slow disk. Damage in files that nobody reads stays unnoticed.
+          remedy: Keep the node running, and see "Overdue backups, exports and scrubs" in docs/operate/troubleshooting.md.
 
       - alert: NyalaVersionsDiffer
         expr: count by (job) (count by (job, version) (nyala_build_info)) > 1

@@ -114,7 +114,10 @@ var cases = []struct {
 	{"NyalaDown", series{`nyala_cluster_severity{`: "2+0x180"}},
 	{"NyalaLagUnknown", series{lagUnknown: one}},
 	{"NyalaBackupLate", series{backupAge: "7300+0x180"}},
-	{"NyalaBackupLate", series{backupAge: "1 stale"}}, // no node writes it
+	{"NyalaBackupLate", series{backupAge: "1 stale"}},                                          // no node writes it
+	{"NyalaBackupLate", series{`nyala_cluster_backup_overdue_seconds{to="/backups",`: rising}}, // its node keeps restarting
+	{"NyalaExportLate", series{`nyala_cluster_export_overdue_seconds{table="events",to="/lake/events",`: rising}},
+	{"NyalaScrubLate", series{`nyala_cluster_node_scrub_overdue_seconds{node="n1",`: rising}},
 	{"NyalaVersionsDiffer", series{`nyala_build_info{version="2",`: one}},
 }
 

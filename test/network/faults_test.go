@@ -33,6 +33,8 @@ func share(percent int) rule {
 	return func(p *packet) bool { return betweenNodes(p) && random.IntN(100) < percent }
 }
 
+func both(a, b rule) rule { return func(p *packet) bool { return a(p) && b(p) } }
+
 // periodically applies a rule at the start of each period.
 func periodically(length, period time.Duration, r rule) rule {
 	began := time.Now()

@@ -21,6 +21,7 @@ import (
 	"nyala/connector/internal/http/routes"
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/job/backup"
+	"nyala/connector/internal/job/duty"
 	"nyala/connector/internal/job/erase"
 	"nyala/connector/internal/job/rebuild"
 	"nyala/connector/internal/job/restore"
@@ -97,6 +98,11 @@ func (n *Node) newBackups() (*backup.Service, *restore.Service) {
 		Writer:  ingest.TableWriter{Router: n.Router, Write: n.Router.WriteRows},
 		Acquire: n.acquire, Release: n.Tablets.Budget().Release,
 	}
+}
+
+func (n *Node) newDutyRecorder() *duty.Recorder {
+	return &duty.Recorder{System: n.System, Definition: n.Definition, Tablets: n.Tablets, Backups: n.Backups.Status,
+		Exports: n.scheduler.Status, Ready: n.Ready, Logger: n.log}
 }
 
 func (n *Node) newEraser(engines *live.Server) (*erase.Server, *erase.Cleaner) {

@@ -356,6 +356,7 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.runDefinition)
 	n.background(n.contact.run)
 	n.background(n.Backups.ExpirePins)
+	n.background(n.newDutyRecorder().Run)
 	n.background(n.longReads.holdHistory)
 	n.forEachKafka(n.watchConsumption)
 }

@@ -30,12 +30,19 @@ func (s *clusterStatus) mergeBackups() {
 				b = reported[i]
 			}
 		}
+		recorded := s.ageOf(catalog.DutyID{Kind: catalog.DutyBackup, Subject: b.To})
+		b.OverdueSeconds = int64(recorded.overdue.Seconds())
+		if b.Last == "" { // a node counts only from its start
+			b.AgeSeconds = max(b.AgeSeconds, recorded.age.Seconds())
+		}
 		s.Backups = append(s.Backups, b)
 		f := finding{cause: cause{causeBackup, b.To}, because: anyOf(causeNoQuorum), remedy: checkDestination}
 		switch failing, age := time.Duration(b.FailingSeconds)*time.Second, time.Duration(b.AgeSeconds)*time.Second; {
 		case failing >= exportOverdueLimit:
 			f.text = fmt.Sprintf("backup to %s has been failing for %s: %s", b.To, failing, b.Reason)
 			s.report(f)
+		case b.OverdueSeconds > 0:
+			s.reportOverdue(f, scheduled{"backup to " + b.To, wanted.Node, b.State, b.Reason}, recorded)
 		case b.Reason != "":
 			f.severity, f.text = api.SeverityOK, fmt.Sprintf("backup to %s: %s", b.To, b.Reason)
 			s.reportDestination(f, b.State)

@@ -27,6 +27,12 @@ var (
 		"How much longer than usual a table's expired rows may have been visible.", "table")
 	gaugeOverdue = describeGauge("cluster_table_retention_overdue_seconds",
 		"How long the table's oldest range has been expired without being dropped, or 0.", "table")
+	gaugeBackupOverdue = describeGauge("cluster_backup_overdue_seconds",
+		"How much older than two intervals and a minute the last backup is, or 0.", "to")
+	gaugeExportOverdue = describeGauge("cluster_export_overdue_seconds",
+		"How much older than two intervals and a minute the last export is, or 0.", "table", "to")
+	gaugeScrubOverdue = describeGauge("cluster_node_scrub_overdue_seconds",
+		"How much older than allowed a node's last verification of its files is, or 0.", "node")
 	gaugeState = describeGauge("cluster_connector_state", "1 for the connector's state, 0 for the others: running, "+
 		"paused (by backpressure), starting, unassigned, failed, and pausing, suspended and stopped (by an operator).",
 		"connector", "state")
@@ -79,6 +85,13 @@ func gaugesOf(s api.Status) (out []clusterGauge) {
 	}
 	for _, n := range s.Nodes {
 		gauge(gaugeNodeUp, oneIf(n.State == api.StateUp), n.ID)
+		gauge(gaugeScrubOverdue, float64(n.ScrubOverdueSeconds), n.ID)
+	}
+	for _, b := range s.Backups {
+		gauge(gaugeBackupOverdue, float64(b.OverdueSeconds), b.To)
+	}
+	for _, e := range s.Exports {
+		gauge(gaugeExportOverdue, float64(e.OverdueSeconds), e.Table, e.To)
 	}
 	leaderless := map[string]float64{}
 	for _, t := range s.Tablets {

@@ -9,6 +9,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/control"
 )
 
@@ -79,6 +80,12 @@ func (s *clusterStatus) mergeExports() {
 	}
 	for _, wanted := range s.config.Exports {
 		e := Export(wanted, s.nodes)
+		recorded := s.ageOf(catalog.DutyID{Kind: catalog.DutyExport, Subject: e.To})
+		e.OverdueSeconds = int64(recorded.overdue.Seconds())
+		overdue := max(exportOverdue(e, wanted.Every), s.failingFor(e)) // by the node's own report
+		if e.Last == nil {                                              // a node counts only from its start
+			e.LagSeconds = max(e.LagSeconds, recorded.age.Seconds())
+		}
 		s.Exports = append(s.Exports, e)
 		if e.ArchiveMissing {
 			s.unhealthy("export of %s to %s: %s", e.Table, e.To, e.Reason)
@@ -88,15 +95,18 @@ func (s *clusterStatus) mergeExports() {
 		if e.Unregistered {
 			f.subject, f.remedy = wanted.Catalog.URL, "check the REST catalog and its credentials"
 		}
-		overdue := max(exportOverdue(e, wanted.Every), s.failingFor(e))
-		if e.State == api.ExportFailed && overdue >= exportOverdueLimit {
-			f.text = fmt.Sprintf("export of %s to %s has been failing for %s: %s", e.Table, e.To, overdue, e.Reason)
+		what := fmt.Sprintf("export of %s to %s", e.Table, e.To)
+		switch {
+		case e.State == api.ExportFailed && overdue >= exportOverdueLimit:
+			f.text = fmt.Sprintf("%s has been failing for %s: %s", what, overdue, e.Reason)
 			s.report(f)
-		} else if e.Reason != "" {
-			f.severity, f.text = api.SeverityOK, fmt.Sprintf("export of %s to %s: %s", e.Table, e.To, e.Reason)
+		case e.OverdueSeconds > 0:
+			s.reportOverdue(f, scheduled{what, wanted.Node, e.State, e.Reason}, recorded)
+		case e.Reason != "":
+			f.severity, f.text = api.SeverityOK, what+": "+e.Reason
 			s.reportDestination(f, e.State)
-		} else if e.LagSeconds > 2*e.EverySeconds {
-			s.warn("export of %s to %s is %s behind", e.Table, e.To, time.Duration(e.LagSeconds)*time.Second)
+		case e.LagSeconds > 2*e.EverySeconds:
+			s.warn("%s is %s behind", what, time.Duration(e.LagSeconds)*time.Second)
 		}
 	}
 }

@@ -19,6 +19,8 @@ import (
 
 const checkNetwork = "check the network, the firewall and DNS between the nodes, and their `peer` addresses"
 
+const checkPackets = "check the cables, the interfaces and the load of the network between the nodes"
+
 // reportLinks adds this node's verdict on itself, and the nodes that it has not reached for a while.
 func (n *Local) reportLinks(out *api.Local) {
 	view := n.Links.View()
@@ -32,7 +34,7 @@ func (n *Local) reportLinks(out *api.Local) {
 			out.Unreached[node] = err.Error()
 		}
 	}
-	out.CutOffFrom = n.CutOffFrom()
+	out.CutOffFrom, out.Lossy = n.CutOffFrom(), view.Lossy()
 }
 
 // mergeLinks lists the broken links between nodes that are known to run.
@@ -46,6 +48,17 @@ func (s *clusterStatus) mergeLinks() {
 					text: fmt.Sprintf("node %s cannot reach %s: %s", from, to, unreached[to]), remedy: checkNetwork,
 					because: []cause{{causeLink, from}, {causeLink, to}, {causeNodeStarting, from}, {causeNodeStarting, to}}})
 			}
+		}
+	}
+}
+
+// reportLossyLinks also covers those for which no node is quarantined, as when all links are lossy.
+func (s *clusterStatus) reportLossyLinks() {
+	for _, from := range s.nodes.Names {
+		for _, to := range s.nodes.Said[from].Lossy {
+			s.report(finding{cause: cause{causeLink, min(from, to) + " " + max(from, to)}, of: ofNode(from), code: codes.LossyLink,
+				text: fmt.Sprintf("the link from node %s to %s loses or delays packets", from, to), remedy: checkPackets,
+				because: []cause{{causeLink, from}, {causeLink, to}}})
 		}
 	}
 }
@@ -64,6 +77,8 @@ func (s *clusterStatus) reportWithdrawal(id string, w *api.Withdrawal) {
 	switch w.Code {
 	case codes.BrokenLink:
 		f.cause, f.remedy = cause{causeLink, id}, checkNetwork+"; do not stop another node"
+	case codes.LossyLink:
+		f.cause, f.remedy = cause{causeLink, id}, checkPackets+"; do not stop another node"
 	case codes.LostBroker:
 		f.cause, f.remedy = cause{causeKafka, id}, "check the network, the firewall and DNS between that node and the broker"
 	case codes.HungDisk:
@@ -136,11 +151,12 @@ func (n *Cluster) AnswerRelay(ctx context.Context, body []byte) ([]byte, error) 
 var (
 	descPeerUp        = describe("peer_up", "1 if another node responds on this node's connection to it, otherwise 0.", "peer")
 	descPeerRoundTrip = describe("peer_round_trip_seconds", "Round trip of the last ping. Absent while the peer does not respond.", "peer")
+	descPeerLossy     = describe("peer_lossy", "1 while the link to another node loses or delays many packets, otherwise 0.", "peer")
 	descPeerLosses    = describe("peer_connections_lost_total", "Connections to another node that have ended.", "peer")
 	descElections     = describe("raft_elections_total", "Elections that this node started, including leadership transfers to it.")
 	descWithdrawn     = describe("node_withdrawn",
 		"1 while this node leaves its work to the others, otherwise 0. "+
-			"The causes are broken_link, cut_off, lost_broker, hung_disk and probation.", "cause")
+			"The causes are broken_link, lossy_link, cut_off, lost_broker, hung_disk and probation.", "cause")
 )
 
 func (c *collector) collectLinks(ch chan<- prometheus.Metric, gauge func(*prometheus.Desc, float64, ...string)) {
@@ -148,6 +164,7 @@ func (c *collector) collectLinks(ch chan<- prometheus.Metric, gauge func(*promet
 	for _, node := range n.Nodes.Others() {
 		p := n.Log.Peer(node)
 		gauge(descPeerUp, oneIf(p.Responds), node)
+		gauge(descPeerLossy, oneIf(slices.Contains(n.Links.View().Lossy(), node)), node)
 		if p.Responds && p.RoundTrip > 0 {
 			gauge(descPeerRoundTrip, p.RoundTrip.Seconds(), node)
 		}
@@ -156,7 +173,7 @@ func (c *collector) collectLinks(ch chan<- prometheus.Metric, gauge func(*promet
 	ch <- prometheus.MustNewConstMetric(descElections, prometheus.CounterValue, float64(n.Log.Stats().Elections))
 	gauge(descWithdrawn, oneIf(len(n.CutOffFrom()) > 0), codes.CutOff)
 	own := n.Links.View().Own()
-	for _, code := range []string{codes.BrokenLink, codes.LostBroker, codes.HungDisk, codes.Probation} {
+	for _, code := range []string{codes.BrokenLink, codes.LossyLink, codes.LostBroker, codes.HungDisk, codes.Probation} {
 		gauge(descWithdrawn, oneIf(own.Code == code), code)
 	}
 }

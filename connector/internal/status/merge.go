@@ -62,6 +62,7 @@ func (s *clusterStatus) merge() {
 		node.Version = versionOf(s.nodes.Said[name])
 		placed.describe(s.view, &node)
 		s.reportNode(&node)
+		s.reportScrub(&node)
 		s.Nodes = append(s.Nodes, node)
 		if node.Draining {
 			s.warnOf(ofNode(node.ID),
@@ -70,6 +71,7 @@ func (s *clusterStatus) merge() {
 		}
 	}
 	s.mergeLinks()
+	s.reportLossyLinks()
 	s.noteMixedReleases()
 	if s.view.Cluster.ID == "" {
 		s.report(finding{cause: cause{kind: causeNotCreated}, severity: api.SeverityDown,
@@ -102,6 +104,7 @@ func (s *clusterStatus) merge() {
 	s.noteUnreadTables()
 	s.reportTableless()
 	s.reportSources()
+	s.reportUnfinishedWrites()
 	s.noteUnreplicated()
 	s.noteDefinition()
 }

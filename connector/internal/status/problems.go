@@ -44,14 +44,20 @@ const (
 	causeClock        = "clock"
 	causeRetention    = "retention"
 	causeExpiry       = "expiry"
+	causeScrub        = "scrub"
+	causeUnfinished   = "unfinished_write"
 	causeOther        = "other"
 )
+
+const overdueRunbook = "docs/operate/troubleshooting.md#overdue-backups-exports-and-scrubs"
 
 var runbooks = map[string]string{
 	causeNoQuorum: "docs/operate/runbooks.md#a-lost-quorum", causeNodeDown: "docs/operate/runbooks.md#a-lost-node",
 	causeDiskFull: "docs/operate/troubleshooting.md#full-disks", causeBadRecord: "docs/ingest/bad-records.md#stop-instead",
 	causeClock: "docs/operate/runbooks.md#a-wrong-clock", causeRetention: "docs/operate/troubleshooting.md#overdue-retention",
-	causeExpiry:      "docs/operate/expiry.md#when-expiry-is-overdue",
+	causeExpiry: "docs/operate/expiry.md#when-expiry-is-overdue",
+	causeBackup: overdueRunbook, causeExport: overdueRunbook, causeScrub: overdueRunbook,
+	causeUnfinished:  "docs/operate/troubleshooting.md#a-partly-written-batch",
 	causeLink:        "docs/operate/runbooks.md#a-broken-link",
 	causeSource:      "docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow",
 	causeOtherKafka:  "docs/operate/kafka-failover.md#move-to-a-mirror",

@@ -144,6 +144,58 @@ func TestCutLinkQuarantinesOneEnd(t *testing.T) {
 	}
 }
 
+func TestLossyNodeIsQuarantined(t *testing.T) {
+	run(t, func(t *testing.T, c *cluster) {
+		lose := func(share float64) {
+			c.LosePackets("n1", "n2", share) // n1 leads the catalog
+			c.LosePackets("n1", "n3", share)
+		}
+		lose(0.25)
+		time.Sleep(bound)
+		for second := range 60 {
+			leaders, partitions := c.work("n1")
+			if leaders+partitions > 0 || c.Nodes["n1"].Ready() || !c.Nodes["n2"].Ready() || !c.Nodes["n3"].Ready() {
+				t.Fatalf("after %d s, n1 has %d leaders and %d partitions: %q", second, leaders, partitions, c.status("n2").Reasons)
+			}
+			time.Sleep(time.Second)
+		}
+		c.wantServes("n2", "n3")
+		lose(0) // the verdict outlasts the fault, and the status can now query n1 reliably
+		time.Sleep(20 * time.Second)
+		c.wantQuarantined("n1", codes.LossyLink, "its link to n2, n3 loses or delays packets")
+		c.awaitWork("n1")
+		c.AwaitHealthy("n1")
+	})
+}
+
+func TestEvenNetworkQuarantinesNoNode(t *testing.T) {
+	run(t, func(t *testing.T, c *cluster) {
+		wantNoVerdict := func() {
+			t.Helper()
+			for range bound / time.Second {
+				time.Sleep(time.Second)
+				for id, n := range c.Nodes {
+					if own := n.Links.View().Own(); own.Code == codes.LossyLink {
+						t.Fatalf("%s is quarantined, because %s", id, own.Text)
+					}
+				}
+			}
+		}
+		for _, other := range []string{"n1:7401", "n2:7401"} { // n3 is far away
+			c.Net.SetDistance("n3:7401", other, 150*time.Millisecond)
+			c.Net.SetDistance(other, "n3:7401", 150*time.Millisecond)
+		}
+		wantNoVerdict()
+		if s := c.status("n1"); !s.Healthy {
+			t.Errorf("with a distant node, got %q", s.Reasons)
+		}
+		c.Net.SetLatency(time.Millisecond, 300*time.Millisecond) // all links delay unevenly
+		time.Sleep(bound)
+		wantNoVerdict()
+		c.AwaitStatusText(false, "the link from node n1 to n2 loses or delays packets")
+	})
+}
+
 func TestRejectedConnectionIsNotAnExit(t *testing.T) {
 	run(t, func(t *testing.T, c *cluster) {
 		before := c.elections()

@@ -15,7 +15,7 @@ type Level int
 const (
 	Working   Level = iota
 	Probation       // it is ready, but gives up its leaderships and partitions
-	Impaired        // all working nodes reach it, but it lacks a disk, a broker or a leader
+	Impaired        // all working nodes reach it, but it lacks a disk, a broker, a leader or a good link
 	Unlinked        // its link to a working node is broken
 )
 
@@ -28,6 +28,8 @@ type row struct {
 
 	Unreached []string `json:"unreached,omitempty"` // the nodes that do not respond on its connections
 	Suspects  []string `json:"suspects,omitempty"`  // the nodes that have failed repeatedly; may include itself
+	Lossy     []string `json:"lossy,omitempty"`     // the nodes to which its link loses or delays many packets
+	Shaky     []string `json:"shaky,omitempty"`     // those to which it loses or delays at least a few
 
 	HungDisk       string   `json:"hung_disk,omitempty"`
 	LostBrokers    []string `json:"lost_brokers,omitempty"`    // the addresses that it cannot connect to

@@ -4,6 +4,7 @@ package links
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"log/slog"
@@ -52,7 +53,8 @@ type Monitor struct {
 	// Owned by the Run goroutine.
 	joined              int // evaluations since Starting
 	links, lost, silent streaks
-	relapse             int // evaluations for which the quarantine is still held
+	relapse             int                 // evaluations for which the quarantine is still held
+	qualities           map[string]*quality // of the links to the other nodes
 
 	mu struct {
 		sync.Mutex
@@ -149,6 +151,9 @@ func (m *Monitor) evaluate(ctx context.Context) {
 	}
 	heard, all := m.rows(others)
 	own := m.ownRow(ctx, others, all)
+	if snapshot.Supports(catalog.FeatureLossyLinks) { // a node of an older release would not act on its verdict
+		own.Lossy, own.Shaky = m.measureLinks(others)
+	}
 	all[m.Node] = own
 	e := m.gather(all, snapshot)
 	v := &View{self: m.Node, matrix: all, unreached: m.longUnreached(all), verdicts: judge(e)}
@@ -207,6 +212,19 @@ func (m *Monitor) ownRow(ctx context.Context, others []string, rows matrix) row 
 	own.Suspects = m.suspects(others)
 	own.LostBrokers, own.ReachedBrokers = m.brokers.update(ctx, rows)
 	return own
+}
+
+// measureLinks samples the links to the other nodes, and returns the lists of this node's row.
+func (m *Monitor) measureLinks(others []string) (lossy, shaky []string) {
+	now, qualities := time.Now(), map[string]*quality{}
+	for _, node := range others {
+		q := cmp.Or(m.qualities[node], &quality{})
+		q.observe(now, m.Log.Peer(node))
+		qualities[node] = q
+	}
+	m.qualities = qualities
+	return filter(others, func(node string) bool { return qualities[node].lossy(now) }),
+		filter(others, func(node string) bool { return qualities[node].shaky() })
 }
 
 // suspects updates the records, and returns the nodes that are due a probation. A node that has lost

@@ -37,6 +37,7 @@ func judge(e evidence) verdicts {
 	v.judgeLeaders(e)
 	v.judgeDisks(e)
 	v.judgeBrokers(e)
+	v.judgeLosses(e)
 	v.judgeSuspects(e)
 	return v
 }
@@ -152,12 +153,34 @@ func (v verdicts) impair(e evidence, level Level, fault func(node string) codes.
 	}
 }
 
+// judgeLosses quarantines one end of each lossy link, because requests would wait for its retransmissions.
+// If a majority would not remain, the fault is that of the entire network, and moving work is useless.
+func (v verdicts) judgeLosses(e evidence) {
+	lossy := v.betweenWorking(e.edges(func(r row) []string { return r.Lossy }))
+	shaky := e.edges(func(r row) []string { return r.Shaky })
+	// The links of a node with a bad cable do not all become lossy in the same second.
+	chosen := cover(lossy, e.costs(func(node string) bool { return len(neighbors(shaky, node)) > 1 }))
+	if !e.isMajority(len(v.working(e)) - len(chosen)) {
+		return
+	}
+	// Neither do those of an entire network, so a new verdict needs a majority without shaky links.
+	if affected := cover(v.betweenWorking(shaky), func(string) int { return 1 }); !e.isMajority(len(v.working(e)) - len(affected)) {
+		chosen = filter(chosen, func(node string) bool { return e.matrix[node].Level >= Impaired })
+	}
+	for _, node := range chosen {
+		others := strings.Join(neighbors(lossy, node), ", ")
+		v[node] = Verdict{Impaired, codes.Reasonf(codes.LossyLink, "its link to %s loses or delays packets", others)}
+	}
+}
+
+func (v verdicts) betweenWorking(edges []edge) []edge {
+	return filter(edges, func(e edge) bool { return v[e.from].Level == Working && v[e.to].Level == Working })
+}
+
 // judgeSuspects puts one end of each unreliable link on probation. All links of a node that keeps
 // crashing are unreliable. If a majority would not remain, the fault is not that of single nodes.
 func (v verdicts) judgeSuspects(e evidence) {
-	edges := filter(e.edges(func(r row) []string { return r.Suspects }), func(s edge) bool {
-		return v[s.from].Level == Working && v[s.to].Level == Working
-	})
+	edges := v.betweenWorking(e.edges(func(r row) []string { return r.Suspects }))
 	costs := e.costs(func(string) bool { return false })
 	chosen := cover(edges, func(node string) int {
 		if !slices.ContainsFunc(edges, func(s edge) bool { return s.to == node }) {

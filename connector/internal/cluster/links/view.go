@@ -28,6 +28,9 @@ func (v *View) Alive(node string) bool { return v.matrix.has(node) }
 // Unreached lists the nodes that have not responded to this one for several pings.
 func (v *View) Unreached() []string { return v.unreached }
 
+// Lossy lists the live nodes to which this one's link loses or delays many packets.
+func (v *View) Lossy() []string { return filter(v.matrix[v.self].Lossy, v.Alive) }
+
 // Relay returns a node through which this one reaches a live node. It returns "" if there is none,
 // or if none is needed.
 func (v *View) Relay(to string) string {

@@ -41,6 +41,7 @@ interface BackupSchedule {
   state: string;
   last?: string;
   none?: boolean;
+  overdue_seconds?: number;
   age_seconds: number;
 }
 

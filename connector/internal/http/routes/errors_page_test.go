@@ -140,6 +140,7 @@ var errorSections = []struct {
 		{"node_in_use", "later", "The node still has replicas, or a vote on the catalog. Drain it first."},
 		{"too_few_nodes", "later", "Too few other nodes are up for the replicas."},
 		{"node_exists", "no", "Another node has this id or peer address."},
+		{"node_has_duties", "no", "A backup or an export names the node. Change its `node` first."},
 		{"bad_successor", "no", "The replacement must be another node that is up and not drained."},
 		{"node_up", "no", "A node that the recovery names as lost responds with its data, or shows other signs of life."},
 		{"node_down", "no", "A node does not respond, and the recovery does not name it as lost."},

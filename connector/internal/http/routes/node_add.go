@@ -65,6 +65,9 @@ func (s *Routes) checkAddition(ctx context.Context, node configs.ClusterNode) er
 
 // withdrawNode undoes the addition of a node that has not joined.
 func (s *Routes) withdrawNode(w http.ResponseWriter, r *http.Request, name string) error {
+	if err := s.checkNoDuties(s.catalog.Snapshot(), name); err != nil {
+		return err
+	}
 	err := s.changeCatalog(r.Context(), catalog.RemoveNode{Name: name})
 	if _, added := s.catalog.Snapshot().Added(name); err != nil && added { // a retry finds no such node
 		return err

@@ -60,6 +60,9 @@ func (s *Routes) replaceNode(w http.ResponseWriter, r *http.Request) error {
 		if why := cannotSpare(view, nodes, node.Name); why != "" {
 			return web.Errorf(http.StatusConflict, "too_few_nodes", "node %s cannot be replaced: %s", node.Name, why)
 		}
+		if err := s.checkNoDuties(view, node.Name); err != nil {
+			return err
+		}
 		return s.changeCatalog(ctx, catalog.ReplaceNode{Name: node.Name, Incarnation: node.Incarnation, By: by})
 	})
 }
@@ -77,6 +80,9 @@ func (s *Routes) removeNode(w http.ResponseWriter, r *http.Request) error {
 	if why := cannotLose(view, node.Name); why != "" {
 		return web.Errorf(http.StatusConflict, "too_few_nodes", "node %s cannot be removed: %s", node.Name, why)
 	}
+	if err := s.checkNoDuties(view, node.Name); err != nil {
+		return err
+	}
 	for _, t := range view.WithoutDropped().Tablets {
 		if _, placed := t.Replica(node.Member()); placed {
 			return web.Errorf(http.StatusConflict, "node_in_use", "node %s still has replicas, or a vote on the catalog: drain it first",
@@ -88,6 +94,29 @@ func (s *Routes) removeNode(w http.ResponseWriter, r *http.Request) error {
 		return err
 	}
 	return web.WriteJSON(w, api.RemovedNode{ID: node.Name})
+}
+
+// checkNoDuties rejects the removal of a node that a backup or an export names, because no other node
+// would take those over.
+func (s *Routes) checkNoDuties(view *catalog.Snapshot, node string) error {
+	config := s.Definition.At(view).Config
+	var duties []string
+	for _, b := range config.Backups {
+		if b.Node == node {
+			duties = append(duties, "the backups to "+b.To)
+		}
+	}
+	for _, e := range config.Exports {
+		if e.Node == node {
+			duties = append(duties, "the export to "+e.Location())
+		}
+	}
+	if duties == nil {
+		return nil
+	}
+	return web.Errorf(http.StatusConflict, "node_has_duties",
+		"node %s cannot leave, because only it writes %s: first change their `node` in the definition, with nyala apply",
+		node, strings.Join(duties, ", "))
 }
 
 // changeNode applies a change to the node that a request names, and responds with its new status.

@@ -49,6 +49,7 @@ export function lastBackup(schedules) {
   /** @param {BackupSchedule} b @returns {[rank: number, figure: string, detail: string, tone?: Tone]} */
   const judge = (b) => {
     const [age, failing] = [`${duration(Math.max(1, Math.round(b.age_seconds))).replace(/\.\d+/, "")} ago`, b.state === "failed"];
+    if (b.overdue_seconds && !b.last && !failing) return [1, "Overdue", `Due every ${duration(b.every_seconds)}`, "bad"];
     if (b.none) return failing ? [0, "None yet", "None has succeeded", "bad"] : [3, "None yet", "The first is not complete", "warn"];
     if (!b.last && failing) return [1, "Unknown", "Cannot list the backups", "bad"];
     if (!b.last) return [3, "Unknown", b.state === "unassigned" ? "No node writes backups" : "Not listed yet", "warn"];
