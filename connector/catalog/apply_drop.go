@@ -43,6 +43,7 @@ func (cmd DropTable) apply(c *change) Result {
 	case strings.HasPrefix(t.Name, systemPrefix):
 		return reject(TableInUse, "table %s is a system table", t.Name)
 	}
+	c.noteFreedName()
 	s := c.edit()
 	for _, p := range t.Partitions {
 		s.dropTablets(p.Tablets)

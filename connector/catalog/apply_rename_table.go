@@ -49,6 +49,7 @@ func (c *change) renameAll(renames []Rename) Result {
 	for _, r := range renames {
 		t, _ := c.view().TableByID(r.Table)
 		c.edit().rename(t, r.To)
+		c.noteFreedName()
 	}
 	return Result{}
 }

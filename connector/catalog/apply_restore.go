@@ -279,6 +279,7 @@ func (c *change) install(r *Restore) *Snapshot {
 			continue
 		}
 		t.Created, t.Forgotten, t.Rebuilt.Origin, t.FormerName, t.ExpiryPass = c.now, 0, 0, "", ExpiryPass{}
+		t.Successor = s.Supports(featureSuccessors)
 		s.Tables = put(s.Tables, &t, tableID)
 		s.inheritExports(r.Exports[t.Name], t.ID)
 		if last, _ := s.LastPurge(t.Name); r.Purged[t.Name] > last.At {

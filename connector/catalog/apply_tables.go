@@ -54,6 +54,7 @@ func (cmd CreateTable) apply(c *change) Result {
 	}
 	t := &Table{ID: c.view().NextTable, Created: c.now, TableSpec: cmd.Spec, Partitions: []Partition{}, Floor: math.MinInt64}
 	c.setProvenance(t, Provenance{Puts: NeverWritten})
+	t.Successor = c.followsFreedName()
 	if cmd.Spec.Schema.Range == nil {
 		if r, ok := c.createPartition(t, 0, 0); !ok {
 			return r

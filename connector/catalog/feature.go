@@ -87,6 +87,9 @@ const FeatureGenerations Feature = "generations of logs"
 // FeaturePositions: the catalog identifies the Kafka cluster and the log that a checkpoint belongs to.
 const FeaturePositions Feature = "ids of Kafka clusters, leader epochs and hashes of records"
 
+// featureSuccessors: a table knows whether it may have replaced another.
+const featureSuccessors Feature = "tables that replace others"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -150,6 +153,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureLossyLinks:    9,
 	FeatureGenerations:   9,
 	FeatureKafkaClusters: 9,
+	featureSuccessors:    9,
 	FeaturePositions:     9,
 }
 

@@ -132,6 +132,9 @@ type Table struct {
 	// Forgotten is the drop time of the most recently deleted range. A read at or before that time
 	// would lack its rows. It is recorded from format 5 on.
 	Forgotten Micros `json:"forgotten,omitempty"`
+	// Successor is set in a restored table, and in one that may have taken the name of another. See
+	// ReadableFrom.
+	Successor bool `json:"successor,omitempty"`
 	// Expired has the latest Cutoff of each column by which rows have ever expired. NoteExpiry writes it
 	// and ExpiryPass. A rebuild resets both.
 	Expired    []Cutoff   `json:"expired,omitempty"`
@@ -361,6 +364,8 @@ type Snapshot struct {
 	Connectors []*Connector `json:"connectors"`
 	// DroppedConnectors were dropped with their tables. They are sorted by name and table.
 	DroppedConnectors []DroppedConnector `json:"droppedConnectors,omitempty"`
+	// NameFreed is when a table was last dropped or renamed, from format 9 on.
+	NameFreed Micros `json:"nameFreed,omitempty"`
 	// FirstEvents are the source tables of shared topics, sorted by topic, table and partition. Watches
 	// are those of the connectors with create_tables, oldest first (apply_mirror.go).
 	FirstEvents []mirror.FirstEvent `json:"firstEvents,omitempty"`

@@ -63,10 +63,12 @@ func roundDown(at int64, grain time.Duration) int64 { return at - at%grain.Micro
 func (p *present) newest() int64 { return roundDown(p.Timestamp, time.Second) }
 
 // oldest returns the start of the table's history, which is at least a minute long. A table reads
-// as empty for a minute before its creation, for engines whose clocks are behind.
+// as empty for a minute before its creation, for engines whose clocks are behind,
+// unless it has replaced another.
 func (p *present) oldest() int64 {
 	history := max(p.Table.History, schema.HistoryMin)
-	return max(p.newest()-history.Microseconds(), int64(p.Table.Created)-time.Minute.Microseconds(), int64(p.Table.Forgotten)+1)
+	created := min(int64(p.Table.ReadableFrom(time.Minute)), p.newest())
+	return max(p.newest()-history.Microseconds(), created, int64(p.Table.Forgotten)+1)
 }
 
 // instants lists the table's snapshots, oldest first.

@@ -166,7 +166,7 @@ func (r *Reader) finalUntil(id catalog.TabletID) int64 {
 // are now deleted, or from before the history that the local replicas keep. Such a read would
 // silently return too few rows.
 func (r *Reader) reachesBack(s *Settled) error {
-	oldest, why := int64(s.Table.Created), "when it was created"
+	oldest, why := int64(s.Table.Created), "when it was created or restored"
 	if forgotten := int64(s.Table.Forgotten); forgotten > 0 {
 		oldest, why = forgotten+1, fmt.Sprintf("its history is %s, and earlier ranges have been deleted", s.Table.History)
 		if s.Table.Forgotten == s.Table.Rebuilt.At {
@@ -181,7 +181,7 @@ func (r *Reader) reachesBack(s *Settled) error {
 		}
 	}
 	// This node's clock may be behind that of the node that created the table.
-	if s.Timestamp >= oldest || s.Timestamp >= int64(s.Table.Created)-futureLimit.Microseconds() && oldest == int64(s.Table.Created) {
+	if s.Timestamp >= oldest || s.Timestamp >= int64(s.Table.ReadableFrom(futureLimit)) && oldest == int64(s.Table.Created) {
 		return nil
 	}
 	return tooOld(s.Table.Name, s.Timestamp, oldest, why)
