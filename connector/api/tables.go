@@ -56,7 +56,7 @@ type Written struct {
 	// of a missing one. It excludes rows sent by an interrupted attempt.
 	Ignored int64 `json:"ignored"`
 	// Warning is set in a dry run, if old rows could undo deletes that the table has forgotten. It also
-	// says why Returned is missing.
+	// says that an upsert overwrites columns with a merge rule, or why Returned is missing.
 	Warning string `json:"warning,omitempty"`
 	// Returned has, with returning=true, the resulting row or null for each row of the request.
 	Returned *[]json.RawMessage `json:"returned,omitempty"`

@@ -56,7 +56,7 @@ verified. LZO, Hadoop's LZ4, and the types INTERVAL and VARIANT are rejected.`,
 		"merge (update or insert) or delete")
 	f.StringArrayVar(&o.File.Set, "set", nil, "fill a column that the files lack, as `COLUMN=VALUE`; may be repeated")
 	f.BoolVar(&o.Dry, "dry-run", false, "validate the files without writing")
-	f.BoolVar(&yes, "yes", false, "skip the confirmation for a version from --set, if the table may have forgotten deletes")
+	f.BoolVar(&yes, "yes", false, "skip the confirmations: for a version from --set, and for overwriting counters")
 	f.BoolVar(&o.Again, "again", false, "also load files that were already loaded")
 	f.BoolVar(&o.File.IgnoreUnknown, "ignore-unknown", false, "ignore columns that the table does not have")
 	f.StringVar(&o.File.TimeZone, "time-zone", "", "time `zone` for times without one, such as UTC or Europe/Berlin")
@@ -82,6 +82,9 @@ verified. LZO, Hadoop's LZ4, and the types INTERVAL and VARIANT are rejected.`,
 		l, err := load.New(c.Context(), o)
 		if err == nil {
 			err = p.confirmOldRows(c.Context(), l, yes)
+		}
+		if err == nil {
+			err = p.confirmOverwrite(c.Context(), l, yes || c.Flags().Changed("op"))
 		}
 		for i := 0; i < len(files) && err == nil; i++ {
 			err = p.loadFile(c.Context(), l, files[i])
@@ -111,6 +114,26 @@ func (p *program) confirmOldRows(ctx context.Context, l *load.Loader, yes bool) 
 		return nil
 	}
 	return p.confirm(ctx, "Are the files newer than the forgotten deletes?")
+}
+
+// confirmOverwrite warns if a load overwrites columns with a merge rule. It asks only on a terminal, so
+// that scripts keep working.
+func (p *program) confirmOverwrite(ctx context.Context, l *load.Loader, confirmed bool) error {
+	var columns []string
+	for _, c := range l.Detail.Schema.Columns {
+		if c.Merge != "" {
+			columns = append(columns, fmt.Sprintf("%s (merge: %s)", c.Name, c.Merge))
+		}
+	}
+	if l.Op != "upsert" || columns == nil {
+		return nil
+	}
+	fmt.Fprintf(p.stderr, "Warning: an upsert replaces stored rows, and so overwrites %s, even if the files have no such column. "+
+		"Use --op merge to combine the values, or --op update to change only the files' columns.\n", strings.Join(columns, ", "))
+	if confirmed || l.Dry || !p.isInteractive() {
+		return nil
+	}
+	return p.confirm(ctx, "Overwrite them?")
 }
 
 // filesToLoad checks that the files exist, and expands an export's directory to its files.

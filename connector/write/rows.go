@@ -127,7 +127,7 @@ func (q *request) decode(view *catalog.Snapshot, s *schema.Schema, decoders *dec
 	if err != nil {
 		return nil, web.Errorf(http.StatusBadRequest, "bad_row", "%v", err)
 	}
-	f := &format{Decoder: d, in: in, cellVersions: s.CellVersionsColumn()}
+	f := &format{Decoder: d, in: in, cellVersions: s.CellVersionsColumn(), merged: overwrittenColumns(s, q.op)}
 	replaces := q.op == batch.Upsert || q.op == batch.Insert
 	f.seesNulls = q.op == batch.Update || q.keepNulls && replaces && slices.ContainsFunc(s.Columns, func(c schema.Column) bool {
 		return c.Nullable && c.Default != nil
@@ -136,6 +136,7 @@ func (q *request) decode(view *catalog.Snapshot, s *schema.Schema, decoders *dec
 	record := &decode.Record{Value: []byte{}} // the format reads f.row
 	for {
 		if f.row, err = in.Next(); err == io.EOF {
+			q.lacksMerged = f.lacksMerged
 			return b, b.rejection()
 		} else if err != nil {
 			return nil, web.Errorf(http.StatusBadRequest, "bad_row", "%v", err)
@@ -180,6 +181,9 @@ type format struct {
 
 	cellVersions int  // that column's position, or -1
 	seesNulls    bool // null in JSON differs from an absent field; the decoder itself handles that for a merge
+
+	merged      []int // the result of overwrittenColumns
+	lacksMerged bool  // a row so far has no value for one of them
 }
 
 // Value implements decode.Format.
@@ -194,6 +198,9 @@ func (f *format) Value([]byte) (op batch.Op, reason decode.Reason) {
 		if _, ok := batch.ParseCellVersions(f.Last(p)); !ok {
 			reason = f.Stop(decode.BadType, p, 0, "cell versions as the table has stored them, or no value")
 		}
+	}
+	if reason == "" {
+		f.noteLacking()
 	}
 	for i := 0; op == batch.Update && reason == "" && i < len(f.Columns); i++ {
 		switch {

@@ -147,10 +147,15 @@ func (s *Server) attempt(ctx context.Context, w http.ResponseWriter, q *request,
 	if q.clause.Returning {
 		return done.writeReturned(w, answer)
 	}
+	var warnings []string
 	if q.dry && q.op != batch.Delete && (q.op != batch.Update || t.Schema.CellVersionsColumn() >= 0) {
 		u := view.Unrecoverable(t, view.Cluster, catalog.Micros(s.Now().UnixMicro()))
-		answer.Warning = strings.Join(u.InputWarnings(0), "; ")
+		warnings = u.InputWarnings(0)
 	}
+	if warning := q.overwriteWarning(t.Schema); warning != "" {
+		warnings = append(warnings, warning)
+	}
+	answer.Warning = strings.Join(warnings, "; ")
 	return web.WriteJSON(w, answer)
 }
 
