@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/read"
 	"nyala/ingest"
 	"nyala/internal/codes"
@@ -107,6 +108,7 @@ func (s *clusterStatus) mergeConnectors() {
 	for _, c := range s.config.Connectors {
 		m := mergedConnector{Connector: api.Connector{Name: c.Name, Table: c.Table, Kafka: c.Kafka, State: api.ConnectorUnassigned,
 			Reason: "no node reads it yet"}, group: c.ConsumerGroup, absent: map[string]string{}}
+		m.letterReader = definition.DeadLetterReader(c.Name, s.config.Connectors, s.view)
 		worst := -1
 		for _, node := range s.nodes.Names {
 			if local, ok := s.nodes.Said[node].Connectors[c.Name]; ok {
@@ -189,6 +191,8 @@ type mergedConnector struct {
 	least  float64 // lower bound of the lag in seconds while no partition is known
 	recent api.Recent
 	filled api.Filled
+
+	letterReader string // the connector that writes its dead letters to the same table, or ""
 }
 
 func (m *mergedConnector) add(node string, f api.NodeConnector) {

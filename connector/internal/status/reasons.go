@@ -224,9 +224,13 @@ func (m *mergedConnector) rejectsMany() bool {
 
 // rejectedFinding reports the recent dead letters. They are not stored while their topic fails.
 func (m *mergedConnector) rejectedFinding(severity string) finding {
+	remedy := "fix the producer, the column's type or the connector's settings, then replay the dead letters"
+	if m.letterReader != "" {
+		remedy = "fix the producer, the column's type or the connector's settings. Connector " + m.letterReader + " reads these dead " +
+			"letters from the dead_letter_topic, so replay only those that it rejects too"
+	}
 	return finding{cause: cause{causeBadRecord, m.Name}, severity: severity, because: []cause{{causeWork, ingest.WorkDeadLetter}},
-		code: codes.DeadLetters, text: fmt.Sprintf("connector %s: %s", m.Name, m.rejected()),
-		remedy: "fix the producer, the column's type or the connector's settings, then replay the dead letters"}
+		code: codes.DeadLetters, text: fmt.Sprintf("connector %s: %s", m.Name, m.rejected()), remedy: remedy}
 }
 
 // rejected describes how many records were rejected, and the most common reason.

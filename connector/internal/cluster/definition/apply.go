@@ -206,6 +206,9 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		}
 		renamed, _ := view.Renamed(wanted)
 		undone = append(undone, sumRejections(next, renamed)...)
+		letterWarnings, letterRejections := checkDeadLetterTopics(base.Config, next, view, renamed)
+		plan.Warnings = slices.Concat(plan.Warnings, letterWarnings, keyWarnings(base.Config, next, renamed))
+		undone = append(undone, letterRejections...)
 		offsetWarnings, offsetRejections := s.checkOffsets(ctx, base.Config, next, renamed)
 		plan.Warnings, undone = append(plan.Warnings, offsetWarnings...), append(undone, offsetRejections...)
 		plan.Warnings = append(plan.Warnings, purgeWarnings(base.Config, next, renamed)...)

@@ -11,11 +11,19 @@ import (
 	"nyala/store/schema"
 )
 
+// sumOf returns the name of a sum column of a table, or "".
+func sumOf(t configs.Table) string {
+	if i := slices.IndexFunc(t.Columns, func(c configs.Column) bool { return c.Merge == schema.MergeSum }); i >= 0 {
+		return t.Columns[i].Name
+	}
+	return ""
+}
+
 // sumRejections lists the connectors of tables with a sum that share a topic with another one.
 func sumRejections(next *configs.Config, view *catalog.Snapshot) (list []configs.Rejection) {
 	for _, t := range next.Tables {
-		sum := slices.IndexFunc(t.Columns, func(c configs.Column) bool { return c.Merge == schema.MergeSum })
-		if sum < 0 {
+		sum := sumOf(t)
+		if sum == "" {
 			continue
 		}
 		connectors := slices.DeleteFunc(slices.Clone(next.Connectors), func(k configs.Connector) bool { return k.Table != t.Name })
@@ -24,7 +32,7 @@ func sumRejections(next *configs.Config, view *catalog.Snapshot) (list []configs
 				list = append(list, reject([]string{"connectors", k.Name},
 					"read the topic with connector "+other+" only, or fill a new table",
 					"column %s of table %s is a sum, and could count records twice: connector %s shares topic %s with connector %s",
-					t.Columns[sum].Name, t.Name, k.Name, topic, other))
+					sum, t.Name, k.Name, topic, other))
 				break
 			}
 		}

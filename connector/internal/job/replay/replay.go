@@ -72,6 +72,7 @@ type Replay struct {
 	forgotten   map[string]forgottenDeletes // by connector
 	overflowed  int64                       // own claims that were released
 	lacksClaims map[string]bool             // by connector: the result of findLostClaims
+	lastReader  deadLetterReader
 }
 
 // Options are the dependencies of a Replayer.

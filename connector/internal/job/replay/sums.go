@@ -7,6 +7,7 @@ import (
 	"fmt"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/read"
 	"nyala/ingest"
 	"nyala/offsets"
@@ -25,6 +26,11 @@ func (r *Replay) checkSums(ctx context.Context, letters *unclaimedLetters, table
 			Reason: fmt.Sprintf("column %s of table %s is a sum, and %s", sum.Name, table, why)}
 	}
 	source, offset := letters.position()
+	if reader := r.deadLetterReader(source.Connector, view); reader != "" {
+		reject("would count the record twice, because connector " + reader + " reads it from the dead_letter_topic: replay only that " +
+			"connector's dead letters, and delete these")
+		return nil
+	}
 	checkpoint, _ := r.System.Catalog.Checkpoint(source)
 	rewound := offset < view.Reached(source)
 	if rewound && offset >= checkpoint {
@@ -47,6 +53,19 @@ func (r *Replay) checkSums(ctx context.Context, letters *unclaimedLetters, table
 		reject("a recovery may have lost which dead letters were replayed: check the totals, and write what they lack directly")
 	}
 	return nil
+}
+
+// deadLetterReader caches definition.DeadLetterReader for one view of the catalog.
+func (r *Replay) deadLetterReader(connector string, view *catalog.Snapshot) string {
+	if last := &r.lastReader; last.of != connector || last.view != view {
+		*last = deadLetterReader{view, connector, definition.DeadLetterReader(connector, r.Connectors(), view)}
+	}
+	return r.lastReader.name
+}
+
+type deadLetterReader struct {
+	view     *catalog.Snapshot
+	of, name string
 }
 
 // findLostClaims reports whether a table may have rows of a connector's replays that nyala.replays

@@ -1,0 +1,115 @@
+package definition
+
+// Changes after which a connector would read the same bytes as another primary key.
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"nyala/configs"
+	"nyala/connector/catalog"
+	"nyala/internal/recordformat"
+	"nyala/store/schema"
+)
+
+// keyWarnings lists those changes. They are not rejected, because the producer may have changed too, or
+// the former setting may have been wrong. view must have the tables' next names.
+func keyWarnings(current, next *configs.Config, view *catalog.Snapshot) (list []string) {
+	for _, k := range next.Connectors {
+		i := slices.IndexFunc(current.Connectors, func(o configs.Connector) bool { return o.Name == k.Name })
+		if _, exists := view.Table(k.Table); i < 0 || !exists {
+			continue
+		}
+		old := current.Connectors[i]
+		was, table := current.TableOf(old), next.TableOf(k)
+		formerName := func(column string) string {
+			if c := columnNamed(table, column); c != nil && columnNamed(was, column) == nil {
+				return cmp.Or(c.RenamedFrom, column)
+			}
+			return column
+		}
+		changed := changedSettings(keySettings(old, func(column string) string { return column }), keySettings(k, formerName))
+		for _, name := range table.PrimaryKey {
+			before, after := columnNamed(was, formerName(name)), columnNamed(table, name)
+			if before == nil {
+				continue
+			}
+			for _, setting := range changedSettings(columnSettings(current, old, before), columnSettings(next, k, after)) {
+				changed = append(changed, setting+" of column "+name)
+			}
+		}
+		if changed != nil {
+			list = append(list, fmt.Sprintf("connector %s can read the same record as another primary key, because of a change in %s. "+
+				"The rows of table %s keep their keys, so later updates and deletes can miss them: to correct those keys, read the "+
+				"topics into a new table", k.Name, strings.Join(changed, ", "), k.Table))
+		}
+	}
+	return list
+}
+
+func columnNamed(t configs.Table, name string) *configs.Column {
+	if i := slices.IndexFunc(t.Columns, func(c configs.Column) bool { return c.Name == name }); i >= 0 {
+		return &t.Columns[i]
+	}
+	return nil
+}
+
+// changedSettings lists the names that both maps have, with different values.
+func changedSettings(before, after map[string]string) (names []string) {
+	for _, name := range slices.Sorted(maps.Keys(after)) {
+		if value, had := before[name]; had && value != after[name] {
+			names = append(names, name)
+		}
+	}
+	return names
+}
+
+// keySettings returns the settings that say how a connector decodes the keys of records. rename maps its
+// columns to the names under which they are compared.
+func keySettings(k configs.Connector, rename func(string) string) map[string]string {
+	parts := func(list []configs.KeyPart) string {
+		list = slices.Clone(list)
+		for i := range list {
+			list[i].Column = rename(list[i].Column)
+		}
+		return fmt.Sprintf("%#v", list)
+	}
+	return map[string]string{"hbase.row_key": parts(k.HBase.RowKey), "hbase.qualifier": parts(k.HBase.Qualifier),
+		"hbase.encoding": k.HBase.Encoding, "key_format": string(k.KeyFormat), "key_schema": k.KeySchema.Text}
+}
+
+// columnSettings returns the settings that say which value a connector of a definition writes to a column.
+func columnSettings(of *configs.Config, k configs.Connector, c *configs.Column) map[string]string {
+	format, field := recordformat.Of(k.Format), configs.Field{Path: c.Name}
+	if i := slices.IndexFunc(k.Fields, func(f configs.Field) bool { return f.Column == c.Name }); i >= 0 {
+		field = k.Fields[i]
+	}
+	source := "field " + field.Path
+	if i := slices.IndexFunc(k.Constants, func(o configs.Constant) bool { return o.Column == c.Name }); i >= 0 {
+		source = "constant " + k.Constants[i].Text
+	} else if added := addedColumns(k)[c.Name]; added != "" {
+		source = "add " + added
+	} else if format.Cells {
+		source = "row key"
+	}
+	hashed := slices.ContainsFunc(of.Connectors, func(o configs.Connector) bool {
+		return o.Table == k.Table && slices.Contains(o.HashColumns, c.Name)
+	})
+	settings := map[string]string{"the source": source, "the hashing": fmt.Sprint(hashed)}
+	if format.Cells { // the type says how many bytes it takes
+		settings["the type"] = c.Type.String()
+	}
+	if at := slices.Index(k.CSV.Names, field.Path); at >= 0 {
+		settings["the position in csv.names"] = fmt.Sprint(at)
+	}
+	if c.Type.Kind == schema.Timestamp.String() {
+		settings["the unit"], settings["the time zone"] = string(cmp.Or(field.Unit, k.TimestampUnit)), cmp.Or(field.Zone, k.TimeZone)
+	}
+	if c.Type.Kind == schema.Decimal.String() {
+		settings["decimals"] = string(k.Decimals)
+	}
+	return settings
+}

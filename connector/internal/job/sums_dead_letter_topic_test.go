@@ -1,0 +1,74 @@
+package job_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+
+	"nyala/connector/internal/clustertest"
+	replays "nyala/connector/internal/job/replay"
+)
+
+const (
+	strictApp     = "on_unknown_field: dead_letter}"
+	appWithTopic  = "on_unknown_field: dead_letter, dead_letter_topic: dead}"
+	readerOfTopic = ", {name: again, topics: [dead], table: events, write: merge}"
+)
+
+func TestSumRejectsANewReaderOfDeadLetters(t *testing.T) {
+	withSums(t, func(c *sums) {
+		const other = "  - {name: other, columns: [{name: id, type: int64}], primary_key: [id]}\nconnectors:"
+		c.change(strictApp, appWithTopic)
+		for _, edits := range [][]string{
+			{appWithTopic, appWithTopic + readerOfTopic},
+			{appWithTopic, appWithTopic + ", {name: again, topics_regex: '^dea.*$', table: events, write: merge}"},
+			{appWithTopic, strictApp + readerOfTopic}, // the topic keeps its records
+			{"connectors:", other, appWithTopic, appWithTopic + ", {name: via, topics: [dead], table: other, dead_letter_topic: last}" +
+				", {name: again, topics: [last], table: events, write: merge}"},
+		} {
+			c.WantRejection(c.edited(edits...), countsTwice+": connector again writes the dead letters of connector app")
+		}
+		c.change("connectors:", other, appWithTopic, appWithTopic+", {name: via, topics: [dead], table: other}")
+	})
+}
+
+func TestTableWithoutASumWarnsOfAReaderOfDeadLetters(t *testing.T) {
+	withSums(t, func(c *sums) {
+		wantPlanWarning(c, c.edited(strictApp, appWithTopic+readerOfTopic).Text, "would write their records twice")
+	}, sumRule, "")
+}
+
+func wantPlanWarning(c *sums, text, warning string) {
+	c.T.Helper()
+	if got := fmt.Sprint(c.Apply(clustertest.Replacing(text)).Warnings); !strings.Contains(got, warning) {
+		c.T.Errorf("got the warnings %s, want %q", got, warning)
+	}
+}
+
+// Releases accepted such a definition.
+func TestReplayRejectsDeadLettersThatAConnectorReads(t *testing.T) {
+	withSums(t, func(c *sums) {
+		c.Must(c.Broker.CreateTopic("dead", 1, nil))
+		c.ingest(addHundredLater)
+		c.AwaitThat("the second connector has counted the record", func() bool {
+			rows, _ := c.Table("n1", "events", "n")
+			return fmt.Sprint(rows) == "[103]"
+		})
+		c.WantWarning("n1", "so replay only those that it rejects too")
+		lenient := "dead_letter_topic: dead}"
+		wantRejected := func() {
+			for _, dry := range []bool{true, false} {
+				got, err := c.ReplayOn("n1", replays.Request{Dry: dry})
+				if err != nil || got.Replayed != 0 || len(got.Refused) != 1 || got.Refused[0].Code != "may_count_twice" {
+					c.T.Fatalf("replay, dry %t: %+v, %v", dry, got, err)
+				}
+			}
+			c.wantTotal(103)
+		}
+		wantPlanWarning(c, c.edited(appWithTopic, lenient).Text, "a replay rejects them")
+		wantRejected()
+		c.Apply(c.edited(appWithTopic+readerOfTopic, lenient))
+		wantRejected()
+		wantPlanWarning(c, c.edited(appWithTopic+readerOfTopic, strictApp).Text, "delete those dead letters")
+	}, strictApp, appWithTopic+readerOfTopic)
+}
