@@ -34,7 +34,8 @@ type VerifyProgress struct {
 const (
 	MissingRow    = "missing row"
 	OtherRow      = "other row"
-	OtherTotal    = "other total" // Record and Row always have the differing columns
+	OtherTotal    = "other total"   // Record and Row always have the differing columns
+	MissingTotal  = "missing total" // in TotalChanges: the row is gone, or its records have not changed it
 	ExtraRow      = "extra row"
 	DeletedRow    = "deleted row"
 	DoubledRow    = "doubled row"
@@ -99,6 +100,13 @@ type Verification struct {
 	// NotCheckable includes them.
 	UncheckedTotals map[string]int64 `json:"unchecked_totals,omitempty"`
 
+	// TotalChanges is set if some totals could not be compared with all of their records.
+	TotalChanges *TotalChanges `json:"total_changes,omitempty"`
+
+	// NothingChecked means that no difference was found only because no row could be compared, or no total
+	// of a table with merge rules. Complete is then false.
+	NothingChecked bool `json:"nothing_checked,omitempty"`
+
 	Outcomes Outcomes `json:"outcomes"`
 
 	// Window is set if only a part was compared. The counts are then its own, and Complete is false.
@@ -117,6 +125,19 @@ const (
 	TotalImprecise      = "imprecise" // long texts have the same start, or floats exceed their range in some order
 	TotalInWindow       = "window"    // only the records since some time were read
 )
+
+// TotalChanges describes the comparison of each total's change between two instants with the records
+// that were applied between them. Its differences are among those of the Verification. Its times are in
+// microseconds since 1970.
+type TotalChanges struct {
+	Since     int64            `json:"since"`               // the earlier instant of the tablet that reaches back furthest
+	AllSince  int64            `json:"all_since"`           // from here on, all tablets were compared
+	Until     int64            `json:"until"`               // the later instant
+	Records   int64            `json:"records"`             // rows of the records between the instants
+	Rows      int64            `json:"rows"`                // rows whose totals changed as their records say
+	Unchecked map[string]int64 `json:"unchecked,omitempty"` // rows whose change could not be checked, by reason
+	Error     string           `json:"error,omitempty"`     // why the comparison failed
+}
 
 // VerifiedWindow describes a verification of the records and rows since a time.
 type VerifiedWindow struct {

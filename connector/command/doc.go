@@ -9,6 +9,7 @@
 //	1  failure
 //	2  usage or configuration error
 //	3  not healthy, or not equal
+//	4  verify --strict could check nothing
 //
 // Data and results, such as a status page, are written to stdout, and messages to stderr. An error
 // is a single line that starts with "nyala: " and says what to do. Configuration errors are one

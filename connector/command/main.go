@@ -25,6 +25,7 @@ const (
 	exitFailed     = 1
 	exitUsage      = 2
 	exitNotHealthy = 3
+	exitUnchecked  = 4
 )
 
 // program holds the process resources that every command uses.

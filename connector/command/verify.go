@@ -39,6 +39,7 @@ func (p *program) verifyCommand() *cobra.Command {
 a row, be replaced by a later record, or be a dead letter, and each row must have a record.
 Differences are listed with their partition, offset, key and columns. Rows whose records Kafka has
 deleted are counted as not checkable. Columns with merge are compared with the totals of their records.
+Without all of those, the change of each total within the table's history is compared instead.
 
 --since compares only the records from a Kafka timestamp on, and the rows written since then. Earlier
 records are read only as far as needed to explain those rows. The report says what was left out.
@@ -47,7 +48,8 @@ The keys of direct writes are not recorded. If there were enough of them to expl
 rows, the verdict says so, with exit status 0. --strict lists those rows as differences.
 
 The queried node does the work, and ingestion can continue meanwhile. The exit status is 0 if the
-table is exact, 3 if it differs, 1 if it could not be verified, and 2 for a usage error.`,
+table is exact, 3 if it differs, 1 if it could not be verified, and 2 for a usage error. With
+--strict, it is 4 if no row could be checked, or no total of a table that has columns with merge.`,
 		Example: `  nyala verify events
   nyala verify events --since 1h
   nyala verify events --limit 100 --values
@@ -58,7 +60,7 @@ table is exact, 3 if it differs, 1 if it could not be verified, and 2 for a usag
 	c.Flags().IntVar(&o.limit, "limit", 20, "list at most this many `differences`, up to 1000; all are still counted")
 	c.Flags().StringVar(&o.since, "since", "", "compare only what is newer than this `time`, or than a duration such as 1h")
 	c.Flags().BoolVar(&o.values, "values", false, "also print both sides of each difference")
-	c.Flags().BoolVar(&o.strict, "strict", false, "also count and list the differences that direct writes may explain")
+	c.Flags().BoolVar(&o.strict, "strict", false, "also list differences that direct writes may explain; fail if nothing is checked")
 	c.Flags().BoolVar(&o.json, "json", false, "print the result as JSON")
 	c.RunE = func(c *cobra.Command, args []string) error {
 		if o.limit < 0 || o.limit > 1000 {
@@ -125,10 +127,16 @@ func (p *program) verify(ctx context.Context, client *api.Client, table string, 
 	} else {
 		err = p.printVerified(v)
 	}
-	if err == nil && !v.Exact {
-		err = &exitError{code: exitNotHealthy}
+	switch {
+	case err != nil:
+		return err
+	case !v.Exact:
+		return &exitError{code: exitNotHealthy}
+	case v.NothingChecked && o.strict:
+		return &exitError{exitUnchecked, fmt.Errorf("table %s: %s: verify it while Kafka has its recent records, and after the "+
+			"connectors have read some", table, v.words())}
 	}
-	return err
+	return nil
 }
 
 var verifySteps = map[string]struct{ words, unit string }{
@@ -214,7 +222,7 @@ var totalReasons = map[string]string{
 	api.TotalRebuilt:        "they may include records from before the rebuild",
 	api.TotalOverflow:       "a record may have overflowed, and its dead letter is in flight or was deleted",
 	api.TotalImprecise:      "texts differ only after 128 bytes, or floats are too large to add in any order",
-	api.TotalInWindow:       "they need all records; verify without --since",
+	api.TotalInWindow:       "they may include records from before the window",
 }
 
 func (v verified) uncheckedTotals() (rows int64) {
@@ -225,9 +233,31 @@ func (v verified) uncheckedTotals() (rows int64) {
 }
 
 func (p *program) printUncheckedTotals(v verified) {
-	for _, reason := range slices.Sorted(maps.Keys(v.UncheckedTotals)) {
-		fmt.Fprintf(p.stdout, "  the totals of %s were not checked: %s\n", plural(v.UncheckedTotals[reason], "row"),
-			cmp.Or(totalReasons[reason], reason))
+	c, checked := v.TotalChanges, "checked"
+	if c != nil && c.Rows > 0 {
+		checked = "checked in full"
+	}
+	p.printTotalReasons("  the totals of %s were not "+checked+": %s\n", v.UncheckedTotals)
+	if c == nil {
+		return
+	}
+	if c.Until != 0 {
+		fmt.Fprintf(p.stdout, "  the changes of the totals since %s were compared with %s, and are right in %s\n",
+			instant(c.Since), plural(c.Records, "record"), plural(c.Rows, "row"))
+	}
+	if c.AllSince > c.Since {
+		fmt.Fprintf(p.stdout, "  the changes in some tablets could be compared only since %s\n", instant(c.AllSince))
+	}
+	p.printTotalReasons("  the changes of %s were not checked: %s\n", c.Unchecked)
+	if c.Error != "" {
+		fmt.Fprintf(p.stdout, "  the comparison of the changes of the totals failed: %s\n", c.Error)
+	}
+}
+
+// printTotalReasons prints a line for each reason. format takes the rows and the reason.
+func (p *program) printTotalReasons(format string, rows map[string]int64) {
+	for _, reason := range slices.Sorted(maps.Keys(rows)) {
+		fmt.Fprintf(p.stdout, format, plural(rows[reason], "row"), cmp.Or(totalReasons[reason], reason))
 	}
 }
 
@@ -250,6 +280,10 @@ func (v verified) words() string {
 	switch {
 	case v.Differences > 0:
 		return plural(v.Differences, "difference")
+	case v.NothingChecked && v.uncheckedTotals() > 0:
+		return "no total could be checked"
+	case v.NothingChecked:
+		return "nothing could be checked"
 	case v.uncheckedTotals() > 0 && v.ByHand > 0:
 		return "exact, except for direct writes and unchecked totals"
 	case v.uncheckedTotals() > 0:

@@ -88,6 +88,22 @@ func TestVerifyPrintsWhatItLeftOut(t *testing.T) {
 	c.run("verify", "events").want(t, exitDone, "1 offset precedes the start of the connectors, and was not compared", "comparing")
 }
 
+func TestStrictVerifyFailsIfNothingWasChecked(t *testing.T) {
+	c, v := newCluster(t), verifyResult()
+	v.Complete, v.NothingChecked, v.NotCheckable = false, true, 5
+	c.verify = verifyEvents(v)
+	c.run("verify", "events").want(t, exitDone, ": nothing could be checked", "comparing")
+	c.run("verify", "events", "--strict").want(t, exitUnchecked, ": nothing could be checked", "table events: nothing could be checked")
+	v.UncheckedTotals, v.TotalChanges = map[string]int64{api.TotalRecordsDeleted: 5}, &api.TotalChanges{Error: "no quorum"}
+	c.verify = verifyEvents(v)
+	c.run("verify", "events", "--strict").want(t, exitUnchecked, "totals failed: no quorum", "no total could be checked")
+	v.NothingChecked, v.TotalChanges = false, &api.TotalChanges{Since: at - 60e6, AllSince: at, Until: at, Records: 7, Rows: 3}
+	c.verify = verifyEvents(v)
+	for _, text := range []string{"not checked in full", "compared with 7 records, and are right in 3 rows", "some tablets"} {
+		c.run("verify", "events", "--strict").want(t, exitDone, text, "comparing")
+	}
+}
+
 func TestVerify(t *testing.T) {
 	c := newCluster(t)
 	c.verify = verifyEvents(verifyResult())

@@ -39,6 +39,9 @@ const anyValue = 0
 // add adds the digest of a row of b, and one for each column of Options.Kept. For such a column, a
 // record that keeps it acts as an insert: its own value counts only if no row exists.
 func (r *Run) add(d digest, b *batch.Batch, row int) error {
+	if r.interval != nil {
+		return r.addChange(d, b, row)
+	}
 	if d.kind == recordKind && deletesFamily(r.o.Table.Schema, b, row) {
 		d.key = familyKey(d.key)
 	}
@@ -160,6 +163,9 @@ func (r *Run) noteScoped(d digest, scope batch.Scope) {
 // mustRestart reports whether the run has found what it should have known from the start. A search
 // finds earlier truncations in each round.
 func (r *Run) mustRestart() bool {
+	if r.interval != nil { // it compares only the columns with a merge rule
+		return false
+	}
 	return len(r.kept) > len(r.o.Kept) || len(r.scoped) > 0 && r.o.scoped == nil || r.window != nil && len(r.scoped) > len(r.o.scoped)
 }
 

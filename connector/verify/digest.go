@@ -43,6 +43,8 @@ const (
 	olderKind    // a row that was looked up by its key
 	lookedUpKind // marks a key that was looked up
 	pendingKind  // marks a key that is undecided
+
+	earlierKind // in an interval: a row as it was at the start
 )
 
 const (

@@ -34,7 +34,9 @@
 // directly written row allows for one difference (changes.go).
 //
 // Columns with a merge rule are not hashed: their totals are computed again (totals.go), without the
-// records that overflowed (overflows.go).
+// records that overflowed (overflows.go). That needs all records. Without them, a second run starts from
+// each row as it was at an earlier instant, and adds the records since then (total_changes.go,
+// interval.go).
 //
 // A row whose time was below a cutoff of the table's expiry may be absent, or lack its earlier records
 // (expiry.go).
@@ -43,7 +45,8 @@
 // their keys, and their records are fetched from Kafka, so that the report can name the record and
 // the column.
 //
-// A run may be limited to the records and rows since a time (window.go).
+// A run may be limited to the records and rows since a time (window.go). The result says if nothing
+// was left to check (checked.go).
 //
 // A trace (trace.go) uses the same snapshot and decoding to explain a single record.
 //

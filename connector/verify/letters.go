@@ -102,7 +102,7 @@ func (r *Run) beganLater(ctx context.Context, s offsets.Source) bool {
 
 // addLetter adds the digest of a row of nyala.dead_letters.
 func (r *Run) addLetter(ctx context.Context, s offsets.Source, offset int64, hash uint64) error {
-	if r.window.inside(s, offsets.Range{First: offset, Next: offset + 1}).Empty() {
+	if r.interval != nil || r.window.inside(s, offsets.Range{First: offset, Next: offset + 1}).Empty() {
 		return nil
 	}
 	at, known := r.index[s]
@@ -119,10 +119,13 @@ func (r *Run) addLetter(ctx context.Context, s offsets.Source, offset int64, has
 	return r.buckets.add(&d)
 }
 
+// checksBadRecords reports whether the records being read are compared with the dead letters and gaps.
+func (r *Run) checksBadRecords() bool { return r.interval == nil && !r.searching() }
+
 // addBad adds digests of records that should be dead letters. Its batch holds the rows of
 // nyala.dead_letters that ingest produces for them. If open is set, the dead letters are optional.
 func (r *Run) addBad(s *source, at uint32, letters *batch.Batch, open bool) error {
-	if letters.Rows == 0 || r.searching() {
+	if letters.Rows == 0 || !r.checksBadRecords() {
 		return nil
 	}
 	hashes := r.letters.hash(letters, r.letters.columns)
@@ -233,6 +236,9 @@ func (r *Run) judgePart(list []digest) bool {
 	}
 	switch {
 	case v == fine:
+		if slices.ContainsFunc(records, func(d digest) bool { return !d.open }) {
+			r.matched++
+		}
 		return len(rows) > 0 || r.byCell
 	case v == unchecked:
 		r.result.NotCheckable++

@@ -79,22 +79,26 @@ func (r *Run) findRows(ctx context.Context) (map[[2]uint64]values, error) {
 	if len(out) == 0 {
 		return out, nil
 	}
-	for _, p := range r.o.Table.Partitions {
-		for _, id := range p.Tablets {
-			in, err := r.o.Scan(ctx, id)
-			err = each(in, err, func(b *batch.Batch) error {
-				r.hash.encode(b)
-				for i := range b.Rows {
-					key := r.hash.keyOf(r.hash.keys.At(i))
-					if _, wanted := out[key]; wanted {
-						out[key] = valuesOf(b, i)
-					}
-				}
-				return nil
-			})
-			if err != nil {
-				return nil, fmt.Errorf("verify: table %s: tablet %d: %w", r.o.Table.Name, id, err)
+	take := func(b *batch.Batch) error {
+		r.hash.encode(b)
+		for i := range b.Rows {
+			key := r.hash.keyOf(r.hash.keys.At(i))
+			if _, wanted := out[key]; wanted {
+				out[key] = valuesOf(b, i)
 			}
+		}
+		return nil
+	}
+	if r.interval != nil { // only the earlier row has the key of a deleted one
+		if err := r.eachChangedRow(ctx, true, false, take); err != nil {
+			return nil, err
+		}
+		return out, r.eachChangedRow(ctx, false, false, take)
+	}
+	for _, id := range read.AllTablets(r.o.Table) {
+		in, err := r.o.Scan(ctx, id)
+		if err := each(in, err, take); err != nil {
+			return nil, fmt.Errorf("verify: table %s: tablet %d: %w", r.o.Table.Name, id, err)
 		}
 	}
 	return out, nil
@@ -106,7 +110,7 @@ func (r *Run) findRecords(ctx context.Context) (map[int]values, error) {
 	out := map[int]values{}
 	open := map[int]bool{}
 	for i, f := range r.found {
-		if f.source >= 0 && slices.Contains([]string{api.MissingRow, api.OtherRow, api.DeletedRow}, f.kind) {
+		if f.source >= 0 && slices.Contains([]string{api.MissingRow, api.OtherRow, api.DeletedRow, api.MissingTotal}, f.kind) {
 			open[i] = true
 		}
 	}
@@ -190,7 +194,7 @@ func (r *Run) describe(f *found, record, row values) *api.Difference {
 	}
 	if f.totals != nil { // no single record shows what is wrong
 		d.Columns, d.Record, d.Row = f.totals.columns, f.totals.want, f.totals.got
-	} else if r.o.Values {
+	} else if r.o.Values && f.kind != api.MissingTotal { // its row is the earlier one
 		d.Record, d.Row = r.texts(record), r.texts(row)
 	}
 	return d

@@ -57,6 +57,9 @@ type Options struct {
 	count func(context.Context, catalog.TabletID) (query.Stream, error)
 	get   func(ctx context.Context, tablet catalog.TabletID, keys [][]byte) (query.Stream, error)
 
+	ofInterval bool          // the run compares the changes of totals
+	settled    *read.Settled // the snapshot
+
 	expired []catalog.Cutoff // catalog.Table.Expired, at least up to the snapshot
 
 	diskPercent int64 // the usage up to which Dir may be filled; 0 means all
@@ -94,8 +97,9 @@ type Run struct {
 	later      map[offsets.Source]bool // sources that the snapshot does not have: whether they began after it
 	evidence   []evidence
 	buckets    *buckets
-	mayFold    bool    // as buckets.fold
-	window     *window // nil if everything is compared
+	mayFold    bool      // as buckets.fold
+	window     *window   // nil if everything is compared
+	interval   *interval // nil unless the changes of totals are compared
 	scratch    []digest
 	rows       int64             // to read; 0 if unknown
 	rejections map[recordID]bool // see noteRejection
@@ -106,6 +110,9 @@ type Run struct {
 	columns    []int              // positions of the schema's columns, except Options.Kept and those with a merge rule
 	lastRange  *catalog.Partition // the previous row's range, which usually holds the next row too
 	placing    []uint64           // bucket hashes of the current batch's rows
+
+	matched       int64 // keys, or parts of them, that match an applied record
+	checkedTotals int64 // rows whose totals are right
 
 	combines  bool    // a column has a merge rule
 	totals    *totals // nil without such a column, and with a window
@@ -321,6 +328,7 @@ func (r *Run) finish() *api.Verification {
 	if r.window != nil {
 		v.Window, v.Complete = &r.window.VerifiedWindow, false
 	}
+	r.conclude()
 	v.Seconds = time.Since(r.began).Seconds()
 	return v
 }
@@ -421,9 +429,8 @@ func (r *Run) readTopics(ctx context.Context) error {
 				return err
 			}
 		}
-		of := func(id offsets.Source) *source { return &r.sources[r.index[id]] }
-		r.window.narrow(reader, c, of)
-		if err := r.readRecords(ctx, reader, of); err != nil {
+		r.window.narrow(reader, c, r.sourceOf)
+		if err := r.readRecords(ctx, reader, r.sourceOf); err != nil {
 			return err
 		}
 	}
@@ -434,6 +441,8 @@ func (r *Run) readTopics(ctx context.Context) error {
 	}
 	return nil
 }
+
+func (r *Run) sourceOf(id offsets.Source) *source { return &r.sources[r.index[id]] }
 
 // readRecords adds the digests of one run of a connector. of returns a source's state in that run.
 func (r *Run) readRecords(ctx context.Context, reader *ingest.Rereader, of func(offsets.Source) *source) error {
@@ -544,7 +553,7 @@ func (r *Run) wantGap(s *source, at int, span offsets.Range) {
 			return
 		}
 	}
-	if span.Next <= s.CompleteBelow && !r.searching() {
+	if span.Next <= s.CompleteBelow && r.checksBadRecords() {
 		r.differ(found{kind: api.MissingGap, source: at, offset: span.Next - 1})
 	}
 }

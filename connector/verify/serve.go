@@ -25,6 +25,7 @@ import (
 	"nyala/ingest"
 	"nyala/internal/wait"
 	"nyala/offsets"
+	"nyala/store"
 	"nyala/store/vfs"
 )
 
@@ -62,6 +63,9 @@ type Server struct {
 	DiskPercent int64 // the usage up to which Dir may be filled; 0 means all
 	// Watch lists a verification among the node's jobs. It may be nil.
 	Watch func(kind, subject string, m *progress.Meter) (done func())
+	// Positions returns which records a tablet had at an instant, and the start of its history. Without it,
+	// the changes of totals are not compared.
+	Positions func(ctx context.Context, t *read.Settled, id catalog.TabletID, at int64) (_ []store.Position, horizon int64, _ error)
 }
 
 // ServeVerification compares a table with its topics. The response is a stream of api.VerifyEvent,
@@ -157,7 +161,8 @@ func (s *Server) run(ctx context.Context, out *eventStream, table string, o Opti
 	defer s.Reader.Reading(run.o.Timestamp)() // the table is read again after the topics, which may take hours
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.Header().Set(api.TimestampHeader, strconv.FormatInt(run.o.Timestamp, 10))
-	result, err := run.Do(ctx, func(d *api.Difference) error { return out.send(api.VerifyEvent{Difference: d}) })
+	difference := func(d *api.Difference) error { return out.send(api.VerifyEvent{Difference: d}) }
+	result, err := run.Do(ctx, difference)
 	cerr := run.Close()
 	if err == nil {
 		err = cerr
@@ -168,6 +173,9 @@ func (s *Server) run(ctx context.Context, out *eventStream, table string, o Opti
 	}
 	if err == nil && !result.Exact { // a later run replaces dead letters
 		err = checkRuns(s.Reader.Node.Catalog(), o.Connectors)
+	}
+	if err == nil && run.needsChanges() {
+		err = s.compareChanges(ctx, run, o, difference)
 	}
 	if err == nil {
 		err = out.send(api.VerifyEvent{Result: result})
@@ -231,7 +239,7 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 		if err != nil {
 			return err
 		}
-		t, err := s.Reader.SettleTable(ctx, table, 0)
+		t, err := s.settleTable(ctx, table, o.ofInterval)
 		if err != nil {
 			return err
 		}
@@ -244,7 +252,7 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 				return err
 			}
 		}
-		if !slices.ContainsFunc(o.Sources, func(s Source) bool { return s.NothingFrom > s.CompleteBelow }) {
+		if o.ofInterval || !slices.ContainsFunc(o.Sources, func(s Source) bool { return s.NothingFrom > s.CompleteBelow }) {
 			break
 		}
 	}
@@ -275,7 +283,7 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 	o.paused = map[string]bool{}
 	for _, c := range view.Connectors {
 		o.paused[c.Name] = c.Desired != catalog.Running
-		if c.Run == 0 { // a seek may start anywhere
+		if c.Run == 0 && !o.ofInterval { // a seek may start anywhere
 			o.Created[c.Name] = time.UnixMicro(int64(c.Versions[0].Since))
 		}
 	}
@@ -284,14 +292,11 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 
 // bindReads sets the functions with which a run reads its snapshot.
 func (s *Server) bindReads(t *read.Settled, o *Options) error {
-	all, err := query.Bind(t.Table.Name, t.Table.Schema, query.Request{})
+	all, none, err := bindPlans(t.Table)
 	if err != nil {
 		return err
 	}
-	none, err := query.Bind(t.Table.Name, t.Table.Schema, query.Request{Count: true})
-	if err != nil {
-		return err
-	}
+	o.settled = t
 	since := o.since
 	if since != 0 {
 		since = max(since, int64(t.Table.Rebuilt.At)) // a rebuild has written all rows
@@ -419,7 +424,7 @@ func (s *Server) sources(t *read.SettledTable, applied map[offsets.Source]map[ca
 	}
 	out := make([]Source, 0, len(sources))
 	for _, source := range sources {
-		if strings.HasPrefix(source.Connector, offsets.WriterPrefix) {
+		if isDirect(source.Source) {
 			continue // the catalog says how many rows they wrote
 		}
 		source.NothingFrom = max(source.NothingFrom, source.CompleteBelow)

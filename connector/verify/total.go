@@ -27,6 +27,7 @@ type total struct {
 	offered bool     // a record that can have won has the stored value
 	tied    bool     // the order of the stored value and another is not known
 	sources []uint32 // those that have had their first value
+	decided bool     // the row had its first value before the records
 }
 
 // extent has the lowest and the highest sum of any subset of some numbers.
@@ -54,6 +55,15 @@ func (t *total) measure(c *totalColumn, given schema.Value) {
 	}
 }
 
+// start takes the value that the row had before the records.
+func (t *total) start(c *totalColumn, earlier schema.Value, d *digest) {
+	t.measure(c, earlier)
+	if !earlier.Null {
+		t.combine(c, earlier, d, false)
+		t.decided = true
+	}
+}
+
 // combine adds a record's value, which is not null. Replayed records are read in any order.
 func (t *total) combine(c *totalColumn, given schema.Value, d *digest, replayed bool) {
 	switch c.Merge {
@@ -61,7 +71,7 @@ func (t *total) combine(c *totalColumn, given schema.Value, d *digest, replayed 
 		t.addTerm(given, d.open)
 		return
 	case schema.MergeFirst:
-		if t.offered || slices.Contains(t.sources, d.source) {
+		if t.offered || t.decided || slices.Contains(t.sources, d.source) {
 			return
 		}
 		if !d.open && !replayed {

@@ -29,7 +29,7 @@ const (
 )
 
 // hasValues reports whether values follow the digest, in a run with totals.
-func (d *digest) hasValues() bool { return d.part == 0 && d.kind <= rowKind }
+func (d *digest) hasValues() bool { return d.part == 0 && (d.kind <= rowKind || d.kind == earlierKind) }
 
 // encode returns the values of a row of b, which are valid until the next call. It returns nil if t is nil.
 func (t *totals) encode(b *batch.Batch, row int) []byte {

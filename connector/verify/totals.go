@@ -37,6 +37,8 @@ type tally struct {
 	values []total // by column
 
 	source    uint32 // of its last record
+	stored    bool   // the row was read; in an interval, that means it was written in the interval
+	written   bool   // it has an earlier row, or a record that writes a row whether or not one exists
 	recorded  bool   // it has a record
 	exists    bool   // the records so far leave a row
 	unordered bool   // its records are of several sources, or of a replay
@@ -85,16 +87,23 @@ func (t *totals) sizes() (memory, disk int64) {
 // take combines the values of a row or a record.
 func (t *totals) take(d *digest, encoded []byte) {
 	if d.kind == rowKind {
-		k := &tally{values: make([]total, len(t.columns))}
+		k := t.newTally(d.key)
+		k.stored = true
 		for i, c := range t.columns {
 			var stored schema.Value
 			stored, _, encoded = c.parse(encoded)
 			k.values[i] = newTotal(stored)
 		}
-		t.tallies[d.key] = k
 		return
 	}
 	k := t.tallies[d.key]
+	if k == nil && t.run.interval != nil {
+		k = t.newTally(d.key)
+	}
+	if d.kind == earlierKind {
+		t.takeEarlier(k, d, encoded)
+		return
+	}
 	if k == nil || slices.ContainsFunc(t.run.truncations, d.truncatedBy) {
 		return
 	}
@@ -120,6 +129,24 @@ func (t *totals) take(d *digest, encoded []byte) {
 	}
 	if !ignored {
 		k.exists = d.op != batch.Delete
+	}
+	k.written = k.written || d.op == batch.Merge || d.op == batch.Upsert
+}
+
+// newTally adds a tally without a row.
+func (t *totals) newTally(key [2]uint64) *tally {
+	k := &tally{values: slices.Repeat([]total{newTotal(schema.Null)}, len(t.columns))}
+	t.tallies[key] = k
+	return k
+}
+
+// takeEarlier starts a tally with the row as it was before the records.
+func (t *totals) takeEarlier(k *tally, d *digest, encoded []byte) {
+	k.exists, k.written = true, true
+	for i := range t.columns {
+		var earlier schema.Value
+		earlier, _, encoded = t.columns[i].parse(encoded)
+		k.values[i].start(&t.columns[i], earlier, d)
 	}
 }
 
@@ -174,19 +201,26 @@ func (r *Run) judgeTotals(key [2]uint64) {
 	if wrong != nil {
 		reason = r.doubt(key)
 	}
+	r.countTotals(found{kind: api.OtherTotal, key: key, source: -1, totals: wrong}, wrong != nil, reason)
+}
+
+// countTotals counts the totals of a row as unchecked if there is a reason, and otherwise as right or as
+// the difference f.
+func (r *Run) countTotals(f found, wrong bool, reason string) {
 	switch {
 	case reason != "":
 		r.skipTotals(reason)
-	case wrong == nil:
+	case !wrong:
+		r.checkedTotals++
 	case !r.o.strict && r.explainedByWrite(differs, true):
 		r.result.ByHand++
 	default:
-		r.differ(found{kind: api.OtherTotal, key: key, source: -1, totals: wrong})
+		r.differ(f)
 	}
 }
 
-// doubt returns why a row's totals may rightly differ from the records that were read, or "".
-func (r *Run) doubt(key [2]uint64) string {
+// missingRecords returns why the table may have records that were not read, or "".
+func (r *Run) missingRecords() string {
 	for i, e := range r.evidence {
 		switch {
 		case e.lost && r.o.Table.Rebuilt.At != 0:
@@ -196,6 +230,14 @@ func (r *Run) doubt(key [2]uint64) string {
 		case e.lost, e.holes:
 			return api.TotalRecordsDeleted
 		}
+	}
+	return ""
+}
+
+// doubt returns why a row's totals may rightly differ from the records that were read, or "".
+func (r *Run) doubt(key [2]uint64) string {
+	if reason := r.missingRecords(); reason != "" {
+		return reason
 	}
 	if r.timeline().mayHaveRestarted() && r.totals.withinReach(r.totals.tallies[key]) {
 		return api.TotalExpired

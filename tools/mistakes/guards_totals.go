@@ -11,5 +11,13 @@ func totalGuards() []guard {
 		never("verify adds a record that overflowed", "run.go", `r.overflows.has(&d, b, i)`, "TestVerifyOverflows", "extra dead letter"),
 		never("verify orders the upserts and merges of different partitions", "totals.go", `k.unordered && k.sets`,
 			"TestTotalsAgainstEveryOrder", "possible are"),
+		never("verify skips the changes of totals", "total_changes.go", `r.combines && lacksRecords`, "TestVerifyChangesOfTotals",
+			"right changes"),
+		never("verify adds a record that a tablet had before the interval", "interval.go", `offset < t.first.hadBelow(id)`,
+			"TestVerifyChangesSkipEarlierRecordsOfOtherTablets", "right changes"),
+		never("verify starts an interval before the records that Kafka has", "interval.go", `between.First < s.wanted.First`,
+			"TestVerifyChangesOfTotals", "right changes"),
+		never("verify passes although it checked nothing", "checked.go", `matched == 0 && leftOut`,
+			"TestVerifySaysThatNothingWasChecked", "want nothing_checked"),
 	}
 }

@@ -167,7 +167,7 @@ func (n *Node) assembleRoutes(engines *live.Server) {
 	verifier := &verify.Server{
 		Reader: n.Reader, Begun: n.Catalog.Begun, Connectors: n.Definition.Connectors, Options: n.ConnectorOptions,
 		FS: o.FS, Dir: path.Join(n.self.Data, verifyDir), InRun: n.optionsInRun,
-		DiskPercent: config.Node.DiskPercent, Watch: n.Jobs.Watch,
+		DiskPercent: config.Node.DiskPercent, Watch: n.Jobs.Watch, Positions: engines.Positions,
 	}
 	seeker := &seek.Server{System: n.System, Connectors: n.Definition.Connectors, OptionsOf: n.ConnectorOptions, Now: o.Now, Logger: n.log}
 	changes := &definition.Server{Keeper: n.Definition, System: n.System, Nodes: n.Cluster.Nodes, Logger: n.log,

@@ -243,10 +243,12 @@ func (s *sequence) changeRule(t *rapid.T) {
 
 func (s *sequence) verify(*rapid.T) {
 	s.step("verify", func(c *cluster) {
-		v, err := c.Verify("n1", c.want.table)
-		check(err)
-		if !v.Result.Exact {
-			check(fmt.Errorf("verify finds %s in %s", jsonOf(v.Differences), jsonOf(v.Result)))
+		for _, since := range []string{"", "1h", "3s"} { // a window compares the changes of the totals
+			v, err := c.VerifySince(c.T.Context(), "n1", c.want.table, since)
+			check(err)
+			if changes := v.Result.TotalChanges; !v.Result.Exact || changes != nil && changes.Error != "" {
+				check(fmt.Errorf("verify since %q finds %s in %s", since, jsonOf(v.Differences), jsonOf(v.Result)))
+			}
 		}
 	})
 }

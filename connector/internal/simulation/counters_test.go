@@ -233,6 +233,9 @@ func (s *simulation) checkCounters() {
 		if err == nil && (!v.Result.Exact || v.Result.NotCheckable > 0 || v.Result.ByHand > sharedKeys) {
 			s.T.Fatalf("verify %s: %s, differences %s", countersTable, clustertest.JSON(v.Result), clustertest.JSON(v.Differences))
 		}
+		if err == nil {
+			s.verifyWindow("n1", countersTable, v.Result)
+		}
 		return err
 	})
 }

@@ -60,7 +60,11 @@ func (s *simulation) useCounters(step int) {
 	}
 	if step%6 == 4 {
 		s.produceCounters()
-		s.verifyDuringFaults(id, countersTable)
+		since := "" // a window also compares the changes of the totals
+		if step%12 == 10 {
+			since = fmt.Sprint(step, "s")
+		}
+		s.verifySinceDuringFaults(id, countersTable, since)
 	}
 }
 

@@ -13,19 +13,24 @@ func (s *simulation) verifySome(step int) {
 	s.verifyDuringFaults(s.IDs()[step%len(s.IDs())], s.streams[step%len(s.streams)].table)
 }
 
-func (s *simulation) verifyDuringFaults(id, table string) {
+func (s *simulation) verifyDuringFaults(id, table string) { s.verifySinceDuringFaults(id, table, "") }
+
+func (s *simulation) verifySinceDuringFaults(id, table, since string) {
 	if s.Nodes[id] == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*readLimit)
 	defer cancel()
-	v, err := s.VerifyWithin(ctx, id, table)
+	v, err := s.VerifySince(ctx, id, table, since)
 	if err != nil {
 		s.note("verify %s on %s: %v", table, id, err)
 		return
 	}
 	s.note("verify %s on %s: %s", table, id, clustertest.JSON(v.Result))
 	s.compared["verifications during faults"]++
+	if c := v.Result.TotalChanges; c != nil {
+		s.compared["changes of totals"] += int(c.Rows)
+	}
 	if !v.Result.Exact {
 		s.T.Fatalf("verify %s on %s: %s, differences %s", table, id, clustertest.JSON(v.Result), clustertest.JSON(v.Differences))
 	}
