@@ -95,6 +95,23 @@ class Frames(Case):
                 self.table.put(frame(column, values))
                 self.assertEqual(self.values(column), want)
 
+    def test_missing_values_are_null_in_frames_and_in_their_records(self) -> None:
+        columns = [name for name in COLUMNS if name not in ("id", "single", "ratio")]
+        for missing in math.nan, numpy.float32("nan"), Decimal("NaN"), pandas.NA, pandas.NaT, numpy.datetime64("NaT", "ns"), None:
+            rows = pandas.DataFrame({"id": [1]} | {name: pandas.Series([missing], dtype=object) for name in columns})
+            for form in rows, rows.to_dict("records"):
+                with self.subTest(missing=missing, form=type(form)):
+                    self.table.put(ROWS[0])
+                    self.table.put(form, op="merge")
+                    self.assertEqual(list(self.table.scan(columns=columns)), [dict.fromkeys(columns)])
+
+    def test_nan_is_null_inside_a_nested_value_unless_that_is_a_float(self) -> None:
+        row = {"id": 1, "numbers": [1, math.nan], "blobs": {"a": math.nan}, "items": [math.nan, {"at": math.nan, "ratio": math.nan}]}
+        for form in row, pandas.DataFrame([row]):
+            self.table.put(form)
+            self.assertEqual((self.values("numbers"), self.values("blobs")), ([[1, None]], [{"a": None}]))
+            self.assertEqual(repr(self.values("items")), repr([[None, {"at": None, "doc": None, "uuid": None, "ratio": math.nan}]]))
+
     def test_rejections_name_the_row_and_write_nothing(self) -> None:
         for column, values in [
             ("big", [None, 2**53 + 1]),

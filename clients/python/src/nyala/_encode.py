@@ -12,11 +12,12 @@ from uuid import UUID
 
 from ._decode import Field, fields_of, parse, row_converter
 from ._errors import Rejected
-from ._scalars import BYTES, NATIVE, SCALARS, Mismatch, any_scalar, canonical, json_of, native, text_of
+from ._scalars import BYTES, NATIVE, SCALARS, Mismatch, any_scalar, canonical, is_missing, json_of, native, text_of
 
 ROWS_MAX, BYTES_MAX = 250_000, 16 << 20  # a node's limits of one request
+_WITH_NAN = {float, Decimal}
 
-Encoder = Callable[[Any], str]  # takes a native value other than None
+Encoder = Callable[[Any], str]  # takes a native value that is not missing
 Leaves = Callable[[Field], Encoder]  # returns the encoder for a field that is not a list, a map or a struct
 
 
@@ -69,10 +70,16 @@ def encoder(field: Field, leaves: Leaves) -> Encoder:
     if field.kind == "struct":
         encode = _object(field.fields, leaves, "a field of the struct")
     elif field.kind in ("list", "map"):
-        encode = partial(_list if field.kind == "list" else _map, encoder(field.fields[-1], leaves))
+        encode = partial(_list if field.kind == "list" else _map, _or_null(field.fields[-1], leaves))
     else:
         return leaves(field)
     return lambda value: _nested_text(field, value) if isinstance(value, str) else encode(value)
+
+
+def _or_null(field: Field, leaves: Leaves) -> Callable[[object], str]:
+    """Returns an encoder that also takes missing values."""
+    encode = encoder(field, leaves)
+    return lambda value: "null" if is_missing(field, value) else encode(value)
 
 
 def row_leaf(field: Field) -> Encoder:
@@ -95,7 +102,7 @@ def _key_leaf(field: Field) -> Encoder:
 
 
 def _object(fields: Sequence[Field], leaves: Leaves, want: str) -> Encoder:
-    members = {field.name: (encode_basestring(field.name) + ":", encoder(field, leaves)) for field in fields}
+    members = {field.name: (encode_basestring(field.name) + ":", field, encoder(field, leaves)) for field in fields}
 
     def encode_object(row: object) -> str:
         if type(row) is not dict and not isinstance(row, Mapping):
@@ -106,11 +113,12 @@ def _object(fields: Sequence[Field], leaves: Leaves, want: str) -> Encoder:
                 name = _name(name)
                 if name not in members or name in row:
                     raise Mismatch(name, f"{want}, once: {', '.join(members):.200}")
-            prefix, encode = members[name]
+            prefix, field, encode = members[name]
             try:
                 if type(value) not in NATIVE:
                     value = native(value)
-                parts.append(prefix + ("null" if value is None else encode(value)))
+                missing = value is None or (type(value) in _WITH_NAN and is_missing(field, value))  # most values skip the call
+                parts.append(prefix + ("null" if missing else encode(value)))
             except Mismatch as mismatch:
                 mismatch.path = f".{name}{mismatch.path}"
                 raise
@@ -121,8 +129,7 @@ def _object(fields: Sequence[Field], leaves: Leaves, want: str) -> Encoder:
 
 def _item(encode: Encoder, step: int | str, value: object) -> str:
     try:
-        value = native(value)
-        return "null" if value is None else encode(value)
+        return encode(native(value))
     except Mismatch as mismatch:
         mismatch.path = f"[{step!r:.60}]{mismatch.path}"
         raise

@@ -5,7 +5,6 @@ sent as text. So the rules exist once, and an error names its row.
 """
 
 import json
-import math
 import sys
 from collections.abc import Iterable
 from contextlib import suppress
@@ -14,7 +13,7 @@ from uuid import UUID
 
 from ._decode import Field, parse
 from ._encode import BYTES_MAX, Encoder, Schema, bad_row, encoder, row_leaf, too_large
-from ._scalars import DAYS, FLOAT_LIMITS, INTEGER_LIMITS, Mismatch, canonical, native, text_of
+from ._scalars import DAYS, FLOAT_LIMITS, INTEGER_LIMITS, Mismatch, canonical, is_missing, native, text_of
 
 try:
     import pyarrow
@@ -183,15 +182,12 @@ def _by_value(field: Field, values: Iterable[object], first: int, exact: int) ->
 
 
 def _cell(field: Field, encode: Encoder, value: Any, exact: int) -> str | bytes | None:
-    if isinstance(value, float) and field.kind not in FLOAT_LIMITS:  # pandas turns integers with a null into floats
-        if math.isnan(value):
-            return None
-        if value.is_integer() and field.kind != "json":
-            if abs(value) >= exact:
-                raise Mismatch(value, f"{field.type}: a float of this size may have lost digits, so use a type such as Int64")
-            value = int(value)
-    if value is None:
+    if is_missing(field, value):
         return None
+    if isinstance(value, float) and value.is_integer() and field.kind not in (*FLOAT_LIMITS, "json"):
+        if abs(value) >= exact:
+            raise Mismatch(value, f"{field.type}: a float of this size may have lost digits, so use a type such as Int64")
+        value = int(value)  # pandas turns integers with a null into floats
     text = encode(value)
     if field.kind == "binary":
         return bytes(value)

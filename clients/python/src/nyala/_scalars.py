@@ -77,6 +77,13 @@ def native(value: Any) -> Any:
     return value
 
 
+def is_missing(field: Field, value: object) -> bool:
+    """Reports whether a native value stands for null. pandas uses NaN for that in any column, but a float column can store it."""
+    if isinstance(value, float | Decimal) and field.kind not in FLOAT_LIMITS:
+        return value.is_nan() if isinstance(value, Decimal) else math.isnan(value)
+    return value is None
+
+
 def text_of(value: object, want: str) -> str:
     """Returns the text of a scalar, which is valid Unicode."""
     try:

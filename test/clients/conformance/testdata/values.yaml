@@ -38,7 +38,8 @@
     - {json: "0", native: $int 0, also: [$float -0.0]}
     - {json: "700", native: $int 700, also: ["00700", $decimal 7E+2, $decimal 700.000, $float32 700]}
     - rejected: [$int 9223372036854775808, $int -9223372036854775809, $int 18446744073709551617, $decimal 1E+400]
-    - rejected: [$float 9007199254740992, $float 1.5, $decimal 1.5, $float NaN, $float Infinity, "1.5", x, "", "1_000", "٣"]
+    - rejected: [$float 9007199254740992, $float 1.5, $decimal 1.5, $float Infinity, "1.5", x, "", "1_000", "٣"]
+    - {rejected: [$float NaN], only: [go, java]} # null in Python
     - rejected: [true, $bytes d76df8, "$time 2026-01-02T03:04:05Z", [$int 1], {a: $int 1}]
 
 - type: float32
@@ -75,7 +76,8 @@
     - {json: "0.10", native: $decimal 0.10, also: [$float 0.1, $float32 0.1, $decimal 0.10000, "0.1"]}
     - {json: "500", native: $decimal 500.00, also: [$int 500, $decimal 5E+2]}
     - rejected: [$decimal 10000000, $int 10000000, $decimal 0.001, "0.005", $float 0.30000000000000004, $decimal 1E+400, $decimal 1E-400]
-    - rejected: [$float NaN, $float Infinity, true, x, $bytes d76df8]
+    - rejected: [$float Infinity, true, x, $bytes d76df8]
+    - {rejected: [$float NaN], only: [go, java]} # null in Python
 
 - type: decimal(38,10)
   key: true
@@ -181,7 +183,8 @@
     - {json: '""', native: ""}
     - {json: "false", native: false}
     - {json: '{"1": "<é😀>"}', native: {"1": <é😀>}, also: [{$int 1: <é😀>}]}
-    - rejected: [$float NaN, [$float Infinity], {a: $invalid u}, {$invalid u: a}, {$int 1: a, "1": b}]
+    - rejected: [[$float NaN], [$float Infinity], {a: $invalid u}, {$invalid u: a}, {$int 1: a, "1": b}]
+    - {rejected: [$float NaN], only: [go, java]} # null in Python
 
 - type: list<string>
   composite: true
