@@ -5,10 +5,38 @@ package decode
 import (
 	"bytes"
 	"slices"
+	"strings"
 )
 
 // Drops are the paths of dropped fields, relative to an object in a record.
 type Drops [][]string
+
+// anyCaseMark starts a name in Drops that matches in any letter case.
+const anyCaseMark = "\x00"
+
+// InAnyCase returns paths of hashed fields in the form that also matches Email for email, if the rules
+// have that. Only Drops and Cutter understand the result.
+func (o *Options) InAnyCase(hashed Drops) (marked Drops) {
+	if !o.Since(SixthRules) {
+		return hashed
+	}
+	for _, path := range hashed {
+		names := make([]string, len(path))
+		for i, name := range path {
+			names[i] = anyCaseMark + name
+		}
+		marked = append(marked, names)
+	}
+	return marked
+}
+
+// matches reports whether a name in Drops stands for that of a field.
+func matches(dropped, name string) bool {
+	if unmarked, anyCase := strings.CutPrefix(dropped, anyCaseMark); anyCase {
+		return strings.EqualFold(unmarked, name)
+	}
+	return dropped == name
+}
 
 // Below returns the drops within a field of the object, or reports that the field itself is
 // dropped. The field matches by its name or any alias.
@@ -17,7 +45,7 @@ func (d Drops) Below(name string, aliases []string) (within Drops, dropped bool)
 		switch {
 		case len(path) == 0: // the object itself is dropped
 			return nil, true
-		case path[0] != name && !slices.Contains(aliases, path[0]):
+		case !matches(path[0], name) && !slices.ContainsFunc(aliases, func(alias string) bool { return matches(path[0], alias) }):
 		case len(path) == 1:
 			return nil, true
 		default:
@@ -55,7 +83,7 @@ func (c *Cutter) Without(dst, value []byte, path []string) []byte {
 		switch {
 		case m.Name == nil:
 			dst = c.Without(dst, m.Value, path)
-		case string(c.unquote(m.Name)) != path[0]:
+		case !matches(path[0], string(c.unquote(m.Name))):
 			dst = append(append(append(dst, m.Name...), ':'), m.Value...)
 		case len(path) > 1:
 			dst = c.Without(append(append(dst, m.Name...), ':'), m.Value, path[1:])

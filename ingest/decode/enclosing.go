@@ -89,7 +89,7 @@ func (b *Batches) addFormat(n int, o Options, newFormat func(Options) (Format, e
 	}
 	if (o.Evolve && o.Since(FourthRules) || o.Rescue != "" && !o.Probe) && o.Rows != WholeValue {
 		part.Evolve, part.Rescue = o.Evolve, o.Rescue
-		hidden := o.HiddenFields()
+		hidden := o.HiddenDrops()
 		part.Enclosing = Enclosing{l.prefix, b.Arrays[n], len(b.Arrays) == 1 && (o.Rescue == "" || hidden != nil), hidden, b.takesStrays}
 		part.Ignored = append(b.pathsAt(n, o.Ignored), JoinPath(b.Arrays[n]))
 	} else if l.columns == nil {

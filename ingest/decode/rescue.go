@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"fmt"
 	"slices"
+	"strings"
 
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -21,6 +22,7 @@ type rescuer struct {
 	column  int
 	spares  []bool   // by column: its value is rescued if it does not fit
 	hidden  Drops    // dropped and hashed fields
+	hashed  Drops    // the paths of the latter, as the settings spell them
 	former  Drops    // hidden, and the fields of dropped columns that other columns read in part
 	names   []string // the table's dropped_columns
 	remover Cutter
@@ -69,7 +71,8 @@ func newRescuer(o *Options) (*rescuer, error) {
 		return nil, nil
 	}
 	s := o.Schema
-	r := &rescuer{column: s.Position(o.Rescue), hidden: o.HiddenFields(), names: o.DroppedColumns, places: make([]int32, len(s.Columns))}
+	r := &rescuer{column: s.Position(o.Rescue), hidden: o.HiddenDrops(), hashed: o.hashedPaths(), names: o.DroppedColumns,
+		places: make([]int32, len(s.Columns))}
 	if r.column < 0 || s.Columns[r.column].Type.Kind != schema.JSON || !s.Columns[r.column].Nullable {
 		return nil, fmt.Errorf("decode: rescue: the table has no nullable column %q of type json", o.Rescue)
 	}
@@ -89,12 +92,7 @@ func newRescuer(o *Options) (*rescuer, error) {
 // HiddenFields returns the paths of the dropped and hashed fields, also of structs. It needs Hashed.
 func (o *Options) HiddenFields() Drops {
 	hidden := o.DroppedPaths()
-	hidden = append(hidden, o.HashedFields...)
-	for _, name := range o.Hashed {
-		if column := o.Schema.Position(name); column >= 0 && o.Path(column) != nil {
-			hidden = append(hidden, o.Path(column))
-		}
-	}
+	hidden = append(hidden, o.hashedPaths()...)
 	var inside Drops
 	for column, c := range o.Schema.Columns {
 		if c.Type.Nested() && o.Path(column) != nil {
@@ -106,6 +104,41 @@ func (o *Options) HiddenFields() Drops {
 		inside = slices.DeleteFunc(inside, func(path []string) bool { return len(own) >= len(path) && slices.Equal(own[:len(path)], path) })
 	}
 	return append(hidden, inside...)
+}
+
+// HiddenDrops is HiddenFields for removing them from a value.
+func (o *Options) HiddenDrops() Drops {
+	if !o.Since(SixthRules) {
+		return o.HiddenFields()
+	}
+	return append(o.HiddenFields(), o.InAnyCase(o.hashedPaths())...)
+}
+
+func (o *Options) hashedPaths() Drops {
+	paths := slices.Clone(o.HashedFields)
+	for _, name := range o.Hashed {
+		if column := o.Schema.Position(name); column >= 0 && o.Path(column) != nil {
+			paths = append(paths, o.Path(column))
+		}
+	}
+	return paths
+}
+
+// noteOtherCase counts the current field if it is hidden only because it differs from a hashed one in
+// letter case. Its value is stored nowhere, which the status must show.
+func (r *rescuer) noteOtherCase() {
+	spelled := ""
+	for _, path := range r.hashed {
+		if hashed := JoinPath(path); hashed == string(r.key) {
+			return
+		} else if strings.EqualFold(hashed, string(r.key)) {
+			spelled = hashed
+		}
+	}
+	if spelled != "" {
+		const remedy = "a producer writes this hashed field in another letter case, so those values were left out instead: fix it there"
+		r.leaves = append(r.leaves, Rescued{spelled, UnknownField, remedy, 1})
+	}
 }
 
 // ResetRescue forgets what was noted of the current record, before a format reads it again.

@@ -150,6 +150,9 @@ func (row *Row) rescueField(m *member, replaced int, in scope) Reason {
 	case mayStray && !null && (m.value[0] != '{' || len(in.array) == 1):
 		return row.rescueStrays(m.value, len(in.array) == 1)
 	case isHidden:
+		if at.tree == nil && !null && row.Options.Since(SixthRules) {
+			r.noteOtherCase()
+		}
 		return ""
 	case replaced > 0:
 		r.key = strconv.AppendInt(append(r.key, '#'), int64(replaced), 10)

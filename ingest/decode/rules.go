@@ -23,8 +23,10 @@ const (
 	FourthRules Rules = 4
 	// FifthRules comes with data format 8. It rescues the values that a conversion would change, and
 	// checks change events against their source table.
-	FifthRules  Rules = 5
-	NewestRules Rules = FifthRules
+	FifthRules Rules = 5
+	// SixthRules comes with data format 9. It hides a hashed field in any letter case.
+	SixthRules  Rules = 6
+	NewestRules Rules = SixthRules
 )
 
 // Since reports whether the rules are r or newer.

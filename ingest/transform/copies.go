@@ -93,11 +93,26 @@ func (s hashedSource) within(o *decode.Options, images [][]string, column int) (
 		own, field = o.FromRoot(decode.JoinPath(own)), o.FromRoot(decode.JoinPath(field))
 	}
 	for _, image := range append([][]string{nil}, images...) {
-		if path := slices.Concat(image, field); len(path) >= len(own) && slices.Equal(path[:len(own)], own) {
+		if path := slices.Concat(image, field); readsPartOf(o, column, own, path) {
 			inside = append(inside, path[len(own):])
 		}
 	}
-	return inside
+	return o.InAnyCase(inside)
+}
+
+// readsPartOf reports whether a column with the path own reads a hashed field, or an object around it.
+// Letter case does not matter, because evolution adds a column for Email beside that for email. The
+// exception is a field that the connector's fields name, if the format tells the two apart.
+func readsPartOf(o *decode.Options, column int, own, hashed []string) bool {
+	if len(hashed) < len(own) {
+		return false
+	}
+	_, named := o.Fields[o.Schema.Columns[column].Name]
+	isOtherField := named && len(own) == len(hashed) && !o.IgnoresCase()
+	if isOtherField || !o.Since(decode.SixthRules) {
+		return slices.Equal(own, hashed[:len(own)])
+	}
+	return slices.EqualFunc(own, hashed[:len(own)], strings.EqualFold)
 }
 
 // appendWithout appends a column's value, or an item of its cell, without some fields.

@@ -171,7 +171,7 @@ func (d *Decoder) hashedInside(field *decode.PathTree) (inside decode.Drops) {
 		if slices.Contains(d.Options.Tested, column) {
 			return nil
 		} else if path := d.Options.Path(column); path != nil {
-			inside = append(inside, d.Options.HashedFields.Inside(path)...)
+			inside = append(inside, d.Options.InAnyCase(d.Options.HashedFields).Inside(path)...)
 		}
 	}
 	return inside

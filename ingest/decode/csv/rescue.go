@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"slices"
 	"strconv"
+	"strings"
 	"unicode/utf8"
 
 	"nyala/ingest/decode"
@@ -18,7 +19,7 @@ func (d *Decoder) rescue(l *layout, row csvline.Line) decode.Reason {
 	text, paths := []byte{'{'}, &decode.PathTree{}
 	for row.Next() && row.Values <= len(l.columns) {
 		name, columns := l.names[row.Values-1], l.columns[row.Values-1]
-		if l.dropped[row.Values-1] || slices.ContainsFunc(columns, d.isHashed) {
+		if l.dropped[row.Values-1] || slices.ContainsFunc(columns, d.isHashed) || d.namesHashed(name) {
 			continue
 		} else if len(columns) > 0 {
 			name = nameOf(d.Options, columns[0])
@@ -43,4 +44,11 @@ func (d *Decoder) rescue(l *layout, row csvline.Line) decode.Reason {
 
 func (d *Decoder) isHashed(column int) bool {
 	return slices.Contains(d.Options.Hashed, d.Options.Schema.Columns[column].Name)
+}
+
+// namesHashed reports whether a header repeats the path of a hashed column in another letter case.
+func (d *Decoder) namesHashed(name string) bool {
+	return d.Options.Since(decode.SixthRules) && slices.ContainsFunc(d.Options.HashedFields, func(path []string) bool {
+		return len(path) > 1 && strings.EqualFold(strings.Join(path, "."), name) // package decode finds the others
+	})
 }

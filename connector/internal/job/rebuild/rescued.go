@@ -52,7 +52,7 @@ func newMovers(connectors []ingest.Settings, moves *catalog.RescuedMoves) (mover
 		if err != nil {
 			return nil, err
 		}
-		m := &mover{column: column, settings: s, hide: hide, hidden: s.HiddenFields(), targets: map[int]*target{}}
+		m := &mover{column: column, settings: s, hide: hide, hidden: s.HiddenDrops(), targets: map[int]*target{}}
 		for n, move := range slices.Concat(moves.Moved, moves.Unmoved) {
 			if err := m.add(move, n < len(moves.Moved), connectors); err != nil {
 				return nil, err
