@@ -1,6 +1,6 @@
 package store
 
-// Narrows a purge to the files that have its keys.
+// Narrows a purge to the files that have its keys, or rows that may have been versions of them.
 
 import (
 	"context"
@@ -31,8 +31,8 @@ func (e Exemption) And(o Exemption) Exemption {
 	return Exemption{RowSets: intersection(e.RowSets, o.RowSets), Basis: o.Basis}
 }
 
-// Exempt returns the rowsets without any version of these encoded keys, except as versionSearch
-// requires. Files are immutable, so they lack the keys on every replica, however far this one lags.
+// Exempt returns the rowsets without any version of these encoded keys. Files are immutable, so they
+// lack the keys on every replica, however far this one lags.
 func (t *Tablet) Exempt(ctx context.Context, keys [][]byte) (Exemption, error) {
 	t.mu.RLock()
 	order := t.mu.purge
@@ -42,27 +42,61 @@ func (t *Tablet) Exempt(ctx context.Context, keys [][]byte) (Exemption, error) {
 		return Exemption{}, err
 	}
 	defer releaseAll(held.disks)
-	search := versionSearch{tablet: t}
+	var without []*diskRowSet
 	for _, d := range held.disks {
 		found, err := d.hasAnyOf(ctx, keys)
 		if err != nil {
 			return Exemption{}, fmt.Errorf("store: tablet %d: rowset %s: %w", t.spec.ID, rowSetName(d.id), err)
 		}
-		if found || order.rewrites(d, endOfTime) {
-			search.rewritten = append(search.rewritten, d)
-		} else {
-			search.exempt = append(search.exempt, d)
+		if !found {
+			without = append(without, d)
 		}
 	}
-	if err := search.widen(ctx, held.mems); err != nil {
-		return Exemption{}, fmt.Errorf("store: tablet %d: %w", t.spec.ID, err)
+	return order.exemptionOf(without), nil
+}
+
+// Remnants describes the rows that were dead at a replica's horizon, and are still in its files.
+//
+// A search by value cannot tell whose they are. For example, Ann's row had her street, and a later
+// version added her email. Once a compaction has dropped that version, nothing connects the street to
+// the email. Only rows that were dead at the horizon are dropped, and their earlier versions died before
+// them. So a purge by value removes all remnants, which no read can see anyway.
+type Remnants struct {
+	Horizon Timestamp `json:"horizon"` // 0 if there are none
+	Exempt  Exemption `json:"exempt"`  // the rowsets without any
+}
+
+// Remnants reads no file. Call it after the search, because the horizon may advance during that.
+func (t *Tablet) Remnants() Remnants {
+	s := t.stateNow()
+	without := slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return d.anyDeadBy(s.horizon) })
+	if len(without) == len(s.disks) {
+		return Remnants{}
 	}
-	e := Exemption{Basis: order.digest()}
-	for _, d := range search.exempt {
-		e.RowSets = append(e.RowSets, d.fingerprint())
+	return Remnants{Horizon: s.horizon, Exempt: s.purge.exemptionOf(without)}
+}
+
+// And returns the remnants of both replicas.
+func (r Remnants) And(o Remnants) Remnants {
+	switch {
+	case r.Horizon == 0:
+		return o
+	case o.Horizon == 0:
+		return r
+	}
+	return Remnants{Horizon: max(r.Horizon, o.Horizon), Exempt: r.Exempt.And(o.Exempt)}
+}
+
+// exemptionOf exempts those of the rowsets that no earlier purge has yet to rewrite.
+func (p purgeOrder) exemptionOf(disks []*diskRowSet) Exemption {
+	e := Exemption{Basis: p.digest()}
+	for _, d := range disks {
+		if !p.rewrites(d, endOfTime) {
+			e.RowSets = append(e.RowSets, d.fingerprint())
+		}
 	}
 	slices.Sort(e.RowSets)
-	return e, nil
+	return e
 }
 
 // hasAnyOf reports whether d has a row of one of the keys, live or dead.

@@ -90,22 +90,28 @@ func TestOverlappingPurgesLeaveNoKey(t *testing.T) {
 	}
 }
 
-// Rows 1 and 5 are deleted. The purge of row 2 drops the newer version of 1, whose older one is beside
-// the newer one of 5.
-func TestPurgeLeavesNoOlderVersionOfADeletedRow(t *testing.T) {
-	for _, flushes := range []int{3, 4} {
-		s := newSingle(t, vfs.NewMem())
-		for i, rows := range [][]int64{{7, 0, 8, 0}, {5, 0, 6, 0}, {1, 0, 5, 1, 3, 0}, {1, 1, 2, 0}} {
-			s.apply(pairs(batch.Upsert, rows...), 0)
-			if i < flushes {
-				s.flush(0)
-			}
-		}
-		s.apply(pairs(batch.Delete, 1, 0, 5, 0, 7, 0), 0)
-		s.apply(s.search(2).Entry(), 0)
-		s.finishPurge()
-		if got := s.rows(ScanOptions{Dead: true}); got != "7=0 " {
-			t.Errorf("%d flushes: got the dead rows %q, want only that of the unrelated file", flushes, got)
-		}
+// The purge of row 2 drops the newer version of the deleted row 1. The older one is then a remnant.
+func TestRemnantsIncludeOlderVersionsOfDroppedRows(t *testing.T) {
+	s := newSingle(t, vfs.NewMem())
+	for _, rows := range [][]int64{{7, 0, 8, 0}, {1, 0, 3, 0}, {1, 1, 2, 0}} {
+		s.apply(pairs(batch.Upsert, rows...), 0)
+		s.flush(0)
+	}
+	s.apply(pairs(batch.Delete, 1, 0), 0)
+	if got := s.Remnants(); got.Horizon != 0 {
+		t.Fatalf("got the remnants %+v within the history", got)
+	}
+	s.apply(s.search(2).Entry(), 0)
+	s.finishPurge()
+	s.apply(pairs(batch.Delete, 7, 0), 0)
+	s.flush(0)
+	remnants := s.Remnants()
+	if got := s.rows(ScanOptions{Dead: true}); got != "7=0 1=0 " || len(remnants.Exempt.RowSets) != 1 {
+		t.Fatalf("got the dead rows %q, and the remnants %+v", got, remnants)
+	}
+	s.apply(Erase{Purge: remnants.Horizon}.Entry(), 0)
+	s.finishPurge()
+	if got := s.rows(ScanOptions{Dead: true}); got != "7=0 " || s.Horizon() != remnants.Horizon {
+		t.Errorf("got the dead rows %q and the horizon %d, want the history since %d", got, s.Horizon(), remnants.Horizon)
 	}
 }

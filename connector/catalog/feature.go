@@ -90,6 +90,9 @@ const FeaturePositions Feature = "ids of Kafka clusters, leader epochs and hashe
 // featureSuccessors: a table knows whether it may have replaced another.
 const featureSuccessors Feature = "tables that replace others"
 
+// FeatureDeadRows: the catalog and the nodes know how old a tablet's dead rows are.
+const FeatureDeadRows Feature = "the age of dead rows"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -151,6 +154,7 @@ var formatOfFeature = map[Feature]int{
 
 	FeatureDuties:        9,
 	FeatureLossyLinks:    9,
+	FeatureDeadRows:      9,
 	FeatureGenerations:   9,
 	FeatureKafkaClusters: 9,
 	featureSuccessors:    9,

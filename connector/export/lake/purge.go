@@ -24,6 +24,14 @@ type Purge struct {
 	Columns []schema.Column                     // those that Select needs
 	Select  func(b *batch.Batch, rows []uint64) // clears the bits of the rows that stay; nil selects none
 	Tablets []uint64                            // rewritten in any case, for earlier versions that do not match
+	// DropsDeleted reports whether a tablet must lose all its deleted rows, because any of them may be an
+	// earlier version of a selected row. nil means that none must.
+	DropsDeleted func(tablet uint64) bool
+}
+
+// dropsDeleted is DropsDeleted for a p that may be nil.
+func (p *Purge) dropsDeleted(tablet uint64) bool {
+	return p != nil && p.DropsDeleted != nil && p.DropsDeleted(tablet)
 }
 
 // rowsOf returns a bitmap of the selected rows. p may be nil.
@@ -45,8 +53,9 @@ func (a *attempt) findPurged(ctx context.Context) error {
 		return nil
 	}
 	for id, generations := range a.last.Tablets {
-		err := errSelected
-		if !slices.Contains(a.Purge.Tablets, id) {
+		exported, err := sum(generations...), errSelected
+		losesDeleted := exported.alive() < exported.rows && a.Purge.dropsDeleted(id)
+		if !losesDeleted && !slices.Contains(a.Purge.Tablets, id) {
 			in := a.readExported(ctx, a.Purge.Columns, generations...)
 			err = errors.Join(read.Each(in, func(b *batch.Batch) error {
 				if batch.CountBits(a.Purge.rowsOf(b)) > 0 {

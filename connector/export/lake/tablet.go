@@ -64,6 +64,9 @@ func (a *attempt) keep(ctx context.Context, t export.Tablet, rows int64) (kept [
 	if err != nil || fresh == 0 && sum(old...).alive() == rows {
 		return old, since, err
 	}
+	if a.Purge.dropsDeleted(t.ID) && sum(old...).alive()+fresh != rows { // rows were deleted since the last export
+		return nil, 0, nil
+	}
 	all, err := a.survivors(ctx, t, old, rows, fresh)
 	if err != nil {
 		return nil, 0, err

@@ -3,6 +3,7 @@ package sequences_test
 // The definitions that the test draws.
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -50,6 +51,7 @@ type definition struct {
 	ranges             string // "", or the range column: id or day
 	versions, cells    bool
 	expireAfter        string // "" means that no row is old enough
+	history            string // "" means that it outlasts the sequence
 	counts             bool   // merge rules, conditions and returned rows are drawn
 	restoredIn         int    // the step; a restored table needs a new destination for its export
 
@@ -206,7 +208,8 @@ func (d *definition) text() (text string) {
 }
 
 func (d *definition) tableSection() object {
-	t := object{"name": d.table, "primary_key": []any{"id"}, "hash": object{"columns": []any{"id"}, "buckets": d.buckets}, "history": "30d"}
+	t := object{"name": d.table, "primary_key": []any{"id"}, "hash": object{"columns": []any{"id"}, "buckets": d.buckets}}
+	t["history"] = cmp.Or(d.history, "30d")
 	columns := []any{object{"name": "id", "type": "int64", "bloom": d.on["bloom"]}}
 	nullable := func(name, kind string) {
 		columns = append(columns, object{"name": name, "type": kind, "nullable": true})

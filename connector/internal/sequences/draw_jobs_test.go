@@ -157,6 +157,7 @@ func (s *sequence) purge(t *rapid.T) {
 	if purges {
 		s.letters = slices.DeleteFunc(s.letters, func(w write) bool { return where.holds(w.id, w.fields) })
 		s.step("purge "+text, run, catalog.JobPurge, catalog.JobCleanup)
+		s.searchFiles(where)
 	} else {
 		s.step("delete "+text, run, catalog.JobDelete)
 	}

@@ -19,6 +19,8 @@ type step struct {
 	jobs  []catalog.JobKind
 	run   func(*cluster)
 	after *model
+
+	offered map[int][]leaves // as in sequence, up to this step
 }
 
 // sequence is a list of steps. Its methods draw one, and apply it to the model.
@@ -63,11 +65,12 @@ func drawSequence(t *rapid.T, counts, failsOver bool) *sequence {
 		maps.Copy(actions, map[string]func(*rapid.T){"a move to a mirror": s.moveToMirror, "a truncated log": s.truncateLog})
 	}
 	t.Repeat(actions)
+	s.erasePerson(t)
 	return s
 }
 
 func (s *sequence) step(text string, run func(*cluster), jobs ...catalog.JobKind) {
-	s.steps = append(s.steps, step{text, jobs, run, s.model.clone()})
+	s.steps = append(s.steps, step{text, jobs, run, s.model.clone(), maps.Clone(s.offered)})
 }
 
 func (s *sequence) String() string {

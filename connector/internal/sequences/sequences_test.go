@@ -17,7 +17,8 @@ import (
 
 var (
 	count      = flag.Int("sequences", 0, "the number of sequences that TestSequences draws")
-	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66,156,10424,10473,20139", "the seeds of TestFixedSequences, such as 3,7-9")
+	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66,156,227,10424,10473,20139",
+		"the seeds of TestFixedSequences, such as 3,7-9")
 )
 
 var sequences = rapid.Custom(func(t *rapid.T) *sequence {
@@ -60,7 +61,8 @@ func TestSequences(t *testing.T) {
 }
 
 // The default seeds have a hashed load, a put over a rescued value, a rebuild that must not move one, a
-// purge among similar values, given cell versions, and the rebuild of a cell that was dropped and added.
+// purge among similar values, given cell versions, the rebuild of a cell that was dropped and added, and
+// the purge of a row whose matching version is gone.
 // The next two have overflows, their replays, conditional writes and verifications. The last has a sum,
 // two truncated logs, a move to a mirror and a failback.
 func TestFixedSequences(t *testing.T) {

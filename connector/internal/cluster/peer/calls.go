@@ -28,6 +28,7 @@ const (
 	MethodRoster      = 12 // returns the nodes in a node's catalog
 	MethodRelayStatus = 11 // returns the report of a node that the caller cannot reach
 	MethodExempt      = 14 // returns the files of a tablet that lack some keys
+	MethodRemnants    = 15 // returns the files of a tablet with rows that were dead at its horizon
 )
 
 const (

@@ -46,3 +46,36 @@ func (r *Set) Exempt(ctx context.Context, t *catalog.Tablet, keys [][]byte) (e s
 	}
 	return store.Exemption{}, errors.Join(errs...)
 }
+
+// ServeRemnants handles peer.MethodRemnants.
+func (r *Set) ServeRemnants(_ context.Context, id catalog.TabletID) (store.Remnants, error) {
+	tablet, err := r.OpenTablet(id)
+	if err != nil {
+		return store.Remnants{}, err
+	}
+	return tablet.Remnants(), nil
+}
+
+// Remnants combines those of all voters that respond, because any of them may have served the search.
+// It does not wake the tablet. known is false if none responds, or before catalog.FeatureDeadRows.
+func (r *Set) Remnants(ctx context.Context, t *catalog.Tablet) (all store.Remnants, known bool) {
+	if !r.catalog.Snapshot().Supports(catalog.FeatureDeadRows) {
+		return all, false
+	}
+	var voters []string
+	for _, replica := range t.Replicas {
+		if replica.Voter {
+			voters = append(voters, replica.Node)
+		}
+	}
+	responses, _ := peer.QueryEach(ctx, voters, peer.CallLimit, func(ctx context.Context, node string) (store.Remnants, error) {
+		if node == r.self.Node {
+			return r.ServeRemnants(ctx, t.ID)
+		}
+		return peer.Call[store.Remnants](ctx, r.Log, node, peer.MethodRemnants, t.ID)
+	})
+	for _, node := range voters {
+		all = all.And(responses[node])
+	}
+	return all, len(responses) > 0
+}

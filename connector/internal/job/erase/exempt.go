@@ -43,11 +43,12 @@ func (d *tabletDelete) searchFiles(ctx context.Context, keys [][]byte) {
 
 // searchFilesOfDead is searchFiles for the selected rows that were dead before the pass.
 func (d *tabletDelete) searchFilesOfDead(ctx context.Context) error {
-	if !d.narrows() {
+	if d.selection != d.selected.rows {
 		return nil
 	}
 	var keys [][]byte
 	err := d.each(ctx, d.selection, d.id, d.at, true, func(b *batch.Batch, row int) error {
+		d.noteKey(b, row)
 		keys = append(keys, keyOf(d.plan.Schema, b, row))
 		if len(keys) == searchedKeys {
 			d.searchFiles(ctx, keys)
@@ -59,11 +60,23 @@ func (d *tabletDelete) searchFilesOfDead(ctx context.Context) error {
 	return err
 }
 
+// searchFilesOfRemnants takes the files with remnants out of the exemption.
+func (d *tabletDelete) searchFilesOfRemnants(ctx context.Context) error {
+	if d.exempt == nil || !d.narrows() {
+		return nil
+	}
+	remnants, err := d.remnantsOf(ctx, d.selection, d.id, d.at)
+	if remnants.Horizon != 0 {
+		d.exempt = new(d.exempt.And(remnants.Exempt))
+	}
+	return err
+}
+
 // scope returns the tablets whose range and bucket allow for selected rows, or nil for all. It includes
 // those in which the search found none, because files that they no longer use may have some.
 func (r *run) scope(t *catalog.Table, of *selection) *catalog.PurgeScope {
 	if !r.Purge {
 		return nil
 	}
-	return &catalog.PurgeScope{Tablets: append(read.Candidates(t, of.plan), droppedTablets(t)...)}
+	return &catalog.PurgeScope{Tablets: slices.Concat(read.Candidates(t, of.plan), droppedTablets(t), r.inCopies)}
 }

@@ -16,6 +16,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/export/lake"
 	"nyala/connector/internal/status"
+	"nyala/connector/read"
 	"nyala/connector/web"
 	"nyala/internal/wait"
 	"nyala/store/batch"
@@ -164,6 +165,13 @@ func (s *Server) purgeExportHere(ctx context.Context, q exportRequest) error {
 			}
 		}
 	}}
+	if r.byValue(of) {
+		current, searched := read.AllTablets(of.table), read.Candidates(of.table, of.plan)
+		p.DropsDeleted = func(id uint64) bool {
+			archived := !slices.Contains(current, catalog.TabletID(id))
+			return archived || slices.Contains(searched, catalog.TabletID(id))
+		}
+	}
 	for _, id := range condition.Columns() {
 		p.Columns = append(p.Columns, table.Columns[table.PositionOf(id)])
 	}

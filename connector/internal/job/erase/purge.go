@@ -81,6 +81,14 @@ func (s *Server) mayStore(ctx context.Context, of *selection, tablets []catalog.
 	})
 }
 
+// mayStoreRemnants reports whether any of the tablets has remnants, or cannot be read.
+func (r *run) mayStoreRemnants(ctx context.Context, of *selection, tablets []catalog.TabletID, at int64) bool {
+	return slices.ContainsFunc(tablets, func(id catalog.TabletID) bool {
+		remnants, err := r.remnantsOf(ctx, of, id, at)
+		return remnants.Horizon != 0 || err != nil
+	})
+}
+
 // droppedTablets lists the tablets that retention has dropped, but keeps for the table's history.
 func droppedTablets(t *catalog.Table) (ids []catalog.TabletID) {
 	for _, d := range t.Dropped {
@@ -99,6 +107,9 @@ func (r *run) record(ctx context.Context) error {
 	forget := len(droppedWithSameName(of.requested)) > 0
 	if !forget {
 		forget = r.mayStore(ctx, of, droppedTablets(s.Table), s.Timestamp)
+	}
+	if !forget {
+		forget = r.mayStoreRemnants(ctx, of, droppedTablets(s.Table), s.Timestamp)
 	}
 	_, err = r.commit(ctx, catalog.RecordPurge{Table: s.Table.ID, Forget: forget, Scope: r.scope(s.Table, of)})
 	return err

@@ -35,10 +35,13 @@ type run struct {
 	connectors  []configs.Connector // of the active definition
 	logs        sync.Map            // by connector: a function that lists its partitions once
 	unevaluated textMatches
+	inCopies    []catalog.TabletID // whose remnants are being purged; set by listTables
 	mu          struct {
 		sync.Mutex
-		report  api.Deletion
-		holding []uint64 // the tablets that had selected rows
+		report   api.Deletion
+		holding  []uint64        // the tablets that had selected rows
+		keys     map[string]bool // conditions for the first selected rows of a purge by value
+		moreKeys bool            // keys is full
 	}
 }
 

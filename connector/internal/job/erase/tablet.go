@@ -75,6 +75,7 @@ func (d *tabletDelete) pass(ctx context.Context) error {
 	found := int64(0)
 	err := d.each(ctx, d.selection, d.id, d.at, false, func(b *batch.Batch, row int) error {
 		found, d.holds = found+1, true
+		d.noteKey(b, row)
 		return d.add(ctx, b, row)
 	})
 	if err == nil {
@@ -91,12 +92,17 @@ func (d *tabletDelete) pass(ctx context.Context) error {
 		err = errChanging
 	case d.Purge && d.holds && (d.kept == 0 || found > d.kept):
 		err = d.beginPurge(ctx)
+	case d.Purge && !d.holds:
+		err = d.purgeRemnants(ctx)
 	}
 	return err
 }
 
 func (d *tabletDelete) beginPurge(ctx context.Context) (err error) {
 	if err := d.searchFilesOfDead(ctx); err != nil {
+		return err
+	}
+	if err := d.searchFilesOfRemnants(ctx); err != nil {
 		return err
 	}
 	at := max(d.at, d.last)

@@ -11,7 +11,6 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/connector/read"
 	"nyala/internal/kafkaname"
 )
 
@@ -29,47 +28,6 @@ func (r *run) listNodes(view *catalog.Snapshot, reports map[string]api.Local) {
 			r.update(func(d *api.Deletion) { d.Nodes = append(d.Nodes, n.Name) })
 		}
 	}
-}
-
-// listTables lists the tables that rebuilds and restores have left with the rows.
-func (r *run) listTables(ctx context.Context) error {
-	view := r.System.Catalog.Snapshot()
-	var copies []*catalog.Table
-	if !r.target().Retired {
-		copies = view.Copies(r.target())
-	}
-	for _, t := range copies {
-		if r.copyMayStore(ctx, view, t) {
-			r.remains("table %s, a copy by a rebuild or restore, may have the rows too: purge or drop it, and repeat the command", t.Name)
-		}
-	}
-	if view.Restore != nil {
-		r.remains("backup %s, which is being restored, may have the rows too: repeat the command afterwards", view.Restore.Backup)
-	}
-	return ctx.Err()
-}
-
-// copyMayStore reports whether a copy may have the selected rows. A search does not see dropped
-// columns, so it first compacts a copy that may have the values in one. After any error the answer is
-// yes: the copy is then listed, and the purge of the table itself still completes.
-func (r *run) copyMayStore(ctx context.Context, view *catalog.Snapshot, t *catalog.Table) bool {
-	of, err := r.selectRows(view, t.Name, r.selected.search)
-	if err != nil {
-		return true
-	}
-	if !r.DryRun && len(droppedWithSameName(of.requested)) > 0 {
-		if len(t.Dropped) > 0 { // the compaction does not reach dropped ranges
-			return true
-		}
-		if err := r.compact(ctx, t); err != nil {
-			return true
-		}
-	}
-	s, err := r.settle(ctx, t, func(t *catalog.Table) []catalog.TabletID { return read.Candidates(t, of.plan) })
-	if err != nil {
-		return true
-	}
-	return r.mayStore(ctx, of, slices.Concat(s.Tablets, droppedTablets(t)), s.Timestamp)
 }
 
 // listRebuildError lists the examples of an error that RecordPurge has not removed.
