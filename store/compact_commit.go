@@ -111,6 +111,12 @@ func (t *Tablet) commitCompact(ctx context.Context, w waitingCommit, inputs, out
 	if err := c.byPosition(ctx, w.compact.horizon); err != nil {
 		return err
 	}
+	if slices.ContainsFunc(inputs, func(d *diskRowSet) bool { return d.anyDeadBy(w.compact.horizon) }) {
+		// The next record then replaces the file, whose earlier records may have the keys of dropped rows.
+		if err := t.manifest.close(); err != nil {
+			return fmt.Errorf("store: tablet %d: manifest: %w", t.spec.ID, err)
+		}
+	}
 	after := slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return slices.Contains(inputs, d) })
 	next, err := t.save(&saved, append(after, outputs...), c.job)
 	if err != nil {

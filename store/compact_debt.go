@@ -17,6 +17,7 @@ type shape struct {
 	policy            policy
 	height, small     int
 	size, reclaimable int64
+	aged              bool // a rowset has dead rows whose deadline is near
 
 	picked sync.Once
 	next   []uint64 // the result of policy.pick
@@ -25,6 +26,8 @@ type shape struct {
 const (
 	heightCalm = 9  // the height with a debt of 0; heightMax has 1
 	smallCalm  = 32 // the number of small files with a debt of 0; twice as many have 1
+
+	agedDebt = 0.5 // about half of a core, because all files of a table may be due together
 )
 
 func (t *Tablet) shapeOf(s *state) *shape {
@@ -43,6 +46,7 @@ func (p policy) shapeOf(disks []*diskRowSet) *shape {
 	sh := &shape{policy: p, height: newKeySpace(live).height(), size: filesOf(disks).Bytes}
 	for _, d := range disks {
 		sh.reclaimable += d.reclaimable(p.horizon)
+		sh.aged = sh.aged || d.hasAgedRows(p.horizon)
 		if p.weight(d) < smallWeight {
 			sh.small++
 		}
@@ -57,9 +61,12 @@ func heightDebt(height int) float64 { return float64(height-heightCalm) / (heigh
 func (s *shape) smallDebt() float64 { return tapered(float64(s.small-smallCalm) / smallCalm) }
 
 // deadDebt is 0 at about deadShare, and 1 when half of the space can be reclaimed. A few dead
-// kilobytes are never urgent.
+// kilobytes are urgent only because of their age.
 func (s *shape) deadDebt() float64 {
 	debt := 2*float64(s.reclaimable)/float64(s.size-s.reclaimable+s.policy.fileBytes/fanIn) - 1
+	if s.aged {
+		debt = max(debt, agedDebt)
+	}
 	if s.reclaimable < inputsMax*s.policy.fileBytes {
 		return min(debt, 1)
 	}

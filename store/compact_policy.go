@@ -7,15 +7,20 @@ import (
 	"math"
 	"slices"
 	"time"
+
+	"nyala/store/schema"
 )
 
-// policy selects compactions from the manifest alone, and keeps no state. There are three reasons to
+// policy selects compactions from the manifest alone, and keeps no state. There are four reasons to
 // compact:
 //
 //   - Many files cover one key. Those of similar density are merged, the sparsest first, as in
 //     Cassandra's unified compaction strategy. A file's density is its size divided by the width of
 //     its keys. Tiers by size would need ever larger files, and levels rewrite a row far more often.
 //   - A file has many rows that were dead at the horizon. It is rewritten alone.
+//   - A file has a row that was dead schema.DeadRowsKept before the horizon. The rewrite drops all that
+//     were dead at the horizon, so this happens to a file at most once in that time. Measuring from the
+//     clock would rewrite it continually while a held horizon catches up.
 //   - There are many small files, as when keys arrive in order. Neighbours are combined.
 //
 // All sizes derive from fileBytes.
@@ -172,7 +177,7 @@ func mergeCost(group []*extent) float64 {
 }
 
 // pickDead selects the rowsets whose rows were all dead at the horizon, or else the one whose rewrite
-// frees the greatest share of its space.
+// frees the greatest share of its space, or else the one with the oldest dead row if that is due.
 func (p policy) pickDead(disks []*diskRowSet) (empty []*diskRowSet) {
 	var best []*diskRowSet
 	most := deadShare
@@ -186,7 +191,25 @@ func (p policy) pickDead(disks []*diskRowSet) (empty []*diskRowSet) {
 	if empty != nil {
 		return empty
 	}
+	if oldest := withOldestDead(disks); best == nil && oldest != nil && oldest.hasAgedRows(p.horizon) {
+		return []*diskRowSet{oldest}
+	}
 	return best
+}
+
+// withOldestDead returns the rowset with the earliest delete time, or nil if no row is dead.
+func withOldestDead(disks []*diskRowSet) (oldest *diskRowSet) {
+	for _, d := range disks {
+		if at := d.firstDeletion(); at != 0 && (oldest == nil || at < oldest.firstDeletion()) {
+			oldest = d
+		}
+	}
+	return oldest
+}
+
+// hasAgedRows reports whether d must be rewritten however few of its rows are dead.
+func (d *diskRowSet) hasAgedRows(horizon Timestamp) bool {
+	return d.anyDeadBy(horizon - schema.DeadRowsKept.Microseconds())
 }
 
 // reclaimable estimates the disk space that a rewrite at this horizon frees.
@@ -197,7 +220,7 @@ func (d *diskRowSet) reclaimableShare(horizon Timestamp) float64 {
 }
 
 func (d *diskRowSet) worthRewriting(horizon Timestamp) bool {
-	return d.reclaimableShare(horizon) > deadShare
+	return d.reclaimableShare(horizon) > deadShare || d.hasAgedRows(horizon)
 }
 
 // pickSmall selects neighbours among sorted rowsets: tiny ones first, and then other small ones.

@@ -212,6 +212,14 @@ func (d *diskRowSet) deadRows() int64 {
 
 func (d *diskRowSet) hasLiveRows() bool { return d.deadRows() < int64(d.rows) }
 
+// firstDeletion returns the earliest delete time, or 0 if no row is dead.
+func (d *diskRowSet) firstDeletion() Timestamp {
+	if len(d.runs) > 0 {
+		return d.runs[0].earliest
+	}
+	return d.recent.earliest.Load()
+}
+
 // anyDeadBy reports whether a row was dead at a time.
 func (d *diskRowSet) anyDeadBy(at Timestamp) bool {
 	return len(d.runs) > 0 && d.runs[0].earliest <= at || d.recent.anyBy(at)

@@ -45,8 +45,8 @@ func (i *idle) due(applied uint64, wait time.Duration, now time.Time) bool {
 	return true
 }
 
-// maintainIdle writes the manifest as of the last entry if the tablet has been idle. If many dead
-// rows have expired, the leader also advances the horizon so that a compaction can drop them.
+// maintainIdle writes the manifest as of the last entry if the tablet has been idle. If dead rows
+// are many or old, the leader also advances the horizon so that a compaction can drop them.
 func (t *Tablet) maintainIdle(ctx context.Context, s *state, now time.Time) error {
 	last := s.applied
 	if s.closed > s.durable.Index {

@@ -33,6 +33,8 @@ type Status struct {
 	Behind    string      // why compaction is behind, or ""
 	FilesSize int64       // size of the DiskRowSets' files
 	Resident  int64       // memory of the DiskRowSets, outside the cache
+
+	OldestDead Timestamp // the earliest delete time in the DiskRowSets, or 0
 }
 
 // Status describes the tablet.
@@ -71,6 +73,9 @@ func (t *Tablet) statusOf(s *state) Status {
 		out.Rows += int64(d.rows) - dead
 		out.Deleted += dead
 		out.DeadBytes += d.bytesOfDead(dead)
+	}
+	if d := withOldestDead(s.disks); d != nil {
+		out.OldestDead = d.firstDeletion()
 	}
 	for _, f := range s.files {
 		out.FilesSize += f.size

@@ -171,6 +171,13 @@ type Table struct {
 	RetentionOverdueSeconds int64 `json:"retention_overdue_seconds,omitempty"`
 	// ExpiryOverdueSeconds is how much longer than usual its expired rows may have been visible.
 	ExpiryOverdueSeconds int64 `json:"expiry_overdue_seconds,omitempty"`
+	// OldestDeadRowSeconds is how long ago the oldest dead row in any responding replica's files was
+	// deleted or replaced, rounded up. It is absent if there is none.
+	OldestDeadRowSeconds int64 `json:"oldest_dead_row_seconds,omitempty"`
+	// DeadRowsOverdueSeconds is for how long that row has outlived its deadline.
+	DeadRowsOverdueSeconds int64 `json:"dead_rows_overdue_seconds,omitempty"`
+	// DeadRowsAgeUnknown is set if a replica does not report that age. Both are then lower bounds.
+	DeadRowsAgeUnknown bool `json:"dead_rows_age_unknown,omitempty"`
 	// IgnoredWrites had a lower version than their rows. Each running node counts from its start.
 	IgnoredWrites int64 `json:"ignored_writes,omitempty"`
 	// SizeUnknown is set if no replica of some tablet responds. Rows and Bytes are then lower bounds.
@@ -208,6 +215,9 @@ type Replica struct {
 	Height         int    `json:"height"`     // the most rowsets that a lookup of one key may have to search
 	DeadRows       int64  `json:"dead_rows"`  // replaced or deleted rows in the rowsets
 	DeadBytes      int64  `json:"dead_bytes"` // estimated bytes that compaction could reclaim
+	// OldestDead is when the oldest of DeadRows was deleted or replaced, in microseconds since 1970. It
+	// is absent if there is none, or if that is unknown.
+	OldestDead int64 `json:"oldest_dead,omitempty"`
 	// MergesBehind explains why compaction of small files is lagging, if it is.
 	MergesBehind string `json:"merges_behind,omitempty"`
 }

@@ -51,6 +51,7 @@ func (cmd RaiseFormat) apply(c *change) Result {
 	c.edit().Format = cmd.Format
 	c.setEachProvenance(func(t *Table) Provenance { return t.ProvenanceAt(old, c.now) })
 	c.adoptGenerations()
+	c.startDeadlines(old)
 	return c.done()
 }
 

@@ -110,10 +110,12 @@ func PlanAt(w Wanted, s *Snapshot, at Times) ([]Command, []error) {
 			ranges = append(ranges, more...)
 		}
 		commands = append(append(commands, s.planDrops(t.keepingFor(spec.Retain), at, w.Archives[t.Name]...)...), ranges...)
-		commands = append(commands, s.planCleaning(t, at)...)
 		if err != nil {
 			errs = append(errs, err)
 		}
+	}
+	for _, t := range s.Tables { // also those outside the definition, such as the old table of a rebuild
+		commands = append(commands, s.planCleaning(t, at)...)
 	}
 	for _, spec := range w.Connectors {
 		c, exists := s.Connector(spec.Name)

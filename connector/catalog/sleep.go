@@ -27,6 +27,9 @@ type Content struct {
 	// Uncompacted is set if it did not wait for its compactions. Its replicas may then have different
 	// files, and more dead rows than Dead. It needs FeatureQuorumSleep.
 	Uncompacted bool `json:"uncompacted,omitempty"`
+	// OldestDead is the earliest delete time of the Dead rows, or 0 if it is unknown. It needs
+	// FeatureDeadRows.
+	OldestDead Micros `json:"oldestDead,omitempty"`
 }
 
 // Sleep records that a tablet sleeps. It raises the catalog's clock to Content.Last, so that
@@ -70,6 +73,8 @@ func (cmd Sleep) apply(c *change) Result {
 		return reject(Conflict, "tablet %d: its replicas are being changed", t.ID)
 	case (len(cmd.Rested) > 0 || cmd.Content.Uncompacted) && !c.view().Supports(FeatureQuorumSleep):
 		return needsFeature(string(FeatureQuorumSleep), FeatureQuorumSleep)
+	case cmd.Content.OldestDead != 0 && !c.view().Supports(FeatureDeadRows):
+		return needsFeature(string(FeatureDeadRows), FeatureDeadRows)
 	case !t.HasQuorum(cmd.includes):
 		return reject(Conflict, "tablet %d: %v are not a quorum of its replicas", t.ID, cmd.Rested)
 	}
@@ -112,19 +117,24 @@ func (t *Table) IsPresent(low, high int64, now Micros, after time.Duration) (pre
 }
 
 // planCleaning wakes tablets so that their files are compacted: those that slept too early for that,
-// and those with many dead rows that have left the history. Each plan wakes only a few. It wakes none
-// that is about to be dropped, or while the table or a node has many tablets awake.
+// and those with many or old dead rows that have left the history. Each plan wakes only a few, and none
+// while the table or a node has many tablets awake. Only old dead rows wake one that is due to be
+// dropped, because that drop may be held up.
 func (s *Snapshot) planCleaning(t *Table, at Times) (commands []Command) {
-	if t.Schema.Range == nil {
+	if t.Schema.Range == nil || s.Rebuilding(t.Name) || IsHidden(t.Name) {
 		return nil
 	}
 	now, due := at.Timestamp, s.Due(t, at)
-	horizon := min(now-Micros(t.History.Microseconds()), s.HorizonMax(t, now))
+	horizon := s.horizon(t, now)
 	var nodes map[string]*AwakeCount // counted for the first candidate
 	for _, p := range t.Partitions {
 		for _, id := range p.Tablets {
 			tablet, ok := s.Tablet(id)
-			if !ok || tablet.Asleep == nil || p.High <= due || !tablet.Asleep.needsCompaction(now, horizon) {
+			if !ok || tablet.Asleep == nil || tablet.Asleep.Last+staleAfter >= now {
+				continue
+			}
+			aged := s.Supports(FeatureDeadRows) && tablet.Asleep.hasAgedRows(horizon)
+			if !aged && (p.High <= due || !tablet.Asleep.needsCompaction(horizon)) {
 				continue
 			}
 			if nodes == nil {
@@ -147,15 +157,14 @@ func (s *Snapshot) planCleaning(t *Table, at Times) (commands []Command) {
 
 const (
 	cleanedAtOnce = 4
-	staleShare    = 0.35                                      // fraction of dead rows, as in package store
-	staleAfter    = 10 * Micros(time.Minute/time.Microsecond) // after the end of their history
+	staleShare    = 0.35 // fraction of dead rows, as in package store
+	// staleAfter keeps a tablet whose compactions fail, or that a backfill keeps evicting, from being
+	// woken continually.
+	staleAfter = 10 * Micros(time.Minute/time.Microsecond)
 )
 
-// needsCompaction reports whether to wake the tablet for a compaction. The delay keeps one whose
-// compactions fail, or that a backfill keeps evicting, from being woken continually.
-func (c *Content) needsCompaction(now, horizon Micros) bool {
-	return c.Uncompacted && c.Last+staleAfter < now || c.isStale(horizon)
-}
+// needsCompaction reports whether a compaction would make the tablet's files much fewer or smaller.
+func (c *Content) needsCompaction(horizon Micros) bool { return c.Uncompacted || c.isStale(horizon) }
 
 // isStale reports whether enough rows are dead to warrant a compaction, and all of them were dead
 // at the horizon.

@@ -378,6 +378,8 @@ type Snapshot struct {
 	Purges []Purge `json:"purges,omitempty"`
 	// PurgeScope is that of the purges that some node has yet to finish.
 	PurgeScope *PurgeScope `json:"purgeScope,omitempty"`
+	// DeadlinesSince is when an upgrade gave the dead rows of existing tables a deadline, or 0.
+	DeadlinesSince Micros `json:"deadlinesSince,omitempty"`
 	// Exports has every location to which a table was exported (apply_exports.go).
 	Exports []Export `json:"exports,omitempty"`
 	// Duties are sorted by kind and subject. SetDuties and NoteDuties write them (duties.go).

@@ -75,6 +75,21 @@ func (p *program) tableDescribeCommand() *cobra.Command {
 	return c
 }
 
+// deadRowsOf describes the age of the deleted and replaced rows in a table's files.
+func deadRowsOf(t api.Table) string {
+	duration := func(seconds int64) string { return shortDuration(time.Duration(seconds) * time.Second) }
+	switch {
+	case t.DeadRowsOverdueSeconds > 0:
+		return fmt.Sprintf("the oldest has been dead for %s, and is %s overdue: see nyala status",
+			duration(t.OldestDeadRowSeconds), duration(t.DeadRowsOverdueSeconds))
+	case t.DeadRowsAgeUnknown:
+		return "unknown, because a replica does not report their age"
+	case t.OldestDeadRowSeconds > 0:
+		return "the oldest has been dead for " + duration(t.OldestDeadRowSeconds)
+	}
+	return "none in the files"
+}
+
 // describe prints a human-readable description of a table.
 func (p *program) describe(d *api.TableDetail, s *api.Status) error {
 	var out strings.Builder
@@ -116,6 +131,9 @@ func (p *program) describe(d *api.TableDetail, s *api.Status) error {
 	}
 	if history, err := time.ParseDuration(d.History); err == nil && history > 0 {
 		line("History", "%s", shortDuration(history))
+	}
+	if t.Name != "" {
+		line("Dead rows", "%s", deadRowsOf(t))
 	}
 	var writers []string
 	for _, c := range s.Connectors {

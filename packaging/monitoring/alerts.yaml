@@ -113,6 +113,15 @@ groups:
           description: An operator or a restore paused it. Records are lost if Kafka deletes them before it resumes.
           remedy: Run nyala connector resume {{ $labels.connector }}, or increase the retention of its topics.
 
+      - alert: NyalaDeadRowsOverdue
+        expr: max by (job, table) (nyala_cluster_table_dead_rows_overdue_seconds) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: Table {{ $labels.table }} keeps deleted rows beyond their deadline.
+          description: Rows that were deleted, expired or replaced are still in its files, over 7 days after its history.
+          remedy: Run nyala status for the cause, and see "When dead rows are overdue" in docs/operate/delete.md.
+
       - alert: NyalaRetentionOverdue
         expr: max by (job, table) (nyala_cluster_table_retention_overdue_seconds) > 300
         for: 10m

@@ -16,6 +16,14 @@ import (
 // its scans later.
 const HistoryMin = time.Minute
 
+// A dead row leaves the files at most DeadRowsDeadline after it has left its table's history. Its file
+// is rewritten after DeadRowsKept. The difference is for the rewrite, and for reads that hold the
+// history, which last up to a day.
+const (
+	DeadRowsKept     = 5 * 24 * time.Hour
+	DeadRowsDeadline = 7 * 24 * time.Hour
+)
+
 // ColumnID permanently identifies a column. Ids start at 1, and are never reused within a table.
 type ColumnID uint32
 

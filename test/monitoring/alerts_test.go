@@ -96,6 +96,7 @@ var cases = []struct {
 	{"NyalaConnectorNotRunning", series{`nyala_cluster_connector_state{connector="app",state="failed",`: one}},
 	{"NyalaBehind", series{lag: rising}},
 	{"NyalaConnectorPaused", series{lag: rising, suspended: one}},
+	{"NyalaDeadRowsOverdue", series{`nyala_cluster_table_dead_rows_overdue_seconds{table="events",`: rising}},
 	{"NyalaRetentionOverdue", series{`nyala_cluster_table_retention_overdue_seconds{table="events",`: rising}},
 	{"NyalaExpiryOverdue", series{`nyala_cluster_table_expiry_overdue_seconds{table="events",`: rising}},
 	{"NyalaTableLostConnector", series{`nyala_cluster_table_lost_connector{table="events",`: one}},

@@ -11,6 +11,8 @@ func eraseGuards() []guard {
 		noBytes, left   = "TestPurgeLeavesNoBytes", "still has purged values"
 		spares, archive = "TestDeleteSparesRowsWrittenAfterItsRead", "TestArchiveHasARangeBeforeItIsDropped"
 		lists, expire   = "TestPurgeListsWhatRemains", "TestDeadLettersExpire"
+		remnants, stays = "TestPurgeByValueRemovesVersionsThatNoLongerMatch", "never happens that the dead row has left"
+		deadline        = "TestFewDeadRowsLeaveByTheirDeadline"
 	)
 	one := func(name, file, code, with, test, finding string) guard {
 		return guard{rule{name, []edit{{file, code, with}}}, "connector", test, finding}
@@ -19,13 +21,24 @@ func eraseGuards() []guard {
 		one("a delete takes a newer row in memory", "store/erase.go", `m.insertTime(row1-1) <= asOf`, always, spares, "want 2 rows"),
 		one("a delete takes a newer row in a file", "store/erase.go", `inserted[0] <= asOf`, always, spares, "want 2 rows"),
 		one("a delete misses a replaced row", erase+"tablet.go", `a.Rows < len(d.keys)`, never, spares, "want 2 rows"),
-		one("a purge ignores dead rows", erase+"tablet.go", `d.Purge && !d.holds`, never, noBytes, left),
+		one("a purge ignores dead rows", erase+"tablet.go", `err == nil && d.Purge && !d.holds`, never, noBytes, left),
 		one("a purge rewrites no file", "store/purge.go", `s.purge.rewrites(d, s.saved.horizon)`, never,
 			"TestPurgeOfAnEarlierVersion.*", left),
 		one("a purge exempts the files of its earlier keys", erase+"exempt.go", `d.exempt != nil`, never,
 			"TestPurgeRewritesOnlyFilesWithVersionsOfItsRows", left),
 		one("a purge forgets the tablets of an unfinished one", "connector/catalog/purge_scope.go", `s.anyPurgeDue()`, never,
 			"TestPurgeOpensOnlyTabletsThatCanHaveItsRows", left),
+		one("a purge by value keeps remnants", erase+"remnants.go", `!r.byValue(of)`, always, remnants, left),
+		one("a purge by value exempts remnants", erase+"exempt.go", `remnants.Horizon != 0`, never, remnants, left),
+		one("a purge by value keeps an export's deleted rows", lake+"purge.go", `p.DropsDeleted(tablet)`, never,
+			"TestPurgeByValueRemovesDeletedRowsFromExports", left),
+		one("a few dead rows stay forever", "store/compact_policy.go", `oldest.hasAgedRows(p.horizon)`, never, deadline, stays),
+		one("dead rows stay in a sleeping tablet", "connector/catalog/sleep.go", `tablet.Asleep.hasAgedRows(horizon)`, never, deadline,
+			stays),
+		one("dead rows stay in the manifest", "store/compact_commit.go", `d.anyDeadBy(w.compact.horizon)`, never,
+			"TestDeadRowsLeaveTheLogAndTheManifest", left),
+		one("overdue dead rows are healthy", "connector/internal/status/dead_rows.go", `overdue > 0`, never,
+			"TestOverdueDeadRowsAreUnhealthy", "want healthy false"),
 		one("a purge keeps temporary files", "store/directory.go", `writing(idOf(name))`, always, noBytes, left),
 		one("a purge keeps cached pages", "store/rowset/handle.go", `h.pages.slots.Drop()`, omitted,
 			"TestPurgeEmptiesThePageCache", "cache still has"),

@@ -129,6 +129,7 @@ func (n *Cluster) status(ctx context.Context, brief bool) api.Status {
 	s.Version, s.times = n.Version, n.Clocks.Times()
 	s.merge()
 	s.mergeClocks(n.Clocks)
+	s.mergeDeadRows()
 	s.mergeRetention(n.Clocks.OverdueFor)
 	s.mergeExpiry()
 	s.mergeOffsetFlaws()

@@ -33,6 +33,10 @@ var (
 		"How much older than two intervals and a minute the last export is, or 0.", "table", "to")
 	gaugeScrubOverdue = describeGauge("cluster_node_scrub_overdue_seconds",
 		"How much older than allowed a node's last verification of its files is, or 0.", "node")
+	gaugeOldestDead = describeGauge("cluster_table_oldest_dead_row_seconds",
+		"How long ago the oldest dead row in the table's files was deleted or replaced, or 0. Absent while unknown.", "table")
+	gaugeDeadOverdue = describeGauge("cluster_table_dead_rows_overdue_seconds",
+		"How long a dead row has been in the table's files beyond its deadline, or 0. Absent while unknown.", "table")
 	gaugeState = describeGauge("cluster_connector_state", "1 for the connector's state, 0 for the others: running, "+
 		"paused (by backpressure), starting, unassigned, failed, and pausing, suspended and stopped (by an operator).",
 		"connector", "state")
@@ -107,6 +111,10 @@ func gaugesOf(s api.Status) (out []clusterGauge) {
 		}
 		gauge(gaugeExpiry, float64(t.ExpiryOverdueSeconds), t.Name)
 		gauge(gaugeOverdue, float64(t.RetentionOverdueSeconds), t.Name)
+		if !t.DeadRowsAgeUnknown || t.DeadRowsOverdueSeconds > 0 {
+			gauge(gaugeOldestDead, float64(t.OldestDeadRowSeconds), t.Name)
+			gauge(gaugeDeadOverdue, float64(t.DeadRowsOverdueSeconds), t.Name)
+		}
 		gauge(gaugeNoSource, oneIf(t.LostConnector), t.Name)
 	}
 	for _, k := range s.Connectors {

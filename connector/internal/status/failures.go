@@ -38,6 +38,7 @@ const (
 	WorkClearDropped = "clear dropped"
 
 	WorkPurge         = "purge"
+	WorkRenewLog      = "renew log"
 	WorkResend        = "resend replayed"
 	WorkExpireLetters = "expire dead letters"
 	WorkExpireRows    = "expire rows"
@@ -75,6 +76,8 @@ var workKinds = map[string]workKind{
 	ingest.WorkDeadLetter: {"producing dead letters for connector", 10 * time.Second, 45 * time.Second,
 		"create the dead_letter_topic and allow Write on it, or remove the setting; the partition waits until then"},
 
+	WorkRenewLog: {"replacing the old files of the log on node", 24 * time.Hour, 2 * time.Hour,
+		"they may have deleted rows: " + checkDisk},
 	WorkPurge:         {"purging", 30 * time.Minute, 5 * time.Minute, "the node keeps trying, and has purged rows until then"},
 	WorkExpireLetters: {"expiring the rows of", 10 * time.Minute, 5 * time.Minute, "check the nodes' files and nyala.dead_letters"},
 	WorkExpireRows:    {"expiring the rows of table", 2 * time.Minute, 10 * time.Minute, "check the table's replicas"},

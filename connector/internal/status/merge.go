@@ -261,7 +261,7 @@ func mergeTablet(table *catalog.Table, p catalog.Partition, bucket int, t *catal
 			t.Missed.By(r.Member) && (!runs || have.State == api.ReplicaRunning && have.AppliedIndex < t.Missed.Closed):
 			have.Node, have.State, have.Reason = r.Node, api.ReplicaBehind, "the tablet went to sleep without it"
 		case out.Asleep && have.State != api.ReplicaDamaged:
-			have = api.Replica{Node: r.Node, State: api.ReplicaAsleep, DeadRows: t.Asleep.Dead}
+			have = api.Replica{Node: r.Node, State: api.ReplicaAsleep, DeadRows: t.Asleep.Dead, OldestDead: int64(t.Asleep.OldestDead)}
 		case !runs:
 			have = api.Replica{Node: r.Node, State: api.ReplicaMissing, Reason: "not open yet"}
 		}

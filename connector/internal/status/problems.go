@@ -42,6 +42,7 @@ const (
 	causeExport       = "export"
 	causeBackup       = "backup"
 	causeClock        = "clock"
+	causeDeadRows     = "dead_rows"
 	causeRetention    = "retention"
 	causeExpiry       = "expiry"
 	causeScrub        = "scrub"
@@ -58,6 +59,7 @@ var runbooks = map[string]string{
 	causeExpiry: "docs/operate/expiry.md#when-expiry-is-overdue",
 	causeBackup: overdueRunbook, causeExport: overdueRunbook, causeScrub: overdueRunbook,
 	causeUnfinished:  "docs/operate/troubleshooting.md#a-partly-written-batch",
+	causeDeadRows:    "docs/operate/delete.md#when-dead-rows-are-overdue",
 	causeLink:        "docs/operate/runbooks.md#a-broken-link",
 	causeSource:      "docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow",
 	causeOtherKafka:  "docs/operate/kafka-failover.md#move-to-a-mirror",

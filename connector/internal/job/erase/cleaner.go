@@ -39,8 +39,10 @@ type Cleaner struct {
 	wasClean atomic.Bool                  // no purge was due at some time since the node started
 }
 
-// Jobs implements job.Source. Each node that has yet to clean its disks has a job.
-func (c *Cleaner) Jobs(view *catalog.Snapshot) (jobs []job.Spec) {
+// Jobs implements job.Source. Each node that has yet to clean its disks has a job, and this node has
+// one that renews its log.
+func (c *Cleaner) Jobs(view *catalog.Snapshot) []job.Spec {
+	jobs := []job.Spec{c.renewLogJob(c.System.Self.Node)}
 	for _, n := range view.Nodes {
 		if n.PurgeDue == 0 || n.Name == c.System.Self.Node && n.Member() != c.System.Self {
 			continue

@@ -9,7 +9,8 @@
 //
 //  1. Each tablet that stores a matching row, live or dead, gets a purge time. It then rewrites its
 //     files on its own (store/purge.go), except those that lack the keys of these rows (exempt.go).
-//     Sleeping tablets are searched without waking them.
+//     Sleeping tablets are searched without waking them. A purge by value also removes the dead rows
+//     whose matching versions may be gone (remnants.go).
 //  2. The checkpoints pass the deleted rows. Otherwise a connector could send them again, and they
 //     would be deduplicated only after they were written to the log.
 //  3. Dead letters and their replayed rows are purged like rows.
@@ -22,6 +23,7 @@
 // needs no values, and the catalog and the logs never have them. Errors may quote a condition, so
 // they are returned to the client and never logged.
 //
-// Package job runs the Cleaner, the expiry and the clearing after a drop. A request runs in a goroutine of
-// its own, with one more for each of up to tabletsAtOnce tablets; the handler waits for all.
+// Package job runs the Cleaner, the daily renewal of the log, the expiry and the clearing after a drop.
+// A request runs in a goroutine of its own, with one more for each of up to tabletsAtOnce tablets; the
+// handler waits for all.
 package erase
