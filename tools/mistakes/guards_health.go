@@ -18,7 +18,7 @@ func healthGuards() []guard {
 			"want the severity degraded"),
 		one("overload counts as a bad link", links+"quality.go", `p.Jitter >= jitterMin`, always, "TestQualityOfLinks", "an overloaded process"),
 		one("a lossy link flaps", links+"quality.go", `q.mean(recoveredPings) >= recoveredDamage`, never, "TestQualityOfLinks",
-			"about the limit"),
+			`the verdict changed \d+ times, want 1`),
 		one("a failback trusts an unknown tail", "cluster/seek/mirror_partition.go", `!skips`, always, "TestFailbackWithoutATailIsADoubt",
 			"want mirror_not_found"),
 	}
