@@ -240,6 +240,30 @@ func TestVerifyChangesSkipEarlierRecordsOfOtherTablets(t *testing.T) {
 	})
 }
 
+func TestVerifyChangesOfSleepingTablets(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		config := strings.NewReplacer("{name: text, type: string, nullable: true}", "{name: day, type: date}",
+			"primary_key: [id]", "primary_key: [id, day]\n    range: {column: day, every: 1d, ahead: 0}").Replace(totalsConfig)
+		c := clustertest.NewOf(t, 1, 1, 1, config, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(2, "app", "more"))
+		c.StartAll()
+		defer c.StopAll()
+		const older, old, today = `{"id":1,"day":"1999-12-20"}`, `{"id":1,"day":"1999-12-21"}`, `{"id":1,"day":"2000-01-01"}`
+		c.Send(0, older, old, today)
+		c.AwaitRead("n1", 0, 3)
+		c.Must(c.Broker.DeleteRecords("app", 0, 3))
+		time.Sleep(2 * time.Second)
+		c.Send(0, older, today)
+		c.AwaitAsleep(2, 1)
+		c.Send(0, old) // it wakes its tablet
+		c.AwaitRead("n1", 0, 6)
+		v, err := c.Verify("n1", "events")
+		c.Must(err)
+		if r := v.Result; !r.Exact || r.TotalChanges.Rows < 2 || r.TotalChanges.Error != "" {
+			t.Errorf("got %s, %q, want right changes at least in the two tablets that run", clustertest.JSON(r), v.List())
+		}
+	})
+}
+
 func TestVerifyChangesOfExpiredRows(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.NewReplacer("{name: text, type: string, nullable: true}", "{name: seen, type: timestamp, nullable: true}",
