@@ -34,6 +34,14 @@ const isErased = "email in ('" + ann + "', '" + zoe + "')"
 
 // newPeople starts a cluster whose table has an email, and an archive. edits change its file.
 func newPeople(t *testing.T, nodes int, edits ...string) *clustertest.Cluster {
+	c := peopleCluster(t, nodes, edits...)
+	c.StartAll()
+	c.AwaitHealthy("n1")
+	return c
+}
+
+// peopleCluster is newPeople without starting the nodes.
+func peopleCluster(t *testing.T, nodes int, edits ...string) *clustertest.Cluster {
 	config := strings.NewReplacer(
 		"{name: text", "{name: email, type: string}\n      - {name: extra, type: json, nullable: true}\n      - {name: text",
 		"connectors:", "    hash: {columns: [id], buckets: 1}\n    history: 1h\nconnectors:",
@@ -42,8 +50,6 @@ func newPeople(t *testing.T, nodes int, edits ...string) *clustertest.Cluster {
 		kfake.SeedTopics(1, "app"))
 	c.Shared, c.SleepAfter, c.Segment = vfs.NewFaulty(vfs.NewMem()), 5*time.Second, 64<<10
 	c.Timings.Heartbeat, c.Timings.Commit = 2*time.Second, time.Second
-	c.StartAll()
-	c.AwaitHealthy("n1")
 	return c
 }
 

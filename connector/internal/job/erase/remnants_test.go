@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
 )
 
@@ -55,18 +56,22 @@ func deleteFirst(c *clustertest.Cluster) {
 }
 
 func TestPurgeByValueRemovesVersionsThatNoLongerMatch(t *testing.T) {
-	for _, how := range []string{"deleted", "changed", "beside a match", "asleep", "in an old table", "in a dropped range"} {
+	for _, how := range []string{
+		"deleted", "changed", "beside a match", "asleep", "in an old table", "in a dropped range", "before the upgrade",
+	} {
 		t.Run(how, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newPeople(t, 1, "history: 1h", "history: 1m", "exports: [{table: events, to: /lake, keep_dropped: true}]", "")
-				defer c.StopAll()
+				c := peopleCluster(t, 1, "history: 1h", "history: 1m", "exports: [{table: events, to: /lake, keep_dropped: true}]", "")
 				daysAgo, matches := 0, int64(0)
-				if how == "asleep" || how == "in a dropped range" {
-					daysAgo = 5
-					c.SleepAfter = 4 * time.Minute
-					c.Stop("n1")
-					c.Start("n1")
+				switch how {
+				case "asleep", "in a dropped range":
+					daysAgo, c.SleepAfter = 5, 4*time.Minute // after the address has left
+				case "before the upgrade":
+					c.Formats["n1"] = catalog.RollingFormat
 				}
+				c.StartAll()
+				defer c.StopAll()
+				c.AwaitHealthy("n1")
 				leaveRemnant(c, daysAgo, func() {
 					if how == "changed" {
 						produceAndFlush(c, person(0, 1, "eve", ""))
