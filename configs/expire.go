@@ -3,6 +3,7 @@ package configs
 // A table's expire key.
 
 import (
+	"slices"
 	"time"
 
 	"nyala/configs/internal/yamldoc"
@@ -13,9 +14,67 @@ import (
 type Expire struct {
 	Column string        // a timestamp or a date
 	After  time.Duration // whole days for a date
+
+	// The other settings are 0 for their default, and negative for none. They need data format 9.
+	Past, Future       int64         // in microseconds; see Table.ExpiryBounds
+	HoldRow, HoldTable time.Duration // see Holds
 }
 
-const minExpireAfter = time.Second
+const (
+	minExpireAfter = time.Second
+	defaultHold    = 24 * time.Hour
+	minDefaultHold = time.Minute
+	// holdsPerAfter scales the default hold of a table, because rows with a short life soon pile up.
+	holdsPerAfter = 5
+	setToNone     = -1
+)
+
+// orDefault resolves one of the optional settings. It returns 0 for none.
+func orDefault[T int64 | time.Duration](setting, fallback T) T {
+	if setting == 0 {
+		return fallback
+	}
+	return max(setting, 0)
+}
+
+// ExpiryBounds returns how far a time in the expiry column may be before and after that of its write, in
+// microseconds. 0 means no bound. A column that is also the range column has no defaults of its own.
+func (t Table) ExpiryBounds() (past, future int64) {
+	e := t.Expire
+	if hasRangeBounds := t.Range != nil && t.Range.Column == e.Column; e.After != 0 && !hasRangeBounds {
+		past, future = max(defaultPast, 2*e.After.Microseconds()), defaultPast
+	}
+	return orDefault(e.Past, past), orDefault(e.Future, future)
+}
+
+// Holds returns for how long a dead letter holds the expiry of its row, and that of all rows if its key is
+// unknown. The record would have kept its row for After, so HoldRow is added to that.
+func (e Expire) Holds() (ofRow, ofTable time.Duration) {
+	if e.HoldRow >= 0 {
+		ofRow = max(e.After, e.After+orDefault(e.HoldRow, defaultHold)) // the sum may overflow
+	}
+	scaled := holdsPerAfter * min(e.After, defaultHold/holdsPerAfter)
+	return ofRow, orDefault(e.HoldTable, max(scaled, minDefaultHold))
+}
+
+// Refreshing returns the connectors whose records can extend the life of a table's rows. An insert cannot,
+// nor a merge into a column that keeps its first or lowest time, nor any write if the time is in the key.
+func (c *Config) Refreshing(table string) (list []Connector) {
+	for _, k := range c.Connectors {
+		if k.Table != table || k.Write == WriteInsert {
+			continue
+		}
+		t := c.TableOf(k)
+		i := slices.IndexFunc(t.Columns, func(c Column) bool { return c.Name == t.Expire.Column })
+		if i < 0 || slices.Contains(t.PrimaryKey, t.Expire.Column) {
+			return nil
+		}
+		if rule := t.Columns[i].Schema().Merge; k.Write != WriteMerge || rule != schema.MergeFirst && rule != schema.MergeMin {
+			list = append(list, k)
+		}
+	}
+	return list
+}
 
 func (t *tableSettings) readExpire() {
 	n := t.Node("expire")
@@ -36,7 +95,27 @@ func (t *tableSettings) readExpire() {
 	}
 	after := yamldoc.Required(s.Section, "after", "set the age at which a row is deleted, such as after: 30d",
 		func(v yamldoc.Value) (time.Duration, error) { return parseExpireAfter(v, kind) })
-	t.Expire = Expire{Column: name.Value, After: after.Value}
+	t.Expire = Expire{
+		Column: name.Value, After: after.Value,
+		Past:      yamldoc.Optional(s.Section, "past", 0, parseExpiryBound).Value,
+		Future:    yamldoc.Optional(s.Section, "future", 0, parseExpiryBound).Value,
+		HoldRow:   yamldoc.Optional(s.Section, "hold_row", 0, parseHold).Value,
+		HoldTable: yamldoc.Optional(s.Section, "hold_table", 0, parseHold).Value,
+	}
+}
+
+func parseExpiryBound(v yamldoc.Value) (int64, error) {
+	if v.Text == "none" {
+		return setToNone, nil
+	}
+	return parseBound(v)
+}
+
+func parseHold(v yamldoc.Value) (time.Duration, error) {
+	if v.Text == "none" {
+		return setToNone, nil
+	}
+	return parseDurationFrom(time.Second)(v)
 }
 
 func parseExpireAfter(v yamldoc.Value, kind schema.Kind) (time.Duration, error) {
@@ -47,8 +126,20 @@ func parseExpireAfter(v yamldoc.Value, kind schema.Kind) (time.Duration, error) 
 	return d, err
 }
 
+// expire omits the defaults, so that the previous release can read the text during an upgrade.
 func (p *printer) expire(e Expire) {
-	if e.After != 0 {
-		p.line(2, "expire: "+flowMapping("column", scalarText(e.Column), "after", formatDuration(e.After)))
+	if e.After == 0 {
+		return
 	}
+	pairs := []string{"column", scalarText(e.Column), "after", formatDuration(e.After)}
+	optional := func(key string, micros int64, isSet bool) {
+		if isSet {
+			pairs = append(pairs, key, formatBound(max(micros, 0)))
+		}
+	}
+	optional("past", e.Past, e.Past != 0)
+	optional("future", e.Future, e.Future != 0)
+	optional("hold_row", e.HoldRow.Microseconds(), e.HoldRow != 0)
+	optional("hold_table", e.HoldTable.Microseconds(), e.HoldTable != 0)
+	p.line(2, "expire: "+flowMapping(pairs...))
 }

@@ -30,7 +30,7 @@ var keys = map[string][]string{
 	fieldSection:         {"name", "type", "nullable", "from", "renamed_from", "fields"},
 	"tables[].hash":      {"columns", "buckets"},
 	"tables[].range":     {"column", "every", "ahead", "past", "future", "retain", "late"},
-	"tables[].expire":    {"column", "after"},
+	"tables[].expire":    {"column", "after", "past", "future", "hold_row", "hold_table"},
 
 	"exports[]": {"table", "to", "every", "file_size", "keep", "node", "endpoint", "region", "credentials_file", "encryption", "kms_key",
 		"keep_dropped", "catalog"},

@@ -183,7 +183,11 @@ func drawTable(t *rapid.T, number, nodes int) Table {
 			c.Default = drawDefault(t, kind)
 		}
 		if isTime(kind.kind()) && rapid.Bool().Draw(t, "expires") {
-			table.Expire = Expire{c.Name, time.Duration(rapid.IntRange(1, 999).Draw(t, "days")) * 24 * time.Hour}
+			table.Expire = Expire{Column: c.Name, After: time.Duration(rapid.IntRange(1, 999).Draw(t, "days")) * 24 * time.Hour}
+			bound := rapid.SampledFrom([]int64{0, setToNone, minBound, maxBound})
+			hold := rapid.SampledFrom([]time.Duration{0, setToNone, 1500 * time.Millisecond, 72 * time.Hour})
+			table.Expire.Past, table.Expire.Future = bound.Draw(t, "past"), bound.Draw(t, "future")
+			table.Expire.HoldRow, table.Expire.HoldTable = hold.Draw(t, "hold_row"), hold.Draw(t, "hold_table")
 		}
 		table.Columns = append(table.Columns, c)
 	}

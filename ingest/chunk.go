@@ -35,6 +35,10 @@ type chunk struct {
 	keeps     bool        // some of its rows keep values of the rows that they replace
 	packs     bool        // its entries may have packed text columns
 
+	expiryColumn schema.ColumnID // its rows have bounds for this column; 0 if they have none
+	replays      bool            // its rows are replayed dead letters
+	overflows    int64           // owner.overflows when the bounds were computed
+
 	span   offsets.Range // the offsets it decides
 	first  int64         // offset of its first record; far after span.First if offsets jumped
 	count  int           // rows

@@ -24,6 +24,9 @@ type decoded struct {
 	mixed   bool
 	formers formerRows
 
+	bounds        []int64 // per row, or empty: as in batch.Expiry
+	unlessDeleted []int64 // per row, or nil: as in batch.Write
+
 	hashes       []uint64
 	slots        []slot
 	slotOfBucket []int32
@@ -40,7 +43,7 @@ func (d *decoded) footprint() int64 {
 	for _, s := range d.slots[:cap(d.slots)] {
 		n += 4 * cap(s.rows)
 	}
-	return int64(n)
+	return int64(n + 8*cap(d.bounds))
 }
 
 // addOp records the operation of the last appended row.
@@ -114,7 +117,7 @@ func (p *decodedPool) put(d *decoded) {
 	d.view = batch.Batch{}
 	d.offsets, d.records, d.ops = d.offsets[:0], d.records[:0], d.ops[:0]
 	d.op, d.mixed, d.formers = 0, false, nil
-	d.slots = d.slots[:0]
+	d.slots, d.bounds = d.slots[:0], d.bounds[:0]
 	d.size = d.footprint()
 	p.mu.Lock()
 	defer p.mu.Unlock()

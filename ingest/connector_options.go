@@ -148,6 +148,9 @@ type Options struct {
 	UnknownSchemas func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
 	// Overflows is like UnknownSchemas, for the dead letters with the code Overflow.
 	Overflows func(ctx context.Context, source offsets.Source, in offsets.Range, visit func(offset int64)) error
+	// HoldExpiry records that a dead letter, whose record has this time, may refresh a row. After it returns,
+	// Layout.Expiry includes that. It may be nil.
+	HoldExpiry func(ctx context.Context, since int64) error
 	// EarlierRuns returns the offset from which no earlier run has decided a record of a source.
 	// nil means 0. If it is set, DeadLetters must visit the offsets of all dead letters in a range.
 	EarlierRuns func(offsets.Source) int64

@@ -21,15 +21,16 @@ import (
 // converter converts records to rows according to a connector's settings, or rejects them.
 // Ingestion, `nyala verify` and dead letter replay share it, so that they cannot disagree.
 type converter struct {
-	format     decode.Format
-	transforms *transform.Decoder // wraps format
-	plain      bool               // the settings have no transforms
-	record     decode.Record
-	follower   *follower   // nil: schema evolution is off
-	timeBounds *timeBounds // nil: rows may have any time
-	schemas    *schemaSource
-	unknown    offsetSet   // records of the current source that were rejected for an unknown schema
-	row        *decode.Row // the Row embedded in format
+	format       decode.Format
+	transforms   *transform.Decoder // wraps format
+	plain        bool               // the settings have no transforms
+	record       decode.Record
+	follower     *follower   // nil: schema evolution is off
+	timeBounds   *timeBounds // of the range column; nil: it may have any time
+	expiryBounds *timeBounds // the same for the expiry column
+	schemas      *schemaSource
+	unknown      offsetSet   // records of the current source that were rejected for an unknown schema
+	row          *decode.Row // the Row embedded in format
 
 	expansion // the caller resets it for each chunk
 
@@ -115,7 +116,7 @@ func newConverter(o *Settings, s *schema.Schema) (*converter, error) {
 	return &converter{
 		format: f, transforms: t, plain: t.Plain(), row: f.AsRow(), follower: newFollower(f), schemas: schemas,
 		timeBounds: newTimeBounds(o, s), truncations: o.Truncations, batches: o.Rows != "", source: source,
-		cells: recordformat.Of(o.Format).Cells, offsetUse: o.OffsetUse(s),
+		cells: recordformat.Of(o.Format).Cells, offsetUse: o.OffsetUse(s), expiryBounds: o.Expiry.bind(o, s, true),
 	}, nil
 }
 
@@ -173,6 +174,12 @@ func (d *converter) checkRow(op batch.Op, rows *batch.Builder, recorded int64) *
 	// deletable.
 	if p := d.timeBounds; p != nil && op != batch.Delete && !p.within(&rows.Columns[p.column], recorded) {
 		if why := p.check(&rows.Columns[p.column], recorded); why != nil {
+			rows.Truncate(rows.Rows() - 1)
+			return why
+		}
+	}
+	if p := d.expiryBounds; p != nil && op != batch.Delete {
+		if why := p.checkExpiry(&rows.Columns[p.column], recorded); why != nil {
 			rows.Truncate(rows.Rows() - 1)
 			return why
 		}

@@ -14,12 +14,13 @@ import (
 )
 
 // timeBounds rejects rows with an implausible time, usually a number in the wrong unit. Such a time
-// would create a useless range.
+// would create a useless range, or let its row expire at once.
 //
 // The result depends only on the record and the settings, so it is the same on every node at any
 // time. "Now" is therefore the record's Kafka timestamp, not a node's clock.
 type timeBounds struct {
-	column       int    // the table's range column
+	column       int    // its position
+	expires      bool   // it is the expiry column; otherwise the range column
 	name         string // describes that column
 	scale        int64  // microseconds in one unit of the column
 	past, future int64  // microseconds before and after the record's timestamp
@@ -52,13 +53,30 @@ var units = [...]struct {
 	nanos int64
 }{{decode.Seconds, "s", 1e9}, {decode.Milliseconds, "ms", 1e6}, {decode.Microseconds, "us", 1e3}, {decode.Nanoseconds, "ns", 1}}
 
-// newTimeBounds returns nil if nothing is bounded.
+// ColumnBounds says how far a column's time may be from its record's timestamp, in microseconds. 0 means no
+// bound.
+type ColumnBounds struct {
+	Column string `json:"column"`
+	Past   int64  `json:"past,omitempty"`
+	Future int64  `json:"future,omitempty"`
+}
+
+// newTimeBounds returns the bounds of the range column, or nil if it has none.
 func newTimeBounds(o *Settings, s *schema.Schema) *timeBounds {
-	if s.Range == nil || o.Past <= 0 && o.Future <= 0 {
+	if s.Range == nil {
 		return nil
 	}
-	c := s.Columns[s.Range.Column]
-	p := &timeBounds{column: s.Range.Column, name: c.Name, past: min(o.Past, spanLimit), future: min(o.Future, spanLimit)}
+	return ColumnBounds{s.Columns[s.Range.Column].Name, o.Past, o.Future}.bind(o, s, false)
+}
+
+// bind returns nil if nothing is bounded.
+func (b ColumnBounds) bind(o *Settings, s *schema.Schema, expires bool) *timeBounds {
+	position := s.Position(b.Column)
+	if position < 0 || b.Past <= 0 && b.Future <= 0 {
+		return nil
+	}
+	c := s.Columns[position]
+	p := &timeBounds{column: position, expires: expires, name: c.Name, past: min(b.Past, spanLimit), future: min(b.Future, spanLimit)}
 	switch c.Type.Kind {
 	case schema.Timestamp:
 		p.scale, p.copied = 1, strings.HasPrefix(o.Add[c.Name], decode.TimePrefix)
@@ -102,7 +120,29 @@ func (p *timeBounds) check(c *batch.ColumnBuilder, recorded int64) *rejection {
 	return p.checkValue(int64(c.LastInt32()), recorded)
 }
 
-// checkValue checks a value of the range column. recorded is the record's timestamp in
+// checkExpiry is check for the expiry column, in which a row may have no time of its own. If the record's
+// timestamp is unusable, a time that is too old for every usable timestamp is still rejected.
+func (p *timeBounds) checkExpiry(c *batch.ColumnBuilder, recorded int64) *rejection {
+	if c.LastIsNull() || c.KeepsLast() {
+		return nil
+	}
+	if recorded >= recordedFirst && recorded <= recordedLast {
+		if p.within(c, recorded) {
+			return nil
+		}
+		return p.check(c, recorded)
+	}
+	values := c.View()
+	v, low := values.Int(values.Rows-1), (recordedFirst*1000-p.past)/p.scale
+	if v >= low {
+		return nil
+	}
+	return &rejection{stage: "route", code: tooOld, message: fmt.Sprintf("%s: column %s is %s, and the record's timestamp in Kafka, %d, "+
+		"is not a time in milliseconds: want %s or later; if the time is right, raise past in the expire of the table",
+		tooOld, p.name, p.text(v), recorded, p.text(low))}
+}
+
+// checkValue checks a value of the column. recorded is the record's timestamp in
 // milliseconds.
 func (p *timeBounds) checkValue(v, recorded int64) *rejection {
 	low, high := recorded*1000-p.past, recorded*1000+p.future
@@ -131,9 +171,13 @@ func (p *timeBounds) rejection(v, recorded int64) *rejection {
 			unit += fmt.Sprintf(", as %s it would be %s", other, p.text(meant))
 		}
 	}
+	if p.expires {
+		key += " in the expire"
+	} else {
+		key += " in the range"
+	}
 	return &rejection{stage: "route", code: code, message: fmt.Sprintf(
-		"%s: column %s is %s, %s %s the record's timestamp in Kafka, %s: want at most %s%s; if the time is right, raise %s in the range "+
-			"of the table",
+		"%s: column %s is %s, %s %s the record's timestamp in Kafka, %s: want at most %s%s; if the time is right, raise %s of the table",
 		code, p.name, p.text(v), spanText(far), side, time.UnixMilli(recorded).UTC().Format(time.RFC3339), spanText(bound), unit, key)}
 }
 

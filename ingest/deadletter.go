@@ -21,10 +21,11 @@ import (
 // one. Sending a dead letter is idempotent, because its key identifies the record. Its entries
 // record the source's progress, so that a new settings version also starts after every dead letter.
 type deadLetterWriter struct {
-	owner   *owner
-	chunk   *chunk        // nil: no dead letter yet
-	next    int64         // offset after the last skipped record or dead letter
-	produce []*kgo.Record // copies for the dead letter topic
+	owner    *owner
+	chunk    *chunk        // nil: no dead letter yet
+	next     int64         // offset after the last skipped record or dead letter
+	earliest int64         // the lowest recordedMicros of the dead letters, or 0
+	produce  []*kgo.Record // copies for the dead letter topic
 }
 
 // The columns of the two system tables, in schema order.
@@ -58,6 +59,9 @@ const (
 func (w *deadLetterWriter) add(r *kgo.Record, why *rejection) {
 	o := w.owner
 	w.skip(r)
+	if at := recordedMicros(r); w.earliest == 0 || at < w.earliest {
+		w.earliest = at
+	}
 	if why.code == string(decode.UnknownSchema) && w.chunk.released == nil {
 		w.chunk.released = make(chan struct{}) // rows wait for it: see sendDeadLetters
 	}
@@ -154,7 +158,9 @@ func (w *deadLetterWriter) send(parent *chunk) {
 }
 
 // reset discards unsent dead letters.
-func (w *deadLetterWriter) reset() { w.chunk, w.next, w.produce = nil, 0, w.produce[:0] }
+func (w *deadLetterWriter) reset() {
+	w.chunk, w.next, w.earliest, w.produce = nil, 0, 0, w.produce[:0]
+}
 
 // sendSystem routes the rows of a system table and queues them.
 func (o *owner) sendSystem(c *chunk, table string) {

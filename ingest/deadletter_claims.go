@@ -4,6 +4,7 @@ package ingest
 
 import (
 	"context"
+	"slices"
 	"sync"
 
 	"nyala/offsets"
@@ -36,6 +37,7 @@ const (
 	ClaimSeen                         // the tablet had already applied it
 	ClaimSent
 	ClaimOverflowed // its tablet has rejected it, now or earlier
+	ClaimDeleted    // the same, because of Claim.UnlessDeleted
 )
 
 // Send writes claims to their table, and returns the outcome of each.
@@ -68,6 +70,9 @@ func (w *ClaimWriter) Send(ctx context.Context, table string, claims []Claim) (o
 			for _, r := range s.rows {
 				i := c.records[r]
 				note(r, ClaimSeen)
+				if k := &claims[i]; k.UnlessDeleted != 0 { // only the response says whether it was rejected
+					next[k.Source] = min(next[k.Source], k.Sequence)
+				}
 				if claims[i].Sequence >= next[claims[i].Source] {
 					rows = append(rows, r)
 				}
@@ -76,6 +81,57 @@ func (w *ClaimWriter) Send(ctx context.Context, table string, claims []Claim) (o
 		})
 	})
 	return outcomes, err
+}
+
+// ClaimedKey is the primary key of a row that a claim writes.
+type ClaimedKey struct {
+	Claim int // its position in the list
+	Key   []byte
+}
+
+// KeysByTablet returns the keys that claims write, without those that they delete. It creates no range, and
+// omits the keys that have none.
+func (w *ClaimWriter) KeysByTablet(ctx context.Context, table string, claims []Claim) (map[uint64][]ClaimedKey, error) {
+	l, err := w.Router.Layout(table)
+	if err != nil {
+		return nil, err
+	}
+	c := &chunk{decoded: newDecoded(l.Schema, len(claims)), schema: l.Schema}
+	for i := range claims {
+		p, err := batch.ParseWrite(alignedCopy(claims[i].Row))
+		if err != nil {
+			return nil, err
+		}
+		for row, op := range ClaimOps(p, claims[i].Op) {
+			if op != batch.Delete {
+				appendKey(c.rows, l.Schema, &p.Batch, row)
+				c.records = append(c.records, int32(i))
+			}
+		}
+	}
+	c.seal()
+	if _, err := c.route(ctx, noNewRanges{w.Router}, table, l); err != nil {
+		return nil, err
+	}
+	keys, byTablet := batch.NewKeys(l.Schema), map[uint64][]ClaimedKey{}
+	keys.Append(&c.view, 0, c.view.Rows)
+	for _, s := range c.slots {
+		for _, row := range s.rows {
+			byTablet[s.tablet] = append(byTablet[s.tablet], ClaimedKey{int(c.records[row]), keys.At(int(row))})
+		}
+	}
+	return byTablet, nil
+}
+
+// appendKey appends a row with only its key. In a dry run, its other columns may not be the table's yet.
+func appendKey(rows *batch.Builder, s *schema.Schema, from *batch.Batch, row int) {
+	for i := range s.Columns {
+		if k := from.Find(i, s.Columns[i].ID); k != nil && slices.Contains(s.Key, i) {
+			rows.Columns[i].AppendValue(k.Value(row))
+		} else {
+			rows.Columns[i].AppendValue(s.Columns[i].Empty())
+		}
+	}
 }
 
 // lane returns where the next segment of each source starts in a tablet. With a sum, all claims are sent
@@ -138,7 +194,10 @@ func (w *ClaimWriter) sendRows(ctx context.Context, tablet uint64, c *chunk, row
 			note(r, ClaimSent)
 		}
 		for _, r := range rows[:n] {
-			if _, rejected := answer.Report.Rejection(of[claimOf(r).Source], claimOf(r).Sequence); rejected {
+			why, rejected := answer.Report.Rejection(of[claimOf(r).Source], claimOf(r).Sequence)
+			if rejected && why.Column == 0 {
+				note(r, ClaimDeleted)
+			} else if rejected {
 				note(r, ClaimOverflowed)
 			}
 		}

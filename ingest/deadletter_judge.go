@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -197,6 +198,8 @@ type Claim struct {
 	Sequence int64          // the row's offset in that replay
 	Op       batch.Op
 	Row      []byte
+	// UnlessDeleted is 0, or as in batch.Write. The claim must then have only one row.
+	UnlessDeleted int64
 }
 
 // ErrClaim is returned for a claim that does not fit its table.
@@ -219,6 +222,15 @@ func chunkOfClaims(l *Layout, claims []Claim) (*chunk, error) {
 		}
 	}
 	c.seal()
+	c.replays = true
+	if l.Expiry != nil {
+		c.expireAt(l.Expiry, l.Expiry.Now)
+	}
+	if slices.ContainsFunc(claims, func(c Claim) bool { return c.UnlessDeleted != 0 }) {
+		for _, i := range c.records {
+			c.unlessDeleted = append(c.unlessDeleted, claims[i].UnlessDeleted)
+		}
+	}
 	return c, nil
 }
 

@@ -99,6 +99,8 @@ func (c *chunk) sendOverflows(rejected []offsets.Rejection) *chunk {
 	}
 	letters := w.chunk
 	if letters != nil {
+		c.owner.unheldOverflow.CompareAndSwap(0, w.earliest)
+		c.owner.overflows.Add(1)
 		letters.released = make(chan struct{})
 		w.send(c)
 	}

@@ -4,6 +4,7 @@ package ingest
 
 import (
 	"context"
+	"iter"
 	"slices"
 	"time"
 
@@ -58,13 +59,9 @@ func (s *ownSource) Admits(e *mirror.Event, _ *decode.Record) bool {
 // Match evaluates the condition under the settings that rejected a record, and under those that a
 // replay would use. known is false if neither can read the columns. It fails without the registry.
 func (p *Probe) Match(ctx context.Context, source offsets.Source, l *DeadLetter) (matches, known bool, _ error) {
-	r := decode.Record{Topic: l.Topic, Partition: l.Partition, Offset: l.Offset, Timestamp: l.Timestamp / 1000, Key: l.Key, Value: l.Value}
-	headers, err := parseHeaders(l.Headers)
+	r, err := l.record()
 	if err != nil {
 		return false, false, nil
-	}
-	for _, h := range headers {
-		r.Headers = append(r.Headers, decode.Header{Key: h.Key, Value: h.Value})
 	}
 	then, _ := p.Versions.at(source, l.Offset)
 	for _, version := range slices.Compact([]int{max(then, 0), len(p.Versions.Each) - 1}) {
@@ -96,16 +93,33 @@ func (p *Probe) decoder(version int) *probeDecoder {
 	}
 	p.decoders[version] = nil
 	v := &p.Versions.Each[version]
-	o := v.Settings.Options
-	schemas := newSchemaSource(&o, p.Registry)
-	d := &probeDecoder{table: v.Schema, schemas: schemas}
+	var columns []int
 	for _, id := range p.Condition.Columns() {
-		d.columns = append(d.columns, v.Schema.PositionOf(id))
+		columns = append(columns, v.Schema.PositionOf(id))
 	}
 	lacks := func(path *where.Path) bool { return v.Schema.ByID(path.End()) == nil }
-	if v.Unknown != nil || slices.Contains(d.columns, -1) || slices.ContainsFunc(p.Condition.Paths(), lacks) {
+	if !slices.ContainsFunc(p.Condition.Paths(), lacks) {
+		p.decoders[version] = newProbeDecoder(v, p.Registry, columns)
+	}
+	return p.decoders[version]
+}
+
+func (l *DeadLetter) record() (decode.Record, error) {
+	r := decode.Record{Topic: l.Topic, Partition: l.Partition, Offset: l.Offset, Timestamp: l.Timestamp / 1000, Key: l.Key, Value: l.Value}
+	headers, err := parseHeaders(l.Headers)
+	for _, h := range headers {
+		r.Headers = append(r.Headers, decode.Header{Key: h.Key, Value: h.Value})
+	}
+	return r, err
+}
+
+// newProbeDecoder returns nil if the settings cannot read the columns at these positions.
+func newProbeDecoder(v *SettingsVersion, schemas *registry.Client, columns []int) *probeDecoder {
+	if v.Unknown != nil || slices.Contains(columns, -1) {
 		return nil
 	}
+	o := v.Settings.Options
+	d := &probeDecoder{table: v.Schema, schemas: newSchemaSource(&o, schemas), columns: columns}
 	use := v.Settings.OffsetUse(v.Schema)
 	if slices.ContainsFunc(d.columns, func(i int) bool { return use.Includes(v.Schema.Columns[i].Name) }) {
 		d.offsetUse = use
@@ -116,19 +130,14 @@ func (p *Probe) decoder(version int) *probeDecoder {
 	if err != nil {
 		return nil
 	}
-	d.rows, p.decoders[version] = batch.NewBuilder(d.Format.AsRow().Options.Schema.Columns, 1), d
+	d.rows = batch.NewBuilder(d.Format.AsRow().Options.Schema.Columns, 1)
 	return d
 }
 
 // match reports whether any row of a record matches. The error says that some row could not be read.
 func (d *probeDecoder) match(c *where.Condition, r decode.Record) (fits bool, unread error) {
-	d.source.foreign = false
-	elements := func(yield func(batch.Op, error) bool) { yield(d.Decode(&r, d.rows)) }
-	if _, ok := d.Format.(*decode.Batches); ok {
-		elements = d.Elements(&r, d.rows)
-	}
 	values := make([]schema.Value, len(d.table.Columns))
-	for op, err := range elements {
+	for op, err := range d.elements(&r) {
 		row := d.rows.View()
 		for _, i := range d.columns {
 			if row.Rows > 0 && !row.Columns[i].IsKept(0) && (op != batch.Delete || slices.Contains(d.table.Key, i)) {
@@ -147,4 +156,13 @@ func (d *probeDecoder) match(c *where.Condition, r decode.Record) (fits bool, un
 		return false, nil
 	}
 	return fits, unread
+}
+
+// elements decodes each row of a record into d.rows.
+func (d *probeDecoder) elements(r *decode.Record) iter.Seq2[batch.Op, error] {
+	d.source.foreign = false
+	if _, ok := d.Format.(*decode.Batches); ok {
+		return d.Elements(r, d.rows)
+	}
+	return func(yield func(batch.Op, error) bool) { yield(d.Decode(r, d.rows)) }
 }

@@ -68,6 +68,9 @@ func (d *Direct) note(report *batch.Report, row uint32, offset int64) {
 func (w *TableWriter) Place(ctx context.Context, table string, l *Layout, rows *batch.Builder, op batch.Op) (*Direct, error) {
 	c := &chunk{decoded: &decoded{rows: rows, op: op}, schema: l.Schema}
 	c.seal()
+	if l.Expiry != nil {
+		c.expireAt(l.Expiry, l.Expiry.directTime())
+	}
 	router := w.Router
 	if op == batch.Update || op == batch.Delete {
 		router = noNewRanges{router}

@@ -191,7 +191,8 @@ func (l *putLane) take(w *TableWriter, own *putPart) []*putPart {
 	for _, part := range queue {
 		rows, size = rows+len(part.rows), size+part.chunk.rows.Bytes()
 		fits := rows <= w.rowsMax(first.chunk.op) && size <= replayEntryBytes
-		if n > 0 && (!fits || part.epoch != first.epoch || part.chunk.schema.Version != first.chunk.schema.Version) {
+		sameTable := part.chunk.schema.Version == first.chunk.schema.Version && part.chunk.expiryColumn == first.chunk.expiryColumn
+		if n > 0 && (!fits || part.epoch != first.epoch || !sameTable) {
 			break
 		}
 		if part.key == "" {
@@ -280,6 +281,7 @@ func (l *putLane) entry(parts []*putPart) []byte {
 	e.Delta = sortRefs(e, c.schema, refs)
 	for position, ref := range e.Refs {
 		parts[ref.Batch].addClause(e, position)
+		parts[ref.Batch].chunk.addTimes(e, ref.Row)
 	}
 	return batch.AppendWrite(nil, e)
 }

@@ -160,6 +160,7 @@ func (c *chunk) entry(rows []uint32, origin func(*batch.Write, uint32)) []byte {
 		if origin != nil {
 			origin(e, ref.Row)
 		}
+		c.addTimes(e, ref.Row)
 		if c.mixed {
 			e.Ops = append(e.Ops, c.ops[ref.Row])
 		}

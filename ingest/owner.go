@@ -51,6 +51,10 @@ type owner struct {
 	stoppedBy  atomic.Pointer[SettingsVersions] // those at whose cut the worker stopped, or nil
 	awaitsCopy atomic.Bool                      // set once, by stopsForCopy
 
+	// The tablets' queues count the chunks that had an overflow, and note the time of the first record, which
+	// the worker takes when it holds the expiry.
+	overflows, unheldOverflow atomic.Int64
+
 	mu struct {
 		sync.Mutex
 		queue  []workItem

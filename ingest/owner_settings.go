@@ -22,6 +22,8 @@ type Settings struct {
 	// Past and Future bound how far the time in the table's range column may be from the record's
 	// timestamp, in microseconds. 0 means no bound.
 	Past, Future int64
+	// Expiry has the same bounds for the column by which the rows expire.
+	Expiry ColumnBounds
 	// LateLetters turns records that arrive after their range was dropped into dead letters.
 	// Otherwise they are counted and skipped.
 	LateLetters bool

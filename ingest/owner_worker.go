@@ -278,6 +278,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 		w.stop() // the next segment would cover this chunk
 	} else {
 		failed = w.rejectRows(c, records, left.rejected, failed)
+		w.expireByRecords(c, records)
 		if !c.abandoned.Load() {
 			w.decideLate(c, records, left.late)
 			w.session.options.reached(Routed)

@@ -27,6 +27,8 @@ type Layout struct {
 	Sparse bool
 	// Packs is set if every replica can apply entries with packed text columns.
 	Packs bool
+	// Expiry is nil unless the rows expire, and every replica can apply a batch.Expiry.
+	Expiry *Expiry
 }
 
 // RangeTablets is a range partition [Low, High) of the range column and its tablet per hash bucket.

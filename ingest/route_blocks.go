@@ -16,6 +16,7 @@ type tabletBlocks struct {
 	size     int64        // its footprint when it was returned to the pool
 	firstRow []int        // per block
 	offsets  []int64      // per row
+	bounds   []int64      // per row, if the chunk has an expiryColumn
 	ops      []batch.Op   // per row, when they differ
 	op       batch.Op
 }
@@ -32,6 +33,9 @@ func (c *chunk) fillBlocks() {
 		b.firstRow = append(b.firstRow, len(b.offsets))
 		for _, r := range rows {
 			b.offsets = append(b.offsets, c.offsets[r])
+			if c.expiryColumn != 0 {
+				b.bounds = append(b.bounds, c.bounds[r])
+			}
 			if c.mixed {
 				b.ops = append(b.ops, c.ops[r])
 			}
@@ -44,6 +48,7 @@ func (c *chunk) fillBlocks() {
 type origin struct {
 	view    batch.Batch
 	offsets []int64    // per row of the view
+	bounds  []int64    // per row of the view; nil: no row has expired
 	ops     []batch.Op // per row of the view; nil: all rows have op
 	op      batch.Op
 }
@@ -56,11 +61,14 @@ func (p *piece) origin(columns []batch.Column) origin {
 	if len(b.ops) > 0 {
 		o.ops = b.ops[from:]
 	}
+	if len(b.bounds) > 0 && p.chunk.overflows == p.chunk.owner.overflows.Load() { // a later overflow holds the expiry
+		o.bounds = b.bounds[from:]
+	}
 	return o
 }
 
 func (b *tabletBlocks) footprint() int64 {
-	return int64(b.Capacity() + 8*cap(b.firstRow) + 8*cap(b.offsets) + cap(b.ops))
+	return int64(b.Capacity() + 8*cap(b.firstRow) + 8*cap(b.offsets) + 8*cap(b.bounds) + cap(b.ops))
 }
 
 // getBlocks returns memory for blocks. A nil pool allocates it.
@@ -82,7 +90,7 @@ func (p *decodedPool) getBlocks() *tabletBlocks {
 
 // putBlocks returns b to the pool, or drops it if the pool is full.
 func (p *decodedPool) putBlocks(b *tabletBlocks) {
-	b.firstRow, b.offsets, b.ops = b.firstRow[:0], b.offsets[:0], b.ops[:0]
+	b.firstRow, b.offsets, b.bounds, b.ops = b.firstRow[:0], b.offsets[:0], b.bounds[:0], b.ops[:0]
 	b.size = b.footprint()
 	p.mu.Lock()
 	defer p.mu.Unlock()

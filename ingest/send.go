@@ -227,7 +227,8 @@ func (q *tabletQueue) take() []piece {
 			keeping += p.rows
 		}
 		full := keeping > max(keepingRowsMax, q.merges) || rows > q.sender.options.EntryRows || bytes > q.sender.options.EntryBytes
-		other := p.chunk.schema.Version != first.chunk.schema.Version || (p.lane == nil) != (first.lane == nil)
+		other := p.chunk.schema.Version != first.chunk.schema.Version || (p.lane == nil) != (first.lane == nil) ||
+			p.chunk.expiryColumn != first.chunk.expiryColumn
 		truncates := p.chunk.truncates || first.chunk.truncates
 		if n > 0 && (full || other || p.distant() || truncates) {
 			break

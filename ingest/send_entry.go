@@ -16,6 +16,7 @@ type entryBuilder struct {
 	sorter  batch.Sorter
 	order   []uint32
 	all     []rowOrigin    // in order of arrival
+	bounds  []int64        // likewise, if the entry has an Expiry
 	owners  []*owner       // per segment
 	columns []batch.Column // the pieces' columns
 	write   batch.Write
@@ -41,7 +42,8 @@ func (b *entryBuilder) build(pieces []piece) ([]byte, []offsets.Segment) {
 	w.Reset(batch.Header{Kind: batch.KindWrite, SchemaVersion: schema.Version}, pieces[0].chunk.noted)
 	w.Packs, w.Key = pieces[0].chunk.packs, schema.Key
 	b.keys.Begin(schema)
-	b.all, b.owners = b.all[:0], b.owners[:0]
+	w.Expiry.Column = pieces[0].chunk.expiryColumn
+	b.all, b.bounds, b.owners = b.all[:0], b.bounds[:0], b.owners[:0]
 	columns := len(schema.Columns)
 	b.columns = slices.Grow(b.columns[:0], len(pieces)*columns)[:len(pieces)*columns]
 	mixed := false
@@ -79,6 +81,11 @@ func (b *entryBuilder) add(p *piece, o *origin) (mixed bool) {
 		w.Refs = append(w.Refs, batch.Ref{Batch: at, Row: r})
 		b.all = append(b.all, row)
 		mixed = mixed || row.op != b.all[0].op
+	}
+	if o.bounds != nil {
+		b.bounds = append(b.bounds, o.bounds[:p.rows]...)
+	} else if w.Expiry.Column != 0 {
+		b.bounds = append(b.bounds, slices.Repeat([]int64{batch.NothingExpired}, p.rows)...)
 	}
 	b.keys.Append(&o.view, 0, p.rows)
 	return mixed
@@ -126,6 +133,9 @@ func (b *entryBuilder) sort(op batch.Op, mixed bool) {
 		if len(w.Segments) > 0 && !w.Noted {
 			w.Segment = append(w.Segment, o.segment)
 			w.Delta = append(w.Delta, o.delta)
+		}
+		if w.Expiry.Column != 0 {
+			w.Expiry.Bounds = append(w.Expiry.Bounds, b.bounds[i])
 		}
 		if mixed {
 			w.Ops = append(w.Ops, o.op)

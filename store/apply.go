@@ -34,6 +34,7 @@ type scratch struct {
 	ignored  []byte // Result.Ignored
 	versions versionCheck
 	verdicts verdicts
+	deletes  deleteRecord // of the current entry
 }
 
 // storedRow identifies a row outside the active MemRowSet. The zero value means no row.
@@ -53,8 +54,8 @@ func (t *Tablet) Stamp(data []byte) {
 	if batch.Kind(data[4]) == batch.KindAdvance {
 		now = 0 // advance only to the requested time, so all tablets of a read reach the same one
 	}
-	if batch.Kind(data[4]) == batch.KindWrite && t.manager.options.SecondSemantics() {
-		batch.SetSemantics(data, batch.SecondSemantics)
+	if semantics := t.semanticsOf(batch.Kind(data[4])); semantics != batch.FirstSemantics {
+		batch.SetSemantics(data, semantics)
 	}
 	now = max(now, t.LastTimestamp()+1)
 	for {
@@ -64,6 +65,19 @@ func (t *Tablet) Stamp(data []byte) {
 			return
 		}
 	}
+}
+
+// semanticsOf returns the newest semantics that all nodes have for a kind of entry.
+func (t *Tablet) semanticsOf(kind batch.Kind) batch.Semantics {
+	switch o := &t.manager.options; {
+	case kind != batch.KindWrite && kind != batch.KindErase, !o.SecondSemantics():
+		return batch.FirstSemantics
+	case o.ThirdSemantics():
+		return batch.ThirdSemantics
+	case kind == batch.KindWrite:
+		return batch.SecondSemantics
+	}
+	return batch.FirstSemantics
 }
 
 // Apply applies committed entries in order and returns an encoded Result for each. The results
@@ -114,6 +128,7 @@ func (t *Tablet) apply(e Entry) Result {
 	}
 	assert.That(e.Index > s.applied, "store: tablet %d: apply of entry %d at or below %d", t.spec.ID, e.Index, s.applied)
 	t.skipReserved(e.Term)
+	t.scratch.deletes = deleteRecord{}
 	if e.Membership {
 		t.mu.Lock()
 		s.members, s.membersAt, s.applied, s.term = e.Data, e.Index, e.Index, e.Term
@@ -302,7 +317,7 @@ func (t *Tablet) applyEntry(e Entry, data []byte, r Result) Result {
 		r = t.checkSegments(p, r)
 	}
 	if r.Outcome == Applied {
-		if r, err = t.write(p, r, len(data)); err != nil {
+		if r, err = t.write(p, r, len(data), hasRecords(p)); err != nil {
 			return t.fail(r, err)
 		}
 	}
@@ -310,6 +325,7 @@ func (t *Tablet) applyEntry(e Entry, data []byte, r Result) Result {
 	defer t.mu.Unlock()
 	if r.Outcome == Applied {
 		s.writes++
+		t.recordDeletesLocked(p.Header.Semantics)
 		if p.Batch.Rows > 0 || p.Truncates() || t.expects { // it may have been woken for a note
 			t.quiet, t.expects = time.Now(), false
 		}
@@ -397,188 +413,4 @@ func (t *Tablet) checkSegments(p *batch.Parsed, r Result) Result {
 		t.scratch.floors = append(t.scratch.floors, ledger.Next(g.Source))
 	}
 	return r
-}
-
-// rowsAhead estimates, from the size of the current entry, how many rows the log still holds for
-// the first MemRowSet after a start. Growing the MemRowSet during replay would fault in its memory
-// twice, which costs as much as applying the rows.
-func (t *Tablet) rowsAhead(rows, bytes int) int {
-	ahead := min(t.ahead, t.manager.options.FlushBytes)
-	t.ahead = 0
-	return int(ahead * int64(rows) / int64(bytes))
-}
-
-// hash fills hashes for the keys of the entry, unless it has done so.
-func (x *scratch) hash(keys *batch.Keys) {
-	if len(x.hashes) == 0 {
-		x.hashes = hashKeys(keys, 0, x.hashes)
-	}
-}
-
-// isDuplicate reports whether the ledger had passed a row before its entry.
-func (x *scratch) isDuplicate(p *batch.Parsed, row int) bool {
-	return p.Segment != nil && p.Offset(row) < x.floors[p.Segment[row]]
-}
-
-// ignore records that a row changed nothing, if it is conditional or several puts may share its entry.
-func (x *scratch) ignore(p *batch.Parsed, row int) {
-	if fail := x.verdicts.ifIgnored[row]; fail != nil {
-		fail()
-	}
-	if p.Segment == nil || !p.Segments[0].Source.OfPuts() {
-		return
-	}
-	if len(x.ignored) == 0 {
-		x.ignored = append(x.ignored, make([]byte, (p.Batch.Rows+7)/8)...)
-	}
-	if bit := p.Delta[row]; int(bit) < p.Batch.Rows {
-		x.ignored[bit/8] |= 1 << (bit % 8)
-	}
-}
-
-// write adds the rows of a validated entry to the MemRowSet, and marks the rows that they replace
-// as deleted. Rows are looked up one by one, as of the entry's own timestamp, so the last upsert of
-// a key wins, and the first insert, unless its version is outdated.
-func (t *Tablet) write(p *batch.Parsed, r Result, bytes int) (Result, error) {
-	m, n := t.mu.mem, p.Batch.Rows
-	if p.Truncates() {
-		return t.truncate(p, r)
-	}
-	if n == 0 {
-		return r, nil
-	}
-	base := m.rows
-	assert.That(uint64(base)+uint64(n) < rowsMax, "store: tablet %d: a MemRowSet of %d rows", t.spec.ID, uint64(base)+uint64(n))
-	at := m.footprint()
-	m.lookups.Lock()
-	m.reserve(max(n, t.rowsAhead(n, bytes)))
-	m.keys.Append(&p.Batch, 0, n)
-	m.lookups.Unlock()
-	x := &t.scratch
-	byCell := t.mu.schema.CellVersionsColumn() >= 0
-	keys, allNew := part(m.keys, int(base), n), !byCell && m.counters.add(&p.Batch, int(base)+n)
-	x.hashes, x.order = x.hashes[:0], x.order[:0]
-	if !allNew {
-		m.buildIndex()
-		x.hash(keys)
-	}
-	if err := t.findOlder(&p.Batch, keys); err != nil {
-		return r, err
-	}
-	versions, err := t.beginVersionCheck(&p.Batch, base)
-	if err != nil {
-		return r, err
-	}
-	if p.Clauses != nil {
-		if err := t.checkConditions(p, keys, r.Timestamp); err != nil {
-			return r, err
-		}
-	}
-	m.ranges.join(x.ranges)
-	rows := p.Batch // a pointer into p would retain its segments, which can be larger than the rows
-	m.batches = append(m.batches, memBatch{rows: &rows, first: base, insertTime: r.Timestamp, sum: p.Sum, version: p.Header.SchemaVersion})
-	m.rows += uint32(n)
-	var completed int64
-	if byCell {
-		completed, err = t.mergeCells(p, &r, keys)
-	} else {
-		completed, err = t.mergeRows(p, &r, keys, allNew, versions)
-	}
-	if p.Has(batch.Merge) {
-		r.Next = max(r.Next, completed)
-	}
-	r.Ignored, x.ignored = string(x.ignored), x.ignored[:0]
-	x.versions.end()
-	clear(x.older) // it would keep flushed rows and deletions in memory
-	m.bytes.Add(m.footprint() - at + completed)
-	return r, err
-}
-
-// mergeRows resolves the rows that write has just appended, and completes the partial ones. It returns
-// the memory of the completed rows.
-func (t *Tablet) mergeRows(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bool, versions *versionCheck) (bytes int64, _ error) {
-	partial, err := t.beginCompletion(p, keys)
-	if err != nil {
-		return 0, err
-	}
-	t.resolve(p, r, keys, allNew, versions, partial)
-	if partial == nil {
-		return 0, nil
-	}
-	partial.reportReturned(&t.scratch)
-	return partial.finish()
-}
-
-// resolve decides the effect of each row that write has just appended, and counts it in r. allNew
-// means that no key is in the MemRowSet yet, so its index is neither read nor updated.
-func (t *Tablet) resolve(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bool, versions *versionCheck, partial *completion) {
-	m, x, n, ts := t.mu.mem, &t.scratch, p.Batch.Rows, r.Timestamp
-	base := m.rows - uint32(n)
-	m.lookups.Lock()
-	for i := range n {
-		row := base + uint32(i)
-		if i%probeGroup == 0 && len(x.older) > 0 {
-			x.prefetchDeletions(i)
-		}
-		var slot uint64
-		var old uint32
-		if !allNew {
-			m.index.prefetch(x.hashes, i)
-			slot, old = m.index.find(m.keys, x.hashes[i], keys.At(i))
-		} else if assert.Invariants {
-			m.checkAbsent(keys.At(i), row)
-		}
-		if x.isDuplicate(p, i) {
-			m.deletions.set(row, ts)
-			r.Dropped++
-			continue
-		}
-		var alive bool
-		if old != 0 {
-			alive = m.alive(old-1, ts)
-		} else if len(x.older) > 0 {
-			alive = x.older[i].alive(ts)
-		}
-		if alive && partial != nil {
-			partial.note(i, old)
-		}
-		op := p.Op(i)
-		if op.Ignores(alive) || x.verdicts.rejects(i) {
-			m.deletions.set(row, ts)
-			x.ignore(p, i)
-			continue
-		}
-		if versions != nil && !versions.admits(t, i, op, old, alive, ts) {
-			m.deletions.set(row, ts)
-			x.ignore(p, i)
-			r.Outdated++
-			continue
-		}
-		if partial != nil {
-			if sum := partial.combine(i); sum != 0 {
-				m.deletions.set(row, ts)
-				x.verdicts.reject(i, sum)
-				continue
-			}
-		}
-		if alive && old != 0 {
-			m.deletions.set(old-1, ts)
-		} else if alive {
-			t.deleteRow(x.older[i], ts, keys.At(i))
-		}
-		if op == batch.Delete || op == batch.Remember {
-			m.deletions.set(row, ts)
-			if alive || m.markers.rows.has(row) {
-				r.Rows++
-			} else {
-				x.ignore(p, i)
-			}
-			continue
-		}
-		if !allNew {
-			m.setNewest(slot, x.hashes[i], row, old)
-		}
-		r.Rows++
-	}
-	m.lookups.Unlock()
 }

@@ -97,6 +97,14 @@ func (r *mergedRow) forget() {
 	maps.DeleteFunc(r.versions.Deleted, func(name string, _ int64) bool { return name != batch.AllQualifiers })
 }
 
+// deleteAtOwnVersion deletes an existing row, and keeps out the cells that are older than its newest.
+func (r *mergedRow) deleteAtOwnVersion() {
+	version := r.highest()
+	r.touchAll()
+	clear(r.versions.Cells)
+	r.versions.Apply(batch.CellVersions{Deleted: map[string]int64{batch.AllCells: max(version, math.MinInt64+1) - 1}}, nil)
+}
+
 // highest is batch.CellVersions.Highest of all cells.
 func (r *mergedRow) highest() int64 {
 	version := int64(math.MinInt64 + 1)

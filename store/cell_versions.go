@@ -31,6 +31,10 @@ type cellMerge struct {
 	sources []cell       // by column: scratch of appendCells
 
 	storedBytes int // of the stored cell versions, which are about as long as the new ones
+
+	expiry   *expiryCheck    // nil if no row can expire
+	marksAll bool            // as in Tablet.write
+	deleted  []batch.Version // the result of deletedVersions
 }
 
 // cellColumns has the positions of a schema's columns.
@@ -77,13 +81,16 @@ const cellVersionsMax = 10_000
 
 // mergeCells applies the rows that write has just appended, and counts them in r. It returns the
 // memory of the merged rows.
-func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes int64, err error) {
+func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys, marksAll bool) (bytes int64, err error) {
 	m, x, s := t.mu.mem, &t.scratch, t.mu.schema
 	if x.cells == nil || x.cells.of != s {
 		x.cells = newCellColumns(s)
 	}
 	c := &cellMerge{entry: p, writes: batch.NewCellWrites(s, &p.Batch), schema: s, cellColumns: x.cells,
-		sources: make([]cell, len(s.Columns))}
+		sources: make([]cell, len(s.Columns)), expiry: expiryOf(p, s), marksAll: marksAll}
+	if c.deleted, err = t.deletedVersions(p, keys); err != nil {
+		return 0, err
+	}
 	var families familyDeletes
 	if s.Qualifiers > 0 {
 		if families, err = t.applyFamilyDeletes(c, keys, r.Timestamp); err != nil {
@@ -98,9 +105,12 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes
 			c.readVersions(row)
 			row.familyDeleted = families[string(s.RowKey(keys.At(i)))]
 		}
-		switch op := p.Op(i); {
-		case x.isDuplicate(p, i):
+		if x.isDuplicate(p, i) {
 			r.Dropped++
+			continue
+		}
+		c.expire(row, i)
+		switch op := p.Op(i); {
 		case op.Ignores(row.exists), x.verdicts.rejects(i), x.verdicts.ifIgnored[i] != nil && c.isPartlyOutdated(row, i, op):
 			x.ignore(p, i)
 		default:
@@ -111,6 +121,9 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys) (bytes
 			} else {
 				x.ignore(p, i)
 				r.Outdated++
+			}
+			if op == batch.Delete && !row.exists && row.last < 0 {
+				x.deletes.note(r.Timestamp, keyDelete{})
 			}
 		}
 	}
@@ -215,12 +228,19 @@ func (c *cellMerge) apply(row *mergedRow, i int, op batch.Op) bool {
 		version = schema.Value{Int: versions.Next()}
 	}
 	if version.Null && op == batch.Delete {
-		if row.exists {
+		if row.exists && c.marksAll {
+			row.deleteAtOwnVersion()
+		} else if row.exists {
 			row.forget()
 		}
 		return row.exists
 	}
 	w := c.writes.Of(i, op, version.Int)
+	hasNoRowOrMarker := row.stored.rows == nil && row.last < 0
+	if c.deleted != nil && hasNoRowOrMarker && len(w.Cells) > 0 && batch.VersionOf(version.Int) < c.deleted[i] {
+		return false
+	}
+	c.keepTime(row, i, w)
 	covered := row.familyDeleted != batch.NoVersion && batch.VersionOf(version.Int) <= row.familyDeleted
 	if _, isFamilyDelete := w.Deleted[batch.AllQualifiers]; covered && !isFamilyDelete && op != batch.Remember {
 		return false
@@ -292,6 +312,9 @@ func (t *Tablet) indexMerged(c *cellMerge, keys *batch.Keys, at Timestamp) {
 		m.deletions.set(number, at)
 		if row.last == i && len(row.versions.Deleted) > 0 {
 			m.addMarker(number, x.hashes[i], at)
+		}
+		if row.last == i && c.entry.Op(i) != batch.Remember {
+			x.deletes.note(at, keyDelete{hadRow: row.alive, marked: m.markers.rows.has(number)})
 		}
 	}
 }

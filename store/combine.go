@@ -7,13 +7,18 @@ import (
 	"nyala/store/schema"
 )
 
-// combinedColumn is a column with a merge rule. Other columns are completed after all rows of an entry
-// are resolved. These cannot wait, because an overflow decides whether a row replaces the stored one.
+// combinedColumn is a column with a merge rule, or the one by which rows expire. Other columns are
+// completed after all rows of an entry are resolved. These cannot wait, because an overflow or an expired
+// time decides what becomes of the stored row.
 type combinedColumn struct {
 	*schema.Column
 	position int
 	given    vector
 	results  vector // until a row is resolved, the value of its stored row
+}
+
+func (c *completion) isCombined(position int) bool {
+	return c.schema.Columns[position].Merge != "" || c.expiry != nil && c.expiry.position == position
 }
 
 // newCombinedColumn loads the stored values in one loop, so that their cache misses overlap.
@@ -36,10 +41,11 @@ func (c *completion) combine(row int) (overflow schema.ColumnID) {
 			k.results.set(row, k.results.at(int(r.inEntry-1)))
 		}
 		switch {
-		case r.exists && c.keeps(row, k.position):
-		case !merges:
+		case r.exists && (c.keeps(row, k.position) || c.keepsTime(row, k)):
+		case !merges || k.Merge == "":
 			k.results.set(row, k.given.at(row))
 		case !k.merge(row):
+			c.overflowed = true
 			return k.ID
 		}
 	}

@@ -48,6 +48,7 @@ type Timestamp = int64
 //	Erase    8 time of the read that selected the keys   8 purge time, or 0 (erase.go)
 //	         4 keys, each: 4 length, encoded primary key
 //	         if it exempts rowsets: 8 basis   4 rowsets, each: 8 fingerprint (purge_scope.go)
+//	         from data format 9, optionally after those: 4 column and 8 bound of Expired   8 Forgotten
 //
 // The body of a Write is described in package batch.
 
@@ -474,7 +475,13 @@ func dumpBody(h batch.Header, entry, body []byte) (text string, err error) {
 		return fmt.Sprintf(" for wake %d at least at %d", c.wakes, c.time), err
 	case batch.KindErase:
 		c, err := parseErase(body)
-		return fmt.Sprintf(" keys %d as of %d purge %d", len(c.Keys), c.AsOf, c.Purge), err
+		if c.Expired != (Cutoff{}) {
+			text = fmt.Sprintf(" if column %d is below %d", c.Expired.Column, c.Expired.Bound)
+		}
+		if c.Forgotten != 0 {
+			text += fmt.Sprint(" forgotten ", c.Forgotten)
+		}
+		return fmt.Sprintf(" keys %d as of %d purge %d%s", len(c.Keys), c.AsOf, c.Purge, text), err
 	}
 	return text, nil
 }

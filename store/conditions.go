@@ -50,10 +50,13 @@ func (t *Tablet) checkConditions(p *batch.Parsed, keys *batch.Keys, at Timestamp
 	if err != nil || clauses == nil {
 		return err
 	}
-	live := t.findLive(keys, at, read)
+	live, expiry := t.findLive(keys, at, read), expiryOf(p, t.mu.schema)
 	x.verdicts.ifIgnored = map[int]func(){}
 	for _, c := range clauses {
 		i, row := int(c.Row), live[c.Row].values(t.mu.schema)
+		if row != nil && expiry != nil && expiry.hasExpired(i, row[expiry.position]) {
+			row = nil
+		}
 		fail := func() {
 			x.verdicts.reject(i, 0)
 			x.verdicts.report(p.Offset(i), t.mu.schema, row)

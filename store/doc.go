@@ -82,7 +82,9 @@
 // A nested value is one cell of bytes (schema/cell.go), which a row replaces or keeps as a unit. In
 // memory it keeps the fields that were dropped since; a flush or a compaction removes them.
 //
-// An Erase deletes the rows that a read selected (erase.go), and may start a purge (purge.go).
+// An Erase deletes the rows that a read selected (erase.go), and may start a purge (purge.go). A row that
+// has expired by a write's own time counts as absent (expiry.go). The tablet records every delete, so that
+// older input can be kept from undoing it (delete_record.go).
 //
 // # Short scans
 //

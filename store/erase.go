@@ -5,11 +5,13 @@ package store
 import (
 	"encoding/binary"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/cespare/xxhash/v2"
 
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 // Erase deletes the rows that a read has selected. A Write of deletes would not do: it would also
@@ -20,6 +22,12 @@ type Erase struct {
 	Purge Timestamp // unless 0, rows that were dead at this time must leave the files (purge.go)
 
 	Exempt Exemption // from that purge; needs data format 8
+
+	// Unless Expired is zero, only the rows that it selects are deleted, and their versions stay in markers.
+	// It needs data format 9, as does Forgotten.
+	Expired Cutoff
+	// Forgotten is a time up to which any key may have been deleted, in a table that this one is copied from.
+	Forgotten Timestamp
 }
 
 // Entry returns the command, which is idempotent. Result.Rows counts the deleted rows.
@@ -29,8 +37,13 @@ func (c Erase) Entry() []byte {
 	for _, key := range c.Keys {
 		b = append(le.AppendUint32(b, uint32(len(key))), key...)
 	}
-	if len(c.Exempt.RowSets) > 0 {
+	extended := c.Expired != Cutoff{} || c.Forgotten != 0
+	if len(c.Exempt.RowSets) > 0 || extended {
 		b = appendFingerprints(le.AppendUint64(b, c.Exempt.Basis), c.Exempt.RowSets)
+	}
+	if extended {
+		b = le.AppendUint32(b, uint32(c.Expired.Column))
+		b = le.AppendUint64(le.AppendUint64(b, uint64(c.Expired.Bound)), uint64(c.Forgotten))
 	}
 	return command(batch.KindErase, b)
 }
@@ -44,6 +57,10 @@ func parseErase(body []byte) (c Erase, err error) {
 	if len(r.b) > 0 {
 		c.Exempt = Exemption{Basis: r.u64(), RowSets: r.fingerprints()}
 	}
+	if len(r.b) > 0 {
+		c.Expired = Cutoff{Column: schema.ColumnID(r.u32()), Bound: int64(r.u64())}
+		c.Forgotten = int64(r.u64())
+	}
 	return c, r.end("erase command")
 }
 
@@ -52,8 +69,8 @@ func (t *Tablet) applyErase(e Entry, h batch.Header, body []byte, r Result) Resu
 	s := &t.mu.state
 	r.Timestamp = max(h.Timestamp, s.last+1)
 	c, err := parseErase(body)
-	switch width := s.mem.keys.Width; {
-	case err != nil, width > 0 && !c.hasWidth(width):
+	switch {
+	case err != nil, !haveWidth(c.Keys, s.mem.keys.Width):
 		r.Outcome = Malformed
 	case s.closed != 0:
 		r.Outcome, r.Next = Closed, int64(s.wakes)
@@ -66,6 +83,8 @@ func (t *Tablet) applyErase(e Entry, h batch.Header, body []byte, r Result) Resu
 	defer t.mu.Unlock()
 	if r.Outcome == Applied {
 		s.writes++
+		t.recordDeletesLocked(h.Semantics)
+		s.deletes.last, s.deletes.traceless = max(s.deletes.last, c.Forgotten), max(s.deletes.traceless, c.Forgotten)
 		s.batches = s.mem.batches
 		t.quiet, t.expects = time.Now(), false
 		if at := min(c.Purge, r.Timestamp); at > 0 {
@@ -76,43 +95,121 @@ func (t *Tablet) applyErase(e Entry, h batch.Header, body []byte, r Result) Resu
 	return r
 }
 
-func (c Erase) hasWidth(width int) bool {
-	for _, key := range c.Keys {
-		if len(key) != width {
-			return false
-		}
-	}
-	return true
+// haveWidth reports whether encoded keys fit a table's schema.Schema.KeyWidth.
+func haveWidth(keys [][]byte, width int) bool {
+	return width == 0 || !slices.ContainsFunc(keys, func(key []byte) bool { return len(key) != width })
 }
 
-// eraseKeys marks the live rows of the keys deleted at the time at, unless they were inserted after AsOf.
+// eraseKeys marks the selected rows deleted at the time at.
 func (t *Tablet) eraseKeys(c Erase, at Timestamp) (deleted uint32, _ error) {
-	m, before := t.mu.mem, t.mu.mem.footprint()
-	var zeros []liveRow
-	for _, key := range c.Keys {
-		row, err := t.findErased(key, c.AsOf)
+	s, m, before := t.mu.schema, t.mu.mem, t.mu.mem.footprint()
+	rows, err := t.selectErased(c)
+	if err != nil {
+		return 0, err
+	}
+	marksAll := c.Expired != Cutoff{} && s.VersionColumn() >= 0
+	var marked []liveRow
+	for _, row := range rows {
 		switch {
-		case err != nil:
-			return 0, err
-		case row == liveRow{}:
+		case marksAll, s.HasZeroQualifier(row.key): // the latter may also hold family deletes, which must stay
+			marked = append(marked, row)
 			continue
-		case t.mu.schema.HasZeroQualifier(key):
-			zeros = append(zeros, row)
 		case row.inMem != 0:
 			m.deletions.set(row.inMem-1, at)
 		default:
-			t.deleteRow(row.older, at, key)
+			t.deleteRow(row.older, at, row.key)
 		}
-		deleted++
+		t.scratch.deletes.note(at, keyDelete{hadRow: true})
 	}
 	m.bytes.Add(m.footprint() - before)
-	return deleted, t.eraseZeroQualifiers(zeros, at)
+	return uint32(len(rows)), t.eraseWithMarkers(marked, at, marksAll)
+}
+
+// selectErased returns the rows that an Erase deletes, each only once.
+func (t *Tablet) selectErased(c Erase) (rows []liveRow, _ error) {
+	selected := make(map[string]bool, len(c.Keys))
+	for _, key := range c.Keys {
+		row, err := t.findErased(key, c.AsOf)
+		if err != nil {
+			return nil, err
+		}
+		if found := row.inMem != 0 || row.older != (storedRow{}); found && !selected[string(key)] {
+			row.key, selected[string(key)] = key, true
+			rows = append(rows, row)
+		}
+	}
+	if c.Expired == (Cutoff{}) {
+		return rows, nil
+	}
+	return t.onlyExpired(rows, c.Expired)
+}
+
+// eraseWithMarkers applies a Write of deletes without a version, because only its rows can become markers.
+func (t *Tablet) eraseWithMarkers(rows []liveRow, at Timestamp, marksAll bool) error {
+	if len(rows) == 0 {
+		return nil
+	}
+	s := t.mu.schema
+	var keyColumns []schema.Column
+	for _, position := range s.Key {
+		keyColumns = append(keyColumns, s.Columns[position])
+	}
+	stored, err := t.readLive(rows, keyColumns)
+	if err != nil {
+		return err
+	}
+	deletes := batch.NewBuilder(s.Columns, len(rows))
+	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: s.Version, Semantics: batch.SecondSemantics}}
+	for i, row := range stored {
+		for position := range s.Columns {
+			if column := &s.Columns[position]; slices.Contains(s.Key, position) {
+				deletes.Columns[position].AppendValue(row.value(position, column))
+			} else {
+				deletes.Columns[position].AppendValue(column.Empty())
+			}
+		}
+		w.Refs = append(w.Refs, batch.Ref{Row: uint32(i)})
+	}
+	w.Op, w.Batches = batch.Delete, []batch.Batch{deletes.View()}
+	entry := batch.AppendWrite(nil, w)
+	p, err := batch.ParseSparse(entry)
+	if err != nil {
+		return err
+	}
+	t.mu.mem.bytes.Add(entryBytes(entry, &p.Batch))
+	_, err = t.write(p, Result{Timestamp: at}, len(entry), marksAll)
+	return err
 }
 
 // liveRow is a row in any rowset. The zero value means none.
 type liveRow struct {
+	key   []byte
 	inMem uint32 // its number in the active MemRowSet plus one, or 0
 	older storedRow
+}
+
+// readLive returns the rows with at least some of their columns.
+func (t *Tablet) readLive(rows []liveRow, columns []schema.Column) ([]cell, error) {
+	var older []storedRow
+	for _, row := range rows {
+		older = append(older, row.older)
+	}
+	read, err := readStored(older, columns)
+	if err != nil {
+		return nil, err
+	}
+	stored := make([]cell, len(rows))
+	for i, row := range rows {
+		switch {
+		case row.inMem != 0:
+			stored[i] = t.mu.mem.cell(row.inMem - 1)
+		case row.older.frozen != nil:
+			stored[i] = row.older.frozen.cell(row.older.row)
+		default:
+			stored[i] = read[row.older]
+		}
+	}
+	return stored, nil
 }
 
 // findErased returns the live row of a key, if it was inserted at or before asOf.

@@ -69,8 +69,8 @@ type ManagerOptions struct {
 	// DeletionFiles and SplitCompactions report whether all nodes support deletion files, and
 	// compactions with several outputs. Nil means true.
 	DeletionFiles, SplitCompactions func() bool
-	// SecondSemantics is the same for batch.SecondSemantics.
-	SecondSemantics func() bool
+	// SecondSemantics and ThirdSemantics are the same for those of package batch.
+	SecondSemantics, ThirdSemantics func() bool
 	// Format returns the format of a tablet's new files, which all nodes must support. Nil means
 	// DefaultFormat.
 	Format func(Spec) rowset.Format
@@ -109,7 +109,9 @@ func (o *ManagerOptions) fill() error {
 	if o.Home == nil {
 		o.Home = func(ID) string { return dir }
 	}
-	for _, supported := range []*func() bool{&o.Merges, &o.Changes, &o.DeletionFiles, &o.SplitCompactions, &o.SecondSemantics} {
+	for _, supported := range []*func() bool{
+		&o.Merges, &o.Changes, &o.DeletionFiles, &o.SplitCompactions, &o.SecondSemantics, &o.ThirdSemantics,
+	} {
 		if *supported == nil {
 			*supported = func() bool { return true }
 		}

@@ -35,7 +35,8 @@ type Durable struct {
 //	   the tablet had a purge, else 4 if it was closed or opened, else 3 if no Freeze is at the
 //	   durable index, else 2 if there is a schema, else 1
 //	1  1 if a purge exempts rowsets, else 0
-//	2  zero
+//	1  1 if it has a deleteRecord, which needs data format 9, else 0
+//	1  zero
 //	8  tablet
 //	4  schema version
 //	   from version 2 on: 4  length, schema; from version 3 on, the length is 0 for the initial schema
@@ -44,6 +45,7 @@ type Durable struct {
 //	   from version 5 on: 8  purge time
 //	   if it exempts rowsets: 4  their number, each: 8  fingerprint
 //	   from version 6 on: 8  term of the reservation    8  its last timestamp
+//	   with a deleteRecord: its four times, 8 bytes each
 //	8  durable index     8  its term
 //	8  last timestamp as of the durable index
 //	8  history horizon as of the durable index
@@ -60,6 +62,7 @@ type manifest struct {
 	timestamp Timestamp
 	horizon   Timestamp
 	purge     purgeOrder
+	deletes   deleteRecord
 	reserved  reserve.Span
 	openness
 	committed uint64
@@ -91,6 +94,7 @@ func (t *Tablet) manifestOf(s *state, at Timestamp) manifest {
 		tablet: uint64(t.spec.ID), schema: s.schema.Version, changed: t.changed(s.schema),
 		durable: Durable{Index: s.applied, Term: s.term, Members: s.members, MembersIndex: s.membersAt}, freeze: s.lastFreeze,
 		timestamp: at, horizon: s.horizon, purge: s.purge, reserved: s.reserved, openness: s.openness, ledger: s.ledger.Clone(),
+		deletes: s.deletes,
 	}
 }
 
@@ -142,7 +146,11 @@ func (m *manifest) appendHead(b []byte) []byte {
 		version = manifestVersionSchema
 	}
 	exempts := byte(min(len(m.purge.exempt), 1))
-	b = append(b, version, exempts, 0, 0)
+	var deletes byte
+	if m.deletes != (deleteRecord{}) {
+		deletes = 1
+	}
+	b = append(b, version, exempts, deletes, 0)
 	b = le.AppendUint64(b, m.tablet)
 	b = le.AppendUint32(b, m.schema)
 	if version != manifestVersion {
@@ -168,6 +176,9 @@ func (m *manifest) appendHead(b []byte) []byte {
 	}
 	if version >= manifestVersionReads {
 		b = le.AppendUint64(le.AppendUint64(b, m.reserved.Term), uint64(m.reserved.Until))
+	}
+	if deletes != 0 {
+		b = m.deletes.appendTo(b)
 	}
 	b = le.AppendUint64(b, m.durable.Index)
 	b = le.AppendUint64(b, m.durable.Term)
@@ -225,6 +236,9 @@ func (r *reader) head() (*manifest, error) {
 	}
 	if head[0] >= manifestVersionReads {
 		m.reserved = reserve.Span{Term: r.u64(), Until: int64(r.u64())}
+	}
+	if head[2] != 0 {
+		m.deletes = r.deleteRecord()
 	}
 	m.durable.Index, m.durable.Term = r.u64(), r.u64()
 	if head[0] < manifestVersionIdle {
@@ -307,6 +321,10 @@ func (m *manifest) String() string {
 	}
 	if len(m.purge.exempt) > 0 {
 		fmt.Fprintf(&s, "%d rowsets exempt from the purge\n", len(m.purge.exempt))
+	}
+	if d := m.deletes; d != (deleteRecord{}) {
+		fmt.Fprintf(&s, "last delete %d, without a trace %d, without a marker %d, truncation %d\n",
+			d.last, d.traceless, d.unmarked, d.truncated)
 	}
 	for source, next := range m.ledger.All() {
 		fmt.Fprintf(&s, "ledger %s %d\n", source, next)

@@ -42,9 +42,13 @@ func (m *model) truncate() {
 			m.versions[v].deletion = h.last
 		}
 		clear(m.live)
+		m.truncated = h.last
 		h.ledger[source]++
 	}
-	m.append(truncation(source, record), stamp, h)
+	entry := truncation(source, record)
+	batch.SetSemantics(entry, m.semantics)
+	batch.Stamp(entry, 0)
+	m.append(entry, stamp, h)
 }
 
 func truncation(source offsets.Source, record int64) []byte {

@@ -57,6 +57,8 @@ type model struct {
 	live      map[string]int
 	markers   map[string]version        // the last versioned delete of each key; nil without a version column
 	cells     map[string][]schema.Value // written to the nested column, by text; nil without one
+	semantics batch.Semantics           // of all writes
+	truncated Timestamp                 // the last truncation
 	clock     Timestamp
 	values    int64
 	freezes   []uint64

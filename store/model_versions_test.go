@@ -19,6 +19,9 @@ func TestModelWithVersions(t *testing.T) {
 	for seed := range uint64(n) {
 		m := newModel(t, seed)
 		m.schema.Columns[m.schema.PositionOf(7)].IsVersion, m.markers = true, map[string]version{}
+		if seed%4 > 0 {
+			m.semantics = batch.ThirdSemantics
+		}
 		_ = m.run(200) // it sets fault
 		for _, r := range m.replicas {
 			m.checkMarkers(r)
@@ -48,7 +51,8 @@ func (m *model) withVersion(r modelRow) modelRow {
 // versionAdmits defines the rule of the version column.
 func (m *model) versionAdmits(r modelRow, h *history) bool {
 	old, alive := m.live[r.key]
-	if r.op == batch.Insert && alive || r.op == batch.Update && !alive || r.op == batch.Delete && !r.versioned || alive && r.keeps&2 != 0 {
+	unversioned := r.op == batch.Delete && !r.versioned
+	if r.op == batch.Insert && alive || r.op == batch.Update && !alive || unversioned && !r.isRecord || alive && r.keeps&2 != 0 {
 		return true
 	}
 	stored := int64(math.MinInt64)
@@ -57,6 +61,12 @@ func (m *model) versionAdmits(r modelRow, h *history) bool {
 		stored = m.versions[old].writerOf(1).value
 	} else if marker.insertTime > h.horizon {
 		stored = marker.value
+	}
+	if !alive && r.isRecord {
+		stored = max(stored, m.deletedVersion(r.key, h))
+	}
+	if unversioned {
+		r.value, r.versioned = stored, stored != math.MinInt64
 	}
 	if r.value < stored {
 		h.outdated++
@@ -69,6 +79,16 @@ func (m *model) versionAdmits(r modelRow, h *history) bool {
 		}
 	}
 	return true
+}
+
+// deletedVersion returns that of the last row of a key that readers could see, if its delete still counts.
+func (m *model) deletedVersion(key string, h *history) int64 {
+	for _, v := range slices.Backward(m.versions) {
+		if v.key == key && v.deletion > max(v.insertTime, h.horizon, m.truncated) {
+			return v.writerOf(1).value
+		}
+	}
+	return math.MinInt64
 }
 
 // checkMarkers checks the files, and that a scan finds each delete that still counts.

@@ -20,12 +20,13 @@ type modelRow struct {
 	keeps   int // one bit for each column that keeps its old value
 
 	versioned bool // a delete has value as its version
+	isRecord  bool // it is from Kafka, under batch.ThirdSemantics
 }
 
 func (m *model) write() {
 	stamp, h := m.tick()
 	known, under := m.writer(&h)
-	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: known.Version}}
+	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: known.Version, Semantics: m.semantics}}
 	var rows []modelRow
 	sources := []offsets.Source{{Connector: "a"}, {Connector: "a", Partition: 1}}
 	m.rng.Shuffle(2, func(i, j int) { sources[i], sources[j] = sources[j], sources[i] })
@@ -71,6 +72,7 @@ func (m *model) write() {
 				h.dropped++
 				continue
 			}
+			r.isRecord = len(w.Segments) > 0 && m.semantics >= batch.ThirdSemantics
 			m.truth(r, &h)
 		}
 		for _, g := range w.Segments {

@@ -18,15 +18,18 @@ import (
 // or in a file. This also holds during log replay: a manifest contains no later deletions, and a
 // compaction drops only rows that were deleted before the last flush.
 type completion struct {
-	entry    *batch.Parsed
-	mem      *memRowSet
-	own      memBatch          // the entry's batch in mem
-	schema   *schema.Schema    // the tablet's
-	given    []*batch.Column   // the entry's, by position in schema; nil where it predates one
-	stored   []cell            // by row of the entry: its key's live row before the entry, if that is needed
-	replaced []replacedRow     // by row of the entry
-	combined []*combinedColumn // by position in schema; nil without a merge rule
-	ruled    []*combinedColumn // the same without nils
+	entry      *batch.Parsed
+	mem        *memRowSet
+	own        memBatch          // the entry's batch in mem
+	schema     *schema.Schema    // the tablet's
+	given      []*batch.Column   // the entry's, by position in schema; nil where it predates one
+	stored     []cell            // by row of the entry: its key's live row before the entry, if that is needed
+	replaced   []replacedRow     // by row of the entry
+	combined   []*combinedColumn // by position in schema; nil unless isCombined
+	ruled      []*combinedColumn // the same without nils
+	expiry     *expiryCheck      // nil if no row can expire
+	rewrites   bool              // otherwise the entry's rows are complete, and it only finds the expired ones
+	overflowed bool              // a row of the entry was rejected for a sum
 }
 
 // replacedRow is the live row of a key before a row of an entry. The zero value means none.
@@ -68,12 +71,15 @@ func (t *Tablet) beginCompletion(p *batch.Parsed, keys *batch.Keys) (*completion
 	m, s := t.mu.mem, t.mu.schema
 	merges := p.Has(batch.Merge) && (p.Header.SchemaVersion < s.Version || s.Combines())
 	returns := slices.ContainsFunc(p.Clauses, func(c batch.Clause) bool { return c.Returning })
-	if !p.Partial() && !merges && !returns {
+	expiry := expiryOf(p, s)
+	rewrites := p.Partial() || merges || returns || expiry != nil && expiry.Late
+	testsExistence := p.Has(batch.Insert) || p.Clauses != nil
+	if !rewrites && (expiry == nil || !testsExistence) {
 		return nil, nil
 	}
 	c := &completion{entry: p, mem: m, own: m.batches[len(m.batches)-1], schema: s,
 		given: make([]*batch.Column, len(s.Columns)), replaced: make([]replacedRow, p.Batch.Rows),
-		combined: make([]*combinedColumn, len(s.Columns))}
+		combined: make([]*combinedColumn, len(s.Columns)), expiry: expiry, rewrites: rewrites}
 	for i := range c.given {
 		c.given[i] = p.Batch.Find(i, s.Columns[i].ID)
 	}
@@ -83,7 +89,7 @@ func (t *Tablet) beginCompletion(p *batch.Parsed, keys *batch.Keys) (*completion
 	}
 	c.stored = t.findLive(keys, c.own.insertTime, read)
 	for i := range s.Columns {
-		if s.Columns[i].Merge != "" {
+		if c.isCombined(i) {
 			c.combined[i] = c.newCombinedColumn(i)
 			c.ruled = append(c.ruled, c.combined[i])
 		}
@@ -171,7 +177,7 @@ func (c *completion) appendRow(rows *batch.Builder, row int) {
 	for i := range c.schema.Columns {
 		from, column := cell{&c.entry.Batch, row}, &c.schema.Columns[i]
 		var patches [][]byte
-		if seen && column.Merge != "" {
+		if seen && c.combined[i] != nil {
 			c.combined[i].results.appendTo(&rows.Columns[i], row)
 			continue
 		} else if seen {
@@ -249,7 +255,7 @@ func (c *completion) readDisks(x *scratch, all bool) (map[storedRow]cell, error)
 		}
 		some := false
 		for i := range kept {
-			if all || c.schema.Columns[i].Merge != "" || c.keeps(row, i) {
+			if all || c.isCombined(i) || c.keeps(row, i) {
 				kept[i], some = true, true
 			}
 		}

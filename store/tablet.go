@@ -134,6 +134,7 @@ type state struct {
 	horizon     Timestamp  // reads before this time are rejected
 	purge       purgeOrder // changed by an Erase
 	purgeSeen   time.Time  // when this replica applied that Erase
+	deletes     deleteRecord
 	members     []byte
 	membersAt   uint64
 
@@ -224,7 +225,7 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 		last: m.timestamp, horizon: m.horizon, purge: m.purge, members: m.durable.Members, membersAt: m.durable.MembersIndex,
 		openness: m.openness, lastFreeze: m.freeze, committed: m.committed, durable: m.durable, saved: m.withoutRowsets(),
 	}
-	s.reserved = m.reserved
+	s.reserved, s.deletes = m.reserved, m.deletes
 	if m.durable.Index > 0 { // otherwise the log replays the entire history
 		s.progress.since = m.timestamp
 	}

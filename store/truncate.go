@@ -20,6 +20,8 @@ func (t *Tablet) truncate(p *batch.Parsed, r Result) (Result, error) {
 		r.Dropped = 1
 		return r, nil
 	}
+	// It also covers the keys that have no row yet.
+	t.scratch.deletes = deleteRecord{last: r.Timestamp, traceless: r.Timestamp, truncated: r.Timestamp}
 	if !p.Scope.All() {
 		return t.truncateScope(&p.Scope, r)
 	}

@@ -12,7 +12,8 @@ import (
 )
 
 // versionCheck compares the rows of one entry with the versions of their keys. A key's version is
-// that of its live row, or else that of its delete marker (markers.go).
+// that of its live row, or else that of its delete marker (markers.go). For a record, that of its deleted
+// row counts too (delete_record.go).
 //
 // A MemRowSet has its versions in an array. Those of a DiskRowSet are read from its file, but only
 // for writes below the file's highest version. Times and log positions mostly rise, so they rarely
@@ -24,16 +25,21 @@ type versionCheck struct {
 	// By row of the entry: the version of its key's live row outside the active MemRowSet, and that
 	// of its delete marker in a file. Either may be left out if it is not above the given one.
 	live, deleted []batch.Version
+
+	marksAll  bool // as in Tablet.write
+	inherited bool // a delete has taken its version from its key
 }
 
 // beginVersionCheck prepares the check of an entry after findOlder, and does all its I/O. It
 // returns nil if the table has no version column, or has cell versions.
-func (t *Tablet) beginVersionCheck(b *batch.Batch, base uint32) (*versionCheck, error) {
+func (t *Tablet) beginVersionCheck(p *batch.Parsed, keys *batch.Keys, marksAll bool) (*versionCheck, error) {
 	s, m, v := t.mu.schema, t.mu.mem, &t.scratch.versions
 	position := s.VersionColumn()
 	if position < 0 || s.CellVersionsColumn() >= 0 {
 		return nil, nil
 	}
+	b, base := &p.Batch, m.rows
+	v.marksAll, v.inherited = marksAll, false
 	v.column, v.base = b.Find(position, s.Columns[position].ID).Dense(), base
 	if cap(m.versions)-len(m.versions) < b.Rows {
 		m.versions = slices.Grow(m.versions, max(b.Rows, len(m.versions)))
@@ -46,6 +52,11 @@ func (t *Tablet) beginVersionCheck(b *batch.Batch, base uint32) (*versionCheck, 
 	if err := v.readLive(t.scratch.older); err != nil {
 		return nil, err
 	}
+	deleted, err := t.deletedVersions(p, keys)
+	if err != nil {
+		return nil, err
+	}
+	copy(v.deleted, deleted)
 	return v, t.findMarkers(v, b)
 }
 
@@ -84,7 +95,7 @@ func (v *versionCheck) readLive(older []storedRow) error {
 
 // admits reports whether row i of the entry takes effect, and if so records its delete marker.
 // inMem is the key's newest row in the MemRowSet plus one, or 0.
-func (v *versionCheck) admits(t *Tablet, i int, op batch.Op, inMem uint32, alive bool, at Timestamp) bool {
+func (v *versionCheck) admits(t *Tablet, i int, op batch.Op, inMem uint32, alive, expired bool, at Timestamp) bool {
 	m, row := t.mu.mem, v.base+uint32(i)
 	stored := v.live[i]
 	if !alive {
@@ -92,8 +103,11 @@ func (v *versionCheck) admits(t *Tablet, i int, op batch.Op, inMem uint32, alive
 	} else if inMem != 0 {
 		stored = m.versions[inMem-1]
 	}
-	if alive && v.column.IsKept(i) {
+	if alive && !expired && v.column.IsKept(i) {
 		v.given[i] = stored
+	}
+	if op == batch.Delete && v.marksAll && v.column.IsNull(i) && stored != batch.NoVersion {
+		v.given[i], v.inherited = stored, true
 	}
 	if op.Outdated(v.given[i], stored) {
 		return false
@@ -102,6 +116,28 @@ func (v *versionCheck) admits(t *Tablet, i int, op batch.Op, inMem uint32, alive
 		m.addMarker(row, t.scratch.hashes[i], at)
 	}
 	return true
+}
+
+// fillMarkers writes the versions that deletes have taken from their keys into the entry's batch, from
+// which the markers are flushed. It returns the memory that this takes.
+func (v *versionCheck) fillMarkers(b *batch.Batch, s *schema.Schema) int64 {
+	if !v.inherited {
+		return 0
+	}
+	position := s.VersionColumn()
+	column := b.Find(position, s.Columns[position].ID)
+	filled := batch.NewBuilder(s.Columns[position:][:1], b.Rows)
+	for i, version := range v.given {
+		if v.column.IsNull(i) {
+			filled.Columns[0].AppendValue(version.Value())
+		} else {
+			filled.Columns[0].AppendValue(v.column.Value(i))
+		}
+	}
+	kept := column.Kept
+	*column = filled.Columns[0].View()
+	column.Kept = kept
+	return int64(filled.Capacity())
 }
 
 // versionMaxOf returns an upper bound of the versions in a file.

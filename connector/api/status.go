@@ -423,6 +423,14 @@ type Expiry struct {
 	Text   string `json:"text"` // both, for people
 	// DeletedAsOf is a time in RFC 3339. The last complete pass deleted the rows that had expired by then.
 	DeletedAsOf string `json:"deleted_as_of,omitempty"`
+	// HeldKeys counts the keys whose rows do not expire, because dead letters may refresh them.
+	HeldKeys int64 `json:"held_keys,omitempty"`
+	// HeldUntil is a time in RFC 3339 at which the last of those dead letters stops holding its row.
+	HeldUntil string `json:"held_until,omitempty"`
+	// TableHeldUntil is the same for the dead letters whose keys are unknown, and which hold all rows.
+	TableHeldUntil string `json:"table_held_until,omitempty"`
+	// RowsWithoutTime counts the rows that never expire, up to 1,000.
+	RowsWithoutTime int64 `json:"rows_without_time,omitempty"`
 }
 
 // TableDetail is a table's definition and its partitions: GET /api/v1/tables/{t}.

@@ -144,6 +144,9 @@ func (cmd ChangeTable) apply(c *change) Result {
 	}
 	next := *t
 	next.Change, next.Expire = &TableChange{cmd.Schema, c.now}, spec.Expire
+	if next.Expire != t.Expire {
+		next.Expired = c.view().ExpiredBy(t, c.now)
+	}
 	s := c.edit()
 	s.Tables = put(s.Tables, &next, tableID)
 	for i, k := range writers {

@@ -110,13 +110,34 @@ func (t *Table) TracksInput() bool {
 // ConsumedIsDue reports whether the watermark of one of the table's connectors should advance:
 // because it is old, or because a range has expired since.
 func (t *Table) ConsumedIsDue(k *Connector, at Times) bool {
-	every, last := consumedEveryMax, k.consumed()
+	last := k.consumed()
+	return at.Timestamp-last.Timestamp >= Micros(t.consumedEvery().Microseconds()) ||
+		t.FloorAt(last.Time) < t.FloorAt(min(t.RetentionTime(at), k.ConsumedAt(at).Time))
+}
+
+func (t *Table) consumedEvery() time.Duration {
+	every := consumedEveryMax
 	if t.Schema.VersionColumn() >= 0 {
 		every = min(max(t.History/10, consumedEveryMin), every)
 	}
 	if t.Expire.IsSet() {
 		every = min(every, t.Expire.Interval())
 	}
-	return at.Timestamp-last.Timestamp >= Micros(every.Microseconds()) ||
-		t.FloorAt(last.Time) < t.FloorAt(min(t.RetentionTime(at), k.ConsumedAt(at).Time))
+	if t.Expire.IsSet() && (t.Provenance.Puts == Written || len(t.Writers) > 0) { // they rely on WatermarkOf
+		every = min(every, consumedEveryMin)
+	}
+	return every
+}
+
+// watermarkTakes is the time in which a connector without lag passes a sample of Kafka's offsets.
+const watermarkTakes = 4 * time.Second
+
+// WatermarkOf returns the time until which one of the table's connectors has consumed its input. Until
+// currentUntil, that watermark is as recent as that of a connector without lag.
+func (t *Table) WatermarkOf(k *Connector) (at, currentUntil Micros) {
+	at = k.consumed().Time
+	if k.Desired != Running || at < k.Since {
+		return at, 0
+	}
+	return at, at + Micros((min(t.consumedEvery(), consumedEveryMin) + watermarkTakes).Microseconds())
 }

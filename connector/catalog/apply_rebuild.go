@@ -281,6 +281,7 @@ func (c *change) swap(r *Rebuild, last Pass) Result {
 	retired.Name, retired.Retired, retired.Writers, retired.Rebuilt.Origin = r.RetiredName(), true, nil, 0
 	next.Name, next.FormerName, next.Retain, next.Writers = old.Name, old.FormerName, r.Spec.Retain, old.Writers
 	retired.Expire, next.Expire = Expiry{}, r.Spec.Expire
+	retired.Expired, next.ExpiryHold = c.view().ExpiredBy(old, c.now), c.holdOfNewExpiry(&next, old.ExpiryHold)
 	next.CountedTopics, next.LettersRecovered = old.CountedTopics, old.LettersRecovered
 	next.Generations = old.Generations
 	for _, k := range connectors {

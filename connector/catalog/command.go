@@ -127,6 +127,9 @@ const (
 	KindNoteDuties
 )
 
+// KindHoldExpiry is the kind of HoldExpiry.
+const KindHoldExpiry Kind = 180
+
 // kinds has the name of each kind and the parser of its body.
 var kinds = map[Kind]struct {
 	name  string
@@ -156,6 +159,7 @@ var kinds = map[Kind]struct {
 	KindSetRetain:         {"set_retain", parseJSON[SetRetain]},
 	KindSetPageSize:       {"set_page_size", parseJSON[SetPageSize]},
 	KindSetExpiry:         {"set_expiry", parseJSON[SetExpiry]},
+	KindHoldExpiry:        {"hold_expiry", parseJSON[HoldExpiry]},
 	KindNoteExpiry:        {"note_expiry", parseJSON[NoteExpiry]},
 	KindSetHistory:        {"set_history", parseJSON[SetHistory]},
 	KindRecordPurge:       {"record_purge", parseJSON[RecordPurge]},

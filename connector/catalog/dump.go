@@ -207,6 +207,9 @@ func (p *printer) table(t *Table) {
 	if t.Expire.IsSet() {
 		p.line("  rows expire %s, last as of %s", t.ExpiryText(), t.ExpiryPass.AsOf.text())
 	}
+	if h := t.ExpiryHold; h.Since != 0 {
+		p.line("  dead letters hold the expiry since %s", h.Since.text())
+	}
 	for _, c := range t.Expired {
 		p.line("  expired by column %d before %s", c.Column, c.Time.text())
 	}

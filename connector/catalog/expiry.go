@@ -59,19 +59,23 @@ type Cutoff struct {
 
 // Bound returns the lowest value that is not selected, in a column of a kind. A date lasts until the
 // end of its day in UTC.
-func (c Cutoff) Bound(kind schema.Kind) int64 {
-	if kind != schema.Date {
-		return int64(c.Time)
-	}
-	day := schema.Range{Every: microsPerDay}
-	return day.RangeOf(int64(c.Time)) / microsPerDay
-}
+func (c Cutoff) Bound(kind schema.Kind) int64 { return schema.TimeAs(kind, int64(c.Time)) }
 
 // ExpiryPass describes the last complete pass under a table's current Expiry.
 type ExpiryPass struct {
-	AsOf  Micros `json:"asOf,omitempty"` // it deleted what had expired at this time; 0 before the first
-	Ended Micros `json:"ended"`          // its timestamp; before the first pass, that of SetExpiry
+	AsOf   Micros `json:"asOf,omitempty"` // it deleted what had expired at this time; 0 before the first
+	Ended  Micros `json:"ended"`          // its timestamp; before the first pass, that of SetExpiry
+	Spared Spared `json:"spared,omitzero"`
 }
+
+// Spared is what a pass has not deleted. It needs FeatureExpiryInApply.
+type Spared struct {
+	Letters  AwaitedLetters `json:"letters,omitzero"`
+	Timeless int64          `json:"timeless,omitempty"` // rows with null in the column, up to TimelessMax
+}
+
+// TimelessMax is where a pass stops counting the rows without a time.
+const TimelessMax = 1000
 
 // ExpiryColumn returns the column by which rows expire, or nil.
 func (s TableSpec) ExpiryColumn() *schema.Column {
@@ -201,6 +205,7 @@ func (cmd SetExpiry) apply(c *change) Result {
 	case t.Expire == cmd.Expire:
 		return c.unchanged()
 	}
+	next.Expired, next.ExpiryHold = c.view().ExpiredBy(t, c.now), c.holdOfNewExpiry(&next, t.ExpiryHold)
 	return c.withTable(&next)
 }
 
@@ -211,6 +216,7 @@ type NoteExpiry struct {
 	Expire Expiry  `json:"expire"`
 	AsOf   Micros  `json:"asOf"` // Snapshot.ExpiryTime when the pass began
 	Done   bool    `json:"done,omitempty"`
+	Spared Spared  `json:"spared,omitzero"` // with Done
 }
 
 // Kind implements Command.
@@ -228,23 +234,39 @@ func (cmd NoteExpiry) apply(c *change) Result {
 		return c.raiseCutoff(t, cmd.AsOf)
 	}
 	next := *t
-	next.ExpiryPass = ExpiryPass{AsOf: cmd.AsOf, Ended: c.now}
+	next.ExpiryPass = ExpiryPass{AsOf: cmd.AsOf, Ended: c.now, Spared: cmd.Spared}
+	next.ExpiryHold = t.ExpiryHold.afterPass(cmd.AsOf, cmd.Spared.Letters)
 	return c.withTable(&next)
 }
 
 // raiseCutoff records that a table may lack the rows that had expired at a time.
 func (c *change) raiseCutoff(t *Table, asOf Micros) Result {
-	next, cutoff := *t, t.Expire.CutoffAt(asOf)
-	switch i := slices.IndexFunc(t.Expired, func(o Cutoff) bool { return o.Column == cutoff.Column }); {
-	case i < 0:
-		next.Expired = append(slices.Clip(t.Expired), cutoff)
-	case t.Expired[i].Time >= cutoff.Time:
+	next := *t
+	next.Expired = t.withCutoffAt(asOf)
+	if slices.Equal(next.Expired, t.Expired) {
 		return c.unchanged()
-	default:
-		next.Expired = slices.Clone(t.Expired)
-		next.Expired[i] = cutoff
 	}
 	return c.withTable(&next)
+}
+
+// withCutoffAt returns Expired with the rows that had expired at a time.
+func (t *Table) withCutoffAt(asOf Micros) []Cutoff {
+	cutoffs, cutoff := slices.Clone(t.Expired), t.Expire.CutoffAt(asOf)
+	i := slices.IndexFunc(cutoffs, func(o Cutoff) bool { return o.Column == cutoff.Column })
+	if i < 0 {
+		return append(cutoffs, cutoff)
+	}
+	cutoffs[i].Time = max(cutoffs[i].Time, cutoff.Time)
+	return cutoffs
+}
+
+// ExpiredBy returns the cutoffs below which a table may lack rows at a timestamp. Unlike a pass, a write
+// does not announce that it restarts a row. So whatever ends an Expiry must store this in Table.Expired.
+func (s *Snapshot) ExpiredBy(t *Table, at Micros) []Cutoff {
+	if !t.Expire.IsSet() || !s.Supports(FeatureExpiryInApply) {
+		return t.Expired
+	}
+	return t.withCutoffAt(at)
 }
 
 // assumeExpired replaces the NoteExpiry commands that a catalog may have lost with its quorum.

@@ -152,6 +152,7 @@ var formatOfFeature = map[Feature]int{
 	FeaturePageSizes:        8,
 	FeatureZones:            8,
 
+	FeatureExpiryInApply: 9,
 	FeatureDuties:        9,
 	FeatureLossyLinks:    9,
 	FeatureDeadRows:      9,

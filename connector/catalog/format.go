@@ -90,6 +90,7 @@ var featureOfKind = map[Kind]Feature{
 	KindSetRemoved:     featureRemovals,
 	KindReserve:        FeatureReadIndex,
 	KindSetTabletLimit: featureTabletLimit,
+	KindHoldExpiry:     FeatureExpiryInApply,
 	KindSetDuties:      FeatureDuties,
 	KindNoteDuties:     FeatureDuties,
 	KindRaiseMarks:     FeaturePositions,

@@ -136,9 +136,10 @@ type Table struct {
 	// ReadableFrom.
 	Successor bool `json:"successor,omitempty"`
 	// Expired has the latest Cutoff of each column by which rows have ever expired. NoteExpiry writes it
-	// and ExpiryPass. A rebuild resets both.
+	// and ExpiryPass. A rebuild resets both. ExpiredBy adds the rows that writes have restarted.
 	Expired    []Cutoff   `json:"expired,omitempty"`
 	ExpiryPass ExpiryPass `json:"expiryPass,omitzero"`
+	ExpiryHold ExpiryHold `json:"expiryHold,omitzero"`
 	// Writers are the sources of direct writes to the table, the most recent last.
 	Writers []Writer `json:"writers,omitempty"`
 	// Lease is written by SetPutLease, from format 8 on.

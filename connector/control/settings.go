@@ -61,6 +61,8 @@ type settings struct {
 	OtherRescues []decode.RescueLayout `json:"other_rescues,omitempty"` // omitted below decode.FifthRules
 	TableHashes  []tableHash           `json:"table_hashes,omitempty"`  // omitted before decode.FifthRules
 	Source       mirror.Source         `json:"source,omitzero"`         // the table's; needs format 8 and decode.FifthRules
+
+	Expiry ingest.ColumnBounds `json:"expiry,omitzero"` // omitted below decode.SixthRules
 }
 
 // format6Settings need format 6 and decode.ThirdRules. Each is omitted from the text
@@ -147,6 +149,9 @@ func (s *settings) oldestRules() decode.Rules {
 // 1 has neither rules nor bounds, so the text for the first rules omits them.
 func (s settings) text(rules decode.Rules) (string, error) {
 	s.Rules = rules
+	if rules < decode.SixthRules {
+		s.Expiry = ingest.ColumnBounds{}
+	}
 	if rules < decode.FifthRules {
 		s.OtherRescues = nil
 		s.TableHashes = nil
@@ -233,6 +238,7 @@ func parseSettings(text string, newest decode.Rules) (ingest.Settings, error) {
 	}
 	out := ingest.Settings{
 		Past: s.Past, Future: s.Future, LateLetters: s.Late == configs.LateDeadLetter, Truncations: truncations[s.OnTruncate],
+		Expiry: s.Expiry,
 		Transforms: transform.Options{CloudEvents: s.CloudEvents, Where: s.Where, Hash: s.HashColumns,
 			Secret: transform.Secret(s.HashSecret)},
 		Options: decode.Options{

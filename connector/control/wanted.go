@@ -10,6 +10,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/internal/mirror"
 	"nyala/store/schema"
@@ -111,6 +112,14 @@ func lateOf(r *configs.Range) configs.Late {
 	return r.Late
 }
 
+func expiryBounds(t configs.Table) ingest.ColumnBounds {
+	past, future := t.ExpiryBounds()
+	if past == 0 && future == 0 {
+		return ingest.ColumnBounds{}
+	}
+	return ingest.ColumnBounds{Column: t.Expire.Column, Past: past, Future: future}
+}
+
 func wantedConnectors(c *configs.Config, rules decode.Rules) ([]catalog.ConnectorSpec, error) {
 	var specs []catalog.ConnectorSpec
 	for _, k := range c.Connectors {
@@ -120,6 +129,9 @@ func wantedConnectors(c *configs.Config, rules decode.Rules) ([]catalog.Connecto
 		if i >= 0 && c.Tables[i].Range != nil {
 			r := c.Tables[i].Range
 			s.Past, s.Future, s.Late = r.Past, r.Future, lateOf(r)
+		}
+		if i >= 0 {
+			s.Expiry = expiryBounds(c.Tables[i])
 		}
 		if i >= 0 && (k.OnUnknownField == configs.UnknownFieldEvolve || k.OnUnknownField == configs.UnknownFieldDeadLetter ||
 			k.Rescue != "") {

@@ -48,6 +48,7 @@ func (r *Run) addCells(d digest, b *batch.Batch, row int) error {
 		case always:
 		case writes && !b.Columns[column].IsNull(row):
 			part.op, part.version, d.counted = batch.Upsert, cellVersion(written), false
+			part.open = d.open || r.expiry.mayKeep(s.Columns[column].ID)
 		case d.kind != recordKind:
 			continue
 		case writes:

@@ -17,9 +17,15 @@ var errKept = errors.New("verify: records keep further columns")
 // noteKept records which columns the rows of b keep.
 func (r *Run) noteKept(b *batch.Batch) {
 	for i := range b.Columns {
-		if b.Columns[i].Kept != nil && !r.byCell && r.o.Table.Schema.Columns[i].Merge == "" && !slices.Contains(r.kept, i) {
-			r.kept = append(r.kept, i)
+		if b.Columns[i].Kept != nil {
+			r.noteKeptColumn(i)
 		}
+	}
+}
+
+func (r *Run) noteKeptColumn(position int) {
+	if !r.byCell && r.o.Table.Schema.Columns[position].Merge == "" && !slices.Contains(r.kept, position) {
+		r.kept = append(r.kept, position)
 	}
 }
 
@@ -67,6 +73,8 @@ func (r *Run) add(d digest, b *batch.Batch, row int) error {
 			part.row = anyValue
 		} else if d.op != batch.Delete && k.IsKept(row) {
 			part.op = batch.Insert
+		} else if d.op != batch.Delete && r.expiry.mayKeep(k.ID) {
+			part.open = true
 		}
 		err = r.buckets.add(&part)
 	}
@@ -77,13 +85,15 @@ func (r *Run) add(d digest, b *batch.Batch, row int) error {
 // own source that no other source deletes.
 func withoutKeeping(records []digest) []digest {
 	var out []digest
-	othersDelete := false
+	othersDelete, exists := false, false
 	for i, d := range records {
 		if i == 0 || records[i-1].source != d.source {
 			othersDelete = slices.ContainsFunc(records, func(o digest) bool { return o.op == batch.Delete && o.source != d.source })
-		} else if d.op == batch.Insert && records[i-1].op != batch.Delete && !othersDelete {
+			exists = false
+		} else if d.op == batch.Insert && exists && !othersDelete {
 			continue
 		}
+		exists = d.op != batch.Delete && (exists || !d.open)
 		out = append(out, d)
 	}
 	return out

@@ -175,11 +175,18 @@ func (h timeline) explains(u rules, records, rows []digest, kept bool) bool {
 func (r *Run) judge(records, rows []digest, kept bool) (v verdict, culprit *digest, expired bool) {
 	u := r.rules()
 	v, culprit = u.judge(records, rows, kept)
+	if v != fine && u.tombstoneExplains(records, rows, kept, r.highest) {
+		return fine, nil, false
+	}
 	if v == fine || len(r.expiry.times) == 0 {
 		return v, culprit, false
 	}
 	h := r.timeline()
 	if h.explains(u, records, rows, kept) {
+		return fine, nil, true
+	}
+	marked := timeline{times: openBelow(h.times, r.highest)} // the marker of the expired row kept the older records out
+	if u.versioned && h.mayHaveRestarted() && marked.explains(u, openBelow(records, r.highest), rows, kept) {
 		return fine, nil, true
 	}
 	h.startOld = slices.ContainsFunc(r.evidence, func(e evidence) bool { return e.lost || e.holes || e.unknown })

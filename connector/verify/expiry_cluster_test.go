@@ -43,11 +43,11 @@ func withExpiring(t *testing.T, definition string, test func(*clustertest.Cluste
 //	0  key 1 expires
 //	1  key 2 expires
 //	2  key 3 stays
-//	3  key 2 starts again, without a, and with a lower version
+//	3  key 2 starts again, without a
 func withExpired(t *testing.T, test func(*clustertest.Cluster), edits ...string) {
 	withExpiring(t, strings.NewReplacer(edits...).Replace(expiringDefinition), func(c *clustertest.Cluster) {
 		sendAndExpire(c, 0, `{"id":1,"v":2,OLD,"a":1}`, `{"id":2,"v":2,OLD,"a":2}`, `{"id":3,"v":2,NEW,"a":3}`)
-		sendAndExpire(c, 0, `{"id":2,"v":1,NEW}`)
+		sendAndExpire(c, 0, `{"id":2,"v":3,NEW}`)
 		c.WantColumn("events", "a", "3", "NULL")
 		test(c)
 	})
@@ -89,7 +89,7 @@ func TestOnlyExpiredRowsMayBeMissing(t *testing.T) {
 		"merge":    {2, nil},
 		"upsert":   {1, []string{"merge", "upsert"}},
 		"insert":   {2, []string{"merge", "insert"}},
-		"versions": {2, []string{"merge", "upsert", key, version}},
+		"versions": {1, []string{"merge", "upsert", key, version}},
 		"cells":    {2, []string{key, "      - {name: c, type: json, nullable: true}\n" + version + "\n    cell_versions: c"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -25,9 +25,10 @@ const (
 
 // expiry is the state of a run on a table in which rows have expired. Otherwise it is empty.
 type expiry struct {
-	columns []expiryColumn
-	times   []digest // of the key that is being judged
-	used    bool     // only an expiry explains a part of that key
+	columns  []expiryColumn
+	times    []digest // of the key that is being judged
+	used     bool     // only an expiry explains a part of that key
+	replayed bool     // the current records are replayed dead letters
 }
 
 // expiryColumn is a column by which rows have expired. It may have been dropped since.
@@ -60,6 +61,23 @@ func (e *expiry) read(in *ingest.Reread) (done func()) {
 			e.columns[i].dropped = nil
 		}
 	}
+}
+
+// beginReplayed marks the records as replayed until done is called. Such a record leaves the stored time
+// unchanged if its own is lower, so that column must be judged apart from the others.
+func (r *Run) beginReplayed() (done func()) {
+	for _, c := range r.expiry.columns {
+		if i := r.o.Table.Schema.PositionOf(c.ID); i >= 0 && !c.IsVersion && !slices.Contains(r.o.Table.Schema.Key, i) {
+			r.noteKeptColumn(i)
+		}
+	}
+	r.expiry.replayed = true
+	return func() { r.expiry.replayed = false }
+}
+
+// mayKeep reports whether the current records may have left a column unchanged for that reason.
+func (e *expiry) mayKeep(column schema.ColumnID) bool {
+	return e.replayed && slices.ContainsFunc(e.columns, func(c expiryColumn) bool { return c.ID == column })
 }
 
 // split keeps the digests of timeKind of the next key, and returns the others.

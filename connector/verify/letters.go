@@ -193,6 +193,7 @@ func (r *Run) eachKey(ctx context.Context, from *buckets, visit func([]digest) e
 
 // judgeKey judges the digests of one key. They are sorted by part, kind, source and offset.
 func (r *Run) judgeKey(list []digest) {
+	r.highest = highestVersion(list)
 	if len(list) == 0 {
 		return
 	}

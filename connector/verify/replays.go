@@ -173,6 +173,7 @@ var operations = map[string]batch.Op{"upsert": batch.Upsert, "insert": batch.Ins
 // its claim is marked, or if its tablet has applied the replay past it.
 func (r *Run) addReplayed(at uint32, sequence int64, ops []batch.Op, row *batch.Batch) error {
 	s := &r.sources[at]
+	defer r.beginReplayed()()
 	hashes := r.hashParts(row)
 	r.hash.encode(row)
 	r.place(row)

@@ -118,6 +118,7 @@ type Run struct {
 	totals    *totals // nil without such a column, and with a window
 	overflows overflows
 	expiry    expiry
+	highest   batch.Version // of the records of the key that is being judged
 
 	versionColumn    int                // its position, or -1
 	byCell           bool               // the table has cell versions; Options.Kept are then its cells

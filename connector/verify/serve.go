@@ -277,7 +277,7 @@ func (s *Server) settle(ctx context.Context, table string, o *Options) error {
 	o.forgot = u.Expired != 0 || u.Purged != 0
 	o.ended = s.endedRuns(view, o.Connectors)
 	if t, ok := view.TableByID(o.Table.ID); ok {
-		o.Writers, o.expired = t.Writers, t.Expired
+		o.Writers, o.expired = t.Writers, view.ExpiredBy(t, catalog.Micros(o.Timestamp))
 	}
 	o.SettingsSince, o.Created = s.settingsSince(o.Connectors), map[string]time.Time{}
 	o.paused = map[string]bool{}

@@ -62,6 +62,35 @@ func (u rules) judge(records, rows []digest, kept bool) (v verdict, culprit *dig
 	return v, culprit
 }
 
+// tombstoneExplains reports whether a part matches its records, if a delete without a version has kept the
+// older ones out. Its marker has the version of the row that it met, which is at most that key's highest.
+func (u rules) tombstoneExplains(records, rows []digest, kept bool, highest batch.Version) bool {
+	if !u.versioned || !slices.ContainsFunc(records, func(d digest) bool { return resets(d, false) }) {
+		return false
+	}
+	v, _ := u.judge(openBelow(records, highest), rows, kept)
+	return v == fine
+}
+
+// openBelow returns a copy of some records, in which those below a version may have been ignored.
+func openBelow(records []digest, version batch.Version) []digest {
+	records = slices.Clone(records)
+	for i, d := range records {
+		records[i].open = d.open || loses(d, version)
+	}
+	return records
+}
+
+// highestVersion returns that of the records among a key's digests.
+func highestVersion(list []digest) (highest batch.Version) {
+	for _, d := range list {
+		if d.kind == recordKind {
+			highest = max(highest, d.version)
+		}
+	}
+	return highest
+}
+
 func (u rules) judgeContenders(records, rows []digest, kept, expired bool) (verdict, *digest) {
 	if u.versioned && len(records) > 1 {
 		records = contenders(records, kept, expired)

@@ -32,6 +32,10 @@ func outcomes(s keyState, sources [][]digest, expiry bool, visit func(keyState))
 		case d.version != 0 && d.version < max(s.version, s.marker):
 		case d.op == batch.Delete:
 			next = keyState{marker: max(s.marker, d.version)}
+			if d.version == 0 && s.alive { // since data format 9, unless it is a truncation
+				sources[i] = left[1:]
+				outcomes(keyState{marker: max(s.marker, s.version)}, sources, expiry, visit)
+			}
 		case d.op == batch.Insert && s.alive: // it keeps the column
 			next.version = d.version
 		default:
@@ -78,6 +82,9 @@ func TestVersionsAgainstAllOrders(t *testing.T) {
 				continue
 			}
 			v, _ := u.judge(records, rows, kept)
+			if u.tombstoneExplains(records, rows, kept, highestVersion(records)) {
+				v = fine
+			}
 			exact := !tombstones && !expiry && applied >= n && (!kept || len(sources) == 1)
 			if possible[d.row] && v != fine && (v != unchecked || !expiry) || !possible[d.row] && exact && v == fine {
 				t.Fatalf("row %d: got verdict %d, but the possible rows are %v (expiry %t) of %+v", d.row, v, possible, expiry, sources)

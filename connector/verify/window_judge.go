@@ -95,6 +95,7 @@ func (r *Run) decide(all []digest, first, earlier bool) error {
 	list, exists := r.scratch, hasKind(r.scratch, rowKind)
 	if earlier {
 		var decided bool
+		r.highest = highestVersion(list)
 		list, decided = r.decidedParts(list, recent)
 		if !decided && exists {
 			return r.postpone(all, &w.pending.present)

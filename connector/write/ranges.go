@@ -4,6 +4,7 @@ package write
 
 import (
 	"context"
+	"fmt"
 	"math"
 	"slices"
 
@@ -13,8 +14,6 @@ import (
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
-
-const microsPerDay = 24 * 60 * 60 * 1_000_000
 
 // checkRanges rejects rows that retention would drop, and rows further from now than the range's
 // past and future allow. A number in the wrong unit would otherwise create useless ranges.
@@ -32,24 +31,54 @@ func (s *Server) eachOutOfBounds(t *catalog.Table, b *body, visit func(row int, 
 	}
 	now, c, rows := s.Now().UnixMicro(), t.Schema.Columns[r.Column], b.rows.View()
 	values := rows.Find(r.Column, c.ID)
-	low, high := s.bounds(t.Name, now)
-	if c.Type.Kind == schema.Date {
-		low, high = low/microsPerDay, high/microsPerDay
-	}
+	past, future := s.rangeBounds(t.Name)
+	bounds := newTimeBounds(&c, now, past, future, "range")
 	kept := max(t.Floor, t.Retained(catalog.Micros(now)))
-	text := func(v int64) []byte { return schema.AppendText(nil, c.Type, schema.Value{Int: v}) }
-	const advice = "if it is a number in another unit, set timestamp_unit; if it is right, raise %s in the range of the table"
 	for row, more := 0, true; more && row < values.Rows; row++ {
-		switch v := values.Int(row); {
-		case v < low:
-			more = visit(row, "column %s: got %s, want %s or later: "+advice, c.Name, text(v), text(low), "past")
-		case v > high:
-			more = visit(row, "column %s: got %s, want %s or earlier: "+advice, c.Name, text(v), text(high), "future")
-		case v < kept && r.RangeOf(v)+r.Every <= kept:
+		v := values.Int(row)
+		if why := bounds.check(v); why != "" {
+			more = visit(row, "%s", why)
+		} else if v < kept && r.RangeOf(v)+r.Every <= kept {
 			more = visit(row, "column %s: got %s, want %s or later: the table keeps no older rows (retain)",
-				c.Name, text(v), text(r.RangeOf(kept)))
+				c.Name, bounds.text(v), bounds.text(r.RangeOf(kept)))
 		}
 	}
+}
+
+// timeBounds are the lowest and the highest plausible value of a column.
+type timeBounds struct {
+	column    *schema.Column
+	low, high int64
+	section   string // the table's key that has past and future
+}
+
+// newTimeBounds takes microseconds. A past or future of 0 is no bound.
+func newTimeBounds(c *schema.Column, now, past, future int64, section string) timeBounds {
+	b := timeBounds{c, math.MinInt64, math.MaxInt64, section}
+	if past > 0 {
+		b.low = schema.TimeAs(c.Type.Kind, now-past)
+	}
+	if future > 0 {
+		b.high = schema.TimeAs(c.Type.Kind, now+future)
+	}
+	return b
+}
+
+// check returns why a value is implausible, or "".
+func (b *timeBounds) check(v int64) string {
+	const why = "column %s: got %s, want %s or %s: if it is a number in another unit, set timestamp_unit; if it is right, raise %s " +
+		"in the %s of the table"
+	switch {
+	case v < b.low:
+		return fmt.Sprintf(why, b.column.Name, b.text(v), b.text(b.low), "later", "past", b.section)
+	case v > b.high:
+		return fmt.Sprintf(why, b.column.Name, b.text(v), b.text(b.high), "earlier", "future", b.section)
+	}
+	return ""
+}
+
+func (b *timeBounds) text(v int64) []byte {
+	return schema.AppendText(nil, b.column.Type, schema.Value{Int: v})
 }
 
 // withinBounds returns the rows that checkRanges accepts. columns are those of b.
@@ -84,23 +113,22 @@ func (b *body) rejectUnplaced(s *schema.Schema, rows *ingest.Direct) error {
 	return b.rejection()
 }
 
-// bounds returns the earliest and latest allowed time of a table's rows, in microseconds since
-// 1970.
-func (s *Server) bounds(table string, now int64) (low, high int64) {
-	low, high = math.MinInt64, math.MaxInt64
+// defined returns a table as the definition has it, or nil.
+func (s *Server) defined(table string) *configs.Table {
 	tables := s.Tables()
-	i := slices.IndexFunc(tables, func(t configs.Table) bool { return t.Name == table })
-	if i < 0 || tables[i].Range == nil {
-		return low, high
+	for i := range tables {
+		if tables[i].Name == table {
+			return &tables[i]
+		}
 	}
-	r := tables[i].Range
-	if r.Past > 0 {
-		low = now - r.Past
+	return nil
+}
+
+func (s *Server) rangeBounds(table string) (past, future int64) {
+	if t := s.defined(table); t != nil && t.Range != nil {
+		return t.Range.Past, t.Range.Future
 	}
-	if r.Future > 0 {
-		high = now + r.Future
-	}
-	return low, high
+	return 0, 0
 }
 
 // hasVersions reports whether any row has a value in the table's version column.

@@ -222,6 +222,9 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, on *basis, 
 	if err == nil && needsRanges {
 		err = s.checkRanges(t, b)
 	}
+	if err == nil && !begun && q.op != batch.Delete {
+		err = s.checkExpiry(t.Name, layout.Schema, b)
+	}
 	if err != nil {
 		return outcome{}, err
 	}

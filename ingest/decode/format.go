@@ -322,12 +322,4 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 }
 
 // EmptyValue returns the value of a non-key column in a deleted row. Such a delete has no version.
-func EmptyValue(c *schema.Column) schema.Value {
-	if c.Nullable || c.IsVersion {
-		return schema.Null
-	}
-	if c.Type.Kind == schema.UUID {
-		return schema.Value{Bytes: make([]byte, 16)}
-	}
-	return schema.Value{}
-}
+func EmptyValue(c *schema.Column) schema.Value { return c.Empty() }

@@ -24,7 +24,8 @@ const (
 	// FifthRules comes with data format 8. It rescues the values that a conversion would change, and
 	// checks change events against their source table.
 	FifthRules Rules = 5
-	// SixthRules comes with data format 9. It hides a hashed field in any letter case.
+	// SixthRules comes with data format 9. It hides a hashed field in any letter case, and bounds the times
+	// in the expiry column.
 	SixthRules  Rules = 6
 	NewestRules Rules = SixthRules
 )

@@ -127,6 +127,12 @@ func (c *ColumnBuilder) LastInt64() int64 {
 	return int64(binary.LittleEndian.Uint64(c.values[len(c.values)-8:]))
 }
 
+// LastIsNull reports whether the cell that was appended last is null.
+func (c *ColumnBuilder) LastIsNull() bool {
+	row := c.rows - 1
+	return c.valid != nil && (row>>3 >= len(c.valid) || c.valid[row>>3]&(1<<(row&7)) == 0)
+}
+
 // LastInt32 returns the last value of a 4-byte column.
 func (c *ColumnBuilder) LastInt32() int32 {
 	c.finish()

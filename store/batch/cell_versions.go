@@ -175,6 +175,14 @@ const NoVersion Version = 0
 // VersionOf returns the Version of an integer or timestamp.
 func VersionOf(v int64) Version { return Version(v) ^ 1<<63 }
 
+// Value is the inverse of Column.Version.
+func (v Version) Value() schema.Value {
+	if v == NoVersion {
+		return schema.Null
+	}
+	return schema.Value{Int: int64(v ^ 1<<63)}
+}
+
 // Version returns row i of a version column.
 func (c *Column) Version(i int) Version {
 	if c.IsNull(i) {

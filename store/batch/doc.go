@@ -16,7 +16,7 @@
 //	 4  1  kind: 1 Write, 2 Rows (between nodes, never in a log), 3 Freeze, 4 Commit,
 //	       5 Advance, 6 Fence, 7 Schema, 8 Compact, 9 Close, 10 Open
 //	 5  1  format version, 1
-//	 6  1  of a Write: its Semantics, 0 before data format 8
+//	 6  1  of a Write or an Erase: its Semantics, 0 before data format 8
 //	 7  1  zero
 //	 8  8  timestamp, microseconds since 1970
 //	16  4  schema version
@@ -33,13 +33,15 @@
 //	12  1  operation of all rows: 0 upsert, 1 insert, 2 delete, 3 update, 4 truncate, 5 merge, 6 remember;
 //	       or 255: one byte a row. A truncation has no rows, or one with the columns of its Scope
 //	13  1  1: rows have origins (segment and offset); 2: they have none, and segments carry their sources' progress; 0: neither
-//	14  1  1 if rows have clauses (data format 8), otherwise 0
+//	14  1  flags: 1 rows have clauses (data format 8); 2 an Expiry, 4 UnlessDeleted (data format 9)
 //	15  1  zero
 //	16     segments, each: 8 start, 8 first, 8 next, 16 topic id, 4 partition, 4 settings version, 4 zero,
 //	       4 name length, name, zeros to 8 bytes
 //	 .     if rows have origins: 2 bytes a row, the segment; then 4 bytes a row, offset minus the segment's first
 //	 .     if operations differ: 1 byte a row
 //	 .     if rows have clauses: 8 count; each: 4 row, 4 returning, 4 and 4 lengths, condition, table, zeros to 8 bytes
+//	 .     with an Expiry: 4 column id, 4 whether the rows are late; then 8 bytes a row, its bound
+//	 .     with UnlessDeleted: 8 bytes a row
 //	 .     column directory, 32 bytes a column:
 //	         4 column id, 1 kind, 1 precision, 1 scale, 1 form (0 dense, 1 sparse, 2 dictionary, 3 prefix),
 //	         4 null count, 4 validity bitmap's offset (0: no nulls), 4 values' offset, 4 values' length,

@@ -23,8 +23,12 @@ type Parsed struct {
 	Segment  []uint16 // per row, nil without origins
 	Delta    []uint32 // per row, nil without origins
 	Clauses  []Clause
-	op       byte
-	ops      []Op
+	Expiry   Expiry
+	// UnlessDeleted is that of the Write.
+	UnlessDeleted []int64
+
+	op  byte
+	ops []Op
 }
 
 // Op returns the operation of row i.
@@ -140,6 +144,9 @@ func (c *cursor) parse(p *Parsed) error {
 		if err := c.clauses(p, rows); err != nil {
 			return err
 		}
+	}
+	if err := c.times(p, head[14], rows); err != nil {
+		return err
 	}
 	if p.Truncates() && rows == 1 {
 		p.Segment, p.Delta = nil, nil

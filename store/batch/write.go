@@ -58,6 +58,10 @@ type Write struct {
 	Packs    bool              // text columns may be packed, which needs data format 7; Batches must not be
 	Key      []int             // positions of the key columns, which are never packed
 	Clauses  []Clause          // in the order of their rows
+	Expiry   Expiry
+	// UnlessDeleted is empty, or has a time for each row. Unless that is 0, the row is rejected if its key
+	// has no row, and may have been deleted at or after that time. It needs data format 9, and origins.
+	UnlessDeleted []int64
 
 	gathering gathering // scratch
 }
@@ -67,7 +71,7 @@ func (w *Write) Reset(h Header, noted bool) {
 	*w = Write{
 		Header: h, Noted: noted,
 		Batches: w.Batches[:0], Refs: w.Refs[:0], Places: w.Places[:0], Segments: w.Segments[:0], Segment: w.Segment[:0],
-		Delta: w.Delta[:0], gathering: w.gathering,
+		Delta: w.Delta[:0], Expiry: Expiry{Bounds: w.Expiry.Bounds[:0]}, gathering: w.gathering,
 	}
 }
 
@@ -91,9 +95,9 @@ func AppendWrite(dst []byte, w *Write) []byte {
 	} else if len(w.Segments) > 0 {
 		origins = rowOrigins
 	}
-	var flags byte
+	flags := w.timeFlags()
 	if len(w.Clauses) > 0 {
-		flags = hasClauses
+		flags |= hasClauses
 	}
 	dst = append(dst, op, origins, flags, 0)
 	dst = appendSegments(dst, w.Segments)
@@ -104,9 +108,10 @@ func AppendWrite(dst []byte, w *Write) []byte {
 	if w.Ops != nil {
 		dst = pad(append(dst, BytesOf(w.Ops)...))
 	}
-	if flags == hasClauses {
+	if flags&hasClauses != 0 {
 		dst = appendClauses(dst, w.Clauses)
 	}
+	dst = w.appendTimes(dst)
 	if len(dst) != w.prefix() {
 		panic("batch: the columns do not start at their computed offset")
 	}
@@ -140,7 +145,7 @@ func (w *Write) prefix() int {
 	if len(w.Segments) > 0 && !w.Noted {
 		n += (2*len(w.Segment)+7)&^7 + (4*len(w.Delta)+7)&^7
 	}
-	return n + (len(w.Ops)+7)&^7 + clausesBytes(w.Clauses)
+	return n + (len(w.Ops)+7)&^7 + clausesBytes(w.Clauses) + w.timesBytes()
 }
 
 func pad(b []byte) []byte {

@@ -64,6 +64,17 @@ type Column struct {
 	Source string `json:"source,omitempty"`
 }
 
+// Empty returns what a delete has in a column outside the key: null, or zero if the column needs a value.
+func (c *Column) Empty() Value {
+	if c.Nullable || c.IsVersion {
+		return Null
+	}
+	if c.Type.Kind == UUID {
+		return Value{Bytes: make([]byte, 16)}
+	}
+	return Value{}
+}
+
 // Range partitions a table by equal intervals of one key column.
 type Range struct {
 	Column int   `json:"column"` // position in Columns

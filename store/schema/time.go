@@ -79,3 +79,12 @@ func zoneOf(text string, zones Zones) (*time.Location, bool) {
 	zone, err := time.LoadLocation(text)
 	return zone, err == nil
 }
+
+// TimeAs converts microseconds since 1970 to the value of a timestamp, or of the date that contains them in UTC.
+func TimeAs(kind Kind, micros int64) int64 {
+	if kind != Date {
+		return micros
+	}
+	day := Range{Every: 24 * 60 * 60 * 1_000_000}
+	return day.RangeOf(micros) / day.Every
+}

@@ -10,7 +10,7 @@ func expiryGuards() []guard {
 	return []guard{
 		{rule{"expiry deletes a row that was refreshed after its read", []edit{{"connector/internal/job/erase/tablet.go",
 			`a, err := s.WriteRows(ctx, uint64(id), erase.Entry())`, `if $broken {
-				erase.AsOf = 1 << 62
+				erase.Expired = store.Cutoff{}
 			}
 			$code`}}}, "connector", "TestExpirySparesARowThatIsRefreshedDuringThePass", rows},
 		{rule{"expiry does not wait for the input", []edit{
@@ -25,7 +25,7 @@ func expiryGuards() []guard {
 			}
 			$code`}}}, "connector", "TestExpiryFollowsTheSlowestClock", rows},
 		{rule{"expiry skips a tablet that sleeps again", []edit{{pass,
-			`earliest, known := p.known[key]`, `if $broken {
+			`found, known := p.known[key]`, `if $broken {
 				key.closed = 0
 			}
 			$code`}}}, "connector", "TestExpiryWakesOnlyTabletsWithExpiredRows", rows},

@@ -88,7 +88,7 @@ func (n *Node) assembleWrites(engines *live.Server) {
 	o := n.options
 	n.Router = &router{
 		catalog: n.Catalog, system: n.System, raft: n.Raft, replicas: n.Replicas, clocks: n.Clocks, failures: n.failures,
-		metrics: n.Metrics,
+		metrics: n.Metrics, definition: n.Definition,
 	}
 	n.sender = ingest.NewSender(ingest.SenderOptions{
 		Write: n.Router.writeRowsTracked, EntryRows: o.EntryRows, Logger: n.log, Reached: failpoint.ByName[ingest.Point](o.Reached),
@@ -99,7 +99,7 @@ func (n *Node) assembleWrites(engines *live.Server) {
 	n.Replayer = replay.New(replay.Options{
 		Node: o.Node, Connectors: n.Definition.Connectors, OptionsOf: n.ConnectorOptions, System: n.System, Reader: n.Reader,
 		Router: n.Router.sameTables, WriteRows: n.Router.WriteRows, Acquire: n.acquire, Release: n.Tablets.Budget().Release,
-		Runner: n.Jobs, Now: o.Now, Entropy: o.Entropy, Logger: n.log, Breaks: o.Replays,
+		Runner: n.Jobs, Now: o.Now, Entropy: o.Entropy, Logger: n.log, Breaks: o.Replays, Replicas: n.Replicas,
 	})
 	n.Eraser, n.cleaner = n.newEraser(engines)
 }

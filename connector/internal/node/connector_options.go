@@ -47,6 +47,7 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 	}
 	notes := sourceNotes{n.Catalog, n.System, n.log, c.Name, view.RunOf(c.Name)}
 	connectors := max(1, len(n.Definition.Connectors()))
+	router := n.Router.bound(view, c.Table)
 	o := ingest.Options{
 		Cluster: ingest.Cluster{Name: cluster.Name, ID: cluster.ID, Created: int64(cluster.Created)},
 		Life:    incarnation, Name: c.Name, Kafka: kafka, Topics: c.Topics, TopicsRegex: c.TopicsRegex, Group: c.ConsumerGroup,
@@ -55,7 +56,7 @@ func (n *Node) ConnectorOptions(c configs.Connector) (ingest.Options, error) {
 		Unread:           n.unread(c),
 		DeadLetterTopic:  c.DeadLetterTopic,
 		SettingsVersions: (&settingsVersions{catalog: n.Catalog, connector: c.Name, incarnation: incarnation, rules: n.rules()}).get,
-		Router:           n.Router.bound(view, c.Table), Sender: n.sender,
+		Router:           router, Sender: n.sender, HoldExpiry: router.holdExpiry,
 		CreateCheckpoint: func(ctx context.Context, sources []offsets.Source, starts []int64) ([]int64, error) {
 			return n.System.CreateCheckpoints(ctx, incarnation, sources, starts)
 		},

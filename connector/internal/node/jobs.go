@@ -115,7 +115,7 @@ func (n *Node) newEraser(engines *live.Server) (*erase.Server, *erase.Cleaner) {
 		System: n.System, Reader: n.Reader, Scheduler: n.scheduler, Peers: n.Peers, Runner: n.Jobs, Nodes: n.Cluster.Nodes,
 		Config: func() *configs.Config { return n.Definition.Now().Config }, Times: n.Clocks.Times, WriteRows: n.Router.WriteRows,
 		Replicas: n.Replicas, Logger: n.log, Active: n.Definition.Active, OptionsOf: n.ConnectorOptions, Caches: caches,
-		Wanted: n.Definition.Wanted,
+		Wanted: n.Definition.Wanted, Replayer: n.Replayer,
 		Compact: func(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet) error {
 			_, err := n.Routes.RunOnLeader(ctx, view, t, routes.Compact)
 			return err
@@ -144,7 +144,7 @@ func (n *Node) newRebuilder() *rebuild.Rebuilder {
 	return &rebuild.Rebuilder{
 		System: n.System, Reader: n.Reader, Logger: n.log, Acquire: n.acquire, Release: n.Tablets.Budget().Release,
 		Writer:        ingest.TableWriter{Router: n.Router, Write: n.Router.WriteRows, EntryRows: n.options.EntryRows},
-		FinishReplays: n.Replayer.Finish, BatchRows: n.options.EntryRows, Reached: n.options.Reached,
+		FinishReplays: n.Replayer.Finish, BatchRows: n.options.EntryRows, Reached: n.options.Reached, Replicas: n.Replicas,
 	}
 }
 

@@ -59,6 +59,8 @@ func (n *Node) answerCall(ctx context.Context, from string, method uint8, body [
 		return n.Cluster.AnswerRelay(ctx, body)
 	case peer.MethodExempt:
 		return peer.Serve(ctx, body, n.Replicas.ServeExempt)
+	case peer.MethodDeletes:
+		return peer.Serve(ctx, body, n.Replicas.ServeDeletes)
 	case peer.MethodRemnants:
 		return peer.Serve(ctx, body, n.Replicas.ServeRemnants)
 	case peer.MethodRested:

@@ -8,10 +8,12 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"sync"
 	"sync/atomic"
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/clocks"
+	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/status"
@@ -33,14 +35,17 @@ type router struct {
 	failures *status.Failures
 	metrics  *status.Metrics
 
+	definition *definition.Keeper
+
 	cache    atomic.Pointer[layouts]
 	creating wait.Semaphores // by table: held while EnsureRanges runs
 	waking   wait.Semaphores // by table: held by each write that may wake a tablet
 }
 
 type layouts struct {
-	view   *catalog.Snapshot
-	tables map[string]tableLayout
+	view     *catalog.Snapshot
+	tables   map[string]tableLayout
+	expiries sync.Map // by table id: the result of expiryOf
 }
 
 type tableLayout struct {
@@ -57,7 +62,7 @@ func (r *router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout,
 	c := r.cache.Load()
 	if c == nil || c.view != view {
 		before := cmp.Or(c, &layouts{})
-		c = &layouts{view, map[string]tableLayout{}}
+		c = &layouts{view: view, tables: map[string]tableLayout{}}
 		for _, t := range view.Tables {
 			c.tables[t.Name] = before.tables[t.Name]
 			if before.tables[t.Name].table != t {
@@ -70,7 +75,7 @@ func (r *router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout,
 	if !ok {
 		return nil, fmt.Errorf("connector: table %s is not in the catalog yet", table)
 	}
-	return r.gated(view, l.table, l.layout), nil
+	return r.withExpiry(c, l.table, r.gated(view, l.table, l.layout)), nil
 }
 
 func layoutOf(t *catalog.Table) *ingest.Layout {

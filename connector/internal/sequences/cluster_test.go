@@ -69,6 +69,17 @@ func check(err error) {
 	}
 }
 
+// recoverFailure must be deferred. It turns the failure of a step into an error.
+func recoverFailure(err *error, step *int) {
+	switch cause := recover().(type) {
+	case nil:
+	case failure:
+		*err = fmt.Errorf("step %d: %w", *step, cause.error)
+	default:
+		panic(cause)
+	}
+}
+
 // play runs a sequence in a bubble, and returns its first failure.
 func play(t *testing.T, s *sequence, jobs *sync.Map) (err error) {
 	c := &cluster{ends: map[string]int64{}, jobs: jobs, Cluster: clustertest.NewOf(t, s.nodes+1, s.nodes, 1, nodeConfig,
@@ -89,15 +100,7 @@ func play(t *testing.T, s *sequence, jobs *sync.Map) (err error) {
 	defer c.StopAll()
 	defer c.producer.Close()
 	current := 0
-	defer func() {
-		switch cause := recover().(type) {
-		case nil:
-		case failure:
-			err = fmt.Errorf("step %d: %w", current, cause.error)
-		default:
-			panic(cause)
-		}
-	}()
+	defer recoverFailure(&err, &current)
 	for i, step := range s.steps {
 		current, c.want = i, step.after
 		step.run(c)

@@ -241,16 +241,16 @@ func (s *sequence) changeRule(t *rapid.T) {
 	s.step(fmt.Sprintf("rebuild with merge %q for %s", c.merge, c.name), (*cluster).rebuild, catalog.JobRebuild)
 }
 
-func (s *sequence) verify(*rapid.T) {
-	s.step("verify", func(c *cluster) {
-		for _, since := range []string{"", "1h", "3s"} { // a window compares the changes of the totals
-			v, err := c.VerifySince(c.T.Context(), "n1", c.want.table, since)
-			check(err)
-			if changes := v.Result.TotalChanges; !v.Result.Exact || changes != nil && changes.Error != "" {
-				check(fmt.Errorf("verify since %q finds %s in %s", since, jsonOf(v.Differences), jsonOf(v.Result)))
-			}
+func (s *sequence) verify(*rapid.T) { s.step("verify", (*cluster).verify) }
+
+func (c *cluster) verify() {
+	for _, since := range []string{"", "1h", "3s"} { // a window compares the changes of the totals
+		v, err := c.VerifySince(c.T.Context(), "n1", c.want.table, since)
+		check(err)
+		if changes := v.Result.TotalChanges; !v.Result.Exact || changes != nil && changes.Error != "" {
+			check(fmt.Errorf("verify since %q finds %s in %s", since, jsonOf(v.Differences), jsonOf(v.Result)))
 		}
-	})
+	}
 }
 
 // finishRemovedTopic applies the remedy for a removed topic in a table with a sum.

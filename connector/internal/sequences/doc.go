@@ -7,5 +7,8 @@
 // Steps do not overlap, which keeps the model free of alternatives. Package simulation and the pairs of
 // package job cover faults and concurrency.
 //
+// A second kind of sequence has a fixed table, and lets time pass. It draws implausible times, dead letters,
+// deletes and replays while rows expire (lifetimes_test.go).
+//
 // A new setting or kind of job fails TestEverySettingAndJobIsDrawn until it is drawn here.
 package sequences

@@ -1,7 +1,8 @@
 package sequences_test
 
 // The expiry of rows. Every table with the column at has one, so it takes part in all changes of that
-// column and table. It is too long to delete anything, except in a step of its own.
+// column and table. It is too long to delete anything, except in a step of its own. Its dead letters
+// hold nothing: lifetimes_test.go has those that do.
 
 import (
 	"cmp"
@@ -14,7 +15,8 @@ const lastMonth = "1999-12-02T00:00:00Z"
 
 func (d *definition) addExpiry(table object) {
 	if c := d.at("at"); c != nil {
-		table["expire"] = object{"column": c.name, "after": cmp.Or(d.expireAfter, "365d")}
+		table["expire"] = object{"column": c.name, "after": cmp.Or(d.expireAfter, "365d"), "past": "1000d", "future": "none",
+			"hold_row": "none", "hold_table": "none"}
 	}
 }
 

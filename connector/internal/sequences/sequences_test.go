@@ -66,20 +66,25 @@ func TestSequences(t *testing.T) {
 // The next two have overflows, their replays, conditional writes and verifications. The last has a sum,
 // two truncated logs, a move to a mirror and a failback.
 func TestFixedSequences(t *testing.T) {
-	for seeds := range strings.SplitSeq(*fixedSeeds, ",") {
+	eachSeed(t, *fixedSeeds, func(t *testing.T, seed int) {
+		s := example(seed)
+		synctest.Test(t, func(t *testing.T) {
+			if err := play(t, s, new(sync.Map)); err != nil {
+				t.Errorf("%s%v", s, err)
+			}
+		})
+	})
+}
+
+// eachSeed runs a subtest for each seed of a list such as 3,7-9.
+func eachSeed(t *testing.T, list string, test func(t *testing.T, seed int)) {
+	for seeds := range strings.SplitSeq(list, ",") {
 		var first, last int
 		if n, err := fmt.Sscanf(seeds, "%d-%d", &first, &last); n == 0 {
 			t.Fatal(err)
 		}
 		for seed := first; seed <= max(first, last); seed++ {
-			s := example(seed)
-			t.Run(fmt.Sprint(seed), func(t *testing.T) {
-				synctest.Test(t, func(t *testing.T) {
-					if err := play(t, s, new(sync.Map)); err != nil {
-						t.Errorf("%s%v", s, err)
-					}
-				})
-			})
+			t.Run(fmt.Sprint(seed), func(t *testing.T) { test(t, seed) })
 		}
 	}
 }

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"time"
 
+	"github.com/dustin/go-humanize/english"
+
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 )
@@ -24,6 +26,7 @@ func (s *clusterStatus) mergeExpiry() {
 		t, _ := s.view.Table(s.Tables[i].Name)
 		overdue := t.ExpiryOverdue(s.times).Truncate(time.Second)
 		s.Tables[i].ExpiryOverdueSeconds = int64(overdue.Seconds())
+		s.reportSpared(t)
 		if overdue < expiryHeldNoted {
 			continue
 		}
@@ -42,6 +45,52 @@ func (s *clusterStatus) mergeExpiry() {
 		}
 		s.report(f)
 	}
+}
+
+// reportSpared notes the rows that the last pass has kept on purpose. Each hold ends by itself, so the
+// cluster stays healthy.
+func (s *clusterStatus) reportSpared(t *catalog.Table) {
+	if !t.Expire.IsSet() {
+		return
+	}
+	note := func(kind, remedy, format string, args ...any) {
+		s.report(finding{cause: cause{kind, t.Name}, of: ofTable(t.Name), severity: api.SeverityOK,
+			text: "table " + t.Name + ": " + fmt.Sprintf(format, args...), remedy: remedy})
+	}
+	held := t.ExpiryPass.Spared.Letters
+	const replay = "repair their cause and run nyala dead-letters replay --connector %s before then, or delete them; " +
+		"to wait longer, raise %s in the table's expire"
+	if held.Keyless > 0 {
+		note(causeHeldRows, fmt.Sprintf(replay, held.Connector, "hold_table"),
+			"expiry is held until %s for all rows that were alive at %s, because %s with an unknown key may refresh them",
+			expiryTime(held.TableUntil), expiryTime(held.TableSince), english.Plural(int(held.Keyless), "dead letter", ""))
+	}
+	if held.Keys > 0 {
+		until := expiryTime(held.KeysFrom)
+		if last := expiryTime(held.KeysUntil); last != until && held.Keys > 1 {
+			until += " at the earliest and " + last + " at the latest"
+		} else {
+			until = last
+		}
+		note(causeHeldRows, fmt.Sprintf(replay, held.Connector, "hold_row"), "expiry is held until %s for %s that dead letters may refresh",
+			until, english.Plural(int(held.Keys), "key", ""))
+	}
+	if n := t.ExpiryPass.Spared.Timeless; n > 0 {
+		rows, column := english.Plural(int(n), "row", ""), t.ExpiryColumn().Name
+		if n == catalog.TimelessMax {
+			rows = "at least " + rows
+		}
+		note(causeTimelessRows, "unless that is intended, have every writer set "+column+", and delete or update those rows",
+			"%s will never expire, because %s is null", rows, column)
+	}
+}
+
+// expiryTime formats a time, or returns "" for 0.
+func expiryTime(at catalog.Micros) string {
+	if at == 0 {
+		return ""
+	}
+	return time.UnixMicro(int64(at)).UTC().Format(time.RFC3339)
 }
 
 // whyExpiryIsHeld returns what a table's expiry waits for, or "".
@@ -65,9 +114,10 @@ func describeExpiry(t *catalog.Table) *api.Expiry {
 	if !t.Expire.IsSet() {
 		return nil
 	}
-	out := &api.Expiry{Column: t.ExpiryColumn().Name, After: t.Expire.After.String(), Text: t.ExpiryText()}
-	if asOf := t.ExpiryPass.AsOf; asOf != 0 {
-		out.DeletedAsOf = time.UnixMicro(int64(asOf)).UTC().Format(time.RFC3339)
+	held := t.ExpiryPass.Spared.Letters
+	return &api.Expiry{
+		Column: t.ExpiryColumn().Name, After: t.Expire.After.String(), Text: t.ExpiryText(),
+		DeletedAsOf: expiryTime(held.Limit(t.ExpiryPass.AsOf)), RowsWithoutTime: t.ExpiryPass.Spared.Timeless,
+		HeldKeys: held.Keys, HeldUntil: expiryTime(held.KeysUntil), TableHeldUntil: expiryTime(held.TableUntil),
 	}
-	return out
 }

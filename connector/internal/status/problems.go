@@ -45,6 +45,8 @@ const (
 	causeDeadRows     = "dead_rows"
 	causeRetention    = "retention"
 	causeExpiry       = "expiry"
+	causeHeldRows     = "held_rows"
+	causeTimelessRows = "rows_without_time"
 	causeScrub        = "scrub"
 	causeUnfinished   = "unfinished_write"
 	causeOther        = "other"
@@ -58,15 +60,17 @@ var runbooks = map[string]string{
 	causeClock: "docs/operate/runbooks.md#a-wrong-clock", causeRetention: "docs/operate/troubleshooting.md#overdue-retention",
 	causeExpiry: "docs/operate/expiry.md#when-expiry-is-overdue",
 	causeBackup: overdueRunbook, causeExport: overdueRunbook, causeScrub: overdueRunbook,
-	causeUnfinished:  "docs/operate/troubleshooting.md#a-partly-written-batch",
-	causeDeadRows:    "docs/operate/delete.md#when-dead-rows-are-overdue",
-	causeLink:        "docs/operate/runbooks.md#a-broken-link",
-	causeSource:      "docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow",
-	causeOtherKafka:  "docs/operate/kafka-failover.md#move-to-a-mirror",
-	causeLogDiverged: "docs/operate/kafka-failover.md#when-kafka-loses-records",
-	causeQuota:       "docs/operate/troubleshooting.md#a-quota",
-	causeTransaction: "docs/operate/troubleshooting.md#an-open-transaction",
-	causeRacks:       "docs/operate/cluster.md#survive-a-lost-zone",
+	causeUnfinished:   "docs/operate/troubleshooting.md#a-partly-written-batch",
+	causeHeldRows:     "docs/operate/expiry.md#dead-letters-hold-their-rows",
+	causeTimelessRows: "docs/operate/expiry.md#rows-without-a-time",
+	causeDeadRows:     "docs/operate/delete.md#when-dead-rows-are-overdue",
+	causeLink:         "docs/operate/runbooks.md#a-broken-link",
+	causeSource:       "docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow",
+	causeOtherKafka:   "docs/operate/kafka-failover.md#move-to-a-mirror",
+	causeLogDiverged:  "docs/operate/kafka-failover.md#when-kafka-loses-records",
+	causeQuota:        "docs/operate/troubleshooting.md#a-quota",
+	causeTransaction:  "docs/operate/troubleshooting.md#an-open-transaction",
+	causeRacks:        "docs/operate/cluster.md#survive-a-lost-zone",
 }
 
 // effectsMax bounds the effects of a problem: a connector may have thousands of partitions.

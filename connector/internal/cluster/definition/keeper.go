@@ -129,9 +129,10 @@ func (k *Keeper) chooseLocked(view *catalog.Snapshot) *Running {
 	case newest.Number > 0 && d.Files != r.Digest, view.Rebuild != nil, view.Restore != nil:
 		r.Notes = []string{fmt.Sprintf("the edited definition is not applied, because it could undo an online change (the newest "+
 			"revision is %d): run nyala apply FILE, or update the file from nyala config pull", newest.Number)}
-	case namesKafka(file.Config) && !view.Supports(catalog.FeatureKafkaClusters): // a node that is down may not know the key
-		r.Errors = append([]string{fmt.Sprintf("the definition in its configuration file is not applied yet, because a connector's kafka "+
-			"needs data format %d: finish the upgrade of all nodes", catalog.FeatureKafkaClusters.Format())}, r.Errors...)
+	case len(formatRejections(file.Config, view)) > 0: // a node that is down may not know the key
+		no := formatRejections(file.Config, view)[0]
+		r.Errors = append([]string{fmt.Sprintf("the definition in its configuration file is not applied yet, because %s: %s",
+			no.Message, no.Hint)}, r.Errors...)
 	case newest.Number == 0: // there is nothing else to run, and the leader reports what the tables cannot follow
 		r.Proposes = true
 	default:

@@ -21,5 +21,11 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) (list []conf
 	for _, k := range slices.Concat(next.Connectors, next.Creators) {
 		check(k.Kafka != "", "a connector's kafka", catalog.FeatureKafkaClusters)
 	}
+	for _, t := range next.Tables {
+		check(t.Expire.Past != 0, "expire.past", catalog.FeatureExpiryInApply)
+		check(t.Expire.Future != 0, "expire.future", catalog.FeatureExpiryInApply)
+		check(t.Expire.HoldRow != 0, "expire.hold_row", catalog.FeatureExpiryInApply)
+		check(t.Expire.HoldTable != 0, "expire.hold_table", catalog.FeatureExpiryInApply)
+	}
 	return list
 }

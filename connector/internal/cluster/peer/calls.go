@@ -29,6 +29,7 @@ const (
 	MethodRelayStatus = 11 // returns the report of a node that the caller cannot reach
 	MethodExempt      = 14 // returns the files of a tablet that lack some keys
 	MethodRemnants    = 15 // returns the files of a tablet with rows that were dead at its horizon
+	MethodDeletes     = 16 // returns when some keys of a tablet may have been deleted
 )
 
 const (

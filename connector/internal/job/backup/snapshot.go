@@ -174,12 +174,16 @@ func sameWrites(a, b catalog.Writer) bool {
 func (c *snapshot) manifest() (*vault.Manifest, error) {
 	m := &vault.Manifest{ID: vault.NewID(c.view.Cluster, c.time), Format: c.view.Format, Cluster: c.view.Cluster, At: c.at}
 	m.Purged, m.Exports = map[string]catalog.Micros{}, map[string][]catalog.Export{}
+	written := c.at
+	for _, p := range c.tablets {
+		written = max(written, catalog.Micros(p.Image.Last))
+	}
 	for _, t := range c.view.Tables {
 		saved := *t
 		if !catalog.IsHidden(t.Name) {
 			saved.Dropped, saved.Archives = nil, nil
 			if later, ok := c.later.TableByID(t.ID); ok {
-				saved.Expired = later.Expired // expiry continues during a backup
+				saved.Expired = c.later.ExpiredBy(later, written) // expiry continues during a backup
 			}
 			if p, ok := c.view.LastPurge(t.Name); ok {
 				m.Purged[t.Name] = p.At

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"time"
 
@@ -15,13 +16,15 @@ import (
 	"nyala/connector/internal/status"
 	"nyala/connector/read/query"
 	"nyala/ingest"
+	"nyala/store"
 	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/where"
 )
 
-// lookAhead is for how many passes one search of a sleeping tablet lasts, unless a row expires sooner.
+// lookAhead is the number of future passes that one search of a sleeping tablet covers, so that its files
+// are not opened for each pass.
 const lookAhead = 300
 
 var errExpiryChanged = errors.New("the definition has another expiry")
@@ -43,23 +46,31 @@ func (s *Server) expiryJobs(view *catalog.Snapshot) (jobs []job.Spec) {
 }
 
 // expiryPass deletes the rows of a table that had expired at one time. That time is chosen before any
-// tablet is read, so each read has all the refreshes that reached Kafka until then. A store.Erase
-// spares the rows that were written after the read.
+// tablet is read, so each read has all the refreshes that reached Kafka until then. The read only finds
+// candidates: the tablet tests each row's time again when it applies the store.Erase. Before
+// catalog.FeatureExpiryInApply, it spares all rows that were written after the read instead.
 //
-// A filter in reads would hide rows sooner. But Apply has no clock, so merges and conditions would still
-// see them, as would the engines that read the files.
+// A filter in reads would hide rows sooner. But the engines that read the files would still see them.
 type expiryPass struct {
 	*Server
-	table   *catalog.Table
-	note    catalog.NoteExpiry
-	known   idleTablets // from the previous pass
-	found   idleTablets // for the next one
-	deleted int
+	table    *catalog.Table
+	note     catalog.NoteExpiry
+	known    idleTablets // from the previous pass
+	found    idleTablets // for the next one
+	held     heldRows
+	inApply  bool // the cluster has catalog.FeatureExpiryInApply
+	deleted  int
+	timeless int64 // rows without a time, so far
 }
 
-// idleTablets has, for sleeping tablets, a value of a column below which they have no row. It spares
-// a pass from opening their files.
-type idleTablets map[sleepingColumn]int64
+// idleTablets has the last search of each sleeping tablet. It spares a pass from opening their files.
+type idleTablets map[sleepingColumn]searched
+
+// searched is what a search has learned of a tablet.
+type searched struct {
+	earliest int64 // it has no row with a lower value
+	timeless int64 // its rows without a value, up to catalog.TimelessMax
+}
 
 type sleepingColumn struct {
 	tablet catalog.TabletID
@@ -74,13 +85,16 @@ func (s *Server) expireRows(ctx context.Context, a *job.Attempt, t *catalog.Tabl
 	if !agreed {
 		return errors.New("the clocks of a quorum of the nodes cannot be read")
 	}
-	p := &expiryPass{Server: s, table: t, found: idleTablets{}}
+	p := &expiryPass{Server: s, table: t, found: idleTablets{}, inApply: a.View.Supports(catalog.FeatureExpiryInApply)}
 	p.note = catalog.NoteExpiry{Table: t.ID, Expire: t.Expire, AsOf: a.View.ExpiryTime(t, at)}
 	if p.note.AsOf == 0 {
 		return nil
 	}
 	if known, ok := s.idle.Load(t.ID); ok {
 		p.known = known.(idleTablets)
+	}
+	if err := p.readHolds(ctx, a); err != nil {
+		return err
 	}
 	err := p.run(ctx, a, p.candidates(a.View, at))
 	p.cacheIdle(a.View)
@@ -121,13 +135,16 @@ func (p *expiryPass) run(ctx context.Context, a *job.Attempt, tablets []catalog.
 		return failed
 	}
 	p.note.Done = true
+	if p.inApply {
+		p.note.Spared = catalog.Spared{Letters: p.held.AwaitedLetters, Timeless: min(p.timeless, catalog.TimelessMax)}
+	}
 	return p.retry(ctx, p.announce)
 }
 
 // bound returns the lowest value that will not have expired some passes from now.
 func (p *expiryPass) bound(passes int64) int64 {
-	e := p.table.Expire
-	return e.CutoffAt(p.note.AsOf + catalog.Micros(passes*e.Interval().Microseconds())).Bound(p.table.ExpiryColumn().Type.Kind)
+	e, asOf := p.table.Expire, p.held.Limit(p.note.AsOf)
+	return e.CutoffAt(asOf + catalog.Micros(passes*e.Interval().Microseconds())).Bound(p.table.ExpiryColumn().Type.Kind)
 }
 
 // candidates lists the tablets that may have expired rows. It omits the ranges that retention is about
@@ -147,41 +164,73 @@ func (p *expiryPass) candidates(view *catalog.Snapshot, at catalog.Times) (table
 func (p *expiryPass) expireTablet(ctx context.Context, view *catalog.Snapshot, id catalog.TabletID) error {
 	tablet, _ := view.Tablet(id)
 	if tablet.Asleep == nil {
-		_, err := p.search(ctx, id, p.bound(0))
+		found, err := p.search(ctx, id, p.bound(0))
+		p.timeless += found.timeless
 		return err
 	}
 	key := sleepingColumn{id, tablet.Asleep.Closed, p.table.Expire.Column}
-	earliest, known := p.known[key]
-	if !known || earliest < p.bound(0) {
+	found, known := p.known[key]
+	if !known || found.earliest < p.bound(0) {
 		var err error
-		if earliest, err = p.search(ctx, id, p.bound(lookAhead)); err != nil {
+		if found, err = p.search(ctx, id, p.bound(lookAhead)); err != nil {
 			return err
 		}
 	}
-	p.found[key] = earliest
+	p.found[key] = found
+	p.timeless += found.timeless
 	return nil
 }
 
 // search reads the rows of a tablet whose values are below limit, and deletes those that have expired.
-// It returns the lowest value, or limit.
-func (p *expiryPass) search(ctx context.Context, id catalog.TabletID, limit int64) (earliest int64, _ error) {
+func (p *expiryPass) search(ctx context.Context, id catalog.TabletID, limit int64) (found searched, _ error) {
 	plan, err := p.planBelow(limit)
 	if err != nil {
-		return 0, err
+		return found, err
 	}
 	settled, err := p.settle(ctx, p.table, func(*catalog.Table) []catalog.TabletID { return []catalog.TabletID{id} })
 	if err != nil {
-		return 0, err
+		return found, err
 	}
-	earliest, bound := limit, p.bound(0)
+	if found.timeless, err = p.countTimeless(ctx, id, settled.Timestamp); err != nil {
+		return found, err
+	}
+	found.earliest = limit
+	cutoff := store.Cutoff{Column: p.table.Expire.Column, Bound: p.bound(0)}
 	of := &selection{table: p.table, plan: plan, test: func(b *batch.Batch, row int) bool {
-		value := b.Column(p.table.Expire.Column).Int(row)
-		earliest = min(earliest, value)
-		return value < bound
+		value := b.Column(cutoff.Column).Int(row)
+		found.earliest = min(found.earliest, value)
+		return value < cutoff.Bound && (p.held.Keys == 0 || !p.held.has(keyOf(plan.Schema, b, row)))
 	}}
+	if p.inApply {
+		of.expired = cutoff
+	}
 	deleted, err := p.eraseAsOf(ctx, of, id, settled.Timestamp, p.announce)
 	p.deleted += deleted
-	return earliest, err
+	return found, err
+}
+
+// countTimeless counts a tablet's rows without a time, up to catalog.TimelessMax.
+func (p *expiryPass) countTimeless(ctx context.Context, id catalog.TabletID, at int64) (n int64, _ error) {
+	s, column := p.table.Schema, p.table.ExpiryColumn()
+	if !column.Nullable {
+		return 0, nil
+	}
+	isNull := rowset.Predicate{Column: column.ID, Op: rowset.IsNull}
+	plan, err := query.Bind(p.table.Name, s, query.Request{Where: []string{where.Text(&isNull, s)}, Columns: []string{column.Name}})
+	if err != nil {
+		return 0, err
+	}
+	err = p.each(ctx, &selection{plan: plan}, id, at, false, func(*batch.Batch, int) error {
+		n++
+		if n == catalog.TimelessMax {
+			return io.EOF
+		}
+		return nil
+	})
+	if n == catalog.TimelessMax {
+		return n, nil
+	}
+	return n, err
 }
 
 // planBelow reads the key and the column. The scan skips files and pages by their statistics.

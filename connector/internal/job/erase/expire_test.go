@@ -102,9 +102,10 @@ func TestExpiryDeletesOnlyOldRows(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		c.WantColumn("events", "id", "2", "3")
 		wantText(c.T, c.Request("n1", http.MethodGet, "/api/v1/tables/events").Body, "5 seconds after seen")
-		if s := c.AwaitHealthy("n1"); strings.Contains(fmt.Sprint(s.Warnings), "expiry") {
+		if s := c.AwaitHealthy("n1"); strings.Contains(fmt.Sprint(s.Warnings), "expiry is") {
 			c.T.Errorf("got the warnings %q", s.Warnings)
 		}
+		c.WantWarning("n1", "1 row will never expire, because seen is null")
 	})
 }
 

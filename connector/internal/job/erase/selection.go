@@ -12,6 +12,7 @@ import (
 	"nyala/connector/read/query"
 	"nyala/connector/web"
 	"nyala/offsets"
+	"nyala/store"
 	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -35,7 +36,8 @@ type selection struct {
 	// read more rows to find rescued values.
 	requested *query.Plan
 	fits      func([]schema.Value) bool
-	before    int64 // unless 0, rows that were written after this time stay
+	before    int64        // unless 0, rows that were written after this time stay
+	expired   store.Cutoff // what the tablet tests again when it deletes a row; zero except for an expiry
 }
 
 // selections are those of a request. Any of them may be nil.

@@ -23,6 +23,7 @@ import (
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/job"
+	"nyala/connector/internal/job/replay"
 	"nyala/connector/internal/status"
 	"nyala/connector/read"
 	"nyala/connector/web"
@@ -46,6 +47,7 @@ type Server struct {
 	Peers     *peer.Client
 	Runner    *job.Runner
 	Replicas  *replicas.Set
+	Replayer  *replay.Replayer
 	Config    func() *configs.Config // with the current definition
 	Wanted    func(*catalog.Snapshot) catalog.Wanted
 	Nodes     func(context.Context) control.Nodes

@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"io"
+	"math"
 	"slices"
 	"time"
 
@@ -175,11 +176,15 @@ func (d *tabletDelete) send(ctx context.Context, entry []byte) (a ingest.Answer,
 }
 
 // eraseAsOf deletes the rows of a tablet that are selected at a settled time, except those that were
-// written since. It holds the keys of one entry, and sends that only right after check has succeeded.
+// written since. If the selection has a cutoff, the tablet tests that instead. It holds the keys of one entry,
+// and sends that only right after check has succeeded.
 func (s *Server) eraseAsOf(ctx context.Context, of *selection, id catalog.TabletID, at int64,
 	check func(context.Context) error) (deleted int, _ error) {
 	defer s.Reader.Reading(at)() // the tablet must keep the insert times after it
 	erase, bytes := store.Erase{AsOf: at}, 0
+	if of.expired != (store.Cutoff{}) {
+		erase = store.Erase{AsOf: math.MaxInt64, Expired: of.expired}
+	}
 	send := func(ctx context.Context) error {
 		if err := check(ctx); err != nil {
 			return err

@@ -57,6 +57,7 @@ func (p Planner) sampler(k configs.Connector) Sampler {
 // compare rejects each doubt that a record confirms, or that needs a record and has none.
 func (f *feed) compare(ctx context.Context) {
 	f.after.Past, f.after.Future, f.after.RefuseUnknownFields = 0, 0, false // they change no value
+	f.after.Expiry = ingest.ColumnBounds{}
 	topics, equal := f.Topics[f.name], make([]int, len(f.doubts))
 	for _, topic := range topics[:min(len(topics), sampleTopics)] {
 		if err := f.compareTopic(ctx, topic, equal); err != nil {

@@ -1,6 +1,6 @@
 package rebuild
 
-// Copying the versioned deletes that still keep older writes out.
+// Copying the deletes that still keep older writes out.
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/read"
 	"nyala/ingest/decode"
+	"nyala/store"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -30,6 +31,24 @@ func (s *step) copyMarkers(ctx context.Context, old *read.Settled) error {
 		}
 	}
 	return s.sendMarkers(ctx, old, batch.Remember)
+}
+
+// copyLastDelete tells the new tablets when the old table last deleted a row. Dead rows are not copied, so
+// they cannot know the keys.
+func (s *step) copyLastDelete(ctx context.Context, old, hidden *read.Settled) error {
+	var last store.Timestamp
+	for _, id := range old.Tablets {
+		deletes, err := s.Replicas.Deletes(ctx, id, old.Timestamp, nil)
+		if err != nil {
+			return err
+		}
+		last = max(last, deletes.Last)
+		s.progress()
+	}
+	if last == 0 {
+		return nil
+	}
+	return s.writeAll(ctx, hidden.Tablets, store.Erase{Forgotten: last}.Entry)
 }
 
 func (s *step) sendMarkers(ctx context.Context, old *read.Settled, op batch.Op) error {

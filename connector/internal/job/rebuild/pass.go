@@ -81,6 +81,9 @@ func (s *step) finishPass(ctx context.Context) error {
 		if err := s.copyMarkers(ctx, old); err != nil {
 			return err
 		}
+		if err := s.copyLastDelete(ctx, old, hidden); err != nil {
+			return err
+		}
 		if err := s.noteCut(ctx); err != nil {
 			return err
 		}

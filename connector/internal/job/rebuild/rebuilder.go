@@ -13,6 +13,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/internal/cluster/definition"
+	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/progress"
@@ -44,6 +45,7 @@ const (
 type Rebuilder struct {
 	System        *system.Group
 	Reader        *read.Reader
+	Replicas      *replicas.Set
 	Writer        ingest.TableWriter
 	Logger        *slog.Logger
 	Acquire       func(ctx context.Context, bytes int64) error

@@ -83,12 +83,21 @@ func (r *Replay) letters(ctx context.Context) (*unclaimedLetters, error) {
 		total = r.request.Limit
 	}
 	r.shown.Begin("replaying", total, "dead letters")
-	letters, err := r.Reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: letterColumns, Where: r.request.Where,
-		Order: query.OrderKey})
+	letters, err := r.openLetters(ctx, r.request.Where, nil)
 	if err != nil {
 		return nil, err
 	}
-	claims, err := r.Reader.Rows(ctx, schema.ReplaysTable, query.Request{Columns: letterColumns[:4], Order: query.OrderKey})
+	letters.meter, letters.limited = &r.shown.Meter, limited
+	return letters, nil
+}
+
+// openLetters starts to read the dead letters that match where, and have no claim that matches claimed.
+func (s *Replayer) openLetters(ctx context.Context, where, claimed []string) (*unclaimedLetters, error) {
+	letters, err := s.Reader.Rows(ctx, schema.DeadLettersTable, query.Request{Columns: letterColumns, Where: where, Order: query.OrderKey})
+	if err != nil {
+		return nil, err
+	}
+	claims, err := s.Reader.Rows(ctx, schema.ReplaysTable, query.Request{Columns: letterColumns[:4], Where: claimed, Order: query.OrderKey})
 	if err != nil {
 		return nil, errors.Join(err, letters.Stream.Close())
 	}
@@ -96,14 +105,13 @@ func (r *Replay) letters(ctx context.Context) (*unclaimedLetters, error) {
 		letters: query.NewCursor(schema.DeadLetters(), letters.Columns, letters.Stream),
 		claims:  query.NewCursor(schema.Replays(), claims.Columns, claims.Stream),
 		streams: []query.Stream{letters.Stream, claims.Stream},
-		meter:   &r.shown.Meter,
-		limited: limited,
+		meter:   &progress.Meter{},
 	}, nil
 }
 
 // count counts the matching rows of a table.
-func (r *Replay) count(ctx context.Context, table string, where ...string) (n int64, _ error) {
-	rows, err := r.Reader.Rows(ctx, table, query.Request{Count: true, Where: where})
+func (s *Replayer) count(ctx context.Context, table string, where ...string) (n int64, _ error) {
+	rows, err := s.Reader.Rows(ctx, table, query.Request{Count: true, Where: where})
 	if err != nil {
 		return 0, err
 	}
@@ -181,28 +189,37 @@ func bytesOrNil(v schema.Value) []byte {
 	return append([]byte{}, v.Bytes...)
 }
 
-func sampleOf(f *unclaimedLetters, table string, v *ingest.Verdict) api.ReplayLetter {
-	l := f.letter()
-	s := api.ReplayLetter{Connector: f.connector(), Topic: l.Topic, Partition: l.Partition, Offset: l.Offset, Stage: v.Stage,
-		Reason: v.Reason}
-	if v.Row != nil {
-		s.Table, s.Operation = table, operations[v.Op]
+// judgedLetter is a dead letter with its verdict, without its record.
+type judgedLetter struct {
+	ingest.Verdict
+	source       offsets.Source
+	offset       int64
+	topic, table string
+	produced     catalog.Micros
+}
+
+func (l *judgedLetter) sample() api.ReplayLetter {
+	s := api.ReplayLetter{Connector: l.source.Connector, Topic: l.topic, Partition: l.source.Partition, Offset: l.offset, Stage: l.Stage,
+		Reason: l.Reason}
+	if l.Row != nil {
+		s.Table, s.Operation = l.table, operations[l.Op]
 	}
 	return s
 }
 
-// appendClaim appends the row of nyala.replays with which run r claims a dead letter.
-func appendClaim(rows *batch.Builder, f *unclaimedLetters, r *Replay, table string, v *ingest.Verdict) {
+// appendClaim appends the row of nyala.replays with which run r claims the dead letter.
+func (l *judgedLetter) appendClaim(rows *batch.Builder, r *Replay) {
 	k := rows.Columns
-	for i := range replayTopic {
-		k[i].AppendValue(f.letters.Value(i))
-	}
-	k[replayTopic].AppendValue(f.letters.Value(letterTopic))
-	k[replayTable].AppendBytes([]byte(table))
+	k[replayTopicID].AppendFixed16(l.source.Topic)
+	k[replayPartition].AppendInt(int64(l.source.Partition))
+	k[replayOffset].AppendInt(l.offset)
+	k[replayConnector].AppendBytes([]byte(l.source.Connector))
+	k[replayTopic].AppendBytes([]byte(l.topic))
+	k[replayTable].AppendBytes([]byte(l.table))
 	k[replayRun].AppendFixed16(r.run)
 	k[replaySequence].AppendInt(r.sequence)
-	k[replayOperation].AppendBytes([]byte(operations[v.Op]))
-	k[replayRow].AppendBytes(v.Row)
+	k[replayOperation].AppendBytes([]byte(operations[l.Op]))
+	k[replayRow].AppendBytes(l.Row)
 	k[replayClaimed].AppendInt(r.Now().UnixMicro())
 	k[replayReplayed].AppendNull()
 	k[replayNote].AppendNull()
@@ -241,10 +258,15 @@ func (o *openClaims) claim(row int) (ingest.Claim, error) {
 		return ingest.Claim{}, web.Errorf(http.StatusInternalServerError, "claim_unknown",
 			"table %s: unknown operation %q: it may have been written by a newer nyala", schema.ReplaysTable, name)
 	}
-	return ingest.Claim{
+	claim := ingest.Claim{
 		Source:   offsets.Source{Connector: read.ReplayPrefix + string(o.Columns[replayConnector].Bytes(row)), Topic: o.run(row)},
 		Sequence: o.Columns[replaySequence].Int(row), Op: op, Row: o.Columns[replayRow].Bytes(row),
-	}, nil
+	}
+	// A marked claim has passed that check. It is sent again only to a tablet that has lost its row.
+	if header, _, err := batch.Open(claim.Row); err == nil && !o.marked(row) {
+		claim.UnlessDeleted = header.Timestamp
+	}
+	return claim, nil
 }
 
 // appendMark appends a claim's row, marked as applied.

@@ -18,6 +18,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/internal/job"
 	"nyala/connector/read"
@@ -70,7 +71,7 @@ type Replay struct {
 	shown    job.Progress
 
 	forgotten   map[string]forgottenDeletes // by connector
-	overflowed  int64                       // own claims that were released
+	released    int64                       // own claims that were released
 	lacksClaims map[string]bool             // by connector: the result of findLostClaims
 	lastReader  deadLetterReader
 }
@@ -82,6 +83,7 @@ type Options struct {
 	OptionsOf  func(configs.Connector) (ingest.Options, error)
 	System     *system.Group
 	Reader     *read.Reader
+	Replicas   *replicas.Set
 	Router     func() ingest.Router // for the tables that exist at the time of the call
 	WriteRows  func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error)
 	Acquire    func(ctx context.Context, bytes int64) error // reserves memory for the data read
@@ -116,7 +118,7 @@ type Request struct {
 	Limit int64    // maximum number of dead letters to examine; 0 means all
 	Dry   bool
 
-	KeepDeleted bool // reject the dead letters that could undo a forgotten delete
+	KeepDeleted bool // reject the dead letters that could undo a delete
 }
 
 const (
@@ -149,6 +151,7 @@ func (r *Replay) all(ctx context.Context) error {
 	if _, err := r.System.Latest(ctx); err != nil { // a lagging catalog would judge by outdated settings
 		return err
 	}
+	r.writer.Router = r.Router()
 	if !r.request.Dry {
 		if err := r.apply(ctx, r.request.ours...); err != nil {
 			return err
@@ -176,13 +179,13 @@ func (r *Replay) all(ctx context.Context) error {
 		}
 		r.Release(held)
 		if !r.request.Dry {
-			r.progress.Elsewhere = r.sequence - r.progress.Replayed - r.overflowed
+			r.progress.Elsewhere = r.sequence - r.progress.Replayed - r.released
 		}
 		if err != nil || !more {
 			return err
 		}
-		if r.overflowed >= overflowsMax {
-			return errOverflows
+		if r.released >= releasedMax {
+			return errReleased
 		}
 		if err := r.report(r.progress); err != nil {
 			return err
@@ -194,45 +197,60 @@ func (r *Replay) all(ctx context.Context) error {
 // memory reserved for them. The error is io.EOF after the last dead letter.
 func (r *Replay) step(ctx context.Context, letters *unclaimedLetters) (claims *batch.Builder, held int64, err error) {
 	claims = ingest.SystemRows(schema.Replays())
-	size := int64(0)
-	for seen := 0; seen < cmp.Or(r.Breaks.Letters, replayLetters) && max(size, int64(claims.Bytes())) < replayBytes; seen++ {
+	judged, held, err := r.judgeNext(ctx, letters)
+	if err != nil && err != io.EOF {
+		return claims, held, err
+	}
+	if err := r.checkDeletes(ctx, judged); err != nil {
+		return claims, held, err
+	}
+	for _, l := range judged {
+		switch {
+		case l.Row == nil:
+			r.reject(l.source.Connector, &l.Verdict)
+		case r.request.Dry:
+			r.progress.Replayed++
+		default:
+			l.appendClaim(claims, r)
+			r.sequence++
+		}
+		if r.request.Dry && len(r.sample) < replaySample {
+			r.sample = append(r.sample, l.sample())
+		}
+	}
+	return claims, held, err
+}
+
+// judgeNext decodes the dead letters of one step.
+func (r *Replay) judgeNext(ctx context.Context, letters *unclaimedLetters) (judged []*judgedLetter, held int64, err error) {
+	var size, rowBytes int64
+	for len(judged) < cmp.Or(r.Breaks.Letters, replayLetters) && max(size, rowBytes) < replayBytes {
 		if r.request.Limit > 0 && r.progress.Letters >= r.request.Limit {
-			return claims, held, io.EOF
+			return judged, held, io.EOF
 		}
 		if err := letters.next(); err != nil {
-			return claims, held, err
+			return judged, held, err
 		}
 		size += letters.bytes()
 		if held == 0 { // for the entire step, because waiting for more could deadlock
 			if err := r.Acquire(ctx, max(size, replayBytes)); err != nil {
-				return claims, held, err
+				return judged, held, err
 			}
 			held = max(size, replayBytes)
 		}
 		r.progress.Letters++
-		l := letters.letter()
-		verdict, table, err := r.judge(ctx, letters.connector(), l)
-		if err != nil {
-			return claims, held, err
+		letter := letters.letter()
+		l := &judgedLetter{topic: letter.Topic, produced: letters.producedAt()}
+		l.source, l.offset = letters.position()
+		if l.Verdict, l.table, err = r.judge(ctx, l.source.Connector, letter); err != nil {
+			return judged, held, err
 		}
-		if err := r.checkSums(ctx, letters, table, &verdict); err != nil {
-			return claims, held, err
+		if err := r.checkSums(ctx, letters, l.table, &l.Verdict); err != nil {
+			return judged, held, err
 		}
-		r.checkForgotten(letters, table, &verdict)
-		switch {
-		case verdict.Row == nil:
-			r.reject(letters.connector(), &verdict)
-		case r.request.Dry:
-			r.progress.Replayed++
-		default:
-			appendClaim(claims, letters, r, table, &verdict)
-			r.sequence++
-		}
-		if r.request.Dry && len(r.sample) < replaySample {
-			r.sample = append(r.sample, sampleOf(letters, table, &verdict))
-		}
+		judged, rowBytes = append(judged, l), rowBytes+int64(len(l.Row))
 	}
-	return claims, held, nil
+	return judged, held, nil
 }
 
 // judge decodes a dead letter, if this node has its connector.
@@ -325,7 +343,7 @@ func (r *Replay) put(ctx context.Context, open *openClaims) error {
 			return err
 		}
 		for i, row := range rows {
-			if outcomes[i] == ingest.ClaimOverflowed {
+			if isRejected(outcomes[i]) {
 				continue
 			}
 			if open.run(row) == r.run {
@@ -362,7 +380,7 @@ func (r *Replay) mark(ctx context.Context, open *openClaims, rows []int, outcome
 	marks := ingest.SystemRows(schema.Replays())
 	for i, row := range rows {
 		switch {
-		case open.marked(row), outcomes[i] == ingest.ClaimOverflowed:
+		case open.marked(row), isRejected(outcomes[i]):
 		case outcomes[i] == ingest.ClaimUnplaced:
 			open.appendMark(marks, row, r.Now().UnixMicro(), "its range is no longer kept: no row was written")
 		default:

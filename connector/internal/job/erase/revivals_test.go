@@ -1,0 +1,128 @@
+package erase_test
+
+// Replays and late versions after each kind of delete.
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/job/replay"
+)
+
+var smallNumbers = []string{"text, type: string", "n, type: int8"}
+
+// sendRepairable stores row 1, and dead letters of the keys 1 and 2 that a replay accepts.
+func sendRepairable(c *clustertest.Cluster) {
+	c.Send(0, `{"id":1,"n":1}`, `{"id":1,"n":1000}`, `{"id":2,"n":1000}`)
+	c.AwaitDeadLetters("n1", 2)
+	c.Apply(clustertest.Adding(c.EditedTable("int8", "int64")))
+}
+
+func deleteRow(c *clustertest.Cluster, id int) {
+	c.PostUntilAnswered("n1", "op=delete", fmt.Sprintf(`{"id":%d}`, id))
+}
+
+func flushAndRestart(c *clustertest.Cluster) {
+	for _, tablet := range c.Nodes["n1"].Tablets.Tablets() {
+		c.Must(tablet.FlushCommitted(c.T.Context()))
+	}
+	c.Kill("n1", 0)
+	c.Start("n1")
+}
+
+func TestKeepDeletedKnowsEveryDelete(t *testing.T) {
+	for name, test := range map[string]struct {
+		delete func(*clustertest.Cluster)
+		want   []string
+	}{
+		"direct": {func(c *clustertest.Cluster) { deleteRow(c, 1) }, []string{"2"}},
+		"expiry": {func(c *clustertest.Cluster) {
+			putSessions(c, session(1, -time.Hour))
+			wantAfterPass(c)
+		}, []string{"2"}},
+		"a key without a row": {func(c *clustertest.Cluster) { deleteRow(c, 2) }, []string{"1"}},
+		"beyond the history": {func(c *clustertest.Cluster) {
+			deleteRow(c, 1)
+			c.Apply(clustertest.Adding(c.EditedTable("int8", "int64", expireLine, "", "history: 1h", "history: 1m")))
+			time.Sleep(70 * time.Second)
+		}, nil},
+		"before a rebuild": {func(c *clustertest.Cluster) {
+			deleteRow(c, 1)
+			c.BeginRebuild("int8", "int64", "buckets: 1", "buckets: 2")
+			c.AwaitRebuild("n1")
+		}, nil},
+	} {
+		t.Run(name, func(t *testing.T) {
+			withSessions(t, 1, func(c *clustertest.Cluster) {
+				sendRepairable(c)
+				test.delete(c)
+				flushAndRestart(c)
+				dry, err := c.ReplayOn("n1", replay.Request{Dry: true})
+				c.Must(err)
+				wantText(c.T, dry.Warnings, "can come back")
+				_, err = c.ReplayOn("n1", replay.Request{KeepDeleted: true})
+				c.Must(err)
+				c.WantColumn("events", "id", test.want...)
+			}, smallNumbers...)
+		})
+	}
+}
+
+// The first replay is interrupted after its claims, and the second before it sees the tablet's response.
+func TestKeepDeletedCoversADeleteAfterTheClaim(t *testing.T) {
+	withSessions(t, 1, func(c *clustertest.Cluster) {
+		sendRepairable(c)
+		for _, last := range []string{"claimed", "entry", "none"} {
+			c.Nodes["n1"].Replayer.Breaks.After = func(ctx context.Context, step string) error {
+				if step == last {
+					return clustertest.Interrupt(ctx)
+				}
+				return nil
+			}
+			got, err := c.ReplayOn("n1", replay.Request{KeepDeleted: true})
+			if (err == nil) != (last == "none") {
+				c.T.Fatalf("interrupted after %s: got %+v, %v", last, got, err)
+			}
+			if last == "claimed" {
+				deleteRow(c, 1)
+			}
+		}
+		c.WantColumn("events", "id", "2")
+		c.WantColumn("nyala.replays", "offset", "2")
+	}, smallNumbers...)
+}
+
+func TestLateVersionStaysOutAfterEveryDelete(t *testing.T) {
+	const versions = "    version_column: n\n    primary_key"
+	for _, key := range []string{versions, "      - {name: c, type: json, nullable: true}\n    cell_versions: c\n" + versions} {
+		withSessions(t, 1, func(c *clustertest.Cluster) {
+			sendAll := func(version int) {
+				for id := 1; id <= 4; id++ {
+					c.Send(0, visit(id, time.Hour, version))
+				}
+			}
+			sendAll(5)
+			c.Send(0, visit(1, -time.Hour, 5))
+			c.ProduceTo("app", &kgo.Record{Key: []byte("2")})
+			wantAfterPass(c, "3", "4")
+			deleteRow(c, 3)
+			c.Serve(c.T.Context(), "n1", http.MethodPost, "/api/v1/tables/events/delete", `{"where":["id = 4"]}`)
+			for range 2 {
+				sendAll(4)
+				wantAfterPass(c)
+				c.WantNoDifferences()
+				flushAndRestart(c)
+			}
+			putSessions(c, visit(3, time.Hour, 1), visit(4, time.Hour, 1)) // the remedy for a version that is too high
+			c.WantColumn("events", "id", "3", "4")
+			sendAll(6)
+			wantAfterPass(c, "1", "2", "3", "4")
+		}, "text, type: string, nullable: true", "n, type: int64", "    primary_key", key, "write: merge", "write: changes")
+	}
+}

@@ -1,0 +1,174 @@
+package store
+
+// What a tablet knows of its deletes, whichever entry has asked for them.
+
+import (
+	"encoding/binary"
+	"fmt"
+	"strings"
+
+	"nyala/offsets"
+	"nyala/store/batch"
+)
+
+// deleteRecord has the times of a tablet's latest deletes, or 0. Apply raises them for entries of
+// batch.ThirdSemantics, and the manifest stores them.
+//
+// It needs no keys. A deleted row or a delete marker stays in its rowset, with its delete time, until the
+// horizon passes that time. Until then, every replica finds the same trace of the delete by its key.
+type deleteRecord struct {
+	last Timestamp // any delete
+	// traceless is a delete that has left no trace, because its key had no row that a reader could see.
+	traceless Timestamp
+	// unmarked is a delete that has left no marker, so that only its dead row has the version.
+	unmarked Timestamp
+	// truncated is a truncation. The versions of the rows that were dead by then keep nothing out, because
+	// a source table is often truncated in order to load older rows again.
+	truncated Timestamp
+}
+
+func (d deleteRecord) appendTo(b []byte) []byte {
+	for _, at := range [...]Timestamp{d.last, d.traceless, d.unmarked, d.truncated} {
+		b = binary.LittleEndian.AppendUint64(b, uint64(at))
+	}
+	return b
+}
+
+func (r *reader) deleteRecord() deleteRecord {
+	return deleteRecord{last: int64(r.u64()), traceless: int64(r.u64()), unmarked: int64(r.u64()), truncated: int64(r.u64())}
+}
+
+// keyDelete describes the delete of one key.
+type keyDelete struct {
+	hadRow bool
+	unseen bool // the same entry has written that row, so a flush drops it
+	marked bool // it leaves a marker
+}
+
+func (d *deleteRecord) note(at Timestamp, k keyDelete) {
+	d.last = at
+	if k.marked {
+		return
+	}
+	if k.hadRow {
+		d.unmarked = at
+	}
+	if !k.hadRow || k.unseen {
+		d.traceless = at
+	}
+}
+
+// recordDeletesLocked adds the deletes that the current entry has noted in the scratch space.
+func (t *Tablet) recordDeletesLocked(semantics batch.Semantics) {
+	noted, d := t.scratch.deletes, &t.mu.deletes
+	if semantics < batch.ThirdSemantics {
+		return
+	}
+	d.last, d.traceless = max(d.last, noted.last), max(d.traceless, noted.traceless)
+	d.unmarked, d.truncated = max(d.unmarked, noted.unmarked), max(d.truncated, noted.truncated)
+}
+
+// deletesForgotten returns the time up to which a key may have been deleted without a trace, or 0.
+func (s *state) deletesForgotten() Timestamp {
+	return max(s.deletes.traceless, min(s.deletes.last, s.horizon))
+}
+
+// hasRecords reports whether an entry has records of Kafka, from a connector or from a replay, under the
+// rules for deletes without a version. These rules spare direct writes: a program that deletes a row and
+// then writes it again may start at any version.
+func hasRecords(p *batch.Parsed) bool {
+	return p.Header.Semantics >= batch.ThirdSemantics && len(p.Segments) > 0 &&
+		!strings.HasPrefix(p.Segments[0].Source.Connector, offsets.WriterPrefix)
+}
+
+// Deletes is what a tablet knows of the deletes of some keys. Its times are 0 for never.
+type Deletes struct {
+	Last Timestamp `json:"last,omitempty"` // the latest delete of any key
+	// Until has, for each key, the latest time at which its row may have been deleted. It is 0 for a key
+	// that has a row.
+	Until []Timestamp `json:"until,omitempty"`
+}
+
+// Deletes looks up encoded primary keys. It blocks Apply meanwhile, so they should be few.
+func (t *Tablet) Deletes(keys [][]byte) (Deletes, error) {
+	t.lockTurn()
+	defer t.unlockTurn()
+	s := &t.mu.state
+	if s.failed != nil {
+		return Deletes{}, s.failed
+	}
+	if !haveWidth(keys, s.schema.KeyWidth()) {
+		return Deletes{}, fmt.Errorf("store: tablet %d: want keys of %d bytes", t.spec.ID, s.schema.KeyWidth())
+	}
+	before := s.usage()
+	defer func() { t.manager.budget.add(s.usage().minus(before)) }() // for the indexes that it builds
+	out, search := Deletes{Last: s.deletes.last}, traceSearch{Tablet: t, after: s.horizon}
+	for _, key := range keys {
+		until, err := search.deletedUntil(key)
+		if err != nil {
+			return Deletes{}, fmt.Errorf("store: tablet %d: %w", t.spec.ID, err)
+		}
+		out.Until = append(out.Until, until)
+	}
+	return out, nil
+}
+
+// rejectRevivals rejects the rows that batch.Write.UnlessDeleted keeps out.
+func (t *Tablet) rejectRevivals(p *batch.Parsed, keys *batch.Keys) error {
+	search := traceSearch{Tablet: t, after: t.mu.horizon}
+	for i, since := range p.UnlessDeleted {
+		if since == 0 || since > t.mu.deletes.last || t.scratch.isDuplicate(p, i) {
+			continue
+		}
+		until, err := search.deletedUntil(keys.At(i))
+		if err != nil {
+			return err
+		}
+		if until >= since {
+			t.scratch.verdicts.reject(i, 0)
+		}
+	}
+	return nil
+}
+
+// needsDeletedVersions reports whether a record of an entry may be older than a deleted row that has no
+// marker.
+func (t *Tablet) needsDeletedVersions(p *batch.Parsed) bool {
+	s := &t.mu.state
+	return s.deletes.unmarked > max(s.horizon, s.deletes.truncated) && s.schema.VersionColumn() >= 0 && hasRecords(p)
+}
+
+// deletedVersions returns, for each record of an entry, the version of its key's last row if that has been
+// deleted. It may leave out one that is not above the record's. It returns nil if the markers have all
+// such versions. It follows findOlder.
+func (t *Tablet) deletedVersions(p *batch.Parsed, keys *batch.Keys) ([]batch.Version, error) {
+	if !t.needsDeletedVersions(p) {
+		return nil, nil
+	}
+	s := &t.mu.state
+	position, search := s.schema.VersionColumn(), traceSearch{Tablet: t, after: max(s.horizon, s.deletes.truncated)}
+	var highestOnDisk batch.Version
+	for _, d := range s.disks {
+		highestOnDisk = max(highestOnDisk, d.versionMax)
+	}
+	given, versions := p.Batch.Find(position, s.schema.Columns[position].ID).Dense(), make([]batch.Version, keys.Len())
+	for i := range versions {
+		if older := t.scratch.older; len(older) > 0 && older[i].alive(endOfTime) {
+			continue
+		}
+		trace := search.inMemory(keys.At(i))
+		if trace.alive {
+			continue
+		}
+		if trace.rowDeleted == 0 && given.Version(i) < highestOnDisk {
+			if err := search.onDisk(keys.At(i), &trace); err != nil {
+				return nil, err
+			}
+		}
+		var err error
+		if versions[i], err = trace.version(s.schema); err != nil {
+			return nil, err
+		}
+	}
+	return versions, nil
+}
