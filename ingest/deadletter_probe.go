@@ -25,6 +25,8 @@ type Probe struct {
 	Condition *where.Condition
 	Versions  *SettingsVersions // of one connector, with their schemas
 	Registry  *registry.Client
+	// Test, unless nil, must also accept a row. Only the columns of Condition have values.
+	Test func(*schema.Schema, []schema.Value) bool
 
 	decoders map[int]*probeDecoder // by index in Versions; nil if the version cannot read the columns
 }
@@ -72,16 +74,20 @@ func (p *Probe) Match(ctx context.Context, source offsets.Source, l *DeadLetter)
 		if r.OffsetBase, _, err = p.Versions.offsetBase(d.offsetUse, source, l.Offset); err != nil {
 			continue
 		}
-		fits, err := d.match(p.Condition, r)
+		fits, err := d.match(p, r)
 		for err == decode.ErrWait {
 			if err := awaitBriefly(ctx, d.schemas.waiting(time.UnixMicro(l.Timestamp))); err != nil {
 				return false, false, err
 			}
-			fits, err = d.match(p.Condition, r)
+			fits, err = d.match(p, r)
 		}
 		matches, known = matches || fits, known || fits || err == nil
 	}
 	return matches, known, nil
+}
+
+func (p *Probe) fits(s *schema.Schema, row []schema.Value) bool {
+	return p.Condition.Fits(s, row) && (p.Test == nil || p.Test(s, row))
 }
 
 func (p *Probe) decoder(version int) *probeDecoder {
@@ -135,7 +141,7 @@ func newProbeDecoder(v *SettingsVersion, schemas *registry.Client, columns []int
 }
 
 // match reports whether any row of a record matches. The error says that some row could not be read.
-func (d *probeDecoder) match(c *where.Condition, r decode.Record) (fits bool, unread error) {
+func (d *probeDecoder) match(p *Probe, r decode.Record) (fits bool, unread error) {
 	values := make([]schema.Value, len(d.table.Columns))
 	for op, err := range d.elements(&r) {
 		row := d.rows.View()
@@ -146,7 +152,7 @@ func (d *probeDecoder) match(c *where.Condition, r decode.Record) (fits bool, un
 				err = decode.ErrNoRow
 			}
 		}
-		fits = fits || err == nil && c.Fits(d.table, values)
+		fits = fits || err == nil && p.fits(d.table, values)
 		d.rows.Reset()
 		if err != nil && unread != decode.ErrWait {
 			unread = err

@@ -155,5 +155,5 @@ type SelectedLetter struct {
 	Topic     string `json:"topic"`
 	Partition int32  `json:"partition"`
 	Offset    int64  `json:"offset"`
-	By        string `json:"by,omitempty"` // in the purge of a table: field, text or replay
+	By        string `json:"by,omitempty"` // in the purge of a table: field, text, replay or key
 }

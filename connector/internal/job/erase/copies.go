@@ -52,13 +52,14 @@ func (r *run) listTable(ctx context.Context, view *catalog.Snapshot, t *catalog.
 	}
 }
 
-// noteKey remembers the key of a selected row for listTable.
+// noteKey remembers the key of a selected row for listTable and selectLettersByKey.
 func (d *tabletDelete) noteKey(b *batch.Batch, row int) {
 	if d.selection != d.selected.rows || !d.byValue(d.selection) {
 		return
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
+	d.mu.purged.add(d.table.ID, d.id, keyOf(d.plan.Schema, b, row))
 	if d.mu.moreKeys {
 		return
 	}

@@ -27,6 +27,7 @@ type finding string
 const (
 	unrelated                 finding = ""
 	byField, byText, byReplay finding = "field", "text", "replay"
+	byKey                     finding = "key"
 
 	unsearched finding = "not searched, because they cannot be decoded, and the condition is not = or in on text, integers or UUIDs: " +
 		"add --contains TEXT"
@@ -37,7 +38,7 @@ const (
 	foreign   finding = "of other tables with these values: see nyala dead-letters delete --contains TEXT --purge"
 )
 
-func (f finding) deletes() bool { return f == byField || f == byText || f == byReplay }
+func (f finding) deletes() bool { return f == byField || f == byText || f == byReplay || f == byKey }
 
 // matcher decides by the fields that the connector maps to the condition's columns. If a record cannot
 // be decoded that far, it is listed, and only a text of Contains deletes it.
@@ -51,29 +52,32 @@ type matcher struct {
 	contains, values, long search
 
 	decode func(*batch.Batch, int) (matches, known bool)
-	probes map[string]*ingest.Probe // by connector
-	err    error                    // why records are no longer decoded
+	err    error // why records are no longer decoded
 }
 
 func (s *Server) newMatcher(ctx context.Context, q *request, view *catalog.Snapshot, rows *selection, contains search) *matcher {
-	m := &matcher{request: q, view: view, rows: rows, contains: contains, probes: map[string]*ingest.Probe{}}
+	m := &matcher{request: q, view: view, rows: rows, contains: contains}
 	m.values, m.long = searchesOf(rows.requested)
-	m.decode = func(b *batch.Batch, row int) (matches, known bool) {
+	m.decode = s.decoderOf(ctx, m, ingest.Probe{Condition: rows.requested.Condition()})
+	return m
+}
+
+// decoderOf returns a function that evaluates a dead letter with a copy of a probe for its connector.
+func (s *Server) decoderOf(ctx context.Context, m *matcher, probe ingest.Probe) func(*batch.Batch, int) (matches, known bool) {
+	probes := map[string]*ingest.Probe{}
+	return func(b *batch.Batch, row int) (matches, known bool) {
 		source := sourceOf(b, row)
-		if m.probes[source.Connector] == nil {
-			k, _ := view.Connector(source.Connector)
+		if probes[source.Connector] == nil {
+			k, _ := m.view.Connector(source.Connector)
 			o, _ := s.OptionsOf(configs.Connector{Name: k.Name, Table: k.Table}) // Match fails if it lacks the registry
-			m.probes[k.Name] = &ingest.Probe{
-				Condition: rows.requested.Condition(), Versions: control.SettingsVersions(k, rows.table, decode.NewestRules),
-				Registry: o.Kafka.Registry,
-			}
+			probe.Versions, probe.Registry = control.SettingsVersions(k, m.rows.table, decode.NewestRules), o.Kafka.Registry
+			probes[k.Name] = new(probe)
 		}
 		if m.err == nil {
-			matches, known, m.err = m.probes[source.Connector].Match(ctx, source, deadLetterOf(b, row))
+			matches, known, m.err = probes[source.Connector].Match(ctx, source, deadLetterOf(b, row))
 		}
 		return matches, known
 	}
-	return m
 }
 
 func (m *matcher) ours(b *batch.Batch, row int) bool {
@@ -82,6 +86,11 @@ func (m *matcher) ours(b *batch.Batch, row int) bool {
 
 func (m *matcher) isReplayed(b *batch.Batch, row int) bool {
 	_, found := slices.BinarySearchFunc(m.Replayed, keyOf(letterSchema, b, row), slices.Compare)
+	return found
+}
+
+func (m *matcher) hasPurgedKey(letter []byte) bool {
+	_, found := slices.BinarySearchFunc(m.OfKeys, letter, slices.Compare)
 	return found
 }
 
@@ -102,6 +111,8 @@ func (m *matcher) find(b *batch.Batch, row int) finding {
 		return byField
 	case r.has(m.contains):
 		return byText
+	case m.hasPurgedKey(keyOf(letterSchema, b, row)):
+		return byKey
 	case known && m.hasLong(r), !known && r.has(m.values) && m.contains != nil:
 		return elsewhere
 	case known:
@@ -119,6 +130,9 @@ func (m *matcher) find(b *batch.Batch, row int) finding {
 func (m *matcher) findClaim(b *batch.Batch, row int) (matches, known bool) {
 	if !m.ours(b, row) {
 		return false, true
+	}
+	if m.hasPurgedKey(keyOf(replaySchema, b, row)) {
+		return true, true
 	}
 	entry := cell(replaySchema, b, "row", row).Bytes
 	matches, known = replayMatches(m.rows, entry)

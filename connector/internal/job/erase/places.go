@@ -28,6 +28,7 @@ const (
 var holders = []holder{
 	{"dropped columns", (*run).removeDroppedColumns, ofRows | notDry},
 	{"records that connectors will read again", (*run).awaitCheckpoints, ofRows | notDry},
+	{"dead letters with the keys of the rows", (*run).selectLettersByKey, ofRows},
 	{"dead letters and their replayed rows", (*run).purgeSystemTables, ofRows},
 	{"tables of rebuilds and restores", (*run).listTables, ofRows},
 	{"the catalog, and dropped ranges", (*run).record, notDry},

@@ -42,6 +42,7 @@ type run struct {
 		holding  []uint64        // the tablets that had selected rows
 		keys     map[string]bool // conditions for the first selected rows of a purge by value
 		moreKeys bool            // keys is full
+		purged   purgedKeys      // of a purge by value
 	}
 }
 

@@ -24,6 +24,7 @@ type request struct {
 	Table    string
 	Now      int64    // for relative times
 	Replayed [][]byte // the sorted keys of the dead letters whose replayed rows match
+	OfKeys   [][]byte // likewise, of those that have the key of a row that is purged by value
 	Hashed   bool     // Where has the hashes of its values
 }
 

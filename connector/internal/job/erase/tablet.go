@@ -85,6 +85,9 @@ func (d *tabletDelete) pass(ctx context.Context) error {
 	if err == nil && d.Purge && !d.holds {
 		d.holds, err = d.storesDead(ctx, d.selection, d.id, d.at)
 	}
+	if err == nil && d.DryRun {
+		err = d.noteKeysOfDead(ctx)
+	}
 	switch {
 	case err != nil:
 	case d.DryRun:
