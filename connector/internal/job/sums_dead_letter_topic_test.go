@@ -72,3 +72,16 @@ func TestReplayRejectsDeadLettersThatAConnectorReads(t *testing.T) {
 		wantPlanWarning(c, c.edited(appWithTopic+readerOfTopic, strictApp).Text, "delete those dead letters")
 	}, strictApp, appWithTopic+readerOfTopic)
 }
+
+// The topic keeps its records, and the dead letters stay, after the setting or the connector is removed.
+func TestSumRejectsAReaderOfAFormerDeadLetterTopic(t *testing.T) {
+	withSums(t, func(c *sums) {
+		const former = " reads topic dead, which has dead letters of connector app"
+		c.change(strictApp, appWithTopic)
+		c.WantRejection(c.edited(appWithTopic, strictApp, "topics: [app]", "topics: [app, dead]"), "connector app"+former)
+		c.WantRejection(c.edited(appWithTopic, strictApp, "topics: [app]", "topics: [dead]", "name: app", "name: again"),
+			"connector again"+former)
+		c.change(appWithTopic, strictApp)
+		c.WantRejection(c.edited(strictApp, strictApp+readerOfTopic), "connector again"+former)
+	})
+}

@@ -6,6 +6,8 @@ package definition
 import (
 	"fmt"
 	"slices"
+	"strings"
+	"sync"
 
 	"nyala/configs"
 	"nyala/connector/catalog"
@@ -74,7 +76,58 @@ func checkDeadLetterTopics(current, next *configs.Config, before, view *catalog.
 				"%s can count them twice", text, sum))
 		}
 	}
+	if no == nil {
+		no = checkEarlierDeadLetterTopics(current, next, view)
+	}
 	return warnings, no
+}
+
+// checkEarlierDeadLetterTopics rejects a connector of a table with a sum that begins to read a
+// topic to which any kept revision sent the table's dead letters. That may have been its own, or
+// that of a removed connector.
+func checkEarlierDeadLetterTopics(current, next *configs.Config, view *catalog.Snapshot) (no []configs.Rejection) {
+	senders := sync.OnceValue(func() []configs.Connector { return deadLetterSenders(view) })
+	for _, k := range next.Connectors {
+		var was configs.Connector
+		if i := slices.IndexFunc(current.Connectors, func(o configs.Connector) bool { return o.Name == k.Name }); i >= 0 {
+			was = current.Connectors[i]
+		}
+		sum := sumOf(next.TableOf(k))
+		if sum == "" || slices.Equal(k.Topics, was.Topics) && k.TopicsRegex == was.TopicsRegex {
+			continue
+		}
+		for _, of := range senders() {
+			begins := readsTopic(k, of.DeadLetterTopic) && !readsTopic(was, of.DeadLetterTopic)
+			if begins && of.Table == k.Table && of.Kafka == k.Kafka {
+				no = append(no, reject([]string{"connectors", k.Name}, "use nyala dead-letters replay instead, or fill another table",
+					"column %s is a sum, and could count records twice: connector %s reads topic %s, which has dead letters of "+
+						"connector %s", sum, k.Name, of.DeadLetterTopic, of.Name))
+				break
+			}
+		}
+	}
+	return no
+}
+
+// deadLetterSenders lists the connectors with a dead_letter_topic in the kept revisions, each
+// with the name that its table has in view. It omits those whose table was dropped.
+func deadLetterSenders(view *catalog.Snapshot) (list []configs.Connector) {
+	for _, r := range view.Definition.Revisions {
+		if !strings.Contains(r.Text, "dead_letter_topic") {
+			continue
+		}
+		d, err := configs.ParseStoredDefinition(r.Text)
+		if err != nil { // it is of a newer release
+			continue
+		}
+		for _, k := range d.Connectors {
+			if known, exists := view.Connector(k.Name); exists && k.DeadLetterTopic != "" {
+				k.Table = known.Table
+				list = append(list, k)
+			}
+		}
+	}
+	return list
 }
 
 // withFormerDeadLetterTopics returns the next connectors, each with the dead_letter_topic that it has now.
