@@ -1,6 +1,12 @@
 tables:
   - {name: users, columns: [{name: id, type: int64}, {name: name, type: string}, {name: visits, type: int32, default: 0}], primary_key: [id]}
   - {name: counters, columns: [{name: id, type: int64}, {name: hits, type: int8, merge: sum, default: 0}], primary_key: [id]}
+  - name: gauges
+    primary_key: [id]
+    columns:
+      - {name: id, type: int64}
+      - {name: total, type: float64, merge: sum, default: 0}
+      - {name: peak, type: float64, merge: max, nullable: true}
   - name: kinds
     primary_key: [id]
     columns:

@@ -22,6 +22,15 @@ class Counters(Case):
         error = pickle.loads(pickle.dumps(raised.exception))
         self.assertEqual((error.count, list(error.reasons), self.values("hits")), (1, [1], [2, 100]))
 
+    def test_missing_float_is_not_merged(self) -> None:
+        gauges = self.enterContext(nyala.Client(ADDRESS)).table("gauges")
+        row = {"id": 1, "total": 1.5, "peak": 1.5}
+        frame = pandas.DataFrame([row, {"id": 1}])
+        for form in frame, frame.to_dict("records"):
+            gauges.put({"id": 1}, op="delete")
+            gauges.put(form, op="merge")
+            self.assertEqual(gauges.get({"id": 1}), row)
+
     def test_outcome(self) -> None:
         outcome = self.table.put_if({"id": 1}, nyala.where("id is null"))
         self.assertRaises(ValueError, lambda: outcome.current)

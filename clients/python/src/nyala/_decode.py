@@ -27,6 +27,7 @@ class Field:
     fields: Sequence["Field"]  # a list's element, a map's key and value, or a struct's fields
     precision: int = 0
     scale: int = 0
+    merges: bool = False  # it has a merge rule
 
 
 def fields_of(columns: list[Any]) -> list[Field]:
@@ -34,8 +35,9 @@ def fields_of(columns: list[Any]) -> list[Field]:
     fields = []
     for column in columns:
         kind = re.split("[<(]", column["type"])[0]
-        digits = map(int, re.findall(r"\d+", column["type"])) if kind == "decimal" else ()
-        fields.append(Field(column["name"], column["type"], kind, fields_of(column.get("fields") or []), *digits))
+        precision, scale = map(int, re.findall(r"\d+", column["type"])) if kind == "decimal" else (0, 0)
+        inside = fields_of(column.get("fields") or [])
+        fields.append(Field(column["name"], column["type"], kind, inside, precision, scale, bool(column.get("merge"))))
     return fields
 
 

@@ -78,8 +78,11 @@ def native(value: Any) -> Any:
 
 
 def is_missing(field: Field, value: object) -> bool:
-    """Reports whether a native value stands for null. pandas uses NaN for that in any column, but a float column can store it."""
-    if isinstance(value, float | Decimal) and field.kind not in FLOAT_LIMITS:
+    """Reports whether a native value stands for null. pandas uses NaN for that in any column, but a float column can store it.
+
+    One with a merge rule cannot: NaN would overflow a sum, and remain the maximum permanently.
+    """
+    if isinstance(value, float | Decimal) and (field.merges or field.kind not in FLOAT_LIMITS):
         return value.is_nan() if isinstance(value, Decimal) else math.isnan(value)
     return value is None
 
