@@ -39,13 +39,10 @@ func checkArchive(table string, known catalog.Export, t *iceberg.Table) error {
 	return nil
 }
 
-// findLostFiles has an archive's tablets rewritten if they lack a file, while the table still has
+// findLostFiles has the export's tablets rewritten if they lack a file, while the table still has
 // their rows. A lost file of an archived range is an error, and stays one after a release: the
 // export then needs another destination.
 func (a *attempt) findLostFiles(ctx context.Context) error {
-	if !a.KeepDropped {
-		return nil
-	}
 	names, err := a.Place.List(ctx, dataDir)
 	if err != nil {
 		return err
@@ -61,6 +58,8 @@ func (a *attempt) findLostFiles(ctx context.Context) error {
 					errMissing, a.Place.URI(name))
 			}
 			a.purged[id] = true
+			a.done.RepairedTablets++
+			break
 		}
 	}
 	return nil

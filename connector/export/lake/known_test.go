@@ -63,3 +63,16 @@ func TestCommitToAnExchangedVolumeIsNotRecorded(t *testing.T) {
 		t.Errorf("got %v and %+v", err, known)
 	}
 }
+
+// A lifecycle rule of a bucket can delete files that no later export needs to read.
+func TestExportRewritesLostFilesOfUnchangedRows(t *testing.T) {
+	w := newWorld(t)
+	w.Write(0, 20)
+	w.export()
+	for _, name := range must(w.disk.List("/lake/events/data")) {
+		must(0, w.disk.Remove("/lake/events/data/"+name))
+	}
+	if done := must(w.try(on(w.disk))); done.WrittenRows != 20 || done.RepairedTablets == 0 {
+		t.Errorf("got %+v, want 20 rows in repaired tablets", done)
+	}
+}
