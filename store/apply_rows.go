@@ -189,6 +189,9 @@ func (t *Tablet) resolve(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bo
 		if alive {
 			t.deleteReplaced(i, old, keys, ts)
 		}
+		if expired && old > base {
+			x.deletes.unseen = ts
+		}
 		if op == batch.Delete {
 			x.deletes.note(ts, keyDelete{hadRow: alive, unseen: alive && old > base, marked: m.markers.rows.has(row)})
 		}

@@ -109,7 +109,9 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys, marksA
 			r.Dropped++
 			continue
 		}
+		unseen := row.exists && row.last >= 0
 		c.expire(row, i)
+		survived := row.exists
 		switch op := p.Op(i); {
 		case op.Ignores(row.exists), x.verdicts.rejects(i), x.verdicts.ifIgnored[i] != nil && c.isPartlyOutdated(row, i, op):
 			x.ignore(p, i)
@@ -125,6 +127,9 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys, marksA
 			if op == batch.Delete && !row.exists && row.last < 0 {
 				x.deletes.note(r.Timestamp, keyDelete{})
 			}
+		}
+		if unseen && (!survived || !row.exists) {
+			x.deletes.unseen = r.Timestamp
 		}
 	}
 	t.indexMerged(c, keys, r.Timestamp)

@@ -25,17 +25,22 @@ type deleteRecord struct {
 	// truncated is a truncation. The versions of the rows that were dead by then keep nothing out, because
 	// a source table is often truncated in order to load older rows again.
 	truncated Timestamp
+	// unseen is a delete or an expiry of a row that the same entry has written. No file gets that row, so
+	// its earlier versions are Remnants.
+	unseen Timestamp
 }
 
 func (d deleteRecord) appendTo(b []byte) []byte {
-	for _, at := range [...]Timestamp{d.last, d.traceless, d.unmarked, d.truncated} {
+	for _, at := range [...]Timestamp{d.last, d.traceless, d.unmarked, d.truncated, d.unseen} {
 		b = binary.LittleEndian.AppendUint64(b, uint64(at))
 	}
 	return b
 }
 
 func (r *reader) deleteRecord() deleteRecord {
-	return deleteRecord{last: int64(r.u64()), traceless: int64(r.u64()), unmarked: int64(r.u64()), truncated: int64(r.u64())}
+	return deleteRecord{
+		last: int64(r.u64()), traceless: int64(r.u64()), unmarked: int64(r.u64()), truncated: int64(r.u64()), unseen: int64(r.u64()),
+	}
 }
 
 // keyDelete describes the delete of one key.
@@ -47,6 +52,9 @@ type keyDelete struct {
 
 func (d *deleteRecord) note(at Timestamp, k keyDelete) {
 	d.last = at
+	if k.unseen {
+		d.unseen = at
+	}
 	if k.marked {
 		return
 	}
@@ -66,6 +74,7 @@ func (t *Tablet) recordDeletesLocked(semantics batch.Semantics) {
 	}
 	d.last, d.traceless = max(d.last, noted.last), max(d.traceless, noted.traceless)
 	d.unmarked, d.truncated = max(d.unmarked, noted.unmarked), max(d.truncated, noted.truncated)
+	d.unseen = max(d.unseen, noted.unseen)
 }
 
 // deletesForgotten returns the time up to which a key may have been deleted without a trace, or 0.

@@ -45,7 +45,7 @@ type Durable struct {
 //	   from version 5 on: 8  purge time
 //	   if it exempts rowsets: 4  their number, each: 8  fingerprint
 //	   from version 6 on: 8  term of the reservation    8  its last timestamp
-//	   with a deleteRecord: its four times, 8 bytes each
+//	   with a deleteRecord: its five times, 8 bytes each
 //	8  durable index     8  its term
 //	8  last timestamp as of the durable index
 //	8  history horizon as of the durable index
@@ -323,8 +323,8 @@ func (m *manifest) String() string {
 		fmt.Fprintf(&s, "%d rowsets exempt from the purge\n", len(m.purge.exempt))
 	}
 	if d := m.deletes; d != (deleteRecord{}) {
-		fmt.Fprintf(&s, "last delete %d, without a trace %d, without a marker %d, truncation %d\n",
-			d.last, d.traceless, d.unmarked, d.truncated)
+		fmt.Fprintf(&s, "last delete %d, without a trace %d, without a marker %d, truncation %d, of an unseen row %d\n",
+			d.last, d.traceless, d.unmarked, d.truncated, d.unseen)
 	}
 	for source, next := range m.ledger.All() {
 		fmt.Fprintf(&s, "ledger %s %d\n", source, next)

@@ -61,19 +61,24 @@ func (t *Tablet) Exempt(ctx context.Context, keys [][]byte) (Exemption, error) {
 // version added her email. Once a compaction has dropped that version, nothing connects the street to
 // the email. Only rows that were dead at the horizon are dropped, and their earlier versions died before
 // them. So a purge by value removes all remnants, which no read can see anyway.
+//
+// The exception is a row that one entry has written and deleted, which a flush drops at once. If that
+// has happened after the horizon, all rows that were dead by then are remnants, also those in memory.
 type Remnants struct {
-	Horizon Timestamp `json:"horizon"` // 0 if there are none
-	Exempt  Exemption `json:"exempt"`  // the rowsets without any
+	Horizon   Timestamp `json:"horizon"`             // by which they were dead; 0 if there are none
+	Exempt    Exemption `json:"exempt"`              // the rowsets without any
+	InHistory bool      `json:"inHistory,omitempty"` // Horizon is after the replica's, so a purge drops delete markers
 }
 
 // Remnants reads no file. Call it after the search, because the horizon may advance during that.
 func (t *Tablet) Remnants() Remnants {
 	s := t.stateNow()
-	without := slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return d.anyDeadBy(s.horizon) })
-	if len(without) == len(s.disks) {
+	horizon, inHistory := max(s.horizon, s.deletes.unseen), s.deletes.unseen > s.horizon
+	without := slices.DeleteFunc(slices.Clone(s.disks), func(d *diskRowSet) bool { return d.anyDeadBy(horizon) })
+	if len(without) == len(s.disks) && !inHistory {
 		return Remnants{}
 	}
-	return Remnants{Horizon: s.horizon, Exempt: s.purge.exemptionOf(without)}
+	return Remnants{Horizon: horizon, Exempt: s.purge.exemptionOf(without), InHistory: inHistory}
 }
 
 // And returns the remnants of both replicas.
@@ -84,7 +89,7 @@ func (r Remnants) And(o Remnants) Remnants {
 	case o.Horizon == 0:
 		return r
 	}
-	return Remnants{Horizon: max(r.Horizon, o.Horizon), Exempt: r.Exempt.And(o.Exempt)}
+	return Remnants{Horizon: max(r.Horizon, o.Horizon), Exempt: r.Exempt.And(o.Exempt), InHistory: r.InHistory || o.InHistory}
 }
 
 // exemptionOf exempts those of the rowsets that no earlier purge has yet to rewrite.

@@ -41,15 +41,26 @@ func (r *run) remnantsOf(ctx context.Context, of *selection, id catalog.TabletID
 	return store.Remnants{Horizon: at}, nil
 }
 
-// purgeRemnants starts the purge of a tablet in which no row matches. That keeps its history, unless the
-// replicas could not tell their horizon.
-func (d *tabletDelete) purgeRemnants(ctx context.Context) error {
+// findRemnants also notes for the report whether their purge shortens the tablet's history.
+func (d *tabletDelete) findRemnants(ctx context.Context) (store.Remnants, error) {
 	remnants, err := d.remnantsOf(ctx, d.selection, d.id, d.at)
+	d.hidden = d.hidden || remnants.InHistory
+	return remnants, err
+}
+
+// purgeRemnants starts the purge of a tablet in which no row matches. That keeps its history after the
+// horizon of the remnants.
+func (d *tabletDelete) purgeRemnants(ctx context.Context) error {
+	remnants, err := d.findRemnants(ctx)
 	switch {
 	case err != nil || remnants.Horizon == 0:
 		return err
 	case remnants.Horizon >= d.at:
 		return d.beginPurge(ctx) // which renews the delete markers
+	case remnants.InHistory && d.table.Schema.VersionColumn() >= 0:
+		if _, err := d.renewMarkers(ctx); err != nil {
+			return err
+		}
 	}
 	_, err = d.send(ctx, store.Erase{Purge: remnants.Horizon}.Entry())
 	return err

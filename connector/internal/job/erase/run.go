@@ -173,6 +173,8 @@ func (r *run) finished(d *tabletDelete) {
 	defer r.mu.Unlock()
 	if d.holds {
 		r.mu.holding = append(r.mu.holding, uint64(d.id))
+	}
+	if d.holds || d.hidden {
 		r.mu.report.Tablets++
 	}
 }

@@ -42,6 +42,7 @@ type tabletDelete struct {
 	at int64 // the settled time of the current pass
 
 	holds   bool  // it stores or stored selected rows
+	hidden  bool  // it may store earlier versions of such rows within its history, which a purge shortens
 	last    int64 // timestamp of the last entry
 	missed  bool  // the pass did not delete all that it found
 	kept    int64 // dead letters of the pass that their checkpoints have not passed
@@ -92,6 +93,7 @@ func (d *tabletDelete) pass(ctx context.Context) error {
 	case err != nil:
 	case d.DryRun:
 		d.count(d.table, found)
+		_, err = d.findRemnants(ctx)
 	case d.missed:
 		err = errChanging
 	case d.Purge && d.holds && (d.kept == 0 || found > d.kept):
