@@ -143,6 +143,9 @@ type Deletion struct {
 	Exports    []string `json:"exports,omitempty"`      // that were purged
 	Remaining  []string `json:"remaining,omitempty"`    // what Nyala still stores, and what to do about it
 	OutOfReach []string `json:"out_of_reach,omitempty"` // copies that a purge cannot find or change
+	// UncheckedTables are the copies by a rebuild or restore in which a purge by value has found nothing, but
+	// which may have the rows with other values. OutOfReach has them too, and Complete does not cover them.
+	UncheckedTables []string `json:"unchecked_tables,omitempty"`
 
 	Done     bool   `json:"done"`
 	Complete bool   `json:"complete"` // done, not a dry run, and nothing is in Remaining

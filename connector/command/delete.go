@@ -178,6 +178,8 @@ func deletionSummary(d api.Deletion, purge bool) string {
 		return "Found " + what + "."
 	case !d.Complete:
 		return "Deleted " + what + ". NOT COMPLETE: see below."
+	case len(d.UncheckedTables) > 0:
+		return "Deleted " + what + ". The rows may remain in table " + strings.Join(d.UncheckedTables, " or ") + ": see below."
 	case purge:
 		return "Deleted " + what + ". The purge is complete."
 	}

@@ -18,6 +18,7 @@ func TestDeleteSucceedsOnlyIfItIsComplete(t *testing.T) {
 		want           string
 	}{
 		{"--yes", `{"step":"reading"} {"done":true,"complete":true}`, exitDone, "The purge is complete"},
+		{"--yes", `{"done":true,"complete":true,"unchecked_tables":["old"]}`, exitDone, "letters. The rows may remain in table old"},
 		{"--yes", `{"done":true,"remaining":["node n3 is down"]}`, exitNotHealthy, "Still stored:\n  node n3 is down"},
 		{"--yes", `{"step":"reading"}`, exitFailed, "not complete"},
 		{"--yes", `{"error":"no quorum"}`, exitFailed, "no quorum"},

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/read"
 	"nyala/store/batch"
@@ -32,7 +33,8 @@ func (r *run) listTables(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// listTable also searches a copy by key, because its version of a row may have other values.
+// listTable also searches a copy by key, because its version of a row may have other values. Finding
+// nothing proves nothing: an earlier purge may have erased the only rows that connect a key to the values.
 func (r *run) listTable(ctx context.Context, view *catalog.Snapshot, t *catalog.Table) {
 	const mayHave = "table %s, a copy by a rebuild or restore, may have the rows too: "
 	r.mu.Lock()
@@ -43,12 +45,14 @@ func (r *run) listTable(ctx context.Context, view *catalog.Snapshot, t *catalog.
 		if moreKeys {
 			keys += ", and others"
 		}
-		r.remains(mayHave+"drop it, or purge it by their keys (%s), and repeat the command", t.Name, keys)
+		r.remains(mayHave+"drop it, or purge it by their keys (%s), and only then repeat the command, which cannot find these keys again",
+			t.Name, keys)
 	case r.copyMayStore(ctx, view, t):
 		r.remains(mayHave+"purge or drop it, and repeat the command", t.Name)
 	case r.byValue(r.selected.rows):
 		r.outOfReach("table %s, a copy by a rebuild or restore, if its version of a row has other values: drop it, or purge it by key",
 			t.Name)
+		r.update(func(d *api.Deletion) { d.UncheckedTables = append(d.UncheckedTables, t.Name) })
 	}
 }
 

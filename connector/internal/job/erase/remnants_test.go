@@ -151,7 +151,13 @@ func TestPurgeFindsRowsInAnOldTableByKey(t *testing.T) {
 		produceAndFlush(c, person(0, 1, ann, ""))
 		d := wantDeleted(c, "events", purging(isErased), 1, 0, "table events_before_2")
 		keys := d.Remaining[0][strings.Index(d.Remaining[0], "(")+1 : strings.LastIndex(d.Remaining[0], ")")]
+		if again := wantDeleted(c, "events", purging(isErased), 0, 0); fmt.Sprint(again.UncheckedTables) != "[events_before_2]" {
+			t.Errorf("got the unchecked tables %q, want the old table", again.UncheckedTables)
+		}
 		wantDeleted(c, "events_before_2", purging(keys), 1, 0)
+		if byKey := wantDeleted(c, "events", purging(keys), 0, 0); byKey.UncheckedTables != nil {
+			t.Errorf("got the unchecked tables %q after a purge by key", byKey.UncheckedTables)
+		}
 		d = wantDeleted(c, "events", purging(isErased), 0, 0)
 		if !strings.Contains(fmt.Sprint(d.OutOfReach), "table events_before_2") {
 			t.Errorf("got %q, want the old table", d.OutOfReach)
