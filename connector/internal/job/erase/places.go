@@ -36,6 +36,7 @@ var holders = []holder{
 	{"scheduled exports", (*run).purgeExports, notDry},
 	{"the caches of the nodes", (*run).clearCaches, notDry},
 	{"rescued values that match only by text", (*run).listTextMatches, ofRows},
+	{"columns for other spellings of a field", (*run).listSpellings, ofRows},
 	{"the error of a rebuild", (*run).listRebuildError, notDry},
 	{"Kafka, backups and other copies outside the cluster", (*run).listCopies, 0},
 }
