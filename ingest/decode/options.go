@@ -78,6 +78,7 @@ type Options struct {
 	Given     Given   // schemas for records without a schema id
 	Schemas   Schemas // resolves schema ids; nil: records that have one wait
 	// CurrentNames matches the fields of structs by their names in the table, not by those in records.
+	// In JSON, a column then takes its name as well as its field.
 	CurrentNames bool
 	// QuoteNames lets an error name a field that a struct lacks. A dead letter must not: it may be sensitive.
 	QuoteNames bool

@@ -81,6 +81,9 @@ func (d *Decoder) compile() {
 			}
 		}
 	}
+	if d.Options.CurrentNames {
+		d.addColumnNames()
+	}
 	for n, array := &d.root, d.Options.Enclosing.Array; len(array) > 1; array = array[1:] {
 		n = n.field(array[0]).enter() // or the object around the array would be one unknown field
 	}
@@ -100,6 +103,20 @@ func (d *Decoder) compile() {
 	d.key.finish(d.table, d.Options.RefuseUnknownFields)
 	if d.deleted != nil {
 		d.deleted.finish(d.table, false)
+	}
+}
+
+// addColumnNames lets a column take its own name besides its field, unless that name is a field too.
+func (d *Decoder) addColumnNames() {
+	for i, c := range d.table {
+		path := d.Options.Path(i)
+		if _, taken := d.root.index[c.Name]; taken || path == nil {
+			continue
+		}
+		// If its field hides the name of another column, a row with both names would silently lose a value.
+		if other := d.Options.Schema.Position(path[0]); other < 0 || slices.Equal(d.Options.Path(other), path[:1]) {
+			d.root.add([]string{c.Name}, i)
+		}
 	}
 }
 
