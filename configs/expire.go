@@ -44,6 +44,9 @@ func (t Table) ExpiryBounds() (past, future int64) {
 	if hasRangeBounds := t.Range != nil && t.Range.Column == e.Column; e.After != 0 && !hasRangeBounds {
 		past, future = max(defaultPast, 2*e.After.Microseconds()), defaultPast
 	}
+	if e.After == minExpireAfter { // each row has its own end, which may be the year 9999 for never
+		future = 0
+	}
 	return orDefault(e.Past, past), orDefault(e.Future, future)
 }
 

@@ -36,7 +36,7 @@ type chunk struct {
 	packs     bool        // its entries may have packed text columns
 
 	expiryColumn schema.ColumnID // its rows have bounds for this column; 0 if they have none
-	replays      bool            // its rows are replayed dead letters
+	replays      bool            // batch.Expiry.Late
 	overflows    int64           // owner.overflows when the bounds were computed
 
 	span   offsets.Range // the offsets it decides

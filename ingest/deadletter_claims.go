@@ -85,8 +85,9 @@ func (w *ClaimWriter) Send(ctx context.Context, table string, claims []Claim) (o
 
 // ClaimedKey is the primary key of a row that a claim writes.
 type ClaimedKey struct {
-	Claim int // its position in the list
-	Key   []byte
+	Claim   int // its position in the list
+	Key     []byte
+	Version batch.Version
 }
 
 // KeysByTablet returns the keys that claims write, without those that they delete. It creates no range, and
@@ -117,16 +118,21 @@ func (w *ClaimWriter) KeysByTablet(ctx context.Context, table string, claims []C
 	keys.Append(&c.view, 0, c.view.Rows)
 	for _, s := range c.slots {
 		for _, row := range s.rows {
-			byTablet[s.tablet] = append(byTablet[s.tablet], ClaimedKey{int(c.records[row]), keys.At(int(row))})
+			key := ClaimedKey{Claim: int(c.records[row]), Key: keys.At(int(row))}
+			if position := l.Schema.VersionColumn(); position >= 0 {
+				key.Version = c.view.Columns[position].Version(int(row))
+			}
+			byTablet[s.tablet] = append(byTablet[s.tablet], key)
 		}
 	}
 	return byTablet, nil
 }
 
-// appendKey appends a row with only its key. In a dry run, its other columns may not be the table's yet.
+// appendKey appends a row with only its key and version. In a dry run, its other columns may not be the
+// table's yet.
 func appendKey(rows *batch.Builder, s *schema.Schema, from *batch.Batch, row int) {
 	for i := range s.Columns {
-		if k := from.Find(i, s.Columns[i].ID); k != nil && slices.Contains(s.Key, i) {
+		if k := from.Find(i, s.Columns[i].ID); k != nil && (slices.Contains(s.Key, i) || s.Columns[i].IsVersion) {
 			rows.Columns[i].AppendValue(k.Value(row))
 		} else {
 			rows.Columns[i].AppendValue(s.Columns[i].Empty())

@@ -222,9 +222,8 @@ func chunkOfClaims(l *Layout, claims []Claim) (*chunk, error) {
 		}
 	}
 	c.seal()
-	c.replays = true
 	if l.Expiry != nil {
-		c.expireAt(l.Expiry, l.Expiry.Now)
+		c.expireClaims(l.Expiry)
 	}
 	if slices.ContainsFunc(claims, func(c Claim) bool { return c.UnlessDeleted != 0 }) {
 		for _, i := range c.records {

@@ -40,7 +40,12 @@ func (p *RefreshProbe) Keys(ctx context.Context, source offsets.Source, l *DeadL
 	if err != nil {
 		return false, nil
 	}
+	then, _ := p.versions.at(source, l.Offset)
+	mayBeRenamed := p.versions.Each[max(then, 0)].Settings.RefuseUnknownFields // the unknown field may be the time
 	for _, d := range p.decoders {
+		if mayBeRenamed && d != p.decoders[len(p.decoders)-1] {
+			continue
+		}
 		if r.OffsetBase, _, err = p.versions.offsetBase(d.offsetUse, source, l.Offset); err != nil {
 			continue
 		}

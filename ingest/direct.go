@@ -71,6 +71,9 @@ func (w *TableWriter) Place(ctx context.Context, table string, l *Layout, rows *
 	if l.Expiry != nil {
 		c.expireAt(l.Expiry, l.Expiry.directTime())
 	}
+	if l.Expiry != nil && op == batch.Merge {
+		c.expireByOwnTimes(l.Expiry)
+	}
 	router := w.Router
 	if op == batch.Update || op == batch.Delete {
 		router = noNewRanges{router}

@@ -3,13 +3,10 @@ package ingest
 // The time by which each write decides whether the row that it meets has expired.
 
 import (
-	"bytes"
 	"context"
-	"encoding/binary"
 	"fmt"
 	"math"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
@@ -41,6 +38,7 @@ type Watermark struct {
 	// CurrentUntil is when the next watermark is overdue, or 0 if the connector is not running. Until then,
 	// a direct write takes the connector to be caught up.
 	CurrentUntil int64
+	Partitions   int // how many it had at its last watermark; 0 if that is unknown
 }
 
 // clockAheadMax is how far a record's timestamp may be ahead of the cluster's time. Beyond it, the
@@ -123,9 +121,10 @@ func (w *worker) expireByRecords(c *chunk, records []*kgo.Record) {
 	}
 	ordered, unordered := e.recordTimes(w.source.Connector)
 	ordered, unordered = min(ordered, held), min(unordered, held)
-	if o := w.session.options; len(o.Topics) != 1 {
+	switch w.orderOf(records) {
+	case noneOrdered:
 		ordered = unordered
-	} else if options.Changes || w.isOnlyPartition() {
+	case allOrdered:
 		unordered = ordered
 	}
 	c.expiryColumn = e.Column
@@ -140,50 +139,49 @@ func (w *worker) expireByRecords(c *chunk, records []*kgo.Record) {
 		}
 		c.bounds = append(c.bounds, e.boundAt(column.Type.Kind, at))
 	}
+	c.spareForExpiredWrites()
 }
 
-// isOnlyPartition reports whether the owner's topic has no other partition.
-func (o *owner) isOnlyPartition() bool {
-	leader, _, err := o.session.client.PartitionLeader(o.topic, 1)
-	return o.source.Partition == 0 && leader < 0 && err == nil
-}
-
-// isKeyedBy reports whether a record's key is the value of a column of its row's primary key. Kafka then
-// has all records of that row in one partition.
-func (c *chunk) isKeyedBy(key []byte, row int) bool {
-	if len(key) == 0 {
-		return false
+// eachOwnTime visits the rows that have a time in the expiry column.
+func (c *chunk) eachOwnTime(visit func(row int, value int64)) {
+	if c.expiryColumn == 0 {
+		return
 	}
-	text := key
-	if key[0] == '{' { // an object with one field
-		_, text, _ = bytes.Cut(key[:len(key)-1], []byte(":"))
-	}
-	if len(text) > 0 && (text[0] == '"' || text[0] == ' ') {
-		text = bytes.Trim(text, `" `)
-	}
-	for _, position := range c.schema.Key {
-		if isValueOf(&c.view.Columns[position], row, key, text) {
-			return true
+	times := c.view.Column(c.expiryColumn).Dense()
+	for row := range c.bounds {
+		if !times.IsNull(row) && !times.IsKept(row) {
+			visit(row, times.Int(row))
 		}
 	}
-	return false
 }
 
-// isValueOf compares a value with a key's bytes, as Kafka's serializers write them, and with its text.
-func isValueOf(k *batch.Column, row int, key, text []byte) bool {
-	var buffer [36]byte
-	if k.Type.Integral() {
-		v := k.Int(row)
-		if bytes.Equal(strconv.AppendInt(buffer[:0], v, 10), text) {
-			return true
+// spareForExpiredWrites keeps a write whose own time has expired from restarting a row. If the times are
+// right, that row expires either way. If the record's timestamp is ahead, it is still in use.
+func (c *chunk) spareForExpiredWrites() {
+	c.eachOwnTime(func(row int, value int64) {
+		if value < c.bounds[row] {
+			c.bounds[row] = batch.NothingExpired
 		}
-		return (len(key) == 4 || len(key) == 8) && bytes.HasSuffix(binary.BigEndian.AppendUint64(buffer[:0], uint64(v)), key)
+	})
+}
+
+// expireByOwnTimes lowers the time of each direct merge to that in its expiry column. A file of a user's past
+// events then adds up as those events did when they happened.
+func (c *chunk) expireByOwnTimes(e *Expiry) {
+	c.eachOwnTime(func(row int, value int64) {
+		after := schema.TimeAs(c.schema.ByID(e.Column).Type.Kind, e.After.Microseconds())
+		c.bounds[row] = min(c.bounds[row], value-after)
+	})
+}
+
+// expireClaims sets the times of replayed rows. They are late, unless no connector can change the time of a
+// row. Their dead letters then held nothing, so a row that has expired is absent for them too.
+func (c *chunk) expireClaims(e *Expiry) {
+	c.expireAt(e, e.Now)
+	c.replays = len(e.Watermarks) > 0 || c.expiryColumn != 0 && c.schema.ByID(e.Column).Merge == schema.MergeMin
+	if !c.replays {
+		c.spareForExpiredWrites()
 	}
-	v := k.Value(row)
-	if bytes.Equal(v.Bytes, key) || bytes.Equal(v.Bytes, text) {
-		return true
-	}
-	return k.Type.Kind == schema.UUID && bytes.EqualFold(schema.AppendText(nil, k.Type, v), text)
 }
 
 // holdExpiry records the dead letters of a chunk in the catalog, and those of earlier overflows, so that no

@@ -34,6 +34,7 @@ type worker struct {
 	handed        int64        // all rows below this offset were queued for their tablets
 	reserves      int64        // the expansion that the next chunk reserves memory for
 	lingered      bool         // the pieces of the last chunk were allowed to linger
+	partitioning  partitioning
 	// records that earlier owners rejected for an unknown schema; nil: not read yet
 	unknown    offsetSet
 	rewound    offsetSet // dead letters of earlier runs; nil: not read yet

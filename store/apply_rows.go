@@ -180,6 +180,7 @@ func (t *Tablet) resolve(p *batch.Parsed, r *Result, keys *batch.Keys, allNew bo
 			continue
 		}
 		if partial != nil {
+			partial.replaced[i].isOlder = versions != nil && versions.higher
 			if sum := partial.combine(i); sum != 0 {
 				m.deletions.set(row, ts)
 				x.verdicts.reject(i, sum)

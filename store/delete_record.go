@@ -93,9 +93,12 @@ func hasRecords(p *batch.Parsed) bool {
 // Deletes is what a tablet knows of the deletes of some keys. Its times are 0 for never.
 type Deletes struct {
 	Last Timestamp `json:"last,omitempty"` // the latest delete of any key
-	// Until has, for each key, the latest time at which its row may have been deleted. It is 0 for a key
-	// that has a row.
+	// Until has, for each key, the latest time at which its row may have been deleted. For a key that has
+	// a row again, it covers only the history, and nothing if versions decide which write is newer.
 	Until []Timestamp `json:"until,omitempty"`
+	// Versions has, for each key without a row, the version below which records are ignored anyway. It is
+	// empty without a version column, and with cell versions.
+	Versions []batch.Version `json:"versions,omitempty"`
 }
 
 // Deletes looks up encoded primary keys. It blocks Apply meanwhile, so they should be few.
@@ -113,7 +116,12 @@ func (t *Tablet) Deletes(keys [][]byte) (Deletes, error) {
 	defer func() { t.manager.budget.add(s.usage().minus(before)) }() // for the indexes that it builds
 	out, search := Deletes{Last: s.deletes.last}, traceSearch{Tablet: t, after: s.horizon}
 	for _, key := range keys {
-		until, err := search.deletedUntil(key)
+		until, trace, err := search.deletedUntil(key)
+		if err == nil && s.schema.VersionColumn() >= 0 && s.schema.CellVersionsColumn() < 0 {
+			var version batch.Version
+			version, err = search.lowestAdmitted(&trace)
+			out.Versions = append(out.Versions, version)
+		}
 		if err != nil {
 			return Deletes{}, fmt.Errorf("store: tablet %d: %w", t.spec.ID, err)
 		}
@@ -129,7 +137,7 @@ func (t *Tablet) rejectRevivals(p *batch.Parsed, keys *batch.Keys) error {
 		if since == 0 || since > t.mu.deletes.last || t.scratch.isDuplicate(p, i) {
 			continue
 		}
-		until, err := search.deletedUntil(keys.At(i))
+		until, _, err := search.deletedUntil(keys.At(i))
 		if err != nil {
 			return err
 		}

@@ -3,6 +3,7 @@ package store
 // Finds the dead rows and the delete markers of a key.
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 
@@ -25,25 +26,75 @@ type traceSearch struct {
 
 // deleteTrace is the result for one key. Its times are 0 if nothing was found.
 type deleteTrace struct {
-	alive      bool      // the key has a live row, and the other fields are meaningless
-	marked     Timestamp // its newest marker
-	rowDeleted Timestamp // when the newest row that readers could see was deleted
-	inMemory   cell      // that row, unless it is onDisk
+	alive      bool          // the key has a live row, and the other fields are meaningless
+	marked     Timestamp     // its newest marker
+	marker     batch.Version // the highest of its markers, in a table without cell versions
+	rowDeleted Timestamp     // when the newest row that readers could see was deleted
+	inMemory   cell          // that row, unless it is onDisk
 	onDisk     storedRow
 }
 
 // deletedUntil returns an element of Deletes.Until.
-func (s *traceSearch) deletedUntil(key []byte) (Timestamp, error) {
-	trace := s.inMemory(key)
+func (s *traceSearch) deletedUntil(key []byte) (until Timestamp, trace deleteTrace, err error) {
+	trace = s.inMemory(key)
+	if err := s.onDisk(key, &trace); err != nil {
+		return 0, trace, err
+	}
 	if !trace.alive {
-		if err := s.onDisk(key, &trace); err != nil {
+		return max(trace.marked, trace.rowDeleted, s.mu.deletesForgotten()), trace, nil
+	}
+	if s.mu.deletes.last > s.after && s.mu.schema.VersionColumn() < 0 {
+		until, err = s.lastGap(key)
+	}
+	return until, trace, err
+}
+
+// lastGap returns when a key's row was last deleted rather than replaced, or 0. A replaced row has a
+// successor that was inserted at its delete time.
+func (s *traceSearch) lastGap(key []byte) (last Timestamp, _ error) {
+	var deletes []Timestamp
+	inserts := map[Timestamp]bool{}
+	visit := func(_ uint32, inserted, deleted Timestamp) {
+		if inserted != deleted {
+			inserts[inserted], deletes = true, append(deletes, deleted)
+		}
+	}
+	s.mu.mem.eachVersion(key, visit)
+	for _, f := range s.mu.frozen {
+		f.eachVersion(key, visit)
+	}
+	for _, d := range s.mu.disks {
+		if err := s.eachVersionIn(d, key, visit); err != nil {
 			return 0, err
 		}
 	}
-	if trace.alive {
-		return 0, nil
+	for _, at := range deletes {
+		if at > s.after && !inserts[at] {
+			last = max(last, at)
+		}
 	}
-	return max(trace.marked, trace.rowDeleted, s.mu.deletesForgotten()), nil
+	return last, nil
+}
+
+// eachVersion visits the rows of a key. It follows inMemRowSet, which builds the index.
+func (m *memRowSet) eachVersion(key []byte, visit func(row uint32, inserted, deleted Timestamp)) {
+	if m.rows == 0 {
+		return
+	}
+	for row1 := m.find(xxhash.Sum64(key), key); row1 != 0; row1 = m.previousOf(row1 - 1) {
+		visit(row1-1, m.insertTime(row1-1), m.deletions.at(row1-1))
+	}
+}
+
+// lowestAdmitted returns an element of Deletes.Versions.
+func (s *traceSearch) lowestAdmitted(trace *deleteTrace) (version batch.Version, err error) {
+	if trace.alive {
+		return batch.NoVersion, nil
+	}
+	if trace.rowDeleted > s.mu.deletes.truncated {
+		version, err = trace.version(s.mu.schema)
+	}
+	return max(version, trace.marker), err
 }
 
 // inMemory searches the MemRowSets, newest first.
@@ -62,6 +113,9 @@ func (s *traceSearch) inMemRowSet(m *memRowSet, hash uint64, key []byte, trace *
 	}
 	if row1 := m.findMarker(hash, key, s.after); row1 != 0 {
 		trace.marked = max(trace.marked, m.markers.rows.at(row1-1))
+		if len(m.versions) > 0 {
+			trace.marker = max(trace.marker, m.versions[row1-1])
+		}
 	}
 	m.buildIndex()
 	row1 := m.find(hash, key)
@@ -81,44 +135,54 @@ func (s *traceSearch) inMemRowSet(m *memRowSet, hash uint64, key []byte, trace *
 // onDisk adds what the files have to a trace.
 func (s *traceSearch) onDisk(key []byte, trace *deleteTrace) error {
 	for _, d := range s.mu.newestFirst {
-		if trace.alive || !d.covers(key) {
-			continue
+		if trace.alive {
+			break
 		}
-		if err := s.inDiskRowSet(d, key, trace); err != nil {
+		markers := markerCursor{disk: d}
+		err := s.eachVersionIn(d, key, func(row uint32, inserted, deleted Timestamp) {
+			switch {
+			case deleted == 0:
+				trace.alive = true
+			case deleted <= s.after:
+				return
+			case deleted == inserted:
+				trace.marked = max(trace.marked, deleted)
+				markers.each(int(row), int(row)+1, func(m diskMarker) { trace.marker = max(trace.marker, m.version) })
+			case deleted > trace.rowDeleted:
+				trace.rowDeleted, trace.inMemory, trace.onDisk = deleted, cell{}, storedRow{disk: d, row: row}
+			}
+		})
+		if err := cmp.Or(err, markers.err); err != nil {
 			return fmt.Errorf("rowset %s: find a deleted row: %w", rowSetName(d.id), err)
 		}
 	}
 	return nil
 }
 
-func (s *traceSearch) inDiskRowSet(d *diskRowSet, key []byte, trace *deleteTrace) error {
+// eachVersionIn visits the rows and the markers that a key has in a file. deleted is 0 for the live row.
+func (s *traceSearch) eachVersionIn(d *diskRowSet, key []byte, visit func(row uint32, inserted, deleted Timestamp)) error {
+	if !d.covers(key) {
+		return nil
+	}
 	first, count, err := d.Lookup(key)
 	if err != nil || count == 0 {
 		return err
-	}
-	dead := d.deadAt(endOfTime)
-	if _, alive := dead.liveAmong(uint32(first), uint32(count)); alive || dead.err != nil {
-		trace.alive = true
-		return dead.err
 	}
 	inserted, err := d.AppendInsertTimes(nil, first, first+count)
 	if err != nil {
 		return err
 	}
+	dead := d.deadAt(endOfTime)
 	for i := range count {
-		row := uint32(first + i)
-		switch deleted, err := s.deleteTime(d, row); {
-		case err != nil:
-			return err
-		case deleted <= s.after:
-			continue
-		case deleted == inserted[i]:
-			trace.marked = max(trace.marked, deleted)
-		case deleted > trace.rowDeleted:
-			trace.rowDeleted, trace.inMemory, trace.onDisk = deleted, cell{}, storedRow{disk: d, row: row}
+		row, deleted := uint32(first+i), Timestamp(0)
+		if dead.has(row) {
+			if deleted, err = s.deleteTime(d, row); err != nil {
+				return err
+			}
 		}
+		visit(row, inserted[i], deleted)
 	}
-	return nil
+	return dead.err
 }
 
 func (s *traceSearch) deleteTime(d *diskRowSet, row uint32) (Timestamp, error) {

@@ -162,7 +162,8 @@ func (t *Tablet) eraseWithMarkers(rows []liveRow, at Timestamp, marksAll bool) e
 	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite, SchemaVersion: s.Version, Semantics: batch.SecondSemantics}}
 	for i, row := range stored {
 		for position := range s.Columns {
-			if column := &s.Columns[position]; slices.Contains(s.Key, position) {
+			column := &s.Columns[position]
+			if slices.Contains(s.Key, position) {
 				deletes.Columns[position].AppendValue(row.value(position, column))
 			} else {
 				deletes.Columns[position].AppendValue(column.Empty())

@@ -44,16 +44,16 @@ func (e *expiryCheck) hasExpired(row int, stored schema.Value) bool {
 	return !e.Late && isBelow(stored, e.Bounds[row])
 }
 
-// backdates reports whether a late row would shorten the life of the stored one. Where the stored row
-// has no time, or the column keeps the minimum, the given time is right unless it has expired.
+// backdates reports whether a late row would shorten the life of the stored one. A merge rule that
+// would take the given time in any order of arrival may still do so, unless that time has expired.
 func (e *expiryCheck) backdates(row int, given, stored schema.Value) bool {
 	switch {
 	case !e.Late, given.Null, e.column.IsVersion:
 		return false
-	case stored.Null, e.column.Merge == schema.MergeMin:
+	case stored.Null && e.column.Merge != "", e.column.Merge == schema.MergeMin:
 		return given.Int < e.Bounds[row]
 	}
-	return given.Int < stored.Int
+	return stored.Null || given.Int < stored.Int
 }
 
 // expire reports whether the live row that a row of the entry meets has expired. The entry's row then
@@ -73,18 +73,29 @@ func (c *completion) expire(row int) bool {
 	return true
 }
 
-// keepsTime reports whether k is the expiry column, and a late row leaves it unchanged.
+// keepsTime reports whether k is the expiry column, and a late row leaves it unchanged. A higher
+// version proves that the row is not late.
 func (c *completion) keepsTime(row int, k *combinedColumn) bool {
 	e := c.expiry
-	return e != nil && e.Late && e.position == k.position && e.backdates(row, k.given.at(row), k.results.at(row))
+	return e != nil && e.Late && !c.replaced[row].isOlder && e.position == k.position && e.backdates(row, k.given.at(row), k.results.at(row))
 }
 
-// expire deletes a row with cell versions, if it had expired when row i of the entry was written.
+// expire deletes a row with cell versions, if it had expired when row i of the entry was written. A
+// cell without a higher version belongs to the stored row, and expires with it: HBase sends a put cell by cell.
 func (c *cellMerge) expire(row *mergedRow, i int) {
-	if c.expiry != nil && row.exists && c.expiry.hasExpired(i, c.timeOf(row)) {
+	if c.expiry == nil || !row.exists || !c.expiry.hasExpired(i, c.timeOf(row)) {
+		return
+	}
+	if c.entry.Op(i) != batch.Merge || c.entry.Clauses != nil || c.isNewer(row, i) {
 		row.deleteAtOwnVersion()
 		row.last, row.exists = i, false
 	}
+}
+
+// isNewer reports whether row i of the entry has a higher version than all cells of an existing row.
+func (c *cellMerge) isNewer(row *mergedRow, i int) bool {
+	versions := c.entry.Batch.Find(c.version, c.schema.Columns[c.version].ID)
+	return versions.IsKept(i) || versions.Value(i).Int > row.highest()
 }
 
 // timeOf returns what an existing row has in the expiry column, after the entry's rows so far.
@@ -111,7 +122,7 @@ func (c *cellMerge) timeOf(row *mergedRow) schema.Value {
 // keepTime removes the cell of the expiry column from a late write, if it would backdate the row.
 func (c *cellMerge) keepTime(row *mergedRow, i int, w batch.CellVersions) {
 	e := c.expiry
-	if e == nil || !e.Late || !row.exists {
+	if e == nil || !e.Late || !row.exists || c.isNewer(row, i) {
 		return
 	}
 	if e.backdates(i, c.value(cell{&c.entry.Batch, i}, e.position), c.timeOf(row)) {

@@ -37,6 +37,7 @@ type replacedRow struct {
 	inEntry int32 // its position in the entry plus one, or 0 if it is the stored row
 	exists  bool
 	applied bool // the entry's row took effect
+	isOlder bool // it has a lower version than the entry's row; exact only for a late entry
 }
 
 // cell locates a value.

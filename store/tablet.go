@@ -225,7 +225,8 @@ func (t *Tablet) stateOf(m *manifest) (*state, error) {
 		last: m.timestamp, horizon: m.horizon, purge: m.purge, members: m.durable.Members, membersAt: m.durable.MembersIndex,
 		openness: m.openness, lastFreeze: m.freeze, committed: m.committed, durable: m.durable, saved: m.withoutRowsets(),
 	}
-	s.reserved, s.deletes = m.reserved, m.deletes
+	s.reserved = m.reserved
+	s.deletes = m.deletes
 	if m.durable.Index > 0 { // otherwise the log replays the entire history
 		s.progress.since = m.timestamp
 	}

@@ -28,6 +28,8 @@ type versionCheck struct {
 
 	marksAll  bool // as in Tablet.write
 	inherited bool // a delete has taken its version from its key
+	late      bool // the entry is a replay, which needs all stored versions
+	higher    bool // the row that admits saw last has a higher version than its key
 }
 
 // beginVersionCheck prepares the check of an entry after findOlder, and does all its I/O. It
@@ -39,7 +41,7 @@ func (t *Tablet) beginVersionCheck(p *batch.Parsed, keys *batch.Keys, marksAll b
 		return nil, nil
 	}
 	b, base := &p.Batch, m.rows
-	v.marksAll, v.inherited = marksAll, false
+	v.marksAll, v.inherited, v.late = marksAll, false, p.Expiry.Late
 	v.column, v.base = b.Find(position, s.Columns[position].ID).Dense(), base
 	if cap(m.versions)-len(m.versions) < b.Rows {
 		m.versions = slices.Grow(m.versions, max(b.Rows, len(m.versions)))
@@ -69,7 +71,7 @@ func (v *versionCheck) readLive(older []storedRow) error {
 	for i, p := range older {
 		if p.frozen != nil {
 			v.live[i] = p.frozen.versions[p.row]
-		} else if p.disk != nil && (v.given[i] < p.disk.versionMax || v.column.IsKept(i)) {
+		} else if p.disk != nil && (v.given[i] < p.disk.versionMax || v.column.IsKept(i) || v.late) {
 			wanted[p.disk] = append(wanted[p.disk], p.row)
 		}
 	}
@@ -109,6 +111,7 @@ func (v *versionCheck) admits(t *Tablet, i int, op batch.Op, inMem uint32, alive
 	if op == batch.Delete && v.marksAll && v.column.IsNull(i) && stored != batch.NoVersion {
 		v.given[i], v.inherited = stored, true
 	}
+	v.higher = v.given[i] > stored
 	if op.Outdated(v.given[i], stored) {
 		return false
 	}

@@ -17,6 +17,8 @@ type Consumed struct {
 	Incarnation uint32 `json:"life,omitempty"`
 	Time        Micros `json:"time"`      // to compare with the times in records
 	Timestamp   Micros `json:"timestamp"` // to compare with the timestamps of rows
+	// Partitions counts those of its topics, from format 9 on. It stays valid in a new incarnation.
+	Partitions int `json:"partitions,omitempty"`
 }
 
 // NoteConsumed sets the watermarks of connectors. It ignores those of another incarnation.
@@ -41,7 +43,7 @@ func (cmd NoteConsumed) apply(c *change) Result {
 
 // ConsumedAt returns the watermark of a connector that has consumed everything at a moment.
 func (k *Connector) ConsumedAt(at Times) Consumed {
-	return Consumed{k.Life, min(at.Now, max(at.Timestamp, at.Retention)), at.Timestamp}
+	return Consumed{Incarnation: k.Life, Time: min(at.Now, max(at.Timestamp, at.Retention)), Timestamp: at.Timestamp}
 }
 
 func (k *Connector) consumed() Consumed {

@@ -26,15 +26,18 @@ func TestExpiryCommands(t *testing.T) {
 	r.want(Done, NoteExpiry{Table: id, Expire: e, AsOf: 10})
 	r.want(Unchanged, NoteExpiry{Table: id, Expire: e, AsOf: 5})
 	r.want(Done, NoteExpiry{Table: id, Expire: e, AsOf: 20})
-
-	longer := Expiry{e.Column, time.Hour}
-	r.want(Done, SetExpiry{id, longer})
-	r.want(Stale, NoteExpiry{Table: id, Expire: e, AsOf: 30})
-	r.want(Done, SetConnector{Name: "app", Table: "events", Settings: "{}", Desired: Running})
-	r.want(Stale, NoteExpiry{Table: id, Expire: longer, AsOf: 30})
 	if table, _ := r.Snapshot().TableByID(id); !slices.Equal(table.Expired, []Cutoff{{e.Column, 19}}) {
 		t.Errorf("got the cutoffs %v, want the latest that was announced", table.Expired)
 	}
+
+	longer := Expiry{e.Column, time.Hour}
+	r.want(Done, SetExpiry{id, longer})
+	if table, _ := r.Snapshot().TableByID(id); table.Expired[0] != e.CutoffAt(r.Clock()) {
+		t.Errorf("got the cutoffs %v, want that of the last write under the earlier rule", table.Expired)
+	}
+	r.want(Stale, NoteExpiry{Table: id, Expire: e, AsOf: 30})
+	r.want(Done, SetConnector{Name: "app", Table: "events", Settings: "{}", Desired: Running})
+	r.want(Stale, NoteExpiry{Table: id, Expire: longer, AsOf: 30})
 
 	r.want(Done, SetExpiry{id, e})
 	system, _ := r.Snapshot().Tablet(SystemTablet)

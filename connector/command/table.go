@@ -128,6 +128,9 @@ func (p *program) describe(d *api.TableDetail, s *api.Status) error {
 	}
 	if e := d.Expire; e != nil {
 		line("Expiry", "%s; last pass: %s", e.Text, cmp.Or(e.DeletedAsOf, "none yet"))
+		if until := max(e.HeldUntil, e.TableHeldUntil); until != "" {
+			line("Held", "by dead letters, until %s at the latest: see nyala status", until)
+		}
 	}
 	if history, err := time.ParseDuration(d.History); err == nil && history > 0 {
 		line("History", "%s", shortDuration(history))

@@ -145,6 +145,14 @@ func TestTraceOfExpiredRows(t *testing.T) {
 	})
 }
 
+func TestLateVersionOfAnExpiredRow(t *testing.T) {
+	withExpired(t, func(c *clustertest.Cluster) {
+		sendAndExpire(c, 0, `{"id":1,"v":1,NEW}`)
+		wantExpired(c, "", 1, 0, nil)
+		wantTraces(c, 0, api.TraceExpired, api.TraceOutdated, api.TraceStored, api.TraceStored, api.TraceIgnored)
+	}, "merge", "upsert", "    primary_key", "      - {name: v, type: int64}\n    version_column: v\n    primary_key")
+}
+
 func TestFamilyDeleteDoesNotCountAsAnExpiredQualifier(t *testing.T) {
 	definition := strings.NewReplacer("int32", "timestamp", "encoding: text", "encoding: text, unit: s",
 		"history: 30d", "expire: {column: q, after: 5s}").Replace(clustertest.QualifierDefinition)

@@ -35,6 +35,8 @@ type tracedRow struct {
 	stored    values      // nil if the table has no row with its key
 	differing []int
 	old       string // why its key's row may have expired, or ""
+	newer     string // a record of its key with a higher version, or ""
+	ended     bool   // a record of its key is a delete without a version, or has a time that has expired
 }
 
 // traceRows compares the record's rows with the table.
@@ -178,6 +180,8 @@ func (t *tracer) findCauses(ctx context.Context) error {
 	for _, row := range t.lost {
 		if row.Outcome == api.TraceUnmatched && row.old != "" {
 			row.expire()
+		} else if row.Outcome == api.TraceUnmatched && row.newer != "" && row.ended {
+			row.Outcome, row.By, row.Reason = api.TraceIgnored, row.newer, "a row with a higher version was deleted or has expired"
 		} else if row.Outcome == api.TraceUnmatched {
 			row.Reason = reason + ": nyala verify checks the table"
 		}
@@ -216,6 +220,9 @@ func (t *tracer) explain(s *source, in *ingest.Reread) {
 			if len(t.expiry.columns) > 0 && bytes.Equal(t.hash.keys.At(i), row.key) {
 				t.noteOld(row, s, in, i)
 			}
+			if t.versionColumn >= 0 && row.stored == nil && bytes.Equal(t.hash.keys.At(i), row.key) {
+				t.noteNewer(row, s, in, i)
+			}
 			if !t.hash.affects(&in.Rows, i, row.key) || !row.matchedBy(t.o.Table.Schema, in, i) {
 				continue
 			}
@@ -233,6 +240,16 @@ func (t *tracer) explain(s *source, in *ingest.Reread) {
 		}
 		return false
 	})
+}
+
+// noteNewer remembers whether a record of an absent row's key may have left a marker that kept the row out.
+func (t *tracer) noteNewer(row *tracedRow, s *source, in *ingest.Reread, i int) {
+	version := t.versionOf(&in.Rows, i)
+	if row.op.Outdated(row.version, version) {
+		row.newer = position{s.topic, s.Partition, in.Offsets[i]}.String()
+	}
+	isTombstone := in.Op(i) == batch.Delete && version == batch.NoVersion
+	row.ended = row.ended || isTombstone || t.expiry.whyOld(in, i) != ""
 }
 
 // matchedBy reports whether the table has what another row with the same key wrote. Of a partial

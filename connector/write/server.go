@@ -222,7 +222,7 @@ func (s *Server) write(ctx context.Context, q *request, p *progress, on *basis, 
 	if err == nil && needsRanges {
 		err = s.checkRanges(t, b)
 	}
-	if err == nil && !begun && q.op != batch.Delete {
+	if err == nil && !begun && q.op != batch.Delete && view.Supports(catalog.FeatureExpiryInApply) {
 		err = s.checkExpiry(t.Name, layout.Schema, b)
 	}
 	if err != nil {

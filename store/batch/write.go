@@ -60,7 +60,7 @@ type Write struct {
 	Clauses  []Clause          // in the order of their rows
 	Expiry   Expiry
 	// UnlessDeleted is empty, or has a time for each row. Unless that is 0, the row is rejected if its key
-	// has no row, and may have been deleted at or after that time. It needs data format 9, and origins.
+	// may have been deleted at or after that time. It needs data format 9, and origins.
 	UnlessDeleted []int64
 
 	gathering gathering // scratch

@@ -7,7 +7,37 @@ func expiryGuards() []guard {
 		rules, pass = "connector/catalog/expiry.go", "connector/internal/job/erase/expire.go"
 		never, rows = `$code && !$broken`, "id of events: got"
 	)
+	one := func(name, file, code, mutated, test, finding string) guard {
+		return guard{rule{"expiry: " + name, []edit{{file, code, mutated}}}, "connector", test, finding}
+	}
+	const times, record, totals = "ingest/expiry.go", "store/delete_record.go", "n of events: got"
+	const backlog, keepDeleted = "TestDeadLetterInABacklogKeepsItsRowFromRestarting", "TestKeepDeletedKnowsEveryDelete"
 	return []guard{
+		one("a record may have any time", "ingest/convert.go", `d.expiryBounds; p != nil`, never, "TestImplausibleTimeDeletesNoRow",
+			"as s it would be"),
+		one("a write adds to an expired row", "store/expiry.go", `!e.Late && isBelow(stored, e.Bounds[row])`, never,
+			"TestRestoredTableRestartsTheSameCounters", "n of copy: got"),
+		one("a replay backdates a row", "store/expiry.go", `given.Int < stored.Int`, never, "TestReplayDoesNotBackdateARow", rows),
+		one("a put ignores a paused connector", times, `w.CurrentUntil < e.Now`, never, "TestWriteSparesARowWhoseRefreshWaitsElsewhere",
+			totals),
+		one("a record ignores other connectors", times, `w.Connector != connector`, never, "TestWriteSparesARowWhoseRefreshWaitsElsewhere",
+			totals),
+		one("a record ignores other partitions", times, `at > unordered`, never, "TestRecordsOfOneRowInTwoPartitionsKeepItsTotal", totals),
+		one("a grown topic counts as ordered", "ingest/expiry_order.go", `m.Partitions != p.partitions`, never,
+			"TestRecordsOfOneRowInTwoPartitionsKeepItsTotal", totals),
+		one("any partitioner counts as ordered", "ingest/expiry_order.go", `!slices.Contains(p.refuted[:], false)`, never,
+			"TestRecordsOfOneRowInTwoPartitionsKeepItsTotal", totals),
+		one("a wrong clock restarts a row", times, `recorded <= latest`, `($code || $broken)`, "TestRecordWithAWrongClockRestartsNoRow",
+			totals),
+		one("a write ignores dead letters", times, `e.HeldSince != 0`, never, backlog, totals),
+		one("an entry ignores its overflow", "store/expiry.go", `c.overflowed`, never, backlog, totals),
+		one("a queued chunk ignores an overflow", "ingest/route_blocks.go", `p.chunk.overflows == p.chunk.owner.overflows.Load()`,
+			`($code || $broken)`, backlog, totals),
+		one("a pass ignores dead letters", pass, `p.held.Keys == 0`, `$code || $broken`, "TestDeadLetterHoldsOnlyItsRowAndNotForever", rows),
+		one("a delete without a row is not recorded", record, `!k.hadRow || k.unseen`, `($code) && !$broken`, keepDeleted, "can come back"),
+		one("a claim outlives a delete", record, `until >= since`, never, "TestKeepDeletedCoversADeleteAfterTheClaim", rows),
+		one("a direct delete forgets its version", record, `>= 0 && hasRecords(p)`, never, "TestLateVersionStaysOutAfterEveryDelete",
+			rows),
 		{rule{"expiry deletes a row that was refreshed after its read", []edit{{"connector/internal/job/erase/tablet.go",
 			`a, err := s.WriteRows(ctx, uint64(id), erase.Entry())`, `if $broken {
 				erase.Expired = store.Cutoff{}

@@ -39,7 +39,7 @@ func (r *router) expiryOf(view *catalog.Snapshot, t *catalog.Table) ingest.Expir
 		w := ingest.Watermark{Connector: k.Name}
 		if known, ok := view.Connector(k.Name); ok {
 			at, currentUntil := t.WatermarkOf(known)
-			w.Time, w.CurrentUntil = int64(at), int64(currentUntil)
+			w.Time, w.CurrentUntil, w.Partitions = int64(at), int64(currentUntil), known.Consumed.Partitions
 		}
 		e.Watermarks = append(e.Watermarks, w)
 	}

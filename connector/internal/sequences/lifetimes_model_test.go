@@ -14,8 +14,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// lifeWrite is a record or a direct write.
-type lifeWrite struct {
+// timedWrite is a record or a direct write.
+type timedWrite struct {
 	id, version int
 	ends        int    // the turn before which its time expires
 	timeless    bool   // it has no time; only a dead letter may
@@ -25,8 +25,8 @@ type lifeWrite struct {
 	turn        int // in which it is sent
 }
 
-// lifeRow is all that the table has of one key.
-type lifeRow struct {
+// timedRow is all that the table has of one key.
+type timedRow struct {
 	exists               bool
 	count, version, ends int
 	deletedIn            int  // the turn of its last delete
@@ -41,7 +41,7 @@ const verifiedReplaysMax = 6
 
 // turn is a step. Its action follows the comparison with rows.
 type turn struct {
-	writes []lifeWrite
+	writes []timedWrite
 	rows   []string // nil while the connector is paused
 	action string
 	id     int // of the action
@@ -53,8 +53,8 @@ type lifetimes struct {
 	nodes int
 	turns []turn
 
-	keys      map[int]*lifeRow
-	letters   []lifeWrite
+	keys      map[int]*timedRow
+	letters   []timedWrite
 	paused    bool
 	version   int
 	replays   int
@@ -74,7 +74,7 @@ func (s *lifetimes) String() string {
 
 func drawLifetimes(t *rapid.T) *lifetimes {
 	s := &lifetimes{kind: pick(t, "kind", "last", "versions", "max", "cells"), nodes: pick(t, "nodes", 1, 1, 1, 3), version: 10,
-		keys: map[int]*lifeRow{1: {}, 2: {}, 3: {}}}
+		keys: map[int]*timedRow{1: {}, 2: {}, 3: {}}}
 	for range pick(t, "turns", 14, 8, 20) {
 		var next turn
 		for range pick(t, "writes", 2, 1, 4, 0) {
@@ -95,9 +95,9 @@ func drawLifetimes(t *rapid.T) *lifetimes {
 	return s
 }
 
-func (s *lifetimes) drawWrite(t *rapid.T) lifeWrite {
+func (s *lifetimes) drawWrite(t *rapid.T) timedWrite {
 	s.version++
-	w := lifeWrite{id: pick(t, "id", 1, 2, 3), version: s.version, turn: s.now(), ends: s.now() + pick(t, "lasts", 1, 2, 6)}
+	w := timedWrite{id: pick(t, "id", 1, 2, 3), version: s.version, turn: s.now(), ends: s.now() + pick(t, "lasts", 1, 2, 6)}
 	switch pick(t, "write", "plain", "bad", "late", "plain", "wrong time", "timeless") {
 	case "bad":
 		w.bad = true
@@ -112,20 +112,20 @@ func (s *lifetimes) drawWrite(t *rapid.T) lifeWrite {
 	return w
 }
 
-func (w lifeWrite) isRejected() bool { return w.bad || w.wrongTime != "" }
+func (w timedWrite) isRejected() bool { return w.bad || w.wrongTime != "" }
 
 // isCertain reports whether the manual gives a write only one result. While dead letters wait, only a pass
 // deletes an expired row, so it would race with the write. So would a direct write with a record.
-func (s *lifetimes) isCertain(w lifeWrite, earlier []lifeWrite) bool {
+func (s *lifetimes) isCertain(w timedWrite, earlier []timedWrite) bool {
 	if s.paused {
 		return !w.direct && !w.isRejected()
 	}
-	races := slices.ContainsFunc(earlier, func(o lifeWrite) bool { return o.id == w.id && o.direct != w.direct })
+	races := slices.ContainsFunc(earlier, func(o timedWrite) bool { return o.id == w.id && o.direct != w.direct })
 	return !races && !(s.hasExpired(w.id) && (w.isRejected() || len(s.letters) > 0))
 }
 
 func (s *lifetimes) hasExpired(id int) bool {
-	held := slices.ContainsFunc(s.letters, func(w lifeWrite) bool { return w.id == id && !w.timeless })
+	held := slices.ContainsFunc(s.letters, func(w timedWrite) bool { return w.id == id })
 	return s.keys[id].exists && s.keys[id].ends <= s.now() && !held
 }
 
@@ -139,10 +139,10 @@ func (s *lifetimes) runPass() {
 
 func (s *lifetimes) delete(id int, marked bool) {
 	row := s.keys[id]
-	*row = lifeRow{version: row.version, deletedIn: s.now(), marked: row.marked || marked}
+	*row = timedRow{version: row.version, deletedIn: s.now(), marked: row.marked || marked}
 }
 
-func (s *lifetimes) write(w lifeWrite) {
+func (s *lifetimes) write(w timedWrite) {
 	if w.isRejected() {
 		if !w.direct {
 			s.letters = append(s.letters, w)
@@ -151,12 +151,13 @@ func (s *lifetimes) write(w lifeWrite) {
 	}
 	if s.hasExpired(w.id) {
 		s.delete(w.id, true)
+		s.keys[w.id].deletedIn-- // before the dead letters of this turn
 	}
 	s.apply(w, s.kind == "max")
 }
 
 // apply applies a write. With onlyExtends, it cannot shorten the life of a row.
-func (s *lifetimes) apply(w lifeWrite, onlyExtends bool) {
+func (s *lifetimes) apply(w timedWrite, onlyExtends bool) {
 	row := s.keys[w.id]
 	if s.versioned() && w.version < row.version && (row.exists || row.marked || !w.direct) {
 		return
@@ -166,7 +167,7 @@ func (s *lifetimes) apply(w lifeWrite, onlyExtends bool) {
 		w.ends = row.ends
 	case w.timeless:
 		w.ends = neverEnds
-	case row.ends == neverEnds && w.ends > s.now():
+	case s.kind == "max" && row.ends == neverEnds && w.ends > s.now(), s.versioned() && w.version > row.version:
 		break
 	case onlyExtends && row.exists:
 		w.ends = max(w.ends, row.ends)
@@ -218,10 +219,13 @@ func (s *lifetimes) act(action string, id int) {
 
 func (s *lifetimes) replay(keepDeleted bool) {
 	s.replays++
-	var left, replayed []lifeWrite
+	var left, replayed []timedWrite
 	for _, w := range s.letters {
 		row := s.keys[w.id]
-		undoesDelete := !row.exists && row.deletedIn >= w.turn || s.deletedIn >= w.turn
+		undoesDelete := row.deletedIn >= w.turn && !(row.exists && s.versioned()) || s.deletedIn >= w.turn
+		if isOutdated := s.kind == "versions" && !row.exists && w.version < row.version; isOutdated {
+			undoesDelete = s.deletedIn >= w.turn
+		}
 		if w.wrongTime != "" || keepDeleted && undoesDelete {
 			left = append(left, w)
 		} else {

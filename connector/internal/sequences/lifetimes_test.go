@@ -23,12 +23,12 @@ import (
 	"nyala/store/schema"
 )
 
-var lifetimeSeeds = flag.String("lifetimes.fixed", "1-4", "the seeds of TestFixedLifetimes, such as 3,7-9")
+var lifetimeSeeds = flag.String("lifetimes.fixed", "2,4,37,38", "the seeds of TestFixedLifetimes, such as 3,7-9")
 
 const (
-	turnLasts    = 30 * time.Second
-	lifeAfter    = 20 * time.Second
-	comparedFrom = 9 * time.Second // after the start of a turn, by when a pass has deleted the expired rows
+	turnLasts       = 30 * time.Second
+	rowsExpireAfter = 20 * time.Second
+	comparedFrom    = 9 * time.Second // after the start of a turn, by when a pass has deleted the expired rows
 )
 
 // In each turn, every replica has the rows of the model, whatever times, dead letters, deletes and replays came before.
@@ -50,6 +50,8 @@ func TestLifetimes(t *testing.T) {
 	})
 }
 
+// The default seeds have an implausible time, a write to an expired row, the replay of an older time, and a
+// late version after an expiry.
 func TestFixedLifetimes(t *testing.T) {
 	eachSeed(t, *lifetimeSeeds, func(t *testing.T, seed int) {
 		s := rapid.Custom(drawLifetimes).Example(seed)
@@ -66,7 +68,7 @@ func (s *lifetimes) definition(onUnknownField string) string {
 	seen, n := object{"name": "seen", "type": "timestamp", "nullable": true}, object{"name": "n", "type": "int64"}
 	columns := []any{object{"name": "id", "type": "int64"}, seen, n, object{"name": "text", "type": "string", "nullable": true}}
 	table := object{"name": "events", "primary_key": []any{"id"}, "hash": object{"buckets": 1}, "history": "1d",
-		"expire": object{"column": "seen", "after": lifeAfter.String()}}
+		"expire": object{"column": "seen", "after": rowsExpireAfter.String()}}
 	connector := object{"name": "app", "edition": 2, "topics": []any{"app"}, "table": "events", "on_unknown_field": onUnknownField}
 	if s.versioned() {
 		table["version_column"], connector["write"] = "n", "changes"
@@ -83,8 +85,8 @@ func (s *lifetimes) definition(onUnknownField string) string {
 	return fmt.Sprintf("tables: [%s]\nconnectors: [%s]\n", jsonOf(table), jsonOf(connector))
 }
 
-// lifeCluster runs the turns.
-type lifeCluster struct {
+// timedCluster runs the turns.
+type timedCluster struct {
 	*cluster
 	of    *lifetimes
 	began time.Time // the start of turn 0
@@ -92,7 +94,7 @@ type lifeCluster struct {
 
 func (s *lifetimes) play(t *testing.T) (err error) {
 	config, _, _ := strings.Cut(clustertest.Config, "tables:")
-	c := &lifeCluster{of: s, cluster: &cluster{want: &model{definition: definition{table: "events"}}}}
+	c := &timedCluster{of: s, cluster: &cluster{want: &model{definition: definition{table: "events"}}}}
 	c.Cluster = clustertest.NewOf(t, s.nodes, s.nodes, 1, config+s.definition("dead_letter"),
 		kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(2, "app"))
 	c.Timings.Heartbeat, c.Timings.Commit = 2*time.Second, time.Second
@@ -100,7 +102,7 @@ func (s *lifetimes) play(t *testing.T) (err error) {
 	defer c.StopAll()
 	c.AwaitHealthy("n1")
 	c.producer, err = kgo.NewClient(kgo.SeedBrokers(c.Broker.ListenAddrs()...), kgo.Dialer(c.KafkaNetwork.DialContext),
-		kgo.ProducerLinger(0), kgo.RecordPartitioner(kgo.ManualPartitioner()))
+		kgo.ProducerLinger(0))
 	c.Must(err)
 	defer c.producer.Close()
 	c.began = time.Now().Add(5*time.Second - turnLasts)
@@ -113,11 +115,11 @@ func (s *lifetimes) play(t *testing.T) (err error) {
 	return nil
 }
 
-func (c *lifeCluster) startOf(turn int) time.Time {
+func (c *timedCluster) startOf(turn int) time.Time {
 	return c.began.Add(time.Duration(turn) * turnLasts)
 }
 
-func (c *lifeCluster) run(number int, t turn) {
+func (c *timedCluster) run(number int, t turn) {
 	if time.Now().After(c.startOf(number)) {
 		check(fmt.Errorf("the previous action has outlasted its turn"))
 	}
@@ -137,14 +139,14 @@ func (c *lifeCluster) run(number int, t turn) {
 	c.act(t.action, t.id)
 }
 
-func (c *lifeCluster) write(w lifeWrite) {
+func (c *timedCluster) write(w timedWrite) {
 	op, n := "merge", 1
 	if c.of.versioned() {
 		op, n = "upsert", w.version
 	}
 	text := fmt.Sprintf(`{"id":%d,"n":%d,"text":"t"`, w.id, n)
 	if !w.timeless {
-		text += `,"seen":` + cmp.Or(w.wrongTime, fmt.Sprint(c.startOf(w.ends).Add(-lifeAfter-10*time.Millisecond).UnixMilli()))
+		text += `,"seen":` + cmp.Or(w.wrongTime, fmt.Sprint(c.startOf(w.ends).Add(-rowsExpireAfter-10*time.Millisecond).UnixMilli()))
 	}
 	if w.bad {
 		text += `,"unknown":1`
@@ -160,12 +162,12 @@ func (c *lifeCluster) write(w lifeWrite) {
 	}
 }
 
-func (c *lifeCluster) send(id int, value []byte) {
-	r := &kgo.Record{Topic: "app", Partition: int32(id % 2), Key: fmt.Append(nil, id), Value: value}
+func (c *timedCluster) send(id int, value []byte) {
+	r := &kgo.Record{Topic: "app", Key: fmt.Append(nil, id), Value: value}
 	check(c.producer.ProduceSync(c.T.Context(), r).FirstErr())
 }
 
-func (c *lifeCluster) act(action string, id int) {
+func (c *timedCluster) act(action string, id int) {
 	deleteWhere := func(table, where string) {
 		c.call(http.MethodPost, "tables/"+table+"/delete", jsonOf(object{"where": []any{where}}), nil)
 	}

@@ -16,9 +16,12 @@ import (
 // sessions is a table of counters whose rows expire. Before each fault, three sessions begin: one that
 // has expired already, one without a time, and one that is about to expire. The last is refreshed after
 // the fault. If that reached Kafka in time, the session must count both records, however late they are read.
+//
+// In half of the seeds, a fourth session is followed by a record with the time 0. That dead letter must keep it.
 type sessions struct {
 	began time.Time  // of the current step's sessions
 	rows  [][]string // for each session that must stay, the rows that it may have
+	held  [][]string // the same for the fourth sessions, whose keys are the highest
 }
 
 const (
@@ -72,6 +75,11 @@ func (s *simulation) beginSessions(step int) {
 	s.produceSession(3*step+1, nil)
 	s.produceSession(3*step+2, &s.sessions.began)
 	s.sessions.rows = append(s.sessions.rows, []string{fmt.Sprint(3*step+1, "|1")})
+	if id := 1000 + step; s.Seed%11 == 10 {
+		s.produceSession(id, &s.sessions.began)
+		s.produceSession(id, new(time.Unix(0, 0)))
+		s.sessions.held = append(s.sessions.held, []string{fmt.Sprint(id, "|1")})
+	}
 }
 
 func (s *simulation) refreshSession(step int) {
@@ -91,6 +99,7 @@ func (s *simulation) checkSessions() {
 	if s.sessions == nil {
 		return
 	}
+	s.sessions.rows = append(s.sessions.rows, s.sessions.held...)
 	s.await(time.Now().Add(endLimit), func() error {
 		rows, err := s.Table("n1", sessionsTable, "id", "events")
 		if err != nil || !slices.EqualFunc(s.sessions.rows, rows, slices.Contains) {

@@ -207,6 +207,10 @@ func expiryWarnings(w catalog.Wanted, view *catalog.Snapshot) (list []string) {
 		if !spec.Expire.IsSet() {
 			continue
 		}
+		if c := spec.ExpiryColumn(); c.Default != nil && !c.Default.Null {
+			list = append(list, fmt.Sprintf("column %s of table %s has a default, so a new row without a time expires by %s: unless that "+
+				"is intended, remove the default", c.Name, spec.Name, schema.AppendText(nil, c.Type, *c.Default)))
+		}
 		for _, k := range view.ConnectorsOf(spec.Name) {
 			if !k.Removed && !slices.ContainsFunc(w.Connectors, func(o catalog.ConnectorSpec) bool { return o.Name == k.Name }) {
 				list = append(list, fmt.Sprintf("the expiry of table %s no longer waits for connector %s, and deletes the rows that its "+

@@ -203,6 +203,9 @@ func (s *Server) addWarnings(p *api.SeekPlan, k *catalog.Connector, o ingest.Opt
 		u := view.Unrecoverable(t, view.Cluster, catalog.Micros(s.System.Now().UnixMicro()))
 		warn(u.DirectWrites == catalog.Written, "table %s has had direct writes, which old records can undo: repeat them later", t.Name)
 		warn(u.DirectWrites == catalog.WritesUnknown, "if table %s has had direct writes, old records can undo them", t.Name)
+		warn(t.Schema.VersionColumn() >= 0 && (len(t.Expired) > 0 || u.Deleted > 0),
+			"a row of table %s that was deleted or has expired within its history ignores its earlier versions, so partial records do "+
+				"not restore it completely: to get it back, seek after that history, and after a nyala tablet flush", t.Name)
 		p.Warnings = slices.Concat(p.Warnings, u.InputWarnings(0), view.RereadWarnings(schema.DeadLettersTable))
 	}
 	warn(back && settings.Changes && settings.Truncations != ingest.TruncateNever,

@@ -93,9 +93,11 @@ func (s *Server) expireRows(ctx context.Context, a *job.Attempt, t *catalog.Tabl
 	if known, ok := s.idle.Load(t.ID); ok {
 		p.known = known.(idleTablets)
 	}
+	began := time.Now()
 	if err := p.readHolds(ctx, a); err != nil {
 		return err
 	}
+	defer p.restAfterHolds(ctx, a, time.Since(began))
 	err := p.run(ctx, a, p.candidates(a.View, at))
 	p.cacheIdle(a.View)
 	if p.deleted > 0 {

@@ -15,6 +15,7 @@ import (
 	"nyala/connector/internal/job/replay"
 	"nyala/ingest"
 	"nyala/ingest/decode"
+	"nyala/internal/wait"
 	"nyala/store/schema"
 )
 
@@ -84,6 +85,14 @@ func (p *expiryPass) readHoldsOf(ctx context.Context, a *job.Attempt, k configs.
 	})
 }
 
+// restAfterHolds delays the next pass, so that a flood of dead letters takes at most a quarter of a core,
+// although each pass reads them all.
+func (p *expiryPass) restAfterHolds(ctx context.Context, a *job.Attempt, took time.Duration) {
+	for left := 3 * took; p.held.Since != 0 && left > 0 && wait.Sleep(ctx, min(left, time.Second)); left -= time.Second {
+		a.Alive()
+	}
+}
+
 func micros(d time.Duration) catalog.Micros { return catalog.Micros(d.Microseconds()) }
 
 // addKey holds one row until a time, unless too many are held.
@@ -97,8 +106,10 @@ func (h *heldRows) addKey(l replay.Awaiting, key []byte, until catalog.Micros) (
 	return true
 }
 
-// addKeyless holds the table until a time.
+// addKeyless holds the table until a time. It reaches back only as far as it lasts, or a trickle of records
+// with old timestamps would stop the expiry permanently.
 func (h *heldRows) addKeyless(l replay.Awaiting, until catalog.Micros) {
+	l.Produced = max(l.Produced, l.Stored-(until-l.Stored))
 	h.add(l)
 	h.Keyless++
 	h.TableSince, h.TableUntil = min(cmp.Or(h.TableSince, l.Produced), l.Produced), max(h.TableUntil, until)

@@ -4,6 +4,7 @@ package erase_test
 
 import (
 	"fmt"
+	"hash/crc32"
 	"strings"
 	"testing"
 	"time"
@@ -88,13 +89,22 @@ func TestWriteSparesARowWhoseRefreshWaitsElsewhere(t *testing.T) {
 	}, counting()...)
 }
 
-func TestRecordsOfOneRowInTwoPartitionsKeepItsTotal(t *testing.T) {
+// withBacklog restarts the node with records of row 1 in two partitions, each of which alone has gaps of 8 s.
+// The topic grows to those before or during the outage.
+func withBacklog(t *testing.T, growsLate bool, send func(c *clustertest.Cluster, partition int32, value string)) {
 	withSessions(t, 1, func(c *clustertest.Cluster) {
+		wantAfterPass(c)
+		c.Stop("n1")
 		_, err := c.KafkaAdmin().CreatePartitions(c.T.Context(), 1, "app")
 		c.Must(err)
-		c.Stop("n1")
-		for i := range 6 { // each partition alone has gaps of 8 s
-			c.SendKeyed(int32(i%2), fmt.Sprint("event-", i), visit(1, time.Duration(i/5)*time.Hour, 1))
+		if !growsLate {
+			c.Start("n1")
+			c.AwaitTables("n1")
+			wantAfterPass(c)
+			c.Stop("n1")
+		}
+		for i := range 6 {
+			send(c, int32(i%2), visit(1, time.Duration(i/5)*time.Hour, 1))
 			time.Sleep(4 * time.Second)
 		}
 		c.Start("n1")
@@ -103,11 +113,35 @@ func TestRecordsOfOneRowInTwoPartitionsKeepItsTotal(t *testing.T) {
 	}, counting("timestamp,", "timestamp, merge: max,")...)
 }
 
+func TestRecordsOfOneRowInTwoPartitionsKeepItsTotal(t *testing.T) {
+	t.Run("other keys", func(t *testing.T) {
+		withBacklog(t, false, func(c *clustertest.Cluster, partition int32, value string) {
+			key := "event"
+			for int32(crc32.ChecksumIEEE([]byte(key))%2) != partition {
+				key += "x"
+			}
+			c.SendKeyed(partition, key, value)
+		})
+	})
+	t.Run("the topic grows", func(t *testing.T) {
+		withBacklog(t, true, func(c *clustertest.Cluster, partition int32, value string) { c.SendKeyed(partition, "1", value) })
+	})
+	t.Run("two partitioners", func(t *testing.T) {
+		withBacklog(t, false, func(c *clustertest.Cluster, partition int32, value string) {
+			for id := 2; id < 9; id++ {
+				c.SendKeyed(partition, fmt.Sprint(id), visit(id, -time.Hour, 1))
+			}
+			c.SendKeyed(partition, "1", value)
+		})
+	})
+}
+
 func TestRecordWithAWrongClockRestartsNoRow(t *testing.T) {
 	withSessions(t, 1, func(c *clustertest.Cluster) {
 		c.SetDesired(catalog.Paused)
 		c.Send(0, visit(1, 0, 1))
-		c.ProduceTo("app", &kgo.Record{Value: []byte(visit(1, time.Hour, 1)), Timestamp: time.Now().Add(24 * time.Hour)})
+		c.ProduceTo("app", &kgo.Record{Value: []byte(visit(1, 0, 0)), Timestamp: time.Now().Add(30 * time.Second)})
+		c.ProduceTo("app", &kgo.Record{Value: []byte(visit(1, 24*time.Hour, 1)), Timestamp: time.Now().Add(24 * time.Hour)})
 		time.Sleep(10 * time.Second)
 		c.ResumeConnector("app")
 		wantAfterPass(c, "1")
@@ -159,7 +193,8 @@ func TestDeadLetterHoldsOnlyItsRowAndNotForever(t *testing.T) {
 
 func TestDeadLetterWithoutAKeyHoldsTheTableForAWhile(t *testing.T) {
 	withSessions(t, 1, func(c *clustertest.Cluster) {
-		c.Send(0, session(1, 0), session(2, -time.Hour), "not json")
+		c.Send(0, session(1, 0), session(2, -time.Hour))
+		c.ProduceTo("app", &kgo.Record{Value: []byte("not json"), Timestamp: time.UnixMilli(946684800)}) // seconds
 		time.Sleep(10 * time.Second)
 		wantAfterPass(c, "1")
 		wantText(c.T, c.Nodes["n1"].Cluster.Status(c.T.Context()).Warnings, "expiry is held until 2000-01-01T00:00:2")
@@ -175,7 +210,8 @@ func TestDeadLetterInABacklogKeepsItsRowFromRestarting(t *testing.T) {
 				c.SetDesired(catalog.Paused)
 				c.Send(0, visit(1, 0, 50), visit(1, time.Hour, n))
 				time.Sleep(10 * time.Second)
-				c.Send(0, visit(1, -10*time.Second, 0)) // in the same entry as the dead letter
+				c.Send(0, visit(1, 0, 0)) // in the same entry as the dead letter
+				time.Sleep(10 * time.Second)
 				var others []*kgo.Record
 				for range 1200 {
 					others = append(others, &kgo.Record{Value: []byte(visit(2, 0, 0))})
@@ -212,4 +248,56 @@ func TestReplayDoesNotBackdateARow(t *testing.T) {
 			c.WantNoDifferences()
 		}, "write: merge", "write: "+write, "text, type: string", "n, type: int8")
 	}
+}
+
+func TestOwnLifetimeMayEndInTheYear9999(t *testing.T) {
+	withSessions(t, 1, func(c *clustertest.Cluster) {
+		putSessions(c, `{"id":1,"seen":"9999-12-31T00:00:00Z"}`)
+		c.Send(0, `{"id":2,"seen":"9999-12-31T00:00:00Z"}`)
+		wantAfterPass(c, "1", "2")
+	}, "after: 5s", "after: 1s")
+}
+
+func TestLoadOfPastEventsAddsUp(t *testing.T) {
+	withSessions(t, 1, func(c *clustertest.Cluster) {
+		putSessions(c, visit(1, -12*time.Second, 1), visit(1, -8*time.Second, 1), visit(1, -4*time.Second, 1), visit(1, 0, 1))
+		c.WantColumn("events", "n", "4")
+	}, counting("connectors:", "#")...)
+}
+
+func TestCellsOfOnePutExpireTogether(t *testing.T) {
+	withSessions(t, 1, func(c *clustertest.Cluster) {
+		c.SetDesired(catalog.Paused)
+		c.Send(0, visit(1, -time.Hour, 5), `{"id":1,"n":5,"text":"secret"}`)
+		c.ResumeConnector("app")
+		wantAfterPass(c)
+	}, "    primary_key", `      - {name: n, type: int64}
+      - {name: c, type: json, nullable: true}
+    version_column: n
+    cell_versions: c
+    primary_key`)
+}
+
+func TestReplayedInsertReplacesAnExpiredRow(t *testing.T) {
+	withSessions(t, 1, func(c *clustertest.Cluster) {
+		time.Sleep(3 * time.Second) // the next pass is minutes away
+		putSessions(c, visit(1, -2*time.Hour, 1))
+		c.Send(0, visit(1, 0, 1000))
+		c.AwaitDeadLetters("n1", 1)
+		c.Apply(clustertest.Adding(c.EditedTable("int8", "int64")))
+		_, err := c.ReplayOn("n1", replay.Request{})
+		c.Must(err)
+		c.WantColumn("events", "n", "1000")
+	}, "5s", "1h", "write: merge", "write: insert", "text, type: string", "n, type: int8")
+}
+
+func TestRebuildConvertsNoImplausibleTime(t *testing.T) {
+	withSessions(t, 1, func(c *clustertest.Cluster) {
+		putSessions(c, `{"id":1,"text":"1970-01-01T00:00:00Z"}`)
+		c.BeginRebuild("text, type: string", "text, type: timestamp", "column: seen", "column: text")
+		c.AwaitRebuild("n1", "want a time within past and future")
+		wantAfterPass(c, "1")
+		plan := c.Apply(clustertest.Adding(c.EditedTable("timestamp,", `timestamp, default: "1970-01-01T00:00:00Z",`)))
+		wantText(c.T, plan.Warnings, "a new row without a time expires by 1970")
+	}, "connectors:", "#")
 }

@@ -46,6 +46,10 @@ func TestKeepDeletedKnowsEveryDelete(t *testing.T) {
 			putSessions(c, session(1, -time.Hour))
 			wantAfterPass(c)
 		}, []string{"2"}},
+		"before a new row": {func(c *clustertest.Cluster) {
+			deleteRow(c, 1)
+			putSessions(c, `{"id":1}`)
+		}, []string{"1", "2"}},
 		"a key without a row": {func(c *clustertest.Cluster) { deleteRow(c, 2) }, []string{"1"}},
 		"beyond the history": {func(c *clustertest.Cluster) {
 			deleteRow(c, 1)

@@ -41,7 +41,7 @@ var effects = map[string]effect{
 	"hash_columns": onColumns, "hash_secret": onColumns, "timestamp_unit": onColumns, "time_zone": onColumns, "times": onColumns,
 	"table_hashes": onColumns, // they follow from the hash_columns of the other connectors
 
-	"on_unknown_field": onNoRow, "dropped_columns": onNoRow, "past": onNoRow, "future": onNoRow, "late": onNoRow,
+	"on_unknown_field": onNoRow, "dropped_columns": onNoRow, "past": onNoRow, "future": onNoRow, "late": onNoRow, "expiry": onNoRow,
 	"nested": onNoRow, "other_rescues": onNoRow,
 	"source": onNoRow, // its key; feed.parse compares the rest
 	"rules":  onNoRow, // an upgrade changes them, not a definition

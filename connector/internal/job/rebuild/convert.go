@@ -32,6 +32,7 @@ type converter struct {
 	collides bool
 	movers   []*mover
 	old      *schema.Schema
+	expiry   *expiryBounds // nil: the times are not checked
 
 	// The plan has checked that the table's connectors agree on what the conversions need.
 	options decode.Options // of the first connector, from the swap on
@@ -39,7 +40,13 @@ type converter struct {
 	err     error          // why the decoder is unusable
 }
 
-func (s *step) newConverter() *converter { return newConverter(s.old.Schema, &s.BeginRebuild) }
+func (s *step) newConverter() *converter {
+	c := newConverter(s.old.Schema, &s.BeginRebuild)
+	if c.err == nil {
+		c.expiry, c.err = s.expiryBounds()
+	}
+	return c
+}
 
 func newConverter(old *schema.Schema, r *catalog.BeginRebuild) *converter {
 	to := r.Spec.Schema
@@ -145,7 +152,7 @@ func (c *converter) append(b *batch.Batch, row int) error {
 	if c.cellVersions >= 0 {
 		c.retireCells()
 	}
-	return nil
+	return c.checkExpiry(b, moved)
 }
 
 // retiredPrefix starts the name of a cell that no column has.

@@ -8,6 +8,8 @@ import (
 	"time"
 
 	"nyala/connector/internal/clustertest"
+	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 // The tablets have one replica each, so the rebuild reads some of them from other nodes.
@@ -29,14 +31,14 @@ func TestRebuildKeepsVersionedDeletes(t *testing.T) {
 		c.WantRejection(clustertest.Adding(c.EditedTable("version_column: v", "")), "version column none (it has v)")
 		_, release := c.HoldRebuild("rebuild.write", anyPass, func() { c.BeginRebuild("every: 20", "every: 30") })
 		send(5, true, 4)
-		send(0, true, 3) // without a version
+		send(0, true, 3) // without a version, so its marker takes the row's
 		send(2, false, 3)
 		c.AwaitDecided("n1", 9)
 		release()
 		c.AwaitRebuild("n1")
-		send(4, false, 1, 21, 41, 2, 4)
-		c.AwaitDecided("n1", 14)
-		c.WantEvents("n1", []string{"2|5", "3|2"}, "id", "v")
+		send(4, false, 1, 21, 41, 2, 3, 4)
+		c.AwaitDecided("n1", 15)
+		c.WantEvents("n1", []string{"2|5"}, "id", "v")
 		if v, err := c.Verify("n1", "events"); err != nil || !v.Result.Exact {
 			t.Errorf("verify: %+v, %v", v, err)
 		}
@@ -82,7 +84,8 @@ func TestRebuildKeepsTheHighestVersionOfCollidingKeys(t *testing.T) {
 		send("1 a 7", "1 b 3", "2 a 3", "2 b 7", "3 a 7", "3 b 3")
 		send("4 a 3", "4 b 5 deletes", "5 a 5 deletes", "5 a 5", "6 a 9", "6 b 5 deletes")
 		_, release := c.HoldRebuild("rebuild.write", anyPass, func() { c.BeginRebuild("[id, text]", "[id]") })
-		send("2 a 4", "3 a 0 deletes") // the loser is updated; the winner is deleted without a version
+		send("2 a 4")                                                                                      // the loser is updated
+		c.WriteRow("n1", "events", batch.Delete, clustertest.Int(3), schema.Null, clustertest.String("a")) // the winner leaves no marker
 		release()
 		c.AwaitRebuild("n1")
 		send("4 c 4")

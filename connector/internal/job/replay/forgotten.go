@@ -48,14 +48,13 @@ func (r *Replay) checkDeletes(ctx context.Context, letters []*judgedLetter) erro
 		}
 	}
 	for _, table := range slices.Sorted(maps.Keys(byTable)) {
-		deleted, err := r.findDeleted(ctx, table, byTable[table])
-		if err != nil {
+		if err := r.findDeleted(ctx, table, byTable[table]); err != nil {
 			return fmt.Errorf("cannot check which rows of table %s were deleted: %w", table, err)
 		}
-		for i, l := range byTable[table] {
-			if deleted[i] {
+		for _, l := range byTable[table] {
+			if l.revives {
 				r.mayUndoDelete(l, deletedSince(table))
-			} else if r.request.KeepDeleted {
+			} else if r.request.KeepDeleted && !l.outdated {
 				l.keepDeleted()
 			}
 		}
@@ -64,27 +63,26 @@ func (r *Replay) checkDeletes(ctx context.Context, letters []*judgedLetter) erro
 }
 
 func deletedSince(table string) string {
-	return fmt.Sprintf("deleted rows of table %s can come back: the row of a dead letter is absent, and may have been deleted "+
+	return fmt.Sprintf("deleted rows of table %s can come back: the row of a dead letter may have been deleted "+
 		"or have expired after its record was produced", table)
 }
 
 // findDeleted asks the tablets which dead letters write a row that may have been deleted since their records.
-func (r *Replay) findDeleted(ctx context.Context, table string, letters []*judgedLetter) ([]bool, error) {
+func (r *Replay) findDeleted(ctx context.Context, table string, letters []*judgedLetter) error {
 	claims := make([]ingest.Claim, len(letters))
 	for i, l := range letters {
 		claims[i] = ingest.Claim{Op: l.Op, Row: l.Row}
 	}
 	byTablet, err := r.writer.KeysByTablet(ctx, table, claims)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	settled, err := r.Reader.Settle(ctx, table, 0, func(t *catalog.Table) []catalog.TabletID {
 		return slices.DeleteFunc(slices.Clone(read.AllTablets(t)), func(id catalog.TabletID) bool { return byTablet[uint64(id)] == nil })
 	})
 	if err != nil {
-		return nil, err
+		return err
 	}
-	deleted := make([]bool, len(letters))
 	for _, id := range settled.Tablets {
 		for claimed := range slices.Chunk(byTablet[uint64(id)], keysPerLookup) {
 			keys := make([][]byte, len(claimed))
@@ -93,15 +91,19 @@ func (r *Replay) findDeleted(ctx context.Context, table string, letters []*judge
 			}
 			deletes, err := r.Replicas.Deletes(ctx, id, settled.Timestamp, keys)
 			if err != nil {
-				return nil, err
+				return err
 			}
 			for i, until := range deletes.Until {
-				l := claimed[i].Claim
-				deleted[l] = deleted[l] || catalog.Micros(until) >= letters[l].produced
+				l := letters[claimed[i].Claim]
+				if deletes.Versions != nil && claimed[i].Version < deletes.Versions[i] {
+					l.outdated = true
+				} else if catalog.Micros(until) >= l.produced {
+					l.revives = true
+				}
 			}
 		}
 	}
-	return deleted, nil
+	return nil
 }
 
 func (r *Replay) mayUndoDelete(l *judgedLetter, warnings ...string) {

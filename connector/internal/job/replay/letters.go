@@ -196,6 +196,10 @@ type judgedLetter struct {
 	offset       int64
 	topic, table string
 	produced     catalog.Micros
+
+	// findDeleted sets these.
+	revives  bool // a row may have been deleted since the record
+	outdated bool // a row is ignored anyway, because its deleted one had a higher version
 }
 
 func (l *judgedLetter) sample() api.ReplayLetter {

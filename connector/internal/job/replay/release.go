@@ -38,7 +38,8 @@ func (r *Replay) release(ctx context.Context, open *openClaims, rows []int, outc
 		why := ingest.Verdict{Stage: "route", Code: ingest.Overflow,
 			Reason: ingest.Overflow + ": a sum would not fit its column: widen it, and replay again"}
 		if outcomes[i] == ingest.ClaimDeleted {
-			why = ingest.Verdict{Stage: "connector", Code: deletesForgotten, Reason: deletedSince(string(open.Columns[replayTable].Bytes(row)))}
+			table := string(open.Columns[replayTable].Bytes(row))
+			why = ingest.Verdict{Stage: "connector", Code: deletesForgotten, Reason: deletedSince(table)}
 		}
 		r.released++
 		r.reject(string(open.Columns[replayConnector].Bytes(row)), &why)

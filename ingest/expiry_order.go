@@ -1,0 +1,135 @@
+package ingest
+
+// Decides whether all records of a row are in one partition, so that no refresh can wait in another.
+
+import (
+	"bytes"
+	"encoding/binary"
+	"hash/crc32"
+	"hash/fnv"
+	"slices"
+	"strconv"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// recordOrder says for which records that holds.
+type recordOrder uint8
+
+const (
+	noneOrdered  recordOrder = iota
+	keyedOrdered             // those for which isKeyedBy holds
+	allOrdered
+)
+
+// partitioning is what a worker has seen of how its topic is partitioned. Equal keys alone prove nothing:
+// they change their partition if the topic grows, or if two producers hash them differently.
+type partitioning struct {
+	partitions int
+	refuted    [len(partitioners)]bool // a record is in another partition than this one would choose
+}
+
+// partitioners are the defaults of Java's client, of librdkafka, and of Sarama and kafka-go.
+var partitioners = [...]func(key []byte, partitions int) int{
+	func(key []byte, n int) int { return javaPartitioner.Partition(&kgo.Record{Key: key}, n) },
+	func(key []byte, n int) int { return int(crc32.ChecksumIEEE(key) % uint32(n)) },
+	kgo.SaramaCompatHasher(func(key []byte) uint32 {
+		h := fnv.New32a()
+		h.Write(key)
+		return h.Sum32()
+	}),
+}
+
+// javaPartitioner has state only for records without a key, which it never gets.
+var javaPartitioner = kgo.StickyKeyPartitioner(nil).ForTopic("")
+
+// partitionerSample is the number of records in each chunk whose partitions are checked.
+const partitionerSample = 64
+
+// orderOf returns the order of a chunk's records.
+func (w *worker) orderOf(records []*kgo.Record) recordOrder {
+	p, client := &w.partitioning, w.session.client
+	counted := p.count(client, w.topic)
+	grown := slices.ContainsFunc(w.layout.Expiry.Watermarks, func(m Watermark) bool {
+		return m.Connector == w.source.Connector && m.Partitions != 0 && m.Partitions != p.partitions
+	})
+	switch o := w.session.options; {
+	case grown, !counted, len(o.Topics) != 1 && len(client.GetConsumeTopics()) != 1:
+		return noneOrdered
+	case p.partitions == 1:
+		return allOrdered
+	}
+	p.check(records)
+	options := &w.converter.row.Options
+	takesKey := func(position int) bool { return options.Add[w.schema.Columns[position].Name] == "key" }
+	switch {
+	case !slices.Contains(p.refuted[:], false):
+		return noneOrdered
+	case options.Changes, slices.ContainsFunc(w.schema.Key, takesKey):
+		return allOrdered
+	}
+	return keyedOrdered
+}
+
+// count follows the number of partitions in the client's metadata. It reports false while that has an error.
+func (p *partitioning) count(client *kgo.Client, topic string) (counted bool) {
+	for {
+		if leader, _, err := client.PartitionLeader(topic, int32(p.partitions)); leader < 0 {
+			return err == nil && p.partitions > 0
+		}
+		*p = partitioning{partitions: p.partitions + 1}
+	}
+}
+
+// check compares some records with the partitioners. No partitioner keeps records without a key together.
+func (p *partitioning) check(records []*kgo.Record) {
+	for i := 0; i < len(records); i += 1 + len(records)/partitionerSample {
+		r := records[i]
+		if r.Attrs.IsControl() {
+			continue
+		}
+		for k, choose := range partitioners {
+			p.refuted[k] = p.refuted[k] || len(r.Key) == 0 || choose(r.Key, p.partitions) != int(r.Partition)
+		}
+	}
+}
+
+// isKeyedBy reports whether a record's key is the value of a column of its row's primary key.
+func (c *chunk) isKeyedBy(key []byte, row int) bool {
+	if len(key) == 0 {
+		return false
+	}
+	text := key
+	if key[0] == '{' { // an object with one field
+		_, text, _ = bytes.Cut(key[:len(key)-1], []byte(":"))
+	}
+	if len(text) > 0 && (text[0] == '"' || text[0] == ' ') {
+		text = bytes.Trim(text, `" `)
+	}
+	for _, position := range c.schema.Key {
+		if isValueOf(&c.view.Columns[position], row, key, text) {
+			return true
+		}
+	}
+	return false
+}
+
+// isValueOf compares a value with a key's bytes, as Kafka's serializers write them, and with its text.
+func isValueOf(k *batch.Column, row int, key, text []byte) bool {
+	var buffer [36]byte
+	if k.Type.Integral() {
+		v := k.Int(row)
+		if bytes.Equal(strconv.AppendInt(buffer[:0], v, 10), text) {
+			return true
+		}
+		return (len(key) == 4 || len(key) == 8) && bytes.HasSuffix(binary.BigEndian.AppendUint64(buffer[:0], uint64(v)), key)
+	}
+	v := k.Value(row)
+	if bytes.Equal(v.Bytes, key) || bytes.Equal(v.Bytes, text) {
+		return true
+	}
+	return k.Type.Kind == schema.UUID && bytes.EqualFold(schema.AppendText(nil, k.Type, v), text)
+}
