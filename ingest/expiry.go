@@ -144,10 +144,16 @@ func (w *worker) expireByRecords(c *chunk, records []*kgo.Record) {
 
 // eachOwnTime visits the rows that have a time in the expiry column.
 func (c *chunk) eachOwnTime(visit func(row int, value int64)) {
-	if c.expiryColumn == 0 {
+	if len(c.bounds) == 0 {
 		return
 	}
 	times := c.view.Column(c.expiryColumn).Dense()
+	if times.Type.Kind == schema.Timestamp && times.Nulls == 0 && times.Kept == nil {
+		for row, value := range times.Int64s() {
+			visit(row, value)
+		}
+		return
+	}
 	for row := range c.bounds {
 		if !times.IsNull(row) && !times.IsKept(row) {
 			visit(row, times.Int(row))

@@ -8,7 +8,6 @@ import (
 	"hash/crc32"
 	"hash/fnv"
 	"slices"
-	"strconv"
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
@@ -32,19 +31,17 @@ type partitioning struct {
 	refuted    [len(partitioners)]bool // a record is in another partition than this one would choose
 }
 
-// partitioners are the defaults of Java's client, of librdkafka, and of Sarama and kafka-go.
-var partitioners = [...]func(key []byte, partitions int) int{
-	func(key []byte, n int) int { return javaPartitioner.Partition(&kgo.Record{Key: key}, n) },
-	func(key []byte, n int) int { return int(crc32.ChecksumIEEE(key) % uint32(n)) },
-	kgo.SaramaCompatHasher(func(key []byte) uint32 {
+// partitioners are the defaults of Java's client, of librdkafka, and of Sarama and kafka-go. They have
+// state only for records without a key, which they never get.
+var partitioners = [...]func(r *kgo.Record, partitions int) int{
+	kgo.StickyKeyPartitioner(nil).ForTopic("").Partition,
+	func(r *kgo.Record, n int) int { return int(crc32.ChecksumIEEE(r.Key) % uint32(n)) },
+	kgo.StickyKeyPartitioner(kgo.SaramaCompatHasher(func(key []byte) uint32 {
 		h := fnv.New32a()
 		h.Write(key)
 		return h.Sum32()
-	}),
+	})).ForTopic("").Partition,
 }
-
-// javaPartitioner has state only for records without a key, which it never gets.
-var javaPartitioner = kgo.StickyKeyPartitioner(nil).ForTopic("")
 
 // partitionerSample is the number of records in each chunk whose partitions are checked.
 const partitionerSample = 64
@@ -92,7 +89,7 @@ func (p *partitioning) check(records []*kgo.Record) {
 			continue
 		}
 		for k, choose := range partitioners {
-			p.refuted[k] = p.refuted[k] || len(r.Key) == 0 || choose(r.Key, p.partitions) != int(r.Partition)
+			p.refuted[k] = p.refuted[k] || len(r.Key) == 0 || choose(r, p.partitions) != int(r.Partition)
 		}
 	}
 }
@@ -119,12 +116,12 @@ func (c *chunk) isKeyedBy(key []byte, row int) bool {
 
 // isValueOf compares a value with a key's bytes, as Kafka's serializers write them, and with its text.
 func isValueOf(k *batch.Column, row int, key, text []byte) bool {
-	var buffer [36]byte
 	if k.Type.Integral() {
 		v := k.Int(row)
-		if bytes.Equal(strconv.AppendInt(buffer[:0], v, 10), text) {
+		if isDecimal(text, v) {
 			return true
 		}
+		var buffer [8]byte
 		return (len(key) == 4 || len(key) == 8) && bytes.HasSuffix(binary.BigEndian.AppendUint64(buffer[:0], uint64(v)), key)
 	}
 	v := k.Value(row)
@@ -132,4 +129,20 @@ func isValueOf(k *batch.Column, row int, key, text []byte) bool {
 		return true
 	}
 	return k.Type.Kind == schema.UUID && bytes.EqualFold(schema.AppendText(nil, k.Type, v), text)
+}
+
+// isDecimal reports whether text is an integer in decimal digits. It runs for each record, and takes a
+// fraction of the time of package strconv.
+func isDecimal(text []byte, v int64) bool {
+	if len(text) > 0 && text[0] == '-' {
+		text, v = text[1:], -v
+	}
+	var n int64
+	for _, digit := range text {
+		if digit < '0' || digit > '9' {
+			return false
+		}
+		n = 10*n + int64(digit-'0')
+	}
+	return len(text) > 0 && n == v
 }

@@ -34,16 +34,17 @@ func (c *completion) newCombinedColumn(position int) *combinedColumn {
 // that would overflow, or 0 if the row takes effect.
 func (c *completion) combine(row int) (overflow schema.ColumnID) {
 	merges, r := c.entry.Op(row) == batch.Merge, &c.replaced[row]
+	late := c.expiry != nil && c.expiry.Late
 	for _, k := range c.ruled {
 		if !r.exists {
 			k.results.set(row, schema.Null)
 		} else if r.inEntry != 0 {
-			k.results.set(row, k.results.at(int(r.inEntry-1)))
+			k.results.copy(row, &k.results, int(r.inEntry-1))
 		}
 		switch {
-		case r.exists && (c.keeps(row, k.position) || c.keepsTime(row, k)):
+		case r.exists && (c.keeps(row, k.position) || late && c.keepsTime(row, k)):
 		case !merges || k.Merge == "":
-			k.results.set(row, k.given.at(row))
+			k.results.copy(row, &k.given, row)
 		case !k.merge(row):
 			c.overflowed = true
 			return k.ID

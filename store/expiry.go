@@ -59,14 +59,14 @@ func (e *expiryCheck) backdates(row int, given, stored schema.Value) bool {
 // expire reports whether the live row that a row of the entry meets has expired. The entry's row then
 // takes no values from it.
 func (c *completion) expire(row int) bool {
-	if c.expiry == nil || c.overflowed { // the dead letter of the overflow may refresh the row
+	if c.expiry == nil || c.expiry.Late || c.overflowed { // the dead letter of the overflow may refresh the row
 		return false
 	}
 	holder := row // its result is still the stored value
 	if earlier := c.replaced[row].inEntry; earlier != 0 {
 		holder = int(earlier - 1)
 	}
-	if !c.expiry.hasExpired(row, c.combined[c.expiry.position].results.at(holder)) {
+	if !c.combined[c.expiry.position].results.isBelow(holder, c.expiry.Bounds[row]) {
 		return false
 	}
 	c.replaced[row] = replacedRow{}
@@ -77,7 +77,7 @@ func (c *completion) expire(row int) bool {
 // version proves that the row is not late.
 func (c *completion) keepsTime(row int, k *combinedColumn) bool {
 	e := c.expiry
-	return e != nil && e.Late && !c.replaced[row].isOlder && e.position == k.position && e.backdates(row, k.given.at(row), k.results.at(row))
+	return !c.replaced[row].isOlder && e.position == k.position && e.backdates(row, k.given.at(row), k.results.at(row))
 }
 
 // expire deletes a row with cell versions, if it had expired when row i of the entry was written. A

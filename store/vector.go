@@ -39,6 +39,23 @@ func (v *vector) set(i int, value schema.Value) {
 	}
 }
 
+// copy sets value i to value j of a vector of the same type.
+func (v *vector) copy(i int, from *vector, j int) {
+	if v.others != nil {
+		v.others[i] = from.others[j]
+	} else {
+		v.integers[i], v.isInteger[i] = from.integers[j], from.isInteger[j]
+	}
+}
+
+// isBelow reports whether value i is an integer below a bound.
+func (v *vector) isBelow(i int, bound int64) bool {
+	if v.others != nil {
+		return !v.others[i].Null && v.others[i].Int < bound
+	}
+	return v.isInteger[i] && v.integers[i] < bound
+}
+
 // load sets each value to what a row has in a column. It skips zero cells.
 func (v *vector) load(position int, column *schema.Column, rowOf func(i int) cell) {
 	for i := range v.isInteger {

@@ -15,7 +15,7 @@ func expiryGuards() []guard {
 	return []guard{
 		one("a record may have any time", "ingest/convert.go", `d.expiryBounds; p != nil`, never, "TestImplausibleTimeDeletesNoRow",
 			"as s it would be"),
-		one("a write adds to an expired row", "store/expiry.go", `!e.Late && isBelow(stored, e.Bounds[row])`, never,
+		one("a write adds to an expired row", "store/vector.go", `v.integers[i] < bound`, never,
 			"TestRestoredTableRestartsTheSameCounters", "n of copy: got"),
 		one("a replay backdates a row", "store/expiry.go", `given.Int < stored.Int`, never, "TestReplayDoesNotBackdateARow", rows),
 		one("a put ignores a paused connector", times, `w.CurrentUntil < e.Now`, never, "TestWriteSparesARowWhoseRefreshWaitsElsewhere",
