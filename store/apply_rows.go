@@ -117,6 +117,9 @@ func (t *Tablet) mergeRows(p *batch.Parsed, r *Result, keys *batch.Keys, allNew 
 	if err != nil {
 		return 0, err
 	}
+	if partial != nil {
+		defer partial.free()
+	}
 	t.resolve(p, r, keys, allNew, versions, partial)
 	if versions != nil {
 		bytes = versions.fillMarkers(&p.Batch, t.mu.schema)

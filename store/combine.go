@@ -24,8 +24,11 @@ func (c *completion) isCombined(position int) bool {
 // newCombinedColumn loads the stored values in one loop, so that their cache misses overlap.
 func (c *completion) newCombinedColumn(position int) *combinedColumn {
 	column, n := &c.schema.Columns[position], len(c.stored)
-	k := &combinedColumn{column, position, newVector(column.Type, n), newVector(column.Type, n)}
-	k.given.load(position, column, func(row int) cell { return cell{&c.entry.Batch, row} })
+	k := combinedColumns.Get().(*combinedColumn)
+	k.Column, k.position = column, position
+	k.given.reset(column.Type, n)
+	k.results.reset(column.Type, n)
+	k.given.loadBatch(position, column, &c.entry.Batch)
 	k.results.load(position, column, func(row int) cell { return c.stored[row] })
 	return k
 }

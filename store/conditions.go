@@ -50,7 +50,7 @@ func (t *Tablet) checkConditions(p *batch.Parsed, keys *batch.Keys, at Timestamp
 	if err != nil || clauses == nil {
 		return err
 	}
-	live, expiry := t.findLive(keys, at, read), expiryOf(p, t.mu.schema)
+	live, expiry := t.findLive(keys, at, read, nil), expiryOf(p, t.mu.schema)
 	x.verdicts.ifIgnored = map[int]func(){}
 	for _, c := range clauses {
 		i, row := int(c.Row), live[c.Row].values(t.mu.schema)

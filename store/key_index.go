@@ -105,6 +105,21 @@ func (x *keyIndex) touch(hashes []uint64) (sum uint64) {
 	return sum
 }
 
+// touchKeys loads the stored keys that the probes for hashes will most likely compare, after touch has loaded
+// their slots. That pays where most keys exist.
+//
+//go:noinline
+func (x *keyIndex) touchKeys(keys *batch.Keys, hashes []uint64) (sum byte) {
+	for _, h := range hashes {
+		if row1 := uint32(x.slots[h>>x.shift]); row1 != 0 {
+			if key := keys.At(int(row1 - 1)); len(key) > 0 {
+				sum += key[0]
+			}
+		}
+	}
+	return sum
+}
+
 const fingerprint = 0xffffffff00000000 // mask for the hash bits of a slot
 
 // find looks up key, whose hash is h. It returns the key's slot and its row plus one, or the empty

@@ -5,6 +5,7 @@ package store
 import (
 	"cmp"
 	"slices"
+	"sync"
 
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -78,8 +79,9 @@ func (t *Tablet) beginCompletion(p *batch.Parsed, keys *batch.Keys) (*completion
 	if !rewrites && (expiry == nil || !testsExistence) {
 		return nil, nil
 	}
-	c := &completion{entry: p, mem: m, own: m.batches[len(m.batches)-1], schema: s,
-		given: make([]*batch.Column, len(s.Columns)), replaced: make([]replacedRow, p.Batch.Rows),
+	c := completions.Get().(*completion)
+	*c = completion{stored: c.stored, entry: p, mem: m, own: m.batches[len(m.batches)-1], schema: s,
+		given: make([]*batch.Column, len(s.Columns)), replaced: zeroed(c.replaced, p.Batch.Rows),
 		combined: make([]*combinedColumn, len(s.Columns)), expiry: expiry, rewrites: rewrites}
 	for i := range c.given {
 		c.given[i] = p.Batch.Find(i, s.Columns[i].ID)
@@ -88,7 +90,7 @@ func (t *Tablet) beginCompletion(p *batch.Parsed, keys *batch.Keys) (*completion
 	if err != nil {
 		return nil, err
 	}
-	c.stored = t.findLive(keys, c.own.insertTime, read)
+	c.stored = t.findLive(keys, c.own.insertTime, read, c.stored)
 	for i := range s.Columns {
 		if c.isCombined(i) {
 			c.combined[i] = c.newCombinedColumn(i)
@@ -96,6 +98,24 @@ func (t *Tablet) beginCompletion(p *batch.Parsed, keys *batch.Keys) (*completion
 		}
 	}
 	return c, nil
+}
+
+// The memory of a completion is about as large as a narrow entry, so it is reused. A tablet does not keep
+// it, because a node has thousands.
+var (
+	completions     = sync.Pool{New: func() any { return new(completion) }}
+	combinedColumns = sync.Pool{New: func() any { return new(combinedColumn) }}
+)
+
+// free returns c to the pool, without its references to rows.
+func (c *completion) free() {
+	for _, k := range c.ruled {
+		k.given.others, k.results.others = nil, nil
+		combinedColumns.Put(k)
+	}
+	clear(c.stored)
+	*c = completion{stored: c.stored, replaced: c.replaced}
+	completions.Put(c)
 }
 
 // note records that the key of a row of the entry has a live row: inMem minus one, or an older one.

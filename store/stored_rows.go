@@ -13,13 +13,16 @@ import (
 )
 
 // findLive returns the live row of each key of an entry that is not resolved yet, or a zero cell. A row
-// in a file is found only if it is in read.
-func (t *Tablet) findLive(keys *batch.Keys, at Timestamp, read map[storedRow]cell) []cell {
+// in a file is found only if it is in read. The result reuses the memory of live, which may be nil.
+func (t *Tablet) findLive(keys *batch.Keys, at Timestamp, read map[storedRow]cell, live []cell) []cell {
 	m, x := t.mu.mem, &t.scratch
-	newest, live := make([]uint32, keys.Len()), make([]cell, keys.Len())
+	newest, live := make([]uint32, keys.Len()), zeroed(live, keys.Len())
 	if m.indexed() { // otherwise all keys are new
 		for i := range newest {
 			m.index.prefetch(x.hashes, i)
+			if i%probeGroup == 0 {
+				m.index.touchKeys(m.keys, x.hashes[i:min(i+probeGroup, len(newest))])
+			}
 			newest[i] = m.find(x.hashes[i], keys.At(i))
 		}
 	}

@@ -17,12 +17,18 @@ type vector struct {
 	others    []schema.Value // nil for those types, whose only other value is null
 }
 
-func newVector(t schema.Type, n int) vector {
+// reset gives v a type and a length, and keeps the memory of its integers.
+func (v *vector) reset(t schema.Type, n int) {
+	v.isInteger, v.others = zeroed(v.isInteger, n), nil
 	if t.Integral() && t.Width() == 8 {
-		return vector{integers: make([]int64, n), isInteger: make([]bool, n)}
+		v.integers = zeroed(v.integers, n)
+	} else {
+		v.others = make([]schema.Value, n)
 	}
-	return vector{others: make([]schema.Value, n), isInteger: make([]bool, n)}
 }
+
+// zeroed returns n zero values, in the memory of s if that is large enough.
+func zeroed[T any](s []T, n int) []T { return append(s[:0], make([]T, n)...) }
 
 func (v *vector) at(i int) schema.Value {
 	if v.others != nil {
@@ -68,6 +74,19 @@ func (v *vector) load(position int, column *schema.Column, rowOf func(i int) cel
 		} else {
 			v.set(i, from.value(position, column))
 		}
+	}
+}
+
+// loadBatch is load for all rows of one batch.
+func (v *vector) loadBatch(position int, column *schema.Column, b *batch.Batch) {
+	k := b.Find(position, column.ID)
+	if v.others != nil || k == nil || k.Type != column.Type || k.Sparse != nil {
+		v.load(position, column, func(row int) cell { return cell{b, row} })
+		return
+	}
+	copy(v.integers, k.Int64s())
+	for row := range v.isInteger {
+		v.isInteger[row] = !k.IsNull(row)
 	}
 }
 
