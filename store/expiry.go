@@ -44,16 +44,17 @@ func (e *expiryCheck) hasExpired(row int, stored schema.Value) bool {
 	return !e.Late && isBelow(stored, e.Bounds[row])
 }
 
-// backdates reports whether a late row would shorten the life of the stored one. A merge rule that
-// would take the given time in any order of arrival may still do so, unless that time has expired.
+// backdates reports whether a late row would shorten the life of the stored one. Where the stored row
+// has no time, as after the column was added, or the column keeps the minimum, the given time is right
+// unless it has expired.
 func (e *expiryCheck) backdates(row int, given, stored schema.Value) bool {
 	switch {
 	case !e.Late, given.Null, e.column.IsVersion:
 		return false
-	case stored.Null && e.column.Merge != "", e.column.Merge == schema.MergeMin:
+	case stored.Null, e.column.Merge == schema.MergeMin:
 		return given.Int < e.Bounds[row]
 	}
-	return stored.Null || given.Int < stored.Int
+	return given.Int < stored.Int
 }
 
 // expire reports whether the live row that a row of the entry meets has expired. The entry's row then

@@ -158,6 +158,7 @@ func (s *sequence) purge(t *rapid.T) {
 		s.letters = slices.DeleteFunc(s.letters, func(w write) bool { return where.holds(w.id, w.fields) })
 		s.step("purge "+text, run, catalog.JobPurge, catalog.JobCleanup)
 		s.searchFiles(where)
+		s.purgeLettersByKey(where)
 	} else {
 		s.step("delete "+text, run, catalog.JobDelete)
 	}
@@ -166,16 +167,33 @@ func (s *sequence) purge(t *rapid.T) {
 	}
 }
 
+func (s *sequence) mayHaveMatched(id int, where condition) bool {
+	matched := where["id"] == id
+	for path, v := range where {
+		matched = matched || slices.ContainsFunc(s.offered[id], func(l leaves) bool { return l[path] == v })
+	}
+	return matched
+}
+
+// purgeLettersByKey purges the absent keys that have dead letters, and may have matched. A purge by value
+// erases those dead letters only if a matching version is still stored, which the model does not know.
+func (s *sequence) purgeLettersByKey(where condition) {
+	for _, id := range slices.Sorted(maps.Keys(s.keys)) {
+		hasKey := func(w write) bool { return w.id == id }
+		if !s.keys[id].exists && s.mayHaveMatched(id, where) && slices.ContainsFunc(s.letters, hasKey) {
+			text := fmt.Sprint("id = ", id)
+			s.letters = slices.DeleteFunc(s.letters, hasKey)
+			s.step("purge "+text, func(c *cluster) { c.delete(text, true) })
+		}
+	}
+}
+
 // fence deletes, with a version, the absent keys that a condition may ever have matched. The manual
 // leaves open whether their earlier deletes still count. Those of all other keys must.
 func (s *sequence) fence(where condition) {
 	body := ""
 	for _, id := range slices.Sorted(maps.Keys(s.keys)) {
-		matched := where["id"] == id
-		for path, v := range where {
-			matched = matched || slices.ContainsFunc(s.offered[id], func(l leaves) bool { return l[path] == v })
-		}
-		if matched && !s.keys[id].exists {
+		if s.mayHaveMatched(id, where) && !s.keys[id].exists {
 			w := write{op: "delete", id: id, version: s.newest}
 			s.apply(w)
 			body += jsonOf(s.objectOf(w)) + "\n"
@@ -193,7 +211,7 @@ func (s *sequence) replay(t *rapid.T) {
 	}
 	s.letters = nil
 	for _, record := range letters {
-		s.consume(record)
+		s.consume(s.withoutBackdating(record))
 	}
 	s.step("replay", (*cluster).replay, catalog.JobReplay)
 }

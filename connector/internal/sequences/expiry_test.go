@@ -6,6 +6,7 @@ package sequences_test
 
 import (
 	"cmp"
+	"maps"
 
 	"nyala/connector/catalog"
 )
@@ -18,6 +19,22 @@ func (d *definition) addExpiry(table object) {
 		table["expire"] = object{"column": c.name, "after": cmp.Or(d.expireAfter, "365d"), "past": "1000d", "future": "none",
 			"hold_row": "none", "hold_table": "none"}
 	}
+}
+
+// withoutBackdating gives a replayed record the time of its row, if that is later and the record has no
+// higher version.
+func (m *model) withoutBackdating(record write) write {
+	c, e := m.at("at"), m.keys[record.id]
+	if c == nil || c.merge == "min" || e == nil || e.values["at"] == nil {
+		return record
+	}
+	given, fits := m.convert(c, record.fields["at"])
+	isNewer := (m.versions || m.cells) && record.version > e.version
+	if fits && given != nil && !isNewer && order(given, e.values["at"]) < 0 {
+		record.fields = maps.Clone(record.fields)
+		record.fields["at"] = e.values["at"]
+	}
+	return record
 }
 
 // expireRows shortens the expiry for one pass, if that deletes a row. A rescued time does not count.

@@ -167,7 +167,7 @@ func (s *lifetimes) apply(w timedWrite, onlyExtends bool) {
 		w.ends = row.ends
 	case w.timeless:
 		w.ends = neverEnds
-	case s.kind == "max" && row.ends == neverEnds && w.ends > s.now(), s.versioned() && w.version > row.version:
+	case row.ends == neverEnds && w.ends > s.now(), s.versioned() && w.version > row.version:
 		break
 	case onlyExtends && row.exists:
 		w.ends = max(w.ends, row.ends)

@@ -75,7 +75,8 @@ func (s *simulation) beginSessions(step int) {
 	s.produceSession(3*step+1, nil)
 	s.produceSession(3*step+2, &s.sessions.began)
 	s.sessions.rows = append(s.sessions.rows, []string{fmt.Sprint(3*step+1, "|1")})
-	if id := 1000 + step; s.Seed%11 == 10 {
+	if s.Seed%11 == 10 {
+		id := 1000 + step
 		s.produceSession(id, &s.sessions.began)
 		s.produceSession(id, new(time.Unix(0, 0)))
 		s.sessions.held = append(s.sessions.held, []string{fmt.Sprint(id, "|1")})

@@ -97,7 +97,8 @@ func (s *Server) expireRows(ctx context.Context, a *job.Attempt, t *catalog.Tabl
 	if err := p.readHolds(ctx, a); err != nil {
 		return err
 	}
-	defer p.restAfterHolds(ctx, a, time.Since(began))
+	took := time.Since(began)
+	defer p.restAfterHolds(ctx, a, took)
 	err := p.run(ctx, a, p.candidates(a.View, at))
 	p.cacheIdle(a.View)
 	if p.deleted > 0 {
