@@ -115,7 +115,7 @@ func exportThroughAFailure(c *clustertest.Cluster, records int) {
 	time.Sleep(2 * *exportEvery)
 	c.AwaitStatusText(false, "the disk is full")
 	e := status.Export(c.Config.Exports[0], c.Nodes["n1"].Cluster.Nodes(c.T.Context())) // the writer's own report, as in its metric
-	want := e.LagSeconds // for a node that became the writer during the failure: how long it has tried
+	want := e.LagSeconds                                                                // for a node that became the writer during the failure: how long it has tried
 	if e.Last != nil {
 		want = time.Since(time.UnixMicro(e.Last.Timestamp)).Seconds()
 	}
