@@ -114,8 +114,9 @@ func exportThroughAFailure(c *clustertest.Cluster, records int) {
 	repair := c.Shared.Add(vfs.Rule{Op: vfs.OpCreate, Err: errors.New("the disk is full")})
 	time.Sleep(2 * *exportEvery)
 	c.AwaitStatusText(false, "the disk is full")
-	e := status.Export(c.Config.Exports[0], c.Nodes["n1"].Cluster.Nodes(c.T.Context())) // the writer's own report, as in its metric
-	want := e.LagSeconds                                                                // for a node that became the writer during the failure: how long it has tried
+	// This is the writer's own report, as in its metric.
+	e := status.Export(c.Config.Exports[0], c.Nodes["n1"].Cluster.Nodes(c.T.Context()))
+	want := e.LagSeconds // for a node that became the writer during the failure: how long it has tried
 	if e.Last != nil {
 		want = time.Since(time.UnixMicro(e.Last.Timestamp)).Seconds()
 	}
