@@ -13,8 +13,7 @@ func expiryGuards() []guard {
 	const times, record, totals = "ingest/expiry.go", "store/delete_record.go", "n of events: got"
 	const backlog, keepDeleted = "TestDeadLetterInABacklogKeepsItsRowFromRestarting", "TestKeepDeletedKnowsEveryDelete"
 	return []guard{
-		one("a record may have any time", "ingest/convert.go", `d.expiryBounds; p != nil`, never, "TestImplausibleTimeDeletesNoRow",
-			"as s it would be"),
+		one("a record may have any time", "ingest/convert.go", `d.expiryBounds; p != nil`, never, "TestImplausibleTimeDeletesNoRow", rows),
 		one("a write adds to an expired row", "store/vector.go", `v.integers[i] < bound`, never,
 			"TestRestoredTableRestartsTheSameCounters", "n of copy: got"),
 		one("a replay backdates a row", "store/expiry.go", `given.Int < stored.Int`, never, "TestReplayDoesNotBackdateARow", rows),
