@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 	"testing"
 	"time"
 
@@ -128,5 +129,31 @@ func TestLateVersionStaysOutAfterEveryDelete(t *testing.T) {
 			sendAll(6)
 			wantAfterPass(c, "1", "2", "3", "4")
 		}, "text, type: string, nullable: true", "n, type: int64", "    primary_key", key, "write: merge", "write: changes")
+	}
+}
+
+// Only the dead row has the version of a direct delete, and a rebuild copies no dead rows.
+func TestRebuildSaysThatItForgetsDirectDeletes(t *testing.T) {
+	byKey := func(c *clustertest.Cluster) { deleteRow(c, 1) }
+	byCondition := func(c *clustertest.Cluster) {
+		c.Serve(c.T.Context(), "n1", http.MethodPost, "/api/v1/tables/events/delete", `{"where":["id = 1"]}`)
+	}
+	for _, remove := range []func(*clustertest.Cluster){byKey, byCondition} {
+		withSessions(t, 1, func(c *clustertest.Cluster) {
+			wantNote := func(want bool) {
+				rebuild := c.Rebuilding("buckets: 1", "buckets: 2")
+				rebuild.DryRun = true
+				plan, err := c.Submit("n1", rebuild)
+				if text := clustertest.JSON(plan); err != nil || strings.Contains(text, "a late record can bring back") != want {
+					c.T.Errorf("got %s, %v, want a note on late records: %t", text, err, want)
+				}
+			}
+			c.Send(0, visit(1, time.Hour, 5))
+			wantAfterPass(c, "1")
+			wantNote(false)
+			remove(c)
+			wantNote(true)
+		}, "text, type: string, nullable: true", "n, type: int64", "    primary_key", "    version_column: n\n    primary_key",
+			"write: merge", "write: changes")
 	}
 }

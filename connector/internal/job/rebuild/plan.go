@@ -91,10 +91,23 @@ func (p *Plan) Check(ctx context.Context) (notes []string, no []configs.Rejectio
 	if c.collides {
 		p.note("of the rows that get the same key, only one with the highest %s is kept", to.VersionColumnName())
 	}
-	if old.VersionColumn() >= 0 && to.VersionColumn() >= 0 && !c.keepsMarkers(old, to) {
-		p.note("recent deletes no longer keep lower versions out, because they have only the old key and version")
+	if old.VersionColumn() >= 0 && to.VersionColumn() >= 0 {
+		p.noteForgottenDeletes(c.keepsMarkers(old, to))
 	}
 	return p.notes, p.no
+}
+
+// noteForgottenDeletes names the deletes that keep lower versions out of the old table only. A direct delete
+// without a version leaves no marker to copy.
+func (p *Plan) noteForgottenDeletes(keepsMarkers bool) {
+	hasDirectWrites := p.Table.Provenance.Puts == catalog.Written || len(p.Table.Writers) > 0
+	switch {
+	case !keepsMarkers:
+		p.note("recent deletes no longer keep lower versions out, because they have only the old key and version")
+	case hasDirectWrites && len(p.Command.Settings) > 0:
+		p.note("a late record can bring back a row that nyala delete, or a direct delete without a version, has removed; " +
+			"let late records arrive before the rebuild")
+	}
 }
 
 func (p *Plan) note(format string, args ...any) {
