@@ -22,6 +22,16 @@ class Counters(Case):
         error = pickle.loads(pickle.dumps(raised.exception))
         self.assertEqual((error.count, list(error.reasons), self.values("hits")), (1, [1], [2, 100]))
 
+    def test_upsert_that_resets_counters_warns_once(self) -> None:
+        counters = self.enterContext(nyala.Client(ADDRESS)).table("counters")
+        with self.assertNoLogs("nyala"):
+            counters.put({"id": 1, "hits": 5})
+            counters.put({"id": 1}, op="merge")
+        with self.assertLogs("nyala") as logged:
+            counters.put(pandas.DataFrame([{"id": 1}]))
+            counters.put({"id": 1})
+        self.assertEqual(["table counters: an upsert overwrites hits" in line for line in logged.output], [True])
+
     def test_missing_float_is_not_merged(self) -> None:
         gauges = self.enterContext(nyala.Client(ADDRESS)).table("gauges")
         row = {"id": 1, "total": 1.5, "peak": 1.5}

@@ -16,8 +16,8 @@ from ._encode import BYTES_MAX, ROWS_MAX, Schema
 from ._errors import Error, Interrupted, Rejected, Unavailable, unknown_outcome
 from ._exit import exits
 from ._request import pause
-from ._routes import Op, Routes
-from ._source import Line, Source, log
+from ._routes import Op, Routes, log
+from ._source import Line, Source
 from ._transport import run
 
 

@@ -7,7 +7,8 @@ from collections.abc import Callable
 from ._decode import Row
 from ._encode import BYTES_MAX
 from ._errors import Error, ServerError, UnknownOutcome
-from ._source import Dropped, Line, log
+from ._routes import log
+from ._source import Dropped, Line
 
 OnError = Callable[[Row, Error], object]
 

@@ -1,5 +1,6 @@
 """A table's schema, writes and sources: the requests that puts, gets and writers share."""
 
+import logging
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Any, Literal, TypeVar
@@ -9,6 +10,8 @@ from ._cluster import Call, Cluster
 from ._encode import Schema
 from ._errors import Rejected
 from ._request import Request, Write, expect
+
+log = logging.getLogger("nyala")
 
 T = TypeVar("T")
 
@@ -28,6 +31,7 @@ class Routes:
     def __init__(self, cluster: Cluster, name: str) -> None:
         self.cluster, self.name, self.path = cluster, name, "/api/v1/tables/" + quote(name, safe="")
         self.schema: Schema | None = None  # a stale one is harmless, because nodes check its tag
+        self._warning = ""  # the last one from a node, so that a loop of writes logs it once
 
     async def fetch_schema(self, call: Call) -> Schema:
         schema = self.schema = await Request(call, "GET", self.path + "/schema").json(lambda body, _: Schema(body))
@@ -50,7 +54,11 @@ class Routes:
         """Returns the result of a write, and its field "returned" or None."""
 
         def written(body: Any, _: object) -> tuple[Written, Any]:
-            return Written(expect(int, body["rows"]), expect(int, body["ignored"]), expect(int, body["timestamp"])), body.get("returned")
+            result = Written(expect(int, body["rows"]), expect(int, body["ignored"]), expect(int, body["timestamp"]))
+            if (warning := body.get("warning")) and warning != self._warning:
+                self._warning = warning
+                log.warning("table %s: %s", self.name, warning)
+            return result, body.get("returned")
 
         query = parameters | {"schema": schema.tag, "keep_nulls": "true"}
         return await Request(call, "POST", self.path + "/rows", query, body, write=write).json(written)

@@ -1,6 +1,5 @@
 """Sends a writer's batches under its source, by the table in docs/internals/clients.md."""
 
-import logging
 import secrets
 import time
 from contextlib import suppress
@@ -12,9 +11,7 @@ from ._decode import Row, restore
 from ._encode import ROWS_MAX, Schema
 from ._errors import Error, Interrupted, Rejected, ServerError, Unavailable, unknown_outcome
 from ._request import Write, pause
-from ._routes import SCHEMA_CHANGES_MAX, Op, Routes
-
-log = logging.getLogger("nyala")
+from ._routes import SCHEMA_CHANGES_MAX, Op, Routes, log
 
 _TEMPORARY_SECONDS = 3600  # after that, nodes may have forgotten a temporary source
 _DELETE_SECONDS = 2
