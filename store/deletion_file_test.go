@@ -260,13 +260,34 @@ func TestPurgeRemovesKeysFromTheManifest(t *testing.T) {
 	s, key := newSingle(t, vfs.NewMem()), schema.AppendKeyInt(nil, secret, 8)
 	s.apply(pairs(batch.Upsert, 1, 1, secret, 1), 100)
 	s.flush(0)
+	hasKey := func() bool {
+		data, err := vfs.ReadFile(s.fs, path.Join(s.dir, manifestName))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return bytes.Contains(data, key)
+	}
+	newest := func() *manifest {
+		_, m, err := readManifest(s.fs, s.dir)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return m
+	}
+	before := newest()
 	s.apply(Erase{Keys: [][]byte{key}, AsOf: 200, Purge: 200}.Entry(), 200)
 	s.flush(200)
 	s.compactAll()
-	if err := s.Sweep(t.Context(), 0); err != nil {
-		t.Fatal(err)
+	if hasKey() {
+		t.Error("the manifest still has the dropped key")
 	}
-	if data, err := vfs.ReadFile(s.fs, path.Join(s.dir, manifestName)); err != nil || bytes.Contains(data, key) {
+
+	// A compaction of release 0.5.0 only appended its record.
+	after := newest()
+	if err := errors.Join(s.manifest.close(), s.manifest.add(before), s.manifest.add(after)); err != nil || !hasKey() {
+		t.Fatalf("got %v, want an earlier record with the key", err)
+	}
+	if err := s.Sweep(t.Context(), 0); err != nil || hasKey() {
 		t.Errorf("the manifest still has the purged key: %v", err)
 	}
 }
