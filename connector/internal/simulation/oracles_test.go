@@ -495,7 +495,7 @@ func (s *simulation) compareLetters(id string, gaps map[flow][]lostRange, rows m
 	maps.DeleteFunc(seen, func(l letter, _ bool) bool { return l.connector == seekTable })    // checkCut compares those
 	maps.DeleteFunc(seen, func(l letter, _ bool) bool { return l.connector == batchesTable }) // and checkBatches these
 	maps.DeleteFunc(seen, func(l letter, _ bool) bool { return l.connector == peopleTable })  // some are purged
-	maps.DeleteFunc(seen, func(l letter, _ bool) bool { return l.connector == countersTable || l.connector == sessionsTable })
+	maps.DeleteFunc(seen, func(l letter, _ bool) bool { return l.connector == countersTable || s.isBadSession(l) })
 	for l := range seen {
 		return &wrongRows{fmt.Sprintf("dead letter %v belongs to a good record", l)}
 	}

@@ -22,6 +22,7 @@ type sessions struct {
 	began time.Time  // of the current step's sessions
 	rows  [][]string // for each session that must stay, the rows that it may have
 	held  [][]string // the same for the fourth sessions, whose keys are the highest
+	bad   []int64    // the offsets of the records with the time 0
 }
 
 const (
@@ -61,9 +62,15 @@ func (s *simulation) latestAgreed() time.Time {
 	return s.witness.mu.agreed
 }
 
-func (s *simulation) produceSession(id int, seen *time.Time) {
+func (s *simulation) produceSession(id int, seen *time.Time) (offset int64) {
 	value := fmt.Appendf(nil, `{"id":%d,"seen":%s}`, id, clustertest.JSON(seen))
-	s.Must(s.producer().ProduceSync(s.T.Context(), &kgo.Record{Topic: sessionsTable, Value: value}).FirstErr())
+	record := &kgo.Record{Topic: sessionsTable, Value: value}
+	s.Must(s.producer().ProduceSync(s.T.Context(), record).FirstErr())
+	return record.Offset
+}
+
+func (s *simulation) isBadSession(l letter) bool {
+	return l.connector == sessionsTable && slices.Contains(s.sessions.bad, l.at.offset)
 }
 
 func (s *simulation) beginSessions(step int) {
@@ -78,7 +85,7 @@ func (s *simulation) beginSessions(step int) {
 	if s.Seed%11 == 10 {
 		id := 1000 + step
 		s.produceSession(id, &s.sessions.began)
-		s.produceSession(id, new(time.Unix(0, 0)))
+		s.sessions.bad = append(s.sessions.bad, s.produceSession(id, new(time.Unix(0, 0))))
 		s.sessions.held = append(s.sessions.held, []string{fmt.Sprint(id, "|1")})
 	}
 }
