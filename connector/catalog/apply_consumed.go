@@ -125,7 +125,7 @@ func (t *Table) consumedEvery() time.Duration {
 	if t.Expire.IsSet() {
 		every = min(every, t.Expire.Interval())
 	}
-	if t.Expire.IsSet() && (t.Provenance.Puts == Written || len(t.Writers) > 0) { // they rely on WatermarkOf
+	if t.Expire.IsSet() && t.HasDirectWrites() { // they rely on WatermarkOf
 		every = min(every, consumedEveryMin)
 	}
 	return every

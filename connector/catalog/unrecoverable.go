@@ -51,11 +51,14 @@ func (s *Snapshot) Unrecoverable(t *Table, of Cluster, now Micros) Unrecoverable
 	u.Sums = t.Schema.SumColumn() != nil
 	if t.IsSystem() {
 		u.DirectWrites = NeverWritten
-	} else if len(t.Writers) > 0 {
+	} else if t.HasDirectWrites() {
 		u.DirectWrites = Written
 	}
 	return u
 }
+
+// HasDirectWrites reports whether the catalog has recorded a put, a write with a source, or a delete by condition.
+func (t *Table) HasDirectWrites() bool { return t.Provenance.Puts == Written || len(t.Writers) > 0 }
 
 // ProvenanceAt returns the table's Provenance, including the markers that have expired by now. format
 // is that of its catalog or backup. For what an older one did not record, it assumes the worst.

@@ -100,11 +100,10 @@ func (p *Plan) Check(ctx context.Context) (notes []string, no []configs.Rejectio
 // noteForgottenDeletes names the deletes that keep lower versions out of the old table only. A direct delete
 // without a version leaves no marker to copy.
 func (p *Plan) noteForgottenDeletes(keepsMarkers bool) {
-	hasDirectWrites := p.Table.Provenance.Puts == catalog.Written || len(p.Table.Writers) > 0
 	switch {
 	case !keepsMarkers:
 		p.note("recent deletes no longer keep lower versions out, because they have only the old key and version")
-	case hasDirectWrites && len(p.Command.Settings) > 0:
+	case p.Table.HasDirectWrites() && len(p.Command.Settings) > 0:
 		p.note("a late record can bring back a row that nyala delete, or a direct delete without a version, has removed; " +
 			"let late records arrive before the rebuild")
 	}
