@@ -4,7 +4,6 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -157,17 +156,17 @@ func (a *admission) evicted() error {
 	return a.outdated()
 }
 
-// dialBack is a node's response to peer.MethodDialBack.
+// dialBack is a node's response to dialBackMethod.
 type dialBack struct {
 	Address string `json:"address"`         // the caller's address in the responding node's configuration
 	Fault   string `json:"fault,omitempty"` // why the caller was unreachable there
 }
 
 // answerDialBack connects to the caller at its configured address. process identifies the caller.
-func (a *admission) answerDialBack(ctx context.Context, from string, process []byte) ([]byte, error) {
+func (a *admission) answerDialBack(ctx context.Context, from string, process []byte) (dialBack, error) {
 	out := dialBack{Address: a.nodes.Address(from)}
 	if out.Address == "" {
-		return nil, directory.Unknown(from)
+		return out, directory.Unknown(from)
 	}
 	ctx, cancel := context.WithTimeout(ctx, probeLimit)
 	defer cancel()
@@ -176,7 +175,7 @@ func (a *admission) answerDialBack(ctx context.Context, from string, process []b
 	} else if found != string(process) {
 		out.Fault = "another process answers there as " + from + ": if it is the real one, stop this one"
 	}
-	return json.Marshal(out)
+	return out, nil
 }
 
 // errNoAnswer means that no node has reported whether it can connect to this one.
@@ -186,7 +185,7 @@ var errNoAnswer = errors.New("connector: no node answers")
 // try does not object.
 func (a *admission) unreachable(ctx context.Context, nodes []string) error {
 	answers, _ := peer.QueryEach(ctx, nodes, peer.CallLimit, func(ctx context.Context, node string) (dialBack, error) {
-		out, err := peer.Call[dialBack](ctx, a.raft, node, peer.MethodDialBack, []byte(a.raft.Process()))
+		out, err := dialBackMethod.Call(ctx, a.raft, node, []byte(a.raft.Process()))
 		if errors.Is(err, raftlog.ErrUnavailable) || errors.Is(err, raftlog.ErrUnknown) {
 			return out, err
 		}

@@ -7,6 +7,7 @@ import (
 	"context"
 	"os"
 	"path"
+	"slices"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
@@ -43,6 +44,9 @@ func (n *Node) assemble() {
 	n.assembleMembership(handshakes)
 	n.assembleStatus()
 	n.assembleRoutes(engines)
+	n.peerCalls = peer.Handlers{}
+	n.peerCalls.Add(slices.Concat(n.membershipCalls(), n.Replicas.PeerCalls(), n.Clocks.PeerCalls(), n.Cluster.PeerCalls())...)
+	n.peerCalls.Add(n.recoverer.PeerCalls()...)
 }
 
 func (n *Node) assemblePeers() *peer.Handshakes {

@@ -5,7 +5,6 @@ package node
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -147,7 +146,7 @@ func (j *joiner) initialMembers(ctx context.Context) ([]raftlog.Member, error) {
 	return members, err
 }
 
-// hello handles peer.MethodHello.
+// hello handles helloMethod.
 func (j *joiner) hello() hello {
 	cluster := j.raft.ClusterID()
 	h := hello{Identity: j.identity, Initialised: j.initialised(), Format: catalog.NewestFormat, Cluster: cluster.ID,
@@ -162,10 +161,10 @@ func (j *joiner) ask(ctx context.Context, node string) (h hello, err error) {
 	if node == j.self.ID {
 		return j.hello(), nil
 	}
-	return peer.Call[hello](ctx, j.raft, node, peer.MethodHello, []byte(j.identity.Incarnation))
+	return helloMethod.Call(ctx, j.raft, node, []byte(j.identity.Incarnation))
 }
 
-// queryOthers returns the other nodes' responses to peer.MethodHello.
+// queryOthers returns the other nodes' responses to helloMethod.
 func (j *joiner) queryOthers(ctx context.Context, limit time.Duration) map[string]hello {
 	answers, _ := peer.QueryEach(ctx, j.nodes.Others(), limit, j.ask)
 	return answers
@@ -269,16 +268,13 @@ func (j *joiner) registerWith(ctx context.Context, c catalog.RegisterNode) error
 		_, err := j.system.Propose(ctx, c)
 		return err
 	}
-	body, err := json.Marshal(c)
-	if err != nil {
-		return err
-	}
 	errs := []error{errors.New("connector: no node accepted the registration")}
 	others := j.nodes.Others()
 	for range others {
 		node := others[j.nextPeer%len(others)]
 		j.nextPeer++
-		if _, err = j.raft.Call(ctx, node, peer.MethodRegister, body); err == nil {
+		_, err := registerMethod.Call(ctx, j.raft, node, c)
+		if err == nil {
 			return nil
 		}
 		errs = append(errs, err)

@@ -179,6 +179,7 @@ type Node struct {
 	history       *history.Recorder
 	tokens        *tokens.Server
 	Routes        *routes.Routes
+	peerCalls     peer.Handlers
 
 	Context context.Context
 	cancel  context.CancelCauseFunc

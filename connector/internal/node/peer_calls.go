@@ -4,7 +4,6 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 
@@ -15,7 +14,18 @@ import (
 	"nyala/raftlog"
 )
 
-// hello is a node's response to peer.MethodHello.
+var (
+	// helloMethod returns a node's identity, and whether it knows a cluster. It takes the caller's incarnation.
+	helloMethod = peer.Method[[]byte, hello]{Number: 1, Name: "hello"}
+	// registerMethod registers the caller through a member of the system group.
+	registerMethod = peer.Method[catalog.RegisterNode, peer.None]{Number: 2, Name: "register", Timeout: peer.CallMost}
+	// dialBackMethod makes a node connect to the caller. It takes the id of the caller's process.
+	dialBackMethod = peer.Method[[]byte, dialBack]{Number: 8, Name: "dial back"}
+	// rosterMethod returns the nodes in a node's catalog.
+	rosterMethod = peer.Method[peer.None, directory.Roster]{Number: 12, Name: "roster"}
+)
+
+// hello is a node's response to helloMethod.
 type hello struct {
 	Identity    Identity `json:"identity"`
 	Initialised bool     `json:"initialised"`       // it has, or had, part of the system group's log
@@ -37,40 +47,26 @@ func (n *Node) answerCall(ctx context.Context, from string, method uint8, body [
 	if err := n.waitOpened(ctx); err != nil {
 		return nil, err
 	}
-	switch method {
-	case peer.MethodHello:
-		h := n.joiner.hello()
-		h.Removed = n.Catalog.Snapshot().IsRemoved(catalog.Member{Node: from, Incarnation: string(body)})
-		h.Silence, h.Counted = n.Healer.Silence()
-		return json.Marshal(h)
-	case peer.MethodRegister:
-		return nil, n.joiner.admit(ctx, from, body)
-	case peer.MethodRoster:
-		return json.Marshal(directory.RosterOf(n.Catalog.Snapshot()))
-	case peer.MethodDialBack:
-		return n.admission.answerDialBack(ctx, from, body)
-	case peer.MethodManifest:
-		return peer.Serve(ctx, body, n.Replicas.ServeManifest)
-	case peer.MethodClock:
-		return n.Clocks.Answer()
-	case peer.MethodGauges:
-		return n.Cluster.AnswerGauges(ctx)
-	case peer.MethodRelayStatus:
-		return n.Cluster.AnswerRelay(ctx, body)
-	case peer.MethodExempt:
-		return peer.Serve(ctx, body, n.Replicas.ServeExempt)
-	case peer.MethodDeletes:
-		return peer.Serve(ctx, body, n.Replicas.ServeDeletes)
-	case peer.MethodRemnants:
-		return peer.Serve(ctx, body, n.Replicas.ServeRemnants)
-	case peer.MethodRested:
-		return peer.Serve(ctx, body, n.Replicas.ServeRested)
-	case peer.MethodReplicaState:
-		return peer.Serve(ctx, body, n.recoverer.ServeReplicaState)
-	case peer.MethodForceLeader:
-		return nil, n.recoverer.ForceCatalogLeader(ctx, body)
+	return n.peerCalls.Answer(ctx, from, method, body)
+}
+
+// membershipCalls returns the handlers with which other nodes find and join the cluster.
+func (n *Node) membershipCalls() []peer.Handler {
+	return []peer.Handler{
+		helloMethod.HandleFrom(func(_ context.Context, from string, incarnation []byte) (hello, error) {
+			h := n.joiner.hello()
+			h.Removed = n.Catalog.Snapshot().IsRemoved(catalog.Member{Node: from, Incarnation: string(incarnation)})
+			h.Silence, h.Counted = n.Healer.Silence()
+			return h, nil
+		}),
+		registerMethod.Handle(func(ctx context.Context, command catalog.RegisterNode) (peer.None, error) {
+			return peer.None{}, n.joiner.admit(ctx, command)
+		}),
+		dialBackMethod.HandleFrom(n.admission.answerDialBack),
+		rosterMethod.Handle(func(context.Context, peer.None) (directory.Roster, error) {
+			return *directory.RosterOf(n.Catalog.Snapshot()), nil
+		}),
 	}
-	return nil, fmt.Errorf("connector: call from %s: unknown method %d: the caller may run a newer nyala", from, method)
 }
 
 // waitOpened waits until open has created all components, or until ctx is done.

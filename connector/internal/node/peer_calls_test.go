@@ -16,7 +16,7 @@ import (
 func TestCallWaitsForStartingNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		n := &Node{self: configs.ClusterNode{ID: "n3"}, opened: make(chan struct{})}
-		for _, method := range []uint8{peer.MethodHello, peer.MethodRegister, peer.MethodManifest} {
+		for _, method := range []uint8{helloMethod.Number, registerMethod.Number, rosterMethod.Number} {
 			ctx, cancel := context.WithTimeout(t.Context(), peer.CallLimit)
 			began := time.Now()
 			_, err := n.answerCall(ctx, "n1", method, nil)

@@ -4,7 +4,6 @@ package node
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 
@@ -18,12 +17,8 @@ func notAdmitted(format string, args ...any) error {
 	return codes.Errorf(codes.NotAdmitted, "the cluster does not admit this data directory: %w", fmt.Errorf(format, args...))
 }
 
-// admit handles peer.MethodRegister.
-func (j *joiner) admit(ctx context.Context, from string, body []byte) error {
-	var command catalog.RegisterNode
-	if err := json.Unmarshal(body, &command); err != nil {
-		return fmt.Errorf("connector: registration of %s: %w", from, err)
-	}
+// admit handles registerMethod.
+func (j *joiner) admit(ctx context.Context, command catalog.RegisterNode) error {
 	view := j.catalog.Snapshot()
 	if view.Format < catalog.RollingFormat {
 		return fmt.Errorf("connector: node %s has no catalog of data format %d yet", j.self.ID, catalog.RollingFormat)

@@ -57,7 +57,7 @@ func (n *Node) reachesCatalogLeader() bool {
 // whose source may have been lost in a recovery.
 func (n *Node) learnRoster(ctx context.Context) {
 	rosters, _ := peer.QueryEach(ctx, n.Directory.Others(), probeLimit, func(ctx context.Context, node string) (directory.Roster, error) {
-		return peer.Call[directory.Roster](ctx, n.Raft, node, peer.MethodRoster, nil)
+		return rosterMethod.Call(ctx, n.Raft, node, peer.None{})
 	})
 	var newest directory.Roster
 	for _, r := range rosters {

@@ -55,11 +55,26 @@ type ClusterOptions struct {
 type Cluster struct {
 	ClusterOptions
 	gathering wait.Shared[[]clusterGauge]
-	recent    atomic.Pointer[recentGauges] // set by AnswerGauges
+	recent    atomic.Pointer[recentGauges] // set by answerGauges
 }
 
 // NewCluster returns a Cluster.
 func NewCluster(o ClusterOptions) *Cluster { return &Cluster{ClusterOptions: o} }
+
+var (
+	// gaugesMethod returns the cluster's metrics.
+	gaugesMethod = peer.Method[peer.None, []clusterGauge]{Number: 9, Name: "gauges"}
+	// relayStatusMethod returns the report of a node that the caller cannot reach.
+	relayStatusMethod = peer.Method[relayRequest, api.Local]{Number: 11, Name: "relay status"}
+)
+
+// PeerCalls returns the handlers with which this node helps others to build the status and the metrics.
+func (n *Cluster) PeerCalls() []peer.Handler {
+	return []peer.Handler{
+		gaugesMethod.Handle(n.answerGauges),
+		relayStatusMethod.Handle(func(ctx context.Context, q relayRequest) (api.Local, error) { return n.query(ctx, q.Node, q.Brief) }),
+	}
+}
 
 // Nodes queries the status of every node. One that does not respond, or cannot follow the catalog, is
 // reported as down.

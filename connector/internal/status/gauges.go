@@ -4,7 +4,6 @@ package status
 
 import (
 	"context"
-	"encoding/json"
 	"slices"
 	"time"
 
@@ -38,7 +37,7 @@ type recentGauges struct {
 func (n *Cluster) gauges(ctx context.Context) []clusterGauge {
 	if member := n.System.Member(); member != nil && len(n.Directory.All()) > queriedNodesMax {
 		if leader, known := member.Leader(); known {
-			shared, err := peer.Call[[]clusterGauge](ctx, n.Log, leader, peer.MethodGauges, nil)
+			shared, err := gaugesMethod.Call(ctx, n.Log, leader, peer.None{})
 			if err == nil {
 				return shared
 			}
@@ -54,8 +53,8 @@ func (n *Cluster) reachesAllUp(gauges []clusterGauge) bool {
 	})
 }
 
-// AnswerGauges handles peer.MethodGauges.
-func (n *Cluster) AnswerGauges(ctx context.Context) ([]byte, error) {
+// answerGauges handles gaugesMethod.
+func (n *Cluster) answerGauges(ctx context.Context, _ peer.None) ([]clusterGauge, error) {
 	gauges := n.gathering.Do(ctx, func(ctx context.Context) []clusterGauge {
 		if r := n.recent.Load(); r != nil && time.Since(r.began) < GaugesAgeMax && n.reachesAllUp(r.gauges) {
 			return r.gauges
@@ -70,5 +69,5 @@ func (n *Cluster) AnswerGauges(ctx context.Context) ([]byte, error) {
 	if ctx.Err() != nil { // the nodes that had no time to respond would count as down
 		return nil, ctx.Err()
 	}
-	return json.Marshal(gauges)
+	return gauges, nil
 }

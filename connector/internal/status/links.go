@@ -13,7 +13,6 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/control"
 	"nyala/connector/internal/cluster/links"
-	"nyala/connector/internal/cluster/peer"
 	"nyala/internal/codes"
 )
 
@@ -127,7 +126,7 @@ func withUnlinkedDown(nodes control.Nodes) control.Nodes {
 	return out
 }
 
-// relayRequest is the request of peer.MethodRelayStatus.
+// relayRequest is the request of relayStatusMethod.
 type relayRequest struct {
 	Node  string `json:"node"`
 	Brief bool   `json:"brief"`
@@ -136,16 +135,11 @@ type relayRequest struct {
 // queryAround is query, but goes through a third node if the link is broken.
 func (n *Cluster) queryAround(ctx context.Context, node string, brief bool) (api.Local, error) {
 	if relay := n.Links.View().Relay(node); relay != "" && !n.Log.Peer(node).Responds {
-		if l, err := peer.Call[api.Local](ctx, n.Log, relay, peer.MethodRelayStatus, relayRequest{node, brief}); err == nil {
+		if l, err := relayStatusMethod.Call(ctx, n.Log, relay, relayRequest{node, brief}); err == nil {
 			return l, nil
 		}
 	}
 	return n.query(ctx, node, brief)
-}
-
-// AnswerRelay handles peer.MethodRelayStatus.
-func (n *Cluster) AnswerRelay(ctx context.Context, body []byte) ([]byte, error) {
-	return peer.Serve(ctx, body, func(ctx context.Context, q relayRequest) (api.Local, error) { return n.query(ctx, q.Node, q.Brief) })
 }
 
 var (

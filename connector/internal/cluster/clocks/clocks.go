@@ -6,7 +6,6 @@ package clocks
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"log/slog"
 	"slices"
 	"sync"
@@ -27,7 +26,7 @@ const (
 	clocksRetry = 100 * time.Millisecond // used instead until a quorum has responded
 )
 
-// clockReading is a node's response to peer.MethodClock, in microseconds since 1970.
+// clockReading is a node's response to clockMethod, in microseconds since 1970.
 type clockReading struct {
 	Clock     int64 `json:"clock"`     // the machine's clock
 	Timestamp int64 `json:"timestamp"` // the cluster's timestamp, as the node knows it
@@ -113,7 +112,7 @@ func (c *Keeper) resume(ctx context.Context) {
 func (c *Keeper) compareWith(ctx context.Context, node string) {
 	for retry := wait.Doubling(clocksRetry, Interval); ctx.Err() == nil && slices.Contains(c.Nodes.IDs(), node); {
 		began := time.Now()
-		r, err := peer.Call[clockReading](ctx, c.Log, node, peer.MethodClock, nil)
+		r, err := clockMethod.Call(ctx, c.Log, node, peer.None{})
 		if err == nil {
 			c.Vote(node, r.Clock, time.Since(began))
 		}
@@ -130,9 +129,13 @@ func (c *Keeper) compareWith(ctx context.Context, node string) {
 	}
 }
 
-// Answer handles peer.MethodClock.
-func (c *Keeper) Answer() ([]byte, error) {
-	return json.Marshal(clockReading{Clock: c.Own().UnixMicro(), Timestamp: c.Timestamp().UnixMicro()})
+var clockMethod = peer.Method[peer.None, clockReading]{Number: 7, Name: "clock"}
+
+// PeerCalls returns the handler with which other nodes read this node's clock.
+func (c *Keeper) PeerCalls() []peer.Handler {
+	return []peer.Handler{clockMethod.Handle(func(context.Context, peer.None) (clockReading, error) {
+		return clockReading{Clock: c.Own().UnixMicro(), Timestamp: c.Timestamp().UnixMicro()}, nil
+	})}
 }
 
 // count records that a node was queried, and decides whether the known clocks form a quorum: more

@@ -137,7 +137,7 @@ func (r *Recoverer) heardMembers() []catalog.Member {
 
 func (s *search) querySurvivors(ctx context.Context) {
 	reports, _ := peer.QueryEach(ctx, s.planned.responded, peer.CallLimit, func(ctx context.Context, node string) (nodeState, error) {
-		return peer.Call[nodeState](ctx, s.Log, node, peer.MethodReplicaState, []catalog.TabletID{})
+		return replicaStateMethod.Call(ctx, s.Log, node, []catalog.TabletID{})
 	})
 	for _, node := range s.planned.responded {
 		if heard := reports[node].Hears; heard != nil {

@@ -5,7 +5,6 @@ package recovery
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -75,7 +74,7 @@ type replicaState struct {
 	Members []catalog.Replica `json:"members,omitempty"` // as its log has them; nil if it is stopped
 }
 
-// nodeState is a node's response to peer.MethodReplicaState.
+// nodeState is a node's response to replicaStateMethod.
 type nodeState struct {
 	Member  catalog.Member                    `json:"member"` // the responding node
 	System  replicaState                      `json:"system"`
@@ -84,7 +83,7 @@ type nodeState struct {
 	Hears   []catalog.Member                  `json:"hears"`
 }
 
-// ServeReplicaState handles peer.MethodReplicaState.
+// ServeReplicaState handles replicaStateMethod.
 func (r *Recoverer) ServeReplicaState(_ context.Context, ids []catalog.TabletID) (nodeState, error) {
 	system := r.System.Member()
 	if system == nil {
@@ -255,7 +254,7 @@ func (r *Recoverer) queryAll(ctx context.Context, view *catalog.Snapshot) (repor
 		ids = append(ids, t.ID)
 	}
 	return peer.QueryEach(ctx, r.Nodes.IDs(), peer.CallLimit, func(ctx context.Context, node string) (nodeState, error) {
-		return peer.Call[nodeState](ctx, r.Log, node, peer.MethodReplicaState, ids)
+		return replicaStateMethod.Call(ctx, r.Log, node, ids)
 	})
 }
 
@@ -491,27 +490,20 @@ func (r *Recoverer) ServeRecover(w http.ResponseWriter, req *http.Request) error
 
 // recoverCatalog makes the node with the newest catalog continue alone, and waits until it leads.
 func (r *Recoverer) recoverCatalog(ctx context.Context, plan *recoveryPlan) error {
-	body, err := json.Marshal(catalog.Recover{Lost: plan.command.Lost, NextTablet: plan.command.NextTablet})
-	if err != nil {
-		return err
-	}
+	command := catalog.Recover{Lost: plan.command.Lost, NextTablet: plan.command.NextTablet}
 	ctx, cancel := context.WithTimeout(ctx, peer.CallMost)
 	defer cancel()
-	if _, err := r.Log.Call(ctx, plan.Catalog, peer.MethodForceLeader, body); err != nil {
+	if _, err := forceLeaderMethod.Call(ctx, r.Log, plan.Catalog, command); err != nil {
 		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "node %s has not recovered the catalog yet, try again: %v",
 			plan.Catalog, err)
 	}
-	_, err = r.System.Latest(ctx)
+	_, err := r.System.Latest(ctx)
 	return err
 }
 
-// ForceCatalogLeader handles peer.MethodForceLeader: this node becomes the system group's only
-// voter. The body is the first command that the catalog then applies.
-func (r *Recoverer) ForceCatalogLeader(ctx context.Context, body []byte) error {
-	var command catalog.Recover
-	if err := json.Unmarshal(body, &command); err != nil {
-		return fmt.Errorf("connector: recovery of the catalog: %w", err)
-	}
+// ForceCatalogLeader handles forceLeaderMethod: this node becomes the system group's only
+// voter. The command is the first that the catalog then applies.
+func (r *Recoverer) ForceCatalogLeader(ctx context.Context, command catalog.Recover) error {
 	if !r.recovering.CompareAndSwap(false, true) {
 		return errors.New("connector: the catalog is already being recovered")
 	}

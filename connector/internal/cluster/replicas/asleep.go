@@ -14,7 +14,6 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/control"
-	"nyala/connector/internal/cluster/peer"
 	"nyala/ingest"
 	"nyala/internal/failpoint"
 	"nyala/raftlog"
@@ -223,7 +222,7 @@ func (r *Set) Readiness(ctx context.Context, node string, ids []catalog.TabletID
 	if node == r.self.Node {
 		a, err = r.ServeRested(ctx, restedRequest{ids})
 	} else {
-		a, err = peer.Call[restedAnswer](ctx, r.Log, node, peer.MethodRested, restedRequest{ids})
+		a, err = restedMethod.Call(ctx, r.Log, node, restedRequest{ids})
 	}
 	if err == nil && (len(a.Compacted) != len(ids) || len(a.Rested) != len(ids)) {
 		err = errors.New("response has the wrong length")

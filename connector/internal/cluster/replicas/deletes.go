@@ -12,7 +12,7 @@ import (
 	"nyala/store"
 )
 
-// DeletesRequest is the body of peer.MethodDeletes.
+// DeletesRequest is the body of deletesMethod.
 type DeletesRequest struct {
 	Tablet catalog.TabletID `json:"tablet"`
 	Keys   [][]byte         `json:"keys,omitempty"`
@@ -21,7 +21,7 @@ type DeletesRequest struct {
 	Closed uint64 `json:"closed,omitempty"`
 }
 
-// ServeDeletes handles peer.MethodDeletes.
+// ServeDeletes handles deletesMethod.
 func (r *Set) ServeDeletes(ctx context.Context, q DeletesRequest) (store.Deletes, error) {
 	tablet, err := r.OpenTablet(q.Tablet)
 	if err != nil {
@@ -64,5 +64,5 @@ func (r *Set) deletesOn(ctx context.Context, node string, q DeletesRequest) (sto
 	if node == r.self.Node {
 		return r.ServeDeletes(ctx, q)
 	}
-	return peer.Call[store.Deletes](ctx, r.Log, node, peer.MethodDeletes, q)
+	return deletesMethod.Call(ctx, r.Log, node, q)
 }

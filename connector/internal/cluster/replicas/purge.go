@@ -17,7 +17,7 @@ type exemptRequest struct {
 	Keys   [][]byte         `json:"keys"`
 }
 
-// ServeExempt handles peer.MethodExempt.
+// ServeExempt handles exemptMethod.
 func (r *Set) ServeExempt(ctx context.Context, q exemptRequest) (store.Exemption, error) {
 	tablet, err := r.OpenTablet(q.Tablet)
 	if err != nil {
@@ -39,7 +39,7 @@ func (r *Set) Exempt(ctx context.Context, t *catalog.Tablet, keys [][]byte) (e s
 		if !other.Voter || other.Node == r.self.Node {
 			continue
 		}
-		if e, err = peer.Call[store.Exemption](ctx, r.Log, other.Node, peer.MethodExempt, q); err == nil {
+		if e, err = exemptMethod.Call(ctx, r.Log, other.Node, q); err == nil {
 			return e, nil
 		}
 		errs = append(errs, err)
@@ -47,7 +47,7 @@ func (r *Set) Exempt(ctx context.Context, t *catalog.Tablet, keys [][]byte) (e s
 	return store.Exemption{}, errors.Join(errs...)
 }
 
-// ServeRemnants handles peer.MethodRemnants.
+// ServeRemnants handles remnantsMethod.
 func (r *Set) ServeRemnants(_ context.Context, id catalog.TabletID) (store.Remnants, error) {
 	tablet, err := r.OpenTablet(id)
 	if err != nil {
@@ -72,7 +72,7 @@ func (r *Set) Remnants(ctx context.Context, t *catalog.Tablet) (all store.Remnan
 		if node == r.self.Node {
 			return r.ServeRemnants(ctx, t.ID)
 		}
-		return peer.Call[store.Remnants](ctx, r.Log, node, peer.MethodRemnants, t.ID)
+		return remnantsMethod.Call(ctx, r.Log, node, t.ID)
 	})
 	for _, node := range voters {
 		all = all.And(responses[node])

@@ -12,7 +12,6 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/cluster/peer"
 	"nyala/internal/wait"
 	"nyala/raftlog"
 	"nyala/store"
@@ -225,7 +224,7 @@ type Manifest struct {
 
 // RequestManifest requests the manifest of a group from a node.
 func RequestManifest(ctx context.Context, raft *raftlog.Log, node string, id raftlog.GroupID, least uint64) (a Manifest, err error) {
-	return peer.Call[Manifest](ctx, raft, node, peer.MethodManifest, manifestRequest{id, least})
+	return manifestMethod.Call(ctx, raft, node, manifestRequest{id, least})
 }
 
 // ServeManifest handles a manifestRequest. It serves only replicas that can serve reads.
