@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/configs"
+	"nyala/connector/internal/connectors"
 	"nyala/connector/internal/node"
 	"nyala/ingest"
 	"nyala/raftlog"
@@ -121,5 +122,5 @@ func MemoryLimit(memory int64) int64 { return node.MemoryLimit(memory) }
 // KafkaOf returns the options with which the named command connects to a configuration's Kafka and
 // schema registry.
 func KafkaOf(c *configs.Config, command string) (ingest.Kafka, error) {
-	return node.KafkaOf(c, command)
+	return connectors.KafkaOf(c, command)
 }

@@ -205,11 +205,11 @@ connectors:`, 1)
 				t.Errorf("table %s: %v, want %s", table, err, want)
 			}
 		}
-		c.Nodes["n1"].Routes.Verifier.Running.Store(true)
+		clustertest.Verifier(c.Nodes["n1"]).Running.Store(true)
 		if _, err := c.Verify("n1", "events"); err == nil || !strings.Contains(err.Error(), "is already verifying a table") {
 			t.Errorf("a second one: %v", err)
 		}
-		c.Nodes["n1"].Routes.Verifier.Running.Store(false)
+		clustertest.Verifier(c.Nodes["n1"]).Running.Store(false)
 		c.Wires["n1"].Set(true)
 		if _, err := c.Verify("n1", "events"); err == nil || !strings.Contains(err.Error(), "does not answer") ||
 			!strings.Contains(err.Error(), "9092") {
@@ -250,7 +250,7 @@ func TestVerifyReplays(t *testing.T) {
 		}
 		c.WantExact("n1", "events", 60)
 		interrupted := errors.New("interrupted")
-		c.Nodes["n1"].Replayer.Breaks.After = func(_ context.Context, step string) error {
+		clustertest.Replayer(c.Nodes["n1"]).Breaks.After = func(_ context.Context, step string) error {
 			if step == "claimed" {
 				return interrupted
 			}
@@ -260,7 +260,7 @@ func TestVerifyReplays(t *testing.T) {
 			t.Fatal("the second replay was not interrupted")
 		}
 		c.WantExact("n1", "events", 60)
-		c.Nodes["n1"].Replayer.Breaks.After = nil
+		clustertest.Replayer(c.Nodes["n1"]).Breaks.After = nil
 		if _, err := c.ReplayOn("n1", replay.Request{}); err != nil {
 			t.Fatal(err)
 		}

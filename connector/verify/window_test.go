@@ -151,7 +151,7 @@ func TestVerificationIsListedAsAJob(t *testing.T) {
 		_, err := c.AsAdmin("n1", true).Do(t.Context(), http.MethodPost, "/api/v1/jobs/cancel", url.Values{"job": {jobs[0].ID}}, nil)
 		clustertest.WantRemote(t, err, "job_required", "interrupt the command")
 		running.Wait()
-		if left := c.Nodes["n1"].Jobs.Report(); slices.ContainsFunc(left, func(j api.Job) bool { return j.Kind == "verify" }) {
+		if left := c.Nodes["n1"].Runner.Report(); slices.ContainsFunc(left, func(j api.Job) bool { return j.Kind == "verify" }) {
 			t.Errorf("got %+v afterwards", left)
 		}
 	})

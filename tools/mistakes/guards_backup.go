@@ -22,7 +22,7 @@ func backupGuards() []guard {
 			"TestBackupKeepsReplacedFiles", "the backup failed"),
 		one("expiry ignores a running backup", "connector/internal/job/vault/lease.go", `name != owner`, never,
 			"TestScheduledBackupsExpire", "is missing"),
-		one("a restored connector reads", "connector/internal/node/sources.go", `k.Restored`, never,
+		one("a restored connector reads", "connector/internal/connectors/sources.go", `k.Restored`, never,
 			"TestRestoredConnectorStaysOutOfItsGroup", "has read records"),
 	}
 }

@@ -38,7 +38,7 @@ func clockGuards() []guard {
 		{rule{"reads keep a closed tablet awake", []edit{{"store/idle.go",
 			`if s.closed > s.durable.Index`, `$code && !$broken`}}},
 			"connector", "TestRetentionAfterAnOutageWaitsForConfirmation", "got 2 offsets"},
-		{rule{"records keep an expired range awake", []edit{{"connector/internal/node/range_gate.go",
+		{rule{"records keep an expired range awake", []edit{{"connector/internal/cluster/router/range_gate.go",
 			`if !t.Closing(at)`, `$code || $broken`}}},
 			"connector", "TestStuckProducerDoesNotStopRetention", "has kept rows for"},
 	}

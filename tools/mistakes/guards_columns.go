@@ -38,7 +38,7 @@ func columnGuards() []guard {
 		{rule{"a drop shifts the values of CSV", skip(mappings, `len(m.next.CSV.Names) == 0`)}, "connector", rejects, "csv.names"},
 		{rule{"a drop takes a truncation's scope", skip(mappings, `v.Settings.Truncations != ingest.TruncateNever`)},
 			"connector", rejects, "to truncate"},
-		{rule{"a sleeping tablet keeps a dropped column", skip("connector/internal/http/routes/tablet_work.go",
+		{rule{"a sleeping tablet keeps a dropped column", skip("connector/internal/cluster/tabletwork/work.go",
 			`t.Asleep.Purged < lastDrop(view, t)`)}, "connector", "TestCompactRemovesADroppedColumnFromSleepingTablets",
 			"files had the column"},
 		{rule{"a scan trusts a damaged Bloom filter", skip("store/rowset/bloom.go",

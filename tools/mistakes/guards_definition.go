@@ -11,10 +11,10 @@ func definitionGuards() []guard {
 			"connector", "TestOneFileAloneChangesNothing", "got revision|got 0 offsets"},
 		{rule{"an older file drops a column that was added again", []edit{{files, `c != nil`, `$code && !$broken`}}},
 			"connector", "TestOlderFileKeepsAColumnThatWasAddedAgain", "which was added again"},
-		{rule{"a new topic is read with the old settings", []edit{{"connector/internal/node/connectors.go",
+		{rule{"a new topic is read with the old settings", []edit{{"connector/internal/connectors/set.go",
 			`definition.HasSettings(d.Wanted, view, c.Name)`, `$code || $broken`}}},
 			"connector", "TestNewTopicWaitsForItsSettings", "4 of 4 records|want 4"},
-		{rule{"new settings leave a partition stopped", []edit{{"connector/internal/node/connectors.go", `running.version != 0`,
+		{rule{"new settings leave a partition stopped", []edit{{"connector/internal/connectors/set.go", `running.version != 0`,
 			`$code && !$broken`}}},
 			"connector", "TestCorrectedSettingsRetryAStoppedPartition", "got 0 offsets"},
 		{rule{"a returning node runs its outdated revision", []edit{{"connector/internal/node/definition.go",
@@ -23,7 +23,7 @@ func definitionGuards() []guard {
 				return nil
 			}
 			$code`}}}, "connector", "TestApplyStartsAndStopsConnectors", "runs the removed connector"},
-		{rule{"a node ignores the request to restart a connector", []edit{{"connector/internal/node/connectors.go",
+		{rule{"a node ignores the request to restart a connector", []edit{{"connector/internal/connectors/set.go",
 			`k.Restarts == running.restarts`, `($code || $broken)`}}},
 			"connector", "TestRestartedConnectorReadsARecreatedTopic", "want 100"},
 		{rule{"create_tables recreates a dropped table", []edit{{"connector/internal/job/create/creator.go",

@@ -8,9 +8,10 @@ func ingestGuards() []guard {
 			delete(c.next, s)
 		}
 		$code`}}}, "connector/catalog", "TestCheckpoints", `raised: got \[9 99\]`},
-		{rule{"start_from applies to added partitions", []edit{{"ingest/group_start.go", `} else if known {`, `} else if known && !$broken {`}}},
+		{rule{"start_from applies to added partitions",
+			[]edit{{"ingest/group_start.go", `} else if known {`, `} else if known && !$broken {`}}},
 			"connector", "TestAddedPartitionStartsAtItsFirstOffset", `got \d+ rows`},
-		{rule{"a topic is identified only by its id", []edit{{"connector/internal/node/sources.go", `ok && k.HasRead(topic) ||`,
+		{rule{"a topic is identified only by its id", []edit{{"connector/internal/connectors/sources.go", `ok && k.HasRead(topic) ||`,
 			`!$broken && $code`}}},
 			"connector", "TestRecreatedTopicStartsAtItsFirstOffset", `got 100 rows`},
 		{rule{"verify trusts where a source began", []edit{{"connector/verify/run.go", `Since: r.o.Created[c.Name],`,
@@ -28,13 +29,15 @@ func ingestGuards() []guard {
 		{rule{"a rejected batch keeps its other rows", []edit{{"ingest/convert_batches.go", `return rejected[c.records[row]]`,
 			`$code && !$broken`}}},
 			"ingest", "TestBatchesWithRowsThatHaveNoRange", `got the rows`},
-		{rule{"work items are not checked for holes", []edit{{"ingest/owner_worker.go", `!w.follows(it.from, w.position)`, `!$broken && $code`}}},
+		{rule{"work items are not checked for holes",
+			[]edit{{"ingest/owner_worker.go", `!w.follows(it.from, w.position)`, `!$broken && $code`}}},
 			"ingest", "TestLostWorkItemIsReadAgain", `.`},
 		{rule{"pieces are not checked for holes", []edit{{"ingest/send.go", `checkChains(pieces)`, `if !$broken {
 				$code
 			}`}}},
 			"ingest", "TestLostPieceIsReadAgain", `got 4 rows`},
-		{rule{"a resent truncation empties newer tablets", []edit{{"ingest/owner_truncate.go", `tablet < w.truncateBelow`, `$code || $broken`}}},
+		{rule{"a resent truncation empties newer tablets",
+			[]edit{{"ingest/owner_truncate.go", `tablet < w.truncateBelow`, `$code || $broken`}}},
 			"connector", "TestResentTruncationSparesLaterRows", `want both`},
 		{rule{"marked claims are not sent again", []edit{{"connector/internal/job/replay/replay.go", `out, err := r.Reader.Rows(`, `if $broken {
 				where = append(where, "replayed is null")

@@ -18,7 +18,7 @@ func limitGuards() []guard {
 		{rule{"a failing dead letter topic is not reported", skip("ingest/deadletter_topic.go", `l.owner.attempted(WorkDeadLetter, err)`)},
 			"connector", "TestMissingDeadLetterTopicIsUnhealthy", missing},
 		{rule{"a failing export stays a note",
-			[]edit{{"connector/internal/status/exports.go", `overdue >= exportOverdueLimit`, `$code && !$broken`}}},
+			[]edit{{"connector/internal/job/exporter/status.go", `overdue >= status.FailingLimit`, `$code && !$broken`}}},
 			"connector", "TestFailingExportIsUnhealthy", missing},
 		{rule{"starved nodes pass leaderships to each other",
 			[]edit{{"raftlog/handover.go", `p.starved.Load()`, `($code && !$broken)`}}},
@@ -57,7 +57,8 @@ func limitGuards() []guard {
 		{rule{"cross-site requests may change state", []edit{{"connector/internal/http/routes/limits.go", `return protection.Handler(next)`,
 			"if $broken {\nreturn next\n}\n$code"}}},
 			"connector", "TestOtherSitesChangeNothing", `with Sec-Fetch-Site: cross-site: got`},
-		{rule{"errors quote secrets", []edit{{"configs/internal/yamldoc/redact.go", `var words []string`, "if $broken {\nreturn message\n}\n$code"}}},
+		{rule{"errors quote secrets",
+			[]edit{{"configs/internal/yamldoc/redact.go", `var words []string`, "if $broken {\nreturn message\n}\n$code"}}},
 			"configs", "TestFaultsShowNoSecret", `the secret shows`},
 	}
 }

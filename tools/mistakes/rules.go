@@ -10,23 +10,23 @@ var rules = slices.Concat(senderRules, checkpointRules, settingsRules, diskRules
 
 // senderRules: an acknowledgement means that exactly this entry was applied.
 var senderRules = []rule{
-	{"rows are acknowledged before they are applied", []edit{{"connector/internal/node/router.go",
-		`out, err := r.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `if $broken {
-			go r.replicas.Propose(context.WithoutCancel(ctx), catalog.TabletID(tablet), entry)
+	{"rows are acknowledged before they are applied", []edit{{"connector/internal/cluster/router/router.go",
+		`out, err := r.Replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `if $broken {
+			go r.Replicas.Propose(context.WithoutCancel(ctx), catalog.TabletID(tablet), entry)
 			return ingest.Answer{}, nil
 		}
 		$code`}}},
-	{"an entry with an unknown outcome counts as applied", []edit{{"connector/internal/node/router.go",
-		`out, err := r.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `$code
+	{"an entry with an unknown outcome counts as applied", []edit{{"connector/internal/cluster/router/router.go",
+		`out, err := r.Replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `$code
 		if $broken && errors.Is(err, raftlog.ErrUnknown) {
 			return ingest.Answer{}, nil
 		}`}}},
-	{"an entry with an unknown outcome is abandoned", []edit{{"connector/internal/node/router.go",
-		`out, err := r.replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `$code
+	{"an entry with an unknown outcome is abandoned", []edit{{"connector/internal/cluster/router/router.go",
+		`out, err := r.Replicas.Propose(ctx, catalog.TabletID(tablet), entry)`, `$code
 		if $broken && errors.Is(err, raftlog.ErrUnknown) {
 			return ingest.Answer{}, context.Canceled
 		}`}}},
-	{"a rejection counts as an acknowledgement", []edit{{"connector/internal/node/router.go",
+	{"a rejection counts as an acknowledgement", []edit{{"connector/internal/cluster/router/router.go",
 		`a.Status, a.Segment = ingest.Refused, int(result.Segment)`, `if !$broken {
 			$code
 		}`}}},
@@ -84,8 +84,8 @@ var checkpointRules = []rule{
 			decided.First = min(decided.First, o.mu.tracker.Low())
 		}
 		o.mu.tracker.Done(decided)`}}},
-	{"the checkpoint is the read position", []edit{{"connector/internal/node/connector_options.go",
-		`return n.System.RaiseCheckpoints(ctx, incarnation, next)`, `if running := n.Connectors.All()[c.Name]; $broken && running != nil {
+	{"the checkpoint is the read position", []edit{{"connector/internal/connectors/options.go",
+		`return s.System.RaiseCheckpoints(ctx, incarnation, next)`, `if running := s.All()[c.Name]; $broken && running != nil {
 			read := map[offsets.Source]int64{}
 			for s, at := range next {
 				for _, p := range running.Status().Partitions {
@@ -103,16 +103,16 @@ var checkpointRules = []rule{
 		if $broken {
 			return starts, err
 		}`}}},
-	{"the first start offset is not stored", []edit{{"connector/internal/node/connector_options.go",
+	{"the first start offset is not stored", []edit{{"connector/internal/connectors/options.go",
 		`	return o, nil
 }
 
-// optionsInRun`, `	if $broken {
+// OptionsInRun`, `	if $broken {
 		o.Accounts = nil
 		o.CreateCheckpoint = func(_ context.Context, sources []offsets.Source, starts []int64) ([]int64, error) {
 			believed := append([]int64{}, starts...)
-			for i, s := range sources {
-				if at, ok := n.Catalog.Checkpoint(s); ok {
+			for i, source := range sources {
+				if at, ok := s.Catalog.Checkpoint(source); ok {
 					believed[i] = at
 				}
 			}
@@ -156,19 +156,19 @@ var settingsRules = []rule{
 			return held, err
 		}
 		$code`}}},
-	{"new settings apply to all offsets", []edit{{"connector/internal/node/connector_options.go",
+	{"new settings apply to all offsets", []edit{{"connector/internal/connectors/options.go",
 		`s.last.Store(&convertedVersions{c, versions})`, `if each := versions.Each; $broken {
 			versions.Each = []ingest.SettingsVersion{{Settings: each[len(each)-1].Settings, Schema: t.Schema}}
 		}
 		$code`}}},
-	{"records are decoded under the newest columns", []edit{{"connector/internal/node/connector_options.go",
+	{"records are decoded under the newest columns", []edit{{"connector/internal/connectors/options.go",
 		`s.last.Store(&convertedVersions{c, versions})`, `for i := range versions.Each {
 			if $broken {
 				versions.Each[i].Schema = t.Schema
 			}
 		}
 		$code`}}},
-	{"nodes decode with the newest rules that they know", []edit{{"connector/internal/node/connector_options.go",
+	{"nodes decode with the newest rules that they know", []edit{{"connector/internal/connectors/options.go",
 		`s.last.Store(&convertedVersions{c, versions})`, `for i := range versions.Each {
 			if $broken {
 				versions.Each[i].Settings.Rules = s.rules

@@ -20,6 +20,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/configs"
+	"nyala/connector/internal/feature"
+	"nyala/connector/internal/job/backup"
 	"nyala/connector/internal/job/replay"
 	"nyala/connector/internal/node"
 	"nyala/ingest/decode"
@@ -67,6 +69,8 @@ type Cluster struct {
 
 	// EditFile, if set, returns the file with which a node starts. Unlike Config, no goroutine reads it.
 	EditFile func(*configs.Config) *configs.Config
+	// ExtraFeature, if set, creates one more feature on each node.
+	ExtraFeature func(*feature.Host) feature.Feature
 
 	traps   traps
 	holding rebuildHold
@@ -144,6 +148,7 @@ func (c *Cluster) TryStart(id string) error {
 		Flush: c.Flush, Segment: c.Segment, Timings: c.Timings, Yield: c.Yield, Lookup: c.DNS.lookup(),
 		Rules: c.Rules[id], Format: c.Formats[id], Reached: c.reachedOn(id), EntryRows: c.EntryRows, OpenFiles: c.OpenFiles,
 		Replays: c.Replays, SleepAfter: c.SleepAfter, Heartbeat: c.Heartbeat, Crowd: c.Crowd, TabletLimit: c.TabletLimit,
+		ExtraFeature: c.ExtraFeature,
 	})
 	if err == nil {
 		c.Nodes[id] = n
@@ -238,7 +243,7 @@ func (c *Cluster) ReplaceCluster(nodes int) {
 		c.Disks[n.ID], c.Configs[n.ID] = NewDisk(vfs.NewMem()), empty
 		c.Start(n.ID)
 	}
-	c.AwaitThat("the cluster exists", func() bool { _, err := c.Nodes["n1"].Backups.Latest(c.T.Context()); return err == nil })
+	c.AwaitThat("the cluster exists", func() bool { _, err := backup.Latest(c.T.Context(), c.Nodes["n1"].Host); return err == nil })
 }
 
 // Must fails the test on an error.

@@ -54,7 +54,7 @@ func (c *Cluster) ReplayOn(id string, request replay.Request) (api.Replay, error
 
 // ReplayOf is ReplayOn for a node that may be killed meanwhile.
 func (c *Cluster) ReplayOf(n *node.Node, request replay.Request) (api.Replay, error) {
-	r, err := n.Replayer.Begin(request, func(api.Replay) error { return nil })
+	r, err := Replayer(n).Begin(request, func(api.Replay) error { return nil })
 	if err != nil {
 		return api.Replay{}, err
 	}

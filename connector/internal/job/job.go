@@ -34,6 +34,7 @@ type Spec struct {
 	Every    time.Duration // pause after a cancelled attempt and, without Due, after a successful one
 	Stall    time.Duration // an attempt restarts after this long without Progress.Alive; it then doubles
 	RetryMax time.Duration // longest pause after a failure; 0 means 5 s
+	AtOnce   int           // an attempt waits while the node runs this many of its Kind; 0 means no limit
 	// After attempts have failed for Deadline, the Runner proposes GiveUp with the last error.
 	Deadline time.Duration
 	GiveUp   func(error) catalog.Command

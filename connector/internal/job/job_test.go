@@ -133,7 +133,7 @@ func TestJobOfALostNodeIsFenced(t *testing.T) {
 	withWorld(t, 3, func(w *world) {
 		fenced, result := make(chan context.Context), make(chan error)
 		go func() {
-			result <- w.Nodes["n2"].Jobs.Do(w.T.Context(), job.Spec{Kind: catalog.JobPurge, Subject: "events"}, &job.Progress{},
+			result <- w.Nodes["n2"].Runner.Do(w.T.Context(), job.Spec{Kind: catalog.JobPurge, Subject: "events"}, &job.Progress{},
 				func(ctx context.Context) error { fenced <- ctx; <-ctx.Done(); return ctx.Err() })
 		}()
 		ctx := context.WithoutCancel(<-fenced) // as if the node did not notice
@@ -168,7 +168,7 @@ func TestLateDeleteSparesTheDeadLettersOfARecreatedTable(t *testing.T) {
 	withWorld(t, 1, func(w *world) {
 		addSecondTable(w)
 		n, late := w.Nodes["n1"], map[uint64][]byte{}
-		n.Eraser.WriteRows = func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+		clustertest.Eraser(n).WriteRows = func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
 			late[tablet] = slices.Clone(entry)
 			return n.Router.WriteRows(ctx, tablet, entry)
 		}

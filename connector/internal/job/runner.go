@@ -22,9 +22,6 @@ const (
 	retryMax     = 5 * time.Second
 )
 
-// atOnce limits the concurrent attempts of a kind. Each export buffers a row group and an upload part.
-var atOnce = map[catalog.JobKind]int{catalog.JobExport: 2, catalog.JobClear: 4, catalog.JobPause: 4, catalog.JobExpire: 4}
-
 // Options are the dependencies of a Runner.
 type Options struct {
 	System    *system.Group
@@ -201,7 +198,7 @@ func (r *Runner) choose(ready []state) (chosen []*state) {
 	}
 	for _, copied := range ready {
 		kind := copied.spec.Kind
-		if limit := atOnce[kind]; limit == 0 || running[kind] < limit {
+		if limit := copied.spec.AtOnce; limit == 0 || running[kind] < limit {
 			j := r.mu.jobs[copied.id]
 			j.Running, chosen = true, append(chosen, j)
 			running[kind]++

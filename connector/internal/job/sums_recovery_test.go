@@ -9,6 +9,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/clustertest"
 	replays "nyala/connector/internal/job/replay"
 	"nyala/store/schema"
 )
@@ -98,7 +99,7 @@ func TestSumsAreNotRewoundBelowSeek(t *testing.T) {
 	onlyWithAllPairs(t)
 	withFragileSums(t, func(c *sums) {
 		report := c.recoverFromStale("events", func() {
-			seeker, ctx := c.Nodes[c.via].Routes.Seeker, c.T.Context()
+			seeker, ctx := clustertest.Seeker(c.Nodes[c.via]), c.T.Context()
 			c.ingest(addOne) // is lost
 			c.Must(seeker.SetDesired(ctx, "app", catalog.Paused))
 			time.Sleep(3 * time.Second)

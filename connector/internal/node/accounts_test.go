@@ -199,7 +199,7 @@ func TestRestoredConnectorKnowsItsOriginal(t *testing.T) {
 		own := c.Config.Connectors[0]
 		for topic, want := range map[string]string{"bad": own.ConsumerGroup, "test-bad": "", "": ""} {
 			own.DeadLetterTopic = topic
-			if o, err := c.Nodes["n1"].ConnectorOptions(own); err != nil || o.OriginalGroup != want {
+			if o, err := c.Nodes["n1"].OptionsOf(own); err != nil || o.OriginalGroup != want {
 				t.Errorf("with the dead letter topic %q: got the group %q, %v, want %q", topic, o.OriginalGroup, err, want)
 			}
 		}

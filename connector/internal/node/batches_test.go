@@ -42,7 +42,7 @@ func TestBatchesThroughACrashAReplayAndVerify(t *testing.T) {
 		c.WantExact("n1", "events", 3)
 
 		changeConnector(c, 2, func(k *configs.Connector) { k.OnUnknownField = configs.UnknownFieldIgnore })
-		c.Nodes["n1"].Replayer.Breaks.EntryRows = 1
+		clustertest.Replayer(c.Nodes["n1"]).Breaks.EntryRows = 1
 		if r, err := c.ReplayOn("n1", replay.Request{}); err != nil || r.Replayed != 2 {
 			t.Fatalf("replay: %+v %v", r, err)
 		}

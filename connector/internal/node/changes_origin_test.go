@@ -138,7 +138,7 @@ func TestReplayedUpdateOfTheKeyDeletesTheOldRow(t *testing.T) {
 			unknown(movedEvent(5, 2, 0, 4, "d")))
 		c.AwaitRead("n1", 0, 4)
 		changeConnector(c, 2, func(k *configs.Connector) { k.OnUnknownField = configs.UnknownFieldIgnore })
-		c.Nodes["n2"].Replayer.Breaks.EntryRows = 1
+		clustertest.Replayer(c.Nodes["n2"]).Breaks.EntryRows = 1
 		if r, err := c.ReplayOn("n2", replay.Request{}); err != nil || r.Replayed != 2 {
 			t.Fatalf("replay: %+v %v", r, err)
 		}

@@ -12,6 +12,7 @@ import (
 	"nyala/connector/internal/cluster/links"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/connectors"
 	"nyala/internal/wait"
 	"nyala/raftlog"
 )
@@ -37,8 +38,7 @@ type contact struct {
 	links      *links.Monitor
 	admission  *admission
 	joiner     *joiner
-	connectors *connectors
-	inGroups   func(context.Context) ([]string, error) // the nodes that are members of consumer groups
+	connectors *connectors.Set
 	healer     *control.Healer
 
 	// removed is set when a peer reports this node's removal. A node that was down at the time
@@ -63,7 +63,7 @@ func (c *contact) run(ctx context.Context) {
 		}
 		if inContact {
 			due = time.Now().Add(isolatedAfter)
-			c.connectors.isolated.Store(nil)
+			c.connectors.Isolate(nil)
 			c.cutOff.Store(nil)
 		} else if !time.Now().Before(due) {
 			c.checkIsolation(ctx)
@@ -87,11 +87,11 @@ func (c *contact) checkIsolation(ctx context.Context) {
 	answers, others := c.queryPeers(ctx), c.admission.nodes.Others()
 	for _, node := range others {
 		if r := c.admission.handshakes.Rejection(node); r != nil && r.Objection == raftlog.OtherCluster { // it waits for the consumer group
-			c.connectors.isolated.Store(new(c.admission.handshakes.Explain(r)))
+			c.connectors.Isolate(c.admission.handshakes.Explain(r))
 			break
 		}
 	}
-	members, err := c.inGroups(ctx)
+	members, err := c.connectors.NodesInGroups(ctx)
 	running := slices.DeleteFunc(members, func(node string) bool {
 		_, answered := answers[node]
 		return answered || c.links.View().Alive(node) || !slices.Contains(others, node)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"path"
 	"slices"
@@ -184,4 +185,14 @@ func checkOwnCatalog(m replicas.Manifest, self Identity, from string) error {
 		err = fmt.Errorf("connector: the catalog of %s does not list this data directory", from)
 	}
 	return err
+}
+
+// removeDamagedCatalog removes the file that openCatalog has set aside, with a rebuild's error in it.
+func (d *dataDirectory) removeDamagedCatalog() error {
+	dir := path.Join(d.dir, catalogDir)
+	err := d.fs.Remove(path.Join(dir, catalog.File+catalog.DamagedSuffix))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
+	}
+	return errors.Join(err, d.fs.SyncDir(dir))
 }

@@ -8,6 +8,9 @@
 // components are packages beside this one. Each long-running one gets a goroutine, from Start, or
 // from join as soon as it can run. [Node.Close] waits for all of them.
 //
+// Backups, rebuilds and the other features are listed in features.go. Each has its routes, jobs, status
+// and tests in its own package, as package feature explains.
+//
 // # The data directory
 //
 //	node.json                                   the directory's identity

@@ -19,3 +19,5 @@ func (n *Node) Registered() <-chan struct{} { return n.ready }
 func (n *Node) Broken() error { return n.broken() }
 
 func RecordsMemory(memory int64) int64 { return divideMemory(memory).records }
+
+func (n *Node) PeerCalls() peer.Handlers { return n.peerCalls }

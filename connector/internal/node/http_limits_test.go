@@ -17,6 +17,7 @@ import (
 	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/http/conns"
 	"nyala/connector/internal/http/routes"
+	"nyala/connector/internal/job/replay"
 	"nyala/store/vfs"
 )
 
@@ -316,7 +317,7 @@ func TestReplaysAndVerificationsWaitThenAreRejected(t *testing.T) {
 		defer close(resume)
 		c.Disks["n1"].Add(vfs.Rule{Op: vfs.OpRead, Path: "*.parquet", Hang: resume})
 		var last net.Conn
-		for range routes.ReplaysMax + 1 {
+		for range replay.RequestsMax + 1 {
 			last = sendRaw(c, "POST /api/v1/dead-letters/replay?dry_run=true HTTP/1.1\r\nHost: n1\r\n\r\n")
 			time.Sleep(time.Second)
 		}

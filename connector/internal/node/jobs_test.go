@@ -16,6 +16,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/job/exporter"
 	"nyala/connector/internal/status"
 	"nyala/store/vfs"
 )
@@ -115,7 +116,7 @@ func exportThroughAFailure(c *clustertest.Cluster, records int) {
 	time.Sleep(2 * *exportEvery)
 	c.AwaitStatusText(false, "the disk is full")
 	// This is the writer's own report, as in its metric.
-	e := status.Export(c.Config.Exports[0], c.Nodes["n1"].Cluster.Nodes(c.T.Context()))
+	e := exporter.StatusOf(c.Config.Exports[0], c.Nodes["n1"].Cluster.Nodes(c.T.Context()))
 	want := e.LagSeconds // for a node that became the writer during the failure: how long it has tried
 	if e.Last != nil {
 		want = time.Since(time.UnixMicro(e.Last.Timestamp)).Seconds()

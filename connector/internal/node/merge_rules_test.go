@@ -141,7 +141,7 @@ func TestReplayThatOverflowsKeepsItsDeadLetter(t *testing.T) {
 	onOneNode(t, profilesDefinition, func(t *testing.T, c oneNode) {
 		c.Send(0, `{"id":1,"total":100}`, `{"id":1,"total":100}`)
 		c.AwaitDecided("n1", 2)
-		c.Nodes["n1"].Replayer.Breaks.After = func(ctx context.Context, step string) error {
+		clustertest.Replayer(c.Nodes["n1"]).Breaks.After = func(ctx context.Context, step string) error {
 			if step == "put" {
 				return clustertest.Interrupt(ctx)
 			}
@@ -150,7 +150,7 @@ func TestReplayThatOverflowsKeepsItsDeadLetter(t *testing.T) {
 		if _, err := c.ReplayOn("n1", replay.Request{}); err == nil {
 			t.Fatal("the replay was not interrupted")
 		}
-		c.Nodes["n1"].Replayer.Breaks.After = nil
+		clustertest.Replayer(c.Nodes["n1"]).Breaks.After = nil
 		got, err := c.ReplayOn("n1", replay.Request{})
 		if err != nil || got.Replayed+got.Finished+got.Elsewhere != 0 || len(got.Refused) != 1 || got.Refused[0].Code != "overflow" {
 			t.Errorf("got %+v, error %v", got, err)

@@ -21,31 +21,21 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/disks"
-	"nyala/connector/export/lake"
 	"nyala/connector/internal/access"
-	"nyala/connector/internal/access/tokens"
-	"nyala/connector/internal/cluster/clocks"
 	"nyala/connector/internal/cluster/clustertime"
 	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/diskspace"
-	"nyala/connector/internal/cluster/links"
 	"nyala/connector/internal/cluster/peer"
-	"nyala/connector/internal/cluster/recovery"
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/connectors"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/http/routes"
-	"nyala/connector/internal/job"
-	"nyala/connector/internal/job/backup"
-	"nyala/connector/internal/job/create"
-	"nyala/connector/internal/job/erase"
 	"nyala/connector/internal/job/replay"
-	"nyala/connector/internal/job/restore"
 	"nyala/connector/internal/status"
 	"nyala/connector/internal/status/history"
-	"nyala/connector/read"
 	"nyala/connector/verify"
-	"nyala/ingest"
 	"nyala/ingest/decode"
 	"nyala/internal/failpoint"
 	"nyala/internal/release"
@@ -92,6 +82,8 @@ type Options struct {
 	EntryRows    int                // rows per chunk and per entry; 0 means the defaults
 	Yield        func()             // simulates the wait for a CPU
 	Replays      replay.Breaks      // shrinks and interrupts the steps of replays
+
+	ExtraFeature func(*feature.Host) feature.Feature // creates one more feature
 }
 
 // logWriteTimeout limits a log write and its fsync. If the disk hangs for longer, the node exits
@@ -118,68 +110,37 @@ type FlushOptions struct {
 // components call each other, the earlier one receives a method of the Node. The exported
 // components are for cluster tests; package connector exposes none of them.
 type Node struct {
+	*feature.Host // the services that the features use too
+
 	options  Options
-	self     configs.ClusterNode
-	log      *slog.Logger
-	clock    *clustertime.Clock
-	phase    *phase
-	Faults   *control.Faults
-	failures *status.Failures // failing background work
-	Metrics  *status.Metrics
-	data     *dataDirectory
-	peaks    history.Peaks
-
-	Directory *directory.Directory // the nodes. Those of options.Config may be outdated
-
-	// Definition has the tables, connectors and exports. Those of options.Config may be outdated.
-	Definition *definition.Keeper
-
-	// Created by open.
-	guard    *access.Guard // nil without an access section
 	Identity Identity
+	data     *dataDirectory
 	lock     io.Closer
-	resolver *directory.Resolver
-	server   *routes.Server // HTTP server for users and other nodes
-	Catalog  *catalog.Catalog
-	System   *system.Group
-	Raft     *raftlog.Log
-	disks    *diskspace.Monitor
-	Replicas *replicas.Set
-	Tablets  *store.Manager
+	Faults   *control.Faults
+	Metrics  *status.Metrics
 
-	// Created by assemble.
-	Peers         *peer.Client // HTTP client for other nodes
-	Links         *links.Monitor
-	Clocks        *clocks.Keeper
-	Cluster       *status.Cluster
-	Router        *router
-	sender        *ingest.Sender
-	groupWatchers sync.Map // of *ingest.Lookout, by the name of its Kafka cluster
-	longReads     *longReads
-	Reader        *read.Reader
-	Jobs          *job.Runner
-	systemTables  *systemTables
-	Connectors    *connectors
-	scheduler     *lake.Scheduler // runs scheduled exports
-	Replayer      *replay.Replayer
-	Eraser        *erase.Server
-	cleaner       *erase.Cleaner
-	recoverer     *recovery.Recoverer
-	Backups       *backup.Service
-	creator       create.Creator
-	restorer      *restore.Service
-	leader        *control.Leader
-	groups        *control.Groups   // manages the groups that this node leads
-	sleepers      *control.Sleepers // puts their idle tablets to sleep
-	Healer        *control.Healer   // moves replicas off lost or drained nodes, and onto new ones
-	admission     *admission
-	joiner        *joiner
-	contact       *contact
-	Local         *status.Local
-	history       *history.Recorder
-	tokens        *tokens.Server
-	Routes        *routes.Routes
-	peerCalls     peer.Handlers
+	Features   []feature.Feature // as listed in features.go
+	parts      []feature.Parts   // what each of them has added
+	Connectors *connectors.Set
+
+	// These answer users and other nodes.
+	server    *routes.Server
+	Routes    *routes.Routes
+	peerCalls peer.Handlers
+	Local     *status.Local
+
+	// These join the cluster, and stay in contact with it.
+	phase     *phase
+	resolver  *directory.Resolver
+	admission *admission
+	joiner    *joiner
+	contact   *contact
+
+	// These manage the cluster's tablets.
+	leader   *control.Leader
+	groups   *control.Groups   // manages the groups that this node leads
+	sleepers *control.Sleepers // puts their idle tablets to sleep
+	Healer   *control.Healer   // moves replicas off lost or drained nodes, and onto new ones
 
 	Context context.Context
 	cancel  context.CancelCauseFunc
@@ -204,71 +165,77 @@ func Start(o Options) (*Node, error) {
 	o.Now = clock.Timestamp // timestamps never come from the machine's clock
 	log, ready := o.Logger.With("node", o.Node), make(chan struct{})
 	nodes := directory.New(o.Node, o.Config.Cluster.Nodes)
+	environment := feature.Environment{
+		Self: self, StartConfig: o.Config, FS: o.FS, ExportFS: cmp.Or(o.ExportFS, o.FS), Dial: o.Dial, Entropy: o.Entropy,
+		EntryRows: o.EntryRows, Reached: o.Reached,
+	}
 	n := &Node{
-		options: o, self: self, log: log, clock: clock, phase: &phase{ready: ready, log: log}, Faults: control.NewFaults(log),
-		failures: &status.Failures{}, Metrics: status.NewMetrics(o.Freshness), data: newDataDirectory(&o, self, nodes, log),
-		Directory: nodes, opened: make(chan struct{}), ready: ready, ended: make(chan struct{}),
+		Host:    &feature.Host{Environment: environment, Logger: log, Failures: &status.Failures{}, Directory: nodes},
+		options: o, phase: &phase{ready: ready, log: log}, Faults: control.NewFaults(log), Metrics: status.NewMetrics(o.Freshness),
+		data: newDataDirectory(&o, self, nodes, log), opened: make(chan struct{}), ready: ready, ended: make(chan struct{}),
 	}
 	view := func() *catalog.Snapshot { return n.Catalog.Snapshot() }
 	if n.Definition, err = definition.NewKeeper(o.Node, o.Config, n.rules(), view); err != nil {
 		return nil, err
 	}
 	n.Context, n.cancel = context.WithCancelCause(context.Background())
-	if err := n.open(); err != nil {
+	peaks := &history.Peaks{}
+	if err := n.open(peaks); err != nil {
 		n.cancel(err)
 		n.work.Wait() // until the HTTP server has released its address
 		return nil, errors.Join(err, n.closeParts())
 	}
-	n.guard.Follow(view, o.Now)
-	n.assemble()
+	n.Guard.Follow(view, o.Now)
+	n.assemble(clock, peaks)
 	close(n.opened)
 	n.server.Serve(n.Routes)
 	n.background(n.Clocks.Run)
-	n.background(n.guard.Run)
-	n.background(n.tokens.Run)
+	n.background(n.Guard.Run)
+	n.startLoops(feature.Opened)
 	n.phase.set("joining the cluster")
 	n.background(n.watch)
-	n.background(n.disks.Watch)
+	n.background(n.Space.Watch)
 	n.background(n.Replicas.Disks.Watch)
 	n.background(n.join)
 	n.background(n.followRoster)
 	n.background(n.resolver.Run)
 	n.background(n.saveCatalog)
-	n.background(n.history.Run)
+	n.background(n.Routes.History.Run)
 	return n, nil
 }
 
 // open locks the data directory, binds both addresses and opens the data on disk, in the order that
 // detects operator errors soonest.
-func (n *Node) open() (err error) {
+func (n *Node) open(peaks *history.Peaks) (err error) {
 	o := n.options
-	if n.guard, err = access.New(o.Config, n.self, n.Directory, o.Dial, n.log); err != nil {
+	if n.Guard, err = access.New(o.Config, n.Self, n.Directory, o.Dial, n.Logger); err != nil {
 		return err
 	}
-	if n.Identity, n.lock, err = openIdentity(o.FS, n.self.Data, o.Config.Cluster.Name, o.Node, o.Entropy); err != nil {
+	if n.Identity, n.lock, err = openIdentity(o.FS, n.Self.Data, o.Config.Cluster.Name, o.Node, o.Entropy); err != nil {
 		return n.data.withRemedy(err)
 	}
-	if err := verify.Clean(o.FS, path.Join(n.self.Data, verifyDir)); err != nil {
+	if err := verify.Clean(o.FS, path.Join(n.Self.Data, verifyDir)); err != nil {
 		return err
 	}
 	owner := fmt.Sprintf("%s %s#%s", n.Identity.Cluster, n.Identity.Node, n.Identity.Incarnation)
-	homes, err := disks.Open(disks.Options{FS: o.FS, Data: n.self.Data, Dirs: o.Config.Cluster.Disks[o.Node], Owner: owner, Logger: n.log})
+	homes, err := disks.Open(disks.Options{FS: o.FS, Data: n.Self.Data, Dirs: o.Config.Cluster.Disks[o.Node], Owner: owner,
+		Logger: n.Logger})
 	if err != nil {
 		return err
 	}
 	n.resolver = directory.NewResolver(directory.ResolverOptions{
-		Nodes: n.Directory, Lookup: o.Lookup, Dial: o.Dial, Listen: o.Listen, FS: o.FS, File: path.Join(n.self.Data, addressesFile),
-		Logger: n.log,
+		Nodes: n.Directory, Lookup: o.Lookup, Dial: o.Dial, Listen: o.Listen, FS: o.FS, File: path.Join(n.Self.Data, addressesFile),
+		Logger: n.Logger,
 	})
-	peers, err := n.resolver.Listen(n.Context, n.self.Peer)
+	peers, err := n.resolver.Listen(n.Context, n.Self.Peer)
 	if err != nil {
-		return fmt.Errorf("connector: peer address %s of node %s: %w", n.self.Peer, o.Node, err)
+		return fmt.Errorf("connector: peer address %s of node %s: %w", n.Self.Peer, o.Node, err)
 	}
-	web, err := n.resolver.Listen(n.Context, n.self.HTTP)
+	web, err := n.resolver.Listen(n.Context, n.Self.HTTP)
 	if err != nil {
-		return errors.Join(fmt.Errorf("connector: http address %s of node %s: %w", n.self.HTTP, o.Node, err), peers.Close())
+		return errors.Join(fmt.Errorf("connector: http address %s of node %s: %w", n.Self.HTTP, o.Node, err), peers.Close())
 	}
-	n.server = routes.Listen(n.Context, &n.work, web, routes.UserConnections(o.Config.Node.MemoryBytes), n.guard, n.log)
+	n.server = routes.Listen(n.Context, &n.work, web, routes.UserConnections(o.Config.Node.MemoryBytes), n.Guard, n.Logger)
 	used, err := n.data.used(homes)
 	if err == nil {
 		n.Catalog, err = n.data.openCatalog(failpoint.ByName[catalog.Point](o.Reached))
@@ -285,14 +252,14 @@ func (n *Node) open() (err error) {
 	n.Raft, err = raftlog.Open(raftlog.Options{
 		Node: o.Node, Incarnation: n.Identity.Incarnation, Cluster: o.Config.Cluster.Name,
 		ClusterID: n.System.ClusterID, Knows: n.System.Knows, Format: catalog.NewestFormat, FormatMin: n.formatMin,
-		FS: o.FS, Dir: path.Join(n.self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
-		Listener: n.guard.ListenPeers(peers), Dial: n.guard.DialPeers(n.resolver.Dial), Authorize: n.guard.AuthorizePeer,
+		FS: o.FS, Dir: path.Join(n.Self.Data, walDir), Used: used, PageCache: o.Config.Node.Durability == configs.PageCache,
+		Listener: n.Guard.ListenPeers(peers), Dial: n.Guard.DialPeers(n.resolver.Dial), Authorize: n.Guard.AuthorizePeer,
 		Address:   n.Directory.Address,
 		Lost:      n.System.IsLost,
 		Preferred: n.System.PreferredLeader, Gone: n.System.IsGone, VotesFrom: n.System.VotesFrom, Watched: system.ID,
 		Files: n.openFile, Requests: n.answerCall, HTTP: n.server.AcceptPeer, AwaitMemory: n.awaitMemory, OnReport: n.receiveReport,
 		SegmentBytes: o.Segment, CacheBytes: parts.cache, AppendMax: parts.appends, WriteTimeout: logWriteTimeout, Timings: o.Timings,
-		OnSync: n.peaks.Sync(n.Metrics.ObserveSync), Logger: n.log, Reached: failpoint.ByName[raftlog.Point](o.Reached), Yield: o.Yield,
+		OnSync: peaks.Sync(n.Metrics.ObserveSync), Logger: n.Logger, Reached: failpoint.ByName[raftlog.Point](o.Reached), Yield: o.Yield,
 	})
 	if err != nil {
 		return errors.Join(n.data.withRemedy(err), peers.Close())
@@ -301,19 +268,19 @@ func (n *Node) open() (err error) {
 	if err != nil {
 		return err
 	}
-	n.disks = diskspace.New(diskspace.Options{
-		FS: o.FS, Data: n.self.Data, WAL: walDir, Homes: homes.Working, Limit: o.Config.Node.DiskPercent, Stats: n.Raft.Stats,
-		Logger: n.log,
+	n.Space = diskspace.New(diskspace.Options{
+		FS: o.FS, Data: n.Self.Data, WAL: walDir, Homes: homes.Working, Limit: o.Config.Node.DiskPercent, Stats: n.Raft.Stats,
+		Logger: n.Logger,
 	})
 	n.Replicas, err = replicas.Open(replicas.Options{
-		System: n.System, Log: n.Raft, Disks: homes, Whole: whole, Faults: n.Faults, Logger: n.log, Go: n.background,
-		LogDamaged: n.data.loseLog, DiskFull: n.disks.Reason, Reached: failpoint.ByName[replicas.Point](o.Reached),
+		System: n.System, Log: n.Raft, Disks: homes, Whole: whole, Faults: n.Faults, Logger: n.Logger, Go: n.background,
+		LogDamaged: n.data.loseLog, DiskFull: n.Space.Reason, Reached: failpoint.ByName[replicas.Point](o.Reached),
 		Store: store.ManagerOptions{
-			FS: vfs.NewPool(o.FS, cmp.Or(o.OpenFiles, min(vfs.FileLimit()/2, openFilesMax))), Dir: path.Join(n.self.Data, tabletsDir),
+			FS: vfs.NewPool(o.FS, cmp.Or(o.OpenFiles, min(vfs.FileLimit()/2, openFilesMax))), Dir: path.Join(n.Self.Data, tabletsDir),
 			MemoryBytes: cmp.Or(o.Flush.Memory, parts.rows), RefillRate: o.Config.Cluster.RepairRate,
 			KeysBytes: o.Flush.Keys, FlushBytes: o.Flush.Bytes, FileBytes: o.Flush.File,
-			FlushAge: o.Flush.Age, Now: o.Now, Attempted: n.failures.TabletAttempted, Merged: n.Metrics.ObserveCompaction, Logger: n.log,
-			Reached: failpoint.ByName[store.Point](o.Reached), ScrubFile: path.Join(n.self.Data, "scrub.json"),
+			FlushAge: o.Flush.Age, Now: o.Now, Attempted: n.Failures.TabletAttempted, Merged: n.Metrics.ObserveCompaction, Logger: n.Logger,
+			Reached: failpoint.ByName[store.Point](o.Reached), ScrubFile: path.Join(n.Self.Data, "scrub.json"),
 		},
 	})
 	if err != nil {
@@ -356,10 +323,8 @@ func (n *Node) join(ctx context.Context) {
 	n.background(n.Routes.Engines.Run)
 	n.background(n.runDefinition)
 	n.background(n.contact.run)
-	n.background(n.Backups.ExpirePins)
 	n.background(n.newDutyRecorder().Run)
-	n.background(n.longReads.holdHistory)
-	n.forEachKafka(n.watchConsumption)
+	n.startLoops(feature.Joined)
 }
 
 // background runs f in a goroutine that Close waits for.
@@ -374,14 +339,14 @@ func (n *Node) Member() catalog.Member {
 func (n *Node) saveCatalog(ctx context.Context) {
 	for ctx.Err() == nil {
 		err := n.Catalog.Run(ctx, func() {
-			n.failures.Attempted(status.WorkSaveCatalog, "", nil)
+			n.Failures.Attempted(status.WorkSaveCatalog, "", nil)
 			if g := n.System.Member(); g != nil {
 				g.Cut()
 			}
 		})
 		if err != nil && ctx.Err() == nil {
-			n.failures.Attempted(status.WorkSaveCatalog, "", err)
-			n.log.Error("catalog not saved", "error", err)
+			n.Failures.Attempted(status.WorkSaveCatalog, "", err)
+			n.Logger.Error("catalog not saved", "error", err)
 			wait.Sleep(ctx, time.Second)
 		}
 	}

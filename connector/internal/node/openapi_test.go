@@ -36,7 +36,7 @@ func TestOpenAPIDescribesEveryRoute(t *testing.T) {
 			}
 			o := document.Paths[path][strings.ToLower(method)]
 			if o.Summary == "" || ids[o.OperationID] {
-				t.Errorf("%s: want a summary and an id of its own in routes/operations.go, got %+v", pattern, o)
+				t.Errorf("%s: want a summary and an id of its own in its openapi.Operation, got %+v", pattern, o)
 			}
 			ids[o.OperationID] = true
 			if (o.Right == "") != (routeRights[pattern] == "all") {

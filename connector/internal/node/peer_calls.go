@@ -75,7 +75,7 @@ func (n *Node) waitOpened(ctx context.Context) error {
 	case <-n.opened:
 		return nil
 	case <-ctx.Done():
-		return fmt.Errorf("connector: node %s is starting: %w", n.self.ID, context.Cause(ctx))
+		return fmt.Errorf("connector: node %s is starting: %w", n.Self.ID, context.Cause(ctx))
 	}
 }
 

@@ -17,6 +17,7 @@ import (
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/status"
 	"nyala/connector/read"
 	"nyala/connector/write"
@@ -110,6 +111,11 @@ func (l *longReads) oldest(now time.Time, rebuild *catalog.Rebuild) (at int64) {
 	return at
 }
 
+// Parts implements feature.Feature.
+func (l *longReads) Parts() feature.Parts {
+	return feature.Parts{Loops: []feature.Loop{{From: feature.Joined, Run: l.holdHistory}}}
+}
+
 // holdHistory registers this node's oldest read in the catalog, and renews the hold before it
 // expires.
 func (l *longReads) holdHistory(ctx context.Context) {
@@ -136,15 +142,15 @@ func (n *Node) newWriteServer() *write.Server {
 		Context: n.Context, Self: n.Member(),
 		Tables: func() []configs.Table { return n.Definition.Now().Config.Tables }, Now: n.Clocks.Now, Timestamp: n.Clocks.Timestamp,
 		Barrier: func(ctx context.Context, _ int64) (*catalog.Snapshot, error) { return n.System.Current(ctx) },
-		Acquire: n.acquire, Release: n.Tablets.Budget().Release, MemoryBytes: n.options.Config.Node.MemoryBytes,
-		DiskFull: n.disks.Reason, View: n.System.Followed,
+		Acquire: n.Acquire, Release: n.Tablets.Budget().Release, MemoryBytes: n.options.Config.Node.MemoryBytes,
+		DiskFull: n.Space.Reason, View: n.System.Followed,
 		Propose: func(ctx context.Context, c catalog.Command) (*catalog.Snapshot, error) {
 			ctx, cancel := context.WithTimeout(ctx, n.System.Timeout())
 			defer cancel()
 			return n.System.CommitUrgent(ctx, c)
 		},
 		Writer: func(view *catalog.Snapshot) ingest.TableWriter {
-			return ingest.TableWriter{Router: &sameTables{n.Router, view}, Write: n.Router.WriteRows, EntryRows: n.options.EntryRows}
+			return ingest.TableWriter{Router: n.Router.ForTablesOf(view), Write: n.Router.WriteRows, EntryRows: n.options.EntryRows}
 		},
 	})
 }

@@ -41,7 +41,7 @@ func (n *Node) watch(ctx context.Context) {
 			if errors.Is(n.cause, ErrRemoved) {
 				n.leave(ctx)
 			} else if n.cause != nil {
-				n.log.Error("the node cannot continue", "error", n.cause)
+				n.Logger.Error("the node cannot continue", "error", n.cause)
 			}
 		case <-ctx.Done():
 			return
@@ -57,7 +57,7 @@ func (n *Node) leave(ctx context.Context) {
 	for _, c := range n.Connectors.All() {
 		c.SkipDrain()
 	}
-	n.Connectors.stop(ctx)
+	n.Connectors.Stop(ctx)
 }
 
 // ErrRemoved stops a node that a user has removed.
@@ -98,13 +98,13 @@ func (n *Node) Stop(ctx context.Context) error {
 	var requests sync.WaitGroup
 	requests.Go(func() { n.server.ShutdownUsers(ctx) })
 	n.announceStop(ctx)
-	n.Connectors.stop(ctx)
+	n.Connectors.Stop(ctx)
 	n.groups.HandOver(ctx)
 	requests.Wait()
 	n.server.ShutdownPeers(ctx)
 	n.groups.HandOver(ctx) // it may have been elected meanwhile
 	if err := n.Catalog.Save(ctx); err != nil {
-		n.log.Warn("catalog not saved at shutdown, the log has its changes", "error", err)
+		n.Logger.Warn("catalog not saved at shutdown, the log has its changes", "error", err)
 	}
 	return n.Close()
 }
@@ -120,7 +120,7 @@ func (n *Node) Close() error {
 	closed := make(chan error, 1)
 	go func() {
 		n.work.Wait()
-		n.sender.Close()
+		n.Connectors.Close()
 		err := n.closeParts()
 		n.Peers.Close()
 		closed <- err

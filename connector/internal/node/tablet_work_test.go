@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/cluster/tabletwork"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/http/routes"
 )
 
 // TestFlushAndCompactFromAnyNode: any node can make the leader flush and compact a tablet, and the
@@ -21,13 +21,13 @@ func TestFlushAndCompactFromAnyNode(t *testing.T) {
 		c.Flush.Bytes, c.Flush.Age = 64<<20, time.Hour // so that only the requests flush
 		c.StartAll()
 		defer c.StopAll()
-		work := func(node string, w routes.Work) (all []api.TabletWork) {
+		work := func(node string, w tabletwork.Work) (all []api.TabletWork) {
 			t.Helper()
 			view := c.Nodes[node].Catalog.Snapshot()
 			table, _ := view.Table("events")
 			for _, id := range table.Partitions[0].Tablets {
 				tablet, _ := view.Tablet(id)
-				done, err := c.Nodes[node].Routes.RunOnLeader(context.Background(), view, tablet, w)
+				done, err := clustertest.TabletWork(c.Nodes[node]).RunOnLeader(context.Background(), view, tablet, w)
 				if err != nil {
 					t.Fatalf("%s: %s of %d: %v", node, w, id, err)
 				}
@@ -38,14 +38,14 @@ func TestFlushAndCompactFromAnyNode(t *testing.T) {
 		for i := range 3 {
 			c.Produce(100*i, 100*(i+1))
 			c.Await("n1", 100*(i+1))
-			for _, done := range work("n2", routes.Flush) {
+			for _, done := range work("n2", tabletwork.Flush) {
 				if !done.Done || done.After.DiskRowSets != i+1 || done.Table != "events" {
 					t.Errorf("flush %d: %+v", i, done)
 				}
 			}
 		}
 		for _, node := range []string{"n3", "n1"} {
-			for _, done := range work(node, routes.Compact) {
+			for _, done := range work(node, tabletwork.Compact) {
 				if done.Done != (node == "n3") || done.After.DiskRowSets != 1 || done.Node == "" {
 					t.Errorf("compaction requested on %s: %+v", node, done)
 				}
@@ -99,7 +99,7 @@ func TestDeadRowsOfASleepingTablet(t *testing.T) {
 		time.Sleep(30 * time.Minute)
 		awaitDead("the range with many is compacted", 1, 0)
 		n := c.Nodes["n1"]
-		done, err := n.Routes.RunOnLeader(t.Context(), n.Catalog.Snapshot(), oldestTablet(c, "n1"), routes.Compact)
+		done, err := clustertest.TabletWork(n).RunOnLeader(t.Context(), n.Catalog.Snapshot(), oldestTablet(c, "n1"), tabletwork.Compact)
 		if err != nil || done.Before.DeadRows != 1 || done.After.DeadRows != 0 {
 			t.Errorf("a manual compaction of the other: got %+v, %v", done, err)
 		}

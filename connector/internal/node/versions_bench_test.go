@@ -20,6 +20,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/clustertest"
 	"nyala/connector/internal/node"
 	"nyala/raftlog/simnet"
 	"nyala/store/vfs"
@@ -96,7 +97,7 @@ func (m updateMode) measure(b *testing.B, flushed bool) (cpu, wall time.Duration
 		}
 	}
 	await(*updatedRows)
-	mustInBenchmark(b, n.Routes.Seeker.SetDesired(b.Context(), "users", catalog.Paused))
+	mustInBenchmark(b, clustertest.Seeker(n).SetDesired(b.Context(), "users", catalog.Paused))
 	for _, cut := n.Catalog.Cut("users"); !cut; _, cut = n.Catalog.Cut("users") {
 		time.Sleep(20 * time.Millisecond)
 	}
@@ -106,7 +107,7 @@ func (m updateMode) measure(b *testing.B, flushed bool) (cpu, wall time.Duration
 	produceUsers(b, broker, m.rise, m.write == "merge")
 	runtime.GC()
 	before := processTime(b)
-	mustInBenchmark(b, n.Routes.Seeker.SetDesired(b.Context(), "users", catalog.Running))
+	mustInBenchmark(b, clustertest.Seeker(n).SetDesired(b.Context(), "users", catalog.Running))
 	await(*updatedRows + 1)
 	began := time.Now()
 	await(2 * *updatedRows)

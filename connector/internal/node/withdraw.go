@@ -3,7 +3,6 @@ package node
 // Applies the verdicts of package links to this node's leaderships.
 
 import (
-	"cmp"
 	"context"
 	"math/rand/v2"
 	"slices"
@@ -22,7 +21,7 @@ const withdrawalsAtOnce = 256
 func (n *Node) newLinks() *links.Monitor {
 	return links.New(links.Options{
 		Node: n.options.Node, Log: n.Raft, Catalog: n.Catalog.Snapshot, HungDisk: n.Replicas.Disks.Hung, Dial: n.options.Dial,
-		Starting: func() bool { return n.phase.current().Text != "" }, Logger: n.log,
+		Starting: func() bool { return n.phase.current().Text != "" }, Logger: n.Logger,
 	})
 }
 
@@ -43,14 +42,6 @@ func (n *Node) withdrawn() bool {
 // mayLead is control.Groups.MayLead.
 func (n *Node) mayLead(node string, t *catalog.Tablet) bool {
 	return !n.Links.IsStopping(node) && n.Links.View().MayLead(node, links.Voters(t))
-}
-
-// fittestFirst orders the replicas to read from: those on withdrawn nodes follow the others, and those
-// on silent nodes come last.
-func (n *Node) fittestFirst(replicas []catalog.Replica) []catalog.Replica {
-	view := n.Links.View()
-	byLevel := func(a, b catalog.Replica) int { return cmp.Compare(view.Level(a.Node), view.Level(b.Node)) }
-	return peer.ConnectedFirst(n.Raft, slices.SortedStableFunc(slices.Values(replicas), byLevel))
 }
 
 // shedLeaderships transfers the leaderships of a withdrawn node, until ctx is done. It is separate
@@ -78,7 +69,7 @@ func (n *Node) shed(ctx context.Context, g *raftlog.Group) {
 		if err == nil {
 			return
 		}
-		n.log.Debug("leadership not moved yet", "tablet", g.ID(), "to", to, "error", err)
+		n.Logger.Debug("leadership not moved yet", "tablet", g.ID(), "to", to, "error", err)
 	}
 }
 

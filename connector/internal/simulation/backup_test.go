@@ -42,7 +42,7 @@ func (s *simulation) prepareBackups() {
 }
 
 func (b *backups) take(ctx context.Context, n *node.Node) error {
-	done, err := n.Backups.Create(ctx, clustertest.Vault, &job.Progress{})
+	done, err := clustertest.Backups(n).Create(ctx, clustertest.Vault, &job.Progress{})
 	if err == nil && len(done.Backup.Tables) > 0 {
 		b.mu.Lock()
 		defer b.mu.Unlock()

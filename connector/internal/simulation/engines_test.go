@@ -15,8 +15,8 @@ import (
 	"nyala/connector/catalog"
 	exportplace "nyala/connector/export/place"
 	"nyala/connector/iceberg"
+	"nyala/connector/internal/cluster/tabletwork"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/http/routes"
 	"nyala/connector/read/query"
 	"nyala/tools/exported"
 )
@@ -116,15 +116,15 @@ func (s *simulation) checkSpace() {
 	table, _ := s.Nodes["n1"].Catalog.Snapshot().Table(ordersTable)
 	today, _ := table.Partition(clustertest.ChangeDay(0).UnixMicro())
 	tablet := today.Tablets[0]
-	work := func(w routes.Work) (api.TabletWork, error) {
+	work := func(w tabletwork.Work) (api.TabletWork, error) {
 		n := s.Nodes["n1"]
 		view := n.Catalog.Snapshot()
 		t, _ := view.Tablet(tablet)
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
-		return n.Routes.RunOnLeader(ctx, view, t, w)
+		return clustertest.TabletWork(n).RunOnLeader(ctx, view, t, w)
 	}
-	s.await(time.Now().Add(endLimit), func() error { _, err := work(routes.Flush); return err })
+	s.await(time.Now().Add(endLimit), func() error { _, err := work(tabletwork.Flush); return err })
 	for shard := range orderShards {
 		s.truncateOrders(shard)
 	}
@@ -135,11 +135,11 @@ func (s *simulation) checkSpace() {
 	}
 	s.await(time.Now().Add(endLimit), func() error {
 		time.Sleep(10 * time.Second)
-		_, err := work(routes.Flush)
+		_, err := work(tabletwork.Flush)
 		if err != nil {
 			return err
 		}
-		if done, err := work(routes.Compact); err != nil || done.After.Bytes > 0 {
+		if done, err := work(tabletwork.Compact); err != nil || done.After.Bytes > 0 {
 			return errors.Join(fmt.Errorf("space is not reclaimed: tablet %d has no row, and %+v", tablet, done.After), err)
 		}
 		return nil

@@ -155,7 +155,7 @@ func (s *simulation) requestSeek(id, name string, req api.SeekRequest, dry bool)
 	ctx, cancel := context.WithTimeout(context.Background(), commandLimit)
 	defer cancel()
 	req.DryRun = dry
-	plan, err := s.Nodes[id].Routes.Seeker.Seek(ctx, name, req)
+	plan, err := clustertest.Seeker(s.Nodes[id]).Seek(ctx, name, req)
 	s.note("seek of %s on %s: %s: %s, %v", name, id, clustertest.JSON(req), clustertest.JSON(plan), err)
 	rejected, _ := errors.AsType[*web.Error](err)
 	pausing := rejected != nil && rejected.Code == "connector_pausing"
@@ -171,7 +171,7 @@ func (s *simulation) setClicks(id, name string, desired catalog.Desired) error {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), readLimit)
 	defer cancel()
-	return s.Nodes[id].Routes.Seeker.SetDesired(ctx, name, desired)
+	return clustertest.Seeker(s.Nodes[id]).SetDesired(ctx, name, desired)
 }
 
 // finishInOriginal lets the connectors finish their records in flight in the site that they have left.

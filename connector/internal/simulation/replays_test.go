@@ -56,7 +56,7 @@ func (s *simulation) replaySome() {
 func (s *simulation) replayFrom(id string) {
 	p := s.replaying
 	n := s.Nodes[id]
-	o := n.Replayer.Options
+	o := replay.New(n.Host, clustertest.Replayer(n).Breaks)
 	o.Breaks.Letters, o.Breaks.EntryRows = 1+p.rng.IntN(20), 1+p.rng.IntN(4)
 	last, rng := p.rng.IntN(40), rand.New(rand.NewPCG(p.rng.Uint64(), 0))
 	s.note("%s replays dead letters, %d steps at most", id, last)
@@ -75,7 +75,7 @@ func (s *simulation) replayFrom(id string) {
 		wait.Sleep(ctx, late)
 		return ctx.Err()
 	}
-	r, err := replay.New(o).Begin(replay.Request{}, func(api.Replay) error { return nil })
+	r, err := o.Begin(replay.Request{}, func(api.Replay) error { return nil })
 	if err != nil {
 		s.T.Fatal(err)
 	}

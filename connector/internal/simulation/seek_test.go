@@ -130,7 +130,7 @@ func (s *simulation) trapSeek(points ...string) {
 func (s *simulation) desire(n *node.Node, d catalog.Desired) error {
 	ctx, cancel := context.WithTimeout(context.Background(), readLimit)
 	defer cancel()
-	err := n.Routes.Seeker.SetDesired(ctx, seekTable, d)
+	err := clustertest.Seeker(n).SetDesired(ctx, seekTable, d)
 	s.note("%s is set to %s: %v", seekTable, d, err)
 	return err
 }
@@ -150,7 +150,7 @@ func (s *simulation) seekSomewhere(n *node.Node, k *catalog.Connector) error {
 	s.seeks.asked[req.IfVersion+1] = to
 	ctx, cancel := context.WithTimeout(context.Background(), readLimit)
 	defer cancel()
-	plan, err := n.Routes.Seeker.Seek(ctx, seekTable, req)
+	plan, err := clustertest.Seeker(n).Seek(ctx, seekTable, req)
 	s.note("seek from %v to %v in version %d: %v", s.seeks.next, to, req.IfVersion, err)
 	view := n.Catalog.Snapshot()
 	if t, _ := view.Table(seekTable); plan.Applied && slices.ContainsFunc(t.Partitions, view.Sleeps) {

@@ -5,6 +5,7 @@ package status
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"net/url"
 	"slices"
 	"strconv"
@@ -24,6 +25,7 @@ import (
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/system"
 	"nyala/connector/read"
+	"nyala/connector/web"
 	"nyala/internal/wait"
 	"nyala/raftlog"
 	"nyala/store"
@@ -54,6 +56,7 @@ type ClusterOptions struct {
 // Cluster reports the state of the entire cluster.
 type Cluster struct {
 	ClusterOptions
+	Features  Sources // set by the node before the first request, because the features need the Cluster
 	gathering wait.Shared[[]clusterGauge]
 	recent    atomic.Pointer[recentGauges] // set by answerGauges
 }
@@ -139,9 +142,9 @@ func (n *Cluster) status(ctx context.Context, brief bool) api.Status {
 	if len(view.Definition.Revisions) == 0 { // the file says what the cluster still lacks
 		d = running.File
 	}
-	s := clusterStatus{config: d.Config, wanted: d.Wanted, view: view, self: n.Node}
-	s.nodes, s.checkpoints = n.nodes(ctx, brief), n.Catalog.Checkpoints()
-	s.Version, s.times = n.Version, n.Clocks.Times()
+	s := Builder{Config: d.Config, Wanted: d.Wanted, View: view, self: n.Node, features: n.Features}
+	s.Reports, s.checkpoints = n.nodes(ctx, brief), n.Catalog.Checkpoints()
+	s.Version, s.Times = n.Version, n.Clocks.Times()
 	s.merge()
 	s.mergeClocks(n.Clocks)
 	s.mergeDeadRows()
@@ -153,18 +156,18 @@ func (n *Cluster) status(ctx context.Context, brief bool) api.Status {
 }
 
 // mergeClocks adds the problems with the cluster's time. Wrong clocks show in every table.
-func (s *clusterStatus) mergeClocks(keeper *clocks.Keeper) {
-	problems := keeper.Problems(s.view)
+func (s *Builder) mergeClocks(keeper *clocks.Keeper) {
+	problems := keeper.Problems(s.View)
 	slices.SortStableFunc(problems, worstFirst)
 	for _, p := range problems {
-		s.report(finding{cause: cause{kind: causeClock}, severity: p.Severity, of: p.Subject, text: p.Text})
+		s.Report(Finding{Cause: Cause{Kind: CauseClock}, Severity: p.Severity, Of: p.Subject, Text: p.Text})
 	}
-	if text := s.nodes.ClocksApart(); text != "" {
-		s.report(finding{cause: cause{kind: causeClock}, severity: api.SeverityOK, text: text})
+	if text := s.Reports.ClocksApart(); text != "" {
+		s.Report(Finding{Cause: Cause{Kind: CauseClock}, Severity: api.SeverityOK, Text: text})
 	}
-	for _, t := range s.view.Tables {
-		if names := keeper.HoldingRetention(s.view, t); names != nil {
-			s.warnOf(ofTable(t.Name), "table %s: retention is held, because connector %s has not read what Kafka had when a range "+
+	for _, t := range s.View.Tables {
+		if names := keeper.HoldingRetention(s.View, t); names != nil {
+			s.WarnOf(OfTable(t.Name), "table %s: retention is held, because connector %s has not read what Kafka had when a range "+
 				"expired: resume or repair it, and let it catch up; to give up those records, seek it to latest and resume it",
 				t.Name, strings.Join(names, ", "))
 		}
@@ -270,4 +273,9 @@ func (s *Shared) Nodes(ctx context.Context) control.Nodes { return s.reports.Do(
 // Offsets is Cluster.Offsets.
 func (s *Shared) Offsets(ctx context.Context) []api.Offset {
 	return s.offsets.Do(ctx, s.Cluster.Offsets)
+}
+
+// NoTablet returns the error for a request that names an unknown tablet.
+func NoTablet(id string) error {
+	return web.Errorf(http.StatusNotFound, "tablet_not_found", "there is no tablet %q; GET /api/v1/status lists the tablets", id)
 }

@@ -11,45 +11,43 @@ import (
 )
 
 var (
-	gaugeHealthy    = describeGauge("cluster_healthy", "1 if the status is healthy, otherwise 0.")
-	gaugeSeverity   = describeGauge("cluster_severity", "0 if the status is ok, 1 if it is degraded, 2 if it is down.")
-	gaugeLagUnknown = describeGauge("cluster_connector_lag_unknown",
+	gaugeHealthy    = DescribeGauge("cluster_healthy", "1 if the status is healthy, otherwise 0.")
+	gaugeSeverity   = DescribeGauge("cluster_severity", "0 if the status is ok, 1 if it is degraded, 2 if it is down.")
+	gaugeLagUnknown = DescribeGauge("cluster_connector_lag_unknown",
 		"1 if the connector's lag is unknown, otherwise 0. nyala_ingest_lag_records then lacks those partitions.", "connector")
-	gaugeCanLose = describeGauge("cluster_can_lose",
+	gaugeCanLose = DescribeGauge("cluster_can_lose",
 		"How many of a unit, node or zone, the cluster can lose right now and keep every quorum. Absent while unknown.", "unit")
-	gaugeNodeUp     = describeGauge("cluster_node_up", "1 if a node is up, 0 if it is down or starting.", "node")
-	gaugeLeaderless = describeGauge("cluster_tablets_without_leader", "Tablets that are awake and have no leader.", "table")
-	gaugeTableRows  = describeGauge("cluster_table_rows", "Live rows, counting one replica of each tablet. Absent while unknown.", "table")
-	gaugeTableBytes = describeGauge("cluster_table_bytes",
+	gaugeNodeUp     = DescribeGauge("cluster_node_up", "1 if a node is up, 0 if it is down or starting.", "node")
+	gaugeLeaderless = DescribeGauge("cluster_tablets_without_leader", "Tablets that are awake and have no leader.", "table")
+	gaugeTableRows  = DescribeGauge("cluster_table_rows", "Live rows, counting one replica of each tablet. Absent while unknown.", "table")
+	gaugeTableBytes = DescribeGauge("cluster_table_bytes",
 		"Bytes on disk and in memory, counting one replica of each tablet. Absent while unknown.", "table")
-	gaugeNoSource = describeGauge("cluster_table_lost_connector", "1 if the definition has lost all connectors of the table.", "table")
-	gaugeExpiry   = describeGauge("cluster_table_expiry_overdue_seconds",
+	gaugeNoSource = DescribeGauge("cluster_table_lost_connector", "1 if the definition has lost all connectors of the table.", "table")
+	gaugeExpiry   = DescribeGauge("cluster_table_expiry_overdue_seconds",
 		"How much longer than usual a table's expired rows may have been visible.", "table")
-	gaugeOverdue = describeGauge("cluster_table_retention_overdue_seconds",
+	gaugeOverdue = DescribeGauge("cluster_table_retention_overdue_seconds",
 		"How long the table's oldest range has been expired without being dropped, or 0.", "table")
-	gaugeBackupOverdue = describeGauge("cluster_backup_overdue_seconds",
-		"How much older than two intervals and a minute the last backup is, or 0.", "to")
-	gaugeExportOverdue = describeGauge("cluster_export_overdue_seconds",
-		"How much older than two intervals and a minute the last export is, or 0.", "table", "to")
-	gaugeScrubOverdue = describeGauge("cluster_node_scrub_overdue_seconds",
+	gaugeScrubOverdue = DescribeGauge("cluster_node_scrub_overdue_seconds",
 		"How much older than allowed a node's last verification of its files is, or 0.", "node")
-	gaugeOldestDead = describeGauge("cluster_table_oldest_dead_row_seconds",
+	gaugeOldestDead = DescribeGauge("cluster_table_oldest_dead_row_seconds",
 		"How long ago the oldest dead row in the table's files was deleted or replaced, or 0. Absent while unknown.", "table")
-	gaugeDeadOverdue = describeGauge("cluster_table_dead_rows_overdue_seconds",
+	gaugeDeadOverdue = DescribeGauge("cluster_table_dead_rows_overdue_seconds",
 		"How long a dead row has been in the table's files beyond its deadline, or 0. Absent while unknown.", "table")
-	gaugeState = describeGauge("cluster_connector_state", "1 for the connector's state, 0 for the others: running, "+
+	gaugeState = DescribeGauge("cluster_connector_state", "1 for the connector's state, 0 for the others: running, "+
 		"paused (by backpressure), starting, unassigned, failed, and pausing, suspended and stopped (by an operator).",
 		"connector", "state")
-	gaugePartitions = describeGauge("cluster_partitions", "Kafka partitions in each state.", "connector", "state")
-	gaugeStopped    = describeGauge("cluster_partition_stopped", "1 for a partition that needs an operator: failed, topic_recreated, "+
+	gaugePartitions = DescribeGauge("cluster_partitions", "Kafka partitions in each state.", "connector", "state")
+	gaugeStopped    = DescribeGauge("cluster_partition_stopped", "1 for a partition that needs an operator: failed, topic_recreated, "+
 		"or held by a missing range or by deleted records. Others have no series.", "connector", "topic", "partition", "state")
 )
 
 // gaugeDescriptions has the cluster's metrics by name.
 var gaugeDescriptions = map[string]*prometheus.Desc{}
 
-func describeGauge(name, help string, labels ...string) string {
-	gaugeDescriptions[name] = describe(name, help, labels...)
+// DescribeGauge declares a metric of the cluster, and returns its name. Call it only to initialize a
+// package's variable.
+func DescribeGauge(name, help string, labels ...string) string {
+	gaugeDescriptions[name] = Describe(name, help, labels...)
 	return name
 }
 
@@ -79,7 +77,7 @@ func (c clusterCollector) Collect(ch chan<- prometheus.Metric) {
 }
 
 // gaugesOf derives metrics from the status, so that the two cannot disagree.
-func gaugesOf(s api.Status) (out []clusterGauge) {
+func (n *Cluster) gaugesOf(s api.Status) (out []clusterGauge) {
 	gauge := func(name string, v float64, labels ...string) { out = append(out, clusterGauge{name, labels, v}) }
 	gauge(gaugeHealthy, oneIf(s.Healthy))
 	gauge(gaugeSeverity, float64(slices.Index(api.Severities, s.Severity)))
@@ -87,16 +85,11 @@ func gaugesOf(s api.Status) (out []clusterGauge) {
 		gauge(gaugeCanLose, float64(s.CanLose.Nodes), "node")
 		gauge(gaugeCanLose, float64(s.CanLose.Zones), "zone")
 	}
-	for _, n := range s.Nodes {
-		gauge(gaugeNodeUp, oneIf(n.State == api.StateUp), n.ID)
-		gauge(gaugeScrubOverdue, float64(n.ScrubOverdueSeconds), n.ID)
+	for _, node := range s.Nodes {
+		gauge(gaugeNodeUp, oneIf(node.State == api.StateUp), node.ID)
+		gauge(gaugeScrubOverdue, float64(node.ScrubOverdueSeconds), node.ID)
 	}
-	for _, b := range s.Backups {
-		gauge(gaugeBackupOverdue, float64(b.OverdueSeconds), b.To)
-	}
-	for _, e := range s.Exports {
-		gauge(gaugeExportOverdue, float64(e.OverdueSeconds), e.Table, e.To)
-	}
+	n.Features.clusterMetrics(s, gauge)
 	leaderless := map[string]float64{}
 	for _, t := range s.Tablets {
 		leaderless[t.Table] += oneIf(t.Leader == "" && !t.Asleep)

@@ -58,7 +58,7 @@ func configParts(c *configs.Config) map[string]string {
 	return parts
 }
 
-func (s *clusterStatus) noteDifferentFiles() {
+func (s *Builder) noteDifferentFiles() {
 	compared := func(l api.Local) map[string]string {
 		if len(l.Unreached) > 0 && (l.Node.Code == codes.NoLeader || l.Node.Code == codes.Quarantined) {
 			return nil // its definition may be that of a stale catalog
@@ -70,9 +70,9 @@ func (s *clusterStatus) noteDifferentFiles() {
 }
 
 // noteAccess adds the notes on TLS and tokens.
-func (s *clusterStatus) noteAccess() {
-	if s.config.Exposed() {
-		s.warn("%s", configs.OpenAccessWarning)
+func (s *Builder) noteAccess() {
+	if s.Config.Exposed() {
+		s.Warn("%s", configs.OpenAccessWarning)
 	}
 	s.noteSplits(func(l api.Local) map[string]string { return l.Access },
 		"the access files differ (%s) in %s: copy the same files to all nodes")
@@ -80,11 +80,11 @@ func (s *clusterStatus) noteAccess() {
 }
 
 // noteSplitRows warns of the keys that a new definition could not have, but a running one may.
-func (s *clusterStatus) noteSplitRows() {
-	for _, k := range s.config.Connectors {
-		for i := 0; k.Add != nil && i < len(s.config.Tables); i++ {
-			for _, a := range k.SplittingKeys(s.config.Tables[i]) {
-				s.warn("connector %s splits HBase's rows, and its deletes miss, because key column %s differs between cells: "+
+func (s *Builder) noteSplitRows() {
+	for _, k := range s.Config.Connectors {
+		for i := 0; k.Add != nil && i < len(s.Config.Tables); i++ {
+			for _, a := range k.SplittingKeys(s.Config.Tables[i]) {
+				s.Warn("connector %s splits HBase's rows, and its deletes miss, because key column %s differs between cells: "+
 					"read the topic into a new table with hbase.row_key", k.Name, a.Column)
 			}
 		}
@@ -92,25 +92,25 @@ func (s *clusterStatus) noteSplitRows() {
 }
 
 // noteOnce adds each of the nodes' notes once, with the nodes that have it.
-func (s *clusterStatus) noteOnce(notes func(api.Local) []string, format string) {
+func (s *Builder) noteOnce(notes func(api.Local) []string, format string) {
 	nodes := map[string][]string{}
-	for _, name := range s.nodes.Names {
-		for _, note := range notes(s.nodes.Said[name]) {
+	for _, name := range s.Reports.Names {
+		for _, note := range notes(s.Reports.Said[name]) {
 			nodes[note] = append(nodes[note], name)
 		}
 	}
 	for _, note := range slices.Sorted(maps.Keys(nodes)) {
-		s.warn(format, strings.Join(nodes[note], ", "), note)
+		s.Warn(format, strings.Join(nodes[note], ", "), note)
 	}
 }
 
 // noteSplits adds a note for each way in which the nodes are split by their fingerprints. Nodes that
 // are down, or that send none, are left out.
-func (s *clusterStatus) noteSplits(fingerprints func(api.Local) map[string]string, format string) {
+func (s *Builder) noteSplits(fingerprints func(api.Local) map[string]string, format string) {
 	var nodes []string
 	all := map[string]string{}
-	for _, name := range s.nodes.Names {
-		if parts := fingerprints(s.nodes.Said[name]); parts != nil {
+	for _, name := range s.Reports.Names {
+		if parts := fingerprints(s.Reports.Said[name]); parts != nil {
 			nodes = append(nodes, name)
 			maps.Copy(all, parts)
 		}
@@ -120,7 +120,7 @@ func (s *clusterStatus) noteSplits(fingerprints func(api.Local) map[string]strin
 	for _, part := range slices.Sorted(maps.Keys(all)) {
 		groups := map[string][]string{}
 		for _, name := range nodes {
-			fingerprint := fingerprints(s.nodes.Said[name])[part]
+			fingerprint := fingerprints(s.Reports.Said[name])[part]
 			groups[fingerprint] = append(groups[fingerprint], name)
 		}
 		if len(groups) == 1 {
@@ -135,119 +135,84 @@ func (s *clusterStatus) noteSplits(fingerprints func(api.Local) map[string]strin
 		splits[split] = append(splits[split], part)
 	}
 	for _, split := range slices.Sorted(maps.Keys(splits)) {
-		s.warn(format, split, shorten(splits[split]))
+		s.Warn(format, split, shorten(splits[split]))
 	}
 }
 
 // noteDefinition adds what the newest revision waits for, and what in the files is not active.
-func (s *clusterStatus) noteDefinition() {
-	s.Revision = s.view.Definition.Newest().Number
-	if waits := definition.Waits(s.wanted, s.view, withUnlinkedDown(s.nodes)); waits != nil && s.Revision > 0 {
-		s.warn("revision %d is not in force yet: waiting for %s", s.Revision, shorten(waits))
+func (s *Builder) noteDefinition() {
+	s.Revision = s.View.Definition.Newest().Number
+	if waits := definition.Waits(s.Wanted, s.View, withUnlinkedDown(s.Reports)); waits != nil && s.Revision > 0 {
+		s.Warn("revision %d is not in force yet: waiting for %s", s.Revision, shorten(waits))
 	}
 	s.noteProposal()
-	if r := definition.RebuildOf(s.view, s.nodes); r != nil {
-		s.warnOf(ofTable(r.Table), "table %s is being rebuilt: %s, %d of %d rows", r.Table, r.Step, r.Copied, r.Rows)
-	} else if s.view.RebuildError != "" { // the rest shows values, which the status must not
-		what, _, _ := strings.Cut(s.view.RebuildError, "\n")
-		s.warn("%s (nyala table cancel-rebuild TABLE dismisses this)", what)
+	if r := definition.RebuildOf(s.View, s.Reports); r != nil {
+		s.WarnOf(OfTable(r.Table), "table %s is being rebuilt: %s, %d of %d rows", r.Table, r.Step, r.Copied, r.Rows)
+	} else if s.View.RebuildError != "" { // the rest shows values, which the status must not
+		what, _, _ := strings.Cut(s.View.RebuildError, "\n")
+		s.Warn("%s (nyala table cancel-rebuild TABLE dismisses this)", what)
 	}
 	s.noteOnce(func(l api.Local) []string { return l.FileNotes }, "configuration file of %s: %s")
 }
 
 // noteProposal names the nodes that an edited file waits for.
-func (s *clusterStatus) noteProposal() {
-	first := slices.IndexFunc(s.nodes.Names, func(name string) bool { return s.nodes.Said[name].Proposes })
+func (s *Builder) noteProposal() {
+	first := slices.IndexFunc(s.Reports.Names, func(name string) bool { return s.Reports.Said[name].Proposes })
 	if first < 0 {
 		return
 	}
 	var have, lack []string
-	for _, name := range s.nodes.Names {
-		if l := s.nodes.Said[name]; l.File == s.nodes.Said[s.nodes.Names[first]].File {
+	for _, name := range s.Reports.Names {
+		if l := s.Reports.Said[name]; l.File == s.Reports.Said[s.Reports.Names[first]].File {
 			have = append(have, name)
 		} else if l.Node.State != api.StateDown {
 			lack = append(lack, name)
 		}
 	}
 	if lack == nil {
-		s.warn("the definition in the nodes' files is about to become revision %d", s.Revision+1)
+		s.Warn("the definition in the nodes' files is about to become revision %d", s.Revision+1)
 		return
 	}
-	s.warn("the definition in the file of %s takes effect once all nodes have it: waiting for %s to be restarted or reloaded with it",
+	s.Warn("the definition in the file of %s takes effect once all nodes have it: waiting for %s to be restarted or reloaded with it",
 		strings.Join(have, ", "), strings.Join(lack, ", "))
 }
 
 // noteUnreadTables adds a note for each table that the definition lacks, or whose connectors it lacks.
-func (s *clusterStatus) noteUnreadTables() {
+func (s *Builder) noteUnreadTables() {
 	defined := map[string]bool{}
-	for _, spec := range s.wanted.Tables {
+	for _, spec := range s.Wanted.Tables {
 		defined[spec.Name] = true
 	}
-	for _, t := range s.view.Tables {
+	for _, t := range s.View.Tables {
 		switch {
 		case s.lostConnector(t):
 			var names []string
-			for _, k := range s.view.ConnectorsOf(t.Name) {
+			for _, k := range s.View.ConnectorsOf(t.Name) {
 				names = append(names, k.Name)
 			}
-			s.warnOf(ofTable(t.Name), "table %s gets no rows from Kafka: its connector %s is not in the definition. "+
+			s.WarnOf(OfTable(t.Name), "table %s gets no rows from Kafka: its connector %s is not in the definition. "+
 				"Put it back before Kafka deletes the records, or run nyala table drop %[1]s", t.Name, shorten(names))
 		case defined[t.Name] || t.IsSystem() || catalog.IsHidden(t.Name):
 		case t.Retired:
-			s.warnOf(ofTable(t.Name), "table %s has the rows from before a rebuild: nyala table drop %[1]s frees their space", t.Name)
+			s.WarnOf(OfTable(t.Name), "table %s has the rows from before a rebuild: nyala table drop %[1]s frees their space", t.Name)
 		default:
-			s.warnOf(ofTable(t.Name),
+			s.WarnOf(OfTable(t.Name),
 				"table %s is not in the definition, and keeps its rows: put it back, or run nyala table drop %[1]s", t.Name)
 		}
 	}
 }
 
-// reportTableless adds the topics for which create_tables has added no table, grouped by their cause.
-func (s *clusterStatus) reportTableless() {
-	var order []api.Tableless
-	topics := map[api.Tableless][]string{}
-	for _, name := range s.nodes.Names {
-		for _, t := range s.nodes.Said[name].Tableless {
-			topic := t.Topic
-			t.Topic = ""
-			if topics[t] == nil {
-				order = append(order, t)
-			}
-			topics[t] = append(topics[t], topic)
-		}
-	}
-	for _, t := range order {
-		f := finding{cause: cause{kind: causeTopic}, text: fmt.Sprintf("connector %s: %s", t.Connector, t.Why)}
-		if names := slices.Compact(slices.Sorted(slices.Values(topics[t]))); len(names) > 1 {
-			f.text = fmt.Sprintf("connector %s: %d topics have no table: %s; for each, %s", t.Connector, len(names),
-				strings.Join(names, ", "), t.Why)
-		} else if names[0] != "" {
-			f.text = fmt.Sprintf("connector %s: topic %s has no table: %s", t.Connector, names[0], t.Why)
-		} else if !t.Note {
-			f.because = anyOf(causeKafka, causeKafkaLogin)
-		}
-		f.subject, f.of = f.text, ofConnector(t.Connector)
-		if k := s.config.Creator(t.Connector); k != nil {
-			f.kafka = k.Kafka
-		}
-		if t.Note {
-			f.severity = api.SeverityOK
-		}
-		s.report(f)
-	}
-}
-
 // lostConnector reports whether a table has had connectors, and the definition has none for it.
-func (s *clusterStatus) lostConnector(t *catalog.Table) bool {
-	return !slices.ContainsFunc(s.wanted.Connectors, func(k catalog.ConnectorSpec) bool { return k.Table == t.Name }) &&
-		len(s.view.ConnectorsOf(t.Name)) > 0
+func (s *Builder) lostConnector(t *catalog.Table) bool {
+	return !slices.ContainsFunc(s.Wanted.Connectors, func(k catalog.ConnectorSpec) bool { return k.Table == t.Name }) &&
+		len(s.View.ConnectorsOf(t.Name)) > 0
 }
 
 // unreplicated reports whether one of a table's tablets needs each of its voters for a quorum.
-func (s *clusterStatus) unreplicated(table *catalog.Table) bool {
+func (s *Builder) unreplicated(table *catalog.Table) bool {
 	for _, p := range table.Partitions {
 		for _, id := range p.Tablets {
-			if t, ok := s.view.Tablet(id); ok && !t.SurvivesLoss() {
+			if t, ok := s.View.Tablet(id); ok && !t.SurvivesLoss() {
 				return true
 			}
 		}
@@ -256,7 +221,7 @@ func (s *clusterStatus) unreplicated(table *catalog.Table) bool {
 }
 
 // noteUnreplicated names each table that one lost node would take away. A single node has only those.
-func (s *clusterStatus) noteUnreplicated() {
+func (s *Builder) noteUnreplicated() {
 	var names []string
 	remedy := "Start or add nodes, and wait for the copies"
 	for _, t := range s.Tables {
@@ -264,11 +229,11 @@ func (s *clusterStatus) noteUnreplicated() {
 			continue
 		}
 		names = append(names, t.Name)
-		if table, ok := s.view.Table(t.Name); ok && table.Replicas < 3 {
+		if table, ok := s.View.Table(t.Name); ok && table.Replicas < 3 {
 			remedy = "Set cluster.replicas to 3, and remove `replicas` from the table with nyala config pull and nyala apply"
 		}
 	}
 	if names != nil && len(s.Nodes) > 1 {
-		s.warn("one lost node would take away %s: a table needs 3 replicas on 3 nodes. %s", strings.Join(names, ", "), remedy)
+		s.Warn("one lost node would take away %s: a table needs 3 replicas on 3 nodes. %s", strings.Join(names, ", "), remedy)
 	}
 }

@@ -104,14 +104,14 @@ func unreadPartition(topic, id string, partition int32, next, end int64) api.Par
 }
 
 // mergeConnectors adds the connectors, each with the worst state that any node reports.
-func (s *clusterStatus) mergeConnectors() {
-	for _, c := range s.config.Connectors {
+func (s *Builder) mergeConnectors() {
+	for _, c := range s.Config.Connectors {
 		m := mergedConnector{Connector: api.Connector{Name: c.Name, Table: c.Table, Kafka: c.Kafka, State: api.ConnectorUnassigned,
 			Reason: "no node reads it yet"}, group: c.ConsumerGroup, absent: map[string]string{}}
-		m.letterReader = definition.DeadLetterReader(c.Name, s.config.Connectors, s.view)
+		m.letterReader = definition.DeadLetterReader(c.Name, s.Config.Connectors, s.View)
 		worst := -1
-		for _, node := range s.nodes.Names {
-			if local, ok := s.nodes.Said[node].Connectors[c.Name]; ok {
+		for _, node := range s.Reports.Names {
+			if local, ok := s.Reports.Said[node].Connectors[c.Name]; ok {
 				if rank := slices.Index(api.ConnectorStates, local.State); rank > worst {
 					worst, m.State, m.Reason = rank, local.State, local.Reason
 				}
@@ -128,18 +128,18 @@ func (s *clusterStatus) mergeConnectors() {
 		if (m.State == api.ConnectorRunning || m.State == api.ConnectorPaused) && s.lacksQuorum(c.Table) {
 			m.State, m.Reason = api.ConnectorStarting, "it waits for a quorum"
 		}
-		if known, ok := s.view.Connector(c.Name); ok {
+		if known, ok := s.View.Connector(c.Name); ok {
 			s.reportPositions(&m, known, c.Kafka)
 		}
 		s.reportConnector(&m, c.TopicsRegex)
-		if known, ok := s.view.Connector(c.Name); ok {
-			if outdated := s.nodes.Outdated(known); outdated != "" {
-				s.unhealthyOf(ofConnector(c.Name), "connector %s: %s", c.Name, outdated)
+		if known, ok := s.View.Connector(c.Name); ok {
+			if outdated := s.Reports.Outdated(known); outdated != "" {
+				s.UnhealthyOf(OfConnector(c.Name), "connector %s: %s", c.Name, outdated)
 			}
 			s.reportLosses(known)
 			m.Decision = known.InForce().Version
-			if wait := s.nodes.SettingsWait(known); wait != "" {
-				s.warnOf(ofConnector(c.Name), "connector %s: %s", c.Name, wait)
+			if wait := s.Reports.SettingsWait(known); wait != "" {
+				s.WarnOf(OfConnector(c.Name), "connector %s: %s", c.Name, wait)
 				m.Reason = cmp.Or(m.Reason, wait)
 			}
 		}
@@ -148,27 +148,27 @@ func (s *clusterStatus) mergeConnectors() {
 }
 
 // reportConnector adds a connector's findings to the status, and to the connector itself.
-func (s *clusterStatus) reportConnector(m *mergedConnector, pattern string) {
+func (s *Builder) reportConnector(m *mergedConnector, pattern string) {
 	findings := m.findings()
 	if m.recent.Refused > 0 && !m.rejectsMany() {
 		findings = append(findings, m.rejectedFinding(api.SeverityOK))
 	}
 	findings = append(findings, m.stallFindings(false)...)
 	for _, f := range findings {
-		f.of, f.kafka = ofConnector(m.Name), m.Kafka
-		s.report(f)
-		if f.code != "" && !slices.ContainsFunc(m.Problems, func(p api.Problem) bool { return p.Code == f.code }) {
+		f.Of, f.Kafka = OfConnector(m.Name), m.Kafka
+		s.Report(f)
+		if f.Code != "" && !slices.ContainsFunc(m.Problems, func(p api.Problem) bool { return p.Code == f.Code }) {
 			m.Problems = append(m.Problems, f.problem())
 		}
 	}
 	for _, hint := range append(m.hints(), m.matchedInPart(pattern)...) {
-		s.warnOf(ofConnector(m.Name), "connector %s: %s", m.Name, hint)
+		s.WarnOf(OfConnector(m.Name), "connector %s: %s", m.Name, hint)
 	}
 }
 
 // checkpointed lists a connector's partitions that have a checkpoint, which means that some node
 // has read them. Their topics are known by id only.
-func (s *clusterStatus) checkpointed(connector string) (list []api.Partition) {
+func (s *Builder) checkpointed(connector string) (list []api.Partition) {
 	for _, c := range s.checkpoints {
 		if c.Source.Connector == connector {
 			list = append(list, unreadPartition("", read.TopicID(c.Source.Topic), c.Source.Partition, c.Next, -1))

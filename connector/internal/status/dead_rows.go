@@ -32,7 +32,7 @@ func (o *oldestDead) add(t *api.Tablet) {
 
 // mergeDeadRows reports the tables that keep a dead row beyond its deadline. That depends only on the
 // stored delete times, so neither a restart nor an unknown cause can hide it.
-func (s *clusterStatus) mergeDeadRows() {
+func (s *Builder) mergeDeadRows() {
 	byTable := map[string]oldestDead{}
 	for i, t := range s.Tablets {
 		oldest := byTable[t.Table]
@@ -46,33 +46,33 @@ func (s *clusterStatus) mergeDeadRows() {
 		if oldest.tablet == nil {
 			continue
 		}
-		t, _ := s.view.Table(out.Name)
-		died, now := catalog.Micros(oldest.replica.OldestDead), s.times.Timestamp
+		t, _ := s.View.Table(out.Name)
+		died, now := catalog.Micros(oldest.replica.OldestDead), s.Times.Timestamp
 		out.OldestDeadRowSeconds = max(1, int64(math.Ceil(float64(now-died)/1e6)))
-		overdue := s.view.DeadRowsOverdue(t, died, now).Truncate(time.Second)
+		overdue := s.View.DeadRowsOverdue(t, died, now).Truncate(time.Second)
 		out.DeadRowsOverdueSeconds = int64(overdue.Seconds())
 		if overdue > 0 {
 			why, remedy := s.whyDeadRowsStay(t, oldest)
-			s.report(finding{cause: cause{causeDeadRows, t.Name}, of: ofTable(t.Name), remedy: remedy, because: anyOf(causeNoQuorum),
-				text: fmt.Sprintf("table %s: dead rows are %s overdue: a row that was deleted or replaced at %s is still in a file, "+
+			s.Report(Finding{Cause: Cause{CauseDeadRows, t.Name}, Of: OfTable(t.Name), Remedy: remedy, Because: AnyOf(CauseNoQuorum),
+				Text: fmt.Sprintf("table %s: dead rows are %s overdue: a row that was deleted or replaced at %s is still in a file, "+
 					"because %s", t.Name, overdue, time.UnixMicro(int64(died)).UTC().Format(time.RFC3339), why)})
 		}
 	}
 }
 
 // whyDeadRowsStay returns what the rewrite of the oldest dead row's file waits for.
-func (s *clusterStatus) whyDeadRowsStay(t *catalog.Table, oldest oldestDead) (why, remedy string) {
-	now, id := s.times.Timestamp, oldest.tablet.ID
+func (s *Builder) whyDeadRowsStay(t *catalog.Table, oldest oldestDead) (why, remedy string) {
+	now, id := s.Times.Timestamp, oldest.tablet.ID
 	horizon := catalog.Micros(oldest.replica.OldestDead + schema.DeadRowsKept.Microseconds()) // at which the file is due
-	held := s.view.HeldIn(t.ID, now)
+	held := s.View.HeldIn(t.ID, now)
 	switch {
-	case s.view.Rebuilding(t.Name):
+	case s.View.Rebuilding(t.Name):
 		return "a rebuild holds the table's history", "wait, or run nyala table cancel-rebuild " + t.Name
 	case held != 0 && held <= horizon:
 		return "a read, an export or a backup holds the table's history", "wait until it ends, or cancel it"
-	case s.view.HorizonMax(t, now) <= horizon:
+	case s.View.HorizonMax(t, now) <= horizon:
 		var names []string
-		for _, k := range s.view.ConnectorsOf(t.Name) {
+		for _, k := range s.View.ConnectorsOf(t.Name) {
 			names = append(names, k.Name)
 		}
 		return "the table's history is held for the unread records of connector " + strings.Join(names, " or "),

@@ -10,7 +10,7 @@ import (
 // droppedLinesShown is how long the status warns after the last dropped line.
 const droppedLinesShown = 10 * time.Minute
 
-var descDroppedLines = describe("log_lines_dropped_total", "Log lines that were dropped, because stderr was blocked or failed.")
+var descDroppedLines = Describe("log_lines_dropped_total", "Log lines that were dropped, because stderr was blocked or failed.")
 
 func (n *Local) droppedLines() (lines int64, last time.Time) {
 	if n.DroppedLines == nil {

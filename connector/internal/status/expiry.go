@@ -21,47 +21,47 @@ const (
 )
 
 // mergeExpiry reports the tables whose last complete pass is too old, whatever the cause.
-func (s *clusterStatus) mergeExpiry() {
+func (s *Builder) mergeExpiry() {
 	for i := range s.Tables {
-		t, _ := s.view.Table(s.Tables[i].Name)
-		overdue := t.ExpiryOverdue(s.times).Truncate(time.Second)
+		t, _ := s.View.Table(s.Tables[i].Name)
+		overdue := t.ExpiryOverdue(s.Times).Truncate(time.Second)
 		s.Tables[i].ExpiryOverdueSeconds = int64(overdue.Seconds())
 		s.reportSpared(t)
 		if overdue < expiryHeldNoted {
 			continue
 		}
-		f := finding{cause: cause{causeExpiry, t.Name}, of: ofTable(t.Name), because: anyOf(causeNoQuorum)}
+		f := Finding{Cause: Cause{CauseExpiry, t.Name}, Of: OfTable(t.Name), Because: AnyOf(CauseNoQuorum)}
 		if overdue <= expiryLimit {
-			f.severity = api.SeverityOK
+			f.Severity = api.SeverityOK
 		}
 		switch why, remedy := s.whyExpiryIsHeld(t); {
 		case why != "":
-			f.text, f.remedy = fmt.Sprintf("table %s: expiry is held, and %s overdue, because %s", t.Name, overdue, why), remedy
+			f.Text, f.Remedy = fmt.Sprintf("table %s: expiry is held, and %s overdue, because %s", t.Name, overdue, why), remedy
 		case overdue < expiryLateNoted:
 			continue
 		default:
-			f.text = fmt.Sprintf("table %s: expiry is %s overdue, because its pass is slow or fails, or a clock is behind", t.Name, overdue)
-			f.remedy = "see nyala job list, and synchronize the nodes' clocks: expiry follows the slowest"
+			f.Text = fmt.Sprintf("table %s: expiry is %s overdue, because its pass is slow or fails, or a clock is behind", t.Name, overdue)
+			f.Remedy = "see nyala job list, and synchronize the nodes' clocks: expiry follows the slowest"
 		}
-		s.report(f)
+		s.Report(f)
 	}
 }
 
 // reportSpared notes the rows that the last pass has kept on purpose. Each hold ends by itself, so the
 // cluster stays healthy.
-func (s *clusterStatus) reportSpared(t *catalog.Table) {
+func (s *Builder) reportSpared(t *catalog.Table) {
 	if !t.Expire.IsSet() {
 		return
 	}
 	note := func(kind, remedy, format string, args ...any) {
-		s.report(finding{cause: cause{kind, t.Name}, of: ofTable(t.Name), severity: api.SeverityOK,
-			text: "table " + t.Name + ": " + fmt.Sprintf(format, args...), remedy: remedy})
+		s.Report(Finding{Cause: Cause{kind, t.Name}, Of: OfTable(t.Name), Severity: api.SeverityOK,
+			Text: "table " + t.Name + ": " + fmt.Sprintf(format, args...), Remedy: remedy})
 	}
 	held := t.ExpiryPass.Spared.Letters
 	const replay = "repair their cause and run nyala dead-letters replay --connector %s before then, or delete them; " +
 		"to wait longer, raise %s in the table's expire"
 	if held.Keyless > 0 {
-		note(causeHeldRows, fmt.Sprintf(replay, held.Connector, "hold_table"),
+		note(CauseHeldRows, fmt.Sprintf(replay, held.Connector, "hold_table"),
 			"expiry is held until %s for all rows that were alive at %s, because %s with an unknown key may refresh them",
 			expiryTime(held.TableUntil), expiryTime(held.TableSince), english.Plural(int(held.Keyless), "dead letter", ""))
 	}
@@ -72,7 +72,7 @@ func (s *clusterStatus) reportSpared(t *catalog.Table) {
 		} else {
 			until = last
 		}
-		note(causeHeldRows, fmt.Sprintf(replay, held.Connector, "hold_row"), "expiry is held until %s for %s that dead letters may refresh",
+		note(CauseHeldRows, fmt.Sprintf(replay, held.Connector, "hold_row"), "expiry is held until %s for %s that dead letters may refresh",
 			until, english.Plural(int(held.Keys), "key", ""))
 	}
 	if n := t.ExpiryPass.Spared.Timeless; n > 0 {
@@ -80,7 +80,7 @@ func (s *clusterStatus) reportSpared(t *catalog.Table) {
 		if n == catalog.TimelessMax {
 			rows = "at least " + rows
 		}
-		note(causeTimelessRows, "unless that is intended, have every writer set "+column+", and delete or update those rows",
+		note(CauseTimelessRows, "unless that is intended, have every writer set "+column+", and delete or update those rows",
 			"%s will never expire, because %s is null", rows, column)
 	}
 }
@@ -94,13 +94,13 @@ func expiryTime(at catalog.Micros) string {
 }
 
 // whyExpiryIsHeld returns what a table's expiry waits for, or "".
-func (s *clusterStatus) whyExpiryIsHeld(t *catalog.Table) (why, remedy string) {
-	switch connectors := s.view.HoldingExpiry(t, s.times, expiryHeldNoted); {
-	case !s.wanted.Expires(t):
+func (s *Builder) whyExpiryIsHeld(t *catalog.Table) (why, remedy string) {
+	switch connectors := s.View.HoldingExpiry(t, s.Times, expiryHeldNoted); {
+	case !s.Wanted.Expires(t):
 		return "the definition does not have it", "add the table again, or drop it"
-	case s.view.Rebuilding(t.Name):
+	case s.View.Rebuilding(t.Name):
 		return "the table is being rebuilt", "wait, or run nyala table cancel-rebuild " + t.Name
-	case t.Expire.Time(s.times) != s.times.Now:
+	case t.Expire.Time(s.Times) != s.Times.Now:
 		return "the clocks jumped, or the cluster was down", "if the clocks are right, run nyala clock confirm"
 	case connectors != nil:
 		return "connector " + strings.Join(connectors, ", ") + " may have unread records that refresh its rows",

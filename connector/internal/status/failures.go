@@ -17,7 +17,6 @@ import (
 	"syscall"
 	"time"
 
-	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/links"
 	"nyala/connector/internal/cluster/replicas"
@@ -28,38 +27,30 @@ import (
 	"nyala/store"
 )
 
-// Background work of the node. Packages store, ingest and replicas name theirs. The names are sent
-// to other nodes as codes.
+// Background work of the node. Packages store, ingest and replicas name theirs, and so do the features.
+// The names are sent to other nodes as codes.
 const (
-	WorkSaveCatalog  = "save catalog"
-	WorkWriteRows    = "write rows"
-	WorkRecordGaps   = "record gaps"
-	WorkRebuild      = "rebuild"
-	WorkClearDropped = "clear dropped"
-
-	WorkPurge         = "purge"
-	WorkRenewLog      = "renew log"
-	WorkResend        = "resend replayed"
-	WorkExpireLetters = "expire dead letters"
-	WorkExpireRows    = "expire rows"
+	WorkSaveCatalog = "save catalog"
+	WorkWriteRows   = "write rows"
 )
 
-// workKind says when failures of one kind of work are reported, and how.
-type workKind struct {
-	what   string        // precedes the subject in a reason
-	after  time.Duration // failures without a success in between must span this time
-	expiry time.Duration // longer than the pause between attempts: after it the work counts as abandoned
-	remedy string        // unless the error has a better one
+// WorkKind says when failures of one kind of work are reported, and how.
+type WorkKind struct {
+	What   string        // precedes the subject in a reason
+	After  time.Duration // failures without a success in between must span this time
+	Expiry time.Duration // longer than the pause between attempts: after it the work counts as abandoned
+	Remedy string        // unless the error has a better one
 }
 
-const checkDisk = "check the node's disk and its log"
+// CheckDisk is the remedy for work that only needs the local disk.
+const CheckDisk = "check the node's disk and its log"
 
 // kafkaSection stands in a remedy for the section of the connector's Kafka cluster.
 const kafkaSection = "{kafka}"
 
-var workKinds = map[string]workKind{
-	store.WorkFlush:   {"flushing tablet", 10 * time.Second, 5 * time.Minute, checkDisk},
-	store.WorkCompact: {"compacting tablet", 10 * time.Second, 10 * time.Minute, checkDisk},
+var workKinds = map[string]WorkKind{
+	store.WorkFlush:   {"flushing tablet", 10 * time.Second, 5 * time.Minute, CheckDisk},
+	store.WorkCompact: {"compacting tablet", 10 * time.Second, 10 * time.Minute, CheckDisk},
 	store.WorkCopy:    {"copying the files of tablet", 30 * time.Second, 45 * time.Second, "check the node's disk and its network"},
 
 	ingest.WorkLogin: {"logging in to Kafka for connector", 5 * time.Second, 20 * time.Second,
@@ -76,20 +67,9 @@ var workKinds = map[string]workKind{
 	ingest.WorkDeadLetter: {"producing dead letters for connector", 10 * time.Second, 45 * time.Second,
 		"create the dead_letter_topic and allow Write on it, or remove the setting; the partition waits until then"},
 
-	WorkRenewLog: {"replacing the old files of the log on node", 24 * time.Hour, 2 * time.Hour,
-		"they may have deleted rows: " + checkDisk},
-	WorkPurge:         {"purging", 30 * time.Minute, 5 * time.Minute, "the node keeps trying, and has purged rows until then"},
-	WorkExpireLetters: {"expiring the rows of", 10 * time.Minute, 5 * time.Minute, "check the nodes' files and nyala.dead_letters"},
-	WorkExpireRows:    {"expiring the rows of table", 2 * time.Minute, 10 * time.Minute, "check the table's replicas"},
-
-	WorkResend: {"rewriting the replayed dead letters of", 10 * time.Second, 2 * time.Hour,
-		"rows that a recovery lost are missing until then; check nyala.replays and the table"},
-	WorkRebuild:         {"rebuilding table", 30 * time.Second, 2 * time.Minute, "it is retried until nyala table cancel-rebuild"},
-	WorkRecordGaps:      {"writing to nyala.gaps", time.Minute, 45 * time.Second, "check the replicas of that table"},
-	WorkSaveCatalog:     {"saving the catalog", 10 * time.Second, 45 * time.Second, checkDisk},
+	WorkSaveCatalog:     {"saving the catalog", 10 * time.Second, 45 * time.Second, CheckDisk},
 	WorkWriteRows:       {"writing rows to tablet", 30 * time.Second, 30 * time.Second, "check the tablet's replicas and the network"},
-	replicas.WorkDelete: {"deleting the files of tablet", 30 * time.Second, 15 * time.Second, checkDisk},
-	WorkClearDropped:    {"deleting the dead letters of the dropped table", time.Minute, 45 * time.Second, "check nyala.dead_letters"},
+	replicas.WorkDelete: {"deleting the files of tablet", 30 * time.Second, 15 * time.Second, CheckDisk},
 }
 
 // Failures tracks background work whose latest attempts have all failed. A single failure is never
@@ -99,6 +79,7 @@ type Failures struct {
 	mu      struct {
 		sync.Mutex
 		streaks map[workItem]streak
+		added   map[string]WorkKind // the kinds of the features' work, by name
 	}
 }
 
@@ -122,6 +103,22 @@ type streak struct {
 	err         error
 }
 
+// AddKinds makes the work of a feature known. It panics if a name is in use.
+func (f *Failures) AddKinds(kinds map[string]WorkKind) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if f.mu.added == nil {
+		f.mu.added = map[string]WorkKind{}
+	}
+	for name, kind := range kinds {
+		assert.That(f.kindLocked(name) == WorkKind{}, "connector: two kinds of work have the name %q", name)
+		f.mu.added[name] = kind
+	}
+}
+
+// kindLocked returns the zero value for an unknown name.
+func (f *Failures) kindLocked(name string) WorkKind { return cmp.Or(workKinds[name], f.mu.added[name]) }
+
 // Attempted records the outcome of an attempt. One that was cancelled ends the streak, too.
 func (f *Failures) Attempted(kind, subject string, err error) {
 	f.attempted(work{kind: kind}, subject, err)
@@ -137,16 +134,16 @@ func (f *Failures) attempted(w work, subject string, err error) {
 	if ended && !f.tracked.Load() {
 		return
 	}
-	k, known := workKinds[w.kind]
-	assert.That(known, "connector: unknown kind of work %q", w.kind)
 	f.mu.Lock()
 	defer f.mu.Unlock()
+	k := f.kindLocked(w.kind)
+	assert.That(k != WorkKind{}, "connector: unknown kind of work %q", w.kind)
 	item, now := workItem{w, subject}, time.Now()
 	if ended {
 		delete(f.mu.streaks, item)
 	} else {
 		s, ok := f.mu.streaks[item]
-		if !ok || now.Sub(s.last) > k.expiry {
+		if !ok || now.Sub(s.last) > k.Expiry {
 			s.first = now
 		}
 		if f.mu.streaks == nil {
@@ -171,24 +168,24 @@ func (f *Failures) reasons() (list []failure) {
 	defer f.mu.Unlock()
 	byWork := map[work][]workItem{}
 	for item, s := range f.mu.streaks {
-		if k := workKinds[item.kind]; time.Since(s.last) > k.expiry {
+		if k := f.kindLocked(item.kind); time.Since(s.last) > k.Expiry {
 			delete(f.mu.streaks, item)
-		} else if s.last.Sub(s.first) >= k.after {
+		} else if s.last.Sub(s.first) >= k.After {
 			byWork[item.work] = append(byWork[item.work], item)
 		}
 	}
 	order := func(a, b work) int { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.kafka, b.kafka)) }
 	for _, w := range slices.SortedFunc(maps.Keys(byWork), order) {
-		items, k := byWork[w], workKinds[w.kind]
+		items, k := byWork[w], f.kindLocked(w.kind)
 		oldest := slices.MinFunc(items, func(a, b workItem) int {
 			return cmp.Or(f.mu.streaks[a].first.Compare(f.mu.streaks[b].first), cmp.Compare(a.subject, b.subject))
 		})
-		s, what := f.mu.streaks[oldest], strings.TrimSpace(k.what+" "+oldest.subject)
+		s, what := f.mu.streaks[oldest], strings.TrimSpace(k.What+" "+oldest.subject)
 		if len(items) > 1 {
 			what += fmt.Sprintf(" (and %d more)", len(items)-1)
 		}
 		cause, _, _ := strings.Cut(s.err.Error(), "\n")
-		remedy := strings.NewReplacer(kafkaSection, kafkaname.Section(w.kafka)).Replace(k.remedy)
+		remedy := strings.NewReplacer(kafkaSection, kafkaname.Section(w.kafka)).Replace(k.Remedy)
 		list = append(list, failure{codes.Reasonf(w.kind, "%s has been failing for %s: %s; %s",
 			what, time.Since(s.first).Round(time.Second), strings.TrimSuffix(cause, "."), cmp.Or(remedyOf(s.err), remedy)), w.kafka})
 	}
@@ -196,22 +193,22 @@ func (f *Failures) reasons() (list []failure) {
 }
 
 // causeOfWork returns the cause of an element of api.Local.Failing, and the causes that explain it.
-func causeOfWork(node, kind, reason string) (_ cause, because []cause) {
+func causeOfWork(node, kind, reason string) (_ Cause, because []Cause) {
 	switch kind {
 	case "":
-		return cause{causeOther, reason}, nil
+		return Cause{CauseOther, reason}, nil
 	case store.WorkFlush, store.WorkCompact, store.WorkCopy: // these also wait for other nodes
-		return cause{causeDisk, node}, []cause{{causeDiskFull, node}, {kind: causeNoQuorum}, {causeLink, node}}
+		return Cause{CauseDisk, node}, []Cause{{CauseDiskFull, node}, {Kind: CauseNoQuorum}, {CauseLink, node}}
 	case WorkSaveCatalog, replicas.WorkDelete:
-		return cause{causeDisk, node}, []cause{{causeDiskFull, node}}
+		return Cause{CauseDisk, node}, []Cause{{CauseDiskFull, node}}
 	case ingest.WorkLogin:
-		return cause{kind: causeKafkaLogin}, nil
+		return Cause{Kind: CauseKafkaLogin}, nil
 	case ingest.WorkConnect:
-		return cause{causeKafka, kind}, []cause{{causeKafka, unresponsive}}
+		return Cause{CauseKafka, kind}, []Cause{{CauseKafka, unresponsive}}
 	case ingest.WorkFetch, ingest.WorkCommit, ingest.WorkDeadLetter:
-		return cause{causeWork, kind}, anyOf(causeKafkaLogin, causeKafka, causeTopic, causeGroup)
+		return Cause{CauseWork, kind}, AnyOf(CauseKafkaLogin, CauseKafka, CauseTopic, CauseGroup)
 	default:
-		return cause{causeWork, kind}, anyOf(causeNoQuorum, causeDiskFull, causeLink)
+		return Cause{CauseWork, kind}, AnyOf(CauseNoQuorum, CauseDiskFull, CauseLink)
 	}
 }
 
@@ -258,11 +255,8 @@ func (n *Local) ActiveFailures() (all []string) {
 		add(slices.ContainsFunc(c.Stalls, func(s ingest.Stall) bool { return s.Blocks }), "Kafka holds back connector %s", name)
 		add(slices.ContainsFunc(c.Partitions, func(p ingest.PartitionStatus) bool { return p.Held }), "connector %s is blocked", name)
 	}
-	for _, e := range n.Scheduler.Status() {
-		add(e.State == api.ExportFailed, "the export of %s to %s fails", e.Table, e.To)
-	}
-	for _, b := range n.Backups() {
-		add(b.State == api.ExportFailed, "the backup to %s fails", b.To)
+	for _, text := range n.Features.failing() {
+		add(true, "%s", text)
 	}
 	return all
 }

@@ -18,10 +18,10 @@ func TestPassingFailuresAreNotReported(t *testing.T) {
 			err     error
 			reasons int
 		}{
-			{0, failed, 0}, {k.after / 2, failed, 0}, {0, nil, 0}, // a success ends a streak
-			{k.after, failed, 0}, {k.expiry + 1, failed, 0}, // so does a long pause
-			{k.after, failed, 1}, {0, nil, 0},
-			{0, failed, 0}, {k.after, failed, 1},
+			{0, failed, 0}, {k.After / 2, failed, 0}, {0, nil, 0}, // a success ends a streak
+			{k.After, failed, 0}, {k.Expiry + 1, failed, 0}, // so does a long pause
+			{k.After, failed, 1}, {0, nil, 0},
+			{0, failed, 0}, {k.After, failed, 1},
 		} {
 			time.Sleep(step.pause)
 			f.TabletAttempted(store.WorkFlush, 7, step.err)
@@ -29,7 +29,7 @@ func TestPassingFailuresAreNotReported(t *testing.T) {
 				t.Errorf("after %+v: got %q", step, got)
 			}
 		}
-		time.Sleep(k.expiry + 1)
+		time.Sleep(k.Expiry + 1)
 		if got := f.reasons(); len(got) != 0 {
 			t.Errorf("work that was abandoned: got %q", got)
 		}

@@ -14,11 +14,11 @@ import (
 )
 
 var (
-	descRowSets      = describe("rowsets", "Parquet files of the tablets on this node.", "table")
-	descHeight       = describe("rowset_height", "Maximum number of a tablet's files that a lookup of one key may have to search.", "table")
-	descDeadBytes    = describe("reclaimable_bytes", "Estimated bytes of dead rows in files, which compaction reclaims.", "table")
-	descWrittenAgain = describe("compaction_written_bytes_total", "Bytes of files written by compaction.")
-	descScrubAge     = describe("scrub_age_seconds", "Time since this node last finished verifying all its files. NaN before that.")
+	descRowSets      = Describe("rowsets", "Parquet files of the tablets on this node.", "table")
+	descHeight       = Describe("rowset_height", "Maximum number of a tablet's files that a lookup of one key may have to search.", "table")
+	descDeadBytes    = Describe("reclaimable_bytes", "Estimated bytes of dead rows in files, which compaction reclaims.", "table")
+	descWrittenAgain = Describe("compaction_written_bytes_total", "Bytes of files written by compaction.")
+	descScrubAge     = Describe("scrub_age_seconds", "Time since this node last finished verifying all its files. NaN before that.")
 )
 
 // ObserveCompaction records a compaction.

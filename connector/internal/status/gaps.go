@@ -15,7 +15,7 @@ const lossShown = 24 * time.Hour
 
 // reportLosses reports the recent losses of a connector, and all of its current pause. The latter are
 // unhealthy, because a longer pause may lose more.
-func (s *clusterStatus) reportLosses(k *catalog.Connector) {
+func (s *Builder) reportLosses(k *catalog.Connector) {
 	var topics []string
 	var lost, lostInPause int64
 	for _, g := range k.Gaps {
@@ -33,14 +33,14 @@ func (s *clusterStatus) reportLosses(k *catalog.Connector) {
 	names := shorten(slices.Compact(topics))
 	switch {
 	case lostInPause > 0:
-		s.unhealthyOf(ofConnector(k.Name),
+		s.UnhealthyOf(OfConnector(k.Name),
 			"connector %s has lost unread records during its pause, because topic %s was deleted or recreated: "+
 				"see nyala gaps, and run nyala connector resume %[1]s", k.Name, names)
 	case lost > 0:
-		s.warnOf(ofConnector(k.Name),
+		s.WarnOf(OfConnector(k.Name),
 			"connector %s has lost records of topic %s, which Kafka deleted before they were read: see nyala gaps", k.Name, names)
 	case len(topics) > 0:
-		s.warnOf(ofConnector(k.Name),
+		s.WarnOf(OfConnector(k.Name),
 			"connector %s may have lost records, because topic %s was deleted or recreated while it was not being read: "+
 				"see nyala gaps", k.Name, names)
 	}

@@ -43,7 +43,7 @@ func (n *Cluster) gauges(ctx context.Context) []clusterGauge {
 			}
 		}
 	}
-	return gaugesOf(n.status(ctx, true))
+	return n.gaugesOf(n.status(ctx, true))
 }
 
 // reachesAllUp reports whether this node is connected to every node that gauges show as up.
@@ -60,7 +60,7 @@ func (n *Cluster) answerGauges(ctx context.Context, _ peer.None) ([]clusterGauge
 			return r.gauges
 		}
 		r := &recentGauges{began: time.Now()}
-		r.gauges = gaugesOf(n.status(ctx, true))
+		r.gauges = n.gaugesOf(n.status(ctx, true))
 		if ctx.Err() == nil {
 			n.recent.Store(r)
 		}

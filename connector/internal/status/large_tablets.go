@@ -18,7 +18,7 @@ const (
 
 // noteLargeTablets adds a note if a table without ranges has a large tablet. Tablets never split, so
 // only a rebuild helps, and that takes longer the later it starts.
-func (s *clusterStatus) noteLargeTablets(table *catalog.Table, sum api.Table, largest int64) {
+func (s *Builder) noteLargeTablets(table *catalog.Table, sum api.Table, largest int64) {
 	if largest < largeTabletBytes || table.Schema.Range != nil || table.Retired || catalog.IsHidden(table.Name) {
 		return
 	}
@@ -31,6 +31,6 @@ func (s *clusterStatus) noteLargeTablets(table *catalog.Table, sum api.Table, la
 	}
 	text := fmt.Sprintf("table %s has no ranges, and its largest tablet has %d GB, which must fit on one disk and is slow to "+
 		"move or re-replicate", table.Name, largest/gigabyte)
-	s.notes = append(s.notes, finding{cause: cause{causeOther, text}, code: codes.LargeTablet, of: ofTable(table.Name),
-		severity: api.SeverityOK, text: text, remedy: remedy})
+	s.notes = append(s.notes, Finding{Cause: Cause{CauseOther, text}, Code: codes.LargeTablet, Of: OfTable(table.Name),
+		Severity: api.SeverityOK, Text: text, Remedy: remedy})
 }

@@ -36,7 +36,7 @@ func TestNoteOfLargeTablets(t *testing.T) {
 			local.Replicas[TabletID(tablet.ID)] = api.Replica{Node: "n1", State: api.ReplicaRunning, Leader: true, Bytes: size * gigabyte}
 		}
 		nodes := control.Nodes{Names: []string{"n1"}, Said: map[string]api.Local{"n1": local}}
-		s := clusterStatus{config: &configs.Config{}, view: view, nodes: nodes}
+		s := Builder{Config: &configs.Config{}, View: view, Reports: nodes}
 		s.mergeTables()
 		s.conclude()
 		if got := strings.Join(s.Warnings, "\n"); !s.Healthy || (got == "") != (c.remedy == "") || !strings.Contains(got, c.remedy) {

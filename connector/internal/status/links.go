@@ -37,62 +37,62 @@ func (n *Local) reportLinks(out *api.Local) {
 }
 
 // mergeLinks lists the broken links between nodes that are known to run.
-func (s *clusterStatus) mergeLinks() {
-	for _, from := range s.nodes.Names {
-		unreached := s.nodes.Said[from].Unreached
+func (s *Builder) mergeLinks() {
+	for _, from := range s.Reports.Names {
+		unreached := s.Reports.Said[from].Unreached
 		for _, to := range slices.Sorted(maps.Keys(unreached)) {
 			if s.responds(to) {
 				s.BrokenLinks = append(s.BrokenLinks, api.Link{From: from, To: to, Reason: unreached[to]})
-				s.report(finding{cause: cause{causeLink, min(from, to) + " " + max(from, to)}, of: ofNode(from), code: codes.BrokenLink,
-					text: fmt.Sprintf("node %s cannot reach %s: %s", from, to, unreached[to]), remedy: checkNetwork,
-					because: []cause{{causeLink, from}, {causeLink, to}, {causeNodeStarting, from}, {causeNodeStarting, to}}})
+				s.Report(Finding{Cause: Cause{CauseLink, min(from, to) + " " + max(from, to)}, Of: OfNode(from), Code: codes.BrokenLink,
+					Text: fmt.Sprintf("node %s cannot reach %s: %s", from, to, unreached[to]), Remedy: checkNetwork,
+					Because: []Cause{{CauseLink, from}, {CauseLink, to}, {CauseNodeStarting, from}, {CauseNodeStarting, to}}})
 			}
 		}
 	}
 }
 
 // reportLossyLinks also covers those for which no node is quarantined, as when all links are lossy.
-func (s *clusterStatus) reportLossyLinks() {
-	for _, from := range s.nodes.Names {
-		for _, to := range s.nodes.Said[from].Lossy {
-			s.report(finding{cause: cause{causeLink, min(from, to) + " " + max(from, to)}, of: ofNode(from), code: codes.LossyLink,
-				text: fmt.Sprintf("the link from node %s to %s loses or delays packets", from, to), remedy: checkPackets,
-				because: []cause{{causeLink, from}, {causeLink, to}}})
+func (s *Builder) reportLossyLinks() {
+	for _, from := range s.Reports.Names {
+		for _, to := range s.Reports.Said[from].Lossy {
+			s.Report(Finding{Cause: Cause{CauseLink, min(from, to) + " " + max(from, to)}, Of: OfNode(from), Code: codes.LossyLink,
+				Text: fmt.Sprintf("the link from node %s to %s loses or delays packets", from, to), Remedy: checkPackets,
+				Because: []Cause{{CauseLink, from}, {CauseLink, to}}})
 		}
 	}
 }
 
-func (s *clusterStatus) responds(node string) bool {
-	l, queried := s.nodes.Said[node]
+func (s *Builder) responds(node string) bool {
+	l, queried := s.Reports.Said[node]
 	return queried && l.Node.State != api.StateDown
 }
 
 // reportWithdrawal reports a node that leaves its leaderships and partitions to the others.
-func (s *clusterStatus) reportWithdrawal(id string, w *api.Withdrawal) {
-	f := finding{of: ofNode(id), code: w.Code, text: fmt.Sprintf("node %s leaves its work to the others, because %s", id, w.Reason)}
+func (s *Builder) reportWithdrawal(id string, w *api.Withdrawal) {
+	f := Finding{Of: OfNode(id), Code: w.Code, Text: fmt.Sprintf("node %s leaves its work to the others, because %s", id, w.Reason)}
 	if w.Quarantined {
-		f.text = fmt.Sprintf("node %s is quarantined, because %s: it is not ready, and leaves its work to the others", id, w.Reason)
+		f.Text = fmt.Sprintf("node %s is quarantined, because %s: it is not ready, and leaves its work to the others", id, w.Reason)
 	}
 	switch w.Code {
 	case codes.BrokenLink:
-		f.cause, f.remedy = cause{causeLink, id}, checkNetwork+"; do not stop another node"
+		f.Cause, f.Remedy = Cause{CauseLink, id}, checkNetwork+"; do not stop another node"
 	case codes.LossyLink:
-		f.cause, f.remedy = cause{causeLink, id}, checkPackets+"; do not stop another node"
+		f.Cause, f.Remedy = Cause{CauseLink, id}, checkPackets+"; do not stop another node"
 	case codes.LostBroker:
-		f.cause, f.remedy = cause{causeKafka, id}, "check the network, the firewall and DNS between that node and the broker"
+		f.Cause, f.Remedy = Cause{CauseKafka, id}, "check the network, the firewall and DNS between that node and the broker"
 	case codes.HungDisk:
-		f.cause, f.remedy = cause{causeDisk, id}, "check the disk; if this persists, remove it from `disks` and restart the node"
+		f.Cause, f.Remedy = Cause{CauseDisk, id}, "check the disk; if this persists, remove it from `disks` and restart the node"
 	default:
-		f.cause, f.severity = cause{causeProbation, id}, api.SeverityOK
-		f.text = fmt.Sprintf("node %s is on probation, because %s: it leaves its leaderships and partitions to the others", id, w.Reason)
-		f.remedy = "read its log, and check its network; this ends after up to 8 minutes without a failure, or a restart by SIGTERM"
+		f.Cause, f.Severity = Cause{CauseProbation, id}, api.SeverityOK
+		f.Text = fmt.Sprintf("node %s is on probation, because %s: it leaves its leaderships and partitions to the others", id, w.Reason)
+		f.Remedy = "read its log, and check its network; this ends after up to 8 minutes without a failure, or a restart by SIGTERM"
 	}
-	s.report(f)
+	s.Report(f)
 }
 
 // cutOffFrom lists the nodes that a node without a leader cannot reach, although they run.
-func (s *clusterStatus) cutOffFrom(id string) []string {
-	l := s.nodes.Said[id]
+func (s *Builder) cutOffFrom(id string) []string {
+	l := s.Reports.Said[id]
 	if l.Node.Code != codes.NoLeader {
 		return nil
 	}
@@ -143,12 +143,12 @@ func (n *Cluster) queryAround(ctx context.Context, node string, brief bool) (api
 }
 
 var (
-	descPeerUp        = describe("peer_up", "1 if another node responds on this node's connection to it, otherwise 0.", "peer")
-	descPeerRoundTrip = describe("peer_round_trip_seconds", "Round trip of the last ping. Absent while the peer does not respond.", "peer")
-	descPeerLossy     = describe("peer_lossy", "1 while the link to another node loses or delays many packets, otherwise 0.", "peer")
-	descPeerLosses    = describe("peer_connections_lost_total", "Connections to another node that have ended.", "peer")
-	descElections     = describe("raft_elections_total", "Elections that this node started, including leadership transfers to it.")
-	descWithdrawn     = describe("node_withdrawn",
+	descPeerUp        = Describe("peer_up", "1 if another node responds on this node's connection to it, otherwise 0.", "peer")
+	descPeerRoundTrip = Describe("peer_round_trip_seconds", "Round trip of the last ping. Absent while the peer does not respond.", "peer")
+	descPeerLossy     = Describe("peer_lossy", "1 while the link to another node loses or delays many packets, otherwise 0.", "peer")
+	descPeerLosses    = Describe("peer_connections_lost_total", "Connections to another node that have ended.", "peer")
+	descElections     = Describe("raft_elections_total", "Elections that this node started, including leadership transfers to it.")
+	descWithdrawn     = Describe("node_withdrawn",
 		"1 while this node leaves its work to the others, otherwise 0. "+
 			"The causes are broken_link, lossy_link, cut_off, lost_broker, hung_disk and probation.", "cause")
 )

@@ -21,7 +21,7 @@ func TestUnreadPartitionIsNeverCaughtUp(t *testing.T) {
 
 func TestStaleCatalogIsNotADifferentFile(t *testing.T) {
 	for code, notes := range map[string]int{"": 1, codes.NoLeader: 0, codes.Quarantined: 0} {
-		s := clusterStatus{view: &catalog.Snapshot{}, nodes: control.Nodes{Names: []string{"n1", "n2"}, Said: map[string]api.Local{
+		s := Builder{View: &catalog.Snapshot{}, Reports: control.Nodes{Names: []string{"n1", "n2"}, Said: map[string]api.Local{
 			"n1": {Config: map[string]string{"table t": "new"}},
 			"n2": {Config: map[string]string{"table t": "old"}, Node: api.Node{Code: code}, Unreached: map[string]string{"n1": "timeout"}},
 		}}}

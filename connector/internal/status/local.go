@@ -16,7 +16,6 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
-	"nyala/connector/export/lake"
 	"nyala/connector/internal/access"
 	"nyala/connector/internal/cluster/clocks"
 	"nyala/connector/internal/cluster/definition"
@@ -47,9 +46,8 @@ type LocalOptions struct {
 
 	DroppedLines func() (lines int64, last time.Time) // of the log; may be nil
 
-	Phase      func() codes.Reason                // what the node is doing before it is registered; empty afterwards
-	Purging    func() (waits string, missed bool) // as erase.Cleaner.Purging
-	CutOffFrom func() []string                    // as in api.Local
+	Phase      func() codes.Reason // what the node is doing before it is registered; empty afterwards
+	CutOffFrom func() []string     // as in api.Local
 	Connectors func() map[string]ingest.ConnectorStatus
 	Links      *links.Monitor
 	System     *system.Group
@@ -58,11 +56,8 @@ type LocalOptions struct {
 	Space      *diskspace.Monitor
 	Clocks     *clocks.Keeper
 	Reader     *read.Reader
-	Scheduler  *lake.Scheduler
 	Jobs       func() []api.Job
-	Backups    func() []api.BackupSchedule
-	Tableless  func() []api.Tableless
-	Restore    func() api.RestoreProgress
+	Features   Sources
 	Sleepers   *control.Sleepers
 	Healer     *control.Healer
 	Faults     *control.Faults
@@ -129,10 +124,8 @@ func (n *Local) notReady() codes.Reason {
 			return codes.Reason{Text: what + ": " + reason}
 		}
 	}
-	if waits, missed := n.Purging(); missed && waits == "" {
-		return codes.Reason{Text: "its catalog is catching up"}
-	} else if missed {
-		return codes.Reason{Text: "it is finishing a purge that it missed: " + waits}
+	if reason := n.Features.notReady(); reason != "" {
+		return codes.Reason{Text: reason}
 	}
 	n.wasReady.Store(true)
 	return codes.Reason{}
@@ -216,17 +209,13 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 			out.FailingKafka[reason.Text] = reason.kafka
 		}
 	}
-	out.Exports = n.Scheduler.Status()
-	out.Backups, out.Restore, out.Jobs, out.Tableless = n.Backups(), n.Restore(), n.Jobs(), n.Tableless()
+	out.Jobs = n.Jobs()
 	out.IgnoredWrites = n.Outdated.byName(n.catalog.Snapshot())
 	n.reportDefinition(&out)
 	out.Notes = append(out.Notes, n.droppedLinesNotes()...)
 	n.reportDirectory(&out)
 	n.Guard.Report(&out)
-	out.Purging, _ = n.Purging()
-	if out.Purging != "" {
-		out.Notes = append(out.Notes, "a purge is in progress: "+out.Purging)
-	}
+	n.Features.report(&out)
 	out.Node.Reads = n.Reader.Waiting()
 	if n.System.Leads() {
 		out.Node.Catalog = api.CatalogLeads
@@ -258,9 +247,6 @@ func (n *Local) Report(describe func(*store.Tablet) store.Status) api.Local {
 	out.Applied = map[uint64]int64{}
 	for _, r := range n.Replicas.All() {
 		out.Applied[uint64(r.ID)] = r.Applied.Load()
-		if out.Purging != "" {
-			out.PurgeBytes += r.Tablet.PurgeBytes()
-		}
 		s := replicaStatus(r, n.Self.ID, describe(r.Tablet))
 		out.Replicas[TabletID(r.ID)] = s
 		out.Node.Replicas++

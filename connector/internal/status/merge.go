@@ -13,59 +13,60 @@ import (
 	"nyala/connector/control"
 )
 
-// clusterStatus builds the cluster's status. The fields after Status are its inputs.
-type clusterStatus struct {
+// Builder builds the cluster's status. The fields after Status are its inputs.
+type Builder struct {
 	api.Status
 	self        string // the node that builds it
-	config      *configs.Config
-	wanted      catalog.Wanted
-	view        *catalog.Snapshot
-	nodes       control.Nodes
+	Config      *configs.Config
+	Wanted      catalog.Wanted
+	View        *catalog.Snapshot
+	Reports     control.Nodes
 	checkpoints []catalog.Checkpoint
-	times       catalog.Times
+	features    Sources
+	Times       catalog.Times
 
-	findings      []finding
-	notes, others []finding // of warn and unhealthy; each is its own cause
+	findings      []Finding
+	notes, others []Finding // of Warn and Unhealthy; each is its own cause
 	lost          []string  // the table of each tablet without a quorum
 }
 
-// unhealthy adds a reason why the cluster is not healthy. Use report if it may have the same cause as
+// Unhealthy adds a reason why the cluster is not healthy. Use Report if it may have the same cause as
 // another one.
-func (s *clusterStatus) unhealthy(format string, args ...any) {
-	s.unhealthyOf(api.Subject{}, format, args...)
+func (s *Builder) Unhealthy(format string, args ...any) {
+	s.UnhealthyOf(api.Subject{}, format, args...)
 }
 
-// warn adds a note, which does not make the cluster unhealthy.
-func (s *clusterStatus) warn(format string, args ...any) { s.warnOf(api.Subject{}, format, args...) }
+// Warn adds a note, which does not make the cluster unhealthy.
+func (s *Builder) Warn(format string, args ...any) { s.WarnOf(api.Subject{}, format, args...) }
 
-// unhealthyOf is unhealthy with a subject, to which the console links.
-func (s *clusterStatus) unhealthyOf(of api.Subject, format string, args ...any) {
+// UnhealthyOf is Unhealthy with a subject, to which the console links.
+func (s *Builder) UnhealthyOf(of api.Subject, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	s.others = append(s.others, finding{cause: cause{causeOther, text}, of: of, text: text})
+	s.others = append(s.others, Finding{Cause: Cause{CauseOther, text}, Of: of, Text: text})
 }
 
-// warnOf is warn with a subject.
-func (s *clusterStatus) warnOf(of api.Subject, format string, args ...any) {
+// WarnOf is Warn with a subject.
+func (s *Builder) WarnOf(of api.Subject, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	s.notes = append(s.notes, finding{cause: cause{causeOther, text}, of: of, severity: api.SeverityOK, text: text})
+	s.notes = append(s.notes, Finding{Cause: Cause{CauseOther, text}, Of: of, Severity: api.SeverityOK, Text: text})
 }
 
 // merge fills in the status, except for what conclude derives.
-func (s *clusterStatus) merge() {
-	s.Cluster, s.Durability = s.config.Cluster.Name, string(s.config.Node.Durability)
-	if s.config.Node.Durability == configs.PageCache {
+func (s *Builder) merge() {
+	s.Cluster, s.Durability = s.Config.Cluster.Name, string(s.Config.Node.Durability)
+	if s.Config.Node.Durability == configs.PageCache {
 		s.Durability = "page_cache (acknowledged rows are not safe from a power cut)"
 	}
-	placed := placedOn(s.view, s.nodes.Said)
-	for _, name := range s.nodes.Names {
-		node := s.nodes.Said[name].Node
-		node.Version = versionOf(s.nodes.Said[name])
-		placed.describe(s.view, &node)
+	placed := placedOn(s.View, s.Reports.Said)
+	for _, name := range s.Reports.Names {
+		node := s.Reports.Said[name].Node
+		node.Version = versionOf(s.Reports.Said[name])
+		placed.describe(s.View, &node)
 		s.reportNode(&node)
 		s.reportScrub(&node)
 		s.Nodes = append(s.Nodes, node)
 		if node.Draining {
-			s.warnOf(ofNode(node.ID),
+			s.WarnOf(OfNode(node.ID),
 				"node %s was drained at %s: it leads nothing and gets no replicas until you run nyala node undrain %s",
 				node.ID, node.Since.Format(time.RFC3339), node.ID)
 		}
@@ -73,19 +74,19 @@ func (s *clusterStatus) merge() {
 	s.mergeLinks()
 	s.reportLossyLinks()
 	s.noteMixedReleases()
-	if s.view.Cluster.ID == "" {
-		s.report(finding{cause: cause{kind: causeNotCreated}, severity: api.SeverityDown,
-			text: "the cluster has not been created yet: start every node in the configuration file"})
-	} else if what := s.nodes.FormatWait(s.view); what != "" {
-		s.warn("%s", what)
+	if s.View.Cluster.ID == "" {
+		s.Report(Finding{Cause: Cause{Kind: CauseNotCreated}, Severity: api.SeverityDown,
+			Text: "the cluster has not been created yet: start every node in the configuration file"})
+	} else if what := s.Reports.FormatWait(s.View); what != "" {
+		s.Warn("%s", what)
 	}
-	for _, name := range s.nodes.Names {
-		if h := s.nodes.Said[name].Healing; h != nil {
+	for _, name := range s.Reports.Names {
+		if h := s.Reports.Said[name].Healing; h != nil {
 			s.Healing = *h
-			s.reportBlocked(s.nodes.Said[name].Blocked)
+			s.reportBlocked(s.Reports.Said[name].Blocked)
 		}
-		if what := s.nodes.Said[name].Awake; what != "" {
-			s.warn("%s", what)
+		if what := s.Reports.Said[name].Awake; what != "" {
+			s.Warn("%s", what)
 		}
 	}
 	s.mergeTables()
@@ -95,26 +96,23 @@ func (s *clusterStatus) merge() {
 	s.reportRacks()
 	s.noteMissingRacks()
 	s.mergeConnectors()
-	s.mergeExports()
-	s.mergeBackups()
-	s.Jobs = s.nodes.RunningJobs(s.view)
+	s.features.check(s)
+	s.Jobs = s.Reports.RunningJobs(s.View)
 	s.noteDifferentFiles()
 	s.noteAccess()
 	s.noteSplitRows()
 	s.noteUnreadTables()
-	s.reportTableless()
 	s.reportSources()
-	s.reportUnfinishedWrites()
 	s.noteUnreplicated()
 	s.noteDefinition()
 }
 
 // noteTabletLimits explains why writes to old ranges are slow.
-func (s *clusterStatus) noteTabletLimits() {
-	awake, _ := s.view.Awake(s.times.Now)
-	for _, node := range s.view.Nodes {
+func (s *Builder) noteTabletLimits() {
+	awake, _ := s.View.Awake(s.Times.Now)
+	for _, node := range s.View.Nodes {
 		if n := awake[node.Name]; n.NearLimit() && n.Old > 0 {
-			s.warnOf(ofNode(node.Name),
+			s.WarnOf(OfNode(node.Name),
 				"node %s has %d tablets awake and a limit of %d, so writes to old ranges wait while others go to sleep: "+
 					"raise node.memory, add CPUs or nodes, or sort the input by the range column",
 				node.Name, n.All, n.Limit)
@@ -123,8 +121,8 @@ func (s *clusterStatus) noteTabletLimits() {
 }
 
 // mayBeStarting reports whether a replica has no fault, although it may not run yet.
-func (s *clusterStatus) mayBeStarting(r api.Replica) bool {
-	return r.State == api.ReplicaRunning || r.State == api.ReplicaMissing && isOpening(s.nodes.Said[r.Node].Node)
+func (s *Builder) mayBeStarting(r api.Replica) bool {
+	return r.State == api.ReplicaRunning || r.State == api.ReplicaMissing && isOpening(s.Reports.Said[r.Node].Node)
 }
 
 // isOpening reports whether a node's missing replicas are merely not open yet.
@@ -132,25 +130,25 @@ func isOpening(node api.Node) bool {
 	return node.State == api.StateUp && node.Missing == 0 && node.DiskFault == ""
 }
 
-func (s *clusterStatus) mergeTables() {
-	starting := s.view.InStartupGrace(s.times)
-	for _, table := range s.view.Tables {
+func (s *Builder) mergeTables() {
+	starting := s.View.InStartupGrace(s.Times)
+	for _, table := range s.View.Tables {
 		sum := api.Table{Name: table.Name, Unreplicated: s.unreplicated(table), LostConnector: s.lostConnector(table)}
-		for _, what := range []string{s.nodes.ColumnsWait(s.wanted.Tables, table), s.nodes.ReplicasWait(s.view, table)} {
+		for _, what := range []string{s.Reports.ColumnsWait(s.Wanted.Tables, table), s.Reports.ReplicasWait(s.View, table)} {
 			if what != "" {
-				s.warnOf(ofTable(table.Name), "table %s: %s", table.Name, what)
+				s.WarnOf(OfTable(table.Name), "table %s: %s", table.Name, what)
 			}
 		}
 		var behind compactionBacklog
 		var largest int64
 		for _, p := range table.Partitions {
 			for bucket, id := range p.Tablets {
-				t, ok := s.view.Tablet(id)
+				t, ok := s.View.Tablet(id)
 				if !ok {
 					continue
 				}
-				out := mergeTablet(table, p, bucket, t, s.nodes.Said)
-				s.reportReplacements(ofTablet(out.ID), fmt.Sprintf("tablet %s of %s", out.ID, table.Name), t)
+				out := mergeTablet(table, p, bucket, t, s.Reports.Said)
+				s.reportReplacements(OfTablet(out.ID), fmt.Sprintf("tablet %s of %s", out.ID, table.Name), t)
 				faulty := slices.ContainsFunc(out.Replicas, func(r api.Replica) bool { return !s.mayBeStarting(r) })
 				if !faulty && starting(t) { // a new tablet is empty, but a woken one is not
 					sum.SizeUnknown = sum.SizeUnknown || t.Wakes > 0 && out.Leader == ""
@@ -167,42 +165,42 @@ func (s *clusterStatus) mergeTables() {
 		}
 		s.noteLargeTablets(table, sum, largest)
 		if what := behind.text(); what != "" {
-			s.warnOf(ofTable(table.Name), "table %s: %s", table.Name, what)
+			s.WarnOf(OfTable(table.Name), "table %s: %s", table.Name, what)
 		}
-		for _, l := range s.nodes.Said {
+		for _, l := range s.Reports.Said {
 			sum.IgnoredWrites += l.IgnoredWrites[table.Name]
 		}
 		if !catalog.IsHidden(table.Name) {
 			s.Tables = append(s.Tables, sum)
 		}
 	}
-	if t, ok := s.view.Tablet(catalog.SystemTablet); ok {
+	if t, ok := s.View.Tablet(catalog.SystemTablet); ok {
 		s.reportReplacements(api.Subject{}, "system group", t)
 	}
-	for _, spec := range s.wanted.Tables {
-		if _, ok := s.view.Table(spec.Name); !ok {
-			s.report(finding{cause: cause{causeOther, spec.Name}, text: fmt.Sprintf("table %s has not been created yet", spec.Name),
-				of: ofTable(spec.Name), because: anyOf(causeNotCreated, causeNoQuorum)})
+	for _, spec := range s.Wanted.Tables {
+		if _, ok := s.View.Table(spec.Name); !ok {
+			s.Report(Finding{Cause: Cause{CauseOther, spec.Name}, Text: fmt.Sprintf("table %s has not been created yet", spec.Name),
+				Of: OfTable(spec.Name), Because: AnyOf(CauseNotCreated, CauseNoQuorum)})
 		}
 	}
 }
 
 // reportTablet reports a tablet that lacks a replica, a leader or its quorum, and returns whether its
 // size is known.
-func (s *clusterStatus) reportTablet(table *catalog.Table, t *catalog.Tablet, out *api.Tablet) (measured bool) {
-	healthy, lost, because := 0, map[catalog.Member]bool{}, anyOf(causeNoQuorum)
+func (s *Builder) reportTablet(table *catalog.Table, t *catalog.Tablet, out *api.Tablet) (measured bool) {
+	healthy, lost, because := 0, map[catalog.Member]bool{}, AnyOf(CauseNoQuorum)
 	remedy := "wait for the missing one, and do not stop a node"
 	for i, r := range out.Replicas {
-		if r.State == api.ReplicaRunning && s.nodes.Said[out.Leader].Unreached[r.Node] != "" { // it gets no entries
-			because = append(because, anyOf(causeLink, causeNodeStarting)...)
+		if r.State == api.ReplicaRunning && s.Reports.Said[out.Leader].Unreached[r.Node] != "" { // it gets no entries
+			because = append(because, AnyOf(CauseLink, CauseNodeStarting)...)
 			continue
 		}
 		if r.State == api.ReplicaRunning || r.State == api.ReplicaAsleep {
 			healthy++
 			continue
 		}
-		node := s.nodes.Said[r.Node].Node
-		if r.State == api.ReplicaBehind && out.Asleep && t.High <= s.view.Due(table, s.times) {
+		node := s.Reports.Said[r.Node].Node
+		if r.State == api.ReplicaBehind && out.Asleep && t.High <= s.View.Due(table, s.Times) {
 			remedy = "one on " + r.Node + " missed a sleep, and the range has expired: do not stop a node until it is dropped"
 		} else if r.State == api.ReplicaBehind {
 			remedy = "one on " + r.Node + " missed a sleep and catches up by itself: wait, and do not stop a node"
@@ -210,11 +208,11 @@ func (s *clusterStatus) reportTablet(table *catalog.Table, t *catalog.Tablet, ou
 		opening := r.State == api.ReplicaMissing && isOpening(node) || r.State == api.ReplicaBehind
 		moving := r.State == api.ReplicaLeaving || r.State == api.ReplicaJoining
 		lost[t.Replicas[i].Member] = !opening && (!moving || node.State != api.StateUp)
-		because = append(because, cause{causeNodeDown, r.Node}, cause{causeDisk, r.Node}, cause{causeNodeStarting, r.Node})
+		because = append(because, Cause{CauseNodeDown, r.Node}, Cause{CauseDisk, r.Node}, Cause{CauseNodeStarting, r.Node})
 	}
 	report := func(what, remedy string) {
-		s.report(finding{cause: cause{causeReplicas, fmt.Sprint(because)}, text: fmt.Sprintf("tablet %s of %s %s", out.ID, out.Table, what),
-			of: ofTablet(out.ID), remedy: remedy, because: because})
+		s.Report(Finding{Cause: Cause{CauseReplicas, fmt.Sprint(because)}, Text: fmt.Sprintf("tablet %s of %s %s", out.ID, out.Table, what),
+			Of: OfTablet(out.ID), Remedy: remedy, Because: because})
 	}
 	if healthy < table.Replicas {
 		s.UnderReplicated++
@@ -233,11 +231,11 @@ func (s *clusterStatus) reportTablet(table *catalog.Table, t *catalog.Tablet, ou
 // reportReplacements reports the replicas of a group that are being replaced. A permanently lost replica
 // keeps its vote until it is removed, but never casts it. With its successor there are four votes,
 // and two are not a quorum.
-func (s *clusterStatus) reportReplacements(of api.Subject, what string, t *catalog.Tablet) {
+func (s *Builder) reportReplacements(of api.Subject, what string, t *catalog.Tablet) {
 	for _, r := range t.Replicas {
 		if r.Leaving {
-			s.report(finding{cause: cause{causeReplicas, r.Node}, because: []cause{{kind: causeNoQuorum}, {causeNodeDown, r.Node}},
-				of: of, text: fmt.Sprintf("%s is replacing its replica on %s: do not stop a node until that is done", what, r.Node)})
+			s.Report(Finding{Cause: Cause{CauseReplicas, r.Node}, Because: []Cause{{Kind: CauseNoQuorum}, {CauseNodeDown, r.Node}},
+				Of: of, Text: fmt.Sprintf("%s is replacing its replica on %s: do not stop a node until that is done", what, r.Node)})
 		}
 	}
 }

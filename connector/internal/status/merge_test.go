@@ -40,7 +40,7 @@ func TestStatusWhileAReplacedReplicaVotes(t *testing.T) {
 					"7": {Node: node, State: api.ReplicaRunning, Leader: node == "n1"},
 				}}
 			}
-			s := clusterStatus{config: &configs.Config{}, view: view, nodes: control.Nodes{Names: []string{"n1", "n2", "n3"}, Said: locals}}
+			s := Builder{Config: &configs.Config{}, View: view, Reports: control.Nodes{Names: []string{"n1", "n2", "n3"}, Said: locals}}
 			s.mergeTables()
 			s.conclude()
 			if got := slices.ContainsFunc(s.Reasons, func(r string) bool { return strings.HasPrefix(r, name) }); got != leaving ||
@@ -68,7 +68,7 @@ func TestSizeOfAWakingTableIsUnknown(t *testing.T) {
 			local.Replicas = map[string]api.Replica{"7": {Node: "n1", State: api.ReplicaRunning, Leader: true}}
 		}
 		nodes := control.Nodes{Names: []string{"n1"}, Said: map[string]api.Local{"n1": local}}
-		s := clusterStatus{config: &configs.Config{}, view: view, nodes: nodes}
+		s := Builder{Config: &configs.Config{}, View: view, Reports: nodes}
 		s.mergeTables()
 		s.conclude()
 		if s.Tables[0].SizeUnknown != c.unknown || len(s.Reasons) > 0 {
@@ -137,7 +137,7 @@ func TestRejectedRecordsInTheStatus(t *testing.T) {
 		{[]api.NodeConnector{feed(100, 2), feed(100, 8)}, false,
 			"10 of 200 records of the last 5 minutes were rejected for bad_type: column a."},
 	} {
-		var s clusterStatus
+		var s Builder
 		s.reportConnector(merged(c.feeds...), "")
 		s.conclude()
 		reasons, hints := s.Reasons, s.Warnings
@@ -248,7 +248,7 @@ func TestVersionOfEachNode(t *testing.T) {
 		{up("", 7), "", ""},
 		{up("", 6), "0.3.0", "the nodes run different releases (0.3.0 on n2; 0.4.0 on n1, n3): finish the upgrade"},
 	} {
-		var s clusterStatus
+		var s Builder
 		for i, l := range []api.Local{up("0.4.0", 7), c.other, up("0.4.0", 7)} {
 			s.Nodes = append(s.Nodes, api.Node{ID: []string{"n1", "n2", "n3"}[i], Version: versionOf(l)})
 		}

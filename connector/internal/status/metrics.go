@@ -92,61 +92,62 @@ type collector struct {
 	version string
 }
 
-// descriptions lists what describe has returned, which is all that the collectors emit.
+// descriptions lists what Describe has returned, which is all that the collectors emit.
 var descriptions []*prometheus.Desc
 
-func describe(name, help string, labels ...string) *prometheus.Desc {
+// Describe declares a metric of the node. Call it only to initialize a package's variable.
+func Describe(name, help string, labels ...string) *prometheus.Desc {
 	d := prometheus.NewDesc("nyala_"+name, help, labels, nil)
 	descriptions = append(descriptions, d)
 	return d
 }
 
 var (
-	descRecords = describe("ingest_records_total", "Offsets consumed from Kafka.", "connector")
-	descBytes   = describe("ingest_bytes_total", "Bytes of records consumed from Kafka.", "connector")
-	descRows    = describe("ingest_rows_total", "Rows acknowledged.", "connector")
-	descLag     = describe("ingest_lag_records", "Offsets from the watermark to the end of the partition: LAG in the status.",
+	descRecords = Describe("ingest_records_total", "Offsets consumed from Kafka.", "connector")
+	descBytes   = Describe("ingest_bytes_total", "Bytes of records consumed from Kafka.", "connector")
+	descRows    = Describe("ingest_rows_total", "Rows acknowledged.", "connector")
+	descLag     = Describe("ingest_lag_records", "Offsets from the watermark to the end of the partition: LAG in the status.",
 		"connector", "topic", "partition")
-	descLagSeconds = describe("ingest_lag_seconds", "Age of the oldest record that may be unprocessed: BEHIND in the status.",
+	descLagSeconds = Describe("ingest_lag_seconds", "Age of the oldest record that may be unprocessed: BEHIND in the status.",
 		"connector", "topic", "partition")
-	descPaused    = describe("paused_partitions", "Partitions paused because memory is exhausted or a disk is nearly full.", "connector")
-	descSuspended = describe("connector_suspended",
+	descPaused    = Describe("paused_partitions", "Partitions paused because memory is exhausted or a disk is nearly full.", "connector")
+	descSuspended = Describe("connector_suspended",
 		"1 if an operator has paused or stopped the connector, otherwise 0. Its lag metrics continue.", "connector")
-	descDeadLetters = describe("dead_letters_total", "Bad records that became dead letters.", "connector", "stage", "reason")
-	descSkipped     = describe("skipped_records_total", "Records skipped intentionally, such as heartbeats and filtered records.",
+	descDeadLetters = Describe("dead_letters_total", "Bad records that became dead letters.", "connector", "stage", "reason")
+	descSkipped     = Describe("skipped_records_total", "Records skipped intentionally, such as heartbeats and filtered records.",
 		"connector", "table")
-	descRowless = describe("rowless_elements_total",
+	descRowless = Describe("rowless_elements_total",
 		"Enclosing elements of batches that were skipped, because their inner array is empty or absent.", "connector", "table")
-	descLate = describe("late_records_total",
+	descLate = Describe("late_records_total",
 		"Records skipped because retention has dropped their range, including batches that were skipped in part.", "connector", "table")
-	descRescued = describe("rescued_values_total",
+	descRescued = Describe("rescued_values_total",
 		"Values stored in a rescue column. The label column is the one that they do not fit, or empty if they have none.",
 		"connector", "column", "reason")
-	descIgnored     = describe("ignored_writes_total", "Writes ignored because their key has a higher version.", "table")
-	descGaps        = describe("gap_records_total", "Offsets that were deleted before they were read.", "connector")
-	descLeaders     = describe("raft_leaders", "Raft groups that this node leads.")
-	descMemoryUsed  = describe("memory_used_bytes", "Memory in use for rows, without the page cache.")
-	descMemoryLimit = describe("memory_limit_bytes", "The part of node.memory that is available for rows.")
-	descCacheBytes  = describe("page_cache_bytes", "Memory of the decoded pages and key blocks that short reads have cached.")
-	descCacheTotal  = describe("cache_bytes", "Memory of the cache of filters, indexes, keys, deletions and pages.")
-	descCacheHits   = describe("page_cache_hits_total", "Pages that short reads found in the page cache.")
-	descCacheMisses = describe("page_cache_misses_total", "Pages that short reads had to read from a file.")
-	descDiskFree    = describe("disk_free_bytes", "Free bytes on the disk of tablets, wal or one of disks, which may be shared.",
+	descIgnored     = Describe("ignored_writes_total", "Writes ignored because their key has a higher version.", "table")
+	descGaps        = Describe("gap_records_total", "Offsets that were deleted before they were read.", "connector")
+	descLeaders     = Describe("raft_leaders", "Raft groups that this node leads.")
+	descMemoryUsed  = Describe("memory_used_bytes", "Memory in use for rows, without the page cache.")
+	descMemoryLimit = Describe("memory_limit_bytes", "The part of node.memory that is available for rows.")
+	descCacheBytes  = Describe("page_cache_bytes", "Memory of the decoded pages and key blocks that short reads have cached.")
+	descCacheTotal  = Describe("cache_bytes", "Memory of the cache of filters, indexes, keys, deletions and pages.")
+	descCacheHits   = Describe("page_cache_hits_total", "Pages that short reads found in the page cache.")
+	descCacheMisses = Describe("page_cache_misses_total", "Pages that short reads had to read from a file.")
+	descDiskFree    = Describe("disk_free_bytes", "Free bytes on the disk of tablets, wal or one of disks, which may be shared.",
 		"directory")
-	descDiskTotal = describe("disk_total_bytes", "Size in bytes of the disk of a data directory.", "directory")
-	descRefilled  = describe("repair_bytes_total",
+	descDiskTotal = Describe("disk_total_bytes", "Size in bytes of the disk of a data directory.", "directory")
+	descRefilled  = Describe("repair_bytes_total",
 		"Bytes received by new, lagging and damaged replicas, from other nodes or from files that were still on the disk.", "from")
-	descTablets = describe("tablets", "Replicas on this node: running, failed or asleep.", "state")
-	descUnder   = describe("under_replicated_tablets",
+	descTablets = Describe("tablets", "Replicas on this node: running, failed or asleep.", "state")
+	descUnder   = Describe("under_replicated_tablets",
 		"Tablets with too few replicas on running nodes. The catalog's leader counts them; others report 0. Absent without a leader.")
-	descMoving = describe("moving_replicas",
+	descMoving = Describe("moving_replicas",
 		"Replicas being created on another node. The catalog's leader counts them; others report 0. Absent without a leader.")
-	descExpiry = describe("certificate_expiry_timestamp_seconds",
+	descExpiry = Describe("certificate_expiry_timestamp_seconds",
 		"When the certificate in cert_file, http_cert_file or ca_file expires.", "file")
-	descLifetime  = describe("certificate_lifetime_seconds", "From the start to the end of a certificate's validity.", "file")
-	descBuild     = describe("build_info", "Always 1. The labels are the node's id and version.", "node", "version")
-	descWALBytes  = describe("wal_bytes", "Bytes of write-ahead log segments in use.")
-	descWALPinned = describe("wal_pinned_bytes", "Bytes of the log retained for entries that tablets have not flushed.")
+	descLifetime  = Describe("certificate_lifetime_seconds", "From the start to the end of a certificate's validity.", "file")
+	descBuild     = Describe("build_info", "Always 1. The labels are the node's id and version.", "node", "version")
+	descWALBytes  = Describe("wal_bytes", "Bytes of write-ahead log segments in use.")
+	descWALPinned = Describe("wal_pinned_bytes", "Bytes of the log retained for entries that tablets have not flushed.")
 )
 
 // Describe implements prometheus.Collector.
@@ -180,17 +181,7 @@ func (c *collector) Collect(ch chan<- prometheus.Metric) {
 	for table, rows := range l.IgnoredWrites {
 		ch <- prometheus.MustNewConstMetric(descIgnored, prometheus.CounterValue, float64(rows), table)
 	}
-	for _, b := range l.Backups {
-		if b.Last != "" || b.None {
-			gauge(descBackupAge, b.AgeSeconds, b.To)
-		}
-	}
-	for _, b := range n.Definition.Now().Config.Backups {
-		gauge(descBackupInterval, b.Every.Seconds(), b.To)
-	}
-	for _, e := range l.Exports {
-		gauge(descExportLag, e.LagSeconds, e.Table, e.To)
-	}
+	n.Features.nodeMetrics(l, gauge)
 	under, moving := 0, 0
 	if l.Node.Catalog == api.CatalogLeads {
 		under, moving = n.catalog.Snapshot().ReplicaTotals()

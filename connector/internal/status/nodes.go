@@ -16,60 +16,60 @@ import (
 )
 
 // reportNode reports a node's problems. One that only waits for the cluster's quorum is up.
-func (s *clusterStatus) reportNode(node *api.Node) {
-	id, disk := node.ID, []cause{{causeDiskFull, node.ID}, {causeDisk, node.ID}}
-	report := func(c cause, what string, because ...cause) {
+func (s *Builder) reportNode(node *api.Node) {
+	id, disk := node.ID, []Cause{{CauseDiskFull, node.ID}, {CauseDisk, node.ID}}
+	report := func(c Cause, what string, because ...Cause) {
 		if what != "" {
-			s.report(finding{cause: c, of: ofNode(id), text: fmt.Sprintf("node %s: %s", id, what), because: because})
+			s.Report(Finding{Cause: c, Of: OfNode(id), Text: fmt.Sprintf("node %s: %s", id, what), Because: because})
 		}
 	}
-	var because []cause
+	var because []Cause
 	if node.Code == codes.NoLeader {
-		because = anyOf(causeNoQuorum, causeNotCreated, causeReplicas, causeLink)
+		because = AnyOf(CauseNoQuorum, CauseNotCreated, CauseReplicas, CauseLink)
 	} else if node.Code == codes.Replica {
-		because = append([]cause{{causeDisk, id}}, anyOf(causeNoQuorum)...)
+		because = append([]Cause{{CauseDisk, id}}, AnyOf(CauseNoQuorum)...)
 	}
 	if node.Withdrawn != nil {
 		s.reportWithdrawal(id, node.Withdrawn)
 	}
 	text := fmt.Sprintf("node %s is %s: %s", id, node.State, node.Reason)
-	switch known, joined := s.view.Node(id); {
-	case node.State == api.StateDown && joined && s.view.IsGone(known.Member()):
-		s.report(finding{cause: cause{causeNodeDown, id}, of: ofNode(id), text: "node " + id + " is down: it was declared lost",
-			because: anyOf(causeNoQuorum), remedy: "start it with an empty data directory, or run nyala node remove " + id})
-	case node.State == api.StateDown && s.view.Awaits(id):
-		s.warnOf(ofNode(id), "node %s was added and has not joined the cluster yet: start it, or run nyala node remove %[1]s (%s)",
+	switch known, joined := s.View.Node(id); {
+	case node.State == api.StateDown && joined && s.View.IsGone(known.Member()):
+		s.Report(Finding{Cause: Cause{CauseNodeDown, id}, Of: OfNode(id), Text: "node " + id + " is down: it was declared lost",
+			Because: AnyOf(CauseNoQuorum), Remedy: "start it with an empty data directory, or run nyala node remove " + id})
+	case node.State == api.StateDown && s.View.Awaits(id):
+		s.WarnOf(OfNode(id), "node %s was added and has not joined the cluster yet: start it, or run nyala node remove %[1]s (%s)",
 			id, node.Reason)
-	case node.State == api.StateDown && !joined && s.view.Cluster.ID != "":
-		s.warnOf(ofNode(id), "node %s is in the configuration file and has not joined the cluster yet: start it (%s)", id, node.Reason)
+	case node.State == api.StateDown && !joined && s.View.Cluster.ID != "":
+		s.WarnOf(OfNode(id), "node %s is in the configuration file and has not joined the cluster yet: start it (%s)", id, node.Reason)
 	case node.State == api.StateDown:
-		s.report(finding{cause: cause{causeNodeDown, id}, of: ofNode(id), text: text, because: anyOf(causeNoQuorum),
-			remedy: "read its log, and start it if it has stopped; do not stop another node"})
+		s.Report(Finding{Cause: Cause{CauseNodeDown, id}, Of: OfNode(id), Text: text, Because: AnyOf(CauseNoQuorum),
+			Remedy: "read its log, and start it if it has stopped; do not stop another node"})
 	case node.Code == codes.Quarantined: // reported above
 	case node.State == api.StateUp:
-		report(cause{causeNode, id}, node.Reason, because...)
+		report(Cause{CauseNode, id}, node.Reason, because...)
 	case joined && node.Code == codes.NoLeader && !s.catalogIsLed():
 		node.State, node.Reason = api.StateUp, "it waits for a quorum"
 	case len(s.cutOffFrom(id)) > 0:
 		node.Reason = "it is cut off from " + shorten(s.cutOffFrom(id))
 		node.Withdrawn = &api.Withdrawal{Code: codes.CutOff, Reason: node.Reason, Quarantined: true}
-		s.report(finding{cause: cause{causeLink, id}, of: ofNode(id), code: codes.CutOff, remedy: checkNetwork,
-			text: fmt.Sprintf("node %s is cut off from %s", id, shorten(s.cutOffFrom(id)))})
+		s.Report(Finding{Cause: Cause{CauseLink, id}, Of: OfNode(id), Code: codes.CutOff, Remedy: checkNetwork,
+			Text: fmt.Sprintf("node %s is cut off from %s", id, shorten(s.cutOffFrom(id)))})
 	default:
-		s.report(finding{cause: cause{causeNodeStarting, id}, of: ofNode(id), text: text, because: because,
-			remedy: "if this persists, read the node's log"})
+		s.Report(Finding{Cause: Cause{CauseNodeStarting, id}, Of: OfNode(id), Text: text, Because: because,
+			Remedy: "if this persists, read the node's log"})
 	}
-	report(cause{causeNode, id + " memory"}, node.Memory)
+	report(Cause{CauseNode, id + " memory"}, node.Memory)
 	report(disk[0], node.Disk)
 	report(disk[1], node.DiskFault)
 	if node.Missing > 0 {
-		s.report(finding{cause: disk[1], of: ofNode(id),
-			text: fmt.Sprintf("node %s lacks the files of %d of its replicas, and is copying them from other nodes", id, node.Missing)})
+		s.Report(Finding{Cause: disk[1], Of: OfNode(id),
+			Text: fmt.Sprintf("node %s lacks the files of %d of its replicas, and is copying them from other nodes", id, node.Missing)})
 	}
-	for _, what := range s.nodes.Said[id].Failing {
-		c, because := causeOfWork(id, s.nodes.Said[id].FailingWork[what], what)
-		s.report(finding{cause: c, of: ofNode(id), text: fmt.Sprintf("node %s: %s", id, what), because: because,
-			kafka: s.nodes.Said[id].FailingKafka[what]})
+	for _, what := range s.Reports.Said[id].Failing {
+		c, because := causeOfWork(id, s.Reports.Said[id].FailingWork[what], what)
+		s.Report(Finding{Cause: c, Of: OfNode(id), Text: fmt.Sprintf("node %s: %s", id, what), Because: because,
+			Kafka: s.Reports.Said[id].FailingKafka[what]})
 	}
 }
 
@@ -82,7 +82,7 @@ func versionOf(l api.Local) string {
 }
 
 // noteMixedReleases warns if the nodes are known to run more than one version.
-func (s *clusterStatus) noteMixedReleases() {
+func (s *Builder) noteMixedReleases() {
 	nodes := map[string][]string{} // by version
 	for _, n := range s.Nodes {
 		if n.Version != "" {
@@ -94,21 +94,21 @@ func (s *clusterStatus) noteMixedReleases() {
 		parts = append(parts, version+" on "+strings.Join(nodes[version], ", "))
 	}
 	if len(parts) > 1 {
-		s.warn("the nodes run different releases (%s): finish the upgrade", strings.Join(parts, "; "))
+		s.Warn("the nodes run different releases (%s): finish the upgrade", strings.Join(parts, "; "))
 	}
 }
 
 // reportBlocked adds a note for each repair that waits. That of a node follows from its loss.
-func (s *clusterStatus) reportBlocked(repairs []api.BlockedRepair) {
+func (s *Builder) reportBlocked(repairs []api.BlockedRepair) {
 	for _, r := range repairs {
-		f := finding{cause: cause{causeOther, r.Text}, severity: api.SeverityOK, text: r.Text}
+		f := Finding{Cause: Cause{CauseOther, r.Text}, Severity: api.SeverityOK, Text: r.Text}
 		for _, node := range r.Nodes {
-			f.because = append(f.because, cause{causeNodeDown, node})
+			f.Because = append(f.Because, Cause{CauseNodeDown, node})
 		}
 		if r.NoQuorum {
-			f.because = anyOf(causeNoQuorum)
+			f.Because = AnyOf(CauseNoQuorum)
 		}
-		s.report(f)
+		s.Report(f)
 	}
 }
 

@@ -26,7 +26,7 @@ func StateOf(k *catalog.Connector, checkpoint func(offsets.Source) (int64, bool)
 	return api.ConnectorSuspended
 }
 
-func (s *clusterStatus) checkpoint(source offsets.Source) (int64, bool) {
+func (s *Builder) checkpoint(source offsets.Source) (int64, bool) {
 	i, ok := slices.BinarySearchFunc(s.checkpoints, source, func(c catalog.Checkpoint, s offsets.Source) int { return c.Source.Compare(s) })
 	if !ok {
 		return 0, false
@@ -35,8 +35,8 @@ func (s *clusterStatus) checkpoint(source offsets.Source) (int64, bool) {
 }
 
 // mergePause overrides the nodes' reports with the catalog's state, which they follow with a delay.
-func (s *clusterStatus) mergePause(m *mergedConnector) {
-	k, ok := s.view.Connector(m.Name)
+func (s *Builder) mergePause(m *mergedConnector) {
+	k, ok := s.View.Connector(m.Name)
 	if !ok {
 		return
 	}
@@ -54,7 +54,7 @@ func (s *clusterStatus) mergePause(m *mergedConnector) {
 	if k.Restored {
 		m.Reason = "restored from a backup"
 	}
-	s.warnOf(ofConnector(m.Name), "connector %s was %s: it reads nothing until you run nyala connector resume %s", m.Name, m.Reason, m.Name)
+	s.WarnOf(OfConnector(m.Name), "connector %s was %s: it reads nothing until you run nyala connector resume %s", m.Name, m.Reason, m.Name)
 	var expiring []string
 	for i := range m.Partitions {
 		p := &m.Partitions[i]
@@ -68,7 +68,7 @@ func (s *clusterStatus) mergePause(m *mergedConnector) {
 		p.State = state
 	}
 	if len(expiring) > 0 {
-		s.warnOf(ofConnector(m.Name),
+		s.WarnOf(OfConnector(m.Name),
 			"connector %s may lose records in %d of %d partitions unless you resume it or raise Kafka's retention: %s",
 			m.Name, len(expiring), len(m.Partitions), expiring[0])
 	}

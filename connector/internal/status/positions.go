@@ -13,35 +13,35 @@ import (
 
 // reportPositions reports what the catalog knows, so that it also shows while the connector is paused.
 // kafkaName is the connector's entry in kafka_clusters, or "".
-func (s *clusterStatus) reportPositions(m *mergedConnector, k *catalog.Connector, kafkaName string) {
+func (s *Builder) reportPositions(m *mergedConnector, k *catalog.Connector, kafkaName string) {
 	for _, f := range slices.Concat(s.otherKafka(k, kafkaName), divergedLogs(k)) {
-		f.of = ofConnector(k.Name)
-		s.report(f)
+		f.Of = OfConnector(k.Name)
+		s.Report(f)
 		m.Problems = append(m.Problems, f.problem())
 	}
 }
 
 // otherKafka returns a finding if nodes reach another Kafka cluster than that of the checkpoints.
-func (s *clusterStatus) otherKafka(k *catalog.Connector, kafkaName string) []finding {
-	votes := s.view.VotesFor(kafkaName, k.Kafka)
+func (s *Builder) otherKafka(k *catalog.Connector, kafkaName string) []Finding {
+	votes := s.View.VotesFor(kafkaName, k.Kafka)
 	if k.Kafka == "" || len(votes.Against) == 0 {
 		return nil
 	}
-	report, _ := s.view.KafkaReportOf(votes.Against[0], kafkaName)
-	f := finding{cause: cause{causeOtherKafka, k.Name}, code: codes.OtherKafka,
-		text: fmt.Sprintf("connector %s has stopped, because its brokers now belong to another Kafka cluster (id %q) than its "+
+	report, _ := s.View.KafkaReportOf(votes.Against[0], kafkaName)
+	f := Finding{Cause: Cause{CauseOtherKafka, k.Name}, Code: codes.OtherKafka,
+		Text: fmt.Sprintf("connector %s has stopped, because its brokers now belong to another Kafka cluster (id %q) than its "+
 			"checkpoints (id %q)", k.Name, report.ID, k.Kafka),
-		remedy: "if that is a mistake, correct the brokers. If it is a mirror, run nyala connector seek " + k.Name + " --to mirror"}
+		Remedy: "if that is a mistake, correct the brokers. If it is a mirror, run nyala connector seek " + k.Name + " --to mirror"}
 	if len(votes.For) > 0 {
-		f.text = fmt.Sprintf("connector %s reads nothing on %s, whose brokers belong to another Kafka cluster (id %q) than its "+
+		f.Text = fmt.Sprintf("connector %s reads nothing on %s, whose brokers belong to another Kafka cluster (id %q) than its "+
 			"checkpoints (id %q)", k.Name, shorten(votes.Against), report.ID, k.Kafka)
-		f.remedy = "give all nodes the same brokers, and restart those that you change"
+		f.Remedy = "give all nodes the same brokers, and restart those that you change"
 	}
-	return []finding{f}
+	return []Finding{f}
 }
 
 // divergedLogs returns one finding for all partitions in which Kafka has lost stored records.
-func divergedLogs(k *catalog.Connector) []finding {
+func divergedLogs(k *catalog.Connector) []Finding {
 	var places, flags []string
 	exact := true
 	for _, d := range k.OpenDivergences() {
@@ -58,7 +58,7 @@ func divergedLogs(k *catalog.Connector) []finding {
 		remedy = "the table keeps the records that Kafka has lost. The broker does not say where the logs diverge, so the offsets are " +
 			"estimated from timestamps. To read the new records from there, run " + command + " --force"
 	}
-	return []finding{{cause: cause{causeLogDiverged, k.Name}, code: codes.LogDiverged, remedy: remedy,
-		text: fmt.Sprintf("connector %s has stopped, because a log was rewritten after an unclean leader election or a power failure: %s",
+	return []Finding{{Cause: Cause{CauseLogDiverged, k.Name}, Code: codes.LogDiverged, Remedy: remedy,
+		Text: fmt.Sprintf("connector %s has stopped, because a log was rewritten after an unclean leader election or a power failure: %s",
 			k.Name, shorten(places))}}
 }

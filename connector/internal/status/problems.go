@@ -13,130 +13,130 @@ import (
 	"nyala/internal/codes"
 )
 
-// The values of api.Problem.Cause. They never change.
+// The values of api.Problem.Cause. They never change. A feature may define more.
 const (
-	causeNoQuorum     = "no_quorum"
-	causeNotCreated   = "not_created"
-	causeNodeDown     = "node_down"
-	causeNodeStarting = "node_starting"
-	causeNode         = "node"
-	causeLink         = "link"
-	causeProbation    = "probation"
-	causeDiskFull     = "disk_full"
-	causeDisk         = "disk"
-	causeReplicas     = "replicas"
-	causeRacks        = "racks"
-	causeKafka        = "kafka"
-	causeKafkaLogin   = "kafka_login"
-	causeOtherKafka   = "other_kafka"
-	causeLogDiverged  = "log_diverged"
-	causeTopic        = "topic"
-	causeGroup        = "group"
-	causeQuota        = "quota"
-	causeTransaction  = "open_transaction"
-	causeSource       = "source"
-	causeRegistry     = "schema_registry"
-	causeBadRecord    = "bad_record"
-	causeConnector    = "connector"
-	causeWork         = "work"
-	causeExport       = "export"
-	causeBackup       = "backup"
-	causeClock        = "clock"
-	causeDeadRows     = "dead_rows"
-	causeRetention    = "retention"
-	causeExpiry       = "expiry"
-	causeHeldRows     = "held_rows"
-	causeTimelessRows = "rows_without_time"
-	causeScrub        = "scrub"
-	causeUnfinished   = "unfinished_write"
-	causeOther        = "other"
+	CauseNoQuorum     = "no_quorum"
+	CauseNotCreated   = "not_created"
+	CauseNodeDown     = "node_down"
+	CauseNodeStarting = "node_starting"
+	CauseNode         = "node"
+	CauseLink         = "link"
+	CauseProbation    = "probation"
+	CauseDiskFull     = "disk_full"
+	CauseDisk         = "disk"
+	CauseReplicas     = "replicas"
+	CauseRacks        = "racks"
+	CauseKafka        = "kafka"
+	CauseKafkaLogin   = "kafka_login"
+	CauseOtherKafka   = "other_kafka"
+	CauseLogDiverged  = "log_diverged"
+	CauseTopic        = "topic"
+	CauseGroup        = "group"
+	CauseQuota        = "quota"
+	CauseTransaction  = "open_transaction"
+	CauseSource       = "source"
+	CauseRegistry     = "schema_registry"
+	CauseBadRecord    = "bad_record"
+	CauseConnector    = "connector"
+	CauseWork         = "work"
+	CauseClock        = "clock"
+	CauseDeadRows     = "dead_rows"
+	CauseRetention    = "retention"
+	CauseExpiry       = "expiry"
+	CauseHeldRows     = "held_rows"
+	CauseTimelessRows = "rows_without_time"
+	CauseScrub        = "scrub"
+	CauseOther        = "other"
 )
 
-const overdueRunbook = "docs/operate/troubleshooting.md#overdue-backups-exports-and-scrubs"
+// OverdueRunbook is the manual's page on recurring work that is overdue.
+const OverdueRunbook = "docs/operate/troubleshooting.md#overdue-backups-exports-and-scrubs"
 
 var runbooks = map[string]string{
-	causeNoQuorum: "docs/operate/runbooks.md#a-lost-quorum", causeNodeDown: "docs/operate/runbooks.md#a-lost-node",
-	causeDiskFull: "docs/operate/troubleshooting.md#full-disks", causeBadRecord: "docs/ingest/bad-records.md#stop-instead",
-	causeClock: "docs/operate/runbooks.md#a-wrong-clock", causeRetention: "docs/operate/troubleshooting.md#overdue-retention",
-	causeExpiry: "docs/operate/expiry.md#when-expiry-is-overdue",
-	causeBackup: overdueRunbook, causeExport: overdueRunbook, causeScrub: overdueRunbook,
-	causeUnfinished:   "docs/operate/troubleshooting.md#a-partly-written-batch",
-	causeHeldRows:     "docs/operate/expiry.md#dead-letters-hold-their-rows",
-	causeTimelessRows: "docs/operate/expiry.md#rows-without-a-time",
-	causeDeadRows:     "docs/operate/delete.md#when-dead-rows-are-overdue",
-	causeLink:         "docs/operate/runbooks.md#a-broken-link",
-	causeSource:       "docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow",
-	causeOtherKafka:   "docs/operate/kafka-failover.md#move-to-a-mirror",
-	causeLogDiverged:  "docs/operate/kafka-failover.md#when-kafka-loses-records",
-	causeQuota:        "docs/operate/troubleshooting.md#a-quota",
-	causeTransaction:  "docs/operate/troubleshooting.md#an-open-transaction",
-	causeRacks:        "docs/operate/cluster.md#survive-a-lost-zone",
+	CauseNoQuorum: "docs/operate/runbooks.md#a-lost-quorum", CauseNodeDown: "docs/operate/runbooks.md#a-lost-node",
+	CauseDiskFull: "docs/operate/troubleshooting.md#full-disks", CauseBadRecord: "docs/ingest/bad-records.md#stop-instead",
+	CauseClock: "docs/operate/runbooks.md#a-wrong-clock", CauseRetention: "docs/operate/troubleshooting.md#overdue-retention",
+	CauseExpiry:       "docs/operate/expiry.md#when-expiry-is-overdue",
+	CauseScrub:        OverdueRunbook,
+	CauseHeldRows:     "docs/operate/expiry.md#dead-letters-hold-their-rows",
+	CauseTimelessRows: "docs/operate/expiry.md#rows-without-a-time",
+	CauseDeadRows:     "docs/operate/delete.md#when-dead-rows-are-overdue",
+	CauseLink:         "docs/operate/runbooks.md#a-broken-link",
+	CauseSource:       "docs/ingest/mirrors.md#changes-that-a-mirror-cannot-follow",
+	CauseOtherKafka:   "docs/operate/kafka-failover.md#move-to-a-mirror",
+	CauseLogDiverged:  "docs/operate/kafka-failover.md#when-kafka-loses-records",
+	CauseQuota:        "docs/operate/troubleshooting.md#a-quota",
+	CauseTransaction:  "docs/operate/troubleshooting.md#an-open-transaction",
+	CauseRacks:        "docs/operate/cluster.md#survive-a-lost-zone",
 }
 
 // effectsMax bounds the effects of a problem: a connector may have thousands of partitions.
 const effectsMax = 20
 
-// cause is what is broken. The subject tells causes of one kind apart, such as by their node.
-type cause struct{ kind, subject string }
+// Cause is what is broken. The subject tells causes of one kind apart, such as by their node.
+type Cause struct{ Kind, Subject string }
 
-// anyOf returns causes that match any subject.
-func anyOf(kinds ...string) (all []cause) {
+// AnyOf returns causes that match any subject.
+func AnyOf(kinds ...string) (all []Cause) {
 	for _, kind := range kinds {
-		all = append(all, cause{kind: kind})
+		all = append(all, Cause{Kind: kind})
 	}
 	return all
 }
 
-// finding is something wrong that the status has found. It becomes an effect of the first finding
-// with the same cause or, failing that, of the first in because that was found too. Otherwise it is
+// Finding is something wrong that the status has found. It becomes an effect of the first finding
+// with the same cause or, failing that, of the first in Because that was found too. Otherwise it is
 // a problem of its own. So no check needs to know what the others found, and none is suppressed: a
 // problem has the worst severity of its effects.
-type finding struct {
-	cause
-	severity     string // "" means degraded
-	text, remedy string
-	because      []cause // a cause without a subject matches any
-	code         string  // as api.Problem.Code
-	of           api.Subject
-	kafka        string // the name of the Kafka cluster that it concerns; "" for the default one, or none
+type Finding struct {
+	Cause
+	Severity     string // "" means degraded
+	Text, Remedy string
+	Because      []Cause // a cause without a subject matches any
+	Code         string  // as api.Problem.Code
+	Of           api.Subject
+	Runbook      string // the manual's page for a cause that a feature defines
+	Kafka        string // the name of the Kafka cluster that it concerns; "" for the default one, or none
 }
 
 // kafkaCauses are the kinds of causes that exist once for each Kafka cluster.
-var kafkaCauses = []string{causeKafka, causeKafkaLogin, causeTopic, causeGroup, causeRegistry, causeConnector, causeWork}
+var kafkaCauses = []string{CauseKafka, CauseKafkaLogin, CauseTopic, CauseGroup, CauseRegistry, CauseConnector, CauseWork}
 
 // scopedCause keeps the causes of different Kafka clusters apart, so that an outage of one never
 // explains, and thereby hides, a problem with another.
 type scopedCause struct {
-	cause
+	Cause
 	kafka string
 }
 
 // scoped returns what a cause means for this finding.
-func (f finding) scoped(c cause) scopedCause {
-	if slices.Contains(kafkaCauses, c.kind) {
-		return scopedCause{c, f.kafka}
+func (f Finding) scoped(c Cause) scopedCause {
+	if slices.Contains(kafkaCauses, c.Kind) {
+		return scopedCause{c, f.Kafka}
 	}
-	return scopedCause{cause: c}
+	return scopedCause{Cause: c}
 }
 
-func (f finding) problem() api.Problem {
-	runbook := runbooks[f.kind]
-	if f.code == codes.DeadLetters { // the cause's own runbook is for a partition that has stopped
+func (f Finding) problem() api.Problem {
+	runbook := cmp.Or(f.Runbook, runbooks[f.Kind])
+	if f.Code == codes.DeadLetters { // the cause's own runbook is for a partition that has stopped
 		runbook = "docs/ingest/bad-records.md#dead-letters"
 	}
-	return api.Problem{Cause: f.kind, Code: f.code, Subject: f.of, Severity: api.Severities[rank(f.severity)], Text: f.text,
-		Remedy: f.remedy, Runbook: runbook, Kafka: f.kafka}
+	return api.Problem{Cause: f.Kind, Code: f.Code, Subject: f.Of, Severity: api.Severities[rank(f.Severity)], Text: f.Text,
+		Remedy: f.Remedy, Runbook: runbook, Kafka: f.Kafka}
 }
 
-func ofNode(name string) api.Subject      { return api.Subject{Kind: "node", Name: name} }
-func ofConnector(name string) api.Subject { return api.Subject{Kind: "connector", Name: name} }
-func ofTable(name string) api.Subject     { return api.Subject{Kind: "table", Name: name} }
-func ofTablet(name string) api.Subject    { return api.Subject{Kind: "tablet", Name: name} }
+// OfNode and the next three functions return the subject of a finding.
+func OfNode(name string) api.Subject      { return api.Subject{Kind: "node", Name: name} }
+func OfConnector(name string) api.Subject { return api.Subject{Kind: "connector", Name: name} }
+func OfTable(name string) api.Subject     { return api.Subject{Kind: "table", Name: name} }
+func OfTablet(name string) api.Subject    { return api.Subject{Kind: "tablet", Name: name} }
 
-func (s *clusterStatus) report(f finding) { s.findings = append(s.findings, f) }
+// Report adds a finding to the status.
+func (s *Builder) Report(f Finding) { s.findings = append(s.findings, f) }
 
 // conclude turns the findings into problems, and derives the rest of the verdict from those.
-func (s *clusterStatus) conclude() {
+func (s *Builder) conclude() {
 	s.Problems = fold(slices.Concat(s.notes, s.findings, s.others))
 	for _, p := range s.Problems {
 		if p.Severity == api.SeverityOK {
@@ -151,7 +151,7 @@ func (s *clusterStatus) conclude() {
 		//nyala:allow prose it shortens the text
 		s.Headline = fmt.Sprintf("%s is %s: %s", s.Cluster, s.Severity, firstStatement.FindStringSubmatch(s.Problems[0].Text)[1])
 	}
-	if len(s.Reasons) > 0 && s.Problems[0].Cause == causeNoQuorum && s.Problems[0].Code == codes.CutOff {
+	if len(s.Reasons) > 0 && s.Problems[0].Cause == CauseNoQuorum && s.Problems[0].Code == codes.CutOff {
 		s.Headline = fmt.Sprintf("the state of %s is unknown: node %s is cut off", s.Cluster, s.self)
 	}
 	if len(s.Reasons) > 1 {
@@ -169,8 +169,8 @@ func rank(severity string) int {
 func worstFirst(a, b api.Problem) int { return rank(b.Severity) - rank(a.Severity) }
 
 // fold returns the problems, worst first.
-func fold(findings []finding) (problems []api.Problem) {
-	parents, effects := parentsOf(findings), map[int][]finding{}
+func fold(findings []Finding) (problems []api.Problem) {
+	parents, effects := parentsOf(findings), map[int][]Finding{}
 	for i, f := range findings {
 		if root := rootOf(parents, i); root != i {
 			effects[root] = append(effects[root], f)
@@ -180,12 +180,12 @@ func fold(findings []finding) (problems []api.Problem) {
 		if parents[i] != i {
 			continue
 		}
-		p, worst := f.problem(), rank(f.severity)
+		p, worst := f.problem(), rank(f.Severity)
 		for _, e := range effects[i] {
-			worst = max(worst, rank(e.severity))
+			worst = max(worst, rank(e.Severity))
 			//nyala:allow prose it avoids printing a text twice
-			if !strings.Contains(p.Text, e.text) {
-				p.Effects = append(p.Effects, e.text)
+			if !strings.Contains(p.Text, e.Text) {
+				p.Effects = append(p.Effects, e.Text)
 			}
 		}
 		if more := len(p.Effects) - effectsMax; more > 0 {
@@ -200,18 +200,18 @@ func fold(findings []finding) (problems []api.Problem) {
 
 // parentsOf returns for each finding the index of the one that explains it, or its own. The result
 // has no cycles.
-func parentsOf(findings []finding) []int {
+func parentsOf(findings []Finding) []int {
 	first, ofKind, parents := map[scopedCause]int{}, map[scopedCause]int{}, make([]int, len(findings))
 	for i, f := range slices.Backward(findings) {
-		first[f.scoped(f.cause)], ofKind[f.scoped(cause{kind: f.kind})] = i, i
+		first[f.scoped(f.Cause)], ofKind[f.scoped(Cause{Kind: f.Kind})] = i, i
 	}
 	for i, f := range findings {
-		parents[i] = first[f.scoped(f.cause)]
+		parents[i] = first[f.scoped(f.Cause)]
 	}
 	for i, f := range findings {
-		for _, c := range f.because {
+		for _, c := range f.Because {
 			other, found := first[f.scoped(c)]
-			if c.subject == "" {
+			if c.Subject == "" {
 				other, found = ofKind[f.scoped(c)]
 			}
 			if found && parents[i] == i && rootOf(parents, other) != i {

@@ -8,20 +8,20 @@ import (
 )
 
 func TestFindingsFoldUnderTheirCause(t *testing.T) {
-	of := func(kind, subject, severity string, because ...cause) finding {
-		return finding{cause: cause{kind, subject}, severity: severity, text: kind + subject, because: because}
+	of := func(kind, subject, severity string, because ...Cause) Finding {
+		return Finding{Cause: Cause{kind, subject}, Severity: severity, Text: kind + subject, Because: because}
 	}
 	for name, test := range map[string]struct {
-		findings []finding
+		findings []Finding
 		want     string
 	}{
-		"one cause":       {[]finding{of("a", "1", ""), of("a", "1", ""), of("a", "2", "")}, "degraded a1[] degraded a2[] "},
-		"an absent cause": {[]finding{of("a", "", "", cause{"b", "1"}), of("b", "2", "")}, "degraded a[] degraded b2[] "},
-		"a chain": {[]finding{of("a", "", "", anyOf("b")...), of("b", "1", "", anyOf("c")...), of("c", "", "")},
+		"one cause":       {[]Finding{of("a", "1", ""), of("a", "1", ""), of("a", "2", "")}, "degraded a1[] degraded a2[] "},
+		"an absent cause": {[]Finding{of("a", "", "", Cause{"b", "1"}), of("b", "2", "")}, "degraded a[] degraded b2[] "},
+		"a chain": {[]Finding{of("a", "", "", AnyOf("b")...), of("b", "1", "", AnyOf("c")...), of("c", "", "")},
 			"degraded c[a b1] "},
-		"a cycle":          {[]finding{of("a", "", "", anyOf("b")...), of("b", "", "", anyOf("a")...)}, "degraded b[a] "},
-		"the worst first":  {[]finding{of("a", "", "ok"), of("b", "", ""), of("c", "", "down")}, "down c[] degraded b[] ok a[] "},
-		"a note's effects": {[]finding{of("a", "", "ok"), of("b", "", "down", anyOf("a")...)}, "down a[b] "},
+		"a cycle":          {[]Finding{of("a", "", "", AnyOf("b")...), of("b", "", "", AnyOf("a")...)}, "degraded b[a] "},
+		"the worst first":  {[]Finding{of("a", "", "ok"), of("b", "", ""), of("c", "", "down")}, "down c[] degraded b[] ok a[] "},
+		"a note's effects": {[]Finding{of("a", "", "ok"), of("b", "", "down", AnyOf("a")...)}, "down a[b] "},
 	} {
 		got := ""
 		for _, p := range fold(test.findings) {
@@ -42,10 +42,10 @@ func TestDeadLettersHaveTheirOwnRunbook(t *testing.T) {
 }
 
 func TestPlainSentencesAreProblems(t *testing.T) {
-	s := clusterStatus{Status: api.Status{Cluster: "test"}}
-	s.warn("a note")
-	s.unhealthy("table a: it is wrong: fix it")
-	s.unhealthy("so is b")
+	s := Builder{Status: api.Status{Cluster: "test"}}
+	s.Warn("a note")
+	s.Unhealthy("table a: it is wrong: fix it")
+	s.Unhealthy("so is b")
 	s.conclude()
 	got := fmt.Sprintf("%t %s %q %q %d", s.Healthy, s.Headline, s.Reasons, s.Warnings, len(s.Problems))
 	want := `false test is degraded: table a: it is wrong, and 1 more ["table a: it is wrong: fix it" "so is b"] ["a note"] 3`

@@ -30,9 +30,9 @@ func (n *Local) NoQuorum(needed func(*catalog.Tablet) bool) *web.Error {
 		}
 		what = "tablet " + TabletID(view.Tablets[i].ID)
 	}
-	return &web.Error{Status: http.StatusServiceUnavailable, Code: causeNoQuorum, Text: fmt.Sprintf(
+	return &web.Error{Status: http.StatusServiceUnavailable, Code: CauseNoQuorum, Text: fmt.Sprintf(
 		"node %s reaches no quorum of %s: start or reconnect the nodes that nyala status lists (%s)",
-		n.Self.ID, what, runbooks[causeNoQuorum])}
+		n.Self.ID, what, runbooks[CauseNoQuorum])}
 }
 
 func (n *Local) knowsCatalogLeader() bool {
@@ -72,61 +72,61 @@ func promoted(t *catalog.Tablet) *catalog.Tablet {
 }
 
 // catalogIsLed reports whether any node that responds knows a leader of the catalog.
-func (s *clusterStatus) catalogIsLed() bool {
-	return slices.ContainsFunc(s.nodes.Names, func(name string) bool {
-		n := s.nodes.Said[name].Node
+func (s *Builder) catalogIsLed() bool {
+	return slices.ContainsFunc(s.Reports.Names, func(name string) bool {
+		n := s.Reports.Said[name].Node
 		return n.State == api.StateUp && n.Code != codes.Quarantined || n.Catalog == api.CatalogLeads
 	})
 }
 
 // lacksQuorum reports whether the catalog or one of a table's tablets has no quorum.
-func (s *clusterStatus) lacksQuorum(table string) bool {
+func (s *Builder) lacksQuorum(table string) bool {
 	return !s.catalogIsLed() || slices.Contains(s.lost, table)
 }
 
 // reportQuorum reports that the catalog or some tablets have no quorum. The text includes the
 // reasons of the nodes that are down, which may have remedies of their own.
-func (s *clusterStatus) reportQuorum() {
-	f := finding{cause: cause{kind: causeNoQuorum}, severity: api.SeverityDown, text: "the cluster has no quorum",
-		remedy: "an election takes 2 s; if this persists, check the nodes' disks, and the network between their `peer` addresses"}
+func (s *Builder) reportQuorum() {
+	f := Finding{Cause: Cause{Kind: CauseNoQuorum}, Severity: api.SeverityDown, Text: "the cluster has no quorum",
+		Remedy: "an election takes 2 s; if this persists, check the nodes' disks, and the network between their `peer` addresses"}
 	switch {
-	case s.view.Cluster.ID == "", s.catalogIsLed() && len(s.lost) == 0:
+	case s.View.Cluster.ID == "", s.catalogIsLed() && len(s.lost) == 0:
 		return
 	case s.catalogIsLed():
-		f.text = fmt.Sprintf("%s of %s %s no quorum", english.Plural(len(s.lost), "tablet", ""), shorten(slices.Compact(s.lost)),
+		f.Text = fmt.Sprintf("%s of %s %s no quorum", english.Plural(len(s.lost), "tablet", ""), shorten(slices.Compact(s.lost)),
 			english.PluralWord(len(s.lost), "has", "have"))
 	default:
-		f.code = codes.CatalogQuorum
+		f.Code = codes.CatalogQuorum
 	}
 	var down, why []string
 	for _, n := range s.Nodes {
-		f.because = append(f.because, cause{causeDisk, n.ID})
-		if _, joined := s.view.Node(n.ID); joined && n.State == api.StateDown {
+		f.Because = append(f.Because, Cause{CauseDisk, n.ID})
+		if _, joined := s.View.Node(n.ID); joined && n.State == api.StateDown {
 			down, why = append(down, n.ID), append(why, fmt.Sprintf("node %s is down: %s", n.ID, n.Reason))
 		} else if n.State == api.StateStarting && n.Code != codes.NoLeader {
-			f.because = append(f.because, cause{causeNodeStarting, n.ID})
+			f.Because = append(f.Because, Cause{CauseNodeStarting, n.ID})
 		}
 	}
 	if len(down) > 0 {
-		f.text += ": " + strings.Join(why[:min(len(why), namedMost)], "; ")
-		f.remedy, f.because = "start or reconnect "+shorten(down)+"; after a permanent loss, run nyala unsafe recover", nil
+		f.Text += ": " + strings.Join(why[:min(len(why), namedMost)], "; ")
+		f.Remedy, f.Because = "start or reconnect "+shorten(down)+"; after a permanent loss, run nyala unsafe recover", nil
 	}
-	if 2*len(down) >= len(s.view.Nodes) {
+	if 2*len(down) >= len(s.View.Nodes) {
 		s.qualifyOwnView(&f)
 	}
-	s.report(f)
+	s.Report(f)
 }
 
 // qualifyOwnView rewords a lost quorum for a node that reaches no majority. It cannot speak for the
 // cluster, and must not propose a recovery while it knows that others run.
-func (s *clusterStatus) qualifyOwnView(f *finding) {
-	running := s.nodes.Said[s.self].CutOffFrom
+func (s *Builder) qualifyOwnView(f *Finding) {
+	running := s.Reports.Said[s.self].CutOffFrom
 	if len(running) == 0 {
-		f.remedy = fmt.Sprintf("this is the view of %s, which may be cut off: first query the other nodes; then %s", s.self, f.remedy)
+		f.Remedy = fmt.Sprintf("this is the view of %s, which may be cut off: first query the other nodes; then %s", s.self, f.Remedy)
 		return
 	}
-	f.code, f.of = codes.CutOff, ofNode(s.self)
-	f.text = fmt.Sprintf("node %s is cut off from %s, and has no quorum: they still read Kafka, so the cluster may work without it",
+	f.Code, f.Of = codes.CutOff, OfNode(s.self)
+	f.Text = fmt.Sprintf("node %s is cut off from %s, and has no quorum: they still read Kafka, so the cluster may work without it",
 		s.self, shorten(running))
-	f.remedy = "query one of them for the cluster's status; " + checkNetwork
+	f.Remedy = "query one of them for the cluster's status; " + checkNetwork
 }

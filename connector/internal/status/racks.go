@@ -32,39 +32,39 @@ func (q *rackQuorums) String() string {
 
 // reportRacks reports the racks that hold a quorum. That is unhealthy if the cluster's nodes allow
 // better. Otherwise it is a note, because it is the layout that the operator chose.
-func (s *clusterStatus) reportRacks() {
+func (s *Builder) reportRacks() {
 	var avoidable, forced rackQuorums
-	for _, t := range s.view.WithoutDropped().Tablets {
-		if rack := s.view.QuorumRack(t); rack != "" && s.view.CanSpread(t) {
+	for _, t := range s.View.WithoutDropped().Tablets {
+		if rack := s.View.QuorumRack(t); rack != "" && s.View.CanSpread(t) {
 			avoidable.add(rack, s.ownerOf(t))
 		} else if rack != "" {
 			forced.add(rack, s.ownerOf(t))
 		}
 	}
 	if avoidable.racks != nil {
-		s.report(finding{cause: cause{causeRacks, codes.RackQuorum}, code: codes.RackQuorum, text: avoidable.String(),
-			because: anyOf(causeNoQuorum, causeNodeDown),
-			remedy:  "wait: replicas move to the other racks while the nodes there are up and have disk space"})
+		s.Report(Finding{Cause: Cause{CauseRacks, codes.RackQuorum}, Code: codes.RackQuorum, Text: avoidable.String(),
+			Because: AnyOf(CauseNoQuorum, CauseNodeDown),
+			Remedy:  "wait: replicas move to the other racks while the nodes there are up and have disk space"})
 	}
 	if forced.racks != nil {
-		s.report(finding{cause: cause{causeRacks, codes.TooFewRacks}, code: codes.TooFewRacks, severity: api.SeverityOK,
-			text:   forced.String(),
-			remedy: "add or undrain nodes in other racks: it takes three racks or more, each with less than half of a tablet's replicas"})
+		s.Report(Finding{Cause: Cause{CauseRacks, codes.TooFewRacks}, Code: codes.TooFewRacks, Severity: api.SeverityOK,
+			Text:   forced.String(),
+			Remedy: "add or undrain nodes in other racks: it takes three racks or more, each with less than half of a tablet's replicas"})
 	}
 }
 
 // noteMissingRacks names the nodes without a rack, if others have one.
-func (s *clusterStatus) noteMissingRacks() {
+func (s *Builder) noteMissingRacks() {
 	var names []string
-	for _, n := range s.view.Nodes {
+	for _, n := range s.View.Nodes {
 		if !hasRack(n) {
 			names = append(names, n.Name)
 		}
 	}
-	if len(names) > 0 && len(names) < len(s.view.Nodes) {
-		s.report(finding{cause: cause{causeRacks, codes.NoRack}, code: codes.NoRack, severity: api.SeverityOK,
-			text:   "`rack` is not set for " + shorten(names) + ", so it is unknown whether the cluster survives a lost zone",
-			remedy: "set it, and restart those nodes one at a time"})
+	if len(names) > 0 && len(names) < len(s.View.Nodes) {
+		s.Report(Finding{Cause: Cause{CauseRacks, codes.NoRack}, Code: codes.NoRack, Severity: api.SeverityOK,
+			Text:   "`rack` is not set for " + shorten(names) + ", so it is unknown whether the cluster survives a lost zone",
+			Remedy: "set it, and restart those nodes one at a time"})
 	}
 }
 

@@ -31,21 +31,21 @@ const (
 const unresponsive = "unresponsive"
 
 // findings returns why a connector is unhealthy.
-func (m *mergedConnector) findings() (list []finding) {
-	add := func(c cause, because []cause, remedy, format string, args ...any) {
-		list = append(list, finding{cause: c, because: because, remedy: remedy, text: "connector " + m.Name + fmt.Sprintf(format, args...)})
+func (m *mergedConnector) findings() (list []Finding) {
+	add := func(c Cause, because []Cause, remedy, format string, args ...any) {
+		list = append(list, Finding{Cause: c, Because: because, Remedy: remedy, Text: "connector " + m.Name + fmt.Sprintf(format, args...)})
 	}
-	outside := anyOf(causeNotCreated, causeNoQuorum, causeKafkaLogin, causeKafka, causeNodeDown, causeNodeStarting, causeLink)
-	outside = append(outside, cause{causeOtherKafka, m.Name}, cause{causeGroup, m.Name})
+	outside := AnyOf(CauseNotCreated, CauseNoQuorum, CauseKafkaLogin, CauseKafka, CauseNodeDown, CauseNodeStarting, CauseLink)
+	outside = append(outside, Cause{CauseOtherKafka, m.Name}, Cause{CauseGroup, m.Name})
 	for _, silent := range m.silent {
-		list = append(list, finding{cause: cause{causeKafka, unresponsive}, text: silent, because: anyOf(causeKafkaLogin),
-			remedy: "ingestion is stalled, or its lag is unknown: check the brokers and the network"})
+		list = append(list, Finding{Cause: Cause{CauseKafka, unresponsive}, Text: silent, Because: AnyOf(CauseKafkaLogin),
+			Remedy: "ingestion is stalled, or its lag is unknown: check the brokers and the network"})
 	}
 	for _, topic := range slices.Sorted(maps.Keys(m.absent)) {
-		f := finding{cause: cause{causeTopic, topic}, code: codes.UnreadableTopic,
-			text: fmt.Sprintf("connector %s: topic %s cannot be read: %s", m.Name, topic, m.absent[topic])}
+		f := Finding{Cause: Cause{CauseTopic, topic}, Code: codes.UnreadableTopic,
+			Text: fmt.Sprintf("connector %s: topic %s cannot be read: %s", m.Name, topic, m.absent[topic])}
 		if slices.Contains(m.denied, topic) {
-			f.code = codes.TopicDenied
+			f.Code = codes.TopicDenied
 		}
 		list = append(list, f)
 	}
@@ -58,9 +58,9 @@ func (m *mergedConnector) findings() (list []finding) {
 	case m.unreadable():
 		m.Reason = "none of its topics can be read"
 	case m.State == api.ConnectorFailed && !stopped:
-		add(cause{causeConnector, m.Reason}, []cause{{causeOtherKafka, m.Name}}, "", " is failed: %s", m.Reason)
+		add(Cause{CauseConnector, m.Reason}, []Cause{{CauseOtherKafka, m.Name}}, "", " is failed: %s", m.Reason)
 	case m.State != api.ConnectorFailed && !api.HealthyState(m.State):
-		add(cause{causeConnector, m.Reason}, outside, "if this persists, check the brokers' addresses, credentials, topic names and ACLs",
+		add(Cause{CauseConnector, m.Reason}, outside, "if this persists, check the brokers' addresses, credentials, topic names and ACLs",
 			" is %s: %s", m.State, m.Reason)
 	}
 	list = append(list, m.unreadFindings(outside)...)
@@ -68,24 +68,24 @@ func (m *mergedConnector) findings() (list []finding) {
 		list = append(list, m.rejectedFinding(api.SeverityDegraded))
 	}
 	if len(list) == 0 && m.LagUnknown && (len(m.Partitions) < m.count || m.LagSeconds >= ingest.SilentAfter.Seconds()) {
-		add(cause{causeConnector, "lag"}, outside, "if this persists, run nyala connector restart "+m.Name, ": its lag is unknown")
+		add(Cause{CauseConnector, "lag"}, outside, "if this persists, run nyala connector restart "+m.Name, ": its lag is unknown")
 	}
 	return list
 }
 
 // stallCauses has the kind of cause for each code of an api.Stall.
-var stallCauses = map[string]string{codes.Quota: causeQuota, codes.OpenTransaction: causeTransaction, codes.GroupDenied: causeGroup}
+var stallCauses = map[string]string{codes.Quota: CauseQuota, codes.OpenTransaction: CauseTransaction, codes.GroupDenied: CauseGroup}
 
 // stallFindings returns either the stalls that block records, or those that only delay them, as notes.
-func (m *mergedConnector) stallFindings(blocks bool) (list []finding) {
+func (m *mergedConnector) stallFindings(blocks bool) (list []Finding) {
 	for _, s := range m.stalls {
 		if s.Blocks != blocks {
 			continue
 		}
-		f := finding{cause: cause{cmp.Or(stallCauses[s.Code], causeConnector), m.Name}, code: s.Code, remedy: s.Remedy,
-			text: fmt.Sprintf("connector %s: %s", m.Name, s.Text)}
+		f := Finding{Cause: Cause{cmp.Or(stallCauses[s.Code], CauseConnector), m.Name}, Code: s.Code, Remedy: s.Remedy,
+			Text: fmt.Sprintf("connector %s: %s", m.Name, s.Text)}
 		if !blocks {
-			f.severity = api.SeverityOK
+			f.Severity = api.SeverityOK
 		}
 		list = append(list, f)
 	}
@@ -97,30 +97,30 @@ func hasStopped(p api.Partition) bool {
 }
 
 // stoppedFindings returns a finding for each partition that has stopped or is blocked.
-func (m *mergedConnector) stoppedFindings() (list []finding) {
+func (m *mergedConnector) stoppedFindings() (list []Finding) {
 	for _, p := range m.Partitions {
-		f := finding{cause: cause{causeConnector, m.Name + " " + p.State}, because: []cause{{causeTopic, p.Topic}},
-			text:   fmt.Sprintf("connector %s is failed: %s/%d: %s", m.Name, p.Topic, p.Partition, p.Reason),
-			remedy: "fix the cause, then run nyala connector restart " + m.Name}
+		f := Finding{Cause: Cause{CauseConnector, m.Name + " " + p.State}, Because: []Cause{{CauseTopic, p.Topic}},
+			Text:   fmt.Sprintf("connector %s is failed: %s/%d: %s", m.Name, p.Topic, p.Partition, p.Reason),
+			Remedy: "fix the cause, then run nyala connector restart " + m.Name}
 		switch {
 		case p.Held:
-			f.text, f.remedy = fmt.Sprintf("connector %s: partition %d of %s %s", m.Name, p.Partition, p.Topic, p.Reason), ""
-			f.because = append(f.because, anyOf(causeNoQuorum)...)
+			f.Text, f.Remedy = fmt.Sprintf("connector %s: partition %d of %s %s", m.Name, p.Partition, p.Topic, p.Reason), ""
+			f.Because = append(f.Because, AnyOf(CauseNoQuorum)...)
 			if p.Code == codes.SchemaRegistry {
-				f.cause, f.because = cause{kind: causeRegistry}, nil
-				f.remedy = "check the registry and " + kafkaname.Section(m.Kafka) + ".schema_registry"
+				f.Cause, f.Because = Cause{Kind: CauseRegistry}, nil
+				f.Remedy = "check the registry and " + kafkaname.Section(m.Kafka) + ".schema_registry"
 			}
 		case !hasStopped(p):
 			continue
 		case p.Code == codes.LogDiverged:
-			f.cause, f.remedy = cause{causeLogDiverged, m.Name}, ""
+			f.Cause, f.Remedy = Cause{CauseLogDiverged, m.Name}, ""
 		case p.Code == codes.TopicCopied: // its reason ends with the remedy
-			f.remedy = ""
+			f.Remedy = ""
 		case p.Code == codes.BadRecord:
-			f.cause, f.remedy = cause{causeBadRecord, m.Name}, skipRemedy(m.Name, p, p.BadOffset)
+			f.Cause, f.Remedy = Cause{CauseBadRecord, m.Name}, skipRemedy(m.Name, p, p.BadOffset)
 		}
 		if !p.Held {
-			f.code = codes.StoppedPartition
+			f.Code = codes.StoppedPartition
 		}
 		list = append(list, f)
 	}
@@ -145,7 +145,7 @@ func (m *mergedConnector) unreadable() bool {
 }
 
 // unreadFindings returns one finding for each topic and reader.
-func (m *mergedConnector) unreadFindings(because []cause) (list []finding) {
+func (m *mergedConnector) unreadFindings(because []Cause) (list []Finding) {
 	type share struct{ topic, reader string }
 	shares := map[share][]string{}
 	var order []share
@@ -165,11 +165,11 @@ func (m *mergedConnector) unreadFindings(because []cause) (list []finding) {
 			what, verb = "partitions ", "are"
 		}
 		what = fmt.Sprintf("connector %s: %s%s of %s %s", m.Name, what, shorten(shares[k]), k.topic, verb)
-		f := finding{cause: cause{causeConnector, "read by " + k.reader}, code: codes.UnreadPartition,
-			because: append(slices.Clone(because), cause{causeTopic, k.topic}),
-			text:    what + " currently read by no node: the consumer group should assign one within a minute"}
+		f := Finding{Cause: Cause{CauseConnector, "read by " + k.reader}, Code: codes.UnreadPartition,
+			Because: append(slices.Clone(because), Cause{CauseTopic, k.topic}),
+			Text:    what + " currently read by no node: the consumer group should assign one within a minute"}
 		if k.reader != "" {
-			f.because, f.text = nil, fmt.Sprintf("%s read by another consumer of its group %s, %s, so those rows do not reach the table: "+
+			f.Because, f.Text = nil, fmt.Sprintf("%s read by another consumer of its group %s, %s, so those rows do not reach the table: "+
 				"stop that consumer, or move it to its own group", what, m.group, k.reader)
 		}
 		list = append(list, f)
@@ -223,14 +223,14 @@ func (m *mergedConnector) rejectsMany() bool {
 }
 
 // rejectedFinding reports the recent dead letters. They are not stored while their topic fails.
-func (m *mergedConnector) rejectedFinding(severity string) finding {
+func (m *mergedConnector) rejectedFinding(severity string) Finding {
 	remedy := "fix the producer, the column's type or the connector's settings, then replay the dead letters"
 	if m.letterReader != "" {
 		remedy = "fix the producer, the column's type or the connector's settings. Connector " + m.letterReader + " reads these dead " +
 			"letters from the dead_letter_topic, so replay only those that it rejects too"
 	}
-	return finding{cause: cause{causeBadRecord, m.Name}, severity: severity, because: []cause{{causeWork, ingest.WorkDeadLetter}},
-		code: codes.DeadLetters, text: fmt.Sprintf("connector %s: %s", m.Name, m.rejected()), remedy: remedy}
+	return Finding{Cause: Cause{CauseBadRecord, m.Name}, Severity: severity, Because: []Cause{{CauseWork, ingest.WorkDeadLetter}},
+		Code: codes.DeadLetters, Text: fmt.Sprintf("connector %s: %s", m.Name, m.rejected()), Remedy: remedy}
 }
 
 // rejected describes how many records were rejected, and the most common reason.

@@ -19,50 +19,50 @@ const OverdueLimit = 5 * time.Minute
 
 // mergeRetention reports the tables whose oldest range is overdue. That depends only on the time, so
 // a cause that whyOverdue does not know cannot hide it.
-func (s *clusterStatus) mergeRetention(overdueFor func(*catalog.Table) time.Duration) {
+func (s *Builder) mergeRetention(overdueFor func(*catalog.Table) time.Duration) {
 	for i := range s.Tables {
-		t, _ := s.view.Table(s.Tables[i].Name)
+		t, _ := s.View.Table(s.Tables[i].Name)
 		overdue := overdueFor(t).Truncate(time.Second)
 		s.Tables[i].RetentionOverdueSeconds = int64(overdue.Seconds())
 		if overdue > OverdueLimit {
 			why, remedy := s.whyOverdue(t)
-			s.report(finding{cause: cause{causeRetention, t.Name}, of: ofTable(t.Name), remedy: remedy, because: anyOf(causeNoQuorum),
-				text: fmt.Sprintf("table %s: retention is overdue: its oldest range expired at least %s ago, but %s",
+			s.Report(Finding{Cause: Cause{CauseRetention, t.Name}, Of: OfTable(t.Name), Remedy: remedy, Because: AnyOf(CauseNoQuorum),
+				Text: fmt.Sprintf("table %s: retention is overdue: its oldest range expired at least %s ago, but %s",
 					t.Name, overdue, why)})
 		}
-		held, kept := s.view.HeldIn(t.ID, s.times.Timestamp), catalog.Micros((t.History + OverdueLimit).Microseconds())
-		if len(t.Dropped) > 0 && held != 0 && held <= t.Dropped[0].Dropped && s.times.Timestamp-t.Dropped[0].Dropped > kept {
-			s.warnOf(ofTable(t.Name),
+		held, kept := s.View.HeldIn(t.ID, s.Times.Timestamp), catalog.Micros((t.History + OverdueLimit).Microseconds())
+		if len(t.Dropped) > 0 && held != 0 && held <= t.Dropped[0].Dropped && s.Times.Timestamp-t.Dropped[0].Dropped > kept {
+			s.WarnOf(OfTable(t.Name),
 				"table %s: dropped ranges stay on disk until an earlier read, export or rebuild ends: wait, or cancel it", t.Name)
 		}
 	}
 }
 
 // whyOverdue returns what a table's oldest range waits for.
-func (s *clusterStatus) whyOverdue(t *catalog.Table) (why, remedy string) {
+func (s *Builder) whyOverdue(t *catalog.Table) (why, remedy string) {
 	p := t.Partitions[0]
 	switch {
-	case !slices.ContainsFunc(s.wanted.Tables, func(spec catalog.TableSpec) bool { return spec.Name == t.Name }):
+	case !slices.ContainsFunc(s.Wanted.Tables, func(spec catalog.TableSpec) bool { return spec.Name == t.Name }):
 		return "the table is not in the definition", "add it again, or drop it"
-	case s.view.Rebuilding(t.Name):
+	case s.View.Rebuilding(t.Name):
 		return "the table is being rebuilt", "wait, or run nyala table cancel-rebuild " + t.Name
-	case p.High > t.Due(s.times):
+	case p.High > t.Due(s.Times):
 		return "the clocks jumped, or the cluster was down", "if the clocks are right, run nyala clock confirm"
-	case p.High > s.view.Due(t, s.times):
-		return "connector " + strings.Join(s.view.HoldingRetention(t, s.times, 0), ", ") + " has not read what Kafka had by then",
+	case p.High > s.View.Due(t, s.Times):
+		return "connector " + strings.Join(s.View.HoldingRetention(t, s.Times, 0), ", ") + " has not read what Kafka had by then",
 			"resume or repair it, and let it catch up, or seek it to latest"
 	}
 	for _, id := range p.Tablets {
-		if tablet, ok := s.view.Tablet(id); ok && tablet.Asleep == nil {
-			why, remedy = s.whyAwake(mergeTablet(t, p, tablet.Bucket, tablet, s.nodes.Said))
+		if tablet, ok := s.View.Tablet(id); ok && tablet.Asleep == nil {
+			why, remedy = s.whyAwake(mergeTablet(t, p, tablet.Bucket, tablet, s.Reports.Said))
 			return fmt.Sprintf("tablet %d %s", id, why), remedy
 		}
 	}
 	if t.SleepLedger != nil && t.SleepLedger.Low <= p.Low {
 		return "it may have rows beyond the checkpoints", letConnectorsRun
 	}
-	for _, location := range s.view.AwaitedArchives(t) {
-		if s.view.AwaitsArchive(t.Name, location, s.times) {
+	for _, location := range s.View.AwaitedArchives(t) {
+		if s.View.AwaitsArchive(t.Name, location, s.Times) {
 			return "the archive in " + location + " does not have it",
 				fmt.Sprintf("repair that export, or remove it and run nyala table release-archive %s %s", t.Name, location)
 		}
@@ -73,7 +73,7 @@ func (s *clusterStatus) whyOverdue(t *catalog.Table) (why, remedy string) {
 const letConnectorsRun = "let the table's connectors catch up, and add back any that was removed"
 
 // whyAwake returns why a tablet of an expired range does not sleep.
-func (s *clusterStatus) whyAwake(t api.Tablet) (why, remedy string) {
+func (s *Builder) whyAwake(t api.Tablet) (why, remedy string) {
 	if t.Leader == "" {
 		return "has no leader", "start or reconnect the nodes of its replicas"
 	}
@@ -85,8 +85,8 @@ func (s *clusterStatus) whyAwake(t api.Tablet) (why, remedy string) {
 			return fmt.Sprintf("has a fault on %s: %s", r.Node, cmp.Or(r.Reason, r.State)), "repair that node's disk, or free space on it"
 		}
 	}
-	switch leader, known := s.view.Node(t.Leader); {
-	case s.nodes.Said[t.Leader].Awake != "":
+	switch leader, known := s.View.Node(t.Leader); {
+	case s.Reports.Said[t.Leader].Awake != "":
 		return "may have rows beyond the checkpoints", letConnectorsRun
 	case known && leader.PurgeDue != 0:
 		return "may have to finish a purge", "see what the purge on " + t.Leader + " waits for"

@@ -12,20 +12,22 @@ import (
 
 func TestOverdueRetentionNamesItsCause(t *testing.T) {
 	const day = 24 * 3600 * 1_000_000
-	var s *clusterStatus
+	var s *Builder
 	var table *catalog.Table
 	var tablet *catalog.Tablet
 	for want, arrange := range map[string]func(){
-		"not in the definition": func() { s.wanted.Tables = nil },
-		"cancel-rebuild":        func() { s.view.Rebuild = &catalog.Rebuild{}; s.view.Rebuild.Spec.Name = "t" },
-		"clock confirm":         func() { s.times.Retention = day },
-		"connector app has not": func() { s.view.Connectors = []*catalog.Connector{{Name: "app", Table: "t"}} },
-		"has no leader":         func() { s.nodes.Said = nil },
+		"not in the definition": func() { s.Wanted.Tables = nil },
+		"cancel-rebuild":        func() { s.View.Rebuild = &catalog.Rebuild{}; s.View.Rebuild.Spec.Name = "t" },
+		"clock confirm":         func() { s.Times.Retention = day },
+		"connector app has not": func() { s.View.Connectors = []*catalog.Connector{{Name: "app", Table: "t"}} },
+		"has no leader":         func() { s.Reports.Said = nil },
 		"its replica on n2": func() {
 			tablet.Replicas = append(tablet.Replicas, catalog.Replica{Member: catalog.Member{Node: "n2"}})
 		},
-		"on n1: disk full":     func() { s.nodes.Said["n1"].Replicas["2"] = api.Replica{Node: "n1", Leader: true, Reason: "disk full"} },
-		"finish a purge":       func() { s.view.Nodes = []*catalog.Node{{Name: "n1", PurgeDue: 1}} },
+		"on n1: disk full": func() {
+			s.Reports.Said["n1"].Replicas["2"] = api.Replica{Node: "n1", Leader: true, Reason: "disk full"}
+		},
+		"finish a purge":       func() { s.View.Nodes = []*catalog.Node{{Name: "n1", PurgeDue: 1}} },
 		"still receives rows":  func() {},
 		"may have rows beyond": func() { tablet.Asleep, table.SleepLedger = &catalog.Content{}, &catalog.SleepLedger{} },
 		"has not dropped it":   func() { tablet.Asleep = &catalog.Content{} },
@@ -35,11 +37,11 @@ func TestOverdueRetentionNamesItsCause(t *testing.T) {
 		table.Schema = &schema.Schema{Columns: []schema.Column{{Type: schema.Type{Kind: schema.Timestamp}}}}
 		table.Schema.Range = &schema.Range{Every: day}
 		tablet = &catalog.Tablet{ID: 2, Table: 1, Replicas: []catalog.Replica{{Member: catalog.Member{Node: "n1"}, Voter: true}}}
-		s = &clusterStatus{view: &catalog.Snapshot{}, times: catalog.TimesAt(5 * day)}
-		s.view.Format = catalog.NewestFormat
-		s.view.Tables, s.view.Tablets = []*catalog.Table{table}, []*catalog.Tablet{tablet}
-		s.Tables, s.wanted.Tables = []api.Table{{Name: "t"}}, []catalog.TableSpec{{Name: "t"}}
-		s.nodes.Said = map[string]api.Local{"n1": {Replicas: map[string]api.Replica{"2": {State: api.ReplicaRunning, Leader: true}}}}
+		s = &Builder{View: &catalog.Snapshot{}, Times: catalog.TimesAt(5 * day)}
+		s.View.Format = catalog.NewestFormat
+		s.View.Tables, s.View.Tablets = []*catalog.Table{table}, []*catalog.Tablet{tablet}
+		s.Tables, s.Wanted.Tables = []api.Table{{Name: "t"}}, []catalog.TableSpec{{Name: "t"}}
+		s.Reports.Said = map[string]api.Local{"n1": {Replicas: map[string]api.Replica{"2": {State: api.ReplicaRunning, Leader: true}}}}
 		arrange()
 		s.mergeRetention(func(*catalog.Table) time.Duration { return time.Hour })
 		s.conclude()

@@ -14,25 +14,25 @@ import (
 
 // mergeTolerance sets CanLose to what the weakest group tolerates. Without a leader it stays unknown,
 // because this node's catalog may be outdated.
-func (s *clusterStatus) mergeTolerance() {
-	if s.view.Cluster.ID == "" || !s.catalogIsLed() {
+func (s *Builder) mergeTolerance() {
+	if s.View.Cluster.ID == "" || !s.catalogIsLed() {
 		return
 	}
 	out := api.Tolerance{Nodes: math.MaxInt, Zones: math.MaxInt}
-	for _, t := range s.view.WithoutDropped().Tablets {
+	for _, t := range s.View.WithoutDropped().Tablets {
 		nodes, zones := s.toleranceOf(t)
 		if nodes == 0 && out.Nodes > 0 {
 			out.LimitedBy = s.ownerOf(t)
 		}
 		out.Nodes, out.Zones = min(out.Nodes, nodes), min(out.Zones, zones)
 	}
-	out.Text = toleranceText(out, slices.ContainsFunc(s.view.Nodes, hasRack))
+	out.Text = toleranceText(out, slices.ContainsFunc(s.View.Nodes, hasRack))
 	s.CanLose = &out
 }
 
 // toleranceOf returns how many nodes, or else racks, a tablet can lose. A sleeping tablet needs its
 // quorum too, for the next write or repair.
-func (s *clusterStatus) toleranceOf(t *catalog.Tablet) (nodes, zones int) {
+func (s *Builder) toleranceOf(t *catalog.Tablet) (nodes, zones int) {
 	voters, working, inRack := 0, 0, map[string]int{}
 	for _, r := range t.Replicas {
 		if !r.Voter {
@@ -41,7 +41,7 @@ func (s *clusterStatus) toleranceOf(t *catalog.Tablet) (nodes, zones int) {
 		voters++
 		if s.works(t, r.Member) {
 			working++
-			inRack[s.view.RackOf(r.Node)]++
+			inRack[s.View.RackOf(r.Node)]++
 		}
 	}
 	nodes = max(working-(voters/2+1), 0)
@@ -59,10 +59,10 @@ func (s *clusterStatus) toleranceOf(t *catalog.Tablet) (nodes, zones int) {
 }
 
 // works reports whether a member can vote. A quarantined node may not reach the other voters.
-func (s *clusterStatus) works(t *catalog.Tablet, m catalog.Member) bool {
-	report := s.nodes.Said[m.Node]
+func (s *Builder) works(t *catalog.Tablet, m catalog.Member) bool {
+	report := s.Reports.Said[m.Node]
 	quarantined := report.Node.Withdrawn != nil && report.Node.Withdrawn.Quarantined
-	if report.Node.State != api.StateUp || quarantined || s.view.IsGone(m) || t.IsBehind(m) {
+	if report.Node.State != api.StateUp || quarantined || s.View.IsGone(m) || t.IsBehind(m) {
 		return false
 	}
 	if t.ID == catalog.SystemTablet {
@@ -75,8 +75,8 @@ func (s *clusterStatus) works(t *catalog.Tablet, m catalog.Member) bool {
 }
 
 // ownerOf names what a tablet stores.
-func (s *clusterStatus) ownerOf(t *catalog.Tablet) string {
-	if table, ok := s.view.TableByID(t.Table); ok {
+func (s *Builder) ownerOf(t *catalog.Tablet) string {
+	if table, ok := s.View.TableByID(t.Table); ok {
 		return "table " + table.Name
 	}
 	return "the catalog"

@@ -13,10 +13,10 @@ import (
 // rackedStatus has one tablet. Each node has a character in racks, - for none, and one in replicas:
 // v for a voter, l if it is leaving, f if it has failed, d if its node is down, q if that is
 // quarantined, and j for a joining one.
-func rackedStatus(racks, replicas string) *clusterStatus {
+func rackedStatus(racks, replicas string) *Builder {
 	table, tablet := &catalog.Table{ID: 1, TableSpec: catalog.TableSpec{Name: "events"}}, &catalog.Tablet{ID: 7, Table: 1}
-	s := &clusterStatus{view: &catalog.Snapshot{Tables: []*catalog.Table{table}, Tablets: []*catalog.Tablet{tablet}}}
-	s.view.Cluster.ID, s.nodes.Said = "c0ffee", map[string]api.Local{}
+	s := &Builder{View: &catalog.Snapshot{Tables: []*catalog.Table{table}, Tablets: []*catalog.Tablet{tablet}}}
+	s.View.Cluster.ID, s.Reports.Said = "c0ffee", map[string]api.Local{}
 	for i, kind := range replicas {
 		n := &catalog.Node{Name: fmt.Sprint("n", i+1), Rack: strings.Trim(racks[i:i+1], "-")}
 		report := api.Local{Node: api.Node{State: api.StateUp}, Replicas: map[string]api.Replica{"7": {State: api.ReplicaRunning}}}
@@ -31,7 +31,7 @@ func rackedStatus(racks, replicas string) *clusterStatus {
 		if kind != '-' {
 			tablet.Replicas = append(tablet.Replicas, catalog.Replica{Member: n.Member(), Voter: kind != 'j', Leaving: kind == 'l'})
 		}
-		s.view.Nodes, s.nodes.Names, s.nodes.Said[n.Name] = append(s.view.Nodes, n), append(s.nodes.Names, n.Name), report
+		s.View.Nodes, s.Reports.Names, s.Reports.Said[n.Name] = append(s.View.Nodes, n), append(s.Reports.Names, n.Name), report
 	}
 	table.Replicas = len(tablet.Replicas) - strings.Count(replicas, "l")
 	s.mergeTolerance()

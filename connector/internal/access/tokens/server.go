@@ -17,9 +17,9 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/access"
-	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/peer"
 	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/http/params"
 	"nyala/connector/web"
 	"nyala/internal/wait"
@@ -32,12 +32,7 @@ const AwaitPath = "/internal/v1/catalog/"
 const confirmLimit = 3 * time.Second
 
 // Server is safe for concurrent use.
-type Server struct {
-	Guard  *access.Guard // nil without an access section
-	System *system.Group
-	Peers  *peer.Client
-	Nodes  *directory.Directory
-}
+type Server struct{ *feature.Host }
 
 // Run catches up with the catalog, and then revokes what the tokens file marks as revoked.
 func (s *Server) Run(ctx context.Context) {
@@ -139,7 +134,7 @@ func (s *Server) commit(ctx context.Context, c catalog.ReplaceToken) error {
 // respond waits until the other nodes have this node's catalog, and names those that do not.
 func (s *Server) respond(w http.ResponseWriter, r *http.Request) error {
 	view := s.System.Catalog.Snapshot()
-	_, failed := peer.QueryEach(r.Context(), s.Nodes.Others(), confirmLimit, func(ctx context.Context, node string) (ok bool, _ error) {
+	_, failed := peer.QueryEach(r.Context(), s.Directory.Others(), confirmLimit, func(ctx context.Context, node string) (ok bool, _ error) {
 		err := s.Peers.Post(ctx, node, fmt.Sprint(AwaitPath, view.Generation), &ok)
 		return ok, err
 	})

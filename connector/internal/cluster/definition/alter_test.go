@@ -11,8 +11,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kfake"
 
 	"nyala/connector/api"
+	"nyala/connector/internal/cluster/tabletwork"
 	"nyala/connector/internal/clustertest"
-	"nyala/connector/internal/http/routes"
 	"nyala/connector/internal/job/replay"
 	"nyala/connector/read/query"
 	"nyala/store/rowset"
@@ -79,7 +79,7 @@ func (c *altering) compact() (done int) {
 	for _, p := range c.EventsTable().Partitions {
 		for _, id := range p.Tablets {
 			var w api.TabletWork
-			c.Must(c.CallNode("n1", http.MethodPost, fmt.Sprintf("/api/v1/tablets/%d/%s", id, routes.Compact), nil, &w))
+			c.Must(c.CallNode("n1", http.MethodPost, fmt.Sprintf("/api/v1/tablets/%d/%s", id, tabletwork.Compact), nil, &w))
 			if w.Done {
 				done++
 			}

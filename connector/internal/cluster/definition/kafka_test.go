@@ -316,8 +316,8 @@ func TestCrowdedNodesWatchEachKafka(t *testing.T) {
 		r.AwaitRowCount("n1", "events", 8)
 		r.AwaitHealthy("n1")
 		for id, n := range r.Nodes {
-			east, _ := n.ConnectorOptions(r.Config.Connectors[0])
-			west, _ := n.ConnectorOptions(r.Config.Connectors[1])
+			east, _ := n.OptionsOf(r.Config.Connectors[0])
+			west, _ := n.OptionsOf(r.Config.Connectors[1])
 			if east.Lookout == west.Lookout {
 				t.Errorf("%s has one group watcher for both clusters", id)
 			}

@@ -101,7 +101,7 @@ func (s *search) rejection(signs []string) error {
 func (s *search) probeHTTP(ctx context.Context) {
 	lost := map[string]catalog.Member{}
 	for _, m := range s.planned.command.Lost {
-		rejected := slices.ContainsFunc(s.Log.Rejections(), func(r *raftlog.RejectedError) bool {
+		rejected := slices.ContainsFunc(s.Raft.Rejections(), func(r *raftlog.RejectedError) bool {
 			return r.Peer.Node == m.Node && r.Objection == raftlog.OlderCopy && !r.Self
 		})
 		if !rejected && !slices.Contains(s.planned.responded, m.Node) {
@@ -110,7 +110,7 @@ func (s *search) probeHTTP(ctx context.Context) {
 	}
 	names := slices.Sorted(maps.Keys(lost))
 	alive, _ := peer.QueryEach(ctx, names, peer.CallLimit, func(ctx context.Context, name string) (bool, error) {
-		node, known := s.Nodes.Node(name)
+		node, known := s.Directory.Node(name)
 		if !known {
 			return false, nil
 		}
@@ -118,7 +118,7 @@ func (s *search) probeHTTP(ctx context.Context) {
 	})
 	for _, name := range names {
 		if alive[name] {
-			node, _ := s.Nodes.Node(name)
+			node, _ := s.Directory.Node(name)
 			s.proofs = append(s.proofs, fmt.Sprintf("%s responds at its http address %s", name, node.ClientAddress()))
 		}
 	}
@@ -127,8 +127,8 @@ func (s *search) probeHTTP(ctx context.Context) {
 // heardMembers lists the members that have a connection with this node. It never returns nil.
 func (r *Recoverer) heardMembers() []catalog.Member {
 	heard := []catalog.Member{}
-	for _, n := range r.catalog.Snapshot().Nodes {
-		if r.Log.Hears(n.Name, n.Incarnation) {
+	for _, n := range r.Catalog.Snapshot().Nodes {
+		if r.Raft.Hears(n.Name, n.Incarnation) {
 			heard = append(heard, n.Member())
 		}
 	}
@@ -137,7 +137,7 @@ func (r *Recoverer) heardMembers() []catalog.Member {
 
 func (s *search) querySurvivors(ctx context.Context) {
 	reports, _ := peer.QueryEach(ctx, s.planned.responded, peer.CallLimit, func(ctx context.Context, node string) (nodeState, error) {
-		return replicaStateMethod.Call(ctx, s.Log, node, []catalog.TabletID{})
+		return replicaStateMethod.Call(ctx, s.Raft, node, []catalog.TabletID{})
 	})
 	for _, node := range s.planned.responded {
 		if heard := reports[node].Hears; heard != nil {

@@ -21,13 +21,13 @@ func (s *search) queryGroups(ctx context.Context) {
 	var connectors []ingest.Options
 	var failed []error
 	running := false
-	for _, c := range s.Connectors() {
+	for _, c := range s.Definition.Connectors() {
 		o, err := s.OptionsOf(c)
 		if err != nil {
 			failed = append(failed, err)
 			continue
 		}
-		k, known := s.catalog.Snapshot().Connector(c.Name)
+		k, known := s.Catalog.Snapshot().Connector(c.Name)
 		connectors, running = append(connectors, o), running || known && k.Desired == catalog.Running
 	}
 	groups, err := observeGroups(ctx, connectors)
@@ -85,7 +85,7 @@ func (s *search) advances(connector string, now ingest.GroupActivity) bool {
 	if s.planned.Catalog == "" {
 		return false
 	}
-	return slices.ContainsFunc(s.catalog.Checkpoints(), func(c catalog.Checkpoint) bool {
+	return slices.ContainsFunc(s.Catalog.Checkpoints(), func(c catalog.Checkpoint) bool {
 		if c.Source.Connector != connector {
 			return false
 		}

@@ -5,8 +5,12 @@ package recovery
 import (
 	"context"
 
+	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/access"
 	"nyala/connector/internal/cluster/peer"
+	"nyala/connector/internal/feature"
+	"nyala/connector/internal/http/openapi"
 )
 
 var (
@@ -16,7 +20,29 @@ var (
 	forceLeaderMethod = peer.Method[catalog.Recover, peer.None]{Number: 6, Name: "force leader", Timeout: peer.CallMost}
 )
 
-func (r *Recoverer) PeerCalls() []peer.Handler {
+// Parts implements feature.Feature.
+func (r *Recoverer) Parts() feature.Parts {
+	return feature.Parts{
+		Routes:    feature.WithoutQuorum(r.routes()),
+		PeerCalls: r.peerCalls(),
+	}
+}
+
+func (r *Recoverer) routes() []feature.Route {
+	lost := openapi.Optional("lost", "", "The lost nodes, separated by commas. A plan's default is the unreachable nodes.")
+	return []feature.Route{
+		feature.UserRoute(access.Admin, "GET /api/v1/recovery", r.ServePlan, openapi.Operation{
+			ID: "planRecovery", Summary: "What a recovery would lose", Out: api.Recovery{},
+			Query: []openapi.Parameter{lost},
+		}),
+		feature.UserRoute(access.Admin, "POST /api/v1/recovery", r.ServeRecover, openapi.Operation{
+			ID: "recover", Summary: "Recover from permanent quorum loss", Out: api.Recovery{},
+			Query: []openapi.Parameter{lost},
+		}),
+	}
+}
+
+func (r *Recoverer) peerCalls() []peer.Handler {
 	return []peer.Handler{
 		replicaStateMethod.Handle(r.ServeReplicaState),
 		forceLeaderMethod.Handle(func(ctx context.Context, command catalog.Recover) (peer.None, error) {

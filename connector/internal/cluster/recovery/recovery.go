@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"maps"
 	"net/http"
 	"slices"
@@ -18,10 +17,9 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/peer"
-	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/status"
 	"nyala/connector/read"
 	"nyala/connector/web"
@@ -33,19 +31,6 @@ import (
 	"nyala/store/schema"
 )
 
-// Options are the dependencies of a Recoverer.
-type Options struct {
-	Nodes      *directory.Directory
-	Connectors func() []configs.Connector
-	OptionsOf  func(configs.Connector) (ingest.Options, error)
-	System     *system.Group
-	Log        *raftlog.Log
-	Peers      *peer.Client
-	Replicas   *replicas.Set
-	Logger     *slog.Logger
-	TimeOf     func(timestamp int64) int64 // converts to wall-clock time
-}
-
 // Recoverer determines what was lost with permanently failed machines, and lets the remaining nodes
 // continue.
 //
@@ -53,15 +38,12 @@ type Options struct {
 // newest log continues alone (ForceCatalogLeader). A single catalog command (catalog.Recover) then
 // does the rest: each node applies it to its replicas (package replicas).
 type Recoverer struct {
-	Options
-	catalog    *catalog.Catalog
+	*feature.Host
 	recovering atomic.Bool // ForceCatalogLeader is running
 }
 
 // New returns a Recoverer.
-func New(o Options) *Recoverer {
-	return &Recoverer{Options: o, catalog: o.System.Catalog}
-}
+func New(h *feature.Host) *Recoverer { return &Recoverer{Host: h} }
 
 // replicaState is the state of a node's replica of a group.
 type replicaState struct {
@@ -91,7 +73,7 @@ func (r *Recoverer) ServeReplicaState(_ context.Context, ids []catalog.TabletID)
 	}
 	out := nodeState{Member: r.System.Self, Tablets: map[catalog.TabletID]replicaState{}, Hears: r.heardMembers()}
 	out.System.Index, out.System.Term = system.Last()
-	for _, id := range r.Log.Stored() {
+	for _, id := range r.Raft.Stored() {
 		out.Next = max(out.Next, catalog.TabletID(id)+1)
 	}
 	for _, id := range ids {
@@ -123,7 +105,7 @@ func (r *Recoverer) openReplica(id catalog.TabletID) (_ *store.Tablet, has repli
 	if tablet == nil || err != nil {
 		return nil, has
 	}
-	return tablet, replicaState{Index: max(r.Log.Next(raftlog.GroupID(id)), 1) - 1, Term: tablet.Durable().Term}
+	return tablet, replicaState{Index: max(r.Raft.Next(raftlog.GroupID(id)), 1) - 1, Term: tablet.Durable().Term}
 }
 
 // recoveryPlan describes what a recovery will do.
@@ -153,8 +135,8 @@ func (t *leftTablet) holds(k *catalog.Connector) bool {
 // plan determines what was lost with the given nodes. If none is given, it assumes the unresponsive
 // nodes.
 func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, error) {
-	clock := r.catalog.Clock()
-	view := r.catalog.Snapshot()
+	clock := r.Catalog.Clock()
+	view := r.Catalog.Snapshot()
 	if !view.Supports(catalog.FeatureRecovery) { // without a quorum, the format of an old directory cannot be raised
 		return nil, web.Errorf(http.StatusConflict, "not_ready",
 			"recovery is unavailable: the cluster has not recorded that every node was upgraded to data format 4")
@@ -178,7 +160,7 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 	running := func(m catalog.Member) bool { return runs(reports, m) }
 	group := catalog.Tablet{Replicas: membersOf(r.System.Member())}
 	if !group.HasQuorum(running) {
-		for _, name := range r.Nodes.IDs() {
+		for _, name := range r.Directory.IDs() {
 			if s, ok := reports[name]; ok && (p.Catalog == "" || s.System.newer(reports[p.Catalog].System)) {
 				p.Catalog = name
 			}
@@ -197,7 +179,7 @@ func (r *Recoverer) plan(ctx context.Context, lost []string) (*recoveryPlan, err
 
 // planRewinds adds the connectors that must read records again.
 func (r *Recoverer) planRewinds(ctx context.Context, p *recoveryPlan, view *catalog.Snapshot) {
-	checkpoints := r.catalog.Checkpoints()
+	checkpoints := r.Catalog.Checkpoints()
 	for _, k := range view.Connectors {
 		table, _ := view.Table(k.Table)
 		if rewind := p.rewindOf(k, table, checkpoints); rewind != nil {
@@ -253,8 +235,8 @@ func (r *Recoverer) queryAll(ctx context.Context, view *catalog.Snapshot) (repor
 	for _, t := range view.Tablets {
 		ids = append(ids, t.ID)
 	}
-	return peer.QueryEach(ctx, r.Nodes.IDs(), peer.CallLimit, func(ctx context.Context, node string) (nodeState, error) {
-		return replicaStateMethod.Call(ctx, r.Log, node, ids)
+	return peer.QueryEach(ctx, r.Directory.IDs(), peer.CallLimit, func(ctx context.Context, node string) (nodeState, error) {
+		return replicaStateMethod.Call(ctx, r.Raft, node, ids)
 	})
 }
 
@@ -364,8 +346,8 @@ func (r *Recoverer) missing(ctx context.Context, view *catalog.Snapshot, k *cata
 	var sources []ingest.RereadSource
 	for _, p := range from {
 		source := offsets.Source{Connector: k.Name, Topic: p.Topic, Partition: p.Partition}
-		checkpoint, _ := r.catalog.Checkpoint(source)
-		begun, _ := r.catalog.Begun(source)
+		checkpoint, _ := r.Catalog.Checkpoint(source)
+		begun, _ := r.Catalog.Begun(source)
 		if first := max(p.Next, begun); first < checkpoint {
 			sources = append(sources, ingest.RereadSource{Source: source, Wanted: offsets.Range{First: first, Next: checkpoint}})
 		}
@@ -425,7 +407,7 @@ func (r *Recoverer) describe(ctx context.Context, view *catalog.Snapshot, k *cat
 // queryKafka fills in the offsets that Kafka still has for a connector's sources.
 func (r *Recoverer) queryKafka(ctx context.Context, view *catalog.Snapshot, k *catalog.Connector,
 	sources []ingest.RereadSource) ([]ingest.RereadSource, error) {
-	configured := r.Connectors()
+	configured := r.Definition.Connectors()
 	i := slices.IndexFunc(configured, func(c configs.Connector) bool { return c.Name == k.Name })
 	table, ok := view.Table(k.Table)
 	if i < 0 || !ok {
@@ -493,7 +475,7 @@ func (r *Recoverer) recoverCatalog(ctx context.Context, plan *recoveryPlan) erro
 	command := catalog.Recover{Lost: plan.command.Lost, NextTablet: plan.command.NextTablet}
 	ctx, cancel := context.WithTimeout(ctx, peer.CallMost)
 	defer cancel()
-	if _, err := forceLeaderMethod.Call(ctx, r.Log, plan.Catalog, command); err != nil {
+	if _, err := forceLeaderMethod.Call(ctx, r.Raft, plan.Catalog, command); err != nil {
 		return web.Errorf(http.StatusServiceUnavailable, "catalog_unavailable", "node %s has not recovered the catalog yet, try again: %v",
 			plan.Catalog, err)
 	}
@@ -512,7 +494,7 @@ func (r *Recoverer) ForceCatalogLeader(ctx context.Context, command catalog.Reco
 		return err
 	}
 	command.Tablets = []catalog.Survivor{{Tablet: catalog.SystemTablet, Member: r.System.Self}}
-	if err := r.System.StartAlone(ctx, r.Log, command); err != nil {
+	if err := r.System.StartAlone(ctx, r.Raft, command); err != nil {
 		return err
 	}
 	r.Logger.Warn("catalog recovered after quorum loss", "lost", command.Lost)
@@ -544,6 +526,6 @@ func (r *Recoverer) apply(ctx context.Context, plan *recoveryPlan) error {
 		return system.AsConflict(err)
 	}
 	r.Logger.Warn("tablets recovered after quorum loss", "lost", plan.Lost, "tablets", len(plan.command.Tablets))
-	_, err = r.catalog.Await(ctx, done.Generation)
+	_, err = r.Catalog.Await(ctx, done.Generation)
 	return err
 }

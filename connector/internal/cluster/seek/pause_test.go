@@ -79,7 +79,7 @@ func TestPauseFinishesRecordsInFlight(t *testing.T) {
 		c.Wires["n1"].Set(true)
 		c.Start("n1")
 		time.Sleep(10 * time.Second)
-		if err := c.Nodes["n1"].Routes.Seeker.SetDesired(t.Context(), "app", catalog.Paused); err != nil {
+		if err := clustertest.Seeker(c.Nodes["n1"]).SetDesired(t.Context(), "app", catalog.Paused); err != nil {
 			t.Fatal(err)
 		}
 		c.SendIDs(50, 100)

@@ -28,7 +28,7 @@ const (
 // Seek moves the checkpoints of a paused or stopped connector, all or none. A dry run also accepts
 // a running one. Errors that waiting may resolve have status 409 or 503.
 func (s *Server) Seek(ctx context.Context, name string, req api.SeekRequest) (plan api.SeekPlan, _ error) {
-	targets, err := parseTargets(req, s.Now())
+	targets, err := parseTargets(req, s.Clocks.Timestamp())
 	if err != nil {
 		return plan, err
 	}

@@ -218,7 +218,7 @@ func TestSeekRejectsEarlierOwners(t *testing.T) {
 		c.SendIDs(0, 10)
 		c.Send(1, clustertest.GoodEvent(20))
 		c.Await("n1", 11)
-		old, err := c.Nodes["n1"].ConnectorOptions(c.Config.Connectors[0])
+		old, err := c.Nodes["n1"].OptionsOf(c.Config.Connectors[0])
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -295,7 +295,7 @@ func recoverAfterSeek(t *testing.T, seeksAgain bool) {
 	}
 	c.Kill(left, 1)
 	time.Sleep(10 * time.Second)
-	seeker, ctx := c.Nodes[lost[0]].Routes.Seeker, t.Context()
+	seeker, ctx := clustertest.Seeker(c.Nodes[lost[0]]), t.Context()
 	err := seeker.SetDesired(ctx, "app", catalog.Running)
 	c.AwaitRead(lost[0], 0, 20)
 	if seeksAgain && err == nil {

@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"log/slog"
 	"net/http"
 	"slices"
 	"time"
@@ -18,6 +17,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/status"
 	"nyala/connector/read"
 	"nyala/connector/web"
@@ -29,13 +29,7 @@ import (
 const namesTimeout = 2 * time.Second
 
 // Server operates the connectors of the definition.
-type Server struct {
-	System     *system.Group
-	Connectors func() []configs.Connector
-	OptionsOf  func(configs.Connector) (ingest.Options, error)
-	Now        func() time.Time
-	Logger     *slog.Logger
-}
+type Server struct{ *feature.Host }
 
 // SetDesired pauses, stops or resumes a connector. It does not wait for the cut.
 func (s *Server) SetDesired(ctx context.Context, name string, desired catalog.Desired) error {
@@ -114,7 +108,7 @@ func (s *Server) find(ctx context.Context, name string) (configs.Connector, *cat
 	if err != nil {
 		return configs.Connector{}, nil, err
 	}
-	all := s.Connectors()
+	all := s.Definition.Connectors()
 	i := slices.IndexFunc(all, func(c configs.Connector) bool { return c.Name == name })
 	if i < 0 {
 		return configs.Connector{}, nil, notFound(name)

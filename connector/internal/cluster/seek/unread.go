@@ -18,15 +18,16 @@ const (
 	unreadEvery = 10 * time.Second
 )
 
-// Jobs implements job.Source. After a crash, tablets have records above the checkpoints. If their
+// jobs implements job.Source. After a crash, tablets have records above the checkpoints. If their
 // topic is then removed from the connector or from Kafka, nobody reads up to the cut.
-func (s *Server) Jobs(view *catalog.Snapshot) (jobs []job.Spec) {
+func (s *Server) jobs(view *catalog.Snapshot) (jobs []job.Spec) {
 	for _, k := range view.Connectors {
 		if k.Desired == catalog.Running || k.Cutting || k.Restored || k.AtCut(s.System.Catalog.Checkpoint) {
 			continue
 		}
 		jobs = append(jobs, job.Spec{
 			Kind: catalog.JobPause, Key: k.Name, Subject: "connector " + k.Name, Delay: unreadDelay, Every: unreadEvery,
+			AtOnce:   jobsAtOnce,
 			RetryMax: unreadEvery, Quiet: true, Required: "resume the connector instead",
 			Step: func(ctx context.Context, a *job.Attempt) error { return s.leaveUnread(ctx, a.View, k) },
 		})

@@ -52,7 +52,7 @@ func (s *Server) await(ctx context.Context, k *Connector, accept func(state stri
 // ServeRestart restarts a connector on all nodes. With onlyFailed, it does so only if a task has failed.
 func (s *Server) ServeRestart(w http.ResponseWriter, r *http.Request, k *Connector) error {
 	set := params.Of(r.URL.Query()).Bool
-	out, due := s.status(k, s.Cluster.Nodes(r.Context())), !set("onlyFailed")
+	out, due := s.status(k, s.SharedCluster.Nodes(r.Context())), !set("onlyFailed")
 	for _, task := range out.Tasks {
 		due = due || task.State == failed
 	}
@@ -84,7 +84,7 @@ func (s *Server) ServeRestartTask(w http.ResponseWriter, r *http.Request, k *Con
 
 func (s *Server) restart(ctx context.Context, k *Connector) error {
 	for _, part := range k.parts {
-		if err := s.Definition.Restart(ctx, part.Name); err != nil {
+		if err := s.Changes.Restart(ctx, part.Name); err != nil {
 			return err
 		}
 	}

@@ -79,7 +79,7 @@ func fromConnect(config object) (configs.Properties, error) {
 func (s *Server) submit(ctx context.Context, name string, dryRun bool, edit func(configs.Properties) (object, error)) ([]string, error) {
 	var keyOfLine map[int]string
 	var notes []string
-	plan, err := s.Definition.Edit(ctx, dryRun, func(current *configs.Config) (in configs.Submission, _ error) {
+	plan, err := s.Changes.Edit(ctx, dryRun, func(current *configs.Config) (in configs.Submission, _ error) {
 		config, err := edit(current.ConnectorProperties()[name])
 		if err != nil {
 			return in, err
@@ -190,7 +190,7 @@ func (s *Server) ServeChange(w http.ResponseWriter, r *http.Request) error {
 
 // ServeDelete removes a connector from the definition. Its table and its checkpoints stay.
 func (s *Server) ServeDelete(w http.ResponseWriter, r *http.Request, k *Connector) error {
-	if _, err := s.Definition.Remove(r.Context(), k.name, false); err != nil {
+	if _, err := s.Changes.Remove(r.Context(), k.name, false); err != nil {
 		return err
 	}
 	return respond(w, http.StatusNoContent, nil)

@@ -30,7 +30,7 @@ func checkPlugin(r *http.Request) error {
 
 // ServePlugins lists the plugin.
 func (s *Server) ServePlugins(w http.ResponseWriter, _ *http.Request) error {
-	return web.WriteJSON(w, []object{{"class": class, "type": "sink", "version": s.Cluster.Version}})
+	return web.WriteJSON(w, []object{{"class": class, "type": "sink", "version": s.SharedCluster.Version}})
 }
 
 // ServeKeys describes the plugin's keys.

@@ -13,10 +13,8 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/seek"
-	"nyala/connector/internal/cluster/system"
-	"nyala/connector/internal/status"
+	"nyala/connector/internal/feature"
 	"nyala/connector/web"
 )
 
@@ -33,11 +31,9 @@ const (
 
 // Server serves the interface. It is safe for concurrent use.
 type Server struct {
-	Definition *definition.Server
-	Cluster    *status.Shared
-	System     *system.Group
-	Seeker     *seek.Server
-	KafkaID    func(context.Context) (string, error)
+	*feature.Host
+	Seeker  *seek.Server
+	KafkaID func(context.Context) (string, error)
 
 	kafkaID atomic.Pointer[string] // nil until Kafka has responded
 	mu      struct {
@@ -98,7 +94,7 @@ func (s *Server) ServeRoot(w http.ResponseWriter, r *http.Request) error {
 			s.kafkaID.Store(&id)
 		}
 	}
-	version := s.Cluster.Version
+	version := s.SharedCluster.Version
 	return web.WriteJSON(w, object{"version": level, "commit": version, "nyala_version": version, "kafka_cluster_id": s.kafkaID.Load()})
 }
 
@@ -132,7 +128,7 @@ func (s *Server) find(view *catalog.Snapshot, name string) *Connector {
 
 // all returns the connectors by name. It derives them once per definition, which it must print and parse.
 func (s *Server) all(view *catalog.Snapshot) map[string]*Connector {
-	config := s.Definition.At(view).Config
+	config := s.Changes.At(view).Config
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.mu.config == config {

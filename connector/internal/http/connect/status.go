@@ -60,7 +60,7 @@ func (s *Server) ServeList(w http.ResponseWriter, r *http.Request) error {
 	if expand == nil {
 		return web.WriteJSON(w, append([]string{}, slices.Sorted(maps.Keys(all))...))
 	}
-	out, nodes := map[string]object{}, s.Cluster.Nodes(r.Context())
+	out, nodes := map[string]object{}, s.SharedCluster.Nodes(r.Context())
 	for name, k := range all {
 		k = &Connector{name, k.properties, k.parts, view}
 		out[name] = (object{})
@@ -86,7 +86,7 @@ func (s *Server) ServeConfig(w http.ResponseWriter, _ *http.Request, k *Connecto
 
 // ServeStatus responds with the state of a connector and its tasks.
 func (s *Server) ServeStatus(w http.ResponseWriter, r *http.Request, k *Connector) error {
-	return web.WriteJSON(w, s.status(k, s.Cluster.Nodes(r.Context())))
+	return web.WriteJSON(w, s.status(k, s.SharedCluster.Nodes(r.Context())))
 }
 
 // ServeTasks lists a connector's tasks, which all have its configuration.
@@ -110,7 +110,7 @@ func (s *Server) ServeTaskStatus(w http.ResponseWriter, r *http.Request, k *Conn
 // ServeTopics lists the topics that a connector reads.
 func (s *Server) ServeTopics(w http.ResponseWriter, r *http.Request, k *Connector) error {
 	topics := []string{}
-	for _, l := range s.Cluster.Nodes(r.Context()).Said {
+	for _, l := range s.SharedCluster.Nodes(r.Context()).Said {
 		for _, part := range k.parts {
 			for _, p := range slices.Concat(l.Connectors[part.Name].Partitions, l.Connectors[part.Name].Unread) {
 				topics = append(topics, p.Topic)
@@ -127,7 +127,7 @@ func ServeResetTopics(w http.ResponseWriter, _ *http.Request) error {
 }
 
 func (s *Server) task(r *http.Request, k *Connector) (State, error) {
-	tasks := s.status(k, s.Cluster.Nodes(r.Context())).Tasks
+	tasks := s.status(k, s.SharedCluster.Nodes(r.Context())).Tasks
 	i, err := strconv.Atoi(r.PathValue("task"))
 	if err != nil || i < 0 || i >= len(tasks) {
 		return State{}, notFound("connector %s has no task %q", k.name, r.PathValue("task"))
@@ -141,7 +141,7 @@ func (s *Server) info(k *Connector) Info {
 
 func (s *Server) taskIDs(k *Connector) []object {
 	ids := []object{}
-	for range s.Cluster.Directory.All() {
+	for range s.SharedCluster.Directory.All() {
 		if s.stateOf(k) != stopped {
 			ids = append(ids, object{"connector": k.name, "task": len(ids)})
 		}
@@ -173,7 +173,7 @@ func (s *Server) stateOf(k *Connector) string {
 }
 
 func (s *Server) status(k *Connector, nodes control.Nodes) Status {
-	own := State{State: s.stateOf(k), Worker: nodes.Said[s.Cluster.Node].Node.HTTP, Version: s.Cluster.Version}
+	own := State{State: s.stateOf(k), Worker: nodes.Said[s.SharedCluster.Node].Node.HTTP, Version: s.SharedCluster.Version}
 	out := Status{k.name, own, []State{}, "sink"}
 	if own.State == stopped {
 		return out

@@ -18,6 +18,9 @@ type Operation struct {
 	In, Out     any         // a value of the JSON body's type, or a Content; nil if there is no body
 	Status      []int       // the statuses that come with Out; nil means 200
 	Headers     []Parameter // of these responses
+	// Event describes an administrator's request among the cluster's events, such as "drain node {node}".
+	// The default is the request's method and path.
+	Event string
 }
 
 // Parameter is a query parameter or a header.

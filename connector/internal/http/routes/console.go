@@ -32,7 +32,7 @@ func (s *Routes) session(r *http.Request) api.Session {
 	ctx := r.Context()
 	out := api.Session{Time: s.History.Now().UTC().Truncate(time.Millisecond), Secured: s.Guard != nil, User: access.Name(ctx),
 		Monitor: access.Allows(ctx, "monitor"), Readable: []string{}}
-	for _, t := range s.catalog.Snapshot().Tables {
+	for _, t := range s.Catalog.Snapshot().Tables {
 		if access.Allows(ctx, "read:"+t.Name) {
 			out.Readable = append(out.Readable, t.Name)
 		}
@@ -46,7 +46,7 @@ func (s *Routes) getOverview(w http.ResponseWriter, r *http.Request) error {
 
 // overview omits the tablets, which make up megabytes of a large cluster's status.
 func (s *Routes) overview(r *http.Request) api.Overview {
-	out := api.Overview{Status: s.Cluster.Status(r.Context()), Node: s.self.Node, Admin: access.Allows(r.Context(), "admin")}
+	out := api.Overview{Status: s.SharedCluster.Status(r.Context()), Node: s.System.Self.Node, Admin: access.Allows(r.Context(), "admin")}
 	who := s.session(r) // after the status, so that it has the same tables or newer ones
 	out.Time, out.Secured, out.User, out.Readable = who.Time, who.Secured, who.User, who.Readable
 	for _, t := range out.Tablets {
@@ -60,12 +60,12 @@ func (s *Routes) overview(r *http.Request) api.Overview {
 
 func (s *Routes) getTablets(w http.ResponseWriter, r *http.Request) error {
 	q := r.URL.Query()
-	view, name := s.catalog.Snapshot(), q.Get("table")
+	view, name := s.Catalog.Snapshot(), q.Get("table")
 	if _, ok := view.Table(name); !ok && q.Has("table") {
 		return web.NoTable(name)
 	}
 	out := []api.TabletSummary{}
-	for _, t := range s.Cluster.Status(r.Context()).Tablets {
+	for _, t := range s.SharedCluster.Status(r.Context()).Tablets {
 		if table, ok := view.Table(t.Table); ok && (name == "" || name == t.Table) {
 			out = append(out, api.TabletSummary{ID: t.ID, Table: t.Table, Range: t.Range, Bucket: t.Bucket,
 				State: tabletState(t, table.Replicas), Leader: t.Leader, Rows: t.Rows, Bytes: t.Bytes})

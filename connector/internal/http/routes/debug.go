@@ -89,7 +89,7 @@ func getCPUProfile(w http.ResponseWriter, r *http.Request) error {
 // getConfig responds with the settings that the node runs. Print redacts the secrets.
 func (s *Routes) getConfig(w http.ResponseWriter, r *http.Request) error {
 	var out bytes.Buffer
-	if err := s.Definition.Keeper.Now().Config.Print(&out); err != nil {
+	if err := s.Definition.Now().Config.Print(&out); err != nil {
 		return err
 	}
 	return send(w, &out, true)

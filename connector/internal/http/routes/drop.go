@@ -17,7 +17,7 @@ const clearLimit = 20 * time.Second // how long a drop request waits for the dea
 
 // deleteTable drops a table, and removes it from the definition.
 func (s *Routes) deleteTable(w http.ResponseWriter, r *http.Request) error {
-	name, view := r.PathValue("table"), s.catalog.Snapshot()
+	name, view := r.PathValue("table"), s.Catalog.Snapshot()
 	t, ok := view.Table(name)
 	if !ok {
 		return web.NoTable(name)
@@ -32,15 +32,15 @@ func (s *Routes) deleteTable(w http.ResponseWriter, r *http.Request) error {
 	for _, k := range view.ConnectorsOf(name) {
 		out.Connectors = append(out.Connectors, k.Name)
 	}
-	done, err := s.Definition.Drop(r, name)
+	done, err := s.Changes.Drop(r, name)
 	if err != nil {
 		return err
 	}
 	s.Logger.Info("table dropped", "table", name, "tablets", out.Tablets, "connectors", out.Connectors)
 	ctx, cancel := context.WithTimeout(r.Context(), clearLimit)
 	defer cancel()
-	view, err = s.catalog.Await(ctx, done.Generation)
-	for ; err == nil && ctx.Err() == nil && clearing(view, name); view = s.catalog.Snapshot() {
+	view, err = s.Catalog.Await(ctx, done.Generation)
+	for ; err == nil && ctx.Err() == nil && clearing(view, name); view = s.Catalog.Snapshot() {
 		select {
 		case <-view.Superseded():
 		case <-ctx.Done():

@@ -1,4 +1,4 @@
-package routes
+package routes_test
 
 // Generates the manual's page of error codes. The codes and their statuses come from the sources.
 

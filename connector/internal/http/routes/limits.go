@@ -4,9 +4,8 @@ package routes
 
 import (
 	"net/http"
-	"time"
 
-	"nyala/connector/read"
+	"nyala/connector/internal/feature"
 	"nyala/connector/web"
 	"nyala/store/vfs"
 )
@@ -16,16 +15,10 @@ const (
 	// connection uses.
 	connectionBytes = 128 << 10
 	answerBytes     = 256 << 10 // approximate memory of a snapshot, or of a piece of an object
-	ReplaysMax      = 2         // concurrent replays per node; each holds two reads in key order
-	appliesMax      = 2         // concurrent changes of the definition per node; each parses up to three files
-	tracesMax       = 2         // concurrent traces per node; each may read entire topics
 
 	pollsMax     = 32 // concurrent requests per node and monitoring route; each holds its response
 	historiesMax = 4  // the same for a route that merges the responses of all nodes for each request
 )
-
-// route handles a request, or returns the error to respond with.
-type route = func(http.ResponseWriter, *http.Request) error
 
 // UserConnections returns the limit of concurrent connections at the http address. Users get a
 // quarter of the file descriptors, tablets half, and the rest is for the log, the peers and Kafka.
@@ -34,7 +27,7 @@ func UserConnections(memoryBytes int64) int {
 }
 
 // admitted makes a route reserve its memory from the budget.
-func (s *Routes) admitted(next route) route {
+func (s *Routes) admitted(next feature.Handler) feature.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		release, err := s.Reader.Admit(r.Context(), answerBytes)
 		if err != nil {
@@ -45,26 +38,11 @@ func (s *Routes) admitted(next route) route {
 	}
 }
 
-// atMost limits a route to n concurrent requests. Further requests wait as long as a read would.
-func atMost(n int, what string, next route) route {
-	running := make(chan struct{}, n)
-	return func(w http.ResponseWriter, r *http.Request) error {
-		select {
-		case running <- struct{}{}:
-			defer func() { <-running }()
-			return next(w, r)
-		case <-time.After(read.AdmitTimeout):
-			return web.Errorf(http.StatusServiceUnavailable, "busy", "the node is busy with %d other %s: retry later or on another node",
-				n, what)
-		case <-r.Context().Done():
-			return r.Context().Err()
-		}
-	}
-}
-
 // polled limits a route whose response grows with the cluster. Each route has its own limit, so that
 // stalled clients of one do not block the others.
-func polled(next route) route { return atMost(pollsMax, "requests of this kind", next) }
+func polled(next feature.Handler) feature.Handler {
+	return feature.AtMost(pollsMax, "requests of this kind", next)
+}
 
 // sameOrigin rejects state-changing cross-origin requests from browsers.
 func (s *Server) sameOrigin(next http.Handler) http.Handler {

@@ -36,11 +36,11 @@ func (s *Routes) checkAddition(ctx context.Context, node configs.ClusterNode) er
 		old := configs.ClusterNode{Peer: peer, HTTP: address}
 		return peer != node.Peer || old.ClientAddress() != node.ClientAddress() || node.Rack != "" && node.Rack != rack
 	}
-	if listed, ok := s.Cluster.Directory.InFile(node.ID); ok && differs(listed.Peer, listed.HTTP, cmp.Or(listed.Rack, node.Rack)) {
+	if listed, ok := s.Directory.InFile(node.ID); ok && differs(listed.Peer, listed.HTTP, cmp.Or(listed.Rack, node.Rack)) {
 		return web.Errorf(http.StatusConflict, "node_exists", "the configuration file of %s lists %s with other addresses or another "+
-			"rack: choose a new id, or edit the files that list it and reload them", s.self.Node, node.ID)
+			"rack: choose a new id, or edit the files that list it and reload them", s.System.Self.Node, node.ID)
 	}
-	for _, other := range s.Cluster.Directory.All() {
+	for _, other := range s.Directory.All() {
 		if other.ID != node.ID && other.Peer == node.Peer {
 			return web.Errorf(http.StatusConflict, "node_exists", "%s is already the peer address of %s", node.Peer, other.ID)
 		}
@@ -56,7 +56,7 @@ func (s *Routes) checkAddition(ctx context.Context, node configs.ClusterNode) er
 		return nil
 	}
 	runs := func(n api.Node) bool { return n.ID == node.ID && n.State != api.StateDown }
-	if slices.ContainsFunc(s.Cluster.Status(ctx).Nodes, runs) {
+	if slices.ContainsFunc(s.SharedCluster.Status(ctx).Nodes, runs) {
 		return web.Errorf(http.StatusConflict, "node_exists",
 			"node %s is running at %s: choose a new id, or stop it before you change its addresses or rack", node.ID, old.Peer)
 	}
@@ -65,11 +65,11 @@ func (s *Routes) checkAddition(ctx context.Context, node configs.ClusterNode) er
 
 // withdrawNode undoes the addition of a node that has not joined.
 func (s *Routes) withdrawNode(w http.ResponseWriter, r *http.Request, name string) error {
-	if err := s.checkNoDuties(s.catalog.Snapshot(), name); err != nil {
+	if err := s.checkNoDuties(s.Catalog.Snapshot(), name); err != nil {
 		return err
 	}
 	err := s.changeCatalog(r.Context(), catalog.RemoveNode{Name: name})
-	if _, added := s.catalog.Snapshot().Added(name); err != nil && added { // a retry finds no such node
+	if _, added := s.Catalog.Snapshot().Added(name); err != nil && added { // a retry finds no such node
 		return err
 	}
 	return web.WriteJSON(w, api.RemovedNode{ID: name})

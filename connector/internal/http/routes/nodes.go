@@ -19,7 +19,7 @@ import (
 )
 
 func (s *Routes) getNodes(w http.ResponseWriter, r *http.Request) error {
-	return web.WriteJSON(w, s.Cluster.Status(r.Context()).Nodes)
+	return web.WriteJSON(w, s.SharedCluster.Status(r.Context()).Nodes)
 }
 
 // drainNode moves a node's replicas and leaderships away, and keeps new ones off it.
@@ -28,7 +28,7 @@ func (s *Routes) drainNode(w http.ResponseWriter, r *http.Request) error {
 		if node.State == catalog.NodeDraining {
 			return nil
 		}
-		if why := cannotSpare(view, s.Cluster.Status(ctx).Nodes, node.Name); why != "" {
+		if why := cannotSpare(view, s.SharedCluster.Status(ctx).Nodes, node.Name); why != "" {
 			return web.Errorf(http.StatusConflict, "too_few_nodes", "node %s cannot be drained: %s", node.Name, why)
 		}
 		return s.changeCatalog(ctx, catalog.SetNodeState{Name: node.Name, Incarnation: node.Incarnation, State: catalog.NodeDraining})
@@ -48,7 +48,7 @@ func (s *Routes) undrainNode(w http.ResponseWriter, r *http.Request) error {
 // replaceNode moves all of a node's replicas to another node.
 func (s *Routes) replaceNode(w http.ResponseWriter, r *http.Request) error {
 	return s.changeNode(w, r, func(ctx context.Context, view *catalog.Snapshot, node *catalog.Node) error {
-		nodes, by := s.Cluster.Status(ctx).Nodes, r.URL.Query().Get("by")
+		nodes, by := s.SharedCluster.Status(ctx).Nodes, r.URL.Query().Get("by")
 		i := slices.IndexFunc(nodes, func(o api.Node) bool { return o.ID == by })
 		if _, ok := view.Node(by); !ok || i < 0 {
 			return noNode(nodes, by)
@@ -69,13 +69,13 @@ func (s *Routes) replaceNode(w http.ResponseWriter, r *http.Request) error {
 
 // removeNode permanently removes a node that has no replicas from the cluster.
 func (s *Routes) removeNode(w http.ResponseWriter, r *http.Request) error {
-	view := s.catalog.Snapshot()
+	view := s.Catalog.Snapshot()
 	if name := r.PathValue("node"); view.Awaits(name) {
 		return s.withdrawNode(w, r, name)
 	}
 	node, ok := view.Node(r.PathValue("node"))
 	if !ok {
-		return noNode(s.Cluster.Status(r.Context()).Nodes, r.PathValue("node"))
+		return noNode(s.SharedCluster.Status(r.Context()).Nodes, r.PathValue("node"))
 	}
 	if why := cannotLose(view, node.Name); why != "" {
 		return web.Errorf(http.StatusConflict, "too_few_nodes", "node %s cannot be removed: %s", node.Name, why)
@@ -90,7 +90,7 @@ func (s *Routes) removeNode(w http.ResponseWriter, r *http.Request) error {
 		}
 	}
 	err := s.changeCatalog(r.Context(), catalog.RemoveNode{Name: node.Name, Incarnation: node.Incarnation})
-	if err != nil && !s.catalog.Snapshot().IsRemoved(node.Member()) { // a retry finds no such node
+	if err != nil && !s.Catalog.Snapshot().IsRemoved(node.Member()) { // a retry finds no such node
 		return err
 	}
 	return web.WriteJSON(w, api.RemovedNode{ID: node.Name})
@@ -122,10 +122,10 @@ func (s *Routes) checkNoDuties(view *catalog.Snapshot, node string) error {
 // changeNode applies a change to the node that a request names, and responds with its new status.
 func (s *Routes) changeNode(w http.ResponseWriter, r *http.Request,
 	do func(context.Context, *catalog.Snapshot, *catalog.Node) error) error {
-	name, view := r.PathValue("node"), s.catalog.Snapshot()
+	name, view := r.PathValue("node"), s.Catalog.Snapshot()
 	node, ok := view.Node(name)
 	if !ok {
-		return noNode(s.Cluster.Status(r.Context()).Nodes, name)
+		return noNode(s.SharedCluster.Status(r.Context()).Nodes, name)
 	}
 	if err := do(r.Context(), view, node); err != nil {
 		return err
@@ -135,7 +135,7 @@ func (s *Routes) changeNode(w http.ResponseWriter, r *http.Request,
 
 // writeNode responds with a node's status.
 func (s *Routes) writeNode(w http.ResponseWriter, r *http.Request, name string) error {
-	nodes := s.Cluster.Status(r.Context()).Nodes
+	nodes := s.SharedCluster.Status(r.Context()).Nodes
 	i := slices.IndexFunc(nodes, func(o api.Node) bool { return o.ID == name })
 	if i < 0 {
 		return noNode(nodes, name)
@@ -173,7 +173,7 @@ func (s *Routes) changeCatalog(ctx context.Context, c catalog.Command) error {
 		return system.AsConflict(err)
 	}
 	s.Logger.Info("node change requested by a user", "command", c.Kind(), "what", c)
-	_, err = s.catalog.Await(ctx, done.Generation)
+	_, err = s.Catalog.Await(ctx, done.Generation)
 	return err
 }
 

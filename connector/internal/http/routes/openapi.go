@@ -11,6 +11,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/internal/access"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/http/connect"
 	"nyala/connector/internal/http/openapi"
 	"nyala/connector/internal/http/params"
@@ -31,24 +32,24 @@ var rights = map[access.Need]string{
 }
 
 // serveDocument builds the document on the first request. It depends only on the build, so it is public.
-func (s *Routes) serveDocument() route {
+func (s *Routes) serveDocument() feature.Handler {
 	document := sync.OnceValue(func() any {
 		var all []openapi.Route
-		for _, e := range s.table() {
-			if o, ok := operations[e.pattern]; ok {
-				all = append(all, e.describe(o))
+		for _, e := range s.Table {
+			if e.Operation.ID != "" && !e.Alias {
+				all = append(all, entry(e).describe())
 			}
 		}
 		return openapi.Document(s.Cluster.Version, introduction, access.CookieName, all)
 	})
-	return atMost(historiesMax, "requests for the document", func(w http.ResponseWriter, _ *http.Request) error {
+	return feature.AtMost(historiesMax, "requests for the document", func(w http.ResponseWriter, _ *http.Request) error {
 		return web.WriteCompactJSON(w, document())
 	})
 }
 
-func (e entry) describe(o openapi.Operation) openapi.Route {
-	out := openapi.Route{Operation: o, Pattern: e.pattern, Tag: "node", Right: rights[e.need], Error: api.Error{}}
-	if _, rest, ok := strings.Cut(e.pattern, " /api/v1/"); ok {
+func (e entry) describe() openapi.Route {
+	out := openapi.Route{Operation: e.Operation, Pattern: e.Pattern, Tag: "node", Right: rights[e.Need], Error: api.Error{}}
+	if _, rest, ok := strings.Cut(e.Pattern, " /api/v1/"); ok {
 		out.Tag, _, _ = strings.Cut(rest, "/")
 	} else if e.isConnect() {
 		out.Tag, out.Error = "connect", connect.Error{}
@@ -56,23 +57,21 @@ func (e entry) describe(o openapi.Operation) openapi.Route {
 	return out
 }
 
-func (e entry) isConnect() bool { return strings.Contains(e.pattern, " "+connect.Path) }
+func (e entry) isConnect() bool { return strings.Contains(e.Pattern, " "+connect.Path) }
+
+func isConnect(r *http.Request) bool { return strings.HasPrefix(r.URL.Path+"/", connect.Path+"/") }
 
 // withParameters rejects a query that violates the route's description, so handlers need not.
-func (e entry) withParameters() route {
-	pattern := e.pattern
-	if e.isConnect() {
-		pattern = strings.TrimSuffix(pattern, "/{$}")
-	}
-	o, ok := operations[pattern]
-	if !ok {
-		return e.serve
+func (e entry) withParameters() feature.Handler {
+	o := e.Operation
+	if o.ID == "" {
+		return e.Serve
 	}
 	var names []string
 	for _, p := range o.Query {
 		names = append(names, p.Name)
 	}
-	lenient := o.Lenient || e.need <= access.Public || e.isConnect() // probes, browsers and Kafka Connect's clients add their own
+	lenient := o.Lenient || e.Need <= access.Public || e.isConnect() // probes, browsers and Kafka Connect's clients add their own
 	return func(w http.ResponseWriter, r *http.Request) (err error) {
 		var values url.Values
 		if lenient {
@@ -80,12 +79,12 @@ func (e entry) withParameters() route {
 		} else if values, err = web.Parameters(r, names...); err != nil {
 			return err
 		}
-		if values.Has(dryRun.Name) && e.changes() && !slices.Contains(names, dryRun.Name) {
+		if values.Has(openapi.DryRun.Name) && e.changes() && !slices.Contains(names, openapi.DryRun.Name) {
 			return web.Errorf(http.StatusBadRequest, "unknown_parameter", "%s has no dry run: nothing was changed", r.URL.Path)
 		}
 		if err := params.Check(values, o.Query); err != nil {
 			return web.BadRequest("%v", err)
 		}
-		return e.serve(w, r)
+		return e.Serve(w, r)
 	}
 }

@@ -1,4 +1,4 @@
-package routes
+package routes_test
 
 // Generates the manual's pages of routes and of metrics.
 
@@ -17,12 +17,15 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"testing/synctest"
 
 	"github.com/prometheus/client_golang/prometheus"
 
 	"nyala/connector/internal/access"
+	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/http/openapi"
-	"nyala/connector/internal/job/erase"
+	"nyala/connector/internal/http/routes"
 	"nyala/connector/internal/status"
 	"nyala/connector/live"
 )
@@ -67,17 +70,30 @@ var routeSections = []struct{ heading, pattern string }{
 	{"Node and console", ``},
 }
 
+var declaredRoutes []feature.Route // cached by routeTable
+
+// routeTable returns the routes of a node with all its features. Their handlers must not be called.
+func routeTable(t *testing.T) []feature.Route {
+	if declaredRoutes == nil {
+		synctest.Test(t, func(t *testing.T) {
+			c := clustertest.New(t, 1, 1, 1)
+			defer c.StopAll()
+			c.StartAll()
+			declaredRoutes = c.Nodes["n1"].Routes.Table
+		})
+	}
+	return declaredRoutes
+}
+
 func TestRoutesPage(t *testing.T) {
 	sections := map[string]string{
 		"Kafka Connect": "\nThese routes follow [Kafka Connect's REST API](../ingest/kafka-connect.md). A path may end in a slash.\n",
 	}
 	var engines string
-	routes := &Routes{Options: Options{Eraser: new(erase.Server)}} // the table reads one of its fields
-	for _, e := range routes.table() {
-		o, described := operations[e.pattern]
+	for _, e := range routeTable(t) {
 		switch {
-		case e.at&users == 0, e.pattern == "/", e.isConnect() && strings.HasSuffix(e.pattern, "/{$}"):
-		case e.pattern == live.CatalogPath+"/":
+		case e.At&feature.Users == 0, e.Pattern == "/", e.Alias:
+		case e.Pattern == live.CatalogPath+"/":
 			for _, endpoint := range icebergEndpoints(t) {
 				right := "any token"
 				if strings.Contains(endpoint, "{table}") {
@@ -85,14 +101,14 @@ func TestRoutesPage(t *testing.T) {
 				}
 				engines += fmt.Sprintf("| `%s` | %s |\n", endpoint, right)
 			}
-		case e.pattern == objects && e.need == access.Keys:
-			engines += fmt.Sprintf("| `GET %s`: the files | an S3 signature, with the keys from the catalog |\n", objects)
-		case !described:
-			t.Errorf("%s is not in operations.go", e.pattern)
+		case e.Pattern == routes.Objects && e.Need == access.Keys:
+			engines += fmt.Sprintf("| `GET %s`: the files | an S3 signature, with the keys from the catalog |\n", routes.Objects)
+		case e.Operation.ID == "":
+			t.Errorf("%s has no openapi.Operation", e.Pattern)
 		default:
 			for _, s := range routeSections {
-				if regexp.MustCompile(s.pattern).MatchString(e.pattern) {
-					sections[s.heading] += routeText(e.describe(o))
+				if regexp.MustCompile(s.pattern).MatchString(e.Pattern) {
+					sections[s.heading] += routeText(routes.Describe(e))
 					break
 				}
 			}
@@ -142,8 +158,8 @@ func routeText(r openapi.Route) string {
 }
 
 func bodyText(body any) string {
-	if types, ok := body.(content); ok {
-		if lines := types[ndjson]; len(types) == 1 && lines != nil {
+	if types, ok := body.(openapi.Content); ok {
+		if lines := types[openapi.NDJSON]; len(types) == 1 && lines != nil {
 			return "lines of " + typeText(reflect.TypeOf(lines).Elem())
 		}
 		return "`" + strings.Join(slices.Sorted(maps.Keys(types)), "`, `") + "`"
@@ -161,7 +177,7 @@ func typeText(t reflect.Type) string {
 	return "JSON"
 }
 
-func parameterTable(title string, parameters list) string {
+func parameterTable(title string, parameters []openapi.Parameter) string {
 	if len(parameters) == 0 {
 		return ""
 	}
@@ -208,11 +224,11 @@ var description = regexp.MustCompile(`fqName: "(nyala_\w+)", help: ("(?:[^"\\]|\
 
 // TestMetricsPage takes the metrics from their descriptions, so it also has those without a series.
 // A metric that is read at scrape time has no type until then, so its name decides.
-// TestMetricsHaveTheirDocumentedTypes in package node compares that with a real scrape.
+// TestMetricsHaveTheirDocumentedTypes compares that with a real scrape.
 func TestMetricsPage(t *testing.T) {
 	m := status.NewMetrics(nil)
 	m.ObserveFreshness("connector")
-	newRequestMetrics(m.Registry).measure("/", http.NotFoundHandler()).ServeHTTP(httptest.NewRecorder(), new(http.Request))
+	routes.Measure(m.Registry, http.NotFoundHandler()).ServeHTTP(httptest.NewRecorder(), new(http.Request))
 	families, err := m.Registry.Gather()
 	if err != nil {
 		t.Fatal(err)

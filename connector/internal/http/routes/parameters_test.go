@@ -1,8 +1,7 @@
-package routes
+package routes_test
 
 import (
 	"errors"
-	"maps"
 	"net/http"
 	"net/url"
 	"slices"
@@ -11,18 +10,27 @@ import (
 	"time"
 
 	"nyala/connector/internal/access"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/http/openapi"
 	"nyala/connector/internal/http/params"
+	"nyala/connector/internal/http/routes"
 	"nyala/connector/web"
 )
 
 // reaches reports whether a request with a query gets to a route's handler.
 func reaches(t *testing.T, pattern, query string) (reached bool) {
-	e := entry{users, access.Admin, pattern, func(http.ResponseWriter, *http.Request) error {
+	table := routeTable(t)
+	i := slices.IndexFunc(table, func(r feature.Route) bool { return r.Pattern == pattern })
+	if i < 0 {
+		t.Fatalf("there is no route %s", pattern)
+	}
+	route := table[i]
+	route.Need = access.Admin
+	route.Serve = func(http.ResponseWriter, *http.Request) error {
 		reached = true
 		return nil
-	}}
-	err := e.withParameters()(nil, &http.Request{URL: &url.URL{RawQuery: query}})
+	}
+	err := routes.WithParameters(route)(nil, &http.Request{URL: &url.URL{RawQuery: query}})
 	if rejected, ok := errors.AsType[*web.Error](err); !reached && (!ok || rejected.Status != http.StatusBadRequest) {
 		t.Errorf("%s?%s: got %v, want status 400", pattern, query, err)
 	}
@@ -49,8 +57,9 @@ func TestEveryParameterIsHeldToItsDeclaration(t *testing.T) {
 	// None of these selects what a request changes.
 	mayBeEmpty := strings.Fields(
 		"after aggregate at columns expand format group_by null op order since tablet time_zone timeout timestamp_unit")
-	for pattern, o := range operations {
-		for _, p := range o.Query {
+	for _, route := range routeTable(t) {
+		pattern := route.Pattern
+		for _, p := range route.Operation.Query {
 			valid, invalid := examplesOf(p)
 			_, repeatable := p.Type.([]string)
 			one, blank := p.Name+"="+valid[0], slices.Contains(mayBeEmpty, p.Name)
@@ -70,9 +79,12 @@ func TestEveryParameterIsHeldToItsDeclaration(t *testing.T) {
 }
 
 func TestNoChangeIgnoresDryRun(t *testing.T) {
-	patterns := append(slices.Collect(maps.Keys(operations)), "DELETE "+oneSink+"/{$}")
-	for _, pattern := range patterns {
-		declared := slices.ContainsFunc(operations[pattern].Query, func(p openapi.Parameter) bool { return p.Name == dryRun.Name })
+	for _, route := range routeTable(t) {
+		if route.Operation.ID == "" { // between nodes, or read-only for engines: see TestRoutesPage
+			continue
+		}
+		pattern := route.Pattern
+		declared := slices.ContainsFunc(route.Operation.Query, func(p openapi.Parameter) bool { return p.Name == openapi.DryRun.Name })
 		if !declared && !strings.HasPrefix(pattern, "GET ") && reaches(t, pattern, "dry_run=true") {
 			t.Errorf("%s ignores dry_run", pattern)
 		}
@@ -81,10 +93,10 @@ func TestNoChangeIgnoresDryRun(t *testing.T) {
 
 func TestRequestsOfReleasedClientsAreAccepted(t *testing.T) {
 	for pattern, query := range map[string]string{
-		"POST /api/v1/tables/{table}/rows": "dry_run=true&ignore_unknown=false&null=&op=&time_zone=&timestamp_unit=",
-		"GET /api/v1/tables/{table}/rows":  "at=&since=&format=JSONL&order=KEY&limit=0&time_zone=+02:00",
-		"POST " + oneSink + "/restart/{$}": "includeTasks=True&onlyFailed=False&forward=true",
-		"GET /api/v1/status":               "_=1&a=%",
+		"POST /api/v1/tables/{table}/rows":                 "dry_run=true&ignore_unknown=false&null=&op=&time_zone=&timestamp_unit=",
+		"GET /api/v1/tables/{table}/rows":                  "at=&since=&format=JSONL&order=KEY&limit=0&time_zone=+02:00",
+		"POST /connect/connectors/{connector}/restart/{$}": "includeTasks=True&onlyFailed=False&forward=true",
+		"GET /api/v1/status":                               "_=1&a=%",
 	} {
 		if !reaches(t, pattern, query) {
 			t.Errorf("%s?%s is rejected", pattern, query)

@@ -13,6 +13,7 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/access"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/status"
 	"nyala/connector/live"
 	"nyala/connector/web"
@@ -28,13 +29,12 @@ const (
 // needsQuorum reports whether a route may wait for a leader. Profiles and recoveries take long, and
 // must work without one.
 func (e entry) needsQuorum() bool {
-	return e.at&users != 0 && e.need > access.Public && !strings.Contains(e.pattern, " /debug/") &&
-		!strings.HasSuffix(e.pattern, "/recovery")
+	return e.At&feature.Users != 0 && e.Need > access.Public && !e.WithoutQuorum
 }
 
 // withQuorum cancels a request while a quorum that it needs is lost, and reports any server error of
 // such a request as no_quorum. A deadline would not do, because reads and changes may take hours.
-func (s *Routes) withQuorum(changes bool, next route) route {
+func (s *Routes) withQuorum(changes bool, next feature.Handler) feature.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		ctx, cancel := context.WithCancelCause(r.Context())
 		defer cancel(nil)
@@ -92,7 +92,7 @@ func (q *quorumWatch) run(changes bool, cancel context.CancelCauseFunc) {
 // has stalled, it may be waiting for any tablet.
 func (q *quorumWatch) noQuorum(stalled bool) *web.Error {
 	r := q.request
-	table, named := q.routes.catalog.Snapshot().Table(tableOf(r))
+	table, named := q.routes.Catalog.Snapshot().Table(tableOf(r))
 	return q.routes.Local.NoQuorum(func(t *catalog.Tablet) bool {
 		if id := r.PathValue("tablet"); id != "" {
 			return status.TabletID(t.ID) == id
@@ -150,16 +150,16 @@ const raiseLimit = 20 * time.Second
 // changes reports whether a route lets a user change data or the cluster. It excludes a recovery,
 // which must work on an old directory: without a quorum, its format cannot be raised.
 func (e entry) changes() bool {
-	return (e.need == access.Admin || e.need == access.Write) && !strings.HasPrefix(e.pattern, "GET ") && e.pattern != recoverRoute
+	return (e.Need == access.Admin || e.Need == access.Write) && !strings.HasPrefix(e.Pattern, "GET ") && !e.WithoutQuorum
 }
 
 // afterRaise makes a route wait until the catalog has catalog.RollingFormat, so that no handler has
 // to check the formats up to that one.
-func (s *Routes) afterRaise(next route) route {
+func (s *Routes) afterRaise(next feature.Handler) feature.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		ctx, cancel := context.WithTimeout(r.Context(), raiseLimit)
 		defer cancel()
-		if s.catalog.AwaitFormat(ctx, catalog.RollingFormat) != nil {
+		if s.Catalog.AwaitFormat(ctx, catalog.RollingFormat) != nil {
 			return web.Errorf(http.StatusServiceUnavailable, "not_ready", "the node is not ready: %s", s.Local.NotReady())
 		}
 		return next(w, r)

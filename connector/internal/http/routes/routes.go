@@ -5,39 +5,20 @@ package routes
 import (
 	"cmp"
 	"io"
-	"log/slog"
 	"net/http"
 	"slices"
 
-	"github.com/prometheus/client_golang/prometheus"
-
-	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/export"
-	"nyala/connector/export/lake"
 	"nyala/connector/internal/access"
-	"nyala/connector/internal/access/tokens"
-	"nyala/connector/internal/cluster/clocks"
-	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/peer"
-	"nyala/connector/internal/cluster/recovery"
-	"nyala/connector/internal/cluster/replicas"
-	"nyala/connector/internal/cluster/seek"
-	"nyala/connector/internal/cluster/system"
-	"nyala/connector/internal/http/connect"
-	"nyala/connector/internal/http/console"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/job"
-	"nyala/connector/internal/job/backup"
-	"nyala/connector/internal/job/erase"
-	"nyala/connector/internal/job/replay"
-	"nyala/connector/internal/job/restore"
 	"nyala/connector/internal/schematag"
 	"nyala/connector/internal/status"
 	"nyala/connector/internal/status/history"
 	"nyala/connector/live"
-	"nyala/connector/read"
-	"nyala/connector/verify"
 	"nyala/connector/web"
 	"nyala/connector/write"
 	"nyala/store"
@@ -45,130 +26,109 @@ import (
 
 // Options are the parts of a node that the routes expose.
 type Options struct {
-	Config       *configs.Config
-	Check        func(*http.Request) error // may reject any request before its route
-	Joined       <-chan struct{}           // closed when the node has joined its cluster
-	Guard        *access.Guard
-	Tokens       *tokens.Server
-	WritesExport func(configs.Export) bool // reports whether this node writes an export
-	System       *system.Group
-	Replicas     *replicas.Set
-	Peers        *peer.Client
-	Clocks       *clocks.Keeper
-	Local        *status.Local
-	Cluster      *status.Shared
-	Metrics      http.Handler
-	Registry     prometheus.Registerer // of Metrics
-	Reader       *read.Reader
-	Writer       *write.Server
-	Connect      *connect.Server
-	Engines      *live.Server
-	Snapshots    *export.Server
-	Scheduler    *lake.Scheduler
-	Backups      *backup.Service
-	Restorer     *restore.Service
-	Verifier     *verify.Server
-	Replayer     *replay.Replayer
-	Eraser       *erase.Server
-	Cleaner      *erase.Cleaner
-	Seeker       *seek.Server
-	Recoverer    *recovery.Recoverer
-	Definition   *definition.Server
-	Jobs         *job.Server
-	History      *history.Recorder
-	Logger       *slog.Logger
+	*feature.Host
+	Features  []feature.Parts
+	Check     func(*http.Request) error // may reject any request before its route
+	Joined    <-chan struct{}           // closed when the node has joined its cluster
+	Local     *status.Local
+	Metrics   *status.Metrics
+	History   *history.Recorder
+	Jobs      *job.Server
+	Writer    *write.Server
+	Engines   *live.Server
+	Snapshots *export.Server
 }
 
 // Routes dispatches the requests of a node.
 type Routes struct {
 	Options
-	self         catalog.Member
-	catalog      *catalog.Catalog
+	Table        []feature.Route // the routes of both ports, without their checks; read-only
 	users, peers http.ServeMux
 	objects      http.Handler
 }
 
-// port is a set of the addresses at which a route is served.
-type port int
-
-const (
-	users port = 1 << iota // the http address
-	peers                  // the peer port
-	// fallback is the http address, unless access is enforced. A node without an access section uses it for a
-	// minute after the peer port has failed, which happens in every restart (peer.Client).
-	fallback
-)
-
 // entry is a row of the route table.
-type entry struct {
-	at      port
-	need    access.Need
-	pattern string // as in http.ServeMux
-	serve   route
-}
+type entry feature.Route
 
 // objects stands for the files of live tables, whose paths fit no pattern of http.ServeMux.
 const objects = "/nyala-*"
 
-const recoverRoute = "POST /api/v1/recovery"
-
 // New registers all routes. At the http address, each is wrapped in the check of its right.
 func New(o Options) *Routes {
-	s := &Routes{Options: o, self: o.System.Self, catalog: o.System.Catalog}
-	metrics := newRequestMetrics(o.Registry)
+	s := &Routes{Options: o}
+	s.Table = slices.Concat(s.nodeRoutes(), feature.WithoutQuorum(s.debugRoutes()), s.clusterRoutes(), s.definitionRoutes(), s.rowRoutes())
+	for _, f := range o.Features {
+		s.Table = append(s.Table, f.Routes...)
+	}
+	metrics := newRequestMetrics(o.Metrics.Registry)
 	metrics.charted = map[string]*history.Requests{
 		"POST /api/v1/tables/{table}/get": &o.History.Gets, "POST /api/v1/tables/{table}/rows": &o.History.Puts,
 	}
-	for _, e := range s.table() {
-		e.serve = e.withParameters()
+	for _, declared := range s.Table {
+		e := entry(declared)
+		e.Serve = e.withParameters()
 		if e.changes() {
-			e.serve = s.afterRaise(e.serve)
+			e.Serve = s.afterRaise(e.Serve)
 		}
-		if e.need == access.Monitor {
-			e.serve = polled(e.serve)
+		if e.Need == access.Monitor {
+			e.Serve = polled(e.Serve)
 		}
-		if e.need == access.Admin {
-			e.serve = s.History.Recording(e.pattern, e.serve)
+		if e.Need == access.Admin {
+			e.Serve = s.History.Recording(e.Pattern, e.Operation.Event, e.Serve)
 		}
 		checked := func(w http.ResponseWriter, r *http.Request) error {
-			if e.at&users != 0 && e.need > access.Public {
+			if e.At&feature.Users != 0 && e.Need > access.Public {
 				if err := s.catchUpWithTable(r); err != nil {
 					return err
 				}
 			}
-			if e.need == access.Read || e.need == access.Keys {
-				if err := s.Cleaner.CheckRead(r.PathValue("table")); err != nil {
+			if e.Need == access.Read || e.Need == access.Keys {
+				if err := s.checkRead(r.PathValue("table")); err != nil {
 					return err
 				}
 			}
-			return e.serve(w, r)
+			return e.Serve(w, r)
 		}
 		if e.needsQuorum() {
 			checked = s.withQuorum(e.changes(), checked)
 		}
 		serve := withErrors(s.Logger, func(w http.ResponseWriter, r *http.Request) error {
-			if err := s.Check(r); err != nil && e.need > access.Public { // its errors are not for strangers
+			if err := s.Check(r); err != nil && e.Need > access.Public { // its errors are not for strangers
 				return err
 			}
-			if e.need == access.Write {
+			if e.Need == access.Write {
 				if err := s.awaitJoin(r); err != nil {
 					return err
 				}
 			}
 			return checked(w, r)
 		})
-		if e.at&peers != 0 {
-			s.peers.Handle(e.pattern, serve)
+		if e.At&feature.Peers != 0 {
+			s.peers.Handle(e.Pattern, serve)
 		}
-		protected := metrics.measure(e.pattern, s.Guard.Protect(e.pattern, e.need, serve, s.fail))
+		protected := metrics.measure(e.Pattern, s.Guard.Protect(e.Pattern, e.Need, serve, s.fail))
 		switch {
-		case e.pattern == objects:
+		case e.Pattern == objects:
 			s.objects = protected
-		case e.at&users != 0, e.at&fallback != 0 && !s.Guard.Enforces():
-			s.users.Handle(e.pattern, protected)
+		case e.At&feature.Users != 0, e.At&feature.Fallback != 0 && !s.Guard.Enforces():
+			s.users.Handle(e.Pattern, protected)
 		}
 	}
 	return s
+}
+
+// checkRead lets each feature reject a read.
+func (s *Routes) checkRead(table string) error {
+	for i := range s.Features {
+		check := s.Features[i].CheckRead
+		if check == nil {
+			continue
+		}
+		if err := check(table); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // tableOf returns the table that a request names, or "".
@@ -183,12 +143,12 @@ func tableOf(r *http.Request) string {
 // joined does not know whether the table exists.
 func (s *Routes) catchUpWithTable(r *http.Request) error {
 	name := tableOf(r)
-	if _, ok := s.catalog.Snapshot().Table(name); ok || name == "" {
+	if _, ok := s.Catalog.Snapshot().Table(name); ok || name == "" {
 		return nil
 	}
 	s.Reader.CatchUp(r.Context())
-	if own, ok := s.catalog.Snapshot().Node(s.self.Node); !ok || own.Member() != s.self {
-		return web.Errorf(http.StatusServiceUnavailable, "not_ready", "node %s has not joined its cluster yet", s.self.Node)
+	if own, ok := s.Catalog.Snapshot().Node(s.System.Self.Node); !ok || own.Member() != s.System.Self {
+		return web.Errorf(http.StatusServiceUnavailable, "not_ready", "node %s has not joined its cluster yet", s.System.Self.Node)
 	}
 	return nil
 }
@@ -206,123 +166,14 @@ func (s *Routes) Users() http.Handler {
 
 // Patterns lists the routes of both ports.
 func (s *Routes) Patterns() (all []string) {
-	for _, e := range s.table() {
-		all = append(all, e.pattern)
+	for _, e := range s.Table {
+		all = append(all, e.Pattern)
 	}
 	return all
 }
 
-// table lists every route of the node.
-func (s *Routes) table() []entry {
-	return slices.Concat(s.userTable(), s.peerTable(), s.connectTable())
-}
-
-func (s *Routes) userTable() []entry {
-	return []entry{
-		{users, access.Probe, "GET /health", s.getHealth},
-		{users, access.User, "GET /{$}", polled(s.getPage)},
-		{users, access.Public, "GET /console/{file...}", console.ServeFile},
-		{users, access.Probe, "GET /ready", s.getReady},
-		{users, access.Public, "GET /openapi.json", s.serveDocument()},
-		{users, access.Public, "GET /login", s.getLogin},
-		{users, access.Public, "POST /login", s.postLogin},
-		{users, access.Public, "POST /logout", postLogout},
-		{users, access.Monitor, "GET /metrics", plain(s.Metrics)},
-		{users, access.Admin, "GET /debug/pprof/{$}", listProfiles},
-		{users, access.Admin, "GET /debug/pprof/{name}", atMost(profilesMax, "profiles", getProfile)},
-		{users, access.Admin, "GET /debug/config", s.getConfig},
-		{users, access.Monitor, "GET /api/v1/status", s.getStatus},
-		{users, access.Monitor, "GET /api/v1/nodes", s.getNodes},
-		{users, access.User, "GET /api/v1/session", polled(s.getSession)},
-		{users, access.Monitor, "GET /api/v1/overview", s.getOverview},
-		{users, access.Monitor, "GET /api/v1/history", atMost(historiesMax, "requests for the history", s.History.ServeHistory)},
-		{users, access.Monitor, "GET /api/v1/events", atMost(historiesMax, "requests for events", s.History.ServeEvents)},
-		{users, access.Admin, "POST /api/v1/nodes/{node}/add", s.addNode},
-		{users, access.Admin, "POST /api/v1/nodes/{node}/drain", s.drainNode},
-		{users, access.Admin, "POST /api/v1/nodes/{node}/undrain", s.undrainNode},
-		{users, access.Admin, "POST /api/v1/nodes/{node}/replace", s.replaceNode},
-		{users, access.Admin, "DELETE /api/v1/nodes/{node}", s.removeNode},
-		{users, access.Monitor, "GET /api/v1/offsets", s.getOffsets},
-		{users, access.User, "GET /api/v1/tables", polled(s.getTables)},
-		{users, access.ReadOrWrite, "GET /api/v1/tables/{table}", s.getTable},
-		{users, access.Admin, "DELETE /api/v1/tables/{table}", s.deleteTable},
-		{users, access.Read, "GET /api/v1/tables/{table}/rows", s.Clocks.WithTimestamps(s.Reader.ServeRows)},
-		{users, access.Read, "POST /api/v1/tables/{table}/get", s.Clocks.WithTimestamps(s.Reader.ServeGet)},
-		{users, access.Read, "POST /api/v1/tables/{table}/scan", s.Reader.ServeScan},
-		{users, access.ReadOrWrite, "GET /api/v1/tables/{table}/schema", polled(s.getSchema)},
-		{users, access.Read, "GET /api/v1/tables/{table}/snapshot", s.admitted(s.Clocks.WithTimestamps(s.Snapshots.ServeSnapshot))},
-		{users, access.Admin, "GET /api/v1/tables/{table}/verify", s.Verifier.ServeVerification},
-		{users, access.Admin, "GET /api/v1/trace", atMost(tracesMax, "traces", s.Verifier.ServeTrace)},
-		{users, access.Write, "POST /api/v1/tables/{table}/rows", s.Writer.ServeRows},
-		{users, access.Write, "GET /api/v1/tables/{table}/sources/{source...}", s.Writer.ServeSource},
-		{users, access.Write, "DELETE /api/v1/tables/{table}/sources/{source...}", s.Writer.ServeForget},
-		{users, access.Admin, "POST /api/v1/tables/{table}/delete", atMost(erase.RequestsMax, "deletes", s.Eraser.ServeDelete)},
-		{users, access.Monitor, "GET /api/v1/tablets", s.getTablets},
-		{users, access.Monitor, "GET /api/v1/tablets/{tablet}", s.getTablet},
-		{users, access.Admin, "POST /api/v1/tablets/{tablet}/flush", s.postWork(Flush, s.RunOnLeader)},
-		{users, access.Admin, "POST /api/v1/tablets/{tablet}/compact", s.postWork(Compact, s.RunOnLeader)},
-		{users, access.Admin, "POST /api/v1/dead-letters/replay", atMost(ReplaysMax, "replays", s.Replayer.ServeReplay)},
-		{users, access.Admin, "POST /api/v1/exports", s.postExports},
-		{users, access.Admin, "POST /api/v1/tables/{table}/release-archive", s.postReleaseArchive},
-		{users, access.Monitor, "GET /api/v1/connectors", s.getConnectors},
-		{users, access.Admin, "POST /api/v1/connectors/{connector}/restart", s.Definition.ServeRestart},
-		{users, access.Admin, "DELETE /api/v1/connectors/{connector}", atMost(appliesMax, "removals", s.Definition.ServeRemove)},
-		{users, access.Admin, "GET /api/v1/definition", s.Definition.ServeDefinition},
-		{users, access.Admin, "POST /api/v1/definition", atMost(appliesMax, "changes of the definition", s.Definition.ServeApply)},
-		{users, access.Admin, "GET /api/v1/definition/revisions", s.Definition.ServeRevisions},
-		{users, access.Progress, "GET /api/v1/definition/progress", s.Definition.ServeProgress},
-		{users, access.Admin, "DELETE /api/v1/tables/{table}/rebuild", s.Definition.ServeCancelRebuild},
-		{users, access.Admin, "GET /api/v1/connectors/{connector}/offsets", s.Seeker.ServeCheckpoints},
-		{users, access.Admin, "POST /api/v1/connectors/{connector}/pause", s.Seeker.ServeDesired(catalog.Paused)},
-		{users, access.Admin, "POST /api/v1/connectors/{connector}/resume", s.Seeker.ServeDesired(catalog.Running)},
-		{users, access.Admin, "POST /api/v1/connectors/{connector}/seek", s.Seeker.ServeSeek},
-		{users, access.Admin, "POST /api/v1/connectors/{connector}/acknowledge", s.Seeker.ServeAcknowledge},
-		{users, access.User, "GET /api/v1/clock", s.Clocks.ServeClock},
-		{users, access.Admin, "POST /api/v1/clock/confirm", s.Clocks.ServeConfirm},
-		{users, access.Admin, "GET /api/v1/recovery", s.Recoverer.ServePlan},
-		{users, access.Admin, recoverRoute, s.Recoverer.ServeRecover},
-		{users, access.Monitor, "GET /api/v1/jobs", s.Jobs.ServeList},
-		{users, access.Admin, "POST /api/v1/jobs/cancel", s.Jobs.ServeCancel},
-		{users, access.Admin, "POST /api/v1/backups", s.Backups.ServeCreate},
-		{users, access.Admin, "POST /api/v1/restore", atMost(appliesMax, "restores", s.Restorer.ServeBegin)},
-		{users, access.Progress, "GET /api/v1/restore", s.Restorer.ServeProgress},
-		{users, access.Admin, "DELETE /api/v1/restore", s.Restorer.ServeCancel},
-		{users, access.Admin, "DELETE /api/v1/tokens/{name}", s.Tokens.ServeRevoke},
-		{users, access.Admin, "POST /api/v1/tokens/{name}/rotate", s.Tokens.ServeRotate},
-		{users, access.User, live.CatalogPath + "/", plain(s.Engines.Admitted(s.Engines.Catalog()))},
-		{users, access.Keys, objects, plain(s.Engines.Admitted(http.HandlerFunc(s.Engines.ServeObject)))},
-	}
-}
-
-func (s *Routes) peerTable() []entry {
-	return []entry{
-		{peers, access.Node, "GET " + history.SamplesPath + "{since}", s.History.ServeOwnSamples},
-		{peers, access.Node, "GET " + history.EventsPath, s.History.ServeOwnEvents},
-		{peers, access.Node, "POST /internal/v1/exports/{location}", s.postExportHere},
-		{peers, access.Node, "POST /internal/v1/tablets/{tablet}/flush", s.postWork(Flush, s.workOn)},
-		{peers, access.Node, "POST /internal/v1/tablets/{tablet}/compact", s.postWork(Compact, s.workOn)},
-		{peers, access.Node, "POST " + erase.ExportPath, s.Eraser.ServeExport},
-		{peers, access.Node, "POST " + erase.CachesPath, s.Eraser.Caches.ServeClear},
-		{peers, access.Node, "GET /internal/v1/tablets/{tablet}/rows", s.Reader.ServeTabletRows},
-		{fallback, access.Node, "GET /internal/v1/tablets/{tablet}/rows", s.Reader.ServeTabletRowsAdmitted},
-		{peers, access.Node, "POST " + backup.PinsPath + "{run}/{tablet}/{generation}", s.Backups.ServePin},
-		{peers, access.Node, "POST " + backup.PinsPath + "{run}/{tablet}/release", s.Backups.ServeRelease},
-		{peers, access.Node, "GET " + backup.PinsPath + "{run}/{tablet}/{hash}", s.Backups.ServePinned},
-		{peers, access.Node, "GET " + restore.ObjectsPath + "{hash}/{offset}", s.Restorer.ServeObject},
-		{peers, access.Node, "POST " + tokens.AwaitPath + "{generation}", s.Tokens.ServeAwait},
-		{peers, access.Node, "GET " + live.PiecePath, s.Engines.ServePiece},
-		{fallback, access.Node, "GET " + live.PiecePath, s.admitted(s.Engines.ServePiece)},
-		{peers | fallback, access.Node, "GET /internal/v1/local", s.getLocal},
-		{peers | fallback, access.Node, "GET /internal/v1/tablets/{tablet}/ledger", s.Reader.ServeTabletLedger},
-		{peers | fallback, access.Node, "GET " + live.ListingPath, s.Engines.ServeListing},
-		{peers | fallback, access.Node, "GET " + live.KeepPath, s.Engines.ServeKeep},
-
-		{users | peers, access.Public, "/", noRoute},
-	}
-}
-
 // plain adapts a handler that reports its own errors.
-func plain(h http.Handler) route {
+func plain(h http.Handler) feature.Handler {
 	return func(w http.ResponseWriter, r *http.Request) error {
 		h.ServeHTTP(w, r)
 		return nil
@@ -357,7 +208,7 @@ func (s *Routes) getReady(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Routes) getStatus(w http.ResponseWriter, r *http.Request) error {
-	return web.WriteJSON(w, s.Cluster.Status(r.Context()))
+	return web.WriteJSON(w, s.SharedCluster.Status(r.Context()))
 }
 
 func (s *Routes) getLocal(w http.ResponseWriter, r *http.Request) error {
@@ -368,21 +219,21 @@ func (s *Routes) getLocal(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Routes) getOffsets(w http.ResponseWriter, r *http.Request) error {
-	return web.WriteJSON(w, s.Cluster.Offsets(r.Context()))
+	return web.WriteJSON(w, s.SharedCluster.Offsets(r.Context()))
 }
 
 func (s *Routes) getConnectors(w http.ResponseWriter, r *http.Request) error {
-	return web.WriteJSON(w, append([]api.Connector{}, s.Cluster.Status(r.Context()).Connectors...))
+	return web.WriteJSON(w, append([]api.Connector{}, s.SharedCluster.Status(r.Context()).Connectors...))
 }
 
 func (s *Routes) getTables(w http.ResponseWriter, r *http.Request) error {
-	return web.WriteJSON(w, slices.DeleteFunc(slices.Clone(s.Cluster.Status(r.Context()).Tables), func(t api.Table) bool {
+	return web.WriteJSON(w, slices.DeleteFunc(slices.Clone(s.SharedCluster.Status(r.Context()).Tables), func(t api.Table) bool {
 		return !access.Allows(r.Context(), "read:"+t.Name) && !access.Allows(r.Context(), "write:"+t.Name)
 	}))
 }
 
 func (s *Routes) getTable(w http.ResponseWriter, r *http.Request) error {
-	view := s.catalog.Snapshot()
+	view := s.Catalog.Snapshot()
 	t, ok := view.Table(r.PathValue("table"))
 	if !ok {
 		return web.NoTable(r.PathValue("table"))
@@ -410,10 +261,10 @@ func (s *Routes) getSchema(w http.ResponseWriter, r *http.Request) error {
 }
 
 func (s *Routes) getTablet(w http.ResponseWriter, r *http.Request) error {
-	tablets := s.Cluster.Status(r.Context()).Tablets
+	tablets := s.SharedCluster.Status(r.Context()).Tablets
 	i := slices.IndexFunc(tablets, func(t api.Tablet) bool { return t.ID == r.PathValue("tablet") })
 	if i < 0 {
-		return noTablet(r.PathValue("tablet"))
+		return status.NoTablet(r.PathValue("tablet"))
 	}
 	return web.WriteJSON(w, tablets[i])
 }

@@ -13,6 +13,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/internal/access"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/http/connect"
 	"nyala/connector/internal/http/conns"
 	"nyala/connector/web"
@@ -44,13 +45,13 @@ func Listen(ctx context.Context, work *sync.WaitGroup, l net.Listener, connectio
 			server.Close()
 		})
 	}
-	server := s.newServer(ctx, users)
+	server := s.newServer(ctx, feature.Users)
 	s.fromUsers = conns.Limit(server, l, connections)
 	s.fromUsers.IsWrite = isPut
 	serve(server, guard.ListenUsers(s.fromUsers))
 	// Peers get no stall timeout, because a merging read leaves one tablet's rows unread while
 	// other tablets' rows sort first.
-	forPeers := s.newServer(ctx, peers)
+	forPeers := s.newServer(ctx, feature.Peers)
 	forPeers.MaxHeaderBytes = 8 * api.ScanBytesMax // a scan's conditions arrive in the URL
 	forPeers.ConnState = s.notePeerState
 	serve(forPeers, s.fromPeers)
@@ -63,7 +64,7 @@ func (s *Server) Serve(r *Routes) { s.routes.Store(r) }
 // AcceptPeer serves a connection that the log has accepted at the peer port.
 func (s *Server) AcceptPeer(conn net.Conn) { s.fromPeers.take(conn) }
 
-func (s *Server) newServer(ctx context.Context, at port) *http.Server {
+func (s *Server) newServer(ctx context.Context, at feature.Ports) *http.Server {
 	return &http.Server{
 		Handler: s.sameOrigin(s.onceOpened(at)), ReadHeaderTimeout: conns.HeaderTimeout, IdleTimeout: conns.IdleTimeout,
 		BaseContext: func(net.Listener) context.Context { return ctx },
@@ -72,7 +73,7 @@ func (s *Server) newServer(ctx context.Context, at port) *http.Server {
 
 // onceOpened responds on behalf of a node that is still opening its files, which may take a while
 // after a crash.
-func (s *Server) onceOpened(at port) http.Handler {
+func (s *Server) onceOpened(at feature.Ports) http.Handler {
 	return withErrors(s.log, func(w http.ResponseWriter, r *http.Request) error {
 		routes := s.routes.Load()
 		if routes == nil && r.URL.Path == "/health" {
@@ -81,10 +82,10 @@ func (s *Server) onceOpened(at port) http.Handler {
 		if routes == nil {
 			return web.Errorf(http.StatusServiceUnavailable, "not_ready", "the node is opening its files")
 		}
-		if at == peers && s.closing.Load() {
+		if at == feature.Peers && s.closing.Load() {
 			return web.Errorf(http.StatusServiceUnavailable, "stopping", "the node is stopping")
 		}
-		if at == peers {
+		if at == feature.Peers {
 			routes.peers.ServeHTTP(w, r)
 		} else {
 			routes.Users().ServeHTTP(w, r)
@@ -94,7 +95,7 @@ func (s *Server) onceOpened(at port) http.Handler {
 }
 
 // withErrors adapts a route to http.Handler: it responds with the error that the route returns.
-func withErrors(log *slog.Logger, next route) http.Handler {
+func withErrors(log *slog.Logger, next feature.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if err := next(w, r); err != nil && isConnect(r) {
 			connect.WriteError(w, err)

@@ -106,7 +106,8 @@ func TestScheduledBackupsExpire(t *testing.T) {
 		held := &clustertest.Trap{Point: "backup.uploaded", Hold: make(chan struct{})}
 		c.ArmTrap(held)
 		time.AfterFunc(90*time.Second, func() { close(held.Hold) })
-		_, err := c.Nodes["n1"].Backups.Create(c.T.Context(), clustertest.Vault, &job.Progress{}) // its route leaves that to n2
+		// Its route leaves that to n2.
+		_, err := clustertest.Backups(c.Nodes["n1"]).Create(c.T.Context(), clustertest.Vault, &job.Progress{})
 		c.Must(err)
 		time.Sleep(35 * time.Second)
 		if n, age := len(c.VaultFiles("backups")), c.Metric("n2", "nyala_backup_age_seconds"); n != 2 || age <= 0 || age > 35 {

@@ -159,7 +159,7 @@ func (s *Service) ServePinned(w http.ResponseWriter, r *http.Request) error {
 // pin pins one replica of a tablet.
 func (b *run) pin(ctx context.Context, view *catalog.Snapshot, t *catalog.Tablet) (out pinned, err error) {
 	self, key := b.System.Self, pinKey{b.name, t.ID}
-	replicas := b.Order(t.Replicas)
+	replicas := b.FittestFirst(t.Replicas)
 	if i := slices.IndexFunc(replicas, func(r catalog.Replica) bool { return r.Member == self }); i > 0 {
 		own := replicas[i]
 		replicas = slices.Insert(slices.Delete(replicas, i, i+1), 0, own)

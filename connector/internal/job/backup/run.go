@@ -36,12 +36,12 @@ type run struct {
 // Create takes a backup. If the destination is scheduled, it then deletes the expired backups there.
 // A failure of that is a warning.
 func (s *Service) Create(ctx context.Context, to string, p *job.Progress) (done api.BackupEvent, _ error) {
-	v, err := s.Open(to)
+	v, err := Open(s.Host, to)
 	if err != nil {
 		return done, err
 	}
 	defer v.Close()
-	view, err := s.Latest(ctx)
+	view, err := Latest(ctx, s.Host)
 	if err != nil {
 		return done, err
 	}
@@ -153,7 +153,7 @@ func (b *run) readLast(ctx context.Context, cluster catalog.Cluster) error {
 	if err != nil || last == "" {
 		return err
 	}
-	wait.Sleep(ctx, last.Time().Add(time.Second).Sub(b.Now())) // for a later id
+	wait.Sleep(ctx, last.Time().Add(time.Second).Sub(b.Clocks.Now())) // for a later id
 	m, err := b.lease.Read(ctx, last)
 	if err != nil || m.Cluster != cluster {
 		return nil // expire reports it
@@ -221,7 +221,7 @@ func (b *run) expire(ctx context.Context, to string, newest *vault.Manifest) err
 	if err != nil {
 		return err
 	}
-	e := vault.Expiry{To: to, Newest: newest, Times: b.Times(), RestoredFrom: view.RestoredFrom}
+	e := vault.Expiry{To: to, Newest: newest, Times: b.Clocks.Times(), RestoredFrom: view.RestoredFrom}
 	if i := slices.IndexFunc(d.Backups, func(o configs.Backup) bool { return o.To == to }); i >= 0 {
 		e.Keep = d.Backups[i].Keep
 	}

@@ -117,8 +117,8 @@ func (b *run) trySnapshot(ctx context.Context) (*snapshot, error) {
 }
 
 func (b *run) readCatalog(ctx context.Context) (*snapshot, error) {
-	c := &snapshot{time: b.Now(), at: catalog.Micros(b.System.Now().UnixMicro())}
-	if _, err := b.Latest(ctx); err != nil {
+	c := &snapshot{time: b.Clocks.Now(), at: catalog.Micros(b.System.Now().UnixMicro())}
+	if _, err := Latest(ctx, b.Host); err != nil {
 		return nil, err
 	}
 	c.at = max(c.at, b.System.Catalog.Clock()) // a follower may not have applied the barrier yet

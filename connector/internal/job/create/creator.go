@@ -16,7 +16,8 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/infer"
-	"nyala/connector/internal/cluster/definition"
+	"nyala/connector/internal/connectors"
+	"nyala/connector/internal/feature"
 	"nyala/ingest"
 	"nyala/internal/kafkaname"
 	"nyala/internal/wait"
@@ -31,8 +32,8 @@ const (
 
 // Creator creates tables while its node leads the catalog.
 type Creator struct {
-	Definition *definition.Server
-	Kafka      func(name string) (ingest.Kafka, error)
+	*feature.Host
+	connectors *connectors.Set
 
 	mu struct {
 		sync.Mutex
@@ -72,7 +73,7 @@ func (c *Creator) Run(ctx context.Context, kafka string) {
 	var due time.Time
 	var revision uint64
 	var firstEvents int
-	for system := c.Definition.System; wait.Sleep(ctx, pollInterval); {
+	for system := c.System; wait.Sleep(ctx, pollInterval); {
 		view := system.Catalog.Snapshot()
 		config := c.Definition.At(view).Config
 		creators := slices.DeleteFunc(slices.Clone(config.Creators), func(k configs.Connector) bool { return k.Kafka != kafka })
@@ -126,7 +127,7 @@ const (
 func (r *round) run(ctx context.Context) {
 	unread := r.config.Unread(r.k)
 	var topics []ingest.ListedTopic
-	kafka, err := r.Kafka(r.k.Kafka)
+	kafka, err := r.connectors.Kafka(r.k.Kafka)
 	if err == nil {
 		topics, err = kafka.Topics(ctx, func(topic string) bool { return unread(topic) != "" })
 	}
@@ -160,15 +161,15 @@ func (r *round) run(ctx context.Context) {
 		tables[i], err = r.inferTable(ctx, kafka, chosen[i], s)
 		return err
 	})
-	err = r.Definition.Create(ctx, r.view, r.k.Name, strings.Join(tables, ""), false)
+	err = r.Changes.Create(ctx, r.view, r.k.Name, strings.Join(tables, ""), false)
 	for i, in := range chosen {
 		if _, rejected := errors.AsType[configs.Faults](err); rejected && failed[i] == nil { // one table must not hold up the others
-			failed[i] = r.Definition.Create(ctx, r.view, r.k.Name, tables[i], true)
+			failed[i] = r.Changes.Create(ctx, r.view, r.k.Name, tables[i], true)
 		}
 		switch {
 		case failed[i] != nil:
 			r.fail(in, failure{failed[i], settings, time.Now().Add(retryAfter)})
-		case err == nil, r.Definition.System.Catalog.Snapshot().Definition.Newest().Number != r.view.Definition.Newest().Number:
+		case err == nil, r.System.Catalog.Snapshot().Definition.Newest().Number != r.view.Definition.Newest().Number:
 			r.note(in, "its table is being created")
 		default:
 			r.problem(in, "its table cannot be stored yet: %v", err)

@@ -106,9 +106,9 @@ func (r *round) watch(ctx context.Context, kafka ingest.Kafka) error {
 			c.Starts = append(c.Starts, catalog.Position{Topic: s.Topic, Partition: s.Partition, Next: starts[s]})
 		}
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.Definition.System.Timeout())
+	ctx, cancel := context.WithTimeout(ctx, r.System.Timeout())
 	defer cancel()
-	_, err = r.Definition.System.Commit(ctx, catalog.Fenced{Revision: r.view.Definition.Newest().Number, Command: c})
+	_, err = r.System.Commit(ctx, catalog.Fenced{Revision: r.view.Definition.Newest().Number, Command: c})
 	if _, outdated := errors.AsType[*catalog.RefusedError](err); outdated { // so is the round, which then creates nothing
 		return nil
 	}

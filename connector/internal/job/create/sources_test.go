@@ -76,7 +76,7 @@ func TestSharedTopicGivesAllItsTables(t *testing.T) {
 func TestInferenceFindsQuietSourceTables(t *testing.T) {
 	play(t, 1, original, func(w world) {
 		w.ProduceTo("cdc", slices.Concat(inserts("rare", 1), inserts("busy", infer.Records))...)
-		o, err := w.Nodes["n1"].ConnectorOptions(configs.Connector{})
+		o, err := w.Nodes["n1"].OptionsOf(configs.Connector{})
 		w.Must(err)
 		sections, _, err := infer.ProposeAll(w.T.Context(), o.Kafka, regexp.MustCompile("cdc"))
 		w.Must(err)

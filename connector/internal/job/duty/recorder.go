@@ -7,7 +7,7 @@ import (
 	"log/slog"
 	"time"
 
-	"nyala/connector/api"
+	"nyala/configs"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/system"
@@ -23,14 +23,21 @@ const (
 	newerBy = catalog.Micros(time.Second / time.Microsecond)
 )
 
+// Source is the recurring work of one feature.
+type Source struct {
+	// Schedules lists the duties that a definition calls for. It is nil if the feature has none.
+	Schedules func(*configs.Config) []catalog.Schedule
+	// Results passes on the age of each duty's newest result that this node knows.
+	Results func(add func(id catalog.DutyID, ageSeconds float64))
+}
+
 // Recorder records the results of one node.
 type Recorder struct {
 	System     *system.Group
 	Definition *definition.Keeper
 	Tablets    *store.Manager
-	Backups    func() []api.BackupSchedule // those that this node writes
-	Exports    func() []api.Export         // likewise
-	Ready      func() bool                 // the node has opened its tablets
+	Sources    []Source
+	Ready      func() bool // the node has opened its tablets
 	Logger     *slog.Logger
 }
 
@@ -59,17 +66,11 @@ func (r *Recorder) setDuties(ctx context.Context, view *catalog.Snapshot) {
 		return
 	}
 	var schedules []catalog.Schedule
-	add := func(id catalog.DutyID, every time.Duration) {
-		schedules = append(schedules, catalog.Schedule{DutyID: id, Every: every})
-	}
-	for _, b := range config.Backups {
-		add(catalog.DutyID{Kind: catalog.DutyBackup, Subject: b.To}, b.Every)
-	}
-	for _, e := range config.Exports {
-		add(catalog.DutyID{Kind: catalog.DutyExport, Subject: e.Location()}, e.Every)
+	for _, s := range r.Sources {
+		schedules = append(schedules, s.Schedules(config)...)
 	}
 	for _, n := range view.Nodes {
-		add(catalog.ScrubOf(n.Member()), scrubEvery)
+		schedules = append(schedules, catalog.Schedule{DutyID: catalog.ScrubOf(n.Member()), Every: scrubEvery})
 	}
 	if !view.HasDuties(schedules) {
 		r.commit(ctx, catalog.Fenced{Revision: view.Definition.Newest().Number, Command: catalog.SetDuties{Schedules: schedules}})
@@ -86,15 +87,8 @@ func (r *Recorder) newSuccesses(view *catalog.Snapshot) (successes []catalog.Suc
 			successes = append(successes, catalog.Success{DutyID: id, At: at})
 		}
 	}
-	for _, b := range r.Backups() {
-		if b.Last != "" {
-			add(catalog.DutyID{Kind: catalog.DutyBackup, Subject: b.To}, b.AgeSeconds)
-		}
-	}
-	for _, e := range r.Exports() {
-		if e.Last != nil && !e.Unregistered { // the readers of a REST catalog do not get it otherwise
-			add(catalog.DutyID{Kind: catalog.DutyExport, Subject: e.To}, e.LagSeconds)
-		}
+	for _, s := range r.Sources {
+		s.Results(add)
 	}
 	if ended := r.Tablets.Scrubbed(); !ended.IsZero() {
 		add(catalog.ScrubOf(r.System.Self), time.Since(ended).Seconds())

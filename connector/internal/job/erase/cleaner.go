@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/job"
@@ -39,9 +40,9 @@ type Cleaner struct {
 	wasClean atomic.Bool                  // no purge was due at some time since the node started
 }
 
-// Jobs implements job.Source. Each node that has yet to clean its disks has a job, and this node has
+// jobs implements job.Source. Each node that has yet to clean its disks has a job, and this node has
 // one that renews its log.
-func (c *Cleaner) Jobs(view *catalog.Snapshot) []job.Spec {
+func (c *Cleaner) jobs(view *catalog.Snapshot) []job.Spec {
 	jobs := []job.Spec{c.renewLogJob(c.System.Self.Node)}
 	for _, n := range view.Nodes {
 		if n.PurgeDue == 0 || n.Name == c.System.Self.Node && n.Member() != c.System.Self {
@@ -60,8 +61,8 @@ func (c *Cleaner) Jobs(view *catalog.Snapshot) []job.Spec {
 	return jobs
 }
 
-// AwaitClean returns once no purge is due on this node, or ctx is done. The catalog must have caught up.
-func (c *Cleaner) AwaitClean(ctx context.Context) {
+// awaitClean returns once no purge is due on this node, or ctx is done. The catalog must have caught up.
+func (c *Cleaner) awaitClean(ctx context.Context) {
 	for view := c.System.Catalog.Snapshot(); ctx.Err() == nil; view = c.System.Catalog.Snapshot() {
 		if c.due(view) == 0 {
 			c.wasClean.Store(true)
@@ -78,19 +79,43 @@ func (c *Cleaner) due(view *catalog.Snapshot) uint64 {
 	return 0
 }
 
-// Purging returns what an unfinished purge waits for, or "". missed reports that it began before the
+// purging returns what an unfinished purge waits for, or "". missed reports that it began before the
 // node started, or that the node does not know yet.
-func (c *Cleaner) Purging() (waits string, missed bool) {
+func (c *Cleaner) purging() (waits string, missed bool) {
 	if c.due(c.System.Catalog.Snapshot()) == 0 {
 		return "", !c.wasClean.Load()
 	}
 	return cmp.Or(cmp.Or(c.progress.Load(), &job.Progress{}).Current(), "starting"), !c.wasClean.Load()
 }
 
-// CheckRead rejects a read of a purged table, or of any if table is "", on a node that missed the
+// notReady keeps a node that has missed a purge from serving until it has done its part.
+func (c *Cleaner) notReady() string {
+	switch waits, missed := c.purging(); {
+	case !missed:
+		return ""
+	case waits == "":
+		return "its catalog is catching up"
+	default:
+		return "it is finishing a purge that it missed: " + waits
+	}
+}
+
+// report adds an unfinished purge to the node's status.
+func (c *Cleaner) report(out *api.Local) {
+	out.Purging, _ = c.purging()
+	if out.Purging == "" {
+		return
+	}
+	out.Notes = append(out.Notes, "a purge is in progress: "+out.Purging)
+	for _, r := range c.All() {
+		out.PurgeBytes += r.Tablet.PurgeBytes()
+	}
+}
+
+// checkRead rejects a read of a purged table, or of any if table is "", on a node that missed the
 // purge. Its replicas may still have the rows in their history.
-func (c *Cleaner) CheckRead(table string) error {
-	if waits, missed := c.Purging(); missed && waits != "" && (table == "" || wasPurged(c.System.Catalog.Snapshot(), table)) {
+func (c *Cleaner) checkRead(table string) error {
+	if waits, missed := c.purging(); missed && waits != "" && (table == "" || wasPurged(c.System.Catalog.Snapshot(), table)) {
 		return web.Errorf(http.StatusServiceUnavailable, "not_ready", "the node is finishing a purge: retry, or use another node")
 	}
 	return nil
@@ -137,7 +162,7 @@ func (c *Cleaner) until(ctx context.Context, what string, step func(context.Cont
 		attempt, cancel := context.WithTimeout(ctx, 3*c.System.Timeout())
 		err := step(attempt)
 		cancel()
-		c.Failures.Attempted(status.WorkPurge, what, err)
+		c.Failures.Attempted(workPurge, what, err)
 		if err == nil {
 			return
 		}

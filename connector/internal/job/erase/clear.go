@@ -9,7 +9,6 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/job"
-	"nyala/connector/internal/status"
 	"nyala/connector/read"
 	"nyala/offsets"
 	"nyala/store"
@@ -27,7 +26,8 @@ func (s *Server) clearJobs(view *catalog.Snapshot) (jobs []job.Spec) {
 	}
 	for table, left := range byTable {
 		jobs = append(jobs, job.Spec{
-			Kind: catalog.JobClear, Key: table, Subject: table, Config: fmt.Sprint(left), Stall: clearStall, Work: status.WorkClearDropped,
+			Kind: catalog.JobClear, Key: table, Subject: table, Config: fmt.Sprint(left), Stall: clearStall, Work: workClearDropped,
+			AtOnce:   jobsAtOnce,
 			Required: "the names of the table and its connectors cannot be used until their dead letters are deleted",
 			Step:     func(ctx context.Context, a *job.Attempt) error { return s.clear(ctx, a, left) },
 		})

@@ -269,7 +269,7 @@ func TestDeleteSparesRowsWrittenAfterItsRead(t *testing.T) {
 		c.ProduceValues(person(0, 1, ann, ""), person(0, 2, ann, ""), person(0, 3, ann, ""), person(0, 4, ann, ""))
 		c.Await("n1", 4)
 		n, written := c.Nodes["n1"], false
-		n.Eraser.WriteRows = func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
+		clustertest.Eraser(n).WriteRows = func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
 			if !written {
 				written = true
 				c.Post("n1", "source=a&sequence=1&op=update", person(0, 1, "bob", ""))

@@ -13,7 +13,6 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/job"
-	"nyala/connector/internal/status"
 	"nyala/connector/read/query"
 	"nyala/ingest"
 	"nyala/store"
@@ -32,13 +31,14 @@ var errExpiryChanged = errors.New("the definition has another expiry")
 // expiryJobs lists a job for each table whose rows expire. A rebuild suspends it.
 func (s *Server) expiryJobs(view *catalog.Snapshot) (jobs []job.Spec) {
 	for _, t := range view.Tables {
-		if !t.Expire.IsSet() || !s.Wanted(view).Expires(t) || view.Rebuilding(t.Name) {
+		if !t.Expire.IsSet() || !s.Definition.Wanted(view).Expires(t) || view.Rebuilding(t.Name) {
 			continue
 		}
 		jobs = append(jobs, job.Spec{
 			Kind: catalog.JobExpire, Key: fmt.Sprint(t.ID), Subject: t.Name, Table: t.ID, Config: t.Expire, Quiet: true,
-			Work: status.WorkExpireRows, Every: t.Expire.Interval(), RetryMax: min(t.Expire.Interval(), time.Minute),
-			Due:  func() bool { return view.ExpiryIsDue(t, s.Times()) },
+			AtOnce: jobsAtOnce,
+			Work:   workExpireRows, Every: t.Expire.Interval(), RetryMax: min(t.Expire.Interval(), time.Minute),
+			Due:  func() bool { return view.ExpiryIsDue(t, s.Clocks.Times()) },
 			Step: func(ctx context.Context, a *job.Attempt) error { return s.expireRows(ctx, a, t) },
 		})
 	}
@@ -79,9 +79,9 @@ type sleepingColumn struct {
 }
 
 func (s *Server) expireRows(ctx context.Context, a *job.Attempt, t *catalog.Table) error {
-	at := s.Times()
+	at := s.Clocks.Times()
 	var agreed bool
-	at.Now, agreed = s.Nodes(ctx).DeletionTime(at.Now)
+	at.Now, agreed = s.Cluster.Nodes(ctx).DeletionTime(at.Now)
 	if !agreed {
 		return errors.New("the clocks of a quorum of the nodes cannot be read")
 	}
@@ -256,7 +256,7 @@ func (p *expiryPass) announce(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if t, ok := view.TableByID(p.table.ID); !ok || t.Expire != p.table.Expire || !p.Wanted(view).Expires(t) {
+	if t, ok := view.TableByID(p.table.ID); !ok || t.Expire != p.table.Expire || !p.Definition.Wanted(view).Expires(t) {
 		return errExpiryChanged
 	}
 	return nil

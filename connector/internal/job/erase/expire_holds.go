@@ -38,7 +38,7 @@ func (h *heldRows) has(key []byte) bool {
 // readHolds reads the dead letters that await their replay. It runs before any row is read, so a replay
 // that it counts as finished has already refreshed its rows.
 func (p *expiryPass) readHolds(ctx context.Context, a *job.Attempt) error {
-	config, err := p.Active(a.View)
+	config, err := p.Definition.Active(a.View)
 	if err != nil {
 		return err
 	}

@@ -15,7 +15,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/export/lake"
-	"nyala/connector/internal/status"
+	"nyala/connector/internal/job/exporter"
 	"nyala/connector/read"
 	"nyala/connector/web"
 	"nyala/internal/wait"
@@ -41,7 +41,7 @@ type exportRequest struct {
 // purgeExports purges the exports of the definition and the former archives, and names all other
 // locations.
 func (r *run) purgeExports(ctx context.Context) error {
-	for _, e := range r.Config().Exports {
+	for _, e := range r.Definition.Now().Config.Exports {
 		if r.selected.of(e.Table) == nil {
 			continue
 		}
@@ -77,7 +77,7 @@ func (r *run) purgeWithRetries(ctx context.Context, location string, purge func(
 // formerExports lists the copies of the selected tables that no export of the definition maintains.
 // The archives can be purged. The others include those of a dropped table with the same name.
 func (r *run) formerExports() (archives []catalog.Export, others []string) {
-	view, defined := r.System.Catalog.Snapshot(), r.Config().Exports
+	view, defined := r.System.Catalog.Snapshot(), r.Definition.Now().Config.Exports
 	for _, t := range view.Tables {
 		if r.selected.of(t.Name) == nil {
 			continue
@@ -124,7 +124,7 @@ func (r *run) purgeExport(ctx context.Context, e configs.Export) error {
 	if r.Scheduler.Mine(e) {
 		return r.purgeExportHere(ctx, q)
 	}
-	export := status.Export(e, r.Nodes(ctx))
+	export := exporter.StatusOf(e, r.Cluster.Nodes(ctx))
 	if export.Node == "" {
 		return errors.New(export.Reason)
 	}
@@ -181,7 +181,7 @@ func (s *Server) purgeExportHere(ctx context.Context, q exportRequest) error {
 	if !q.Former {
 		return s.Scheduler.Purge(ctx, q.Location, p)
 	}
-	config, e := s.Config(), configs.Export{Table: path.Base(q.Location), To: q.Location, FileBytes: formerFileBytes}
+	config, e := s.Definition.Now().Config, configs.Export{Table: path.Base(q.Location), To: q.Location, FileBytes: formerFileBytes}
 	known, _ := s.System.Catalog.Snapshot().ExportAt(of.table, q.Location)
 	s3, allowed := config.DestinationOf(e)
 	if !allowed {

@@ -34,7 +34,7 @@ func (r *run) compact(ctx context.Context, t *catalog.Table) error {
 	for _, id := range read.AllTablets(t) {
 		view := r.System.Catalog.Snapshot()
 		if tablet, ok := view.Tablet(id); ok {
-			if err := r.Compact(ctx, view, tablet); err != nil {
+			if err := r.TabletWork.CompactOnLeader(ctx, view, tablet); err != nil {
 				return fmt.Errorf("table %s: removing a dropped column: %w", t.Name, err)
 			}
 		}
@@ -120,7 +120,7 @@ func (r *run) awaitNodes(ctx context.Context) error {
 	began, heard := time.Now(), map[string]time.Time{}
 	var files rewrites
 	for wait.Sleep(ctx, time.Second) {
-		reports, view := r.Nodes(ctx).Said, r.System.Catalog.Snapshot()
+		reports, view := r.Cluster.Nodes(ctx).Said, r.System.Catalog.Snapshot()
 		var waits []string
 		var left int64
 		for _, n := range view.Nodes {

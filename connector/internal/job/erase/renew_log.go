@@ -8,7 +8,6 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/job"
-	"nyala/connector/internal/status"
 	"nyala/internal/wait"
 )
 
@@ -22,7 +21,7 @@ const (
 
 func (c *Cleaner) renewLogJob(node string) job.Spec {
 	return job.Spec{
-		Kind: catalog.JobCleanup, Key: "log-" + node, Subject: node, Node: node, Quiet: true, Work: status.WorkRenewLog,
+		Kind: catalog.JobCleanup, Key: "log-" + node, Subject: node, Node: node, Quiet: true, Work: workRenewLog,
 		Delay: renewLogFirst, Every: renewLogEvery, RetryMax: renewLogLimit,
 		Step: func(ctx context.Context, _ *job.Attempt) error { return c.renewLog(ctx) },
 	}

@@ -84,7 +84,7 @@ func TestKeepDeletedCoversADeleteAfterTheClaim(t *testing.T) {
 	withSessions(t, 1, func(c *clustertest.Cluster) {
 		sendRepairable(c)
 		for _, last := range []string{"claimed", "entry", "none"} {
-			c.Nodes["n1"].Replayer.Breaks.After = func(ctx context.Context, step string) error {
+			clustertest.Replayer(c.Nodes["n1"]).Breaks.After = func(ctx context.Context, step string) error {
 				if step == last {
 					return clustertest.Interrupt(ctx)
 				}

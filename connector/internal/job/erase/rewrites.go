@@ -25,7 +25,7 @@ func (r *run) checkSpace(ctx context.Context) error {
 	if !r.Purge || r.DryRun {
 		return nil
 	}
-	nodes, view, largest := r.Nodes(ctx), r.System.Catalog.Snapshot(), map[string]int64{}
+	nodes, view, largest := r.Cluster.Nodes(ctx), r.System.Catalog.Snapshot(), map[string]int64{}
 	for _, id := range read.Candidates(r.target(), r.selected.of(r.Table).plan) {
 		t, ok := view.Tablet(id)
 		if !ok {

@@ -60,7 +60,7 @@ func (r *run) prepare(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defined, err := r.Active(view)
+	defined, err := r.Definition.Active(view)
 	if err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (r *run) attempt(ctx context.Context) error {
 	if r.Purge {
 		return r.purge(ctx)
 	}
-	for _, e := range r.Config().Exports {
+	for _, e := range r.Definition.Now().Config.Exports {
 		if e.Table == r.Table && e.KeepDropped {
 			r.outOfReach("the archived ranges in %s, which only a purge changes", e.Location())
 		}

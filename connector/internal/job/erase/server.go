@@ -13,58 +13,45 @@ import (
 	"sync"
 	"time"
 
-	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/connector/control"
 	"nyala/connector/export/lake"
 	"nyala/connector/internal/access"
-	"nyala/connector/internal/cluster/peer"
-	"nyala/connector/internal/cluster/replicas"
 	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/cluster/tabletwork"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/job/replay"
-	"nyala/connector/internal/status"
-	"nyala/connector/read"
 	"nyala/connector/web"
 	"nyala/ingest"
 	"nyala/store/schema"
 )
 
-// RequestsMax is the number of deletes that a node executes at once. Their scans bypass admission.
-const RequestsMax = 2
+// requestsMax is the number of deletes that a node executes at once. Their scans bypass admission.
+const requestsMax = 2
 
 const (
 	requestBytesMax = 256 << 10 // conditions reach other nodes in URLs
 	expireEvery     = time.Minute
+	jobsAtOnce      = 4 // of expiry, and of clearing the system tables
 )
 
 // Server executes deletes on a node.
 type Server struct {
-	System    *system.Group
-	Reader    *read.Reader
-	Scheduler *lake.Scheduler
-	Peers     *peer.Client
-	Runner    *job.Runner
-	Replicas  *replicas.Set
-	Replayer  *replay.Replayer
-	Config    func() *configs.Config // with the current definition
-	Wanted    func(*catalog.Snapshot) catalog.Wanted
-	Nodes     func(context.Context) control.Nodes
-	Times     func() catalog.Times
+	*feature.Host
+	Scheduler  *lake.Scheduler
+	Replayer   *replay.Replayer
+	TabletWork *tabletwork.Service
+	Caches     Caches
+	// WriteRows is Router.WriteRows. Tests replace it to interrupt a delete.
 	WriteRows func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error)
-	Active    func(*catalog.Snapshot) (*configs.Config, error)
-	OptionsOf func(configs.Connector) (ingest.Options, error)
-	Compact   func(context.Context, *catalog.Snapshot, *catalog.Tablet) error
-	Caches    Caches
-	Logger    *slog.Logger
 
 	idle sync.Map // by table id: the idleTablets of its last expiry pass on this node
 }
 
 // ServeDelete takes an api.DeleteRequest, and responds with an api.Deletion every second.
 func (s *Server) ServeDelete(w http.ResponseWriter, req *http.Request) error {
-	q := &request{Table: req.PathValue("table"), Now: int64(s.Times().Now)}
+	q := &request{Table: req.PathValue("table"), Now: int64(s.Clocks.Times().Now)}
 	body := json.NewDecoder(http.MaxBytesReader(w, req.Body, requestBytesMax))
 	body.DisallowUnknownFields()
 	const want = `want a JSON body of at most 256 KiB, such as {"where": ["user_id = 42"], "dry_run": true}`
@@ -136,15 +123,16 @@ func (r *run) asJob(ctx context.Context) error {
 	return system.AsConflict(r.Runner.Do(ctx, spec, &r.progress, r.execute))
 }
 
-// Jobs implements job.Source.
-func (s *Server) Jobs(view *catalog.Snapshot) []job.Spec {
-	jobs, retain := append(s.clearJobs(view), s.expiryJobs(view)...), s.Config().DeadLetters.Retain
+// jobs implements job.Source.
+func (s *Server) jobs(view *catalog.Snapshot) []job.Spec {
+	jobs, retain := append(s.clearJobs(view), s.expiryJobs(view)...), s.Definition.Now().Config.DeadLetters.Retain
 	if retain <= 0 {
 		return jobs
 	}
 	return append(jobs, job.Spec{
-		Kind: catalog.JobExpire, Key: "dead-letters", Subject: schema.DeadLettersTable, Quiet: true, Work: status.WorkExpireLetters,
-		Delay: expireEvery, Every: expireEvery, RetryMax: expireEvery,
+		Kind: catalog.JobExpire, Key: "dead-letters", Subject: schema.DeadLettersTable, Quiet: true, Work: workExpireLetters,
+		AtOnce: jobsAtOnce,
+		Delay:  expireEvery, Every: expireEvery, RetryMax: expireEvery,
 		Step: func(ctx context.Context, _ *job.Attempt) error { return s.expireLetters(ctx, retain) },
 	})
 }
@@ -152,13 +140,13 @@ func (s *Server) Jobs(view *catalog.Snapshot) []job.Spec {
 // expireLetters guards against a wrong clock with the retention clock, and with the insert time of the
 // rows: their time column comes from one node's clock.
 func (s *Server) expireLetters(ctx context.Context, retain time.Duration) error {
-	if !s.Nodes(ctx).AllHave(func(l api.Local) bool { return l.RetainLetters == retain }) {
+	if !s.Cluster.Nodes(ctx).AllHave(func(l api.Local) bool { return l.RetainLetters == retain }) {
 		return fmt.Errorf("dead_letters.retain is not %s on all nodes", retain)
 	}
 	if s.System.Catalog.Snapshot().RetentionClock == 0 {
 		return errors.New("the retention clock has not started yet")
 	}
-	at := s.Times()
+	at := s.Clocks.Times()
 	before := time.UnixMicro(int64(min(at.Now, at.Retention))).Add(-retain)
 	q := &request{Table: schema.DeadLettersTable}
 	q.Where = []string{"time < '" + before.UTC().Format(time.RFC3339) + "'"}

@@ -40,7 +40,7 @@ func (r *run) listRebuildError(context.Context) error {
 
 // listCopies lists the copies outside the cluster.
 func (r *run) listCopies(context.Context) error {
-	view, config := r.System.Catalog.Snapshot(), r.Config()
+	view, config := r.System.Catalog.Snapshot(), r.Definition.Now().Config
 	var former []string
 	topics, kafkaOf := map[string][]string{}, map[string]string{}
 	for _, k := range r.connectors {
@@ -62,7 +62,7 @@ func (r *run) listCopies(context.Context) error {
 	}
 	for _, b := range config.Backups {
 		r.outOfReach("the backups in %s: those of this cluster up to now are deleted by about %s, if later ones succeed", b.To,
-			time.UnixMicro(int64(r.Times().Now)).Add(b.Keep+b.Every).UTC().Format(time.RFC3339))
+			time.UnixMicro(int64(r.Clocks.Times().Now)).Add(b.Keep+b.Every).UTC().Format(time.RFC3339))
 		if strings.HasPrefix(b.To, "s3://") {
 			r.outOfReach("earlier object versions and incomplete uploads in %s, if the bucket keeps them", b.To)
 		}

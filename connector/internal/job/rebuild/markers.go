@@ -61,7 +61,7 @@ func (s *step) sendMarkers(ctx context.Context, old *read.Settled, op batch.Op) 
 			return nil
 		}
 		defer c.rows.Reset()
-		return s.Writer.WriteRows(ctx, s.hidden.Name, c.rows, op)
+		return s.writer.WriteRows(ctx, s.hidden.Name, c.rows, op)
 	}
 	add := func(b *batch.Batch) (err error) {
 		for row := 0; row < b.Rows && err == nil; row++ {

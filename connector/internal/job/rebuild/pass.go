@@ -118,7 +118,7 @@ func (s *step) noteCut(ctx context.Context) error {
 // writeAll writes an entry without rows to each of the tablets.
 func (s *step) writeAll(ctx context.Context, tablets []catalog.TabletID, entry func() []byte) error {
 	for len(tablets) > 0 {
-		answer, err := s.Writer.Write(ctx, uint64(tablets[0]), entry())
+		answer, err := s.writer.Write(ctx, uint64(tablets[0]), entry())
 		switch {
 		case err == nil && answer.Status != ingest.Applied:
 			return fmt.Errorf("tablet %d rejected an entry of the rebuild", tablets[0])
@@ -204,7 +204,7 @@ func (s *step) copyTablet(ctx context.Context, old *read.Settled, id catalog.Tab
 			if c.append(b, row) != nil {
 				return errNotConverted
 			}
-			if c.rows.Rows() >= cmp.Or(s.BatchRows, batchRows) || c.rows.Bytes() >= batchBytes {
+			if c.rows.Rows() >= cmp.Or(s.EntryRows, batchRows) || c.rows.Bytes() >= batchBytes {
 				if err := flush(); err != nil {
 					return err
 				}
@@ -225,7 +225,7 @@ func (s *step) write(ctx context.Context, rows *batch.Builder, from offsets.Sour
 		return err
 	}
 	defer s.Release(held)
-	layout, err := s.Writer.Router.Layout(s.hidden.Name)
+	layout, err := s.writer.Router.Layout(s.hidden.Name)
 	if err != nil {
 		return err
 	}
@@ -233,7 +233,7 @@ func (s *step) write(ctx context.Context, rows *batch.Builder, from offsets.Sour
 	if s.Pass.Inserting {
 		op = batch.Upsert
 	}
-	placed, err := s.Writer.Place(ctx, s.hidden.Name, layout, rows, op)
+	placed, err := s.writer.Place(ctx, s.hidden.Name, layout, rows, op)
 	if err != nil {
 		return err
 	}
@@ -241,6 +241,6 @@ func (s *step) write(ctx context.Context, rows *batch.Builder, from offsets.Sour
 		return failure("the rows need more ranges than a table may have: choose wider ranges")
 	}
 	s.reached("rebuild.write")
-	_, err = s.Writer.Apply(ctx, placed, from, first)
+	_, err = s.writer.Apply(ctx, placed, from, first)
 	return err
 }

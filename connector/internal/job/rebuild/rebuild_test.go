@@ -54,7 +54,7 @@ func TestRebuildWhileFed(t *testing.T) {
 		c.WantRejection(clustertest.Adding(c.EditedTable(newLayout...)), "--rebuild")
 		c.WantRejection(c.Rebuilding("name: text,", "name: txet,"), "column text is missing")
 		old := c.EventsTable()
-		owner, _ := c.Nodes["n1"].ConnectorOptions(c.Config.Connectors[0])
+		owner, _ := c.Nodes["n1"].OptionsOf(c.Config.Connectors[0])
 		_, release := c.HoldRebuild("rebuild.write", anyPass, func() { beginNewLayout(c) })
 		beginNewLayout(c) // joins
 		c.Produce(50, 200)

@@ -6,18 +6,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
 	"time"
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/connector/internal/cluster/definition"
-	"nyala/connector/internal/cluster/replicas"
-	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/job"
+	"nyala/connector/internal/job/replay"
 	"nyala/connector/internal/progress"
-	"nyala/connector/internal/status"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
@@ -43,16 +41,9 @@ const (
 
 // Rebuilder advances the catalog's rebuild.
 type Rebuilder struct {
-	System        *system.Group
-	Reader        *read.Reader
-	Replicas      *replicas.Set
-	Writer        ingest.TableWriter
-	Logger        *slog.Logger
-	Acquire       func(ctx context.Context, bytes int64) error
-	Release       func(bytes int64)
-	FinishReplays func(ctx context.Context, connector string) error
-	BatchRows     int               // 0 means the default
-	Reached       func(step string) // called before each write and command; nil outside of tests
+	*feature.Host
+	writer   *ingest.TableWriter
+	replayer *replay.Replayer
 }
 
 // step is one attempt to advance a rebuild.
@@ -71,8 +62,8 @@ type failure string
 
 func (f failure) Error() string { return string(f) }
 
-// Jobs implements job.Source.
-func (r *Rebuilder) Jobs(view *catalog.Snapshot) []job.Spec {
+// jobs implements job.Source.
+func (r *Rebuilder) jobs(view *catalog.Snapshot) []job.Spec {
 	b := view.Rebuild
 	if b == nil {
 		return nil
@@ -81,7 +72,7 @@ func (r *Rebuilder) Jobs(view *catalog.Snapshot) []job.Spec {
 	spec := job.Spec{
 		Kind: catalog.JobRebuild, Key: fmt.Sprint(b.New), Subject: b.Spec.Name, Table: b.Old, Step: r.run, Stall: stallLimit,
 		Detail: fmt.Sprintf("%d of %d rows: %s", at.Copied, at.Rows, at.Step),
-		Cancel: catalog.CancelRebuild{New: b.New}, Work: status.WorkRebuild, RetryMax: time.Second,
+		Cancel: catalog.CancelRebuild{New: b.New}, Work: workRebuild, RetryMax: time.Second,
 		GiveUp: func(err error) catalog.Command {
 			return catalog.AdvanceRebuild{New: b.New, From: b.Pass, Error: "it held up other writes for too long: " + err.Error()}
 		},
@@ -175,7 +166,7 @@ func (s *step) run(ctx context.Context) error {
 		}
 	case p.Number >= passesMax || p.Number > 0 && time.Duration(p.Checked-p.At)*time.Microsecond < shortPass:
 		for _, k := range s.connectors {
-			if err := s.FinishReplays(ctx, k.Name); err != nil {
+			if err := s.replayer.Finish(ctx, k.Name); err != nil {
 				return err
 			}
 		}

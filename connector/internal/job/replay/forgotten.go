@@ -140,7 +140,7 @@ func (r *Replay) forgottenBy(connector, table string) forgottenDeletes {
 	deletes := func(c configs.Connector) bool { return c.Table == table && c.Write == configs.WriteChanges }
 	r.forgotten[connector] = forgottenDeletes{
 		Unrecoverable: view.Unrecoverable(t, view.Cluster, catalog.Micros(r.System.Now().UnixMicro())),
-		unversioned:   t.Schema.VersionColumn() < 0 && slices.ContainsFunc(r.Connectors(), deletes),
+		unversioned:   t.Schema.VersionColumn() < 0 && slices.ContainsFunc(r.Definition.Connectors(), deletes),
 	}
 	return r.forgotten[connector]
 }

@@ -224,7 +224,7 @@ func (l *judgedLetter) appendClaim(rows *batch.Builder, r *Replay) {
 	k[replaySequence].AppendInt(r.sequence)
 	k[replayOperation].AppendBytes([]byte(operations[l.Op]))
 	k[replayRow].AppendBytes(l.Row)
-	k[replayClaimed].AppendInt(r.Now().UnixMicro())
+	k[replayClaimed].AppendInt(r.Clocks.Timestamp().UnixMicro())
 	k[replayReplayed].AppendNull()
 	k[replayNote].AppendNull()
 }

@@ -12,7 +12,6 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/job"
-	"nyala/connector/internal/status"
 	"nyala/connector/web"
 	"nyala/ingest"
 	"nyala/store/batch"
@@ -40,7 +39,7 @@ func (r *Replay) sendable(ctx context.Context, open *openClaims) (map[string][]i
 		byTable[table] = slices.DeleteFunc(rows, func(row int) bool {
 			outdated := ok && open.predates(row, t)
 			if outdated && !open.marked(row) {
-				open.appendMark(marks, row, r.Now().UnixMicro(), "the table was rebuilt during the replay: no row was written")
+				open.appendMark(marks, row, r.Clocks.Timestamp().UnixMicro(), "the table was rebuilt during the replay: no row was written")
 			}
 			return outdated
 		})
@@ -65,16 +64,16 @@ func (o *openClaims) predates(row int, t *catalog.Table) bool {
 
 const resendLimit = time.Hour // timeout of one attempt
 
-// Jobs implements job.Source. A recovery starts a new incarnation of a connector, whose claims are
+// jobs implements job.Source. A recovery starts a new incarnation of a connector, whose claims are
 // then applied again. Kafka's records are re-read from the checkpoints, but nothing else would
 // rewrite these rows. Each new leader repeats that, and the ledgers deduplicate it.
-func (s *Replayer) Jobs(view *catalog.Snapshot) []job.Spec {
+func (s *Replayer) jobs(view *catalog.Snapshot) []job.Spec {
 	done := func(k *catalog.Connector) bool {
 		incarnation, _ := s.resent.Load(k.Name)
 		return k.Life == 0 || incarnation == k.Life
 	}
 	return []job.Spec{{
-		Kind: catalog.JobReplay, Key: "recovered", Subject: "recovered tables", Quiet: true, Work: status.WorkResend,
+		Kind: catalog.JobReplay, Key: "recovered", Subject: "recovered tables", Quiet: true, Work: workResend,
 		Required: "rows that a recovery lost would stay missing",
 		Due:      func() bool { return len(slices.DeleteFunc(slices.Clone(view.Connectors), done)) > 0 },
 		Step: func(ctx context.Context, a *job.Attempt) (err error) {

@@ -8,18 +8,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
 	"maps"
 	"net/http"
 	"slices"
 	"sync"
-	"time"
 
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/cluster/replicas"
-	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/job"
 	"nyala/connector/read"
 	"nyala/connector/read/query"
@@ -76,33 +73,15 @@ type Replay struct {
 	lastReader  deadLetterReader
 }
 
-// Options are the dependencies of a Replayer.
-type Options struct {
-	Node       string
-	Connectors func() []configs.Connector
-	OptionsOf  func(configs.Connector) (ingest.Options, error)
-	System     *system.Group
-	Reader     *read.Reader
-	Replicas   *replicas.Set
-	Router     func() ingest.Router // for the tables that exist at the time of the call
-	WriteRows  func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error)
-	Acquire    func(ctx context.Context, bytes int64) error // reserves memory for the data read
-	Release    func(bytes int64)
-	Runner     *job.Runner
-	Now        func() time.Time
-	Entropy    io.Reader
-	Logger     *slog.Logger
-	Breaks     Breaks
-}
-
 // Replayer starts the replays of a node.
 type Replayer struct {
-	Options
+	*feature.Host
+	Breaks Breaks
 	resent sync.Map // by connector, the incarnation whose claims this node has applied again
 }
 
 // New returns a Replayer.
-func New(o Options) *Replayer { return &Replayer{Options: o} }
+func New(h *feature.Host, breaks Breaks) *Replayer { return &Replayer{Host: h, Breaks: breaks} }
 
 // Breaks lets tests shrink and interrupt the steps of replays. It is zero in production.
 type Breaks struct {
@@ -142,7 +121,8 @@ func (s *Replayer) newReplay(request Request) *Replay {
 	r := &Replay{Replayer: s, request: request, judges: map[string]*ingest.Judge{}, why: map[string]string{}}
 	r.forgotten, r.lacksClaims = map[string]forgottenDeletes{}, map[string]bool{}
 	r.writer = &ingest.ClaimWriter{Ledger: s.ledger}
-	r.writer.TableWriter = ingest.TableWriter{Router: s.Router(), Write: r.write, EntryRows: s.Breaks.EntryRows}
+	r.writer.TableWriter = ingest.TableWriter{Router: s.Router.ForTablesOf(s.Catalog.Snapshot()), Write: r.write,
+		EntryRows: s.Breaks.EntryRows}
 	return r
 }
 
@@ -151,7 +131,7 @@ func (r *Replay) all(ctx context.Context) error {
 	if _, err := r.System.Latest(ctx); err != nil { // a lagging catalog would judge by outdated settings
 		return err
 	}
-	r.writer.Router = r.Router()
+	r.writer.Router = r.Router.ForTablesOf(r.Catalog.Snapshot())
 	if !r.request.Dry {
 		if err := r.apply(ctx, r.request.ours...); err != nil {
 			return err
@@ -276,10 +256,10 @@ func (r *Replay) judge(ctx context.Context, connector string, l *ingest.DeadLett
 // judgeOf creates a connector's judge. It uses the active settings, which are the same on all
 // nodes.
 func (s *Replayer) judgeOf(name string) (*ingest.Judge, error) {
-	connectors := s.Connectors()
+	connectors := s.Definition.Connectors()
 	i := slices.IndexFunc(connectors, func(c configs.Connector) bool { return c.Name == name })
 	if i < 0 {
-		return nil, fmt.Errorf("connector %s is not in the configuration of node %s: cannot decode its dead letters", name, s.Node)
+		return nil, fmt.Errorf("connector %s is not in the configuration of node %s: cannot decode its dead letters", name, s.Self.ID)
 	}
 	o, err := s.OptionsOf(connectors[i])
 	if err != nil {
@@ -382,9 +362,9 @@ func (r *Replay) mark(ctx context.Context, open *openClaims, rows []int, outcome
 		switch {
 		case open.marked(row), isRejected(outcomes[i]):
 		case outcomes[i] == ingest.ClaimUnplaced:
-			open.appendMark(marks, row, r.Now().UnixMicro(), "its range is no longer kept: no row was written")
+			open.appendMark(marks, row, r.Clocks.Timestamp().UnixMicro(), "its range is no longer kept: no row was written")
 		default:
-			open.appendMark(marks, row, r.Now().UnixMicro(), "")
+			open.appendMark(marks, row, r.Clocks.Timestamp().UnixMicro(), "")
 		}
 	}
 	if marks.Rows() == 0 {
@@ -409,7 +389,7 @@ func (s *Replayer) ledger(ctx context.Context, tablet uint64) (map[offsets.Sourc
 // write proposes an entry. After an injected interruption the outcome is unknown, as after a lost
 // connection.
 func (r *Replay) write(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
-	answer, err := r.WriteRows(ctx, tablet, entry)
+	answer, err := r.Router.WriteRows(ctx, tablet, entry)
 	if err == nil {
 		err = r.hook(ctx, "entry")
 	}

@@ -58,7 +58,7 @@ func (r *Replay) checkSums(ctx context.Context, letters *unclaimedLetters, table
 // deadLetterReader caches definition.DeadLetterReader for one view of the catalog.
 func (r *Replay) deadLetterReader(connector string, view *catalog.Snapshot) string {
 	if last := &r.lastReader; last.of != connector || last.view != view {
-		*last = deadLetterReader{view, connector, definition.DeadLetterReader(connector, r.Connectors(), view)}
+		*last = deadLetterReader{view, connector, definition.DeadLetterReader(connector, r.Definition.Connectors(), view)}
 	}
 	return r.lastReader.name
 }

@@ -14,6 +14,7 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/job/backup"
 	"nyala/connector/internal/job/vault"
 	"nyala/connector/web"
 	"nyala/offsets"
@@ -251,7 +252,7 @@ func (p *plan) repeats(view *catalog.Snapshot) uint64 {
 
 // command returns the command that begins the restore, or why the cluster would reject it.
 func (s *Service) command(ctx context.Context, p *plan) (c catalog.BeginRestore, _ error) {
-	view, err := s.Latest(ctx)
+	view, err := backup.Latest(ctx, s.Host)
 	if err != nil {
 		return c, err
 	}

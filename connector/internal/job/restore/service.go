@@ -14,16 +14,14 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/cluster/definition"
 	"nyala/connector/internal/cluster/directory"
 	"nyala/connector/internal/cluster/diskspace"
 	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/feature"
 	"nyala/connector/internal/job"
 	"nyala/connector/internal/job/backup"
 	"nyala/connector/internal/job/vault"
-	"nyala/connector/internal/status"
 	"nyala/connector/web"
-	"nyala/ingest"
 )
 
 // ObjectsPath is the prefix of the route between nodes.
@@ -33,12 +31,7 @@ const requestBytesMax = 1 << 20
 
 // Service begins restores, and does a node's part of them.
 type Service struct {
-	backup.Options
-	Changes *definition.Server
-	Writer  ingest.TableWriter
-	Acquire func(ctx context.Context, bytes int64) error // waits for memory and disk space
-	Release func(bytes int64)
-
+	*feature.Host
 	attempt atomic.Pointer[job.Attempt] // the latest on this node; nil before the first
 }
 
@@ -61,7 +54,7 @@ func (s *Service) ServeBegin(w http.ResponseWriter, r *http.Request) (err error)
 	if err := configs.CheckTableName(q.As); q.As != "" && err != nil {
 		return web.BadRequest("--as: %v", err)
 	}
-	v, err := s.Open(q.From)
+	v, err := backup.Open(s.Host, q.From)
 	if err != nil {
 		return backup.Failed(err)
 	}
@@ -78,7 +71,7 @@ func (s *Service) ServeBegin(w http.ResponseWriter, r *http.Request) (err error)
 
 // plan reads the manifest, and reduces it to the request.
 func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest) (*plan, error) {
-	view, err := s.Latest(ctx)
+	view, err := backup.Latest(ctx, s.Host)
 	if err != nil {
 		return nil, err
 	}
@@ -107,7 +100,7 @@ func (s *Service) plan(ctx context.Context, v *vault.Vault, q api.RestoreRequest
 	if q.RetainAll {
 		p.retainAll()
 	}
-	return p, p.check(view, s.Times())
+	return p, p.check(view, s.Clocks.Times())
 }
 
 func (s *Service) begin(ctx context.Context, v *vault.Vault, p *plan, progress *job.Progress) (api.RestorePlan, error) {
@@ -128,10 +121,10 @@ func (s *Service) begin(ctx context.Context, v *vault.Vault, p *plan, progress *
 	for _, t := range out.Tables {
 		need.Once, need.All = need.Once+t.Bytes, need.All+t.Bytes*int64(t.Replicas)
 	}
-	if out.Space, err = need.Check("the restore", s.Changes.Nodes(ctx).List()); err != nil {
+	if out.Space, err = need.Check("the restore", s.Cluster.Nodes(ctx).List()); err != nil {
 		return out, err
 	}
-	p.warnOfLosses(s.Now(), running.Config)
+	p.warnOfLosses(s.Clocks.Now(), running.Config)
 	s.warnOfKafka(ctx, p)
 	out.Revision = c.Revise.Revision.Number
 	if p.request.DryRun {
@@ -166,16 +159,16 @@ func (s *Service) commit(ctx context.Context, c catalog.Command) error {
 
 // ServeProgress responds with the progress of the running restore.
 func (s *Service) ServeProgress(w http.ResponseWriter, r *http.Request) error {
-	view, err := s.Latest(r.Context())
+	view, err := backup.Latest(r.Context(), s.Host)
 	if err != nil {
 		return err
 	}
-	return web.WriteJSON(w, status.Restore(view, s.Changes.Nodes(r.Context())))
+	return web.WriteJSON(w, progressOf(view, s.Cluster.Nodes(r.Context())))
 }
 
 // ServeCancel cancels the running restore.
 func (s *Service) ServeCancel(w http.ResponseWriter, r *http.Request) error {
-	view, err := s.Latest(r.Context())
+	view, err := backup.Latest(r.Context(), s.Host)
 	if err != nil {
 		return err
 	}
@@ -195,7 +188,7 @@ func (s *Service) ServeObject(w http.ResponseWriter, r *http.Request) error {
 	if err != nil || running == nil {
 		return web.BadRequest("no restore is running, or the offset is invalid")
 	}
-	v, err := s.Open(running.From)
+	v, err := backup.Open(s.Host, running.From)
 	if err != nil {
 		return backup.Failed(err)
 	}

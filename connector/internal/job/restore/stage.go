@@ -17,6 +17,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/catalog"
 	"nyala/connector/internal/job"
+	"nyala/connector/internal/job/backup"
 	"nyala/connector/internal/job/vault"
 	"nyala/connector/read"
 	"nyala/ingest"
@@ -30,8 +31,8 @@ const (
 	entryBytes = 512 << 10 // of rows of a system table, but at least one row
 )
 
-// Jobs implements job.Source. Each node that the restore waits for has a job.
-func (s *Service) Jobs(view *catalog.Snapshot) (jobs []job.Spec) {
+// jobs implements job.Source. Each node that the restore waits for has a job.
+func (s *Service) jobs(view *catalog.Snapshot) (jobs []job.Spec) {
 	if view.Restore == nil {
 		return nil
 	}
@@ -56,7 +57,7 @@ func (s *Service) Status() (out api.RestoreProgress) {
 	if a != nil && a.View.Restore.ID == view.Restore.ID {
 		out.Copied = a.Bytes.Load()
 	}
-	for _, spec := range s.Jobs(view) {
+	for _, spec := range s.jobs(view) {
 		if state, _ := s.Runner.State(spec.ID()); state.Err != nil {
 			first, _, _ := strings.Cut(state.Err.Error(), "\n")
 			out.Errors = []string{first}
@@ -81,7 +82,7 @@ func (s *Service) stage(ctx context.Context, a *job.Attempt) error {
 	if last := s.attempt.Swap(a); last != nil && last.View.Restore.ID == r.ID {
 		st.before = last.Bytes.Load()
 	}
-	st.vault, st.unopened = s.Open(r.From)
+	st.vault, st.unopened = backup.Open(s.Host, r.From)
 	if st.unopened == nil {
 		defer st.vault.Close()
 	}
@@ -130,7 +131,7 @@ func (s *staging) tablet(ctx context.Context, table *catalog.Table, t *catalog.S
 
 // check returns why nothing more may be copied, or nil.
 func (s *staging) check() error {
-	if !s.System.Catalog.Snapshot().Stages(s.Tablets[0].ID) {
+	if !s.System.Catalog.Snapshot().Stages(s.Restore.Tablets[0].ID) {
 		return errors.New("the restore has ended")
 	}
 	if why := s.Replicas.DiskFull(); why != "" {
@@ -231,5 +232,5 @@ func (s *staging) insert(ctx context.Context, table string, rows *batch.Builder)
 	if err := s.check(); err != nil || rows.Rows() == 0 {
 		return err
 	}
-	return s.Writer.WriteRows(ctx, table, rows, batch.Insert)
+	return s.Router.Writer().WriteRows(ctx, table, rows, batch.Insert)
 }

@@ -107,7 +107,7 @@ func (s *Service) warnOfKafka(ctx context.Context, p *plan) {
 	for i, c := range p.definition.Connectors {
 		k := p.Connectors[slices.IndexFunc(p.Connectors, func(k catalog.SavedConnector) bool { return k.Name == c.Name })]
 		all.Go(func() {
-			age := s.Now().Sub(time.UnixMicro(int64(p.Taken())))
+			age := s.Clocks.Now().Sub(time.UnixMicro(int64(p.Taken())))
 			if lost, err := s.lostOffsets(ctx, c, k, age); errors.Is(err, errOtherKafka) {
 				found[i] = fmt.Sprintf("connector %s was backed up beside another Kafka cluster. If this one is its mirror, run this "+
 					"before you resume it: nyala connector seek %[1]s --to mirror", c.Name)

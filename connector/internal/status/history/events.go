@@ -1,6 +1,6 @@
 package history
 
-// Events: those that the catalog and the exports show, failures, recoveries, and administrators' requests.
+// Events: those that the catalog and the features show, failures, recoveries, and administrators' requests.
 
 import (
 	"bytes"
@@ -147,48 +147,14 @@ func catalogEvents(view *catalog.Snapshot) (out []api.Event) {
 	return out
 }
 
-func exportEvents(exports []api.Export) (out []api.Event) {
-	for _, e := range exports {
-		if e.Last != nil {
-			out = append(out, newEvent(time.UnixMicro(e.Last.Timestamp), api.EventExport, "table %s was exported to %s", e.Table, e.To))
-		}
-	}
-	return out
-}
-
-// requestTexts describe routes. Any other is shown as its method and path.
-var requestTexts = map[string]string{
-	"POST /api/v1/nodes/{node}/drain":             "drain node {node}",
-	"POST /api/v1/nodes/{node}/undrain":           "undrain node {node}",
-	"DELETE /api/v1/tokens/{name}":                "revoke token {name}",
-	"POST /api/v1/tokens/{name}/rotate":           "rotate token {name}",
-	"DELETE /api/v1/nodes/{node}":                 "remove node {node}",
-	"DELETE /api/v1/tables/{table}":               "drop table {table}",
-	"POST /api/v1/tables/{table}/delete":          "delete rows of table {table}",
-	"POST /api/v1/tablets/{tablet}/flush":         "flush tablet {tablet}",
-	"POST /api/v1/tablets/{tablet}/compact":       "compact tablet {tablet}",
-	"DELETE /api/v1/connectors/{connector}":       "remove connector {connector}",
-	"POST /api/v1/connectors/{connector}/pause":   "pause connector {connector}",
-	"POST /api/v1/connectors/{connector}/resume":  "resume connector {connector}",
-	"POST /api/v1/connectors/{connector}/restart": "restart connector {connector}",
-	"POST /api/v1/connectors/{connector}/seek":    "seek connector {connector}",
-	"POST /api/v1/dead-letters/replay":            "replay dead letters",
-	"POST /api/v1/definition":                     "apply a definition",
-	"POST /api/v1/exports":                        "export now",
-	"POST /api/v1/tables/{table}/release-archive": "release an archive of table {table}",
-
-	"POST /api/v1/connectors/{connector}/acknowledge": "acknowledge the source changes of connector {connector}",
-
-	"POST /api/v1/backups": "take a backup",
-}
-
 var wildcard = regexp.MustCompile(`\{\w+\}`)
 
 type route = func(http.ResponseWriter, *http.Request) error
 
 // Recording wraps an administrator's route, and records the requests for changes that it accepts. Like
-// the audit log, it omits the query and the body, which may contain users' data.
-func (r *Recorder) Recording(pattern string, next route) route {
+// the audit log, it omits the query and the body, which may contain users' data. description is the
+// route's openapi.Operation.Event.
+func (r *Recorder) Recording(pattern, description string, next route) route {
 	if strings.HasPrefix(pattern, "GET ") || strings.Contains(pattern, "/validate") {
 		return next
 	}
@@ -202,7 +168,7 @@ func (r *Recorder) Recording(pattern string, next route) route {
 		if err := next(w, teed); err != nil || isDryRun(req, body.Bytes()) {
 			return err
 		}
-		text := wildcard.ReplaceAllStringFunc(requestTexts[pattern], func(name string) string {
+		text := wildcard.ReplaceAllStringFunc(description, func(name string) string {
 			return req.PathValue(strings.Trim(name, "{}"))
 		})
 		e := newEvent(began, api.EventRequest, "%.300s", cmp.Or(text, req.Method+" "+req.URL.Path))

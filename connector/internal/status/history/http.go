@@ -47,7 +47,7 @@ func (r *Recorder) ServeOwnSamples(w http.ResponseWriter, req *http.Request) err
 
 // ServeEvents responds with api.Events.
 func (r *Recorder) ServeEvents(w http.ResponseWriter, req *http.Request) error {
-	r.events.add(append(catalogEvents(r.View()), exportEvents(r.Exports())...)...)
+	r.events.add(append(catalogEvents(r.View()), r.FeatureEvents()...)...)
 	parts, missing := gather(req.Context(), r, EventsPath, r.ownEvents())
 	var all eventLog
 	all.add(slices.Concat(parts...)...)

@@ -29,12 +29,12 @@ type Options struct {
 	Nodes          *directory.Directory
 	Now            func() time.Time // the cluster's timestamp, so that the steps of all nodes align
 	Wall           func() time.Time // the time of day, for events; valid before the clocks are agreed
-	ActiveFailures func() []string  // as status.Local.Troubles
+	ActiveFailures func() []string  // as status.Local.ActiveFailures
 	Peers          *peer.Client
 	Peaks          *Peaks
 	View           func() *catalog.Snapshot
 	Connectors     func() map[string]ingest.ConnectorStatus
-	Exports        func() []api.Export
+	FeatureEvents  func() []api.Event // as status.Sources.Events
 	Space          *diskspace.Monitor
 }
 
@@ -71,7 +71,7 @@ func (r *Recorder) Run(ctx context.Context) {
 			observed = view
 			r.events.add(catalogEvents(view)...)
 		}
-		r.events.add(exportEvents(r.Exports())...)
+		r.events.add(r.FeatureEvents()...)
 		r.noteFailures()
 		now := r.Now()
 		if !wait.Sleep(ctx, now.Round(step).Add(step).Sub(now)) {
