@@ -17,6 +17,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 )
 
@@ -74,7 +75,7 @@ const expandedBatchBytesMax = 52 << 20
 
 // batchRowsLimit returns the bytes that the rows of a batch may have.
 func (d *converter) batchRowsLimit(r *kgo.Record) int64 {
-	if !d.row.Options.Since(decode.FifthRules) {
+	if !rule.Applies(rule.LargerBatches, d.row.Options.Rules) {
 		return recordBytesMax
 	}
 	return int64(max(recordBytesMax, expandedBatchBytesMax-kafkaBytes(r)))

@@ -15,6 +15,7 @@ import (
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/debezium"
 	"nyala/internal/mirror"
+	"nyala/internal/rule"
 	"nyala/internal/translate/envelope"
 	"nyala/offsets"
 	"nyala/store/schema"
@@ -87,7 +88,7 @@ func (s *sourceCheck) init(row *decode.Row, o *decode.Options) {
 	if o.Envelope != nil && o.Envelope.Only != "" {
 		s.only, g.Table = o.Envelope.Only, cmp.Or(g.Table, o.Envelope.Only)
 	}
-	s.guard, s.enforces, s.local, s.known = g, o.Since(decode.FifthRules), &mirror.History{}, map[string]mirror.Outcome{}
+	s.guard, s.enforces, s.local, s.known = g, rule.Applies(rule.SourceChecks, o.Rules), &mirror.History{}, map[string]mirror.Outcome{}
 }
 
 // Admits implements decode.SourceCheck.

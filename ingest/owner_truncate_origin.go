@@ -10,6 +10,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/debezium"
+	"nyala/internal/rule"
 	"nyala/internal/translate/envelope"
 	"nyala/offsets"
 	"nyala/store/batch"
@@ -27,7 +28,7 @@ const (
 // the check may depend on more than the record.
 func (w *worker) checkOrigin(ctx context.Context, r *kgo.Record, scope batch.Scope) error {
 	version, o := &w.versions.Each[w.version], w.session.options
-	if !version.Settings.Corrected() || version.Settings.Source.Table != "" {
+	if !rule.Applies(rule.TruncationChecksOrigin, version.Settings.Rules) || version.Settings.Source.Table != "" {
 		return nil
 	}
 	probe, err := newOriginProbe(version, o)

@@ -22,6 +22,7 @@ import (
 	"nyala/internal/mirror"
 	"nyala/internal/protobundle"
 	"nyala/internal/recordformat"
+	"nyala/internal/rule"
 	"nyala/offsets"
 	"nyala/store/batch"
 )
@@ -58,11 +59,11 @@ type settings struct {
 
 	LengthPrefixed bool `json:"length_prefixed,omitempty"` // needs the same as Rescue
 
-	OtherRescues []decode.RescueLayout `json:"other_rescues,omitempty"` // omitted below decode.FifthRules
-	TableHashes  []tableHash           `json:"table_hashes,omitempty"`  // omitted before decode.FifthRules
+	OtherRescues []decode.RescueLayout `json:"other_rescues,omitempty"` // omitted without rule.DerivedColumns
+	TableHashes  []tableHash           `json:"table_hashes,omitempty"`  // omitted without rule.HashedCopies
 	Source       mirror.Source         `json:"source,omitzero"`         // the table's; needs format 8 and decode.FifthRules
 
-	Expiry ingest.ColumnBounds `json:"expiry,omitzero"` // omitted below decode.SixthRules
+	Expiry ingest.ColumnBounds `json:"expiry,omitzero"` // omitted without rule.ExpiryBounds
 }
 
 // format6Settings need format 6 and decode.ThirdRules. Each is omitted from the text
@@ -149,11 +150,13 @@ func (s *settings) oldestRules() decode.Rules {
 // 1 has neither rules nor bounds, so the text for the first rules omits them.
 func (s settings) text(rules decode.Rules) (string, error) {
 	s.Rules = rules
-	if rules < decode.SixthRules {
+	if rules < decode.Rules(rule.ExpiryBounds) {
 		s.Expiry = ingest.ColumnBounds{}
 	}
-	if rules < decode.FifthRules {
+	if rules < decode.Rules(rule.DerivedColumns) {
 		s.OtherRescues = nil
+	}
+	if rules < decode.Rules(rule.HashedCopies) {
 		s.TableHashes = nil
 	}
 	if rules == decode.FirstRules {

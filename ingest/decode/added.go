@@ -10,6 +10,7 @@ import (
 	"strings"
 	"unicode/utf8"
 
+	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -150,7 +151,7 @@ func (row *Row) add(a *addedColumn, r *Record) Reason {
 		}
 		fallthrough
 	case fromTimestamp:
-		if r.Timestamp < 0 && row.Options.Rules != FirstRules {
+		if r.Timestamp < 0 && rule.Applies(rule.MissingKafkaTimestamp, row.Options.Rules) {
 			return "" // Kafka writes -1 for none
 		}
 		if k.Type.Kind == schema.Timestamp {
@@ -214,7 +215,7 @@ func (row *Row) BareText(column int, text []byte) Reason {
 		k.AppendBytes(text[i:next])
 		return ""
 	case schema.Bool:
-		if row.Options.Rules != FirstRules {
+		if rule.Applies(rule.LenientConversions, row.Options.Rules) {
 			break
 		}
 		if s := string(text); s != "true" && s != "false" {

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"nyala/internal/recordformat"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -126,7 +127,7 @@ func (o *Options) RowsArrays() [][]string {
 	names := SplitPath(o.Rows)
 	for i, name := range names {
 		last := &arrays[len(arrays)-1]
-		if array, ok := strings.CutSuffix(name, EachElement); ok && i < len(names)-1 && o.Since(FourthRules) {
+		if array, ok := strings.CutSuffix(name, EachElement); ok && i < len(names)-1 && rule.Applies(rule.NestedBatches, o.Rules) {
 			*last = append(*last, array)
 			arrays = append(arrays, nil)
 		} else {

@@ -54,3 +54,14 @@ func (s oneArray) SplitArrays(value []byte, to *Batches) Reason {
 }
 
 func (s oneArray) ReadElement(e *Element) (batch.Op, Reason) { return s.Element(e.Bytes) }
+
+// Since reports whether the rules are r or newer.
+//
+// Deprecated: compare [Options.Rules], in which 0 means the newest. Nyala's own code checks for a
+// named rule of package internal/rule.
+func (o *Options) Since(r Rules) bool { return o.Rules == 0 || o.Rules >= r }
+
+// Corrected reports whether the rules are ThirdRules or newer.
+//
+// Deprecated: see [Options.Since].
+func (o *Options) Corrected() bool { return o.Rules == 0 || o.Rules >= ThirdRules }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"nyala/internal/recordformat"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -57,7 +58,7 @@ type rescueColumn struct {
 
 // newDerived returns nil if there is nothing to do.
 func newDerived(o *Options) *derived {
-	if !o.Since(FifthRules) || o.Probe {
+	if !rule.Applies(rule.DerivedColumns, o.Rules) || o.Probe {
 		return nil
 	}
 	d := &derived{cellVersions: o.Schema.CellVersionsColumn()}

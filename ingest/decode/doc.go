@@ -52,7 +52,7 @@
 //
 // # Rules
 //
-// The above describes the newest [Rules]. The first version's conversions of text and numbers are
-// in first.go. A record's outcome is a pure function of the record and the options, and never
+// The above describes the newest [Rules]. Package internal/rule names each difference between the
+// versions. A record's outcome is a pure function of the record and the options, and never
 // depends on earlier records.
 package decode

@@ -6,6 +6,8 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+
+	"nyala/internal/rule"
 )
 
 // Drops are the paths of dropped fields, relative to an object in a record.
@@ -17,7 +19,7 @@ const anyCaseMark = "\x00"
 // InAnyCase returns paths of hashed fields in the form that also matches Email for email, if the rules
 // have that. Only Drops and Cutter understand the result.
 func (o *Options) InAnyCase(hashed Drops) (marked Drops) {
-	if !o.Since(SixthRules) {
+	if !rule.Applies(rule.HashedInAnyCase, o.Rules) {
 		return hashed
 	}
 	for _, path := range hashed {

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 
+	"nyala/internal/rule"
 	"nyala/store/batch"
 )
 
@@ -87,7 +88,7 @@ func (b *Batches) addFormat(n int, o Options, newFormat func(Options) (Format, e
 			part.HashedFields = append(part.HashedFields, within)
 		}
 	}
-	if (o.Evolve && o.Since(FourthRules) || o.Rescue != "" && !o.Probe) && o.Rows != WholeValue {
+	if (o.Evolve && rule.Applies(rule.EvolveEnclosingFields, o.Rules) || o.Rescue != "" && !o.Probe) && o.Rows != WholeValue {
 		part.Evolve, part.Rescue = o.Evolve, o.Rescue
 		hidden := o.HiddenDrops()
 		part.Enclosing = Enclosing{l.prefix, b.Arrays[n], len(b.Arrays) == 1 && (o.Rescue == "" || hidden != nil), hidden, b.takesStrays}

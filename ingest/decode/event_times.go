@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"nyala/internal/recordformat"
+	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -15,7 +16,7 @@ import (
 func (row *Row) TakesWallClock(column int) bool {
 	o := &row.Options
 	return row.times[column].zone != nil && o.Schema.Columns[column].Type.Kind == schema.Timestamp &&
-		o.Corrected() && (o.Edition2() || !slices.Contains(o.Schema.Key, column))
+		rule.Applies(rule.WallClockZones, o.Rules) && (o.Edition2() || !slices.Contains(o.Schema.Key, column))
 }
 
 // WallClock appends such a time, as a number in the unit.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 
+	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -300,7 +301,7 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 		switch c := &columns[i]; {
 		case deletion && !slices.Contains(row.Options.Schema.Key, i):
 			k.AppendValue(EmptyValue(c))
-		case deletion && row.Options.Rules != FirstRules && row.Options.Add[c.Name] == "":
+		case deletion && rule.Applies(rule.DeleteNeedsFullKey, row.Options.Rules) && row.Options.Add[c.Name] == "":
 			row.Fault.Got = GotNothing // its default would identify another row
 			return row.Stop(BadKey, i, 0, "")
 		case row.Options.Op == batch.Merge && row.keepsAbsent(i):

@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"time"
 
+	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -124,7 +125,7 @@ func (row *Row) LogicalBytes(column int, l Logical, b []byte) Reason {
 		return row.Decimal(column, b, l.Scale)
 	case l.Kind == AsUUID && len(b) == 16:
 		return row.UUID(column, [16]byte(b))
-	case l.Kind == AsBits && row.Options.Corrected() && (isInteger(kind) || kind == schema.Decimal):
+	case l.Kind == AsBits && rule.Applies(rule.BitsAsNumbers, row.Options.Rules) && (isInteger(kind) || kind == schema.Decimal):
 		return row.bits(column, b)
 	}
 	return row.Bytes(column, b)

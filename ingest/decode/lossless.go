@@ -15,6 +15,7 @@ import (
 	"strconv"
 
 	"nyala/internal/recordformat"
+	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -24,7 +25,8 @@ import (
 //
 // A table that declares its source must equal that, so it is lossless even without rescue.
 func (o *Options) Lossless() bool {
-	return (o.Rescue != "" || o.partOfRescued || o.Source.Table != "" || o.Source.Key != nil) && o.Since(FifthRules)
+	return (o.Rescue != "" || o.partOfRescued || o.Source.Table != "" || o.Source.Key != nil) &&
+		rule.Applies(rule.LosslessConversions, o.Rules)
 }
 
 const wantPlainNumber = " without leading zeros, a plus sign, spaces or other characters that it would lose"

@@ -11,6 +11,7 @@ import (
 	"unsafe"
 
 	"nyala/internal/recordformat"
+	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -290,7 +291,7 @@ func NeedsAllDigits(column schema.Kind, v float64) bool {
 func (o *Options) MayHaveFloatTwin(column int) bool {
 	c := &o.Schema.Columns[column]
 	return isInteger(c.Type.Kind) && c.Nullable && !c.IsVersion && c.Merge == "" && !o.Probe && !slices.Contains(o.Tested, column) &&
-		recordformat.Of(o.Format).Encoding == recordformat.Avro && o.Since(FourthRules)
+		recordformat.Of(o.Format).Encoding == recordformat.Avro && rule.Applies(rule.FloatTwins, o.Rules)
 }
 
 // hasFloatTwin reports whether schema evolution has added such a column.

@@ -6,6 +6,8 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
+
+	"nyala/internal/rule"
 )
 
 // Part is a record's value or its key.
@@ -138,9 +140,9 @@ func (p *Plans[T]) For(data []byte) (plan T, f Frame, reason Reason) {
 	if !f.read(p.row.Record.Header(parts[p.part].header), data) {
 		return plan, f, p.unframed(data, f.InHeader)
 	}
-	if p.row.Options.Corrected() && !f.ID.IsGUID() {
+	if rule.Applies(rule.SchemaIDsBySubject, p.row.Options.Rules) && !f.ID.IsGUID() {
 		f.ID.Topic, f.ID.Part, f.ID.Doubtful = p.row.Record.Topic, p.part, p.mayBeLong(data, &f)
-		f.ID.Strict = f.ID.Doubtful && p.row.Options.Since(FourthRules)
+		f.ID.Strict = f.ID.Doubtful && rule.Applies(rule.StrictEightByteKeys, p.row.Options.Rules)
 	}
 	if f.ID.Doubtful && f.ID.Number == 0 { // registry ids start at 1
 		p.row.Fault.Got = "a key of 8 bytes that names no schema"

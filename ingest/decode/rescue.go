@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -108,7 +109,7 @@ func (o *Options) HiddenFields() Drops {
 
 // HiddenDrops is HiddenFields for removing them from a value.
 func (o *Options) HiddenDrops() Drops {
-	if !o.Since(SixthRules) {
+	if !rule.Applies(rule.HashedInAnyCase, o.Rules) {
 		return o.HiddenFields()
 	}
 	return append(o.HiddenFields(), o.InAnyCase(o.hashedPaths())...)

@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"nyala/internal/rule"
 )
 
 // member is a field of a JSON object.
@@ -150,7 +152,7 @@ func (row *Row) rescueField(m *member, replaced int, in scope) Reason {
 	case mayStray && !null && (m.value[0] != '{' || len(in.array) == 1):
 		return row.rescueStrays(m.value, len(in.array) == 1)
 	case isHidden:
-		if at.tree == nil && !null && row.Options.Since(SixthRules) {
+		if at.tree == nil && !null && rule.Applies(rule.HashedInAnyCase, row.Options.Rules) {
 			r.noteOtherCase()
 		}
 		return ""
@@ -219,7 +221,8 @@ func (row *Row) rescueMapped(value []byte, at scope) Reason {
 	if rescued {
 		return row.save(value, at.hidden)
 	}
-	if len(t.Columns) > 0 && !slices.Contains(row.Options.Schema.Key, t.Columns[0]) && !row.Options.Since(FifthRules) {
+	if len(t.Columns) > 0 && !slices.Contains(row.Options.Schema.Key, t.Columns[0]) &&
+		!rule.Applies(rule.DerivedColumns, row.Options.Rules) {
 		r.remove() // clearRescued does this under later rules
 	}
 	return ""

@@ -5,6 +5,8 @@ package decode
 import (
 	"fmt"
 	"slices"
+
+	"nyala/internal/rule"
 )
 
 // Rules is a version of the decoder's behaviour. It is part of a connector's settings, because a
@@ -12,34 +14,20 @@ import (
 // release that decodes anything differently adds a version and keeps the old ones.
 type Rules uint8
 
-// The rules.
+// The versions. Package internal/rule lists what each of them changes.
 const (
 	FirstRules  Rules = 1 // for settings that specify no rules
-	SecondRules Rules = 2 // accepts times, numbers and keys in the forms that programs write
-	// ThirdRules corrects how keys, change events, Avro and Protobuf are read, and has editions.
-	ThirdRules Rules = 3
-	// FourthRules comes with data format 7. It has batches in nested arrays and rescue, evolves more
-	// fields, and corrects how 8-byte keys and whole floats are read.
+	SecondRules Rules = 2
+	ThirdRules  Rules = 3
 	FourthRules Rules = 4
-	// FifthRules comes with data format 8. It rescues the values that a conversion would change, and
-	// checks change events against their source table.
-	FifthRules Rules = 5
-	// SixthRules comes with data format 9. It hides a hashed field in any letter case, and bounds the times
-	// in the expiry column.
+	FifthRules  Rules = 5
 	SixthRules  Rules = 6
 	NewestRules Rules = SixthRules
 )
 
-// Since reports whether the rules are r or newer.
-func (o *Options) Since(r Rules) bool { return o.Rules == 0 || o.Rules >= r }
-
-// Corrected reports whether the corrections of ThirdRules apply. Under older rules a record keeps
-// its old verdict, even a wrong one.
-func (o *Options) Corrected() bool { return o.Since(ThirdRules) }
-
 // Edition2 reports whether the connector has opted in to the results that differ from the
 // documented ones of edition 1.
-func (o *Options) Edition2() bool { return o.Edition >= 2 && o.Corrected() }
+func (o *Options) Edition2() bool { return o.Edition >= 2 && rule.Applies(rule.Editions, o.Rules) }
 
 // checkRules returns the rules to apply. 0 means the newest.
 func checkRules(r Rules) (Rules, error) {

@@ -9,6 +9,7 @@ import (
 	"math"
 	"time"
 
+	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -164,7 +165,7 @@ func (row *Row) timeText(t *times, text []byte) (int64, Reason) {
 			return row.timeNumber(Milliseconds, ms)
 		}
 		m, ok := row.readMoment(text)
-		if !ok || m.second == endOfDay && !row.Options.Since(FourthRules) {
+		if !ok || m.second == endOfDay && !rule.Applies(rule.EndOfDay, row.Options.Rules) {
 			return 0, row.Refuse(BadType, WantTime)
 		}
 		if v, fault = row.momentMicros(t, &m); fault != "" {

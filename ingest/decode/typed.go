@@ -8,6 +8,7 @@ import (
 	"strconv"
 	"unicode/utf8"
 
+	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -83,7 +84,7 @@ func (row *Row) Float(column int, v float64, bits int) Reason {
 	switch k, text := &row.Columns[column], AppendFloat(row.written[:0], v, bits); {
 	case text[0] == '"':
 		reason = row.asText(column, text[1:len(text)-1])
-	case NeedsAllDigits(k.Type.Kind, v) && row.Options.Since(FourthRules):
+	case NeedsAllDigits(k.Type.Kind, v) && rule.Applies(rule.ExactWholeFloats, row.Options.Rules):
 		reason = row.asNumber(column, strconv.AppendFloat(text[:0], v, 'f', 0, 64))
 	default:
 		reason = row.asNumber(column, text)
@@ -208,7 +209,8 @@ func (row *Row) Date(column int, days int64) Reason {
 	if row.infinity(column, infiniteDays[days]) {
 		return ""
 	}
-	if row.Columns[column].Type.Kind == schema.Timestamp && days >= dayMin && days <= dayMax && row.Options.Since(FourthRules) {
+	if row.Columns[column].Type.Kind == schema.Timestamp && days >= dayMin && days <= dayMax &&
+		rule.Applies(rule.DatesAsTimestamps, row.Options.Rules) {
 		return row.LocalTime(column, days*86400e3, Milliseconds)
 	}
 	return row.otherTime(column, Logical{Kind: AsDate}, days)

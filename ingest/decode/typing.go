@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"nyala/internal/recordformat"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -48,13 +49,13 @@ func (o *Options) hasDocuments() bool { return o.Envelope != nil && o.Envelope.L
 // GuessesTypes reports whether schema evolution chooses all types with Typing. Without rescue, a
 // wrong guess from one value would turn later records into dead letters.
 func (o *Options) GuessesTypes() bool {
-	return (o.Rescue != "" || o.partOfRescued) && o.Since(FifthRules) && o.Edition2()
+	return (o.Rescue != "" || o.partOfRescued) && rule.Applies(rule.GuessedTypes, o.Rules) && o.Edition2()
 }
 
 // NewField returns the unnamed field that schema evolution adds for a JSON value. name is as in Choose.
 func (o *Options) NewField(name string, v []byte) Field {
 	f := FieldFor("", v, o.EmptyAsNull)
-	namesItsType := o.hasDocuments() && o.Since(FifthRules) && f.Type.Kind == schema.JSON
+	namesItsType := o.hasDocuments() && rule.Applies(rule.ExtendedJSONTypes, o.Rules) && f.Type.Kind == schema.JSON
 	if !o.GuessesTypes() && !namesItsType {
 		return f
 	}

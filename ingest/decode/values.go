@@ -7,6 +7,7 @@ import (
 	"encoding/base64"
 	"math"
 
+	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -18,7 +19,7 @@ func (row *Row) Text(column int, text []byte) Reason {
 	if k.Type.Nested() {
 		return row.nestedText(column, text)
 	}
-	if row.Options.Rules == FirstRules {
+	if !rule.Applies(rule.LenientConversions, row.Options.Rules) {
 		return row.firstText(column, text)
 	}
 	//nyala:allow kinds the next switch has the other kinds
@@ -83,7 +84,7 @@ func (row *Row) Text(column int, text []byte) Reason {
 // Number appends a number. text is a JSON number, but may have leading zeros, and a point without
 // digits on one side.
 func (row *Row) Number(column int, text []byte) Reason {
-	if row.Options.Rules == FirstRules {
+	if !rule.Applies(rule.LenientConversions, row.Options.Rules) {
 		return row.firstNumber(column, text)
 	}
 	k := &row.Columns[column]

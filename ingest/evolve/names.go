@@ -23,7 +23,7 @@ type Names map[string]bool
 
 var (
 	notOfNames      = regexp.MustCompile(`[^\pL\pM\p{Nd}_]+`)
-	notOfASCIINames = regexp.MustCompile(`[^A-Za-z0-9_]+`) // before decode.FourthRules
+	notOfASCIINames = regexp.MustCompile(`[^A-Za-z0-9_]+`) // without rule.UnicodeColumnNames
 )
 
 // For allocates a valid column name for a field. Characters other than _ and the letters and digits

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -64,7 +65,7 @@ func (t *Table) Next(fields []decode.Field) (*schema.Schema, error) {
 func (t *Table) Wider(fields []decode.Field, column string) (*schema.Schema, error) {
 	c := t.newChange()
 	c.rescues = t.options.Rescue != ""
-	if t.options.Corrected() {
+	if rule.Applies(rule.WidenOnOverflow, t.options.Rules) {
 		c.overflown = column
 	}
 	for _, g := range t.growth() {
@@ -114,7 +115,7 @@ func (t *Table) FloatTwin(fields []decode.Field, column string) *schema.Schema {
 func (t *Table) newChange() *change {
 	o := t.options
 	return &change{old: o.Schema, aliases: o.Edition2(), typed: o.TypedNested, dropped: o.DroppedColumns, level: o.Enclosing,
-		ascii: !o.Since(decode.FourthRules)}
+		ascii: !rule.Applies(rule.UnicodeColumnNames, o.Rules)}
 }
 
 // change is the next schema version under construction.

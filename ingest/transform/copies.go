@@ -9,6 +9,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/internal/recordformat"
+	"nyala/internal/rule"
 	"nyala/internal/translate/envelope"
 	"nyala/store/schema"
 )
@@ -109,7 +110,7 @@ func readsPartOf(o *decode.Options, column int, own, hashed []string) bool {
 	}
 	_, named := o.Fields[o.Schema.Columns[column].Name]
 	isOtherField := named && len(own) == len(hashed) && !o.IgnoresCase()
-	if isOtherField || !o.Since(decode.SixthRules) {
+	if isOtherField || !rule.Applies(rule.HashedInAnyCase, o.Rules) {
 		return slices.Equal(own, hashed[:len(own)])
 	}
 	return slices.EqualFunc(own, hashed[:len(own)], strings.EqualFold)

@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -75,7 +76,7 @@ func newHasher(t Options, o *decode.Options) (*hasher, error) {
 	if h.columns == nil {
 		return nil, nil
 	}
-	if o.Since(decode.FifthRules) {
+	if rule.Applies(rule.HashedCopies, o.Rules) {
 		h.addCopies(sources, o)
 	}
 	o.Hashed = nil

@@ -19,7 +19,7 @@ func telemetryGuards() []guard {
 			"connector/infer", "TestRecordKeysDoNotReplaceTelemetry", "ends with the index"),
 		one("a length is read as a tag", prefix, `r.message.looksPrefixed(body)`, never,
 			"ingest/decode/protobuf", "TestLengthPrefix", "set length_prefixed"),
-		one("older rules reject a length", prefix, `d.Options.Since(decode.FourthRules)`, `($code || $broken)`,
+		one("older rules reject a length", prefix, `rule.Applies(rule.RejectLengthPrefix, d.Options.Rules)`, `($code || $broken)`,
 			"ingest/decode/protobuf", "TestLengthPrefix", "size=4458"),
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
 	"nyala/internal/recordformat"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 )
 
@@ -61,7 +62,7 @@ func New(o decode.Options) (d *Decoder, err error) {
 		return nil, err
 	}
 	d.Wants, d.KeyColumn, d.key = wants, d.keyColumn, d.KeyColumns()
-	if d.Options.Corrected() {
+	if rule.Applies(rule.AvroHeaders, d.Options.Rules) {
 		d.BodyAt = d.bodyAt
 	}
 	if d.textKeys, err = json.New(o); err != nil {

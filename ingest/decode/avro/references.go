@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 )
 
 // Parse parses a schema with its references, which may repeat the definition of a type. Like Java's
@@ -55,9 +56,9 @@ func parseRepeated(s *decode.WriterSchema) (*Type, error) {
 // comments in a registry's schema.
 func (d *Decoder) Parse(s *decode.WriterSchema) (*Type, error) {
 	switch o := &d.Options; {
-	case !o.Corrected():
+	case !rule.Applies(rule.RepeatedAvroTypes, o.Rules):
 		return parseDistinct(s)
-	case !o.Since(decode.FourthRules) && s.Text != o.Given.Value && s.Text != o.Given.Key:
+	case !rule.Applies(rule.AvroSchemaComments, o.Rules) && s.Text != o.Given.Value && s.Text != o.Given.Key:
 		return parseRepeated(s)
 	}
 	return Parse(s)

@@ -9,6 +9,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/avro"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 )
 
@@ -85,8 +86,8 @@ func (d *Avro) compile(s *decode.WriterSchema) (*avroPlan, error) {
 		return nil, err
 	}
 	p := &avroPlan{root: root, record: branchOf(root, avro.Record)}
-	p.ofCloudEvent = d.Options.CloudEvents && d.Options.Corrected()
-	if p.record == nil && d.Options.Corrected() {
+	p.ofCloudEvent = d.Options.CloudEvents && rule.Applies(rule.DebeziumCloudEvents, d.Options.Rules)
+	if p.record == nil && rule.Applies(rule.DebeziumDocuments, d.Options.Rules) {
 		p.record = branchOf(root, avro.String) // from the outbox router
 	}
 	if p.record == nil {
@@ -114,7 +115,7 @@ func (d *Avro) compile(s *decode.WriterSchema) (*avroPlan, error) {
 // bind creates the plans for a row of type t, which an envelope has in before or after.
 func (d *Avro) bind(p *avroPlan, in part, t *avro.Type) avroSide {
 	side := avroSide{part: in, t: t}
-	if t == nil && !d.Options.Corrected() {
+	if t == nil && !rule.Applies(rule.DebeziumEventMetadata, d.Options.Rules) {
 		return side
 	} else if t == nil {
 		t = &avro.Type{Kind: avro.Record} // the envelope may still have columns

@@ -1,6 +1,7 @@
 package debezium
 
-// The key that a row had before an update or a delete, under decode.ThirdRules.
+// The key that a row had before an update or a delete, under rule.DebeziumEventMetadata and
+// rule.DebeziumConfirmedKeys.
 
 import (
 	"bytes"

@@ -8,6 +8,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/internal/mirror"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -73,7 +74,7 @@ func newEvents(row *decode.Row, e encoding) events {
 	unread := func(column int) bool { return o.Path(column) == nil }
 	out := events{row: row, encoding: e, key: slices.DeleteFunc(row.KeyColumns(), unread), history: o.Op == batch.Insert}
 	out.ofDeletion = out.key
-	if !o.Corrected() {
+	if !rule.Applies(rule.DebeziumEventMetadata, o.Rules) {
 		return out
 	}
 	row.Event.Origin, out.ofDeletion = originColumns(o), nil
@@ -148,7 +149,7 @@ func (e *events) upsert(value []byte, created bool) decode.Reason {
 	if reason != "" {
 		return reason
 	}
-	if !found && e.row.Options.Corrected() && e.encoding.currentShape().has[updateDescription] {
+	if !found && rule.Applies(rule.DebeziumDocuments, e.row.Options.Rules) && e.encoding.currentShape().has[updateDescription] {
 		e.row.Fault.Got = "an update from MongoDB without its document"
 		return e.row.Stop(decode.Envelope, -1, 0, wantDocument)
 	} else if !found {
@@ -174,7 +175,7 @@ func (e *events) upsert(value []byte, created bool) decode.Reason {
 
 // withhold reports whether a column's value is the placeholder, and records the column if so.
 func (e *events) withhold(column int, value []byte) bool {
-	if !isUnavailable(value) && !(e.row.Options.Corrected() && isOtherUnavailable(value)) {
+	if !isUnavailable(value) && !(rule.Applies(rule.DebeziumPlaceholderForms, e.row.Options.Rules) && isOtherUnavailable(value)) {
 		return false
 	}
 	e.row.Unmapped()
@@ -202,7 +203,7 @@ func (e *events) delete(value []byte) decode.Reason {
 	reason := e.readDeletion(value)
 	switch key := e.row.Record.Key; {
 	case reason != "" || key == nil:
-	case e.row.Options.Corrected():
+	case rule.Applies(rule.DebeziumConfirmedKeys, e.row.Options.Rules):
 		reason = e.confirmKey(value, key)
 	case slices.ContainsFunc(e.key, e.doubtful):
 		reason = e.rereadKey(key)
@@ -226,7 +227,7 @@ func (e *events) rereadKey(key []byte) decode.Reason {
 
 // doubtful reports whether the database may not have sent a column of a deleted row. Debezium
 // writes 1970 for such a time if it cannot be null, and tables with ranges often have one in their
-// key. Since decode.ThirdRules, confirmKey decides instead.
+// key. Under rule.DebeziumConfirmedKeys, confirmKey decides instead.
 func (e *events) doubtful(column int) bool {
 	if e.lacks(column) {
 		return true

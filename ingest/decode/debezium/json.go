@@ -8,6 +8,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 )
 
@@ -92,7 +93,7 @@ func (d *JSON) value(value []byte) (batch.Op, decode.Reason) {
 	if reason := d.open(value, decode.OfValue, e); reason != "" {
 		return 0, reason
 	}
-	e.ofCloudEvent = d.Options.CloudEvents && d.Options.Corrected()
+	e.ofCloudEvent = d.Options.CloudEvents && rule.Applies(rule.DebeziumCloudEvents, d.Options.Rules)
 	switch {
 	case value[e.at] == 'n': // older converters wrap tombstones, too
 		return batch.Delete, d.events.tombstone(d.Record.Key)
@@ -148,7 +149,7 @@ func (d *JSON) open(text []byte, of decode.Part, doc *document) decode.Reason {
 		d.Fault.Got = fmt.Sprintf("%d bytes that start with a zero, like Avro with a schema id", len(text))
 		return d.Stop(decode.BadSyntax, -1, 0, "JSON, or the format debezium-avro")
 	}
-	if byteAt(text, at) == '"' && d.Options.Corrected() { // from the outbox router
+	if byteAt(text, at) == '"' && rule.Applies(rule.DebeziumDocuments, d.Options.Rules) { // from the outbox router
 		if end, fault := decode.SkipValue(text, at, 0); fault == "" && decode.Space(text, end) == len(text) {
 			*doc = document{span: span{at, end}}
 			return ""

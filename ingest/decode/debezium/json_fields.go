@@ -8,6 +8,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
+	"nyala/internal/rule"
 )
 
 // trees are the fields of a row and of the envelope around it.
@@ -85,7 +86,8 @@ func (d *JSON) field(c *cursor, t *connectType, wanted *decode.PathTree, how rea
 		how = someOfRow // a column holds all its fields
 	}
 	value := c.value()
-	inText := c.first() == '"' && d.Options.Corrected() && (json.IsObject(word(value)) || isUnavailable(word(value)))
+	inText := c.first() == '"' && rule.Applies(rule.ObjectsInStrings, d.Options.Rules) &&
+		(json.IsObject(word(value)) || isUnavailable(word(value)))
 	if inText {
 		value = word(value)
 	} else if c.first() != '{' {

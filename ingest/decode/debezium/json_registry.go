@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -33,7 +34,7 @@ func (r *registered) reset(row *decode.Row) { r.wanted, r.ambiguous = row.Option
 
 // again reports whether the record must be read again with its schemas, and empties the row if so.
 func (r *registered) again(row *decode.Row) bool {
-	if !r.ambiguous || r.wanted || !row.Options.Corrected() {
+	if !r.ambiguous || r.wanted || !rule.Applies(rule.DebeziumRegisteredTypes, row.Options.Rules) {
 		return false
 	}
 	for column := range row.Columns {

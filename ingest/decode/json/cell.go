@@ -4,6 +4,7 @@ package json
 
 import (
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -56,7 +57,7 @@ func (d *Decoder) cell(s []byte, i, column, depth int) (next int, reason decode.
 // slowCell appends any value that the column accepts, and otherwise returns the reason.
 func (d *Decoder) slowCell(s []byte, i, column, depth int) (next int, reason decode.Reason) {
 	k := &d.Columns[column]
-	if d.Options.Rules == decode.FirstRules && !k.Type.Nested() {
+	if !rule.Applies(rule.LenientConversions, d.Options.Rules) && !k.Type.Nested() {
 		return d.firstCell(s, i, column, depth)
 	}
 	switch {

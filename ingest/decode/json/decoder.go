@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -61,7 +62,7 @@ var wants = map[decode.Reason]string{
 
 // compile builds the trees of the fields that map to columns.
 func (d *Decoder) compile() {
-	if d.Options.Changes && d.Options.Rules != decode.FirstRules {
+	if d.Options.Changes && rule.Applies(rule.DeletedField, d.Options.Rules) {
 		d.deleted = &fieldTree{}
 	}
 	for i, c := range d.table {
@@ -157,12 +158,12 @@ func (d *Decoder) value(s []byte) (op batch.Op, reason decode.Reason) {
 	i := decode.Space(s, 0)
 	if i < len(s) && s[i] == '{' {
 		op, reason = d.document(s, i)
-	} else if d.Options.Rules == decode.FirstRules {
+	} else if !rule.Applies(rule.WrappedJSON, d.Options.Rules) {
 		return 0, d.Stop(decode.BadSyntax, -1, i, "a JSON object")
 	} else {
 		op, reason = d.unwrap(s)
 	}
-	if reason == decode.BadSyntax && d.Options.Rules != decode.FirstRules {
+	if reason == decode.BadSyntax && rule.Applies(rule.OtherFormatAdvice, d.Options.Rules) {
 		if got, want := otherFormat(s); got != "" {
 			d.Fault = decode.Fault{Column: -1, Got: got, Want: want}
 		} else {
@@ -187,7 +188,8 @@ func (d *Decoder) documentAs(s []byte, i int, n *fieldTree, op batch.Op) (batch.
 	if n.notes && (d.unknown || tooNarrow || d.Rescuing()) {
 		d.unknown, d.listed = false, append(d.list(s, i, n), d.listed...)
 	}
-	if d.Filled == 0 && d.wanted > 0 && d.Options.Rules != decode.FirstRules && (reason == "" || reason == decode.UnknownField) {
+	if d.Filled == 0 && d.wanted > 0 && rule.Applies(rule.RejectEnvelopes, d.Options.Rules) &&
+		(reason == "" || reason == decode.UnknownField) {
 		if got, want := envelope(s, i, n, &d.Options); got != "" {
 			d.Fault.Got = got
 			return op, d.Stop(decode.Envelope, -1, i, want)
@@ -197,7 +199,7 @@ func (d *Decoder) documentAs(s []byte, i int, n *fieldTree, op batch.Op) (batch.
 		return op, reason
 	}
 	next = decode.Space(s, next)
-	if next != len(s) && (d.Options.Rules == decode.FirstRules || !onlyEnd(s[next:])) {
+	if next != len(s) && (!rule.Applies(rule.TrailingZeroBytes, d.Options.Rules) || !onlyEnd(s[next:])) {
 		return op, d.Stop(decode.BadSyntax, -1, next, "nothing after the object")
 	}
 	if d.paths != nil && op != batch.Delete && d.Rescuing() {
@@ -273,7 +275,7 @@ func (d *Decoder) pair(s []byte, i int, n *fieldTree, last, depth int) (next, fi
 	}
 	if f < 0 {
 		next, fault := decode.SkipValue(s, i, depth)
-		if d.Options.Rules != decode.FirstRules {
+		if rule.Applies(rule.LooseUnmappedFields, d.Options.Rules) {
 			if fault != "" || next < len(s) && s[next] > ' ' && s[next] != ',' && s[next] != '}' {
 				next, fault = decode.SkipLoose(s, i, depth)
 			}
@@ -308,7 +310,7 @@ func (d *Decoder) fieldName(s []byte, i int, n *fieldTree) (f, next int, reason 
 	}
 	if escaped {
 		var ok bool
-		if d.name, ok = decode.AppendUnescaped(d.name[:0], name); !ok && d.Options.Rules == decode.FirstRules {
+		if d.name, ok = decode.AppendUnescaped(d.name[:0], name); !ok && !rule.Applies(rule.LooseUnmappedFields, d.Options.Rules) {
 			return 0, 0, d.Stop(decode.BadUTF8, -1, at, "")
 		}
 		name = d.name
@@ -365,7 +367,7 @@ func (d *Decoder) field(s []byte, i int, f *field, depth int) (next int, reason 
 	if f.child != nil {
 		if i >= len(s) || s[i] != '{' {
 			next, reason = 0, ""
-			if d.Options.Rules != decode.FirstRules {
+			if rule.Applies(rule.JSONObjectsInStrings, d.Options.Rules) {
 				next, reason = d.objectInString(s, i, f, depth)
 			}
 			if next == 0 && reason == "" {

@@ -9,6 +9,7 @@ import (
 	"unicode/utf8"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -33,11 +34,12 @@ func isMarkedDeleted(s []byte, i int) (yes bool) {
 // tombstone fills the key columns of the row to delete from the record's key. It rejects an
 // ambiguous key, because a guess could delete the wrong row.
 func (d *Decoder) tombstone(key []byte) decode.Reason {
-	if d.Options.Rules == decode.FirstRules {
+	if !rule.Applies(rule.TombstoneKeyForms, d.Options.Rules) {
 		return d.plainKey(key)
 	}
 	columns := d.KeyColumns()
-	if len(columns) == 0 && d.Options.Corrected() && slices.ContainsFunc(d.Options.Schema.Key, d.takesKey) {
+	if len(columns) == 0 && rule.Applies(rule.TombstoneKeyFromAdd, d.Options.Rules) &&
+		slices.ContainsFunc(d.Options.Schema.Key, d.takesKey) {
 		return "" // add fills the primary key
 	}
 	if d.Options.KeyFormat.Bare() {
@@ -142,7 +144,7 @@ func (d *Decoder) plainKey(key []byte) decode.Reason {
 		d.ClearColumns(columns)
 		d.ClearFault()
 	}
-	if d.Options.Rules != decode.FirstRules {
+	if rule.Applies(rule.RejectUnreadableKeys, d.Options.Rules) {
 		if got, want := foreignKey(key, d.keyKind(columns)); got != "" {
 			d.Fault.Got = got
 			return d.Stop(decode.BadKey, -1, 0, want)

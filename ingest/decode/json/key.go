@@ -9,6 +9,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/internal/recordformat"
+	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -82,7 +83,7 @@ func (d *Decoder) unframedKey(key []byte, kind schema.Kind) []byte {
 	if value[0] != '{' && value[0] != '"' && (!framed || mayBeLong) {
 		return nil
 	}
-	if framed && mayBeLong && kind != schema.String && kind != schema.JSON && d.Options.Since(decode.FourthRules) {
+	if framed && mayBeLong && kind != schema.String && kind != schema.JSON && rule.Applies(rule.StrictEightByteKeys, d.Options.Rules) {
 		return nil
 	}
 	if members, payload := membersOf(value, "payload"); members == 2 && payload != nil {

@@ -6,6 +6,7 @@ import (
 	"bytes"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 )
 
@@ -32,7 +33,7 @@ func afterHeader(s []byte) int {
 // linear.
 func (d *Decoder) unwrap(s []byte) (batch.Op, decode.Reason) {
 	i := afterHeader(s)
-	if decode.HasGlueHeader(s) && d.Options.Corrected() {
+	if decode.HasGlueHeader(s) && rule.Applies(rule.GlueHeaders, d.Options.Rules) {
 		i = decode.GlueBytes
 	}
 	if bytes.HasPrefix(s[i:], []byte(byteOrderMark)) {
@@ -155,7 +156,7 @@ func envelope(s []byte, i int, n *fieldTree, o *decode.Options) (got, want strin
 	case before && after && op:
 		return "an envelope of before, after and op, as Debezium writes it",
 			"the row alone: set format: debezium-json, or name paths such as after.id in the connector's fields"
-	case o.Since(decode.FourthRules) && o.Envelope == nil:
+	case rule.Applies(rule.RejectChangeEnvelopes, o.Rules) && o.Envelope == nil:
 		if like := decode.EnvelopeLike(s, i); like != "" {
 			return "a change event of " + like, "the row alone: set the connector's envelope: " + like
 		}

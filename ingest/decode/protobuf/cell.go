@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -158,7 +159,8 @@ func (b *binding) addOneof(name string, column int) bool {
 
 // fillOneof fills a string column. For other types and under older rules, a oneof is absent.
 func (d *Decoder) fillOneof(m *message, o oneofColumn, slots []slot) {
-	if k, set := &d.Columns[o.column], slots[o.slot].n; set > 0 && k.Type.Kind == schema.String && d.Options.Corrected() {
+	k, set := &d.Columns[o.column], slots[o.slot].n
+	if set > 0 && k.Type.Kind == schema.String && rule.Applies(rule.OneofNames, d.Options.Rules) {
 		name := m.fields[set-1].name
 		k.AppendScratch(append(k.Scratch(), name...))
 		d.Filled, d.Expanded = d.Filled+1, d.Expanded+len(name)

@@ -7,6 +7,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/ingest/decode/json"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -199,7 +200,8 @@ func (d *Decoder) fill(t *target, data []byte, s *slot) decode.Reason {
 // descend fills the columns whose paths lead through a field.
 func (d *Decoder) descend(t *target, data []byte, s *slot) decode.Reason {
 	if t.blocked != nil {
-		if text := data[s.from:s.to]; t.rest.All != nil && d.Options.Corrected() && (len(text) == 0 || json.IsObject(text)) {
+		text := data[s.from:s.to]
+		if t.rest.All != nil && rule.Applies(rule.ObjectsInStrings, d.Options.Rules) && (len(text) == 0 || json.IsObject(text)) {
 			return d.descendText(t, text)
 		} else if d.Misfit(decode.BadType, t.blocked...) {
 			return ""

@@ -9,6 +9,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 )
 
 // file is one decoder's compiled form of a schema.
@@ -70,7 +71,7 @@ func (f *file) root(d protoreflect.MessageDescriptor) *root {
 
 // follow reads a message path: a count and that many indexes, all as zigzag varints. A count of 0
 // means the first message. The root is nil if the path is invalid. Without byText, as before
-// decode.ThirdRules, indexes count the descriptor's messages.
+// rule.DeclaredMessageIndexes, indexes count the descriptor's messages.
 func (f *file) follow(path []byte, byText bool) (r *root, size int) {
 	count, size := binary.Varint(path)
 	if size <= 0 || count < 0 {
@@ -102,7 +103,7 @@ func (d *Decoder) open(plans *decode.Plans[*file], data []byte) (r *root, body [
 	}
 	size := 0
 	switch {
-	case frame.Given && decode.HasGlueHeader(data) && d.Options.Corrected(): // no field has the tag 3
+	case frame.Given && decode.HasGlueHeader(data) && rule.Applies(rule.GlueHeaders, d.Options.Rules): // no field has the tag 3
 		index, n := binary.Uvarint(data[decode.GlueBytes:])
 		r, size = f.usual, decode.GlueBytes+n
 		if n <= 0 || index != f.glueIndex {
@@ -113,9 +114,9 @@ func (d *Decoder) open(plans *decode.Plans[*file], data []byte) (r *root, body [
 	case frame.Given || frame.InHeader && len(frame.Rest) == 0:
 		r = f.usual
 	case frame.InHeader:
-		r, _ = f.follow(frame.Rest, d.Options.Corrected())
+		r, _ = f.follow(frame.Rest, rule.Applies(rule.DeclaredMessageIndexes, d.Options.Rules))
 	default:
-		r, size = f.follow(data[frame.At:], d.Options.Corrected())
+		r, size = f.follow(data[frame.At:], rule.Applies(rule.DeclaredMessageIndexes, d.Options.Rules))
 	}
 	switch {
 	case r == nil:

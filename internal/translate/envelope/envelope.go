@@ -15,6 +15,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/internal/mirror"
+	"nyala/internal/rule"
 	"nyala/internal/translate"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -43,14 +44,14 @@ type translator struct {
 
 // New creates the format for Options.Envelope.
 func New(o decode.Options) (decode.Format, error) {
-	s, err := resolve(o.Envelope, o.Since(decode.FifthRules))
+	s, err := resolve(o.Envelope, rule.Applies(rule.MoreEnvelopeOperations, o.Rules))
 	if err != nil {
 		return nil, err
 	}
 	t := &translator{Source: s, options: o, history: o.Op == batch.Insert,
 		keepsUnknown: o.Evolve || o.RefuseUnknownFields || o.Rescue != ""}
 	t.options.Unread, o.Fields, o.Changes = nil, maps.Clone(o.Fields), true
-	t.types.pads, t.types.labels = o.Since(decode.FifthRules), o.Source.Labels
+	t.types.pads, t.types.labels = rule.Applies(rule.PaddedBinary, o.Rules), o.Source.Labels
 	var origin []int
 	for i, c := range o.Schema.Columns {
 		inKey, path := slices.Contains(o.Schema.Key, i), t.options.Path(i)
@@ -181,7 +182,7 @@ func (t *translator) rows(a action, event Object, text []byte, outer Object, out
 		emit(op, padded)
 	}
 	op := Content(event.At(t.Op))
-	logged, moves := t.Binlog && t.options.Since(decode.FifthRules) && bytes.EqualFold(op, []byte("update")), false
+	logged, moves := t.Binlog && rule.Applies(rule.KeepUnloggedColumns, t.options.Rules) && bytes.EqualFold(op, []byte("update")), false
 	for i := 0; i < len(changes) && !t.history; i++ {
 		if former, err := t.check(&changes[i]); err != nil {
 			return err

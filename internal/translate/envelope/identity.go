@@ -8,6 +8,7 @@ import (
 
 	"nyala/ingest/decode"
 	"nyala/internal/mirror"
+	"nyala/internal/rule"
 )
 
 // RowField returns the field of the source's rows that a column reads, or "".
@@ -33,7 +34,7 @@ func (t *translator) admits(a action, event Object, r *decode.Record) bool {
 		return false
 	}
 	ofPartition := a == truncate && t.about.Changes != nil && !t.history
-	return !ofPartition || !t.options.Since(decode.FifthRules)
+	return !ofPartition || !rule.Applies(rule.SkipPartitionTruncations, t.options.Rules)
 }
 
 // Describe fills to from an event and the key of its record.

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -130,11 +131,12 @@ func ordinal(v []byte) []byte {
 // lookupFoundNothing reports whether updateLookup found an update's document deleted, so that its
 // delete follows. An event with a schema has a null document even without a lookup, and its key is text.
 func (t *translator) lookupFoundNothing(event Object) bool {
-	return t.options.Since(decode.FifthRules) && !t.history && event.index(t.Row) >= 0 && bytes.HasPrefix(event.At(t.Key), []byte("{"))
+	return rule.Applies(rule.MongoDBEmptyLookups, t.options.Rules) && !t.history && event.index(t.Row) >= 0 &&
+		bytes.HasPrefix(event.At(t.Key), []byte("{"))
 }
 
 func (t *translator) validated(text []byte) []byte {
-	if t.options.Since(decode.FifthRules) {
+	if rule.Applies(rule.MongoDBBareNaN, t.options.Rules) {
 		return standardized(text)
 	}
 	return validated(text)

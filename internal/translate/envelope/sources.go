@@ -24,7 +24,7 @@ type Source struct {
 	Binlog     bool     // the events are those of MySQL's binary log, and sql has their DDL
 	// Effects are those of the operations that change rows without an event for each.
 	Effects effects
-	// Added are the operations that are known since decode.FifthRules.
+	// Added are the operations that rule.MoreEnvelopeOperations adds.
 	Added map[string]action
 
 	// These name the settings at the source with which its events have the key, and the entire row.

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 	"nyala/internal/translate"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -67,7 +68,8 @@ func (t *translator) Translate(record *decode.Record, out *translate.Rows) error
 	cell, qualified := t.qualifiers.cellOf(&r)
 	column, known := t.columns[cell]
 	unwanted := column == nil && (known || !t.Evolve && !t.RefuseUnknownFields) && !strings.HasSuffix(cell, batch.AllCells)
-	if unwanted && r.Delete && t.Since(decode.FifthRules) { // it may be the last cell of a row from before the drop
+	if unwanted && r.Delete && rule.Applies(rule.HBaseDroppedCellDeletes, t.Rules) {
+		// It may be the last cell of a row from before the drop.
 		unwanted = !slices.ContainsFunc(t.Schema.Dropped, func(d schema.Former) bool { return d.Cell == cell })
 	}
 	unwanted = unwanted || r.Delete && t.qualifiers != nil && !qualified // of another family
@@ -154,7 +156,7 @@ func (t *translator) kindOfNew(cell string, value []byte) schema.Kind {
 		return schema.Bool
 	case t.HBase.Encoding == Phoenix:
 		return PhoenixKindOf(value)
-	case IsZero(value), len(value) == 0 && t.Since(decode.FifthRules):
+	case IsZero(value), len(value) == 0 && rule.Applies(rule.HBaseEmptyCellsAreBinary, t.Rules):
 		return schema.Binary
 	}
 	return KindOf(value)

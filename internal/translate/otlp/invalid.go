@@ -11,6 +11,7 @@ import (
 	"unicode/utf8"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 )
 
 // invalidField is the field of the row that stands for an unreadable element.
@@ -23,7 +24,7 @@ type tolerance struct {
 }
 
 func toleranceOf(o *decode.Options) tolerance {
-	readsNothing := o.RescueTree().All == nil && o.Since(decode.FifthRules) // as when inference lists the fields
+	readsNothing := o.RescueTree().All == nil && rule.Applies(rule.OTLPListsInvalidText, o.Rules) // as when inference lists the fields
 	// No condition can test an unreadable element, and no field can be removed from it.
 	transforms := o.Probe || o.Tested != nil || len(o.HiddenFields()) > 0
 	return tolerance{text: o.Lossless() || readsNothing, elements: o.Lossless() && !transforms}

@@ -18,6 +18,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoreflect"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 	"nyala/internal/translate"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -37,7 +38,7 @@ type translator struct {
 // New creates the decoder for Logs, Traces or Metrics.
 func New(o decode.Options) (decode.Format, error) {
 	t := &translator{format: o.Format, typed: map[string]bool{}, tolerates: toleranceOf(&o)}
-	t.readsLogTime = o.Since(decode.FifthRules) && o.RescueTree().Inside[LogTime] != nil
+	t.readsLogTime = rule.Applies(rule.OTLPLogTime, o.Rules) && o.RescueTree().Inside[LogTime] != nil
 	for i := range o.Schema.Columns {
 		if path := o.Path(i); len(path) == 1 && o.Schema.Columns[i].Holds(schema.JSON) {
 			t.typed[path[0]] = true

@@ -10,6 +10,7 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/control"
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 	"nyala/store/schema"
 )
 
@@ -51,7 +52,7 @@ func MayBeOutdated(k *catalog.Connector) bool {
 	for _, v := range versionsOf(k) {
 		s, _ := control.ParseSettings(v.Settings) // see OptionsOf
 		rescued = rescued || s.Rescue != ""
-		if rescued && (s.Rescue == "" || !s.Since(decode.FifthRules)) {
+		if rescued && (s.Rescue == "" || !rule.Applies(rule.DerivedColumns, s.Rules)) {
 			return true
 		}
 	}
