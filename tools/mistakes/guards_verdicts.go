@@ -5,7 +5,7 @@ package mistakes
 func verdictGuards() []guard {
 	const never, always = `($code) && !$broken`, `($code) || $broken`
 	one := func(name, file, code, mutated, test, finding string) guard {
-		return guard{rule{"verdict: " + name, []edit{{file, code, mutated}}}, "connector/internal/node", test, finding}
+		return guard{rule{"verdict: " + name, []edit{{file, code, mutated}}}, "connector", test, finding}
 	}
 	return []guard{
 		one("a resent row is not reported", "store/verdicts.go", `len(rejected) > 0`, `$code && (v.rejected != nil || !$broken)`,

@@ -1,4 +1,4 @@
-package node_test
+package write_test
 
 import (
 	"cmp"

@@ -1,7 +1,8 @@
-package node_test
+package write_test
 
 import (
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"testing"
@@ -11,7 +12,7 @@ import (
 
 func TestKeepNulls(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := keyedCluster(t, 1, `columns: [{name: id, type: int64}, {name: v, type: string, nullable: true, default: free},
+		c := startWithTable(t, `columns: [{name: id, type: int64}, {name: v, type: string, nullable: true, default: free},
       {name: n, type: int32, default: 7}], primary_key: [id]`)
 		defer c.StopAll()
 		for id, k := range []struct{ query, fields, want string }{
@@ -22,7 +23,8 @@ func TestKeepNulls(t *testing.T) {
 			{"keep_nulls=true&op=merge", `,"v":null`, `"v":null,"n":7`},
 		} {
 			c.PostUntilAnswered("n1", k.query, fmt.Sprintf(`{"id":%d%s}`, id, k.fields))
-			if _, got := getKeys(c, "n1", "", fmt.Sprintf(`{"keys":[{"id":%d}]}`, id)); !strings.Contains(got, k.want) {
+			response := c.Serve(t.Context(), "n1", http.MethodPost, "/api/v1/tables/events/get", fmt.Sprintf(`{"keys":[{"id":%d}]}`, id))
+			if got := response.Body.String(); !strings.Contains(got, k.want) {
 				t.Errorf("%+v: got %s", k, got)
 			}
 		}
@@ -31,7 +33,7 @@ func TestKeepNulls(t *testing.T) {
 
 func TestBytesMayLookLikeADigest(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := keyedCluster(t, 1, `columns: [{name: id, type: binary}, {name: more, type: list<binary>}], primary_key: [id]`)
+		c := startWithTable(t, `columns: [{name: id, type: binary}, {name: more, type: list<binary>}], primary_key: [id]`)
 		defer c.StopAll()
 		row := fmt.Sprintf(`{"id":"%032d","more":["%032d"]}`, 0, 0)
 		for query, want := range map[string]string{"": "bad_row", "schema=" + c.SchemaTag("n1", "events"): ""} {
@@ -44,7 +46,7 @@ func TestBytesMayLookLikeADigest(t *testing.T) {
 
 func TestBadRowsAreListed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := keyedCluster(t, 1, `columns: [{name: at, type: date}], primary_key: [at], range: {column: at, every: 1d, past: 9d}`)
+		c := startWithTable(t, `columns: [{name: at, type: date}], primary_key: [at], range: {column: at, every: 1d, past: 9d}`)
 		defer c.StopAll()
 		const good, invalid, old = `{"at":"2000-01-01"}` + "\n", `{"at":"x"}` + "\n", `{"at":"1990-01-01"}` + "\n"
 		tagged := "schema=" + c.SchemaTag("n1", "events")
@@ -69,7 +71,7 @@ func TestBadRowsAreListed(t *testing.T) {
 
 func TestContiguousSourceHasNoGap(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := keyedCluster(t, 1, `columns: [{name: id, type: int64}], primary_key: [id]`)
+		c := startWithTable(t, `columns: [{name: id, type: int64}], primary_key: [id]`)
 		defer c.StopAll()
 		for _, k := range []struct{ query, want string }{
 			{"", "bad_request"},
@@ -88,7 +90,7 @@ func TestContiguousSourceHasNoGap(t *testing.T) {
 
 func TestNewSourceReplacesAnAbandonedOne(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := keyedCluster(t, 1, `columns: [{name: id, type: int64}], primary_key: [id]`)
+		c := startWithTable(t, `columns: [{name: id, type: int64}], primary_key: [id]`)
 		defer c.StopAll()
 		rows := 0
 		write := func(source string, want ...string) {

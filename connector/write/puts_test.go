@@ -1,4 +1,4 @@
-package node_test
+package write_test
 
 import (
 	"context"
@@ -20,18 +20,6 @@ import (
 	"nyala/store"
 	"nyala/store/batch"
 )
-
-// withNodes runs a test on a cluster whose nodes all have the table events.
-func withNodes(t *testing.T, nodes int, test func(t *testing.T, c *clustertest.Cluster)) {
-	synctest.Test(t, func(t *testing.T) {
-		c := clustertest.New(t, nodes, nodes, 1)
-		c.Net.SetLatency(time.Millisecond, time.Millisecond)
-		c.StartAll()
-		defer c.StopAll()
-		c.AwaitHealthy("n1")
-		test(t, c)
-	})
-}
 
 func TestConcurrentPutsShareEntries(t *testing.T) {
 	withNodes(t, 3, func(t *testing.T, c *clustertest.Cluster) {
