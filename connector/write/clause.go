@@ -73,13 +73,6 @@ func (q *request) bindClause(s *schema.Schema, b *body, now time.Time) error {
 	return nil
 }
 
-// outcome is the result of a write.
-type outcome struct {
-	catalog.Write
-	repeated bool              // an earlier request has applied it
-	rows     map[uint32]string // as in ingest.Direct
-}
-
 // rejectedBy returns the rows that the tablets have rejected, or nil. It decides for the rows whose
 // range does not exist.
 func (b *body) rejectedBy(d *ingest.Direct) *catalog.RejectedRows {

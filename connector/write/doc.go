@@ -1,13 +1,20 @@
 // Package write implements direct writes, for rows that do not come from Kafka: POST
 // /api/v1/tables/{table}/rows.
 //
-// Every request first decodes all its rows and routes them to their tablets. One bad row fails the
-// request before anything is written.
+// Every request first decodes all its rows and routes them to their tablets (prepare.go). One bad
+// row fails the request before anything is written.
 //
 // That needs the current catalog, and reading it costs a round trip. A small request within one
-// range therefore starts from its node's view (unconfirmed.go). If that is stale, the tablets reject a
-// put (catalog.PutLease), and the catalog rejects the first step of any other write. The request then
-// starts again with the current catalog, as it does after an error in its rows.
+// range therefore starts from its node's own view, which may be stale (view.go). Server.write then
+// sends the rows with one of three protocols:
+//
+//	file        request            view        what detects a stale view
+//	put.go      without a source   confirmed
+//	leased.go   without a source   the node's  the tablets, and a concurrent read of the catalog
+//	sourced.go  with a source      either      the catalog, when the request begins
+//
+// A request with a stale view starts again with the current catalog, at most once. So does a
+// request that cannot be prepared with its node's view, which may, for example, lack a new column.
 //
 // Only a tablet can decide whether a condition holds or a sum overflows. It rejects just those rows, and
 // reports them again to a retry (clause.go, offsets.Rejection).

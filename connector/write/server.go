@@ -1,12 +1,11 @@
 package write
 
-// The steps of a write, and its response.
+// The way of a request, from its body to its response.
 
 import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"net/http"
 	"strconv"
 	"strings"
@@ -17,13 +16,10 @@ import (
 	"nyala/configs"
 	"nyala/connector/api"
 	"nyala/connector/catalog"
-	"nyala/connector/internal/schematag"
 	"nyala/connector/web"
 	"nyala/ingest"
-	"nyala/internal/wait"
 	"nyala/offsets"
 	"nyala/store/batch"
-	"nyala/store/schema"
 )
 
 // Options are a Server's dependencies on its node.
@@ -94,8 +90,8 @@ func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
 	slots, take := s.slots, sync.OnceValue(func() error { return q.takeBody(r, body) })
 	if len(body.chunks) == 1 { // a larger body is not kept for a second attempt
 		slots = s.small
-		if on := s.localBasis(q); on != nil {
-			if err := s.attempt(ctx, w, q, p, on, slots, take); err == nil || !on.unconfirmed || ctx.Err() != nil {
+		if on, ok := s.localBasis(q); ok {
+			if startAgain, err := s.attempt(ctx, w, q, p, on, slots, take); !startAgain || ctx.Err() != nil {
 				return err
 			}
 		}
@@ -109,24 +105,25 @@ func (s *Server) ServeRows(w http.ResponseWriter, r *http.Request) error {
 	if err != nil {
 		return err
 	}
-	return s.attempt(ctx, w, q, p, &basis{view: view, table: t}, slots, take)
+	_, err = s.attempt(ctx, w, q, p, basis{view: view, table: t, confirmed: true}, slots, take)
+	return err
 }
 
 // attempt serves a request with one view. It calls takeBody when it has one of the slots.
-func (s *Server) attempt(ctx context.Context, w http.ResponseWriter, q *request, p *progress, on *basis, slots chan struct{},
-	takeBody func() error) error {
-	view, t := on.view, on.table
+// startAgain has the same meaning as in an outcome.
+func (s *Server) attempt(ctx context.Context, w http.ResponseWriter, q *request, p *progress, on basis, slots chan struct{},
+	takeBody func() error) (startAgain bool, _ error) {
 	select {
 	case slots <- struct{}{}:
 	case <-ctx.Done():
-		return web.Errorf(http.StatusServiceUnavailable, "busy", "the node is busy with %d other writes: send the request again",
+		return false, web.Errorf(http.StatusServiceUnavailable, "busy", "the node is busy with %d other writes: send the request again",
 			cap(slots))
 	}
 	p.timer.Reset(stallLimit)
 	leave := sync.OnceFunc(func() { <-slots })
 	defer leave()
 	if err := takeBody(); err != nil {
-		return err
+		return !on.confirmed, err
 	}
 	done, err := s.write(ctx, q, p, on, func() {
 		if slots == s.small {
@@ -134,8 +131,48 @@ func (s *Server) attempt(ctx context.Context, w http.ResponseWriter, q *request,
 		}
 	})
 	if err != nil {
-		return p.explain(ctx, q, err)
+		return done.startAgain, p.explain(ctx, q, err)
 	}
+	return false, s.respond(w, q, on, done)
+}
+
+// outcome is the result of an attempt.
+type outcome struct {
+	catalog.Write
+	repeated bool              // an earlier request has applied it
+	rows     map[uint32]string // as in ingest.Direct
+
+	// startAgain accompanies an error that a stale view may have caused. The request then starts
+	// again with the current catalog. Nothing deduplicates the two attempts of a put, so this must be
+	// false if any row of the first attempt may be in the table.
+	startAgain bool
+}
+
+// write prepares a request, and sends its rows with one of the three protocols. It calls budgeted
+// when the rows are in the node's memory budget.
+func (s *Server) write(ctx context.Context, q *request, p *progress, on basis, budgeted func()) (outcome, error) {
+	w := &prepared{basis: on}
+	defer s.releaseMemory(w)
+	if err := s.prepare(ctx, q, p, w, budgeted); err != nil {
+		return outcome{startAgain: !on.confirmed}, err
+	}
+	switch {
+	case w.finished():
+		return outcome{Write: w.recorded, repeated: true}, nil
+	case q.dry:
+		return outcome{Write: catalog.Write{Rows: w.rowCount()}}, nil
+	case q.source != "":
+		return s.writeSourced(ctx, q, w)
+	case on.confirmed:
+		return s.putConfirmed(ctx, w)
+	default:
+		return s.putLeased(ctx, w)
+	}
+}
+
+// respond answers a request that is complete. If tablets have rejected rows, it returns that error.
+func (s *Server) respond(w http.ResponseWriter, q *request, on basis, done outcome) error {
+	view, t := on.view, on.table
 	if !q.dry {
 		w.Header().Set(api.TimestampHeader, strconv.FormatInt(int64(done.Timestamp), 10))
 		w.Header().Set(api.RepeatedHeader, strconv.FormatBool(done.repeated))
@@ -168,224 +205,6 @@ func answerOf(table, source string, k catalog.Write) api.Written {
 		out.Rejected = k.Rejected.Count
 	}
 	return out
-}
-
-// catalogLimit is how long a request waits for the catalog before it has written anything.
-const catalogLimit = 20 * time.Second
-
-// current returns a catalog with everything committed before the call.
-func (s *Server) current(ctx context.Context) (*catalog.Snapshot, error) {
-	ctx, cancel := context.WithTimeout(ctx, catalogLimit)
-	defer cancel()
-	return s.Barrier(ctx, s.Now().UnixMicro())
-}
-
-// table returns the current definition of a writable table.
-func (s *Server) table(ctx context.Context, name string) (*catalog.Snapshot, *catalog.Table, error) {
-	view, err := s.current(ctx)
-	if err != nil {
-		return nil, nil, err
-	}
-	t, err := userTable(view, name)
-	return view, t, err
-}
-
-func userTable(view *catalog.Snapshot, name string) (*catalog.Table, error) {
-	t, ok := view.Table(name)
-	if !ok {
-		return nil, web.NoTable(name)
-	}
-	if strings.HasPrefix(name, "nyala.") {
-		return nil, web.Errorf(http.StatusBadRequest, "system_table", "%s is a system table: only nyala writes to it", name)
-	}
-	return t, nil
-}
-
-// write executes the steps of a request. It calls budgeted when the rows are in the node's budget.
-func (s *Server) write(ctx context.Context, q *request, p *progress, on *basis, budgeted func()) (outcome, error) {
-	view, t := on.view, on.table
-	k, begun, err := q.lookUpWrite(t)
-	if err != nil || k.Timestamp != 0 {
-		return outcome{Write: k, repeated: true}, err
-	}
-	if err := checkWritable(view, t, begun); err != nil {
-		return outcome{}, err
-	}
-	writer := p.watch(s.Writer(view))
-	layout, err := writer.Router.Layout(q.table)
-	if err != nil {
-		return outcome{}, web.NoTable(q.table)
-	}
-	b, err := s.rowsOf(q, view, layout.Schema, begun)
-	// A started write must be finished, even if its ranges have been dropped since.
-	needsRanges := !begun && (q.op == batch.Insert || q.op == batch.Upsert || q.op == batch.Merge)
-	if err == nil && needsRanges {
-		err = s.checkRanges(t, b)
-	}
-	if err == nil && !begun && q.op != batch.Delete && view.Supports(catalog.FeatureExpiryInApply) {
-		err = s.checkExpiry(t.Name, layout.Schema, b)
-	}
-	if err != nil {
-		return outcome{}, err
-	}
-	k.Rows = int64(b.rows.Rows())
-	if q.dry {
-		return outcome{Write: k}, nil
-	}
-	// A put that waited would outlast its client, which then could not know that it may send it again.
-	if q.source == "" && s.DiskFull != nil && s.DiskFull() != "" {
-		return outcome{}, errors.New(s.DiskFull())
-	}
-	var only catalog.Partition
-	if !on.unconfirmed {
-		q.body = nil
-	} else if only, err = b.onlyRange(t); err != nil {
-		return outcome{}, err
-	}
-	if q.source == "" && t.Provenance.Puts != catalog.Written {
-		if err := s.notePuts(ctx, t); err != nil {
-			return outcome{}, err
-		}
-	}
-	held := int64(b.rows.Capacity()+len(q.body)) + requestBytes
-	if err := s.Acquire(ctx, held); err != nil {
-		return outcome{}, err
-	}
-	defer s.Release(held)
-	budgeted()
-	if q.op == batch.Delete && b.hasVersions(layout.Schema) {
-		if layout, err = createRanges(ctx, &writer, q.table, layout, s.withinBounds(t, b, layout.Schema.Columns)); err != nil {
-			return outcome{}, err
-		}
-	}
-	rows, err := writer.Place(ctx, q.table, layout, b.rows, q.op)
-	if err == nil && needsRanges {
-		err = b.rejectUnplaced(t.Schema, rows)
-	}
-	if err != nil {
-		return outcome{}, err
-	}
-	if q.clause != (batch.Clause{}) {
-		rows.Qualify(q.clause)
-	}
-	if q.source != "" {
-		return s.writeOfSource(ctx, q, on, &writer, b, rows)
-	}
-	var a ingest.Answer
-	if on.unconfirmed {
-		a, err = s.putLeased(ctx, on, &writer, rows, only)
-	} else if a, err = s.put(ctx, on, &writer, rows); err == nil {
-		s.requestLease(ctx, on)
-	}
-	k.Timestamp, k.Ignored = catalog.Micros(cmp.Or(a.Timestamp, s.Now().UnixMicro())), k.Rows-int64(a.Rows)
-	k.Rejected = b.rejectedBy(rows)
-	return outcome{Write: k, rows: rows.Reported}, err
-}
-
-// writeOfSource begins a request with a source unless it has begun, applies it, and finishes it.
-func (s *Server) writeOfSource(ctx context.Context, q *request, on *basis, w *ingest.TableWriter, b *body, rows *ingest.Direct) (
-	outcome, error) {
-	t := on.table
-	k, begun, err := q.lookUpWrite(t)
-	if err == nil && !begun {
-		t, k, err = s.begin(ctx, q, on, catalog.BeginWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Sum: q.sum,
-			Rows: int64(b.rows.Rows()), Deletes: q.op == batch.Delete})
-	}
-	if err != nil || k.Timestamp != 0 {
-		return outcome{Write: k, repeated: true}, err
-	}
-	a, err := w.Apply(ctx, rows, t.Writer(q.source).Source(), k.First)
-	if err != nil {
-		return outcome{}, err
-	}
-	finish := catalog.FinishWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Timestamp: catalog.Micros(a.Timestamp),
-		First: k.First, Rejected: b.rejectedBy(rows)}
-	finish.Ignored = max(k.Rows-int64(a.Rows+a.Seen+len(rows.Rejected)), 0)
-	_, k, err = s.note(ctx, q, t.ID, finish)
-	return outcome{Write: k, rows: rows.Reported}, err
-}
-
-// rowsOf decodes and hashes the rows of a request. One that has begun must be finished, even if the
-// columns have changed since.
-func (s *Server) rowsOf(q *request, view *catalog.Snapshot, columns *schema.Schema, begun bool) (*body, error) {
-	if err := schematag.Check(q.schema, q.table, columns); err != nil && !begun {
-		return nil, err
-	}
-	b, err := q.decode(view, columns, &s.decoders)
-	if err == nil {
-		err = q.bindClause(columns, b, s.Now())
-	}
-	if err != nil && begun && q.schema != "" { // a client takes bad_row to mean that nothing was written
-		return nil, web.Errorf(http.StatusConflict, "sequence_cancelled", "source %s, sequence %d: the request may be partly written, "+
-			"and no longer fits the table's columns. End it with nyala job cancel: %v", q.source, q.sequence, err)
-	} else if err != nil {
-		return nil, err
-	}
-	return b, b.hash(view, q.table, columns, q.op)
-}
-
-// notePuts precedes a table's first put. If the table was dropped or replaced meanwhile, its tablets
-// reject the put.
-func (s *Server) notePuts(ctx context.Context, t *catalog.Table) error {
-	ctx, cancel := context.WithTimeout(ctx, catalogLimit)
-	defer cancel()
-	_, err := s.commit(ctx, catalog.NotePuts{Table: t.ID})
-	return err
-}
-
-// commit proposes a command until it gets a result. A rejection may apply to a duplicate proposal,
-// so only the catalog's state counts.
-func (s *Server) commit(ctx context.Context, c catalog.Command) (view *catalog.Snapshot, err error) {
-	err = wait.Retry(ctx, 20*time.Millisecond, time.Second, func() (err error) {
-		view, err = s.Propose(ctx, c)
-		if no := (*catalog.RefusedError)(nil); errors.As(err, &no) && no.Code != catalog.NotReady { // a hold is retried
-			view, err = s.Barrier(ctx, s.Now().UnixMicro())
-		}
-		return err
-	})
-	return view, err
-}
-
-// note commits a command, and returns the table and the request's state afterwards.
-func (s *Server) note(ctx context.Context, q *request, table catalog.TableID, c catalog.Command) (*catalog.Table, catalog.Write, error) {
-	view, err := s.commit(ctx, c)
-	if err != nil {
-		return nil, catalog.Write{}, err
-	}
-	return q.stateAfter(view, table, c)
-}
-
-// stateAfter returns the table and the request's state in a view that includes the effect of c.
-func (q *request) stateAfter(view *catalog.Snapshot, table catalog.TableID, c catalog.Command) (*catalog.Table, catalog.Write, error) {
-	t, ok := view.TableByID(table)
-	if !ok {
-		return nil, catalog.Write{}, web.NoTable(q.table)
-	}
-	k, begun, err := q.lookUpWrite(t)
-	if finish, ok := c.(catalog.FinishWrite); ok && finish.First != 0 && finish.First != k.First {
-		return nil, k, web.Errorf(http.StatusConflict, "sequence_cancelled", "source %s no longer has sequence %d, which may be "+
-			"partly written: the source was deleted, or the table recovered", q.source, q.sequence)
-	}
-	if err == nil && k.Timestamp == 0 {
-		err = checkWritable(view, t, begun)
-	}
-	if err == nil && (!begun || c.Kind() == catalog.KindFinishWrite && k.Timestamp == 0) {
-		err = web.Errorf(http.StatusServiceUnavailable, "busy", "another request of source %s was in progress: send this one again",
-			q.source)
-	}
-	return t, k, err
-}
-
-// checkWritable explains the catalog's rejection of writes during a rebuild.
-func checkWritable(view *catalog.Snapshot, t *catalog.Table, begun bool) error {
-	why := view.RejectsWrites(t.ID)
-	if begun {
-		why = view.RejectsRetries(t.ID)
-	}
-	if why != "" {
-		return web.Errorf(http.StatusConflict, "table_rebuilding", "%s", why)
-	}
-	return nil
 }
 
 // lookUpWrite finds the request in the catalog. The error says why it cannot be applied.

@@ -1,0 +1,84 @@
+package write
+
+// The protocol of a request with a source and a sequence number: begin, apply and finish.
+
+import (
+	"context"
+	"net/http"
+
+	"nyala/connector/catalog"
+	"nyala/connector/web"
+	"nyala/store/batch"
+)
+
+// writeSourced begins a request in the catalog, unless an earlier attempt has, and completes it.
+func (s *Server) writeSourced(ctx context.Context, q *request, w *prepared) (outcome, error) {
+	if w.begun {
+		return s.applyAndFinish(ctx, q, w, w.table, w.recorded)
+	}
+	begin := catalog.BeginWrite{Table: w.table.ID, Writer: q.source, Sequence: q.sequence, Sum: q.sum, Rows: w.rowCount(),
+		Deletes: q.op == batch.Delete}
+	view, err := s.begin(ctx, w.basis, begin)
+	if err != nil {
+		// No row has been sent. If only the catalog's answer was lost, the next attempt finds that the
+		// request has begun.
+		return outcome{startAgain: !w.confirmed}, err
+	}
+	t, recorded, err := q.stateAfter(view, w.table.ID, begin)
+	if err != nil {
+		return outcome{}, err
+	}
+	if recorded.Timestamp != 0 { // a concurrent retry has finished the request
+		return outcome{Write: recorded, repeated: true}, nil
+	}
+	return s.applyAndFinish(ctx, q, w, t, recorded)
+}
+
+// begin proposes the first step. If the view may be stale, it proposes only once, and the catalog
+// rejects the command unless the table's terms, such as its columns, are still those of the view.
+func (s *Server) begin(ctx context.Context, on basis, c catalog.BeginWrite) (*catalog.Snapshot, error) {
+	if on.confirmed {
+		return s.commit(ctx, c)
+	}
+	c.Terms = on.view.WriteTerms(on.table)
+	return s.Propose(ctx, c)
+}
+
+// applyAndFinish sends the rows at the offsets that the catalog has assigned, and records the
+// response. t and begun come from a view in which the request has begun.
+func (s *Server) applyAndFinish(ctx context.Context, q *request, w *prepared, t *catalog.Table, begun catalog.Write) (outcome, error) {
+	answer, err := w.writer.Apply(ctx, w.rows, t.Writer(q.source).Source(), begun.First)
+	if err != nil {
+		return outcome{}, err
+	}
+	finish := catalog.FinishWrite{Table: t.ID, Writer: q.source, Sequence: q.sequence, Timestamp: catalog.Micros(answer.Timestamp),
+		First: begun.First, Rejected: w.body.rejectedBy(w.rows)}
+	finish.Ignored = max(begun.Rows-int64(answer.Rows+answer.Seen+len(w.rows.Rejected)), 0)
+	view, err := s.commit(ctx, finish)
+	if err != nil {
+		return outcome{}, err
+	}
+	_, finished, err := q.stateAfter(view, t.ID, finish)
+	return outcome{Write: finished, rows: w.rows.Reported}, err
+}
+
+// stateAfter returns the table and the request's state in a view that includes the effect of c.
+func (q *request) stateAfter(view *catalog.Snapshot, table catalog.TableID, c catalog.Command) (*catalog.Table, catalog.Write, error) {
+	t, ok := view.TableByID(table)
+	if !ok {
+		return nil, catalog.Write{}, web.NoTable(q.table)
+	}
+	k, begun, err := q.lookUpWrite(t)
+	if finish, ok := c.(catalog.FinishWrite); ok && finish.First != 0 && finish.First != k.First {
+		return nil, k, web.Errorf(http.StatusConflict, "sequence_cancelled", "source %s no longer has sequence %d, which may be "+
+			"partly written: the source was deleted, or the table recovered", q.source, q.sequence)
+	}
+	if err == nil && k.Timestamp == 0 {
+		err = checkWritable(view, t, begun)
+	}
+	if err == nil && (!begun || c.Kind() == catalog.KindFinishWrite && k.Timestamp == 0) {
+		err = web.Errorf(http.StatusServiceUnavailable, "busy", "another request of source %s was in progress: send this one again",
+			q.source)
+	}
+	return t, k, err
+}
