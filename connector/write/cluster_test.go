@@ -113,7 +113,7 @@ func (c oneNode) flush() {
 	}
 }
 
-// loseAnswers makes the node send each entry of direct writes twice, as after a change of the leader.
+// loseAnswers makes the node send each entry of direct writes twice, as after a leader change.
 func (c oneNode) loseAnswers() {
 	server := c.Nodes["n1"].Routes.Writer
 	writerOf := server.Writer
@@ -143,8 +143,8 @@ func (s *catalogStall) Reached(id, point string) {
 	}
 }
 
-// begin stops a follower in an idle cluster, and returns its id. A change of columns or settings needs
-// that node, so with pending it stops only once it has seen one begin.
+// begin stops a follower in an idle cluster, and returns its id. A change of columns or settings
+// needs that node, so with pending it stops only once it has seen one begin.
 func (s *catalogStall) begin(c *clustertest.Cluster, pending bool) string {
 	follower := "n3"
 	if c.Nodes[follower].System.Leads() {
