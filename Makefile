@@ -99,10 +99,10 @@ image: ## the container image; IMAGE=localhost/nyala:dev ENGINE=docker (or podma
 		--file $(BIN)/image/Containerfile --tag $(IMAGE) $(BIN)/image
 
 test-containers: ## the image, Compose file and Helm chart; needs root on Linux, buildah, umoci, runc, openssl and micromamba
-	$(GOTEST) -tags foreign -count 1 -timeout 20m ./test/containers $(ARGS)
+	$(GOTEST) -tags foreign -count 1 -timeout 20m ./test/manual/containers $(ARGS)
 
 test-monitoring: ## the alert rules and the dashboard; needs prometheus and promtool
-	$(GOTEST) -tags foreign -count 1 ./test/monitoring
+	$(GOTEST) -tags foreign -count 1 ./test/interop/prometheus
 
 demo: build ## three nodes, a Kafka broker and a producer on this machine; ARGS="--for 60s --chaos"
 	./nyala demo $(ARGS)
@@ -137,7 +137,7 @@ test-full: ## the tests of the three targets above in one run, each on all cores
 test-real: ## kills and the last upgrade with Apache Kafka, and DuckDB on a live table; needs a JDK, mvn and python3 with venv
 	.ci/go-test 'TestExactlyOnceWithRealKafka|TestUpgradeFromLastRelease' invariants,kafka ./test/acceptance \
 		-vet=off -count 1 -timeout 15m -chaos.events 500000 $(ARGS)
-	.ci/go-test TestDuckDBReadsLiveTables invariants,foreign ./test/engines -vet=off -count 1 -timeout 8m $(ARGS)
+	.ci/go-test TestDuckDBReadsLiveTables invariants,foreign ./test/interop/engines -vet=off -count 1 -timeout 8m $(ARGS)
 
 test-changed: ## the suites that the changes touch; BASE=main DRY_RUN=1 SUITES="test-login test-console"
 	@.ci/suites changed $(if $(DRY_RUN),--dry-run) $(if $(BASE),--base '$(BASE)') $(SUITES)
@@ -155,21 +155,21 @@ test-kafka: ## tests with Apache Kafka, which is downloaded once into a cache fo
 
 .PHONY: test-failover
 test-failover: ## a failover and a failback with MirrorMaker 2, and unclean leader elections; needs a JDK and mvn
-	$(GOTEST) -tags kafka -timeout 30m -count 1 ./test/failover $(ARGS)
+	$(GOTEST) -tags kafka -timeout 30m -count 1 ./test/faults/failover $(ARGS)
 
 .PHONY: test-login
 test-login: ## logins to Apache Kafka with OAuth, Kerberos and TLS; needs a JDK, mvn, npm, openssl, krb5-kdc and krb5-admin-server
-	$(GOTEST) -tags invariants,login -timeout 15m -count 1 -run RealKafka ./test/login $(ARGS)
+	$(GOTEST) -tags invariants,login -timeout 15m -count 1 -run RealKafka ./test/interop/kafkalogin $(ARGS)
 
 test-debezium: ## Debezium with three databases; needs postgresql, a JDK, mvn, micromamba, python3 with venv; CHANGES=100000 SEED=17
-	$(GOTEST) -tags invariants,debezium -timeout 40m -count 1 -v -run RealPrograms ./test/debezium -changes $(CHANGES) -seed $(SEED)
+	$(GOTEST) -tags invariants,debezium -timeout 40m -count 1 -v -run RealPrograms ./test/interop/debezium -changes $(CHANGES) -seed $(SEED)
 
 .PHONY: test-envelopes
 test-envelopes: ## Maxwell on MariaDB, and MongoDB's connector; needs mariadbd, a JDK, mvn, micromamba, python3 with venv; SEED=17
-	$(GOTEST) -tags invariants,debezium -timeout 20m -count 1 -v -run RealEnvelopes ./test/debezium -seed $(SEED)
+	$(GOTEST) -tags invariants,debezium -timeout 20m -count 1 -v -run RealEnvelopes ./test/interop/debezium -seed $(SEED)
 
 test-overload: ## tests of memory, with nodes that have more to do than they can; Linux only
-	$(GOTEST) -tags overload -timeout 20m -count 1 -v ./test/overload
+	$(GOTEST) -tags overload -timeout 20m -count 1 -v ./test/faults/overload
 
 chaos: ## the long form of test-kafka, with every fault; SEED=17 EVENTS=2000000 ROUNDS=1
 	$(GOTEST) -tags invariants,kafka -timeout 0 -count 1 -v -run 'ExactlyOnce|Retention' ./test/acceptance \
@@ -177,7 +177,7 @@ chaos: ## the long form of test-kafka, with every fault; SEED=17 EVENTS=2000000 
 
 # Without the tag invariants: its checks grow with the rows in memory, and the nodes are to work as they do for users.
 nemesis: ## five node processes under load and faults; FOR=10m RATE=1000 SEED=17 ARGS="-nemesis.faults ring,clocks"
-	$(GOTEST) -tags nemesis -timeout 0 -count 1 -v -run '^TestNemesis$$' ./test/nemesis \
+	$(GOTEST) -tags nemesis -timeout 0 -count 1 -v -run '^TestNemesis$$' ./test/faults/nemesis \
 		-nemesis.for $(FOR) -nemesis.rate $(RATE) -nemesis.seed $(SEED) $(ARGS)
 
 .PHONY: scale
@@ -185,34 +185,34 @@ scale: ## tables far larger than memory, with plots in bin/scale; needs Linux, a
 	$(GOTEST) -tags scale -timeout 0 -count 1 -parallel 9 -v ./test/scale -scale.part='$(PART)' $(ARGS)
 
 test-nemesis: ## a short nemesis, and the procedures of docs/operate
-	$(GOTEST) -tags nemesis -timeout 20m -count 1 -parallel 3 ./test/nemesis -nemesis.short -nemesis.seed 1
+	$(GOTEST) -tags nemesis -timeout 20m -count 1 -parallel 3 ./test/faults/nemesis -nemesis.short -nemesis.seed 1
 
 .PHONY: test-network
 test-network: ## faults of networks, zones, disks and brokers; needs root on Linux, ip, mkfs.ext4, a JDK and mvn; ARGS='-run /flapping'
-	$(GOTEST) -tags network -timeout 40m -count 1 -parallel 4 -v ./test/network $(ARGS)
+	$(GOTEST) -tags network -timeout 40m -count 1 -parallel 4 -v ./test/faults/network $(ARGS)
 
 test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of other languages; needs python3 with venv, and minio or micromamba
-	$(GOTEST) -tags foreign -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/foreign
+	$(GOTEST) -tags foreign -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/interop/parquet
 	$(GOTEST) -tags foreign -count 1 ./test/serializers
 	$(GOTEST) -tags foreign -run ForeignClocks -count 1 -v ./ingest/decode/json
-	$(GOTEST) -tags foreign -run 'EnginesRead|LoadEquals' -count 1 -timeout 25m ./test/engines
-	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/lake
+	$(GOTEST) -tags foreign -run 'EnginesRead|LoadEquals' -count 1 -timeout 25m ./test/interop/engines
+	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/interop/s3
 
 .PHONY: test-online test-spark test-trino tpch bench-live bench-engines
 test-online: ## changes a running cluster, with Apache Kafka, kills and DuckDB; needs python3 with venv, a JDK and mvn
-	$(GOTEST) -tags foreign -count 1 -timeout 20m ./test/online $(ARGS)
+	$(GOTEST) -tags foreign -count 1 -timeout 20m ./test/faults/tablechanges $(ARGS)
 
 .PHONY: test-connect
 test-connect: ## the Kafka Connect interface beside a real worker, and with three clients; needs python3 with venv, a JDK and mvn
-	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/connect
+	$(GOTEST) -tags foreign -count 1 -timeout 15m ./test/interop/kafkaconnect
 
 .PHONY: test-hbase
 test-hbase: ## docs/ingest/hbase.md with HBase, Apache Kafka and kills; needs python3 with venv, a JDK, mvn and curl; ARGS='-proxy CHECKOUT -seed 2'
-	$(GOTEST) -tags foreign -count 1 -timeout 20m -v ./test/hbase $(ARGS)
+	$(GOTEST) -tags foreign -count 1 -timeout 20m -v ./test/interop/hbase $(ARGS)
 
 .PHONY: test-telemetry
 test-telemetry: ## OpenTelemetry's SDK, with Apache Kafka and kills; needs python3 with venv, a JDK and mvn
-	$(GOTEST) -tags foreign -count 1 -timeout 15m -v ./test/telemetry
+	$(GOTEST) -tags foreign -count 1 -timeout 15m -v ./test/interop/opentelemetry
 
 .PHONY: test-clients
 test-clients: ## the conformance suite, and the clients' pages through restarts; needs curl, nginx, python3 with venv, a JDK and mvn; ARGS=-languages=go
@@ -220,52 +220,52 @@ test-clients: ## the conformance suite, and the clients' pages through restarts;
 
 .PHONY: test-application
 test-application: ## the worked application and the tutorial, with DuckDB; needs curl and python3 with venv
-	$(GOTEST) -tags invariants -count 1 -timeout 15m ./test/tutorial -tutorial.install $(ARGS)
+	$(GOTEST) -tags invariants -count 1 -timeout 15m ./test/manual/tutorial -tutorial.install $(ARGS)
 
 .PHONY: test-openapi
 test-openapi: ## schemathesis against the OpenAPI document; needs python3 with venv; ARGS="-openapi.seed=2 -openapi.examples=200"
-	$(GOTEST) -tags foreign -count 1 -timeout 20m -v ./test/openapi $(ARGS)
+	$(GOTEST) -tags foreign -count 1 -timeout 20m -v ./test/interop/openapi $(ARGS)
 
 .PHONY: test-dashboards bench-aggregate
 test-dashboards: ## aggregates against DuckDB, and the set-ups of Grafana, SQLAlchemy and JDBC; needs python3 with venv, a JDK and mvn; ARGS=-aggregate.seed=2
-	$(GOTEST) -tags foreign -run 'AggregatesEqual|Dashboard|JDBC' -count 1 -timeout 15m ./test/engines $(ARGS)
+	$(GOTEST) -tags foreign -run 'AggregatesEqual|Dashboard|JDBC' -count 1 -timeout 15m ./test/interop/engines $(ARGS)
 
 bench-aggregate: ## a count by minute over 20 million rows, beside DuckDB's over their export
-	$(GOTEST) -tags foreign -run '^$$' -bench CountByMinute -benchtime 1x -timeout 0 ./test/engines $(ARGS)
+	$(GOTEST) -tags foreign -run '^$$' -bench CountByMinute -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)
 
 .PHONY: test-console lint-console
 CONSOLE = $(BIN)/console/node_modules
-$(CONSOLE)/.package-lock.json: test/console/package-lock.json
+$(CONSOLE)/.package-lock.json: test/interop/console/package-lock.json
 	@mkdir -p $(BIN)/console
-	cp test/console/package*.json $(BIN)/console
+	cp test/interop/console/package*.json $(BIN)/console
 	cd $(BIN)/console && npm ci --ignore-scripts --no-audit --no-fund --prefer-offline
 
 test-console: $(CONSOLE)/.package-lock.json ## the console in Chromium; needs npm and chromium; ARGS="-console.shots /tmp/shots"
-	node --test-reporter=spec test/console/units.test.js
-	$(GOTEST) -tags foreign -count 1 -timeout 20m ./test/console $(ARGS)
+	node --test-reporter=spec test/interop/console/units.test.js
+	$(GOTEST) -tags foreign -count 1 -timeout 20m ./test/interop/console $(ARGS)
 
 lint-console: $(CONSOLE)/.package-lock.json ## Biome and tsc on the console, and whether its uPlot is the pinned one; needs npm
-	$(CONSOLE)/.bin/biome ci --error-on-warnings connector/internal/http/console test/console
-	$(CONSOLE)/.bin/tsc -p test/console
+	$(CONSOLE)/.bin/biome ci --error-on-warnings connector/internal/http/console test/interop/console
+	$(CONSOLE)/.bin/tsc -p test/interop/console
 	for file in LICENSE dist/uPlot.iife.min.js dist/uPlot.min.css; do \
 		cmp $(CONSOLE)/uplot/$$file connector/internal/http/console/static/uplot/$${file#dist/} || exit 1; \
 	done
 
 test-spark: ## Spark reads live tables while nodes are killed, and writes a DataFrame; needs python3 with venv, a JDK and mvn
-	$(GOTEST) -tags foreign -run 'SparkReads|SparkWrites' -count 1 -timeout 20m ./test/engines
+	$(GOTEST) -tags foreign -run 'SparkReads|SparkWrites' -count 1 -timeout 20m ./test/interop/engines
 
 test-trino: ## the same with Trino; needs python3 with venv, mvn and micromamba
-	$(GOTEST) -tags foreign -run TrinoReads -count 1 -timeout 20m ./test/engines
+	$(GOTEST) -tags foreign -run TrinoReads -count 1 -timeout 20m ./test/interop/engines
 
 SCALE ?= 1
 tpch: ## TPC-H through Kafka: DuckDB over live tables and over the raw files; SCALE=1
-	$(GOTEST) -tags foreign -run TPCH -count 1 -timeout 0 -v ./test/engines -tpch.scale $(SCALE)
+	$(GOTEST) -tags foreign -run TPCH -count 1 -timeout 0 -v ./test/interop/engines -tpch.scale $(SCALE)
 
 bench-live: ## ingestion at half of its highest rate while ten DuckDB sessions query; EVENTS=2000000
-	$(GOTEST) -tags foreign -run '^$$' -bench IngestBesideQueries -benchtime 1x -timeout 0 ./test/engines -live.events $(EVENTS)
+	$(GOTEST) -tags foreign -run '^$$' -bench IngestBesideQueries -benchtime 1x -timeout 0 ./test/interop/engines -live.events $(EVENTS)
 
 bench-engines: ## DuckDB's queries of 7 and 730 daily ranges, and of an updated table; 20 minutes; ARGS="-ranges.other BINARY"
-	$(GOTEST) -tags foreign -run '^$$' -bench 'Ranges|Updates' -benchtime 1x -timeout 0 ./test/engines $(ARGS)
+	$(GOTEST) -tags foreign -run '^$$' -bench 'Ranges|Updates' -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)
 
 .PHONY: compare
 compare: build ## benchmarks beside HBase, Kudu and ClickHouse; needs a JDK, mvn and python3 with venv; ARGS="-runs 1 -only ycsb"

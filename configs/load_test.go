@@ -156,7 +156,7 @@ func TestWholeFileUsesEveryKey(t *testing.T) {
 	for section, known := range keys {
 		for _, key := range known {
 			if strings.HasPrefix(section, "kafka.") {
-				break // the logins exclude each other; test/login loads and prints them
+				break // the logins exclude each other; test/interop/kafkalogin loads and prints them
 			}
 			files := keyed + truncating + transformed + fullFile + fullAccess + fullToken + archiveFile + rescuing + typedNested +
 				ownEnvelope + creating + fromHBase + allParts + withSource + withCounters + withQualifiers + westKafka

@@ -23,7 +23,7 @@ import (
 	"nyala/connector/read/query"
 )
 
-// testedDuckDB is the version in test/engines/requirements.txt.
+// testedDuckDB is the version in test/interop/engines/requirements.txt.
 const testedDuckDB = "1.5.5"
 
 // sqlFormats are DuckDB's arguments for each --format.

@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 )
 
 // Python creates a cached environment with the packages in a requirements file, and returns its
@@ -39,7 +40,12 @@ func Python(requirements string) (string, error) {
 // interpreter's environment unchanged, and returns the folder for PYTHONPATH. The current folder must
 // be a package below test.
 func InstallClient(interpreter, dir, command string) (string, error) {
-	if err := os.CopyFS(filepath.Join(dir, "clients", "python"), os.DirFS("../../clients/python")); err != nil {
+	root, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}").Output()
+	if err != nil {
+		return "", fmt.Errorf("foreign: find the repository's root: %w", err)
+	}
+	client := filepath.Join(strings.TrimSpace(string(root)), "clients", "python")
+	if err := os.CopyFS(filepath.Join(dir, "clients", "python"), os.DirFS(client)); err != nil {
 		return "", err
 	}
 	cmd := exec.Command("sh", "-ec", command)

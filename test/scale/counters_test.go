@@ -52,7 +52,7 @@ type counters struct {
 // testCounters checks the totals after kills. Then it reads the same topic with upserts and merges in
 // turn. Their rates are only reported, because they depend on the machine.
 func testCounters(t *testing.T) {
-	python, err := foreign.Python("../engines/requirements-duckdb.txt")
+	python, err := foreign.Python("../interop/engines/requirements-duckdb.txt")
 	must(t, err)
 	c := counters{python: python, run: begin(t, setup{name: "counters", binary: currentBinary(t), replicas: 3, memoryMiB: 1024,
 		table: countersTable, connector: "write: merge" + countersMapping})}

@@ -9,7 +9,8 @@ import (
 	"nyala/connector/internal/clustertest"
 )
 
-// connect sends a request to the Connect interface of a secured cluster. test/connect checks the shapes.
+// connect sends a request to the Connect interface of a secured cluster. test/interop/kafkaconnect
+// checks the shapes.
 func connect(c *clustertest.Cluster, line string) response {
 	c.T.Helper()
 	return request(c, c.Security.Admin, strings.Replace(line, " ", " /connect", 1))

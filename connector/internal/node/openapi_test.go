@@ -12,7 +12,7 @@ import (
 )
 
 // The document needs no token, has every route for users, and says which parameters a route accepts.
-// test/openapi checks the responses against it.
+// test/interop/openapi checks the responses against it.
 func TestOpenAPIDescribesEveryRoute(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := securedCluster(t, 1)

@@ -15,7 +15,7 @@ import (
 	"nyala/store/batch"
 )
 
-// capture is what Debezium 3.3.1 wrote for the statements in test/debezium/capture_test.go.
+// capture is what Debezium 3.3.1 wrote for the statements in test/interop/debezium/capture_test.go.
 type capture struct {
 	Topics   map[string][]decode.Record
 	Registry map[string]struct{ Schema string }

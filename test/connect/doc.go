@@ -1,3 +1,0 @@
-// Package connect compares Nyala's Kafka Connect interface with a real worker, and runs three client
-// libraries against it. Its tests have the build tag foreign: make test-connect.
-package connect

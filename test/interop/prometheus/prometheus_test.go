@@ -1,0 +1,169 @@
+//go:build foreign
+
+package prometheus
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"nyala/configs"
+	"nyala/internal/launch"
+	"nyala/test/acceptance"
+	"nyala/tools/child"
+)
+
+// securedNode has what the demo lacks: TLS, a backup, an export, and a stopped partition.
+const securedNode = `cluster:
+  name: secured
+  nodes: [{id: n1, peer: "127.0.0.1:%[1]d", http: "127.0.0.1:%[2]d", data: "%[3]s/n1"}]
+access: {ca_file: ca.crt, cert_file: n1.crt, key_file: n1.key, secret_file: secret, tokens_file: tokens.yaml}
+kafka: {brokers: [%[4]q]}
+tables: [{name: wrong, columns: [{name: country, type: int64}], primary_key: [country]}]
+connectors: [{name: strict, topics: [app-events], table: wrong, on_bad_record: fail}]
+exports: [{table: wrong, to: "%[3]s/exports", every: 1h}]
+backups: [{to: "%[3]s/backups", every: 1h}]
+`
+
+const scrapes = `global: {scrape_interval: 2s, evaluation_interval: 2s}
+rule_files: [%q]
+scrape_configs:
+  - job_name: nyala-demo
+    static_configs: [{targets: [%q, %q, %q]}]
+  - job_name: nyala-secured
+    scheme: https
+    tls_config: {ca_file: ca.crt}
+    authorization: {credentials_file: token}
+    static_configs: [{targets: ["127.0.0.1:%d"]}]
+`
+
+// notInDemo matches the metrics of features that the demo does not use.
+var notInDemo = regexp.MustCompile(`nyala_(backup|export|certificate|cluster_partition_stopped)`)
+
+func TestPrometheusScrapesTheDemo(t *testing.T) {
+	dir := t.TempDir()
+	nyala := must(acceptance.Build(dir))
+	ports, deadline := must(launch.FreePorts(3)), time.Now().Add(150*time.Second)
+	await := func(what string, done func() bool) {
+		t.Helper()
+		for !done() {
+			if time.Now().After(deadline) {
+				t.Fatalf("timed out: %s", what)
+			}
+			time.Sleep(300 * time.Millisecond)
+		}
+	}
+	start := func(name string, args ...string) {
+		log := filepath.Join(dir, args[0]+".log")
+		p := must(child.StartLogged(log, name, args...))
+		t.Cleanup(func() {
+			p.Kill()
+			if t.Failed() {
+				t.Logf("%s %s:\n%s", name, args[0], child.Tail(log, 10))
+			}
+		})
+	}
+	start(nyala, "demo", "--rate", "200", "--dir", dir+"/demo")
+	var demo *configs.Config
+	await("the demo's configuration", func() bool {
+		demo, _ = configs.Load(dir + "/demo/nyala.yaml")
+		return demo != nil
+	})
+	config := dir + "/nyala.yaml"
+	must(0, os.WriteFile(config, fmt.Appendf(nil, securedNode, ports[0], ports[1], dir, demo.Kafka.Brokers[0]), 0o600))
+	must(exec.Command(nyala, "access", "init", "--config", config).Output())
+	token := must(exec.Command(nyala, "token", "create", "prometheus", "monitor", "--config", config).Output())
+	must(0, os.WriteFile(dir+"/token", token, 0o600))
+	start(nyala, "run", "--config", config, "--node", "n1")
+	n, address := demo.Cluster.Nodes, fmt.Sprintf("127.0.0.1:%d", ports[2])
+	must(0, os.WriteFile(dir+"/prometheus.yaml", fmt.Appendf(nil, scrapes, rulesFile, n[0].HTTP, n[1].HTTP, n[2].HTTP, ports[1]), 0o600))
+	start("prometheus", "--config.file", dir+"/prometheus.yaml", "--web.listen-address", address, "--storage.tsdb.path", dir+"/tsdb")
+
+	// get returns the body of a response of Prometheus, or "".
+	get := func(path string) string {
+		var body json.RawMessage
+		if res, err := http.Get("http://" + address + "/api/v1/" + path); err == nil {
+			defer res.Body.Close()
+			_ = json.NewDecoder(res.Body).Decode(&body) // it is not JSON while Prometheus starts
+		}
+		return string(body)
+	}
+	awaitData := func(query string) {
+		t.Helper()
+		job := "nyala-demo"
+		if notInDemo.MatchString(query) {
+			job = "nyala-secured"
+		}
+		query = strings.NewReplacer("$job", job, "$__rate_interval", "1m").Replace(query)
+		await("data for "+query, func() bool {
+			body := get("query?query=" + url.QueryEscape(query))
+			if strings.Contains(body, `"bad_data"`) {
+				t.Fatalf("%s: %s", query, body)
+			}
+			return strings.Contains(body, `"value"`) && !strings.Contains(body, `"NaN"`)
+		})
+	}
+	awaitData(`sum(nyala_cluster_healthy{job="$job"}) == 3 and sum(nyala_cluster_table_rows{job="$job"}) > 0`)
+	var profiles sync.WaitGroup
+	for range 2 { // a node records one at a time, so the other gets a 503
+		profiles.Go(func() { must(http.Get("http://" + n[0].HTTP + "/debug/pprof/profile?seconds=2")).Body.Close() })
+	}
+	profiles.Wait()
+
+	var dashboard struct {
+		Panels []struct {
+			Type, Title string
+			Targets     []struct{ Expr, LegendFormat string }
+		}
+	}
+	must(0, json.Unmarshal(must(os.ReadFile("../../../packaging/monitoring/dashboard.json")), &dashboard))
+	queries := 0
+	for _, panel := range dashboard.Panels {
+		if len(panel.Targets) == 0 && panel.Type != "row" {
+			t.Errorf("panel %s has no query", panel.Title)
+		}
+		for _, target := range panel.Targets {
+			queries++
+			awaitData(target.Expr)
+			for _, m := range regexp.MustCompile(`{{(\w+)}}`).FindAllStringSubmatch(target.LegendFormat, -1) {
+				awaitData(fmt.Sprintf(`(%s) unless on (%s) vector(0)`, target.Expr, m[1])) // a series has the legend's label
+			}
+		}
+	}
+	t.Logf("%d queries return data", queries)
+	if queries == 0 {
+		t.Error("the dashboard is empty")
+	}
+
+	// promtool tests the rules with made-up series, so each of their selectors must match a real one.
+	for _, r := range readRules(t) {
+		for _, selector := range regexp.MustCompile(`nyala_\w+({[^}]*})?`).FindAllString(r.Expr, -1) {
+			awaitData(selector)
+		}
+	}
+	await("the alert of the stopped partition", func() bool {
+		alerts := get("alerts")
+		return strings.Contains(alerts, "Connector strict has stopped reading partition 7 of app-events.") &&
+			strings.Contains(alerts, "Run nyala status, and follow its remedy")
+	})
+	if rules := get("rules"); strings.Contains(rules, `"health":"err"`) || !strings.Contains(rules, `"health":"ok"`) {
+		t.Errorf("a rule cannot be evaluated: %s", rules)
+	}
+
+	res := must(http.Get("http://" + n[0].HTTP + "/metrics"))
+	defer res.Body.Close()
+	lint := exec.Command("promtool", "check", "metrics")
+	lint.Stdin = res.Body
+	if out, err := lint.CombinedOutput(); err != nil {
+		t.Errorf("promtool check metrics: %v\n%s", err, out)
+	}
+}

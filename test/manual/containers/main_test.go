@@ -1,0 +1,108 @@
+//go:build foreign && linux
+
+package containers
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"nyala/test/acceptance"
+	"nyala/test/foreign"
+	"nyala/tools/child"
+)
+
+// built is the directory with the binary and the unpacked image. It is set only inside the namespace.
+var built = os.Getenv("NYALA_CONTAINERS_BUILT")
+
+// gateway is the address of the test and its broker. No route leads to the machine's networks.
+const gateway = "10.0.0.1"
+
+func TestMain(m *testing.M) {
+	if built == "" {
+		os.Exit(buildAndRerun())
+	}
+	sh(`ip link set lo up; ip link add hub address 02:00:00:00:00:01 type bridge; ip address add $1/24 dev hub; ip link set hub up`, gateway)
+	os.Exit(m.Run())
+}
+
+func buildAndRerun() int {
+	if os.Getuid() != 0 {
+		fmt.Fprintln(os.Stderr, "the tests of containers must run as root")
+		return 1
+	}
+	dir := must(os.MkdirTemp("", "nyala-containers-"))
+	defer os.RemoveAll(dir)
+	path := dir
+	for _, p := range [][3]string{
+		{"kubernetes-helm", "4.2.0", "helm"}, {"kubernetes-server", "1.34.3", "kube-apiserver"}, {"kubernetes-client", "1.34.3", "kubectl"},
+		{"etcd", "3.4.16", "etcd"}, {"docker-compose", "5.5.1", "docker-compose"},
+	} {
+		path += ":" + filepath.Dir(must(foreign.Conda(p[0], p[1], p[2])))
+	}
+	must(0, os.Setenv("CGO_ENABLED", "0"))
+	sh(`../../../packaging/container/context "$2" "$1/context"; cd "$1"
+		buildah="buildah --root $1/storage --runroot $1/run --storage-driver vfs"
+		$buildah bud --isolation chroot --tag nyala context
+		$buildah push nyala oci:oci:nyala
+		umoci unpack --image oci:nyala image`, dir, must(acceptance.Build(dir)))
+	cmd := exec.Command("unshare", append([]string{"--net"}, os.Args...)...)
+	cmd.Env = append(os.Environ(), "NYALA_CONTAINERS_BUILT="+dir, "PATH="+path+":"+os.Getenv("PATH"), "KUBECONFIG="+dir+"/kubeconfig",
+		"HOME="+dir)
+	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
+	if must(child.Start(cmd)).Wait() != nil {
+		return 1
+	}
+	return 0
+}
+
+func must[T any](v T, err error) T {
+	if err != nil {
+		panic(err)
+	}
+	return v
+}
+
+// try runs a shell script with arguments, and returns its standard output. The error has the rest.
+func try(script string, args ...string) (string, error) {
+	var stderr strings.Builder
+	cmd := exec.Command("sh", append([]string{"-ec", script, "sh"}, args...)...)
+	cmd.Stderr = &stderr
+	out, err := cmd.Output()
+	if err != nil {
+		err = fmt.Errorf("%s %q: %w\n%s%s", script, args, err, out, &stderr)
+	}
+	return strings.TrimSpace(string(out)), err
+}
+
+func sh(script string, args ...string) string { return must(try(script, args...)) }
+
+// await repeats f until it succeeds.
+func await(t *testing.T, what string, f func() error) {
+	t.Helper()
+	for began := time.Now(); ; time.Sleep(500 * time.Millisecond) {
+		err := f()
+		if err == nil {
+			t.Logf("%s: after %.1f s", what, time.Since(began).Seconds())
+			return
+		}
+		if time.Since(began) > 3*time.Minute {
+			t.Fatalf("%s: timed out: %v", what, err)
+		}
+	}
+}
+
+// prints returns a function for await, which succeeds if a script's output is want.
+func prints(want, script string, args ...string) func() error {
+	return func() error {
+		got, err := try(script, args...)
+		if err == nil && got != want {
+			err = fmt.Errorf("%s: got %q, want %q", script, got, want)
+		}
+		return err
+	}
+}

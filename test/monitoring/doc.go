@@ -1,3 +1,0 @@
-// Package monitoring tests the alert rules and the dashboard in packaging/monitoring with promtool and
-// Prometheus. Run it with make test-monitoring.
-package monitoring

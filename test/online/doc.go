@@ -1,6 +1,0 @@
-// Package online tests changes of a running cluster with real programs: Apache Kafka, three node
-// processes that are killed under load, and one DuckDB session that reads the live table and its
-// scheduled export. After each change, all readers must return the model's rows.
-//
-// Run it with `make test-online`.
-package online

@@ -1,3 +1,0 @@
-// Package telemetry tests node processes with OpenTelemetry's Python SDK and Apache Kafka. Run it with
-// make test-telemetry.
-package telemetry
