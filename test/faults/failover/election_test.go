@@ -13,7 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 	"github.com/twmb/franz-go/pkg/kmsg"
 
-	"nyala/internal/launch"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
 
@@ -35,30 +35,30 @@ func TestUncleanElection(t *testing.T) {
 	for _, nodeIsDown := range []bool{false, true} {
 		leader := r.partition().Leader
 		follower := 5 - leader
-		r.must(r.replicas[follower].Stop())
+		rig.Check(r, r.replicas[follower].Stop())
 		r.awaitPartition(leader, 1)
 		r.send(40)
 		r.awaitRecords(r.sent)
 		if nodeIsDown {
 			r.Nodes[0].Kill()
 		}
-		r.must(r.replicas[leader].Kill())
-		r.must(r.replicas[follower].Restart(t.Context()))
+		rig.Check(r, r.replicas[leader].Kill())
+		rig.Check(r, r.replicas[follower].Restart(t.Context()))
 		r.awaitPartition(follower, 1)
 		r.send(50)
 		if nodeIsDown {
-			r.must(r.Nodes[0].Start())
+			rig.Check(r, r.Nodes[0].Start())
 		}
 		r.followAdvice("log_diverged")
 		r.awaitRecords(r.sent)
 
-		r.must(r.replicas[leader].Restart(t.Context()))
+		rig.Check(r, r.replicas[leader].Restart(t.Context()))
 		r.awaitPartition(follower, 2)
 		if !nodeIsDown {
-			r.must(r.replicas[follower].Stop())
+			rig.Check(r, r.replicas[follower].Stop())
 			r.awaitPartition(leader, 1)
 			r.send(10)
-			r.must(r.replicas[follower].Restart(t.Context()))
+			rig.Check(r, r.replicas[follower].Restart(t.Context()))
 			r.awaitPartition(leader, 2)
 			r.awaitRecords(r.sent)
 		}
@@ -66,10 +66,7 @@ func TestUncleanElection(t *testing.T) {
 }
 
 func startReplicated(t *testing.T) *replicated {
-	ports, err := launch.FreePorts(4)
-	if err != nil {
-		t.Fatal(err)
-	}
+	ports := rig.FreePorts(t, 4)
 	options := func(id int) kafka.Options {
 		return kafka.Options{Port: ports[id], ClusterID: "dW5jbGVhbi1lbGVjdGlvbg", Settings: map[string]string{
 			"node.id": fmt.Sprint(id), "process.roles": "broker", "listeners": fmt.Sprintf("PLAINTEXT://127.0.0.1:%d", ports[id]),
@@ -82,11 +79,7 @@ func startReplicated(t *testing.T) *replicated {
 	first.Settings["process.roles"] = "broker,controller"
 	first.Settings["listeners"] += fmt.Sprintf(",CONTROLLER://127.0.0.1:%d", ports[0])
 	controller := startBroker(t, first)
-	client, err := kgo.NewClient(kgo.SeedBrokers(controller.Addr()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(client.Close)
+	client := rig.KafkaClient(t, controller.Addr())
 	if _, err := kadm.NewClient(client).FetchOffsets(t.Context(), "any"); err != nil { // creates the groups' topic on this broker
 		t.Log(err)
 	}
@@ -117,21 +110,21 @@ func (r *replicated) partition() kmsg.MetadataResponseTopicPartition {
 
 func (r *replicated) awaitPartition(leader int32, inSync int) {
 	r.Helper()
-	r.until(fmt.Sprintf("broker %d leads %d replicas in sync", leader, inSync), func() bool {
+	r.Await(r, fmt.Sprintf("broker %d to lead %d replicas in sync", leader, inSync), func() error {
 		p := r.partition()
-		return p.Leader == leader && len(p.ISR) == inSync && slices.Contains(p.ISR, leader)
+		return rig.Expect(p.Leader == leader && len(p.ISR) == inSync && slices.Contains(p.ISR, leader), "got %+v", p)
 	})
 }
 
 // send produces new records. Each call has its own producer, whose sequence no broker has lost.
 func (r *replicated) send(n int) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(r.brokers))
-	r.must(err)
+	rig.Check(r, err)
 	defer client.Close()
 	var records []*kgo.Record
 	for range n {
 		id := int64(len(r.sent))
 		records, r.sent = append(records, click(id)), append(r.sent, id)
 	}
-	r.must(client.ProduceSync(r.Context(), records...).FirstErr())
+	rig.Check(r, client.ProduceSync(r.Context(), records...).FirstErr())
 }

@@ -21,8 +21,8 @@ import (
 
 	"nyala/connector/api"
 	"nyala/internal/wait"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
-	"nyala/tools/child"
 )
 
 //go:embed pom.xml
@@ -41,17 +41,17 @@ func TestFailoverAndFailbackWithMirrorMaker(t *testing.T) {
 	}
 	s := startSite(t, primary.Addr())
 	p := s.startProducer(primary)
-	s.until("the node stores records", func() bool { return len(s.numbers("events", "id")) > 1000 })
-	s.must(kafka.DeleteRecords(t.Context(), primary.Addr(), topic, map[int32]int64{0: 100})) // so that the copy has other offsets
+	s.Await(s, "stored records", func() error { return rig.Expect(len(s.numbers("events", "id")) > 1000, "too few") })
+	rig.Check(s, kafka.DeleteRecords(t.Context(), primary.Addr(), topic, map[int32]int64{0: 100})) // so that the copy has other offsets
 	expired := s.idsStoredBelow(100)
 
 	s.failOver(p, "primary", primary, standby)
 	s.compareAtPause(expired)
 
-	s.must(primary.Restart(t.Context()))
+	rig.Check(s, primary.Restart(t.Context()))
 	s.failOver(p, "standby", standby, primary)
 	s.compareAtPause(expired)
-	if status := s.await("healthy", func(s api.Status) bool { return s.Healthy }); strings.Contains(fmt.Sprint(status.Warnings), "lost") {
+	if status := s.AwaitHealthy(t); strings.Contains(fmt.Sprint(status.Warnings), "lost") {
 		t.Errorf("got the notes %q", status.Warnings)
 	}
 }
@@ -73,11 +73,13 @@ func (s *site) idsStoredBelow(next int64) (ids []int64) {
 func (s *site) failOver(p *producer, alias string, from, to *kafka.Broker) {
 	maker := s.startMirrorMaker(alias, from, to)
 	defer maker.Kill()
-	s.until("the mirror copies", func() bool { return s.records(to, alias+"."+topic) > 0 })
-	s.must(s.Nodes[0].Stop())
+	s.Await(s, "the mirror", func() error { return rig.Expect(s.records(to, alias+"."+topic) > 0, "it is empty") })
+	rig.Check(s, s.Nodes[0].Stop())
 	enough := s.records(from, topic) + 300*partitions
-	s.until("the mirror has passed the node", func() bool { return s.records(to, alias+"."+topic) >= enough })
-	s.must(from.Kill())
+	s.Await(s, "the mirror", func() error {
+		return rig.Expect(s.records(to, alias+"."+topic) >= enough, "it has not passed the node")
+	})
+	rig.Check(s, from.Kill())
 	p.switchTo(s, to)
 	maker.Kill()
 	s.startBeside(to.Addr())
@@ -87,7 +89,7 @@ func (s *site) failOver(p *producer, alias string, from, to *kafka.Broker) {
 // compareAtPause lets the connectors pass the ends of the mirrored topics, pauses them, and compares each
 // table with Kafka's records below its checkpoints. Kafka no longer has the expired ones.
 func (s *site) compareAtPause(expired []int64) {
-	s.await("reading the producer's new records", func(status api.Status) bool {
+	s.AwaitStatus(s, "reading the producer's new records", func(status api.Status) bool {
 		behind := len(connectors) * 2 * partitions
 		for _, c := range status.Connectors {
 			for _, p := range c.Partitions {
@@ -100,7 +102,7 @@ func (s *site) compareAtPause(expired []int64) {
 	})
 	for _, name := range connectors {
 		var at api.Checkpoints
-		s.must(json.Unmarshal(s.nyala("connector", "pause", name, "--json"), &at))
+		rig.Check(s, json.Unmarshal([]byte(s.Nyala(s, "connector", "pause", name, "--json")), &at))
 		ids := append([]int64(nil), expired...)
 		for _, p := range at.Partitions {
 			if p.Topic != "" {
@@ -111,14 +113,14 @@ func (s *site) compareAtPause(expired []int64) {
 			s.Fatal(why)
 		}
 		s.Logf("table %s has the %d records", name, len(ids))
-		s.nyala("connector", "resume", name)
+		s.Nyala(s, "connector", "resume", name)
 	}
 }
 
 // records counts the records of a topic, which may not exist yet.
 func (s *site) records(b *kafka.Broker, topic string) (n int64) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()))
-	s.must(err)
+	rig.Check(s, err)
 	defer client.Close()
 	starts, _ := kadm.NewClient(client).ListStartOffsets(s.Context(), topic)
 	ends, _ := kadm.NewClient(client).ListEndOffsets(s.Context(), topic)
@@ -131,9 +133,9 @@ func (s *site) records(b *kafka.Broker, topic string) (n int64) {
 }
 
 // startMirrorMaker copies the topic with MirrorMaker's default names. It translates no commits.
-func (s *site) startMirrorMaker(alias string, from, to *kafka.Broker) *child.Process {
+func (s *site) startMirrorMaker(alias string, from, to *kafka.Broker) *rig.Server {
 	libs, err := kafka.FetchProject(s.Context(), "", fmt.Sprintf("mirrormaker-%.6x", sha256.Sum256(pom)), pom)
-	s.must(err)
+	rig.Check(s, err)
 	lines := []string{
 		"clusters=" + alias + ",target", alias + ".bootstrap.servers=" + from.Addr(), "target.bootstrap.servers=" + to.Addr(),
 		alias + "->target.enabled=true", "topics=" + topic, "emit.heartbeats.enabled=false", "emit.checkpoints.enabled=false",
@@ -143,16 +145,10 @@ func (s *site) startMirrorMaker(alias string, from, to *kafka.Broker) *child.Pro
 		lines = append(lines, of+"replication.factor=1")
 	}
 	file := filepath.Join(s.Dir, alias+".properties")
-	s.must(os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o644))
-	cmd := exec.Command("java", "-Xmx384m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", filepath.Join(libs, "*"),
+	rig.Check(s, os.WriteFile(file, []byte(strings.Join(lines, "\n")), 0o644))
+	cmd := exec.Command("java", "-Xmx384m", rig.QuickJava, "-XX:+UseSerialGC", "-cp", filepath.Join(libs, "*"),
 		"org.apache.kafka.connect.mirror.MirrorMaker", file, "--clusters", "target")
-	log, err := os.Create(filepath.Join(s.Dir, alias+".log"))
-	s.must(err)
-	defer log.Close()
-	cmd.Stdout, cmd.Stderr = log, log
-	maker, err := child.Start(cmd)
-	s.must(err)
-	return maker
+	return rig.StartServer(s, "MirrorMaker", cmd)
 }
 
 // producer sends about 600 records a second to one cluster at a time. What it has sent to a cluster that
@@ -178,7 +174,7 @@ func (s *site) startProducer(to *kafka.Broker) *producer {
 
 func (p *producer) switchTo(s *site, to *kafka.Broker) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(to.Addr()), kgo.RecordPartitioner(kgo.RoundRobinPartitioner()))
-	s.must(err)
+	rig.Check(s, err)
 	if old := p.client.Swap(client); old != nil {
 		old.Close()
 	}

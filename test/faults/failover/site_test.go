@@ -3,11 +3,9 @@
 package failover
 
 import (
-	"context"
 	"encoding/csv"
 	"encoding/json"
 	"fmt"
-	"os"
 	"regexp"
 	"slices"
 	"strconv"
@@ -18,8 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/connector/api"
-	"nyala/internal/launch"
-	"nyala/test/acceptance"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
 
@@ -49,73 +46,26 @@ var connectors = []string{"totals", "events"}
 // site is one node with that definition.
 type site struct {
 	*testing.T
-	*acceptance.Cluster
+	*rig.Cluster
 	brokers string
 }
 
 func startBroker(t *testing.T, o kafka.Options) *kafka.Broker {
-	o.JavaFlags, o.HeapBytes = []string{"-XX:TieredStopAtLevel=1"}, 384<<20
-	b, err := kafka.Start(t.Context(), o)
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { b.Close() })
-	return b
+	o.JavaFlags, o.HeapBytes = []string{rig.QuickJava}, 384<<20
+	return rig.Kafka(t, o)
 }
 
 func startSite(t *testing.T, brokers string) *site {
-	s, dir := &site{T: t, brokers: brokers}, t.TempDir()
-	binary, err := acceptance.Build(dir)
-	s.must(err)
-	s.Cluster, err = acceptance.New(binary, dir, brokers, 1)
-	s.must(err)
-	text, err := os.ReadFile(s.Config)
-	s.must(err)
-	head, _, _ := strings.Cut(string(text), "tables:\n")
-	s.must(os.WriteFile(s.Config, []byte(head+definition), 0o644))
-	s.must(s.Nodes[0].Start())
-	t.Cleanup(s.Close)
-	s.await("healthy", func(status api.Status) bool { return status.Healthy })
-	return s
-}
-
-func (s *site) must(err error) {
-	s.Helper()
-	if err != nil {
-		s.Fatal(err)
-	}
-}
-
-func (s *site) await(what string, wanted func(api.Status) bool) api.Status {
-	s.Helper()
-	ctx, cancel := context.WithTimeout(s.Context(), stepWait)
-	defer cancel()
-	status, err := s.Await(ctx, what, wanted)
-	s.must(err)
-	return status
-}
-
-func (s *site) until(what string, holds func() bool) {
-	s.Helper()
-	ctx, cancel := context.WithTimeout(s.Context(), stepWait)
-	defer cancel()
-	if launch.Poll(ctx, 500*time.Millisecond, holds) != nil {
-		s.Fatalf("it never happens that %s", what)
-	}
-}
-
-func (s *site) nyala(args ...string) []byte {
-	s.Helper()
-	out, err := s.Cluster.Run(s.Context(), 0, args...)
-	s.must(err)
-	return out
+	c := rig.StartCluster(t, rig.Options{Timeout: stepWait, Memory: "1GiB", Kafka: brokers, Definition: definition})
+	c.AwaitHealthy(t)
+	return &site{t, c, brokers}
 }
 
 // startBeside starts the stopped node with other brokers.
 func (s *site) startBeside(brokers string) {
-	s.must(s.Replace(s.brokers, brokers))
+	rig.Check(s, s.Replace(s.brokers, brokers))
 	s.brokers = brokers
-	s.must(s.Nodes[0].Start())
+	rig.Check(s, s.Nodes[0].Start())
 }
 
 var printedSeek = regexp.MustCompile(`nyala (connector seek \S+( --to \S+)+( --force)?)`)
@@ -124,7 +74,7 @@ var printedSeek = regexp.MustCompile(`nyala (connector seek \S+( --to \S+)+( --f
 func (s *site) followAdvice(cause string) {
 	s.Helper()
 	var commands []string
-	s.await("stopped by "+cause, func(status api.Status) bool {
+	s.AwaitStatus(s, "stopped by "+cause, func(status api.Status) bool {
 		commands = nil
 		for _, p := range status.Problems {
 			if found := printedSeek.FindStringSubmatch(p.Remedy); found != nil && p.Cause == cause && !status.Healthy {
@@ -137,18 +87,18 @@ func (s *site) followAdvice(cause string) {
 		if strings.Contains(command, "--force") {
 			s.Fatalf("the status has only an estimate: %s", command)
 		}
-		s.Logf("nyala %s\n%s", command, s.nyala(append(strings.Fields(command), "--yes")...))
+		s.Logf("nyala %s\n%s", command, s.Nyala(s, append(strings.Fields(command), "--yes")...))
 	}
 }
 
 func (s *site) numbers(table, columns string) (rows [][]int64) {
-	lines, err := csv.NewReader(strings.NewReader(string(s.nyala("scan", table, "--format", "csv", "--columns", columns)))).ReadAll()
-	s.must(err)
+	lines, err := csv.NewReader(strings.NewReader(s.Nyala(s, "scan", table, "--format", "csv", "--columns", columns))).ReadAll()
+	rig.Check(s, err)
 	for _, line := range lines[1:] {
 		var row []int64
 		for _, text := range line {
 			n, err := strconv.ParseInt(text, 10, 64)
-			s.must(err)
+			rig.Check(s, err)
 			row = append(row, n)
 		}
 		rows = append(rows, row)
@@ -182,7 +132,7 @@ func (s *site) difference(table string, ids []int64) string {
 // awaitRecords waits until both tables have exactly some records, and the status is healthy.
 func (s *site) awaitRecords(ids []int64) {
 	s.Helper()
-	s.await("caught up", func(status api.Status) bool {
+	s.AwaitStatus(s, "caught up", func(status api.Status) bool {
 		return status.Healthy && len(status.Connectors) == len(connectors) &&
 			!slices.ContainsFunc(status.Connectors, func(c api.Connector) bool { return c.LagRecords > 0 }) &&
 			len(s.numbers("events", "id")) >= len(ids) && s.difference("totals", ids) == ""
@@ -201,14 +151,14 @@ func click(id int64) *kgo.Record {
 func (s *site) idsBelow(topic string, partition int32, next int64) (ids []int64) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.brokers),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{topic: {partition: kgo.NewOffset().AtStart()}}))
-	s.must(err)
+	rig.Check(s, err)
 	defer client.Close()
 	for at := int64(0); at < next; {
 		fetches := client.PollFetches(s.Context())
-		s.must(fetches.Err())
+		rig.Check(s, fetches.Err())
 		for _, r := range fetches.Records() {
 			var event struct{ ID int64 }
-			s.must(json.Unmarshal(r.Value, &event))
+			rig.Check(s, json.Unmarshal(r.Value, &event))
 			at = r.Offset + 1
 			if r.Offset < next {
 				ids = append(ids, event.ID)

@@ -135,7 +135,7 @@ func (c *clients) read(key int64, query url.Values) bool {
 	defer cancel()
 	query.Set("where", fmt.Sprint("id = ", key))
 	call, p := c.now(), c.someNode()
-	rows, _, err := readRows[struct{ Value int64 }](ctx, c.ask(p), "registers", query)
+	rows, _, err := readRows[struct{ Value int64 }](ctx, p.Client(), "registers", query)
 	switch {
 	case err != nil:
 		return false
@@ -194,7 +194,7 @@ func (r *trial) events(ctx context.Context, p *node, first int64, at string) (sn
 	if at != "" {
 		query.Set("at", at)
 	}
-	rows, at, err := readRows[event](ctx, r.ask(p), "events", query)
+	rows, at, err := readRows[event](ctx, p.Client(), "events", query)
 	return snapshot{first, at, rows}, err
 }
 

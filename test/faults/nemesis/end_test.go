@@ -12,6 +12,7 @@ import (
 	"slices"
 
 	"nyala/connector/api"
+	"nyala/test/internal/rig"
 )
 
 func (r *trial) running() []*node {
@@ -35,7 +36,7 @@ func (r *trial) checkTables() {
 	}
 	for _, t := range r.awaitStatus("all replicas", checkReplicated).Tablets {
 		r.await("a flush of tablet "+t.ID, func(ctx context.Context) error {
-			answer, err := r.ask(r.anyNode()).Do(ctx, http.MethodPost, "/api/v1/tablets/"+t.ID+"/flush", nil, nil)
+			answer, err := r.cluster.Any().Client().Do(ctx, http.MethodPost, "/api/v1/tablets/"+t.ID+"/flush", nil, nil)
 			if err != nil {
 				return err
 			}
@@ -60,7 +61,7 @@ func (r *trial) nyala(args ...string) {
 	r.Helper()
 	ctx, cancel := context.WithTimeout(r.Context(), waitTimeout)
 	defer cancel()
-	if out, err := r.cluster.Run(ctx, r.cluster.Any(), args...); err != nil {
+	if out, err := r.cluster.Any().Run(ctx, args...); err != nil {
 		r.Fatalf("%v\n%s", err, out)
 	}
 }
@@ -70,7 +71,7 @@ func (c *clients) checkAnswers() {
 	if c.mu.written == 0 || c.taken == 0 {
 		c.Fatalf("got %d writes and %d snapshots: that shows nothing", c.mu.written, c.taken)
 	}
-	c.must(checkLinearizable(c.mu.history))
+	rig.Check(c, checkLinearizable(c.mu.history))
 	c.checkCounters()
 	for _, was := range c.snapshots {
 		for _, p := range c.running() {
@@ -94,10 +95,10 @@ func (r *trial) checkFiles() {
 		r.nyala("check", p.Data)
 	}
 	logs, err := filepath.Glob(filepath.Join(r.cluster.Dir, "*.log"))
-	r.must(err)
+	rig.Check(r, err)
 	for _, log := range logs {
 		text, err := os.ReadFile(log)
-		r.must(err)
+		rig.Check(r, err)
 		if line := never.Find(text); line != nil {
 			r.Errorf("%s: %s", log, line)
 		}

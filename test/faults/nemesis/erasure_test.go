@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"nyala/store/vfs"
+	"nyala/test/internal/rig"
 	"nyala/tools/exported"
 )
 
@@ -17,13 +18,13 @@ import (
 func (o *operator) addPerson() {
 	const email = "ann@example.com"
 	file := filepath.Join(o.TempDir(), "person.csv")
-	o.must(os.WriteFile(file, fmt.Appendf(nil, "event_time,event_id,user_id,url,kafka_partition,kafka_offset\n%s,-1,%s,/,0,0\n",
+	rig.Check(o, os.WriteFile(file, fmt.Appendf(nil, "event_time,event_id,user_id,url,kafka_partition,kafka_offset\n%s,-1,%s,/,0,0\n",
 		time.Now().UTC().Format(time.RFC3339), email), 0o600))
 	o.nyala("load", "events", file)
 	o.nyala("tablet", "flush", "events")
 	search := func() []string {
 		found, err := exported.Holding(vfs.OS(), o.cluster.Dir, email)
-		o.must(err)
+		rig.Check(o, err)
 		return found
 	}
 	if search() == nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"nyala/store/vfs"
+	"nyala/test/internal/rig"
 )
 
 // faults lists all faults that the nemesis injects. Each is repaired by the time its function
@@ -166,7 +167,7 @@ func (n *nemesis) loseDisk() {
 	n.awaitStatus("all replicas", checkReplicated)
 	one := n.some(1)
 	n.kill(one)
-	n.must(os.RemoveAll(one[0].Data))
+	rig.Check(n, os.RemoveAll(one[0].Data))
 }
 
 // stayAway brings a node back at about the time when its replicas are re-replicated.
@@ -204,7 +205,7 @@ func (n *nemesis) drain() {
 func (n *nemesis) restart() {
 	n.awaitHealthy()
 	for _, p := range n.running() {
-		n.must(p.Stop())
+		rig.Check(n, p.Stop())
 		n.start(p)
 		n.awaitHealthy()
 	}
@@ -213,13 +214,13 @@ func (n *nemesis) restart() {
 func (n *nemesis) add() *node {
 	n.awaitHealthy()
 	p, err := n.cluster.Add()
-	n.must(err)
-	n.must(n.wiring.place(p))
+	rig.Check(n, err)
+	rig.Check(n, n.wiring.place(p))
 	n.logf("%s is added", p.ID)
 	n.operate("node", "add", p.ID, "--peer", p.Peer, "--http", p.HTTP)
 	n.repair()
 	n.await(p.ID, func(ctx context.Context) error {
-		answer, err := n.ask(p).Do(ctx, http.MethodGet, "/ready", nil, nil)
+		answer, err := p.Client().Do(ctx, http.MethodGet, "/ready", nil, nil)
 		if err != nil {
 			return err
 		}
@@ -231,7 +232,7 @@ func (n *nemesis) add() *node {
 func (n *nemesis) replace() {
 	old := n.some(1)[0]
 	n.operate("node", "replace", old.ID, n.add().ID, "--yes")
-	n.must(n.cluster.TakeOut(old))
+	rig.Check(n, n.cluster.TakeOut(old))
 }
 
 // resize adds a node, and removes one the next time.
@@ -242,7 +243,7 @@ func (n *nemesis) resize() {
 	}
 	old := n.some(1)[0]
 	n.operate("node", "remove", old.ID, "--yes")
-	n.must(n.cluster.TakeOut(old))
+	rig.Check(n, n.cluster.TakeOut(old))
 }
 
 // everything injects a fault of each kind while replicas are moving.

@@ -4,33 +4,26 @@ package nemesis
 
 import (
 	"context"
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"net/http"
-	"os"
-	"path/filepath"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"nyala/connector/api"
 	"nyala/internal/wait"
-	"nyala/test/acceptance"
+	"nyala/test/internal/rig"
 )
 
 // TestGrowsAndShrinks takes a cluster with TLS from three nodes to six and back during ingestion. No node
 // restarts or reloads its file, and no put or get fails.
 func TestGrowsAndShrinks(t *testing.T) {
-	binary, err := acceptance.Build(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	binary := rig.Binary(t)
 	o := &operator{trial: newTrial(t, binary, loopback, replicas), today: binary, started: map[*node]string{}}
-	o.secure()
+	o.cluster.Secure(t)
+	o.cluster.Token = o.cluster.NewToken(t, "tester", "admin")
 	for _, p := range o.cluster.Nodes {
 		o.start(p)
 	}
@@ -41,7 +34,7 @@ func TestGrowsAndShrinks(t *testing.T) {
 	}
 	for i := 3; i < 6; i++ {
 		p, err := o.cluster.Add()
-		o.must(err)
+		rig.Check(o, err)
 		o.run("n2", "nyala access cert "+p.ID+" --config "+o.cluster.Config)
 		o.run("n2", "nyala node add "+p.ID+" --config "+o.cluster.Config)
 		o.start(p)
@@ -60,7 +53,7 @@ func TestGrowsAndShrinks(t *testing.T) {
 		stop[id]()
 		o.run("n2", "nyala node remove --yes "+id)
 		o.awaitRemoved(p)
-		o.must(o.cluster.TakeOut(p))
+		rig.Check(o, o.cluster.TakeOut(p))
 	}
 	o.awaitRead()
 	for _, f := range stop {
@@ -69,30 +62,13 @@ func TestGrowsAndShrinks(t *testing.T) {
 	o.checkDone()
 }
 
-// secure turns TLS and tokens on, for the nodes and for the trial's commands and clients.
-func (o *operator) secure() {
-	const section = `access: {ca_file: ca.crt, cert_file: "{node}.crt", key_file: "{node}.key", secret_file: secret, tokens_file: tokens}`
-	o.must(o.cluster.Replace("\ntables:", "\n"+section+"\ntables:"))
-	o.run("n1", "nyala access init --config "+o.cluster.Config)
-	o.run("n1", "nyala token create tester admin --config "+o.cluster.Config)
-	o.token = strings.TrimSpace(o.printed)
-	file := filepath.Join(o.cluster.Dir, "ca.crt")
-	o.Setenv("NYALA_TOKEN", o.token)
-	o.Setenv("NYALA_CA_FILE", file)
-	ca, err := os.ReadFile(file)
-	o.must(err)
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(ca)
-	o.http.Transport.(*http.Transport).TLSClientConfig = &tls.Config{RootCAs: roots}
-}
-
 // keepServing puts a register on a node and gets it back, without retries, until stop is called.
 func (r *trial) keepServing(p *node, key int) (stop func()) {
 	ctx, cancel := context.WithCancel(r.Context())
 	post := func(path string, in, out any) error {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
-		res, err := r.ask(p).Do(ctx, http.MethodPost, "/api/v1/tables/registers/"+path, nil, in)
+		res, err := p.Client().Do(ctx, http.MethodPost, "/api/v1/tables/registers/"+path, nil, in)
 		if err != nil {
 			return err
 		}

@@ -38,6 +38,11 @@ func ranApart(t *testing.T) bool {
 	if *inside || *byProxy {
 		return false
 	}
+	for _, program := range []string{"unshare", "nsenter", "ip"} {
+		if _, err := exec.LookPath(program); err != nil {
+			t.Fatalf("the test needs %s, or the flag -nemesis.proxy: %v", program, err)
+		}
+	}
 	if out, err := exec.Command("unshare", "--net", "ip", "tuntap", "add", "mode", "tun").CombinedOutput(); err != nil {
 		t.Logf("using a proxy as the network, because no namespace can be created: %v %s", err, out)
 		return false

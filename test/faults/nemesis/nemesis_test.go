@@ -16,6 +16,7 @@ import (
 
 	"nyala/internal/countertest"
 	"nyala/raftlog/wal"
+	"nyala/test/internal/rig"
 )
 
 var (
@@ -97,9 +98,9 @@ func newNemesis(t *testing.T) *nemesis {
 	n := &nemesis{rng: rand.New(rand.NewPCG(seed, 0)), network: newNetwork(), machines: map[*node]condition{}, excused: map[*node]bool{}}
 	n.wiring = newWiring(t, n.network)
 	n.trial = newTrial(t, binary, n.wiring.testHost(), nodesFirst)
-	n.must(n.cluster.Replace("\nconnectors:", countertest.Table+"    history: 1d\nconnectors:"))
+	rig.Check(n, n.cluster.Replace("\nconnectors:", countertest.Table+"    history: 1d\nconnectors:"))
 	for _, p := range n.cluster.Nodes {
-		n.must(n.wiring.place(p))
+		rig.Check(n, n.wiring.place(p))
 	}
 	n.clients, n.tend = &clients{trial: n.trial}, n.supervise
 	n.network.name("kafka", n.broker.Addresses()...)
@@ -130,12 +131,12 @@ func (n *nemesis) change(p *node, how func(*condition)) {
 	c := n.machines[p]
 	how(&c)
 	n.machines[p], n.excused[p] = c, n.excused[p] || c.Disk.Errno != 0
-	n.must(c.write(conditionFile(n.cluster.Dir, p.ID)))
+	rig.Check(n, c.write(conditionFile(n.cluster.Dir, p.ID)))
 }
 
 func (n *nemesis) start(p *node) {
 	n.excused[p] = n.machines[p].Disk.Errno != 0
-	n.must(p.Start())
+	rig.Check(n, p.Start())
 }
 
 // hung matches the message of a node whose log timed out. That can happen to any node, if it was

@@ -13,7 +13,7 @@ import (
 	"strings"
 	"testing"
 
-	"nyala/test/acceptance"
+	"nyala/test/internal/rig"
 )
 
 const (
@@ -66,10 +66,7 @@ func TestRunbooks(t *testing.T) {
 	if len(runbooks) != len(incidents) {
 		t.Fatalf("the pages have %d runbooks, and the test knows %d", len(runbooks), len(incidents))
 	}
-	today, err := acceptance.Build(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	today := rig.Binary(t)
 	for _, text := range runbooks {
 		heading, _, _ := strings.Cut(text, "\n")
 		t.Run(heading, func(t *testing.T) {
@@ -107,10 +104,7 @@ type operator struct {
 func newOperator(t *testing.T, today string, old bool) *operator {
 	first := today
 	if old {
-		var err error
-		if first, err = acceptance.BuildRelease(acceptance.NewestRelease); err != nil {
-			t.Fatal(err)
-		}
+		first = rig.Release(t, rig.NewestRelease)
 	}
 	o := &operator{trial: newTrial(t, first, loopback, replicas), today: today, installed: map[*node]string{}, started: map[*node]string{}}
 	for _, p := range o.cluster.Nodes {
@@ -124,7 +118,7 @@ func newOperator(t *testing.T, today string, old bool) *operator {
 
 func (o *operator) start(p *node) {
 	o.started[p] = o.cluster.Binary
-	o.must(p.Start())
+	rig.Check(o, p.Start())
 }
 
 func (o *operator) index(id string) int {
@@ -139,7 +133,7 @@ func (o *operator) index(id string) int {
 func (o *operator) lose(id, part string) {
 	p := o.cluster.Nodes[o.index(id)]
 	p.Kill()
-	o.must(os.RemoveAll(filepath.Join(p.Data, part)))
+	rig.Check(o, os.RemoveAll(filepath.Join(p.Data, part)))
 }
 
 func (o *operator) do(machine, command, comment string) {
@@ -153,19 +147,19 @@ func (o *operator) do(machine, command, comment string) {
 	case "systemctl start" + unit, "systemctl enable --now" + unit:
 		o.start(p)
 	case "systemctl stop" + unit:
-		o.must(p.Stop())
+		rig.Check(o, p.Stop())
 	case "systemctl disable --now" + unit:
 		o.awaitRemoved(p)
 	case "systemctl restart" + unit:
-		o.must(p.Stop())
+		rig.Check(o, p.Stop())
 		o.start(p)
 	case "mv /var/lib/nyala/data /var/lib/nyala/data.old":
-		o.must(os.Rename(p.Data, p.Data+".old"))
+		rig.Check(o, os.Rename(p.Data, p.Data+".old"))
 	case "apt install ./nyala_0.6.0_amd64.deb":
 		o.installed[p] = o.today
 	case "editor " + connectorFile:
 		_, connectors, _ := strings.Cut(o.printed, "\nconnectors:")
-		o.must(os.WriteFile(filepath.Join(o.cluster.Dir, connectorFile), []byte("connectors:"+connectors), 0o600))
+		rig.Check(o, os.WriteFile(filepath.Join(o.cluster.Dir, connectorFile), []byte("connectors:"+connectors), 0o600))
 	default:
 		command = strings.ReplaceAll(command, "/etc/nyala/nyala.yaml", o.cluster.Config)
 		o.run(machine, strings.ReplaceAll(command, connectorFile, filepath.Join(o.cluster.Dir, connectorFile)))
@@ -194,13 +188,13 @@ func (o *operator) run(machine, command string) {
 		o.Fatalf("the test does not know the command %q", command)
 	}
 	o.await(command, func(ctx context.Context) error {
-		out, err := o.cluster.Run(ctx, o.index(machine), words(args)...)
+		out, err := o.cluster.Nodes[o.index(machine)].Run(ctx, words(args)...)
 		o.printed = string(out)
 		if err != nil {
 			err = fmt.Errorf("%w\n%s", err, out)
 		}
 		if once {
-			o.must(err)
+			rig.Check(o, err)
 		}
 		return err
 	})
@@ -218,11 +212,11 @@ func words(line string) (list []string) {
 
 func (o *operator) edit(how string) {
 	if id, ok := strings.CutPrefix(how, "take out "); ok {
-		o.must(o.cluster.TakeOut(o.cluster.Nodes[o.index(id)]))
+		rig.Check(o, o.cluster.TakeOut(o.cluster.Nodes[o.index(id)]))
 		return
 	}
 	p, err := o.cluster.Add()
-	o.must(err)
+	rig.Check(o, err)
 	if how != "add "+p.ID {
 		o.Fatalf("got the comment %q, want \"add %s\" or \"take out\" and a node", how, p.ID)
 	}

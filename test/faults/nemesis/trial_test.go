@@ -4,19 +4,16 @@ package nemesis
 
 import (
 	"context"
-	"errors"
 	"flag"
 	"fmt"
 	"net"
-	"net/http"
 	"os"
-	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"nyala/connector/api"
-	"nyala/test/acceptance"
+	"nyala/test/internal/rig"
 	"nyala/tools/broker"
 )
 
@@ -51,15 +48,13 @@ connectors:
   - {name: registers, topics: [registers], table: registers, format: json}
 `
 
-type node = acceptance.Process
+type node = rig.Node
 
 // trial is a cluster, a broker, and a producer of events.
 type trial struct {
 	*testing.T
-	cluster *acceptance.Cluster
+	cluster *rig.Cluster
 	broker  *broker.Broker
-	http    *http.Client
-	token   string // of an administrator; "" without TLS
 	began   time.Time
 	tend    func() // called repeatedly while the trial waits
 
@@ -73,32 +68,27 @@ const loopback = "127.0.0.1"
 // newTrial starts everything except the nodes, with the broker on the given host. A failed trial's
 // directory is kept.
 func newTrial(t *testing.T, binary, host string, nodes int) *trial {
-	r := &trial{T: t, began: time.Now(), tend: func() {}, http: &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 8}}}
+	r := &trial{T: t, began: time.Now(), tend: func() {}}
 	r.loading, r.stopLoad = context.WithCancel(t.Context())
 	dir, err := os.MkdirTemp("", "nyala-nemesis-")
-	r.must(err)
+	rig.Check(r, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("logs and data are in %s", dir)
 			return
 		}
-		r.must(os.RemoveAll(dir))
+		rig.Check(r, os.RemoveAll(dir))
 	})
 	listen := func(network, _ string) (net.Listener, error) { return net.Listen(network, host+":0") }
-	r.broker, err = broker.Start(broker.Options{Partitions: partitions, Topics: []string{"events", "registers"}, Listen: listen})
-	r.must(err)
-	t.Cleanup(r.broker.Close)
-	r.cluster, err = acceptance.New(binary, dir, r.broker.Addresses()[0], nodes)
-	r.must(err)
-	t.Cleanup(r.cluster.Close)
-	_, theirs, _ := strings.Cut(acceptance.Config, "tables:")
-	r.must(r.cluster.Replace(theirs, tables))
-	r.must(r.cluster.Replace("  nodes:\n", "  repair_after: 30s\n  nodes:\n"))
+	r.broker = rig.FakeKafka(t, broker.Options{Partitions: partitions, Topics: []string{"events", "registers"}, Listen: listen})
+	r.cluster = rig.NewCluster(t, rig.Options{Binary: binary, Dir: dir, Nodes: nodes, Memory: "1GiB", Kafka: r.broker.Addresses()[0],
+		Definition: "tables:" + tables})
+	rig.Check(r, r.cluster.Replace("  nodes:\n", "  repair_after: 30s\n  nodes:\n"))
 	producer, err := broker.NewProducer(broker.ProducerOptions{
 		Brokers: r.broker.Addresses(), Topic: "events", Partitions: partitions, Linger: 100 * time.Millisecond,
 		Each: func(e *broker.Event) { e.UserID = userOf(e.EventID) },
 	})
-	r.must(err)
+	rig.Check(r, err)
 	r.load.Go(func() {
 		defer producer.Close()
 		if err := producer.Run(r.loading, 0, *rate); err != nil {
@@ -109,61 +99,53 @@ func newTrial(t *testing.T, binary, host string, nodes int) *trial {
 	return r
 }
 
-func (r *trial) must(err error) {
-	r.Helper()
-	if err != nil {
-		r.Fatal(err)
-	}
-}
-
 // logf logs with a timestamp, for comparison with the nodes' logs.
 func (r *trial) logf(format string, args ...any) {
 	r.Helper()
 	r.Logf("%s %s", time.Now().Format("15:04:05.0"), fmt.Sprintf(format, args...))
 }
 
-// pass waits for d. It ends the trial if a client has found an error.
-func (r *trial) pass(d time.Duration) {
-	for end := time.Now().Add(d); time.Now().Before(end); time.Sleep(min(time.Until(end), time.Second)) {
-		r.tend()
-		if r.Failed() {
-			r.FailNow()
-		}
+// watch tends the nodes, and ends the trial if a client has found an error.
+func (r *trial) watch() {
+	r.tend()
+	if r.Failed() {
+		r.FailNow()
 	}
 }
 
-// await retries until there is no error.
+// pass lets some time pass, and watches meanwhile.
+func (r *trial) pass(d time.Duration) {
+	for end := time.Now().Add(d); time.Now().Before(end); {
+		r.watch()
+		time.Sleep(min(time.Until(end), time.Second))
+	}
+}
+
+// await retries until there is no error, and tends the nodes between the attempts. Each attempt has
+// the full timeout.
 func (r *trial) await(what string, try func(context.Context) error) {
 	r.Helper()
-	for end := time.Now().Add(waitTimeout); ; r.pass(500 * time.Millisecond) {
+	rig.Wait{Timeout: waitTimeout, Every: 500 * time.Millisecond}.Await(r, what, func() error {
 		ctx, cancel := context.WithTimeout(r.Context(), waitTimeout)
+		defer cancel()
 		err := try(ctx)
-		cancel()
-		if err == nil {
-			return
+		if err != nil {
+			r.watch()
 		}
-		if time.Now().After(end) {
-			r.Fatalf("waited %s for %s: %v", waitTimeout, what, err)
-		}
-	}
+		return err
+	})
 }
-
-func (r *trial) ask(p *node) *api.Client {
-	return &api.Client{Server: p.HTTP, HTTP: r.http, TLS: r.token != "", Token: r.token}
-}
-
-func (r *trial) anyNode() *node { return r.cluster.Nodes[r.cluster.Any()] }
 
 // awaitStatus waits until the status passes a check.
 func (r *trial) awaitStatus(what string, check func(api.Status) error) (s api.Status) {
 	r.Helper()
 	r.await(what, func(ctx context.Context) error {
 		s = api.Status{}
-		if err := r.ask(r.anyNode()).Get(ctx, "/api/v1/status", nil, &s); err != nil {
+		if err := r.cluster.Any().Client().Get(ctx, "/api/v1/status", nil, &s); err != nil {
 			return err
 		}
 		if err := check(s); err != nil {
-			return fmt.Errorf("%w; %s says %q, %q", err, r.anyNode().ID, s.Reasons, s.Warnings)
+			return fmt.Errorf("%w; %s says %q, %q", err, r.cluster.Any().ID, s.Reasons, s.Warnings)
 		}
 		return nil
 	})
@@ -172,18 +154,13 @@ func (r *trial) awaitStatus(what string, check func(api.Status) error) (s api.St
 
 func (r *trial) awaitHealthy() {
 	r.Helper()
-	r.awaitStatus("a healthy cluster", func(s api.Status) error {
-		if !s.Healthy {
-			return errors.New("it is not healthy")
-		}
-		return nil
-	})
+	r.awaitStatus("a healthy cluster", func(s api.Status) error { return rig.Expect(s.Healthy, "it is not healthy") })
 }
 
 // checkpoints returns a node's view of the checkpoints of the topic events.
 func (r *trial) checkpoints(ctx context.Context, p *node) (next [partitions]int64, err error) {
 	var offsets []api.Offset
-	err = r.ask(p).Get(ctx, "/api/v1/offsets", nil, &offsets)
+	err = p.Client().Get(ctx, "/api/v1/offsets", nil, &offsets)
 	for _, o := range offsets {
 		if o.Topic == "events" {
 			next[o.Partition] = o.Checkpoint
@@ -199,7 +176,7 @@ func (r *trial) awaitRead() (ends [partitions]int64) {
 		ends[i] = r.broker.End("events", int32(i))
 	}
 	r.await("the events", func(ctx context.Context) error {
-		next, err := r.checkpoints(ctx, r.anyNode())
+		next, err := r.checkpoints(ctx, r.cluster.Any())
 		for i := range ends {
 			if err == nil && next[i] < ends[i] {
 				return fmt.Errorf("got the checkpoints %v, want %v", next, ends)

@@ -11,13 +11,13 @@ import (
 	"io"
 	"net/http"
 	"os"
-	"os/exec"
 	"regexp"
 	"slices"
 	"strings"
 	"time"
 
 	"nyala/connector/api"
+	"nyala/test/internal/rig"
 )
 
 const (
@@ -36,15 +36,15 @@ func (c *cluster) setUpAccess() {
 	}
 	c.configure()
 	var messages strings.Builder
-	cmd := exec.Command(*nyala, "access", "init", "--config", "nyala.yaml")
-	cmd.Dir, cmd.Stderr = c.dir, &messages
+	cmd := rig.CLI{Binary: *nyala, Dir: c.dir}.Command(c.t.Context(), "access", "init", "--config", "nyala.yaml")
+	cmd.Stderr = &messages
 	section, err := cmd.Output()
 	if err != nil {
 		c.t.Fatalf("nyala access init: %v: %s", err, &messages)
 	}
 	c.access, c.token = string(section), regexp.MustCompile(`nyala_\w+`).FindString(messages.String())
 	ca, err := os.ReadFile(c.file(caFile))
-	noError(c.t, err)
+	rig.Check(c.t, err)
 	transport.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
 	transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(ca)
 }

@@ -20,6 +20,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 
 	"nyala/connector/api"
+	"nyala/test/internal/rig"
 	"nyala/tools/child"
 )
 
@@ -31,8 +32,14 @@ const (
 	settleTimeout = 4 * time.Minute
 )
 
+// settling is the wait for a state that the cluster reaches by itself.
+var settling = rig.Wait{Timeout: settleTimeout, Every: time.Second}
+
 // cluster is the nodes of one scenario. The table kv takes puts, and the table events reads the
 // topic, which has the scenario's name, like the consumer group.
+//
+// It is not a rig.Cluster, because its nodes have host names, fixed ports, racks and volumes, and a
+// fault replaces their standard error.
 type cluster struct {
 	scenario
 	t       *testing.T
@@ -52,7 +59,7 @@ type cluster struct {
 
 func startCluster(t *testing.T, s scenario, net *subnet, b *brokers) *cluster {
 	c := &cluster{scenario: s, t: t, dir: filepath.Join(*root, s.name), net: net, brokers: b, admin: kadm.NewClient(b.client(t))}
-	noError(t, os.Mkdir(c.dir, 0o755))
+	rig.Check(t, os.Mkdir(c.dir, 0o755))
 	t.Cleanup(c.close)
 	for n := range id(cmp.Or(s.nodes, len(s.racks), 3)) {
 		c.members = append(c.members, n+1)
@@ -64,13 +71,13 @@ func startCluster(t *testing.T, s scenario, net *subnet, b *brokers) *cluster {
 	c.configure()
 	c.start(c.members...)
 	_, err := c.admin.CreateTopic(t.Context(), partitions, int16(len(b.ports)), nil, c.name)
-	noError(t, err)
+	rig.Check(t, err)
 	c.awaitHealthy()
 	c.apply(fmt.Sprintf("tables: [%s, %s]\nconnectors: [{name: feed, edition: 2, table: events, write: upsert, topics: [%s], "+
 		"consumer_group: %[3]s}]\n", table("kv", len(c.members)), table("events", len(c.members)), c.name))
-	noError(t, eventually(settleTimeout, c.balanced))
+	settling.Await(t, "work on each node", c.balanced)
 	c.load = startLoad(c)
-	noError(t, eventually(settleTimeout, c.load.flowing))
+	settling.Await(t, "the load", c.load.flowing)
 	return c
 }
 
@@ -98,7 +105,7 @@ func (c *cluster) configure() {
 		text += fmt.Sprintf("    - {id: %s, peer: '%s:%d', http: ':%d', data: %s/data%s}\n",
 			n, c.net.name(n), peerPort, httpPort, c.file(n.String()), more)
 	}
-	noError(c.t, os.WriteFile(c.file("nyala.yaml"), []byte(text), 0o644))
+	rig.Check(c.t, os.WriteFile(c.file("nyala.yaml"), []byte(text), 0o644))
 }
 
 func (c *cluster) runCommand(n id) *exec.Cmd {
@@ -110,16 +117,16 @@ func (c *cluster) runCommand(n id) *exec.Cmd {
 func (c *cluster) start(nodes ...id) {
 	for _, n := range nodes {
 		p, err := child.StartWithLog(c.runCommand(n), c.logFile(n))
-		noError(c.t, err)
+		rig.Check(c.t, err)
 		c.processes[n].Store(p)
 	}
 }
 
-func (c *cluster) stop(n id) { noError(c.t, c.processes[n].Swap(nil).Stop(time.Minute)) }
+func (c *cluster) stop(n id) { rig.Check(c.t, c.processes[n].Swap(nil).Stop(time.Minute)) }
 
 func (c *cluster) kill(n id) { c.processes[n].Swap(nil).Kill() }
 
-func (c *cluster) wipe(n id) { noError(c.t, os.RemoveAll(c.file(n.String()))) }
+func (c *cluster) wipe(n id) { rig.Check(c.t, os.RemoveAll(c.file(n.String()))) }
 
 // running returns the nodes that the test has started and not stopped.
 func (c *cluster) running() (nodes []id) {
@@ -135,12 +142,11 @@ func (c *cluster) running() (nodes []id) {
 func (c *cluster) tryCommand(n id, args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(c.t.Context(), settleTimeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, *nyala, args...)
-	cmd.Dir, cmd.Env = c.dir, []string{"NYALA_SERVER=" + c.url(n)}
+	cli := rig.CLI{Binary: *nyala, Dir: c.dir, Env: []string{}, Server: c.url(n)}
 	if c.tls {
-		cmd.Env = append(cmd.Env, "NYALA_TOKEN="+c.token, "NYALA_CA_FILE="+c.file(caFile))
+		cli.Token, cli.CAFile = c.token, c.file(caFile)
 	}
-	out, err := cmd.CombinedOutput()
+	out, err := cli.Command(ctx, args...).CombinedOutput()
 	return string(out), err
 }
 
@@ -152,22 +158,13 @@ func (c *cluster) command(n id, args ...string) {
 }
 
 func (c *cluster) apply(definition string) {
-	noError(c.t, os.WriteFile(c.file("definition.yaml"), []byte(definition), 0o644))
+	rig.Check(c.t, os.WriteFile(c.file("definition.yaml"), []byte(definition), 0o644))
 	c.command(n1, "apply", "definition.yaml", "--add", "--yes")
-}
-
-// eventually polls until f succeeds, or returns its last error.
-func eventually(limit time.Duration, f func() error) error {
-	for began := time.Now(); ; time.Sleep(time.Second) {
-		if err := f(); err == nil || time.Since(began) > limit {
-			return err
-		}
-	}
 }
 
 func (c *cluster) awaitHealthy() {
 	c.t.Helper()
-	noError(c.t, eventually(settleTimeout, func() error {
+	settling.Await(c.t, "healthy nodes", func() error {
 		for _, n := range c.running() {
 			if c.processes[n].Load().Ended() {
 				c.t.Fatalf("%s has exited:\n%s", n, child.Tail(c.logFile(n), 5))
@@ -180,7 +177,7 @@ func (c *cluster) awaitHealthy() {
 			}
 		}
 		return nil
-	}))
+	})
 }
 
 // balanced requires that each node has work that a fault can interrupt.
@@ -202,10 +199,10 @@ func (c *cluster) balanced() error {
 // logged counts a text in the logs of all nodes.
 func (c *cluster) logged(text string) (count int) {
 	files, err := filepath.Glob(c.file("n?.log"))
-	noError(c.t, err)
+	rig.Check(c.t, err)
 	for _, file := range files {
 		log, err := os.ReadFile(file)
-		noError(c.t, err)
+		rig.Check(c.t, err)
 		count += strings.Count(string(log), text)
 	}
 	return count

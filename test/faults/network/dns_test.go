@@ -9,6 +9,8 @@ import (
 	"net/netip"
 	"slices"
 	"testing"
+
+	"nyala/test/internal/rig"
 )
 
 const dnsPort = 53
@@ -38,7 +40,7 @@ func (s *subnet) move(n id, stale ...id) error {
 
 func (f *fabric) serveNames(t *testing.T, at netip.Addr) {
 	conn, err := net.ListenUDP("udp", net.UDPAddrFromAddrPort(netip.AddrPortFrom(at, dnsPort)))
-	noError(t, err)
+	rig.Check(t, err)
 	t.Cleanup(func() { conn.Close() })
 	go func() {
 		for query := make([]byte, mtu); ; {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/test/internal/netns"
+	"nyala/test/internal/rig"
 )
 
 // id is a host of a subnet.
@@ -53,10 +54,10 @@ type fabric struct {
 
 func newFabric(t *testing.T) *fabric {
 	host, err := netns.Current(netip.PrefixFrom(hubAddress, prefixBits), mtu)
-	noError(t, err)
+	rig.Check(t, err)
 	t.Cleanup(host.Close)
 	f := &fabric{hub: host}
-	execute(t, "ip", "address", "add", secondResolver.String(), "dev", "lo")
+	rig.Exec(t, "", "ip", "address", "add", secondResolver.String(), "dev", "lo")
 	f.serveNames(t, hubAddress)
 	f.serveNames(t, secondResolver)
 	go host.Forward(f.route)
@@ -104,7 +105,7 @@ func (f *fabric) newSubnet(t *testing.T, number byte) *subnet {
 	s.hosts[hub] = f.hub
 	for n := n1; n <= n6; n++ {
 		host, err := netns.New(netip.PrefixFrom(s.resolve(hub, n), prefixBits), mtu)
-		noError(t, err)
+		rig.Check(t, err)
 		t.Cleanup(host.Close)
 		s.hosts[n], s.delayed[n] = host, make(chan delayedPacket, delayedMax)
 		go host.Forward(f.route)

@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"slices"
 	"time"
+
+	"nyala/test/internal/rig"
 )
 
 // dropping returns the fault of dropping what a rule selects.
@@ -123,6 +125,6 @@ func (c *cluster) powerOff(nodes ...id) {
 // reschedule restarts a node at a new address, like a pod. The stale nodes resolve its old one.
 func (c *cluster) reschedule(n id, stale ...id) {
 	c.stop(n)
-	noError(c.t, c.net.move(n, stale...))
+	rig.Check(c.t, c.net.move(n, stale...))
 	c.start(n)
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 	"nyala/tools/child"
 )
@@ -25,9 +26,6 @@ type brokers struct {
 	ports     []uint16
 	processes []*kafka.Broker // nil for the oldest version
 }
-
-// quickJIT saves the CPU time of the optimizing compiler, which this load does not need.
-const quickJIT = "-XX:TieredStopAtLevel=1"
 
 // lastPort is the highest port in use on the hub. Brokers start before the parallel tests.
 var lastPort uint16 = 9000
@@ -41,7 +39,7 @@ func onHub(port uint16) string { return netip.AddrPortFrom(hubAddress, port).Str
 
 func brokerDir(t *testing.T, port uint16) string {
 	dir := filepath.Join(*root, fmt.Sprint("kafka-", port))
-	noError(t, os.Mkdir(dir, 0o755))
+	rig.Check(t, os.Mkdir(dir, 0o755))
 	return dir
 }
 
@@ -59,10 +57,8 @@ func startBrokers(t *testing.T, count int) *brokers {
 			settings["process.roles"] += ",controller"
 			settings["listeners"] += ",CONTROLLER://" + controller
 		}
-		broker, err := kafka.Start(t.Context(), kafka.Options{Dir: brokerDir(t, port), Port: int(port), Settings: settings,
-			ClusterID: "bnlhbGEtbmV0d29yay0wMQ", JavaFlags: []string{quickJIT}})
-		noError(t, err)
-		t.Cleanup(func() { noError(t, broker.Close()) })
+		broker := rig.Kafka(t, kafka.Options{Dir: brokerDir(t, port), Port: int(port), Settings: settings,
+			ClusterID: "bnlhbGEtbmV0d29yay0wMQ", JavaFlags: []string{rig.QuickJava}})
 		b.ports, b.processes = append(b.ports, port), append(b.processes, broker)
 	}
 	return b
@@ -94,25 +90,25 @@ transaction.state.log.min.isr=1
 // oldestKafka starts Kafka 2.8 with ZooKeeper.
 func oldestKafka(t *testing.T) *brokers {
 	libs, err := fetchOldestKafka()
-	noError(t, err)
+	rig.Check(t, err)
 	keeper, port := nextPort(), nextPort()
 	dir := brokerDir(t, port)
 	java := func(log string, args ...string) {
-		flags := []string{quickJIT, "-XX:+UseSerialGC", "-Xmx512m", "-Dzookeeper.admin.enableServer=false", "-cp", libs + "/*"}
+		flags := []string{rig.QuickJava, "-XX:+UseSerialGC", "-Xmx512m", "-Dzookeeper.admin.enableServer=false", "-cp", libs + "/*"}
 		p, err := child.StartLogged(filepath.Join(dir, log), "java", append(flags, args...)...)
-		noError(t, err)
+		rig.Check(t, err)
 		t.Cleanup(p.Kill)
 	}
 	properties := filepath.Join(dir, "server.properties")
-	noError(t, os.WriteFile(properties, fmt.Appendf(nil, oldestProperties, onHub(port), keeper, dir), 0o644))
+	rig.Check(t, os.WriteFile(properties, fmt.Appendf(nil, oldestProperties, onHub(port), keeper, dir), 0o644))
 	java("zookeeper.log", "org.apache.zookeeper.server.ZooKeeperServerMain", fmt.Sprint(keeper), filepath.Join(dir, "zookeeper"))
 	java("broker.log", "kafka.Kafka", properties)
 	b := &brokers{ports: []uint16{port}}
 	admin := kadm.NewClient(b.client(t))
-	noError(t, eventually(3*time.Minute, func() error {
+	rig.Wait{Timeout: 3 * time.Minute, Every: time.Second}.Await(t, "Kafka", func() error {
 		_, err := admin.CreateTopic(t.Context(), 1, 1, nil, "started")
 		return err
-	}))
+	})
 	return b
 }
 
@@ -127,7 +123,7 @@ func (b *brokers) addresses() (list []string) {
 func (b *brokers) client(t *testing.T, options ...kgo.Opt) *kgo.Client {
 	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(b.addresses()...), kgo.RecordPartitioner(kgo.ManualPartitioner()),
 		kgo.RequestTimeoutOverhead(3*time.Second), kgo.ProduceRequestTimeout(3*time.Second), kgo.MetadataMinAge(time.Second))...)
-	noError(t, err)
+	rig.Check(t, err)
 	t.Cleanup(client.Close)
 	return client
 }

@@ -16,6 +16,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/internal/wait"
+	"nyala/test/internal/rig"
 )
 
 // load produces an insert and an update for each partition in each round, and sends a put, a get and
@@ -231,15 +232,15 @@ func (l *load) between(from, to time.Time, n id, kinds ...kind) (list []result) 
 func (l *load) checkExact() {
 	l.end()
 	for _, n := range l.members {
-		noError(l.t, eventually(time.Minute, func() error {
+		rig.Wait{Timeout: time.Minute, Every: time.Second}.Await(l.t, "the exact rows", func() error {
 			rows, err := l.scan(n, "events")
 			if err == nil && !maps.Equal(rows, l.mu.events) {
 				err = fmt.Errorf("WRONG ROWS: the %d events on %s differ from the topic's %d", len(rows), n, len(l.mu.events))
 			}
 			return err
-		}))
+		})
 		rows, err := l.scan(n, "kv")
-		noError(l.t, err)
+		rig.Check(l.t, err)
 		for key, v := range l.mu.keys {
 			if rows[key] < v.acknowledged || rows[key] > v.attempted {
 				l.t.Fatalf("WRONG ROWS: %s has version %d of key %d, want %d to %d", n, rows[key], key, v.acknowledged, v.attempted)

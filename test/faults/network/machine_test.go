@@ -10,21 +10,22 @@ import (
 	"syscall"
 	"time"
 
+	"nyala/test/internal/rig"
 	"nyala/tools/child"
 )
 
 // mountVolume mounts a new file system, which ends with the test's mount namespace at the latest.
 func (c *cluster) mountVolume() {
 	dir, image := c.file(c.volume), c.file("volume.img")
-	noError(c.t, os.MkdirAll(dir, 0o755))
-	execute(c.t, "mkfs.ext4", "-q", "-E", "lazy_journal_init=1", image, "4G")
-	execute(c.t, "mount", "-o", "loop,noinit_itable", image, dir)
+	rig.Check(c.t, os.MkdirAll(dir, 0o755))
+	rig.Exec(c.t, "", "mkfs.ext4", "-q", "-E", "lazy_journal_init=1", image, "4G")
+	rig.Exec(c.t, "", "mount", "-o", "loop,noinit_itable", image, dir)
 	c.t.Cleanup(func() {
 		c.endFaults()
-		execute(c.t, "umount", "--lazy", dir)
+		rig.Exec(c.t, "", "umount", "--lazy", dir)
 	})
-	noError(c.t, os.Remove(image))
-	noError(c.t, os.Mkdir(dir+"/data", 0o755))
+	rig.Check(c.t, os.Remove(image))
+	rig.Check(c.t, os.Mkdir(dir+"/data", 0o755))
 }
 
 // freezeVolume blocks all writes to the volume. A process that waits for it cannot be killed, so a
@@ -34,10 +35,10 @@ func (c *cluster) freezeVolume() {
 	cmd := exec.Command("sh", "-c", script, c.file(c.volume))
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	thaw, err := cmd.StdinPipe()
-	noError(c.t, err)
+	rig.Check(c.t, err)
 	frozen, err := cmd.StdoutPipe()
-	noError(c.t, err)
-	noError(c.t, cmd.Start())
+	rig.Check(c.t, err)
+	rig.Check(c.t, cmd.Start())
 	c.repairs = append(c.repairs, func() {
 		thaw.Close()
 		if err := cmd.Wait(); err != nil {
@@ -45,7 +46,7 @@ func (c *cluster) freezeVolume() {
 		}
 	})
 	_, err = frozen.Read(make([]byte, 1))
-	noError(c.t, err)
+	rig.Check(c.t, err)
 }
 
 // startFlushes makes all tablets write files. It ignores the results, because a disk may hang.
@@ -59,9 +60,9 @@ func (c *cluster) startFlushes() {
 func (c *cluster) blockStderr(n id) {
 	c.stop(n)
 	log, err := os.OpenFile(c.logFile(n), os.O_APPEND|os.O_WRONLY, 0)
-	noError(c.t, err)
+	rig.Check(c.t, err)
 	out, in, err := os.Pipe()
-	noError(c.t, err)
+	rig.Check(c.t, err)
 	c.t.Cleanup(func() {
 		out.Close()
 		log.Close()
@@ -69,12 +70,12 @@ func (c *cluster) blockStderr(n id) {
 	cmd := c.runCommand(n)
 	cmd.Stderr = in
 	p, err := child.Start(cmd)
-	noError(c.t, err)
+	rig.Check(c.t, err)
 	c.processes[n].Store(p)
 	collect := func() { _, _ = io.Copy(log, out) } // until the deadline or the cleanup
 	go collect()
-	noError(c.t, eventually(settleTimeout, c.balanced))
-	noError(c.t, out.SetReadDeadline(time.Now()))
+	settling.Await(c.t, "work on each node", c.balanced)
+	rig.Check(c.t, out.SetReadDeadline(time.Now()))
 	go func() {
 		defer in.Close()
 		_, _ = in.Write(append(bytes.Repeat([]byte{' '}, 32*os.Getpagesize()), '\n')) // a pipe holds 16 pages

@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"testing"
 
-	"nyala/test/acceptance"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 	"nyala/tools/child"
 )
@@ -48,7 +48,7 @@ func runIsolated() error {
 		return err
 	}
 	if *nyala == "" {
-		if *nyala, err = acceptance.Build(dir); err != nil {
+		if *nyala, err = rig.Build(dir); err != nil {
 			return err
 		}
 	}
@@ -90,19 +90,5 @@ func TestNetwork(t *testing.T) {
 			c.repair()
 			c.load.checkExact()
 		})
-	}
-}
-
-func noError(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func execute(t *testing.T, name string, args ...string) {
-	t.Helper()
-	if out, err := exec.Command(name, args...).CombinedOutput(); err != nil {
-		t.Fatalf("%s %q: %v: %s", name, args, err, out)
 	}
 }

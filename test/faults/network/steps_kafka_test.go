@@ -6,13 +6,15 @@ import (
 	"fmt"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/test/internal/rig"
 )
 
 // brokerLostAndHung first cuts one node off from a broker that it reads, but not from its group's
 // coordinator. Then another broker hangs for everyone. Neither is the controller.
 func brokerLostAndHung(c *cluster) {
 	coordinator := c.admin.FindGroupCoordinators(c.t.Context(), c.name)[c.name]
-	noError(c.t, coordinator.Err)
+	rig.Check(c.t, coordinator.Err)
 	lost, hung := int32(1), int32(2)
 	if coordinator.NodeID == lost {
 		lost, hung = hung, lost
@@ -31,7 +33,7 @@ func brokerLostAndHung(c *cluster) {
 // readerOf returns a node that reads a partition from a broker.
 func (c *cluster) readerOf(broker int32) id {
 	topics, err := c.admin.ListTopics(c.t.Context(), c.name)
-	noError(c.t, err)
+	rig.Check(c.t, err)
 	for _, k := range c.status(n1).Connectors {
 		for _, p := range k.Partitions {
 			if p.Node != "" && topics[c.name].Partitions[p.Partition].Leader == broker {
@@ -49,9 +51,9 @@ func exerciseKafka(c *cluster) {
 	const aborted, committed = -1000, -1001
 	producer := c.brokers.client(c.t, kgo.TransactionalID(c.name))
 	for _, key := range []int{aborted, committed} {
-		noError(c.t, producer.BeginTransaction())
-		noError(c.t, producer.ProduceSync(c.t.Context(), c.load.record(key, 1)).FirstErr())
-		noError(c.t, producer.EndTransaction(c.t.Context(), key == committed))
+		rig.Check(c.t, producer.BeginTransaction())
+		rig.Check(c.t, producer.ProduceSync(c.t.Context(), c.load.record(key, 1)).FirstErr())
+		rig.Check(c.t, producer.EndTransaction(c.t.Context(), key == committed))
 	}
 	c.load.expectEvent(committed, 1)
 	c.kill(n2)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/test/internal/rig"
 )
 
 // zoneReturns creates a table while zone c is down, and loses zone b after c has returned.
@@ -18,7 +19,7 @@ func zoneReturns(c *cluster) {
 	c.observe(35*sec, serve(8*sec), ingests)
 	c.apply("tables: [" + table("today", 6) + "]")
 	c.repair()
-	noError(c.t, eventually(settleTimeout, c.spread))
+	settling.Await(c.t, "the replicas to spread", c.spread)
 	c.powerOff(n2, n5)
 }
 
@@ -106,7 +107,7 @@ func growAndShrink(c *cluster) {
 		for n := n4; n <= n6; n++ {
 			c.add(n)
 		}
-		noError(c.t, eventually(settleTimeout, c.allHaveReplicas))
+		settling.Await(c.t, "replicas on each node", c.allHaveReplicas)
 		for n := n4; n <= n6; n++ {
 			c.remove(n)
 		}
@@ -123,7 +124,7 @@ func (c *cluster) allHaveReplicas() error {
 
 func (c *cluster) awaitReady(n id) {
 	c.t.Helper()
-	noError(c.t, eventually(60*sec, func() error { return c.load.probe(n) }))
+	rig.Wait{Timeout: 60 * sec, Every: time.Second}.Await(c.t, "a ready node", func() error { return c.load.probe(n) })
 }
 
 // add joins a node with nyala node add. The running nodes do not read the file again.

@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"nyala/test/internal/rig"
 )
 
 func damagedPackets(c *cluster) {
@@ -54,7 +56,7 @@ func roundTrips(c *cluster) {
 		var trips []float64
 		for range 16 {
 			began := time.Now()
-			noError(c.t, m.request(m.node))
+			rig.Check(c.t, m.request(m.node))
 			trips = append(trips, float64(time.Since(began))/float64(distance))
 		}
 		slices.Sort(trips)

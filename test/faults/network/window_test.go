@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/test/internal/rig"
 )
 
 // window is what clients and operators saw in a period.
@@ -67,8 +68,8 @@ func (w *window) inspect() {
 	}
 	all.Wait()
 	text, err := json.MarshalIndent(w.statuses[n1:], "", " ")
-	noError(w.t, err)
-	noError(w.t, os.WriteFile(w.file(w.ended.Format("statuses-150405.json")), text, 0o644))
+	rig.Check(w.t, err)
+	rig.Check(w.t, os.WriteFile(w.file(w.ended.Format("statuses-150405.json")), text, 0o644))
 }
 
 // describe logs the statuses, and a timeline of the requests.

@@ -18,12 +18,10 @@ import (
 
 	"nyala/connector/api"
 	"nyala/internal/launch"
+	"nyala/test/internal/rig"
 )
 
-const configuration = `%s
-node: {memory: %s}
-kafka: {brokers: ['%s']}
-tables:
+const definition = `tables:
   - name: events
     columns:
       - {name: tenant, type: int32}
@@ -37,10 +35,9 @@ connectors:
 
 // world is a broker and the nodes of a cluster, each a process.
 type world struct {
+	*rig.Cluster
 	t      *testing.T
-	dir    string
 	broker *brokerProcess
-	nodes  launch.Nodes
 }
 
 type setting struct {
@@ -50,45 +47,22 @@ type setting struct {
 }
 
 func newWorld(t *testing.T, s setting) *world {
-	w := &world{t: t, dir: t.TempDir()}
-	if keep := os.Getenv("NYALA_OVERLOAD_DIR"); keep != "" {
-		w.dir = keep
+	binary := rig.Must(os.Executable())
+	b, err := startBroker(binary, s.partitions)
+	rig.Check(t, err)
+	t.Cleanup(b.close)
+	c := rig.NewCluster(t, rig.Options{Binary: binary, Dir: os.Getenv("NYALA_OVERLOAD_DIR"), Nodes: s.nodes, Memory: s.memory,
+		Kafka: b.address, Definition: fmt.Sprintf(definition, s.buckets)})
+	c.Nodes[s.nodes-1].Args = s.args
+	for _, n := range c.Nodes {
+		n.Args, n.Env = append(n.Args, "-heap", filepath.Join(c.Dir, n.ID)), []string{roleVariable + "=node"}
 	}
-	t.Cleanup(w.close)
-	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if w.broker, err = startBroker(self, s.partitions); err != nil {
-		t.Fatal(err)
-	}
-	if w.nodes, err = launch.NewNodes(1, s.nodes, w.dir); err != nil {
-		t.Fatal(err)
-	}
-	config := filepath.Join(w.dir, "nyala.yaml")
-	text := fmt.Sprintf(configuration, w.nodes.Section("overload", s.nodes), s.memory, w.broker.address, s.buckets)
-	if err := os.WriteFile(config, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
-	w.nodes[s.nodes-1].Args = s.args
-	for _, n := range w.nodes {
-		n.Args, n.Env = append(n.Args, "-heap", filepath.Join(w.dir, n.ID)), []string{roleVariable + "=node"}
-		if err := n.Start(self, config); err != nil {
-			t.Fatal(err)
-		}
-	}
-	return w
-}
-
-func (w *world) close() {
-	w.nodes.Kill()
-	if w.broker != nil {
-		w.broker.close()
-	}
+	c.Start(t, c.Nodes...)
+	return &world{c, t, b}
 }
 
 func (w *world) client(node int) *api.Client {
-	return &api.Client{Server: w.nodes[node].HTTP, HTTP: &http.Client{Timeout: 5 * time.Minute}}
+	return &api.Client{Server: w.Nodes[node].HTTP, HTTP: &http.Client{Timeout: 5 * time.Minute}}
 }
 
 // await polls the status every half second until ok accepts it. A node that has exited fails the
@@ -96,7 +70,7 @@ func (w *world) client(node int) *api.Client {
 func (w *world) await(what string, limit time.Duration, ok func(s *api.Status) bool) {
 	w.t.Helper()
 	tick := 0
-	err := w.nodes.Await(w.t.Context(), limit, 500*time.Millisecond, func(ctx context.Context) error {
+	err := rig.Wait{Timeout: limit, Every: 500 * time.Millisecond, Abort: w.Exited}.Until(w.t.Context(), func(ctx context.Context) error {
 		var s api.Status
 		ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 		defer cancel()
@@ -112,9 +86,6 @@ func (w *world) await(what string, limit time.Duration, ok func(s *api.Status) b
 		return errors.New(figures)
 	})
 	if err != nil {
-		for _, n := range w.nodes {
-			w.t.Logf("%s:\n%s", n.ID, n.Tail(20))
-		}
 		w.t.Fatalf("%s: %v", what, err)
 	}
 }
@@ -127,7 +98,7 @@ func (w *world) figures(s *api.Status, err error) string {
 	for _, c := range s.Connectors {
 		fmt.Fprintf(&b, "%s %s %d partitions lag %d; ", c.State, c.Reason, len(c.Partitions), c.LagRecords)
 	}
-	for i, n := range w.nodes {
+	for i, n := range w.Nodes {
 		rss, peak := launch.Resident(n.PID())
 		fmt.Fprintf(&b, "%s %d MiB, peak %d", n.ID, rss>>20, peak>>20)
 		if i < len(s.Nodes) {
@@ -197,7 +168,7 @@ func failure(res *http.Response) error {
 // checkMemory checks that each node's peak memory is within limit plus 10 %.
 func (w *world) checkMemory(limit int64) {
 	w.t.Helper()
-	for _, n := range w.nodes {
+	for _, n := range w.Nodes {
 		_, peak := launch.Resident(n.PID())
 		if peak == 0 {
 			w.t.Fatalf("%s: its peak memory is unknown", n.ID)

@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"nyala/test/internal/rig"
 )
 
 // TestAlterColumns changes columns in every way, each time with rows in files and in memory.
@@ -57,7 +59,7 @@ func TestAlterColumns(t *testing.T) {
 	want := append([]string{m.columns}, m.rows(r.load.pause())...)
 	r.awaitOldLevels()
 	r.nyala("export", "events", "--to", changes, "--since", filepath.Join(first, "events", "_manifest.json"))
-	r.must(r.duckdb.compare(fmt.Sprintf("read_parquet('%s/events/*/*.parquet', hive_partitioning = false)", changes), want))
+	rig.Check(r, r.duckdb.compare(fmt.Sprintf("read_parquet('%s/events/*/*.parquet', hive_partitioning = false)", changes), want))
 	r.load.resume()
 
 	r.kill()
@@ -73,7 +75,7 @@ func TestAlterColumns(t *testing.T) {
 func (r *trial) awaitOldLevels() string {
 	r.Helper()
 	want := append([]string{"seq"}, model{columns: "seq"}.rows(r.load.pause())...)
-	r.await(func() error {
+	r.cluster.Await(r, "the rows", func() error {
 		return compare("nyala scan", strings.Fields(r.nyala("scan", "events", "--columns", "seq", "--format", "csv")), want)
 	})
 	return r.nyala("scan", "events", "--columns", "key,seq", "--where", "level = 1", "--format", "csv")

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"nyala/connector/api"
+	"nyala/test/internal/rig"
 )
 
 // TestRenameRepartitionAndRebuild applies each change while a killed node restarts.
@@ -26,7 +27,7 @@ func TestRenameRepartitionAndRebuild(t *testing.T) {
 	m.table = "views"
 	r.expect(m)
 	var table api.TableDetail
-	r.must(json.Unmarshal([]byte(r.nyala("table", "describe", "views", "--json")), &table))
+	rig.Check(r, json.Unmarshal([]byte(r.nyala("table", "describe", "views", "--json")), &table))
 	if p := table.Partitions; len(p) != 3 || len(p[0].Tablets) != 2 || len(p[1].Tablets) != 4 {
 		t.Errorf("got the ranges %+v, want 2 tablets in the first and 4 in the new one", p)
 	}

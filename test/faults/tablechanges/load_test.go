@@ -11,6 +11,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/test/internal/rig"
 )
 
 const (
@@ -50,7 +52,7 @@ func startLoad(r *trial, fields func(record)) *load {
 // connect directs a paused load at a broker.
 func (l *load) connect(addr string) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(addr), kgo.RecordPartitioner(kgo.ManualPartitioner()), kgo.DisableClientMetrics())
-	l.must(err)
+	rig.Check(l, err)
 	l.client = client
 	l.Cleanup(func() { l.pause(); client.Close() })
 }

@@ -19,6 +19,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
 	"nyala/tools/child"
 )
 
@@ -69,23 +70,23 @@ func (r *trial) expect(m model) {
 		m.export = m.table
 	}
 	want := append([]string{m.columns}, m.rows(r.load.pause())...)
-	r.await(func() error {
+	r.cluster.Await(r, "nyala scan", func() error {
 		out, err := r.try("scan", m.table, "--format", "csv")
 		if err != nil {
 			return err
 		}
 		return compare("nyala scan", strings.Split(strings.TrimSpace(out), "\n"), want)
 	})
-	r.await(func() error { return r.duckdb.compare(fmt.Sprintf("nyala.main.%q", m.table), want) })
-	r.await(func() error {
-		client := api.Client{Server: r.cluster.Nodes[r.cluster.Any()].HTTP, HTTP: http.DefaultClient}
+	r.cluster.Await(r, "DuckDB", func() error { return r.duckdb.compare(fmt.Sprintf("nyala.main.%q", m.table), want) })
+	r.cluster.Await(r, "the export", func() error {
+		client := api.Client{Server: r.cluster.Any().HTTP, HTTP: http.DefaultClient}
 		res, err := client.Do(r.Context(), http.MethodPost, "/api/v1/exports", nil, nil)
 		if err != nil {
 			return err
 		}
 		return res.Body.Close()
 	})
-	r.must(r.duckdb.compare(fmt.Sprintf("iceberg_scan('%s')", filepath.Join(r.exports, m.export)), want))
+	rig.Check(r, r.duckdb.compare(fmt.Sprintf("iceberg_scan('%s')", filepath.Join(r.exports, m.export)), want))
 	r.Logf("%d rows of %s are equal in all readers", len(want)-1, m.columns)
 	r.load.resume()
 }
@@ -112,19 +113,19 @@ type session struct {
 
 func startSession(r *trial) *session {
 	python, err := foreign.Python("../../interop/engines/requirements.txt")
-	r.must(err)
+	rig.Check(r, err)
 	cmd := exec.Command(python, "-B", "../../interop/engines/engine.py", "duckdb", "http://"+r.cluster.Nodes[0].HTTP+"/iceberg")
 	cmd.Stderr, cmd.Env = os.Stderr, append(os.Environ(), "AWS_EC2_METADATA_DISABLED=true", "TZ=UTC")
 	in, err := cmd.StdinPipe()
-	r.must(err)
+	rig.Check(r, err)
 	out, err := cmd.StdoutPipe()
-	r.must(err)
+	rig.Check(r, err)
 	p, err := child.Start(cmd)
-	r.must(err)
+	rig.Check(r, err)
 	r.Cleanup(p.Kill)
 	s := &session{json.NewEncoder(in), json.NewDecoder(out)}
 	_, err = s.query("select 'attached'")
-	r.must(err)
+	rig.Check(r, err)
 	return s
 }
 

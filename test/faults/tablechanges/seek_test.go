@@ -11,6 +11,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/connector/api"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
 
@@ -56,7 +57,7 @@ func TestRewindSkipAndMove(t *testing.T) {
 	r.nyala("verify", "events")
 	r.load.setFields(nil)
 	second := r.mirror(cut)
-	r.must(r.cluster.Replace(broker.Addr(), second))
+	rig.Check(r, r.cluster.Replace(broker.Addr(), second))
 	for range r.cluster.Nodes {
 		r.kill()
 	}
@@ -64,13 +65,13 @@ func TestRewindSkipAndMove(t *testing.T) {
 	r.nyala("connector", "seek", "events", "--to", "group", "--yes")
 	r.nyala("connector", "resume", "events")
 	r.expect(m)
-	r.awaitHealthy()
+	r.cluster.AwaitHealthy(r)
 }
 
 // pauseConnector returns the offsets of the cut.
 func (r *trial) pauseConnector() (cut [partitions]int64) {
 	var at api.Checkpoints
-	r.must(json.Unmarshal([]byte(r.nyala("connector", "pause", "events", "--json")), &at))
+	rig.Check(r, json.Unmarshal([]byte(r.nyala("connector", "pause", "events", "--json")), &at))
 	for _, p := range at.Partitions {
 		cut[p.Partition] = p.Offset
 	}
@@ -81,10 +82,8 @@ func (r *trial) pauseConnector() (cut [partitions]int64) {
 // translated cut. It directs the paused load there, and returns the address.
 func (r *trial) mirror(cut [partitions]int64) string {
 	records := r.load.pause()
-	second, err := kafka.Start(r.Context(), kafka.Options{HeapBytes: 384 << 20})
-	r.must(err)
-	r.Cleanup(func() { second.Close() })
-	r.must(kafka.CreateTopic(r.Context(), second.Addr(), r.topic, partitions))
+	second := rig.Kafka(r, kafka.Options{HeapBytes: 384 << 20})
+	rig.Check(r, kafka.CreateTopic(r.Context(), second.Addr(), r.topic, partitions))
 	r.load.connect(second.Addr())
 	for _, rec := range records[:batchRecords] {
 		cut[rec.partition]--
@@ -92,14 +91,14 @@ func (r *trial) mirror(cut [partitions]int64) string {
 	var copies []*kgo.Record
 	for _, rec := range records[batchRecords:] {
 		value, err := json.Marshal(rec.fields)
-		r.must(err)
+		rig.Check(r, err)
 		copies = append(copies, &kgo.Record{Topic: r.topic, Partition: rec.partition, Value: value})
 	}
-	r.must(r.load.client.ProduceSync(r.Context(), copies...).FirstErr())
+	rig.Check(r, r.load.client.ProduceSync(r.Context(), copies...).FirstErr())
 	var commits kadm.Offsets
 	for p, offset := range cut { // a mirror copies the metadata, which names the old topic
 		commits.Add(kadm.Offset{Topic: r.topic, Partition: int32(p), At: offset, LeaderEpoch: -1, Metadata: "nyala/1 old-id"})
 	}
-	r.await(func() error { return kadm.NewClient(r.load.client).CommitAllOffsets(r.Context(), r.topic, commits) })
+	r.cluster.Await(r, "the commit", func() error { return kadm.NewClient(r.load.client).CommitAllOffsets(r.Context(), r.topic, commits) })
 	return second.Addr()
 }

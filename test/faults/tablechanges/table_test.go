@@ -12,7 +12,7 @@ func TestAddColumnRetainAndReplicas(t *testing.T) {
 
 	r.kill()
 	r.apply("replicas: 1", "replicas: 3")
-	r.awaitHealthy()
+	r.cluster.AwaitHealthy(r)
 
 	r.kill()
 	r.apply("# more columns", "- {name: campaign, type: string, nullable: true}")

@@ -10,11 +10,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
-	"nyala/test/acceptance"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
 
@@ -71,7 +72,7 @@ func runTests(m *testing.M) (status int, err error) {
 	}
 	defer os.RemoveAll(dir)
 	if binary == "" {
-		if binary, err = acceptance.Build(dir); err != nil {
+		if binary, err = rig.Build(dir); err != nil {
 			return 1, err
 		}
 	}
@@ -85,7 +86,7 @@ func runTests(m *testing.M) (status int, err error) {
 // trial is one test's cluster, with its topic, load and readers.
 type trial struct {
 	*testing.T
-	cluster    *acceptance.Cluster
+	cluster    *rig.Cluster
 	topic      string
 	exports    string // the export's destination
 	definition string // as last applied, with its placeholders
@@ -100,75 +101,31 @@ func begin(t *testing.T, fields func(record), edits ...string) *trial {
 	dir := t.TempDir()
 	r := &trial{T: t, topic: fmt.Sprint("events-", time.Now().UnixNano()), exports: filepath.Join(dir, "exports"),
 		definition: firstDefinition}
-	r.must(kafka.CreateTopic(t.Context(), broker.Addr(), r.topic, partitions))
-	var err error
-	r.cluster, err = acceptance.New(binary, dir, broker.Addr(), 3)
-	r.must(err)
-	r.must(r.cluster.Replace(acceptance.Config[strings.Index(acceptance.Config, "tables:"):], ""))
-	r.must(r.cluster.Replace("\nnode:\n", fmt.Sprintf("\nnode:\n  destinations: ['%s']\n", r.exports)))
-	t.Cleanup(r.end)
-	for _, p := range r.cluster.Nodes {
-		r.must(p.Start())
-	}
-	r.awaitHealthy()
+	rig.Check(r, kafka.CreateTopic(t.Context(), broker.Addr(), r.topic, partitions))
+	r.cluster = rig.StartCluster(t, rig.Options{Binary: binary, Dir: dir, Timeout: waitTimeout, Nodes: 3, Memory: "1GiB",
+		Destinations: []string{strconv.Quote(r.exports)}, Kafka: broker.Addr()})
+	t.Cleanup(func() { rig.Check(t, r.cluster.Exited()) })
+	r.cluster.AwaitHealthy(r)
 	r.apply(edits...)
 	r.duckdb = startSession(r)
 	r.load = startLoad(r, fields)
 	return r
 }
 
-func (r *trial) end() {
-	for _, p := range r.cluster.Nodes {
-		if cause, died := p.Died(); died {
-			r.Errorf("%s exited: %s", p.ID, cause)
-		}
-		if r.Failed() {
-			r.Logf("%s:\n%s", p.ID, p.Tail())
-		}
-	}
-	r.cluster.Close()
-}
-
-func (r *trial) must(err error) {
-	r.Helper()
-	if err != nil {
-		r.Fatal(err)
-	}
-}
-
-// await retries until there is no error.
-func (r *trial) await(try func() error) {
-	r.Helper()
-	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(200 * time.Millisecond) {
-		if err := try(); err == nil || time.Now().After(deadline) {
-			r.must(err)
-			return
-		}
-	}
-}
-
-func (r *trial) awaitHealthy() {
-	r.Helper()
-	ctx, cancel := context.WithTimeout(r.Context(), waitTimeout)
-	defer cancel()
-	_, err := r.cluster.AwaitHealthy(ctx)
-	r.must(err)
-}
-
 // try runs a command against the first node that is up, and returns its standard output.
 func (r *trial) try(args ...string) (string, error) {
 	ctx, cancel := context.WithTimeout(r.Context(), waitTimeout)
 	defer cancel()
-	out, err := r.cluster.Run(ctx, r.cluster.Any(), args...)
+	out, err := r.cluster.Any().Run(ctx, args...)
 	return string(out), err
 }
 
 // nyala runs an idempotent command until it succeeds or is rejected, because a node may be starting.
 func (r *trial) nyala(args ...string) (out string) {
 	r.Helper()
-	r.await(func() (err error) {
+	r.cluster.Await(r, "the command", func() (err error) {
 		r.Helper()
-		if out, err = r.try(args...); acceptance.ExitStatus(err) == 2 {
+		if out, err = r.try(args...); rig.ExitStatus(err) == 2 {
 			r.Fatal(err)
 		}
 		return err
@@ -187,7 +144,7 @@ func (r *trial) edit(edits ...string) (file string) {
 		r.definition = strings.ReplaceAll(r.definition, edits[0], edits[1])
 	}
 	file = filepath.Join(r.cluster.Dir, "definition.yaml")
-	r.must(os.WriteFile(file, []byte(strings.NewReplacer("TOPIC", r.topic, "EXPORTS", r.exports).Replace(r.definition)), 0o600))
+	rig.Check(r, os.WriteFile(file, []byte(strings.NewReplacer("TOPIC", r.topic, "EXPORTS", r.exports).Replace(r.definition)), 0o600))
 	return file
 }
 
@@ -202,9 +159,6 @@ func (r *trial) kill() {
 	r.Helper()
 	r.kills++
 	p := r.cluster.Nodes[r.kills%len(r.cluster.Nodes)]
-	if cause, died := p.Died(); died {
-		r.Fatalf("%s exited: %s", p.ID, cause)
-	}
-	p.Kill()
-	r.must(p.Start())
+	r.cluster.Kill(r, p)
+	r.cluster.Start(r, p)
 }
