@@ -21,7 +21,7 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"nyala/test/acceptance"
+	"nyala/test/internal/rig"
 	"nyala/tools/broker"
 )
 
@@ -72,16 +72,13 @@ type site struct {
 	binary   string
 	kafka    *broker.Broker
 	producer *kgo.Client
-	cluster  *acceptance.Cluster
+	cluster  *rig.Cluster
 }
 
 func TestConsole(t *testing.T) {
-	s := &site{t: t}
-	var err error
-	s.binary, err = acceptance.Build(t.TempDir())
-	s.check(err)
+	s := &site{t: t, binary: rig.Binary(t)}
 	s.startKafka()
-	s.check(s.start("tracking", 3, fmt.Sprintf(tables, broker.ColumnsYAML(broker.EventColumns()), t.TempDir(), t.TempDir())))
+	rig.Check(s.t, s.start("tracking", 3, fmt.Sprintf(tables, broker.ColumnsYAML(broker.EventColumns()), t.TempDir(), t.TempDir())))
 	control := httptest.NewServer(s)
 	defer control.Close()
 
@@ -94,24 +91,12 @@ func TestConsole(t *testing.T) {
 	}
 }
 
-func (s *site) check(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
 // startKafka starts a broker, and a steady stream of events.
 func (s *site) startKafka() {
-	var err error
-	s.kafka, err = broker.Start(broker.Options{Partitions: 6, Topics: []string{"app-events", "orders"}})
-	s.check(err)
-	s.t.Cleanup(s.kafka.Close)
-	s.producer, err = kgo.NewClient(kgo.SeedBrokers(s.kafka.Addresses()...), kgo.RecordPartitioner(kgo.ManualPartitioner()))
-	s.check(err)
-	s.t.Cleanup(s.producer.Close)
+	s.kafka = rig.FakeKafka(s.t, broker.Options{Partitions: 6, Topics: []string{"app-events", "orders"}})
+	s.producer = rig.KafkaClient(s.t, s.kafka.Addresses()[0], kgo.RecordPartitioner(kgo.ManualPartitioner()))
 	events, err := broker.NewProducer(broker.ProducerOptions{Brokers: s.kafka.Addresses(), Topic: "app-events", Partitions: 6, Run: 10})
-	s.check(err)
+	rig.Check(s.t, err)
 	var running sync.WaitGroup
 	running.Go(func() {
 		if err := events.Run(s.t.Context(), 1<<40, 100); err != nil && s.t.Context().Err() == nil {
@@ -124,21 +109,21 @@ func (s *site) startKafka() {
 	})
 }
 
-// start replaces the cluster with a new one.
+// start replaces the cluster with a new one. It returns its errors, because an HTTP handler calls
+// it.
 func (s *site) start(name string, nodes int, definition string) error {
 	if s.cluster != nil {
 		s.cluster.Close()
 	}
-	c, err := acceptance.New(s.binary, s.t.TempDir(), s.kafka.Addresses()[0], nodes)
+	c, err := rig.Configure(rig.Options{Binary: s.binary, Dir: s.t.TempDir(), Name: name, Nodes: nodes, Memory: "1GiB",
+		Kafka: s.kafka.Addresses()[0], Definition: definition})
 	if err != nil {
 		return err
 	}
 	s.cluster = c
 	s.t.Cleanup(c.Close)
-	original := acceptance.Config[strings.Index(acceptance.Config, "tables:"):]
-	err = errors.Join(c.Replace(original, definition), c.Replace("name: acceptance", "name: "+name))
-	if err == nil && strings.Contains(definition, "access:") {
-		_, err = c.Run(s.t.Context(), 0, "access", "init", "--config", c.Config)
+	if strings.Contains(definition, "access:") {
+		_, err = c.Nodes[0].Run(s.t.Context(), "access", "init", "--config", c.Config)
 	}
 	for _, n := range c.Nodes {
 		err = errors.Join(err, n.Start())
@@ -197,12 +182,7 @@ func (s *site) apply(ctx context.Context, in step) (out []byte, err error) {
 	case in.Replace != nil:
 		return nil, c.Replace(in.Replace[0], in.Replace[1])
 	case in.Nyala != nil:
-		var messages strings.Builder
-		cmd := exec.CommandContext(ctx, s.binary, append(in.Nyala, "--config", filepath.Base(c.Config))...)
-		cmd.Dir, cmd.Env, cmd.Stderr = c.Dir, append(os.Environ(), "NYALA_TOKEN="+in.Token), &messages
-		if out, err = cmd.Output(); err != nil {
-			err = fmt.Errorf("nyala %v: %w: %s", in.Nyala, err, &messages)
-		}
+		return rig.CLI{Binary: s.binary, Dir: c.Dir, Token: in.Token}.Run(ctx, append(in.Nyala, "--config", filepath.Base(c.Config))...)
 	}
 	return out, err
 }

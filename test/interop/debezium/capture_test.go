@@ -17,6 +17,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/test/internal/rig"
 )
 
 var captureTo = flag.String("capture", "", "the folder into which TestCapture writes captured.json.gz")
@@ -88,19 +90,19 @@ func TestCapture(t *testing.T) {
 	connect.awaitStreams(t, db)
 	db.run(t, captureChanges)
 	for name := range sources {
-		connect.await(t, func() error { return hasRecords(t, broker, name+".public.last", 1) })
+		connect.Await(t, waitMax, func() error { return hasRecords(t, broker, name+".public.last", 1) })
 	}
 	var out bytes.Buffer
 	zipped := gzip.NewWriter(&out)
-	check(t, json.NewEncoder(zipped).Encode(map[string]any{"Topics": allRecords(t, broker), "Registry": registry.answers(t)}))
-	check(t, zipped.Close())
+	rig.Check(t, json.NewEncoder(zipped).Encode(map[string]any{"Topics": allRecords(t, broker), "Registry": registry.answers(t)}))
+	rig.Check(t, zipped.Close())
 	writeFile(t, *captureTo, "captured.json.gz", out.String())
 }
 
 // allRecords reads all topics to their ends.
 func allRecords(t *testing.T, broker string) map[string][]capturedRecord {
 	client, err := kgo.NewClient(kgo.SeedBrokers(broker), kgo.ConsumeRegex(), kgo.ConsumeTopics(".*"))
-	check(t, err)
+	rig.Check(t, err)
 	defer client.Close()
 	ctx, cancel := context.WithTimeout(t.Context(), waitMax)
 	defer cancel()
@@ -108,7 +110,7 @@ func allRecords(t *testing.T, broker string) map[string][]capturedRecord {
 	for topic, count := range recordCounts(t, broker) {
 		for int64(len(topics[topic])) < count {
 			fetches := client.PollFetches(ctx)
-			check(t, fetches.Err())
+			rig.Check(t, fetches.Err())
 			for r := range fetches.RecordsAll() {
 				topics[r.Topic] = append(topics[r.Topic], capturedRecord{r.Key, r.Value, r.Headers})
 			}
@@ -123,20 +125,20 @@ func (r *registry) answers(t *testing.T) map[string]json.RawMessage {
 	var ask func(path string)
 	ask = func(path string) {
 		answer, err := http.Get(r.confluent + path)
-		check(t, err)
+		rig.Check(t, err)
 		defer answer.Body.Close()
 		if answer.StatusCode == http.StatusNotFound && strings.HasPrefix(path, "/schemas/") {
 			return
 		}
 		answers[path], err = io.ReadAll(answer.Body)
-		check(t, err)
+		rig.Check(t, err)
 		var schema struct {
 			References []struct {
 				Subject string
 				Version int
 			}
 		}
-		check(t, json.Unmarshal(answers[path], &schema))
+		rig.Check(t, json.Unmarshal(answers[path], &schema))
 		for _, to := range schema.References {
 			ask("/subjects/" + to.Subject + "/versions/" + strconv.Itoa(to.Version))
 		}

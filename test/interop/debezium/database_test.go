@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"nyala/test/internal/rig"
 )
 
 // part is the columns of a key or of a value, and how to derive them from the number n.
@@ -93,16 +95,16 @@ end loop; end $$`, tables)
 		} else {
 			m.nyala.crash(t, nodes[round%len(nodes)])
 		}
-		check(t, <-changed)
+		rig.Check(t, <-changed)
 	}
 
 	var topics []string
 	for i := range databaseTables {
 		topics = append(topics, fmt.Sprint("whole.public.t", i))
 	}
-	m.connect.await(t, func() error { return m.nyala.hasRead(t, topics...) })
+	m.connect.Await(t, waitMax, func() error { return m.nyala.hasRead(t, topics...) })
 	for i := range databaseTables {
-		m.connect.await(t, func() error { // Debezium may still be sending
+		m.connect.Await(t, waitMax, func() error { // Debezium may still be sending
 			if differences := m.differences(t, fmt.Sprint("t", i), fmt.Sprint("whole_public_t", i)); differences != "" {
 				return fmt.Errorf("table t%d differs:\n%s", i, differences)
 			}
@@ -110,5 +112,5 @@ end loop; end $$`, tables)
 		})
 	}
 	t.Logf("%.0f s: %d tables in %s are equal after revisions\n%s", time.Since(m.began).Seconds(), databaseTables, format,
-		m.nyala.run(t, "config", "history"))
+		m.nyala.Nyala(t, "config", "history"))
 }

@@ -16,6 +16,7 @@ import (
 
 	"nyala/configs"
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
 )
 
 // Only a Maxwell with output_ddl=true shows a table swap, so a second one writes the topic ddl.
@@ -27,24 +28,24 @@ const createdFromMaxwell = `connectors:
 func TestRealEnvelopes(t *testing.T) {
 	t.Logf("make test-envelopes SEED=%d", *seed)
 	python, err := foreign.Python("requirements.txt")
-	check(t, err)
+	rig.Check(t, err)
 	broker, mariaPort, mongoPort := startKafka(t), startMariaDB(t), startMongoDB(t)
 	step := func(name string) (rows map[string][]string) {
 		cmd := exec.Command(python, strings.Fields(fmt.Sprintln("-B envelopes.py", mariaPort, mongoPort, *seed, name))...)
 		cmd.Stderr = os.Stderr
 		out, err := cmd.Output()
-		check(t, err)
-		check(t, json.Unmarshal(out, &rows))
+		rig.Check(t, err)
+		rig.Check(t, json.Unmarshal(out, &rows))
 		return rows
 	}
 	step("create")
-	producers := map[string]*server{
+	producers := map[string]*rig.Server{
 		"maxwell": startMaxwell(t, broker, mariaPort),
 		"shop.docs": startWorker(t, "mongodb", broker, map[string]string{"mongo": fmt.Sprintf(
-			"connector.class=com.mongodb.kafka.connect.MongoSourceConnector\nconnection.uri=mongodb://127.0.0.1:%d\n", mongoPort)}).server,
+			"connector.class=com.mongodb.kafka.connect.MongoSourceConnector\nconnection.uri=mongodb://127.0.0.1:%d\n", mongoPort)}).Server,
 	}
 	awaitStream := func(topic string) {
-		producers[topic].await(t, func() error {
+		producers[topic].Await(t, waitMax, func() error {
 			time.Sleep(2 * time.Second)
 			step("probe")
 			return hasRecords(t, broker, topic, 1)
@@ -58,7 +59,7 @@ func TestRealEnvelopes(t *testing.T) {
 
 	rows := step("first")
 	for topic, producer := range producers {
-		producer.await(t, func() error { return hasRecords(t, broker, topic, 100) })
+		producer.Await(t, waitMax, func() error { return hasRecords(t, broker, topic, 100) })
 	}
 	nyala := startCluster(t, broker, nil, createdFromMaxwell)
 	compare := func(topic, source, columns string) {
@@ -66,12 +67,12 @@ func TestRealEnvelopes(t *testing.T) {
 		if source == "docs" {
 			p.name = "shop_docs"
 		}
-		producers[topic].await(t, func() error { return p.compare(t, nyala, rows[source]) })
-		nyala.run(t, "verify", p.name)
+		producers[topic].Await(t, waitMax, func() error { return p.compare(t, nyala, rows[source]) })
+		nyala.Nyala(t, "verify", p.name)
 	}
 	compare("maxwell", "items", "ID;name;qty;note")
-	inferred := nyala.run(t, "config", "infer", "--topic", "shop.docs", "--brokers", broker)
-	nyala.run(t, "apply", writeFile(t, t.TempDir(), "docs.yaml", inferred), "--add", "--yes")
+	inferred := nyala.Nyala(t, "config", "infer", "--topic", "shop.docs", "--brokers", broker)
+	nyala.Nyala(t, "apply", writeFile(t, t.TempDir(), "docs.yaml", inferred), "--add", "--yes")
 
 	rows = step("second")
 	nyala.crash(t, nyala.Nodes[0])
@@ -88,26 +89,26 @@ func TestRealEnvelopes(t *testing.T) {
 		"ddl_shop_items":     "its source table shop.items was renamed or swapped",
 		"shop_docs":          "its source table shop.docs was renamed or swapped",
 	} {
-		producers["ddl"].await(t, func() error { return nyala.reportsChange(t, table, words) })
+		producers["ddl"].Await(t, waitMax, func() error { return nyala.reportsChange(t, table, words) })
 	}
-	producers["maxwell"].await(t, func() error {
-		if n := nyala.run(t, "scan", "nyala.dead_letters", "--where", "topic = 'maxwell'", "--count"); n != "3" {
+	producers["maxwell"].Await(t, waitMax, func() error {
+		if n := nyala.Nyala(t, "scan", "nyala.dead_letters", "--where", "topic = 'maxwell'", "--count"); n != "3" {
 			return fmt.Errorf("got %s dead letters, want the 3 events with the new key", n)
 		}
 		return nil
 	})
-	if n := nyala.run(t, "scan", "maxwell_shop_parts", "--where", "tenant = 1", "--count"); n != "2" {
+	if n := nyala.Nyala(t, "scan", "maxwell_shop_parts", "--where", "tenant = 1", "--count"); n != "2" {
 		t.Errorf("events with the new key have left %s of 2 rows", n)
 	}
 }
 
 // reportsChange fails unless the status and verify both report that a table differs from its source.
 func (c *cluster) reportsChange(t *testing.T, table, words string) error {
-	status, _ := c.Run(t.Context(), c.Any(), "status", "--json") // it fails, because the cluster is not healthy
+	status, _ := c.Any().Run(t.Context(), "status", "--json") // it fails, because the cluster is not healthy
 	if !strings.Contains(string(status), "table "+table+" may differ from its source: "+words) {
 		return fmt.Errorf("the status lacks %q", words)
 	}
-	if out, err := c.Run(t.Context(), c.Any(), "verify", table); err == nil || !strings.Contains(string(out), "source change") {
+	if out, err := c.Any().Run(t.Context(), "verify", table); err == nil || !strings.Contains(string(out), "source change") {
 		return fmt.Errorf("verify says %s", out)
 	}
 	return nil
@@ -126,17 +127,18 @@ func startMariaDB(t *testing.T) (port int) {
 	}
 	args = append(args, "--old-mode=")                    // Maxwell's own tables have the character set utf8, and it does not know utf8mb3
 	args = append(args, "--binlog-annotate-row-events=0") // it would log a warning for each
-	port = freePort(t)
-	startServer(t, "mariadbd", exec.Command("mariadbd", append(args, "--bind-address=127.0.0.1", fmt.Sprint("--port=", port), "--socket=",
-		"--log-bin=log", "--binlog-format=ROW", "--server-id=1", "--character-set-server=utf8mb4")...)).awaitPort(t, port)
+	port = rig.FreePort(t)
+	cmd := exec.Command("mariadbd", append(args, "--bind-address=127.0.0.1", fmt.Sprint("--port=", port), "--socket=",
+		"--log-bin=log", "--binlog-format=ROW", "--server-id=1", "--character-set-server=utf8mb4")...)
+	rig.StartServer(t, "mariadbd", cmd).AwaitListening(t, waitMax, rig.Loopback(port))
 	return port
 }
 
-func startMaxwell(t *testing.T, broker string, port int, more ...string) *server {
+func startMaxwell(t *testing.T, broker string, port int, more ...string) *rig.Server {
 	java11, err := foreign.Conda("openjdk", "11.0.30", "java") // Maxwell needs Nashorn, which Java 15 has removed
-	check(t, err)
-	args := []string{quickJava, "-Xmx512m", "-Dfile.encoding=UTF-8", "-cp", filepath.Join(fetch(t, "maxwell"), "*"),
+	rig.Check(t, err)
+	args := []string{rig.QuickJava, "-Xmx512m", "-Dfile.encoding=UTF-8", "-cp", filepath.Join(fetch(t, "maxwell"), "*"),
 		"com.zendesk.maxwell.Maxwell", "--host=127.0.0.1", fmt.Sprint("--port=", port), "--user=maxwell", "--password=maxwell",
 		"--producer=kafka", "--kafka.bootstrap.servers=" + broker}
-	return startServer(t, "maxwell", exec.Command(java11, append(args, more...)...))
+	return rig.StartServer(t, "maxwell", exec.Command(java11, append(args, more...)...))
 }

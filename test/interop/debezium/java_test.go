@@ -15,41 +15,36 @@ import (
 	"strings"
 	"testing"
 
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
 
-// quickJava is for programs that live a minute: the optimizing compiler would cost more than it saves.
-const quickJava = "-XX:TieredStopAtLevel=1"
-
 func java(args ...string) *exec.Cmd {
-	return exec.Command("java", append([]string{quickJava, "-XX:+UseSerialGC", "-Xms256m", "-Xmx1g"}, args...)...)
+	return exec.Command("java", append([]string{rig.QuickJava, "-XX:+UseSerialGC", "-Xms256m", "-Xmx1g"}, args...)...)
 }
 
 // fetch returns the folder with the dependencies of the Maven project NAME.xml.
 func fetch(t *testing.T, name string) string {
 	t.Helper()
 	pom, err := os.ReadFile(name + ".xml")
-	check(t, err)
+	rig.Check(t, err)
 	dir, err := kafka.FetchProject(t.Context(), "", fmt.Sprintf("%s-%.6x", name, sha256.Sum256(pom)), pom)
-	check(t, err)
+	rig.Check(t, err)
 	return dir
 }
 
 // startKafka returns the address of a broker that auto-creates topics with one partition.
 func startKafka(t *testing.T) string {
 	t.Helper()
-	t.Setenv("JDK_JAVA_OPTIONS", quickJava)
-	broker, err := kafka.Start(t.Context(), kafka.Options{Settings: map[string]string{
+	t.Setenv("JDK_JAVA_OPTIONS", rig.QuickJava)
+	return rig.Kafka(t, kafka.Options{Settings: map[string]string{
 		"auto.create.topics.enable": "true", "broker.session.timeout.ms": "60000",
-	}})
-	check(t, err)
-	t.Cleanup(func() { check(t, broker.Close()) })
-	return broker.Addr()
+	}}).Addr()
 }
 
 // registry is Apicurio Registry.
 type registry struct {
-	*server
+	*rig.Server
 	own, confluent string // the URLs of its two APIs
 }
 
@@ -57,19 +52,17 @@ type registry struct {
 // meanwhile.
 func startRegistry(t *testing.T) *registry {
 	t.Helper()
-	dir, port := t.TempDir(), strconv.Itoa(freePort(t))
-	if out, err := exec.Command("tar", "-xzf", only(t, fetch(t, "registry"), "*.tar.gz"), "-C", dir).CombinedOutput(); err != nil {
-		t.Fatalf("tar: %v\n%s", err, out)
-	}
+	dir, port := t.TempDir(), strconv.Itoa(rig.FreePort(t))
+	rig.Exec(t, dir, "tar", "-xzf", only(t, fetch(t, "registry"), "*.tar.gz"))
 	cmd := java("-Dquarkus.http.host=127.0.0.1", "-Dquarkus.http.port="+port, "-jar", only(t, dir, "*-runner.jar"))
 	cmd.Dir = dir
 	apis := "http://127.0.0.1:" + port + "/apis/"
-	return &registry{startServer(t, "registry", cmd), apis + "registry/v2", apis + "ccompat/v7"}
+	return &registry{rig.StartServer(t, "registry", cmd), apis + "registry/v2", apis + "ccompat/v7"}
 }
 
 func (r *registry) awaitAnswer(t *testing.T) {
 	t.Helper()
-	r.await(t, func() error {
+	r.Await(t, waitMax, func() error {
 		answer, err := http.Get(r.confluent + "/subjects")
 		if err != nil {
 			return err
@@ -144,7 +137,7 @@ database.dbname=postgres
 
 // connect is a standalone worker of Kafka Connect.
 type connect struct {
-	*server
+	*rig.Server
 	args    []string
 	url     string
 	sources map[string]string
@@ -175,7 +168,7 @@ func startDebezium(t *testing.T, broker string, sources map[string]string) *conn
 func startWorker(t *testing.T, project, broker string, sources map[string]string) *connect {
 	t.Helper()
 	dir := t.TempDir()
-	c := &connect{url: fmt.Sprint("http://127.0.0.1:", freePort(t)), sources: sources}
+	c := &connect{url: fmt.Sprint("http://127.0.0.1:", rig.FreePort(t)), sources: sources}
 	c.args = []string{"-Dlog4j2.configurationFile=" + writeFile(t, dir, "log4j2.properties", connectLogging),
 		"-cp", filepath.Join(fetch(t, project), "*") + ":" + filepath.Join("testdata", project),
 		"org.apache.kafka.connect.cli.ConnectStandalone",
@@ -187,13 +180,13 @@ func startWorker(t *testing.T, project, broker string, sources map[string]string
 	return c
 }
 
-func (c *connect) start(t *testing.T) { c.server = startServer(t, "connect", java(c.args...)) }
+func (c *connect) start(t *testing.T) { c.Server = rig.StartServer(t, "connect", java(c.args...)) }
 
 // crash kills the worker, starts it again, and waits until it streams.
 func (c *connect) crash(t *testing.T, db *postgres) {
 	t.Helper()
 	c.Kill()
-	db.await(t, func() error { return db.hasStreams(t, 0) })
+	db.Await(t, waitMax, func() error { return db.hasStreams(t, 0) })
 	c.start(t)
 	c.awaitStreams(t, db)
 }
@@ -204,8 +197,8 @@ func (c *connect) saveOffsets(t *testing.T) {
 	t.Helper()
 	for name := range c.sources {
 		answer, err := http.Post(c.url+"/connectors/"+name+"/tasks/0/restart", "application/json", nil)
-		check(t, err)
-		check(t, answer.Body.Close())
+		rig.Check(t, err)
+		rig.Check(t, answer.Body.Close())
 		if answer.StatusCode != http.StatusNoContent {
 			t.Fatalf("restart of %s: %s", name, answer.Status)
 		}
@@ -215,5 +208,5 @@ func (c *connect) saveOffsets(t *testing.T) {
 // awaitStreams waits until all connectors have ended their snapshots.
 func (c *connect) awaitStreams(t *testing.T, db *postgres) {
 	t.Helper()
-	c.await(t, func() error { return db.hasStreams(t, len(c.sources)) })
+	c.Await(t, waitMax, func() error { return db.hasStreams(t, len(c.sources)) })
 }

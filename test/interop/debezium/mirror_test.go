@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
 
@@ -127,7 +128,7 @@ func testMirror(t *testing.T, m *mirror) {
 
 	for _, form := range forms {
 		for _, of := range mirrored {
-			m.nyala.run(t, "verify", form.name+"_"+of.table)
+			m.nyala.Nyala(t, "verify", form.name+"_"+of.table)
 		}
 	}
 }
@@ -135,7 +136,7 @@ func testMirror(t *testing.T, m *mirror) {
 func startMirror(t *testing.T, broker string, registry *registry) *mirror {
 	m := &mirror{db: startPostgres(t), random: rand.New(rand.NewPCG(*seed, 0)), began: time.Now()}
 	shop, err := os.ReadFile("testdata/shop.sql")
-	check(t, err)
+	rig.Check(t, err)
 	m.db.run(t, string(shop)+m.setSeed()+"do $$ begin for i in 1..1000 loop call add_item(); end loop; end $$")
 	tables, connectors := "tables:", "\nconnectors:"
 	for _, form := range forms {
@@ -145,7 +146,7 @@ func startMirror(t *testing.T, broker string, registry *registry) *mirror {
 			form.name + ".public.items": 3, form.name + ".public.cart": 1, form.name + ".public.stock": 1, form.name + ".public.tags": 1,
 			form.name + ".transaction": 1, "__debezium-heartbeat." + form.name: 1,
 		} {
-			check(t, kafka.CreateTopic(t.Context(), broker, topic, partitions))
+			rig.Check(t, kafka.CreateTopic(t.Context(), broker, topic, partitions))
 		}
 	}
 	m.connect = startConnect(t, broker, m.db, map[string]string{
@@ -167,7 +168,7 @@ func (m *mirror) change(t *testing.T, percent int) {
 	m.rounds++
 	for _, form := range forms {
 		topic := form.name + ".public.items"
-		m.connect.await(t, func() error { return hasRecords(t, m.nyala.broker, topic, before[topic]+int64(n/2)) })
+		m.connect.Await(t, waitMax, func() error { return hasRecords(t, m.nyala.broker, topic, before[topic]+int64(n/2)) })
 	}
 }
 
@@ -178,12 +179,12 @@ func (m *mirror) compare(t *testing.T, after string) {
 	mark := fmt.Sprint("mark", m.marks)
 	m.db.run(t, fmt.Sprintf("create table %[1]s (id int primary key); insert into %[1]s values (1)", mark))
 	for _, form := range forms {
-		m.connect.await(t, func() error { return hasRecords(t, m.nyala.broker, form.name+".public."+mark, 1) })
+		m.connect.Await(t, waitMax, func() error { return hasRecords(t, m.nyala.broker, form.name+".public."+mark, 1) })
 	}
 	for _, form := range forms {
 		for _, of := range mirrored {
 			table, topic := of.table, form.name+".public."+of.topic
-			m.connect.await(t, func() error {
+			m.connect.Await(t, waitMax, func() error {
 				records := recordCounts(t, m.nyala.broker)[topic]
 				if err := m.nyala.hasRead(t, topic); err != nil {
 					return err
@@ -216,7 +217,7 @@ select side, length(r), left(r, 600) from (
 
 // differences returns the first rows that only one of the tables has.
 func (m *mirror) differences(t *testing.T, theirs, ours string) string {
-	rows, err := m.nyala.Run(t.Context(), m.nyala.Any(), "scan", ours, "--format", "ndjson")
-	check(t, err)
+	rows, err := m.nyala.Any().Run(t.Context(), "scan", ours, "--format", "ndjson")
+	rig.Check(t, err)
 	return m.db.run(t, fmt.Sprintf(compareRows, theirs, strings.ReplaceAll(string(rows), `\`, `\\`)))
 }

@@ -8,75 +8,50 @@ import (
 	"context"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"strings"
 	"testing"
+	"time"
 
-	"nyala/test/acceptance"
+	"nyala/test/internal/rig"
 )
 
+// waitMax is the timeout for one condition on a busy machine.
+const waitMax = 10 * time.Minute
+
 type cluster struct {
-	*acceptance.Cluster
+	*rig.Cluster
 	broker string
 }
 
 // startCluster builds nyala and starts three nodes. settings are the file's tables and connectors.
 func startCluster(t *testing.T, broker string, registry *registry, settings string) *cluster {
 	t.Helper()
-	dir := t.TempDir()
-	binary := filepath.Join(dir, "nyala")
-	if out, err := exec.Command("go", "build", "-tags", "invariants", "-o", binary, "nyala").CombinedOutput(); err != nil {
-		t.Fatalf("go build: %v\n%s", err, out)
-	}
-	nodes, err := acceptance.New(binary, dir, broker, 3)
-	check(t, err)
-	c := &cluster{nodes, broker}
-	text, err := os.ReadFile(c.Config)
-	check(t, err)
-	head, _, _ := strings.Cut(string(text), "tables:") // it ends within kafka
+	o := rig.Options{Binary: rig.Binary(t, "-tags", "invariants"), Nodes: 3, Memory: "1GiB", Kafka: broker, Definition: settings}
+	c := &cluster{rig.NewCluster(t, o), broker}
 	if registry != nil {
-		head += "  schema_registry: {url: '" + registry.confluent + "'}\n"
+		rig.Check(t, c.Replace("\nkafka:\n", "\nkafka:\n  schema_registry: {url: '"+registry.confluent+"'}\n"))
 	}
-	writeFile(t, dir, filepath.Base(c.Config), head+settings)
-	c.run(t, "config", "check", c.Config)
+	c.Nyala(t, "config", "check", c.Config)
 	t.Cleanup(func() {
 		if t.Failed() {
-			status, _ := c.Run(context.Background(), c.Any(), "status") // it fails if the cluster is not healthy
-			t.Logf("%s\n%s", status, c.Nodes[c.Any()].Tail())
+			status, _ := c.Any().Run(context.Background(), "status") // it fails if the cluster is not healthy
+			t.Logf("%s", status)
 		}
-		c.Close()
 	})
-	for _, node := range c.Nodes {
-		check(t, node.Start())
-	}
+	c.Start(t, c.Nodes...)
 	return c
 }
 
-func (c *cluster) run(t *testing.T, args ...string) string {
-	t.Helper()
-	out, err := c.Run(t.Context(), c.Any(), args...)
-	check(t, err)
-	return strings.TrimSpace(string(out))
-}
-
 // crash kills nodes together, and starts them again.
-func (c *cluster) crash(t *testing.T, nodes ...*acceptance.Process) {
+func (c *cluster) crash(t *testing.T, nodes ...*rig.Node) {
 	t.Helper()
-	for _, node := range nodes {
-		if !node.Running() {
-			t.Fatalf("%s has ended by itself:\n%s", node.ID, node.Tail())
-		}
-		node.Kill()
-	}
-	for _, node := range nodes {
-		check(t, node.Start())
-	}
+	c.Kill(t, nodes...)
+	c.Start(t, nodes...)
 }
 
 // hasRead fails unless the topics' checkpoints are at their ends and the cluster is healthy.
 func (c *cluster) hasRead(t *testing.T, topics ...string) error {
-	offsets, err := c.Offsets(t.Context(), c.Any())
+	offsets, err := c.Any().Offsets(t.Context())
 	if err != nil {
 		return err
 	}
@@ -92,12 +67,19 @@ func (c *cluster) hasRead(t *testing.T, topics ...string) error {
 			return fmt.Errorf("%d records of %s are not read", left, topic)
 		}
 	}
-	if letters, err := c.Run(t.Context(), c.Any(), "scan", "nyala.dead_letters", "--columns", "topic,reason", "--limit", "5", "--format",
+	if letters, err := c.Any().Run(t.Context(), "scan", "nyala.dead_letters", "--columns", "topic,reason", "--limit", "5", "--format",
 		"ndjson"); err != nil {
 		return err
 	} else if len(letters) > 0 {
 		t.Fatalf("there are dead letters:\n%s", letters)
 	}
-	_, err = c.Run(t.Context(), c.Any(), "status")
+	_, err = c.Any().Run(t.Context(), "status")
 	return err
+}
+
+func writeFile(t *testing.T, dir, name, text string) string {
+	t.Helper()
+	file := filepath.Join(dir, name)
+	rig.Check(t, os.WriteFile(file, []byte(text), 0o644))
+	return file
 }

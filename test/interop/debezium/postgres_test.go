@@ -15,20 +15,22 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"nyala/test/internal/rig"
 )
 
 type postgres struct {
-	*server
+	*rig.Server
 	bin  string // the folder of its programs
 	port string
 }
 
 func startPostgres(t *testing.T) *postgres {
 	t.Helper()
-	p := &postgres{bin: postgresPrograms(t), port: strconv.Itoa(freePort(t))}
+	p := &postgres{bin: postgresPrograms(t), port: strconv.Itoa(rig.FreePort(t))}
 	dir, err := os.MkdirTemp("", "nyala-postgres-") // another user cannot reach t.TempDir
-	check(t, err)
-	t.Cleanup(func() { check(t, os.RemoveAll(dir)) })
+	rig.Check(t, err)
+	t.Cleanup(func() { rig.Check(t, os.RemoveAll(dir)) })
 	owner := chownToNobody(t, dir)
 	command := func(name string, args ...string) *exec.Cmd {
 		cmd := exec.Command(filepath.Join(p.bin, name), append([]string{"-D", dir}, args...)...)
@@ -39,13 +41,13 @@ func startPostgres(t *testing.T) *postgres {
 		"--no-sync").CombinedOutput(); err != nil {
 		t.Fatalf("initdb: %v\n%s", err, out)
 	}
-	p.server = startServer(t, "postgres", command("postgres", "-p", p.port, "--listen_addresses=127.0.0.1", "--unix_socket_directories=",
-		"--wal_level=logical", "--fsync=off", "--timezone=UTC", "--wal_sender_timeout=0"))
+	p.Server = rig.StartServer(t, "postgres", command("postgres", "-p", p.port, "--listen_addresses=127.0.0.1",
+		"--unix_socket_directories=", "--wal_level=logical", "--fsync=off", "--timezone=UTC", "--wal_sender_timeout=0"))
 	t.Cleanup(func() {
 		p.Signal(syscall.SIGQUIT) // its children are in groups of their own: it ends them, and waits
 		<-p.Done()
 	})
-	p.await(t, func() error { _, err := p.try("select 1"); return err })
+	p.Await(t, waitMax, func() error { _, err := p.try("select 1"); return err })
 	return p
 }
 
@@ -68,11 +70,11 @@ func chownToNobody(t *testing.T, dir string) *syscall.Credential {
 		return nil
 	}
 	nobody, err := user.Lookup("nobody")
-	check(t, err)
+	rig.Check(t, err)
 	var c syscall.Credential
 	_, err = fmt.Sscan(nobody.Uid+" "+nobody.Gid, &c.Uid, &c.Gid)
-	check(t, err)
-	check(t, os.Chown(dir, int(c.Uid), int(c.Gid)))
+	rig.Check(t, err)
+	rig.Check(t, os.Chown(dir, int(c.Uid), int(c.Gid)))
 	return &c
 }
 
@@ -80,7 +82,7 @@ func chownToNobody(t *testing.T, dir string) *syscall.Credential {
 func (p *postgres) run(t *testing.T, sql string) string {
 	t.Helper()
 	out, err := p.try(sql)
-	check(t, err)
+	rig.Check(t, err)
 	return out
 }
 

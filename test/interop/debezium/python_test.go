@@ -17,6 +17,7 @@ import (
 	"nyala/ingest/decode"
 	schemas "nyala/ingest/registry"
 	"nyala/store/schema"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 	"nyala/test/serializers"
 )
@@ -35,20 +36,20 @@ func testPython(t *testing.T, broker string, registry *registry) {
 		tables += fmt.Sprintf("  - {name: t%d, columns: [%s], primary_key: [id]}\n", i, strings.Join(columns, ", "))
 		connectors += fmt.Sprintf("  - {name: python%[1]d, table: t%[1]d, topics: [%s], format: %s, write: changes}\n",
 			i, c.Topic, c.Format)
-		check(t, kafka.CreateTopic(t.Context(), broker, c.Topic, 1))
+		rig.Check(t, kafka.CreateTopic(t.Context(), broker, c.Topic, 1))
 		produce(t, broker, c.Topic, c.Records)
 	}
 	nyala := startCluster(t, broker, registry, tables+connectors)
 	for i, c := range cases {
-		registry.await(t, func() error { return nyala.hasRead(t, c.Topic) })
+		registry.Await(t, waitMax, func() error { return nyala.hasRead(t, c.Topic) })
 		for j, want := range c.Rows {
-			checkRow(t, c.Topic, nyala.run(t, "scan", fmt.Sprint("t", i), "--where", fmt.Sprint("id = ", want[0].Int), "--format",
+			checkRow(t, c.Topic, nyala.Nyala(t, "scan", fmt.Sprint("t", i), "--where", fmt.Sprint("id = ", want[0].Int), "--format",
 				"ndjson"), want)
 			c.Records[j].Value = nil
 		}
 		produce(t, broker, c.Topic, c.Records)
-		registry.await(t, func() error { return nyala.hasRead(t, c.Topic) })
-		if got := nyala.run(t, "scan", fmt.Sprint("t", i), "--count"); got != "0" {
+		registry.Await(t, waitMax, func() error { return nyala.hasRead(t, c.Topic) })
+		if got := nyala.Nyala(t, "scan", fmt.Sprint("t", i), "--count"); got != "0" {
 			t.Errorf("%s: tombstones have left %s of %d rows", c.Topic, got, len(c.Rows))
 		}
 	}
@@ -58,7 +59,7 @@ func testPython(t *testing.T, broker string, registry *registry) {
 // retried.
 func testUnknownSchema(t *testing.T, registry *registry) {
 	client, err := schemas.New(schemas.Options{URL: registry.confluent})
-	check(t, err)
+	rig.Check(t, err)
 	if _, err := client.Fetch(t.Context(), decode.SchemaID{Number: 1 << 30}); !errors.Is(err, decode.ErrUnknownSchema) {
 		t.Errorf("got %v, want %v", err, decode.ErrUnknownSchema)
 	}
@@ -66,14 +67,14 @@ func testUnknownSchema(t *testing.T, registry *registry) {
 
 func produce(t *testing.T, broker, topic string, records []decode.Record) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(broker))
-	check(t, err)
+	rig.Check(t, err)
 	defer client.Close()
 	for _, r := range records {
 		record := &kgo.Record{Topic: topic, Key: r.Key, Value: r.Value}
 		for _, h := range r.Headers {
 			record.Headers = append(record.Headers, kgo.RecordHeader(h))
 		}
-		check(t, client.ProduceSync(t.Context(), record).FirstErr())
+		rig.Check(t, client.ProduceSync(t.Context(), record).FirstErr())
 	}
 }
 
@@ -101,6 +102,6 @@ func checkRow(t *testing.T, topic, line string, want []schema.Value) {
 func parseJSON(t *testing.T, text []byte) (tree any) {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.UseNumber()
-	check(t, d.Decode(&tree))
+	rig.Check(t, d.Decode(&tree))
 	return tree
 }

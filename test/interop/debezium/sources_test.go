@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
 
@@ -90,14 +91,14 @@ func testMySQLAndMongoDB(t *testing.T, broker string, registry *registry) {
 	all, debezium := pipelines(t, registry, db.mysqlPort, db.mongoPort), map[string]string{}
 	tables, connectors := "tables:\n", "connectors:\n"
 	for _, p := range all {
-		check(t, kafka.CreateTopic(t.Context(), broker, p.topic, 2))
+		rig.Check(t, kafka.CreateTopic(t.Context(), broker, p.topic, 2))
 		debezium[p.name], tables = p.debezium, tables+p.table()
 		connectors += fmt.Sprintf("  - {name: %[1]s, edition: 2, table: %[1]s, topics: [%s], %s}\n", p.name, p.topic, p.nyala)
 	}
 	connect, nyala := startDebezium(t, broker, debezium), startCluster(t, broker, registry, tables+connectors)
 	compare := func(after string) {
 		for _, p := range all {
-			connect.await(t, func() error { return p.compare(t, nyala, db.rows[p.source]) })
+			connect.Await(t, waitMax, func() error { return p.compare(t, nyala, db.rows[p.source]) })
 		}
 		t.Logf("%.0f s: %d rows and %d documents are equal after %s", time.Since(began).Seconds(), len(db.rows["items"]),
 			len(db.rows["docs"]), after)
@@ -114,11 +115,11 @@ func testMySQLAndMongoDB(t *testing.T, broker string, registry *registry) {
 	sent := recordCounts(t, broker)[all[0].topic]
 	connect.start(t)
 	db.change(t)
-	connect.await(t, func() error { return hasRecords(t, broker, all[0].topic, sent+1) })
+	connect.Await(t, waitMax, func() error { return hasRecords(t, broker, all[0].topic, sent+1) })
 	nyala.crash(t, nyala.Nodes...)
 	compare("kills of Connect and of all nodes")
 	for _, p := range all {
-		nyala.run(t, "verify", p.name)
+		nyala.Nyala(t, "verify", p.name)
 	}
 }
 
@@ -137,7 +138,7 @@ func (p *pipeline) compare(t *testing.T, nyala *cluster, want []string) error {
 	if err := nyala.hasRead(t, p.topic); err != nil {
 		return err
 	}
-	out, err := nyala.Run(t.Context(), nyala.Any(), "scan", p.name, "--format", "ndjson")
+	out, err := nyala.Any().Run(t.Context(), "scan", p.name, "--format", "ndjson")
 	if err != nil {
 		return err
 	}
@@ -145,7 +146,7 @@ func (p *pipeline) compare(t *testing.T, nyala *cluster, want []string) error {
 	for rows.UseNumber(); rows.More(); n++ {
 		var row map[string]any
 		var cells []string
-		check(t, rows.Decode(&row))
+		rig.Check(t, rows.Decode(&row))
 		for column := range strings.SplitSeq(p.columns, ";") {
 			cells = append(cells, fmt.Sprint(row[strings.Fields(column)[0]]))
 		}
@@ -168,11 +169,11 @@ type sources struct {
 }
 
 func startSources(t *testing.T) (s *sources) {
-	s = &sources{mysqlPort: freePort(t), mongoPort: startMongoDB(t)}
+	s = &sources{mysqlPort: rig.FreePort(t), mongoPort: startMongoDB(t)}
 	mysqld, err := foreign.Conda("mysql-server", "9.3.0", "mysqld")
-	check(t, err)
+	rig.Check(t, err)
 	s.python, err = foreign.Python("requirements.txt")
-	check(t, err)
+	rig.Check(t, err)
 	args := []string{"--no-defaults", "--datadir=" + t.TempDir(), "--innodb-flush-method=nosync", "--sync-binlog=0"}
 	if os.Geteuid() == 0 {
 		args = append(args, "--user=root")
@@ -180,19 +181,19 @@ func startSources(t *testing.T) (s *sources) {
 	if out, err := exec.Command(mysqld, append(args, "--initialize-insecure")...).CombinedOutput(); err != nil {
 		t.Fatalf("mysqld: %v\n%s", err, out)
 	}
-	mysql := startServer(t, "mysqld", exec.Command(mysqld, append(args, "--bind-address=127.0.0.1", fmt.Sprint("--port=", s.mysqlPort),
+	mysql := rig.StartServer(t, "mysqld", exec.Command(mysqld, append(args, "--bind-address=127.0.0.1", fmt.Sprint("--port=", s.mysqlPort),
 		"--socket=", "--loose-mysqlx=0", "--default-time-zone=+00:00")...))
-	mysql.awaitPort(t, s.mysqlPort)
+	mysql.AwaitListening(t, waitMax, rig.Loopback(s.mysqlPort))
 	return s
 }
 
 func startMongoDB(t *testing.T) (port int) {
 	mongod, err := foreign.Conda("mongodb", "8.0.23", "mongod")
-	check(t, err)
-	port = freePort(t)
-	mongo := startServer(t, "mongod", exec.Command(mongod, "--dbpath", t.TempDir(), "--bind_ip=127.0.0.1", "--nounixsocket",
+	rig.Check(t, err)
+	port = rig.FreePort(t)
+	mongo := rig.StartServer(t, "mongod", exec.Command(mongod, "--dbpath", t.TempDir(), "--bind_ip=127.0.0.1", "--nounixsocket",
 		fmt.Sprint("--port=", port), "--replSet=rs", "--wiredTigerCacheSizeGB=0.25", "--quiet"))
-	mongo.awaitPort(t, port)
+	mongo.AwaitListening(t, waitMax, rig.Loopback(port))
 	return port
 }
 
@@ -202,7 +203,7 @@ func (s *sources) change(t *testing.T) {
 	cmd := exec.Command(s.python, strings.Fields(fmt.Sprintln("sources.py", s.mysqlPort, s.mongoPort, *seed, s.rounds, 100+*changes/50))...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
-	check(t, err)
-	check(t, json.Unmarshal(out, &s.rows))
+	rig.Check(t, err)
+	rig.Check(t, json.Unmarshal(out, &s.rows))
 	s.rounds++
 }

@@ -10,13 +10,15 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/test/internal/rig"
 )
 
 // recordCounts counts the records of each topic. A partition without a leader yet has none.
 func recordCounts(t *testing.T, broker string) map[string]int64 {
 	t.Helper()
 	client, err := kgo.NewClient(kgo.SeedBrokers(broker))
-	check(t, err)
+	rig.Check(t, err)
 	defer client.Close()
 	ends, err := kadm.NewClient(client).ListEndOffsets(t.Context())
 	if err != nil {

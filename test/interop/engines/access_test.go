@@ -5,7 +5,6 @@ package engines
 import (
 	"crypto/ed25519"
 	"crypto/tls"
-	"crypto/x509"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
@@ -25,8 +24,7 @@ import (
 
 	"github.com/go-jose/go-jose/v4"
 
-	"nyala/connector/api"
-	"nyala/connector/command"
+	"nyala/test/internal/rig"
 )
 
 // lifetime is that of S3 keys and of JWTs. A query that is not delayed must fit into it.
@@ -71,43 +69,28 @@ func TestTrinoReadsSecuredTables(t *testing.T) {
 }
 
 func startSecured(t *testing.T) *secured {
-	s := &secured{cluster: newCluster(t, "unused")}
-	s.configure("")
-	s.env["NYALA_CONFIG"], s.env["NYALA_CA_FILE"] = filepath.Join(s.dir, "nyala.yaml"), filepath.Join(s.dir, "access", "ca.crt")
-	s.head += s.offline("access", "init")
+	s := &secured{cluster: newCluster(t, 3, "unused")}
+	s.Secure(t)
 	var err error
-	s.certificate, err = tls.LoadX509KeyPair(filepath.Join(s.dir, "access", "n0.crt"), filepath.Join(s.dir, "access", "n0.key"))
-	check(t, err)
-	ca, err := os.ReadFile(s.env["NYALA_CA_FILE"])
-	check(t, err)
-	s.transport.TLSClientConfig = &tls.Config{RootCAs: x509.NewCertPool()}
-	s.transport.TLSClientConfig.RootCAs.AppendCertsFromPEM(ca)
+	s.certificate, err = tls.LoadX509KeyPair(filepath.Join(s.Dir, "access", "n1.crt"), filepath.Join(s.Dir, "access", "n1.key"))
+	rig.Check(t, err)
 	s.provider = s.serve(s.provide)
-	s.head += fmt.Sprintf("  key_lifetime: %s\n  oidc: {issuer: '%s', audience: nyala, ca_file: access/ca.crt, groups: {etl: [read:a]}}\n",
-		lifetime, s.provider.URL)
+	s.SetAccess(t, fmt.Sprint("key_lifetime: ", lifetime))
+	s.SetAccess(t, fmt.Sprintf("oidc: {issuer: '%s', audience: nyala, ca_file: access/ca.crt, groups: {etl: [read:a]}}", s.provider.URL))
 	tables := "tables:\n"
 	for _, name := range []string{"a", "b", "secret"} {
 		tables += "  - {name: " + name + ", columns: [{name: id, type: int64}], primary_key: [id], hash: {buckets: 2}}\n"
 	}
 	s.startNodes(tables)
 	s.balancer = s.serve(s.balance).URL
-	s.env["NYALA_TOKEN"] = strings.TrimSpace(s.offline("token", "create", "test", "read:a", "read:b", "write:*"))
-	check(t, errors.Join(s.write("a", "1\n2\n3"), s.write("b", "2\n3\n4"), s.write("secret", "9")))
+	s.Token = s.NewToken(t, "test", "read:a", "read:b", "write:*")
+	rig.Check(t, errors.Join(s.write("a", "1\n2\n3"), s.write("b", "2\n3\n4"), s.write("secret", "9")))
 	return s
-}
-
-// offline runs a command that needs no node.
-func (s *secured) offline(args ...string) string {
-	var out, words strings.Builder
-	if command.Main(args, nil, &out, &words, s.lookup, command.Tools{}) != 0 {
-		s.t.Fatal(words.String())
-	}
-	return out.String()
 }
 
 // write upserts rows, and waits for the next snapshot. Its files have new names, which no engine has cached.
 func (s *secured) write(table, ids string) error {
-	client := api.Client{Server: s.servers[0], HTTP: &http.Client{Transport: s.transport}, TLS: true, Token: s.env["NYALA_TOKEN"]}
+	client := s.Nodes[0].Client()
 	query := map[string][]string{"source": {fmt.Sprint("test", s.sequence.Add(1))}, "sequence": {"1"}}
 	res, err := client.Send(s.t.Context(), http.MethodPost, "/api/v1/tables/"+table+"/rows", query, "text/csv",
 		strings.NewReader("id\n"+ids))
@@ -141,15 +124,16 @@ func (s *secured) provide(w http.ResponseWriter, r *http.Request) {
 
 // trustStore returns the options with which a JVM trusts the cluster's CA.
 func (s *secured) trustStore() []string {
-	runIn(s.t, s.dir, "keytool", "-importcert", "-noprompt", "-file", "access/ca.crt", "-keystore", "trust.p12", "-storepass", "changeit")
-	return []string{"-Djavax.net.ssl.trustStore=" + filepath.Join(s.dir, "trust.p12"), "-Djavax.net.ssl.trustStorePassword=changeit"}
+	rig.Exec(s.t, s.Dir, "keytool", "-importcert", "-noprompt", "-file", "access/ca.crt",
+		"-keystore", "trust.p12", "-storepass", "changeit")
+	return []string{"-Djavax.net.ssl.trustStore=" + filepath.Join(s.Dir, "trust.p12"), "-Djavax.net.ssl.trustStorePassword=changeit"}
 }
 
 // checkEngines runs the engines side by side, because they mostly wait for their keys to expire.
 func (s *secured) checkEngines(requirements string, names ...string) {
 	python(s.t, requirements) // installed while the system's CAs are still trusted
 	for _, name := range []string{"NYALA_CA_FILE", "SSL_CERT_FILE", "REQUESTS_CA_BUNDLE", "CURL_CA_BUNDLE", "AWS_CA_BUNDLE"} {
-		s.t.Setenv(name, s.env["NYALA_CA_FILE"])
+		s.t.Setenv(name, s.CAFile)
 		if strings.HasSuffix(name, "BUNDLE") {
 			os.Unsetenv(name)
 		}
@@ -197,7 +181,7 @@ func (s *secured) checkEngine(e *engine) {
 			s.t.Errorf("%s, %s: got %.2000s, want %s", e.name, what, got, pattern)
 		}
 	}
-	url, token := front.URL+"/iceberg", s.env["NYALA_TOKEN"]
+	url, token := front.URL+"/iceberg", s.Token
 	want("a foreign CA", request{Login: &login{URL: foreign.URL + "/iceberg", Token: token}, Table: "a"}, "error: .*")
 	want("a wrong token", request{Login: &login{URL: url, Token: "wrong"}, Table: "a"}, "error: .*")
 	e.query(request{Login: &login{URL: url, Token: token}, Table: "a", Join: "b"}) // loading its code may outlast the keys

@@ -10,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"nyala/test/internal/rig"
 )
 
 var aggregateRows = flag.Int64("aggregate.rows", 20_000_000, "of BenchmarkCountByMinute")
@@ -27,21 +29,21 @@ tables:
 func BenchmarkCountByMinute(b *testing.B) {
 	c := startSingleReplicas(b, countByMinuteConfig)
 	run := func(step, argument string) []byte {
-		cmd := python(b, "requirements.txt", "-B", "aggregates_bench.py", strings.Join(c.servers[:], ","), step, argument)
+		cmd := python(b, "requirements.txt", "-B", "aggregates_bench.py", strings.Join(c.Addresses(), ","), step, argument)
 		cmd.Stderr = os.Stderr
 		out, err := cmd.Output()
-		check(b, err)
+		rig.Check(b, err)
 		return out
 	}
 	run("write", fmt.Sprint(*aggregateRows))
 	c.awaitCount("events", *aggregateRows)
 	c.tablets("flush", "events")
 	c.tablets("compact", "events") // or it would run during the measurement
-	dir := filepath.Join(c.dir, "export")
+	dir := filepath.Join(c.Dir, "export")
 	_, err := c.nyala("export", "events", "--to", dir)
-	check(b, err)
+	rig.Check(b, err)
 	var medians map[string]float64
-	check(b, json.Unmarshal(run("measure", dir), &medians))
+	rig.Check(b, json.Unmarshal(run("measure", dir), &medians))
 	for unit, value := range medians {
 		b.ReportMetric(value, unit)
 	}

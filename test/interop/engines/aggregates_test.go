@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"nyala/test/internal/rig"
 )
 
 var aggregateSeed = flag.Int("aggregate.seed", 1, "of the rows and queries of TestAggregatesEqualDuckDB")
@@ -36,10 +38,10 @@ tables:
 
 // startSingleReplicas starts a cluster in which each node lacks most tablets.
 func startSingleReplicas(t testing.TB, tables string, topics ...string) *cluster {
-	c := newCluster(t, topics...)
-	c.head = strings.Replace(c.head, "replicas: 3", "replicas: 1", 1)
+	c := newCluster(t, 3, topics...)
+	rig.Check(t, c.Replace("replicas: 3", "replicas: 1"))
 	c.startNodes(tables)
-	c.balancer = c.servers[0]
+	c.balancer = c.Nodes[0].HTTP
 	c.awaitCount("events", 0)
 	return c
 }
@@ -51,7 +53,7 @@ func TestAggregatesEqualDuckDB(t *testing.T) {
 	c := startSingleReplicas(t, aggregatesConfig)
 	run := func(args ...string) {
 		t.Helper()
-		cmd := python(t, "requirements.txt", append([]string{"-B", "aggregates.py", strings.Join(c.servers[:], ",")}, args...)...)
+		cmd := python(t, "requirements.txt", append([]string{"-B", "aggregates.py", strings.Join(c.Addresses(), ",")}, args...)...)
 		out, err := cmd.CombinedOutput()
 		if err != nil {
 			t.Fatalf("-aggregate.seed %d: %v\n%s", *aggregateSeed, err, out)
@@ -59,10 +61,10 @@ func TestAggregatesEqualDuckDB(t *testing.T) {
 		t.Logf("%s: %s", args[0], out)
 	}
 	for round, work := range []string{"flush", "compact", ""} {
-		dir := filepath.Join(c.dir, fmt.Sprint("export", round))
+		dir := filepath.Join(c.Dir, fmt.Sprint("export", round))
 		run("write", fmt.Sprint(*aggregateSeed), fmt.Sprint(round))
 		_, err := c.nyala("export", "events", "--to", dir)
-		check(t, err)
+		rig.Check(t, err)
 		run("compare", fmt.Sprint(*aggregateSeed), fmt.Sprint(round), dir)
 		if work != "" {
 			c.tablets(work, "events")

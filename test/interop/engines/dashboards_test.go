@@ -18,6 +18,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
 )
 
 const dashboardConfig = `
@@ -38,7 +39,7 @@ const dashboardRows = `id,event_time,country,price
 // block returns the first code block of a page that contains a text.
 func block(t *testing.T, page, containing string) string {
 	text, err := os.ReadFile(filepath.Join("..", "..", "..", page))
-	check(t, err)
+	rig.Check(t, err)
 	for _, m := range regexp.MustCompile("(?s)```\\w+\n(.*?)```").FindAllStringSubmatch(string(text), -1) {
 		if strings.Contains(m[1], containing) {
 			return m[1]
@@ -51,7 +52,7 @@ func block(t *testing.T, page, containing string) string {
 // checkPins expects the versions that a text installs to be the tested ones.
 func checkPins(t *testing.T, text string) {
 	tested, err := os.ReadFile("requirements.txt")
-	check(t, err)
+	rig.Check(t, err)
 	pins := regexp.MustCompile(`[\w-]+==[\d.]+`).FindAllString(text, -1)
 	if len(pins) == 0 {
 		t.Errorf("%q names no version", text)
@@ -82,15 +83,15 @@ func installExtensions(t *testing.T) string {
 func dialects(t *testing.T) map[string]string {
 	client, err := foreign.InstallClient(python(t, "requirements.txt").Path, t.TempDir(),
 		block(t, "docs/query/dashboards.md", "pip install"))
-	check(t, err)
+	rig.Check(t, err)
 	pasted, err := filepath.Abs("testdata")
-	check(t, err)
+	rig.Check(t, err)
 	return map[string]string{client: "", pasted: "import nyala_dialect\n"}
 }
 
 // runSQLAlchemy runs a script that can import from a folder.
 func runSQLAlchemy(t *testing.T, home, folder, script string) (string, error) {
-	check(t, os.WriteFile(filepath.Join(home, "script.py"), []byte(script), 0o600)) // with -c, DuckDB would print progress bars
+	rig.Check(t, os.WriteFile(filepath.Join(home, "script.py"), []byte(script), 0o600)) // with -c, DuckDB would print progress bars
 	cmd := python(t, "requirements.txt", "-B", "-W", "ignore", "script.py")
 	cmd.Dir, cmd.Env = home, append(cmd.Env, "HOME="+home, "PYTHONPATH="+folder)
 	out, err := cmd.CombinedOutput()
@@ -110,8 +111,8 @@ func TestDashboardSetUps(t *testing.T) {
 	home := installExtensions(t)
 	c := startCluster(t, dashboardConfig)
 	c.awaitCount("events", 0)
-	client := api.Client{Server: c.servers[0], HTTP: http.DefaultClient}
-	c.await(time.Minute, func() error {
+	client := api.Client{Server: c.Nodes[0].HTTP, HTTP: http.DefaultClient}
+	within(time.Minute).Await(c.t, "the write", func() error {
 		res, err := client.Send(t.Context(), http.MethodPost, "/api/v1/tables/events/rows", url.Values{"source": {"t"}, "sequence": {"1"}},
 			"text/csv", strings.NewReader(dashboardRows))
 		if err == nil {
@@ -119,7 +120,7 @@ func TestDashboardSetUps(t *testing.T) {
 		}
 		return err
 	})
-	local := strings.NewReplacer("n1:7481", c.servers[0], "${__from:date:iso}", "2026-11-20T10:00:00.000Z",
+	local := strings.NewReplacer("n1:7481", c.Nodes[0].HTTP, "${__from:date:iso}", "2026-11-20T10:00:00.000Z",
 		"${__to:date:iso}", "2026-11-20T11:00:00.000Z")
 
 	t.Run("Grafana's request", func(t *testing.T) { checkPanel(t, local.Replace(block(t, "docs/query/dashboards.md", "url_options"))) })
@@ -129,7 +130,7 @@ func TestDashboardSetUps(t *testing.T) {
 		"123456789012345678907.23 2026-11-20 10:00:01+00:00"
 	for folder, imports := range dialects(t) {
 		script := imports + local.Replace(block(t, "docs/query/dashboards.md", "create_engine")) + browse
-		c.await(time.Minute, func() error { // engines see the rows from the next second on
+		within(time.Minute).Await(c.t, "the rows", func() error { // engines see the rows from the next second on
 			if got, err := runSQLAlchemy(t, home, folder, script); got != want {
 				return fmt.Errorf("SQLAlchemy with %s: got %q, want %q: %v", folder, got, want, err)
 			}
@@ -147,16 +148,16 @@ func checkPanel(t *testing.T, text string) {
 		Options struct{ Params []struct{ Key, Value string } } `json:"url_options"`
 		Columns []struct{ Selector string }
 	}
-	check(t, json.Unmarshal([]byte(text), &panel))
+	rig.Check(t, json.Unmarshal([]byte(text), &panel))
 	query := url.Values{}
 	for _, p := range panel.Options.Params {
 		query.Set(p.Key, p.Value)
 	}
 	res, err := http.Get(panel.URL + "?" + query.Encode())
-	check(t, err)
+	rig.Check(t, err)
 	defer res.Body.Close()
 	var objects []map[string]any
-	check(t, json.NewDecoder(res.Body).Decode(&objects))
+	rig.Check(t, json.NewDecoder(res.Body).Decode(&objects))
 	var got []any
 	for _, object := range objects {
 		for _, column := range panel.Columns {
@@ -176,7 +177,7 @@ func checkOfflineSQL(t *testing.T, c *cluster, home string) {
 	}))
 	defer site.Close()
 	settings := fmt.Sprintf("SET custom_extension_repository = '%s'; SET autoinstall_extension_repository = '%[1]s';", site.URL)
-	check(t, os.WriteFile(filepath.Join(home, ".duckdbrc"), []byte(settings), 0o600))
+	rig.Check(t, os.WriteFile(filepath.Join(home, ".duckdbrc"), []byte(settings), 0o600))
 	bin := filepath.Dir(python(t, "requirements.txt").Path)
 	t.Setenv("HOME", home)
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
@@ -192,15 +193,15 @@ func checkOfflineSQL(t *testing.T, c *cluster, home string) {
 func TestDashboardLogsIn(t *testing.T) {
 	home, s := installExtensions(t), startSecured(t)
 	page, err := os.ReadFile("../../../docs/query/dashboards.md")
-	check(t, err)
-	address := strings.NewReplacer("n1:7481", s.servers[0], "TOKEN", s.env["NYALA_TOKEN"], "/etc/nyala/ca.crt", s.env["NYALA_CA_FILE"]).
+	rig.Check(t, err)
+	address := strings.NewReplacer("n1:7481", s.Nodes[0].HTTP, "TOKEN", s.Token, "/etc/nyala/ca.crt", s.CAFile).
 		Replace(regexp.MustCompile("duckdb\\+nyala://:TOKEN[^`]*").FindString(string(page)))
 	t.Setenv("URL", address) // a traceback quotes the script
 	for folder, imports := range dialects(t) {
 		for table, allowed := range map[string]bool{"a": true, "secret": false} {
 			got, err := runSQLAlchemy(t, home, folder, imports+"import os, sqlalchemy\n"+
 				"print(sqlalchemy.create_engine(os.environ['URL']).connect().exec_driver_sql('select sum(id) from "+table+"').scalar())")
-			if allowed && got != "6" || !allowed && err == nil || strings.Contains(got, s.env["NYALA_TOKEN"]) {
+			if allowed && got != "6" || !allowed && err == nil || strings.Contains(got, s.Token) {
 				t.Errorf("%s, table %s: got %q, %v", folder, table, got, err)
 			}
 		}

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/test/internal/rig"
 )
 
 const decimalsConfig = `
@@ -30,13 +32,13 @@ func TestEnginesReadWideDecimals(t *testing.T) {
 	c.awaitCount("events", 0)
 	run := func(step string) {
 		t.Helper()
-		if out, err := python(t, "requirements.txt", "-B", "decimals.py", step, c.servers[0], dir).CombinedOutput(); err != nil {
+		if out, err := python(t, "requirements.txt", "-B", "decimals.py", step, c.Nodes[0].HTTP, dir).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", step, err, out)
 		}
 	}
 	run("insert")
 	c.tablets("flush", "events")
-	check(t, c.producer.ProduceSync(t.Context(), &kgo.Record{Topic: "events", Value: []byte(`{"id": 1, "grown": -1e35}`)}).FirstErr())
+	rig.Check(t, c.producer.ProduceSync(t.Context(), &kgo.Record{Topic: "events", Value: []byte(`{"id": 1, "grown": -1e35}`)}).FirstErr())
 	c.awaitCount("events", 201)
 	run("compare")
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
 	"nyala/tools/child"
 )
 
@@ -39,7 +40,7 @@ type request struct {
 // python returns a command that runs in the environment for a requirements file.
 func python(t testing.TB, requirements string, args ...string) *exec.Cmd {
 	interpreter, err := foreign.Python(requirements)
-	check(t, err)
+	rig.Check(t, err)
 	cmd := exec.Command(interpreter, args...)
 	cmd.Env = append(os.Environ(), "AWS_EC2_METADATA_DISABLED=true", "TZ=UTC", "SPARK_LOCAL_IP=127.0.0.1",
 		"PATH="+filepath.Dir(interpreter)+string(filepath.ListSeparator)+os.Getenv("PATH"))
@@ -49,15 +50,15 @@ func python(t testing.TB, requirements string, args ...string) *exec.Cmd {
 func startEngine(t testing.TB, requirements, name, server string) *engine {
 	cmd := python(t, requirements, "engine.py", name, "http://"+server+"/iceberg")
 	log, err := os.Create(filepath.Join(t.TempDir(), name+".log"))
-	check(t, err)
+	rig.Check(t, err)
 	defer log.Close()
 	cmd.Stderr, cmd.Env = log, append(cmd.Env, "TMPDIR="+filepath.Dir(log.Name()))
 	in, err := cmd.StdinPipe()
-	check(t, err)
+	rig.Check(t, err)
 	out, err := cmd.StdoutPipe()
-	check(t, err)
+	rig.Check(t, err)
 	p, err := child.Start(cmd)
-	check(t, err)
+	rig.Check(t, err)
 	t.Cleanup(p.Kill)
 	return &engine{name, log.Name(), json.NewEncoder(in), json.NewDecoder(out), p.PID()}
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/test/internal/rig"
 )
 
 const exportsConfig = `
@@ -30,12 +32,12 @@ func TestEnginesReadScheduledExports(t *testing.T) {
 	c.awaitCount("events", 0)
 	run := func(step string) {
 		t.Helper()
-		if out, err := python(t, "requirements.txt", "-B", "exports.py", step, c.servers[0], dir).CombinedOutput(); err != nil {
+		if out, err := python(t, "requirements.txt", "-B", "exports.py", step, c.Nodes[0].HTTP, dir).CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", step, err, out)
 		}
 	}
 	run("insert")
-	check(t, c.producer.ProduceSync(t.Context(), &kgo.Record{Topic: "events", Value: []byte(`{"id": 100, "ratio": 1e300}`)}).FirstErr())
+	rig.Check(t, c.producer.ProduceSync(t.Context(), &kgo.Record{Topic: "events", Value: []byte(`{"id": 100, "ratio": 1e300}`)}).FirstErr())
 	c.awaitCount("events", 41)
 	run("widened")
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"nyala/test/internal/rig"
 	"nyala/tools/broker"
 )
 
@@ -52,10 +53,10 @@ func BenchmarkIngestBesideQueries(b *testing.B) {
 	defer cancel()
 	var queries atomic.Int64
 	for i := range *clients {
-		e := startEngine(b, "requirements.txt", "duckdb_aside", c.servers[i%len(c.servers)])
+		e := startEngine(b, "requirements.txt", "duckdb_aside", c.Nodes[i%len(c.Nodes)].HTTP)
 		q := request{SQL: "select country, count(*) from nyala.main.events where tenant = 7 group by 1"}
 		_, err := e.query(q)
-		check(b, err)
+		rig.Check(b, err)
 		wg.Go(func() {
 			for ; ctx.Err() == nil; queries.Add(1) {
 				if _, err := e.query(q); err != nil {
@@ -78,10 +79,10 @@ func BenchmarkIngestBesideQueries(b *testing.B) {
 func (c *cluster) ingest(before, rate int64) float64 {
 	p, err := broker.NewProducer(broker.ProducerOptions{Brokers: c.broker.Addresses(), Topic: "events", Partitions: partitions, Run: 500,
 		FirstID: before})
-	check(c.t, err)
+	rig.Check(c.t, err)
 	defer p.Close()
 	began := time.Now()
-	check(c.t, p.Run(c.t.Context(), *events, rate))
+	rig.Check(c.t, p.Run(c.t.Context(), *events, rate))
 	c.awaitCount("events", before+*events)
 	return float64(*events) / time.Since(began).Seconds()
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"nyala/test/internal/rig"
 	"nyala/tools/child"
 )
 
@@ -28,7 +29,7 @@ type navigator struct {
 // jdbcSpan returns the page's first code span that starts with a prefix.
 func jdbcSpan(t *testing.T, prefix string) string {
 	page, err := os.ReadFile(filepath.Join("..", "..", "..", jdbcPage))
-	check(t, err)
+	rig.Check(t, err)
 	m := regexp.MustCompile("`(" + regexp.QuoteMeta(prefix) + "[^`]*)`").FindSubmatch(page)
 	if m == nil {
 		t.Fatalf("%s has no span that starts with %q", jdbcPage, prefix)
@@ -39,28 +40,30 @@ func jdbcSpan(t *testing.T, prefix string) string {
 func startNavigator(t *testing.T) *navigator {
 	home, driver := installExtensions(t), jdbcSpan(t, "org.duckdb:")
 	checkPins(t, "duckdb=="+regexp.MustCompile(`\d+\.\d+\.\d+`).FindString(driver)) // extensions fit one version
-	cmd := exec.Command("java", "-XX:TieredStopAtLevel=1", "-Duser.timezone=UTC", "-Djava.io.tmpdir="+home,
+	cmd := exec.Command("java", rig.QuickJava, "-Duser.timezone=UTC", "-Djava.io.tmpdir="+home,
 		"-cp", fetchArtifacts(t, driver)+"/*", "Navigator.java", strings.ReplaceAll(jdbcSpan(t, "jdbc:duckdb:"), "/home/ana", home))
 	cmd.Stderr, cmd.Env = os.Stderr, append(os.Environ(), "HOME="+home, "AWS_EC2_METADATA_DISABLED=true")
 	in, err := cmd.StdinPipe()
-	check(t, err)
+	rig.Check(t, err)
 	out, err := cmd.StdoutPipe()
-	check(t, err)
+	rig.Check(t, err)
 	p, err := child.Start(cmd)
-	check(t, err)
+	rig.Check(t, err)
 	t.Cleanup(p.Kill)
 	responses := bufio.NewReader(out)
 	return &navigator{t: t, script: filepath.Join(home, "nyala.sql"), call: func(line string) string {
 		_, err := fmt.Fprintln(in, strings.TrimSpace(line))
-		check(t, err)
+		rig.Check(t, err)
 		response, err := responses.ReadString('\n')
-		check(t, err)
+		rig.Check(t, err)
 		return strings.TrimSpace(response)
 	}}
 }
 
 // save sets the script of the connections that are opened from now on.
-func (n *navigator) save(script string) { check(n.t, os.WriteFile(n.script, []byte(script), 0o600)) }
+func (n *navigator) save(script string) {
+	rig.Check(n.t, os.WriteFile(n.script, []byte(script), 0o600))
+}
 
 func (n *navigator) want(line, want string) {
 	n.t.Helper()
@@ -80,10 +83,10 @@ func (n *navigator) wantError(line, containing string) {
 // next snapshot.
 func (c *cluster) runWithFile(name, text string, args ...string) {
 	c.t.Helper()
-	file := filepath.Join(c.dir, name)
-	check(c.t, os.WriteFile(file, []byte(text), 0o600))
+	file := filepath.Join(c.Dir, name)
+	rig.Check(c.t, os.WriteFile(file, []byte(text), 0o600))
 	_, err := c.nyala(append(args, file)...)
-	check(c.t, err)
+	rig.Check(c.t, err)
 	time.Sleep(1100 * time.Millisecond)
 }
 
@@ -112,7 +115,7 @@ func TestJDBCFollowsChanges(t *testing.T) {
 	altered := strings.Replace(dashboardConfig, "'}]", "'}, {name: city, type: string, nullable: true}]", 1)
 	c.runWithFile("altered.yaml", altered+fmt.Sprintf(table, "order"), "apply", "--yes")
 	_, err := c.nyala("table", "drop", "old", "--yes")
-	check(t, err)
+	rig.Check(t, err)
 	c.runWithFile("second.csv", "id,event_time,country,price,city\n5,2026-11-20T12:00:00Z,FR,4,Lyon\n", "load", "events")
 
 	n.want("editor query FROM events WHERE id = 5", "5 2026-11-20T12:00Z FR 4.00 Lyon")
@@ -139,24 +142,24 @@ func TestJDBCLogsIn(t *testing.T) {
 	n, s := startNavigator(t), startSecured(t)
 	_, rest, _ := strings.Cut(block(t, jdbcPage, "all_tables"), "\n")
 	script := func(token string) string {
-		return strings.NewReplacer("n1:7481", s.servers[0], "YOUR_TOKEN", token, "/home/ana/ca.crt", s.env["NYALA_CA_FILE"]).
+		return strings.NewReplacer("n1:7481", s.Nodes[0].HTTP, "YOUR_TOKEN", token, "/home/ana/ca.crt", s.CAFile).
 			Replace(block(t, jdbcPage, "CREATE SECRET")) + rest
 	}
-	n.save(script(s.env["NYALA_TOKEN"]))
+	n.save(script(s.Token))
 	n.want("tree tables", "main a, main b")
 	n.want("tree columns b", "id BIGINT")
 	n.want("editor query SELECT sum(id) FROM a JOIN b USING (id)", "5")
 	n.wantError("editor query FROM secret", "lacks the right read:secret")
 
-	n.save(script(strings.TrimSpace(s.offline("token", "create", "none", "read:absent"))))
+	n.save(script(s.NewToken(t, "none", "read:absent")))
 	n.want("without-tables tables", "")
 	n.save(script("wrong"))
 	n.wantError("wrong-token tables", "401")
-	_, withoutCA, _ := strings.Cut(script(s.env["NYALA_TOKEN"]), "\n")
+	_, withoutCA, _ := strings.Cut(script(s.Token), "\n")
 	n.save(withoutCA)
 	n.wantError("without-ca tables", "SSL")
 
 	time.Sleep(lifetime) // a tool stays connected for longer than its S3 keys last
-	check(t, s.write("a", "4"))
+	rig.Check(t, s.write("a", "4"))
 	n.want("editor query SELECT sum(id) FROM a", "10")
 }

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/test/internal/rig"
 )
 
 var rounds = flag.Int("live.rounds", 1, "how often each node is killed")
@@ -61,20 +63,20 @@ func runTrial(t *testing.T, requirements string, engines ...string) *trial {
 	}
 	r.awaitAll("events", 3*time.Minute)
 	r.during("no rows", noError, func() {})
-	check(t, r.model.produce(r.producer, 1500))
+	rig.Check(t, r.model.produce(r.producer, 1500))
 	r.awaitAll("events", 3*time.Minute)
 	stop := r.keepProducing()
 	defer stop()
 	r.during("flushes", noError, func() { r.tablets("flush", "events") })
 	r.change(func(m *model) { m.late = 1 })
 	r.during("a compaction", noError, func() { r.tablets("flush", "events"); r.tablets("compact", "events") })
-	r.configure(fmt.Sprintf(eventsConfig, addedColumns))
+	r.Define(r.t, fmt.Sprintf(eventsConfig, addedColumns))
 	for i := range 3 * *rounds {
-		r.during("a kill", anyError, r.nodes[i%3].Kill)
-		r.start(i % 3)
-		r.awaitReady()
+		r.during("a kill", anyError, r.Nodes[i%3].Kill)
+		r.Start(t, r.Nodes[i%3])
+		r.AwaitReady(r.t)
 	}
-	r.await(3*time.Minute, func() error {
+	within(3*time.Minute).Await(r.t, "the new columns", func() error {
 		if s, err := r.load("events"); err != nil || s.columns != allColumns {
 			return fmt.Errorf("got %d columns, want %d: %v", s.columns, allColumns, err)
 		}
@@ -82,7 +84,7 @@ func runTrial(t *testing.T, requirements string, engines ...string) *trial {
 	})
 	r.awaitAll("events", 3*time.Minute)
 	r.change(func(m *model) { m.added = true })
-	check(t, r.model.produce(r.producer, 50))
+	rig.Check(t, r.model.produce(r.producer, 50))
 	r.during("new columns", columnsChanged, func() { r.awaitAll("events", 3*time.Minute); r.tablets("flush", "events") })
 	r.checkPast()
 	if e := r.engines[0]; e.name == "duckdb" {
@@ -233,12 +235,12 @@ func (r *trial) checkPast() {
 	for _, e := range r.engines {
 		at := time.Now().Truncate(time.Second).UnixMicro() - 3*second
 		want, err := r.rowsAt(fmt.Sprint("events@", at))
-		check(r.t, err)
+		rig.Check(r.t, err)
 		r.expect(e, request{Table: "events", Snapshot: at}, want)
 		r.expect(e, request{Table: "events", Millis: at/1000 + 999}, want)
 		name := fmt.Sprint("events@", at-second/2)
 		want, err = r.rowsAt(name)
-		check(r.t, err)
+		rig.Check(r.t, err)
 		r.expect(e, request{Table: name}, want)
 	}
 }
@@ -247,20 +249,20 @@ func (r *trial) checkPast() {
 // second table of a join. It must get the instant at which the transaction started.
 func (r *trial) checkOneInstant(e *engine) {
 	began, err := e.query(request{SQL: "begin; select date_trunc('second', now()) from nyala.system.gaps right join (select 1) on true"})
-	check(r.t, err)
+	rig.Check(r.t, err)
 	want, err := r.rowsAt("events@" + began[0])
-	check(r.t, err)
-	check(r.t, r.model.produce(r.producer, 20))
+	rig.Check(r.t, err)
+	rig.Check(r.t, r.model.produce(r.producer, 20))
 	r.awaitAll("events", 3*time.Minute)
 	r.expect(e, request{Table: "events"}, want)
 	_, err = e.query(request{SQL: "rollback"})
-	check(r.t, err)
+	rig.Check(r.t, err)
 }
 
 // checkFilters reads the table as of offsets, and with conditions that let engines skip files.
 func (r *trial) checkFilters(table string) {
 	all, err := r.rowsAt(table)
-	check(r.t, err)
+	rig.Check(r.t, err)
 	some := all[slices.IndexFunc(all, func(cells []string) bool { return cells[6] != "null" })]
 	for _, e := range r.engines {
 		r.expect(e, request{Table: table}, all)
@@ -284,7 +286,7 @@ func (r *trial) checkFilters(table string) {
 func (r *trial) checkBloomFilters(e *engine) {
 	_, err := e.query(request{Table: "events",
 		SQL: "set variable files = (select list(file_path) from iceberg_metadata(TABLE) where manifest_content = 'DATA')"})
-	check(r.t, err)
+	rig.Check(r.t, err)
 	for probe, want := range map[string]string{"'c_string', ''": "not bool_and(x)", "'c_string', 'absent'": "avg(x::int) > 0.7",
 		"'tier', 'free'": "not bool_and(x)", "'tier', 'absent'": "avg(x::int) > 0.7"} {
 		sql := fmt.Sprintf("select %s from (select bloom_filter_excludes x from parquet_bloom_probe(getvariable('files'), %s))",
@@ -300,7 +302,7 @@ func (r *trial) checkBloomFilters(e *engine) {
 func (r *trial) checkFreshness() {
 	for id := -1; id >= -5; id-- {
 		value := fmt.Appendf(nil, `{"id":%d,"event_time":%d,"version":0}`, id, time.Now().UnixMilli())
-		check(r.t, r.producer.ProduceSync(r.t.Context(), &kgo.Record{Topic: "events", Value: value}).FirstErr())
+		rig.Check(r.t, r.producer.ProduceSync(r.t.Context(), &kgo.Record{Topic: "events", Value: value}).FirstErr())
 		time.Sleep(2 * time.Second)
 		found := make([]bool, len(r.engines))
 		var wg sync.WaitGroup
@@ -322,7 +324,7 @@ func (r *trial) checkFreshness() {
 func (r *trial) checkSQLCommand() {
 	useDuckDB(r.t)
 	count, err := r.nyala("scan", "events", "--count", "--where", "id >= 0")
-	check(r.t, err)
+	rig.Check(r.t, err)
 	for format, want := range map[string]string{"csv": "n,x\n" + count + ",", "ndjson": `{"n":` + count + `,"x":null}`} {
 		if got, err := r.nyala("sql", "select count(*) n, null x from events where id >= 0", "--format", format); got != want {
 			r.t.Errorf("nyala sql: got %q, want %q: %v", got, want, err)
@@ -348,8 +350,8 @@ func useDuckDB(t testing.TB) {
 	home := t.TempDir()
 	cmd := python(t, "requirements.txt", "-B", "-c", "import engine; print(engine.load_extensions())")
 	statements, err := cmd.Output()
-	check(t, err)
-	check(t, os.WriteFile(filepath.Join(home, ".duckdbrc"), statements, 0o600))
+	rig.Check(t, err)
+	rig.Check(t, os.WriteFile(filepath.Join(home, ".duckdbrc"), statements, 0o600))
 	t.Setenv("HOME", home)
 	t.Setenv("AWS_EC2_METADATA_DISABLED", "true")
 	t.Setenv("PATH", filepath.Dir(cmd.Path))

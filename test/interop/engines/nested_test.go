@@ -18,6 +18,7 @@ import (
 
 	"nyala/ingest/decode/decodetest"
 	"nyala/store/schema"
+	"nyala/test/internal/rig"
 	"nyala/test/nested"
 )
 
@@ -46,8 +47,8 @@ func TestEnginesReadNestedRowsAndLoadThemBack(t *testing.T) {
 	for _, row := range r.rows {
 		want += r.rowJSON(row)
 	}
-	r.run("export", "events", "--to", r.dir+"/once")
-	r.run("load", "exported", r.dir+"/once/events")
+	r.run("export", "events", "--to", r.Dir+"/once")
+	r.run("load", "exported", r.Dir+"/once/events")
 	r.loadText("arrow", "rows.arrow", r.call(http.MethodGet, "tables/events/rows?format=arrow"))
 	for _, format := range []string{"parquet", "ndjson", "csv"} {
 		r.loadText(format, "rows."+format, r.run("scan", "events", "--format", format))
@@ -95,7 +96,7 @@ func startNestedTrial(t *testing.T, untyped bool, copies ...string) *nestedTrial
 	}
 	r.schema = &schema.Schema{Version: 1}
 	r.schema.Columns, _ = schema.Numbered(columns, 0)
-	r.cluster = newCluster(t)
+	r.cluster = newCluster(t, 3)
 	r.startBalanced(r.definition(r.schema, "", copies...))
 	for _, table := range append(copies, "events") {
 		r.awaitCount(table, 0)
@@ -110,7 +111,7 @@ func (r *nestedTrial) definition(before *schema.Schema, dropped string, copies .
 	if r.untyped {
 		doc.Type.Kind, doc.Fields = schema.JSON, nil
 	}
-	text := fmt.Sprintf("exports: [{table: events, to: '%s/lake', every: 1d}]\ntables:\n", r.dir)
+	text := fmt.Sprintf("exports: [{table: events, to: '%s/lake', every: 1d}]\ntables:\n", r.Dir)
 	for _, name := range append(copies, "events") {
 		text += fmt.Sprintf("  - {name: %s, primary_key: [id], hash: {columns: [id], buckets: 2}, dropped_columns: [%s], columns: %s}\n",
 			name, dropped, columnsYAML(columns, before))
@@ -121,18 +122,18 @@ func (r *nestedTrial) definition(before *schema.Schema, dropped string, copies .
 func (r *nestedTrial) run(args ...string) string {
 	r.t.Helper()
 	out, err := r.nyala(args...)
-	check(r.t, err)
+	rig.Check(r.t, err)
 	return out
 }
 
 func (r *nestedTrial) apply(definition string, flags ...string) {
-	r.configure(definition)
-	r.run(append([]string{"apply", filepath.Join(r.dir, "nyala.yaml"), "--yes"}, flags...)...)
+	r.Define(r.t, definition)
+	r.run(append([]string{"apply", r.Config, "--yes"}, flags...)...)
 }
 
 func (r *nestedTrial) loadText(table, name, text string, flags ...string) {
 	file := filepath.Join(r.t.TempDir(), name)
-	check(r.t, os.WriteFile(file, []byte(text), 0o600))
+	rig.Check(r.t, os.WriteFile(file, []byte(text), 0o600))
 	r.run(append([]string{"load", table, file}, flags...)...)
 }
 
@@ -307,7 +308,7 @@ func (r *nestedTrial) checkAll(what string, fields []string) {
 	}
 	for _, e := range r.engines {
 		for _, q := range requests {
-			for _, q.Export = range []string{"", r.dir + "/lake/events"} {
+			for _, q.Export = range []string{"", r.Dir + "/lake/events"} {
 				q.Table = "events"
 				r.expect(what, e, q, matches[q.Where])
 			}
@@ -329,10 +330,10 @@ func (r *nestedTrial) expect(what string, e *engine, q request, match matcher) {
 
 // call returns the body of a response of the HTTP API.
 func (r *nestedTrial) call(method, path string) string {
-	req, err := http.NewRequestWithContext(r.t.Context(), method, "http://"+r.servers[0]+"/api/v1/"+path, nil)
-	check(r.t, err)
+	req, err := http.NewRequestWithContext(r.t.Context(), method, "http://"+r.Nodes[0].HTTP+"/api/v1/"+path, nil)
+	rig.Check(r.t, err)
 	res, err := http.DefaultClient.Do(req)
-	check(r.t, err)
+	rig.Check(r.t, err)
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
 	if err != nil || res.StatusCode != http.StatusOK {

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"nyala/test/internal/rig"
 )
 
 var (
@@ -102,9 +104,8 @@ func BenchmarkUpdates(b *testing.B) {
 }
 
 func startTimer(b *testing.B, tables string) *timer {
-	c := newCluster(b)
-	c.head = strings.Replace(c.head, c.nodes.Section("engines", 3), c.nodes[:1].Section("engines", 1), 1)
-	c.nodes, c.balancer = c.nodes[:1], c.servers[0]
+	c := newCluster(b, 1)
+	c.balancer = c.Nodes[0].HTTP
 	c.startNodes(tables)
 	c.awaitCount("events", 0)
 	return &timer{c, startEngine(b, "requirements-duckdb.txt", "duckdb", c.balancer), map[string][][3]time.Duration{}}
@@ -124,10 +125,8 @@ func (r *timer) writeEvents(table string, from time.Time, span time.Duration, ro
 
 // inTurns runs rounds with each binary, and prints the medians.
 func (r *timer) inTurns(round func(label, binary string)) {
-	self, err := os.Executable()
-	check(r.t, err)
 	for range 7 {
-		round("this", self)
+		round("this", r.Binary)
 		if *otherBinary != "" {
 			round("other", *otherBinary)
 		}
@@ -146,20 +145,20 @@ func (r *timer) inTurns(round func(label, binary string)) {
 
 // restart restarts the node, and gives DuckDB a new session without caches.
 func (r *timer) restart(binary string) {
-	check(r.t, r.nodes[0].Stop(time.Minute))
-	check(r.t, r.nodes[0].Start(binary, filepath.Join(r.dir, "nyala.yaml")))
-	r.awaitReady()
+	rig.Check(r.t, r.Nodes[0].Node.Stop(time.Minute))
+	rig.Check(r.t, r.Nodes[0].Node.Start(binary, r.Config))
+	r.AwaitReady(r.t)
 	_, err := r.duckdb.query(request{SQL: "select 1", Login: &login{URL: "http://" + r.balancer + "/iceberg"}})
-	check(r.t, err)
+	rig.Check(r.t, err)
 }
 
 // measure runs a query early in the next second, so that it needs a new snapshot.
 func (r *timer) measure(name, table, sql string) {
 	time.Sleep(time.Until(time.Now().Truncate(time.Second).Add(1050 * time.Millisecond)))
-	duckdb, node, began := r.cpuOf(r.duckdb.pid), r.cpuOf(r.nodes[0].PID()), time.Now()
+	duckdb, node, began := r.cpuOf(r.duckdb.pid), r.cpuOf(r.Nodes[0].PID()), time.Now()
 	_, err := r.duckdb.query(request{Table: table, SQL: sql})
-	check(r.t, err)
-	sample := [3]time.Duration{time.Since(began), r.cpuOf(r.duckdb.pid) - duckdb, r.cpuOf(r.nodes[0].PID()) - node}
+	rig.Check(r.t, err)
+	sample := [3]time.Duration{time.Since(began), r.cpuOf(r.duckdb.pid) - duckdb, r.cpuOf(r.Nodes[0].PID()) - node}
 	r.samples[name] = append(r.samples[name], sample)
 }
 

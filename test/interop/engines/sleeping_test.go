@@ -217,8 +217,8 @@ func (c *cluster) writeVersions(first, end, step, version int) {
 }
 
 func (c *cluster) writeRows(table, op string, ndjson []byte) {
-	url := fmt.Sprintf("http://%s/api/v1/tables/%s/rows?op=%s&source=test&sequence=%d", c.servers[0], table, op, time.Now().UnixMicro())
-	c.await(3*time.Minute, func() error {
+	url := fmt.Sprintf("http://%s/api/v1/tables/%s/rows?op=%s&source=test&sequence=%d", c.Nodes[0].HTTP, table, op, time.Now().UnixMicro())
+	within(3*time.Minute).Await(c.t, "the write", func() error {
 		res, err := http.Post(url, "application/x-ndjson", bytes.NewReader(ndjson))
 		if err != nil {
 			return err
@@ -237,10 +237,10 @@ func (c *cluster) writeRows(table, op string, ndjson []byte) {
 
 // awaitAsleep waits until at least so many tablets of a table sleep.
 func (c *cluster) awaitAsleep(table string, want int) {
-	c.await(20*time.Minute, func() error {
+	within(20*time.Minute).Await(c.t, "sleeping tablets", func() error {
 		time.Sleep(3 * time.Second)
 		var status api.Status
-		client := api.Client{Server: c.servers[0], HTTP: http.DefaultClient}
+		client := api.Client{Server: c.Nodes[0].HTTP, HTTP: http.DefaultClient}
 		err := client.Get(c.t.Context(), "/api/v1/status", nil, &status)
 		if got := len(slices.DeleteFunc(status.Tablets, func(t api.Tablet) bool { return t.Table != table || !t.Asleep })); got < want {
 			return fmt.Errorf("table %s: %d tablets sleep, want %d: %v", table, got, want, err)

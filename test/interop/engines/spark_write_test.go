@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"nyala/test/internal/rig"
 )
 
 const sparkTable = `tables:
@@ -44,12 +46,12 @@ const sparkRow = `{"id":-9223372036854775807,"flag":true,"tiny":-128,"small":327
 // a retry of every task.
 func TestSparkWritesADataFrame(t *testing.T) {
 	c := startCluster(t, sparkTable, "unused")
-	commands := strings.ReplaceAll(sparkCommands(t), "127.0.0.1:7481", strings.Join(c.servers[:], ","))
-	clone, dir := filepath.Join(c.dir, "reader", "nyala"), filepath.Join(c.dir, "reader", "job")
-	check(t, os.CopyFS(filepath.Join(clone, "clients", "java"), os.DirFS("../../../clients/java")))
-	check(t, os.Mkdir(dir, 0o700))
+	commands := strings.ReplaceAll(sparkCommands(t), "127.0.0.1:7481", strings.Join(c.Addresses(), ","))
+	clone, dir := filepath.Join(c.Dir, "reader", "nyala"), filepath.Join(c.Dir, "reader", "job")
+	rig.Check(t, os.CopyFS(filepath.Join(clone, "clients", "java"), os.DirFS("../../../clients/java")))
+	rig.Check(t, os.Mkdir(dir, 0o700))
 	generator, err := filepath.Abs("spark_write.py")
-	check(t, err)
+	rig.Check(t, err)
 	env := append(python(t, "requirements-spark.txt").Env, "TZ=Asia/Tokyo", "GENERATOR="+generator, "SPARK_LOCAL_DIRS="+dir,
 		"SPARK_SUBMIT_OPTS=-XX:TieredStopAtLevel=1 -Dspark.ui.enabled=false")
 	shell := func(script string) {
@@ -77,9 +79,9 @@ func TestSparkWritesADataFrame(t *testing.T) {
 // sparkCommands returns the manual's commands, after checking that it quotes the example.
 func sparkCommands(t *testing.T) string {
 	page, err := os.ReadFile("../../../docs/query/java.md")
-	check(t, err)
+	rig.Check(t, err)
 	example, err := os.ReadFile("../../../clients/java/examples/SparkToNyala.java")
-	check(t, err)
+	rig.Check(t, err)
 	blocks := regexp.MustCompile("(?s)## Write from Spark.*?```java\n(.*?)```.*?```sh\n(.*?)```").FindStringSubmatch(string(page))
 	if blocks == nil || !strings.Contains(string(example), blocks[1]) {
 		t.Fatal("docs/query/java.md does not quote SparkToNyala.java")

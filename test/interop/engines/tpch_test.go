@@ -12,6 +12,8 @@ import (
 	"time"
 
 	"github.com/twmb/franz-go/pkg/kgo"
+
+	"nyala/test/internal/rig"
 )
 
 var scale = flag.String("tpch.scale", "0.01", "the scale factor of TPC-H")
@@ -29,7 +31,7 @@ func TestTPCH(t *testing.T) {
 	}
 	run("records", *scale)
 	config, err := os.ReadFile(filepath.Join(dir, "tables.yaml"))
-	check(t, err)
+	rig.Check(t, err)
 	tables := []string{"region", "nation", "supplier", "customer", "part", "partsupp", "orders", "lineitem"}
 	c := startCluster(t, string(config), tables...)
 	for _, table := range tables {
@@ -39,7 +41,7 @@ func TestTPCH(t *testing.T) {
 		c.awaitAll(table, 30*time.Minute)
 		c.tablets("flush", table)
 	}
-	catalog, history := "http://"+c.servers[0]+"/iceberg", time.After(time.Minute)
+	catalog, history := "http://"+c.Nodes[0].HTTP+"/iceberg", time.After(time.Minute)
 	t.Logf("scale %s, before merging\n%s", *scale, run("compare", catalog))
 	<-history
 	for _, table := range tables {
@@ -50,7 +52,7 @@ func TestTPCH(t *testing.T) {
 
 func (c *cluster) produceFile(topic, name string) {
 	f, err := os.Open(name)
-	check(c.t, err)
+	rig.Check(c.t, err)
 	defer f.Close()
 	lines, first := bufio.NewScanner(f), kgo.AbortingFirstErrPromise(c.producer)
 	for lines.Scan() {
@@ -60,6 +62,6 @@ func (c *cluster) produceFile(topic, name string) {
 		}
 		c.producer.Produce(c.t.Context(), &kgo.Record{Topic: topic, Key: key, Value: value}, first.Promise())
 	}
-	check(c.t, lines.Err())
-	check(c.t, first.Err())
+	rig.Check(c.t, lines.Err())
+	rig.Check(c.t, first.Err())
 }

@@ -21,9 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"nyala/internal/launch"
-	"nyala/test/acceptance"
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
 
@@ -53,11 +52,11 @@ func TestGuideMovesATableWithoutAGap(t *testing.T) {
 	old := m.export("hourly/10")
 	m.writeWhileKilling(1500, m.cluster.Nodes[1:2])
 	m.hbase.do(m.ctx, "mark")
-	m.await("the marker row", func() error {
+	m.cluster.Await(m, "the marker row", func() error {
 		_, err := m.shell(`nyala scan visits --where "user_id = 'marker'" | grep marker`)
 		return err
 	})
-	must(m.cluster.Run(m.ctx, 0, "tablet", "flush", "visits")) // so that the load meets deletes in files
+	rig.Must(m.cluster.Nodes[0].Run(m.ctx, "tablet", "flush", "visits")) // so that the load meets deletes in files
 	checkOutdated(t, old, m.scanHBase())
 	written := m.hbase.begin(m.ctx, "write 500")
 	m.follow("Load the old files")
@@ -66,7 +65,7 @@ func TestGuideMovesATableWithoutAGap(t *testing.T) {
 	m.writeWhileKilling(1000, m.cluster.Nodes)
 	m.writeWhileKilling(500, m.cluster.Nodes[:1])
 	want := m.export("hourly/11")
-	m.await("the rows of HBase", func() error { return difference(m.scanNyala(), want) })
+	m.cluster.Await(m, "the rows of HBase", func() error { return difference(m.scanNyala(), want) })
 	t.Logf("the table equals HBase's %d rows", len(want))
 
 	outdated := m.steps["Compare"][0]
@@ -74,15 +73,15 @@ func TestGuideMovesATableWithoutAGap(t *testing.T) {
 		t.Fatalf("the guide's comparison must find differences in the outdated export: %v\n%s", err, out)
 	}
 	m.follow("Compare")
-	t.Log(string(must(m.cluster.Run(m.ctx, 0, "verify", "visits"))))
+	t.Log(string(rig.Must(m.cluster.Nodes[0].Run(m.ctx, "verify", "visits"))))
 	m.follow("Move the readers")
 	m.hbase.do(m.ctx, "compare-reads "+m.cluster.Nodes[0].HTTP)
 
 	m.follow("Move the writers")
-	check(t, difference(m.scanNyala(), want))
+	rig.Check(t, difference(m.scanNyala(), want))
 	m.hbase.do(m.ctx, "compare-writes "+m.cluster.Nodes[0].HTTP)
 	want = m.scanHBase()
-	check(t, difference(m.scanNyala(), want))
+	rig.Check(t, difference(m.scanNyala(), want))
 	m.checkDailyRanges(want)
 	if len(m.steps) > 0 {
 		t.Errorf("the commands of %q were not run", slices.Sorted(maps.Keys(m.steps)))
@@ -90,7 +89,7 @@ func TestGuideMovesATableWithoutAGap(t *testing.T) {
 }
 
 func TestGuideQuotesTheTestedService(t *testing.T) {
-	page, service := must(os.ReadFile("../../../docs/ingest/hbase.md")), must(os.ReadFile("NyalaVisits.java"))
+	page, service := rig.Must(os.ReadFile("../../../docs/ingest/hbase.md")), rig.Must(os.ReadFile("NyalaVisits.java"))
 	for _, block := range regexp.MustCompile("(?ms)^```java\n(.*?)^```$").FindAllSubmatch(page, -1) {
 		if !bytes.Contains(service, block[1]) {
 			t.Errorf("NyalaVisits.java lacks\n%s", block[1])
@@ -104,7 +103,7 @@ type migration struct {
 	ctx     context.Context
 	broker  string
 	hbase   *hbase
-	cluster *acceptance.Cluster
+	cluster *rig.Cluster
 	steps   map[string][]step
 }
 
@@ -116,24 +115,18 @@ var fenced = regexp.MustCompile("(?ms)^```(sh|text)\n(.*?)^```$")
 func newMigration(t *testing.T) *migration {
 	ctx, cancel := context.WithTimeout(t.Context(), 15*time.Minute)
 	t.Cleanup(cancel)
-	dir := t.TempDir()
-	binary, python := must(acceptance.Build(dir)), must(foreign.Python("requirements.txt"))
+	binary, python := rig.Binary(t), rig.Must(foreign.Python("requirements.txt"))
 	m := &migration{T: t, ctx: ctx, hbase: startHBase(ctx, t, *seed), steps: map[string][]step{}}
-	broker := must(kafka.Start(ctx, kafka.Options{JavaFlags: []string{quickJava},
-		Settings: map[string]string{"broker.session.timeout.ms": "60000"}}))
-	t.Cleanup(func() { check(t, broker.Close()) })
-	m.broker = broker.Addr()
-	check(t, kafka.CreateTopic(ctx, m.broker, topic, 3))
+	m.broker = rig.Kafka(t, kafka.Options{JavaFlags: []string{rig.QuickJava},
+		Settings: map[string]string{"broker.session.timeout.ms": "60000"}}).Addr()
+	rig.Check(t, kafka.CreateTopic(ctx, m.broker, topic, 3))
 
-	m.cluster = must(acceptance.New(binary, dir, m.broker, 3))
-	t.Cleanup(m.cluster.Close)
-	withoutTables, _, _ := strings.Cut(string(must(os.ReadFile(m.cluster.Config))), "tables:")
-	check(t, os.WriteFile(m.cluster.Config, []byte(withoutTables), 0o644))
+	m.cluster = rig.NewCluster(t, rig.Options{Binary: binary, Timeout: waitMax, Nodes: 3, Memory: "1GiB", Kafka: m.broker})
 	m.start(m.cluster.Nodes)
 
 	server := m.cluster.Nodes[0].HTTP
 	local := strings.NewReplacer("127.0.0.1:9092", m.broker, "127.0.0.1:7481", server)
-	page := local.Replace(string(must(os.ReadFile("../../../docs/ingest/hbase.md"))))
+	page := local.Replace(string(rig.Must(os.ReadFile("../../../docs/ingest/hbase.md"))))
 	for section := range strings.SplitSeq(page, "\n## ") {
 		heading, _, _ := strings.Cut(strings.TrimLeft(section, "0123456789. "), "\n")
 		for _, block := range fenced.FindAllStringSubmatch(section, -1) {
@@ -145,7 +138,7 @@ func newMigration(t *testing.T) *migration {
 			}
 		}
 	}
-	t.Setenv("PATH", dir+":"+filepath.Dir(python)+":"+os.Getenv("PATH"))
+	t.Setenv("PATH", filepath.Dir(binary)+":"+filepath.Dir(python)+":"+os.Getenv("PATH"))
 	t.Setenv("TZ", "UTC")
 	t.Setenv("NYALA_SERVER", server)
 	t.Chdir(t.TempDir())
@@ -164,7 +157,7 @@ func (m *migration) follow(heading string) {
 		}
 		out, err := m.shell(s.script)
 		m.Logf("%s%s", s.script, out)
-		check(m.T, err)
+		rig.Check(m.T, err)
 		if !hasLines(out, s.want) {
 			m.Fatalf("want the lines\n%s", s.want)
 		}
@@ -189,20 +182,10 @@ func hasLines(out, want string) bool {
 	return len(missing) == 0
 }
 
-func (m *migration) await(what string, try func() error) {
-	m.Helper()
-	ctx, cancel := context.WithTimeout(m.ctx, waitMax)
-	defer cancel()
-	var err error
-	if launch.Poll(ctx, 500*time.Millisecond, func() bool { err = try(); return err == nil }) != nil {
-		m.Fatalf("waiting for %s: %v", what, err)
-	}
-}
-
 func (m *migration) awaitRecords(want int64) {
-	client := must(kgo.NewClient(kgo.SeedBrokers(m.broker)))
+	client := rig.Must(kgo.NewClient(kgo.SeedBrokers(m.broker)))
 	defer client.Close()
-	m.await("the feed", func() error {
+	m.cluster.Await(m, "the feed", func() error {
 		var got int64
 		ends, err := kadm.NewClient(client).ListEndOffsets(m.ctx, topic)
 		ends.Each(func(o kadm.ListedOffset) { got += o.Offset })
@@ -213,26 +196,19 @@ func (m *migration) awaitRecords(want int64) {
 	})
 }
 
-func (m *migration) start(nodes []*acceptance.Process) {
+func (m *migration) start(nodes []*rig.Node) {
+	m.cluster.Start(m, nodes...)
 	for _, p := range nodes {
-		check(m.T, p.Start())
-	}
-	for _, p := range nodes {
-		m.await(p.ID, func() error { return exec.CommandContext(m.ctx, m.cluster.Binary, "status", "--server", p.HTTP).Run() })
+		m.cluster.Await(m, p.ID, func() error { _, err := p.Run(m.ctx, "status"); return err })
 	}
 }
 
 // writeWhileKilling sends SIGKILL to the nodes after half of the mutations, and restarts them.
-func (m *migration) writeWhileKilling(mutations int, nodes []*acceptance.Process) {
+func (m *migration) writeWhileKilling(mutations int, nodes []*rig.Node) {
 	half := fmt.Sprint("write ", mutations/2)
 	m.hbase.do(m.ctx, half)
 	written := m.hbase.begin(m.ctx, half)
-	for _, p := range nodes {
-		if cause, died := p.Died(); died {
-			m.Fatalf("%s has exited: %s\n%s", p.ID, cause, p.Tail())
-		}
-		p.Kill()
-	}
+	m.cluster.Kill(m, nodes...)
 	m.start(nodes)
 	written()
 }
@@ -242,10 +218,10 @@ func (m *migration) checkDailyRanges(rows map[string]row) {
 	const day = 24 * time.Hour
 	output(m.T, exec.CommandContext(m.ctx, "sh", "-ec", "nyala config pull | sed 's/retain: 90d/retain: 2d/' | nyala apply - --yes"))
 	all := len(rows)
-	m.await("the retention", func() error {
+	m.cluster.Await(m, "the retention", func() error {
 		first := time.Now().Add(-2 * day).Truncate(day)
 		maps.DeleteFunc(rows, func(_ string, r row) bool { return r["visited_at"].(time.Time).Before(first) })
-		out, err := m.cluster.Run(m.ctx, 0, "scan", "visits", "--format", "ndjson")
+		out, err := m.cluster.Nodes[0].Run(m.ctx, "scan", "visits", "--format", "ndjson")
 		if err != nil { // a range was dropped during the scan
 			return err
 		}
@@ -260,15 +236,15 @@ func (m *migration) checkDailyRanges(rows map[string]row) {
 type row map[string]any
 
 func (m *migration) scanHBase() map[string]row {
-	file := must(filepath.Abs("scan.ndjson"))
+	file := rig.Must(filepath.Abs("scan.ndjson"))
 	m.hbase.do(m.ctx, "scan "+file)
-	return parseRows(must(os.ReadFile(file)))
+	return parseRows(rig.Must(os.ReadFile(file)))
 }
 
 // export is the old hourly job. It writes a Scan of HBase as Parquet files, and returns the rows.
 func (m *migration) export(dir string) map[string]row {
 	rows := m.scanHBase()
-	check(m.T, os.MkdirAll(dir, 0o755))
+	rig.Check(m.T, os.MkdirAll(dir, 0o755))
 	for i, region := range []string{"user_id < 'user2'", "user_id >= 'user2'"} {
 		query := fmt.Sprintf("copy (select * replace (visited_at::timestamptz as visited_at) from 'scan.ndjson' where %s) "+
 			"to '%s/%d.parquet'", region, dir, i)
@@ -278,16 +254,16 @@ func (m *migration) export(dir string) map[string]row {
 }
 
 func (m *migration) scanNyala() map[string]row {
-	return parseRows(must(m.cluster.Run(m.ctx, 0, "scan", "visits", "--format", "ndjson")))
+	return parseRows(rig.Must(m.cluster.Nodes[0].Run(m.ctx, "scan", "visits", "--format", "ndjson")))
 }
 
 func parseRows(text []byte) map[string]row {
 	rows := map[string]row{}
 	for line := range strings.Lines(string(text)) {
 		var r row
-		must(0, json.Unmarshal([]byte(line), &r))
+		rig.Must(0, json.Unmarshal([]byte(line), &r))
 		maps.DeleteFunc(r, func(name string, value any) bool { return value == nil || name == "version" || name == "cell_versions" })
-		r["visited_at"] = must(time.Parse(time.RFC3339, r["visited_at"].(string)))
+		r["visited_at"] = rig.Must(time.Parse(time.RFC3339, r["visited_at"].(string)))
 		key := fmt.Sprint(r["user_id"], " ", r["visited_at"])
 		if rows[key] != nil {
 			panic("two rows have the key " + key)

@@ -11,7 +11,6 @@ import (
 	"flag"
 	"fmt"
 	"io"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -20,15 +19,11 @@ import (
 	"testing"
 	"time"
 
-	"nyala/internal/launch"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
-	"nyala/tools/child"
 )
 
 var proxySource = flag.String("proxy", "", "the absolute `path` of a checkout of apache/hbase-connectors, to run its Kafka proxy")
-
-// quickJava is for programs that live a minute: the optimizing compiler would cost more than it saves.
-const quickJava = "-XX:TieredStopAtLevel=1"
 
 // settings keep HBase on loopback and in one directory. The default local file system buffers what
 // it has not checksummed, which would hide the end of the WAL from replication.
@@ -65,30 +60,28 @@ type hbase struct {
 	t         *testing.T
 	dir       string // has the classes and the settings
 	classpath string
-	server    *child.Process
+	server    *rig.Server
 	commands  io.Writer
 	responses chan struct{} // closed when the workload exits
 }
 
 func startHBase(ctx context.Context, t *testing.T, seed int) *hbase {
-	pom := must(os.ReadFile("pom.xml"))
-	libs := must(kafka.FetchProject(ctx, "", fmt.Sprintf("hbase-%.6x", sha256.Sum256(pom)), pom))
+	pom := rig.Must(os.ReadFile("pom.xml"))
+	libs := rig.Must(kafka.FetchProject(ctx, "", fmt.Sprintf("hbase-%.6x", sha256.Sum256(pom)), pom))
 	h := &hbase{t: t, dir: t.TempDir(), responses: make(chan struct{}, 1)}
 	h.classpath = h.dir + ":" + filepath.Join(libs, "*")
-	zooKeeper := must(launch.FreePorts(1))[0]
-	check(t, os.WriteFile(filepath.Join(h.dir, "hbase-site.xml"), fmt.Appendf(nil, settings, h.dir, zooKeeper), 0o644))
-	check(t, os.WriteFile(filepath.Join(h.dir, "log4j.properties"), []byte(logging), 0o644))
+	zooKeeper := rig.FreePort(h.t)
+	rig.Check(t, os.WriteFile(filepath.Join(h.dir, "hbase-site.xml"), fmt.Appendf(nil, settings, h.dir, zooKeeper), 0o644))
+	rig.Check(t, os.WriteFile(filepath.Join(h.dir, "log4j.properties"), []byte(logging), 0o644))
 	h.compile()
-	h.server = h.start("HBase", h.java("org.apache.hadoop.hbase.master.HMaster", "start"))
-	check(t, launch.Poll(ctx, 200*time.Millisecond, func() bool {
-		conn, err := net.Dial("tcp", fmt.Sprint("127.0.0.1:", zooKeeper))
-		return err == nil && conn.Close() == nil || h.server.Ended()
-	}))
+	h.server = rig.StartServer(h.t, "HBase", h.java("org.apache.hadoop.hbase.master.HMaster", "start"))
+	deadline, _ := ctx.Deadline()
+	h.server.AwaitListening(t, time.Until(deadline), rig.Loopback(zooKeeper))
 
 	workload := h.java("Workload", strconv.Itoa(seed))
-	h.commands = must(workload.StdinPipe())
-	lines := bufio.NewScanner(must(workload.StdoutPipe()))
-	h.start("workload", workload)
+	h.commands = rig.Must(workload.StdinPipe())
+	lines := bufio.NewScanner(rig.Must(workload.StdoutPipe()))
+	rig.StartServer(h.t, "workload", workload)
 	go func() {
 		defer close(h.responses)
 		for lines.Scan() {
@@ -103,17 +96,17 @@ func (h *hbase) compile() {
 	if *proxySource != "" {
 		const inPackage = "org/apache/hadoop/hbase/kafka/*.java"
 		schema := filepath.Join(*proxySource, "kafka/hbase-kafka-model/src/main/avro/HbaseKafkaEvent.avro")
-		output(h.t, exec.Command("java", quickJava, "-cp", h.classpath, "Generate.java", schema, h.dir))
-		sources = slices.Concat(sources, must(filepath.Glob(filepath.Join(h.dir, inPackage))),
-			must(filepath.Glob(filepath.Join(*proxySource, "kafka/hbase-kafka-proxy/src/main/java", inPackage))))
+		output(h.t, exec.Command("java", rig.QuickJava, "-cp", h.classpath, "Generate.java", schema, h.dir))
+		sources = slices.Concat(sources, rig.Must(filepath.Glob(filepath.Join(h.dir, inPackage))),
+			rig.Must(filepath.Glob(filepath.Join(*proxySource, "kafka/hbase-kafka-proxy/src/main/java", inPackage))))
 	}
-	flags := []string{"-J" + quickJava, "-encoding", "UTF-8", "-proc:none", "-cp", h.classpath, "-d", h.dir,
+	flags := []string{"-J" + rig.QuickJava, "-encoding", "UTF-8", "-proc:none", "-cp", h.classpath, "-d", h.dir,
 		"-sourcepath", ".:../../../clients/java/src/main/java"}
 	output(h.t, exec.Command("javac", append(flags, sources...)...))
 }
 
 func (h *hbase) java(args ...string) *exec.Cmd {
-	flags := []string{quickJava, "-XX:+UseSerialGC", "-Xmx768m", "-Djava.net.preferIPv4Stack=true", "-Djava.io.tmpdir=" + h.dir,
+	flags := []string{rig.QuickJava, "-XX:+UseSerialGC", "-Xmx768m", "-Djava.net.preferIPv4Stack=true", "-Djava.io.tmpdir=" + h.dir,
 		"-Dorg.apache.hbase.thirdparty.io.netty.tryReflectionSetAccessible=true", "-cp", h.classpath}
 	for _, name := range []string{"java.lang", "java.lang.reflect", "java.nio", "sun.nio.ch", "jdk.internal.misc"} {
 		flags = append(flags, "--add-opens=java.base/"+name+"=ALL-UNNAMED")
@@ -121,37 +114,19 @@ func (h *hbase) java(args ...string) *exec.Cmd {
 	return exec.Command("java", append(flags, args...)...)
 }
 
-// start runs a program until the test ends. A test that fails shows the end of its log.
-func (h *hbase) start(name string, cmd *exec.Cmd) *child.Process {
-	log := must(os.Create(filepath.Join(h.t.TempDir(), "log")))
-	defer log.Close() // the process has its own
-	cmd.Stderr = log
-	if cmd.Stdout == nil {
-		cmd.Stdout = log
-	}
-	p := must(child.Start(cmd))
-	h.t.Cleanup(func() {
-		p.Kill()
-		if h.t.Failed() {
-			h.t.Logf("the log of %s:\n%s", name, child.Tail(log.Name(), 25))
-		}
-	})
-	return p
-}
-
 // startProxy takes the arguments that follow "hbase-connectors-daemon.sh start kafkaproxy".
 func (h *hbase) startProxy(args []string) {
 	program := []string{"Feed"}
 	if *proxySource != "" {
 		program = []string{"org.apache.hadoop.hbase.kafka.KafkaProxy", "-Dhbase.regionserver.info.port=-1",
-			fmt.Sprint("-Dhbase.regionserver.port=", must(launch.FreePorts(1))[0])}
+			fmt.Sprint("-Dhbase.regionserver.port=", rig.FreePort(h.t))}
 	}
-	h.start("the proxy", h.java(append(program, args...)...))
+	rig.StartServer(h.t, "the proxy", h.java(append(program, args...)...))
 }
 
 // begin sends a command to the workload, and returns a function that waits until it is complete.
 func (h *hbase) begin(ctx context.Context, command string) (wait func()) {
-	must(fmt.Fprintln(h.commands, command))
+	rig.Must(fmt.Fprintln(h.commands, command))
 	return func() {
 		select {
 		case _, running := <-h.responses:
@@ -175,18 +150,4 @@ func output(t *testing.T, cmd *exec.Cmd) string {
 		t.Fatalf("%s: %v\n%s", cmd, err, out)
 	}
 	return string(out)
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func must[T any](value T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return value
 }

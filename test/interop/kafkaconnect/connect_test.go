@@ -19,11 +19,9 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"nyala/internal/launch"
-	"nyala/test/acceptance"
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
-	"nyala/tools/child"
 )
 
 //go:embed pom.xml
@@ -109,18 +107,11 @@ DELETE /connectors/app
 PUT /connectors/again/config {CONFIG}
 DELETE /connectors/again`
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // javaWith returns the arguments of a JVM with the libraries of a Maven project.
 func javaWith(t *testing.T, name string, pom []byte, args ...string) []string {
 	libs, err := kafka.FetchProject(t.Context(), "", name, pom)
-	check(t, err)
-	return append([]string{"-ea", "-Xmx512m", "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp", filepath.Join(libs, "*")}, args...)
+	rig.Check(t, err)
+	return append([]string{"-ea", "-Xmx512m", rig.QuickJava, "-XX:+UseSerialGC", "-cp", filepath.Join(libs, "*")}, args...)
 }
 
 func TestConnectInterface(t *testing.T) {
@@ -138,7 +129,7 @@ func TestConnectInterface(t *testing.T) {
 		}
 	})
 	python, err := foreign.Python("requirements.txt")
-	check(t, err)
+	rig.Check(t, err)
 	for name, cmd := range map[string]*exec.Cmd{
 		"python": exec.Command(python, "clients.py", nyala.url),
 		"java":   exec.Command("java", javaWith(t, "connect-client-4.0.5", clientPOM, "Client.java", nyala.url)...),
@@ -195,78 +186,59 @@ func (s server) ask(t *testing.T, line string) (status int, body any) {
 		"PLUGIN", s.plugin, "PARTITION", `"partition":{"kafka_topic":"app-events","kafka_partition":0}`,
 		"CONFIG", `"connector.class":"`+s.plugin+`","topics":"app-events","tasks.max":1,`+s.settings,
 	).Replace(line), " ", 3), "")
-	var text []byte
-	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(100 * time.Millisecond) {
+	rig.Wait{Timeout: 2 * time.Minute, Every: 100 * time.Millisecond}.Await(t, s.plugin+", "+line, func() error {
 		req, err := http.NewRequestWithContext(t.Context(), parts[0], s.url+parts[1], strings.NewReader(parts[2]))
-		check(t, err)
+		rig.Check(t, err)
 		req.Header.Set("Content-Type", "application/json")
 		req.SetBasicAuth("me", s.token)
 		res, err := http.DefaultClient.Do(req)
 		if err != nil {
-			continue
+			return err
 		}
-		text, err = io.ReadAll(res.Body)
+		text, err := io.ReadAll(res.Body)
 		res.Body.Close()
-		check(t, err)
+		rig.Check(t, err)
 		compact := strings.Join(strings.Fields(string(text)), "")
-		if strings.Contains(compact, until) && !strings.Contains(compact, "rebalance") && !strings.Contains(compact, "staleconfig") {
-			if len(text) > 0 {
-				check(t, json.Unmarshal(text, &body))
-			}
-			return res.StatusCode, body
+		if !strings.Contains(compact, until) || strings.Contains(compact, "rebalance") || strings.Contains(compact, "staleconfig") {
+			return fmt.Errorf("got %.2000s, want %s", text, until)
 		}
-	}
-	t.Fatalf("%s, %s: got %.2000s, want %s", s.plugin, line, text, until)
-	return 0, nil
+		status = res.StatusCode
+		if len(text) > 0 {
+			rig.Check(t, json.Unmarshal(text, &body))
+		}
+		return nil
+	})
+	return status, body
 }
 
 func startKafka(t *testing.T) string {
-	b, err := kafka.Start(t.Context(), kafka.Options{})
-	check(t, err)
-	t.Cleanup(func() { b.Close() })
-	check(t, kafka.CreateTopic(t.Context(), b.Addr(), "app-events", 1))
-	producer, err := kgo.NewClient(kgo.SeedBrokers(b.Addr()), kgo.DefaultProduceTopic("app-events"))
-	check(t, err)
-	defer producer.Close()
+	b := rig.Kafka(t, kafka.Options{})
+	rig.Check(t, kafka.CreateTopic(t.Context(), b.Addr(), "app-events", 1))
+	producer := rig.KafkaClient(t, b.Addr(), kgo.DefaultProduceTopic("app-events"))
 	for id := range 10 {
-		check(t, producer.ProduceSync(t.Context(), kgo.StringRecord(fmt.Sprintf(`{"id":%d}`, id))).FirstErr())
+		rig.Check(t, producer.ProduceSync(t.Context(), kgo.StringRecord(fmt.Sprintf(`{"id":%d}`, id))).FirstErr())
 	}
 	return b.Addr()
 }
 
 func startWorker(t *testing.T, broker string) server {
-	ports, err := launch.FreePorts(1)
-	check(t, err)
-	dir, url := t.TempDir(), fmt.Sprint("http://127.0.0.1:", ports[0])
-	settings, log := filepath.Join(dir, "worker.properties"), filepath.Join(dir, "log")
-	check(t, os.WriteFile(settings, fmt.Appendf(nil, workerSettings, broker, url), 0o600))
-	p, err := child.StartLogged(log, "java",
-		javaWith(t, "connect-worker-"+kafka.Version, workerPOM, "org.apache.kafka.connect.cli.ConnectDistributed", settings)...)
-	check(t, err)
-	t.Cleanup(func() {
-		p.Kill()
-		if t.Failed() {
-			t.Log(child.Tail(log, 5))
-		}
-	})
+	dir, url := t.TempDir(), "http://"+rig.Loopback(rig.FreePort(t))
+	settings := filepath.Join(dir, "worker.properties")
+	rig.Check(t, os.WriteFile(settings, fmt.Appendf(nil, workerSettings, broker, url), 0o600))
+	rig.StartServer(t, "the worker", exec.Command("java",
+		javaWith(t, "connect-worker-"+kafka.Version, workerPOM, "org.apache.kafka.connect.cli.ConnectDistributed", settings)...))
 	return server{url: url, plugin: "FileStreamSinkConnector", settings: fmt.Sprintf(`"file":%q`, filepath.Join(dir, "out"))}
 }
 
 // startNyala starts a node that requires a token.
 func startNyala(t *testing.T, broker string) server {
-	binary, err := acceptance.Build(t.TempDir())
-	check(t, err)
-	c, err := acceptance.New(binary, t.TempDir(), broker, 1)
-	check(t, err)
-	t.Cleanup(c.Close)
-	section, err := c.Run(t.Context(), 0, "access", "init", "--config", c.Config)
-	check(t, err)
-	check(t, c.Replace(acceptance.Config[strings.Index(acceptance.Config, "tables:"):],
-		"tables: [{name: ids, columns: [{name: id, type: int64}], primary_key: [id]}]"+string(section)+"  plain_http: true\n"))
-	token, err := c.Run(t.Context(), 0, "token", "create", "tools", "admin", "--config", c.Config)
-	check(t, err)
-	check(t, c.Nodes[0].Start())
-	s := server{"http://" + c.Nodes[0].HTTP, strings.TrimSpace(string(token)), "NyalaSinkConnector", `"table":"ids"`}
+	c := rig.NewCluster(t, rig.Options{Memory: "1GiB", Kafka: broker,
+		Definition: "tables: [{name: ids, columns: [{name: id, type: int64}], primary_key: [id]}]"})
+	c.Secure(t)
+	c.SetAccess(t, "plain_http: true")
+	token := c.NewToken(t, "tools", "admin")
+	c.Start(t, c.Nodes...)
+	s := server{"http://" + c.Nodes[0].HTTP, token, "NyalaSinkConnector", `"table":"ids"`}
 	s.ask(t, `GET /api/v1/status until "revision":1`)
 	s.url += "/connect"
 	return s

@@ -23,10 +23,11 @@ import (
 
 	"nyala/connector"
 	"nyala/ingest"
+	"nyala/test/internal/rig"
 )
 
 func (s site) fakeKafka(options ...kfake.Opt) *kfake.Cluster {
-	c := must(kfake.NewCluster(append(options, kfake.NumBrokers(1), kfake.SeedTopics(1, "app"))...))
+	c := rig.Must(kfake.NewCluster(append(options, kfake.NumBrokers(1), kfake.SeedTopics(1, "app"))...))
 	s.Cleanup(c.Close)
 	return c
 }
@@ -57,7 +58,7 @@ func (s site) mockKafka(mechanism, reply string, accept func(message string) boo
 
 // reader loads the settings once. The function that it returns reads a topic on new connections.
 func (s site) reader(c *kfake.Cluster, settings ...string) func() error {
-	k := must(connector.KafkaOf(must(s.load(c.ListenAddrs()[0], settings...)), "test"))
+	k := rig.Must(connector.KafkaOf(rig.Must(s.load(c.ListenAddrs()[0], settings...)), "test"))
 	return func() error {
 		ctx, cancel := context.WithTimeout(s.Context(), time.Minute)
 		defer cancel()
@@ -179,7 +180,8 @@ func TestRegistryLogin(t *testing.T) {
 	} {
 		s.write("client", secret)
 		s.issue("trusted", nil)
-		k := must(connector.KafkaOf(must(s.load("k:1", "schema_registry: {url: '"+address+"', ca_file: trusted.crt, "+login+"}")), "test"))
+		config := rig.Must(s.load("k:1", "schema_registry: {url: '"+address+"', ca_file: trusted.crt, "+login+"}"))
+		k := rig.Must(connector.KafkaOf(config, "test"))
 		fetch := func() error { _, err := k.Registry.Newest(t.Context(), "app-value"); return err }
 		s.write("client", secret+"old")
 		s.write("trusted.crt", encodePEM("CERTIFICATE", ca.Leaf.Raw))

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"slices"
 	"strings"
 	"sync"
@@ -19,12 +18,12 @@ import (
 
 	"nyala/connector/api"
 	"nyala/internal/wait"
-	"nyala/test/acceptance"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
 
 func TestRealKafka(t *testing.T) {
-	binary := must(acceptance.Build(t.TempDir()))
+	binary := rig.Binary(t)
 	v := startServers(newSite(t))
 	t.Run("commands", func(t *testing.T) { v.testCommands(site{t, v.dir}, binary) })
 
@@ -56,7 +55,7 @@ func TestRealKafka(t *testing.T) {
 // testCommands reads a topic with nyala config infer, with valid and invalid settings.
 func (v *servers) testCommands(s site, binary string) {
 	check(kafka.CreateTopic(s.Context(), v.open, "sample", 1))
-	producer := must(kgo.NewClient(kgo.SeedBrokers(v.open), kgo.DefaultProduceTopic("sample")))
+	producer := rig.Must(kgo.NewClient(kgo.SeedBrokers(v.open), kgo.DefaultProduceTopic("sample")))
 	defer producer.Close()
 	check(producer.ProduceSync(s.Context(), kgo.StringRecord(`{"id": 1}`)).FirstErr())
 	const (
@@ -85,7 +84,8 @@ func (v *servers) testCommands(s site, binary string) {
 		{v.sasl, gssapi + "keytab_file: nyala.keytab, service_name: other}", "other/127.0.0.1", "check service_name"},
 	} {
 		config, start := s.configure(c[0], strings.ReplaceAll(c[1], "%", secret)), time.Now()
-		out, err := exec.Command(binary, "config", "infer", "--topic", "sample", "--config", config).CombinedOutput()
+		infer := rig.CLI{Binary: binary}.Command(s.Context(), "config", "infer", "--topic", "sample", "--config", config)
+		out, err := infer.CombinedOutput()
 		if err != nil {
 			err = errors.New(string(out))
 		}
@@ -114,32 +114,35 @@ func (v *servers) testRotation(s site, binary string, r rotation) {
 	defer cancel()
 	topic := r.mechanism
 	check(errors.Join(kafka.CreateTopic(ctx, v.open, topic, 2), kafka.CreateTopic(ctx, v.open, topic+".dead", 1)))
-	cluster := must(acceptance.New(binary, s.dir, v.sasl, 1))
-	defer cluster.Close()
+	cluster := rig.NewCluster(s, rig.Options{Binary: binary, Dir: s.dir})
 	node := cluster.Nodes[0]
 	s.write("nyala.yaml", fmt.Sprintf(rotationConfig, node.Peer, node.HTTP, node.Data, v.sasl, v.path("ca.crt"), r.mechanism, r.settings))
 	check(node.Start())
 	var shown strings.Builder
+	defer func() {
+		if s.Failed() {
+			s.Log(shown.String()[max(0, shown.Len()-2000):])
+		}
+	}()
 	await := func(what string, wanted func(st api.Status, reason string, rows int64) bool) {
 		start := time.Now()
-		st, err := cluster.Await(ctx, what, func(st api.Status) bool {
+		deadline, _ := ctx.Deadline()
+		cluster.Timeout = time.Until(deadline)
+		st := cluster.AwaitStatus(s, what, func(st api.Status) bool {
 			fmt.Fprint(&shown, st)
 			i := slices.IndexFunc(st.Tables, func(t api.Table) bool { return t.Name == "events" })
 			return i >= 0 && wanted(st, st.Connectors[0].Reason, st.Tables[i].Rows)
 		})
 		s.Logf("%s after %s: %v", what, time.Since(start).Round(time.Millisecond), st.Reasons)
-		if err != nil {
-			s.Fatal(err, shown.String()[max(0, shown.Len()-2000):])
-		}
 	}
-	producer := must(kgo.NewClient(kgo.SeedBrokers(v.open), kgo.DefaultProduceTopic(topic)))
+	producer := rig.Must(kgo.NewClient(kgo.SeedBrokers(v.open), kgo.DefaultProduceTopic(topic)))
 	defer producer.Close()
 	stop := produce(ctx, producer)
 	defer stop()
 
 	await("reading", func(st api.Status, _ string, rows int64) bool { return st.Healthy && rows > 0 })
 	time.Sleep(3 * sessionAge) // also longer than a token's lifetime
-	if log := string(must(os.ReadFile(node.Log))); strings.Contains(log, "sasl") {
+	if log := string(rig.Must(os.ReadFile(node.Log))); strings.Contains(log, "sasl") {
 		s.Errorf("a reauthentication failed:\n%s", log)
 	}
 	r.revoke(s)
@@ -155,13 +158,13 @@ func (v *servers) testRotation(s site, binary string, r rotation) {
 		return rows == produced && st.Connectors[0].LagRecords == 0
 	})
 
-	_, err := cluster.Run(ctx, 0, "verify", "events")
+	_, err := node.Run(ctx, "verify", "events")
 	s.expect(err)
-	if end, _ := must(kadm.NewClient(producer).ListEndOffsets(ctx, topic+".dead")).Lookup(topic+".dead", 0); end.Offset < 1 {
+	if end, _ := rig.Must(kadm.NewClient(producer).ListEndOffsets(ctx, topic+".dead")).Lookup(topic+".dead", 0); end.Offset < 1 {
 		s.Error("the dead letter topic is empty")
 	}
 	s.expect(node.Stop())
-	if all := shown.String() + string(must(os.ReadFile(node.Log))); strings.Contains(all, secret) || strings.Contains(all, "eyJhbGci") {
+	if all := shown.String() + string(rig.Must(os.ReadFile(node.Log))); strings.Contains(all, secret) || strings.Contains(all, "eyJhbGci") {
 		s.Error("the status or the log has a secret or a JWT")
 	}
 }

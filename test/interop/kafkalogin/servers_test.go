@@ -4,7 +4,6 @@ package kafkalogin
 
 import (
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"strconv"
@@ -14,9 +13,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kadm"
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"nyala/internal/launch"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
-	"nyala/tools/child"
 )
 
 // sessionAge is how often the broker demands a new login on an open connection.
@@ -30,13 +28,12 @@ type servers struct {
 }
 
 func startServers(s site) *servers {
-	ports := must(launch.FreePorts(4))
-	address := func(port int) string { return fmt.Sprint("127.0.0.1:", port) }
-	v := &servers{site: s, sasl: address(ports[0]), mutual: address(ports[1]), issuer: "http://" + address(ports[2])}
+	ports := rig.FreePorts(s, 4)
+	v := &servers{site: s, sasl: rig.Loopback(ports[0]), mutual: rig.Loopback(ports[1]), issuer: "http://" + rig.Loopback(ports[2])}
 	check(os.CopyFS(s.dir, os.DirFS("oidc")))
 	s.run("npm ci --ignore-scripts --no-audit --no-fund --prefer-offline")
-	s.serve(address(ports[2]), "node", s.path("provider.js"), strconv.Itoa(ports[2]), secret)
-	s.startKDC(address(ports[3]))
+	s.serve(rig.Loopback(ports[2]), "node", s.path("provider.js"), strconv.Itoa(ports[2]), secret)
+	s.startKDC(rig.Loopback(ports[3]))
 	s.writeStores()
 	v.startKafka()
 	return v
@@ -46,25 +43,12 @@ func startServers(s site) *servers {
 func (s site) run(command string) {
 	s.Helper()
 	words := strings.Fields(strings.ReplaceAll(command, "%", secret))
-	cmd := exec.Command(words[0], words[1:]...)
-	cmd.Dir = s.dir
-	if out, err := cmd.CombinedOutput(); err != nil {
-		s.Fatalf("%s: %v\n%s", command, err, out)
-	}
+	rig.Exec(s, s.dir, words[0], words[1:]...)
 }
 
 // serve starts a server, and waits until it listens.
 func (s site) serve(address, program string, args ...string) {
-	log := s.path(program + ".log")
-	p := must(child.StartLogged(log, program, args...))
-	s.Cleanup(p.Kill)
-	for start := time.Now(); !p.Ended() && time.Since(start) < time.Minute; time.Sleep(50 * time.Millisecond) {
-		if conn, err := net.Dial("tcp", address); err == nil {
-			check(conn.Close())
-			return
-		}
-	}
-	s.Fatalf("%s has not started: %s", program, child.Tail(log, 20))
+	rig.StartServer(s, program, exec.Command(program, args...)).AwaitListening(s, time.Minute, address)
 }
 
 func (s site) startKDC(address string) {
@@ -106,15 +90,15 @@ func (s site) writeStores() {
 	const convert = "keytool -importkeystore -deststoretype PKCS12 -srcstorepass % -deststorepass % "
 	s.run("keytool -importcert -noprompt -file ca.crt -storetype JKS -keystore trust.jks -storepass %")
 	s.run(convert + "-srckeystore trust.jks -destkeystore trust.p12")
-	s.write("keytool.p12", string(must(os.ReadFile(s.path("trust.p12"))))) // Kafka's manual imports the CA into the keystore
+	s.write("keytool.p12", string(rig.Must(os.ReadFile(s.path("trust.p12"))))) // Kafka's manual imports the CA into the keystore
 	s.run(convert + "-srckeystore openssl.p12 -destkeystore keytool.p12")
 }
 
 func (v *servers) startKafka() {
 	const listener, security = "listener.name.sasl_ssl.", "org.apache.kafka.common.security."
-	broker := must(kafka.Start(v.Context(), kafka.Options{
+	v.open = rig.Kafka(v, kafka.Options{
 		Listeners: map[string]string{"SASL_SSL": v.sasl, "SSL": v.mutual},
-		JavaFlags: []string{"-XX:TieredStopAtLevel=1", "-Djava.security.krb5.conf=" + v.path("krb5.conf"),
+		JavaFlags: []string{rig.QuickJava, "-Djava.security.krb5.conf=" + v.path("krb5.conf"),
 			"-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls=" + v.issuer + "/jwks"},
 		Settings: map[string]string{
 			"ssl.keystore.location": v.path("broker.p12"), "ssl.keystore.password": secret,
@@ -135,15 +119,13 @@ func (v *servers) startKafka() {
 				`principal="kafka/127.0.0.1@NYALA.TEST" keyTab="` + v.path("kafka.keytab") + `";`,
 			listener + "oauthbearer.sasl.server.callback.handler.class": security + "oauthbearer.OAuthBearerValidatorCallbackHandler",
 		},
-	}))
-	v.Cleanup(func() { check(broker.Close()) })
-	v.open = broker.Addr()
+	}).Addr()
 }
 
 // setPassword sets the SCRAM password of the user nyala in Kafka.
 func (v *servers) setPassword(password string) {
-	client := must(kgo.NewClient(kgo.SeedBrokers(v.open)))
+	client := rig.Must(kgo.NewClient(kgo.SeedBrokers(v.open)))
 	defer client.Close()
 	user := kadm.UpsertSCRAM{User: "nyala", Mechanism: kadm.ScramSha512, Iterations: 4096, Password: password}
-	check(must(kadm.NewClient(client).AlterUserSCRAMs(v.Context(), nil, []kadm.UpsertSCRAM{user})).Error())
+	check(rig.Must(kadm.NewClient(client).AlterUserSCRAMs(v.Context(), nil, []kadm.UpsertSCRAM{user})).Error())
 }

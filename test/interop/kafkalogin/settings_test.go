@@ -19,6 +19,7 @@ import (
 	"software.sslmate.com/src/go-pkcs12"
 
 	"nyala/configs"
+	"nyala/test/internal/rig"
 )
 
 // writeKeyFiles writes a valid file of each kind, and some invalid ones.
@@ -26,15 +27,15 @@ func (s site) writeKeyFiles() {
 	ca := s.issue("ca", nil)
 	user := s.issue("user", ca)
 	s.write("password", secret+"\n")
-	s.write("encrypted.key", encodePEM("ENCRYPTED PRIVATE KEY", must(pkcs8.MarshalPrivateKey(user.PrivateKey, []byte(secret), nil))))
-	s.write("user.p12", string(must(pkcs12.Modern2023.Encode(user.PrivateKey, ca.Leaf, []*x509.Certificate{user.Leaf}, secret))))
-	s.write("truststore.p12", string(must(pkcs12.Modern2023.EncodeTrustStore([]*x509.Certificate{ca.Leaf}, secret))))
+	s.write("encrypted.key", encodePEM("ENCRYPTED PRIVATE KEY", rig.Must(pkcs8.MarshalPrivateKey(user.PrivateKey, []byte(secret), nil))))
+	s.write("user.p12", string(rig.Must(pkcs12.Modern2023.Encode(user.PrivateKey, ca.Leaf, []*x509.Certificate{user.Leaf}, secret))))
+	s.write("truststore.p12", string(rig.Must(pkcs12.Modern2023.EncodeTrustStore([]*x509.Certificate{ca.Leaf}, secret))))
 	s.write("old.jks", "\xfe\xed\xfe\xed\x00\x00\x00\x02")
 	s.write("response.json", `{"access_token": "`+secret+`"}`)
 	keys := keytab.New()
 	check(keys.AddEntry("nyala", "EXAMPLE.COM", "x", time.Now(), 1, etypeID.AES256_CTS_HMAC_SHA1_96))
 	copy(keys.Entries[0].Key.KeyValue, secret)
-	data := string(must(keys.Marshal()))
+	data := string(rig.Must(keys.Marshal()))
 	s.write("nyala.keytab", data)
 	s.write("cut.keytab", data[:len(data)-8])
 	s.write("krb5.conf", "[realms]\nEXAMPLE.COM = {\nkdc = 127.0.0.1\n}\n")
@@ -90,12 +91,12 @@ func TestInvalidSettings(t *testing.T) {
 func TestEncryptedFilesEqualPlainOnes(t *testing.T) {
 	s := newSite(t)
 	s.writeKeyFiles()
-	want := must(s.load("k:1", "tls: {ca_file: ca.crt, cert_file: user.crt, key_file: user.key}")).Kafka.TLS
+	want := rig.Must(s.load("k:1", "tls: {ca_file: ca.crt, cert_file: user.crt, key_file: user.key}")).Kafka.TLS
 	for _, settings := range []string{
 		"tls: {ca_file: ca.crt, cert_file: user.crt, key_file: encrypted.key, key_password: %}",
 		"tls: {truststore_file: truststore.p12, truststore_password: %, keystore_file: user.p12, keystore_password: %}",
 	} {
-		got := must(s.load("k:1", strings.ReplaceAll(settings, "%", secret))).Kafka.TLS
+		got := rig.Must(s.load("k:1", strings.ReplaceAll(settings, "%", secret))).Kafka.TLS
 		if _, err := tls.X509KeyPair([]byte(got.Cert), []byte(got.Key)); err != nil || got.CA != want.CA || got.Key != want.Key {
 			t.Errorf("%s: got %+v and %v, want %+v", settings, got, err, want)
 		}
@@ -106,7 +107,7 @@ func TestPipeIsNotReadAgain(t *testing.T) {
 	s := newSite(t)
 	check(syscall.Mkfifo(s.path("pipe"), 0o600))
 	go func() { check(os.WriteFile(s.path("pipe"), []byte(secret), 0o600)) }()
-	_, err := must(s.load("k:1", "sasl: {mechanism: PLAIN, username: u, password_file: pipe}")).Kafka.CurrentSASL()
+	_, err := rig.Must(s.load("k:1", "sasl: {mechanism: PLAIN, username: u, password_file: pipe}")).Kafka.CurrentSASL()
 	s.expect(err, "not a regular file")
 }
 
@@ -117,14 +118,15 @@ func TestSectionsLoadAndPrint(t *testing.T) {
 	byExtension := map[string]string{".pem": "ca.crt", ".cert": "user.crt", ".key": "user.key", ".p8": "encrypted.key",
 		".secret": "password", ".password": "password", "": "password"}
 	load := func(text string) *configs.Config {
-		return must(configs.Parse("nyala.yaml", []byte(text), nil, func(name string) ([]byte, error) {
+		return rig.Must(configs.Parse("nyala.yaml", []byte(text), nil, func(name string) ([]byte, error) {
 			if other, ok := byExtension[filepath.Ext(name)]; ok {
 				name = other
 			}
 			return os.ReadFile(s.path(filepath.Base(name)))
 		}, configs.Doubts(func(f configs.Fault) { t.Error(f) })))
 	}
-	sections := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(must(os.ReadFile("../../../docs/ingest/kafka-login.md")), -1)
+	page := rig.Must(os.ReadFile("../../../docs/ingest/kafka-login.md"))
+	sections := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(page, -1)
 	if len(sections) < 7 {
 		t.Fatalf("got %d sections, want one for each service", len(sections))
 	}
@@ -138,11 +140,11 @@ func TestSectionsLoadAndPrint(t *testing.T) {
 		c := load("cluster: {name: c, nodes: [{id: n1, peer: '127.0.0.1:1', http: '127.0.0.1:2', data: d}]}\n" + string(section[1]))
 		var printed strings.Builder
 		check(c.Print(&printed))
-		want := string(must(json.Marshal(c.Kafka)))
+		want := string(rig.Must(json.Marshal(c.Kafka)))
 		if all := fmt.Sprintf("%s %s %+v", &printed, want, c.Kafka.TLS); strings.Contains(all, secret) {
 			t.Errorf("a secret is shown: %s", all)
 		}
-		if got := string(must(json.Marshal(load(strings.ReplaceAll(printed.String(), "***", secret)).Kafka))); got != want {
+		if got := string(rig.Must(json.Marshal(load(strings.ReplaceAll(printed.String(), "***", secret)).Kafka))); got != want {
 			t.Errorf("printed and loaded again: got %s, want %s", got, want)
 		}
 	}
@@ -152,12 +154,12 @@ func TestReloadAfterRotationNeedsNoRestart(t *testing.T) {
 	s := newSite(t)
 	const sasl = "sasl: {mechanism: PLAIN, password: '${file:password}', username: "
 	s.write("password", "old")
-	started := must(s.load("k:1", sasl+"u}"))
+	started := rig.Must(s.load("k:1", sasl+"u}"))
 	s.write("password", "new")
-	if keys := started.NeedRestart(must(s.load("k:1", "# rotated", sasl+"u}"))); len(keys) != 0 {
+	if keys := started.NeedRestart(rig.Must(s.load("k:1", "# rotated", sasl+"u}"))); len(keys) != 0 {
 		t.Errorf("a rotated password needs a restart for %v", keys)
 	}
-	if keys := started.NeedRestart(must(s.load("k:1", sasl+"other}"))); len(keys) != 1 {
+	if keys := started.NeedRestart(rig.Must(s.load("k:1", sasl+"other}"))); len(keys) != 1 {
 		t.Errorf("another user needs a restart for %v, want kafka", keys)
 	}
 }

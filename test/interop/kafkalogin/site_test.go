@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"nyala/configs"
+	"nyala/test/internal/rig"
 )
 
 // secret is part of every password, key and token that must not be shown.
@@ -36,11 +37,6 @@ func check(err error) {
 	if err != nil {
 		panic(err)
 	}
-}
-
-func must[T any](v T, err error) T {
-	check(err)
-	return v
 }
 
 // site is a directory with a configuration and the files that it refers to.
@@ -88,16 +84,17 @@ func containsAll(text string, parts ...string) bool {
 
 // issue writes NAME.crt and NAME.key. The certificate can sign others, and is self-signed if ca is nil.
 func (s site) issue(name string, ca *tls.Certificate, addresses ...net.IP) *tls.Certificate {
-	key := must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
+	key := rig.Must(ecdsa.GenerateKey(elliptic.P256(), rand.Reader))
 	template := &x509.Certificate{Subject: pkix.Name{CommonName: name}, IPAddresses: addresses, IsCA: true, BasicConstraintsValid: true,
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour)}
 	if ca == nil {
 		ca = &tls.Certificate{Leaf: template, PrivateKey: key}
 	}
-	der := must(x509.CreateCertificate(rand.Reader, template, ca.Leaf, key.Public(), ca.PrivateKey))
+	der := rig.Must(x509.CreateCertificate(rand.Reader, template, ca.Leaf, key.Public(), ca.PrivateKey))
 	s.write(name+".crt", encodePEM("CERTIFICATE", der))
-	s.write(name+".key", encodePEM("PRIVATE KEY", must(x509.MarshalPKCS8PrivateKey(key))))
-	return &tls.Certificate{Certificate: append([][]byte{der}, ca.Certificate...), PrivateKey: key, Leaf: must(x509.ParseCertificate(der))}
+	s.write(name+".key", encodePEM("PRIVATE KEY", rig.Must(x509.MarshalPKCS8PrivateKey(key))))
+	leaf := rig.Must(x509.ParseCertificate(der))
+	return &tls.Certificate{Certificate: append([][]byte{der}, ca.Certificate...), PrivateKey: key, Leaf: leaf}
 }
 
 func encodePEM(kind string, der []byte) string {

@@ -3,8 +3,6 @@
 package openapi
 
 import (
-	"crypto/tls"
-	"crypto/x509"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -15,6 +13,7 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -22,8 +21,8 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/connector/api"
-	"nyala/test/acceptance"
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
 	"nyala/tools/broker"
 )
 
@@ -34,7 +33,6 @@ var (
 )
 
 const definition = `
-access: {ca_file: ca.crt, cert_file: "{node}.crt", key_file: "{node}.key", secret_file: secret, tokens_file: tokens.yaml}
 tables:
   - name: wide
     columns:
@@ -87,79 +85,57 @@ var neverSucceed = []string{
 	"logIn",          // the tokens are random
 }
 
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
 // site is a secured cluster with rows and a dead letter.
 type site struct {
 	t        *testing.T
-	cluster  *acceptance.Cluster
-	url, ca  string
-	token    string
-	http     *http.Client
+	cluster  *rig.Cluster
+	url      string
 	document []byte
 }
 
 func start(t *testing.T, dir string) *site {
-	kafka := must(broker.Start(broker.Options{Partitions: 1, Topics: []string{"orders"}}))
-	t.Cleanup(kafka.Close)
-	producer := must(kgo.NewClient(kgo.SeedBrokers(kafka.Addresses()...), kgo.DefaultProduceTopic("orders")))
-	defer producer.Close()
-	must(producer.ProduceSync(t.Context(), kgo.StringRecord(`{"id": 1}`), kgo.StringRecord(`{"id": "x"}`)).First())
+	kafka := rig.FakeKafka(t, broker.Options{Partitions: 1, Topics: []string{"orders"}}).Addresses()[0]
+	producer := rig.KafkaClient(t, kafka, kgo.DefaultProduceTopic("orders"))
+	rig.Must(producer.ProduceSync(t.Context(), kgo.StringRecord(`{"id": 1}`), kgo.StringRecord(`{"id": "x"}`)).First())
 
-	c := must(acceptance.New(must(acceptance.Build(t.TempDir())), dir, kafka.Addresses()[0], 3))
-	t.Cleanup(c.Close)
-	must(0, c.Replace(acceptance.Config[strings.Index(acceptance.Config, "tables:"):], fmt.Sprintf(definition, dir)))
-	must(0, c.Replace("memory: 1GiB", fmt.Sprintf("memory: 1GiB\n  destinations: [%q, %q]", dir+"/backups", dir+"/exports")))
-	must(c.Run(t.Context(), 0, "access", "init", "--config", c.Config))
-	must(c.Run(t.Context(), 0, "token", "create", "spare", "monitor", "--config", c.Config))
-	token := must(c.Run(t.Context(), 0, "token", "create", "tester", "admin", "--config", c.Config))
-	s := &site{t: t, cluster: c, url: "https://" + c.Nodes[0].HTTP, ca: dir + "/ca.crt", token: strings.TrimSpace(string(token))}
-	roots := x509.NewCertPool()
-	roots.AppendCertsFromPEM(must(os.ReadFile(s.ca)))
-	s.http = &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots}}}
-	for _, n := range c.Nodes {
-		must(0, n.Start())
-	}
-	s.await("POST", "/api/v1/tables/wide/rows?source=fixes&sequence=1", row+"\n"+`{"tenant": 1, "id": 2}`, "")
-	s.await("GET", "/api/v1/tables/nyala.dead_letters/rows", "", "orders")
-	s.await("GET", "/api/v1/status", "", `"healthy": true`)
-	s.document = s.await("GET", "/openapi.json", "", "")
+	c := rig.NewCluster(t, rig.Options{Dir: dir, Timeout: 2 * time.Minute, Nodes: 3, Memory: "1GiB", Kafka: kafka,
+		Destinations: []string{strconv.Quote(dir + "/backups"), strconv.Quote(dir + "/exports")}, Definition: fmt.Sprintf(definition, dir)})
+	c.Secure(t)
+	c.NewToken(t, "spare", "monitor")
+	c.Token = c.NewToken(t, "tester", "admin")
+	c.Start(t, c.Nodes...)
+	s := &site{t: t, cluster: c, url: "https://" + c.Nodes[0].HTTP}
+	s.awaitResponse("POST", "/api/v1/tables/wide/rows?source=fixes&sequence=1", row+"\n"+`{"tenant": 1, "id": 2}`, "")
+	s.awaitResponse("GET", "/api/v1/tables/nyala.dead_letters/rows", "", "orders")
+	s.awaitResponse("GET", "/api/v1/status", "", `"healthy": true`)
+	s.document = s.awaitResponse("GET", "/openapi.json", "", "")
 	return s
 }
 
-// await repeats a request until it succeeds with a response that contains want.
-func (s *site) await(method, path, body, want string) (text []byte) {
-	for end := time.Now().Add(2 * time.Minute); time.Now().Before(end); time.Sleep(200 * time.Millisecond) {
-		req := must(http.NewRequestWithContext(s.t.Context(), method, s.url+path, strings.NewReader(body)))
-		req.Header.Set("Authorization", "Bearer "+s.token)
-		if res, err := s.http.Do(req); err == nil {
-			text = must(io.ReadAll(res.Body))
-			res.Body.Close()
-			if res.StatusCode == http.StatusOK && strings.Contains(string(text), want) {
-				return text
-			}
+// awaitResponse repeats a request until it succeeds with a response that contains want.
+func (s *site) awaitResponse(method, path, body, want string) (text []byte) {
+	s.cluster.Await(s.t, method+" "+path, func() error {
+		req := rig.Must(http.NewRequestWithContext(s.t.Context(), method, s.url+path, strings.NewReader(body)))
+		req.Header.Set("Authorization", "Bearer "+s.cluster.Token)
+		res, err := s.cluster.Transport.RoundTrip(req)
+		if err != nil {
+			return err
 		}
-	}
-	for _, n := range s.cluster.Nodes {
-		s.t.Log(n.Node.Tail(30))
-	}
-	s.t.Fatalf("%s %s: got %s", method, path, text)
-	return nil
+		defer res.Body.Close()
+		text = rig.Must(io.ReadAll(res.Body))
+		return rig.Expect(res.StatusCode == http.StatusOK && strings.Contains(string(text), want), "got %s", text)
+	})
+	return text
 }
 
 func (s *site) operations() (ids []string) {
 	var document struct {
 		Paths map[string]map[string]struct{ OperationID string }
 	}
-	must(0, json.Unmarshal(s.document, &document))
+	rig.Must(0, json.Unmarshal(s.document, &document))
 	for _, methods := range document.Paths {
 		for _, o := range methods {
-			if must(regexp.MatchString(*only, o.OperationID)) {
+			if rig.Must(regexp.MatchString(*only, o.OperationID)) {
 				ids = append(ids, o.OperationID)
 			}
 		}
@@ -168,18 +144,18 @@ func (s *site) operations() (ids []string) {
 }
 
 func TestResponsesFollowTheDocument(t *testing.T) {
-	python, dir := must(foreign.Python("requirements.txt")), t.TempDir()
+	python, dir := rig.Must(foreign.Python("requirements.txt")), t.TempDir()
 	s := start(t, dir)
 	var tablets []api.TabletSummary
-	must(0, json.Unmarshal(s.await("GET", "/api/v1/tablets", "", ""), &tablets))
+	rig.Must(0, json.Unmarshal(s.awaitResponse("GET", "/api/v1/tablets", "", ""), &tablets))
 	env := append(os.Environ(), "OPENAPI_DIR="+dir, "OPENAPI_SEED="+*seed, "OPENAPI_ROW="+row, "NO_PROXY=*",
 		"OPENAPI_ADDRESSES="+s.cluster.Nodes[0].Peer+" "+s.cluster.Nodes[0].HTTP, "OPENAPI_TABLETS=")
 	for _, tablet := range tablets {
 		env[len(env)-1] += " " + tablet.ID
 	}
-	must(0, os.WriteFile(dir+"/openapi.json", s.document, 0o600))
+	rig.Must(0, os.WriteFile(dir+"/openapi.json", s.document, 0o600))
 	for _, name := range []string{"hooks.py", "schemathesis.toml"} {
-		must(0, os.WriteFile(filepath.Join(dir, name), must(os.ReadFile(name)), 0o600))
+		rig.Must(0, os.WriteFile(filepath.Join(dir, name), rig.Must(os.ReadFile(name)), 0o600))
 	}
 	run := func(args ...string) {
 		cmd := exec.CommandContext(t.Context(), python, append([]string{"-m"}, args...)...)
@@ -193,11 +169,12 @@ func TestResponsesFollowTheDocument(t *testing.T) {
 	// fuzz tests the operations that match a stage, and returns the others.
 	fuzz := func(ids []string, stage string) (left []string) {
 		args := []string{"schemathesis.cli", "--config-file=schemathesis.toml", "run", "openapi.json", "--url", s.url,
-			"--tls-verify", s.ca, "--header", "Authorization: Bearer " + s.token, "--seed", *seed, "--max-examples", *examples,
+			"--tls-verify", s.cluster.CAFile, "--header", "Authorization: Bearer " + s.cluster.Token,
+			"--seed", *seed, "--max-examples", *examples,
 			"--phases=coverage,fuzzing", "--checks=not_a_server_error,status_code_conformance,content_type_conformance," +
 				"response_headers_conformance,response_schema_conformance"}
 		for _, id := range ids {
-			if must(regexp.MatchString(stage, id)) {
+			if rig.Must(regexp.MatchString(stage, id)) {
 				args = append(args, "--include-operation-id="+id)
 			} else {
 				left = append(left, id)
@@ -214,20 +191,20 @@ func TestResponsesFollowTheDocument(t *testing.T) {
 	}
 	fuzz(s.operations(), `^(list|connectList$|get(Status|Overview|History|Events|Clock))`) // lists that are now empty must not be null
 
-	responses := string(must(os.ReadFile(dir + "/responses")))
+	responses := string(rig.Must(os.ReadFile(dir + "/responses")))
 	t.Logf("%d requests for %d operations", strings.Count(responses, "\n"), len(s.operations()))
 	for _, id := range s.operations() {
 		want := `(?m)^` + id + ` [23]`
 		if slices.Contains(neverSucceed, id) {
 			want = `(?m)^` + id + ` `
 		}
-		if !must(regexp.MatchString(want, responses)) {
+		if !rig.Must(regexp.MatchString(want, responses)) {
 			t.Errorf("%s never succeeded, so its response was not checked: add valid values to hooks.py:\n%s", id,
 				strings.Join(regexp.MustCompile(`(?m)^`+id+` .*`).FindAllString(responses, 20), "\n"))
 		}
 	}
 	for _, n := range s.cluster.Nodes {
-		log := must(os.ReadFile(n.Log))
+		log := rig.Must(os.ReadFile(n.Log))
 		if cause, died := n.Died(); died {
 			t.Errorf("node %s: %s\n%s", n.ID, cause, n.Tail())
 		} else if line := regexp.MustCompile(`(?m)panic serving.*(\n.*){0,20}|^.*request failed.*`).Find(log); line != nil {

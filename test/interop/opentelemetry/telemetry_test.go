@@ -4,7 +4,6 @@ package opentelemetry
 
 import (
 	"bytes"
-	"context"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -14,38 +13,17 @@ import (
 	"strconv"
 	"strings"
 	"testing"
-	"time"
 
-	"nyala/internal/launch"
-	"nyala/test/acceptance"
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
 
 var topics = []string{"logs_proto", "logs_json", "traces_proto", "traces_json", "metrics_proto", "metrics_json"}
 
 type cluster struct {
-	*acceptance.Cluster
+	*rig.Cluster
 	t *testing.T
-}
-
-// await repeats a check until it succeeds.
-func (c cluster) await(check func(context.Context) error) {
-	c.t.Helper()
-	ctx, cancel := context.WithTimeout(c.t.Context(), 3*time.Minute)
-	defer cancel()
-	var last error
-	if launch.Poll(ctx, 300*time.Millisecond, func() bool { last = check(c.t.Context()); return last == nil }) != nil {
-		status, _ := c.Run(c.t.Context(), c.Any(), "status")
-		c.t.Fatalf("%v\n%s\n%s", last, status, c.Nodes[c.Any()].Tail())
-	}
 }
 
 type row = map[string]any
@@ -53,8 +31,8 @@ type row = map[string]any
 // awaitRows returns a table's rows as soon as there are at least so many.
 func (c cluster) awaitRows(table string, least int, args ...string) (rows []row) {
 	c.t.Helper()
-	c.await(func(ctx context.Context) error {
-		out, err := c.Run(ctx, c.Any(), append([]string{"scan", table, "--format", "ndjson"}, args...)...)
+	c.Await(c.t, "rows", func() error {
+		out, err := c.Any().Run(c.t.Context(), append([]string{"scan", table, "--format", "ndjson"}, args...)...)
 		if err != nil {
 			return err
 		} else if n := bytes.Count(out, []byte("\n")); n < least {
@@ -62,7 +40,7 @@ func (c cluster) awaitRows(table string, least int, args ...string) (rows []row)
 		}
 		for line := range bytes.Lines(out) {
 			var r row
-			must(0, json.Unmarshal(line, &r))
+			rig.Must(0, json.Unmarshal(line, &r))
 			rows = append(rows, r)
 		}
 		return nil
@@ -71,28 +49,22 @@ func (c cluster) awaitRows(table string, least int, args ...string) (rows []row)
 }
 
 func TestEachItemOfTheSDKIsStoredOnce(t *testing.T) {
-	ctx, python := t.Context(), must(foreign.Python("requirements.txt"))
-	broker := must(kafka.Start(ctx, kafka.Options{}))
-	t.Cleanup(func() { broker.Close() })
+	ctx, python := t.Context(), rig.Must(foreign.Python("requirements.txt"))
+	broker := rig.Kafka(t, kafka.Options{})
 	for _, topic := range topics {
-		must(0, kafka.CreateTopic(ctx, broker.Addr(), topic, 2))
+		rig.Must(0, kafka.CreateTopic(ctx, broker.Addr(), topic, 2))
 	}
-	c := cluster{must(acceptance.New(must(acceptance.Build(t.TempDir())), t.TempDir(), broker.Addr(), 3)), t}
-	t.Cleanup(c.Close)
-	must(0, c.Replace(acceptance.Config[strings.Index(acceptance.Config, "tables:"):], ""))
-	for _, n := range c.Nodes {
-		must(0, n.Start())
-	}
-	must(c.AwaitHealthy(ctx))
+	c := cluster{rig.StartCluster(t, rig.Options{Nodes: 3, Memory: "1GiB", Kafka: broker.Addr()}), t}
+	c.AwaitHealthy(t)
 
 	producer := exec.CommandContext(ctx, python, "produce.py", broker.Addr())
 	producer.Stderr = os.Stderr
-	input, output := must(producer.StdinPipe()), must(producer.StdoutPipe())
-	must(0, producer.Start())
-	must(fmt.Fscanln(output, new(string)))
+	input, output := rig.Must(producer.StdinPipe()), rig.Must(producer.StdoutPipe())
+	rig.Must(0, producer.Start())
+	rig.Must(fmt.Fscanln(output, new(string)))
 	for _, topic := range topics {
-		apply := c.Command(ctx, 0, "apply", "-", "--add", "--yes")
-		apply.Stdin = bytes.NewReader(must(c.Run(ctx, 0, "config", "infer", "--topic", topic, "--brokers", broker.Addr())))
+		apply := c.Nodes[0].CLI().Command(ctx, "apply", "-", "--add", "--yes")
+		apply.Stdin = bytes.NewReader(rig.Must(c.Nodes[0].Run(ctx, "config", "infer", "--topic", topic, "--brokers", broker.Addr())))
 		if out, err := apply.CombinedOutput(); err != nil {
 			t.Fatalf("%s: %v\n%s", topic, err, out)
 		}
@@ -100,30 +72,23 @@ func TestEachItemOfTheSDKIsStoredOnce(t *testing.T) {
 
 	// Each kill follows new rows in every table, so it hits a cluster that is writing.
 	stored := map[string]int{}
-	for _, victims := range [][]*acceptance.Process{c.Nodes[:1], c.Nodes[1:2], c.Nodes} {
+	for _, victims := range [][]*rig.Node{c.Nodes[:1], c.Nodes[1:2], c.Nodes} {
 		for _, topic := range topics {
 			stored[topic] = len(c.awaitRows(topic, stored[topic]+200, "--columns", "kafka_index"))
 		}
-		for _, n := range victims {
-			if cause, died := n.Died(); died {
-				t.Fatalf("node %s: %s\n%s", n.ID, cause, n.Tail())
-			}
-			n.Kill()
-		}
-		for _, n := range victims {
-			must(0, n.Start())
-		}
+		c.Kill(t, victims...)
+		c.Start(t, victims...)
 	}
 	input.Close()
 	var items int
-	must(fmt.Fscanln(output, &items))
-	must(0, producer.Wait())
+	rig.Must(fmt.Fscanln(output, &items))
+	rig.Must(0, producer.Wait())
 	t.Logf("%d items in each of %d topics", items, len(topics))
 
 	tables := map[string][]row{}
 	for _, topic := range topics {
 		tables[topic] = byItem(t, topic, c.awaitRows(topic, items), items)
-		c.await(func(ctx context.Context) error { _, err := c.Run(ctx, c.Any(), "verify", topic); return err })
+		c.Await(t, "nyala verify", func() error { _, err := c.Any().Run(ctx, "verify", topic); return err })
 	}
 	if letters := c.awaitRows("nyala.dead_letters", 0); len(letters) > 0 {
 		t.Errorf("got dead letters, such as %v", letters[0])
@@ -135,7 +100,7 @@ func TestEachItemOfTheSDKIsStoredOnce(t *testing.T) {
 				t.Fatalf("%s: Protobuf has the row\n%v\nand JSON has\n%v", signal, got, other)
 			}
 			for column, part := range want {
-				if text := string(must(json.Marshal(got[column]))); !strings.Contains(text, part) {
+				if text := string(rig.Must(json.Marshal(got[column]))); !strings.Contains(text, part) {
 					t.Fatalf("%s: item %d: %s is %s, want %s", signal, item, column, text, part)
 				}
 			}
@@ -145,7 +110,7 @@ func TestEachItemOfTheSDKIsStoredOnce(t *testing.T) {
 
 // byItem sorts rows by their attribute item, and removes the columns that depend on Kafka.
 func byItem(t *testing.T, table string, rows []row, items int) []row {
-	number := func(r row) int { return must(strconv.Atoi(r["attributes"].(row)["item"].(string))) }
+	number := func(r row) int { return rig.Must(strconv.Atoi(r["attributes"].(row)["item"].(string))) }
 	slices.SortFunc(rows, func(a, b row) int { return number(a) - number(b) })
 	for i, r := range rows {
 		if number(r) != i || len(rows) != items {

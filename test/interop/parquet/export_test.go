@@ -3,7 +3,6 @@
 package parquet
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -17,53 +16,28 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"nyala/connector/command"
-	"nyala/internal/launch"
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
+	"nyala/test/internal/self"
 	"nyala/tools/broker"
-	"nyala/tools/child"
 )
 
-// runVariable, if set, runs this binary as nyala with the given arguments.
-const runVariable = "NYALA_FOREIGN_RUN"
-
-func TestMain(m *testing.M) {
-	if os.Getenv(runVariable) != "" {
-		os.Exit(command.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr, os.LookupEnv, command.Tools{}))
-	}
-	os.Exit(m.Run())
-}
+func TestMain(m *testing.M) { self.Main(m) }
 
 // TestEnginesOpenAnExport runs a node with the README's table, exports it, and opens the directory
 // with each engine.
 func TestEnginesOpenAnExport(t *testing.T) {
-	interpreter := python(t)
-	dir := t.TempDir()
-	b, err := broker.Start(broker.Options{Topics: []string{"app-events"}, Partitions: 2})
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer b.Close()
-	env := node(t, dir, b.Addresses())
-	rows := produce(t, b.Addresses(), 3000)
-	nyala := func(args ...string) (string, error) {
-		var out, words bytes.Buffer
-		if status := command.Main(args, nil, &out, &words, func(name string) (string, bool) { return env[name], env[name] != "" },
-			command.Tools{}); status != 0 {
-			return "", fmt.Errorf("nyala %s: exit status %d: %s", strings.Join(args, " "), status, &words)
-		}
-		return strings.TrimSpace(out.String()), nil
-	}
-	count, err := "", error(nil)
-	for deadline := time.Now().Add(2 * time.Minute); count != fmt.Sprint(len(rows)); time.Sleep(200 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("got %q rows, want %d: %v\n%s", count, len(rows), err, child.Tail(filepath.Join(dir, "n1.log"), 20))
-		}
-		count, err = nyala("scan", "events", "--count")
-	}
+	interpreter, dir := rig.Must(foreign.Python("requirements.txt")), t.TempDir()
+	kafka := rig.FakeKafka(t, broker.Options{Topics: []string{"app-events"}, Partitions: 2}).Addresses()[0]
+	admin := node(t, kafka)
+	rows := produce(t, kafka, 3000)
+	rig.Wait{Timeout: 2 * time.Minute}.Await(t, "the rows", func() error {
+		count, err := admin.Run(t.Context(), "scan", "events", "--count")
+		return rig.Expect(err == nil && string(count) == fmt.Sprintln(len(rows)), "got %q rows, want %d: %v", count, len(rows), err)
+	})
 	exports := filepath.Join(dir, "exports")
 	for _, args := range [][]string{{"events", "--manifest", filepath.Join(exports, "events.json")}, {"nyala.gaps"}} {
-		if _, err := nyala(append([]string{"export", "--to", exports, "--uuid", "text"}, args...)...); err != nil {
+		if _, err := admin.Run(t.Context(), append([]string{"export", "--to", exports, "--uuid", "text"}, args...)...); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -84,24 +58,21 @@ func TestEnginesOpenAnExport(t *testing.T) {
 }
 
 // node runs one node with the README's configuration, but with different addresses and two more
-// columns. It returns the environment of an administrator.
-func node(t *testing.T, dir string, brokers []string) map[string]string {
+// columns. It returns the command line of an administrator.
+func node(t *testing.T, kafka string) rig.CLI {
 	readme, err := os.ReadFile(filepath.Join("..", "..", "..", "README.md"))
 	if err != nil {
 		t.Fatal(err)
 	}
-	nodes, err := launch.NewNodes(1, 1, dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	c := rig.NewCluster(t, rig.Options{Binary: self.Binary(t)})
 	_, text, _ := strings.Cut(string(readme), "```yaml\n")
 	text, _, _ = strings.Cut(text, "```")
 	for _, change := range [][2]string{
 		{`(?m)^ +- \{id: n[23],.*\n`, ""},
-		{`(?m)^( +- )\{id: n1,.*$`, strings.Replace(nodes[0].Entry(), "    - ", "${1}", 1)},
+		{`(?m)^( +- )\{id: n1,.*$`, strings.Replace(c.Nodes[0].Entry(), "    - ", "${1}", 1)},
 		{`(?m)^( +- )\{name: url,.*$`, "${0}\n${1}{name: session, type: uuid}\n${1}{name: value, type: float64, nullable: true}"},
 		{`replicas: 3`, "replicas: 1"},
-		{`brokers: \[.*\]`, "brokers: ['" + strings.Join(brokers, "', '") + "']"},
+		{`brokers: \[.*\]`, "brokers: ['" + kafka + "']"},
 	} {
 		pattern := regexp.MustCompile(change[0])
 		if !pattern.MatchString(text) {
@@ -109,34 +80,21 @@ func node(t *testing.T, dir string, brokers []string) map[string]string {
 		}
 		text = pattern.ReplaceAllString(text, change[1])
 	}
-	file := filepath.Join(dir, "nyala.yaml")
-	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	var words strings.Builder
-	if command.Main([]string{"access", "init", "--config", file}, nil, &words, &words, os.LookupEnv, command.Tools{}) != 0 {
-		t.Fatal(words.String())
-	}
-	self, err := os.Executable()
+	rig.Check(t, os.WriteFile(c.Config, []byte(text), 0o600))
+	admin := rig.CLI{Binary: c.Binary, Config: c.Config}
+	out, err := admin.Command(t.Context(), "access", "init", "--config", c.Config).CombinedOutput()
 	if err != nil {
-		t.Fatal(err)
+		t.Fatalf("%v\n%s", err, out)
 	}
-	t.Setenv(runVariable, "1")
-	if err := nodes[0].Start(self, file); err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(nodes.Kill)
-	return map[string]string{"NYALA_CONFIG": file, "NYALA_TOKEN": regexp.MustCompile(`nyala_\w{64}`).FindString(words.String())}
+	admin.Token = regexp.MustCompile(`nyala_\w{64}`).FindString(string(out))
+	c.Start(t, c.Nodes...)
+	return admin
 }
 
 // produce writes n events over three days ending today, and returns them in the form that read.py
 // expects.
-func produce(t *testing.T, brokers []string, n int) (rows [][5]any) {
-	client, err := kgo.NewClient(kgo.SeedBrokers(brokers...), kgo.DefaultProduceTopic("app-events"), kgo.DisableClientMetrics())
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer client.Close()
+func produce(t *testing.T, kafka string, n int) (rows [][5]any) {
+	client := rig.KafkaClient(t, kafka, kgo.DefaultProduceTopic("app-events"))
 	first := time.Now().UTC().Truncate(24*time.Hour).AddDate(0, 0, -2)
 	for i := range n {
 		at := first.Add(time.Duration(i) * 48 * time.Hour / time.Duration(n-1)).Truncate(time.Microsecond) // spans both midnights
@@ -163,13 +121,4 @@ func produce(t *testing.T, brokers []string, n int) (rows [][5]any) {
 		t.Fatal(err)
 	}
 	return rows
-}
-
-// python creates a cached environment with the engines, and returns its interpreter.
-func python(t *testing.T) string {
-	interpreter, err := foreign.Python("requirements.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
-	return interpreter
 }

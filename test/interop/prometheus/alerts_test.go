@@ -15,16 +15,11 @@ import (
 	"testing"
 
 	"github.com/goccy/go-yaml"
+
+	"nyala/test/internal/rig"
 )
 
-var rulesFile = must(filepath.Abs("../../../packaging/monitoring/alerts.yaml"))
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
+var rulesFile = rig.Must(filepath.Abs("../../../packaging/monitoring/alerts.yaml"))
 
 type rule struct {
 	Alert, Expr         string
@@ -33,7 +28,7 @@ type rule struct {
 
 func readRules(t *testing.T) []rule {
 	var file struct{ Groups []struct{ Rules []rule } }
-	if err := yaml.Unmarshal(must(os.ReadFile(rulesFile)), &file); err != nil || len(file.Groups) != 1 {
+	if err := yaml.Unmarshal(rig.Must(os.ReadFile(rulesFile)), &file); err != nil || len(file.Groups) != 1 {
 		t.Fatalf("got %d groups, %v", len(file.Groups), err)
 	}
 	return file.Groups[0].Rules
@@ -160,7 +155,7 @@ func TestEachAlertFiresForItsCauseAlone(t *testing.T) {
 		t.Errorf("there are %d alerts, and cases for %v", len(firing), slices.Sorted(maps.Keys(tested)))
 	}
 	file := filepath.Join(t.TempDir(), "test.json")
-	must(0, os.WriteFile(file, must(json.Marshal(object{"rule_files": []string{rulesFile}, "tests": tests})), 0o600))
+	rig.Must(0, os.WriteFile(file, rig.Must(json.Marshal(object{"rule_files": []string{rulesFile}, "tests": tests})), 0o600))
 	if out, err := exec.Command("promtool", "test", "rules", file).CombinedOutput(); err != nil {
 		t.Fatalf("promtool: %v\n%s", err, out)
 	}

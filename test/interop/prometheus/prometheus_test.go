@@ -3,13 +3,13 @@
 package prometheus
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
 	"net/url"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"regexp"
 	"strings"
 	"sync"
@@ -17,21 +17,14 @@ import (
 	"time"
 
 	"nyala/configs"
-	"nyala/internal/launch"
-	"nyala/test/acceptance"
-	"nyala/tools/child"
+	"nyala/test/internal/rig"
 )
 
 // securedNode has what the demo lacks: TLS, a backup, an export, and a stopped partition.
-const securedNode = `cluster:
-  name: secured
-  nodes: [{id: n1, peer: "127.0.0.1:%[1]d", http: "127.0.0.1:%[2]d", data: "%[3]s/n1"}]
-access: {ca_file: ca.crt, cert_file: n1.crt, key_file: n1.key, secret_file: secret, tokens_file: tokens.yaml}
-kafka: {brokers: [%[4]q]}
-tables: [{name: wrong, columns: [{name: country, type: int64}], primary_key: [country]}]
+const securedNode = `tables: [{name: wrong, columns: [{name: country, type: int64}], primary_key: [country]}]
 connectors: [{name: strict, topics: [app-events], table: wrong, on_bad_record: fail}]
-exports: [{table: wrong, to: "%[3]s/exports", every: 1h}]
-backups: [{to: "%[3]s/backups", every: 1h}]
+exports: [{table: wrong, to: "%[1]s/exports", every: 1h}]
+backups: [{to: "%[1]s/backups", every: 1h}]
 `
 
 const scrapes = `global: {scrape_interval: 2s, evaluation_interval: 2s}
@@ -41,9 +34,9 @@ scrape_configs:
     static_configs: [{targets: [%q, %q, %q]}]
   - job_name: nyala-secured
     scheme: https
-    tls_config: {ca_file: ca.crt}
+    tls_config: {ca_file: access/ca.crt}
     authorization: {credentials_file: token}
-    static_configs: [{targets: ["127.0.0.1:%d"]}]
+    static_configs: [{targets: [%q]}]
 `
 
 // notInDemo matches the metrics of features that the demo does not use.
@@ -51,42 +44,27 @@ var notInDemo = regexp.MustCompile(`nyala_(backup|export|certificate|cluster_par
 
 func TestPrometheusScrapesTheDemo(t *testing.T) {
 	dir := t.TempDir()
-	nyala := must(acceptance.Build(dir))
-	ports, deadline := must(launch.FreePorts(3)), time.Now().Add(150*time.Second)
-	await := func(what string, done func() bool) {
+	nyala, deadline := rig.Binary(t), time.Now().Add(150*time.Second)
+	await := func(what string, done func() bool) { // all waits share the deadline
 		t.Helper()
-		for !done() {
-			if time.Now().After(deadline) {
-				t.Fatalf("timed out: %s", what)
-			}
-			time.Sleep(300 * time.Millisecond)
-		}
+		rig.Wait{Timeout: time.Until(deadline)}.Await(t, what, func() error { return rig.Expect(done(), "it is missing") })
 	}
-	start := func(name string, args ...string) {
-		log := filepath.Join(dir, args[0]+".log")
-		p := must(child.StartLogged(log, name, args...))
-		t.Cleanup(func() {
-			p.Kill()
-			if t.Failed() {
-				t.Logf("%s %s:\n%s", name, args[0], child.Tail(log, 10))
-			}
-		})
-	}
-	start(nyala, "demo", "--rate", "200", "--dir", dir+"/demo")
+	rig.StartServer(t, "the demo", rig.CLI{Binary: nyala}.Command(context.Background(), "demo", "--rate", "200", "--dir", dir+"/demo"))
 	var demo *configs.Config
 	await("the demo's configuration", func() bool {
 		demo, _ = configs.Load(dir + "/demo/nyala.yaml")
 		return demo != nil
 	})
-	config := dir + "/nyala.yaml"
-	must(0, os.WriteFile(config, fmt.Appendf(nil, securedNode, ports[0], ports[1], dir, demo.Kafka.Brokers[0]), 0o600))
-	must(exec.Command(nyala, "access", "init", "--config", config).Output())
-	token := must(exec.Command(nyala, "token", "create", "prometheus", "monitor", "--config", config).Output())
-	must(0, os.WriteFile(dir+"/token", token, 0o600))
-	start(nyala, "run", "--config", config, "--node", "n1")
-	n, address := demo.Cluster.Nodes, fmt.Sprintf("127.0.0.1:%d", ports[2])
-	must(0, os.WriteFile(dir+"/prometheus.yaml", fmt.Appendf(nil, scrapes, rulesFile, n[0].HTTP, n[1].HTTP, n[2].HTTP, ports[1]), 0o600))
-	start("prometheus", "--config.file", dir+"/prometheus.yaml", "--web.listen-address", address, "--storage.tsdb.path", dir+"/tsdb")
+	c := rig.NewCluster(t, rig.Options{Binary: nyala, Dir: dir, Name: "secured", Kafka: demo.Kafka.Brokers[0],
+		Definition: fmt.Sprintf(securedNode, dir)})
+	c.Secure(t)
+	rig.Check(t, os.WriteFile(dir+"/token", []byte(c.NewToken(t, "prometheus", "monitor")), 0o600))
+	c.Start(t, c.Nodes...)
+	n, address := demo.Cluster.Nodes, rig.Loopback(rig.FreePort(t))
+	config := fmt.Appendf(nil, scrapes, rulesFile, n[0].HTTP, n[1].HTTP, n[2].HTTP, c.Nodes[0].HTTP)
+	rig.Check(t, os.WriteFile(dir+"/prometheus.yaml", config, 0o600))
+	rig.StartServer(t, "Prometheus", exec.Command("prometheus", "--config.file", dir+"/prometheus.yaml",
+		"--web.listen-address", address, "--storage.tsdb.path", dir+"/tsdb"))
 
 	// get returns the body of a response of Prometheus, or "".
 	get := func(path string) string {
@@ -115,7 +93,7 @@ func TestPrometheusScrapesTheDemo(t *testing.T) {
 	awaitData(`sum(nyala_cluster_healthy{job="$job"}) == 3 and sum(nyala_cluster_table_rows{job="$job"}) > 0`)
 	var profiles sync.WaitGroup
 	for range 2 { // a node records one at a time, so the other gets a 503
-		profiles.Go(func() { must(http.Get("http://" + n[0].HTTP + "/debug/pprof/profile?seconds=2")).Body.Close() })
+		profiles.Go(func() { rig.Must(http.Get("http://" + n[0].HTTP + "/debug/pprof/profile?seconds=2")).Body.Close() })
 	}
 	profiles.Wait()
 
@@ -125,7 +103,7 @@ func TestPrometheusScrapesTheDemo(t *testing.T) {
 			Targets     []struct{ Expr, LegendFormat string }
 		}
 	}
-	must(0, json.Unmarshal(must(os.ReadFile("../../../packaging/monitoring/dashboard.json")), &dashboard))
+	rig.Must(0, json.Unmarshal(rig.Must(os.ReadFile("../../../packaging/monitoring/dashboard.json")), &dashboard))
 	queries := 0
 	for _, panel := range dashboard.Panels {
 		if len(panel.Targets) == 0 && panel.Type != "row" {
@@ -159,7 +137,7 @@ func TestPrometheusScrapesTheDemo(t *testing.T) {
 		t.Errorf("a rule cannot be evaluated: %s", rules)
 	}
 
-	res := must(http.Get("http://" + n[0].HTTP + "/metrics"))
+	res := rig.Must(http.Get("http://" + n[0].HTTP + "/metrics"))
 	defer res.Body.Close()
 	lint := exec.Command("promtool", "check", "metrics")
 	lint.Stdin = res.Body

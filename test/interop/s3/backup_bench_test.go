@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"nyala/connector/api"
+	"nyala/test/internal/rig"
 )
 
 // BenchmarkBackup reports the speed of a backup and a restore of 1 GiB as fractions of that of cp with a
@@ -23,14 +23,15 @@ import (
 func BenchmarkBackup(b *testing.B) {
 	dir := b.TempDir()
 	s := newSite(b, "127.0.0.1:1", 1, "'"+dir+"'", blobTable) // no connector dials the broker
-	client := api.Client{Server: s.Nodes[0].HTTP, HTTP: http.DefaultClient}
+	b.Setenv("NYALA_SERVER", s.Nodes[0].HTTP)
+	client := s.Nodes[0].Client()
 	for sequence := range 512 {
 		var body bytes.Buffer
 		for i := range 64 {
 			body.Write(append(blob(64*sequence+i), '\n'))
 		}
 		query := url.Values{"source": {"bench"}, "sequence": {fmt.Sprint(sequence)}}
-		must(client.Send(b.Context(), http.MethodPost, "/api/v1/tables/events/rows", query, "", &body)).Body.Close()
+		rig.Must(client.Send(b.Context(), http.MethodPost, "/api/v1/tables/events/rows", query, "", &body)).Body.Close()
 	}
 	seconds := func(script string) float64 {
 		began := time.Now()
@@ -45,9 +46,9 @@ func BenchmarkBackup(b *testing.B) {
 		cp := seconds(`cp -r --reflink=never "$1/vault/objects" "$1/copy" && sync "$1"/copy/*`)
 		seconds(`rm -r "$1/copy" && "$0" table drop events --yes && sleep 1`)
 		restore := seconds(`"$0" restore --from "$1/vault" --yes`)
-		must(0, os.RemoveAll(dir+"/vault"))
-		s.awaitRows(512 * 64)
-		metrics := must(io.ReadAll(must(client.Do(b.Context(), http.MethodGet, "/metrics", nil, nil)).Body))
+		rig.Must(0, os.RemoveAll(dir+"/vault"))
+		s.AwaitCount(s, "events", 512*64)
+		metrics := rig.Must(io.ReadAll(rig.Must(client.Do(b.Context(), http.MethodGet, "/metrics", nil, nil)).Body))
 		b.Logf("cp %.2f s, backup %.2f s, restore %.2f s, %s", cp, backup, restore, regexp.MustCompile(`(?m)^process_res.*`).Find(metrics))
 		backups, restores = append(backups, cp/backup), append(restores, cp/restore)
 	}

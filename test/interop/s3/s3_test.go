@@ -17,12 +17,13 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
 	"nyala/test/foreign"
-	"nyala/tools/child"
+	"nyala/test/internal/rig"
 )
 
 const (
@@ -49,10 +50,10 @@ func startS3(t *testing.T, dir, address string) {
 		"MINIO_BROWSER": "off"} {
 		t.Setenv(name, value)
 	}
-	t.Cleanup(must(child.StartLogged(filepath.Join(dir, "minio.log"), minioProgram(t), "server", "--address", address,
-		"--certs-dir", filepath.Join(dir, "certs"), filepath.Join(dir, "minio"))).Kill)
-	client := must(minio.New(address, &minio.Options{Creds: credentials.NewStaticV4(accessKey, secretKey, "")}))
-	await(t, func() error { return client.MakeBucket(t.Context(), "lake", minio.MakeBucketOptions{}) })
+	server := rig.StartServer(t, "MinIO", exec.Command(minioProgram(t), "server", "--address", address,
+		"--certs-dir", filepath.Join(dir, "certs"), filepath.Join(dir, "minio")))
+	client := rig.Must(minio.New(address, &minio.Options{Creds: credentials.NewStaticV4(accessKey, secretKey, "")}))
+	server.Await(t, 3*time.Minute, func() error { return client.MakeBucket(t.Context(), "lake", minio.MakeBucketOptions{}) })
 }
 
 var faults = []string{"lost answer", "half a body", "slow down", "reset", "expired keys"}

@@ -15,7 +15,6 @@ import (
 	"net/url"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -24,46 +23,17 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/connector/api"
-	"nyala/connector/command"
-	"nyala/internal/launch"
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
+	"nyala/test/internal/self"
 	"nyala/tools/broker"
-	"nyala/tools/child"
 )
 
 var rounds = flag.Int("rounds", 24, "exports, each after new rows, updates and deletes")
 
-// runVariable, if set, runs this binary as nyala with the given arguments.
-const runVariable = "NYALA_FOREIGN_RUN"
+func TestMain(m *testing.M) { self.Main(m) }
 
-func TestMain(m *testing.M) {
-	if os.Getenv(runVariable) != "" {
-		os.Exit(command.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr, os.LookupEnv, command.Tools{}))
-	}
-	os.Exit(m.Run())
-}
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
-}
-
-func await(t testing.TB, try func() error) {
-	t.Helper()
-	for deadline := time.Now().Add(3 * time.Minute); ; time.Sleep(200 * time.Millisecond) {
-		if err := try(); err == nil {
-			return
-		} else if time.Now().After(deadline) {
-			t.Fatal(err)
-		}
-	}
-}
-
-const config = `
-cluster: {name: c, replicas: 1, nodes: [{id: n1, peer: '%s', http: '%s', data: '%s/data'}]}
-kafka: {brokers: ['%s']}
+const definition = `
 tables:
   - name: events
     columns:
@@ -87,8 +57,8 @@ connectors:
   - {name: blobs, topics: [blobs], table: blobs}
 exports:
   - {table: events, to: s3://lake/events, every: 1000d, endpoint: '%s'}
-  - {table: blobs, to: s3://lake, every: 1000d, endpoint: '%[5]s'}
-  - {table: events, to: '%[3]s/my lake', every: 1000d}
+  - {table: blobs, to: s3://lake, every: 1000d, endpoint: '%[1]s'}
+  - {table: events, to: '%[2]s/my lake', every: 1000d}
 `
 
 type row = map[string]any
@@ -100,15 +70,16 @@ type world struct {
 	Blobs         [][]byte
 	Whole, Since  string // manual exports
 
-	t     *testing.T
-	kafka *kgo.Client
-	rows  map[int]row
+	t       *testing.T
+	cluster *rig.Cluster
+	kafka   *kgo.Client
+	rows    map[int]row
 }
 
 func (w *world) ask(method, path string) ([]byte, error) {
 	client := api.Client{Server: w.Node, HTTP: http.DefaultClient}
 	path, query, _ := strings.Cut(path, "?")
-	res, err := client.Do(w.t.Context(), method, "/api/v1/"+path, must(url.ParseQuery(query)), nil)
+	res, err := client.Do(w.t.Context(), method, "/api/v1/"+path, rig.Must(url.ParseQuery(query)), nil)
 	if err != nil {
 		return nil, err
 	}
@@ -116,29 +87,21 @@ func (w *world) ask(method, path string) ([]byte, error) {
 	return io.ReadAll(res.Body)
 }
 
-func (w *world) start(config string) (kill func()) {
-	file := filepath.Join(w.Dir, "nyala.yaml")
-	must(0, os.WriteFile(file, []byte(config), 0o600))
-	kill = must(child.StartLogged(filepath.Join(w.Dir, "n1.log"), must(os.Executable()), "run", "--config", file, "--node", "n1")).Kill
-	w.t.Cleanup(kill)
-	return kill
-}
-
 // produce returns once the records are in the table.
 func (w *world) produce(table string, rows []row) {
 	var records []*kgo.Record
 	for _, r := range rows {
-		records = append(records, &kgo.Record{Topic: table, Value: must(json.Marshal(r))})
+		records = append(records, &kgo.Record{Topic: table, Value: rig.Must(json.Marshal(r))})
 	}
-	must(0, w.kafka.ProduceSync(w.t.Context(), records...).FirstErr())
-	await(w.t, func() error {
+	rig.Must(0, w.kafka.ProduceSync(w.t.Context(), records...).FirstErr())
+	w.cluster.Await(w.t, "the records", func() error {
 		_, err := w.ask("GET", fmt.Sprintf("tables/%s/rows?count=true&after=%[1]s:0:%d", table, records[len(records)-1].Offset))
 		return err
 	})
 }
 
 func (w *world) export(table string) (done []api.Export) {
-	await(w.t, func() error {
+	w.cluster.Await(w.t, "an export", func() error {
 		text, err := w.ask("POST", "exports?table="+table)
 		if err != nil {
 			w.t.Log(err)
@@ -187,47 +150,39 @@ func (w *world) round(n int, added bool) {
 // exportManually runs nyala export and returns its destination. A failed export is retried with a
 // new destination.
 func (w *world) exportManually(args ...string) (to string) {
-	await(w.t, func() error {
-		var out bytes.Buffer
+	w.cluster.Await(w.t, "nyala export", func() error {
 		to = "s3://lake/" + rand.Text()
-		status := command.Main(append([]string{"export", "events", "--server", w.Node, "--to", to}, args...), nil, &out, &out, os.LookupEnv,
-			command.Tools{})
-		w.t.Log(&out)
-		if status != 0 {
-			return fmt.Errorf("exit status %d", status)
-		}
-		return nil
+		out, err := w.cluster.Nodes[0].Run(w.t.Context(), append([]string{"export", "events", "--to", to}, args...)...)
+		w.t.Logf("%s%v", out, err)
+		return err
 	})
 	return to + "/events"
 }
 
 func TestExportsThroughErrorsOfS3(t *testing.T) {
-	python := must(foreign.Python("../engines/requirements.txt"))
-	ports := must(launch.FreePorts(3))
-	address := func(i int) string { return fmt.Sprint("127.0.0.1:", ports[i]) }
-	w := &world{t: t, Dir: t.TempDir(), Node: address(0), S3: address(1), Snapshots: map[int64]map[int]row{}, rows: map[int]row{}}
+	python := rig.Must(foreign.Python("../engines/requirements.txt"))
+	w := &world{t: t, Dir: t.TempDir(), S3: rig.Loopback(rig.FreePort(t)), Snapshots: map[int64]map[int]row{}, rows: map[int]row{}}
 	proxy := newProxy(w.S3)
 	front := httptest.NewServer(proxy)
 	defer front.Close()
-	for name, value := range map[string]string{runVariable: "1", "AWS_EC2_METADATA_DISABLED": "true", "AWS_ENDPOINT_URL_S3": front.URL,
+	for name, value := range map[string]string{"AWS_EC2_METADATA_DISABLED": "true", "AWS_ENDPOINT_URL_S3": front.URL,
 		"AWS_ACCESS_KEY_ID": accessKey, "AWS_SECRET_ACCESS_KEY": secretKey, "AWS_SESSION_TOKEN": "", "AWS_REGION": "us-east-1"} {
 		t.Setenv(name, value)
 	}
 	startS3(t, w.Dir, w.S3)
-	b := must(broker.Start(broker.Options{Topics: []string{"events", "blobs"}, Partitions: 1}))
-	defer b.Close()
-	w.kafka = must(kgo.NewClient(kgo.SeedBrokers(b.Addresses()...), kgo.DisableClientMetrics()))
-	defer w.kafka.Close()
-	defer func() { t.Log(child.Tail(filepath.Join(w.Dir, "n1.log"), 8)) }()
+	kafka := rig.FakeKafka(t, broker.Options{Topics: []string{"events", "blobs"}, Partitions: 1}).Addresses()[0]
+	w.kafka = rig.KafkaClient(t, kafka)
+	w.cluster = rig.StartCluster(t, rig.Options{Binary: self.Binary(t), Dir: w.Dir, Name: "c", Kafka: kafka,
+		Definition: fmt.Sprintf(definition, front.URL, w.Dir)})
+	node := w.cluster.Nodes[0]
+	w.Node = node.HTTP
 
-	text := fmt.Sprintf(config, address(2), w.Node, w.Dir, b.Addresses()[0], front.URL)
-	kill := w.start(text)
 	for n := range *rounds / 2 {
 		w.round(n, false)
 	}
 	w.Whole = w.exportManually()
-	w.dieInAnUpload(proxy, kill)
-	w.start(text)
+	w.dieInAnUpload(proxy, node.Kill)
+	w.cluster.Start(t, node)
 	w.export("blobs")
 	w.Blobs[77] = []byte("small")
 	w.produce("blobs", []row{{"id": 77, "raw": w.Blobs[77]}})
@@ -240,7 +195,7 @@ func TestExportsThroughErrorsOfS3(t *testing.T) {
 	w.Since = w.exportManually("--since", w.Whole+"/_manifest.json")
 
 	read := exec.Command(python, "-B", "read.py")
-	read.Stdin, read.Env = bytes.NewReader(must(json.Marshal(w))), append(os.Environ(), "PYTHONPATH=../engines",
+	read.Stdin, read.Env = bytes.NewReader(rig.Must(json.Marshal(w))), append(os.Environ(), "PYTHONPATH=../engines",
 		"AWS_ENDPOINT_URL_S3=http://"+w.S3)
 	out, err := read.CombinedOutput()
 	t.Logf("%s", out)
@@ -254,7 +209,7 @@ func (w *world) dieInAnUpload(p *proxy, kill func()) {
 	w.export("blobs")
 	var rows []row
 	for id := range 100 {
-		w.Blobs = append(w.Blobs, must(io.ReadAll(io.LimitReader(rand.Reader, 100_000))))
+		w.Blobs = append(w.Blobs, rig.Must(io.ReadAll(io.LimitReader(rand.Reader, 100_000))))
 		rows = append(rows, row{"id": id, "raw": w.Blobs[id]})
 	}
 	w.produce("blobs", rows)
@@ -262,7 +217,7 @@ func (w *world) dieInAnUpload(p *proxy, kill func()) {
 	p.mu.Lock()
 	p.mu.inUpload = func() { kill(); dead.Store(true) }
 	p.mu.Unlock()
-	await(w.t, func() error {
+	w.cluster.Await(w.t, "the kill", func() error {
 		_, err := w.ask("POST", "exports?table=blobs")
 		if !dead.Load() {
 			return fmt.Errorf("no upload had two parts: %v", err)
