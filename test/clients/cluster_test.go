@@ -3,10 +3,7 @@
 package clients
 
 import (
-	"context"
 	"crypto/tls"
-	"crypto/x509"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -14,10 +11,9 @@ import (
 	"testing"
 	"time"
 
-	"nyala/connector/api"
-	"nyala/internal/launch"
 	"nyala/test/clients/internal/driver"
 	"nyala/test/clients/internal/install"
+	"nyala/test/internal/rig"
 )
 
 // tables follows the manual's table.
@@ -40,76 +36,39 @@ const tables = `
       - {name: blobs, type: 'map<string,binary>'}
 `
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // site is a secured cluster of three nodes.
 type site struct {
-	t           *testing.T
-	dir, binary string
-	nodes       launch.Nodes
-	addresses   []string
-	tokens      map[string]string
-	tls         *tls.Config // trusts the cluster's CA, and has the certificate of n1
-	transport   *http.Transport
+	*rig.Cluster
+	t      *testing.T
+	tokens map[string]string
+	tls    *tls.Config // trusts the cluster's CA, and has the certificate of n1
 }
 
-func (s *site) path(names ...string) string { return filepath.Join(s.dir, filepath.Join(names...)) }
-
-func (s *site) run(dir string, args ...string) string { return install.Run(s.t, dir, args...) }
+func (s *site) path(names ...string) string { return filepath.Join(s.Dir, filepath.Join(names...)) }
 
 func (s *site) save(name, text string) { install.Save(s.t, name, text) }
 
 func startSite(t *testing.T) *site {
-	s := &site{t: t, dir: t.TempDir(), binary: install.Binary(t), tokens: map[string]string{}}
-	var err error
-	s.nodes, err = launch.NewNodes(1, 3, s.dir)
-	check(t, err)
-	config := s.nodes.Section("clients", 3) + usersTable(t) + tables
-	s.save(s.path("nyala.yaml"), config)
-	s.save(s.path("nyala.yaml"), config+s.run(s.dir, s.binary, "access", "init", "--config", "nyala.yaml"))
+	o := rig.Options{Binary: install.Binary(t), Timeout: time.Minute, Nodes: 3, Definition: usersTable(t) + tables}
+	s := &site{Cluster: rig.NewCluster(t, o), t: t, tokens: map[string]string{}}
+	s.Secure(t)
 	for name, rights := range map[string]string{"manual": "read:users write:users", "writer": "write:events",
 		"checks": "read:users write:users read:texts write:texts read:kinds write:kinds", "consumer": "read:events write:events",
 		"load": "read:load write:load"} {
-		args := append([]string{s.binary, "token", "create", "--config", "nyala.yaml", name}, strings.Fields(rights)...)
-		s.tokens[name] = strings.TrimSpace(s.run(s.dir, args...))
+		s.tokens[name] = s.NewToken(t, name, strings.Fields(rights)...)
 	}
 	certificate, err := tls.LoadX509KeyPair(s.path("access", "n1.crt"), s.path("access", "n1.key"))
-	check(t, err)
-	ca, err := os.ReadFile(s.path("access", "ca.crt"))
-	check(t, err)
-	s.tls = &tls.Config{RootCAs: x509.NewCertPool(), Certificates: []tls.Certificate{certificate}}
-	s.tls.RootCAs.AppendCertsFromPEM(ca)
-	s.transport = &http.Transport{TLSClientConfig: s.tls, DisableKeepAlives: true}
-	for _, n := range s.nodes {
-		s.addresses = append(s.addresses, n.HTTP)
-	}
-	t.Cleanup(func() {
-		for _, n := range s.nodes {
-			n.Kill()
-			if t.Failed() {
-				t.Logf("%s:\n%s", n.ID, n.Tail(5))
-			}
-		}
-	})
-	check(t, s.start(s.nodes...))
+	rig.Check(t, err)
+	s.tls = s.Transport.TLSClientConfig
+	s.tls.Certificates, s.Transport.DisableKeepAlives = []tls.Certificate{certificate}, true
+	s.start(t, s.Nodes...)
 	return s
 }
 
 // start starts nodes, and waits until all are ready.
-func (s *site) start(nodes ...*launch.Node) error {
-	for _, n := range nodes {
-		if err := n.Start(s.binary, s.path("nyala.yaml")); err != nil {
-			return err
-		}
-	}
-	return s.nodes.Await(s.t.Context(), time.Minute, 50*time.Millisecond, func(ctx context.Context) error {
-		return s.nodes.Ready(ctx, api.Client{HTTP: &http.Client{Transport: s.transport}, TLS: true})
-	})
+func (s *site) start(t *testing.T, nodes ...*rig.Node) {
+	s.Start(t, nodes...)
+	s.AwaitReady(t)
 }
 
 // open returns the request that opens a driver's client.
@@ -119,7 +78,7 @@ func (s *site) open(token, table string, nodes ...string) driver.Request {
 
 func readFile(t *testing.T, name string) string {
 	text, err := os.ReadFile(name)
-	check(t, err)
+	rig.Check(t, err)
 	return string(text)
 }
 

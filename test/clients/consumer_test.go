@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/test/internal/rig"
 )
 
 type event struct {
@@ -45,13 +46,14 @@ func (s *site) newConsumer() *consumer {
 
 func (c *consumer) send(method string, query url.Values, body []byte) (text []byte, err error) {
 	turn := 0
-	err = c.nodes.Await(c.t.Context(), time.Minute, 20*time.Millisecond, func(ctx context.Context) error {
+	w := rig.Wait{Timeout: time.Minute, Every: 20 * time.Millisecond, Abort: c.Exited}
+	err = w.Until(c.t.Context(), func(ctx context.Context) error {
 		turn++
 		if turn%3+1 == int(c.hanging.Load()) {
 			turn++
 		}
-		client := api.Client{Server: c.addresses[turn%3], TLS: true, Token: c.tokens["consumer"],
-			HTTP: &http.Client{Transport: c.transport, Timeout: 5 * time.Second}}
+		client := api.Client{Server: c.Addresses()[turn%3], TLS: true, Token: c.tokens["consumer"],
+			HTTP: &http.Client{Transport: c.Transport, Timeout: 5 * time.Second}}
 		res, err := client.Send(ctx, method, "/api/v1/tables/events/rows", query, "", bytes.NewReader(body))
 		if err == nil {
 			defer res.Body.Close()
@@ -108,9 +110,9 @@ func markUnfinished(got *httptest.ResponseRecorder) {
 // proxies returns a proxy for each node. If after returns false, the response is lost.
 func (s *site) proxies(t *testing.T, auth tls.ClientAuthType, after func(*http.Request, *httptest.ResponseRecorder) bool) []string {
 	var addresses []string
-	for _, address := range s.addresses {
+	for _, address := range s.Addresses() {
 		proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "https", Host: address})
-		proxy.Transport, proxy.ErrorLog = s.transport, log.New(io.Discard, "", 0)
+		proxy.Transport, proxy.ErrorLog = s.Transport, log.New(io.Discard, "", 0)
 		server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			got := httptest.NewRecorder()
 			proxy.ServeHTTP(got, r)

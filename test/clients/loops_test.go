@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"nyala/internal/launch"
 	"nyala/test/clients/internal/driver"
+	"nyala/test/internal/rig"
 )
 
 // loops repeats some work while a test disturbs the cluster. Any error fails the test.
@@ -43,7 +43,9 @@ func (l *loops) await(more int64) {
 		targets[rounds] = rounds.Load() + more
 	}
 	for rounds, target := range targets {
-		launch.Poll(l.t.Context(), 5*time.Millisecond, func() bool { return rounds.Load() >= target || l.t.Failed() })
+		rig.Wait{Every: 5 * time.Millisecond}.Await(l.t, "the loops", func() error {
+			return rig.Expect(rounds.Load() >= target || l.t.Failed(), "round %d is not complete", target)
+		})
 	}
 }
 
@@ -77,5 +79,5 @@ func callAll(d *driver.Driver, requests ...driver.Request) (got driver.Response,
 func mustCall(t *testing.T, d *driver.Driver, requests ...driver.Request) {
 	t.Helper()
 	_, err := callAll(d, requests...)
-	check(t, err)
+	rig.Check(t, err)
 }

@@ -4,9 +4,7 @@ package clients
 
 import (
 	"cmp"
-	"context"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,10 +14,9 @@ import (
 	"testing"
 	"time"
 
-	"nyala/connector/api"
-	"nyala/internal/launch"
 	"nyala/test/clients/internal/driver"
 	"nyala/test/clients/internal/install"
+	"nyala/test/internal/rig"
 )
 
 // block is a code block of the manual. It has a file if the reader is told to save it.
@@ -117,7 +114,7 @@ type terminal struct {
 func (s *site) newTerminal(t *testing.T, node string) terminal {
 	dir := filepath.Join(filepath.Dir(install.Clone(t)), "service")
 	s.save(filepath.Join(dir, ".curlrc"), "fail-with-body\nsilent\nshow-error\n")
-	return terminal{t, dir, append(os.Environ(), "PATH="+filepath.Dir(s.binary)+":"+os.Getenv("PATH"), "NYALA_SERVER="+node,
+	return terminal{t, dir, append(os.Environ(), "PATH="+filepath.Dir(s.Binary)+":"+os.Getenv("PATH"), "NYALA_SERVER="+node,
 		"CURL_HOME="+dir, "JAVA_TOOL_OPTIONS="+os.Getenv("JAVA_TOOL_OPTIONS")+" "+install.QuickJava)}
 }
 
@@ -129,7 +126,7 @@ func (r terminal) command(script string) *exec.Cmd {
 
 func (r terminal) run(script string) string {
 	out, err := output(r.command(script))
-	check(r.t, err)
+	rig.Check(r.t, err)
 	return out
 }
 
@@ -142,23 +139,16 @@ type example struct {
 }
 
 // startOpenNode runs one node without TLS or tokens until the test ends.
-func startOpenNode(t *testing.T, binary, definition string) *launch.Node {
-	nodes, err := launch.NewNodes(1, 1, t.TempDir())
-	check(t, err)
-	config := filepath.Join(t.TempDir(), "nyala.yaml")
-	install.Save(t, config, nodes.Section("tutorial", 1)+definition)
-	check(t, nodes[0].Start(binary, config))
-	t.Cleanup(nodes.Kill)
-	check(t, nodes.Await(t.Context(), time.Minute, 50*time.Millisecond, func(ctx context.Context) error {
-		return nodes.Ready(ctx, api.Client{HTTP: http.DefaultClient})
-	}))
-	return nodes[0]
+func startOpenNode(t *testing.T, binary, definition string) *rig.Node {
+	c := rig.StartCluster(t, rig.Options{Binary: binary, Timeout: time.Minute, Name: "tutorial", Definition: definition})
+	c.AwaitReady(t)
+	return c.Nodes[0]
 }
 
 // followManual does what a reader does after the tutorial: it saves each program and types each
 // command, against one open node.
 func (s *site) followManual(t *testing.T) (examples []example) {
-	node := startOpenNode(t, s.binary, "tables:"+tables)
+	node := startOpenNode(t, s.Binary, "tables:"+tables)
 	defer node.Kill()
 	s.followCommonPage(t, node.HTTP)
 	for _, language := range pageLanguages() {
@@ -176,15 +166,15 @@ func (s *site) followCommonPage(t *testing.T, node string) {
 		case "sh":
 			out, last = r.run(text), text
 		case "text":
-			check(t, endsWith(out, text))
+			rig.Check(t, endsWith(out, text))
 		default:
 			t.Fatalf("no test runs the block in %s:\n%s", cmp.Or(b.language, "no language"), text)
 		}
 	}
 	// The last command has a source, so repeating it must not undo a later write.
 	r.run(`echo '{"id": 1, "visits": 9}' | nyala load users - --op update`)
-	check(t, endsWith(r.run(last), out))
-	check(t, endsWith(r.run("nyala get users 1 --columns visits --json"), "{\"visits\":9}\n"))
+	rig.Check(t, endsWith(r.run(last), out))
+	rig.Check(t, endsWith(r.run("nyala get users 1 --columns visits --json"), "{\"visits\":9}\n"))
 }
 
 // followPage follows a page up to its example. Each language's own test runs the remaining blocks.
@@ -201,7 +191,7 @@ func (s *site) followPage(t *testing.T, language, node string) example {
 		case b.language == "sh" && e.program.file == "":
 			e.run(text)
 		case b.language == "sh":
-			check(t, prints(e.command(text), e.program.text))
+			rig.Check(t, prints(e.command(text), e.program.text))
 			e.start = text[strings.LastIndex(strings.TrimSpace(text), "\n")+1:]
 			return e
 		}

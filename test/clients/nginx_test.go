@@ -10,16 +10,14 @@ import (
 	"net"
 	"net/http"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
 	"nyala/connector/api"
-	"nyala/internal/launch"
 	"nyala/test/clients/internal/driver"
-	"nyala/tools/child"
+	"nyala/test/internal/rig"
 )
 
 // nginxMain keeps nginx in one process, and its files in one folder.
@@ -48,39 +46,14 @@ server {
 }
 `
 
-func freeAddress(t *testing.T) string {
-	ports, err := launch.FreePorts(1)
-	check(t, err)
-	return fmt.Sprint("127.0.0.1:", ports[0])
-}
-
-// startServer runs a command until the test ends, and waits until it listens.
-func (s *site) startServer(t *testing.T, cmd *exec.Cmd, address string) {
-	log := filepath.Join(t.TempDir(), "server.log")
-	process, err := child.StartWithLog(cmd, log)
-	check(t, err)
-	t.Cleanup(func() {
-		process.Kill()
-		if t.Failed() {
-			t.Logf("%s:\n%s", cmd, child.Tail(log, 15))
-		}
-	})
-	check(t, s.nodes.Await(t.Context(), time.Minute, 20*time.Millisecond, func(context.Context) error {
-		connection, err := net.Dial("tcp", address)
-		if err != nil {
-			return err
-		}
-		return connection.Close()
-	}))
-}
-
 func (s *site) startNginx(t *testing.T, config string) (address, accessLog string) {
-	dir, address := t.TempDir(), freeAddress(t)
+	dir, address := t.TempDir(), rig.Loopback(rig.FreePort(t))
 	s.save(dir+"/nginx.conf", nginxMain)
 	s.save(dir+"/site.conf", strings.NewReplacer("listen 443", "listen "+address, "proxy.crt", s.path("access", "n1.crt"),
-		"proxy.key", s.path("access", "n1.key"), "ca.crt", s.path("access", "ca.crt")).Replace(withNodes(config, s.addresses)))
+		"proxy.key", s.path("access", "n1.key"), "ca.crt", s.path("access", "ca.crt")).Replace(withNodes(config, s.Addresses())))
 	program, _ := exec.LookPath("nginx")
-	s.startServer(t, exec.Command(cmp.Or(program, "/usr/sbin/nginx"), "-p", dir, "-c", "nginx.conf", "-e", "stderr"), address)
+	nginx := rig.StartServer(t, "nginx", exec.Command(cmp.Or(program, "/usr/sbin/nginx"), "-p", dir, "-c", "nginx.conf", "-e", "stderr"))
+	nginx.AwaitListening(t, time.Minute, address)
 	return address, dir + "/access.log"
 }
 
@@ -113,10 +86,10 @@ func (s *site) checkKilledScan(t *testing.T, drivers map[string][]string) {
 		<-begun.Done()
 	}
 	s.fill(t, total+100, "changed")
-	s.nodes[0].Kill()
+	s.Nodes[0].Kill()
 	release()
 	scans.Wait()
-	check(t, s.start(s.nodes[0]))
+	s.start(t, s.Nodes[0])
 	if log := readFile(t, accessLog); strings.Count(log, `/scan HTTP/1.1" 200`) < 2*len(drivers) {
 		t.Errorf("not every scan was interrupted:\n%s", log)
 	}
@@ -124,13 +97,13 @@ func (s *site) checkKilledScan(t *testing.T, drivers map[string][]string) {
 
 // fill writes the rows from -1 to -total of the table load.
 func (s *site) fill(t *testing.T, total int, text string) {
-	client := api.Client{Server: s.addresses[1], TLS: true, Token: s.tokens["load"], HTTP: &http.Client{Transport: s.transport}}
+	client := api.Client{Server: s.Addresses()[1], TLS: true, Token: s.tokens["load"], HTTP: &http.Client{Transport: s.Transport}}
 	var rows strings.Builder
 	for id := 1; id <= total; id++ {
 		fmt.Fprintf(&rows, "{\"id\": %d, \"text\": %q}\n", -id, text)
 		if rows.Len() > 4<<20 || id == total {
 			response, err := client.Send(t.Context(), "POST", "/api/v1/tables/load/rows", nil, "", strings.NewReader(rows.String()))
-			check(t, err)
+			rig.Check(t, err)
 			response.Body.Close()
 			rows.Reset()
 		}
@@ -140,7 +113,7 @@ func (s *site) fill(t *testing.T, total int, text string) {
 // startSlowLink relays connections to an address. Each calls pause once it has passed 500 KB back.
 func startSlowLink(t *testing.T, address string, pause func()) string {
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	check(t, err)
+	rig.Check(t, err)
 	t.Cleanup(func() { listener.Close() })
 	relay := func(client net.Conn) {
 		defer client.Close()

@@ -11,17 +11,18 @@ import (
 
 	"nyala/test/clients/internal/install"
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
 )
 
 // TestPython runs what is particular to Python: the tests in the folder python, and the page's
 // examples of asyncio and frames.
 func TestPython(t *testing.T) {
 	interpreter, err := foreign.Python("requirements.txt")
-	check(t, err)
+	rig.Check(t, err)
 	address := startOpenNode(t, install.Binary(t), readFile(t, "python/tables.yaml")).HTTP
 	python := func(t *testing.T, pip string, args ...string) string {
 		packages, err := foreign.InstallClient(interpreter, filepath.Join(t.TempDir(), "nyala"), pip)
-		check(t, err)
+		rig.Check(t, err)
 		command := []string{"env", "PYTHONPATH=" + packages, "PYTHONPYCACHEPREFIX=" + t.TempDir(), "NYALA_SERVER=" + address, interpreter}
 		return install.Run(t, "python", append(command, args...)...)
 	}
@@ -30,7 +31,7 @@ func TestPython(t *testing.T) {
 	})
 
 	page, err := os.ReadFile("../../docs/query/python.md")
-	check(t, err)
+	rig.Check(t, err)
 	for _, name := range []string{"tasks.py", "frames.py"} {
 		t.Run(name, func(t *testing.T) {
 			example := regexp.MustCompile("(?s)`" + name + "`:\n\n```python\n(.*?)```\n\n```sh\nvenv/bin/(.*?)\n").FindSubmatch(page)

@@ -17,13 +17,13 @@ import (
 	"sync/atomic"
 	"testing"
 
-	"nyala/test/acceptance"
 	"nyala/test/clients/internal/install"
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
 )
 
 // release is 0.4.0. Its programs come from the history, so that no edit can adapt them.
-const release = acceptance.FourthRelease
+const release = rig.FourthRelease
 
 // pythonExtras uses the extras, which the release's manual names without an example.
 const pythonExtras = `
@@ -39,7 +39,7 @@ type programs struct {
 }
 
 func (s *site) checkRelease(t *testing.T) {
-	check(t, acceptance.FindRelease(release))
+	rig.Check(t, rig.FindRelease(release))
 	old := t.TempDir()
 	install.Run(t, install.Root(t), "git", "archive", "-o", old+"/tar", release, "clients", "test/clients/checks", "docs/query/clients.md")
 	install.Run(t, old, "tar", "-xf", "tar")
@@ -51,7 +51,7 @@ func (s *site) checkRelease(t *testing.T) {
 			continue
 		}
 		t.Run(language, func(t *testing.T) {
-			sources := map[string]string{"manual": manual.secured(t, manual.find(t, language, " prints "), s.addresses),
+			sources := map[string]string{"manual": manual.secured(t, manual.find(t, language, " prints "), s.Addresses()),
 				"checks": readFile(t, old+"/test/clients/checks/main"+extension), "repeat": readFile(t, "testdata/repeat"+extension)}
 			build := s.buildGo
 			if language == "python" {
@@ -60,9 +60,9 @@ func (s *site) checkRelease(t *testing.T) {
 			before, now := build(t, old, sources), build(t, install.Clone(t), sources)
 			for i, p := range []programs{before, now} {
 				t.Run([]string{"old client", "new client"}[i], func(t *testing.T) {
-					check(t, prints(p.command(t, "manual", s.addresses, "manual"), sources["manual"]))
+					rig.Check(t, prints(p.command(t, "manual", s.Addresses(), "manual"), sources["manual"]))
 					for _, args := range []string{"checks values", "checks texts", "checks calls", "repeat"} {
-						succeeds(t, p.command(t, "checks", s.addresses, args))
+						succeeds(t, p.command(t, "checks", s.Addresses(), args))
 					}
 					p.checkPuts(t, language)
 				})
@@ -87,7 +87,7 @@ func (s *site) buildGo(t *testing.T, clone string, sources map[string]string) pr
 
 func (s *site) buildPython(t *testing.T, clone string, sources map[string]string) programs {
 	python, err := foreign.Python("requirements.txt")
-	check(t, err)
+	rig.Check(t, err)
 	p, dir := programs{s, map[string][]string{}}, t.TempDir()
 	install.Run(t, clone, python, "-m", "pip", "install", "--quiet", "--prefix", dir, "./clients/python[arrow,duckdb]")
 	typed, _ := filepath.Glob(dir + "/lib/*/site-packages/nyala/py.typed")

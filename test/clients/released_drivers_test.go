@@ -6,27 +6,27 @@ import (
 	"os"
 	"testing"
 
-	"nyala/test/acceptance"
 	"nyala/test/clients/internal/driver"
 	"nyala/test/clients/internal/install"
+	"nyala/test/internal/rig"
 )
 
 // checkReleasedDrivers runs the drivers of the newest release, which use every call of their clients.
 // They come from the history, and are built first with that release's clients and then with today's.
 func (s *site) checkReleasedDrivers(t *testing.T) {
-	check(t, acceptance.FindRelease(acceptance.NewestRelease))
+	rig.Check(t, rig.FindRelease(rig.NewestRelease))
 	const drivers = "test/clients/drivers"
 	id := 1000 // above the rows of checkRollingRestart
 	for _, c := range []struct{ name, released string }{{"old client", "clients"}, {"new client", drivers}} {
 		t.Run(c.name, func(t *testing.T) {
 			clone := install.Clone(t)
-			check(t, os.RemoveAll(clone+"/"+drivers))
-			check(t, os.RemoveAll(clone+"/"+c.released))
-			install.Run(t, install.Root(t), "git", "archive", "-o", clone+"/tar", acceptance.NewestRelease, drivers, c.released)
+			rig.Check(t, os.RemoveAll(clone+"/"+drivers))
+			rig.Check(t, os.RemoveAll(clone+"/"+c.released))
+			install.Run(t, install.Root(t), "git", "archive", "-o", clone+"/tar", rig.NewestRelease, drivers, c.released)
 			install.Run(t, clone, "tar", "-xf", "tar")
 			for language, command := range driver.BuildIn(t, clone) {
 				d := driver.Start(t, command)
-				mustCall(t, d, s.open("load", "load", s.addresses...), driver.Request{Call: "writer"})
+				mustCall(t, d, s.open("load", "load", s.Addresses()...), driver.Request{Call: "writer"})
 				id++
 				for round := range 2 { // a writer and a scan, then a put and a get
 					if err := writeAndRead(d, driver.Int(id), round); err != nil {

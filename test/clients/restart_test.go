@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"nyala/test/clients/internal/driver"
+	"nyala/test/internal/rig"
 )
 
 // checkRollingRestart repeats the examples behind the manual's nginx, while each node in turn gets
@@ -40,7 +41,7 @@ func (s *site) checkRollingRestart(t *testing.T, examples []example, drivers map
 		})
 	}
 	for language, command := range drivers {
-		for name, nodes := range map[string][]string{" through nginx": {proxy}, " directly": s.addresses} {
+		for name, nodes := range map[string][]string{" through nginx": {proxy}, " directly": s.Addresses()} {
 			d, id := driver.Start(t, command), driver.Int(len(l.rounds))
 			mustCall(t, d, s.open("load", "load", nodes...), driver.Request{Call: "writer"})
 			l.start(language+name, func(round int) error { return writeAndRead(d, id, round) })
@@ -49,11 +50,11 @@ func (s *site) checkRollingRestart(t *testing.T, examples []example, drivers map
 	l.await(1)
 	begin()
 	restarts := 0
-	for ; !t.Failed() && (restarts < len(s.nodes) || !runs.completed(2)); restarts++ {
-		n := s.nodes[restarts%len(s.nodes)]
-		check(t, n.Stop(time.Minute))
+	for ; !t.Failed() && (restarts < len(s.Nodes) || !runs.completed(2)); restarts++ {
+		n := s.Nodes[restarts%len(s.Nodes)]
+		rig.Check(t, n.Node.Stop(time.Minute))
 		l.await(3)
-		check(t, s.start(n))
+		s.start(t, n)
 		l.await(3)
 	}
 	for name, rounds := range runs.rounds {
@@ -79,7 +80,7 @@ func writeAndRead(d *driver.Driver, id string, round int) error {
 
 // loadGunicorn serves the page's web service from forks of a process that has already used its client.
 func (s *site) loadGunicorn(l *loops, e example, proxy string) {
-	t, address := l.t, freeAddress(l.t)
+	t, address := l.t, rig.Loopback(rig.FreePort(l.t))
 	s.save(filepath.Join(e.dir, "app.py"), e.page.secured(t, e.page.find(t, "python", "def app("), []string{proxy, proxy, proxy}))
 	for _, name := range []string{"forked.py", "requirements.txt"} {
 		s.save(filepath.Join(e.dir, name), readFile(t, "testdata/"+name))
@@ -88,7 +89,7 @@ func (s *site) loadGunicorn(l *loops, e example, proxy string) {
 	script := strings.Replace(e.page.find(t, "sh", "gunicorn --preload").text, "app:app", "--bind "+address+" forked:serve", 1)
 	cmd := exec.Command("sh", "-ec", strings.Replace(script, "venv/bin/gunicorn", "HOME=$PWD exec venv/bin/gunicorn", 1))
 	cmd.Dir, cmd.Env = e.dir, e.env
-	s.startServer(t, cmd, address)
+	rig.StartServer(t, "gunicorn", cmd).AwaitListening(t, time.Minute, address)
 	l.start("gunicorn example", func(int) error {
 		return responds("GET", "http://"+address+"/example", "", strings.Join(printed(e.program.text), "\n"))
 	})

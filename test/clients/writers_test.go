@@ -95,14 +95,14 @@ func (s *site) checkWriters(t *testing.T, drivers map[string][]string) {
 		}
 	}
 	l.await(rounds)
-	s.nodes[0].Kill()
+	s.Nodes[0].Kill()
 	crash(false)
-	check(t, s.start(s.nodes[0]))
+	s.start(t, s.Nodes[0])
 	l.await(rounds)
 	c.hanging.Store(2)
-	s.nodes[1].Signal(syscall.SIGSTOP)
+	s.Nodes[1].Signal(syscall.SIGSTOP)
 	l.await(rounds)
-	s.nodes[1].Signal(syscall.SIGCONT)
+	s.Nodes[1].Signal(syscall.SIGCONT)
 	c.hanging.Store(0)
 	crash(true)
 	l.await(rounds)

@@ -22,15 +22,14 @@ import (
 
 	"nyala/connector/api"
 	"nyala/internal/launch"
+	"nyala/test/internal/rig"
 	"nyala/tools/child"
 )
 
 const (
 	randomRows    = 2_000_000
 	randomSeconds = 3
-	randomTable   = `node: {memory: 2GiB}
-kafka: {brokers: ['%s']}
-tables:
+	randomTable   = `tables:
   - name: t
     columns: [{name: id, type: int64}, {name: user, type: int64}, {name: name, type: string}, {name: url, type: string},
               {name: value, type: float64}]
@@ -107,26 +106,23 @@ func (r rates) measureNyala(ctx context.Context, binary, broker string) error {
 		return err
 	}
 	defer os.RemoveAll(dir)
-	nodes, err := launch.NewNodes(1, 3, dir)
+	c, err := rig.Configure(rig.Options{Binary: binary, Dir: dir, Timeout: time.Minute, Nodes: 3, Memory: "2GiB", Kafka: broker,
+		Definition: randomTable})
 	if err != nil {
 		return err
 	}
-	config := filepath.Join(dir, "nyala.yaml")
-	if err := os.WriteFile(config, fmt.Appendf([]byte(nodes.Section("compare", 3)), randomTable, broker), 0o600); err != nil {
-		return err
-	}
-	defer nodes.Kill()
-	if err := launch.Each(nodes, func(n *launch.Node) error { return n.Start(binary, config) }); err != nil {
+	defer c.Close()
+	if err := launch.Each(c.Nodes, (*rig.Node).Start); err != nil {
 		return err
 	}
 	pool := &http.Client{Transport: &http.Transport{MaxIdleConnsPerHost: 16}}
-	callerOf := func(i int) caller { return caller{ctx, &api.Client{Server: nodes[i%len(nodes)].HTTP, HTTP: pool}} }
-	err = nodes.Await(ctx, time.Minute, 100*time.Millisecond, func(context.Context) error { return callerOf(0).put(0, 1) })
+	callerOf := func(i int) caller { return caller{ctx, &api.Client{Server: c.Nodes[i%len(c.Nodes)].HTTP, HTTP: pool}} }
+	err = c.Wait().Until(ctx, func(context.Context) error { return callerOf(0).put(0, 1) })
 	for id := 0; id < randomRows && err == nil; id += 100_000 {
 		err = callerOf(0).put(id, 100_000)
 	}
 	if err == nil {
-		err = exec.CommandContext(ctx, binary, "tablet", "flush", "t", "--server", nodes[0].HTTP).Run()
+		_, err = c.Nodes[0].Run(ctx, "tablet", "flush", "t")
 	}
 	for i := 0; i < len(operations) && err == nil; i++ {
 		err = r.measure(operations[i], callerOf)

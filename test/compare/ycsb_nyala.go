@@ -10,21 +10,17 @@ import (
 	"net/http"
 	"net/url"
 	"os"
-	"os/exec"
-	"path/filepath"
 	"strconv"
 	"time"
 
 	"nyala/connector/api"
-	"nyala/internal/launch"
+	"nyala/test/internal/rig"
 )
 
 // nyalaWarmUpMax is in seconds. A node has only a cache to fill, and no code to compile.
 const nyalaWarmUpMax = 5
 
-const ycsbConfig = `%s
-node: {memory: 1GiB}
-tables: [{name: %s, columns: [{name: id, type: string}%s], primary_key: [id], hash: {buckets: 4}}]
+const ycsbConfig = `tables: [{name: %s, columns: [{name: id, type: string}%s], primary_key: [id], hash: {buckets: 4}}]
 `
 
 // withNyala runs use on a temporary node.
@@ -34,42 +30,37 @@ func withNyala(ctx context.Context, binary string, warmUp int, use func(ycsbServ
 		return err
 	}
 	defer os.RemoveAll(dir)
-	nodes, err := launch.NewNodes(1, 1, dir)
-	if err != nil {
-		return err
-	}
-	config, fields := filepath.Join(dir, "nyala.yaml"), ""
+	fields := ""
 	for i := range 10 {
 		fields += fmt.Sprintf(", {name: field%d, type: string, nullable: true}", i)
 	}
-	if err := os.WriteFile(config, fmt.Appendf(nil, ycsbConfig, nodes.Section("compare", 1), ycsbTable, fields), 0o600); err != nil {
+	c, err := rig.Configure(rig.Options{Binary: binary, Dir: dir, Timeout: time.Minute, Memory: "1GiB",
+		Definition: fmt.Sprintf(ycsbConfig, ycsbTable, fields)})
+	if err != nil {
 		return err
 	}
-	defer nodes.Kill()
-	nodes[0].Prefix = []string{"env", "-u", "GOGC", "-u", "GOMEMLIMIT"} // settings for the build must not reach the node
-	if err := nodes[0].Start(binary, config); err != nil {
+	defer c.Close()
+	c.Nodes[0].Prefix = []string{"env", "-u", "GOGC", "-u", "GOMEMLIMIT"} // settings for the build must not reach the node
+	if err := c.Nodes[0].Start(); err != nil {
 		return err
 	}
-	s := nyalaServer(ctx, binary, nodes[0], min(warmUp, nyalaWarmUpMax))
-	if err := nodes.Await(ctx, time.Minute, 100*time.Millisecond, func(context.Context) error {
+	s := nyalaServer(ctx, binary, c.Nodes[0], min(warmUp, nyalaWarmUpMax))
+	if err := c.Wait().Until(ctx, func(context.Context) error {
 		_, err := s.count()
 		return err
 	}); err != nil {
 		return err
 	}
-	return errors.Join(use(s), nodes.Failed())
+	return errors.Join(use(s), c.Exited())
 }
 
-func nyalaServer(ctx context.Context, binary string, node *launch.Node, warmUp int) ycsbServer {
+func nyalaServer(ctx context.Context, binary string, node *rig.Node, warmUp int) ycsbServer {
 	client := &api.Client{Server: node.HTTP, HTTP: &http.Client{Timeout: runLimit}}
 	return ycsbServer{name: binary, pid: node.PID(), warmUp: warmUp,
 		binding: []string{"db=NyalaBinding", "nyala.server=" + node.HTTP},
 		flush: func() error {
-			out, err := exec.CommandContext(ctx, binary, "tablet", "flush", ycsbTable, "--server", node.HTTP).CombinedOutput()
-			if err != nil {
-				return fmt.Errorf("nyala tablet flush: %w\n%s", err, out)
-			}
-			return nil
+			_, err := node.Run(ctx, "tablet", "flush", ycsbTable)
+			return err
 		},
 		count: func() (rows int64, err error) {
 			err = client.Get(ctx, "/api/v1/tables/"+ycsbTable+"/rows", url.Values{"count": {"true"}}, &rows)

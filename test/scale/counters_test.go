@@ -18,8 +18,8 @@ import (
 	"time"
 
 	"nyala/connector/api"
-	"nyala/internal/launch"
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
 )
 
 const (
@@ -53,17 +53,17 @@ type counters struct {
 // turn. Their rates are only reported, because they depend on the machine.
 func testCounters(t *testing.T) {
 	python, err := foreign.Python("../interop/engines/requirements-duckdb.txt")
-	must(t, err)
+	rig.Check(t, err)
 	c := counters{python: python, run: begin(t, setup{name: "counters", binary: currentBinary(t), replicas: 3, memoryMiB: 1024,
 		table: countersTable, connector: "write: merge" + countersMapping})}
 	c.topic.keep.Store(true)
 	events, err := os.Create(c.file("events.json"))
-	must(t, err)
+	rig.Check(t, err)
 	defer os.Remove(events.Name())
 	defer events.Close()
 	v := &purchases{users: scaled(100e3), copy: bufio.NewWriter(events)}
 	c.ingestWithKills(v, scaled(10e6))
-	must(t, v.copy.Flush())
+	rig.Check(t, v.copy.Flush())
 	c.checkTotals()
 	c.verify()
 	c.flush()
@@ -83,10 +83,10 @@ func testCounters(t *testing.T) {
 func (c counters) ingestWithKills(v *purchases, total int64) {
 	send := func(eighths int64) {
 		for until := total / partitions * eighths / 8 * partitions; c.topic.sent < until; {
-			must(c.t, c.topic.send(c.t.Context(), v, min(batchRecords, (until-c.topic.sent)/partitions)))
+			rig.Check(c.t, c.topic.send(c.t.Context(), v, min(batchRecords, (until-c.topic.sent)/partitions)))
 		}
 	}
-	for i, killed := range []launch.Nodes{c.nodes[:1], c.nodes[1:2], c.nodes[2:], c.nodes} {
+	for i, killed := range [][]*rig.Node{c.Nodes[:1], c.Nodes[1:2], c.Nodes[2:], c.Nodes} {
 		before := c.topic.sent
 		send(int64(2*i + 1))
 		c.watch(func(stored int64) bool { return stored > before })
@@ -98,7 +98,7 @@ func (c counters) ingestWithKills(v *purchases, total int64) {
 		if len(killed) == 1 {
 			c.awaitStored(c.topic.sent)
 		}
-		c.start(killed...)
+		c.Start(c.t, killed...)
 		c.await("a healthy cluster", c.healthy)
 	}
 	c.await("the last checkpoints", func() error {
@@ -112,7 +112,8 @@ func (c counters) ingestWithKills(v *purchases, total int64) {
 
 // watch passes the number of records in the present table to done, until that returns true.
 func (c counters) watch(done func(stored int64) bool) {
-	must(c.t, c.nodes.Await(c.t.Context(), timeout, 20*time.Millisecond, func(context.Context) error {
+	w := rig.Wait{Timeout: timeout, Every: 20 * time.Millisecond, Abort: c.Exited}
+	rig.Check(c.t, w.Until(c.t.Context(), func(context.Context) error {
 		offsets, err := c.offsets()
 		var stored int64
 		for _, o := range offsets {
@@ -131,12 +132,12 @@ func (c counters) readAgain(write, table string) time.Duration {
 	var request api.ApplyRequest // unlike nyala apply, it returns before the connector runs
 	request.Text = fmt.Sprintf(definitionText, table, c.name, "write: "+write+countersMapping)
 	response, err := c.client().Do(c.t.Context(), http.MethodPost, "/api/v1/definition", nil, request)
-	must(c.t, err)
-	must(c.t, response.Body.Close())
-	began, cpu := time.Now(), c.history.account(c.nodes).cpuSeconds
+	rig.Check(c.t, err)
+	rig.Check(c.t, response.Body.Close())
+	began, cpu := time.Now(), c.history.account(c.Nodes).cpuSeconds
 	c.watch(func(stored int64) bool {
 		if stored == 0 {
-			began, cpu = time.Now(), c.history.account(c.nodes).cpuSeconds
+			began, cpu = time.Now(), c.history.account(c.Nodes).cpuSeconds
 		}
 		return stored > 0
 	})
@@ -144,17 +145,17 @@ func (c counters) readAgain(write, table string) time.Duration {
 	c.watch(func(stored int64) bool { return stored == c.topic.sent })
 	took, records := time.Since(began), float64(c.topic.sent)
 	c.logf("%s: %.0f records a second, %.2f us of CPU each", write, records/took.Seconds(),
-		(c.history.account(c.nodes).cpuSeconds-cpu)*1e6/records)
+		(c.history.account(c.Nodes).cpuSeconds-cpu)*1e6/records)
 	return took
 }
 
 func (c counters) checkTotals() {
 	response, err := c.client().Do(c.t.Context(), http.MethodGet, "/api/v1/tables/t/rows", url.Values{"format": {"csv"}}, nil)
-	must(c.t, err)
+	rig.Check(c.t, err)
 	defer response.Body.Close()
 	rows, err := io.ReadAll(response.Body)
-	must(c.t, err)
-	must(c.t, os.WriteFile(c.file("rows.csv"), rows, 0o644))
+	rig.Check(c.t, err)
+	rig.Check(c.t, os.WriteFile(c.file("rows.csv"), rows, 0o644))
 	out, err := exec.CommandContext(c.t.Context(), c.python, "counters.py", c.file("events.json"), c.file("rows.csv")).CombinedOutput()
 	c.check(err == nil, "the table equals DuckDB's group by: %s", bytes.TrimSpace(out))
 }

@@ -19,6 +19,7 @@ import (
 	"nyala/connector/api"
 	"nyala/internal/launch"
 	"nyala/internal/wait"
+	"nyala/test/internal/rig"
 )
 
 const (
@@ -53,8 +54,8 @@ func testJobs(t *testing.T) {
 		{"rebuild", j.rebuild},
 	} {
 		j.cost = "not run"
-		if !j.nodes[0].Running() {
-			j.start(j.nodes...)
+		if !j.Nodes[0].Running() {
+			j.Start(j.t, j.Nodes...)
 		}
 		err, result := j.awaitIngestion(), "exact"
 		if err == nil {
@@ -118,7 +119,7 @@ func (j *jobs) verify() error {
 }
 
 func (j *jobs) purge() error {
-	if found, err := filesWith(j.nodes[0].Data, erasedName); len(found) == 0 {
+	if found, err := filesWith(j.Nodes[0].Data, erasedName); len(found) == 0 {
 		return errors.Join(errors.New("the search does not find the name before the purge"), err)
 	}
 	var purged, left api.Deletion
@@ -129,7 +130,7 @@ func (j *jobs) purge() error {
 	if err := errors.Join(failed, err); err != nil {
 		return err
 	}
-	found, err := filesWith(j.nodes[0].Data, erasedName)
+	found, err := filesWith(j.Nodes[0].Data, erasedName)
 	if err != nil || purged.Rows != erasedRows || left.Tablets > 0 || len(found) > 0 {
 		return errors.Join(fmt.Errorf("%d of %d rows were purged; %d tablets and the files %q still have some", purged.Rows, erasedRows,
 			left.Tablets, found), err)
@@ -155,7 +156,7 @@ func (j *jobs) rebuild() (err error) {
 
 // measure runs a job's command while records arrive, checks the memory, and sets j.cost.
 func (j *jobs) measure(out any, args ...string) error {
-	pid, before := j.nodes[0].PID(), j.sample()
+	pid, before := j.Nodes[0].PID(), j.sample()
 	if err := os.WriteFile(fmt.Sprintf("/proc/%d/clear_refs", pid), []byte("5"), 0); err != nil {
 		j.logf("the peak includes earlier work, because it cannot be reset: %v", err)
 	}
@@ -188,8 +189,8 @@ func (j *jobs) feed(ctx context.Context) (err error) {
 func (r *run) nyala(out any, args ...string) (usage, error) {
 	ctx, cancel := context.WithTimeout(r.t.Context(), jobTimeout)
 	defer cancel()
-	cmd := exec.CommandContext(ctx, r.binary, args...)
-	cmd.Env, cmd.Stderr = []string{"NYALA_SERVER=" + r.client().Server}, io.MultiWriter(os.Stderr, r.report)
+	cmd := rig.CLI{Binary: r.Binary, Env: []string{}, Server: r.Any().HTTP}.Command(ctx, args...)
+	cmd.Stderr = io.MultiWriter(os.Stderr, r.report)
 	text, used, err := output(cmd)
 	for values := json.NewDecoder(bytes.NewReader(text)); err == nil && out != nil && values.More(); {
 		err = values.Decode(out)
@@ -229,7 +230,8 @@ func output(cmd *exec.Cmd) (_ []byte, used usage, _ error) {
 
 // until is like await, but the test continues if the node has ended.
 func (j *jobs) until(condition func() error) error {
-	return j.nodes.Await(j.t.Context(), timeout, pollInterval, func(context.Context) error { return condition() })
+	w := rig.Wait{Timeout: timeout, Every: pollInterval, Abort: j.Exited}
+	return w.Until(j.t.Context(), func(context.Context) error { return condition() })
 }
 
 // awaitIngestion waits until all connectors have stored all records.
@@ -270,7 +272,7 @@ func (j *jobs) dropCopies() error {
 	}
 	return j.until(func() error {
 		s, err := j.status()
-		if dirs, _ := filepath.Glob(filepath.Join(j.nodes[0].Data, "tablets", "*")); err == nil && len(dirs) > len(s.Tablets) {
+		if dirs, _ := filepath.Glob(filepath.Join(j.Nodes[0].Data, "tablets", "*")); err == nil && len(dirs) > len(s.Tablets) {
 			return fmt.Errorf("%d tablets have the directories %q", len(s.Tablets), dirs)
 		}
 		return err

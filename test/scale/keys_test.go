@@ -16,6 +16,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"nyala/test/internal/rig"
 )
 
 const visitsTable = `columns: [{name: id, type: uuid}, {name: ts, type: timestamp, nullable: true},
@@ -52,18 +54,18 @@ func ingestVisits(t *testing.T, name, program string, rows int64) (*run, rowCost
 // If another process is measuring it, this one waits.
 func baseline(t *testing.T) (c rowCost) {
 	rows := scaled(48e6)
-	must(t, os.MkdirAll(*outFlag, 0o755))
+	rig.Check(t, os.MkdirAll(*outFlag, 0o755))
 	file, err := os.OpenFile(filepath.Join(*outFlag, fmt.Sprintf("baseline-%d.json", rows)), os.O_RDWR|os.O_CREATE, 0o644)
-	must(t, err)
+	rig.Check(t, err)
 	defer file.Close()
-	must(t, syscall.Flock(int(file.Fd()), syscall.LOCK_EX))
+	rig.Check(t, syscall.Flock(int(file.Fd()), syscall.LOCK_EX))
 	if err := json.NewDecoder(file).Decode(&c); !errors.Is(err, io.EOF) {
-		must(t, err)
+		rig.Check(t, err)
 		t.Logf("%s has %+v; delete it to measure again", file.Name(), c)
 		return c
 	}
 	_, c = ingestVisits(t, "2-baseline", oldBinary(t), rows)
-	must(t, json.NewEncoder(file).Encode(c))
+	rig.Check(t, json.NewEncoder(file).Encode(c))
 	return c
 }
 

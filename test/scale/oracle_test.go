@@ -197,7 +197,7 @@ func (r *run) replicasAgree() error {
 		}
 		for _, replica := range tablet.Replicas {
 			first := tablet.Replicas[0]
-			if len(tablet.Replicas) != len(r.nodes) || replica.Hash == "" || replica.Hash != first.Hash || replica.Rows != first.Rows {
+			if len(tablet.Replicas) != len(r.Nodes) || replica.Hash == "" || replica.Hash != first.Hash || replica.Rows != first.Rows {
 				return fmt.Errorf("tablet %s has the replicas %+v", tablet.ID, tablet.Replicas)
 			}
 		}

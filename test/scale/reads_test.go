@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"nyala/test/internal/rig"
 )
 
 const (
@@ -29,15 +31,15 @@ func testReads(t *testing.T) {
 	r.awaitCompactions() // their reads would count too
 	r.atMost("bytes on disk for a row", r.tabletMiB()*mib/float64(rows), 0.8*oldRowBytes)
 
-	must(t, r.stop(r.nodes[0])) // the scrubber reads too, but rests for 10 minutes after a start
-	r.start(r.nodes[0])
+	rig.Check(t, r.stop(r.Nodes[0])) // the scrubber reads too, but rests for 10 minutes after a start
+	r.Start(r.t, r.Nodes[0])
 	r.await("the node is healthy", r.healthy)
-	drawn, before := int64(0), readBytes(t, r.nodes[0].PID())
+	drawn, before := int64(0), readBytes(t, r.Nodes[0].PID())
 	for range filterGets {
 		drawn++
 		r.checkGet(r.workload.probe(noise(drawn, 14)))
 	}
-	r.atMost("KB read for a get while the filters load", (readBytes(t, r.nodes[0].PID())-before)/1000/filterGets, 64)
+	r.atMost("KB read for a get while the filters load", (readBytes(t, r.Nodes[0].PID())-before)/1000/filterGets, 64)
 	for _, request := range []struct {
 		name    string
 		count   int
@@ -49,7 +51,7 @@ func testReads(t *testing.T) {
 		{"a merged row", 1000, 64, r.mergeUser},
 	} {
 		pass := func() (readKB, cpuMicros float64) {
-			pid, n := r.nodes[0].PID(), float64(request.count)
+			pid, n := r.Nodes[0].PID(), float64(request.count)
 			read, cpu := readBytes(t, pid), cpuSeconds(pid)
 			for range request.count {
 				drawn++
@@ -76,12 +78,12 @@ func (r *run) checkGet(k key, want int64) {
 func (r *run) checkRange(k key, _ int64) {
 	query := url.Values{"where": {fmt.Sprintf("id >= '%s'", k["id"])}, "order": {"key"}, "limit": {fmt.Sprint(rangeRows)}}
 	response, err := r.client().Do(r.t.Context(), http.MethodGet, "/api/v1/tables/t/rows", query, nil)
-	must(r.t, err)
+	rig.Check(r.t, err)
 	defer response.Body.Close()
 	var ids []string
 	for rows := json.NewDecoder(response.Body); rows.More(); {
 		var row struct{ ID string }
-		must(r.t, rows.Decode(&row))
+		rig.Check(r.t, rows.Decode(&row))
 		ids = append(ids, strings.ReplaceAll(row.ID, "-", ""))
 	}
 	if len(ids) != rangeRows || ids[0] != k["id"] || !slices.IsSorted(ids) {
@@ -93,8 +95,8 @@ func (r *run) checkRange(k key, _ int64) {
 func (r *run) mergeUser(k key, user int64) {
 	row := map[string]any{"id": k["id"], "user": user}
 	response, err := r.client().Do(r.t.Context(), http.MethodPost, "/api/v1/tables/t/rows", url.Values{"op": {"merge"}}, row)
-	must(r.t, err)
+	rig.Check(r.t, err)
 	defer response.Body.Close()
 	_, err = io.Copy(io.Discard, response.Body) // so that the connection is reused
-	must(r.t, err)
+	rig.Check(r.t, err)
 }

@@ -9,14 +9,15 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"nyala/connector/api"
 	"nyala/internal/launch"
+	"nyala/test/internal/rig"
 )
 
 const (
@@ -25,11 +26,6 @@ const (
 	timeout      = 15 * time.Minute // for any one step, on an overloaded machine
 	pollInterval = time.Second
 )
-
-const configText = `%s
-node: {memory: %dMiB, destinations: ['%s']}
-kafka: {brokers: ['%s']}
-`
 
 const definitionText = `tables: [{name: t, %s}]
 connectors: [{name: c, edition: 2, consumer_group: %[2]s, topics: [%[2]s], table: t, %s}]
@@ -49,9 +45,8 @@ type setup struct {
 // run is a running setup.
 type run struct {
 	setup
+	*rig.Cluster
 	t       *testing.T
-	dir     string
-	nodes   launch.Nodes
 	topic   *topic
 	report  *os.File
 	began   time.Time
@@ -61,65 +56,52 @@ type run struct {
 // begin starts the nodes and the sampler, and returns when the cluster is healthy.
 func begin(t *testing.T, s setup) *run {
 	dir, err := filepath.Abs(filepath.Join(*outFlag, s.name))
-	must(t, err)
-	must(t, os.RemoveAll(dir))
-	must(t, os.MkdirAll(dir, 0o755))
-	r := &run{setup: s, t: t, dir: dir, topic: newTopic(t, s.name), began: time.Now()}
+	rig.Check(t, err)
+	rig.Check(t, os.RemoveAll(dir))
+	rig.Check(t, os.MkdirAll(dir, 0o755))
+	r := &run{setup: s, t: t, topic: newTopic(t, s.name), began: time.Now()}
 	r.report, err = os.Create(r.file("report.txt"))
-	must(t, err)
-	r.nodes, err = launch.NewNodes(1, s.replicas, dir)
-	must(t, err)
+	rig.Check(t, err)
+	definition := fmt.Sprintf(definitionText, s.table, s.name, cmp.Or(s.connector, "write: upsert, on_bad_record: fail"))
+	r.Cluster = rig.NewCluster(t, rig.Options{Binary: s.binary, Dir: dir, Name: "scale", Nodes: s.replicas,
+		Memory: fmt.Sprint(s.memoryMiB, "MiB"), Destinations: []string{strconv.Quote(dir)}, Kafka: brokerAddr, Definition: definition})
+	for _, n := range r.Nodes {
+		n.Prefix = []string{"env", "-u", "GOGC", "-u", "GOMEMLIMIT"} // settings for the build must not reach the nodes
+	}
 	t.Cleanup(r.close)
-	config := fmt.Appendf(nil, configText, r.nodes.Section("scale", s.replicas), s.memoryMiB, dir, brokerAddr)
-	config = fmt.Appendf(config, definitionText, s.table, s.name, cmp.Or(s.connector, "write: upsert, on_bad_record: fail"))
-	must(t, os.WriteFile(r.file("nyala.yaml"), config, 0o644))
 	r.logf("%s at size %g, in %s", s.binary, *sizeFlag, dir)
-	r.start(r.nodes...)
+	r.Start(r.t, r.Nodes...)
 	r.await("a healthy cluster", r.healthy)
 	r.startSampler()
 	return r
 }
 
 func (r *run) close() {
-	r.nodes.Kill()
-	for _, n := range r.nodes {
+	r.Close()
+	for _, n := range r.Nodes {
 		if !*keepFlag {
-			must(r.t, os.RemoveAll(n.Data))
+			rig.Check(r.t, os.RemoveAll(n.Data))
 		}
 	}
-	must(r.t, r.report.Close())
+	rig.Check(r.t, r.report.Close())
 }
 
-func (r *run) file(name string) string { return filepath.Join(r.dir, name) }
+func (r *run) file(name string) string { return filepath.Join(r.Dir, name) }
 
-func (r *run) start(nodes ...*launch.Node) {
-	for _, n := range nodes {
-		n.Prefix = []string{"env", "-u", "GOGC", "-u", "GOMEMLIMIT"} // settings for the build must not reach the nodes
-		must(r.t, n.Start(r.binary, r.file("nyala.yaml")))
-	}
-}
-
-func (r *run) kill(n *launch.Node) {
-	r.history.account(r.nodes)
-	must(r.t, r.nodes.Failed())
+func (r *run) kill(n *rig.Node) {
+	r.history.account(r.Nodes)
+	rig.Check(r.t, r.Exited())
 	n.Kill()
 }
 
-func (r *run) stop(n *launch.Node) error {
-	r.history.account(r.nodes)
-	return n.Stop(time.Minute)
+func (r *run) stop(n *rig.Node) error {
+	r.history.account(r.Nodes)
+	return n.Node.Stop(time.Minute)
 }
 
 // client returns a client of the first running node.
 func (r *run) client() *api.Client {
-	c := &api.Client{Server: r.nodes[0].HTTP, HTTP: &http.Client{Timeout: 2 * timeout}}
-	for _, n := range r.nodes {
-		if n.Running() {
-			c.Server = n.HTTP
-			break
-		}
-	}
-	return c
+	return &api.Client{Server: r.Any().HTTP, HTTP: &http.Client{Timeout: 2 * timeout}}
 }
 
 func (r *run) query(path string, out any) error {
@@ -146,17 +128,15 @@ func (r *run) command(args ...string) {
 	r.await("nyala "+strings.Join(args, " "), func() error {
 		ctx, cancel := context.WithTimeout(r.t.Context(), timeout)
 		defer cancel()
-		if out, err := exec.CommandContext(ctx, r.binary, append(args, "--server", r.client().Server)...).CombinedOutput(); err != nil {
-			return fmt.Errorf("%w: %s", err, out)
-		}
-		return nil
+		out, err := r.Any().Run(ctx, args...)
+		return rig.Expect(err == nil, "%w: %s", err, out)
 	})
 }
 
 func (r *run) flush() { r.command("tablet", "flush", "t") }
 
 func (r *run) alter(table string) {
-	must(r.t, os.WriteFile(r.file("table.yaml"), fmt.Appendf(nil, "tables: [{name: t, %s}]\n", table), 0o644))
+	rig.Check(r.t, os.WriteFile(r.file("table.yaml"), fmt.Appendf(nil, "tables: [{name: t, %s}]\n", table), 0o644))
 	r.command("apply", r.file("table.yaml"), "--add", "--yes")
 }
 
@@ -164,7 +144,7 @@ func (r *run) alter(table string) {
 func (r *run) produce(total int64) {
 	for r.topic.sent < total {
 		r.awaitStored(r.topic.sent - backlogMax)
-		must(r.t, r.topic.send(r.t.Context(), r.workload, min(batchRecords, (total-r.topic.sent)/partitions)))
+		rig.Check(r.t, r.topic.send(r.t.Context(), r.workload, min(batchRecords, (total-r.topic.sent)/partitions)))
 	}
 }
 
@@ -198,7 +178,8 @@ func (r *run) offsets() (offsets []api.Offset, err error) {
 // poll returns the last error of a condition that is not met in time. A node's exit ends the test.
 func (r *run) poll(what string, limit time.Duration, condition func() error) error {
 	logged := time.Now()
-	err := r.nodes.Await(r.t.Context(), limit, pollInterval, func(context.Context) error {
+	w := rig.Wait{Timeout: limit, Every: pollInterval, Abort: r.Exited}
+	err := w.Until(r.t.Context(), func(context.Context) error {
 		err := condition()
 		if err != nil && time.Since(logged) > time.Minute {
 			logged = time.Now()

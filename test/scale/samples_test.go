@@ -20,6 +20,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/internal/launch"
+	"nyala/test/internal/rig"
 )
 
 const sampleInterval, progressInterval = 5 * time.Second, 15 * time.Second
@@ -64,7 +65,7 @@ func (h *history) stored() (records int64) {
 }
 
 // account returns a sample of CPU and memory. Call it before a process ends, or its figures are lost.
-func (h *history) account(nodes launch.Nodes) (s sample) {
+func (h *history) account(nodes []*rig.Node) (s sample) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.mu.cpu == nil {
@@ -135,9 +136,9 @@ func (h *history) cpuAt(records int64) float64 {
 // sample takes a sample, and trims the topic.
 func (r *run) sample() sample {
 	offsets, _ := r.offsets() // the status reports a node that does not respond
-	s := r.history.account(r.nodes)
+	s := r.history.account(r.Nodes)
 	s.seconds, s.records = time.Since(r.began).Seconds(), r.history.stored()
-	for _, n := range r.nodes {
+	for _, n := range r.Nodes {
 		s.diskMiB = max(s.diskMiB, sizeMiB(n.Data))
 	}
 	s.tabletMiB = r.tabletMiB()
@@ -199,7 +200,7 @@ func (r *run) summarize() {
 		tenths = append(tenths, r.history.cpuMicros(records*i/10, records*(i+1)/10))
 	}
 	r.logf("%d records; CPU us a record: %.2f, by tenth %.2f", records, r.history.cpuMicros(0, records), tenths)
-	end := r.history.account(r.nodes)
+	end := r.history.account(r.Nodes)
 	disk, height := r.history.highest()
 	r.logf("peaks: resident %.0f MiB of %d, disk %.0f MiB, height %d", end.peakMiB, r.memoryMiB, disk, height)
 	unhealthy := slices.DeleteFunc(samples, func(s sample) bool { return s.problem == "" })
@@ -209,7 +210,7 @@ func (r *run) summarize() {
 
 // tabletMiB returns the size of all files of the tablets, on the node with the most.
 func (r *run) tabletMiB() (most float64) {
-	for _, n := range r.nodes {
+	for _, n := range r.Nodes {
 		most = max(most, sizeMiB(filepath.Join(n.Data, "tablets")))
 	}
 	return most

@@ -9,11 +9,11 @@ import (
 	"strings"
 	"testing"
 
-	"nyala/test/acceptance"
+	"nyala/test/internal/rig"
 )
 
 // oldRelease is the commit of 0.4.0, whose memory grows with its rows.
-const oldRelease = acceptance.FourthRelease
+const oldRelease = rig.FourthRelease
 
 var (
 	partFlag   = flag.String("scale.part", "", "the parts to run at once, such as 1,6,baseline; the default is all in turn")
@@ -70,23 +70,12 @@ func currentBinary(t *testing.T) string {
 	if *binaryFlag != "" {
 		return *binaryFlag
 	}
-	binary, err := acceptance.Build(t.TempDir())
-	must(t, err)
-	return binary
+	return rig.Binary(t)
 }
 
 func oldBinary(t *testing.T) string {
 	if *oldFlag != "" {
 		return *oldFlag
 	}
-	binary, err := acceptance.BuildRelease(oldRelease)
-	must(t, err)
-	return binary
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	return rig.Release(t, oldRelease)
 }

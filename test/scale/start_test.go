@@ -10,6 +10,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/store"
+	"nyala/test/internal/rig"
 )
 
 const readingsTable = `columns: [{name: id, type: int64}, {name: user, type: int64}, {name: a, type: int64}, {name: b, type: int64},
@@ -28,23 +29,23 @@ func testStart(t *testing.T) {
 	r.awaitCompactions()
 	r.checkRows()
 	status, err := r.status()
-	must(t, err)
-	node, want := r.nodes[0], 2e12**sizeFlag
-	must(t, r.stop(node))
+	rig.Check(t, err)
+	node, want := r.Nodes[0], 2e12**sizeFlag
+	rig.Check(t, r.stop(node))
 	for _, tablet := range status.Tablets {
 		if tablet.Table == "t" {
-			must(t, store.Multiply(filepath.Join(node.Data, "tablets", tablet.ID), int64(want/readingsBuckets)))
+			rig.Check(t, store.Multiply(filepath.Join(node.Data, "tablets", tablet.ID), int64(want/readingsBuckets)))
 		}
 	}
 
-	r.start(node)
-	r.await("a ready node", func() error { return r.nodes.Ready(t.Context(), *r.client()) })
+	r.Start(r.t, node)
+	r.await("a ready node", func() error { return r.Ready(t.Context()) })
 	r.checkGets(1)
 	r.atMost("MB read by a start and a first get", readBytes(t, node.PID())/1e6, 100)
 	r.checkGets(200)
 	r.checkEnd()
 	status, err = r.status()
-	must(t, err)
+	rig.Check(t, err)
 	end := r.sample()
 	r.check(min(tableBytes(status), end.tabletMiB*mib) >= want, "the table has %.1f GB in %d rowsets, and its files %.1f, want %.1f",
 		tableBytes(status)/1e9, end.files, end.tabletMiB*mib/1e9, want/1e9)
@@ -62,9 +63,9 @@ func tableBytes(s api.Status) float64 {
 // readBytes returns what a process has read, including from sockets and the page cache.
 func readBytes(t *testing.T, pid int) (n float64) {
 	text, err := os.ReadFile(fmt.Sprintf("/proc/%d/io", pid))
-	must(t, err)
+	rig.Check(t, err)
 	_, err = fmt.Sscanf(string(text), "rchar: %f", &n)
-	must(t, err)
+	rig.Check(t, err)
 	return n
 }
 

@@ -19,6 +19,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/internal/wait"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
 
@@ -45,26 +46,21 @@ type topic struct {
 
 // startBroker starts a Kafka that deletes trimmed segments promptly, and returns its address.
 func startBroker(t *testing.T) string {
-	broker, err := kafka.Start(t.Context(), kafka.Options{HeapBytes: 256 << 20, Settings: map[string]string{
+	return rig.Kafka(t, kafka.Options{HeapBytes: 256 << 20, Settings: map[string]string{
 		"broker.session.timeout.ms":       "600000", // a starved broker must not be fenced
 		"log.cleaner.dedupe.buffer.size":  "4194304",
 		"log.retention.check.interval.ms": "3000",
 		"log.segment.bytes":               "67108864",
 		"log.segment.delete.delay.ms":     "3000",
-	}})
-	must(t, err)
-	t.Cleanup(func() { must(t, broker.Close()) })
-	return broker.Addr()
+	}}).Addr()
 }
 
 func newTopic(t *testing.T, name string) *topic {
-	client, err := kgo.NewClient(kgo.SeedBrokers(brokerAddr), kgo.RequestTimeoutOverhead(5*time.Minute))
-	must(t, err)
-	t.Cleanup(client.Close)
+	client := rig.KafkaClient(t, brokerAddr, kgo.RequestTimeoutOverhead(5*time.Minute))
 	admin := kadm.NewClient(client)
 	admin.SetTimeoutMillis(int32(timeout.Milliseconds()))
 	created, err := admin.CreateTopic(t.Context(), partitions, 1, nil, name)
-	must(t, err)
+	rig.Check(t, err)
 	return &topic{name: name, id: created.ID, client: client}
 }
 

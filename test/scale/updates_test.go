@@ -6,6 +6,8 @@ import (
 	"os"
 	"slices"
 	"testing"
+
+	"nyala/test/internal/rig"
 )
 
 const accountsTable = "columns: [{name: id, type: int64}, {name: user, type: int64}], primary_key: [id]"
@@ -42,19 +44,19 @@ func updateWithFaults(t *testing.T, name, settings string) (r *run, liveMiB floa
 		table: accountsTable + ", hash: {buckets: 4}" + settings, workload: w})
 	r.ingest(rows)
 	liveMiB = r.awaitCompactions().tabletMiB
-	for i, n := range r.nodes {
+	for i, n := range r.Nodes {
 		at := int64(8*(i+1)) * rows
 		r.produce(at)
 		r.await("a healthy cluster before a kill", r.healthy)
 		r.produce(at + rows) // so that there is a backlog, even after waiting
 		r.kill(n)
 		r.logf("killed %s", n.ID)
-		if i == len(r.nodes)-1 {
-			must(t, os.RemoveAll(n.Data))
+		if i == len(r.Nodes)-1 {
+			rig.Check(t, os.RemoveAll(n.Data))
 			r.logf("wiped %s", n.ID)
 		}
 		r.ingest(at + 2*rows)
-		r.start(n)
+		r.Start(r.t, n)
 		r.checkRows() // later updates would hide one that the kill has lost
 	}
 	r.ingest(31 * rows)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"nyala/internal/launch"
+	"nyala/test/internal/rig"
 )
 
 // testUpgrades gets 0.4.0 stuck in three ways, and then only replaces the binary. Two of them depend
@@ -42,10 +43,10 @@ func testStuckReplica(t *testing.T, s setup, current string) {
 	s.workload = newAccounts(rows, func(i int64) (int64, bool) { return i % rows, false })
 	r := begin(t, s)
 	r.ingest(partitions)
-	must(t, r.stop(r.nodes[2]))
+	rig.Check(t, r.stop(r.Nodes[2]))
 	r.ingest(57 * rows) // a recent deletion takes 5 bytes, and the limit is 256 MiB
 	r.flush()
-	r.start(r.nodes[2])
+	r.Start(r.t, r.Nodes[2])
 	r.upgradeStuck(current, "the replica returns", time.Minute, func() error { return errors.Join(r.healthy(), r.replicasAgree()) })
 }
 
@@ -80,17 +81,17 @@ func (r *run) upgradeStuck(binary, claim string, while time.Duration, condition 
 	} else {
 		r.check(*sizeFlag < 1, "0.4.0 is not stuck at size %g: %s after %.0f s", *sizeFlag, claim, time.Since(began).Seconds())
 	}
-	if err := launch.Each(r.nodes, r.stop); err != nil {
+	if err := launch.Each(r.Nodes, r.stop); err != nil {
 		r.logf("0.4.0 did not stop cleanly: %v", err)
 	}
 	if *keepFlag {
-		for _, n := range r.nodes {
-			must(r.t, os.CopyFS(n.Data+"-0.4.0", os.DirFS(n.Data)))
+		for _, n := range r.Nodes {
+			rig.Check(r.t, os.CopyFS(n.Data+"-0.4.0", os.DirFS(n.Data)))
 		}
 	}
 	r.history.forgetPeak()
-	r.binary = binary
-	r.start(r.nodes...)
+	r.Binary = binary
+	r.Start(r.t, r.Nodes...)
 	r.eventually("after the upgrade, "+claim, condition)
 	r.checkRows()
 	r.eventually("the cluster is healthy", r.healthy)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"nyala/test/clients/internal/driver"
+	"nyala/test/internal/rig"
 )
 
 // matrix is faults.yaml. Each request of each call suffers each fault of each mode at each point.
@@ -90,8 +91,8 @@ func (c *session) suffer(rows, steps []any, m mode, f *fault) {
 				got = c.call(s.Request)
 			}
 		}
-		check(c.t, c.judge(s, got))
-		check(c.t, c.inspect(s))
+		rig.Check(c.t, c.judge(s, got))
+		rig.Check(c.t, c.inspect(s))
 	}
 	if m.DeadlineMs+m.Client.DeadlineMs == 0 && (!hurried || f.Request != "delete_source") {
 		c.checkFaultsOccurred()
@@ -110,6 +111,6 @@ func (c *session) checkError(s step, got driver.Response, before []any) {
 		c.t.Fatalf("a read has an unknown outcome: %s", got.Error)
 	case s.Call == "scan":
 		want := expand(s.Want.Rows)
-		check(c.t, compareRows(got.Rows, want[:min(len(got.Rows), len(want))]))
+		rig.Check(c.t, compareRows(got.Rows, want[:min(len(got.Rows), len(want))]))
 	}
 }

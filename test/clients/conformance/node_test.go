@@ -4,7 +4,6 @@ package conformance
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"io"
 	"maps"
@@ -17,18 +16,18 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"nyala/connector/api"
-	"nyala/internal/launch"
 	"nyala/test/clients/internal/install"
+	"nyala/test/internal/rig"
 	"nyala/tools/broker"
 )
 
 // node is the real node, which the runner reaches without a client or the proxy.
 type node struct {
-	binary, address string
-	transport       *http.Transport
-	tables          chan string // the standard tables that no case is using
-	changing        sync.Mutex  // held while the definition is changed
+	cluster   *rig.Cluster
+	address   string
+	transport *http.Transport
+	tables    chan string // the standard tables that no case is using
+	changing  sync.Mutex  // held while the definition is changed
 }
 
 // table returns the definition of the standard table, with some settings replaced.
@@ -49,43 +48,27 @@ func tablesSection(tables []object) string {
 
 // startNode adds a standard table for each worker, and the table fed with one record from Kafka.
 func startNode(t *testing.T, tables []object) *node {
-	dir := t.TempDir()
-	nodes, err := launch.NewNodes(1, 1, dir)
-	check(t, err)
-	n := &node{binary: install.Binary(t), address: nodes[0].HTTP, tables: make(chan string, *workers),
+	n := &node{tables: make(chan string, *workers),
 		transport: &http.Transport{MaxIdleConnsPerHost: 2 * *workers, IdleConnTimeout: 5 * time.Second, DisableCompression: true}}
 	for i := range *workers {
 		name := fmt.Sprint("standard_", i)
 		tables = append(tables, table(name, nil))
 		n.tables <- name
 	}
-	config := filepath.Join(dir, "nyala.yaml")
-	text := nodes.Section("conformance", 1) + fmt.Sprintf(`kafka: {brokers: %s}
-connectors: [{name: fed, edition: 2, topics: [fed], table: fed}]
-`, encode(startBroker(t)))
-	install.Save(t, config, text+tablesSection(append(tables, table("fed", nil))))
-	check(t, nodes[0].Start(n.binary, config))
-	t.Cleanup(func() {
-		if nodes.Failed() != nil {
-			t.Errorf("the node has exited:\n%s", nodes[0].Tail(30))
-		}
-		nodes.Kill()
-	})
-	check(t, nodes.Await(t.Context(), 2*time.Minute, 50*time.Millisecond, func(ctx context.Context) error {
-		return nodes.Ready(ctx, api.Client{HTTP: &http.Client{Transport: n.transport}})
-	}))
+	definition := "connectors: [{name: fed, edition: 2, topics: [fed], table: fed}]\n" + tablesSection(append(tables, table("fed", nil)))
+	n.cluster = rig.StartCluster(t, rig.Options{Binary: install.Binary(t), Timeout: 2 * time.Minute, Name: "conformance",
+		Kafka: startBroker(t), Definition: definition})
+	t.Cleanup(func() { rig.Check(t, n.cluster.Exited()) })
+	n.address = n.cluster.Nodes[0].HTTP
+	n.cluster.AwaitReady(t)
 	return n
 }
 
-func startBroker(t *testing.T) []string {
-	b, err := broker.Start(broker.Options{Topics: []string{"fed"}, Partitions: 1})
-	check(t, err)
-	t.Cleanup(func() { b.Close() })
-	producer, err := kgo.NewClient(kgo.SeedBrokers(b.Addresses()...), kgo.DisableClientMetrics())
-	check(t, err)
-	defer producer.Close()
-	check(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "fed", Value: []byte(`{"id": 1, "name": "a"}`)}).FirstErr())
-	return b.Addresses()
+func startBroker(t *testing.T) string {
+	address := rig.FakeKafka(t, broker.Options{Topics: []string{"fed"}, Partitions: 1}).Addresses()[0]
+	producer := rig.KafkaClient(t, address)
+	rig.Check(t, producer.ProduceSync(t.Context(), &kgo.Record{Topic: "fed", Value: []byte(`{"id": 1, "name": "a"}`)}).FirstErr())
+	return address
 }
 
 // borrow returns an empty standard table until the end of the test. Creating one would take longer.
@@ -107,16 +90,16 @@ func (n *node) apply(t *testing.T, tables ...object) {
 func (n *node) change(t *testing.T, args ...string) {
 	n.changing.Lock()
 	defer n.changing.Unlock()
-	install.Run(t, "", append(append([]string{n.binary}, args...), "--yes", "--server", n.address)...)
+	n.cluster.Nyala(t, append(args, "--yes")...)
 }
 
 // send returns the response to a request that must succeed. The path starts with a table's name.
 func (n *node) send(t *testing.T, method, path string, body []byte) []byte {
 	t.Helper()
 	request, err := http.NewRequest(method, "http://"+n.address+"/api/v1/tables/"+path, bytes.NewReader(body))
-	check(t, err)
+	rig.Check(t, err)
 	response, err := n.transport.RoundTrip(request)
-	check(t, err)
+	rig.Check(t, err)
 	defer response.Body.Close()
 	text, err := io.ReadAll(response.Body)
 	if err != nil || response.StatusCode != http.StatusOK {

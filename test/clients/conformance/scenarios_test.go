@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"nyala/test/internal/rig"
 )
 
 // scenario is a sequence of steps on an empty table.
@@ -55,7 +57,7 @@ func (s *suite) checkScenarios(t *testing.T) {
 
 func (s *suite) readVariants(t *testing.T) (all []variant) {
 	files, err := filepath.Glob("testdata/scenarios/*.yaml")
-	check(t, err)
+	rig.Check(t, err)
 	for _, file := range files {
 		for _, one := range readData[[]scenario](t, file) {
 			for _, variables := range combinations(one.Each) {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"nyala/test/clients/internal/driver"
+	"nyala/test/internal/rig"
 )
 
 const token = "nyala_secret_of_the_conformance_suite"
@@ -116,7 +117,7 @@ func (c *session) run(steps []any) {
 
 func (c *session) open(options driver.Request) {
 	options.Call = "open"
-	check(c.t, c.do(step{Request: options}))
+	rig.Check(c.t, c.do(step{Request: options}))
 }
 
 func (c *session) do(s step) error {
@@ -151,7 +152,7 @@ func (c *session) act(s step) {
 		c.route.locked(func() { held = c.route.mu.held })
 		for _, e := range held {
 			_, _, err := c.route.forward(e)
-			check(c.t, err)
+			rig.Check(c.t, err)
 		}
 	}
 }

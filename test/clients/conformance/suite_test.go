@@ -14,6 +14,7 @@ import (
 	"github.com/goccy/go-yaml"
 
 	"nyala/test/clients/internal/driver"
+	"nyala/test/internal/rig"
 )
 
 var workers = flag.Int("workers", 48, "the number of concurrent cases")
@@ -51,7 +52,7 @@ func (s *suite) selected(only []string) bool {
 
 func (s *suite) logged(t *testing.T, text string) bool {
 	log, err := os.ReadFile(s.driver.Log)
-	check(t, err)
+	rig.Check(t, err)
 	return bytes.Contains(log, []byte(text))
 }
 
@@ -72,18 +73,11 @@ func (g *group) run(name string, test func(*testing.T)) {
 	})
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func readData[T any](t *testing.T, name string) T {
 	text, err := os.ReadFile(name)
-	check(t, err)
+	rig.Check(t, err)
 	var data any
-	check(t, yaml.Unmarshal(text, &data))
+	rig.Check(t, yaml.Unmarshal(text, &data))
 	return decode[T](t, encode(data))
 }
 

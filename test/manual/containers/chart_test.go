@@ -8,13 +8,14 @@ import (
 	"fmt"
 	"net/http"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"regexp"
 	"strconv"
 	"strings"
 	"testing"
 
-	"nyala/tools/child"
+	"nyala/test/internal/rig"
 )
 
 const chart = "../../../packaging/helm/nyala"
@@ -24,14 +25,7 @@ func startKubernetes(t *testing.T) {
 	dir := t.TempDir()
 	start := func(command string) {
 		args := strings.Fields(strings.ReplaceAll(command, "DIR", dir))
-		log := filepath.Join(dir, args[0]+".log")
-		p := must(child.StartLogged(log, args[0], args[1:]...))
-		t.Cleanup(func() {
-			p.Kill()
-			if t.Failed() {
-				t.Logf("%s:\n%s", args[0], child.Tail(log, 5))
-			}
-		})
+		rig.StartServer(t, args[0], exec.Command(args[0], args[1:]...))
 	}
 	sh(`cd "$1"; openssl genrsa -out accounts.key 2048; echo test,admin,1,system:masters >tokens.csv
 		openssl req -x509 -key accounts.key -subj /CN=test -addext subjectAltName=IP:127.0.0.1 -out server.crt
@@ -86,7 +80,7 @@ type pod struct {
 }
 
 func get[T any](kind, name string) (out T) {
-	must(0, json.Unmarshal([]byte(sh(`kubectl get $1 $2 -o json`, kind, name)), &out))
+	rig.Must(0, json.Unmarshal([]byte(sh(`kubectl get $1 $2 -o json`, kind, name)), &out))
 	return out
 }
 
@@ -111,7 +105,7 @@ func (s *site) prepare(name string) *container {
 		s.t.Fatalf("pods that are not ready get no DNS name from %v", peers)
 	}
 	c := &container{hostname: spec.Hostname, dnsName: spec.Hostname + "." + spec.Subdomain + ".prod.svc.cluster.local",
-		memory: int64(must(strconv.Atoi(strings.TrimSuffix(k.Resources.Limits.Memory, "Gi")))) << 30}
+		memory: int64(rig.Must(strconv.Atoi(strings.TrimSuffix(k.Resources.Limits.Memory, "Gi")))) << 30}
 	for _, v := range k.Env {
 		if label, ok := strings.CutPrefix(v.ValueFrom.FieldRef.FieldPath, "metadata.labels"); ok {
 			v.Value = p.Metadata.Labels[strings.Trim(label, "[']")]
@@ -121,17 +115,17 @@ func (s *site) prepare(name string) *container {
 	c.readOnly = k.SecurityContext.ReadOnlyRootFilesystem
 	dir := filepath.Join(s.dir, name)
 	for _, v := range spec.Volumes {
-		must(0, os.MkdirAll(filepath.Join(dir, v.Name), 0o755))
+		rig.Must(0, os.MkdirAll(filepath.Join(dir, v.Name), 0o755))
 		write := func(path string, content []byte) {
 			path = filepath.Join(dir, v.Name, path)
-			must(0, os.MkdirAll(filepath.Dir(path), 0o755))
-			must(0, os.WriteFile(path, content, v.Projected.DefaultMode))
+			rig.Must(0, os.MkdirAll(filepath.Dir(path), 0o755))
+			rig.Must(0, os.WriteFile(path, content, v.Projected.DefaultMode))
 		}
 		for _, sources := range v.Projected.Sources {
 			for kind, source := range sources {
 				data := get[struct{ Data map[string]string }](strings.ToLower(kind), source.Name).Data
 				for _, item := range source.Items {
-					write(item.Path, must(base64.StdEncoding.DecodeString(data[item.Key])))
+					write(item.Path, rig.Must(base64.StdEncoding.DecodeString(data[item.Key])))
 				}
 				if kind == "configMap" {
 					write("nyala.yaml", []byte(data["nyala.yaml"]))
@@ -205,9 +199,9 @@ func TestChartFormsAClusterAndGrows(t *testing.T) {
 	// The steps of docs/operate/containers.md for a fourth node. The others only get new files.
 	const template = `kubectl get statefulset db -o 'jsonpath={.spec.template}'`
 	before := sh(template)
-	_, commands, _ = strings.Cut(string(must(os.ReadFile("../../../docs/operate/containers.md"))), "### Add a node\n")
+	_, commands, _ = strings.Cut(string(rig.Must(os.ReadFile("../../../docs/operate/containers.md"))), "### Add a node\n")
 	sh(`ln -s "$(realpath ../../../packaging)" "$1"; cd "$1"`+strings.Split(commands, "```")[1], s.dir)
-	must(0, prints(before, template)())
+	rig.Must(0, prints(before, template)())
 	for _, c := range s.all {
 		s.prepare(c.hostname)
 	}
@@ -216,7 +210,7 @@ func TestChartFormsAClusterAndGrows(t *testing.T) {
 	s.start(s.all[3], 54)
 	s.awaitProbes(s.all[3])
 	s.ingest("four nodes are healthy")
-	nodes := must(s.exec(s.all[1], "nyala", "node", "list"))
+	nodes := rig.Must(s.exec(s.all[1], "nyala", "node", "list"))
 	if strings.Count(nodes, "zone-of-db-") != 4 {
 		t.Errorf("want the zones as racks:\n%s", nodes)
 	}
@@ -275,7 +269,7 @@ func TestChartUpgradesKeepTheQuorum(t *testing.T) {
 	const uids = `kubectl get pods -o 'jsonpath={.items[*].metadata.uid}'`
 	before := sh(uids)
 	sh(`for i in 0 1 2; do kubectl patch pvc data-db-$i --subresource status -p '{"status": {"phase": "Bound"}}'; done`)
-	_, commands, _ := strings.Cut(string(must(os.ReadFile("../../../docs/operate/containers.md"))), "### Enlarge the volumes\n")
+	_, commands, _ := strings.Cut(string(rig.Must(os.ReadFile("../../../docs/operate/containers.md"))), "### Enlarge the volumes\n")
 	sh(`cd "$1"`+strings.Split(commands, "```")[1], dir)
 	await(t, "the pods are adopted", prints("db db db", `kubectl get pods -o 'jsonpath={.items[*].metadata.ownerReferences[0].name}'`))
 	await(t, "they are the same", prints(before, uids))

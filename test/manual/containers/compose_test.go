@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"nyala/connector/api"
+	"nyala/test/internal/rig"
 )
 
 func TestComposeClusterFollowsNewAddresses(t *testing.T) {
@@ -21,7 +22,8 @@ func TestComposeClusterFollowsNewAddresses(t *testing.T) {
 			Healthcheck struct{ Test []string }
 		}
 	}
-	must(0, json.Unmarshal([]byte(sh(`docker-compose --file ../../../packaging/container/compose.yaml config --format json`)), &project))
+	config := sh(`docker-compose --file ../../../packaging/container/compose.yaml config --format json`)
+	rig.Check(t, json.Unmarshal([]byte(config), &project))
 	s := newSite(t)
 	for _, name := range []string{"n1", "n2", "n3"} {
 		service := project.Services[name]
@@ -48,13 +50,13 @@ func TestComposeClusterFollowsNewAddresses(t *testing.T) {
 	s.wantConfined(n1, 930)
 	healthCheck := project.Services["n1"].Healthcheck.Test[1:]
 	await(t, "the health check passes", func() error { _, err := s.exec(n1, healthCheck...); return err })
-	must(s.exec(n1, "nyala", "export", "events", "--to", "/tmp/events"))
+	rig.Must(s.exec(n1, "nyala", "export", "events", "--to", "/tmp/events"))
 
 	s.unplug(n3)
 	for range 3 { // the first failures change how n1 queries n3
 		var status api.Status
 		out, _ := s.exec(n1, "nyala", "status", "--json")
-		must(0, json.Unmarshal([]byte(out), &status))
+		rig.Must(0, json.Unmarshal([]byte(out), &status))
 		if n := status.Nodes[2]; status.Healthy || n.ID != "n3" || n.State != api.StateDown || strings.Contains(n.Reason, "n1") {
 			t.Fatalf("n3 is unplugged, but the status has healthy %t and %+v", status.Healthy, n)
 		}

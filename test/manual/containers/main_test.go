@@ -11,8 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"nyala/test/acceptance"
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
 	"nyala/tools/child"
 )
 
@@ -35,36 +35,29 @@ func buildAndRerun() int {
 		fmt.Fprintln(os.Stderr, "the tests of containers must run as root")
 		return 1
 	}
-	dir := must(os.MkdirTemp("", "nyala-containers-"))
+	dir := rig.Must(os.MkdirTemp("", "nyala-containers-"))
 	defer os.RemoveAll(dir)
 	path := dir
 	for _, p := range [][3]string{
 		{"kubernetes-helm", "4.2.0", "helm"}, {"kubernetes-server", "1.34.3", "kube-apiserver"}, {"kubernetes-client", "1.34.3", "kubectl"},
 		{"etcd", "3.4.16", "etcd"}, {"docker-compose", "5.5.1", "docker-compose"},
 	} {
-		path += ":" + filepath.Dir(must(foreign.Conda(p[0], p[1], p[2])))
+		path += ":" + filepath.Dir(rig.Must(foreign.Conda(p[0], p[1], p[2])))
 	}
-	must(0, os.Setenv("CGO_ENABLED", "0"))
+	rig.Must(0, os.Setenv("CGO_ENABLED", "0"))
 	sh(`../../../packaging/container/context "$2" "$1/context"; cd "$1"
 		buildah="buildah --root $1/storage --runroot $1/run --storage-driver vfs"
 		$buildah bud --isolation chroot --tag nyala context
 		$buildah push nyala oci:oci:nyala
-		umoci unpack --image oci:nyala image`, dir, must(acceptance.Build(dir)))
+		umoci unpack --image oci:nyala image`, dir, rig.Must(rig.Build(dir)))
 	cmd := exec.Command("unshare", append([]string{"--net"}, os.Args...)...)
 	cmd.Env = append(os.Environ(), "NYALA_CONTAINERS_BUILT="+dir, "PATH="+path+":"+os.Getenv("PATH"), "KUBECONFIG="+dir+"/kubeconfig",
 		"HOME="+dir)
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr
-	if must(child.Start(cmd)).Wait() != nil {
+	if rig.Must(child.Start(cmd)).Wait() != nil {
 		return 1
 	}
 	return 0
-}
-
-func must[T any](v T, err error) T {
-	if err != nil {
-		panic(err)
-	}
-	return v
 }
 
 // try runs a shell script with arguments, and returns its standard output. The error has the rest.
@@ -79,21 +72,14 @@ func try(script string, args ...string) (string, error) {
 	return strings.TrimSpace(string(out)), err
 }
 
-func sh(script string, args ...string) string { return must(try(script, args...)) }
+func sh(script string, args ...string) string { return rig.Must(try(script, args...)) }
 
-// await repeats f until it succeeds.
+// await repeats f until it succeeds, and logs how long that took.
 func await(t *testing.T, what string, f func() error) {
 	t.Helper()
-	for began := time.Now(); ; time.Sleep(500 * time.Millisecond) {
-		err := f()
-		if err == nil {
-			t.Logf("%s: after %.1f s", what, time.Since(began).Seconds())
-			return
-		}
-		if time.Since(began) > 3*time.Minute {
-			t.Fatalf("%s: timed out: %v", what, err)
-		}
-	}
+	began := time.Now()
+	rig.Wait{Timeout: 3 * time.Minute, Every: 500 * time.Millisecond}.Await(t, what, f)
+	t.Logf("%s: after %.1f s", what, time.Since(began).Seconds())
 }
 
 // prints returns a function for await, which succeeds if a script's output is want.

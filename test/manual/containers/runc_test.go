@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"nyala/test/internal/rig"
 	"nyala/tools/broker"
 	"nyala/tools/child"
 )
@@ -46,10 +47,9 @@ const partitions = 6
 
 func newSite(t *testing.T) *site {
 	s := &site{t: t, dir: t.TempDir()}
-	b := must(broker.Start(broker.Options{Topics: []string{"app-events"}, Partitions: partitions,
-		Listen: func(string, string) (net.Listener, error) { return net.Listen("tcp", gateway+":9092") }}))
-	t.Cleanup(b.Close)
-	s.producer = must(broker.NewProducer(broker.ProducerOptions{Brokers: b.Addresses(), Topic: "app-events", Partitions: partitions}))
+	b := rig.FakeKafka(t, broker.Options{Topics: []string{"app-events"}, Partitions: partitions,
+		Listen: func(string, string) (net.Listener, error) { return net.Listen("tcp", gateway+":9092") }})
+	s.producer = rig.Must(broker.NewProducer(broker.ProducerOptions{Brokers: b.Addresses(), Topic: "app-events", Partitions: partitions}))
 	t.Cleanup(s.producer.Close)
 	t.Cleanup(func() {
 		for _, c := range s.all {
@@ -80,10 +80,10 @@ func (s *site) start(c *container, host int) {
 	for _, other := range s.all {
 		hosts += other.address + " " + other.dnsName + "\n" // the resolver skips a line without an address
 	}
-	must(0, os.WriteFile(s.dir+"/hosts", []byte(hosts), 0o644))
+	rig.Must(0, os.WriteFile(s.dir+"/hosts", []byte(hosts), 0o644))
 
 	var spec object
-	must(0, json.Unmarshal(must(os.ReadFile(built+"/image/config.json")), &spec))
+	rig.Must(0, json.Unmarshal(rig.Must(os.ReadFile(built+"/image/config.json")), &spec))
 	process := spec["process"].(object)
 	process["terminal"], process["noNewPrivileges"], process["capabilities"] = false, true, object{}
 	process["env"] = append(process["env"].([]any), c.env...)
@@ -94,8 +94,8 @@ func (s *site) start(c *container, host int) {
 	for _, m := range own.mounts {
 		spec["mounts"] = append(spec["mounts"].([]any), m)
 	}
-	bundle := must(os.MkdirTemp(s.dir, "bundle"))
-	must(0, os.WriteFile(bundle+"/config.json", must(json.Marshal(spec)), 0o600))
+	bundle := rig.Must(os.MkdirTemp(s.dir, "bundle"))
+	rig.Must(0, os.WriteFile(bundle+"/config.json", rig.Must(json.Marshal(spec)), 0o600))
 	sh(`runc --root "$1" create --bundle "$2" --pid-file "$2/pid" $3 </dev/null >>"$4" 2>&1 || { cat "$4"; exit 1; }
 		pid=$(cat "$2/pid")
 		ip link add $5 master hub up type veth peer name eth0 netns $pid address $7
@@ -113,9 +113,9 @@ func (s *site) unplug(c *container) {
 // stop sends SIGTERM, and waits for a graceful exit.
 func (s *site) stop(c *container) {
 	s.t.Helper()
-	stops := func() int { return strings.Count(string(must(os.ReadFile(s.log(c)))), `"node stopped"`) }
+	stops := func() int { return strings.Count(string(rig.Must(os.ReadFile(s.log(c)))), `"node stopped"`) }
 	before := stops()
-	must(s.runc("kill", s.id(c), "TERM"))
+	rig.Must(s.runc("kill", s.id(c), "TERM"))
 	await(s.t, c.hostname+" stops", func() error { _, err := s.runc("delete", s.id(c)); return err })
 	s.unplug(c)
 	if stops() != before+1 {
@@ -131,7 +131,7 @@ func (s *site) exec(c *container, command ...string) (string, error) {
 // ingest produces more records, and waits until every node is healthy and has each record once.
 func (s *site) ingest(what string) {
 	s.t.Helper()
-	must(0, s.producer.Run(s.t.Context(), 5000, 0))
+	rig.Must(0, s.producer.Run(s.t.Context(), 5000, 0))
 	await(s.t, what, func() error {
 		for _, c := range s.all {
 			if _, err := s.exec(c, "nyala", "status", "--server", "127.0.0.1:7481", "--ca-file", s.caFile()); err != nil {
@@ -144,7 +144,7 @@ func (s *site) ingest(what string) {
 		}
 		return err
 	})
-	must(s.exec(s.all[0], "nyala", "verify", "events"))
+	rig.Must(s.exec(s.all[0], "nyala", "verify", "events"))
 }
 
 func (s *site) caFile() string {
@@ -158,14 +158,14 @@ func (s *site) caFile() string {
 func (s *site) wantConfined(c *container, memoryMiB int64) {
 	s.t.Helper()
 	var state struct{ PID int }
-	must(0, json.Unmarshal([]byte(must(s.runc("state", s.id(c)))), &state))
-	if status := string(must(os.ReadFile(fmt.Sprintf("/proc/%d/status", state.PID)))); !strings.Contains(status, "Uid:\t65532\t65532") {
+	rig.Must(0, json.Unmarshal([]byte(rig.Must(s.runc("state", s.id(c)))), &state))
+	if status := string(rig.Must(os.ReadFile(fmt.Sprintf("/proc/%d/status", state.PID)))); !strings.Contains(status, "Uid:\t65532\t65532") {
 		s.t.Errorf("%s does not run as user 65532:\n%s", c.hostname, status)
 	}
 	if _, err := s.exec(c, "nyala", "debug", "bundle", "--to", "/bundle"); !strings.Contains(fmt.Sprint(err), "read-only file system") {
 		s.t.Errorf("a write to the root of %s: got %v", c.hostname, err)
 	}
-	if want := fmt.Sprintf(`"memory":%d,`, memoryMiB<<20); !strings.Contains(string(must(os.ReadFile(s.log(c)))), want) {
+	if want := fmt.Sprintf(`"memory":%d,`, memoryMiB<<20); !strings.Contains(string(rig.Must(os.ReadFile(s.log(c)))), want) {
 		s.t.Errorf("the log of %s lacks %s", c.hostname, want)
 	}
 }

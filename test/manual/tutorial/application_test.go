@@ -13,8 +13,8 @@ import (
 
 	"github.com/twmb/franz-go/pkg/kgo"
 
-	"nyala/internal/launch"
 	"nyala/internal/wait"
+	"nyala/test/internal/rig"
 )
 
 const (
@@ -37,8 +37,7 @@ func TestApplication(t *testing.T) {
 	installPython(t)
 	installPrograms(t)
 	t.Setenv("TZ", "Pacific/Auckland") // where the page's events are on another date
-	ports, err := launch.FreePorts(len(addresses))
-	check(t, err)
+	ports := rig.FreePorts(t, len(addresses))
 	s := &shop{reader: newReader(t, ports, 3*pageTimeout), today: time.Now().UTC().Truncate(day), random: rand.New(rand.NewPCG(1, 2))}
 	s.follow(s.read("start/application"))
 	s.consume(pageRecords)
@@ -79,14 +78,14 @@ func (s *shop) enter(script string) string { return s.runBlock(step{script: s.lo
 // consume reads the first n records into the model.
 func (s *shop) consume(n int) {
 	client, err := kgo.NewClient(kgo.SeedBrokers(s.local.Replace(brokerAddress)), kgo.ConsumeTopics("shop"))
-	check(s.T, err)
+	rig.Check(s.T, err)
 	defer client.Close()
 	for len(s.topic) < n {
 		fetches := client.PollFetches(s.ctx)
-		check(s.T, fetches.Err())
+		rig.Check(s.T, fetches.Err())
 		for _, record := range fetches.Records() {
 			var e event
-			check(s.T, json.Unmarshal(record.Value, &e))
+			rig.Check(s.T, json.Unmarshal(record.Value, &e))
 			s.topic = append(s.topic, e)
 		}
 	}
@@ -113,7 +112,7 @@ func (s *shop) generate(n int) []byte {
 			e.Time = e.Time.Add(-20 * day)
 		}
 		value, err := json.Marshal(e)
-		check(s.T, err)
+		rig.Check(s.T, err)
 		s.topic = append(s.topic, e)
 		lines = fmt.Appendf(lines, "%d|%s\n", e.User, value)
 	}
@@ -121,7 +120,7 @@ func (s *shop) generate(n int) []byte {
 }
 
 func (s *shop) produce(n int) {
-	check(s.T, os.WriteFile(filepath.Join(s.dir, "more.txt"), s.generate(n), 0o600))
+	rig.Check(s.T, os.WriteFile(filepath.Join(s.dir, "more.txt"), s.generate(n), 0o600))
 	s.enter("nyala demo produce shop --key-separator '|' <more.txt\n")
 }
 
@@ -130,19 +129,19 @@ func (s *shop) killDuringIngestion() {
 	producer := s.shell(s.ctx, s.local.Replace("nyala demo produce shop --key-separator '|'"))
 	producer.Stderr = s.Output()
 	input, err := producer.StdinPipe()
-	check(s.T, err)
-	check(s.T, producer.Start())
+	rig.Check(s.T, err)
+	rig.Check(s.T, producer.Start())
 	const batches = 300
 	for i := range batches {
 		_, err := input.Write(s.generate(100))
-		check(s.T, err)
+		rig.Check(s.T, err)
 		if i == batches/2 {
 			s.kill("n1")
 		}
 		wait.Sleep(s.ctx, 10*time.Millisecond)
 	}
-	check(s.T, input.Close())
-	check(s.T, producer.Wait())
+	rig.Check(s.T, input.Close())
+	rig.Check(s.T, producer.Wait())
 }
 
 func (s *shop) compare() {
@@ -158,8 +157,8 @@ func (s *shop) compare() {
 			}
 		}
 		body, err := s.shell(s.ctx, fmt.Sprintf("curl -fsS %s/users/%d", s.local.Replace(serviceAddress), user)).Output()
-		check(s.T, err)
-		check(s.T, json.Unmarshal(body, &response))
+		rig.Check(s.T, err)
+		rig.Check(s.T, json.Unmarshal(body, &response))
 		var got []string
 		for _, e := range response.Newest {
 			got = append(got, e.ID)

@@ -12,6 +12,7 @@ import (
 
 	"nyala/connector/command"
 	"nyala/test/foreign"
+	"nyala/test/internal/rig"
 	"nyala/tools/demo"
 )
 
@@ -40,14 +41,14 @@ func hasDuckDB() bool { return *duckdb != "" || *install }
 // installPrograms puts nyala and duckdb on the PATH.
 func installPrograms(t *testing.T) {
 	self, err := os.Executable()
-	check(t, err)
+	rig.Check(t, err)
 	programs := map[string]string{"nyala": cmp.Or(*binary, self), "duckdb": cmp.Or(*duckdb, self)}
 	if *install && *duckdb == "" {
 		programs["duckdb"] = installDuckDB(t)
 	}
 	dir := t.TempDir()
 	for name, path := range programs {
-		check(t, os.Symlink(executable(t, path), filepath.Join(dir, name)))
+		rig.Check(t, os.Symlink(executable(t, path), filepath.Join(dir, name)))
 	}
 	prependToPath(t, dir)
 }
@@ -56,12 +57,12 @@ func installPrograms(t *testing.T) {
 // DuckDB does not download them.
 func installDuckDB(t *testing.T) string {
 	interpreter, err := foreign.Python("requirements.txt")
-	check(t, err)
+	rig.Check(t, err)
 	bin := filepath.Dir(interpreter)
 	path := filepath.Join(bin, "duckdb")
 	t.Setenv("HOME", t.TempDir())
 	out, err := exec.Command("find", filepath.Dir(bin), "-name", "*.duckdb_extension").Output()
-	check(t, err)
+	rig.Check(t, err)
 	for extension := range strings.Lines(string(out)) {
 		if out, err := exec.Command(path, "-c", "INSTALL '"+strings.TrimSpace(extension)+"'").CombinedOutput(); err != nil {
 			t.Fatalf("%s%v\n%s", extension, err, out)
@@ -79,9 +80,9 @@ func installPython(t *testing.T) {
 		return
 	}
 	interpreter, err := foreign.Python("requirements.txt")
-	check(t, err)
+	rig.Check(t, err)
 	client, err := foreign.InstallClient(interpreter, t.TempDir(), "pip install ./clients/python")
-	check(t, err)
+	rig.Check(t, err)
 	t.Setenv("PYTHONPATH", client)
 	prependToPath(t, filepath.Dir(interpreter))
 }
@@ -90,9 +91,9 @@ func installPython(t *testing.T) {
 // silently use another one from the PATH.
 func executable(t *testing.T, path string) string {
 	path, err := exec.LookPath(path)
-	check(t, err)
+	rig.Check(t, err)
 	path, err = filepath.Abs(path)
-	check(t, err)
+	rig.Check(t, err)
 	return path
 }
 

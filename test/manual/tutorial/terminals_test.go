@@ -2,14 +2,13 @@ package tutorial
 
 import (
 	"context"
-	"net"
 	"path/filepath"
 	"regexp"
 	"strings"
 	"syscall"
 	"time"
 
-	"nyala/internal/wait"
+	"nyala/test/internal/rig"
 	"nyala/tools/child"
 )
 
@@ -50,18 +49,13 @@ func (r *reader) start(name, command string) {
 		r.Fatalf("%s is already running", name)
 	}
 	process, err := child.StartWithLog(r.shell(context.Background(), "exec "+command), r.log(name))
-	check(r.T, err)
+	rig.Check(r.T, err)
 	r.terminals[name] = process
 	if listeners[name] == "" {
 		return
 	}
-	for !process.Ended() && wait.Sleep(r.ctx, 20*time.Millisecond) {
-		if conn, err := net.Dial("tcp", r.local.Replace(listeners[name])); err == nil {
-			check(r.T, conn.Close())
-			return
-		}
-	}
-	r.Fatalf("%s does not listen", name)
+	w := rig.Wait{Every: 20 * time.Millisecond, Abort: func() error { return rig.Expect(!process.Ended(), "%s has exited", name) }}
+	rig.Check(r, w.Until(r.ctx, func(context.Context) error { return rig.Listening(r.local.Replace(listeners[name])) }))
 }
 
 // take removes a program from the running ones, and returns it.

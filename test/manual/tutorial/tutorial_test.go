@@ -13,10 +13,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/cenkalti/backoff/v4"
-
-	"nyala/internal/launch"
 	"nyala/store/vfs"
+	"nyala/test/internal/rig"
 	"nyala/tools/child"
 	"nyala/tools/exported"
 )
@@ -51,8 +49,7 @@ var (
 // DuckDB, the SQL step only checks that the query would reach it.
 func TestPagesPrintWhatTheyShow(t *testing.T) {
 	installPrograms(t)
-	ports, err := launch.FreePorts((1 + len(sequels)) * len(addresses))
-	check(t, err)
+	ports := rig.FreePorts(t, (1+len(sequels))*len(addresses))
 	var pages sync.WaitGroup // t.Parallel would run only one per core, and they mostly wait
 	for i, page := range append([]string{tutorial}, sequels...) {
 		pages.Go(func() {
@@ -101,9 +98,9 @@ func onPorts(ports []int) *strings.Replacer {
 
 func (r *reader) read(page string) []step {
 	text, err := os.ReadFile(filepath.Join(*docs, page+".md"))
-	check(r.T, err)
+	rig.Check(r.T, err)
 	steps, err := parseSteps(r.local.Replace(string(text)))
-	check(r.T, err)
+	rig.Check(r.T, err)
 	if len(steps) < 2 {
 		r.Fatalf("%s has %d steps, want at least 2", page, len(steps))
 	}
@@ -113,7 +110,7 @@ func (r *reader) read(page string) []step {
 func (r *reader) follow(steps []step) {
 	for _, s := range steps {
 		if s.file != "" {
-			check(r.T, os.WriteFile(filepath.Join(r.dir, s.file), []byte(s.content), 0o600))
+			rig.Check(r.T, os.WriteFile(filepath.Join(r.dir, s.file), []byte(s.content), 0o600))
 			continue
 		}
 		if s.diff != "" {
@@ -140,10 +137,10 @@ func (r *reader) edit(diff string) {
 	header, hunks, _ := strings.Cut(diff, "\n")
 	name := filepath.Join(r.dir, strings.TrimPrefix(header, "--- "))
 	before, err := os.ReadFile(name)
-	check(r.T, err)
+	rig.Check(r.T, err)
 	after, err := patch(string(before), hunks)
-	check(r.T, err)
-	check(r.T, os.WriteFile(name, []byte(after), 0o600))
+	rig.Check(r.T, err)
+	rig.Check(r.T, os.WriteFile(name, []byte(after), 0o600))
 }
 
 // runBlock returns the output of a block. The test types faster than a person, so it waits for
@@ -178,16 +175,10 @@ func (r *reader) runBlock(s step) (out string) {
 
 // await polls until done returns true, for at most a third of the page's time.
 func (r *reader) await(done func() bool) {
-	pauses := backoff.NewExponentialBackOff(backoff.WithInitialInterval(500*time.Millisecond), backoff.WithMaxInterval(2*time.Second),
-		backoff.WithMaxElapsedTime(pageTimeout/3))
-	ticks := backoff.NewTicker(pauses)
-	defer ticks.Stop()
-	for range ticks.C {
-		if done() {
-			return
-		}
+	w := rig.Wait{Timeout: pageTimeout / 3, Every: 750 * time.Millisecond} // each check starts a process
+	if err := w.Until(r.ctx, func(context.Context) error { return rig.Expect(done(), "timed out") }); err != nil {
+		r.Error(err)
 	}
-	r.Error("timed out")
 }
 
 func (r *reader) shell(ctx context.Context, script string) *exec.Cmd {
@@ -216,13 +207,6 @@ func (r *reader) run(script string) string {
 // a purge does not change.
 func (r *reader) filesWith(text string) []string {
 	found, err := exported.Holding(vfs.OS(), r.dir, text)
-	check(r.T, err)
+	rig.Check(r.T, err)
 	return slices.DeleteFunc(found, func(name string) bool { return strings.Contains(name, "kafka-data/") })
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }

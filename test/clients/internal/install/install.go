@@ -10,7 +10,7 @@ import (
 	"strings"
 	"testing"
 
-	"nyala/test/acceptance"
+	"nyala/test/internal/rig"
 )
 
 var binary = flag.String("nyala", "", "the absolute path of a binary to use instead of building one")
@@ -20,12 +20,11 @@ const QuickJava = "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"
 
 // Binary returns the path of a program that is named nyala.
 func Binary(t *testing.T) string {
-	dir := t.TempDir()
-	if *binary != "" {
-		Run(t, dir, "cp", *binary, "nyala")
-	} else if _, err := acceptance.Build(dir); err != nil {
-		t.Fatal(err)
+	if *binary == "" {
+		return rig.Binary(t)
 	}
+	dir := t.TempDir()
+	Run(t, dir, "cp", *binary, "nyala")
 	return filepath.Join(dir, "nyala")
 }
 
