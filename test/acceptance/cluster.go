@@ -1,32 +1,17 @@
 package acceptance
 
-// A cluster of node processes that tests start, kill and query.
+// The released names for a cluster of node processes. They forward to package rig.
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"os/exec"
-	"path/filepath"
 	"slices"
-	"strings"
-	"syscall"
-	"time"
 
 	"nyala/connector/api"
 	"nyala/internal/launch"
-	"nyala/tools/child"
-)
-
-const (
-	tailLines      = 5
-	pollInterval   = 200 * time.Millisecond // polling interval
-	requestTimeout = 3 * time.Second        // request timeout, since a frozen node does not respond
-	stopLimit      = 45 * time.Second       // a node exits within 30 s of SIGTERM
+	"nyala/test/internal/rig"
 )
 
 // Config is the tests' configuration. It has three nodes, the README's table with the offsets as
@@ -82,13 +67,15 @@ connectors:
 `
 
 // Cluster is a set of node processes that share a binary and a directory.
+//
+// Deprecated: It remains for programs that were written against a release. The tests of this
+// repository use test/internal/rig.
 type Cluster struct {
 	Binary string
 	Dir    string
 	Config string
 	Nodes  []*Process
-	http   *http.Client
-	made   int // number of nodes created, including removed ones
+	rig    *rig.Cluster
 }
 
 // Process is one node, which may or may not be running.
@@ -98,121 +85,97 @@ type Process struct {
 	ID, Peer, HTTP, Data, Log string
 
 	cluster *Cluster
-	frozen  bool     // by SIGSTOP
-	exits   []string // the causes of unexpected exits
+	node    *rig.Node
 }
 
 // New writes the configuration for n nodes on free ports. It does not start them.
+//
+// Deprecated: It remains for programs that were written against a release. The tests of this
+// repository use test/internal/rig.
 func New(binary, dir, broker string, n int) (*Cluster, error) {
-	c := &Cluster{Binary: binary, Dir: dir, Config: filepath.Join(dir, "nyala.yaml"),
-		http: &http.Client{Timeout: requestTimeout, Transport: &http.Transport{DisableKeepAlives: true}}}
-	entries, err := c.create(n)
+	inner, err := rig.Configure(rig.Options{Binary: binary, Dir: dir, Nodes: n})
 	if err != nil {
 		return nil, err
+	}
+	c, entries := &Cluster{Binary: binary, Dir: dir, Config: inner.Config, rig: inner}, ""
+	for _, node := range inner.Nodes {
+		entries += c.wrap(node).Entry()
 	}
 	return c, os.WriteFile(c.Config, fmt.Appendf(nil, Config, min(n, 3), entries, broker), 0o644)
 }
 
-// create appends nodes with the next ids, and returns their lines of the configuration.
-func (c *Cluster) create(count int) (entries string, err error) {
-	nodes, err := launch.NewNodes(c.made+1, count, c.Dir)
-	for _, n := range nodes {
-		n.Data = filepath.Join(c.Dir, "data", n.ID)
-		p := &Process{Node: n, ID: n.ID, Peer: n.Peer, HTTP: n.HTTP, Data: n.Data, Log: n.Log, cluster: c}
-		c.Nodes, c.made = append(c.Nodes, p), c.made+1
-		entries += n.Entry()
-	}
-	return entries, err
+// wrap appends a node of the rig to the cluster.
+func (c *Cluster) wrap(n *rig.Node) *Process {
+	p := &Process{Node: n.Node, ID: n.ID, Peer: n.Peer, HTTP: n.HTTP, Data: n.Data, Log: n.Log, cluster: c, node: n}
+	c.Nodes = append(c.Nodes, p)
+	return p
 }
+
+// update passes the fields that the caller may have changed to the rig. It writes nothing if they
+// are the same, so that nodes can start concurrently.
+func (c *Cluster) update() {
+	if r := c.rig; r.Binary != c.Binary || r.Dir != c.Dir || r.Config != c.Config {
+		r.Binary, r.Dir, r.Config = c.Binary, c.Dir, c.Config
+	}
+}
+
+func (c *Cluster) cli(node int) rig.CLI { return rig.CLI{Binary: c.Binary, Server: c.Nodes[node].HTTP} }
 
 // Add adds a node with the next id to the configuration. It does not start the node.
 func (c *Cluster) Add() (*Process, error) {
-	last := c.Nodes[len(c.Nodes)-1].Entry()
-	entry, err := c.create(1)
-	if err != nil {
+	c.update()
+	n, err := c.rig.Add()
+	if n == nil {
 		return nil, err
 	}
-	return c.Nodes[len(c.Nodes)-1], c.Replace(last, last+entry)
+	return c.wrap(n), err
 }
 
 // MoveTo moves a node that has not run yet to another host. enter is the command prefix that runs a
 // command there.
 func (p *Process) MoveTo(host string, enter ...string) error {
-	was := p.Entry()
-	p.Peer, p.HTTP, p.Prefix = strings.Replace(p.Peer, "127.0.0.1", host, 1), strings.Replace(p.HTTP, "127.0.0.1", host, 1), enter
-	p.Node.Peer, p.Node.HTTP = p.Peer, p.HTTP
-	return p.cluster.Replace(was, p.Entry())
+	p.cluster.update()
+	err := p.node.MoveTo(host, enter...)
+	p.Peer, p.HTTP = p.Node.Peer, p.Node.HTTP
+	return err
 }
 
 // TakeOut kills a node and removes it from the configuration.
 func (c *Cluster) TakeOut(p *Process) error {
-	p.Kill()
+	c.update()
 	c.Nodes = slices.DeleteFunc(slices.Clone(c.Nodes), func(other *Process) bool { return other == p })
-	return c.Replace(p.Entry(), "")
+	return c.rig.TakeOut(p.node)
 }
 
 // Replace replaces all occurrences of a text in the configuration. Nodes see the change at their
 // next start.
 func (c *Cluster) Replace(old, new string) error {
-	text, err := os.ReadFile(c.Config)
-	if err != nil {
-		return err
-	}
-	if !strings.Contains(string(text), old) {
-		return fmt.Errorf("acceptance: %s has no %q", c.Config, old)
-	}
-	return os.WriteFile(c.Config, []byte(strings.ReplaceAll(string(text), old, new)), 0o644)
+	return (&rig.Cluster{Config: c.Config}).Replace(old, new)
 }
 
 // Start runs the node; its output is appended to its log.
 func (p *Process) Start() error {
-	p.frozen = false
-	if err := p.Node.Start(p.cluster.Binary, p.cluster.Config); err != nil {
-		return fmt.Errorf("acceptance: %s: %w", p.ID, err)
-	}
-	return nil
+	p.cluster.update()
+	return p.node.Start()
 }
 
 // Kill kills the node with SIGKILL.
-func (p *Process) Kill() {
-	p.Died()
-	p.Node.Kill()
-}
+func (p *Process) Kill() { p.node.Kill() }
 
 // Stop stops the node with SIGTERM, and returns its exit error.
-func (p *Process) Stop() error {
-	p.Died()
-	if err := p.Node.Stop(stopLimit); err != nil {
-		return fmt.Errorf("acceptance: %s: after SIGTERM: %s", p.ID, child.Cause(err))
-	}
-	return nil
-}
+func (p *Process) Stop() error { return p.node.Stop() }
 
 // Freeze pauses the node's process with SIGSTOP, to simulate a hung machine.
-func (p *Process) Freeze() {
-	p.Signal(syscall.SIGSTOP)
-	p.frozen = true
-}
+func (p *Process) Freeze() { p.node.Freeze() }
 
 // Thaw resumes the process with SIGCONT.
-func (p *Process) Thaw() {
-	p.Signal(syscall.SIGCONT)
-	p.frozen = false
-}
+func (p *Process) Thaw() { p.node.Thaw() }
 
 // Died reports an unexpected exit of the node's process, once, and records the cause.
-func (p *Process) Died() (cause string, died bool) {
-	exit := p.Exited()
-	if exit == nil {
-		return "", false
-	}
-	p.Node.Kill() // clears the exit
-	p.exits = append(p.exits, exit.Cause)
-	return exit.Cause, true
-}
+func (p *Process) Died() (cause string, died bool) { return p.node.Died() }
 
 // Tail returns the end of the node's log.
-func (p *Process) Tail() string { return p.Node.Tail(tailLines) }
+func (p *Process) Tail() string { return p.node.Tail() }
 
 // Close kills every process.
 func (c *Cluster) Close() {
@@ -224,7 +187,7 @@ func (c *Cluster) Close() {
 // Any returns the first node that is running and not frozen, or the first node if there is none.
 func (c *Cluster) Any() int {
 	for i, p := range c.Nodes {
-		if p.Running() && !p.frozen {
+		if p.node.Up() {
 			return i
 		}
 	}
@@ -233,58 +196,36 @@ func (c *Cluster) Any() int {
 
 // Command returns a nyala command that is directed at a node.
 func (c *Cluster) Command(ctx context.Context, node int, args ...string) *exec.Cmd {
-	cmd := exec.CommandContext(ctx, c.Binary, args...)
-	cmd.Env = append(os.Environ(), "NYALA_SERVER="+c.Nodes[node].HTTP)
-	return cmd
+	return c.cli(node).Command(ctx, args...)
 }
 
 // Run runs a nyala command against a node and returns its stdout. The error includes its stderr.
 func (c *Cluster) Run(ctx context.Context, node int, args ...string) ([]byte, error) {
-	var out, words bytes.Buffer
-	cmd := c.Command(ctx, node, args...)
-	cmd.Stdout, cmd.Stderr = &out, &words
-	if err := cmd.Run(); err != nil {
-		return out.Bytes(), fmt.Errorf("acceptance: nyala %s: %w: %s", strings.Join(args, " "), err, words.String())
-	}
-	return out.Bytes(), nil
+	return c.cli(node).Run(ctx, args...)
 }
 
 // ExitStatus returns the exit status in an error from Run.
-func ExitStatus(err error) int {
-	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
-		return exit.ExitCode()
-	}
-	if err != nil {
-		return -1
-	}
-	return 0
-}
+func ExitStatus(err error) int { return rig.ExitStatus(err) }
 
 // Status queries a node for the cluster's status. Exit status 3 (not healthy) is not an error here.
 func (c *Cluster) Status(ctx context.Context, node int) (s api.Status, err error) {
-	out, err := c.Run(ctx, node, "status", "--json")
-	if len(out) == 0 {
-		return s, err
-	}
-	return s, json.Unmarshal(out, &s)
+	return c.cli(node).Status(ctx)
 }
 
 // Offsets queries a node for the offsets of every source. It uses HTTP instead of a command, so
 // that it can be called often.
 func (c *Cluster) Offsets(ctx context.Context, node int) (out []api.Offset, err error) {
-	client := api.Client{Server: c.Nodes[node].HTTP, HTTP: c.http}
-	return out, client.Get(ctx, "/api/v1/offsets", nil, &out)
+	return c.Nodes[node].node.Offsets(ctx)
 }
 
 // Await polls the status on a running node until wanted accepts it.
 func (c *Cluster) Await(ctx context.Context, what string, wanted func(api.Status) bool) (s api.Status, err error) {
-	var node int
-	if launch.Poll(ctx, pollInterval, func() bool {
-		node = c.Any()
-		s, err = c.Status(ctx, node)
-		return err == nil && wanted(s)
-	}) != nil {
-		return s, fmt.Errorf("acceptance: not %s: %v: %w: %v\n%s", what, s.Reasons, ctx.Err(), err, c.Nodes[node].Tail())
+	err = rig.Wait{}.Until(ctx, func(ctx context.Context) (err error) {
+		s, err = c.Status(ctx, c.Any())
+		return rig.Expect(err == nil && wanted(s), "%v: %v", s.Reasons, err)
+	})
+	if err != nil {
+		return s, fmt.Errorf("acceptance: not %s: %w\n%s", what, err, c.Nodes[c.Any()].Tail())
 	}
 	return s, nil
 }

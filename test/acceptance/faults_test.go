@@ -13,6 +13,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/connector/api"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
 
@@ -34,7 +35,7 @@ func killOne(r *trial) {
 	resumed()
 	r.logf("%s is killed", p.ID)
 	r.pause(2 * time.Second)
-	r.must(p.Start())
+	rig.Check(r, p.Start())
 }
 
 func killAll(r *trial) {
@@ -45,9 +46,7 @@ func killAll(r *trial) {
 	}
 	resumed()
 	r.logf("all nodes are killed")
-	for _, p := range r.cluster.Nodes {
-		r.must(p.Start())
-	}
+	r.cluster.Start(r, r.cluster.Nodes...)
 }
 
 // crashLoop repeatedly kills a node during its startup.
@@ -56,26 +55,26 @@ func crashLoop(r *trial) {
 	r.logf("%s is killed %d times", p.ID, crashes)
 	for range crashes {
 		p.Kill()
-		r.must(p.Start())
+		rig.Check(r, p.Start())
 		r.pause(2 * time.Second)
 	}
 }
 
 // wipe kills a node, deletes its data, and waits until the others have re-replicated it.
 func wipe(r *trial) {
-	r.await("healthy", func(s api.Status) bool { return s.Healthy })
+	r.cluster.AwaitHealthy(r)
 	p := r.cluster.Nodes[r.rng.IntN(len(r.cluster.Nodes))]
 	p.Kill()
-	r.must(os.RemoveAll(p.Data))
+	rig.Check(r, os.RemoveAll(p.Data))
 	r.logf("%s is killed, and its data are gone", p.ID)
-	r.must(p.Start())
-	r.await("healthy", func(s api.Status) bool { return s.Healthy })
+	rig.Check(r, p.Start())
+	r.cluster.AwaitHealthy(r)
 	r.logf("%s has its replicas again", p.ID)
 }
 
 // freezeAll pauses every node, like a suspended machine. They all resume as zombies.
 func freezeAll(r *trial) {
-	r.await("healthy", func(s api.Status) bool { return s.Healthy })
+	r.cluster.AwaitHealthy(r)
 	r.pause(time.Second)
 	for _, p := range r.cluster.Nodes {
 		p.Freeze()
@@ -101,8 +100,8 @@ func freezeBroker(r *trial) {
 // freezeLeader pauses the node that leads the most tablets, and resumes it long after others have
 // taken over.
 func freezeLeader(r *trial) {
-	s := r.await("healthy", func(s api.Status) bool { return s.Healthy })
-	r.freeze("most tablets", func(p *Process) (n int) {
+	s := r.cluster.AwaitHealthy(r)
+	r.freeze("most tablets", func(p *rig.Node) (n int) {
 		for _, node := range s.Nodes {
 			if node.ID == p.ID {
 				n = node.Leaders
@@ -115,8 +114,8 @@ func freezeLeader(r *trial) {
 // freezeOwner pauses the node that consumes the most partitions, and resumes it as a zombie after
 // others have advanced them.
 func freezeOwner(r *trial) {
-	s := r.await("reading all partitions", func(s api.Status) bool { return s.Healthy && r.reads(s) })
-	r.freeze("most partitions", func(p *Process) (n int) {
+	s := r.cluster.AwaitStatus(r, "reading all partitions", func(s api.Status) bool { return s.Healthy && r.reads(s) })
+	r.freeze("most partitions", func(p *rig.Node) (n int) {
 		for _, k := range sources(s) {
 			if k.Node == p.ID {
 				n++
@@ -126,7 +125,7 @@ func freezeOwner(r *trial) {
 	})
 }
 
-func (r *trial) freeze(what string, of func(*Process) int) {
+func (r *trial) freeze(what string, of func(*rig.Node) int) {
 	frozen := r.cluster.Nodes[0]
 	for _, p := range r.cluster.Nodes {
 		if of(p) > of(frozen) {
@@ -137,7 +136,7 @@ func (r *trial) freeze(what string, of func(*Process) int) {
 	frozen.Freeze()
 	defer frozen.Thaw()
 	woken := time.Now().Add(frozenFor)
-	r.await("taken over", func(s api.Status) bool {
+	r.cluster.AwaitStatus(r, "taken over", func(s api.Status) bool {
 		others := r.reads(s)
 		for _, p := range sources(s) {
 			others = others && p.Node != frozen.ID
@@ -157,7 +156,7 @@ func churn(r *trial) {
 	held, before := 0, r.checkpointed()
 	for range strangers {
 		n, err := r.stranger()
-		r.must(err)
+		rig.Check(r, err)
 		if n > 0 {
 			held++
 		}
@@ -168,7 +167,7 @@ func churn(r *trial) {
 
 // checkpointed returns the sum of the checkpoints of the group that foreign consumers join.
 func (r *trial) checkpointed() (sum int64) {
-	at, err := r.cluster.Offsets(r.ctx, r.cluster.Any())
+	at, err := r.cluster.Any().Offsets(r.ctx)
 	if err != nil {
 		r.logf("offsets are not known: %v", err)
 	}
@@ -212,10 +211,10 @@ func (r *trial) stranger() (given int, err error) {
 func killBroker(r *trial) {
 	r.pause(time.Second)
 	r.producer.BrokerEnds()
-	r.must(r.broker.Kill())
+	rig.Check(r, r.broker.Kill())
 	r.logf("the broker is killed")
 	r.pause(3 * time.Second)
-	r.must(r.broker.Restart(r.ctx))
+	rig.Check(r, r.broker.Restart(r.ctx))
 	r.logf("the broker is back")
 }
 
@@ -223,16 +222,16 @@ func killBroker(r *trial) {
 func stopBroker(r *trial) {
 	r.pause(time.Second)
 	r.producer.BrokerEnds()
-	r.must(r.broker.Stop())
-	r.must(r.broker.Restart(r.ctx))
+	rig.Check(r, r.broker.Stop())
+	rig.Check(r, r.broker.Restart(r.ctx))
 	r.logf("the broker was stopped and is back")
 }
 
 // grow adds partitions to the topic.
 func grow(partitions int32) func(*trial) {
 	return func(r *trial) {
-		r.must(kafka.GrowTopic(r.ctx, r.broker.Addr(), topic, partitions))
-		r.must(r.producer.Grow(partitions))
+		rig.Check(r, kafka.GrowTopic(r.ctx, r.broker.Addr(), topic, partitions))
+		rig.Check(r, r.producer.Grow(partitions))
 		r.partitions = partitions
 	}
 }
@@ -244,9 +243,7 @@ func lose(r *trial) {
 		p.Kill()
 	}
 	r.loseUnread()
-	for _, p := range r.cluster.Nodes {
-		r.must(p.Start())
-	}
+	r.cluster.Start(r, r.cluster.Nodes...)
 }
 
 // loseUnread produces while all nodes are down, and then truncates every other partition partway
@@ -256,7 +253,7 @@ func (r *trial) loseUnread() {
 	for p := range before {
 		before[p] = len(r.producer.Committed().Partition(int32(p)))
 	}
-	r.must(r.producer.Produce(r.ctx, 1000*int(r.partitions), 1000, abortEach))
+	rig.Check(r, r.producer.Produce(r.ctx, 1000*int(r.partitions), 1000, abortEach))
 	below := map[int32]int64{}
 	for p := range r.partitions {
 		if p%2 == 1 {
@@ -266,7 +263,7 @@ func (r *trial) loseUnread() {
 		below[p] = records[before[p]+r.rng.IntN(len(records)-before[p])].Offset + int64(r.rng.IntN(2))
 		r.deleted[p] = below[p]
 	}
-	r.must(kafka.DeleteRecords(r.ctx, r.broker.Addr(), topic, below))
+	rig.Check(r, kafka.DeleteRecords(r.ctx, r.broker.Addr(), topic, below))
 	r.logf("no node runs, and records are deleted below these offsets: %v", below)
 }
 
@@ -279,24 +276,24 @@ func recreate(partitions int32) func(*trial) {
 		away := r.rng.IntN(2) == 0
 		if away {
 			for _, p := range r.cluster.Nodes {
-				r.must(p.Stop())
+				rig.Check(r, p.Stop())
 			}
 		}
-		r.must(kafka.DeleteTopic(r.ctx, r.broker.Addr(), topic))
-		r.must(kafka.CreateTopic(r.ctx, r.broker.Addr(), topic, partitions))
+		rig.Check(r, kafka.DeleteTopic(r.ctx, r.broker.Addr(), topic))
+		rig.Check(r, kafka.CreateTopic(r.ctx, r.broker.Addr(), topic, partitions))
 		old, err := r.producer.Renew(partitions)
-		r.must(err)
+		rig.Check(r, err)
 		r.incarnations, r.partitions, r.deleted = append(r.incarnations, old), partitions, map[int32]int64{}
 		r.logf("the topic is deleted and recreated")
-		r.must(r.producer.Produce(r.ctx, 1000, 1000, 0))
+		rig.Check(r, r.producer.Produce(r.ctx, 1000, 1000, 0))
 		if !away {
 			r.awaitRecreated()
 		}
 		for _, p := range r.cluster.Nodes {
-			r.must(p.Stop())
-			r.must(p.Start())
+			rig.Check(r, p.Stop())
+			rig.Check(r, p.Start())
 		}
-		s := r.await("reading the new topic", func(s api.Status) bool {
+		s := r.cluster.AwaitStatus(r, "reading the new topic", func(s api.Status) bool {
 			return s.Healthy && r.reads(s) && !slices.Contains(r.topicIDs, sources(s)[0].TopicID)
 		})
 		r.topicIDs = append(r.topicIDs, sources(s)[0].TopicID)
@@ -306,7 +303,7 @@ func recreate(partitions int32) func(*trial) {
 // awaitRecreated waits until the status reports for all partitions that the topic was recreated,
 // and what to do.
 func (r *trial) awaitRecreated() {
-	s := r.await("saying that the topic is another one", func(s api.Status) bool {
+	s := r.cluster.AwaitStatus(r, "saying that the topic is another one", func(s api.Status) bool {
 		for _, p := range sources(s) {
 			if p.State != "topic_recreated" || !strings.Contains(p.Reason, "restart this node") {
 				return false

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/test/internal/rig"
 )
 
 // TestExactlyOnceWithRealKafka runs three node processes, Apache Kafka, and a producer that aborts
@@ -83,23 +84,21 @@ func longSteps(rng *rand.Rand) []step {
 // exactly the lost offsets.
 func TestRetention(t *testing.T) {
 	r := begin(t, 1, 4, policyFail)
-	r.must(r.producer.Produce(r.ctx, 20_000, 1000, abortEach))
+	rig.Check(r, r.producer.Produce(r.ctx, 20_000, 1000, abortEach))
 	r.awaitAndCompare()
 	checkpoints := map[int32]int64{}
-	s := r.await("healthy", func(s api.Status) bool { return s.Healthy })
+	s := r.cluster.AwaitHealthy(r)
 	for _, p := range sources(s) {
 		checkpoints[p.Partition] = p.Checkpoint
 	}
 	for _, p := range r.cluster.Nodes {
-		r.must(p.Stop())
+		rig.Check(r, p.Stop())
 	}
 	r.loseUnread()
-	for _, p := range r.cluster.Nodes {
-		r.must(p.Start())
-	}
-	s = r.await("saying that offsets are lost", r.failedWhereDeleted)
-	_, err := r.cluster.Run(r.ctx, 0, "status")
-	if got := ExitStatus(err); got != 3 {
+	r.cluster.Start(r, r.cluster.Nodes...)
+	s = r.cluster.AwaitStatus(r, "saying that offsets are lost", r.failedWhereDeleted)
+	_, err := r.cluster.Nodes[0].Run(r.ctx, "status")
+	if got := rig.ExitStatus(err); got != 3 {
 		r.Errorf("nyala status: exit status %d, want 3: %v", got, err)
 	}
 	r.logf("status says: %v; %s", s.Reasons, s.Connectors[0].Partitions[0].Reason)
@@ -107,10 +106,10 @@ func TestRetention(t *testing.T) {
 		r.Errorf("%d gaps with on_offset_out_of_range: fail, want none", n)
 	}
 
-	r.must(r.cluster.Replace(policyFail, policySkip))
+	rig.Check(r, r.cluster.Replace(policyFail, policySkip))
 	for _, p := range r.cluster.Nodes {
-		r.must(p.Stop())
-		r.must(p.Start())
+		rig.Check(r, p.Stop())
+		rig.Check(r, p.Start())
 	}
 	r.awaitAndCompare()
 	got := r.gaps()

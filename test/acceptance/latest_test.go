@@ -6,6 +6,8 @@ import (
 	"encoding/csv"
 	"strconv"
 	"strings"
+
+	"nyala/test/internal/rig"
 )
 
 // latestKey is the primary key of the table latest.
@@ -18,17 +20,17 @@ type latestRow struct{ id, offset int64 }
 // entry that was applied late or twice would have brought back an older row. Rows from an earlier
 // incarnation of the topic may also be present.
 func (r *trial) compareLatest(f *faults, want map[latestKey]latestRow) {
-	out, err := r.cluster.Run(r.ctx, r.cluster.Any(), "scan", "latest", "--format", "csv", "--columns",
+	out, err := r.cluster.Any().Run(r.ctx, "scan", "latest", "--format", "csv", "--columns",
 		"kafka_partition,tenant,event_id,kafka_offset")
-	r.must(err)
+	rig.Check(r, err)
 	rows, err := csv.NewReader(strings.NewReader(string(out))).ReadAll()
-	r.must(err)
+	rig.Check(r, err)
 	found := map[latestKey]bool{}
 	for _, row := range rows[1:] {
 		var v [4]int64
 		for i := range v {
 			v[i], err = strconv.ParseInt(row[i], 10, 64)
-			r.must(err)
+			rig.Check(r, err)
 		}
 		key, got := latestKey{int32(v[0]), int32(v[1])}, latestRow{v[2], v[3]}
 		if found[key] {
@@ -51,7 +53,7 @@ func (r *trial) compareLatest(f *faults, want map[latestKey]latestRow) {
 // verifyLatest also checks that table with nyala verify.
 func (r *trial) verifyLatest(back int) {
 	v, err := r.verification("latest")
-	r.must(err)
+	rig.Check(r, err)
 	if v.Differences != v.Kinds["gap of a record"] || !v.Exact && back == 0 {
 		r.Fatalf("nyala verify latest: %d differences, %v", v.Differences, v.Kinds)
 	}

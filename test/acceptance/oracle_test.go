@@ -23,6 +23,7 @@ import (
 	"github.com/twmb/franz-go/pkg/kgo"
 
 	"nyala/connector/api"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
 
@@ -48,7 +49,7 @@ func (f *faults) add(format string, args ...any) {
 func (r *trial) awaitAndCompare() {
 	r.Helper()
 	r.awaitMarkers()
-	r.await("done reading", func(s api.Status) bool {
+	r.cluster.AwaitStatus(r, "done reading", func(s api.Status) bool {
 		lag := int64(0)
 		for _, c := range s.Connectors {
 			lag += c.LagRecords
@@ -89,7 +90,7 @@ type topicNow struct {
 func (r *trial) compareTopic(f *faults) topicNow {
 	now := topicNow{begins: slices.Repeat([]int64{-1}, int(r.partitions)), latest: map[latestKey]latestRow{}}
 	want, kept := r.producer.Committed(), make([]int, r.partitions)
-	r.must(kafka.Read(r.ctx, r.broker.Addr(), topic, r.events, nil, func(p int32, got kafka.Record, n int64) error {
+	rig.Check(r, kafka.Read(r.ctx, r.broker.Addr(), topic, r.events, nil, func(p int32, got kafka.Record, n int64) error {
 		if i, found := want.Find(p, got.Offset); !found || want.Partition(p)[i] != got {
 			f.add("topic: partition %d offset %d was not committed, or with other values", p, got.Offset)
 		}
@@ -125,11 +126,11 @@ type gap struct {
 
 // gaps returns the rows of nyala.gaps.
 func (r *trial) gaps() (out []gap) {
-	text, err := r.cluster.Run(r.ctx, r.cluster.Any(), "scan", "nyala.gaps", "--format", "ndjson")
-	r.must(err)
+	text, err := r.cluster.Any().Run(r.ctx, "scan", "nyala.gaps", "--format", "ndjson")
+	rig.Check(r, err)
 	for line := range strings.Lines(string(text)) {
 		var g gap
-		r.must(json.Unmarshal([]byte(line), &g))
+		rig.Check(r, json.Unmarshal([]byte(line), &g))
 		out = append(out, g)
 	}
 	return out
@@ -222,7 +223,7 @@ func (r *trial) compareRows(f *faults, now topicNow, lost []gap) (rows, gone, ba
 // lost.
 func (r *trial) verify(rows, gone, records, back int) {
 	v, err := r.verification("events")
-	r.must(err)
+	rig.Check(r, err)
 	if v.Exact != (back == 0) || v.Kinds["missing row"] != int64(back) || v.Differences != v.Kinds["missing row"]+
 		v.Kinds["gap of a record"] || v.Rows != int64(rows) || v.NotCheckable != int64(gone) || v.Records != int64(records) {
 		r.Fatalf("nyala verify: %v, %d rows, %d not checkable, %d records; want %d missing rows, %d rows, %d not checkable, %d records",
@@ -232,8 +233,8 @@ func (r *trial) verify(rows, gone, records, back int) {
 
 // verification returns the result of `nyala verify` for a table.
 func (r *trial) verification(table string) (v api.Verification, err error) {
-	out, err := r.cluster.Run(r.ctx, r.cluster.Any(), "verify", table, "--json")
-	if s := ExitStatus(err); s != 0 && s != 3 {
+	out, err := r.cluster.Any().Run(r.ctx, "verify", table, "--json")
+	if s := rig.ExitStatus(err); s != 0 && s != 3 {
 		return v, err
 	}
 	return v, json.Unmarshal(out, &v)
@@ -250,24 +251,24 @@ func accounted(lost []gap, topicID string, partition int32, offset int64) bool {
 
 // scan visits every row of the table.
 func (r *trial) scan(visit func(e kafka.Event, partition int32, offset int64)) {
-	cmd := r.cluster.Command(r.ctx, r.cluster.Any(), "scan", "events", "--format", "csv")
+	cmd := r.cluster.Any().CLI().Command(r.ctx, "scan", "events", "--format", "csv")
 	var words bytes.Buffer
 	cmd.Stderr = &words
 	pipe, err := cmd.StdoutPipe()
-	r.must(err)
-	r.must(cmd.Start())
+	rig.Check(r, err)
+	rig.Check(r, cmd.Start())
 	in := csv.NewReader(bufio.NewReaderSize(pipe, 1<<20))
 	in.ReuseRecord = true
 	_, err = in.Read()
-	r.must(err)
+	rig.Check(r, err)
 	for {
 		row, err := in.Read()
 		if err == io.EOF {
 			break
 		}
-		r.must(err)
+		rig.Check(r, err)
 		e, partition, offset, err := parseRow(row)
-		r.must(err)
+		rig.Check(r, err)
 		visit(e, partition, offset)
 	}
 	if err := cmd.Wait(); err != nil {
@@ -309,10 +310,10 @@ func parseRow(row []string) (e kafka.Event, partition int32, offset int64, err e
 }
 
 func (r *trial) count(table string) int {
-	out, err := r.cluster.Run(r.ctx, r.cluster.Any(), "scan", table, "--count")
-	r.must(err)
+	out, err := r.cluster.Any().Run(r.ctx, "scan", table, "--count")
+	rig.Check(r, err)
 	n, err := strconv.Atoi(strings.TrimSpace(string(out)))
-	r.must(err)
+	rig.Check(r, err)
 	return n
 }
 
@@ -322,25 +323,24 @@ func (r *trial) awaitMarkers() kadm.ListedOffsets {
 	ctx, cancel := context.WithTimeout(r.ctx, waitTimeout)
 	defer cancel()
 	ends, err := kafka.AwaitMarkers(ctx, r.broker.Addr(), topic)
-	r.must(err)
+	rig.Check(r, err)
 	return ends
 }
 
 // compareOffsets checks that the checkpoints, Kafka commits and lag converge.
 func (r *trial) compareOffsets() {
 	client, err := kgo.NewClient(kgo.SeedBrokers(r.broker.Addr()))
-	r.must(err)
+	rig.Check(r, err)
 	defer client.Close()
 	admin := kadm.NewClient(client)
 	ends := r.awaitMarkers()
-	deadline := time.Now().Add(waitTimeout)
-	for {
-		s, err := r.cluster.Status(r.ctx, r.cluster.Any())
-		r.must(err)
+	rig.Wait{Timeout: waitTimeout}.Await(r, "equal offsets", func() error {
+		s, err := r.cluster.Any().CLI().Status(r.ctx)
+		rig.Check(r, err)
 		var differ []string
 		for _, c := range s.Connectors {
 			commits, err := admin.FetchOffsets(r.ctx, "nyala-"+c.Name)
-			r.must(err)
+			rig.Check(r, err)
 			for _, p := range c.Partitions {
 				end, _ := ends.Lookup(topic, p.Partition)
 				commit, _ := commits.Lookup(topic, p.Partition)
@@ -350,20 +350,14 @@ func (r *trial) compareOffsets() {
 				}
 			}
 		}
-		if len(differ) == 0 && r.reads(s) {
-			return
-		}
-		if time.Now().After(deadline) {
-			r.Fatalf("checkpoint, commit and lag differ:\n%s", strings.Join(differ, "\n"))
-		}
-		time.Sleep(pollInterval)
-	}
+		return rig.Expect(len(differ) == 0 && r.reads(s), "checkpoint, commit and lag differ:\n%s", strings.Join(differ, "\n"))
+	})
 }
 
 // finish compares the files of each tablet's replicas that have installed the same flushes and
 // compactions, stops all nodes gracefully, and verifies their data directories with `nyala check`.
 func (r *trial) finish() {
-	s := r.await("healthy, with files to compare", func(s api.Status) bool {
+	s := r.cluster.AwaitStatus(r, "healthy, with files to compare", func(s api.Status) bool {
 		return s.Healthy && len(pairs(s)) > 0
 	})
 	for _, p := range pairs(s) {
@@ -372,10 +366,10 @@ func (r *trial) finish() {
 		}
 	}
 	for _, p := range r.cluster.Nodes {
-		r.must(p.Stop())
+		rig.Check(r, p.Stop())
 	}
 	for _, p := range r.cluster.Nodes {
-		out, err := r.cluster.Run(r.ctx, 0, "check", p.Data)
+		out, err := r.cluster.Nodes[0].Run(r.ctx, "check", p.Data)
 		if err != nil {
 			r.Errorf("check %s: %v\n%s", p.ID, err, out)
 		}
@@ -393,7 +387,7 @@ func (r *trial) logErrors() {
 	count, first := map[string]int{}, map[string]string{}
 	for _, p := range r.cluster.Nodes {
 		text, err := os.ReadFile(p.Log)
-		r.must(err)
+		rig.Check(r, err)
 		if bytes.Contains(text, []byte("\ngoroutine ")) {
 			r.Errorf("%s panicked: %s", p.ID, p.Log)
 		}
@@ -403,8 +397,8 @@ func (r *trial) logErrors() {
 			}
 			count[string(m[1])]++
 		}
-		if len(p.exits) > 0 {
-			r.logf("%s exited unexpectedly: %v", p.ID, p.exits)
+		if len(p.Crashes) > 0 {
+			r.logf("%s exited unexpectedly: %v", p.ID, p.Crashes)
 		}
 	}
 	for _, msg := range slices.Sorted(maps.Keys(count)) {

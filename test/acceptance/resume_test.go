@@ -31,7 +31,7 @@ const (
 func (r *trial) watchResume(node string) func() {
 	wanted := map[int32]api.Offset{}
 	for i := range r.cluster.Nodes {
-		at, err := r.cluster.Offsets(r.ctx, i)
+		at, err := r.cluster.Nodes[i].Offsets(r.ctx)
 		if err != nil {
 			continue
 		}
@@ -68,7 +68,7 @@ func (r *trial) watchResume(node string) func() {
 func (r *trial) awaitResume(wanted map[int32]api.Offset, killed time.Time) time.Duration {
 	for time.Since(killed) < resumeLimit && r.ctx.Err() == nil {
 		for i := range r.cluster.Nodes {
-			now, err := r.cluster.Offsets(r.ctx, i)
+			now, err := r.cluster.Nodes[i].Offsets(r.ctx)
 			if err != nil {
 				continue
 			}

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"nyala/connector/api"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
 
@@ -32,12 +33,13 @@ const (
 	policyFail = "on_offset_out_of_range: fail"
 	policySkip = "on_offset_out_of_range: skip"
 
-	eachTxn     = 5_000
-	abortEach   = 4 // one in this many transactions is aborted
-	connectors  = 2
-	trickle     = 500
-	limit       = 90 * time.Minute // timeout for a run, only to catch hangs
-	waitTimeout = 10 * time.Minute // timeout for one wait
+	eachTxn      = 5_000
+	abortEach    = 4 // one in this many transactions is aborted
+	connectors   = 2
+	trickle      = 500
+	trickleEvery = 200 * time.Millisecond
+	limit        = 90 * time.Minute // timeout for a run, only to catch hangs
+	waitTimeout  = 10 * time.Minute // timeout for one wait
 )
 
 // trial is one run: a broker, three nodes and a producer, in their own directory.
@@ -48,7 +50,7 @@ type trial struct {
 	rng          *rand.Rand
 	dir          string
 	broker       *kafka.Broker
-	cluster      *Cluster
+	cluster      *rig.Cluster
 	producer     *kafka.Producer
 	seed         uint64
 	events       uint64 // the seed of the events
@@ -63,101 +65,61 @@ type trial struct {
 // begin starts the broker, the topic and the nodes.
 func begin(t *testing.T, seed uint64, partitions int32, policy string) *trial {
 	t.Helper()
-	return beginWith(t, seed, partitions, policy, 1, build)
+	return beginWith(t, seed, partitions, policy, 1, rig.Binary(t))
 }
 
-// beginWith is like begin, with a separate seed for the events and a binary that build creates in a
-// directory. It calls prepare before the nodes start.
-func beginWith(t *testing.T, seed uint64, partitions int32, policy string, events uint64,
-	build func(t *testing.T, dir string) string, prepare ...func(*trial)) *trial {
+// beginWith is like begin, with a separate seed for the events and any binary. It calls prepare
+// before the nodes start.
+func beginWith(t *testing.T, seed uint64, partitions int32, policy string, events uint64, binary string,
+	prepare ...func(*trial)) *trial {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), limit)
 	r := &trial{T: t, ctx: ctx, begin: time.Now(), rng: rand.New(rand.NewPCG(seed, 0)), seed: seed, events: events, partitions: partitions,
 		deleted: map[int32]int64{}}
 	var err error
 	r.dir, err = os.MkdirTemp(*folder, fmt.Sprintf("nyala-%s-", strings.ReplaceAll(t.Name(), "/", "-")))
-	r.must(err)
+	rig.Check(r, err)
 	r.logf("seed %d, in %s", seed, r.dir)
 	t.Cleanup(func() { r.end(cancel) })
-	r.must(os.Mkdir(filepath.Join(r.dir, "kafka"), 0o755))
-	r.broker, err = kafka.Start(ctx, kafka.Options{Dir: filepath.Join(r.dir, "kafka"), HeapBytes: 512 << 20})
-	r.must(err)
-	r.must(kafka.CreateTopic(ctx, r.broker.Addr(), topic, partitions))
-	r.cluster, err = New(build(t, r.dir), r.dir, r.broker.Addr(), 3)
-	r.must(err)
-	r.must(r.cluster.Replace(policyFail, policy))
+	rig.Check(r, os.Mkdir(filepath.Join(r.dir, "kafka"), 0o755))
+	r.broker = rig.Kafka(t, kafka.Options{Dir: filepath.Join(r.dir, "kafka"), HeapBytes: 512 << 20})
+	rig.Check(r, kafka.CreateTopic(ctx, r.broker.Addr(), topic, partitions))
+	r.cluster = r.newCluster(binary, r.dir, 3)
+	rig.Check(r, r.cluster.Replace(policyFail, policy))
 	for _, f := range prepare {
 		f(r)
 	}
-	for _, p := range r.cluster.Nodes {
-		r.must(p.Start())
-	}
+	r.cluster.Start(r, r.cluster.Nodes...)
 	r.producer, err = kafka.NewProducer(r.broker.Addr(), topic, partitions, events)
-	r.must(err)
-	s := r.await("reading all partitions", func(s api.Status) bool { return s.Healthy && r.reads(s) })
+	rig.Check(r, err)
+	t.Cleanup(r.producer.Close)
+	s := r.cluster.AwaitStatus(r, "reading all partitions", func(s api.Status) bool { return s.Healthy && r.reads(s) })
 	r.topicIDs = []string{s.Connectors[0].Partitions[0].TopicID}
 	r.logf("cluster and broker are up")
 	return r
 }
 
-func build(t *testing.T, dir string) string {
-	t.Helper()
-	binary, err := Build(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return binary
+// newCluster configures nodes with the tables and connectors of Config.
+func (r *trial) newCluster(binary, dir string, nodes int) *rig.Cluster {
+	return rig.NewCluster(r, rig.Options{Binary: binary, Dir: dir, Timeout: waitTimeout, Nodes: nodes, Memory: "1GiB",
+		Kafka: r.broker.Addr(), Definition: Config[strings.Index(Config, "tables:"):]})
 }
 
-// end stops everything. A failed run's directory is kept, with the logs and the data of the nodes
-// and the broker.
+// end runs after all processes have been killed. A failed run's directory is kept, with the logs
+// and the data of the nodes and the broker.
 func (r *trial) end(cancel context.CancelFunc) {
 	cancel()
 	r.watching.Wait()
-	if r.cluster != nil {
-		for _, p := range r.cluster.Nodes {
-			if r.Failed() {
-				r.Logf("%s:\n%s", p.ID, p.Tail())
-			}
-		}
-		r.cluster.Close()
-	}
-	if r.producer != nil {
-		r.producer.Close()
-	}
-	if r.broker != nil {
-		if err := r.broker.Close(); err != nil {
-			r.Error(err)
-		}
-	}
 	if r.Failed() {
 		r.Logf("seed %d failed; logs and data are in %s", r.seed, r.dir)
 		return
 	}
-	if err := os.RemoveAll(r.dir); err != nil {
-		r.Error(err)
-	}
-}
-
-func (r *trial) must(err error) {
-	r.Helper()
-	if err != nil {
-		r.Fatal(err)
-	}
+	rig.Check(r, os.RemoveAll(r.dir))
 }
 
 func (r *trial) logf(format string, args ...any) {
 	r.Helper()
 	r.Logf("%7.1f s  %s", time.Since(r.begin).Seconds(), fmt.Sprintf(format, args...))
-}
-
-func (r *trial) await(what string, wanted func(api.Status) bool) api.Status {
-	r.Helper()
-	ctx, cancel := context.WithTimeout(r.ctx, waitTimeout)
-	defer cancel()
-	s, err := r.cluster.Await(ctx, what, wanted)
-	r.must(err)
-	return s
 }
 
 // pause waits for a random time.
@@ -203,15 +165,15 @@ func (r *trial) run(steps []step, events int) {
 		r.logf("step %d of %d: %s", i+1, len(steps), s.name)
 		if s.quiet {
 			s.do(r)
-			r.must(r.producer.Produce(r.ctx, share, eachTxn, abortEach))
+			rig.Check(r, r.producer.Produce(r.ctx, share, eachTxn, abortEach))
 			continue
 		}
 		stop, produced := make(chan struct{}), make(chan error, 1)
 		go func() { produced <- r.produce(share, stop) }()
 		s.do(r)
 		close(stop)
-		r.must(<-produced)
-		r.must(r.producer.Recheck(r.ctx))
+		rig.Check(r, <-produced)
+		rig.Check(r, r.producer.Recheck(r.ctx))
 		r.revive()
 	}
 }
@@ -223,7 +185,7 @@ func (r *trial) produce(share int, stop chan struct{}) error {
 		select {
 		case <-stop:
 			return nil
-		case <-time.After(pollInterval):
+		case <-time.After(trickleEvery):
 			_, err = r.producer.Transaction(r.ctx, trickle, n%abortEach != 0)
 		}
 	}
@@ -236,7 +198,7 @@ func (r *trial) revive() {
 	for _, p := range r.cluster.Nodes {
 		if cause, died := p.Died(); died {
 			r.logf("%s exited unexpectedly: %s\n%s", p.ID, cause, p.Tail())
-			r.must(p.Start())
+			rig.Check(r, p.Start())
 		}
 	}
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net/http"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -15,47 +14,35 @@ import (
 
 	"nyala/connector/api"
 	"nyala/ingest/decode"
+	"nyala/test/internal/rig"
 	"nyala/test/kafka"
 )
-
-// release returns a function for beginWith that builds a release.
-func release(commit string) func(*testing.T, string) string {
-	return func(t *testing.T, _ string) string {
-		t.Helper()
-		binary, err := BuildRelease(commit)
-		if err != nil {
-			t.Fatal(err)
-		}
-		return binary
-	}
-}
 
 // leaveSmallFiles has release 0.1.0 write days' worth of files within a minute, by temporarily
 // running a build of it that flushes every entry.
 func (r *trial) leaveSmallFiles(files int) {
 	plain := r.cluster.Binary
-	hasty, err := BuildRelease(FirstRelease, Patch{"store/manager.go", "min(64<<20, o.MemoryBytes/8)", "1"})
-	r.must(err)
+	hasty := rig.Release(r, FirstRelease, rig.Patch{File: "store/manager.go", Old: "min(64<<20, o.MemoryBytes/8)", New: "1"})
 	r.restartWith(hasty)
-	for r.cluster.Nodes[0].files() < files {
+	for countFiles(r.cluster.Nodes[0]) < files {
 		_, err := r.producer.Transaction(r.ctx, 40, true)
-		r.must(err)
+		rig.Check(r, err)
 	}
 	r.restartWith(plain)
-	r.logf("n1 has %d DiskRowSets", r.cluster.Nodes[0].files())
+	r.logf("n1 has %d DiskRowSets", countFiles(r.cluster.Nodes[0]))
 }
 
 func (r *trial) restartWith(binary string) {
 	r.cluster.Binary = binary
 	for _, p := range r.cluster.Nodes {
-		r.must(p.Stop())
-		r.must(p.Start())
-		r.await("healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
+		rig.Check(r, p.Stop())
+		rig.Check(r, p.Start())
+		r.cluster.AwaitStatus(r, "healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
 	}
 }
 
-// files counts the DiskRowSets of a node.
-func (p *Process) files() int {
+// countFiles counts the DiskRowSets of a node.
+func countFiles(p *rig.Node) int {
 	names, _ := filepath.Glob(filepath.Join(p.Data, "tablets", "*", "*[0-9].parquet")) // the pattern is valid
 	return len(names)
 }
@@ -73,28 +60,28 @@ func compacted(s api.Status) bool {
 // single node is upgraded.
 func TestUpgradeFromLastRelease(t *testing.T) {
 	t.Parallel() // it mostly waits for processes
-	r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, release(NewestRelease), func(r *trial) {
+	r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, rig.Release(t, NewestRelease), func(r *trial) {
 		r.allowBackups(r.cluster)
-		r.must(r.cluster.Replace("\nconnectors:\n", revisedTable+"\nconnectors:\n"))
+		rig.Check(r, r.cluster.Replace("\nconnectors:\n", revisedTable+"\nconnectors:\n"))
 	})
-	old, today, upgraded := r.cluster.Binary, build(t, r.dir), r.upgradedFromRunning()
+	old, today, upgraded := r.cluster.Binary, rig.Binary(t), r.upgradedFromRunning()
 	revised := &revisions{trial: r, rounds: map[int]int{}}
 	revised.revise()
-	r.nyala("backup", "create", "--to", r.vault()) // it flushes, so the next round leaves dead rows in files
+	r.cluster.Nyala(r, "backup", "create", "--to", r.vault()) // it flushes, so the next round leaves dead rows in files
 	revised.revise()
 	r.run([]step{{name: "the old release alone", do: calm}}, 20_000)
 	r.compareOffsets()
 	saved := r.rows(0)
-	r.nyala("backup", "create", "--to", r.vault())
+	r.cluster.Nyala(r, "backup", "create", "--to", r.vault())
 
 	var steps []step
 	for _, p := range r.cluster.Nodes {
 		steps = append(steps, step{name: "upgrade " + p.ID, do: func(r *trial) {
-			r.must(p.Stop())
+			rig.Check(r, p.Stop())
 			r.cluster.Binary = today // for nodes started from now on, and for commands
-			r.must(p.Start())
+			rig.Check(r, p.Start())
 			r.awaitAllIngest()
-			r.await("agreed that the nodes' files are equal", func(s api.Status) bool {
+			r.cluster.AwaitStatus(r, "agreed that the nodes' files are equal", func(s api.Status) bool {
 				return s.Healthy && !strings.Contains(fmt.Sprint(s.Warnings), "files differ")
 			})
 			revised.revise()
@@ -102,14 +89,14 @@ func TestUpgradeFromLastRelease(t *testing.T) {
 		}})
 	}
 	r.run(steps, 45_000)
-	r.await("upgraded", upgraded)
+	r.cluster.AwaitStatus(r, "upgraded", upgraded)
 	r.restartWith(today) // opens what the new format has stored
 	revised.revise()
 	r.awaitAndCompare()
 	r.finish()
 	for _, p := range r.cluster.Nodes {
-		if len(p.exits) > 0 {
-			r.Errorf("%s exited during the upgrade: %v", p.ID, p.exits)
+		if len(p.Crashes) > 0 {
+			r.Errorf("%s exited during the upgrade: %v", p.ID, p.Crashes)
 		}
 	}
 	r.restore(saved)
@@ -144,12 +131,12 @@ func (r *revisions) revise() {
 		}
 	}
 	file := filepath.Join(r.dir, fmt.Sprintf("round-%d.csv", r.round))
-	r.must(os.WriteFile(file, upserts, 0o644))
-	r.nyala("load", "revised", file, "--op", "upsert")
-	r.nyala("delete", "revised", "--where", fmt.Sprintf("id >= %d and id < %d", low, high), "--yes")
+	rig.Check(r, os.WriteFile(file, upserts, 0o644))
+	r.cluster.Nyala(r, "load", "revised", file, "--op", "upsert")
+	r.cluster.Nyala(r, "delete", "revised", "--where", fmt.Sprintf("id >= %d and id < %d", low, high), "--yes")
 	for i, p := range r.cluster.Nodes {
-		got, err := r.cluster.Run(r.ctx, i, "scan", "revised", "--order", "key", "--format", "csv")
-		r.must(err)
+		got, err := r.cluster.Nodes[i].Run(r.ctx, "scan", "revised", "--order", "key", "--format", "csv")
+		rig.Check(r, err)
 		if !slices.Equal(got, want) {
 			r.Fatalf("after round %d, the table revised on %s differs from its model:\n%s", r.round, p.ID, got)
 		}
@@ -164,7 +151,7 @@ func (r *trial) awaitAllIngest() {
 		partition       int32
 	}
 	first, advanced := map[owned]int64{}, map[string]bool{}
-	r.await("ingesting on every node", func(s api.Status) bool {
+	r.cluster.AwaitStatus(r, "ingesting on every node", func(s api.Status) bool {
 		if !s.Healthy || !r.reads(s) {
 			return false
 		}
@@ -198,8 +185,8 @@ func (r *trial) compareNodes() {
 // rows returns the rows of all tables in key order, as a node reads them.
 func (r *trial) rows(node int, flags ...string) (lines []string) {
 	for _, table := range []string{"events", "latest", "revised"} {
-		out, err := r.cluster.Run(r.ctx, node, append([]string{"scan", table, "--order", "key", "--format", "ndjson"}, flags...)...)
-		r.must(err)
+		out, err := r.cluster.Nodes[node].Run(r.ctx, append([]string{"scan", table, "--order", "key", "--format", "ndjson"}, flags...)...)
+		rig.Check(r, err)
 		if len(out) == 0 {
 			r.Fatalf("table %s has no rows", table)
 		}
@@ -208,17 +195,10 @@ func (r *trial) rows(node int, flags ...string) (lines []string) {
 	return lines
 }
 
-// nyala runs a command on the first node.
-func (r *trial) nyala(args ...string) {
-	r.Helper()
-	_, err := r.cluster.Run(r.ctx, 0, args...)
-	r.must(err)
-}
-
 func (r *trial) vault() string { return filepath.Join(r.dir, "vault") }
 
-func (r *trial) allowBackups(c *Cluster) {
-	r.must(c.Replace("\nnode:\n", fmt.Sprintf("\nnode:\n  destinations: ['%s']\n", r.vault())))
+func (r *trial) allowBackups(c *rig.Cluster) {
+	rig.Check(r, c.Replace("\nnode:\n", fmt.Sprintf("\nnode:\n  destinations: ['%s']\n", r.vault())))
 }
 
 // restore replaces the stopped cluster with a new one of one node, and restores the backup there.
@@ -226,16 +206,16 @@ func (r *trial) allowBackups(c *Cluster) {
 func (r *trial) restore(saved []string) {
 	r.cluster = r.oneNode(r.cluster.Binary)
 	r.allowBackups(r.cluster)
-	r.must(r.cluster.Replace(Config[strings.Index(Config, "\ntables:"):], "\n"))
-	r.must(r.cluster.Nodes[0].Start())
-	r.await("healthy", func(s api.Status) bool { return s.Healthy })
-	r.nyala("restore", "--from", r.vault(), "--yes")
+	r.cluster.Define(r, "")
+	rig.Check(r, r.cluster.Nodes[0].Start())
+	r.cluster.AwaitHealthy(r)
+	r.cluster.Nyala(r, "restore", "--from", r.vault(), "--yes")
 	if got := r.rows(0); !slices.Equal(got, saved) {
 		r.Fatalf("the %d restored rows differ from the %d in the backup", len(got), len(saved))
 	}
 	r.logf("the backup of the old release was restored: %d rows", len(saved))
-	r.nyala("connector", "resume", "app-events")
-	r.nyala("connector", "resume", "latest")
+	r.cluster.Nyala(r, "connector", "resume", "app-events")
+	r.cluster.Nyala(r, "connector", "resume", "latest")
 	r.compareOffsets()
 	r.awaitAndCompare()
 }
@@ -246,8 +226,8 @@ func (r *trial) restore(saved []string) {
 func TestUpgradeFromOlderReleases(t *testing.T) {
 	for _, commit := range []string{FirstRelease, SecondRelease, ThirdRelease, FourthRelease} {
 		t.Run(commit, func(t *testing.T) {
-			r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, release(commit))
-			old, today, upgraded := r.cluster.Binary, build(t, r.dir), r.upgradedFromRunning()
+			r := beginWith(t, 1, 4, policySkip, kafka.CompactSeed, rig.Release(t, commit))
+			old, today, upgraded := r.cluster.Binary, rig.Binary(t), r.upgradedFromRunning()
 			if commit == FirstRelease {
 				r.leaveSmallFiles(2000)
 			}
@@ -258,8 +238,8 @@ func TestUpgradeFromOlderReleases(t *testing.T) {
 				{name: "an old node among new ones is rejected", do: func(r *trial) { r.oldAmongNew(old, today) }},
 				{name: "the new release alone", do: calm},
 			}, 100_000)
-			r.await("upgraded", upgraded)
-			r.await("compacted", compacted)
+			r.cluster.AwaitStatus(r, "upgraded", upgraded)
+			r.cluster.AwaitStatus(r, "compacted", compacted)
 			r.awaitAndCompare()
 			r.finish()
 			r.upgradeOne(old, today, upgraded)
@@ -270,16 +250,16 @@ func TestUpgradeFromOlderReleases(t *testing.T) {
 const wayOut = " is too old for a rolling upgrade, which needs data format 8: stop all nodes, then start them all with the new binary"
 
 // startWith starts a node with a binary. Commands keep theirs.
-func (r *trial) startWith(p *Process, binary string) {
+func (r *trial) startWith(p *rig.Node, binary string) {
 	commands := r.cluster.Binary
 	r.cluster.Binary = binary
-	r.must(p.Start())
+	rig.Check(r, p.Start())
 	r.cluster.Binary = commands
 }
 
 // awaitReason waits until the status of the first running node has a reason with the given words.
 func (r *trial) awaitReason(words string) {
-	r.await("saying "+words, func(s api.Status) bool {
+	r.cluster.AwaitStatus(r, "saying "+words, func(s api.Status) bool {
 		return slices.ContainsFunc(s.Reasons, func(reason string) bool { return strings.Contains(reason, words) })
 	})
 }
@@ -288,12 +268,12 @@ func (r *trial) awaitReason(words string) {
 // says.
 func (r *trial) newAmongOld(old, today string) {
 	p := r.cluster.Nodes[2]
-	r.must(p.Stop())
+	rig.Check(r, p.Stop())
 	r.startWith(p, today)
 	r.awaitReason("the nyala on n1, n2" + wayOut)
-	r.must(p.Stop())
+	rig.Check(r, p.Stop())
 	r.startWith(p, old)
-	r.await("healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
+	r.cluster.AwaitStatus(r, "healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
 }
 
 // stopAndUpgrade stops all nodes, and starts them with the new binary. At first one node still has
@@ -301,37 +281,35 @@ func (r *trial) newAmongOld(old, today string) {
 func (r *trial) stopAndUpgrade(old, today string) {
 	n1, n2, n3 := r.cluster.Nodes[0], r.cluster.Nodes[1], r.cluster.Nodes[2]
 	n1.Kill()
-	r.must(n2.Stop())
-	r.must(n3.Stop())
+	rig.Check(r, n2.Stop())
+	rig.Check(r, n3.Stop())
 	r.cluster.Binary = today
-	r.must(n3.Start())
-	r.await("with n3 waiting for the others", func(s api.Status) bool {
+	rig.Check(r, n3.Start())
+	r.cluster.AwaitStatus(r, "with n3 waiting for the others", func(s api.Status) bool {
 		return len(s.Nodes) == 3 && s.Nodes[2].Reason == "it waits for a quorum"
 	})
 	r.startWith(n1, old)
-	r.await("without n3", func(api.Status) bool { return !n3.Running() })
+	r.cluster.AwaitStatus(r, "without n3", func(api.Status) bool { return !n3.Running() })
 	if _, died := n3.Died(); !died || !strings.Contains(n3.Tail(), "the nyala on n1"+wayOut) {
 		r.Fatalf("n3 exited without the way out:\n%s", n3.Tail())
 	}
 	n1.Kill()
-	for _, p := range r.cluster.Nodes {
-		r.must(p.Start())
-	}
-	r.await("healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
+	r.cluster.Start(r, r.cluster.Nodes...)
+	r.cluster.AwaitStatus(r, "healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
 }
 
 // oldAmongNew starts the old binary on an upgraded directory, and then the new one again.
 func (r *trial) oldAmongNew(old, today string) {
 	p := r.cluster.Nodes[2]
-	r.must(p.Stop())
+	rig.Check(r, p.Stop())
 	r.startWith(p, old)
-	r.await("rejecting n3", func(s api.Status) bool {
+	r.cluster.AwaitStatus(r, "rejecting n3", func(s api.Status) bool {
 		return !p.Running() || strings.Contains(fmt.Sprint(s.Reasons), "an older nyala runs on n3, and the cluster has been upgraded")
 	})
 	r.logf("the old binary runs: %t; it says:\n%s", p.Running(), p.Tail())
 	p.Kill()
 	r.startWith(p, today)
-	r.await("healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
+	r.cluster.AwaitStatus(r, "healthy", func(s api.Status) bool { return s.Healthy && r.reads(s) })
 }
 
 // upgradedFromRunning returns a function that reports whether an upgrade from the running release
@@ -340,7 +318,7 @@ func (r *trial) oldAmongNew(old, today string) {
 func (r *trial) upgradedFromRunning() func(api.Status) bool {
 	var old api.Local
 	client := api.Client{Server: r.cluster.Nodes[0].HTTP, HTTP: http.DefaultClient}
-	r.must(client.Get(r.ctx, "/internal/v1/local", nil, &old))
+	rig.Check(r, client.Get(r.ctx, "/internal/v1/local", nil, &old))
 	version := uint32(1)
 	if decode.Rules(old.Rules) < decode.NewestRules {
 		version++
@@ -352,15 +330,13 @@ func (r *trial) upgradedFromRunning() func(api.Status) bool {
 }
 
 // oneNode stops the cluster, and configures another of one node.
-func (r *trial) oneNode(binary string) *Cluster {
+func (r *trial) oneNode(binary string) *rig.Cluster {
 	for _, p := range r.cluster.Nodes {
-		r.must(p.Stop())
+		rig.Check(r, p.Stop())
 	}
 	dir, err := os.MkdirTemp(r.dir, "one-")
-	r.must(err)
-	one, err := New(binary, dir, r.broker.Addr(), 1)
-	r.must(err)
-	return one
+	rig.Check(r, err)
+	return r.newCluster(binary, dir, 1)
 }
 
 // upgradeOne has a single node of an old release read the entire topic, and opens its directory
@@ -368,9 +344,10 @@ func (r *trial) oneNode(binary string) *Cluster {
 func (r *trial) upgradeOne(old, today string, upgraded func(api.Status) bool) {
 	one := r.oneNode(old)
 	defer one.Close()
-	r.must(one.Replace("format: json\n    fields", "format: json\n    consumer_group: one-events\n    fields"))
-	r.must(one.Replace("format: json\n    add", "format: json\n    consumer_group: one-latest\n    add"))
-	r.must(one.Nodes[0].Start())
+	one.Timeout = limit
+	rig.Check(r, one.Replace("format: json\n    fields", "format: json\n    consumer_group: one-events\n    fields"))
+	rig.Check(r, one.Replace("format: json\n    add", "format: json\n    consumer_group: one-latest\n    add"))
+	rig.Check(r, one.Nodes[0].Start())
 	whole := func(s api.Status) bool {
 		var rows int64
 		for _, t := range s.Tables {
@@ -378,26 +355,19 @@ func (r *trial) upgradeOne(old, today string, upgraded func(api.Status) bool) {
 		}
 		return s.Healthy && rows > 0 && r.reads(s) && lag(s) == 0
 	}
-	_, err := one.Await(r.ctx, "complete with the old release", whole)
-	r.must(err)
-	before, err := one.Run(r.ctx, 0, "scan", "events", "--count")
-	r.must(err)
-	r.must(one.Nodes[0].Stop())
+	one.AwaitStatus(r, "complete with the old release", whole)
+	before := one.Nyala(r, "scan", "events", "--count")
+	rig.Check(r, one.Nodes[0].Stop())
 	one.Binary = today
-	if out, err := exec.Command(today, "check", one.Nodes[0].Data).CombinedOutput(); err != nil {
-		r.Fatalf("nyala check of what the old release wrote: %v\n%s", err, out)
-	}
-	r.must(one.Nodes[0].Start())
-	_, err = one.Await(r.ctx, "upgraded", upgraded)
-	r.must(err)
-	after, err := one.Run(r.ctx, 0, "scan", "events", "--count")
-	r.must(err)
-	if string(after) != string(before) || strings.TrimSpace(string(after)) == "0" {
+	one.Nyala(r, "check", one.Nodes[0].Data)
+	rig.Check(r, one.Nodes[0].Start())
+	one.AwaitStatus(r, "upgraded", upgraded)
+	after := one.Nyala(r, "scan", "events", "--count")
+	if after != before || after == "0" {
 		r.Errorf("today's release finds %s rows, the old one had %s", after, before)
 	}
-	_, err = one.Run(r.ctx, 0, "verify", "events")
-	r.must(err)
-	r.logf("the directory of one node was opened: %s rows", strings.TrimSpace(string(after)))
+	one.Nyala(r, "verify", "events")
+	r.logf("the directory of one node was opened: %s rows", after)
 }
 
 func lag(s api.Status) (records int64) {
