@@ -30,8 +30,10 @@ type reading struct {
 
 // TestForeignClocks lets other programs write the current time and times that are often formatted
 // differently, and decodes each as a record. All must become rows with the same microsecond.
-// Programs that are not installed are skipped.
 func TestForeignClocks(t *testing.T) {
+	// Debian does not put the database servers on a user's PATH. The pattern is valid.
+	servers, _ := filepath.Glob("/usr/lib/postgresql/*/bin")
+	t.Setenv("PATH", strings.Join(append([]string{os.Getenv("PATH"), "/usr/sbin"}, servers...), ":"))
 	moments := []string{
 		"0", "-1", "1700000040000000000", "1699999999123456789", "1711846800000000000", "1729992600500000000", "-310995000123456789",
 		"4102444800000001000",
@@ -78,7 +80,7 @@ func TestForeignClocks(t *testing.T) {
 func need(t *testing.T, program string) {
 	t.Helper()
 	if _, err := exec.LookPath(program); err != nil {
-		t.Skipf("%s is not installed", program)
+		t.Fatalf("the test needs %s: %v", program, err)
 	}
 }
 
