@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/clustertest"
 	"nyala/connector/write"
 	"nyala/ingest"
 )
@@ -43,7 +44,7 @@ func increments(ids ...int) (rows string) {
 // tracedNode records the steps of a node's direct writes: "read" for a read of the current catalog,
 // "prepare" for each time that the rows are decoded, and the type of each proposed command.
 type tracedNode struct {
-	oneNode
+	clustertest.OneNode
 	server *write.Server
 	mu     struct {
 		sync.Mutex
@@ -54,9 +55,9 @@ type tracedNode struct {
 
 // withLease runs a test after a first put, which sets row 1 to 1 and obtains the table's lease.
 func withLease(t *testing.T, test func(c *tracedNode)) {
-	onOneNode(t, countersDefinition, func(_ *testing.T, n oneNode) {
+	clustertest.OnOneNode(t, countersDefinition, func(_ *testing.T, n clustertest.OneNode) {
 		n.AwaitHealthy("n1")
-		c := &tracedNode{oneNode: n, server: n.Nodes["n1"].Routes.Writer}
+		c := &tracedNode{OneNode: n, server: n.Nodes["n1"].Routes.Writer}
 		c.trace()
 		c.wantSteps(asPut, increments(1), succeeds, "read prepare NotePuts SetPutLease")
 		test(c)
@@ -97,7 +98,7 @@ func (c *tracedNode) trace() {
 func (c *tracedNode) wantSteps(query, body, response, steps string) {
 	c.T.Helper()
 	c.mu.steps = nil
-	got := c.post(query, body)
+	got := c.PostRows(query, body)
 	if taken := strings.Join(c.mu.steps, " "); taken != steps || !strings.Contains(got, response) {
 		c.T.Errorf("%s: got the steps %q and %s, want %q and %s", query, taken, got, steps, response)
 	}
@@ -197,7 +198,7 @@ func TestStepsOfEachProtocol(t *testing.T) {
 		},
 		"a retry overtakes its request": func(c *tracedNode) {
 			c.afterNextCommand(func() error {
-				c.post(withSource, increments(1), succeeds)
+				c.PostRows(withSource, increments(1), succeeds)
 				return nil
 			})
 			c.wantSteps(withSource, increments(1), succeeds, "prepare BeginWrite read prepare FinishWrite")
@@ -228,7 +229,7 @@ func TestRequestStartsAgain(t *testing.T) {
 		},
 		"the view lacks the previous request of its source": func(c *tracedNode) {
 			c.freezeView()
-			c.post("op=merge&source=s&sequence=0", increments(1), succeeds)
+			c.PostRows("op=merge&source=s&sequence=0", increments(1), succeeds)
 			c.wantSteps(withSource+"&contiguous=true", increments(1), succeeds, "read prepare BeginWrite FinishWrite")
 			c.wantCounts("1|3")
 		},
@@ -248,7 +249,7 @@ func TestRequestStartsAgain(t *testing.T) {
 		},
 		"the catalog rejects its first step": func(c *tracedNode) {
 			c.freezeView()
-			c.post(withSource, increments(1), succeeds)
+			c.PostRows(withSource, increments(1), succeeds)
 			c.wantSteps(withSource, increments(1), succeeds, "prepare BeginWrite read")
 			c.wantCounts("1|2")
 		},
@@ -303,7 +304,7 @@ func TestRequestDoesNotStartAgain(t *testing.T) {
 				}
 				return propose(ctx, command)
 			}
-			c.post(withSource, increments(1), "sequence_cancelled")
+			c.PostRows(withSource, increments(1), "sequence_cancelled")
 			c.wantCounts("1|2")
 		},
 		"it is cancelled": func(c *tracedNode) {

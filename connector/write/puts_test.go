@@ -22,24 +22,24 @@ import (
 )
 
 func TestConcurrentPutsShareEntries(t *testing.T) {
-	withNodes(t, 3, func(t *testing.T, c *clustertest.Cluster) {
+	clustertest.WithNodes(t, 3, func(t *testing.T, c *clustertest.Cluster) {
 		var want []string
 		for id := 0; id < 40; id += 2 {
-			c.PostUntilAnswered("n2", "op=insert", directRow(id, "old"))
+			c.PostUntilAnswered("n2", "op=insert", clustertest.DirectRow(id, "old"))
 			want = append(want, fmt.Sprint(id, "|old"), fmt.Sprint(id+1, "|new"), fmt.Sprint(100+id, "|new"), fmt.Sprint(101+id, "|new"))
 		}
 		var wg sync.WaitGroup
 		timestamps := make([]int64, 40)
 		for id := range timestamps {
 			wg.Go(func() {
-				got := c.Post("n2", "op=insert", directRow(100+id, "new")+directRow(id, "new"))
+				got := c.Post("n2", "op=insert", clustertest.DirectRow(100+id, "new")+clustertest.DirectRow(id, "new"))
 				timestamps[id] = got.Timestamp
 				if got.Rows != 2 || got.Ignored != int64(1-id%2) || got.Source != "" {
 					t.Errorf("insert of %d: got %+v", id, got)
 				}
 			})
 			wg.Go(func() {
-				if got := c.Post("n2", "op=insert", directRow(200+id, "bad")+`{"id":"x"}`); got.Error.Code != "bad_row" {
+				if got := c.Post("n2", "op=insert", clustertest.DirectRow(200+id, "bad")+`{"id":"x"}`); got.Error.Code != "bad_row" {
 					t.Errorf("got %+v, want bad_row", got)
 				}
 			})
@@ -51,13 +51,13 @@ func TestConcurrentPutsShareEntries(t *testing.T) {
 		if n := len(slices.Compact(slices.Sorted(slices.Values(timestamps)))); n > 25 || len(c.EventsTable().Writers) > 0 {
 			t.Errorf("got %d timestamps and the sources %v, want shared ones and none", n, c.EventsTable().Writers)
 		}
-		awaitTexts(c, "n3", want...)
+		c.AwaitTexts("n3", want...)
 	})
 }
 
 func TestMergeInsertsOrChangesColumns(t *testing.T) {
-	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
-		c.PostUntilAnswered("n1", "", directRow(1, "a")+directRow(2, "b")+directRow(3, "c"))
+	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		c.PostUntilAnswered("n1", "", clustertest.DirectRow(1, "a")+clustertest.DirectRow(2, "b")+clustertest.DirectRow(3, "c"))
 		row := func(id int, more string) string {
 			return fmt.Sprintf(`{"tenant":0,"id":%d,"kafka_partition":0,"kafka_offset":7%s}`+"\n", id, more)
 		}
@@ -115,11 +115,11 @@ func loseAnswer(c *clustertest.Cluster, meanwhile func()) entryWriter {
 }
 
 func TestResentPutIsAppliedOnce(t *testing.T) {
-	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		p := &ingest.Putter{Context: t.Context()}
-		overwrite := func() { c.PostUntilAnswered("n1", "", directRow(1, "b")) }
+		overwrite := func() { c.PostUntilAnswered("n1", "", clustertest.DirectRow(1, "b")) }
 		c.Must(putThrough(c, p, batch.Upsert, "a", loseAnswer(c, overwrite)))
-		awaitTexts(c, "n1", "1|b")
+		c.AwaitTexts("n1", "1|b")
 		if err := putThrough(c, p, batch.Insert, "a", loseAnswer(c, func() {})); !errors.Is(err, ingest.ErrMayBePut) {
 			t.Errorf("got %v for an insert whose count is lost, want an unknown outcome", err)
 		}
@@ -127,7 +127,7 @@ func TestResentPutIsAppliedOnce(t *testing.T) {
 }
 
 func TestPutsOfEarlierProcessAreDuplicates(t *testing.T) {
-	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		var deliver func()
 		err := putThrough(c, &ingest.Putter{Context: t.Context()}, batch.Upsert, "late",
 			func(_ context.Context, tablet uint64, entry []byte) (ingest.Answer, error) {
@@ -144,7 +144,7 @@ func TestPutsOfEarlierProcessAreDuplicates(t *testing.T) {
 					defer deliver()
 					return c.Nodes["n1"].Router.WriteRows(ctx, tablet, entry)
 				}))
-			awaitTexts(c, "n1", "1|"+text)
+			c.AwaitTexts("n1", "1|"+text)
 		}
 	})
 }
@@ -152,7 +152,7 @@ func TestPutsOfEarlierProcessAreDuplicates(t *testing.T) {
 const threeBuckets = "buckets: 3"
 
 func TestRebuildFencesPutsInFlight(t *testing.T) {
-	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		p := &ingest.Putter{Context: t.Context()}
 		rebuild := func() { c.BeginRebuild("buckets: 2", threeBuckets); c.AwaitRebuild("n1") }
 		var release func()
@@ -162,7 +162,8 @@ func TestRebuildFencesPutsInFlight(t *testing.T) {
 			})
 			return c.Nodes["n1"].Router.WriteRows(ctx, tablet, entry)
 		})
-		if got := c.Post("n1", "", directRow(2, "x")).Error; !errors.Is(err, ingest.ErrFenced) || errors.Is(err, ingest.ErrMayBePut) ||
+		if got := c.Post("n1", "", clustertest.DirectRow(2, "x")).Error; !errors.Is(err, ingest.ErrFenced) ||
+			errors.Is(err, ingest.ErrMayBePut) ||
 			got.Code != "table_rebuilding" {
 			t.Errorf("got %v and %+v during the rebuild, want rejections", err, got)
 		}
@@ -171,8 +172,8 @@ func TestRebuildFencesPutsInFlight(t *testing.T) {
 		if err := putThrough(c, p, batch.Upsert, "a", loseAnswer(c, rebuild)); err != nil {
 			t.Errorf("got %v for a put that was applied before the fence", err)
 		}
-		c.PostUntilAnswered("n1", "", directRow(2, "b"))
-		awaitTexts(c, "n1", "1|a", "2|b")
+		c.PostUntilAnswered("n1", "", clustertest.DirectRow(2, "b"))
+		c.AwaitTexts("n1", "1|a", "2|b")
 		if v := c.WantNoDifferences(); v.ByHand != 2 {
 			t.Errorf("verify: got %+v, want 2 rows of direct writes", v)
 		}
@@ -186,7 +187,7 @@ func TestRebuildFencesNewRanges(t *testing.T) {
 		c.StartAll()
 		defer c.StopAll()
 		c.AwaitHealthy("n1") // a rebuild is stale if a table or a revision is added while it is planned
-		c.PostUntilAnswered("n1", "", directRow(1, "a"))
+		c.PostUntilAnswered("n1", "", clustertest.DirectRow(1, "a"))
 		writer, release := c.Nodes["n1"].Routes.Writer, func() {}
 		acquire := writer.Acquire
 		writer.Acquire = func(ctx context.Context, bytes int64) error { // the put is admitted, and not routed yet
@@ -195,7 +196,7 @@ func TestRebuildFencesNewRanges(t *testing.T) {
 			})
 			return acquire(ctx, bytes)
 		}
-		got := c.Post("n1", "", directRow(1000, "late"))
+		got := c.Post("n1", "", clustertest.DirectRow(1000, "late"))
 		release()
 		if got.Error.Code != "table_rebuilding" {
 			t.Errorf("got %+v, want a rejection", got)
@@ -204,7 +205,7 @@ func TestRebuildFencesNewRanges(t *testing.T) {
 }
 
 func TestNodeFinishesAbandonedRequest(t *testing.T) {
-	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		ctx, leave := context.WithCancel(t.Context())
 		writer := c.Nodes["n1"].Routes.Writer
 		propose := writer.Propose
@@ -213,22 +214,22 @@ func TestNodeFinishesAbandonedRequest(t *testing.T) {
 			defer leave()
 			return propose(ctx, command)
 		}
-		c.Serve(ctx, "n1", http.MethodPost, "/api/v1/tables/events/rows?source=s&sequence=1", directRow(1, "a"))
-		if got := c.Post("n1", "source=s&sequence=2", directRow(2, "b")); got.Error.Code != "" {
+		c.Serve(ctx, "n1", http.MethodPost, "/api/v1/tables/events/rows?source=s&sequence=1", clustertest.DirectRow(1, "a"))
+		if got := c.Post("n1", "source=s&sequence=2", clustertest.DirectRow(2, "b")); got.Error.Code != "" {
 			t.Fatalf("got %+v, want the source to be free", got.Error)
 		}
-		awaitTexts(c, "n1", "1|a", "2|b")
+		c.AwaitTexts("n1", "1|a", "2|b")
 	})
 }
 
 func TestDeletedSourceLeavesItsLedgerName(t *testing.T) {
-	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		forget := func(name string) {
 			c.Must(c.CallNode("n1", http.MethodDelete, "/api/v1/tables/events/sources/"+name, nil, &struct{}{}))
 		}
 		var want []string
 		for id, name := range []string{"a", "a", "b", "c"} {
-			c.PostUntilAnswered("n1", "sequence=1&source="+name, "[\n"+directRow(id, name)+"]")
+			c.PostUntilAnswered("n1", "sequence=1&source="+name, "[\n"+clustertest.DirectRow(id, name)+"]")
 			forget(name)
 			forget(name)
 			want = append(want, fmt.Sprint(id, "|", name))
@@ -243,7 +244,7 @@ func TestDeletedSourceLeavesItsLedgerName(t *testing.T) {
 		writer.Propose = func(_ context.Context, command catalog.Command) (*catalog.Snapshot, error) {
 			if command.Kind() == catalog.KindFinishWrite {
 				writer.Propose = propose
-				c.PostUntilAnswered("n1", "source=a&sequence=1", directRow(9, "a"))
+				c.PostUntilAnswered("n1", "source=a&sequence=1", clustertest.DirectRow(9, "a"))
 				if all := c.EventsTable().Writers; len(all) != 2 || all[0].Source() == all[1].Source() {
 					t.Errorf("two sources share a ledger name: %+v", all)
 				}
@@ -256,16 +257,16 @@ func TestDeletedSourceLeavesItsLedgerName(t *testing.T) {
 			}
 			return propose(ctx, command)
 		}
-		got := c.Post("n1", "source=d&sequence=1", directRow(8, "d"))
+		got := c.Post("n1", "source=d&sequence=1", clustertest.DirectRow(8, "d"))
 		if _, unfinished := c.EventsTable().Writer("d").Unfinished(); !unfinished || got.Error.Code != "sequence_cancelled" {
 			t.Errorf("got %+v, and late commands ended the new source's write: %v", got.Error, !unfinished)
 		}
-		awaitTexts(c, "n1", append(want, "8|d", "9|a")...)
+		c.AwaitTexts("n1", append(want, "8|d", "9|a")...)
 	})
 }
 
 func TestRecoveryLiftsFenceOfLostRebuild(t *testing.T) {
-	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		n := c.Nodes["n1"]
 		floor := n.Catalog.Snapshot().PutFloor()
 		floor.Version++
@@ -273,17 +274,17 @@ func TestRecoveryLiftsFenceOfLostRebuild(t *testing.T) {
 			_, err := n.Replicas.ProposeEntry(t.Context(), id, store.FenceEntry(floor))
 			c.Must(err)
 		}
-		before := c.Post("n1", "", directRow(1, "a")).Error
+		before := c.Post("n1", "", clustertest.DirectRow(1, "a")).Error
 		_, err := n.System.Commit(t.Context(), catalog.Recover{})
 		c.Must(err)
-		if after := c.Post("n1", "", directRow(1, "a")).Error; before.Code != "table_rebuilding" || after.Code != "" {
+		if after := c.Post("n1", "", clustertest.DirectRow(1, "a")).Error; before.Code != "table_rebuilding" || after.Code != "" {
 			t.Errorf("got %+v before the recovery and %+v after it, want only the first rejected", before, after)
 		}
 	})
 }
 
 func TestPutSeesColumnsThatItsNodeMissed(t *testing.T) {
-	withNodes(t, 3, func(t *testing.T, c *clustertest.Cluster) {
+	clustertest.WithNodes(t, 3, func(t *testing.T, c *clustertest.Cluster) {
 		c.Isolate("n3", true)
 		time.Sleep(10 * time.Second)
 		_, err := c.Submit("n1", clustertest.Replacing(clustertest.Extended(c.Config).ShownDefinition()))
@@ -299,16 +300,16 @@ func TestPutSeesColumnsThatItsNodeMissed(t *testing.T) {
 }
 
 func TestFullDiskRejectsPutsAtOnce(t *testing.T) {
-	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
-		fillDisk(c, "n1", 1<<10)
+	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		c.FillDisk("n1", 1<<10)
 		c.AwaitStatusText(false, "free up space")
 		began := time.Now()
-		got := c.Post("n1", "", directRow(1, "lost"))
+		got := c.Post("n1", "", clustertest.DirectRow(1, "lost"))
 		if got.Error.Code != "not_written" || !strings.Contains(got.Error.Message, "free up space") || time.Since(began) > time.Second {
 			t.Errorf("got %+v after %s, want not_written with the remedy, at once", got.Error, time.Since(began))
 		}
 		c.Disks["n1"].SetTotal(1 << 40)
-		c.PostUntilAnswered("n1", "", directRow(2, "kept"))
+		c.PostUntilAnswered("n1", "", clustertest.DirectRow(2, "kept"))
 		c.WantEvents("n1", []string{"2|kept"}, "id", "text")
 	})
 }

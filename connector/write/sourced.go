@@ -82,3 +82,46 @@ func (q *request) stateAfter(view *catalog.Snapshot, table catalog.TableID, c ca
 	}
 	return t, k, err
 }
+
+// lookUpWrite finds the request in the catalog. The error says why it cannot be applied.
+func (q *request) lookUpWrite(t *catalog.Table) (k catalog.Write, begun bool, err error) {
+	w := t.Writer(q.source)
+	k, begun = w.Find(q.sequence)
+	last, wrote := w.Last()
+	conflict := func(code, format string, args ...any) error {
+		return web.Errorf(http.StatusConflict, code, "source %s, sequence %d: nothing of this request was written: "+format,
+			append([]any{q.source, q.sequence}, args...)...)
+	}
+	switch {
+	case q.dry, q.source == "":
+		return catalog.Write{}, false, nil
+	case w.Closed:
+		err = web.Errorf(http.StatusConflict, "sequence_cancelled", "source %s: a recovery may have lost parts of its requests, and the "+
+			"table's sums would count the other parts twice. Check the totals, and send only new rows: under another source, or after "+
+			"nyala table delete-source %s '%[1]s'", q.source, t.Name)
+	case begun && k.Sum != q.sum:
+		err = conflict("sequence_reused", "the number was used with another body, op or option. For new rows, use a number above %d",
+			last.Sequence)
+	case begun && k.Cancelled:
+		err = web.Errorf(http.StatusConflict, "sequence_cancelled", "source %s, sequence %d: the request was cancelled with nyala job "+
+			"cancel, and may be partly written. To write its rows again, use a number above %d", q.source, q.sequence, last.Sequence)
+	case begun:
+		return k, true, nil
+	case !wrote && t.FullOfWriters():
+		err = conflict("too_many_sources", "the table has its limit of %d sources. Delete one, or write without a source",
+			catalog.WritersMax)
+	case q.contiguous && q.sequence > positionOf(w):
+		err = conflict("sequence_out_of_order", "the source's position is %d, because it was deleted, or its table was replaced or "+
+			"recovered. Open a new writer, and replay from there", positionOf(w))
+	case !wrote:
+		return k, false, nil
+	case q.sequence < last.Sequence:
+		err = conflict("sequence_out_of_order",
+			"the source is at %d, and this number is not among its %d remembered ones. For new rows, use a higher number",
+			last.Sequence, len(w.Writes))
+	case last.Timestamp == 0:
+		err = conflict("sequence_unfinished", "sequence %d is in progress or was interrupted, and may be partly written. Send it again "+
+			"first; if its body is lost, cancel it (nyala job list), or continue under another source", last.Sequence)
+	}
+	return k, begun, err
+}

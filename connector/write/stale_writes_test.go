@@ -54,7 +54,7 @@ func TestWritesFollowChangesThatTheirNodeMissed(t *testing.T) {
 		change         func(*clustertest.Cluster)
 		config, column string
 		query          string
-		pending        bool   // see catalogStall.begin
+		pending        bool   // see clustertest.CatalogStall.begin
 		code           string // of the responses
 		found          int    // how often the table events then has the value
 	}{
@@ -93,21 +93,21 @@ func TestWritesFollowChangesThatTheirNodeMissed(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := clustertest.NewOf(t, 3, 3, 1, cmp.Or(test.config, clustertest.Config), kfake.NumBrokers(1), kfake.Ports(9092),
 					kfake.SeedTopics(1, "app", "more"))
-				stall := &catalogStall{release: make(chan struct{})}
+				stall := &clustertest.CatalogStall{Release: make(chan struct{})}
 				c.Observers = append(c.Observers, stall)
 				c.Net.SetLatency(time.Millisecond, time.Millisecond)
 				c.SleepAfter = 5 * time.Second
 				c.StartAll()
 				defer c.StopAll()
-				release := sync.OnceFunc(func() { close(stall.release) })
+				release := sync.OnceFunc(func() { close(stall.Release) })
 				defer release()
 				c.AwaitHealthy("n1")
-				c.PostUntilAnswered("n1", "", directRow(1, "old"))
+				c.PostUntilAnswered("n1", "", clustertest.DirectRow(1, "old"))
 				time.Sleep(2 * time.Second)
 				if test.config == rangedConfig { // only a sleeping range can be dropped
 					c.AwaitThat("the range sleeps", func() bool { return firstRangeSleeps(c) })
 				}
-				lagging := stall.begin(c, test.pending)
+				lagging := stall.Begin(c, test.pending)
 				test.change(c)
 				if old, _ := c.Nodes[lagging].Catalog.Snapshot().Table("events"); old.Lease.State != catalog.LeaseGranted {
 					t.Fatalf("the stale view has the lease %+v", old.Lease)
@@ -115,7 +115,7 @@ func TestWritesFollowChangesThatTheirNodeMissed(t *testing.T) {
 				var writes sync.WaitGroup
 				for id, source := range []string{"", "&source=s&sequence=1"} {
 					writes.Go(func() {
-						row := strings.Replace(directRow(id, "new"), "text", cmp.Or(test.column, "text"), 1)
+						row := strings.Replace(clustertest.DirectRow(id, "new"), "text", cmp.Or(test.column, "text"), 1)
 						if got := c.Post(lagging, test.query+source, row).Error; got.Code != test.code {
 							t.Errorf("stale write %q: got %+v, want the code %q", source, got, test.code)
 						}
@@ -144,8 +144,8 @@ func afterAdmission(c *clustertest.Cluster, f func()) {
 }
 
 func TestPutContinuesAcrossPartOfTheFences(t *testing.T) {
-	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
-		c.PostUntilAnswered("n1", "", directRow(0, "old"))
+	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		c.PostUntilAnswered("n1", "", clustertest.DirectRow(0, "old"))
 		afterAdmission(c, func() {
 			system := c.Nodes["n1"].System
 			view, err := system.Commit(t.Context(), catalog.SetPutLease{Table: c.EventsTable().ID, State: catalog.LeaseRevoked})
@@ -154,14 +154,14 @@ func TestPutContinuesAcrossPartOfTheFences(t *testing.T) {
 		})
 		var rows string
 		for id := range 10 {
-			rows += directRow(id, "new")
+			rows += clustertest.DirectRow(id, "new")
 		}
 		got := c.Post("n1", "op=insert", rows)
 		if got.Rows != 10 || got.Ignored != 1 || strings.Count(textOfTable(c, "events"), "new") != 9 {
 			t.Errorf("got %+v, want each row applied once", got)
 		}
 		time.Sleep(11 * time.Second)
-		c.PostUntilAnswered("n1", "", directRow(0, "old"))
+		c.PostUntilAnswered("n1", "", clustertest.DirectRow(0, "old"))
 		if l := c.EventsTable().Lease; l.State != catalog.LeaseGranted {
 			t.Errorf("got %+v after an abandoned revocation, want a new lease", l)
 		}
@@ -169,8 +169,8 @@ func TestPutContinuesAcrossPartOfTheFences(t *testing.T) {
 }
 
 func TestRenameNeedsTheFencesAndDropDoesNot(t *testing.T) {
-	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
-		c.PostUntilAnswered("n1", "", directRow(0, "old"))
+	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		c.PostUntilAnswered("n1", "", clustertest.DirectRow(0, "old"))
 		c.Nodes["n1"].System.Fence = func(ctx context.Context, _ catalog.TabletID, _ offsets.SettingsFloor) error {
 			<-ctx.Done()
 			return ctx.Err()
@@ -181,15 +181,15 @@ func TestRenameNeedsTheFencesAndDropDoesNot(t *testing.T) {
 				t.Fatalf("got %v, want a rejection with its remedy", err)
 			}
 		}
-		c.PostUntilAnswered("n1", "", directRow(1, "new"))
+		c.PostUntilAnswered("n1", "", clustertest.DirectRow(1, "new"))
 		dropEvents(c)
 	})
 }
 
 // A put that is applied and then not confirmed is neither acknowledged, nor repeated, nor "not written".
 func TestUnconfirmedPutHasAnUnknownOutcome(t *testing.T) {
-	withNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
-		c.PostUntilAnswered("n1", "", directRow(0, "old"))
+	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		c.PostUntilAnswered("n1", "", clustertest.DirectRow(0, "old"))
 		writer := c.Nodes["n1"].Routes.Writer
 		barrier := writer.Barrier
 		for _, meanwhile := range []func() error{
@@ -211,7 +211,7 @@ func TestUnconfirmedPutHasAnUnknownOutcome(t *testing.T) {
 				}
 				return barrier(t.Context(), at)
 			}
-			if got := c.Post("n1", "", directRow(1, "new")).Error; got.Code != "write_unfinished" {
+			if got := c.Post("n1", "", clustertest.DirectRow(1, "new")).Error; got.Code != "write_unfinished" {
 				t.Errorf("got %+v, want an unknown outcome", got)
 			}
 		}

@@ -3,7 +3,7 @@ package mistakes
 // Guards of tables with cell versions.
 
 func cellGuards() []guard {
-	const node, changes = "connector/internal/node", "TestHBaseCellsSurviveChangesOfTheTable"
+	const connectors, changes = "connector/internal/connectors", "TestHBaseCellsSurviveChangesOfTheTable"
 	skip := func(file, condition string) []edit { return []edit{{file, condition, `($code) && !$broken`}} }
 	always := func(file, condition string) []edit { return []edit{{file, condition, `($code || $broken)`}} }
 	const keys, collisions = "internal/translate/hbase", "TestDifferentKeysStayDifferent"
@@ -18,18 +18,18 @@ func cellGuards() []guard {
 			`$code && (newest[i] == 0 || !$broken)`}}},
 			"store", "TestMarkersKeepTheirCellVersions", "want the put to be outdated"},
 		{rule{"a rebuild copies markers without their cell versions",
-			always("connector/internal/job/rebuild/markers.go", `!to.Columns[i].IsCellVersions`)}, node, changes,
+			always("connector/internal/job/rebuild/markers.go", `!to.Columns[i].IsCellVersions`)}, connectors, changes,
 			`got \[r1\|a:x5\|a:y1\|NULL\],`},
 		{rule{"the checksums omit merged values", skip("store/encode_or_copy.go", `b.merged`)},
 			"store", "TestFlushReportsDifferentMergedValues", "differs true"},
 		{rule{"a rebuild changes a cell", skip("connector/internal/job/rebuild/plan.go", `was.Cell != c.Cell`)},
-			node, "TestRebuildKeepsCellsAndTheirVersions", "would no longer match"},
+			connectors, "TestRebuildKeepsCellsAndTheirVersions", "would no longer match"},
 		{rule{"a late put ignores its family's delete", skip("store/cell_versions.go", `row.familyDeleted != batch.NoVersion`)},
 			"store", "TestFamilyDeletesInAnyOrder", "want"},
 		{rule{"a family delete misses the rows in files", skip("store/qualifiers.go", `len(rows) > 0`)},
 			"store", "TestFamilyDeletesInAnyOrder", "want"},
 		{rule{"the delete of one row removes its family's", always("store/cell_row.go", `name != batch.AllQualifiers`)},
-			node, "TestFamilyDeletesSurviveChangesOfTheTable", `zero\|8\|old`},
+			connectors, "TestFamilyDeletesSurviveChangesOfTheTable", `zero\|8\|old`},
 		{rule{"a delete of several cells misses the untouched", skip("store/cell_row.go", `strings.HasSuffix(name, batch.AllCells)`)},
 			"store", "TestUntouchedCellsChangeNothing", "got version"},
 	}

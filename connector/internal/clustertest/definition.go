@@ -13,6 +13,7 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/api"
+	"nyala/connector/catalog"
 	"nyala/store"
 )
 
@@ -127,4 +128,17 @@ func (c *Cluster) WantRejection(req api.ApplyRequest, text string) {
 	c.T.Helper()
 	_, err := c.Submit("n1", req)
 	WantRemote(c.T, err, api.DefinitionRejected, text)
+}
+
+// DropNow drops a table without checking the nodes' files.
+func (c *Cluster) DropNow(node, table string) {
+	c.T.Helper()
+	for range 100 {
+		_, err := c.Nodes[node].System.Propose(context.Background(), catalog.DropTable{Table: table})
+		if err == nil {
+			return
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	c.T.Fatalf("table %s cannot be dropped", table)
 }

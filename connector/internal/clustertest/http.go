@@ -79,3 +79,17 @@ func (c *Cluster) Outsider() *http.Client {
 			return c.Net.Host("writer:1").Dial(ctx, addr)
 		}}}
 }
+
+// FetchJSON decodes n1's response to a GET.
+func FetchJSON[T any](c *Cluster, target string) (out T) {
+	c.T.Helper()
+	response := c.Request("n1", http.MethodGet, target)
+	if response.Code != http.StatusOK {
+		c.T.Fatalf("%s: got %d: %s", target, response.Code, response.Body)
+	}
+	c.Must(json.Unmarshal(response.Body.Bytes(), &out))
+	return out
+}
+
+// EventRowsPath is the path of the rows of the table events.
+const EventRowsPath = "/api/v1/tables/events/rows"

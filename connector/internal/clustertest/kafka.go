@@ -4,6 +4,7 @@ package clustertest
 
 import (
 	"context"
+	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
 	"time"
@@ -153,4 +154,23 @@ func VersionedWrites(rng *rand.Rand, keys int) (writes []VersionedWrite, rows []
 		}
 	}
 	return writes, rows
+}
+
+// Two versions of a schema: odd ids name the first, and even ids the second.
+const (
+	AvroOld = `{"type":"record","name":"E","fields":[{"name":"tenant","type":"int"},{"name":"id","type":"int"}]}`
+	AvroNew = `{"type":"record","name":"E","fields":[{"name":"text","type":["null","string"]},{"name":"tenant","type":"int"},{"name":"id","type":"long"}]}`
+)
+
+// ProduceAvro produces events whose schemas take turns.
+func (c *Cluster) ProduceAvro(from, to int, ids ...byte) {
+	var values []string
+	for i := from; i < to; i++ {
+		value := []byte{0, 0, 0, 0, ids[i%len(ids)]}
+		if value[4]%2 == 0 {
+			value = append(value, "\x02\x06new"...)
+		}
+		values = append(values, string(binary.AppendVarint(append(value, 2), int64(i))))
+	}
+	c.ProduceValues(values...)
 }

@@ -196,3 +196,20 @@ func UpToDate(n *node.Node, id catalog.TabletID, at int64) (*store.Tablet, error
 		}
 	}
 }
+
+// AwaitTexts waits until the table has these rows, each as id|text, in any order.
+func (c *Cluster) AwaitTexts(id string, want ...string) {
+	c.T.Helper()
+	slices.Sort(want)
+	for tries := 0; ; tries++ {
+		got, err := c.Table(id, "events", "id", "text")
+		slices.Sort(got)
+		if err == nil && slices.Equal(got, want) {
+			return
+		}
+		if tries == 120 {
+			c.T.Fatalf("got %q %v, want %q", got, err, want)
+		}
+		time.Sleep(time.Second)
+	}
+}

@@ -22,3 +22,15 @@ func (c *Cluster) LeaveFree(id string, bytes int64) {
 
 // Space implements vfs.SpaceFS.
 func (m mount) Space(name string) (vfs.Space, error) { return vfs.SpaceOf(m.of(name), name) }
+
+// FillDisk leaves the given number of free bytes on a node's disk.
+func (c *Cluster) FillDisk(id string, free int64) {
+	c.T.Helper()
+	d := c.Disks[id]
+	d.SetTotal(1 << 40)
+	s, err := vfs.SpaceOf(d, "/")
+	if err != nil {
+		c.T.Fatal(err)
+	}
+	d.SetTotal(s.Total - s.Free + free)
+}

@@ -5,6 +5,7 @@ package clustertest
 import (
 	"context"
 	"fmt"
+	"net/http"
 	"slices"
 	"strings"
 	"time"
@@ -13,6 +14,7 @@ import (
 	"nyala/connector/catalog"
 	exportplace "nyala/connector/export/place"
 	"nyala/connector/iceberg"
+	"nyala/connector/internal/node"
 	"nyala/connector/read/query"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -223,4 +225,42 @@ func (c *Cluster) AwaitRead(id string, partition int32, next int64) {
 		time.Sleep(100 * time.Millisecond)
 	}
 	c.T.Fatalf("partition %d is not read up to %d", partition, next)
+}
+
+// AwaitReasonOf waits until a node reports an unhealthy reason that contains all the words.
+func (c *Cluster) AwaitReasonOf(n *node.Node, words ...string) {
+	c.T.Helper()
+	var s api.Status
+	for range 60 {
+		s = n.Cluster.Status(c.T.Context())
+		if slices.ContainsFunc(s.Reasons, func(reason string) bool {
+			return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(reason, w) })
+		}) {
+			return
+		}
+		time.Sleep(time.Second)
+	}
+	c.T.Fatalf("%s gives no reason with %q: %q", n.Identity.Node, words, s.Reasons)
+}
+
+// AwaitMetrics waits until one scrape of a node has all of the lines.
+func (c *Cluster) AwaitMetrics(node string, lines ...string) string {
+	c.T.Helper()
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(time.Second) {
+		w := c.Request(node, http.MethodGet, "/metrics")
+		text := w.Body.String()
+		i := slices.IndexFunc(lines, func(line string) bool { return !strings.Contains(text, "\nnyala_"+line+"\n") })
+		if i < 0 && w.Code == http.StatusOK {
+			return text
+		}
+		if w.Code != http.StatusOK || time.Now().After(deadline) {
+			c.T.Fatalf("node %s: want nyala_%s, got %d:\n%s", node, lines[max(i, 0)], w.Code, text)
+		}
+	}
+}
+
+// IsReported reports whether a node's status is unhealthy, and has a text as a reason or as an effect.
+func (c *Cluster) IsReported(id, text string) bool {
+	s := c.Nodes[id].Cluster.Status(c.T.Context())
+	return !s.Healthy && strings.Contains(strings.Join(append(s.Reasons, Effects(&s)...), "\n"), text)
 }

@@ -143,3 +143,16 @@ func (c *Cluster) InterruptWrite(ctx context.Context, id, target, body string) {
 	}
 	c.Serve(ctx, id, http.MethodPost, target, body)
 }
+
+// DirectRow returns a row of the table events, as a line of JSON.
+func DirectRow(id int, text string) string {
+	return fmt.Sprintf(`{"tenant":0,"id":%d,"text":%q,"kafka_partition":0,"kafka_offset":0}`+"\n", id, text)
+}
+
+// DeleteEvents deletes or purges rows of the table events.
+func (c *Cluster) DeleteEvents(where string, purge bool) {
+	c.T.Helper()
+	q := api.DeleteRequest{Where: []string{where}, Purge: purge}
+	_, err := RequestDelete(c.T.Context(), c.AsAdmin("n1", true), "events", q)
+	c.Must(err)
+}

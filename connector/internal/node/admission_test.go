@@ -21,21 +21,6 @@ import (
 	"nyala/store/vfs"
 )
 
-// newKeptCluster has 101 rows: 100 from Kafka, and one direct write.
-func newKeptCluster(t *testing.T, nodes, replicas int) *clustertest.Cluster {
-	c := clustertest.New(t, nodes, replicas, 1)
-	c.Segment, c.Flush = 64<<10, node.FlushOptions{Age: time.Second}
-	c.StartAll()
-	c.Produce(0, 100)
-	c.Await("n1", 100)
-	c.AwaitFormat("n1")
-	c.WriteDirect("n1", 1)
-	c.Await("n1", 101)
-	c.AwaitHealthy("n1")
-	time.Sleep(3 * time.Second) // rows and catalog are flushed
-	return c
-}
-
 func stopNodes(c *clustertest.Cluster, ids ...string) {
 	for _, id := range ids {
 		c.Stop(id)
@@ -52,22 +37,6 @@ func copyDisk(c *clustertest.Cluster, id string) *clustertest.Disk {
 		}
 	}
 	return clustertest.NewDisk(copied)
-}
-
-// awaitReasonOf waits until a node reports an unhealthy reason that contains all the words.
-func awaitReasonOf(c *clustertest.Cluster, n *node.Node, words ...string) {
-	c.T.Helper()
-	var s api.Status
-	for range 60 {
-		s = n.Cluster.Status(c.T.Context())
-		if slices.ContainsFunc(s.Reasons, func(reason string) bool {
-			return !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(reason, w) })
-		}) {
-			return
-		}
-		time.Sleep(time.Second)
-	}
-	c.T.Fatalf("%s gives no reason with %q: %q", n.Identity.Node, words, s.Reasons)
 }
 
 // storedState returns a node's files on disk, except the log.
@@ -87,7 +56,7 @@ func TestVolumesReturnAfterEmptyStart(t *testing.T) {
 	for _, order := range []string{"1", "123", "231", "312", "45213"} {
 		t.Run(order, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newKeptCluster(t, len(order), min(len(order), 3))
+				c := clustertest.StartWithFlushedRows(t, len(order), min(len(order), 3))
 				defer c.StopAll()
 				ids := c.IDs()
 				cluster, volumes := c.Nodes["n1"].Catalog.Snapshot().Cluster, map[string]*clustertest.Disk{}
@@ -109,7 +78,7 @@ func TestVolumesReturnAfterEmptyStart(t *testing.T) {
 						break
 					}
 					for _, n := range c.Nodes {
-						awaitReasonOf(c, n, "belongs to another cluster", cluster.ID, "mount the right volume")
+						c.AwaitReasonOf(n, "belongs to another cluster", cluster.ID, "mount the right volume")
 					}
 					if i == 0 && !maps.EqualFunc(before, storedState(c, id), slices.Equal) {
 						t.Errorf("the directory of %s changed while it was rejected", id)
@@ -130,7 +99,7 @@ func TestVolumesReturnAfterEmptyStart(t *testing.T) {
 // TestLostCatalogNotTakenFromOtherCluster: without its catalog a directory has no cluster id.
 func TestLostCatalogNotTakenFromOtherCluster(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newKeptCluster(t, 3, 3)
+		c := clustertest.StartWithFlushedRows(t, 3, 3)
 		defer c.StopAll()
 		stopNodes(c, "n1", "n2", "n3")
 		volumes := map[string]*clustertest.Disk{}
@@ -140,7 +109,7 @@ func TestLostCatalogNotTakenFromOtherCluster(t *testing.T) {
 		c.AwaitFormat("n1")
 		put(t, volumes["n2"].Mem, "data/n2/catalog/catalog", []byte("damaged"))
 		c.StartWith("n2", volumes["n2"])
-		awaitReasonOf(c, c.Nodes["n2"], "node n2 is starting", "belongs to another cluster")
+		c.AwaitReasonOf(c.Nodes["n2"], "node n2 is starting", "belongs to another cluster")
 		c.StartWith("n1", volumes["n1"])
 		c.StartWith("n3", volumes["n3"])
 		c.Await("n2", 101)
@@ -171,10 +140,10 @@ func TestRequestOfOtherClusterRejectedAtHTTPAddress(t *testing.T) {
 // waits for it, or for the operator to declare it lost.
 func TestEmptyDirectoryCostsNoQuorum(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newKeptCluster(t, 3, 1)
+		c := clustertest.StartWithFlushedRows(t, 3, 1)
 		defer c.StopAll()
 		volume := c.StartWith("n2", clustertest.NewDisk(vfs.NewMem()))
-		awaitReasonOf(c, c.Nodes["n1"], "node n2 is starting", "would have no quorum", "nyala unsafe recover n2")
+		c.AwaitReasonOf(c.Nodes["n1"], "node n2 is starting", "would have no quorum", "nyala unsafe recover n2")
 		empty := c.StartWith("n2", volume)
 		c.Await("n2", 101)
 		c.AwaitHealthy("n1")
@@ -224,7 +193,7 @@ func TestSecondProcessEvictsNoNode(t *testing.T) {
 		"clone": "another process already runs as n2"} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newKeptCluster(t, 3, 3)
+				c := clustertest.StartWithFlushedRows(t, 3, 3)
 				defer c.StopAll()
 				real, d := c.Nodes["n2"].Member(), clustertest.NewDisk(vfs.NewMem())
 				if name == "clone" {
@@ -232,7 +201,7 @@ func TestSecondProcessEvictsNoNode(t *testing.T) {
 				}
 				twin := startElsewhere(c, "n2", d)
 				defer twin.Close()
-				awaitReasonOf(c, twin, "node n2 is starting", want)
+				c.AwaitReasonOf(twin, "node n2 is starting", want)
 				c.Stop("n2")
 				time.Sleep(10 * time.Second)
 				if twin.System.Member() != nil {
@@ -254,7 +223,7 @@ func TestSecondProcessEvictsNoNode(t *testing.T) {
 // while the old one still runs.
 func TestNewAddressEvictsNoLiveNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newKeptCluster(t, 3, 3)
+		c := clustertest.StartWithFlushedRows(t, 3, 3)
 		defer c.StopAll()
 		twin := startElsewhere(c, "n2", clustertest.NewDisk(vfs.NewMem()))
 		defer twin.Close()
@@ -264,7 +233,7 @@ func TestNewAddressEvictsNoLiveNode(t *testing.T) {
 		if node, _ := c.Nodes["n3"].Catalog.Snapshot().Node("n2"); node.Member() != c.Nodes["n2"].Member() {
 			t.Fatalf("the live n2 was evicted by %s", node.Member())
 		}
-		awaitReasonOf(c, twin, "node n2 is starting", "still answers")
+		c.AwaitReasonOf(twin, "node n2 is starting", "still answers")
 		c.Stop("n2")
 		c.AwaitThat("the new machine joins", func() bool {
 			node, _ := c.Nodes["n3"].Catalog.Snapshot().Node("n2")
@@ -276,13 +245,13 @@ func TestNewAddressEvictsNoLiveNode(t *testing.T) {
 // TestUnreachableNodeReadsNoPartition: a node starts at an address that only its own file has.
 func TestUnreachableNodeReadsNoPartition(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newKeptCluster(t, 3, 3)
+		c := clustertest.StartWithFlushedRows(t, 3, 3)
 		defer c.StopAll()
 		c.Stop("n3")
 		elsewhere := startElsewhere(c, "n3", c.Disks["n3"])
 		defer elsewhere.Close()
-		awaitReasonOf(c, elsewhere, "node n3 is starting", "cannot reach it", "listens at n9:7401", "dials n3:7401")
-		awaitReasonOf(c, c.Nodes["n1"], "node n3 is down", "cannot be reached at n3:7401")
+		c.AwaitReasonOf(elsewhere, "node n3 is starting", "cannot reach it", "listens at n9:7401", "dials n3:7401")
+		c.AwaitReasonOf(c.Nodes["n1"], "node n3 is down", "cannot be reached at n3:7401")
 		c.Produce(100, 200)
 		c.Await("n1", 201)
 		for _, id := range []string{"n1", "n2"} {
@@ -315,7 +284,7 @@ func TestNodeThatBecomesUnreachableLeaves(t *testing.T) {
 					time.Sleep(3 * time.Second)
 				}
 				c.Produce(100, 200)
-				awaitReasonOf(c, c.Nodes[id], "node "+id+" is quarantined", strings.Join(others, ", ")+" cannot reach it", "`peer` address")
+				c.AwaitReasonOf(c.Nodes[id], "node "+id+" is quarantined", strings.Join(others, ", ")+" cannot reach it", "`peer` address")
 				c.Await(others[0], 200)
 			})
 		})
@@ -337,7 +306,7 @@ func TestNodeWithAWrongAddressOfAPeerLeaves(t *testing.T) {
 			}
 			return c.Nodes["n1"].System.Member().IsLeader()
 		})
-		awaitReasonOf(c, c.Nodes["n3"], "node n1 is quarantined", "it cannot reach n3", "`peer` address")
+		c.AwaitReasonOf(c.Nodes["n3"], "node n1 is quarantined", "it cannot reach n3", "`peer` address")
 		c.WantWarning("n3", "n9:7401")
 		c.Produce(100, 200)
 		c.Await("n3", 200)
@@ -351,7 +320,7 @@ func TestRolledBackDiskNeverVotes(t *testing.T) {
 	for _, taken := range []string{"stopped", "running", "page_cache"} {
 		t.Run(taken, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newKeptCluster(t, 3, 3)
+				c := clustertest.StartWithFlushedRows(t, 3, 3)
 				defer c.StopAll()
 				if taken == "page_cache" {
 					c.Config.Node.Durability = configs.PageCache
@@ -372,7 +341,7 @@ func TestRolledBackDiskNeverVotes(t *testing.T) {
 				c.Start("n1")
 				current := c.StartWith("n2", snapshot)
 				for range 3 { // further starts do not make it look newer
-					awaitReasonOf(c, c.Nodes["n2"], "node n2 is starting", "older copy of itself", "move data/n2 away")
+					c.AwaitReasonOf(c.Nodes["n2"], "node n2 is starting", "older copy of itself", "move data/n2 away")
 					if c.Nodes["n2"].System.Member() != nil || len(running(c, "n2")) > 0 {
 						t.Fatal("the older copy takes part in its groups")
 					}
@@ -383,7 +352,7 @@ func TestRolledBackDiskNeverVotes(t *testing.T) {
 					t.Errorf("a request for the table got %+v", got.Error)
 				}
 				c.Start("n3")
-				awaitReasonOf(c, c.Nodes["n3"], "node n2 is down", "older copy of itself")
+				c.AwaitReasonOf(c.Nodes["n3"], "node n2 is down", "older copy of itself")
 				if taken == "running" {
 					current = clustertest.NewDisk(vfs.NewMem())
 				}
@@ -405,7 +374,7 @@ func TestRolledBackQuorumStopsWhenWitnessReturns(t *testing.T) {
 	for _, keep := range []string{"restored", "newer"} {
 		t.Run(keep, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c := newKeptCluster(t, 3, 3)
+				c := clustertest.StartWithFlushedRows(t, 3, 3)
 				defer c.StopAll()
 				stopNodes(c, "n1", "n2", "n3")
 				snapshots := map[string]*clustertest.Disk{"n2": copyDisk(c, "n2"), "n3": copyDisk(c, "n3")}
@@ -426,7 +395,7 @@ func TestRolledBackQuorumStopsWhenWitnessReturns(t *testing.T) {
 					}
 					c.Kill(id, 1)
 				}
-				awaitReasonOf(c, c.Nodes["n1"], "node n2 is down", "older copy of itself", "nyala unsafe recover")
+				c.AwaitReasonOf(c.Nodes["n1"], "node n2 is down", "older copy of itself", "nyala unsafe recover")
 				rows := 201
 				if keep == "restored" {
 					c.StartWith("n1", clustertest.NewDisk(vfs.NewMem()))
@@ -454,19 +423,19 @@ func TestRepairDelayOutlastsLeaders(t *testing.T) {
 		defer c.StopAll()
 		c.AwaitHealthy("n1")
 		c.AwaitFormat("n1")
-		awaitPlaced(c, "n1", func(loads map[string]int) bool { return loads["n5"] > 0 })
+		c.AwaitPlaced("n1", func(loads map[string]int) bool { return loads["n5"] > 0 })
 		c.Kill("n5", 1)
-		before, _ := placed(c, "n4")
+		before, _ := c.Placed("n4")
 		for round := range 3 {
 			time.Sleep(25 * time.Second)
-			if loads, _ := placed(c, "n4"); round < 2 && loads["n5"] != before["n5"] {
+			if loads, _ := c.Placed("n4"); round < 2 && loads["n5"] != before["n5"] {
 				t.Fatalf("n5 was repaired after %d s", 25*(round+1))
 			}
 			leader, _ := c.Nodes["n4"].System.Member().Leader()
 			c.StartWith(leader, c.Disks[leader])
 		}
 		time.Sleep(20 * time.Second)
-		if loads, _ := placed(c, "n4"); loads["n5"] > 0 {
+		if loads, _ := c.Placed("n4"); loads["n5"] > 0 {
 			t.Errorf("n5 still has %d replicas 95 s after it failed", loads["n5"])
 		}
 	})
@@ -475,7 +444,7 @@ func TestRepairDelayOutlastsLeaders(t *testing.T) {
 // TestCatalogSetAsideByOlderReleaseIsUsed: an older nyala has renamed the catalog on all nodes.
 func TestCatalogSetAsideByOlderReleaseIsUsed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newKeptCluster(t, 3, 3)
+		c := clustertest.StartWithFlushedRows(t, 3, 3)
 		defer c.StopAll()
 		for _, id := range []string{"n1", "n2", "n3"} {
 			if err := c.Nodes[id].Catalog.Save(context.Background()); err != nil {

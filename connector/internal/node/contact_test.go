@@ -87,8 +87,8 @@ func TestNodeRemovedWhileAway(t *testing.T) {
 		c := newReadingCluster(t, 4)
 		defer c.StopAll()
 		c.Isolate("n4", true)
-		awaitEmpty(c, "n4")
-		if _, err := nodeRequest(c, http.MethodDelete, "n4"); err != nil {
+		c.AwaitEmpty("n4")
+		if _, err := c.NodeRequest(http.MethodDelete, "n4"); err != nil {
 			t.Fatal(err)
 		}
 		time.Sleep(time.Minute)
@@ -112,11 +112,11 @@ func TestRemovedNodeStopsSoon(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newReadingCluster(t, 4)
 		defer c.StopAll()
-		if _, err := nodeRequest(c, http.MethodPost, "n2/drain"); err != nil {
+		if _, err := c.NodeRequest(http.MethodPost, "n2/drain"); err != nil {
 			t.Fatal(err)
 		}
-		awaitEmpty(c, "n2")
-		if _, err := nodeRequest(c, http.MethodDelete, "n2"); err != nil {
+		c.AwaitEmpty("n2")
+		if _, err := c.NodeRequest(http.MethodDelete, "n2"); err != nil {
 			t.Fatal(err)
 		}
 		c.Produce(100, 200)

@@ -104,9 +104,9 @@ func TestReturnedNodeUsesItsFiles(t *testing.T) {
 		c := newDiskCluster(t, 4, 3)
 		defer c.StopAll()
 		c.Kill("n1", 1)
-		awaitPlaced(c, "n2", func(loads map[string]int) bool { return loads["n1"] == 0 })
+		c.AwaitPlaced("n2", func(loads map[string]int) bool { return loads["n1"] == 0 })
 		c.Start("n1")
-		awaitPlaced(c, "n2", func(loads map[string]int) bool { return loads["n1"] >= 8 })
+		c.AwaitPlaced("n2", func(loads map[string]int) bool { return loads["n1"] >= 8 })
 		c.Await("n1", 200)
 		if copied, reused := c.Nodes["n1"].Tablets.Refilled(); reused <= copied {
 			t.Errorf("got %d bytes from other nodes, and only %d from its own disks", copied, reused)

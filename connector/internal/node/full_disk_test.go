@@ -11,20 +11,7 @@ import (
 	"nyala/connector/api"
 	"nyala/connector/internal/cluster/diskspace"
 	"nyala/connector/internal/clustertest"
-	"nyala/store/vfs"
 )
-
-// fillDisk leaves the given number of free bytes on a node's disk.
-func fillDisk(c *clustertest.Cluster, id string, free int64) {
-	c.T.Helper()
-	d := c.Disks[id]
-	d.SetTotal(1 << 40)
-	s, err := vfs.SpaceOf(d, "/")
-	if err != nil {
-		c.T.Fatal(err)
-	}
-	d.SetTotal(s.Total - s.Free + free)
-}
 
 // TestLogDiskFull fills a node's disk during ingestion, when its log needs new files. The node
 // waits, and can restart in that state. Once there is free space, all rows arrive exactly once.
@@ -35,7 +22,7 @@ func TestLogDiskFull(t *testing.T) {
 		c.StartAll()
 		c.Produce(0, 1000)
 		c.Await("n1", 1000)
-		fillDisk(c, "n1", 10<<10)
+		c.FillDisk("n1", 10<<10)
 		c.Produce(1000, 20_000)
 		for range 2 {
 			time.Sleep(10 * time.Minute)
@@ -67,7 +54,7 @@ func TestDiskFills(t *testing.T) {
 		c.Disks["n1"].SetTotal(1 << 40)
 		time.Sleep(2 * diskspace.Interval)
 		c.AwaitHealthy("n1")
-		fillDisk(c, "n1", 3<<20)
+		c.FillDisk("n1", 3<<20)
 		time.Sleep(2 * diskspace.Interval)
 		c.Produce(1000, 20_000)
 		time.Sleep(time.Minute)

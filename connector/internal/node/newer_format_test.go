@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"nyala/connector/catalog"
+	"nyala/connector/internal/clustertest"
 	"nyala/store/vfs"
 )
 
@@ -36,7 +37,7 @@ func TestNewerFormatIsNotDamage(t *testing.T) {
 	}
 	format := func(n int) string { return fmt.Sprintf(`{"format":%d`, n) }
 	synctest.Test(t, func(t *testing.T) {
-		c := newKeptCluster(t, 3, 3)
+		c := clustertest.StartWithFlushedRows(t, 3, 3)
 		defer c.StopAll()
 		c.Stop("n2")
 		put(t, c.Disks["n2"].Mem, "data/n2/disks.json", []byte(`{"format":1,"working":{}}`))
@@ -76,7 +77,7 @@ func TestNewerFormatIsNotDamage(t *testing.T) {
 			}
 			before := matching()
 			if err := c.TryStart("n2"); err == nil {
-				awaitReasonOf(c, c.Nodes["n2"], "written by a newer nyala")
+				c.AwaitReasonOf(c.Nodes["n2"], "written by a newer nyala")
 				time.Sleep(2 * time.Second)
 				if damaged := c.Nodes["n2"].Replicas.Damaged(); len(damaged) > 0 {
 					t.Errorf("%s: taken for damage: %v", kind.file, damaged)

@@ -136,11 +136,11 @@ func TestNodeWaitsForTheFormat(t *testing.T) {
 		c.Observers = append(c.Observers, formatWatcher{t})
 		c.Start("n1")
 		const query = "source=test&sequence=1&op=insert" // the key exists, so the rows stay those of Kafka
-		if got := c.Post("n1", query, directRow(7, "early")).Error; got.Code != "no_quorum" {
+		if got := c.Post("n1", query, clustertest.DirectRow(7, "early")).Error; got.Code != "no_quorum" {
 			t.Errorf("without a quorum, a write got %+v", got)
 		}
 		answer := make(chan clustertest.Posted)
-		go func() { answer <- c.Post("n1", query, directRow(7, "early")) }()
+		go func() { answer <- c.Post("n1", query, clustertest.DirectRow(7, "early")) }()
 		synctest.Wait()
 		c.Start("n2")
 		if got := <-answer; got.Error.Code != "" {

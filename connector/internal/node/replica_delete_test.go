@@ -71,10 +71,10 @@ func TestReplicaThatCannotStartLeaves(t *testing.T) {
 		if len(c.Nodes["n4"].Faults.All()) == 0 {
 			t.Fatal("all replicas run")
 		}
-		if _, err := nodeRequest(c, http.MethodPost, "n4/drain"); err != nil {
+		if _, err := c.NodeRequest(http.MethodPost, "n4/drain"); err != nil {
 			t.Fatal(err)
 		}
-		awaitPlaced(c, "n1", func(loads map[string]int) bool { return loads["n4"] == 0 })
+		c.AwaitPlaced("n1", func(loads map[string]int) bool { return loads["n4"] == 0 })
 		time.Sleep(replicas.RepairPauseMax)
 		if faults, groups := c.Nodes["n4"].Faults.All(), c.Nodes["n4"].Raft.Stored(); len(faults) > 0 || len(groups) > 1 {
 			t.Errorf("n4 still has the faults %v, and the logs %v", faults, groups)

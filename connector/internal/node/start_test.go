@@ -70,7 +70,7 @@ func TestStartAfterTableWasDropped(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		old := running(c, "n3")
 		c.Kill("n3", 1)
-		dropNow(c, "n1", "events")
+		c.DropNow("n1", "events")
 		c.Start("n3")
 		early := false
 		for range 2000 {

@@ -241,7 +241,7 @@ func returnedCodes(t *testing.T) map[string][]string {
 			status, code := evaluate(m[1]), evaluate(m[2])
 			switch site := file + ": " + m[1] + ", " + m[2]; {
 			case strings.HasSuffix(m[2], ".Code"), m[2] == "rejected.Code.String()", site == "live/errors.go: status, code": // passed on
-			case site == "write/server.go: http.StatusConflict, code":
+			case site == "write/sourced.go: http.StatusConflict, code":
 				for _, call := range writeConflict.FindAllStringSubmatch(text, -1) {
 					found[call[1]] = append(found[call[1]], status)
 				}
