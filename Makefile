@@ -1,5 +1,5 @@
-# Everything a developer does here. build, demo, test, bench, lint and cross need only Go; the help of
-# the other targets says what they need.
+# Everything a developer does here. build, demo, test, bench, lint and cross need only Go; make help-all
+# says what the other targets need.
 
 export CGO_ENABLED = 0
 
@@ -53,7 +53,14 @@ ARCHS    ?= amd64 arm64
 .PHONY: lint-python api cross clean gate compile test-long test-seeds test-full test-race test-real test-changed
 .PHONY: race-seed race-long pairs
 
-help: ## these lines
+.PHONY: help-all nightly
+HELP = build demo test lint docs gate test-changed release-check nightly soak bench api kafka install package image clean help-all
+help: ## the most common targets
+	@for target in $(HELP); do \
+		awk -F ':.*## ' -v target=$$target '$$1 == target { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST); \
+	done
+
+help-all: ## all targets, with each suite and benchmark
 	@awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "  make %-16s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 build: ## ./nyala for this machine
@@ -146,8 +153,12 @@ test-benchmarks: ## runs each benchmark once, so that none fails unnoticed
 	@mkdir -p $(BIN)
 	$(GOTEST) -tags invariants -run '^$$' -bench . -skip '$(SKIP)' -benchtime 1x ./... >$(BIN)/once.log || { cat $(BIN)/once.log; exit 1; }
 
-release-check: ## every check, or one part; PART=3 FROM=17; DRY_RUN=1 lists the parts
-	@.ci/suites release $(if $(DRY_RUN),--dry-run) $(if $(filter-out file,$(origin FROM)),--from $(FROM)) $(PART)
+TIER_FLAGS = $(if $(DRY_RUN),--dry-run) $(if $(filter-out file,$(origin FROM)),--from $(FROM)) $(PART)
+release-check: ## upgrades, packages and the suites with real programs; PART=3; DRY_RUN=1 lists the parts
+	@.ci/suites release $(TIER_FLAGS)
+
+nightly: ## fresh seeds, mutations, long race runs and large tables; PART=3 FROM=17; DRY_RUN=1 lists the parts
+	@.ci/suites nightly $(TIER_FLAGS)
 
 test-kafka: ## tests with Apache Kafka, which is downloaded once into a cache folder; needs a JDK and mvn; SEED=17
 	$(GOTEST) -tags invariants,kafka -timeout 10m -count 1 ./test/kafka $(ARGS)

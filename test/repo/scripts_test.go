@@ -61,11 +61,12 @@ func newSandbox(t *testing.T) sandbox {
 	}
 	s.write(".ci/suites.txt", `# a comment
 * | | | | launcher
-test-a | 1 | 60 | | a \
+test-a | release 1 | 60 | | a \
 	*.txt
-test-b | 1 | 60 | | b
-test-c | 2 | 60 | | c
-soak FROM=FRESH | 2 | 60 | |
+test-b | release 1 | 60 | | b
+test-c | release 2 | 60 | | c
+soak FROM=FRESH | nightly 1 | 60 | |
+test-b | nightly 2 | 60 | |
 `)
 	s.write("Makefile", "test-a test-c soak:\n\t@echo ran $@ $(FROM)\ntest-b:\n\t@false\n")
 	for _, name := range []string{"launcher/x", "a/x", "b/x", "c/x", "c/y", "other/x.txt", "other/y"} {
@@ -149,7 +150,7 @@ func TestDefaultBaseIsTheUpstreamOrTheLastCommit(t *testing.T) {
 
 func TestSuitesContinueAfterAFailure(t *testing.T) {
 	s := newSandbox(t)
-	s.expect(".ci/suites changed test-b test-c", 1, "ran test-c", `FAILED +make test-b\n.* ok +make test-c\n.*FAILED +total`)
+	s.expect(".ci/suites changed test-b test-c", 1, "ran test-c", `step\n.*FAILED +make test-b\n.* ok +make test-c\n.*FAILED +total`)
 	s.expect(".ci/suites changed test-d", 2, "there is no suite test-d; the suites are: soak test-a test-b test-c")
 }
 
@@ -161,11 +162,35 @@ func TestSuitesRejectAMissingPath(t *testing.T) {
 
 func TestReleaseParts(t *testing.T) {
 	s := newSandbox(t)
-	if out := s.expect(".ci/suites release --from 17 2", 0, "ran test-c", "ran soak 17\n"); strings.Contains(out, "test-a") {
+	if out := s.expect(".ci/suites release 2", 0, "ran test-c"); strings.Contains(out, "test-a") {
 		t.Errorf("part 2 ran a suite of part 1:\n%s", out)
 	}
-	s.expect(".ci/run release", 1, "ran test-a", "failed: make test-b", `fresh seeds start at \d{4,}`, `ran soak \d{4,}`)
+	if out := s.expect(".ci/run release", 1, "ran test-a", "failed: make test-b", "ran test-c"); strings.Contains(out, "soak") {
+		t.Errorf("the release check ran a nightly suite:\n%s", out)
+	}
 	s.expect(".ci/suites release 3", 2, "part 1, about 2 minutes: test-a, test-b\npart 2, ")
+	s.expect(".ci/suites release --from 17", 2, "only make nightly takes FROM")
+}
+
+func TestNightlyRunHasFreshSeeds(t *testing.T) {
+	s := newSandbox(t)
+	if out := s.expect(".ci/suites nightly --from 17 1", 0, "ran soak 17\n"); strings.Contains(out, "test-a") {
+		t.Errorf("the nightly run ran a suite of the release check:\n%s", out)
+	}
+	s.expect(".ci/run nightly", 1, `fresh seeds start at \d{4,}`, `ran soak \d{4,}`, "failed: make test-b\nthis blocks a release only if")
+}
+
+func TestHelpListsFewTargets(t *testing.T) {
+	common, all := mustRun(t, ".", "make", "help"), mustRun(t, ".", "make", "help-all")
+	listed := strings.Fields(regexp.MustCompile(`(?m)^HELP = (.*)`).FindStringSubmatch(readFile(t, "Makefile"))[1])
+	if got := strings.Count(common, "\n"); got != len(listed) || got > 20 {
+		t.Errorf("make help lists %d targets, want the %d of HELP, and at most 20:\n%s", got, len(listed), common)
+	}
+	for _, row := range suiteRows(t) {
+		if !strings.Contains(all, "make "+row.arguments[0]+" ") {
+			t.Errorf("make help-all lacks %s", row.arguments[0])
+		}
+	}
 }
 
 // The steps below leave a process that holds the output for an hour, so the test hangs unless it is

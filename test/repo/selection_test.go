@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 )
 
 // buildConstraint returns a file's go:build expression, or nil.
@@ -85,9 +86,12 @@ func TestNamedTestsMustExist(t *testing.T) {
 	}
 }
 
+var tiers = []string{"release", "nightly"}
+
 // suiteRow is a row of .ci/suites.txt.
 type suiteRow struct {
 	arguments    []string // of make; the first is the target
+	tier         string   // release or nightly
 	part, budget int
 	paths        []string
 }
@@ -101,12 +105,13 @@ func suiteRows(t *testing.T) (rows []suiteRow) {
 		if len(columns) != 5 {
 			t.Fatalf("got %d columns, want 5: %s", len(columns), line)
 		}
-		part, _ := strconv.Atoi(strings.TrimSpace(columns[1]))
+		tier, number, _ := strings.Cut(strings.TrimSpace(columns[1]), " ")
+		part, _ := strconv.Atoi(number)
 		budget, _ := strconv.Atoi(strings.TrimSpace(columns[2]))
-		if part < 1 || budget < 1 {
-			t.Fatalf("the row lacks a part or a budget: %s", line)
+		if !slices.Contains(tiers, tier) || part < 1 || budget < 1 {
+			t.Fatalf("the row lacks a tier, a part or a budget: %s", line)
 		}
-		rows = append(rows, suiteRow{strings.Fields(columns[0]), part, budget, strings.Fields(columns[4])})
+		rows = append(rows, suiteRow{strings.Fields(columns[0]), tier, part, budget, strings.Fields(columns[4])})
 	}
 	return rows
 }
@@ -120,8 +125,8 @@ func readFile(t *testing.T, name string) string {
 	return string(text)
 }
 
-// releaseTargets returns the make targets of the gate and of the suites.
-func releaseTargets(t *testing.T) (targets []string) {
+// checkedTargets returns the make targets of the gate and of the suites.
+func checkedTargets(t *testing.T) (targets []string) {
 	for _, m := range regexp.MustCompile(`(?m)^target (\S+)`).FindAllStringSubmatch(readFile(t, ".ci/run"), -1) {
 		targets = append(targets, m[1])
 	}
@@ -131,11 +136,11 @@ func releaseTargets(t *testing.T) (targets []string) {
 	return targets
 }
 
-func TestReleaseCheckHasEveryTestTarget(t *testing.T) {
-	targets := releaseTargets(t)
+func TestTiersHaveEveryTestTarget(t *testing.T) {
+	targets := checkedTargets(t)
 	for _, m := range regexp.MustCompile(`(?m)^(test-[\w-]+):`).FindAllStringSubmatch(readFile(t, "Makefile"), -1) {
 		if m[1] != "test-changed" && !slices.Contains(targets, m[1]) {
-			t.Errorf("make %s is in no part of the release check: add it to .ci/suites.txt", m[1])
+			t.Errorf("make %s is in no tier of checks: add it to .ci/suites.txt", m[1])
 		}
 	}
 }
@@ -179,12 +184,12 @@ func (c testCommand) runs(f sourceFile, name string) bool {
 		buildConstraint(f).Eval(func(tag string) bool { return tag == "linux" || slices.Contains(c.tags, tag) })
 }
 
-func TestReleaseCheckHasEveryTaggedTest(t *testing.T) {
+func TestTiersHaveEveryTaggedTest(t *testing.T) {
 	notChecks := []string{
 		"TestCapture", // records test data
 		"TestTPCH",    // a benchmark: make tpch
 	}
-	commands := testCommands(t, releaseTargets(t)...)
+	commands := testCommands(t, checkedTargets(t)...)
 	files, _ := sourceFiles(t)
 	for _, f := range files {
 		for _, decl := range f.Decls {
@@ -193,7 +198,7 @@ func TestReleaseCheckHasEveryTaggedTest(t *testing.T) {
 				continue
 			}
 			if !slices.ContainsFunc(commands, func(c testCommand) bool { return c.runs(f, name) }) {
-				t.Errorf("%s: no part of the release check runs %s: see .ci/suites.txt and the Makefile", f.name, name)
+				t.Errorf("%s: no tier of checks runs %s: see .ci/suites.txt and the Makefile", f.name, name)
 			}
 		}
 	}
@@ -214,16 +219,36 @@ func TestSuitesTriggerOnTheirOwnDirectories(t *testing.T) {
 	}
 }
 
-func TestReleasePartsFitTheirBudget(t *testing.T) {
+func TestPartsFitTheirBudget(t *testing.T) {
 	const budgetMax = 1500 // seconds; the rest of 30 minutes is for compiling
-	parts := map[int]int{}
-	for _, row := range suiteRows(t) {
-		parts[row.part] += row.budget
-	}
-	for part := 1; part <= len(parts); part++ {
-		if parts[part] == 0 || parts[part] > budgetMax {
-			t.Errorf("part %d has a budget of %d s, want 1 to %d", part, parts[part], budgetMax)
+	for _, tier := range tiers {
+		parts := map[int]int{}
+		for _, row := range suiteRows(t) {
+			if row.tier == tier {
+				parts[row.part] += row.budget
+			}
 		}
+		for part := 1; part <= len(parts); part++ {
+			if parts[part] == 0 || parts[part] > budgetMax {
+				t.Errorf("%s part %d has a budget of %d s, want 1 to %d", tier, part, parts[part], budgetMax)
+			}
+		}
+	}
+}
+
+func TestReleaseCheckIsShortAndHasFixedSeeds(t *testing.T) {
+	var total time.Duration
+	for _, row := range suiteRows(t) {
+		if row.tier != "release" {
+			continue
+		}
+		total += time.Duration(row.budget) * time.Second
+		if suite := strings.Join(row.arguments, " "); strings.Contains(suite, "FRESH") {
+			t.Errorf("make %s has a fresh seed: move it to the nightly run", suite)
+		}
+	}
+	if total > 3*time.Hour {
+		t.Errorf("the budgets of the release check add up to %s, want at most three hours", total)
 	}
 }
 
@@ -232,5 +257,7 @@ func TestSuitePathsExist(t *testing.T) {
 		t.Skip("the paths are git's pathspecs, and this is not a clone")
 	}
 	requireProgram(t, "git")
-	mustRun(t, ".", ".ci/suites", "release", "--dry-run")
+	for _, tier := range tiers {
+		mustRun(t, ".", ".ci/suites", tier, "--dry-run")
+	}
 }
