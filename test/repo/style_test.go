@@ -77,13 +77,18 @@ func goProblems(name string, source []byte, manual string) (problems []string) {
 				}
 			}
 			text = text[1 : len(text)-1]
-			if !strings.Contains(text, " ") || strings.Contains(manual, "`"+text+"`") {
+			if !strings.Contains(text, " ") {
 				continue
 			}
 		} else if kind != token.COMMENT {
 			continue
 		}
-		if problem := wordProblem(text); problem != "" {
+		problem := wordProblem(text)
+		if problem == "" {
+			continue
+		}
+		// Searching the manual is slow, so it comes last.
+		if documented := kind == token.STRING && strings.Contains(manual, "`"+text+"`"); !documented {
 			problems = append(problems, fmt.Sprintf("%s:%d: %s", name, line, problem))
 		}
 	}

@@ -76,9 +76,9 @@ func TestRequestsAreCountedByRoute(t *testing.T) {
 		c.RequestAs("", "SECRET /secret").Want(404, "")
 		const route = `{route="GET /api/v1/tables/{table}/snapshot"`
 		got := c.RequestAs(c.Security.Admin, "GET /metrics").
-			want(200, "nyala_http_requests_total"+route+"} 3\n").Want(200, "nyala_http_request_seconds_count"+route+"} 3\n").
-			want(200, "nyala_http_errors_total"+route+`,status="404"} 1`).Want(200, "nyala_http_errors_total"+route+`,status="401"} 1`).
-			want(200, `nyala_http_errors_total{route="/",status="404"} 1`).Text
+			Want(200, "nyala_http_requests_total"+route+"} 3\n").Want(200, "nyala_http_request_seconds_count"+route+"} 3\n").
+			Want(200, "nyala_http_errors_total"+route+`,status="404"} 1`).Want(200, "nyala_http_errors_total"+route+`,status="401"} 1`).
+			Want(200, `nyala_http_errors_total{route="/",status="404"} 1`).Text
 		if strings.Contains(strings.ToLower(got), "secret") || strings.Contains(got, "/api/v1/jobs") {
 			t.Errorf("the metrics have a client's text, or an unused route:\n%s", got)
 		}
