@@ -60,7 +60,7 @@ func begin(t *testing.T, s setup) *run {
 	rig.Check(t, os.RemoveAll(dir))
 	rig.Check(t, os.MkdirAll(dir, 0o755))
 	r := &run{setup: s, t: t, topic: newTopic(t, s.name), began: time.Now()}
-	r.report, err = os.Create(r.file("report.txt"))
+	r.report, err = os.Create(filepath.Join(dir, "report.txt"))
 	rig.Check(t, err)
 	definition := fmt.Sprintf(definitionText, s.table, s.name, cmp.Or(s.connector, "write: upsert, on_bad_record: fail"))
 	r.Cluster = rig.NewCluster(t, rig.Options{Binary: s.binary, Dir: dir, Name: "scale", Nodes: s.replicas,
