@@ -186,6 +186,7 @@ func isModule(dir string) bool {
 	return len(found) > 0
 }
 
+//nyala:slow
 func TestImportsOnlyGoDown(t *testing.T) {
 	files, set := sourceFiles(t)
 	for _, f := range files {
@@ -216,6 +217,9 @@ func importFault(f sourceFile, imported string) string {
 		if f.test && (topFolder(dir) == "tools" || dir == "test/nested") {
 			return "" // tests of every room may use the tools and the generator
 		}
+		if !f.test && threadsAJob(f, dir) {
+			return "a job registers itself through its feature.Parts: see CONTRIBUTING.md"
+		}
 		return ownImportFault(f.dir(), dir)
 	}
 	if first, _, _ := strings.Cut(imported, "/"); !strings.Contains(first, ".") && imported != "net/http" || from == "test" ||
@@ -241,6 +245,22 @@ func importFault(f sourceFile, imported string) string {
 		return "only these rooms may: " + strings.Join(outside[prefix], ", ")
 	}
 	return ""
+}
+
+// threadsAJob reports whether an import makes the node, its routes or its status know a certain job.
+func threadsAJob(f sourceFile, imported string) bool {
+	const internal = "connector/internal/"
+	job, isJob := strings.CutPrefix(imported, internal+"job/")
+	switch strings.TrimPrefix(f.name, internal) {
+	case "node/features.go":
+		return false
+	case "node/node.go": // its options let tests interrupt replays
+		return isJob && job != "replay"
+	case "node/assemble.go": // a change of the definition may plan a rebuild
+		return isJob && job != "rebuild"
+	}
+	dir := f.dir()
+	return isJob && (within(dir, internal+"node") || within(dir, internal+"http") || within(dir, internal+"status"))
 }
 
 func ownImportFault(from, to string) string {
@@ -273,6 +293,7 @@ func within(imported, prefix string) bool {
 	return imported == prefix || strings.HasPrefix(imported, prefix+"/")
 }
 
+//nyala:slow
 func TestExportedAPIsHideWhatTheyAreBuiltOn(t *testing.T) {
 	files, set := sourceFiles(t)
 	for _, f := range files {
@@ -412,6 +433,9 @@ func TestImportRules(t *testing.T) {
 		{"connector/internal/cluster/seek/seek_test.go", "nyala/connector/internal/clustertest", true},
 		{"connector/internal/cluster/seek/seek.go", "nyala/connector/internal/clustertest", false},
 		{"test/kafka/produce.go", "github.com/twmb/franz-go/pkg/kgo", true},
+		{"connector/internal/node/features.go", "nyala/connector/internal/job/backup", true},
+		{"connector/internal/node/node.go", "nyala/connector/internal/job/backup", false},
+		{"connector/internal/http/routes/routes.go", "nyala/connector/internal/job/backup", false},
 		{"ingest/poll.go", "net/http", false},
 		{"connector/page.go", "net/http", true},
 		{"offsets/model.go", "pgregory.net/rapid", false},

@@ -31,8 +31,8 @@ import (
 	"nyala/store/vfs"
 )
 
-// Host has the services of a node. All of them exist before the node creates its first feature, and none
-// is replaced afterwards.
+// Host has the services of a node. All of them exist before the node creates the features of its list,
+// and none is replaced afterwards.
 type Host struct {
 	Environment
 	Logger   *slog.Logger

@@ -49,9 +49,9 @@ func (s *Routes) rowRoutes() []feature.Route {
 				after,
 				timeout,
 			},
-			Out: openapi.Content{openapi.NDJSON: []openapi.Object{}, "application/json": []openapi.Object{}, "text/csv": nil,
-				"text/plain": nil, arrowio.ContentType: nil,
-				"application/vnd.apache.parquet": nil,
+			Out: openapi.Content{
+				openapi.NDJSON: []openapi.Object{}, "application/json": []openapi.Object{}, "text/csv": nil,
+				"text/plain": nil, arrowio.ContentType: nil, "application/vnd.apache.parquet": nil,
 			},
 			Headers: []openapi.Parameter{
 				feature.ReadAt,

@@ -3,4 +3,5 @@
 // deleted them.
 //
 // Package job runs the copy on the catalog's leader. This package has no goroutine and no lock.
+// It is tested where gaps arise, in the packages connectors and seek.
 package gaps
