@@ -22,8 +22,7 @@ EVENTS   ?= 2000000
 ROUNDS   ?= 1
 FOR      ?= 10m
 RATE     ?= 1000
-# The slowest packages come first, so that the others run beside them.
-PACKAGES ?= ./connector/internal/node ./test/repo ./...
+PACKAGES ?= ./...
 SIMULATION = ./connector/internal/simulation
 # Of make test-debezium.
 CHANGES  ?= 100000
@@ -128,11 +127,20 @@ compile: ## downloads the libraries, and compiles the packages and their tests
 
 # GOGC: the tests trade memory for less CPU time in the garbage collector. -cpu 1: a cluster in virtual
 # time is mostly sequential, and a second thread mostly spins. The packages still run in parallel.
-test: ## the short tests, which need only Go; PACKAGES=./store/... RAPID_SEED=0
-	GOGC=300 $(GOTEST) -tags invariants -short -cpu 1 -count 1 -timeout 10m $(PACKAGES) $(ARGS)
-	$(if $(filter ./...,$(PACKAGES)),cd clients/go && $(GOTEST) -count 1 -timeout 2m .)
+SHORT = GOGC=300 $(GOTEST) -tags invariants -short -cpu 1 -count 1 -timeout 10m
+# The Go client is a module of its own.
+GO_CLIENT = cd clients/go && $(GOTEST) -count 1 -timeout 2m .
+test: ## the quick tests of each package, which need only Go; with PACKAGES=./store/... or ARGS, also the slow ones
+ifeq ($(origin PACKAGES)$(ARGS),file)
+	$(SHORT) -exec 'sh "$(CURDIR)/.ci/quick"' $(PACKAGES)
+	$(GO_CLIENT)
+	@echo 'These were the quick tests. To run the slow ones too, name the packages: make test PACKAGES=./store/...'
+else
+	$(if $(filter-out ./clients/go,$(PACKAGES)),$(SHORT) $(filter-out ./clients/go,$(PACKAGES)) $(ARGS))
+	$(if $(filter ./... ./clients/go,$(PACKAGES)),$(GO_CLIENT))
+endif
 
-test-long: ## in full, the tests that make test skips or shortens
+test-long: ## in full, the long tests, which -short skips or shortens
 	GOGC=300 .ci/go-test long invariants '$(PACKAGES)' -vet=off -cpu 1 -count 1 -timeout 10m $(ARGS)
 
 test-seeds: ## the simulation with fixed seeds that cover every feature
@@ -202,7 +210,7 @@ test-nemesis: ## a short nemesis, and the procedures of docs/operate
 test-network: ## faults of networks, zones, disks and brokers; needs root on Linux, ip, mkfs.ext4, a JDK and mvn; ARGS='-run /flapping'
 	$(GOTEST) -tags network -timeout 40m -count 1 -parallel 4 -v ./test/faults/network $(ARGS)
 
-test-foreign: ## tests with DuckDB, pandas, Polars, Spark and the clocks of other languages; needs python3 with venv, and minio or micromamba
+test-foreign: ## DuckDB, pandas, Polars, Spark, and other programs' times; needs python3 with venv, micromamba, npm, postgresql, mariadbd
 	$(GOTEST) -tags foreign -run 'ForeignReaders|EnginesOpen' -count 1 -timeout 15m ./store/rowset ./test/interop/parquet
 	$(GOTEST) -tags foreign -count 1 ./test/serializers
 	$(GOTEST) -tags foreign -run ForeignClocks -count 1 -v ./ingest/decode/json

@@ -102,7 +102,7 @@ need() {
 		mvn) packages+=(maven) ;;
 		promtool) packages+=(prometheus) ;;
 		python3) packages+=(python3 python3-venv) ;;
-		fsfreeze | setpriv) packages+=(util-linux) ;;
+		fsfreeze | nsenter | setpriv | unshare) packages+=(util-linux) ;;
 		*) packages+=("$program") ;;
 		esac
 	done

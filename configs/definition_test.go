@@ -31,6 +31,7 @@ func mustParse(t *testing.T, text string) *Config {
 
 func acceptAll(*Config) []Rejection { return nil }
 
+//nyala:slow
 func TestStoredDefinitionReadsBack(t *testing.T) {
 	long := mustParse(t, nodeSections+shop+"  - {name: z, topics: [z], table: shop_b, format: avro, schema: '{}'}")
 	k := &long.Connectors[1]

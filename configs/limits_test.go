@@ -6,6 +6,7 @@ import (
 	"testing"
 )
 
+//nyala:slow
 func TestSmallDefinitionsCauseBoundedWork(t *testing.T) {
 	lines := func(n int, format string) string {
 		var b strings.Builder

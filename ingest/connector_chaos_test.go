@@ -24,6 +24,8 @@ import (
 // stalls and the network fails. Owners wait for memory and ranges, and sessions end meanwhile.
 // Every record must be stored exactly once. NYALA_SEED replays one seed, and NYALA_SEEDS runs more
 // seeds.
+//
+//nyala:slow
 func TestChaos(t *testing.T) {
 	seeds := 10
 	if testing.Short() {

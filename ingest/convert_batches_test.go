@@ -207,12 +207,14 @@ func TestPathsLeadIntoAttributes(t *testing.T) {
 	}
 }
 
+//nyala:slow
 func TestBatchIsAllRowsOrOneRejection(t *testing.T) {
 	for _, c := range append(slices.Clip(batchCases), []struct{ settings, value, want string }{
 		{".", strings.Repeat("{}", decode.ElementsMax+1), "!too_large elements"},
 		{"nested", groups(slices.Repeat([]string{"{}"}, decode.ElementsMax+2)...), "!too_large elements"},
 		{". merge", strings.Repeat(`{"id":1}`, mergedRowsMax+1), "!too_large write: merge"},
-		{"", `{"db":"` + strings.Repeat("x", 6<<20) + `","in":{"data":[{"id":1}` + strings.Repeat(`,{"id":1}`, 8) + "]}}", "!too_large bytes"},
+		{"", `{"db":"` + strings.Repeat("x", 6<<20) + `","in":{"data":[{"id":1}` + strings.Repeat(`,{"id":1}`, 8) + "]}}",
+			"!too_large bytes"},
 	}...) {
 		got := convertedRows(t, batchTable, batchSettings(c.settings), &kgo.Record{Value: []byte(c.value)})
 		if !decodetest.Matches(got, c.want) {
@@ -321,6 +323,8 @@ func TestBatchWithoutRowsNamesTheSetting(t *testing.T) {
 }
 
 // OpenTelemetry's Collector sends 8,192 rows by default, each of which repeats the resource.
+//
+//nyala:slow
 func TestBatchMayRepeatALargeEnclosingValue(t *testing.T) {
 	value := `{"db":"` + strings.Repeat("x", 6000) + `","in":{"data":[` + strings.Repeat(`{"id":1},`, 8191) + `{"id":1}]}}`
 	for rules, want := range map[decode.Rules]int{decode.FourthRules: 0, decode.FifthRules: 8192} {

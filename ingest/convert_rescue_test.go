@@ -223,6 +223,7 @@ func TestRescueTakesWhatEvolveCannotAdd(t *testing.T) {
 	}
 }
 
+//nyala:slow
 func TestRescuedValuesAreBounded(t *testing.T) {
 	long := strings.Repeat("k", 500)
 	checkRescued(t, rescueSettings("age="+long+".age"), `{"id":1,"`+long+`":{"a":1`+strings.Repeat(`,"a":1`, 3000)+"}}",

@@ -126,6 +126,8 @@ var codecs = map[string]kgo.CompressionCodec{
 
 // TestDecompressionBomb sends a batch that expands too much. Depending on the policy, it becomes a
 // gap or the partition stops. No more than the limit is ever decompressed.
+//
+//nyala:slow
 func TestDecompressionBomb(t *testing.T) {
 	for name, codec := range codecs {
 		t.Run(name, func(t *testing.T) {
@@ -160,6 +162,8 @@ func TestDecompressionBomb(t *testing.T) {
 // TestDecompressionIsBounded checks, for every codec, that batches up to the limit are
 // decompressed, that larger ones are rejected without being allocated, and that batches beyond a
 // poll's limit are deferred.
+//
+//nyala:slow
 func TestDecompressionIsBounded(t *testing.T) {
 	f := newBoundedDecompressor(newRecordPool(1<<20), 1000)
 	for name, codec := range map[string]kgo.CompressionCodec{"gzip": codecs["gzip"], "snappy": codecs["snappy"], "lz4": codecs["lz4"],
@@ -199,6 +203,8 @@ func TestDecompressionIsBounded(t *testing.T) {
 
 // TestManyBombs sends batches that each expand to just below the limit, and that one fetch could
 // return together.
+//
+//nyala:slow
 func TestManyBombs(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const each, rounds, partitions = 8 << 20, 4, 6

@@ -10,6 +10,8 @@ import (
 
 // TestPoolLendsNothingTwice takes and returns buffers from several goroutines. No two may hold the
 // same one.
+//
+//nyala:slow
 func TestPoolLendsNothingTwice(t *testing.T) {
 	const goroutines, rounds = 4, 50_000
 	p := newRecordPool(1 << 30)

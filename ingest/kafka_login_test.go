@@ -31,6 +31,8 @@ func TestMissingSASLIsNamedAtOnce(t *testing.T) {
 
 // TestFailedLoginLeavesNoReason breaks one kind of connection while no login is possible. The topic
 // is idle, so no record clears a reason.
+//
+//nyala:slow
 func TestFailedLoginLeavesNoReason(t *testing.T) {
 	for _, key := range []kmsg.Key{kmsg.Fetch, kmsg.Metadata, kmsg.Heartbeat} {
 		synctest.Test(t, func(t *testing.T) {

@@ -14,6 +14,8 @@ import (
 
 // TestMissedDeletes lets a consumer of a compacted topic lag by more than half of the tombstone
 // retention.
+//
+//nyala:slow
 func TestMissedDeletes(t *testing.T) {
 	for name, c := range map[string]struct {
 		policy  string

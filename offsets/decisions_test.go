@@ -246,6 +246,8 @@ func (r *changeRules) explore() (states int, fault string) {
 
 // TestSettingsChange visits every state for all routings of two records before and after the
 // change, and for some routings of three.
+//
+//nyala:slow
 func TestSettingsChange(t *testing.T) {
 	var worlds [][changeVersions][]int
 	for n := range 81 {
@@ -267,6 +269,8 @@ func TestSettingsChange(t *testing.T) {
 }
 
 // Every rule is necessary: removing it causes a violation in some state.
+//
+//nyala:slow
 func TestSettingsChangeNeedsEveryRule(t *testing.T) {
 	for name, change := range map[string]func(*changeRules){
 		"tablets get no floor":                        func(r *changeRules) { r.noFloor = true },

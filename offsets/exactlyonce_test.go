@@ -336,6 +336,7 @@ func routings(n int, visit func([]int)) {
 	extend(nil, 0)
 }
 
+//nyala:slow
 func TestExactlyOnce(t *testing.T) {
 	total, worlds := 0, 0
 	routings(4, func(route []int) {
@@ -370,6 +371,8 @@ func (r *rules) checkWith(check func(*Ledger, Segment) error) {
 }
 
 // Every rule is necessary: removing it causes a violation.
+//
+//nyala:slow
 func TestExactlyOnceNeedsEveryRule(t *testing.T) {
 	for name, change := range map[string]func(*rules){
 		"segments are never rejected": func(r *rules) {

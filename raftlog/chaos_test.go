@@ -28,6 +28,8 @@ type chaos struct {
 
 // TestChaos: under any faults, replicas agree, acknowledged writes are applied once, and the group
 // recovers.
+//
+//nyala:slow
 func TestChaos(t *testing.T) {
 	first, count := 0, *chaosSeeds
 	if testing.Short() {

@@ -191,6 +191,8 @@ func TestProposeAgain(t *testing.T) {
 }
 
 // TestBigEntries: large entries arrive intact over a slow link, and do not cause an election.
+//
+//nyala:slow
 func TestBigEntries(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)

@@ -34,6 +34,7 @@ func wireOf(m *message, urgent ...*message) []byte {
 	return out
 }
 
+//nyala:slow
 func TestFrames(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 1))
 	sizes := []int{0, 0, 1, 7, 8, 100, chunkBytes - 1, chunkBytes, chunkBytes + 1, 3*chunkBytes + 5}

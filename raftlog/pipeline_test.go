@@ -14,6 +14,8 @@ import (
 // TestRule12PipelineSurvivesErrors reproduces the hang of hashicorp/raft's own transports: a
 // follower's log fails for 30 ms under load, and replication to it must continue. With those
 // transports one run in a few hung, so this test injects fifty faults.
+//
+//nyala:slow
 func TestRule12PipelineSurvivesErrors(t *testing.T) {
 	sim(t, func(t *testing.T) {
 		w := newWorld(t, 1)

@@ -76,6 +76,7 @@ func (w *world) makeTail(entries int) (old, leader *node) {
 	return old, leader
 }
 
+//nyala:slow
 func TestRule01InstallDropsStaleEntries(t *testing.T) {
 	both(t, 1, func(t *testing.T, w *world) error {
 		w.boot("n1", "n2", "n3")
@@ -130,6 +131,7 @@ func TestRule01CrashDuringInstall(t *testing.T) {
 	})
 }
 
+//nyala:slow
 func TestRule02AppendIsShifted(t *testing.T) {
 	both(t, 2, func(t *testing.T, w *world) error {
 		w.boot("n1", "n2", "n3")
@@ -404,6 +406,8 @@ func TestRule08MembersAsOfDurableIndex(t *testing.T) {
 }
 
 // TestRule09SlowInstall: an install, and the fetch before it, may outlast every other timeout.
+//
+//nyala:slow
 func TestRule09SlowInstall(t *testing.T) {
 	for _, limit := range []time.Duration{time.Minute, 10 * time.Second} {
 		sim(t, func(t *testing.T) {

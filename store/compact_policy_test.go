@@ -75,6 +75,8 @@ func (l *tabletHistory) settle() int {
 }
 
 // TestCompactionPolicy pins a tablet's file count, height, write amplification and space.
+//
+//nyala:slow
 func TestCompactionPolicy(t *testing.T) {
 	const flushRows = 32
 	var rng *rand.Rand

@@ -15,6 +15,8 @@ import (
 
 // Repeated flushes are compacted into few files, identically on all replicas, while rows are
 // overwritten. The leader writes the files, and the followers copy most of them.
+//
+//nyala:slow
 func TestCompaction(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := newGroup(t, ManagerOptions{FlushAge: time.Hour, Merges: func() bool { return true }})
@@ -56,6 +58,8 @@ func TestCompaction(t *testing.T) {
 
 // Rows that were overwritten 20 times take little more space than at first, once the old versions
 // have left the history. TestCompactionPolicy pins the write amplification.
+//
+//nyala:slow
 func TestOverwrittenRowsAreReclaimed(t *testing.T) {
 	const rows, times, flushes = 4000, 20, 60
 	for name, key := range map[string]func(rng *rand.Rand, n int64) int64{

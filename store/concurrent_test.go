@@ -18,6 +18,8 @@ import (
 
 // Every entry sets all keys to the same new value. A scan must therefore find each key once, all
 // with one value, regardless of concurrent freezes, encodes and commits.
+//
+//nyala:slow
 func TestScansWhileApplying(t *testing.T) {
 	const keys, writes, flushes = 100, 200, 4
 	var tablet *Tablet

@@ -32,6 +32,8 @@ func heldBytes(s *Scanner) (total int64) {
 }
 
 // An ordered scan stays within its memory limit, regardless of how many files overlap.
+//
+//nyala:slow
 func TestMergeRespectsMemoryLimit(t *testing.T) {
 	const files, rows = 120, 400
 	s, rng := newSingle(t, vfs.NewMem()), rand.New(rand.NewPCG(1, 1))
@@ -87,6 +89,8 @@ func randomPairs(rng *rand.Rand, n int, most int64) (out []int64) {
 }
 
 // With any memory and row limit, a merge returns the same as sorting all rows.
+//
+//nyala:slow
 func TestMergeIsASort(t *testing.T) {
 	for seed := range uint64(48) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) { mergeIsASort(t, rand.New(rand.NewPCG(seed, 5))) })

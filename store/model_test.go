@@ -478,6 +478,7 @@ func runModel(t testing.TB, seed uint64, steps int) error {
 
 var seeds = flag.Int("seeds", 150, "how many seeds the model test plays")
 
+//nyala:slow
 func TestModel(t *testing.T) {
 	n := *seeds
 	if testing.Short() {

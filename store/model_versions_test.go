@@ -11,6 +11,8 @@ import (
 )
 
 // TestModelWithVersions is TestModel with the column value as the version column.
+//
+//nyala:slow
 func TestModelWithVersions(t *testing.T) {
 	n := *seeds / 2
 	if testing.Short() {

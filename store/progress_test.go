@@ -36,6 +36,8 @@ func liveHeap() int64 {
 
 // The budget accounts for what a tablet retains per source: with a thousand partitions, that is more
 // than the rows.
+//
+//nyala:slow
 func TestBudgetCoversManySources(t *testing.T) {
 	const partitions, minutes = 1000, 120
 	s := newSingle(t, vfs.NewMem())

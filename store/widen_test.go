@@ -86,6 +86,7 @@ func (w *widening) read(o ScanOptions) (rows []string) {
 	return rows
 }
 
+//nyala:slow
 func TestColumnsWidened(t *testing.T) {
 	mem, wide := vfs.NewMem(), pairSchema()
 	wide.Version = 3

@@ -23,6 +23,8 @@ var nodeCases = []nodeCase{
 
 // TestEveryCombination gives Heal every combination of nodeCases for three to five nodes, with and
 // without racks. Some tablets sleep.
+//
+//nyala:slow
 func TestEveryCombination(t *testing.T) {
 	for nodes := 3; nodes <= 5; nodes++ {
 		for _, racks := range []int{0, 3} {

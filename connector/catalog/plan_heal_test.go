@@ -148,6 +148,8 @@ func (h *healed) doubledRacks() (n int) {
 
 // TestLeastMovement: a dead node moves only its own replicas, a new one gets its share and no more,
 // and then nothing else moves.
+//
+//nyala:slow
 func TestLeastMovement(t *testing.T) {
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 17))

@@ -5,6 +5,7 @@ import (
 	"testing"
 )
 
+//nyala:slow
 func TestRunExitsWhileStderrBlocks(t *testing.T) {
 	r, stalled := io.Pipe()
 	defer r.Close()

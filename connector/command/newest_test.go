@@ -117,6 +117,8 @@ func (w *written) ServeHTTP(out http.ResponseWriter, r *http.Request) {
 }
 
 // For any distribution of times, the newest rows are the last ones in time order.
+//
+//nyala:slow
 func TestNewest(t *testing.T) {
 	for seed := range uint64(30) {
 		rng := rand.New(rand.NewPCG(seed, 1))
@@ -149,6 +151,8 @@ func TestNewest(t *testing.T) {
 }
 
 // After the newest existing rows, each new row is printed once, until the command is interrupted.
+//
+//nyala:slow
 func TestFollow(t *testing.T) {
 	w, table := newWritten(t)
 	for i := range int64(5) {

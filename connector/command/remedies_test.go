@@ -69,6 +69,7 @@ func unknownIn(c *cobra.Command, before string, words []string) string {
 	return ""
 }
 
+//nyala:slow
 func TestRemediesNameRealCommands(t *testing.T) {
 	root, mentions := newRoot(&program{}, tools), 0
 	for text, want := range map[string]string{
@@ -91,6 +92,7 @@ func TestRemediesNameRealCommands(t *testing.T) {
 	}
 }
 
+//nyala:slow
 func TestRemediesNameRealSections(t *testing.T) {
 	anchor := regexp.MustCompile(`docs/([a-z/-]+\.md)#([a-z-]+)`)
 	title := regexp.MustCompile(`"([^"\\]+)\\?" in (?:docs/)?([a-z/-]+\.md)`)

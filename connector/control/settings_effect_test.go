@@ -287,6 +287,7 @@ func checked(t *testing.T, format string, settings map[string]string) (warnings,
 	return warnings, "", outcome
 }
 
+//nyala:slow
 func TestEverySettingTakesEffectOrIsNamedInEveryFormat(t *testing.T) {
 	without := map[string][2]string{} // most rows start from the same settings
 	for key, values := range effectSettings {

@@ -54,6 +54,7 @@ func byKey(t *testing.T, o export.Options, files []api.ExportFile, columns []sch
 	return out
 }
 
+//nyala:slow
 func TestIncrementalExportsReproduceTheTable(t *testing.T) {
 	for _, text := range []bool{false, true} {
 		m, rng, copied, since := exported.NewModel(), rand.New(rand.NewPCG(1, 1)), map[string]string{}, ""

@@ -30,6 +30,7 @@ func wantTable(t *testing.T, s *ingest.Sample, schemas *registry.Client, setting
 	}
 }
 
+//nyala:slow
 func TestTableFitsTheGivenConnector(t *testing.T) {
 	const debezium, evolve, position = "format: debezium-json", ", on_unknown_field: evolve", "add: {p: partition, o: offset}"
 	const hashed = debezium + ", hash_secret: 0123456789abcdefg, hash_columns: "

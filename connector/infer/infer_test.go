@@ -98,6 +98,7 @@ func TestTypesFromValues(t *testing.T) {
 	wantWords(t, sampleOf("{}"), nil, "have no field")
 }
 
+//nyala:slow
 func TestFormsThatTheDecoderAccepts(t *testing.T) {
 	for want, values := range map[string][]string{
 		"timestamp": {`"Mon, 21 Sep 2026 10:00:00 GMT"`, `"21/Sep/2026:10:00:00 +0200"`, `"/Date(1790000001000)/"`, `"20260921T100000Z"`,
@@ -124,6 +125,7 @@ func TestEachFieldIsJudgedAlone(t *testing.T) {
 		"cpu_iowait, type: int64", `"n", type: int64`, "core_id, type: int64", "count, type: int64", "cycles, type: int64")
 }
 
+//nyala:slow
 func TestWideRecordsNeedFewTrials(t *testing.T) {
 	allocations := func(groups int) float64 {
 		s := wideSample(3, groups)
@@ -210,6 +212,8 @@ func TestFromSchemas(t *testing.T) {
 }
 
 // TestDebezium uses events that Debezium captured from PostgreSQL, in each of its formats.
+//
+//nyala:slow
 func TestDebezium(t *testing.T) {
 	file, err := os.Open("../../ingest/decode/debezium/testdata/captured.json.gz")
 	if err != nil {

@@ -124,6 +124,8 @@ var streams = flag.Uint64("streams", 50, "how many streams TestNoLeafIsLost draw
 
 // TestNoLeafIsLost infers from a prefix of a stream, and converts all its records as a connector
 // does, with schema evolution.
+//
+//nyala:slow
 func TestNoLeafIsLost(t *testing.T) {
 	const records = 12
 	for seed := range *streams {

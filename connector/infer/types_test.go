@@ -36,6 +36,7 @@ func evolvedType(t *testing.T, first, later string) string {
 	return v.Schema.Columns[last].Type.String()
 }
 
+//nyala:slow
 func TestInferenceEvolutionAndCreatedTablesAgree(t *testing.T) {
 	const uuid = `"6f1c2d3e-0000-4000-8000-0123456789ab"`
 	for _, source := range []struct {

@@ -298,6 +298,7 @@ func (s *simulation) resolve(id uint64, m *modelGroup, states []*modelGroup, cra
 	s.fail("group %d after the crash, %d states: %v", id, len(states), first)
 }
 
+//nyala:slow
 func TestAgainstModel(t *testing.T) {
 	count := *seeds
 	if testing.Short() {

@@ -7,6 +7,7 @@ import (
 	"nyala/store/schema"
 )
 
+//nyala:slow
 func TestPatched(t *testing.T) {
 	long := `"` + strings.Repeat("x", patchedBytesMax) + `"`
 	for _, c := range []struct{ stored, patches, want string }{

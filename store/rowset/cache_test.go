@@ -8,6 +8,8 @@ import (
 )
 
 // Scattered rows of every type must read the same, whatever the cache holds or evicts meanwhile.
+//
+//nyala:slow
 func TestCachedScansOfScatteredRows(t *testing.T) {
 	const n = 5000
 	for seed := range uint64(2) {

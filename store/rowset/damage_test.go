@@ -68,6 +68,8 @@ func checkWrongBounds(t *testing.T, fsys vfs.FS, base string) {
 }
 
 // TestFlippedBits flips a bit of every byte of both files: Verify must find each.
+//
+//nyala:slow
 func TestFlippedBits(t *testing.T) {
 	fsys := vfs.NewMem()
 	small(t, fsys, "1")

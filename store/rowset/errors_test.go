@@ -82,6 +82,8 @@ func TestDamageErrorTexts(t *testing.T) {
 }
 
 // TestExportErrorTexts flips bits of an exported file, whose footer has no checksum.
+//
+//nyala:slow
 func TestExportErrorTexts(t *testing.T) {
 	fsys := vfs.NewMem()
 	small(t, fsys, "1")
@@ -104,6 +106,8 @@ func TestExportErrorTexts(t *testing.T) {
 
 // TestErrorTextsWithValidChecksums flips bits and recomputes the checksums, as if the writer had
 // produced the damage.
+//
+//nyala:slow
 func TestErrorTextsWithValidChecksums(t *testing.T) {
 	fsys := vfs.NewMem()
 	small(t, fsys, "1")

@@ -35,6 +35,8 @@ func eventInputs(t testing.TB, fsys vfs.FS, files, rows int, random bool) (input
 }
 
 // TestMergeBytes measures the peak memory of a merge.
+//
+//nyala:slow
 func TestMergeBytes(t *testing.T) {
 	inputs, _ := eventInputs(t, vfs.NewMem(), 8, 20_000, true)
 	before, most := liveBytes(), int64(0)

@@ -136,6 +136,8 @@ func drawVersions(t *rapid.T, r *rand.Rand) []*schema.Schema {
 
 // TestMerge merges inputs of random schemas, and compares the output with writing the same rows
 // from memory.
+//
+//nyala:slow
 func TestMerge(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		r := seeded(rapid.Uint64().Draw(rt, "seed"))
@@ -166,6 +168,8 @@ func TestMerge(t *testing.T) {
 }
 
 // TestMergePages merges columns of every type and of many pages.
+//
+//nyala:slow
 func TestMergePages(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := everyType()
@@ -251,6 +255,8 @@ func (f *countedFile) Close() error {
 }
 
 // TestMergeFaults fails each file system call in turn.
+//
+//nyala:slow
 func TestMergeFaults(t *testing.T) {
 	mem := vfs.NewMem()
 	s := eventSchema()
@@ -298,6 +304,8 @@ func TestMergeFaults(t *testing.T) {
 }
 
 // TestMergeCancelled cancels a merge at each page.
+//
+//nyala:slow
 func TestMergeCancelled(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := everyType()

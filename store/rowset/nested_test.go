@@ -91,6 +91,7 @@ func only(c schema.Column, id schema.ColumnID) schema.Column {
 	return c
 }
 
+//nyala:slow
 func TestNestedColumnsKeepTheirCells(t *testing.T) {
 	for seed := range uint64(40) {
 		r, fsys := seeded(seed), vfs.NewMem()
@@ -121,6 +122,8 @@ func TestNestedColumnsKeepTheirCells(t *testing.T) {
 
 // A merge reads one leaf at a time, also where an input lacks it. It must write what a flush of the
 // same rows writes, which has no dropped field.
+//
+//nyala:slow
 func TestNestedColumnsMergeAcrossVersions(t *testing.T) {
 	for seed := range uint64(40) {
 		r, fsys := seeded(seed), vfs.NewMem()
@@ -173,6 +176,8 @@ func allocated(f func()) uint64 {
 }
 
 // Each empty struct is one byte of a cell, and a level in each leaf.
+//
+//nyala:slow
 func TestLongListOfEmptyStructs(t *testing.T) {
 	const elements, leaves = 1_000_000, 8
 	s, fsys := tableOf(schema.ListOf(wideStruct(leaves))), vfs.NewMem()

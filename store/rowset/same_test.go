@@ -8,6 +8,8 @@ import (
 
 // TestSameRows compares files with the same rows but different compression and layout, and files
 // with different rows.
+//
+//nyala:slow
 func TestSameRows(t *testing.T) {
 	fsys, s := vfs.NewMem(), everyType()
 	write(t, fsys, "a", s, modelRows(t, seeded(4), s, 6000), Options{})

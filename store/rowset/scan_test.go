@@ -51,6 +51,8 @@ func randomPredicate(r *rand.Rand, s *schema.Schema, rows *Rows) Predicate {
 }
 
 // TestScanWhere compares scans with random predicates, ranges, times and masks with the model.
+//
+//nyala:slow
 func TestScanWhere(t *testing.T) {
 	fsys := vfs.NewMem()
 	s := everyType()
@@ -123,6 +125,8 @@ func checkWhere(t *testing.T, name string, r *RowSet, s *schema.Schema, rows *Ro
 }
 
 // TestFilter applies predicates to the batches themselves, as scans of a MemRowSet do.
+//
+//nyala:slow
 func TestFilter(t *testing.T) {
 	s := everyType()
 	rng := seeded(7)
@@ -150,6 +154,8 @@ func TestFilter(t *testing.T) {
 }
 
 // TestIndexesPrunePages checks that the indexes prune pages: a scan for one key reads a small part of the file.
+//
+//nyala:slow
 func TestIndexesPrunePages(t *testing.T) {
 	s, rows := eventSchema(), eventRows(t, 60_000, 2000)
 	fsys := vfs.NewMem()
@@ -235,6 +241,8 @@ func TestAddedColumn(t *testing.T) {
 }
 
 // TestStream writes the same rows from other batches, with row groups limited by rows and by bytes.
+//
+//nyala:slow
 func TestStream(t *testing.T) {
 	s := everyType()
 	rows := modelRows(t, seeded(8), s, 9000)
@@ -317,6 +325,8 @@ func TestEmptyStream(t *testing.T) {
 }
 
 // TestLongValues mixes 1 MiB values with short ones. Pages and batches must then hold few rows.
+//
+//nyala:slow
 func TestLongValues(t *testing.T) {
 	s := &schema.Schema{Version: 1, Buckets: 1, Key: []int{0}, Columns: []schema.Column{
 		{ID: 1, Name: "id", Type: schema.Type{Kind: schema.Int64}},

@@ -474,8 +474,10 @@ func (x *compactReplica) shows(truth *compactRows) bool {
 	return true
 }
 
+//nyala:slow
 func TestCompact(t *testing.T) { mustHold(t, compactRules{}) }
 
+//nyala:slow
 func TestCompactNeedsEveryRule(t *testing.T) {
 	for _, c := range []struct {
 		rule, fault string

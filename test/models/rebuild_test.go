@@ -120,6 +120,8 @@ func (r rebuildRules) fault(s rebuildState) string {
 }
 
 // TestRebuild visits every topic of three records.
+//
+//nyala:slow
 func TestRebuild(t *testing.T) {
 	for n := range 6 * 6 * 6 {
 		var r rebuildRules

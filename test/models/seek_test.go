@@ -169,8 +169,10 @@ func (r seekRules) fault(s seekState) string {
 	return ""
 }
 
+//nyala:slow
 func TestSeek(t *testing.T) { mustHold(t, seekRules{}) }
 
+//nyala:slow
 func TestSeekNeedsEveryRule(t *testing.T) {
 	for _, c := range []struct {
 		rule, fault string

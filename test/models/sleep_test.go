@@ -357,8 +357,10 @@ func (r sleepRules) catchesUp(s sleepState) bool {
 	return r.send(&s) && r.sleep(&s) && !s.asleep.behind
 }
 
+//nyala:slow
 func TestSleep(t *testing.T) { mustHold(t, sleepRules{}) }
 
+//nyala:slow
 func TestSleepNeedsEveryRule(t *testing.T) {
 	for _, c := range []struct {
 		without, fault string

@@ -9,6 +9,8 @@ import (
 )
 
 // docs/internals/dependencies.md has a line for every module that the code imports, at the version of go.mod.
+//
+//nyala:slow
 func TestDependenciesAreExplained(t *testing.T) {
 	required := requirements(t, "go.mod")
 	for _, file := range []string{"tools/lint/go.mod", "packaging/go.mod"} {

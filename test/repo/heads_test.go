@@ -8,6 +8,8 @@ import (
 // TestFilesSayWhatTheyAreFor: the first comment of every file says what the file is for. It is the
 // package's comment, or stands between the package clause and the first declaration, with an empty
 // line behind it.
+//
+//nyala:slow
 func TestFilesSayWhatTheyAreFor(t *testing.T) {
 	files, _ := sourceFiles(t)
 	for _, f := range files {

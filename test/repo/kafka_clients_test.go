@@ -42,6 +42,7 @@ func strayKafkaClients(f sourceFile) (found []token.Pos) {
 	return found
 }
 
+//nyala:slow
 func TestOnePackageCreatesKafkaClients(t *testing.T) {
 	files, set := sourceFiles(t)
 	for _, f := range files {

@@ -53,6 +53,8 @@ func linksOf(name, text string) (targets []string) {
 
 // The links of the pages lead to files and headings that exist. So do the paths of pages in all
 // other files, such as messages, comments, scripts and charts.
+//
+//nyala:slow
 func TestLinksLeadSomewhere(t *testing.T) {
 	checked := 0
 	eachText(t, func(name, text string) {

@@ -94,6 +94,7 @@ func skipsMissingProgram(f sourceFile) bool {
 	return false
 }
 
+//nyala:slow
 func TestSuitesUseTheRigAndRequireTheirPrograms(t *testing.T) {
 	files, _ := sourceFiles(t)
 	for _, f := range files {

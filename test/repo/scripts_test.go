@@ -116,6 +116,7 @@ func (s sandbox) expectPicked(flags string, want ...string) {
 	}
 }
 
+//nyala:slow
 func TestChangedSuitesFollowTheDiff(t *testing.T) {
 	s := newSandbox(t)
 	s.write("other/y", "changed")
@@ -148,6 +149,7 @@ func TestDefaultBaseIsTheUpstreamOrTheLastCommit(t *testing.T) {
 	s.expectPicked("", "test-a", "test-b")
 }
 
+//nyala:slow
 func TestSuitesContinueAfterAFailure(t *testing.T) {
 	s := newSandbox(t)
 	s.expect(".ci/suites changed test-b test-c", 1, "ran test-c", `step\n.*FAILED +make test-b\n.* ok +make test-c\n.*FAILED +total`)
@@ -160,6 +162,7 @@ func TestSuitesRejectAMissingPath(t *testing.T) {
 	s.expect(".ci/suites changed --dry-run", 1, `'b'`, "update the table")
 }
 
+//nyala:slow
 func TestReleaseParts(t *testing.T) {
 	s := newSandbox(t)
 	if out := s.expect(".ci/suites release 2", 0, "ran test-c"); strings.Contains(out, "test-a") {
@@ -195,6 +198,8 @@ func TestHelpListsFewTargets(t *testing.T) {
 
 // The steps below leave a process that holds the output for an hour, so the test hangs unless it is
 // ended.
+//
+//nyala:slow
 func TestStepsEndTheirProcesses(t *testing.T) {
 	s := newSandbox(t)
 	const start = "set -eu; source .ci/steps.sh; "

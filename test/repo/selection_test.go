@@ -47,6 +47,8 @@ func usesShort(decl ast.Decl) bool {
 
 // make test-long finds its tests by their text. It would miss a test that is shortened in a helper,
 // or in a file that needs a build tag.
+//
+//nyala:slow
 func TestLongTestsAreThoseThatShortChanges(t *testing.T) {
 	files, set := sourceFiles(t)
 	var want []string
@@ -184,6 +186,7 @@ func (c testCommand) runs(f sourceFile, name string) bool {
 		buildConstraint(f).Eval(func(tag string) bool { return tag == "linux" || slices.Contains(c.tags, tag) })
 }
 
+//nyala:slow
 func TestTiersHaveEveryTaggedTest(t *testing.T) {
 	notChecks := []string{
 		"TestCapture", // records test data
@@ -252,6 +255,7 @@ func TestReleaseCheckIsShortAndHasFixedSeeds(t *testing.T) {
 	}
 }
 
+//nyala:slow
 func TestSuitePathsExist(t *testing.T) {
 	if _, err := os.Stat(".git"); err != nil {
 		t.Skip("the paths are git's pathspecs, and this is not a clone")

@@ -100,6 +100,7 @@ func goProblems(name string, source []byte, manual string) (problems []string) {
 	return problems
 }
 
+//nyala:slow
 func TestStyle(t *testing.T) {
 	var manual strings.Builder
 	sources := map[string][]byte{}

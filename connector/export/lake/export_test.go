@@ -87,6 +87,7 @@ func (w *world) check() (newest int64, used []string) {
 	return newest, used
 }
 
+//nyala:slow
 func TestOnlyChangesAreWritten(t *testing.T) {
 	w := newWorld(t)
 	w.fileBytes = 4000
@@ -137,6 +138,7 @@ func TestSmallFilesAreCombined(t *testing.T) {
 	}
 }
 
+//nyala:slow
 func TestExportsSurvivePowerFailures(t *testing.T) {
 	for seed := range *days {
 		w, rng := newWorld(t), rand.New(rand.NewPCG(seed, 1))
@@ -193,6 +195,8 @@ func (h *hanging) Sweep(ctx context.Context, dir string, garbage func(string) bo
 
 // A writer stalls before each of its steps in turn, either for one export by another node or until
 // its own version has been created and deleted.
+//
+//nyala:slow
 func TestStalledWriterCausesNoDamage(t *testing.T) {
 	for _, others := range []int64{1, 4} {
 		for step, hung := 1, true; hung; step++ {

@@ -60,6 +60,7 @@ func (f *follower) follow() {
 	}
 }
 
+//nyala:slow
 func TestIncrementalReadersGetEachInsertOnce(t *testing.T) {
 	f := &follower{world: newWorld(t)}
 	next := int64(0)

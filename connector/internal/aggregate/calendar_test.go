@@ -62,6 +62,8 @@ func TestCalendarBuckets(t *testing.T) {
 
 // The model steps through a year, and notes the first instant of each local date and month. Values in
 // order and at random must agree with it, because round remembers the last bucket.
+//
+//nyala:slow
 func TestBucketsStartWithTheirLocalDates(t *testing.T) {
 	rng := rand.New(rand.NewPCG(1, 2))
 	for zone, year := range map[string]int{"Europe/Berlin": 2040, "America/Havana": 2026, "America/Sao_Paulo": 2018, "Pacific/Apia": 2011,

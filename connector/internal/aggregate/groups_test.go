@@ -65,6 +65,8 @@ func liveHeap() int64 {
 }
 
 // GroupsMax groups fit the memory that their plan reserves, and the estimate covers the real heap.
+//
+//nyala:slow
 func TestMemoryIsEstimatedFromAbove(t *testing.T) {
 	for _, terms := range [][2]string{{"i64", "count"}, {"text", ""}, {"time,text,i32", "sum(i64),min(i64),last(text,time)"}} {
 		p, before := mustBind(t, terms[0], terms[1]), liveHeap()

@@ -280,6 +280,8 @@ func mergeOverWire(into, from *Groups) error {
 }
 
 // The result equals the model's, however the rows are divided into batches and partial states.
+//
+//nyala:slow
 func TestAgainstModel(t *testing.T) {
 	overflows := 0
 	for seed := range uint64(1000) {

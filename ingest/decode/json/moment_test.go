@@ -18,6 +18,8 @@ import (
 
 // TestSameMoment writes random instants in every accepted format and in random zones. Each must
 // decode to the same microsecond, or to the same second if the format is coarser.
+//
+//nyala:slow
 func TestSameMoment(t *testing.T) {
 	r := rand.New(rand.NewPCG(14, 3))
 	layouts := []struct {

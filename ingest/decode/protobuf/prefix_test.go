@@ -63,6 +63,7 @@ func randomFlow(random *rand.Rand, newer bool) []byte {
 	return b
 }
 
+//nyala:slow
 func TestLengthPrefixIsToldFromChance(t *testing.T) {
 	random, old, d := rand.New(rand.NewPCG(1, 2)), flows(decode.ThirdRules, false), flows(0, false)
 	outcome := func(d *Decoder, value []byte) string { return decodetest.Outcome(d, decode.Record{Value: value}) }

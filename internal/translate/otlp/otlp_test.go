@@ -311,6 +311,7 @@ func TestInvalidElementDoesNotCostItsBatch(t *testing.T) {
 	}
 }
 
+//nyala:slow
 func TestExpansionIsBounded(t *testing.T) {
 	resource := in(in("k", 1)+in(strings.Repeat("x", 1<<18), 2, 1), 1, 1)
 	for _, c := range [][3]string{

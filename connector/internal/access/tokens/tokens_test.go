@@ -64,6 +64,7 @@ func TestRevocationReachesANodeThatWasDown(t *testing.T) {
 	})
 }
 
+//nyala:quick
 func TestRotationAndRevocationInOneFileReachAllNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, first := withOwnTokenFiles(t)

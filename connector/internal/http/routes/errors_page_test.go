@@ -179,6 +179,7 @@ var errorSections = []struct {
 	}},
 }
 
+//nyala:quick
 func TestErrorsPage(t *testing.T) {
 	returned, page := returnedCodes(t), errorsIntroduction
 	for _, s := range errorSections {

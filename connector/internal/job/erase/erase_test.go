@@ -262,6 +262,7 @@ func TestPurgeEmptiesThePageCache(t *testing.T) {
 	})
 }
 
+//nyala:quick
 func TestDeleteSparesRowsWrittenAfterItsRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newPeople(t, 1)
@@ -325,6 +326,7 @@ func TestPurgeListsWhatRemains(t *testing.T) {
 	})
 }
 
+//nyala:quick
 func TestDeleteRejectsUnsafeRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newPeople(t, 1)
