@@ -137,7 +137,7 @@ ifeq ($(origin PACKAGES)$(ARGS),file)
 	@echo 'These were the quick tests. To run the slow ones too, name the packages: make test PACKAGES=./store/...'
 else
 	$(if $(filter-out ./clients/go,$(PACKAGES)),$(SHORT) $(filter-out ./clients/go,$(PACKAGES)) $(ARGS))
-	$(if $(filter ./... ./clients/go,$(PACKAGES)),$(GO_CLIENT))
+	$(if $(filter ./... ./clients/go,$(PACKAGES)),$(GO_CLIENT) $(if $(filter ./clients/go,$(PACKAGES)),$(ARGS)))
 endif
 
 test-long: ## in full, the long tests, which -short skips or shortens

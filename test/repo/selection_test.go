@@ -239,6 +239,7 @@ func TestPartsFitTheirBudget(t *testing.T) {
 	}
 }
 
+//nyala:slow
 func TestReleaseCheckIsShortAndHasFixedSeeds(t *testing.T) {
 	var total time.Duration
 	for _, row := range suiteRows(t) {
@@ -246,7 +247,9 @@ func TestReleaseCheckIsShortAndHasFixedSeeds(t *testing.T) {
 			continue
 		}
 		total += time.Duration(row.budget) * time.Second
-		if suite := strings.Join(row.arguments, " "); strings.Contains(suite, "FRESH") {
+		suite := strings.Join(row.arguments, " ")
+		commands := mustRun(t, ".", "make", append([]string{"--dry-run", "VERSION=0"}, row.arguments...)...)
+		if strings.Contains(suite, "FRESH") || strings.Contains(commands, "seed 0") { // with 0, a suite chooses its seed
 			t.Errorf("make %s has a fresh seed: move it to the nightly run", suite)
 		}
 	}

@@ -98,7 +98,7 @@ func TestEveryRouteChecksItsRight(t *testing.T) {
 				case pattern == "POST /login":
 					got.Want(401, "the token is empty")
 				case allowed == (got.StatusCode == 401 || got.StatusCode == 403), !allowed && got.StatusCode != rejection:
-					t.Errorf("%s as %s: got %d, want allowed %t: %.200s", line, name, got.StatusCode, allowed, got.Text)
+					t.Errorf("%s as %s: got %d, want allowed %t by routeRights: %.200s", line, name, got.StatusCode, allowed, got.Text)
 				}
 			}
 			for i, token := range invalid {
