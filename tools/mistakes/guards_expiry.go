@@ -50,7 +50,7 @@ func expiryGuards() []guard {
 			"connector", "TestExpiryWaitsForTheConfirmationOfAClockJump", rows},
 		{rule{"expiry ignores the slowest clock", []edit{{pass,
 			`p := &expiryPass{`, `if $broken {
-				at = s.Times()
+				at = s.Clocks.Times()
 			}
 			$code`}}}, "connector", "TestExpiryFollowsTheSlowestClock", rows},
 		{rule{"expiry skips a tablet that sleeps again", []edit{{pass,
