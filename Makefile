@@ -132,7 +132,8 @@ SHORT = GOGC=300 $(GOTEST) -tags invariants -short -cpu 1 -count 1 -timeout 10m
 GO_CLIENT = cd clients/go && $(GOTEST) -count 1 -timeout 2m .
 test: ## the quick tests of each package, which need only Go; with PACKAGES=./store/... or ARGS, also the slow ones
 ifeq ($(origin PACKAGES)$(ARGS),file)
-	$(SHORT) -exec 'sh "$(CURDIR)/.ci/quick"' $(PACKAGES)
+	@mkdir -p bin && sh .ci/quick --overlay >bin/quick.json
+	$(SHORT) -overlay bin/quick.json -exec 'sh "$(CURDIR)/.ci/quick"' $(PACKAGES)
 	$(GO_CLIENT)
 	@echo 'These were the quick tests. To run the slow ones too, name the packages: make test PACKAGES=./store/...'
 else

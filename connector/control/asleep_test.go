@@ -77,8 +77,6 @@ func TestOldRangesSleep(t *testing.T) {
 
 // TestVerifyAsleep verifies a single-node table whose old tablets sleep. One of them holds only
 // replayed dead letters.
-//
-//nyala:quick
 func TestVerifyAsleep(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.NewOf(t, 1, 1, 1, clustertest.RangedConfig, kfake.NumBrokers(1), kfake.Ports(9092), kfake.SeedTopics(2, "app"))

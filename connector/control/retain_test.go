@@ -230,8 +230,6 @@ func TestWrongClockDropsNothing(t *testing.T) {
 // TestReadOfDeletedRange: a range is dropped, and deleted after the table's history. A read at an
 // earlier timestamp has all rows or is rejected. The other tablets are idle, so their own history
 // still reaches back.
-//
-//nyala:quick
 func TestReadOfDeletedRange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.Replace(clustertest.RetainConfig("every: 1m, ahead: 1, retain: 2m"), "connectors:",

@@ -117,7 +117,6 @@ func TestLiveRangesThatWereDropped(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestLiveTableListsOnlyReadableSnapshots(t *testing.T) {
 	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		c.PostUntilAnswered("n1", "", clustertest.DirectRow(1, "purged")+clustertest.DirectRow(2, "kept"))

@@ -73,8 +73,6 @@ func TestConditions(t *testing.T) {
 }
 
 // A read since another one has the rows that were written between them, from all nodes.
-//
-//nyala:quick
 func TestReadSince(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, 1, 6)

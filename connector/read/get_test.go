@@ -30,7 +30,6 @@ func getKeys(c *clustertest.Cluster, id, query, body string) (int, string) {
 	return w.Code, w.Body.String()
 }
 
-//nyala:quick
 func TestGetReturnsRowsOrNamesTheError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := keyedCluster(t, 1, `columns: [{name: s, type: string}, {name: id, type: int64}, {name: at, type: timestamp},

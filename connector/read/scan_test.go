@@ -25,7 +25,6 @@ func wantError(t *testing.T, err error, text string) {
 	}
 }
 
-//nyala:quick
 func TestScanReturnsMessagesOrNamesTheError(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := keyedCluster(t, 1, `columns: [{name: id, type: int64}, {name: tags, type: list<string>}], primary_key: [id]`)

@@ -120,8 +120,6 @@ func wantDifferences(c *clustertest.Cluster, id, table string, want ...string) *
 }
 
 // TestVerifyDeadLetters removes, changes and adds dead letters.
-//
-//nyala:quick
 func TestVerifyDeadLetters(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, 1, 1)
@@ -162,8 +160,6 @@ func TestVerifyDeadLetters(t *testing.T) {
 }
 
 // TestVerifyMisplacedRow puts a row in the wrong bucket, so that its key exists twice.
-//
-//nyala:quick
 func TestVerifyMisplacedRow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, 1, 1)

@@ -134,7 +134,6 @@ func TestVerifyChecksSpaceFirst(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestVerificationIsListedAsAJob(t *testing.T) {
 	clustertest.WithRevisionOne(t, 1, func(t *testing.T, c *clustertest.Cluster) {
 		c.Produce(0, 10)

@@ -30,6 +30,28 @@ func TestQuickOmitsSlowTestsAndClusterTests(t *testing.T) {
 	}
 }
 
+func TestQuickHidesSlowPackagesWithoutAQuickTest(t *testing.T) {
+	script, err := filepath.Abs(".ci/quick")
+	if err != nil {
+		t.Fatal(err)
+	}
+	s := sandbox{t, t.TempDir()}
+	s.write("go.mod", "module example\n")
+	s.write("a/unit_test.go", "package a\n")
+	s.write("a/cluster_test.go", "package a_test\n\nimport \"nyala/connector/internal/clustertest\"\n")
+	s.write("a/helper_test.go", "package a_test\n")
+	s.write("b/b.go", "package b\n")
+	s.write("b/main_test.go", "package b\n\n//nyala:slow\nfunc TestMain() {}\n")
+	s.write("c/main_test.go", "package c_test\n\n//nyala:slow\nfunc TestMain() {}\n")
+	s.write("c/quick_test.go", "package c_test\n\n//nyala:quick\nfunc TestQuick() {}\n")
+	s.write("overlay.json", mustRun(t, s.dir, "sh", script, "--overlay"))
+
+	got := mustRun(t, s.dir, "go", "list", "-overlay", "overlay.json", "-f", "{{.TestGoFiles}} {{.XTestGoFiles}}", "./...")
+	if want := "[unit_test.go] []\n[] []\n[] [main_test.go quick_test.go]\n"; got != want {
+		t.Errorf("got:\n%swant:\n%s", got, want)
+	}
+}
+
 // The gate relies on this to run the slow tests. So does anyone who selects a test by its name.
 func TestOnlyPlainMakeTestOmitsTests(t *testing.T) {
 	for variable, want := range map[string]bool{"RAPID_SEED=0": true, "PACKAGES=./...": false, "ARGS=-run=Model": false} {
@@ -39,11 +61,17 @@ func TestOnlyPlainMakeTestOmitsTests(t *testing.T) {
 	}
 }
 
+// A folder that has only tests, such as the simulation, may leave them all to the gate.
+//
 //nyala:slow
 func TestEachPackageHasAQuickTest(t *testing.T) {
 	files, _ := sourceFiles(t)
 	tests := map[string][]string{} // by folder
+	hasCode := map[string]bool{}
 	for _, f := range files {
+		if !f.test && len(f.Decls) > 0 {
+			hasCode[f.dir()] = true
+		}
 		for _, decl := range f.Decls {
 			if name := nameOfTest(f, decl); name != "" && buildConstraint(f) == nil && !usesShort(decl) {
 				tests[f.dir()] = append(tests[f.dir()], name)
@@ -51,7 +79,7 @@ func TestEachPackageHasAQuickTest(t *testing.T) {
 		}
 	}
 	for dir, names := range tests {
-		if left := slices.DeleteFunc(names, regexp.MustCompile(skippedByQuick(t, dir)).MatchString); len(left) == 0 {
+		if left := slices.DeleteFunc(names, regexp.MustCompile(skippedByQuick(t, dir)).MatchString); len(left) == 0 && hasCode[dir] {
 			t.Errorf("make test runs no test of %s: end the comment of a fast one with //nyala:quick", dir)
 		}
 	}

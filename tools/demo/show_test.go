@@ -14,6 +14,8 @@ import (
 )
 
 // TestMain also acts as nyala, for the demo's nodes and the commands that it suggests.
+//
+//nyala:slow
 func TestMain(m *testing.M) {
 	if len(os.Args) > 1 && !strings.HasPrefix(os.Args[1], "-") {
 		os.Exit(command.Main(os.Args[1:], os.Stdin, os.Stdout, os.Stderr, os.LookupEnv, command.Tools{Demo: demo.Command}))

@@ -95,7 +95,6 @@ var notSubmitted = []string{
 	"tables.created_from", "tables.created_as", // create_tables sets them
 }
 
-//nyala:quick
 func TestEverySettingAndJobIsDrawn(t *testing.T) {
 	drawn, jobs := map[string]bool{}, map[catalog.JobKind]bool{}
 	all := []*sequence{example(countingFrom), example(countingFrom + 1), example(countingFrom + 2)}

@@ -8,8 +8,6 @@ import (
 
 // TestRetentionBesideALateClock has one clock a day behind, and stops the node with the median clock.
 // Retention then follows the third node, whose clock is right, and the oracle allows exactly that.
-//
-//nyala:slow
 func TestRetentionBesideALateClock(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSimulationOf(t, 3, 3, 3) // a seed with one-minute ranges

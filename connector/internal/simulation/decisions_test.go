@@ -180,8 +180,6 @@ func decisionAt(c *catalog.Connector, source offsets.Source, offset int64) catal
 // TestSettingsChange does a rolling restart with other settings. Nothing changes until the last
 // node has them, and the status names the nodes that it waits for. The new settings then apply
 // after all processed records, on all nodes, including one that returns with the old file.
-//
-//nyala:slow
 func TestSettingsChange(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSimulation(t, 1)

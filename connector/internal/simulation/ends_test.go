@@ -15,8 +15,6 @@ import (
 
 // TestHungDisk has a disk that hangs permanently. The node fails, others take over, and Close
 // returns even though the disk does not, also when a flush or its copy hangs there.
-//
-//nyala:slow
 func TestHungDisk(t *testing.T) {
 	for _, flushing := range []bool{false, true} {
 		t.Run(fmt.Sprintf("flushing=%v", flushing), func(t *testing.T) {
@@ -82,8 +80,6 @@ func testHungDisk(t *testing.T, flushing bool) {
 
 // TestTopicRecreated deletes a topic and recreates it under the same name, which the status
 // reports.
-//
-//nyala:slow
 func TestTopicRecreated(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 3, 3, 1)
@@ -120,8 +116,6 @@ func TestTopicRecreated(t *testing.T) {
 
 // TestWipedNode wipes a node's disk. It returns as a new incarnation and gets all its replicas
 // back, and the old incarnation is removed everywhere.
-//
-//nyala:slow
 func TestWipedNode(t *testing.T) {
 	for _, id := range []string{"n1", "n3"} { // the one that creates clusters, and another
 		t.Run(id, func(t *testing.T) {

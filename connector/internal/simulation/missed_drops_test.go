@@ -60,7 +60,6 @@ func (m *missedDrops) lastOf(table catalog.TableID) catalog.Micros {
 	return m.last[table]
 }
 
-//nyala:slow
 func TestPurgeMayEndHistoryAfterAnyOutage(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newSimulationOf(t, 10, 3, 3) // it has one-minute ranges, and a long history

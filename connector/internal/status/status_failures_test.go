@@ -149,8 +149,6 @@ func rejectInKafka(c *clustertest.Cluster, key kmsg.Key, reject func(kmsg.Reques
 
 // The password is revoked while the node runs. Its open connections still work, so Kafka is not
 // silent.
-//
-//nyala:quick
 func TestRejectedLoginIsUnhealthy(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		config := strings.Replace(clustertest.Config, "tables:", "  sasl: {mechanism: PLAIN, username: u, password: p}\ntables:", 1)

@@ -86,7 +86,6 @@ func TestStatusReportsForeignConsumers(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestStatusNamesAbsentTopics(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.NewOf(t, 1, 1, 1, strings.Replace(clustertest.Config, "topics: [app]", "topics: [ap]", 1), kfake.NumBrokers(1),

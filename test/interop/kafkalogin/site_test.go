@@ -23,6 +23,7 @@ import (
 // secret is part of every password, key and token that must not be shown.
 const secret = "Hush4Hush"
 
+//nyala:slow
 func TestMain(m *testing.M) {
 	for _, variable := range os.Environ() {
 		if name, _, _ := strings.Cut(variable, "="); strings.HasPrefix(name, "AWS_") {

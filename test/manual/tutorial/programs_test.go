@@ -25,6 +25,8 @@ var (
 )
 
 // TestMain also acts as nyala, and as a duckdb that prints its arguments.
+//
+//nyala:slow
 func TestMain(m *testing.M) {
 	switch filepath.Base(os.Args[0]) {
 	case "nyala":

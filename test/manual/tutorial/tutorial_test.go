@@ -47,8 +47,6 @@ var (
 
 // Each page gets its own broker and directory, and starts where the tutorial ends. Without
 // DuckDB, the SQL step only checks that the query would reach it.
-//
-//nyala:slow
 func TestPagesPrintWhatTheyShow(t *testing.T) {
 	installPrograms(t)
 	ports := rig.FreePorts(t, (1+len(sequels))*len(addresses))

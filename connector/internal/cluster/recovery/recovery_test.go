@@ -201,8 +201,6 @@ func TestCatalogFromOtherNodes(t *testing.T) {
 
 // TestRecoveryReportsFromTheNewestCatalog: the node that is asked was cut off, so its checkpoints are
 // too low to show what may be missing.
-//
-//nyala:quick
 func TestRecoveryReportsFromTheNewestCatalog(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.StartWithThreeVoters(t)

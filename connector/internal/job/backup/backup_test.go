@@ -34,7 +34,6 @@ func TestBackupFollowsNewSettings(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestBackupHoldsDirectWrites(t *testing.T) {
 	clustertest.WithBackups(t, 1, nil, func(c *clustertest.Cluster) {
 		again, written := &clustertest.Trap{Point: "backup.listed", Hold: make(chan struct{})}, make(chan struct{})

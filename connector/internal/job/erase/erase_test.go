@@ -262,7 +262,6 @@ func TestPurgeEmptiesThePageCache(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestDeleteSparesRowsWrittenAfterItsRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newPeople(t, 1)
@@ -326,7 +325,6 @@ func TestPurgeListsWhatRemains(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestDeleteRejectsUnsafeRequests(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := newPeople(t, 1)

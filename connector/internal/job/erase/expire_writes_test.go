@@ -40,7 +40,6 @@ func TestExpiryDeletesARowThatIsWrittenDuringThePass(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestEachDirectWriteTreatsAnExpiredRowAsAbsent(t *testing.T) {
 	withSessions(t, 1, func(c *clustertest.Cluster) {
 		time.Sleep(3 * time.Second) // the next pass is minutes away

@@ -262,7 +262,6 @@ func TestReadDuringRebuildAsksTheCatalog(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestRebuildFinishesAnInterruptedReplay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := clustertest.New(t, 1, 1, 1)

@@ -147,7 +147,6 @@ func TestRescuedValuesMoveAsAFreshRecordIsRead(t *testing.T) {
 	})
 }
 
-//nyala:quick
 func TestRebuildCopiesNestedValuesExactly(t *testing.T) {
 	const table = "columns: [{name: id, type: int64}, {name: m, type: 'map<string,list<struct>>', nullable: true, " +
 		"fields: [{name: s, type: string}, {name: f, type: float32}]}], primary_key: [id]"

@@ -209,8 +209,6 @@ func fillVault(c *clustertest.Cluster, file string) map[string][]byte {
 
 // Release 0.4.0 wrote the ids 0 to 9 and flushed them. It then updated 2 to 4 and deleted 4 to 6, so
 // both files have dead rows. The backup must never be regenerated.
-//
-//nyala:quick
 func TestGoldenBackupWithDeadRows(t *testing.T) {
 	for _, format := range []int{catalog.RollingFormat, catalog.NewestFormat} {
 		synctest.Test(t, func(t *testing.T) {
