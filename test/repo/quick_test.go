@@ -8,13 +8,18 @@ import (
 	"testing"
 )
 
-// skippedByQuick returns the pattern of the tests that make test omits in a folder.
-func skippedByQuick(t *testing.T, dir string) string {
+// runQuick runs .ci/quick in a folder, and returns its output.
+func runQuick(t *testing.T, dir, argument string) string {
 	script, err := filepath.Abs(".ci/quick")
 	if err != nil {
 		t.Fatal(err)
 	}
-	return strings.TrimPrefix(strings.TrimSpace(mustRun(t, dir, "sh", script, "echo")), "-test.skip=")
+	return mustRun(t, dir, "sh", script, argument)
+}
+
+// skippedByQuick returns the pattern of the tests that make test omits in a folder.
+func skippedByQuick(t *testing.T, dir string) string {
+	return strings.TrimPrefix(strings.TrimSpace(runQuick(t, dir, "echo")), "-test.skip=")
 }
 
 func TestQuickOmitsSlowTestsAndClusterTests(t *testing.T) {
@@ -31,10 +36,6 @@ func TestQuickOmitsSlowTestsAndClusterTests(t *testing.T) {
 }
 
 func TestQuickHidesSlowPackagesWithoutAQuickTest(t *testing.T) {
-	script, err := filepath.Abs(".ci/quick")
-	if err != nil {
-		t.Fatal(err)
-	}
 	s := sandbox{t, t.TempDir()}
 	s.write("go.mod", "module example\n")
 	s.write("a/unit_test.go", "package a\n")
@@ -44,7 +45,7 @@ func TestQuickHidesSlowPackagesWithoutAQuickTest(t *testing.T) {
 	s.write("b/main_test.go", "package b\n\n//nyala:slow\nfunc TestMain() {}\n")
 	s.write("c/main_test.go", "package c_test\n\n//nyala:slow\nfunc TestMain() {}\n")
 	s.write("c/quick_test.go", "package c_test\n\n//nyala:quick\nfunc TestQuick() {}\n")
-	s.write("overlay.json", mustRun(t, s.dir, "sh", script, "--overlay"))
+	s.write("overlay.json", runQuick(t, s.dir, "--overlay"))
 
 	got := mustRun(t, s.dir, "go", "list", "-overlay", "overlay.json", "-f", "{{.TestGoFiles}} {{.XTestGoFiles}}", "./...")
 	if want := "[unit_test.go] []\n[] []\n[] [main_test.go quick_test.go]\n"; got != want {
