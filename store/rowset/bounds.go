@@ -28,7 +28,7 @@ func totalOrder[T int32 | int64](b T) T {
 const inf32, inf64 = 0xff << 23, 0x7ff << 52
 
 // bounds returns the minimum and maximum of a span in Parquet's plain encoding. ok is false if the
-// span has no values or contains a NaN.
+// span has no values or contains a NaN. The bounds of variable-length values alias the span.
 func bounds(kind physical, s *span) (lo, hi []byte, ok bool) {
 	n := s.values()
 	if n == 0 {
@@ -52,8 +52,7 @@ func bounds(kind physical, s *span) (lo, hi []byte, ok bool) {
 	case physDecimal128:
 		lo, hi = fixed16Bounds(s.data, 1<<63)
 	case physBytes:
-		a, b := bytesBounds(s)
-		lo, hi = append([]byte{}, a...), append([]byte{}, b...)
+		lo, hi = bytesBounds(s)
 	}
 	return lo, hi, true
 }

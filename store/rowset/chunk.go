@@ -345,6 +345,7 @@ func (c *writtenChunk) index(levels, nulls int, lo, hi []byte, ok bool) {
 	k := c.plan.kind
 	if k == physBytes {
 		lo, hi = truncateLower(lo, c.plan.text), truncateUpper(hi, c.plan.text)
+		lo, hi = append([]byte{}, lo...), append([]byte{}, hi...) // only now, or the index would keep entire values
 	}
 	if c.lo == nil || plainLess(k, lo, c.lo) {
 		c.lo = lo
