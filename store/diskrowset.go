@@ -184,14 +184,14 @@ func (d *diskRowSet) liveRow(key []byte) (row uint32, ok bool, err error) {
 	return row, ok, dead.err
 }
 
-// liveAmong returns the live one among the versions of a key, if there is one.
+// liveAmong returns the live one among the versions of a key, if there is one. That can only be the last:
+// a write deletes the row that it replaces, and a key with a live row gets no delete marker.
 func (c *deadCursor) liveAmong(first, count uint32) (row uint32, ok bool) {
-	for row := first + count; row > first; row-- {
-		if !c.has(row - 1) {
-			return row - 1, true
-		}
+	if count == 0 {
+		return 0, false
 	}
-	return 0, false
+	row = first + count - 1
+	return row, !c.has(row)
 }
 
 // storedUpTo returns the latest delete time in the runs, or 0.

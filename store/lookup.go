@@ -52,7 +52,7 @@ func (t *Tablet) deleteRow(p storedRow, ts Timestamp, key []byte) {
 // findOlder stores in scratch.older the newest version of each key of b outside the active
 // MemRowSet. The slice stays empty if there are no other rowsets. A frozen MemRowSet's index holds
 // the newest version of a key, and if that is dead, so are all older ones. A DiskRowSet may hold
-// several adjacent versions of a key.
+// several adjacent versions of a key. A key that has a row in the active MemRowSet may be left out.
 func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys) error {
 	x, s := &t.scratch, &t.mu.state
 	if x.ranges == nil {
@@ -120,11 +120,12 @@ func (x *scratch) prefetchDeletions(first int) {
 	}
 }
 
-// findOnDisk looks up the keys that no frozen MemRowSet contains, from the newest DiskRowSet to the
+// findOnDisk looks up the keys that no MemRowSet contains, from the newest DiskRowSet to the
 // oldest.
 func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) (err error) {
 	x := &t.scratch
 	var cold []coldLookup
+	searchActive := t.mu.mem.indexed() // otherwise all keys are new to it
 	for _, d := range t.mu.newestFirst {
 		x.wanted = x.wanted[:0]
 		if d.hasLiveRows() && d.ranges.overlap(x.ranges) {
@@ -134,6 +135,11 @@ func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) (err error) {
 				}
 			}
 			x.wanted = d.ranges.filter(b, x.ranges, x.wanted)
+		}
+		if searchActive && len(x.wanted) > 0 {
+			searchActive = false
+			x.findActive(t.mu.mem, keys)
+			x.wanted = slices.DeleteFunc(x.wanted, func(i uint32) bool { return x.found[i] })
 		}
 		if assert.Invariants {
 			t.checkSkipped(d, keys)
@@ -157,6 +163,16 @@ func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) (err error) {
 		return nil
 	}
 	return x.findCold(cold, keys)
+}
+
+// findActive marks the keys of the active MemRowSet as found. Their rows in files are dead, and a popular
+// key has some in every file.
+func (x *scratch) findActive(m *memRowSet, keys *batch.Keys) {
+	x.hash(keys)
+	for i, h := range x.hashes {
+		m.index.prefetch(x.hashes, i)
+		x.found[i] = x.found[i] || m.find(h, keys.At(i)) != 0
+	}
 }
 
 // takeLive records the live rows among the hits in d.

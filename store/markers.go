@@ -121,12 +121,7 @@ func (t *Tablet) eachMarkerOnDisk(keys *batch.Keys, lowest batch.Version, wants 
 		}
 		markers := markerCursor{disk: d}
 		for _, h := range x.hits {
-			var newest diskMarker
-			markers.each(int(h.Row), int(h.Row+h.Count), func(m diskMarker) {
-				if m.at > newest.at || m.version > newest.version {
-					newest = m
-				}
-			})
+			newest := markers.newest(int(h.Row), int(h.Row+h.Count))
 			if newest.at != 0 && newest.at > horizon {
 				visit(int(h.Key), d, newest)
 			}
@@ -151,22 +146,44 @@ type markerCursor struct {
 	err     error
 }
 
+// within returns the markers of a chunk that are among the rows [first, end).
+func (c *markerCursor) within(chunk, first, end int) diskMarkers {
+	if c.err == nil && (c.markers == nil || c.chunk != chunk) {
+		c.chunk = chunk
+		c.markers, c.err = c.disk.markersOf(uint32(chunk))
+	}
+	if c.err != nil {
+		return nil
+	}
+	all := *c.markers
+	all = all[sort.Search(len(all), func(i int) bool { return int(all[i].row) >= first }):]
+	return all[:sort.Search(len(all), func(i int) bool { return int(all[i].row) >= end })]
+}
+
 // each visits the markers among the rows [first, end), in row order.
 func (c *markerCursor) each(first, end int, visit func(diskMarker)) {
 	end = min(end, int(c.disk.rows))
-	for chunk := first / chunkRows; chunk*chunkRows < end && c.err == nil; chunk++ {
-		if c.markers == nil || c.chunk != chunk {
-			c.chunk = chunk
-			if c.markers, c.err = c.disk.markersOf(uint32(chunk)); c.err != nil {
-				return
-			}
-		}
-		all := *c.markers
-		i := sort.Search(len(all), func(i int) bool { return int(all[i].row) >= first })
-		for ; i < len(all) && int(all[i].row) < end; i++ {
-			visit(all[i])
+	for chunk := first / chunkRows; chunk*chunkRows < end; chunk++ {
+		for _, m := range c.within(chunk, first, end) {
+			visit(m)
 		}
 	}
+}
+
+// newest returns the latest marker among the versions [first, end) of a key, or the zero value. Of several
+// from one entry, it returns the first that has the highest version.
+func (c *markerCursor) newest(first, end int) (newest diskMarker) {
+	for chunk := (end - 1) / chunkRows; chunk >= first/chunkRows; chunk-- {
+		for _, m := range slices.Backward(c.within(chunk, first, end)) {
+			if m.at < newest.at {
+				return newest
+			}
+			if m.version >= newest.version {
+				newest = m
+			}
+		}
+	}
+	return newest
 }
 
 // mask clears the bits of the delete markers.

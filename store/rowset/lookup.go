@@ -5,6 +5,7 @@ package rowset
 import (
 	"bytes"
 	"slices"
+	"sort"
 	"sync"
 
 	"nyala/store/batch"
@@ -50,10 +51,13 @@ func (h *Handle) find(keys *batch.Keys, hashes []uint64, at []uint32, hits []Hit
 	if err == nil && s.filter != nil {
 		at, err = s.prober.filter(s.filter, hashes, at, noWait)
 	}
+	var row, count int
 	for ; err == nil && len(at) > 0; at = at[1:] {
-		var row, count int
-		left = at
-		row, count, err = s.lookup(keys.At(int(at[0])))
+		key := keys.At(int(at[0]))
+		if repeated := count > 0 && bytes.Equal(key, keys.At(int(left[0]))); !repeated {
+			left = at
+			row, count, err = s.lookup(key)
+		}
 		if count > 0 {
 			hits = append(hits, Hit{Key: at[0], Row: uint32(row), Count: uint32(count)})
 		}
@@ -120,16 +124,17 @@ func (s *keySearch) lookup(key []byte) (row, equal int, err error) {
 	}
 	s.near = block
 	row += block * keyBlockRows
-	for next := block + 1; next < x.count && row+equal == next*keyBlockRows && bytes.Equal(x.first(next), key); next++ {
-		more := keyBlockRows // a block that has only versions of the key need not be read
-		if next+1 == x.count || !bytes.Equal(x.first(next+1), key) {
-			if _, more, err = s.searchBlock(next, key); err != nil {
-				return 0, 0, err
-			}
-		}
-		equal += more
+	next := block + 1
+	if next == x.count || row+equal < next*keyBlockRows || !bytes.Equal(x.first(next), key) {
+		return row, equal, nil
 	}
-	return row, equal, nil
+	// The blocks that have only versions of the key need not be read.
+	full := sort.Search(x.count-next-1, func(i int) bool { return !bytes.Equal(x.first(next+1+i), key) })
+	_, rest, err := s.searchBlock(next+full, key)
+	if err != nil {
+		return 0, 0, err
+	}
+	return row, equal + full*keyBlockRows + rest, nil
 }
 
 func (s *keySearch) searchBlock(i int, key []byte) (row, equal int, err error) {

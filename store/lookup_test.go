@@ -1,0 +1,34 @@
+package store
+
+import (
+	"syscall"
+	"testing"
+
+	"nyala/store/batch"
+	"nyala/store/vfs"
+)
+
+// A key has dead versions in two chunks of a file. A write reads the deletions of only the last, and the
+// next write does not search the file.
+//
+//nyala:slow
+func TestWriteIgnoresOldVersionsOfItsKey(t *testing.T) {
+	fsys := vfs.NewFaulty(vfs.NewMem())
+	s := newSingle(t, fsys)
+	for i := range int64(chunkRows + 10) {
+		s.apply(pairs(batch.Upsert, 1, i), 0)
+	}
+	s.apply(pairs(batch.Delete, 1, 0), 0)
+	s.apply(pairs(batch.Upsert, 2, 0), 0)
+	s.flush(0)
+	s.apply(pairs(batch.Insert, 1, 7, 1, 8), 0)
+	if d := s.mu.disks[0]; d.chunk(0).dead.Get() != nil || d.chunk(1).dead.Get() == nil {
+		t.Error("the write did not read just the deletions of the newest versions")
+	}
+	s.want(0, "1=7 2=0 ")
+	s.manager.budget.setAside(0, 0)
+	fsys.Add(vfs.Rule{Op: vfs.OpRead, Err: syscall.EIO})
+	if err := s.apply(pairs(batch.Upsert, 1, 9), 0).Err(); err != nil {
+		t.Errorf("a key in memory was searched in the files: %v", s.Err())
+	}
+}
