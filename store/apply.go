@@ -3,6 +3,7 @@ package store
 // Applies log entries, deterministically and in memory.
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
@@ -26,7 +27,7 @@ type scratch struct {
 	sum    uint64 // keeps the compiler from eliminating loads that only prefetch
 	floors []int64
 	hits   []rowset.Hit
-	found  []bool    // by key: older holds its newest version
+	found  []bool    // by key: older or the active MemRowSet holds its newest version
 	skip   []bool    // by key: no lookup is needed in the current rowset; filled by mayHave
 	ranges keyRanges // ranges of the entry's keys
 	cells  *cellColumns
@@ -82,7 +83,7 @@ func (t *Tablet) semanticsOf(kind batch.Kind) batch.Semantics {
 
 // Apply applies committed entries in order and returns an encoded Result for each. The results
 // depend only on the state and the entries. Apply performs no I/O, except to read the keys,
-// deletions, versions and values of stored rows that are not in the cache.
+// deletions, versions and values of stored rows that are not in the cache, and to spill large values.
 func (t *Tablet) Apply(entries []Entry) [][]byte {
 	results := make([][]byte, len(entries))
 	buf := make([]byte, 0, len(entries)*resultBytes)
@@ -92,6 +93,11 @@ func (t *Tablet) Apply(entries []Entry) [][]byte {
 	for i, e := range entries {
 		frozen, waiting := len(t.mu.frozen), len(t.mu.waiting)
 		r := t.apply(e)
+		if reserved := t.endEntry(); reserved > 0 { // the next entry must see what is left
+			used := t.mu.usage()
+			t.manager.budget.add(used.minus(before).minus(usage{rows: reserved}))
+			before = used
+		}
 		at := len(buf)
 		buf = r.Append(buf)
 		results[i] = buf[at:len(buf):len(buf)]
@@ -317,7 +323,8 @@ func (t *Tablet) applyEntry(e Entry, data []byte, r Result) Result {
 		r = t.checkSegments(p, r)
 	}
 	if r.Outcome == Applied {
-		if r, err = t.write(p, r, len(data), hasRecords(p)); err != nil {
+		r, err = t.write(p, r, len(data), hasRecords(p))
+		if err = cmp.Or(s.spillFiles().err(), err); err != nil {
 			return t.fail(r, err)
 		}
 	}
@@ -363,12 +370,22 @@ func (t *Tablet) fits(p *batch.Parsed) bool {
 	if p.Segment == nil && p.Has(batch.Merge) && s.SumColumn() != nil { // a resend would count twice
 		return false
 	}
-	if len(p.Batch.Columns) != len(s.Columns) {
+	given := p.Batch.Columns
+	mayOmit := p.Header.SchemaVersion <= t.mu.schema.Version && s.CellVersionsColumn() < 0
+	if len(given) != len(s.Columns) && !mayOmit {
 		return false
 	}
-	for i := range p.Batch.Columns {
-		c, want := &p.Batch.Columns[i], &s.Columns[i]
-		if c.ID != want.ID || c.Type != want.Type || c.Sparse != nil && slices.Contains(s.Key, i) {
+	for i := range s.Columns {
+		want := &s.Columns[i]
+		if len(given) == 0 || given[0].ID != want.ID {
+			if !batch.MayOmit(want) {
+				return false
+			}
+			continue
+		}
+		c := &given[0]
+		given = given[1:]
+		if c.Type != want.Type || c.Sparse != nil && slices.Contains(s.Key, i) {
 			return false
 		}
 		if c.Nulls == 0 || want.Nullable {
@@ -380,7 +397,7 @@ func (t *Tablet) fits(p *batch.Parsed) bool {
 			}
 		}
 	}
-	return hasValidClauses(p, s)
+	return len(given) == 0 && hasValidClauses(p, s)
 }
 
 // checkSegments rejects an entry that has an old settings version or would leave a gap. For each

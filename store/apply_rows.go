@@ -100,8 +100,13 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int, marksAll bool) (Res
 	} else {
 		completed, err = t.mergeRows(p, &r, keys, allNew, versions)
 	}
+	produced := t.entryMemory.completed
+	if produced > 0 {
+		m.largestEntry.Store(max(m.largestEntry.Load(), produced))
+		t.expands.Store(produced > expansionMin*int64(bytes))
+	}
 	if p.Has(batch.Merge) {
-		r.Next = max(r.Next, completed)
+		r.Next = max(r.Next, produced)
 	}
 	r.Ignored, x.ignored = string(x.ignored), x.ignored[:0]
 	x.versions.end()
@@ -128,7 +133,7 @@ func (t *Tablet) mergeRows(p *batch.Parsed, r *Result, keys *batch.Keys, allNew 
 		return bytes, nil
 	}
 	partial.reportReturned(&t.scratch)
-	return partial.finish()
+	return t.rewriteRuns(p.Header.Semantics, partial.appendRow)
 }
 
 // resolve decides the effect of each row that write has just appended, and counts it in r. allNew

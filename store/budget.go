@@ -220,6 +220,20 @@ func (b *Budget) adjust(u usage, lent int64) {
 	}
 }
 
+// hasRoomFor reports whether rows may grow by n bytes.
+func (b *Budget) hasRoomFor(n int64) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.mu.rows+b.mu.acquired+n <= b.workLocked()
+}
+
+// isOverdrawn reports whether rows alone take more than is available. Only flushes are needed to end that.
+func (b *Budget) isOverdrawn() bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.mu.rows > b.workLocked()
+}
+
 func (b *Budget) fitsLocked(n int64) bool {
 	if b.mu.rows+b.mu.acquired+n <= b.workLocked() {
 		return true

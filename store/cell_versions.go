@@ -82,7 +82,7 @@ const cellVersionsMax = 10_000
 // mergeCells applies the rows that write has just appended, and counts them in r. It returns the
 // memory of the merged rows.
 func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys, marksAll bool) (bytes int64, err error) {
-	m, x, s := t.mu.mem, &t.scratch, t.mu.schema
+	x, s := &t.scratch, t.mu.schema
 	if x.cells == nil || x.cells.of != s {
 		x.cells = newCellColumns(s)
 	}
@@ -133,12 +133,9 @@ func (t *Tablet) mergeCells(p *batch.Parsed, r *Result, keys *batch.Keys, marksA
 		}
 	}
 	t.indexMerged(c, keys, r.Timestamp)
-	own := len(m.batches) - 1
-	bytes, err = m.rewriteRuns(s, p.Header.Semantics, c.appendRun)
-	for _, b := range m.batches[own:] {
-		if p.Has(batch.Merge) { // the sender sizes its next entry by this, whose rows may not be sparse
-			r.Next += b.rows.MemoryBytes()
-		}
+	bytes, err = t.rewriteRuns(p.Header.Semantics, c.appendRun)
+	if p.Has(batch.Merge) { // the sender sizes its next entry by this, whose rows may not be sparse
+		r.Next += t.entryMemory.dense
 	}
 	return bytes, err
 }
@@ -177,7 +174,7 @@ func (t *Tablet) findMerged(keys *batch.Keys, columns []schema.Column, at Timest
 	if err != nil {
 		return nil, err
 	}
-	read, err := readStored(onDisk, columns)
+	read, err := t.readStored(onDisk, columns)
 	for i, row := range rows {
 		if onDisk[i].disk != nil {
 			row.stored = read[onDisk[i]]

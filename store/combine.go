@@ -3,6 +3,8 @@ package store
 // Applies the merge rules of columns, as a part of completing rows.
 
 import (
+	"bytes"
+
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -63,8 +65,11 @@ func (k *combinedColumn) merge(row int) (ok bool) {
 		k.results.integers[row], ok = k.CombineIntegers(k.results.integers[row], k.given.integers[row])
 		return ok
 	}
-	v, ok := k.Combine(k.results.at(row), k.given.at(row))
-	k.results.set(row, v)
+	stored := k.results.at(row)
+	v, ok := k.Combine(stored, k.given.at(row))
+	if _, spilled := k.results.spilled[row]; !spilled || !bytes.Equal(v.Bytes, stored.Bytes) {
+		k.results.set(row, v)
+	}
 	return ok
 }
 

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"sort"
 
 	"nyala/offsets/assert"
 )
@@ -143,6 +144,9 @@ func (t *Tablet) swapRowSets(r replacement, flushed *frozenRowSet, carryRest fun
 	}
 	t.unlockTurn()
 	releaseAll(old)
+	if flushed != nil {
+		flushed.spill.Load().release()
+	}
 	t.manager.reached(Swapped)
 	if err != nil {
 		t.reportFailure()
@@ -231,11 +235,18 @@ func (f *frozenRowSet) markDeleted(d *diskRowSet, k deletion, rowOf []uint32) er
 	if err != nil || n == 0 {
 		return err
 	}
-	inserted, err := d.AppendInsertTimes(nil, row, row+n)
-	for i, at := range inserted {
-		if at != insertTime {
-			continue
+	var times []Timestamp
+	inserted := func(i int) Timestamp {
+		if err == nil {
+			times, err = d.AppendInsertTimes(times[:0], row+i, row+i+1)
 		}
+		if err != nil {
+			return endOfTime
+		}
+		return times[0]
+	}
+	i := sort.Search(n-1, func(i int) bool { return inserted(i) >= insertTime })
+	for ; i < n && inserted(i) == insertTime; i++ {
 		if marked := d.recent.set(uint32(row+i), k.at); marked {
 			break
 		}

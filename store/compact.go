@@ -101,7 +101,7 @@ func (t *Tablet) compact(ctx context.Context, disks []*diskRowSet, w *compactor)
 	if p := t.policy(c.horizon); p.splits {
 		c.fileRows = p.outputRows(disks)
 	}
-	begin, job := time.Now(), t.manager.compactions.Add(1)
+	begin, job := time.Now(), t.manager.temporaries.Add(1)
 	c.added, err = t.mergeFiles(ctx, disks, &c.compactCommand, w, func(i int) string {
 		if i == len(c.bases) {
 			c.bases = append(c.bases, fmt.Sprintf("%s-%d-%d", compactedName, job, i))

@@ -46,7 +46,7 @@ func (t *Tablet) checkConditions(p *batch.Parsed, keys *batch.Keys, at Timestamp
 			older = append(older, x.older[c.Row])
 		}
 	}
-	read, err := readStored(older, t.mu.schema.Columns)
+	read, err := t.readStored(older, t.mu.schema.Columns)
 	if err != nil || clauses == nil {
 		return err
 	}
@@ -54,12 +54,13 @@ func (t *Tablet) checkConditions(p *batch.Parsed, keys *batch.Keys, at Timestamp
 	x.verdicts.ifIgnored = map[int]func(){}
 	for _, c := range clauses {
 		i, row := int(c.Row), live[c.Row].values(t.mu.schema)
+		stored := live[c.Row] // fail keeps this instead of row, which may have copies of large values
 		if row != nil && expiry != nil && expiry.hasExpired(i, row[expiry.position]) {
-			row = nil
+			row, stored = nil, cell{}
 		}
 		fail := func() {
 			x.verdicts.reject(i, 0)
-			x.verdicts.report(p.Offset(i), t.mu.schema, row)
+			x.verdicts.report(p.Offset(i), t.mu.schema, stored.values(t.mu.schema))
 		}
 		if !t.holds(c, p.Header.SchemaVersion, row, at) {
 			fail()

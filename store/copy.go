@@ -289,6 +289,7 @@ func (t *Tablet) replace(fresh *state) {
 	t.unlockTurn()
 	t.manager.budget.add(change)
 	releaseAll(old.disks)
+	old.spillFiles().release()
 	t.files.dirty.Store(true) // cancelled flushes leave temporary files
 	t.log.Info("tablet restored", "index", fresh.durable.Index, "rowsets", len(fresh.disks))
 	t.cancelProposal()

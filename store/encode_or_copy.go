@@ -246,6 +246,9 @@ func sumValues(h *xxhash.Digest, s *schema.Schema, rows *batch.Batch) {
 		if values == nil {
 			continue
 		}
+		if values.Sparse.IsSpilled() {
+			values = values.Dense()
+		}
 		h.Write(values.Valid)
 		if !column.Type.Nested() && (values.Nulls == 0 || values.Type.Layout() == schema.Bytes) {
 			h.Write(values.Stored().Values) // these do not depend on whether the column is sparse

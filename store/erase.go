@@ -3,6 +3,7 @@ package store
 // The Erase command, which deletes the rows that a condition selected, and starts a purge.
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"slices"
@@ -75,7 +76,8 @@ func (t *Tablet) applyErase(e Entry, h batch.Header, body []byte, r Result) Resu
 	case s.closed != 0:
 		r.Outcome, r.Next = Closed, int64(s.wakes)
 	default:
-		if r.Rows, err = t.eraseKeys(c, r.Timestamp); err != nil {
+		r.Rows, err = t.eraseKeys(c, r.Timestamp)
+		if err = cmp.Or(s.spillFiles().err(), err); err != nil {
 			return t.fail(r, err)
 		}
 	}
@@ -195,7 +197,7 @@ func (t *Tablet) readLive(rows []liveRow, columns []schema.Column) ([]cell, erro
 	for _, row := range rows {
 		older = append(older, row.older)
 	}
-	read, err := readStored(older, columns)
+	read, err := t.readStored(older, columns)
 	if err != nil {
 		return nil, err
 	}

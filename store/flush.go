@@ -3,6 +3,7 @@ package store
 // Writes a frozen MemRowSet to files.
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -84,7 +85,7 @@ func (t *Tablet) encode(ctx context.Context, f *frozenRowSet) error {
 	if err != nil {
 		return fmt.Errorf("store: flush: %w", err)
 	}
-	if err := written.Sync(); err != nil {
+	if err := cmp.Or(written.Sync(), f.spill.Load().err()); err != nil {
 		return fmt.Errorf("store: flush: %w", err)
 	}
 	t.manager.reached(FilesSynced)

@@ -17,13 +17,14 @@ func gather(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *
 	out := &batch.Batch{Rows: len(refs), Columns: make([]batch.Column, len(columns))}
 	in := make([]*batch.Column, len(batches))
 	for i, c := range columns {
-		nulls, sparse := false, false
+		nulls, sparse, spilled := false, false, false
 		for k, b := range batches {
 			in[k] = b.Find(i, c.ID)
 			nulls, sparse = nulls || in[k].Nulls > 0, sparse || in[k].Sparse != nil
+			spilled = spilled || in[k].Sparse.IsSpilled()
 		}
 		o := &out.Columns[i]
-		if sparse && c.Type.Layout() != schema.Bytes {
+		if spilled || sparse && c.Type.Layout() != schema.Bytes {
 			*o = gatherCells(c, in, refs)
 			continue
 		}
@@ -56,7 +57,7 @@ func gather(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *
 	return out
 }
 
-// gatherCells gathers a fixed-width column that is sparse in some batch.
+// gatherCells gathers a column that is spilled in some batch, or of fixed width and sparse.
 func gatherCells(c schema.Column, in []*batch.Column, refs []batch.Ref) batch.Column {
 	out := &batch.NewBuilder([]schema.Column{c}, len(refs)).Columns[0]
 	for _, r := range refs {

@@ -67,6 +67,12 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 	if s.failed != nil {
 		return false, nil
 	}
+	if err := s.spillFiles().err(); err != nil { // only a replay of the log can recover the values
+		t.lockTurn()
+		defer t.unlockTurn()
+		t.fail(Result{Index: s.applied}, err)
+		return false, nil
+	}
 	defer t.sweep()
 	if len(s.damagedFiles) > 0 {
 		if t.repairOne(ctx) {
@@ -88,7 +94,11 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 		}
 		if f.encoded != nil && s.pending[0] == f.freeze && t.leads() {
 			t.manager.reached(CommitProposing)
-			return false, t.proposeOwn(ctx, t.commitOf(f).entry())
+			commit := t.commitOf(f)
+			if err := f.spill.Load().err(); err != nil { // the checksums are wrong
+				return false, err
+			}
+			return false, t.proposeOwn(ctx, commit.entry())
 		}
 	}
 	if (s.purgeHorizon() != 0 || t.needsConversion(&s)) && len(s.frozen) == 0 && t.leads() {

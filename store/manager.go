@@ -142,7 +142,8 @@ type Manager struct {
 	copies          chan struct{} // semaphore for flushes that are being copied
 	compactionSlots chan struct{} // semaphore for the compactions that this node proposes
 	repeatSlot      chan struct{} // semaphore for repeating another node's compaction, which flushes wait for
-	compactions     atomic.Uint64 // numbers the temporary names of compactions
+	largeRowSlots   chan struct{} // semaphore for the entries that read or complete large rows
+	temporaries     atomic.Uint64 // numbers the names of temporary files
 	debt            atomic.Uint64 // bits of the highest debt among the tablets that it can compact; set on each tick
 	compactedBytes  atomic.Int64  // bytes of DiskRowSets produced by compactions
 	copied          atomic.Int64  // bytes that refill copied from other nodes
@@ -184,6 +185,7 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 	m := &Manager{options: o, budget: newBudget(o.MemoryBytes), workers: make(chan *worker, o.Workers),
 		copies: make(chan struct{}, copiesMax), compactionSlots: make(chan struct{}, slots), repeatSlot: make(chan struct{}, 1),
 		done: make(chan struct{}), scrubNow: make(chan struct{}, 1)}
+	m.largeRowSlots = make(chan struct{}, max(1, o.MemoryBytes/largeRowSlotBytes))
 	m.budget.setAside(o.KeysBytes, min(o.MemoryBytes/compactionShare, int64(slots)*compactionBytes))
 	m.mu.directories, m.mu.keepUntil = map[ID]*directory{}, map[string]time.Time{}
 	for range o.Workers {
@@ -368,6 +370,7 @@ func (t *Tablet) close() error {
 		t.files.dirty.Store(true)
 	}
 	releaseAll(s.disks)
+	s.spillFiles().release()
 	t.manager.budget.add(usage{}.minus(s.usage()))
 	return t.manifest.close()
 }

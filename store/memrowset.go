@@ -68,6 +68,9 @@ type memRowSet struct {
 	base      int64        // memory that does not count towards flushAt: what it preallocated; guarded by turn
 	flushAt   int64        // flush threshold for bytes; set by the tablet
 
+	spill        atomic.Pointer[spillFile] // nil until Apply finds no memory for large values
+	largestEntry atomic.Int64              // the most bytes of completed rows that one entry has added
+
 	versions []batch.Version // by row number, if the table has a version column; guarded by turn
 	markers  memMarkers
 	reported map[offsets.Source]reportedRows // guarded by turn
@@ -75,7 +78,7 @@ type memRowSet struct {
 }
 
 // full reports whether m has reached its flush threshold.
-func (m *memRowSet) full() bool { return m.bytes.Load() >= m.flushAt }
+func (m *memRowSet) full() bool { return m.bytes.Load()+m.spill.Load().bytes() >= m.flushAt }
 
 // newMemRowSet returns a MemRowSet with capacity for hint rows, allocated from a pool, which may be
 // nil.

@@ -129,6 +129,9 @@ func (m *model) encode(w *batch.Write, rows []modelRow) []byte {
 	w.Batches, w.Packs, w.Key = []batch.Batch{b.SparseView()}, true, m.schemas[w.Header.SchemaVersion-1].Key
 	if len(rows) == 0 {
 		w.Ops = nil
+	} else if slices.Min(w.Ops) == slices.Max(w.Ops) {
+		w.Op, w.Ops = w.Ops[0], nil
+		w.OmitAbsent(m.schemas[w.Header.SchemaVersion-1])
 	}
 	return batch.AppendWrite(nil, w)
 }

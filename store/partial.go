@@ -71,7 +71,8 @@ const completedBytes = 4 << 20
 // I/O. It returns nil if no row needs the one that it replaces.
 func (t *Tablet) beginCompletion(p *batch.Parsed, keys *batch.Keys) (*completion, error) {
 	m, s := t.mu.mem, t.mu.schema
-	merges := p.Has(batch.Merge) && (p.Header.SchemaVersion < s.Version || s.Combines())
+	lacksColumns := p.Header.SchemaVersion < s.Version || len(p.Batch.Columns) < len(s.Columns)
+	merges := p.Has(batch.Merge) && (lacksColumns || s.Combines())
 	returns := slices.ContainsFunc(p.Clauses, func(c batch.Clause) bool { return c.Returning })
 	expiry := expiryOf(p, s)
 	rewrites := p.Partial() || merges || returns || expiry != nil && expiry.Late
@@ -86,7 +87,7 @@ func (t *Tablet) beginCompletion(p *batch.Parsed, keys *batch.Keys) (*completion
 	for i := range c.given {
 		c.given[i] = p.Batch.Find(i, s.Columns[i].ID)
 	}
-	read, err := c.readDisks(&t.scratch, returns)
+	read, err := t.readStored(c.wantedOnDisk(&t.scratch, returns))
 	if err != nil {
 		return nil, err
 	}
@@ -110,7 +111,7 @@ var (
 // free returns c to the pool, without its references to rows.
 func (c *completion) free() {
 	for _, k := range c.ruled {
-		k.given.others, k.results.others = nil, nil
+		k.given.others, k.results.others, k.results.spilled = nil, nil, nil
 		combinedColumns.Put(k)
 	}
 	clear(c.stored)
@@ -131,34 +132,22 @@ func (c *completion) keeps(row, column int) bool {
 	return c.given[column].IsKept(row)
 }
 
-// finish puts the completed rows into the MemRowSet, and returns their memory.
-func (c *completion) finish() (bytes int64, err error) {
-	return c.mem.rewriteLast(c.schema, c.entry.Header.Semantics, c.appendRow)
-}
-
 // Upper bounds of what batch.AppendRows adds to the buffers.
 const (
 	entryOverhead  = 128
 	columnOverhead = 64
 )
 
-// rewriteLast replaces the rows of the last batch, which no reader has seen yet. It returns the memory
-// of the new ones.
-func (m *memRowSet) rewriteLast(s *schema.Schema, semantics batch.Semantics,
-	appendRow func(rows *batch.Builder, row int)) (bytes int64, err error) {
-	return m.rewriteRuns(s, semantics, func(rows *batch.Builder, row int) int {
-		appendRow(rows, row)
-		return row + 1
-	})
-}
-
-// rewriteRuns is rewriteLast with a function that appends one or more rows.
-func (m *memRowSet) rewriteRuns(s *schema.Schema, semantics batch.Semantics,
+// rewriteRuns replaces the rows of the MemRowSet's last batch, which no reader has seen yet. Each call of
+// appendRun appends one or more of the new rows. It returns their memory.
+func (t *Tablet) rewriteRuns(semantics batch.Semantics,
 	appendRun func(rows *batch.Builder, first int) (next int)) (bytes int64, err error) {
+	m, s := t.mu.mem, t.mu.schema
 	var full []memBatch
 	next := m.batches[len(m.batches)-1]
 	next.merged = semantics >= batch.SecondSemantics
 	n := next.rows.Rows
+	omits := next.version == s.Version && len(next.rows.Columns) < len(s.Columns) // so all replicas have data format 9
 	seen := 0
 	for row := range uint32(n) {
 		if !m.deletions.has(next.first + row) {
@@ -166,12 +155,18 @@ func (m *memRowSet) rewriteRuns(s *schema.Schema, semantics batch.Semantics,
 		}
 	}
 	rows := batch.NewBuilder(s.Columns, seen)
-	for row := 0; row < n; {
+	for row, built := 0, 0; row < n; {
 		row = appendRun(rows, row)
-		if row < n && rows.Bytes() < completedBytes {
+		before := built
+		built = rows.Bytes()
+		t.handle(int64(built - before))
+		if row < n && built < completedBytes {
 			continue
 		}
 		view := rows.SparseView()
+		if omits {
+			view.OmitNulls(s)
+		}
 		size := entryOverhead
 		for i := range view.Columns {
 			size += view.Columns[i].Size() + columnOverhead
@@ -181,10 +176,14 @@ func (m *memRowSet) rewriteRuns(s *schema.Schema, semantics batch.Semantics,
 		if err != nil {
 			return 0, err
 		}
-		next.rows, next.version = &p.Batch, s.Version
+		memory := entryBytes(data, &p.Batch)
+		t.entryMemory.completed += memory
+		t.entryMemory.dense += p.Batch.MemoryBytes()
+		next.rows, memory = t.retain(&p.Batch, memory)
+		next.version = s.Version
 		full = append(full, next)
 		next.first += uint32(view.Rows)
-		bytes += entryBytes(data, next.rows)
+		bytes, built = bytes+memory, 0
 		rows.Reset()
 	}
 	m.batches = append(m.batches[:len(m.batches)-1], full...)
@@ -193,7 +192,7 @@ func (m *memRowSet) rewriteRuns(s *schema.Schema, semantics batch.Semantics,
 
 // appendRow appends a completed row. A row that its own entry deletes is never visible, so many
 // updates of one key cost only one copy.
-func (c *completion) appendRow(rows *batch.Builder, row int) {
+func (c *completion) appendRow(rows *batch.Builder, row int) (next int) {
 	seen := !c.mem.deletions.has(c.own.first + uint32(row))
 	for i := range c.schema.Columns {
 		from, column := cell{&c.entry.Batch, row}, &c.schema.Columns[i]
@@ -210,6 +209,7 @@ func (c *completion) appendRow(rows *batch.Builder, row int) {
 			rows.Columns[i].AppendValue(c.patched(from, i, patches))
 		}
 	}
+	return row + 1
 }
 
 // value returns a completed value of a row that took effect.
@@ -265,10 +265,9 @@ func (m *memRowSet) cell(row uint32) cell {
 	return cell{b.rows, int(row - b.first)}
 }
 
-// readDisks reads the live rows of the entry's keys that are in files: all their columns, or those that
-// the entry keeps or combines. It reads each page once.
-func (c *completion) readDisks(x *scratch, all bool) (map[storedRow]cell, error) {
-	var wanted []storedRow
+// wantedOnDisk returns the live rows of the entry's keys that are in files, and which of their columns
+// to read: all, or those that the entry keeps or combines.
+func (c *completion) wantedOnDisk(x *scratch, all bool) (wanted []storedRow, columns []schema.Column) {
 	kept := make([]bool, len(c.schema.Columns))
 	for row, older := range x.older {
 		if older.disk == nil || x.isDuplicate(c.entry, row) || !older.alive(c.own.insertTime) {
@@ -284,11 +283,10 @@ func (c *completion) readDisks(x *scratch, all bool) (map[storedRow]cell, error)
 			wanted = append(wanted, older)
 		}
 	}
-	var columns []schema.Column
 	for i, k := range kept {
 		if k {
 			columns = append(columns, c.schema.Columns[i])
 		}
 	}
-	return readStored(wanted, columns)
+	return wanted, columns
 }

@@ -5,6 +5,7 @@ package store
 import (
 	"bytes"
 	"cmp"
+	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
@@ -44,11 +45,24 @@ type PartID struct {
 type Part struct {
 	ID      PartID
 	mem     memView        // set for a run in memory
+	spills  spillFiles     // of mem
 	schema  *schema.Schema // at least as new as its rows
 	disks   []*diskRowSet  // the DiskRowSet, or those that have rows of a run on disk
 	flushed []storedRow    // for a run on disk: its rows, in the order of its file
 	file    *rowset.RowSet // for a DiskRowSet: the result of load, as is err
 	err     error
+}
+
+// AwaitLargeFlushes waits until no run up to a time is too large to be served. The file of a run is built
+// in memory, and has at least one entry. A MemRowSet with such an entry is full, so its flush is due.
+func (t *Tablet) AwaitLargeFlushes(ctx context.Context, at Timestamp) error {
+	tooLarge := func(batches []memBatch, m *memRowSet) bool {
+		return len(batches) > 0 && batches[0].insertTime <= at && m.largestEntry.Load() > max(t.manager.options.FlushBytes, 2*runBytes)
+	}
+	return t.awaitState(ctx, func(s *state) bool {
+		return !tooLarge(s.batches, s.mem) &&
+			!slices.ContainsFunc(s.frozen, func(f *frozenRowSet) bool { return tooLarge(f.batches, f.memRowSet) })
+	})
 }
 
 // Parts returns the parts that together contain all rows as of at.
@@ -58,6 +72,12 @@ func (t *Tablet) Parts(at Timestamp) (parts []*Part, err error) {
 	if err != nil {
 		return nil, err
 	}
+	spills, held := holdSpillFiles(s.mems...)
+	if !held {
+		releaseAll(s.disks)
+		return t.Parts(at)
+	}
+	defer spills.release()
 	for _, d := range s.disks {
 		if d.summary.FirstInsert > s.at {
 			d.release()
@@ -68,8 +88,9 @@ func (t *Tablet) Parts(at Timestamp) (parts []*Part, err error) {
 	for _, m := range s.mems {
 		for left := m.insertedIn(0, s.at).batches; len(left) > 0; {
 			n := runLength(left)
+			own, _ := holdSpillFiles(m)
 			parts = append(parts, &Part{ID: PartID{First: left[0].insertTime, Last: left[n-1].insertTime},
-				mem: memView{batches: left[:n], deletions: m.deletions}, schema: columns})
+				mem: memView{batches: left[:n], deletions: m.deletions}, spills: own, schema: columns})
 			left = left[n:]
 		}
 	}
@@ -89,7 +110,11 @@ func runLength(batches []memBatch) (n int) {
 		b := batches[n].rows
 		rows += b.Rows
 		for i := range b.Columns {
-			bytes += len(b.Columns[i].Stored().Values)
+			c := &b.Columns[i]
+			bytes += len(c.Stored().Values)
+			if c.Sparse.IsSpilled() {
+				bytes += int(c.Stored().Offsets[c.Rows])
+			}
 		}
 	}
 	return n
@@ -158,9 +183,14 @@ func (t *Tablet) Part(id PartID) (*Part, error) {
 	}
 	for _, m := range s.mems {
 		m = m.insertedIn(id.First, id.Last)
-		if len(m.batches) > 0 {
-			return &Part{ID: id, mem: m, schema: columns}, nil
+		if len(m.batches) == 0 {
+			continue
 		}
+		spills, held := holdSpillFiles(m)
+		if !held {
+			return t.Part(id)
+		}
+		return &Part{ID: id, mem: m, spills: spills, schema: columns}, nil
 	}
 	p := &Part{ID: id, schema: columns}
 	if err := p.findFlushed(disks); err != nil || len(p.flushed) == 0 {
@@ -244,7 +274,10 @@ func (p *Part) load() error {
 }
 
 // Close releases the part's files.
-func (p *Part) Close() { releaseAll(p.disks) }
+func (p *Part) Close() {
+	releaseAll(p.disks)
+	p.spills.release()
+}
 
 // Rows returns the number of rows in the part's file. A run of only deletes has no rows and no
 // file.
@@ -300,7 +333,8 @@ func (p *Part) Serve(e *rowset.Encoder, s *schema.Schema) (rowset.Served, error)
 	if len(refs) == 0 {
 		return rowset.Served{}, ErrNoPart
 	}
-	return e.Rows(s, batches, refs)
+	served, err := e.Rows(s, batches, refs)
+	return served, cmp.Or(p.spills.err(), err)
 }
 
 func (p *Part) serveFlushed(e *rowset.Encoder, s *schema.Schema) (rowset.Served, error) {

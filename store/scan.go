@@ -73,6 +73,7 @@ type Scanner struct {
 	implied   bool                         // filter rejects every row outside keys
 	located   map[*diskRowSet]rowset.Spans // see locate
 	mems      []memView
+	spills    spillFiles // of mems
 	disks     []*diskRowSet
 	scan      *diskScan // scan of disks[0]
 	merge     *merge    // set for an ordered scan
@@ -135,8 +136,9 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 		}
 	}
 	s.dropRowSets(s.seesNothingOf)
-	if !s.narrow(t) { // the next snapshot has the flushed file instead
-		releaseAll(s.disks)
+	var held bool
+	if s.spills, held = holdSpillFiles(s.mems...); !held || !s.narrow(t) { // the next snapshot has the flushed file instead
+		s.Close()
 		return t.Scan(o)
 	}
 	if o.Ordered && len(s.keys.Keys) != 1 { // one key has at most one row
@@ -311,6 +313,12 @@ func (s *Scanner) countOn(b *batch.Batch) (*batch.Batch, error) {
 }
 
 func (s *Scanner) next() (*batch.Batch, error) {
+	b, err := s.nextUnchecked()
+	return b, cmp.Or(s.spills.err(), err)
+}
+
+// nextUnchecked takes a spilled value that it cannot read for an empty one.
+func (s *Scanner) nextUnchecked() (*batch.Batch, error) {
 	if s.closed {
 		return nil, errors.New("store: scan is closed")
 	}
@@ -382,7 +390,8 @@ func (s *Scanner) Close() error {
 		s.merge.close()
 	}
 	releaseAll(s.disks)
-	s.disks = nil
+	s.spills.release()
+	s.disks, s.spills = nil, nil
 	return nil
 }
 
@@ -422,6 +431,9 @@ func (s *Scanner) choose(b *memBatch, dead *deletions) int {
 	s.mask(int(b.first), s.selection,
 		func(first int, rows []uint64) { dead.mask(first, rows, s.at) },
 		func(first int, rows []uint64) { dead.mask(first, rows, s.end()) })
+	if batch.CountBits(s.selection) == 0 { // the filter may have to read spilled values
+		return 0
+	}
 	s.filter.Apply(b.rows, s.selection)
 	return batch.CountBits(s.selection)
 }

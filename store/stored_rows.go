@@ -40,8 +40,8 @@ func (t *Tablet) findLive(keys *batch.Keys, at Timestamp, read map[storedRow]cel
 	return live
 }
 
-// readStored reads some columns of those rows that are in files.
-func readStored(stored []storedRow, columns []schema.Column) (map[storedRow]cell, error) {
+// readStored reads some columns of those rows that are in files. It reads each page once.
+func (t *Tablet) readStored(stored []storedRow, columns []schema.Column) (map[storedRow]cell, error) {
 	wanted, read := map[*diskRowSet][]uint32{}, map[storedRow]cell{}
 	var disks []*diskRowSet
 	for _, p := range stored {
@@ -55,13 +55,15 @@ func readStored(stored []storedRow, columns []schema.Column) (map[storedRow]cell
 	}
 	for _, d := range disks {
 		slices.Sort(wanted[d])
+		t.handle(int64(len(wanted[d])) * int64(d.summary.RowBytes))
 	}
 	// The first pass starts the reads of all files, so that the disk serves them together.
 	for _, wait := range []bool{false, true} {
 		for _, d := range disks {
 			err := d.readRows(wanted[d], columns, wait, func(b *rowset.ScanBatch) {
+				rows, _ := t.retain(&b.Batch, capacityOf(&b.Batch))
 				for i, row := range b.Numbers {
-					read[storedRow{disk: d, row: row}] = cell{&b.Batch, i}
+					read[storedRow{disk: d, row: row}] = cell{rows, i}
 				}
 				done, _ := slices.BinarySearch(wanted[d], b.Numbers[b.Rows-1]+1)
 				wanted[d] = wanted[d][done:]
@@ -72,6 +74,15 @@ func readStored(stored []storedRow, columns []schema.Column) (map[storedRow]cell
 		}
 	}
 	return read, nil
+}
+
+// capacityOf returns the memory of a scan's batch, whose buffers may have been allocated for larger values.
+func capacityOf(b *batch.Batch) int64 {
+	n := b.MemoryBytes()
+	for i := range b.Columns {
+		n += int64(cap(b.Columns[i].Values) - len(b.Columns[i].Values))
+	}
+	return n
 }
 
 // cachedRowsMax is the number of rows up to which readRows uses the page cache. That covers direct

@@ -82,6 +82,9 @@ type Tablet struct {
 	scratch    scratch      // owned by Apply
 	ahead      int64        // bytes of log entries to replay; set by Expect, reset by the first rows
 
+	entryMemory entryMemory // owned by Apply
+	expands     atomic.Bool // the last entry with partial rows was much smaller than its completed rows; set by Apply
+
 	manifest   *manifestFile   // guarded by disk
 	prepared   map[string]bool // the temporary files of Prepare, which it uses, and whether each is verified; guarded by disk
 	preparedAt time.Time       // when Prepare last needed one of them; guarded by disk

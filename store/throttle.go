@@ -66,8 +66,14 @@ func (t *Tablet) isStalled(s *state) bool {
 // Throttle returns how long the leader should wait before it proposes an entry, or an error if it
 // should reject the entry for now.
 func (t *Tablet) Throttle(entry []byte) (time.Duration, error) {
+	if !batch.IsWrite(entry) {
+		return 0, nil
+	}
+	if t.awaitsFlush() {
+		return 0, errAwaitsFlush
+	}
 	th := t.throttle.Load()
-	if th == nil || th.debt <= 0 || !batch.IsWrite(entry) {
+	if th == nil || th.debt <= 0 {
 		return 0, nil
 	}
 	if s := t.stateNow(); t.isStalled(&s) {

@@ -15,11 +15,19 @@ type vector struct {
 	integers  []int64
 	isInteger []bool         // the value is in integers
 	others    []schema.Value // nil for those types, whose only other value is null
+
+	// spilled replaces the values that are in a spillFile, because copies of all may not fit in memory.
+	spilled map[int]spilledCell
+}
+
+type spilledCell struct {
+	column *batch.Column
+	row    int
 }
 
 // reset gives v a type and a length, and keeps the memory of its integers.
 func (v *vector) reset(t schema.Type, n int) {
-	v.isInteger, v.others = zeroed(v.isInteger, n), nil
+	v.isInteger, v.others, v.spilled = zeroed(v.isInteger, n), nil, nil
 	if t.Integral() && t.Width() == 8 {
 		v.integers = zeroed(v.integers, n)
 	} else {
@@ -32,6 +40,9 @@ func zeroed[T any](s []T, n int) []T { return append(s[:0], make([]T, n)...) }
 
 func (v *vector) at(i int) schema.Value {
 	if v.others != nil {
+		if c, ok := v.spilled[i]; ok {
+			return c.column.Value(c.row)
+		}
 		return v.others[i]
 	}
 	return schema.Value{Null: !v.isInteger[i], Int: v.integers[i]}
@@ -40,6 +51,7 @@ func (v *vector) at(i int) schema.Value {
 func (v *vector) set(i int, value schema.Value) {
 	if v.others != nil {
 		v.others[i] = value
+		delete(v.spilled, i)
 	} else {
 		v.integers[i], v.isInteger[i] = value.Int, !value.Null
 	}
@@ -48,10 +60,20 @@ func (v *vector) set(i int, value schema.Value) {
 // copy sets value i to value j of a vector of the same type.
 func (v *vector) copy(i int, from *vector, j int) {
 	if v.others != nil {
-		v.others[i] = from.others[j]
+		v.set(i, from.others[j])
+		if c, ok := from.spilled[j]; ok {
+			v.setSpilled(i, c)
+		}
 	} else {
 		v.integers[i], v.isInteger[i] = from.integers[j], from.isInteger[j]
 	}
+}
+
+func (v *vector) setSpilled(i int, c spilledCell) {
+	if v.spilled == nil {
+		v.spilled = map[int]spilledCell{}
+	}
+	v.spilled[i] = c
 }
 
 // isBelow reports whether value i is an integer below a bound.
@@ -71,6 +93,8 @@ func (v *vector) load(position int, column *schema.Column, rowOf func(i int) cel
 		}
 		if k := from.rows.Find(position, column.ID); v.others == nil && k != nil && k.Type == column.Type && k.Sparse == nil {
 			v.integers[i], v.isInteger[i] = int64(binary.LittleEndian.Uint64(k.Values[8*from.row:])), !k.IsNull(from.row)
+		} else if k != nil && k.Sparse.IsSpilled() && !k.IsNull(from.row) {
+			v.setSpilled(i, spilledCell{k, from.row})
 		} else {
 			v.set(i, from.value(position, column))
 		}

@@ -327,7 +327,7 @@ func (c *ColumnBuilder) AppendValue(v schema.Value) {
 // AppendCell is AppendValue for a row of a column. It is faster if the types are equal.
 func (c *ColumnBuilder) AppendCell(from *Column, row int) {
 	switch w := c.Type.Width(); {
-	case from.Type != c.Type, from.IsNull(row), c.Type.Kind == schema.Bool:
+	case from.Type != c.Type, from.IsNull(row), c.Type.Kind == schema.Bool, from.Sparse.IsSpilled():
 		c.AppendValue(from.Value(row))
 	case from.Sparse != nil:
 		c.values = append(c.values, from.Sparse.Prefix...)

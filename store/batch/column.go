@@ -103,6 +103,8 @@ func (c *Column) Value(i int) schema.Value {
 	}
 	if s := c.Sparse; s != nil && s.Prefix != nil {
 		return schema.Value{Bytes: slices.Concat(s.Prefix, s.Values.Bytes(i))}
+	} else if s.IsSpilled() {
+		return schema.Value{Bytes: s.Spilled.Read(i, i+1)}
 	} else if s != nil {
 		return s.Values.Value(int(s.Index(uint32(i))))
 	}
@@ -135,7 +137,7 @@ func (b *Batch) MemoryBytes() (n int64) {
 	for i := range b.Columns {
 		c := &b.Columns[i]
 		n += int64(columnBytes + c.Size())
-		if c.Sparse.Packed() {
+		if c.Sparse.Packed() || c.Sparse.IsSpilled() {
 			n += c.Sparse.length + int64(4*c.Rows)
 		} else if c.Sparse != nil {
 			n += int64(c.Nulls * max(c.Type.Width(), 4))
@@ -155,6 +157,32 @@ func (b *Batch) RowBytes(row int) (n int64) {
 		}
 	}
 	return n
+}
+
+// StoredRowBytes returns RowBytes for each row of a batch that may have sparse columns, but no packed ones.
+// Their nulls take neither space nor time.
+func (b *Batch) StoredRowBytes() []int32 {
+	sizes := make([]int32, b.Rows)
+	for i := range b.Columns {
+		c := &b.Columns[i]
+		offsets, width := c.Stored().Offsets, int32(c.Type.Width())
+		size := func(at int) int32 {
+			if offsets == nil {
+				return width
+			}
+			return offsets[at+1] - offsets[at] + 4
+		}
+		if c.Sparse == nil {
+			for row := range sizes {
+				sizes[row] += size(row)
+			}
+			continue
+		}
+		for row := range c.NotNull() {
+			sizes[row] += size(int(c.Sparse.Index(uint32(row))))
+		}
+	}
+	return sizes
 }
 
 // Head returns the first n rows. The result aliases the batch.

@@ -57,6 +57,8 @@
 // A sparse column (data format 6) has values and offsets only for its rows that are not null. So the
 // size of an entry follows its values, however many columns the table has. A bool is never sparse.
 //
+// An entry may lack columns that none of its rows fills (data format 9, omit.go).
+//
 // A string, binary or json column outside the primary key may be packed (data format 7). With a
 // dictionary, the buffer of its offsets has a code of 1 byte a row, zeros to 8 bytes, and then the
 // offsets of the dictionary's values, as many as the highest code needs. With a prefix, the values

@@ -55,7 +55,7 @@ func (c *ColumnBuilder) truncateKept(n int) {
 }
 
 // Partial reports whether any row of the entry takes values from the row that it replaces. So does
-// a Merge of an older schema version, which only the tablet can detect.
+// a Merge that lacks columns, which only the tablet can detect.
 func (p *Parsed) Partial() bool {
 	return p.Has(Update) || p.Batch.Keeps()
 }

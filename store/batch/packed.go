@@ -30,7 +30,7 @@ type packing struct {
 }
 
 // Packed reports whether s has a dictionary or a prefix. s may be nil.
-func (s *Sparse) Packed() bool { return s != nil && s.words == nil }
+func (s *Sparse) Packed() bool { return s != nil && s.words == nil && s.Spilled == nil }
 
 // packable reports whether columns of a type may be packed.
 func packable(t schema.Type) bool { return t.Layout() == schema.Bytes && !t.Nested() }

@@ -13,14 +13,17 @@ import (
 )
 
 // Sparse holds the values of a column that does not store each row in full: one that is mostly null,
-// or packed text (packed.go). Only Builder.SparseView and ParseSparse return such columns. Their
-// Values and Offsets are nil, so code that needs them calls Column.Dense.
+// packed text (packed.go), or values in a file (spilled.go). Only Builder.SparseView, ParseSparse and
+// WithSpilled return such columns. Their Values and Offsets are nil, so code that needs them calls
+// Column.Dense.
 type Sparse struct {
 	Values Column       // the values that are not null in row order, a dictionary, or what follows Prefix in each row
 	Codes  []byte       // with a dictionary: each row's position in Values
 	Prefix []byte       // precedes every value of Values
-	words  []rankedWord // the bitmap; nil if the column is packed
-	length int64        // if packed: an upper bound of the values' bytes in dense form
+	words  []rankedWord // the bitmap; nil if the column is packed or spilled
+	length int64        // if packed or spilled: an upper bound of the values' bytes in dense form
+
+	Spilled Spilled // if not nil, it has the bytes of Values, which has an offset for each row
 
 	unpacked atomic.Pointer[weak.Pointer[unpacked]] // the last result of unpack
 }
@@ -73,6 +76,9 @@ func (s *Sparse) Overhead() int64 {
 	if s == nil {
 		return 0
 	}
+	if s.IsSpilled() {
+		return sparseBytes
+	}
 	return int64(sparseBytes+16*len(s.words)) + max(s.length/packingMax-int64(len(s.Values.Values)), 0)
 }
 
@@ -101,6 +107,10 @@ func (c *Column) Dense() *Column {
 	}
 	in, out := &c.Sparse.Values, *c
 	out.Sparse = nil
+	if c.Sparse.IsSpilled() {
+		out.Values, out.Offsets = c.Sparse.readSpilled()
+		return &out
+	}
 	if c.Sparse.Packed() {
 		u := c.unpack()
 		out.Values, out.Offsets = u.values, u.offsets

@@ -5,7 +5,7 @@ package batch
 import "nyala/store/schema"
 
 // Find returns the column with an id, or nil. It is at the given position, unless a
-// column was dropped between the schema versions of the caller and of b.
+// column was dropped between the schema versions of the caller and of b, or b omits columns.
 func (b *Batch) Find(position int, id schema.ColumnID) *Column {
 	if position < len(b.Columns) && b.Columns[position].ID == id {
 		return &b.Columns[position]

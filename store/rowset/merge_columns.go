@@ -41,6 +41,8 @@ type mergedPart struct {
 	first, next uint32       // row range of the page; all rows for a constant
 	step        uint32       // 1, or 0 for a constant, whose single row stands for all
 	ids         []int32      // ids of the page's rows, if the piece is a dictionary
+
+	page, values *batch.Column // the page, and its values or their dictionary
 }
 
 func newMergedGroup(ctx context.Context, inputs []Input, step Step) (*mergedGroup, error) {
@@ -58,7 +60,7 @@ func newMergedGroup(ctx context.Context, inputs []Input, step Step) (*mergedGrou
 func (m *mergedGroup) close() { m.tools.close() }
 
 // clear empties the group.
-func (m *mergedGroup) clear() { m.order = m.order[:0] }
+func (m *mergedGroup) clear() { m.order, m.source.scattered = m.order[:0], scattered{} }
 
 // add appends a row of an input. Each input's rows must be ascending.
 func (m *mergedGroup) add(input int, row uint32) {
@@ -72,6 +74,7 @@ func (m *mergedGroup) reset(c *schema.Column) error {
 	s := &m.source
 	s.kind, s.layout, s.pieces = physicalOf(c.Type), c.Type.Layout(), grow(s.pieces, len(m.parts))
 	clear(s.pieces)
+	s.scattered.active = false
 	for i := range m.parts {
 		p := &m.parts[i]
 		p.first, p.next, p.step, p.ids = 0, 0, 1, nil
@@ -85,7 +88,7 @@ func (m *mergedGroup) reset(c *schema.Column) error {
 		}
 		p.next, p.step, s.pieces[i] = math.MaxUint32, 0, pieceOf(&p.constant)
 	}
-	return nil
+	return m.scatter()
 }
 
 // open points an input's cursor at a leaf.
@@ -141,6 +144,9 @@ func (m *mergedGroup) take(at, n, limit int) span {
 	none := span{rows: n, nulls: n, off: []uint32{0}}
 	if m.err != nil {
 		return none
+	}
+	if m.source.scattered.active {
+		return m.source.takeScattered(at, n, limit)
 	}
 	t := span{}
 	m.valid, m.data, m.off = m.valid[:0], m.data[:0], append(m.off[:0], 0)
@@ -225,7 +231,7 @@ func (m *mergedGroup) loadPage(p *mergedPart, piece *piece, row int) error {
 	if err := checkColumn(m.column, values, values.Rows); err != nil {
 		return fmt.Errorf("rowset: %s: column %s: %w", p.file.name, m.column.Name, err)
 	}
-	*piece = pieceOf(values)
+	*piece, p.page, p.values = pieceOf(values), &page.col, values
 	if page.col.Nulls > 0 {
 		piece.valid = unsafe.Pointer(unsafe.SliceData(page.col.Valid))
 	}

@@ -184,6 +184,9 @@ func modelValue(r *rand.Rand, c *schema.Column, row, mode int) schema.Value {
 	if e := edges(c.Type); row < len(e) && few == 0 {
 		return e[row]
 	}
+	if strings.HasPrefix(c.Name, "rare_") {
+		mode = min(r.IntN(20), 1)
+	}
 	if c.Nullable && (mode == 1 || mode == 2 && row/200%2 == 0 || mode == 3 && r.IntN(3) == 0) {
 		return schema.Null
 	}

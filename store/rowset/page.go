@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"math"
+	"math/bits"
 
 	"github.com/klauspost/compress/zstd"
 	"github.com/parquet-go/parquet-go/encoding/delta"
@@ -206,7 +207,14 @@ func (d *pageDecoder) decodeLevels(b []byte, rows, nulls int) error {
 		if len(b) < bytes || bytes == 0 {
 			return corrupt("definition levels: got a run of %d bytes at row %d, want 1 to %d", bytes, at, len(b))
 		}
-		for i := range min(bytes*8, rows-at) {
+		whole := 0 // bytes that need no shift
+		if at&7 == 0 {
+			whole = copy(d.valid[at>>3:rows>>3], b[:bytes])
+		}
+		for _, eight := range b[:whole] {
+			ones += bits.OnesCount8(eight)
+		}
+		for i := 8 * whole; i < min(bytes*8, rows-at); i++ {
 			v := bit(b, i)
 			d.valid[(at+i)>>3] |= v << ((at + i) & 7)
 			ones += int(v)
@@ -320,18 +328,21 @@ func (d *pageDecoder) plain(body []byte, n int, p *page) error {
 }
 
 // spread moves n dense values to the positions of the non-null rows, working backwards, and zeroes
-// the others.
+// the others. valid must have n bits set, all below len(v).
 func spread[T int32 | uint32 | int64 | uint64 | [2]uint64](v []T, n int, valid []byte) {
 	if n == len(v) {
 		return
 	}
+	clear(v[n:])
 	var zero T
-	for i, j := len(v)-1, n; i >= 0; i-- {
-		if bit(valid, i) != 0 {
-			j--
-			v[i] = v[j]
-		} else {
-			v[i] = zero
+	for at := (len(v) - 1) >> 3; n > 0; at-- {
+		for left := valid[at]; left != 0; {
+			last := bits.Len8(left) - 1
+			left &^= 1 << last
+			n--
+			value := v[n]
+			v[n] = zero
+			v[8*at+last] = value
 		}
 	}
 }

@@ -96,6 +96,8 @@ type piece struct {
 	sparse *batch.Sparse  // if not nil, values and off lack the nulls
 	codes  unsafe.Pointer // if not nil, values and off are a dictionary
 	prefix int            // so many bytes at the start of values precede each value
+
+	spilled batch.Spilled // if not nil, it replaces values
 }
 
 // source gathers the rows of one column into its own memory, in the order of refs. It reads through
@@ -110,12 +112,15 @@ type source struct {
 	nulls   bool // some piece has nulls
 	sparse  bool // some piece is sparse
 
+	columns   []*batch.Column // by batch; nil where all rows are null because the batch lacks it
+	scattered scattered
+
 	data    []byte
 	off     []uint32
 	valid   []byte
-	present []Ref          // the values that gatherSparse found
-	touched byte           // keeps the compiler from eliminating the loads of touch
-	keep    []batch.Column // default columns for batches that lack the column
+	present []Ref  // the values of a sparse or scattered span
+	touched byte   // keeps the compiler from eliminating the loads of touch
+	zeros   []byte // the bitmap of a piece without values
 }
 
 // checkRefs verifies that every ref identifies a row.
@@ -133,24 +138,33 @@ func checkRefs(batches []*batch.Batch, refs []Ref) error {
 // as its default or null.
 func (s *source) reset(c *schema.Column) error {
 	s.kind, s.layout, s.nulls, s.sparse = physicalOf(c.Type), c.Type.Layout(), false, false
-	s.pieces, s.keep = s.pieces[:0], s.keep[:0]
+	s.pieces, s.columns, s.scattered.active = s.pieces[:0], s.columns[:0], false
 	for i, b := range s.batches {
 		col := b.Find(max(int(c.ID)-1, 0), c.ID) // ids count from 1, until a column is dropped
-		if col == nil {
-			filled := constantColumn(c, b.Rows)
-			col = &filled
-			s.keep = append(s.keep, filled)
+		if col == nil && batch.MayOmit(c) {
+			s.addNulls(b.Rows)
+			continue
 		}
-		col = widened(col, c) // its piece keeps a copy alive
+		if col == nil {
+			col = new(constantColumn(c, b.Rows))
+		}
+		col = widened(col, c)
 		if err := checkColumn(c, col, b.Rows); err != nil {
 			return fmt.Errorf("rowset: batch %d column %s: %w", i, c.Name, err)
 		}
 		p := pieceOf(col)
 		s.nulls, s.sparse = s.nulls || p.valid != nil, s.sparse || p.sparse != nil
-		s.pieces = append(s.pieces, p)
+		s.pieces, s.columns = append(s.pieces, p), append(s.columns, col)
 		s.touch(col.Stored())
 	}
+	s.scatter(c)
 	return nil
+}
+
+// addNulls adds a piece without values. gatherValues must not get its rows.
+func (s *source) addNulls(rows int) {
+	s.zeros, s.columns = grow(s.zeros, rows/8+1), append(s.columns, nil)
+	s.pieces, s.nulls, s.sparse = append(s.pieces, piece{valid: unsafe.Pointer(unsafe.SliceData(s.zeros))}), true, true
 }
 
 // finish implements columns.
@@ -163,6 +177,9 @@ func (s *source) cells(*node) (cell func(row int) []byte, same bool) {
 		p := &s.pieces[r.Batch]
 		if p.valid != nil && *(*byte)(unsafe.Add(p.valid, r.Row>>3))>>(r.Row&7)&1 == 0 {
 			return nil
+		}
+		if p.spilled != nil {
+			return p.spilled.Read(int(r.Row), int(r.Row)+1)
 		}
 		if p.sparse != nil {
 			r.Row = p.sparse.Index(r.Row)
@@ -181,6 +198,8 @@ func pieceOf(c *batch.Column) piece {
 		sparse: c.Sparse}
 	if s := c.Sparse; s.Packed() {
 		p.sparse, p.codes, p.prefix = nil, unsafe.Pointer(unsafe.SliceData(s.Codes)), len(s.Prefix)
+	} else if s.IsSpilled() {
+		p.sparse, p.spilled = nil, s.Spilled
 	}
 	if c.Valid != nil && c.Nulls > 0 {
 		p.valid = unsafe.Pointer(unsafe.SliceData(c.Valid))
@@ -213,8 +232,8 @@ func (s *source) touch(c *batch.Column) {
 // last file's rows.
 func (s *source) forget() {
 	clear(s.pieces)
-	clear(s.keep)
-	s.batches, s.refs = nil, nil
+	clear(s.columns)
+	s.batches, s.refs, s.scattered = nil, nil, scattered{}
 }
 
 func checkColumn(want *schema.Column, c *batch.Column, rows int) error {
@@ -229,6 +248,8 @@ func checkColumn(want *schema.Column, c *batch.Column, rows int) error {
 	case c.Nulls > 0 && !want.Nullable:
 		return fmt.Errorf("got %d nulls, want none", c.Nulls)
 	case c.Sparse.Packed(): // only the parser creates one, and it has checked the buffers
+	case c.Sparse.IsSpilled():
+		return checkColumn(want, &c.Sparse.Values, rows)
 	case c.Sparse != nil:
 		return checkColumn(&schema.Column{Type: c.Sparse.Values.Type}, &c.Sparse.Values, rows-c.Nulls)
 	case l == schema.Bytes && len(c.Offsets) < rows+1:
@@ -303,6 +324,9 @@ func grow[T any](s []T, n int) []T {
 
 // take implements columns.
 func (s *source) take(at, n, limit int) span {
+	if s.scattered.active {
+		return s.takeScattered(at, n, limit)
+	}
 	refs := s.refs[at : at+n]
 	sp := span{rows: n}
 	if s.nulls {
@@ -326,6 +350,11 @@ func (s *source) gatherSparse(refs []Ref, sp *span, limit int) {
 		}
 		s.present = append(s.present, r)
 	}
+	s.gatherPresent(sp, limit)
+}
+
+// gatherPresent gathers the values of s.present, whose rows are those of s.valid.
+func (s *source) gatherPresent(sp *span, limit int) {
 	values := span{rows: len(s.present)}
 	s.gatherValues(s.present, &values, limit)
 	sp.data, sp.off = values.data, values.off
@@ -484,6 +513,8 @@ func (s *source) gatherBytes(refs []Ref, sp *span, limit int) {
 			for x := 0; x < l; x += 16 {
 				*(*[2]uint64)(unsafe.Pointer(&d[pos+x])) = *(*[2]uint64)(unsafe.Add(src, x))
 			}
+		} else if p.spilled != nil { // its limit is 0
+			copy(d[pos:pos+l], p.spilled.Read(int(r.Row), int(r.Row)+1))
 		} else {
 			copy(d[pos:pos+l], unsafe.Slice((*byte)(p.values), p.limit)[from:from+uint(l)])
 		}

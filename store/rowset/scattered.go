@@ -1,0 +1,197 @@
+package rowset
+
+// Writes a column that is mostly null with a step for each value, instead of one for each row.
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"sort"
+
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// scattered lists the values of one column of a row group. Gathering asks each row of the group for its
+// value, which takes 500 steps for a row that fills 10 of 500 columns. This goes the other way: it finds the
+// values in the bitmaps of their inputs, and looks up their positions in the group. Both give the same spans.
+type scattered struct {
+	values []scatteredValue // ascending by position, once active
+	active bool             // the current column uses it
+
+	// These invert the refs of the row group. They are built for its first such column.
+	inputs     []inputRows
+	positions  []uint32 // of the inputs' rows in the group, plus one; 0 for a row that is left out
+	built      bool
+	invertible bool
+}
+
+type scatteredValue struct {
+	position uint32 // in the row group
+	from     Ref    // in the buffers of a piece
+}
+
+// inputRows are the rows [first, end) of an input, whose positions begin at an offset.
+type inputRows struct{ first, end, offset int }
+
+const (
+	// A column is scattered if at most one row in scatteredShare has a value.
+	scatteredShare = 8
+	// A merge holds the values of such a column in memory, up to this size.
+	scatteredBytesMax = 2 << 20
+)
+
+// begin starts a column, and reports whether the row group allows this way of writing it.
+func (s *scattered) begin(inputs int, refs []Ref) bool {
+	if !s.built {
+		s.built, s.invertible = true, s.invert(inputs, refs)
+	}
+	s.values = s.values[:0]
+	return s.invertible
+}
+
+// invert fails if a row is repeated, or if most rows between the selected ones are left out.
+func (s *scattered) invert(inputs int, refs []Ref) bool {
+	s.inputs = slices.Repeat([]inputRows{{first: math.MaxInt}}, inputs)
+	for _, r := range refs {
+		in := &s.inputs[r.Batch]
+		in.first, in.end = min(in.first, int(r.Row)), max(in.end, int(r.Row)+1)
+	}
+	total := 0
+	for i, in := range s.inputs {
+		s.inputs[i].offset = total
+		total += max(in.end-in.first, 0)
+	}
+	if total > 3*len(refs) {
+		return false
+	}
+	s.positions = make([]uint32, total)
+	for i, r := range refs {
+		in := &s.inputs[r.Batch]
+		position := &s.positions[in.offset+int(r.Row)-in.first]
+		if *position != 0 {
+			return false
+		}
+		*position = uint32(i) + 1
+	}
+	return true
+}
+
+// add lists the value of an input's row, and reports whether the row is in the group.
+func (s *scattered) add(input, row int, from Ref) bool {
+	in := &s.inputs[input]
+	if row < in.first || row >= in.end {
+		return false
+	}
+	position := s.positions[in.offset+row-in.first]
+	if position != 0 {
+		s.values = append(s.values, scatteredValue{position - 1, from})
+	}
+	return position != 0
+}
+
+func (s *scattered) activate() {
+	slices.SortFunc(s.values, func(a, b scatteredValue) int { return cmp.Compare(a.position, b.position) })
+	s.active = true
+}
+
+// takeScattered is take for an active scattered.
+func (s *source) takeScattered(at, n, limit int) span {
+	values := s.scattered.values
+	values = values[sort.Search(len(values), func(i int) bool { return int(values[i].position) >= at }):]
+	s.valid, s.present = grow(s.valid, (n+7)/8), s.present[:0]
+	clear(s.valid)
+	for _, v := range values {
+		row := int(v.position) - at
+		if row >= n {
+			break
+		}
+		s.valid[row>>3] |= 1 << (row & 7)
+		s.present = append(s.present, v.from)
+	}
+	sp := span{rows: n, nulls: n - len(s.present)}
+	if sp.nulls > 0 {
+		sp.valid = s.valid
+	}
+	s.gatherPresent(&sp, limit)
+	return sp
+}
+
+// scatter lists the values of the current column, if they are few.
+func (s *source) scatter(c *schema.Column) {
+	values := 0
+	for _, col := range s.columns {
+		if col != nil {
+			values += col.Rows - col.Nulls
+		}
+	}
+	if c.Type.Nested() || values*scatteredShare > len(s.refs) || !s.scattered.begin(len(s.batches), s.refs) {
+		return
+	}
+	for i, col := range s.columns {
+		if col == nil || col.Nulls == col.Rows {
+			continue
+		}
+		for row := range col.NotNull() {
+			from := Ref{Batch: uint32(i), Row: uint32(row)}
+			if sparse := s.pieces[i].sparse; sparse != nil {
+				from.Row = sparse.Index(from.Row)
+			}
+			s.scattered.add(i, row, from)
+		}
+	}
+	s.scattered.activate()
+}
+
+// scatter copies and lists the values of the current column. It gives up at the first sign that they are
+// many, which for most columns is the first page.
+func (m *mergedGroup) scatter() error {
+	c, list := m.column, &m.source.scattered
+	if !c.Nullable || c.Type.Nested() || c.Initial() != nil || len(m.order) == 0 {
+		return nil
+	}
+	if first := m.order[0]; m.parts[first.Batch].step != 0 {
+		if _, err := m.locate(m.order[:1]); err != nil {
+			return err
+		}
+		if page := m.parts[first.Batch].page; 2*page.Nulls < page.Rows {
+			return nil
+		}
+	}
+	if !list.begin(len(m.parts), m.order) {
+		return nil
+	}
+	copies := batch.NewBuilder([]schema.Column{*c}, 0)
+	for i := range m.parts {
+		p := &m.parts[i]
+		for row := list.inputs[i].first; p.step != 0 && row < list.inputs[i].end; row = int(p.next) {
+			if err := m.loadPage(p, &m.source.pieces[i], row); err != nil {
+				return err
+			}
+			if few := m.scatterPage(i, copies); !few {
+				return nil
+			}
+		}
+	}
+	m.source.pieces[0] = pieceOf(new(copies.Columns[0].View()))
+	list.activate()
+	return nil
+}
+
+// scatterPage adds the values of an input's current page, and reports whether the values are still few.
+func (m *mergedGroup) scatterPage(input int, copies *batch.Builder) (few bool) {
+	p := &m.parts[input]
+	for row := range p.page.NotNull() {
+		if !m.source.scattered.add(input, int(p.first)+row, Ref{Row: uint32(copies.Rows())}) {
+			continue
+		}
+		if p.ids != nil {
+			row = int(p.ids[row])
+		}
+		copies.Columns[0].AppendCell(p.values, row)
+		if copies.Rows()*scatteredShare > len(m.order) || copies.Bytes() > scatteredBytesMax {
+			return false
+		}
+	}
+	return true
+}

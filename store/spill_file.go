@@ -1,0 +1,171 @@
+package store
+
+// The temporary file for the large values of a MemRowSet that do not fit in memory.
+
+import (
+	"fmt"
+	"hash/crc32"
+	"path"
+	"sync/atomic"
+
+	"nyala/store/batch"
+	"nyala/store/vfs"
+)
+
+// spillFile holds values back to back, without a header: their offsets and checksums stay in memory. It
+// is never synced, because a restart deletes it and replays the log.
+//
+// A column reads its values deep inside loops that cannot fail. So the file remembers its first read
+// error, as a bufio.Writer does. Apply, a flush, a Scanner and a Part check it before they return a
+// result, and the tablet then stops.
+type spillFile struct {
+	name   string
+	owner  *directory
+	file   vfs.File
+	size   atomic.Int64 // written by Apply
+	users  atomic.Int32 // the MemRowSet, and each reader
+	failed atomic.Pointer[error]
+}
+
+// createSpillFile returns a file with one user.
+func (t *Tablet) createSpillFile() (*spillFile, error) {
+	f := &spillFile{name: fmt.Sprintf("spilled-%d", t.manager.temporaries.Add(1)), owner: t.files}
+	f.owner.use(f.name)
+	var err error
+	if f.file, err = t.fs.Create(path.Join(t.dir, f.name)); err != nil {
+		f.owner.release(f.name)
+		return nil, err
+	}
+	f.users.Store(1)
+	return f, nil
+}
+
+// add writes the values of a variable-length column, and returns a column that reads them back.
+func (f *spillFile) add(c *batch.Column) (batch.Column, error) {
+	c = c.Dense()
+	v := &spilledValues{file: f, start: f.size.Load(), sums: make([]uint32, c.Rows)}
+	n, err := f.file.WriteAt(c.Values[:c.Offsets[c.Rows]], v.start)
+	if err != nil {
+		return batch.Column{}, err
+	}
+	f.size.Add(int64(n))
+	for row := range v.sums {
+		v.sums[row] = crc32.Checksum(c.Bytes(row), castagnoli)
+	}
+	spilled := c.WithSpilled(v)
+	v.offsets = spilled.Stored().Offsets
+	return spilled, nil
+}
+
+// bytes returns the size of the file. f may be nil.
+func (f *spillFile) bytes() int64 {
+	if f == nil {
+		return 0
+	}
+	return f.size.Load()
+}
+
+// err returns the first error of a read. f may be nil.
+func (f *spillFile) err() error {
+	if f == nil || f.failed.Load() == nil {
+		return nil
+	}
+	return fmt.Errorf("store: read temporary file %s: %w", f.name, *f.failed.Load())
+}
+
+// tryHold adds a user, unless the last one has left.
+func (f *spillFile) tryHold() bool {
+	for n := f.users.Load(); n > 0; n = f.users.Load() {
+		if f.users.CompareAndSwap(n, n+1) {
+			return true
+		}
+	}
+	return false
+}
+
+// release removes a user. After the last one, the sweep deletes the file. f may be nil.
+func (f *spillFile) release() {
+	if f != nil && f.users.Add(-1) == 0 {
+		f.file.Close() // an error would concern only values that nobody needs
+		f.owner.release(f.name)
+	}
+}
+
+// spilledValues are the values of one column of one batch.
+type spilledValues struct {
+	file    *spillFile
+	start   int64
+	offsets []int32  // by row, from start
+	sums    []uint32 // by row
+}
+
+// Read implements batch.Spilled.
+func (v *spilledValues) Read(first, end int) []byte {
+	values, err := v.read(first, end)
+	if err != nil {
+		v.file.failed.CompareAndSwap(nil, new(err))
+	}
+	return values
+}
+
+func (v *spilledValues) read(first, end int) ([]byte, error) {
+	from, to := v.offsets[first], v.offsets[end]
+	values, at := make([]byte, to-from, to-from+slackBytes), v.start+int64(from)
+	if n, err := v.file.file.ReadAt(values, at); n < len(values) {
+		return nil, fmt.Errorf("got %d bytes at %d, want %d: %w", n, at, len(values), err)
+	}
+	for row := first; row < end; row++ {
+		if got := crc32.Checksum(values[v.offsets[row]-from:v.offsets[row+1]-from], castagnoli); got != v.sums[row] {
+			return nil, fmt.Errorf("at %d: crc %08x, want %08x", v.start+int64(v.offsets[row]), got, v.sums[row])
+		}
+	}
+	return values, nil
+}
+
+// spillFiles are the files of several MemRowSets.
+type spillFiles []*spillFile
+
+// holdSpillFiles holds the files of a reader's MemRowSets. It fails if one of these has been flushed since
+// the snapshot.
+func holdSpillFiles(mems ...memView) (held spillFiles, ok bool) {
+	for _, m := range mems {
+		f := m.of.spill.Load()
+		if f == nil {
+			continue
+		}
+		if !f.tryHold() {
+			held.release()
+			return nil, false
+		}
+		held = append(held, f)
+	}
+	return held, true
+}
+
+// spillFiles returns the files of the tablet's MemRowSets, without holding them.
+func (s *state) spillFiles() (files spillFiles) {
+	if f := s.mem.spill.Load(); f != nil {
+		files = append(files, f)
+	}
+	for _, frozen := range s.frozen {
+		if f := frozen.spill.Load(); f != nil {
+			files = append(files, f)
+		}
+	}
+	return files
+}
+
+func (files spillFiles) err() error {
+	for _, f := range files {
+		if err := f.err(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (files spillFiles) release() {
+	for _, f := range files {
+		f.release()
+	}
+}
