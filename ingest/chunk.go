@@ -34,6 +34,7 @@ type chunk struct {
 	scope     batch.Scope // set if truncates
 	keeps     bool        // some of its rows keep values of the rows that they replace
 	packs     bool        // its entries may have packed text columns
+	omits     bool        // its entries may lack columns
 
 	expiryColumn schema.ColumnID // its rows have bounds for this column; 0 if they have none
 	replays      bool            // batch.Expiry.Late
@@ -116,6 +117,24 @@ func (c *chunk) free() {
 
 // seal marks the chunk's rows as complete.
 func (c *chunk) seal() { c.sealAs(c.rows.View()) }
+
+// sealFor is seal for rows whose entries need not store their nulls, if the table's replicas support that.
+func (c *chunk) sealFor(l *Layout) {
+	c.omits = l.Omits
+	if l.Sparse {
+		c.sealAs(c.rows.SparseView())
+	} else {
+		c.seal()
+	}
+}
+
+// encode builds an entry from rows that have the chunk's columns.
+func (c *chunk) encode(w *batch.Write) []byte {
+	if c.omits {
+		w.OmitAbsent(c.schema)
+	}
+	return batch.AppendWrite(nil, w)
+}
 
 // sealAs is seal with a given view of the rows.
 func (c *chunk) sealAs(view batch.Batch) {

@@ -10,6 +10,7 @@ import (
 
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 // keepingRowsMax bounds the rows per entry that keep existing values. When applied, each grows to
@@ -25,6 +26,7 @@ type Direct struct {
 	Reported map[uint32]string
 
 	chunk  *chunk
+	sizes  []int32      // by row, in bytes
 	clause batch.Clause // of each row, unless it is zero
 	key    string       // the encoded key of the only row, if the clause has a condition
 }
@@ -67,7 +69,7 @@ func (d *Direct) note(report *batch.Report, row uint32, offset int64) {
 // except for updates and deletes, which would find no row there. It fails only if ctx is done.
 func (w *TableWriter) Place(ctx context.Context, table string, l *Layout, rows *batch.Builder, op batch.Op) (*Direct, error) {
 	c := &chunk{decoded: &decoded{rows: rows, op: op}, schema: l.Schema}
-	c.seal()
+	c.sealFor(l)
 	if l.Expiry != nil {
 		c.expireAt(l.Expiry, l.Expiry.directTime())
 	}
@@ -79,7 +81,7 @@ func (w *TableWriter) Place(ctx context.Context, table string, l *Layout, rows *
 		router = noNewRanges{router}
 	}
 	left, err := c.route(ctx, router, table, l)
-	return &Direct{Unplaced: append(left.rejected, left.late...), chunk: c}, err
+	return &Direct{Unplaced: append(left.rejected, left.late...), chunk: c, sizes: c.view.StoredRowBytes()}, err
 }
 
 type noNewRanges struct{ Router }
@@ -95,7 +97,7 @@ func (w *TableWriter) Apply(ctx context.Context, d *Direct, source offsets.Sourc
 	err = w.each(ctx, d.chunk, func(ctx context.Context, s *slot) error {
 		g := offsets.Segment{Source: source, Start: first, Range: offsets.Range{Next: first}}
 		for rows := s.rows; len(rows) > 0; {
-			n := w.entryRows(d.chunk, rows)
+			n := w.entryRows(d, rows)
 			g.First, g.Next = g.Next, first+int64(rows[n-1])+1
 			segments := []offsets.Segment{g}
 			a, err := w.answerOf(ctx, s.tablet, d.chunk, rows[:n], func(e *batch.Write, r uint32) {
@@ -122,10 +124,18 @@ func (w *TableWriter) Apply(ctx context.Context, d *Direct, source offsets.Sourc
 }
 
 // entryRows returns how many of the rows fit in the next entry, at least one.
-func (w *TableWriter) entryRows(c *chunk, rows []uint32) (n int) {
-	most := w.rowsMax(c.op)
+func (w *TableWriter) entryRows(d *Direct, rows []uint32) (n int) {
+	most, width := w.rowsMax(d.chunk.op), 0
+	for i := range d.chunk.view.Columns {
+		if t := d.chunk.view.Columns[i].Type; t.Layout() == schema.Bytes {
+			width += 4
+		} else {
+			width += t.Width()
+		}
+	}
+	least := int64(width / expansionMax) // a scan gives each null its slot
 	for size := int64(0); n < len(rows) && n < most && size < replayEntryBytes; n++ {
-		size += c.view.RowBytes(int(rows[n]))
+		size += max(int64(d.sizes[rows[n]]), least)
 	}
 	return n
 }

@@ -111,7 +111,7 @@ type putTotal struct {
 func (p *Putter) putSlot(ctx context.Context, w *TableWriter, d *Direct, s slot, epoch uint32, total *putTotal) error {
 	lane := p.lane(s.tablet, d.chunk.op)
 	for len(s.rows) > 0 {
-		n := w.entryRows(d.chunk, s.rows)
+		n := w.entryRows(d, s.rows)
 		part := &putPart{Direct: d, rows: s.rows[:n], epoch: epoch, done: make(chan struct{})}
 		p.await(ctx, w, lane, part)
 		fenced := errors.Is(part.err, ErrFenced)
@@ -283,5 +283,5 @@ func (l *putLane) entry(parts []*putPart) []byte {
 		parts[ref.Batch].addClause(e, position)
 		parts[ref.Batch].chunk.addTimes(e, ref.Row)
 	}
-	return batch.AppendWrite(nil, e)
+	return c.encode(e)
 }

@@ -165,7 +165,7 @@ func (c *chunk) entry(rows []uint32, origin func(*batch.Write, uint32)) []byte {
 			e.Ops = append(e.Ops, c.ops[ref.Row])
 		}
 	}
-	return batch.AppendWrite(nil, e)
+	return c.encode(e)
 }
 
 // sortRefs sets the header of e, and its rows to refs in key order. It returns each row's index in

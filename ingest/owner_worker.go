@@ -258,11 +258,7 @@ func (w *worker) processChunk(records []*kgo.Record, bytes int64) (done int, wai
 	}
 	w.finalizeExpansion(c)
 	c.packs = w.layout.Packs
-	if w.layout.Sparse {
-		c.sealAs(c.rows.SparseView())
-	} else {
-		c.seal()
-	}
+	c.sealFor(w.layout)
 	w.counters.emptyColumns.count(c.schema, &c.view)
 	w.session.options.reached(Decoded)
 	left, err := c.route(w.ctx, w.router, w.session.options.Table, w.layout)

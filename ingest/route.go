@@ -27,6 +27,8 @@ type Layout struct {
 	Sparse bool
 	// Packs is set if every replica can apply entries with packed text columns.
 	Packs bool
+	// Omits is set if every replica can apply entries that lack columns (batch.MayOmit).
+	Omits bool
 	// Expiry is nil unless the rows expire, and every replica can apply a batch.Expiry.
 	Expiry *Expiry
 }

@@ -58,7 +58,7 @@ func (b *entryBuilder) build(pieces []piece) ([]byte, []offsets.Segment) {
 		op = b.all[0].op
 	}
 	b.sort(op, mixed)
-	return batch.AppendWrite(nil, w), w.Segments
+	return pieces[0].chunk.encode(w), w.Segments
 }
 
 // add adds the rows of a piece, which are in o. mixed reports whether their operations differ from

@@ -93,6 +93,9 @@ const featureSuccessors Feature = "tables that replace others"
 // FeatureDeadRows: the catalog and the nodes know how old a tablet's dead rows are.
 const FeatureDeadRows Feature = "the age of dead rows"
 
+// FeatureOmittedColumns: an entry may lack the columns that none of its rows fills.
+const FeatureOmittedColumns Feature = "entries that omit columns"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -160,6 +163,8 @@ var formatOfFeature = map[Feature]int{
 	FeatureKafkaClusters: 9,
 	featureSuccessors:    9,
 	FeaturePositions:     9,
+
+	FeatureOmittedColumns: 9,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

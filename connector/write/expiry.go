@@ -15,8 +15,8 @@ func (s *Server) checkExpiry(table string, columns *schema.Schema, b *body) erro
 	if position < 0 {
 		return nil
 	}
-	c, rows := &columns.Columns[position], b.rows.View()
-	values := rows.Find(position, c.ID)
+	c := &columns.Columns[position]
+	values := b.column(c.ID)
 	past, future := t.ExpiryBounds()
 	bounds := newTimeBounds(c, s.Now().UnixMicro(), past, future, "expire")
 	for row, more := 0, true; values != nil && more && row < values.Rows; row++ {

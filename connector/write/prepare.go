@@ -149,14 +149,14 @@ func (s *Server) releaseMemory(w *prepared) {
 // onlyRange returns the existing range partition that has all rows, or errUnconfirmed. A stale view
 // must create no range, and a drop that it has missed must take all rows or none.
 func (b *body) onlyRange(t *catalog.Table) (p catalog.Partition, _ error) {
-	r, rows := t.Schema.Range, b.rows.View()
-	if rows.Rows == 0 {
+	r := t.Schema.Range
+	if b.rows.Rows() == 0 {
 		return p, errUnconfirmed
 	}
 	if r == nil {
 		return t.Partitions[0], nil
 	}
-	values := rows.Find(r.Column, t.Schema.Columns[r.Column].ID)
+	values := b.column(t.Schema.Columns[r.Column].ID)
 	p, ok := t.Partition(values.Int(0))
 	for row := 1; ok && row < values.Rows; row++ {
 		ok = p.Low <= values.Int(row) && values.Int(row) < p.High

@@ -29,8 +29,8 @@ func (s *Server) eachOutOfBounds(t *catalog.Table, b *body, visit func(row int, 
 	if r == nil {
 		return
 	}
-	now, c, rows := s.Now().UnixMicro(), t.Schema.Columns[r.Column], b.rows.View()
-	values := rows.Find(r.Column, c.ID)
+	now, c := s.Now().UnixMicro(), t.Schema.Columns[r.Column]
+	values := b.column(c.ID)
 	past, future := s.rangeBounds(t.Name)
 	bounds := newTimeBounds(&c, now, past, future, "range")
 	kept := max(t.Floor, t.Retained(catalog.Micros(now)))

@@ -39,6 +39,16 @@ type body struct {
 	bad      *web.RowError // about the rows that were rejected so far, or nil
 }
 
+// column returns the values of one column, or nil. A view of all would make the sparse ones dense.
+func (b *body) column(id schema.ColumnID) *batch.Column {
+	for i := range b.rows.Columns {
+		if c := &b.rows.Columns[i]; c.ID == id {
+			return new(c.View())
+		}
+	}
+	return nil
+}
+
 // reject records the bad row at a position, and reports whether to look for more.
 func (b *body) reject(place int64, format string, args ...any) (more bool) {
 	message := fmt.Sprintf(format, args...)

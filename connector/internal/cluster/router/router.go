@@ -3,7 +3,6 @@ package router
 // Routes rows to tablets using the catalog, and proposes entries.
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -61,12 +60,15 @@ func (r *Router) Layout(table string) (*ingest.Layout, error) {
 func (r *Router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout, error) {
 	c := r.cache.Load()
 	if c == nil || c.view != view {
-		before := cmp.Or(c, &layouts{})
+		before := c
+		if c == nil || c.view.Format != view.Format {
+			before = &layouts{}
+		}
 		c = &layouts{view: view, tables: map[string]tableLayout{}}
 		for _, t := range view.Tables {
 			c.tables[t.Name] = before.tables[t.Name]
 			if before.tables[t.Name].table != t {
-				c.tables[t.Name] = tableLayout{t, layoutOf(t)}
+				c.tables[t.Name] = tableLayout{t, layoutOf(view, t)}
 			}
 		}
 		r.cache.Store(c)
@@ -78,8 +80,8 @@ func (r *Router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout,
 	return r.withExpiry(c, l.table, r.gated(view, l.table, l.layout)), nil
 }
 
-func layoutOf(t *catalog.Table) *ingest.Layout {
-	l := &ingest.Layout{Schema: t.Schema, Floor: t.Floor, Sparse: true, Packs: true}
+func layoutOf(view *catalog.Snapshot, t *catalog.Table) *ingest.Layout {
+	l := &ingest.Layout{Schema: t.Schema, Floor: t.Floor, Sparse: true, Packs: true, Omits: view.Supports(catalog.FeatureOmittedColumns)}
 	for _, p := range t.Partitions {
 		r := ingest.RangeTablets{Low: p.Low, High: p.High}
 		if t.Schema.Range == nil {
