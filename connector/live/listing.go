@@ -137,6 +137,9 @@ func (s *Server) listHere(ctx context.Context, q listingRequest) (*listing, erro
 	if q.Closed != 0 {
 		least = math.MaxInt
 	}
+	if err := tablet.AwaitLargeFlushes(ctx, at); err != nil {
+		return nil, err
+	}
 	parts, err := tablet.Parts(at)
 	for _, p := range parts {
 		if err == nil {
