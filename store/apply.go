@@ -18,7 +18,8 @@ import (
 
 // scratch holds buffers that Apply reuses.
 type scratch struct {
-	hashes []uint64 // by key; empty until hash is called
+	keys   batch.Keys // of the entry, if the MemRowSet is keyless
+	hashes []uint64   // by key; empty until hash is called
 	older  []storedRow
 	order  []uint32 // positions of the keys in ascending order; empty until within is called
 	wanted []uint32
@@ -157,6 +158,7 @@ func (t *Tablet) apply(e Entry) Result {
 	if h.Kind == batch.KindFreeze {
 		fresh = t.manager.nextMemRowSet(s.schema, int(s.mem.rows))
 		fresh.flushAt = t.nextFlush(s.mem)
+		t.scratch.keys = batch.Keys{} // it refers to the last entry
 		if s.mem.read.Load() {
 			fresh.counters = nil
 		}

@@ -60,19 +60,19 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int, marksAll bool) (Res
 	base := m.rows
 	assert.That(uint64(base)+uint64(n) < rowsMax, "store: tablet %d: a MemRowSet of %d rows", t.spec.ID, uint64(base)+uint64(n))
 	at := m.footprint()
-	m.lookups.Lock()
-	m.reserve(max(n, t.rowsAhead(n, bytes)))
-	m.keys.Append(&p.Batch, 0, n)
-	m.lookups.Unlock()
+	m.hint = max(m.hint, int(base)+max(n, t.rowsAhead(n, bytes)))
 	x := &t.scratch
 	byCell := t.mu.schema.CellVersionsColumn() >= 0
 	if p.UnlessDeleted != nil || t.needsDeletedVersions(p) {
 		m.buildIndex() // a traceSearch must not build it after allNew is decided
 	}
-	keys, allNew := part(m.keys, int(base), n), !byCell && m.counters.add(&p.Batch, int(base)+n)
+	allNew := !byCell && m.counters.add(&p.Batch, int(base)+n)
 	x.hashes, x.order = x.hashes[:0], x.order[:0]
 	if !allNew {
 		m.buildIndex()
+	}
+	keys := t.appendKeys(&p.Batch, bytes)
+	if !allNew {
 		x.hash(keys)
 	}
 	if err := t.findOlder(&p.Batch, keys); err != nil {

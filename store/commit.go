@@ -231,7 +231,7 @@ func (f *frozenRowSet) markDeleted(d *diskRowSet, k deletion, rowOf []uint32) er
 	if k.at == insertTime && !f.markers.rows.has(k.row) {
 		return nil
 	}
-	row, n, err := d.Lookup(f.keys.At(int(k.row)))
+	row, n, err := d.Lookup(f.keyOf(k.row))
 	if err != nil || n == 0 {
 		return err
 	}

@@ -71,13 +71,16 @@
 //
 // A key needs no lookup in a rowset whose ranges exclude it (key_ranges.go), or in a MemRowSet that
 // lacks the value of its counter, such as a Kafka offset (key_counters.go). Both are derived from the
-// stored keys alone. A MemRowSet builds its index only when a lookup or a read needs it.
+// stored keys alone. A MemRowSet builds its index only when a lookup or a read needs it, and a
+// follower does the same with its encoded keys (mem_keys.go).
 //
 // A row may keep some values of the row that it replaces (partial.go). A Write without rows may
 // delete all rows (truncate.go). In a table with a version column, a row is ignored if its key has
 // a higher version (versions.go), also from a recent delete (markers.go). In a table with cell versions,
 // that is decided for each cell (cell_versions.go). One delete may then cover many rows
 // (qualifiers.go).
+//
+// The completed rows of an entry can be far larger than the entry. apply_memory.go bounds their memory.
 //
 // A nested value is one cell of bytes (schema/cell.go), which a row replaces or keeps as a unit. In
 // memory it keeps the fields that were dropped since; a flush or a compaction removes them.
@@ -104,6 +107,7 @@
 //	0000000000000125.deletions     written with the Commit or Compact at 125 (deletion_file.go)
 //	0000000000000123.flush.*       written by a flush that is not committed yet
 //	compacted-*                    written by a compaction that is not committed yet
+//	spilled-*                      large values of a MemRowSet that did not fit in memory (spill_file.go)
 //	*.fetch.*, *.fetch             copied from another replica, not yet in use (copy_resume.go)
 //
 // One sweep deletes the files that no manifest, reader or running job names (directory.go).
@@ -118,12 +122,12 @@
 //
 //  1. Tablet.compaction, then a compaction slot
 //  2. directory.disk
-//  3. Tablet.turn
+//  3. Tablet.turn, then a slot for large rows
 //  4. Tablet.mu or Manager.mu
 //  5. Budget.mu, directory.mu or memoryPool.mu
 //  6. the lock of the cache
 //
 // disk and turn are channels. disk is held across I/O; turn is held across I/O only for what a
-// lookup misses in the cache. The tablet's goroutine acquires a worker or a slot in Manager.copies
-// before any lock, and never holds both.
+// lookup misses in the cache, and to spill. The tablet's goroutine acquires a worker or a slot in
+// Manager.copies before any lock, and never holds both.
 package store

@@ -195,6 +195,7 @@ func (t *Tablet) rowsOf(ctx context.Context, f *frozenRowSet, a added) ([]uint32
 		return nil, err
 	}
 	defer t.manager.returnWorker(w)
+	t.needKeys(f.memRowSet)
 	rows, rowOf := w.gather(f.schema, f)
 	if uint64(len(rows.Refs)) != a.rows {
 		return nil, nil

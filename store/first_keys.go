@@ -42,6 +42,10 @@ func (f *FirstKeys) Add(t *Tablet, o ScanOptions) error {
 		f.limit, f.descending, f.set = int(o.Limit), o.Descending, s.keys
 	}
 	for _, m := range s.mems { // one that was just flushed is left out
+		if len(m.batches) == 0 {
+			continue
+		}
+		t.needKeys(m.of)
 		m.of.eachInRange(&f.set, m.endAt(s.at), f.descending, func(row uint32, key []byte) bool {
 			return !m.of.alive(row, s.at) || f.offer(key)
 		})

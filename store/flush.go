@@ -71,6 +71,7 @@ func (t *Tablet) encode(ctx context.Context, f *frozenRowSet) error {
 	}
 	defer t.manager.returnWorker(w)
 	begin := time.Now()
+	t.needKeys(f.memRowSet)
 	rows, rowOf := w.gather(f.schema, f)
 	if len(rows.Refs) == 0 {
 		f.encoded = &encoded{rowOf: rowOf}

@@ -132,9 +132,9 @@ func visitCounters[T int32 | int64](c *keyCounters, groups []int32, values []T, 
 }
 
 // checkAbsent asserts that no row of m before end has a key whose lookup is skipped. It runs under
-// the invariants build tag, and examines only the first rows. buildIndex checks the others.
+// the invariants build tag, and examines only the first stored keys. buildIndex checks the others.
 func (m *memRowSet) checkAbsent(key []byte, end uint32) {
-	for row := range int(min(end, 32)) {
+	for row := range min(int(end), m.keys.Len(), 32) {
 		assert.That(!bytes.Equal(m.keys.At(row), key), "store: the lookup of a key was skipped, but row %d has it", row)
 	}
 }

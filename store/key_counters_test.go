@@ -72,7 +72,8 @@ func TestIndexIsBuiltOnDemand(t *testing.T) {
 				applyNow(t, tablet, entry)
 			}
 			if c.read {
-				if got := count(t, tablet, [][]byte{m.keys.At(5)}); got != 1 {
+				key := (&frozenRowSet{memRowSet: m, schema: tablet.Schema()}).keyOf(5)
+				if got := count(t, tablet, [][]byte{key}); got != 1 {
 					t.Errorf("a get found %d rows, want 1", got)
 				}
 				applyNow(t, tablet, freeze())
@@ -85,6 +86,9 @@ func TestIndexIsBuiltOnDemand(t *testing.T) {
 			}
 			if m.indexed() != c.indexed {
 				t.Errorf("index built: got %v, want %v", m.indexed(), c.indexed)
+			}
+			if stored := cap(m.keys.Data) > 0; stored != c.indexed {
+				t.Errorf("keys stored by a follower: got %v, want %v", stored, c.indexed)
 			}
 			if u := tablet.mu.usage(); budget.Used()-others != u.rows+u.resident || u.rows < m.base+m.footprint() {
 				t.Errorf("the budget has %d bytes, the tablet %+v, its first MemRowSet %d", budget.Used()-others, u, m.base+m.footprint())

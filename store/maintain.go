@@ -74,6 +74,7 @@ func (t *Tablet) step(ctx context.Context) (more bool, err error) {
 		return false, nil
 	}
 	defer t.sweep()
+	t.wasLeader.Store(t.leads())
 	if len(s.damagedFiles) > 0 {
 		if t.repairOne(ctx) {
 			return true, nil

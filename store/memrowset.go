@@ -54,7 +54,8 @@ type memRowSet struct {
 
 	sorted    sortedRuns
 	batches   []memBatch
-	keys      *batch.Keys // keys of all rows, by row number
+	keys      *batch.Keys // keys of all rows, by row number, unless it is keyless
+	keyless   atomic.Bool // reset by storeKeys (mem_keys.go)
 	piece     []uint64    // backing memory of fixed-width keys
 	pool      *memoryPool
 	index     keyIndex     // without slots until buildIndex
@@ -80,27 +81,13 @@ type memRowSet struct {
 // full reports whether m has reached its flush threshold.
 func (m *memRowSet) full() bool { return m.bytes.Load()+m.spill.Load().bytes() >= m.flushAt }
 
-// newMemRowSet returns a MemRowSet with capacity for hint rows, allocated from a pool, which may be
-// nil.
+// newMemRowSet returns a MemRowSet that expects hint rows, and allocates from a pool, which may be nil.
 func newMemRowSet(s *schema.Schema, hint int, from *memoryPool) *memRowSet {
 	m := &memRowSet{keys: batch.NewKeys(s), counters: newKeyCounters(s), hint: hint, ranges: newKeyRanges(s), pool: from,
 		flushAt: math.MaxInt64}
-	if w := m.keys.Width; w > 0 && hint > 0 {
-		m.growKeys(hint * w)
-	}
+	m.keyless.Store(m.keys.Width > 0)
 	m.base = m.footprint()
 	return m
-}
-
-// reserve ensures capacity for n more rows. The capacity doubles, so each row is moved about once.
-func (m *memRowSet) reserve(n int) {
-	if need := len(m.keys.Data) + n*m.keys.Width; cap(m.keys.Data) < need {
-		m.growKeys(need)
-	}
-	m.hint = max(m.hint, int(m.rows)+n)
-	if m.indexed() {
-		m.index.reserve(n)
-	}
 }
 
 // indexed reports whether the index is built. The caller holds turn or lookups.
@@ -112,6 +99,7 @@ func (m *memRowSet) buildIndex() {
 	if m.indexed() || m.released {
 		return
 	}
+	m.storeKeys()
 	index := newKeyIndex(m.hint, m.pool)
 	var hashes []uint64
 	for _, b := range m.batches {
@@ -131,16 +119,6 @@ func (m *memRowSet) buildIndex() {
 	defer m.lookups.Unlock()
 	m.index, m.counters = index, nil
 	m.base += 8 * int64(len(index.slots))
-}
-
-// growKeys moves fixed-width keys into a piece of at least this many bytes. Variable-width keys
-// grow by append.
-func (m *memRowSet) growKeys(bytes int) {
-	old := m.piece
-	m.piece, _ = m.pool.take((bytes + 7) / 8)
-	data := batch.BytesOf(m.piece)
-	m.keys.Data = data[:copy(data, m.keys.Data)]
-	m.pool.put(old)
 }
 
 // release returns the index and keys to the pool. Lookups are no longer possible, but scans can

@@ -151,6 +151,9 @@ func (s *Scanner) narrow(t *Tablet) (ok bool) {
 		if s.implied && !s.short && int(end) > smallBatchRows*len(visible) {
 			continue
 		}
+		if end > 0 { // a sleeping tablet has no rows, and no Apply to block
+			t.needKeys(m.of)
+		}
 		indexed := s.keys.Keys != nil && !s.dead && end > 0
 		if indexed {
 			t.indexForRead(m.of)
@@ -186,11 +189,7 @@ func (t *Tablet) indexForRead(m *memRowSet) {
 	indexed := m.indexed()
 	m.lookups.RUnlock()
 	if !indexed {
-		t.lockTurn()
-		before := t.mu.usage()
-		m.buildIndex()
-		t.manager.budget.add(t.mu.usage().minus(before))
-		t.unlockTurn()
+		t.withTurn(m.buildIndex)
 	}
 	m.read.Store(true)
 }

@@ -82,6 +82,7 @@ type Tablet struct {
 	scratch    scratch      // owned by Apply
 	ahead      int64        // bytes of log entries to replay; set by Expect, reset by the first rows
 
+	wasLeader   atomic.Bool // when the tablet's goroutine last looked
 	entryMemory entryMemory // owned by Apply
 	expands     atomic.Bool // the last entry with partial rows was much smaller than its completed rows; set by Apply
 
