@@ -45,6 +45,10 @@ func divideMemory(memory int64) memoryShares {
 }
 
 // MemoryLimit returns the garbage collector's limit (GOMEMLIMIT) for a node with the given memory.
-// It is a tenth lower, and up to 30 % on small nodes, because the kernel also counts the
-// program's pages and a lagging collector overshoots its limit.
-func MemoryLimit(memory int64) int64 { return memory - max(memory/10, min(memory*3/10, programBytes)) }
+// It is a tenth lower, because a lagging collector overshoots its limit, and at least programBytes
+// lower, because the kernel also counts the program's pages. A node below 128 MiB cannot spare that
+// much: its collector would run all the time.
+func MemoryLimit(memory int64) int64 {
+	least := min(memory*7/10, 128*mib-programBytes)
+	return max(memory-max(memory/10, programBytes), least)
+}
