@@ -26,6 +26,7 @@ type step struct {
 // sequence is a list of steps. Its methods draw one, and apply it to the model.
 type sequence struct {
 	*model
+	shape
 	steps []step
 
 	newest  int              // the highest version so far
@@ -36,8 +37,11 @@ type sequence struct {
 	records, seconds []write // of the two connectors, since the backup
 }
 
-func drawSequence(t *rapid.T, counts, failsOver bool) *sequence {
+func drawSequence(t *rapid.T, counts, failsOver, shaped bool) *sequence {
 	s := &sequence{model: &model{definition: drawDefinition(t), keys: map[int]*entry{}}, newest: 10, offered: map[int][]leaves{}}
+	if shaped {
+		s.shape = drawShape(t)
+	}
 	if counts {
 		s.drawCounters(t)
 	}
@@ -76,7 +80,7 @@ func (s *sequence) step(text string, run func(*cluster), jobs ...catalog.JobKind
 func (s *sequence) String() string {
 	text := fmt.Sprintf("%d nodes\n%s", s.nodes, s.steps[0].after.text())
 	for i, step := range s.steps {
-		text += fmt.Sprintf("%d. %s\n", i, step.text)
+		text += fmt.Sprintf("%d. %s\n", i, s.abridge(step.text))
 	}
 	return text
 }
@@ -97,7 +101,7 @@ var fitting = map[string][]any{
 
 // drawWrite draws a key and a version, which is often not the newest.
 func (s *sequence) drawWrite(t *rapid.T, op string) write {
-	w := write{op, rapid.IntRange(1, 5).Draw(t, "id"), s.newest + pick(t, "version", 1, 2, 0, -1, -5), leaves{}}
+	w := write{op, s.drawKey(t), s.newest + pick(t, "version", 1, 2, 0, -1, -5), leaves{}}
 	s.newest, s.offered[w.id] = max(s.newest, w.version), append(s.offered[w.id], w.fields)
 	return w
 }
@@ -118,7 +122,7 @@ func (s *sequence) drawRecord(t *rapid.T) write {
 	case op == "delete", op == "truncate":
 	case f.byCell:
 		path := pick(t, "cell", f.fields...)
-		w.fields[path] = pick(t, path, fitting[path]...)
+		w.fields[path] = pick(t, path, s.fittingValues(path)...)
 	default:
 		s.drawFields(t, w.fields)
 	}
@@ -150,7 +154,7 @@ func (s *sequence) drawFields(t *rapid.T, fields leaves) {
 
 // valuesOf lists what a record may have in a field.
 func (s *sequence) valuesOf(path string) []any {
-	values, misfits := slices.Clone(fitting[path]), !s.on["on_bad_record"]
+	values, misfits := s.fittingValues(path), !s.on["on_bad_record"]
 	switch path {
 	case "geo.country", "contact.fax": // the model does not tell an object of nulls from null
 		return values
@@ -207,10 +211,10 @@ func (s *sequence) drawRow(t *rapid.T, op string) write {
 			w.fields[c.path] = nil
 		case c.kind == "struct":
 			for _, name := range c.fields {
-				w.fields[c.path+"."+name] = pick(t, name, fitting[c.path+"."+name]...)
+				w.fields[c.path+"."+name] = pick(t, name, s.fittingValues(c.path+"."+name)...)
 			}
 		default:
-			w.fields[c.path] = pick(t, c.name, fitting[c.path]...)
+			w.fields[c.path] = pick(t, c.name, s.fittingValues(c.path)...)
 		}
 	}
 	return w

@@ -215,7 +215,7 @@ func encodeProtobuf(d *definition, w write) (key, value []byte) {
 		case bool:
 			value = append(value, tag, bits[v])
 		case string:
-			value = append(append(value, tag|2, byte(len(v))), v...)
+			value = append(binary.AppendUvarint(append(value, tag|2), uint64(len(v))), v...)
 		}
 	}
 	if d.formatSettings["length_prefixed"] == true {

@@ -17,20 +17,22 @@ import (
 
 var (
 	count      = flag.Int("sequences", 0, "the number of sequences that TestSequences draws")
-	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66,156,227,10424,10473,20139",
+	fixedSeeds = flag.String("sequences.fixed", "9,12,20,47,63,66,156,227,10424,10473,20139,30009",
 		"the seeds of TestFixedSequences, such as 3,7-9")
 )
 
 var sequences = rapid.Custom(func(t *rapid.T) *sequence {
-	return drawSequence(t, chance(t, 2, "counts"), chance(t, 3, "fails over"))
+	return drawSequence(t, chance(t, 2, "counts"), chance(t, 3, "fails over"), true)
 })
 
 // The fixed seeds from countingFrom on draw merge rules and conditional writes. Those from failingFrom on
-// also draw moves to a mirror and truncated logs.
-const countingFrom, failingFrom = 10_000, 20_000
+// also draw moves to a mirror and truncated logs, and those from shapedFrom on draw row sizes and key skew.
+const countingFrom, failingFrom, shapedFrom = 10_000, 20_000, 30_000
 
 func example(seed int) *sequence {
-	return rapid.Custom(func(t *rapid.T) *sequence { return drawSequence(t, seed >= countingFrom, seed >= failingFrom) }).Example(seed)
+	return rapid.Custom(func(t *rapid.T) *sequence {
+		return drawSequence(t, seed >= countingFrom, seed >= failingFrom, seed >= shapedFrom)
+	}).Example(seed)
 }
 
 // After each step of any sequence, every row on every replica equals the model.
@@ -63,8 +65,8 @@ func TestSequences(t *testing.T) {
 // The default seeds have a hashed load, a put over a rescued value, a rebuild that must not move one, a
 // purge among similar values, given cell versions, the rebuild of a cell that was dropped and added, and
 // the purge of a row whose matching version is gone.
-// The next two have overflows, their replays, conditional writes and verifications. The last has a sum,
-// two truncated logs, a move to a mirror and a failback.
+// The next two have overflows, their replays, conditional writes and verifications. One more has a sum,
+// two truncated logs, a move to a mirror and a failback. The last has large rows.
 func TestFixedSequences(t *testing.T) {
 	eachSeed(t, *fixedSeeds, func(t *testing.T, seed int) {
 		s := example(seed)

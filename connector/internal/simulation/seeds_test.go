@@ -33,7 +33,7 @@ func ingestionSeeds() seedSet {
 			"created tables", "direct write", "put", "evolve", "live read", "write after a truncation", "space reclaimed",
 			"online apply", "rebuild", "rename", "exact cut", "rewind", "skip", "backup.uploaded", "restore.copied", "delete", "purge",
 			"recovered", "nested", "added field", "altered fields", "split compaction", "altered cells", "racks",
-			"counters", "returning",
+			"counters", "returning", "large rows", "popular keys",
 		},
 		rare: slices.Concat(seekEvents, eraseEvents, rangePoints, []string{"backup after an early sleep", missedSleep, missedDrop},
 			[]string{"overflow", "replayed overflow", "direct overflow", "direct condition_failed"}),

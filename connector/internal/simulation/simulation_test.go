@@ -56,6 +56,7 @@ type simulation struct {
 	seeks      *seeks               // likewise
 	backups    *backups             // nil if the seed takes none
 	sessions   *sessions            // likewise
+	documents  *documents           // likewise
 	erasures   *erasures            // likewise
 	versioned  *versioned           // likewise
 	counters   *counters            // likewise
@@ -207,6 +208,7 @@ func (s *simulation) play() {
 	s.prepareSeeks()
 	s.prepareBatches()
 	s.prepareSessions()
+	s.prepareDocuments()
 	s.prepareErasures()
 	s.prepareVersioned()
 	s.prepareCounters()
@@ -231,6 +233,7 @@ func (s *simulation) play() {
 		s.produceVersioned(step)
 		s.produceCounters()
 		s.produceMirror(step)
+		s.produceDocuments()
 		s.beginSessions(step)
 		s.backUpSome(step)
 		s.phase(step, 1)
@@ -302,6 +305,7 @@ func (s *simulation) checkEnd() {
 	s.checkVersioned()
 	s.checkMirror()
 	s.checkSessions()
+	s.checkDocuments()
 	s.replayAll()
 	s.awaitRacks()
 	s.awaitSleep()
