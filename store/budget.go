@@ -94,8 +94,9 @@ func (b *Budget) fitCacheLocked() {
 
 // cacheShareLocked returns the memory that the cache need not return to rows.
 func (b *Budget) cacheShareLocked() int64 {
-	others := b.mu.resident + b.mu.lent + max(b.mu.compacting, b.compactionMin) + b.limit/workShare
-	return max(0, min(b.cacheMin, b.limit-others))
+	left := b.limit - b.mu.resident - b.mu.lent - b.limit/workShare
+	footers := min(b.cacheMin/4, left-b.compactionMin) // without them, each get during a large compaction reads a footer
+	return max(0, footers, min(b.cacheMin, left-max(b.mu.compacting, b.compactionMin)))
 }
 
 // Limit returns the maximum number of bytes that Acquire grants.
@@ -184,6 +185,9 @@ func (b *Budget) Release(n int64) {
 // Lend accounts for n bytes that a read now holds, or releases them if n is negative. It never
 // blocks.
 func (b *Budget) Lend(n int64) { b.adjust(usage{}, n) }
+
+// AddResident accounts for n bytes that the caller keeps for open tablets, or releases them if n is negative.
+func (b *Budget) AddResident(n int64) { b.add(usage{resident: n}) }
 
 // addCompaction accounts for n bytes of a compaction, or releases them if n is negative.
 func (b *Budget) addCompaction(n int64) {

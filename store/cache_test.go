@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"nyala/store/batch"
+	"nyala/store/internal/cache"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -147,5 +148,14 @@ func TestApplyPassesDamagedFiles(t *testing.T) {
 				t.Errorf("%s: not repaired: %v", suffix, problems)
 			}
 		})
+	}
+}
+
+func TestLargeCompactionLeavesSomeOfTheCache(t *testing.T) {
+	b := newBudget(8 << 20)
+	b.setAside(3<<20, 1<<20)
+	b.addCompaction(8 << 20)
+	if !b.cache.Shared().Admits(512<<10, cache.Index) {
+		t.Error("the cache has no space for footers")
 	}
 }

@@ -172,7 +172,10 @@ type leafReader struct {
 func (l *leafReader) seek(row, until int) (err error) {
 	if row < l.row || row >= l.end {
 		c := l.cursor
-		first := c.enterRow(row)
+		first, err := c.enterRow(row)
+		if err != nil {
+			return err
+		}
 		if l.page, err = c.page(c.chunk.find(row-first), until-first); err != nil {
 			return err
 		}

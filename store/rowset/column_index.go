@@ -12,8 +12,8 @@ import (
 	"nyala/store/internal/cache"
 )
 
-// deferredIndex is the column index of a chunk of many small pages. It is five times as large as all
-// that a get needs, so it is read on demand.
+// deferredIndex is the column index of a chunk of many small pages, or in a wide file. It is five times
+// as large as all that a get needs, so it is read on demand.
 type deferredIndex struct {
 	section
 	slot cache.Slot[format.ColumnIndex]
@@ -31,7 +31,7 @@ func (p *parquetFile) bindIndex(c *columnChunk, m *format.ColumnChunk, column *n
 	if err != nil {
 		return err
 	}
-	if p.format == SmallPages && len(c.pages) >= deferFromPages {
+	if p.wide || p.format == SmallPages && len(c.pages) >= deferFromPages {
 		c.deferred = &deferredIndex{section: section{m.ColumnIndexOffset, int64(len(b)), crc32.Checksum(b, castagnoli)}}
 		return nil
 	}
@@ -57,7 +57,11 @@ func (p *parquetFile) columnIndex(c *columnChunk, column *node) (*format.ColumnI
 	if err != nil {
 		return nil, p.named(fmt.Errorf("column %s: column index: %w", column.fullName(), err))
 	}
-	if parent, size := p.entry(), d.size+boundsBytes*int64(len(c.pages)); parent.Admits(size, cache.Block) {
+	parent := p.entry()
+	if p.wide {
+		parent = c.slot.Parent(c)
+	}
+	if size := d.size + boundsBytes*int64(len(c.pages)); parent.Admits(size, cache.Block) {
 		d.slot.PutUnder(parent, x, size, cache.Block)
 	}
 	return x, nil

@@ -81,21 +81,26 @@ func (c *cursor) retarget(position int) {
 func (c *cursor) leaf() *node { return c.file.leaves[c.position] }
 
 // enterRow switches to the row group that has a row of the file, and returns the group's first row.
-func (c *cursor) enterRow(row int) int {
+func (c *cursor) enterRow(row int) (first int, err error) {
 	groups := c.file.groups
-	c.enter(sort.Search(len(groups), func(g int) bool { return row < groups[g].first+groups[g].rows }))
-	return groups[c.group].first
+	g := sort.Search(len(groups), func(g int) bool { return row < groups[g].first+groups[g].rows })
+	return groups[g].first, c.enter(g, streaming)
 }
 
 // enter switches to row group g.
-func (c *cursor) enter(g int) {
+func (c *cursor) enter(g int, a access) error {
 	if c.group == g {
-		return
+		return nil
 	}
-	c.group, c.chunk, c.dict, c.buf = g, &c.file.groups[g].chunks[c.position], nil, c.buf[:0]
+	chunk, err := c.file.chunk(&c.file.groups[g], c.position, a)
+	if err != nil {
+		return err
+	}
+	c.group, c.chunk, c.dict, c.buf = g, chunk, nil, c.buf[:0]
 	for i := range c.slots {
 		c.slots[i].index = -1
 	}
+	return nil
 }
 
 // find returns the page that contains row, which is relative to the row group.

@@ -43,6 +43,7 @@
 // valuable, the Cache keeps:
 //
 //   - footers, key indexes, and the checksums of pieces;
+//   - the metadata of those column chunks of wide files that scans use (see chunkRef);
 //   - segments of key filters, ordered by probes per byte;
 //   - the key blocks and insert times that writes use, and the column indexes of small pages;
 //   - what point reads use, including the decoded pages of scans that set ScanOptions.Cached. An

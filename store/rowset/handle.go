@@ -53,7 +53,7 @@ func openFooters(fsys vfs.FS, base string) (*RowSet, error) {
 		return nil, errors.Join(err, f.close())
 	}
 	h.keys.parquet = h.parquet
-	r, err := h.load(footer)
+	r, err := h.load(footer, false)
 	if err != nil {
 		return nil, errors.Join(err, h.Close())
 	}
@@ -97,14 +97,15 @@ func (h *Handle) Load() (*RowSet, error) {
 	if err != nil {
 		return nil, h.keys.named(err)
 	}
-	r, err := h.load(footer)
+	r, err := h.load(footer, true)
 	if err != nil {
 		return nil, err
 	}
 	return keep(h.keys.cache, h.parquet, &h.loaded, r, r.footerBytes()), nil
 }
 
-func (h *Handle) load(footer *keyFooter) (*RowSet, error) {
+// load keeps all metadata in memory, unless the file is wide and byChunk is set.
+func (h *Handle) load(footer *keyFooter, byChunk bool) (*RowSet, error) {
 	tail, sums, err := h.keys.readPageSums(footer)
 	if err != nil {
 		return nil, h.keys.named(err)
@@ -112,7 +113,7 @@ func (h *Handle) load(footer *keyFooter) (*RowSet, error) {
 	r := &RowSet{handle: h, keys: &h.keys, footer: footer}
 	err = h.parquet.fromAnyCopy(func(read readFunc) error {
 		r.parquet = &parquetFile{sharedFile: h.parquet, tail: tail, sums: sums, cache: &h.pages, format: footer.format,
-			entry: func() cache.Parent { return h.loaded.Parent(r) }}
+			wide: byChunk, entry: func() cache.Parent { return h.loaded.Parent(r) }}
 		return r.parquet.load(read)
 	})
 	if p := r.parquet; err == nil && (p.rows != footer.rows || p.size != footer.parquet) {

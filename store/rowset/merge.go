@@ -231,15 +231,12 @@ func MergeIntoBytes(inputs []Input, fileRows int) int64 {
 		r, most := inputs[i].RowSet, int64(0)
 		for _, g := range r.parquet.groups {
 			for _, leaf := range r.parquet.leaves {
-				c := &g.chunks[leaf.first]
-				page := c.meta.TotalUncompressedSize / int64(len(c.pages))
-				cursor := min(mergeReadAhead(len(inputs)), c.meta.TotalCompressedSize)
-				cursor += min(decoderBuffers, 3*g.decodedBytes(leaf)) + 2*page
-				if off, size := c.dictionaryAt(); off > 0 {
-					cursor += min(dictMax, c.meta.TotalUncompressedSize, dictRatio*size)
-				}
+				c := g.sizeOf(leaf)
+				page := c.uncompressed / int64(c.pages)
+				cursor := min(mergeReadAhead(len(inputs)), c.stored) + min(decoderBuffers, 3*c.decoded) + 2*page
+				cursor += min(dictMax, c.uncompressed, dictRatio*int64(c.dictionary))
 				most, largest = max(most, cursor), max(largest, page)
-				decoded += g.decodedBytes(leaf)
+				decoded += c.decoded
 			}
 		}
 		s := &r.footer.sections
@@ -247,7 +244,7 @@ func MergeIntoBytes(inputs []Input, fileRows int) int64 {
 		total += min(4*r.footer.distinctMax(), 4*plainRanks/int64(len(inputs))) + r.footer.distinctMax()*3/2
 		total += 2 * s[sectionIndex].size / int64(r.footer.blockCount()) * int64(min(keyBlockRows, r.Rows())) // a decoded block
 		rows, keys = rows+int64(r.Rows()), keys+r.keys.size
-		held += s[sectionBloom].size + s[sectionIndex].size + r.footerBytes()
+		held += s[sectionBloom].size + s[sectionIndex].size + r.decodedFooterBytes() // the outputs have about as much
 	}
 	if fileRows > 0 && int64(fileRows) < rows {
 		held, rows = int64(float64(held)*float64(fileRows)/float64(rows)), int64(fileRows)

@@ -217,7 +217,10 @@ func (m *mergedGroup) loadPage(p *mergedPart, piece *piece, row int) error {
 	if err := m.ctx.Err(); err != nil {
 		return err
 	}
-	first := p.cursor.enterRow(row)
+	first, err := p.cursor.enterRow(row)
+	if err != nil {
+		return err
+	}
 	page, err := p.cursor.page(p.cursor.chunk.find(row-first), p.until-first)
 	if err != nil {
 		return err

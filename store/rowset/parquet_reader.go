@@ -4,7 +4,6 @@ package rowset
 
 import (
 	"encoding/binary"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"hash/crc32"
@@ -20,12 +19,11 @@ import (
 )
 
 // parquetFile is an open Parquet file that this package wrote, with its footer and indexes in
-// memory. It is immutable and safe for concurrent use.
+// memory, unless it is wide. It is immutable and safe for concurrent use.
 type parquetFile struct {
 	*sharedFile
-	layout
-	schema    *schema.Schema
-	footer    []Pair
+	*fileSchema
+	footer    []Pair // nil if it is wide
 	rows      int
 	groups    []rowGroup
 	tail      int64               // end of the pages; without sums, the start of the footer
@@ -34,11 +32,15 @@ type parquetFile struct {
 	cache     *cachedPages        // nil for a File
 	format    Format              // FirstFormat for a File
 	entry     func() cache.Parent // returns its entry in the cache; nil for a File
+
+	wide          bool // its row groups have refs instead of chunks. Before load, it means that they may.
+	borrowsSchema bool // another file was charged for the fileSchema
 }
 
 type rowGroup struct {
 	first, rows int
 	chunks      []columnChunk // by leaf
+	refs        []chunkRef    // likewise
 }
 
 type columnChunk struct {
@@ -49,6 +51,12 @@ type columnChunk struct {
 	lastPageRow   int // the first row of the last page
 	hasDictionary bool
 	sum           int // index in sums of the chunk's first page, including a dictionary page
+
+	slot *cache.Slot[columnChunk] // where the chunk of a wide file may be cached
+}
+
+func (c *columnChunk) setPages(pages []format.PageLocation) {
+	c.pages, c.lastPageRow, c.hasDictionary = pages, int(pages[len(pages)-1].FirstRowIndex), c.meta.DictionaryPageOffset > 0
 }
 
 // dictionaryPages returns 1 if the chunk has a dictionary page, and 0 otherwise.
@@ -133,43 +141,44 @@ func (p *parquetFile) load(read readFunc) (err error) {
 			return corrupt("indexes and footer at %d: got crc %08x, want %08x", start, got, want)
 		}
 	}
+	footer := tailBytes[int64(len(tailBytes))-parquetEnd-length : len(tailBytes)-parquetEnd]
+	p.wide = p.wide && isWide(footer)
+	if p.wide {
+		return p.bindWide(footer)
+	}
 	meta := new(format.FileMetaData)
-	if err := thrift.Unmarshal(new(thrift.CompactProtocol), tailBytes[int64(len(tailBytes))-parquetEnd-length:len(tailBytes)-parquetEnd],
-		meta); err != nil {
+	if err := thrift.Unmarshal(new(thrift.CompactProtocol), footer, meta); err != nil {
 		return corrupt("footer: cannot be decoded: %v", err)
 	}
-	return p.bind(meta)
+	for _, kv := range meta.KeyValueMetadata {
+		p.footer = append(p.footer, Pair{kv.Key, kv.Value})
+	}
+	return p.bind(meta, len(meta.RowGroups), func(i int, sum *int) (rowGroup, error) { return p.bindGroup(&meta.RowGroups[i], sum) })
 }
 
-// bind checks the footer against the schema that it carries and reads the indexes.
-func (p *parquetFile) bind(m *format.FileMetaData) error {
+// bind checks the footer against the schema that it carries. It calls bindGroup for each row group in turn.
+func (p *parquetFile) bind(m *format.FileMetaData, groups int, bindGroup func(i int, sum *int) (rowGroup, error)) error {
 	for _, kv := range m.KeyValueMetadata {
-		p.footer = append(p.footer, Pair{kv.Key, kv.Value})
 		switch kv.Key {
 		case "nyala.format":
 			if kv.Value != formatVersion {
 				return fmt.Errorf("got format %q, want %q: %w", kv.Value, formatVersion, vfs.ErrNewerFormat)
 			}
 		case "nyala.schema":
-			p.schema = new(schema.Schema)
-			if err := json.Unmarshal([]byte(kv.Value), p.schema); err != nil {
-				return corrupt("footer: nyala.schema cannot be used: %v", err)
-			}
-			if err := p.schema.Validate(); err != nil {
-				return corrupt("footer: nyala.schema cannot be used: %v", err)
+			if err := p.bindSchema(kv.Value); err != nil {
+				return err
 			}
 		}
 	}
-	if p.schema == nil {
+	if p.fileSchema == nil {
 		return errors.New("footer: got no nyala.schema, want a file that nyala wrote")
 	}
 	if m.NumRows < 0 || m.NumRows > math.MaxUint32 {
 		return corrupt("footer: got %d rows, want 0 to %d", m.NumRows, uint32(math.MaxUint32))
 	}
-	p.layout = layoutOf(p.schema.Columns)
 	sum := 0
-	for i := range m.RowGroups {
-		g, err := p.bindGroup(&m.RowGroups[i], &sum)
+	for i := range groups {
+		g, err := bindGroup(i, &sum)
 		if err != nil {
 			return fmt.Errorf("row group %d: %w", i, err)
 		}
@@ -187,7 +196,7 @@ func (p *parquetFile) bind(m *format.FileMetaData) error {
 }
 
 func (p *parquetFile) bindGroup(m *format.RowGroup, sum *int) (rowGroup, error) {
-	g := rowGroup{rows: int(m.NumRows)}
+	g := rowGroup{rows: int(m.NumRows), chunks: make([]columnChunk, 0, len(m.Columns))}
 	if len(m.Columns) != len(p.leaves) || m.NumRows < 1 {
 		return g, corrupt("got %d columns and %d rows, want %d and at least 1", len(m.Columns), m.NumRows, len(p.leaves))
 	}
@@ -221,9 +230,8 @@ func (p *parquetFile) bindChunk(c *columnChunk, m *format.ColumnChunk, rows int,
 	if err != nil {
 		return fmt.Errorf("offset index: %w", err)
 	}
-	c.pages = oix.PageLocations
 	last := int64(-1)
-	for i, l := range c.pages {
+	for i, l := range oix.PageLocations {
 		ascends := l.FirstRowIndex > last && (i > 0 || l.FirstRowIndex == 0)
 		inFile := l.Offset >= int64(len(parquetMagic)) && l.CompressedPageSize > 0 && l.Offset+int64(l.CompressedPageSize) <= p.size
 		if !ascends || l.FirstRowIndex >= int64(rows) || !inFile {
@@ -233,10 +241,10 @@ func (p *parquetFile) bindChunk(c *columnChunk, m *format.ColumnChunk, rows int,
 		}
 		last = l.FirstRowIndex
 	}
-	c.lastPageRow, c.hasDictionary = int(last), c.meta.DictionaryPageOffset > 0
-	if len(c.pages) == 0 {
+	if len(oix.PageLocations) == 0 {
 		return corrupt("offset index: got no pages, want at least one")
 	}
+	c.setPages(oix.PageLocations)
 	if m.ColumnIndexOffset == 0 {
 		return nil
 	}

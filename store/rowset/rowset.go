@@ -65,12 +65,16 @@ func (r *RowSet) Schema() *schema.Schema { return r.parquet.schema }
 func (r *RowSet) Bounds() (least, greatest []byte) { return r.footer.lo, r.footer.hi }
 
 // Range returns the minimum and maximum of a non-nullable integer column, or the full int64 range
-// if they are unknown.
+// if they are unknown or unreadable.
 func (r *RowSet) Range(column int) (least, greatest int64) {
 	least, greatest = math.MaxInt64, math.MinInt64
 	own := &r.parquet.columns[column]
-	for _, g := range r.parquet.groups {
-		lo, hi, ok := g.chunks[own.first].chunkBounds(own)
+	for g := range r.parquet.groups {
+		c, err := r.parquet.chunk(&r.parquet.groups[g], own.first, streaming)
+		if err != nil {
+			return math.MinInt64, math.MaxInt64
+		}
+		lo, hi, ok := c.chunkBounds(own)
 		if !ok {
 			return math.MinInt64, math.MaxInt64
 		}

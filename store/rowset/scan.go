@@ -145,7 +145,9 @@ func (s *Scan) Prefetch() {
 	if len(s.todo) == 0 {
 		return
 	}
-	s.enter(s.at)
+	if err := s.enter(s.at); err != nil {
+		return // the next read reports it
+	}
 	for _, c := range s.buffers.cursors {
 		left, group, last := cmp.Or(s.options.Rows, scanBatchRows), s.group, -1
 		for i := 0; i < len(s.todo) && left > 0; i++ {
@@ -156,7 +158,13 @@ func (s *Scan) Prefetch() {
 				group, last = group+1, -1
 			}
 			g := &s.file.groups[group]
-			chunk := &g.chunks[c.position]
+			chunk := c.chunk
+			if group != s.group {
+				var err error
+				if chunk, err = s.file.chunk(g, c.position, forRead); err != nil {
+					return
+				}
+			}
 			for p, end := max(last+1, chunk.find(first-g.first)), chunk.find(next-1-g.first); p <= end; p++ {
 				if s.buffers.cache.peek(chunk.sum+chunk.dictionaryPages()+p) == nil {
 					s.file.prefetch(chunk.pages[p].Offset, int64(chunk.pages[p].CompressedPageSize))
@@ -179,7 +187,9 @@ func (s *Scan) next() (*ScanBatch, error) {
 			}
 			continue
 		}
-		s.enter(s.at)
+		if err := s.enter(s.at); err != nil {
+			return nil, err
+		}
 		if s.buffers.onlyCached && !s.mayTry() {
 			return nil, ErrNotCached
 		}
@@ -249,18 +259,24 @@ func (s *Scan) batchEnd() int {
 }
 
 // enter moves all cursors to the row group of row.
-func (s *Scan) enter(row int) {
+func (s *Scan) enter(row int) error {
+	metadata := forRead // also in a long scan, because it is small
+	if s.buffers.onlyCached {
+		metadata = cachedOnly
+	}
 	for g := range s.file.groups {
 		r := &s.file.groups[g]
 		if row < r.first || row >= r.first+r.rows || s.group == g {
 			continue
 		}
-		if s.group < 0 {
+		if s.assemblers == nil {
 			s.open()
 		}
-		s.group = g
+		s.group = -1 // until all cursors have moved
 		for _, c := range s.buffers.cursors {
-			c.enter(g)
+			if err := c.enter(g, metadata); err != nil {
+				return err
+			}
 			c.span = cursorPages
 			if !s.options.Cached {
 				c.span = c.batchPages()
@@ -271,10 +287,12 @@ func (s *Scan) enter(row int) {
 				c.keep(1)
 			}
 		}
+		s.group = g
 		if s.options.Cached {
 			s.buffers.touch(s.file, row-r.first)
 		}
 	}
+	return nil
 }
 
 // open creates the cursors and assemblers.

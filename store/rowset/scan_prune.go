@@ -17,15 +17,22 @@ func (s *Scan) add(g *rowGroup, rows interval) error {
 			}
 			continue
 		}
-		c := &g.chunks[own.first]
 		if len(left) == 0 {
 			return nil
+		}
+		few := s.options.Cached && rows.next-rows.first <= scanBatchRows
+		if few && s.file.wide {
+			continue
+		}
+		c, err := s.file.chunk(g, own.first, forRead)
+		if err != nil {
+			return err
 		}
 		// Filters and deferred indexes are read from the file, which costs more than a few rows.
 		if !s.options.Cached && s.file.bloomExcludes(c, physicalOf(own.Type), m.wanted) {
 			return nil
 		}
-		if own.children != nil || c.deferred != nil && s.options.Cached && rows.next-rows.first <= scanBatchRows {
+		if own.children != nil || c.deferred != nil && few {
 			continue
 		}
 		m.typ = own.Type // the type of the bounds; the column may have been widened since

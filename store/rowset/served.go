@@ -7,7 +7,9 @@ import (
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
+	"iter"
 	"slices"
+	"sort"
 	"strings"
 
 	"github.com/parquet-go/parquet-go/encoding/thrift"
@@ -102,10 +104,15 @@ func (r *RowSet) PagesEnd() int64 { return r.parquet.tail }
 // RowSet returns the tail of r for a table whose current schema is s.
 func (e *Encoder) RowSet(r *RowSet, s *schema.Schema) (Served, error) {
 	p := r.parquet
-	out := Served{Tail: make([]byte, p.size-p.tail), Stats: r.Stats()}
+	out := Served{Tail: make([]byte, p.size-p.tail)}
 	if err := p.readSummed(out.Tail, p.tail, p.sums[len(p.sums)-1]); err != nil {
 		return Served{}, err
 	}
+	stats, err := p.stats()
+	if err != nil {
+		return Served{}, err
+	}
+	out.Stats = stats
 	full := *p.schema
 	full.Columns = schema.Clone(full.Columns)
 	differs, err := takeNames(full.Columns, s.Columns, func(a, b string) bool { return a == b })
@@ -233,10 +240,9 @@ func (p *parquetFile) readPages(b []byte, off int64) error {
 	// The pages that are inside b are read together. A damaged one is then read again, from any copy.
 	failed := p.read(b, off)
 	copy(b, parquetMagic[min(off, int64(len(parquetMagic))):])
-	for page := range p.allPages {
-		var err error
+	for page, err := range p.pagesFrom(off) {
 		switch {
-		case page.off+page.size <= off:
+		case err != nil, page.off+page.size <= off:
 		case page.off >= end:
 			return nil
 		case page.off >= off && page.off+page.size <= end:
@@ -260,22 +266,29 @@ type summedPage struct {
 	sum       uint32
 }
 
-// allPages iterates over the pages and the pieces of Bloom filters in file order. They are
-// contiguous.
-func (p *parquetFile) allPages(yield func(summedPage) bool) {
-	for _, g := range p.groups {
-		for i := range g.chunks {
-			c := &g.chunks[i]
-			if off, size := c.dictionaryAt(); off > 0 && !yield(summedPage{off, size, p.sums[c.sum]}) {
+// pagesFrom iterates over the pages and the pieces of Bloom filters in file order, from the chunk that has
+// an offset on. They are contiguous.
+func (p *parquetFile) pagesFrom(off int64) iter.Seq2[summedPage, error] {
+	return func(yield func(summedPage, error) bool) {
+		leaves := len(p.leaves)
+		chunks := len(p.groups) * leaves
+		after := sort.Search(chunks, func(i int) bool { return p.groups[i/leaves].startOf(i%leaves) > off })
+		for i := max(after-1, 0); i < chunks; i++ {
+			c, err := p.chunk(&p.groups[i/leaves], i%leaves, streaming)
+			if err != nil {
+				yield(summedPage{}, err)
+				return
+			}
+			if off, size := c.dictionaryAt(); off > 0 && !yield(summedPage{off, size, p.sums[c.sum]}, nil) {
 				return
 			}
 			for k, l := range c.pages {
-				if !yield(summedPage{l.Offset, int64(l.CompressedPageSize), p.sums[c.sum+c.dictionaryPages()+k]}) {
+				if !yield(summedPage{l.Offset, int64(l.CompressedPageSize), p.sums[c.sum+c.dictionaryPages()+k]}, nil) {
 					return
 				}
 			}
 			for k := range c.bloomPieces() {
-				if !yield(p.bloomPieceAt(c, k)) {
+				if !yield(p.bloomPieceAt(c, k), nil) {
 					return
 				}
 			}

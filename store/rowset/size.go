@@ -21,19 +21,40 @@ func (r *RowSet) ScanBytes(columns []schema.Column) int64 {
 	return total + min(scanBatchRows, int64(r.parquet.rows))*r.RowBytes(columns)
 }
 
+// chunkSize has the sizes of a column chunk in bytes, and its number of pages.
+type chunkSize struct {
+	stored, uncompressed, decoded int64
+	dictionary, pages             int32 // dictionary is its stored size, or 0
+}
+
+// sizeOf performs no I/O.
+func (g *rowGroup) sizeOf(leaf *node) chunkSize {
+	if g.refs != nil {
+		return g.refs[leaf.first].chunkSize
+	}
+	c := &g.chunks[leaf.first]
+	s := chunkSize{c.meta.TotalCompressedSize, c.meta.TotalUncompressedSize, g.decodedBytes(leaf), 0, int32(len(c.pages))}
+	if off, size := c.dictionaryAt(); off > 0 {
+		s.dictionary = int32(size)
+	}
+	return s
+}
+
 // cursorBytes estimates the memory of a cursor for a leaf of this group.
 func (g *rowGroup) cursorBytes(leaf *node) int64 {
-	c := &g.chunks[leaf.first]
-	pages := int64(len(c.pages))
-	total := min(readAhead, c.meta.TotalCompressedSize) + g.decodedBytes(leaf)*min(cursorPages, pages)/pages
-	if c.dictionaryPages() > 0 {
-		total += min(dictMax, c.meta.TotalUncompressedSize)
+	c := g.sizeOf(leaf)
+	total := min(readAhead, c.stored) + c.decoded*int64(min(cursorPages, c.pages))/int64(c.pages)
+	if c.dictionary > 0 {
+		total += min(dictMax, c.uncompressed)
 	}
 	return total
 }
 
 // decodedBytes returns the decoded size of a leaf.
 func (g *rowGroup) decodedBytes(leaf *node) int64 {
+	if g.refs != nil {
+		return g.refs[leaf.first].decoded
+	}
 	m, kind := g.chunks[leaf.first].meta, physicalOf(leaf.Type)
 	slots, bytes := m.NumValues, m.SizeStatistics.UnencodedByteArrayDataBytes
 	if leaf.parent != nil {
@@ -69,11 +90,28 @@ func (p *parquetFile) rowBytes(columns []schema.Column) int64 {
 	return total/int64(max(1, p.rows)) + 1
 }
 
-// footerBytes estimates the memory of r, which is mostly the decoded Parquet footer and indexes.
+// The approximate memory of a RowSet's fixed part, of a leaf in its schema, and of a columnChunk.
+const rowSetBytes, leafBytes, chunkBytes = 1024, 512, 900
+
+// footerBytes estimates the memory of r.
 func (r *RowSet) footerBytes() int64 {
-	const fixed, perLeaf, perChunk, perPage, perDeferredPage = 1024, 512, 900, 100, 10
 	p := r.parquet
-	n := r.footer.bytes() + 2*(p.size-p.tail) + int64(fixed+len(p.leaves)*(perLeaf+perChunk*len(p.groups))+perPage*len(p.sums))
+	if !p.wide {
+		return r.decodedFooterBytes()
+	}
+	n := r.footer.bytes() + rowSetBytes + int64(4*len(p.sums))
+	n += int64(len(p.leaves)*len(p.groups)) * chunkRefBytes * 9 / 8 // the allocator rounds up
+	if p.borrowsSchema {
+		return n + int64(len(p.leaves))*leafBytes/8 // a share, because the first file may be evicted
+	}
+	return n + int64(len(p.leaves))*leafBytes
+}
+
+// decodedFooterBytes estimates the memory of r with the metadata of all its chunks.
+func (r *RowSet) decodedFooterBytes() int64 {
+	const perPage, perDeferredPage = 100, 10
+	p := r.parquet
+	n := r.footer.bytes() + 2*(p.size-p.tail) + int64(rowSetBytes+len(p.leaves)*(leafBytes+chunkBytes*len(p.groups))+perPage*len(p.sums))
 	for _, g := range p.groups {
 		for _, c := range g.chunks {
 			if c.deferred != nil {

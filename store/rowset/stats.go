@@ -23,12 +23,28 @@ type ColumnStats struct {
 	Upper []byte `json:"upper,omitempty"`
 }
 
-// Stats summarizes the columns of the Parquet file, including dead rows. It performs no I/O.
+// Stats summarizes the columns of the Parquet file, including dead rows. It performs no I/O, except for a
+// wide file that a Handle has loaded. If that fails, it returns nil.
 func (r *RowSet) Stats() []ColumnStats {
-	p := r.parquet
-	return statsOf(p.leaves, len(p.groups), func(group, column int) *format.ColumnMetaData {
-		return p.groups[group].chunks[column].meta
+	stats, _ := r.parquet.stats()
+	return stats
+}
+
+func (p *parquetFile) stats() (_ []ColumnStats, err error) {
+	stats := statsOf(p.leaves, len(p.groups), func(group, column int) *format.ColumnMetaData {
+		var c *columnChunk
+		if err == nil {
+			c, err = p.chunk(&p.groups[group], column, streaming)
+		}
+		if err != nil {
+			return new(format.ColumnMetaData)
+		}
+		return c.meta
 	})
+	if err != nil {
+		return nil, err
+	}
+	return stats, nil
 }
 
 // Stats summarizes the columns of the finished file.

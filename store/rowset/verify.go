@@ -56,9 +56,11 @@ func (p *parquetFile) verify(step Step) error {
 	defer tools.close()
 	at := int64(len(parquetMagic))
 	for g := range p.groups {
-		for i := range p.groups[g].chunks {
+		for i := range p.leaves {
 			c := newCursor(p, i, tools, 1)
-			c.enter(g)
+			if err := c.enter(g, streaming); err != nil {
+				return err
+			}
 			if c.chunk.dictionaryPages() > 0 {
 				off, size := c.chunk.dictionaryAt()
 				if off != at {
@@ -247,8 +249,12 @@ func (p *parquetFile) dump(out *bufio.Writer) error {
 	}
 	for g := range p.groups {
 		fmt.Fprintf(out, "  row group %d: rows %d to %d\n", g, p.groups[g].first, p.groups[g].first+p.groups[g].rows)
-		for i := range p.groups[g].chunks {
-			c, column := &p.groups[g].chunks[i], p.leaves[i]
+		for i, column := range p.leaves {
+			c, err := p.chunk(&p.groups[g], i, streaming)
+			if err != nil {
+				fmt.Fprintf(out, "    %v\n", err)
+				continue
+			}
 			fmt.Fprintf(out, "    %-20s id %-3d %-14s %4d pages at %d, %d bytes of %d, %d nulls, %s, %s\n",
 				column.fullName(), column.ID, column.Type, len(c.pages), c.pages[0].Offset, c.meta.TotalCompressedSize,
 				c.meta.TotalUncompressedSize, c.meta.Statistics.NullCount, c.encodings(), c.bounds(column.Type))

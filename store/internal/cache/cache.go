@@ -15,6 +15,7 @@ type Class uint8
 const (
 	Page  Class = 0  // what point reads use: decoded pages, and their key blocks
 	Block Class = 1  // what writes use: key blocks and insert times
+	Chunk Class = 39 // the metadata of a wide file's column chunks
 	Index Class = 40 // footers, indexes and deletion bitmaps
 
 	filterLowest = Block + filterMargin
@@ -102,7 +103,7 @@ func (c *Cache) Admits(bytes int64, class Class) bool {
 		if bytes <= space {
 			return true
 		}
-		if class != Block {
+		if class != Block && class != Chunk {
 			bytes /= filterDiscount
 		}
 	}
