@@ -39,6 +39,7 @@ type rowSetFiles struct {
 	versionMax batch.Version                // no row has a higher version
 	versions   atomic.Int32                 // number of diskRowSets that have users
 	slots      atomic.Pointer[[]chunkSlots] // nil until a deletion is read
+	floors     cache.Slot[liveFloors]
 }
 
 // chunkSlots are the cache entries of a chunk of rows.
@@ -130,6 +131,7 @@ func (d *diskRowSet) release() {
 
 func (f *rowSetFiles) close() {
 	f.Close()
+	f.floors.Drop()
 	if slots := f.slots.Load(); slots != nil {
 		for i := range *slots {
 			(*slots)[i].dead.Drop()

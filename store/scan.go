@@ -56,6 +56,9 @@ type ScanOptions struct {
 	From, To []byte
 	// Descending reverses the order of an Ordered scan.
 	Descending bool
+	// Recurring is a hint that the rows will be deleted, and the scan repeated. If its only predicate is Less
+	// or IsNull on a time column, later such scans skip the pages without a live match (liveFloors).
+	Recurring bool
 }
 
 // Scanner returns the rows of a tablet at one timestamp. It pins the rowsets that it started with,
@@ -86,6 +89,8 @@ type Scanner struct {
 	found     int       // rows that Next has returned
 	closed    bool
 	steps     atomic.Int64
+
+	search *floorSearch // for ScanOptions.Recurring, or nil
 
 	selection []uint64
 	refs      []batch.Ref
@@ -129,6 +134,7 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	if err := s.bind(table, &o); err != nil {
 		return nil, errors.Join(fmt.Errorf("store: tablet %d: %w", t.spec.ID, err), s.Close())
 	}
+	s.search = floorSearchOf(table, &o)
 	if o.Markers {
 		s.markers, s.dead = true, true
 		for i, m := range s.mems {

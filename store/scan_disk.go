@@ -81,6 +81,13 @@ func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (_ *diskScan, er
 		}
 		first, next = o.Only.Bounds()
 		o.Cached = s.short || next-first <= shortScanRows
+	} else if s.search != nil {
+		if o.Only, o.Cached, err = s.searchFloors(d); err != nil {
+			return nil, err
+		}
+		if len(o.Only) == 0 {
+			return emptyScan, nil
+		}
 	}
 	if s.trying && (!o.Cached || !s.isCached(d, first, next)) {
 		return nil, rowset.ErrNotCached

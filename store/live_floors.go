@@ -1,0 +1,138 @@
+package store
+
+// Lets the search for expired rows skip the pages whose only matches are dead.
+
+import (
+	"cmp"
+	"math"
+	"slices"
+	"unsafe"
+
+	"nyala/store/internal/cache"
+	"nyala/store/rowset"
+	"nyala/store/schema"
+)
+
+const (
+	floorRows = 1024 // the rows of a block; a small page has as many timestamps
+	// floorsCachedMax is the number of a file's blocks up to which a search uses the page cache. The delete
+	// of the rows that it finds reads the same pages, and so does the next search.
+	floorsCachedMax = 64
+)
+
+// liveFloors bounds a time column in each block of a DiskRowSet, without the rows that were dead at a time.
+// It is immutable.
+//
+// The statistics of a page never change, so a page whose earliest row has expired would be read by each
+// later search. The floors start from those statistics, and rise whenever a search reads a block. A file
+// gains no rows, and a dead row stays dead, so they hold for all later times. Writes therefore need not
+// update them, and after an eviction or a restart they only cost one slow search.
+//
+// A list of the keys that expire soon would instead grow with the rate of expiry, and have to follow
+// every write.
+type liveFloors struct {
+	column schema.ColumnID
+	kind   schema.Kind
+	at     Timestamp
+	blocks []rowset.Floor
+}
+
+// floorSearch is the predicate of a scan with ScanOptions.Recurring.
+type floorSearch struct {
+	column schema.Column
+	below  int64
+	nulls  bool
+}
+
+// floorSearchOf returns nil unless floors can serve a scan.
+func floorSearchOf(table *schema.Schema, o *ScanOptions) *floorSearch {
+	if !o.Recurring || len(o.Where) != 1 || o.Ordered || o.Dead || o.Deleted || o.Markers {
+		return nil
+	}
+	p := &o.Where[0]
+	column := table.Columns[table.PositionOf(p.Column)]
+	switch {
+	case column.Type.Kind != schema.Timestamp && column.Type.Kind != schema.Date:
+		return nil
+	case p.Op == rowset.Less:
+		return &floorSearch{column: column, below: p.Values[0].Int}
+	case p.Op == rowset.IsNull:
+		return &floorSearch{column: column, below: math.MinInt64, nulls: true}
+	}
+	return nil
+}
+
+func (q *floorSearch) mayMatch(f rowset.Floor) bool { return f.Least < q.below || q.nulls && f.Nulls }
+
+// candidates returns the blocks of d that may have a match, and whether they are few.
+func (q *floorSearch) candidates(d *diskRowSet, blocks []rowset.Floor) (rows rowset.Spans, few bool) {
+	n := 0
+	for i, f := range blocks {
+		if q.mayMatch(f) {
+			rows, n = rows.Add(i*floorRows, min((i+1)*floorRows, int(d.rows))), n+1
+		}
+	}
+	return rows, n <= floorsCachedMax
+}
+
+// searchFloors returns the blocks of d with a match that is not dead, and whether they are few.
+func (s *Scanner) searchFloors(d *diskRowSet) (rows rowset.Spans, few bool, err error) {
+	if s.trying {
+		return nil, false, rowset.ErrNotCached
+	}
+	q, cached := s.search, d.floors.Get()
+	f := cached
+	if f == nil || f.column != q.column.ID || f.kind != q.column.Type.Kind || f.at > s.at {
+		if f, err = floorsOfPages(d, &q.column); err != nil {
+			return nil, false, err
+		}
+	}
+	if rows, few = q.candidates(d, f.blocks); len(rows) > 0 {
+		if f, err = s.raiseFloors(d, f, rowset.ScanOptions{Only: rows, Cached: few}); err != nil {
+			return nil, false, err
+		}
+		rows, few = q.candidates(d, f.blocks)
+	}
+	if f != cached {
+		size := int64(unsafe.Sizeof(*f)) + int64(cap(f.blocks))*int64(unsafe.Sizeof(rowset.Floor{}))
+		d.floors.Put(d.source.cache.Shared(), f, size, cache.Index)
+	}
+	return rows, few, nil
+}
+
+func floorsOfPages(d *diskRowSet, column *schema.Column) (*liveFloors, error) {
+	file, err := d.Load()
+	if err != nil {
+		return nil, err
+	}
+	blocks, err := file.Floors(column, floorRows)
+	return &liveFloors{column: column.ID, kind: column.Type.Kind, blocks: blocks}, err
+}
+
+// raiseFloors reads the candidate blocks, which o selects. It includes the rows that were inserted after
+// the time of the scan, because later scans see them.
+func (s *Scanner) raiseFloors(d *diskRowSet, old *liveFloors, o rowset.ScanOptions) (*liveFloors, error) {
+	next := &liveFloors{old.column, old.kind, s.at, slices.Clone(old.blocks)}
+	for i, f := range next.blocks {
+		if s.search.mayMatch(f) {
+			next.blocks[i] = rowset.Floor{Least: math.MaxInt64}
+		}
+	}
+	dead := d.deadAt(s.at)
+	o.Columns = []schema.Column{s.search.column}
+	o.Mask = func(first int, selection []uint64) {
+		s.steps.Add(1)
+		dead.mask(first, selection)
+	}
+	err := d.eachBatch(o, func(b *rowset.ScanBatch) {
+		values := &b.Columns[0]
+		for i, row := range b.Numbers {
+			if f := &next.blocks[row/floorRows]; values.IsNull(i) {
+				f.Nulls = true
+			} else {
+				f.Least = min(f.Least, values.Int(i))
+			}
+		}
+	})
+	return next, cmp.Or(dead.err, err)
+}
