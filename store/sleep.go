@@ -4,6 +4,7 @@ package store
 
 import (
 	"encoding/binary"
+	"slices"
 	"time"
 
 	"nyala/offsets/assert"
@@ -143,4 +144,25 @@ func (t *Tablet) quietFor(s *state) time.Duration {
 		return closedQuiet
 	}
 	return idleQuiet + time.Duration(firstFlush(t.spec.ID, int64(idleQuiet)))
+}
+
+// LacksKeys reports whether it is certain, without waiting for the disk, that a tablet without unflushed
+// rows has none of the keys that a scan selects. That costs a fraction of the scan.
+func (t *Tablet) LacksKeys(o ScanOptions) bool {
+	s := &Scanner{}
+	table, err := t.holdAll(s, o.At)
+	if err != nil {
+		return false
+	}
+	defer releaseAll(s.disks)
+	if _, err := s.bindKeys(table, &o); err != nil || slices.ContainsFunc(s.mems, func(m memView) bool { return len(m.batches) > 0 }) {
+		return false
+	}
+	return !slices.ContainsFunc(s.disks, func(d *diskRowSet) bool {
+		if !s.keys.Overlaps(d.summary.Least, d.summary.Greatest) {
+			return false
+		}
+		rows, err := d.TryLocate(&s.keys)
+		return err != nil || len(rows) > 0
+	})
 }

@@ -21,7 +21,8 @@ import (
 )
 
 const (
-	asleepOpen      = 256              // maximum number of sleeping tablets with open files
+	asleepBytes     = 16 << 10         // the memory of an open tablet, without its rowsets and what the cache has
+	asleepShare     = 8                // open sleeping tablets may use an eighth of the budget
 	asleepIdle      = time.Minute      // their files are closed this long after the last read
 	sleepLogTimeout = 30 * time.Second // how long a group may keep running to truncate its log
 )
@@ -32,6 +33,7 @@ type asleepReplica struct {
 	tablet *store.Tablet // nil if opening failed
 	err    error
 	used   time.Time // time of the last use; guarded by Set.mu
+	bytes  int64     // its memory, including rowsets; 0 until it is open; guarded by Set.mu
 }
 
 // putToSleep stops a running replica of a sleeping tablet. It first truncates the tablet's log
@@ -104,15 +106,14 @@ func (r *Set) openAsleep(id catalog.TabletID, behind bool) (*store.Tablet, error
 		r.mu.asleep[id] = a
 	}
 	a.used = time.Now()
-	tooMany := len(r.mu.asleep) > asleepOpen
 	r.mu.Unlock()
-	if tooMany {
-		r.reconcileNow()
-	}
 	if !known {
 		var spec store.Spec
 		if spec, a.err = specOf(view, t); a.err == nil {
 			a.tablet, a.err = r.Tablets.OpenAbove(spec, r.Log.Begin(raftlog.GroupID(id)))
+		}
+		if a.err == nil {
+			r.charge(a, a.tablet.Brief().Resident)
 		}
 		close(a.opened)
 	}
@@ -122,6 +123,34 @@ func (r *Set) openAsleep(id catalog.TabletID, behind bool) (*store.Tablet, error
 	}
 	return a.tablet, a.err
 }
+
+// AlreadyOpen is Asleep for a tablet whose files are open. It never waits, and otherwise returns nil.
+func (r *Set) AlreadyOpen(id catalog.TabletID) *store.Tablet {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	a := r.mu.asleep[id]
+	if a == nil || a.bytes == 0 {
+		return nil
+	}
+	a.used = time.Now()
+	return a.tablet
+}
+
+// charge accounts for a tablet that was opened, until takeAsleep. The store has charged its rowsets to the
+// budget already.
+func (r *Set) charge(a *asleepReplica, rowSetBytes int64) {
+	r.Tablets.Budget().AddResident(asleepBytes)
+	r.mu.Lock()
+	a.bytes = asleepBytes + rowSetBytes
+	r.mu.asleepBytes += a.bytes
+	tooMany := r.mu.asleepBytes > r.asleepLimit()
+	r.mu.Unlock()
+	if tooMany {
+		r.reconcileNow()
+	}
+}
+
+func (r *Set) asleepLimit() int64 { return r.Tablets.Budget().Limit() / asleepShare }
 
 // allAsleep lists this node's replicas of sleeping tablets, for the scan for damaged files.
 func (r *Set) allAsleep() map[store.ID]func() (*store.Tablet, error) {
@@ -147,7 +176,7 @@ func (r *Set) OpenTablet(id catalog.TabletID) (*store.Tablet, error) {
 }
 
 // closeIdle closes the files of sleeping tablets that have not been read for a while, and of the
-// least recently read if too many are open. Reads in progress continue. Run calls it.
+// least recently read if they exceed their share. Reads in progress continue. Run calls it.
 func (r *Set) closeIdle() {
 	r.mu.Lock()
 	unread := r.idleLocked()
@@ -166,9 +195,11 @@ func (r *Set) idleLocked() (unread []catalog.TabletID) {
 	slices.SortFunc(ids, func(a, b catalog.TabletID) int {
 		return cmp.Or(r.mu.asleep[a].used.Compare(r.mu.asleep[b].used), cmp.Compare(a, b))
 	})
+	excess := r.mu.asleepBytes - r.asleepLimit()
 	for i, id := range ids {
-		if len(ids)-i > asleepOpen || time.Since(r.mu.asleep[id].used) > asleepIdle {
-			unread = append(unread, id)
+		isLatest := i == len(ids)-1 // it may exceed the share alone
+		if a := r.mu.asleep[id]; excess > 0 && !isLatest || time.Since(a.used) > asleepIdle {
+			unread, excess = append(unread, id), excess-a.bytes
 		}
 	}
 	return unread
@@ -181,8 +212,15 @@ func (r *Set) takeAsleep(id catalog.TabletID) *asleepReplica {
 	a := r.mu.asleep[id]
 	delete(r.mu.asleep, id)
 	r.mu.Unlock()
-	if a != nil {
-		<-a.opened
+	if a == nil {
+		return nil
+	}
+	<-a.opened
+	if a.err == nil {
+		r.Tablets.Budget().AddResident(-asleepBytes)
+		r.mu.Lock()
+		r.mu.asleepBytes -= a.bytes
+		r.mu.Unlock()
 	}
 	return a
 }

@@ -87,6 +87,8 @@ type Set struct {
 		missing map[catalog.TabletID]bool           // have a log but no files, or sleep after a repair; until opened
 		staging map[catalog.TabletID]bool           // true during Stage, and false until Run holds the replica
 		fetches int                                 // counts calls of otherReplicas
+
+		asleepBytes int64 // the sum of asleepReplica.bytes
 	}
 }
 
@@ -143,9 +145,6 @@ func Open(o Options) (r *Set, err error) {
 			}
 		}
 		return 0
-	}
-	s.Held = func() store.Timestamp {
-		return int64(r.catalog.Snapshot().HeldIn(0, catalog.Micros(s.Now().UnixMicro())))
 	}
 	r.Tablets, err = store.NewManager(s)
 	return r, err
