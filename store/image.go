@@ -93,6 +93,19 @@ func (p *Pin) Open(hash string) (io.ReadCloser, error) {
 	return nil, fmt.Errorf("store: object %q is not pinned", hash)
 }
 
+// ReplacedBytes returns the size of the pinned files that the tablet no longer needs.
+func (p *Pin) ReplacedBytes() (bytes int64) {
+	d := p.source.owner
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for i, name := range p.names {
+		if _, listed := d.mu.listed[name]; !listed && d.mu.listed != nil {
+			bytes += p.Files[i].Size
+		}
+	}
+	return bytes
+}
+
 // Release allows the pinned files that have been replaced to be deleted.
 func (p *Pin) Release() {
 	p.source.owner.release(p.names...)

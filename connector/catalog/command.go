@@ -130,6 +130,9 @@ const (
 // KindHoldExpiry is the kind of HoldExpiry.
 const KindHoldExpiry Kind = 180
 
+// KindHoldTable is the kind of HoldTable.
+const KindHoldTable Kind = 181
+
 // kinds has the name of each kind and the parser of its body.
 var kinds = map[Kind]struct {
 	name  string
@@ -184,6 +187,7 @@ var kinds = map[Kind]struct {
 	KindAddNode:           {"add_node", parseJSON[AddNode]},
 	KindRemoveNode:        {"remove_node", parseJSON[RemoveNode]},
 	KindReplaceNode:       {"replace_node", parseJSON[ReplaceNode]},
+	KindHoldTable:         {"hold_table", parseJSON[HoldTable]},
 	KindHoldHistory:       {"hold_history", parseJSON[HoldHistory]},
 	KindRecover:           {"recover", parseJSON[Recover]},
 	KindBeginWrite:        {"begin_write", parseJSON[BeginWrite]},

@@ -158,6 +158,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureExpiryInApply: 9,
 	FeatureDuties:        9,
 	FeatureLossyLinks:    9,
+	FeatureTableHolds:    9,
 	FeatureDeadRows:      9,
 	FeatureGenerations:   9,
 	FeatureKafkaClusters: 9,

@@ -91,6 +91,7 @@ var featureOfKind = map[Kind]Feature{
 	KindReserve:        FeatureReadIndex,
 	KindSetTabletLimit: featureTabletLimit,
 	KindHoldExpiry:     FeatureExpiryInApply,
+	KindHoldTable:      FeatureTableHolds,
 	KindSetDuties:      FeatureDuties,
 	KindNoteDuties:     FeatureDuties,
 	KindRaiseMarks:     FeaturePositions,

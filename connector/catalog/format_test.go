@@ -44,6 +44,7 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 			BeginJob{}, CancelWrite{}, LeaveUnread{}, CreateTable{named}, ChangeTable{Table: "events", Schema: &renamed},
 		},
 		8: {NotePuts{}, SetPutLease{}, NoteSource{}, AcknowledgeSource{}, WatchTopics{}, AddNode{}, SetPageSize{}, CreateTable{paged}},
+		9: {HoldTable{}},
 	} {
 		r := newReplica(t, vfs.NewMem())
 		r.initialise(3)

@@ -373,8 +373,10 @@ type Snapshot struct {
 	Watches     []WatchTopics       `json:"watches,omitempty"`
 	// KafkaReports are sorted by name and node. ReportKafka writes them (apply_kafka.go).
 	KafkaReports []KafkaReport `json:"kafkaReports,omitempty"`
-	// Holds are the history holds of long reads, one per node.
+	// Holds are the history holds of long reads before FeatureTableHolds, one per node.
 	Holds []HoldHistory `json:"holds,omitempty"`
+	// TableHolds are those since, one per node and table.
+	TableHolds []HoldTable `json:"tableHolds,omitempty"`
 	// Purges has the last purge of each table, oldest first.
 	Purges []Purge `json:"purges,omitempty"`
 	// PurgeScope is that of the purges that some node has yet to finish.

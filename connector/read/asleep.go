@@ -108,6 +108,25 @@ func (r *Reader) settledAgain(ctx context.Context, id catalog.TabletID, at int64
 	return err == nil
 }
 
+// allLackKeys reports whether some tablets sleep, and are known to have none of a scan's keys. That is so
+// in most ranges for the last events of a rare user.
+func (r *Reader) allLackKeys(tablets []catalog.TabletID, scan *tabletScan) bool {
+	for _, id := range tablets {
+		content := contentOf(scan.view, id)
+		if content == nil || r.AlreadyOpen == nil {
+			return false
+		}
+		t := r.AlreadyOpen(id)
+		if t == nil {
+			return false
+		}
+		if closed, _ := t.Closed(); closed != content.Closed || !t.LacksKeys(scan.options(t)) {
+			return false
+		}
+	}
+	return true
+}
+
 // countAsleep serves a count of a sleeping tablet's rows without opening its files.
 func countAsleep(content *catalog.Content, scan *tabletScan) (query.Stream, bool) {
 	if content == nil || scan.since != 0 || scan.at < int64(content.Last) || len(scan.plan.Fetch) > 0 || len(scan.plan.Where) > 0 ||

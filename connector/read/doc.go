@@ -25,7 +25,7 @@
 // rows in messages, after each of which another node can continue (resume.go).
 //
 // Reads are repeatable: the same timestamp returns the same rows on any node, as long as it is
-// within the table's history.
+// within the table's history. A long read holds that history (holds.go).
 //
 // The interface Node defines the little that this package needs from its node. The subpackage query
 // contains the parts that need no node: requests, filters, merges and output formats.

@@ -162,6 +162,9 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 	if format != "" && catalog.IsHidden(table.Name) {
 		return web.NoTable(table.Name)
 	}
+	if !r.Node.Catalog().Supports(catalog.FeatureTableHolds) { // the other node may not hold the table
+		defer r.Readers.Begin(req.Context(), "a read", table.ID, q.At).End(0)
+	}
 	q.Exact = true
 	scan, err := r.requestedScan(table, q, values)
 	if err != nil {
@@ -197,7 +200,7 @@ func (r *Reader) serveTabletRows(w http.ResponseWriter, req *http.Request, forma
 
 // requestedScan returns the scan that another node's openRemote has encoded.
 func (r *Reader) requestedScan(table *catalog.Table, q query.Request, values url.Values) (scan tabletScan, err error) {
-	scan = tabletScan{at: q.At, since: q.Since}
+	scan = tabletScan{at: q.At, since: q.Since, recurring: values.Has("recurring")}
 	if scan.keys, err = keysOf(values, "keys"); err != nil {
 		return scan, err
 	}

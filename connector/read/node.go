@@ -13,6 +13,7 @@ import (
 
 	"nyala/connector/api"
 	"nyala/connector/catalog"
+	"nyala/connector/internal/readers"
 	"nyala/internal/reserve"
 	"nyala/raftlog"
 	"nyala/store"
@@ -69,11 +70,17 @@ type Options struct {
 	Logger  *slog.Logger
 	Go      func(func(ctx context.Context)) // runs a function in a goroutine; on close, the node cancels ctx and waits for it
 	Scanned func(rows int)                  // called with the number of rows that tablets return
-	Reading func(at int64) (done func())    // called when a read of a local replica starts; done is called at its end
+	Readers *readers.Registry               // keeps the history for long reads; may be nil
+	// Reading, if not nil, is called when a read of a local replica starts, and done at its end.
+	//
+	// Deprecated: a node does not set it, because it does not identify the table.
+	Reading func(at int64) (done func())
 	// Leader guesses the leader of a tablet without a replica here; nil means the preferred one.
 	Leader func(catalog.TabletID) string
 	// Order, if not nil, moves replicas on unresponsive nodes to the end.
 	Order func([]catalog.Replica) []catalog.Replica
+	// AlreadyOpen, if not nil, is Node.Asleep without I/O. It returns nil unless the files are open.
+	AlreadyOpen func(catalog.TabletID) *store.Tablet
 	// QueueMax is how many user reads may be queued for memory, each holding a connection; 0 means
 	// 1024.
 	QueueMax int
@@ -94,6 +101,9 @@ type Reader struct {
 // New creates a Reader.
 func New(o Options) *Reader {
 	r := &Reader{Options: o, admission: newAdmission(o.Budget, cmp.Or(o.QueueMax, queueMax))}
+	if r.Reading == nil {
+		r.Reading = func(int64) func() { return func() {} }
+	}
 	r.rounds = newRounds(o.Go, r.settleNow)
 	r.mu.reached = map[catalog.TabletID]int64{}
 	return r

@@ -86,14 +86,21 @@ func (r *Reader) rows(ctx context.Context, table string, q query.Request, to res
 	if err := checkTablet(s, catalog.TabletID(q.Tablet)); err != nil {
 		return nil, err
 	}
-	return r.open(ctx, s, q, plan, groups, to)
+	held := r.holdTable(ctx, s, q, to)
+	out, err := r.open(ctx, s, q, plan, groups, to)
+	if err != nil {
+		held.end()
+		return nil, err
+	}
+	held.Stream, out.Stream = out.Stream, held
+	return out, nil
 }
 
-// open starts to read a settled table.
+// open starts to read a settled table, which the caller holds.
 func (r *Reader) open(ctx context.Context, s *Settled, q query.Request, plan *query.Plan, groups *aggregation, to response) (*Rows, error) {
 	scan := tabletScan{plan: plan, at: s.Timestamp, since: q.Since, ordered: q.Order != "" && !q.Count, aggregation: groups}
 	scan.keysOf, scan.get = keysByTablet(s.Table, plan), q.Keys != nil
-	scan.promises, scan.view = s.promises, s.View
+	scan.promises, scan.view, scan.held = s.promises, s.View, true
 	columns := plan.Columns
 	if to.held > 0 || to.position != nil {
 		plan.Columns = plan.Merged
@@ -189,7 +196,6 @@ func (r *Reader) reserve(ctx context.Context, q query.Request, scan tabletScan, 
 		r.Budget.Lend(bytes)
 		return func() { r.Budget.Lend(-bytes) }, nil
 	}
-	defer r.Reading(scan.at)() // the history must outlast the wait
 	return r.admission.admit(ctx, lane, bytes, cmp.Or(to.admitTimeout, AdmitTimeout))
 }
 
@@ -262,6 +268,9 @@ func (r *Reader) ordered(ctx context.Context, t *catalog.Table, tablets []catalo
 	for _, g := range groups {
 		all.left = append(all.left, func() (query.Stream, error) {
 			parts := &sequence{}
+			if r.allLackKeys(g, &scan) {
+				return parts, nil
+			}
 			for _, part := range r.keysFirst(ctx, g, scan) {
 				parts.left = append(parts.left, func() (query.Stream, error) { return r.merge(ctx, t.Schema, g, part) })
 			}
@@ -320,4 +329,9 @@ func Candidates(t *catalog.Table, plan *query.Plan) []catalog.TabletID {
 // timestamp. With dead, it reads the dead rows that are still stored. The caller closes the stream.
 func (r *Reader) Matching(ctx context.Context, id catalog.TabletID, plan *query.Plan, at int64, dead bool) query.Stream {
 	return r.inTurn(ctx, []catalog.TabletID{id}, tabletScan{plan: plan, at: at, dead: dead, localUntil: time.Now().Add(localTimeout)})
+}
+
+// Recurring is Matching for live rows, with the hint store.ScanOptions.Recurring.
+func (r *Reader) Recurring(ctx context.Context, id catalog.TabletID, plan *query.Plan, at int64) query.Stream {
+	return r.inTurn(ctx, []catalog.TabletID{id}, tabletScan{plan: plan, at: at, recurring: true, localUntil: time.Now().Add(localTimeout)})
 }

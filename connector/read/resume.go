@@ -28,6 +28,7 @@ type position struct {
 	key []byte // of the last row, as Plan.KeyOf formats it; nil before the first one of Tablet, or of an ordered scan
 
 	byTablet bool // the request has no order
+	hasAt    bool // the request names its timestamp
 	plan     *query.Plan
 	announce func(token string) error // reports progress without rows
 }
@@ -56,6 +57,7 @@ func (r *Reader) resume(ctx context.Context, table string, q query.Request, toke
 	if err := p.parse(token, table, q); err != nil {
 		return nil, err
 	}
+	p.hasAt = q.At != 0
 	q.At, q.Now = p.At, p.Now
 	if p.byTablet {
 		q.Order = query.OrderKey

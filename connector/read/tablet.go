@@ -46,6 +46,9 @@ type tabletScan struct {
 	promises map[catalog.TabletID]promise // from Settled
 	view     *catalog.Snapshot            // likewise, or nil
 
+	held      bool // the caller has registered the read (holds.go)
+	recurring bool // see store.ScanOptions
+
 	aggregation *aggregation // if not nil, another node may return remoteGroups instead of rows
 
 	// localUntil is when the read stops waiting for local replicas. All tablets of a read share it,
@@ -60,6 +63,9 @@ func (r *Reader) Tablet(ctx context.Context, id catalog.TabletID, plan *query.Pl
 
 // openTablet reads a tablet that is asleep, awake, in transition, or moving to another node.
 func (r *Reader) openTablet(ctx context.Context, id catalog.TabletID, scan tabletScan) (query.Stream, error) {
+	if !scan.held {
+		return r.openHeld(ctx, id, scan)
+	}
 	if scan.view != nil { // it may be waking by now, but only for later rows
 		if s, ok := countAsleep(contentOf(scan.view, id), &scan); ok {
 			return s, nil
@@ -152,7 +158,7 @@ func (scan *tabletScan) options(t *store.Tablet) store.ScanOptions {
 	o := store.ScanOptions{
 		At: min(scan.at, t.LastTimestamp()), After: scan.since, // a sleeping tablet's timestamp does not advance
 		Where: scan.plan.Where, Schema: scan.plan.Schema, Fields: scan.plan.Fields, Keys: scan.keys,
-		From: scan.plan.From, To: scan.plan.To, Descending: scan.descending,
+		From: scan.plan.From, To: scan.plan.To, Descending: scan.descending, Recurring: scan.recurring,
 		Ordered: scan.ordered, Limit: scan.limit, Memory: scan.memory, Deleted: scan.deleted, Dead: scan.dead, Markers: scan.markers,
 	}
 	o.Columns = make([]schema.ColumnID, 0, len(scan.plan.Fetch))
@@ -255,6 +261,9 @@ func (r *Reader) openRemote(ctx context.Context, node *catalog.Node, id catalog.
 	}
 	if scan.markers {
 		values.Set("markers", "true")
+	}
+	if scan.recurring {
+		values.Set("recurring", "true") // release 0.5.0 ignores it
 	}
 	if wait {
 		values.Set("wait", "true")

@@ -158,7 +158,8 @@ func (s *Server) run(ctx context.Context, out *eventStream, table string, o Opti
 	if err != nil {
 		return w.Fail(err)
 	}
-	defer s.Reader.Reading(run.o.Timestamp)() // the table is read again after the topics, which may take hours
+	// The table is read again after the topics, which may take hours.
+	defer s.Reader.Readers.Begin(ctx, "a verification", run.o.Table.ID, run.o.Timestamp).End(0)
 	w.Header().Set("Content-Type", "application/x-ndjson")
 	w.Header().Set(api.TimestampHeader, strconv.FormatInt(run.o.Timestamp, 10))
 	difference := func(d *api.Difference) error { return out.send(api.VerifyEvent{Difference: d}) }

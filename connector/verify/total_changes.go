@@ -75,7 +75,7 @@ func (s *Server) runInterval(ctx context.Context, first *Run, o Options, differe
 	if r.interval, err = s.newInterval(r.o.settled, first); err != nil {
 		return nil, err
 	}
-	defer s.Reader.Reading(r.interval.oldest)()
+	defer s.Reader.Readers.Begin(ctx, "a verification", r.o.Table.ID, r.interval.oldest).End(0)
 	for _, step := range []func(context.Context) error{
 		r.chooseInstants, r.narrowToInterval, r.planChanges, r.readChangedRows, r.readLetters, r.readErased, r.readChanges,
 	} {

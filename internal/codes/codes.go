@@ -63,6 +63,7 @@ const (
 	StoppedPartition = "stopped_partition"
 	UnreadPartition  = "unread_partition"
 	LargeTablet      = "large_tablet"
+	HeldHistory      = "held_history"  // a reader keeps much disk space
 	RackQuorum       = "rack_quorum"   // a rack holds a quorum, until replicas have moved
 	TooFewRacks      = "too_few_racks" // a rack holds a quorum, and no move can change that
 	NoRack           = "no_rack"       // only some nodes have a rack

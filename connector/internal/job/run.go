@@ -11,6 +11,7 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/system"
+	"nyala/connector/internal/readers"
 	"nyala/internal/wait"
 )
 
@@ -90,7 +91,7 @@ func (r *Runner) execute(ctx context.Context, s Spec, p *Progress, work func(con
 			return catalog.OfRun(u.JobRun, c)
 		})
 	}
-	err = work(ctx, view)
+	err = work(readers.OfJob(ctx, u.ID), view)
 	if err != nil {
 		r.followRun(r.System.Catalog.Snapshot(), u) // the fence may have been quicker than the loop
 	}
@@ -177,7 +178,7 @@ func (r *Runner) step(ctx context.Context, s Spec, a *Attempt) error {
 		defer timer.Stop()
 		a.alive = func() { timer.Reset(stall) }
 	}
-	err := s.Step(stepCtx, a)
+	err := s.Step(readers.OfJob(stepCtx, s.ID()), a)
 	if err == nil || ctx.Err() != nil {
 		return err
 	}

@@ -30,7 +30,7 @@ import (
 
 func (n *Node) assemble(clock *clustertime.Clock, peaks *history.Peaks) {
 	handshakes := n.assemblePeers(clock)
-	reads := &longReads{system: n.System, log: n.Logger, times: map[int64]int{}}
+	reads := &longReads{system: n.System, log: n.Logger}
 	engines := n.assembleReads(reads)
 	n.assembleWrites(peaks)
 	n.assembleControl()
@@ -71,9 +71,9 @@ func (n *Node) assembleReads(reads *longReads) *live.Server {
 	o, config := n.options, n.options.Config
 	n.Reader = read.New(read.Options{
 		Node: readNode{n.Replicas, n.Peers, n.Cluster}, Member: n.Member(), Budget: n.Tablets.Budget(), Now: o.Now, Logger: n.Logger,
-		Go: n.background, Scanned: func(rows int) { n.Metrics.Scanned.Add(float64(rows)) }, Reading: reads.begin,
+		Go: n.background, Scanned: func(rows int) { n.Metrics.Scanned.Add(float64(rows)) }, Readers: &reads.Registry,
 		Index: n.System, QueueMax: routes.UserConnections(config.Node.MemoryBytes) / 2,
-		Leader: n.System.LikelyLeader, Order: n.FittestFirst,
+		Leader: n.System.LikelyLeader, Order: n.FittestFirst, AlreadyOpen: n.Replicas.AlreadyOpen,
 	})
 	engines := live.New(n.Reader, n.Tablets)
 	engines.Clock = n.Clocks.Clock

@@ -17,6 +17,7 @@ import (
 	"nyala/connector/iceberg"
 	"nyala/connector/internal/cluster/tabletwork"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/readers"
 	"nyala/connector/read/query"
 	"nyala/tools/exported"
 )
@@ -132,6 +133,9 @@ func (s *simulation) checkSpace() {
 	time.Sleep(ordersHistory)
 	for _, h := range s.Nodes["n1"].Catalog.Snapshot().Holds { // an earlier oracle's read was slow, and its hold outlasts endLimit
 		time.Sleep(time.Until(time.UnixMicro(int64(h.Until))))
+	}
+	if len(s.Nodes["n1"].Catalog.Snapshot().TableHolds) > 0 { // likewise
+		time.Sleep(readers.PauseMax)
 	}
 	s.await(time.Now().Add(endLimit), func() error {
 		time.Sleep(10 * time.Second)

@@ -148,6 +148,7 @@ func (n *Cluster) status(ctx context.Context, brief bool) api.Status {
 	s.merge()
 	s.mergeClocks(n.Clocks)
 	s.mergeDeadRows()
+	s.noteHolds()
 	s.mergeRetention(n.Clocks.OverdueFor)
 	s.mergeExpiry()
 	s.mergeOffsetFlaws()

@@ -69,7 +69,7 @@ func (s *Builder) whyDeadRowsStay(t *catalog.Table, oldest oldestDead) (why, rem
 	case s.View.Rebuilding(t.Name):
 		return "a rebuild holds the table's history", "wait, or run nyala table cancel-rebuild " + t.Name
 	case held != 0 && held <= horizon:
-		return "a read, an export or a backup holds the table's history", "wait until it ends, or cancel it"
+		return "a read or an export holds the table's history", "wait until it ends, or cancel it"
 	case s.View.HorizonMax(t, now) <= horizon:
 		var names []string
 		for _, k := range s.View.ConnectorsOf(t.Name) {

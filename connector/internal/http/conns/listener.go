@@ -95,6 +95,14 @@ func (l *Listener) connections() map[*conn]net.Conn {
 
 type connKey struct{}
 
+// RemoteAddress returns the address of a request's client, or "" if ctx does not belong to a user's request.
+func RemoteAddress(ctx context.Context) string {
+	if c, ok := ctx.Value(connKey{}).(net.Conn); ok {
+		return c.RemoteAddr().String()
+	}
+	return ""
+}
+
 // limited returns the Listener's own connection, which may be below TLS.
 func limited(c net.Conn) *conn {
 	if outer, ok := c.(*tlsConn); ok {

@@ -21,8 +21,10 @@ func (s *Service) Parts() feature.Parts {
 		Loops:  []feature.Loop{{From: feature.Joined, Run: s.expirePins}},
 		Duties: duty.Source{Schedules: schedules, Results: s.results},
 		Status: status.Source{
-			Report: func(out *api.Local) { out.Backups = s.written() },
-			Check:  checkStatus, Failing: s.failing, NodeMetrics: s.nodeMetrics, ClusterMetrics: clusterMetrics,
+			Report: func(out *api.Local) {
+				out.Backups, out.Notes = s.written(), append(out.Notes, s.pins.notes(s.System.Catalog.Snapshot())...)
+			},
+			Check: checkStatus, Failing: s.failing, NodeMetrics: s.nodeMetrics, ClusterMetrics: clusterMetrics,
 		},
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net/http"
 	"slices"
@@ -14,8 +15,11 @@ import (
 	"sync"
 	"time"
 
+	"github.com/dustin/go-humanize"
+
 	"nyala/connector/catalog"
 	"nyala/connector/internal/cluster/peer"
+	"nyala/connector/internal/status"
 	"nyala/connector/web"
 	"nyala/internal/wait"
 	"nyala/store"
@@ -81,6 +85,27 @@ func (p *pins) expire() {
 	for _, pin := range expired {
 		pin.Release()
 	}
+}
+
+// notes names the tables of which backups keep many replaced files on this node.
+func (p *pins) notes(view *catalog.Snapshot) (notes []string) {
+	p.Lock()
+	held := maps.Clone(p.held)
+	p.Unlock()
+	kept, total := map[catalog.TableID]int64{}, map[catalog.TableID]int64{}
+	for key, pin := range held {
+		if t, ok := view.Tablet(key.tablet); ok {
+			kept[t.Table] += pin.ReplacedBytes()
+			total[t.Table] += pin.Bytes
+		}
+	}
+	for _, t := range view.Tables {
+		if status.KeepsMuch(kept[t.ID], total[t.ID]) {
+			notes = append(notes, fmt.Sprintf("a backup keeps %s of replaced files of table %s until it has copied them: "+
+				"wait, or find it with nyala job list and cancel it", humanize.Bytes(uint64(kept[t.ID])), t.Name))
+		}
+	}
+	return notes
 }
 
 func (p *pins) open(key pinKey, hash string) (io.ReadCloser, error) {

@@ -22,9 +22,12 @@ import (
 	"nyala/store/where"
 )
 
-// lookAhead is the number of future passes that one search of a sleeping tablet covers, so that its files
-// are not opened for each pass.
+// lookAhead is the number of future passes that the first search of a sleeping tablet covers, so that its
+// files are not opened for each pass. It doubles whenever a search finds no row.
 const lookAhead = 300
+
+// Each row without a time may cost a page to count, so it delays the next count by recountPerRow.
+const recountPerRow, recountMax = time.Second, 5 * time.Minute
 
 var errExpiryChanged = errors.New("the definition has another expiry")
 
@@ -55,26 +58,28 @@ type expiryPass struct {
 	*Server
 	table    *catalog.Table
 	note     catalog.NoteExpiry
-	known    idleTablets // from the previous pass
-	found    idleTablets // for the next one
+	known    searches // from the previous pass
+	found    searches // for the next one
 	held     heldRows
 	inApply  bool // the cluster has catalog.FeatureExpiryInApply
 	deleted  int
 	timeless int64 // rows without a time, so far
 }
 
-// idleTablets has the last search of each sleeping tablet. It spares a pass from opening their files.
-type idleTablets map[sleepingColumn]searched
+// searches has the last search of each tablet. It spares a pass from opening the files of those that sleep.
+type searches map[searchedColumn]searched
 
 // searched is what a search has learned of a tablet.
 type searched struct {
-	earliest int64 // it has no row with a lower value
-	timeless int64 // its rows without a value, up to catalog.TimelessMax
+	earliest int64     // it has no row with a lower value
+	timeless int64     // its rows without a value, up to catalog.TimelessMax
+	recount  time.Time // when timeless is counted again
+	ahead    int64     // the passes that the next search of a sleeping tablet covers; 0 means lookAhead
 }
 
-type sleepingColumn struct {
+type searchedColumn struct {
 	tablet catalog.TabletID
-	closed uint64 // changes when the tablet is woken
+	closed uint64 // 0 if the tablet is awake, and different for each sleep
 	column schema.ColumnID
 }
 
@@ -85,13 +90,13 @@ func (s *Server) expireRows(ctx context.Context, a *job.Attempt, t *catalog.Tabl
 	if !agreed {
 		return errors.New("the clocks of a quorum of the nodes cannot be read")
 	}
-	p := &expiryPass{Server: s, table: t, found: idleTablets{}, inApply: a.View.Supports(catalog.FeatureExpiryInApply)}
+	p := &expiryPass{Server: s, table: t, found: searches{}, inApply: a.View.Supports(catalog.FeatureExpiryInApply)}
 	p.note = catalog.NoteExpiry{Table: t.ID, Expire: t.Expire, AsOf: a.View.ExpiryTime(t, at)}
 	if p.note.AsOf == 0 {
 		return nil
 	}
-	if known, ok := s.idle.Load(t.ID); ok {
-		p.known = known.(idleTablets)
+	if known, ok := s.searches.Load(t.ID); ok {
+		p.known = known.(searches)
 	}
 	began := time.Now()
 	if err := p.readHolds(ctx, a); err != nil {
@@ -100,7 +105,7 @@ func (s *Server) expireRows(ctx context.Context, a *job.Attempt, t *catalog.Tabl
 	took := time.Since(began)
 	defer p.restAfterHolds(ctx, a, took)
 	err := p.run(ctx, a, p.candidates(a.View, at))
-	p.cacheIdle(a.View)
+	p.keepSearches(a.View)
 	if p.deleted > 0 {
 		s.Logger.Debug("rows expired", "table", t.Name, "rows", p.deleted)
 	}
@@ -110,12 +115,12 @@ func (s *Server) expireRows(ctx context.Context, a *job.Attempt, t *catalog.Tabl
 	return err
 }
 
-// cacheIdle keeps the idle tablets for the next pass, and forgets those of tables without an expiry.
-func (p *expiryPass) cacheIdle(view *catalog.Snapshot) {
-	p.idle.Store(p.table.ID, p.found)
-	for id := range p.idle.Range {
+// keepSearches keeps the searches for the next pass, and forgets those of tables without an expiry.
+func (p *expiryPass) keepSearches(view *catalog.Snapshot) {
+	p.searches.Store(p.table.ID, p.found)
+	for id := range p.searches.Range {
 		if t, ok := view.TableByID(id.(catalog.TableID)); !ok || !t.Expire.IsSet() {
-			p.idle.Delete(id)
+			p.searches.Delete(id)
 		}
 	}
 }
@@ -166,17 +171,19 @@ func (p *expiryPass) candidates(view *catalog.Snapshot, at catalog.Times) (table
 // expireTablet wakes a tablet only to delete rows.
 func (p *expiryPass) expireTablet(ctx context.Context, view *catalog.Snapshot, id catalog.TabletID) error {
 	tablet, _ := view.Tablet(id)
-	if tablet.Asleep == nil {
-		found, err := p.search(ctx, id, p.bound(0))
-		p.timeless += found.timeless
-		return err
+	key, passes := searchedColumn{tablet: id, column: p.table.Expire.Column}, int64(0)
+	if tablet.Asleep != nil {
+		key.closed = tablet.Asleep.Closed
+		passes = cmp.Or(p.known[key].ahead, lookAhead)
 	}
-	key := sleepingColumn{id, tablet.Asleep.Closed, p.table.Expire.Column}
 	found, known := p.known[key]
-	if !known || found.earliest < p.bound(0) {
+	if !known || tablet.Asleep == nil || found.earliest < p.bound(0) {
 		var err error
-		if found, err = p.search(ctx, id, p.bound(lookAhead)); err != nil {
+		if found, err = p.search(ctx, id, p.bound(passes), found); err != nil {
 			return err
+		}
+		if found.earliest == p.bound(passes) {
+			found.ahead = 2 * passes
 		}
 	}
 	p.found[key] = found
@@ -185,7 +192,7 @@ func (p *expiryPass) expireTablet(ctx context.Context, view *catalog.Snapshot, i
 }
 
 // search reads the rows of a tablet whose values are below limit, and deletes those that have expired.
-func (p *expiryPass) search(ctx context.Context, id catalog.TabletID, limit int64) (found searched, _ error) {
+func (p *expiryPass) search(ctx context.Context, id catalog.TabletID, limit int64, last searched) (found searched, _ error) {
 	plan, err := p.planBelow(limit)
 	if err != nil {
 		return found, err
@@ -194,12 +201,16 @@ func (p *expiryPass) search(ctx context.Context, id catalog.TabletID, limit int6
 	if err != nil {
 		return found, err
 	}
-	if found.timeless, err = p.countTimeless(ctx, id, settled.Timestamp); err != nil {
-		return found, err
+	found = last
+	if !time.Now().Before(last.recount) {
+		if found.timeless, err = p.countTimeless(ctx, id, settled.Timestamp); err != nil {
+			return found, err
+		}
+		found.recount = time.Now().Add(min(time.Duration(found.timeless)*recountPerRow, recountMax))
 	}
 	found.earliest = limit
 	cutoff := store.Cutoff{Column: p.table.Expire.Column, Bound: p.bound(0)}
-	of := &selection{table: p.table, plan: plan, test: func(b *batch.Batch, row int) bool {
+	of := &selection{table: p.table, plan: plan, recurring: true, test: func(b *batch.Batch, row int) bool {
 		value := b.Column(cutoff.Column).Int(row)
 		found.earliest = min(found.earliest, value)
 		return value < cutoff.Bound && (p.held.Keys == 0 || !p.held.has(keyOf(plan.Schema, b, row)))
@@ -223,7 +234,7 @@ func (p *expiryPass) countTimeless(ctx context.Context, id catalog.TabletID, at 
 	if err != nil {
 		return 0, err
 	}
-	err = p.each(ctx, &selection{plan: plan}, id, at, false, func(*batch.Batch, int) error {
+	err = p.each(ctx, &selection{plan: plan, recurring: true}, id, at, false, func(*batch.Batch, int) error {
 		n++
 		if n == catalog.TimelessMax {
 			return io.EOF
@@ -236,7 +247,7 @@ func (p *expiryPass) countTimeless(ctx context.Context, id catalog.TabletID, at 
 	return n, err
 }
 
-// planBelow reads the key and the column. The scan skips files and pages by their statistics.
+// planBelow reads the key and the column. The scan skips the files and pages without such a live row.
 func (p *expiryPass) planBelow(limit int64) (*query.Plan, error) {
 	s := p.table.Schema
 	below := rowset.Predicate{Column: p.table.Expire.Column, Op: rowset.Less, Values: []schema.Value{{Int: limit}}}

@@ -39,6 +39,7 @@ type selection struct {
 	fits      func([]schema.Value) bool
 	before    int64        // unless 0, rows that were written after this time stay
 	expired   store.Cutoff // what the tablet tests again when it deletes a row; zero except for an expiry
+	recurring bool         // see store.ScanOptions
 }
 
 // selections are those of a request. Any of them may be nil.

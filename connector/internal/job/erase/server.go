@@ -46,7 +46,7 @@ type Server struct {
 	// WriteRows is Router.WriteRows. Tests replace it to interrupt a delete.
 	WriteRows func(ctx context.Context, tablet uint64, entry []byte) (ingest.Answer, error)
 
-	idle sync.Map // by table id: the idleTablets of its last expiry pass on this node
+	searches sync.Map // by table id: the searches of its last expiry pass on this node
 }
 
 // ServeDelete takes an api.DeleteRequest, and responds with an api.Deletion every second.

@@ -185,7 +185,7 @@ func (d *tabletDelete) send(ctx context.Context, entry []byte) (a ingest.Answer,
 // and sends that only right after check has succeeded.
 func (s *Server) eraseAsOf(ctx context.Context, of *selection, id catalog.TabletID, at int64,
 	check func(context.Context) error) (deleted int, _ error) {
-	defer s.Reader.Reading(at)() // the tablet must keep the insert times after it
+	defer s.Reader.Readers.Begin(ctx, "a delete", of.table.ID, at).End(0) // the tablet must keep the insert times after it
 	erase, bytes := store.Erase{AsOf: at}, 0
 	if of.expired != (store.Cutoff{}) {
 		erase = store.Erase{AsOf: math.MaxInt64, Expired: of.expired}
@@ -217,7 +217,12 @@ func (s *Server) eraseAsOf(ctx context.Context, of *selection, id catalog.Tablet
 // each visits a tablet's selected rows: the live ones, or the dead ones that it still stores.
 func (s *Server) each(ctx context.Context, of *selection, id catalog.TabletID, at int64, dead bool,
 	visit func(*batch.Batch, int) error) error {
-	in := s.Reader.Matching(ctx, id, of.plan, at, dead)
+	var in query.Stream
+	if of.recurring {
+		in = s.Reader.Recurring(ctx, id, of.plan, at)
+	} else {
+		in = s.Reader.Matching(ctx, id, of.plan, at, dead)
+	}
 	defer in.Close()
 	return read.Each(in, func(b *batch.Batch) (err error) {
 		for row := 0; row < b.Rows && err == nil; row++ {

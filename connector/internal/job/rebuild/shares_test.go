@@ -58,7 +58,8 @@ func TestRebuildHoldsOnlyItsOwnHistory(t *testing.T) {
 		c.Await("n1", 100)
 		_, release := c.HoldRebuild("rebuild.write", anyPass, func() { beginNewLayout(c) })
 		defer release()
-		c.Nodes["n1"].Reader.Reading(int64(c.Nodes["n1"].Catalog.Snapshot().Rebuild.Pass.At)) // as the scan of a large tablet does
+		rebuild := c.Nodes["n1"].Catalog.Snapshot().Rebuild
+		c.Nodes["n1"].Reader.Readers.Begin(t.Context(), "a read", rebuild.Old, int64(rebuild.Pass.At)) // as the scan of a large tablet does
 		time.Sleep(time.Minute)
 		view, now := c.Nodes["n1"].Catalog.Snapshot(), catalog.Micros(time.Now().UnixMicro())
 		for _, table := range view.Tables {
