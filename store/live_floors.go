@@ -87,7 +87,8 @@ func (s *Scanner) searchFloors(d *diskRowSet) (rows rowset.Spans, few bool, err 
 			return nil, false, err
 		}
 	}
-	if rows, few = q.candidates(d, f.blocks); len(rows) > 0 {
+	rows, few = q.candidates(d, f.blocks)
+	if len(rows) > 0 {
 		if f, err = s.raiseFloors(d, f, rowset.ScanOptions{Only: rows, Cached: few}); err != nil {
 			return nil, false, err
 		}
@@ -127,7 +128,8 @@ func (s *Scanner) raiseFloors(d *diskRowSet, old *liveFloors, o rowset.ScanOptio
 	err := d.eachBatch(o, func(b *rowset.ScanBatch) {
 		values := &b.Columns[0]
 		for i, row := range b.Numbers {
-			if f := &next.blocks[row/floorRows]; values.IsNull(i) {
+			f := &next.blocks[row/floorRows]
+			if values.IsNull(i) {
 				f.Nulls = true
 			} else {
 				f.Least = min(f.Least, values.Int(i))
