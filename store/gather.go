@@ -57,6 +57,27 @@ func gather(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *
 	return out
 }
 
+// gatheredBytes returns the size of a row in the result of gather.
+func gatheredBytes(b *batch.Batch, row uint32) (n int64) {
+	for i := range b.Columns {
+		c, at := &b.Columns[i], row
+		offsets := c.Stored().Offsets
+		if offsets == nil {
+			n += int64(c.Type.Width())
+			continue
+		}
+		n += 4
+		if c.IsNull(int(row)) {
+			continue
+		}
+		if c.Sparse != nil {
+			at, n = c.Sparse.Index(row), n+int64(len(c.Sparse.Prefix))
+		}
+		n += int64(offsets[at+1] - offsets[at])
+	}
+	return n
+}
+
 // gatherCells gathers a column that is spilled in some batch, or of fixed width and sparse.
 func gatherCells(c schema.Column, in []*batch.Column, refs []batch.Ref) batch.Column {
 	out := &batch.NewBuilder([]schema.Column{c}, len(refs)).Columns[0]

@@ -18,7 +18,7 @@ import (
 // Each rowset is a run, positioned at its next row, and is loaded only when the merge reaches it. A
 // DiskRowSet's first key is known, so its file is opened late, or never if the reader stops
 // early. If keys start with a time, few files are open at once. Otherwise all of a tablet's files
-// overlap, possibly thousands, and plan divides the memory among the runs.
+// overlap, possibly thousands, and each is read through a spool.
 type merge struct {
 	columns []schema.Column
 	heads   []*run // a heap, ordered by their current keys
@@ -30,7 +30,7 @@ type merge struct {
 // mergeRows is the maximum number of rows in a merged batch.
 const mergeRows = 4096
 
-// run is the sorted rows of one rowset. It buffers some of them, and its feed loads more.
+// run is the sorted rows of one or more rowsets. It buffers some of them, and its feed loads more.
 type run struct {
 	head    []byte // key of the current row, or a bound on it if that row is not loaded
 	batches []*batch.Batch
@@ -39,7 +39,7 @@ type run struct {
 	keys    *batch.Keys
 	at      int
 	rows    int
-	rowSize int64 // average bytes per row
+	rowSize int64 // average bytes per row; 0 in a MemRowSet, whose rows are measured
 
 	last      *batch.Batch // the batch from which next last took a row
 	lastIndex uint32
@@ -87,6 +87,16 @@ func (r *run) load() error {
 	return err
 }
 
+// unload releases the rows of a run of files.
+func (r *run) unload() { r.batches, r.last, r.at, r.rows = nil, nil, 0, 0 }
+
+// setRows loads a sorted batch.
+func (r *run) setRows(b *batch.Batch) {
+	r.batches, r.rows, r.rowSize = []*batch.Batch{b}, b.Rows, b.MemoryBytes()/int64(b.Rows)
+	r.keys.Reset()
+	r.keys.Append(b, 0, b.Rows)
+}
+
 // order makes s return rows in key order, using at most about o.Memory bytes.
 func (s *Scanner) order(sc *schema.Schema, o *ScanOptions) error {
 	s.fetch = slices.Clip(s.columns)
@@ -113,17 +123,36 @@ func (s *Scanner) order(sc *schema.Schema, o *ScanOptions) error {
 		f := &memFeed{s: s, mem: s.mems[i], bytes: p.memBytes}
 		s.merge.heads = append(s.merge.heads, &run{feed: f, keys: batch.NewKeys(sc)})
 	}
-	for _, d := range s.disks {
-		head, greatest := d.summary.Least, d.summary.Greatest
-		f := &diskFeed{s: s, disk: d, limit: o.Limit, bytes: p.diskBytes}
-		if o.Descending {
-			head = greatest
-		}
-		s.merge.heads = append(s.merge.heads, &run{feed: f, keys: batch.NewKeys(key), head: head})
-	}
+	s.merge.heads = append(s.merge.heads, s.diskRuns(p, key)...)
 	s.mems, s.disks = nil, nil // now owned by the runs
 	heap.Init(s.merge)
 	return nil
+}
+
+// diskRuns returns a run for each file, or for each group of them if they exceed the plan's fan-in.
+func (s *Scanner) diskRuns(p *mergePlan, key *schema.Schema) (runs []*run) {
+	for _, d := range s.disks {
+		f := &diskFeed{s: s, plan: p, disk: d}
+		r := &run{feed: f, keys: batch.NewKeys(key), head: d.summary.Least}
+		if s.merge.sign < 0 {
+			r.head = d.summary.Greatest
+		}
+		if !p.keepOpen {
+			r.feed = newSpool(f, p, s.spool, p.aheadBytes)
+		}
+		runs = append(runs, r)
+	}
+	for !p.keepOpen && len(runs) > p.fanIn {
+		var groups []*run
+		for members := range slices.Chunk(runs, p.fanIn) {
+			m := &merge{columns: s.fetch, heads: members, sign: s.merge.sign, rows: p.batchRows}
+			heap.Init(m)
+			ahead := min(p.aheadBytes, groupAheadBlocks*int64(p.fanIn)*p.blockBytes)
+			groups = append(groups, &run{feed: newSpool(spoolGroup{m}, p, s.spool, ahead), keys: batch.NewKeys(key), head: m.heads[0].head})
+		}
+		runs = groups
+	}
+	return runs
 }
 
 // next returns between one and m.rows rows, or io.EOF.
@@ -135,6 +164,9 @@ func (m *merge) next() (*batch.Batch, error) {
 	for len(refs) < m.rows && size < m.bytes && len(m.heads) > 0 {
 		r := m.heads[0]
 		if r.at == r.rows {
+			if f, ok := r.feed.(*spool); ok && len(refs) > 0 && f.willSpill() {
+				break // all files may need that at the same key, and a client must see progress
+			}
 			if err := r.load(); err == io.EOF {
 				heap.Pop(m)
 				r.feed.close()
@@ -156,6 +188,9 @@ func (m *merge) next() (*batch.Batch, error) {
 		}
 		refs = append(refs, batch.Ref{Batch: r.lastIndex, Row: row})
 		size += r.rowSize
+		if r.rowSize == 0 {
+			size += gatheredBytes(b, row)
+		}
 		r.step()
 		heap.Fix(m, 0)
 	}
@@ -187,6 +222,6 @@ func (m *merge) Swap(i, j int)      { m.heads[i], m.heads[j] = m.heads[j], m.hea
 func (m *merge) Push(x any)         { m.heads = append(m.heads, x.(*run)) }
 func (m *merge) Pop() any {
 	last := m.heads[len(m.heads)-1]
-	m.heads = m.heads[:len(m.heads)-1]
+	m.heads = slices.Delete(m.heads, len(m.heads)-1, len(m.heads))
 	return last
 }

@@ -15,17 +15,26 @@ import (
 )
 
 // heldBytes returns the memory that the runs of an ordered scan hold.
-func heldBytes(s *Scanner) (total int64) {
-	for _, r := range s.merge.heads {
+func heldBytes(s *Scanner) int64 { return heldBy(s.merge) }
+
+func heldBy(m *merge) (total int64) {
+	for _, r := range m.heads {
 		total += int64(len(r.keys.Data) + len(r.refs)*sortBytes)
-		if f, ok := r.feed.(*diskFeed); ok {
-			for _, b := range r.batches {
-				total += b.MemoryBytes()
-			}
-			if f.scan != nil {
-				file, _ := f.disk.Load()
-				total += file.ScanBytes(s.fetch)
-			}
+		var source any = r.feed
+		switch f := r.feed.(type) {
+		case *memFeed:
+			continue
+		case *spool:
+			source = f.source
+		}
+		for _, b := range r.batches {
+			total += b.MemoryBytes()
+		}
+		if g, ok := source.(spoolGroup); ok {
+			total += heldBy(g.merge)
+		} else if f := source.(*diskFeed); f.scan != nil {
+			file, _ := f.disk.Load()
+			total += file.ScanBytes(f.s.fetch)
 		}
 	}
 	return total
@@ -100,7 +109,11 @@ func TestMergeIsASort(t *testing.T) {
 func mergeIsASort(t *testing.T, rng *rand.Rand) {
 	s := newSingle(t, vfs.NewMem())
 	space, drift := int64(1)<<(4+rng.IntN(20)), rng.Int64N(3)*rng.Int64N(2000)
-	for i := range int64(1 + rng.IntN(25)) {
+	files := 1 + rng.Int64N(25)
+	if rng.IntN(8) == 0 { // enough for merges of merges
+		files, drift = 70, drift/100
+	}
+	for i := range files {
 		for range 1 + rng.IntN(3) {
 			p := randomPairs(rng, 1+rng.IntN(min(300, int(space/2))), space)
 			for k := 0; k < len(p); k += 2 {

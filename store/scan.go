@@ -78,15 +78,16 @@ type Scanner struct {
 	mems      []memView
 	spills    spillFiles // of mems
 	disks     []*diskRowSet
-	scan      *diskScan // scan of disks[0]
-	merge     *merge    // set for an ordered scan
-	counts    bool      // the scan only counts all rows
-	dead      bool      // ScanOptions.Dead
-	markers   bool      // ScanOptions.Markers: like dead, but only the markers
-	older     bool      // a nested column is read with an older schema
-	short     bool      // it reads few rows of each file, whatever keys selects
-	trying    bool      // TryNext is running
-	found     int       // rows that Next has returned
+	scan      *diskScan  // scan of disks[0]
+	merge     *merge     // set for an ordered scan
+	spool     *spoolFile // likewise
+	counts    bool       // the scan only counts all rows
+	dead      bool       // ScanOptions.Dead
+	markers   bool       // ScanOptions.Markers: like dead, but only the markers
+	older     bool       // a nested column is read with an older schema
+	short     bool       // it reads few rows of each file, whatever keys selects
+	trying    bool       // TryNext is running
+	found     int        // rows that Next has returned
 	closed    bool
 	steps     atomic.Int64
 
@@ -148,7 +149,7 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 		return t.Scan(o)
 	}
 	if o.Ordered && len(s.keys.Keys) != 1 { // one key has at most one row
-		s.located = map[*diskRowSet]rowset.Spans{}
+		s.located, s.spool = map[*diskRowSet]rowset.Spans{}, &spoolFile{tablet: t}
 		if err := s.order(table, &o); err != nil {
 			return nil, errors.Join(err, s.Close())
 		}
@@ -394,6 +395,7 @@ func (s *Scanner) Close() error {
 	}
 	if s.merge != nil {
 		s.merge.close()
+		s.spool.close()
 	}
 	releaseAll(s.disks)
 	s.spills.release()
