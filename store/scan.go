@@ -95,6 +95,8 @@ type Scanner struct {
 
 	selection []uint64
 	refs      []batch.Ref
+	projected *batch.Batch // a batch in memory that is returned in parts
+	pending   []batch.Ref  // its remaining rows
 }
 
 // memView is a MemRowSet as of the start of the scan.
@@ -335,6 +337,9 @@ func (s *Scanner) nextUnchecked() (*batch.Batch, error) {
 	if s.merge != nil {
 		return s.merge.next()
 	}
+	if len(s.pending) > 0 {
+		return s.gatherPending(), nil
+	}
 	for len(s.mems) > 0 {
 		m := &s.mems[0]
 		if len(m.batches) == 0 {
@@ -447,7 +452,7 @@ func (s *Scanner) choose(b *memBatch, dead *deletions) int {
 }
 
 // project returns the requested columns of the selected rows of b, or nil if there are none. If all
-// rows are selected, it does not copy the columns.
+// rows are selected, it does not copy the columns. It leaves rows pending if they are too large.
 func (s *Scanner) project(b *memBatch, dead *deletions) *batch.Batch {
 	n := s.choose(b, dead)
 	switch {
@@ -455,11 +460,36 @@ func (s *Scanner) project(b *memBatch, dead *deletions) *batch.Batch {
 		return nil
 	case len(s.columns) == 0:
 		return &batch.Batch{Rows: n}
-	case n == b.rows.Rows:
-		return rowset.Fill(b.rows, s.columns)
+	}
+	view := rowset.FillSparse(b.rows, s.columns)
+	fits := n == 1 || view.MemoryBytes() <= 2*s.partBytes()
+	if fits && n == b.rows.Rows {
+		for i := range view.Columns {
+			view.Columns[i] = *view.Columns[i].Dense()
+		}
+		return view
 	}
 	s.refs = appendSelected(s.refs[:0], s.selection, 0)
-	return gather(s.columns, []*batch.Batch{rowset.FillSparse(b.rows, s.columns)}, s.refs)
+	if fits {
+		return gather(s.columns, []*batch.Batch{view}, s.refs)
+	}
+	s.projected, s.pending = view, s.refs
+	return s.gatherPending()
+}
+
+// partBytes returns the size of the parts of a large batch in memory. Packed and sparse columns expand
+// to many times the size of their entry.
+func (s *Scanner) partBytes() int64 { return min(int64(len(s.columns))*256<<10, 4<<20) }
+
+// gatherPending returns the next part of the pending rows.
+func (s *Scanner) gatherPending() *batch.Batch {
+	n := 0
+	for left := s.partBytes(); left > 0 && n < len(s.pending); n++ {
+		left -= gatheredBytes(s.projected, s.pending[n].Row)
+	}
+	part := s.pending[:n]
+	s.pending = s.pending[n:]
+	return gather(s.columns, []*batch.Batch{s.projected}, part)
 }
 
 // appendSelected appends a Ref for each selected row of the batch with index at.

@@ -85,8 +85,8 @@ func (a *assembler) appendCell(dst []byte, row, until int) (_ []byte, null bool,
 	return dst, null, nil
 }
 
-// column returns the cells of the given rows.
-func (a *assembler) column(rows []uint32, until int) (batch.Column, error) {
+// column returns the cells of the given rows, up to the one that reaches limit bytes.
+func (a *assembler) column(rows []uint32, until, limit int) (batch.Column, error) {
 	out := &batch.NewBuilder([]schema.Column{*a.Column}, len(rows)).Columns[0]
 	for _, row := range rows {
 		switch cell, null, err := a.appendCell(out.Scratch(), int(row), until); {
@@ -96,6 +96,9 @@ func (a *assembler) column(rows []uint32, until int) (batch.Column, error) {
 			out.AppendNull()
 		default:
 			out.AppendScratch(cell)
+		}
+		if len(out.Scratch()) >= limit {
+			break
 		}
 	}
 	return out.View(), nil

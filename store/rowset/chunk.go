@@ -24,7 +24,7 @@ const (
 	dictStepMax  = 1 << 20   // bytes added at a time
 	dictSample   = 4096      // after this many values, a dictionary is abandoned if nearly all are distinct
 	dictMax      = 1 << 20   // maximum dictionary size; later values are written without it
-	dictValueMax = 4 << 10   // maximum size of one value, because a reader expands a few ids into 8,192 rows
+	dictValueMax = 4 << 10   // maximum size of one value, by which a scan bounds what its ids expand to
 	bitPageRows  = 1 << 20
 )
 

@@ -289,14 +289,19 @@ func newColumnOut(c *schema.Column, rows int) columnOut {
 }
 
 func (o *columnOut) view() batch.Column {
+	if o.nulls == 0 {
+		o.valid = nil
+	} else {
+		o.valid = o.valid[:(o.rows+7)/8]
+	}
 	return batch.Column{ID: o.column.ID, Type: o.column.Type, Rows: o.rows, Nulls: o.nulls, Valid: o.valid, Values: o.values,
 		Offsets: o.offsets}
 }
 
 // take appends the given rows of a page, which are ascending and relative to the page. total is the
-// final number of rows.
+// most rows that the column will have.
 func (o *columnOut) take(p *page, dict *batch.Column, rows []uint32, total int) {
-	if p.col.Nulls > 0 || o.nulls > 0 {
+	if p.col.Nulls > 0 || o.valid != nil {
 		o.takeValid(p, rows, total)
 	}
 	from, ids := &p.col, []int32(nil)
@@ -312,7 +317,7 @@ func (o *columnOut) take(p *page, dict *batch.Column, rows []uint32, total int) 
 		}
 	case schema.Bytes:
 		if o.rows == 0 && from.Rows > 0 { // reserve the first page's mean size plus a quarter, so values rarely move
-			o.values = make([]byte, 0, total*(len(from.Values)/from.Rows+1)*5/4+slack)
+			o.values = make([]byte, 0, min(total*(len(from.Values)/from.Rows+1), 2*batchColumnBytes)*5/4+slack)
 		}
 		o.takeBytes(from, p, ids, rows)
 	case schema.Fixed8:
@@ -345,9 +350,6 @@ func (o *columnOut) takeValid(p *page, rows []uint32, total int) {
 		v := bit(p.col.Valid, int(r))
 		o.valid[(o.rows+i)>>3] |= v << ((o.rows + i) & 7)
 		o.nulls += int(1 - v)
-	}
-	if o.nulls == 0 {
-		o.valid = nil
 	}
 }
 

@@ -64,8 +64,11 @@ type Scan struct {
 	ids         []predicateTable // by matcher
 	selection   []uint64
 	prefetched  bool
-	nested      bool // it has assemblers
-	combine     int  // rows up to which a batch takes in further intervals
+	nested      bool     // it has assemblers
+	combine     int      // rows up to which a batch takes in further intervals
+	pending     []uint32 // selected rows of the current row group that did not fit into the last batch
+	until       int      // the row up to which their pages may be read ahead
+	fitting     int      // rows that will probably fit into the next batch
 }
 
 // predicateTable caches a predicate's result for each id of a dictionary.
@@ -79,7 +82,7 @@ func newScan(f *parquetFile, o ScanOptions) (*Scan, error) {
 	if err != nil {
 		return nil, err
 	}
-	s := &Scan{file: f, options: o, buffers: buffers, group: -1}
+	s := &Scan{file: f, options: o, buffers: buffers, group: -1, fitting: max(1, batchBytes/(8*len(o.Columns)+1))}
 	if o.Cached {
 		buffers.cache = f.cache
 	}
@@ -124,7 +127,7 @@ func (s *Scan) Close() {
 	if s.buffers != nil {
 		s.buffers.release()
 		s.insertTimes.close()
-		s.buffers, s.todo = nil, nil
+		s.buffers, s.todo, s.pending = nil, nil, nil
 	}
 }
 
@@ -142,7 +145,7 @@ func (s *Scan) Next() (*ScanBatch, error) {
 // Prefetch starts reading the uncached pages for the next rows, so that the disk serves them together.
 func (s *Scan) Prefetch() {
 	s.prefetched = true
-	if len(s.todo) == 0 {
+	if len(s.todo) == 0 || len(s.pending) > 0 { // which keep the cursors in their row group
 		return
 	}
 	if err := s.enter(s.at); err != nil {
@@ -176,6 +179,12 @@ func (s *Scan) Prefetch() {
 }
 
 func (s *Scan) next() (*ScanBatch, error) {
+	if len(s.pending) > 0 {
+		if s.buffers.onlyCached && !s.mayTry() {
+			return nil, ErrNotCached
+		}
+		return s.read(s.pending, s.until)
+	}
 	var numbers []uint32
 	end, until := 0, 0 // once it has rows, the batch takes none from end on
 	for len(s.todo) > 0 && (numbers == nil || len(numbers) < s.combine && s.at < end) {
@@ -229,7 +238,7 @@ func (s *Scan) next() (*ScanBatch, error) {
 // TryNext is like Next, but returns ErrNotCached instead of waiting for the disk. The scan can
 // then continue with either method.
 func (s *Scan) TryNext() (*ScanBatch, error) {
-	if len(s.todo) == 0 {
+	if len(s.todo)+len(s.pending) == 0 {
 		return nil, io.EOF
 	}
 	todo, at := s.todo, s.at
@@ -431,54 +440,4 @@ func keepIDs(p *page, hit []byte, from, n int, selection []uint64, at int) {
 		selection[at>>6] &= keep<<shift | ^(^uint64(0) >> (64 - k) << shift)
 		ids, at = ids[k:], at+k
 	}
-}
-
-// read builds a ScanBatch from the rows with these numbers.
-func (s *Scan) read(numbers []uint32, until int) (*ScanBatch, error) {
-	left := len(numbers)
-	out := &ScanBatch{batch.Batch{Rows: left, Columns: make([]batch.Column, len(s.options.Columns))}, numbers}
-	rows := make([]uint32, left)
-	for i := range s.options.Columns {
-		column := &s.options.Columns[i]
-		own := s.file.column(column.ID)
-		if own == nil {
-			out.Columns[i] = constantColumn(column, left)
-			continue
-		}
-		var err error
-		a := s.assemblers[len(s.ids)+i]
-		if !column.Had(own.Type) {
-			err = fmt.Errorf("rowset: %s: column %s: got a scan for type %s, want %s", s.file.name, column.Name, column.Type, own.Type)
-		} else if a != nil {
-			out.Columns[i], err = a.column(out.Numbers, until)
-		} else {
-			err = s.readColumn(s.buffers.byLeaf[own.first], &out.Columns[i], out.Numbers, rows, until)
-		}
-		if err != nil {
-			return nil, err
-		}
-		out.Columns[i] = *widened(&out.Columns[i], column)
-	}
-	return out, nil
-}
-
-// readColumn reads the rows with the given numbers from their pages. rows is scratch space.
-func (s *Scan) readColumn(c *cursor, col *batch.Column, numbers, rows []uint32, until int) error {
-	base := s.file.groups[s.group].first
-	o := newColumnOut(c.leaf().Column, len(numbers))
-	for i := 0; i < len(numbers); {
-		p, err := c.page(c.chunk.find(int(numbers[i])-base), until-base)
-		if err != nil {
-			return err
-		}
-		start, end := base+p.first, base+p.first+p.rows
-		k := i
-		for ; k < len(numbers) && int(numbers[k]) < end; k++ {
-			rows[k] = numbers[k] - uint32(start)
-		}
-		o.take(p, c.dict, rows[i:k], len(numbers))
-		i = k
-	}
-	*col = o.view()
-	return nil
 }

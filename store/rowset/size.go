@@ -18,7 +18,8 @@ func (r *RowSet) ScanBytes(columns []schema.Column) int64 {
 		}
 		total += most
 	}
-	return total + min(scanBatchRows, int64(r.parquet.rows))*r.RowBytes(columns)
+	row := r.RowBytes(columns)
+	return total + min(min(scanBatchRows, int64(r.parquet.rows))*row, row+min(int64(len(columns))*batchColumnBytes, batchBytes))
 }
 
 // chunkSize has the sizes of a column chunk in bytes, and its number of pages.
@@ -43,11 +44,14 @@ func (g *rowGroup) sizeOf(leaf *node) chunkSize {
 // cursorBytes estimates the memory of a cursor for a leaf of this group.
 func (g *rowGroup) cursorBytes(leaf *node) int64 {
 	c := g.sizeOf(leaf)
-	total := min(readAhead, c.stored) + c.decoded*int64(min(cursorPages, c.pages))/int64(c.pages)
+	total, decoded := min(readAhead, c.stored), c.decoded
 	if c.dictionary > 0 {
 		total += min(dictMax, c.uncompressed)
 	}
-	return total
+	if c.dictionary > 0 && leaf.rep == 0 { // a page keeps the id of each row
+		decoded = min(decoded, c.uncompressed+8*int64(g.rows))
+	}
+	return total + decoded*int64(min(cursorPages, c.pages))/int64(c.pages)
 }
 
 // decodedBytes returns the decoded size of a leaf.
