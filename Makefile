@@ -201,8 +201,8 @@ nemesis: ## five node processes under load and faults; FOR=10m RATE=1000 SEED=17
 		-nemesis.for $(FOR) -nemesis.rate $(RATE) -nemesis.seed $(SEED) $(ARGS)
 
 .PHONY: scale
-scale: ## tables far larger than memory, with plots in bin/scale; needs Linux, a JDK and mvn; PART=1 ARGS=-scale.size=0.1
-	$(GOTEST) -tags scale -timeout 0 -count 1 -parallel 9 -v ./test/scale -scale.part='$(PART)' $(ARGS)
+scale: ## tables far larger than memory, with plots in bin/scale; needs Linux, a JDK and mvn; PART=1 or SHAPE=zipf; ARGS=-scale.size=0.1
+	$(GOTEST) -tags scale -timeout 0 -count 1 -parallel 9 -v ./test/scale -scale.part='$(PART)' -scale.shape='$(SHAPE)' $(ARGS)
 
 test-nemesis: ## a short nemesis, and the procedures of docs/operate
 	$(GOTEST) -tags nemesis -timeout 20m -count 1 -parallel 3 ./test/faults/nemesis -nemesis.short -nemesis.seed 1

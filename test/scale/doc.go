@@ -6,6 +6,9 @@
 // their checkpoints. The generator adds up a hash of each row that should be live. A scan of the
 // table must have the same count and sum, and sampled gets must find their values.
 //
+// A shape (shapes_test.go) grows its table from a usual size to ten times that, and compares the CPU
+// time for a row of each typical operation.
+//
 // Each run writes samples.csv, plot.svg, report.txt and the nodes' logs to its own folder as it
 // proceeds. A figure beyond its limit fails the test but does not end it. No limit is a wall time,
 // so parts can share a machine.

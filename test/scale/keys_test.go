@@ -71,19 +71,25 @@ func baseline(t *testing.T) (c rowCost) {
 
 // awaitCompactions flushes, and returns a sample once the files have kept their size for a while.
 func (r *run) awaitCompactions() sample {
-	const quiet = 30 * time.Second
+	r.awaitQuietFiles(30 * time.Second)
+	return r.sample()
+}
+
+// awaitQuietFiles flushes, and waits until the files keep their size for this long. It returns the CPU
+// time of the nodes up to the last change.
+func (r *run) awaitQuietFiles(quiet time.Duration) (cpuSeconds float64) {
 	r.flush()
-	size, changed := r.tabletMiB(), time.Now()
+	size, changed, cpuSeconds := r.tabletMiB(), time.Now(), r.cpuSeconds()
 	r.eventually("the compactions end", func() error {
 		if now := r.tabletMiB(); math.Abs(now-size) > 0.1 { // manifests change while nothing is written
-			size, changed = now, time.Now()
+			size, changed, cpuSeconds = now, time.Now(), r.cpuSeconds()
 		}
 		if time.Since(changed) < quiet {
 			return errors.New("files are still changing")
 		}
 		return nil
 	})
-	return r.sample()
+	return cpuSeconds
 }
 
 // visits are page views with a random UUID as their key.

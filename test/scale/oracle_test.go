@@ -15,6 +15,8 @@ import (
 	"github.com/apache/arrow-go/v18/arrow/array"
 	"github.com/apache/arrow-go/v18/arrow/ipc"
 	"github.com/cespare/xxhash/v2"
+
+	"nyala/test/internal/rig"
 )
 
 // workload generates records, and knows the rows that they leave. Each table has the column user.
@@ -62,6 +64,9 @@ func (r *record) field(name string, cell uint64) []byte {
 	return append(append(append(r.text, ',', '"'), name...), '"', ':')
 }
 
+// nulls leaves out this many columns.
+func (r *record) nulls(columns int64) { r.hash += uint64(columns) }
+
 func (r *record) integer(name string, v int64) {
 	r.text = strconv.AppendInt(r.field(name, uint64(v)), v, 10)
 }
@@ -101,7 +106,12 @@ func (r *run) checkRows() {
 
 // eachBatch visits the rows of a table.
 func (r *run) eachBatch(table string, visit func(arrow.RecordBatch) error) error {
-	response, err := r.client().Do(r.t.Context(), http.MethodGet, "/api/v1/tables/"+table+"/rows", url.Values{"format": {"arrow"}}, nil)
+	return r.eachBatchOf(table, url.Values{}, visit)
+}
+
+func (r *run) eachBatchOf(table string, query url.Values, visit func(arrow.RecordBatch) error) error {
+	query.Set("format", "arrow")
+	response, err := r.client().Do(r.t.Context(), http.MethodGet, "/api/v1/tables/"+table+"/rows", query, nil)
 	if err != nil {
 		return err
 	}
@@ -125,22 +135,31 @@ func drain(reader array.RecordReader, visit func(arrow.RecordBatch) error) error
 
 func (r *run) scan() (d digest, err error) {
 	err = r.eachBatch("t", func(b arrow.RecordBatch) error {
-		hashes := make([]uint64, b.NumRows())
-		for _, column := range b.Columns() {
-			cell := cells(column)
-			if cell == nil || column.NullN() > 0 {
-				r.t.Fatalf("unexpected column of type %s with %d nulls", column.DataType(), column.NullN())
-			}
-			for i := range hashes {
-				hashes[i] = mix(hashes[i] ^ cell(i))
-			}
-		}
-		for _, hash := range hashes {
-			d.add(hash)
-		}
+		rig.Check(r.t, d.addBatch(b))
 		return nil
 	})
 	return d, err
+}
+
+func (d *digest) addBatch(b arrow.RecordBatch) error {
+	hashes := make([]uint64, b.NumRows())
+	for _, column := range b.Columns() {
+		cell, nulls := cells(column), column.NullN() > 0
+		if cell == nil {
+			return fmt.Errorf("unexpected column of type %s", column.DataType())
+		}
+		for i := range hashes {
+			if nulls && column.IsNull(i) {
+				hashes[i]++
+			} else {
+				hashes[i] = mix(hashes[i] ^ cell(i))
+			}
+		}
+	}
+	for _, hash := range hashes {
+		d.add(hash)
+	}
+	return nil
 }
 
 // cells returns a column's values as record hashes them, or nil for a type that it does not write.
@@ -175,8 +194,12 @@ func (r *run) checkGets(count int64) {
 	r.check(true, "%d sampled gets", count)
 }
 
-func (r *run) get(k key) (user int64, err error) {
-	response, err := r.client().Do(r.t.Context(), http.MethodPost, "/api/v1/tables/t/get", nil, map[string]any{"keys": []key{k}})
+func (r *run) get(k key, columns ...string) (user int64, err error) {
+	body := map[string]any{"keys": []key{k}}
+	if columns != nil {
+		body["columns"] = columns
+	}
+	response, err := r.client().Do(r.t.Context(), http.MethodPost, "/api/v1/tables/t/get", nil, body)
 	if err != nil {
 		return 0, err
 	}

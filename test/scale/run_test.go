@@ -40,6 +40,7 @@ type setup struct {
 	table     string // its keys in YAML, without the name
 	connector string // its keys in YAML that say how it writes; "" means upserts
 	workload  workload
+	batch     int64 // records in a Kafka batch; 0 means batchRecords
 }
 
 // run is a running setup.
@@ -51,6 +52,7 @@ type run struct {
 	report  *os.File
 	began   time.Time
 	history history
+	putRows int64 // written by put so far
 }
 
 // begin starts the nodes and the sampler, and returns when the cluster is healthy.
@@ -144,7 +146,7 @@ func (r *run) alter(table string) {
 func (r *run) produce(total int64) {
 	for r.topic.sent < total {
 		r.awaitStored(r.topic.sent - backlogMax)
-		rig.Check(r.t, r.topic.send(r.t.Context(), r.workload, min(batchRecords, (total-r.topic.sent)/partitions)))
+		rig.Check(r.t, r.topic.send(r.t.Context(), r.workload, min(cmp.Or(r.batch, batchRecords), (total-r.topic.sent)/partitions)))
 	}
 }
 

@@ -17,6 +17,7 @@ const oldRelease = rig.FourthRelease
 
 var (
 	partFlag   = flag.String("scale.part", "", "the parts to run at once, such as 1,6,baseline; the default is all in turn")
+	shapeFlag  = flag.String("scale.shape", "", "the shapes of data to run in turn, such as large,zipf")
 	sizeFlag   = flag.Float64("scale.size", 1, "a factor for all numbers of rows; the limits are meant for 1")
 	rowsFlag   = flag.Float64("scale.rows", 100e6, "the number of rows in the part jobs")
 	binaryFlag = flag.String("scale.binary", "", "the absolute path of the nyala to test; the default is to build the working tree")
@@ -43,17 +44,12 @@ var parts = map[string]func(*testing.T){
 }
 
 func TestScale(t *testing.T) {
-	names := slices.Sorted(maps.Keys(parts))
-	if *partFlag != "" {
-		names = strings.Split(*partFlag, ",")
-	}
-	for _, name := range names {
-		if parts[name] == nil {
-			t.Fatalf("got part %q, want one of %v", name, slices.Sorted(maps.Keys(parts)))
-		}
-	}
+	partNames, shapeNames := selected(t, "part", *partFlag, parts), selected(t, "shape", *shapeFlag, shapes)
 	brokerAddr = startBroker(t)
-	for _, name := range names {
+	for _, name := range shapeNames {
+		t.Run(name, shapes[name])
+	}
+	for _, name := range partNames {
 		t.Run(name, func(t *testing.T) {
 			if *partFlag != "" {
 				t.Parallel()
@@ -61,6 +57,21 @@ func TestScale(t *testing.T) {
 			parts[name](t)
 		})
 	}
+}
+
+// selected returns the names in a flag's list, or all if neither parts nor shapes are listed.
+func selected(t *testing.T, what, list string, tests map[string]func(*testing.T)) []string {
+	all := slices.Sorted(maps.Keys(tests))
+	if *partFlag == "" && *shapeFlag == "" {
+		return all
+	}
+	names := strings.FieldsFunc(list, func(c rune) bool { return c == ',' })
+	for _, name := range names {
+		if tests[name] == nil {
+			t.Fatalf("got %s %q, want one of %v", what, name, all)
+		}
+	}
+	return names
 }
 
 // scaled applies the size factor to a number of rows. The result is a multiple of partitions.

@@ -25,7 +25,7 @@ import (
 
 const (
 	partitions   = 4
-	batchRecords = 5000 // of the widest rows, they fit in Kafka's default limit of 1 MB
+	batchRecords = 5000 // of up to 200 bytes, they fit in Kafka's default limit of 1 MB
 )
 
 // topic receives a workload's records: record i is in partition i % partitions. It encodes the
