@@ -108,6 +108,7 @@
 //	0000000000000123.flush.*       written by a flush that is not committed yet
 //	compacted-*                    written by a compaction that is not committed yet
 //	spilled-*                      large values of a MemRowSet that did not fit in memory (spill_file.go)
+//	scan-*.spill                   of an ordered scan, which unlinks it at once (merge_spool_file.go)
 //	*.fetch.*, *.fetch             copied from another replica, not yet in use (copy_resume.go)
 //
 // One sweep deletes the files that no manifest, reader or running job names (directory.go).

@@ -110,7 +110,7 @@ func (s *Scanner) order(sc *schema.Schema, o *ScanOptions) error {
 		}
 		key.Key = append(key.Key, i)
 	}
-	key.Columns = s.fetch
+	key.Columns, s.spool.columns = s.fetch, s.fetch
 	p, err := s.plan(o)
 	if err != nil {
 		return err

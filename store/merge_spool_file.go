@@ -7,28 +7,26 @@ import (
 	"fmt"
 	"path"
 	"slices"
-	"sync"
 	"sync/atomic"
-
-	"github.com/klauspost/compress/zstd"
 
 	"nyala/store/batch"
 	"nyala/store/rowset"
+	"nyala/store/schema"
 	"nyala/store/vfs"
 )
 
-// spoolFile stores queues of batches, each as a compressed entry of kind Rows, which has a checksum.
-// It consists of extents, which are reused once they have been read.
+// spoolFile stores queues of batches. It consists of extents, which are reused once they have been read.
 //
 // The file is created at the first write and unlinked while it is empty, so no row outlives the
 // process. It keeps the rowsets whose rows it may contain, so a purge of those waits for it.
 type spoolFile struct {
-	tablet *Tablet
-	file   vfs.File // nil until the first write
-	size   int64
-	free   []int64 // offsets of unused extents
-	failed bool    // it accepts no more batches, but can still be read
-	disks  []*diskRowSet
+	tablet  *Tablet
+	columns []schema.Column
+	file    vfs.File // nil until the first write
+	size    int64
+	free    []int64 // offsets of unused extents
+	failed  bool    // it accepts no more batches, but can still be read
+	disks   []*diskRowSet
 }
 
 // spoolQueue is a FIFO of batches in a spoolFile. The zero value is empty.
@@ -48,26 +46,7 @@ const (
 	spoolFilesShare = 8
 )
 
-var (
-	spoolsOpen   atomic.Int64
-	spoolBuffers = sync.Pool{New: func() any { return new(spoolBuffer) }}
-
-	// Both contain a channel, which a simulation must not create for the others.
-	spoolEncoder, spoolDecoder, errSpoolCodec = newSpoolCodec()
-)
-
-type spoolBuffer struct{ entry, stored []byte }
-
-func newSpoolCodec() (*zstd.Encoder, *zstd.Decoder, error) {
-	e, err := zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithEncoderConcurrency(4), zstd.WithEncoderCRC(false),
-		zstd.WithWindowSize(256<<10), zstd.WithLowerEncoderMem(true), zstd.WithAllLitEntropyCompression(true))
-	if err != nil {
-		return nil, nil, err
-	}
-	e.EncodeAll(nil, nil) // creates the channel
-	d, err := zstd.NewReader(nil, zstd.WithDecoderMaxMemory(1<<30))
-	return e, d, err
-}
+var spoolsOpen atomic.Int64
 
 // push appends a batch to a queue, and reports whether it could.
 func (f *spoolFile) push(q *spoolQueue, b *batch.Batch) bool {
@@ -82,13 +61,11 @@ func (f *spoolFile) push(q *spoolQueue, b *batch.Batch) bool {
 }
 
 func (f *spoolFile) write(q *spoolQueue, b *batch.Batch) error {
-	if errSpoolCodec != nil {
-		return errSpoolCodec
+	buf := spoolBlocks.Get().(*spoolBlock)
+	defer spoolBlocks.Put(buf)
+	if err := buf.encode(b); err != nil {
+		return err
 	}
-	buf := spoolBuffers.Get().(*spoolBuffer)
-	defer spoolBuffers.Put(buf)
-	buf.entry = batch.AppendRows(buf.entry[:0], b, batch.Header{})
-	buf.stored = spoolEncoder.EncodeAll(buf.entry, buf.stored[:0])
 	for len(q.extents)*extentBytes < q.end+len(buf.stored) {
 		extent, err := f.allocate()
 		if err != nil {
@@ -120,21 +97,13 @@ func (f *spoolFile) pop(q *spoolQueue) (*batch.Batch, error) {
 }
 
 func (f *spoolFile) read(q *spoolQueue) (*batch.Batch, error) {
-	buf := spoolBuffers.Get().(*spoolBuffer)
-	defer spoolBuffers.Put(buf)
+	buf := spoolBlocks.Get().(*spoolBlock)
+	defer spoolBlocks.Put(buf)
 	buf.stored = slices.Grow(buf.stored[:0], int(q.sizes[0]))[:q.sizes[0]]
 	if err := q.transfer(buf.stored, q.first, f.file.ReadAt); err != nil {
 		return nil, err
 	}
-	entry, err := spoolDecoder.DecodeAll(buf.stored, nil)
-	if err != nil {
-		return nil, err
-	}
-	p, err := batch.ParseWrite(entry)
-	if err != nil {
-		return nil, err
-	}
-	return &p.Batch, nil
+	return buf.decode(f.columns)
 }
 
 // transfer reads or writes b at a position in the queue's extents.

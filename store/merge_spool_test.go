@@ -27,13 +27,15 @@ func (c *spoolCounter) Create(name string) (vfs.File, error) {
 	return countedFile{f, &c.readCounter}, nil
 }
 
-// interleavedFiles returns a tablet with the keys from 0 on, which take turns among its files.
+// interleavedFiles returns a tablet with a key of device and time. The devices take turns among its files.
 func interleavedFiles(tb testing.TB, fsys vfs.FS, files, rows int64) *single {
-	s, rng := newSingle(tb, fsys), rand.New(rand.NewPCG(1, 1))
+	table := pairSchema()
+	table.Key, table.Columns[1].Nullable = []int{0, 1}, false
+	s, rng := newSingleOf(tb, fsys, table), rand.New(rand.NewPCG(1, 1))
 	for file := range files {
 		var values []int64
 		for row := range rows {
-			values = append(values, row*files+file, rng.Int64())
+			values = append(values, row*files+file, file<<50|rng.Int64N(1<<50))
 		}
 		s.apply(pairs(batch.Upsert, values...), s.mu.last+1)
 		s.flush(0)
@@ -138,7 +140,9 @@ func TestPurgeWaitsForTheTemporaryFileOfAScan(t *testing.T) {
 	if names, _ := mem.List(s.dir); strings.Contains(fmt.Sprint(names), rowset.SpillSuffix) {
 		t.Errorf("a crash would leave %v", names)
 	}
-	s.apply(s.search(700).Entry(), 0)
+	row := collect(t, s.Tablet, orderedPairs(0))[700]
+	key := schema.AppendKeyInt(schema.AppendKeyInt(nil, row[1], 8), row[0], 8)
+	s.apply(Erase{Keys: [][]byte{key}, AsOf: endOfTime, Purge: endOfTime}.Entry(), 0)
 	s.finishPurge()
 	if err := s.Sweep(t.Context(), 0); err == nil {
 		t.Error("the purge ended during the scan")
