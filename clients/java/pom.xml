@@ -48,7 +48,6 @@
           <!-- Settings of a JVM that must not affect the client. -->
           <argLine>
             -Duser.language=tr -Duser.language.format=fa -Duser.timezone=Pacific/Kiritimati -Dfile.encoding=ISO-8859-1
-            -Djdk.httpclient.enableAllMethodRetry=true
           </argLine>
         </configuration>
       </plugin>

@@ -2,7 +2,6 @@ package nyala.client;
 
 import java.net.URI;
 import java.net.URISyntaxException;
-import java.net.http.HttpClient;
 import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Collections;
@@ -15,19 +14,17 @@ import javax.net.ssl.SSLContext;
 
 /** A client's nodes, limits and connections. */
 final class Cluster {
-  final List<String> nodes = new ArrayList<>();
+  final List<Pool> nodes = new ArrayList<>();
   final Duration timeout;
   final int attempts;
 
   private final Duration deadline;
   private final boolean defaultDeadline;
   private final Supplier<String> token;
-  private final SSLContext tls;
+  private final boolean combinesGets;
   private final AtomicInteger current;
-  private HttpClient http; // guarded by this; null until it is needed
 
   Cluster(NyalaClient.Builder settings, SSLContext tls) {
-    this.tls = tls;
     token = settings.token;
     timeout = settings.timeout;
     attempts = Objects.requireNonNullElse(settings.attempts, 10);
@@ -36,10 +33,10 @@ final class Cluster {
     deadline = defaultDeadline ? Collections.max(List.of(retries, Duration.ofSeconds(30))) : settings.deadline;
     Arguments.require(!settings.nodes.isEmpty(), "want at least one node");
     for (String node : settings.nodes) {
-      nodes.add(url(node, token != null || tls != null ? "https" : "http"));
+      nodes.add(new Pool(url(node, token != null || tls != null ? "https" : "http"), tls));
     }
     current = new AtomicInteger(ThreadLocalRandom.current().nextInt(nodes.size()));
-    http(); // loading its classes should not count against the first call's deadline
+    combinesGets = settings.combineGets && !settings.tokenMayVary;
   }
 
   int current() {
@@ -64,33 +61,18 @@ final class Cluster {
       return "";
     }
     String text = Objects.requireNonNullElse(token.get(), "").strip();
-    // The JDK's own error would quote the token.
+    // A line break would end the header.
     Arguments.require(text.chars().allMatch(c -> c >= ' ' && c <= '~'), "the token has an invalid character");
     return text;
   }
 
-  synchronized HttpClient http() {
-    if (http == null) {
-      // No callback of an exchange blocks, so they run in the selector's thread. A pool would add several thread switches to each request.
-      HttpClient.Builder builder = HttpClient.newBuilder()
-          .executor(Runnable::run)
-          .version(HttpClient.Version.HTTP_1_1)
-          .followRedirects(HttpClient.Redirect.NEVER)
-          .proxy(HttpClient.Builder.NO_PROXY);
-      http = (tls == null ? builder : builder.sslContext(tls)).build();
-    }
-    return http;
+  /** Reports whether a get may share its request with those of other threads. */
+  boolean combinesGets(Deadline ofCall) {
+    return combinesGets && Math.min(deadline(ofCall, 0).remainingNanos(), timeout.toNanos()) >= Combiner.DEADLINE_MIN.toNanos();
   }
 
-  synchronized void close() {
-    if (http != null && Runtime.version().feature() >= 21) {
-      try {
-        HttpClient.class.getMethod("shutdown").invoke(http);
-      } catch (ReflectiveOperationException e) {
-        throw new IllegalStateException(e);
-      }
-    }
-    http = null;
+  void close() {
+    nodes.forEach(Pool::close);
   }
 
   private String url(String node, String scheme) {

@@ -6,6 +6,8 @@ import java.util.concurrent.locks.Lock;
 
 /** An instant on the monotonic clock. Where a method takes the deadline of a call, null means the client's for each request. */
 final class Deadline {
+  static final Deadline PASSED = after(Duration.ZERO);
+
   private final long nanos;
 
   private Deadline(long nanos) {
@@ -14,6 +16,16 @@ final class Deadline {
 
   static Deadline after(Duration duration) {
     return new Deadline(System.nanoTime() + duration.toNanos());
+  }
+
+  /** Returns the earlier of this deadline and the end of a wait that begins now. */
+  Deadline within(long waitNanos) {
+    return waitNanos < remainingNanos() ? new Deadline(System.nanoTime() + waitNanos) : this;
+  }
+
+  /** Returns the timeout for a socket, to which 0 would mean none. */
+  int timeoutMillis() {
+    return (int) Math.min(Math.max(remainingNanos(), 0) / 1_000_000 + 1, Integer.MAX_VALUE);
   }
 
   long remainingNanos() {

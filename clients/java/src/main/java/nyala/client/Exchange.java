@@ -2,9 +2,8 @@ package nyala.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 
-import java.net.URI;
-import java.net.http.HttpRequest;
-import java.net.http.HttpResponse;
+import java.io.IOException;
+import java.net.SocketTimeoutException;
 import java.nio.ByteBuffer;
 import java.time.DateTimeException;
 import java.time.Duration;
@@ -12,28 +11,25 @@ import java.time.Instant;
 import java.time.ZonedDateTime;
 import java.time.format.DateTimeFormatter;
 import java.util.Arrays;
-import java.util.List;
 import java.util.concurrent.TimeUnit;
 import java.util.function.Supplier;
 
 /**
- * One attempt, on one node. The caller's thread times each wait, because the JDK's own timeout ignores an upload's progress, and ends with
- * the response's headers.
+ * One attempt, on one node, entirely in the caller's thread. It never repeats a request. The JDK's HttpClient takes more CPU for a get than
+ * the node does, HttpURLConnection cannot interrupt or time an upload, and a library would be missing from existing class paths.
  */
 final class Exchange implements AutoCloseable {
-  private static final boolean JDK_CANCELS = Runtime.version().feature() >= 16;
   private static final int ERROR_BYTES_MAX = 8 << 20; // condition_failed has a row of up to 4 MiB
 
   private final Cluster cluster;
-  private final String node;
+  private final Pool node;
   private final Request request;
   private final String token;
   private final Supplier<Deadline> deadline;
   private final Upload upload;
-  private final Download download = new Download();
-  private HttpResponse.ResponseInfo head;
+  private final Response response = new Response(this::append);
+  private Connection connection; // null until it is connected; another exchange may have it after close
   private boolean slow;
-  private boolean ended;
   private boolean closed;
 
   // The bytes from start to end are received and unread.
@@ -41,34 +37,26 @@ final class Exchange implements AutoCloseable {
   private int start;
   private int end;
 
-  Exchange(Cluster cluster, String node, Request request, Supplier<Deadline> deadline) {
+  Exchange(Cluster cluster, Pool node, Request request, Supplier<Deadline> deadline) {
     this.cluster = cluster;
     this.node = node;
     this.request = request;
     this.deadline = deadline;
     token = cluster.token();
-    upload = new Upload(request.body);
+    upload = new Upload(node.url, request, token);
   }
 
   /** Sends the request, and returns when a successful response begins. slowNanos limits connecting, and the wait of a read. */
   void send(long slowNanos) {
-    if (Thread.currentThread().isInterrupted()) {
-      throw UnavailableException.interrupted(new InterruptedException());
+    long timeout = cluster.timeout.toNanos();
+    long limit = Math.min(slowNanos, timeout);
+    try {
+      connect(limit);
+      awaitHead(request.reads() ? limit : timeout);
+    } catch (IOException e) {
+      throw broken(e);
     }
-    requireTime();
-    HttpRequest.Builder builder = HttpRequest.newBuilder(URI.create(node + request.target))
-        .method(request.method, request.body.length == 0 ? HttpRequest.BodyPublishers.noBody() : upload);
-    if (!token.isEmpty()) {
-      builder.header("Authorization", "Bearer " + token);
-    }
-    if (!JDK_CANCELS) { // only this closes a connection that never responds
-      builder.timeout(Duration.ofNanos(Math.max(deadline.get().remainingNanos(), 0)).plusSeconds(1));
-    }
-    download.start(cluster.http(), builder.build());
-    while (head == null) {
-      awaitHead(slowNanos);
-    }
-    if (head.statusCode() / 100 != 2) {
+    if (response.status / 100 != 2) {
       throw readError();
     }
   }
@@ -80,16 +68,16 @@ final class Exchange implements AutoCloseable {
 
   /** Reports, after close, whether the node can have received the entire body. */
   boolean sent() {
-    return upload.sent();
+    return request.body.length > 0 && upload.taken();
   }
 
   String header(String name) {
-    return head.headers().firstValue(name).orElse("");
+    return response.header(name);
   }
 
   /** Reads the body as a JSON object. */
   Row readObject() {
-    while (!ended) {
+    while (!response.ended()) {
       fill();
     }
     return Json.parse(buffer, start, end - start);
@@ -97,37 +85,43 @@ final class Exchange implements AutoCloseable {
 
   /** Reads a line as a JSON object. */
   Row readLine() {
-    for (int length = 0; ; length++) {
-      while (start + length == end) {
-        if (ended) {
-          throw unavailable("the response is incomplete", null);
-        }
-        fill();
+    int length = lineLength(0);
+    while (start + length == end) {
+      if (response.ended()) {
+        throw unavailable("the response is incomplete", null);
       }
-      if (buffer[start + length] == '\n') {
-        Row line = Json.parse(buffer, start, length);
-        start += length + 1;
-        return line;
-      }
+      fill();
+      length = lineLength(length);
     }
+    Row line = Json.parse(buffer, start, length);
+    start += length + 1;
+    return line;
   }
 
   /** Waits briefly for the end of a body whose content is complete, so that its connection can be reused. */
   void finish() {
+    Deadline until = deadline.get().within(TimeUnit.MILLISECONDS.toNanos(100));
     try {
-      download.poll(TimeUnit.MILLISECONDS.toNanos(100));
-    } catch (InterruptedException e) {
-      Thread.currentThread().interrupt();
+      while (!response.ended() && !until.passed()) {
+        receive(until);
+      }
+    } catch (IOException e) {
+      // Only the connection is lost.
     }
     close();
   }
 
+  /** Releases the connection. The rest of an incomplete request is never sent. */
   @Override
-  public void close() {
-    if (!closed) {
-      closed = true;
-      upload.abort();
-      download.close();
+  public synchronized void close() {
+    if (closed || connection == null) {
+      return;
+    }
+    closed = true;
+    if (response.reusable() && uploaded()) {
+      node.put(connection);
+    } else {
+      connection.close();
     }
   }
 
@@ -135,7 +129,7 @@ final class Exchange implements AutoCloseable {
   ServerException error(int status, Row message) {
     Row body = Json.field(message, "error", Row.class);
     String text = redact(Json.field(body, "message", String.class));
-    var error = new ServerException(status, Json.field(body, "code", String.class), node + ": " + text);
+    var error = new ServerException(status, Json.field(body, "code", String.class), node.url + ": " + text);
     error.details = body;
     error.rejected = body.get("rejected") == null ? 0 : Json.integer(body, "rejected");
     if (body.get("rows") != null) {
@@ -152,32 +146,88 @@ final class Exchange implements AutoCloseable {
     for (Throwable t = cause; t != null; t = t.getCause()) {
       quotesToken |= !redact(t.toString()).equals(t.toString());
     }
-    return new UnavailableException(node + ": " + redact(message), quotesToken ? null : cause);
+    return new UnavailableException(node.url + ": " + redact(message), quotesToken ? null : cause);
   }
 
-  private void awaitHead(long slowNanos) {
-    long timeout = cluster.timeout.toNanos();
-    boolean connecting = request.body.length > 0 && !upload.started();
-    long limit = connecting || request.reads() ? Math.min(slowNanos, timeout) : timeout;
-    long allowed = limit + (request.awaitsRecord && !connecting ? Request.RECORD_WAIT.toNanos() : 0);
-    long remaining = allowed - (System.nanoTime() - upload.progressNanos());
-    head = (HttpResponse.ResponseInfo) poll(remaining);
-    if (head == null && remaining <= 0) {
-      slow = limit < timeout;
-      throw unavailable((connecting ? "no connection" : "no response") + " within " + allowed / 1_000_000 + " ms", null);
+  private void connect(long limit) throws IOException {
+    requireTime();
+    try {
+      connection = node.take(deadline.get().within(limit));
+    } catch (SocketTimeoutException e) {
+      throw timedOut("no connection", limit, limit);
     }
+  }
+
+  /** Sends the request until the response begins, which a rejection may do early. The limit restarts with each progress of the upload. */
+  private void awaitHead(long limit) throws IOException {
+    long allowed = limit + (request.awaitsRecord ? Request.RECORD_WAIT.toNanos() : 0);
+    Deadline until = deadline.get().within(allowed);
+    while (!response.hasHead()) {
+      requireTime();
+      boolean late = until.passed(); // it still looks once, because this process may have been paused
+      if (uploaded()) {
+        receive(until);
+      } else if (sendSome()) {
+        until = deadline.get().within(allowed);
+        continue;
+      } else if (!receive(Deadline.PASSED)) {
+        connection.awaitReady(until);
+      }
+      if (late && !response.hasHead()) {
+        throw timedOut("no response", limit, allowed);
+      }
+    }
+  }
+
+  private boolean uploaded() {
+    return upload.taken() && connection.flushed();
+  }
+
+  private boolean sendSome() throws IOException {
+    try {
+      return upload.send(connection);
+    } catch (IOException e) { // a response may explain why the connection was closed
+      if (receive(Deadline.PASSED)) {
+        return true;
+      }
+      throw e;
+    }
+  }
+
+  /** Parses the next bytes, and reports whether any have arrived in time. */
+  private boolean receive(Deadline until) throws IOException {
+    int count = connection.receive(until);
+    if (count < 0) {
+      response.parseEnd();
+    }
+    response.parse(connection.received);
+    return count != 0;
   }
 
   private void fill() {
-    Object event = poll(cluster.timeout.toNanos());
-    if (event == null) {
-      requireTime();
-      throw unavailable("the response has stalled for " + cluster.timeout.toMillis() + " ms", null);
+    requireTime();
+    Deadline until = deadline.get().within(cluster.timeout.toNanos());
+    try {
+      while (!receive(until)) {
+        requireTime();
+        if (until.passed()) {
+          throw unavailable("the response has stalled for " + cluster.timeout.toMillis() + " ms", null);
+        }
+      }
+    } catch (IOException e) {
+      throw broken(e);
     }
-    ended = event == Download.END;
-    if (!ended) {
-      ((List<?>) event).forEach(piece -> append((ByteBuffer) piece));
+  }
+
+  /** Returns the number of unread bytes before a line break. The first of them are known to have none. */
+  private int lineLength(int known) {
+    byte[] bytes = buffer;
+    int limit = end;
+    int i = start + known;
+    while (i < limit && bytes[i] != '\n') {
+      i++;
     }
+    return i - start;
   }
 
   private void append(ByteBuffer piece) {
@@ -191,35 +241,40 @@ final class Exchange implements AutoCloseable {
     end += length;
   }
 
-  private Object poll(long nanos) {
+  private UnavailableException timedOut(String what, long limit, long waited) {
     requireTime();
-    try {
-      Object event = download.poll(Math.min(nanos, deadline.get().remainingNanos()));
-      if (event instanceof Throwable) {
-        throw unavailable(event.toString(), (Throwable) event);
-      }
-      return event;
-    } catch (InterruptedException e) {
-      throw UnavailableException.interrupted(e);
+    slow = limit < cluster.timeout.toNanos();
+    return unavailable(what + " within " + waited / 1_000_000 + " ms", null);
+  }
+
+  private UnavailableException broken(IOException cause) {
+    requireNoInterrupt(); // an interrupt closes the channel
+    return unavailable(cause.toString(), cause);
+  }
+
+  private static void requireNoInterrupt() {
+    if (Thread.currentThread().isInterrupted()) {
+      throw UnavailableException.interrupted(new InterruptedException());
     }
   }
 
   private void requireTime() {
+    requireNoInterrupt();
     if (deadline.get().passed()) {
       throw unavailable("the deadline has passed", null);
     }
   }
 
   private ServerException readError() {
-    while (!ended && end < ERROR_BYTES_MAX) {
+    while (!response.ended() && end < ERROR_BYTES_MAX) {
       fill();
     }
     ServerException error;
     try {
-      error = error(head.statusCode(), Json.parse(buffer, 0, end));
+      error = error(response.status, Json.parse(buffer, 0, end));
     } catch (Json.Malformed e) {
       String text = redact(new String(buffer, 0, end, UTF_8)).replaceAll("[\\s\\p{Cntrl}]+", " ").strip();
-      error = new ServerException(head.statusCode(), "", node + ": " + Text.abbreviate(text, 200));
+      error = new ServerException(response.status, "", node.url + ": " + Text.abbreviate(text, 200));
     }
     error.retryAfter = retryAfter(header("Retry-After"));
     return error;

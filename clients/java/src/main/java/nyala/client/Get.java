@@ -5,6 +5,7 @@ import java.util.Collection;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.function.Supplier;
 
 /** One call of getMany. */
 final class Get extends Parts {
@@ -32,15 +33,38 @@ final class Get extends Parts {
 
   @Override
   void send(List<byte[]> keys) {
+    var call = new Call(routes.cluster, request(keys), deadline); // its deadline includes the time of a combined request
+    Supplier<List<Row>> alone = () -> call.run(response -> read(response, keys.size()));
+    boolean readsNow = fields.size() == (fields.containsKey("columns") ? 1 : 0);
+    if (items.size() == 1 && readsNow && routes.cluster.combinesGets(deadline)) {
+      rows.add(routes.gets.get(schema.tag + columns(), keys.get(0), () -> alone.get().get(0), this::attempt));
+    } else {
+      rows.addAll(alone.get());
+    }
+  }
+
+  /** Sends the keys of several calls, without retries. */
+  private List<Row> attempt(List<byte[]> keys, Deadline until) {
+    Cluster cluster = routes.cluster;
+    try (var exchange = new Exchange(cluster, cluster.nodes.get(cluster.current()), request(keys), () -> until)) {
+      exchange.send(Long.MAX_VALUE);
+      return read(exchange, keys.size());
+    }
+  }
+
+  private String columns() {
+    return fields.containsKey("columns") ? ",\"columns\":" + Encoder.json(fields.get("columns")) : "";
+  }
+
+  private Request request(List<byte[]> keys) {
     Request request = routes.request("POST", "/get").parameter("schema", schema.tag);
     for (String name : List.of("at", "after", "timeout")) {
       request.parameter(name, fields.get(name));
     }
-    String columns = fields.containsKey("columns") ? ",\"columns\":" + Encoder.json(fields.get("columns")) : "";
-    request.body = join("{\"keys\":[", keys, ",", "]" + columns + "}");
+    request.body = join("{\"keys\":[", keys, ",", "]" + columns() + "}");
     request.keys = keys.size();
     request.awaitsRecord = fields.containsKey("timeout");
-    rows.addAll(new Call(routes.cluster, request, deadline).run(response -> read(response, keys.size())));
+    return request;
   }
 
   private List<Row> read(Exchange response, int keys) {

@@ -42,7 +42,7 @@ public final class NyalaClient implements AutoCloseable {
     return tables.computeIfAbsent(Arguments.nonEmpty(name, "table's name"), key -> new Table(new Routes(cluster, key), null));
   }
 
-  /** Releases the connections, before Java 21 with the next garbage collection. It closes no writer, and a later call connects again. */
+  /** Releases the connections. It closes no writer, and a later call connects again. */
   @Override
   public void close() {
     cluster.close();
@@ -52,6 +52,8 @@ public final class NyalaClient implements AutoCloseable {
   public static final class Builder {
     final List<String> nodes;
     Supplier<String> token;
+    boolean tokenMayVary; // a supplier may return the token of the calling thread's user
+    boolean combineGets = true;
     Duration timeout = Duration.ofSeconds(15);
     Integer attempts;
     Duration deadline;
@@ -67,12 +69,15 @@ public final class NyalaClient implements AutoCloseable {
     /** Sends a token with each request. */
     public Builder token(String token) {
       Arguments.require(token != null, "the token is null");
-      return token(() -> token);
+      this.token = () -> token;
+      tokenMayVary = false;
+      return this;
     }
 
     /** Calls a supplier for the token of each attempt, so that the token can be renewed. */
     public Builder token(Supplier<String> token) {
       this.token = Objects.requireNonNull(token);
+      tokenMayVary = true;
       return this;
     }
 
@@ -114,6 +119,15 @@ public final class NyalaClient implements AutoCloseable {
      */
     public Builder deadline(Duration deadline) {
       this.deadline = Arguments.positive(deadline, "deadline");
+      return this;
+    }
+
+    /**
+     * Sets whether concurrent gets of one key each may share a request, as they do by default. That saves CPU time, but a get may wait a
+     * millisecond for the others, and then for their rows. Gets are never combined if the token has a supplier.
+     */
+    public Builder combineGets(boolean combine) {
+      combineGets = combine;
       return this;
     }
 

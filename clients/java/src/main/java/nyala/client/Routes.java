@@ -10,6 +10,7 @@ import java.util.function.Function;
 final class Routes {
   final Cluster cluster;
   final String table;
+  final Combiner gets = new Combiner();
 
   private final String path;
   private volatile Schema schema;

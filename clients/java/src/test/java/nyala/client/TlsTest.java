@@ -7,15 +7,19 @@ import static org.junit.jupiter.api.Assertions.assertThrows;
 import java.io.IOException;
 import java.io.PrintWriter;
 import java.io.StringWriter;
+import java.net.InetAddress;
+import java.net.ServerSocket;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.security.KeyStore;
+import java.time.Duration;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.List;
 import java.util.Map;
 import javax.net.ssl.SSLContext;
 import javax.net.ssl.SSLServerSocket;
+import javax.net.ssl.SSLSocket;
 import org.junit.jupiter.api.BeforeAll;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -70,6 +74,38 @@ class TlsTest {
   }
 
   @Test
+  void largeBodiesAndNewKeysShareAConnection() throws IOException {
+    String text = "x".repeat(6 << 20);
+    for (String protocol : List.of("TLSv1.2", "TLSv1.3")) {
+      var listener = (SSLServerSocket) context.getServerSocketFactory().createServerSocket();
+      listener.setEnabledProtocols(new String[] {protocol});
+      try (var node = new FakeNode("string", listener)) {
+        Table table = node.builder().sslContext(context).attempts(1).build().table("t");
+        table.put(Map.of("id", 1, "v", text));
+        assertEquals(text, ((Row) Json.parse(node.bodies.remove())).get("v"));
+        node.handler = (socket, bytes) -> {
+          node.record(socket, bytes);
+          if (protocol.equals("TLSv1.3")) {
+            ((SSLSocket) socket).startHandshake(); // updates the keys
+          }
+          FakeNode.respond(socket, 200, "{\"rows\":[{\"v\":\"" + text + "\"}]}");
+        };
+        assertEquals(text, table.get(KEY).get("v"));
+        assertEquals(text, table.get(KEY).get("v"));
+        assertEquals(1, node.connections.size());
+      }
+    }
+  }
+
+  @Test
+  void deadlineEndsAHandshake() throws IOException {
+    try (var silent = new ServerSocket(0, 1, InetAddress.getByName("127.0.0.1"))) {
+      var builder = NyalaClient.builder("127.0.0.1:" + silent.getLocalPort()).sslContext(context).deadline(Duration.ofMillis(200));
+      assertThrows(UnavailableException.class, () -> put(builder));
+    }
+  }
+
+  @Test
   void tokenDoesNotChangeACode() throws IOException {
     try (FakeNode node = start()) {
       node.handler = node.responding(403, "{\"error\":{\"code\":\"forbidden\",\"message\":\"m\"}}");
@@ -78,7 +114,7 @@ class TlsTest {
   }
 
   @Test
-  void jdkDoesNotQuoteTheToken() throws IOException {
+  void errorDoesNotQuoteTheToken() throws IOException {
     try (FakeNode node = start()) {
       node.handler = (socket, bytes) -> FakeNode.send(socket, "Bearer hunter2\r\n\r\n");
       for (String token : List.of("hunter2", "hunter2\nx")) {

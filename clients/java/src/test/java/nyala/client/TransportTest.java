@@ -20,7 +20,7 @@ import org.junit.jupiter.api.AfterEach;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
-/** Where the JDK's HTTP client needs help. */
+/** Timeouts, interrupts and the reuse of connections. */
 @Timeout(120)
 class TransportTest {
   private static final Map<String, ?> KEY = Map.of("id", 1);
@@ -35,6 +35,7 @@ class TransportTest {
   @AfterEach
   void stop() throws IOException {
     node.close();
+    disconnected.countDown();
   }
 
   private Table withOneShortAttempt() {
@@ -102,13 +103,57 @@ class TransportTest {
   }
 
   @Test
-  void jdkNeverResendsAWrite() {
+  void neverResendsAWrite() {
     node.handler = (socket, bytes) -> {
       node.record(socket, bytes);
       socket.close();
     };
     assertThrows(UnknownOutcomeException.class, () -> node.table().put(KEY));
     assertEquals(1, node.bodies.stream().filter(body -> !body.isEmpty()).count());
+  }
+
+  @Test
+  void writeAvoidsAConnectionThatTheNodeHasEnded() throws IOException {
+    Table table = withOneShortAttempt();
+    table.put(KEY);
+    node.connections.get(0).shutdownOutput();
+    table.put(KEY);
+    FakeNode.respond(node.connections.get(1), 408, "");
+    table.put(KEY);
+    assertEquals(3, node.bodies.size());
+  }
+
+  @Test
+  void readsARejectionDuringTheUpload() {
+    node.handler = (socket, bytes) -> {
+      FakeNode.respond(socket, 403, "");
+      disconnected.await();
+    };
+    Table table = withOneShortAttempt();
+    assertEquals(403, assertThrows(ServerException.class, () -> table.put(LARGE)).status());
+    node.handler = node.responding(200, FakeNode.WRITTEN);
+    table.put(KEY);
+  }
+
+  @Test
+  void interruptEndsAnUpload() {
+    Thread caller = Thread.currentThread();
+    node.handler = (socket, bytes) -> {
+      caller.interrupt();
+      disconnected.await();
+    };
+    assertThrows(UnavailableException.class, () -> node.table().put(LARGE));
+    assertTrue(Thread.interrupted());
+  }
+
+  @Test
+  void closedClientConnectsAgain() {
+    NyalaClient client = node.builder().build();
+    client.table("t").put(KEY);
+    client.close();
+    client.table("t").put(KEY);
+    client.table("t").put(KEY);
+    assertEquals(2, node.connections.size());
   }
 
   @Test
