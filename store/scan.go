@@ -41,6 +41,8 @@ type ScanOptions struct {
 	// Fields lists the only nodes inside a nested column that the reader uses. Cells may then lack
 	// its other fields. A column is complete if it is listed itself, or nothing inside it is.
 	Fields []schema.ColumnID
+	// Borrow, if not nil, lets a scan without an order reuse its batches.
+	Borrow *rowset.Borrow
 	// Deleted selects the rows that existed at After, and were replaced or deleted by At.
 	Deleted bool
 	// Dead selects the rows that were dead at At but are still stored, whatever the history. They
@@ -71,6 +73,7 @@ type Scanner struct {
 	requested []schema.Column // columns, with the types in the reader's schema
 	fetch     []schema.Column // columns, plus the key columns for an ordered scan
 	fields    []schema.ColumnID
+	borrow    *rowset.Borrow
 	filter    *rowset.Filter
 	keys      rowset.KeySet
 	implied   bool                         // filter rejects every row outside keys
@@ -171,7 +174,7 @@ func (s *Scanner) bind(table *schema.Schema, o *ScanOptions) (err error) {
 	} else if err := s.bindColumns(table, o); err != nil {
 		return err
 	}
-	s.fetch, s.fields = s.columns, o.Fields
+	s.fetch, s.fields, s.borrow = s.columns, o.Fields, o.Borrow
 	s.counts = len(o.Columns) == 0 && len(o.Where) == 0 && !o.Ordered
 	where, err := s.bindKeys(table, o)
 	s.short = s.keys.Keys != nil || hasSmallLimit(table, o, where)
@@ -264,8 +267,8 @@ func (s *Scanner) Steps() int64 { return s.steps.Load() }
 // Columns returns the columns of the batches that Next returns. The caller must not modify them.
 func (s *Scanner) Columns() []schema.Column { return s.requested }
 
-// Next returns at least one row, or io.EOF. The caller may keep the batch but must not modify it,
-// because it may alias log entries.
+// Next returns at least one row, or io.EOF. The caller must not modify the batch, because it may alias
+// log entries. It may keep the batch, except with ScanOptions.Borrow.
 func (s *Scanner) Next() (*batch.Batch, error) {
 	b, err := s.next()
 	if err != nil {
@@ -290,7 +293,7 @@ func (s *Scanner) Next() (*batch.Batch, error) {
 
 // TryNext is like Next, but does not wait for a file to be read. If ok is false, call Next.
 func (s *Scanner) TryNext() (b *batch.Batch, ok bool, err error) {
-	if s.merge != nil { // a merge cannot pause within a batch
+	if s.merge != nil && len(s.merge.heads) > 0 { // a merge cannot pause within a batch
 		return nil, false, nil
 	}
 	s.trying = true
@@ -379,7 +382,7 @@ func (s *Scanner) nextOnDisk(d *diskRowSet) (*rowset.ScanBatch, error) {
 			return &rowset.ScanBatch{Batch: batch.Batch{Rows: rows}}, nil
 		}
 		var err error
-		if s.scan, err = s.scanDisk(d, rowset.ScanOptions{Count: len(s.columns) == 0}); err != nil {
+		if s.scan, err = s.scanDisk(d, rowset.ScanOptions{Count: len(s.columns) == 0, Borrow: s.borrow}); err != nil {
 			return nil, err
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"nyala/connector/read/query"
 	"nyala/connector/web"
 	"nyala/store/batch"
+	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -46,6 +47,14 @@ func bindAggregation(table string, s *schema.Schema, q query.Request) (*query.Pl
 	input := query.Request{Columns: schema.Names(a.Inputs), Count: len(a.Inputs) == 0, Where: q.Where, Now: a.request.Now, Exact: q.Exact}
 	plan, err := query.Bind(table, s, input)
 	return plan, a, err
+}
+
+// borrow returns how a tablet may pass its rows to the aggregation. Plan.Filter needs plain values.
+func (a *aggregation) borrow(plan *query.Plan) *rowset.Borrow {
+	if plan.Rest != nil || len(plan.Derived()) > 0 {
+		return &rowset.Borrow{}
+	}
+	return &rowset.Borrow{Coded: a.Coded()}
 }
 
 // aggregate reads all tablets, and returns their groups in order.
@@ -82,7 +91,7 @@ func (r *Reader) aggregateTablet(ctx context.Context, id catalog.TabletID, scan 
 	}
 	rows, add := in, state.groups.Merge
 	if _, partial := in.(remoteGroups); !partial {
-		add = state.groups.Add
+		add = state.groups.Adder()
 		rows, err = r.aggregationInput(in, scan)
 	}
 	if err == nil {
@@ -103,7 +112,7 @@ type sharedGroups struct {
 	groups *aggregate.Groups
 }
 
-// update calls Add or Merge.
+// update calls an Adder or Merge.
 func (s *sharedGroups) update(add func(*batch.Batch) error, b *batch.Batch) error {
 	s.Lock()
 	defer s.Unlock()

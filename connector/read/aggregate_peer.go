@@ -80,10 +80,11 @@ func (p *partialGroups) Next() (*batch.Batch, error) {
 		}
 		p.out = nil
 		groups := p.scan.aggregation.NewGroups(p.scan.memory)
+		add := groups.Adder()
 		for full := false; !full && !p.ended; full = groups.Check() != nil {
 			b, err := p.Stream.Next()
 			if err == nil {
-				err = groups.Add(b)
+				err = add(b)
 			}
 			p.ended = err == io.EOF
 			if err != nil && !p.ended {

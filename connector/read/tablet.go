@@ -165,6 +165,9 @@ func (scan *tabletScan) options(t *store.Tablet) store.ScanOptions {
 	for _, c := range scan.plan.Fetch {
 		o.Columns = append(o.Columns, c.ID)
 	}
+	if scan.aggregation != nil {
+		o.Borrow = scan.aggregation.borrow(scan.plan)
+	}
 	return o
 }
 

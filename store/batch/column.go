@@ -21,6 +21,7 @@ type Column struct {
 	Offsets []int32 // Rows+1 offsets for variable-length types, otherwise nil
 	Kept    []byte  // bitmap of cells that keep the stored value (IsKept); may be short; only in writes
 	Sparse  *Sparse // if not nil, it replaces Values and Offsets
+	Coded   *Coded  // likewise
 }
 
 // Batch is a set of rows, all columns of the same length.

@@ -184,15 +184,11 @@ func (c *cursor) decode(i, until int, d *pageDecoder, p *page) error {
 	if err != nil {
 		return fmt.Errorf("dictionary: %w", err)
 	}
-	most := int32(-1)
+	size := uint32(dict.Rows)
 	for _, id := range p.ids {
-		if id < 0 {
-			return corrupt("got dictionary id %d, want 0 or more", id)
+		if uint32(id) >= size {
+			return corrupt("got dictionary id %d, want less than %d", uint32(id), size)
 		}
-		most = max(most, id)
-	}
-	if int(most) >= dict.Rows {
-		return corrupt("got dictionary id %d, want less than %d", most, dict.Rows)
 	}
 	return nil
 }

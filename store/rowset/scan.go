@@ -32,9 +32,11 @@ type ScanOptions struct {
 	// first+i, and some bits, but not all, may already be clear. It is not called for pruned rows.
 	// The tablet uses it to exclude dead rows.
 	Mask func(first int, selection []uint64)
+	// Borrow, if not nil, lets the scan reuse its batches.
+	Borrow *Borrow
 }
 
-// ScanBatch is a part of a scan's result. The caller owns it.
+// ScanBatch is a part of a scan's result. The caller owns it, except with ScanOptions.Borrow.
 type ScanBatch struct {
 	batch.Batch
 	Numbers []uint32 // the rows' numbers, ascending
@@ -57,6 +59,7 @@ type Scan struct {
 	options     ScanOptions
 	insertTimes *timeFilter  // nil if all rows pass
 	buffers     *scanBuffers // nil once closed
+	lender      *lender      // nil if each batch is allocated
 	assemblers  []*assembler // by matcher, then by column of the result; nil for flat columns
 	todo        []interval   // each within one row group
 	at          int
@@ -116,6 +119,7 @@ func newScan(f *parquetFile, o ScanOptions) (*Scan, error) {
 	if len(s.todo) > 0 {
 		s.at = s.todo[0].first
 	}
+	s.lender = newLender(f, &s.options)
 	if len(o.Only) > 1 {
 		s.combine = min(int(combineBytes/f.rowBytes(o.Columns)), cmp.Or(o.Rows, scanBatchRows), scanBatchRows)
 	}
@@ -221,6 +225,10 @@ func (s *Scan) next() (*ScanBatch, error) {
 			continue
 		case s.options.Count:
 			return &ScanBatch{Batch: batch.Batch{Rows: left}}, nil
+		case s.lender != nil:
+			if b, err := s.lend(first, left, until); b != nil || err != nil {
+				return b, err
+			}
 		}
 		numbers = slices.Grow(numbers, left+min(len(s.todo), s.combine))
 		for i, w := range s.selection {

@@ -65,6 +65,22 @@ func parseInterval(text string) (int64, error) {
 	return d.Microseconds(), nil
 }
 
+// bounds returns the first and the last value of v's bucket, which has a fixed length.
+func (b bucket) bounds(v int64) (low, high int64) {
+	m := v % b.every
+	if m < 0 {
+		m += b.every
+	}
+	low, high = v-m, v+(b.every-1-m)
+	if low > v || low < b.least {
+		low = b.least
+	}
+	if high < v {
+		high = math.MaxInt64
+	}
+	return low, high
+}
+
 // round writes the first value of each value's bucket to out, which may be values.
 func (b bucket) round(values, out []int64) {
 	if b.isCalendar() {
@@ -74,14 +90,7 @@ func (b bucket) round(values, out []int64) {
 	low, high := int64(1), int64(0) // the last bucket: times are often in order, and a division is slow
 	for i, v := range values {
 		if v < low || v > high {
-			m := v % b.every
-			if m < 0 {
-				m += b.every
-			}
-			low, high = v-m, v+(b.every-1-m)
-			if low > v || low < b.least {
-				low = b.least
-			}
+			low, high = b.bounds(v)
 		}
 		out[i] = low
 	}

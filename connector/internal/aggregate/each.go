@@ -35,7 +35,7 @@ func (p *Plan) bindEach(input int) (schema.Column, error) {
 	return elements.Column, nil
 }
 
-// Expand turns rows that have the plan's Inputs into those that Groups.Add takes. With each, a row is
+// Expand turns rows that have the plan's Inputs into those that Groups takes. With each, a row is
 // repeated for each element, which follows the Inputs.
 func (p *Plan) Expand(in query.Stream) query.Stream {
 	if p.each == nil {

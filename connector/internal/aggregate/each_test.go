@@ -64,7 +64,7 @@ func TestEachExpandsRowsInBoundedBatches(t *testing.T) {
 		if b.MemoryBytes() > 2*expandedBytes {
 			t.Fatalf("got a batch of %d bytes", b.MemoryBytes())
 		}
-		return g.Add(b)
+		return g.Adder()(b)
 	})
 	got, _ := lines(g)
 	if want := "NULL|2|2|2|,1|200000|200000|0|,2|201000|201000|1000|"; err != nil || strings.Join(got, ",") != want {

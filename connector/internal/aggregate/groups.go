@@ -61,8 +61,14 @@ func (p *Plan) NewGroups(limit int64) *Groups {
 	return g
 }
 
-// Add accumulates rows that the plan's Expand has returned. It keeps no reference to them.
-func (g *Groups) Add(b *batch.Batch) error {
+// Adder returns a function that accumulates the batches of one stream, which the plan's Expand has
+// returned. Of these it keeps only the last dictionaries.
+func (g *Groups) Adder() func(*batch.Batch) error {
+	translations := make([]translation, len(g.keys))
+	return func(b *batch.Batch) error { return g.add(b, translations) }
+}
+
+func (g *Groups) add(b *batch.Batch, translations []translation) error {
 	if err := checkColumns(b, g.plan.rows); err != nil {
 		return err
 	}
@@ -73,7 +79,11 @@ func (g *Groups) Add(b *batch.Batch) error {
 		return nil
 	}
 	for i, k := range g.plan.keys {
-		g.keys[i].identify(&b.Columns[k.input], k.bucket, resized(&g.ids[i], b.Rows), &g.codes[0])
+		if c, ids := &b.Columns[k.input], resized(&g.ids[i], b.Rows); c.Coded != nil {
+			g.keys[i].identifyCoded(c, &translations[i], ids)
+		} else {
+			g.keys[i].identify(c, k.bucket, ids, &g.codes[0])
+		}
 	}
 	groups := g.assign(b.Rows)
 	for i, a := range g.plan.aggregates {

@@ -31,7 +31,7 @@ func TestSumsAtTheirLimits(t *testing.T) {
 			one, r := p.NewGroups(p.Bytes()), make(row, len(samples))
 			var err error
 			r[p.Inputs[0].ID-1], err = schema.ParseValue(p.Inputs[0].Type, text)
-			if err := errors.Join(err, one.Add(batchOf(p.Inputs, []row{r})), mergeOverWire(all, one)); err != nil {
+			if err := errors.Join(err, one.Adder()(batchOf(p.Inputs, []row{r})), mergeOverWire(all, one)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -72,7 +72,7 @@ func TestMemoryIsEstimatedFromAbove(t *testing.T) {
 		p, before := mustBind(t, terms[0], terms[1]), liveHeap()
 		g := p.NewGroups(p.Bytes())
 		for first := 0; first < GroupsMax; first += 1000 {
-			if err := errors.Join(g.Add(distinctRows(p, first, 1000, 20)), g.Check()); err != nil {
+			if err := errors.Join(g.Adder()(distinctRows(p, first, 1000, 20)), g.Check()); err != nil {
 				t.Fatal(err)
 			}
 			if first == 65_000 || first == GroupsMax-1000 { // the tables have just doubled; the end
@@ -81,7 +81,7 @@ func TestMemoryIsEstimatedFromAbove(t *testing.T) {
 				}
 			}
 		}
-		if err := errors.Join(g.Add(distinctRows(p, GroupsMax, 1, 20)), g.Check()); !errors.Is(err, ErrTooManyGroups) {
+		if err := errors.Join(g.Adder()(distinctRows(p, GroupsMax, 1, 20)), g.Check()); !errors.Is(err, ErrTooManyGroups) {
 			t.Errorf("%q: one group too many: got %v", terms, err)
 		}
 	}
@@ -90,7 +90,7 @@ func TestMemoryIsEstimatedFromAbove(t *testing.T) {
 func TestForeignBatchesAreRejected(t *testing.T) {
 	p := mustBind(t, "i64", "count")
 	g := p.NewGroups(p.Bytes())
-	if g.Merge(distinctRows(p, 0, 1, 0)) == nil || g.Add(distinctRows(mustBind(t, "time", ""), 0, 1, 0)) == nil {
+	if g.Merge(distinctRows(p, 0, 1, 0)) == nil || g.Adder()(distinctRows(mustBind(t, "time", ""), 0, 1, 0)) == nil {
 		t.Error("rows were merged as a partial state, or another column was added")
 	}
 }

@@ -97,43 +97,59 @@ func (k *key) identify(c *batch.Column, b bucket, ids []int32, scratch *[]int64)
 		return
 	}
 	codes := codesOf(c, scratch)
-	if b.every > 0 {
+	equateZeros(c, codes)
+	if b.isCalendar() {
 		b.round(codes, resized(scratch, c.Rows))
+		codes, b = *scratch, bucket{}
+	}
+	done, nulls := 0, c.Nulls > 0
+	if !nulls {
+		done = k.identifyRuns(codes, b, ids)
+	}
+	if b.every > 0 {
+		b.round(codes[done:], resized(scratch, c.Rows)[done:])
 		codes = *scratch
 	}
-	equateZeros(c, codes)
-	nulls := c.Nulls > 0
-	for i, code := range codes {
+	for i := done; i < len(codes); i++ {
 		if nulls && c.IsNull(i) {
 			ids[i] = k.nullID()
-			continue
+		} else if s := k.byCode.find(codes[i]); s.next > 0 { // the usual case, without a call
+			ids[i] = s.next - 1
+		} else {
+			ids[i] = k.codeID(codes[i])
 		}
-		s := k.byCode.find(code)
-		id := s.next - 1
-		if id < 0 {
-			id = k.newID()
-			k.values.codes[id] = code
-			k.byCode.fill(s, code, id)
-		}
-		ids[i] = id
 	}
+}
+
+func (k *key) codeID(code int64) int32 {
+	s := k.byCode.find(code)
+	id := s.next - 1
+	if id < 0 {
+		id = k.newID()
+		k.values.codes[id] = code
+		k.byCode.fill(s, code, id)
+	}
+	return id
 }
 
 func (k *key) identifyTexts(c *batch.Column, ids []int32) {
 	for i := range ids {
 		if c.IsNull(i) {
 			ids[i] = k.nullID()
-			continue
+		} else {
+			ids[i] = k.textID(wideAt(c, i))
 		}
-		text := wideAt(c, i)
-		id, ok := k.byText[string(text)]
-		if !ok {
-			id = k.newID()
-			k.values.setText(id, text)
-			k.byText[string(text)] = id
-		}
-		ids[i] = id
 	}
+}
+
+func (k *key) textID(text []byte) int32 {
+	id, ok := k.byText[string(text)]
+	if !ok {
+		id = k.newID()
+		k.values.setText(id, text)
+		k.byText[string(text)] = id
+	}
+	return id
 }
 
 // split divides the rows' groups by their ids. New groups are numbered in the order of their rows.

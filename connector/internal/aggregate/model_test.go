@@ -81,6 +81,43 @@ func batchOf(columns []schema.Column, rows []row) *batch.Batch {
 	return &b
 }
 
+// codedStream adds batches as a tablet's files would: mostly coded, by a dictionary that sometimes changes.
+func codedStream(rng *rand.Rand, g *Groups) func(*batch.Batch) error {
+	add, dictionaries := g.Adder(), map[schema.ColumnID]*batch.Column{}
+	return func(b *batch.Batch) error {
+		for _, id := range g.plan.Coded() {
+			if dictionaries[id] == nil || rng.IntN(4) == 0 {
+				values, out := sampleValues[id-1][1:], &batch.NewBuilder(table.Columns[id-1:id], 0).Columns[0]
+				for _, i := range rng.Perm(len(values)) {
+					out.AppendValue(values[i])
+				}
+				dictionaries[id] = new(out.View())
+			}
+			c, coded := b.Column(id), &batch.Coded{Dictionary: dictionaries[id], IDs: make([]int32, b.Rows)}
+			for r := range coded.IDs {
+				for !c.IsNull(r) && !bytes.Equal(coded.Dictionary.Bytes(int(coded.IDs[r])), c.Bytes(r)) {
+					coded.IDs[r]++
+				}
+			}
+			if rng.IntN(4) > 0 {
+				c.Values, c.Offsets, c.Coded = nil, nil, coded
+			}
+		}
+		return errors.Join(add(b), g.Check())
+	}
+}
+
+// formRuns repeats most values in the next row, so that batches have runs, and often no nulls.
+func formRuns(rng *rand.Rand, rows []row) {
+	for i := 1; i < len(rows); i++ {
+		for c := range rows[i] {
+			if rng.IntN(12) > 0 {
+				rows[i][c] = rows[i-1][c]
+			}
+		}
+	}
+}
+
 func each(s interface{ Next() (*batch.Batch, error) }, visit func(*batch.Batch) error) error {
 	for {
 		b, err := s.Next()
@@ -284,16 +321,22 @@ func mergeOverWire(into, from *Groups) error {
 //nyala:slow
 func TestAgainstModel(t *testing.T) {
 	overflows := 0
-	for seed := range uint64(1000) {
+	for seed := range uint64(1500) {
 		rng := rand.New(rand.NewPCG(seed, 0))
 		rows := randomRows(rng, pick(rng, []int{0, 1, 5, 40, 300}))
+		if seed >= 1000 {
+			formRuns(rng, rows)
+		}
 		keys, aggregates := randomTerms(rng)
 		p := mustBind(t, joined(keys), joined(aggregates))
 		states := []*Groups{p.NewGroups(p.Bytes()), p.NewGroups(p.Bytes()), p.NewGroups(p.Bytes())}
+		var streams []func(*batch.Batch) error
+		for _, g := range states {
+			streams = append(streams, codedStream(rng, g), codedStream(rng, g))
+		}
 		var err error
 		for part := range slices.Chunk(rows, 1+rng.IntN(70)) {
-			g := pick(rng, states)
-			err = errors.Join(err, g.Add(batchOf(p.Inputs, part)), g.Check())
+			err = errors.Join(err, pick(rng, streams)(batchOf(p.Inputs, part)))
 		}
 		if err := errors.Join(err, mergeOverWire(states[0], states[1]), mergeOverWire(states[0], states[2])); err != nil {
 			t.Fatalf("seed %d: %v", seed, err)

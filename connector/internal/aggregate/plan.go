@@ -52,6 +52,7 @@ type aggregatePlan struct {
 	state  []schema.Type // its columns of a partial state
 	result schema.Type
 	bytes  int64 // for each group
+	counts bool  // it reads only whether its input is null
 	create func() accumulator
 }
 

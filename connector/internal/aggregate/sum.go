@@ -128,12 +128,13 @@ type floatSum struct {
 	nonFinite float64 // the sum of NaNs and infinities, kept apart to recognize an overflow
 }
 
-func (s *floatSum) addFinite(v float64) {
-	sum := s.sum + v
-	added := sum - s.sum
-	s.rounding += (s.sum - (sum - added)) + (v - added)
-	s.sum = sum
+func twoSum(sum, rounding, v float64) (float64, float64) {
+	next := sum + v
+	added := next - sum
+	return next, rounding + ((sum - (next - added)) + (v - added))
 }
+
+func (s *floatSum) addFinite(v float64) { s.sum, s.rounding = twoSum(s.sum, s.rounding, v) }
 
 func isFinite(f float64) bool { return math.Abs(f) <= math.MaxFloat64 }
 
@@ -153,7 +154,32 @@ func (f *floatSums) add(groups []int32, in []*batch.Column, _ *[2][]int64) {
 }
 
 func addFloats[T float32 | float64](sums []floatSum, groups []int32, c *batch.Column, values []T) {
-	for i, v := range values {
+	done := 0
+	if c.Nulls == 0 {
+		done = eachRun(groups, func(g int32, first, next int) {
+			if !addFiniteRun(&sums[g], values[first:next]) {
+				addEachFloat(sums, groups, c, values[:next], first)
+			}
+		})
+	}
+	addEachFloat(sums, groups, c, values, done)
+}
+
+// addFiniteRun adds values in registers. It fails, and changes nothing, if the sum is not finite.
+func addFiniteRun[T float32 | float64](s *floatSum, values []T) bool {
+	sum, rounding := s.sum, s.rounding
+	for _, v := range values {
+		sum, rounding = twoSum(sum, rounding, float64(v))
+	}
+	if isFinite(sum) {
+		s.count, s.sum, s.rounding = s.count+int64(len(values)), sum, rounding
+	}
+	return isFinite(sum)
+}
+
+func addEachFloat[T float32 | float64](sums []floatSum, groups []int32, c *batch.Column, values []T, first int) {
+	for i := first; i < len(values); i++ {
+		v := values[i]
 		if c.IsNull(i) {
 			continue
 		}
@@ -203,7 +229,8 @@ func (f *floatSums) result(g int32) (schema.Value, bool) {
 func (f *floatSums) textBytes() int64 { return 0 }
 
 func planCount() aggregatePlan {
-	return aggregatePlan{state: []schema.Type{int64Type}, result: int64Type, bytes: 8, create: func() accumulator { return &counter{} }}
+	return aggregatePlan{state: []schema.Type{int64Type}, result: int64Type, bytes: 8, counts: true,
+		create: func() accumulator { return &counter{} }}
 }
 
 // counter counts rows, or the non-null values of a column.
@@ -212,10 +239,17 @@ type counter struct{ counts []int64 }
 func (c *counter) grow(groups int) { c.counts = extended(c.counts, groups) }
 
 func (c *counter) add(groups []int32, in []*batch.Column, _ *[2][]int64) {
-	nulls := len(in) > 0 && in[0].Nulls > 0
+	counts := c.counts
+	if len(in) == 0 || in[0].Nulls == 0 {
+		done := eachRun(groups, func(g int32, first, next int) { counts[g] += int64(next - first) })
+		for _, g := range groups[done:] {
+			counts[g]++
+		}
+		return
+	}
 	for i, g := range groups {
-		if !nulls || !in[0].IsNull(i) {
-			c.counts[g]++
+		if !in[0].IsNull(i) {
+			counts[g]++
 		}
 	}
 }

@@ -106,7 +106,7 @@ func FuzzTerms(f *testing.F) {
 			t.Fatalf("got %v, and from its names %v", p.Columns, again.Columns)
 		}
 		g := p.NewGroups(p.Bytes())
-		if err := g.Add(batchOf(p.Inputs, rows)); err != nil {
+		if err := g.Adder()(batchOf(p.Inputs, rows)); err != nil {
 			t.Fatal(err)
 		}
 		if got, err := lines(g); err == nil && (len(got) == 0 || len(got) > len(rows)) {

@@ -1,0 +1,64 @@
+package aggregate
+
+// Groups by the dictionary ids of a file, and looks each text up once.
+
+import (
+	"slices"
+
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// Coded returns the inputs that Groups also accepts as batch.Coded: the texts that are only keys, or
+// are only counted.
+func (p *Plan) Coded() (ids []schema.ColumnID) {
+	for i, c := range p.Inputs {
+		needsValues := func(a aggregatePlan) bool { return !a.counts && slices.Contains(a.inputs, i) }
+		if p.each == nil && c.Type.Layout() == schema.Bytes && !slices.ContainsFunc(p.aggregates, needsValues) {
+			ids = append(ids, c.ID)
+		}
+	}
+	return ids
+}
+
+// translation maps the ids of a stream's current dictionary to those of a key. A text gets its id only
+// with its first row, because the rows of others may all be deleted or filtered out.
+type translation struct {
+	of   *batch.Column
+	next []int32 // the key's id plus one; 0 until it is looked up
+}
+
+// identifyCoded is identify for a column that has Coded.
+func (k *key) identifyCoded(c *batch.Column, t *translation, ids []int32) {
+	if t.of != c.Coded.Dictionary {
+		t.of = c.Coded.Dictionary
+		clear(resized(&t.next, t.of.Rows))
+	}
+	codes, next := c.Coded.IDs, t.next
+	if c.Nulls == 0 && translate(codes, next, ids) {
+		return
+	}
+	for i, code := range codes {
+		if c.IsNull(i) {
+			ids[i] = k.nullID()
+			continue
+		}
+		if next[code] == 0 {
+			next[code] = k.textID(t.of.Bytes(int(code))) + 1
+		}
+		ids[i] = next[code] - 1
+	}
+}
+
+// translate writes the id of each code, and reports whether all of them have one.
+func translate(codes, next, ids []int32) bool {
+	ids = ids[:len(codes)]
+	for i, code := range codes {
+		id := next[code] - 1
+		if id < 0 {
+			return false
+		}
+		ids[i] = id
+	}
+	return true
+}
