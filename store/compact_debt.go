@@ -21,6 +21,9 @@ type shape struct {
 
 	picked sync.Once
 	next   []uint64 // the result of policy.pick
+
+	grouped sync.Once
+	groups  []scannedGroup
 }
 
 const (
@@ -89,6 +92,9 @@ func (m *Manager) reviewDebt() {
 		debt := t.shapeOf(&s).debt()
 		t.throttle.Store(t.throttle.Load().next(debt))
 		most = max(most, debt)
+		if t.shapeOf(&s).pickScanned(s.disks) != nil {
+			most = max(most, scannedDebt)
+		}
 		if s.purging() {
 			most = max(most, purgeDebt)
 		}

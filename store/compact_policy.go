@@ -23,7 +23,7 @@ import (
 //     clock would rewrite it continually while a held horizon catches up.
 //   - There are many small files, as when keys arrive in order. Neighbours are combined.
 //
-// All sizes derive from fileBytes.
+// All sizes derive from fileBytes. Short scans add a reason that is not in the manifest (compact_scans.go).
 type policy struct {
 	fileBytes int64
 	horizon   Timestamp
@@ -110,7 +110,7 @@ func (p policy) pickOverlapping(space *keySpace) []*diskRowSet {
 		if len(stack) < heightDue {
 			continue
 		}
-		stack = slices.SortedStableFunc(slices.Values(stack), func(a, b *extent) int { return cmp.Compare(a.density, b.density) })
+		stack = byDensity(stack)
 		if group := similarGroup(stack); group != nil && (best == nil || mergeCost(group) < mergeCost(best)) {
 			best = group
 		}
@@ -136,6 +136,11 @@ func (p policy) pickOverlapping(space *keySpace) []*diskRowSet {
 		}
 	}
 	return disks
+}
+
+// byDensity returns a copy of a stack with the sparsest extent first.
+func byDensity(stack []*extent) []*extent {
+	return slices.SortedStableFunc(slices.Values(stack), func(a, b *extent) int { return cmp.Compare(a.density, b.density) })
 }
 
 // similarGroup returns the sparsest extents of a sorted stack that are worth merging, or nil.

@@ -122,6 +122,9 @@ func (t *Tablet) dueCompaction(s *state) []*diskRowSet {
 		return nil
 	}
 	disks := t.pick(s, t.isFinal(s))
+	if len(disks) == 0 {
+		disks = s.rowSets(t.shapeOf(s).pickScanned(s.disks))
+	}
 	if len(disks) == 0 || t.hasSpaceFor(disks, s.saved.horizon) {
 		return disks
 	}

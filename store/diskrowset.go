@@ -36,6 +36,7 @@ type rowSetFiles struct {
 	*rowset.Handle
 	source     *fileSource
 	ranges     keyRanges
+	seeks      atomic.Int64                 // pages that short scans of key ranges have read since it was opened; an estimate
 	versionMax batch.Version                // no row has a higher version
 	versions   atomic.Int32                 // number of diskRowSets that have users
 	slots      atomic.Pointer[[]chunkSlots] // nil until a deletion is read

@@ -92,6 +92,9 @@ func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (_ *diskScan, er
 	if s.trying && (!o.Cached || !s.isCached(d, first, next)) {
 		return nil, rowset.ErrNotCached
 	}
+	if o.Cached && s.keys.Keys == nil && !s.keys.All() {
+		d.seeks.Add(int64(len(s.fetch)))
+	}
 	scan := &diskScan{atStart: *d.deadAt(s.at), atEnd: *d.deadAt(s.end()), markers: markerCursor{disk: d}}
 	o.Mask = func(first int, selection []uint64) {
 		s.steps.Add(1)

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"slices"
 	"strconv"
+	"sync"
 	"time"
 
 	"nyala/connector/api"
@@ -39,10 +40,23 @@ type messages struct {
 
 var errResponseEnded = errors.New("read: the response has ended")
 
+// messageBuffers has the buffers of ended responses. New ones would be a third of a short scan's garbage.
+var messageBuffers = sync.Pool{New: func() any { return new([]byte) }}
+
+func takeBuffer() []byte { return (*messageBuffers.Get().(*[]byte))[:0] }
+
+// releaseBuffer sets a buffer to nil, and keeps it for reuse unless a large row has grown it.
+func releaseBuffer(b *[]byte) {
+	if cap(*b) <= 4*messageBytes {
+		messageBuffers.Put(new(*b))
+	}
+	*b = nil
+}
+
 func newMessages(w http.ResponseWriter, contentType string) *messages {
 	w.Header().Set("Content-Type", contentType)
 	w.Header().Set("X-Accel-Buffering", "no") // nginx would hold the heartbeats back
-	return &messages{w: w, turn: make(chan struct{}, 1)}
+	return &messages{w: w, turn: make(chan struct{}, 1), buffer: takeBuffer()}
 }
 
 func (m *messages) lock()   { m.turn <- struct{}{} }
@@ -132,6 +146,7 @@ func (m *messages) stop() {
 	m.lock()
 	defer m.unlock()
 	m.err = errResponseEnded
+	releaseBuffer(&m.buffer)
 	if m.timer != nil {
 		m.timer.Stop()
 	}
@@ -147,29 +162,30 @@ type rowMessages struct {
 	to       *messages
 	objects  query.Objects
 	position *position // nil unless the scan is resumable
-	text     []byte
 }
 
 // Write implements query.RowWriter.
 func (w *rowMessages) Write(b *batch.Batch) error {
+	text := takeBuffer()
+	defer releaseBuffer(&text)
 	for row := 0; row < b.Rows; {
 		first, end := row, b.Rows
 		if assert.Invariants && row == 0 { // so that small tablets are resumed in their middle too
 			end = (b.Rows + 1) / 2
 		}
-		w.text = append(w.text[:0], `{"rows":[`...)
-		for ; row < end && len(w.text) < messageBytes; row++ {
+		text = append(text[:0], `{"rows":[`...)
+		for ; row < end && len(text) < messageBytes; row++ {
 			if row > first {
-				w.text = append(w.text, ',')
+				text = append(text, ',')
 			}
-			w.text = w.objects.Append(w.text, b, row)
+			text = w.objects.Append(text, b, row)
 		}
-		w.text = append(w.text, ']')
+		text = append(text, ']')
 		if w.position != nil {
 			w.position.advance(b, first, row)
-			w.text = fmt.Appendf(w.text, `,"resume":"%s"`, w.position.token())
+			text = fmt.Appendf(text, `,"resume":"%s"`, w.position.token())
 		}
-		if err := w.to.add(w.text, []byte("}\n")); err != nil {
+		if err := w.to.add(text, []byte("}\n")); err != nil {
 			return err
 		}
 	}

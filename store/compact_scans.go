@@ -1,0 +1,65 @@
+package store
+
+// Compactions that short scans have paid for.
+
+import "slices"
+
+// A get skips most files by their Bloom filters, but a scan of a few keys reads a page of each column
+// in every file that overlaps. Keeping all tablets lower would slow the ingestion of tables that nobody
+// reads in that way. So overlapping files are compacted once such scans have cost about as much as the
+// compaction will, as with LevelDB's seek compactions. Only the leader's own scans count.
+const (
+	scannedHeight = 3       // the fewest files that are compacted for scans
+	seekBytes     = 2 << 10 // bytes of a compaction that one page of a short scan pays for
+	seeksMin      = 1 << 14 // pages that pay for the fixed cost of a compaction
+	scannedDebt   = 0.5     // about half of a core, because each scan pays again until the compaction ends
+)
+
+// scannedGroup is a compaction that becomes due when the seeks of its files reach its cost.
+type scannedGroup struct {
+	ids   []uint64
+	files []*rowSetFiles
+	cost  int64
+}
+
+// pickScanned returns the ids of the rowsets whose compaction scans have overpaid most, or nil.
+func (s *shape) pickScanned(disks []*diskRowSet) (ids []uint64) {
+	if s.height < scannedHeight || !slices.ContainsFunc(disks, func(d *diskRowSet) bool { return d.seeks.Load() > 0 }) {
+		return nil
+	}
+	s.grouped.Do(func() { s.groups = s.policy.scannedGroups(disks) })
+	most := 1.0
+	for _, g := range s.groups {
+		seeks := int64(0)
+		for _, f := range g.files {
+			seeks += f.seeks.Load()
+		}
+		if paid := float64(seeks) / float64(g.cost); paid >= most {
+			ids, most = g.ids, paid
+		}
+	}
+	return ids
+}
+
+// scannedGroups returns the sparsest files of each stack, as many as fit into a compaction. Files that a
+// later key column separates keep their narrow ranges of it.
+func (p policy) scannedGroups(disks []*diskRowSet) (groups []scannedGroup) {
+	live, _ := splitByLiveRows(disks)
+	space := newKeySpace(live)
+	if space.axis != 0 || !p.splits {
+		return nil
+	}
+	for stack := range space.stacks {
+		g, weight := scannedGroup{}, 0.0
+		for _, e := range byDensity(stack) {
+			if w := p.weight(e.diskRowSet); weight+w <= fanIn && len(g.ids) < inputsMax {
+				g.ids, g.files, weight = append(g.ids, e.id), append(g.files, e.rowSetFiles), weight+w
+			}
+		}
+		g.cost = seeksMin + int64(weight*float64(p.fileBytes))/seekBytes
+		if len(g.ids) >= scannedHeight {
+			groups = append(groups, g)
+		}
+	}
+	return groups
+}
