@@ -34,7 +34,7 @@ func parseOptions(args []string) (o options, err error) {
 	names := f.String("workloads", "C,B,A,E", "ycsb: the workloads that follow the load, in order; may be empty")
 	f.Int64Var(&o.rows, "rows", 1_000_000, "ycsb: number of rows to load")
 	f.IntVar(&o.seconds, "seconds", 40, "ycsb: length of a run")
-	f.IntVar(&o.warmUp, "warm-up", 60, fmt.Sprint("ycsb: unmeasured seconds before each workload; for Nyala, at most ", nyalaWarmUpMax))
+	f.IntVar(&o.warmUp, "warm-up", 60, "ycsb: unmeasured seconds before each workload")
 	f.StringVar(&o.profiles, "profiles", "", "ycsb: write Nyala's CPU profiles to this `directory`, as BINARY-WORKLOAD-RUN.pprof")
 	if err := f.Parse(args); err != nil {
 		return o, err

@@ -17,9 +17,6 @@ import (
 	"nyala/test/internal/rig"
 )
 
-// nyalaWarmUpMax is in seconds. A node has only a cache to fill, and no code to compile.
-const nyalaWarmUpMax = 5
-
 const ycsbConfig = `tables: [{name: %s, columns: [{name: id, type: string}%s], primary_key: [id], hash: {buckets: 4}}]
 `
 
@@ -44,7 +41,7 @@ func withNyala(ctx context.Context, binary string, warmUp int, use func(ycsbServ
 	if err := c.Nodes[0].Start(); err != nil {
 		return err
 	}
-	s := nyalaServer(ctx, binary, c.Nodes[0], min(warmUp, nyalaWarmUpMax))
+	s := nyalaServer(ctx, binary, c.Nodes[0], warmUp)
 	if err := c.Wait().Until(ctx, func(context.Context) error {
 		_, err := s.count()
 		return err
