@@ -6,25 +6,30 @@ import (
 	"slices"
 
 	"nyala/store/batch"
+	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
 // slackBytes is the zeroed padding after a gathered buffer. Word-sized reads may run past the end.
 const slackBytes = 64
 
-// gather copies the given columns of rows of several batches into a new batch.
+// gather copies the given columns of rows of several batches into a new batch. A column that a batch
+// lacks is null.
 func gather(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *batch.Batch {
 	out := &batch.Batch{Rows: len(refs), Columns: make([]batch.Column, len(columns))}
 	in := make([]*batch.Column, len(batches))
 	for i, c := range columns {
-		nulls, sparse, spilled := false, false, false
+		nulls, sparse, byCell := false, false, false
 		for k, b := range batches {
 			in[k] = b.Find(i, c.ID)
+			if in[k] == nil || in[k].Sparse.IsSpilled() {
+				byCell = true
+				continue
+			}
 			nulls, sparse = nulls || in[k].Nulls > 0, sparse || in[k].Sparse != nil
-			spilled = spilled || in[k].Sparse.IsSpilled()
 		}
 		o := &out.Columns[i]
-		if spilled || sparse && c.Type.Layout() != schema.Bytes {
+		if byCell || sparse && c.Type.Layout() != schema.Bytes {
 			*o = gatherCells(c, in, refs)
 			continue
 		}
@@ -57,6 +62,21 @@ func gather(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *
 	return out
 }
 
+// viewForGather is rowset.FillSparse, except that omitted columns stay out. Adding them to each of thousands
+// of small entries would take fifty times the memory of these.
+func viewForGather(b *batch.Batch, columns []schema.Column) *batch.Batch {
+	if len(b.Columns) >= len(columns) {
+		return rowset.FillSparse(b, columns)
+	}
+	var needed []schema.Column
+	for i := range columns {
+		if c := &columns[i]; !batch.MayOmit(c) || b.Find(i, c.ID) != nil {
+			needed = append(needed, *c)
+		}
+	}
+	return rowset.FillSparse(b, needed)
+}
+
 // gatheredBytes returns the size of a row in the result of gather.
 func gatheredBytes(b *batch.Batch, row uint32) (n int64) {
 	for i := range b.Columns {
@@ -78,11 +98,11 @@ func gatheredBytes(b *batch.Batch, row uint32) (n int64) {
 	return n
 }
 
-// gatherCells gathers a column that is spilled in some batch, or of fixed width and sparse.
+// gatherCells gathers a column that is missing or spilled in some batch, or of fixed width and sparse.
 func gatherCells(c schema.Column, in []*batch.Column, refs []batch.Ref) batch.Column {
 	out := &batch.NewBuilder([]schema.Column{c}, len(refs)).Columns[0]
 	for _, r := range refs {
-		if from := in[r.Batch]; from.IsNull(int(r.Row)) {
+		if from := in[r.Batch]; from == nil || from.IsNull(int(r.Row)) {
 			out.AppendNull()
 		} else {
 			out.AppendCell(from, int(r.Row))

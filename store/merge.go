@@ -189,7 +189,7 @@ func (m *merge) next() (*batch.Batch, error) {
 		refs = append(refs, batch.Ref{Batch: r.lastIndex, Row: row})
 		size += r.rowSize
 		if r.rowSize == 0 {
-			size += gatheredBytes(b, row)
+			size += gatheredBytes(b, row) + 8*int64(len(m.columns)-len(b.Columns)) // and the slots of omitted columns
 		}
 		r.step()
 		heap.Fix(m, 0)

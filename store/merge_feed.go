@@ -231,7 +231,7 @@ func (f *memFeed) load(r *run) error {
 			continue
 		}
 		if f.views[i] == nil {
-			f.views[i] = rowset.FillSparse(b.rows, f.s.columns)
+			f.views[i] = viewForGather(b.rows, f.s.columns)
 		}
 		from := len(r.refs)
 		r.refs = appendSelected(r.refs, f.s.selection, uint32(i))

@@ -301,9 +301,28 @@ func FillSparse(b *batch.Batch, columns []schema.Column) *batch.Batch {
 	for i := range columns {
 		if c := b.Find(i, columns[i].ID); c != nil {
 			out.Columns[i] = *c.As(columns[i].Type)
+		} else if batch.MayOmit(&columns[i]) && b.Rows > 0 && b.Rows <= sharedNullsMax {
+			out.Columns[i] = sharedNulls(&columns[i], b.Rows)
 		} else {
 			out.Columns[i] = constantColumn(&columns[i], b.Rows)
 		}
+	}
+	return out
+}
+
+const sharedNullsMax = 128
+
+// sharedZeros is never written.
+var sharedZeros [2*sharedNullsMax + slack/8]uint64
+
+// sharedNulls returns a few nulls without an allocation, because a small entry may omit hundreds of columns.
+func sharedNulls(c *schema.Column, rows int) batch.Column {
+	zeros := func(n int) []byte { return batch.BytesOf(sharedZeros[:])[:n:n] }
+	out := batch.Column{ID: c.ID, Type: c.Type, Rows: rows, Nulls: rows, Valid: zeros((rows + 7) / 8), Values: zeros(rows * c.Type.Width())}
+	if c.Type.Layout() == schema.Bytes {
+		out.Offsets = view[int32](zeros(4 * (rows + 1)))
+	} else if c.Type.Layout() == schema.Bits {
+		out.Values = out.Valid
 	}
 	return out
 }
