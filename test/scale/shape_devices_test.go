@@ -39,7 +39,10 @@ func testDevices(t *testing.T) {
 		setup:   setup{name: "shape-devices", table: devicesTable, workload: w, batch: 2500},
 		records: scaled(1.5e6),
 		operations: []operation{
-			gets("a get"),
+			{"a get of a recent event", func(r *run, n int64) int64 { // older ones are cached only at the usual size
+				r.checkGet(w.probe(r.topic.sent - 1 - noise(n, 14)%scaled(100e3)))
+				return 1
+			}},
 			scans("the events of a device, newest first", 1, api.ScanRequest{Order: "key_desc"}),
 			scans("a resumable scan of a fifth of the devices", devices/5, api.ScanRequest{Resume: api.CursorStart}),
 			{"a scan in key order", func(r *run, _ int64) int64 { return r.checkDeviceOrder() }},
