@@ -37,7 +37,8 @@ func (s *Scan) read(numbers []uint32, until int) (_ *ScanBatch, err error) {
 		}
 		total, largest = total+columns[i].Size(), max(largest, columns[i].Size())
 	}
-	s.fitting = int(max(1, min(int64(n)*batchBytes/int64(total), int64(n)*batchColumnBytes/int64(largest), 2*int64(s.fitting), scanBatchRows)))
+	fitting := min(int64(n)*batchBytes/int64(total), int64(n)*batchColumnBytes/int64(largest), scanBatchRows)
+	s.fitting = max(1, min(int(fitting), 2*s.fitting))
 	s.pending, s.until = numbers[n:], until
 	return &ScanBatch{batch.Batch{Rows: n, Columns: columns}, numbers[:n:n]}, nil
 }

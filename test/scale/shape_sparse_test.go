@@ -51,7 +51,8 @@ func (w *sparseEvents) generate(r *record, _ int64) {
 	r.integer("user", noise(id, 0))
 	r.nulls(first)
 	for c := first; c < first+kindColumns; c++ {
-		if v := noise(id, 2+c-first); c%textEvery == 0 {
+		v := noise(id, 2+c-first)
+		if c%textEvery == 0 {
 			r.quoted(w.names[c], strconv.AppendInt(append(buffer[:0], "https://shop.example/p/"...), v%50, 10))
 		} else {
 			r.integer(w.names[c], v%1e6)
