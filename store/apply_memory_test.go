@@ -132,7 +132,7 @@ func TestSmallEntryOfLargeRowsStaysWithinMemory(t *testing.T) {
 		d.update(2)
 		heap.measure()
 		if grown, used := heap.peak-before, d.manager.budget.Used(); grown > 32<<20 || used > d.manager.budget.Limit() {
-			t.Errorf("rule %q: the heap grew by %d MiB, and %d MiB of the budget are used, want at most 32 and 16", rule, grown>>20, used>>20)
+			t.Errorf("rule %q: the heap grew by %d MiB, and the budget has %d MiB, want at most 32 and 16", rule, grown>>20, used>>20)
 		}
 		cancelled, cancel := context.WithCancel(t.Context())
 		cancel()
@@ -220,7 +220,8 @@ func TestDamagedSpillFileStopsTheTablet(t *testing.T) {
 		if use(d) == nil {
 			t.Errorf("%s: the damage went unnoticed", name)
 		}
-		if d.work(); d.Err() == nil || !strings.Contains(d.Err().Error(), "crc") {
+		d.work()
+		if d.Err() == nil || !strings.Contains(d.Err().Error(), "crc") {
 			t.Errorf("%s: the tablet has the error %v, want a wrong crc", name, d.Err())
 		}
 	}

@@ -3,7 +3,6 @@ package store
 // Writes a frozen MemRowSet to files.
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"path"
@@ -86,8 +85,11 @@ func (t *Tablet) encode(ctx context.Context, f *frozenRowSet) error {
 	if err != nil {
 		return fmt.Errorf("store: flush: %w", err)
 	}
-	if err := cmp.Or(written.Sync(), f.spill.Load().err()); err != nil {
+	if err := written.Sync(); err != nil {
 		return fmt.Errorf("store: flush: %w", err)
+	}
+	if err := f.spill.Load().err(); err != nil {
+		return err
 	}
 	t.manager.reached(FilesSynced)
 	a := addedOf(f.freeze, written)

@@ -149,7 +149,8 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 	}
 	s.dropRowSets(s.seesNothingOf)
 	var held bool
-	if s.spills, held = holdSpillFiles(s.mems...); !held || !s.narrow(t) { // the next snapshot has the flushed file instead
+	s.spills, held = holdSpillFiles(s.mems...)
+	if !held || !s.narrow(t) { // the next snapshot has the flushed file instead
 		s.Close()
 		return t.Scan(o)
 	}

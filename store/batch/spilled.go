@@ -47,7 +47,8 @@ func clonePadded(b []byte) []byte {
 
 // readSpilled returns the buffers of a spilled column in dense form.
 func (s *Sparse) readSpilled() (values []byte, offsets []int32) {
-	if values = s.Spilled.Read(0, s.Values.Rows); values == nil {
+	values = s.Spilled.Read(0, s.Values.Rows)
+	if values == nil {
 		return clonePadded([]byte{}), make([]int32, s.Values.Rows+1)
 	}
 	return values, s.Values.Offsets

@@ -31,5 +31,9 @@ func storageGuards() []guard {
 		one("a purge keeps keys in the manifest", "manifest_file.go", `f.size == f.full`, `($code || $broken)`,
 			"TestPurgeRemovesKeysFromTheManifest", "still has the purged key"),
 		one("writes never stall", "throttle.go", `t.isStalled(&s)`, never, "TestCompactionBehind", "want stalled"),
+		one("expanding writes do not wait for the flush", "throttle.go", `t.awaitsFlush()`, never,
+			"TestExpandingWritesWaitForTheFlush", "want the write to wait"),
+		one("spilled values are not verified", "spill_file.go", `got != v.sums[row]`, never,
+			"TestDamagedSpillFileStopsTheTablet", "went unnoticed"),
 	}
 }

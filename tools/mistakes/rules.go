@@ -239,7 +239,7 @@ var ledgerRules = []rule{
 			}
 		}`}}},
 	{"dead letters are dropped by the ledger, not by their key", []edit{{"store/apply.go",
-		`if r, err = t.write(p, r, len(data), hasRecords(p)); err != nil {`,
+		`r, err = t.write(p, r, len(data), hasRecords(p))`,
 		`if $broken && p.Noted && !slices.ContainsFunc(p.Segments, func(g offsets.Segment) bool { return g.Next > s.ledger.Next(g.Source) }) {
 			p.Batch.Rows = 0
 		}
