@@ -21,7 +21,7 @@ const deliveryTime = 30 * time.Second
 // knows the client, and whether further tablets follow.
 type heldStream struct {
 	query.Stream
-	read *readers.Read // nil once closed
+	read *readers.Read // nil once it has ended
 	// The hold outlasts the stream by pause, which becomes pauseAtEnd after the last row.
 	pause, pauseAtEnd time.Duration
 }
@@ -67,6 +67,9 @@ func (h *heldStream) Next() (*batch.Batch, error) {
 	b, err := h.Stream.Next()
 	if err == io.EOF {
 		h.pause = h.pauseAtEnd
+	}
+	if err != nil { // the streams of the tablets release theirs here too, whether or not Close follows
+		h.end()
 	}
 	return b, err
 }

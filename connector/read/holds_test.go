@@ -10,6 +10,9 @@ import (
 
 	"nyala/connector/catalog"
 	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/readers"
+	"nyala/connector/read"
+	"nyala/store/batch"
 )
 
 // stalledClient receives nothing until it continues.
@@ -49,5 +52,11 @@ func TestLongReadHoldsOnlyItsTableUntilItEnds(t *testing.T) {
 			close(client.continues)
 			wantHeld(11*time.Second, query != "") // further requests may follow one with at
 		}
+		time.Sleep(readers.PauseMax)
+		unclosed, _, err := c.ReadAt("n1", "events", 0, nil, time.Hour)
+		c.Must(err)
+		defer unclosed.Close()
+		c.Must(read.Each(unclosed, func(*batch.Batch) error { return nil }))
+		wantHeld(41*time.Second, false)
 	})
 }
