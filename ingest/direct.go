@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"sync"
+	"sync/atomic"
 
 	"nyala/offsets"
 	"nyala/store/batch"
@@ -29,6 +30,8 @@ type Direct struct {
 	sizes  []int32      // by row, in bytes
 	clause batch.Clause // of each row, unless it is zero
 	key    string       // the encoded key of the only row, if the clause has a condition
+
+	reportedBytes atomic.Int64 // of Reported; any caller that shares an entry with these rows may read it
 }
 
 // Qualify gives all rows a clause. With a condition, there must be only one.
@@ -44,9 +47,10 @@ func (d *Direct) Qualify(clause batch.Clause) {
 	}
 }
 
-// addClause adds the clause, if there is one, to a row of an entry.
+// addClause adds the clause, if there is one, to a row of an entry. Each entry may return
+// batch.ReportedBytesMax, so it stops asking once the request has that much.
 func (d *Direct) addClause(e *batch.Write, position int) {
-	if clause := d.clause; clause != (batch.Clause{}) {
+	if clause := d.clause; clause != (batch.Clause{}) && (clause.If != "" || d.reportedBytes.Load() <= batch.ReportedBytesMax) {
 		clause.Row = uint32(position)
 		e.Clauses = append(e.Clauses, clause)
 	}
@@ -56,6 +60,7 @@ func (d *Direct) addClause(e *batch.Write, position int) {
 func (d *Direct) note(report *batch.Report, row uint32, offset int64) {
 	if text, ok := report.Rows[offset]; ok && d.Reported != nil {
 		d.Reported[row] = text
+		d.reportedBytes.Add(int64(len(text)))
 	}
 	if r, ok := report.Rejection(0, offset); ok {
 		if d.Rejected == nil {

@@ -314,3 +314,16 @@ func TestFullDiskRejectsPutsAtOnce(t *testing.T) {
 		c.WantEvents("n1", []string{"2|kept"}, "id", "text")
 	})
 }
+
+// Each entry returns less than the limit, but the request's rows exceed it.
+func TestReturnedRowsAreBoundedForTheRequest(t *testing.T) {
+	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
+		var body strings.Builder
+		for id := range 28 {
+			body.WriteString(clustertest.DirectRow(id, strings.Repeat("x", 250_000)))
+		}
+		if got := c.Post("n1", "returning=true", body.String()); got.Rows != 28 || !strings.Contains(got.Warning, "above 4 MiB") {
+			t.Errorf("got %d rows, the warning %q and the error %v", got.Rows, got.Warning, got.Error)
+		}
+	})
+}
