@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"path"
 	"runtime"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"syscall"
 	"testing"
 
+	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
@@ -87,7 +89,7 @@ func (d *documents) hasSpillFile() bool {
 	return slices.ContainsFunc(names, func(name string) bool { return strings.HasPrefix(name, "spilled") })
 }
 
-// heapWatcher measures the live heap at each write of a file.
+// heapWatcher measures the live heap whenever a file has grown by 4 MiB.
 type heapWatcher struct {
 	vfs.FS
 	peak int64
@@ -112,7 +114,7 @@ func (w *heapWatcher) Create(name string) (vfs.File, error) {
 }
 
 func (f heapWatchedFile) WriteAt(p []byte, off int64) (int, error) {
-	if len(p) > 1<<20 {
+	if off>>22 != (off+int64(len(p)))>>22 {
 		f.watcher.measure()
 	}
 	return f.File.WriteAt(p, off)
@@ -224,5 +226,46 @@ func TestDamagedSpillFileStopsTheTablet(t *testing.T) {
 		if d.Err() == nil || !strings.Contains(d.Err().Error(), "crc") {
 			t.Errorf("%s: the tablet has the error %v, want a wrong crc", name, d.Err())
 		}
+	}
+}
+
+// A row has 200 large values, one of them JSON. A page of each is far more than the Budget.
+//
+//nyala:slow
+func TestUpdateOfWideLargeRowsStaysWithinMemory(t *testing.T) {
+	t.Chdir(t.TempDir())
+	table, heap, keys := pairSchema(), &heapWatcher{FS: vfs.OS()}, []int64{}
+	for id := range schema.ColumnID(200) {
+		table.Columns = append(table.Columns,
+			schema.Column{ID: 3 + id, Name: fmt.Sprint("c", id), Type: schema.Type{Kind: schema.Binary}, Nullable: true})
+	}
+	table.Columns[2].Type.Kind = schema.JSON
+	s, random, value := newSingleOf(t, heap, table), rand.NewChaCha8([32]byte{}), make([]byte, 5000)
+	for key := range int64(40) {
+		row := batch.NewBuilder(table.Columns, 1)
+		row.Columns[0].AppendInt(key)
+		row.Columns[1].AppendInt(0)
+		row.Columns[2].AppendBytes(bytes.Repeat([]byte("1"), 2000))
+		for i := 3; i < len(row.Columns); i++ {
+			random.Read(value)
+			row.Columns[i].AppendBytes(value)
+		}
+		s.apply(batch.AppendWrite(nil, &batch.Write{Header: batch.Header{Kind: batch.KindWrite}, Batches: []batch.Batch{row.View()},
+			Refs: []batch.Ref{{}}}), 0)
+		keys = append(keys, key, 1)
+	}
+	s.flush(0)
+	s.manager.cancel()
+	<-s.manager.done
+	s.manager.budget.limit = 1 << 20
+	before := heap.measure()
+	heap.peak = 0
+	s.apply(pairs(batch.Update, keys...), 0)
+	if grown := heap.peak - before; heap.peak == 0 || grown > 24<<20 {
+		t.Errorf("the heap grew by %d MiB, want at most 24", grown>>20)
+	}
+	parts, _ := s.Parts(0)
+	if _, err := parts[1].Serve(new(rowset.Encoder), &schema.Schema{Version: 1, Key: table.Key, Columns: table.Columns[:3]}); err != nil {
+		t.Errorf("spilled JSON is not served: %v", err)
 	}
 }

@@ -14,7 +14,7 @@ import (
 const slackBytes = 64
 
 // gather copies the given columns of rows of several batches into a new batch. A column that a batch
-// lacks is null.
+// lacks is filled as by rowset.Fill.
 func gather(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *batch.Batch {
 	out := &batch.Batch{Rows: len(refs), Columns: make([]batch.Column, len(columns))}
 	in := make([]*batch.Column, len(batches))
@@ -62,19 +62,16 @@ func gather(columns []schema.Column, batches []*batch.Batch, refs []batch.Ref) *
 	return out
 }
 
-// viewForGather is rowset.FillSparse, except that omitted columns stay out. Adding them to each of thousands
-// of small entries would take fifty times the memory of these.
+// viewForGather is rowset.FillSparse without the columns that b lacks. Adding them to each of thousands of
+// small entries would take fifty times the memory of these.
 func viewForGather(b *batch.Batch, columns []schema.Column) *batch.Batch {
-	if len(b.Columns) >= len(columns) {
-		return rowset.FillSparse(b, columns)
-	}
-	var needed []schema.Column
+	view := &batch.Batch{Rows: b.Rows, Columns: make([]batch.Column, 0, min(len(b.Columns), len(columns)))}
 	for i := range columns {
-		if c := &columns[i]; !batch.MayOmit(c) || b.Find(i, c.ID) != nil {
-			needed = append(needed, *c)
+		if c := b.Find(i, columns[i].ID); c != nil {
+			view.Columns = append(view.Columns, *c.As(columns[i].Type))
 		}
 	}
-	return rowset.FillSparse(b, needed)
+	return view
 }
 
 // gatheredBytes returns the size of a row in the result of gather.
@@ -101,8 +98,11 @@ func gatheredBytes(b *batch.Batch, row uint32) (n int64) {
 // gatherCells gathers a column that is missing or spilled in some batch, or of fixed width and sparse.
 func gatherCells(c schema.Column, in []*batch.Column, refs []batch.Ref) batch.Column {
 	out := &batch.NewBuilder([]schema.Column{c}, len(refs)).Columns[0]
+	missing := &rowset.Fill(&batch.Batch{Rows: 1}, []schema.Column{c}).Columns[0]
 	for _, r := range refs {
-		if from := in[r.Batch]; from == nil || from.IsNull(int(r.Row)) {
+		if from := in[r.Batch]; from == nil {
+			out.AppendCell(missing, 0)
+		} else if from.IsNull(int(r.Row)) {
 			out.AppendNull()
 		} else {
 			out.AppendCell(from, int(r.Row))

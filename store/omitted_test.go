@@ -2,9 +2,11 @@ package store
 
 import (
 	"fmt"
+	"runtime"
 	"testing"
 
 	"nyala/store/batch"
+	"nyala/store/rowset"
 	"nyala/store/schema"
 	"nyala/store/vfs"
 )
@@ -17,13 +19,19 @@ func sparseSchema() *schema.Schema {
 	return s
 }
 
-// Each entry has one row, and 2 of 302 columns. A scan must not add the other columns to all entries at once.
+// Each entry has one row, and 2 of 352 columns. A scan must not add the other columns to all entries at once.
 func TestOrderedScanOfEntriesThatOmitColumns(t *testing.T) {
 	s, o := newSingleOf(t, vfs.NewMem(), sparseSchema()), ScanOptions{Ordered: true, Memory: 1 << 20}
 	for key := range int64(1000) {
 		s.apply(pairs(batch.Upsert, key, key), 0)
 	}
-	for _, c := range s.Schema().Columns {
+	o.Schema = sparseSchema()
+	o.Schema.Version++
+	for id := range schema.ColumnID(50) {
+		added := schema.Column{ID: 400 + id, Name: fmt.Sprint("d", id), Type: o.Schema.Columns[1].Type, Default: &schema.Value{Int: 7}}
+		o.Schema.Columns = append(o.Schema.Columns, added)
+	}
+	for _, c := range o.Schema.Columns {
 		o.Columns = append(o.Columns, c.ID)
 	}
 	var heap heapWatcher
@@ -34,7 +42,7 @@ func TestOrderedScanOfEntriesThatOmitColumns(t *testing.T) {
 	}
 	defer scan.Close()
 	b, err := scan.Next()
-	if err != nil || b.Columns[1].Int(3) != 3 || b.Columns[200].Nulls != b.Rows {
+	if err != nil || b.Columns[1].Int(3) != 3 || b.Columns[200].Nulls != b.Rows || b.Columns[320].Int(3) != 7 {
 		t.Fatalf("got other rows, or %v", err)
 	}
 	if grown := heap.measure() - before; grown > o.Memory || b.MemoryBytes() > o.Memory {
@@ -52,5 +60,20 @@ func TestEntryOmitsOnlyColumnsThatReadAsNull(t *testing.T) {
 		if r := newSingleOf(t, vfs.NewMem(), table).apply(pairs(batch.Upsert, 1, 1), 0); r.Outcome != Malformed {
 			t.Errorf("an entry without a column that is %s is %s", name, r.Outcome)
 		}
+	}
+}
+
+func TestServedRunOfEntriesThatOmitColumns(t *testing.T) {
+	s := newSingleOf(t, vfs.NewMem(), sparseSchema())
+	for key := range int64(1000) {
+		s.apply(pairs(batch.Upsert, key, key), 0)
+	}
+	parts, _ := s.Parts(0)
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	_, err := parts[0].Serve(new(rowset.Encoder), s.Schema())
+	runtime.ReadMemStats(&after)
+	if allocated := after.TotalAlloc - before.TotalAlloc; err != nil || allocated > 20<<20 {
+		t.Errorf("got %v after allocating %d MiB, want at most 20", err, allocated>>20)
 	}
 }

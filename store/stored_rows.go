@@ -7,6 +7,7 @@ import (
 	"io"
 	"slices"
 
+	"nyala/offsets/assert"
 	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
@@ -57,6 +58,14 @@ func (t *Tablet) readStored(stored []storedRow, columns []schema.Column) (map[st
 		slices.Sort(wanted[d])
 		t.handle(int64(len(wanted[d])) * int64(d.summary.RowBytes))
 	}
+	if len(columns) > 2*groupColumns() {
+		for _, d := range disks {
+			if err := t.readWide(d, slices.Compact(wanted[d]), columns, read); err != nil {
+				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", d.id, err)
+			}
+		}
+		return read, nil
+	}
 	// The first pass starts the reads of all files, so that the disk serves them together.
 	for _, wait := range []bool{false, true} {
 		for _, d := range disks {
@@ -74,6 +83,61 @@ func (t *Tablet) readStored(stored []storedRow, columns []schema.Column) (map[st
 		}
 	}
 	return read, nil
+}
+
+// groupColumns returns the number of columns that readWide reads at a time, which is less in tests.
+func groupColumns() int {
+	if assert.Invariants {
+		return 2
+	}
+	return 32
+}
+
+// readWide is readStored for many columns of one file. A scan of all would hold a page of each, which can be
+// more than the node's memory. So it reads a few rows in groups of columns, and joins these.
+func (t *Tablet) readWide(d *diskRowSet, rows []uint32, columns []schema.Column, read map[storedRow]cell) error {
+	for most := len(rows); len(rows) > 0; {
+		joined := &batch.Batch{Rows: min(len(rows), most), Columns: make([]batch.Column, 0, len(columns))}
+		for group := range slices.Chunk(columns, groupColumns()) {
+			part, err := d.readFirstRows(rows[:joined.Rows], group)
+			if err != nil {
+				return err
+			}
+			part, _ = t.retain(part, capacityOf(part))
+			joined.Rows, joined.Columns = part.Rows, append(joined.Columns, part.Columns...) // earlier columns may be longer
+		}
+		for i, row := range rows[:joined.Rows] {
+			read[storedRow{disk: d, row: row}] = cell{joined, i}
+		}
+		rows, most = rows[joined.Rows:], joined.Rows+joined.Rows/4+1
+	}
+	return nil
+}
+
+// readFirstRows returns one batch with the first of the rows that have these strictly ascending numbers, up
+// to about completedBytes.
+func (d *diskRowSet) readFirstRows(rows []uint32, columns []schema.Column) (*batch.Batch, error) {
+	scan, err := d.scanRows(rows, columns)
+	if err != nil {
+		return nil, err
+	}
+	defer scan.Close()
+	var parts []*batch.Batch
+	var refs []batch.Ref
+	for bytes := int64(0); bytes < completedBytes && len(refs) < len(rows); {
+		b, err := scan.Next()
+		if err != nil {
+			return nil, err
+		}
+		for row := range uint32(b.Rows) {
+			refs = append(refs, batch.Ref{Batch: uint32(len(parts)), Row: row})
+		}
+		parts, bytes = append(parts, &b.Batch), bytes+capacityOf(&b.Batch)
+	}
+	if len(parts) == 1 {
+		return parts[0], nil
+	}
+	return gather(columns, parts, refs), nil
 }
 
 // capacityOf returns the memory of a scan's batch, whose buffers may have been allocated for larger values.
@@ -95,17 +159,7 @@ func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, wait bool,
 	if len(rows) == 0 {
 		return nil
 	}
-	o := rowset.ScanOptions{Columns: columns, Cached: len(rows) <= cachedRowsMax}
-	for i, row := range rows {
-		if i == 0 || row != rows[i-1] {
-			o.Only = o.Only.Add(int(row), int(row)+1)
-		}
-	}
-	file, err := d.Load()
-	if err != nil {
-		return err
-	}
-	scan, err := file.Scan(o)
+	scan, err := d.scanRows(rows, columns)
 	if err != nil {
 		return err
 	}
@@ -127,4 +181,19 @@ func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, wait bool,
 			return err
 		}
 	}
+}
+
+// scanRows starts a scan of the rows with these ascending numbers.
+func (d *diskRowSet) scanRows(rows []uint32, columns []schema.Column) (*rowset.Scan, error) {
+	o := rowset.ScanOptions{Columns: columns, Cached: len(rows) <= cachedRowsMax}
+	for i, row := range rows {
+		if i == 0 || row != rows[i-1] {
+			o.Only = o.Only.Add(int(row), int(row)+1)
+		}
+	}
+	file, err := d.Load()
+	if err != nil {
+		return nil, err
+	}
+	return file.Scan(o)
 }

@@ -18,6 +18,9 @@ const cursorPages = 4
 // readAhead is the maximum number of bytes of consecutive pages to read at once.
 const readAhead = 512 << 10
 
+// scanReadAhead bounds that for all columns of a scan together.
+const scanReadAhead = 16 * readAhead
+
 // cursor reads the pages of one leaf.
 type cursor struct {
 	file     *parquetFile

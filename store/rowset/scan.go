@@ -329,6 +329,9 @@ func (s *Scan) open() {
 			use(own.first)
 		}
 	}
+	for _, c := range s.buffers.cursors {
+		c.ahead = int64(min(readAhead, scanReadAhead/len(s.buffers.cursors)))
+	}
 }
 
 // pagesEnd lowers next, so that no column spans more than its cursor's span from s.at to it.

@@ -77,14 +77,21 @@ func (e *Encoder) Rows(s *schema.Schema, batches []*batch.Batch, refs []Ref) (Se
 	}
 	filled := make([]*batch.Batch, len(batches))
 	for i, b := range batches {
-		filled[i] = FillSparse(b, s.Columns)
-		for k, c := range s.Columns {
-			if own := b.Column(c.ID); own != nil && !own.Fits(c.Type) {
-				return Served{}, errWidened(c)
+		filled[i] = &batch.Batch{Rows: b.Rows} // the writer adds the columns that b lacks, one at a time
+		for k := range s.Columns {
+			c := &s.Columns[k]
+			own := b.Find(k, c.ID)
+			if own == nil {
+				continue
 			}
+			if !own.Fits(c.Type) {
+				return Served{}, errWidened(*c)
+			}
+			converted := *own.As(c.Type)
 			if isJSON(c.Type) {
-				filled[i].Columns[k].Type = w.schema.Columns[k].Type
+				converted.Type = w.schema.Columns[k].Type
 			}
+			filled[i].Columns = append(filled[i].Columns, converted)
 		}
 	}
 	var out appender

@@ -249,7 +249,7 @@ func checkColumn(want *schema.Column, c *batch.Column, rows int) error {
 		return fmt.Errorf("got %d nulls, want none", c.Nulls)
 	case c.Sparse.Packed(): // only the parser creates one, and it has checked the buffers
 	case c.Sparse.IsSpilled():
-		return checkColumn(want, &c.Sparse.Values, rows)
+		return checkColumn(&schema.Column{Type: c.Sparse.Values.Type}, &c.Sparse.Values, rows)
 	case c.Sparse != nil:
 		return checkColumn(&schema.Column{Type: c.Sparse.Values.Type}, &c.Sparse.Values, rows-c.Nulls)
 	case l == schema.Bytes && len(c.Offsets) < rows+1:
