@@ -37,27 +37,20 @@ func (t *Tablet) appendKeys(b *batch.Batch, bytes int) *batch.Keys {
 func (t *Tablet) makeRoomForKeys(need, entryRows, entryBytes int) {
 	m := t.mu.mem
 	final := min(m.flushAt, t.manager.budget.limit) / int64(entryBytes) * int64(entryRows*m.keys.Width)
-	if entryBytes < queuedBytes || final < int64(need) || !t.manager.budget.hasRoomFor(8*final) {
-		m.growKeys(need)
-		return
+	if entryBytes >= queuedBytes && t.manager.budget.hasRoomFor(8*final) {
+		need = max(need, int(final))
 	}
-	m.preallocateKeys(int(final))
-}
-
-// preallocateKeys is growKeys for memory that does not count towards the flush.
-func (m *memRowSet) preallocateKeys(bytes int) {
-	before := cap(m.keys.Data)
-	m.growKeys(bytes)
-	m.base += int64(cap(m.keys.Data) - before)
+	m.growKeys(need)
 }
 
 // growKeys moves fixed-width keys into a piece of at least this many bytes. Variable-width keys
-// grow by append.
+// grow by append. The piece does not count towards the flush, so that all replicas are full together.
 func (m *memRowSet) growKeys(bytes int) {
 	old := m.piece
 	m.piece, _ = m.pool.take((bytes + 7) / 8)
 	data := batch.BytesOf(m.piece)
 	m.keys.Data = data[:copy(data, m.keys.Data)]
+	m.base += 8 * int64(len(m.piece)-len(old))
 	m.pool.put(old)
 }
 
@@ -69,7 +62,7 @@ func (m *memRowSet) storeKeys() {
 	m.lookups.Lock()
 	defer m.lookups.Unlock()
 	if m.hint > 0 {
-		m.preallocateKeys(m.hint * m.keys.Width)
+		m.growKeys(m.hint * m.keys.Width)
 	}
 	for _, b := range m.batches {
 		m.keys.Append(b.rows, 0, b.rows.Rows)

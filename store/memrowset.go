@@ -66,7 +66,7 @@ type memRowSet struct {
 	deletions deletions
 	rows      uint32
 	bytes     atomic.Int64 // approximate memory of its rows
-	base      int64        // memory that does not count towards flushAt: what it preallocated; guarded by turn
+	base      int64        // memory that does not count towards flushAt: its keys and first index; guarded by turn
 	flushAt   int64        // flush threshold for bytes; set by the tablet
 
 	spill        atomic.Pointer[spillFile] // nil until Apply finds no memory for large values
