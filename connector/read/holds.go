@@ -24,6 +24,8 @@ type heldStream struct {
 	read *readers.Read // nil once it has ended
 	// The hold outlasts the stream by pause, which becomes pauseAtEnd after the last row.
 	pause, pauseAtEnd time.Duration
+
+	hasClient bool // its last rows may wait in a buffer until Close
 }
 
 // holdTable registers a read of a table. The caller sets the Stream, or ends the read.
@@ -32,7 +34,7 @@ func (r *Reader) holdTable(ctx context.Context, s *Settled, q query.Request, to 
 	for _, p := range s.promises {
 		at = p.readAt(at)
 	}
-	what, h := "a scan", &heldStream{}
+	what, h := "a scan", &heldStream{hasClient: to.format != ""}
 	switch {
 	case to.format == "":
 		what = "a read"
@@ -68,7 +70,7 @@ func (h *heldStream) Next() (*batch.Batch, error) {
 	if err == io.EOF {
 		h.pause = h.pauseAtEnd
 	}
-	if err != nil { // the streams of the tablets release theirs here too, whether or not Close follows
+	if err != nil && !h.hasClient { // like the streams of the tablets, it need not be closed after its end
 		h.end()
 	}
 	return b, err
