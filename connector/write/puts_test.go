@@ -317,12 +317,20 @@ func TestFullDiskRejectsPutsAtOnce(t *testing.T) {
 
 // Each entry returns less than the limit, but the request's rows exceed it.
 func TestReturnedRowsAreBoundedForTheRequest(t *testing.T) {
-	clustertest.WithNodes(t, 1, func(t *testing.T, c *clustertest.Cluster) {
-		var body strings.Builder
-		for id := range 28 {
-			body.WriteString(clustertest.DirectRow(id, strings.Repeat("x", 250_000)))
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.StartWithSlowHeartbeats(t, 1, strings.Replace(clustertest.Config, "buckets: 2", "buckets: 24", 1))
+		defer c.StopAll()
+		var rows, updates strings.Builder
+		for id := range 500 {
+			rows.WriteString(clustertest.DirectRow(id, strings.Repeat("x", 20_000)))
+			fmt.Fprintf(&updates, `{"tenant":0,"id":%d,"kafka_offset":1}`+"\n", id)
+			if id%100 == 99 {
+				c.PostUntilAnswered("n1", "", rows.String())
+				rows.Reset()
+			}
 		}
-		if got := c.Post("n1", "returning=true", body.String()); got.Rows != 28 || !strings.Contains(got.Warning, "above 4 MiB") {
+		got := c.Post("n1", "op=update&returning=true", updates.String())
+		if got.Rows != 500 || !strings.Contains(got.Warning, "above 4 MiB") {
 			t.Errorf("got %d rows, the warning %q and the error %v", got.Rows, got.Warning, got.Error)
 		}
 	})
