@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"hash/crc32"
 	"io"
+	"slices"
 
 	"nyala/internal/coldcrc"
+	"nyala/internal/uncleared"
 )
 
 // kind is the type of a frame. The values are part of the wire format.
@@ -234,7 +236,7 @@ func (f *frameReader) data(h frameHeader) (*message, error) {
 			return nil, fmt.Errorf("raftlog: message %d: %d bytes more than announced", h.id, left)
 		}
 		if f.off == 0 {
-			f.cur.parts = append(f.cur.parts, alignedBytes(f.left[f.part]))
+			f.cur.parts = append(f.cur.parts, slices.Clip(uncleared.Bytes(f.left[f.part])))
 		}
 		p := f.cur.parts[f.part][f.off:]
 		p = p[:min(len(p), left)]
@@ -269,12 +271,6 @@ func (f *frameReader) finished() *message {
 	m := f.cur
 	f.cur = nil
 	return m
-}
-
-// alignedBytes returns n bytes at an 8-byte-aligned address. The runtime aligns any allocation
-// whose size is a multiple of 8.
-func alignedBytes(n int) []byte {
-	return make([]byte, (n+7)&^7)[:n:n]
 }
 
 func noEOF(err error) error {

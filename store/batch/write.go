@@ -3,10 +3,12 @@ package batch
 // Encodes entries, from selected rows of several batches or from one entire batch.
 
 import (
+	"bytes"
 	"encoding/binary"
-	"slices"
 
+	"nyala/internal/uncleared"
 	"nyala/offsets"
+	"nyala/offsets/assert"
 )
 
 // Op is what a row of a Write does to the stored row with its key. The values are stored in logs.
@@ -77,12 +79,27 @@ func (w *Write) Reset(h Header, noted bool) {
 
 // AppendWrite appends w as a sealed entry. dst's start must be 8-byte aligned and its length zero.
 func AppendWrite(dst []byte, w *Write) []byte {
+	dst = appendWrite(dst, w)
+	if assert.Invariants && len(dst) <= checkedBytesMax {
+		again := appendWrite(bytes.Repeat([]byte{0xa5}, len(dst))[:0], w)
+		assert.That(bytes.Equal(again, dst), "batch: an entry keeps bytes that its buffer had before")
+	}
+	return dst
+}
+
+// checkedBytesMax is the size up to which tests check that an entry overwrites all of its buffer.
+const checkedBytesMax = 32 << 10
+
+func appendWrite(dst []byte, w *Write) []byte {
 	var columns []Column
 	if len(w.Batches) > 0 {
 		columns = w.Batches[0].Columns
 	}
 	end := w.layOut(w.prefix()+len(columns)*directoryEntry, columns)
-	dst = Begin(slices.Grow(dst, end))
+	if cap(dst) < end {
+		dst = uncleared.Bytes(end)[:0]
+	}
+	dst = Begin(dst)
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(w.Refs)))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(columns)))
 	dst = binary.LittleEndian.AppendUint32(dst, uint32(len(w.Segments)))
