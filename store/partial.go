@@ -7,6 +7,7 @@ import (
 	"slices"
 	"sync"
 
+	"nyala/internal/uncleared"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -160,6 +161,9 @@ func (t *Tablet) rewriteRuns(semantics batch.Semantics,
 		before := built
 		built = rows.Bytes()
 		t.handle(int64(built - before))
+		if before < largeRowsBytes && built >= largeRowsBytes {
+			reserveRest(rows, min(completedBytes/built, (n-row)/rows.Rows()))
+		}
 		if row < n && built < completedBytes {
 			continue
 		}
@@ -171,7 +175,7 @@ func (t *Tablet) rewriteRuns(semantics batch.Semantics,
 		for i := range view.Columns {
 			size += view.Columns[i].Size() + columnOverhead
 		}
-		data := batch.AppendRows(make([]byte, 0, size), &view, batch.Header{})
+		data := batch.AppendRows(uncleared.Bytes(size)[:0], &view, batch.Header{})
 		p, err := batch.ParseSparse(data)
 		if err != nil {
 			return 0, err
@@ -188,6 +192,18 @@ func (t *Tablet) rewriteRuns(semantics batch.Semantics,
 	}
 	m.batches = append(m.batches[:len(m.batches)-1], full...)
 	return bytes, nil
+}
+
+// largeRowsBytes is the size from which a batch of completed rows is given its final memory. Growing it by
+// append would copy each value five times.
+const largeRowsBytes = 64 << 10
+
+// reserveRest reserves memory for the values of factor times as many more rows.
+func reserveRest(rows *batch.Builder, factor int) {
+	for i := range rows.Columns {
+		c := &rows.Columns[i]
+		c.Grow(factor * len(c.Scratch()))
+	}
 }
 
 // appendRow appends a completed row. A row that its own entry deletes is never visible, so many

@@ -8,6 +8,7 @@ import (
 	"path"
 	"sync/atomic"
 
+	"nyala/internal/uncleared"
 	"nyala/store/batch"
 	"nyala/store/vfs"
 )
@@ -110,7 +111,9 @@ func (v *spilledValues) Read(first, end int) []byte {
 
 func (v *spilledValues) read(first, end int) ([]byte, error) {
 	from, to := v.offsets[first], v.offsets[end]
-	values, at := make([]byte, to-from, to-from+slackBytes), v.start+int64(from)
+	padded, at := uncleared.Bytes(int(to-from)+slackBytes), v.start+int64(from)
+	values := padded[: to-from : len(padded)]
+	clear(padded[len(values):])
 	if n, err := v.file.file.ReadAt(values, at); n < len(values) {
 		return nil, fmt.Errorf("got %d bytes at %d, want %d: %w", n, at, len(values), err)
 	}
