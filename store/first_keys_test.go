@@ -97,9 +97,11 @@ func TestLookupsOfAnEntryWaitForTheDiskTogether(t *testing.T) {
 		fsys := slowReads{vfs.NewMem(), new(atomic.Int64)}
 		s := newSingle(t, fsys)
 		var all, some []int64
-		for key := range int64(40_000) {
+		rng := rand.New(rand.NewPCG(1, 1))
+		for i := range int64(80_000) {
+			key := i<<40 | rng.Int64N(1<<40) // so that only two blocks of keys are read together
 			all = append(all, key, 0)
-			if key%250 == 0 {
+			if i%500 == 0 {
 				some = append(some, key, 0)
 			}
 		}

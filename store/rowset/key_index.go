@@ -6,26 +6,46 @@ import (
 	"bytes"
 	"encoding/binary"
 	"fmt"
+	"math/bits"
 	"unsafe"
 )
 
 // keyIndex locates the key blocks of a file.
+//
+// A block of ascending integers takes a few hundred bytes. Caching each on its own would need a hundred
+// thousand entries on a small node, whose pointers the garbage collector follows in every cycle. So
+// consecutive blocks are read and cached together, as a bundle.
 type keyIndex struct {
 	*keyFooter
 	widths  []int
 	entries []byte // of indexEntry bytes, one more than there are blocks
 	firsts  []byte
-	count   int         // number of blocks
-	blocks  []bytesSlot // nil if the index was loaded for streaming
+	count   int // number of blocks
+
+	// These are zero if the index was loaded for streaming.
+	shift    uint        // a bundle has 1<<shift blocks
+	bundles  []bytesSlot // the blocks as they are stored
+	resolved []bytesSlot // by block: those that have references, without these; nil if none can have one
 }
 
-const indexEntry = 16
+const (
+	indexEntry  = 16
+	bundleBytes = 4 << 10 // the most in a bundle of several blocks, at their mean size
+)
 
 func (f *keyFooter) blockCount() int { return (f.rows + keyBlockRows - 1) / keyBlockRows }
 
-// indexBytes returns the memory of a cached index.
+// indexBytes returns the memory of a cached index, at most.
 func (f *keyFooter) indexBytes() int64 {
-	return int64(unsafe.Sizeof(keyIndex{})) + f.bytes() + f.sections[sectionIndex].size + slotBytes*int64(f.blockCount())
+	slots := int64(f.blockCount() + f.bundleCount())
+	return int64(unsafe.Sizeof(keyIndex{})) + f.bytes() + f.sections[sectionIndex].size + slotBytes*slots
+}
+
+func (f *keyFooter) bundleCount() int { return (f.blockCount()-1)>>f.bundleShift() + 1 }
+
+func (f *keyFooter) bundleShift() uint {
+	blocks := bundleBytes * int64(f.blockCount()) / max(f.sections[sectionBlocks].size, 1)
+	return uint(bits.Len64(uint64(max(blocks, 1))) - 1)
 }
 
 func (k *keysFile) loadIndex(f *keyFooter, a access) (*keyIndex, error) {
@@ -46,7 +66,10 @@ func (k *keysFile) loadIndex(f *keyFooter, a access) (*keyIndex, error) {
 	if a == streaming {
 		return x, nil
 	}
-	x.blocks = make([]bytesSlot, x.count)
+	x.shift, x.bundles = f.bundleShift(), make([]bytesSlot, f.bundleCount())
+	if x.mayShare() {
+		x.resolved = make([]bytesSlot, x.count)
+	}
 	return keep(k.cache, k.sharedFile, &k.index, x, f.indexBytes()), nil
 }
 
@@ -140,39 +163,68 @@ func (r *blockReader) loadIndex() (err error) {
 
 // at returns block i, which is valid until the next call. The index must be loaded.
 func (r *blockReader) at(i int) (b keyBlock, err error) {
-	x := r.index
+	x, caches := r.index, r.access != streaming
 	b = keyBlock{rows: x.rowsOf(i), widths: x.widths}
 	if r.last != nil && r.lastIndex == i {
 		b.data = r.last
-	} else if r.access != streaming {
-		b.data = x.blocks[i].get()
+	} else if caches && x.resolved != nil {
+		b.data = x.resolved[i].get()
 	}
 	if b.data != nil {
 		return b, nil
 	}
 	r.last = nil
-	if i < r.first || i >= r.next {
-		if err := r.read(i); err != nil {
-			return b, err
-		}
-	}
-	b.data = r.buf[x.place(i)-x.place(r.first) : x.place(i+1)-x.place(r.first)]
-	if b.data, err = r.resolve(b); err != nil {
+	stored, fresh, err := r.stored(i)
+	if err != nil {
 		return b, err
 	}
-	r.last, r.lastIndex = b.data, i
-	if r.access != streaming {
-		x.blocks[i].offer(r.file.index.Parent(x), b.data, r.access.class())
+	b.data = stored
+	resolved, err := r.resolve(b)
+	switch {
+	case err != nil:
+		return b, err
+	case resolved != nil:
+		b.data = resolved
+		if caches {
+			x.resolved[i].offer(r.file.index.Parent(x), resolved, r.access.class())
+		}
+	case caches && fresh:
+		x.bundles[i>>x.shift].offer(r.file.index.Parent(x), r.buf, r.access.class())
 	}
+	r.last, r.lastIndex = b.data, i
 	return b, nil
 }
 
-// read fills the buffer, starting with block first.
-func (r *blockReader) read(first int) error {
-	x, next := r.index, first+1
-	for r.access == streaming && next < x.count && x.place(next+1)-x.place(first) <= streamBytes {
-		next++
+// stored returns block i as it is in the file, and whether it has just filled the buffer.
+func (r *blockReader) stored(i int) (block []byte, fresh bool, _ error) {
+	x := r.index
+	within := func(blocks []byte, first int) []byte {
+		return blocks[x.place(i)-x.place(first) : x.place(i+1)-x.place(first)]
 	}
+	if r.first <= i && i < r.next {
+		return within(r.buf, r.first), false, nil
+	}
+	first, next := i, i+1
+	if r.access == streaming {
+		for next < x.count && x.place(next+1)-x.place(first) <= streamBytes {
+			next++
+		}
+	} else {
+		first = i >> x.shift << x.shift
+		if bundle := x.bundles[i>>x.shift].get(); bundle != nil {
+			return within(bundle, first), false, nil
+		}
+		next = min(first+1<<x.shift, x.count)
+	}
+	if err := r.read(first, next); err != nil {
+		return nil, false, err
+	}
+	return within(r.buf, first), true, nil
+}
+
+// read fills the buffer with the blocks [first, next).
+func (r *blockReader) read(first, next int) error {
+	x := r.index
 	start, n := x.sections[sectionBlocks].off, int(x.place(next)-x.place(first))
 	r.buf, r.next = grow(r.buf, n+packedSlack)[:n], 0
 	err := r.file.readUnless(r.noWait, r.buf, start+int64(x.place(first)), func(b []byte) error {

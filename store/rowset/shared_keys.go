@@ -92,10 +92,21 @@ func appendWithReferences(dst, block []byte, i int, shared map[sharedPart]sectio
 	return dst
 }
 
-// resolve returns a stored block without references. The result is valid until the next call.
+// mayShare reports whether the key has two parts that may be a uuid, in a format with references.
+func (k *keyIndex) mayShare() bool {
+	for i := 1; i < len(k.widths); i++ {
+		if k.widths[i-1]+k.widths[i] == uuidBytes {
+			return k.format != FirstFormat
+		}
+	}
+	return false
+}
+
+// resolve returns a stored block without its references, or nil if it has none. The result is valid until
+// the next call.
 func (r *blockReader) resolve(b keyBlock) ([]byte, error) {
-	if r.footer.format == FirstFormat || b.widths == nil || b.rows < keyBlockRows {
-		return b.data, nil
+	if b.rows < keyBlockRows || !r.index.mayShare() {
+		return nil, nil
 	}
 	r.resolved = r.resolved[:0]
 	rest, at := b.data, 0
@@ -111,7 +122,7 @@ func (r *blockReader) resolve(b keyBlock) ([]byte, error) {
 		rest, at = rest[at+partHeader:], 0
 	}
 	if len(r.resolved) == 0 {
-		return b.data, nil
+		return nil, nil
 	}
 	r.resolved = slices.Grow(append(r.resolved, rest...), packedSlack)
 	return r.resolved, nil
