@@ -175,10 +175,7 @@ type leafReader struct {
 func (l *leafReader) seek(row, until int) (err error) {
 	if row < l.row || row >= l.end {
 		c := l.cursor
-		first, err := c.enterRow(row)
-		if err != nil {
-			return err
-		}
+		first := c.enterRow(row)
 		if l.page, err = c.page(c.chunk.find(row-first), until-first); err != nil {
 			return err
 		}

@@ -132,7 +132,7 @@ func (f *cachedPages) offer(file *parquetFile, i int, p *page) {
 	}
 	f.misses.Add(1)
 	c, size := &p.col, int64(unsafe.Sizeof(*p))
-	values := len(c.Values) + len(c.Valid) + 4*len(c.Offsets) + 4*len(p.ids) + len(p.rep) + len(p.def)
+	values := len(c.Values) + len(c.Valid) + 4*len(c.Offsets) + 4*len(p.ids) + len(p.rep) + len(p.def) + len(p.present)
 	if isDictionary := p.rows == 0; !isDictionary && !f.shared.Admits(size+int64(values), cache.Page) {
 		return
 	}
@@ -144,7 +144,7 @@ func (f *cachedPages) offer(file *parquetFile, i int, p *page) {
 	p = new(*p)
 	c = &p.col
 	c.Values, c.Valid, c.Offsets = own(&size, c.Values), own(&size, c.Valid), own(&size, c.Offsets)
-	p.ids, p.rep, p.def = own(&size, p.ids), own(&size, p.rep), own(&size, p.def)
+	p.ids, p.rep, p.def, p.present = own(&size, p.ids), own(&size, p.rep), own(&size, p.def), own(&size, p.present)
 	(*slots)[i].PutUnder(f.slots.Parent(slots), p, size, cache.Page)
 }
 

@@ -304,13 +304,11 @@ func (w *parquetWriter) putPage(c *writtenChunk, enc format.Encoding, s *span, b
 	}
 	size := len(w.levels) + len(body)
 	body, compressed = w.compressPage(c, body)
-	h := format.PageHeader{Type: format.DataPageV2, UncompressedPageSize: int32(size), CompressedPageSize: int32(len(w.levels) + len(body)),
-		CRC: int32(crc32.Update(crc32.ChecksumIEEE(w.levels), crc32.IEEETable, body)),
-		DataPageHeaderV2: thrift.New(format.DataPageHeaderV2{NumValues: int32(s.levels()), NumNulls: int32(nulls), NumRows: int32(rows),
-			Encoding: enc, RepetitionLevelsByteLength: int32(repBytes),
-			DefinitionLevelsByteLength: int32(len(w.levels) - repBytes), IsCompressed: thrift.New(compressed),
-			Statistics: format.Statistics{NullCount: int64(nulls)}})}
-	header := w.marshal(&h)
+	w.dataHeader = appendDataHeader(w.dataHeader[:0], &pageHeader{
+		size: size, stored: len(w.levels) + len(body), crc: crc32.Update(crc32.ChecksumIEEE(w.levels), crc32.IEEETable, body),
+		values: s.levels(), nulls: nulls, rows: rows, encoding: enc,
+		repBytes: repBytes, defBytes: len(w.levels) - repBytes, isCompressed: compressed})
+	header := w.dataHeader
 	total = len(header) + len(w.levels) + len(body)
 	place := format.PageLocation{Offset: w.out.size(), CompressedPageSize: int32(total), FirstRowIndex: c.rows}
 	if c.hold {
@@ -420,18 +418,21 @@ func appendLevels(dst []byte, rows, nulls int, valid []byte) []byte {
 			dst = append(binary.AppendUvarint(dst, uint64(to-packed)<<1|1), v[packed:to]...)
 		}
 	}
-	for i := 0; i < len(v); {
-		j := i
-		for j < len(v) && v[j] == v[i] && (j+1)*8 <= rows {
-			j++
-		}
-		if (v[i] == 0 || v[i] == 0xff) && j-i >= 8 {
-			pack(i)
-			dst = append(binary.AppendUvarint(dst, uint64(j-i)*8<<1), v[i]&1)
-			packed, i = j, j
+	full := v[:rows/8]
+	for i := 0; i+8 <= len(full); {
+		// A run can only start with the equal bytes at the end of these eight.
+		word := binary.LittleEndian.Uint64(full[i:])
+		if equal := max(bits.LeadingZeros64(word), bits.LeadingZeros64(^word)) / 8; equal < 8 {
+			i += 8 - equal
 			continue
 		}
-		i = max(j, i+1)
+		end := i + 8
+		for end < len(full) && full[end] == full[i] {
+			end++
+		}
+		pack(i)
+		dst = append(binary.AppendUvarint(dst, uint64(end-i)*8<<1), full[i]&1)
+		packed, i = end, end
 	}
 	pack(len(v)) // a source's bitmaps are zero after the last row
 	return dst

@@ -3,12 +3,12 @@ package rowset
 // Reads the pages of one leaf.
 
 import (
+	"encoding/binary"
 	"fmt"
 	"slices"
 	"sort"
 
 	"nyala/store/batch"
-	"nyala/store/schema"
 )
 
 // cursorPages is the number of large pages of a column that a batch of a scan may span. A cursor
@@ -26,8 +26,9 @@ type cursor struct {
 	file     *parquetFile
 	position int // of the leaf
 	tools    *pageTools
-	group    int // the current row group, or -1
-	chunk    *columnChunk
+	group    int          // the current row group, or -1
+	chunk    *columnChunk // in a wide file it is located, and has no metadata
+	located  columnChunk
 	dict     *batch.Column // nil until it is read
 	slots    []cursorSlot  // the most recently decoded pages
 	buf      []byte        // read-ahead buffer
@@ -84,26 +85,23 @@ func (c *cursor) retarget(position int) {
 func (c *cursor) leaf() *node { return c.file.leaves[c.position] }
 
 // enterRow switches to the row group that has a row of the file, and returns the group's first row.
-func (c *cursor) enterRow(row int) (first int, err error) {
+func (c *cursor) enterRow(row int) (first int) {
 	groups := c.file.groups
 	g := sort.Search(len(groups), func(g int) bool { return row < groups[g].first+groups[g].rows })
-	return groups[g].first, c.enter(g, streaming)
+	c.enter(g)
+	return groups[g].first
 }
 
 // enter switches to row group g.
-func (c *cursor) enter(g int, a access) error {
+func (c *cursor) enter(g int) {
 	if c.group == g {
-		return nil
+		return
 	}
-	chunk, err := c.file.chunk(&c.file.groups[g], c.position, a)
-	if err != nil {
-		return err
-	}
-	c.group, c.chunk, c.dict, c.buf = g, chunk, nil, c.buf[:0]
+	c.group, c.dict, c.buf = g, nil, c.buf[:0]
+	c.chunk = c.file.groups[g].pagesOf(c.position, &c.located)
 	for i := range c.slots {
 		c.slots[i].index = -1
 	}
-	return nil
 }
 
 // find returns the page that contains row, which is relative to the row group.
@@ -134,6 +132,21 @@ func (c *cursor) pageName(i int) string {
 // page returns page i, decoding it unless it is cached. Pages that start before row until may be
 // read ahead. The result is valid until its cache slot is reused.
 func (c *cursor) page(i, until int) (*page, error) {
+	p, err := c.sparsePage(i, until)
+	if err == nil {
+		c.spread(i)
+	}
+	return p, err
+}
+
+// spread gives the nulls of page i their slots. The page must be the last result of sparsePage.
+func (c *cursor) spread(i int) {
+	s := &c.slots[i%len(c.slots)]
+	s.decoder.spread(&s.page)
+}
+
+// sparsePage is like page, but its result may be sparse.
+func (c *cursor) sparsePage(i, until int) (*page, error) {
 	s := &c.slots[i%len(c.slots)]
 	if s.index == i {
 		return &s.page, nil
@@ -161,7 +174,7 @@ func (c *cursor) page(i, until int) (*page, error) {
 
 func (c *cursor) decode(i, until int, d *pageDecoder, p *page) error {
 	use := func(b []byte) error {
-		return d.data(b, c.file.pageSum(c.chunk, i+c.chunk.dictionaryPages()), c.chunk.meta.Codec, p)
+		return d.data(b, c.file.pageSum(c.chunk, i+c.chunk.dictionaryPages()), c.chunk.codec, p)
 	}
 	b, err := c.bytes(i, until)
 	if err == nil {
@@ -187,13 +200,26 @@ func (c *cursor) decode(i, until int, d *pageDecoder, p *page) error {
 	if err != nil {
 		return fmt.Errorf("dictionary: %w", err)
 	}
-	size := uint32(dict.Rows)
-	for _, id := range p.ids {
-		if uint32(id) >= size {
-			return corrupt("got dictionary id %d, want less than %d", uint32(id), size)
+	if dict.Rows == 0 || !allBelow(p.ids, uint32(dict.Rows)) { // the slot of a null has the id 0
+		highest := uint32(0)
+		for _, id := range p.ids {
+			highest = max(highest, uint32(id))
 		}
+		return corrupt("got dictionary id %d, want less than %d", highest, dict.Rows)
 	}
 	return nil
+}
+
+// allBelow reports whether all ids are in [0, limit), for a limit below 2^31. It tests two in each word: the
+// addition sets the top bit of an id that reaches the limit, and a negative one has it already.
+func allBelow(ids []int32, limit uint32) bool {
+	const both, top = 1<<32 | 1, 1 << 31
+	b, bias, sums := batch.BytesOf(ids), uint64(top-limit)*both, uint64(0)
+	for ; len(b) >= 16; b = b[16:] {
+		first, second := binary.NativeEndian.Uint64(b), binary.NativeEndian.Uint64(b[8:])
+		sums |= first | (first + bias) | second | (second + bias)
+	}
+	return sums&(top*both) == 0 && !slices.ContainsFunc(ids[len(ids)&^3:], func(id int32) bool { return uint32(id) >= limit })
 }
 
 // bytes returns the raw bytes of page i, and reads ahead.
@@ -243,7 +269,7 @@ func (c *cursor) dictionary() (*batch.Column, error) {
 		return nil, corrupt("got %d bytes at %d, want 1 to %d before the column's pages", size, off, pageSizeMax)
 	}
 	use := func(b []byte) (err error) {
-		c.dict, err = c.slots[0].decoder.dictionary(b, c.file.pageSum(c.chunk, 0), c.chunk.meta.Codec)
+		c.dict, err = c.slots[0].decoder.dictionary(b, c.file.pageSum(c.chunk, 0), c.chunk.codec)
 		return err
 	}
 	b := make([]byte, size)
@@ -261,134 +287,4 @@ func (c *cursor) dictionary() (*batch.Column, error) {
 	}
 	c.tools.cache.offer(c.file, c.chunk.sum, &page{col: *c.dict})
 	return c.dict, nil
-}
-
-// columnOut builds one column of a scan's result.
-type columnOut struct {
-	column  *schema.Column
-	rows    int
-	nulls   int
-	valid   []byte
-	values  []byte
-	offsets []int32
-}
-
-func newColumnOut(c *schema.Column, rows int) columnOut {
-	o := columnOut{column: c}
-	w := c.Type.Width()
-	switch c.Type.Layout() {
-	case schema.Bits:
-		o.values = make([]byte, (rows+7)/8, (rows+7)/8+slack)
-	case schema.Bytes:
-		o.offsets = append(make([]int32, 0, rows+1), 0)
-	default:
-		o.values = make([]byte, 0, rows*w+slack)
-	}
-	return o
-}
-
-func (o *columnOut) view() batch.Column {
-	if o.nulls == 0 {
-		o.valid = nil
-	} else {
-		o.valid = o.valid[:(o.rows+7)/8]
-	}
-	return batch.Column{ID: o.column.ID, Type: o.column.Type, Rows: o.rows, Nulls: o.nulls, Valid: o.valid, Values: o.values,
-		Offsets: o.offsets}
-}
-
-// take appends the given rows of a page, which are ascending and relative to the page. total is the
-// most rows that the column will have.
-func (o *columnOut) take(p *page, dict *batch.Column, rows []uint32, total int) {
-	if p.col.Nulls > 0 || o.valid != nil {
-		o.takeValid(p, rows, total)
-	}
-	from, ids := &p.col, []int32(nil)
-	if p.ids != nil {
-		from, ids = dict, p.ids
-	}
-	run := ids == nil && int(rows[len(rows)-1]-rows[0]) == len(rows)-1
-	w := o.column.Type.Width()
-	switch o.column.Type.Layout() {
-	case schema.Bits:
-		for i, r := range rows {
-			o.values[(o.rows+i)>>3] |= bit(from.Values, int(r)) << ((o.rows + i) & 7)
-		}
-	case schema.Bytes:
-		if o.rows == 0 && from.Rows > 0 { // reserve the first page's mean size plus a quarter, so values rarely move
-			o.values = make([]byte, 0, min(total*(len(from.Values)/from.Rows+1), 2*batchColumnBytes)*5/4+slack)
-		}
-		o.takeBytes(from, p, ids, rows)
-	case schema.Fixed8:
-		o.values = takeFixed[uint64](o.values, from.Values, ids, rows, run, w)
-	case schema.Fixed4:
-		o.values = takeFixed[uint32](o.values, from.Values, ids, rows, run, w)
-	case schema.Fixed16:
-		o.values = takeFixed[[2]uint64](o.values, from.Values, ids, rows, run, w)
-	default: // 1 or 2 bytes
-		for _, r := range rows {
-			if ids != nil {
-				r = uint32(ids[r])
-			}
-			o.values = append(o.values, from.Values[int(r)*w:int(r)*w+w]...)
-		}
-	}
-	o.rows += len(rows)
-}
-
-func (o *columnOut) takeValid(p *page, rows []uint32, total int) {
-	if o.valid == nil {
-		o.valid = make([]byte, (total+7)/8, (total+7)/8+slack)
-		setBits(o.valid, 0, o.rows)
-	}
-	if p.col.Nulls == 0 {
-		setBits(o.valid, o.rows, len(rows))
-		return
-	}
-	for i, r := range rows {
-		v := bit(p.col.Valid, int(r))
-		o.valid[(o.rows+i)>>3] |= v << ((o.rows + i) & 7)
-		o.nulls += int(1 - v)
-	}
-}
-
-func takeFixed[T uint32 | uint64 | [2]uint64](dst, src []byte, ids []int32, rows []uint32, run bool, w int) []byte {
-	if run {
-		return append(dst, src[int(rows[0])*w:(int(rows[0])+len(rows))*w]...)
-	}
-	n := len(dst)
-	dst = dst[:n+len(rows)*w]
-	out, in := view[T](dst[n:]), view[T](src)
-	if ids != nil {
-		for i, r := range rows {
-			out[i] = in[ids[r]]
-		}
-		return dst
-	}
-	for i, r := range rows {
-		out[i] = in[r]
-	}
-	return dst
-}
-
-func (o *columnOut) takeBytes(from *batch.Column, p *page, ids []int32, rows []uint32) {
-	off := from.Offsets
-	if ids == nil && int(rows[len(rows)-1]-rows[0]) == len(rows)-1 {
-		first, next := off[rows[0]], off[rows[len(rows)-1]+1]
-		delta := int32(len(o.values)) - first
-		o.values = append(o.values, from.Values[first:next]...)
-		for _, v := range off[rows[0]+1 : rows[len(rows)-1]+2] {
-			o.offsets = append(o.offsets, v+delta)
-		}
-		return
-	}
-	for _, r := range rows {
-		if ids != nil && !p.col.IsNull(int(r)) {
-			id := ids[r]
-			o.values = append(o.values, from.Values[off[id]:off[id+1]]...)
-		} else if ids == nil {
-			o.values = append(o.values, from.Values[off[r]:off[r+1]]...)
-		}
-		o.offsets = append(o.offsets, int32(len(o.values)))
-	}
 }

@@ -59,7 +59,7 @@ func checkWrongBounds(t *testing.T, fsys vfs.FS, base string) {
 		for _, both := range [][]byte{lo, hi} {
 			x.MinValues[0], x.MaxValues[0] = both, both
 			c := newCursor(r.parquet, i, tools, 1)
-			must(c.enterRow(0))
+			c.enterRow(0)
 			if err := c.verify(nil); !errors.Is(err, ErrCorrupt) {
 				t.Errorf("column %s, values from %x to %x, both bounds %x: got %v, want damage", column.Name, lo, hi, both, err)
 			}

@@ -43,9 +43,10 @@
 // valuable, the Cache keeps:
 //
 //   - footers, key indexes, and the checksums of pieces;
-//   - the metadata of those column chunks of wide files that scans use (see chunkRef);
+//   - the metadata of those column chunks of wide files that predicates use (see chunkRef);
 //   - segments of key filters, ordered by probes per byte;
-//   - the key blocks and insert times that writes use, and the column indexes of small pages;
+//   - the key blocks and insert times that writes use, the column indexes of small pages, and the
+//     columns that sparse rows fill (see nullPatterns);
 //   - what point reads use, including the decoded pages of scans that set ScanOptions.Cached. An
 //     eighth of the Cache is always available for these.
 //

@@ -130,7 +130,7 @@ func TestErrorTextsWithValidChecksums(t *testing.T) {
 	}
 	for i := range r.Schema().Columns {
 		c := newCursor(r.parquet, i, tools, 1)
-		must(c.enterRow(0))
+		c.enterRow(0)
 		b, err := c.bytes(0, 1)
 		if err != nil {
 			t.Fatal(err)

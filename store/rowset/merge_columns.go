@@ -41,8 +41,6 @@ type mergedPart struct {
 	first, next uint32       // row range of the page; all rows for a constant
 	step        uint32       // 1, or 0 for a constant, whose single row stands for all
 	ids         []int32      // ids of the page's rows, if the piece is a dictionary
-
-	page, values *batch.Column // the page, and its values or their dictionary
 }
 
 func newMergedGroup(ctx context.Context, inputs []Input, step Step) (*mergedGroup, error) {
@@ -211,34 +209,49 @@ func (m *mergedGroup) locate(order []Ref) ([]Ref, error) {
 	return m.refs, nil
 }
 
-// loadPage loads the page of an input that contains row.
-func (m *mergedGroup) loadPage(p *mergedPart, piece *piece, row int) error {
+// readPage returns the page of an input that contains row, which may be sparse, and the row at which it starts.
+func (m *mergedGroup) readPage(p *mergedPart, row int) (_ *page, first int, _ error) {
 	m.step.take()
 	if err := m.ctx.Err(); err != nil {
-		return err
+		return nil, 0, err
 	}
-	first, err := p.cursor.enterRow(row)
+	group := p.cursor.enterRow(row)
+	page, err := p.cursor.sparsePage(p.cursor.chunk.find(row-group), p.until-group)
 	if err != nil {
-		return err
+		return nil, 0, err
 	}
-	page, err := p.cursor.page(p.cursor.chunk.find(row-first), p.until-first)
-	if err != nil {
-		return err
-	}
+	return page, group + page.first, nil
+}
+
+// valuesOf returns the values of an input's page or their dictionary, with the type of the current column.
+func (m *mergedGroup) valuesOf(p *mergedPart, page *page) (*batch.Column, error) {
 	values := &page.col
-	p.ids = page.ids
-	if p.ids != nil {
+	if page.ids != nil {
 		values = p.cursor.dict
 	}
 	values = widened(values, m.column)
 	if err := checkColumn(m.column, values, values.Rows); err != nil {
-		return fmt.Errorf("rowset: %s: column %s: %w", p.file.name, m.column.Name, err)
+		return nil, fmt.Errorf("rowset: %s: column %s: %w", p.file.name, m.column.Name, err)
 	}
-	*piece, p.page, p.values = pieceOf(values), &page.col, values
+	return values, nil
+}
+
+// loadPage makes the page of an input that contains row its piece.
+func (m *mergedGroup) loadPage(p *mergedPart, piece *piece, row int) error {
+	page, first, err := m.readPage(p, row)
+	if err != nil {
+		return err
+	}
+	p.cursor.spread(p.cursor.chunk.find(page.first))
+	values, err := m.valuesOf(p, page)
+	if err != nil {
+		return err
+	}
+	*piece, p.ids = pieceOf(values), page.ids
 	if page.col.Nulls > 0 {
 		piece.valid = unsafe.Pointer(unsafe.SliceData(page.col.Valid))
 	}
-	p.first, p.next = uint32(first+page.first), uint32(first+page.first+page.rows)
+	p.first, p.next = uint32(first), uint32(first+page.rows)
 	return nil
 }
 

@@ -35,14 +35,16 @@ func miscounted(what string, got, want int, err error) error {
 	return corrupt("got %d %s, want %d", got, what, want)
 }
 
-// page is a decoded data page. Its values are indexed by row, so nulls take up a slot. In a leaf
-// of a nested column, they do not. It is valid until its decoder decodes another page.
+// page is a decoded data page. Its values are indexed by row, so nulls take up a slot. They do not in a
+// leaf of a nested column, or in a sparse page (sparse_page.go). It is valid until its decoder decodes
+// another page.
 type page struct {
 	first, rows int          // first is relative to the row group
 	col         batch.Column // the values; only validity and counts if ids is set
 	ids         []int32      // each row's index into the chunk's dictionary
 	levels      int          // equal to rows outside lists and maps
 	rep, def    []byte       // the encoded levels of a nested column
+	present     []byte       // in a sparse page, a bit for each row that has a value; otherwise nil
 }
 
 // nulls returns the number of levels without a value.
@@ -55,6 +57,7 @@ type pageTools struct {
 
 	cache      *cachedPages // that of the file being scanned; nil bypasses it
 	onlyCached bool         // a page that is not in memory fails with ErrNotCached
+	onlyLevels bool         // a page of a flat column says only which rows have a value
 }
 
 func newPageTools() (*pageTools, error) {
@@ -147,6 +150,20 @@ func (d *pageDecoder) data(b []byte, sum *uint32, codec format.CompressionCodec,
 			h.kind, h.rows, h.values, h.nulls, repBytes, defBytes, format.DataPageV2, bitPageRows, len(body))
 	}
 	levels := body[:repBytes+defBytes]
+	p.rows, p.levels, p.ids, p.present = h.rows, h.values, nil, nil
+	p.col = batch.Column{ID: d.column.ID, Type: d.column.Type, Rows: h.values - h.nulls}
+	if d.column.parent != nil {
+		d.levels = append(d.levels[:0], levels...)
+		p.rep, p.def = d.levels[:repBytes], d.levels[repBytes:]
+	} else if h.nulls > 0 {
+		if err := d.decodeLevels(levels, p.rows, h.nulls); err != nil {
+			return err
+		}
+		p.present = d.valid
+	}
+	if d.onlyLevels {
+		return nil
+	}
 	compressed := codec == format.Zstd && h.isCompressed
 	body = body[len(levels):]
 	buf := &d.body
@@ -161,23 +178,18 @@ func (d *pageDecoder) data(b []byte, sum *uint32, codec format.CompressionCodec,
 	if err != nil {
 		return err
 	}
-	p.rows, p.levels, p.ids = h.rows, h.values, nil
-	p.col = batch.Column{ID: d.column.ID, Type: d.column.Type, Rows: p.rows, Nulls: h.nulls}
-	if d.column.parent != nil {
-		d.levels = append(d.levels[:0], levels...)
-		p.rep, p.def, p.col.Rows, p.col.Nulls = d.levels[:repBytes], d.levels[repBytes:], p.levels-p.col.Nulls, 0
-	} else if p.col.Nulls > 0 {
-		if err := d.decodeLevels(levels, p.rows, p.col.Nulls); err != nil {
-			return err
-		}
-		p.col.Valid = d.valid
-	}
 	defer func() {
 		if r := recover(); r != nil {
 			err = corrupt("values in encoding %s: cannot be decoded: %v", h.encoding, r)
 		}
 	}()
-	return d.decodeValues(h.encoding, body, p)
+	if err := d.decodeValues(h.encoding, body, p); err != nil {
+		return err
+	}
+	if p.col.Rows*sparseShare > p.rows {
+		d.spread(p)
+	}
+	return nil
 }
 
 // decodeLevels turns definition levels of one bit into a validity bitmap.
@@ -211,9 +223,7 @@ func (d *pageDecoder) decodeLevels(b []byte, rows, nulls int) error {
 		if at&7 == 0 {
 			whole = copy(d.valid[at>>3:rows>>3], b[:bytes])
 		}
-		for _, eight := range b[:whole] {
-			ones += bits.OnesCount8(eight)
-		}
+		ones += countOnes(b[:whole])
 		for i := 8 * whole; i < min(bytes*8, rows-at); i++ {
 			v := bit(b, i)
 			d.valid[(at+i)>>3] |= v << ((at + i) & 7)
@@ -227,6 +237,7 @@ func (d *pageDecoder) decodeLevels(b []byte, rows, nulls int) error {
 	return nil
 }
 
+// setBits sets n bits, from bit at on.
 func setBits(b []byte, at, n int) {
 	for i := at; i < at+n; i++ {
 		if i&7 == 0 && at+n-i >= 8 {
@@ -238,25 +249,33 @@ func setBits(b []byte, at, n int) {
 	}
 }
 
+// countOnes returns the number of bits that are set.
+func countOnes(b []byte) (n int) {
+	for ; len(b) >= 8; b = b[8:] {
+		n += bits.OnesCount64(binary.LittleEndian.Uint64(b))
+	}
+	for _, eight := range b {
+		n += bits.OnesCount8(eight)
+	}
+	return n
+}
+
+// decodeValues decodes the p.col.Rows values of a page, without slots for its nulls.
 func (d *pageDecoder) decodeValues(e format.Encoding, body []byte, p *page) (err error) {
-	n := p.col.Rows - p.col.Nulls
+	n := p.col.Rows
 	switch {
 	case e == format.RLEDictionary:
-		d.ints32 = grow(d.ints32, min(p.col.Rows, bitPageRows)+slack)
+		d.ints32 = grow(d.ints32, min(n, bitPageRows)+slack)
 		if d.ints32, err = d.idCodes.DecodeInt32(d.ints32[:0], body); err != nil || len(d.ints32) < n {
 			return miscounted("dictionary ids", len(d.ints32), n, err)
 		}
-		d.ints32 = resize(d.ints32, p.col.Rows)
-		p.ids = d.ints32[:p.col.Rows]
-		spread(p.ids, n, p.col.Valid)
+		p.ids = d.ints32[:n]
 		return nil
 	case e == format.DeltaBinaryPacked && d.kind == physInt32:
 		d.ints32, err = d.deltaInts.DecodeInt32(d.ints32[:0], body)
 		if err != nil || len(d.ints32) != n {
 			return miscounted("integers", len(d.ints32), n, err)
 		}
-		d.ints32 = resize(d.ints32, p.col.Rows)
-		spread(d.ints32, n, p.col.Valid)
 		p.col.Values = narrow(d.column.Type, d.ints32)
 		return nil
 	case e == format.DeltaBinaryPacked && d.kind == physInt64:
@@ -264,8 +283,6 @@ func (d *pageDecoder) decodeValues(e format.Encoding, body []byte, p *page) (err
 		if err != nil || len(d.ints64) != n {
 			return miscounted("integers", len(d.ints64), n, err)
 		}
-		d.ints64 = resize(d.ints64, p.col.Rows)
-		spread(d.ints64, n, p.col.Valid)
 		p.col.Values = batch.BytesOf(d.ints64)
 		return nil
 	case e == format.DeltaLengthByteArray && d.kind == physBytes:
@@ -291,7 +308,7 @@ func (d *pageDecoder) texts(body []byte, n int, p *page) (err error) {
 		return corrupt("got texts of %d bytes, want less than %d", total, len(body))
 	}
 	d.offsets[0] = 0
-	p.col.Values, p.col.Offsets = body[len(body)-int(total):], d.spreadOffsets(p)
+	p.col.Values, p.col.Offsets = body[len(body)-int(total):], view[int32](batch.BytesOf(d.offsets))
 	return nil
 }
 
@@ -305,78 +322,12 @@ func (d *pageDecoder) plain(body []byte, n int, p *page) error {
 	if len(body) != want {
 		return corrupt("got %d bytes of values, want %d", len(body), want)
 	}
-	d.values = append(grow(d.values, p.col.Rows*max(w, 1)+slack)[:0], body...)
-	switch {
-	case d.kind == physBool:
-		p.col.Values = spreadBits(d.values, p)
-		return nil
-	case w == 4:
-		v := view[uint32](d.values[:p.col.Rows*4])
-		spread(v, n, p.col.Valid)
-	case w == 8:
-		v := view[uint64](d.values[:p.col.Rows*8])
-		spread(v, n, p.col.Valid)
-	case w == 16:
-		v := view[[2]uint64](d.values[:p.col.Rows*16])
-		spread(v, n, p.col.Valid)
-	}
-	p.col.Values = d.values[:p.col.Rows*w]
+	d.values = append(grow(d.values, len(body)+slack)[:0], body...)
+	p.col.Values = d.values
 	if d.kind == physInt32 {
 		p.col.Values = narrow(d.column.Type, view[int32](p.col.Values))
 	}
 	return nil
-}
-
-// spread moves n dense values to the positions of the non-null rows, working backwards, and zeroes
-// the others. valid must have n bits set, all below len(v).
-func spread[T int32 | uint32 | int64 | uint64 | [2]uint64](v []T, n int, valid []byte) {
-	if n == len(v) {
-		return
-	}
-	clear(v[n:])
-	var zero T
-	for at := (len(v) - 1) >> 3; n > 0; at-- {
-		for left := valid[at]; left != 0; {
-			last := bits.Len8(left) - 1
-			left &^= 1 << last
-			n--
-			value := v[n]
-			v[n] = zero
-			v[8*at+last] = value
-		}
-	}
-}
-
-// spreadBits is spread for bits; values beyond the page's rows are zero.
-func spreadBits(v []byte, p *page) []byte {
-	n := (p.col.Rows + 7) / 8
-	if p.col.Nulls == 0 {
-		return v[:n]
-	}
-	out := make([]byte, n)
-	j := 0
-	for i := range p.col.Rows {
-		if bit(p.col.Valid, i) != 0 {
-			out[i>>3] |= bit(v, j) << (i & 7)
-			j++
-		}
-	}
-	return out
-}
-
-// spreadOffsets expands the offsets to one per row. A null gets an empty range.
-func (d *pageDecoder) spreadOffsets(p *page) []int32 {
-	n := len(d.offsets) - 1
-	if p.col.Nulls > 0 {
-		d.offsets = append(d.offsets, make([]uint32, p.col.Rows+1-len(d.offsets))...)
-		for i, j := p.col.Rows, n; i > 0; i-- {
-			d.offsets[i] = d.offsets[j]
-			if bit(p.col.Valid, i-1) != 0 {
-				j--
-			}
-		}
-	}
-	return view[int32](batch.BytesOf(d.offsets[:p.col.Rows+1]))
 }
 
 // narrow converts integers, in place, to the type's in-memory width.
@@ -395,13 +346,6 @@ func narrow(t schema.Type, v []int32) []byte {
 		return b[:len(v)*2]
 	}
 	return b
-}
-
-func resize[T int32 | int64](v []T, n int) []T {
-	if n > len(v) {
-		return append(v, make([]T, n-len(v))...)
-	}
-	return v[:n]
 }
 
 // dictionary decodes a dictionary page into a column with one row per id. The caller owns the

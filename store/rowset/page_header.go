@@ -1,7 +1,7 @@
 package rowset
 
-// Decodes the header of a page. parquet-go's decoder uses reflection, and takes as long as all else
-// for a small page.
+// Encodes and decodes the header of a page. parquet-go's codec uses reflection, and takes as long as all
+// else for a small page.
 
 import (
 	"encoding/binary"
@@ -31,6 +31,27 @@ const (
 	thriftBinary = 8
 	thriftStruct = 12
 )
+
+// appendDataHeader appends the header of a data page, with the same bytes as parquet-go's encoder.
+func appendDataHeader(b []byte, h *pageHeader) []byte {
+	const nextField = 1 << 4 // a field starts with the step from the previous id, and its type
+	integers := func(values ...int) {
+		for _, v := range values {
+			b = binary.AppendVarint(append(b, nextField|thriftInt32), int64(int32(v)))
+		}
+	}
+	integers(int(format.DataPageV2), h.size, h.stored)
+	toDataHeader := byte(5 * nextField)
+	if h.crc != 0 { // an optional field is left out if it is zero
+		integers(int(h.crc))
+		toDataHeader -= nextField
+	}
+	b = append(b, toDataHeader|thriftStruct)
+	integers(h.values, h.nulls, h.rows, int(h.encoding), h.defBytes, h.repBytes)
+	b = append(b, nextField|(thriftFalse-oneIf(h.isCompressed)))
+	b = append(b, nextField|thriftStruct, 3*nextField|thriftInt64) // the statistics, with only their count of nulls
+	return append(binary.AppendVarint(b, int64(h.nulls)), 0, 0, 0) // the ends of the three structs
+}
 
 // thriftFields has a struct's integers by field id. A bool is thriftTrue or thriftFalse.
 type thriftFields [10]int

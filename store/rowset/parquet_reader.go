@@ -41,26 +41,31 @@ type rowGroup struct {
 	first, rows int
 	chunks      []columnChunk // by leaf
 	refs        []chunkRef    // likewise
+	pages       []pageRef     // of all refs
+
+	sparseLeaves int            // the number of refs that are sparse
+	patterns     []patternBlock // nil unless they are many
 }
 
 type columnChunk struct {
-	meta          *format.ColumnMetaData
-	pages         []format.PageLocation
-	index         *format.ColumnIndex // nil if there is none, or it is deferred
-	deferred      *deferredIndex
-	lastPageRow   int // the first row of the last page
-	hasDictionary bool
-	sum           int // index in sums of the chunk's first page, including a dictionary page
+	meta        *format.ColumnMetaData // nil in a result of pagesOf for a wide file
+	pages       []format.PageLocation
+	index       *format.ColumnIndex // nil if there is none, or it is deferred
+	deferred    *deferredIndex
+	lastPageRow int   // the first row of the last page
+	dictionary  int64 // offset of its dictionary page, or 0
+	codec       format.CompressionCodec
+	sum         int // index in sums of the chunk's first page, including a dictionary page
 
 	slot *cache.Slot[columnChunk] // where the chunk of a wide file may be cached
 }
 
 func (c *columnChunk) setPages(pages []format.PageLocation) {
-	c.pages, c.lastPageRow, c.hasDictionary = pages, int(pages[len(pages)-1].FirstRowIndex), c.meta.DictionaryPageOffset > 0
+	c.pages, c.lastPageRow = pages, int(pages[len(pages)-1].FirstRowIndex)
 }
 
 // dictionaryPages returns 1 if the chunk has a dictionary page, and 0 otherwise.
-func (c *columnChunk) dictionaryPages() int { return int(oneIf(c.hasDictionary)) }
+func (c *columnChunk) dictionaryPages() int { return int(oneIf(c.dictionary > 0)) }
 
 // rowsOf returns the rows [first, next) of page i, relative to a row group of n rows.
 func (c *columnChunk) rowsOf(i, n int) (first, next int) {
@@ -245,6 +250,7 @@ func (p *parquetFile) bindChunk(c *columnChunk, m *format.ColumnChunk, rows int,
 		return corrupt("offset index: got no pages, want at least one")
 	}
 	c.setPages(oix.PageLocations)
+	c.dictionary, c.codec = c.meta.DictionaryPageOffset, c.meta.Codec
 	if m.ColumnIndexOffset == 0 {
 		return nil
 	}
@@ -277,5 +283,5 @@ func (p *parquetFile) pageSum(c *columnChunk, i int) *uint32 {
 
 // dictionaryAt returns the location of a chunk's dictionary page.
 func (c *columnChunk) dictionaryAt() (off int64, size int64) {
-	return c.meta.DictionaryPageOffset, c.pages[0].Offset - c.meta.DictionaryPageOffset
+	return c.dictionary, c.pages[0].Offset - c.dictionary
 }

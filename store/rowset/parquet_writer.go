@@ -104,9 +104,10 @@ type parquetWriter struct {
 	packed   []byte
 	held     []byte
 
-	header  bytes.Buffer
-	encoder *thrift.Encoder
-	zstd    [2]*zstd.Encoder // without and with entropy-coded literals
+	header     bytes.Buffer
+	dataHeader []byte // of the page that is being written
+	encoder    *thrift.Encoder
+	zstd       [2]*zstd.Encoder // without and with entropy-coded literals
 
 	deltaInts  delta.BinaryPackedEncoding
 	deltaBytes delta.LengthByteArrayEncoding

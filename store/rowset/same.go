@@ -48,9 +48,8 @@ func SameRows(fsys vfs.FS, base, other string) (bool, error) {
 		}
 		left, right := newCursor(a.parquet, n.first, tools, 1), newCursor(b.parquet, n.first, tools, 1)
 		for g := range a.parquet.groups {
-			if err := errors.Join(left.enter(g, streaming), right.enter(g, streaming)); err != nil {
-				return false, err
-			}
+			left.enter(g)
+			right.enter(g)
 			if same, err := left.same(right); !same || err != nil {
 				return false, err
 			}

@@ -66,6 +66,7 @@ type Scan struct {
 	group       int
 	ids         []predicateTable // by matcher
 	selection   []uint64
+	filled      []bool // by leaf, for the batch that is being read; see findFilled
 	prefetched  bool
 	nested      bool     // it has assemblers
 	combine     int      // rows up to which a batch takes in further intervals
@@ -152,9 +153,8 @@ func (s *Scan) Prefetch() {
 	if len(s.todo) == 0 || len(s.pending) > 0 { // which keep the cursors in their row group
 		return
 	}
-	if err := s.enter(s.at); err != nil {
-		return // the next read reports it
-	}
+	s.enter(s.at)
+	var located columnChunk
 	for _, c := range s.buffers.cursors {
 		left, group, last := cmp.Or(s.options.Rows, scanBatchRows), s.group, -1
 		for i := 0; i < len(s.todo) && left > 0; i++ {
@@ -167,10 +167,7 @@ func (s *Scan) Prefetch() {
 			g := &s.file.groups[group]
 			chunk := c.chunk
 			if group != s.group {
-				var err error
-				if chunk, err = s.file.chunk(g, c.position, forRead); err != nil {
-					return
-				}
+				chunk = g.pagesOf(c.position, &located)
 			}
 			for p, end := max(last+1, chunk.find(first-g.first)), chunk.find(next-1-g.first); p <= end; p++ {
 				if s.buffers.cache.peek(chunk.sum+chunk.dictionaryPages()+p) == nil {
@@ -200,9 +197,7 @@ func (s *Scan) next() (*ScanBatch, error) {
 			}
 			continue
 		}
-		if err := s.enter(s.at); err != nil {
-			return nil, err
-		}
+		s.enter(s.at)
 		if s.buffers.onlyCached && !s.mayTry() {
 			return nil, ErrNotCached
 		}
@@ -276,11 +271,7 @@ func (s *Scan) batchEnd() int {
 }
 
 // enter moves all cursors to the row group of row.
-func (s *Scan) enter(row int) error {
-	metadata := forRead // also in a long scan, because it is small
-	if s.buffers.onlyCached {
-		metadata = cachedOnly
-	}
+func (s *Scan) enter(row int) {
 	for g := range s.file.groups {
 		r := &s.file.groups[g]
 		if row < r.first || row >= r.first+r.rows || s.group == g {
@@ -289,11 +280,8 @@ func (s *Scan) enter(row int) error {
 		if s.assemblers == nil {
 			s.open()
 		}
-		s.group = -1 // until all cursors have moved
 		for _, c := range s.buffers.cursors {
-			if err := c.enter(g, metadata); err != nil {
-				return err
-			}
+			c.enter(g)
 			c.span = cursorPages
 			if !s.options.Cached {
 				c.span = c.batchPages()
@@ -309,7 +297,6 @@ func (s *Scan) enter(row int) error {
 			s.buffers.touch(s.file, row-r.first)
 		}
 	}
-	return nil
 }
 
 // open creates the cursors and assemblers.

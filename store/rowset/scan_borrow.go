@@ -90,6 +90,9 @@ func (s *Scan) lendColumn(lent *lentColumn, first, until int) (ok bool, _ error)
 		if lent.coded != nil {
 			p = &page{col: batch.Column{Nulls: p.col.Nulls, Valid: p.col.Valid, Values: batch.BytesOf(p.ids)}}
 		}
+		if all && end-at == l.out.Rows && o.alias(p, at-start, end-start) {
+			break
+		}
 		if !all || !o.takeRange(p, c.dict, at-start, end-start) {
 			l.rows = appendSelected(l.rows[:0], s.selection, at-first, end-first, first-start)
 			o.take(p, c.dict, l.rows, l.out.Rows)
@@ -115,6 +118,17 @@ func (l *lentColumn) begin(c *schema.Column, rows int) columnOut {
 	}
 	l.values = slices.Grow(l.values, rows*c.Type.Width()+slack)
 	return columnOut{column: c, values: l.values}
+}
+
+// alias makes the rows [first, next) of a page all rows of o, without copying them. It reports whether the
+// page allows that. The cursor must keep the page until the batch has been used.
+func (o *columnOut) alias(p *page, first, next int) bool {
+	if p.ids != nil || p.col.Nulls > 0 || o.column.Type.Layout() == schema.Bits {
+		return false
+	}
+	w := o.column.Type.Width()
+	o.values, o.rows = p.col.Values[first*w:next*w], next-first
+	return true
 }
 
 // takeRange is a faster take for the rows [first, next) of a fixed width. It reports whether it supports them.

@@ -21,6 +21,7 @@ func (s *Scan) read(numbers []uint32, until int) (_ *ScanBatch, err error) {
 	n := min(len(numbers), s.fitting)
 	columns, rows := make([]batch.Column, len(s.options.Columns)), make([]uint32, n)
 	total, largest := 1, 1
+	s.findFilled(numbers[:n])
 	for i := range columns {
 		limit := min(2*batchColumnBytes, max(2*batchBytes-total, dictValueMax))
 		if columns[i], err = s.readColumn(i, numbers[:n], rows, until, limit); err != nil {
@@ -71,8 +72,15 @@ func (s *Scan) readColumn(i int, numbers, rows []uint32, until, limit int) (out 
 func (s *Scan) readFlat(c *cursor, numbers, rows []uint32, until, limit int) (batch.Column, error) {
 	base, variable := s.file.groups[s.group].first, c.leaf().Type.Layout() == schema.Bytes
 	o := newColumnOut(c.leaf().Column, len(numbers))
+	if s.knowsNull(c.position) {
+		for range numbers {
+			o.appendNull(len(numbers))
+		}
+		return o.view(), nil
+	}
 	for i := 0; i < len(numbers) && (!variable || len(o.values) < limit); {
-		p, err := c.page(c.chunk.find(int(numbers[i])-base), until-base)
+		index := c.chunk.find(int(numbers[i]) - base)
+		p, err := c.sparsePage(index, until-base)
 		if err != nil {
 			return batch.Column{}, err
 		}
@@ -84,7 +92,12 @@ func (s *Scan) readFlat(c *cursor, numbers, rows []uint32, until, limit int) (ba
 		for ; k < most && int(numbers[k]) < end; k++ {
 			rows[k] = numbers[k] - uint32(start)
 		}
-		o.take(p, c.dict, rows[i:k], len(numbers))
+		if p.present != nil && k-i <= sparseRowsMax {
+			o.takeSparse(p, c.dict, rows[i:k], len(numbers))
+		} else {
+			c.spread(index)
+			o.take(p, c.dict, rows[i:k], len(numbers))
+		}
 		i = k
 	}
 	return o.view(), nil

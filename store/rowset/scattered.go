@@ -3,8 +3,8 @@ package rowset
 // Writes a column that is mostly null with a step for each value, instead of one for each row.
 
 import (
-	"cmp"
 	"math"
+	"math/bits"
 	"slices"
 	"sort"
 
@@ -24,6 +24,11 @@ type scattered struct {
 	positions  []uint32 // of the inputs' rows in the group, plus one; 0 for a row that is left out
 	built      bool
 	invertible bool
+
+	// Scratch space of activate.
+	taken  []uint64 // a bit for each position
+	before []uint32 // the number of bits before each word of taken
+	sorted []scatteredValue
 }
 
 type scatteredValue struct {
@@ -90,9 +95,25 @@ func (s *scattered) add(input, row int, from Ref) bool {
 	return position != 0
 }
 
-func (s *scattered) activate() {
-	slices.SortFunc(s.values, func(a, b scatteredValue) int { return cmp.Compare(a.position, b.position) })
-	s.active = true
+// activate sorts the values of a group with this many rows. Their positions differ, so a value's place is
+// the number of lower ones, which a bitmap of the positions yields without comparisons.
+func (s *scattered) activate(rows int) {
+	s.taken, s.before = grow(s.taken, (rows+63)/64), grow(s.before, (rows+63)/64)
+	clear(s.taken)
+	for _, v := range s.values {
+		s.taken[v.position/64] |= 1 << (v.position % 64)
+	}
+	count := 0
+	for i, word := range s.taken {
+		s.before[i] = uint32(count)
+		count += bits.OnesCount64(word)
+	}
+	s.sorted = grow(s.sorted, count)
+	for _, v := range s.values {
+		lower := s.taken[v.position/64] & (1<<(v.position%64) - 1)
+		s.sorted[int(s.before[v.position/64])+bits.OnesCount64(lower)] = v
+	}
+	s.values, s.sorted, s.active = s.sorted, s.values, true
 }
 
 // takeScattered is take for an active scattered.
@@ -140,7 +161,7 @@ func (s *source) scatter(c *schema.Column) {
 			s.scattered.add(i, row, from)
 		}
 	}
-	s.scattered.activate()
+	s.scattered.activate(len(s.refs))
 }
 
 // scatter copies and lists the values of the current column. It gives up at the first sign that they are
@@ -151,47 +172,50 @@ func (m *mergedGroup) scatter() error {
 		return nil
 	}
 	if first := m.order[0]; m.parts[first.Batch].step != 0 {
-		if _, err := m.locate(m.order[:1]); err != nil {
+		page, _, err := m.readPage(&m.parts[first.Batch], int(first.Row))
+		if err != nil || 2*page.nulls() < page.rows {
 			return err
-		}
-		if page := m.parts[first.Batch].page; 2*page.Nulls < page.Rows {
-			return nil
 		}
 	}
 	if !list.begin(len(m.parts), m.order) {
 		return nil
 	}
 	copies := batch.NewBuilder([]schema.Column{*c}, 0)
-	for i := range m.parts {
-		p := &m.parts[i]
-		for row := list.inputs[i].first; p.step != 0 && row < list.inputs[i].end; row = int(p.next) {
-			if err := m.loadPage(p, &m.source.pieces[i], row); err != nil {
-				return err
-			}
-			if few := m.scatterPage(i, copies); !few {
-				return nil
-			}
+	for input := range m.parts {
+		if few, err := m.scatterInput(input, copies); !few {
+			return err
 		}
 	}
 	m.source.pieces[0] = pieceOf(new(copies.Columns[0].View()))
-	list.activate()
+	list.activate(len(m.order))
 	return nil
 }
 
-// scatterPage adds the values of an input's current page, and reports whether the values are still few.
-func (m *mergedGroup) scatterPage(input int, copies *batch.Builder) (few bool) {
-	p := &m.parts[input]
-	for row := range p.page.NotNull() {
-		if !m.source.scattered.add(input, int(p.first)+row, Ref{Row: uint32(copies.Rows())}) {
-			continue
+// scatterInput adds the values of an input, and reports whether the values are still few.
+func (m *mergedGroup) scatterInput(input int, copies *batch.Builder) (few bool, _ error) {
+	p, list := &m.parts[input], &m.source.scattered
+	for next := list.inputs[input].first; p.step != 0 && next < list.inputs[input].end; {
+		page, first, err := m.readPage(p, next)
+		if err != nil {
+			return false, err
 		}
-		if p.ids != nil {
-			row = int(p.ids[row])
+		values, err := m.valuesOf(p, page)
+		if err != nil {
+			return false, err
 		}
-		copies.Columns[0].AppendCell(p.values, row)
-		if copies.Rows()*scatteredShare > len(m.order) || copies.Bytes() > scatteredBytesMax {
-			return false
+		for row, at := range page.values() {
+			if !list.add(input, first+row, Ref{Row: uint32(len(list.values))}) {
+				continue
+			}
+			if page.ids != nil {
+				at = int(page.ids[at])
+			}
+			copies.Columns[0].AppendCell(values, at)
+			if len(list.values)*scatteredShare > len(m.order) || copies.Bytes() > scatteredBytesMax {
+				return false, nil
+			}
 		}
+		next = first + page.rows
 	}
-	return true
+	return true, nil
 }

@@ -104,7 +104,9 @@ func (r *RowSet) footerBytes() int64 {
 		return r.decodedFooterBytes()
 	}
 	n := r.footer.bytes() + rowSetBytes + int64(4*len(p.sums))
-	n += int64(len(p.leaves)*len(p.groups)) * chunkRefBytes * 9 / 8 // the allocator rounds up
+	for g := range p.groups {
+		n += (int64(len(p.leaves))*chunkRefBytes + int64(len(p.groups[g].pages))*pageRefBytes) * 9 / 8 // the allocator rounds up
+	}
 	if p.borrowsSchema {
 		return n + int64(len(p.leaves))*leafBytes/8 // a share, because the first file may be evicted
 	}

@@ -566,7 +566,7 @@ func (s *source) truncate(sp *span, n int) {
 }
 
 // view reinterprets bytes as values.
-func view[T int32 | uint32 | int64 | uint64 | float32 | float64 | [2]uint64](b []byte) []T {
+func view[T uint16 | int32 | uint32 | int64 | uint64 | float32 | float64 | [2]uint64](b []byte) []T {
 	var zero T
 	return unsafe.Slice((*T)(unsafe.Pointer(unsafe.SliceData(b))), len(b)/int(unsafe.Sizeof(zero)))
 }

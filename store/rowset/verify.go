@@ -9,6 +9,7 @@ import (
 	"io"
 	"math"
 
+	"github.com/parquet-go/parquet-go/bloom"
 	"github.com/parquet-go/parquet-go/format"
 
 	"nyala/store/batch"
@@ -58,9 +59,7 @@ func (p *parquetFile) verify(step Step) error {
 	for g := range p.groups {
 		for i := range p.leaves {
 			c := newCursor(p, i, tools, 1)
-			if err := c.enter(g, streaming); err != nil {
-				return err
-			}
+			c.enter(g)
 			if c.chunk.dictionaryPages() > 0 {
 				off, size := c.chunk.dictionaryAt()
 				if off != at {
@@ -111,7 +110,7 @@ func (p *parquetFile) assembleAll(n *node, tools *pageTools) *assembler {
 // verify decodes the chunk and compares it with its index and its Bloom filter.
 func (c *cursor) verify(step Step) error {
 	rows := c.file.groups[c.group].rows
-	nulls, kind := int64(0), physicalOf(c.leaf().Type)
+	nulls := int64(0)
 	filter, err := c.file.readBloom(c.chunk)
 	if err != nil {
 		return fmt.Errorf("%s: Bloom filter: %w", c.chunkName(), err)
@@ -125,15 +124,13 @@ func (c *cursor) verify(step Step) error {
 		if err := c.verifyCRC(i); err != nil {
 			return err
 		}
-		p, err := c.page(i, rows)
+		p, err := c.sparsePage(i, rows)
 		if err != nil {
 			return err
 		}
 		nulls += int64(p.nulls())
-		for row := 0; len(filter) > 0 && row < p.rows; row++ {
-			if v := p.value(c.dict, row); !v.Null && !filter.Check(bloomHash(kind, v)) {
-				return corrupt("%s: row %d: got a Bloom filter without its value, want all values in it", c.pageName(i), row)
-			}
+		if err := c.verifyBloom(filter, p); err != nil {
+			return fmt.Errorf("%s: %w", c.pageName(i), err)
 		}
 		if index == nil {
 			continue
@@ -161,6 +158,20 @@ func (c *cursor) verifyCRC(i int) error {
 	return nil
 }
 
+// verifyBloom checks that a filter, which may be empty, has all values of a page.
+func (c *cursor) verifyBloom(filter bloom.SplitBlockFilter, p *page) error {
+	if len(filter) == 0 {
+		return nil
+	}
+	kind := physicalOf(c.leaf().Type)
+	for row, at := range p.values() {
+		if !filter.Check(bloomHash(kind, p.value(c.dict, at))) {
+			return corrupt("row %d: got a Bloom filter without its value, want all values in it", row)
+		}
+	}
+	return nil
+}
+
 func (c *cursor) verifyBounds(x *format.ColumnIndex, i int, p *page) error {
 	if x.NullCounts[i] != int64(p.nulls()) || x.NullPages[i] != (p.nulls() == p.levels) {
 		return corrupt("column index: got %d nulls, want %d of %d rows", x.NullCounts[i], p.nulls(), p.levels)
@@ -173,13 +184,9 @@ func (c *cursor) verifyBounds(x *format.ColumnIndex, i int, p *page) error {
 		values, checked = c.dict, make([]bool, c.dict.Rows)
 	}
 	inside := within(values, x.MinValues[i], x.MaxValues[i])
-	for r := range p.col.Rows {
-		if p.col.IsNull(r) {
-			continue
-		}
-		at := r
+	for r, at := range p.values() {
 		if p.ids != nil {
-			at = int(p.ids[r])
+			at = int(p.ids[at])
 			if checked[at] {
 				continue
 			}

@@ -16,22 +16,32 @@ import (
 // wideColumns is the number of columns and fields above which a file is wide.
 const wideColumns = 64
 
-// chunkRef is all that stays in memory of a column chunk in a wide file.
+// chunkRef is all that stays in memory of a column chunk in a wide file, apart from its pageRefs.
 //
 // The decoded metadata of a chunk takes over a kilobyte, which in a sparse column is about as much as its
-// values, and most reads need few of the columns. The tail of a file has only one checksum. So it is
-// verified once, which yields a checksum for each part that is later read on its own.
+// values. Reading rows needs none of it, and predicates need that of few columns. The tail of a file has
+// only one checksum. So it is verified once, which yields a checksum for each part that is later read on
+// its own.
 type chunkRef struct {
 	chunkSize
 	slot       cache.Slot[columnChunk]
-	start      int64  // of its first page
+	start      int64  // of its first page, which may be the dictionary
 	at, length uint32 // of its format.ColumnChunk, from the start of the tail
 	sum        uint32 // see columnChunk
+	firstPage  uint32 // in rowGroup.pages
+	codec      format.CompressionCodec
+	sparse     bool // the leaf is a flat column, and mostly null
 
-	metaCRC, offsetsCRC, boundsCRC uint32 // of its format.ColumnChunk, its offset index and its column index
+	metaCRC, boundsCRC uint32 // of its format.ColumnChunk and its column index
 }
 
-const chunkRefBytes = int64(unsafe.Sizeof(chunkRef{}))
+// pageRef locates a data page of a wide file. It starts where the previous page of its chunk ends.
+type pageRef struct {
+	size     int32
+	firstRow uint32
+}
+
+const chunkRefBytes, pageRefBytes = int64(unsafe.Sizeof(chunkRef{})), int64(unsafe.Sizeof(pageRef{}))
 
 func isWide(footer encodedThrift) bool {
 	elements, _ := footer.list(footer.field(0, footerSchemaField))
@@ -54,26 +64,51 @@ func (p *parquetFile) bindWide(footer encodedThrift) error {
 		if err := unmarshal(footer[at:next], &m); err != nil {
 			return g, err
 		}
-		if g, err = p.bindGroup(&m, sum); err == nil {
-			g.refs, g.chunks = p.refsOf(&g, &m, footer, at), nil
+		if g, err = p.bindGroup(&m, sum); err != nil {
+			return g, err
 		}
-		return g, err
+		if g.pages, err = p.pageRefsOf(&g); err != nil {
+			return g, err
+		}
+		g.refs, g.chunks = p.refsOf(&g, footer, at), nil
+		g.preparePatterns()
+		return g, nil
 	})
 }
 
-// refsOf describes the chunks of g. Its metadata m starts at this offset of the footer.
-func (p *parquetFile) refsOf(g *rowGroup, m *format.RowGroup, footer encodedThrift, at int) []chunkRef {
-	refs, footerAt := make([]chunkRef, len(g.chunks)), len(p.tailBytes)-parquetEnd-len(footer)
+// pageRefsOf describes the data pages of all chunks of g.
+func (p *parquetFile) pageRefsOf(g *rowGroup) ([]pageRef, error) {
+	count := 0
+	for i := range g.chunks {
+		count += len(g.chunks[i].pages)
+	}
+	refs := make([]pageRef, 0, count)
+	for i := range g.chunks {
+		at := g.startOf(i) + int64(g.sizeOf(p.leaves[i]).dictionary)
+		for k, l := range g.chunks[i].pages {
+			if l.Offset != at {
+				return nil, corrupt("column %s: got page %d at %d, want it at %d", p.leaves[i].fullName(), k, l.Offset, at)
+			}
+			refs, at = append(refs, pageRef{l.CompressedPageSize, uint32(l.FirstRowIndex)}), at+int64(l.CompressedPageSize)
+		}
+	}
+	return refs, nil
+}
+
+// refsOf describes the chunks of g, whose metadata starts at this offset of the footer.
+func (p *parquetFile) refsOf(g *rowGroup, footer encodedThrift, at int) []chunkRef {
+	refs, footerAt, pages := make([]chunkRef, len(g.chunks)), len(p.tailBytes)-parquetEnd-len(footer), 0
 	_, at = footer.list(footer.field(at, groupColumnsField))
 	for i := range refs {
-		ref, c, k, end := &refs[i], &g.chunks[i], &m.Columns[i], footer.skip(at, thriftStruct)
-		ref.chunkSize, ref.start, ref.sum = g.sizeOf(p.leaves[i]), g.startOf(i), uint32(c.sum)
+		ref, c, end := &refs[i], &g.chunks[i], footer.skip(at, thriftStruct)
+		ref.chunkSize, ref.start, ref.codec = g.sizeOf(p.leaves[i]), g.startOf(i), c.codec
+		ref.sum, ref.firstPage = uint32(c.sum), uint32(pages)
+		ref.sparse = p.leaves[i].parent == nil && (c.meta.NumValues-c.meta.Statistics.NullCount)*sparseShare <= c.meta.NumValues
 		ref.at, ref.length, ref.metaCRC = uint32(footerAt+at), uint32(end-at), crc32.Checksum(footer[at:end], castagnoli)
-		ref.offsetsCRC = crc32.Checksum(p.tailBytes[k.OffsetIndexOffset-p.tail:][:k.OffsetIndexLength], castagnoli)
 		if c.deferred != nil {
 			ref.boundsCRC = c.deferred.crc
 		}
-		at = end
+		at, pages = end, pages+len(c.pages)
 	}
 	return refs
 }
@@ -83,13 +118,33 @@ func (g *rowGroup) startOf(leaf int) int64 {
 	if g.refs != nil {
 		return g.refs[leaf].start
 	}
-	if c := &g.chunks[leaf]; c.hasDictionary {
-		return c.meta.DictionaryPageOffset
+	if c := &g.chunks[leaf]; c.dictionary > 0 {
+		return c.dictionary
 	}
 	return g.chunks[leaf].pages[0].Offset
 }
 
-// chunk returns the metadata of a leaf in a row group.
+// pagesOf returns a chunk with which the pages of a leaf can be read, without I/O. For a wide file that is
+// buffer, whose memory it reuses.
+func (g *rowGroup) pagesOf(leaf int, buffer *columnChunk) *columnChunk {
+	if g.refs == nil {
+		return &g.chunks[leaf]
+	}
+	ref := &g.refs[leaf]
+	pages, at := slices.Grow(buffer.pages[:0], int(ref.pages)), ref.start+int64(ref.dictionary)
+	for _, p := range g.pages[ref.firstPage:][:ref.pages] {
+		pages = append(pages, format.PageLocation{Offset: at, CompressedPageSize: p.size, FirstRowIndex: int64(p.firstRow)})
+		at += int64(p.size)
+	}
+	*buffer = columnChunk{codec: ref.codec, sum: int(ref.sum)}
+	if ref.dictionary > 0 {
+		buffer.dictionary = ref.start
+	}
+	buffer.setPages(pages)
+	return buffer
+}
+
+// chunk is like pagesOf, but the result also has its metadata.
 func (p *parquetFile) chunk(g *rowGroup, leaf int, a access) (*columnChunk, error) {
 	if !p.wide {
 		return &g.chunks[leaf], nil
@@ -98,10 +153,8 @@ func (p *parquetFile) chunk(g *rowGroup, leaf int, a access) (*columnChunk, erro
 	if c := ref.slot.Get(); c != nil {
 		return c, nil
 	}
-	c, err := p.readChunk(ref, a == cachedOnly)
-	if err == ErrNotCached {
-		return nil, err
-	} else if err != nil {
+	c := g.pagesOf(leaf, new(columnChunk))
+	if err := p.readMetadata(ref, c); err != nil {
 		return nil, p.named(fmt.Errorf("column %s: metadata of the rows from %d on: %w", p.leaves[leaf].fullName(), g.first, err))
 	}
 	size := chunkBytes + int64(ref.length) + int64(cap(c.pages))*int64(unsafe.Sizeof(c.pages[0]))
@@ -111,27 +164,19 @@ func (p *parquetFile) chunk(g *rowGroup, leaf int, a access) (*columnChunk, erro
 	return c, nil
 }
 
-// readChunk checks only checksums, because bindWide has checked the content of the same bytes.
-func (p *parquetFile) readChunk(ref *chunkRef, noWait bool) (*columnChunk, error) {
-	read := func(s section, v any) error {
-		b := make([]byte, s.size)
-		if err := p.readUnless(noWait, b, s.off, s.check); err != nil {
-			return err
-		}
-		return unmarshal(b, v)
+// readMetadata checks only a checksum, because bindWide has checked the content of the same bytes.
+func (p *parquetFile) readMetadata(ref *chunkRef, c *columnChunk) error {
+	s, b := section{p.tail + int64(ref.at), int64(ref.length), ref.metaCRC}, make([]byte, ref.length)
+	if err := p.readChecked(b, s.off, s.check); err != nil {
+		return err
 	}
 	var m format.ColumnChunk
-	var offsets format.OffsetIndex
-	if err := read(section{p.tail + int64(ref.at), int64(ref.length), ref.metaCRC}, &m); err != nil {
-		return nil, err
+	if err := unmarshal(b, &m); err != nil {
+		return err
 	}
-	if err := read(section{m.OffsetIndexOffset, int64(m.OffsetIndexLength), ref.offsetsCRC}, &offsets); err != nil {
-		return nil, err
-	}
-	c := &columnChunk{meta: &m.MetaData, sum: int(ref.sum), slot: &ref.slot}
-	c.setPages(offsets.PageLocations)
+	c.meta, c.slot = &m.MetaData, &ref.slot
 	if m.ColumnIndexOffset != 0 {
 		c.deferred = &deferredIndex{section: section{m.ColumnIndexOffset, int64(m.ColumnIndexLength), ref.boundsCRC}}
 	}
-	return c, nil
+	return nil
 }

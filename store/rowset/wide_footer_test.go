@@ -35,7 +35,7 @@ func writeWide(t *testing.T, fsys vfs.FS) *schema.Schema {
 	return s
 }
 
-func TestGetFromAWideFileReadsTheMetadataOfOneChunk(t *testing.T) {
+func TestGetFromAWideFileReadsOnlyItsPage(t *testing.T) {
 	fsys := &meteredFS{FS: vfs.NewMem()}
 	s := writeWide(t, fsys)
 	h := handleOf(t, fsys, "1", cacheOf(open(t, fsys, "1").footerBytes()/6))
@@ -43,8 +43,8 @@ func TestGetFromAWideFileReadsTheMetadataOfOneChunk(t *testing.T) {
 	for row := 1; row < wideRows; row += 10 {
 		fsys.bytes = 0
 		got := collect(t, must(must(h.Load()).Scan(ScanOptions{Columns: s.Columns[1:2], Only: Spans{{row, row + 1}}, Cached: true})))
-		if value := got[0].Columns[0].Int(0); value != int64(row) || fsys.bytes > 500 {
-			t.Fatalf("got %d from %d bytes, want %d from at most 500", value, fsys.bytes, row)
+		if value := got[0].Columns[0].Int(0); value != int64(row) || fsys.bytes > 100 {
+			t.Fatalf("got %d from %d bytes, want %d from at most 100", value, fsys.bytes, row)
 		}
 	}
 }
@@ -85,11 +85,10 @@ func TestWideFileVerifiesWhatItReadsAfterItsLoad(t *testing.T) {
 	ref := &p.groups[3].refs[1]
 	at := p.tail + int64(ref.at)
 	var m struct {
-		Offsets int64 `thrift:"4"`
-		Bounds  int64 `thrift:"6"`
+		Bounds int64 `thrift:"6"`
 	}
 	must(0, unmarshal(good[at:][:ref.length], &m))
-	for _, off := range []int64{at, m.Offsets, m.Bounds} {
+	for _, off := range []int64{at, m.Bounds} {
 		bad := slices.Clone(good)
 		bad[off+5] ^= 2
 		put(t, fsys, "1"+ParquetSuffix, bad)
