@@ -163,7 +163,7 @@ func BenchmarkFlush(b *testing.B) {
 	t.Apply(eventEntries(s, rows, per, false))
 	f := &frozenRowSet{memRowSet: t.mu.mem, schema: s, freeze: 7}
 	b.Run("sort", func(b *testing.B) {
-		w := &worker{}
+		w := &worker{keptRows: rowsMax}
 		for b.Loop() {
 			got, _ := w.gather(s, f)
 			if len(got.Refs) != rows {

@@ -28,12 +28,28 @@ const flushSuffix = ".flush"
 // worker holds the buffers for encoding a flush. It is used by one goroutine at a time, and reused
 // across flushes.
 type worker struct {
+	sorting  sortBuffers
+	keptRows uint32 // the most rows for which it keeps sorting
+	schema   *schema.Schema
+	writer   *rowset.Writer
+}
+
+// sortBuffers take sortRowBytes for each row of a flush, which is more than a narrow row takes in its
+// MemRowSet. The Budget does not count them. So a large flush has its own, which it frees as it proceeds.
+type sortBuffers struct {
 	sorter batch.Sorter
 	order  []uint32
-	of     []uint32     // by row: the index of its batch
 	refs   []rowset.Ref // the rows to write
-	schema *schema.Schema
-	writer *rowset.Writer
+}
+
+const (
+	sortRowBytes = 16 + 4 + 8
+	// All workers together keep at most 1/sortShareKept of the Budget's limit.
+	sortShareKept = 8
+)
+
+func newWorker(o *ManagerOptions) *worker {
+	return &worker{keptRows: uint32(min(o.MemoryBytes/sortShareKept/int64(o.Workers)/sortRowBytes, rowsMax))}
 }
 
 func (w *worker) writerFor(s *schema.Schema, written func(suffix string)) (*rowset.Writer, error) {
@@ -106,32 +122,43 @@ func addedOf(id uint64, w *rowset.Written) added {
 // gather sorts a frozen MemRowSet and selects the rows for its file. It also returns the mapping
 // from MemRowSet rows to file rows.
 func (w *worker) gather(s *schema.Schema, f *frozenRowSet) (*rowset.Rows, []uint32) {
+	buffers := &w.sorting
+	if f.rows > w.keptRows {
+		buffers = &sortBuffers{order: new(batch.Sorter).Sort(f.keys, nil)}
+	} else {
+		buffers.order = buffers.sorter.Sort(f.keys, buffers.order)
+	}
 	rows := &rowset.Rows{}
-	w.of = w.of[:0]
+	rowOf := make([]uint32, 0, f.rows) // until a row's turn, it has the index of its batch, or noRow
+	kept := 0
 	for i := range f.batches {
 		b := &f.batches[i]
 		rows.Batches = append(rows.Batches, withoutDeletes(s, b.rows))
 		rows.Births = append(rows.Births, []int64{b.insertTime})
 		rows.Keys = append(rows.Keys, part(f.keys, int(b.first), b.rows.Rows))
-		for range b.rows.Rows {
-			w.of = append(w.of, uint32(i))
+		for row := b.first; row < b.end(); row++ {
+			if f.isInvisible(row, b.insertTime) {
+				rowOf = append(rowOf, noRow)
+			} else {
+				rowOf, kept = append(rowOf, uint32(i)), kept+1
+			}
 		}
 	}
-	w.order = w.sorter.Sort(f.keys, w.order)
-	rowOf := make([]uint32, f.rows)
-	rows.Refs = slices.Grow(w.refs[:0], int(f.rows))
-	for _, row := range w.order {
-		b := &f.batches[w.of[row]]
-		d := f.deletions.at(row)
-		if d != 0 && (d == b.insertTime && !f.markers.rows.has(row) || d <= f.manifest.horizon) && d <= f.manifest.timestamp {
-			rowOf[row] = noRow
-			continue
+	rows.Refs = slices.Grow(buffers.refs[:0], kept)
+	for _, row := range buffers.order {
+		if at := rowOf[row]; at != noRow {
+			rowOf[row] = uint32(len(rows.Refs))
+			rows.Refs = append(rows.Refs, rowset.Ref{Batch: at, Row: row - f.batches[at].first})
 		}
-		rowOf[row] = uint32(len(rows.Refs))
-		rows.Refs = append(rows.Refs, rowset.Ref{Batch: w.of[row], Row: row - b.first})
 	}
-	w.refs = rows.Refs
+	buffers.refs = rows.Refs
 	return rows, rowOf
+}
+
+// isInvisible reports whether no reader can see a row as of the Freeze, so that its file leaves it out.
+func (f *frozenRowSet) isInvisible(row uint32, insertTime Timestamp) bool {
+	d := f.deletions.at(row)
+	return d != 0 && (d == insertTime && !f.markers.rows.has(row) || d <= f.manifest.horizon) && d <= f.manifest.timestamp
 }
 
 // part returns a view of the n keys starting at base.

@@ -189,7 +189,7 @@ func NewManager(o ManagerOptions) (*Manager, error) {
 	m.budget.setAside(o.KeysBytes, min(o.MemoryBytes/compactionShare, int64(slots)*compactionBytes))
 	m.mu.directories, m.mu.keepUntil = map[ID]*directory{}, map[string]time.Time{}
 	for range o.Workers {
-		m.workers <- &worker{}
+		m.workers <- newWorker(&m.options)
 	}
 	m.pool.limit = o.MemoryBytes / poolShare
 	m.mu.tablets, m.mu.spares = map[ID]*Tablet{}, map[ID]string{}

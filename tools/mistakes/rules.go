@@ -264,7 +264,7 @@ const floors = `t.scratch.floors = append(t.scratch.floors, ledger.Next(g.Source
 // flushRules: a manifest is the state as of one entry, on every replica.
 var flushRules = []rule{
 	{"a file leaves out rows by late deletions", []edit{{"store/flush.go",
-		`(d == b.insertTime && !f.markers.rows.has(row) || d <= f.manifest.horizon) && d <= f.manifest.timestamp`, `($code || $broken)`}}},
+		`(d == insertTime && !f.markers.rows.has(row) || d <= f.manifest.horizon) && d <= f.manifest.timestamp`, `($code || $broken)`}}},
 	{"late deletions are lost when a flush is committed", []edit{{"store/commit.go",
 		`for _, k := range late {`, `$code
 		if $broken {
