@@ -10,8 +10,8 @@ import "slices"
 // compaction will, as with LevelDB's seek compactions. Only the leader's own scans count.
 const (
 	scannedHeight = 3       // the fewest files that are compacted for scans
-	seekBytes     = 2 << 10 // bytes of a compaction that one page of a short scan pays for
-	seeksMin      = 1 << 14 // pages that pay for the fixed cost of a compaction
+	seekBytes     = 4 << 10 // bytes of a compaction that one page of a short scan pays for
+	seeksMin      = 1 << 13 // pages that pay for the fixed cost of a compaction
 	scannedDebt   = 0.5     // about half of a core, because each scan pays again until the compaction ends
 )
 

@@ -41,15 +41,6 @@ func (f *FirstKeys) Add(t *Tablet, o ScanOptions) error {
 	if f.limit == 0 {
 		f.limit, f.descending, f.set = int(o.Limit), o.Descending, s.keys
 	}
-	for _, m := range s.mems { // one that was just flushed is left out
-		if len(m.batches) == 0 {
-			continue
-		}
-		t.needKeys(m.of)
-		m.of.eachInRange(&f.set, m.endAt(s.at), f.descending, func(row uint32, key []byte) bool {
-			return !m.of.alive(row, s.at) || f.offer(key)
-		})
-	}
 	slices.SortFunc(s.disks, func(a, b *diskRowSet) int {
 		if f.descending {
 			return bytes.Compare(b.summary.Greatest, a.summary.Greatest)
@@ -63,6 +54,16 @@ func (f *FirstKeys) Add(t *Tablet, o ScanOptions) error {
 		if err := f.addFile(d, s.at); err != nil {
 			return err
 		}
+	}
+	// The files have narrowed the set, so few of the unsorted rows are offered.
+	for _, m := range s.mems { // one that was just flushed is left out
+		if len(m.batches) == 0 {
+			continue
+		}
+		t.needKeys(m.of)
+		m.of.eachInRange(&f.set, m.endAt(s.at), f.descending, func(row uint32, key []byte) bool {
+			return !m.of.alive(row, s.at) || f.offer(key)
+		})
 	}
 	return nil
 }

@@ -3,12 +3,11 @@ package store
 // Ordered scans, which merge all rowsets by primary key.
 
 import (
-	"bytes"
-	"container/heap"
 	"io"
 	"slices"
 
 	"nyala/store/batch"
+	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -25,6 +24,7 @@ type merge struct {
 	sign    int    // 1, or -1 for descending order
 	rows    int    // maximum rows per batch
 	bytes   int64  // approximate maximum size of a batch
+	mayTry  bool   // its feeds can fail with rowset.ErrNotCached, and continue later
 }
 
 // mergeRows is the maximum number of rows in a merged batch.
@@ -33,6 +33,7 @@ const mergeRows = 4096
 // run is the sorted rows of one or more rowsets. It buffers some of them, and its feed loads more.
 type run struct {
 	head    []byte // key of the current row, or a bound on it if that row is not loaded
+	rank    uint64 // orders most heads without comparing them; see merge.rankOf
 	batches []*batch.Batch
 	refs    []batch.Ref // nil: rows 0, 1, ... of batches[0]
 	order   []uint32    // sort order of refs; nil if they are already sorted
@@ -124,8 +125,9 @@ func (s *Scanner) order(sc *schema.Schema, o *ScanOptions) error {
 		s.merge.heads = append(s.merge.heads, &run{feed: f, keys: batch.NewKeys(sc)})
 	}
 	s.merge.heads = append(s.merge.heads, s.diskRuns(p, key)...)
-	s.mems, s.disks = nil, nil // now owned by the runs
-	heap.Init(s.merge)
+	s.merge.mayTry = s.short && len(s.disks) <= p.fanIn // then each load reads one block of one file
+	s.mems, s.disks = nil, nil                          // now owned by the runs
+	s.merge.arrange()
 	return nil
 }
 
@@ -146,7 +148,7 @@ func (s *Scanner) diskRuns(p *mergePlan, key *schema.Schema) (runs []*run) {
 		var groups []*run
 		for members := range slices.Chunk(runs, p.fanIn) {
 			m := &merge{columns: s.fetch, heads: members, sign: s.merge.sign, rows: p.batchRows}
-			heap.Init(m)
+			m.arrange()
 			ahead := min(p.aheadBytes, groupAheadBlocks*int64(p.fanIn)*p.blockBytes)
 			groups = append(groups, &run{feed: newSpool(spoolGroup{m}, p, s.spool, ahead), keys: batch.NewKeys(key), head: m.heads[0].head})
 		}
@@ -167,15 +169,15 @@ func (m *merge) next() (*batch.Batch, error) {
 			if f, ok := r.feed.(*spool); ok && len(refs) > 0 && f.willSpill() {
 				break // all files may need that at the same key, and a client must see progress
 			}
-			if err := r.load(); err == io.EOF {
-				heap.Pop(m)
-				r.feed.close()
-				continue
+			if err := m.loadFirst(); err == rowset.ErrNotCached && len(refs) > 0 {
+				break
 			} else if err != nil {
 				return nil, err
 			}
-			heap.Fix(m, 0)
 			continue
+		}
+		if len(refs) == 0 && m.firstIsAlone() {
+			return m.takeFirst(), nil
 		}
 		b, row := r.row()
 		if b != r.last || len(batches) == 0 || int(r.lastIndex) >= len(batches) || batches[r.lastIndex] != b {
@@ -192,7 +194,7 @@ func (m *merge) next() (*batch.Batch, error) {
 			size += gatheredBytes(b, row) + 8*int64(len(m.columns)-len(b.Columns)) // and the slots of omitted columns
 		}
 		r.step()
-		heap.Fix(m, 0)
+		m.fixFirst()
 	}
 	if len(refs) == 0 {
 		return nil, io.EOF
@@ -200,28 +202,42 @@ func (m *merge) next() (*batch.Batch, error) {
 	return gather(m.columns, batches, refs), nil
 }
 
+// loadFirst loads the first run, and removes it if it has ended.
+func (m *merge) loadFirst() error {
+	r := m.heads[0]
+	err := r.load()
+	if err == io.EOF {
+		m.dropFirst()
+		r.feed.close()
+		return nil
+	}
+	m.fixFirst()
+	return err
+}
+
+// firstIsAlone reports whether the first run has an untouched batch of a file that can be returned as it
+// is, because no other run has a key within it. That is usual if keys start with a time.
+func (m *merge) firstIsAlone() bool {
+	r := m.heads[0]
+	if r.refs != nil || r.at > 0 || r.rows > m.rows || int64(r.rows)*r.rowSize > m.bytes {
+		return false
+	}
+	last := r.keys.At(r.rows - 1)
+	nextHeads := m.heads[1:min(3, len(m.heads))] // the children in the heap
+	return !slices.ContainsFunc(nextHeads, func(o *run) bool { return m.compare(o.head, last) <= 0 })
+}
+
+// takeFirst returns all loaded rows of the first run, without copying them.
+func (m *merge) takeFirst() *batch.Batch {
+	r := m.heads[0]
+	r.at, r.head = r.rows, r.keys.At(r.rows-1)
+	m.fixFirst()
+	return &batch.Batch{Rows: r.rows, Columns: slices.Clone(r.batches[0].Columns[:len(m.columns)])}
+}
+
 func (m *merge) close() {
 	for _, r := range m.heads {
 		r.feed.close()
 	}
 	m.heads = nil
-}
-
-// compare compares keys in the order of the merge. Nil, the head of a MemRowSet that is not yet
-// loaded, is first in either order.
-func (m *merge) compare(a, b []byte) int {
-	if a == nil || b == nil {
-		return bytes.Compare(a, b)
-	}
-	return m.sign * bytes.Compare(a, b)
-}
-
-func (m *merge) Len() int           { return len(m.heads) }
-func (m *merge) Less(i, j int) bool { return m.compare(m.heads[i].head, m.heads[j].head) < 0 }
-func (m *merge) Swap(i, j int)      { m.heads[i], m.heads[j] = m.heads[j], m.heads[i] }
-func (m *merge) Push(x any)         { m.heads = append(m.heads, x.(*run)) }
-func (m *merge) Pop() any {
-	last := m.heads[len(m.heads)-1]
-	m.heads = slices.Delete(m.heads, len(m.heads)-1, len(m.heads))
-	return last
 }

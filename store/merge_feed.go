@@ -59,6 +59,9 @@ func (f *diskFeed) block(bytes, ahead int64) (*batch.Batch, error) {
 	if f.next == int(f.disk.rows) {
 		return nil, io.EOF
 	}
+	if f.s.trying && f.disk.Loaded() == nil { // rowsIn needs the footer
+		return nil, rowset.ErrNotCached
+	}
 	if f.s.merge.sign < 0 {
 		return f.blockBack(bytes, ahead)
 	}
@@ -73,9 +76,11 @@ func (f *diskFeed) block(bytes, ahead int64) (*batch.Batch, error) {
 	var refs []batch.Ref
 	for bytes > 0 && len(refs) < rows {
 		if len(f.parts) == 0 {
-			c, err := f.scan.Next()
+			c, err := f.s.nextOf(f.scan)
 			if err == io.EOF {
 				f.next = int(f.disk.rows)
+				break
+			} else if err == rowset.ErrNotCached && len(refs) > 0 {
 				break
 			} else if err != nil {
 				return nil, err
@@ -168,7 +173,7 @@ func (f *diskFeed) lastParts(o rowset.ScanOptions, bytes int64) (parts []*rowset
 	}
 	defer scan.Close()
 	for held := int64(0); ; {
-		c, err := scan.Next()
+		c, err := f.s.nextOf(scan)
 		if err == io.EOF {
 			return parts, nil
 		} else if err != nil {

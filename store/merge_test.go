@@ -107,7 +107,7 @@ func TestMergeIsASort(t *testing.T) {
 }
 
 func mergeIsASort(t *testing.T, rng *rand.Rand) {
-	s := newSingle(t, vfs.NewMem())
+	s := newSingle(t, vfs.NewFaulty(vfs.NewMem())) // whose page cache has only some of each file
 	space, drift := int64(1)<<(4+rng.IntN(20)), rng.Int64N(3)*rng.Int64N(2000)
 	files := 1 + rng.Int64N(25)
 	if rng.IntN(8) == 0 { // enough for merges of merges
@@ -165,6 +165,51 @@ func TestDescendingScanReadsOnlyTheEnd(t *testing.T) {
 	}
 }
 
+// A short scan needs no goroutine once its pages are in memory, and never waits for the disk without one.
+func TestShortOrderedScanIsTriedInMemory(t *testing.T) {
+	fsys := &readCounter{FS: vfs.NewMem()}
+	s := interleavedFiles(t, fsys, 3, 200)
+	for _, descending := range []bool{false, true} {
+		o := orderedPairs(0)
+		o.Limit, o.Descending, o.From, o.To = 20, descending, pairKeys(100)[0], pairKeys(120)[0]
+		tried := func() (rows int) {
+			sc := scanSome(t, s, o, 0)
+			before := fsys.bytes.Load()
+			for b, ok, err := sc.TryNext(); ok && err == nil; b, ok, err = sc.TryNext() {
+				rows += b.Rows
+			}
+			if read := fsys.bytes.Load() - before; read > 0 {
+				t.Errorf("TryNext has read %d bytes", read)
+			}
+			return rows
+		}
+		s.manager.budget.cache.SetLimit(0)
+		if rows := tried(); rows > 0 {
+			t.Errorf("got %d rows from an empty cache", rows)
+		}
+		s.manager.budget.cache.SetLimit(1 << 24)
+		if want, got := len(collect(t, s.Tablet, o)), tried(); got != want || want != 20 {
+			t.Errorf("descending %t: got %d of %d rows from the cache, want 20", descending, got, want)
+		}
+	}
+}
+
+// A condition on many rows prunes pages by their index, which is read from the file.
+func TestTriedScanOfALongRangeReadsNoIndex(t *testing.T) {
+	fsys := &readCounter{FS: vfs.NewMem()}
+	s := newSingle(t, fsys)
+	s.apply(pairs(batch.Upsert, randomPairs(rand.New(rand.NewPCG(1, 1)), 20_000, 1<<60)...), s.mu.last+1)
+	s.flush(0)
+	o := orderedPairs(0)
+	o.Limit = 20
+	scanSome(t, s, o, 1) // loads the footers
+	o.Where = []rowset.Predicate{{Column: 1, Op: rowset.GreaterEqual, Values: []schema.Value{{Int: 0}}}}
+	sc, before := scanSome(t, s, o, 0), fsys.bytes.Load()
+	if _, ok, err := sc.TryNext(); ok || err != nil || fsys.bytes.Load() > before {
+		t.Errorf("TryNext has read %d bytes, and returned %t and %v", fsys.bytes.Load()-before, ok, err)
+	}
+}
+
 // collect returns pairs of value and key. The value is 0 if the scan does not select it.
 func collect(t *testing.T, tablet *Tablet, o ScanOptions) (out [][2]int64) {
 	t.Helper()
@@ -174,7 +219,7 @@ func collect(t *testing.T, tablet *Tablet, o ScanOptions) (out [][2]int64) {
 	}
 	defer sc.Close()
 	for {
-		b, err := sc.Next()
+		b, err := tryThenNext(sc)
 		if err == io.EOF {
 			return out
 		}

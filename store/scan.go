@@ -294,7 +294,7 @@ func (s *Scanner) Next() (*batch.Batch, error) {
 
 // TryNext is like Next, but does not wait for a file to be read. If ok is false, call Next.
 func (s *Scanner) TryNext() (b *batch.Batch, ok bool, err error) {
-	if s.merge != nil && len(s.merge.heads) > 0 { // a merge cannot pause within a batch
+	if s.merge != nil && len(s.merge.heads) > 0 && !s.merge.mayTry {
 		return nil, false, nil
 	}
 	s.trying = true
@@ -387,10 +387,15 @@ func (s *Scanner) nextOnDisk(d *diskRowSet) (*rowset.ScanBatch, error) {
 			return nil, err
 		}
 	}
+	return s.nextOf(s.scan)
+}
+
+// nextOf returns the next batch of a file. Within TryNext, it does not wait for the disk.
+func (s *Scanner) nextOf(scan *diskScan) (*rowset.ScanBatch, error) {
 	if s.trying {
-		return s.scan.TryNext()
+		return scan.TryNext()
 	}
-	return s.scan.Next()
+	return scan.Next()
 }
 
 // Close ends the scan.

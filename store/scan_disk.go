@@ -80,6 +80,9 @@ func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (_ *diskScan, er
 			return emptyScan, nil
 		}
 		first, next = o.Only.Bounds()
+		if next <= o.First {
+			return emptyScan, nil
+		}
 		o.Cached = s.short || next-first <= shortScanRows
 	} else if s.search != nil {
 		if o.Only, o.Cached, err = s.searchFloors(d); err != nil {
@@ -89,7 +92,8 @@ func (s *Scanner) scanDisk(d *diskRowSet, o rowset.ScanOptions) (_ *diskScan, er
 			return emptyScan, nil
 		}
 	}
-	if s.trying && (!o.Cached || !s.isCached(d, first, next)) {
+	mayPrune := s.keys.Keys == nil && s.merge != nil && next-first > shortScanRows // which reads indexes from the file
+	if s.trying && (!o.Cached || mayPrune || !s.isCached(d, first, next)) {
 		return nil, rowset.ErrNotCached
 	}
 	if o.Cached && s.keys.Keys == nil && !s.keys.All() {

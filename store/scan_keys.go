@@ -246,9 +246,13 @@ func (s *Scanner) locate(d *diskRowSet) (rows rowset.Spans, err error) {
 		return rows, nil
 	}
 	if s.trying {
-		return d.TryLocate(&s.keys)
+		rows, err = d.TryLocate(&s.keys)
+	} else {
+		rows, err = d.Locate(&s.keys)
 	}
-	if rows, err = d.Locate(&s.keys); err != nil {
+	if err == rowset.ErrNotCached {
+		return nil, err
+	} else if err != nil {
 		return nil, fmt.Errorf("store: rowset %d: %w", d.id, err)
 	}
 	if s.located != nil {
