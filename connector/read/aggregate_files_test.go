@@ -72,15 +72,19 @@ func checkGroups(c *clustertest.Cluster, query string, rows []modelRow, key func
 			names[key(r)]++
 		}
 	}
-	var want []string
+	want := map[string][]string{} // by aggregate
 	for k, n := range counts {
-		want = append(want, fmt.Sprintf(`{%s,"count":%d,"count(name)":%d,"sum(v)":%d}`+"\n", k, n, names[k], sums[k]))
+		const several = "count,count(name),sum(v)"
+		want[several] = append(want[several], fmt.Sprintf(`{%s,"count":%d,"count(name)":%d,"sum(v)":%d}`+"\n", k, n, names[k], sums[k]))
+		want["count"] = append(want["count"], fmt.Sprintf(`{%s,"count":%d}`+"\n", k, n)) // which counts dictionary ids
 	}
-	slices.Sort(want)
-	for id := range c.Nodes {
-		_, body := getRows(c, id, "aggregate=count,count(name),sum(v)&group_by="+query)
-		if got := slices.Sorted(strings.Lines(body)); !slices.Equal(got, want) {
-			c.T.Errorf("%s on %s: got %s, want %s", query, id, got, want)
+	for aggregate, lines := range want {
+		slices.Sort(lines)
+		for id := range c.Nodes {
+			_, body := getRows(c, id, "aggregate="+aggregate+"&group_by="+query)
+			if got := slices.Sorted(strings.Lines(body)); !slices.Equal(got, lines) {
+				c.T.Errorf("%s by %s on %s: got %s, want %s", aggregate, query, id, got, lines)
+			}
 		}
 	}
 }

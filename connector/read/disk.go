@@ -4,6 +4,7 @@ package read
 
 import (
 	"context"
+	"runtime"
 	"time"
 
 	"nyala/store"
@@ -47,10 +48,20 @@ func (d *diskStream) read() bool {
 	next := make(chan diskBatch, 1)
 	d.next = next
 	d.r.Go(func(context.Context) {
+		growStack()
 		b, err := d.from.Next()
 		next <- diskBatch{b, err}
 	})
 	return false
+}
+
+// growStack gives a new goroutine the stack that a scan needs. Growing it several times from deep within the
+// scan, for each batch, took a fifth of the CPU time of a count.
+//
+//go:noinline
+func growStack() {
+	var frame [10 * kib]byte
+	runtime.KeepAlive(&frame)
 }
 
 // answers waits for the first batch, which Next then returns. It fails if the scan makes no

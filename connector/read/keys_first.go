@@ -29,7 +29,10 @@ func (r *Reader) keysFirst(ctx context.Context, tablets []catalog.TabletID, scan
 	ctx, cancel := context.WithTimeout(ctx, firstKeysTimeout)
 	defer cancel()
 	found := make(chan []byte, 1)
-	r.Go(func(context.Context) { found <- r.firstKeysBound(ctx, tablets, scan) })
+	r.Go(func(context.Context) {
+		growStack()
+		found <- r.firstKeysBound(ctx, tablets, scan)
+	})
 	var bound []byte
 	select {
 	case bound = <-found:

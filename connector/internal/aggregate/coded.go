@@ -28,6 +28,36 @@ type translation struct {
 	next []int32 // the key's id plus one; 0 until it is looked up
 }
 
+// countByCodes adds a batch to a count of rows by one text, and reports whether it is one. It counts each
+// dictionary id first, so that only the distinct ones need a group.
+func (g *Groups) countByCodes(b *batch.Batch, translations []translation) bool {
+	countsRows := func(a aggregatePlan) bool { return a.counts && len(a.inputs) == 0 }
+	if len(g.keys) != 1 || len(g.plan.aggregates) != 1 || !countsRows(g.plan.aggregates[0]) {
+		return false
+	}
+	c := &b.Columns[g.plan.keys[0].input]
+	if c.Coded == nil || c.Nulls > 0 || c.Coded.Dictionary.Rows > b.Rows {
+		return false
+	}
+	counts := resized(&g.counts, c.Coded.Dictionary.Rows)
+	clear(counts)
+	for _, code := range c.Coded.IDs {
+		counts[code]++
+	}
+	distinct := batch.Coded{Dictionary: c.Coded.Dictionary, IDs: g.groups[:0]}
+	for code, n := range counts {
+		if n > 0 {
+			distinct.IDs = append(distinct.IDs, int32(code))
+		}
+	}
+	g.groups = distinct.IDs
+	g.keys[0].identifyCoded(&batch.Column{Coded: &distinct}, &translations[0], resized(&g.ids[0], len(distinct.IDs)))
+	for i, group := range g.assign(len(distinct.IDs)) {
+		g.accumulators[0].(*counter).counts[group] += int64(counts[distinct.IDs[i]])
+	}
+	return true
+}
+
 // identifyCoded is identify for a column that has Coded.
 func (k *key) identifyCoded(c *batch.Column, t *translation, ids []int32) {
 	if t.of != c.Coded.Dictionary {

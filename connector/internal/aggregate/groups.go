@@ -41,6 +41,7 @@ type Groups struct {
 	ids     [][]int32 // by key and row
 	groups  []int32   // by row
 	codes   [2][]int64
+	counts  []int32 // by dictionary id
 	columns []*batch.Column
 }
 
@@ -76,6 +77,9 @@ func (g *Groups) add(b *batch.Batch, translations []translation) error {
 		for _, a := range g.accumulators {
 			a.(*counter).counts[0] += int64(b.Rows)
 		}
+		return nil
+	}
+	if g.countByCodes(b, translations) {
 		return nil
 	}
 	for i, k := range g.plan.keys {
@@ -126,12 +130,14 @@ func checkColumns(b *batch.Batch, want []schema.Column) error {
 
 // assign returns the group of each row, given g.ids, and creates the groups that are new.
 func (g *Groups) assign(rows int) []int32 {
-	groups := resized(&g.groups, rows)
 	if len(g.keys) == 0 {
-		return groups // always zero
+		return resized(&g.groups, rows) // always zero
 	}
-	copy(groups, g.ids[0])
-	total := int(g.keys[0].count)
+	groups, total := g.ids[0], int(g.keys[0].count)
+	if len(g.keys) > 1 { // the loop below still needs the ids of the first key
+		groups = append(g.groups[:0], groups...)
+		g.groups = groups
+	}
 	for i := 1; i < len(g.keys); i++ {
 		g.keys[i].split(groups, g.ids[i])
 		total = g.keys[i].pairs.used
