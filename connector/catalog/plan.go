@@ -294,9 +294,9 @@ func differences(got, want TableSpec) []Difference {
 			note("columns."+c.Name, false, "new column %s, which is not after all existing ones", c.Name)
 			continue
 		}
-		note("columns."+c.Name, p == i, "position %d of column %s (it has %d)", i+1, c.Name, p+1)
-		note("columns."+c.Name, columnText(c) == columnText(w.Columns[p]), "column %s (it has %s)",
-			columnText(c), columnText(w.Columns[p]))
+		path, defined, stored := "columns."+c.Name, columnText(c), columnText(w.Columns[p])
+		note(path, p == i, "position %d of column %s (it has %d)", i+1, c.Name, p+1)
+		note(path, defined == stored, "column %s (it has %s)", defined, stored)
 	}
 	for _, c := range w.Columns {
 		note("columns", g.Position(c.Name) >= 0, "column %s is missing", c.Name)
