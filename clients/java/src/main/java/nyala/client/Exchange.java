@@ -36,6 +36,7 @@ final class Exchange implements AutoCloseable {
   private byte[] buffer = {};
   private int start;
   private int end;
+  private int lineBytes; // how many of them are known to be complete lines
 
   Exchange(Cluster cluster, Pool node, Request request, Supplier<Deadline> deadline) {
     this.cluster = cluster;
@@ -85,16 +86,13 @@ final class Exchange implements AutoCloseable {
 
   /** Reads a line as a JSON object. */
   Row readLine() {
-    int length = lineLength(0);
-    while (start + length == end) {
-      if (response.ended()) {
-        throw unavailable("the response is incomplete", null);
-      }
-      fill();
-      length = lineLength(length);
+    if (lineBytes == 0) {
+      lineBytes = awaitLines();
     }
-    Row line = Json.parse(buffer, start, length);
-    start += length + 1;
+    var parser = new Parser(buffer, start, lineBytes);
+    Row line = Json.asObject(parser.line());
+    lineBytes -= parser.position() - start;
+    start = parser.position();
     return line;
   }
 
@@ -219,15 +217,21 @@ final class Exchange implements AutoCloseable {
     }
   }
 
-  /** Returns the number of unread bytes before a line break. The first of them are known to have none. */
-  private int lineLength(int known) {
-    byte[] bytes = buffer;
-    int limit = end;
-    int i = start + known;
-    while (i < limit && bytes[i] != '\n') {
-      i++;
+  /** Waits for a complete line, and returns the number of unread bytes up to the last line break. It rarely has to search far for that. */
+  private int awaitLines() {
+    int searched = 0;
+    while (true) {
+      for (int length = end - start; length > searched; length--) {
+        if (buffer[start + length - 1] == '\n') {
+          return length;
+        }
+      }
+      if (response.ended()) {
+        throw unavailable("the response is incomplete", null);
+      }
+      searched = end - start;
+      fill();
     }
-    return i - start;
   }
 
   private void append(ByteBuffer piece) {

@@ -32,16 +32,19 @@ final class Json {
   }
 
   static Row parse(byte[] bytes, int offset, int length) {
-    Object value = Parser.parse(bytes, offset, length);
-    if (!(value instanceof Row)) {
-      throw new Malformed("want a JSON object");
-    }
-    return (Row) value;
+    return asObject(Parser.parse(bytes, offset, length));
   }
 
   static Object parse(String text) {
     byte[] bytes = Text.valid(text).getBytes(UTF_8);
     return Parser.parse(bytes, 0, bytes.length);
+  }
+
+  static Row asObject(Object value) {
+    if (!(value instanceof Row)) {
+      throw new Malformed("want a JSON object");
+    }
+    return (Row) value;
   }
 
   static <T> T field(Row object, String name, Class<T> type) {

@@ -3,6 +3,9 @@ package nyala.client;
 import static java.nio.charset.StandardCharsets.ISO_8859_1;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
+import java.lang.invoke.MethodHandles;
+import java.lang.invoke.VarHandle;
+import java.nio.ByteOrder;
 import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
@@ -13,21 +16,19 @@ import java.util.List;
  */
 final class Parser {
   private static final int DEPTH_MAX = 2 * Encoder.DEPTH_MAX;
-  private static final boolean[] SPECIAL = new boolean[256]; // the bytes that do not stand for themselves in a string
-
-  static {
-    Arrays.fill(SPECIAL, 0, ' ', true);
-    SPECIAL['"'] = true;
-    SPECIAL['\\'] = true;
-  }
+  private static final VarHandle WORDS = MethodHandles.byteArrayViewVarHandle(long[].class, ByteOrder.LITTLE_ENDIAN);
+  private static final long ONES = 0x0101010101010101L;
+  private static final long HIGH_BITS = 0x80 * ONES;
 
   private final byte[] bytes;
   private final int end;
+  private final String[] names = new String[64]; // recent ones, by a hash, so that rows share the names of their columns
   private int at;
+  private boolean byLine; // a line break is not white space
   private boolean ascii; // the current text so far
   private byte[] unescaped = {};
 
-  private Parser(byte[] bytes, int offset, int length) {
+  Parser(byte[] bytes, int offset, int length) {
     this.bytes = bytes;
     at = offset;
     end = offset + length;
@@ -39,6 +40,19 @@ final class Parser {
     parser.skipSpace();
     require(parser.at == parser.end);
     return value;
+  }
+
+  /** Parses a value that fills a line, including its line break. */
+  Object line() {
+    byLine = true;
+    Object value = value(0);
+    require(token('\n'));
+    return value;
+  }
+
+  /** Returns the offset of the first byte that is not parsed. */
+  int position() {
+    return at;
   }
 
   private Object value(int depth) {
@@ -68,7 +82,7 @@ final class Parser {
     if (!token('}')) {
       do {
         require(token('"'));
-        String name = text();
+        String name = name();
         require(token(':'));
         object.put(name, value(depth));
       } while (token(','));
@@ -113,6 +127,35 @@ final class Parser {
     return new Json.Numeral(new String(bytes, start, at - start, ISO_8859_1));
   }
 
+  /** Is like text, but may return an equal name of an earlier object. */
+  private String name() {
+    int start = at;
+    ascii = true;
+    skipPlain();
+    if (!take('"')) {
+      return escapedText(start);
+    }
+    int length = at - 1 - start;
+    int slot = (length + 7 * bytes[start] + bytes[at - 2]) & (names.length - 1);
+    if (names[slot] == null || !isSpelled(names[slot], start, length)) {
+      names[slot] = decode(bytes, start, length);
+    }
+    return names[slot];
+  }
+
+  /** Reports whether some bytes are the characters of an ASCII text. */
+  private boolean isSpelled(String text, int start, int length) {
+    if (text.length() != length) {
+      return false;
+    }
+    for (int i = 0; i < length; i++) {
+      if (text.charAt(i) != bytes[start + i]) {
+        return false;
+      }
+    }
+    return true;
+  }
+
   /** Reads a string after its opening quote. */
   private String text() {
     int start = at;
@@ -153,10 +196,13 @@ final class Parser {
 
   private char escape() {
     require(take('\\'));
+    if (take('"') || take('\\')) {
+      return (char) bytes[at - 1];
+    }
     if (!take('u')) {
-      int index = "\"\\/bfnrt".indexOf(next());
+      int index = "/bfnrt".indexOf(next());
       require(index >= 0);
-      return "\"\\/\b\f\n\r\t".charAt(index);
+      return "/\b\f\n\r\t".charAt(index);
     }
     int code = 0;
     for (int i = 0; i < 4; i++) {
@@ -171,17 +217,26 @@ final class Parser {
     return new String(text, offset, length, ascii ? ISO_8859_1 : UTF_8);
   }
 
-  /** Advances to a quote, a backslash or a control character. */
+  /**
+   * Advances to a quote, a backslash or a control character. It tests eight bytes at a time: each subtraction sets the high bit of the
+   * first byte that is below its operand.
+   */
   private void skipPlain() {
-    byte[] text = bytes;
-    int limit = end;
-    int all = 0;
+    long all = 0;
     int i = at;
-    while (i < limit && !SPECIAL[text[i] & 0xff]) {
-      all |= text[i++];
+    for (; i + Long.BYTES <= end; i += Long.BYTES) {
+      long word = (long) WORDS.get(bytes, i);
+      long special = ((word - ' ' * ONES) | ((word ^ '"' * ONES) - ONES) | ((word ^ '\\' * ONES) - ONES)) & ~word & HIGH_BITS;
+      if (special != 0) {
+        break;
+      }
+      all |= word;
+    }
+    for (; i < end && (bytes[i] & 0xff) >= ' ' && bytes[i] != '"' && bytes[i] != '\\'; i++) {
+      all |= bytes[i];
     }
     at = i;
-    ascii &= all >= 0;
+    ascii &= (all & HIGH_BITS) == 0;
   }
 
   private void skipDigits() {
@@ -193,7 +248,7 @@ final class Parser {
   }
 
   private void skipSpace() {
-    while (at < end && (bytes[at] == ' ' || bytes[at] == '\n' || bytes[at] == '\r' || bytes[at] == '\t')) {
+    while (at < end && (bytes[at] == ' ' || bytes[at] == '\r' || bytes[at] == '\t' || bytes[at] == '\n' && !byLine)) {
       at++;
     }
   }

@@ -2,6 +2,7 @@ package nyala.client;
 
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertSame;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -43,6 +44,27 @@ class ParserTest {
       assertEquals(byJackson(text), got, text);
     }
     assertTrue(valid > 5000 && valid < 15_000);
+  }
+
+  @Test
+  void sharesOnlyEqualNames() {
+    String text = "[{\"axb\":1,\"ayb\":2,\"\":3,\"é\":4,\"Ã©\":5},{\"ayb\":6,\"\":7,\"é\":8}]";
+    List<?> rows = (List<?>) Json.parse(text);
+    assertEquals(byJackson(text), rows.toString());
+    List<?> same = (List<?>) Json.parse("[{\"name\":1},{\"name\":2}]");
+    assertSame(((Row) same.get(0)).keySet().iterator().next(), ((Row) same.get(1)).keySet().iterator().next());
+  }
+
+  @Test
+  void readsOneValueFromEachLine() {
+    byte[] bytes = "[1] \r\n[2]\n".getBytes(UTF_8);
+    var parser = new Parser(bytes, 0, bytes.length);
+    assertEquals("[1]", parser.line().toString());
+    assertEquals(6, parser.position());
+    assertEquals("[2]", parser.line().toString());
+    for (String text : List.of("[1,\n2]\n", "\n[1]\n", "[1] [2]\n", "[\"a\nb\"]\n", "[1]")) {
+      assertThrows(Json.Malformed.class, () -> new Parser(text.getBytes(UTF_8), 0, text.length()).line(), text);
+    }
   }
 
   @Test
