@@ -7,7 +7,7 @@
 // table must have the same count and sum, and sampled gets must find their values.
 //
 // A shape (shapes_test.go) grows its table from a usual size to ten times that, and compares the CPU
-// time for a row of each typical operation.
+// time for a row of each typical operation. Meanwhile, another goroutine measures the speed of the cores.
 //
 // Each run writes samples.csv, plot.svg, report.txt and the nodes' logs to its own folder as it
 // proceeds. A figure beyond its limit fails the test but does not end it. No limit is a wall time,

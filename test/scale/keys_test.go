@@ -12,6 +12,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"syscall"
 	"testing"
@@ -81,7 +82,7 @@ func (r *run) awaitQuietFiles(quiet time.Duration) (cpuSeconds float64) {
 	r.flush()
 	size, changed, cpuSeconds := r.tabletMiB(), time.Now(), r.cpuSeconds()
 	r.eventually("the compactions end", func() error {
-		if now := r.tabletMiB(); math.Abs(now-size) > 0.1 { // manifests change while nothing is written
+		if now := r.tabletMiB(); math.Abs(now-size) > 0.1 || r.isCompacting() { // manifests change while nothing is written
 			size, changed, cpuSeconds = now, time.Now(), r.cpuSeconds()
 		}
 		if time.Since(changed) < quiet {
@@ -90,6 +91,16 @@ func (r *run) awaitQuietFiles(quiet time.Duration) (cpuSeconds float64) {
 		return nil
 	})
 	return cpuSeconds
+}
+
+// isCompacting reports whether a node has the temporary files of a compaction. They keep their size for a
+// long time while it verifies them.
+func (r *run) isCompacting() bool {
+	return slices.ContainsFunc(r.Nodes, func(n *rig.Node) bool {
+		names, err := filepath.Glob(filepath.Join(n.Data, "tablets", "*", "compacted-*"))
+		rig.Check(r.t, err)
+		return len(names) > 0
+	})
 }
 
 // visits are page views with a random UUID as their key.

@@ -21,8 +21,11 @@ const (
 	shapeGrowth   = 10  // from the usual size to the large one
 	costGrowthMax = 1.5 // of the CPU time for a row
 	shapeQuiet    = 10 * time.Second
+	writesQuiet   = 3 * time.Second
 	// An operation is repeated for this much CPU time of the nodes, which the kernel counts in steps of 10 ms.
 	operationSeconds = 3
+	// It first runs as long without being measured, so that what a node loads only once does not count.
+	warmUpSeconds = operationSeconds
 )
 
 var shapes = map[string]func(*testing.T){
@@ -49,8 +52,9 @@ type operation struct {
 
 // measurement is the CPU time of all nodes for a row.
 type measurement struct {
-	name   string
-	micros float64
+	name      string
+	micros    float64
+	reference float64 // see referenceMicros
 }
 
 func (s shape) test(t *testing.T) {
@@ -58,8 +62,10 @@ func (s shape) test(t *testing.T) {
 	r := begin(t, s.setup)
 	usual := s.grow(r, s.records)
 	for i, large := range s.grow(r, (shapeGrowth-1)*s.records) {
-		figure := fmt.Sprintf("%s, %.2f and %.2f us a row, ratio", large.name, usual[i].micros, large.micros)
-		r.atMost(figure, large.micros/usual[i].micros, costGrowthMax)
+		growth, slowdown := large.micros/usual[i].micros, large.reference/usual[i].reference
+		figure := fmt.Sprintf("%s, %.2f and %.2f us a row, ratio %.2f, and at equal speed of the cores", large.name, usual[i].micros,
+			large.micros, growth)
+		r.atMost(figure, growth/slowdown, costGrowthMax)
 	}
 	r.flush()
 	r.eventually("all replicas have the same files", r.replicasAgree)
@@ -68,24 +74,38 @@ func (s shape) test(t *testing.T) {
 
 // grow ingests more records, measures each operation, and checks the rows.
 func (s shape) grow(r *run, records int64) (all []measurement) {
-	note := func(name string, seconds float64, rows int64) {
-		m := measurement{name, seconds * 1e6 / float64(rows)}
-		r.logf("%s: %d rows at %.2f us; peak %.0f MiB", name, rows, m.micros, r.history.account(r.Nodes).peakMiB)
+	measure := func(name string, work func() (seconds float64, rows int64)) {
+		var seconds float64
+		var rows int64
+		reference := r.referenceMicros(func() { seconds, rows = work() })
+		m := measurement{name, seconds * 1e6 / float64(rows), reference}
+		r.logf("%s: %d rows at %.2f us; reference %.0f us; peak %.0f MiB", name, rows, m.micros, reference, r.history.account(r.Nodes).peakMiB)
 		all = append(all, m)
 	}
-	before := r.cpuSeconds()
-	r.ingest(r.topic.sent + records)
-	note("ingestion with its compactions", r.awaitQuietFiles(shapeQuiet)-before, records)
+	measure("ingestion with its compactions", func() (float64, int64) {
+		before := r.cpuSeconds()
+		r.ingest(r.topic.sent + records)
+		return r.awaitQuietFiles(shapeQuiet) - before, records
+	})
 	if s.age != nil {
 		s.age(r, records)
 		r.awaitQuietFiles(shapeQuiet)
 	}
-	for _, o := range s.operations {
-		before, rows := r.cpuSeconds(), int64(0)
-		for n := r.topic.sent; r.cpuSeconds()-before < operationSeconds*min(*sizeFlag, 1) || rows == 0; n++ {
+	n := r.topic.sent
+	repeat := func(o operation, seconds float64) (spent float64, rows int64) {
+		for before := r.cpuSeconds(); spent < seconds*min(*sizeFlag, 1) || rows == 0; n++ {
 			rows += o.do(r, n)
+			spent = r.cpuSeconds() - before
 		}
-		note(o.name, r.cpuSeconds()-before, rows)
+		return spent, rows
+	}
+	for _, o := range s.operations {
+		written := r.topic.sent + r.putRows
+		repeat(o, warmUpSeconds)
+		if r.topic.sent+r.putRows > written { // a compaction of all earlier writes would count for the next few
+			r.awaitQuietFiles(writesQuiet)
+		}
+		measure(o.name, func() (float64, int64) { return repeat(o, operationSeconds) })
 	}
 	r.checkRows()
 	return all
