@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"nyala/store/batch"
-	"nyala/store/rowset"
 	"nyala/store/schema"
 )
 
@@ -25,6 +24,17 @@ type merge struct {
 	rows    int    // maximum rows per batch
 	bytes   int64  // approximate maximum size of a batch
 	mayTry  bool   // its feeds can fail with rowset.ErrNotCached, and continue later
+	taken   takenRows
+}
+
+// takenRows are the rows of a merge's next batch. They outlast a rowset.ErrNotCached. Returning them early
+// would hide a hung disk from a reader that judges its replica by the first batch.
+type takenRows struct {
+	batches    []*batch.Batch
+	indexes    map[*batch.Batch]uint32 // in batches
+	refs       []batch.Ref
+	bytes      int64
+	fromMemory bool // some are in a MemRowSet
 }
 
 // mergeRows is the maximum number of rows in a merged batch.
@@ -125,8 +135,9 @@ func (s *Scanner) order(sc *schema.Schema, o *ScanOptions) error {
 		s.merge.heads = append(s.merge.heads, &run{feed: f, keys: batch.NewKeys(sc)})
 	}
 	s.merge.heads = append(s.merge.heads, s.diskRuns(p, key)...)
-	s.merge.mayTry = s.short && len(s.disks) <= p.fanIn // then each load reads one block of one file
-	s.mems, s.disks = nil, nil                          // now owned by the runs
+	// A spool that reads several blocks at a time would lose the first if a later one were not in memory.
+	s.merge.mayTry = s.short && len(s.disks) <= p.fanIn && p.aheadBytes <= p.blockBytes
+	s.mems, s.disks = nil, nil // now owned by the runs
 	s.merge.arrange()
 	return nil
 }
@@ -159,47 +170,58 @@ func (s *Scanner) diskRuns(p *mergePlan, key *schema.Schema) (runs []*run) {
 
 // next returns between one and m.rows rows, or io.EOF.
 func (m *merge) next() (*batch.Batch, error) {
-	var batches []*batch.Batch
-	var refs []batch.Ref
-	places := map[*batch.Batch]uint32{}
-	size := int64(0)
-	for len(refs) < m.rows && size < m.bytes && len(m.heads) > 0 {
+	t := &m.taken
+	for len(t.refs) < m.rows && t.bytes < m.bytes && len(m.heads) > 0 {
 		r := m.heads[0]
-		if r.at == r.rows {
-			if f, ok := r.feed.(*spool); ok && len(refs) > 0 && f.willSpill() {
-				break // all files may need that at the same key, and a client must see progress
-			}
-			if err := m.loadFirst(); err == rowset.ErrNotCached && len(refs) > 0 {
-				break
-			} else if err != nil {
-				return nil, err
-			}
+		if r.at < r.rows {
+			t.add(r, len(m.columns))
+			r.step()
+			m.fixFirst()
 			continue
 		}
-		if len(refs) == 0 && m.firstIsAlone() {
-			return m.takeFirst(), nil
+		if f, ok := r.feed.(*spool); ok && len(t.refs) > 0 && f.willSpill() {
+			break // all files may need that at the same key, and a client must see progress
 		}
-		b, row := r.row()
-		if b != r.last || len(batches) == 0 || int(r.lastIndex) >= len(batches) || batches[r.lastIndex] != b {
-			at, ok := places[b]
-			if !ok {
-				at = uint32(len(batches))
-				places[b], batches = at, append(batches, b)
-			}
-			r.last, r.lastIndex = b, at
+		if err := m.loadFirst(); err != nil {
+			return nil, err
 		}
-		refs = append(refs, batch.Ref{Batch: r.lastIndex, Row: row})
-		size += r.rowSize
-		if r.rowSize == 0 {
-			size += gatheredBytes(b, row) + 8*int64(len(m.columns)-len(b.Columns)) // and the slots of omitted columns
-		}
-		r.step()
-		m.fixFirst()
 	}
-	if len(refs) == 0 {
+	taken := *t
+	*t = takenRows{}
+	return taken.batch(m.columns)
+}
+
+// add takes the current row of a run, for a batch of this many columns.
+func (t *takenRows) add(r *run, columns int) {
+	b, row := r.row()
+	if b != r.last || int(r.lastIndex) >= len(t.batches) || t.batches[r.lastIndex] != b {
+		at, ok := t.indexes[b]
+		if !ok {
+			if t.indexes == nil {
+				t.indexes = map[*batch.Batch]uint32{}
+			}
+			at = uint32(len(t.batches))
+			t.indexes[b], t.batches = at, append(t.batches, b)
+		}
+		r.last, r.lastIndex = b, at
+	}
+	t.refs = append(t.refs, batch.Ref{Batch: r.lastIndex, Row: row})
+	t.bytes += r.rowSize
+	if r.refs != nil {
+		t.bytes += gatheredBytes(b, row) + 8*int64(columns-len(b.Columns)) // and the slots of omitted columns
+		t.fromMemory = true
+	}
+}
+
+// batch returns the rows, or io.EOF. If they are all rows of one file's batch, it does not copy them.
+func (t *takenRows) batch(columns []schema.Column) (*batch.Batch, error) {
+	if len(t.refs) == 0 {
 		return nil, io.EOF
 	}
-	return gather(m.columns, batches, refs), nil
+	if first := t.batches[0]; len(t.batches) == 1 && len(t.refs) == first.Rows && !t.fromMemory {
+		return &batch.Batch{Rows: first.Rows, Columns: slices.Clone(first.Columns[:len(columns)])}, nil
+	}
+	return gather(columns, t.batches, t.refs), nil
 }
 
 // loadFirst loads the first run, and removes it if it has ended.
@@ -213,26 +235,6 @@ func (m *merge) loadFirst() error {
 	}
 	m.fixFirst()
 	return err
-}
-
-// firstIsAlone reports whether the first run has an untouched batch of a file that can be returned as it
-// is, because no other run has a key within it. That is usual if keys start with a time.
-func (m *merge) firstIsAlone() bool {
-	r := m.heads[0]
-	if r.refs != nil || r.at > 0 || r.rows > m.rows || int64(r.rows)*r.rowSize > m.bytes {
-		return false
-	}
-	last := r.keys.At(r.rows - 1)
-	nextHeads := m.heads[1:min(3, len(m.heads))] // the children in the heap
-	return !slices.ContainsFunc(nextHeads, func(o *run) bool { return m.compare(o.head, last) <= 0 })
-}
-
-// takeFirst returns all loaded rows of the first run, without copying them.
-func (m *merge) takeFirst() *batch.Batch {
-	r := m.heads[0]
-	r.at, r.head = r.rows, r.keys.At(r.rows-1)
-	m.fixFirst()
-	return &batch.Batch{Rows: r.rows, Columns: slices.Clone(r.batches[0].Columns[:len(m.columns)])}
 }
 
 func (m *merge) close() {

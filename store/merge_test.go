@@ -169,6 +169,7 @@ func TestDescendingScanReadsOnlyTheEnd(t *testing.T) {
 func TestShortOrderedScanIsTriedInMemory(t *testing.T) {
 	fsys := &readCounter{FS: vfs.NewMem()}
 	s := interleavedFiles(t, fsys, 3, 200)
+	s.apply(pairs(batch.Upsert, 100, -1, 119, 1<<60), s.mu.last+1) // the first row in either order is in memory
 	for _, descending := range []bool{false, true} {
 		o := orderedPairs(0)
 		o.Limit, o.Descending, o.From, o.To = 20, descending, pairKeys(100)[0], pairKeys(120)[0]
@@ -185,11 +186,11 @@ func TestShortOrderedScanIsTriedInMemory(t *testing.T) {
 		}
 		s.manager.budget.cache.SetLimit(0)
 		if rows := tried(); rows > 0 {
-			t.Errorf("got %d rows from an empty cache", rows)
+			t.Errorf("got %d rows from an empty cache, want no batch before the disk has responded", rows)
 		}
 		s.manager.budget.cache.SetLimit(1 << 24)
-		if want, got := len(collect(t, s.Tablet, o)), tried(); got != want || want != 20 {
-			t.Errorf("descending %t: got %d of %d rows from the cache, want 20", descending, got, want)
+		if want, got := len(collect(t, s.Tablet, o)), tried(); got != want || want != 22 {
+			t.Errorf("descending %t: got %d of %d rows from the cache, want 22", descending, got, want)
 		}
 	}
 }

@@ -35,7 +35,7 @@ func storageGuards() []guard {
 			"TestExpandingWritesWaitForTheFlush", "want the write to wait"),
 		one("spilled values are not verified", "spill_file.go", `got != v.sums[row]`, never,
 			"TestDamagedSpillFileStopsTheTablet", "went unnoticed"),
-		one("a merge returns a file's batch that another overlaps", "merge.go", `m.compare(o.head, last) <= 0`, never,
+		one("a merge returns a file's whole batch for a part of it", "merge.go", `len(t.refs) == first.Rows`, `($code || $broken)`,
 			"TestMergeIsASort", "got"),
 		one("a tried scan reads a column index", "scan_disk.go", `next-first > shortScanRows`, never,
 			"TestTriedScanOfALongRangeReadsNoIndex", "has read"),
