@@ -269,3 +269,37 @@ func TestUpdateOfWideLargeRowsStaysWithinMemory(t *testing.T) {
 		t.Errorf("spilled JSON is not served: %v", err)
 	}
 }
+
+// Each row has one large value, and the next row has it in another column. One value of each column, which Apply
+// reads ahead, is 20 MB. If each column also kept the memory of a batch, the heap would grow by over 100 MiB.
+//
+//nyala:slow
+func TestUpdateOfRowsOfManyKindsStaysWithinMemory(t *testing.T) {
+	const kinds = 199
+	t.Chdir(t.TempDir())
+	table, heap, keys := pairSchema(), &heapWatcher{FS: vfs.OS()}, []int64{}
+	for id := range schema.ColumnID(kinds) {
+		table.Columns = append(table.Columns,
+			schema.Column{ID: 3 + id, Name: fmt.Sprint("c", id), Type: schema.Type{Kind: schema.Binary}, Nullable: true})
+	}
+	s, value := newSingleOf(t, heap, table), make([]byte, 100_000)
+	for key := range 3 * kinds {
+		row := batch.NewBuilder(table.Columns, 1)
+		for i := range row.Columns {
+			row.Columns[i].AppendValue(schema.Value{Int: int64(key), Bytes: value, Null: i >= 2 && i-2 != key%kinds})
+		}
+		s.apply(batch.AppendWrite(nil, &batch.Write{Header: batch.Header{Kind: batch.KindWrite}, Batches: []batch.Batch{row.View()},
+			Refs: []batch.Ref{{}}}), 0)
+		keys = append(keys, int64(key), 1)
+	}
+	s.flush(0)
+	s.manager.cancel()
+	<-s.manager.done
+	s.manager.budget.limit = 1 << 20
+	before := heap.measure()
+	heap.peak = 0
+	s.apply(pairs(batch.Update, keys...), 0)
+	if grown := heap.peak - before; heap.peak == 0 || grown > 60<<20 {
+		t.Errorf("the heap grew by %d MiB, want at most 60", grown>>20)
+	}
+}

@@ -189,6 +189,9 @@ func (t *Tablet) rewriteRuns(semantics batch.Semantics,
 		next.first += uint32(view.Rows)
 		bytes, built = bytes+memory, 0
 		rows.Reset()
+		if row < n && rows.Capacity() > 3*completedBytes { // the rows have their large values in different columns
+			rows = batch.NewBuilder(s.Columns, view.Rows)
+		}
 	}
 	m.batches = append(m.batches[:len(m.batches)-1], full...)
 	return bytes, nil
@@ -198,7 +201,7 @@ func (t *Tablet) rewriteRuns(semantics batch.Semantics,
 // append would copy each value five times.
 const largeRowsBytes = 64 << 10
 
-// reserveRest reserves memory for the values of factor times as many more rows.
+// reserveRest grows the capacity of each column by factor times its current size.
 func reserveRest(rows *batch.Builder, factor int) {
 	for i := range rows.Columns {
 		c := &rows.Columns[i]
