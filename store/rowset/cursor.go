@@ -200,7 +200,7 @@ func (c *cursor) decode(i, until int, d *pageDecoder, p *page) error {
 	if err != nil {
 		return fmt.Errorf("dictionary: %w", err)
 	}
-	if dict.Rows == 0 || !allBelow(p.ids, uint32(dict.Rows)) { // the slot of a null has the id 0
+	if dict.Rows == 0 || !allBelow(p.ids, uint32(dict.Rows)) { // spread gives each null the id 0, which must exist
 		highest := uint32(0)
 		for _, id := range p.ids {
 			highest = max(highest, uint32(id))

@@ -18,51 +18,69 @@ import (
 // definition levels of a block of rows, once gets have paid for that. Storing them in the file would save
 // that work, but would add a format for what only some reads of some tables need.
 type nullPatterns struct {
-	ofRow []uint16 // nil if the rows have too many patterns
+	ofRow []uint16 // nil if the rows have too many patterns, or too large values
 	tree  []patternNode
 }
 
 // patternNode is a pattern. The first is the empty one.
 type patternNode struct{ parent, leaf uint16 }
 
-// patternBlock is the state of patternRows consecutive rows of a row group.
+// groupPatterns divides a row group into blocks of rows, each with its own patterns. Deriving them reads
+// entire pages, so the larger the values are, the fewer rows a block has.
+type groupPatterns struct {
+	blocks    []patternBlock // nil if the group has no patterns
+	blockRows int
+	leaves    int   // the number of sparse leaves
+	dueGets   int32 // gets of most columns that read as much as deriving the patterns of a block
+}
+
 type patternBlock struct {
-	slot cache.Slot[nullPatterns]
-	gets atomic.Int32 // since the last attempt to fill slot
+	slot     cache.Slot[nullPatterns]
+	gets     atomic.Int32 // since the last attempt to fill slot
+	failures atomic.Int32 // of consecutive attempts; each doubles the gets before the next
 }
 
 const (
-	patternRows      = 1 << 15
+	patternLeavesMin = 32      // a row group with fewer sparse leaves has no patterns
+	patternBytes     = 4 << 20 // of the sparse pages of a block, on average
+	patternRowsMin   = 1 << 10 // a row group whose blocks would be smaller has no patterns
+	patternRowsMax   = 1 << 15
 	patternNodesMax  = 1 << 14
-	patternLeavesMin = 32 // a row group with fewer sparse leaves has no patterns
-	patternGets      = 3  // gets of most columns that cost as much as deriving the patterns
+	patternDoublings = 10
 )
 
-// preparePatterns gives a row group of a wide file its blocks, if enough of its leaves are sparse.
+// preparePatterns gives a row group of a wide file its blocks, if it has many sparse leaves with small values.
 func (g *rowGroup) preparePatterns() {
+	var leaves, stored, ofGet int64
 	for i := range g.refs {
-		g.sparseLeaves += int(oneIf(g.refs[i].sparse))
+		if ref := &g.refs[i]; ref.sparse {
+			leaves, stored, ofGet = leaves+1, stored+ref.stored, ofGet+ref.stored/int64(ref.pages)
+		}
 	}
-	if g.sparseLeaves >= patternLeavesMin && len(g.refs) <= 1<<16 {
-		g.patterns = make([]patternBlock, (g.rows+patternRows-1)/patternRows)
+	rows := min(patternBytes*int64(g.rows)/max(stored, 1), patternRowsMax)
+	if leaves < patternLeavesMin || rows < patternRowsMin || len(g.refs) > 1<<16 {
+		return
 	}
+	calls, ofBlock := leaves*readCostBytes, min(stored, stored*rows/int64(g.rows)+ofGet)
+	g.patterns = groupPatterns{blocks: make([]patternBlock, (int64(g.rows)+rows-1)/rows), blockRows: int(rows), leaves: int(leaves),
+		dueGets: int32(2 + (calls+ofBlock)/(calls+ofGet))}
 }
 
 // findFilled sets s.filled for rows of the current row group. It stays empty unless all have patterns.
 func (s *Scan) findFilled(numbers []uint32) {
 	g := &s.file.groups[s.group]
 	s.filled = s.filled[:0]
-	if g.patterns == nil || !s.options.Cached || len(numbers) > sparseRowsMax {
+	if g.patterns.blocks == nil || !s.options.Cached || len(numbers) > sparseRowsMax {
 		return
 	}
 	filled := append(s.filled, make([]bool, len(g.refs))...)
 	for _, number := range numbers {
 		row := int(number) - g.first
-		p := s.patternsOf(row / patternRows)
+		p := s.patternsOf(row / g.patterns.blockRows)
 		if p == nil || p.ofRow == nil {
 			return
 		}
-		for at := p.ofRow[row%patternRows]; at != 0; at = p.tree[at].parent {
+		for at := p.ofRow[row%g.patterns.blockRows]; at != 0; at = p.tree[at].parent {
 			filled[p.tree[at].leaf] = true
 		}
 	}
@@ -77,30 +95,35 @@ func (s *Scan) knowsNull(leaf int) bool {
 // patternsOf returns the patterns of a block of the current row group, or nil if they are not due yet.
 func (s *Scan) patternsOf(block int) *nullPatterns {
 	g := &s.file.groups[s.group]
-	b := &g.patterns[block]
-	if p := b.slot.Get(); p != nil || 2*len(s.buffers.cursors) < g.sparseLeaves {
+	b := &g.patterns.blocks[block]
+	if p := b.slot.Get(); p != nil || 2*len(s.buffers.cursors) < g.patterns.leaves {
 		return p
 	}
-	if gets := b.gets.Add(1); gets < patternGets || !b.gets.CompareAndSwap(gets, 0) {
+	due := g.patterns.dueGets << min(b.failures.Load(), patternDoublings)
+	if gets := b.gets.Add(1); gets < due || !b.gets.CompareAndSwap(gets, 0) {
 		return nil
 	}
-	first, next := block*patternRows, min((block+1)*patternRows, g.rows)
-	parent := s.file.entry()
+	first := block * g.patterns.blockRows
+	next, parent := min(first+g.patterns.blockRows, g.rows), s.file.entry()
 	if !parent.Admits(2*int64(next-first), cache.Block) {
 		return nil
 	}
 	p := s.file.derivePatterns(s.group, first, next)
-	if p != nil {
-		b.slot.PutUnder(parent, p, int64(2*cap(p.ofRow)+4*cap(p.tree)), cache.Block)
+	if p == nil {
+		b.failures.Add(1)
+		return nil
 	}
+	b.failures.Store(0)
+	b.slot.PutUnder(parent, p, int64(2*cap(p.ofRow)+4*cap(p.tree)), cache.Block)
 	return p
 }
 
-// derivePatterns reads the levels of the rows [first, next) of a row group. It returns nil if some are not
-// in the operating system's cache or are damaged, because no get should wait for pages that it does not need.
+// derivePatterns reads the sparse pages of the rows [first, next) of a row group, and decodes their levels. It
+// returns nil if some are damaged or not in the operating system's cache, because no get should wait for pages
+// that it does not need. It gives up if the values of these rows are far larger than the group's mean.
 func (p *parquetFile) derivePatterns(group, first, next int) *nullPatterns {
 	t := patternBuilder{nullPatterns: nullPatterns{make([]uint16, next-first), []patternNode{{}}}, longer: []uint16{0}}
-	c := newCursor(p, 0, &pageTools{onlyCached: true, onlyLevels: true}, 1)
+	c, read := newCursor(p, 0, &pageTools{onlyCached: true, onlyLevels: true}, 1), int64(0)
 	for leaf := range p.leaves {
 		if !p.groups[group].refs[leaf].sparse {
 			continue
@@ -108,6 +131,10 @@ func (p *parquetFile) derivePatterns(group, first, next int) *nullPatterns {
 		c.retarget(leaf)
 		c.enter(group)
 		for i, last := c.chunk.find(first), c.chunk.find(next-1); i <= last; i++ {
+			read += int64(c.chunk.pages[i].CompressedPageSize)
+			if read > 4*patternBytes {
+				return &nullPatterns{}
+			}
 			page, err := c.sparsePage(i, next)
 			if err != nil {
 				return nil

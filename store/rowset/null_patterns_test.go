@@ -1,8 +1,10 @@
 package rowset
 
 import (
+	"encoding/binary"
 	"fmt"
 	"io"
+	"math"
 	"slices"
 	"testing"
 
@@ -11,19 +13,30 @@ import (
 	"nyala/store/vfs"
 )
 
-// warmFS models a page cache that has all files. It counts all reads.
-type warmFS struct{ meteredFS }
+// enoughGets is more than the gets after which the patterns of a block of small values are derived.
+const enoughGets = 5
 
-type warmFile struct{ meteredFile }
+// warmFS models a page cache that has all files, or only their bytes below an offset. It counts all reads.
+type warmFS struct {
+	meteredFS
+	coldFrom int64 // 0 means none
+}
+
+type warmFile struct {
+	meteredFile
+	coldFrom *int64
+}
 
 func (w *warmFS) Open(name string) (vfs.File, error) {
 	f, err := w.FS.Open(name)
-	return warmFile{meteredFile{f, &w.meteredFS}}, err
+	return warmFile{meteredFile{f, &w.meteredFS}, &w.coldFrom}, err
 }
 
 func (warmFile) Prefetch(_, _ int64) {}
 
-func (f warmFile) TryReadAt(b []byte, off int64) bool { return readAt(f.meteredFile, b, off) == nil }
+func (f warmFile) TryReadAt(b []byte, off int64) bool {
+	return (*f.coldFrom == 0 || off < *f.coldFrom) && readAt(f.meteredFile, b, off) == nil
+}
 
 // writeKinds writes the file "1" of 100 columns. The second is null in every other row, and fills says which of
 // the later ones a row has.
@@ -61,14 +74,14 @@ func checkGet(t *testing.T, file *RowSet, rows *Rows, numbers ...int) {
 
 // The first row group has two blocks, and pages cross their boundary. Column 3 starts with a page without nulls.
 func TestGetsSkipTheColumnsThatTheirRowsLack(t *testing.T) {
-	const n = patternRows + 3000
-	fsys := &warmFS{meteredFS{FS: vfs.NewMem()}}
+	const n = patternRowsMax + 3000
+	fsys := &warmFS{meteredFS: meteredFS{FS: vfs.NewMem()}}
 	_, rows := writeKinds(t, fsys, n, Options{Format: SmallPages, GroupRows: n - 1000}, func(row, column int) bool {
 		return column%20 == row*7%20 || column == 3 && row < 1500
 	})
 	h := handleOf(t, fsys, "1", cacheOf(1<<24))
-	file, edges := must(h.Load()), []int{0, 1499, 1500, patternRows - 1, patternRows, n - 1001, n - 1000, n - 1}
-	for _, row := range slices.Repeat(edges, patternGets) {
+	file, edges := must(h.Load()), []int{0, 1499, 1500, patternRowsMax - 1, patternRowsMax, n - 1001, n - 1000, n - 1}
+	for _, row := range slices.Repeat(edges, enoughGets) {
 		checkGet(t, file, rows, row)
 	}
 	checkGet(t, file, rows, edges...)
@@ -87,20 +100,20 @@ func TestGetsSkipTheColumnsThatTheirRowsLack(t *testing.T) {
 
 func TestRowsWithTooManyPatternsAreReadByColumn(t *testing.T) {
 	const n = 4000
-	fsys, r := &warmFS{meteredFS{FS: vfs.NewMem()}}, seeded(1)
+	fsys, r := &warmFS{meteredFS: meteredFS{FS: vfs.NewMem()}}, seeded(1)
 	_, rows := writeKinds(t, fsys, n, Options{Format: SmallPages}, func(int, int) bool { return r.IntN(11) == 0 })
 	file := must(handleOf(t, fsys, "1", cacheOf(1<<24)).Load())
-	for row := range 2 * patternGets {
-		checkGet(t, file, rows, row*500)
+	for row := range 2 * enoughGets {
+		checkGet(t, file, rows, row*300)
 	}
-	if p := file.parquet.groups[0].patterns[0].slot.Get(); p == nil || p.ofRow != nil {
+	if p := file.parquet.groups[0].patterns.blocks[0].slot.Get(); p == nil || p.ofRow != nil {
 		t.Errorf("got patterns: %t, want a record that there are too many", p != nil)
 	}
 }
 
 // Damaged levels must not become a pattern, because the get would then return a null instead of failing.
 func TestPatternsAreNotDerivedFromDamagedPages(t *testing.T) {
-	fsys := &warmFS{meteredFS{FS: vfs.NewMem()}}
+	fsys := &warmFS{meteredFS: meteredFS{FS: vfs.NewMem()}}
 	s, _ := writeKinds(t, fsys, 1000, Options{Format: SmallPages}, func(row, column int) bool { return column%20 == row%20 })
 	h := handleOf(t, fsys, "1", cacheOf(1<<24))
 	file, data := must(h.Load()), must(vfs.ReadFile(fsys, "1"+ParquetSuffix))
@@ -108,10 +121,48 @@ func TestPatternsAreNotDerivedFromDamagedPages(t *testing.T) {
 	clear(data[page.Offset+40:][:20])
 	put(t, fsys, "1"+ParquetSuffix, data)
 	must(0, h.Renew())
-	for range 2 * patternGets {
+	for range 2 * enoughGets {
 		scan := must(file.Scan(ScanOptions{Columns: s.Columns, Only: Spans{{5, 6}}, Cached: true}))
 		if _, err := scan.Next(); err == nil || err == io.EOF {
 			t.Fatalf("got %v, want the damage", err)
 		}
+	}
+}
+
+// With large values, one derivation reads as much as many gets. That must not multiply what gets read, even if
+// each attempt fails at the last column.
+func TestPatternsCostLittleBesideTheGets(t *testing.T) {
+	const n, gets, columns = 6000, 300, 70
+	r, fsys := seeded(1), &warmFS{meteredFS: meteredFS{FS: vfs.NewMem()}}
+	s := &schema.Schema{Version: 1, Buckets: 1, Key: []int{0},
+		Columns: []schema.Column{{ID: 1, Name: "id", Type: schema.Type{Kind: schema.Int64}}}}
+	for i := range schema.ColumnID(columns) {
+		s.Columns = append(s.Columns, schema.Column{ID: i + 2, Name: fmt.Sprint("c", i), Nullable: true, Type: schema.Type{Kind: schema.Binary}})
+	}
+	b, rows := batch.NewBuilder(s.Columns, n), &Rows{Births: [][]int64{slices.Repeat([]int64{1}, n)}}
+	for row := range n {
+		var value []byte
+		for range 250 {
+			value = binary.LittleEndian.AppendUint64(value, r.Uint64())
+		}
+		for i := range s.Columns {
+			b.Columns[i].AppendValue(schema.Value{Int: int64(row), Bytes: value, Null: i > 0 && i-1 != row%columns})
+		}
+		rows.Refs = append(rows.Refs, Ref{Row: uint32(row)})
+	}
+	rows.Batches = []*batch.Batch{new(b.View())}
+	write(t, fsys, "1", s, rows, Options{Format: SmallPages})
+	h := handleOf(t, fsys, "1", cacheOf(1<<20))
+	file := must(h.Load())
+	fsys.coldFrom = file.parquet.groups[0].startOf(columns)
+	var least, most, total int64 = math.MaxInt64, 0, 0
+	for range gets {
+		h.pages.slots.Drop()
+		fsys.bytes = 0
+		checkGet(t, file, rows, 1000+r.IntN(1000))
+		least, most, total = min(least, int64(fsys.bytes)), max(most, int64(fsys.bytes)), total+int64(fsys.bytes)
+	}
+	if most > 2*patternBytes || total > gets*least*5/4 {
+		t.Errorf("a get reads %d to %d bytes, and %d on average", least, most, total/gets)
 	}
 }

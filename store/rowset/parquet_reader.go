@@ -42,9 +42,7 @@ type rowGroup struct {
 	chunks      []columnChunk // by leaf
 	refs        []chunkRef    // likewise
 	pages       []pageRef     // of all refs
-
-	sparseLeaves int            // the number of refs that are sparse
-	patterns     []patternBlock // nil unless they are many
+	patterns    groupPatterns
 }
 
 type columnChunk struct {
