@@ -217,7 +217,7 @@ final class Exchange implements AutoCloseable {
     }
   }
 
-  /** Waits for a complete line, and returns the number of unread bytes up to the last line break. It rarely has to search far for that. */
+  /** Waits for a complete line, and returns the number of unread bytes up to the last line break. It searches from the end. */
   private int awaitLines() {
     int searched = 0;
     while (true) {

@@ -22,7 +22,7 @@ final class Parser {
 
   private final byte[] bytes;
   private final int end;
-  private final String[] names = new String[64]; // recent ones, by a hash, so that rows share the names of their columns
+  private final String[] names = new String[64]; // recent ones, by a hash, so that the rows of a message share their names
   private int at;
   private boolean byLine; // a line break is not white space
   private boolean ascii; // the current text so far
