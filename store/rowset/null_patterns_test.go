@@ -137,7 +137,8 @@ func TestPatternsCostLittleBesideTheGets(t *testing.T) {
 	s := &schema.Schema{Version: 1, Buckets: 1, Key: []int{0},
 		Columns: []schema.Column{{ID: 1, Name: "id", Type: schema.Type{Kind: schema.Int64}}}}
 	for i := range schema.ColumnID(columns) {
-		s.Columns = append(s.Columns, schema.Column{ID: i + 2, Name: fmt.Sprint("c", i), Nullable: true, Type: schema.Type{Kind: schema.Binary}})
+		s.Columns = append(s.Columns, schema.Column{ID: i + 2, Name: fmt.Sprint("c", i), Nullable: true,
+			Type: schema.Type{Kind: schema.Binary}})
 	}
 	b, rows := batch.NewBuilder(s.Columns, n), &Rows{Births: [][]int64{slices.Repeat([]int64{1}, n)}}
 	for row := range n {

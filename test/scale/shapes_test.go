@@ -79,7 +79,8 @@ func (s shape) grow(r *run, records int64) (all []measurement) {
 		var rows int64
 		reference := r.referenceMicros(func() { seconds, rows = work() })
 		m := measurement{name, seconds * 1e6 / float64(rows), reference}
-		r.logf("%s: %d rows at %.2f us; reference %.0f us; peak %.0f MiB", name, rows, m.micros, reference, r.history.account(r.Nodes).peakMiB)
+		peak := r.history.account(r.Nodes).peakMiB
+		r.logf("%s: %d rows at %.2f us; reference %.0f us; peak %.0f MiB", name, rows, m.micros, reference, peak)
 		all = append(all, m)
 	}
 	measure("ingestion with its compactions", func() (float64, int64) {
