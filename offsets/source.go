@@ -100,6 +100,10 @@ const PutEpoch = 1 << 40
 // OfPuts reports whether s is a source of puts.
 func (s Source) OfPuts() bool { return s.Connector == PutConnector }
 
+// OfRebuild reports whether s is a source of the rows that a rebuild copies. That is a direct writer
+// without a name, which no request can have.
+func (s Source) OfRebuild() bool { return s.Connector == WriterPrefix }
+
 // runMark separates a connector's name from its run. Names cannot contain it.
 const runMark = "#"
 

@@ -16,18 +16,38 @@ type combinedColumn struct {
 	*schema.Column
 	position int
 	given    vector
-	results  vector // until a row is resolved, the value of its stored row
+	results  vector          // until a row is resolved, the value of its stored row
+	times    *combinedColumn // the column in By, or nil
 }
 
 func (c *completion) isCombined(position int) bool {
 	return c.schema.Columns[position].Merge != "" || c.expiry != nil && c.expiry.position == position
 }
 
+// loadCombined prepares the combined columns. Those with By come first, because they need the stored
+// time before the row's own has changed it.
+func (c *completion) loadCombined() {
+	for i := range c.schema.Columns {
+		if c.isCombined(i) {
+			c.combined[i] = c.newCombinedColumn(i)
+			c.ruled = append(c.ruled, c.combined[i])
+		}
+	}
+	timed := 0
+	for i, k := range c.ruled {
+		if k.By != "" {
+			k.times = c.combined[c.schema.Position(k.By)]
+			c.ruled[timed], c.ruled[i] = k, c.ruled[timed]
+			timed++
+		}
+	}
+}
+
 // newCombinedColumn loads the stored values in one loop, so that their cache misses overlap.
 func (c *completion) newCombinedColumn(position int) *combinedColumn {
 	column, n := &c.schema.Columns[position], len(c.stored)
 	k := combinedColumns.Get().(*combinedColumn)
-	k.Column, k.position = column, position
+	k.Column, k.position, k.times = column, position, nil
 	k.given.reset(column.Type, n)
 	k.results.reset(column.Type, n)
 	k.given.loadBatch(position, column, &c.entry.Batch)
@@ -47,6 +67,10 @@ func (c *completion) combine(row int) (overflow schema.ColumnID) {
 			k.results.copy(row, &k.results, int(r.inEntry-1))
 		}
 		switch {
+		case merges && k.times != nil:
+			if c.winsByTime(row, k) {
+				k.results.copy(row, &k.given, row)
+			}
 		case r.exists && (c.keeps(row, k.position) || late && c.keepsTime(row, k)):
 		case !merges || k.Merge == "":
 			k.results.copy(row, &k.given, row)
@@ -57,6 +81,38 @@ func (c *completion) combine(row int) (overflow schema.ColumnID) {
 	}
 	r.applied = true
 	return 0
+}
+
+// winsByTime reports whether a merged row has the first or last value of a column with By. It has if its
+// time wins, even if it lacks the value. Otherwise a row that arrives later could not know whether the
+// stored value belongs to the stored time.
+func (c *completion) winsByTime(row int, k *combinedColumn) bool {
+	given, stored := k.times.given.at(row), schema.Null
+	if given.Null {
+		return false
+	}
+	if r := c.replaced[row]; r.exists {
+		stored = k.times.results.at(c.holderOf(row))
+		if e := c.expiry; e != nil && e.position == k.times.position && e.backdates(row, given, stored) {
+			return false // the stored time stays
+		}
+	}
+	switch {
+	case stored.Null:
+		return true
+	case given.Int == stored.Int:
+		return k.WinsTie(k.results.at(row), k.given.at(row))
+	}
+	return given.Int < stored.Int == (k.Merge == schema.MergeFirst)
+}
+
+// holderOf returns where the results have the values of the row that a row replaces, until that row is
+// resolved.
+func (c *completion) holderOf(row int) int {
+	if earlier := c.replaced[row].inEntry; earlier != 0 {
+		return int(earlier - 1)
+	}
+	return row
 }
 
 // merge combines a row's given value into its result. ok is false for an overflow.

@@ -63,11 +63,7 @@ func (c *completion) expire(row int) bool {
 	if c.expiry == nil || c.expiry.Late || c.overflowed { // the dead letter of the overflow may refresh the row
 		return false
 	}
-	holder := row // its result is still the stored value
-	if earlier := c.replaced[row].inEntry; earlier != 0 {
-		holder = int(earlier - 1)
-	}
-	if !c.combined[c.expiry.position].results.isBelow(holder, c.expiry.Bounds[row]) {
+	if !c.combined[c.expiry.position].results.isBelow(c.holderOf(row), c.expiry.Bounds[row]) {
 		return false
 	}
 	c.replaced[row] = replacedRow{}

@@ -93,12 +93,7 @@ func (t *Tablet) beginCompletion(p *batch.Parsed, keys *batch.Keys) (*completion
 		return nil, err
 	}
 	c.stored = t.findLive(keys, c.own.insertTime, read, c.stored)
-	for i := range s.Columns {
-		if c.isCombined(i) {
-			c.combined[i] = c.newCombinedColumn(i)
-			c.ruled = append(c.ruled, c.combined[i])
-		}
-	}
+	c.loadCombined()
 	return c, nil
 }
 

@@ -21,7 +21,7 @@ const (
 // older than the column: they read as null, and an Update or a Merge keeps the stored value. A table with cell
 // versions omits nothing.
 func MayOmit(c *schema.Column) bool {
-	return c.Nullable && c.Initial() == nil && !c.IsVersion
+	return c.Nullable && c.Initial() == nil && !c.IsVersion && !c.IsWriteTime
 }
 
 // OmitAbsent removes the columns that the entry does not need, where that pays off. It needs data format 9.

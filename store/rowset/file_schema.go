@@ -25,7 +25,7 @@ func parseSchema(text string) (*fileSchema, error) {
 	s := new(schema.Schema)
 	err := json.Unmarshal([]byte(text), s)
 	if err == nil {
-		err = s.Validate()
+		err = s.ValidateColumns()
 	}
 	if err != nil {
 		return nil, corrupt("footer: nyala.schema cannot be used: %v", err)

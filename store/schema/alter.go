@@ -105,8 +105,8 @@ func (s *Schema) Next() *Schema {
 	return &next
 }
 
-// Alter gives a column of a result of Next the name, type, nullability, default and Bloom filter
-// of to.
+// Alter gives a column of a result of Next the name, type, nullability, default, Bloom filter, By and
+// From of to.
 func (s *Schema) Alter(position int, to Column) { s.AlterField(&s.Columns[position], to) }
 
 // AlterField is Alter for a column of s or anything inside one. It does not change c's own fields.
@@ -114,7 +114,7 @@ func (s *Schema) AlterField(c *Column, to Column) {
 	c.Earlier = &Former{Column: *c, Until: s.Version}
 	c.Earlier.Fields, c.Earlier.Dropped = nil, nil
 	c.Name, c.Type, c.Nullable, c.Default, c.Widened, c.Source = to.Name, to.Type, to.Nullable, to.Default, 0, to.Source
-	c.Bloom = to.Bloom
+	c.Bloom, c.By, c.From = to.Bloom, to.By, to.From
 }
 
 // EvolveField widens a leaf inside a column of a result of Next for a record.
@@ -288,6 +288,12 @@ func (s *Schema) checkAltered(old *Schema) error {
 			return fmt.Errorf("schema: column %s cannot change from %s to %s", c.Name, was.Type, c.Type)
 		case was.Nullable && !c.Nullable:
 			return fmt.Errorf("schema: column %s must stay nullable", c.Name)
+		}
+	}
+	for i := range s.Columns {
+		c := &s.Columns[i]
+		if was := old.PositionOf(c.ID); was >= 0 && !s.KeepsRules(c, old, &old.Columns[was]) {
+			return fmt.Errorf("schema: column %s cannot change its round, by, from or write time", c.Name)
 		}
 	}
 	for d := range s.AllDropped() {

@@ -13,12 +13,13 @@ import (
 // the stored value. The names are stored in schemas.
 type MergeRule string
 
-// The rules. Like SQL's aggregates, they all ignore null.
+// The rules. Like SQL's aggregates, they all ignore null, unless the column has By.
 const (
 	MergeSum   MergeRule = "sum"
 	MergeMin   MergeRule = "min"
 	MergeMax   MergeRule = "max"
 	MergeFirst MergeRule = "first"
+	MergeLast  MergeRule = "last" // only with Column.By
 )
 
 // Accepts reports whether a column of type t may have the rule. A sum of float32 would stop growing
@@ -30,8 +31,22 @@ func (r MergeRule) Accepts(t Type) bool {
 	case MergeMin, MergeMax:
 		return !t.Nested() && t.Kind != JSON
 	}
-	return r == MergeFirst
+	return r == MergeFirst || r == MergeLast
 }
+
+// RuleOfTime returns the rule that the column in Column.By must have, or "" if r takes no such column.
+func (r MergeRule) RuleOfTime() MergeRule {
+	switch r {
+	case MergeFirst:
+		return MergeMin
+	case MergeLast:
+		return MergeMax
+	}
+	return ""
+}
+
+// HoldsTimes reports whether the column in Column.By may be of kind k. An integer may count time too.
+func (k Kind) HoldsTimes() bool { return k.HoldsVersions() || k == Date }
 
 // AcceptsDefault reports whether a column with the rule may have a default, which may be nil. A
 // record's null becomes the default, so that must not change the result.
@@ -39,8 +54,8 @@ func (r MergeRule) AcceptsDefault(v *Value) bool {
 	return v == nil || r == MergeSum && v.Int == 0 && v.High == 0 && v.Float == 0
 }
 
-// Combine applies the column's rule. ok is false if a sum does not fit the column's type, or is not
-// finite.
+// Combine applies the rule of a column without By. ok is false if a sum does not fit the column's type,
+// or is not finite.
 func (c *Column) Combine(stored, given Value) (_ Value, ok bool) {
 	switch {
 	case given.Null:
@@ -76,6 +91,20 @@ func (c *Column) CombineIntegers(stored, given int64) (_ int64, ok bool) {
 	}
 	wrapped, unused := (sum^stored)&(sum^given) < 0, 64-8*c.Type.Width()
 	return sum, !wrapped && sum<<unused>>unused == sum
+}
+
+// WinsTie reports whether a given value replaces the stored one in a column with By, if both have the
+// same time. The lower value is the first, and the higher one the last, so that the order of arrival never
+// matters. Any value wins against null.
+func (c *Column) WinsTie(stored, given Value) bool {
+	if stored.Null || given.Null {
+		return !given.Null
+	}
+	if c.Type.Nested() { // a cell keeps its dropped fields until it is flushed, which differs between replicas
+		stored.Bytes, given.Bytes = c.AppendText(nil, stored), c.AppendText(nil, given)
+	}
+	order := Compare(c.Type, given, stored)
+	return c.Merge == MergeFirst && order < 0 || c.Merge == MergeLast && order > 0
 }
 
 // add adds two floats, or two decimals.

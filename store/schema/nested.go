@@ -211,6 +211,8 @@ func (c *Column) validateNested(ids map[ColumnID]bool, depth int) error {
 			return fmt.Errorf("field %s: id %d is zero, a duplicate or out of order", f.Name, f.ID)
 		case !f.Type.Valid() || f.Nullable == isKey || f.Default != nil || f.IsVersion || f.Bloom || f.Merge != "" || f.Widened != 0:
 			return fmt.Errorf("field %s: want a valid type that is nullable and has no default", f.Name)
+		case f.hasRules():
+			return fmt.Errorf("field %s: only a column can have round, by, from or a write time", f.Name)
 		default:
 			names[folded], ids[f.ID] = true, true
 		}

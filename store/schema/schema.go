@@ -55,6 +55,16 @@ type Column struct {
 
 	// Merge combines merged values with the stored one. It never changes, and needs data format 8.
 	Merge MergeRule `json:"merge,omitempty"`
+	// By names the column with the times that decide which value is the first or last one.
+	By string `json:"by,omitempty"`
+	// Round rounds each time down as it is written. It never changes.
+	Round Rounding `json:"round,omitzero"`
+	// From is a path into another column, such as properties.plan, from which this one is filled.
+	From string `json:"from,omitempty"`
+	// IsWriteTime marks the column in which tablets store the timestamp of the entry that last wrote each
+	// row. It never changes.
+	IsWriteTime bool `json:"is_write_time,omitempty"`
+
 	// Fields are the children of a nested column, sorted by id: a list's element, a map's key and
 	// value, or a struct's fields. Each has its own history, so Earlier has none of them.
 	Fields []Column `json:"fields,omitempty"`
@@ -135,6 +145,15 @@ func (s *Schema) KeyWidth() int {
 
 // Validate returns an error if s is invalid.
 func (s *Schema) Validate() error {
+	if err := s.ValidateColumns(); err != nil {
+		return err
+	}
+	return s.validateColumnRules()
+}
+
+// ValidateColumns is Validate for the schema of a file, which may lack the columns that By and From name,
+// or have them in another type.
+func (s *Schema) ValidateColumns() error {
 	names := map[string]bool{}
 	ids := map[ColumnID]bool{}
 	for _, c := range s.Columns {
