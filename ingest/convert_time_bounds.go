@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rounding"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -26,6 +27,8 @@ type timeBounds struct {
 	past, future int64  // microseconds before and after the record's timestamp
 	unit         int    // index in units: how numbers are read
 	copied       bool   // the column copies another one, so it can take the record's timestamp without loss
+
+	rounder *rounding.Rounder // for that timestamp; nil unless the column has round
 }
 
 const (
@@ -76,7 +79,8 @@ func (b ColumnBounds) bind(o *Settings, s *schema.Schema, expires bool) *timeBou
 		return nil
 	}
 	c := s.Columns[position]
-	p := &timeBounds{column: position, expires: expires, name: c.Name, past: min(b.Past, spanLimit), future: min(b.Future, spanLimit)}
+	p := &timeBounds{column: position, expires: expires, name: c.Name}
+	p.past, p.future = c.WidenBounds(min(b.Past, spanLimit), min(b.Future, spanLimit))
 	switch c.Type.Kind {
 	case schema.Timestamp:
 		p.scale, p.copied = 1, strings.HasPrefix(o.Add[c.Name], decode.TimePrefix)
@@ -85,6 +89,10 @@ func (b ColumnBounds) bind(o *Settings, s *schema.Schema, expires bool) *timeBou
 	case schema.Bool, schema.Int8, schema.Int16, schema.Int32, schema.Int64, schema.Float32, schema.Float64, schema.Decimal,
 		schema.String, schema.Binary, schema.UUID, schema.JSON, schema.List, schema.Map, schema.Struct:
 		return nil
+	}
+	if p.copied && c.Round.IsSet() {
+		zone, _ := decode.LoadZone(c.Round.Zone) // the decoder reports the error
+		p.rounder = rounding.New(c.Round.Every, zone)
 	}
 	if p.past <= 0 {
 		p.past = spanLimit
@@ -111,8 +119,12 @@ func (p *timeBounds) within(c *batch.ColumnBuilder, recorded int64) bool {
 // check checks the last row of the column, and corrects a copied time.
 func (p *timeBounds) check(c *batch.ColumnBuilder, recorded int64) *rejection {
 	if p.copied && p.checkValue(c.LastInt64(), recorded) != nil {
+		at := recorded * 1000
+		if p.rounder != nil {
+			at = p.rounder.Time(at)
+		}
 		c.Truncate(c.Rows() - 1)
-		c.AppendInt(recorded * 1000)
+		c.AppendInt(at)
 	}
 	if p.scale == 1 {
 		return p.checkValue(c.LastInt64(), recorded)

@@ -94,7 +94,7 @@ func compileAdded(o Options) (out []addedColumn, err error) {
 			}
 			a.part = fromHeader
 		}
-		if kinds := takes[a.part]; kinds != nil && !slices.Contains(kinds, c.Type.Kind) {
+		if kinds := takes[a.part]; kinds != nil && !slices.Contains(kinds, kindOfInput(&c)) {
 			errs = append(errs, fmt.Errorf("decode: add: column %s of type %s cannot take the %s, want %s",
 				c.Name, c.Type, source, kinds[0]))
 		}
@@ -109,6 +109,14 @@ func compileAdded(o Options) (out []addedColumn, err error) {
 		}
 	}
 	return out, errors.Join(errs...)
+}
+
+// kindOfInput returns the kind of the values that a column takes. A date with round takes timestamps.
+func kindOfInput(c *schema.Column) schema.Kind {
+	if c.Round.IsSet() {
+		return schema.Timestamp
+	}
+	return c.Type.Kind
 }
 
 // add fills one added column. If the key or header is absent, complete fills in the default.
@@ -146,7 +154,7 @@ func (row *Row) add(a *addedColumn, r *Record) Reason {
 		k.AppendInt(int64(r.Element))
 	case fromTime:
 		if source := row.Columns[a.source].View(); source.Rows > row.Above && !source.IsNull(row.Above) {
-			k.AppendInt(source.Int(row.Above))
+			row.appendTime(a.column, source.Int(row.Above), "")
 			break
 		}
 		fallthrough
@@ -154,10 +162,10 @@ func (row *Row) add(a *addedColumn, r *Record) Reason {
 		if r.Timestamp < 0 && rule.Applies(rule.MissingKafkaTimestamp, row.Options.Rules) {
 			return "" // Kafka writes -1 for none
 		}
-		if k.Type.Kind == schema.Timestamp {
-			k.AppendInt(r.Timestamp * 1000)
-		} else {
+		if k.Type.Kind == schema.Int64 {
 			k.AppendInt(r.Timestamp)
+		} else {
+			row.appendTime(a.column, r.Timestamp*1000, "")
 		}
 	case fromHeader:
 		text, what = r.Header(a.header), "a header"

@@ -2,6 +2,8 @@ package decode
 
 // Dates from text and numbers.
 
+import "nyala/store/schema"
+
 const wantDate = "date such as 2006-01-02; a time only if it is midnight"
 
 // dateText parses text as days since 1970. Many programs write a date as its midnight. The result
@@ -61,4 +63,42 @@ func (row *Row) dateNumber(text []byte) (int64, Reason) {
 		}
 	}
 	return days, ""
+}
+
+// roundsToDate reports whether a column is a date with round. It takes times as well as dates.
+func (row *Row) roundsToDate(column int) bool {
+	return row.Columns[column].Type.Kind == schema.Date && row.times[column].rounder != nil
+}
+
+// appendTime appends microseconds since 1970 to a timestamp column, or their local date to a date with
+// round. It appends nothing if there is a reason.
+func (row *Row) appendTime(column int, micros int64, reason Reason) Reason {
+	if reason == "" && row.roundsToDate(column) {
+		micros = min(max(row.times[column].rounder.LocalDay(micros), dayMin), dayMax)
+	}
+	return appendInt(&row.Columns[column], micros, reason)
+}
+
+// dateOrTimeText appends text to a date with round. A time at midnight is a time like any other, whose
+// date may differ in the column's zone.
+func (row *Row) dateOrTimeText(column int, text []byte) Reason {
+	if days, rest, isDate := isoDay(text); isDate && len(rest) == 0 {
+		return appendInt(&row.Columns[column], days, "")
+	}
+	if IsNumber(text) {
+		return row.dateOrTimeNumber(column, text)
+	}
+	micros, reason := row.timeText(&row.times[column], text)
+	return row.appendTime(column, micros, reason)
+}
+
+// dateOrTimeNumber appends a number to a date with round. A number that can be days since 1970 is read
+// that way, as in any date column. As a time, it would be in January or February 1970.
+func (row *Row) dateOrTimeNumber(column int, text []byte) Reason {
+	if days, fault := exact(text, 0); fault == "" && days >= dayMin && days <= dayMax {
+		days, reason := row.dateNumber(text)
+		return appendInt(&row.Columns[column], days, reason)
+	}
+	micros, reason := row.timeNumber(row.times[column].unit, text)
+	return row.appendTime(column, micros, reason)
 }

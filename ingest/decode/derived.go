@@ -88,7 +88,7 @@ func (d *derived) addRescue(s *schema.Schema, l RescueLayout) {
 	}
 	o, removals := Options{Schema: s, Rescue: l.Column, Format: l.Format, Edition: l.Edition, Fields: l.Fields}, d.rescues[at].removals
 	for i := range s.Columns {
-		if i == position || slices.Contains(s.Key, i) || slices.Contains(l.Added, s.Columns[i].Name) {
+		if i == position || slices.Contains(s.Key, i) || slices.Contains(l.Added, s.Columns[i].Name) || s.Columns[i].IsComputed() {
 			continue
 		}
 		path := JoinPath(o.RescuedPath(i))

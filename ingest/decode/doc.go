@@ -38,6 +38,9 @@
 //	list, map,      an array or an object, also as the content of a string; their leaves as above.
 //	struct          Every format passes them as JSON to [Row.Nested]
 //
+// A column with round is rounded after that, and a date with round also takes what a timestamp takes. A
+// column with from is then filled from its source, as from a field of JSON (column_rules.go).
+//
 // An absent value and null are equivalent: the column gets its default, or null if it has none, or
 // else the record is a bad record. In edition 2, an explicit null stays null in a nullable column.
 // So it does in a merge, where an absent value keeps that of the stored row.

@@ -64,8 +64,9 @@ type Row struct {
 
 	elementType any // Element.Type of the value that SplitOneArray split last
 
-	rescue  *rescuer // nil: nothing is rescued
-	derived *derived // nil: the table has no such column
+	rescue  *rescuer     // nil: nothing is rescued
+	derived *derived     // nil: the table has no such column
+	rules   *columnRules // nil: no column is rounded or promoted
 
 	nulls   []int // columns whose explicit null differs from an absent field; Decode resets it
 	nesting *nesting
@@ -106,12 +107,15 @@ func (row *Row) Init(o Options) error {
 	row.Options, row.plain = o, nil
 	row.nesting, row.derived = newNesting(row), newDerived(&o)
 	for _, c := range o.Schema.Columns {
-		row.plain = append(row.plain, c.Nullable && c.Default == nil && !c.IsVersion)
+		row.plain = append(row.plain, c.Nullable && c.Default == nil && !c.IsVersion && !c.IsWriteTime)
 	}
 	if row.added, err = compileAdded(o); err != nil {
 		errs = append(errs, err)
 	}
 	if row.times, err = compileTimes(o); err != nil {
+		errs = append(errs, err)
+	}
+	if row.rules, err = newColumnRules(row); err != nil {
 		errs = append(errs, err)
 	}
 	if row.rescue, err = newRescuer(&o); err != nil {
@@ -160,6 +164,9 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 		rows.Truncate(row.Above)
 	} else if reason == "" {
 		reason = row.complete(r, op == batch.Delete)
+		if reason == "" && row.rules != nil {
+			reason = row.applyColumnRules(op == batch.Delete)
+		}
 		if reason == "" && row.derived != nil && op != batch.Delete {
 			row.derived.apply(row.Columns)
 		}
@@ -304,6 +311,8 @@ func (row *Row) complete(r *Record, deletion bool) Reason {
 		case deletion && rule.Applies(rule.DeleteNeedsFullKey, row.Options.Rules) && row.Options.Add[c.Name] == "":
 			row.Fault.Got = GotNothing // its default would identify another row
 			return row.Stop(BadKey, i, 0, "")
+		case c.IsWriteTime: // the tablet replaces it
+			k.AppendInt(0)
 		case row.Options.Op == batch.Merge && row.keepsAbsent(i):
 			row.Keep(i)
 		case c.Default != nil && !(c.Nullable && slices.Contains(row.nulls, i)):

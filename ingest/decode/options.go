@@ -5,8 +5,8 @@ package decode
 import (
 	"fmt"
 	"slices"
-	"strings"
 
+	"nyala/internal/fieldpath"
 	"nyala/internal/mirror"
 	"nyala/internal/recordformat"
 	"nyala/store/batch"
@@ -78,7 +78,7 @@ type Options struct {
 	Given     Given   // schemas for records without a schema id
 	Schemas   Schemas // resolves schema ids; nil: records that have one wait
 	// CurrentNames matches the fields of structs by their names in the table, not by those in records.
-	// In JSON, a column then takes its name as well as its field.
+	// In JSON, a column then takes its name as well as its field. Computed columns accept values too.
 	CurrentNames bool
 	// QuoteNames lets an error name a field that a struct lacks. A dead letter must not: it may be sensitive.
 	QuoteNames bool
@@ -172,13 +172,16 @@ func (o *Options) Dropped(path []string) bool {
 }
 
 // Path returns the location of a column's value in the record, outermost name first. It is nil for
-// a column that is in Options.Add or is not read.
+// a column that is in Options.Add, is computed, or is not read.
 func (o *Options) Path(column int) []string {
 	if o.Paths != nil {
 		return o.Paths[column]
 	}
 	name := o.Schema.Columns[column].Name
 	if _, ok := o.Add[name]; ok || o.Unread[column] || name == o.Rescue {
+		return nil
+	}
+	if o.Schema.Columns[column].IsComputed() && !o.CurrentNames {
 		return nil
 	}
 	if path, ok := o.Fields[name]; ok {
@@ -203,34 +206,10 @@ func (o Options) Part(paths map[int][]string) Options {
 }
 
 // SplitPath splits a path at its dots. A dot escaped with a backslash is part of a name.
-func SplitPath(path string) []string {
-	var names []string
-	var name strings.Builder
-	for i := 0; i < len(path); i++ {
-		switch {
-		case path[i] == '\\' && i+1 < len(path) && (path[i+1] == '.' || path[i+1] == '\\'):
-			i++
-			name.WriteByte(path[i])
-		case path[i] == '.':
-			names = append(names, name.String())
-			name.Reset()
-		default:
-			name.WriteByte(path[i])
-		}
-	}
-	return append(names, name.String())
-}
-
-var pathEscapes = strings.NewReplacer(`\`, `\\`, ".", `\.`)
+func SplitPath(path string) []string { return fieldpath.Split(path) }
 
 // JoinPath returns a path in the syntax of Options.Fields.
-func JoinPath(names []string) string {
-	escaped := make([]string, len(names))
-	for i, name := range names {
-		escaped[i] = pathEscapes.Replace(name)
-	}
-	return strings.Join(escaped, ".")
-}
+func JoinPath(names []string) string { return fieldpath.Join(names) }
 
 // checkPath validates a path.
 func checkPath(path string) error {

@@ -9,6 +9,7 @@ import (
 	"math"
 	"time"
 
+	"nyala/internal/rounding"
 	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -21,6 +22,8 @@ type times struct {
 	low    int64          // the smallest usual number
 	span   uint64         // the largest usual number, minus low
 	factor int64          // microseconds per unit
+
+	rounder *rounding.Rounder // nil unless the column has round
 }
 
 // usualNumbers are times from September 2001 to 2286. They have 10, 13 or 16 digits, unlike any
@@ -70,12 +73,12 @@ func (row *Row) UnixTime(column int, seconds, nanos int64) Reason {
 // unit. text must be a number.
 func (row *Row) UnixMillis(column int, text []byte) Reason {
 	k := &row.Columns[column]
-	if k.Type.Kind == schema.Date {
+	if k.Type.Kind == schema.Date && !row.roundsToDate(column) {
 		days, reason := row.dateMillis(text)
 		return appendInt(k, days, reason)
 	}
 	v, reason := row.timeNumber(Milliseconds, text)
-	return appendInt(k, v, reason)
+	return row.appendTime(column, v, reason)
 }
 
 // Calendar appends a date or a local time from its parts: year, month, day, hour, minute, second,
@@ -113,7 +116,7 @@ func compileTimes(o Options) ([]times, error) {
 			errs = append(errs, fmt.Errorf("decode: fields: table has no column %q", name))
 			continue
 		}
-		if !o.Schema.Columns[i].Holds(schema.Timestamp) {
+		if !o.Schema.Columns[i].TakesTimes() {
 			errs = append(errs, fmt.Errorf("decode: fields: column %s has type %s, but only a timestamp takes a unit or zone",
 				name, o.Schema.Columns[i].Type))
 		}
@@ -124,6 +127,15 @@ func compileTimes(o Options) ([]times, error) {
 			}
 		}
 		out[i] = newTimes(form.Unit, own)
+	}
+	for i := range out {
+		if c := &o.Schema.Columns[i]; c.Round.IsSet() {
+			own, err := LoadZone(c.Round.Zone)
+			if err != nil {
+				errs = append(errs, fmt.Errorf("decode: column %s: round: %w", c.Name, err))
+			}
+			out[i].rounder = rounding.New(c.Round.Every, own)
+		}
 	}
 	return out, errors.Join(errs...)
 }

@@ -48,6 +48,9 @@ func (row *Row) Text(column int, text []byte) Reason {
 		k.AppendFixed16(u)
 		return ""
 	case schema.Date:
+		if row.roundsToDate(column) {
+			return row.dateOrTimeText(column, text)
+		}
 		v, reason := row.dateText(text)
 		return appendInt(k, v, reason)
 	case schema.Timestamp:
@@ -93,6 +96,9 @@ func (row *Row) Number(column int, text []byte) Reason {
 		v, reason := row.timeNumber(row.times[column].unit, text)
 		return appendInt(k, v, reason)
 	case schema.Date:
+		if row.roundsToDate(column) {
+			return row.dateOrTimeNumber(column, text)
+		}
 		v, reason := row.dateNumber(text)
 		return appendInt(k, v, reason)
 	case schema.Bool:

@@ -48,6 +48,9 @@ func New(t Options, o decode.Options, newFormat func(decode.Options) (decode.For
 	if d.hasher, err = newHasher(t, &o); err != nil {
 		return nil, err
 	}
+	if err := checkPromoted(&o, d.hasher); err != nil {
+		return nil, err
+	}
 	if t.Where != "" {
 		unchecked := o // the format of the rows has checked each record that the filter's probe reads
 		unchecked.Check = nil

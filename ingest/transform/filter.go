@@ -36,6 +36,10 @@ func newFilter(text string, o decode.Options, newFormat func(decode.Options) (de
 			return nil, &decode.SettingError{Setting: "where",
 				Err: fmt.Errorf("column %s has the rescued values, which a condition cannot test", o.Rescue)}
 		}
+		if c := &f.table.Columns[column]; c.IsWriteTime {
+			return nil, &decode.SettingError{Setting: "where",
+				Err: fmt.Errorf("column %s has the write time, which a record does not have yet", c.Name)}
+		}
 		f.columns, f.byKey = append(f.columns, column), f.byKey && slices.Contains(f.table.Key, column)
 	}
 	f.deletes = o.Changes && !f.byKey
@@ -48,8 +52,14 @@ func probeOf(o decode.Options, reads func(column int) bool, newFormat func(decod
 	loose := *o.Schema
 	loose.Columns = slices.Clone(loose.Columns)
 	o.Schema, o.Unread, o.RefuseUnknownFields, o.Evolve = &loose, maps.Clone(o.Unread), false, false
+	sources := map[int]bool{} // of the promoted columns that it reads
 	for i := range loose.Columns {
-		if !reads(i) {
+		if reads(i) {
+			sources[loose.SourceOf(&loose.Columns[i])] = true
+		}
+	}
+	for i := range loose.Columns {
+		if !reads(i) && !sources[i] {
 			o.Unread[i], loose.Columns[i].Nullable = true, true
 		}
 	}

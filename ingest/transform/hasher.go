@@ -79,6 +79,7 @@ func newHasher(t Options, o *decode.Options) (*hasher, error) {
 	if rule.Applies(rule.HashedCopies, o.Rules) {
 		h.addCopies(sources, o)
 	}
+	h.hidePromoted()
 	o.Hashed = nil
 	for _, how := range h.columns {
 		if how.inside == nil {
