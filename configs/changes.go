@@ -122,11 +122,16 @@ func flattenColumns(n *yamldoc.Node, prefix string) (leaves []leaf) {
 				text += " " + flag
 			}
 		}
-		for _, setting := range []string{"default", "merge", "from"} {
+		for _, setting := range []string{"default", "merge", "by", "from", "set"} {
 			if v := c.Get(setting); v != nil {
 				text += " " + setting + " " + cmp.Or(v.Text,
 					map[yamldoc.Kind]string{yamldoc.KindList: "[]", yamldoc.KindMapping: "{}"}[v.Kind])
 			}
+		}
+		if round := c.Get("round"); round != nil && round.Kind == yamldoc.KindMapping {
+			text += " round " + round.Get("every").Text + " in " + round.Get("time_zone").Text
+		} else if round != nil {
+			text += " round " + round.Text
 		}
 		leaves = append(leaves, leaf{key, text})
 		if from := c.Get("renamed_from"); from != nil {

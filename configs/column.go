@@ -109,6 +109,7 @@ func parseType(v yamldoc.Value) (Type, error) {
 type columnSettings struct {
 	Column
 	nameAt, typeAt, nullableAt, renamedAt, cellAt, mergeAt yamldoc.Position
+	byAt, roundAt, fromAt, setAt                           yamldoc.Position
 }
 
 // readColumn reads one element of tables[].columns; ok is false when it has no usable name.
@@ -135,6 +136,7 @@ func (r *reader) readColumn(n *yamldoc.Node, table string, number int, at yamldo
 		c.Default = s.readDefault(d, c.Column, kind.OK && nullable.OK)
 	}
 	s.readMergeRule(&c)
+	s.readColumnRules(&c)
 	return c, name.OK
 }
 

@@ -148,6 +148,12 @@ type Column struct {
 	Cell     string // its name in Table.CellVersions and in HBase; "" means Name
 	// Merge combines a merged value with the stored one; "" replaces it.
 	Merge schema.MergeRule
+	// By is the column with the times that decide which value is the first or last one, or "".
+	By string
+	// Round rounds each time down as it is written.
+	Round schema.Rounding
+	// Set is SetWriteTime, or "".
+	Set string
 	// RenamedFrom is the name that the column had, or "".
 	RenamedFrom string
 	// Default is the value for a record that lacks the field. If it is nil, the value is null, or
@@ -167,7 +173,8 @@ type Column struct {
 	Default any
 	// Fields are those of the struct that Type is or holds, and otherwise nil.
 	Fields *Fields
-	// From is the name that a struct's field has in records, or "".
+	// From is the name that a struct's field has in records. For a column, it is the path into another
+	// column from which it is filled. It may be "".
 	From string
 }
 

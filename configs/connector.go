@@ -92,6 +92,7 @@ func (c *connectorSettings) read(known tables) {
 	c.checkEnvelope()
 	c.checkMerge()
 	c.checkMergeRules()
+	c.checkColumnRules()
 	c.checkVersions()
 	c.checkCells()
 	c.checkDecoding(len(c.Errors) == faults)
@@ -259,7 +260,7 @@ func (c *connectorSettings) timestampOnly(s *section, column string, keys ...str
 	}
 	kind := c.table.columns[column].Type
 	for _, key := range keys {
-		if n := s.Node(key); n != nil && kind.Kind != "" && !c.table.columns[column].holds(schema.Timestamp) {
+		if n := s.Node(key); n != nil && kind.Kind != "" && !c.table.columns[column].takesTimes() {
 			s.Report(n.At, s.Object(key), yamldoc.Problemf("column %s is of type %s, but only a timestamp has a %s", column, kind, key).
 				WithHint("remove it"))
 		}
@@ -292,7 +293,7 @@ func (c *connectorSettings) readAdd() {
 				continue
 			}
 			kinds := addTypes[add.From]
-			if len(kinds) > 0 && column.Type.Kind != "" && !slices.Contains(kinds, column.Type.kind()) {
+			if len(kinds) > 0 && column.Type.Kind != "" && !slices.Contains(kinds, column.kindOfInput()) {
 				var names []string
 				for _, kind := range kinds {
 					names = append(names, kind.String())

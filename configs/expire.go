@@ -96,6 +96,10 @@ func (t *tableSettings) readExpire() {
 		s.Report(name.At, s.Object("column"),
 			yamldoc.Problemf("column %s is of type %s, want a timestamp or a date", name.Value, t.columns[name.Value].Type))
 	}
+	if c := t.columns[name.Value]; c != nil && c.Set != "" {
+		s.Report(name.At, s.Object("column"), yamldoc.Problemf("column %s has the write time, by which rows cannot expire", c.Name).
+			WithHint("use another column, which a connector may fill with add: {COLUMN: timestamp}"))
+	}
 	after := yamldoc.Required(s.Section, "after", "set the age at which a row is deleted, such as after: 30d",
 		func(v yamldoc.Value) (time.Duration, error) { return parseExpireAfter(v, kind) })
 	t.Expire = Expire{

@@ -11,7 +11,11 @@ import (
 
 // readMergeRule must run after the column's type and default are read.
 func (s *section) readMergeRule(c *columnSettings) {
-	rule := yamldoc.Optional(s.Section, "merge", "", choice(schema.MergeSum, schema.MergeMin, schema.MergeMax, schema.MergeFirst))
+	rule := yamldoc.Optional(s.Section, "merge", "",
+		choice(schema.MergeSum, schema.MergeMin, schema.MergeMax, schema.MergeFirst, schema.MergeLast))
+	if rule.OK {
+		s.readBy(c, rule)
+	}
 	if rule.Value == "" || c.Type.Kind == "" {
 		return
 	}
@@ -33,6 +37,37 @@ func (s *section) readMergeRule(c *columnSettings) {
 	s.Report(rule.At, s.Object("merge"), p)
 }
 
+// readBy reads the column whose times decide which value is the first or last one.
+func (s *section) readBy(c *columnSettings, rule yamldoc.Setting[schema.MergeRule]) {
+	by := yamldoc.Optional(s.Section, "by", "", anyText)
+	switch {
+	case !by.Present && rule.Value == schema.MergeLast:
+		s.Report(rule.At, s.Object("merge"), yamldoc.Problemf("last needs by, which names a time with merge: max").
+			WithHint("to keep the value that arrives last, remove merge"))
+	case by.Value == "":
+	case rule.Value.RuleOfTime() == "":
+		s.Report(by.At, s.Object("by"), yamldoc.Problemf("only merge: first and merge: last choose a value by time").
+			WithHint("set one of them, or remove by"))
+	case !c.Nullable:
+		s.Report(by.At, s.Object("by"), yamldoc.Problemf("the column has no value until a row has a time").WithHint("add nullable: true"))
+	default:
+		c.By, c.byAt = by.Value, by.At
+	}
+}
+
+// checkBy checks the column that c.By names.
+func (t *tableSettings) checkBy(c *columnSettings) {
+	object, want := t.Label+", column "+c.Name+": by", c.Merge.RuleOfTime()
+	switch by := t.column(c.By, c.byAt, object); {
+	case by == nil || by.Type.Kind == "":
+	case !by.Type.kind().HoldsTimes():
+		t.Report(c.byAt, object, yamldoc.Problemf("column %s is of type %s, want a timestamp, a date or an integer", by.Name, by.Type))
+	case by.Merge != want:
+		t.Report(c.byAt, object, yamldoc.Problemf("merge: %s needs a time with merge: %s, which column %s lacks", c.Merge, want, by.Name).
+			WithHint("that column remembers the time of the stored value"))
+	}
+}
+
 // checkMergeRules must run after the primary key and the version column are read.
 func (t *tableSettings) checkMergeRules() {
 	for _, name := range t.names {
@@ -44,6 +79,8 @@ func (t *tableSettings) checkMergeRules() {
 		case t.VersionColumn != "":
 			t.Report(c.mergeAt, object, yamldoc.Problemf("%s combines all records, but version_column ignores the older ones", c.Merge).
 				WithHint("remove one of them, or use two tables"))
+		case c.By != "":
+			t.checkBy(c)
 		}
 	}
 }

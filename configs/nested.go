@@ -21,10 +21,10 @@ type Fields []Column
 func (c Column) Schema() schema.Column {
 	out, _ := schema.ParseColumnType(c.Type.String())
 	out.Name, out.Nullable, out.Default, out.Bloom = c.Name, c.Nullable, c.DefaultValue(), c.Bloom
-	out.Merge = c.Merge
+	out.Merge, out.By, out.Round, out.From, out.IsWriteTime = c.Merge, c.By, c.Round, c.From, c.Set == SetWriteTime
 	for _, f := range c.fields() {
 		field, in := f.Schema(), out.Innermost()
-		field.Source = cmp.Or(f.From, f.RenamedFrom)
+		field.Source, field.From = cmp.Or(f.From, f.RenamedFrom), ""
 		in.Fields = append(in.Fields, field)
 	}
 	return out
@@ -153,6 +153,15 @@ func (p *printer) column(indent int, c Column, isField bool, before, after strin
 	}
 	if c.Merge != "" {
 		pairs = append(pairs, "merge", string(c.Merge))
+	}
+	if c.By != "" {
+		pairs = append(pairs, "by", scalarText(c.By))
+	}
+	if c.Round.IsSet() {
+		pairs = append(pairs, "round", formatRounding(c.Round))
+	}
+	if c.Set != "" {
+		pairs = append(pairs, "set", c.Set)
 	}
 	if c.Bloom {
 		pairs = append(pairs, "bloom", "true")

@@ -77,6 +77,7 @@ func (r *reader) readTable(n *yamldoc.Node, number int, at yamldoc.Position, clu
 	t.readVersionColumn()
 	t.readCellVersions()
 	t.checkMergeRules()
+	t.checkColumnRules()
 	t.readQualifierColumns()
 	t.readHash()
 	t.readRange()

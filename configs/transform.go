@@ -65,6 +65,9 @@ func (c *connectorSettings) filledBy(column string) (key string, path []string) 
 	if column == c.Rescue {
 		return "rescue", nil
 	}
+	if t := c.table; t != nil && t.columns[column] != nil && t.columns[column].computedBy() != "" {
+		return "", nil
+	}
 	if t := c.table; c.format().Cells && t != nil && t.columns[column] != nil && t.columns[column].Cell != "" {
 		return "", []string{t.columns[column].Cell}
 	}
