@@ -55,7 +55,11 @@ type ExportColumn struct {
 	Type     string `json:"type"`
 	Nullable bool   `json:"nullable"`
 	Bloom    bool   `json:"bloom,omitempty"` // new files have a Bloom filter of the column
-	Merge    string `json:"merge,omitempty"` // sum, min, max or first
+	Merge    string `json:"merge,omitempty"` // sum, min, max, first or last
+	By       string `json:"by,omitempty"`    // the column whose times decide which value is the first or last one
+	Round    string `json:"round,omitempty"` // such as 1h, or 1d in Europe/Berlin
+	From     string `json:"from,omitempty"`  // the path into another column from which this one is filled
+	Set      string `json:"set,omitempty"`   // write_time
 	// Fields are the children of a nested column: the element of a list, the key and the value of a
 	// map, or the fields of a struct.
 	Fields *[]ExportColumn `json:"fields,omitempty"`
@@ -65,7 +69,10 @@ type ExportColumn struct {
 func ExportColumns(columns []schema.Column) (list []ExportColumn) {
 	for _, c := range columns {
 		out := ExportColumn{ID: uint32(c.ID), Name: c.Name, Type: c.TypeText(), Nullable: c.Nullable, Bloom: c.Bloom,
-			Merge: string(c.Merge)}
+			Merge: string(c.Merge), By: c.By, Round: c.Round.String(), From: c.From}
+		if c.IsWriteTime {
+			out.Set = "write_time"
+		}
 		if fields := ExportColumns(c.Fields); fields != nil {
 			out.Fields = &fields
 		}
@@ -80,6 +87,9 @@ func ParseColumns(list []ExportColumn) (columns []schema.Column, _ error) {
 		out, err := schema.ParseColumnType(c.Type)
 		if err == nil && c.Fields != nil && len(*c.Fields) >= len(out.Fields) {
 			out.Fields, err = ParseColumns(*c.Fields)
+		}
+		if err == nil {
+			out.Round, err = schema.ParseRounding(c.Round)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("column %s: %w", c.Name, err)

@@ -113,6 +113,9 @@ func (cmd ChangeTable) apply(c *change) Result {
 	if !c.view().Supports(FeatureMergeRules) && cmd.Schema.Combines() {
 		return needsFeature("a column with merge", FeatureMergeRules)
 	}
+	if !c.view().Supports(FeatureColumnRules) && cmd.Schema.HasColumnRules() {
+		return needsFeature(ruledColumns, FeatureColumnRules)
+	}
 	if !c.view().Supports(featureRichColumns) && hasRichColumns(cmd.Schema) {
 		return needsFeature(richColumns, featureRichColumns)
 	}

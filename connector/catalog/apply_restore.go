@@ -111,6 +111,8 @@ func (cmd BeginRestore) apply(c *change) Result {
 		return reject(Stale, "the definition has changed in the meantime: run the command again")
 	case !s.Supports(FeatureMergeRules) && slices.ContainsFunc(cmd.Tables, func(t Table) bool { return t.Schema.Combines() }):
 		return needsFeature("a column with merge", FeatureMergeRules)
+	case !s.Supports(FeatureColumnRules) && slices.ContainsFunc(cmd.Tables, func(t Table) bool { return t.Schema.HasColumnRules() }):
+		return needsFeature(ruledColumns, FeatureColumnRules)
 	case len(cmd.Exports) > 0 && !s.Supports(featureExportRecords):
 		return needsFeature("a backup with exports", featureExportRecords)
 	case !s.Supports(featureLineage) && slices.ContainsFunc(cmd.Tables, func(t Table) bool { return t.Lineage != "" }):

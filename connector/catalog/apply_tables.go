@@ -25,6 +25,9 @@ func (cmd CreateTable) apply(c *change) Result {
 	if !c.view().Supports(FeatureMergeRules) && cmd.Spec.Schema.Combines() {
 		return needsFeature("a column with merge", FeatureMergeRules)
 	}
+	if !c.view().Supports(FeatureColumnRules) && cmd.Spec.Schema.HasColumnRules() {
+		return needsFeature(ruledColumns, FeatureColumnRules)
+	}
 	if !c.view().Supports(featureRichColumns) && hasRichColumns(cmd.Spec.Schema) {
 		return needsFeature(richColumns, featureRichColumns)
 	}

@@ -96,6 +96,9 @@ const FeatureDeadRows Feature = "the age of dead rows"
 // FeatureOmittedColumns: an entry may lack the columns that none of its rows fills.
 const FeatureOmittedColumns Feature = "entries that omit columns"
 
+// FeatureColumnRules: a column may have round, by, from or the write time.
+const FeatureColumnRules Feature = "rounded times, first and last values by time, promoted values and write times"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -166,6 +169,7 @@ var formatOfFeature = map[Feature]int{
 	FeaturePositions:     9,
 
 	FeatureOmittedColumns: 9,
+	FeatureColumnRules:    9,
 }
 
 // Format returns the data format that introduces f. It panics if f is not a feature.

@@ -105,6 +105,8 @@ func needsFeature(what string, f Feature) Result {
 	return reject(NotReady, "%s needs data format %d: finish the upgrade of all nodes", what, f.Format())
 }
 
+const ruledColumns = "a column with round, by, from or set"
+
 const richColumns = "a nested column, or a column with cell versions, a Bloom filter or a name outside ASCII,"
 
 // hasRichColumns reports whether a schema needs featureRichColumns.

@@ -26,6 +26,11 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 	}
 	paged := events("paged", 1, 1)
 	paged.PageSize = SmallPages
+	rounded := events("rounded", 1, 1)
+	rounded.Schema.Columns[4].Type, rounded.Schema.Columns[4].Default = schema.Type{Kind: schema.Timestamp}, nil
+	rounded.Schema.Columns[4].Round.Every = 60_000_000
+	nextRounded := *rounded.Schema
+	nextRounded.Version = 2
 	for format, commands := range map[int][]Command{
 		3: {DropTable{Table: "none"}},
 		4: {
@@ -44,7 +49,7 @@ func TestCommandsNeedTheirFormat(t *testing.T) {
 			BeginJob{}, CancelWrite{}, LeaveUnread{}, CreateTable{named}, ChangeTable{Table: "events", Schema: &renamed},
 		},
 		8: {NotePuts{}, SetPutLease{}, NoteSource{}, AcknowledgeSource{}, WatchTopics{}, AddNode{}, SetPageSize{}, CreateTable{paged}},
-		9: {HoldTable{}},
+		9: {HoldTable{}, CreateTable{rounded}, ChangeTable{Table: "events", Schema: &nextRounded}},
 	} {
 		r := newReplica(t, vfs.NewMem())
 		r.initialise(3)

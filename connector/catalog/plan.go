@@ -353,6 +353,18 @@ func textWithType(c schema.Column, typeText string) string {
 	if c.Merge != "" {
 		text += " merge " + string(c.Merge)
 	}
+	if c.By != "" {
+		text += " by " + c.By
+	}
+	if c.Round.IsSet() {
+		text += " round " + c.Round.String()
+	}
+	if c.From != "" {
+		text += " from " + c.From
+	}
+	if c.IsWriteTime {
+		text += " set write_time"
+	}
 	if c.Bloom {
 		text += " bloom"
 	}

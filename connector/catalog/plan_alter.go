@@ -47,9 +47,10 @@ func (t *Table) Altered(spec TableSpec) *Table {
 		if !c.Type.Holds(has.Type) || key && c.Type != has.Type {
 			c.Type, c.Default, c.Bloom = has.Type, has.Default, has.Bloom
 		}
-		if c.Merge != has.Merge {
-			c.Merge, c.Default = has.Merge, has.Default
+		if c.Merge != has.Merge || c.Round != has.Round || c.IsWriteTime != has.IsWriteTime {
+			c.Merge, c.Round, c.IsWriteTime, c.Default = has.Merge, has.Round, has.IsWriteTime, has.Default
 		}
+		c.By, c.From = has.By, has.From // until followReferences
 		c.Nullable, c.Cell = has.Nullable || c.Nullable && !key, has.Cell
 		if ownText(c) != ownText(has) {
 			next.Alter(p, c)
@@ -59,12 +60,34 @@ func (t *Table) Altered(spec TableSpec) *Table {
 	for i := range next.Columns {
 		former.dropFields(next, &next.Columns[i], next.Columns[i].Name)
 	}
+	followReferences(next, is, spec.Schema)
 	if !next.AlteredSince(is.Version) {
 		return t
 	}
 	out := *t
 	out.Schema, out.Change = next, nil
 	return &out
+}
+
+// followReferences gives the columns of next the by and from that a definition has, where that changes no
+// stored value. It needs the new names of all columns and fields. is precedes next.
+func followReferences(next, is, definition *schema.Schema) {
+	for i := range next.Columns {
+		c := &next.Columns[i]
+		defined := definition.Position(c.Name)
+		if defined < 0 {
+			continue
+		}
+		wanted := *c
+		wanted.By, wanted.From = definition.Columns[defined].By, definition.Columns[defined].From
+		switch {
+		case wanted.By == c.By && wanted.From == c.From, !next.KeepsRules(&wanted, is, is.ByID(c.ID)):
+		case c.Earlier != nil && c.Earlier.Until == next.Version: // a version has only one change of a column
+			c.By, c.From = wanted.By, wanted.From
+		default:
+			next.Alter(i, wanted)
+		}
+	}
 }
 
 // Following returns the columns that the table has once it follows a definition. If it cannot, they

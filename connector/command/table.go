@@ -183,8 +183,10 @@ func addColumns(g *grid, prefix string, columns []api.ExportColumn) {
 			c.Type += ", bloom"
 		}
 		shown := c.Type
-		if c.Merge != "" {
-			shown += ", merge " + c.Merge
+		for _, setting := range [][2]string{{"merge", c.Merge}, {"by", c.By}, {"round", c.Round}, {"from", c.From}, {"set", c.Set}} {
+			if setting[1] != "" {
+				shown += ", " + setting[0] + " " + setting[1]
+			}
 		}
 		g.add(prefix+c.Name, shown, null)
 		for c.Fields != nil && len(*c.Fields) > 0 && c.Type != "struct" {

@@ -21,7 +21,7 @@ func (r *Reader) openNDJSON(l *lines, first []byte) {
 	r.bindPartition(func(column int) bool { return err == nil && hasMember(row.Object, r.options.Columns[column].Name) })
 	var dates []string
 	for _, c := range r.options.Columns {
-		if c.Type.Kind == schema.Date && r.options.DayLength > 0 {
+		if c.Type.Kind == schema.Date && !c.Round.IsSet() && r.options.DayLength > 0 {
 			dates = append(dates, c.Name)
 		}
 	}

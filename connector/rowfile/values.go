@@ -46,7 +46,7 @@ func (t *typedRows) nextRow(value func(field int) any) (_ Row, err error) {
 				v, err = t.withLeaves(v, c)
 			}
 			if err == nil {
-				t.text, err = t.appendText(t.text, v, c.Type.Kind)
+				t.text, err = t.appendText(t.text, v, kindFor(c, v))
 			}
 			if err != nil {
 				return Row{}, fmt.Errorf("row %d: column %s: %w", t.row.Place, c.Name, err)
@@ -64,6 +64,15 @@ func (t *typedRows) nextRow(value func(field int) any) (_ Row, err error) {
 		t.row.Cells, t.row.Values = append(t.row.Cells, cell), append(t.row.Values, v)
 	}
 	return t.row, nil
+}
+
+// kindFor returns the kind whose form a value needs for a column. A date with round takes times like a
+// timestamp, also at midnight, because their date depends on its zone.
+func kindFor(c *schema.Column, value any) schema.Kind {
+	if _, isDate := value.(parquetin.Date); c.Round.IsSet() && !isDate {
+		return schema.Timestamp
+	}
+	return c.Type.Kind
 }
 
 // appendText appends a value in the form that a column of the given kind accepts.

@@ -7,12 +7,17 @@ import (
 	"slices"
 
 	"nyala/store/batch"
+	"nyala/store/schema"
 )
 
 // errKept ends a run that has found kept columns that Options.Kept lacks, or the first
 // scopedTruncation. A row's hash cannot be split afterwards, and hashing each column separately
 // from the start would multiply the digests of all tables.
 var errKept = errors.New("verify: records keep further columns")
+
+// isHashed reports whether a row has what one record has in a column. Totals are computed instead, and no
+// record has a write time.
+func isHashed(c *schema.Column) bool { return c.Merge == "" && !c.IsWriteTime }
 
 // noteKept records which columns the rows of b keep.
 func (r *Run) noteKept(b *batch.Batch) {
@@ -24,7 +29,7 @@ func (r *Run) noteKept(b *batch.Batch) {
 }
 
 func (r *Run) noteKeptColumn(position int) {
-	if !r.byCell && r.o.Table.Schema.Columns[position].Merge == "" && !slices.Contains(r.kept, position) {
+	if !r.byCell && isHashed(&r.o.Table.Schema.Columns[position]) && !slices.Contains(r.kept, position) {
 		r.kept = append(r.kept, position)
 	}
 }

@@ -187,7 +187,7 @@ func (r *Run) describe(f *found, record, row values) *api.Difference {
 		d.Columns = []string{r.o.Table.Schema.Columns[r.o.Kept[f.part-1]].Name}
 	} else if row != nil && record != nil && f.kind == api.OtherRow {
 		for i, c := range r.o.Table.Schema.Columns {
-			if slices.Index(r.o.Kept, i)+1 == int(f.part) && c.Merge == "" && !same(&c, record[i], row[i]) {
+			if slices.Index(r.o.Kept, i)+1 == int(f.part) && isHashed(&c) && !same(&c, record[i], row[i]) {
 				d.Columns = append(d.Columns, c.Name)
 			}
 		}

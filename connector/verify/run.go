@@ -181,7 +181,7 @@ func Prepare(ctx context.Context, o Options) (*Run, error) {
 	r.result = api.Verification{Table: o.Table.Name, Cluster: o.Cluster, Timestamp: o.Timestamp, Kinds: map[string]int64{}}
 	r.hash, r.letters, r.expiry = newHasher(o.Table.Schema), newLetterHasher(), newExpiry(o.Table.Schema, o.expired)
 	for i := range o.Table.Schema.Columns {
-		if !slices.Contains(o.Kept, i) && o.Table.Schema.Columns[i].Merge == "" {
+		if !slices.Contains(o.Kept, i) && isHashed(&o.Table.Schema.Columns[i]) {
 			r.columns = append(r.columns, i)
 		}
 	}

@@ -28,6 +28,8 @@ type total struct {
 	tied    bool     // the order of the stored value and another is not known
 	sources []uint32 // those that have had their first value
 	decided bool     // the row had its first value before the records
+
+	timed *timedTotal // replaces all other fields if the column has By
 }
 
 // extent has the lowest and the highest sum of any subset of some numbers.
@@ -111,6 +113,9 @@ func beats(c *schema.Column, given, other schema.Value) bool {
 func (t *total) check(c *totalColumn) (possible, imprecise bool) {
 	if c.Merge == schema.MergeSum {
 		return t.checkSum(c)
+	}
+	if t.timed != nil {
+		return t.timed.check(c)
 	}
 	beaten := beats(c.Column, t.want, t.stored) && !tied(t.want, t.stored)
 	return (t.offered || t.stored.Null) && !beaten, t.tied

@@ -20,18 +20,20 @@ type totals struct {
 	columns []totalColumn
 	tallies map[[2]uint64]*tally // of the loaded bucket's rows
 	encoded []byte               // scratch
+	given   []givenValue         // scratch, by column
 }
 
 // totalColumn is a column with a merge rule.
 type totalColumn struct {
 	*schema.Column
 	position int
+	time     int     // the index in totals.columns of the column in By, or -1
 	limit    float64 // of a sum: a smaller magnitude fits every type that the column has had
 }
 
 // tally is a stored row, and what the records with its key amount to so far.
 //
-// Merges commute, apart from the rule first. Other operations do not, and sources are not ordered. So a
+// Merges commute, apart from the rule first without By. Other operations do not, and sources are not ordered. So a
 // key that has such an operation has a known total only if all its records are of one source.
 type tally struct {
 	values []total // by column
@@ -63,8 +65,12 @@ func newTotals(r *Run) *totals {
 	t := &totals{run: r, tallies: map[[2]uint64]*tally{}}
 	for i := range s.Columns {
 		if c := &s.Columns[i]; c.Merge != "" {
-			t.columns = append(t.columns, totalColumn{c, i, sumLimit(c)})
+			t.columns = append(t.columns, totalColumn{Column: c, position: i, limit: sumLimit(c)})
 		}
+	}
+	for i := range t.columns {
+		c := &t.columns[i]
+		c.time = slices.IndexFunc(t.columns, func(other totalColumn) bool { return other.Name == c.By })
 	}
 	return t
 }
@@ -77,6 +83,9 @@ func (t *totals) sizes() (memory, disk int64) {
 	memory, disk = tallyBytes, lengthBytes
 	for _, c := range t.columns {
 		memory, disk = memory+totalBytes, disk+1
+		if c.By != "" {
+			memory += totalBytes
+		}
 		if c.Type.Layout() == schema.Bytes {
 			memory += 2 * (textMax + hashBytes)
 		}
@@ -86,13 +95,16 @@ func (t *totals) sizes() (memory, disk int64) {
 
 // take combines the values of a row or a record.
 func (t *totals) take(d *digest, encoded []byte) {
+	t.parse(encoded)
 	if d.kind == rowKind {
 		k := t.newTally(d.key)
 		k.stored = true
 		for i, c := range t.columns {
-			var stored schema.Value
-			stored, _, encoded = c.parse(encoded)
-			k.values[i] = newTotal(stored)
+			if c.By != "" {
+				k.values[i].timed.stored = timedValue{t.given[c.time].Value, cloned(t.given[i].Value)}
+			} else {
+				k.values[i] = newTotal(t.given[i].Value)
+			}
 		}
 		return
 	}
@@ -101,7 +113,7 @@ func (t *totals) take(d *digest, encoded []byte) {
 		k = t.newTally(d.key)
 	}
 	if d.kind == earlierKind {
-		t.takeEarlier(k, d, encoded)
+		t.takeEarlier(k, d)
 		return
 	}
 	if k == nil || slices.ContainsFunc(t.run.truncations, d.truncatedBy) {
@@ -116,9 +128,13 @@ func (t *totals) take(d *digest, encoded []byte) {
 	}
 	ignored := d.op == batch.Insert && k.exists || d.op == batch.Update && !k.exists
 	for i := range t.columns {
-		c, v := &t.columns[i], &k.values[i]
-		given, kept, rest := c.parse(encoded)
-		encoded = rest
+		c, v, given, kept := &t.columns[i], &k.values[i], t.given[i].Value, t.given[i].kept
+		if c.By != "" {
+			if !ignored {
+				v.timed.take(c, t.given[c.time], t.given[i], d)
+			}
+			continue
+		}
 		v.measure(c, given)
 		if !ignored && (d.op == batch.Delete || d.op != batch.Merge && !kept) {
 			v.reset()
@@ -133,20 +149,37 @@ func (t *totals) take(d *digest, encoded []byte) {
 	k.written = k.written || d.op == batch.Merge || d.op == batch.Upsert
 }
 
+// parse sets given to the values that follow a digest.
+func (t *totals) parse(encoded []byte) {
+	t.given = t.given[:0]
+	for i := range t.columns {
+		var v givenValue
+		v.Value, v.kept, encoded = t.columns[i].parse(encoded)
+		t.given = append(t.given, v)
+	}
+}
+
 // newTally adds a tally without a row.
 func (t *totals) newTally(key [2]uint64) *tally {
 	k := &tally{values: slices.Repeat([]total{newTotal(schema.Null)}, len(t.columns))}
+	for i, c := range t.columns {
+		if c.By != "" {
+			k.values[i].timed = &timedTotal{stored: noTimedValue, want: noTimedValue}
+		}
+	}
 	t.tallies[key] = k
 	return k
 }
 
 // takeEarlier starts a tally with the row as it was before the records.
-func (t *totals) takeEarlier(k *tally, d *digest, encoded []byte) {
+func (t *totals) takeEarlier(k *tally, d *digest) {
 	k.exists, k.written = true, true
 	for i := range t.columns {
-		var earlier schema.Value
-		earlier, _, encoded = t.columns[i].parse(encoded)
-		k.values[i].start(&t.columns[i], earlier, d)
+		if c := &t.columns[i]; c.By != "" {
+			k.values[i].timed.take(c, t.given[c.time], t.given[i], d)
+		} else {
+			k.values[i].start(c, t.given[i].Value, d)
+		}
 	}
 }
 
@@ -186,7 +219,11 @@ func (t *totals) compare(k *tally) (wrong *wrongTotals, reason string) {
 			wrong = &wrongTotals{got: map[string]string{}, want: map[string]string{}}
 		}
 		wrong.columns = append(wrong.columns, c.Name)
-		wrong.got[c.Name], wrong.want[c.Name] = c.text(v.stored), c.text(v.want)
+		got, want := v.stored, v.want
+		if v.timed != nil {
+			got, want = v.timed.stored.value, v.timed.want.value
+		}
+		wrong.got[c.Name], wrong.want[c.Name] = c.text(got), c.text(want)
 	}
 	return wrong, reason
 }

@@ -135,7 +135,8 @@ func differing(s *schema.Schema, in *ingest.Reread, row int, stored values) (col
 	byCell := s.CellVersionsColumn() >= 0
 	for i := range stored {
 		switch c, k := &s.Columns[i], &in.Rows.Columns[i]; {
-		case byCell && c.Cell == "", k.IsKept(row), same(c, k.Value(row), stored[i]):
+		case byCell && c.Cell == "", c.IsWriteTime, k.IsKept(row), same(c, k.Value(row), stored[i]):
+		case c.By != "" && in.Op(row) == batch.Merge: // its time column shows whether the row lacks the record
 		case c.Merge == "", in.Op(row) != batch.Merge, beats(c, k.Value(row), stored[i]):
 			columns = append(columns, i)
 		}

@@ -55,6 +55,7 @@ type timeBounds struct {
 // newTimeBounds takes microseconds. A past or future of 0 is no bound.
 func newTimeBounds(c *schema.Column, now, past, future int64, section string) timeBounds {
 	b := timeBounds{c, math.MinInt64, math.MaxInt64, section}
+	past, future = c.WidenBounds(past, future)
 	if past > 0 {
 		b.low = schema.TimeAs(c.Type.Kind, now-past)
 	}

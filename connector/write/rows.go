@@ -274,7 +274,7 @@ func (f *format) null(column int) decode.Reason {
 	if c := &f.Options.Schema.Columns[column]; c.Nullable && !c.IsVersion {
 		f.Columns[column].AppendNull()
 		f.Filled++
-	} else if f.Options.Op == batch.Update {
+	} else if f.Options.Op == batch.Update && !c.IsWriteTime {
 		f.Fault.Got = "null"
 		return f.Stop(decode.MissingValue, column, 0, "")
 	}

@@ -37,8 +37,14 @@ func columnRejections(spec catalog.TableSpec, has, wants *schema.Schema) (list [
 				c.Name, has.Columns[p].TypeText(), c.TypeText())
 		case c.Cell != has.Columns[p].Cell && c.Cell != "" && has.Columns[p].Cell != "":
 			no(at, "set cell: "+configs.Written(has.Columns[p].Cell), "column %s cannot get another cell", c.Name)
-		case c.Merge != has.Columns[p].Merge:
+		case c.Merge != has.Columns[p].Merge, c.By != has.Columns[p].By:
 			no(at, rebuildHint, "column %s cannot change its merge in place", c.Name)
+		case c.Round != has.Columns[p].Round:
+			no(at, rebuildHint, "column %s cannot change its round in place", c.Name)
+		case c.From != has.Columns[p].From:
+			no(at, rebuildHint, "column %s cannot be filled from %s in place, because its rows have other values", c.Name, c.From)
+		case c.IsWriteTime != has.Columns[p].IsWriteTime:
+			no(at, "keep it as it is, and add another column", "column %s cannot get or lose the write time", c.Name)
 		case has.Columns[p].Nullable && !c.Nullable:
 			no(at, rebuildHint, "column %s is nullable, and its rows may have nulls", c.Name)
 		default:
@@ -117,6 +123,9 @@ func columnWarnings(current *configs.Config, w catalog.Wanted, view *catalog.Sna
 				warn("gets a new column %s, without the values of the dropped one", c.Name)
 			} else if p >= 0 && has.Position(from) >= 0 {
 				warn("has both %s and %s, so renamed_from has no effect", from, c.Name)
+			}
+			if c.From != "" && has.Position(c.Name) < 0 && spec.Former().RenamedFrom[c.Name] == "" {
+				warn("gets column %s, which is null in its existing rows until you run nyala apply --rebuild", c.Name)
 			}
 		}
 		if spec.History < t.History && !t.HasHistory(spec.History) {

@@ -22,6 +22,12 @@ func formatRejections(next *configs.Config, view *catalog.Snapshot) (list []conf
 		check(k.Kafka != "", "a connector's kafka", catalog.FeatureKafkaClusters)
 	}
 	for _, t := range next.Tables {
+		for _, c := range t.Columns {
+			check(c.By != "", "a column's by", catalog.FeatureColumnRules)
+			check(c.Round.IsSet(), "a column's round", catalog.FeatureColumnRules)
+			check(c.From != "", "a column's from", catalog.FeatureColumnRules)
+			check(c.Set != "", "a column's set", catalog.FeatureColumnRules)
+		}
 		check(t.Expire.Past != 0, "expire.past", catalog.FeatureExpiryInApply)
 		check(t.Expire.Future != 0, "expire.future", catalog.FeatureExpiryInApply)
 		check(t.Expire.HoldRow != 0, "expire.hold_row", catalog.FeatureExpiryInApply)

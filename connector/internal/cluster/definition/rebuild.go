@@ -19,21 +19,24 @@ import (
 )
 
 // planRebuild finds the table that cannot follow its definition in place, or else the first with rescued
-// values to move, and removes it from w. The command is nil if there is none. checkRebuild and
-// beginRebuild complete it.
+// values to move or a promoted column to fill, and removes it from w. The command is nil if there is none.
+// checkRebuild and beginRebuild complete it.
 func planRebuild(next *configs.Config, w *catalog.Wanted, view *catalog.Snapshot) (c *catalog.BeginRebuild, no []configs.Rejection) {
 	_, renames := view.Renamed(*w)
 	needs := func(spec catalog.TableSpec) bool {
 		t, exists := view.Table(spec.Name)
 		return exists && (tableRejections(spec, t) != nil || originRejections(spec, t, view) != nil || spec.Schema.Buckets != t.Buckets())
 	}
-	moves := ""
+	moves, fills := "", ""
 	if renames == nil && !slices.ContainsFunc(w.Tables, needs) {
-		moves = tableWithRescued(*w, view)
+		moves, fills = tableWithRescued(*w, view), tableWithUnfilled(*w, view)
+	}
+	if fills != "" && fills != moves {
+		moves = ""
 	}
 	w.Tables = slices.DeleteFunc(w.Tables, func(spec catalog.TableSpec) bool {
 		t, _ := view.Table(spec.Name)
-		if !needs(spec) && spec.Name != moves {
+		if !needs(spec) && spec.Name != moves && spec.Name != fills {
 			return false
 		}
 		if c != nil || renames != nil {
@@ -60,6 +63,25 @@ func planRebuild(next *configs.Config, w *catalog.Wanted, view *catalog.Snapshot
 		}
 	}
 	return c, no
+}
+
+// tableWithUnfilled returns a table whose existing rows lack the values of a promoted column, or "". It prefers
+// one to which this definition adds such a column.
+func tableWithUnfilled(w catalog.Wanted, view *catalog.Snapshot) (table string) {
+	for _, spec := range w.Tables {
+		t, exists := view.Table(spec.Name)
+		if !exists {
+			continue
+		}
+		for _, c := range t.Following(spec).Columns {
+			if c.IsUnfilled() && c.Since > t.Newest().Version {
+				return t.Name
+			} else if c.IsUnfilled() {
+				table = cmp.Or(table, t.Name)
+			}
+		}
+	}
+	return table
 }
 
 // tableWithRescued returns a table that may have rescued values for its columns, or "". It prefers one

@@ -115,6 +115,8 @@ func (f *feed) check(first *feed) {
 	for i, source := range f.Command.Sources {
 		c, at := &f.after.Schema.Columns[i], f.before.Schema.PositionOf(source.Column)
 		switch {
+		case c.IsComputed():
+			f.checkComputed(c, first)
 		case at >= 0:
 			f.checkColumn(i, at, first)
 		case f.after.Add[c.Name] != "":
@@ -134,7 +136,8 @@ func (f *feed) check(first *feed) {
 	for _, id := range condition.Columns() {
 		i, old := f.after.Schema.PositionOf(id), f.before.Schema.Columns
 		c, at := &f.after.Schema.Columns[i], f.before.Schema.PositionOf(f.Command.Sources[i].Column)
-		if f.doubted(i) || at >= 0 && c.Type != old[at].Type && !f.sameNumber(old[at].Type, c.Type) {
+		changes := at >= 0 && (c.Type != old[at].Type && !f.sameNumber(old[at].Type, c.Type) || f.changesRules(i))
+		if f.doubted(i) || changes {
 			f.reject([]string{"columns", c.Name}, newTable, "column %s changes, so connector %s may filter other records", c.Name, f.name)
 		}
 	}
@@ -158,7 +161,9 @@ func (f *feed) checkColumn(i, at int, first *feed) {
 		f.note("column %s gets the JSON of its values, which omits null fields and has Nyala's form of numbers and times", c.Name)
 	case was.Type != c.Type || changesInside(was, c):
 		f.checkType(i, at, first)
-	case !c.Holds(schema.Timestamp):
+	case c.Type.Kind == schema.Date && was.Round != c.Round:
+		f.doubt(i, true, newTable, "gets round, under which a time at midnight may have another date")
+	case !c.TakesTimes():
 	case form != formBefore:
 		f.doubt(i, false, separately, "gets another unit or zone")
 	case form.Zone != "" && !f.readsText() && !f.after.Edition2() &&
@@ -189,7 +194,7 @@ func (f *feed) checkType(i, at int, first *feed) {
 			"connector %s reads the bytes of column %s by its type, so the copied values would differ", f.name, c.Name)
 	case f.sameNumber(from, to):
 		return
-	case c.Holds(schema.Timestamp) && timeForm(&f.after.Options, c.Name) != timeForm(&first.after.Options, c.Name),
+	case c.TakesTimes() && timeForm(&f.after.Options, c.Name) != timeForm(&first.after.Options, c.Name),
 		from.Kind == schema.Timestamp && isNumber(to) && timeForm(&f.before.Options, was.Name).Unit != oldUnit,
 		from.Kind == schema.String && to.Kind == schema.Binary && f.after.Add[c.Name] != first.after.Add[c.Name]:
 		f.reject(path, "give it the same source, unit and zone in each connector, or add a table that reads the topics again",

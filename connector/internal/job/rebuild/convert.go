@@ -78,7 +78,7 @@ func newConverter(old *schema.Schema, r *catalog.BeginRebuild) *converter {
 	}
 	times := map[string]decode.TimeForm{}
 	for _, column := range to.Columns {
-		if column.Holds(schema.Timestamp) {
+		if column.TakesTimes() {
 			times[column.Name] = timeForm(&c.options, column.Name)
 		}
 	}
@@ -128,6 +128,10 @@ func (c *converter) append(b *batch.Batch, row int) error {
 		switch {
 		case c.omitted[i]:
 			v = decode.EmptyValue(to)
+		case to.From != "": // until the row is complete
+			v = schema.Null
+		case v.Null && to.IsWriteTime: // the tablet replaces it
+			v = schema.Value{}
 		case v.Null && to.Default != nil && (p < 0 || !to.Nullable):
 			v = *to.Default
 		case v.Null && !to.Nullable:
@@ -151,6 +155,9 @@ func (c *converter) append(b *batch.Batch, row int) error {
 	}
 	if c.cellVersions >= 0 {
 		c.retireCells()
+	}
+	if err := c.decoder.ApplyColumnRules(); err != nil {
+		return err
 	}
 	return c.checkExpiry(b, moved)
 }
@@ -183,7 +190,7 @@ func (c *converter) appendAs(column int, v schema.Value, from schema.Type) bool 
 	switch {
 	case from.Kind == schema.String && (to.Type.Kind == schema.JSON || c.options.Add[to.Name] != ""):
 		return c.decoder.BareText(column, v.Bytes) == ""
-	case from.Kind == schema.String, isNumber(from) && to.Type.Kind == schema.Timestamp:
+	case from.Kind == schema.String, isNumber(from) && to.Type.Kind == schema.Timestamp, to.Round.IsSet():
 		return c.decoder.Text(column, written(from, v)) == ""
 	case from.Kind == schema.Date && to.Type.Kind == schema.Timestamp && c.decoder.Text(column, written(from, v)) == "":
 		return true // midnight in the connector's zone

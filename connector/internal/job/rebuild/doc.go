@@ -20,6 +20,8 @@
 // A column that does not change is copied exactly. Rescued values move only into the columns that the
 // plan names (plan_moves.go).
 //
+// Promoted columns are filled again in every row, and write times are kept (column_rules.go).
+//
 // The final pass also copies the deletes that keep older versions out (markers.go).
 //
 // Reads are repeatable and in key order, so every leader sends the same rows at the same offsets.

@@ -11,6 +11,9 @@ func (p *Plan) checkMerges() {
 		was := p.Table.Newest().ByID(p.Command.Sources[i].Column)
 		switch {
 		case was == nil:
+		case c.By != "" && !p.keepsBy(was, &c):
+			p.reject([]string{"columns", c.Name}, "add a new column, or a table that reads the topic again",
+				"the stored values of column %s were not chosen by the times of column %s", c.Name, c.By)
 		case was.Merge != c.Merge && c.Merge == "":
 			p.note("column %s loses merge: %s, so the next merge replaces its value", c.Name, was.Merge)
 		case was.Merge != c.Merge:
@@ -24,6 +27,12 @@ func (p *Plan) checkMerges() {
 				c.Name, c.Merge, c.Type, was.Type)
 		}
 	}
+}
+
+// keepsBy reports whether a column has chosen its values by the same times so far.
+func (p *Plan) keepsBy(was, c *schema.Column) bool {
+	before := p.Table.Newest().ByID(p.Command.Sources[p.Command.Spec.Schema.Position(c.By)].Column)
+	return was.Merge == c.Merge && before != nil && before.Name == was.By
 }
 
 // keepsOrder reports whether a conversion keeps the order of all values.

@@ -15,7 +15,7 @@ import (
 // asDefined returns a column as a definition would list it.
 func asDefined(c schema.Column) schema.Column {
 	out := schema.Column{Name: c.Name, Type: c.Type, Nullable: c.Nullable, Default: c.Default, Source: c.Source, Bloom: c.Bloom,
-		Cell: c.Cell, Merge: c.Merge}
+		Cell: c.Cell, Merge: c.Merge, By: c.By, Round: c.Round, From: c.From, IsWriteTime: c.IsWriteTime}
 	for _, f := range c.Fields {
 		out.Fields = append(out.Fields, asDefined(f))
 	}

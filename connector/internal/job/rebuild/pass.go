@@ -84,6 +84,9 @@ func (s *step) finishPass(ctx context.Context) error {
 		if err := s.copyLastDelete(ctx, old, hidden); err != nil {
 			return err
 		}
+		if err := s.passWriteTimes(ctx, hidden); err != nil {
+			return err
+		}
 		if err := s.noteCut(ctx); err != nil {
 			return err
 		}

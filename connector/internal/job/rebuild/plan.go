@@ -63,6 +63,7 @@ func (p *Plan) Check(ctx context.Context) (notes []string, no []configs.Rejectio
 	p.mapColumns()
 	p.checkCells()
 	p.checkMerges()
+	p.checkColumnRules()
 	if p.no != nil {
 		return nil, p.no
 	}
@@ -148,7 +149,7 @@ func (p *Plan) mapColumns() {
 			inherit(column, was)
 		} else if from := former.RenamedFrom[column.Name]; from != "" {
 			p.reject(path, "nyala table describe lists the columns", "there is no column %s to rename to %s", from, column.Name)
-		} else if !column.Nullable && column.Default == nil {
+		} else if !column.Nullable && column.Default == nil && !column.IsWriteTime {
 			p.reject(path, "add nullable: true, or a default", "existing rows have no value for the new column %s", column.Name)
 		}
 		p.inheritFields(column, was, column.Name, former)

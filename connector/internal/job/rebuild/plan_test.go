@@ -54,6 +54,9 @@ func TestPlanSaysWhyItRejects(t *testing.T) {
 	const (
 		secret = "upsert, hash_secret: 0123456789abcdef, hash_columns: [a]"
 		second = "upsert}\n- {name: d, topics: [u], table: t, time_zone: Asia/Tokyo"
+		timed  = "{name: a, type: string}>{name: a, type: timestamp, nullable: true}"
+		first  = "{name: a, type: string}>{name: a, type: string, nullable: true, merge: first}, {name: s, type: int64, merge: min}"
+		from   = "{name: a, type: string}>{name: p, type: json}, {name: a, type: timestamp, nullable: true, from: p.a}"
 		swap   = "{name: a, type: string}, {name: b, type: int64, default: 0}>{name: b, type: int64, default: 0}, {name: a, type: string}"
 	)
 	for _, c := range []struct{ both, change, record, want string }{ // edits are old>new|old>new
@@ -83,6 +86,16 @@ func TestPlanSaysWhyItRejects(t *testing.T) {
 		{"a, type: string>a, type: bool", "bool>int8", `{"id":7,"a":true}`, "would no longer be a row: bad_type"},
 		{"", "0}]>0}, {name: o, type: int64, nullable: true}]|upsert>upsert, add: {o: offset}", "", "is new, and connector c fills it"},
 		{"upsert>upsert, timestamp_unit: s, add: {b: timestamp}", "int64, default: 0>timestamp", `{"id":7,"a":""}`, ""},
+		{timed, "true}>true, round: 1h}", "", ""},
+		{timed, "timestamp, nullable: true}>date, nullable: true, round: 1d}", `{"id":7,"a":1800000000000}`, ""},
+		{timed + "|upsert>upsert, where: a is null", "true}>true, round: 1h}", "", "filter other records"},
+		{"a, type: string>a, type: timestamp, round: 1h", "1h>1d", "", "has only rounded times"},
+		{timed, "true}>true, set: write_time}", "", "cannot get or lose the write time"},
+		{first, "first>first, by: s", "", "were not chosen by the times of column s"},
+		{from, "timestamp>string", "", ""},
+		{from, "p.a>p.b", "", ""},
+		{from, ", from: p.a> ", "", "the field, constant or hash of column a"},
+		{from + "|upsert>" + second, "p.a>p.b", "", "connectors c and d read column a differently"},
 	} {
 		edit := func(text, edits string) string {
 			return strings.NewReplacer(strings.FieldsFunc(edits, func(r rune) bool { return r == '>' || r == '|' })...).Replace(text)
