@@ -1,6 +1,10 @@
 package configs
 
-import "testing"
+import (
+	"os"
+	"regexp"
+	"testing"
+)
 
 const withColumnRules = `cluster: {name: c, nodes: [{id: n1, peer: localhost:1, http: localhost:2, data: d}]}
 kafka: {brokers: [localhost:9092]}
@@ -8,11 +12,11 @@ tables:
   - name: t
     columns:
       - {name: hour, type: timestamp, round: 1h}
-      - {name: day, type: date, round: {every: 1d, time_zone: Europe/Berlin}}
+      - {name: day, type: date, nullable: true, round: {every: 1d, time_zone: Europe/Berlin}}
       - {name: began, type: timestamp, nullable: true, merge: min}
       - {name: entry, type: string, nullable: true, merge: first, by: began}
       - {name: props, type: json, nullable: true}
-      - {name: geo, type: struct, nullable: true, fields: [{name: zip, type: int32}, {name: tags, type: list<string>}]}
+      - {name: tags, type: "map<string,list<string>>", nullable: true}
       - {name: plan, type: string, nullable: true, from: props.plan}
       - {name: written_at, type: timestamp, set: write_time}
     primary_key: [hour]
@@ -36,7 +40,7 @@ func TestErrorsOfColumnRulesSayWhatWorks(t *testing.T) {
 		{"round: 1h", "round: 1h, default: 2026-01-01T00:00:00Z", "cannot have a default"},
 		{"write: merge", "write: changes", "would delete its entire period"},
 		{"add: {day: timestamp}", "fields: {day: {path: time, unit: s}}", ""},
-		{"[hour]", "[day]\n    version_column: hour", "each record's own version"},
+		{"[hour]", "[written_at]\n    version_column: hour", "each record's own version"},
 
 		{"first, by: began", "last", "last needs by"},
 		{"merge: first", "merge: last", "needs a time with merge: max"},
@@ -46,12 +50,12 @@ func TestErrorsOfColumnRulesSayWhatWorks(t *testing.T) {
 		{"string, nullable: true, merge: first", "string, merge: first", "add nullable: true"},
 
 		{"props.plan", `props.a\.b.c`, ""},
-		{"props.plan", "geo.zip", ""},
+		{"props.plan", "tags.colours", ""},
 		{"props.plan", `"props['plan']"`, "write props.plan"},
 		{"props.plan", "props", "is an entire column"},
 		{"props.plan", "context.plan", "set fields: {plan: context.plan}"},
-		{"props.plan", "geo.city", "geo has no field city"},
-		{"props.plan", "geo.tags.first", "geo.tags is of type list<string>"},
+		{"props, type: json", "props, type: struct, fields: [{name: tier, type: string}]", "props has no field plan"},
+		{"props.plan", "tags.colours.first", "tags.colours is of type list<string>"},
 		{"string, nullable: true, from", "string, from", "add nullable: true"},
 		{"from: props.plan", "from: props.plan, default: free", "cannot have a default"},
 		{"from: props.plan", "from: props.plan, merge: max", "cannot have merge"},
@@ -69,4 +73,19 @@ func TestErrorsOfColumnRulesSayWhatWorks(t *testing.T) {
 		{"[hour]", "[hour]\n    expire: {column: written_at, after: 1d}", "by which rows cannot expire"},
 		{"add: {", "add: {written_at: timestamp, ", "already filled by its set"},
 	})
+}
+
+func TestPagesAboutColumnRulesHaveValidDefinitions(t *testing.T) {
+	for _, page := range []string{"ingest/rollups", "ingest/properties", "query/incremental"} {
+		text, err := os.ReadFile("../docs/" + page + ".md")
+		blocks := regexp.MustCompile("(?s)```yaml\n(.*?)```").FindAllSubmatch(text, -1)
+		if blocks == nil {
+			t.Errorf("%s has no definition: %v", page, err)
+		}
+		for _, block := range blocks {
+			if _, err := ParseStoredDefinition(string(block[1])); err != nil {
+				t.Errorf("%s: %v", page, err)
+			}
+		}
+	}
 }

@@ -159,7 +159,7 @@ func TestWholeFileUsesEveryKey(t *testing.T) {
 				break // the logins exclude each other; test/interop/kafkalogin loads and prints them
 			}
 			files := keyed + truncating + transformed + fullFile + fullAccess + fullToken + archiveFile + rescuing + typedNested +
-				ownEnvelope + creating + fromHBase + allParts + withSource + withCounters + withQualifiers + westKafka
+				ownEnvelope + creating + fromHBase + allParts + withSource + withCounters + withQualifiers + westKafka + withColumnRules
 			if key != "password" && !strings.Contains(files, key+":") {
 				t.Errorf("the file does not use %s", yamldoc.JoinPath(section, key))
 			}

@@ -4,8 +4,6 @@ package transform
 
 import (
 	"fmt"
-	"slices"
-	"strings"
 
 	"nyala/ingest/decode"
 	"nyala/store/schema"
@@ -50,18 +48,17 @@ func (h *hasher) hidePromoted() {
 }
 
 // overlaps reports whether the value of a promoted column is inside one of some fields of its source, or
-// contains one. It ignores case, as hashing does.
+// contains one.
 func overlaps(s *schema.Schema, c *schema.Column, fields decode.Drops) bool {
 	origin, _ := s.OriginOf(c.From) // the decoder reports the error
-	var own []string
 	for _, step := range origin.Steps {
 		if step.Field != 0 {
 			step.Key = s.ByID(step.Field).RecordName()
 		}
-		own = append(own, step.Key)
+		var isHidden bool
+		if fields, isHidden = fields.Below(step.Key, nil); isHidden {
+			return true
+		}
 	}
-	return slices.ContainsFunc(fields, func(field []string) bool {
-		n := min(len(own), len(field))
-		return slices.EqualFunc(own[:n], field[:n], strings.EqualFold)
-	})
+	return len(fields) > 0
 }
