@@ -57,6 +57,7 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int, marksAll bool) (Res
 	if n == 0 {
 		return r, nil
 	}
+	r.Timestamp = t.setWriteTimes(p, r.Timestamp)
 	base := m.rows
 	assert.That(uint64(base)+uint64(n) < rowsMax, "store: tablet %d: a MemRowSet of %d rows", t.spec.ID, uint64(base)+uint64(n))
 	at := m.footprint()
@@ -91,7 +92,6 @@ func (t *Tablet) write(p *batch.Parsed, r Result, bytes int, marksAll bool) (Res
 		}
 	}
 	m.ranges.join(x.ranges)
-	m.bytes.Add(setWriteTimes(p, t.mu.schema, r.Timestamp))
 	rows := p.Batch // a pointer into p would retain its segments, which can be larger than the rows
 	m.batches = append(m.batches, memBatch{rows: &rows, first: base, insertTime: r.Timestamp, sum: p.Sum, version: p.Header.SchemaVersion})
 	m.rows += uint32(n)

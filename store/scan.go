@@ -148,6 +148,9 @@ func (t *Tablet) Scan(o ScanOptions) (*Scanner, error) {
 		}
 	}
 	s.dropRowSets(s.seesNothingOf)
+	if lowest := LowestWriteTime(table, o.Where); lowest > 0 {
+		s.dropRowSets(func(d *diskRowSet) bool { return d.summary.LastInsert < lowest })
+	}
 	var held bool
 	s.spills, held = holdSpillFiles(s.mems...)
 	if !held || !s.narrow(t) { // the next snapshot has the flushed file instead

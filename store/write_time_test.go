@@ -6,7 +6,9 @@ import (
 
 	"nyala/offsets"
 	"nyala/store/batch"
+	"nyala/store/rowset"
 	"nyala/store/schema"
+	"nyala/store/vfs"
 )
 
 // A replayed dead letter keeps the row that was decided first, which may be older than the column.
@@ -15,7 +17,7 @@ func TestEveryWriteButACopyGetsTheTimeOfItsEntry(t *testing.T) {
 	s := before.Next()
 	s.Columns = append(s.Columns, schema.Column{ID: 6, Name: "written_at", Type: schema.Type{Kind: schema.Timestamp}, Nullable: true,
 		Since: s.Version, IsWriteTime: true})
-	const given = 77
+	const given = 7777 // after the entry's own timestamp
 	for _, c := range []struct {
 		op        batch.Op
 		connector string
@@ -39,12 +41,36 @@ func TestEveryWriteButACopyGetsTheTimeOfItsEntry(t *testing.T) {
 			t.Fatal(err)
 		}
 		b, err := in.Next()
-		want := []int64{r.Timestamp}
+		want := []int64{w.Header.Timestamp}
 		if c.keeps {
 			want[0] = given
 		}
-		if err != nil || !slices.Equal(b.Columns[0].Int64s(), want) {
+		if err != nil || r.Timestamp != want[0] || !slices.Equal(b.Columns[0].Int64s(), want) {
 			t.Errorf("%+v: got %+v, %v, want %d", c, b, err, want)
+		}
+		in.Close()
+	}
+}
+
+func TestScanByWriteTimeOpensOnlyNewerFiles(t *testing.T) {
+	table := pairSchema()
+	table.Columns[1].Type.Kind, table.Columns[1].IsWriteTime = schema.Timestamp, true
+	s := newSingleOf(t, vfs.NewMem(), table)
+	for key := range int64(3) {
+		rows := batch.NewBuilder(table.Columns, 1)
+		rows.Columns[0].AppendInt(key)
+		rows.Columns[1].AppendInt(0)
+		w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite}, Batches: []batch.Batch{rows.View()}, Refs: []batch.Ref{{}}}
+		s.apply(batch.AppendWrite(nil, w), 100*(key+1))
+		s.flush(0)
+	}
+	for op, want := range map[rowset.Op]int{rowset.Greater: 1, rowset.GreaterEqual: 2, rowset.Less: 3} {
+		in, err := s.Scan(ScanOptions{Where: []rowset.Predicate{{Column: 2, Op: op, Values: []schema.Value{{Int: 200}}}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if len(in.disks) != want {
+			t.Errorf("%s 200: got %d files, want %d", op, len(in.disks), want)
 		}
 		in.Close()
 	}

@@ -127,8 +127,12 @@ func (r *Reader) allLackKeys(tablets []catalog.TabletID, scan *tabletScan) bool 
 	return true
 }
 
-// countAsleep serves a count of a sleeping tablet's rows without opening its files.
+// countAsleep serves a count of a sleeping tablet's rows without opening its files. It also serves a scan
+// for rows that were written after the tablet's last entry.
 func countAsleep(content *catalog.Content, scan *tabletScan) (query.Stream, bool) {
+	if content != nil && int64(content.Last) < store.LowestWriteTime(scan.plan.Schema, scan.plan.Where) {
+		return &rowCount{}, true
+	}
 	if content == nil || scan.since != 0 || scan.at < int64(content.Last) || len(scan.plan.Fetch) > 0 || len(scan.plan.Where) > 0 ||
 		scan.plan.Rest != nil || scan.dead {
 		return nil, false

@@ -3,13 +3,7 @@ package rebuild
 // Columns with round, from or the write time. The converter applies round and from to each copied row, and
 // the tablets keep the write times of copies.
 
-import (
-	"context"
-
-	"nyala/connector/read"
-	"nyala/store"
-	"nyala/store/schema"
-)
+import "nyala/store/schema"
 
 // checkColumnRules rejects the changes that the stored values cannot follow, and describes the others.
 func (p *Plan) checkColumnRules() {
@@ -53,13 +47,4 @@ func (f *feed) checkComputed(c *schema.Column, first *feed) {
 		f.reject([]string{"columns", c.Name}, "give them the same timestamp_unit, time_zone and empty_as_null",
 			"connectors %s and %s read column %s differently, and a row does not say which one wrote it", first.name, f.name, c.Name)
 	}
-}
-
-// passWriteTimes advances the new tablets beyond all copied write times. Otherwise a leader whose clock is
-// behind could give a later write a time that readers have passed.
-func (s *step) passWriteTimes(ctx context.Context, hidden *read.Settled) error {
-	if s.hidden.Schema.WriteTimeColumn() < 0 {
-		return nil
-	}
-	return s.writeAll(ctx, hidden.Tablets, func() []byte { return store.AdvanceEntry(store.Timestamp(s.Pass.At)) })
 }

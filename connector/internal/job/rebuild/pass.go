@@ -77,14 +77,15 @@ func (s *step) finishPass(ctx context.Context) error {
 		p.Since, p.Tablet, p.First = 0, 0, p.Next
 		return s.advance(ctx, p)
 	}
+	// The count has advanced the new tablets to its timestamp, so later writes get higher write times.
+	if p.Final && s.hidden.Schema.WriteTimeColumn() >= 0 && catalog.Micros(hidden.Timestamp) < p.At {
+		return errors.New("this node's clock is behind the copied write times")
+	}
 	if p.Final {
 		if err := s.copyMarkers(ctx, old); err != nil {
 			return err
 		}
 		if err := s.copyLastDelete(ctx, old, hidden); err != nil {
-			return err
-		}
-		if err := s.passWriteTimes(ctx, hidden); err != nil {
 			return err
 		}
 		if err := s.noteCut(ctx); err != nil {

@@ -1,0 +1,119 @@
+package rebuild_test
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/clustertest"
+)
+
+const (
+	propertiesTable = "columns: [{name: id, type: int64}, {name: p, type: json, nullable: true}], primary_key: [id]"
+	withPlan        = "}, {name: plan, type: int32, nullable: true, from: p.plan}], primary"
+)
+
+func inPlace(rebuilding edited, edits ...string) api.ApplyRequest {
+	req := rebuilding(edits...)
+	req.Rebuild = false
+	return req
+}
+
+func TestRebuildFillsAPromotedColumnOnce(t *testing.T) {
+	withDefinition(t, 1, propertiesTable, "edition: 2", func(c *clustertest.Cluster, rebuilding edited) {
+		c.Send(0, `{"id":1,"p":{"plan":7}}`, `{"id":2,"p":{"plan":"pro"}}`, `{"id":3}`)
+		c.AwaitDecided("n1", 3)
+		plan := c.Apply(inPlace(rebuilding, "}], primary", withPlan))
+		if !strings.Contains(fmt.Sprint(plan.Warnings), "null in its existing rows until you run nyala apply --rebuild") {
+			t.Errorf("got the warnings %q", plan.Warnings)
+		}
+		c.WantEvents("n1", []string{"1|NULL", "2|NULL", "3|NULL"}, "id", "plan")
+		submit(c, rebuilding("}], primary", withPlan))
+		c.AwaitRebuild("n1", "1 of 3 rows do not convert", "row (id=2): column plan: got a string of 3 bytes in p.plan, want int32")
+
+		asText := strings.Replace(withPlan, "int32", "string", 1)
+		submit(c, rebuilding("}], primary", asText))
+		c.AwaitRebuild("n1")
+		c.WantEvents("n1", []string{"1|7", "2|pro", "3|NULL"}, "id", "plan")
+		if plan := submit(c, rebuilding("}], primary", asText)); plan.Rebuild != "" {
+			t.Errorf("got %+v, want nothing left to fill", plan)
+		}
+	})
+}
+
+func TestColumnRulesDoNotChangeInPlace(t *testing.T) {
+	const table = "columns: [{name: id, type: int64}, {name: p, type: json, nullable: true}, {name: at, type: timestamp, nullable: true}, " +
+		"{name: low, type: int64, nullable: true, merge: min}, {name: first, type: string, nullable: true, merge: first}, " +
+		"{name: plan, type: string, nullable: true, from: p.plan}], primary_key: [id]"
+	withDefinition(t, 1, table, "write: merge", func(c *clustertest.Cluster, rebuilding edited) {
+		for _, change := range [][3]string{
+			{"timestamp,", "timestamp, round: 1h,", "cannot change its round in place"},
+			{"timestamp,", "timestamp, set: write_time,", "cannot get or lose the write time"},
+			{"timestamp,", "timestamp, from: p.at,", "cannot be filled from p.at in place"},
+			{"p.plan", "p.tier", "cannot be filled from p.tier in place"},
+			{"merge: first", "merge: first, by: low", "cannot change its merge in place"},
+		} {
+			c.WantRejection(inPlace(rebuilding, change[0], change[1]), change[2])
+		}
+		c.Apply(inPlace(rebuilding, ", from: p.plan", ""))
+		c.Send(0, `{"id":1,"p":{"plan":"pro"},"plan":"own"}`)
+		c.AwaitDecided("n1", 1)
+		c.WantEvents("n1", []string{"1|own"}, "id", "plan")
+	})
+}
+
+func TestDirectWriteCannotContradictAPromotedColumn(t *testing.T) {
+	definition := "tables: [{name: events, " + strings.Replace(propertiesTable, "}], primary", withPlan, 1) + "}]"
+	clustertest.OnOneNode(t, definition, func(t *testing.T, c clustertest.OneNode) {
+		c.PostRows("", `{"id":1,"p":{"plan":7},"plan":7}`, "status 200")
+		c.PostRows("", `{"id":1,"p":{"plan":8},"plan":7}`, "status 400", "got another value than p.plan has")
+		c.PostRows("op=update", `{"id":1,"plan":8}`, "status 400", "got a value without column p")
+		c.PostRows("op=merge", `{"id":1,"plan":null}`, "status 400", "got a value without column p")
+		c.PostRows("", `{"id":1,"p":{"plan":"pro"}}`, "status 400", "got a string of 3 bytes in p.plan")
+		c.WantEvents("n1", []string{"1|7"}, "id", "plan")
+	})
+}
+
+func TestColumnRulesWaitForTheUpgrade(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := clustertest.New(t, 1, 1, 1)
+		c.Formats["n1"] = catalog.FeatureColumnRules.Format() - 1
+		c.StartAll()
+		defer c.StopAll()
+		c.AwaitHealthy("n1")
+		c.WantRejection(clustertest.Adding("tables: [{name: hourly, columns: [{name: hour, type: timestamp, round: 1h}], primary_key: [hour]}]"),
+			"a column's round needs data format 9")
+	})
+}
+
+func TestWriteTimesRiseAcrossARebuildWithWrongClocks(t *testing.T) {
+	const table = "columns: [{name: id, type: int64}, {name: written_at, type: timestamp, set: write_time}], primary_key: [id]"
+	withDefinition(t, 3, table, "edition: 2", func(c *clustertest.Cluster, rebuilding edited) {
+		c.SetClocks(10 * time.Minute)
+		time.Sleep(10 * time.Second)
+		c.Send(0, `{"id":1}`)
+		c.AwaitDecided("n1", 1)
+		before, err := c.Table("n1", "events", "written_at")
+		c.Must(err)
+		c.SetClocks(0)
+		submit(c, rebuilding("[id]", "[id], hash: {buckets: 8}"))
+		c.AwaitRebuild("n1")
+		c.WantEvents("n1", before, "written_at")
+		var want []string
+		for id := 2; id < 40; id++ {
+			c.Send(0, fmt.Sprintf(`{"id":%d}`, id))
+			want = append(want, fmt.Sprintf(`{"id":%d}`, id))
+		}
+		c.AwaitRowCount("n1", "events", 39)
+		got := c.Request("n1", http.MethodGet, "/api/v1/tables/events/rows?format=ndjson&columns=id&order=key&where=written_at>'"+before[0]+"'")
+		if !slices.Equal(strings.Fields(got.Body.String()), want) {
+			t.Errorf("got the rows %s after %s", got.Body, before[0])
+		}
+	})
+}
