@@ -10,5 +10,8 @@
 // A second kind of sequence has a fixed table, and lets time pass. It draws implausible times, dead letters,
 // deletes and replays while rows expire (lifetimes_test.go).
 //
+// A third kind has a table of tracked events, whose columns have round, by, from and set. After each step, a
+// reader that follows the write times must get exactly the rows that the step wrote (tracking_test.go).
+//
 // A new setting or kind of job fails TestEverySettingAndJobIsDrawn until it is drawn here.
 package sequences

@@ -111,6 +111,9 @@ func TestEverySettingAndJobIsDrawn(t *testing.T) {
 		}
 		addKeys(drawn, "", s.sections())
 	}
+	for seed := range 20 {
+		addKeys(drawn, "", rapid.Custom(drawTracking).Example(seed).sections())
+	}
 	for _, key := range documentedKeys(t) {
 		if drawn[key] == slices.Contains(notSubmitted, key) {
 			t.Errorf("%s: got drawn %t, want the opposite", key, drawn[key])

@@ -32,6 +32,10 @@ type counters struct {
 
 	unanswered []*increment      // direct writes with a source
 	events     [sharedKeys]int64 // as last seen
+
+	// What a reader that follows the write times has seen.
+	marks     [counterKeys]int64
+	writeTime int64
 }
 
 // increment is a record, or the row of a direct write.
@@ -48,7 +52,7 @@ type increment struct {
 }
 
 // counterRow has 0 for null.
-type counterRow struct{ ID, Marks, Events, Amount, Low, High, Opening int64 }
+type counterRow struct{ ID, Marks, Events, Amount, Low, High, Opening, Began, Entry, Ended, Exit int64 }
 
 const (
 	countersTable     = "counters" // also its connector and topic
@@ -69,6 +73,14 @@ tables:
       - {name: low, type: int32, nullable: true, merge: min}
       - {name: high, type: int32, nullable: true, merge: max}
       - {name: opening, type: int32, nullable: true, merge: first}
+      - {name: began, type: int64, nullable: true, merge: min}
+      - {name: entry, type: int32, nullable: true, merge: first, by: began}
+      - {name: ended, type: int64, nullable: true, merge: max}
+      - {name: exit, type: int32, nullable: true, merge: last, by: ended}
+      - {name: hour, type: timestamp, nullable: true, merge: max, round: 1h}
+      - {name: props, type: json, nullable: true}
+      - {name: number, type: int32, nullable: true, from: props.number}
+      - {name: written_at, type: timestamp, set: write_time}
     primary_key: [id]
     hash: {buckets: 2}
 connectors: [{name: counters, topics: [counters], table: counters, write: merge, constants: {events: 1}}]`
@@ -103,7 +115,27 @@ func (m *increment) fields() string {
 	if m.amount > 0 {
 		amount = fmt.Sprint(m.amount)
 	}
-	return fmt.Sprintf(`"id":%d,"marks":%d,"amount":%s,"low":%[3]s,"high":%[3]s,"opening":%[3]s`, m.id, int64(1)<<(2*m.number), amount)
+	return fmt.Sprintf(`"id":%d,"marks":%d,"amount":%s,"low":%[3]s,"high":%[3]s,"opening":%[3]s,"entry":%[3]s,"exit":%[3]s,`+
+		`"began":%[4]d,"ended":%[4]d,"hour":%[5]d,"props":{"number":%[6]d}`,
+		m.id, int64(1)<<(2*m.number), amount, m.time(), clockOf(m.time()).UnixMilli(), m.number)
+}
+
+// time is its event time, which is out of order and often equals that of another increment.
+func (m *increment) time() int64 { return 1 + int64(7*m.number+m.id)%11 }
+
+func clockOf(eventTime int64) time.Time {
+	return time.Date(2000, 1, 1, 0, 25*int(eventTime), 0, 0, time.UTC)
+}
+
+// chooseByTime applies an increment to the first and last values of r.
+func (r *counterRow) chooseByTime(m *increment) {
+	lower := m.amount != 0 && (r.Entry == 0 || m.amount < r.Entry)
+	if r.Began == 0 || m.time() < r.Began || m.time() == r.Began && lower {
+		r.Began, r.Entry = m.time(), m.amount
+	}
+	if m.time() > r.Ended || m.time() == r.Ended && m.amount > r.Exit {
+		r.Ended, r.Exit = m.time(), m.amount
+	}
 }
 
 func (m *increment) String() string {
@@ -169,6 +201,7 @@ func (s *simulation) checkCounter(got counterRow) {
 			continue
 		}
 		want.Marks, want.Events, want.Amount = want.Marks+1<<(2*m.number), want.Events+1, want.Amount+m.amount
+		want.chooseByTime(m)
 		if m.amount == 0 {
 			continue
 		}
@@ -191,19 +224,30 @@ func (s *simulation) checkCounter(got counterRow) {
 
 // readCounters reads and checks the rows, which must have the acknowledged direct writes.
 func (s *simulation) readCounters(id string, limit time.Duration) (rows [counterKeys]counterRow, _ error) {
-	in, _, err := s.ReadAt(id, countersTable, 0, []string{"id", "marks", "events", "amount", "low", "high", "opening"}, limit)
+	columns := []string{"id", "marks", "events", "amount", "low", "high", "opening", "began", "entry", "ended", "exit", "hour", "props",
+		"number", "written_at"}
+	in, _, err := s.ReadAt(id, countersTable, 0, columns, limit)
 	if err != nil {
 		return rows, err
 	}
 	defer in.Close()
+	var writeTimes [counterKeys]int64
 	err = read.Each(in, func(b *batch.Batch) error {
 		for i := range b.Rows {
 			at := func(column int) int64 { return b.Columns[column].Value(i).Int }
-			rows[at(0)] = counterRow{at(0), at(1), at(2), at(3), at(4), at(5), at(6)}
+			rows[at(0)] = counterRow{at(0), at(1), at(2), at(3), at(4), at(5), at(6), at(7), at(8), at(9), at(10)}
 			s.checkCounter(rows[at(0)])
+			hour, props := clockOf(at(9)).Truncate(time.Hour).UnixMicro(), string(b.Columns[12].Value(i).Bytes)
+			if at(11) != hour || props != fmt.Sprintf(`{"number":%d}`, at(13)) {
+				s.T.Fatalf("%+v: got the hour %d, want %d, and the number %d from %s", rows[at(0)], at(11), hour, at(13), props)
+			}
+			writeTimes[at(0)] = at(14)
 		}
 		return nil
 	})
+	if err == nil {
+		s.checkWriteTimes(rows, writeTimes)
+	}
 	for key := 0; key < sharedKeys && err == nil && !s.isRestored(); key++ {
 		s.counters.events[key] = rows[key].Events
 		for _, m := range s.counters.keys[key] {
@@ -213,6 +257,18 @@ func (s *simulation) readCounters(id string, limit time.Duration) (rows [counter
 		}
 	}
 	return rows, err
+}
+
+// checkWriteTimes checks that a row with new increments has a higher write time than all rows of the previous read.
+func (s *simulation) checkWriteTimes(rows [counterKeys]counterRow, writeTimes [counterKeys]int64) {
+	c := s.counters
+	for key, row := range rows {
+		if row.Marks&^c.marks[key] != 0 && writeTimes[key] <= c.writeTime {
+			s.T.Fatalf("%+v has changed at %d, but an earlier read saw the write time %d", row, writeTimes[key], c.writeTime)
+		}
+		c.marks[key] = row.Marks
+	}
+	c.writeTime = max(c.writeTime, slices.Max(writeTimes[:]))
 }
 
 // checkCounters runs after all faults and replays.
