@@ -62,6 +62,21 @@ func profilesCSV(topic []event) string {
 	return string(csv)
 }
 
+// hourlyCSV counts every record too.
+func hourlyCSV(topic []event) string {
+	events, revenue := map[string]int{}, map[string]money{}
+	for _, e := range topic {
+		key := e.Time.UTC().Truncate(time.Hour).Format(time.RFC3339) + "," + e.Action
+		events[key]++
+		revenue[key] += e.Amount
+	}
+	csv := []byte("hour,action,events,revenue\n")
+	for _, key := range slices.Sorted(maps.Keys(events)) {
+		csv = fmt.Appendf(csv, "%s,%d,%s\n", key, events[key], revenue[key])
+	}
+	return string(csv)
+}
+
 func newestIDs(kept []event, user, limit int) (ids []string) {
 	for _, e := range slices.Backward(kept) {
 		if e.User == user && len(ids) < limit {

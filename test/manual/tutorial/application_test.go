@@ -61,7 +61,7 @@ func TestApplication(t *testing.T) {
 	s.enter(startBroker + startNode + "python3 service.py\n")
 	s.produce(1000)
 	s.compare()
-	s.enter("until nyala status; do sleep 1; done\nnyala verify profiles\n")
+	s.enter("until nyala status; do sleep 1; done\nnyala verify profiles\nnyala verify hourly\n")
 }
 
 // shop is the running application.
@@ -148,6 +148,7 @@ func (s *shop) compare() {
 	// No event is three or four days old, so this also holds if the date changes during the test.
 	kept := retained(s.topic, s.today.Add(-3*day))
 	s.expect("nyala scan profiles --order key --format csv", profilesCSV(s.topic))
+	s.expect("nyala scan hourly --order key --format csv", hourlyCSV(s.topic))
 	s.expect("nyala scan events --count", fmt.Sprintln(len(kept)))
 	s.expect("nyala sql --format csv <funnel.sql", funnelCSV(kept))
 	for _, user := range []int{1, 10, s.topic[len(s.topic)-1].User} {
