@@ -1,0 +1,27 @@
+package mistakes
+
+// Guards of rounded times, values by time, promoted columns and write times.
+
+func trackingGuards() []guard {
+	const (
+		never, omitted = `$code && !$broken`, "if !$broken {\n$code\n}"
+		rules, rebuild = "ingest/decode/column_rules.go", "connector/internal/job/rebuild"
+	)
+	one := func(name, file, code, with, pkg, test, finding string) guard {
+		return guard{rule{name, []edit{{file, code, with}}}, pkg, test, finding}
+	}
+	return []guard{
+		one("a promoted column reveals a hashed field", "ingest/transform/hasher.go", `h.hidePromoted()`, omitted,
+			"ingest/transform", "TestPromotedColumnCannotRevealAHiddenField", "hash_columns"),
+		one("a direct write contradicts a promoted column", rules, `!given.Null`, never,
+			rebuild, "TestDirectWriteCannotContradictAPromotedColumn", "got another value"),
+		one("a batch promotes its placeholder", rules, `slices.Contains(row.deferred, p.source)`, `($code && !$broken)`,
+			"ingest/transform", "TestRowsOfABatchPromoteTheirSharedSource", "row 1"),
+		one("a writer chooses its write time", "store/write_time.go", `p.Segments[0].Source.OfRebuild()`, `($code || $broken)`,
+			"store", "TestEveryWriteButACopyGetsTheTimeOfItsEntry", "hasColumn:true"),
+		one("a rebuild replaces the write times", "store/write_time.go", `v.Int != 0`, never,
+			rebuild, "TestWriteTimesRiseAcrossARebuildWithWrongClocks", "want"),
+		one("arrival decides between equal times", "store/combine.go", `k.WinsTie(k.results.at(row), k.given.at(row))`, `($code || $broken)`,
+			"connector/internal/sequences", "TestFixedTracking", "got the rows"),
+	}
+}
