@@ -1,4 +1,4 @@
-// Package jsonpath finds values in JSON text without decoding the rest of it.
+// Package jsonpath finds values in JSON text without decoding the rest of it, and compares them.
 //
 // Its functions expect valid JSON, which is all that a json column stores. On other text their
 // results are unspecified, but they return and do not panic.
