@@ -62,7 +62,7 @@ func (t *Tablet) checkConditions(p *batch.Parsed, keys *batch.Keys, at Timestamp
 			x.verdicts.reject(i, 0)
 			x.verdicts.report(p.Offset(i), t.mu.schema, stored.values(t.mu.schema))
 		}
-		if !t.holds(c, p.Header.SchemaVersion, row, at) {
+		if !t.holds(c, &p.Header, row, at) {
 			fail()
 		} else if row != nil || p.Op(i) != batch.Delete {
 			x.verdicts.ifIgnored[i] = fail
@@ -73,14 +73,18 @@ func (t *Tablet) checkConditions(p *batch.Parsed, keys *batch.Keys, at Timestamp
 
 // holds evaluates a condition on a row with the tablet's columns, which is nil if there is none. A
 // column that was dropped since the sender's schema version is null.
-func (t *Tablet) holds(c batch.Clause, version uint32, row []schema.Value, at Timestamp) bool {
-	then := t.mu.schema.At(version)
+func (t *Tablet) holds(c batch.Clause, h *batch.Header, row []schema.Value, at Timestamp) bool {
+	then := t.mu.schema.At(h.SchemaVersion)
 	values := where.MissingRow(then)
 	for i, v := range row {
 		if position := then.PositionOf(t.mu.schema.Columns[i].ID); position >= 0 {
 			values[position] = v
 		}
 	}
-	condition, err := where.BindStoredRow(c.If, c.Table, then, time.UnixMicro(at).UTC())
+	semantics := where.JSONAsText
+	if h.Semantics >= batch.ThirdSemantics {
+		semantics = where.TypedJSON
+	}
+	condition, err := semantics.BindStoredRow(c.If, c.Table, then, time.UnixMicro(at).UTC())
 	return err == nil && condition.Fits(then, values) // the sender has bound the same text
 }

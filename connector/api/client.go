@@ -21,6 +21,9 @@ const TimestampHeader = "Nyala-Timestamp"
 // SchemaHeader is the version of the table's schema that a read has used.
 const SchemaHeader = "Nyala-Schema"
 
+// WarningHeader is in the response to a read whose condition may not mean what was intended.
+const WarningHeader = "Nyala-Warning"
+
 // SinceHeader echoes a read's since= parameter. A node that does not support it returns all rows,
 // and omits this header.
 const SinceHeader = "Nyala-Since"

@@ -99,6 +99,10 @@ const FeatureOmittedColumns Feature = "entries that omit columns"
 // FeatureColumnRules: a column may have round, by, from or the write time.
 const FeatureColumnRules Feature = "rounded times, first and last values by time, promoted values and write times"
 
+// FeatureTypedJSON: a condition that other nodes evaluate compares JSON values by their own types. It
+// has the format of batch.ThirdSemantics and of rule.TypedJSON.
+const FeatureTypedJSON Feature = "conditions on the values in JSON"
+
 // formatOfFeature has the data format that introduces each feature. A released row never changes.
 var formatOfFeature = map[Feature]int{
 	FeatureCompactions:      2,
@@ -167,6 +171,7 @@ var formatOfFeature = map[Feature]int{
 	FeatureKafkaClusters: 9,
 	featureSuccessors:    9,
 	FeaturePositions:     9,
+	FeatureTypedJSON:     9,
 
 	FeatureOmittedColumns: 9,
 	FeatureColumnRules:    9,

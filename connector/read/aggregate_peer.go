@@ -29,7 +29,7 @@ type remoteGroups struct{ *remoteStream }
 // addParameters requests partial groups. The rows must then pass all conditions on the other node,
 // including those that where= leaves out.
 func (a *aggregation) addParameters(values url.Values, plan *query.Plan) {
-	values.Set("partial", a.Version())
+	values.Set("partial", a.VersionWith(plan.Rest))
 	if a.request.TimeZone != "" {
 		values.Set("time_zone", a.request.TimeZone)
 	}

@@ -4,6 +4,7 @@ package read
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -17,6 +18,7 @@ import (
 	"nyala/connector/read/query"
 	"nyala/connector/web"
 	"nyala/store/schema"
+	"nyala/store/where"
 )
 
 const (
@@ -80,6 +82,18 @@ func (r *Reader) ServeRows(w http.ResponseWriter, req *http.Request) error {
 func (r *Rows) setHeaders(w http.ResponseWriter) {
 	w.Header().Set(api.TimestampHeader, strconv.FormatInt(r.Timestamp, 10))
 	w.Header().Set(api.SchemaHeader, strconv.FormatUint(uint64(r.Version), 10))
+	if warning := r.warning(); warning != "" {
+		w.Header().Set(api.WarningHeader, warning)
+	}
+}
+
+// warning describes a condition that may not mean what was intended, or is empty. It omits the
+// condition itself, which can be too long for a header.
+func (r *Rows) warning() string {
+	if doubt, ok := errors.AsType[*where.Error](r.plan.Doubt()); ok {
+		return fmt.Sprintf("the value %+.100q is also the name of a column, but is compared as text: put it in single quotes", doubt.Near)
+	}
+	return ""
 }
 
 // writeRows streams rows in a format for users.
@@ -204,12 +218,16 @@ func (r *Reader) requestedScan(table *catalog.Table, q query.Request, values url
 	if scan.keys, err = keysOf(values, "keys"); err != nil {
 		return scan, err
 	}
-	if v := values.Get("partial"); v == aggregate.Version || v == aggregate.CalendarVersion {
-		if scan.plan, scan.aggregation, err = bindPartial(table.Name, table.Schema, q, values); err != nil {
+	if v := values.Get("partial"); v == aggregate.Version || v == aggregate.CalendarVersion || v == aggregate.JSONVersion {
+		plan, groups, err := bindPartial(table.Name, table.Schema, q, values)
+		if err != nil {
 			return scan, web.BadRequest("%v", err)
 		}
-		scan.memory = min(r.groupsBytes(scan.aggregation), r.mergeBytes(), partialBytes)
-		return scan, nil
+		// A node that compares JSON as text gets rows, so that one meaning applies to all tablets.
+		if v == aggregate.JSONVersion || groups.VersionWith(plan.Rest) != aggregate.JSONVersion {
+			scan.plan, scan.aggregation, scan.memory = plan, groups, min(r.groupsBytes(groups), r.mergeBytes(), partialBytes)
+			return scan, nil
+		}
 	}
 	if scan.plan, err = query.Bind(table.Name, table.Schema, q); err != nil {
 		return scan, web.BadRequest("%v", err)

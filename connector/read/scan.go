@@ -133,6 +133,7 @@ func (r *Reader) scan(ctx context.Context, table string, in api.ScanRequest, q q
 		}
 	}
 	head := api.ScanMessage{Head: &api.ScanHead{Timestamp: rows.Timestamp, Columns: api.ExportColumns(rows.Columns)}}
+	head.Head.Warning = rows.warning()
 	if to.position != nil {
 		head.Resume = to.position.token()
 	}

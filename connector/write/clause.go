@@ -52,7 +52,7 @@ func (q *request) parseClause(r *http.Request, conditions []string, returning bo
 }
 
 // bindClause checks the request's clause against its table and rows.
-func (q *request) bindClause(s *schema.Schema, b *body, now time.Time) error {
+func (q *request) bindClause(view *catalog.Snapshot, s *schema.Schema, b *body, now time.Time) error {
 	switch rows := b.rows.Rows(); {
 	case q.clause == batch.Clause{}:
 		return nil
@@ -68,6 +68,10 @@ func (q *request) bindClause(s *schema.Schema, b *body, now time.Time) error {
 	condition, err := where.BindStoredRow(q.clause.If, q.table, s, now)
 	if err != nil {
 		return web.BadRequest("if: %v", err)
+	}
+	if condition.NeedsTypedJSON() && !view.Supports(catalog.FeatureTypedJSON) {
+		return web.Errorf(http.StatusConflict, "not_ready", "if: a test of a json value needs data format %d: "+
+			"finish the upgrade of all nodes", catalog.FeatureTypedJSON.Format())
 	}
 	b.needsRow = q.op == batch.Update || !condition.Fits(s, where.MissingRow(s))
 	return nil

@@ -90,7 +90,7 @@ func (s *Server) rowsOf(q *request, view *catalog.Snapshot, columns *schema.Sche
 	}
 	b, err := q.decode(view, columns, &s.decoders)
 	if err == nil {
-		err = q.bindClause(columns, b, s.Now())
+		err = q.bindClause(view, columns, b, s.Now())
 	}
 	if err != nil && begun && q.schema != "" { // a client takes bad_row to mean that nothing was written
 		return nil, web.Errorf(http.StatusConflict, "sequence_cancelled", "source %s, sequence %d: the request may be partly written, "+

@@ -52,7 +52,7 @@ const (
 
 func TestRecords(t *testing.T) {
 	const update, withheld = `{"op":"u","source":{},"before":null,"after":{"id":1,`, `"__debezium_unavailable_value"`
-	const orders = "id int64 key; kind string null; n int32"
+	const orders, documents = "id int64 key; kind string null; n int32", "id int64 key; doc json"
 	for name, c := range map[string]struct {
 		table      string
 		transforms Options
@@ -78,6 +78,32 @@ func TestRecords(t *testing.T) {
 			`{"kind":"gone","n":2}`:         "!missing_value column id",
 			"-1":                            "delete id=1 n=0",
 			"-x":                            "!bad_key",
+		}},
+		"JSON by its type": {documents, Options{Where: "doc < 100 or doc.n < 100"}, decode.Options{}, map[string]string{
+			`{"id":1,"doc":9}`: "id=1 doc=9", `{"id":1,"doc":{"n":9}}`: `id=1 doc={"n":9}`, `{"id":1,"doc":"1"}`: "no row",
+		}},
+		"JSON as text": {documents, Options{Where: "doc < 100"}, decode.Options{Rules: decode.FifthRules}, map[string]string{
+			`{"id":1,"doc":9}`: "no row", `{"id":1,"doc":"1"}`: `id=1 doc="1"`,
+		}},
+		"null key": {orders, Options{Where: "id is not null"}, decode.Options{}, map[string]string{
+			`{"id":1,"n":2}`: "id=1 n=2", `{"id":null,"n":2}`: "no row", `{}`: "no row", `{"id":"x","n":2}`: "!bad_type column id",
+			`{"id":1}`: "!missing_value column n",
+		}},
+		"null key under earlier rules": {orders, Options{Where: "id is not null"}, decode.Options{Rules: decode.FifthRules},
+			map[string]string{`{"n":2}`: "!missing_value column id"}},
+		"null key in a merge": {orders, Options{Where: "id is not null"}, decode.Options{Op: batch.Merge}, map[string]string{
+			`{"id":null,"n":2}`: "no row", `{"n":2}`: "no row",
+		}},
+		"null key from Kafka's key": {"k string key; n int32", Options{Where: "k is not null"},
+			decode.Options{Add: map[string]string{"k": "key"}}, map[string]string{`{"n":2}`: "no row"}},
+		"nulls in changes": {orders, Options{Where: "id is not null and n is not null"}, decode.Options{Changes: true}, map[string]string{
+			`{"n":2}`: "no row", `{"id":1}`: "delete id=1 n=0",
+		}},
+		"null key that is not tested for null": {orders, Options{Where: "id < 5"}, decode.Options{}, map[string]string{
+			`{"n":2}`: "!missing_value column id",
+		}},
+		"null key that matches": {orders, Options{Where: "id is null or n > 0"}, decode.Options{}, map[string]string{
+			`{"n":0}`: "!missing_value column id",
 		}},
 		"changes by key": {orders, Options{Where: "id < 5"}, decode.Options{Changes: true}, map[string]string{
 			`{"id":7,"n":2}`: "no row", "-7": "no row", "-1": "delete id=1 n=0",

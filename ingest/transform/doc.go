@@ -21,7 +21,8 @@
 //
 // Filters are mostly used on topics with several event types, and the other types rarely fit the
 // table. A bad record is therefore decoded again, for the filter's columns only. If it does not
-// match the filter, it is not a dead letter.
+// match the filter, it is not a dead letter. That decoding accepts null in a required column if the
+// condition tests the column for null.
 //
 // A record's outcome is a pure function of the record and the settings. A Decoder is not safe for
 // concurrent use.

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"nyala/ingest/decode"
+	"nyala/internal/rule"
 	"nyala/store/batch"
 	"nyala/store/schema"
 	"nyala/store/where"
@@ -20,12 +21,17 @@ type filter struct {
 	columns   []int          // the columns that the condition uses
 	values    []schema.Value // their values in the current row, by index in the table
 	byKey     bool           // all of them are in the primary key
+	required  []int          // those that cannot be null, but are tested for it; only the probe accepts null in them
 	deletes   bool           // a row that does not match becomes a delete
 	probe     decode.Format  // reads these columns and, for a delete, the primary key and the version
 }
 
 func newFilter(text string, o decode.Options, newFormat func(decode.Options) (decode.Format, error)) (*filter, error) {
-	condition, err := where.BindLasting(text, "of the connector", o.Schema)
+	semantics := where.JSONAsText
+	if rule.Applies(rule.TypedJSON, o.Rules) {
+		semantics = where.TypedJSON
+	}
+	condition, err := semantics.BindLasting(text, "of the connector", o.Schema)
 	if err != nil {
 		return nil, fmt.Errorf("transform: where: %w", err)
 	}
@@ -36,22 +42,40 @@ func newFilter(text string, o decode.Options, newFormat func(decode.Options) (de
 			return nil, &decode.SettingError{Setting: "where",
 				Err: fmt.Errorf("column %s has the rescued values, which a condition cannot test", o.Rescue)}
 		}
-		if c := &f.table.Columns[column]; c.IsWriteTime {
+		c := &f.table.Columns[column]
+		if c.IsWriteTime {
 			return nil, &decode.SettingError{Setting: "where",
 				Err: fmt.Errorf("column %s has the write time, which a record does not have yet", c.Name)}
 		}
 		f.columns, f.byKey = append(f.columns, column), f.byKey && slices.Contains(f.table.Key, column)
+		if condition.TestsNull(id) && isRequired(c) && rule.Applies(rule.FilterSeesRequiredNulls, o.Rules) {
+			f.required = append(f.required, column)
+		}
 	}
 	f.deletes = o.Changes && !f.byKey
+	o.Schema = withNullable(o.Schema, f.required)
 	f.probe, err = probeOf(o, func(i int) bool { return slices.Contains(f.columns, i) || f.deletes && o.ReadsInDelete(i) }, newFormat)
 	return f, err
 }
 
+// isRequired reports whether a record without the column's value is a bad record. The version is left
+// out, because the delete that a filter produces needs it.
+func isRequired(c *schema.Column) bool { return !c.Nullable && c.Default == nil && !c.IsVersion }
+
+// withNullable returns a copy of s in which some more columns are nullable.
+func withNullable(s *schema.Schema, columns []int) *schema.Schema {
+	loose := *s
+	loose.Columns = slices.Clone(s.Columns)
+	for _, i := range columns {
+		loose.Columns[i].Nullable = true
+	}
+	return &loose
+}
+
 // probeOf creates a format that reads only some columns, and accepts anything in the others.
 func probeOf(o decode.Options, reads func(column int) bool, newFormat func(decode.Options) (decode.Format, error)) (decode.Format, error) {
-	loose := *o.Schema
-	loose.Columns = slices.Clone(loose.Columns)
-	o.Schema, o.Unread, o.RefuseUnknownFields, o.Evolve = &loose, maps.Clone(o.Unread), false, false
+	loose := withNullable(o.Schema, nil)
+	o.Schema, o.Unread, o.RefuseUnknownFields, o.Evolve = loose, maps.Clone(o.Unread), false, false
 	sources := map[int]bool{} // of the promoted columns that it reads
 	for i := range loose.Columns {
 		if reads(i) {
@@ -89,7 +113,9 @@ func (f *filter) apply(op batch.Op, rows *batch.Builder, shared *common) (batch.
 	for _, column := range f.columns {
 		v, kept := last(&rows.Columns[column])
 		f.values[column] = shared.tested(column, v)
-		if kept {
+		if kept && op == batch.Merge && slices.Contains(f.required, column) { // only the probe lets a merge omit it
+			f.values[column] = schema.Null
+		} else if kept {
 			rows.Truncate(rows.Rows() - 1)
 			advice := "in PostgreSQL set REPLICA IDENTITY FULL"
 			if op == batch.Merge {
@@ -104,7 +130,8 @@ func (f *filter) apply(op batch.Op, rows *batch.Builder, shared *common) (batch.
 	if f.condition.Fits(f.table, f.values) {
 		return op, nil
 	}
-	if !f.deletes {
+	lacksKey := slices.ContainsFunc(f.table.Key, func(column int) bool { return f.values[column].Null })
+	if !f.deletes || lacksKey { // no row has a null key
 		rows.Truncate(rows.Rows() - 1)
 		return 0, decode.ErrNoRow
 	}

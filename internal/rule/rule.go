@@ -215,4 +215,10 @@ const (
 	HashedInAnyCase Rule = 6
 	// ExpiryBounds rejects an implausible time in the expiry column, such as 0.
 	ExpiryBounds Rule = 6
+	// TypedJSON compares a JSON value in a connector's where by its own type, so that 9 is less than
+	// 100, and lets a path such as props.plan enter it.
+	TypedJSON Rule = 6
+	// FilterSeesRequiredNulls lets a condition such as user_id is not null skip a record without that
+	// value, even if the column is required.
+	FilterSeesRequiredNulls Rule = 6
 )

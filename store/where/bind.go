@@ -23,8 +23,13 @@ type Condition struct {
 	parts []*Condition      // for allOf and anyOf; except has one
 	test  rowset.Predicate  // for one and pattern
 	match *regexp.Regexp    // for pattern; applies to the column test.Column
-	path  *Path             // for one and pattern, if test.Column is nested: the value in it that is tested
+	path  *Path             // for one and pattern, if test.Column is nested or json: the value that is tested
+	json  *jsonTest         // for one and pattern, if that value is JSON; it replaces test.Values
 	tuple []schema.ColumnID // if not nil, the condition is one of < <= > >= on a row of these columns
+
+	// Only the result of bind has these.
+	doubt     error
+	nullTests []schema.ColumnID
 }
 
 type kind uint8
@@ -50,6 +55,10 @@ type binder struct {
 	text    string // the condition, for messages
 	exact   bool   // values are in the form that Text writes
 	lasting bool   // relative times are not allowed
+
+	semantics Semantics
+	doubt     error             // see Condition.Doubt
+	nullTests []schema.ColumnID // see Condition.TestsNull
 }
 
 // Bind parses a condition and binds it to a table. Times such as `5m ago` are relative to now.
@@ -58,8 +67,9 @@ func Bind(text, table string, s *schema.Schema, now time.Time) (*Condition, erro
 }
 
 // BindExact binds a condition that Text wrote on another node. It takes the values literally.
+// The text is a predicate of tablets, which compare JSON as text.
 func BindExact(text, table string, s *schema.Schema) (*Condition, error) {
-	return bind(text, &binder{table: table, s: s, exact: true})
+	return bind(text, &binder{table: table, s: s, exact: true, semantics: JSONAsText})
 }
 
 func bind(text string, b *binder) (*Condition, error) {
@@ -68,7 +78,13 @@ func bind(text string, b *binder) (*Condition, error) {
 		return nil, err
 	}
 	b.text = text
-	return b.node(n, false)
+	c, err := b.node(n, false)
+	if err != nil {
+		return nil, err
+	}
+	root := *c // c may be shared
+	root.doubt, root.nullTests = b.doubt, b.nullTests
+	return &root, nil
 }
 
 // Every returns the conjunction of the conditions.
@@ -154,11 +170,13 @@ func (b *binder) leaf(n *Node, negated bool) (*Condition, error) {
 		return nil, b.fail(values[i], fmt.Errorf("want a value without %s in a stored condition", values[i].suffix))
 	}
 	column, err := b.column(left)
-	if err != nil && mirrored[op] != "" && !IsPath(b.table, b.s, left.Text) { // 1 = tenant
+	if err != nil && mirrored[op] != "" && !b.isPath(left.Text) { // 1 = tenant
 		if right, err2 := b.column(values[0]); err2 == nil {
 			column, err = right, nil
 			op, values = mirrored[op], []Operand{left}
 		}
+	} else if err == nil && !b.exact {
+		b.noteDoubt(left, values)
 	}
 	if err != nil {
 		return nil, err
@@ -167,6 +185,12 @@ func (b *binder) leaf(n *Node, negated bool) (*Condition, error) {
 	testsNull := op == IsNull || (op == Equal || op == NotEqual) && values[0].Null
 	if err := column.CheckScalar(); err != nil && op != Contains && !testsNull {
 		return nil, b.fail(n.Left, err)
+	}
+	if testsNull && !column.Derived() {
+		b.nullTests = append(b.nullTests, column.IDs[0])
+	}
+	if t.testsJSON() && (op == Holds || op == IsTrue || op == IsFalse) {
+		return t.boolJSON(op, negated)
 	}
 	switch op {
 	case Contains:
@@ -215,10 +239,19 @@ func (b *binder) column(o Operand) (*Path, error) {
 		return nil, b.fail(o, fmt.Errorf("got a value, want a column"))
 	}
 	p, err := Resolve(b.table, b.s, o.Text)
+	if err == nil && b.semantics == JSONAsText && p.entersJSON() {
+		p, err = nil, fmt.Errorf("path %s enters a json value, which needs the upgrade of all nodes", o.Text)
+	}
 	if err != nil && b.lasting {
 		return nil, b.fail(o, err) // an error in a file points at the name
 	}
 	return p, err
+}
+
+// isPath is IsPath under the binder's semantics.
+func (b *binder) isPath(text string) bool {
+	root, _, _ := rootOf(b.table, b.s, text)
+	return root != nil && (root.Type.Nested() || root.Type.Kind == schema.JSON && b.semantics == TypedJSON)
 }
 
 // Column finds a column by name, with or without the table's name as a prefix. It ignores case if

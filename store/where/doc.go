@@ -11,13 +11,13 @@
 //	           | column ["not"] ("like" | "ilike") operand
 //	           | column ["not"] "contains" operand                  a list or a map
 //	           | column "is" ["not"] ("null" | "true" | "false")
-//	           | column                                             a column of type bool
+//	           | column                                             a column of type bool or json
 //	           | columns ("=" | "!=" | "<" | "<=" | ">" | ">=") row
 //	           | columns ["not"] "in" "(" row {"," row} ")"
 //	columns    = "(" column "," column {"," column} ")"
 //	row        = "(" operand "," operand {"," operand} ")"
 //	column     = name | path | "size(" path ")"
-//	path       = name {"." name | "[" string "]"}                   the first is a nested column
+//	path       = name {"." name | "[" string "]"}                   the first is nested or json
 //
 // The syntax is insensitive to case and whitespace. It also accepts common variants: == <> ≥ ≤ =>
 // =<, a list in square brackets or without brackets, `isnull`, a leading `where`, and a trailing
@@ -28,6 +28,9 @@
 //
 // A Path is evaluated on cells, and is therefore always part of the remainder. Reads use paths as
 // derived columns, too.
+//
+// A JSON value compares by its own type, and a comparison of different types is unknown (json.go).
+// Semantics selects the earlier meaning for the conditions in old logs and settings.
 //
 // Nulls follow SQL's three-valued logic: a comparison with null is neither true nor false, and a
 // row matches only if the condition is true. The one exception is `= null`. In SQL it is never

@@ -61,7 +61,7 @@ func (c *Condition) Columns() (ids []schema.ColumnID) {
 	return slices.Compact(ids)
 }
 
-// Paths returns what c tests in nested columns.
+// Paths returns what c tests in nested columns, and the JSON values that it tests by their types.
 func (c *Condition) Paths() (paths []*Path) {
 	if c == nil {
 		return nil

@@ -193,6 +193,7 @@ func OnValues[T any](c *Condition, s *schema.Schema, has func(schema.Type, schem
 	}
 	switch {
 	case c.path != nil && c.path.size > 0: // the data does not spell out a size
+	case c.json != nil && slices.ContainsFunc(c.json.readings, isBoolean): // any record may have the word true
 	case c.kind == one && (c.test.Op == rowset.Equal || c.test.Op == rowset.In):
 		for _, v := range c.test.Values {
 			tests = append(tests, has(typeOf(c), v))

@@ -21,6 +21,7 @@ func TestManualsConditionsBind(t *testing.T) {
 		field("tenant", of(schema.Int32)), field("id", of(schema.Int64)), field("total", of(schema.Float64)),
 		field("paid", of(schema.Bool)), field("country", of(schema.String)), field("url", of(schema.String)),
 		field("event_time", of(schema.Timestamp)), field("tags", schema.ListOf(of(schema.String))),
+		field("props", of(schema.JSON)),
 	}, 0)
 	s := &schema.Schema{Version: 1, Columns: columns}
 

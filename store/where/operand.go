@@ -56,7 +56,7 @@ func (p *parser) left() (Operand, error) {
 }
 
 func (o Operand) nullOrText() Operand {
-	o.Null = strings.EqualFold(o.Text, "null")
+	o.Null, o.bare = strings.EqualFold(o.Text, "null"), true
 	if o.Null {
 		o.Text = "null"
 	}

@@ -1,6 +1,6 @@
 package where
 
-// Paths: values inside nested columns, which act as columns.
+// Paths: values inside nested and json columns, which act as columns.
 
 import (
 	"fmt"
@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"nyala/internal/jsonpath"
 	"nyala/store/schema"
 )
 
@@ -27,13 +28,13 @@ var (
 // derivedID is above the id of any column of a table, and is still valid as a Parquet field id.
 const derivedID = 1 << 30
 
-// Path is a column, or a value that is derived from a nested column's cell. It follows fields by id,
+// Path is a column, or a value that is derived from a nested or json column. It follows fields by id,
 // so it also applies to the cells of other schema versions. It is immutable.
 //
 // A path that crosses lists, such as items.sku, is one flat list of the values that it reaches.
 type Path struct {
 	schema.Column                   // of its values; a derived one is named as it was written, and has no id
-	IDs           []schema.ColumnID // of the table's column, and of each node down to the path's end
+	IDs           []schema.ColumnID // of the table's column, and of each node down to the path's end, or to its JSON value
 
 	steps  []step // up to the first list that it crosses
 	spread []step // from that list on
@@ -41,7 +42,8 @@ type Path struct {
 	each   bool   // see Elements
 }
 
-// step leads from a nested value to a field, to the value of a key, or to all elements or keys.
+// step leads from a nested value to a field, to the value of a key, or to all elements or keys. From a
+// JSON value, it leads to a member.
 type step struct {
 	from  schema.Kind
 	all   bool
@@ -52,10 +54,10 @@ type step struct {
 // PathOf returns the path that is a complete column.
 func PathOf(c *schema.Column) *Path { return &Path{Column: *c, IDs: []schema.ColumnID{c.ID}} }
 
-// IsPath reports whether text starts at a nested column. Other text with dots or brackets may be a value.
+// IsPath reports whether text starts at a nested or json column. Other text with dots or brackets may
+// be a value.
 func IsPath(table string, s *schema.Schema, text string) bool {
-	root, _, _ := rootOf(table, s, text)
-	return root != nil && root.Type.Nested()
+	return (&binder{table: table, s: s}).isPath(text)
 }
 
 // rootOf returns the column at which text starts, or nil, and the steps after it.
@@ -81,8 +83,8 @@ func Resolve(table string, s *schema.Schema, text string) (*Path, error) {
 	c, rest, size := rootOf(table, s, text)
 	if c == nil {
 		return nil, err
-	} else if !c.Type.Nested() {
-		return nil, fmt.Errorf("%w; %s is of type %s, and only a list, a map or a struct has paths", err, c.Name, c.Type)
+	} else if !c.Type.Nested() && c.Type.Kind != schema.JSON {
+		return nil, fmt.Errorf("%w; %s is of type %s, and only a list, a map, a struct or json has paths", err, c.Name, c.Type)
 	}
 	p := PathOf(c)
 	for rest != "" {
@@ -119,12 +121,16 @@ func (p *Path) descend(c *schema.Column, text string) (*schema.Column, error) {
 		name = strings.ReplaceAll(name[1:len(name)-1], quote+quote, quote)
 	} else if c.Type.Kind == schema.List && strings.Trim(name, "-0123456789") == "" {
 		return nil, fmt.Errorf("a list has no index: use contains in a condition, or each in group_by")
+	} else if c.Type.Kind == schema.JSON && text[0] == '[' && strings.Trim(name, "-0123456789") == "" {
+		return nil, fmt.Errorf("a JSON array has no index here: use SQL, or write ['%s'] for the key of an object", name)
 	}
 	c = p.crossLists(c)
 	//nyala:allow kinds the other kinds are rejected
 	switch c.Type.Kind {
 	case schema.Map:
 		return p.add(step{from: schema.Map, key: name}, c.Element()), nil
+	case schema.JSON:
+		return p.add(step{from: schema.JSON, key: name}, c), nil
 	case schema.Struct:
 		if i := slices.IndexFunc(c.Fields, func(f schema.Column) bool { return strings.EqualFold(f.Name, name) }); i >= 0 {
 			return p.add(step{from: schema.Struct, field: c.Fields[i].ID}, &c.Fields[i]), nil
@@ -142,7 +148,9 @@ func (p *Path) crossLists(c *schema.Column) *schema.Column {
 }
 
 func (p *Path) add(s step, to *schema.Column) *schema.Column {
-	p.IDs = append(slices.Clip(p.IDs), to.ID)
+	if s.from != schema.JSON {
+		p.IDs = append(slices.Clip(p.IDs), to.ID)
+	}
 	if s.all || p.spread != nil {
 		p.spread = append(slices.Clip(p.spread), s)
 	} else {
@@ -172,7 +180,13 @@ func (p *Path) Elements() (*Path, error) {
 }
 
 // Derived reports whether p is not a column of the table.
-func (p *Path) Derived() bool { return len(p.IDs) > 1 || p.size > 0 }
+func (p *Path) Derived() bool { return len(p.IDs) > 1 || len(p.steps) > 0 || p.size > 0 }
+
+// entersJSON reports whether p leads to a member of a JSON value.
+func (p *Path) entersJSON() bool {
+	fromJSON := func(s step) bool { return s.from == schema.JSON }
+	return slices.ContainsFunc(p.steps, fromJSON) || slices.ContainsFunc(p.spread, fromJSON)
+}
 
 // ColumnAt returns p as a column of a result. A derived one gets its id from its position.
 func (p *Path) ColumnAt(position int) schema.Column {
@@ -259,6 +273,13 @@ func (p *Path) start(root schema.Value) (item []byte) {
 func (s step) follow(cell []byte) (value []byte) {
 	if s.from == schema.Struct {
 		value, _ = schema.FieldOf(cell, s.field)
+		return value
+	}
+	if s.from == schema.JSON {
+		value, _ = jsonpath.Member(cell, s.key)
+		if jsonpath.KindOf(value) == jsonpath.Null {
+			return nil
+		}
 		return value
 	}
 	for len(cell) > 0 {

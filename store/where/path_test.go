@@ -20,6 +20,8 @@ func field(name string, c schema.Column) schema.Column {
 	return c
 }
 
+var jsonColumn = schema.Column{Type: schema.Type{Kind: schema.JSON}}
+
 var nested = func() *schema.Schema {
 	text, number := schema.Column{Type: schema.Type{Kind: schema.String}}, schema.Column{Type: schema.Type{Kind: schema.Int16}}
 	columns, _ := schema.Numbered([]schema.Column{
@@ -28,6 +30,7 @@ var nested = func() *schema.Schema {
 		field("geo", schema.StructOf(field("country", text), field("zip", number), field("by", schema.MapOf(schema.ListOf(number))))),
 		field("items", schema.ListOf(schema.StructOf(field("sku", text), field("tags", schema.ListOf(text)),
 			field("attrs", schema.MapOf(number))))),
+		field("doc", jsonColumn),
 	}, 0)
 	return &schema.Schema{Version: 1, Columns: columns}
 }()
@@ -217,11 +220,13 @@ func TestBadPathsSayWhatToWrite(t *testing.T) {
 		"geo. = 1":             "want .field or ['key']",
 		"items[0].sku = a":     "a list has no index",
 		"size(geo) = 1":        "got a struct, want a list or a map",
-		"size(host) = 1":       "host is of type string, and only a list, a map or a struct has paths",
+		"size(host) = 1":       "host is of type string, and only a list, a map, a struct or json has paths",
 		"items contains a":     "name a field, as in items.sku",
 		"geo contains a":       "geo is of type struct, want a list or a map",
 		"host contains a":      "write: host like '%a%'",
 		"grid contains 'text'": "want a number",
+		"doc.items[0] = 1":     "a JSON array has no index",
+		"doc.a = 'x'::bytes":   "not bytes",
 	} {
 		if _, err := Bind(text, "t", nested, time.Time{}); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %s", text, err, want)

@@ -13,8 +13,17 @@ import (
 // BindLasting binds a condition whose meaning must not change over time. It rejects relative times
 // such as `5m ago`.
 func BindLasting(text, table string, s *schema.Schema) (*Condition, error) {
-	return bind(text, &binder{table: table, s: s, lasting: true})
+	return TypedJSON.BindLasting(text, table, s)
 }
+
+// BindLasting is the function BindLasting under these semantics.
+func (v Semantics) BindLasting(text, table string, s *schema.Schema) (*Condition, error) {
+	return bind(text, &binder{table: table, s: s, lasting: true, semantics: v})
+}
+
+// TestsNull reports whether the text has `is null` or `is not null` after a complete column. It needs
+// the direct result of a Bind function.
+func (c *Condition) TestsNull(id schema.ColumnID) bool { return slices.Contains(c.nullTests, id) }
 
 // Fits reports whether one row matches, as a Filter does for a batch. row is in schema order, and
 // only the columns in Columns are read.
@@ -37,6 +46,8 @@ func (c *Condition) Fits(s *schema.Schema, row []schema.Value) bool {
 // holds evaluates a single test on a value.
 func (c *Condition) holds(t schema.Type, v schema.Value) bool {
 	switch {
+	case c.json != nil:
+		return c.holdsForJSON(v)
 	case c.kind == pattern:
 		return !v.Null && c.match.Match(v.Bytes)
 	case c.test.Op == rowset.IsNull || c.test.Op == rowset.IsNotNull:

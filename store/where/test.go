@@ -29,6 +29,9 @@ func (t *test) is(op rowset.Op, values ...schema.Value) *Condition {
 }
 
 func (t *test) null(null bool) *Condition {
+	if t.testsJSON() {
+		return t.nullJSON(null)
+	}
 	if null {
 		return t.is(rowset.IsNull)
 	}
@@ -75,6 +78,9 @@ func (t *test) compare(op Op, o Operand) (*Condition, error) {
 		}
 		return never, nil
 	}
+	if t.comparesJSON(op, o) {
+		return t.compareJSON(op, o)
+	}
 	c, err := t.constant(o)
 	if err != nil {
 		return nil, err
@@ -103,13 +109,13 @@ func (t *test) compare(op Op, o Operand) (*Condition, error) {
 // in returns the condition that the column has one of the values or, if negated, none of them. A
 // null in the list is unknown: it adds no matches to `in`, and makes `not in` never true.
 func (t *test) in(negated bool) (*Condition, error) {
+	constants := slices.DeleteFunc(slices.Clone(t.values), func(o Operand) bool { return o.Null })
+	nulls := len(constants) < len(t.values)
+	if len(constants) > 0 && t.comparesJSON(Equal, constants...) {
+		return t.inJSON(constants, nulls, negated)
+	}
 	var values []schema.Value
-	nulls := false
-	for _, o := range t.values {
-		if o.Null {
-			nulls = true
-			continue
-		}
+	for _, o := range constants {
 		c, err := t.constant(o)
 		if err != nil {
 			return nil, err
@@ -187,15 +193,14 @@ func (t *test) like(anyCase, negated bool) (*Condition, error) {
 		return nil, t.fail(o, err)
 	}
 	p := patternOf(text)
+	if t.testsJSON() {
+		return t.likeJSON(p.compile(anyCase), negated), nil
+	}
 	low, next := schema.Value{Bytes: []byte(p.literal)}, rowset.AfterPrefix([]byte(p.literal))
 	switch {
 	case anyCase || p.other || p.open && next == nil:
-		flags := "(?s)"
-		if anyCase {
-			flags = "(?si)"
-		}
 		fits := t.is("")
-		fits.kind, fits.match = pattern, regexp.MustCompile(flags+"^"+p.expression+"$")
+		fits.kind, fits.match = pattern, p.compile(anyCase)
 		if negated {
 			return t.outside(fits), nil
 		}
@@ -217,6 +222,14 @@ type likePattern struct {
 	literal    string // the text before the first wildcard
 	open       bool   // a trailing % follows the literal
 	other      bool   // there are other wildcards
+}
+
+func (p likePattern) compile(anyCase bool) *regexp.Regexp {
+	flags := "(?s)"
+	if anyCase {
+		flags = "(?si)"
+	}
+	return regexp.MustCompile(flags + "^" + p.expression + "$")
 }
 
 func patternOf(text string) (p likePattern) {

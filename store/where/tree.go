@@ -51,6 +51,7 @@ type Operand struct {
 	Literal bool   // it has a suffix such as ::value, and is never a column
 	At      int    // byte offset in the condition, for messages
 	suffix  string // of a Literal; empty means valueSuffix
+	bare    bool   // it was parsed, and has no quotes
 }
 
 // String prints a tree so that Parse reads the same tree again.
@@ -89,7 +90,7 @@ func (o Operand) format(left bool) string {
 		return "null"
 	case o.Literal:
 		return "'" + url.PathEscape(o.Text) + "'" + cmp.Or(o.suffix, valueSuffix)
-	case left && plainName(o.Text):
+	case left && plainName(o.Text), o.isBareScalar(): // quotes would also let it stand for a JSON string
 		return o.Text
 	case left:
 		return `"` + strings.ReplaceAll(o.Text, `"`, `""`) + `"`

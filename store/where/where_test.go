@@ -17,23 +17,23 @@ import (
 
 func TestParse(t *testing.T) {
 	for text, want := range map[string]string{
-		"tenant = 7":                   "tenant = '7'",
-		" tenant==7 ;":                 "tenant = '7'",
-		"WHERE tenant = 7":             "tenant = '7'",
-		"where = 7":                    `"where" = '7'`,
+		"tenant = 7":                   "tenant = 7",
+		" tenant==7 ;":                 "tenant = 7",
+		"WHERE tenant = 7":             "tenant = 7",
+		"where = 7":                    `"where" = 7`,
 		"tenant => - 1":                "tenant >= '- 1'",
-		"tenant > = 1":                 "tenant >= '1'",
-		"tenant =< 1":                  "tenant <= '1'",
-		"tenant ≥ 1":                   "tenant >= '1'",
-		"a\u00a0≠\u00a01":              "a != '1'",
-		"1 < tenant":                   `"1" < 'tenant'`,
+		"tenant > = 1":                 "tenant >= 1",
+		"tenant =< 1":                  "tenant <= 1",
+		"tenant ≥ 1":                   "tenant >= 1",
+		"a\u00a0≠\u00a01":              "a != 1",
+		"1 < tenant":                   "1 < 'tenant'",
 		"2026-12-18 18:00 < at":        `"2026-12-18 18:00" < 'at'`,
-		"a = 1 or b = 2 and not c = 3": "a = '1' or (b = '2' and not c = '3')",
-		"(a = 1 or b = 2) and c":       "(a = '1' or b = '2') and c",
-		"!(a = 1) && b = 2 || c":       "(not a = '1' and b = '2') or c",
-		"a between 1 and 2 and b not between 3 AND 4": "a between '1' and '2' and not b between '3' and '4'",
-		"a in (1, 'x,y' , z) and b = 1":               "a in ('1', 'x,y', 'z') and b = '1'",
-		"a IN[1,2] or a in 1,2 or a not in(3)":        "a in ('1', '2') or a in ('1', '2') or not a in ('3')",
+		"a = 1 or b = 2 and not c = 3": "a = 1 or (b = 2 and not c = 3)",
+		"(a = 1 or b = 2) and c":       "(a = 1 or b = 2) and c",
+		"!(a = 1) && b = 2 || c":       "(not a = 1 and b = 2) or c",
+		"a between 1 and 2 and b not between 3 AND 4": "a between 1 and 2 and not b between 3 and 4",
+		"a in (1, 'x,y' , z) and b = 1":               "a in (1, 'x,y', 'z') and b = 1",
+		"a IN[1,2] or a in 1,2 or a not in(3)":        "a in (1, 2) or a in (1, 2) or not a in (3)",
 		"a is null and b is  not NULL and c isnull and d not null and e is none": "a is null and not b is null and c is null and not d " +
 			"is null and e is null",
 		"a = null or b = 'null'":                 "a = null or b = 'null'",
@@ -45,18 +45,18 @@ func TestParse(t *testing.T) {
 		`a = 'it\'s'`:                            "a = 'it''s'",
 		`a = 'x\' and b = 'y'`:                   `a = 'x\' and b = 'y'`,
 		"a = it's":                               "a = 'it''s'",
-		"a = a b  c and b = 1":                   "a = 'a b  c' and b = '1'",
+		"a = a b  c and b = 1":                   "a = 'a b  c' and b = 1",
 		"a = /x?b=c&d=(1);e":                     "a = '/x?b=c&d=(1);e'",
 		"(a = /x(1))":                            "a = '/x(1)'",
 		"a = ('x')":                              "a = 'x'",
 		"a = x)":                                 "a = 'x)'",
 		"a=''":                                   "a = ''",
 		"at >= 2026-12-18 18:00:00 and at < now": "at >= '2026-12-18 18:00:00' and at < 'now'",
-		"(a,b) > (7,114)":                        "a > '7' or (a = '7' and b > '114')",
-		`not ( "a" , b,c)<=(1, 'x,y', z) and d`:  "not (a < '1' or (a = '1' and b < 'x,y') or (a = '1' and b = 'x,y' and c <= 'z')) and d",
-		"((a,b) != (1,null))":                    "not (a = '1' and b in (null))",
-		"(a,b) not in ((1,2), (3,4))":            "not ((a = '1' and b = '2') or (a = '3' and b = '4'))",
-		"not = 1":                                `"not" = '1'`,
+		"(a,b) > (7,114)":                        "a > 7 or (a = 7 and b > 114)",
+		`not ( "a" , b,c)<=(1, 'x,y', z) and d`:  "not (a < 1 or (a = 1 and b < 'x,y') or (a = 1 and b = 'x,y' and c <= 'z')) and d",
+		"((a,b) != (1,null))":                    "not (a = 1 and b in (null))",
+		"(a,b) not in ((1,2), (3,4))":            "not ((a = 1 and b = 2) or (a = 3 and b = 4))",
+		"not = 1":                                `"not" = 1`,
 	} {
 		n, err := Parse(text)
 		if err != nil || n.String() != want {
@@ -106,7 +106,8 @@ func FuzzParse(f *testing.F) {
 	for _, seed := range []string{"a = 1 and not (b in (1,2) or c is not null)", `"x y" = 'it''s' or a like '%x'`,
 		"a = ‘it’s’", "a between 1 and b c", "not not a", `a = 'it\'s'`, "a in [1,(2)],3", "'%27'::value < a",
 		"not (a, geo.x) >= (1, null) or ('1'::value, b) in ((a, 2), (null, 'x'))", "(null, 'a'::value) < ('1'::value, null)",
-		"size(items.attrs['a''b']) > 1 and not contains = 1", `geo.by["a"] not contains 1 or 'x' = props[a]`} {
+		"size(items.attrs['a''b']) > 1 and not contains = 1", `geo.by["a"] not contains 1 or 'x' = props[a]`,
+		`-1e5 < doc.a['b'] and doc not in (TRUE, '1', '"x"', .5) or doc.c like '%' or not doc.d`} {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
@@ -130,7 +131,7 @@ func same(a, b *Node) bool {
 }
 
 func sameOperand(a, b Operand) bool {
-	return a.Text == b.Text && a.Null == b.Null && a.Literal == b.Literal && a.suffix == b.suffix
+	return a.Text == b.Text && a.Null == b.Null && a.Literal == b.Literal && a.suffix == b.suffix && a.isBareScalar() == b.isBareScalar()
 }
 
 var table = &schema.Schema{Columns: []schema.Column{
@@ -568,7 +569,6 @@ func TestValues(t *testing.T) {
 		"binary = aGVsbG8":                 "want base64 as rows have it: 'aGVsbG8=', or 'YUdWc2JHOA==' if this is a text",
 		"binary = '-_8='":                  "want base64 as rows have it: '+/8=', or 'LV84PQ==' if this is a text",
 		"uuid = x":                         "32 hexadecimal digits",
-		"json = {":                         "valid JSON",
 		"int32 like '1%'":                  "type string for like",
 		"nope = 1":                         `table t has no column "nope", want one of int32, int64`,
 		"Int3 = 1":                         "no column",

@@ -116,6 +116,9 @@ func (c *cells) compareTexts(a, b []byte) int {
 	if c.typ.Kind == schema.Decimal {
 		return schema.CompareDecimal128(a, b)
 	}
+	if c.typ.Kind == schema.JSON {
+		return compareJSON(a, b)
+	}
 	return bytes.Compare(a, b)
 }
 

@@ -14,7 +14,8 @@ import (
 func (p *Plan) Coded() (ids []schema.ColumnID) {
 	for i, c := range p.Inputs {
 		needsValues := func(a aggregatePlan) bool { return !a.counts && slices.Contains(a.inputs, i) }
-		if p.each == nil && c.Type.Layout() == schema.Bytes && !slices.ContainsFunc(p.aggregates, needsValues) {
+		isText := c.Type.Layout() == schema.Bytes && c.Type.Kind != schema.JSON
+		if p.each == nil && isText && !slices.ContainsFunc(p.aggregates, needsValues) {
 			ids = append(ids, c.ID)
 		}
 	}

@@ -6,7 +6,8 @@
 //	aggregate = "count" | "count(*)" | ("count" | "sum" | "min" | "max" | "avg") "(" column ")"
 //	          | "last(" column "," column ")"
 //
-// A column may be a path of package where.
+// A column may be a path of package where. JSON values are grouped and compared by their own types,
+// and their numbers are summed as floats (json.go).
 //
 // Parse reads the terms, and Bind resolves them against a table. Groups accumulates rows. Its
 // partial state is a batch too, with the keys followed by the state of each aggregate:

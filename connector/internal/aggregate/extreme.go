@@ -3,6 +3,7 @@ package aggregate
 // The aggregates min, max and last.
 
 import (
+	"bytes"
 	"cmp"
 
 	"nyala/store/batch"
@@ -63,7 +64,12 @@ func (e *extremes) add(groups []int32, in []*batch.Column, scratch *[2][]int64) 
 		}
 		order := 0
 		for j := 0; j < len(in) && order == 0 && e.found[g]; j++ {
-			if best := &e.best[j]; best.wide {
+			if best := &e.best[j]; best.typ.Kind == schema.JSON {
+				order = compareJSONExtremes(in[j].Bytes(i), best.texts[g], e.sign)
+				if order == 0 && j == len(in)-1 { // 1 and 1.0 are equal, but every replica must return the same one
+					order = bytes.Compare(in[j].Bytes(i), best.texts[g])
+				}
+			} else if best.wide {
 				order = best.compareTexts(wideAt(in[j], i), best.texts[g])
 			} else {
 				order = cmp.Compare(codes[j][i], best.codes[g])

@@ -43,6 +43,7 @@ type Groups struct {
 	codes   [2][]int64
 	counts  []int32 // by dictionary id
 	columns []*batch.Column
+	json    [2]jsonConverter // by argument of the current term
 }
 
 // NewGroups returns a state without rows. Check fails once it uses more than limit bytes.
@@ -86,14 +87,14 @@ func (g *Groups) add(b *batch.Batch, translations []translation) error {
 		if c, ids := &b.Columns[k.input], resized(&g.ids[i], b.Rows); c.Coded != nil {
 			g.keys[i].identifyCoded(c, &translations[i], ids)
 		} else {
-			g.keys[i].identify(c, k.bucket, ids, &g.codes[0])
+			g.keys[i].identify(g.json[0].convert(c, asKey), k.bucket, ids, &g.codes[0])
 		}
 	}
 	groups := g.assign(b.Rows)
 	for i, a := range g.plan.aggregates {
 		g.columns = g.columns[:0]
-		for _, input := range a.inputs {
-			g.columns = append(g.columns, &b.Columns[input])
+		for j, input := range a.inputs {
+			g.columns = append(g.columns, g.json[j].convert(&b.Columns[input], a.json))
 		}
 		g.accumulators[i].add(groups, g.columns, &g.codes)
 	}

@@ -35,7 +35,7 @@ var samples = []struct{ name, typ, values string }{
 	{"uuid", "uuid", "00000000000000000000000000000001 80000000000000000000000000000000 7f000000000000000000000000000000"},
 	{"date", "date", "1969-12-31 1970-01-01 2026-11-20 2026-11-21"},
 	{"time", "timestamp", "-60000001 -60000000 -1 0 59999999 60000000 1795168807000000"},
-	{"doc", "json", `{} [1] "a"`},
+	{"doc", "json", `[] [1] ["a"]`},
 }
 
 var table, sampleValues = func() (s *schema.Schema, values [][]schema.Value) {

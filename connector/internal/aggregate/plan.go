@@ -53,6 +53,7 @@ type aggregatePlan struct {
 	result schema.Type
 	bytes  int64 // for each group
 	counts bool  // it reads only whether its input is null
+	json   jsonUse
 	create func() accumulator
 }
 
@@ -122,8 +123,6 @@ func (p *Plan) bindKey(table string, s *schema.Schema, t term) (err error) {
 	result := c.Type
 	if t.function == "bucket" {
 		k.bucket, result, err = bindBucket(c, t.args[1])
-	} else {
-		err = checkOrdered(c)
 	}
 	p.groupBytes += keyBytes
 	if p.Grouped() {
@@ -133,13 +132,6 @@ func (p *Plan) bindKey(table string, s *schema.Schema, t term) (err error) {
 	p.Columns = appendColumn(p.Columns, t.text, result, c.Nullable)
 	p.state = appendColumn(p.state, t.text, result, c.Nullable)
 	return err
-}
-
-func checkOrdered(c schema.Column) error {
-	if c.Type.Kind == schema.JSON {
-		return fmt.Errorf("column %s is of type json, whose values cannot be compared", c.Name)
-	}
-	return nil
 }
 
 func (p *Plan) bindAggregate(table string, s *schema.Schema, t term) error {
@@ -163,7 +155,7 @@ func (p *Plan) bindAggregate(table string, s *schema.Schema, t term) error {
 	case "sum", "avg":
 		a, err = planSum(columns[0], t.function == "avg")
 	default:
-		a, err = planExtreme(columns, t.function == "min"), checkOrdered(columns[0])
+		a = planExtreme(columns, t.function == "min")
 	}
 	a.inputs = inputs
 	p.aggregates = append(p.aggregates, a)

@@ -16,7 +16,8 @@ import (
 func planSum(c schema.Column, average bool) (aggregatePlan, error) {
 	p := aggregatePlan{result: float64Type, bytes: 32}
 	switch {
-	case isFloat(c.Type):
+	case isFloat(c.Type) || c.Type.Kind == schema.JSON:
+		p.json = asFloat
 		p.state = []schema.Type{int64Type, float64Type, float64Type, float64Type}
 		p.create = func() accumulator { return &floatSums{average: average} }
 	case isInteger(c.Type) || c.Type.Kind == schema.Decimal:
@@ -27,7 +28,7 @@ func planSum(c schema.Column, average bool) (aggregatePlan, error) {
 		p.state = []schema.Type{int64Type, int64Type, int64Type, int64Type}
 		p.create = func() accumulator { return &exactSums{typ: sum, average: average} }
 	default:
-		return p, fmt.Errorf("column %s is of type %s, want an integer, a float or a decimal", c.Name, c.Type)
+		return p, fmt.Errorf("column %s is of type %s, want an integer, a float, a decimal or json", c.Name, c.Type)
 	}
 	return p, nil
 }

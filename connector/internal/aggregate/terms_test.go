@@ -47,7 +47,7 @@ var badTerms = []struct{ groupBy, aggregates, want string }{
 	{"", " , ", "are empty"},
 	{"text,text", "", `have "text" twice`},
 	{"txt", "", `group_by: "txt": table t has no column "txt"`},
-	{"doc", "", "cannot be compared"},
+	{"bucket(doc,10)", "", "want a timestamp, a date or an integer"},
 	{"sum(i8)", "", "want a column, or bucket"},
 	{"bucket(time,1m", "", "parentheses do not match"},
 	{"bucket(time)", "", "write it as bucket(event_time,1m)"},
@@ -71,10 +71,8 @@ var badTerms = []struct{ groupBy, aggregates, want string }{
 	{"", "sum(i8) as total", "use SQL"},
 	{"", "sum(i8) max(i8)", "a comma before the next term"},
 	{"", "max(sum(i8))", "use SQL"},
-	{"", "sum(text)", "want an integer, a float or a decimal"},
-	{"", "avg(time)", "want an integer, a float or a decimal"},
-	{"", "max(doc)", "cannot be compared"},
-	{"", "last(i8,doc)", "cannot be compared"},
+	{"", "sum(text)", "want an integer, a float, a decimal or json"},
+	{"", "avg(time)", "want an integer, a float, a decimal or json"},
 	{"text", strings.Repeat("count,", termsMax), fmt.Sprint("more than ", termsMax, " terms")},
 }
 
@@ -90,6 +88,7 @@ func TestBadTermsNameTheCause(t *testing.T) {
 func FuzzTerms(f *testing.F) {
 	f.Add("bucket(time,1h30m),text", "count,sum(d128),min(f32),max(uuid),avg(i8),last(doc,time)")
 	f.Add("bucket(time,2w),bucket(date,10000y)", "count")
+	f.Add("doc", "sum(doc),max(doc),last(doc,doc)")
 	f.Add("bucket(i64,9223372036854775807), bucket(date,106751991d)", "count( ),count(bin)")
 	for _, c := range badTerms {
 		f.Add(c.groupBy, c.aggregates)

@@ -3,6 +3,7 @@ package query
 // Request is a read as a user specifies it, and Plan is that request bound to a table's columns.
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net/url"
@@ -79,7 +80,11 @@ type Plan struct {
 
 	derived  map[schema.ColumnID]*where.Path // those of Columns that are paths
 	repeated error
+	doubt    error
 }
+
+// Doubt returns the first where.Condition.Doubt of the request's conditions.
+func (p *Plan) Doubt() error { return p.doubt }
 
 // Repeated returns an error if the plan has a column twice. Bind rejects further repeats, because
 // each multiplies a read's memory. It allows one because `nyala scan --newest` sends one.
@@ -217,7 +222,7 @@ func Bind(table string, s *schema.Schema, r Request) (*Plan, error) {
 	}
 	for _, path := range append(paths, p.Rest.Paths()...) {
 		p.Fetch = with(p.Fetch, path.IDs[0])
-		if len(r.Columns) > 0 || r.Count {
+		if isNested := s.Columns[s.PositionOf(path.IDs[0])].Type.Nested(); isNested && (len(r.Columns) > 0 || r.Count) {
 			p.Fields = append(p.Fields, path.End())
 		}
 	}
@@ -226,7 +231,7 @@ func Bind(table string, s *schema.Schema, r Request) (*Plan, error) {
 	return p, nil
 }
 
-// bindColumns sets p.Columns, and returns those that read nested columns.
+// bindColumns sets p.Columns, and returns those that are nested or derived.
 func (p *Plan) bindColumns(table string, names []string) (nested []*where.Path, _ error) {
 	var all []*where.Path
 	for i, name := range names {
@@ -271,7 +276,7 @@ func (p *Plan) bindWhere(table string, r Request) error {
 		if err != nil {
 			return err
 		}
-		all = append(all, c)
+		all, p.doubt = append(all, c), cmp.Or(p.doubt, c.Doubt())
 	}
 	p.all = where.Every(all...)
 	if r.After != nil {

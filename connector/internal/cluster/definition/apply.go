@@ -209,6 +209,8 @@ func (s *Server) plan(ctx context.Context, in configs.Submission, base *Definiti
 		letterWarnings, letterRejections := checkDeadLetterTopics(base.Config, next, view, renamed)
 		plan.Warnings = slices.Concat(plan.Warnings, letterWarnings, keyWarnings(base.Config, next, renamed))
 		undone = append(undone, letterRejections...)
+		conditionWarnings, conditionRejections := checkConditions(base.Config, next, wanted, view)
+		plan.Warnings, undone = append(plan.Warnings, conditionWarnings...), append(undone, conditionRejections...)
 		offsetWarnings, offsetRejections := s.checkOffsets(ctx, base.Config, next, renamed)
 		plan.Warnings, undone = append(plan.Warnings, offsetWarnings...), append(undone, offsetRejections...)
 		plan.Warnings = append(plan.Warnings, purgeWarnings(base.Config, next, renamed)...)

@@ -124,6 +124,7 @@ func (k *Keeper) chooseLocked(view *catalog.Snapshot) *Running {
 		k.mu.stored = k.fromRevision(file, newest)
 	}
 	r := &Running{Definition: k.mu.stored, File: file, Errors: k.mu.stored.errors}
+	_, badConditions := checkConditions(r.Config, file.Config, file.Wanted, view)
 	switch {
 	case file.Digest == "" || file.Digest == d.Files:
 	case newest.Number > 0 && d.Files != r.Digest, view.Rebuild != nil, view.Restore != nil:
@@ -133,11 +134,12 @@ func (k *Keeper) chooseLocked(view *catalog.Snapshot) *Running {
 		no := formatRejections(file.Config, view)[0]
 		r.Errors = append([]string{fmt.Sprintf("the definition in its configuration file is not applied yet, because %s: %s",
 			no.Message, no.Hint)}, r.Errors...)
-	case newest.Number == 0: // there is nothing else to run, and the leader reports what the tables cannot follow
+	case newest.Number == 0 && badConditions == nil: // there is nothing else to run, and the leader reports what the tables cannot follow
 		r.Proposes = true
 	default:
-		if no := slices.Concat(rejections(file.Wanted, view, k.mu.fitting), outdatedDrops(file, view), sumRejections(file.Config, view),
-			creationRejections(r.Config, file.Config), outdatedSkips(r.Config, file.Config)); len(no) > 0 {
+		no := slices.Concat(badConditions, rejections(file.Wanted, view, k.mu.fitting), outdatedDrops(file, view),
+			sumRejections(file.Config, view), creationRejections(r.Config, file.Config), outdatedSkips(r.Config, file.Config))
+		if len(no) > 0 {
 			r.Errors = append([]string{fmt.Sprintf("the definition in its configuration file is rejected: %s; %s "+
 				"(nyala config check FILE --server HOST:PORT shows the lines)", no[0].Message, no[0].Hint)}, r.Errors...)
 			break

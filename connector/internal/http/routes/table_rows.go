@@ -57,6 +57,7 @@ func (s *Routes) rowRoutes() []feature.Route {
 				feature.ReadAt,
 				readSchema,
 				openapi.Optional(api.CursorHeader, "", "The `cursor` of the next page, unless this is the last."),
+				openapi.Optional(api.WarningHeader, "", "Why a filter may not mean what was intended."),
 			},
 		}),
 		feature.UserRoute(access.Read, "POST /api/v1/tables/{table}/get", s.Clocks.WithTimestamps(s.Reader.ServeGet), openapi.Operation{

@@ -35,7 +35,7 @@ func TestPurgeByAPathLeavesNoBytes(t *testing.T) {
 			t.Fatal("the search does not find the value")
 		}
 		// The value is not the hashed column of that name.
-		wantDeleted(c, "events", api.DeleteRequest{Where: []string{"props['email'] = text"}, DryRun: true}, 1, 0)
+		wantDeleted(c, "events", api.DeleteRequest{Where: []string{"props['email'] = 'text'"}, DryRun: true}, 1, 0)
 		q := purging("props['email'] = '" + ann + "'")
 		q.Contains = []string{ann}
 		d := wantDeleted(c, "events", q, 2, 2)

@@ -4,6 +4,7 @@ package erase
 
 import (
 	"context"
+	"net/http"
 	"slices"
 	"strings"
 
@@ -68,6 +69,9 @@ func (r *run) bind(ctx context.Context, view *catalog.Snapshot) (s selections, e
 	case len(q.Contains) > 0 && !ofLetters && !q.Purge:
 		return s, web.BadRequest("contains selects dead letters, which only a purge of table %s deletes", q.Table)
 	}
+	if err := q.checkConditions(view); err != nil {
+		return s, err
+	}
 	for _, text := range q.Contains {
 		s.search = anyOf(s.search, searchText([]byte(text)))
 	}
@@ -87,6 +91,26 @@ func (r *run) bind(ctx context.Context, view *catalog.Snapshot) (s selections, e
 	}
 	err = r.bindSystemTables(ctx, view, &s)
 	return s, err
+}
+
+// checkConditions rejects the conditions that could delete other rows than the user means. It leaves
+// other errors to selectFrom.
+func (q *request) checkConditions(view *catalog.Snapshot) error {
+	t, ok := view.Table(q.Table)
+	if !ok {
+		return nil
+	}
+	plan, err := query.Bind(q.Table, t.Schema, query.Request{Where: q.Where, Count: true})
+	switch {
+	case err != nil:
+		return nil
+	case plan.Doubt() != nil:
+		return web.BadRequest("%v", plan.Doubt())
+	case q.Purge && plan.Condition().NeedsTypedJSON() && !view.Supports(catalog.FeatureTypedJSON): // other nodes purge the exports
+		return web.Errorf(http.StatusConflict, "not_ready", "a purge that tests a json value needs data format %d: "+
+			"finish the upgrade of all nodes", catalog.FeatureTypedJSON.Format())
+	}
+	return nil
 }
 
 // bindSystemTables selects what the connectors of a purged table have left in the system tables.

@@ -1,0 +1,52 @@
+package definition
+
+// The checks of a connector's where that only a new or edited condition must pass.
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	"nyala/configs"
+	"nyala/connector/catalog"
+	"nyala/store/where"
+)
+
+// checkConditions rejects a new condition that probably means another column by a value, or that some
+// nodes would evaluate differently. A condition that a connector already has gets at most a warning,
+// because it must keep working.
+func checkConditions(current, next *configs.Config, w catalog.Wanted, view *catalog.Snapshot) (warnings []string, no []configs.Rejection) {
+	for _, k := range next.Connectors {
+		table := slices.IndexFunc(w.Tables, func(t catalog.TableSpec) bool { return t.Name == k.Table })
+		if k.Where == "" || table < 0 {
+			continue
+		}
+		condition, err := where.BindLasting(k.Where, k.Table, w.Tables[table].Schema)
+		if err != nil {
+			continue // control.DecodingChecks reports it
+		}
+		path, isNew := []string{"connectors", k.Name, "where"}, !hasCondition(current, k, view)
+		if doubt, ok := errors.AsType[*where.Error](condition.Doubt()); ok && isNew {
+			no = append(no, reject(path, "put the value in single quotes if you mean that text",
+				"the condition of connector %s has the value %s, which is also a column, but it cannot compare two columns",
+				k.Name, doubt.Near))
+		} else if ok {
+			warnings = append(warnings, fmt.Sprintf("connector %s: %v", k.Name, doubt))
+		}
+		if isNew && condition.NeedsTypedJSON() && !view.Supports(catalog.FeatureTypedJSON) {
+			no = append(no, reject(path, "finish the upgrade of all nodes", "the condition of connector %s tests a json value, "+
+				"which needs data format %d", k.Name, catalog.FeatureTypedJSON.Format()))
+		}
+	}
+	return warnings, no
+}
+
+// hasCondition reports whether a connector already runs with its condition. The data of an early
+// release has connectors, but no revision to compare with.
+func hasCondition(current *configs.Config, k configs.Connector, view *catalog.Snapshot) bool {
+	if view.Definition.Newest().Number == 0 {
+		_, exists := view.Connector(k.Name)
+		return exists
+	}
+	return slices.ContainsFunc(current.Connectors, func(c configs.Connector) bool { return c.Name == k.Name && c.Where == k.Where })
+}

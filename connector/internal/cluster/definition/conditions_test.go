@@ -1,0 +1,52 @@
+package definition_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/twmb/franz-go/pkg/kfake"
+
+	"nyala/connector/catalog"
+	"nyala/connector/internal/clustertest"
+)
+
+// filtering is a definition whose connector has a condition.
+func filtering(where, moreColumns string) string {
+	return `tables:
+  - name: events
+    columns: [{name: id, type: int64}, {name: kind, type: string}, {name: doc, type: json, nullable: true}` + moreColumns + `]
+    primary_key: [id]
+    hash: {buckets: 1}
+connectors: [{name: app, topics: [app], table: events, where: "` + where + `"}]
+`
+}
+
+func TestOnlyANewConditionIsRejectedForAValueThatNamesAColumn(t *testing.T) {
+	const click = ", {name: click, type: bool, nullable: true}"
+	clustertest.OnOneNode(t, filtering("kind = click", ""), func(t *testing.T, c clustertest.OneNode) {
+		plan := c.Apply(clustertest.Replacing(filtering("kind = click", click)))
+		if !strings.Contains(fmt.Sprint(plan.Warnings), "also the name of a column") {
+			t.Errorf("got the warnings %q", plan.Warnings)
+		}
+		c.WantRejection(clustertest.Replacing(filtering("kind != click", click)), "has the value click, which is also a column")
+		c.Apply(clustertest.Replacing(filtering("kind != 'click'", click)))
+	})
+}
+
+func TestConditionsOfFilesAreChecked(t *testing.T) {
+	for where, want := range map[string]string{"kind != doc": "which is also a column", "doc.n > 100": "needs data format 9"} {
+		synctest.Test(t, func(t *testing.T) {
+			head, _, _ := strings.Cut(clustertest.Config, "tables:")
+			c := clustertest.NewOf(t, 1, 1, 1, head+filtering(where, ""), kfake.NumBrokers(1), kfake.Ports(9092))
+			c.Formats["n1"] = catalog.FeatureTypedJSON.Format() - 1
+			c.StartAll()
+			defer c.StopAll()
+			c.AwaitStatusText(false, want)
+			if _, exists := c.Nodes["n1"].Catalog.Snapshot().Connector("app"); exists {
+				t.Errorf("%s: the connector was created", where)
+			}
+		})
+	}
+}

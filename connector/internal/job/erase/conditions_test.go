@@ -1,0 +1,46 @@
+package erase_test
+
+import (
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"nyala/connector/api"
+	"nyala/connector/catalog"
+	"nyala/connector/internal/clustertest"
+)
+
+func TestPurgeComparesJSONByItsType(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newPeople(t, 1)
+		defer c.StopAll()
+		unknown := strings.Replace(person(0, 7, "bob", ""), `{"n":7}`, `{"n":"n/a"}`, 1)
+		c.ProduceValues(person(0, 9, "bob", ""), person(0, 120, ann, ""), unknown, `{"extra":{"n":1e3}}`, `{"extra":{"n":5}}`)
+		c.AwaitDecided("n1", 5)
+		exportNow(c)
+		wantDeleted(c, "events", api.DeleteRequest{Where: []string{"not extra.n = 9"}, DryRun: true}, 1, 0)
+		wantDeleted(c, "events", purging("extra.n > 100"), 1, 1)
+		wantErased(c, "n1", "lake")
+		c.WantColumn("events", "id", "7", "9")
+		wantInExport(c, "id", "7", "9")
+	})
+}
+
+func TestDoubtfulConditionsDeleteNothing(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := peopleCluster(t, 1, noExport, "")
+		c.Formats["n1"] = catalog.FeatureTypedJSON.Format() - 1
+		c.StartAll()
+		defer c.StopAll()
+		c.ProduceValues(person(0, 1, "a", "a"), person(0, 2, "text", "b"))
+		c.AwaitDecided("n1", 2)
+		for _, purge := range []bool{false, true} {
+			_, err := tryDelete(c, "events", api.DeleteRequest{Where: []string{"id > 0", "email != text"}, Purge: purge})
+			clustertest.WantRemote(t, err, "bad_request", "write 'text' if you mean that text")
+		}
+		_, err := tryDelete(c, "events", purging("extra.n = 1"))
+		clustertest.WantRemote(t, err, "not_ready", "needs data format 9")
+		wantDeleted(c, "events", api.DeleteRequest{Where: []string{"email = 'text'"}}, 1, 0)
+		c.WantColumn("events", "id", "1")
+	})
+}
