@@ -417,6 +417,13 @@ func TestScanParquet(t *testing.T) {
 	}
 }
 
+func TestScanWarnsOfAValueThatNamesAColumn(t *testing.T) {
+	r := newCluster(t).run("scan", "events", "--where", "url != tenant")
+	if r.status != exitDone || !strings.Contains(r.stderr, "warning: ") || !strings.Contains(r.stderr, "also the name of a column") {
+		t.Errorf("got %+v", r)
+	}
+}
+
 func TestScanFails(t *testing.T) {
 	c := newCluster(t)
 	c.run("scan", "nosuch").want(t, exitFailed, "", "nyala: there is no table; `nyala status` lists them\n")

@@ -57,8 +57,8 @@ To purge it too, pass --contains.
 --contains finds a text in the same case, also with JSON's escapes. A number, or a text below 8 bytes,
 must be a word: 42 is not in 142, 1.42 or 10:42:00.
 
-For a hashed column, pass the clear value or its hash. A condition may test paths into nested
-columns, as in nyala scan.`,
+For a hashed column, pass the clear value or its hash. A condition may test paths into nested and
+json columns, as in nyala scan. A value that is also the name of a column needs single quotes.`,
 		Example: `  nyala delete events --where 'user_id = 42' --dry-run
   nyala delete events --where 'user_id = 42' --purge --contains ann@example.com
   nyala delete events --where "props['email'] = 'ann@example.com'" --purge`,

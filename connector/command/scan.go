@@ -45,8 +45,9 @@ conditions must hold. Quote text that contains spaces, quotes or commas. Times a
 they have an offset: '2026-11-20 10:00', 2026-11-20, '5m ago', '2026-11-20T11:00+01:00', or
 microseconds since 1970. Several columns can be compared at once, as in (tenant, id) > (7, 114).
 
-Paths into nested columns act as columns: geo.country, props['plan'] and size(tags). A missing step
-gives null. In a condition, tags contains 'a' tests the elements of a list or the keys of a map.
+Paths into nested and json columns act as columns: geo.country, props['plan'] and size(tags). A
+missing step gives null, and a JSON value compares by its own type. In a condition,
+tags contains 'a' tests the elements of a list or the keys of a map.
 --group-by 'each(tags)' counts a row once for each element.
 
 --newest prints the rows with the latest times in the table's range column, in ascending order.
@@ -178,6 +179,11 @@ func (p *program) scan(ctx context.Context, t *target, name string, o scanOption
 	table, err := o.open(ctx, t, name)
 	if err != nil {
 		return err
+	}
+	if plan, err := table.bind(o.Request); err == nil { // the read reports an error
+		if doubt := plan.Doubt(); doubt != nil {
+			fmt.Fprintln(p.stderr, "warning:", doubt)
+		}
 	}
 	if o.Count {
 		number, _, err := table.count(ctx, o.Request)

@@ -42,9 +42,11 @@ and exits. Otherwise it reads statements from standard input, or shows its promp
 The tables are read-only. Dead letters and gaps are in nyala.system.dead_letters and
 nyala.system.gaps.
 
-A json column has DuckDB's JSON type, through a temporary view with the table's name. In
-nyala.main.TABLE it is text. Restart the prompt after a table's json columns have changed. In CSV,
-null is an empty field and the empty string is "", unless the script has dot commands.
+In a QUERY or a script, a json column has DuckDB's JSON type, through a temporary view with the
+table's name. At the prompt and in nyala.main.TABLE, it is text. To compare or sort a value in it,
+name its type, as in (props->>'plan') = 'pro' or (props->>'revenue')::double > 100.
+
+In CSV, null is an empty field and the empty string is "", unless the script has dot commands.
 
 The tested version is DuckDB ` + testedDuckDB + `. On its first run, DuckDB downloads its iceberg, avro and httpfs
 extensions. Once they are in ~/.duckdb/extensions, it needs no internet access. docs/query/engines.md
@@ -82,7 +84,7 @@ shows how to install them offline.`,
 		if err != nil {
 			return err
 		}
-		views, err := jsonViews(c.Context(), client, strings.Join(statements, ""), format == "ndjson")
+		views, stdin, err := p.prepareJSON(c.Context(), client, statements, format == "ndjson")
 		if err != nil {
 			return err
 		}
@@ -92,7 +94,7 @@ shows how to install them offline.`,
 		}
 		cmd := exec.Command(duckdb, append(attach, sqlFormats[format]...)...)
 		cmd.Env = append(os.Environ(), "NYALA_TOKEN="+client.Token)
-		cmd.Stdin, cmd.Stdout, cmd.Stderr = p.stdin, p.stdout, p.stderr
+		cmd.Stdin, cmd.Stdout, cmd.Stderr = stdin, p.stdout, p.stderr
 		if len(statements) == 0 && isTerminal(p.stdin) { // DuckDB's prompt needs the real terminal
 			if format == query.SafeCSV {
 				return usageError("--format %s needs a QUERY, or statements from a file or a pipe", format)

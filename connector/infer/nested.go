@@ -120,6 +120,11 @@ func (d *draft) nest(c *column) {
 	} else if f.origin == unchecked && (!f.fitsNested(typed) || typed.Type == jsonType) {
 		typed = d.typeOf(f, 0)
 	}
+	// Engines see the values of a map<string,json> as text with JSON's quotes, so props['plan'] = 'pro'
+	// would silently match nothing. They reject that lookup in a json column.
+	if typed.Type.Kind == schema.Map && typed.Element().Type == jsonType {
+		return
+	}
 	if n := schema.Leaves(typed); n <= flatColumnsMax && d.leaves+n <= leavesMax {
 		c.Type, c.Fields, d.leaves = typed.Type, typed.Fields, d.leaves+n
 	}

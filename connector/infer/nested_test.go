@@ -39,7 +39,7 @@ func TestNestedTypesFromValues(t *testing.T) {
 		`[{},{}]`:                    "list<json>",
 		`[]`:                         "json",
 		`{"u1234":[1],"u1235":null}`: "map<string,list<int64>>",
-		`{"$os":"Linux","$n":1}`:     "map<string,json>",
+		`{"$os":"Linux","$n":1}`:     "json",
 		`[[[[[[[[[["a"]]]]]]]]]]`:    "list<list<list<list<list<list<list<list<json>>>>>>>>",
 	} {
 		wantWords(t, sampleOf(`{"id":1,"v":`+value+`}`), nil, "{name: v, type: "+printedType(want)+",", "nested: typed", "!warning")

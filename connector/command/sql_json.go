@@ -1,0 +1,178 @@
+package command
+
+// JSON in nyala sql. Iceberg has no such type, so engines see a json column as text.
+//
+// A view with DuckDB's JSON type adds lookups such as props['plan']. DuckDB compares and sorts their
+// results as text, or rounds them to the type of the other operand, so the greatest of 9 and 120 is 9.
+// No type of DuckDB 1.5 avoids that, not even VARIANT. So the statements are searched for such lookups.
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"net/url"
+	"regexp"
+	"slices"
+	"strings"
+
+	"nyala/connector/api"
+	"nyala/connector/live"
+	"nyala/store/schema"
+)
+
+// jsonTable is a table that has JSON values.
+type jsonTable struct {
+	name    string
+	columns []string // of type json
+	maps    []string // of type map<string,json>
+}
+
+// prepareJSON checks the lookups of a QUERY, or else of standard input. It returns the statements that
+// create the views, and the input for DuckDB. The prompt cannot be checked, so it gets no views.
+func (p *program) prepareJSON(ctx context.Context, client *api.Client, statements []string, oneLine bool) (string, io.Reader, error) {
+	script, stdin := strings.Join(statements, ""), p.stdin
+	tables, err := jsonTables(ctx, client, script)
+	switch {
+	case err != nil || len(tables) == 0:
+		return "", stdin, err
+	case len(statements) == 0 && isTerminal(stdin):
+		fmt.Fprintln(p.stderr, "A json column is text here. Read its values as in (props->>'plan') and (props->>'revenue')::double.")
+		return "", stdin, nil
+	case len(statements) == 0 && stdin != nil:
+		text, err := io.ReadAll(stdin)
+		if err != nil {
+			return "", nil, err
+		}
+		script, stdin = string(text), bytes.NewReader(text)
+	}
+	for _, l := range comparedLookups(script, tables) {
+		if l.isCertain {
+			return "", nil, usageError("%s", l.advice())
+		}
+		fmt.Fprintln(p.stderr, "warning:", l.advice())
+	}
+	return jsonViews(tables, oneLine), stdin, nil
+}
+
+// jsonTables lists the tables with JSON values that a query may name, or all if it is empty. Creating a
+// view loads its table, so a query should not get the others.
+func jsonTables(ctx context.Context, client *api.Client, query string) (tables []jsonTable, _ error) {
+	var all struct{ Identifiers []struct{ Name string } }
+	if err := client.Get(ctx, live.CatalogPath+"/v1/namespaces/main/tables", nil, &all); err != nil {
+		return nil, err
+	}
+	for _, id := range all.Identifiers {
+		if query != "" && !mayName(query, id.Name) {
+			continue
+		}
+		var detail api.TableDetail
+		if err := client.Get(ctx, "/api/v1/tables/"+url.PathEscape(id.Name), nil, &detail); err != nil {
+			return nil, err
+		}
+		t := jsonTable{name: id.Name}
+		for _, c := range detail.Schema.Columns {
+			if c.Type == schema.JSON.String() {
+				t.columns = append(t.columns, c.Name)
+			} else if isMapOfJSON(c) {
+				t.maps = append(t.maps, c.Name)
+			}
+		}
+		if t.columns != nil || t.maps != nil {
+			tables = append(tables, t)
+		}
+	}
+	return tables, nil
+}
+
+func isMapOfJSON(c api.ExportColumn) bool {
+	parsed, err := api.ParseColumns([]api.ExportColumn{c}) // a type of a newer release is not one
+	return err == nil && parsed[0].Type.Kind == schema.Map && parsed[0].Element().Type.Kind == schema.JSON
+}
+
+func mayName(script, table string) bool {
+	return regexp.MustCompile(`(?i)(^|\W)` + regexp.QuoteMeta(table) + `(\W|$)`).MatchString(script)
+}
+
+// jsonViews returns statements that shadow each table that has json columns with a view of the same
+// name. oneLine replaces line breaks, which JSON has only between tokens.
+func jsonViews(tables []jsonTable, oneLine bool) (views string) {
+	for _, t := range tables {
+		var casts []string
+		for _, name := range t.columns {
+			text := sqlName(name)
+			if oneLine {
+				text = fmt.Sprintf("replace(replace(%s, chr(10), ' '), chr(13), ' ')", text)
+			}
+			// What DuckDB's parser rejects stays text.
+			casts = append(casts, fmt.Sprintf("coalesce(try_cast(%s AS JSON), to_json(%s)) AS %[2]s", text, sqlName(name)))
+		}
+		if casts != nil {
+			views += fmt.Sprintf(" CREATE TEMP VIEW %s AS SELECT * REPLACE (%s) FROM nyala.main.%[1]s;",
+				sqlName(t.name), strings.Join(casts, ", "))
+		}
+	}
+	return views
+}
+
+func sqlName(name string) string { return `"` + strings.ReplaceAll(name, `"`, `""`) + `"` }
+
+// lookup is a place in a script that reads a JSON value.
+type lookup struct {
+	text      string
+	isCertain bool // it has brackets, whereas a.b may also be the column b of a table a
+}
+
+func (l lookup) advice() string {
+	return fmt.Sprintf("%s is JSON, which DuckDB compares as text or as a rounded number: write %[1]s::double for a number, "+
+		"or (%[1]s->>'$') for text", l.text)
+}
+
+const (
+	sqlString = `'(?:[^']|'')*'`
+	sqlWord   = `(?:[\pL\pN_]+|"[^"]*")`
+)
+
+var (
+	// sqlToken matches a comment, a string, or a name with its lookups.
+	sqlToken = regexp.MustCompile(`--.*|(?s:/\*.*?\*/)|` + sqlString + `|` + sqlWord + `(?:\.` + sqlWord + `|\[\s*` + sqlString + `\s*\])*`)
+	// comparesBefore matches the end of the text before a value that is ordered.
+	comparesBefore = regexp.MustCompile(`(?i)(?:\b(?:min|max)\s*\(|\border\s+by|(?:^|[^-<>=])[<>]=?)\s*$`)
+	// comparesAfter matches the start of the text after a value that is ordered, matched, or equated
+	// with a constant other than true, false or quoted JSON.
+	comparesAfter = regexp.MustCompile(`(?i)^\s*(?:<[^>]|>|(?:not\s+)?(?:between|i?like)\b|` +
+		`(?:==?|!=|<>|(?:not\s+)?in\s*\()\s*(?:[-.\d]|'[^"{\[]))`)
+	convertsAfter = regexp.MustCompile(`(?i)^\s*(?:::|->|is\b)`)
+)
+
+// contextBytes is how much of the text on each side of a lookup is examined.
+const contextBytes = 100
+
+// comparedLookups returns the lookups that a script compares or sorts without a cast. It does not parse
+// SQL, so it misses a lookup that is compared under an alias.
+func comparedLookups(script string, tables []jsonTable) (found []lookup) {
+	var names []string
+	for _, t := range tables {
+		if mayName(script, t.name) {
+			names = slices.Concat(names, t.columns, t.maps)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	for i, name := range names {
+		names[i] = regexp.QuoteMeta(name)
+	}
+	isLookup := regexp.MustCompile(`(?i)^(?:` + sqlWord + `\.)*"?(?:` + strings.Join(names, "|") + `)"?[.\[]`).MatchString
+	for _, at := range sqlToken.FindAllStringIndex(script, -1) {
+		before, text, after := script[max(0, at[0]-contextBytes):at[0]], script[at[0]:at[1]], script[at[1]:]
+		if !isLookup(text) {
+			continue
+		}
+		after = after[:min(len(after), contextBytes)]
+		if comparesAfter.MatchString(after) || comparesBefore.MatchString(before) && !convertsAfter.MatchString(after) {
+			found = append(found, lookup{text, strings.Contains(text, "[")})
+		}
+	}
+	return found
+}

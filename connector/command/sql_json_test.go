@@ -1,0 +1,55 @@
+package command
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+var propertyTables = []jsonTable{
+	{name: "events", columns: []string{"props"}, maps: []string{"attrs"}}, {name: "other", columns: []string{"geo"}},
+}
+
+// A lookup with brackets is an error, and one with a dot is a warning.
+var lookupScripts = map[string]string{
+	"where props['plan'] = 'pro'":             "props['plan'] true",
+	"where attrs['plan'] NOT IN ('a', 'b')":   "attrs['plan'] true",
+	`where e."Props"['a']['b']>100`:           `e."Props"['a']['b'] true`,
+	"where 100 <= props.revenue":              "props.revenue false",
+	"where props['n'] = 5":                    "props['n'] true",
+	"where props['url'] like '/%'":            "props['url'] true",
+	"having MAX( props['revenue'] ) is null":  "props['revenue'] true",
+	"order by props['revenue'] desc":          "props['revenue'] true",
+	"where props['revenue']::double > 100":    "",
+	"where 1 < props['revenue']::double":      "",
+	"where cast(props['n'] as int) = 5":       "",
+	"where (props['a']->>'$') = 'pro'":        "",
+	"where (props->>'plan') = 'pro'":          "",
+	`where attrs['plan'] <> '"pro"'`:          "",
+	"where props.paid = true":                 "",
+	"where props['a'] is null group by props": "",
+	"where geo['zip'] > 1 and myprops.a > 1":  "",
+	"where a = 'props.a > 1' -- props.a > 1":  "",
+}
+
+func TestComparedLookupsAreFound(t *testing.T) {
+	for clause, want := range lookupScripts {
+		found := comparedLookups("select props['x'], props.y from events e "+clause, propertyTables)
+		if got := strings.Trim(fmt.Sprint(found), "[{}]"); got != want {
+			t.Errorf("%s: got %s, want %s", clause, got, want)
+		}
+	}
+}
+
+func FuzzComparedLookups(f *testing.F) {
+	for clause := range lookupScripts {
+		f.Add("from events " + clause)
+	}
+	f.Fuzz(func(t *testing.T, script string) {
+		for _, l := range comparedLookups(script, propertyTables) {
+			if !strings.Contains(script, l.text) || !strings.ContainsAny(l.text, ".[") {
+				t.Errorf("%q: got the lookup %q", script, l.text)
+			}
+		}
+	})
+}
