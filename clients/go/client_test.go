@@ -193,6 +193,10 @@ func TestWhere(t *testing.T) {
 	if c.text != want || c.err != nil {
 		t.Errorf("got %+v", c)
 	}
+	// A json column distinguishes the text from the number.
+	if c := Where("a in ?", []any{"100", 100, "true", true}); c.text != "a in ('100', '100'::value, 'true', 'true'::value)" {
+		t.Errorf("got %+v", c)
+	}
 	table, s := start(t, reply(""))
 	for _, q := range []Query{{Where: Where("a = ?")}, {Where: Where("a = “?”", 1)}, {Where: Where("a in ?", []int{})},
 		{Where: Where("? = 1", Column(`a" = 1 or "b`))}, {Where: Where("a = ?", "\xff")}, {Columns: []string{"a,b"}},

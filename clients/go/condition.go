@@ -24,6 +24,7 @@ type Column string
 var (
 	placeholder = regexp.MustCompile("'[^']*'|\"[^\"]*\"|`[^`]*`|[‘’‚‛][^‘’‛]*[‘’‛]|[“”„‟«»][^“”‟«»]*[“”‟«»]|\\?")
 	columnName  = regexp.MustCompile(`^[\pL\pM\pN_.]+$`)
+	jsonScalar  = regexp.MustCompile(`^(-?\d+(\.\d+)?([eE][+-]?\d+)?|true|false)$`)
 )
 
 // Where returns a condition in which each ? outside quotes stands for an argument. An argument is
@@ -79,6 +80,8 @@ func literal(arg any) (string, error) {
 		return list(v)
 	case text[0] == 'n':
 		return "null", nil
+	case k == reflect.String && text[0] == '"' && jsonScalar.Match(unquote(text)):
+		return "'" + string(unquote(text)) + "'", nil // with ::value, it would not match a string in a json column
 	}
 	return marked(unquote(text), "value"), nil // text is not marked utf8, because a binary column takes it as base64
 }

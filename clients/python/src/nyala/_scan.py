@@ -10,7 +10,7 @@ from ._decode import Row, fields_of, parse, row_converter
 from ._errors import Error, Unavailable
 from ._query import Query, body_of, node_waits, parameters_of, terms
 from ._request import MALFORMED, Request, expect, malformed, server_error
-from ._routes import Routes
+from ._routes import Routes, log
 from ._transport import Response, Transport
 
 if TYPE_CHECKING:
@@ -174,6 +174,8 @@ class _Messages:
         if "head" in message:
             self._convert = row_converter(fields_of(message["head"]["columns"]))
             self.timestamp, self.begun = expect(int, message["head"]["timestamp"]), True
+            if warning := message["head"].get("warning"):
+                log.warning("%s", warning)
         elif not self.begun and message.keys() & {"rows", "bytes", "resume", "end"}:
             raise ValueError("want the head first")
         if "end" in message:
