@@ -247,8 +247,8 @@ test-openapi: ## schemathesis against the OpenAPI document; needs python3 with v
 	$(GOTEST) -tags foreign -count 1 -timeout 20m -v ./test/interop/openapi $(ARGS)
 
 .PHONY: test-dashboards bench-aggregate
-test-dashboards: ## aggregates against DuckDB, and the set-ups of Grafana, SQLAlchemy and JDBC; needs python3 with venv, a JDK and mvn; ARGS=-aggregate.seed=2
-	$(GOTEST) -tags foreign -run 'AggregatesEqual|Dashboard|JDBC' -count 1 -timeout 15m ./test/interop/engines $(ARGS)
+test-dashboards: ## conditions and aggregates against DuckDB, and the set-ups of Grafana, SQLAlchemy and JDBC; needs python3 with venv, a JDK and mvn; ARGS=-aggregate.seed=2 or -condition.seed=2
+	$(GOTEST) -tags foreign -run 'AggregatesEqual|ConditionsEqual|JSONLookups|Dashboard|JDBC' -count 1 -timeout 15m ./test/interop/engines $(ARGS)
 
 bench-aggregate: ## a count by minute over 20 million rows, beside DuckDB's over their export
 	$(GOTEST) -tags foreign -run '^$$' -bench CountByMinute -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)
