@@ -31,6 +31,9 @@ type Layout struct {
 	Omits bool
 	// Expiry is nil unless the rows expire, and every replica can apply a batch.Expiry.
 	Expiry *Expiry
+	// Inspect, unless it is nil, sees all rows that are routed, except for those of a plain delete. It is
+	// called concurrently, and must not keep them.
+	Inspect func(*batch.Batch)
 }
 
 // RangeTablets is a range partition [Low, High) of the range column and its tablet per hash bucket.
@@ -85,6 +88,9 @@ type unplaced struct {
 // Consecutive rows usually share a range, so the current range's slots are indexed by bucket. A map
 // from tablet to slot would cost a lookup per row.
 func (c *chunk) route(ctx context.Context, r Router, table string, l *Layout) (out unplaced, err error) {
+	if l.Inspect != nil && (c.mixed || c.op != batch.Delete) {
+		l.Inspect(&c.view)
+	}
 	n := c.view.Rows
 	c.hashes = slices.Grow(c.hashes[:0], n)[:n]
 	s := cmp.Or(c.schema, l.Schema) // the columns may have other positions in the layout's version

@@ -99,6 +99,6 @@ func (row *Row) dateOrTimeNumber(column int, text []byte) Reason {
 		days, reason := row.dateNumber(text)
 		return appendInt(&row.Columns[column], days, reason)
 	}
-	micros, reason := row.timeNumber(row.times[column].unit, text)
+	micros, reason := row.timeInUnit(&row.times[column], text)
 	return row.appendTime(column, micros, reason)
 }

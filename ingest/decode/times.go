@@ -11,6 +11,7 @@ import (
 
 	"nyala/internal/rounding"
 	"nyala/internal/rule"
+	"nyala/internal/timeunit"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -24,6 +25,8 @@ type times struct {
 	factor int64          // microseconds per unit
 
 	rounder *rounding.Rounder // nil unless the column has round
+	// permanent is set if no later write can correct a wrong time, under rule.MisreadTimes.
+	permanent bool
 }
 
 // usualNumbers are times from September 2001 to 2286. They have 10, 13 or 16 digits, unlike any
@@ -129,7 +132,9 @@ func compileTimes(o Options) ([]times, error) {
 		out[i] = newTimes(form.Unit, own)
 	}
 	for i := range out {
-		if c := &o.Schema.Columns[i]; c.Round.IsSet() {
+		c := &o.Schema.Columns[i]
+		out[i].permanent = (c.Merge != "" || c.Round.IsSet()) && rule.Applies(rule.MisreadTimes, o.Rules)
+		if c.Round.IsSet() {
 			own, err := LoadZone(c.Round.Zone)
 			if err != nil {
 				errs = append(errs, fmt.Errorf("decode: column %s: round: %w", c.Name, err))
@@ -161,6 +166,8 @@ const (
 	wantYear    = "timestamp in the years 1 to 9999"
 	wantSeconds = "timestamp as integer seconds in the years 1 to 9999 and less than 10^9 nanoseconds"
 	wantForm    = "timestamp as a number or as text with its zone, such as 2006-01-02T15:04:05Z: these digits spell a date"
+	wantCoarser = "timestamp after February 1970, or such a time as text: the number seems to be in a coarser unit, such as seconds " +
+		"(set timestamp_unit, or unit in fields)"
 )
 
 // timeText reads the content of a string as microseconds since 1970.
@@ -171,7 +178,7 @@ func (row *Row) timeText(t *times, text []byte) (int64, Reason) {
 			if roundedForDisplay(text) {
 				return 0, row.Refuse(Inexact, "timestamp with all its digits: a spreadsheet has rounded this one")
 			}
-			return row.timeNumber(t.unit, bytes.TrimPrefix(text, []byte("+")))
+			return row.timeInUnit(t, bytes.TrimPrefix(text, []byte("+")))
 		}
 		if ms, ok := dotNetDate(text); ok {
 			return row.timeNumber(Milliseconds, ms)
@@ -200,6 +207,16 @@ func (row *Row) momentMicros(t *times, m *moment) (int64, Reason) {
 		return inZone(m.days*86400+m.second, t.zone)*1e6 + m.micros, ""
 	}
 	return 0, row.Refuse(BadType, wantZone)
+}
+
+// timeInUnit is timeNumber for a number whose unit only the settings state, and which may therefore
+// be another. A column with merge: min, for example, would keep the resulting day in 1970 forever.
+func (row *Row) timeInUnit(t *times, text []byte) (int64, Reason) {
+	v, reason := row.timeNumber(t.unit, text)
+	if reason == "" && t.permanent && timeunit.Misread(v, perSecond[t.unit]) {
+		return 0, row.Refuse(OutOfRange, wantCoarser)
+	}
+	return v, reason
 }
 
 // timeNumber parses a number in the unit as microseconds since 1970. It rounds down, as for text,

@@ -93,7 +93,7 @@ func (row *Row) Number(column int, text []byte) Reason {
 	k := &row.Columns[column]
 	switch k.Type.Kind {
 	case schema.Timestamp:
-		v, reason := row.timeNumber(row.times[column].unit, text)
+		v, reason := row.timeInUnit(&row.times[column], text)
 		return appendInt(k, v, reason)
 	case schema.Date:
 		if row.roundsToDate(column) {

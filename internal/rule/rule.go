@@ -221,4 +221,7 @@ const (
 	// FilterSeesRequiredNulls lets a condition such as user_id is not null skip a record without that
 	// value, even if the column is required.
 	FilterSeesRequiredNulls Rule = 6
+	// MisreadTimes rejects a number that seems to be in a coarser unit, such as 1795000000 for
+	// milliseconds, if its column has a merge rule or rounds its times.
+	MisreadTimes Rule = 6
 )

@@ -23,7 +23,7 @@ var pinned = map[string]string{
 	"5": `LosslessConversions DerivedColumns GuessedTypes ExtendedJSONTypes HashedCopies LargerBatches SourceChecks
 		MoreEnvelopeOperations PaddedBinary KeepUnloggedColumns SkipPartitionTruncations GoldenGateTimes MongoDBEmptyLookups
 		MongoDBBareNaN HBaseDroppedCellDeletes HBaseEmptyCellsAreBinary OTLPListsInvalidText OTLPLogTime`,
-	"6": `HashedInAnyCase ExpiryBounds TypedJSON FilterSeesRequiredNulls`,
+	"6": `HashedInAnyCase ExpiryBounds TypedJSON FilterSeesRequiredNulls MisreadTimes`,
 }
 
 // The test reads the source, so that it also finds a rule that nobody has pinned.

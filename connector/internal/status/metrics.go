@@ -29,6 +29,7 @@ type Metrics struct {
 	Duplicates  prometheus.Counter
 	Scanned     prometheus.Counter
 	Outdated    Outdated
+	Misread     MisreadTimes
 	freshness   *prometheus.HistogramVec
 	fsync       prometheus.Histogram
 	compaction  prometheus.Histogram

@@ -68,7 +68,7 @@ func (r *Router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout,
 		for _, t := range view.Tables {
 			c.tables[t.Name] = before.tables[t.Name]
 			if before.tables[t.Name].table != t {
-				c.tables[t.Name] = tableLayout{t, layoutOf(view, t)}
+				c.tables[t.Name] = tableLayout{t, r.layoutOf(view, t)}
 			}
 		}
 		r.cache.Store(c)
@@ -80,17 +80,20 @@ func (r *Router) layoutIn(view *catalog.Snapshot, table string) (*ingest.Layout,
 	return r.withExpiry(c, l.table, r.gated(view, l.table, l.layout)), nil
 }
 
-func layoutOf(view *catalog.Snapshot, t *catalog.Table) *ingest.Layout {
+func (r *Router) layoutOf(view *catalog.Snapshot, t *catalog.Table) *ingest.Layout {
 	l := &ingest.Layout{Schema: t.Schema, Floor: t.Floor, Sparse: true, Packs: true, Omits: view.Supports(catalog.FeatureOmittedColumns)}
+	if !t.IsSystem() {
+		l.Inspect = func(rows *batch.Batch) { r.Metrics.Misread.Inspect(t.ID, rows) }
+	}
 	for _, p := range t.Partitions {
-		r := ingest.RangeTablets{Low: p.Low, High: p.High}
+		span := ingest.RangeTablets{Low: p.Low, High: p.High}
 		if t.Schema.Range == nil {
-			r.Low, r.High = math.MinInt64, math.MaxInt64
+			span.Low, span.High = math.MinInt64, math.MaxInt64
 		}
 		for _, id := range p.Tablets {
-			r.Tablets = append(r.Tablets, uint64(id))
+			span.Tablets = append(span.Tablets, uint64(id))
 		}
-		l.Ranges = append(l.Ranges, r)
+		l.Ranges = append(l.Ranges, span)
 	}
 	return l
 }

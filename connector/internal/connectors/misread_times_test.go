@@ -1,0 +1,72 @@
+package connectors_test
+
+import (
+	"strings"
+	"testing"
+
+	"nyala/connector/internal/clustertest"
+	"nyala/connector/internal/job/replay"
+)
+
+const visitsDefinition = `tables:
+  - name: events
+    columns:
+      - {name: id, type: int64}
+      - {name: hits, type: int64, default: 0, merge: sum}
+      - {name: first_seen, type: timestamp, nullable: true, merge: min}
+      - {name: sent, type: timestamp, nullable: true}
+      - {name: put, type: timestamp, nullable: true}
+      - {name: replayed, type: timestamp, nullable: true}
+    primary_key: [id]
+    hash: {buckets: 1}
+connectors: [{name: app, topics: [app], table: events, write: merge, constants: {hits: 1}, fields: {first_seen: at}}]
+`
+
+func TestTimeInSecondsNeverBecomesAMinimum(t *testing.T) {
+	clustertest.OnOneNode(t, visitsDefinition, func(t *testing.T, c clustertest.OneNode) {
+		c.Send(0, `{"id":1,"at":1795000001000}`, `{"id":1,"at":1794000001}`, `{"id":2,"at":0}`, `{"id":3,"at":"1970-01-21T18:20:00.001Z"}`)
+		c.AwaitDecided("n1", 4)
+		c.AwaitDeadLetters("n1", 1)
+		c.PostRows("op=merge", `{"id":1,"first_seen":1794000001}`, "status 400", "first_seen", "timestamp_unit")
+		others := []string{"2|1|1970-01-01T00:00:00Z", "3|1|1970-01-21T18:20:00.001Z"}
+		c.WantEvents("n1", append([]string{"1|1|2026-11-18T11:06:41Z"}, others...), "id", "hits", "first_seen")
+
+		c.Apply(clustertest.Adding(strings.Replace(visitsDefinition, "write:", "timestamp_unit: s, write:", 1)))
+		_, err := c.ReplayOn("n1", replay.Request{})
+		c.Must(err)
+		c.WantEvents("n1", append([]string{"1|2|2026-11-06T21:20:01Z"}, others...), "id", "hits", "first_seen")
+	})
+}
+
+func TestTimeInSecondsIsReportedForEachWayIn(t *testing.T) {
+	clustertest.OnOneNode(t, visitsDefinition, func(t *testing.T, c clustertest.OneNode) {
+		wantNotes := func(columns ...string) {
+			t.Helper()
+			status := c.Nodes["n1"].Cluster.Status(t.Context())
+			notes := strings.Join(status.Warnings, "\n")
+			for _, column := range columns {
+				if !strings.Contains(notes, "column "+column+" of events has received times in early 1970") {
+					t.Errorf("got %q, want a note about %s", notes, column)
+				}
+			}
+			if strings.Count(notes, "timestamp_unit") != len(columns) {
+				t.Errorf("got %q, want notes about only %v", notes, columns)
+			}
+		}
+		c.Send(0, `{"id":1,"sent":0}`, `{"id":2,"sent":"1970-01-21T18:20:07Z"}`, `{"id":3,"sent":1795000001000}`,
+			`{"id":4,"other":1795000001,"at":"soon"}`)
+		c.AwaitDecided("n1", 4)
+		c.PostRows("op=merge&dry_run=true", `{"id":5,"put":1795000001}`, "status 200")
+		wantNotes()
+
+		c.Send(0, `{"id":1,"sent":1795000001}`)
+		c.AwaitDecided("n1", 5)
+		wantNotes("sent")
+		c.PostRows("op=merge&timestamp_unit=us", "["+strings.Repeat(`{"id":5},`, 200)+`{"id":5,"put":1795000001}]`, "status 200")
+		wantNotes("sent", "put")
+		c.Apply(clustertest.Adding(strings.Replace(visitsDefinition, "first_seen: at", "replayed: other", 1)))
+		_, err := c.ReplayOn("n1", replay.Request{})
+		c.Must(err)
+		wantNotes("sent", "put", "replayed")
+	})
+}
