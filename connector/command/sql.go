@@ -42,6 +42,8 @@ and exits. Otherwise it reads statements from standard input, or shows its promp
 The tables are read-only. Dead letters and gaps are in nyala.system.dead_letters and
 nyala.system.gaps.
 
+Times are shown, and days begin, in UTC. For another zone, start with SET TimeZone = 'Europe/Berlin';
+
 In a QUERY or a script, a json column has DuckDB's JSON type, through a temporary view with the
 table's name. At the prompt and in nyala.main.TABLE, it is text. To compare or sort a value in it,
 name its type, as in (props->>'plan') = 'pro' or (props->>'revenue')::double > 100.
@@ -160,9 +162,9 @@ func runBatch(cmd *exec.Cmd, format string, statements []string) error {
 // namespace otherwise. The token is in the environment, because other users can read arguments.
 func attachStatement(client *api.Client, caFile string) string {
 	quoted := func(text string) string { return "'" + strings.ReplaceAll(text, "'", "''") + "'" }
-	before, login := "", "AUTHORIZATION_TYPE 'none'"
+	before, login := "SET TimeZone = 'UTC'; ", "AUTHORIZATION_TYPE 'none'"
 	if client.Token != "" {
-		before, login = "CREATE SECRET nyala (TYPE iceberg, TOKEN getenv('NYALA_TOKEN')); ", "SECRET nyala"
+		before, login = before+"CREATE SECRET nyala (TYPE iceberg, TOKEN getenv('NYALA_TOKEN')); ", "SECRET nyala"
 	}
 	if client.TLS && caFile != "" {
 		before += "SET ca_cert_file = " + quoted(caFile) + "; "

@@ -42,7 +42,7 @@ func startNavigator(t *testing.T) *navigator {
 	checkPins(t, "duckdb=="+regexp.MustCompile(`\d+\.\d+\.\d+`).FindString(driver)) // extensions fit one version
 	cmd := exec.Command("java", rig.QuickJava, "-Duser.timezone=UTC", "-Djava.io.tmpdir="+home,
 		"-cp", fetchArtifacts(t, driver)+"/*", "Navigator.java", strings.ReplaceAll(jdbcSpan(t, "jdbc:duckdb:"), "/home/ana", home))
-	cmd.Stderr, cmd.Env = os.Stderr, append(os.Environ(), "HOME="+home, "AWS_EC2_METADATA_DISABLED=true")
+	cmd.Stderr, cmd.Env = os.Stderr, append(os.Environ(), "HOME="+home, "AWS_EC2_METADATA_DISABLED=true", "TZ="+machineZone)
 	in, err := cmd.StdinPipe()
 	rig.Check(t, err)
 	out, err := cmd.StdoutPipe()
@@ -109,6 +109,7 @@ func TestJDBCFollowsChanges(t *testing.T) {
 	n.want("editor"+query, "DE 2, FR 2")
 	n.wantError("editor query DELETE FROM events", "read-only")
 	n.want("editor query FROM events WHERE id = 1", "1 2026-11-20T10:00:01Z DE 123456789012345678901.23")
+	n.want("editor query "+dayQuery, dayInUTC)
 	n.want("manual autocommit false", "")
 	n.want("manual"+query, "DE 2, FR 2")
 

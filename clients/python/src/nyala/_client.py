@@ -41,15 +41,18 @@ class Client:
         """Returns a handle for a table. Keep it, because it caches the types of the columns."""
         return Table(Routes(self._cluster, name), self._cluster.blocking)
 
-    def duckdb(self) -> "DuckDBPyConnection":
-        """Returns a DuckDB connection in which the live tables are attached. It stays with one node."""
+    def duckdb(self, *, time_zone: str = "UTC") -> "DuckDBPyConnection":
+        """Returns a DuckDB connection in which the live tables are attached. It stays with one node.
+
+        Its queries show times, and begin days, in time_zone, such as "Europe/Berlin".
+        """
         import duckdb
 
         db = duckdb.connect()
-        self._attach(db)
+        self._attach(db, time_zone)
         return db
 
-    def _attach(self, db: Any) -> None:
+    def _attach(self, db: Any, time_zone: str) -> None:
         def literal(text: str) -> str:
             return "'" + text.replace("'", "''") + "'"
 
@@ -63,7 +66,7 @@ class Client:
             db.execute("CREATE SECRET nyala (TYPE iceberg, TOKEN ?)", [token])  # errors quote the statement, but not its parameters
             login = "SECRET nyala"
         db.execute(f"ATTACH '' AS nyala (TYPE iceberg, ENDPOINT {literal(endpoint)}, {login}, DEFAULT_SCHEMA 'main')")
-        db.execute("USE nyala.main; SET TimeZone = 'UTC'")
+        db.execute(f"USE nyala.main; SET GLOBAL TimeZone = {literal(time_zone)}")  # GLOBAL also applies to db.cursor()
 
     def close(self) -> None:
         """Closes the idle connections."""

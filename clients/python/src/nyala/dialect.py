@@ -1,4 +1,4 @@
-"""The SQLAlchemy dialect duckdb+nyala://:TOKEN@HOST:PORT?ca_file=FILE, which an entry point registers.
+"""The SQLAlchemy dialect duckdb+nyala://:TOKEN@HOST:PORT?ca_file=FILE&time_zone=ZONE, which an entry point registers.
 
 A plain duckdb:// URL does not work, because each connection must attach the catalog, and DuckDB lists no columns for an unread table.
 """
@@ -45,9 +45,10 @@ class Dialect(duckdb_engine.Dialect):  # type: ignore[misc, unused-ignore]
         return (), dict(url.query, address=f"{f'[{url.host}]' if ':' in url.host else url.host}:{url.port or 7481}", token=url.password)
 
     def connect(self, *_: Any, **options: Any) -> Any:
+        time_zone = options.pop("time_zone", "UTC")
         with Client(options.pop("address"), token=options.pop("token"), ca_file=options.pop("ca_file", None), attempts=1) as client:
             db = super().connect(database=":memory:", **options)
-            client._attach(db)
+            client._attach(db, time_zone)
         return db
 
     def get_columns(self, connection: Any, table_name: str, schema: str | None = None, **_: Any) -> Any:

@@ -230,6 +230,7 @@ function engines(c) {
     duckdb: [
       secured && "SET ca_cert_file = 'ca.crt';\nCREATE SECRET n (TYPE iceberg, TOKEN 'TOKEN');",
       `ATTACH '' AS nyala (TYPE iceberg, ENDPOINT ${literal(url)}, ${secured ? "SECRET n" : "AUTHORIZATION_TYPE 'none'"}, DEFAULT_SCHEMA 'main');`,
+      "SET TimeZone = 'UTC';",
       query(`"${name}"`),
     ],
     spark: [
