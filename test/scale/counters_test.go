@@ -8,6 +8,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"net/http"
 	"net/url"
 	"os"
@@ -43,7 +44,7 @@ func (v *purchases) generate(r *record, i int64) {
 	fmt.Fprintf(v.copy, "{%s}\n", r.text[1:]) // Flush returns the error
 }
 
-// counters is a run whose topic keeps all its purchases.
+// counters is a run whose topic keeps all its records.
 type counters struct {
 	*run
 	python string
@@ -62,25 +63,27 @@ func testCounters(t *testing.T) {
 	defer os.Remove(events.Name())
 	defer events.Close()
 	v := &purchases{users: scaled(100e3), copy: bufio.NewWriter(events)}
-	c.ingestWithKills(v, scaled(10e6))
+	c.ingestWithKills(v, scaled(10e6), 1)
 	rig.Check(t, v.copy.Flush())
 	c.checkTotals()
 	c.verify()
 	c.flush()
 	c.eventually("all replicas have the same files", c.replicasAgree)
 
-	var upserts, merges time.Duration
+	var upserts, merges float64
+	plainTable := regexp.MustCompile(`, merge: \w+`).ReplaceAllString(countersTable, "")
 	for range 2 {
-		upserts += c.readAgain("upsert", regexp.MustCompile(`, merge: \w+`).ReplaceAllString(countersTable, ""))
-		merges += c.readAgain("merge", countersTable)
+		upserts += c.readAgain("upsert", plainTable, "write: upsert"+countersMapping).seconds
+		merges += c.readAgain("merge", countersTable, "write: merge"+countersMapping).seconds
 	}
-	c.logf("merges have %.2f times the rate of upserts", upserts.Seconds()/merges.Seconds())
+	c.logf("merges have %.2f times the rate of upserts", upserts/merges)
 	c.checkTotals()
 	c.checkEnd()
 }
 
-// ingestWithKills kills each node, and then all at once, while records are in flight.
-func (c counters) ingestWithKills(v *purchases, total int64) {
+// ingestWithKills kills each node, and then all at once, while records are in flight. It returns when
+// that many connectors have stored all records.
+func (c counters) ingestWithKills(v generator, total int64, connectors int) {
 	send := func(eighths int64) {
 		for until := total / partitions * eighths / 8 * partitions; c.topic.sent < until; {
 			rig.Check(c.t, c.topic.send(c.t.Context(), v, min(batchRecords, (until-c.topic.sent)/partitions)))
@@ -96,29 +99,32 @@ func (c counters) ingestWithKills(v *purchases, total int64) {
 		}
 		send(int64(2*i + 2))
 		if len(killed) == 1 {
-			c.awaitStored(c.topic.sent)
+			c.watch(func(stored int64) bool { return stored == c.topic.sent })
 		}
 		c.Start(c.t, killed...)
 		c.await("a healthy cluster", c.healthy)
 	}
 	c.await("the last checkpoints", func() error {
 		offsets, err := c.offsets()
-		if len(offsets) < partitions || slices.ContainsFunc(offsets, func(o api.Offset) bool { return o.Checkpoint < total/partitions }) {
+		behind := slices.ContainsFunc(offsets, func(o api.Offset) bool { return o.Checkpoint < total/partitions })
+		if len(offsets) < connectors*partitions || behind {
 			return fmt.Errorf("got %+v, %v", offsets, err)
 		}
 		return nil
 	})
 }
 
-// watch passes the number of records in the present table to done, until that returns true.
+// watch passes the number of records that the slowest connector has stored to done, until that
+// returns true.
 func (c counters) watch(done func(stored int64) bool) {
 	w := rig.Wait{Timeout: timeout, Every: 20 * time.Millisecond, Abort: c.Exited}
 	rig.Check(c.t, w.Until(c.t.Context(), func(context.Context) error {
 		offsets, err := c.offsets()
-		var stored int64
+		byConnector := map[string]int64{"c": 0}
 		for _, o := range offsets {
-			stored += max(o.Watermark, o.Checkpoint, 0)
+			byConnector[o.Connector] += max(o.Watermark, o.Checkpoint, 0)
 		}
+		stored := slices.Min(slices.Collect(maps.Values(byConnector)))
 		if err == nil && !done(stored) {
 			return fmt.Errorf("%d of %d records are stored", stored, c.topic.sent)
 		}
@@ -126,11 +132,14 @@ func (c counters) watch(done func(stored int64) bool) {
 	}))
 }
 
-// readAgain replaces the table, and returns the time from its first record to its last.
-func (c counters) readAgain(write, table string) time.Duration {
+// reading is what the nodes have spent from a topic's first record to its last.
+type reading struct{ seconds, cpuSeconds float64 }
+
+// readAgain replaces the table and its connector, and waits until they have the entire topic.
+func (c counters) readAgain(name, table, connector string) reading {
 	c.command("table", "drop", "t", "--yes")
 	var request api.ApplyRequest // unlike nyala apply, it returns before the connector runs
-	request.Text = fmt.Sprintf(definitionText, table, c.name, "write: "+write+countersMapping)
+	request.Text = fmt.Sprintf(definitionText, table, c.name, connector)
 	response, err := c.client().Do(c.t.Context(), http.MethodPost, "/api/v1/definition", nil, request)
 	rig.Check(c.t, err)
 	rig.Check(c.t, response.Body.Close())
@@ -141,21 +150,25 @@ func (c counters) readAgain(write, table string) time.Duration {
 		}
 		return stored > 0
 	})
-	c.logf("%s: reading at http://%s", write, c.client().Server)
+	c.logf("%s: reading at http://%s", name, c.client().Server)
 	c.watch(func(stored int64) bool { return stored == c.topic.sent })
-	took, records := time.Since(began), float64(c.topic.sent)
-	c.logf("%s: %.0f records a second, %.2f us of CPU each", write, records/took.Seconds(),
-		(c.history.account(c.Nodes).cpuSeconds-cpu)*1e6/records)
+	took, records := reading{time.Since(began).Seconds(), c.history.account(c.Nodes).cpuSeconds - cpu}, float64(c.topic.sent)
+	c.logf("%s: %.0f records a second, %.2f us of CPU each", name, records/took.seconds, took.cpuSeconds*1e6/records)
 	return took
 }
 
-func (c counters) checkTotals() {
-	response, err := c.client().Do(c.t.Context(), http.MethodGet, "/api/v1/tables/t/rows", url.Values{"format": {"csv"}}, nil)
+// saveRows writes all rows of a table to a CSV file in the run's folder.
+func (c counters) saveRows(table, file string) {
+	response, err := c.client().Do(c.t.Context(), http.MethodGet, "/api/v1/tables/"+table+"/rows", url.Values{"format": {"csv"}}, nil)
 	rig.Check(c.t, err)
 	defer response.Body.Close()
 	rows, err := io.ReadAll(response.Body)
 	rig.Check(c.t, err)
-	rig.Check(c.t, os.WriteFile(c.file("rows.csv"), rows, 0o644))
+	rig.Check(c.t, os.WriteFile(c.file(file), rows, 0o644))
+}
+
+func (c counters) checkTotals() {
+	c.saveRows("t", "rows.csv")
 	out, err := exec.CommandContext(c.t.Context(), c.python, "counters.py", c.file("events.json"), c.file("rows.csv")).CombinedOutput()
 	c.check(err == nil, "the table equals DuckDB's group by: %s", bytes.TrimSpace(out))
 }

@@ -20,6 +20,7 @@ var (
 	shapeFlag  = flag.String("scale.shape", "", "the shapes of data to run in turn, such as large,zipf")
 	sizeFlag   = flag.Float64("scale.size", 1, "a factor for all numbers of rows; the limits are meant for 1")
 	rowsFlag   = flag.Float64("scale.rows", 100e6, "the number of rows in the part jobs")
+	eventsFlag = flag.Float64("scale.events", 20e6, "the number of events in the part tracking")
 	binaryFlag = flag.String("scale.binary", "", "the absolute path of the nyala to test; the default is to build the working tree")
 	oldFlag    = flag.String("scale.old", "", "the absolute path of nyala 0.4.0; the default is to build it")
 	outFlag    = flag.String("scale.out", "../../bin/scale", "the folder for results and data directories")
@@ -41,6 +42,7 @@ var parts = map[string]func(*testing.T){
 	"counters": testCounters,
 	"jobs":     testJobs,
 	"reads":    testReads,
+	"tracking": testTracking,
 }
 
 func TestScale(t *testing.T) {
