@@ -50,8 +50,10 @@ func block(t *testing.T, page, containing string) string {
 }
 
 // checkPins expects the versions that a text installs to be the tested ones.
-func checkPins(t *testing.T, text string) {
-	tested, err := os.ReadFile("requirements.txt")
+func checkPins(t *testing.T, text string) { checkPinsIn(t, "requirements.txt", text) }
+
+func checkPinsIn(t *testing.T, requirements, text string) {
+	tested, err := os.ReadFile(requirements)
 	rig.Check(t, err)
 	pins := regexp.MustCompile(`[\w-]+==[\d.]+`).FindAllString(text, -1)
 	if len(pins) == 0 {
@@ -59,7 +61,7 @@ func checkPins(t *testing.T, text string) {
 	}
 	for _, pin := range pins {
 		if !strings.Contains("\n"+string(tested), "\n"+pin+"\n") {
-			t.Errorf("%s is not in requirements.txt", pin)
+			t.Errorf("%s is not in %s", pin, requirements)
 		}
 	}
 }

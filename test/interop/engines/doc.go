@@ -1,6 +1,6 @@
 // Package engines tests that Iceberg engines can read the live tables of three real nodes and their
 // scheduled exports, also with nested columns, that `nyala load` agrees with pyarrow and aggregates
-// with DuckDB, and that the set-ups of docs/query/dashboards.md and jdbc.md work. Its tests have
-// the build tag foreign, and are run by make test-foreign, test-dashboards, test-spark, test-trino,
-// tpch, bench-live, bench-engines and bench-aggregate.
+// with DuckDB, and that the set-ups of docs/query/dashboards.md, jdbc.md and dbt.md work. Its tests
+// have the build tag foreign, and are run by make test-foreign, test-dashboards, test-dbt, test-spark,
+// test-trino, tpch, bench-live, bench-engines and bench-aggregate.
 package engines
