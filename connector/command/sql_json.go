@@ -7,6 +7,7 @@ package command
 // No type of DuckDB 1.5 avoids that, not even VARIANT. So the statements are searched for such lookups.
 
 import (
+	"bufio"
 	"bytes"
 	"context"
 	"fmt"
@@ -40,19 +41,64 @@ func (p *program) prepareJSON(ctx context.Context, client *api.Client, statement
 		fmt.Fprintln(p.stderr, "A json column is text here. Read its values as in (props->>'plan') and (props->>'revenue')::double.")
 		return "", stdin, nil
 	case len(statements) == 0 && stdin != nil:
-		text, err := io.ReadAll(stdin)
-		if err != nil {
-			return "", nil, err
-		}
-		script, stdin = string(text), bytes.NewReader(text)
+		stdin = &checkedScript{in: bufio.NewReader(stdin), unnamed: slices.Clone(tables), warnings: p.stderr}
+	default:
+		err = checkLookups(script, namedTables(script, tables), p.stderr)
 	}
+	return jsonViews(tables, oneLine), stdin, err
+}
+
+// checkLookups rejects a lookup that is certainly compared as JSON, and warns of the others.
+func checkLookups(script string, tables []jsonTable, warnings io.Writer) error {
 	for _, l := range comparedLookups(script, tables) {
 		if l.isCertain {
-			return "", nil, usageError("%s", l.advice())
+			return usageError("%s", l.advice())
 		}
-		fmt.Fprintln(p.stderr, "warning:", l.advice())
+		fmt.Fprintln(warnings, "warning:", l.advice())
 	}
-	return jsonViews(tables, oneLine), stdin, nil
+	return nil
+}
+
+func namedTables(script string, tables []jsonTable) []jsonTable {
+	return slices.DeleteFunc(slices.Clone(tables), func(t jsonTable) bool { return !mayName(script, t.name) })
+}
+
+// checkedScript passes a script on, and checks each statement first. It does not wait for the end, because
+// the program that writes the script may wait for a result.
+type checkedScript struct {
+	in             *bufio.Reader
+	named, unnamed []jsonTable // by the statements so far, which may have created views of them
+	warnings       io.Writer
+	checked        bytes.Buffer
+}
+
+// Read implements io.Reader.
+func (s *checkedScript) Read(p []byte) (int, error) {
+	if s.checked.Len() == 0 {
+		statement, err := s.nextStatement()
+		if err != nil && err != io.EOF {
+			return 0, err
+		}
+		s.named = append(s.named, namedTables(statement, s.unnamed)...)
+		s.unnamed = slices.DeleteFunc(s.unnamed, func(t jsonTable) bool { return mayName(statement, t.name) })
+		if err := checkLookups(statement, s.named, s.warnings); err != nil {
+			return 0, err
+		}
+		s.checked.WriteString(statement)
+	}
+	return s.checked.Read(p)
+}
+
+// nextStatement reads up to a line that ends with a semicolon, or is a dot command.
+func (s *checkedScript) nextStatement() (string, error) {
+	var statement strings.Builder
+	for {
+		line, err := s.in.ReadString('\n')
+		statement.WriteString(line)
+		if err != nil || strings.HasSuffix(strings.TrimSpace(line), ";") || dotCommand.MatchString(line) {
+			return statement.String(), err
+		}
+	}
 }
 
 // jsonTables lists the tables with JSON values that a query may name, or all if it is empty. Creating a
@@ -153,9 +199,7 @@ const contextBytes = 100
 func comparedLookups(script string, tables []jsonTable) (found []lookup) {
 	var names []string
 	for _, t := range tables {
-		if mayName(script, t.name) {
-			names = slices.Concat(names, t.columns, t.maps)
-		}
+		names = slices.Concat(names, t.columns, t.maps)
 	}
 	if names == nil {
 		return nil

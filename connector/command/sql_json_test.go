@@ -1,7 +1,10 @@
 package command
 
 import (
+	"bufio"
 	"fmt"
+	"io"
+	"slices"
 	"strings"
 	"testing"
 )
@@ -34,10 +37,23 @@ var lookupScripts = map[string]string{
 
 func TestComparedLookupsAreFound(t *testing.T) {
 	for clause, want := range lookupScripts {
-		found := comparedLookups("select props['x'], props.y from events e "+clause, propertyTables)
+		script := "select props['x'], props.y from events e " + clause
+		found := comparedLookups(script, namedTables(script, propertyTables))
 		if got := strings.Trim(fmt.Sprint(found), "[{}]"); got != want {
 			t.Errorf("%s: got %s, want %s", clause, got, want)
 		}
+	}
+}
+
+// The script's writer has not finished, so a check that waited for its end would block.
+func TestScriptIsCheckedStatementByStatement(t *testing.T) {
+	const allowed = "create view v as\nselect props from events;\n"
+	in, out := io.Pipe()
+	defer out.Close()
+	go io.WriteString(out, allowed+"select max(\nprops['n']) from v;\n")
+	got, err := io.ReadAll(&checkedScript{in: bufio.NewReader(in), unnamed: slices.Clone(propertyTables), warnings: io.Discard})
+	if string(got) != allowed || !strings.Contains(fmt.Sprint(err), "props['n'] is JSON") {
+		t.Errorf("got %q, %v", got, err)
 	}
 }
 
