@@ -153,6 +153,24 @@ func (t *tableSettings) checkColumnRules() {
 	}
 }
 
+// checkRoundedLifetimes rejects a retain or an expire that would delete the rows of the current period.
+func (t *tableSettings) checkRoundedLifetimes() {
+	check := func(key, column string, lifetime time.Duration) {
+		if c := t.columns[column]; c != nil && lifetime > 0 && lifetime.Microseconds() < c.Round.Every {
+			t.Report(t.Node(key).At, t.Object(key), yamldoc.Problemf("rows would be deleted before their period of %s has ended", c.Round).
+				WithHint("their age counts from the start of the period, so keep them at least that long"))
+		}
+	}
+	check("expire", t.Expire.Column, t.Expire.After)
+	if r := t.Range; r != nil && t.columns[r.Column] != nil {
+		unit := time.Microsecond
+		if t.columns[r.Column].Type.kind() == schema.Date {
+			unit = 24 * time.Hour
+		}
+		check("range", r.Column, time.Duration(r.Retain)*unit)
+	}
+}
+
 func (t *tableSettings) checkFrom(c *columnSettings, object string) {
 	useFields := "to fill it from a record's field, remove from, and set fields: {" + c.Name + ": " + c.From + "} on the connector"
 	source := t.columns[fieldpath.Split(c.From)[0]]
@@ -193,7 +211,7 @@ func (c *connectorSettings) checkColumnRules() {
 		if column.Round.IsSet() && c.Write == WriteChanges && slices.Contains(c.table.PrimaryKey, column.Name) {
 			c.Report(c.name.At, c.Object("write"),
 				yamldoc.Problemf("key column %s is rounded, so the delete of one row in the source would delete its entire period", column.Name).
-					WithHint("use write: upsert or merge, or remove round"))
+					WithHint("remove round, and group the rows by time in your query"))
 		}
 	}
 }

@@ -62,6 +62,9 @@ func (t *tableSettings) checkBy(c *columnSettings) {
 	case by == nil || by.Type.Kind == "":
 	case !by.Type.kind().HoldsTimes():
 		t.Report(c.byAt, object, yamldoc.Problemf("column %s is of type %s, want a timestamp, a date or an integer", by.Name, by.Type))
+	case by.Round.IsSet():
+		t.Report(c.byAt, object, yamldoc.Problemf("column %s is rounded, so all events of one period would have the same time", by.Name).
+			WithHint("name a column without round"))
 	case by.Merge != want:
 		t.Report(c.byAt, object, yamldoc.Problemf("merge: %s needs a time with merge: %s, which column %s lacks", c.Merge, want, by.Name).
 			WithHint("that column remembers the time of the stored value"))

@@ -107,7 +107,6 @@ func (c *connectorSettings) ineffectiveForColumns() (list []ineffectiveSetting) 
 		}
 		own := c.fields[column.Name]
 		_, ofValue := c.valuePath(column.Name)
-		ofValue = ofValue || column.From != "" // it is converted with the connector's settings
 		if column.takesTimes() && (ofValue || c.adds(column.Name, AddKey) || c.adds(column.Name, AddHeader)) {
 			unit, zone = unit || own.Unit == "", zone || own.Zone == ""
 		}

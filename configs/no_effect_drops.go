@@ -44,6 +44,9 @@ func (c *connectorSettings) checkDrop(drop string) ineffectiveSetting {
 		case c.isDebezium() && len(path) > 1 && path[0] == "before" && c.startsWith(path[1:], dropped) && !c.dropsAll(path):
 			why := fmt.Sprintf("column %s keeps the previous value of %s", column.Name, yamldoc.Quote(drop))
 			return ineffectiveSetting{why: yamldoc.Problem{Message: why, Hint: "remove it from fields"}, harmless: true}
+		case column.Name == drop && column.computedBy() != "":
+			missed = ineffectiveSetting{why: yamldoc.Problemf("column %s keeps the value from its %s", column.Name, column.computedBy()).
+				WithHint("drop_fields takes paths in the record, not columns")}
 		case key != "" && column.Name == drop:
 			missed = ineffectiveSetting{why: yamldoc.Problemf("column %s keeps the value from %s", column.Name, key).
 				WithHint("drop_fields takes paths in the record, not columns")}

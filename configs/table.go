@@ -82,6 +82,7 @@ func (r *reader) readTable(n *yamldoc.Node, number int, at yamldoc.Position, clu
 	t.readHash()
 	t.readRange()
 	t.readExpire()
+	t.checkRoundedLifetimes()
 	t.Replicas = t.replicas(0, true, len(cluster.Nodes))
 	t.History = yamldoc.Optional(t.Section, "history", defaultHistory, parseDurationFrom(minHistory)).Value
 	t.PageSize = yamldoc.Optional(t.Section, "page_size", "", choice("small", "large")).Value

@@ -87,11 +87,15 @@ func (r *Rows) setHeaders(w http.ResponseWriter) {
 	}
 }
 
-// warning describes a condition that may not mean what was intended, or is empty. It omits the
+// warning describes a request that may not mean what was intended, or is empty. It omits the
 // condition itself, which can be too long for a header.
 func (r *Rows) warning() string {
 	if doubt, ok := errors.AsType[*where.Error](r.plan.Doubt()); ok {
 		return fmt.Sprintf("the value %+.100q is also the name of a column, but is compared as text: put it in single quotes", doubt.Near)
+	}
+	if c := r.plan.Unfilled(); c != nil {
+		return fmt.Sprintf("column %+q is null in the rows from before it was added: run nyala apply --rebuild, or read its path %+.100q",
+			c.Name, c.From)
 	}
 	return ""
 }

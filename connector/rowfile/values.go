@@ -66,13 +66,16 @@ func (t *typedRows) nextRow(value func(field int) any) (_ Row, err error) {
 	return t.row, nil
 }
 
-// kindFor returns the kind whose form a value needs for a column. A date with round takes times like a
-// timestamp, also at midnight, because their date depends on its zone.
+// kindFor returns the kind whose form a value needs for a column. For a column with round, a time at
+// midnight is not a date, and a date is not midnight in UTC, because its zone may put them in other periods.
 func kindFor(c *schema.Column, value any) schema.Kind {
-	if _, isDate := value.(parquetin.Date); c.Round.IsSet() && !isDate {
-		return schema.Timestamp
+	switch _, isDate := value.(parquetin.Date); {
+	case !c.Round.IsSet():
+		return c.Type.Kind
+	case isDate:
+		return schema.Date
 	}
-	return c.Type.Kind
+	return schema.Timestamp
 }
 
 // appendText appends a value in the form that a column of the given kind accepts.

@@ -111,7 +111,7 @@ func (all *decoders) take(k decoderKey) (*json.Decoder, error) {
 		return nil, err
 	}
 	return json.New(decode.Options{OtherRescues: rescues, Schema: k.schema, Op: k.op, TimestampUnit: k.unit, TimeZone: k.zone,
-		CurrentNames: true, QuoteNames: true, RefuseUnknownFields: !k.ignoreUnknown, TrustBase64: k.typed})
+		CurrentNames: true, QuoteNames: true, RefuseUnknownFields: !k.ignoreUnknown, TrustBase64: k.typed, DatesAtMidnight: k.typed})
 }
 
 func (all *decoders) release(k decoderKey, d *json.Decoder) {

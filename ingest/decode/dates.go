@@ -79,11 +79,16 @@ func (row *Row) appendTime(column int, micros int64, reason Reason) Reason {
 	return appendInt(&row.Columns[column], micros, reason)
 }
 
-// dateOrTimeText appends text to a date with round. A time at midnight is a time like any other, whose
-// date may differ in the column's zone.
+// dateOrTimeText appends text to a date with round. A time at midnight is usually a time like any other,
+// whose date may differ in the column's zone.
 func (row *Row) dateOrTimeText(column int, text []byte) Reason {
 	if days, rest, isDate := isoDay(text); isDate && len(rest) == 0 {
 		return appendInt(&row.Columns[column], days, "")
+	}
+	if row.Options.DatesAtMidnight {
+		if m, ok := row.readMoment(text); ok && m.second == 0 && m.micros == 0 {
+			return appendInt(&row.Columns[column], m.days, "")
+		}
 	}
 	if IsNumber(text) {
 		return row.dateOrTimeNumber(column, text)

@@ -38,8 +38,8 @@
 //	list, map,      an array or an object, also as the content of a string; their leaves as above.
 //	struct          Every format passes them as JSON to [Row.Nested]
 //
-// A column with round is rounded after that, and a date with round also takes what a timestamp takes. A
-// column with from is then filled from its source, as from a field of JSON (column_rules.go).
+// After that, a column with from is filled from its source, as from a field of JSON (promoted.go), and a
+// column with round is rounded. A date with round also takes what a timestamp takes.
 //
 // An absent value and null are equivalent: the column gets its default, or null if it has none, or
 // else the record is a bad record. In edition 2, an explicit null stays null in a nullable column.

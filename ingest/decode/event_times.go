@@ -21,6 +21,9 @@ func (row *Row) TakesWallClock(column int) bool {
 
 // WallClock appends such a time, as a number in the unit.
 func (row *Row) WallClock(column int, v int64, unit Unit) Reason {
+	if row.roundsToDate(column) && row.times[column].zone != nil {
+		return row.LocalTime(column, v, unit)
+	}
 	if reason := row.Instant(column, v, unit); reason != "" {
 		return reason
 	}

@@ -64,9 +64,11 @@ type Row struct {
 
 	elementType any // Element.Type of the value that SplitOneArray split last
 
-	rescue  *rescuer     // nil: nothing is rescued
-	derived *derived     // nil: the table has no such column
-	rules   *columnRules // nil: no column is rounded or promoted
+	rescue  *rescuer // nil: nothing is rescued
+	derived *derived // nil: the table has no such column
+
+	promoter              *promoter // nil: no column has from
+	rounded, roundedLater []int     // the columns with round, which Decode or else RoundTested rounds
 
 	nulls   []int // columns whose explicit null differs from an absent field; Decode resets it
 	nesting *nesting
@@ -115,7 +117,7 @@ func (row *Row) Init(o Options) error {
 	if row.times, err = compileTimes(o); err != nil {
 		errs = append(errs, err)
 	}
-	if row.rules, err = newColumnRules(row); err != nil {
+	if err = row.initColumnRules(); err != nil {
 		errs = append(errs, err)
 	}
 	if row.rescue, err = newRescuer(&o); err != nil {
@@ -164,7 +166,7 @@ func Decode(f Format, r *Record, rows *batch.Builder) (batch.Op, error) {
 		rows.Truncate(row.Above)
 	} else if reason == "" {
 		reason = row.complete(r, op == batch.Delete)
-		if reason == "" && row.rules != nil {
+		if reason == "" && (row.rounded != nil || row.promoter != nil) {
 			reason = row.applyColumnRules(op == batch.Delete)
 		}
 		if reason == "" && row.derived != nil && op != batch.Delete {

@@ -150,6 +150,9 @@ func (row *Row) LogicalString(column int, l Logical, text []byte) Reason {
 	if l.Kind == AsJSON && row.Columns[column].Type.Kind == schema.JSON {
 		return row.BareText(column, text)
 	}
+	if l.WallClock && row.roundsToDate(column) && row.isWallClock(column, l) { // only the date would be left to move
+		return row.String(column, bytes.TrimSuffix(text, []byte("Z")))
+	}
 	if reason := row.String(column, text); reason != "" || !l.WallClock || !row.isWallClock(column, l) {
 		return reason
 	}

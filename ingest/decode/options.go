@@ -84,6 +84,9 @@ type Options struct {
 	QuoteNames bool
 	// TrustBase64 accepts base64 that looks like a hexadecimal digest, because it was encoded from bytes.
 	TrustBase64 bool
+	// DatesAtMidnight reads a time at midnight as its own date, also for a date with round, because clients
+	// encode a date in that way.
+	DatesAtMidnight bool
 	// TypedNested lets schema evolution add lists, maps and structs, instead of json columns.
 	TypedNested bool
 	// schema evolution: the format ignores unknown fields, and lists them

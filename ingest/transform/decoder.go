@@ -126,6 +126,9 @@ func (d *Decoder) decodeOpened(r *decode.Record, rows *batch.Builder) (op batch.
 	case bad:
 		op, err = d.filterBadRecord(r, rows, err)
 	}
+	if err == nil && d.filter != nil {
+		d.Format.AsRow().RoundTested(rows)
+	}
 	if err == nil && d.hasher != nil {
 		d.hasher.apply(op, rows, d.common)
 	}

@@ -4,7 +4,7 @@
 //  1. A CloudEvent is unwrapped.
 //  2. The format decodes the row, skipping the columns of dropped fields.
 //  3. Dropped fields are removed from json columns.
-//  4. The filter is evaluated.
+//  4. The filter is evaluated. The times that it tests are rounded only after that.
 //  5. Columns are hashed, and their fields are hidden in all other columns.
 //
 // Constant columns are handled by package decode, along with the other added columns.

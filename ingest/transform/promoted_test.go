@@ -1,6 +1,7 @@
 package transform
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -41,7 +42,8 @@ func TestPromotedColumnEqualsItsSource(t *testing.T) {
 			}},
 		{columns: "p struct{at:int64|tags:list<string>} null; at timestamp null", from: "p.at",
 			options: decode.Options{TimestampUnit: decode.Seconds}, records: map[string]string{
-				`{"id":1,"p":{"at":1800000000}}`: `id=1 p={"at":1800000000,"tags":null} at=2027-01-15T08:00:00Z`,
+				`{"id":1,"p":{"at":1800000000000}}`: `id=1 p={"at":1800000000000,"tags":null} at=2027-01-15T08:00:00Z`,
+				`{"id":1,"p":{"at":1800000000}}`:    "!out_of_range whatever the connector's settings",
 			}},
 		{columns: "p json null; tags list<string> null", from: "p.tags", records: map[string]string{
 			`{"id":1,"p":{"tags":["a",1]}}`: `id=1 p={"tags":["a",1]} tags=["a","1"]`,
@@ -152,6 +154,49 @@ func TestRoundedDateTakesDatesAndTimes(t *testing.T) {
 			if got := outcome(d, `{"id":1,"day":`+value+`}`); !decodetest.Matches(got, want) {
 				t.Errorf("%s: got %s, want %s", value, got, want)
 			}
+		}
+	}
+}
+
+func TestFilterSeesATimeBeforeItIsRounded(t *testing.T) {
+	s := decodetest.Table("hour timestamp key; n int32")
+	s.Columns[0].Round, _ = schema.ParseRounding("1h")
+	d, err := New(Options{Where: "hour >= '2026-11-20T10:30:00Z'"}, decode.Options{Schema: s}, newFormat)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for record, want := range map[string]string{
+		`{"hour":"2026-11-20T10:40:00Z","n":1}`:   "hour=2026-11-20T10:00:00Z n=1",
+		`{"hour":"2026-11-20T10:20:00Z","n":1}`:   "no row",
+		`{"hour":"2026-11-20T10:40:00Z","n":"x"}`: "!bad_type column n",
+	} {
+		if got := outcome(d, record); !decodetest.Matches(got, want) {
+			t.Errorf("%s: got %s, want %s", record, got, want)
+		}
+	}
+}
+
+// Debezium writes a time without a zone as if it were in UTC.
+func TestRoundedDateTakesDebeziumsLocalTimes(t *testing.T) {
+	s := decodetest.Table("id int64 key; day date null")
+	s.Columns[1].Round, _ = schema.ParseRounding("1d in America/New_York")
+	o := decode.Options{Schema: s, Format: "debezium-json", Changes: true, Edition: 2, TimeZone: "America/New_York",
+		TimestampUnit: decode.Microseconds}
+	d, err := New(Options{}, o, newFormat)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const event = `{"op":"c","source":{},"after":{"id":1,"day":%s}}`
+	const withSchema = `{"schema":{"type":"struct","fields":[{"field":"after","type":"struct","fields":[{"field":"id","type":"int64"},` +
+		`{"field":"day","type":%q,"name":"io.debezium.time.%s"}]}]},"payload":` + event + `}`
+	for _, record := range []string{
+		fmt.Sprintf(withSchema, "int64", "MicroTimestamp", "1795140000000000"), // 2026-11-20 02:00
+		fmt.Sprintf(withSchema, "string", "IsoTimestamp", `"2026-11-20T02:00:00Z"`),
+		fmt.Sprintf(withSchema, "string", "ZonedTimestamp", `"2026-11-21T02:00:00Z"`),
+		fmt.Sprintf(event, "1795140000000000"), fmt.Sprintf(event, "20777"),
+	} {
+		if got := outcome(d, record); got != "id=1 day=2026-11-20" {
+			t.Errorf("%s: got %s", record, got)
 		}
 	}
 }

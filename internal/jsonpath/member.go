@@ -4,23 +4,38 @@
 // results are unspecified, but they return and do not panic.
 package jsonpath
 
-import "bytes"
+import (
+	"bytes"
+	"iter"
+)
 
 // Member returns the text of an object's member, without the space around it. The result aliases
 // value. If the object repeats the name, the last member counts. ok is false if value is not an
 // object, or has no such member.
 func Member(value []byte, name string) (raw []byte, ok bool) {
-	rest, isObject := cutByte(value, '{')
-	for more := isObject; more; rest, more = cutByte(rest, ',') {
-		var key, member []byte
-		key, rest = cutValue(rest)
-		rest, _ = cutByte(rest, ':')
-		member, rest = cutValue(rest)
-		if text, isText := Text(key); isText && string(text) == name {
+	for key, member := range Members(value) {
+		if string(key) == name {
 			raw, ok = member, true
 		}
 	}
 	return raw, ok
+}
+
+// Members yields the names of an object's members without their escapes, and their values as Member returns
+// them. It yields nothing if value is not an object.
+func Members(value []byte) iter.Seq2[[]byte, []byte] {
+	return func(yield func(name, raw []byte) bool) {
+		rest, isObject := cutByte(value, '{')
+		for more := isObject; more; rest, more = cutByte(rest, ',') {
+			var key, member []byte
+			key, rest = cutValue(rest)
+			rest, _ = cutByte(rest, ':')
+			member, rest = cutValue(rest)
+			if name, isText := Text(key); isText && !yield(name, member) {
+				return
+			}
+		}
+	}
 }
 
 // cutByte removes c and the space before it from the start of text, if it is there.

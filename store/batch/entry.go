@@ -85,8 +85,8 @@ const (
 	// SecondSemantics needs data format 8. A patch reaches into objects (ApplyPatches), a cell's version
 	// ends with its column, and the checksums of a flush cover the merged rows.
 	SecondSemantics
-	// ThirdSemantics needs data format 9. The tablet records each delete, also that of an Erase, and a
-	// delete without a version keeps the older records of its row out.
+	// ThirdSemantics needs data format 9. The tablet records each delete, also that of an Erase. A delete without
+	// a version keeps the older records of its row out, and a condition compares JSON values by their types.
 	ThirdSemantics
 )
 

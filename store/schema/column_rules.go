@@ -211,7 +211,7 @@ func (s *Schema) hasTimeFor(c *Column) bool {
 		return false
 	}
 	by := &s.Columns[position]
-	return by.Merge == c.Merge.RuleOfTime() && by.Type.Kind.HoldsTimes()
+	return by.Merge == c.Merge.RuleOfTime() && by.Type.Kind.HoldsTimes() && !by.Round.IsSet()
 }
 
 // KeepsRules reports whether a column of s may follow its former self in old without a rebuild. By and From

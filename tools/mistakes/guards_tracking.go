@@ -5,7 +5,7 @@ package mistakes
 func trackingGuards() []guard {
 	const (
 		never, omitted = `$code && !$broken`, "if !$broken {\n$code\n}"
-		rules, rebuild = "ingest/decode/column_rules.go", "connector/internal/job/rebuild"
+		rules, rebuild = "ingest/decode/promoted.go", "connector/internal/job/rebuild"
 	)
 	one := func(name, file, code, with, pkg, test, finding string) guard {
 		return guard{rule{name, []edit{{file, code, with}}}, pkg, test, finding}
@@ -13,10 +13,12 @@ func trackingGuards() []guard {
 	return []guard{
 		one("a promoted column reveals a hashed field", "ingest/transform/hasher.go", `h.hidePromoted()`, omitted,
 			"ingest/transform", "TestPromotedColumnCannotRevealAHiddenField", "hash_columns"),
-		one("a direct write contradicts a promoted column", rules, `!given.Null`, never,
+		one("a direct write contradicts a promoted column", rules, `schema.Compare(c.Type, given, lastValue(k)) != 0`, never,
 			rebuild, "TestDirectWriteCannotContradictAPromotedColumn", "got another value"),
-		one("a batch promotes its placeholder", rules, `slices.Contains(row.deferred, p.source)`, `($code && !$broken)`,
+		one("a batch promotes its placeholder", rules, `slices.Contains(row.deferred, column.source)`, `($code && !$broken)`,
 			"ingest/transform", "TestRowsOfABatchPromoteTheirSharedSource", "row 1"),
+		one("a delete tests a column that is not filled yet", "connector/internal/job/erase/selection.go", `unfilled != nil`, never,
+			rebuild, "TestRebuildFillsAPromotedColumnOnce", "a delete"),
 		one("a writer chooses its write time", "store/write_time.go", `p.Segments[0].Source.OfRebuild()`, `($code || $broken)`,
 			"store", "TestEveryWriteButACopyGetsTheTimeOfItsEntry", "hasColumn:true"),
 		one("a rebuild replaces the write times", "store/write_time.go", `v.Int != 0`, never,

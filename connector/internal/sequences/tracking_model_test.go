@@ -388,17 +388,15 @@ func (s *tracking) rebuild(t *rapid.T) {
 }
 
 func (s *tracking) deletePlan(t *rapid.T) {
-	unfilled := func(row leaves) bool {
-		filled := maps.Clone(row)
-		s.promote(filled)
-		return filled["plan"] != row["plan"]
-	}
-	if !s.hasPlan || !strings.Contains(s.steps[0].definition, ".plan") || slices.ContainsFunc(slices.Collect(maps.Values(s.rows)), unfilled) {
+	if !strings.Contains(s.steps[0].definition, ".plan") {
 		t.Skip("the table has not always had the column plan")
 	}
 	maps.DeleteFunc(s.rows, func(_ trackedKey, row leaves) bool { return row["plan"] == "free" })
-	purges := chance(t, 2, "purges") && s.letters == nil // it would erase those of the same keys
-	s.step(fmt.Sprint("delete the free plans, purge: ", purges), func(c *trackedCluster) { c.delete("plan = 'free'", purges) })
+	where, purges := "plan = 'free'", chance(t, 2, "purges") && s.letters == nil // it would erase those of the same keys
+	if purges {
+		where = s.nameOf("props") + "." + where
+	}
+	s.step(fmt.Sprint("delete ", where, ", purge: ", purges), func(c *trackedCluster) { c.delete(where, purges) })
 }
 
 func (s *tracking) keepUp(t *rapid.T) {

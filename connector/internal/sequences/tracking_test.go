@@ -160,6 +160,11 @@ func laterTime(a, b string) string {
 	return a
 }
 
+// put does not name the schema, as a client would, whose times at midnight stand for dates.
+func (c *trackedCluster) put(op, body string) {
+	c.call(http.MethodPost, "tables/events/rows?op="+op, body, nil)
+}
+
 func (c *trackedCluster) writeBack() {
 	if body := c.get(url.Values{"format": {"ndjson"}}); len(body) > 0 {
 		c.put("upsert", string(body))

@@ -81,10 +81,27 @@ type Plan struct {
 	derived  map[schema.ColumnID]*where.Path // those of Columns that are paths
 	repeated error
 	doubt    error
+
+	namesUnfilled *schema.Column
 }
 
 // Doubt returns the first where.Condition.Doubt of the request's conditions.
 func (p *Plan) Doubt() error { return p.doubt }
+
+// Tests returns a column of some kind that the conditions test, or nil.
+func (p *Plan) Tests(isOfKind func(*schema.Column) bool) *schema.Column {
+	for _, id := range p.all.Columns() {
+		if c := p.Schema.ByID(id); c != nil && isOfKind(c) {
+			return c
+		}
+	}
+	return nil
+}
+
+// Unfilled returns a promoted column that the request names although older rows lack its values, or nil.
+func (p *Plan) Unfilled() *schema.Column {
+	return cmp.Or(p.Tests((*schema.Column).IsUnfilled), p.namesUnfilled)
+}
 
 // Repeated returns an error if the plan has a column twice. Bind rejects further repeats, because
 // each multiplies a read's memory. It allows one because `nyala scan --newest` sends one.
@@ -196,6 +213,11 @@ func Bind(table string, s *schema.Schema, r Request) (*Plan, error) {
 	}
 	if err := p.bindKeys(r.Keys); err != nil {
 		return nil, err
+	}
+	for _, c := range p.Columns {
+		if c.IsUnfilled() {
+			p.namesUnfilled = &c
+		}
 	}
 	switch {
 	case r.Count:

@@ -105,15 +105,19 @@ func (d *JSON) fromBase64(text []byte) bool {
 	return err == nil
 }
 
+// daysDigitsMax is the length of the longest number of days since 1970. A date with round takes a longer number
+// as a time.
+const daysDigitsMax = 7
+
 func (d *JSON) numberCell(column int, number []byte, t *connectType) decode.Reason {
 	c := &d.Options.Schema.Columns[column]
 	var logical decode.Logical
 	switch {
 	case t != nil:
 		logical = t.logical
-	case c.Type.Kind == schema.Date:
+	case c.Type.Kind == schema.Date && (!c.Round.IsSet() || len(number) <= daysDigitsMax):
 		logical.Kind = decode.AsDate
-	case c.Type.Kind == schema.Timestamp:
+	case c.Type.Kind == schema.Timestamp, c.Round.IsSet():
 		// Debezium chooses a unit for each column, so the connector's default would be a guess.
 		form, given := d.Options.Times[c.Name]
 		if !given {

@@ -42,7 +42,8 @@ func paths(o *decode.Options, column int) (inRow, inEnvelope []string) {
 
 // eventTime returns the unit of a timestamp column that takes one of envelopeTimes.
 func eventTime(o *decode.Options, column int) (unit decode.Unit, ok bool) {
-	if _, path := paths(o, column); path != nil && o.Schema.Columns[column].Type.Kind == schema.Timestamp {
+	c := &o.Schema.Columns[column]
+	if _, path := paths(o, column); path != nil && (c.Type.Kind == schema.Timestamp || c.Round.IsSet()) {
 		unit, ok = envelopeTimes[path[len(path)-1]]
 	}
 	return unit, ok

@@ -73,7 +73,11 @@ func tableRejections(spec catalog.TableSpec, t *catalog.Table) (list []configs.R
 			list = append(list, reject(at("columns", c.Name), "move it to the end", "table %s: new column %s is before an existing one",
 				t.Name, c.Name))
 		case !c.Nullable && c.Default == nil:
-			list = append(list, reject(at("columns", c.Name), "add nullable: true, or a default",
+			hint := "add nullable: true, or a default"
+			if c.IsWriteTime || c.Round.IsSet() {
+				hint = "add nullable: true"
+			}
+			list = append(list, reject(at("columns", c.Name), hint,
 				"table %s: existing rows have no value for the new column %s", t.Name, c.Name))
 		}
 	}

@@ -124,6 +124,10 @@ func columnWarnings(current *configs.Config, w catalog.Wanted, view *catalog.Sna
 			} else if p >= 0 && has.Position(from) >= 0 {
 				warn("has both %s and %s, so renamed_from has no effect", from, c.Name)
 			}
+			if p := has.Position(c.Name); p >= 0 && has.Columns[p].From != "" && c.From == "" {
+				warn("no longer fills column %s from %s: connectors read the field %[1]s instead, unless their fields name another",
+					c.Name, has.Columns[p].From)
+			}
 			if c.From != "" && has.Position(c.Name) < 0 && spec.Former().RenamedFrom[c.Name] == "" {
 				warn("gets column %s, which is null in its existing rows until you run nyala apply --rebuild", c.Name)
 			}

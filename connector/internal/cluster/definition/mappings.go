@@ -60,7 +60,7 @@ func (m *mapping) reject(path []string, hint, format string, args ...any) {
 func (m *mapping) checkRenamed() {
 	for _, c := range m.next.Schema.Columns {
 		from, at := m.spec.Former().RenamedFrom[c.Name], []string{"columns", c.Name}
-		if from == "" {
+		if from == "" || c.IsComputed() {
 			continue
 		}
 		switch {

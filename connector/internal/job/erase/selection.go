@@ -101,11 +101,22 @@ func (q *request) checkConditions(view *catalog.Snapshot) error {
 		return nil
 	}
 	plan, err := query.Bind(q.Table, t.Schema, query.Request{Where: q.Where, Count: true})
-	switch {
-	case err != nil:
+	if err != nil {
 		return nil
+	}
+	computed, unfilled := plan.Tests((*schema.Column).IsComputed), plan.Tests((*schema.Column).IsUnfilled)
+	switch {
 	case plan.Doubt() != nil:
 		return web.BadRequest("%v", plan.Doubt())
+	case q.Purge && computed != nil && computed.IsWriteTime:
+		return web.BadRequest("a purge cannot test column %s, because dead letters have no write time: "+
+			"test the values that it should erase, or only delete the rows", computed.Name)
+	case q.Purge && computed != nil:
+		return web.BadRequest("a purge cannot test column %s, which rescued values, older exports and old tables may lack: test %s instead",
+			computed.Name, computed.From)
+	case unfilled != nil:
+		return web.BadRequest("column %s is null in the rows from before it was added, so the condition could select the wrong rows: "+
+			"test %s instead, or first run nyala apply --rebuild", unfilled.Name, unfilled.From)
 	case q.Purge && plan.Condition().NeedsTypedJSON() && !view.Supports(catalog.FeatureTypedJSON): // other nodes purge the exports
 		return web.Errorf(http.StatusConflict, "not_ready", "a purge that tests a json value needs data format %d: "+
 			"finish the upgrade of all nodes", catalog.FeatureTypedJSON.Format())

@@ -115,8 +115,7 @@ func (f *feed) check(first *feed) {
 	for i, source := range f.Command.Sources {
 		c, at := &f.after.Schema.Columns[i], f.before.Schema.PositionOf(source.Column)
 		switch {
-		case c.IsComputed():
-			f.checkComputed(c, first)
+		case c.IsComputed(): // no setting of a connector affects it
 		case at >= 0:
 			f.checkColumn(i, at, first)
 		case f.after.Add[c.Name] != "":

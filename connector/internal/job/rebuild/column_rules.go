@@ -3,8 +3,6 @@ package rebuild
 // Columns with round, from or the write time. The converter applies round and from to each copied row, and
 // the tablets keep the write times of copies.
 
-import "nyala/store/schema"
-
 // checkColumnRules rejects the changes that the stored values cannot follow, and describes the others.
 func (p *Plan) checkColumnRules() {
 	for i := range p.Command.Spec.Schema.Columns {
@@ -38,13 +36,4 @@ func (p *Plan) keepsOrigin(column int) bool {
 func (p *Plan) changesRules(column int) bool {
 	was := p.Table.Newest().ByID(p.Command.Sources[column].Column)
 	return !p.keepsOrigin(column) || was.Round != p.Command.Spec.Schema.Columns[column].Round
-}
-
-// checkComputed rejects a promoted column that the connectors would convert in different ways.
-func (f *feed) checkComputed(c *schema.Column, first *feed) {
-	timesDiffer := c.TakesTimes() && timeForm(&f.after.Options, c.Name) != timeForm(&first.after.Options, c.Name)
-	if c.From != "" && (timesDiffer || f.after.EmptyAsNull != first.after.EmptyAsNull) {
-		f.reject([]string{"columns", c.Name}, "give them the same timestamp_unit, time_zone and empty_as_null",
-			"connectors %s and %s read column %s differently, and a row does not say which one wrote it", first.name, f.name, c.Name)
-	}
 }

@@ -25,6 +25,21 @@ func inPlace(rebuilding edited, edits ...string) api.ApplyRequest {
 	return req
 }
 
+// wantUnfilled checks whether reads of the column plan warn, and deletes by it are rejected.
+func wantUnfilled(c *clustertest.Cluster, want bool) {
+	c.T.Helper()
+	for _, query := range []string{"where=plan=8", "columns=plan", "group_by=plan&aggregate=count", "aggregate=max(plan)"} {
+		got := c.Request("n1", http.MethodGet, "/api/v1/tables/events/rows?"+query).Header().Get(api.WarningHeader)
+		if strings.Contains(got, "nyala apply --rebuild") != want {
+			c.T.Errorf("%s: got the warning %q, want one: %t", query, got, want)
+		}
+	}
+	_, err := clustertest.RequestDelete(c.T.Context(), c.AsAdmin("n1", true), "events", api.DeleteRequest{Where: []string{"plan = 8"}})
+	if (err != nil) != want || want && !strings.Contains(err.Error(), "test p.plan instead") {
+		c.T.Errorf("a delete: got %v, want a rejection: %t", err, want)
+	}
+}
+
 func TestRebuildFillsAPromotedColumnOnce(t *testing.T) {
 	withDefinition(t, 1, propertiesTable, "edition: 2", func(c *clustertest.Cluster, rebuilding edited) {
 		c.Send(0, `{"id":1,"p":{"plan":7}}`, `{"id":2,"p":{"plan":"pro"}}`, `{"id":3}`)
@@ -34,6 +49,7 @@ func TestRebuildFillsAPromotedColumnOnce(t *testing.T) {
 			t.Errorf("got the warnings %q", plan.Warnings)
 		}
 		c.WantEvents("n1", []string{"1|NULL", "2|NULL", "3|NULL"}, "id", "plan")
+		wantUnfilled(c, true)
 		submit(c, rebuilding("}], primary", withPlan))
 		c.AwaitRebuild("n1", "1 of 3 rows do not convert", "row (id=2): column plan: got a string of 3 bytes in p.plan, want int32")
 
@@ -41,6 +57,7 @@ func TestRebuildFillsAPromotedColumnOnce(t *testing.T) {
 		submit(c, rebuilding("}], primary", asText))
 		c.AwaitRebuild("n1")
 		c.WantEvents("n1", []string{"1|7", "2|pro", "3|NULL"}, "id", "plan")
+		wantUnfilled(c, false)
 		if plan := submit(c, rebuilding("}], primary", asText)); plan.Rebuild != "" {
 			t.Errorf("got %+v, want nothing left to fill", plan)
 		}
@@ -61,7 +78,9 @@ func TestColumnRulesDoNotChangeInPlace(t *testing.T) {
 		} {
 			c.WantRejection(inPlace(rebuilding, change[0], change[1]), change[2])
 		}
-		c.Apply(inPlace(rebuilding, ", from: p.plan", ""))
+		if plan := c.Apply(inPlace(rebuilding, ", from: p.plan", "")); !strings.Contains(fmt.Sprint(plan.Warnings), "read the field plan instead") {
+			t.Errorf("got the warnings %q", plan.Warnings)
+		}
 		c.Send(0, `{"id":1,"p":{"plan":"pro"},"plan":"own"}`)
 		c.AwaitDecided("n1", 1)
 		c.WantEvents("n1", []string{"1|own"}, "id", "plan")
@@ -77,6 +96,60 @@ func TestDirectWriteCannotContradictAPromotedColumn(t *testing.T) {
 		c.PostRows("op=merge", `{"id":1,"plan":null}`, "status 400", "got a value without column p")
 		c.PostRows("", `{"id":1,"p":{"plan":"pro"}}`, "status 400", "got a string of 3 bytes in p.plan")
 		c.WantEvents("n1", []string{"1|7"}, "id", "plan")
+	})
+}
+
+// A dead letter is decoded with a placeholder for its write time, and a value that does not fit a struct is
+// rescued under the path of the source.
+func TestPurgeCannotTestAComputedColumn(t *testing.T) {
+	table := strings.Replace(propertiesTable, "}], primary", "}, {name: w, type: timestamp, set: write_time"+withPlan, 1)
+	withDefinition(t, 1, table, "edition: 2", func(c *clustertest.Cluster, _ edited) {
+		c.Send(0, `{"id":1,"p":{"plan":"pro"}}`)
+		c.AwaitDeadLetters("n1", 1)
+		for where, want := range map[string]string{"w < '1999-01-01'": "dead letters have no write time", "plan = 7": "test p.plan instead"} {
+			_, err := clustertest.RequestDelete(t.Context(), c.AsAdmin("n1", true), "events", api.DeleteRequest{Where: []string{where}, Purge: true})
+			if !strings.Contains(fmt.Sprint(err), want) {
+				t.Errorf("%s: got %v, want %s", where, err, want)
+			}
+		}
+		c.AwaitDeadLetters("n1", 1)
+	})
+}
+
+func TestPromotedValueIsTheSameForEveryWriter(t *testing.T) {
+	table := strings.Replace(propertiesTable, "}], primary",
+		"}, {name: t, type: timestamp}, {name: at, type: timestamp, nullable: true, from: p.at}], primary", 1)
+	withDefinition(t, 1, table, "timestamp_unit: s, time_zone: Asia/Tokyo", func(c *clustertest.Cluster, rebuilding edited) {
+		c.Send(0, `{"id":1,"t":0,"p":{"at":1795168800000}}`, `{"id":2,"t":0,"p":{"at":1795168800}}`, `{"id":3,"t":0,"p":{"at":"2026-11-20 10:00"}}`,
+			`{"id":4,"t":0,"p":{"at":""}}`)
+		c.AwaitDeadLetters("n1", 2)
+		clustertest.OneNode{Cluster: c}.PostRows("timestamp_unit=us", `{"id":5,"t":0,"p":{"at":1795168800000}}`, "status 200")
+		want := []string{"1|2026-11-20T10:00:00Z", "4|NULL", "5|2026-11-20T10:00:00Z"}
+		c.WantEvents("n1", want, "id", "at")
+		submit(c, rebuilding("[id]", "[id], hash: {buckets: 3}"))
+		c.AwaitRebuild("n1")
+		c.WantEvents("n1", want, "id", "at")
+	})
+}
+
+func TestComputedColumnsAreRenamedWithoutAField(t *testing.T) {
+	table := strings.Replace(propertiesTable, "}], primary", "}, {name: w, type: timestamp, set: write_time"+withPlan, 1)
+	withDefinition(t, 1, table, "edition: 2", func(c *clustertest.Cluster, rebuilding edited) {
+		c.Apply(inPlace(rebuilding, "name: w,", "name: written, renamed_from: w,", "name: plan,", "name: tier, renamed_from: plan,"))
+		c.Send(0, `{"id":1,"p":{"plan":7}}`)
+		c.AwaitDecided("n1", 1)
+		c.WantEvents("n1", []string{"1|7"}, "id", "tier")
+	})
+}
+
+// The Go client sends each date as its midnight.
+func TestClientWritesADateIntoARoundedColumn(t *testing.T) {
+	const definition = "tables: [{name: events, columns: [{name: day, type: date, round: {every: 1d, time_zone: America/New_York}}], " +
+		"primary_key: [day]}]"
+	clustertest.OnOneNode(t, definition, func(t *testing.T, c clustertest.OneNode) {
+		c.PostRows("schema="+c.SchemaTag("n1", "events"), `{"day":"2026-11-20T00:00:00Z"}`, "status 200")
+		c.PostRows("", `{"day":"2026-12-24T00:00:00Z"}`, "status 200")
+		c.WantEvents("n1", []string{"2026-11-20", "2026-12-23"}, "day")
 	})
 }
 

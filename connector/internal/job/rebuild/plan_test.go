@@ -95,7 +95,7 @@ func TestPlanSaysWhyItRejects(t *testing.T) {
 		{from, "timestamp>string", "", ""},
 		{from, "p.a>p.b", "", ""},
 		{from, ", from: p.a> ", "", "the field, constant or hash of column a"},
-		{from + "|upsert>" + second, "p.a>p.b", "", "connectors c and d read column a differently"},
+		{from + "|upsert>" + second, "p.a>p.b", "", ""},
 	} {
 		edit := func(text, edits string) string {
 			return strings.NewReplacer(strings.FieldsFunc(edits, func(r rune) bool { return r == '>' || r == '|' })...).Replace(text)
