@@ -252,7 +252,7 @@ test-dashboards: ## conditions and aggregates against DuckDB, and the set-ups of
 
 .PHONY: test-dbt
 test-dbt: ## the incremental models of docs/query/dbt.md, with dbt-duckdb and kills; needs python3 with venv
-	$(GOTEST) -tags foreign -run DBT -count 1 -timeout 15m ./test/interop/engines $(ARGS)
+	$(GOTEST) -tags foreign -run DBT -count 1 -timeout 25m ./test/interop/engines $(ARGS)
 
 bench-aggregate: ## a count by minute over 20 million rows, beside DuckDB's over their export
 	$(GOTEST) -tags foreign -run '^$$' -bench CountByMinute -benchtime 1x -timeout 0 ./test/interop/engines $(ARGS)

@@ -18,7 +18,7 @@ import (
 // be reported in the morning.
 const misreadTimesShown = 24 * time.Hour
 
-// MisreadTimes remembers the timestamp columns for which this node has sent such a time. It inspects
+// MisreadTimes records the timestamp columns for which this node has sent such a time. It inspects
 // rows instead of records, so that it covers all formats, and also puts, loads and replays.
 type MisreadTimes struct {
 	mu struct {
@@ -36,7 +36,7 @@ type tableColumn struct {
 func (m *MisreadTimes) Inspect(table catalog.TableID, rows *batch.Batch) {
 	for i := range rows.Columns {
 		if c := &rows.Columns[i]; c.Type.Kind == schema.Timestamp && c.Nulls < c.Rows && hasMisreadTime(c) {
-			m.remember(tableColumn{table, c.ID})
+			m.record(tableColumn{table, c.ID})
 		}
 	}
 }
@@ -55,7 +55,7 @@ func hasMisreadTime(c *batch.Column) bool {
 	return false
 }
 
-func (m *MisreadTimes) remember(at tableColumn) {
+func (m *MisreadTimes) record(at tableColumn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.mu.last == nil {

@@ -33,7 +33,8 @@ type dbtProject struct {
 func newDBTProject(t *testing.T, home, address string) *dbtProject {
 	p := &dbtProject{t: t, dir: t.TempDir(), home: home}
 	rig.Check(t, os.Mkdir(filepath.Join(p.dir, "models"), 0o700))
-	for _, name := range []string{"profiles.yml", "dbt_project.yml", "models/sources.yml", "models/orders.sql", "models/daily_revenue.sql"} {
+	files := []string{"profiles.yml", "dbt_project.yml", "models/sources.yml", "models/orders.sql", "models/daily_revenue.sql"}
+	for _, name := range files {
 		p.write(name, strings.ReplaceAll(block(t, dbtPage, " "+name+"\n"), "n1:7481", address))
 	}
 	return p
