@@ -185,14 +185,14 @@ func (t *tableSettings) checkFrom(c *columnSettings, object string) {
 	case err != nil:
 		t.Report(c.fromAt, object, yamldoc.Problemf("%v", err).WithHint(useFields))
 	case slices.Contains(t.PrimaryKey, c.Name):
-		t.Report(c.fromAt, object, yamldoc.Problemf("a delete or an update has its key, but not column %s", source.Name).WithHint(useFields))
+		t.Report(c.fromAt, object, yamldoc.Problemf("a delete or an update has its key, but not %s", source.Name).WithHint(useFields))
 	case !c.Nullable:
 		t.Report(c.fromAt, object, yamldoc.Problemf("a row may lack %s", c.From).WithHint("add nullable: true"))
 	case source.From != "":
 		t.Report(c.fromAt, object, yamldoc.Problemf("column %s is itself filled from %s", source.Name, source.From).
 			WithHint("start the path there"))
 	case source.Merge != "":
-		t.Report(c.fromAt, object, yamldoc.Problemf("column %s has merge: %s, which this column would not follow", source.Name, source.Merge).
+		t.Report(c.fromAt, object, yamldoc.Problemf("column %s has merge: %s, which this one would not follow", source.Name, source.Merge).
 			WithHint(useFields))
 	}
 }
@@ -210,7 +210,7 @@ func (c *connectorSettings) checkColumnRules() {
 		}
 		if column.Round.IsSet() && c.Write == WriteChanges && slices.Contains(c.table.PrimaryKey, column.Name) {
 			c.Report(c.name.At, c.Object("write"),
-				yamldoc.Problemf("key column %s is rounded, so the delete of one row in the source would delete its entire period", column.Name).
+				yamldoc.Problemf("key column %s is rounded, so the delete of one source row would delete its entire period", column.Name).
 					WithHint("remove round, and group the rows by time in your query"))
 		}
 	}

@@ -62,7 +62,7 @@ func TestErrorsOfColumnRulesSayWhatWorks(t *testing.T) {
 		{"string, nullable: true, from", "string, from", "add nullable: true"},
 		{"from: props.plan", "from: props.plan, default: free", "cannot have a default"},
 		{"from: props.plan", "from: props.plan, merge: max", "cannot have merge"},
-		{"json, nullable: true", "json, nullable: true, merge: first", "which this column would not follow"},
+		{"json, nullable: true", "json, nullable: true, merge: first", "which this one would not follow"},
 		{"json, nullable: true", "json, nullable: true, from: props.plan", "is itself filled from"},
 		{"[hour]", "[hour, plan]", "a delete or an update has its key"},
 		{"add: {", "fields: {plan: tier}, add: {", "already filled by its from"},

@@ -54,7 +54,7 @@ func newFilter(text string, o decode.Options, newFormat func(decode.Options) (de
 	}
 	f.deletes = o.Changes && !f.byKey
 	o.Schema = withNullable(o.Schema, f.required)
-	o.Tested = slices.DeleteFunc(slices.Clone(f.columns), func(i int) bool { return !f.table.Columns[i].Round.IsSet() }) // they stay unrounded
+	o.Tested = slices.DeleteFunc(slices.Clone(f.columns), func(i int) bool { return !f.table.Columns[i].Round.IsSet() }) // left unrounded
 	f.probe, err = probeOf(o, func(i int) bool { return slices.Contains(f.columns, i) || f.deletes && o.ReadsInDelete(i) }, newFormat)
 	return f, err
 }

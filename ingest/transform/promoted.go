@@ -55,10 +55,11 @@ func overlaps(s *schema.Schema, c *schema.Column, fields decode.Drops) bool {
 		if step.Field != 0 {
 			step.Key = s.ByID(step.Field).RecordName()
 		}
-		var isHidden bool
-		if fields, isHidden = fields.Below(step.Key, nil); isHidden {
+		within, isHidden := fields.Below(step.Key, nil)
+		if isHidden {
 			return true
 		}
+		fields = within
 	}
 	return len(fields) > 0
 }

@@ -75,8 +75,10 @@ func TestPromotedColumnEqualsItsSource(t *testing.T) {
 }
 
 func TestRowsOfABatchPromoteTheirSharedSource(t *testing.T) {
-	o := decode.Options{Schema: promotedTable("p json null; plan string null", "p.plan"), Rows: "all", Fields: map[string]string{"p": "$.p"}}
-	d, err := New(Options{Where: "plan = 'pro'"}, o, func(o decode.Options) (decode.Format, error) { return decode.NewBatches(o, newFormat) })
+	o := decode.Options{Schema: promotedTable("p json null; plan string null", "p.plan"), Rows: "all",
+		Fields: map[string]string{"p": "$.p"}}
+	newBatches := func(o decode.Options) (decode.Format, error) { return decode.NewBatches(o, newFormat) }
+	d, err := New(Options{Where: "plan = 'pro'"}, o, newBatches)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -328,7 +328,8 @@ func (s *tracking) writeDirectly(t *rapid.T) {
 		}
 		body += jsonOf(line) + "\n"
 	}
-	if chance(t, 3, "loads") && !strings.Contains(s.String(), fmt.Sprint(strings.Fields(body))) { // a sum rejects a file that it has counted
+	isNew := !strings.Contains(s.String(), fmt.Sprint(strings.Fields(body))) // a sum rejects a file that it has counted
+	if chance(t, 3, "loads") && isNew {
 		s.step(fmt.Sprint("load ", op, " ", strings.Fields(body)), func(c *trackedCluster) { c.load(op, body) })
 	} else {
 		s.step(fmt.Sprint("put ", op, " ", strings.Fields(body)), func(c *trackedCluster) { c.put(op, body) })

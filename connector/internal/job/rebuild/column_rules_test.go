@@ -65,7 +65,8 @@ func TestRebuildFillsAPromotedColumnOnce(t *testing.T) {
 }
 
 func TestColumnRulesDoNotChangeInPlace(t *testing.T) {
-	const table = "columns: [{name: id, type: int64}, {name: p, type: json, nullable: true}, {name: at, type: timestamp, nullable: true}, " +
+	const table = "columns: [{name: id, type: int64}, {name: p, type: json, nullable: true}, " +
+		"{name: at, type: timestamp, nullable: true}, " +
 		"{name: low, type: int64, nullable: true, merge: min}, {name: first, type: string, nullable: true, merge: first}, " +
 		"{name: plan, type: string, nullable: true, from: p.plan}], primary_key: [id]"
 	withDefinition(t, 1, table, "write: merge", func(c *clustertest.Cluster, rebuilding edited) {
@@ -78,7 +79,8 @@ func TestColumnRulesDoNotChangeInPlace(t *testing.T) {
 		} {
 			c.WantRejection(inPlace(rebuilding, change[0], change[1]), change[2])
 		}
-		if plan := c.Apply(inPlace(rebuilding, ", from: p.plan", "")); !strings.Contains(fmt.Sprint(plan.Warnings), "read the field plan instead") {
+		plan := c.Apply(inPlace(rebuilding, ", from: p.plan", ""))
+		if !strings.Contains(fmt.Sprint(plan.Warnings), "read the field plan instead") {
 			t.Errorf("got the warnings %q", plan.Warnings)
 		}
 		c.Send(0, `{"id":1,"p":{"plan":"pro"},"plan":"own"}`)
@@ -106,8 +108,9 @@ func TestPurgeCannotTestAComputedColumn(t *testing.T) {
 	withDefinition(t, 1, table, "edition: 2", func(c *clustertest.Cluster, _ edited) {
 		c.Send(0, `{"id":1,"p":{"plan":"pro"}}`)
 		c.AwaitDeadLetters("n1", 1)
-		for where, want := range map[string]string{"w < '1999-01-01'": "dead letters have no write time", "plan = 7": "test p.plan instead"} {
-			_, err := clustertest.RequestDelete(t.Context(), c.AsAdmin("n1", true), "events", api.DeleteRequest{Where: []string{where}, Purge: true})
+		for where, want := range map[string]string{"w < '1999-01-01'": "have no write time", "plan = 7": "test p.plan instead"} {
+			purge := api.DeleteRequest{Where: []string{where}, Purge: true}
+			_, err := clustertest.RequestDelete(t.Context(), c.AsAdmin("n1", true), "events", purge)
 			if !strings.Contains(fmt.Sprint(err), want) {
 				t.Errorf("%s: got %v, want %s", where, err, want)
 			}
@@ -160,8 +163,8 @@ func TestColumnRulesWaitForTheUpgrade(t *testing.T) {
 		c.StartAll()
 		defer c.StopAll()
 		c.AwaitHealthy("n1")
-		c.WantRejection(clustertest.Adding("tables: [{name: hourly, columns: [{name: hour, type: timestamp, round: 1h}], primary_key: [hour]}]"),
-			"a column's round needs data format 9")
+		const hourly = "tables: [{name: hourly, columns: [{name: hour, type: timestamp, round: 1h}], primary_key: [hour]}]"
+		c.WantRejection(clustertest.Adding(hourly), "a column's round needs data format 9")
 	})
 }
 
@@ -184,7 +187,7 @@ func TestWriteTimesRiseAcrossARebuildWithWrongClocks(t *testing.T) {
 			want = append(want, fmt.Sprintf(`{"id":%d}`, id))
 		}
 		c.AwaitRowCount("n1", "events", 39)
-		got := c.Request("n1", http.MethodGet, "/api/v1/tables/events/rows?format=ndjson&columns=id&order=key&where=written_at>'"+before[0]+"'")
+		got := c.Request("n1", http.MethodGet, "/api/v1/tables/events/rows?columns=id&order=key&where=written_at>'"+before[0]+"'")
 		if !slices.Equal(strings.Fields(got.Body.String()), want) {
 			t.Errorf("got the rows %s after %s", got.Body, before[0])
 		}
