@@ -48,10 +48,10 @@ func (c *completion) newCombinedColumn(position int) *combinedColumn {
 	column, n := &c.schema.Columns[position], len(c.stored)
 	k := combinedColumns.Get().(*combinedColumn)
 	k.Column, k.position, k.times = column, position, nil
-	k.given.reset(column.Type, n)
-	k.results.reset(column.Type, n)
-	k.given.loadBatch(position, column, &c.entry.Batch)
-	k.results.load(position, column, func(row int) cell { return c.stored[row] })
+	k.given.reset(position, column, n)
+	k.results.reset(position, column, n)
+	k.given.loadBatch(&c.entry.Batch)
+	k.results.load(c.stored)
 	return k
 }
 
@@ -62,7 +62,7 @@ func (c *completion) combine(row int) (overflow schema.ColumnID) {
 	late := c.expiry != nil && c.expiry.Late
 	for _, k := range c.ruled {
 		if !r.exists {
-			k.results.set(row, schema.Null)
+			k.results.setNull(row)
 		} else if r.inEntry != 0 {
 			k.results.copy(row, &k.results, int(r.inEntry-1))
 		}
@@ -87,23 +87,22 @@ func (c *completion) combine(row int) (overflow schema.ColumnID) {
 // time wins, even if it lacks the value. Otherwise a row that arrives later could not know whether the
 // stored value belongs to the stored time.
 func (c *completion) winsByTime(row int, k *combinedColumn) bool {
-	given, stored := k.times.given.at(row), schema.Null
-	if given.Null {
-		return false
+	given, hasTime := k.times.given.integer(row)
+	if !hasTime || !c.replaced[row].exists {
+		return hasTime
 	}
-	if r := c.replaced[row]; r.exists {
-		stored = k.times.results.at(c.holderOf(row))
-		if e := c.expiry; e != nil && e.position == k.times.position && e.backdates(row, given, stored) {
-			return false // the stored time stays
-		}
+	holder := c.holderOf(row)
+	if e := c.expiry; e != nil && e.position == k.times.position && e.backdates(row, k.times.given.at(row), k.times.results.at(holder)) {
+		return false // the stored time stays
 	}
-	switch {
-	case stored.Null:
+	switch stored, ok := k.times.results.integer(holder); {
+	case !ok:
 		return true
-	case given.Int == stored.Int:
+	case given == stored:
 		return k.WinsTie(k.results.at(row), k.given.at(row))
+	default:
+		return given < stored == (k.Merge == schema.MergeFirst)
 	}
-	return given.Int < stored.Int == (k.Merge == schema.MergeFirst)
 }
 
 // holderOf returns where the results have the values of the row that a row replaces, until that row is
@@ -117,14 +116,16 @@ func (c *completion) holderOf(row int) int {
 
 // merge combines a row's given value into its result. ok is false for an overflow.
 func (k *combinedColumn) merge(row int) (ok bool) {
-	if k.results.isInteger[row] && k.given.isInteger[row] {
+	if k.results.form == asIntegers && k.results.isInteger[row] && k.given.isInteger[row] {
 		k.results.integers[row], ok = k.CombineIntegers(k.results.integers[row], k.given.integers[row])
 		return ok
 	}
 	stored := k.results.at(row)
 	v, ok := k.Combine(stored, k.given.at(row))
-	if _, spilled := k.results.spilled[row]; !spilled || !bytes.Equal(v.Bytes, stored.Bytes) {
+	if k.results.form != asCells {
 		k.results.set(row, v)
+	} else if v.Null != stored.Null || !bytes.Equal(v.Bytes, stored.Bytes) {
+		k.results.copy(row, &k.given, row)
 	}
 	return ok
 }

@@ -56,6 +56,15 @@ func (c cell) value(position int, column *schema.Column) schema.Value {
 	return *cmp.Or(column.Initial(), &schema.Null) // the column was added after the row was written
 }
 
+// appendTo appends the row's value in a column.
+func (c cell) appendTo(out *batch.ColumnBuilder, position int, column *schema.Column) {
+	if k := c.rows.Find(position, column.ID); k != nil {
+		out.AppendCell(k, c.row)
+	} else {
+		out.AppendValue(c.value(position, column))
+	}
+}
+
 // values returns the entire row, or nil if c is zero.
 func (c cell) values(s *schema.Schema) (row []schema.Value) {
 	for i := 0; c.rows != nil && i < len(s.Columns); i++ {
@@ -107,7 +116,8 @@ var (
 // free returns c to the pool, without its references to rows.
 func (c *completion) free() {
 	for _, k := range c.ruled {
-		k.given.others, k.results.others, k.results.spilled = nil, nil, nil
+		k.given.release()
+		k.results.release()
 		combinedColumns.Put(k)
 	}
 	clear(c.stored)
@@ -144,13 +154,7 @@ func (t *Tablet) rewriteRuns(semantics batch.Semantics,
 	next.merged = semantics >= batch.SecondSemantics
 	n := next.rows.Rows
 	omits := next.version == s.Version && len(next.rows.Columns) < len(s.Columns) // so all replicas have data format 9
-	seen := 0
-	for row := range uint32(n) {
-		if !m.deletions.has(next.first + row) {
-			seen++
-		}
-	}
-	rows := batch.NewBuilder(s.Columns, seen)
+	rows := batch.NewBuilder(s.Columns, m.fullRows(&next, len(s.Columns)))
 	for row, built := 0, 0; row < n; {
 		row = appendRun(rows, row)
 		before := built
@@ -192,6 +196,21 @@ func (t *Tablet) rewriteRuns(semantics batch.Semantics,
 	return bytes, nil
 }
 
+// fullRows estimates how many values each column of a batch has after its completion. A row that is already
+// deleted keeps only the values that it has, which are few in a wide table.
+func (m *memRowSet) fullRows(b *memBatch, columns int) int {
+	seen, values := 0, 0
+	for row := b.first; row < b.end(); row++ {
+		if !m.deletions.has(row) {
+			seen++
+		}
+	}
+	for i := range b.rows.Columns {
+		values += b.rows.Rows - b.rows.Columns[i].Nulls
+	}
+	return max(seen, values/columns)
+}
+
 // largeRowsBytes is the size from which a batch of completed rows is given its final memory. Growing it by
 // append would copy each value five times.
 const largeRowsBytes = 64 << 10
@@ -205,9 +224,11 @@ func reserveRest(rows *batch.Builder, factor int) {
 }
 
 // appendRow appends a completed row. A row that its own entry deletes is never visible, so many
-// updates of one key cost only one copy.
+// updates of one key cost only one copy. It also loses its merged texts, unless it is a marker, which
+// a flush writes.
 func (c *completion) appendRow(rows *batch.Builder, row int) (next int) {
-	seen := !c.mem.deletions.has(c.own.first + uint32(row))
+	number := c.own.first + uint32(row)
+	seen := !c.mem.deletions.has(number)
 	for i := range c.schema.Columns {
 		from, column := cell{&c.entry.Batch, row}, &c.schema.Columns[i]
 		var patches [][]byte
@@ -216,9 +237,12 @@ func (c *completion) appendRow(rows *batch.Builder, row int) (next int) {
 			continue
 		} else if seen {
 			from, patches = c.find(row, i)
+		} else if c.combined[i] != nil && c.combined[i].results.form == asCells && !c.mem.markers.rows.has(number) {
+			rows.Columns[i].AppendNull()
+			continue
 		}
-		if k := from.rows.Find(i, column.ID); k != nil && patches == nil {
-			rows.Columns[i].AppendCell(k, from.row)
+		if patches == nil {
+			from.appendTo(&rows.Columns[i], i, column)
 		} else {
 			rows.Columns[i].AppendValue(c.patched(from, i, patches))
 		}

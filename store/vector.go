@@ -9,115 +9,167 @@ import (
 	"nyala/store/schema"
 )
 
-// vector is a list of values of one type. Those of 64-bit integral types, which most counters have, are
-// not stored as schema.Value, which is seven times as large.
+// vector is a list of values of one column. A schema.Value is seven times as large as an integer, so the
+// commonest types avoid it. Each value is in one of three forms, which depends on the type alone.
 type vector struct {
+	column   *schema.Column
+	position int // of column in the tablet's schema
+	form     vectorForm
+
 	integers  []int64
-	isInteger []bool         // the value is in integers
-	others    []schema.Value // nil for those types, whose only other value is null
-
-	// spilled replaces the values that are in a spillFile, because copies of all may not fit in memory.
-	spilled map[int]spilledCell
+	isInteger []bool // otherwise the value is null
+	cells     []cell // a zero cell is null
+	values    []schema.Value
 }
 
-type spilledCell struct {
-	column *batch.Column
-	row    int
-}
+type vectorForm uint8
 
-// reset gives v a type and a length, and keeps the memory of its integers.
-func (v *vector) reset(t schema.Type, n int) {
-	v.isInteger, v.others, v.spilled = zeroed(v.isInteger, n), nil, nil
-	if t.Integral() && t.Width() == 8 {
-		v.integers = zeroed(v.integers, n)
-	} else {
-		v.others = make([]schema.Value, n)
+const (
+	// asIntegers is for the 64-bit integral types, which most counters and all timestamps have.
+	asIntegers vectorForm = iota
+	// asCells is for types of variable length. Their rules only choose among values, so these stay where
+	// they are: reading one may allocate memory, or even read a spillFile.
+	asCells
+	asValues
+)
+
+// reset makes v a list of n nulls, and keeps its memory.
+func (v *vector) reset(position int, column *schema.Column, n int) {
+	v.column, v.position = column, position
+	switch t := column.Type; {
+	case t.Integral() && t.Width() == 8:
+		v.form, v.integers, v.isInteger = asIntegers, zeroed(v.integers, n), zeroed(v.isInteger, n)
+	case t.Layout() == schema.Bytes:
+		v.form, v.cells = asCells, zeroed(v.cells, n)
+	default:
+		v.form, v.values = asValues, zeroed(v.values, n)
+		for i := range v.values {
+			v.values[i].Null = true
+		}
 	}
+}
+
+// release drops v's references to rows.
+func (v *vector) release() {
+	clear(v.cells)
+	clear(v.values)
+	v.column, v.cells, v.values = nil, v.cells[:0], v.values[:0]
 }
 
 // zeroed returns n zero values, in the memory of s if that is large enough.
 func zeroed[T any](s []T, n int) []T { return append(s[:0], make([]T, n)...) }
 
 func (v *vector) at(i int) schema.Value {
-	if v.others != nil {
-		if c, ok := v.spilled[i]; ok {
-			return c.column.Value(c.row)
-		}
-		return v.others[i]
+	switch {
+	case v.form == asIntegers:
+		return schema.Value{Null: !v.isInteger[i], Int: v.integers[i]}
+	case v.form == asValues:
+		return v.values[i]
+	case v.cells[i].rows == nil:
+		return schema.Null
 	}
-	return schema.Value{Null: !v.isInteger[i], Int: v.integers[i]}
+	return v.cells[i].value(v.position, v.column)
 }
 
+// integer is at for an integral type. ok is false for null.
+func (v *vector) integer(i int) (_ int64, ok bool) {
+	if v.form == asIntegers {
+		return v.integers[i], v.isInteger[i]
+	}
+	return v.values[i].Int, !v.values[i].Null
+}
+
+// set changes a value. The form must not be asCells.
 func (v *vector) set(i int, value schema.Value) {
-	if v.others != nil {
-		v.others[i] = value
-		delete(v.spilled, i)
-	} else {
+	if v.form == asIntegers {
 		v.integers[i], v.isInteger[i] = value.Int, !value.Null
-	}
-}
-
-// copy sets value i to value j of a vector of the same type.
-func (v *vector) copy(i int, from *vector, j int) {
-	if v.others != nil {
-		v.set(i, from.others[j])
-		if c, ok := from.spilled[j]; ok {
-			v.setSpilled(i, c)
-		}
 	} else {
-		v.integers[i], v.isInteger[i] = from.integers[j], from.isInteger[j]
+		v.values[i] = value
 	}
 }
 
-func (v *vector) setSpilled(i int, c spilledCell) {
-	if v.spilled == nil {
-		v.spilled = map[int]spilledCell{}
+func (v *vector) setNull(i int) {
+	switch v.form {
+	case asIntegers:
+		v.integers[i], v.isInteger[i] = 0, false
+	case asCells:
+		v.cells[i] = cell{}
+	case asValues:
+		v.values[i] = schema.Null
 	}
-	v.spilled[i] = c
+}
+
+// copy sets value i to value j of a vector of the same column.
+func (v *vector) copy(i int, from *vector, j int) {
+	switch v.form {
+	case asIntegers:
+		v.integers[i], v.isInteger[i] = from.integers[j], from.isInteger[j]
+	case asCells:
+		v.cells[i] = from.cells[j]
+	case asValues:
+		v.values[i] = from.values[j]
+	}
 }
 
 // isBelow reports whether value i is an integer below a bound.
 func (v *vector) isBelow(i int, bound int64) bool {
-	if v.others != nil {
-		return !v.others[i].Null && v.others[i].Int < bound
-	}
-	return v.isInteger[i] && v.integers[i] < bound
+	n, ok := v.integer(i)
+	return ok && n < bound
 }
 
-// load sets each value to what a row has in a column. It skips zero cells.
-func (v *vector) load(position int, column *schema.Column, rowOf func(i int) cell) {
-	for i := range v.isInteger {
-		from := rowOf(i)
-		if from.rows == nil {
-			continue
-		}
-		if k := from.rows.Find(position, column.ID); v.others == nil && k != nil && k.Type == column.Type && k.Sparse == nil {
-			v.integers[i], v.isInteger[i] = int64(binary.LittleEndian.Uint64(k.Values[8*from.row:])), !k.IsNull(from.row)
-		} else if k != nil && k.Sparse.IsSpilled() && !k.IsNull(from.row) {
-			v.setSpilled(i, spilledCell{k, from.row})
-		} else {
-			v.set(i, from.value(position, column))
+// load sets each value to what a row has in the column. It skips zero cells.
+func (v *vector) load(rows []cell) {
+	if v.form == asCells {
+		copy(v.cells, rows)
+		return
+	}
+	for i, from := range rows {
+		if from.rows != nil {
+			v.loadValue(i, from)
 		}
 	}
+}
+
+// loadValue is load for one row, and any form but asCells.
+func (v *vector) loadValue(i int, from cell) {
+	if k := from.rows.Find(v.position, v.column.ID); v.holdsIntegers(k) {
+		v.integers[i], v.isInteger[i] = int64(binary.LittleEndian.Uint64(k.Values[8*from.row:])), !k.IsNull(from.row)
+	} else {
+		v.set(i, from.value(v.position, v.column))
+	}
+}
+
+// holdsIntegers reports whether the values of k, which may be nil, can be copied to v.integers as they are.
+func (v *vector) holdsIntegers(k *batch.Column) bool {
+	return v.form == asIntegers && k != nil && k.Type == v.column.Type && k.Sparse == nil
 }
 
 // loadBatch is load for all rows of one batch.
-func (v *vector) loadBatch(position int, column *schema.Column, b *batch.Batch) {
-	k := b.Find(position, column.ID)
-	if v.others != nil || k == nil || k.Type != column.Type || k.Sparse != nil {
-		v.load(position, column, func(row int) cell { return cell{b, row} })
-		return
-	}
-	copy(v.integers, k.Int64s())
-	for row := range v.isInteger {
-		v.isInteger[row] = !k.IsNull(row)
+func (v *vector) loadBatch(b *batch.Batch) {
+	switch k := b.Find(v.position, v.column.ID); {
+	case v.form == asCells:
+		for row := range v.cells {
+			v.cells[row] = cell{b, row}
+		}
+	case v.holdsIntegers(k):
+		copy(v.integers, k.Int64s())
+		for row := range v.isInteger {
+			v.isInteger[row] = !k.IsNull(row)
+		}
+	default:
+		for row := range b.Rows {
+			v.loadValue(row, cell{b, row})
+		}
 	}
 }
 
-func (v *vector) appendTo(k *batch.ColumnBuilder, i int) {
-	if v.isInteger[i] {
-		k.AppendInt64(v.integers[i])
-	} else {
-		k.AppendValue(v.at(i))
+func (v *vector) appendTo(out *batch.ColumnBuilder, i int) {
+	switch {
+	case v.form == asIntegers && v.isInteger[i]:
+		out.AppendInt64(v.integers[i])
+	case v.form == asCells && v.cells[i].rows != nil:
+		v.cells[i].appendTo(out, v.position, v.column)
+	default:
+		out.AppendValue(v.at(i))
 	}
 }
