@@ -185,7 +185,7 @@ func (d *diskRowSet) readRows(rows []uint32, columns []schema.Column, wait bool,
 
 // scanRows starts a scan of the rows with these ascending numbers.
 func (d *diskRowSet) scanRows(rows []uint32, columns []schema.Column) (*rowset.Scan, error) {
-	o := rowset.ScanOptions{Columns: columns, Cached: len(rows) <= cachedRowsMax}
+	o := rowset.ScanOptions{Columns: columns, Cached: len(rows) <= cachedRowsMax, CachedDictionaries: true}
 	for i, row := range rows {
 		if i == 0 || row != rows[i-1] {
 			o.Only = o.Only.Add(int(row), int(row)+1)

@@ -261,7 +261,7 @@ func (c *cursor) dictionary() (*batch.Column, error) {
 	if c.chunk.dictionaryPages() == 0 {
 		return nil, corrupt("got none, want one for the ids in the page")
 	}
-	if p := c.tools.cache.get(c.chunk.sum); p != nil {
+	if p := c.tools.dictionaries.get(c.chunk.sum); p != nil {
 		c.dict = &p.col
 		return c.dict, nil
 	}
@@ -285,6 +285,6 @@ func (c *cursor) dictionary() (*batch.Column, error) {
 			return nil, fmt.Errorf("at %d: %w", off, err)
 		}
 	}
-	c.tools.cache.offer(c.file, c.chunk.sum, &page{col: *c.dict})
+	c.tools.dictionaries.offer(c.file, c.chunk.sum, &page{col: *c.dict})
 	return c.dict, nil
 }

@@ -55,9 +55,10 @@ type pageTools struct {
 	zstd *zstd.Decoder
 	body []byte // decompressed
 
-	cache      *cachedPages // that of the file being scanned; nil bypasses it
-	onlyCached bool         // a page that is not in memory fails with ErrNotCached
-	onlyLevels bool         // a page of a flat column says only which rows have a value
+	cache        *cachedPages // that of the file being scanned; nil bypasses it
+	dictionaries *cachedPages // likewise, for dictionaries
+	onlyCached   bool         // a page that is not in memory fails with ErrNotCached
+	onlyLevels   bool         // a page of a flat column says only which rows have a value
 }
 
 func newPageTools() (*pageTools, error) {

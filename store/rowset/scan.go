@@ -25,6 +25,9 @@ type ScanOptions struct {
 	Rows    int   // maximum rows to examine per ScanBatch, which also limits read-ahead; 0 means the default
 	Count   bool  // only count, so a ScanBatch has neither columns nor Numbers
 	Cached  bool  // use the RowSet's Cache; for scans of few rows
+	// CachedDictionaries uses the Cache for dictionaries alone. It is for repeated scans of scattered rows,
+	// which rarely need the same page again, but always the dictionary, which may be a hundred times as large.
+	CachedDictionaries bool
 	// Fields narrows the nested columns that contain any of these ids. Their cells need only have
 	// those subtrees, with the nulls, list lengths and map keys that lead to them.
 	Fields []schema.ColumnID
@@ -89,6 +92,9 @@ func newScan(f *parquetFile, o ScanOptions) (*Scan, error) {
 	s := &Scan{file: f, options: o, buffers: buffers, group: -1, fitting: max(1, batchBytes/(8*len(o.Columns)+1))}
 	if o.Cached {
 		buffers.cache = f.cache
+	}
+	if o.Cached || o.CachedDictionaries {
+		buffers.dictionaries = f.cache
 	}
 	if o.Where != nil {
 		s.ids = make([]predicateTable, len(o.Where.matchers))

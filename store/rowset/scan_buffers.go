@@ -82,6 +82,6 @@ func (b *scanBuffers) release() {
 		}
 		b.byLeaf[c.position], b.spare = nil, append(b.spare, c)
 	}
-	b.cursors, b.cache = b.cursors[:0], nil
+	b.cursors, b.cache, b.dictionaries = b.cursors[:0], nil, nil
 	scanBuffersPool.Put(b)
 }
