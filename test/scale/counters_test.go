@@ -71,14 +71,18 @@ func testCounters(t *testing.T) {
 	c.eventually("all replicas have the same files", c.replicasAgree)
 
 	var upserts, merges float64
-	plainTable := regexp.MustCompile(`, merge: \w+`).ReplaceAllString(countersTable, "")
 	for range 2 {
-		upserts += c.readAgain("upsert", plainTable, "write: upsert"+countersMapping).seconds
+		upserts += c.readAgain("upsert", withoutRules(countersTable), "write: upsert"+countersMapping).seconds
 		merges += c.readAgain("merge", countersTable, "write: merge"+countersMapping).seconds
 	}
 	c.logf("merges have %.2f times the rate of upserts", upserts/merges)
 	c.checkTotals()
 	c.checkEnd()
+}
+
+// withoutRules removes the merge rules from the definition of a table.
+func withoutRules(table string) string {
+	return regexp.MustCompile(`, (merge|by): \w+`).ReplaceAllString(table, "")
 }
 
 // ingestWithKills kills each node, and then all at once, while records are in flight. It returns when

@@ -61,7 +61,7 @@ func (v *pageViews) generate(r *record, i int64) {
 		second -= day + noise(i, 2)%(4*day)
 	}
 	// A session lasts up to half an hour. Its times are full seconds, so some of them are equal.
-	sessionBegan := second - noise(i, 3)%(hour/2)
+	sessionBegan := 6*day + second - noise(i, 3)%(hour/2) // positive, also for late events
 	r.integer("session", (sessionBegan*v.total+noise(i, 4)%v.total)/span/sessionEvents)
 	r.timestamp("time", (time.Date(2026, time.October, 18, 0, 0, 0, 0, time.UTC).Unix()+second)*1000)
 	r.quoted("country", []byte{byte('A' + noise(i, 5)%8), byte('A' + noise(i, 6)%5)})
@@ -73,7 +73,7 @@ func (v *pageViews) generate(r *record, i int64) {
 }
 
 // testTracking checks sessions and totals by time after kills. Then it reads the same topic into each
-// table alone, and into a plain one. The rates are only reported, because they depend on the machine.
+// table alone. The rates are only reported, because they depend on the machine.
 func testTracking(t *testing.T) {
 	python, err := foreign.Python("../interop/engines/requirements-duckdb.txt")
 	rig.Check(t, err)
@@ -116,16 +116,15 @@ func (c counters) addRollup(r rollup) {
 	c.Nyala(c.t, "apply", c.file("table.yaml"), "--add", "--yes")
 }
 
-// compareRates measures the upserts first and last, because the speed of the cores may change.
+// compareRates reads the topic into each table with upserts, which keep the last event of each key, and
+// then with merges. It also compares with a table of all events, in which no row replaces another.
 func (c counters) compareRates(rollups ...rollup) {
-	first := c.readAgain("upserts", plainPageViews, "write: upsert")
-	var readings []reading
+	appends := c.readAgain("all events", plainPageViews, "write: upsert")
 	for _, r := range rollups {
-		readings = append(readings, c.readAgain(r.name, r.table, "write: merge, "+r.connector))
-	}
-	last := c.readAgain("upserts", plainPageViews, "write: upsert")
-	for i, r := range readings {
-		c.logf("%s: %.2f times the rate of upserts, and %.2f times by CPU time", rollups[i].name,
-			(first.seconds+last.seconds)/2/r.seconds, (first.cpuSeconds+last.cpuSeconds)/2/r.cpuSeconds)
+		upserts := c.readAgain(r.name+", upserts", withoutRules(r.table), "write: upsert, "+r.connector)
+		merges := c.readAgain(r.name+", merges", r.table, "write: merge, "+r.connector)
+		c.logf("%s: %.2f times the rate of upserts (%.2f by CPU time), and %.2f times that of storing all events (%.2f)", r.name,
+			upserts.seconds/merges.seconds, upserts.cpuSeconds/merges.cpuSeconds,
+			appends.seconds/merges.seconds, appends.cpuSeconds/merges.cpuSeconds)
 	}
 }
