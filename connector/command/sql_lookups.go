@@ -1,0 +1,261 @@
+package command
+
+// Finds the JSON values that a script compares or sorts without a cast. It follows a value through
+// parentheses, a few functions and an alias, but does not parse SQL.
+
+import (
+	"fmt"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// lookup is a place in a script that reads a JSON value.
+type lookup struct {
+	text      string
+	isCertain bool // otherwise the name may mean something else, or the result may be right
+}
+
+func (l lookup) advice() string {
+	return fmt.Sprintf("%s is JSON, which DuckDB compares as text or as a rounded number: write (%[1]s)::double for a number, "+
+		"or (%[1]s->>'$') for text", l.text)
+}
+
+const (
+	sqlString = `'(?:[^']|'')*'`
+	sqlWord   = `(?:[\pL\pN_]+|"[^"]*")`
+)
+
+var (
+	// sqlToken matches a comment, a string, a name with its lookups, or an operator.
+	sqlToken = regexp.MustCompile(`--.*|(?s:/\*.*?\*/)|` + sqlString + `|` +
+		sqlWord + `(?:\.` + sqlWord + `|\[\s*` + sqlString + `\s*\])*|::|->>?|[<>=!]+|\S`)
+	// plainConstant matches the start of a number, or of text that is not a JSON string, object or array.
+	plainConstant = regexp.MustCompile(`^(?:[-.\d]|'[^"{\[])`)
+
+	sqlClauses   = strings.Fields("select from where group having qualify window order limit union except intersect ;")
+	sqlKeywords  = strings.Fields("select distinct where having qualify on by and or not when then else")
+	textTypes    = strings.Fields("varchar text string json")
+	orderingOps  = strings.Fields("< <= > >= between like ilike")
+	equalityOps  = strings.Fields("= == != <>")
+	passingCalls = strings.Fields("coalesce ifnull nullif lower upper trim json_extract any_value first last")
+	// orderingCalls order or match all their arguments, and orderingByCalls only those after the first.
+	orderingCalls   = strings.Fields("min max greatest least median quantile_disc starts_with ends_with prefix suffix")
+	orderingByCalls = strings.Fields("arg_min arg_max argmin argmax min_by max_by")
+)
+
+// token is a word or an operator of a script, with its surroundings.
+type token struct {
+	text       string // in lower case
+	start, end int    // in the script
+	opener     int    // the index of the parenthesis that encloses it, or -1
+	closer     int    // for an opening parenthesis, the index of its partner
+	clause     string // one of sqlClauses, or empty at the start of a parenthesis
+	item       int    // one more than the commas before it in that clause
+}
+
+type tokens []token
+
+func tokensOf(script string) (all tokens) {
+	levels := []token{{opener: -1}} // the surroundings inside each open parenthesis
+	for _, at := range sqlToken.FindAllStringIndex(script, -1) {
+		text := strings.ToLower(script[at[0]:at[1]])
+		if strings.HasPrefix(text, "--") || strings.HasPrefix(text, "/*") {
+			continue
+		}
+		if last := len(levels) - 1; text == ")" && last > 0 {
+			all[levels[last].opener].closer, levels = len(all), levels[:last]
+		}
+		level := &levels[len(levels)-1]
+		if slices.Contains(sqlClauses, text) {
+			level.clause, level.item = text, 1
+		} else if text == "," {
+			level.item++
+		}
+		all = append(all, token{text: text, start: at[0], end: at[1], opener: level.opener, clause: level.clause, item: level.item})
+		if text == "(" {
+			levels = append(levels, token{opener: len(all) - 1})
+		}
+	}
+	return all
+}
+
+// at returns the text of token i, or "" outside the script.
+func (t tokens) at(i int) string {
+	if i < 0 || i >= len(t) {
+		return ""
+	}
+	return t[i].text
+}
+
+func (t tokens) isAny(i int, texts ...string) bool { return slices.Contains(texts, t.at(i)) }
+
+// expression is the tokens from first to last.
+type expression struct{ first, last int }
+
+// callOf returns the name of the function of which e is a complete argument, or "".
+func (t tokens) callOf(e expression) string {
+	opener := t[e.first].opener
+	if opener < 0 || !t.isAny(e.first-1, "(", ",", "distinct") || !t.isAny(e.last+1, ")", ",", "as") {
+		return ""
+	}
+	return t.at(opener - 1)
+}
+
+// widen returns the largest expression around a JSON value that still has the text of one.
+func (t tokens) widen(e expression) expression {
+	for {
+		opener, call := t[e.first].opener, t.callOf(e)
+		castsToText := (call == "cast" || call == "try_cast") && t.isAny(e.last+2, textTypes...)
+		switch {
+		case e.last+2 < len(t) && (t.at(e.last+1) == "->" || t.at(e.last+1) == "::" && t.isAny(e.last+2, textTypes...)):
+			e.last += 2
+		case opener < 0 || t[opener].closer == 0:
+			return e
+		case castsToText || slices.Contains(passingCalls, call):
+			e = expression{opener - 1, t[opener].closer}
+		case opener == e.first-1 && t[opener].closer == e.last+1 && !t.namesFunction(opener-1):
+			e = expression{opener, t[opener].closer}
+		default:
+			return e
+		}
+	}
+}
+
+func (t tokens) namesFunction(i int) bool {
+	text := t.at(i)
+	return text != "" && text[0] >= 'a' && text[0] <= 'z' && !slices.Contains(sqlKeywords, text)
+}
+
+// isCompared reports whether e is ordered, matched, or equated with a constant other than true, false or
+// quoted JSON.
+func (t tokens) isCompared(e expression) bool {
+	if t.isAny(e.last+1, "::", "->>", "is") {
+		return false
+	}
+	before, after, call := e.first-1, e.last+1, t.callOf(e)
+	if t.at(after) == "not" {
+		after++
+	}
+	return t.isAny(after, orderingOps...) || t.isAny(before, orderingOps...) ||
+		t.isAny(after, equalityOps...) && plainConstant.MatchString(t.at(after+1)) ||
+		t.isAny(before, equalityOps...) && plainConstant.MatchString(t.at(before-1)) ||
+		t.at(after) == "in" && plainConstant.MatchString(t.at(after+2)) ||
+		slices.Contains(orderingCalls, call) || slices.Contains(orderingByCalls, call) && t.at(before) == ","
+}
+
+// isSorted reports whether e is a complete item of ORDER BY.
+func (t tokens) isSorted(e expression) bool {
+	return t[e.first].clause == "order" && t.isAny(e.first-1, "by", ",") &&
+		t.isAny(e.last+1, "", ",", ")", ";", "asc", "desc", "nulls", "limit", "offset")
+}
+
+// selectedAs returns the words by which ORDER BY can refer to e, if that is a complete item of SELECT.
+func (t tokens) selectedAs(e expression) (alias string, others []string) {
+	if t[e.first].clause != "select" || !t.isAny(e.first-1, "select", "distinct", ",") {
+		return "", nil
+	}
+	next := e.last + 1
+	if t.at(next) == "as" {
+		alias = t.at(next + 1)
+	} else if !t.isAny(next, ",", "from") && t.isAny(next+1, ",", "from") {
+		alias = t.at(next)
+	} else if !t.isAny(next, ",", "from") {
+		return "", nil
+	}
+	return alias, []string{strconv.Itoa(t[e.first].item), "all"}
+}
+
+// lookupFinder searches the statements of a script, one at a time.
+type lookupFinder struct {
+	script string
+	tokens
+	column    *regexp.Regexp    // matches a name that starts at a JSON column, and captures that and the next character
+	relations map[string]bool   // the names in FROM, which a word before a dot may also mean
+	selected  map[string]lookup // by its alias or position, as ORDER BY names it
+	aliases   map[string]lookup
+	isGrouped bool
+	found     []lookup
+}
+
+// comparedLookups returns the lookups that a script compares or sorts without a cast.
+func comparedLookups(script string, tables []jsonTable) (found []lookup) {
+	var names []string
+	for _, t := range tables {
+		for _, name := range slices.Concat(t.columns, t.maps) {
+			names = append(names, regexp.QuoteMeta(strings.ToLower(name)))
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	f := &lookupFinder{script: script, tokens: tokensOf(script),
+		column: regexp.MustCompile(`^(?:` + sqlWord + `\.)*?"?(` + strings.Join(names, "|") + `)"?([.\[]|$)`)}
+	for first := 0; first < len(f.tokens); {
+		end := first + 1
+		for end < len(f.tokens) && f.at(end-1) != ";" {
+			end++
+		}
+		f.search(first, end)
+		first = end
+	}
+	return f.found
+}
+
+// search finds the lookups of the statement that has the tokens [first, end).
+func (f *lookupFinder) search(first, end int) {
+	f.relations, f.selected, f.aliases, f.isGrouped = map[string]bool{}, map[string]lookup{}, map[string]lookup{}, false
+	for i, t := range f.tokens[first:end] {
+		f.isGrouped = f.isGrouped || t.text == "group"
+		if t.clause == "from" && !f.isAny(first+i-1, "on", "and", "or", "=") {
+			f.relations[t.text] = true
+		}
+	}
+	for i := first; i < end; i++ {
+		e := expression{i, i}
+		if l, ok := f.lookupAt(i); ok {
+			f.check(l, f.widen(e))
+		} else if l, ok := f.selected[f.at(i)]; ok && f.isSorted(e) {
+			f.check(l, e)
+		} else if l, ok := f.aliases[f.at(i)]; ok && f.at(i-1) != "as" {
+			f.check(lookup{text: l.text}, f.widen(e)) // outside ORDER BY, a column of that name comes first
+		}
+	}
+}
+
+// lookupAt returns the lookup that starts at token i.
+func (f *lookupFinder) lookupAt(i int) (_ lookup, ok bool) {
+	m, e := f.column.FindStringSubmatch(f.at(i)), expression{i, i}
+	switch {
+	case m == nil:
+		return lookup{}, false
+	case m[2] != "":
+	case f.at(i+1) == "->" && i+2 < len(f.tokens):
+		e.last = i + 2
+	case f.callOf(e) == "json_extract":
+		e = f.widen(e)
+	default:
+		return lookup{}, false
+	}
+	return lookup{f.script[f.tokens[e.first].start:f.tokens[e.last].end], m[2] != "." || !f.relations[m[1]]}, true
+}
+
+// check reports l if e, which has its value, is compared or sorted. Groups are mostly sorted by their
+// labels, for which the order of text is right.
+func (f *lookupFinder) check(l lookup, e expression) {
+	switch alias, others := f.selectedAs(e); {
+	case f.isCompared(e):
+		f.found = append(f.found, l)
+	case f.isSorted(e):
+		f.found = append(f.found, lookup{l.text, l.isCertain && !f.isGrouped})
+	case alias != "":
+		f.aliases[alias] = l
+		others = append(others, alias)
+		fallthrough
+	default:
+		for _, name := range others {
+			f.selected[name] = l
+		}
+	}
+}
