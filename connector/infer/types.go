@@ -80,6 +80,9 @@ func (d *draft) guess(c *column, name string) {
 		c.why = "looks like a time; without a zone in the values, type timestamp needs the connector's time_zone"
 	case !binds && f.form() == mixed:
 		c.why = "its values have mixed types"
+		if c.Type == stringType {
+			c.why += "; to compare its numbers as numbers, use json"
+		}
 	}
 	if choice.Truncates {
 		d.warnings = append(d.warnings, fmt.Sprintf("field %q has nanoseconds, which a timestamp truncates to microseconds: "+

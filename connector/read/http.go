@@ -91,7 +91,7 @@ func (r *Rows) setHeaders(w http.ResponseWriter) {
 // condition itself, which can be too long for a header.
 func (r *Rows) warning() string {
 	if doubt, ok := errors.AsType[*where.Error](r.plan.Doubt()); ok {
-		return fmt.Sprintf("the value %+.100q is also the name of a column, but is compared as text: put it in single quotes", doubt.Near)
+		return fmt.Sprintf("%+.100q: %s", doubt.Near, doubt.What)
 	}
 	if c := r.plan.Unfilled(); c != nil {
 		return fmt.Sprintf("column %+q is null in the rows from before it was added: run nyala apply --rebuild, or read its path %+.100q",

@@ -69,6 +69,11 @@ func (q *request) bindClause(view *catalog.Snapshot, s *schema.Schema, b *body, 
 	if err != nil {
 		return web.BadRequest("if: %v", err)
 	}
+	if doubt := condition.Doubt(); doubt != nil && (q.op == batch.Delete || condition.NeedsTypedJSON()) {
+		return web.BadRequest("if: %v", doubt)
+	} else if doubt != nil { // programs of earlier releases may rely on its text
+		q.doubt = "if: " + doubt.Error()
+	}
 	if condition.NeedsTypedJSON() && !view.Supports(catalog.FeatureTypedJSON) {
 		return web.Errorf(http.StatusConflict, "not_ready", "if: a test of a json value needs data format %d: "+
 			"finish the upgrade of all nodes", catalog.FeatureTypedJSON.Format())

@@ -192,6 +192,9 @@ func (s *Server) respond(w http.ResponseWriter, q *request, on basis, done outco
 	if warning := q.overwriteWarning(t.Schema); warning != "" {
 		warnings = append(warnings, warning)
 	}
+	if q.doubt != "" {
+		warnings = append(warnings, q.doubt)
+	}
 	answer.Warning = strings.Join(warnings, "; ")
 	return web.WriteJSON(w, answer)
 }

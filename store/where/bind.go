@@ -176,12 +176,13 @@ func (b *binder) leaf(n *Node, negated bool) (*Condition, error) {
 			op, values = mirrored[op], []Operand{left}
 		}
 	} else if err == nil && !b.exact {
-		b.noteDoubt(left, values)
+		b.doubtNames(left, values)
 	}
 	if err != nil {
 		return nil, err
 	}
 	t := &test{b, column, values}
+	t.doubtOrder(op)
 	testsNull := op == IsNull || (op == Equal || op == NotEqual) && values[0].Null
 	if err := column.CheckScalar(); err != nil && op != Contains && !testsNull {
 		return nil, b.fail(n.Left, err)

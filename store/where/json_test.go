@@ -172,12 +172,24 @@ func TestOnValuesSeesJSONAsRecordsSpellIt(t *testing.T) {
 	}
 }
 
-func TestValueThatNamesAColumnIsDoubted(t *testing.T) {
+func TestValueThatMayNotBeMeantAsTextIsDoubted(t *testing.T) {
 	for text, want := range map[string]bool{
 		"host != exit_page": true, "host in (a, EXIT_PAGE)": true, "not (v = 1 or host = t.exit_page)": true, "doc.a != doc.b": true,
 		`"host" = "exit_page"`: true, "(host, v) = (exit_page, 1)": true,
 		"host != 'exit_page'": false, `host = "exit_page"`: false, "host = 'exit_page'::value": false, "host = example.com": false,
 		"host = exit_page.html": false, "a = host": false, "host = null": false,
+
+		"host != `exit_page`": true, "host != lower(exit_page)": true, "host != (exit_page)": true, "host != [exit_page]": true,
+		"host != exit_page::text": true, "host != s.exit_page": true, "host != main.t.exit_page": true, "doc.a != v+1": true,
+		"doc.a != -v": true, "host != exit_page||v": true, "doc.a != doc->>b": true,
+		"host = host-1": false, "host = /a/host": false, "host = order.host": false, "host = lower(x)": false,
+
+		"host > 100": true, "100 < host": true, "not host between 1 and 9.5": true, "doc.a > 1,000": true, "doc.a > 100USD": true,
+		"host > '100'": false, "host = 100": false, "host > 2026-11-20": false, "doc.a > 100": false, "doc.a > 1e3": false,
+		"doc.a > 2026-11-20": false, "host > '100'::value": false,
+
+		"doc.seen < '30d ago'": true, "doc.seen < now": true, "m['a'] > '1h ago'::value": true, "host < '30d ago'": true,
+		"doc.seen = now": false, "doc.seen < 'now'::utf8": false, "host > 'now'::value": false,
 	} {
 		if doubt := mustBind(t, text).Doubt(); (doubt != nil) != want {
 			t.Errorf("%s: got %v, want a doubt: %v", text, doubt, want)

@@ -54,6 +54,19 @@ type step struct {
 // PathOf returns the path that is a complete column.
 func PathOf(c *schema.Column) *Path { return &Path{Column: *c, IDs: []schema.ColumnID{c.ID}} }
 
+// RecordNames returns the names of the fields that lead from the column to the path's end, as a record
+// has them.
+func (p *Path) RecordNames(s *schema.Schema) (names []string) {
+	for _, step := range slices.Concat(p.steps, p.spread) {
+		if step.from == schema.Struct {
+			names = append(names, s.ByID(step.field).RecordName())
+		} else if !step.all {
+			names = append(names, step.key)
+		}
+	}
+	return names
+}
+
 // IsPath reports whether text starts at a nested or json column. Other text with dots or brackets may
 // be a value.
 func IsPath(table string, s *schema.Schema, text string) bool {

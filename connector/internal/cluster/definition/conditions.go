@@ -9,10 +9,13 @@ import (
 
 	"nyala/configs"
 	"nyala/connector/catalog"
+	"nyala/connector/control"
+	"nyala/ingest/transform"
+	"nyala/store/schema"
 	"nyala/store/where"
 )
 
-// checkConditions rejects a new condition that probably means another column by a value, or that some
+// checkConditions rejects a new condition that probably does not mean what it says, or that some
 // nodes would evaluate differently. A condition that a connector already has gets at most a warning,
 // because it must keep working.
 func checkConditions(current, next *configs.Config, w catalog.Wanted, view *catalog.Snapshot) (warnings []string, no []configs.Rejection) {
@@ -26,12 +29,10 @@ func checkConditions(current, next *configs.Config, w catalog.Wanted, view *cata
 			continue // control.DecodingChecks reports it
 		}
 		path, isNew := []string{"connectors", k.Name, "where"}, !hasCondition(current, k, view)
-		if doubt, ok := errors.AsType[*where.Error](condition.Doubt()); ok && isNew {
-			no = append(no, reject(path, "put the value in single quotes if you mean that text",
-				"the condition of connector %s has the value %s, which is also a column, but it cannot compare two columns",
-				k.Name, doubt.Near))
-		} else if ok {
-			warnings = append(warnings, fmt.Sprintf("connector %s: %v", k.Name, doubt))
+		if doubt := doubtOf(condition, w, k.Name, w.Tables[table].Schema); doubt != "" && isNew {
+			no = append(no, reject(path, "change the condition", "the condition of connector %s is doubtful: %s", k.Name, doubt))
+		} else if doubt != "" {
+			warnings = append(warnings, fmt.Sprintf("the condition of connector %s is doubtful: %s", k.Name, doubt))
 		}
 		if isNew && condition.NeedsTypedJSON() && !view.Supports(catalog.FeatureTypedJSON) {
 			no = append(no, reject(path, "finish the upgrade of all nodes", "the condition of connector %s tests a json value, "+
@@ -39,6 +40,24 @@ func checkConditions(current, next *configs.Config, w catalog.Wanted, view *cata
 		}
 	}
 	return warnings, no
+}
+
+// doubtOf returns why a connector's condition may select other records than its author thinks, or "".
+func doubtOf(condition *where.Condition, w catalog.Wanted, connector string, table *schema.Schema) string {
+	if doubt, ok := errors.AsType[*where.Error](condition.Doubt()); ok {
+		return fmt.Sprintf("%s: %s", doubt.Near, doubt.What)
+	}
+	for _, k := range w.Connectors {
+		if k.Name != connector {
+			continue
+		}
+		s, _ := control.ParseSettings(k.Settings) // this node has written the text
+		if path := transform.DroppedPath(s.Options, table, condition); path != nil {
+			return path.Name + " is always null, because drop_fields removes it first: " +
+				"keep the field, or read it into a column of its own and test that"
+		}
+	}
+	return ""
 }
 
 // hasCondition reports whether a connector already runs with its condition. The data of an early

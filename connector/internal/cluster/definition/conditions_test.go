@@ -30,13 +30,24 @@ func TestOnlyANewConditionIsRejectedForAValueThatNamesAColumn(t *testing.T) {
 		if !strings.Contains(fmt.Sprint(plan.Warnings), "also the name of a column") {
 			t.Errorf("got the warnings %q", plan.Warnings)
 		}
-		c.WantRejection(clustertest.Replacing(filtering("kind != click", click)), "has the value click, which is also a column")
+		c.WantRejection(clustertest.Replacing(filtering("kind != click", click)), "click: the value is also the name of a column")
 		c.Apply(clustertest.Replacing(filtering("kind != 'click'", click)))
 	})
 }
 
+func TestConditionOnADroppedPathIsRejected(t *testing.T) {
+	clustertest.OnOneNode(t, filtering("kind = 'a'", ""), func(t *testing.T, c clustertest.OneNode) {
+		dropping := func(where string) string {
+			return strings.Replace(filtering(where, ""), "where:", "drop_fields: [doc.env], where:", 1)
+		}
+		c.WantRejection(clustertest.Replacing(dropping("doc.env.name = 'prod'")), "doc.env.name is always null")
+		c.WantRejection(clustertest.Replacing(dropping("doc.seen > '7d ago'")), "a relative time needs")
+		c.Apply(clustertest.Replacing(dropping("doc.plan = 'pro'")))
+	})
+}
+
 func TestConditionsOfFilesAreChecked(t *testing.T) {
-	for where, want := range map[string]string{"kind != doc": "which is also a column", "doc.n > 100": "needs data format 9"} {
+	for where, want := range map[string]string{"kind != doc": "also the name of a column", "doc.n > 100": "needs data format 9"} {
 		synctest.Test(t, func(t *testing.T) {
 			head, _, _ := strings.Cut(clustertest.Config, "tables:")
 			c := clustertest.NewOf(t, 1, 1, 1, head+filtering(where, ""), kfake.NumBrokers(1), kfake.Ports(9092))

@@ -72,6 +72,8 @@ func (m *mapping) checkRenamed() {
 			path := from
 			if m.now.Fields[from] != "" {
 				path = m.now.Fields[from]
+			} else if i := m.has.Position(from); i >= 0 && m.has.Columns[i].From != "" {
+				path = m.has.Columns[i].From
 			}
 			m.reject(at, fmt.Sprintf("set fields: {%s: %s} in the connector, or name the field that records have now", c.Name, path),
 				"does not say where the renamed column %s comes from", c.Name)

@@ -36,11 +36,31 @@ func TestDoubtfulConditionsDeleteNothing(t *testing.T) {
 		c.AwaitDecided("n1", 2)
 		for _, purge := range []bool{false, true} {
 			_, err := tryDelete(c, "events", api.DeleteRequest{Where: []string{"id > 0", "email != text"}, Purge: purge})
-			clustertest.WantRemote(t, err, "bad_request", "write 'text' if you mean that text")
+			clustertest.WantRemote(t, err, "bad_request", "also the name of a column")
+			_, err = tryDelete(c, "events", api.DeleteRequest{Where: []string{"email > 100"}, Purge: purge})
+			clustertest.WantRemote(t, err, "bad_request", "9 is above 100")
+			_, err = tryDelete(c, "events", api.DeleteRequest{Where: []string{"extra.seen < '30d ago'"}, Purge: purge})
+			clustertest.WantRemote(t, err, "bad_request", "a relative time needs")
 		}
 		_, err := tryDelete(c, "events", purging("extra.n = 1"))
 		clustertest.WantRemote(t, err, "not_ready", "needs data format 9")
 		wantDeleted(c, "events", api.DeleteRequest{Where: []string{"email = 'text'"}}, 1, 0)
 		c.WantColumn("events", "id", "1")
+	})
+}
+
+func TestPurgeByAPathThatTheConnectorRemoves(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newPeople(t, 1, "    add:", "    fields: {email: extra.email}\n    hash_columns: [email]\n    hash_secret: "+clustertest.Secret+
+			"\n    drop_fields: [extra.phone]\n    add:")
+		defer c.StopAll()
+		c.ProduceValues(strings.Replace(person(0, 1, "", ""), `{"n":1}`, `{"email":"`+ann+`","phone":"555"}`, 1))
+		c.AwaitDecided("n1", 1)
+		_, err := tryDelete(c, "events", purging("extra.email = '"+ann+"'"))
+		clustertest.WantRemote(t, err, "bad_request", "extra.email is hashed")
+		if d := wantDeleted(c, "events", purging("extra.phone = '555'"), 0, 0); !strings.Contains(strings.Join(d.OutOfReach, ""), "extra.phone") {
+			t.Errorf("got %q out of reach", d.OutOfReach)
+		}
+		wantDeleted(c, "events", purging("extra.email = '"+ann+"' or email = '"+ann+"'"), 1, 0)
 	})
 }

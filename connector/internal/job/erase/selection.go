@@ -3,6 +3,7 @@ package erase
 // Which rows, dead letters and replayed rows a request selects.
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -12,11 +13,13 @@ import (
 	"nyala/connector/catalog"
 	"nyala/connector/read/query"
 	"nyala/connector/web"
+	"nyala/ingest/transform"
 	"nyala/offsets"
 	"nyala/store"
 	"nyala/store/batch"
 	"nyala/store/rowset"
 	"nyala/store/schema"
+	"nyala/store/where"
 )
 
 // request is a user's request, with what another node needs to select the same rows.
@@ -151,10 +154,34 @@ func (r *run) addHashes(view *catalog.Snapshot) error {
 	if err != nil {
 		return web.BadRequest("%v", err)
 	}
+	if err := r.checkRemovedPaths(view, t, h); err != nil {
+		return err
+	}
 	r.Where, r.Hashed = conditions, true
 	if len(h.used) > 0 {
 		r.outOfReach("values of the hashed column %s under a secret that the catalog no longer has (it has %d), or that only a pattern "+
 			"or range would match: pass their hashes", h.used[0], len(h.secrets))
+	}
+	return nil
+}
+
+// checkRemovedPaths handles the conditions on a field that a connector removes from its column, because it
+// drops or hashes it. They can match only the rows from before that setting.
+func (r *run) checkRemovedPaths(view *catalog.Snapshot, t *catalog.Table, h *hashing) error {
+	plan, err := query.Bind(r.Table, t.Schema, query.Request{Where: r.Where, Count: true})
+	if err != nil {
+		return nil // selectFrom reports it
+	}
+	var dropped *where.Path
+	for _, s := range settingsOf(view, t) {
+		if path := s.Transforms.HashedPath(s.Options, t.Schema, plan.Condition()); path != nil && len(h.used) == 0 && len(h.active) > 0 {
+			return web.BadRequest("%s is hashed, so rows have only its hash, in another column: "+
+				"add a test of that column with or (the hashed columns are %s)", path.Name, strings.Join(h.active, ", "))
+		}
+		dropped = cmp.Or(dropped, transform.DroppedPath(s.Options, t.Schema, plan.Condition()))
+	}
+	if dropped != nil {
+		r.outOfReach("rows from which a connector has dropped %s: select them by another column", dropped.Name)
 	}
 	return nil
 }
