@@ -344,7 +344,9 @@ func (t *Tablet) applyEntry(e Entry, data []byte, r Result) Result {
 		}
 		r.Report = t.reportLocked(p)
 		if p.Batch.Rows > 0 {
-			s.mem.bytes.Add(entryBytes(data, &p.Batch))
+			// Completed rows replace the entry in memory, and are counted already. If the entry is larger, it
+			// still counts, because that bounds the log that a restart replays.
+			s.mem.bytes.Add(max(entryBytes(data, &p.Batch)-t.entryMemory.completed, 0))
 			s.batches = s.mem.batches
 		}
 		if len(data) >= queuedBytes {

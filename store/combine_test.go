@@ -73,6 +73,24 @@ func TestEntriesThatCannotBeExactAreMalformed(t *testing.T) {
 	}
 }
 
+// Counting both the entry and its completed rows would double the number of flushes.
+func TestMergedEntryIsCountedOnce(t *testing.T) {
+	keys := make([]int64, 4096)
+	for i := range keys {
+		keys[i] = int64(i)
+	}
+	memory := map[batch.Op]int64{}
+	for _, op := range []batch.Op{batch.Upsert, batch.Merge} {
+		tablet, w := benchTablet(t, counterSchema()), counterWrite(0, 1, keys...)
+		w.Op = op
+		applyNext(tablet, batch.AppendWrite(nil, w))
+		memory[op] = tablet.mu.mem.bytes.Load()
+	}
+	if upsert, merge := memory[batch.Upsert], memory[batch.Merge]; merge < upsert || merge > upsert+upsert/4 {
+		t.Errorf("got %d bytes for a merge, want about the %d of an upsert", merge, upsert)
+	}
+}
+
 // BenchmarkCounters compares merges with upserts of the same rows, in memory.
 func BenchmarkCounters(b *testing.B) {
 	const rows, per = 1 << 19, 4096
