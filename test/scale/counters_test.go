@@ -137,7 +137,15 @@ func (c counters) watch(done func(stored int64) bool) {
 }
 
 // reading is what the nodes have spent from a topic's first record to its last.
-type reading struct{ seconds, cpuSeconds float64 }
+type reading struct {
+	seconds, cpuSeconds float64
+	referenceMicros     float64 // shows how slow the cores were meanwhile
+}
+
+// rateOver returns the ratio of r's rate to that of another reading, if the cores had been equally fast.
+func (r reading) rateOver(other reading) float64 {
+	return other.seconds / other.referenceMicros / (r.seconds / r.referenceMicros)
+}
 
 // readAgain replaces the table and its connector, and waits until they have the entire topic.
 func (c counters) readAgain(name, table, connector string) reading {
@@ -155,9 +163,10 @@ func (c counters) readAgain(name, table, connector string) reading {
 		return stored > 0
 	})
 	c.logf("%s: reading at http://%s", name, c.client().Server)
-	c.watch(func(stored int64) bool { return stored == c.topic.sent })
-	took, records := reading{time.Since(began).Seconds(), c.history.account(c.Nodes).cpuSeconds - cpu}, float64(c.topic.sent)
-	c.logf("%s: %.0f records a second, %.2f us of CPU each", name, records/took.seconds, took.cpuSeconds*1e6/records)
+	reference := c.referenceMicros(func() { c.watch(func(stored int64) bool { return stored == c.topic.sent }) })
+	took, records := reading{time.Since(began).Seconds(), c.history.account(c.Nodes).cpuSeconds - cpu, reference}, float64(c.topic.sent)
+	c.logf("%s: %.0f records a second, %.2f us of CPU each, while the reference work took %.0f us",
+		name, records/took.seconds, took.cpuSeconds*1e6/records, reference)
 	return took
 }
 

@@ -123,8 +123,7 @@ func (c counters) compareRates(rollups ...rollup) {
 	for _, r := range rollups {
 		upserts := c.readAgain(r.name+", upserts", withoutRules(r.table), "write: upsert, "+r.connector)
 		merges := c.readAgain(r.name+", merges", r.table, "write: merge, "+r.connector)
-		c.logf("%s: %.2f times the rate of upserts (%.2f by CPU time), and %.2f times that of storing all events (%.2f)", r.name,
-			upserts.seconds/merges.seconds, upserts.cpuSeconds/merges.cpuSeconds,
-			appends.seconds/merges.seconds, appends.cpuSeconds/merges.cpuSeconds)
+		c.logf("%s: %.2f times the rate of upserts (%.2f uncorrected), and %.2f times that of storing all events (%.2f)", r.name,
+			merges.rateOver(upserts), upserts.seconds/merges.seconds, merges.rateOver(appends), appends.seconds/merges.seconds)
 	}
 }
