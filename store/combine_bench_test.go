@@ -30,7 +30,8 @@ func pageViewEntry(rng *rand.Rand, op batch.Op, first int64, rows int) []byte {
 	const hour, day, sessionEvents = 15_000, 24 * 15_000, 10 // in events
 	b := batch.NewBuilder(sessionSchema().Columns, rows)
 	w := &batch.Write{Header: batch.Header{Kind: batch.KindWrite}, Op: op, Segment: make([]uint16, rows)}
-	w.Segments = []offsets.Segment{{Source: offsets.Source{Connector: "app"}, Range: offsets.Range{First: first, Next: first + int64(rows)}}}
+	covered := offsets.Range{First: first, Next: first + int64(rows)}
+	w.Segments = []offsets.Segment{{Source: offsets.Source{Connector: "app"}, Range: covered}}
 	sessions := make([]int64, rows)
 	for row := range rows {
 		at := first + int64(row) - rng.Int64N(hour)

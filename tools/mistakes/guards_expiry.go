@@ -14,7 +14,7 @@ func expiryGuards() []guard {
 	const backlog, keepDeleted = "TestDeadLetterInABacklogKeepsItsRowFromRestarting", "TestKeepDeletedKnowsEveryDelete"
 	return []guard{
 		one("a record may have any time", "ingest/convert.go", `d.expiryBounds; p != nil`, never, "TestImplausibleTimeDeletesNoRow", rows),
-		one("a write adds to an expired row", "store/vector.go", `v.integers[i] < bound`, never,
+		one("a write adds to an expired row", "store/vector.go", `ok && n < bound`, never,
 			"TestRestoredTableRestartsTheSameCounters", "n of copy: got"),
 		one("a replay backdates a row", "store/expiry.go", `given.Int < stored.Int`, never, "TestReplayDoesNotBackdateARow", rows),
 		one("a put ignores a paused connector", times, `w.CurrentUntil < e.Now`, never, "TestWriteSparesARowWhoseRefreshWaitsElsewhere",

@@ -51,14 +51,15 @@ func TestDoubtfulConditionsDeleteNothing(t *testing.T) {
 
 func TestPurgeByAPathThatTheConnectorRemoves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		c := newPeople(t, 1, "    add:", "    fields: {email: extra.email}\n    hash_columns: [email]\n    hash_secret: "+clustertest.Secret+
-			"\n    drop_fields: [extra.phone]\n    add:")
+		c := newPeople(t, 1, "    add:", "    fields: {email: extra.email}\n    hash_columns: [email]\n"+
+			"    hash_secret: "+clustertest.Secret+"\n    drop_fields: [extra.phone]\n    add:")
 		defer c.StopAll()
 		c.ProduceValues(strings.Replace(person(0, 1, "", ""), `{"n":1}`, `{"email":"`+ann+`","phone":"555"}`, 1))
 		c.AwaitDecided("n1", 1)
 		_, err := tryDelete(c, "events", purging("extra.email = '"+ann+"'"))
 		clustertest.WantRemote(t, err, "bad_request", "extra.email is hashed")
-		if d := wantDeleted(c, "events", purging("extra.phone = '555'"), 0, 0); !strings.Contains(strings.Join(d.OutOfReach, ""), "extra.phone") {
+		d := wantDeleted(c, "events", purging("extra.phone = '555'"), 0, 0)
+		if !strings.Contains(strings.Join(d.OutOfReach, ""), "extra.phone") {
 			t.Errorf("got %q out of reach", d.OutOfReach)
 		}
 		wantDeleted(c, "events", purging("extra.email = '"+ann+"' or email = '"+ann+"'"), 1, 0)
