@@ -229,6 +229,7 @@ func reserveRest(rows *batch.Builder, factor int) {
 func (c *completion) appendRow(rows *batch.Builder, row int) (next int) {
 	number := c.own.first + uint32(row)
 	seen := !c.mem.deletions.has(number)
+	dropsTexts := c.entry.Header.Semantics >= batch.ThirdSemantics
 	for i := range c.schema.Columns {
 		from, column := cell{&c.entry.Batch, row}, &c.schema.Columns[i]
 		var patches [][]byte
@@ -237,7 +238,7 @@ func (c *completion) appendRow(rows *batch.Builder, row int) (next int) {
 			continue
 		} else if seen {
 			from, patches = c.find(row, i)
-		} else if c.combined[i] != nil && c.combined[i].results.form == asCells && !c.mem.markers.rows.has(number) {
+		} else if dropsTexts && c.combined[i] != nil && c.combined[i].results.form == asCells && !c.mem.markers.rows.has(number) {
 			rows.Columns[i].AppendNull()
 			continue
 		}

@@ -87,6 +87,7 @@ const (
 	SecondSemantics
 	// ThirdSemantics needs data format 9. The tablet records each delete, also that of an Erase. A delete without
 	// a version keeps the older records of its row out, and a condition compares JSON values by their types.
+	// A row that its own entry replaces has no merged texts, which changes the checksums of a flush.
 	ThirdSemantics
 )
 
