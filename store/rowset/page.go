@@ -266,6 +266,10 @@ func (d *pageDecoder) decodeValues(e format.Encoding, body []byte, p *page) (err
 	n := p.col.Rows
 	switch {
 	case e == format.RLEDictionary:
+		if cap(body)-len(body) < slack { // parquet-go would allocate a padded copy for each page
+			d.body = append(grow(d.body, len(body)+slack)[:0], body...)
+			body = d.body
+		}
 		d.ints32 = grow(d.ints32, min(n, bitPageRows)+slack)
 		if d.ints32, err = d.idCodes.DecodeInt32(d.ints32[:0], body); err != nil || len(d.ints32) < n {
 			return miscounted("dictionary ids", len(d.ints32), n, err)

@@ -100,6 +100,10 @@ func spreadFixed(c *batch.Column) {
 // spreadValues moves the values at the start of v to the rows of c that are not null, and zeroes the others.
 // It works backwards, so that it needs no second buffer.
 func spreadValues[T any](v []T, c *batch.Column) {
+	if c.Nulls*sparseShare <= c.Rows {
+		spreadRuns(v, c)
+		return
+	}
 	n := c.Rows - c.Nulls
 	clear(v[n:])
 	var zero T
@@ -111,6 +115,22 @@ func spreadValues[T any](v []T, c *batch.Column) {
 			value := v[n]
 			v[n] = zero
 			v[8*at+last] = value
+		}
+	}
+}
+
+// spreadRuns is spreadValues for a column with few nulls. It moves all values between two of them at once.
+func spreadRuns[T any](v []T, c *batch.Column) {
+	var zero T
+	end, nulls := len(v), c.Nulls // the rows from end on are final, and this many nulls precede them
+	for at := (len(v) - 1) >> 3; nulls > 0; at-- {
+		for left := ^c.Valid[at]; left != 0; {
+			last := bits.Len8(left) - 1
+			left &^= 1 << last
+			if row := 8*at + last; row < end {
+				copy(v[row+1:end], v[row+1-nulls:])
+				v[row], end, nulls = zero, row, nulls-1
+			}
 		}
 	}
 }
