@@ -21,6 +21,7 @@ type scratch struct {
 	keys   batch.Keys // of the entry, if the MemRowSet is keyless
 	hashes []uint64   // by key; empty until hash is called
 	older  []storedRow
+	newest []uint32 // by key; empty until findNewest is called
 	order  []uint32 // positions of the keys in ascending order; empty until within is called
 	wanted []uint32
 	sorter batch.Sorter

@@ -134,7 +134,7 @@ func (t *Tablet) mergeRows(p *batch.Parsed, r *Result, keys *batch.Keys, allNew 
 		return bytes, nil
 	}
 	partial.reportReturned(&t.scratch)
-	return t.rewriteRuns(p.Header.Semantics, partial.appendRow)
+	return t.rewriteRuns(p.Header.Semantics, newCompletedRows(partial).appendRun)
 }
 
 // resolve decides the effect of each row that write has just appended, and counts it in r. allNew

@@ -45,13 +45,12 @@ func (c *completion) loadCombined() {
 
 // newCombinedColumn loads the stored values in one loop, so that their cache misses overlap.
 func (c *completion) newCombinedColumn(position int) *combinedColumn {
-	column, n := &c.schema.Columns[position], len(c.stored)
 	k := combinedColumns.Get().(*combinedColumn)
-	k.Column, k.position, k.times = column, position, nil
-	k.given.reset(position, column, n)
-	k.results.reset(position, column, n)
-	k.given.loadBatch(&c.entry.Batch)
-	k.results.load(c.stored)
+	k.Column, k.position, k.times = &c.schema.Columns[position], position, nil
+	k.given.reset(c, position)
+	k.results.reset(c, position)
+	k.given.loadGiven()
+	k.results.loadStored()
 	return k
 }
 
@@ -61,6 +60,10 @@ func (c *completion) combine(row int) (overflow schema.ColumnID) {
 	merges, r := c.entry.Op(row) == batch.Merge, &c.replaced[row]
 	late := c.expiry != nil && c.expiry.Late
 	for _, k := range c.ruled {
+		if !r.exists && k.times == nil && k.results.form != asValues { // no rule changes or rejects such a value
+			k.results.copy(row, &k.given, row)
+			continue
+		}
 		if !r.exists {
 			k.results.setNull(row)
 		} else if r.inEntry != 0 {
@@ -116,10 +119,23 @@ func (c *completion) holderOf(row int) int {
 
 // merge combines a row's given value into its result. ok is false for an overflow.
 func (k *combinedColumn) merge(row int) (ok bool) {
-	if k.results.form == asIntegers && k.results.isInteger[row] && k.given.isInteger[row] {
-		k.results.integers[row], ok = k.CombineIntegers(k.results.integers[row], k.given.integers[row])
+	if k.results.form != asIntegers {
+		return k.mergeValues(row)
+	}
+	switch result, given := &k.results.integers[row], k.given.integers[row]; {
+	case !k.given.isSet[row]:
+		return true
+	case !k.results.isSet[row]:
+		*result, k.results.isSet[row] = given, true
+		return true
+	default:
+		*result, ok = k.CombineIntegers(*result, given)
 		return ok
 	}
+}
+
+// mergeValues is merge for the other forms.
+func (k *combinedColumn) mergeValues(row int) (ok bool) {
 	stored := k.results.at(row)
 	v, ok := k.Combine(stored, k.given.at(row))
 	if k.results.form != asCells {

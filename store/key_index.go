@@ -111,8 +111,8 @@ func (x *keyIndex) touch(hashes []uint64) (sum uint64) {
 //go:noinline
 func (x *keyIndex) touchKeys(keys *batch.Keys, hashes []uint64) (sum byte) {
 	for _, h := range hashes {
-		if row1 := uint32(x.slots[h>>x.shift]); row1 != 0 {
-			if key := keys.At(int(row1 - 1)); len(key) > 0 {
+		if s := x.slots[h>>x.shift]; s != 0 && (s^h)&fingerprint == 0 {
+			if key := keys.At(int(uint32(s) - 1)); len(key) > 0 {
 				sum += key[0]
 			}
 		}

@@ -60,7 +60,7 @@ func (t *Tablet) findOlder(b *batch.Batch, keys *batch.Keys) error {
 	}
 	x.ranges.reset()
 	x.ranges.take(b)
-	x.older = x.older[:0]
+	x.older, x.newest = x.older[:0], x.newest[:0]
 	if len(s.frozen) == 0 && len(s.disks) == 0 {
 		return nil
 	}
@@ -168,11 +168,30 @@ func (t *Tablet) findOnDisk(b *batch.Batch, keys *batch.Keys) (err error) {
 // findActive marks the keys of the active MemRowSet as found. Their rows in files are dead, and a popular
 // key has some in every file.
 func (x *scratch) findActive(m *memRowSet, keys *batch.Keys) {
+	for i, row1 := range x.findNewest(m, keys) {
+		x.found[i] = x.found[i] || row1 != 0
+	}
+}
+
+// findNewest returns each key's newest row in the active MemRowSet before the entry, plus one, or 0 if it has none.
+// It searches only once for each findOlder, and must not be called after the entry is resolved.
+func (x *scratch) findNewest(m *memRowSet, keys *batch.Keys) []uint32 {
+	if len(x.newest) > 0 {
+		return x.newest
+	}
+	x.newest = zeroed(x.newest, keys.Len())
+	if !m.indexed() { // all keys are new
+		return x.newest
+	}
 	x.hash(keys)
 	for i, h := range x.hashes {
 		m.index.prefetch(x.hashes, i)
-		x.found[i] = x.found[i] || m.find(h, keys.At(i)) != 0
+		if i%probeGroup == 0 {
+			m.index.touchKeys(m.keys, x.hashes[i:min(i+probeGroup, len(x.hashes))])
+		}
+		x.newest[i] = m.find(h, keys.At(i))
 	}
+	return x.newest
 }
 
 // takeLive records the live rows among the hits in d.

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"sync"
 
-	"nyala/internal/uncleared"
 	"nyala/store/batch"
 	"nyala/store/schema"
 )
@@ -73,10 +72,6 @@ func (c cell) values(s *schema.Schema) (row []schema.Value) {
 	return row
 }
 
-// completedBytes is the size at which a batch of completed rows is split. A small entry may keep
-// more text than one batch's offsets can address.
-const completedBytes = 4 << 20
-
 // beginCompletion starts completing the entry that was just added to the MemRowSet, and does all its
 // I/O. It returns nil if no row needs the one that it replaces.
 func (t *Tablet) beginCompletion(p *batch.Parsed, keys *batch.Keys) (*completion, error) {
@@ -136,119 +131,6 @@ func (c *completion) keeps(row, column int) bool {
 		return c.entry.Op(row).KeepsUnknown()
 	}
 	return c.given[column].IsKept(row)
-}
-
-// Upper bounds of what batch.AppendRows adds to the buffers.
-const (
-	entryOverhead  = 128
-	columnOverhead = 64
-)
-
-// rewriteRuns replaces the rows of the MemRowSet's last batch, which no reader has seen yet. Each call of
-// appendRun appends one or more of the new rows. It returns their memory.
-func (t *Tablet) rewriteRuns(semantics batch.Semantics,
-	appendRun func(rows *batch.Builder, first int) (next int)) (bytes int64, err error) {
-	m, s := t.mu.mem, t.mu.schema
-	var full []memBatch
-	next := m.batches[len(m.batches)-1]
-	next.merged = semantics >= batch.SecondSemantics
-	n := next.rows.Rows
-	omits := next.version == s.Version && len(next.rows.Columns) < len(s.Columns) // so all replicas have data format 9
-	rows := batch.NewBuilder(s.Columns, m.fullRows(&next, len(s.Columns)))
-	for row, built := 0, 0; row < n; {
-		row = appendRun(rows, row)
-		before := built
-		built = rows.Bytes()
-		t.handle(int64(built - before))
-		if before < largeRowsBytes && built >= largeRowsBytes {
-			reserveRest(rows, min(completedBytes/built, (n-row)/rows.Rows()))
-		}
-		if row < n && built < completedBytes {
-			continue
-		}
-		view := rows.SparseView()
-		if omits {
-			view.OmitNulls(s)
-		}
-		size := entryOverhead
-		for i := range view.Columns {
-			size += view.Columns[i].Size() + columnOverhead
-		}
-		data := batch.AppendRows(uncleared.Bytes(size)[:0], &view, batch.Header{})
-		p, err := batch.ParseSparse(data)
-		if err != nil {
-			return 0, err
-		}
-		memory := entryBytes(data, &p.Batch)
-		t.entryMemory.completed += memory
-		t.entryMemory.dense += p.Batch.MemoryBytes()
-		next.rows, memory = t.retain(&p.Batch, memory)
-		next.version = s.Version
-		full = append(full, next)
-		next.first += uint32(view.Rows)
-		bytes, built = bytes+memory, 0
-		rows.Reset()
-		if row < n && rows.Capacity() > 3*completedBytes { // the rows have their large values in different columns
-			rows = batch.NewBuilder(s.Columns, view.Rows)
-		}
-	}
-	m.batches = append(m.batches[:len(m.batches)-1], full...)
-	return bytes, nil
-}
-
-// fullRows estimates how many values each column of a batch has after its completion. A row that is already
-// deleted keeps only the values that it has, which are few in a wide table.
-func (m *memRowSet) fullRows(b *memBatch, columns int) int {
-	seen, values := 0, 0
-	for row := b.first; row < b.end(); row++ {
-		if !m.deletions.has(row) {
-			seen++
-		}
-	}
-	for i := range b.rows.Columns {
-		values += b.rows.Rows - b.rows.Columns[i].Nulls
-	}
-	return max(seen, values/columns)
-}
-
-// largeRowsBytes is the size from which a batch of completed rows is given its final memory. Growing it by
-// append would copy each value five times.
-const largeRowsBytes = 64 << 10
-
-// reserveRest grows the capacity of each column by factor times its current size.
-func reserveRest(rows *batch.Builder, factor int) {
-	for i := range rows.Columns {
-		c := &rows.Columns[i]
-		c.Grow(factor * len(c.Scratch()))
-	}
-}
-
-// appendRow appends a completed row. A row that its own entry deletes is never visible, so many
-// updates of one key cost only one copy. It also loses its merged texts, unless it is a marker, which
-// a flush writes.
-func (c *completion) appendRow(rows *batch.Builder, row int) (next int) {
-	number := c.own.first + uint32(row)
-	seen := !c.mem.deletions.has(number)
-	dropsTexts := c.entry.Header.Semantics >= batch.ThirdSemantics
-	for i := range c.schema.Columns {
-		from, column := cell{&c.entry.Batch, row}, &c.schema.Columns[i]
-		var patches [][]byte
-		if seen && c.combined[i] != nil {
-			c.combined[i].results.appendTo(&rows.Columns[i], row)
-			continue
-		} else if seen {
-			from, patches = c.find(row, i)
-		} else if dropsTexts && c.combined[i] != nil && c.combined[i].results.form == asCells && !c.mem.markers.rows.has(number) {
-			rows.Columns[i].AppendNull()
-			continue
-		}
-		if patches == nil {
-			from.appendTo(&rows.Columns[i], i, column)
-		} else {
-			rows.Columns[i].AppendValue(c.patched(from, i, patches))
-		}
-	}
-	return row + 1
 }
 
 // value returns a completed value of a row that took effect.

@@ -17,17 +17,8 @@ import (
 // in a file is found only if it is in read. The result reuses the memory of live, which may be nil.
 func (t *Tablet) findLive(keys *batch.Keys, at Timestamp, read map[storedRow]cell, live []cell) []cell {
 	m, x := t.mu.mem, &t.scratch
-	newest, live := make([]uint32, keys.Len()), zeroed(live, keys.Len())
-	if m.indexed() { // otherwise all keys are new
-		for i := range newest {
-			m.index.prefetch(x.hashes, i)
-			if i%probeGroup == 0 {
-				m.index.touchKeys(m.keys, x.hashes[i:min(i+probeGroup, len(newest))])
-			}
-			newest[i] = m.find(x.hashes[i], keys.At(i))
-		}
-	}
-	for i, old := range newest {
+	live = zeroed(live, keys.Len())
+	for i, old := range x.findNewest(m, keys) {
 		switch {
 		case old != 0 && m.alive(old-1, at):
 			live[i] = m.cell(old - 1)
@@ -43,7 +34,7 @@ func (t *Tablet) findLive(keys *batch.Keys, at Timestamp, read map[storedRow]cel
 
 // readStored reads some columns of those rows that are in files. It reads each page once.
 func (t *Tablet) readStored(stored []storedRow, columns []schema.Column) (map[storedRow]cell, error) {
-	wanted, read := map[*diskRowSet][]uint32{}, map[storedRow]cell{}
+	wanted, total := map[*diskRowSet][]uint32{}, 0
 	var disks []*diskRowSet
 	for _, p := range stored {
 		if p.disk == nil {
@@ -56,11 +47,14 @@ func (t *Tablet) readStored(stored []storedRow, columns []schema.Column) (map[st
 	}
 	for _, d := range disks {
 		slices.Sort(wanted[d])
+		wanted[d] = slices.Compact(wanted[d])
+		total += len(wanted[d])
 		t.handle(int64(len(wanted[d])) * int64(d.summary.RowBytes))
 	}
+	read := make(map[storedRow]cell, total)
 	if len(columns) > 2*groupColumns() {
 		for _, d := range disks {
-			if err := t.readWide(d, slices.Compact(wanted[d]), columns, read); err != nil {
+			if err := t.readWide(d, wanted[d], columns, read); err != nil {
 				return nil, fmt.Errorf("rowset %d: read rows for a partial update: %w", d.id, err)
 			}
 		}

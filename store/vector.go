@@ -3,7 +3,7 @@ package store
 // A column's values for the rows of one entry, with random access.
 
 import (
-	"encoding/binary"
+	"slices"
 
 	"nyala/store/batch"
 	"nyala/store/schema"
@@ -16,10 +16,12 @@ type vector struct {
 	position int // of column in the tablet's schema
 	form     vectorForm
 
-	integers  []int64
-	isInteger []bool // otherwise the value is null
-	cells     []cell // a zero cell is null
-	values    []schema.Value
+	integers []int64 // as cells, a row of the entry, or its complement (^row) for that row's stored one
+	isSet    []bool  // by integer; otherwise the value is null
+	values   []schema.Value
+
+	entry  *batch.Batch
+	stored []cell // by row of the entry
 }
 
 type vectorForm uint8
@@ -33,14 +35,14 @@ const (
 	asValues
 )
 
-// reset makes v a list of n nulls, and keeps its memory.
-func (v *vector) reset(position int, column *schema.Column, n int) {
-	v.column, v.position = column, position
-	switch t := column.Type; {
+// reset makes v a list with a null for each row of a completion, and keeps its memory.
+func (v *vector) reset(c *completion, position int) {
+	v.column, v.position, v.entry, v.stored = &c.schema.Columns[position], position, &c.entry.Batch, c.stored
+	switch t, n := v.column.Type, v.entry.Rows; {
 	case t.Integral() && t.Width() == 8:
-		v.form, v.integers, v.isInteger = asIntegers, zeroed(v.integers, n), zeroed(v.isInteger, n)
+		v.form, v.integers, v.isSet = asIntegers, zeroed(v.integers, n), zeroed(v.isSet, n)
 	case t.Layout() == schema.Bytes:
-		v.form, v.cells = asCells, zeroed(v.cells, n)
+		v.form, v.integers, v.isSet = asCells, zeroed(v.integers, n), zeroed(v.isSet, n)
 	default:
 		v.form, v.values = asValues, zeroed(v.values, n)
 		for i := range v.values {
@@ -51,9 +53,8 @@ func (v *vector) reset(position int, column *schema.Column, n int) {
 
 // release drops v's references to rows.
 func (v *vector) release() {
-	clear(v.cells)
 	clear(v.values)
-	v.column, v.cells, v.values = nil, v.cells[:0], v.values[:0]
+	v.column, v.entry, v.stored, v.values = nil, nil, nil, v.values[:0]
 }
 
 // zeroed returns n zero values, in the memory of s if that is large enough.
@@ -61,53 +62,56 @@ func zeroed[T any](s []T, n int) []T { return append(s[:0], make([]T, n)...) }
 
 func (v *vector) at(i int) schema.Value {
 	switch {
-	case v.form == asIntegers:
-		return schema.Value{Null: !v.isInteger[i], Int: v.integers[i]}
 	case v.form == asValues:
 		return v.values[i]
-	case v.cells[i].rows == nil:
+	case !v.isSet[i]:
 		return schema.Null
+	case v.form == asIntegers:
+		return schema.Value{Int: v.integers[i]}
 	}
-	return v.cells[i].value(v.position, v.column)
+	return v.cell(i).value(v.position, v.column)
+}
+
+// cell locates a value that is set. The form must be asCells.
+func (v *vector) cell(i int) cell {
+	row := int(v.integers[i])
+	if row < 0 {
+		return v.stored[^row]
+	}
+	return cell{v.entry, row}
 }
 
 // integer is at for an integral type. ok is false for null.
 func (v *vector) integer(i int) (_ int64, ok bool) {
 	if v.form == asIntegers {
-		return v.integers[i], v.isInteger[i]
+		return v.integers[i], v.isSet[i]
 	}
 	return v.values[i].Int, !v.values[i].Null
 }
 
 // set changes a value. The form must not be asCells.
 func (v *vector) set(i int, value schema.Value) {
-	if v.form == asIntegers {
-		v.integers[i], v.isInteger[i] = value.Int, !value.Null
-	} else {
+	if v.form == asValues {
 		v.values[i] = value
+	} else {
+		v.integers[i], v.isSet[i] = value.Int, !value.Null
 	}
 }
 
 func (v *vector) setNull(i int) {
-	switch v.form {
-	case asIntegers:
-		v.integers[i], v.isInteger[i] = 0, false
-	case asCells:
-		v.cells[i] = cell{}
-	case asValues:
+	if v.form == asValues {
 		v.values[i] = schema.Null
+	} else {
+		v.isSet[i] = false
 	}
 }
 
 // copy sets value i to value j of a vector of the same column.
 func (v *vector) copy(i int, from *vector, j int) {
-	switch v.form {
-	case asIntegers:
-		v.integers[i], v.isInteger[i] = from.integers[j], from.isInteger[j]
-	case asCells:
-		v.cells[i] = from.cells[j]
-	case asValues:
+	if v.form == asValues {
 		v.values[i] = from.values[j]
+	} else {
+		v.integers[i], v.isSet[i] = from.integers[j], from.isSet[j]
 	}
 }
 
@@ -117,25 +121,30 @@ func (v *vector) isBelow(i int, bound int64) bool {
 	return ok && n < bound
 }
 
-// load sets each value to what a row has in the column. It skips zero cells.
-func (v *vector) load(rows []cell) {
-	if v.form == asCells {
-		copy(v.cells, rows)
-		return
-	}
-	for i, from := range rows {
-		if from.rows != nil {
-			v.loadValue(i, from)
+// loadStored sets each value to that of the stored row, if there is one.
+func (v *vector) loadStored() {
+	var last *batch.Batch // entries are sorted, so neighbours often have their stored rows in one batch
+	var column *batch.Column
+	var integers []int64 // of column; nil if its values need a conversion
+	for i, from := range v.stored {
+		if from.rows == nil {
+			continue
 		}
-	}
-}
-
-// loadValue is load for one row, and any form but asCells.
-func (v *vector) loadValue(i int, from cell) {
-	if k := from.rows.Find(v.position, v.column.ID); v.holdsIntegers(k) {
-		v.integers[i], v.isInteger[i] = int64(binary.LittleEndian.Uint64(k.Values[8*from.row:])), !k.IsNull(from.row)
-	} else {
-		v.set(i, from.value(v.position, v.column))
+		if v.form == asCells {
+			v.integers[i], v.isSet[i] = int64(^i), true
+			continue
+		}
+		if from.rows != last {
+			last, column, integers = from.rows, from.rows.Find(v.position, v.column.ID), nil
+			if v.holdsIntegers(column) {
+				integers = column.Int64s()
+			}
+		}
+		if integers != nil {
+			v.integers[i], v.isSet[i] = integers[from.row], !column.IsNull(from.row)
+		} else {
+			v.set(i, from.value(v.position, v.column))
+		}
 	}
 }
 
@@ -144,32 +153,42 @@ func (v *vector) holdsIntegers(k *batch.Column) bool {
 	return v.form == asIntegers && k != nil && k.Type == v.column.Type && k.Sparse == nil
 }
 
-// loadBatch is load for all rows of one batch.
-func (v *vector) loadBatch(b *batch.Batch) {
-	switch k := b.Find(v.position, v.column.ID); {
+// loadGiven sets each value to that of the entry.
+func (v *vector) loadGiven() {
+	switch k := v.entry.Find(v.position, v.column.ID); {
 	case v.form == asCells:
-		for row := range v.cells {
-			v.cells[row] = cell{b, row}
+		for row := range v.integers {
+			v.integers[row], v.isSet[row] = int64(row), true
 		}
 	case v.holdsIntegers(k):
 		copy(v.integers, k.Int64s())
-		for row := range v.isInteger {
-			v.isInteger[row] = !k.IsNull(row)
+		isSet, hasNulls := v.isSet, k.Nulls > 0
+		for row := range isSet {
+			isSet[row] = !hasNulls || !k.IsNull(row)
 		}
 	default:
-		for row := range b.Rows {
-			v.loadValue(row, cell{b, row})
+		for row := range v.entry.Rows {
+			v.set(row, cell{v.entry, row}.value(v.position, v.column))
 		}
 	}
 }
 
-func (v *vector) appendTo(out *batch.ColumnBuilder, i int) {
-	switch {
-	case v.form == asIntegers && v.isInteger[i]:
-		out.AppendInt64(v.integers[i])
-	case v.form == asCells && v.cells[i].rows != nil:
-		v.cells[i].appendTo(out, v.position, v.column)
-	default:
-		out.AppendValue(v.at(i))
+// appendTo appends the values [first, end). It may stop once those of out exceed limit bytes.
+func (v *vector) appendTo(out *batch.ColumnBuilder, first, end, limit int) {
+	if v.form == asIntegers && !slices.Contains(v.isSet[first:end], false) {
+		out.AppendFixed(batch.BytesOf(v.integers[first:end]))
+		return
+	}
+	for i := first; i < end && len(out.Scratch()) <= limit; i++ {
+		switch {
+		case v.form == asValues:
+			out.AppendValue(v.values[i])
+		case !v.isSet[i]:
+			out.AppendNull()
+		case v.form == asIntegers:
+			out.AppendInt64(v.integers[i])
+		default:
+			v.cell(i).appendTo(out, v.position, v.column)
+		}
 	}
 }

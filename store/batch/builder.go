@@ -283,6 +283,19 @@ func (c *ColumnBuilder) AppendFixed16(v [16]byte) {
 	c.next()
 }
 
+// AppendFixed appends any number of values of a fixed width, in the layout of Column.Values. None is null.
+func (c *ColumnBuilder) AppendFixed(values []byte) {
+	c.values = append(c.values, values...)
+	n := len(values) / c.Type.Width()
+	if c.valid == nil {
+		c.rows += n
+		return
+	}
+	for range n {
+		c.next()
+	}
+}
+
 // AppendBytes appends a copy of v to a string, binary or JSON column.
 func (c *ColumnBuilder) AppendBytes(v []byte) {
 	c.values = append(c.values, v...)
@@ -329,8 +342,10 @@ func (c *ColumnBuilder) AppendCell(from *Column, row int) {
 	switch w := c.Type.Width(); {
 	case from.Type != c.Type, from.IsNull(row), c.Type.Kind == schema.Bool, from.Sparse.IsSpilled():
 		c.AppendValue(from.Value(row))
-	case from.Sparse != nil:
+	case from.Sparse != nil && w == 0:
 		c.values = append(c.values, from.Sparse.Prefix...)
+		c.AppendBytes(from.Sparse.Values.Bytes(int(from.Sparse.Index(uint32(row)))))
+	case from.Sparse != nil:
 		c.AppendCell(&from.Sparse.Values, int(from.Sparse.Index(uint32(row))))
 	case w == 0:
 		c.AppendBytes(from.Bytes(row))

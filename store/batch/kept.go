@@ -29,6 +29,9 @@ func (b *Builder) Keeps() bool {
 	return slices.ContainsFunc(b.Columns, func(c ColumnBuilder) bool { return c.kept != nil })
 }
 
+// Keeps reports whether any appended cell may be kept.
+func (c *ColumnBuilder) Keeps() bool { return c.kept != nil }
+
 // KeepLast marks the cell that was appended last as kept.
 func (c *ColumnBuilder) KeepLast() {
 	row := c.rows - 1

@@ -1,0 +1,127 @@
+package store
+
+// Replaces the rows of an entry in the MemRowSet with rows that Apply has computed.
+
+import (
+	"math/bits"
+	"slices"
+	"sync"
+
+	"nyala/internal/uncleared"
+	"nyala/store/batch"
+	"nyala/store/schema"
+)
+
+// completedBytes is the size at which a batch of completed rows is split. A small entry may keep
+// more text than one batch's offsets can address.
+const completedBytes = 4 << 20
+
+// Upper bounds of what batch.AppendRows adds to the buffers.
+const (
+	entryOverhead  = 128
+	columnOverhead = 64
+)
+
+// rewriteRuns replaces the rows of the MemRowSet's last batch, which no reader has seen yet. Each call of
+// appendRun appends one or more of the new rows. It returns their memory.
+func (t *Tablet) rewriteRuns(semantics batch.Semantics,
+	appendRun func(rows *batch.Builder, first int) (next int)) (bytes int64, err error) {
+	m, s := t.mu.mem, t.mu.schema
+	var full []memBatch
+	next := m.batches[len(m.batches)-1]
+	next.merged = semantics >= batch.SecondSemantics
+	n := next.rows.Rows
+	omits := next.version == s.Version && len(next.rows.Columns) < len(s.Columns) // so all replicas have data format 9
+	rows := takeBuilder(s.Columns, m.fullRows(&next, len(s.Columns)))
+	for row, built := 0, 0; row < n; {
+		row = appendRun(rows, row)
+		before := built
+		built = rows.Bytes()
+		t.handle(int64(built - before))
+		if before < largeRowsBytes && built >= largeRowsBytes {
+			reserveRest(rows, min(completedBytes/built, (n-row)/rows.Rows()))
+		}
+		if row < n && built < completedBytes {
+			continue
+		}
+		view := rows.SparseView()
+		if omits {
+			view.OmitNulls(s)
+		}
+		size := entryOverhead
+		for i := range view.Columns {
+			size += view.Columns[i].Size() + columnOverhead
+		}
+		data := batch.AppendRows(uncleared.Bytes(size)[:0], &view, batch.Header{})
+		p, err := batch.ParseSparse(data)
+		if err != nil {
+			return 0, err
+		}
+		memory := entryBytes(data, &p.Batch)
+		t.entryMemory.completed += memory
+		t.entryMemory.dense += p.Batch.MemoryBytes()
+		next.rows, memory = t.retain(&p.Batch, memory)
+		next.version = s.Version
+		full = append(full, next)
+		next.first += uint32(view.Rows)
+		bytes, built = bytes+memory, 0
+		rows.Reset()
+		if row < n && rows.Capacity() > 3*completedBytes { // the rows have their large values in different columns
+			rows = batch.NewBuilder(s.Columns, view.Rows)
+		}
+	}
+	if rows.Capacity() <= pooledBuilderBytes {
+		builders.Put(rows)
+	}
+	m.batches = append(m.batches[:len(m.batches)-1], full...)
+	return bytes, nil
+}
+
+// fullRows estimates how many values each column of a batch has after its completion. A row that is already
+// deleted keeps only the values that it has, which are few in a wide table.
+func (m *memRowSet) fullRows(b *memBatch, columns int) int {
+	seen, values := 0, 0
+	for _, word := range m.visibleRows(b) {
+		seen += bits.OnesCount64(word)
+	}
+	for i := range b.rows.Columns {
+		values += b.rows.Rows - b.rows.Columns[i].Nulls
+	}
+	return max(seen, values/columns)
+}
+
+// visibleRows returns a bit for each row of a batch, which is set unless its own entry has deleted the row.
+func (m *memRowSet) visibleRows(b *memBatch) []uint64 {
+	n := b.rows.Rows
+	visible := append(slices.Repeat([]uint64{1<<64 - 1}, n/64), 1<<(n%64)-1)
+	m.deletions.mask(int(b.first), visible, b.insertTime)
+	return visible
+}
+
+// largeRowsBytes is the size from which a batch of completed rows is given its final memory. Growing it by
+// append would copy each value five times.
+const largeRowsBytes = 64 << 10
+
+// reserveRest grows the capacity of each column by factor times its current size.
+func reserveRest(rows *batch.Builder, factor int) {
+	for i := range rows.Columns {
+		c := &rows.Columns[i]
+		c.Grow(factor * len(c.Scratch()))
+	}
+}
+
+// builders has the empty builders of earlier entries, of any table. The rows are copied out of a builder, so a
+// new one for each entry would double the garbage of a merge.
+var builders sync.Pool
+
+// pooledBuilderBytes is the capacity up to which a builder is reused, because the Budget does not count it.
+const pooledBuilderBytes = 1 << 20
+
+// takeBuilder is batch.NewBuilder, except that a reused builder may have another capacity.
+func takeBuilder(columns []schema.Column, rows int) *batch.Builder {
+	fits := func(k batch.ColumnBuilder, c schema.Column) bool { return k.ID == c.ID && k.Type == c.Type }
+	if b, ok := builders.Get().(*batch.Builder); ok && slices.EqualFunc(b.Columns, columns, fits) {
+		return b
+	}
+	return batch.NewBuilder(columns, rows)
+}
